@@ -122,7 +122,9 @@ static int check_format_and_write_resolv_conf(void *data, const json_t *rows, st
 		return r;
 	r = cache_load_attachments(step->env, NULL, step->id, &cached, e);
 
-	return r < 0 ? r : resolv_file_write(step->netns_name, &step->rq->resolv, &cached, e);
+	if (r < 0)
+		return r;
+	return resolv_file_write(step->netns_name, &step->rq->resolv, &cached, e);
 }
 
 /*
@@ -167,14 +169,22 @@ static int attach_container_as_root(const struct host_paths *env, struct attach_
 	struct last_step step;
 	int r;
 
-	if ((r = attach_options_finish(&rq->options, "bridge", &request, e)) < 0)
+	r = attach_options_finish(&rq->options, "bridge", &request, e);
+	if (r < 0)
 		return r;
 	r = container_find(env, &query, &found, e);
 	if (r == -ENOENT && store_load_skip_bridge_subnet(env, &store, NULL) == 0)
 		return store_hint_not_a_container(&store, rq->target, e);
-	if (r < 0 || (r = describe_container(rq, &found, &c, e)) < 0 ||
-	    (rq->resolv.is_requested && (r = check_resolv_conf_possible(rq, &found, e)) < 0))
+	if (r < 0)
 		return r;
+	r = describe_container(rq, &found, &c, e);
+	if (r < 0)
+		return r;
+	if (rq->resolv.is_requested) {
+		r = check_resolv_conf_possible(rq, &found, e);
+		if (r < 0)
+			return r;
+	}
 
 	r = load_networks(env, request.networks, &store, e);
 	if (r < 0)
@@ -303,15 +313,25 @@ static int attach_container_rootless(const struct host_paths *env, struct attach
 	size_t i, n = 0;
 	int r;
 
-	if ((r = attach_options_finish(&rq->options, "bridge", &request, e)) < 0 ||
-	    (r = reject_root_only_options(rq, &request, e)) < 0 ||
-	    (r = container_find(env, &query, &found, e)) < 0 ||
-	    (r = describe_container(rq, &found, &c, e)) < 0)
+	r = attach_options_finish(&rq->options, "bridge", &request, e);
+	if (r < 0)
+		return r;
+	r = reject_root_only_options(rq, &request, e);
+	if (r < 0)
+		return r;
+	r = container_find(env, &query, &found, e);
+	if (r < 0)
+		return r;
+	r = describe_container(rq, &found, &c, e);
+	if (r < 0)
 		return r;
 	ports = expand_port_mappings(&request);
 	node = jn_root(ports);
-	if ((r = portmappings_parse(&node, &any_address, &list, &n, e)) < 0 ||
-	    (r = port_proxy_open(&proxy, list, n, e)) < 0)
+	r = portmappings_parse(&node, &any_address, &list, &n, e);
+	if (r < 0)
+		return r;
+	r = port_proxy_open(&proxy, list, n, e);
+	if (r < 0)
 		return r;
 	/* The name is the ID, so that `heddle detach NAME` also works after a restart. */
 	c.id = c.name;
@@ -378,6 +398,7 @@ int command_attach(const struct host_paths *env, struct command_line *line, stru
 	rq.target = line->argv[0];
 	rq.style.json = line->json;
 
-	return users_daemon_is_needed(env) ? attach_container_rootless(env, &rq, e)
-					   : attach_container_as_root(env, &rq, e);
+	if (users_daemon_is_needed(env))
+		return attach_container_rootless(env, &rq, e);
+	return attach_container_as_root(env, &rq, e);
 }

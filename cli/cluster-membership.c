@@ -44,7 +44,8 @@ static int start_netd_if_stopped(const struct host_paths *env, const struct comm
 		return err_msg(e, EPERM,
 			       "netd is not running, and only root can start it: run this "
 			       "command" PHRASE_AS_ROOT);
-	if ((r = subprocess_run(enable, "", &result, e)) < 0)
+	r = subprocess_run(enable, "", &result, e);
+	if (r < 0)
 		return r;
 	if (result.status != 0)
 		return err_msg(e, EIO,
@@ -142,11 +143,14 @@ static int cmd_cluster_init(const struct host_paths *env, struct command_line *l
 	command_parse_args(line, options, NULL,
 			   "Create a cluster with this host as its first node, and start netd if "
 			   "it is not running. At a terminal, also show how to add hosts.");
-	if ((r = start_netd_if_stopped(env, line, e)) < 0 ||
-	    (r = netd_request_send(env, "cluster.init",
-				   name ? json_pack("{s:s, s:b}", "name", name, "tunnel", tunnel)
-					: json_pack("{s:b}", "tunnel", tunnel),
-				   NETD_REQUEST_MS, &node, e)) < 0)
+	r = start_netd_if_stopped(env, line, e);
+	if (r < 0)
+		return r;
+	r = netd_request_send(env, "cluster.init",
+			      name ? json_pack("{s:s, s:b}", "name", name, "tunnel", tunnel)
+				   : json_pack("{s:b}", "tunnel", tunnel),
+			      NETD_REQUEST_MS, &node, e);
+	if (r < 0)
 		return r;
 	if (line->json) {
 		command_print_json(node, JSON_INDENT(4));
@@ -176,10 +180,12 @@ static int resolve_member_address(const char *host_port, json_t *addresses, stru
 	char ip[NI_MAXHOST];
 	int r;
 
-	if (port != (strrchr(host_port, ':') ?: port) || host[strspn(host, "0123456789.")] == '\0')
-		return json_array_append_new(addresses, json_string(host_port)) == 0
-			       ? 0
-			       : err_msg(e, EINVAL, "join: an address is not UTF-8");
+	if (port != (strrchr(host_port, ':') ?: port) ||
+	    host[strspn(host, "0123456789.")] == '\0') {
+		if (json_array_append_new(addresses, json_string(host_port)) != 0)
+			return err_msg(e, EINVAL, "join: an address is not UTF-8");
+		return 0;
+	}
 	/* A token is a secret, which must reach neither a name server nor a log. */
 	if (strstr(host_port, "heddle-join-"))
 		return err_msg(e, ENOENT, "join: heddle-join-1-... has no address: %s",
@@ -229,14 +235,21 @@ static int cmd_cluster_join(const struct host_paths *env, struct command_line *l
 		command_exit_usage(line, "missing argument ADDRESS");
 	for (int i = prompts ? 0 : 1; r == 0 && i < line->argc; i++)
 		r = resolve_member_address(line->argv[i], addresses, e);
-	if (r < 0 ||
-	    (r = netd_join_read_token(prompts ? from_stdin : line->argv[0], token, e)) < 0 ||
-	    (r = start_netd_if_stopped(env, line, e)) < 0 ||
-	    (r = netd_join_cluster(env->netd_socket, token, addresses, name, e)) < 0)
+	if (r < 0)
+		return r;
+	r = netd_join_read_token(prompts ? from_stdin : line->argv[0], token, e);
+	if (r < 0)
+		return r;
+	r = start_netd_if_stopped(env, line, e);
+	if (r < 0)
+		return r;
+	r = netd_join_cluster(env->netd_socket, token, addresses, name, e);
+	if (r < 0)
 		return r;
 	if (r > 0)
 		notice_warn_text(e->msg);
-	if ((r = netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &status, e)) < 0)
+	r = netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &status, e);
+	if (r < 0)
 		return r;
 	self = json_object_get(status, "cluster");
 	if (line->json) {
@@ -247,7 +260,8 @@ static int cmd_cluster_join(const struct host_paths *env, struct command_line *l
 		return 0;
 	}
 	printf("This host has joined the cluster as node %s.\n", json_text(self, "name"));
-	if ((advice = netd_join_get_key_advice(env->netd_socket)))
+	advice = netd_join_get_key_advice(env->netd_socket);
+	if (advice)
 		printf("Note: %s.\n", advice);
 
 	return 0;

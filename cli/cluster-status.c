@@ -84,7 +84,8 @@ static int print_status_page(const struct host_paths *env, const json_t *status,
 	       json_is_true(json_object_get(cluster, "locked_out"))
 		       ? "out of date: this node is locked out"
 		       : describe_key_rotation(json_object_get(keyring, "keys")));
-	if ((r = print_nodes(env, nodes, e)) < 0)
+	r = print_nodes(env, nodes, e);
+	if (r < 0)
 		return r;
 	puts(json_array_size(findings) > 0 ? "" : "\nNo problems found.");
 	doctor_print_findings(findings);
@@ -102,11 +103,14 @@ int command_cluster_status(const struct host_paths *env, struct command_line *li
 		"Show the cluster as this node sees it: the nodes, their versions, the "
 		"paths to them, the keys, and any problems.\vThe exit status is 1 if this "
 		"host is not in a cluster, and otherwise 0, even if there are problems.");
-	if ((r = netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, e)) <
-		    0 ||
-	    (r = netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &status, e)) <
-		    0 ||
-	    (r = doctor_run_cluster_checks(env, json_object_get(list, "nodes"), &findings, e)) < 0)
+	r = netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, e);
+	if (r < 0)
+		return r;
+	r = netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &status, e);
+	if (r < 0)
+		return r;
+	r = doctor_run_cluster_checks(env, json_object_get(list, "nodes"), &findings, e);
+	if (r < 0)
 		return r;
 	if (!line->json)
 		return print_status_page(env, status, json_object_get(list, "nodes"), findings, e);

@@ -93,7 +93,8 @@ static int cmd_node_ls(const struct host_paths *env, struct command_line *line, 
 	command_parse_args(line, options, NULL,
 			   "List the nodes of the cluster, as this one sees them.");
 	style.json = line->json;
-	if ((r = netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, e)) < 0)
+	r = netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, e);
+	if (r < 0)
 		return r;
 	rows = cluster_format_node_rows(env, json_object_get(list, "nodes"));
 	r = table_print(columns, ARRAY_SIZE(columns), rows, &style, e);
@@ -174,8 +175,9 @@ static int confirm_cluster_key_loss(const struct host_paths *env, const char *no
 			  "more.\nForget it, and the key? [y/N] ",
 			  node);
 
-	return command_confirm(question) ? 1
-					 : err_msg(e, ECANCELED, "node %s is not forgotten", node);
+	if (!command_confirm(question))
+		return err_msg(e, ECANCELED, "node %s is not forgotten", node);
+	return 1;
 }
 
 /* Prints what forgetting @node, the result of a dry run, would do, and whether netd would refuse it. */
@@ -340,11 +342,12 @@ static int cmd_node_settle(const struct host_paths *env, struct command_line *li
 	/* Each owner settles its own ranges. */
 	range = json_array_get(frozen, 0);
 
-	return range && !dry_run ? err_msg(e, EBUSY,
-					   "the remaining ranges belong to another node: run "
-					   "heddle node settle on node %s",
-					   json_string_value(json_object_get(range, "node")))
-				 : 0;
+	if (range && !dry_run)
+		return err_msg(e, EBUSY,
+			       "the remaining ranges belong to another node: run "
+			       "heddle node settle on node %s",
+			       json_string_value(json_object_get(range, "node")));
+	return 0;
 }
 
 /* ---- token -------------------------------------------------------------------------- */
@@ -445,7 +448,9 @@ static int cmd_token_ls(const struct host_paths *env, struct command_line *line,
 	style.json = line->json;
 	r = netd_list_rows(env, "token.list", "tokens", format_token_row, &rows, e);
 
-	return r < 0 ? r : table_print(columns, ARRAY_SIZE(columns), rows, &style, e);
+	if (r < 0)
+		return r;
+	return table_print(columns, ARRAY_SIZE(columns), rows, &style, e);
 }
 
 static int cmd_token_revoke(const struct host_paths *env, struct command_line *line, struct err *e)

@@ -42,7 +42,9 @@ int command_detach(const struct host_paths *env, struct command_line *line, stru
 	rq.rollback_ifname = getenv(CONTAINER_ROLLBACK_VARIABLE);
 	if (!users_daemon_is_needed(env)) {
 		r = store_load_skip_bridge_subnet(env, &store, e);
-		return r < 0 ? r : disconnect_container(env, &store, &rq, e);
+		if (r < 0)
+			return r;
+		return disconnect_container(env, &store, &rq, e);
 	}
 
 	/* Rootless: only the user's own containers, by the name given to `heddle attach`. */

@@ -72,8 +72,11 @@ static int find_container(struct disconnection *d, struct err *e)
 						    : NULL;
 	const int r = container_find_with_uncached(d->env, d->store, &query, first, &d->found, e);
 
-	if (r < 0)
-		return r == -ENOENT ? store_hint_not_a_container(d->store, query.ref, e) : r;
+	if (r < 0) {
+		if (r == -ENOENT)
+			return store_hint_not_a_container(d->store, query.ref, e);
+		return r;
+	}
 	for (size_t i = 0; i < network_refs->count; i++)
 		strlist_add(&d->networks, get_network_name(d, network_refs->items[i]));
 	d->selection = (struct detach_request){ .networks = &d->networks,

@@ -35,7 +35,9 @@ static int check_container_known(const char *verb, const char *id, struct err *e
 		return -EIO;
 	}
 
-	return container ? 0 : err_msg(e, ENOENT, "Docker: No such container: %s", id);
+	if (!container)
+		return err_msg(e, ENOENT, "Docker: No such container: %s", id);
+	return 0;
 }
 
 static int post_change(const char *verb, const char *network, const json_t *body, struct err *e)
@@ -50,7 +52,9 @@ static int post_change(const char *verb, const char *network, const json_t *body
 			       engine_describe_silence(ENGINE_DOCKER)
 				       ?: "dockerd does not respond");
 
-	return why ? err_msg(e, EIO, "Docker: %s", why) : 0;
+	if (why)
+		return err_msg(e, EIO, "Docker: %s", why);
+	return 0;
 }
 
 static json_t *format_endpoint_config(const struct endpoint_spec *spec)
@@ -129,5 +133,7 @@ int dockerd_disconnect_container(const char *id, const char *network, bool force
 	AUTO_JSON json_t *body = json_pack("{s:s, s:b}", "Container", id, "Force", force);
 	const int r = check_container_known("disconnect", id, e);
 
-	return r < 0 ? r : post_change("disconnect", network, body, e);
+	if (r < 0)
+		return r;
+	return post_change("disconnect", network, body, e);
 }

@@ -105,9 +105,12 @@ static int remove_stale_resources(const struct host_paths *env, bool only_own, j
 		return 0;
 	(void)json_array_clear(stale);
 	(void)json_array_clear(kept);
-	if ((r = gc_pause_cni_adds(env, &pause, e)) < 0 ||
-	    (r = store_load(env, NULL, &store, e)) < 0 ||
-	    (r = find_stale_resources(env, &store, only_own, stale, kept, e)) < 0) {
+	r = gc_pause_cni_adds(env, &pause, e);
+	if (r >= 0)
+		r = store_load(env, NULL, &store, e);
+	if (r >= 0)
+		r = find_stale_resources(env, &store, only_own, stale, kept, e);
+	if (r < 0) {
 		(void)json_array_clear(stale);
 		return r;
 	}
@@ -141,11 +144,19 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 		"Remove the stale state of deleted containers and networks: cached results, "
 		"leases, nftables elements, interfaces, bridges and files.  Attachments that "
 		"may be in use are kept, with the reason.");
-	if (!dry_run && (lock = store_lock_for_reading(env, e)) < 0)
-		return lock;
-	if ((r = store_load(env, NULL, &store, e)) < 0 ||
-	    (r = inventory_load_attachments(env, &store, &inventory, e)) < 0 ||
-	    (r = find_stale_resources(env, &store, c.only_heddle_networks, leftovers, kept, e)) < 0)
+	if (!dry_run) {
+		lock = store_lock_for_reading(env, e);
+		if (lock < 0)
+			return lock;
+	}
+	r = store_load(env, NULL, &store, e);
+	if (r < 0)
+		return r;
+	r = inventory_load_attachments(env, &store, &inventory, e);
+	if (r < 0)
+		return r;
+	r = find_stale_resources(env, &store, c.only_heddle_networks, leftovers, kept, e);
+	if (r < 0)
 		return r;
 	if (c.only_heddle_networks)
 		keep_other_attachments(&inventory);
@@ -166,11 +177,16 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 	for (size_t i = 0; i < inventory.n_endpoints; i++) {
 		const struct inventory_endpoint *ep = inventory.endpoints[i];
 
-		if ((ep->is_removed || (dry_run && ep->state == INVENTORY_GONE)) &&
-		    (r = add_gc_report_rows(removed, ep, e)) < 0)
-			return r;
-		if (ep->state == INVENTORY_UNKNOWN && (r = add_gc_report_rows(kept, ep, e)) < 0)
-			return r;
+		if (ep->is_removed || (dry_run && ep->state == INVENTORY_GONE)) {
+			r = add_gc_report_rows(removed, ep, e);
+			if (r < 0)
+				return r;
+		}
+		if (ep->state == INVENTORY_UNKNOWN) {
+			r = add_gc_report_rows(kept, ep, e);
+			if (r < 0)
+				return r;
+		}
 	}
 	(void)json_array_extend(removed, leftovers);
 	if (line->json) {

@@ -374,7 +374,9 @@ static int run_graphviz(const char *text, const struct graph_request *rq, struct
 		return r;
 	fputs(result.errors, stderr);
 
-	return result.status == 0 ? 0 : err_msg(e, EIO, "dot could not draw %s", rq->file);
+	if (result.status != 0)
+		return err_msg(e, EIO, "dot could not draw %s", rq->file);
+	return 0;
 }
 
 /* ---- output -------------------------------------------------------------- */
@@ -398,11 +400,16 @@ static int output_network_graph(const struct store *s, const struct attachment_i
 	}
 
 	fd = open(rq->file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
-	r = fd < 0 ? -errno : file_write(fd, text, len);
+	if (fd < 0)
+		r = -errno;
+	else
+		r = file_write(fd, text, len);
 	if (fd >= 0 && close(fd) < 0 && r == 0)
 		r = -errno;
 
-	return r < 0 ? err_sys(e, -r, "write %s", rq->file) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write %s", rq->file);
+	return 0;
 }
 
 /* Prints the graph's data in the format of `network inspect`.  @engines: as in struct picture */
@@ -460,13 +467,20 @@ int command_graph(const struct host_paths *env, struct command_line *line, struc
 			       "networks.svg draws it, heddle map shows the networks in a browser, "
 			       "and heddle ps lists the containers");
 	heap_use_huge_pages();
-	if ((r = store_load(env, NULL, &w.store, e)) < 0 ||
-	    (r = inventory_load_attachments(env, &w.store, &w.inventory, e)) < 0)
+	r = store_load(env, NULL, &w.store, e);
+	if (r < 0)
 		return r;
-	added = all ? engine_networks_add(&w) : NULL;
+	r = inventory_load_attachments(env, &w.store, &w.inventory, e);
+	if (r < 0)
+		return r;
+	if (all)
+		added = engine_networks_add(&w);
+	else
+		added = NULL;
 	engine_networks_warn_unseen(added);
 	engines = json_object_get(added, "networks");
 
-	return line->json ? print_graph_json(&w.store, &w.inventory, engines, e)
-			  : output_network_graph(&w.store, &w.inventory, engines, &rq, e);
+	if (line->json)
+		return print_graph_json(&w.store, &w.inventory, engines, e);
+	return output_network_graph(&w.store, &w.inventory, engines, &rq, e);
 }

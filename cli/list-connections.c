@@ -147,8 +147,10 @@ int command_list_connections(const struct host_paths *env, struct command_line *
 		"List the connections of all containers, including those that closed in the "
 		"last minute.");
 	style.json = line->json;
-	r = all ? engine_networks_list_all_rows(env, NULL, &containers, e)
-		: ps_list_attachment_rows(env, NULL, &containers, e);
+	if (all)
+		r = engine_networks_list_all_rows(env, NULL, &containers, e);
+	else
+		r = ps_list_attachment_rows(env, NULL, &containers, e);
 	if (r < 0)
 		return r;
 	links = look_at_connections(env, containers);

@@ -45,9 +45,14 @@ static int apply_lxc_env_option(const char *config, const char *variable, struct
 				const char *option, struct err *e)
 {
 	AUTO_FREE char *value = lxc_environment_get(config, variable);
-	int r = value ? attach_options_add(o, option, value, e) : 0;
+	int r;
 
-	return r < 0 ? err_wrap(e, r, "%s", variable) : 0;
+	if (value) {
+		r = attach_options_add(o, option, value, e);
+		if (r < 0)
+			return err_wrap(e, r, "%s", variable);
+	}
+	return 0;
 }
 
 /* `heddle attach web` and an LXC container named web would have the same ID. */
@@ -83,17 +88,31 @@ static int lxc_hook_attach(const struct host_paths *env, const struct store *sto
 	AUTO_FREE char *config = NULL;
 	struct container_request request;
 	char netns[64];
-	int r = fd < 0 ? 0 : file_read(fd, CONFIG_MAX, &config, NULL);
+	int r;
 
-	if (r < 0)
-		return err_sys(e, -r, "read %s", path);
+	if (fd >= 0) {
+		r = file_read(fd, CONFIG_MAX, &config, NULL);
+		if (r < 0)
+			return err_sys(e, -r, "read %s", path);
+	}
 	/* Options in the hook's own line take precedence over the container's environment. */
-	if ((config && (r = lxc_environment_check(config, e)) < 0) ||
-	    (config && o->networks.count == 0 &&
-	     (r = apply_lxc_env_option(config, "HEDDLE_NETWORK", o, "network", e)) < 0) ||
-	    (config && o->n_ports == 0 &&
-	     (r = apply_lxc_env_option(config, "HEDDLE_PUBLISH", o, "publish", e)) < 0) ||
-	    (r = attach_options_finish(o, "bridge", &request, e)) < 0)
+	if (config) {
+		r = lxc_environment_check(config, e);
+		if (r < 0)
+			return r;
+	}
+	if (config && o->networks.count == 0) {
+		r = apply_lxc_env_option(config, "HEDDLE_NETWORK", o, "network", e);
+		if (r < 0)
+			return r;
+	}
+	if (config && o->n_ports == 0) {
+		r = apply_lxc_env_option(config, "HEDDLE_PUBLISH", o, "publish", e);
+		if (r < 0)
+			return r;
+	}
+	r = attach_options_finish(o, "bridge", &request, e);
+	if (r < 0)
 		return r;
 	request.ifprefix = rq->ifprefix;
 	request.is_from_engine = request.is_from_hook = true;
@@ -119,8 +138,11 @@ static int lxc_hook_run(const struct host_paths *env, struct lxc_hook_request *r
 	AUTO_FD int lock = -1;
 	int r;
 
-	if ((r = cni_validate_id(rq->name, "the container's name", CNI_E_ENV, e)) < 0 ||
-	    (r = store_load(env, NULL, &store, e)) < 0)
+	r = cni_validate_id(rq->name, "the container's name", CNI_E_ENV, e);
+	if (r < 0)
+		return r;
+	r = store_load(env, NULL, &store, e);
+	if (r < 0)
 		return r;
 	if (strcmp(rq->type, "pre-start") == 0) {
 		const bool names_networks = rq->options->networks.count > 0;
@@ -138,7 +160,9 @@ static int lxc_hook_run(const struct host_paths *env, struct lxc_hook_request *r
 	}
 
 	lock = cache_lock_container(env, rq->name, e);
-	r = lock < 0 ? lock : check_netns_name_conflict(env, rq->name, e);
+	if (lock < 0)
+		return lock;
+	r = check_netns_name_conflict(env, rq->name, e);
 	if (r < 0)
 		return r;
 	if (strcmp(rq->type, "post-stop") == 0)
@@ -151,7 +175,9 @@ static int lxc_hook_run(const struct host_paths *env, struct lxc_hook_request *r
 	/* An earlier run may have ended without its post-stop. */
 	r = container_detach_by_id(env, &store, rq->name, e);
 
-	return r < 0 ? r : lxc_hook_attach(env, &store, rq, e);
+	if (r < 0)
+		return r;
+	return lxc_hook_attach(env, &store, rq, e);
 }
 
 static int parse_ifprefix_option(const struct command_option *o, const char *text, struct err *e)
@@ -245,16 +271,22 @@ int command_lxc_config(const struct host_paths *env, struct command_line *line, 
 		"its config. Repeating it for the same name gives the same address.");
 	if (!name)
 		command_exit_usage(line, "--name is missing: the container's name in LXC");
-	if ((r = store_load(env, NULL, &store, e)) < 0 ||
-	    (r = store_find_network(&store, line->argv[0], &net, e)) < 0)
+	r = store_load(env, NULL, &store, e);
+	if (r < 0)
+		return r;
+	r = store_find_network(&store, line->argv[0], &net, e);
+	if (r < 0)
 		return r;
 	lock = cache_lock_container(env, name, e);
 	if (lock < 0)
 		return lock;
 	if (release)
 		return ip_reservation_release(env, net, name, e);
-	if ((r = network_precreate_bridge(env, net, e)) < 0 ||
-	    (r = ip_reservation_create(env, net, name, &spec, &ips, &n, e)) < 0)
+	r = network_precreate_bridge(env, net, e);
+	if (r < 0)
+		return r;
+	r = ip_reservation_create(env, net, name, &spec, &ips, &n, e);
+	if (r < 0)
 		return r;
 
 	printf("# network %s, reserved for %s\n", net->name, name);

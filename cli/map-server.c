@@ -246,8 +246,9 @@ static void dispatch_http_request(const struct host_paths *env, const struct map
 		    (!route->print && rq.n_args != route->n_args))
 			continue;
 		print_http_headers("200 OK", "application/json", "");
-		return route->print ? route->print(env, &rq)
-				    : exec_command_for_http_route(env, route, rq.args);
+		if (route->print)
+			return route->print(env, &rq);
+		return exec_command_for_http_route(env, route, rq.args);
 	}
 	send_http_error("404 Not Found", "There is no such page.");
 }
@@ -290,7 +291,10 @@ static int run_accept_loop(const struct host_paths *env, const struct map_key *k
 			return -errno;
 		while (waitpid(-1, NULL, children < MAX_CHILDREN ? WNOHANG : 0) > 0)
 			children--;
-		pid = client < 0 ? -1 : fork();
+		if (client < 0)
+			pid = -1;
+		else
+			pid = fork();
 		if (pid == 0) {
 			close(fd);
 			handle_http_connection(env, key, client);

@@ -64,8 +64,11 @@ static int list_dns_names(const struct host_paths *env, const char *network, jso
 	int n, r = 0;
 
 	if (network) {
-		if ((r = store_load(env, NULL, &store, e)) < 0 ||
-		    (r = store_find_network(&store, network, &net, e)) < 0)
+		r = store_load(env, NULL, &store, e);
+		if (r < 0)
+			return r;
+		r = store_find_network(&store, network, &net, e);
+		if (r < 0)
 			return r;
 		return add_dns_name_rows(rows, net->name, e);
 	}

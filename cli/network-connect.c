@@ -79,8 +79,11 @@ static int connect_container(const struct host_paths *env, const struct store *s
 	struct container c;
 	int r = container_find(env, &query, &found, e);
 
-	if (r < 0)
-		return r == -ENOENT ? store_hint_not_a_container(store, ref, e) : r;
+	if (r < 0) {
+		if (r == -ENOENT)
+			return store_hint_not_a_container(store, ref, e);
+		return r;
+	}
 	if (!found.id)
 		return err_msg(e, ENOENT,
 			       "%s has no name in `ip netns`, and a container needs one: attach it "
@@ -90,7 +93,10 @@ static int connect_container(const struct host_paths *env, const struct store *s
 		return connect_through_dockerd(store, &found, spec, e);
 	container_prepare_attach(&found, &c);
 	lock = cache_lock_container(env, c.id, e);
-	r = lock < 0 ? lock : container_attach(env, store, &c, &request, &rows, e);
+	if (lock < 0)
+		r = lock;
+	else
+		r = container_attach(env, store, &c, &request, &rows, e);
 	if (r == 0)
 		engine_advice_warn_attached(store, &found, &networks, rows);
 
@@ -132,8 +138,11 @@ int command_network_connect(const struct host_paths *env, struct command_line *l
 	if (strcmp(priority, "0") != 0)
 		command_exit_usage(line, "--gw-priority must be 0: the network that was attached "
 					 "last has the default route");
-	if ((r = endpoint_spec_set_option(&spec, "name", line->argv[0], e)) < 0 ||
-	    (r = store_load(env, NULL, &store, e)) < 0)
+	r = endpoint_spec_set_option(&spec, "name", line->argv[0], e);
+	if (r < 0)
+		return r;
+	r = store_load(env, NULL, &store, e);
+	if (r < 0)
 		return r;
 
 	return connect_container(env, &store, line->argv[1], &spec, e);

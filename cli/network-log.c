@@ -290,9 +290,13 @@ static int print_new_entries(struct log_view *v, struct err *e)
 
 	allow_log_close(&v->log);
 	r = allow_log_open(v->network, &v->log);
+	if (r < 0) {
+		if (r == -ENOENT)
+			return 0;
+		return err_sys(e, -r, "read the log of network %s", v->network);
+	}
+	r = allow_log_read(&v->log, &entries, e);
 	if (r < 0)
-		return r == -ENOENT ? 0 : err_sys(e, -r, "read the log of network %s", v->network);
-	if ((r = allow_log_read(&v->log, &entries, e)) < 0)
 		return r;
 	keys = json_object();
 	for (size_t i = 0; i < entries.count; i++)
@@ -304,7 +308,9 @@ static int print_new_entries(struct log_view *v, struct err *e)
 	v->printed = keys;
 	warn_of_missing_connections(v);
 
-	return fflush(stdout) == 0 ? 1 : err_sys(e, errno, "write the log");
+	if (fflush(stdout) != 0)
+		return err_sys(e, errno, "write the log");
+	return 1;
 }
 
 static bool has_list(const struct network *net)
@@ -356,7 +362,8 @@ int command_network_log(const struct host_paths *env, struct command_line *line,
 		return err_msg(e, EACCES,
 			       "only root can read a network's log, which has the names that "
 			       "containers look up: use sudo");
-	if ((r = store_load(env, NULL, &s, e)) < 0)
+	r = store_load(env, NULL, &s, e);
+	if (r < 0)
 		return r;
 	found = store_find_network(&s, line->argv[0], &net, &lookup_error);
 	v.network = found == 0 ? net->name : line->argv[0];

@@ -161,12 +161,16 @@ int command_network_ls(const struct host_paths *env, struct command_line *line, 
 
 	command_parse_args(line, options, NULL,
 			   "List networks: heddle's own, and those of Podman, nerdctl and others.");
-	if ((r = filters_validate_for_ls(&filters, e)) < 0 ||
-	    (r = store_load(env, notice_warn_text, &s, e)) < 0)
+	r = filters_validate_for_ls(&filters, e);
+	if (r < 0)
+		return r;
+	r = store_load(env, notice_warn_text, &s, e);
+	if (r < 0)
 		return r;
 	if (filters_need_attachments(&filters)) {
 		heap_use_huge_pages();
-		if ((r = inventory_load_attachments(env, &s, &inventory, e)) < 0)
+		r = inventory_load_attachments(env, &s, &inventory, e);
+		if (r < 0)
 			return r;
 	}
 	for (size_t i = 0; i < s.n_networks; i++)

@@ -244,9 +244,14 @@ static int apply_saved_settings(const struct host_paths *env, const struct updat
 	verdict->is_requested = names_restriction(job);
 	verdict->changes_icc_except = network_update_names(&job->request, &job->net, CHANGE_OPTION,
 							   DRIVER_OPTION_ICC_EXCEPT);
-	if ((r = network_reconcile_update(env, job->net.name, verdict, report, e)) < 0 ||
-	    (r = store_load_skip_bridge_subnet(env, &s, e)) < 0 ||
-	    (r = store_find_network(&s, job->net.name, &net, e)) < 0)
+	r = network_reconcile_update(env, job->net.name, verdict, report, e);
+	if (r < 0)
+		return r;
+	r = store_load_skip_bridge_subnet(env, &s, e);
+	if (r < 0)
+		return r;
+	r = store_find_network(&s, job->net.name, &net, e);
+	if (r < 0)
 		return r;
 	if (is_draft_conf_dir(env))
 		return 0;
@@ -303,7 +308,9 @@ static void print_json(const struct update_job *job, const struct reconcile_repo
 
 static const char *format_value(const char *value)
 {
-	return !value ? "unset" : *value ? value : "\"\"";
+	if (!value)
+		return "unset";
+	return *value ? value : "\"\"";
 }
 
 /* The repairs are left out where they would only repeat the changes, once for each container. */
@@ -407,13 +414,23 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 	int r;
 
 	parse_update_options(line, &job, &fixed);
-	if ((r = store_load(env, notice_warn_text, &s, e)) < 0 ||
-	    (r = find_network(&s, line->argv[0], &net, e)) < 0 ||
-	    (r = update_check_owner(net, e)) < 0 || (r = check_fixed_flags(net, &fixed, e)) < 0)
+	r = store_load(env, notice_warn_text, &s, e);
+	if (r < 0)
+		return r;
+	r = find_network(&s, line->argv[0], &net, e);
+	if (r < 0)
+		return r;
+	r = update_check_owner(net, e);
+	if (r < 0)
+		return r;
+	r = check_fixed_flags(net, &fixed, e);
+	if (r < 0)
 		return r;
 	had_pending_edit = update_has_pending_edit(env, net);
-	r = is_managed_by_netd(net) ? update_save_cluster_network(env, &s, net, &job, e)
-				    : update_save_local_network(env, net->name, &job, e);
+	if (is_managed_by_netd(net))
+		r = update_save_cluster_network(env, &s, net, &job, e);
+	else
+		r = update_save_local_network(env, net->name, &job, e);
 	if (r < 0)
 		return r;
 

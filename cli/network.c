@@ -208,14 +208,16 @@ static int cmd_network_inspect(const struct host_paths *env, struct command_line
 	command_parse_args(
 		line, options, "NETWORK...",
 		"Show everything about networks: addresses, options, labels, containers.");
-	if ((r = store_load(env, notice_warn_text, &s, e)) < 0)
+	r = store_load(env, notice_warn_text, &s, e);
+	if (r < 0)
 		return r;
 	/* For several networks, load all attachments once. */
 	if (line->argc == 1)
 		(void)store_find_network(&s, line->argv[0], &net, NULL);
 	if (net && allow_refusals_need_all_attachments(net))
 		net = NULL;
-	if ((r = inventory_load_network(env, &s, net ? net->name : NULL, &inventory, e)) < 0)
+	r = inventory_load_network(env, &s, net ? net->name : NULL, &inventory, e);
+	if (r < 0)
 		return r;
 
 	for (int i = 0; i < line->argc; i++) {
@@ -412,14 +414,16 @@ static int cmd_network_prune(const struct host_paths *env, struct command_line *
 		line, options, NULL,
 		"Remove networks that were created with heddle network create and that no "
 		"container uses.");
-	if ((r = filters_validate_for_prune(&filters, e)) < 0)
+	r = filters_validate_for_prune(&filters, e);
+	if (r < 0)
 		return r;
 	if (!force &&
 	    !command_confirm("WARNING! This will remove all custom networks not used by at least "
 			     "one container.\nAre you sure you want to continue? [y/N] "))
 		return COMMAND_OK;
 	ask_engines_for_prune(&filters, &refs);
-	if ((r = network_remover_open(&remover, env, e)) < 0)
+	r = network_remover_open(&remover, env, e);
+	if (r < 0)
 		return r;
 
 	progress_bar_begin(&progress, "Removing networks", remover.store.n_networks);

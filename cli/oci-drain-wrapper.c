@@ -118,9 +118,11 @@ static bool has_drained_pods(void)
 static void undrain_pod(const struct host_paths *env, uint32_t pid)
 {
 	char path[PATH_MAX], netns[NETNS_NAME], pod_netns[NETNS_NAME];
-	AUTO_DIR DIR *dir = get_process_netns(pid, pod_netns) ? opendir(POD_DRAIN_DIR) : NULL;
+	AUTO_DIR DIR *dir = NULL;
 	const char *id;
 
+	if (get_process_netns(pid, pod_netns))
+		dir = opendir(POD_DRAIN_DIR);
 	while ((id = next_drained_pod(dir))) {
 		if (format_drain_marker_path(id, path) < 0 || !read_netns_symlink(path, netns) ||
 		    strcmp(netns, pod_netns) != 0)
@@ -167,9 +169,9 @@ static json_t *load_json_file(const char *path)
 	AUTO_FREE char *text = NULL;
 	size_t len;
 
-	return fd >= 0 && file_read(fd, RUNTIME_FILE_MAX, &text, &len) >= 0
-		       ? json_load_lenient(text, len, NULL)
-		       : NULL;
+	if (fd >= 0 && file_read(fd, RUNTIME_FILE_MAX, &text, &len) >= 0)
+		return json_load_lenient(text, len, NULL);
+	return NULL;
 }
 
 /* Docker keeps config.v2.json next to the mounted hostname file. NULL for other engines. */
@@ -209,9 +211,9 @@ static json_t *query_runtime_state(const char *name, const struct runtime_args *
 	command[args->command_index] = "state";
 	command[args->command_index + 1] = args->id;
 
-	return subprocess_run(command, "", &result, NULL) == 0 && result.status == 0
-		       ? json_load_lenient(result.output, strlen(result.output), NULL)
-		       : NULL;
+	if (subprocess_run(command, "", &result, NULL) == 0 && result.status == 0)
+		return json_load_lenient(result.output, strlen(result.output), NULL);
+	return NULL;
 }
 
 /* ---- kill and start -------------------------------------------------------- */
@@ -241,10 +243,12 @@ static void drain_before_kill(const char *name, const struct runtime_args *args,
 			    "of seconds from 0 to %d",
 			    args->id, wait, DRAIN_WAIT_MAX_S);
 	host_paths_init(&env);
-	if (wait_s > 0)
-		r = oci_is_pod_container(state.annotations)
-			    ? drain_pod(&env, state.pid, wait_s, &e)
-			    : service_drain_if_task(&env, args->id, wait_s, &e);
+	if (wait_s > 0) {
+		if (oci_is_pod_container(state.annotations))
+			r = drain_pod(&env, state.pid, wait_s, &e);
+		else
+			r = service_drain_if_task(&env, args->id, wait_s, &e);
+	}
 	if (r == -ETIMEDOUT)
 		notice_warn("%s", e.msg);
 }
@@ -252,10 +256,12 @@ static void drain_before_kill(const char *name, const struct runtime_args *args,
 static void undrain_before_start(const char *name, const struct runtime_args *args,
 				 char *const *argv)
 {
-	AUTO_JSON json_t *doc = has_drained_pods() ? query_runtime_state(name, args, argv) : NULL;
+	AUTO_JSON json_t *doc = NULL;
 	struct oci_state state;
 	struct host_paths env;
 
+	if (has_drained_pods())
+		doc = query_runtime_state(name, args, argv);
 	if (!doc || oci_state_parse(doc, &state, NULL) < 0 || state.pid == 0)
 		return;
 	host_paths_init(&env);

@@ -39,7 +39,9 @@ static int read_json_document(int fd, const char *what, json_t **ret, struct err
 		return err_sys(e, -r, "read %s", what);
 	r = jn_parse(text, len, ret, e);
 
-	return r < 0 ? err_wrap(e, r, "%s", what) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "%s", what);
+	return 0;
 }
 
 /* ---- the two hooks ------------------------------------------------------- */
@@ -62,14 +64,20 @@ static int oci_hook_attach(const struct host_paths *env, const struct store *sto
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return err_sys(e, errno, "open %s", path);
-	if ((r = read_json_document(fd, path, &config, e)) < 0 ||
-	    (r = oci_get_netns_path(state, config, netns, e)) <= 0)
+	r = read_json_document(fd, path, &config, e);
+	if (r < 0)
+		return r;
+	r = oci_get_netns_path(state, config, netns, e);
+	if (r <= 0)
 		return r;
 	c.netns = netns;
 	request.is_from_engine = request.is_from_hook = true;
 	/* IDs are unique, so existing attachments are from a run that missed its poststop. */
-	if ((r = container_detach_by_id(env, store, c.id, e)) < 0 ||
-	    (r = container_attach(env, store, &c, &request, NULL, e)) < 0)
+	r = container_detach_by_id(env, store, c.id, e);
+	if (r < 0)
+		return r;
+	r = container_attach(env, store, &c, &request, NULL, e);
+	if (r < 0)
 		return r;
 
 	root = json_string_value(json_object_get(json_object_get(config, "root"), "path"));
@@ -92,8 +100,11 @@ static int oci_hook_run(const struct host_paths *env, const char *network, struc
 	const char *name;
 	int r;
 
-	if ((r = read_json_document(STDIN_FILENO, "the state on stdin", &doc, e)) < 0 ||
-	    (r = oci_state_parse(doc, &state, e)) < 0)
+	r = read_json_document(STDIN_FILENO, "the state on stdin", &doc, e);
+	if (r < 0)
+		return r;
+	r = oci_state_parse(doc, &state, e);
+	if (r < 0)
 		return r;
 	name = state.id;
 	if (!state.stopped) {
@@ -113,10 +124,14 @@ static int oci_hook_run(const struct host_paths *env, const char *network, struc
 	lock = cache_lock_container(env, state.id, e);
 	if (lock < 0)
 		return lock;
-	r = state.stopped ? container_detach_by_id(env, &store, state.id, e)
-			  : oci_hook_attach(env, &store, network, &state, name, &options, e);
+	if (state.stopped)
+		r = container_detach_by_id(env, &store, state.id, e);
+	else
+		r = oci_hook_attach(env, &store, network, &state, name, &options, e);
 
-	return r < 0 ? err_wrap(e, r, "container %s", state.id) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "container %s", state.id);
+	return 0;
 }
 
 int command_oci_hook(const struct host_paths *env, struct command_line *line, struct err *e)

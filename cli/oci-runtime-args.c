@@ -66,7 +66,10 @@ bool oci_args_parse(int argc, char *const *argv, struct runtime_args *ret)
 		if (argv[i][0] != '-' && n < ARRAY_SIZE(words))
 			words[n++] = argv[i];
 	ret->id = words[0];
-	ret->signal = starts ? 0 : parse_signal_name(words[1]);
+	if (starts)
+		ret->signal = 0;
+	else
+		ret->signal = parse_signal_name(words[1]);
 
 	return ret->id && ret->signal >= 0;
 }

@@ -93,7 +93,8 @@ int command_docker_join(const struct host_paths *env, struct command_line *line,
 		return r;
 	name = json_text(doc, "name");
 	scope = json_text(doc, "scope");
-	if ((r = cni_validate_id(name, "the network's name from netd", CNI_E_CONFIG, e)) < 0)
+	r = cni_validate_id(name, "the network's name from netd", CNI_E_CONFIG, e);
+	if (r < 0)
 		return r;
 	if (strcmp(scope, "swarm") != 0)
 		return err_msg(e, EINVAL,

@@ -64,7 +64,11 @@ static int refuse_if_containers_attached(const struct store *s,
 	const char *user = NULL;
 	int r;
 
-	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 || (r = link_list_all(route, &all, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &route, e);
+	if (r < 0)
+		return r;
+	r = link_list_all(route, &all, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < all.count; i++)
 		if (is_attachment_veth(&all.list[i]))
@@ -75,12 +79,13 @@ static int refuse_if_containers_attached(const struct store *s,
 		    depends_on_heddle(s, inventory->endpoints[i]))
 			user = inventory->endpoints[i]->name;
 
-	return user ? err_msg(e, EBUSY,
-			      "cannot restore the host's settings: %s is still attached to a "
-			      "network; "
-			      "stop or detach the containers that heddle ps lists",
-			      user)
-		    : 0;
+	if (user)
+		return err_msg(e, EBUSY,
+			       "cannot restore the host's settings: %s is still attached to a "
+			       "network; "
+			       "stop or detach the containers that heddle ps lists",
+			       user);
+	return 0;
 }
 
 /* The bridges in the configs of other engines are not heddle's to delete. */
@@ -106,8 +111,10 @@ static int remove_mark_accept_rules(struct err *e)
 	uint32_t mark;
 	int r;
 
-	if ((r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0 ||
-	    (r = ruleset_get_mark(nft, 0, &mark, e)) < 0)
+	r = nl_open(NETLINK_NETFILTER, &nft, e);
+	if (r >= 0)
+		r = ruleset_get_mark(nft, 0, &mark, e);
+	if (r < 0)
 		return r == -EPROTONOSUPPORT ? 0 : r;
 	for (size_t f = 0; f < ARRAY_SIZE(families); f++)
 		for (size_t i = 0; i < ARRAY_SIZE(chains); i++) {
@@ -125,10 +132,17 @@ static int detach_all_fastpath_programs(struct err *e)
 	AUTO(nl_closep) struct nl *route = NULL;
 	int r;
 
-	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 || (r = link_list_all(route, &all, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &route, e);
+	if (r < 0)
 		return r;
-	if ((r = fastpath_tc_reconcile(route, &all, &(struct fastpath_tc_request){ 0 }, e)) < 0 ||
-	    (r = host_setting_restore(SETTING_TCP_IGNORE_INVALID_RST, e)) < 0)
+	r = link_list_all(route, &all, e);
+	if (r < 0)
+		return r;
+	r = fastpath_tc_reconcile(route, &all, &(struct fastpath_tc_request){ 0 }, e);
+	if (r < 0)
+		return r;
+	r = host_setting_restore(SETTING_TCP_IGNORE_INVALID_RST, e);
+	if (r < 0)
 		return r;
 
 	return host_setting_restore(SETTING_TCP_BE_LIBERAL, e);
@@ -140,13 +154,14 @@ static int check_route_localnet_off(struct err *e)
 	char ifname[IFNAMSIZ];
 	int r = localnet_find_enabled_link(ifname, e);
 
-	return r <= 0 ? r
-		      : err_msg(e, EBUSY,
-				"route_localnet stays on for %s, because its previous value is not "
-				"known; the nftables table inet heddle must stay to protect "
-				"127.0.0.0/8; to turn it off: sysctl -w "
-				"net/ipv4/conf/%s/route_localnet=0",
-				ifname, ifname);
+	if (r > 0)
+		return err_msg(e, EBUSY,
+			       "route_localnet stays on for %s, because its previous value is not "
+			       "known; the nftables table inet heddle must stay to protect "
+			       "127.0.0.0/8; to turn it off: sysctl -w "
+			       "net/ipv4/conf/%s/route_localnet=0",
+			       ifname, ifname);
+	return r;
 }
 
 /* Runs every step, even after a failure. */
@@ -180,10 +195,17 @@ int command_restore_host(const struct host_paths *env, struct command_line *line
 		"Undo heddle's changes to a host that has no container left: delete its networks' "
 		"bridges and its rules in iptables, restore sysctls, and turn forwarding off "
 		"unless another program has asked for it. The networks' files stay.");
-	if ((r = store_load(env, NULL, &store, e)) < 0 ||
-	    (r = inventory_load_attachments(env, &store, &inventory, e)) < 0 ||
-	    (r = refuse_if_containers_attached(&store, &inventory, e)) < 0 ||
-	    (r = restore_host_settings(&store, e)) < 0)
+	r = store_load(env, NULL, &store, e);
+	if (r < 0)
+		return r;
+	r = inventory_load_attachments(env, &store, &inventory, e);
+	if (r < 0)
+		return r;
+	r = refuse_if_containers_attached(&store, &inventory, e);
+	if (r < 0)
+		return r;
+	r = restore_host_settings(&store, e);
+	if (r < 0)
 		return r;
 	if (line->json)
 		puts("{}");

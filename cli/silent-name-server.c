@@ -51,8 +51,10 @@ find_unanswered_client(const struct host_paths *env, const struct store *store,
 		entry = zone_find_entry(&zone, NAMES_CONTAINER, inventory_get_engine_id(ep),
 					&(size_t){ 0 });
 		if (!entry || !entry->names[0] || !ep->entry ||
-		    !reconcile_can_repair_attachment(ep->entry) ||
-		    (netns = netns_open(ep->netns, NULL)) < 0)
+		    !reconcile_can_repair_attachment(ep->entry))
+			continue;
+		netns = netns_open(ep->netns, NULL);
+		if (netns < 0)
 			continue;
 		if (why_query_own_name(netns, entry, &server) >= 0)
 			return NULL;
@@ -122,8 +124,10 @@ int silent_name_server_restart(const struct host_paths *env, struct reconcile_re
 	int r;
 
 	if (!helper_is_running(NAMES_SERVER_LOCK) || store_load(env, NULL, &store, NULL) < 0 ||
-	    inventory_load_attachments(env, &store, &inventory, NULL) < 0 ||
-	    !(client = find_unanswered_client(env, &store, &inventory)))
+	    inventory_load_attachments(env, &store, &inventory, NULL) < 0)
+		return 0;
+	client = find_unanswered_client(env, &store, &inventory);
+	if (!client)
 		return 0;
 	if (report->mode == REPAIR_DRY_RUN)
 		return reconcile_add_report_row(report->repaired, client->entry, silent, e);

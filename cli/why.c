@@ -107,9 +107,13 @@ static void diagnose_round_robin_addresses(struct why *w)
 	for (size_t i = 0; w->server.is_container && w->is_from_dns && i < w->n_other_ips; i++) {
 		const struct inventory_container *first, *other;
 
-		if (w->other_ips[i].family != w->ip.family ||
-		    !(other = inventory_get_container_by_ip(w, &w->other_ips[i])) ||
-		    !(first = inventory_get_container(w, w->server.name)) || first == other)
+		if (w->other_ips[i].family != w->ip.family)
+			continue;
+		other = inventory_get_container_by_ip(w, &w->other_ips[i]);
+		if (!other)
+			continue;
+		first = inventory_get_container(w, w->server.name);
+		if (!first || first == other)
 			continue;
 		diagnose_alternate_address(w, &w->other_ips[i], &next);
 		if (next.outcome == WHY_FAULT) {
@@ -216,7 +220,9 @@ static int delegate_why_to_heddle_users(const struct why *w, bool json, struct e
 			      json_pack("{s:s, s:s}", "id", w->client_arg, "target", w->target_arg),
 			      -1, &answer, e);
 
-	return r < 0 ? r : verdict_print(answer, json);
+	if (r < 0)
+		return r;
+	return verdict_print(answer, json);
 }
 
 static bool podman_unshare_works(const char *option)
@@ -240,8 +246,10 @@ static void reexec_in_rootless_podman(void)
 	static char program[PATH_MAX];
 	size_t n = 3, len;
 
-	if (!podman_unshare_works(words[2]) && !podman_unshare_works(words[2] = "--"))
-		return;
+	if (!podman_unshare_works(words[2])) {
+		if (!podman_unshare_works(words[2] = "--"))
+			return;
+	}
 	if (fd < 0 || file_read(fd, MAX_CMDLINE_BYTES, &line, &len) < 0 ||
 	    readlink("/proc/self/exe", program, sizeof(program) - 1) < 0)
 		return;
@@ -286,12 +294,17 @@ int command_why_diagnose(const struct host_paths *env, struct command_line *line
 	w.client_arg = line->argc == 1 ? NULL : line->argv[0];
 	w.target_arg = line->argv[line->argc - 1];
 	w.verbose = verbose && !line->json;
-	if (users_daemon_is_needed(env) &&
-	    (status = delegate_why_to_heddle_users(&w, line->json, &refusal)) >= 0)
-		return status;
+	if (users_daemon_is_needed(env)) {
+		status = delegate_why_to_heddle_users(&w, line->json, &refusal);
+		if (status >= 0)
+			return status;
+	}
 	if (geteuid() != 0)
 		reexec_in_rootless_podman();
-	r = why_client_is_pod(&w) ? why_query_pod_agent(&w, e) : why_parse_query(&w, e);
+	if (why_client_is_pod(&w))
+		r = why_query_pod_agent(&w, e);
+	else
+		r = why_parse_query(&w, e);
 	if (r < 0)
 		return command_error(r == -EACCES && *refusal.msg ? &refusal : e);
 	if (w.outcome == WHY_UNDECIDED)

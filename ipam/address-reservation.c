@@ -40,7 +40,9 @@ static int open_lease_store(const struct network *net, struct lease_store *s, st
 				 LEASE_LOCK_MS, e);
 
 	/* Loading the index restores deleted leases of running containers. */
-	return r < 0 ? r : lease_load_index(s, e);
+	if (r < 0)
+		return r;
+	return lease_load_index(s, e);
 }
 
 /* ---- cluster networks ------------------------------------------------------ */
@@ -72,8 +74,11 @@ int reservation_add(const struct network *net, const struct ip_addr *ip, struct 
 
 	if (net->scope == NETWORK_SWARM)
 		return call_netd_for_address("address.take", net, "ip", ip_json(ip), NULL, e);
-	if ((r = init_placeholder_owner(ip, &o, e)) < 0 || (r = open_lease_store(net, &s, e)) < 0 ||
-	    lease_check_owner(&s, &o, ip, NULL) != LEASE_OTHER)
+	r = init_placeholder_owner(ip, &o, e);
+	if (r < 0)
+		return r;
+	r = open_lease_store(net, &s, e);
+	if (r < 0 || lease_check_owner(&s, &o, ip, NULL) != LEASE_OTHER)
 		return r;
 	r = lease_create(&s, &o, ip, e);
 	if (r == -EEXIST) {
@@ -140,23 +145,37 @@ int reservation_add_lowest(const struct network *net, const struct ip_net *subne
 	n_used = r = net->has_adopted_bridge
 			     ? lan_bridge_list_used_addresses(net->link, &skip, &n_forbidden, e)
 			     : 0;
-	if (r < 0 || (r = host_local_read_ranges(&ipam, &conf, e)) < 0 ||
-	    (r = open_lease_store(net, &s, e)) < 0)
+	if (r < 0)
+		return r;
+	r = host_local_read_ranges(&ipam, &conf, e);
+	if (r < 0)
+		return r;
+	r = open_lease_store(net, &s, e);
+	if (r < 0)
 		return r;
 	n_skip = (size_t)n_used;
 	lease_list_append(&skip, &n_skip, avoid, n_avoid);
 	set = find_lowest_unleased_address(&s, &conf, subnet, skip, n_skip, &ip, e);
 	/* This reads every lease.  Loading the index has already removed those of an earlier boot. */
-	if (set == -ENOSPC && (set = lease_remove_stale(&s, e)) == 0)
-		set = find_lowest_unleased_address(&s, &conf, subnet, skip, n_skip, &ip, e);
+	if (set == -ENOSPC) {
+		set = lease_remove_stale(&s, e);
+		if (set == 0)
+			set = find_lowest_unleased_address(&s, &conf, subnet, skip, n_skip, &ip, e);
+	}
 	if (set == -ENOSPC)
 		set = find_lowest_unleased_address(&s, &conf, subnet, skip, (size_t)n_used, &ip, e);
 	if (set == -ENOSPC)
 		set = find_lowest_unleased_address(&s, &conf, subnet, skip, n_forbidden, &ip, e);
-	if (set < 0)
-		return set == -ENOSPC ? err_msg(e, ENOSPC, "no available addresses on this pool")
-				      : set;
-	if ((r = init_placeholder_owner(&ip, &o, e)) < 0 || (r = lease_create(&s, &o, &ip, e)) < 0)
+	if (set < 0) {
+		if (set == -ENOSPC)
+			return err_msg(e, ENOSPC, "no available addresses on this pool");
+		return set;
+	}
+	r = init_placeholder_owner(&ip, &o, e);
+	if (r < 0)
+		return r;
+	r = lease_create(&s, &o, &ip, e);
+	if (r < 0)
 		return r;
 	/* The round robin skips this address, so that it is still free after a restart. */
 	last = lease_get_last_reserved(&s, (size_t)set);

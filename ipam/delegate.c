@@ -52,12 +52,17 @@ bool ipam_needs_interface(const struct cni_request *rq)
 static const struct cni_plugin *find_builtin_ipam(const char *type, const char *path)
 {
 	const char *name = type + (strncmp(type, "heddle-", 7) == 0 ? 7 : 0);
-	const struct cni_plugin *builtin = strcmp(name, host_local_plugin.name) == 0
-						   ? &host_local_plugin
-					   : strcmp(name, static_plugin.name) == 0 ? &static_plugin
-										   : NULL;
-	AUTO_FD int fd = builtin ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	const struct cni_plugin *builtin;
+	AUTO_FD int fd = -1;
 
+	if (strcmp(name, host_local_plugin.name) == 0)
+		builtin = &host_local_plugin;
+	else if (strcmp(name, static_plugin.name) == 0)
+		builtin = &static_plugin;
+	else
+		builtin = NULL;
+	if (builtin)
+		fd = open(path, O_RDONLY | O_CLOEXEC);
 	return fd >= 0 && build_id_matches_plugin(fd, name) ? builtin : NULL;
 }
 
@@ -73,8 +78,11 @@ static int find_ipam_delegate(const struct cni_request *rq, struct ipam *ret, st
 
 	if (!ipam_configured(rq))
 		return 0;
-	if (jn_get(&rq->conf, "ipam", &ipam) && (r = jn_object(&ipam, e)) < 0)
-		return r;
+	if (jn_get(&rq->conf, "ipam", &ipam)) {
+		r = jn_object(&ipam, e);
+		if (r < 0)
+			return r;
+	}
 	if (!ipam_get_type(rq, &ipam, &type))
 		return jn_error(&rq->conf, e, "ipam.type is missing");
 	r = jn_str(&type, &ret->type, e);
@@ -135,9 +143,15 @@ int ipam_add(const struct cni_request *rq, struct cni_result *res, int iface, st
 
 	if (r <= 0)
 		return r;
-	r = ipam.builtin ? ipam.builtin->add(rq, res, e) : exec_ipam_add(&ipam, rq, res, e);
-	if (r < 0)
-		return ipam.builtin ? err_wrap(e, r, "%s", ipam.type) : r;
+	if (ipam.builtin)
+		r = ipam.builtin->add(rq, res, e);
+	else
+		r = exec_ipam_add(&ipam, rq, res, e);
+	if (r < 0) {
+		if (ipam.builtin)
+			return err_wrap(e, r, "%s", ipam.type);
+		return r;
+	}
 	if (res->n_ips == 0) {
 		(void)ipam_del(rq, NULL);
 		return err_cni(e, CNI_E_CONFIG, "ipam: the IPAM plugin returned no address");
@@ -165,14 +179,21 @@ static int run_ipam_command(const struct cni_request *rq, enum cni_command comma
 	}
 	if (!ipam.builtin)
 		return exec_delegate(rq, ipam.path, ipam.type, command, NULL, NULL, e);
-	handler = command == CNI_DEL	  ? ipam.builtin->del
-		  : command == CNI_CHECK  ? ipam.builtin->check
-		  : command == CNI_GC	  ? ipam.builtin->gc
-		  : command == CNI_STATUS ? ipam.builtin->status
-					  : ipam.builtin->repair;
+	if (command == CNI_DEL)
+		handler = ipam.builtin->del;
+	else if (command == CNI_CHECK)
+		handler = ipam.builtin->check;
+	else if (command == CNI_GC)
+		handler = ipam.builtin->gc;
+	else if (command == CNI_STATUS)
+		handler = ipam.builtin->status;
+	else
+		handler = ipam.builtin->repair;
 	r = handler ? handler(rq, e) : 0;
 
-	return r < 0 ? err_wrap(e, r, "%s", ipam.type) : r;
+	if (r < 0)
+		return err_wrap(e, r, "%s", ipam.type);
+	return r;
 }
 
 int ipam_del(const struct cni_request *rq, struct err *e)
@@ -185,9 +206,11 @@ int ipam_del_former_leases(const struct cni_request *rq, struct err *e)
 	struct cni_request defaults = *rq;
 	struct jnode ipam, type;
 	const char *name = ipam_get_type(rq, &ipam, &type) ? json_string_value(type.json) : NULL;
-	int r = name && strstr(name, host_local_plugin.name) ? 0 : host_local_plugin.del(rq, e);
+	int r = 0;
 	struct err next = { 0 };
 
+	if (!name || !strstr(name, host_local_plugin.name))
+		r = host_local_plugin.del(rq, e);
 	/* Without a config, host-local uses its default directory. */
 	defaults.conf = (struct jnode){ .json = NULL };
 	if (strcmp(host_local_data_dir(rq), host_local_data_dir(&defaults)) != 0)
@@ -215,5 +238,7 @@ int ipam_status(const struct cni_request *rq, struct err *e)
 
 int ipam_repair(const struct cni_request *rq, struct err *e)
 {
-	return ipam_check(rq, NULL) < 0 ? run_ipam_command(rq, CNI_REPAIR, e) : 0;
+	if (ipam_check(rq, NULL) < 0)
+		return run_ipam_command(rq, CNI_REPAIR, e);
+	return 0;
 }

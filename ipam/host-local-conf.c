@@ -23,13 +23,18 @@ const char *host_local_data_dir(const struct cni_request *rq)
 static int parse_range_sets(const struct jnode *n, bool legacy, struct host_local_conf *conf,
 			    struct err *e)
 {
-	int r = legacy ? 0 : jn_array(n, e);
+	int r = 0;
 
+	if (!legacy)
+		r = jn_array(n, e);
 	for (size_t i = 0; r == 0 && i < (legacy ? 1 : jn_count(n)); i++) {
 		const struct jnode set = legacy ? *n : jn_item(n, i);
 
-		if (!legacy && (r = jn_array(&set, e)) < 0)
-			break;
+		if (!legacy) {
+			r = jn_array(&set, e);
+			if (r < 0)
+				break;
+		}
 		conf->sets = xreallocarray(conf->sets, conf->n_sets + 1, sizeof(*conf->sets));
 		r = range_set_parse_config(&set, &conf->sets[conf->n_sets], e);
 		conf->n_sets += r == 0;
@@ -69,8 +74,10 @@ static int validate_range_sets(const struct cni_request *rq, const struct host_l
 int host_local_read_ranges(const struct jnode *ipam, struct host_local_conf *conf, struct err *e)
 {
 	struct jnode n;
-	int r = jn_get(ipam, "subnet", &n) ? parse_range_sets(ipam, true, conf, e) : 0;
+	int r = 0;
 
+	if (jn_get(ipam, "subnet", &n))
+		r = parse_range_sets(ipam, true, conf, e);
 	if (r == 0 && jn_get(ipam, "ranges", &n))
 		r = parse_range_sets(&n, false, conf, e);
 	if (r == 0 && conf->n_sets == 0)
@@ -103,7 +110,10 @@ int host_local_conf_read(const struct cni_request *rq, struct host_local_conf *r
 		r = parse_range_sets(&sets, false, &conf, e);
 	if (r == 0)
 		r = host_local_read_ranges(&ipam, &conf, e);
-	if (r < 0 || (r = validate_range_sets(rq, &conf, e)) < 0)
+	if (r < 0)
+		return r;
+	r = validate_range_sets(rq, &conf, e);
+	if (r < 0)
 		return r;
 	if (!conf.data_dir || !*conf.data_dir)
 		conf.data_dir = DEFAULT_LEASE_DIR;
@@ -119,8 +129,13 @@ int host_local_conf_read(const struct cni_request *rq, struct host_local_conf *r
 	if (r == 0)
 		r = requested_ips_from_env(&args, false, &conf.requested, e);
 	cni_args_clear(&args);
-	if (r < 0 || (r = requested_ips_from_args(rq, false, &conf.requested, e)) < 0 ||
-	    (r = requested_ips_from_runtime(rq, false, &conf.requested, e)) < 0)
+	if (r < 0)
+		return r;
+	r = requested_ips_from_args(rq, false, &conf.requested, e);
+	if (r < 0)
+		return r;
+	r = requested_ips_from_runtime(rq, false, &conf.requested, e);
+	if (r < 0)
 		return r;
 	*ret = conf;
 	conf = (struct host_local_conf){ 0 };

@@ -297,9 +297,11 @@ int lease_release(struct lease_store *s, const struct lease_owner *o, const stru
 
 	if (r < 0 || r == LEASE_OTHER)
 		return r < 0 ? r : 0;
-	if (unlinkat(s->dir, ip_str(ip, name), 0) < 0)
-		return errno == ENOENT ? 0
-				       : err_sys(e, errno, "remove the lease %s/%s", s->path, name);
+	if (unlinkat(s->dir, ip_str(ip, name), 0) < 0) {
+		if (errno != ENOENT)
+			return err_sys(e, errno, "remove the lease %s/%s", s->path, name);
+		return 0;
+	}
 	lease_index_remove(&s->index, ip);
 
 	return 1;
@@ -667,7 +669,10 @@ struct ip_addr lease_get_last_reserved(struct lease_store *s, size_t set)
 	if (s->last_ip_fd < 0 && errno != ENOENT) /* read-only: let the lease report the error */
 		s->last_ip_fd = openat(s->dir, name, O_RDONLY | O_CLOEXEC);
 	s->last_ip_set = set;
-	len = s->last_ip_fd < 0 ? -1 : read(s->last_ip_fd, text, sizeof(text) - 1);
+	if (s->last_ip_fd < 0)
+		len = -1;
+	else
+		len = read(s->last_ip_fd, text, sizeof(text) - 1);
 	if (len < 0)
 		return ip;
 	s->last_ip_len = (size_t)len;

@@ -68,16 +68,22 @@ int range_set_check_requested_ip(const struct range_set *set, const struct ip_ad
 	const char *what;
 
 	assert(range);
-	what = ip_net_is_network(&range->subnet, ip)	 ? "the network address"
-	       : ip_net_is_broadcast(&range->subnet, ip) ? "the broadcast address"
-	       : ip_equal(&range->gateway, ip)		 ? "the gateway"
-	       : range_set_is_reserved(set, ip)		 ? "excluded"
-							 : NULL;
+	if (ip_net_is_network(&range->subnet, ip))
+		what = "the network address";
+	else if (ip_net_is_broadcast(&range->subnet, ip))
+		what = "the broadcast address";
+	else if (ip_equal(&range->gateway, ip))
+		what = "the gateway";
+	else if (range_set_is_reserved(set, ip))
+		what = "excluded";
+	else
+		what = NULL;
 
-	return !what ? 0
-		     : err_cni(e, CNI_E_CONFIG,
+	if (what)
+		return err_cni(e, CNI_E_CONFIG,
 			       "requested address %s is %s in subnet %s; ask for another one",
 			       ip_str(ip, text), what, ip_net_str(&range->subnet, subnet));
+	return 0;
 }
 
 static const struct range *range_find_dynamic(const struct range_set *set, const struct ip_addr *ip)
@@ -288,12 +294,13 @@ static int parse_ip_range_key(const struct jnode *n, void *conf, struct err *e)
 
 	if (text && !*text)
 		return 0;
-	if (text && strchr(text, '-'))
-		return range_parse_ip_range(text, &range->pool_first, &range->pool_last)
-			       ? 0
-			       : jn_error(n, e,
-					  "must be FIRST-LAST: two addresses of one family, in "
-					  "ascending order");
+	if (text && strchr(text, '-')) {
+		if (!range_parse_ip_range(text, &range->pool_first, &range->pool_last))
+			return jn_error(n, e,
+					"must be FIRST-LAST: two addresses of one family, in "
+					"ascending order");
+		return 0;
+	}
 	r = jn_ip_net(n, &net, e);
 	if (r < 0)
 		return r;
@@ -318,10 +325,10 @@ static int require_ip_in_subnet(const struct range *range, const struct ip_addr 
 {
 	char text[IP_STRLEN], subnet[IP_NET_STRLEN];
 
-	return ip_net_contains(&range->subnet, ip)
-		       ? 0
-		       : jn_error(n, e, "%s is not in %s", ip_str(ip, text),
-				  ip_net_str(&range->subnet, subnet));
+	if (!ip_net_contains(&range->subnet, ip))
+		return jn_error(n, e, "%s is not in %s", ip_str(ip, text),
+				ip_net_str(&range->subnet, subnet));
+	return 0;
 }
 
 static int parse_ipam_range(const struct jnode *obj, struct range *ret, struct err *e)
@@ -359,10 +366,17 @@ static int parse_ipam_range(const struct jnode *obj, struct range *ret, struct e
 		range.start = ip_net_first_host(&range.subnet);
 	if (!ip_is_set(&range.end))
 		range.end = ip_net_last(&range.subnet);
-	if ((r = reject_host_bits(&range.subnet, &subnet, e)) < 0 ||
-	    (r = require_ip_in_subnet(&range, &range.gateway, &gateway, e)) < 0 ||
-	    (r = require_ip_in_subnet(&range, &range.start, &start, e)) < 0 ||
-	    (r = require_ip_in_subnet(&range, &range.end, &end, e)) < 0)
+	r = reject_host_bits(&range.subnet, &subnet, e);
+	if (r < 0)
+		return r;
+	r = require_ip_in_subnet(&range, &range.gateway, &gateway, e);
+	if (r < 0)
+		return r;
+	r = require_ip_in_subnet(&range, &range.start, &start, e);
+	if (r < 0)
+		return r;
+	r = require_ip_in_subnet(&range, &range.end, &end, e);
+	if (r < 0)
 		return r;
 	if (ip_cmp(&range.start, &range.end) > 0)
 		return jn_error(&end, e, "%s is before the start of the range, %s",
@@ -481,8 +495,10 @@ static int add_range_to_set(struct range_set *set, struct range_capacity *capaci
 	r = jn_array(&list, e);
 	for (size_t i = 0; r == 0 && i < jn_count(&list); i++) {
 		item = jn_item(&list, i);
-		if ((r = jn_ip(&item, &ip, e)) == 0 &&
-		    (r = require_ip_in_subnet(&range, &ip, &item, e)) == 0)
+		r = jn_ip(&item, &ip, e);
+		if (r == 0)
+			r = require_ip_in_subnet(&range, &ip, &item, e);
+		if (r == 0)
 			add_reserved_address(set, capacity, &ip);
 	}
 
@@ -494,8 +510,12 @@ int range_set_parse_config(const struct jnode *n, struct range_set *ret, struct 
 	AUTO(range_set_clear) struct range_set set = { 0 };
 	struct range_capacity capacity = { 0 };
 	size_t n_reserved = 0;
-	int r = json_is_object(n->json) ? add_range_to_set(&set, &capacity, n, e) : jn_array(n, e);
+	int r;
 
+	if (json_is_object(n->json))
+		r = add_range_to_set(&set, &capacity, n, e);
+	else
+		r = jn_array(n, e);
 	if (r == 0 && jn_count(n) > RANGES_MAX)
 		return jn_error(n, e,
 				"a range set may have at most %d ranges, but this one has %zu",
@@ -509,8 +529,11 @@ int range_set_parse_config(const struct jnode *n, struct range_set *ret, struct 
 		return r;
 	if (set.n_ranges == 0)
 		return jn_error(n, e, "a range set needs at least one range");
-	if (set.n_ranges > 1 && (r = reject_overlapping_ranges(&set, n, e)) < 0)
-		return r;
+	if (set.n_ranges > 1) {
+		r = reject_overlapping_ranges(&set, n, e);
+		if (r < 0)
+			return r;
+	}
 
 	/* Sort and deduplicate the reserved addresses. */
 	qsort(set.reserved, set.n_reserved, sizeof(*set.reserved), range_compare_addresses);

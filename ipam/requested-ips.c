@@ -96,9 +96,9 @@ int requested_ips_from_args(const struct cni_request *rq, bool need_len, struct 
 {
 	struct jnode parents[2], ips;
 
-	return cni_get_config_arg(rq, "ips", parents, &ips)
-		       ? parse_requested_ip_list(&ips, need_len, list, e)
-		       : 0;
+	if (!cni_get_config_arg(rq, "ips", parents, &ips))
+		return 0;
+	return parse_requested_ip_list(&ips, need_len, list, e);
 }
 
 int requested_ips_from_runtime(const struct cni_request *rq, bool need_len, struct requested *list,
@@ -106,9 +106,9 @@ int requested_ips_from_runtime(const struct cni_request *rq, bool need_len, stru
 {
 	struct jnode parent, ips;
 
-	return cni_get_runtime_config(rq, "ips", &parent, &ips)
-		       ? parse_requested_ip_list(&ips, need_len, list, e)
-		       : 0;
+	if (!cni_get_runtime_config(rq, "ips", &parent, &ips))
+		return 0;
+	return parse_requested_ip_list(&ips, need_len, list, e);
 }
 
 int requested_ips_check_cni_version(const struct cni_request *rq, size_t n_ipv4, size_t n_ipv6,

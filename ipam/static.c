@@ -52,8 +52,11 @@ static int add_addresses_from_cni_args(const struct cni_request *rq, struct requ
 	char *save = NULL;
 	int r;
 
-	if ((r = cni_args_parse(rq->args, &args, e)) < 0 ||
-	    (r = requested_ips_from_env(&args, true, list, e)) < 0)
+	r = cni_args_parse(rq->args, &args, e);
+	if (r < 0)
+		return r;
+	r = requested_ips_from_env(&args, true, list, e);
+	if (r < 0)
 		return r;
 
 	/* Each gateway applies to the addresses whose subnet contains it. */
@@ -100,10 +103,17 @@ static int static_read_addresses(const struct cni_request *rq, struct requested 
 	size_t n_ipv4 = 0;
 	int r;
 
-	if ((r = parse_configured_addresses(rq, list, e)) < 0 ||
-	    (r = add_addresses_from_cni_args(rq, list, e)) < 0 ||
-	    (r = override_static_addresses(requested_ips_from_args, rq, list, e)) < 0 ||
-	    (r = override_static_addresses(requested_ips_from_runtime, rq, list, e)) < 0)
+	r = parse_configured_addresses(rq, list, e);
+	if (r < 0)
+		return r;
+	r = add_addresses_from_cni_args(rq, list, e);
+	if (r < 0)
+		return r;
+	r = override_static_addresses(requested_ips_from_args, rq, list, e);
+	if (r < 0)
+		return r;
+	r = override_static_addresses(requested_ips_from_runtime, rq, list, e);
+	if (r < 0)
 		return r;
 
 	for (size_t i = 0; i < list->count; i++)

@@ -241,20 +241,30 @@ int subnet_pools_init(struct pools *ret, struct err *e)
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO_FREE char *text = NULL;
 	size_t len;
-	int r = fd < 0 ? -errno : file_read(fd, POOL_FILE_SIZE, &text, &len);
+	int r;
 
+	if (fd < 0)
+		r = -errno;
+	else
+		r = file_read(fd, POOL_FILE_SIZE, &text, &len);
 	if (r < 0 && r != -ENOENT)
 		return err_sys(e, -r, "read %s", POOLS_FILE);
 	if (r == 0 && text_normalize(&text, &len) < 0)
 		return err_msg(e, EINVAL, "%s is malformed UTF-16: save it as UTF-8", POOLS_FILE);
-	if (r == 0 && (r = subnet_pools_parse(&p, text, POOLS_FILE, e)) < 0)
-		return r;
+	if (r == 0) {
+		r = subnet_pools_parse(&p, text, POOLS_FILE, e);
+		if (r < 0)
+			return r;
+	}
 	r = nl_open(NETLINK_ROUTE, &nl, e);
 	if (r < 0)
 		return r;
 	reserve_name_server_addresses(&p);
-	if ((r = route_list_all(nl, 0, &routes, e)) < 0 ||
-	    (r = addr_list_all(nl, 0, &addrs, e)) < 0)
+	r = route_list_all(nl, 0, &routes, e);
+	if (r < 0)
+		return r;
+	r = addr_list_all(nl, 0, &addrs, e);
+	if (r < 0)
 		return r;
 	/*
 	 * A LAN is recognised by the host's address in it.  Other routes without a gateway point to

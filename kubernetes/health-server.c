@@ -108,7 +108,9 @@ static int open_health_listener(const char *text, int *ret, struct err *e)
 		return err_msg(e, EINVAL, "--listen: \"%s\" is not ADDRESS:PORT", text);
 	r = http_server_listen(&addr, ret);
 
-	return r < 0 ? err_sys(e, -r, "listen on %s", text) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "listen on %s", text);
+	return 0;
 }
 
 /* ---- the status of the Node -------------------------------------------------------------- */

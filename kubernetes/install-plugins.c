@@ -129,5 +129,7 @@ int install_plugins_and_netd_conf(const struct settings *s, struct err *e)
 	if (r == 0 && access(loopback, X_OK) < 0)
 		r = install_cni_plugin(s, "loopback", "loopback", e);
 
-	return r < 0 ? r : write_netd_conf(s, e);
+	if (r < 0)
+		return r;
+	return write_netd_conf(s, e);
 }

@@ -101,9 +101,10 @@ static char *in_cluster_api_url(void)
 	const char *port = getenv("KUBERNETES_SERVICE_PORT");
 	bool v6 = host && strchr(host, ':');
 
-	return host ? xasprintf("https://%s%s%s:%s", v6 ? "[" : "", host, v6 ? "]" : "",
-				port ? port : "443")
-		    : NULL;
+	if (!host)
+		return NULL;
+	return xasprintf("https://%s%s%s:%s", v6 ? "[" : "", host, v6 ? "]" : "",
+			 port ? port : "443");
 }
 
 /* ---- components ------------------------------------------------------------ */
@@ -178,7 +179,9 @@ static int run_node_agent(const struct settings *s, struct err *e)
 						 .ca_file = API_CA_FILE },
 			   &node.api, e);
 
-	return r < 0 ? r : run_agent_components(&node, e);
+	if (r < 0)
+		return r;
+	return run_agent_components(&node, e);
 }
 
 int main(int argc, char **argv)
@@ -205,11 +208,14 @@ int main(int argc, char **argv)
 
 	argp_err_exit_status = EXIT_FAILURE;
 	argp_parse(&argp, argc, argv, 0, NULL, &a);
-	if (sodium_init() < 0)
+	if (sodium_init() < 0) {
 		r = err_msg(&e, ENOSYS, "cannot initialize libsodium");
-	else
-		r = a.command ? install_plugins_and_netd_conf(&a.settings, &e)
-			      : run_node_agent(&a.settings, &e);
+	} else {
+		if (a.command)
+			r = install_plugins_and_netd_conf(&a.settings, &e);
+		else
+			r = run_node_agent(&a.settings, &e);
+	}
 	if (r < 0)
 		fprintf(stderr, "heddle-kubernetes: %s\n", e.msg);
 

@@ -153,7 +153,9 @@ int replace_host_file(const char *dir, const char *name, const void *bytes, size
 						     .mode = mode,
 						     .durable = true });
 
-	return r < 0 ? err_sys(e, -r, "write %s/%s", dir, name) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write %s/%s", dir, name);
+	return 0;
 }
 
 /* The index of the agent's entry: 0, unless another program has put its own in front. */
@@ -193,8 +195,12 @@ static int update_conflist(int dir, const json_t *own)
 	AUTO_JSON json_t *found = NULL, *merged = NULL;
 	AUTO_FREE char *old = NULL;
 	size_t len = 0;
-	int r = fd < 0 ? -errno : file_read(fd, CONFLIST_MAX, &old, &len);
+	int r;
 
+	if (fd < 0)
+		r = -errno;
+	else
+		r = file_read(fd, CONFLIST_MAX, &old, &len);
 	if (r < 0 && r != -ENOENT)
 		return r;
 	found = old ? json_loadb(old, len, 0, NULL) : NULL;

@@ -370,10 +370,12 @@ static int ensure_masquerade(struct nl *nft, const struct pod_route *desired, si
 			     bool changed, struct err *e)
 {
 	struct nft_chain_state state = { .n_rules = 0 };
-	int r = changed ? 0 : nft_get_chain(nft, &routes_chain, &state, e);
+	int r = 0;
 	uint32_t rules = 0;
 	struct nft_batch b;
 
+	if (!changed)
+		r = nft_get_chain(nft, &routes_chain, &state, e);
 	for (size_t i = 0; i < n; i++)
 		rules += !ip_is_set(&desired[i].next_hop);
 	if (r < 0 || (r > 0 && state.n_rules == rules))

@@ -329,9 +329,10 @@ static int call_firewalld_source_method(DBusConnection *bus, const struct verb *
 		char *other = get_firewalld_zone_of_source(bus, source);
 
 		dbus_error_free(&error);
-		r = other && strcmp(other, zone) != 0
-			    ? call_firewalld_source_method(bus, verb, other, source)
-			    : DONE;
+		if (other && strcmp(other, zone) != 0)
+			r = call_firewalld_source_method(bus, verb, other, source);
+		else
+			r = DONE;
 		if (r == DONE && other)
 			r = remove_permanent_zone_sources(bus, other,
 							  (char *[]){ (char *)source, NULL });

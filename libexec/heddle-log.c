@@ -110,8 +110,10 @@ static struct watch *add_watch(struct logger *l, const char *network)
 
 	for (size_t i = 0; i < l->n_watches; i++)
 		strlist_add(&in_use, l->watches[i].network);
-	r = l->n_watches < ARRAY_SIZE(l->watches) ? allow_log_create(network, &in_use, &w.log)
-						  : -EDQUOT;
+	if (l->n_watches < ARRAY_SIZE(l->watches))
+		r = allow_log_create(network, &in_use, &w.log);
+	else
+		r = -EDQUOT;
 	if (r < 0) {
 		syslog(LOG_WARNING, "cannot create the log of network %s: %s", network,
 		       r == -EDQUOT ? "too many networks have one" : strerror(-r));
@@ -196,8 +198,10 @@ static void serve_client(struct logger *l)
 	w = find_watch(l, rq.network);
 	if (w)
 		drain_watch(l, w);
-	if (rq.mode != ALLOW_LOG_NO_LIST && (w || (w = add_watch(l, rq.network))))
-		record_holder(w, &rq);
+	if (rq.mode != ALLOW_LOG_NO_LIST) {
+		if (w || (w = add_watch(l, rq.network)))
+			record_holder(w, &rq);
+	}
 	has_responded = send(client, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL) == 1;
 	allow_logger_clear_stuck();
 	if (w && rq.mode != ALLOW_LOG_NO_LIST)
@@ -317,19 +321,31 @@ static void wait_and_serve(struct logger *l)
 static int open_logger(struct logger *l, struct err *e)
 {
 	AUTO_FD int lock = lock_acquire(START_LOCK, START_MS);
-	int r = lock < 0 ? lock : file_make_dirs(allow_log_dir(), 0700);
+	int r;
 
+	if (lock < 0)
+		r = lock;
+	else
+		r = file_make_dirs(allow_log_dir(), 0700);
 	snprintf(l->socket_path, sizeof(l->socket_path), "%s/" ALLOW_LOGGER_SOCKET,
 		 allow_log_dir());
 	if (r == 0)
 		r = l->listener = unix_socket_listen(l->socket_path, SOCK_SEQPACKET);
-	if (r < 0)
-		return r == -EADDRINUSE ? 0 : err_sys(e, -r, "listen at %s", l->socket_path);
+	if (r < 0) {
+		if (r == -EADDRINUSE)
+			return 0;
+		return err_sys(e, -r, "listen at %s", l->socket_path);
+	}
 	l->socket_ino = get_inode(l->socket_path);
 	allow_logger_clear_stuck();
-	if ((r = sibling_program_path(ALLOW_LOGGER_NAME, l->binary_path, e)) < 0 ||
-	    (r = nl_open(NETLINK_ROUTE, &l->rtnl, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &l->nft, e)) < 0)
+	r = sibling_program_path(ALLOW_LOGGER_NAME, l->binary_path, e);
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_ROUTE, &l->rtnl, e);
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_NETFILTER, &l->nft, e);
+	if (r < 0)
 		return r;
 	l->binary_ino = get_inode(l->binary_path);
 	l->has_nflog = nflog_is_supported(l->nft);
@@ -368,8 +384,11 @@ int main(int argc, char **argv)
 	closefrom(STDERR_FILENO + 1);
 	openlog(ALLOW_LOGGER_NAME, LOG_PID, LOG_DAEMON);
 	r = open_logger(&l, &e);
-	if (r > 0 && background && (child = fork()) < 0)
-		r = err_sys(&e, errno, "start a child");
+	if (r > 0 && background) {
+		child = fork();
+		if (child < 0)
+			r = err_sys(&e, errno, "start a child");
+	}
 	if (r < 0)
 		fprintf(stderr, ALLOW_LOGGER_NAME ": %s\n", e.msg);
 	if (r <= 0 || child > 0)

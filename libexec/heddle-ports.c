@@ -81,10 +81,16 @@ static int open_port_relay(struct relay_parent *parent, struct sockets *s, bool 
 	const int wait_ms = getenv("NOTIFY_SOCKET") ? 3 * EXIT_WAIT_MS : EXIT_WAIT_MS;
 	int r = parent_acquire_locks(parent, replaces ? 2 * EXIT_WAIT_MS : 0);
 
-	if (r <= 0)
-		return r < 0 ? err_sys(e, -r, "take the lock of heddle-ports") : 0;
-	if ((r = nl_open(NETLINK_NETFILTER, &parent->rules.nft, e)) < 0 ||
-	    (r = nl_open(NETLINK_ROUTE, &parent->rtnl, e)) < 0)
+	if (r <= 0) {
+		if (r < 0)
+			return err_sys(e, -r, "take the lock of heddle-ports");
+		return 0;
+	}
+	r = nl_open(NETLINK_NETFILTER, &parent->rules.nft, e);
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_ROUTE, &parent->rtnl, e);
+	if (r < 0)
 		return r;
 	parent->nft_monitor = nl_subscribe(NETLINK_NETFILTER, 1u << (NFNLGRP_NFTABLES - 1));
 	if (parent->nft_monitor < 0)
@@ -158,9 +164,12 @@ int main(int argc, char **argv)
 	r = open_port_relay(&parent, &s, handover != NULL, &e);
 	if (r > 0 && !foreground)
 		r = daemonize_port_relay(&parent, &s, &e);
-	if (r > 0 && (r = parent_start_worker(&parent, &s, -1, &e)) == 0) {
-		helper_sd_notify("READY=1", -1);
-		parent_run_event_loop(&parent);
+	if (r > 0) {
+		r = parent_start_worker(&parent, &s, -1, &e);
+		if (r == 0) {
+			helper_sd_notify("READY=1", -1);
+			parent_run_event_loop(&parent);
+		}
 	}
 	if (r == 0)
 		return 0;

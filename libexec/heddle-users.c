@@ -104,8 +104,11 @@ static void send_json_response(int fd, json_t *result, const struct err *error)
 	json_object_set(answer, result ? "result" : "error", result ? result : why);
 	text = json_dumps(answer, JSON_COMPACT);
 	/* The response is a single packet, and is large if the user has many containers. */
-	if (text && (size = (int)strlen(text)) > DEFAULT_SNDBUF)
-		(void)setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size));
+	if (text) {
+		size = (int)strlen(text);
+		if (size > DEFAULT_SNDBUF)
+			(void)setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size));
+	}
 	if (text)
 		(void)send(fd, text, strlen(text), MSG_NOSIGNAL);
 }
@@ -309,7 +312,9 @@ static int find_worker_slot(const struct heddle_users *u, uid_t uid)
 		n_of_user += u->workers[i].uid == uid;
 	}
 
-	return n_of_user >= (n_total < MAX_REQUESTS ? MAX_REQUESTS_PER_USER : 1) ? -1 : slot;
+	if (n_of_user >= (n_total < MAX_REQUESTS ? MAX_REQUESTS_PER_USER : 1))
+		return -1;
+	return slot;
 }
 
 static void accept_user_connection(struct heddle_users *u)

@@ -134,7 +134,9 @@ static int remove_docker_gateway(struct nl *nl, const json_t *conf, const struct
 		return 0;
 	if (vlan > 0) {
 		r = link_find(nl, bridge_vlan_gateway_name(name, bridge->name, vlan), &link, e);
-		return r > 0 ? link_del_async(nl, link.index, e) : r;
+		if (r <= 0)
+			return r;
+		return link_del_async(nl, link.index, e);
 	}
 	json_array_foreach(json_object_get(json_object_get(conf, "heddle"), "subnets"), i, subnet)
 		if (r == 0 && ip_net_parse(json_text(subnet, "subnet"), &gateway) == 0 &&
@@ -152,9 +154,11 @@ static int remove_docker_config_and_bridge(const json_t *row, struct err *e)
 	struct bridge_users users = { 0 };
 	int found = 0, r = 0;
 
-	if (json_is_true(json_object_get(row, "ownsBridge")) && *json_text(row, "bridge") &&
-	    (r = nl_open(NETLINK_ROUTE, &nl, e)) == 0)
-		r = found = bridge_find(nl, json_text(row, "bridge"), &bridge, e);
+	if (json_is_true(json_object_get(row, "ownsBridge")) && *json_text(row, "bridge")) {
+		r = nl_open(NETLINK_ROUTE, &nl, e);
+		if (r == 0)
+			r = found = bridge_find(nl, json_text(row, "bridge"), &bridge, e);
+	}
 	if (found > 0)
 		r = bridge_find_users(nl, &bridge, false, &users, e);
 	if (r < 0)
@@ -170,8 +174,11 @@ static int remove_docker_config_and_bridge(const json_t *row, struct err *e)
 		AUTO_JSON json_t *conf = json_load_file(json_text(row, "file"), 0, NULL);
 
 		config_keys_normalize(conf);
-		if ((r = remove_docker_gateway(nl, conf, &bridge, e)) < 0 ||
-		    (r = bridge_find_users(nl, &bridge, false, &users, e)) < 0)
+		r = remove_docker_gateway(nl, conf, &bridge, e);
+		if (r < 0)
+			return r;
+		r = bridge_find_users(nl, &bridge, false, &users, e);
+		if (r < 0)
 			return r;
 	}
 	if (unlink(json_text(row, "file")) < 0 && errno != ENOENT)
@@ -180,7 +187,9 @@ static int remove_docker_config_and_bridge(const json_t *row, struct err *e)
 		log_info("the bridge %s is kept: the interface %s is stacked on it", bridge.name,
 			 users.upper_ifname);
 
-	return found > 0 && r == 0 ? link_del_async(nl, bridge.index, e) : 0;
+	if (found > 0 && r == 0)
+		return link_del_async(nl, bridge.index, e);
+	return 0;
 }
 
 static int remove_docker_network(const struct docker_methods *m, const struct jnode *params,
@@ -196,7 +205,8 @@ static int remove_docker_network(const struct docker_methods *m, const struct jn
 
 	if (jn_get(params, "subnet", &subnet))
 		return check_subnet_is_free(all, &subnet, e);
-	if ((r = jn_get_str(params, "id", &id, e)) < 0)
+	r = jn_get_str(params, "id", &id, e);
+	if (r < 0)
 		return r;
 	if (!*id)
 		return err_cni(e, CNI_E_CONFIG, "id is missing from the request");
@@ -209,8 +219,11 @@ static int remove_docker_network(const struct docker_methods *m, const struct jn
 			e, EBUSY,
 			"Docker's network %.12s has running containers (%d): stop them first", id,
 			(int)running);
-	if (json_object_get(row, "file") && (r = remove_docker_config_and_bridge(row, e)) < 0)
-		return r;
+	if (json_object_get(row, "file")) {
+		r = remove_docker_config_and_bridge(row, e);
+		if (r < 0)
+			return r;
+	}
 	log_info("Docker's network %.12s was removed by hand", id);
 	key = xasprintf("%c%s", KEY_REMOVED, id);
 

@@ -242,7 +242,8 @@ static int join_with_running_netd(const struct config *c, const char *token,
 	if (r > 0)
 		fprintf(stderr, "netd: warning: %s\n", e->msg);
 	puts("this node is in the cluster: heddle node ls");
-	if ((advice = netd_join_get_key_advice(socket)))
+	advice = netd_join_get_key_advice(socket);
+	if (advice)
 		puts(advice);
 
 	return 0;

@@ -178,10 +178,14 @@ static int dhcp_conf_read(const struct cni_request *rq, struct dhcp_conf *ret, s
 	*ret = (struct dhcp_conf){
 		.socket = "", .args = rq->args, .options = json_array(), .provide = json_array()
 	};
-	if (jn_get(&rq->conf, "ipam", &ipam) &&
-	    ((r = jn_object(&ipam, e)) < 0 ||
-	     (r = jn_read_object_keys(&ipam, conf_keys, ret, e)) < 0))
-		return r;
+	if (jn_get(&rq->conf, "ipam", &ipam)) {
+		r = jn_object(&ipam, e);
+		if (r < 0)
+			return r;
+		r = jn_read_object_keys(&ipam, conf_keys, ret, e);
+		if (r < 0)
+			return r;
+	}
 	if (!*ret->socket)
 		ret->socket = DHCP_SOCKET;
 	for (size_t i = 0; !ret->no_defaults && i < sizeof(defaults); i++)
@@ -249,7 +253,11 @@ static int call_dhcp_daemon(const struct cni_request *rq, const struct dhcp_conf
 	if (!doc)
 		return err_msg(e, EINVAL,
 			       "cannot call the dhcp daemon: a name or path is not valid UTF-8");
-	if ((r = dhcp_rpc_send(fd, doc, e)) < 0 || (r = dhcp_rpc_receive(fd, &answer, e)) < 0)
+	r = dhcp_rpc_send(fd, doc, e);
+	if (r < 0)
+		return r;
+	r = dhcp_rpc_receive(fd, &answer, e);
+	if (r < 0)
 		return r;
 	error = json_string_value(json_object_get(answer, "error"));
 	if (error)
@@ -266,7 +274,9 @@ static int read_conf_and_call_dhcp_daemon(const struct cni_request *rq, const ch
 	AUTO(dhcp_conf_clear) struct dhcp_conf conf;
 	int r = dhcp_conf_read(rq, &conf, e);
 
-	return r < 0 ? r : call_dhcp_daemon(rq, &conf, verb, NULL, e);
+	if (r < 0)
+		return r;
+	return call_dhcp_daemon(rq, &conf, verb, NULL, e);
 }
 
 /* ---- CNI commands ---------------------------------------------------------- */
@@ -316,9 +326,9 @@ static int dhcp_del(const struct cni_request *rq, struct err *e)
 		return err_keep_first(0, e, r, &why);
 	dhcp_lease_file_path(conf.socket, rq->container_id, rq->ifname, file);
 
-	return remove(file) < 0 && errno != ENOENT && errno != ENOTDIR
-		       ? err_sys(e, errno, "remove the lease %s", file)
-		       : 0;
+	if (remove(file) < 0 && errno != ENOENT && errno != ENOTDIR)
+		return err_sys(e, errno, "remove the lease %s", file);
+	return 0;
 }
 
 static int dhcp_check(const struct cni_request *rq, struct err *e)
@@ -366,7 +376,9 @@ static int dhcp_repair(const struct cni_request *rq, struct err *e)
 
 static int dhcp_gc(const struct cni_request *rq, struct err *e)
 {
-	return rq->has_gc_list ? read_conf_and_call_dhcp_daemon(rq, "GC", e) : 0;
+	if (!rq->has_gc_list)
+		return 0;
+	return read_conf_and_call_dhcp_daemon(rq, "GC", e);
 }
 
 static int dhcp_status(const struct cni_request *rq, struct err *e)
@@ -395,6 +407,7 @@ int main(int argc, char **argv)
 		.repair = dhcp_repair,
 	};
 
-	return argc > 1 && strcmp(argv[1], "daemon") == 0 ? dhcp_daemon_main(argc - 1, argv + 1)
-							  : cni_main(&dhcp);
+	if (argc > 1 && strcmp(argv[1], "daemon") == 0)
+		return dhcp_daemon_main(argc - 1, argv + 1);
+	return cni_main(&dhcp);
 }

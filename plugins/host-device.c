@@ -136,7 +136,9 @@ static int parse_host_device_name(const struct jnode *n, void *data, struct err 
 	struct host_device *conf = data;
 	int r = jn_str(n, &conf->device, e);
 
-	return r == 0 && *conf->device ? attachment_read_existing_ifname(n, &conf->device, e) : r;
+	if (r == 0 && *conf->device)
+		return attachment_read_existing_ifname(n, &conf->device, e);
+	return r;
 }
 
 static int device_read_hwaddr(const struct jnode *n, void *data, struct err *e)
@@ -144,7 +146,9 @@ static int device_read_hwaddr(const struct jnode *n, void *data, struct err *e)
 	struct host_device *conf = data;
 	int r = jn_str(n, &conf->hwaddr, e);
 
-	return r == 0 && *conf->hwaddr ? jn_mac(n, conf->mac, e) : r;
+	if (r == 0 && *conf->hwaddr)
+		return jn_mac(n, conf->mac, e);
+	return r;
 }
 
 static int device_read_kernelpath(const struct jnode *n, void *data, struct err *e)
@@ -271,7 +275,9 @@ static int host_device_find(struct plugin_call *call, struct err *e)
 			       "runtimeConfig.deviceID");
 	r = find_device_ifname(d->sysfs.dir, name, e);
 
-	return r < 0 ? r : device_find_by_name(call->host_nl, name, &d->base.master, e);
+	if (r < 0)
+		return r;
+	return device_find_by_name(call->host_nl, name, &d->base.master, e);
 }
 
 /* ---- step: the device is in the container ------------------------------------- */
@@ -317,12 +323,14 @@ static int host_device_repair(struct plugin_call *call, struct err *e)
 	if (call->userspace_driver || plugin_env_get().skips_container_side)
 		return 0;
 	r = link_find(call->container_nl, call->rq->ifname, &link, e);
-	if (r == 0 && (r = host_device_find(call, e)) == 0)
+	if (r == 0)
+		r = host_device_find(call, e);
+	if (r == 0)
 		r = host_device_move_in(call, e);
 
-	return r < 0 || call->userspace_driver
-		       ? r
-		       : lan_disable_ra_if_ipv4_only(call->rq, call->result, e);
+	if (r < 0 || call->userspace_driver)
+		return r;
+	return lan_disable_ra_if_ipv4_only(call->rq, call->result, e);
 }
 
 /*
@@ -334,11 +342,14 @@ static int host_device_move_out(struct plugin_call *call, struct err *e)
 	const struct link *original = &((struct host_device *)call->priv)->base.master;
 	AUTO(nl_closep) struct nl *host = NULL;
 	struct link link;
-	int r = call->userspace_driver ? 0 : nl_open(NETLINK_ROUTE, &host, e);
+	int r = 0;
 
-	if (r < 0 || call->userspace_driver ||
-	    (r = hostdev_move_back_to_host(host, call->rq, e)) < 0 || !call->new_result ||
-	    link_get(host, original->name, &link, NULL) < 0)
+	if (!call->userspace_driver)
+		r = nl_open(NETLINK_ROUTE, &host, e);
+	if (r < 0 || call->userspace_driver)
+		return r;
+	r = hostdev_move_back_to_host(host, call->rq, e);
+	if (r < 0 || !call->new_result || link_get(host, original->name, &link, NULL) < 0)
 		return r;
 	link_put_alias(host, link.index, original->alias);
 	link_put_flags(host, link.index, original->flags, IFF_UP);
@@ -351,7 +362,9 @@ static int host_device_gc(struct plugin_call *call, struct err *e)
 	AUTO(nl_closep) struct nl *host = NULL;
 	int r = nl_open(NETLINK_ROUTE, &host, e);
 
-	return r < 0 ? r : hostdev_gc(host, call->rq, e);
+	if (r < 0)
+		return r;
+	return hostdev_gc(host, call->rq, e);
 }
 
 /* ---- step: the addresses -------------------------------------------------------- */

@@ -45,9 +45,20 @@ static int host_network_add(const struct cni_request *rq, struct cni_result *res
 	char mac[MAC_STRLEN];
 	int r;
 
-	if ((r = require_host_netns(rq, e)) < 0 || (r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = link_list_all(nl, &links, e)) < 0 || (r = addr_list_all(nl, 0, &addrs, e)) < 0 ||
-	    (r = route_list_all(nl, 0, &routes, e)) < 0)
+	r = require_host_netns(rq, e);
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	r = link_list_all(nl, &links, e);
+	if (r < 0)
+		return r;
+	r = addr_list_all(nl, 0, &addrs, e);
+	if (r < 0)
+		return r;
+	r = route_list_all(nl, 0, &routes, e);
+	if (r < 0)
 		return r;
 	for (const struct link *link = links.list; link < links.list + links.count; link++) {
 		int index = cni_result_add_iface(res, link->name,

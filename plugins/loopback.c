@@ -35,7 +35,9 @@ static int loopback_check(const struct cni_request *rq, struct err *e)
 	AUTO(nl_closep) struct nl *inside = NULL;
 	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
 
-	return r < 0 ? r : loopback_check_is_up(inside, e);
+	if (r < 0)
+		return r;
+	return loopback_check_is_up(inside, e);
 }
 
 static int loopback_repair(const struct cni_request *rq, struct err *e)
@@ -43,7 +45,9 @@ static int loopback_repair(const struct cni_request *rq, struct err *e)
 	AUTO(nl_closep) struct nl *inside = NULL;
 	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
 
-	return r < 0 ? r : loopback_set_up_or_down(inside, true, e);
+	if (r < 0)
+		return r;
+	return loopback_set_up_or_down(inside, true, e);
 }
 
 int main(void)

@@ -176,8 +176,9 @@ static int macvlan_create(struct plugin_call *call, struct err *e)
 	if (r < 0)
 		return err_wrap(e, r, "attach to the master %s", macvlan->base.master.name);
 
-	return macvlan->bc_queue_len ? check_bcqueuelen_supported(call, macvlan->bc_queue_len, e)
-				     : 0;
+	if (!macvlan->bc_queue_len)
+		return 0;
+	return check_bcqueuelen_supported(call, macvlan->bc_queue_len, e);
 }
 
 static int macvlan_check_mode(struct plugin_call *call, struct err *e)
@@ -191,12 +192,12 @@ static int macvlan_check_mode(struct plugin_call *call, struct err *e)
 	if (macvlan->pinned)
 		return macvlan_relay_check(call->rq, link.mac, macvlan->mode, e);
 
-	return link.macvlan_mode == macvlan->mode || plugin_env_get().skips_container_side ||
-			       !cni_check_is_strict(call->rq)
-		       ? 0
-		       : cni_check_report_mismatch(e, "%s in the container has the mode %s, not %s",
-						   link.name, macvlan_mode_name(link.macvlan_mode),
-						   macvlan_mode_name(macvlan->mode));
+	if (link.macvlan_mode == macvlan->mode || plugin_env_get().skips_container_side ||
+	    !cni_check_is_strict(call->rq))
+		return 0;
+	return cni_check_report_mismatch(e, "%s in the container has the mode %s, not %s",
+					 link.name, macvlan_mode_name(link.macvlan_mode),
+					 macvlan_mode_name(macvlan->mode));
 }
 
 /* Delete an incomplete relay, or a macvlan with the wrong mode; the next step recreates it. */
@@ -204,31 +205,30 @@ static int delete_mismatched_macvlan(struct plugin_call *call, struct err *e)
 {
 	const struct macvlan *macvlan = call->priv;
 
-	if (!macvlan->pinned)
-		return macvlan_check_mode(call, NULL) == -ESTALE
-			       ? container_link_delete(call, "macvlan", e)
-			       : 0;
+	if (!macvlan->pinned) {
+		if (macvlan_check_mode(call, NULL) == -ESTALE)
+			return container_link_delete(call, "macvlan", e);
+		return 0;
+	}
 
-	return call->mac &&
-			       macvlan_relay_check(call->rq, call->mac, macvlan->mode, NULL) ==
-				       -ESTALE &&
-			       enable_pinned_forwarding(call, NULL) < 0
-		       ? macvlan_relay_delete(call->rq, e)
-		       : 0;
+	if (call->mac && macvlan_relay_check(call->rq, call->mac, macvlan->mode, NULL) == -ESTALE &&
+	    enable_pinned_forwarding(call, NULL) < 0)
+		return macvlan_relay_delete(call->rq, e);
+	return 0;
 }
 
 static int repair_pinned_forwarding(struct plugin_call *call, struct err *e)
 {
-	return ((struct macvlan *)call->priv)->pinned && call->mac
-		       ? enable_pinned_forwarding(call, e)
-		       : 0;
+	if (((struct macvlan *)call->priv)->pinned && call->mac)
+		return enable_pinned_forwarding(call, e);
+	return 0;
 }
 
 static int roll_back_pinned_macvlan(struct plugin_call *call, struct err *e)
 {
-	return call->new_result && ((struct macvlan *)call->priv)->pinned
-		       ? macvlan_relay_delete(call->rq, e)
-		       : 0;
+	if (call->new_result && ((struct macvlan *)call->priv)->pinned)
+		return macvlan_relay_delete(call->rq, e);
+	return 0;
 }
 
 /* ---- host access ------------------------------------------------------------ */
@@ -242,11 +242,14 @@ static int ensure_host_access(struct plugin_call *call, struct err *e)
 
 	if (!host_access_is_enabled(&macvlan->access))
 		return 0;
-	if ((r = container_link_find_master(call, e)) < 0 ||
-	    (r = host_access_ensure(call->host_nl, &macvlan->access, &macvlan->base.master, &dev,
-				    e)) < 0 ||
-	    (r = host_access_routes_ensure(call->host_nl, &macvlan->access, &dev, call->rq,
-					   call->result, e)) < 0)
+	r = container_link_find_master(call, e);
+	if (r >= 0)
+		r = host_access_ensure(call->host_nl, &macvlan->access, &macvlan->base.master, &dev,
+				       e);
+	if (r >= 0)
+		r = host_access_routes_ensure(call->host_nl, &macvlan->access, &dev, call->rq,
+					      call->result, e);
+	if (r < 0)
 		return err_wrap(e, r, "set up host access");
 
 	return 0;
@@ -270,7 +273,9 @@ static int repair_host_access(struct plugin_call *call, struct err *e)
 	struct err why = { 0 };
 	const int r = ensure_host_access(call, &why);
 
-	return r == -EADDRINUSE ? 0 : err_keep_first(0, e, r, &why);
+	if (r == -EADDRINUSE)
+		return 0;
+	return err_keep_first(0, e, r, &why);
 }
 
 /* An engine's config may be from before an update, and the container's own network works without. */
@@ -317,8 +322,10 @@ static int macvlan_gc(struct plugin_call *call, struct err *e)
 static int macvlan_status(struct plugin_call *call, struct err *e)
 {
 	const struct container_link *conf = call->priv;
-	int r = conf->master_in_container ? 0 : nl_open(NETLINK_ROUTE, &call->host_nl, e);
+	int r = 0;
 
+	if (!conf->master_in_container)
+		r = nl_open(NETLINK_ROUTE, &call->host_nl, e);
 	if (r < 0 || conf->master_in_container)
 		return r;
 	r = container_link_find_master(call, e);

@@ -43,8 +43,14 @@ static int none_network_add(const struct cni_request *rq, struct cni_result *res
 	struct link lo;
 	int r;
 
-	if ((r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e)) < 0 ||
-	    (r = link_list_all(inside, &all, e)) < 0 || (r = link_get(inside, "lo", &lo, e)) < 0)
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	if (r < 0)
+		return r;
+	r = link_list_all(inside, &all, e);
+	if (r < 0)
+		return r;
+	r = link_get(inside, "lo", &lo, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < all.count; i++)
 		if (is_network_interface(&all.list[i]))
@@ -59,7 +65,9 @@ static int none_network_add(const struct cni_request *rq, struct cni_result *res
 		r = nl_commit(inside, e);
 	}
 
-	return r < 0 ? r : loopback_add_to_result(inside, rq->netns, res, e);
+	if (r < 0)
+		return r;
+	return loopback_add_to_result(inside, rq->netns, res, e);
 }
 
 static int none_network_del(const struct cni_request *rq, struct err *e)
@@ -70,8 +78,11 @@ static int none_network_del(const struct cni_request *rq, struct err *e)
 
 	if (rq->netns_fd < 0)
 		return 0;
-	if ((r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e)) < 0 ||
-	    (r = link_get(inside, "lo", &lo, e)) < 0 || strcmp(lo.alias, rq->owner.alias) != 0)
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	if (r < 0)
+		return r;
+	r = link_get(inside, "lo", &lo, e);
+	if (r < 0 || strcmp(lo.alias, rq->owner.alias) != 0)
 		return r;
 	link_put_flags(inside, lo.index, 0, IFF_UP);
 	link_put_alias(inside, lo.index, "");
@@ -88,7 +99,10 @@ static int none_network_check(const struct cni_request *rq, struct err *e)
 
 	if (r == 0)
 		r = loopback_check_is_up(inside, &mismatches);
-	if ((r < 0 && r != -ESTALE) || (r = link_list_all(inside, &all, e)) < 0)
+	if (r < 0 && r != -ESTALE)
+		return r;
+	r = link_list_all(inside, &all, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < all.count; i++)
 		if (is_network_interface(&all.list[i]) && cni_check_is_strict(rq))

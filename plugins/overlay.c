@@ -75,7 +75,9 @@ static int overlay_read_network(const struct jnode *n, void *data, struct err *e
 	struct overlay *o = data;
 	int r = jn_str(n, &o->network, e);
 
-	return r < 0 ? r : cni_validate_id(o->network, "network", CNI_E_CONFIG, e);
+	if (r < 0)
+		return r;
+	return cni_validate_id(o->network, "network", CNI_E_CONFIG, e);
 }
 
 static int overlay_read_ipam(const struct jnode *n, void *data, struct err *e)
@@ -104,10 +106,11 @@ static int overlay_read_conf(struct plugin_call *call, struct err *e)
 	o->network = o->network ?: call->rq->network;
 	call->iface.no_link_local = !o->link_local;
 
-	return o->has_ipam ? err_cni(e, CNI_E_FIELD,
-				     "ipam: addresses of an overlay network come from netd; remove "
-				     "ipam")
-			   : 0;
+	if (o->has_ipam)
+		return err_cni(e, CNI_E_FIELD,
+			       "ipam: addresses of an overlay network come from netd; remove "
+			       "ipam");
+	return 0;
 }
 
 static void overlay_free_state(struct plugin_call *call)
@@ -151,7 +154,9 @@ static int connect_to_netd(const struct overlay *o, int pod_ms, struct netd **re
 {
 	int r = netd_connect_retry(o->socket, o->netd_in_pod ? pod_ms : 0, ret, e);
 
-	return is_netd_down(r) ? report_netd_down(o, r, e) : r;
+	if (is_netd_down(r))
+		return report_netd_down(o, r, e);
+	return r;
 }
 
 /* As netd_call_idempotent(), with an error that names heddle's pod. */
@@ -160,7 +165,9 @@ static int call_netd(const struct overlay *o, const char *method, const json_t *
 {
 	int r = netd_call_idempotent(o->socket, method, params, ms, ret, e);
 
-	return is_netd_down(r) ? report_netd_down(o, r, e) : r;
+	if (is_netd_down(r))
+		return report_netd_down(o, r, e);
+	return r;
 }
 
 /* Identify the attachment to netd.  "owner" is the conflist's name, as in the owner tags. */
@@ -230,7 +237,9 @@ static int add_dns_aliases(const struct cni_request *rq, const struct overlay *o
 		return 0;
 	r = jn_array(&names, e);
 
-	return r < 0 ? r : json_object_set(params, "names", names.json);
+	if (r < 0)
+		return r;
+	return json_object_set(params, "names", names.json);
 }
 
 static int build_endpoint_reserve_request(const struct cni_request *rq, const struct overlay *o,
@@ -250,8 +259,11 @@ static int build_endpoint_reserve_request(const struct cni_request *rq, const st
 		(void)json_object_set_new(params, "anonymous", json_true());
 	/* netd uses the path to check that the container exists.  It is omitted if not UTF-8. */
 	(void)json_object_set_new(params, "netns", json_string(rq->netns));
-	if ((r = add_requested_ips_and_mac(rq, params, e)) < 0 ||
-	    (r = add_dns_aliases(rq, o, params, e)) < 0)
+	r = add_requested_ips_and_mac(rq, params, e);
+	if (r < 0)
+		return r;
+	r = add_dns_aliases(rq, o, params, e);
+	if (r < 0)
 		return r;
 	*ret = MOVE_PTR(params);
 
@@ -354,7 +366,9 @@ static int overlay_read_lease(struct overlay *o, struct cni_result *res, struct 
 	if (r == 0 && (!o->bridge_name || res->n_ips == 0 || !mac_is_unicast(o->common.mac)))
 		r = err_cni(e, CNI_E_INTERNAL, "bridge, mac or ips are missing");
 
-	return r < 0 ? err_wrap(e, r, "netd's answer") : 0;
+	if (r < 0)
+		return err_wrap(e, r, "netd's answer");
+	return 0;
 }
 
 static int overlay_find_bridge(struct plugin_call *call, struct err *e)
@@ -375,11 +389,20 @@ static int reserve_endpoint_in_netd(struct plugin_call *call, struct err *e)
 	size_t n4 = 0;
 	int r;
 
-	if ((r = build_endpoint_reserve_request(call->rq, o, &params, e)) < 0 ||
-	    (r = connect_to_netd(o, POD_START_MS, &o->netd, e)) < 0 ||
-	    (r = netd_call(o->netd, "endpoint.reserve", params, ADD_MS, &o->lease, e)) < 0 ||
-	    (r = overlay_read_lease(o, call->new_result, e)) < 0 ||
-	    (r = overlay_find_bridge(call, e)) < 0)
+	r = build_endpoint_reserve_request(call->rq, o, &params, e);
+	if (r < 0)
+		return r;
+	r = connect_to_netd(o, POD_START_MS, &o->netd, e);
+	if (r < 0)
+		return r;
+	r = netd_call(o->netd, "endpoint.reserve", params, ADD_MS, &o->lease, e);
+	if (r < 0)
+		return r;
+	r = overlay_read_lease(o, call->new_result, e);
+	if (r < 0)
+		return r;
+	r = overlay_find_bridge(call, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < call->new_result->n_ips; i++)
 		n4 += call->new_result->ips[i].address.addr.family == AF_INET;
@@ -399,10 +422,11 @@ static int release_endpoint_in_netd(struct plugin_call *call, struct err *e)
 
 	if (!params)
 		return report_non_utf8_ifname(e);
-	if (call->new_result)
-		return o->committed
-			       ? netd_call(o->netd, "endpoint.release", params, REQUEST_MS, NULL, e)
-			       : 0;
+	if (call->new_result) {
+		if (!o->committed)
+			return 0;
+		return netd_call(o->netd, "endpoint.release", params, REQUEST_MS, NULL, e);
+	}
 	if (call->keeps_address)
 		return 0;
 	r = netd_call_idempotent(configured_netd_socket(call->rq), "endpoint.release", params,
@@ -417,9 +441,12 @@ static int fetch_endpoint_from_netd(struct plugin_call *call, struct err *e)
 	AUTO_JSON json_t *params = overlay_attachment_json(call->rq);
 	struct overlay *o = call->priv;
 	struct jnode root, bridge;
-	int r = params ? call_netd(o, "endpoint.check", params, REQUEST_MS, &o->lease, e)
-		       : report_non_utf8_ifname(e);
+	int r;
 
+	if (params)
+		r = call_netd(o, "endpoint.check", params, REQUEST_MS, &o->lease, e);
+	else
+		r = report_non_utf8_ifname(e);
 	if (r < 0)
 		return r;
 	root = jn_root(o->lease);
@@ -451,8 +478,9 @@ static const struct cni_ip *overlay_find_address(const struct cni_result *res, u
 /* The MTU for an interface with the addresses in @res, on a network with @mtu. */
 static uint32_t effective_mtu(const struct cni_result *res, uint32_t mtu)
 {
-	return mtu > 0 && mtu < IPV6_MIN_MTU && overlay_find_address(res, AF_INET6) ? IPV6_MIN_MTU
-										    : mtu;
+	if (mtu > 0 && mtu < IPV6_MIN_MTU && overlay_find_address(res, AF_INET6))
+		return IPV6_MIN_MTU;
+	return mtu;
 }
 
 /* The MTU in netd's response; 0 if absent, as in an older netd's response to a commit. */
@@ -501,8 +529,11 @@ static int overlay_compare_mtu(const struct plugin_call *call, uint32_t mtu, str
 
 	if (mtu == 0)
 		return 0;
-	if ((r = link_get(call->container_nl, name, &link, e)) < 0 ||
-	    (r = diff_mtu_route(call, mtu, link.index, &want, &old, e)) < 0)
+	r = link_get(call->container_nl, name, &link, e);
+	if (r < 0)
+		return r;
+	r = diff_mtu_route(call, mtu, link.index, &want, &old, e);
+	if (r < 0)
 		return r;
 	if (link.mtu != call->port.mtu ||
 	    (link.mtu == effective_mtu(call->result, mtu) && !want.index && !old.index))
@@ -522,20 +553,25 @@ static int overlay_set_mtu(const struct plugin_call *call, uint32_t mtu, struct 
 
 	if (overlay_compare_mtu(call, mtu, NULL) == 0)
 		return 0;
-	if ((r = link_get(call->container_nl, call->rq->ifname, &link, e)) < 0 ||
-	    (r = diff_mtu_route(call, mtu, link.index, &want, &old, e)) < 0)
+	r = link_get(call->container_nl, call->rq->ifname, &link, e);
+	if (r < 0)
+		return r;
+	r = diff_mtu_route(call, mtu, link.index, &want, &old, e);
+	if (r < 0)
 		return r;
 	/* Each end drops packets above its own MTU, so the container's must never be the larger. */
 	if (link_mtu > link.mtu)
 		link_put_mtu(call->host_nl, call->port.index, link_mtu);
-	if ((r = nl_commit(call->host_nl, e)) < 0)
+	r = nl_commit(call->host_nl, e);
+	if (r < 0)
 		return r;
 	link_put_mtu(call->container_nl, link.index, link_mtu);
 	if (old.index)
 		route_put_del(call->container_nl, &old);
 	if (want.index)
 		route_put_add(call->container_nl, &want);
-	if ((r = nl_commit(call->container_nl, e)) < 0)
+	r = nl_commit(call->container_nl, e);
+	if (r < 0)
 		return r;
 	if (ifb_find(call->host_nl, call->rq, &ifb, NULL) > 0)
 		link_put_mtu(call->host_nl, ifb.index, link_mtu);
@@ -551,7 +587,10 @@ static int install_antispoof_rules(struct plugin_call *call, struct err *e)
 {
 	int r = antispoof_is_configured(call->rq, e);
 
-	if (r <= 0 || (r = iface_plugin_open_nft(call, e)) < 0)
+	if (r <= 0)
+		return r;
+	r = iface_plugin_open_nft(call, e);
+	if (r < 0)
 		return r;
 
 	return antispoof_install(call->nft, call->rq, call->new_result, call->mac, e);
@@ -567,7 +606,9 @@ static int apply_lists_and_seal_port(struct plugin_call *call, struct err *e)
 {
 	const int r = bridge_lists_apply(call, true, e);
 
-	return r < 0 ? r : bridge_lists_seal_port(call, e);
+	if (r < 0)
+		return r;
+	return bridge_lists_seal_port(call, e);
 }
 
 /* One netlink batch creates the veth pair and sets the alias. */
@@ -579,8 +620,11 @@ static int create_veth_pair(struct plugin_call *call, struct err *e)
 	veth_put_create_pair(call->host_nl, call->rq, call->host_mac, call->mac,
 			     effective_mtu(call->new_result, call->conf->mtu), 0);
 	link_put_bridge_port_flags(call->host_nl, owner->host_ifname, owner->alias, 0, 0);
-	if ((r = nl_commit(call->host_nl, e)) < 0 ||
-	    (r = link_get(call->host_nl, owner->host_ifname, &call->port, e)) < 0)
+	r = nl_commit(call->host_nl, e);
+	if (r < 0)
+		return r;
+	r = link_get(call->host_nl, owner->host_ifname, &call->port, e);
+	if (r < 0)
 		return r;
 	/*
 	 * A bridge port needs no IPv6 of its own.  With it the kernel searches the routes of all
@@ -613,7 +657,9 @@ static int overlay_join_bridge(struct plugin_call *call, struct err *e)
 	queue_bridge_port_flags(call, call->port.name, NULL);
 	r = nl_commit(call->host_nl, e);
 
-	return r < 0 ? bridge_enslave_error(call->host_nl, &call->bridge, r, e) : 0;
+	if (r < 0)
+		return bridge_enslave_error(call->host_nl, &call->bridge, r, e);
+	return 0;
 }
 
 static bool result_has_address(const struct cni_result *prev, const struct ip_addr *ip)
@@ -654,9 +700,11 @@ static int overlay_check_port(struct plugin_call *call, struct err *e)
 		   *bridge = ((struct overlay *)call->priv)->bridge_name;
 	int r;
 
-	if ((r = attachment_check_link(call->host_nl, bridge, PHRASE_ON_HOST, &call->bridge, e)) <
-		    0 ||
-	    (r = attachment_check_link(call->host_nl, name, PHRASE_ON_HOST, &call->port, e)) < 0)
+	r = attachment_check_link(call->host_nl, bridge, PHRASE_ON_HOST, &call->bridge, e);
+	if (r < 0)
+		return r;
+	r = attachment_check_link(call->host_nl, name, PHRASE_ON_HOST, &call->port, e);
+	if (r < 0)
 		return r;
 	if (call->port.master != call->bridge.index)
 		r = cni_check_report_mismatch(e, "%s is not a port of " PHRASE_THE_BRIDGE "%s",
@@ -679,9 +727,10 @@ static int check_netd_last_error(struct plugin_call *call, struct err *e)
 	const json_t *last_error =
 		json_object_get(((struct overlay *)call->priv)->lease, "trouble");
 
-	return json_is_string(last_error) ? cni_check_report_mismatch(e, "netd keeps retrying: %s",
-								      json_string_value(last_error))
-					  : 0;
+	if (json_is_string(last_error))
+		return cni_check_report_mismatch(e, "netd keeps retrying: %s",
+						 json_string_value(last_error));
+	return 0;
 }
 
 /* Whether netd's error says that the endpoint is gone, rather than that netd cannot answer. */
@@ -721,9 +770,14 @@ static int repair_veth_pair(struct plugin_call *call, struct err *e)
 	const struct cni_iface *iface = attachment_find_in_prev_result(call->rq);
 	int r = fetch_endpoint_from_netd(call, e);
 
-	if (r < 0 || (r = overlay_find_bridge(call, e)) < 0 ||
-	    (r = veth_repair(call->host_nl, call->container_nl, call->rq, iface ? iface->mtu : 0,
-			     call->bridge.index, &call->port, e)) < 0)
+	if (r < 0)
+		return r;
+	r = overlay_find_bridge(call, e);
+	if (r < 0)
+		return r;
+	r = veth_repair(call->host_nl, call->container_nl, call->rq, iface ? iface->mtu : 0,
+			call->bridge.index, &call->port, e);
+	if (r < 0)
 		return r;
 	(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", call->port.name);
 	queue_bridge_port_flags(call, owner->host_ifname, owner->alias);
@@ -819,16 +873,18 @@ static int overlay_check_mtu(struct plugin_call *call, struct err *e)
 		return 0;
 
 	/* An earlier step has reported a missing interface. */
-	return call->port.index && link_get(call->container_nl, call->rq->ifname, &link, NULL) == 0
-		       ? overlay_compare_mtu(call, mtu, e)
-		       : 0;
+	if (call->port.index && link_get(call->container_nl, call->rq->ifname, &link, NULL) == 0)
+		return overlay_compare_mtu(call, mtu, e);
+	return 0;
 }
 
 static int overlay_repair_mtu(struct plugin_call *call, struct err *e)
 {
 	const uint32_t mtu = overlay_read_mtu(((struct overlay *)call->priv)->lease);
 
-	return call->port.index ? overlay_set_mtu(call, mtu, e) : 0;
+	if (!call->port.index)
+		return 0;
+	return overlay_set_mtu(call, mtu, e);
 }
 
 /* ---- GC and STATUS ------------------------------------------------------- */

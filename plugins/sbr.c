@@ -108,7 +108,9 @@ static int dump_rules_and_routes(struct sbr *s, struct err *e)
 	s->rules.count = s->routes.count = 0;
 	r = fib_rule_list_all(s->container_nl, &s->rules, e);
 
-	return r < 0 ? r : route_list_all(s->container_nl, 0, &s->routes, e);
+	if (r < 0)
+		return r;
+	return route_list_all(s->container_nl, 0, &s->routes, e);
 }
 
 /* Lock the namespace until the process exits, and read the interface, rules and routes. */
@@ -127,7 +129,9 @@ static int lock_netns_and_read_routing(struct sbr *s, struct err *e)
 		return r;
 	r = dump_rules_and_routes(s, e);
 
-	return r < 0 ? r : link_get(s->container_nl, s->rq->ifname, &s->link, e);
+	if (r < 0)
+		return r;
+	return link_get(s->container_nl, s->rq->ifname, &s->link, e);
 }
 
 /* ---- the attachment's addresses ------------------------------------------ */
@@ -243,7 +247,9 @@ static int delete_stale_rules_and_routes(struct sbr *s, struct err *e)
 		return 0;
 	r = delete_rules_and_routes(s, e);
 
-	return r < 0 ? r : dump_rules_and_routes(s, e);
+	if (r < 0)
+		return r;
+	return dump_rules_and_routes(s, e);
 }
 
 static void queue_route_requests(struct nl *inside, const struct route_list *routes,
@@ -308,12 +314,18 @@ static int sbr_add(const struct cni_request *rq, struct cni_result *, struct err
 	AUTO(sbr_clear) struct sbr s = { .rq = rq };
 	int r;
 
-	if ((r = sbr_conf_read(rq, &s.conf, e)) < 0)
+	r = sbr_conf_read(rq, &s.conf, e);
+	if (r < 0)
 		return r;
 	add_sources_from_prev_result(&s);
-	if ((r = require_source_addresses(&s, e)) < 0 ||
-	    (r = lock_netns_and_read_routing(&s, e)) < 0 ||
-	    (r = delete_stale_rules_and_routes(&s, e)) < 0)
+	r = require_source_addresses(&s, e);
+	if (r < 0)
+		return r;
+	r = lock_netns_and_read_routing(&s, e);
+	if (r < 0)
+		return r;
+	r = delete_stale_rules_and_routes(&s, e);
+	if (r < 0)
 		return r;
 
 	return install_source_routing(&s, e);
@@ -362,13 +374,17 @@ static int sbr_del(const struct cni_request *rq, struct err *e)
 		return 0;
 	add_sources_from_prev_result(&s);
 	r = lock_netns_and_read_routing(&s, e);
-	if (r == -ENODEV)
-		return s.n_sources > 0 ? delete_rules_and_routes(&s, e)
-				       : delete_orphaned_fib_rules(&s, e);
+	if (r == -ENODEV) {
+		if (s.n_sources > 0)
+			return delete_rules_and_routes(&s, e);
+		return delete_orphaned_fib_rules(&s, e);
+	}
 	if (r == 0)
 		r = add_sources_from_link(&s, s.link.index, e);
 
-	return r < 0 ? r : delete_rules_and_routes(&s, e);
+	if (r < 0)
+		return r;
+	return delete_rules_and_routes(&s, e);
 }
 
 /* ---- CHECK --------------------------------------------------------------- */
@@ -451,12 +467,12 @@ static int sbr_check_source(const struct sbr *s, const struct source_routing_sou
 	int r = 0;
 
 	ip_str(&source->net.addr, ip);
-	if (!rule)
-		return s->conf.table
-			       ? cni_check_report_mismatch(e,
-							   "there is no rule from %s to table %u",
-							   ip, s->conf.table)
-			       : cni_check_report_mismatch(e, "there is no rule from %s", ip);
+	if (!rule) {
+		if (s->conf.table)
+			return cni_check_report_mismatch(e, "there is no rule from %s to table %u",
+							 ip, s->conf.table);
+		return cni_check_report_mismatch(e, "there is no rule from %s", ip);
+	}
 	if (ip_is_set(&source->gateway) && (source->has_fixed_gateway || !s->conf.table) &&
 	    !sbr_has_default_route(s, source, rule->table))
 		r = cni_check_report_mismatch(
@@ -485,10 +501,12 @@ static int sbr_check(const struct cni_request *rq, struct err *e)
 	struct err step = { 0 };
 	int r;
 
-	if ((r = sbr_conf_read(rq, &s.conf, e)) < 0)
+	r = sbr_conf_read(rq, &s.conf, e);
+	if (r < 0)
 		return r;
 	add_sources_from_prev_result(&s);
-	if ((r = require_source_addresses(&s, e)) < 0)
+	r = require_source_addresses(&s, e);
+	if (r < 0)
 		return r;
 	r = lock_netns_and_read_routing(&s, &step);
 	if (r == -ENODEV)
@@ -551,14 +569,21 @@ static int sbr_repair(const struct cni_request *rq, struct err *e)
 	AUTO(sbr_clear) struct sbr s = { .rq = rq };
 	int r;
 
-	if ((r = sbr_conf_read(rq, &s.conf, e)) < 0)
+	r = sbr_conf_read(rq, &s.conf, e);
+	if (r < 0)
 		return r;
 	add_sources_from_prev_result(&s);
-	if ((r = lock_netns_and_read_routing(&s, e)) < 0)
+	r = lock_netns_and_read_routing(&s, e);
+	if (r < 0)
 		return r;
 	drop_skipped_sources(&s);
-	if ((!s.conf.table && (r = restore_main_table_routes(&s, e)) < 0) ||
-	    (r = delete_stale_rules_and_routes(&s, e)) < 0)
+	if (!s.conf.table) {
+		r = restore_main_table_routes(&s, e);
+		if (r < 0)
+			return r;
+	}
+	r = delete_stale_rules_and_routes(&s, e);
+	if (r < 0)
 		return r;
 
 	return install_source_routing(&s, e);

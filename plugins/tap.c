@@ -81,9 +81,15 @@ static int create_tap_by_ioctl(void *data, struct err *e)
 static int set_selinux_exec_label(const char *label, struct err *e)
 {
 	AUTO_FD int fd = open("/proc/thread-self/attr/exec", O_WRONLY | O_CLOEXEC);
-	int r = fd < 0 ? -errno : file_write(fd, label, strlen(label));
+	int r;
 
-	return r < 0 ? err_sys(e, -r, "selinuxContext: use the label \"%s\"", label) : 0;
+	if (fd < 0)
+		r = -errno;
+	else
+		r = file_write(fd, label, strlen(label));
+	if (r < 0)
+		return err_sys(e, -r, "selinuxContext: use the label \"%s\"", label);
+	return 0;
 }
 
 /* SELinux gives a tap the label of the process that makes it, so that process needs the label. */
@@ -116,7 +122,9 @@ static int create_tap_with_selinux_label(void *data, struct err *e)
 		r = err_msg(e, EIO, "ip tuntap add: %s", result.errors);
 
 	/* Reset the label: with it, an IPAM plugin executed next could not write its leases. */
-	return r < 0 ? r : set_selinux_exec_label("\n", e);
+	if (r < 0)
+		return r;
+	return set_selinux_exec_label("\n", e);
 }
 
 static int tap_create(struct plugin_call *call, struct err *e)

@@ -24,9 +24,9 @@ static const struct jn_key conf_keys[] = {
 
 static int vlan_read_conf(struct plugin_call *call, struct err *e)
 {
-	return ((struct container_link *)call->priv)->master_name
-		       ? 0
-		       : err_cni(e, CNI_E_CONFIG, "master: a vlan needs a parent interface");
+	if (!((struct container_link *)call->priv)->master_name)
+		return err_cni(e, CNI_E_CONFIG, "master: a vlan needs a parent interface");
+	return 0;
 }
 
 static int vlan_create(struct plugin_call *call, struct err *e)

@@ -69,10 +69,13 @@ static int vrf_create(struct nl *nl, const struct vrf_conf *conf, struct link *r
 {
 	struct link_child vrf = { .kind = "vrf", .name = conf->name, .netns = -1 };
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	int r = conf->table ? 0 : link_list_all(nl, &all, e);
+	int r;
 
-	if (r < 0)
-		return r;
+	if (!conf->table) {
+		r = link_list_all(nl, &all, e);
+		if (r < 0)
+			return r;
+	}
 	vrf.kind_value = conf->table ? conf->table : 1;
 	/* Find the lowest table that no VRF uses. */
 	for (size_t i = 0; !conf->table && i < all.count; i++)
@@ -129,8 +132,11 @@ static int move_link_into_vrf(struct nl *nl, const struct link *port, const stru
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	int r;
 
-	if ((r = route_list_all(nl, 0, &routes, e)) < 0 ||
-	    (r = addr_list_all(nl, port->index, &addrs, e)) < 0)
+	r = route_list_all(nl, 0, &routes, e);
+	if (r < 0)
+		return r;
+	r = addr_list_all(nl, port->index, &addrs, e);
+	if (r < 0)
 		return r;
 	if (!(vrf->flags & IFF_UP))
 		link_put_flags(nl, vrf->index, IFF_UP, IFF_UP);
@@ -201,8 +207,11 @@ static int vrf_add(const struct cni_request *rq, struct cni_result *, struct err
 	struct vrf_conf conf = { .table = 0 };
 	int r;
 
-	if ((r = vrf_conf_read(rq, &conf, e)) < 0 ||
-	    (r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e)) < 0)
+	r = vrf_conf_read(rq, &conf, e);
+	if (r < 0)
+		return r;
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	if (r < 0)
 		return r;
 
 	return vrf_enslave(inside, rq, &conf, e);
@@ -220,9 +229,11 @@ static int vrf_del(const struct cni_request *rq, struct err *e)
 	/* Without a namespace or a valid config there is nothing to remove. */
 	if (rq->netns_fd < 0 || vrf_conf_read(rq, &conf, NULL) < 0)
 		return 0;
-	if ((r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e)) < 0)
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	if (r < 0)
 		return r;
-	if ((r = link_get(inside, conf.name, &vrf, e)) < 0)
+	r = link_get(inside, conf.name, &vrf, e);
+	if (r < 0)
 		return r == -ENODEV ? 0 : r;
 	/* ADD has refused a device of another kind. */
 	if (strcmp(vrf.kind, "vrf") != 0)
@@ -235,7 +246,9 @@ static int vrf_del(const struct cni_request *rq, struct err *e)
 		r = nl_commit(inside, e);
 	}
 
-	return r < 0 ? r : vrf_remove_empty(inside, &vrf, e);
+	if (r < 0)
+		return r;
+	return vrf_remove_empty(inside, &vrf, e);
 }
 
 static int vrf_check(const struct cni_request *rq, struct err *e)
@@ -245,10 +258,17 @@ static int vrf_check(const struct cni_request *rq, struct err *e)
 	struct link vrf, port;
 	int r;
 
-	if ((r = vrf_conf_read(rq, &conf, e)) < 0 ||
-	    (r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e)) < 0 ||
-	    (r = attachment_check_link(inside, rq->ifname, "in the container", &port, e)) < 0 ||
-	    (r = attachment_check_link(inside, conf.name, "in the container", &vrf, e)) < 0)
+	r = vrf_conf_read(rq, &conf, e);
+	if (r < 0)
+		return r;
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	if (r < 0)
+		return r;
+	r = attachment_check_link(inside, rq->ifname, "in the container", &port, e);
+	if (r < 0)
+		return r;
+	r = attachment_check_link(inside, conf.name, "in the container", &vrf, e);
+	if (r < 0)
 		return r;
 	if (port.master != vrf.index)
 		return cni_check_report_mismatch(e, "%s in the container is not in the VRF %s",

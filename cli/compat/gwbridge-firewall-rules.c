@@ -115,20 +115,29 @@ int doctor_check_docker_gwbridge(struct doctor *d, struct err *e)
 	AUTO(gwbridge_scan_clear) struct scan s = { .doctor = d };
 	AUTO_FREE char *rules = NULL, *old_rules = NULL, *old_tables = NULL;
 	struct link bridge;
-	int r;
+	int r = 0;
 
 	for (size_t i = 0; i < d->inventory.n_endpoints && !s.example; i++)
 		if (d->inventory.endpoints[i]->entry &&
 		    cache_entry_has_ports_reserved(d->inventory.endpoints[i]->entry))
 			s.example = d->inventory.endpoints[i];
-	r = s.example ? link_find(d->route, DOCKER_GWBRIDGE, &bridge, e) : 0;
-	if (r <= 0 || (r = addr_list_all(d->route, bridge.index, &s.subnets, e)) < 0)
+	if (s.example)
+		r = link_find(d->route, DOCKER_GWBRIDGE, &bridge, e);
+	if (r <= 0)
 		return r;
-	rules = why_run_command(nft) ?: why_run_command(iptables);
+	r = addr_list_all(d->route, bridge.index, &s.subnets, e);
+	if (r < 0)
+		return r;
+	rules = why_run_command(nft);
+	if (!rules)
+		rules = why_run_command(iptables);
 	check_ruleset_for_gwbridge(&s, rules);
 	/* iptables-legacy-save would load its kernel modules on a host that does not use them. */
 	old_tables = why_read_file("/proc/net/ip_tables_names", NULL);
-	old_rules = *old_tables ? why_run_command(legacy) : NULL;
+	if (*old_tables)
+		old_rules = why_run_command(legacy);
+	else
+		old_rules = NULL;
 	check_ruleset_for_gwbridge(&s, old_rules);
 
 	return 0;

@@ -24,8 +24,10 @@
 static int check_default_routes(struct doctor *d, const struct network *net,
 				struct route_list *routes, struct err *e)
 {
-	const int r = routes->count > 0 ? 0 : route_list_all(d->route, 0, routes, e);
+	int r = 0;
 
+	if (routes->count <= 0)
+		r = route_list_all(d->route, 0, routes, e);
 	for (size_t i = 0; i < routes->count; i++) {
 		const struct route *route = &routes->list[i];
 		struct link link;
@@ -119,11 +121,10 @@ static int check_network(struct doctor *d, const struct network *net, struct rou
 				      allow_entry_format(&egress.entries[i], text),
 				      cause_arg_int(ALLOW_NAME_SET_SIZE));
 
-	return allow_list_has_kind(&egress, ALLOW_INTERNET) ||
-			       allow_list_has_kind(&egress, ALLOW_LAN) ||
-			       allow_list_has_kind(&egress, ALLOW_NAME)
-		       ? check_default_routes(d, net, routes, e)
-		       : 0;
+	if (allow_list_has_kind(&egress, ALLOW_INTERNET) ||
+	    allow_list_has_kind(&egress, ALLOW_LAN) || allow_list_has_kind(&egress, ALLOW_NAME))
+		return check_default_routes(d, net, routes, e);
+	return 0;
 }
 
 /* Return: a network whose bridge uses TC_MARK_FILTER_BIT, or NULL. */

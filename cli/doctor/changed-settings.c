@@ -89,10 +89,12 @@ static int check_route(const struct nlmsghdr *nlh, void *data)
 			nl_attr_ip(attr, rtm->rtm_family, &dst.addr);
 	/* A longer prefix, a lower metric or a rule may take precedence over the route. */
 	if (ip_is_set(&dst.addr) && find_container_in(data, &dst, NULL, &net) &&
-	    nl_open(NETLINK_ROUTE, &route, NULL) == 0 &&
-	    (ep = find_container_in(data, &dst, route, &net)))
-		doctor_report(data, CAUSE_ROUTE_REJECTS, ep->name, net->name, type,
-			      ip_net_str(&dst, text));
+	    nl_open(NETLINK_ROUTE, &route, NULL) == 0) {
+		ep = find_container_in(data, &dst, route, &net);
+		if (ep)
+			doctor_report(data, CAUSE_ROUTE_REJECTS, ep->name, net->name, type,
+				      ip_net_str(&dst, text));
+	}
 
 	return 0;
 }
@@ -115,8 +117,10 @@ static int check_neighbour(const struct nlmsghdr *nlh, void *data)
 		else if (mnl_attr_get_type(attr) == NDA_LLADDR &&
 			 mnl_attr_get_payload_len(attr) == MAC_LEN)
 			(void)mac_str(mnl_attr_get_payload(attr), mac);
-	if (!*mac || !ip_is_set(&dst.addr) || !(ep = find_container_in(data, &dst, NULL, &net)) ||
-	    !*ep->mac || strcasecmp(mac, ep->mac) == 0)
+	if (!*mac || !ip_is_set(&dst.addr))
+		return 0;
+	ep = find_container_in(data, &dst, NULL, &net);
+	if (!ep || !*ep->mac || strcasecmp(mac, ep->mac) == 0)
 		return 0;
 	gateway = network_gateway_ifname(net, name);
 	if ((int)if_nametoindex(gateway) == ndm->ndm_ifindex)
@@ -140,7 +144,8 @@ int doctor_check_changed_settings(struct doctor *d, struct err *e)
 	(void)mnl_nlmsg_put_extra_header(nl_put(d->route, RTM_GETROUTE, NLM_F_DUMP,
 						"list the routes"),
 					 sizeof(struct rtmsg));
-	if ((r = nl_query(d->route, check_route, d, e)) < 0)
+	r = nl_query(d->route, check_route, d, e);
+	if (r < 0)
 		return r;
 	(void)mnl_nlmsg_put_extra_header(nl_put(d->route, RTM_GETNEIGH, NLM_F_DUMP,
 						"list the neighbours"),

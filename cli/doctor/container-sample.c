@@ -47,8 +47,9 @@ static int compare_sample_candidates(const void *a, const void *b)
 	if (x->is_multihomed != y->is_multihomed)
 		return y->is_multihomed - x->is_multihomed;
 
-	return x->rank != y->rank ? (x->rank > y->rank) - (x->rank < y->rank)
-				  : strcmp(x->endpoint->owner_key, y->endpoint->owner_key);
+	if (x->rank != y->rank)
+		return (x->rank > y->rank) - (x->rank < y->rank);
+	return strcmp(x->endpoint->owner_key, y->endpoint->owner_key);
 }
 
 /* One for each namespace, best first.  @ret: room for all endpoints of @inv.  Return: how many. */
@@ -89,8 +90,10 @@ static void sample_running_containers(const struct attachment_inventory *inv, st
 		struct sample_container c = { .engine = get_endpoint_engine(ep) };
 
 		if (n_sampled[c.engine] == SAMPLE_PER_ENGINE ||
-		    attachment_is_closed(ep->entry, inventory_get_ip(ep)->family) ||
-		    (c.netns = netns_open(ep->netns, NULL)) < 0)
+		    attachment_is_closed(ep->entry, inventory_get_ip(ep)->family))
+			continue;
+		c.netns = netns_open(ep->netns, NULL);
+		if (c.netns < 0)
 			continue;
 		for (size_t k = 0; k < inv->n_endpoints; k++) {
 			if (strcmp(inv->endpoints[k]->netns, ep->netns) != 0 ||
@@ -223,5 +226,7 @@ int doctor_check_containers(struct doctor *d, struct err *e)
 		check_podman_host_name(d, &s.containers[i]);
 	}
 
-	return r < 0 ? r : check_published_port_paths(d, &s, e);
+	if (r < 0)
+		return r;
+	return check_published_port_paths(d, &s, e);
 }

@@ -34,7 +34,10 @@ static void read_crio_rules(bool is_ipv6, struct crio_rules *rules)
 	AUTO_FREE char *tables = why_run_command(list_tables);
 	const bool has_table = tables && strstr(tables, " crio-hostports\n");
 
-	rules->map = has_table ? why_run_command(list_map) : NULL;
+	if (has_table)
+		rules->map = why_run_command(list_map);
+	else
+		rules->map = NULL;
 	rules->iptables = why_run_command(save);
 	rules->is_read = true;
 	/* CRI-O uses iptables only if it finds no nft. */

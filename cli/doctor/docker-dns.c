@@ -90,7 +90,10 @@ static void check_servers(struct doctor *d, const json_t *container, const char 
 		struct allow_entry entry;
 
 		if (ip_parse(json_string_value(server) ?: "", &f.peer) < 0 ||
-		    ip_is_loopback(&f.peer) || !(net = find_refusing_network(d, container, &f)))
+		    ip_is_loopback(&f.peer))
+			continue;
+		net = find_refusing_network(d, container, &f);
+		if (!net)
 			continue;
 		allow_flow_locate(d->route, &f, false);
 		entry = allow_suggest_entry(&f, NULL);

@@ -62,8 +62,10 @@ static bool check_sandbox(struct doctor *d, json_t **running, const struct docke
 	struct err why = { 0 };
 	const char *name;
 
-	if (!*record->sandbox || record->is_adopted || can_open_sandbox(record, NULL) ||
-	    !(name = find_running_container(d, running, record->id)))
+	if (!*record->sandbox || record->is_adopted || can_open_sandbox(record, NULL))
+		return false;
+	name = find_running_container(d, running, record->id);
+	if (!name)
 		return false;
 	/* The container may have started or stopped meanwhile. */
 	reloaded = docker_endpoint_load(record->id);

@@ -79,9 +79,13 @@ int doctor_run_cluster_checks(const struct host_paths *env, const json_t *nodes,
 	struct doctor d = { .env = env, .is_cluster_status = true, .findings = json_array() };
 	int r = nl_open(NETLINK_ROUTE, &d.route, e);
 
-	if (r < 0 || (r = nl_open(NETLINK_NETFILTER, &d.nft, e)) < 0)
+	if (r < 0)
 		return r;
-	if ((r = store_load(env, NULL, &d.store, e)) >= 0)
+	r = nl_open(NETLINK_NETFILTER, &d.nft, e);
+	if (r < 0)
+		return r;
+	r = store_load(env, NULL, &d.store, e);
+	if (r >= 0)
 		r = inventory_load_attachments(env, &d.store, &d.inventory, e);
 	/* Only root can read the records of containers. */
 	if (r < 0 && r != -EACCES && r != -EPERM)
@@ -107,10 +111,17 @@ int command_doctor(const struct host_paths *env, struct command_line *line, stru
 		"firewall rules, overlapping subnets, missing state and leftovers. Each "
 		"finding comes with a suggested fix; nothing is changed.\vThe exit status is "
 		"0 if all is well, and 1 if there are errors or warnings.");
-	if ((r = nl_open(NETLINK_ROUTE, &d.route, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &d.nft, e)) < 0 ||
-	    (r = store_load(env, NULL, &d.store, e)) < 0 ||
-	    (r = inventory_load_attachments(env, &d.store, &d.inventory, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &d.route, e);
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_NETFILTER, &d.nft, e);
+	if (r < 0)
+		return r;
+	r = store_load(env, NULL, &d.store, e);
+	if (r < 0)
+		return r;
+	r = inventory_load_attachments(env, &d.store, &d.inventory, e);
+	if (r < 0)
 		return r;
 
 	for (size_t i = 0; i < ARRAY_SIZE(checks); i++)

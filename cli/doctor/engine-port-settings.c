@@ -41,8 +41,11 @@ static void check_network(struct doctor *d, enum engine engine, const struct net
 		if (engine == ENGINE_DOCKER ? endpoints[i]->engine_container_id != NULL
 					    : is_podman_endpoint(endpoints[i]))
 			list_open_ports(endpoints[i], seen, ports, sizeof(ports));
-	if (*ports && (setting = port_settings_find_ignored(engine, net)))
-		doctor_report(d, CAUSE_ENGINE_SETTING_IGNORED, net->name, setting, ports);
+	if (*ports) {
+		setting = port_settings_find_ignored(engine, net);
+		if (setting)
+			doctor_report(d, CAUSE_ENGINE_SETTING_IGNORED, net->name, setting, ports);
+	}
 }
 
 int doctor_check_engine_port_settings(struct doctor *d, struct err *)

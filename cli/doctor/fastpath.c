@@ -42,9 +42,9 @@ static const char *last_line(char *text)
 
 static enum fastpath_flowtable get_flowtable(const struct fastpath_table *t, const char *bridge)
 {
-	return ifname_list_contains(t->only_forced ? &t->forced : &t->bridges, bridge)
-		       ? t->flowtable
-		       : FLOWTABLE_OFF;
+	if (ifname_list_contains(t->only_forced ? &t->forced : &t->bridges, bridge))
+		return t->flowtable;
+	return FLOWTABLE_OFF;
 }
 
 /* Return: allocated text. */
@@ -60,9 +60,9 @@ static char *describe_flowtable(const struct host_state *s, const char *bridge)
 	if (s->table.no_flowtables)
 		return xstrdup("off, because this kernel has no flowtables");
 
-	return s->filters.kinds & FILTERS_FLOWTABLE
-		       ? xasprintf("off, because %s may need to see every packet", s->filters.name)
-		       : xstrdup("off");
+	if (s->filters.kinds & FILTERS_FLOWTABLE)
+		return xasprintf("off, because %s may need to see every packet", s->filters.name);
+	return xstrdup("off");
 }
 
 static void explain_missing_programs(struct doctor *d, const struct host_state *s,

@@ -31,8 +31,10 @@ int doctor_check_route_localnet(struct doctor *d, struct err *e)
 {
 	static const char *const same_fix[] = { "tables", NULL };
 	char ifname[IFNAMSIZ];
-	int r = doctor_has_error(d, same_fix) ? 0 : localnet_find_unguarded(d->nft, ifname, e);
+	int r = 0;
 
+	if (!doctor_has_error(d, same_fix))
+		r = localnet_find_unguarded(d->nft, ifname, e);
 	if (r > 0)
 		doctor_report(d, CAUSE_LOCALNET_UNGUARDED, ifname);
 
@@ -62,8 +64,11 @@ static int find_forwarding_link_pair(struct doctor *d, uint8_t family, const cha
 	size_t n = 0;
 	int r;
 
-	if ((r = coexist_find_default_drop(d->nft, &forward, RULESET_MARK, &view, e)) < 0 ||
-	    view.drops_by_default || (r = link_list_all(d->route, &all, e)) < 0)
+	r = coexist_find_default_drop(d->nft, &forward, RULESET_MARK, &view, e);
+	if (r < 0 || view.drops_by_default)
+		return r;
+	r = link_list_all(d->route, &all, e);
+	if (r < 0)
 		return r;
 	for (const struct link *link = all.list; n < 2 && link < all.list + all.count; link++)
 		if (!link->master && link->flags & IFF_UP && !(link->flags & IFF_LOOPBACK) &&
@@ -141,8 +146,11 @@ static int check_transit_filter(struct doctor *d, uint8_t family, struct err *e)
 	    access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
 		return 0;
 	r = nft_get_chain(d->nft, &forward, &state, e);
-	if (r == 0 && (r = find_forwarding_link_pair(d, family, FORWARDING_BY_HEDDLE, pair, e)) > 0)
-		doctor_report(d, CAUSE_TRANSIT_UNFILTERED, pair[0], pair[1]);
+	if (r == 0) {
+		r = find_forwarding_link_pair(d, family, FORWARDING_BY_HEDDLE, pair, e);
+		if (r > 0)
+			doctor_report(d, CAUSE_TRANSIT_UNFILTERED, pair[0], pair[1]);
+	}
 
 	return r < 0 ? r : 0;
 }
@@ -154,5 +162,7 @@ int doctor_check_transit_forwarding(struct doctor *d, struct err *e)
 	if (r == 0)
 		r = check_transit_filter(d, AF_INET, e);
 
-	return r < 0 ? r : check_transit_filter(d, AF_INET6, e);
+	if (r < 0)
+		return r;
+	return check_transit_filter(d, AF_INET6, e);
 }

@@ -197,9 +197,10 @@ char *group_compute_signature(struct nl *host, const struct network *net,
 	size_t i;
 
 	if (!is_plain_bridge_attachment(net, ep->entry) ||
-	    link_get(host, ep->host_ifname, &port, NULL) < 0 ||
-	    !(inside = describe_container_interface(net, ep)) ||
-	    needs_own_check(host, &port, ep->entry))
+	    link_get(host, ep->host_ifname, &port, NULL) < 0)
+		return NULL;
+	inside = describe_container_interface(net, ep);
+	if (!inside || needs_own_check(host, &port, ep->entry))
 		return NULL;
 	name = describe_attachment_dns_name(names, ep);
 	json_array_foreach(ep->resources, i, resource)

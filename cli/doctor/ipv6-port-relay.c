@@ -51,11 +51,11 @@ static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory
 		if (ports[i].host_ip.family != AF_INET6)
 			continue;
 		/* The ports of one container are alike, and may be thousands. */
-		return relay_find_container_target(d->nft, d->route, &client, filtered, &target) ==
-					       -EPERM &&
-				       target.ip.family == AF_INET
-			       ? client.port
-			       : 0;
+		if (relay_find_container_target(d->nft, d->route, &client, filtered, &target) ==
+			    -EPERM &&
+		    target.ip.family == AF_INET)
+			return client.port;
+		return 0;
 	}
 
 	return 0;
@@ -77,8 +77,11 @@ int doctor_check_ipv6_port_relay(struct doctor *d, struct err *e)
 		if (ep->state != INVENTORY_ALIVE ||
 		    find_ipv6_filtered_port(d, ep, &host, FORWARD_FILTER_IPV6) == 0)
 			continue;
-		if (r == 0 && (r = forward_filter_find_drop(d->nft, chain, e)) <= 0)
-			return r;
+		if (r == 0) {
+			r = forward_filter_find_drop(d->nft, chain, e);
+			if (r <= 0)
+				return r;
+		}
 		port = find_ipv6_filtered_port(d, ep, &host, (enum forward_filter)r);
 		if (port == 0)
 			continue;

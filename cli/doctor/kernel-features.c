@@ -114,9 +114,15 @@ int doctor_check_kernel_features(struct doctor *d, struct err *e)
 	AUTO_FD int scratch = netns_create_anonymous(e);
 	AUTO(nl_closep) struct nl *route = NULL;
 	AUTO(nl_closep) struct nl *nft = NULL;
-	int r = scratch < 0 ? scratch : netns_nl_open(scratch, NETLINK_ROUTE, &route, e);
+	int r;
 
-	if (r < 0 || (r = netns_nl_open(scratch, NETLINK_NETFILTER, &nft, e)) < 0)
+	if (scratch < 0)
+		return scratch;
+	r = netns_nl_open(scratch, NETLINK_ROUTE, &route, e);
+	if (r < 0)
+		return r;
+	r = netns_nl_open(scratch, NETLINK_NETFILTER, &nft, e);
+	if (r < 0)
 		return r;
 	check_link_drivers(d, route);
 	check_ruleset(d, nft, &ruleset_inet, "table inet heddle");
@@ -169,10 +175,16 @@ static int probe_nft_chain_comments(struct nl *nft, struct err *e)
 	nft_begin_batch(&b, nft, 0);
 	nft_add_table(&b, &table, "probe");
 	nft_add_chain(&b, &chain, "probe");
-	if ((r = nft_commit(&b, e)) < 0 || (r = nft_get_chain(nft, &chain, &state, e)) <= 0)
+	r = nft_commit(&b, e);
+	if (r < 0)
+		return r;
+	r = nft_get_chain(nft, &chain, &state, e);
+	if (r <= 0)
 		return r;
 
-	return *state.comment ? 0 : feature_report_kernel_lacks(FEATURE_CHAIN_COMMENTS, e);
+	if (!*state.comment)
+		return feature_report_kernel_lacks(FEATURE_CHAIN_COMMENTS, e);
+	return 0;
 }
 
 /* Return: 0, -ENOSYS if bridge ports cannot be locked, or another negative errno. */
@@ -195,16 +207,26 @@ static int probe_locked_bridge_ports(int netns, struct err *e)
 		return r;
 	link_put_bridge(nl, &bridge, macs[0]);
 	link_put_veth(nl, &veth);
-	if ((r = nl_commit(nl, e)) < 0 || (r = link_get(nl, bridge.name, &master, e)) < 0 ||
-	    (r = link_get(nl, veth.name, &port, e)) < 0)
+	r = nl_commit(nl, e);
+	if (r < 0)
+		return r;
+	r = link_get(nl, bridge.name, &master, e);
+	if (r < 0)
+		return r;
+	r = link_get(nl, veth.name, &port, e);
+	if (r < 0)
 		return r;
 	link_put_master(nl, port.index, master.index);
-	if ((r = nl_commit(nl, e)) < 0 || (r = link_get(nl, veth.name, &port, e)) < 0)
+	r = nl_commit(nl, e);
+	if (r < 0)
+		return r;
+	r = link_get(nl, veth.name, &port, e);
+	if (r < 0)
 		return r;
 
-	return port.port_unsupported & LINK_PORT_LOCKED
-		       ? feature_report_kernel_lacks(FEATURE_LOCKED_PORTS, e)
-		       : 0;
+	if (port.port_unsupported & LINK_PORT_LOCKED)
+		return feature_report_kernel_lacks(FEATURE_LOCKED_PORTS, e);
+	return 0;
 }
 
 int doctor_check_kernel(struct doctor *d, struct err *e)
@@ -212,8 +234,11 @@ int doctor_check_kernel(struct doctor *d, struct err *e)
 	AUTO_FD int scratch = netns_create_anonymous(e);
 	AUTO(nl_closep) struct nl *nft = NULL;
 	struct err missing;
-	int r = scratch < 0 ? scratch : netns_nl_open(scratch, NETLINK_NETFILTER, &nft, e);
+	int r;
 
+	if (scratch < 0)
+		return scratch;
+	r = netns_nl_open(scratch, NETLINK_NETFILTER, &nft, e);
 	if (r < 0)
 		return r;
 	if (probe_nft_chain_comments(nft, &missing) == -ENOSYS)

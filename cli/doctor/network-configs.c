@@ -103,8 +103,10 @@ int doctor_check_pod_network(struct doctor *d, struct err *e)
 	AUTO_FREE char *first = NULL;
 	AUTO_FREE char *agent_file = xasprintf("%s/" CNI_PODS_FILE, d->env->conf_dir);
 	const bool has_agent = access(agent_file, F_OK) == 0 || kubernetes_node_has_daemonset();
-	int r = socket || has_agent ? cni_find_first_config(d->env->conf_dir, &first, e) : 0;
+	int r = 0;
 
+	if (socket || has_agent)
+		r = cni_find_first_config(d->env->conf_dir, &first, e);
 	if (has_agent && first && strcmp(first, CNI_PODS_FILE) < 0)
 		doctor_report(d, CAUSE_PODS_ON_OTHER, first, d->env->conf_dir);
 	for (size_t i = 0; socket && r == 0 && first && i < d->store.n_networks; i++) {
@@ -420,7 +422,10 @@ static int probe_directory(char *path)
 	/* O_TMPFILE leaves nothing behind, but not every file system supports it. */
 	if (dir >= 0)
 		file = openat(dir, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
-	r = file < 0 ? -errno : file_write(file, zeros, sizeof(zeros));
+	if (file < 0)
+		r = -errno;
+	else
+		r = file_write(file, zeros, sizeof(zeros));
 	if ((dir >= 0 && (r == -EOPNOTSUPP || r == -EISDIR)) ||
 	    ((r == -EACCES || r == -EPERM) && geteuid() != 0))
 		return 0;
@@ -431,8 +436,10 @@ static int probe_directory(char *path)
 static void check_directory_writable(struct doctor *d, const char *wanted, json_t *seen)
 {
 	AUTO_FREE char *path = xstrdup(wanted);
-	const int r = json_object_get(seen, wanted) ? 0 : probe_directory(path);
+	int r = 0;
 
+	if (!json_object_get(seen, wanted))
+		r = probe_directory(path);
 	(void)json_object_set_new(seen, wanted, json_true());
 	if (r == 0)
 		return;
@@ -471,8 +478,12 @@ int doctor_check_state_dirs_writable(struct doctor *d, struct err *)
 		if (d->store.networks[i].conf && d->store.networks[i].file)
 			check_directory_writable(d, network_get_lease_dir(&d->store.networks[i]),
 						 seen);
-	if (!d->is_storage_full && (r = probe_directory(conf_dir)) < 0)
-		doctor_report(d, CAUSE_CONFIG_UNWRITABLE, d->env->conf_dir, strerror(-r), conf_dir);
+	if (!d->is_storage_full) {
+		r = probe_directory(conf_dir);
+		if (r < 0)
+			doctor_report(d, CAUSE_CONFIG_UNWRITABLE, d->env->conf_dir, strerror(-r),
+				      conf_dir);
+	}
 
 	return 0;
 }

@@ -66,9 +66,11 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
 static void read_resolv_confs_via_proc(const struct sample *s, struct resolv_conf *ret)
 {
 	struct stat namespaces[ARRAY_SIZE(s->containers)] = { 0 }, own_root, st;
-	AUTO_DIR DIR *proc = stat("/", &own_root) == 0 ? opendir("/proc") : NULL;
+	AUTO_DIR DIR *proc = NULL;
 	char path[64];
 
+	if (stat("/", &own_root) == 0)
+		proc = opendir("/proc");
 	for (size_t i = 0; i < s->count; i++)
 		(void)fstat(s->containers[i].netns, &namespaces[i]);
 	for (pid_t pid; (pid = proc_next_pid(proc));) {
@@ -120,7 +122,9 @@ static int read_resolv_confs_in_child(const struct sample *s, struct resolv_conf
 			       "cannot read the containers' resolv.conf: the file system of one "
 			       "does not respond");
 
-	return r < 0 ? err_sys(e, -r, "start a process to read the containers' resolv.conf") : 0;
+	if (r < 0)
+		return err_sys(e, -r, "start a process to read the containers' resolv.conf");
+	return 0;
 }
 
 /* ---- the servers ------------------------------------------------------------- */
@@ -255,9 +259,11 @@ static bool check_container_dns(struct doctor *d, const struct sample_container 
 int resolv_conf_check(struct doctor *d, const struct sample *s, struct err *e)
 {
 	struct resolv_conf confs[ARRAY_SIZE(s->containers)] = { 0 };
-	const int r = s->count > 0 ? read_resolv_confs_in_child(s, confs, e) : 0;
+	int r = 0;
 	unsigned int findings = 0;
 
+	if (s->count > 0)
+		r = read_resolv_confs_in_child(s, confs, e);
 	/* Each dead server costs a timeout, and more findings would most likely have the same cause. */
 	for (size_t i = 0; r == 0 && i < s->count && findings < 3; i++)
 		findings += confs[i].was_read &&

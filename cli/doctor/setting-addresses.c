@@ -53,7 +53,10 @@ static void check_dns_servers(struct doctor *d, const struct network *net)
 	const struct driver_options o = driver_options_get(net);
 	AUTO_FD int host = -1;
 
-	if (net->internal || !o.dns_servers || (host = netns_open_self(NULL)) < 0)
+	if (net->internal || !o.dns_servers)
+		return;
+	host = netns_open_self(NULL);
+	if (host < 0)
 		return;
 	(void)dns_servers_add_text(&servers, o.dns_servers, NULL);
 	for (size_t i = 0; i < servers.count; i++) {

@@ -27,15 +27,20 @@ static void check_route_and_ports(struct doctor *d, const struct container_view 
 	AUTO_FREE char *ports = view_format_ports(a->outside_ports);
 	const struct view_attachment *next;
 
-	for (enum view_family f = 0; f < VIEW_FAMILIES; f++)
-		if (view->route_via[f] == a && before.egress != VIEW_CLOSED &&
-		    (next = container_view_find_next_route(view, f)))
-			doctor_report(d, CAUSE_ROUTE_ON_INTERNAL, restart, a->endpoint->name,
-				      a->network, next->label);
-	if (json_array_size(a->outside_ports) > 0 && before.ingress != VIEW_CLOSED &&
-	    (next = container_view_find_next_ports(view)))
-		doctor_report(d, CAUSE_PORTS_ON_INTERNAL, restart, a->endpoint->name, a->network,
-			      next->label, ports);
+	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
+		if (view->route_via[f] == a && before.egress != VIEW_CLOSED) {
+			next = container_view_find_next_route(view, f);
+			if (next)
+				doctor_report(d, CAUSE_ROUTE_ON_INTERNAL, restart,
+					      a->endpoint->name, a->network, next->label);
+		}
+	}
+	if (json_array_size(a->outside_ports) > 0 && before.ingress != VIEW_CLOSED) {
+		next = container_view_find_next_ports(view);
+		if (next)
+			doctor_report(d, CAUSE_PORTS_ON_INTERNAL, restart, a->endpoint->name,
+				      a->network, next->label, ports);
+	}
 }
 
 static void check_attachment(struct doctor *d, const struct network *net,

@@ -50,7 +50,10 @@ static int find_active_gwbridge(struct doctor *d, struct link *ret, struct err *
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	int r = link_find(d->route, DOCKER_GWBRIDGE, ret, e);
 
-	if (r <= 0 || (r = link_list_all(d->route, &links, e)) < 0)
+	if (r <= 0)
+		return r;
+	r = link_list_all(d->route, &links, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < links.count; i++)
 		if (links.list[i].master == ret->index)
@@ -144,8 +147,13 @@ int doctor_check_docker_ipv6(struct doctor *d, struct err *e)
 	struct link bridge;
 	int r = find_active_gwbridge(d, &bridge, e);
 
-	if (r <= 0 || (r = addr_list_all(d->route, bridge.index, &addrs, e)) < 0 ||
-	    (r = route_list_all(d->route, AF_INET6, &routes, e)) < 0)
+	if (r <= 0)
+		return r;
+	r = addr_list_all(d->route, bridge.index, &addrs, e);
+	if (r < 0)
+		return r;
+	r = route_list_all(d->route, AF_INET6, &routes, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < addrs.count; i++)
 		bridge_has_ipv6 |= addrs.list[i].net.addr.family == AF_INET6 &&
@@ -332,7 +340,9 @@ int doctor_check_published_ports(struct doctor *d, struct err *e)
 	all.ports = p.list;
 	all.n_ports = p.count;
 
-	return p.count == 0 ? 0 : for_each_shadowed_listener(&all, report_port_conflict, &p, e);
+	if (p.count == 0)
+		return 0;
+	return for_each_shadowed_listener(&all, report_port_conflict, &p, e);
 }
 
 static bool report_vxlan_port_conflict(const struct publish_port *port, const struct listener *l,
@@ -404,9 +414,11 @@ int doctor_check_network_policies(struct doctor *d, struct err *)
 	AUTO(netd_closep) struct netd *agent = NULL;
 	int r;
 
-	if (policy_table_is_wanted(&d->store) &&
-	    (r = netd_connect(POLICY_SOCKET, &agent, NULL)) < 0)
-		doctor_report(d, CAUSE_NO_AGENT, strerror(-r));
+	if (policy_table_is_wanted(&d->store)) {
+		r = netd_connect(POLICY_SOCKET, &agent, NULL);
+		if (r < 0)
+			doctor_report(d, CAUSE_NO_AGENT, strerror(-r));
+	}
 
 	return 0;
 }

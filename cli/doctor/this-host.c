@@ -138,10 +138,12 @@ int doctor_check_forwarding(struct doctor *d, struct err *e)
 static bool is_egress_attachment(const struct inventory_endpoint *ep, const struct ip_addr *from)
 {
 	const struct ip_addr outside = simulated_host_ip(AF_INET);
-	AUTO_FD int netns = *ep->netns ? netns_open(ep->netns, NULL) : -1;
+	AUTO_FD int netns = -1;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link link;
 
+	if (*ep->netns)
+		netns = netns_open(ep->netns, NULL);
 	return netns >= 0 && netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0 &&
 	       link_find(nl, inventory_get_ifname(ep), &link, NULL) > 0 &&
 	       route_lookup_oif(nl, from, &outside, NULL) == link.index;
@@ -160,10 +162,14 @@ static void check_multihomed_rp_filter(struct doctor *d, const struct inventory_
 	char buf[IFNAMSIZ];
 	int index;
 
-	if (strcmp(ep->network, other->network) == 0 || !from ||
-	    !(own_ip = inventory_find_ip(ep, AF_INET)) ||
-	    store_find_network(&d->store, ep->network, &net, NULL) < 0 || !is_bridge_network(net) ||
-	    !(subnet = network_find_subnet(net, own_ip)))
+	if (strcmp(ep->network, other->network) == 0 || !from)
+		return;
+	own_ip = inventory_find_ip(ep, AF_INET);
+	if (!own_ip || store_find_network(&d->store, ep->network, &net, NULL) < 0 ||
+	    !is_bridge_network(net))
+		return;
+	subnet = network_find_subnet(net, own_ip);
+	if (!subnet)
 		return;
 	index = (int)if_nametoindex(network_gateway_ifname(net, buf));
 	/* The host's own address there always has a route. */
@@ -201,7 +207,7 @@ int doctor_check_rp_filter(struct doctor *d, struct err *e)
 	AUTO_JSON json_t *first = json_object(); /* container ID -> index of its first attachment */
 	const struct ip_addr *published = NULL;	 /* of a container with ports */
 	int uplinks[HOST_UPLINKS + 1] = { 0 };
-	int r;
+	int r = 0;
 
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		const struct inventory_endpoint *ep = d->inventory.endpoints[i], *other;
@@ -220,7 +226,8 @@ int doctor_check_rp_filter(struct doctor *d, struct err *e)
 		check_multihomed_rp_filter(d, ep, other);
 		check_multihomed_rp_filter(d, other, ep);
 	}
-	r = published ? list_uplinks(d, uplinks, e) : 0;
+	if (published)
+		r = list_uplinks(d, uplinks, e);
 	for (const int *index = uplinks; r == 0 && *index; index++)
 		check_uplink_rp_filter(d, *index, published);
 

@@ -118,7 +118,8 @@ static void check_daemon(struct doctor *d, pid_t pid, const struct daemon *daemo
 	if (fd < 0 || readlink(path, program, sizeof(program) - 1) < 0)
 		return;
 	running = build_id_read_version(fd);
-	if ((deleted = strstr(program, " (deleted)")))
+	deleted = strstr(program, " (deleted)");
+	if (deleted)
 		*deleted = '\0';
 	/* Builds of shallow clones all have the distance 0, so only the replaced file shows their order. */
 	is_old = version_cmp(&running, &own_version) < 0 ||

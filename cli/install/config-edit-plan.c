@@ -58,7 +58,9 @@ static int incus_api_request(const char *client, const char *method, const char 
 		return err_msg(e, EIO, "%s query %s: %.*s", client, path,
 			       (int)strcspn(result.errors, "\n"), result.errors);
 
-	return ret ? jn_parse(result.output, strlen(result.output), ret, e) : 0;
+	if (!ret)
+		return 0;
+	return jn_parse(result.output, strlen(result.output), ret, e);
 }
 
 /* @ret: our profile, owned by the caller; NULL if there is none */
@@ -120,9 +122,10 @@ static int incus_write_raw_lxc(const char *client, const char *text, struct err 
 	if (!profile) {
 		changed = json_pack("{s:s, s:s, s:{s:s}}", "name", NAME, "description",
 				    "Networks of heddle", "config", KEY, text);
-		return changed ? incus_api_request(client, "POST", PROFILES, changed, NULL, e)
-			       : err_msg(e, EINVAL,
-					 "cannot create the profile " NAME ": a path is not UTF-8");
+		if (!changed)
+			return err_msg(e, EINVAL,
+				       "cannot create the profile " NAME ": a path is not UTF-8");
+		return incus_api_request(client, "POST", PROFILES, changed, NULL, e);
 	}
 
 	config = json_object_get(profile, "config");
@@ -140,8 +143,9 @@ static int incus_write_raw_lxc(const char *client, const char *text, struct err 
 	changed = json_pack("{s:O, s:O, s:O}", "config", config, "description",
 			    json_object_get(profile, "description"), "devices", devices);
 
-	return changed ? incus_api_request(client, "PUT", PROFILES "/" NAME, changed, NULL, e)
-		       : err_msg(e, EIO, "%s: the profile " NAME " has no devices", client);
+	if (!changed)
+		return err_msg(e, EIO, "%s: the profile " NAME " has no devices", client);
+	return incus_api_request(client, "PUT", PROFILES "/" NAME, changed, NULL, e);
 }
 
 /* ---- plan --------------------------------------------------------------------------- */
@@ -336,8 +340,11 @@ int install_plan_apply_file(const struct install_file *f, bool undo, struct err 
 		return r;
 	if (f->incus_client)
 		return incus_write_raw_lxc(f->incus_client, content, e);
-	if (!content)
-		return unlink(f->path) < 0 ? err_sys(e, errno, "remove %s", f->path) : 0;
+	if (!content) {
+		if (unlink(f->path) < 0)
+			return err_sys(e, errno, "remove %s", f->path);
+		return 0;
+	}
 
 	/* If the path is a symbolic link, replace its target. */
 	if (!realpath(f->path, real))
@@ -362,7 +369,9 @@ int install_plan_apply_file(const struct install_file *f, bool undo, struct err 
 				      .attrs_from = stat(real, &old_stat) == 0 ? &old_stat : NULL,
 				      .durable = true });
 
-	return r < 0 ? err_sys(e, -r, "write %s", real) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write %s", real);
+	return 0;
 }
 
 int install_plan_restore_file(const struct install_file *f, struct err *e)

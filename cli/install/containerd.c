@@ -536,9 +536,11 @@ static int plan_undo(const struct install_options *o, struct config_edit *edit,
 
 	if (!edit->old_text || strcmp(edit->old_text, edit->undo_text) == 0)
 		return 0;
-	r = o->drain ? keep_cni_dirs(edit, p, e) : 0;
-	if (r < 0)
-		return r;
+	if (o->drain) {
+		r = keep_cni_dirs(edit, p, e);
+		if (r < 0)
+			return r;
+	}
 	/* This happens if the user has spread one of heddle's lines over several. */
 	if (!*o->root &&
 	    containerd_dump_config(edit->undo_text, &edit->undo_dump, &failure) == -EBADMSG &&

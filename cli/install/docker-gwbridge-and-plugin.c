@@ -355,9 +355,14 @@ static int swarm_plugin_remove(bool enabled, struct err *e)
 		"docker", "plugin", "disable", "-f", SWARM_PLUGIN, NULL
 	};
 	static const char *const rm[] = { "docker", "plugin", "rm", "-f", SWARM_PLUGIN, NULL };
-	int r = enabled ? run_docker(off, NULL, e) : 0;
+	int r;
 
-	return r < 0 ? r : run_docker(rm, NULL, e);
+	if (enabled) {
+		r = run_docker(off, NULL, e);
+		if (r < 0)
+			return r;
+	}
+	return run_docker(rm, NULL, e);
 }
 
 static int swarm_plugin_create(struct install_swarm *s, struct err *e)
@@ -401,8 +406,11 @@ static int swarm_plugin_uninstall(struct install_swarm *s, struct err *e)
 	const char *task;
 	int r;
 
-	if ((r = run_docker(ls, &networks, e)) < 0 ||
-	    (r = run_docker_with_args(inspect, networks, &tasks, e)) < 0)
+	r = run_docker(ls, &networks, e);
+	if (r < 0)
+		return r;
+	r = run_docker_with_args(inspect, networks, &tasks, e);
+	if (r < 0)
 		return r;
 	task = tasks ? tasks + strspn(tasks, " \n") : "";
 	if (*task)
@@ -412,7 +420,8 @@ static int swarm_plugin_uninstall(struct install_swarm *s, struct err *e)
 			       "this host",
 			       (int)strcspn(task, " \n"), task);
 
-	if ((r = swarm_plugin_remove(s->enabled, e)) < 0)
+	r = swarm_plugin_remove(s->enabled, e);
+	if (r < 0)
 		return r;
 	host_paths_init(&env);
 	(void)engines_sync_networks(&env, NULL);

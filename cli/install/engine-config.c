@@ -105,7 +105,9 @@ static int check_dropin_not_overridden(const char *root, const char *path, const
 			r = check_dropin_key_overrides(found.gl_pathv[i], text, e);
 	globfree(&found);
 
-	return r < 0 ? err_wrap(e, r, "%s", own_path) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "%s", own_path);
+	return 0;
 }
 
 /* ---- a Podman with a prefix ------------------------------------------------------- */
@@ -169,9 +171,14 @@ int install_find_own_binary(struct install_options *o, struct err *e)
 static int plan_toml_dropin(struct install_plan *p, const struct install_options *o,
 			    const char *path, const char *content, struct err *e)
 {
-	int r = o->undo ? 0 : check_dropin_not_overridden(o->root, path, content, e);
+	int r;
 
-	return r < 0 ? r : install_plan_add_owned_file(p, o->root, path, content, true, e);
+	if (!o->undo) {
+		r = check_dropin_not_overridden(o->root, path, content, e);
+		if (r < 0)
+			return r;
+	}
+	return install_plan_add_owned_file(p, o->root, path, content, true, e);
 }
 
 /* ---- draining before a stop ------------------------------------------------ */
@@ -299,7 +306,7 @@ static int plan_podman_cni(const struct host_paths *env, const struct install_op
 {
 	AUTO_FREE char *dirs = install_format_plugin_dirs(env, o), *networks = NULL,
 		       *content = NULL;
-	int r;
+	int r = 0;
 
 	/*
 	 * Leave the default unset, so that each rootless Podman user keeps a directory of their
@@ -313,12 +320,13 @@ static int plan_podman_cni(const struct host_paths *env, const struct install_op
 			    "cni_plugin_dirs = %s\n"
 			    "%s",
 			    dirs, networks);
-	r = o->undo && !file_exists_in_root(o, PODMAN_DROP_IN)
-		    ? 0
-		    : podman_plan_backend_change(env, o, p, e);
+	if (!o->undo || file_exists_in_root(o, PODMAN_DROP_IN))
+		r = podman_plan_backend_change(env, o, p, e);
 
 	/* The drop-in is written last, because it switches the backend. */
-	return r < 0 ? r : plan_toml_dropin(p, o, PODMAN_DROP_IN, content, e);
+	if (r < 0)
+		return r;
+	return plan_toml_dropin(p, o, PODMAN_DROP_IN, content, e);
 }
 
 /* Warns if containers.conf gives the runtime @name a program other than @path, which the wrapper runs. */
@@ -385,11 +393,14 @@ static int plan_podman_config(const struct host_paths *env, const struct install
 
 	if (r < 0)
 		return r;
-	if (!o->undo || !o->drain)
-		r = o->undo || has_cni ? plan_podman_cni(env, o, p, e)
-				       : plan_podman_netavark(o, p, e);
-	else if (file_exists_in_root(o, PODMAN_DROP_IN))
+	if (!o->undo || !o->drain) {
+		if (o->undo || has_cni)
+			r = plan_podman_cni(env, o, p, e);
+		else
+			r = plan_podman_netavark(o, p, e);
+	} else if (file_exists_in_root(o, PODMAN_DROP_IN)) {
 		install_note_network_settings_kept(p, "podman");
+	}
 	if (r == 0 && (o->drain || (o->undo && file_exists_in_root(o, PODMAN_DRAIN))))
 		r = plan_podman_runtime_wrappers(o, p, e);
 	if (r == 0 && o->write)

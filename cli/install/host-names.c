@@ -69,11 +69,18 @@ static int start_service(struct err *e)
 static int stop_service(struct err *e)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
-	int r = has_systemd() ? run_systemctl("stop", UNIT, e) : 0;
+	int r = 0;
 	struct link link;
 
-	if ((r < 0 && r != -ENOENT) || (r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = link_find(nl, HOST_NAMES_LINK, &link, e)) <= 0)
+	if (has_systemd())
+		r = run_systemctl("stop", UNIT, e);
+	if (r < 0 && r != -ENOENT)
+		return r;
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	r = link_find(nl, HOST_NAMES_LINK, &link, e);
+	if (r <= 0)
 		return r;
 	link_put_del(nl, link.index);
 
@@ -172,7 +179,12 @@ int install_plan_host_names(const struct host_paths *, const struct install_opti
 	const bool has_unit = *o->root || has_systemd();
 
 	if (!*o->root) {
-		p->pre_apply = o->undo ? stop_service : has_unit ? start_service : NULL;
+		if (o->undo)
+			p->pre_apply = stop_service;
+		else if (has_unit)
+			p->pre_apply = start_service;
+		else
+			p->pre_apply = NULL;
 		p->post_apply = has_unit ? reload_systemd : NULL;
 	}
 	if (o->undo) {

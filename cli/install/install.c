@@ -73,8 +73,10 @@ static int find_binary_and_plugin_dir(const struct host_paths *env, struct insta
 	while (*dir && !found) {
 		const size_t len = strcspn(dir, ":");
 		AUTO_FREE char *bridge = xasprintf("%s%.*s/bridge", o->root, (int)len, dir);
-		AUTO_FD int fd = len > 0 ? open(bridge, O_RDONLY | O_CLOEXEC) : -1;
+		AUTO_FD int fd = -1;
 
+		if (len > 0)
+			fd = open(bridge, O_RDONLY | O_CLOEXEC);
 		snprintf(o->plugin_dir, sizeof(o->plugin_dir), "%.*s", (int)len, dir);
 		found = fd >= 0 && is_heddle_binary(fd);
 		dir += len + (dir[len] == ':');
@@ -200,7 +202,10 @@ static int change_files(const struct install_options *o, struct install_plan *p,
 		if (r < 0)
 			return r;
 	}
-	r = p->pre_apply ? p->pre_apply(e) : 0;
+	if (p->pre_apply)
+		r = p->pre_apply(e);
+	else
+		r = 0;
 	for (size_t i = 0; i < p->n_files && r >= 0; i++)
 		r = install_plan_apply_file(&p->files[i], o->undo, e);
 	if (r < 0 || o->undo || !p->verify)
@@ -228,10 +233,16 @@ static int apply_install_plan(const struct install_request *rq, struct install_p
 		if (!rq->json)
 			printf("%s: %s\n", f->path, changed ? outcome : "as it should be");
 	}
-	if (has_changes && p->post_apply && (r = p->post_apply(e)) < 0)
-		return r;
-	if (rq->options.undo && p->bridge && (r = bridge_remove(p->bridge, &users, e)) < 0)
-		return r;
+	if (has_changes && p->post_apply) {
+		r = p->post_apply(e);
+		if (r < 0)
+			return r;
+	}
+	if (rq->options.undo && p->bridge) {
+		r = bridge_remove(p->bridge, &users, e);
+		if (r < 0)
+			return r;
+	}
 	if (rq->json)
 		return print_install_plan(rq, p, e);
 	if (has_changes)
@@ -327,7 +338,9 @@ static int find_install_paths(const struct host_paths *env, struct install_reque
 	if (rq->swarm || (rq->options.undo && rq->options.drain))
 		return install_find_own_binary(&rq->options, e);
 
-	return rq->options.undo ? 0 : find_binary_and_plugin_dir(env, &rq->options, e);
+	if (rq->options.undo)
+		return 0;
+	return find_binary_and_plugin_dir(env, &rq->options, e);
 }
 
 static int show_or_apply_settings(const struct host_paths *env, struct install_request *rq,
@@ -340,8 +353,9 @@ static int show_or_apply_settings(const struct host_paths *env, struct install_r
 	if (r != 0)
 		return r;
 
-	return rq->options.write || rq->options.undo ? apply_install_plan(rq, &plan, e)
-						     : print_install_plan(rq, &plan, e);
+	if (rq->options.write || rq->options.undo)
+		return apply_install_plan(rq, &plan, e);
+	return print_install_plan(rq, &plan, e);
 }
 
 int command_install(const struct host_paths *env, struct command_line *line, struct err *e)
@@ -357,6 +371,7 @@ int command_install(const struct host_paths *env, struct command_line *line, str
 	if (r != 0)
 		return r;
 
-	return rq.swarm ? install_swarm(&rq.options, rq.json, e)
-			: show_or_apply_settings(env, &rq, e);
+	if (rq.swarm)
+		return install_swarm(&rq.options, rq.json, e);
+	return show_or_apply_settings(env, &rq, e);
 }

@@ -260,8 +260,11 @@ int podman_plan_backend_change(const struct host_paths *env, const struct instal
 	    !podman_uses_backend(o->undo ? "cni" : "netavark", true) ||
 	    (o->undo && !is_netavark_next()))
 		return 0;
-	if ((r = plan_network_conversion(env, o, p, e)) < 0 ||
-	    (r = store_load(env, NULL, &migration.store, e)) < 0)
+	r = plan_network_conversion(env, o, p, e);
+	if (r < 0)
+		return r;
+	r = store_load(env, NULL, &migration.store, e);
+	if (r < 0)
 		return r;
 
 	migration.running_names = xstrdup("");

@@ -169,9 +169,11 @@ static void load_checked_tasks(struct connection_scan *scan)
 	scan->health_targets = json_object();
 	(void)netd_request_send(scan->env, "service.list", json_object(), NETD_REQUEST_MS, &list,
 				NULL);
-	json_array_foreach(json_object_get(list, "services"), i, service)
-		if ((port = json_object_get(json_object_get(service, "health"), "port")))
+	json_array_foreach(json_object_get(list, "services"), i, service) {
+		port = json_object_get(json_object_get(service, "health"), "port");
+		if (port)
 			add_checked_tasks(scan, json_text(service, "id"), json_integer_value(port));
+	}
 }
 
 /* Returns whether this host is the client, and netd checks a task's health at that port. */
@@ -249,10 +251,11 @@ static int record_socket_connection(const struct nlmsghdr *nlh, void *data)
 	if (ip_is_loopback(&local))
 		return 0;
 	snprintf(key, sizeof(key), "%u/%s", ntohs(m->id.idiag_sport), scan->proto);
-	if (m->idiag_state == LINKS_LISTEN || m->idiag_state == LINKS_CLOSED)
-		return json_object_size(scan->listeners) < MAX_ENTRIES
-			       ? json_object_set_new(scan->listeners, key, json_true())
-			       : 0;
+	if (m->idiag_state == LINKS_LISTEN || m->idiag_state == LINKS_CLOSED) {
+		if (json_object_size(scan->listeners) >= MAX_ENTRIES)
+			return 0;
+		return json_object_set_new(scan->listeners, key, json_true());
+	}
 	/* If the listener is gone, the end with an ephemeral port is the client. */
 	is_server = json_object_get(scan->listeners, key) ||
 		    (ntohs(m->id.idiag_sport) < FIRST_EPHEMERAL_PORT &&
@@ -512,8 +515,10 @@ json_t *connections_wait_refused(const struct host_paths *env, const json_t *row
 
 	while (fd >= 0 && json_object_size(links) == 0 && time(NULL) < end &&
 	       poll(&pollfd, 1, 1000) >= 0) {
-		const ssize_t len = pollfd.revents ? recv(fd, packet, sizeof(packet), 0) : 0;
+		ssize_t len = 0;
 
+		if (pollfd.revents)
+			len = recv(fd, packet, sizeof(packet), 0);
 		if (read_logs_at != time(NULL)) {
 			read_logs_at = time(NULL);
 			find_logged_refusals(env, since_us, links);

@@ -126,7 +126,8 @@ static bool renew_cache_in_child(const struct host_paths *env)
 	if (pipe2(ends, O_CLOEXEC) < 0)
 		return false;
 	exit_fd = ends[0];
-	if ((pid = fork()) == 0) {
+	pid = fork();
+	if (pid == 0) {
 		const int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
 
 		/* They are the browser's connection, whose end is that of the response. */

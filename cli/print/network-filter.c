@@ -76,9 +76,10 @@ static int filter_check_regex(const char *value, struct err *e)
 {
 	const char *why = regex_reject_reason(value);
 
-	return why ? err_msg(e, EINVAL, "invalid filter: regular expression '%.100s': %s", value,
-			     why)
-		   : 0;
+	if (why)
+		return err_msg(e, EINVAL, "invalid filter: regular expression '%.100s': %s", value,
+			       why);
+	return 0;
 }
 
 /* ---- matching -------------------------------------------------------------- */
@@ -215,14 +216,15 @@ static int validate_filters(const struct filters *f, unsigned int commands, stru
 {
 	for (size_t i = 0; i < f->count; i++) {
 		const struct filter_rule *rule = filter_find_key_handler(f->items[i].key, commands);
-		int r;
+		int r = 0;
 
 		if (!rule)
 			return unknown_filter_error(f->items[i].key, commands, e);
 		if (rule->is_single && filter_count_key(f, rule->key) > 1)
 			return err_msg(e, EINVAL, "got more than one value for filter key '%s'",
 				       rule->key);
-		r = rule->check ? rule->check(f->items[i].value, e) : 0;
+		if (rule->check)
+			r = rule->check(f->items[i].value, e);
 		if (r < 0)
 			return r;
 	}

@@ -56,8 +56,12 @@ static int parse_integer_option(const struct command_option *o, const char *text
 
 static int store_option_value(const struct command_option *o, const char *text, struct err *e)
 {
-	const int value = o->flag && text ? boolean_parse(text) : 1;
+	int value;
 
+	if (o->flag && text)
+		value = boolean_parse(text);
+	else
+		value = 1;
 	if (value < 0)
 		return err_msg(
 			e, EINVAL,

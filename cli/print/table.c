@@ -231,7 +231,9 @@ static int print_scols_table(struct libscols_table *t, struct err *e)
 		}
 	}
 
-	return r < 0 ? err_sys(e, -r, "print a table") : 0;
+	if (r < 0)
+		return err_sys(e, -r, "print a table");
+	return 0;
 }
 
 /* libsmartcols escapes the control characters of @text, as \x1b. */
@@ -317,10 +319,12 @@ static void table_add_line(struct libscols_table *t, const struct table_layout *
 
 		if (!shown[i])
 			continue;
-		text = multiline && json_is_array(value)
-			       ? table_value_to_string(json_array_get(value, n))
-		       : n == 0 ? format_table_cell(layout, c, row)
-				: xstrdup("");
+		if (multiline && json_is_array(value))
+			text = table_value_to_string(json_array_get(value, n));
+		else if (n == 0)
+			text = format_table_cell(layout, c, row);
+		else
+			text = xstrdup("");
 		table_set_cell(line, column_index, text);
 		if (c->red_value && strcmp(text, c->red_value) == 0)
 			(void)scols_cell_set_color(scols_line_get_cell(line, column_index), "red");
@@ -434,7 +438,9 @@ static int table_print_template_columns(const struct table_layout *base, const c
 			table_set_cell(line, k, cells[k]);
 	}
 
-	return r < 0 ? r : print_scols_table(t, e);
+	if (r < 0)
+		return r;
+	return print_scols_table(t, e);
 }
 
 /* ---- choice of format ------------------------------------------------------ */

@@ -193,9 +193,9 @@ WRITER(json)
 {
 	AUTO_JSON json_t *visible = template_strip_hidden_keys(args[0]);
 
-	return json_dumpf(visible, out, JSON_COMPACT | JSON_ENCODE_ANY) < 0
-		       ? err_msg(e, EINVAL, "the result is not UTF-8")
-		       : 0;
+	if (json_dumpf(visible, out, JSON_COMPACT | JSON_ENCODE_ANY) < 0)
+		return err_msg(e, EINVAL, "the result is not UTF-8");
+	return 0;
 }
 
 /* Like Go's Sprint(): a space between two operands if neither is a string. */
@@ -318,7 +318,9 @@ WRITER(printf)
 			print_padding(text, width, ' ', out);
 	}
 
-	return used == n ? 0 : err_msg(e, EINVAL, "the format has fewer verbs than values");
+	if (used != n)
+		return err_msg(e, EINVAL, "the format has fewer verbs than values");
+	return 0;
 }
 
 /* ---- functions that return other values ------------------------------------ */

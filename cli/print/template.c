@@ -254,8 +254,9 @@ static json_t *eval_template_primary(struct format *f, json_t *dot, struct forma
 	if (is_identifier_char(*begin))
 		return parse_template_identifier(f, head);
 
-	return *begin ? template_error(f, begin, "unexpected '%c'", *begin)
-		      : template_error(f, begin, "{{ without its }}");
+	if (*begin)
+		return template_error(f, begin, "unexpected '%c'", *begin);
+	return template_error(f, begin, "{{ without its }}");
 }
 
 /* In a map such as labels or options, a missing key is "" and not an error. */
@@ -740,7 +741,8 @@ int template_print_line(const char *template, const json_t *value, struct err *e
 	/* The escaped values show which control characters are the template's own. */
 	if (escape_count_controls(text) > 0 && isatty(STDOUT_FILENO)) {
 		escaped = copy_escaped(value);
-		if ((r = template_render(template, escaped, &safe, e)) < 0)
+		r = template_render(template, escaped, &safe, e);
+		if (r < 0)
 			return r;
 	}
 	puts(safe && escape_count_controls(safe) != escape_count_controls(text) ? safe : text);

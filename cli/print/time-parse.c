@@ -130,8 +130,10 @@ static bool parse_utc_offset(const char *text, int *ret_offset_s, bool *ret_loca
 	if (*text != '+' && *text != '-')
 		return false;
 	colon = scan_fixed_digits(text + 1, 2, &hours);
-	if (!colon || *colon != ':' || !(text = scan_fixed_digits(colon + 1, 2, &minutes)) ||
-	    *text || hours > 23 || minutes > 59)
+	if (!colon || *colon != ':')
+		return false;
+	text = scan_fixed_digits(colon + 1, 2, &minutes);
+	if (!text || *text || hours > 23 || minutes > 59)
 		return false;
 	*ret_offset_s = sign * (hours * 60 + minutes) * 60;
 
@@ -145,7 +147,10 @@ static const char *scan_time_of_day(const char *text, struct tm *tm, long *ret_n
 	if (*text != 'T')
 		return text;
 	text = scan_fixed_digits(text + 1, 2, &tm->tm_hour);
-	if (!text || *text != ':' || !(text = scan_fixed_digits(text + 1, 2, &tm->tm_min)))
+	if (!text || *text != ':')
+		return NULL;
+	text = scan_fixed_digits(text + 1, 2, &tm->tm_min);
+	if (!text)
 		return NULL;
 	if (*text != ':')
 		return text;
@@ -160,11 +165,17 @@ static bool parse_date(const char *text, struct timespec *ret)
 	bool local;
 	int utc_offset_s;
 
-	if (!(text = scan_fixed_digits(text, 4, &tm.tm_year)) || *text != '-' ||
-	    !(text = scan_fixed_digits(text + 1, 2, &tm.tm_mon)) || *text != '-' ||
-	    !(text = scan_fixed_digits(text + 1, 2, &tm.tm_mday)) ||
-	    !(text = scan_time_of_day(text, &tm, &ret->tv_nsec)) ||
-	    !parse_utc_offset(text, &utc_offset_s, &local))
+	text = scan_fixed_digits(text, 4, &tm.tm_year);
+	if (!text || *text != '-')
+		return false;
+	text = scan_fixed_digits(text + 1, 2, &tm.tm_mon);
+	if (!text || *text != '-')
+		return false;
+	text = scan_fixed_digits(text + 1, 2, &tm.tm_mday);
+	if (!text)
+		return false;
+	text = scan_time_of_day(text, &tm, &ret->tv_nsec);
+	if (!text || !parse_utc_offset(text, &utc_offset_s, &local))
 		return false;
 	tm.tm_year -= 1900;
 	tm.tm_mon -= 1;

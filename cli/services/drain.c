@@ -147,14 +147,20 @@ static bool netns_has_container_address(const struct connections *c)
 static int read_proc_table(const char *path, char **ret, struct err *e)
 {
 	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
-	int r = fd < 0 ? -errno : file_read(fd, TABLE_MAX, ret, NULL);
+	int r;
 
+	if (fd < 0)
+		r = -errno;
+	else
+		r = file_read(fd, TABLE_MAX, ret, NULL);
 	if (r == -ENOENT) {
 		*ret = xstrdup("");
 		return 0;
 	}
 
-	return r < 0 ? err_sys(e, -r, "read %s", path) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "read %s", path);
+	return 0;
 }
 
 static int count_conns_in_current_netns(void *data, struct err *e)
@@ -168,11 +174,20 @@ static int count_conns_in_current_netns(void *data, struct err *e)
 	if (!netns_has_container_address(c))
 		return 0;
 	c->has_netns = true;
-	if ((r = nl_open(NETLINK_SOCK_DIAG, &nl, e)) < 0 ||
-	    (r = sock_diag_each_tcp(nl, open_states, count_tcp_socket, c, e)) < 0 ||
-	    (r = sock_diag_each_listener(nl, IPPROTO_UDP, note_udp_listener, c, e)) < 0 ||
-	    (r = read_proc_table("/proc/thread-self/net/snmp", &snmp, e)) < 0 ||
-	    (r = read_proc_table("/proc/thread-self/net/snmp6", &snmp6, e)) < 0)
+	r = nl_open(NETLINK_SOCK_DIAG, &nl, e);
+	if (r < 0)
+		return r;
+	r = sock_diag_each_tcp(nl, open_states, count_tcp_socket, c, e);
+	if (r < 0)
+		return r;
+	r = sock_diag_each_listener(nl, IPPROTO_UDP, note_udp_listener, c, e);
+	if (r < 0)
+		return r;
+	r = read_proc_table("/proc/thread-self/net/snmp", &snmp, e);
+	if (r < 0)
+		return r;
+	r = read_proc_table("/proc/thread-self/net/snmp6", &snmp6, e);
+	if (r < 0)
 		return r;
 	c->datagrams = snmp_count_udp_datagrams(snmp, snmp6);
 
@@ -218,10 +233,10 @@ static int count_container_connections(const struct host_paths *env, const char 
 	if (c->has_netns)
 		return 0;
 
-	return r < 0 ? r
-		     : err_msg(e, ENOENT,
-			       "no network namespace has the addresses of container %.12s",
-			       container);
+	if (r < 0)
+		return r;
+	return err_msg(e, ENOENT, "no network namespace has the addresses of container %.12s",
+		       container);
 }
 
 /* ---- drain -------------------------------------------------------------------------- */

@@ -62,9 +62,9 @@ int replica_check_names(const struct replica_service *s, struct err *e)
 {
 	const int r = cni_validate_id(s->name, "the service's name", CNI_E_CONFIG, e);
 
-	return r < 0 || !*s->network
-		       ? r
-		       : cni_validate_id(s->network, "the service's network", CNI_E_CONFIG, e);
+	if (r < 0 || !*s->network)
+		return r;
+	return cni_validate_id(s->network, "the service's network", CNI_E_CONFIG, e);
 }
 
 static bool is_option(const char *word)

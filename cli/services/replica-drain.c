@@ -28,7 +28,9 @@ static int create_marker(const struct host_paths *env, const char *name, struct 
 	AUTO_FREE char *path = get_marker_path(env, name);
 	AUTO_FD int fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 
-	return fd < 0 ? err_sys(e, errno, "create %s", path) : 0;
+	if (fd < 0)
+		return err_sys(e, errno, "create %s", path);
+	return 0;
 }
 
 void replica_drain_unmark(const struct host_paths *env, const char *name)
@@ -131,7 +133,10 @@ int replica_drain_tasks(const struct host_paths *env, const char *service_id, co
 		const char *name = replica_name_at(names, i);
 		const json_t *endpoints = json_object_get(draining, name);
 
-		r = endpoints ? wait_for_connections(env, name, endpoints, limit, e) : 0;
+		if (endpoints)
+			r = wait_for_connections(env, name, endpoints, limit, e);
+		else
+			r = 0;
 		if (r == -ECANCELED)
 			return r;
 		if (r < 0)
@@ -164,7 +169,9 @@ int replica_drain_hold(const struct host_paths *env, const char *name, struct er
 {
 	const int r = create_marker(env, name, e);
 
-	return r < 0 ? r : service_hold_container(env, name, true, e);
+	if (r < 0)
+		return r;
+	return service_hold_container(env, name, true, e);
 }
 
 int replica_drain_release(const struct host_paths *env, const char *name, struct err *e)

@@ -111,9 +111,11 @@ char *replica_engine_read_log(const struct replica_service *s, const char *name)
 int replica_engine_ensure_image(const struct replica_service *s, struct err *e)
 {
 	const char *image = replica_get_image(s->command);
-	int r = image ? replica_engine_run_on(s, "image inspect --", image, e) : 0;
+	int r = 0;
 	json_t *pull;
 
+	if (image)
+		r = replica_engine_run_on(s, "image inspect --", image, e);
 	if (r == 0)
 		return 0;
 	pull = replica_build_pull_command(s);
@@ -123,7 +125,9 @@ int replica_engine_ensure_image(const struct replica_service *s, struct err *e)
 	r = replica_engine_run(s, pull, NULL, e);
 	notice_wait_end();
 
-	return r < 0 ? err_wrap(e, r, "cannot pull %s", image) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "cannot pull %s", image);
+	return 0;
 }
 
 /* ---- listing --------------------------------------------------------------- */
@@ -272,7 +276,9 @@ static int rename_task(struct replica_set *set, const char *from, const char *to
 					 replica_build_command(&set->service, "rename", names),
 					 NULL, e);
 
-	return r < 0 ? wait_until_removed(set, names, r) : replica_engine_list(set, e);
+	if (r < 0)
+		return wait_until_removed(set, names, r);
+	return replica_engine_list(set, e);
 }
 
 int replica_engine_vacate_name(struct replica_set *set, const char *name, struct err *e)
@@ -286,7 +292,9 @@ int replica_engine_vacate_name(struct replica_set *set, const char *name, struct
 	if (r == 0)
 		r = replica_set_store_progress(set, "renamed", json_string(temp_name), e);
 
-	return r < 0 ? r : rename_task(set, name, temp_name, e);
+	if (r < 0)
+		return r;
+	return rename_task(set, name, temp_name, e);
 }
 
 /* Undo replica_engine_vacate_name(), unless a new task has the name. */
@@ -306,7 +314,9 @@ static int restore_name(struct replica_set *set, struct err *e)
 	if (r == 0)
 		r = replica_set_store_progress(set, "renamed", NULL, e);
 
-	return r < 0 ? r : replica_set_store_progress(set, "renamedFrom", NULL, e);
+	if (r < 0)
+		return r;
+	return replica_set_store_progress(set, "renamedFrom", NULL, e);
 }
 
 /* Delete the stored names that no task has, because the user may now give them to other containers. */
@@ -373,7 +383,10 @@ static int remove_by_force(struct replica_set *set, json_t *names, struct err *e
 				   replica_build_command(&set->service, "rm --force", names), NULL,
 				   e);
 
-	r = r < 0 ? wait_until_removed(set, names, r) : replica_engine_list(set, e);
+	if (r < 0)
+		r = wait_until_removed(set, names, r);
+	else
+		r = replica_engine_list(set, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < json_array_size(names); i++) {
@@ -396,7 +409,9 @@ int replica_engine_remove(struct replica_set *set, json_t *names, struct err *e)
 		return 0;
 	r = replica_engine_stop(set, wanted, e);
 
-	return r < 0 ? r : remove_by_force(set, wanted, e);
+	if (r < 0)
+		return r;
+	return remove_by_force(set, wanted, e);
 }
 
 /* ---- recovery -------------------------------------------------------------- */
@@ -453,5 +468,7 @@ int replica_engine_recover(struct replica_set *set, struct err *e)
 	if (r == 0)
 		r = restore_name(set, e);
 
-	return r < 0 ? r : prune_names(set, e);
+	if (r < 0)
+		return r;
+	return prune_names(set, e);
 }

@@ -33,8 +33,10 @@ static char *find_file_by_name(const struct host_paths *env, const char *name)
 
 	while (dir && (file = readdir(dir))) {
 		AUTO_FREE char *path = xasprintf("%s/%s", directory, file->d_name);
-		AUTO_JSON json_t *doc = *file->d_name != '.' ? json_load_file(path, 0, NULL) : NULL;
+		AUTO_JSON json_t *doc = NULL;
 
+		if (*file->d_name != '.')
+			doc = json_load_file(path, 0, NULL);
 		if (doc && strcmp(json_text(doc, "service"), name) == 0)
 			return MOVE_PTR(path);
 	}
@@ -74,7 +76,9 @@ static int read_service(struct replica_set *set, struct err *e)
 	upgrade_document(set);
 	r = replica_check_names(s, e);
 
-	return r < 0 ? r : replica_command_check(s->command, e);
+	if (r < 0)
+		return r;
+	return replica_command_check(s->command, e);
 }
 
 int replica_set_open(const struct host_paths *env, const char *id, const char *name,
@@ -103,8 +107,9 @@ int replica_set_open(const struct host_paths *env, const char *id, const char *n
 			       "-- podman run IMAGE");
 	ret->doc = json_load_file(ret->path, 0, &json_error);
 
-	return ret->doc ? read_service(ret, e)
-			: err_msg(e, EINVAL, "%s: %s", ret->path, json_error.text);
+	if (!ret->doc)
+		return err_msg(e, EINVAL, "%s: %s", ret->path, json_error.text);
+	return read_service(ret, e);
 }
 
 void replica_set_clear(struct replica_set *set)
@@ -139,7 +144,9 @@ static int write_file(const struct replica_set *set, struct err *e)
 					      .mode = 0600,
 					      .durable = true });
 
-	return r < 0 ? err_sys(e, -r, "write %s", set->path) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write %s", set->path);
+	return 0;
 }
 
 int replica_set_use_command(struct replica_set *set, const json_t *service, const json_t *command,

@@ -67,15 +67,20 @@ static int wait_until_ready(struct rolling_update *u, struct err *e)
 	}
 	notice_wait_end();
 
-	return interrupted ? err_msg(e, EINTR, "interrupted") : r;
+	if (interrupted)
+		return err_msg(e, EINTR, "interrupted");
+	return r;
 }
 
 /* Check that the new tasks, which have all been ready, are still healthy. */
 static int check_new_tasks(struct rolling_update *u, struct err *e)
 {
-	const int r = interrupted ? err_msg(e, EINTR, "interrupted")
-				  : task_watch_check(&u->watch, e);
+	int r;
 
+	if (interrupted)
+		r = err_msg(e, EINTR, "interrupted");
+	else
+		r = task_watch_check(&u->watch, e);
 	u->last_check_ms = clock_ms();
 
 	return r;
@@ -85,7 +90,9 @@ static int check_new_tasks_if_due(void *ctx, struct err *e)
 {
 	struct rolling_update *u = ctx;
 
-	return clock_ms() - u->last_check_ms >= MONITOR_POLL_MS ? check_new_tasks(u, e) : 0;
+	if (clock_ms() - u->last_check_ms < MONITOR_POLL_MS)
+		return 0;
+	return check_new_tasks(u, e);
 }
 
 /* Check the new tasks for UPDATE_MONITOR_S.  The last check begins after that time. */
@@ -130,7 +137,9 @@ static int start_new_task(struct rolling_update *u, const char *name, struct err
 	if (r == 0)
 		r = replica_set_store_progress(&u->set, "starting", NULL, e);
 
-	return r < 0 ? r : replica_drain_release(u->set.env, name, e);
+	if (r < 0)
+		return r;
+	return replica_drain_release(u->set.env, name, e);
 }
 
 static int add_task(struct rolling_update *u, struct err *e)
@@ -190,7 +199,9 @@ static int test_existing_tasks(struct rolling_update *u, struct err *e)
 		return 0;
 	r = wait_until_ready(u, e);
 
-	return r < 0 ? r : monitor_new_tasks(u, e);
+	if (r < 0)
+		return r;
+	return monitor_new_tasks(u, e);
 }
 
 /* ---- old tasks ------------------------------------------------------------- */
@@ -276,7 +287,9 @@ static int remove_failed_tasks(struct rolling_update *u, struct err *e)
 	}
 	r = replica_engine_remove(&u->set, failed, e);
 
-	return r < 0 ? r : replica_engine_recover(&u->set, e);
+	if (r < 0)
+		return r;
+	return replica_engine_recover(&u->set, e);
 }
 
 /* Start the stopped old task again if its place is free.  It gets connections once it is ready. */
@@ -305,7 +318,9 @@ static int restart_old_task(struct rolling_update *u, struct err *e)
 	if (r == 0)
 		r = replica_set_store_progress(set, "stopped", NULL, e);
 
-	return r < 0 ? r : replica_engine_list(set, e);
+	if (r < 0)
+		return r;
+	return replica_engine_list(set, e);
 }
 
 /* Clean up after the failure @r, and add to @e what it has left.  Return: @r. */
@@ -382,7 +397,9 @@ static int prepare_stop_first(struct rolling_update *u, struct err *e)
 {
 	const int r = replica_engine_ensure_image(&u->set.service, e);
 
-	return r < 0 ? r : replica_engine_stop(&u->set, u->set.tasks.stopped, e);
+	if (r < 0)
+		return r;
+	return replica_engine_stop(&u->set, u->set.tasks.stopped, e);
 }
 
 static int check_fixed_name(const struct rolling_update *u, struct err *e)
@@ -431,7 +448,9 @@ int rolling_update_prepare(const struct host_paths *env, struct rolling_update *
 			       name, name);
 	r = check_fixed_name(u, e);
 
-	return r < 0 ? err_wrap(e, r, "cannot update %s", name) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "cannot update %s", name);
+	return 0;
 }
 
 int rolling_update_run(struct rolling_update *u, struct err *e)

@@ -227,8 +227,9 @@ static int add_long_syntax_ports(const char *text, json_t *ports, struct err *e)
 
 int service_add_published_ports(const char *text, json_t *ports, struct err *e)
 {
-	return strchr(text, '=') ? add_long_syntax_ports(text, ports, e)
-				 : add_short_syntax_ports(text, "ingress", ports, e);
+	if (strchr(text, '='))
+		return add_long_syntax_ports(text, ports, e);
+	return add_short_syntax_ports(text, "ingress", ports, e);
 }
 
 int service_remove_published_ports(const char *text, json_t *ports, struct err *e)

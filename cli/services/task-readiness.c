@@ -140,7 +140,9 @@ static int check_task(const struct task_watch *w, const struct task_view *v, jso
 	    (*netd_health && strcmp(netd_health, "healthy") != 0))
 		return awaits(TASK_AWAITS_CHECK, "it has not passed its health check", e);
 
-	return is_established || strcmp(status, "healthy") == 0 ? TASK_READY : check_ports(w, v, e);
+	if (is_established || strcmp(status, "healthy") == 0)
+		return TASK_READY;
+	return check_ports(w, v, e);
 }
 
 void task_watch_add(struct task_watch *w, const char *name, bool is_established)

@@ -144,8 +144,10 @@ static int start_connection_thread(int dockerd, const char *driver_path)
 int main(int argc, char **argv)
 {
 	static const struct timespec pause = { .tv_nsec = PAUSE_NS };
-	int fd = argc == 3 ? listen_unix(argv[1]) : -EINVAL;
+	int fd = -EINVAL;
 
+	if (argc == 3)
+		fd = listen_unix(argv[1]);
 	if (fd < 0) {
 		fprintf(stderr, "relay SOCKET DRIVER: %s\n", strerror(-fd));
 		return 1;

@@ -154,8 +154,9 @@ default_route_choose_port_endpoint(const struct sandbox *s, enum docker_port_all
 			first = endpoint;
 	}
 
-	return first && first->has_host_binding && routes_via_docker_bridge(s, &routes) ? NULL
-											: first;
+	if (first && first->has_host_binding && routes_via_docker_bridge(s, &routes))
+		return NULL;
+	return first;
 }
 
 /* ---- the spare interface -------------------------------------------------- */
@@ -181,9 +182,14 @@ static int find_gwbridge_link(struct nl *inside, struct link *port, struct err *
 	struct link bridge, peer;
 	int r;
 
-	if ((r = nl_open(NETLINK_ROUTE, &host, e)) < 0 ||
-	    (r = link_list_all(inside, &links, e)) < 0 ||
-	    (r = link_find(host, DOCKER_GWBRIDGE, &bridge, e)) <= 0)
+	r = nl_open(NETLINK_ROUTE, &host, e);
+	if (r < 0)
+		return r;
+	r = link_list_all(inside, &links, e);
+	if (r < 0)
+		return r;
+	r = link_find(host, DOCKER_GWBRIDGE, &bridge, e);
+	if (r <= 0)
 		return r;
 	for (size_t i = 0; i < links.count; i++) {
 		const struct link *link = &links.list[i];
@@ -223,8 +229,10 @@ int default_route_find_spare(struct sandbox *s, struct err *e)
 	bool has_ipv6 = false;
 	char text[IP_STRLEN];
 	struct link port = { 0 };
-	int r = expects_gwbridge_link(s) ? find_gwbridge_link(s->rtnl, &port, e) : 0;
+	int r = 0;
 
+	if (expects_gwbridge_link(s))
+		r = find_gwbridge_link(s->rtnl, &port, e);
 	if (r < 0)
 		return r;
 	s->spare_ifindex = r;
@@ -297,8 +305,10 @@ static int remove_spare_default_routes(const struct sandbox *s, struct err *e)
 int default_route_disable_spare(struct sandbox *s, struct err *e)
 {
 	json_t *spare = json_object_get(s->state, "spare");
-	int r = s->spare_host_ifindex ? disable_gwbridge_port(s->spare_host_ifindex, e) : 0;
+	int r = 0;
 
+	if (s->spare_host_ifindex)
+		r = disable_gwbridge_port(s->spare_host_ifindex, e);
 	if (r < 0 || !spare || json_object_get(spare, "down"))
 		return r;
 	link_put_alias(s->rtnl, s->spare_ifindex, DOCKER_SPARE_ALIAS);
@@ -306,8 +316,12 @@ int default_route_disable_spare(struct sandbox *s, struct err *e)
 	 * dockerd sets the spare's IPv4 gateway again when an IPv6-only network joins, of any driver,
 	 * and fails if that has no route.  The host's end is down already.
 	 */
-	if (!has_ipv4_endpoint(s))
-		return (r = nl_commit(s->rtnl, e)) < 0 ? r : remove_spare_default_routes(s, e);
+	if (!has_ipv4_endpoint(s)) {
+		r = nl_commit(s->rtnl, e);
+		if (r < 0)
+			return r;
+		return remove_spare_default_routes(s, e);
+	}
 	link_put_flags(s->rtnl, s->spare_ifindex, 0, IFF_UP);
 	r = nl_commit(s->rtnl, e);
 	if (r == 0)
@@ -323,8 +337,10 @@ void default_route_prepare_spare_removal(const char *path)
 	struct link port;
 	int spare;
 
-	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0 ||
-	    (spare = find_gwbridge_link(inside, &port, NULL)) <= 0)
+	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0)
+		return;
+	spare = find_gwbridge_link(inside, &port, NULL);
+	if (spare <= 0)
 		return;
 	link_put_flags(inside, spare, IFF_UP, IFF_UP);
 	(void)nl_commit(inside, NULL);
@@ -354,9 +370,10 @@ bool default_route_restore_spare(const struct sandbox *s)
 	struct route route = { .dst.addr.family = AF_INET, .scope = -1 };
 	struct link spare, port;
 
-	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0 ||
-	    (route.index = find_gwbridge_link(inside, &port, NULL)) <= 0 ||
-	    link_get_by_index(inside, route.index, &spare, NULL) < 0 ||
+	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0)
+		return false;
+	route.index = find_gwbridge_link(inside, &port, NULL);
+	if (route.index <= 0 || link_get_by_index(inside, route.index, &spare, NULL) < 0 ||
 	    strcmp(spare.alias, DOCKER_SPARE_ALIAS) != 0 ||
 	    nl_open(NETLINK_ROUTE, &host, NULL) < 0 ||
 	    addr_list_all(host, port.master, &addrs, NULL) < 0)
@@ -385,9 +402,11 @@ void default_route_delete_last_spare(const struct sandbox *s)
 	const json_t *spare = json_object_get(state, "spare");
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	AUTO(nl_closep) struct nl *inside = NULL, *host = NULL;
-	AUTO_FD int netns = spare && !sandbox_is_running(s->path) ? netns_open(s->path, NULL) : -1;
+	AUTO_FD int netns = -1;
 	struct link port;
 
+	if (spare && !sandbox_is_running(s->path))
+		netns = netns_open(s->path, NULL);
 	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0 ||
 	    link_list_all(inside, &links, NULL) < 0 || find_gwbridge_link(inside, &port, NULL) <= 0)
 		return;

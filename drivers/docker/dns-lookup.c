@@ -525,9 +525,11 @@ static struct lookup_verdict look_up_name(struct lookup *l, const struct request
 
 	if (result != LOOKUP_FOUND || (rq->query.type != DNS_A && rq->query.type != DNS_AAAA))
 		return (struct lookup_verdict){ .result = result };
-	if (!is_ranked && wait_for_network_order(l, rq->query.name, zones) &&
-	    (result = search_dns_zones(l, zones, rq, &position)) != LOOKUP_FOUND)
-		return (struct lookup_verdict){ .result = result };
+	if (!is_ranked && wait_for_network_order(l, rq->query.name, zones)) {
+		result = search_dns_zones(l, zones, rq, &position);
+		if (result != LOOKUP_FOUND)
+			return (struct lookup_verdict){ .result = result };
+	}
 	/* Docker's resolver would forward the name. */
 	if (host_names_is_in_domain(rq->query.name))
 		return (struct lookup_verdict){ .result = LOOKUP_FOUND };

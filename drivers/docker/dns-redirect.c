@@ -102,8 +102,9 @@ pid_t resolver_find_pid(const char *state_file)
 	AUTO_FD int fd = open(file, O_RDWR | O_CLOEXEC);
 	struct flock lock = { .l_type = F_WRLCK };
 
-	return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK ? lock.l_pid
-										   : -1;
+	if (fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK)
+		return lock.l_pid;
+	return -1;
 }
 
 void resolver_stop(const struct sandbox *s)
@@ -167,9 +168,10 @@ int resolver_start(const struct sandbox *s, bool renew, struct err *e)
 	(void)waitpid(child, NULL, 0);
 	n = read(ready, why, sizeof(why));
 
-	return n <= 0 ? 0
-		      : err_msg(e, EIO,
-				"cannot start the container's resolver, so it finds only Docker's "
-				"containers by name: %.*s",
-				(int)n, why);
+	if (n > 0)
+		return err_msg(e, EIO,
+			       "cannot start the container's resolver, so it finds only Docker's "
+			       "containers by name: %.*s",
+			       (int)n, why);
+	return 0;
 }

@@ -91,7 +91,9 @@ DIR *dockerd_store_open_containers(void)
 	AUTO_FREE char *root = dockerd_data_root_get_path("containers");
 	const int fd = dockerd_process_open(root, O_RDONLY | O_DIRECTORY);
 
-	return fd < 0 ? NULL : xcheck_alloc(fdopendir(fd));
+	if (fd < 0)
+		return NULL;
+	return xcheck_alloc(fdopendir(fd));
 }
 
 json_t *dockerd_store_read_container(DIR *containers, const char *id, const char *text)
@@ -104,8 +106,9 @@ json_t *dockerd_store_read_container(DIR *containers, const char *id, const char
 	if (fd < 0 || file_read(fd, DATABASE_MAX, &bytes, &len) < 0 || len == 0)
 		return NULL;
 
-	return memmem(bytes, len, text, strlen(text)) ? json_load_lenient(bytes, len, NULL)
-						      : json_object();
+	if (memmem(bytes, len, text, strlen(text)))
+		return json_load_lenient(bytes, len, NULL);
+	return json_object();
 }
 
 /* A SandboxKey ends with the beginning of the sandbox's ID.  Return: owned by the caller, or NULL. */
@@ -120,8 +123,9 @@ static json_t *read_sandbox_container(const char *bytes, size_t len, const char 
 	AUTO_DIR DIR *containers = *json_text(record, "Cid") ? dockerd_store_open_containers()
 							     : NULL;
 
-	return containers ? dockerd_store_read_container(containers, json_text(record, "Cid"), "{")
-			  : NULL;
+	if (!containers)
+		return NULL;
+	return dockerd_store_read_container(containers, json_text(record, "Cid"), "{");
 }
 
 /*

@@ -91,9 +91,9 @@ static int detach_endpoint(const struct driver *d, const char *id,
 	if (record && record->is_adopted)
 		return adopt_detach_endpoint(d, record, e);
 
-	return record && has_lost_cached_result(d, record)
-		       ? detach_uncached_endpoint(d, record, store, e)
-		       : container_detach_by_id(d->env, store, id, e);
+	if (record && has_lost_cached_result(d, record))
+		return detach_uncached_endpoint(d, record, store, e);
+	return container_detach_by_id(d->env, store, id, e);
 }
 
 static int release_endpoint(const struct driver *d, const char *id, bool may_join_again,
@@ -120,8 +120,11 @@ static int release_endpoint(const struct driver *d, const char *id, bool may_joi
 	if (r < 0)
 		return r;
 	net = record ? store_network_by_name(&store, record->network) : NULL;
-	if (record && (r = cross_network_sources_remove(record, net ? net->link : NULL, e)) < 0)
-		return r;
+	if (record) {
+		r = cross_network_sources_remove(record, net ? net->link : NULL, e);
+		if (r < 0)
+			return r;
+	}
 	if (!may_join_again) {
 		if (net)
 			driver_release_addresses(net, record);
@@ -131,7 +134,8 @@ static int release_endpoint(const struct driver *d, const char *id, bool may_joi
 		if (net)
 			(void)driver_reserve_addresses(net, record, NULL);
 		docker_endpoint_clear_join(record);
-		if ((r = docker_endpoint_save(record, e)) < 0)
+		r = docker_endpoint_save(record, e);
+		if (r < 0)
 			return r;
 	}
 	/*

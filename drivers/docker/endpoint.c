@@ -172,8 +172,9 @@ static bool is_from_earlier_release(const struct docker_endpoint *endpoint)
  */
 static enum port_mode choose_macvlan_mode(const struct join *j)
 {
-	return find_sibling(j, publishes_ports) || j->record->n_gateways == 0 ? PORTS_IGNORED
-									      : PORTS_UNSERVED;
+	if (find_sibling(j, publishes_ports) || j->record->n_gateways == 0)
+		return PORTS_IGNORED;
+	return PORTS_UNSERVED;
 }
 
 /* Once an endpoint has a gateway, dockerd adds no docker_gwbridge, and so allocates no ports. */
@@ -217,11 +218,11 @@ static enum port_mode choose_listing_mode(const struct join *j)
 	if (is_listed)
 		return PORTS_LISTED;
 
-	return exposed_ports_are_listed(j->net, json_text(j->rq, "NetworkID"), j->direct_ports) &&
-			       !dockerd_store_has_lan_gateway(json_text(j->rq, "SandboxKey")) &&
-			       prepare_gwbridge(j->driver)
-		       ? PORTS_LISTED
-		       : PORTS_NONE;
+	if (exposed_ports_are_listed(j->net, json_text(j->rq, "NetworkID"), j->direct_ports) &&
+	    !dockerd_store_has_lan_gateway(json_text(j->rq, "SandboxKey")) &&
+	    prepare_gwbridge(j->driver))
+		return PORTS_LISTED;
+	return PORTS_NONE;
 }
 
 /* Here, too, the first network decides.  One that lists exposed ports needs the spare. */
@@ -254,8 +255,9 @@ static enum port_mode choose_port_mode(const struct join *j)
 	if (needs_bound_ports(j))
 		return PORTS_BOUND;
 
-	return dockerd_store_has_lan_gateway(json_text(j->rq, "SandboxKey")) ? PORTS_DIRECT
-									     : PORTS_RESERVED;
+	if (dockerd_store_has_lan_gateway(json_text(j->rq, "SandboxKey")))
+		return PORTS_DIRECT;
+	return PORTS_RESERVED;
 }
 
 /*
@@ -363,9 +365,9 @@ static const char *get_usable_ipv6_address(const json_t *rq)
 {
 	const json_t *iface = json_object_get(rq, "Interface");
 
-	return *json_text(iface, "Address") && is_ipv6_disabled_by_sysctl(rq)
-		       ? ""
-		       : json_text(iface, "AddressIPv6");
+	if (*json_text(iface, "Address") && is_ipv6_disabled_by_sysctl(rq))
+		return "";
+	return json_text(iface, "AddressIPv6");
 }
 
 /* With Docker's own IPAM, heddle has not reserved the addresses yet, and a dead endpoint may still have them. */
@@ -407,7 +409,8 @@ static int handle_create_endpoint(const struct driver *d, const json_t *rq, json
 	 * next holder of its old address would get, too.
 	 */
 	if (!*mac) {
-		if ((r = link_random_mac(bytes, e)) < 0)
+		r = link_random_mac(bytes, e);
+		if (r < 0)
 			return r;
 		mac = mac_str(bytes, random_mac);
 		*reply = json_pack("{s:{s:s}}", "Interface", "MacAddress", mac);
@@ -420,8 +423,11 @@ static int handle_create_endpoint(const struct driver *d, const json_t *rq, json
 	(void)ip_net_parse(get_usable_ipv6_address(rq), &record->ipv6);
 	record->needs_announcement = address_reuse_needs_container_announcement(net);
 	r = reserve_new_addresses(d, net, record, e);
-	if (r == 0 && (r = address_reuse_flush_and_announce(d, net, record, e)) < 0)
-		driver_release_addresses(net, record);
+	if (r == 0) {
+		r = address_reuse_flush_and_announce(d, net, record, e);
+		if (r < 0)
+			driver_release_addresses(net, record);
+	}
 	if (r == 0)
 		r = docker_endpoint_save(record, e);
 	if (r < 0)
@@ -512,8 +518,13 @@ static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
 	AUTO_FD int lock = cache_lock_container(j->driver->env, c.id, e);
 	int r = lock;
 
-	if (r < 0 || (r = endpoint_specs_add(&specs, j->net->name, e)) < 0 ||
-	    (r = endpoint_spec_set_option(&specs.items[0], "mac", record->mac, e)) < 0)
+	if (r < 0)
+		return r;
+	r = endpoint_specs_add(&specs, j->net->name, e);
+	if (r < 0)
+		return r;
+	r = endpoint_spec_set_option(&specs.items[0], "mac", record->mac, e);
+	if (r < 0)
 		return r;
 	specs.items[0].ip4 = record->ipv4.addr;
 	specs.items[0].ip6 = record->ipv6.addr;
@@ -724,10 +735,19 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 		r = attach_endpoint_with_ports(&j, e);
 	else
 		r = attach_endpoint(&j, false, e);
-	if (r < 0 || (r = docker_endpoint_save(j.record, e)) < 0 ||
-	    (r = address_reuse_finish_flush(j.record, e)) < 0 ||
-	    (r = sandbox_add_endpoint(j.record->sandbox, j.record->id, e)) < 0 ||
-	    (r = cross_network_sources_sync(d->env, NULL, j.record, e)) < 0)
+	if (r < 0)
+		return r;
+	r = docker_endpoint_save(j.record, e);
+	if (r < 0)
+		return r;
+	r = address_reuse_finish_flush(j.record, e);
+	if (r < 0)
+		return r;
+	r = sandbox_add_endpoint(j.record->sandbox, j.record->id, e);
+	if (r < 0)
+		return r;
+	r = cross_network_sources_sync(d->env, NULL, j.record, e);
+	if (r < 0)
 		return r;
 	if (j.record->gateway_state == DOCKER_GATEWAY_RETURNED &&
 	    !ip_is_set(&j.record->ipv4.addr) && j.siblings.count > 0)

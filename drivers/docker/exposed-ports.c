@@ -89,8 +89,9 @@ static json_t *load_plain_containers(void)
 	AUTO_FD int fd = open(PLAIN_FILE, O_RDONLY | O_CLOEXEC);
 	AUTO_FREE char *text = NULL;
 
-	return fd >= 0 && file_read(fd, INT32_MAX, &text, NULL) == 0 ? json_loads(text, 0, NULL)
-								     : NULL;
+	if (fd >= 0 && file_read(fd, INT32_MAX, &text, NULL) == 0)
+		return json_loads(text, 0, NULL);
+	return NULL;
 }
 
 static bool has_container_for_traefik(const struct network *net, const char *docker_id)

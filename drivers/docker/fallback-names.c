@@ -62,8 +62,9 @@ static struct network *find_unnamed_network(const struct driver *d, const struct
 	if (!net || json_object_get(json_object_get(entry, "Options"), "network"))
 		return NULL;
 
-	return strcmp(ownership_get_docker_id(net), id) == 0 && network_lacks_alias(net) ? net
-											 : NULL;
+	if (strcmp(ownership_get_docker_id(net), id) == 0 && network_lacks_alias(net))
+		return net;
+	return NULL;
 }
 
 static void set_aliases(const struct driver *d)
@@ -124,8 +125,11 @@ static int rename_network(const struct network_remover *remover, const struct ne
 		ownership_set_network_alias(&net, old->name);
 		r = store_add_network(remover->env, &net, e);
 	}
-	if (r == 0 && (r = docker_ids_rename_network(remover->env, old->name, net.name, e)) == 0 &&
-	    (r = network_remover_remove(remover, old, e)) == 0)
+	if (r == 0)
+		r = docker_ids_rename_network(remover->env, old->name, net.name, e);
+	if (r == 0)
+		r = network_remover_remove(remover, old, e);
+	if (r == 0)
 		r = network_ensure_bridge(&net, false, e);
 	free(net.name);
 	free(net.file);

@@ -119,8 +119,10 @@ static bool wait_for_flush(const char *path)
 int address_reuse_finish_flush(const struct docker_endpoint *endpoint, struct err *e)
 {
 	AUTO_FREE char *path = format_pending_path(endpoint->id);
-	const int r = wait_for_flush(path) ? 0 : flush_conntrack(endpoint, e);
+	int r = 0;
 
+	if (!wait_for_flush(path))
+		r = flush_conntrack(endpoint, e);
 	if (r == 0)
 		(void)unlink(path);
 

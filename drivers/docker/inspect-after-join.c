@@ -186,9 +186,9 @@ static int send_dns_names_to_netd(const struct docker_endpoint *record,
 	if (json_equal(json_array_get(aliases, 0), name))
 		json_array_remove(aliases, 0);
 
-	return record->in_cluster ? netd_call_idempotent(NULL, "endpoint.name", params,
-							 NETD_TIMEOUT_MS, NULL, e)
-				  : 0;
+	if (!record->in_cluster)
+		return 0;
+	return netd_call_idempotent(NULL, "endpoint.name", params, NETD_TIMEOUT_MS, NULL, e);
 }
 
 /*
@@ -199,15 +199,21 @@ static int publish_dns_names(const struct driver *d, const struct docker_endpoin
 			     int netns, const struct container_info *container, struct err *e)
 {
 	AUTO_FD int lock = cache_lock_container(d->env, record->id, e);
-	int r = lock < 0 ? lock : update_cached_result(d, record, netns, container, e);
+	int r;
 
+	if (lock < 0)
+		r = lock;
+	else
+		r = update_cached_result(d, record, netns, container, e);
 	if (r == -ENOENT || r == -EALREADY)
 		return 0;
 	write_name_to_log(record, container);
 	if (r >= 0)
 		r = write_dns_names(record, container, e);
 
-	return r < 0 ? r : send_dns_names_to_netd(record, container, e);
+	if (r < 0)
+		return r;
+	return send_dns_names_to_netd(record, container, e);
 }
 
 /*
@@ -254,9 +260,11 @@ static void refresh_endpoint_dns_names(const struct driver *d, const json_t *con
 	const struct container_info info = { .id = json_text(container, "Id"),
 					     .names = names,
 					     .inspect = container };
-	AUTO_FD int netns = record ? netns_open(record->sandbox, NULL) : -1;
+	AUTO_FD int netns = -1;
 	struct err e = { 0 };
 
+	if (record)
+		netns = netns_open(record->sandbox, NULL);
 	if (netns >= 0 && !record->is_adopted && publish_dns_names(d, record, netns, &info, &e) < 0)
 		escape_print_line(stderr, "container %s: cannot publish its names on %s: %s",
 				  json_string_value(json_array_get(names, 0)), record->network,
@@ -374,9 +382,11 @@ static int wait_for_sandbox(const struct driver *d, const struct docker_endpoint
 
 		if (netns < 0)
 			netns = netns_open(path, NULL);
-		if (netns < 0 && ms >= SETTLE_MS && has_container_started(d, record) &&
-		    (netns = open_sandbox_or_give_up(record)) < 0)
-			return netns;
+		if (netns < 0 && ms >= SETTLE_MS && has_container_started(d, record)) {
+			netns = open_sandbox_or_give_up(record);
+			if (netns < 0)
+				return netns;
+		}
 		/* After an error, the pass that follows `docker inspect` retries. */
 		if (netns >= 0 && !has_resolver)
 			(void)sandbox_reconcile(d, path, SANDBOX_CREATED, NULL, NULL);

@@ -165,9 +165,14 @@ static int request_explicit_ipam_pool(const struct driver *d, const json_t *rq, 
 		return err_msg(e, EINVAL, "%s is not a subnet", subnet);
 	if (*range && ip_net_parse(range, &pool.range) < 0)
 		return err_msg(e, EINVAL, "invalid ip-range %s: expected ADDRESS/LENGTH", range);
-	if ((r = store_load(d->env, NULL, &store, e)) < 0 ||
-	    (r = refuse_overlapping_pool(&store, &pool, e)) < 0 ||
-	    (r = pending_ip_range_write(&pool.subnet, range, e)) < 0)
+	r = store_load(d->env, NULL, &store, e);
+	if (r < 0)
+		return r;
+	r = refuse_overlapping_pool(&store, &pool, e);
+	if (r < 0)
+		return r;
+	r = pending_ip_range_write(&pool.subnet, range, e);
+	if (r < 0)
 		return r;
 	*reply = json_pack("{s:o, s:s}", "PoolID", format_pool_id(&store, NULL, &pool), "Pool",
 			   subnet);
@@ -272,8 +277,11 @@ static int ipam_request_pool(const struct driver *d, const json_t *rq, json_t **
 						   pool, reply, e);
 	if (!*name)
 		return request_explicit_ipam_pool(d, rq, reply, e);
-	if ((r = store_load(d->env, NULL, &store, e)) < 0 ||
-	    (r = store_find_network(&store, name, &net, e)) < 0)
+	r = store_load(d->env, NULL, &store, e);
+	if (r < 0)
+		return r;
+	r = store_find_network(&store, name, &net, e);
+	if (r < 0)
 		return r;
 	subnet = find_subnet(net, ipv6, pool);
 	if (!subnet)
@@ -315,7 +323,8 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 
 	if (r < 0 || (*wanted && ip_parse(wanted, &address.addr) < 0))
 		return err_msg(e, EINVAL, "invalid pool or address");
-	if ((r = store_load(d->env, NULL, &store, e)) < 0)
+	r = store_load(d->env, NULL, &store, e);
+	if (r < 0)
 		return r;
 	address.len = pool.subnet.len;
 	net = find_pool_network(&store, &pool);
@@ -323,7 +332,8 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 	if (!net && !is_gateway) {
 		docker_ids_wait_for_names(d->env);
 		store_clear(&store);
-		if ((r = store_load(d->env, NULL, &store, e)) < 0)
+		r = store_load(d->env, NULL, &store, e);
+		if (r < 0)
 			return r;
 		net = find_pool_network(&store, &pool);
 	}

@@ -263,8 +263,11 @@ static int open_driver_sockets(const char *path, int n_activated, struct pollfd 
 	fds[0].fd = listen_unix(path ? path : PLUGIN_SOCKET);
 	if (fds[0].fd < 0)
 		return fds[0].fd;
-	if (!path && (fds[1].fd = listen_unix(SWARM_DRIVER_SOCKET)) < 0)
-		report_listen_failure(SWARM_DRIVER_SOCKET, fds[1].fd);
+	if (!path) {
+		fds[1].fd = listen_unix(SWARM_DRIVER_SOCKET);
+		if (fds[1].fd < 0)
+			report_listen_failure(SWARM_DRIVER_SOCKET, fds[1].fd);
+	}
 
 	return 0;
 }
@@ -290,13 +293,14 @@ static void accept_dockerd_connection(struct driver *d, const struct pollfd fds[
 /* For heddle-docker-names without arguments.  If not, tells how to start a watcher. */
 static bool may_watch_unasked(void)
 {
-	const char *why =
-		access(SYSTEMD_BOOTED_DIR, F_OK) == 0
-			? "this host has systemd: run systemctl start heddle-docker-sync"
-		: helper_is_running(DOCKER_WATCHER_LOCK)
-			? "heddle-docker-sync is running; heddle-docker --watch starts another"
-			: NULL;
+	const char *why;
 
+	if (access(SYSTEMD_BOOTED_DIR, F_OK) == 0)
+		why = "this host has systemd: run systemctl start heddle-docker-sync";
+	else if (helper_is_running(DOCKER_WATCHER_LOCK))
+		why = "heddle-docker-sync is running; heddle-docker --watch starts another";
+	else
+		why = NULL;
 	if (why)
 		escape_print_line(stderr, "heddle-docker-names: not started: %s", why);
 

@@ -233,14 +233,20 @@ int network_order_save(const struct driver *d, const json_t *container, struct e
 	/* The resolver may ask Docker's as soon as it sees the file. */
 	if (affects_guard)
 		(void)docker_dns_guard_sync(sandbox, order, NULL);
-	if (!json_equal(saved, order) && ((r = file_make_dirs(SANDBOX_DIR, 0700)) < 0 ||
-					  (r = json_file_save(AT_FDCWD, order, 0, new)) < 0))
-		return err_sys(e, -r, "write %s", file);
+	if (!json_equal(saved, order)) {
+		r = file_make_dirs(SANDBOX_DIR, 0700);
+		if (r >= 0)
+			r = json_file_save(AT_FDCWD, order, 0, new);
+		if (r < 0)
+			return err_sys(e, -r, "write %s", file);
+	}
 	/* The container may have stopped meanwhile, and its last event been handled. */
 	if (!dockerd_process_has_path(sandbox))
 		(void)unlink(file);
 
-	return affects_guard ? docker_dns_guard_sync(sandbox, NULL, e) : 0;
+	if (!affects_guard)
+		return 0;
+	return docker_dns_guard_sync(sandbox, NULL, e);
 }
 
 /* Return: owned by the caller; NULL if @name is no such file. */

@@ -72,8 +72,11 @@ int driver_find_network(const struct driver *d, const char *id, struct store *st
 			       "heddle does not know Docker's network %.12s: remove it with docker "
 			       "network rm, and create it again",
 			       id);
-	if ((r = store_load(d->env, NULL, store, e)) < 0 ||
-	    (r = store_find_network(store, name, ret, e)) < 0)
+	r = store_load(d->env, NULL, store, e);
+	if (r < 0)
+		return r;
+	r = store_find_network(store, name, ret, e);
+	if (r < 0)
 		return r;
 	if (direct_ports)
 		*direct_ports = link_is_direct || driver_options_get(*ret).heddle_publishes_ports;
@@ -170,13 +173,15 @@ static int check_options_applied(const json_t *rq, const struct network *net, st
 	const char *key;
 	int r;
 
-	json_object_foreach(generic, key, value)
-		if ((r = docker_option_check_applied(net, key, json_text(generic, key), e)) < 0)
+	json_object_foreach(generic, key, value) {
+		r = docker_option_check_applied(net, key, json_text(generic, key), e);
+		if (r < 0)
 			return r;
+	}
 
-	return json_is_true(json_object_get(json_object_get(rq, "Options"), INTERNAL))
-		       ? docker_option_check_applied(net, INTERNAL, "true", e)
-		       : 0;
+	if (!json_is_true(json_object_get(json_object_get(rq, "Options"), INTERNAL)))
+		return 0;
+	return docker_option_check_applied(net, INTERNAL, "true", e);
 }
 
 static void parse_create_network_request(const json_t *rq, const char *name,
@@ -354,7 +359,9 @@ static int check_link_settings(const json_t *rq, const struct network *net, stru
 	}
 	r = check_pools_match(json_object_get(rq, "IPv4Data"), net, e);
 
-	return r < 0 ? r : check_pools_match(json_object_get(rq, "IPv6Data"), net, e);
+	if (r < 0)
+		return r;
+	return check_pools_match(json_object_get(rq, "IPv6Data"), net, e);
 }
 
 static int create_cluster_network(const struct driver *d, const json_t *rq, const char *name,
@@ -389,8 +396,13 @@ static int link_existing_network(const struct driver *d, const json_t *rq, const
 	int r = store_load(d->env, NULL, &store, e);
 	const bool is_new = r == 0 && spans_hosts && !store_network_by_name(&store, name);
 
-	if (r < 0 || (is_new && (r = create_cluster_network(d, rq, name, e)) < 0))
+	if (r < 0)
 		return r;
+	if (is_new) {
+		r = create_cluster_network(d, rq, name, e);
+		if (r < 0)
+			return r;
+	}
 	if (is_new)
 		(void)store_wait_for_network(d->env, name, &store);
 	r = store_find_network(&store, name, &net, e);
@@ -398,9 +410,10 @@ static int link_existing_network(const struct driver *d, const json_t *rq, const
 	if (r == 0 && !is_new && !d->via_swarm_plugin)
 		r = check_link_settings(rq, net, e);
 
-	return r < 0 ? r
-		     : docker_ids_map_to_network(d->env, json_text(rq, "NetworkID"), net->name,
-						 direct_ports, e);
+	if (r < 0)
+		return r;
+	return docker_ids_map_to_network(d->env, json_text(rq, "NetworkID"), net->name,
+					 direct_ports, e);
 }
 
 static int handle_create_network(const struct driver *d, const json_t *rq, json_t **, struct err *e)
@@ -427,8 +440,11 @@ static int handle_create_network(const struct driver *d, const json_t *rq, json_
 			       "encrypt: add -o scope=swarm to span hosts");
 	/* Validate now, while an error can still be returned to dockerd. */
 	parse_create_network_request(rq, name, &request);
-	if ((r = network_prepare_for_engine(d->env, &request, e)) < 0 ||
-	    (r = docker_ids_map_to_network(d->env, id, DOCKER_IDS_NAMELESS, false, e)) < 0)
+	r = network_prepare_for_engine(d->env, &request, e);
+	if (r < 0)
+		return r;
+	r = docker_ids_map_to_network(d->env, id, DOCKER_IDS_NAMELESS, false, e);
+	if (r < 0)
 		return r;
 	if (driver_fork_background(d)) {
 		create_network_once_named(d, rq, id);
@@ -476,15 +492,23 @@ static int remove_network_if_owned(const struct driver *d, const char *id, const
 	ask_engines_for_removal(&refs, id, name);
 	r = network_remover_open(&remover, d->env, e);
 	/* The watcher may just have renamed a docker-ID network; that name is its alias then. */
-	if (r < 0 || !(net = store_network_by_name_or_alias(&remover.store, name)))
+	if (r < 0)
+		return r;
+	net = store_network_by_name_or_alias(&remover.store, name);
+	if (!net)
 		return r;
 	if (strcmp(ownership_get_docker_id(net), id) != 0)
 		return err_msg(e, EPERM, "it was not created through Docker's network %.12s", id);
 	/* Containers on this entry do not count as users, but those on another entry do. */
 	docker_ids_remove(d->env, id);
-	if ((r = network_remover_check(&remover, net, e)) < 0 ||
-	    (r = references_check_network_unused(&refs, net, CREATOR_COMMAND, e)) < 0 ||
-	    (r = network_remover_remove(&remover, net, e)) < 0)
+	r = network_remover_check(&remover, net, e);
+	if (r < 0)
+		return r;
+	r = references_check_network_unused(&refs, net, CREATOR_COMMAND, e);
+	if (r < 0)
+		return r;
+	r = network_remover_remove(&remover, net, e);
+	if (r < 0)
 		return r;
 	podman_mirror_remove_network(d->env, net->name);
 
@@ -523,9 +547,11 @@ static void restore_docker_network(const struct driver *d, const char *name)
 		struct store store = { 0 };
 		const struct network *net;
 
-		if (store_load(d->env, NULL, &store, NULL) == 0 &&
-		    (net = store_network_by_name(&store, name)))
-			docker_mirror_add_network(d->env, net);
+		if (store_load(d->env, NULL, &store, NULL) == 0) {
+			net = store_network_by_name(&store, name);
+			if (net)
+				docker_mirror_add_network(d->env, net);
+		}
 		_exit(0);
 	}
 	if (done < 0)

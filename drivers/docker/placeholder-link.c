@@ -28,19 +28,21 @@ static const char *format_host_ifname(const char *id, char ret[IFNAMSIZ])
 static bool is_attachment_link(const struct link *link, const struct owner *owner,
 			       const struct link *port)
 {
-	return port->index ? link->index == port->peer && link->peer == port->index
-			   : owner_tag_matches(owner, link->alias, strlen(link->alias));
+	if (port->index)
+		return link->index == port->peer && link->peer == port->index;
+	return owner_tag_matches(owner, link->alias, strlen(link->alias));
 }
 
 bool placeholder_link_prepare(const struct docker_endpoint *record, char ret[IFNAMSIZ])
 {
-	AUTO_FD int netns = sandbox_is_running(record->sandbox) ? netns_open(record->sandbox, NULL)
-								: -1;
+	AUTO_FD int netns = -1;
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	AUTO(nl_closep) struct nl *host = NULL, *inside = NULL;
 	struct link port = { 0 };
 	struct owner owner;
 
+	if (sandbox_is_running(record->sandbox))
+		netns = netns_open(record->sandbox, NULL);
 	if (netns < 0 || nl_open(NETLINK_ROUTE, &host, NULL) < 0 ||
 	    netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0 ||
 	    link_list_all(inside, &links, NULL) < 0)
@@ -70,8 +72,13 @@ static int create_pair(const struct docker_endpoint *record, const char *ifname,
 	char peer[IFNAMSIZ];
 	int r = host;
 
-	if (r < 0 || (r = netns_nl_open(netns, NETLINK_ROUTE, &inside, e)) < 0 ||
-	    (r = link_random_macs(mac, peer_mac, e)) < 0)
+	if (r < 0)
+		return r;
+	r = netns_nl_open(netns, NETLINK_ROUTE, &inside, e);
+	if (r < 0)
+		return r;
+	r = link_random_macs(mac, peer_mac, e);
+	if (r < 0)
 		return r;
 	link_put_veth(inside, &(struct link_veth){ .name = ifname,
 						   .peer = format_host_ifname(record->id, peer),

@@ -240,7 +240,9 @@ static int unpublish_ports(const struct cache_entry *entry, struct err *e)
 
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
 
-	return r < 0 ? r : dnat_del_ports(nft, &p, e);
+	if (r < 0)
+		return r;
+	return dnat_del_ports(nft, &p, e);
 }
 
 /* Tell portmap which ports have a docker-proxy.  Return: a new array; NULL if @ports is. */
@@ -288,19 +290,28 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 	const json_t *cached_ports;
 	int r = lock;
 
-	if (r < 0 || (r = cache_load_attachment(d->env, endpoint->network, id, endpoint->ifname,
-						&entry, e)) <= 0)
+	if (r < 0)
+		return r;
+	r = cache_load_attachment(d->env, endpoint->network, id, endpoint->ifname, &entry, e);
+	if (r <= 0)
 		return r;
 	cached_ports = json_object_get(entry.capability_args, "portMappings");
-	if (mappings ? json_equal(cached_ports, mappings) : !cached_ports)
-		return mappings && has_failed ? run_portmap_repair(d, entry, e) : 0;
-	if (mappings &&
-	    (r = driver_record_sandbox(endpoint, s->netns, s->container, &entry, e)) <= 0)
-		return r;
+	if (mappings ? json_equal(cached_ports, mappings) : !cached_ports) {
+		if (mappings && has_failed)
+			return run_portmap_repair(d, entry, e);
+		return 0;
+	}
+	if (mappings) {
+		r = driver_record_sandbox(endpoint, s->netns, s->container, &entry, e);
+		if (r <= 0)
+			return r;
+	}
 	/* Ports that only get their marks stay open meanwhile. */
-	if (cached_ports && !lacks_only_marks(cached_ports, ports) &&
-	    (r = unpublish_ports(&entry, e)) < 0)
-		return r;
+	if (cached_ports && !lacks_only_marks(cached_ports, ports)) {
+		r = unpublish_ports(&entry, e);
+		if (r < 0)
+			return r;
+	}
 	if (mappings)
 		json_object_set(entry.capability_args, "portMappings", mappings);
 	else
@@ -308,7 +319,8 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 	if (endpoint->port_allocator == DOCKER_PORTS_BY_DOCKERD)
 		cache_entry_set_ports_reserved(&entry);
 	/* Written first: check and doctor then report a port that could not be published. */
-	if ((r = cache_write_attachment(d->env, &entry, e)) < 0 || !mappings)
+	r = cache_write_attachment(d->env, &entry, e);
+	if (r < 0 || !mappings)
 		return r;
 	r = run_portmap_repair(d, entry, e);
 	if (r < 0)
@@ -336,14 +348,17 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool 
 	for (size_t i = 0; i < s->endpoints.count; i++) {
 		const struct docker_endpoint *endpoint = s->endpoints.items[i];
 
-		if (endpoint != holder && endpoint->port_allocator != DOCKER_PORTS_NONE &&
-		    (r = set_port_mappings(s, endpoint, NULL, false, e)) < 0)
-			return r;
+		if (endpoint != holder && endpoint->port_allocator != DOCKER_PORTS_NONE) {
+			r = set_port_mappings(s, endpoint, NULL, false, e);
+			if (r < 0)
+				return r;
+		}
 	}
 	if (!holder)
 		return 0;
 	mappings = apply_bind_address(ports, holder);
 
-	return json_array_size(mappings) > 0 ? set_port_mappings(s, holder, mappings, has_failed, e)
-					     : 0;
+	if (json_array_size(mappings) <= 0)
+		return 0;
+	return set_port_mappings(s, holder, mappings, has_failed, e);
 }

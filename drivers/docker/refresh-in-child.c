@@ -24,7 +24,10 @@ void refresh_in_child(const struct driver *d, const char *container,
 
 	if (locks < 0)
 		locks = memfd_create("refresh-locks", MFD_CLOEXEC);
-	child = locks < 0 ? -1 : fork();
+	if (locks < 0)
+		child = -1;
+	else
+		child = fork();
 	if (child < 0)
 		driver_refresh_container(d, container, what);
 	if (child != 0)

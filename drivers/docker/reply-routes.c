@@ -153,7 +153,9 @@ static int add_reply_tables(const struct sandbox *s, const struct sandbox_interf
 			  make_reply_rule(ip_host_net(&iface->address[i]), reply_route.table));
 	}
 
-	return wanted->count > n_before ? udp_reply_source_ensure(s->netns, iface->ifname, e) : 0;
+	if (wanted->count <= n_before)
+		return 0;
+	return udp_reply_source_ensure(s->netns, iface->ifname, e);
 }
 
 void reply_routes_remove(struct sandbox *s)
@@ -184,5 +186,7 @@ int reply_routes_reconcile(struct sandbox *s, struct err *e)
 	for (size_t i = 0; r == 0 && wanted.count > 0 && i < s->n_interfaces; i++)
 		r = reply_mark_ensure(s->netns, s->interfaces[i].ifname, e);
 
-	return r < 0 ? r : lan_route_replies(s->rtnl, s->netns, LAN_PRIORITY, e);
+	if (r < 0)
+		return r;
+	return lan_route_replies(s->rtnl, s->netns, LAN_PRIORITY, e);
 }

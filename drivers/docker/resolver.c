@@ -113,8 +113,9 @@ static int connect_to_docker_dns(int type)
 	const struct sockaddr_in to = make_resolver_sockaddr(53);
 	AUTO_FD int fd = bind_resolver_socket(type, 0);
 
-	return fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof(to)) < 0 ? -1
-										   : MOVE_FD(fd);
+	if (fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof(to)) < 0)
+		return -1;
+	return MOVE_FD(fd);
 }
 
 static int connect_upstream(const struct lookup_verdict *v, int type)
@@ -273,8 +274,10 @@ static int64_t handle_pending_dns_queries(struct resolver *resolver, int64_t lat
 
 	for (size_t i = resolver->n_pending; i-- > 0;) {
 		const struct pollfd *fd = &resolver->fds[LISTENERS + i];
-		const ssize_t len = fd->revents ? recv(fd->fd, remote_response, DNS_SIZE, 0) : 0;
+		ssize_t len = 0;
 
+		if (fd->revents)
+			len = recv(fd->fd, remote_response, DNS_SIZE, 0);
 		if (fd->revents || resolver->pending[i].deadline_ms <= now)
 			finish_pending_dns_query(resolver, i, len > 0 ? (size_t)len : 0);
 		else if (resolver->pending[i].deadline_ms < latest)
@@ -297,9 +300,9 @@ static size_t dns_tcp_receive_message(int fd, uint8_t *frame, int timeout_ms)
 		return 0;
 	len = dns_get16(frame);
 
-	return len >= DNS_HEADER && recv(fd, frame + 2, (size_t)len, MSG_WAITALL) == len
-		       ? (size_t)len
-		       : 0;
+	if (len >= DNS_HEADER && recv(fd, frame + 2, (size_t)len, MSG_WAITALL) == len)
+		return (size_t)len;
+	return 0;
 }
 
 static bool dns_tcp_send_message(int fd, uint8_t *frame, size_t len)
@@ -356,8 +359,10 @@ static bool handle_dns_tcp_query(struct lookup *lookup, int client)
 static void accept_dns_tcp_connection(struct resolver *resolver)
 {
 	AUTO_FD int client = accept4(resolver->fds[TCP].fd, NULL, NULL, SOCK_CLOEXEC);
-	const pid_t child = client >= 0 ? fork() : -1;
+	pid_t child = -1;
 
+	if (client >= 0)
+		child = fork();
 	resolver->n_clients += child > 0;
 	if (child != 0)
 		return;

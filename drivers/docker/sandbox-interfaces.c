@@ -103,10 +103,12 @@ int sandbox_load_interfaces(struct sandbox *s, struct err *e)
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	json_t *foreign = json_object_get(s->state, "foreign"), *saved;
 	const size_t n = s->endpoints.count + json_object_size(foreign);
-	const int r = n > 1 ? addr_list_all(s->rtnl, 0, &addrs, e) : 0;
+	int r = 0;
 	const char *id;
 	void *next;
 
+	if (n > 1)
+		r = addr_list_all(s->rtnl, 0, &addrs, e);
 	if (r < 0 || n <= 1)
 		return r;
 	s->interfaces = xcalloc(n, sizeof(*s->interfaces));

@@ -38,10 +38,14 @@ bool sandbox_is_running(const char *path)
 	AUTO_JSON json_t *state = *path ? json_load_file(file, 0, NULL) : NULL;
 	const json_int_t pid = json_integer_value(json_object_get(state, "init"));
 	AUTO_FREE char *of_process = xasprintf("/proc/%" JSON_INTEGER_FORMAT "/ns/net", pid);
-	AUTO_FD int process = pid > 0 ? netns_open(of_process, NULL) : -1;
-	AUTO_FD int sandbox = state && (process >= 0 || pid <= 0) ? netns_open(path, NULL) : -1;
+	AUTO_FD int process = -1;
+	AUTO_FD int sandbox = -1;
 	AUTO_FREE pid_t *all = NULL;
 
+	if (pid > 0)
+		process = netns_open(of_process, NULL);
+	if (state && (process >= 0 || pid <= 0))
+		sandbox = netns_open(path, NULL);
 	if (sandbox < 0)
 		return false;
 

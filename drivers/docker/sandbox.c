@@ -65,7 +65,10 @@ static int lock_sandbox(const char *file, struct err *e)
 	while (r == 0) {
 		AUTO_FD int fd = open(file, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
-		r = fd < 0 ? -errno : file_lock(fd, LOCK_MS);
+		if (fd < 0)
+			r = -errno;
+		else
+			r = file_lock(fd, LOCK_MS);
 		if (r == 0 && (fstat(fd, &st) < 0 || st.st_nlink > 0))
 			return MOVE_FD(fd);
 	}
@@ -78,9 +81,14 @@ static int save_sandbox_state(const struct sandbox *s, struct err *e)
 	AUTO_JSON json_t *saved = json_load_file(s->state_file, 0, NULL);
 	AUTO_FREE char *next = xasprintf("%s.next", s->state_file);
 	const struct file_new new = { .name = s->state_file, .temp_name = next, .mode = 0644 };
-	const int r = json_equal(saved, s->state) ? 0 : json_file_save(AT_FDCWD, s->state, 0, new);
+	int r;
 
-	return r < 0 ? err_sys(e, -r, "write %s", s->state_file) : 0;
+	if (!json_equal(saved, s->state)) {
+		r = json_file_save(AT_FDCWD, s->state, 0, new);
+		if (r < 0)
+			return err_sys(e, -r, "write %s", s->state_file);
+	}
+	return 0;
 }
 
 /* dockerd forwards DNS queries if it knows a gateway: the endpoint's, or docker_gwbridge. */
@@ -143,8 +151,10 @@ int sandbox_add_endpoint(const char *path, const char *id, struct err *e)
 	AUTO(sandbox_clear)
 	struct sandbox s = { .state_file = sandbox_get_state_file(path), .netns = -1 };
 	AUTO_FREE char *lock_file = xasprintf("%s.lock", s.state_file);
-	AUTO_FD int lock = *path ? lock_sandbox(lock_file, e) : -1;
+	AUTO_FD int lock = -1;
 
+	if (*path)
+		lock = lock_sandbox(lock_file, e);
 	if (lock < 0)
 		return *path ? lock : 0;
 	s.state = json_load_file(s.state_file, 0, NULL);
@@ -240,8 +250,10 @@ static bool needs_routes_or_ports(const struct sandbox *s)
 /* The container may keep running on other drivers' networks. */
 static void undo_routes(struct sandbox *s)
 {
-	if (!has_routes_to_undo(s) || (s->netns = netns_open(s->path, NULL)) < 0 ||
-	    netns_nl_open(s->netns, NETLINK_ROUTE, &s->rtnl, NULL) < 0)
+	if (!has_routes_to_undo(s))
+		return;
+	s->netns = netns_open(s->path, NULL);
+	if (s->netns < 0 || netns_nl_open(s->netns, NETLINK_ROUTE, &s->rtnl, NULL) < 0)
 		return;
 	default_route_restore_displaced(s);
 	reply_routes_remove(s);
@@ -252,7 +264,9 @@ static int reconcile_default_routes(struct sandbox *s, enum sandbox_stage stage,
 	const int r = default_route_set(s, stage, e);
 
 	/* The spare goes down only when another interface has the default route. */
-	return r < 0 ? r : default_route_disable_spare(s, e);
+	if (r < 0)
+		return r;
+	return default_route_disable_spare(s, e);
 }
 
 /* @e: not NULL */
@@ -261,8 +275,10 @@ static int reconcile_routes_and_ports(struct sandbox *s, enum sandbox_stage stag
 	struct err next = { 0 };
 	int r;
 
-	if ((r = netns_nl_open(s->netns, NETLINK_ROUTE, &s->rtnl, e)) < 0 ||
-	    (r = default_route_find_spare(s, e)) < 0)
+	r = netns_nl_open(s->netns, NETLINK_ROUTE, &s->rtnl, e);
+	if (r >= 0)
+		r = default_route_find_spare(s, e);
+	if (r < 0)
 		return record_step(s, stage, STEP_ROUTES, r, e);
 	if (r == 0 && stage == SANDBOX_STARTING)
 		return 0;
@@ -320,11 +336,13 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 			     .container = container,
 			     .netns = -1 };
 	AUTO_FREE char *lock_file = xasprintf("%s.lock", s.state_file);
-	AUTO_FD int lock = *path ? lock_sandbox(lock_file, e) : -1;
+	AUTO_FD int lock = -1;
 	struct err why = { 0 };
 	bool lost_spare;
 	int r;
 
+	if (*path)
+		lock = lock_sandbox(lock_file, e);
 	if (lock < 0)
 		return *path ? lock : 1;
 	s.state = json_load_file(s.state_file, 0, NULL);

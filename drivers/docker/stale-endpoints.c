@@ -16,8 +16,9 @@ static bool is_endpoint_unknown_to_dockerd(const struct driver *d,
 	AUTO_FREE char *api_path = xasprintf("/networks/%s", record->network_id), *why = NULL;
 	AUTO_JSON json_t *network = dockerd_get_json(d->dockerd_socket, api_path);
 
-	return network ? !docker_pending_is_listed(network, record->id)
-		       : dockerd_call(d->dockerd_socket, "GET", api_path, NULL, &why) == 404;
+	if (network)
+		return !docker_pending_is_listed(network, record->id);
+	return dockerd_call(d->dockerd_socket, "GET", api_path, NULL, &why) == 404;
 }
 
 size_t stale_endpoints_remove(const struct driver *d, json_t **suspects)

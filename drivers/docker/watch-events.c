@@ -245,7 +245,10 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 			reports_health = can_have_services(d);
 		}
 		retry_when_due(d, &retry);
-		wait_ms = reports_health ? health_reporter_run(health, NULL) : RESYNC_MS;
+		if (reports_health)
+			wait_ms = health_reporter_run(health, NULL);
+		else
+			wait_ms = RESYNC_MS;
 		next_at = MIN(sync.due_ms, MIN(retry.check_all_at_ms, retry.check_changed_at_ms));
 		wait_ms = (int)MIN(wait_ms, MAX(next_at - clock_ms(), 0));
 		(void)driver_poll_and_reap(fds, ARRAY_SIZE(fds),

@@ -66,9 +66,14 @@ static int remove_unused_bridge(const struct host_paths *env, const struct netwo
 	if (r != 0)
 		return r < 0 ? r : 0;
 	lock = cache_lock_all_containers(env, e);
-	r = lock < 0 ? lock : cache_has_network_entries(env, net->name, e);
+	if (lock < 0)
+		r = lock;
+	else
+		r = cache_has_network_entries(env, net->name, e);
 
-	return r != 0 ? (r < 0 ? r : 0) : bridge_remove(net, &users, e);
+	if (r != 0)
+		return r < 0 ? r : 0;
+	return bridge_remove(net, &users, e);
 }
 
 /* ---- setup --------------------------------------------------------------- */
@@ -86,9 +91,11 @@ static int attach_container(const struct host_paths *env, const struct request *
 	};
 	AUTO_JSON json_t *rows = NULL;
 	AUTO_FD int lock = cache_lock_container(env, request->id, e);
-	int r = lock < 0 ? lock
-			 : container_attach(env, &request->store, &c, &attach_request, &rows, e);
+	int r;
 
+	if (lock < 0)
+		return lock;
+	r = container_attach(env, &request->store, &c, &attach_request, &rows, e);
 	if (r < 0)
 		return r;
 	*ret = netavark_format_status(json_array_get(rows, 0));

@@ -56,8 +56,10 @@ int compat_api_apply_labels(json_t *doc, struct err *e)
 
 	json_object_foreach(labels, label, value) {
 		const char *option = option_label_get_option(label);
-		const int r = option ? apply_option_label(doc, option, value, e) : 0;
+		int r = 0;
 
+		if (option)
+			r = apply_option_label(doc, option, value, e);
 		if (r < 0)
 			return r;
 	}

@@ -76,17 +76,25 @@ static int create_network_reference(const struct host_paths *env, json_t *doc, c
 	struct network net;
 	int r;
 
-	if ((r = netavark_refuse_join_settings(doc, name, e)) < 0 ||
-	    (r = store_load(env, notice_warn_text, &store, e)) < 0 ||
-	    (r = store_find_network(&store, name, &found, e)) < 0)
+	r = netavark_refuse_join_settings(doc, name, e);
+	if (r < 0)
+		return r;
+	r = store_load(env, notice_warn_text, &store, e);
+	if (r < 0)
+		return r;
+	r = store_find_network(&store, name, &found, e);
+	if (r < 0)
 		return r;
 	if (found->config_only || !found->conf || strcmp(found->driver, "host") == 0 ||
 	    strcmp(found->driver, "null") == 0)
 		return err_cni(e, CNI_E_CONFIG,
 			       "-o network=%s: containers cannot be attached to this network",
 			       name);
-	if (found->dns && (r = netavark_refuse_disabled_dns(doc, name, e)) < 0)
-		return r;
+	if (found->dns) {
+		r = netavark_refuse_disabled_dns(doc, name, e);
+		if (r < 0)
+			return r;
+	}
 	net = *found;
 	/* Only networks that Podman defines have these keys. */
 	net.dns = net.has_adopted_bridge = net.binds_dns_to_tunnel = false;
@@ -181,9 +189,13 @@ static int move_dns_servers_to_option(json_t *doc, struct err *e)
 	int r = netavark_add_dns_servers(doc, &servers, e);
 	AUTO_FREE char *text = NULL;
 
-	if (r < 0 || servers.count == 0 ||
-	    (*option && (r = dns_servers_add_text(&servers, option, e)) < 0))
+	if (r < 0 || servers.count == 0)
 		return r;
+	if (*option) {
+		r = dns_servers_add_text(&servers, option, e);
+		if (r < 0)
+			return r;
+	}
 	text = dns_servers_format(&servers);
 	if (!json_is_object(json_object_get(doc, "options")))
 		json_object_set_new(doc, "options", json_object());
@@ -244,10 +256,17 @@ int netavark_handle_network_create(const struct host_paths *env, json_t *doc, st
 	if (joined_network)
 		return create_network_reference(env, doc, joined_network, e);
 	complete_bare_isolate_option(doc);
-	if ((r = refuse_unsupported_options(doc, e)) < 0 ||
-	    (r = move_dns_servers_to_option(doc, e)) < 0 ||
-	    (r = netavark_parse_settings(doc, net, e)) < 0 ||
-	    (r = refuse_several_subnets(net, e)) < 0)
+	r = refuse_unsupported_options(doc, e);
+	if (r < 0)
+		return r;
+	r = move_dns_servers_to_option(doc, e);
+	if (r < 0)
+		return r;
+	r = netavark_parse_settings(doc, net, e);
+	if (r < 0)
+		return r;
+	r = refuse_several_subnets(net, e);
+	if (r < 0)
 		return r;
 
 	/* Podman's default gateway is the subnet's first address, even with an IP range. */

@@ -37,7 +37,9 @@ int dns_add_network_server(const char *network, const char *netns, json_t *statu
 	if (n == 0)
 		return 0;
 	rq.netns = fd = netns_open(netns, e);
-	r = fd < 0 ? fd : per_network_dns_assign(&rq, &assigned, e);
+	if (fd < 0)
+		return fd;
+	r = per_network_dns_assign(&rq, &assigned, e);
 	if (r < 0)
 		return r;
 	while (n-- > 0)

@@ -72,13 +72,20 @@ static int run_netavark_command(const struct host_paths *env, const char *comman
 	r = jn_parse(text, len, &doc, e);
 	if (r < 0)
 		return r;
-	if (strcmp(command, "create") == 0 && (r = compat_api_apply_labels(doc, e)) < 0)
-		return r;
+	if (strcmp(command, "create") == 0) {
+		r = compat_api_apply_labels(doc, e);
+		if (r < 0)
+			return r;
+	}
 	is_host = rootless_uses_rootful_network(env, doc);
 	if (strcmp(command, "create") == 0) {
-		r = is_host ? rootless_create_network(doc, e)
-			    : netavark_handle_network_create(env, doc, e);
-		return r < 0 ? r : print_json_response(doc, e);
+		if (is_host)
+			r = rootless_create_network(doc, e);
+		else
+			r = netavark_handle_network_create(env, doc, e);
+		if (r < 0)
+			return r;
+		return print_json_response(doc, e);
 	}
 	if (strcmp(command, "setup") != 0 && strcmp(command, "teardown") != 0)
 		return err_msg(e, EINVAL,
@@ -86,13 +93,17 @@ static int run_netavark_command(const struct host_paths *env, const char *comman
 			       command);
 	if (!netns)
 		return err_msg(e, EINVAL, "%s needs the path of a network namespace", command);
-	if (strcmp(command, "teardown") == 0)
-		return is_host ? rootless_detach_container(doc, e)
-			       : netavark_handle_teardown(env, netns, doc, e);
+	if (strcmp(command, "teardown") == 0) {
+		if (is_host)
+			return rootless_detach_container(doc, e);
+		return netavark_handle_teardown(env, netns, doc, e);
+	}
 	request_normalize_aliases(doc);
 	compat_api_drop_repeated_addresses(doc);
-	r = is_host ? rootless_attach_container(netns, doc, &response, e)
-		    : netavark_handle_setup(env, netns, doc, &response, e);
+	if (is_host)
+		r = rootless_attach_container(netns, doc, &response, e);
+	else
+		r = netavark_handle_setup(env, netns, doc, &response, e);
 	if (r < 0)
 		return r;
 	network = request_get_referenced_network(doc)

@@ -69,7 +69,9 @@ static int parse_request_network(const struct host_paths *env, const struct jnod
 	if (r == 0)
 		netavark_default_route_metrics(request->net->conf);
 
-	return r < 0 ? err_wrap(e, r, "-o network=%s", joined_network) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "-o network=%s", joined_network);
+	return 0;
 }
 
 /* ---- the endpoint -------------------------------------------------------- */
@@ -127,7 +129,9 @@ static int copy_string_option(const struct jnode *options, const char *from, con
 	const char *text = "";
 	int r = jn_get_str(options, from, &text, e);
 
-	return r < 0 || !*text ? r : endpoint_spec_set_option(spec, to, text, e);
+	if (r < 0 || !*text)
+		return r;
+	return endpoint_spec_set_option(spec, to, text, e);
 }
 
 static int parse_network_options(const struct jnode *root, struct request *request, struct err *e)
@@ -149,14 +153,21 @@ static int parse_network_options(const struct jnode *root, struct request *reque
 				       "option %s of --network is not supported: set options with "
 				       "podman network create",
 				       key);
-	if ((r = copy_string_option(&options, "interface_name", "ifname", spec, e)) < 0 ||
-	    (r = copy_string_option(&options, "static_mac", "mac", spec, e)) < 0 ||
-	    (r = copy_list_option(&options, "static_ips", "ip", spec, e)) < 0)
+	r = copy_string_option(&options, "interface_name", "ifname", spec, e);
+	if (r < 0)
+		return r;
+	r = copy_string_option(&options, "static_mac", "mac", spec, e);
+	if (r < 0)
+		return r;
+	r = copy_list_option(&options, "static_ips", "ip", spec, e);
+	if (r < 0)
 		return r;
 	if (!spec->ifname)
 		return jn_error(&options, e, "interface_name is missing");
 
-	return request->net->dns ? copy_list_option(&options, "aliases", "alias", spec, e) : 0;
+	if (!request->net->dns)
+		return 0;
+	return copy_list_option(&options, "aliases", "alias", spec, e);
 }
 
 /* heddle's own file of the network lacks the servers that Podman has for its mirror. */
@@ -254,9 +265,16 @@ static int parse_container_id_and_name(const struct jnode *root, struct request 
 	int r = jn_object(root, e);
 
 	*ret = (struct request){ .id = "", .name = "" };
-	if (r < 0 || (r = jn_get_str(root, "container_id", &ret->id, e)) < 0 ||
-	    (r = jn_get_str(root, "container_name", &ret->name, e)) < 0 ||
-	    (r = cni_validate_id(ret->id, "container_id", CNI_E_CONFIG, e)) < 0)
+	if (r < 0)
+		return r;
+	r = jn_get_str(root, "container_id", &ret->id, e);
+	if (r < 0)
+		return r;
+	r = jn_get_str(root, "container_name", &ret->name, e);
+	if (r < 0)
+		return r;
+	r = cni_validate_id(ret->id, "container_id", CNI_E_CONFIG, e);
+	if (r < 0)
 		return r;
 	if (!*ret->name)
 		ret->name = ret->id;
@@ -272,13 +290,21 @@ int netavark_parse_setup_request(const struct host_paths *env, json_t *doc, stru
 	struct jnode ports;
 	int r = parse_container_id_and_name(&root, ret, e);
 
-	if (r < 0 || (r = parse_request_network(env, &root, ret, e)) < 0)
+	if (r < 0)
+		return r;
+	r = parse_request_network(env, &root, ret, e);
+	if (r < 0)
 		return r;
 	if (!ret->net || !ret->net->conf)
 		return err_cni(e, CNI_E_CONFIG, "network: it has no CNI plugin configuration");
-	if ((r = parse_network_options(&root, ret, e)) < 0 ||
-	    (r = parse_mirror_dns_servers(doc, ret, e)) < 0 ||
-	    (r = conflist_parse(ret->net->conf, &conf, e)) < 0)
+	r = parse_network_options(&root, ret, e);
+	if (r < 0)
+		return r;
+	r = parse_mirror_dns_servers(doc, ret, e);
+	if (r < 0)
+		return r;
+	r = conflist_parse(ret->net->conf, &conf, e);
+	if (r < 0)
 		return r;
 	/* Podman passes a container's ports to all its networks, even those that cannot publish. */
 	if (!jn_get(&root, "port_mappings", &ports) || ret->net->internal ||
@@ -309,13 +335,16 @@ int netavark_parse_teardown_request(const struct host_paths *env, json_t *doc, s
 	/* The cached result has the config with which the container was attached. */
 	if (r == -ENOENT && !ret->is_podman_network && ret->network)
 		r = 0;
-	if (r < 0 || (r = endpoint_specs_add(&ret->spec, ret->network, e)) < 0)
+	if (r < 0)
+		return r;
+	r = endpoint_specs_add(&ret->spec, ret->network, e);
+	if (r < 0)
 		return r;
 	if (!jn_get(&root, "network_options", &options))
 		return jn_error(&root, e, "network_options are missing");
 	r = copy_string_option(&options, "interface_name", "ifname", &ret->spec.items[0], e);
 
-	return r < 0 || ret->spec.items[0].ifname
-		       ? r
-		       : jn_error(&options, e, "interface_name is missing");
+	if (r >= 0 && !ret->spec.items[0].ifname)
+		return jn_error(&options, e, "interface_name is missing");
+	return r;
 }

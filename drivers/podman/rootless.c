@@ -49,9 +49,11 @@ int rootless_create_network(json_t *doc, struct err *e)
 	r = users_daemon_call("network", json_pack("{s:s}", "network", name), -1, &net, e);
 	if (r < 0)
 		return err_wrap(e, r, "-o network=%s is not one of your own networks", name);
-	if (json_is_true(json_object_get(net, "DNS")) &&
-	    (r = netavark_refuse_disabled_dns(doc, name, e)) < 0)
-		return r;
+	if (json_is_true(json_object_get(net, "DNS"))) {
+		r = netavark_refuse_disabled_dns(doc, name, e);
+		if (r < 0)
+			return r;
+	}
 	json_object_set(doc, "subnets", json_object_get(net, "Subnets"));
 	json_object_set_new(doc, "ipam_options", json_pack("{s:s}", "driver", "none"));
 

@@ -98,7 +98,9 @@ int applied_config_write(const struct host_paths *env, const char *network,
 				   (struct file_new){
 					   .name = path, .temp_name = temp, .mode = 0600 });
 
-	return r < 0 ? err_sys(e, -r, "write %s", path) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write %s", path);
+	return 0;
 }
 
 void applied_config_remove_stale(const struct host_paths *env, const struct store *s)
@@ -157,7 +159,9 @@ static int run_status_of_own_plugins(const struct host_paths *env, const json_t 
 	}
 	probe.conf = doc;
 
-	return json_array_size(own_plugins) > 0 ? plugin_chain_run_status(env, &probe, e) : 0;
+	if (json_array_size(own_plugins) <= 0)
+		return 0;
+	return plugin_chain_run_status(env, &probe, e);
 }
 
 int applied_config_validate(const struct host_paths *env, const struct network *net, struct err *e)

@@ -58,8 +58,9 @@ enum attachment_origin attachment_find_recorded_origin(const struct cache_entry 
 		return record.is_chained ? ORIGIN_CHAINED : ORIGIN_HEDDLE;
 
 	/* With --cni-plugin-path, `heddle attach` also runs upstream's plugins. */
-	return entry->metadata && !has_host_interface(entry, UPSTREAM_VETH_PREFIX) ? ORIGIN_HEDDLE
-										   : ORIGIN_OTHER;
+	if (entry->metadata && !has_host_interface(entry, UPSTREAM_VETH_PREFIX))
+		return ORIGIN_HEDDLE;
+	return ORIGIN_OTHER;
 }
 
 enum attachment_origin attachment_find_origin(const struct cache_entry *entry)

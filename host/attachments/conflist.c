@@ -60,8 +60,10 @@ static int parse_cni_versions(const struct jnode *root, struct conflist *conf, s
 	const char *text;
 	struct jnode version, list;
 	bool has_version = jn_get(root, "cniVersion", &version);
-	int r = has_version ? parse_cni_version(&version, conf, e) : 0;
+	int r = 0;
 
+	if (has_version)
+		r = parse_cni_version(&version, conf, e);
 	if (r == 0 && jn_get(root, "cniVersions", &list)) {
 		r = jn_array(&list, e);
 		for (size_t i = 0; r == 0 && i < jn_count(&list); i++) {
@@ -75,10 +77,10 @@ static int parse_cni_versions(const struct jnode *root, struct conflist *conf, s
 	if (r < 0 || conflist_has_version(conf->versions))
 		return r;
 
-	return has_version && jn_str(&version, &text, NULL) == 0
-		       ? jn_error(&version, e, "no supported CNI version (0.1.0 to 1.1.0): \"%s\"",
-				  text)
-		       : jn_error(root, e, "no supported CNI version (0.1.0 to 1.1.0)");
+	if (has_version && jn_str(&version, &text, NULL) == 0)
+		return jn_error(&version, e, "no supported CNI version (0.1.0 to 1.1.0): \"%s\"",
+				text);
+	return jn_error(root, e, "no supported CNI version (0.1.0 to 1.1.0)");
 }
 
 static int parse_plugin_list(const struct jnode *root, struct conflist *conf, struct err *e)
@@ -97,11 +99,13 @@ static int parse_plugin_list(const struct jnode *root, struct conflist *conf, st
 		struct jnode item = is_list ? jn_item(&list, conf->n_plugins) : *root;
 		struct chain_plugin *plugin = &conf->plugins[conf->n_plugins];
 
-		if ((r = jn_object(&item, e)) < 0)
+		r = jn_object(&item, e);
+		if (r < 0)
 			return r;
 		if (!jn_get(&item, "type", &type))
 			return jn_error(&item, e, "its type is missing");
-		if ((r = jn_str(&type, &plugin->type, e)) < 0)
+		r = jn_str(&type, &plugin->type, e);
+		if (r < 0)
 			return r;
 		if (!*plugin->type || strchr(plugin->type, '/'))
 			return jn_error(&type, e, "\"%.64s\" is not the name of a plugin",
@@ -122,9 +126,14 @@ int conflist_parse(json_t *doc, struct conflist *ret, struct err *e)
 		return r;
 	if (!jn_get(&root, "name", &name))
 		return jn_error(&root, e, "the network's name is missing");
-	if ((r = jn_str(&name, &conf.name, e)) < 0 ||
-	    (r = parse_cni_versions(&root, &conf, e)) < 0 ||
-	    (r = parse_plugin_list(&root, &conf, e)) < 0)
+	r = jn_str(&name, &conf.name, e);
+	if (r < 0)
+		return r;
+	r = parse_cni_versions(&root, &conf, e);
+	if (r < 0)
+		return r;
+	r = parse_plugin_list(&root, &conf, e);
+	if (r < 0)
 		return r;
 	conf.disable_check = get_lenient_bool(&root, "disableCheck");
 	conf.disable_gc = get_lenient_bool(&root, "disableGC");

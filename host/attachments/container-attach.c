@@ -201,7 +201,9 @@ static int validate_attachment(const struct attach_plan *p, const struct contain
 			     is_on_network(&p->other_id_entries, network, NULL));
 	r = validate_requested_ip(add->net, &add->spec->ip4, e);
 
-	return r < 0 ? r : validate_requested_ip(add->net, &add->spec->ip6, e);
+	if (r < 0)
+		return r;
+	return validate_requested_ip(add->net, &add->spec->ip6, e);
 }
 
 /* ---- preparing the ADDs ---------------------------------------------------- */
@@ -337,8 +339,13 @@ static int plan_network_attachment(struct attach_plan *p, const struct store *st
 	r = store_find_network(store, spec->network, &add->net, e);
 	if (r == 0 && p->container->rootless_uid)
 		r = network_enable_antispoof(store_network_by_name(store, add->net->name), e);
-	if (r < 0 || (r = validate_attachment(p, request, add, e)) < 0 ||
-	    (r = conflist_parse(add->net->conf, &add->conf, e)) < 0)
+	if (r < 0)
+		return r;
+	r = validate_attachment(p, request, add, e);
+	if (r < 0)
+		return r;
+	r = conflist_parse(add->net->conf, &add->conf, e);
+	if (r < 0)
 		return r;
 	container_choose_ifname(p, request, add);
 	p->n_adds++; /* from here on attach_plan_clear() frees it */
@@ -507,21 +514,31 @@ static int attach_plan_build(struct attach_plan *p, const struct host_paths *env
 
 	if (netns < 0)
 		return netns;
-	if ((r = netns_nl_open(netns, NETLINK_ROUTE, &p->container_nl, e)) < 0 ||
-	    (r = make_metadata(p, request, netns, e)) < 0 ||
-	    (r = load_current_entries(p, env, store, netns, is_starting, e)) < 0 ||
-	    (r = loopback_set_up_or_down(p->container_nl, true, e)) < 0)
+	r = netns_nl_open(netns, NETLINK_ROUTE, &p->container_nl, e);
+	if (r < 0)
 		return r;
-	if (is_manual_request(p, request) &&
-	    (r = netns_attachments_load_others(env, netns, p->container_nl, &p->cached,
-					       &p->other_id_entries, e)) < 0)
+	r = make_metadata(p, request, netns, e);
+	if (r < 0)
 		return r;
+	r = load_current_entries(p, env, store, netns, is_starting, e);
+	if (r < 0)
+		return r;
+	r = loopback_set_up_or_down(p->container_nl, true, e);
+	if (r < 0)
+		return r;
+	if (is_manual_request(p, request)) {
+		r = netns_attachments_load_others(env, netns, p->container_nl, &p->cached,
+						  &p->other_id_entries, e);
+		if (r < 0)
+			return r;
+	}
 
 	p->adds = xcalloc(request->networks->count, sizeof(*p->adds));
-	for (size_t i = 0; i < request->networks->count; i++)
-		if ((r = plan_network_attachment(p, store, request, &request->networks->items[i],
-						 e)) < 0)
+	for (size_t i = 0; i < request->networks->count; i++) {
+		r = plan_network_attachment(p, store, request, &request->networks->items[i], e);
+		if (r < 0)
 			return r;
+	}
 
 	return plan_published_ports(p, env, request, e);
 }
@@ -584,15 +601,14 @@ static int add_attachment_row(const struct container *c, const struct planned_ad
 	if (iface && strcmp(iface->name, add->ifname) == 0)
 		mac = iface->mac;
 
-	return json_array_append_new(rows,
-				     json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:O}", "Network",
-					       add->net->name, "Container", c->name, "Interface",
-					       ifname, "IPAddress", ips ? ips : "", "MacAddress",
-					       mac ? mac : "", "Ports", ports ? ports : "",
-					       "Result", result)) < 0
-		       ? err_msg(e, EINVAL, "cannot attach to %s: a name or option is not UTF-8",
-				 add->net->name)
-		       : 0;
+	if (json_array_append_new(rows, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:O}", "Network",
+						  add->net->name, "Container", c->name, "Interface",
+						  ifname, "IPAddress", ips ? ips : "", "MacAddress",
+						  mac ? mac : "", "Ports", ports ? ports : "",
+						  "Result", result)) < 0)
+		return err_msg(e, EINVAL, "cannot attach to %s: a name or option is not UTF-8",
+			       add->net->name);
+	return 0;
 }
 
 static struct chain_attachment attachment_from_plan(const struct attach_plan *p,

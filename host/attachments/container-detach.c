@@ -171,5 +171,7 @@ int container_detach_by_id(const struct host_paths *env, const struct store *sto
 	AUTO(cache_clear) struct cache attachments = { 0 };
 	const int r = cache_load_attachments(env, NULL, id, &attachments, e);
 
-	return r < 0 ? r : container_detach_selected(env, store, &attachments, &request, e);
+	if (r < 0)
+		return r;
+	return container_detach_selected(env, store, &attachments, &request, e);
 }

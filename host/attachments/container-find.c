@@ -381,10 +381,13 @@ static int select_engine_container(struct search *s, struct found_container *fou
 		json_text(json_object_get(s->from_engine.inspect, "HostConfig"), "NetworkMode");
 	AUTO(cache_clear) struct cache netns_entries = { 0 };
 	const struct cache_entry *owner_entry;
-	const int r = s->has_whole_cache ? 0 : load_all_entries(s, e);
+	int r;
 
-	if (r < 0)
-		return r;
+	if (!s->has_whole_cache) {
+		r = load_all_entries(s, e);
+		if (r < 0)
+			return r;
+	}
 	found->id = xstrdup(s->from_engine.id);
 	found->name = xstrdup(s->from_engine.name);
 	found->engine_command = s->from_engine.engine_command;
@@ -517,8 +520,11 @@ static int select_match(struct search *s, const struct match *match, struct foun
 		else
 			is_replaced = !rival.is_stopped || is_attaching(s);
 	}
-	if (!is_replaced)
-		return match->is_ambiguous ? ambiguous_error(s, e) : 0;
+	if (!is_replaced) {
+		if (match->is_ambiguous)
+			return ambiguous_error(s, e);
+		return 0;
+	}
 	found_container_clear(found);
 	*found = rival;
 	rival = FOUND_CONTAINER_NONE;
@@ -616,7 +622,11 @@ int container_find(const struct host_paths *env, const struct container_query *q
 			return -s.netns_error.errnum;
 		}
 	}
-	if ((r = load_entries(&s, e)) < 0 || (r = search_by_kinds(&s, ret, e)) < 0)
+	r = load_entries(&s, e);
+	if (r < 0)
+		return r;
+	r = search_by_kinds(&s, ret, e);
+	if (r < 0)
 		return r;
 	if (!is_attaching(&s) || ret->netns.fd >= 0)
 		return 0;

@@ -74,10 +74,13 @@ static bool open_inside_view(const struct cache_entry *entry, struct inside_view
 {
 	*v = (struct inside_view){ .ifname = cache_entry_container_ifname(entry), .netns = -1 };
 	cache_entry_init_owner(entry, &v->owner);
-	if (cache_entry_parse_result(entry, &v->result) < 0 ||
-	    (v->iface_index = find_iface_in_result(&v->result, v->ifname)) < 0 ||
-	    (v->netns = cache_entry_open_netns(entry, NULL)) < 0 ||
-	    netns_nl_open(v->netns, NETLINK_ROUTE, &v->nl, NULL) < 0 ||
+	if (cache_entry_parse_result(entry, &v->result) < 0)
+		return false;
+	v->iface_index = find_iface_in_result(&v->result, v->ifname);
+	if (v->iface_index < 0)
+		return false;
+	v->netns = cache_entry_open_netns(entry, NULL);
+	if (v->netns < 0 || netns_nl_open(v->netns, NETLINK_ROUTE, &v->nl, NULL) < 0 ||
 	    link_list_all(v->nl, &v->links, NULL) < 0)
 		return false;
 	for (const struct link *link = v->links.list; link < v->links.list + v->links.count; link++)

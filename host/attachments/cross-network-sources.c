@@ -243,8 +243,9 @@ int cross_network_sources_sync(const struct host_paths *env, struct store_snapsh
 	free(s.attachments);
 	free(s.endpoints);
 
-	return r < 0 ? err_wrap(e, r, "forward the container's addresses on its other networks")
-		     : 0;
+	if (r < 0)
+		return err_wrap(e, r, "forward the container's addresses on its other networks");
+	return 0;
 }
 
 /* ---- after a DEL ------------------------------------------------------------ */
@@ -293,7 +294,8 @@ int cross_network_sources_remove(const struct docker_endpoint *endpoint, const c
 	if (all.count < 2 || mac_parse(endpoint->mac, mac) < 0)
 		return 0;
 	owner_init_attachment_tags(&owner, endpoint->network, endpoint->id, endpoint->ifname);
-	if ((r = nl_open(NETLINK_NETFILTER, &nft, e)) == 0)
+	r = nl_open(NETLINK_NETFILTER, &nft, e);
+	if (r == 0)
 		r = owned_elements_find(nft, sets, any, &found, e);
 	for (const struct owned_element *element = found.list; element < found.list + found.count;
 	     element++)
@@ -306,6 +308,7 @@ int cross_network_sources_remove(const struct docker_endpoint *endpoint, const c
 	if (nft)
 		(void)run_in_child(close_without_blocking, nft);
 
-	return r < 0 ? err_wrap(e, r, "withdraw the container's addresses from its other networks")
-		     : 0;
+	if (r < 0)
+		return err_wrap(e, r, "withdraw the container's addresses from its other networks");
+	return 0;
 }

@@ -101,7 +101,8 @@ static int parse_endpoint_option_value(struct endpoint_spec *spec, const char *k
 			return invalid_value_error(e, "not a unicast MAC address", value);
 		text = &spec->mac;
 	} else {
-		if ((r = cni_validate_ifname(value, "interface name", e)) < 0)
+		r = cni_validate_ifname(value, "interface name", e);
+		if (r < 0)
 			return r;
 		text = &spec->ifname;
 	}
@@ -127,7 +128,9 @@ int endpoint_spec_set_option(struct endpoint_spec *spec, const char *key, const 
 			key);
 	r = parse_endpoint_option_value(spec, key, value, e);
 
-	return r < 0 ? err_wrap(e, r, "%s", key) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "%s", key);
+	return 0;
 }
 
 /* ---- the whole text ------------------------------------------------------ */
@@ -152,8 +155,10 @@ int endpoint_spec_parse(const char *text, struct endpoint_spec *ret, struct err 
 
 		if (value)
 			*value++ = '\0';
-		r = value ? endpoint_spec_set_option(&spec, pair, value, e)
-			  : invalid_value_error(e, "not KEY=VALUE", pair);
+		if (value)
+			r = endpoint_spec_set_option(&spec, pair, value, e);
+		else
+			r = invalid_value_error(e, "not KEY=VALUE", pair);
 	}
 	if (r == 0 && !spec.network)
 		r = invalid_value_error(e, "no network", text);

@@ -28,8 +28,9 @@ static bool is_internal(const struct store *store, const struct cache_entry *ent
 	const struct network *net = store_network_by_name(store, entry->network);
 	const struct firewall_conf firewall = conflist_get_firewall(net ? net->conf : entry->conf);
 
-	return firewall.exists ? firewall.is_internal
-			       : json_array_size(json_object_get(entry->result, "routes")) == 0;
+	if (firewall.exists)
+		return firewall.is_internal;
+	return json_array_size(json_object_get(entry->result, "routes")) == 0;
 }
 
 /* An existing entry stays: a repair may have marked it as internal. */

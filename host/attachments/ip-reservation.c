@@ -48,7 +48,9 @@ int network_precreate_bridge(const struct host_paths *env, const struct network 
 	snprintf(id, sizeof(id), "heddle-prepare-%d", getpid());
 	r = plugin_chain_run_add(env, net, &a, NULL, e);
 
-	return r < 0 ? r : plugin_chain_run_del(env, net, &a, e);
+	if (r < 0)
+		return r;
+	return plugin_chain_run_del(env, net, &a, e);
 }
 
 /* ---- reservation -------------------------------------------------------------------- */
@@ -123,7 +125,8 @@ static int mark_leases_as_reserved(const struct network *net, const char *name, 
 	int r;
 
 	*ret_n = 0;
-	if ((r = lease_owner_init(&owner, name, RESERVATION_IFNAME, e)) < 0)
+	r = lease_owner_init(&owner, name, RESERVATION_IFNAME, e);
+	if (r < 0)
 		return r;
 	r = lease_store_open(&s, network_get_lease_dir(net), net->name, LEASE_CHANGE, LEASE_LOCK_MS,
 			     e);
@@ -156,8 +159,11 @@ static int check_can_reserve_ip(const struct host_paths *env, const struct netwo
 
 	if (!net->conf)
 		return err_msg(e, EINVAL, "network %s has no config", net->name);
-	if ((r = cni_validate_id(name, "name", CNI_E_ENV, e)) < 0 ||
-	    (r = cache_load_attachments(env, net->name, name, &attached, e)) < 0)
+	r = cni_validate_id(name, "name", CNI_E_ENV, e);
+	if (r < 0)
+		return r;
+	r = cache_load_attachments(env, net->name, name, &attached, e);
+	if (r < 0)
 		return r;
 	if (attached.count > 0)
 		return err_msg(
@@ -189,7 +195,9 @@ int ip_reservation_create(const struct host_paths *env, const struct network *ne
 		return r;
 	r = reservation_run_ipam(env, &conf, name, CNI_ADD, spec, e);
 
-	return r < 0 ? r : mark_leases_as_reserved(net, name, ret, ret_n, e);
+	if (r < 0)
+		return r;
+	return mark_leases_as_reserved(net, name, ret, ret_n, e);
 }
 
 int ip_reservation_release(const struct host_paths *env, const struct network *net,
@@ -198,5 +206,7 @@ int ip_reservation_release(const struct host_paths *env, const struct network *n
 	AUTO(conflist_clear) struct conflist conf = { 0 };
 	int r = check_can_reserve_ip(env, net, name, &conf, e);
 
-	return r < 0 ? r : reservation_run_ipam(env, &conf, name, CNI_DEL, NULL, e);
+	if (r < 0)
+		return r;
+	return reservation_run_ipam(env, &conf, name, CNI_DEL, NULL, e);
 }

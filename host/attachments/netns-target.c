@@ -85,14 +85,15 @@ int netns_target_open(const char *text, struct target *ret, struct err *e)
 							     : NAMED_NETNS_DIR "/%s",
 				   text);
 	t.fd = netns_open(t.path, e);
-	if (t.fd == -ENOENT && !strchr(text, '/'))
-		return netns_target_is_pid(text)
-			       ? err_msg(e, ENOENT, "there is no process %s", text)
-			       : err_msg(e, ENOENT,
-					 "there is no network namespace %s: create "
-					 "it with `ip netns add`, "
-					 "or give a PID or the path of a namespace",
-					 text);
+	if (t.fd == -ENOENT && !strchr(text, '/')) {
+		if (netns_target_is_pid(text))
+			return err_msg(e, ENOENT, "there is no process %s", text);
+		return err_msg(e, ENOENT,
+			       "there is no network namespace %s: create "
+			       "it with `ip netns add`, "
+			       "or give a PID or the path of a namespace",
+			       text);
+	}
 	if (t.fd < 0)
 		return t.fd;
 	own_netns = netns_open_self(e);

@@ -113,7 +113,9 @@ static int convert_result_version(json_t *doc, enum cni_version version, json_t 
 	root.key = "result";
 	r = cni_result_from_json(&root, from, &res, e);
 
-	return r < 0 ? r : cni_result_to_json(&res, version, ret, e);
+	if (r < 0)
+		return r;
+	return cni_result_to_json(&res, version, ret, e);
 }
 
 /* ---- chain -------------------------------------------------------------------------- */
@@ -161,7 +163,9 @@ static int chain_run_plugin(const struct chain_call *call, size_t i, char **ret,
 	}
 	r = plugin_find(call->env, exec.name, path, e);
 
-	return r < 0 ? r : exec_plugin(&exec, ret, ret_len, e);
+	if (r < 0)
+		return r;
+	return exec_plugin(&exec, ret, ret_len, e);
 }
 
 /* ---- results ------------------------------------------------------------- */
@@ -289,7 +293,9 @@ static int chain_prepare_cni_add(const struct host_paths *env, const struct conf
 				    conf->name, conf->plugins[i].type, path);
 	}
 
-	return r < 0 ? r : negotiate_cni_version(env, conf, ret, e);
+	if (r < 0)
+		return r;
+	return negotiate_cni_version(env, conf, ret, e);
 }
 
 int plugin_chain_run_add(const struct host_paths *env, const struct network *net,
@@ -308,8 +314,11 @@ int plugin_chain_run_add(const struct host_paths *env, const struct network *net
 	struct cache_entry entry;
 	AUTO_FD int network_lock = -1;
 
-	if (r == 0 && (r = store_hold_network(net, &network_lock, e)) < 0)
-		return r;
+	if (r == 0) {
+		r = store_hold_network(net, &network_lock, e);
+		if (r < 0)
+			return r;
+	}
 	if (r == 0)
 		r = chain_prepare_cni_add(env, &conf, a, &call.version, e);
 	/* Cache the entry before ADD too: an entry without a result then reveals a killed ADD. */
@@ -375,7 +384,14 @@ static int load_cached_attachment(const struct host_paths *env, const struct net
 	if (r < 0)
 		return r;
 	state->is_cached = r > 0;
-	doc = a->conf ? a->conf : state->entry.conf ? state->entry.conf : net ? net->conf : NULL;
+	if (a->conf)
+		doc = a->conf;
+	else if (state->entry.conf)
+		doc = state->entry.conf;
+	else if (net)
+		doc = net->conf;
+	else
+		doc = NULL;
 	if (!doc)
 		return err_sys(e, ENOENT, "no such network, and no cached configuration of it");
 	state->args = state->entry.args ? cni_args_from_json(state->entry.args)
@@ -434,7 +450,9 @@ int plugin_chain_run_del(const struct host_paths *env, const struct network *net
 	if (r == 0)
 		r = cache_remove_attachment(env, &entry, e);
 
-	return r < 0 ? err_wrap(e, r, "network %s", network) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "network %s", network);
+	return 0;
 }
 
 int plugin_chain_run_check(const struct host_paths *env, const struct network *net,
@@ -463,7 +481,9 @@ int plugin_chain_run_check(const struct host_paths *env, const struct network *n
 	if (r == 0)
 		r = run_plugins_in_order(&call, e);
 
-	return r < 0 ? err_wrap(e, r, "network %s", network) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "network %s", network);
+	return 0;
 }
 
 /* ---- GC and STATUS ------------------------------------------------------- */
@@ -495,7 +515,9 @@ int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
 		r = err_keep_first(r, e, next, &step);
 	}
 
-	return r < 0 ? err_wrap(e, r, "network %s", net->name) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "network %s", net->name);
+	return 0;
 }
 
 int plugin_chain_run_status(const struct host_paths *env, const struct network *net, struct err *e)
@@ -509,7 +531,9 @@ int plugin_chain_run_status(const struct host_paths *env, const struct network *
 	if (r == 0 && call.version >= CNI_1_1_0)
 		r = run_plugins_in_order(&call, e);
 
-	return r < 0 ? err_wrap(e, r, "network %s", net->name) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "network %s", net->name);
+	return 0;
 }
 
 /* ---- chain-repair ------------------------------------------------------------------- */
@@ -531,10 +555,11 @@ static int chain_repair_plugin(struct chain_call *call, const struct cache_entry
 		return r;
 	/* Results of the newest version have all data of the older ones. */
 	call->version = CNI_1_1_0;
-	if (!is_ours && ((r = cni_version_for_result(call->env, call->conf, entry->result,
-						     &call->version, e)) < 0 ||
-			 call->version < CNI_0_4_0 || call->conf->disable_check))
-		return r;
+	if (!is_ours) {
+		r = cni_version_for_result(call->env, call->conf, entry->result, &call->version, e);
+		if (r < 0 || call->version < CNI_0_4_0 || call->conf->disable_check)
+			return r;
+	}
 	call->command = is_ours && mode != REPAIR_DRY_RUN ? CNI_REPAIR : CNI_CHECK;
 	r = convert_result_version(entry->result, call->version, &prev, &why);
 	call->input.prev_result = prev;
@@ -545,19 +570,21 @@ static int chain_repair_plugin(struct chain_call *call, const struct cache_entry
 	difference = r < 0 && mode == REPAIR_DRY_RUN && why.cni_code == CNI_E_CHECK
 			     ? (*why.details ? why.details : why.msg)
 			     : json_string_value(json_object_get(doc, "repaired"));
-	if (difference)
-		return json_array_append_new(differences, json_string(difference)) < 0
-			       ? err_msg(e, EINVAL,
-					 "cannot report the repair: a name or message is not UTF-8")
-			       : 0;
+	if (difference) {
+		if (json_array_append_new(differences, json_string(difference)) < 0)
+			return err_msg(e, EINVAL,
+				       "cannot report the repair: a name or message is not UTF-8");
+		return 0;
+	}
 	if (r < 0 && e)
 		*e = why;
 
-	return r < 0 && !is_ours ? err_wrap(e, r,
-					    "plugin %s is not heddle's and cannot repair: restart "
-					    "the container with its engine",
-					    type)
-				 : r;
+	if (r < 0 && !is_ours)
+		return err_wrap(e, r,
+				"plugin %s is not heddle's and cannot repair: restart "
+				"the container with its engine",
+				type);
+	return r;
 }
 
 int plugin_chain_run_repair(const struct host_paths *env, const struct cache_entry *entry,
@@ -588,5 +615,7 @@ int plugin_chain_run_repair(const struct host_paths *env, const struct cache_ent
 				   &next);
 	}
 
-	return r < 0 ? err_wrap(e, r, "network %s", entry->network) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "network %s", entry->network);
+	return 0;
 }

@@ -16,9 +16,9 @@ static uint64_t get_port_number(const struct jnode *mapping, const char *key)
 	struct jnode node;
 	uint64_t number;
 
-	return jn_get(mapping, key, &node) && jn_uint(&node, 0, UINT16_MAX, &number, NULL) == 0
-		       ? number
-		       : 0;
+	if (jn_get(mapping, key, &node) && jn_uint(&node, 0, UINT16_MAX, &number, NULL) == 0)
+		return number;
+	return 0;
 }
 
 /* Consecutive ports of the host, forwarded to as many of the container. */

@@ -153,9 +153,9 @@ static int bind_host_port(const struct port_spec *spec, uint16_t port)
 		return port_bind_address(&spec->host_ip, spec->proto, port);
 	fd = port_bind_address(&any6, spec->proto, port);
 
-	return fd == -EAFNOSUPPORT || fd == -EADDRNOTAVAIL
-		       ? port_bind_address(&any4, spec->proto, port)
-		       : fd;
+	if (fd == -EAFNOSUPPORT || fd == -EADDRNOTAVAIL)
+		return port_bind_address(&any4, spec->proto, port);
+	return fd;
 }
 
 /* ---- choosing ------------------------------------------------------------ */

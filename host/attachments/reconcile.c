@@ -106,11 +106,11 @@ int reconcile_add_report_row(json_t *rows, const struct cache_entry *entry, cons
 	if (strcmp(container_engine_id(entry), entry->container_id) != 0)
 		json_object_set_new(row, "engineID", json_string(container_engine_id(entry)));
 
-	return json_array_append_new(rows, row) < 0
-		       ? err_msg(e, EINVAL,
-				 "cannot report the repair of %s: a name or message is not UTF-8",
-				 container_name(entry))
-		       : 0;
+	if (json_array_append_new(rows, row) < 0)
+		return err_msg(e, EINVAL,
+			       "cannot report the repair of %s: a name or message is not UTF-8",
+			       container_name(entry));
+	return 0;
 }
 
 void reconcile_add_network_row(json_t *rows, const struct network *net, const char *what,
@@ -189,9 +189,9 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 		AUTO(attachment_config_clear) struct attachment_config config = { 0 };
 		AUTO_JSON json_t *bridge = NULL;
 
-		if ((r = load_attachment_conflist(env, entry, origin, scope, &pass->networks,
-						  &config, e)) < 0 ||
-		    json_equal(config.conf, used_conf))
+		r = load_attachment_conflist(env, entry, origin, scope, &pass->networks, &config,
+					     e);
+		if (r < 0 || json_equal(config.conf, used_conf))
 			break;
 		bridge = describe_bridge(&config);
 		call_env.plugin_env.bridge_checked =
@@ -342,7 +342,8 @@ static void reconcile_host_access(const struct host_paths *env, const struct net
 
 	if (!host_access_is_enabled(&a))
 		return;
-	if ((withdrawn_time = withdrawal_find(&a, reason))) {
+	withdrawn_time = withdrawal_find(&a, reason);
+	if (withdrawn_time) {
 		change = "its host access was withdrawn, and the address is free again";
 		/* A try creates and deletes a link, which wakes the watcher. */
 		if (report->mode != REPAIR_OURS ||
@@ -377,7 +378,10 @@ static int reconcile_network_devices(const struct host_paths *env, struct reconc
 	if (access(env->conf_dir, F_OK) < 0 || is_draft_conf_dir(env))
 		return 0;
 	lock = store_lock_for_reading(env, e);
-	r = lock < 0 ? lock : store_load(env, NULL, &s, e);
+	if (lock < 0)
+		r = lock;
+	else
+		r = store_load(env, NULL, &s, e);
 	for (size_t i = 0; r >= 0 && i < s.n_networks; i++) {
 		const struct network *net = &s.networks[i];
 		struct err why = { 0 };

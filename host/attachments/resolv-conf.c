@@ -74,7 +74,9 @@ int resolv_file_check_writable(const char *netns, struct err *e)
 			       "--resolv-conf, --dns, --dns-search and --dns-option",
 			       path);
 
-	return r < 0 && r != -ENOENT ? err_sys(e, -r, "read %s", path) : 0;
+	if (r < 0 && r != -ENOENT)
+		return err_sys(e, -r, "read %s", path);
+	return 0;
 }
 
 /* ---- its text ------------------------------------------------------------ */
@@ -206,7 +208,9 @@ int resolv_file_write(const char *netns, const struct resolv_file *file, const s
 			       netns);
 	r = install_resolv_conf(netns, text, len);
 
-	return r < 0 ? err_sys(e, -r, "write " NETNS_ETC_DIR "/%s/resolv.conf", netns) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write " NETNS_ETC_DIR "/%s/resolv.conf", netns);
+	return 0;
 }
 
 int resolv_file_remove(const char *netns, struct err *e)
@@ -229,9 +233,9 @@ int resolv_file_remove(const char *netns, struct err *e)
 /* Return: the name in `ip netns` of the namespace at @path, borrowed; NULL if it has none. */
 static const char *get_name_in_path(const char *path)
 {
-	return strncmp(path, NAMED_NETNS_DIR "/", strlen(NAMED_NETNS_DIR "/")) == 0
-		       ? path + strlen(NAMED_NETNS_DIR "/")
-		       : NULL;
+	if (strncmp(path, NAMED_NETNS_DIR "/", strlen(NAMED_NETNS_DIR "/")) != 0)
+		return NULL;
+	return path + strlen(NAMED_NETNS_DIR "/");
 }
 
 static const char *get_netns_name(const struct cache_entry *entry)
@@ -253,7 +257,9 @@ bool resolv_file_exists(const char *netns_path)
 
 int resolv_file_remove_by_attachment(const struct cache_entry *entry, struct err *e)
 {
-	return get_netns_name(entry) ? resolv_file_remove(get_netns_name(entry), e) : 0;
+	if (!get_netns_name(entry))
+		return 0;
+	return resolv_file_remove(get_netns_name(entry), e);
 }
 
 /*
@@ -316,11 +322,16 @@ static int replace_servers(int fd, const char *path, const struct cache *cached,
 			       "neither the remaining networks nor " HOST_RESOLV_CONF
 			       " name a DNS server that the container can reach: write one into %s",
 			       path);
-	r = lseek(fd, 0, SEEK_SET) < 0 ? -errno : file_write(fd, text, len);
+	if (lseek(fd, 0, SEEK_SET) < 0)
+		r = -errno;
+	else
+		r = file_write(fd, text, len);
 	if (r == 0 && ftruncate(fd, (off_t)len) < 0)
 		r = -errno;
 
-	return r < 0 ? err_sys(e, -r, "write %s", path) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write %s", path);
+	return 0;
 }
 
 int resolv_file_update_servers(const struct host_paths *env, const char *id, struct err *e)
@@ -337,7 +348,9 @@ int resolv_file_update_servers(const struct host_paths *env, const char *id, str
 		return 0;
 	fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
 
-	return fd < 0 ? err_sys(e, errno, "open %s", path) : replace_servers(fd, path, &cached, e);
+	if (fd < 0)
+		return err_sys(e, errno, "open %s", path);
+	return replace_servers(fd, path, &cached, e);
 }
 
 void resolv_file_find_stale(struct strlist *ret)
@@ -432,9 +445,9 @@ static int mount_over_resolv_conf(int file, int tree, pid_t pid, const char *pat
 		return 0;
 	copy_selinux_label(fd, file);
 
-	return move_mount(tree, "", fd, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) < 0
-		       ? -errno
-		       : 0;
+	if (move_mount(tree, "", fd, "", MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) < 0)
+		return -errno;
+	return 0;
 }
 
 /* Mounts in a child process, as this one must stay in its own mount namespace. */
@@ -459,13 +472,20 @@ static int mount_generated_resolv_conf(const char *text, size_t len, pid_t pid, 
 	char path[] = TEMP_TEMPLATE;
 	AUTO_FD int fd = mkostemp(path, O_CLOEXEC);
 	AUTO_FD int tree = -1;
-	int r = fd < 0 ? -errno : file_write(fd, text, len);
+	int r;
 
+	if (fd < 0)
+		r = -errno;
+	else
+		r = file_write(fd, text, len);
 	if (r == 0 && fchmod(fd, 0644) < 0)
 		r = -errno;
 	if (r == 0) {
 		tree = open_tree(fd, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH);
-		r = tree < 0 ? -errno : mount_resolv_conf_in_child(fd, tree, pid, root);
+		if (tree < 0)
+			r = -errno;
+		else
+			r = mount_resolv_conf_in_child(fd, tree, pid, root);
 	}
 	/* The file needs its name until it is mounted. */
 	if (fd >= 0)
@@ -490,8 +510,11 @@ void resolv_conf_mount_in_container(const struct host_paths *env, const char *id
 		has_server = print_network_dns(f, &cached);
 		(void)xcheck_alloc(fclose(f) == 0 ? text : NULL);
 	}
-	if (has_server && (r = mount_generated_resolv_conf(text, len, pid, root)) < 0)
-		(void)err_sys(&e, -r, "write its /etc/resolv.conf");
+	if (has_server) {
+		r = mount_generated_resolv_conf(text, len, pid, root);
+		if (r < 0)
+			(void)err_sys(&e, -r, "write its /etc/resolv.conf");
+	}
 	if (r < 0)
 		notice_warn("container %s cannot resolve other containers' names: %s", id, e.msg);
 }
@@ -531,8 +554,10 @@ int resolv_conf_append_rootless(const char *netns, const json_t *dns, struct err
 		return 0;
 	snprintf(path, sizeof(path), "/proc/%d/root", pid);
 	root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	fd = root < 0 ? -errno
-		      : open_in_container_root(root, RESOLV_CONF, O_RDWR | O_CREAT | O_NONBLOCK);
+	if (root < 0)
+		fd = -errno;
+	else
+		fd = open_in_container_root(root, RESOLV_CONF, O_RDWR | O_CREAT | O_NONBLOCK);
 	if (fd < 0 || fstat(fd, &container_stat) < 0 || !S_ISREG(container_stat.st_mode))
 		return err_sys(e, fd < 0 ? -fd : EINVAL, "write its /etc/resolv.conf");
 	r = file_read(fd, MAX_FILE_SIZE, &text, NULL);
@@ -546,5 +571,7 @@ int resolv_conf_append_rootless(const char *netns, const json_t *dns, struct err
 	if (r == 0)
 		r = file_write(fd, lines, len);
 
-	return r < 0 ? err_sys(e, -r, "write its /etc/resolv.conf") : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write its /etc/resolv.conf");
+	return 0;
 }

@@ -381,10 +381,12 @@ enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 	q.may_be_host = may_use_host_netns(entry);
 	q.earlier_boot |= cache_entry_has_earlier_boot_id(entry);
 	q.predates_boot = predates_boot(entry);
-	q.inconclusive_reason = !*path ? "its cached result has no namespace"
-				: netns_awaits_first_process(entry)
-					? "no process is in its namespace now"
-					: NULL;
+	if (!*path)
+		q.inconclusive_reason = "its cached result has no namespace";
+	else if (netns_awaits_first_process(entry))
+		q.inconclusive_reason = "no process is in its namespace now";
+	else
+		q.inconclusive_reason = NULL;
 
 	ret = ret ?: &details;
 	if (liveness_check(&q, ret) == LIVENESS_ALIVE && !ret->has_interface &&
@@ -534,7 +536,9 @@ static int cache_open_dir(const struct host_paths *env, struct err *e)
 	AUTO_FREE char *path = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
 	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-	return fd >= 0 ? fd : err_sys(e, errno, "open %s", path);
+	if (fd < 0)
+		return err_sys(e, errno, "open %s", path);
+	return fd;
 }
 
 /* ---- reading ------------------------------------------------------------- */
@@ -677,7 +681,9 @@ static int open_cri_dockerd_dir(const struct host_paths *env, struct err *e)
 	if (fd < 0 && (errno == ENOENT || errno == ENOTDIR || errno == EACCES))
 		return -ENOENT;
 
-	return fd >= 0 ? fd : err_sys(e, errno, "open %s", path);
+	if (fd < 0)
+		return err_sys(e, errno, "open %s", path);
+	return fd;
 }
 
 /* Reads @max entries at most, and closes @fd.  @accept: a further filter; may be NULL */
@@ -704,7 +710,8 @@ static int read_matching_cache_entries(int fd, const char *network, const char *
 		c->entries[c->count++] = entry;
 		entry = (struct cache_entry){ 0 };
 	}
-	r = r < 0 ? r : c->count < max ? -errno : 0;
+	if (r >= 0)
+		r = c->count < max ? -errno : 0;
 	dir ? closedir(dir) : close(fd);
 
 	return r;
@@ -762,9 +769,11 @@ static int load_cache_entries_up_to(const struct host_paths *env, const char *ne
 		r = read_matching_cache_entries(fd, network, container, NULL, max, &c);
 	if (r < 0)
 		return err_sys(e, -r, "read %s/results", env->cache_dir);
-	if (c.count < max &&
-	    (r = add_cri_dockerd_entries(env, network, container, max - c.count, &c, e)) < 0)
-		return r;
+	if (c.count < max) {
+		r = add_cri_dockerd_entries(env, network, container, max - c.count, &c, e);
+		if (r < 0)
+			return r;
+	}
 	cache_sort(&c);
 	*ret = c;
 	c = (struct cache){ 0 };
@@ -804,7 +813,9 @@ static int cache_load_file(const struct host_paths *env, const char *network, co
 			       strlen(container), NAME_MAX - strlen(network) - strlen(ifname) - 2);
 	r = cache_read_entry(dir, name, NULL, ret);
 
-	return r < 0 ? err_sys(e, -r, "read %s/results/%s", env->cache_dir, name) : r;
+	if (r < 0)
+		return err_sys(e, -r, "read %s/results/%s", env->cache_dir, name);
+	return r;
 }
 
 int cache_load_attachment(const struct host_paths *env, const char *network, const char *container,
@@ -861,7 +872,9 @@ static int cache_make_dirs(const struct host_paths *env, struct err *e)
 	/* libcni's mode: arguments may be confidential. */
 	r = file_make_dirs(path, 0700);
 
-	return r < 0 ? err_sys(e, -r, "make %s", path) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "make %s", path);
+	return 0;
 }
 
 static int cache_open_lock(const struct host_paths *env, struct err *e)
@@ -881,7 +894,9 @@ static int cache_open_lock(const struct host_paths *env, struct err *e)
 	else if (fd < 0)
 		fd = r < 0 ? r : -errno;
 
-	return fd < 0 ? err_sys(e, -fd, "lock %s", path) : fd;
+	if (fd < 0)
+		return err_sys(e, -fd, "lock %s", path);
+	return fd;
 }
 
 /*
@@ -902,8 +917,11 @@ int cache_lock_container(const struct host_paths *env, const char *container, st
 	AUTO_FD int fd = cache_open_lock(env, e);
 	int r = fd < 0 ? fd : 0;
 
-	if (r == 0 && (r = disk_lock_range(fd, container_lock_range(container), true)) < 0)
-		(void)err_sys(e, -r, "lock the container %s", container);
+	if (r == 0) {
+		r = disk_lock_range(fd, container_lock_range(container), true);
+		if (r < 0)
+			(void)err_sys(e, -r, "lock the container %s", container);
+	}
 
 	return r < 0 ? r : MOVE_FD(fd);
 }
@@ -914,8 +932,11 @@ int cache_lock_all_containers(const struct host_paths *env, struct err *e)
 	AUTO_FD int fd = cache_open_lock(env, e);
 	int r = fd < 0 ? fd : 0;
 
-	if (r == 0 && (r = disk_lock_range(fd, everything, true)) < 0)
-		(void)err_sys(e, -r, "lock the attachments");
+	if (r == 0) {
+		r = disk_lock_range(fd, everything, true);
+		if (r < 0)
+			(void)err_sys(e, -r, "lock the attachments");
+	}
 
 	return r < 0 ? r : MOVE_FD(fd);
 }
@@ -933,7 +954,9 @@ int cache_try_lock_container(const struct host_paths *env, int *fd, const char *
 	if (r == -ETIMEDOUT)
 		return 0;
 
-	return r < 0 ? err_sys(e, -r, "lock the container %s", container) : 1;
+	if (r < 0)
+		return err_sys(e, -r, "lock the container %s", container);
+	return 1;
 }
 
 int cache_write_attachment(const struct host_paths *env, const struct cache_entry *entry,
@@ -946,10 +969,13 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 	AUTO_JSON json_t *doc = NULL;
 	char temp[NAME_MAX + 1];
 	AUTO_FD int dir = cache_open_dir(env, NULL);
-	int r = dir < 0 ? cache_make_dirs(env, e) : 0;
+	int r;
 
-	if (r < 0)
-		return r;
+	if (dir < 0) {
+		r = cache_make_dirs(env, e);
+		if (r < 0)
+			return r;
+	}
 	/* In the order in which libcni writes it. */
 	doc = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s*, s:O*, s:O*, s:O*, s:O*}", "kind", KIND,
 			"containerId", entry->container_id, "config", config, "ifName",
@@ -968,7 +994,9 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 	r = json_file_save(dir, doc, JSON_COMPACT,
 			   (struct file_new){ .name = name, .temp_name = temp, .mode = 0600 });
 
-	return r < 0 ? err_sys(e, -r, "write %s/results/%s", env->cache_dir, name) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write %s/results/%s", env->cache_dir, name);
+	return 0;
 }
 
 int cache_remove_attachment(const struct host_paths *env, const struct cache_entry *entry,

@@ -68,7 +68,9 @@ void sandbox_load_listed_endpoints(const char *path, const json_t *state,
 void sandbox_load_endpoints(const char *path, struct docker_endpoint_list *list)
 {
 	AUTO_FREE char *file = sandbox_get_state_file(path);
-	AUTO_JSON json_t *state = *path ? json_load_file(file, 0, NULL) : NULL;
+	AUTO_JSON json_t *state = NULL;
 
+	if (*path)
+		state = json_load_file(file, 0, NULL);
 	sandbox_load_listed_endpoints(path, state, list);
 }

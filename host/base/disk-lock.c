@@ -36,7 +36,9 @@ static int read_lock_free_range(int fd, struct flock range)
 		return -errno;
 	range.l_type = F_RDLCK;
 
-	return other.l_type == F_UNLCK ? lock_wait_acquire(fd, &range, 0) : -ETIMEDOUT;
+	if (other.l_type != F_UNLCK)
+		return -ETIMEDOUT;
+	return lock_wait_acquire(fd, &range, 0);
 }
 
 int disk_lock_range(int fd, struct flock range, bool waits)

@@ -76,9 +76,10 @@ static void print_holder(int fd, ino_t ino, const struct flock *range)
 {
 	AUTO_FREE char *self = xasprintf("/proc/self/fd/%d", fd);
 	char file[PATH_MAX] = "", status[128], *end;
-	const pid_t pid = readlink(self, file, sizeof(file) - 1) > 0 ? find_holder(file, ino, range)
-								     : 0;
+	pid_t pid = 0;
 
+	if (readlink(self, file, sizeof(file) - 1) > 0)
+		pid = find_holder(file, ino, range);
 	/* 123 (heddle) T … */
 	if (file_read_proc(pid, "stat", status, sizeof(status)) > 0 && (end = strrchr(status, ')')))
 		escape_print_line(stderr,

@@ -27,7 +27,9 @@ int netd_request_send(const struct host_paths *env, const char *method, json_t *
 		return netd_call_idempotent(env->netd_socket, method, owned, timeout_ms, ret, e);
 	r = netd_connect(env->netd_socket, &netd, e);
 
-	return r < 0 ? r : netd_call(netd, method, owned, timeout_ms, ret, e);
+	if (r < 0)
+		return r;
+	return netd_call(netd, method, owned, timeout_ms, ret, e);
 }
 
 int netd_list_rows(const struct host_paths *env, const char *method, const char *member,

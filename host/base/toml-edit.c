@@ -134,7 +134,9 @@ static int toml_skip_value(struct scan *s, struct slice *ret, struct err *e)
 		return toml_syntax_error(s, "unterminated array or inline table", e);
 	ret->len = (size_t)(last - ret->start);
 
-	return ret->len > 0 ? 0 : toml_syntax_error(s, "a key has no value", e);
+	if (ret->len <= 0)
+		return toml_syntax_error(s, "a key has no value", e);
+	return 0;
 }
 
 /* Parses a dotted key, such as a."b c".d */
@@ -192,7 +194,12 @@ static int toml_next_statement(struct scan *s, struct statement *ret, struct err
 		toml_skip_line(s);
 	}
 
-	brackets = *s->pos != '[' ? 0 : s->pos[1] == '[' ? 2 : 1;
+	if (*s->pos != '[')
+		brackets = 0;
+	else if (s->pos[1] == '[')
+		brackets = 2;
+	else
+		brackets = 1;
 	s->pos += brackets;
 	toml_skip_blanks(s);
 	r = toml_parse_dotted_key(s, &ret->key, &ret->key_text, e);

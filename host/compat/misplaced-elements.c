@@ -158,7 +158,10 @@ static int reconcile_endpoint(const struct host_paths *env, struct nl *nft,
 	int r;
 
 	owner_init_attachment_tags(&owner, ep->network, ep->container_id, ep->ifname);
-	lock = dry_run ? -1 : lock_acquire(owner.host_ifname, 0);
+	if (dry_run)
+		lock = -1;
+	else
+		lock = lock_acquire(owner.host_ifname, 0);
 	/* The engine may have switched to heddle's plugins, and be restarting the container. */
 	if (lock == -ETIMEDOUT || attach_record_exists(owner.tag))
 		return 0;
@@ -167,9 +170,12 @@ static int reconcile_endpoint(const struct host_paths *env, struct nl *nft,
 			record_chained_add(ep->entry, &owner);
 		return 0;
 	}
-	r = dry_run ? 0 : remove_elements_and_rules(nft, rules, ep, &owner, e);
-
-	return r < 0 ? err_wrap(e, r, "remove heddle's rules for %s", ep->name) : 1;
+	if (!dry_run) {
+		r = remove_elements_and_rules(nft, rules, ep, &owner, e);
+		if (r < 0)
+			return err_wrap(e, r, "remove heddle's rules for %s", ep->name);
+	}
+	return 1;
 }
 
 /* ---- all attachments ------------------------------------------------------- */
@@ -197,8 +203,13 @@ int misplaced_elements_remove(const struct host_paths *env, struct reconcile_rep
 	bool has_found = false;
 	int r = may_have_other_attachments(env, e);
 
-	if (r <= 0 || (r = store_load(env, NULL, &s, e)) < 0 ||
-	    (r = inventory_load_attachments(env, &s, &inv, e)) < 0)
+	if (r <= 0)
+		return r;
+	r = store_load(env, NULL, &s, e);
+	if (r < 0)
+		return r;
+	r = inventory_load_attachments(env, &s, &inv, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < inv.n_endpoints && r >= 0; i++) {
 		struct inventory_endpoint *ep = inv.endpoints[i];
@@ -206,7 +217,8 @@ int misplaced_elements_remove(const struct host_paths *env, struct reconcile_rep
 		if (ep->origin != ORIGIN_OTHER || !ep->entry || ep->elements.count == 0)
 			continue;
 		if (!nft) {
-			if ((r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0)
+			r = nl_open(NETLINK_NETFILTER, &nft, e);
+			if (r < 0)
 				return r;
 			read_upstream_rules(nft, &rules);
 		}
@@ -215,8 +227,11 @@ int misplaced_elements_remove(const struct host_paths *env, struct reconcile_rep
 		if (r > 0)
 			r = reconcile_add_report_row(report->repaired, ep->entry, REASON, e);
 	}
-	if (r >= 0 && has_found && !dry_run && (r = forward_policy_prune_unused(nft, e)) >= 0)
-		r = port_conditions_prune_chains(nft, NULL, e);
+	if (r >= 0 && has_found && !dry_run) {
+		r = forward_policy_prune_unused(nft, e);
+		if (r >= 0)
+			r = port_conditions_prune_chains(nft, NULL, e);
+	}
 
 	return r < 0 ? r : 0;
 }

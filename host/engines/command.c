@@ -55,10 +55,12 @@ enum engine_reply command_run_limited(const char *const argv[], int timeout_s, c
 	}
 	if (run_under_timeout(argv, timeout_s, &result, &e) < 0)
 		return is_tracked ? silence_record(engine, false, "%s", e.msg) : ENGINE_SILENT;
-	if (result.status == TIMED_OUT || result.status == KILLED || result.status < 0)
-		return is_tracked ? silence_record(engine, true, "%s does not answer within %d s",
-						   argv[0], timeout_s)
-				  : ENGINE_SILENT;
+	if (result.status == TIMED_OUT || result.status == KILLED || result.status < 0) {
+		if (!is_tracked)
+			return ENGINE_SILENT;
+		return silence_record(engine, true, "%s does not answer within %d s", argv[0],
+				      timeout_s);
+	}
 	if (is_tracked)
 		silence_clear(engine);
 	if (result.status == NOT_INSTALLED)

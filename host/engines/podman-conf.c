@@ -28,7 +28,9 @@ static int compare_drop_ins(const void *a, const void *b)
 	const int by_name = strcmp(strrchr(x, '/'), strrchr(y, '/'));
 	const int by_tree = !strstr(x, "/usr/share/") - !strstr(y, "/usr/share/");
 
-	return by_name ?: by_tree ?: strcmp(x, y);
+	if (by_name)
+		return by_name;
+	return by_tree ?: strcmp(x, y);
 }
 
 /* Adds the system's drop-in files.  Podman 6 reads four directories; earlier versions, fewer. */

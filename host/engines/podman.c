@@ -108,13 +108,16 @@ static enum engine_reply ask_podman(const char *const argv[], int timeout_s, boo
 	AUTO_FREE char *text = NULL;
 	AUTO_JSON json_t *list = NULL;
 	int status = 0;
-	const enum engine_reply reply =
-		engine_is_podman_in_use() ? command_run_limited(argv, timeout_s, &text, &status)
-					  : ENGINE_ABSENT;
+	enum engine_reply reply = ENGINE_ABSENT;
 
+	if (engine_is_podman_in_use())
+		reply = command_run_limited(argv, timeout_s, &text, &status);
 	if (reply != ENGINE_ANSWERED)
 		return reply;
-	list = *text || status != 0 ? json_load_lenient(text, strlen(text), NULL) : json_array();
+	if (*text || status != 0)
+		list = json_load_lenient(text, strlen(text), NULL);
+	else
+		list = json_array();
 	if (status != 0 && (!may_fail || !json_is_array(list)))
 		return silence_record(ENGINE_PODMAN, false, "podman %s exits with status %d",
 				      argv[1], status);

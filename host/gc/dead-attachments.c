@@ -83,7 +83,8 @@ static int remove_tagged_resources(struct inventory_endpoint *ep, struct err *e)
 	/* With a truncated tag, only the key is known. */
 	memcpy(owner.tag, ep->owner_key, OWNER_KEY_LEN);
 	attach_record_remove(ep->owner_key);
-	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &route, e);
+	if (r < 0)
 		return r;
 	json_array_foreach(ep->resources, i, resource)
 		if (strcmp(json_text(resource, "kind"), "interface") == 0 &&
@@ -120,7 +121,10 @@ static bool lock_attachment(const char *key, int *ret)
 {
 	char name[IFNAMSIZ];
 
-	*ret = owner_tag_to_ifname(key, OWNER_KEY_LEN, name) ? lock_acquire(name, 0) : -EINVAL;
+	if (owner_tag_to_ifname(key, OWNER_KEY_LEN, name))
+		*ret = lock_acquire(name, 0);
+	else
+		*ret = -EINVAL;
 
 	return *ret != -ETIMEDOUT;
 }
@@ -390,9 +394,10 @@ int gc_one_network(struct gc_context *c, const struct network *net, struct add_p
 
 	/* An engine may have started a container since the caller made its list. */
 	pause->adds_lock = lock_acquire(CNI_GC_LOCK, REMOVE_ADDS_WAIT_MS);
-	result = pause->adds_lock == -ETIMEDOUT
-			 ? report_cni_adds_in_progress(REMOVE_ADDS_WAIT_MS, &next)
-			 : inventory_load_network(c->env, c->store, net->name, &current, &next);
+	if (pause->adds_lock == -ETIMEDOUT)
+		result = report_cni_adds_in_progress(REMOVE_ADDS_WAIT_MS, &next);
+	else
+		result = inventory_load_network(c->env, c->store, net->name, &current, &next);
 	if (result == 0)
 		result = run_plugin_gc(c->env, net, is_heddle, &current, &next);
 

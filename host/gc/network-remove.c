@@ -43,7 +43,9 @@ int network_remover_open(struct network_remover *remover, const struct host_path
 		return remover->lock;
 	r = store_load(env, notice_warn_text, &remover->store, e);
 
-	return r < 0 ? r : inventory_load_attachments(env, &remover->store, &remover->inventory, e);
+	if (r < 0)
+		return r;
+	return inventory_load_attachments(env, &remover->store, &remover->inventory, e);
 }
 
 void network_remover_close(struct network_remover *remover)
@@ -112,7 +114,9 @@ static int exclude_new_endpoints(const struct network_remover *remover, const st
 		return r;
 	r = inventory_load_network(remover->env, &remover->store, net->name, &current, e);
 
-	return r < 0 ? r : refuse_if_active_endpoints(&current, net, e);
+	if (r < 0)
+		return r;
+	return refuse_if_active_endpoints(&current, net, e);
 }
 
 /* ---- leases -------------------------------------------------------------- */
@@ -172,13 +176,16 @@ static int remove_vlan_parent(const struct store *s, const struct network *net, 
 		    access(other->file, F_OK) == 0)
 			return 0;
 	}
-	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
 		return r;
 	r = link_get(nl, net->link, &link, e);
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
 
-	return strcmp(link.alias, VLAN_CREATED_ALIAS) == 0 ? link_del_async(nl, link.index, e) : 0;
+	if (strcmp(link.alias, VLAN_CREATED_ALIAS) != 0)
+		return 0;
+	return link_del_async(nl, link.index, e);
 }
 
 int network_remover_remove(const struct network_remover *remover, const struct network *net,
@@ -193,7 +200,10 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 	AUTO_FD int lock = -1;
 	int r = network_remover_check(remover, net, e);
 
-	if (r < 0 || (r = exclude_new_endpoints(remover, net, &lock, e)) < 0)
+	if (r < 0)
+		return r;
+	r = exclude_new_endpoints(remover, net, &lock, e);
+	if (r < 0)
 		return r;
 	address_record_remove(net->name);
 	lookup_log_remove(net->name);
@@ -229,10 +239,16 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 	else if (*users.upper_ifname)
 		notice_warn("the bridge %s is kept: the interface %s is stacked on it", net->link,
 			    users.upper_ifname);
-	if (network_is_macvlan(net) && (r = host_access_remove(net->name, e)) < 0)
+	if (network_is_macvlan(net)) {
+		r = host_access_remove(net->name, e);
+		if (r < 0)
+			return r;
+	}
+	r = remove_vlan_parent(&remover->store, net, e);
+	if (r < 0)
 		return r;
-	if ((r = remove_vlan_parent(&remover->store, net, e)) < 0 ||
-	    (r = remove_empty_lease_dir(net, e)) < 0)
+	r = remove_empty_lease_dir(net, e);
+	if (r < 0)
 		return r;
 	gc_resume_cni_adds(&pause);
 	podman_mirror_delete_backup(remover->env, net->name);

@@ -184,8 +184,11 @@ static int scan_firewalld_zones(const struct firewall_scan *s, struct err *e)
 
 	if (r == 0)
 		r = firewalld_has_rules(nft, e);
-	if (r <= 0 || !firewalld_bus_allowed())
-		return r == -EOPNOTSUPP ? 0 : r < 0 ? r : 0;
+	if (r <= 0 || !firewalld_bus_allowed()) {
+		if (r == -EOPNOTSUPP)
+			return 0;
+		return r < 0 ? r : 0;
+	}
 	for (size_t i = 0; i < s->store->n_networks; i++) {
 		zone = conflist_get_firewall(s->store->networks[i].conf).firewalld_zone;
 		if (*zone)
@@ -313,7 +316,9 @@ static int has_network_policy_table(struct err *e)
 	struct nft_chain_state state;
 	int r = nl_open(NETLINK_NETFILTER, &nl, e);
 
-	return r < 0 ? r : nft_get_chain(nl, &forward, &state, e);
+	if (r < 0)
+		return r;
+	return nft_get_chain(nl, &forward, &state, e);
 }
 
 bool policy_table_is_wanted(const struct store *store)
@@ -380,7 +385,10 @@ static int find_orphaned_bridges(const struct host_paths *env, const struct stor
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	int r = nl_open(NETLINK_ROUTE, &nl, e);
 
-	if (r < 0 || (r = link_list_all(nl, &links, e)) < 0)
+	if (r < 0)
+		return r;
+	r = link_list_all(nl, &links, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < links.count; i++) {
 		bool used = strcmp(links.list[i].kind, "bridge") != 0 ||
@@ -420,7 +428,10 @@ static int find_orphaned_host_access_devices(const struct store *store, json_t *
 	char name[IFNAMSIZ];
 	int r = nl_open(NETLINK_ROUTE, &nl, e);
 
-	if (r < 0 || (r = link_list_all(nl, &links, e)) < 0)
+	if (r < 0)
+		return r;
+	r = link_list_all(nl, &links, e);
+	if (r < 0)
 		return r;
 	for (const struct link *link = links.list; link < links.list + links.count; link++) {
 		bool used = !is_host_access_device(link);
@@ -442,19 +453,21 @@ int gc_find_stale_host_state(const struct host_paths *env, const struct store *s
 			     json_t *kept, struct err *e)
 {
 	AUTO(strlist_clear) struct strlist stale_netns = { 0 };
-	int r;
+	int r = 0;
 
 	resolv_file_find_stale(&stale_netns);
 	for (size_t i = 0; i < stale_netns.count; i++)
 		if (json_array_append_new(stale, json_pack("{s:s, s:s}", "kind", "resolv.conf",
 							   "name", stale_netns.items[i])) < 0)
 			return err_msg(e, EINVAL, "the path %s is not UTF-8", stale_netns.items[i]);
-	r = policy_table_is_wanted(store) || is_policy_agent_running()
-		    ? 0
-		    : has_network_policy_table(e);
-	if (r > 0 && (r = has_pods_with_policy(env, e)) == 0)
-		(void)json_array_append_new(stale, json_pack("{s:s, s:s}", "kind", "table", "name",
-							     "inet heddle_policy"));
+	if (!policy_table_is_wanted(store) && !is_policy_agent_running())
+		r = has_network_policy_table(e);
+	if (r > 0) {
+		r = has_pods_with_policy(env, e);
+		if (r == 0)
+			(void)json_array_append_new(stale, json_pack("{s:s, s:s}", "kind", "table",
+								     "name", "inet heddle_policy"));
+	}
 	if (r >= 0)
 		r = find_stale_firewall_rules(env, store, stale, e);
 	/* A device does not say which network it belongs to. */
@@ -463,7 +476,9 @@ int gc_find_stale_host_state(const struct host_paths *env, const struct store *s
 	if (r >= 0 && !is_draft_conf_dir(env))
 		r = find_orphaned_host_access_devices(store, stale, e);
 
-	return r < 0 ? r : find_orphaned_bridges(env, store, stale, kept, e);
+	if (r < 0)
+		return r;
+	return find_orphaned_bridges(env, store, stale, kept, e);
 }
 
 /* ---- removing -------------------------------------------------------------------- */

@@ -85,8 +85,9 @@ const char *engine_health_get_status(const json_t *inspect, json_t *history, boo
 	if (strcmp(status, "unhealthy") == 0)
 		return "unhealthy";
 
-	return !is_podman || podman_runs_check(inspect, history, has_timers, now) ? "starting"
-										  : "none";
+	if (!is_podman || podman_runs_check(inspect, history, has_timers, now))
+		return "starting";
+	return "none";
 }
 
 bool engine_health_has_timers(void)

@@ -31,10 +31,9 @@ static json_t *inspect_with_podman(const json_t *ids, const void *)
 {
 	json_t *all = NULL;
 
-	return engine_inspect_containers(ENGINE_PODMAN, ids, INSPECT_TIMEOUT_S, &all) ==
-			       ENGINE_ABSENT
-		       ? json_array()
-		       : all;
+	if (engine_inspect_containers(ENGINE_PODMAN, ids, INSPECT_TIMEOUT_S, &all) != ENGINE_ABSENT)
+		return all;
+	return json_array();
 }
 
 /* A new container gets no connections until it is reported, so its cached result ends the wait. */

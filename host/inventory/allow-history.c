@@ -55,8 +55,9 @@ static void append_event(struct reader *reader, const struct allow_log_entry *ev
 
 static int compare_flows(const struct allow_log_entry *a, const struct allow_log_entry *b)
 {
-	return (a->kind - b->kind)
-		       ?: ip_cmp(&a->address, &b->address)
+	if (a->kind - b->kind)
+		return a->kind - b->kind;
+	return ip_cmp(&a->address, &b->address)
 				  ?: ip_cmp(&a->peer, &b->peer)
 					     ?: (a->protocol - b->protocol) ?: (a->port - b->port);
 }
@@ -251,9 +252,14 @@ int allow_history_read(struct nl *nft, const struct network *net,
 	size_t kept = 0;
 	int r;
 
-	if ((r = read_log(&reader, e)) < 0 ||
-	    (r = lookup_log_read(net->name, &reader.lookups, &reader.n_lookups, e)) < 0 ||
-	    (r = read_refused_sets(&reader, nft, e)) < 0)
+	r = read_log(&reader, e);
+	if (r < 0)
+		return r;
+	r = lookup_log_read(net->name, &reader.lookups, &reader.n_lookups, e);
+	if (r < 0)
+		return r;
+	r = read_refused_sets(&reader, nft, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < reader.n_lookups; i++)
 		add_unlogged_lookup(&reader, &reader.lookups[i]);

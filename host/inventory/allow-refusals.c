@@ -54,10 +54,14 @@ static int read_report(struct report *report, struct err *e)
 {
 	int r;
 
-	if ((r = nl_open(NETLINK_ROUTE, &report->route_nl, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &report->nft, e)) < 0 ||
-	    (r = allow_history_read(report->nft, report->net, report->inventory, &report->history,
-				    e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &report->route_nl, e);
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_NETFILTER, &report->nft, e);
+	if (r < 0)
+		return r;
+	r = allow_history_read(report->nft, report->net, report->inventory, &report->history, e);
+	if (r < 0)
 		return r;
 
 	return address_record_read(report->net->name, &report->addresses, e);
@@ -215,11 +219,10 @@ static const char *find_expired_name(const struct report *report, const struct a
 {
 	const char *name = allow_list_find_recorded_name(&report->list, &report->addresses, f);
 
-	return name && !allow_list_permits(&report->list, f) &&
-			       !allow_list_permits_by_name(report->nft, report->net->name,
-							   &report->list, f)
-		       ? name
-		       : NULL;
+	if (name && !allow_list_permits(&report->list, f) &&
+	    !allow_list_permits_by_name(report->nft, report->net->name, &report->list, f))
+		return name;
+	return NULL;
 }
 
 /* ---- connections ----------------------------------------------------------- */
@@ -474,7 +477,8 @@ int allow_refusals_add_to_inspect(const struct network *net,
 
 	if (!conflist_get_firewall(net->conf).has_allow_list)
 		return 0;
-	if ((r = read_report(&report, e)) < 0)
+	r = read_report(&report, e);
+	if (r < 0)
 		return r;
 	search_twins_init(&report.search_domains, net->name);
 	lists = json_pack("{s:s}", "Mode",

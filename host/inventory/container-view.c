@@ -171,8 +171,14 @@ static void read_endpoint(const struct store *store, struct view_attachment *a)
 {
 	const struct inventory_endpoint *ep = a->endpoint;
 	const struct network *net = store_network_by_name(store, ep->network);
-	const json_t *conf = net ? net->conf : ep->entry ? ep->entry->conf : NULL;
+	const json_t *conf;
 
+	if (net)
+		conf = net->conf;
+	else if (ep->entry)
+		conf = ep->entry->conf;
+	else
+		conf = NULL;
 	a->network = xstrdup(ep->network);
 	a->has_dns = ep->entry && cache_entry_has_dns(ep->entry);
 	a->offers_ports = conflist_find_plugin(conf, "portmap");
@@ -309,7 +315,9 @@ static int open_namespace(const struct inventory_endpoint *ep)
 	    strcmp(ep->netns, CACHE_NETNS_PENDING) == 0)
 		return -1;
 
-	return ep->entry ? cache_entry_open_netns(ep->entry, NULL) : netns_open(ep->netns, NULL);
+	if (ep->entry)
+		return cache_entry_open_netns(ep->entry, NULL);
+	return netns_open(ep->netns, NULL);
 }
 
 bool container_view_load(const struct store *store, const struct attachment_inventory *inv,

@@ -165,8 +165,9 @@ static const char *names_in_owner_tag(const char *tag)
 	const char *description = owner_tag_description(tag),
 		   *separator = strstr(description, " for ");
 
-	return strncmp(description, "was ", 4) == 0 && separator ? separator + strlen(" for ")
-								 : description;
+	if (strncmp(description, "was ", 4) == 0 && separator)
+		return separator + strlen(" for ");
+	return description;
 }
 
 /* Finds or creates the endpoint of an owner tag, from an nftables comment or an interface alias. */
@@ -303,8 +304,11 @@ static int open_dir_if_exists(int parent_fd, const char *path, DIR **ret, struct
 {
 	int fd = openat(parent_fd, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-	if (fd < 0)
-		return errno == ENOENT || errno == ENOTDIR ? 0 : err_sys(e, errno, "open %s", path);
+	if (fd < 0) {
+		if (errno != ENOENT && errno != ENOTDIR)
+			return err_sys(e, errno, "open %s", path);
+		return 0;
+	}
 	*ret = xcheck_alloc(fdopendir(fd));
 
 	return 0;
@@ -408,7 +412,10 @@ static int load_all_leases(const struct host_paths *env, const struct store *s,
 	json_object_foreach(dirs, path, value) {
 		AUTO_DIR DIR *dir = NULL;
 
-		if (r < 0 || (r = open_dir_if_exists(AT_FDCWD, path, &dir, e)) < 0 || !dir)
+		if (r < 0)
+			continue;
+		r = open_dir_if_exists(AT_FDCWD, path, &dir, e);
+		if (r < 0 || !dir)
 			continue;
 		scan.data_dir = path;
 		if (inv->only_network) {
@@ -597,8 +604,11 @@ static int load_ifbs_and_nft_elements(struct attachment_inventory *inv, struct e
 	char name[IFNAMSIZ];
 	int r;
 
-	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
-	    (r = link_list_all(route, &links, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &route, e);
+	if (r < 0)
+		return r;
+	r = link_list_all(route, &links, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < links.count && r == 0; i++)
 		if (strncmp(links.list[i].name, IFB_PREFIX, strlen(IFB_PREFIX)) == 0 &&
@@ -752,8 +762,10 @@ static enum netns_evidence check_docker_sandbox(const struct inventory_endpoint 
 	AUTO_FD int sandbox = -1;
 
 	if (!record || strcmp(record->network, ep->network) != 0 ||
-	    strcmp(record->ifname, ep->ifname) != 0 ||
-	    (sandbox = netns_open(record->sandbox, NULL)) < 0)
+	    strcmp(record->ifname, ep->ifname) != 0)
+		return EVIDENCE_NONE;
+	sandbox = netns_open(record->sandbox, NULL);
+	if (sandbox < 0)
 		return EVIDENCE_NONE;
 
 	return netns_same(sandbox, netns) ? EVIDENCE_THIS_NETNS : EVIDENCE_OTHER_NETNS;
@@ -769,12 +781,15 @@ static enum netns_evidence find_netns_evidence(const struct veth_end *end, int n
 
 	if (end->is_peer)
 		return EVIDENCE_THIS_NETNS;
-	if (attach_record_read(end->endpoint->owner_key, &record) && record.identity.inode != 0)
-		return netns_identity_matches(&record.identity, netns) == 1 ? EVIDENCE_THIS_NETNS
-									    : EVIDENCE_OTHER_NETNS;
+	if (attach_record_read(end->endpoint->owner_key, &record) && record.identity.inode != 0) {
+		if (netns_identity_matches(&record.identity, netns) == 1)
+			return EVIDENCE_THIS_NETNS;
+		return EVIDENCE_OTHER_NETNS;
+	}
 
-	return *end->endpoint->host_ifname ? EVIDENCE_OTHER_NETNS
-					   : check_docker_sandbox(end->endpoint, netns);
+	if (*end->endpoint->host_ifname)
+		return EVIDENCE_OTHER_NETNS;
+	return check_docker_sandbox(end->endpoint, netns);
 }
 
 /* Fills in an endpoint without a cached result from its interface in the namespace @netns. */
@@ -843,7 +858,9 @@ static int scan_netns_links(int fd, const char *path, void *data, struct err *e)
 	for (size_t i = 0; i < s->container_ends.count && r >= 0 && s->is_other_netns; i++)
 		r = fill_endpoint_from_link(&s->container_ends.items[i], fd, nl, path, e);
 
-	return r < 0 ? ignore_eperm_if_rootless(r) : 0;
+	if (r < 0)
+		return ignore_eperm_if_rootless(r);
+	return 0;
 }
 
 /* Scans the host's namespace first, as its veth ends identify those in the other namespaces. */
@@ -851,8 +868,12 @@ static int scan_all_namespaces(struct attachment_inventory *inv, struct err *e)
 {
 	AUTO_FD int host = netns_open_self(e);
 	struct netns_scan s = { .inventory = inv, .host_netns = host };
-	int r = host < 0 ? host : scan_netns_links(host, "/proc/self/ns/net", &s, e);
+	int r;
 
+	if (host < 0)
+		r = host;
+	else
+		r = scan_netns_links(host, "/proc/self/ns/net", &s, e);
 	if (s.host_ends.count > 0)
 		qsort(s.host_ends.items, s.host_ends.count, sizeof(*s.host_ends.items),
 		      compare_by_ifindex);
@@ -876,12 +897,14 @@ static void set_endpoint_state(struct inventory_endpoint *ep, enum inventory_sta
 /* Why an attachment with neither an interface nor a cached result may be in use.  NULL: it is not. */
 static const char *reason_maybe_in_use(const struct inventory_endpoint *ep, bool has_results)
 {
-	return ep->has_lease_under_60s ? "its lease is less than a minute old: it may be starting"
-	       : ep->has_foreign_lease
-		       ? "it may be in use: heddle did not write its lease, and no CNI "
-			 "result is cached"
-	       : !has_results ? "there is no directory of cached results"
-			      : NULL;
+	if (ep->has_lease_under_60s)
+		return "its lease is less than a minute old: it may be starting";
+	if (ep->has_foreign_lease)
+		return "it may be in use: heddle did not write its lease, and no CNI "
+		       "result is cached";
+	if (!has_results)
+		return "there is no directory of cached results";
+	return NULL;
 }
 
 static void check_endpoint_liveness(struct inventory_endpoint *ep, struct liveness_scan *scan,
@@ -920,10 +943,10 @@ static enum attachment_origin find_endpoint_origin(const struct inventory_endpoi
 	if (ep->entry)
 		return attachment_find_recorded_origin(ep->entry);
 
-	return ep->has_foreign_lease && ep->elements.count == 0 &&
-			       !attach_record_exists(ep->owner_key)
-		       ? ORIGIN_OTHER
-		       : ORIGIN_HEDDLE;
+	if (ep->has_foreign_lease && ep->elements.count == 0 &&
+	    !attach_record_exists(ep->owner_key))
+		return ORIGIN_OTHER;
+	return ORIGIN_HEDDLE;
 }
 
 static void set_endpoint_states(struct attachment_inventory *inv, const struct host_paths *env)
@@ -970,9 +993,17 @@ int inventory_load_network(const struct host_paths *env, const struct store *s, 
 	inv.load_time_ns = (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 	if (network)
 		owner_init_network(&inv.owner, network);
-	if ((r = load_cached_results(env, &inv, e)) < 0 ||
-	    (r = load_all_leases(env, s, &inv, e)) < 0 ||
-	    (r = load_ifbs_and_nft_elements(&inv, e)) < 0 || (r = scan_all_namespaces(&inv, e)) < 0)
+	r = load_cached_results(env, &inv, e);
+	if (r < 0)
+		return r;
+	r = load_all_leases(env, s, &inv, e);
+	if (r < 0)
+		return r;
+	r = load_ifbs_and_nft_elements(&inv, e);
+	if (r < 0)
+		return r;
+	r = scan_all_namespaces(&inv, e);
+	if (r < 0)
 		return r;
 	docker_endpoint_list_load(&inv.docker_endpoints);
 	for (size_t i = 0; i < inv.docker_endpoints.count; i++)

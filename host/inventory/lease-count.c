@@ -133,7 +133,9 @@ int leases_check_available(const struct network *net, struct err *e)
 	json_t *plugin = find_host_local_plugin(net);
 	const struct cni_request rq = make_cni_status_request(net, plugin);
 
-	return plugin ? host_local_check_capacity(&rq, e) : 0;
+	if (!plugin)
+		return 0;
+	return host_local_check_capacity(&rq, e);
 }
 
 int leases_count(const struct network *net, struct leases_count **ret, size_t *ret_n, struct err *e)

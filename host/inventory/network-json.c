@@ -306,15 +306,23 @@ int ps_list_attachment_rows(const struct host_paths *env, const char *network, j
 
 	if (!network)
 		heap_use_huge_pages();
-	if ((r = store_load(env, NULL, &s, e)) < 0 ||
-	    (network && (r = store_find_network(&s, network, &net, e)) < 0))
+	r = store_load(env, NULL, &s, e);
+	if (r < 0)
 		return r;
+	if (network) {
+		r = store_find_network(&s, network, &net, e);
+		if (r < 0)
+			return r;
+	}
 	r = inventory_load_network(env, &s, net ? net->name : NULL, &inventory, e);
 	if (r == -EACCES && users_daemon_is_needed(env)) /* Without root: the user's own. */
 		return users_daemon_call("containers",
 					 json_pack("{s:s}", "network", net ? net->name : ""), -1,
 					 ret, e);
-	if (r < 0 || (r = nl_open(NETLINK_ROUTE, &route, e)) < 0)
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_ROUTE, &route, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < inventory.n_endpoints; i++)
 		if (inventory_is_endpoint_listed(inventory.endpoints[i]) &&

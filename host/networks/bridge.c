@@ -70,7 +70,9 @@ static int remove_gateway_addresses(struct nl *nl, const struct network *net, in
 			r = bridge_unset_gateway(nl, bridge, &gateway, e);
 	}
 
-	return r < 0 ? r : remove_main_table_ip_rules(nl, net, e);
+	if (r < 0)
+		return r;
+	return remove_main_table_ip_rules(nl, net, e);
 }
 
 static int delete_bridge(struct nl *nl, const struct network *net, struct bridge_users *users,
@@ -85,8 +87,11 @@ static int delete_bridge(struct nl *nl, const struct network *net, struct bridge
 		r = link_get(nl, network_gateway_ifname(net, name), &link, e);
 		if (r < 0 && r != -ENODEV)
 			return r;
-		if (r == 0 && (r = link_del_async(nl, link.index, e)) < 0)
-			return r;
+		if (r == 0) {
+			r = link_del_async(nl, link.index, e);
+			if (r < 0)
+				return r;
+		}
 	}
 
 	r = link_get(nl, net->link, &link, e);
@@ -96,9 +101,15 @@ static int delete_bridge(struct nl *nl, const struct network *net, struct bridge
 		return 0;
 	r = bridge_find_users(nl, &link, false, users, e);
 	/* Any port may use the gateway, also a container of another network. */
-	if (r > 0)
-		return users->n_ports == 0 ? remove_gateway_addresses(nl, net, link.index, e) : 0;
-	if (r < 0 || (r = remove_main_table_ip_rules(nl, net, e)) < 0)
+	if (r > 0) {
+		if (users->n_ports != 0)
+			return 0;
+		return remove_gateway_addresses(nl, net, link.index, e);
+	}
+	if (r < 0)
+		return r;
+	r = remove_main_table_ip_rules(nl, net, e);
+	if (r < 0)
 		return r;
 
 	return link_del_async(nl, link.index, e);
@@ -111,7 +122,10 @@ static int bridge_has_container_ports(struct nl *nl, const char *name, struct er
 	struct link bridge;
 	int r = link_find(nl, name, &bridge, e);
 
-	if (r <= 0 || (r = link_list_all(nl, &all, e)) < 0)
+	if (r <= 0)
+		return r;
+	r = link_list_all(nl, &all, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < all.count; i++)
 		if (all.list[i].master == bridge.index && is_heddle_ifname(all.list[i].name))
@@ -132,7 +146,9 @@ static int restore_bridge_settings(struct nl *nl, const struct network *net, str
 	if (r == 0 && network_get_vlan_id(net))
 		r = host_settings_restore_link(network_gateway_ifname(net, name), e);
 
-	return r < 0 ? r : host_settings_restore_link(net->link, e);
+	if (r < 0)
+		return r;
+	return host_settings_restore_link(net->link, e);
 }
 
 int bridge_remove(const struct network *net, struct bridge_users *users, struct err *e)
@@ -144,10 +160,19 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 	*users = (struct bridge_users){ 0 };
 	if (!net->link || !network_is_bridge(net))
 		return 0;
-	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = allow_bridge_remove(net->name, net->link, e)) < 0 ||
-	    (!net->has_adopted_bridge && (r = delete_bridge(nl, net, users, e)) < 0) ||
-	    (r = restore_bridge_settings(nl, net, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	r = allow_bridge_remove(net->name, net->link, e);
+	if (r < 0)
+		return r;
+	if (!net->has_adopted_bridge) {
+		r = delete_bridge(nl, net, users, e);
+		if (r < 0)
+			return r;
+	}
+	r = restore_bridge_settings(nl, net, e);
+	if (r < 0)
 		return r;
 	if (conflist_get_firewall(net->conf).icc_except && users->n_ports == 0)
 		r = icc_chain_remove(net->link, e);
@@ -208,7 +233,10 @@ static int check_gateways_unassigned(struct nl *nl, const struct network *net, s
 	for (size_t i = 0; i < net->n_subnets && r == 0; i++) {
 		const struct ip_addr *ip = &net->subnets[i].gateway;
 
-		r = ip_is_set(ip) ? route_is_local_address(nl, ip, e) : 0;
+		if (ip_is_set(ip))
+			r = route_is_local_address(nl, ip, e);
+		else
+			r = 0;
 		if (r > 0)
 			r = err_msg(e, EEXIST,
 				    "network %s: its gateway %s is already an address of this host",
@@ -240,7 +268,9 @@ static int read_bridge_state(struct nl *nl, const struct network *net, struct li
 			r = addr_exists_on_link(nl, gateway_link.index, &gateway, e);
 	}
 
-	return r < 0 ? r : r > 0 ? BRIDGE_INTACT : BRIDGE_LACKS_GATEWAY;
+	if (r < 0)
+		return r;
+	return r > 0 ? BRIDGE_INTACT : BRIDGE_LACKS_GATEWAY;
 }
 
 int network_ensure_bridge(const struct network *net, bool dry_run, struct err *e)
@@ -252,22 +282,31 @@ int network_ensure_bridge(const struct network *net, bool dry_run, struct err *e
 
 	if (!needs_own_bridge(net, &o))
 		return BRIDGE_INTACT;
-	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (state = r = read_bridge_state(nl, net, &bridge, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	state = r = read_bridge_state(nl, net, &bridge, e);
+	if (state < 0)
 		return r;
 	if (dry_run)
 		return state;
-	if ((state == BRIDGE_MISSING && (r = check_gateways_unassigned(nl, net, e)) < 0) ||
-	    (r = bridge_ensure(nl,
-			       &(struct bridge_conf){ .name = net->link,
-						      .mtu = o.mtu,
-						      .vlan_filtering = o.vlan > 0 },
-			       &bridge, e)) < 0)
+	if (state == BRIDGE_MISSING) {
+		r = check_gateways_unassigned(nl, net, e);
+		if (r < 0)
+			return r;
+	}
+	r = bridge_ensure(nl,
+			  &(struct bridge_conf){
+				  .name = net->link, .mtu = o.mtu, .vlan_filtering = o.vlan > 0 },
+			  &bridge, e);
+	if (r < 0)
 		return r;
 	gateway_link = bridge;
-	if (o.vlan > 0 &&
-	    (r = bridge_vlan_ensure_gateway(nl, &bridge, o.vlan, &gateway_link, e)) < 0)
-		return r;
+	if (o.vlan > 0) {
+		r = bridge_vlan_ensure_gateway(nl, &bridge, o.vlan, &gateway_link, e);
+		if (r < 0)
+			return r;
+	}
 	r = assign_gateway_addresses(nl, net, &gateway_link, e);
 
 	return r < 0 ? r : state;

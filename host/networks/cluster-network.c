@@ -256,5 +256,7 @@ int cluster_network_inspect(const struct host_paths *env, const struct network *
 	if (json_array_size(conflicts) > 0)
 		r |= json_object_set(doc, "Conflicts", conflicts);
 
-	return r < 0 ? err_sys(e, ENOMEM, "inspect network %s", net->name) : 0;
+	if (r < 0)
+		return err_sys(e, ENOMEM, "inspect network %s", net->name);
+	return 0;
 }

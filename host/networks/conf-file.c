@@ -39,7 +39,9 @@ static int read_config_file(const char *path, char **ret, size_t *ret_len, struc
 	/* Allocate only the file's size: there may be hundreds of files. */
 	r = file_read(fd, (size_t)st->st_size, ret, ret_len);
 
-	return r < 0 ? err_sys(e, -r, "read") : 0;
+	if (r < 0)
+		return err_sys(e, -r, "read");
+	return 0;
 }
 
 /* ---- engine compatibility -------------------------------------------------- */
@@ -85,8 +87,11 @@ static int append_dropin_plugin_file(const char *path, json_t *plugins, char not
 	size_t len = 0;
 	int r;
 
-	if ((r = read_config_file(path, &text, &len, &st, e)) < 0 ||
-	    (r = jn_parse(text, len, &doc, e)) < 0)
+	r = read_config_file(path, &text, &len, &st, e);
+	if (r < 0)
+		return r;
+	r = jn_parse(text, len, &doc, e);
+	if (r < 0)
 		return r;
 	config_keys_normalize(doc);
 	root = jn_root(doc);
@@ -133,9 +138,9 @@ static int append_dropin_plugins(const char *path, const struct jnode *doc, char
 	if (n <= 0) {
 		if (n == 0)
 			free(files);
-		return n == 0 || errno == ENOENT || errno == ENOTDIR
-			       ? 0
-			       : err_sys(e, errno, "list %s", dir);
+		if (n == 0 || errno == ENOENT || errno == ENOTDIR)
+			return 0;
+		return err_sys(e, errno, "list %s", dir);
 	}
 	if (!jn_get(doc, "plugins", &plugins)) {
 		plugins.json = json_array();
@@ -171,8 +176,11 @@ int conf_file_read(const char *path, bool with_dropins, struct conf_file *ret, s
 	size_t len = 0;
 	int r;
 
-	if ((r = read_config_file(path, &text, &len, st, e)) < 0 ||
-	    (r = jn_parse(text, len, &f.doc, e)) < 0)
+	r = read_config_file(path, &text, &len, st, e);
+	if (r < 0)
+		return r;
+	r = jn_parse(text, len, &f.doc, e);
+	if (r < 0)
 		return r;
 	config_keys_normalize(f.doc);
 
@@ -191,7 +199,10 @@ int conf_file_read(const char *path, bool with_dropins, struct conf_file *ret, s
 			 "to .conf");
 	note_encoding_problem(text, len, f.compat_warning);
 
-	r = with_dropins ? append_dropin_plugins(path, &root, f.compat_warning, e) : 0;
+	if (with_dropins)
+		r = append_dropin_plugins(path, &root, f.compat_warning, e);
+	else
+		r = 0;
 	if (r < 0)
 		json_decref(f.doc);
 	else

@@ -23,8 +23,9 @@ static const char *get_json_string(const struct jnode *obj, const char *key)
 {
 	struct jnode node;
 
-	return jn_get(obj, key, &node) && json_is_string(node.json) ? json_string_value(node.json)
-								    : "";
+	if (jn_get(obj, key, &node) && json_is_string(node.json))
+		return json_string_value(node.json);
+	return "";
 }
 
 static bool get_json_bool(const struct jnode *obj, const char *key)
@@ -56,11 +57,11 @@ static enum network_origin detect_conflist_origin(const struct jnode *doc,
 		return NETWORK_PODMAN;
 	snprintf(want, sizeof(want), "%s.conflist", name);
 
-	return strcmp(base ? base + 1 : file, want) == 0 &&
-			       strcmp(get_json_string(doc, "cniVersion"), "0.4.0") == 0 &&
-			       strstr(get_json_string(plugin, "type"), "vlan")
-		       ? NETWORK_PODMAN
-		       : NETWORK_FOREIGN;
+	if (strcmp(base ? base + 1 : file, want) == 0 &&
+	    strcmp(get_json_string(doc, "cniVersion"), "0.4.0") == 0 &&
+	    strstr(get_json_string(plugin, "type"), "vlan"))
+		return NETWORK_PODMAN;
+	return NETWORK_FOREIGN;
 }
 
 /* ---- subnets ------------------------------------------------------------- */
@@ -290,9 +291,11 @@ static int import_third_party_conflist(const struct jnode *doc, const char *file
 	import_integer_option(net, &plugin, "mtu", "com.docker.network.driver.mtu");
 	import_integer_option(net, &plugin, "vlan", "vlan");
 
-	if (jn_get(&args, "podman_options", &pairs) && json_is_object(pairs.json) &&
-	    (r = network_pairs_from_json(&pairs, &net->options, e)) < 0)
-		return r;
+	if (jn_get(&args, "podman_options", &pairs) && json_is_object(pairs.json)) {
+		r = network_pairs_from_json(&pairs, &net->options, e);
+		if (r < 0)
+			return r;
+	}
 	if ((jn_get(&args, "podman_labels", &pairs) || jn_get(doc, "nerdctlLabels", &pairs)) &&
 	    json_is_object(pairs.json))
 		return network_pairs_from_json(&pairs, &net->labels, e);
@@ -374,8 +377,11 @@ int network_from_conflist(json_t *doc, const char *file, struct network *ret, st
 	if (!jn_get(&root, "name", &node))
 		return jn_error(&root, e,
 				"a network needs a name: write \"name\": \"NAME\" into the file");
-	if ((r = jn_str(&node, &name, e)) < 0 ||
-	    (r = cni_validate_id(name, "name", CNI_E_CONFIG, e)) < 0)
+	r = jn_str(&node, &name, e);
+	if (r < 0)
+		return r;
+	r = cni_validate_id(name, "name", CNI_E_CONFIG, e);
+	if (r < 0)
 		return r;
 	net.name = xstrdup(name);
 	net.file = xstrdup(file);
@@ -383,11 +389,15 @@ int network_from_conflist(json_t *doc, const char *file, struct network *ret, st
 
 	/* A config-only network of ours has no plugins. */
 	is_ours = jn_get(&root, "heddle", &heddle) && network_metadata_is_supported(&heddle);
-	if (!(is_ours && jn_get(&heddle, "configOnly", &node) && json_is_true(node.json)) &&
-	    (r = validate_plugin_list(&root, e)) < 0)
-		return r;
-	r = is_ours ? import_heddle_conflist(&root, &heddle, &net, e)
-		    : import_third_party_conflist(&root, file, &net, e);
+	if (!(is_ours && jn_get(&heddle, "configOnly", &node) && json_is_true(node.json))) {
+		r = validate_plugin_list(&root, e);
+		if (r < 0)
+			return r;
+	}
+	if (is_ours)
+		r = import_heddle_conflist(&root, &heddle, &net, e);
+	else
+		r = import_third_party_conflist(&root, file, &net, e);
 	if (r < 0)
 		return r;
 	*ret = net;

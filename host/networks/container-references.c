@@ -305,9 +305,9 @@ static int check_name_and_alias_unused(const json_t *users, const struct network
 {
 	const int r = check_network_unreferenced(users, net->name, engine, e);
 
-	return r < 0 ? r
-		     : check_network_unreferenced(users, ownership_get_network_alias(net), engine,
-						  e);
+	if (r < 0)
+		return r;
+	return check_network_unreferenced(users, ownership_get_network_alias(net), engine, e);
 }
 
 static int check_lxc_references(struct references *refs, const struct network *net, struct err *e)
@@ -322,8 +322,11 @@ static int check_lxc_references(struct references *refs, const struct network *n
 		refs->lxd =
 			list_incus_references("lxc", "/var/{lib,snap/lxd/common}/lxd/containers/*");
 	}
-	if ((r = check_name_and_alias_unused(refs->lxc, net, "LXC", e)) < 0 ||
-	    (r = check_name_and_alias_unused(refs->incus, net, "Incus", e)) < 0)
+	r = check_name_and_alias_unused(refs->lxc, net, "LXC", e);
+	if (r < 0)
+		return r;
+	r = check_name_and_alias_unused(refs->incus, net, "Incus", e);
+	if (r < 0)
 		return r;
 
 	return check_name_and_alias_unused(refs->lxd, net, "LXD", e);
@@ -332,8 +335,10 @@ static int check_lxc_references(struct references *refs, const struct network *n
 int references_check_network_unused(struct references *refs, const struct network *net,
 				    enum creator except, struct err *e)
 {
-	int r = except == CREATOR_DOCKER ? 0 : check_docker_references(refs, net, e);
+	int r = 0;
 
+	if (except != CREATOR_DOCKER)
+		r = check_docker_references(refs, net, e);
 	if (r == 0 && except != CREATOR_PODMAN)
 		r = check_podman_references(refs, net, e);
 	if (r == 0)

@@ -83,10 +83,11 @@ char *containers_conf_find_disabled_firewall(const char *root)
 	for (size_t i = files.gl_pathc; i-- > 0;) {
 		AUTO_FREE char *value = podman_conf_read_value(files.gl_pathv[i], &key);
 
-		if (value)
-			return strcmp(value, "\"none\"") == 0 || strcmp(value, "'none'") == 0
-				       ? xstrdup(files.gl_pathv[i])
-				       : NULL;
+		if (value) {
+			if (strcmp(value, "\"none\"") == 0 || strcmp(value, "'none'") == 0)
+				return xstrdup(files.gl_pathv[i]);
+			return NULL;
+		}
 	}
 
 	return NULL;

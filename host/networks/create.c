@@ -130,19 +130,31 @@ static int validate_create_flags(struct network_request *request, struct err *e)
 		return err_msg(e, EINVAL,
 			       "network driver options are not supported if the network depends "
 			       "on a configuration network");
-	if ((r = resolve_scope_and_driver(request, e)) < 0)
+	r = resolve_scope_and_driver(request, e);
+	if (r < 0)
 		return r;
 	resolve_parent_altname(&request->net);
 	driver = request->driver ? request->driver : "bridge";
-	if ((request->driver || !request->net.config_only) &&
-	    (r = network_check_driver(driver, e)) < 0)
-		return r;
+	if (request->driver || !request->net.config_only) {
+		r = network_check_driver(driver, e);
+		if (r < 0)
+			return r;
+	}
 	request->net.driver = xstrdup(request->net.config_only ? "null" : driver);
-	if ((request->net.config_only && (r = validate_config_only_network(request, e)) < 0) ||
-	    (r = driver_options_apply_families(&request->net, request->ipv4_given,
-					       request->ipv6_given, e)) < 0 ||
-	    (r = network_parse_ipam_flags(&request->ipam, &request->net, e)) < 0 ||
-	    (r = network_check_config(&request->net, e)) < 0)
+	if (request->net.config_only) {
+		r = validate_config_only_network(request, e);
+		if (r < 0)
+			return r;
+	}
+	r = driver_options_apply_families(&request->net, request->ipv4_given, request->ipv6_given,
+					  e);
+	if (r < 0)
+		return r;
+	r = network_parse_ipam_flags(&request->ipam, &request->net, e);
+	if (r < 0)
+		return r;
+	r = network_check_config(&request->net, e);
+	if (r < 0)
 		return r;
 
 	clock_gettime(CLOCK_REALTIME, &now);
@@ -396,7 +408,10 @@ static int inspect_host_interfaces(struct network_request *request, const struct
 	if (r == 0)
 		r = nl_open(NETLINK_ROUTE, &nl, e);
 	if (r == 0 && network_is_macvlan(net)) {
-		r = o.parent ? link_get(nl, o.parent, &link, e) : 0;
+		if (o.parent)
+			r = link_get(nl, o.parent, &link, e);
+		else
+			r = 0;
 		/* The first ADD creates a VLAN parent, so its routers are unknown. */
 		if (r == -ENODEV && (r = vlan_find_parent(nl, o.parent, &trunk, e)) == 0)
 			r = err_msg(e, ENODEV, "parent %s: this host has no such interface",
@@ -427,9 +442,14 @@ static int check_adopted_bridge_addresses(const struct network *net, struct err 
 
 	if (r < 0 || !net->has_adopted_bridge || !o.bridge_has_gateway)
 		return r;
-	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = link_get(nl, o.bridge, &link, e)) < 0 ||
-	    (r = addr_list_all(nl, link.index, &all, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	r = link_get(nl, o.bridge, &link, e);
+	if (r < 0)
+		return r;
+	r = addr_list_all(nl, link.index, &all, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < net->n_subnets; i++) {
 		const struct network_subnet *subnet = &net->subnets[i];
@@ -555,7 +575,9 @@ static void load_subnet_reservations(const struct host_paths *env, struct pools 
 static int check_new_network_overlap(const struct network_request *request, const struct store *s,
 				     struct err *e)
 {
-	return request->is_in_use ? 0 : network_check_overlap(&request->net, s, e);
+	if (request->is_in_use)
+		return 0;
+	return network_check_overlap(&request->net, s, e);
 }
 
 /* Checks the given subnets against the host and its networks, and chooses the missing ones. */
@@ -594,8 +616,10 @@ int network_complete_added_subnet(const struct host_paths *env, struct network *
 			    !ip_is_set(&added->range.addr) && added->n_aux == 0;
 	AUTO(network_request_clear) struct network_request request = { .force = force };
 	struct network_subnet completed;
-	int r = is_any ? 0 : network_check_config(net, e);
+	int r = 0;
 
+	if (!is_any)
+		r = network_check_config(net, e);
 	/* A network with only the added subnet, and without the bridge, which @s has already. */
 	network_copy(net, &request.net);
 	for (size_t i = 0; i + 1 < request.net.n_subnets; i++)
@@ -607,7 +631,10 @@ int network_complete_added_subnet(const struct host_paths *env, struct network *
 	free(MOVE_PTR(request.net.link));
 	if (r == 0 && network_is_macvlan(net))
 		r = inspect_host_interfaces(&request, s, e);
-	if (r < 0 || (r = complete_subnets(env, &request, s, e)) < 0)
+	if (r < 0)
+		return r;
+	r = complete_subnets(env, &request, s, e);
+	if (r < 0)
 		return r;
 	completed = request.net.subnets[0];
 	request.net.subnets[0] = *added;
@@ -664,7 +691,9 @@ static int complete_settings(struct network_request *request, struct store *s, s
 		net->binds_dns_to_tunnel = false;
 	r = network_check_driver_config(net, e);
 
-	return r < 0 ? r : driver_options_normalize(net, e);
+	if (r < 0)
+		return r;
+	return driver_options_normalize(net, e);
 }
 
 /* Completes and validates a network that netd does not manage, and generates its conflist. */
@@ -748,8 +777,11 @@ int network_create_and_save(const struct host_paths *env, struct network_request
 	lock = store_lock(env, e);
 	if (lock < 0)
 		return lock;
-	if ((r = store_load(env, notice_warn_text, &s, e)) < 0 ||
-	    (r = complete_local_network(env, request, &s, e)) < 0)
+	r = store_load(env, notice_warn_text, &s, e);
+	if (r < 0)
+		return r;
+	r = complete_local_network(env, request, &s, e);
+	if (r < 0)
 		return r;
 	ownership_set_network_creator(&request->net, request->creator, request->docker_id);
 	r = store_add_network(env, &request->net, e);
@@ -777,8 +809,11 @@ int network_prepare_for_engine(const struct host_paths *env, struct network_requ
 	lock = store_lock(env, e);
 	if (lock < 0 && lock != -EACCES && lock != -EPERM && lock != -EROFS)
 		return lock;
-	if ((r = store_load(env, notice_warn_text, &s, e)) < 0 ||
-	    (r = complete_local_network(env, request, &s, e)) < 0)
+	r = store_load(env, notice_warn_text, &s, e);
+	if (r < 0)
+		return r;
+	r = complete_local_network(env, request, &s, e);
+	if (r < 0)
 		return r;
 	set_subnet_reservations(env, &request->net, true);
 

@@ -89,17 +89,26 @@ static int create_gwbridge_once(const struct host_paths *env, struct err *e)
 	AUTO_FD int lock = open(DOCKER_ENDPOINT_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	AUTO_JSON json_t *request = NULL;
 	AUTO_FREE char *why = NULL;
-	int r = lock < 0 ? -errno : file_lock(lock, CREATE_MS);
+	int r;
 
+	if (lock < 0)
+		r = -errno;
+	else
+		r = file_lock(lock, CREATE_MS);
 	if (r < 0)
 		return err_sys(e, -r, "lock " DOCKER_ENDPOINT_DIR);
-	if (has_gwbridge_device() || (r = docker_gwbridge_make_request(env, &request, e)) < 0)
+	if (has_gwbridge_device())
+		return r;
+	r = docker_gwbridge_make_request(env, &request, e);
+	if (r < 0)
 		return r;
 	r = engine_call_docker("POST", "/networks/create", request,
 			       (int)MAX(deadline - clock_ms(), 1), &why);
 	docker_gwbridge_release_subnet(env, request);
 
-	return r < 0 || why ? err_msg(e, EIO, "dockerd: %s", why ?: "no response") : 0;
+	if (r < 0 || why)
+		return err_msg(e, EIO, "dockerd: %s", why ?: "no response");
+	return 0;
 }
 
 /*

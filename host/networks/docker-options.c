@@ -28,8 +28,11 @@ static int check_entry_option(const struct network *net, const char *key, const 
 	const char *state = NULL;
 	int r;
 
-	if ((r = driver_options_parse(&entry, &wanted, e)) < 0 ||
-	    (r = driver_options_parse(net, &actual, e)) < 0)
+	r = driver_options_parse(&entry, &wanted, e);
+	if (r < 0)
+		return r;
+	r = driver_options_parse(net, &actual, e);
+	if (r < 0)
 		return r;
 	if (strcmp(key, "scope") == 0 && wanted.is_swarm_scope != (net->scope == NETWORK_SWARM))
 		state = wanted.is_swarm_scope ? "does not span hosts" : "spans hosts";
@@ -41,7 +44,9 @@ static int check_entry_option(const struct network *net, const char *key, const 
 	else if (wanted.encrypted && !actual.encrypted)
 		state = "is not encrypted";
 
-	return state ? err_msg(e, EEXIST, "network %s %s", net->name, state) : 0;
+	if (state)
+		return err_msg(e, EEXIST, "network %s %s", net->name, state);
+	return 0;
 }
 
 /* Of another tool's conflist only a few options are read, and heddle's defaults need not hold there. */
@@ -55,10 +60,10 @@ static int check_driver_option(const struct network *net, const char *key, const
 		return r;
 	defaults.options = (struct network_pairs){ 0 };
 
-	return driver_options_check_applied(&defaults, key, value, NULL) < 0
-		       ? 0
-		       : err_msg(e, EEXIST, "network %s is another tool's, may not have %s=%s",
-				 net->name, key, value);
+	if (driver_options_check_applied(&defaults, key, value, NULL) < 0)
+		return 0;
+	return err_msg(e, EEXIST, "network %s is another tool's, may not have %s=%s", net->name,
+		       key, value);
 }
 
 int docker_option_check_applied(const struct network *net, const char *key, const char *value,

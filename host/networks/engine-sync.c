@@ -35,5 +35,7 @@ int engines_sync_networks(const struct host_paths *env, struct err *e)
 {
 	const int r = podman_mirror_sync_networks(env, e);
 
-	return r < 0 ? r : docker_mirror_sync_networks(env, e);
+	if (r < 0)
+		return r;
+	return docker_mirror_sync_networks(env, e);
 }

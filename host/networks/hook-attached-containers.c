@@ -47,7 +47,9 @@ int hook_users_check_network_unused(const struct host_paths *env, const char *ne
 			       "container %s has used it through a hook, and may start again",
 			       container);
 
-	return errno == ENOENT ? 0 : err_msg(e, EAGAIN, "read %s: %s", path, strerror(errno));
+	if (errno != ENOENT)
+		return err_msg(e, EAGAIN, "read %s: %s", path, strerror(errno));
+	return 0;
 }
 
 int hook_users_rename_network(const struct host_paths *env, const char *from, const char *to,
@@ -56,7 +58,9 @@ int hook_users_rename_network(const struct host_paths *env, const char *from, co
 	AUTO_FREE char *old = format_hook_record_path(env, from),
 		       *path = format_hook_record_path(env, to);
 
-	return rename(old, path) < 0 && errno != ENOENT ? err_sys(e, errno, "rename %s", old) : 0;
+	if (rename(old, path) < 0 && errno != ENOENT)
+		return err_sys(e, errno, "rename %s", old);
+	return 0;
 }
 
 void hook_users_remove_network(const struct host_paths *env, const char *network)

@@ -30,9 +30,9 @@ struct host_access network_get_host_access(const struct network *net)
 				 .forwards = json_is_true(
 					 json_object_get(plugin, HOST_ACCESS_FORWARD_KEY)) };
 
-	return key.json && host_access_parse_key(&key, &a, NULL) == 0
-		       ? a
-		       : (struct host_access){ .network = net->name };
+	if (key.json && host_access_parse_key(&key, &a, NULL) == 0)
+		return a;
+	return (struct host_access){ .network = net->name };
 }
 
 /* Networks that share a subnet each have a range, and a device may not exist yet. */
@@ -123,10 +123,19 @@ static int check_against_host(const struct store *s, const struct network *net,
 	for (size_t f = 0; r == 0 && f < ARRAY_SIZE(a.addrs); f++)
 		if (ip_is_set(&a.addrs[f]))
 			r = check_unused_by_networks(s, net, &a.addrs[f], e);
-	if (r < 0 || (r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = route_list_all(nl, 0, &routes, e)) < 0 ||
-	    (r = find_parent(nl, o->parent, &routes, &parent, e)) < 0 ||
-	    (r = refuse_users_shim(nl, net, &parent, &routes, e)) < 0)
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	r = route_list_all(nl, 0, &routes, e);
+	if (r < 0)
+		return r;
+	r = find_parent(nl, o->parent, &routes, &parent, e);
+	if (r < 0)
+		return r;
+	r = refuse_users_shim(nl, net, &parent, &routes, e);
+	if (r < 0)
 		return r;
 
 	return host_access_validate(nl, &a, &parent, e);
@@ -142,18 +151,27 @@ int network_restore_host_access(const struct network *net, bool dry_run, struct 
 	struct link parent = { 0 }, dev;
 	int r;
 
-	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = route_list_all(nl, 0, &routes, e)) < 0 ||
-	    (r = find_parent(nl, json_string_length(master) > 0 ? json_string_value(master) : NULL,
-			     &routes, &parent, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	r = route_list_all(nl, 0, &routes, e);
+	if (r < 0)
+		return r;
+	r = find_parent(nl, json_string_length(master) > 0 ? json_string_value(master) : NULL,
+			&routes, &parent, e);
+	if (r < 0)
 		return r;
 	/* Without a carrier, no probe could show that the address is free. */
 	if (!(parent.flags & IFF_RUNNING))
 		return 0;
-	r = dry_run ? host_access_validate(nl, &a, &parent, e)
-		    : host_access_ensure(nl, &a, &parent, &dev, e);
+	if (dry_run)
+		r = host_access_validate(nl, &a, &parent, e);
+	else
+		r = host_access_ensure(nl, &a, &parent, &dev, e);
 
-	return r == -EADDRINUSE ? 0 : r < 0 ? r : 1;
+	if (r == -EADDRINUSE)
+		return 0;
+	return r < 0 ? r : 1;
 }
 
 bool network_can_docker_allocate(const struct network *net, const struct ip_addr *ip)
@@ -196,7 +214,9 @@ int network_check_host_access(const struct store *s, const struct network *old,
 		return r;
 	r = check_against_host(s, net, &o, e);
 
-	return r < 0 ? err_wrap(e, r, "cannot enable host-access for network %s", net->name) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "cannot enable host-access for network %s", net->name);
+	return 0;
 }
 
 struct ip_addr network_suggest_host_access(const struct store *s, const struct network *net,

@@ -36,18 +36,18 @@ static char *find_in_docker(const struct driver_options *o)
 	if (dockerd_process_has_disabled("iptables"))
 		return xstrdup("Docker's setting \"iptables\": false");
 
-	return ignores_default_binding(o)
-		       ? xstrdup("host_binding_ipv4 in Docker's default-network-opts")
-		       : NULL;
+	if (!ignores_default_binding(o))
+		return NULL;
+	return xstrdup("host_binding_ipv4 in Docker's default-network-opts");
 }
 
 static char *find_in_podman(void)
 {
 	AUTO_FREE char *file = containers_conf_find_disabled_firewall("");
 
-	return file && engine_is_podman_in_use()
-		       ? xasprintf("Podman's firewall_driver = \"none\" in %s", file)
-		       : NULL;
+	if (file && engine_is_podman_in_use())
+		return xasprintf("Podman's firewall_driver = \"none\" in %s", file);
+	return NULL;
 }
 
 char *port_settings_find_ignored(enum engine engine, const struct network *net)

@@ -115,8 +115,12 @@ static int get_bool_option(const struct network_pairs *options, const char *key,
 			   struct err *e)
 {
 	const char *text = network_pairs_get(options, key);
-	int value = text ? boolean_parse(text) : *ret;
+	int value;
 
+	if (text)
+		value = boolean_parse(text);
+	else
+		value = *ret;
 	if (value < 0)
 		return err_cni(e, CNI_E_CONFIG, "option %s=%s: must be true or false", key, text);
 	*ret = value;
@@ -329,8 +333,9 @@ int netavark_add_dns_servers(json_t *doc, struct dns_servers *servers, struct er
 	const struct jnode root = jn_root(doc);
 	struct jnode list;
 
-	return jn_get(&root, "network_dns_servers", &list) ? dns_servers_add_json(&list, servers, e)
-							   : 0;
+	if (!jn_get(&root, "network_dns_servers", &list))
+		return 0;
+	return dns_servers_add_json(&list, servers, e);
 }
 
 /* Podman's servers come before those of the option dns-servers. */
@@ -338,8 +343,10 @@ static int apply_dns_servers(json_t *doc, const struct network *net, struct err 
 {
 	const char *option = network_pairs_get(&net->options, "dns-servers");
 	struct dns_servers servers = { .count = 0 };
-	int r = net->dns ? netavark_add_dns_servers(doc, &servers, e) : 0;
+	int r = 0;
 
+	if (net->dns)
+		r = netavark_add_dns_servers(doc, &servers, e);
 	if (r == 0 && option)
 		r = dns_servers_add_text(&servers, option, e);
 	if (r == 0 && servers.count > 0)

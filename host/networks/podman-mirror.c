@@ -81,11 +81,20 @@ static void save_podman_network(const char *dir_path, const char *name, const js
 {
 	AUTO_FREE char *file = xasprintf("%s.json", name);
 	AUTO_FD int dir = -1;
-	int r = doc ? file_make_dirs(dir_path, 0755) : -EINVAL;
+	int r;
 
-	if (r == 0 && (dir = open(dir_path, O_DIRECTORY | O_CLOEXEC)) < 0)
-		r = -errno;
-	if (r == 0 && (r = file_lock(dir, LOCK_MS)) == 0)
+	if (doc)
+		r = file_make_dirs(dir_path, 0755);
+	else
+		r = -EINVAL;
+	if (r == 0) {
+		dir = open(dir_path, O_DIRECTORY | O_CLOEXEC);
+		if (dir < 0)
+			r = -errno;
+	}
+	if (r == 0)
+		r = file_lock(dir, LOCK_MS);
+	if (r == 0)
 		r = json_file_save(dir, doc, JSON_INDENT(5) | JSON_FILE_REWRITE,
 				   (struct file_new){ .name = file,
 						      .temp_name = ".heddle.tmp",
@@ -222,7 +231,9 @@ static json_t *load_removed_network(const struct host_paths *env, const char *di
 {
 	AUTO_FREE char *original = xasprintf("%s/%s.json", env->podman_dir, name);
 
-	return access(original, F_OK) == 0 ? NULL : load_podman_network(dir, name);
+	if (access(original, F_OK) == 0)
+		return NULL;
+	return load_podman_network(dir, name);
 }
 
 static void restore_network_if_referenced(struct references *refs, const char *dir,
@@ -237,7 +248,10 @@ static void restore_network_if_referenced(struct references *refs, const char *d
 
 	if (existing && ownership_get_network_creator(existing) == CREATOR_PODMAN)
 		return;
-	copy = existing ? NULL : load_removed_network(env, dir, name);
+	if (existing)
+		copy = NULL;
+	else
+		copy = load_removed_network(env, dir, name);
 	if (copy && netavark_parse_network(copy, NULL, &net, NULL) >= 0)
 		r = release_unreferenced_network(refs, &net, &why);
 	if (r == 0)
@@ -293,7 +307,9 @@ int podman_mirror_sync_networks(const struct host_paths *env, struct err *e)
 	visit_backups(&refs, ask_engines_if_removed);
 	references_stop_asking(&refs);
 	lock = store_lock_for_reading(env, e);
-	r = lock < 0 ? lock : store_load_skip_bridge_subnet(env, &s, e);
+	if (lock < 0)
+		return lock;
+	r = store_load_skip_bridge_subnet(env, &s, e);
 	if (r < 0)
 		return r;
 	visit_backups(&refs, restore_network_if_referenced);
@@ -360,8 +376,12 @@ static void run_podman_mirror_sync_loop(const struct host_paths *env)
 void podman_mirror_start_watch(const struct host_paths *env)
 {
 	const pid_t parent = getpid();
-	const pid_t pid = is_netavark_driver_installed(env) ? fork() : parent;
+	pid_t pid;
 
+	if (is_netavark_driver_installed(env))
+		pid = fork();
+	else
+		pid = parent;
 	if (pid < 0)
 		notice_warn("cannot watch Podman's networks: %s", strerror(errno));
 	if (pid != 0)

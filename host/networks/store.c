@@ -51,7 +51,9 @@ static int open_or_create_dir(const char *path, struct err *e)
 		fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	}
 
-	return fd < 0 ? err_sys(e, errno, "open directory %s", path) : fd;
+	if (fd < 0)
+		return err_sys(e, errno, "open directory %s", path);
+	return fd;
 }
 
 static bool is_temp_file(const char *name)
@@ -76,9 +78,15 @@ static void remove_temp_files(const char *path)
 static int open_store_lock(const struct host_paths *env, struct err *e)
 {
 	AUTO_FD int dir = open_or_create_dir(env->conf_dir, e);
-	const int fd = dir < 0 ? dir : openat(dir, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	int fd;
 
-	return fd < 0 && dir >= 0 ? err_sys(e, errno, "open %s/" LOCK_NAME, env->conf_dir) : fd;
+	if (dir < 0)
+		fd = dir;
+	else
+		fd = openat(dir, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0 && dir >= 0)
+		return err_sys(e, errno, "open %s/" LOCK_NAME, env->conf_dir);
+	return fd;
 }
 
 /* @lock_fd: the lock file, which this takes over; or an errno, which it returns */
@@ -115,8 +123,11 @@ int store_lock_for_reading(const struct host_paths *env, struct err *e)
 	AUTO_FREE char *path = xasprintf("%s/" LOCK_NAME, env->conf_dir);
 	int fd = open_store_lock(env, e);
 
-	if (fd == -EROFS && (fd = disk_lock_open_read_only(path)) < 0)
-		return err_sys(e, -fd, "lock %s", path);
+	if (fd == -EROFS) {
+		fd = disk_lock_open_read_only(path);
+		if (fd < 0)
+			return err_sys(e, -fd, "lock %s", path);
+	}
 
 	return take_store_lock(env, fd, e);
 }
@@ -159,8 +170,10 @@ static int check_link_target(const char *path, struct err *e)
 	const char *name = strrchr(path, '/') + 1;
 	AUTO_FREE char *dir_path = xstrndup(path, (size_t)(name - path)), *target = NULL;
 	AUTO_FD int dir = open(dir_path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	const int r = dir < 0 ? 0 : file_check_rewritable(dir, name);
+	int r = 0;
 
+	if (dir >= 0)
+		r = file_check_rewritable(dir, name);
 	if (r == 0)
 		return 0;
 	target = realpath(path, NULL);
@@ -200,8 +213,11 @@ static int write_conflist_file(const struct network *net, const char *path, bool
 	AUTO_FREE char *dir_path = xstrndup(path, (size_t)(name - 1 - path));
 	AUTO_FD int dir = open_or_create_dir(dir_path, e);
 	char temp[NAME_MAX + 1];
-	int r = dir < 0 ? dir : check_conflist_file(net->conf, path, e);
+	int r;
 
+	if (dir < 0)
+		return dir;
+	r = check_conflist_file(net->conf, path, e);
 	if (r < 0)
 		return r;
 	snprintf(temp, sizeof(temp), TEMP_PREFIX "%d" TEMP_SUFFIX, getpid());
@@ -215,7 +231,9 @@ static int write_conflist_file(const struct network *net, const char *path, bool
 		return err_msg(e, EEXIST, "%s already exists but is not a valid network: remove it",
 			       path);
 
-	return r < 0 ? err_sys(e, -r, "write %s", path) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write %s", path);
+	return 0;
 }
 
 int store_add_network(const struct host_paths *env, struct network *net, struct err *e)
@@ -589,8 +607,11 @@ static int for_each_file(struct store_load *load, const char *dir,
 	struct dirent **names;
 	int n = scandir(dir, &names, select, compare_file_names), r = 0;
 
-	if (n < 0)
-		return errno == ENOENT || errno == ENOTDIR ? 0 : err_sys(e, errno, "list %s", dir);
+	if (n < 0) {
+		if (errno != ENOENT && errno != ENOTDIR)
+			return err_sys(e, errno, "list %s", dir);
+		return 0;
+	}
 	for (int i = 0; r == 0 && i < n; i++) {
 		AUTO_FREE char *path = xasprintf("%s/%s", dir, names[i]->d_name);
 
@@ -640,7 +661,10 @@ static int load_all_networks(struct store_load *load, struct store *ret, struct 
 	if (r == 0 && podman_dir) {
 		r = for_each_file(load, podman_dir, is_json_file, load_podman_network, &why);
 		/* The directory is unreadable if HOME is another user's, as after `su`. */
-		r = r == -EACCES ? 0 : err_keep_first(0, e, r, &why);
+		if (r == -EACCES)
+			r = 0;
+		else
+			r = err_keep_first(0, e, r, &why);
 	}
 	if (r == 0)
 		r = for_each_file(load, templates, is_json_file, load_config_only_network, e);
@@ -703,10 +727,12 @@ void store_watch_conf_dirs(const struct host_paths *env, struct file_watch *file
 
 static bool has_config_symlink(const char *path)
 {
-	AUTO_DIR DIR *dir = path ? opendir(path) : NULL;
+	AUTO_DIR DIR *dir = NULL;
 	const struct dirent *d;
 	char target;
 
+	if (path)
+		dir = opendir(path);
 	while (dir && (d = readdir(dir)))
 		if ((d->d_type == DT_LNK || d->d_type == DT_UNKNOWN) && is_config_file(d) &&
 		    readlinkat(dirfd(dir), d->d_name, &target, 1) > 0)

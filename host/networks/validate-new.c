@@ -47,9 +47,9 @@ int network_check_driver(const char *driver, struct err *e)
 
 int network_check_name_unused(const struct network *net, const struct store *s, struct err *e)
 {
-	return store_network_by_name_or_alias(s, net->name)
-		       ? err_msg(e, EEXIST, "network with name %s already exists", net->name)
-		       : 0;
+	if (store_network_by_name_or_alias(s, net->name))
+		return err_msg(e, EEXIST, "network with name %s already exists", net->name);
+	return 0;
 }
 
 static bool network_has_bridge(const struct network *net)

@@ -78,9 +78,9 @@ static struct docker_endpoint *load_docker_record(const struct inventory_endpoin
 	AUTO(docker_endpoint_freep)
 	struct docker_endpoint *record = docker_endpoint_load(ep->container_id);
 
-	return record && *record->sandbox && strcmp(record->ifname, ep->ifname) == 0
-		       ? MOVE_PTR(record)
-		       : NULL;
+	if (record && *record->sandbox && strcmp(record->ifname, ep->ifname) == 0)
+		return MOVE_PTR(record);
+	return NULL;
 }
 
 /* @zone: the zone that was read last; replaced if @ep is on another network */
@@ -191,9 +191,14 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 	int r, iface_index;
 
 	owner_init_attachment_tags(&owner, ep->network, ep->container_id, ep->ifname);
-	if ((r = nl_open(NETLINK_ROUTE, &host, e)) < 0 ||
-	    (r = netns_nl_open(netns, NETLINK_ROUTE, &inside, e)) < 0 ||
-	    (r = link_get(inside, ifname, &link, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &host, e);
+	if (r < 0)
+		return r;
+	r = netns_nl_open(netns, NETLINK_ROUTE, &inside, e);
+	if (r < 0)
+		return r;
+	r = link_get(inside, ifname, &link, e);
+	if (r < 0)
 		return r;
 	add_host_interface_to_result(res, host, find_bridge_name(net, host, &owner, &bridge));
 	add_host_interface_to_result(res, host, owner.host_ifname);
@@ -310,15 +315,22 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 	AUTO(cache_entry_clear) struct cache_entry existing = { 0 };
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 	AUTO_FD int lock = -1, netns = -1;
-	int r = dry_run ? 1 : cache_try_lock_container(env, &lock, ep->container_id, e);
+	int r;
 
+	if (dry_run)
+		r = 1;
+	else
+		r = cache_try_lock_container(env, &lock, ep->container_id, e);
 	if (r <= 0)
 		return r;
 	r = cache_load_attachment(env, ep->network, ep->container_id, ep->ifname, &existing, e);
 	if (r != 0)
 		return r < 0 ? r : 0;
 	netns = netns_open(records.netns, e);
-	r = netns < 0 ? netns : read_cni_result_from_kernel(ep, &records, net, netns, &res, e);
+	if (netns < 0)
+		r = netns;
+	else
+		r = read_cni_result_from_kernel(ep, &records, net, netns, &res, e);
 	if (r == 0)
 		r = cni_result_to_json(&res, CNI_1_0_0, &entry.result, e);
 	if (r < 0)
@@ -339,9 +351,11 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 	entry.capability_args =
 		make_capability_args(ep, records.names,
 				     docker && docker->port_allocator == DOCKER_PORTS_BY_DOCKERD);
-	r = dry_run ? 0 : cache_write_attachment(env, &entry, e);
-	if (r < 0)
-		return r;
+	if (!dry_run) {
+		r = cache_write_attachment(env, &entry, e);
+		if (r < 0)
+			return r;
+	}
 	*ret = entry;
 	memset(&entry, 0, sizeof(entry));
 
@@ -370,12 +384,15 @@ static int remove_obsolete_rebuilt_results(const struct host_paths *env, struct 
 		AUTO(cache_entry_clear) struct cache_entry current = { 0 };
 		AUTO_FD int lock = -1;
 
-		if (is_rebuilt_result_obsolete(entry) &&
-		    (r = cache_try_lock_container(env, &lock, entry->container_id, e)) > 0 &&
-		    (r = cache_load_attachment(env, entry->network, entry->container_id,
-					       entry->ifname, &current, e)) > 0 &&
-		    is_rebuilt_result_obsolete(&current))
-			r = cache_remove_attachment(env, &current, e);
+		if (is_rebuilt_result_obsolete(entry)) {
+			r = cache_try_lock_container(env, &lock, entry->container_id, e);
+			if (r > 0) {
+				r = cache_load_attachment(env, entry->network, entry->container_id,
+							  entry->ifname, &current, e);
+				if (r > 0 && is_rebuilt_result_obsolete(&current))
+					r = cache_remove_attachment(env, &current, e);
+			}
+		}
 	}
 
 	return r < 0 ? r : 0;
@@ -388,10 +405,18 @@ int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cac
 	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
 	AUTO(cache_clear) struct cache rebuilt = { 0 };
 	AUTO(zone_clear) struct dns_zone zone = { 0 };
-	int r = dry_run ? 0 : remove_obsolete_rebuilt_results(env, e);
+	int r;
 
-	if (r < 0 || (r = store_load(env, NULL, &s, e)) < 0 ||
-	    (r = inventory_load_attachments(env, &s, &inv, e)) < 0)
+	if (!dry_run) {
+		r = remove_obsolete_rebuilt_results(env, e);
+		if (r < 0)
+			return r;
+	}
+	r = store_load(env, NULL, &s, e);
+	if (r < 0)
+		return r;
+	r = inventory_load_attachments(env, &s, &inv, e);
+	if (r < 0)
 		return r;
 	rebuilt.entries = xcalloc(inv.n_endpoints + 1, sizeof(*rebuilt.entries));
 	for (size_t i = 0; i < inv.n_endpoints && r >= 0; i++) {

@@ -241,9 +241,11 @@ static int reconcile_bridge(const struct settings_run *run, struct err *e)
 			     bridge->mtu > max_mtu ||
 				     (run->net->ipv6 && bridge->mtu < IPV6_MIN_MTU),
 			     xasprintf("it has the MTU %u instead of %u", bridge->mtu, min_mtu));
-		if (run->may_restore &&
-		    (r = network_mtu_set_gateway(run->nl, bridge, min_mtu, e)) < 0)
-			return r;
+		if (run->may_restore) {
+			r = network_mtu_set_gateway(run->nl, bridge, min_mtu, e);
+			if (r < 0)
+				return r;
+		}
 	}
 	if (!(bridge->flags & IFF_NOARP))
 		return 0;
@@ -348,11 +350,15 @@ int changed_settings_reconcile(const struct store *s, const struct cache *attach
 				    .marks_harmless = marks_harmless };
 	int r;
 
-	if ((r = nl_open(NETLINK_ROUTE, &run.nl, e)) < 0 ||
-	    (r = link_list_all(run.nl, &run.links, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &run.nl, e);
+	if (r < 0)
+		return r;
+	r = link_list_all(run.nl, &run.links, e);
+	if (r < 0)
 		return r;
 	put_bridge_header(nl_put(run.nl, RTM_GETLINK, NLM_F_DUMP, "list the bridge ports"), 0);
-	if ((r = nl_query(run.nl, read_port_state, &run.links, e)) < 0)
+	r = nl_query(run.nl, read_port_state, &run.links, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < s->n_networks; i++)
 		reconcile_network(&run, &s->networks[i]);

@@ -72,10 +72,11 @@ enum docker_name_state docker_names_get_state(const struct host_paths *env,
 {
 	const char *id = entry->container_id;
 	AUTO(docker_endpoint_freep)
-	struct docker_endpoint *record = *cache_entry_docker_id(entry) ? NULL
-								       : docker_endpoint_load(id);
+	struct docker_endpoint *record = NULL;
 	AUTO(cache_entry_clear) struct cache_entry current = { 0 };
 
+	if (!*cache_entry_docker_id(entry))
+		record = docker_endpoint_load(id);
 	if (!record || record->is_adopted || !dockerd_process_has_path(record->sandbox) ||
 	    !dockerd_is_running())
 		return DOCKER_NAME_OK;
@@ -109,16 +110,19 @@ static int repair_name(const struct host_paths *env, const struct cache_entry *e
 			"for it: restart the container, which interrupts its traffic",
 			e);
 
-	return current.network ? reconcile_add_report_row(report->repaired, &current, reason, e)
-			       : 0;
+	if (current.network)
+		return reconcile_add_report_row(report->repaired, &current, reason, e);
+	return 0;
 }
 
 int docker_names_repair(const struct host_paths *env, struct reconcile_report *report,
 			struct err *e)
 {
 	AUTO(cache_clear) struct cache all = { 0 };
-	int r = dockerd_is_running() ? cache_load_attachments(env, NULL, NULL, &all, e) : 0;
+	int r = 0;
 
+	if (dockerd_is_running())
+		r = cache_load_attachments(env, NULL, NULL, &all, e);
 	for (size_t i = 0; i < all.count && r >= 0; i++)
 		if (docker_names_get_state(env, &all.entries[i]) == DOCKER_NAME_LOST)
 			r = repair_name(env, &all.entries[i], report, e);

@@ -36,14 +36,18 @@ json_t *docker_pending_list_starts(size_t *n_busy)
 
 	while (dir && (entry = readdir(dir))) {
 		AUTO_FREE char *file = xasprintf(SANDBOX_DIR "/%s", entry->d_name);
-		AUTO_JSON json_t *state =
-			strchr(entry->d_name, '.') ? NULL : json_load_file(file, 0, NULL);
+		AUTO_JSON json_t *state = NULL;
 		AUTO_JSON json_t *later = NULL;
 
+		if (!strchr(entry->d_name, '.'))
+			state = json_load_file(file, 0, NULL);
 		if (json_object_size(json_object_get(state, SANDBOX_PENDING)) == 0)
 			continue;
 		/* The Join may have ended between the first reading and the test. */
-		later = has_awaited_endpoint(state) ? NULL : json_load_file(file, 0, NULL);
+		if (has_awaited_endpoint(state))
+			later = NULL;
+		else
+			later = json_load_file(file, 0, NULL);
 		if (json_equal(state, later))
 			json_array_append(states, state);
 		else

@@ -316,16 +316,27 @@ int forbidden_connections_cut(const struct store *s, const struct network *net, 
 
 	if (!search.policy.firewall.exists || conntrack_is_empty())
 		return 0;
-	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
-	    (r = addr_list_all(route, 0, &search.host_addrs, e)) < 0 ||
-	    (r = enforced_lists_init(&search.lists, net, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &ct, e)) < 0 ||
-	    (r = find_container_addresses(ct, &search, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &route, e);
+	if (r < 0)
+		return r;
+	r = addr_list_all(route, 0, &search.host_addrs, e);
+	if (r < 0)
+		return r;
+	r = enforced_lists_init(&search.lists, net, e);
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_NETFILTER, &ct, e);
+	if (r < 0)
+		return r;
+	r = find_container_addresses(ct, &search, e);
+	if (r < 0)
 		return r;
 	conntrack_put_dump(ct);
 	r = nl_query(ct, queue_if_forbidden, &search, e);
 	if (r == 0 && search.to_delete.count > 0)
 		r = conntrack_delete_queued(ct, &search.to_delete, e);
 
-	return r < 0 ? err_wrap(e, r, "end the connections that are now forbidden") : search.n_open;
+	if (r < 0)
+		return err_wrap(e, r, "end the connections that are now forbidden");
+	return search.n_open;
 }

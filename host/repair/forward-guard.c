@@ -65,7 +65,9 @@ int forward_guard_save_policy(const struct host_paths *env, struct err *e)
 	if (r == 0)
 		r = file_replace(AT_FDCWD, &f);
 
-	return r == 0 || r == -EEXIST ? 0 : err_sys(e, -r, "write %s", path);
+	if (r == 0 || r == -EEXIST)
+		return 0;
+	return err_sys(e, -r, "write %s", path);
 }
 
 bool forward_guard_is_wanted(const struct host_paths *env)
@@ -92,10 +94,12 @@ static void run_forward_guard(pid_t parent)
 	AUTO(transit_filter_closep) struct transit_filter *guard = NULL;
 	struct err e = { 0 };
 	char last_warning[sizeof(e.msg)] = "";
-	int r = prctl(PR_SET_PDEATHSIG, SIGKILL) < 0
-			? err_sys(&e, errno, "set the parent-death signal")
-			: transit_filter_open(&guard, &e);
+	int r;
 
+	if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
+		r = err_sys(&e, errno, "set the parent-death signal");
+	else
+		r = transit_filter_open(&guard, &e);
 	if (r < 0)
 		notice_warn("%s", e.msg);
 	while (r == 0 && getppid() == parent) {

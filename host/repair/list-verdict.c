@@ -28,8 +28,11 @@ int enforced_lists_init(struct enforced_lists *l, const struct network *net, str
 	    !allow_list_has_kind(&l->lists[ALLOW_INGRESS], ALLOW_DEV))
 		return 0;
 	l->bridge_index = net->link ? (int)if_nametoindex(net->link) : 0;
-	if ((r = nl_open(NETLINK_ROUTE, &l->route_nl, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &l->nft, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &l->route_nl, e);
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_NETFILTER, &l->nft, e);
+	if (r < 0)
 		return r;
 
 	return address_record_read(net->name, &l->addresses, e);

@@ -48,21 +48,30 @@ static int open_and_save(struct name_sync *s, const char *network, const json_t 
 	int r;
 
 	allow_conf_get_list(conf, ALLOW_EGRESS, &s->list);
-	if ((r = address_record_create(network, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &s->nl, e)) < 0)
+	r = address_record_create(network, e);
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_NETFILTER, &s->nl, e);
+	if (r < 0)
 		return r;
 	s->record_fd = address_record_open(network);
 
-	return s->record_fd < 0 ? err_sys(e, errno, "open the record")
-				: name_sets_save(s->nl, network, &s->list, s->record_fd, e);
+	if (s->record_fd < 0)
+		return err_sys(e, errno, "open the record");
+	return name_sets_save(s->nl, network, &s->list, s->record_fd, e);
 }
 
 int name_addresses_save(const char *network, const json_t *conf, struct err *e)
 {
 	AUTO(name_sync_clear) struct name_sync s = { .record_fd = -1 };
-	const int r = name_addresses_are_listed(conf) ? open_and_save(&s, network, conf, e) : 0;
+	int r;
 
-	return r < 0 ? err_wrap(e, r, "save the addresses of the listed names") : 0;
+	if (name_addresses_are_listed(conf)) {
+		r = open_and_save(&s, network, conf, e);
+		if (r < 0)
+			return err_wrap(e, r, "save the addresses of the listed names");
+	}
+	return 0;
 }
 
 /* Record @peer until @until_s for each listed name that has had it, and that allows the port. */
@@ -120,7 +129,9 @@ static int renew_used_addresses(struct name_sync *s, struct err *e)
 	}
 	address_record_clear(&s->record);
 
-	return r < 0 ? r : address_record_read(s->net->name, &s->record, e);
+	if (r < 0)
+		return r;
+	return address_record_read(s->net->name, &s->record, e);
 }
 
 int name_addresses_sync(const struct network *net, struct err *e)
@@ -130,11 +141,12 @@ int name_addresses_sync(const struct network *net, struct err *e)
 
 	if (!name_addresses_are_listed(net->conf))
 		return 0;
-	if ((r = open_and_save(&s, net->name, net->conf, e)) < 0 ||
-	    (r = address_record_read(net->name, &s.record, e)) < 0 ||
-	    (s.record.count > 0 &&
-	     ((r = renew_used_addresses(&s, e)) < 0 ||
-	      (r = name_sets_refill(s.nl, net->name, &s.list, &s.record, e)) < 0)))
+	r = open_and_save(&s, net->name, net->conf, e);
+	if (r >= 0)
+		r = address_record_read(net->name, &s.record, e);
+	if (r < 0 || (s.record.count > 0 &&
+		      ((r = renew_used_addresses(&s, e)) < 0 ||
+		       (r = name_sets_refill(s.nl, net->name, &s.list, &s.record, e)) < 0)))
 		return err_wrap(e, r, "restore the addresses of the listed names");
 
 	return 0;

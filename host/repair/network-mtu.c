@@ -89,7 +89,9 @@ static int open_container_netlink(const struct cache_entry *entry, struct nl **r
 {
 	AUTO_FD int netns = cache_entry_open_netns(entry, e);
 
-	return netns < 0 ? netns : netns_nl_open(netns, NETLINK_ROUTE, ret, e);
+	if (netns < 0)
+		return netns;
+	return netns_nl_open(netns, NETLINK_ROUTE, ret, e);
 }
 
 /* A container may have renamed its end of a veth pair. */
@@ -171,9 +173,9 @@ static int plan_attachment(struct mtu_plan *p, const struct cache_entry *entry, 
 		text = xasprintf("its MTU of %u was set by hand, and the network now has %u",
 				 c.inside_mtu, p->wanted_mtu);
 		/* That is news only when the network's MTU changes. */
-		return json_array_size(p->former_mtus) > 1
-			       ? reconcile_add_report_row(p->report->left_unchanged, entry, text, e)
-			       : 0;
+		if (json_array_size(p->former_mtus) > 1)
+			return reconcile_add_report_row(p->report->left_unchanged, entry, text, e);
+		return 0;
 	}
 	if (p->wanted_mtu < IPV6_MIN_MTU && has_ipv6_address(entry)) {
 		text = xasprintf("an MTU of %u would disable IPv6, which needs %d: raise mtu",
@@ -255,14 +257,18 @@ static int report_changed_containers(const struct mtu_plan *p, struct err *e)
 /* Before an interface's MTU rises to IPv6's minimum, it has no IPv6 settings to keep. */
 int network_mtu_set_gateway(struct nl *nl, const struct link *link, uint32_t mtu, struct err *e)
 {
-	const int r = link->mtu == mtu ? 0 : set_link_mtu(nl, link->index, mtu, e);
+	int r = 0;
 
+	if (link->mtu != mtu)
+		r = set_link_mtu(nl, link->index, mtu, e);
 	if (r == 0 && link->mtu < IPV6_MIN_MTU && mtu >= IPV6_MIN_MTU) {
 		(void)sysctl_set("0", NULL, "net/ipv6/conf/%s/accept_ra", link->name);
 		(void)sysctl_set("0", NULL, "net/ipv6/conf/%s/accept_dad", link->name);
 	}
 
-	return r < 0 ? err_wrap(e, r, "%s", link->name) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "%s", link->name);
+	return 0;
 }
 
 /* The gateway of a VLAN is a vlan device on the bridge, or a veth pair whose other end is a port. */
@@ -282,7 +288,9 @@ static int set_vlan_gateway_mtu(const struct mtu_plan *p, uint32_t bridge_mtu, s
 					       e);
 	r = set_link_mtu(p->host_nl, gateway.peer, p->wanted_mtu, e);
 
-	return r < 0 ? r : network_mtu_set_gateway(p->host_nl, &gateway, p->wanted_mtu, e);
+	if (r < 0)
+		return r;
+	return network_mtu_set_gateway(p->host_nl, &gateway, p->wanted_mtu, e);
 }
 
 /* Whether the bridge's MTU is heddle's to set.  A hand edit of the plugin's key claims no bridge. */
@@ -307,7 +315,9 @@ static int pin_bridge_mtu(struct nl *nl, const struct link *bridge, struct err *
 {
 	const int r = set_link_mtu(nl, bridge->index, bridge->mtu + 1, e);
 
-	return r < 0 ? r : set_link_mtu(nl, bridge->index, bridge->mtu, e);
+	if (r < 0)
+		return r;
+	return set_link_mtu(nl, bridge->index, bridge->mtu, e);
 }
 
 /*
@@ -327,7 +337,8 @@ static int choose_bridge_mtu(const struct mtu_plan *p, const struct link *bridge
 	if (p->is_foreign_bridge || (bridge->mtu == p->wanted_mtu && p->n_changes == 0) ||
 	    (p->wanted_mtu < IPV6_MIN_MTU && p->net->ipv6))
 		return (int)bridge->mtu;
-	if ((r = link_list_all(p->host_nl, &all, e)) < 0)
+	r = link_list_all(p->host_nl, &all, e);
+	if (r < 0)
 		return r;
 	owner_init_attachment_tags(&network, p->net->name, "", "");
 	(void)link_find(p->host_nl, network_gateway_ifname(p->net, name), &gateway, NULL);
@@ -364,18 +375,37 @@ static int apply_to_bridge_network(struct mtu_plan *p, struct err *e)
 	}
 	if (p->report->mode == REPAIR_DRY_RUN || (mtu == bridge.mtu && p->n_changes == 0))
 		return 0;
-	r = mtu < bridge.mtu   ? network_mtu_set_gateway(p->host_nl, &bridge, mtu, e)
-	    : mtu > bridge.mtu ? pin_bridge_mtu(p->host_nl, &bridge, e)
-			       : 0;
-	if (r < 0 || (mtu < bridge.mtu && (r = set_vlan_gateway_mtu(p, mtu, e)) < 0) ||
-	    (r = set_host_ends(p, true, e)) < 0 || (r = set_container_ends(p, e)) < 0 ||
-	    (r = set_host_ends(p, false, e)) < 0 ||
-	    (r = link_get_by_index(p->host_nl, bridge.index, &after, e)) < 0)
+	if (mtu < bridge.mtu)
+		r = network_mtu_set_gateway(p->host_nl, &bridge, mtu, e);
+	else if (mtu > bridge.mtu)
+		r = pin_bridge_mtu(p->host_nl, &bridge, e);
+	else
+		r = 0;
+	if (r < 0)
+		return r;
+	if (mtu < bridge.mtu) {
+		r = set_vlan_gateway_mtu(p, mtu, e);
+		if (r < 0)
+			return r;
+	}
+	r = set_host_ends(p, true, e);
+	if (r < 0)
+		return r;
+	r = set_container_ends(p, e);
+	if (r < 0)
+		return r;
+	r = set_host_ends(p, false, e);
+	if (r < 0)
+		return r;
+	r = link_get_by_index(p->host_nl, bridge.index, &after, e);
+	if (r < 0)
 		return r;
 	/* This also puts back another program's bridge, if the kernel has raised it with its ports. */
 	r = network_mtu_set_gateway(p->host_nl, &after, mtu, e);
 
-	return r < 0 ? r : set_vlan_gateway_mtu(p, mtu, e);
+	if (r < 0)
+		return r;
+	return set_vlan_gateway_mtu(p, mtu, e);
 }
 
 /* ---- overlay networks ---------------------------------------------------------- */
@@ -393,7 +423,8 @@ static int lower_overlay_devices(const struct mtu_plan *p, struct err *e)
 	    (o.mtu < IPV6_MIN_MTU && p->net->ipv6) ||
 	    link_find(p->host_nl, p->net->link, &bridge, NULL) <= 0 || bridge.mtu <= o.mtu)
 		return 0;
-	if ((r = link_list_all(p->host_nl, &all, e)) < 0)
+	r = link_list_all(p->host_nl, &all, e);
+	if (r < 0)
 		return r;
 	for (const struct link *port = all.list; port < all.list + all.count; port++) {
 		if (port->master == bridge.index && strcmp(port->kind, "vxlan") == 0)
@@ -401,9 +432,12 @@ static int lower_overlay_devices(const struct mtu_plan *p, struct err *e)
 		else if (port->master == bridge.index && port->mtu > o.mtu)
 			return 0;
 	}
-	r = vxlan ? set_link_mtu(p->host_nl, vxlan->index, o.mtu, e) : 0;
-
-	return r < 0 ? r : set_link_mtu(p->host_nl, bridge.index, o.mtu, e);
+	if (vxlan) {
+		r = set_link_mtu(p->host_nl, vxlan->index, o.mtu, e);
+		if (r < 0)
+			return r;
+	}
+	return set_link_mtu(p->host_nl, bridge.index, o.mtu, e);
 }
 
 /* ---- macvlan networks ---------------------------------------------------------- */
@@ -438,7 +472,8 @@ int network_mtu_reconcile(const struct network *net, const struct cache *attachm
 
 	if ((!net->link && !p.is_macvlan) || !json_object_get(net->conf, "heddle"))
 		return 0;
-	if ((r = nl_open(NETLINK_ROUTE, &p.host_nl, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &p.host_nl, e);
+	if (r < 0)
 		return r;
 	if (strcmp(type, "overlay") == 0)
 		return lower_overlay_devices(&p, e);
@@ -454,5 +489,7 @@ int network_mtu_reconcile(const struct network *net, const struct cache *attachm
 	if (r == 0)
 		r = apply_to_bridge_network(&p, e);
 
-	return r < 0 ? err_wrap(e, r, "set the MTU") : report_changed_containers(&p, e);
+	if (r < 0)
+		return err_wrap(e, r, "set the MTU");
+	return report_changed_containers(&p, e);
 }

@@ -87,8 +87,9 @@ bool network_has_unapplied_edit(const struct host_paths *env, const struct netwo
 	if (record.must_recheck_conns)
 		return true;
 
-	return record.conf && !record.is_held_by_upgrade ? !json_equal(record.conf, net->conf)
-							 : differs_from_add(net, entry);
+	if (record.conf && !record.is_held_by_upgrade)
+		return !json_equal(record.conf, net->conf);
+	return differs_from_add(net, entry);
 }
 
 bool network_has_new_file(const struct host_paths *env, const struct network *net)
@@ -138,10 +139,10 @@ static json_t *find_former_conflist(const struct network_run *run)
 	if (!oldest)
 		return NULL;
 
-	return run->record.conf && !run->record.is_held_by_upgrade &&
-			       cache_entry_attach_time(oldest) <= run->record.applied_time
-		       ? run->record.conf
-		       : oldest->conf;
+	if (run->record.conf && !run->record.is_held_by_upgrade &&
+	    cache_entry_attach_time(oldest) <= run->record.applied_time)
+		return run->record.conf;
+	return oldest->conf;
 }
 
 /* Return: an object with a key for each attachment whose ADD had other restrictions than the file. */
@@ -191,9 +192,9 @@ static bool must_recheck_connections(const struct network_run *run)
 static int write_record(const struct network_run *run, const struct applied_config *record,
 			struct err *e)
 {
-	return run->report->mode == REPAIR_DRY_RUN
-		       ? 0
-		       : applied_config_write(run->env, run->net->name, record, e);
+	if (run->report->mode == REPAIR_DRY_RUN)
+		return 0;
+	return applied_config_write(run->env, run->net->name, record, e);
 }
 
 /*
@@ -215,8 +216,11 @@ static int record_intent(struct network_run *run, bool must_recheck, struct err 
 	record->n_ended_conns = 0;
 	json_array_foreach(record->mtus, i, value)
 		has_mtu |= json_equal(value, mtu);
-	if (has_mtu)
-		return was_noted ? 0 : write_record(run, record, e);
+	if (has_mtu) {
+		if (was_noted)
+			return 0;
+		return write_record(run, record, e);
+	}
 	if (!record->mtus)
 		record->mtus = json_array();
 	if (json_array_size(record->mtus) == 0 && run->former_conf &&
@@ -262,10 +266,12 @@ static int repair_listed_attachment(const struct network_run *run, const struct 
 {
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 	AUTO_FD int lock = cache_lock_container(run->env, listed->container_id, e);
-	int r = lock < 0 ? lock
-			 : cache_load_attachment(run->env, listed->network, listed->container_id,
-						 listed->ifname, &entry, e);
+	int r;
 
+	if (lock < 0)
+		return lock;
+	r = cache_load_attachment(run->env, listed->network, listed->container_id, listed->ifname,
+				  &entry, e);
 	if (r <= 0)
 		return r;
 	r = reconcile_cached_attachments(run->env, &(struct cache){ &entry, 1 }, run->report, e);
@@ -305,10 +311,10 @@ static const char *find_restart_reason(const struct cache_entry *entry, json_t *
 	if (had_routes && !has_ipam_routes(conf))
 		return "it still has its default route, which an internal network does not give";
 
-	return json_is_true(json_object_get(plugin, "pinned")) &&
-			       network_mtu_of_conflist(entry->conf) != network_mtu_of_conflist(conf)
-		       ? "the MTU of a pinned macvlan cannot be changed"
-		       : NULL;
+	if (json_is_true(json_object_get(plugin, "pinned")) &&
+	    network_mtu_of_conflist(entry->conf) != network_mtu_of_conflist(conf))
+		return "the MTU of a pinned macvlan cannot be changed";
+	return NULL;
 }
 
 /* An ADD that read the former file may have ended after the new one was applied. */
@@ -375,8 +381,11 @@ static int report_gwbridge_users(const struct network_run *run, struct err *e)
 	for (size_t i = 0; r >= 0 && i < c->count; i++) {
 		if (!has_gained_restriction(&c->entries[i], run->net->conf))
 			continue;
-		if (!route && (r = nl_open(NETLINK_ROUTE, &route, e)) >= 0)
-			r = link_list_all(route, &all, e);
+		if (!route) {
+			r = nl_open(NETLINK_ROUTE, &route, e);
+			if (r >= 0)
+				r = link_list_all(route, &all, e);
+		}
 		if (r >= 0 && attachment_has_gwbridge_port(&c->entries[i], &all))
 			r = reconcile_add_report_row(run->report->failed, &c->entries[i], why, e);
 	}
@@ -434,8 +443,11 @@ static int remove_outdated_host_access(const struct network_run *run, bool is_ch
 
 	if (!network_is_macvlan(run->net) || draft_network_is_shadowed(run->env, run->net))
 		return 0;
-	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = host_access_is_outdated(nl, &wanted, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	r = host_access_is_outdated(nl, &wanted, e);
+	if (r < 0)
 		return r;
 	if (r > 0)
 		reconcile_add_network_row(run->report->repaired, run->net, "network",
@@ -446,7 +458,10 @@ static int remove_outdated_host_access(const struct network_run *run, bool is_ch
 	/* A device vanishes with its parent, but its filter does not. */
 	if (r > 0 || !host_access_is_enabled(&wanted))
 		return host_access_remove(run->net->name, e);
-	r = run->attachments.count == 0 ? host_access_repair_filter(&wanted, false, e) : 0;
+	if (run->attachments.count == 0)
+		r = host_access_repair_filter(&wanted, false, e);
+	else
+		r = 0;
 
 	return r < 0 ? r : 0;
 }
@@ -462,9 +477,11 @@ static void refill_name_sets(const struct network_run *run)
 /* A container that has failed to follow may still open connections, so the next repair rechecks them. */
 static int recheck_connections(struct network_run *run, enum repair_attachments when, struct err *e)
 {
-	const int n = run->former_conf ? forbidden_connections_cut(run->store, run->net, e) : 0;
+	int n = 0;
 	AUTO_FREE char *text = NULL;
 
+	if (run->former_conf)
+		n = forbidden_connections_cut(run->store, run->net, e);
 	if (n < 0)
 		return n;
 	run->record.must_recheck_conns = has_failed_attachment(run);
@@ -497,10 +514,15 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 		run->conn_recheck->n_ended_by_watcher = run->record.n_ended_conns;
 	if (is_changed && former && !json_equal(former, run->net->conf))
 		r = applied_config_validate(run->env, run->net, e);
-	if (r < 0 ||
-	    ((is_changed || must_recheck) && (r = record_intent(run, must_recheck, e)) < 0))
+	if (r < 0)
 		return r;
-	if ((r = remove_outdated_host_access(run, is_changed, e)) < 0)
+	if (is_changed || must_recheck) {
+		r = record_intent(run, must_recheck, e);
+		if (r < 0)
+			return r;
+	}
+	r = remove_outdated_host_access(run, is_changed, e);
+	if (r < 0)
 		return r;
 	if (is_changed || must_recheck)
 		rechecked = list_attachments_with_other_restrictions(run);
@@ -620,16 +642,22 @@ static int reconcile_one_network(const struct host_paths *env, struct store_snap
 	AUTO(network_run_clear)
 	struct network_run run = { .env = env, .report = report, .conn_recheck = conn_recheck };
 	AUTO_FREE char *lock_name = xasprintf("network %s", name);
-	AUTO_FD int lock = report->mode == REPAIR_DRY_RUN ? -1 : lock_acquire(lock_name, LOCK_MS);
+	AUTO_FD int lock = -1;
 	bool marks_rows;
 	int r;
 
+	if (report->mode != REPAIR_DRY_RUN)
+		lock = lock_acquire(lock_name, LOCK_MS);
 	if (lock == -ETIMEDOUT)
 		return err_msg(e, EAGAIN, "another process is still repairing it: try again");
-	if ((r = open_network_run(&run, networks, name, e)) < 0 || !has_conflist_file(run.net))
+	r = open_network_run(&run, networks, name, e);
+	if (r < 0 || !has_conflist_file(run.net))
 		return r;
-	if (!ignores_hold && is_network_held(&run))
-		return report->mode == REPAIR_DRY_RUN ? 0 : record_hold(&run, e);
+	if (!ignores_hold && is_network_held(&run)) {
+		if (report->mode == REPAIR_DRY_RUN)
+			return 0;
+		return record_hold(&run, e);
+	}
 	marks_rows = when == ATTACHMENTS_IF_CHANGED && is_file_edited(&run);
 	r = apply_network_file(&run, when, e);
 	if (marks_rows)
@@ -656,7 +684,9 @@ int network_reconcile_update(const struct host_paths *env, const char *name,
 	r = reconcile_one_network(env, &networks, name, ATTACHMENTS_ALWAYS, true, conn_recheck,
 				  report, e);
 
-	return r < 0 ? err_wrap(e, r, "apply the config of network %s", name) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "apply the config of network %s", name);
+	return 0;
 }
 
 int network_reconcile_if_changed(const struct host_paths *env, const char *name,
@@ -666,7 +696,9 @@ int network_reconcile_if_changed(const struct host_paths *env, const char *name,
 	const int r = reconcile_one_network(env, &networks, name, ATTACHMENTS_IF_CHANGED, false,
 					    NULL, report, e);
 
-	return r < 0 ? err_wrap(e, r, "apply the config of network %s", name) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "apply the config of network %s", name);
+	return 0;
 }
 
 static bool is_edit_in_progress(const struct host_paths *env, const struct network *net,

@@ -289,9 +289,12 @@ static void start_next_repair_worker(struct watcher *w)
 		work_queue_add(&w->queue, KEY_HOST, now);
 		item = work_queue_take_due_item(&w->queue, now);
 	}
-	if (item && (r = start_repair_worker(w, item)) < 0) {
-		(void)err_sys(&e, -r, "start a process for a repair");
-		finish_repair_job(w, item, NULL, e.msg);
+	if (item) {
+		r = start_repair_worker(w, item);
+		if (r < 0) {
+			(void)err_sys(&e, -r, "start a process for a repair");
+			finish_repair_job(w, item, NULL, e.msg);
+		}
 	}
 }
 
@@ -483,7 +486,9 @@ static int poll_timeout_ms(struct watcher *w)
 	if (due_ms > w->file_scan_due_ms)
 		due_ms = w->file_scan_due_ms;
 
-	return due_ms == WORK_NEVER ? -1 : due_ms > now ? (int)(due_ms - now) : 0;
+	if (due_ms == WORK_NEVER)
+		return -1;
+	return due_ms > now ? (int)(due_ms - now) : 0;
 }
 
 static int poll_drift_and_workers(struct watcher *w, struct err *e)

@@ -61,9 +61,11 @@ void work_queue_forget_repairs(struct work_queue *q)
 
 static int64_t get_work_item_due_time(const struct work_item *item)
 {
-	return item->is_running			    ? WORK_NEVER
-	       : item->due_ms < item->not_before_ms ? item->not_before_ms
-						    : item->due_ms;
+	if (item->is_running)
+		return WORK_NEVER;
+	if (item->due_ms < item->not_before_ms)
+		return item->not_before_ms;
+	return item->due_ms;
 }
 
 int64_t work_queue_next_due(struct work_queue *q, int64_t now)

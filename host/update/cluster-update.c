@@ -42,11 +42,20 @@ int update_save_cluster_network(const struct host_paths *env, const struct store
 		return network_update_refuse(old, "the subnets",
 					     "the cluster allocates them when it creates a network",
 					     e);
-	if ((r = network_update_compare(old, net, &job->changes, e)) < 0 ||
-	    (r = check_addresses_can_change(old, job, e)) < 0 ||
-	    (r = network_validate(net, e)) < 0 ||
-	    (r = update_check_docker(env, s, old, net, e)) < 0 ||
-	    (r = update_check_host(env, s, old, net, e)) < 0)
+	r = network_update_compare(old, net, &job->changes, e);
+	if (r < 0)
+		return r;
+	r = check_addresses_can_change(old, job, e);
+	if (r < 0)
+		return r;
+	r = network_validate(net, e);
+	if (r < 0)
+		return r;
+	r = update_check_docker(env, s, old, net, e);
+	if (r < 0)
+		return r;
+	r = update_check_host(env, s, old, net, e);
+	if (r < 0)
 		return r;
 
 	return netd_request_send(env, "network.update",
@@ -65,9 +74,9 @@ const char *update_describe_pending(const char *reason)
 	if (strcmp(reason, "unrepaired") == 0)
 		return "has not applied them to its running containers";
 
-	return strcmp(reason, "unreachable") == 0
-		       ? "is unreachable, and applies them when it returns"
-		       : "has not confirmed them, and applies them when they reach it";
+	if (strcmp(reason, "unreachable") == 0)
+		return "is unreachable, and applies them when it returns";
+	return "has not confirmed them, and applies them when they reach it";
 }
 
 json_t *update_wait_for_nodes(const struct host_paths *env, const char *name)

@@ -123,9 +123,9 @@ static int add_row(const struct cache_entry *entry, const struct loss *loss, jso
 			       json_pack("{s:b, s:O, s:b}", "outbound", loses_outbound(loss),
 					 "ports", loss->ports, "restartRestores", is_restored));
 
-	return loss->next_route || loss->next_ports
-		       ? reconcile_add_report_row(restart, entry, why, e)
-		       : 0;
+	if (loss->next_route || loss->next_ports)
+		return reconcile_add_report_row(restart, entry, why, e);
+	return 0;
 }
 
 /* Checked first, so that other updates read no namespace. */
@@ -149,10 +149,15 @@ int update_list_cut_off(const struct host_paths *env, const struct store *s,
 	int r;
 
 	/* Nothing changes for containers that have a router on their bridge. */
-	if (!old || !can_cut_off(old, net) || (net->internal && foreign_bridge_has_router(net)) ||
-	    (r = cache_has_network_entries(env, net->name, e)) == 0)
+	if (!old || !can_cut_off(old, net) || (net->internal && foreign_bridge_has_router(net)))
 		return 0;
-	if (r < 0 || (r = inventory_load_attachments(env, s, &inv, e)) < 0)
+	r = cache_has_network_entries(env, net->name, e);
+	if (r == 0)
+		return 0;
+	if (r < 0)
+		return r;
+	r = inventory_load_attachments(env, s, &inv, e);
+	if (r < 0)
 		return r;
 	endpoints = inventory_network_endpoints(&inv, net->name, &n);
 	for (size_t i = 0; r >= 0 && i < n; i++) {

@@ -49,7 +49,9 @@ static int list_links(struct link_list *ret, struct err *e)
 	AUTO(nl_closep) struct nl *nl = NULL;
 	const int r = nl_open(NETLINK_ROUTE, &nl, e);
 
-	return r < 0 ? r : link_list_all(nl, ret, e);
+	if (r < 0)
+		return r;
+	return link_list_all(nl, ret, e);
 }
 
 /* ---- MTU ------------------------------------------------------------------- */
@@ -77,10 +79,11 @@ static int check_bridge_mtu(const struct store *s, const struct network *net, ui
 
 	if (r < 0)
 		return r;
-	if (net->has_adopted_bridge)
-		return bridge && bridge->mtu != mtu
-			       ? foreign_mtu_error(net, mtu, "bridge", bridge, e)
-			       : 0;
+	if (net->has_adopted_bridge) {
+		if (bridge && bridge->mtu != mtu)
+			return foreign_mtu_error(net, mtu, "bridge", bridge, e);
+		return 0;
+	}
 	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
 	     other++)
 		if (net->link && other->link && strcmp(other->link, net->link) == 0 &&
@@ -127,8 +130,9 @@ static int check_macvlan_mtu(const struct network *net, uint32_t mtu, struct err
 	if (r < 0)
 		return r;
 
-	return parent.index && mtu > parent.mtu ? foreign_mtu_error(net, mtu, "parent", &parent, e)
-						: 0;
+	if (parent.index && mtu > parent.mtu)
+		return foreign_mtu_error(net, mtu, "parent", &parent, e);
+	return 0;
 }
 
 static int check_mtu(const struct store *s, const struct network *old, const struct network *new,
@@ -141,7 +145,9 @@ static int check_mtu(const struct store *s, const struct network *old, const str
 	if (network_is_macvlan(old))
 		return check_macvlan_mtu(old, mtu, e);
 
-	return network_is_bridge(old) ? check_bridge_mtu(s, old, mtu ?: VETH_MTU, e) : 0;
+	if (!network_is_bridge(old))
+		return 0;
+	return check_bridge_mtu(s, old, mtu ?: VETH_MTU, e);
 }
 
 /* ---- shared subnets ---------------------------------------------------------- */
@@ -211,7 +217,10 @@ static int check_gwbridge_unused(const struct host_paths *env, const struct netw
 	int r = list_links(&all, e);
 	const struct link *gwbridge = find_link(&all, DOCKER_GWBRIDGE);
 
-	if (r < 0 || !gwbridge || (r = cache_load_attachments(env, net->name, NULL, &c, e)) < 0)
+	if (r < 0 || !gwbridge)
+		return r;
+	r = cache_load_attachments(env, net->name, NULL, &c, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < c.count; i++)
 		if (attachment_has_gwbridge_port(&c.entries[i], &all))

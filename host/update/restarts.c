@@ -51,27 +51,27 @@ static const char *get_restart_reason(const struct cache_entry *entry, const str
 {
 	switch (change->kind) {
 	case CHANGE_INTERNAL:
-		return !net->internal && was_started_internal(entry)
-			       ? "it was started without a default route and published ports"
-			       : NULL;
+		if (!net->internal && was_started_internal(entry))
+			return "it was started without a default route and published ports";
+		return NULL;
 	case CHANGE_SUBNET:
 		return "it has no IPv6 address";
 	case CHANGE_IP_RANGE:
-		return has_excluded_address(entry, net, change)
-			       ? "its address is outside the new range"
-			       : NULL;
+		if (has_excluded_address(entry, net, change))
+			return "its address is outside the new range";
+		return NULL;
 	case CHANGE_AUX_ADDRESS:
-		return has_excluded_address(entry, net, change)
-			       ? "it has an address that is now reserved"
-			       : NULL;
+		if (has_excluded_address(entry, net, change))
+			return "it has an address that is now reserved";
+		return NULL;
 	case CHANGE_OPTION:
 		if (strcmp(change->name, "ports") == 0 && cache_entry_is_docker_endpoint(entry) &&
 		    json_array_size(cache_entry_port_mappings(entry)) > 0)
 			return "its ports were allocated by the previous setting";
-		return strstr(change->name, "host_binding") &&
-				       json_array_size(cache_entry_port_mappings(entry)) > 0
-			       ? "its ports stay published on the previous address"
-			       : NULL;
+		if (strstr(change->name, "host_binding") &&
+		    json_array_size(cache_entry_port_mappings(entry)) > 0)
+			return "its ports stay published on the previous address";
+		return NULL;
 	default:
 		return NULL;
 	}

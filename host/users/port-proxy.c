@@ -47,8 +47,10 @@ int port_proxy_open(struct port_proxy *p, const struct publish_port *ports, size
 				  .sockets = xcalloc(n + 1, sizeof(struct pollfd)) };
 	for (; p->n_ports < n; p->n_ports++) {
 		const struct publish_port *port = &ports[p->n_ports];
-		int fd = port->proto == IPPROTO_SCTP ? -EPROTONOSUPPORT : listen_on_host_port(port);
+		int fd = -EPROTONOSUPPORT;
 
+		if (port->proto != IPPROTO_SCTP)
+			fd = listen_on_host_port(port);
 		if (fd < 0 && fd != -EAFNOSUPPORT && fd != -EADDRNOTAVAIL)
 			return err_sys(e, -fd, "publish: listen on port %u of this host",
 				       port->host_port);
@@ -167,8 +169,11 @@ int port_proxy_spawn(const struct port_proxy *p, const struct port_proxy_target 
 	const pid_t child = fork();
 	int null;
 
-	if (child != 0)
-		return child < 0 ? err_sys(e, errno, "publish: start a process") : 0;
+	if (child != 0) {
+		if (child < 0)
+			return err_sys(e, errno, "publish: start a process");
+		return 0;
+	}
 	/* No caller must wait for the end of our output, or for a lock that we have inherited. */
 	null = open("/dev/null", O_RDWR | O_CLOEXEC);
 	for (int fd = 0; fd <= STDERR_FILENO; fd++)

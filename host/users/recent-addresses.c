@@ -37,9 +37,9 @@ const char *recent_addresses_parse_line(const char *line)
 	char *fields;
 	long long recorded_s = strtoll(line, &fields, 10);
 
-	return *fields == ' ' && recent_addresses_boot_seconds() - recorded_s <= LIFETIME_S
-		       ? fields + 1
-		       : NULL;
+	if (*fields == ' ' && recent_addresses_boot_seconds() - recorded_s <= LIFETIME_S)
+		return fields + 1;
+	return NULL;
 }
 
 size_t recent_addresses_list(const char *network, struct ip_addr **ret)

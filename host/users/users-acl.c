@@ -37,7 +37,9 @@ static int parse_allowed_subnet(const char *subnet, struct users_acl_grant *ret)
 	while (i < USERS_ACL_MAX_ADDRESSES && ip_is_set(&ret->addresses[i].addr))
 		i++;
 
-	return i < USERS_ACL_MAX_ADDRESSES ? ip_net_parse(subnet, &ret->addresses[i]) : -E2BIG;
+	if (i >= USERS_ACL_MAX_ADDRESSES)
+		return -E2BIG;
+	return ip_net_parse(subnet, &ret->addresses[i]);
 }
 
 static int parse_acl_option(const char *word, unsigned int line, struct users_acl_grant *ret,
@@ -58,10 +60,10 @@ static int parse_acl_option(const char *word, unsigned int line, struct users_ac
 
 		if (strncmp(word, keys[i].key, len) != 0)
 			continue;
-		return keys[i].read(word + len, ret) < 0
-			       ? err_msg(e, EINVAL, "%s, line %u: \"%.64s\" is %s", USERS_ACL_FILE,
-					 line, word, keys[i].error_text)
-			       : 0;
+		if (keys[i].read(word + len, ret) < 0)
+			return err_msg(e, EINVAL, "%s, line %u: \"%.64s\" is %s", USERS_ACL_FILE,
+				       line, word, keys[i].error_text);
+		return 0;
 	}
 
 	return err_msg(
@@ -109,8 +111,9 @@ static bool acl_subject_matches(const char *subject, const struct users_acl_user
 
 	snprintf(number, sizeof(number), "%u", caller->uid);
 
-	return *subject == '@' ? caller->is_in_group(subject + 1, caller->data)
-			       : strcmp(subject, caller->name) == 0 || strcmp(subject, number) == 0;
+	if (*subject == '@')
+		return caller->is_in_group(subject + 1, caller->data);
+	return strcmp(subject, caller->name) == 0 || strcmp(subject, number) == 0;
 }
 
 int users_acl_find_grant(const char *text, const struct users_acl_user *user, const char *network,

@@ -49,13 +49,14 @@ static int send_users_daemon_request(const char *text, int netns, json_t **ret, 
 	ssize_t n;
 	int r;
 
-	if (fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof(to)) < 0)
-		return errno == ENOENT || errno == ECONNREFUSED
-			       ? err_msg(e, errno,
-					 "this needs root, or heddle-users, which is not running: "
-					 "the administrator can start it with systemctl enable "
-					 "--now heddle-users.socket")
-			       : err_sys(e, errno, "connect to heddle-users at " USERS_SOCKET);
+	if (fd < 0 || connect(fd, (const struct sockaddr *)&to, sizeof(to)) < 0) {
+		if (errno == ENOENT || errno == ECONNREFUSED)
+			return err_msg(e, errno,
+				       "this needs root, or heddle-users, which is not running: "
+				       "the administrator can start it with systemctl enable "
+				       "--now heddle-users.socket");
+		return err_sys(e, errno, "connect to heddle-users at " USERS_SOCKET);
+	}
 	if (netns >= 0) {
 		m.msg_control = control.buf;
 		m.msg_controllen = sizeof(control.buf);

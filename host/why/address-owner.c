@@ -100,16 +100,20 @@ bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct 
 			AUTO_FD int fd = -1;
 
 			ep = w->inventory.endpoints[i];
-			if (ep->state == INVENTORY_ALIVE && strcmp(ep->network, net->name) == 0 &&
-			    (fd = netns_open(ep->netns, NULL)) >= 0)
-				(void)match_netns_address(fd, ep->netns, &s, NULL);
+			if (ep->state == INVENTORY_ALIVE && strcmp(ep->network, net->name) == 0) {
+				fd = netns_open(ep->netns, NULL);
+				if (fd >= 0)
+					(void)match_netns_address(fd, ep->netns, &s, NULL);
+			}
 		}
 	if (ret->netns < 0)
 		ep = NULL;
 	if (!ep && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-	    route_find_connected_link(nl, ip, NULL) > 0 &&
-	    (c = inventory_get_container_by_ip(w, ip)) && !why_open_netns(ret, c->netns))
-		c = NULL;
+	    route_find_connected_link(nl, ip, NULL) > 0) {
+		c = inventory_get_container_by_ip(w, ip);
+		if (c && !why_open_netns(ret, c->netns))
+			c = NULL;
+	}
 	/* Other tools' containers. On a cluster network the address may be on another host. */
 	if (ret->netns < 0 && (!net || net->scope == NETWORK_LOCAL) &&
 	    host_has_link_for_ip("bridge", ip, false))

@@ -34,7 +34,9 @@ char *list_rules_of_chain(const struct trace_drop *d, const char *option)
 		"nft", option, "list", "chain", nft_family_name(d->family), d->table, d->chain, NULL
 	};
 
-	return rule_has_safe_names(d) ? why_run_command(argv) : NULL;
+	if (!rule_has_safe_names(d))
+		return NULL;
+	return why_run_command(argv);
 }
 
 char *format_rule_text(const struct trace_drop *d)

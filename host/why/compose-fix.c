@@ -98,8 +98,9 @@ static const char *get_project_network_key(const struct inventory_container *c, 
 {
 	const size_t len = strlen(c->project);
 
-	return strncmp(network, c->project, len) == 0 && network[len] == '_' ? network + len + 1
-									     : NULL;
+	if (strncmp(network, c->project, len) == 0 && network[len] == '_')
+		return network + len + 1;
+	return NULL;
 }
 
 /*

@@ -63,9 +63,11 @@ size_t confined_parse_nameservers(char *text, struct ip_addr ret[CONFINED_SERVER
 
 	while (n < CONFINED_SERVERS && (line = strsep(&text, "\n"))) {
 		word = strtok(line, " \t\r");
-		if (word && strcmp(word, "nameserver") == 0 && (word = strtok(NULL, " \t\r%#;")) &&
-		    ip_parse(word, &ret[n]) == 0)
-			n++;
+		if (word && strcmp(word, "nameserver") == 0) {
+			word = strtok(NULL, " \t\r%#;");
+			if (word && ip_parse(word, &ret[n]) == 0)
+				n++;
+		}
 	}
 
 	return n;

@@ -331,13 +331,19 @@ json_t *inventory_load_running_containers(const struct why *w)
 	int n_listed;
 
 	start_empty_inventory(w);
-	n_listed = engine_is_running(ENGINE_DOCKER) ? load_running_with_networks(ENGINE_DOCKER) : 0;
+	if (engine_is_running(ENGINE_DOCKER))
+		n_listed = load_running_with_networks(ENGINE_DOCKER);
+	else
+		n_listed = 0;
 	n_docker = inventory.count;
 	note_unseen_containers(omissions, "Docker", n_listed, n_docker);
 	if (!engine_is_running(ENGINE_PODMAN))
 		return omissions;
 	/* For another user, Podman would list that user's containers, and start a helper. */
-	n_listed = host_is_rootless() ? -1 : load_running_with_networks(ENGINE_PODMAN);
+	if (host_is_rootless())
+		n_listed = -1;
+	else
+		n_listed = load_running_with_networks(ENGINE_PODMAN);
 	note_unseen_containers(omissions, "Rootful Podman", n_listed, inventory.count - n_docker);
 
 	return omissions;
@@ -407,7 +413,9 @@ const struct inventory_container *inventory_next_container(const struct why *w, 
 {
 	load_container_inventory(w);
 
-	return *cursor < inventory.count ? inventory.items[(*cursor)++] : NULL;
+	if (*cursor < inventory.count)
+		return inventory.items[(*cursor)++];
+	return NULL;
 }
 
 const struct inventory_container *inventory_get_container(const struct why *w, const char *name)
@@ -419,8 +427,9 @@ const struct inventory_container *inventory_get_container(const struct why *w, c
 
 const struct inventory_container *why_get_client_container(const struct why *w)
 {
-	return w->client.is_container || w->client.pid ? inventory_get_container(w, w->client.name)
-						       : NULL;
+	if (w->client.is_container || w->client.pid)
+		return inventory_get_container(w, w->client.name);
+	return NULL;
 }
 
 const char *why_get_container_engine(const struct why *w, const struct why_end_point *point)
@@ -525,10 +534,10 @@ const struct inventory_container *inventory_find_container(const struct why *w, 
 
 static const char *choose_closer_spelling(const char *ref, const char *best, const char *candidate)
 {
-	return candidate && *candidate && is_likely_typo(ref, candidate) &&
-			       (!best || edit_distance(ref, candidate) < edit_distance(ref, best))
-		       ? candidate
-		       : best;
+	if (candidate && *candidate && is_likely_typo(ref, candidate) &&
+	    (!best || edit_distance(ref, candidate) < edit_distance(ref, best)))
+		return candidate;
+	return best;
 }
 
 const char *inventory_find_similar_name(const struct why *w, const char *ref)

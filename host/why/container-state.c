@@ -127,10 +127,12 @@ static bool diagnose_fixed_address_taken(struct why *w, const struct inventory_c
 		const struct inventory_container *holder;
 		struct ip_addr ip;
 
-		if (ip_parse(json_string_value(static_ip) ?: "", &ip) == 0 &&
-		    (holder = inventory_get_container_by_ip(w, &ip)) && holder != c)
-			return why_blame(w, CAUSE_FIXED_ADDRESS_TAKEN, c->name, cause_arg_ip(&ip),
-					 holder->name);
+		if (ip_parse(json_string_value(static_ip) ?: "", &ip) == 0) {
+			holder = inventory_get_container_by_ip(w, &ip);
+			if (holder && holder != c)
+				return why_blame(w, CAUSE_FIXED_ADDRESS_TAKEN, c->name,
+						 cause_arg_ip(&ip), holder->name);
+		}
 	}
 
 	return false;
@@ -200,7 +202,10 @@ int why_open_client_container(struct why *w, const char *id, struct err *e)
 
 	if (!c || is_accidental_id_prefix(w, c)) {
 		c = inventory_find_container(w, w->client_arg, NULL);
-		r = c ? check_container_name_unique(w, c, e) : -ENOENT;
+		if (c)
+			r = check_container_name_unique(w, c, e);
+		else
+			r = -ENOENT;
 		if (r < 0)
 			return r;
 	}

@@ -52,9 +52,9 @@ static int send_dns_query(void *data, struct err *)
 		len = recv(fd, answer, sizeof(answer), 0);
 		if (len <= 0 || !dns_is_response_to(answer, (size_t)len, q->packet, q->len))
 			continue;
-		return dns_rcode(answer) == DNS_OK && dns_get16(answer + 6) == 0
-			       ? DNS_NXDOMAIN
-			       : dns_rcode(answer);
+		if (dns_rcode(answer) == DNS_OK && dns_get16(answer + 6) == 0)
+			return DNS_NXDOMAIN;
+		return dns_rcode(answer);
 	}
 
 	return -ETIMEDOUT;

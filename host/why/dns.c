@@ -151,10 +151,14 @@ static int resolve_name_in_container(const struct why_end_point *client, const c
 	}
 	if (container_root >= 0)
 		texts[2] = filter_nsswitch(texts[2]);
-	if (netns >= 0 &&
-	    ((r = mount_private_etc(texts, names, ARRAY_SIZE(names), container_root >= 0)) < 0 ||
-	     (r = netns_enter(netns, NULL)) < 0))
-		return r;
+	if (netns >= 0) {
+		r = mount_private_etc(texts, names, ARRAY_SIZE(names), container_root >= 0);
+		if (r < 0)
+			return r;
+		r = netns_enter(netns, NULL);
+		if (r < 0)
+			return r;
+	}
 	(void)unsetenv("LOCALDOMAIN");
 	(void)unsetenv("HOSTALIASES");
 	(void)setenv("RES_OPTIONS", "timeout:1 attempts:1", 1);
@@ -286,9 +290,11 @@ bool diagnose_dns_target(struct why *w)
 /* @code: from why_query_dns_server() */
 static const char *describe_dns_failure(int code)
 {
-	return code == -ETIMEDOUT     ? "does not answer"
-	       : code == DNS_NXDOMAIN ? "does not know that name"
-				      : "answers with an error";
+	if (code == -ETIMEDOUT)
+		return "does not answer";
+	if (code == DNS_NXDOMAIN)
+		return "does not know that name";
+	return "answers with an error";
 }
 
 /* The server that the engine forwards the container's queries to, by --dns. */
@@ -555,12 +561,12 @@ static bool explain_etc_hosts_shadowing(struct why *w)
 	while ((c = inventory_next_container(w, &cursor)))
 		if (c != client && c != ip_owner && c->is_running &&
 		    inventory_container_has_name(c, w->target_host) &&
-		    inventory_find_shared_network(client, c))
-			return ip_owner == client &&
-					       strcasecmp(client->hostname, w->target_host) == 0
-				       ? why_blame(w, CAUSE_NAME_IS_OWN, c->name)
-				       : why_blame(w, CAUSE_NAME_OLD, cause_arg_ip(&w->ip),
-						   find_container_address(w, c));
+		    inventory_find_shared_network(client, c)) {
+			if (ip_owner == client && strcasecmp(client->hostname, w->target_host) == 0)
+				return why_blame(w, CAUSE_NAME_IS_OWN, c->name);
+			return why_blame(w, CAUSE_NAME_OLD, cause_arg_ip(&w->ip),
+					 find_container_address(w, c));
+		}
 
 	return false;
 }

@@ -34,8 +34,9 @@ static int has_chain(uint8_t family, const char *table, const char *chain)
 	struct nft_chain_state state;
 	const int r = nl_open(NETLINK_NETFILTER, &nft, NULL);
 
-	return r < 0 ? r
-		     : nft_get_chain(nft, &(struct nft_chain){ &nft_table, chain }, &state, NULL);
+	if (r < 0)
+		return r;
+	return nft_get_chain(nft, &(struct nft_chain){ &nft_table, chain }, &state, NULL);
 }
 
 bool docker_has_nftables_backend(uint8_t family)

@@ -42,7 +42,10 @@ static void read_drop_counters(struct drop_counters *ret)
 	AUTO_FREE char *text = why_read_file("/proc/thread-self/net/netstat", NULL);
 	char *rest = text, *names = strsep(&rest, "\n"), *values = strsep(&rest, "\n");
 
-	ret->legacy_iptables = *tables ? why_run_command(legacy) : NULL;
+	if (*tables)
+		ret->legacy_iptables = why_run_command(legacy);
+	else
+		ret->legacy_iptables = NULL;
 	ret->qdiscs = why_run_command(queues);
 	while (names && values) {
 		const char *name = strsep(&names, " "), *value = strsep(&values, " ");

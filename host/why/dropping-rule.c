@@ -131,12 +131,12 @@ static const char *get_isolating_engine(const struct why *w, const struct trace_
 		return "Docker";
 
 	/* Since version 28 Docker protects each container of its bridges in the raw table. */
-	return strcmp(d->table, "raw") == 0 && strcmp(d->chain, "PREROUTING") == 0 &&
-			       w->server.is_container &&
-			       !next_container_attachment(w, w->server.name, &(size_t){ 0 }) &&
-			       strcmp(why_get_container_engine(w, &w->server), "docker") == 0
-		       ? "Docker"
-		       : NULL;
+	if (strcmp(d->table, "raw") == 0 && strcmp(d->chain, "PREROUTING") == 0 &&
+	    w->server.is_container &&
+	    !next_container_attachment(w, w->server.name, &(size_t){ 0 }) &&
+	    strcmp(why_get_container_engine(w, &w->server), "docker") == 0)
+		return "Docker";
+	return NULL;
 }
 
 /* The chain's comment names its NetworkPolicies: "ingress of shop: clients, nothing". */
@@ -147,8 +147,11 @@ static bool blame_network_policy(struct why *w, const char *verb, const char *tr
 	char text[300] = "";
 	const char *comment;
 
-	if (rules && (comment = strstr(rules, "comment \"")))
-		(void)sscanf(comment, "comment \"%299[^\"\n]", text);
+	if (rules) {
+		comment = strstr(rules, "comment \"");
+		if (comment)
+			(void)sscanf(comment, "comment \"%299[^\"\n]", text);
+	}
 
 	return why_blame(w, CAUSE_POLICY, verb, traffic, *text ? text : d->chain);
 }
@@ -163,9 +166,9 @@ static bool blame_docker_table(struct why *w, const char *verb, const char *traf
 				     ? inventory_find_shared_network(client, server)
 				     : NULL;
 
-	return shared ? why_blame(w, CAUSE_ICC_OFF, shared)
-		      : why_blame(w, CAUSE_RULE_OF_DOCKER_TABLE, verb, traffic,
-				  w->packet.drop.chain);
+	if (shared)
+		return why_blame(w, CAUSE_ICC_OFF, shared);
+	return why_blame(w, CAUSE_RULE_OF_DOCKER_TABLE, verb, traffic, w->packet.drop.chain);
 }
 
 /* The policy of iptables' FORWARD on a host with Docker.  Return: whether that has dropped the probe. */

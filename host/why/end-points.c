@@ -17,7 +17,10 @@ bool why_open_netns(struct why_end_point *point, const char *netns)
 	if (name && (name == netns || strncmp(netns, "/var", (size_t)(name - netns)) == 0))
 		snprintf(point->netns_name, sizeof(point->netns_name), "%s",
 			 name + strlen(NAMED_NETNS_DIR "/"));
-	point->netns = netns && *netns ? netns_open(netns, NULL) : -1;
+	if (netns && *netns)
+		point->netns = netns_open(netns, NULL);
+	else
+		point->netns = -1;
 
 	return point->netns >= 0;
 }

@@ -93,5 +93,7 @@ int forged_reply_send(int netns, const struct trace_headers *request, uint32_t c
 				       .dport = request->sport };
 	const int r = add_conntrack_entry(netns, request, &reply, ct_mark);
 
-	return r < 0 ? r : netns_run_inside(netns, send_empty_datagram, &reply, NULL);
+	if (r < 0)
+		return r;
+	return netns_run_inside(netns, send_empty_datagram, &reply, NULL);
 }

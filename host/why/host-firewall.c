@@ -22,10 +22,11 @@ static bool diagnose_firewalld_setting(struct why *w, const char *verb, const ch
 
 	if (fnmatch("filter_*_dnat", chain, 0) == 0)
 		return why_blame(w, CAUSE_FIREWALLD_STRICT_PORTS);
-	if (strcmp(chain, "filter_PREROUTING") == 0 || (rule && strstr(rule, "fib saddr ")))
-		return strcmp(chain, "filter_FORWARD") == 0 && w->is_service && w->is_published_port
-			       ? why_blame(w, CAUSE_FIREWALLD_STRICT_FORWARD)
-			       : why_blame(w, CAUSE_FIREWALLD_RPFILTER, traffic, chain);
+	if (strcmp(chain, "filter_PREROUTING") == 0 || (rule && strstr(rule, "fib saddr "))) {
+		if (strcmp(chain, "filter_FORWARD") == 0 && w->is_service && w->is_published_port)
+			return why_blame(w, CAUSE_FIREWALLD_STRICT_FORWARD);
+		return why_blame(w, CAUSE_FIREWALLD_RPFILTER, traffic, chain);
+	}
 
 	/* The chains of a policy, and those with the rich rules of a zone. */
 	if (fnmatch("filter_*_policy_*", chain, 0) == 0 ||

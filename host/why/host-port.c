@@ -106,10 +106,13 @@ static const struct inventory_container *find_stopped_port_publisher(const struc
 	const struct inventory_container *c;
 	size_t cursor = 0;
 
-	while ((c = inventory_next_container(w, &cursor)))
-		if (!c->is_running && !*c->start_error != failed &&
-		    (port = find_container_port_mapping(w, c)) && port->proto == w->proto)
-			return c;
+	while ((c = inventory_next_container(w, &cursor))) {
+		if (!c->is_running && !*c->start_error != failed) {
+			port = find_container_port_mapping(w, c);
+			if (port && port->proto == w->proto)
+				return c;
+		}
+	}
 
 	return NULL;
 }
@@ -167,10 +170,13 @@ static bool explain_running_port_publisher(struct why *w, bool is_bound)
 	const struct inventory_container *c;
 	size_t cursor = 0;
 
-	while (!w->is_published_port && (c = inventory_next_container(w, &cursor)))
-		if (c->is_running && (port = find_container_port_mapping(w, c)) &&
-		    explain_port_without_dnat(w, c, port, is_bound))
-			return true;
+	while (!w->is_published_port && (c = inventory_next_container(w, &cursor))) {
+		if (c->is_running) {
+			port = find_container_port_mapping(w, c);
+			if (port && explain_port_without_dnat(w, c, port, is_bound))
+				return true;
+		}
+	}
 
 	return false;
 }
@@ -183,9 +189,11 @@ static bool explain_unpublished_port(struct why *w)
 
 	if (diagnose_restricted_service_port(w))
 		return true;
-	if (w->client.is_container)
-		return listener ? why_blame(w, CAUSE_HOST_NO_PROGRAM_BUT, listener->name)
-				: why_blame(w, CAUSE_HOST_NO_PROGRAM);
+	if (w->client.is_container) {
+		if (listener)
+			return why_blame(w, CAUSE_HOST_NO_PROGRAM_BUT, listener->name);
+		return why_blame(w, CAUSE_HOST_NO_PROGRAM);
+	}
 	while ((c = inventory_next_container(w, &cursor)))
 		for (size_t i = 0; i < c->n_ports; i++)
 			if (c->ports[i].is_active && c->ports[i].port == w->port &&
@@ -286,9 +294,11 @@ bool diagnose_host_port(struct why *w)
 		return why_blame(w, CAUSE_PORT_WITHOUT_IPV6, ep->name);
 	/* An engine reserves a published port by a socket, which accepts what no rule translates. */
 	if (why_find_listeners(w->host_netns, w->proto, w->port, &w->ip, &p, NULL) == 0 &&
-	    p.has_match)
-		return ep ? diagnose_incomplete_attachment(w, ep->name)
-			  : explain_running_port_publisher(w, true);
+	    p.has_match) {
+		if (ep)
+			return diagnose_incomplete_attachment(w, ep->name);
+		return explain_running_port_publisher(w, true);
+	}
 	if (!has_mapping)
 		return explain_closed_host_port(w, &p);
 	for (size_t i = 0; ep && i < ep->n_ips; i++)

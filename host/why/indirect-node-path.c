@@ -271,9 +271,12 @@ bool diagnose_indirect_path(struct path_view *v, const json_t *node, struct why 
 		return why_blame(ret, CAUSE_PATH_FAMILY, path_text, v4 ? "6" : "4", name,
 				 v4 ? "4" : "6");
 	/* One host has a public address, so its firewall must be dropping unsolicited packets. */
-	host = !get_nat_address(self, local_nat)    ? self
-	       : !get_nat_address(node, remote_nat) ? node
-						    : NULL;
+	if (!get_nat_address(self, local_nat))
+		host = self;
+	else if (!get_nat_address(node, remote_nat))
+		host = node;
+	else
+		host = NULL;
 	if (host)
 		return (host == self &&
 			diagnose_blocked_wireguard(v, false, "hosts behind some routers", ret)) ||

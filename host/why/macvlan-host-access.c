@@ -23,13 +23,14 @@ static const struct network *find_eligible_network(const struct why *w, const st
 
 	for (const struct network *net = s->networks; net < s->networks + s->n_networks; net++) {
 		owner_init_network(&owner, net->name);
-		if (owner_tag_matches_network(&owner, link->alias, strlen(link->alias)))
-			return net->origin == NETWORK_OURS && net->scope == NETWORK_LOCAL &&
-					       link->macvlan_mode == MACVLAN_MODE_BRIDGE &&
-					       network_count_subnets(net, w->ip.family) == 1 &&
-					       network_find_subnet(net, &w->ip)
-				       ? net
-				       : NULL;
+		if (owner_tag_matches_network(&owner, link->alias, strlen(link->alias))) {
+			if (net->origin == NETWORK_OURS && net->scope == NETWORK_LOCAL &&
+			    link->macvlan_mode == MACVLAN_MODE_BRIDGE &&
+			    network_count_subnets(net, w->ip.family) == 1 &&
+			    network_find_subnet(net, &w->ip))
+				return net;
+			return NULL;
+		}
 	}
 
 	return NULL;
@@ -133,10 +134,10 @@ bool diagnose_host_access_filter(struct why *w)
 		host_access_format_ifname(net->name, chain);
 		if (strcmp(strcat(chain, "-forward"), w->packet.drop.chain) != 0)
 			continue;
-		return network_get_host_access(net).forwards || !w->client.is_container
-			       ? why_blame(w, CAUSE_HOST_ACCESS_DROPS, net->name)
-			       : why_blame(w, CAUSE_HOST_ACCESS_NOT_FORWARDED, net->name,
-					   cause_arg_ip(&w->packet.post_nat_dst));
+		if (network_get_host_access(net).forwards || !w->client.is_container)
+			return why_blame(w, CAUSE_HOST_ACCESS_DROPS, net->name);
+		return why_blame(w, CAUSE_HOST_ACCESS_NOT_FORWARDED, net->name,
+				 cause_arg_ip(&w->packet.post_nat_dst));
 	}
 
 	return false;

@@ -46,8 +46,8 @@ bool diagnose_mtu_black_hole(struct why *w)
 	if (i == ARRAY_SIZE(common))
 		return false;
 
-	return w->packet.drop.found
-		       ? diagnose_dropped_pmtu_icmp(w, common[i])
-		       : diagnose_remote_target(w, common[i]) ||
-				 why_blame(w, CAUSE_LARGE_PACKETS, cause_arg_int(common[i]));
+	if (w->packet.drop.found)
+		return diagnose_dropped_pmtu_icmp(w, common[i]);
+	return diagnose_remote_target(w, common[i]) ||
+	       why_blame(w, CAUSE_LARGE_PACKETS, cause_arg_int(common[i]));
 }

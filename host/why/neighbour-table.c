@@ -155,8 +155,8 @@ bool diagnose_neighbour_failure(struct why *w)
 	    driver_options_parse(net, &o, NULL) == 0 && !o.icc && diagnose_icc_isolation(w, net))
 		return true;
 
-	return w->ip.family == AF_INET6 && netns_run_inside(w->server.netns, has_ip6_input_chain,
-							    NULL, NULL) > 0
-		       ? blame_dropped_discovery(w, ep)
-		       : why_blame(w, CAUSE_ARP_DROPPED);
+	if (w->ip.family == AF_INET6 &&
+	    netns_run_inside(w->server.netns, has_ip6_input_chain, NULL, NULL) > 0)
+		return blame_dropped_discovery(w, ep);
+	return why_blame(w, CAUSE_ARP_DROPPED);
 }

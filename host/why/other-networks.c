@@ -58,8 +58,10 @@ bool diagnose_route_on_internal_network(struct why *w)
 	const struct view_attachment *route = view.route_via[f], *next;
 	AUTO_FREE char *restart = NULL;
 
-	if (!ep || !route || !route->endpoint || !route->is_internal ||
-	    !(next = container_view_find_next_route(&view, f)))
+	if (!ep || !route || !route->endpoint || !route->is_internal)
+		return false;
+	next = container_view_find_next_route(&view, f);
+	if (!next)
 		return false;
 	restart = why_format_restart_command(ep);
 
@@ -74,8 +76,10 @@ bool diagnose_port_on_internal_network(struct why *w)
 		w->is_published_port ? find_attachment_by_ip(w, &w->dnat_ip) : NULL;
 	const struct view_attachment *next;
 
-	if (!ep || !container_view_load(&w->store, &w->inventory, ep, &view) ||
-	    !(next = container_view_find_next_ports(&view)))
+	if (!ep || !container_view_load(&w->store, &w->inventory, ep, &view))
+		return false;
+	next = container_view_find_next_ports(&view);
+	if (!next)
 		return false;
 	for (const struct view_attachment *a = view.attachments;
 	     a < view.attachments + view.n_attachments; a++)
@@ -95,9 +99,11 @@ void note_list_bypass(struct why *w)
 	AUTO(container_view_clear) struct container_view view = { 0 };
 	const struct view_attachment *open, *listed;
 
-	if (load_view(w, &w->client, &view) &&
-	    (open = container_view_find_list_bypass(&view, &listed)))
-		text_append(w->cause, sizeof(w->cause), "; ",
-			    "%s can bypass the list through %s, which enforces none",
-			    w->client.name, open->label);
+	if (load_view(w, &w->client, &view)) {
+		open = container_view_find_list_bypass(&view, &listed);
+		if (open)
+			text_append(w->cause, sizeof(w->cause), "; ",
+				    "%s can bypass the list through %s, which enforces none",
+				    w->client.name, open->label);
+	}
 }

@@ -67,8 +67,9 @@ static bool blame_missing_default_route(struct why *w)
 							 : why_get_container_engine(w, &w->client);
 
 	/* A Docker container's default route is in no result, so no repair restores it. */
-	return strcmp(engine, "docker") == 0 ? why_blame(w, CAUSE_OWN_NO_DEFAULT_ROUTE, engine)
-					     : why_blame(w, CAUSE_NO_DEFAULT_ROUTE, caution);
+	if (strcmp(engine, "docker") == 0)
+		return why_blame(w, CAUSE_OWN_NO_DEFAULT_ROUTE, engine);
+	return why_blame(w, CAUSE_NO_DEFAULT_ROUTE, caution);
 }
 
 static bool diagnose_probe_send_error(struct why *w)
@@ -109,13 +110,15 @@ static bool diagnose_probe_send_error(struct why *w)
 		return why_blame(w, CAUSE_CONFIG_NO_DEFAULT_ROUTE, ip_family_name(w->ip.family),
 				 routeless_network, w->ip.family == AF_INET ? "0.0.0.0/0" : "::/0");
 	engine = is_attached ? "heddle" : why_get_container_engine(w, &w->client);
-	if (strcmp(engine, "heddle") != 0)
-		return w->ip.family == AF_INET ? why_blame(w, CAUSE_OWN_NO_DEFAULT_ROUTE, engine)
-					       : why_blame(w, CAUSE_NO_ROUTE6);
+	if (strcmp(engine, "heddle") != 0) {
+		if (w->ip.family == AF_INET)
+			return why_blame(w, CAUSE_OWN_NO_DEFAULT_ROUTE, engine);
+		return why_blame(w, CAUSE_NO_ROUTE6);
+	}
 
-	return is_attached && !has_family
-		       ? why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->ip.family))
-		       : blame_missing_default_route(w);
+	if (is_attached && !has_family)
+		return why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->ip.family));
+	return blame_missing_default_route(w);
 }
 
 /* ---- no reply -------------------------------------------------------------- */
@@ -230,9 +233,10 @@ static bool diagnose_client_vpn(struct why *w)
 	size_t cursor = 0;
 
 	/* Without an attachment the interface may be that of slirp4netns or pasta. */
-	if (!w->client.is_container ||
-	    !(ep = next_container_attachment(w, w->client.name, &cursor)) ||
-	    !find_client_egress_link(w, &link) || link.flags & IFF_LOOPBACK)
+	if (!w->client.is_container)
+		return false;
+	ep = next_container_attachment(w, w->client.name, &cursor);
+	if (!ep || !find_client_egress_link(w, &link) || link.flags & IFF_LOOPBACK)
 		return false;
 	for (; ep; ep = next_container_attachment(w, w->client.name, &cursor))
 		if (strcmp(inventory_get_ifname(ep), link.name) == 0)
@@ -317,8 +321,9 @@ static enum host_trial send_probe_from_host(const struct why *w, struct packet *
 	    w->hide_rules || why_send_probe(ret, NULL) < 0 || !*ret->oifname || ret->drop.found)
 		return HOST_NOT_TRIED;
 
-	return ret->reply == PACKET_ACCEPTED || ret->reply == PACKET_REFUSED ? HOST_GETS_REPLY
-									     : HOST_NO_REPLY;
+	if (ret->reply == PACKET_ACCEPTED || ret->reply == PACKET_REFUSED)
+		return HOST_GETS_REPLY;
+	return HOST_NO_REPLY;
 }
 
 /* Whether the probe's target is another machine, to which this host has routed it. */

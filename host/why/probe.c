@@ -365,7 +365,9 @@ static int open_probe_sockets(void *data, struct err *e)
 				 getsockname(run->port_fd, (struct sockaddr *)&addr, &len) < 0))) {
 		p->reply = PACKET_UNSENT;
 		p->send_errno = errno;
-		return errno == EADDRINUSE ? 1 : err_sys(e, errno, "hold a port");
+		if (errno != EADDRINUSE)
+			return err_sys(e, errno, "hold a port");
+		return 1;
 	}
 	run->traced.sport = p->fixed_sport ? htons(p->fixed_sport)
 					   : ((struct sockaddr_in *)&addr)->sin_port;
@@ -482,11 +484,14 @@ static void read_probe_sockets(struct probe_session *run, const struct pollfd *f
 	uint8_t buf[16384];
 	ssize_t n;
 
-	for (run->current_ns = 0; run->current_ns < p->n_namespaces; run->current_ns++)
-		if (fds[run->current_ns].revents & POLLIN &&
-		    (n = mnl_socket_recvfrom(run->watches[run->current_ns].events, buf,
-					     sizeof(buf))) > 0)
-			(void)mnl_cb_run(buf, (size_t)n, 0, 0, handle_trace_event, run);
+	for (run->current_ns = 0; run->current_ns < p->n_namespaces; run->current_ns++) {
+		if (fds[run->current_ns].revents & POLLIN) {
+			n = mnl_socket_recvfrom(run->watches[run->current_ns].events, buf,
+						sizeof(buf));
+			if (n > 0)
+				(void)mnl_cb_run(buf, (size_t)n, 0, 0, handle_trace_event, run);
+		}
+	}
 	if (p->reply == PACKET_SILENT && fds[p->n_namespaces].revents & POLLIN)
 		receive_probe_reply(run);
 	if (p->reply == PACKET_SILENT && fds[p->n_namespaces + 1].revents & POLLIN)
@@ -628,7 +633,9 @@ static int create_anonymous_netns(void *data, struct err *e)
 		return err_sys(e, errno, "make a network namespace");
 	*(int *)data = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
 
-	return *(int *)data < 0 ? err_sys(e, errno, "open a network namespace") : 0;
+	if (*(int *)data < 0)
+		return err_sys(e, errno, "open a network namespace");
+	return 0;
 }
 
 struct ip_addr simulated_host_ip(uint8_t family)
@@ -714,9 +721,12 @@ static int route_to_simulated_host(struct nl *host_nl, const struct ip_addr *ip,
 							.scope = -1 });
 		return nl_commit(host_nl, e);
 	}
-	if (!in_ifindex && (why_find_source_address(ip, 9, &host_ip, NULL) < 0 ||
-			    (in_ifindex = route_lookup_oif(host_nl, &host_ip, ip, NULL)) <= 0))
-		return err_msg(e, ENETUNREACH, "this host has no route to %s", cause_arg_ip(ip));
+	if (!in_ifindex) {
+		if (why_find_source_address(ip, 9, &host_ip, NULL) < 0 ||
+		    (in_ifindex = route_lookup_oif(host_nl, &host_ip, ip, NULL)) <= 0)
+			return err_msg(e, ENETUNREACH, "this host has no route to %s",
+				       cause_arg_ip(ip));
+	}
 	/* Without the tc modules, the packets appear to arrive on the veth instead. */
 	tc_put_ingress(host_nl, link->index);
 	tc_put_ingress_redirect(host_nl, link->index, in_ifindex);
@@ -735,9 +745,16 @@ int simulated_host_create(struct why *w, const struct ip_addr *ip, struct err *e
 	AUTO_FD int netns = -1;
 	int r = netns_run_inside(w->host_netns, create_anonymous_netns, &netns, e);
 
-	if (r < 0 || (r = nl_open(NETLINK_ROUTE, &host_nl, e)) < 0 ||
-	    (r = netns_nl_open(netns, NETLINK_ROUTE, &simulated_nl, e)) < 0 ||
-	    (r = link_random_macs(mac, peer_mac, e)) < 0)
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_ROUTE, &host_nl, e);
+	if (r < 0)
+		return r;
+	r = netns_nl_open(netns, NETLINK_ROUTE, &simulated_nl, e);
+	if (r < 0)
+		return r;
+	r = link_random_macs(mac, peer_mac, e);
+	if (r < 0)
 		return r;
 	/* The previous veth may still exist. */
 	snprintf(name, sizeof(name), "why%d-%u", getpid(), number++ % 100);
@@ -746,18 +763,25 @@ int simulated_host_create(struct why *w, const struct ip_addr *ip, struct err *e
 						    .peer_netns = netns,
 						    .mac = mac,
 						    .peer_mac = peer_mac });
-	if ((r = nl_commit(host_nl, e)) < 0 || (r = link_get(host_nl, name, &link, e)) < 0)
+	r = nl_commit(host_nl, e);
+	if (r < 0)
+		return r;
+	r = link_get(host_nl, name, &link, e);
+	if (r < 0)
 		return r;
 	w->outside.veth_index = link.index;
 	w->outside.netns = MOVE_FD(netns);
 	/* A veth drops packets until both ends are up. */
-	if ((r = configure_simulated_host(simulated_nl, ip,
-					  w->outside.bypasses_host ? w->outside.target_mac
-								   : link.mac,
-					  &peer, e)) < 0 ||
-	    (r = route_to_simulated_host(host_nl, ip, &link, &peer, w->outside.in_ifindex, e)) <
-		    0 ||
-	    (r = link_wait_up(host_nl, link.index, e)) < 0)
+	r = configure_simulated_host(simulated_nl, ip,
+				     w->outside.bypasses_host ? w->outside.target_mac : link.mac,
+				     &peer, e);
+	if (r < 0)
+		return r;
+	r = route_to_simulated_host(host_nl, ip, &link, &peer, w->outside.in_ifindex, e);
+	if (r < 0)
+		return r;
+	r = link_wait_up(host_nl, link.index, e);
+	if (r < 0)
 		return r;
 
 	return link_wait_up(simulated_nl, peer.index, e);

@@ -43,9 +43,11 @@ static int init_container_probe(const struct host_paths *env, const struct store
 	if (ret->host_netns >= 0)
 		ret->client.netns = netns_open(from->netns, e);
 
-	return ret->host_netns < 0     ? ret->host_netns
-	       : ret->client.netns < 0 ? ret->client.netns
-				       : 0;
+	if (ret->host_netns < 0)
+		return ret->host_netns;
+	if (ret->client.netns < 0)
+		return ret->client.netns;
+	return 0;
 }
 
 int why_probe_egress(const struct host_paths *env, const struct store *store,
@@ -65,9 +67,11 @@ int why_probe_egress(const struct host_paths *env, const struct store *store,
 	ret->proto = to->protocol;
 	ret->keep_on_host = true;
 	/* Without a default route, a simulated external host provides one. */
-	if (why_find_source_address(&ret->ip, TRIAL_PORT, &host_ip, NULL) < 0 &&
-	    (r = simulated_host_create(ret, &ret->ip, e)) < 0)
-		return r;
+	if (why_find_source_address(&ret->ip, TRIAL_PORT, &host_ip, NULL) < 0) {
+		r = simulated_host_create(ret, &ret->ip, e);
+		if (r < 0)
+			return r;
+	}
 	(void)(diagnose_client_links(ret) || diagnose_with_probe(ret));
 
 	return 0;
@@ -85,7 +89,10 @@ int why_probe_udp(const struct host_paths *env, const struct store *store,
 	ret->ip = ret->dnat_ip = *to;
 	ret->port = ret->dnat_port = port;
 	ret->proto = IPPROTO_UDP;
-	ret->server.netns = netns ? netns_open(netns, e) : netns_open_self(e);
+	if (netns)
+		ret->server.netns = netns_open(netns, e);
+	else
+		ret->server.netns = netns_open_self(e);
 	if (ret->server.netns < 0)
 		return ret->server.netns;
 	ret->server.is_container = netns != NULL;
@@ -147,7 +154,10 @@ int why_probe_user_connection(const struct host_paths *env, const struct store *
 	snprintf(ret->server.name, sizeof(ret->server.name), "%.127s",
 		 to ? to->name : saved_query.target_host);
 	ret->server.is_container = to;
-	ret->server.netns = to ? netns_open(to->netns, NULL) : -1;
+	if (to)
+		ret->server.netns = netns_open(to->netns, NULL);
+	else
+		ret->server.netns = -1;
 	if (!diagnose_client_links(ret) && !diagnose_target_listener(ret) &&
 	    !diagnose_with_probe(ret))
 		ret->outcome = WHY_UNKNOWN;

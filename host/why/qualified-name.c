@@ -57,9 +57,9 @@ int qualified_name_query_server(int netns, const char *name)
 	(void)ip_parse(HOST_NAMES_ADDRESS, &server);
 	code = why_query_dns_port(netns, &server, HOST_NAMES_PORT, name, AF_INET);
 
-	return code == DNS_NXDOMAIN
-		       ? why_query_dns_port(netns, &server, HOST_NAMES_PORT, name, AF_INET6)
-		       : code;
+	if (code != DNS_NXDOMAIN)
+		return code;
+	return why_query_dns_port(netns, &server, HOST_NAMES_PORT, name, AF_INET6);
 }
 
 static bool explain_on_host(struct why *w, const char *name, const struct network *net)

@@ -117,9 +117,11 @@ static int open_client_container_netns(struct why *w, struct err *e)
 	    (why_open_netns(&w->client, found.netns.path) || why_open_netns(&w->client, ep->netns)))
 		return 0;
 	/* The inventory knows why a container does not run, and also its host name and aliases. */
-	if (!found.is_namespace &&
-	    (r = why_open_client_container(w, is_found ? found.id : NULL, e)) != -ENOENT)
-		return r;
+	if (!found.is_namespace) {
+		r = why_open_client_container(w, is_found ? found.id : NULL, e);
+		if (r != -ENOENT)
+			return r;
+	}
 	if (is_found && why_open_netns(&w->client, found.netns.path)) {
 		if (found.attachments.count > 0)
 			snprintf(w->client.name, sizeof(w->client.name), "%s",
@@ -165,7 +167,9 @@ static int open_query_client(struct why *w, struct err *e)
 	w->outside.ip = is_ip ? ip : (struct ip_addr){ 0 };
 	w->outside.is_guessed = !is_ip;
 
-	return w->from_outside ? 0 : open_client_container_netns(w, e);
+	if (w->from_outside)
+		return 0;
+	return open_client_container_netns(w, e);
 }
 
 /* Whether our user namespace owns @netns. It does not for a rootless engine with slirp4netns. */
@@ -194,11 +198,11 @@ static const char *choose_default_client(const struct why *w)
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct ip_addr ip;
 
-	return !*w->target_host || (ip_parse(w->target_host, &ip) == 0 && !ip_is_loopback(&ip) &&
-				    nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-				    route_is_local_address(nl, &ip, NULL) > 0)
-		       ? "outside"
-		       : "host";
+	if (!*w->target_host ||
+	    (ip_parse(w->target_host, &ip) == 0 && !ip_is_loopback(&ip) &&
+	     nl_open(NETLINK_ROUTE, &nl, NULL) == 0 && route_is_local_address(nl, &ip, NULL) > 0))
+		return "outside";
+	return "host";
 }
 
 int why_parse_query(struct why *w, struct err *e)
@@ -209,8 +213,14 @@ int why_parse_query(struct why *w, struct err *e)
 	w->host_netns = netns_open_self(e);
 	if (w->host_netns < 0)
 		return w->host_netns;
-	if ((r = why_parse_target(w, e)) < 0 || (r = store_load(w->env, NULL, &w->store, e)) < 0 ||
-	    (r = inventory_load_attachments(w->env, &w->store, &w->inventory, e)) < 0)
+	r = why_parse_target(w, e);
+	if (r < 0)
+		return r;
+	r = store_load(w->env, NULL, &w->store, e);
+	if (r < 0)
+		return r;
+	r = inventory_load_attachments(w->env, &w->store, &w->inventory, e);
+	if (r < 0)
 		return r;
 	if (!w->client_arg)
 		w->client_arg = choose_default_client(w);

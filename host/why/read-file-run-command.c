@@ -23,7 +23,7 @@ char *why_run_command(const char *const argv[])
 {
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 
-	return subprocess_run(argv, "", &result, NULL) == 0 && result.status == 0
-		       ? MOVE_PTR(result.output)
-		       : NULL;
+	if (subprocess_run(argv, "", &result, NULL) == 0 && result.status == 0)
+		return MOVE_PTR(result.output);
+	return NULL;
 }

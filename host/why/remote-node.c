@@ -629,8 +629,9 @@ static bool diagnose_unassigned_address(struct why *w, const struct tunnel_host 
 		return diagnose_dead_node(w, dead_node);
 	ip = cause_arg_ip(&w->dnat_ip);
 
-	return *dead_node ? why_blame(w, CAUSE_NODE_DEAD, ip, dead_node, host->network)
-			  : why_blame(w, CAUSE_NOT_ON_NETWORK, host->network, ip);
+	if (*dead_node)
+		return why_blame(w, CAUSE_NODE_DEAD, ip, dead_node, host->network);
+	return why_blame(w, CAUSE_NOT_ON_NETWORK, host->network, ip);
 }
 
 bool diagnose_remote_target(struct why *w, unsigned int bytes)
@@ -640,10 +641,11 @@ bool diagnose_remote_target(struct why *w, unsigned int bytes)
 	AUTO_JSON json_t *report = NULL;
 	struct why path;
 
-	if (!find_target_node(w, &host))
-		return host.is_netd_down
-			       ? !w->hide_rules && explain_loss_without_netd(w, &host)
-			       : host.is_address_unused && diagnose_unassigned_address(w, &host);
+	if (!find_target_node(w, &host)) {
+		if (host.is_netd_down)
+			return !w->hide_rules && explain_loss_without_netd(w, &host);
+		return host.is_address_unused && diagnose_unassigned_address(w, &host);
+	}
 	if (bytes == 0 && !w->packet.is_tunneled && is_fdb_entry_missing(w, &host))
 		return why_blame(w, CAUSE_TUNNEL_ENTRY, host.node, cause_arg_ip(&host.ip));
 	if (diagnose_path_to_node(w, host.node, true, &path))
@@ -664,6 +666,7 @@ bool diagnose_remote_target(struct why *w, unsigned int bytes)
 	json_decref(watch.request);
 	json_decref(watch.response);
 
-	return report ? diagnose_remote_trace(w, &host, report)
-		      : diagnose_unresponsive_node(w, &host);
+	if (report)
+		return diagnose_remote_trace(w, &host, report);
+	return diagnose_unresponsive_node(w, &host);
 }

@@ -84,9 +84,9 @@ bool diagnose_missing_host_route(struct why *w)
 {
 	struct link link;
 
-	return find_link_on_target_subnet(w, true, &link)
-		       ? why_blame(w, CAUSE_UPLINK_DOWN, link.name)
-		       : diagnose_accept_ra(w) || why_blame(w, CAUSE_HOST_WITHOUT_ROUTE);
+	if (find_link_on_target_subnet(w, true, &link))
+		return why_blame(w, CAUSE_UPLINK_DOWN, link.name);
+	return diagnose_accept_ra(w) || why_blame(w, CAUSE_HOST_WITHOUT_ROUTE);
 }
 
 bool diagnose_wrong_egress(struct why *w)
@@ -145,13 +145,13 @@ bool diagnose_forwarding_route(struct why *w)
 		return diagnose_ipsec_block(w);
 
 	/* A prohibit, unreachable or blackhole route, or a routing rule of that type. */
-	return route_find_connected_link(nl, &w->ip, NULL) > 0
-		       ? why_blame(w, CAUSE_RULE_OF_ROUTES, cause_arg_ip(&p->src), option)
-		       : why_blame(w, CAUSE_HOST_ROUTE_SAYS_NO,
-				   r == -EACCES		? "prohibit"
-				   : r == -EHOSTUNREACH ? "unreachable"
-							: "blackhole",
-				   option);
+	if (route_find_connected_link(nl, &w->ip, NULL) > 0)
+		return why_blame(w, CAUSE_RULE_OF_ROUTES, cause_arg_ip(&p->src), option);
+	return why_blame(w, CAUSE_HOST_ROUTE_SAYS_NO,
+			 r == -EACCES	      ? "prohibit"
+			 : r == -EHOSTUNREACH ? "unreachable"
+					      : "blackhole",
+			 option);
 }
 
 /* ---- routes to the target's network ---------------------------------------------------------------------- */
@@ -283,8 +283,10 @@ bool diagnose_diverted_source(struct why *w)
 
 	if (!subnet || strcmp(w->packet.drop.chain, "allow_prerouting") != 0 ||
 	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    link_get(nl, network_gateway_ifname(net, buf), &bridge, NULL) < 0 ||
-	    (index = route_lookup_oif(nl, NULL, source, NULL)) == bridge.index)
+	    link_get(nl, network_gateway_ifname(net, buf), &bridge, NULL) < 0)
+		return false;
+	index = route_lookup_oif(nl, NULL, source, NULL);
+	if (index == bridge.index)
 		return false;
 	if (index > 0)
 		(void)if_indextoname((unsigned int)index, other);
@@ -380,8 +382,10 @@ bool find_uplink_address(uint8_t family, struct ip_addr *ret)
 	AUTO(nl_closep) struct nl *nl = NULL;
 	int actual_oif;
 
-	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    (actual_oif = route_lookup_oif(nl, NULL, &outside_ip, NULL)) <= 0)
+	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
+		return false;
+	actual_oif = route_lookup_oif(nl, NULL, &outside_ip, NULL);
+	if (actual_oif <= 0)
 		return false;
 	(void)route_each_on_link(nl, actual_oif, keep_main_default_route, &uplink, NULL);
 	if (uplink.index || route_each(nl, family, keep_main_default_route, &uplink, NULL) < 0 ||

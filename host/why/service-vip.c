@@ -177,8 +177,13 @@ bool diagnose_service_vip(struct why *w)
 
 	w->dnat_ip = w->ip;
 	w->dnat_port = w->port;
-	if (!list || !(service = find_service_by_vip_or_port(w, list)) ||
-	    !(details = query_netd_for_service(w, json_text(service, "name"))))
+	if (!list)
+		return false;
+	service = find_service_by_vip_or_port(w, list);
+	if (!service)
+		return false;
+	details = query_netd_for_service(w, json_text(service, "name"));
+	if (!details)
 		return false;
 	if (!w->port)
 		w->port = w->dnat_port = (uint16_t)json_integer_value(
@@ -213,6 +218,9 @@ void why_select_service_task(struct why *w)
 	if (!ep)
 		return;
 	snprintf(w->server.name, sizeof(w->server.name), "%s", ep->name);
-	w->server.netns = ep->netns ? netns_open(ep->netns, NULL) : -1;
+	if (ep->netns)
+		w->server.netns = netns_open(ep->netns, NULL);
+	else
+		w->server.netns = -1;
 	w->server.is_container = true;
 }

@@ -57,10 +57,12 @@ bool diagnose_target_address(struct why *w)
 		       why_blame(w, CAUSE_LO_DOWN);
 	}
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-	    (ip_is_loopback(&w->ip) || route_is_local_address(nl, &w->ip, NULL) > 0))
-		return !w->port ? why_blame(w, CAUSE_NO_PORT)
-				: diagnose_lan_overlap(w, &w->ip) || diagnose_macvlan_to_host(w) ||
-					  diagnose_host_port(w) || diagnose_macvlan_to_port(w);
+	    (ip_is_loopback(&w->ip) || route_is_local_address(nl, &w->ip, NULL) > 0)) {
+		if (!w->port)
+			return why_blame(w, CAUSE_NO_PORT);
+		return diagnose_lan_overlap(w, &w->ip) || diagnose_macvlan_to_host(w) ||
+		       diagnose_host_port(w) || diagnose_macvlan_to_port(w);
+	}
 	if (find_container_by_ip(w, &w->ip, &w->server))
 		return diagnose_spare_address(w) || diagnose_host_to_macvlan(w);
 	snprintf(w->server.name, sizeof(w->server.name), "%.127s", w->target_host);

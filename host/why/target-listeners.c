@@ -75,7 +75,9 @@ int why_find_listeners(int netns, uint8_t proto, uint16_t port, const struct ip_
 
 	*ret = (struct port_listeners){ .has_match = false };
 
-	return r < 0 ? r : sock_diag_each_listener(nl, proto, match_listening_socket, &s, e);
+	if (r < 0)
+		return r;
+	return sock_diag_each_listener(nl, proto, match_listening_socket, &s, e);
 }
 
 /*
@@ -157,11 +159,13 @@ static bool diagnose_stale_address(struct why *w)
 
 		if (ep->state == INVENTORY_ALIVE && ep->netns &&
 		    strcmp(ep->network, server->network) == 0 &&
-		    strcmp(ep->name, w->client.name) != 0 &&
-		    (fd = netns_open(ep->netns, NULL)) >= 0 &&
-		    why_find_listeners(fd, w->proto, w->port, &literal_ip, &p, NULL) == 0 &&
-		    p.has_match)
-			return why_blame(w, CAUSE_NEXT_DOOR, ep->name);
+		    strcmp(ep->name, w->client.name) != 0) {
+			fd = netns_open(ep->netns, NULL);
+			if (fd >= 0 &&
+			    why_find_listeners(fd, w->proto, w->port, &literal_ip, &p, NULL) == 0 &&
+			    p.has_match)
+				return why_blame(w, CAUSE_NEXT_DOOR, ep->name);
+		}
 	}
 
 	return false;
@@ -171,9 +175,9 @@ static bool explain_paused_container(struct why *w)
 {
 	const struct inventory_container *c = inventory_get_container(w, w->server.name);
 
-	return c && strcmp(c->status, "paused") == 0
-		       ? why_blame(w, CAUSE_PAUSED_BY_ENGINE, c->engine)
-		       : why_blame(w, CAUSE_PAUSED);
+	if (c && strcmp(c->status, "paused") == 0)
+		return why_blame(w, CAUSE_PAUSED_BY_ENGINE, c->engine);
+	return why_blame(w, CAUSE_PAUSED);
 }
 
 const struct inventory_container *find_listening_container(const struct why *w)
@@ -184,8 +188,10 @@ const struct inventory_container *find_listening_container(const struct why *w)
 	size_t cursor = 0;
 
 	while ((c = inventory_next_container(w, &cursor))) {
-		AUTO_FD int netns = c->is_running && *c->netns ? netns_open(c->netns, NULL) : -1;
+		AUTO_FD int netns = -1;
 
+		if (c->is_running && *c->netns)
+			netns = netns_open(c->netns, NULL);
 		if (netns < 0 || inventory_get_netns_owner(w, c) != c || c == client ||
 		    netns_same(netns, w->host_netns) ||
 		    (w->client.is_container && !inventory_find_shared_network(client, c)) ||
@@ -310,11 +316,12 @@ bool diagnose_target_listener(struct why *w)
 	    why_find_listeners(w->server.netns, w->proto, w->dnat_port, &w->dnat_ip, &p, NULL) < 0)
 		return false;
 	w->has_listener = p.has_match;
-	if (p.has_match)
-		return w->server.is_container && is_container_paused(w->server.netns)
-			       ? explain_paused_container(w)
-			       : p.is_queue_full && why_blame(w, CAUSE_QUEUE_FULL,
-							      cause_arg_int(w->dnat_port));
+	if (p.has_match) {
+		if (w->server.is_container && is_container_paused(w->server.netns))
+			return explain_paused_container(w);
+		return p.is_queue_full &&
+		       why_blame(w, CAUSE_QUEUE_FULL, cause_arg_int(w->dnat_port));
+	}
 	if (w->server.is_container && why_is_sandbox(w, w->server.name))
 		return diagnose_sandbox_target(w);
 	/* A container may forward the port without a socket, as a node of kind does. */

@@ -34,8 +34,11 @@ static int tcp_connect_and_await_close(void *data, struct err *)
 	ssize_t n;
 
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) < 0 ||
-	    connect(fd, (struct sockaddr *)&to, len) < 0)
-		return errno == ECONNRESET ? 1 : errno == EINPROGRESS ? -ETIMEDOUT : -errno;
+	    connect(fd, (struct sockaddr *)&to, len) < 0) {
+		if (errno == ECONNRESET)
+			return 1;
+		return errno == EINPROGRESS ? -ETIMEDOUT : -errno;
+	}
 	if (poll(&wait, 1, CLOSE_MS) <= 0)
 		return 0;
 	n = recv(fd, h->banner, sizeof(h->banner) - 1, MSG_DONTWAIT);

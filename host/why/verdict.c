@@ -72,8 +72,9 @@ char *cause_format_message(enum cause cause, bool fix, const struct why *w,
 {
 	enum fix_kind kind = causes[cause].kind;
 
-	return fix ? cause_format_fix(cause, w, args, &kind)
-		   : cause_expand_text(causes[cause].message, false, w, args);
+	if (fix)
+		return cause_format_fix(cause, w, args, &kind);
+	return cause_expand_text(causes[cause].message, false, w, args);
 }
 
 bool why_set_cause(struct why *w, enum cause cause, enum fix_kind kind, const char *const args[])
@@ -85,10 +86,14 @@ bool why_set_cause(struct why *w, enum cause cause, enum fix_kind kind, const ch
 	if (causes[cause].check)
 		w->doctor_check = causes[cause].check;
 	snprintf(w->cause, sizeof(w->cause), "%s", sentence);
-	if (fix_kind_is_repair(kind) && (other = find_unrepairable_container(w))) {
-		free(fix);
-		fix = fix_format("Restart {1} with its engine: " ORIGIN_OTHER_REASON ".", other);
-		kind = FIX_ADVICE;
+	if (fix_kind_is_repair(kind)) {
+		other = find_unrepairable_container(w);
+		if (other) {
+			free(fix);
+			fix = fix_format("Restart {1} with its engine: " ORIGIN_OTHER_REASON ".",
+					 other);
+			kind = FIX_ADVICE;
+		}
 	}
 	/* A truncated command would do something else. */
 	safe = fix_get_safe_text(strlen(fix) < sizeof(w->fix) ? fix : FIX_UNSAFE_VALUE);
@@ -169,10 +174,14 @@ json_t *verdict_to_json(const struct why *w)
 int verdict_print(json_t *answer, bool json)
 {
 	const char *result = json_text(answer, "result"), *fix = verdict_get_fix(answer);
-	const int status = strcmp(result, result_names[WHY_CONNECTS]) == 0 ? EXIT_SUCCESS
-			   : strcmp(result, result_names[WHY_FAULT]) == 0  ? EXIT_FAILURE
-									   : WHY_STATUS_UNKNOWN;
+	int status;
 
+	if (strcmp(result, result_names[WHY_CONNECTS]) == 0)
+		status = EXIT_SUCCESS;
+	else if (strcmp(result, result_names[WHY_FAULT]) == 0)
+		status = EXIT_FAILURE;
+	else
+		status = WHY_STATUS_UNKNOWN;
 	if (json) {
 		(void)json_object_del(answer, "sentence");
 		verdict_set_fix(answer, fix);

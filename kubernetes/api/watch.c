@@ -383,12 +383,15 @@ static void on_api_list_response(void *ctx, const struct api_response *response)
 	struct reflector *reflector = ctx;
 	AUTO_JSON json_t *answer = NULL;
 	struct err e = { 0 };
-	int r = response->status == 200 ? finish_api_list_page(reflector, &e)
-					: api_parse_response(reflector->api, response, &answer, &e);
+	int r;
 	const char *key;
 	json_t *version;
 	void *next;
 
+	if (response->status == 200)
+		r = finish_api_list_page(reflector, &e);
+	else
+		r = api_parse_response(reflector->api, response, &answer, &e);
 	if (r < 0) {
 		/*
 		 * Only a continue token that is still valid resumes the same snapshot.  Any other

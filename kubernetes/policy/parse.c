@@ -95,8 +95,10 @@ static int parse_policy_port(const struct jnode *n, struct rule_ports *p, struct
 static int parse_rule_ports(const struct jnode *rule, struct rule_ports *p, struct err *e)
 {
 	struct jnode n = { 0 };
-	int r = jn_get(rule, "ports", &n) ? jn_array(&n, e) : 0;
+	int r = 0;
 
+	if (jn_get(rule, "ports", &n))
+		r = jn_array(&n, e);
 	p->any = jn_count(&n) == 0;
 	p->ranges = xcalloc(jn_count(&n), sizeof(*p->ranges));
 	p->named = xcalloc(jn_count(&n), sizeof(*p->named));

@@ -66,8 +66,9 @@ enum policy_effect policy_get_effect_on_pod(const struct network_policy *np,
 	if (pod->facts.unreadable && np->pods.n_terms > 0)
 		return POLICY_ISOLATES;
 
-	return label_selector_matches(&np->pods, pod->facts.labels) ? POLICY_APPLIES
-								    : POLICY_IGNORES;
+	if (label_selector_matches(&np->pods, pod->facts.labels))
+		return POLICY_APPLIES;
+	return POLICY_IGNORES;
 }
 
 /* Return: a hash of a policy's allow rules. It is cached, since each pod needs it. */

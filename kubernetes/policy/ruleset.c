@@ -262,15 +262,21 @@ int policy_nft_diff_with_kernel(struct policy *p, struct nl *nl, struct err *e)
 	for (size_t i = 0; i < ARRAY_SIZE(rulesets); i++) {
 		int installed = ruleset_is_installed(nl, &rulesets[i], e);
 
-		if (installed == 0)
-			installed = ruleset_rebuild(nl, &rulesets[i], e) ?: (differences++, 0);
+		if (installed == 0) {
+			installed = ruleset_rebuild(nl, &rulesets[i], e);
+			if (!installed)
+				installed = differences++, 0;
+		}
 		if (installed < 0)
 			return installed;
 	}
 	for (int i = 0; i < DUMP_TRIES && r == -EINTR; i++)
 		r = dump_policy_tables(p, nl, e);
-	if (r < 0)
-		return r == -EINTR ? nft_report_busy(e) : r;
+	if (r < 0) {
+		if (r == -EINTR)
+			return nft_report_busy(e);
+		return r;
+	}
 
 	/* A chain with the wrong number of rules is rewritten. */
 	for (struct policy_chain *c = p->chain_list; c; c = c->next) {
@@ -278,7 +284,10 @@ int policy_nft_diff_with_kernel(struct policy *p, struct nl *nl, struct err *e)
 			continue;
 		if (!c->was_written)
 			c->n_written = c->n_prepared;
-		r = c->installed ? check_chain_rule_count(c, nl, e) : 0;
+		if (c->installed)
+			r = check_chain_rule_count(c, nl, e);
+		else
+			r = 0;
 		if (r < 0)
 			return r;
 		c->installed = r > 0;
@@ -475,8 +484,11 @@ static int find_pod_bridge(const struct policy_iface *iface, struct nl *nl, stru
 	struct link port;
 	int r;
 
-	if (!*iface->port)
-		return ip_is_set(ip) ? route_find_connected_link(nl, ip, e) : 0;
+	if (!*iface->port) {
+		if (!ip_is_set(ip))
+			return 0;
+		return route_find_connected_link(nl, ip, e);
+	}
 	r = link_find(nl, iface->port, &port, e);
 
 	return r > 0 ? port.master : r;
@@ -509,9 +521,12 @@ int policy_enable_br_netfilter(struct policy *p, struct nl *nl, struct err *e)
 			continue;
 		for (const struct policy_iface *iface = pod->ifaces; iface; iface = iface->next) {
 			int index = find_pod_bridge(iface, nl, e);
-			int r = index > 0 && index != last ? enable_br_netfilter(nl, index, e)
-							   : index;
+			int r;
 
+			if (index > 0 && index != last)
+				r = enable_br_netfilter(nl, index, e);
+			else
+				r = index;
 			if (r < 0)
 				return r;
 			last = index > 0 ? index : last;

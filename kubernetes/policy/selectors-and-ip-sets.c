@@ -350,7 +350,9 @@ size_t port_ranges_merge(struct port_range *list, size_t n)
 
 static const char *protocol_name(uint8_t proto)
 {
-	return proto == IPPROTO_TCP ? "tcp" : proto == IPPROTO_UDP ? "udp" : "sctp";
+	if (proto == IPPROTO_TCP)
+		return "tcp";
+	return proto == IPPROTO_UDP ? "udp" : "sctp";
 }
 
 static const char *describe_label_selector(const struct selector *s)
@@ -416,7 +418,9 @@ struct policy_set *policy_sets_next(const struct policy_sets *all, size_t *i)
 	while (*i < all->count && !all->list[*i])
 		(*i)++;
 
-	return *i < all->count ? all->list[(*i)++] : NULL;
+	if (*i < all->count)
+		return all->list[(*i)++];
+	return NULL;
 }
 
 static struct policy_set *find_policy_set_by_name(const struct policy_sets *all, const char *name)
@@ -575,8 +579,9 @@ struct policy_set *policy_sets_find_by_map(const struct policy_sets *all, uint32
 
 const struct nft_set *policy_sets_get_nft_set(const struct policy_sets *all, uint32_t map)
 {
-	return map >= POLICY_SETS ? &policy_sets_find_by_map(all, map)->nft[map % 2]
-				  : policy_maps[map];
+	if (map < POLICY_SETS)
+		return policy_maps[map];
+	return &policy_sets_find_by_map(all, map)->nft[map % 2];
 }
 
 /* ---- elements -------------------------------------------------------------------------------- */

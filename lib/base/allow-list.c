@@ -49,9 +49,9 @@ static const char *parse_cidr(const char *text, struct allow_entry *ret)
 	else if (ip_net_parse(text, &ret->cidr) < 0)
 		return "not an IP address or a CIDR";
 
-	return ip_net_has_host_bits(&ret->cidr)
-		       ? "the CIDR has host bits set: write the subnet's address"
-		       : NULL;
+	if (ip_net_has_host_bits(&ret->cidr))
+		return "the CIDR has host bits set: write the subnet's address";
+	return NULL;
 }
 
 static const char *parse_interface(const char *text, struct allow_entry *ret)
@@ -85,9 +85,11 @@ static const char *parse_name(const char *text, struct allow_entry *ret)
 		len = strspn(label, LOWER_CASE DIGITS "-_");
 		if (len == 0 || len > LABEL_MAX || (label[len] && label[len] != '.'))
 			return bad;
-		if (!label[len])
-			return isdigit((unsigned char)*label) ? "not an IP address or a CIDR"
-							      : NULL;
+		if (!label[len]) {
+			if (isdigit((unsigned char)*label))
+				return "not an IP address or a CIDR";
+			return NULL;
+		}
 	}
 }
 
@@ -560,7 +562,9 @@ static int add_json_rule(struct allow_list *list, const json_t *rules, size_t i,
 	r = allow_list_add(list, &entry, e);
 	entry.cidr.addr.family = AF_INET6;
 
-	return r < 0 ? r : allow_list_add(list, &entry, e);
+	if (r < 0)
+		return r;
+	return allow_list_add(list, &entry, e);
 }
 
 int allow_list_from_json(const json_t *rules, enum allow_direction direction,

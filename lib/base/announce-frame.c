@@ -82,6 +82,7 @@ _Static_assert(sizeof(struct advert_frame) == ANNOUNCE_FRAME, "ANNOUNCE_FRAME");
 size_t build_announce_frame(const struct ip_addr *ip, const uint8_t mac[6],
 			    uint8_t ret[ANNOUNCE_FRAME])
 {
-	return ip->family == AF_INET ? build_gratuitous_arp(ip, mac, ret)
-				     : build_neighbour_advert(ip, mac, ret);
+	if (ip->family == AF_INET)
+		return build_gratuitous_arp(ip, mac, ret);
+	return build_neighbour_advert(ip, mac, ret);
 }

@@ -54,7 +54,9 @@ static int open_process(void)
 {
 	const int dir = open_named_process(DOCKERD_PIDFILE);
 
-	return dir >= 0 ? dir : open_named_process(DOCKERD_SNAP_PIDFILE);
+	if (dir >= 0)
+		return dir;
+	return open_named_process(DOCKERD_SNAP_PIDFILE);
 }
 
 bool dockerd_process_exists(void)
@@ -69,10 +71,11 @@ int dockerd_process_open(const char *path, int flags)
 	const struct open_how how = { .flags = (unsigned int)(flags | O_CLOEXEC),
 				      .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS };
 	AUTO_FD int process = open_process();
-	AUTO_FD int root = process < 0 ? -1
-				       : openat(process, "root", O_PATH | O_DIRECTORY | O_CLOEXEC);
+	AUTO_FD int root = -1;
 	int fd = -1;
 
+	if (process >= 0)
+		root = openat(process, "root", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	/* EAGAIN: a mount or rename has raced with a ".." of a symlink. */
 	for (int attempt = 0; root >= 0 && attempt < 3; attempt++) {
 		fd = (int)syscall(SYS_openat2, root, path, &how, sizeof(how));
@@ -92,7 +95,10 @@ bool dockerd_process_has_path(const char *path)
 
 	if (access(path, F_OK) == 0)
 		return true;
-	fd = *path ? dockerd_process_open(path, O_PATH) : -1;
+	if (*path)
+		fd = dockerd_process_open(path, O_PATH);
+	else
+		fd = -1;
 
 	return fd >= 0;
 }
@@ -136,7 +142,10 @@ json_t *dockerd_process_get_setting(const char *key)
 		return json_string_nocheck(flag);
 	text = read_and_close(dockerd_process_open(file ?: DOCKERD_CONFIG, O_RDONLY | O_NONBLOCK),
 			      CONFIG_MAX, &size);
-	config = text ? json_load_lenient(text, size, NULL) : NULL;
+	if (text)
+		config = json_load_lenient(text, size, NULL);
+	else
+		config = NULL;
 
 	return json_incref(json_object_get(config, key));
 }

@@ -59,10 +59,13 @@ static void set_error_message(struct err *e, const char *reason, const char *fmt
 	va_copy(ap_copy, ap);
 	n = vsnprintf(text, size, fmt, ap);
 	/* If malloc() fails, the message is simply truncated. */
-	if (n >= 0 && (size_t)n + extra >= size && (full_text = malloc((size_t)n + extra + 1))) {
-		text = full_text;
-		size = (size_t)n + extra + 1;
-		vsnprintf(text, size, fmt, ap_copy);
+	if (n >= 0 && (size_t)n + extra >= size) {
+		full_text = malloc((size_t)n + extra + 1);
+		if (full_text) {
+			text = full_text;
+			size = (size_t)n + extra + 1;
+			vsnprintf(text, size, fmt, ap_copy);
+		}
 	}
 	va_end(ap_copy);
 	len = strlen(text);

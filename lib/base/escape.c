@@ -13,10 +13,30 @@
 static size_t get_utf8_size(const char *text, size_t len)
 {
 	const uint8_t *p = (const uint8_t *)text;
-	const size_t size = *p < 0x80 ? 1 : *p < 0xe0 ? 2 : *p < 0xf0 ? 3 : 4;
-	const uint8_t min = *p == 0xe0 ? 0xa0 : *p == 0xf0 ? 0x90 : 0x80;
-	const uint8_t max = *p == 0xed ? 0x9f : *p == 0xf4 ? 0x8f : 0xbf;
+	size_t size;
+	uint8_t min;
+	uint8_t max;
 
+	if (*p < 0x80)
+		size = 1;
+	else if (*p < 0xe0)
+		size = 2;
+	else if (*p < 0xf0)
+		size = 3;
+	else
+		size = 4;
+	if (*p == 0xe0)
+		min = 0xa0;
+	else if (*p == 0xf0)
+		min = 0x90;
+	else
+		min = 0x80;
+	if (*p == 0xed)
+		max = 0x9f;
+	else if (*p == 0xf4)
+		max = 0x8f;
+	else
+		max = 0xbf;
 	if (size > 1 && (*p < 0xc2 || *p > 0xf4 || size > len || p[1] < min || p[1] > max))
 		return 0;
 	for (size_t i = 2; i < size; i++)
@@ -68,9 +88,11 @@ size_t escape_count_controls(const char *text)
 
 bool escape_is_printable(const char *text)
 {
-	for (size_t len = strlen(text), size; len > 0; text += size, len -= size)
-		if (!(size = get_utf8_size(text, len)) || get_control_code(text, size) >= 0)
+	for (size_t len = strlen(text), size; len > 0; text += size, len -= size) {
+		size = get_utf8_size(text, len);
+		if (!size || get_control_code(text, size) >= 0)
 			return false;
+	}
 
 	return true;
 }
@@ -119,9 +141,11 @@ json_t *escape_to_json_string(const char *text)
 {
 	AUTO_FREE char *copy = xstrdup(text);
 
-	for (size_t at = 0, len = strlen(copy), size; at < len; at += size ?: 1)
-		if (!(size = get_utf8_size(copy + at, len - at)))
+	for (size_t at = 0, len = strlen(copy), size; at < len; at += size ?: 1) {
+		size = get_utf8_size(copy + at, len - at);
+		if (!size)
 			copy[at] = '?';
+	}
 
 	return json_string(copy);
 }

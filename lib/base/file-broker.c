@@ -109,8 +109,12 @@ static _Noreturn void exec_broker_program(const struct file_broker *b, uint32_t 
 	const int response = fcntl(received->fd[0], F_DUPFD_CLOEXEC, 2 * MESSAGE_FDS);
 	int fds[FILE_BROKER_FDS_MAX];
 
-	for (size_t i = 0, next = 1; i < ARRAY_SIZE(fds); i++)
-		fds[i] = (slots >> i & 1) && next < received->count ? received->fd[next++] : -1;
+	for (size_t i = 0, next = 1; i < ARRAY_SIZE(fds); i++) {
+		if ((slots >> i & 1) && next < received->count)
+			fds[i] = received->fd[next++];
+		else
+			fds[i] = -1;
+	}
 	signal(SIGCHLD, SIG_DFL);
 	if (response < 0)
 		send_response(received->fd[0], -errno, -1);
@@ -239,15 +243,18 @@ static int call_broker_with_errno(enum request_kind kind, int flags, const char 
 
 int file_broker_open(const char *path, int flags)
 {
-	return broker_channel < 0 ? open(path, (flags & OPEN_FLAGS) | O_CLOEXEC)
-				  : call_broker_with_errno(REQUEST_OPEN, flags, path);
+	if (broker_channel < 0)
+		return open(path, (flags & OPEN_FLAGS) | O_CLOEXEC);
+	return call_broker_with_errno(REQUEST_OPEN, flags, path);
 }
 
 DIR *file_broker_opendir(const char *path)
 {
 	const int fd = file_broker_open(path, O_RDONLY | O_DIRECTORY);
-	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+	DIR *dir = NULL;
 
+	if (fd >= 0)
+		dir = fdopendir(fd);
 	if (fd >= 0 && !dir)
 		close(fd);
 
@@ -256,7 +263,9 @@ DIR *file_broker_opendir(const char *path)
 
 int file_broker_unlink(const char *path)
 {
-	return broker_channel < 0 ? unlink(path) : call_broker_with_errno(REQUEST_UNLINK, 0, path);
+	if (broker_channel < 0)
+		return unlink(path);
+	return call_broker_with_errno(REQUEST_UNLINK, 0, path);
 }
 
 int file_broker_spawn(const int *fds, size_t n)

@@ -43,8 +43,10 @@ static uint64_t digest_file(const char *path)
 {
 	AUTO_FD int fd = file_broker_open(path, O_RDONLY | O_NONBLOCK);
 	char text[256];
-	const ssize_t len = fd < 0 ? -1 : read(fd, text, sizeof(text));
+	ssize_t len = -1;
 
+	if (fd >= 0)
+		len = read(fd, text, sizeof(text));
 	return len < 0 ? DIGEST_UNKNOWN : 1ULL + hash_table_fnv1a(text, (size_t)len);
 }
 
@@ -194,7 +196,8 @@ static void return_to_inotify(struct file_watch *w)
 int file_watch_open(struct file_watch *w, struct err *e)
 {
 	*w = (struct file_watch)FILE_WATCH_CLOSED;
-	if ((w->fd = epoll_create1(EPOLL_CLOEXEC)) < 0 ||
+	w->fd = epoll_create1(EPOLL_CLOEXEC);
+	if (w->fd < 0 ||
 	    (w->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)) < 0 ||
 	    add_to_epoll(w, w->timer) < 0) {
 		const int r = err_sys(e, errno, "prepare to watch files");
@@ -265,9 +268,10 @@ const struct inotify_event *file_watch_next_event(struct file_watch *w)
 		return &any_change;
 	}
 	if (w->events_offset == w->events_len) {
-		const ssize_t len = w->inotify < 0 ? 0
-						   : read(w->inotify, w->events, sizeof(w->events));
+		ssize_t len = 0;
 
+		if (w->inotify >= 0)
+			len = read(w->inotify, w->events, sizeof(w->events));
 		if (len <= 0)
 			return NULL;
 		w->events_offset = 0;

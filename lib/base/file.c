@@ -54,7 +54,10 @@ size_t file_read_proc(pid_t pid, const char *name, char *buf, size_t size)
 
 	snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
-	n = fd < 0 ? 0 : read(fd, buf, size - 1);
+	if (fd < 0)
+		n = 0;
+	else
+		n = read(fd, buf, size - 1);
 	buf[n > 0 ? n : 0] = '\0';
 
 	return n > 0 ? (size_t)n : 0;

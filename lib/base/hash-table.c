@@ -21,8 +21,9 @@ uint32_t hash_table_fnv1a(const void *key, size_t len)
 
 static struct hash_node **bucket_for_hash(struct hash_table *table, uint32_t hash)
 {
-	return table->buckets ? &table->buckets[hash & (table->n_buckets - 1)]
-			      : &table->single_chain;
+	if (table->buckets)
+		return &table->buckets[hash & (table->n_buckets - 1)];
+	return &table->single_chain;
 }
 
 static void insert_into_bucket(struct hash_table *table, struct hash_node *node)

@@ -40,10 +40,10 @@ static int find_helper_executable(const struct helper *h, char ret[PATH_MAX], st
 	if (r < 0)
 		return r;
 
-	return access(ret, X_OK) == 0
-		       ? 0
-		       : err_msg(e, ENOENT, "%s is missing: install it in the CNI plugin directory",
-				 ret);
+	if (access(ret, X_OK) != 0)
+		return err_msg(e, ENOENT, "%s is missing: install it in the CNI plugin directory",
+			       ret);
+	return 0;
 }
 
 int helper_check_installed(const struct helper *h, struct err *e)
@@ -112,7 +112,9 @@ static int start_systemd_unit(const struct helper *h, const char *path)
 	snprintf(description, sizeof(description), "--description=heddle: %s", h->description);
 	r = subprocess_run(argv, "", &result, NULL);
 
-	return r < 0 ? r : result.status == 0 ? 0 : -EIO;
+	if (r < 0)
+		return r;
+	return result.status == 0 ? 0 : -EIO;
 }
 
 /* Wait until the unit that a concurrent caller has created is ready, or has failed. */
@@ -270,7 +272,8 @@ int helper_fork_daemon(int *ready, struct err *e)
 		return err_sys(e, errno, "start a child");
 	parent_end = ends[0];
 	child_end = ends[1];
-	if ((child = fork()) < 0)
+	child = fork();
+	if (child < 0)
 		return err_sys(e, errno, "start a child");
 	if (child == 0) {
 		helper_daemonize();
@@ -281,7 +284,9 @@ int helper_fork_daemon(int *ready, struct err *e)
 	if (read(parent_end, failure, sizeof(failure) - 1) <= 0)
 		return err_msg(e, ECHILD, "the daemon ended during its start: see the system log");
 
-	return *failure ? err_msg(e, ECHILD, "%s", failure) : 0;
+	if (*failure)
+		return err_msg(e, ECHILD, "%s", failure);
+	return 0;
 }
 
 void helper_report_start(int *ready, const char *failure)

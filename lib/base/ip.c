@@ -171,23 +171,25 @@ bool ip_is_unspecified(const struct ip_addr *ip)
 
 bool ip_is_multicast(const struct ip_addr *ip)
 {
-	return ip->family == AF_INET ? (ip->bytes[0] & 0xf0) == 0xe0
-				     : ip->family == AF_INET6 && ip->bytes[0] == 0xff;
+	if (ip->family == AF_INET)
+		return (ip->bytes[0] & 0xf0) == 0xe0;
+	return ip->family == AF_INET6 && ip->bytes[0] == 0xff;
 }
 
 bool ip_is_loopback(const struct ip_addr *ip)
 {
 	static const uint8_t one[16] = { [15] = 1 };
 
-	return ip->family == AF_INET ? ip->bytes[0] == 127
-				     : ip->family == AF_INET6 && memcmp(ip->bytes, one, 16) == 0;
+	if (ip->family == AF_INET)
+		return ip->bytes[0] == 127;
+	return ip->family == AF_INET6 && memcmp(ip->bytes, one, 16) == 0;
 }
 
 bool ip_is_link_local(const struct ip_addr *ip)
 {
-	return ip->family == AF_INET ? ip->bytes[0] == 169 && ip->bytes[1] == 254
-				     : ip->family == AF_INET6 && ip->bytes[0] == 0xfe &&
-					       (ip->bytes[1] & 0xc0) == 0x80;
+	if (ip->family == AF_INET)
+		return ip->bytes[0] == 169 && ip->bytes[1] == 254;
+	return ip->family == AF_INET6 && ip->bytes[0] == 0xfe && (ip->bytes[1] & 0xc0) == 0x80;
 }
 
 /* ---- arithmetic ---------------------------------------------------------- */

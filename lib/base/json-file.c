@@ -19,5 +19,7 @@ int json_file_save(int dir, const json_t *doc, size_t flags, struct file_new f)
 	if (flags & JSON_FILE_NEWLINE)
 		text[f.len++] = '\n'; /* instead of the NUL */
 
-	return (flags & JSON_FILE_REWRITE) ? file_rewrite(dir, &f) : file_replace(dir, &f);
+	if (flags & JSON_FILE_REWRITE)
+		return file_rewrite(dir, &f);
+	return file_replace(dir, &f);
 }

@@ -120,5 +120,7 @@ json_t *json_load_lenient_file(FILE *f)
 	size_t capacity = 0;
 	ssize_t len = getdelim(&text, &capacity, '\0', f); /* to EOF: JSON contains no NUL */
 
-	return len > 0 ? json_load_lenient(text, (size_t)len, NULL) : NULL;
+	if (len <= 0)
+		return NULL;
+	return json_load_lenient(text, (size_t)len, NULL);
 }

@@ -219,12 +219,16 @@ int jn_uint(const struct jnode *n, uint64_t min, uint64_t max, uint64_t *ret, st
 
 int jn_object(const struct jnode *n, struct err *e)
 {
-	return json_is_object(n->json) ? 0 : report_wrong_json_type(n, "an object", e);
+	if (!json_is_object(n->json))
+		return report_wrong_json_type(n, "an object", e);
+	return 0;
 }
 
 int jn_array(const struct jnode *n, struct err *e)
 {
-	return json_is_array(n->json) ? 0 : report_wrong_json_type(n, "a list", e);
+	if (!json_is_array(n->json))
+		return report_wrong_json_type(n, "a list", e);
+	return 0;
 }
 
 int jn_ip(const struct jnode *n, struct ip_addr *ret, struct err *e)
@@ -255,14 +259,18 @@ int jn_get_str(const struct jnode *obj, const char *key, const char **ret, struc
 {
 	struct jnode n;
 
-	return jn_get(obj, key, &n) ? jn_str(&n, ret, e) : 0;
+	if (!jn_get(obj, key, &n))
+		return 0;
+	return jn_str(&n, ret, e);
 }
 
 int jn_get_bool(const struct jnode *obj, const char *key, bool *ret, struct err *e)
 {
 	struct jnode n;
 
-	return jn_get(obj, key, &n) ? jn_bool(&n, ret, e) : 0;
+	if (!jn_get(obj, key, &n))
+		return 0;
+	return jn_bool(&n, ret, e);
 }
 
 int jn_get_uint(const struct jnode *obj, const char *key, uint64_t min, uint64_t max, uint64_t *ret,
@@ -270,7 +278,9 @@ int jn_get_uint(const struct jnode *obj, const char *key, uint64_t min, uint64_t
 {
 	struct jnode n;
 
-	return jn_get(obj, key, &n) ? jn_uint(&n, min, max, ret, e) : 0;
+	if (!jn_get(obj, key, &n))
+		return 0;
+	return jn_uint(&n, min, max, ret, e);
 }
 
 /* Return: the index of @n's string in the space-separated @choices; -EINVAL if it is not listed. */
@@ -316,12 +326,17 @@ static int read_json_key_by_type(const struct jnode *value, const struct jn_key 
 	case JN_U64:
 		return jn_uint(value, key->min, key->max ? key->max : INT64_MAX, member, e);
 	case JN_WORD:
-		r = is_empty ? 0 : parse_enum_value(value, key->choices, e);
+		if (is_empty)
+			r = 0;
+		else
+			r = parse_enum_value(value, key->choices, e);
 		if (r >= 0 && !is_empty)
 			*(int *)member = (int)key->min + r;
 		return r < 0 ? r : 0;
 	case JN_IP:
-		return is_empty ? 0 : jn_ip(value, member, e);
+		if (is_empty)
+			return 0;
+		return jn_ip(value, member, e);
 	case JN_IP_NET:
 		return jn_ip_net(value, member, e);
 	case JN_CALL:

@@ -87,8 +87,12 @@ static int acquire_named_lock(int fd, const char *name, short type, int wait_ms)
 int lock_acquire(const char *name, int wait_ms)
 {
 	AUTO_FD int fd = open_lock_file();
-	const int r = fd < 0 ? fd : acquire_named_lock(fd, name, F_WRLCK, wait_ms);
+	int r;
 
+	if (fd < 0)
+		r = fd;
+	else
+		r = acquire_named_lock(fd, name, F_WRLCK, wait_ms);
 	return r < 0 ? r : MOVE_FD(fd);
 }
 
@@ -97,7 +101,9 @@ int lock_acquire_shared(int *fd, const char *name, int wait_ms)
 	if (*fd < 0)
 		*fd = open_lock_file();
 
-	return *fd < 0 ? *fd : acquire_named_lock(*fd, name, F_RDLCK, wait_ms);
+	if (*fd < 0)
+		return *fd;
+	return acquire_named_lock(*fd, name, F_RDLCK, wait_ms);
 }
 
 bool lock_file_was_unlinked(int fd)
@@ -111,7 +117,9 @@ int lock_allow_group(gid_t gid)
 {
 	AUTO_FD int fd = open_lock_file();
 
-	return fd < 0 ? fd : grant_group_lock_access(fd, gid);
+	if (fd < 0)
+		return fd;
+	return grant_group_lock_access(fd, gid);
 }
 
 /* ---- the process's initial network namespace ------------------------------- */

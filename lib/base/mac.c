@@ -11,9 +11,15 @@ int mac_parse(const char *text, uint8_t ret[6])
 {
 	/* Digits per group: 2 in 02:00:5e:10:00:01, 4 in 0200.5e10.0001. */
 	const size_t len = strlen(text), group = len == 14 ? 4 : 2;
-	const char separator = len == 14 ? '.' : len == 17 ? text[2] : '\0';
+	char separator;
 	uint8_t mac[6];
 
+	if (len == 14)
+		separator = '.';
+	else if (len == 17)
+		separator = text[2];
+	else
+		separator = '\0';
 	if (!separator || !strchr(":-.", separator) || (separator == '.') != (group == 4))
 		return -EINVAL;
 	for (size_t i = 0; i < 2 * sizeof(mac); i++, text++) {

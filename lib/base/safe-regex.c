@@ -70,7 +70,9 @@ static size_t parse_regex_interval(const char **pos)
 	if (most < least)
 		most = least;
 
-	return most > REGEX_MAX_ATOMS ? REGEX_MAX_ATOMS + 1 : most > 0 ? most : 1;
+	if (most > REGEX_MAX_ATOMS)
+		return REGEX_MAX_ATOMS + 1;
+	return most > 0 ? most : 1;
 }
 
 static const char *count_regex_atoms(struct regex_size *size, size_t atoms)
@@ -126,8 +128,9 @@ static const char *count_regex_token(struct regex_size *size, const char **pos)
 		return NULL;
 	case ')':
 		(*pos)++;
-		return size->depth == 0 ? count_regex_atoms(size, 1)
-					: count_regex_atoms(size, size->atoms[size->depth--] + 1);
+		if (size->depth == 0)
+			return count_regex_atoms(size, 1);
+		return count_regex_atoms(size, size->atoms[size->depth--] + 1);
 	case '+':
 	case '*':
 	case '?':

@@ -142,8 +142,11 @@ int subprocess_run_within(const char *const argv[], const char *input, int timeo
 			return err_sys(e, errno, "wait for %s", argv[0]);
 	if (is_late)
 		return err_msg(e, ETIMEDOUT, "%s does not answer within %d s", argv[0], timeout_s);
-	if ((r = read_captured_output(fds[1], &result.output, e)) < 0 ||
-	    (r = read_captured_output(fds[2], &result.errors, e)) < 0)
+	r = read_captured_output(fds[1], &result.output, e);
+	if (r < 0)
+		return r;
+	r = read_captured_output(fds[2], &result.errors, e);
+	if (r < 0)
 		return r;
 	ret->status = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 	ret->output = MOVE_PTR(result.output);

@@ -20,9 +20,9 @@ static int connect_nonblocking(const struct sockaddr_un *addr, int type)
 {
 	AUTO_FD int fd = socket(AF_UNIX, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
-	return fd < 0 || connect(fd, (const struct sockaddr *)addr, sizeof(*addr)) < 0
-		       ? -errno
-		       : MOVE_FD(fd);
+	if (fd < 0 || connect(fd, (const struct sockaddr *)addr, sizeof(*addr)) < 0)
+		return -errno;
+	return MOVE_FD(fd);
 }
 
 /*

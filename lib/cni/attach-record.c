@@ -30,13 +30,14 @@ int netns_identity_matches(const struct netns_identity *id, int fd)
 {
 	uint64_t cookie = 0;
 	struct stat st;
-	int r;
+	int r = 0;
 
 	if (fstat(fd, &st) < 0)
 		return -errno;
 	if (st.st_ino != id->inode)
 		return 0;
-	r = id->cookie != 0 ? netns_cookie(fd, &cookie, NULL) : 0;
+	if (id->cookie != 0)
+		r = netns_cookie(fd, &cookie, NULL);
 
 	return r < 0 ? r : cookie == 0 || cookie == id->cookie;
 }
@@ -309,8 +310,10 @@ static char *get_container_id(const char *tag, bool *is_cut)
 {
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
 	const char *id = strchr(owner_tag_description(tag), ' ');
-	const size_t len = id ? strcspn(++id, " ") : 0;
+	size_t len = 0;
 
+	if (id)
+		len = strcspn(++id, " ");
 	*is_cut = owner_tag_is_cut(tag) && !(id && id[len]);
 	if (!*is_cut || !attach_record_read(tag, &record))
 		return xstrndup(id ?: "", len);

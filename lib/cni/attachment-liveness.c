@@ -56,7 +56,9 @@ __attribute__((format(printf, 2, 3))) static void set_liveness_reason(struct pro
 
 static int open_host_netlink(struct probe *p)
 {
-	return p->host_nl ? 0 : nl_open(NETLINK_ROUTE, &p->host_nl, NULL);
+	if (p->host_nl)
+		return 0;
+	return nl_open(NETLINK_ROUTE, &p->host_nl, NULL);
 }
 
 static bool has_any_owner_tag(const struct link *link)
@@ -153,14 +155,18 @@ static int find_attachment_interface(struct probe *p, int fd)
 	/* A veth with a different MAC comes from a later ADD. */
 	if (p->host_veth.index) {
 		r = netns_get_nsid(p->host_nl, fd, &id, NULL);
-		return r < 0 ? r
-			     : id >= 0 && id == p->host_veth.peer_netns_id &&
-				       (!host_mac || link_has_mac(&p->host_veth, host_mac));
+		if (r < 0)
+			return r;
+		return id >= 0 && id == p->host_veth.peer_netns_id &&
+		       (!host_mac || link_has_mac(&p->host_veth, host_mac));
 	}
 	if (host_mac)
 		return 0;
-	if ((r = netns_nl_open(fd, NETLINK_ROUTE, &inside, NULL)) < 0 ||
-	    (r = link_list_all(inside, &all, NULL)) < 0)
+	r = netns_nl_open(fd, NETLINK_ROUTE, &inside, NULL);
+	if (r < 0)
+		return r;
+	r = link_list_all(inside, &all, NULL);
+	if (r < 0)
 		return r;
 	for (const struct link *link = all.list; link < all.list + all.count; link++) {
 		if (has_own_owner_tag(p, link)) {
@@ -284,8 +290,10 @@ static enum liveness_netns check_liveness_by_netns_path(struct probe *p)
 static bool tag_may_match_container(const char *tag_text, const char *id)
 {
 	const char *tag_id = strchr(owner_tag_description(tag_text), ' ');
-	const size_t len = tag_id ? strcspn(++tag_id, " ") : 0;
+	size_t len = 0;
 
+	if (tag_id)
+		len = strcspn(++tag_id, " ");
 	if (len == 0 || (*tag_id == 'u' && isdigit((unsigned char)tag_id[1])))
 		return true;
 
@@ -308,7 +316,9 @@ static int link_may_be_attachment(struct probe *p, struct nl *inside, int index)
 	struct link link, outside;
 	int host_id = -1, r = link_get_by_index(inside, index, &link, NULL);
 
-	if (r < 0 || (r = netns_get_nsid(inside, p->host_netns, &host_id, NULL)) < 0)
+	if (r >= 0)
+		r = netns_get_nsid(inside, p->host_netns, &host_id, NULL);
+	if (r < 0)
 		return r == -ENODEV ? 0 : r;
 	if (is_another_attachment(p, &link))
 		return 0;
@@ -369,7 +379,9 @@ static int visit_all_netns(struct probe *p)
 	if (r == 0)
 		r = p->host_netns = netns_open_self(NULL);
 
-	return r < 0 ? r : netns_each_incl_processes(find_attachment_in_netns, p, NULL);
+	if (r < 0)
+		return r;
+	return netns_each_incl_processes(find_attachment_in_netns, p, NULL);
 }
 
 static int find_attachment_in_any_netns(struct probe *p)
@@ -458,15 +470,18 @@ static enum liveness_state decide_liveness(struct probe *p)
 		r = find_attachment_in_any_netns(p);
 
 	/* If there is a path, keep the reason why it is not the attachment's namespace. */
-	if (verdict->has_interface)
-		return q->netns ? LIVENESS_ALIVE
-				: return_liveness_with_reason(p, LIVENESS_ALIVE,
-							      "its interface exists");
+	if (verdict->has_interface) {
+		if (q->netns)
+			return LIVENESS_ALIVE;
+		return return_liveness_with_reason(p, LIVENESS_ALIVE, "its interface exists");
+	}
 	if (q->netns && verdict->netns == LIVENESS_NETNS_UNPROVEN)
 		return LIVENESS_UNKNOWN;
-	if (q->earlier_boot)
-		return q->netns ? LIVENESS_DEAD
-				: return_liveness_with_reason(p, LIVENESS_DEAD, EARLIER_BOOT);
+	if (q->earlier_boot) {
+		if (q->netns)
+			return LIVENESS_DEAD;
+		return return_liveness_with_reason(p, LIVENESS_DEAD, EARLIER_BOOT);
+	}
 	if (q->inconclusive_reason)
 		return return_liveness_with_reason(p, LIVENESS_UNKNOWN, q->inconclusive_reason);
 	if (r < 0)
@@ -478,10 +493,10 @@ static enum liveness_state decide_liveness(struct probe *p)
 			p, LIVENESS_UNKNOWN,
 			"an interface created by a third-party plugin has its address");
 
-	return q->netns ? LIVENESS_DEAD
-			: return_liveness_with_reason(
-				  p, LIVENESS_DEAD,
-				  "no result is cached for it, and no interface has its owner tag");
+	if (q->netns)
+		return LIVENESS_DEAD;
+	return return_liveness_with_reason(
+		p, LIVENESS_DEAD, "no result is cached for it, and no interface has its owner tag");
 }
 
 enum liveness_state liveness_check(const struct liveness_query *q, struct liveness *ret)

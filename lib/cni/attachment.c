@@ -46,8 +46,9 @@ int attachment_read_existing_ifname(const struct jnode *n, void *ret, struct err
 {
 	const size_t len = json_string_length(n->json);
 
-	return len >= IFNAMSIZ && len < ALTNAME_SIZE ? jn_str(n, ret, e)
-						     : attachment_read_ifname(n, ret, e);
+	if (len >= IFNAMSIZ && len < ALTNAME_SIZE)
+		return jn_str(n, ret, e);
+	return attachment_read_ifname(n, ret, e);
 }
 
 int attachment_open_netlink(const struct cni_request *rq, struct nl **host, struct nl **inside,
@@ -56,9 +57,11 @@ int attachment_open_netlink(const struct cni_request *rq, struct nl **host, stru
 	struct link link;
 	int r;
 
-	if ((r = nl_open(NETLINK_ROUTE, host, e)) < 0 ||
-	    (r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, inside, e)) < 0 ||
-	    rq->command != CNI_ADD)
+	r = nl_open(NETLINK_ROUTE, host, e);
+	if (r < 0)
+		return r;
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, inside, e);
+	if (r < 0 || rq->command != CNI_ADD)
 		return r;
 	/*
 	 * Read the cookie now, so that writing the attach record need not re-enter the namespace.
@@ -86,8 +89,10 @@ static bool has_dns_settings(const struct jnode *dns)
 int attachment_open_nft(const struct cni_request *rq, struct nl **own, struct nl **ret,
 			struct err *e)
 {
-	int r = rq->nft ? 0 : nl_open(NETLINK_NETFILTER, own, e);
+	int r = 0;
 
+	if (!rq->nft)
+		r = nl_open(NETLINK_NETFILTER, own, e);
 	if (r == 0)
 		*ret = rq->nft ? rq->nft : *own;
 
@@ -206,9 +211,9 @@ int attachment_check_forwarding(const char *ifname, uint8_t family, struct err *
 	char buf[SYSCTL_NAME_SIZE];
 	const char *disabled_sysctl = sysctl_find_disabled_forwarding(family, ifname, buf);
 
-	return disabled_sysctl
-		       ? cni_check_report_mismatch(e, "%s" PHRASE_SYSCTL_OFF, disabled_sysctl)
-		       : 0;
+	if (disabled_sysctl)
+		return cni_check_report_mismatch(e, "%s" PHRASE_SYSCTL_OFF, disabled_sysctl);
+	return 0;
 }
 
 bool attachment_is_kubernetes_pod(const struct cni_request *rq)

@@ -14,9 +14,9 @@ const char *container_id_strip_namespace(const char *id)
 {
 	const char *dash = strrchr(id, '-');
 
-	return dash && strspn(dash + 1, "0123456789abcdef") == FULL_ID_LEN && !dash[1 + FULL_ID_LEN]
-		       ? dash + 1
-		       : id;
+	if (dash && strspn(dash + 1, "0123456789abcdef") == FULL_ID_LEN && !dash[1 + FULL_ID_LEN])
+		return dash + 1;
+	return id;
 }
 
 bool container_id_is_same(const char *a, const char *b)

@@ -43,12 +43,13 @@ static void find_config_of_bridge(const char *dir, struct leftover_bridge *b)
 
 	while (files && (file = readdir(files))) {
 		AUTO_FREE char *path = xasprintf("%s/%s", dir, file->d_name);
-		AUTO_JSON json_t *conf =
-			is_cni_config_name(file->d_name) ? json_load_file(path, 0, NULL) : NULL;
+		AUTO_JSON json_t *conf = NULL;
 		const json_t *plugin;
 		bool uses;
 		size_t i;
 
+		if (is_cni_config_name(file->d_name))
+			conf = json_load_file(path, 0, NULL);
 		config_keys_normalize(conf);
 		uses = plugin_uses_bridge(conf, b->name);
 		json_array_foreach(json_object_get(conf, "plugins"), i, plugin)

@@ -24,8 +24,9 @@ static inline bool kubernetes_node_has_daemonset(void)
 /* Return: constant advice for a netd that runs an earlier release than the command. */
 static inline const char *kubernetes_node_advise_netd_upgrade(void)
 {
-	return kubernetes_node_has_daemonset() ? "upgrade heddle's DaemonSet"
-					       : "run systemctl restart heddle-netd";
+	if (kubernetes_node_has_daemonset())
+		return "upgrade heddle's DaemonSet";
+	return "run systemctl restart heddle-netd";
 }
 
 /* A bridge of an earlier pod network. */

@@ -181,9 +181,10 @@ static int read_netd_response(struct netd *n, int64_t deadline, json_t **ret, st
 	n->len -= len + 1;
 	memmove(n->line, end + 1, n->len);
 
-	return r < 0 ? err_wrap(e, -EPROTO, "response from %s at %s", n->server,
-				netd_connected_path(n))
-		     : 0;
+	if (r < 0)
+		return err_wrap(e, -EPROTO, "response from %s at %s", n->server,
+				netd_connected_path(n));
+	return 0;
 }
 
 /* ---- calls ------------------------------------------------------------------------- */
@@ -255,7 +256,9 @@ int netd_call(struct netd *n, const char *method, const json_t *params, int time
 	const int64_t deadline = clock_ms() + timeout_ms;
 	int r = netd_send_request(n, method, params, timeout_ms, e);
 
-	return r < 0 ? r : netd_receive_response(n, (int)(deadline - clock_ms()), ret, e);
+	if (r < 0)
+		return r;
+	return netd_receive_response(n, (int)(deadline - clock_ms()), ret, e);
 }
 
 int netd_call_idempotent(const char *path, const char *method, const json_t *params, int timeout_ms,

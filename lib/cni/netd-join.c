@@ -158,9 +158,17 @@ int netd_join_cluster(const char *socket, const char *token, json_t *addresses, 
 		return err_msg(e, EINVAL, "join: the token is not UTF-8: copy it again");
 	if (name && json_object_set_new(params, "name", json_string(name)) < 0)
 		return err_msg(e, EINVAL, "join: the name is not UTF-8");
-	if ((r = netd_connect(socket, &netd, e)) < 0 ||
-	    (r = netd_call(netd, "cluster.join", params, CALL_MS, NULL, e)) < 0 ||
-	    (r = wait_for_peer_path(socket, e)) < 0 || (r = wait_for_definitions(socket, e)) < 0)
+	r = netd_connect(socket, &netd, e);
+	if (r < 0)
+		return r;
+	r = netd_call(netd, "cluster.join", params, CALL_MS, NULL, e);
+	if (r < 0)
+		return r;
+	r = wait_for_peer_path(socket, e);
+	if (r < 0)
+		return r;
+	r = wait_for_definitions(socket, e);
+	if (r < 0)
 		return r;
 
 	return warn_of_path_fault(socket, e) ?: r;

@@ -150,9 +150,9 @@ void owner_tag_with_count(const struct owner *o, unsigned int count, char ret[OW
 
 unsigned int owner_tag_count(const char *tag)
 {
-	return owner_is_tag(tag) && tag[OWNER_KEY_LEN] == '+'
-		       ? (unsigned int)strtoul(tag + OWNER_KEY_LEN + 1, NULL, 10)
-		       : 0;
+	if (owner_is_tag(tag) && tag[OWNER_KEY_LEN] == '+')
+		return (unsigned int)strtoul(tag + OWNER_KEY_LEN + 1, NULL, 10);
+	return 0;
 }
 
 const char *owner_tag_description(const char *tag)

@@ -30,7 +30,9 @@ static int open_pod_registry_dir(const char *socket, bool make, struct err *e)
 		return err_sys(e, errno, "make %s", path);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-	return fd < 0 ? err_sys(e, errno, "open %s", path) : fd;
+	if (fd < 0)
+		return err_sys(e, errno, "open %s", path);
+	return fd;
 }
 
 int pod_registry_write(const char *socket, const char *id, const json_t *pod, struct err *e)
@@ -44,7 +46,9 @@ int pod_registry_write(const char *socket, const char *id, const json_t *pod, st
 	r = json_file_save(dir, pod, JSON_COMPACT,
 			   (struct file_new){ .name = id, .temp_name = temp, .mode = 0600 });
 
-	return r < 0 ? err_sys(e, -r, "write the file of pod interface %s", id) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write the file of pod interface %s", id);
+	return 0;
 }
 
 static json_t *read_pod_registry_file(int dir, const char *id)

@@ -32,12 +32,18 @@ static int has_foreign_interface(const struct cni_request *rq, bool is_recorded,
 	struct link link, port;
 	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
 
-	if (r < 0 || (r = link_find(inside, rq->ifname, &link, e)) <= 0)
+	if (r < 0)
+		return r;
+	r = link_find(inside, rq->ifname, &link, e);
+	if (r <= 0)
 		return r;
 	if (owner_tag_matches(&rq->owner, link.alias, strlen(link.alias)))
 		return 0;
-	if ((r = nl_open(NETLINK_ROUTE, &host, e)) < 0 ||
-	    (r = link_find(host, rq->owner.host_ifname, &port, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &host, e);
+	if (r < 0)
+		return r;
+	r = link_find(host, rq->owner.host_ifname, &port, e);
+	if (r < 0)
 		return r;
 	if (r > 0 || attach_record_find_host_mac(rq->owner.tag, rq->prev))
 		return r == 0 || port.peer != link.index;

@@ -349,10 +349,17 @@ int cni_dns_from_json(const struct jnode *n, struct cni_dns *ret, struct err *e)
 	const char *text;
 	int r;
 
-	if ((r = jn_object(n, e)) < 0 ||
-	    (r = parse_dns_list(n, "nameservers", &dns.nameservers, e)) < 0 ||
-	    (r = parse_dns_list(n, "search", &dns.search, e)) < 0 ||
-	    (r = parse_dns_list(n, "options", &dns.options, e)) < 0)
+	r = jn_object(n, e);
+	if (r < 0)
+		return r;
+	r = parse_dns_list(n, "nameservers", &dns.nameservers, e);
+	if (r < 0)
+		return r;
+	r = parse_dns_list(n, "search", &dns.search, e);
+	if (r < 0)
+		return r;
+	r = parse_dns_list(n, "options", &dns.options, e);
+	if (r < 0)
 		return r;
 	if (jn_get(n, "domain", &domain)) {
 		r = jn_str(&domain, &text, e);
@@ -404,17 +411,28 @@ int cni_result_from_json(const struct jnode *n, enum cni_version version, struct
 	if (r < 0)
 		return r;
 	if (version < CNI_0_3_0) {
-		if ((r = parse_legacy_ip_config(n, "ip4", AF_INET, &res, e)) < 0 ||
-		    (r = parse_legacy_ip_config(n, "ip6", AF_INET6, &res, e)) < 0)
+		r = parse_legacy_ip_config(n, "ip4", AF_INET, &res, e);
+		if (r < 0)
+			return r;
+		r = parse_legacy_ip_config(n, "ip6", AF_INET6, &res, e);
+		if (r < 0)
 			return r;
 	} else {
-		if ((r = parse_result_array(n, "interfaces", result_read_iface, &res, e)) < 0 ||
-		    (r = parse_result_array(n, "ips", cni_result_read_ip, &res, e)) < 0 ||
-		    (r = parse_result_array(n, "routes", result_read_route, &res, e)) < 0)
+		r = parse_result_array(n, "interfaces", result_read_iface, &res, e);
+		if (r < 0)
+			return r;
+		r = parse_result_array(n, "ips", cni_result_read_ip, &res, e);
+		if (r < 0)
+			return r;
+		r = parse_result_array(n, "routes", result_read_route, &res, e);
+		if (r < 0)
 			return r;
 	}
-	if (jn_get(n, "dns", &dns) && (r = cni_dns_from_json(&dns, &res.dns, e)) < 0)
-		return r;
+	if (jn_get(n, "dns", &dns)) {
+		r = cni_dns_from_json(&dns, &res.dns, e);
+		if (r < 0)
+			return r;
+	}
 	*ret = res;
 	res = (struct cni_result){ 0 };
 

@@ -83,14 +83,14 @@ static bool has_timed_out(FILE *f)
 static int open_response(const char *socket_path, const char *method, const char *url_path,
 			 const char *body, int timeout_ms, FILE **ret, long *length)
 {
-	AUTO_FD int fd = is_valid_request_path(url_path)
-				 ? connect_with_timeout(socket_path, timeout_ms)
-				 : -EINVAL;
+	AUTO_FD int fd = -EINVAL;
 	AUTO(dockerd_closep) FILE *f = NULL;
 	AUTO_FREE char *line = NULL;
 	size_t size = 0;
 	int status;
 
+	if (is_valid_request_path(url_path))
+		fd = connect_with_timeout(socket_path, timeout_ms);
 	if (fd < 0)
 		return fd;
 	f = xcheck_alloc(fdopen(MOVE_FD(fd), "r+"));
@@ -119,10 +119,9 @@ FILE *dockerd_open(const char *socket_path, const char *url_path, int timeout_ms
 {
 	AUTO(dockerd_closep) FILE *f = NULL;
 
-	return open_response(socket_path, "GET", url_path, NULL, timeout_ms, &f, &(long){ 0 }) ==
-			       200
-		       ? MOVE_PTR(f)
-		       : NULL;
+	if (open_response(socket_path, "GET", url_path, NULL, timeout_ms, &f, &(long){ 0 }) != 200)
+		return NULL;
+	return MOVE_PTR(f);
 }
 
 int dockerd_open_idle(const char *socket_path)
@@ -186,16 +185,18 @@ char *dockerd_describe_failure(int status, const json_t *response)
 	if (status == -EINVAL)
 		return xstrdup("a name or ID cannot contain a space or a control character");
 
-	return status < 300
-		       ? NULL
-		       : xstrdup(json_string_value(json_object_get(response, "message")) ?: "");
+	if (status < 300)
+		return NULL;
+	return xstrdup(json_string_value(json_object_get(response, "message")) ?: "");
 }
 
 json_t *dockerd_get_json(const char *socket_path, const char *url_path)
 {
 	AUTO(dockerd_closep) FILE *f = dockerd_open(socket_path, url_path, default_timeout_ms);
 
-	return f ? json_load_lenient_file(f) : NULL;
+	if (!f)
+		return NULL;
+	return json_load_lenient_file(f);
 }
 
 int dockerd_call(const char *socket_path, const char *method, const char *url_path,

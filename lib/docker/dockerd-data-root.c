@@ -42,10 +42,12 @@ static bool is_later(const struct timespec *a, const struct timespec *b)
 static char *find_remapped_root(const char *root)
 {
 	const int fd = dockerd_process_open(root, O_RDONLY | O_DIRECTORY);
-	AUTO_DIR DIR *dir = fd < 0 ? NULL : xcheck_alloc(fdopendir(fd));
+	AUTO_DIR DIR *dir = NULL;
 	struct timespec newest = { 0 };
 	char *found = NULL;
 
+	if (fd >= 0)
+		dir = xcheck_alloc(fdopendir(fd));
 	if (!dir)
 		return NULL;
 	for (const struct dirent *entry = readdir(dir); entry; entry = readdir(dir)) {

@@ -223,7 +223,9 @@ int dockerd_gate_enter_if_unattended(int timeout_ms, int *gate_fd)
 {
 	*gate_fd = -1;
 
-	return is_interactive ? 0 : dockerd_gate_enter(timeout_ms, gate_fd);
+	if (is_interactive)
+		return 0;
+	return dockerd_gate_enter(timeout_ms, gate_fd);
 }
 
 void dockerd_gate_set_interactive(void)
@@ -241,10 +243,10 @@ void dockerd_gate_set_unattended(void)
 
 static void drain_and_terminate(int number)
 {
-	const int file = draining_pid == getpid()
-				 ? open(DOCKERD_GATE_FILE, O_RDWR | O_NOFOLLOW | O_CLOEXEC)
-				 : -1;
+	int file = -1;
 
+	if (draining_pid == getpid())
+		file = open(DOCKERD_GATE_FILE, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
 	(void)set_lock(file, F_SETLK, LOCK_READY, F_UNLCK);
 	for (int ms = 0; file >= 0 && ms < DRAIN_MS; ms += DRAIN_PAUSE_MS) {
 		if (set_lock(file, F_SETLK, LOCK_CLIENT, F_WRLCK))

@@ -16,8 +16,9 @@ static struct docker_counters read_docker_counters_file(int fd)
 {
 	struct docker_counters c;
 
-	return fd >= 0 && pread(fd, &c, sizeof(c), 0) == sizeof(c) ? c
-								   : (struct docker_counters){ 0 };
+	if (fd >= 0 && pread(fd, &c, sizeof(c), 0) == sizeof(c))
+		return c;
+	return (struct docker_counters){ 0 };
 }
 
 void docker_counters_add(const struct docker_counters *more)

@@ -270,8 +270,10 @@ static char *format_record_path(const char *id)
 struct docker_endpoint *docker_endpoint_load(const char *id)
 {
 	AUTO_FREE char *path = format_record_path(id);
-	AUTO_JSON json_t *doc = *id ? json_load_file(path, 0, NULL) : NULL;
+	AUTO_JSON json_t *doc = NULL;
 
+	if (*id)
+		doc = json_load_file(path, 0, NULL);
 	/* The file's name counts, so that a damaged record is still rewritten and removed in place. */
 	if (json_is_object(doc))
 		json_object_set_new(doc, "id", json_string(id));
@@ -290,7 +292,9 @@ int docker_endpoint_save(const struct docker_endpoint *ep, struct err *e)
 				   (struct file_new){
 					   .name = path, .temp_name = next, .mode = 0644 });
 
-	return r < 0 ? err_sys(e, -r, "write %s", path) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write %s", path);
+	return 0;
 }
 
 bool docker_endpoint_exists(const char *id)
@@ -312,9 +316,10 @@ void docker_endpoint_list_load(struct docker_endpoint_list *list)
 	AUTO_DIR DIR *dir = opendir(DOCKER_ENDPOINT_DIR);
 
 	for (const struct dirent *file; dir && (file = readdir(dir));) {
-		struct docker_endpoint *ep =
-			strchr(file->d_name, '.') ? NULL : docker_endpoint_load(file->d_name);
+		struct docker_endpoint *ep = NULL;
 
+		if (!strchr(file->d_name, '.'))
+			ep = docker_endpoint_load(file->d_name);
 		if (ep)
 			docker_endpoint_list_add(list, ep);
 	}

@@ -177,7 +177,9 @@ static int create_macvlan(struct nl *nl, const char *name, const struct link *pa
 			       "in passthru mode, may be using it",
 			       parent->name);
 
-	return r < 0 ? r : link_get(nl, name, ret, e);
+	if (r < 0)
+		return r;
+	return link_get(nl, name, ret, e);
 }
 
 /* A recreated device has the same MAC address, so the containers' neighbour entries stay valid. */
@@ -253,7 +255,9 @@ static int compare_addresses(struct nl *nl, const struct host_access *a, const s
 {
 	*ret = (struct address_diff){ a, { a->addrs[0], a->addrs[1] } };
 
-	return dev->index ? addr_each(nl, dev->index, note_address, ret, e) : 0;
+	if (!dev->index)
+		return 0;
+	return addr_each(nl, dev->index, note_address, ret, e);
 }
 
 static bool is_any_missing(const struct address_diff *diff)
@@ -266,12 +270,17 @@ static int refuse_local_addresses(struct nl *nl, const struct ip_addr addrs[2], 
 	char text[IP_STRLEN];
 	int r = 0;
 
-	for (size_t f = 0; r == 0 && f < 2; f++)
-		if (ip_is_set(&addrs[f]) && (r = route_is_local_address(nl, &addrs[f], e)) > 0)
-			return err_msg(e, EADDRINUSE,
-				       "%s is already an address of this host: choose an unused "
-				       "one",
-				       ip_str(&addrs[f], text));
+	for (size_t f = 0; r == 0 && f < 2; f++) {
+		if (ip_is_set(&addrs[f])) {
+			r = route_is_local_address(nl, &addrs[f], e);
+			if (r > 0)
+				return err_msg(
+					e, EADDRINUSE,
+					"%s is already an address of this host: choose an unused "
+					"one",
+					ip_str(&addrs[f], text));
+		}
+	}
 
 	return r;
 }
@@ -328,12 +337,17 @@ static int probe_addresses(struct nl *nl, const struct link *dev, const struct l
 			nets[s.n_nets++] = ip_host_net(&addrs[f]);
 	if (!(parent->flags & IFF_RUNNING))
 		return 0;
-	if ((r = link_wait_up(nl, dev->index, e)) < 0 ||
-	    (r = list_own_links(nl, &own_links, e)) < 0)
+	r = link_wait_up(nl, dev->index, e);
+	if (r < 0)
 		return r;
-	for (int i = 0; i < CONFLICT_PROBES; i++)
-		if ((r = addr_conflict_probe(&s, e)) <= 0)
+	r = list_own_links(nl, &own_links, e);
+	if (r < 0)
+		return r;
+	for (int i = 0; i < CONFLICT_PROBES; i++) {
+		r = addr_conflict_probe(&s, e);
+		if (r <= 0)
 			return r;
+	}
 
 	return err_msg(e, EADDRINUSE,
 		       "%s is in use by %s on the LAN of %s: choose an unused address",
@@ -378,10 +392,17 @@ int host_access_validate(struct nl *nl, const struct host_access *a, const struc
 	struct address_diff diff;
 	int r;
 
-	if ((r = refuse_leased_addresses(a, e)) < 0 ||
-	    (r = host_access_find_device(nl, a->network, &dev, e)) < 0 ||
-	    (r = compare_addresses(nl, a, &dev, &diff, e)) < 0 ||
-	    (r = refuse_local_addresses(nl, diff.missing, e)) < 0)
+	r = refuse_leased_addresses(a, e);
+	if (r < 0)
+		return r;
+	r = host_access_find_device(nl, a->network, &dev, e);
+	if (r < 0)
+		return r;
+	r = compare_addresses(nl, a, &dev, &diff, e);
+	if (r < 0)
+		return r;
+	r = refuse_local_addresses(nl, diff.missing, e);
+	if (r < 0)
 		return r;
 	if (!parent->index || !is_any_missing(&diff))
 		return 0;
@@ -390,8 +411,11 @@ int host_access_validate(struct nl *nl, const struct host_access *a, const struc
 	r = create_macvlan(nl, PROBE_IFNAME, parent, NULL, &dev, e);
 	if (r == -EPERM)
 		return 0;
-	if (r == 0 && (r = apply_settings(&(struct host_access){ 0 }, &dev, e)) == 0 &&
-	    (r = bring_up(nl, &dev, e)) == 0)
+	if (r == 0)
+		r = apply_settings(&(struct host_access){ 0 }, &dev, e);
+	if (r == 0)
+		r = bring_up(nl, &dev, e);
+	if (r == 0)
 		r = probe_addresses(nl, &dev, parent, diff.missing, e);
 	(void)delete_device(nl, PROBE_IFNAME, NULL);
 
@@ -408,19 +432,39 @@ static int configure_device(struct nl *nl, const struct host_access *a, const st
 
 	if (r == 0 && mtu != dev->mtu) {
 		link_put_mtu(nl, dev->index, mtu);
-		if ((r = nl_commit(nl, e)) == 0)
+		r = nl_commit(nl, e);
+		if (r == 0)
 			r = link_get_by_index(nl, dev->index, dev, e);
 	}
-	if (r < 0 || (r = compare_addresses(nl, a, dev, &diff, e)) < 0 ||
-	    (r = refuse_local_addresses(nl, diff.missing, e)) < 0 ||
-	    (r = host_access_filter_ensure(dev->name, a, e)) < 0 ||
-	    (r = apply_settings(a, dev, e)) < 0 || (r = bring_up(nl, dev, e)) < 0)
+	if (r < 0)
 		return r;
-	if (is_any_missing(&diff) && ((r = probe_addresses(nl, dev, parent, diff.missing, e)) < 0 ||
-				      (r = add_addresses(nl, dev, diff.missing, e)) < 0))
+	r = compare_addresses(nl, a, dev, &diff, e);
+	if (r < 0)
 		return r;
+	r = refuse_local_addresses(nl, diff.missing, e);
+	if (r < 0)
+		return r;
+	r = host_access_filter_ensure(dev->name, a, e);
+	if (r < 0)
+		return r;
+	r = apply_settings(a, dev, e);
+	if (r < 0)
+		return r;
+	r = bring_up(nl, dev, e);
+	if (r < 0)
+		return r;
+	if (is_any_missing(&diff)) {
+		r = probe_addresses(nl, dev, parent, diff.missing, e);
+		if (r < 0)
+			return r;
+		r = add_addresses(nl, dev, diff.missing, e);
+		if (r < 0)
+			return r;
+	}
 
-	return ip_is_set(&a->addrs[1]) ? link_local_ensure(nl, dev, e) : 0;
+	if (!ip_is_set(&a->addrs[1]))
+		return 0;
+	return link_local_ensure(nl, dev, e);
 }
 
 static int remove_device_and_filter(struct nl *nl, const char *name, struct err *e)
@@ -429,7 +473,9 @@ static int remove_device_and_filter(struct nl *nl, const char *name, struct err 
 
 	withdrawal_set(name, NULL);
 
-	return r < 0 ? r : host_access_filter_remove(name, e);
+	if (r < 0)
+		return r;
+	return host_access_filter_remove(name, e);
 }
 
 /* Records @conflict and deletes the device, in that order for a concurrent CHECK.  Return: -EADDRINUSE. */
@@ -463,7 +509,10 @@ int host_access_ensure(struct nl *nl, const struct host_access *a, const struct 
 	r = host_access_is_outdated(nl, a, e);
 	if (r > 0)
 		r = delete_device(nl, name, e);
-	if (r < 0 || (r = find_macvlan(nl, name, &dev, e)) < 0)
+	if (r < 0)
+		return r;
+	r = find_macvlan(nl, name, &dev, e);
+	if (r < 0)
 		return r;
 	is_new = r == 0;
 	r = refuse_leased_addresses(a, e);
@@ -504,10 +553,12 @@ static int check_addresses(struct nl *nl, const struct host_access *a, const str
 		return r;
 	r = link_local_exists(nl, dev, e);
 
-	return r == 0 ? cni_check_report_mismatch(
-				e, "the host access device %s has no link-local address", dev->name)
-	       : r < 0 ? r
-		       : 0;
+	if (r == 0)
+		return cni_check_report_mismatch(
+			e, "the host access device %s has no link-local address", dev->name);
+	if (r < 0)
+		return r;
+	return 0;
 }
 
 int host_access_check(struct nl *nl, const struct host_access *a, struct link *ret, struct err *e)
@@ -521,7 +572,10 @@ int host_access_check(struct nl *nl, const struct host_access *a, struct link *r
 	r = find_macvlan(nl, name, ret, e);
 	if (r == 0)
 		return cni_check_report_mismatch(e, "the host access device %s is missing", name);
-	if (r < 0 || (r = get_wanted_mtu(nl, a, ret, &mtu, e)) < 0)
+	if (r < 0)
+		return r;
+	r = get_wanted_mtu(nl, a, ret, &mtu, e);
+	if (r < 0)
 		return r;
 	if (!(ret->flags & IFF_UP))
 		r = cni_check_report_mismatch(e, "the host access device %s is down", name);
@@ -550,12 +604,18 @@ int host_access_is_outdated(struct nl *nl, const struct host_access *a, struct e
 
 int host_access_repair_filter(const struct host_access *a, bool dry_run, struct err *e)
 {
-	AUTO_FD int lock = dry_run ? -1 : lock_acquire(LOCK_NAME, LOCK_MS);
+	AUTO_FD int lock = -1;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct err difference = { 0 };
 	struct link dev;
-	int r = lock == -ETIMEDOUT ? report_lock_timeout(e) : nl_open(NETLINK_ROUTE, &nl, e);
+	int r;
 
+	if (!dry_run)
+		lock = lock_acquire(LOCK_NAME, LOCK_MS);
+	if (lock == -ETIMEDOUT)
+		r = report_lock_timeout(e);
+	else
+		r = nl_open(NETLINK_ROUTE, &nl, e);
 	/* An outdated device is about to be replaced. */
 	if (r < 0 || (r = host_access_find_device(nl, a->network, &dev, e)) <= 0 ||
 	    (r = host_access_is_outdated(nl, a, e)) != 0)
@@ -564,7 +624,8 @@ int host_access_repair_filter(const struct host_access *a, bool dry_run, struct 
 		return 0;
 	if (dry_run)
 		return 1;
-	if ((r = host_access_filter_ensure(dev.name, a, e)) == 0)
+	r = host_access_filter_ensure(dev.name, a, e);
+	if (r == 0)
 		r = apply_settings(a, &dev, e);
 
 	return r < 0 ? r : 1;
@@ -572,12 +633,21 @@ int host_access_repair_filter(const struct host_access *a, bool dry_run, struct 
 
 int host_access_withdraw_if_taken(const struct host_access *a, bool dry_run, struct err *e)
 {
-	AUTO_FD int lock = dry_run ? -1 : lock_acquire(LOCK_NAME, LOCK_MS);
+	AUTO_FD int lock = -1;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link dev, parent;
-	int r = lock == -ETIMEDOUT ? report_lock_timeout(e) : nl_open(NETLINK_ROUTE, &nl, e);
+	int r;
 
-	if (r < 0 || (r = host_access_find_device(nl, a->network, &dev, e)) <= 0)
+	if (!dry_run)
+		lock = lock_acquire(LOCK_NAME, LOCK_MS);
+	if (lock == -ETIMEDOUT)
+		r = report_lock_timeout(e);
+	else
+		r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	r = host_access_find_device(nl, a->network, &dev, e);
+	if (r <= 0)
 		return r;
 	r = refuse_leased_addresses(a, e);
 	if (r == 0 && dev.flags & IFF_UP && dev.peer_netns_id < 0 &&
@@ -587,16 +657,24 @@ int host_access_withdraw_if_taken(const struct host_access *a, bool dry_run, str
 	if (r != -EADDRINUSE)
 		return 0;
 
-	return dry_run ? r : withdraw_device(nl, dev.name, e);
+	if (dry_run)
+		return r;
+	return withdraw_device(nl, dev.name, e);
 }
 
 int host_access_remove_device(const char *ifname, struct err *e)
 {
 	AUTO_FD int lock = lock_acquire(LOCK_NAME, LOCK_MS);
 	AUTO(nl_closep) struct nl *nl = NULL;
-	const int r = lock == -ETIMEDOUT ? report_lock_timeout(e) : nl_open(NETLINK_ROUTE, &nl, e);
+	int r;
 
-	return r < 0 ? r : remove_device_and_filter(nl, ifname, e);
+	if (lock == -ETIMEDOUT)
+		r = report_lock_timeout(e);
+	else
+		r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	return remove_device_and_filter(nl, ifname, e);
 }
 
 int host_access_remove(const char *network, struct err *e)

@@ -58,8 +58,11 @@ static int read_forwarded_sources(struct filter *f, bool with_bridges, struct er
 	uint32_t hash = 0;
 	int r = ruleset_get_mark(f->nft, 0, &f->mark, e);
 
-	if (r == 0 && with_bridges && (r = nl_open(NETLINK_ROUTE, &route, e)) == 0)
-		r = link_list_all(route, &f->links, e);
+	if (r == 0 && with_bridges) {
+		r = nl_open(NETLINK_ROUTE, &route, e);
+		if (r == 0)
+			r = link_list_all(route, &f->links, e);
+	}
 	for (const struct link *link = f->links.list; link < f->links.list + f->links.count; link++)
 		if (is_docker_bridge(link))
 			hash ^= hash_table_fnv1a(link->name, strlen(link->name));
@@ -96,7 +99,9 @@ static int open_filter(struct filter *f, bool with_bridges, struct err *e)
 		f->live[i].chain = &f->chains[i];
 	}
 
-	return r < 0 ? r : nft_get_chains(f->nft, f->live, N_CHAINS, e);
+	if (r < 0)
+		return r;
+	return nft_get_chains(f->nft, f->live, N_CHAINS, e);
 }
 
 static size_t count_wanted_chains(const struct filter *f)
@@ -214,7 +219,9 @@ int host_access_filter_ensure(const char *ifname, const struct host_access *a, s
 	add_rules(&b, &f);
 	r = nft_commit(&b, e);
 
-	return r < 0 ? err_wrap(e, r, "install the filter of %s", ifname) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "install the filter of %s", ifname);
+	return 0;
 }
 
 int host_access_filter_check(const char *ifname, const struct host_access *a, bool with_bridges,
@@ -224,11 +231,12 @@ int host_access_filter_check(const char *ifname, const struct host_access *a, bo
 	const int r = open_filter(&f, with_bridges, e);
 	const char *chain = r < 0 ? NULL : find_outdated_chain(&f);
 
-	return chain ? cni_check_report_mismatch(e,
+	if (chain)
+		return cni_check_report_mismatch(e,
 						 "chain %s" PHRASE_OF_INET_TABLE
 						 "missing or outdated",
-						 chain)
-		     : r;
+						 chain);
+	return r;
 }
 
 int host_access_filter_remove(const char *ifname, struct err *e)
@@ -246,5 +254,7 @@ int host_access_filter_remove(const char *ifname, struct err *e)
 	delete_chains(&b, &f);
 	r = nft_commit(&b, e);
 
-	return r < 0 && r != -ENOENT ? err_wrap(e, r, "remove the filter of %s", ifname) : 0;
+	if (r < 0 && r != -ENOENT)
+		return err_wrap(e, r, "remove the filter of %s", ifname);
+	return 0;
 }

@@ -94,14 +94,19 @@ int host_access_routes_ensure(struct nl *nl, const struct host_access *a, const 
 
 			keep = is_same_route(existing, &want);
 		}
-		r = keep ? 0 : delete_route(nl, existing, e);
+		if (keep)
+			r = 0;
+		else
+			r = delete_route(nl, existing, e);
 	}
 	for (size_t i = 0; r == 0 && i < res->n_ips; i++) {
 		const struct route want = build_route(a, dev, rq, &res->ips[i].address.addr);
 
-		if (ip_is_set(&want.src) &&
-		    (r = check_reachable(&res->ips[i].address, &want.src, e)) == 0)
-			r = route_ensure(nl, &want, e);
+		if (ip_is_set(&want.src)) {
+			r = check_reachable(&res->ips[i].address, &want.src, e);
+			if (r == 0)
+				r = route_ensure(nl, &want, e);
+		}
 	}
 
 	return r;
@@ -162,7 +167,10 @@ int host_access_routes_delete(const struct cni_request *rq, struct err *e)
 	struct link dev;
 	int r = nl_open(NETLINK_ROUTE, &nl, e);
 
-	if (r < 0 || (r = host_access_find_device(nl, rq->network, &dev, e)) <= 0)
+	if (r < 0)
+		return r;
+	r = host_access_find_device(nl, rq->network, &dev, e);
+	if (r <= 0)
 		return r;
 	r = route_each_on_link(nl, dev.index, append_own_route, &live, e);
 	for (size_t i = 0; r == 0 && i < live.count; i++)

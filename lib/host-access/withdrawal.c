@@ -45,13 +45,15 @@ time_t withdrawal_find(const struct host_access *a, char reason[WITHDRAWAL_REASO
 	host_access_format_ifname(a->network, name);
 	path = format_path(name);
 	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-	if (fd < 0 || fstat(fd, &st) < 0 ||
-	    (len = read(fd, reason, WITHDRAWAL_REASON_SIZE - 1)) < 0)
+	if (fd < 0 || fstat(fd, &st) < 0)
+		return 0;
+	len = read(fd, reason, WITHDRAWAL_REASON_SIZE - 1);
+	if (len < 0)
 		return 0;
 	reason[len] = '\0';
 	address = xstrndup(reason, strcspn(reason, " "));
 
-	return ip_parse(address, &ip) == 0 && ip_equal(&ip, &a->addrs[ip.family == AF_INET6])
-		       ? st.st_mtime
-		       : 0;
+	if (ip_parse(address, &ip) == 0 && ip_equal(&ip, &a->addrs[ip.family == AF_INET6]))
+		return st.st_mtime;
+	return 0;
 }

@@ -95,10 +95,16 @@ int addr_conflict_probe(struct addr_conflict_search *s, struct err *e)
 	for (size_t i = 0; i < s->n_nets; i++)
 		addrs[p.n_addrs++] = s->nets[i].addr;
 	r = dad_probe_run(&p, e);
-	if (r > 0 && (r = detect_proxy_arp(&p, &s->nets[p.conflict_index], e)) >= 0) {
-		memcpy(proxy, p.conflict_mac, MAC_LEN);
-		p.proxy_mac = proxy;
-		r = r ? dad_probe_run(&p, e) : 1;
+	if (r > 0) {
+		r = detect_proxy_arp(&p, &s->nets[p.conflict_index], e);
+		if (r >= 0) {
+			memcpy(proxy, p.conflict_mac, MAC_LEN);
+			p.proxy_mac = proxy;
+			if (r)
+				r = dad_probe_run(&p, e);
+			else
+				r = 1;
+		}
 	}
 	if (r > 0) {
 		s->conflict = &s->nets[p.conflict_index];
@@ -125,8 +131,11 @@ int addr_conflict_check(const struct addr_conflict_link *link, const struct cni_
 	char holder[64] = "the station ";
 	int r;
 
-	if ((r = addr_list_all(link->host_nl, 0, &addrs, e)) < 0 ||
-	    (r = route_list_all(link->host_nl, 0, &routes, e)) < 0)
+	r = addr_list_all(link->host_nl, 0, &addrs, e);
+	if (r < 0)
+		return r;
+	r = route_list_all(link->host_nl, 0, &routes, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < addrs.count; i++)
 		if (result_has_address(res, &addrs.list[i].net.addr))

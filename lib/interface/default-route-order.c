@@ -120,12 +120,17 @@ static int add_reply_source_routing(struct nl *container_nl, int netns_fd,
 		r = route_ensure(container_nl, &reply_route, e);
 		if (r < 0 || has_reply_rule(rules, &from, reply_route.table))
 			continue;
-		if ((r = delete_stale_fib_rules(container_nl, e)) == 0 &&
-		    (r = add_fib_policy_rule(container_nl, by_own_table, e)) == 0)
+		r = delete_stale_fib_rules(container_nl, e);
+		if (r == 0)
+			r = add_fib_policy_rule(container_nl, by_own_table, e);
+		if (r == 0)
 			r = add_fib_policy_rule(container_nl, by_main, e);
 		is_new = true;
 	}
-	if (r < 0 || !is_new || (r = link_get_by_index(container_nl, route->index, &link, e)) < 0)
+	if (r < 0 || !is_new)
+		return r;
+	r = link_get_by_index(container_nl, route->index, &link, e);
+	if (r < 0)
 		return r;
 
 	return udp_reply_source_ensure(netns_fd, link.name, e);
@@ -204,7 +209,8 @@ int default_route_order_insert(struct nl *container_nl, int netns_fd, const stru
 	}
 	if (r < 0 || !has_older || (added->table && added->table != RT_TABLE_MAIN))
 		return r < 0 ? r : is_shared;
-	if ((r = demote_older_default_routes(container_nl, &routes, added, e)) < 0)
+	r = demote_older_default_routes(container_nl, &routes, added, e);
+	if (r < 0)
 		return r;
 	(void)fib_rule_list_all(container_nl, &rules, NULL); /* none without policy routing */
 	preferred = find_preferred_interface(&routes);

@@ -104,8 +104,10 @@ static int move_devices_to_host(int fd, const char *path, void *data, struct err
 	char name[IFNAMSIZ];
 	int r, host_id; /* the host's nsid, as seen from the container */
 
-	if ((r = netns_nl_open(fd, NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = netns_get_nsid(nl, s->host_netns_fd, &host_id, e)) < 0)
+	r = netns_nl_open(fd, NETLINK_ROUTE, &nl, e);
+	if (r >= 0)
+		r = netns_get_nsid(nl, s->host_netns_fd, &host_id, e);
+	if (r < 0)
 		return err_wrap(e, r, "%s", path);
 	r = link_list_all(nl, &links, e);
 	for (const struct link *link = links.list; link < links.list + links.count; link++) {
@@ -126,9 +128,12 @@ static int move_devices_to_host(int fd, const char *path, void *data, struct err
 		link_put_move_to_netns(nl, link->index, s->host_netns_fd,
 				       is_ifname_free(s->host_nl, name) ? name : ANY_NAME);
 	}
-	r = r < 0 ? r : nl_commit(nl, e);
+	if (r >= 0)
+		r = nl_commit(nl, e);
 
-	return r < 0 ? err_wrap(e, r, "move an interface back to the host from %s", path) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "move an interface back to the host from %s", path);
+	return 0;
 }
 
 static int init_host_device_search(struct device_search *s, struct nl *host, struct filter filter,

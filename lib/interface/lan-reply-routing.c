@@ -98,8 +98,13 @@ int lan_route_replies(struct nl *container_nl, int netns_fd, uint32_t priority, 
 
 	for (size_t i = 0; i < c.links.count; i++)
 		has_lan |= is_lan_iface(&c.links.list[i]);
-	if (r < 0 || !has_lan || (r = addr_list_all(container_nl, 0, &c.addrs, e)) < 0 ||
-	    (r = route_list_all(container_nl, 0, &routes, e)) < 0)
+	if (r < 0 || !has_lan)
+		return r;
+	r = addr_list_all(container_nl, 0, &c.addrs, e);
+	if (r < 0)
+		return r;
+	r = route_list_all(container_nl, 0, &routes, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; r >= 0 && i < routes.count; i++) {
 		struct route reply_route = routes.list[i];

@@ -55,8 +55,14 @@ int link_gc(const struct cni_request *rq, const char *prefix, const char *kind, 
 	for (size_t i = 0; i < rq->n_gc_valid; i++)
 		owner_init_attachment_tags(&valid[i], rq->network, rq->gc_valid[i].container_id,
 					   rq->gc_valid[i].ifname);
-	if ((r = choose_link_group_for_delete(&group, e)) < 0 ||
-	    (r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 || (r = link_list_all(nl, &links, e)) < 0)
+	r = choose_link_group_for_delete(&group, e);
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	r = link_list_all(nl, &links, e);
+	if (r < 0)
 		return r;
 	for (const struct link *link = links.list; link < links.list + links.count; link++) {
 		size_t i = 0;

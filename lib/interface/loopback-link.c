@@ -27,7 +27,9 @@ int loopback_bring_down_on_del(const struct cni_request *rq, struct err *e)
 		return 0;
 	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 
-	return r < 0 ? r : loopback_set_up_or_down(container_nl, false, e);
+	if (r < 0)
+		return r;
+	return loopback_set_up_or_down(container_nl, false, e);
 }
 
 int loopback_add_to_result(struct nl *container_nl, const char *netns, struct cni_result *res,

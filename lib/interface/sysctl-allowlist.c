@@ -27,10 +27,14 @@ int allowlist_read_sysctl_file(const char *path, char **ret, struct err *e)
 	size_t len;
 	int r;
 
-	if (fd < 0 && errno != ENOENT)
+	if (fd < 0 && errno != ENOENT) {
 		r = -errno;
-	else
-		r = fd < 0 ? 0 : file_read(fd, LIST_MAX, &text, &len);
+	} else {
+		if (fd < 0)
+			r = 0;
+		else
+			r = file_read(fd, LIST_MAX, &text, &len);
+	}
 	if (r == -EFBIG)
 		return err_cni(e, CNI_E_CONFIG, "%s is longer than %u bytes", path, LIST_MAX);
 	if (r == 0 && text)

@@ -127,7 +127,9 @@ static int tuning_backup_open_or_make_dir(const char *dir, struct err *e)
 		return err_sys(e, -r, "make the directory %s", dir);
 	fd = tuning_backup_open_dir(dir, e);
 
-	return fd == -ENOENT ? err_sys(e, ENOENT, "open the directory %s", dir) : fd;
+	if (fd == -ENOENT)
+		return err_sys(e, ENOENT, "open the directory %s", dir);
+	return fd;
 }
 
 static int tuning_backup_file_name(const struct backup_location *location, char ret[NAME_MAX + 1],
@@ -160,8 +162,11 @@ static int read_tuning_backup_json(int dir, const char *name, json_t **ret, stru
 	size_t len;
 	int r;
 
-	if (fd < 0)
-		return errno == ENOENT ? 0 : err_sys(e, errno, "open %s", name);
+	if (fd < 0) {
+		if (errno != ENOENT)
+			return err_sys(e, errno, "open %s", name);
+		return 0;
+	}
 	r = file_read(fd, FILE_SIZE_MAX, &text, &len);
 	if (r < 0)
 		return err_sys(e, -r, "read %s", name);
@@ -179,8 +184,11 @@ int tuning_backup_save(const struct backup_location *location, const struct back
 	AUTO_FD int dir = -1;
 	int r;
 
-	if ((r = tuning_backup_file_name(location, name, e)) < 0 ||
-	    (r = tuning_backup_open_or_make_dir(location->dir, e)) < 0)
+	r = tuning_backup_file_name(location, name, e);
+	if (r < 0)
+		return r;
+	r = tuning_backup_open_or_make_dir(location->dir, e);
+	if (r < 0)
 		return r;
 	dir = r;
 
@@ -254,12 +262,16 @@ int tuning_backup_remove(const struct backup_location *location, struct err *e)
 	r = tuning_backup_remove_file(dir, temp, e);
 	if (r == 0)
 		r = read_tuning_backup_json(dir, name, &doc, e);
-	if (r >= 0)
-		r = doc && tuning_backup_has_other_owner(doc, location->owner)
-			    ? 0
-			    : tuning_backup_remove_file(dir, name, e);
+	if (r >= 0) {
+		if (doc && tuning_backup_has_other_owner(doc, location->owner))
+			r = 0;
+		else
+			r = tuning_backup_remove_file(dir, name, e);
+	}
 
-	return r < 0 ? err_wrap(e, r, "%s", location->dir) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "%s", location->dir);
+	return 0;
 }
 
 /* ---- garbage collection ---------------------------------------------------- */

@@ -74,9 +74,13 @@ static int recreate_veth_pair(struct nl *host_nl, struct nl *container_nl,
 		return err_msg(e, EEXIST,
 			       "%s is in the container, but its other end %s is not on this host",
 			       rq->ifname, rq->owner.host_ifname);
-	if (r != -ENODEV ||
-	    (r = get_previous_mac(rq, rq->owner.host_ifname, true, host_mac, e)) < 0 ||
-	    (r = get_previous_mac(rq, rq->ifname, false, mac, e)) < 0)
+	if (r != -ENODEV)
+		return r;
+	r = get_previous_mac(rq, rq->owner.host_ifname, true, host_mac, e);
+	if (r < 0)
+		return r;
+	r = get_previous_mac(rq, rq->ifname, false, mac, e);
+	if (r < 0)
 		return r;
 	veth_put_create_pair(host_nl, rq, host_mac, mac, mtu, master);
 
@@ -115,11 +119,18 @@ int veth_repair(struct nl *host_nl, struct nl *container_nl, const struct cni_re
 	/* A new pair would stay without addresses.  The caller sees that it is gone, and retries. */
 	if (r == -ENODEV && keep_inside)
 		return r;
-	if (r == -ENODEV &&
-	    (r = recreate_veth_pair(host_nl, container_nl, rq, mtu, master, e)) == 0)
-		r = link_get(host_nl, name, ret, e);
-	if (r < 0 || (!keep_inside && (r = restore_container_ifname(container_nl, rq, ret, e)) < 0))
+	if (r == -ENODEV) {
+		r = recreate_veth_pair(host_nl, container_nl, rq, mtu, master, e);
+		if (r == 0)
+			r = link_get(host_nl, name, ret, e);
+	}
+	if (r < 0)
 		return r;
+	if (!keep_inside) {
+		r = restore_container_ifname(container_nl, rq, ret, e);
+		if (r < 0)
+			return r;
+	}
 	if (ret->master != master) {
 		link_put_master(host_nl, ret->index, master);
 		joined = 1;

@@ -84,8 +84,9 @@ void addr_put_add_anycast(struct nl *nl, int index, const struct ip_net *net, ui
 
 bool addr_is_anycast(const struct addr *addr)
 {
-	return addr->net.addr.family == AF_INET ? addr->scope == RT_SCOPE_LINK
-						: !!(addr->flags & IFA_F_DEPRECATED);
+	if (addr->net.addr.family == AF_INET)
+		return addr->scope == RT_SCOPE_LINK;
+	return !!(addr->flags & IFA_F_DEPRECATED);
 }
 
 void addr_put_del(struct nl *nl, int index, const struct ip_net *net)
@@ -252,7 +253,9 @@ static int find_link_local(struct nl *nl, const struct link *link, struct ip_net
 		if (l.list[i].net.addr.family == AF_INET6 && ip_is_link_local(&l.list[i].net.addr))
 			*ret = l.list[i].net;
 
-	return r < 0 || !ip_is_set(&ret->addr) ? r : route_has_connected(nl, link->index, ret, e);
+	if (r < 0 || !ip_is_set(&ret->addr))
+		return r;
+	return route_has_connected(nl, link->index, ret, e);
 }
 
 int link_local_exists(struct nl *nl, const struct link *link, struct err *e)

@@ -70,8 +70,10 @@ static int create_sockmap(const int sockets[], size_t n)
 		return map;
 	for (uint32_t i = 0; i < n; i++) {
 		const uint64_t socket = (uint64_t)sockets[i];
-		const int r = sockets[i] < 0 ? 0 : write_map_entry(map, &i, &socket);
+		int r = 0;
 
+		if (sockets[i] >= 0)
+			r = write_map_entry(map, &i, &socket);
 		if (r < 0)
 			return r;
 	}
@@ -122,7 +124,9 @@ int sk_lookup_load(const char *name, const struct bpf_insn select[], size_t n_in
 {
 	AUTO_FD int map = create_sockmap(sockets, n_sockets);
 
-	return map < 0 ? map : load_program(name, select, n_instructions, map);
+	if (map < 0)
+		return map;
+	return load_program(name, select, n_instructions, map);
 }
 
 int sk_lookup_link(int program)

@@ -36,7 +36,12 @@ static struct nlmsghdr *put_fib_rule_request(struct nl *nl, uint16_t type, uint1
 	frh->src_len = rule->src.len;
 	frh->dst_len = rule->dst.len;
 	frh->table = rule->table < 256 ? (uint8_t)rule->table : RT_TABLE_UNSPEC;
-	frh->action = rule->nop ? FR_ACT_NOP : rule->goto_priority ? FR_ACT_GOTO : FR_ACT_TO_TBL;
+	if (rule->nop)
+		frh->action = FR_ACT_NOP;
+	else if (rule->goto_priority)
+		frh->action = FR_ACT_GOTO;
+	else
+		frh->action = FR_ACT_TO_TBL;
 	if (rule->src.len > 0)
 		mnl_attr_put(req, FRA_SRC, ip_size(frh->family), rule->src.addr.bytes);
 	if (rule->dst.len > 0)
@@ -174,7 +179,9 @@ int fib_rule_each(struct nl *nl, int (*fn)(const struct rule *rule, void *data),
 	struct rule_walk walk = { .fn = fn, .data = data };
 	int r = dump_family_fib_rules(nl, AF_INET, &walk, e);
 
-	return r < 0 ? r : dump_family_fib_rules(nl, AF_INET6, &walk, e);
+	if (r < 0)
+		return r;
+	return dump_family_fib_rules(nl, AF_INET6, &walk, e);
 }
 
 /* ---- keeping container subnets reachable despite policy routing rules ------ */
@@ -266,8 +273,10 @@ static bool fib_rule_diverts_subnet(struct nl *nl, const struct rule *rule,
 	(void)addr_list_all(nl, 0, &host_addrs, NULL);
 	while (i < host_addrs.count && !ip_net_contains(&rule->src, &host_addrs.list[i].net.addr))
 		i++;
-	oif = i < host_addrs.count ? route_lookup_oif(nl, &host_addrs.list[i].net.addr, dst, NULL)
-				   : 0;
+	if (i < host_addrs.count)
+		oif = route_lookup_oif(nl, &host_addrs.list[i].net.addr, dst, NULL);
+	else
+		oif = 0;
 
 	return oif > 0 && oif != index;
 }
@@ -378,9 +387,9 @@ int main_table_rule_ensure(struct nl *nl, int index, const struct ip_net *subnet
 	fib_rule_put_add(nl, &rule);
 	r = nl_commit(nl, e);
 
-	return r < 0 && r != -EEXIST
-		       ? r
-		       : remove_main_table_rules_except(nl, subnet_addr, rule.priority, e);
+	if (r < 0 && r != -EEXIST)
+		return r;
+	return remove_main_table_rules_except(nl, subnet_addr, rule.priority, e);
 }
 
 int main_table_rule_remove(struct nl *nl, const struct ip_net *subnet, struct err *e)

@@ -104,9 +104,9 @@ bool forwarding_is_side_effect(uint8_t family, const char *ifname)
 
 bool forwarding_was_preexisting(uint8_t family, const char *ifname)
 {
-	return link_forwarding_equals(family, ifname, "1")
-		       ? host_setting_is_recorded(kept_forwarding_setting(family), ifname)
-		       : has_force_forwarding(family, ifname);
+	if (link_forwarding_equals(family, ifname, "1"))
+		return host_setting_is_recorded(kept_forwarding_setting(family), ifname);
+	return has_force_forwarding(family, ifname);
 }
 
 /*
@@ -145,24 +145,30 @@ int forwarding_enable(uint8_t family, const char *ifname, struct err *e)
 
 	if (r < 0)
 		return err_sys(e, -r, "read /proc/sys/%s", global_forwarding_path(family));
-	if (strcmp(current, "0") == 0 && (r = enable_global_forwarding(family, ifname, e)) < 0)
-		return r;
+	if (strcmp(current, "0") == 0) {
+		r = enable_global_forwarding(family, ifname, e);
+		if (r < 0)
+			return r;
+	}
 	if (family == AF_INET)
 		return host_setting_require(SETTING_LINK_FORWARD, ifname, "1", e);
 	if (link_forwarding_equals(family, ifname, "1"))
 		return 0;
 	/* This write, too, deletes the advertised default routes of all interfaces. */
-	if (strcmp(current, FORWARDING_BY_HEDDLE) == 0 && (r = uplink_keep_accept_ra(e)) < 0)
-		return r;
+	if (strcmp(current, FORWARDING_BY_HEDDLE) == 0) {
+		r = uplink_keep_accept_ra(e);
+		if (r < 0)
+			return r;
+	}
 
 	return host_setting_require(SETTING_LINK_FORWARD6, ifname, "1", e);
 }
 
 int forwarding_enable_from(const char *ifname, struct err *e)
 {
-	return sysctl_set_required("1", NULL, FORCE_IPV6, ifname) == 0
-		       ? 0
-		       : forwarding_enable(AF_INET6, ifname, e);
+	if (sysctl_set_required("1", NULL, FORCE_IPV6, ifname) == 0)
+		return 0;
+	return forwarding_enable(AF_INET6, ifname, e);
 }
 
 int forwarding_restore(uint8_t family, struct err *e)

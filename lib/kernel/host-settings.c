@@ -65,8 +65,9 @@ static uint64_t get_netns_id(void)
 	uint64_t cookie = 0;
 	socklen_t len = sizeof(cookie);
 
-	return getsockopt(fd, SOL_SOCKET, SO_NETNS_COOKIE, &cookie, &len) == 0 ? cookie
-									       : own_netns();
+	if (getsockopt(fd, SOL_SOCKET, SO_NETNS_COOKIE, &cookie, &len) == 0)
+		return cookie;
+	return own_netns();
 }
 
 static bool is_integer(const char *text)
@@ -136,9 +137,14 @@ static int sysctl_ledger_open(struct ledger *l, bool create)
 	l->fd = open_sysctl_ledger_file(create);
 	if (l->fd < 0)
 		return l->fd;
-	if ((r = sysctl_get(l->boot_id, sizeof(l->boot_id), "kernel/random/boot_id")) < 0 ||
-	    (r = lock_sysctl_ledger_file(l->fd)) < 0 ||
-	    (r = file_read(l->fd, FILE_MAX, &text, NULL)) < 0)
+	r = sysctl_get(l->boot_id, sizeof(l->boot_id), "kernel/random/boot_id");
+	if (r < 0)
+		return r;
+	r = lock_sysctl_ledger_file(l->fd);
+	if (r < 0)
+		return r;
+	r = file_read(l->fd, FILE_MAX, &text, NULL);
+	if (r < 0)
 		return r;
 	l->netns = get_netns_id();
 	sysctl_ledger_parse(l, text);
@@ -217,7 +223,12 @@ static bool record_sysctl_change(enum host_setting id, const char *ifname, const
 		return false;
 	if (strcmp(new.previous, value) == 0)
 		return true;
-	if ((ifname && !(new.ifindex = if_nametoindex(ifname))) || sysctl_ledger_open(&l, true) < 0)
+	if (ifname) {
+		new.ifindex = if_nametoindex(ifname);
+		if (!new.ifindex)
+			return false;
+	}
+	if (sysctl_ledger_open(&l, true) < 0)
 		return false;
 	new.netns = l.netns;
 	snprintf(new.name, sizeof(new.name), "%s", settings[id].name);
@@ -244,18 +255,18 @@ int host_setting_set(enum host_setting id, const char *ifname, const char *value
 {
 	char buf[SYSCTL_NAME_SIZE];
 
-	return record_sysctl_change(id, ifname, value)
-		       ? 0
-		       : sysctl_set(value, e, "%s", format_sysctl_path(id, ifname, buf));
+	if (record_sysctl_change(id, ifname, value))
+		return 0;
+	return sysctl_set(value, e, "%s", format_sysctl_path(id, ifname, buf));
 }
 
 int host_setting_require(enum host_setting id, const char *ifname, const char *value, struct err *e)
 {
 	char buf[SYSCTL_NAME_SIZE];
 
-	return record_sysctl_change(id, ifname, value)
-		       ? 0
-		       : sysctl_set_required(value, e, "%s", format_sysctl_path(id, ifname, buf));
+	if (record_sysctl_change(id, ifname, value))
+		return 0;
+	return sysctl_set_required(value, e, "%s", format_sysctl_path(id, ifname, buf));
 }
 
 bool host_setting_is_recorded(enum host_setting id, const char *ifname)
@@ -310,11 +321,10 @@ static int restore_host_setting(struct ledger *l, enum host_setting id, const ch
 
 	for (size_t i = 0; i < l->count; i++) {
 		struct err next;
-		const int done =
-			l->list[i].netns == l->netns
-				? restore_recorded_sysctl(&l->list[i], id, only_ifname, &next)
-				: 0;
+		int done = 0;
 
+		if (l->list[i].netns == l->netns)
+			done = restore_recorded_sysctl(&l->list[i], id, only_ifname, &next);
 		r = err_keep_first(r, e, done < 0 ? done : 0, &next);
 		if (done <= 0)
 			l->list[kept++] = l->list[i];
@@ -327,9 +337,9 @@ static int restore_host_setting(struct ledger *l, enum host_setting id, const ch
 /* Without a file that this user may open there is nothing to restore. */
 static int report_sysctl_ledger_error(int r, struct err *e)
 {
-	return r == -ENOENT || r == -EACCES || r == -EROFS
-		       ? 0
-		       : err_sys(e, -r, "read " HOST_SETTINGS_FILE);
+	if (r == -ENOENT || r == -EACCES || r == -EROFS)
+		return 0;
+	return err_sys(e, -r, "read " HOST_SETTINGS_FILE);
 }
 
 int host_setting_restore(enum host_setting id, struct err *e)

@@ -43,9 +43,10 @@ static bool may_lead_to_machine(const struct link *port)
 int lan_bridge_detect(struct nl *route, const struct link *link, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list ports = { 0 };
-	const int r = lan_bridge_is_foreign(link) ? bridge_list_ports(route, link->index, &ports, e)
-						  : 0;
+	int r = 0;
 
+	if (lan_bridge_is_foreign(link))
+		r = bridge_list_ports(route, link->index, &ports, e);
 	for (size_t i = 0; r >= 0 && i < ports.count; i++)
 		if (may_lead_to_machine(&ports.list[i]))
 			return 1;
@@ -57,7 +58,9 @@ int lan_bridge_find(struct nl *route, const char *name, struct link *ret, struct
 {
 	const int r = link_find(route, name, ret, e);
 
-	return r <= 0 ? r : lan_bridge_detect(route, ret, e);
+	if (r <= 0)
+		return r;
+	return lan_bridge_detect(route, ret, e);
 }
 
 /* Copy the next hops of the default routes through @bridge, or of its other routes.  Return: how many. */
@@ -87,9 +90,16 @@ int lan_bridge_list_used_addresses(const char *name, struct ip_addr **ret, size_
 	struct link bridge;
 	int r = nl_open(NETLINK_ROUTE, &nl, e), n = 0;
 
-	if (r < 0 || (r = lan_bridge_find(nl, name, &bridge, e)) <= 0 ||
-	    (r = addr_list_all(nl, 0, &host_addrs, e)) < 0 ||
-	    (r = route_list_all(nl, 0, &routes, e)) < 0)
+	if (r < 0)
+		return r;
+	r = lan_bridge_find(nl, name, &bridge, e);
+	if (r <= 0)
+		return r;
+	r = addr_list_all(nl, 0, &host_addrs, e);
+	if (r < 0)
+		return r;
+	r = route_list_all(nl, 0, &routes, e);
+	if (r < 0)
 		return r;
 	*ret = xcalloc(host_addrs.count + routes.count + 1, sizeof(**ret));
 	for (size_t i = 0; i < host_addrs.count; i++)

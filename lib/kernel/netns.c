@@ -35,10 +35,11 @@
 /* Return: the namespace that dockerd has mounted at @path in a mount namespace of its own; or -1. */
 static int open_sandbox_of_dockerd(const char *path)
 {
-	AUTO_FD int fd =
-		dockerd_process_is_sandbox_key(path) ? dockerd_process_open(path, OPEN_FLAGS) : -1;
+	AUTO_FD int fd = -1;
 	struct statfs fs;
 
+	if (dockerd_process_is_sandbox_key(path))
+		fd = dockerd_process_open(path, OPEN_FLAGS);
 	return fd >= 0 && fstatfs(fd, &fs) == 0 && fs.f_type == NSFS_MAGIC ? MOVE_FD(fd) : -1;
 }
 
@@ -157,8 +158,12 @@ int netns_open_current(struct err *e)
 {
 	static bool can_reenter; /* test once: later namespaces were entered or created by us */
 	AUTO_FD int original_ns = netns_open_self(e);
-	const int r = original_ns < 0 || can_reenter ? original_ns : netns_enter(original_ns, e);
+	int r;
 
+	if (original_ns < 0 || can_reenter)
+		r = original_ns;
+	else
+		r = netns_enter(original_ns, e);
 	can_reenter |= r >= 0;
 
 	return r < 0 ? r : MOVE_FD(original_ns);
@@ -211,8 +216,11 @@ static int read_rtnetlink_inode(uint64_t *ret, struct err *e)
 	AUTO(fclosep) FILE *sockets = fopen(path, "re");
 	char line[256];
 
-	if (!sockets)
-		return errno == ENOENT || errno == EACCES ? 0 : err_sys(e, errno, "open %s", path);
+	if (!sockets) {
+		if (errno != ENOENT && errno != EACCES)
+			return err_sys(e, errno, "open %s", path);
+		return 0;
+	}
 	while (fgets(line, sizeof(line), sockets)) {
 		unsigned int protocol, port;
 		uint64_t inode;
@@ -226,7 +234,9 @@ static int read_rtnetlink_inode(uint64_t *ret, struct err *e)
 		}
 	}
 
-	return ferror(sockets) ? err_sys(e, EIO, "read %s", path) : 0;
+	if (ferror(sockets))
+		return err_sys(e, EIO, "read %s", path);
+	return 0;
 }
 
 static int netns_read_cookie(void *data, struct err *e)
@@ -239,7 +249,9 @@ static int netns_read_cookie(void *data, struct err *e)
 		return err_sys(e, errno, "create a socket in the network namespace");
 	r = netns_cookie_of_socket(fd, cookie, e);
 
-	return r < 0 || *cookie != 0 ? r : read_rtnetlink_inode(cookie, e);
+	if (r < 0 || *cookie != 0)
+		return r;
+	return read_rtnetlink_inode(cookie, e);
 }
 
 int netns_cookie(int fd, uint64_t *ret, struct err *e)
@@ -306,7 +318,9 @@ int netns_nsid_exists(struct nl *nl, int nsid, struct err *e)
 {
 	int id = -1, r = query_nsid(nl, NETNSA_NSID, nsid, &id, e);
 
-	return r == 0 ? id >= 0 : r == -ENOENT ? 0 : r;
+	if (r == 0)
+		return id >= 0;
+	return r == -ENOENT ? 0 : r;
 }
 
 int netns_assign_nsid(struct nl *nl, int fd, struct err *e)
@@ -434,8 +448,10 @@ static int netns_visit_mounts(struct netns_walk *w, struct err *e)
 			r = err_keep_first(r, e, netns_visit_if_unseen(w, inode, path, &next),
 					   &next);
 	}
-	if (ferror(mounts))
-		r = r < 0 ? r : err_sys(e, EIO, "read /proc/thread-self/mountinfo");
+	if (ferror(mounts)) {
+		if (r >= 0)
+			r = err_sys(e, EIO, "read /proc/thread-self/mountinfo");
+	}
 
 	return r;
 }
@@ -472,8 +488,12 @@ static int netns_walk(struct netns_walk *w, bool processes, struct err *e)
 	struct stat st;
 	int r = self;
 
-	if (self >= 0)
-		r = fstat(self, &st) < 0 ? err_sys(e, errno, "stat /proc/thread-self/ns/net") : 0;
+	if (self >= 0) {
+		if (fstat(self, &st) < 0)
+			r = err_sys(e, errno, "stat /proc/thread-self/ns/net");
+		else
+			r = 0;
+	}
 	if (r < 0)
 		return r;
 	netns_add_seen(&w->seen, st.st_ino);

@@ -296,7 +296,10 @@ static void process_netlink_replies(struct reply_state *state, const struct nlms
 		} else if (nlh->nlmsg_type == NLMSG_DONE) {
 			handle_nlmsg_done(state, nlh);
 		} else if (nlh->nlmsg_type >= NLMSG_MIN_TYPE) {
-			r = state->cb && state->result >= 0 ? state->cb(nlh, state->data) : 0;
+			if (state->cb && state->result >= 0)
+				r = state->cb(nlh, state->data);
+			else
+				r = 0;
 			if (r < 0)
 				state->result = r;
 			state->done = state->done || state->expects_one;
@@ -595,7 +598,12 @@ void nl_attr_store_field(const struct nlattr *attr, const struct nl_field fields
 			nl_attr_ip(attr, len == 4 ? AF_INET : AF_INET6, member);
 		return;
 	}
-	number = len == 1 ? nl_attr_u8(attr) : len == 2 ? nl_attr_u16(attr) : nl_attr_u32(attr);
+	if (len == 1)
+		number = nl_attr_u8(attr);
+	else if (len == 2)
+		number = nl_attr_u16(attr);
+	else
+		number = nl_attr_u32(attr);
 	if (fields->type == NL_PORT)
 		number = ntohs((uint16_t)number);
 	if (fields->size == 1)

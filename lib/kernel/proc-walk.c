@@ -71,10 +71,11 @@ static bool is_heddle_helper(pid_t pid)
 size_t proc_list_netns_pids(int netns, pid_t **ret)
 {
 	struct statx net;
-	AUTO_DIR DIR *proc =
-		statx(netns, "", AT_EMPTY_PATH, STATX_INO, &net) == 0 ? opendir("/proc") : NULL;
+	AUTO_DIR DIR *proc = NULL;
 	size_t n = 0, capacity = 0;
 
+	if (statx(netns, "", AT_EMPTY_PATH, STATX_INO, &net) == 0)
+		proc = opendir("/proc");
 	*ret = NULL;
 	for (pid_t pid; (pid = proc_next_pid(proc));) {
 		if (!proc_is_link_to(pid, "ns/net", &net) || is_heddle_helper(pid))

@@ -105,7 +105,10 @@ int sysctl_get(char *ret, size_t size, const char *fmt, ...)
 	vsnprintf(path + strlen(path), sizeof(path) - strlen(path), fmt, ap);
 	va_end(ap);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0 || (n = read(fd, ret, size - 1)) < 0)
+	if (fd < 0)
+		return -errno;
+	n = read(fd, ret, size - 1);
+	if (n < 0)
 		return -errno;
 	ret[n] = '\0';
 	ret[strcspn(ret, "\n")] = '\0';

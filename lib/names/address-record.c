@@ -45,9 +45,13 @@ int address_record_create(const char *network, struct err *e)
 {
 	AUTO_FREE char *path = format_record_path(network);
 	const int r = file_make_dirs(lookup_log_dir(), 0700);
-	AUTO_FD int fd = r < 0 ? -1 : open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	AUTO_FD int fd = -1;
 
-	return fd < 0 ? err_sys(e, r < 0 ? -r : errno, "create %s", path) : 0;
+	if (r >= 0)
+		fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (fd < 0)
+		return err_sys(e, r < 0 ? -r : errno, "create %s", path);
+	return 0;
 }
 
 void address_record_remove(const char *network)
@@ -176,8 +180,14 @@ int address_record_read(const char *network, struct address_record *ret, struct 
 	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
 	AUTO_FREE struct lookup_record *lookups = NULL;
 	size_t capacity = 0, n = 0;
-	int r = fd >= 0 ? read_slots(fd, &record, &capacity) : errno == ENOENT ? 0 : -errno;
+	int r;
 
+	if (fd >= 0)
+		r = read_slots(fd, &record, &capacity);
+	else if (errno == ENOENT)
+		r = 0;
+	else
+		r = -errno;
 	if (r < 0)
 		return err_sys(e, -r, "read %s", path);
 	r = lookup_log_read(network, &lookups, &n, e);

@@ -33,9 +33,11 @@ static int read_servers(const struct cni_request *rq, char **ret, struct err *e)
 {
 	AUTO_FREE char *arg_servers = cni_arg(rq->args, DNS_SERVERS_ARG);
 	struct dns_servers servers = { .count = 0 };
-	int r = arg_servers ? dns_servers_add_text(&servers, arg_servers, e) : 0;
+	int r = 0;
 	struct jnode list;
 
+	if (arg_servers)
+		r = dns_servers_add_text(&servers, arg_servers, e);
 	if (r == 0 && jn_get(&rq->conf, "dnsServers", &list))
 		r = dns_servers_add_json(&list, &servers, e);
 	if (r == 0)

@@ -108,8 +108,9 @@ static size_t name_length_before_suffix(const char *name, const char *suffix)
 {
 	size_t len = strlen(name), suffix_len = strlen(suffix);
 
-	return len > suffix_len && strcmp(name + len - suffix_len, suffix) == 0 ? len - suffix_len
-										: 0;
+	if (len > suffix_len && strcmp(name + len - suffix_len, suffix) == 0)
+		return len - suffix_len;
+	return 0;
 }
 
 bool dns_parse_reverse_name(const char *name, struct ip_addr *ret)

@@ -48,9 +48,13 @@ int lookup_log_create(const char *network, struct err *e)
 {
 	AUTO_FREE char *path = format_log_path(network);
 	const int r = file_make_dirs(lookup_log_dir(), 0700);
-	AUTO_FD int fd = r < 0 ? -1 : open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	AUTO_FD int fd = -1;
 
-	return fd < 0 ? err_sys(e, r < 0 ? -r : errno, "create %s", path) : 0;
+	if (r >= 0)
+		fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (fd < 0)
+		return err_sys(e, r < 0 ? -r : errno, "create %s", path);
+	return 0;
 }
 
 void lookup_log_remove(const char *network)
@@ -143,8 +147,10 @@ void lookup_log_add(const char *network, const struct lookup_record *record)
 	struct slot bucket[BUCKET_SLOTS] = { 0 }, slot = { SLOT_MAGIC, *record };
 	off_t offset = (off_t)(hash % (LOOKUP_LOG_RECORDS / BUCKET_SLOTS) * sizeof(bucket));
 	AUTO_FREE char *path = format_log_path(network);
-	AUTO_FD int fd = is_valid_slot(&slot) ? file_broker_open(path, O_RDWR) : -1;
+	AUTO_FD int fd = -1;
 
+	if (is_valid_slot(&slot))
+		fd = file_broker_open(path, O_RDWR);
 	if (fd < 0 || pread(fd, bucket, sizeof(bucket), offset) < 0)
 		return;
 	offset += (off_t)(choose_slot(bucket, &slot.record) * sizeof(slot));
@@ -156,7 +162,9 @@ static int compare_records(const void *one, const void *other)
 {
 	const struct lookup_record *a = one, *b = other;
 
-	return a->time_s != b->time_s ? (a->time_s > b->time_s ? -1 : 1) : strcmp(a->name, b->name);
+	if (a->time_s != b->time_s)
+		return a->time_s > b->time_s ? -1 : 1;
+	return strcmp(a->name, b->name);
 }
 
 int lookup_log_read(const char *network, struct lookup_record **ret, size_t *ret_n, struct err *e)

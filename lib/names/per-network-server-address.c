@@ -46,8 +46,11 @@ static int read_container_routes(const struct block_request *rq, struct containe
 	struct link link;
 	int r;
 
-	if ((r = netns_nl_open(rq->netns, NETLINK_ROUTE, &view->nl, e)) < 0 ||
-	    (r = link_get(view->nl, rq->ifname, &link, e)) < 0)
+	r = netns_nl_open(rq->netns, NETLINK_ROUTE, &view->nl, e);
+	if (r < 0)
+		return r;
+	r = link_get(view->nl, rq->ifname, &link, e);
+	if (r < 0)
 		return r;
 	view->ifindex = link.index;
 	(void)ip_parse(rq->family == AF_INET ? NAMES_ADDRESS : NAMES_ADDRESS6,
@@ -152,5 +155,7 @@ int per_network_dns_repair(const struct block_request *rq, const struct ip_addr 
 	AUTO(container_routes_clear) struct container_view view = { 0 };
 	int r = read_container_routes(rq, &view, e);
 
-	return r < 0 ? r : ensure_dns_route(&view, server, e);
+	if (r < 0)
+		return r;
+	return ensure_dns_route(&view, server, e);
 }

@@ -173,8 +173,11 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 	reg->entry.container_id = plugin_env_get().engine_container_id ?: rq->container_id;
 
 	if (cni_get_runtime_config(rq, "aliases", &parent, &aliases) &&
-	    jn_get(&aliases, rq->network, &list) && (r = jn_array(&list, e)) < 0)
-		return r;
+	    jn_get(&aliases, rq->network, &list)) {
+		r = jn_array(&list, e);
+		if (r < 0)
+			return r;
+	}
 	reg->entry.names = xcalloc(jn_count(&list) + 3, sizeof(*reg->entry.names));
 	reg->name = container_name_for_dns(rq->args, rq->container_id);
 	if (reg->name)
@@ -271,7 +274,9 @@ int dns_unregister(const struct cni_request *rq, struct err *e)
 	int r = zone_remove_entries(zone_dir(), rq->network, is_own_zone_entry, &rq->owner,
 				    &was_last, e);
 
-	return r < 0 || !was_last ? r : dns_server_release(e);
+	if (r < 0 || !was_last)
+		return r;
+	return dns_server_release(e);
 }
 
 /* A VPN client may have deleted the route to the server, so that no query leaks. */
@@ -290,9 +295,11 @@ static int apply_dns_registration(const struct registration *reg,
 
 	host_address_fill_zone_entry(reg->rq, &entry);
 	r = zone_put_entry(zone_dir(), reg->rq->network, reg->domain, &entry, e);
-	if (r == 0 && entry.list_mode != ZONE_LIST_NONE)
-		r = lookup_log_create(reg->rq->network, e)
-			    ?: address_record_create(reg->rq->network, e);
+	if (r == 0 && entry.list_mode != ZONE_LIST_NONE) {
+		r = lookup_log_create(reg->rq->network, e);
+		if (r == 0)
+			r = address_record_create(reg->rq->network, e);
+	}
 	/* After an ADD, the Docker driver does this. */
 	if (r == 0 && reg->rq->command == CNI_REPAIR)
 		r = docker_dns_guard_sync(reg->rq->netns, NULL, e);
@@ -309,7 +316,9 @@ static int apply_dns_registration(const struct registration *reg,
 	if (r == 0)
 		r = netns_nl_open(reg->rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 
-	return r < 0 ? r : add_dns_server_route(reg, host_nl, container_nl, e);
+	if (r < 0)
+		return r;
+	return add_dns_server_route(reg, host_nl, container_nl, e);
 }
 
 static struct block_request per_network_dns_request_of(const struct registration *reg)
@@ -355,7 +364,8 @@ int dns_register(const struct cni_request *rq, const char *domain, struct cni_re
 	AUTO(dns_registration_clear) struct registration reg = { 0 };
 	int r;
 
-	if ((r = build_dns_registration(rq, domain, res, &reg, e)) < 0)
+	r = build_dns_registration(rq, domain, res, &reg, e);
+	if (r < 0)
 		return r;
 	r = apply_dns_registration(&reg, host, e);
 	if (r >= 0)
@@ -428,7 +438,9 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 		return mismatch;
 	r = dns_server_check(reg.family, e);
 
-	return r < 0 && r != -ESTALE ? r : mismatch < 0 ? mismatch : r;
+	if (r < 0 && r != -ESTALE)
+		return r;
+	return mismatch < 0 ? mismatch : r;
 }
 
 /* The cached result has the network's own server address, if it has one. */
@@ -453,7 +465,9 @@ int dns_registration_repair(const struct cni_request *rq, const char *domain, st
 	if (r >= 0)
 		r = apply_dns_registration(&reg, NULL, e);
 
-	return r < 0 || is_route_left_to_owner(&reg) ? r : repair_per_network_dns_route(&reg, e);
+	if (r < 0 || is_route_left_to_owner(&reg))
+		return r;
+	return repair_per_network_dns_route(&reg, e);
 }
 
 /* Return: the attachment's entry in @zone, which is read here, if it is nameless and outdated. */
@@ -513,7 +527,9 @@ int dns_registration_gc(const struct cni_request *rq, struct err *e)
 	gc_init_valid_attachments(&gc, rq->network, rq->gc_valid, rq->n_gc_valid);
 	r = zone_remove_entries(zone_dir(), rq->network, is_stale_zone_entry, &gc, &was_last, e);
 
-	return r < 0 || !was_last ? r : dns_server_release(e);
+	if (r < 0 || !was_last)
+		return r;
+	return dns_server_release(e);
 }
 
 /* ---- config -------------------------------------------------------------- */

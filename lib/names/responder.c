@@ -568,8 +568,11 @@ size_t dns_respond_to_host(const struct dns_zone_view *view, bool by_tcp, const 
 	struct lookup lookup = { .view = view, .client = &host, .query = &q, .addrs = addrs };
 	int r = dns_parse_query(packet, len, &q);
 
-	if (r < 0)
-		return r == -EBADMSG ? 0 : respond_to_invalid_query(r, packet, len, ret);
+	if (r < 0) {
+		if (r == -EBADMSG)
+			return 0;
+		return respond_to_invalid_query(r, packet, len, ret);
+	}
 	r = host_names_is_in_domain(q.name) ? DNS_OK : DNS_REFUSED;
 	dns_response_begin(&resp, ret, by_tcp ? DNS_SIZE : q.max_response, packet, &q,
 			   q.edns_version > 0 ? DNS_BADVERS : r);
@@ -622,8 +625,10 @@ enum dns_action dns_respond_and_route(const struct dns_zone_view *view,
 		*ret_len = dns_response_finish(&resp);
 		return DNS_RESPOND;
 	}
-	kind = dns_parse_reverse_name(q.name, &ip) ? respond_to_reverse_query(&lookup, &ip, &resp)
-						   : respond_to_name_query(&lookup, &resp);
+	if (dns_parse_reverse_name(q.name, &ip))
+		kind = respond_to_reverse_query(&lookup, &ip, &resp);
+	else
+		kind = respond_to_name_query(&lookup, &resp);
 	if (kind != DNS_RESPOND && !find_route(&lookup, route)) {
 		resp.packet[3] |= DNS_NXDOMAIN;
 		kind = DNS_RESPOND;

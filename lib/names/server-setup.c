@@ -89,7 +89,9 @@ static int ensure_dns_server(const struct dns_server_host *host, int family, str
 		return r;
 	rules = select_dns_ruleset(has_sk_lookup);
 	r = ruleset_probe_installed(host->nft, rules, &state, e);
-	return r < 0 || state.installed ? r : ruleset_ensure(host->nft, rules, e);
+	if (r < 0 || state.installed)
+		return r;
+	return ruleset_ensure(host->nft, rules, e);
 }
 
 int dns_server_ensure(int family, const struct dns_server_host *host, struct err *e)
@@ -98,13 +100,18 @@ int dns_server_ensure(int family, const struct dns_server_host *host, struct err
 	AUTO(async_close_netlinkp) struct nl *nft = NULL;
 	int r = 0;
 
-	if (!host && (r = nl_open(NETLINK_ROUTE, &route, e)) == 0)
-		r = nl_open(NETLINK_NETFILTER, &nft, e);
+	if (!host) {
+		r = nl_open(NETLINK_ROUTE, &route, e);
+		if (r == 0)
+			r = nl_open(NETLINK_NETFILTER, &nft, e);
+	}
 	if (r == 0)
 		r = ensure_dns_server(host ? host : &(struct dns_server_host){ route, nft, NULL },
 				      family, e);
 
-	return r < 0 ? err_wrap(e, r, "set up the containers' DNS server") : 0;
+	if (r < 0)
+		return err_wrap(e, r, "set up the containers' DNS server");
+	return 0;
 }
 
 int dns_server_check(int family, struct err *e)
@@ -115,8 +122,11 @@ int dns_server_check(int family, struct err *e)
 	struct err step = { 0 };
 	int mismatch = 0, r;
 
-	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
-	    (r = addr_exists_on_link(route, LO, &net, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &route, e);
+	if (r < 0)
+		return r;
+	r = addr_exists_on_link(route, LO, &net, e);
+	if (r < 0)
 		return r;
 	if (r == 0)
 		mismatch = cni_check_report_mismatch(e,

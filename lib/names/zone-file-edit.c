@@ -35,8 +35,12 @@ static bool is_out_of_space(int r)
 
 static int create_zone_dir(const char *dir)
 {
-	int r = access(dir, F_OK) == 0 ? 1 : file_make_dirs(dir, 0700);
+	int r;
 
+	if (access(dir, F_OK) == 0)
+		r = 1;
+	else
+		r = file_make_dirs(dir, 0700);
 	if (r == 0 && strcmp(dir, zone_dir()) == 0)
 		zone_dir_set_owner();
 
@@ -285,12 +289,17 @@ static int apply_zone_change_locked(const char *dir, const char *path, const str
 		return 0;
 	if (r < 0 && r != -ENOENT)
 		return r;
-	r = is_editable && r == 0 ? edit_zone_in_place(path, old, c, true) : -ESTALE;
+	if (is_editable && r == 0)
+		r = edit_zone_in_place(path, old, c, true);
+	else
+		r = -ESTALE;
 	if (r != -ESTALE)
 		return r;
 	r = rewrite_zone(dir, path, old ?: "", c);
 
-	return is_editable && is_out_of_space(r) ? edit_zone_in_place(path, old, c, false) : r;
+	if (is_editable && is_out_of_space(r))
+		return edit_zone_in_place(path, old, c, false);
+	return r;
 }
 
 static int apply_zone_change(const char *dir, const char *network, const struct zone_change *c,
@@ -306,7 +315,12 @@ static int apply_zone_change(const char *dir, const char *network, const struct 
 	lock = lock_acquire(NAMES_DIR_LOCK, WAIT_MS);
 	if (lock == -ETIMEDOUT)
 		return err_cni(e, CNI_E_AGAIN, "another process is changing %s: try again", dir);
-	r = lock < 0 ? lock : c->entry ? create_zone_dir(dir) : 0;
+	if (lock < 0)
+		r = lock;
+	else if (c->entry)
+		r = create_zone_dir(dir);
+	else
+		r = 0;
 	if (r == 0)
 		r = apply_zone_change_locked(dir, path, c);
 	if (r < 0)
@@ -427,7 +441,9 @@ int zone_write(const char *dir, const char *network, const char *text, int wait_
 	if (r == 0 && ret_ino)
 		*ret_ino = stat(path, &st) == 0 ? st.st_ino : 0;
 
-	return r < 0 ? err_sys(e, -r, "write %s", path) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write %s", path);
+	return 0;
 }
 
 /* ---- single-line updates by netd ------------------------------------------- */
@@ -493,7 +509,12 @@ int zone_update_line(const char *dir, const char *network, ino_t ino, const char
 	int r;
 
 	snprintf(path, sizeof(path), "%s/%s", dir, network);
-	r = lock < 0 ? lock : update_zone_line_locked(path, ino, line, is_removal);
+	if (lock < 0)
+		r = lock;
+	else
+		r = update_zone_line_locked(path, ino, line, is_removal);
 
-	return r < 0 && r != -ESTALE ? err_sys(e, -r, "write %s", path) : r;
+	if (r < 0 && r != -ESTALE)
+		return err_sys(e, -r, "write %s", path);
+	return r;
 }

@@ -448,7 +448,9 @@ static ssize_t read_zone_text(const char *dir, const char *name, ino_t *ino, cha
 	snprintf(path, sizeof(path), "%s/%s", dir, name);
 	r = read_zone_text_from_offset(path, 0, ino, ret);
 
-	return *ret ? (ssize_t)strip_partial_line(*ret) : err_sys(e, -r, "read %s", path);
+	if (!*ret)
+		return err_sys(e, -r, "read %s", path);
+	return (ssize_t)strip_partial_line(*ret);
 }
 
 int zone_read_entry(const char *dir, const char *name, const char *key, struct dns_zone *ret,
@@ -571,11 +573,17 @@ void zone_print_header(FILE *f, const char *domain)
 
 void zone_print_entry(FILE *f, const struct zone_entry *entry)
 {
-	const char *flag = entry->internal     ? INTERNAL
-			   : entry->is_service ? SERVICE
-					       : (entry->draining ? DRAINING : NULL);
+	const char *flag;
 	char text[IP_STRLEN];
 
+	if (entry->internal)
+		flag = INTERNAL;
+	else if (entry->is_service)
+		flag = SERVICE;
+	else if (entry->draining)
+		flag = DRAINING;
+	else
+		flag = NULL;
 	fprintf(f, "%.*s %s %s %s ", OWNER_KEY_LEN, entry->key, entry->host_ifname,
 		entry->query_ifname, entry->container_id);
 	for (size_t i = 0; i < entry->n_addrs; i++)

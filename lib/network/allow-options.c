@@ -32,7 +32,9 @@ static int parse_value(const char *key, const char *value, struct allow_list *re
 	(void)allow_option_is_list(key, &direction);
 	r = allow_list_parse(value ?: "all", direction, ret, e);
 
-	return r < 0 ? err_wrap(e, r, "%s", key) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "%s", key);
+	return 0;
 }
 
 char *allow_option_canonicalize(const char *key, const char *value, struct err *e)
@@ -50,8 +52,11 @@ int allow_option_edit(const char *key, const char *value, const char *entries, b
 	char text[ALLOW_ENTRY_STRLEN];
 	int r;
 
-	if ((r = parse_value(key, value, &list, e)) < 0 ||
-	    (r = parse_value(key, entries, &edit, e)) < 0)
+	r = parse_value(key, value, &list, e);
+	if (r < 0)
+		return r;
+	r = parse_value(key, entries, &edit, e);
+	if (r < 0)
 		return r;
 	if (edit.count == 0)
 		return err_msg(e, EINVAL, "none and all are not entries: use --%s %s", key,
@@ -63,8 +68,11 @@ int allow_option_edit(const char *key, const char *value, const char *entries, b
 			"--%s LIST",
 			key, key);
 	for (size_t i = 0; i < edit.count; i++) {
-		if (add && (r = allow_list_add(&list, &edit.entries[i], e)) < 0)
-			return err_wrap(e, r, "%s", key);
+		if (add) {
+			r = allow_list_add(&list, &edit.entries[i], e);
+			if (r < 0)
+				return err_wrap(e, r, "%s", key);
+		}
 		if (!add && !allow_list_remove(&list, &edit.entries[i]))
 			return err_msg(
 				e, EINVAL,
@@ -146,9 +154,10 @@ int allow_options_validate(const struct network *net, const struct driver_option
 	if (!why)
 		why = find_ingress_obstacle(net, &ingress);
 
-	return why ? err_cni(e, CNI_E_CONFIG, "network %s cannot have this allow-list: %s",
-			     net->name, why)
-		   : 0;
+	if (why)
+		return err_cni(e, CNI_E_CONFIG, "network %s cannot have this allow-list: %s",
+			       net->name, why);
+	return 0;
 }
 
 bool allow_options_can_bind_dns(const struct network *net)

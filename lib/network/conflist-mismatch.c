@@ -426,7 +426,10 @@ static void compare_setting(const struct mismatch_rule *rule, const struct netwo
 				  actual ?: "unset", rule->keys[0]);
 	m.update_flags = format_flags(net, rule->option, pair);
 	/* Containers follow the firewall's keys even where the option itself cannot be changed. */
-	m.update_class = rule->is_link ? UPDATE_REFUSED : option.update_class ?: UPDATE_LIVE;
+	if (rule->is_link)
+		m.update_class = UPDATE_REFUSED;
+	else
+		m.update_class = option.update_class ?: UPDATE_LIVE;
 	m.is_looser = (pair || !rule->must_be_named) && is_looser(rule, actual, declared);
 	m.declared = MOVE_PTR(declared);
 	m.actual = MOVE_PTR(actual);

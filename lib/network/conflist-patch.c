@@ -196,8 +196,11 @@ int conflist_patch(json_t *doc, const struct network *old, const struct network 
 			old->name, old->driver);
 	network_copy(old, &from);
 	network_copy(new, &to);
-	if ((r = network_build_conflist(&from, NULL, e)) < 0 ||
-	    (r = network_build_conflist(&to, NULL, e)) < 0)
+	r = network_build_conflist(&from, NULL, e);
+	if (r < 0)
+		return r;
+	r = network_build_conflist(&to, NULL, e);
+	if (r < 0)
 		return r;
 	old_plugin = conflist_find_plugin(from.conf, old->driver);
 	new_plugin = conflist_find_plugin(to.conf, old->driver);

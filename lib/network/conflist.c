@@ -393,8 +393,11 @@ int network_build_conflist(struct network *net, const char *lease_dir, struct er
 		doc = json_pack("{s:s, s:o}", "name", net->name, "heddle",
 				network_metadata_to_json(net));
 	} else {
-		if ((r = driver_options_parse(net, &o, e)) < 0 ||
-		    (r = allow_options_validate(net, &o, e)) < 0)
+		r = driver_options_parse(net, &o, e);
+		if (r < 0)
+			return r;
+		r = allow_options_validate(net, &o, e);
+		if (r < 0)
 			return r;
 		r = icc_except_validate(net, &o, e);
 		if (r < 0)

@@ -51,8 +51,12 @@ int option_parse_bool(const struct option_arg *arg, struct err *e)
 
 int option_parse_isolate(const struct option_arg *arg, struct err *e)
 {
-	int value = strcmp(arg->pair->value, "strict") == 0 ? 1 : boolean_parse(arg->pair->value);
+	int value;
 
+	if (strcmp(arg->pair->value, "strict") == 0)
+		value = 1;
+	else
+		value = boolean_parse(arg->pair->value);
 	if (value < 0)
 		return report_invalid_value(arg, e, "must be true or false, or strict");
 	*(bool *)arg->result = value;
@@ -262,9 +266,9 @@ int option_parse_icc_except(const struct option_arg *arg, struct err *e)
 
 int option_parse_local_bool(const struct option_arg *arg, struct err *e)
 {
-	return arg->net->scope == NETWORK_LOCAL
-		       ? option_parse_bool(arg, e)
-		       : report_invalid_value(arg, e, "only a local network can have it");
+	if (arg->net->scope != NETWORK_LOCAL)
+		return report_invalid_value(arg, e, "only a local network can have it");
+	return option_parse_bool(arg, e);
 }
 
 int option_parse_network_name(const struct option_arg *arg, struct err *e)
@@ -369,7 +373,12 @@ int option_parse_fastpath(const struct option_arg *arg, struct err *e)
 			arg, e,
 			"on a cluster network it must be true or false; force is a setting of each "
 			"node's netd.conf");
-	*(const char **)arg->result = value < 0 ? "force" : value ? "true" : "false";
+	if (value < 0)
+		*(const char **)arg->result = "force";
+	else if (value)
+		*(const char **)arg->result = "true";
+	else
+		*(const char **)arg->result = "false";
 
 	return 0;
 }

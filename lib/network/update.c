@@ -88,8 +88,10 @@ static int set_requested_options(struct network *net, const struct network_pairs
 			   *value = network_pairs_get(&given.options, key);
 		const struct network_pair *renamed = value ? NULL : driver_option_find(&given, key);
 
-		r = renamed ? set_option(net, renamed->key, renamed->value, e)
-			    : set_option(net, key, value, e);
+		if (renamed)
+			r = set_option(net, renamed->key, renamed->value, e);
+		else
+			r = set_option(net, key, value, e);
 	}
 
 	return r;
@@ -133,11 +135,14 @@ static int edit_list_option(struct network *net, const struct network_pair *edit
 	if (!option.is_list)
 		return err_msg(e, EINVAL, "option %s is not a list for driver %s", edit->key,
 			       net->driver);
-	r = allow_option_is_list(edit->key, NULL)
-		    ? allow_option_edit(edit->key, value, edit->value, add, &list, e)
-		    : edit_dns_servers(value, edit->value, add, &list, e);
+	if (allow_option_is_list(edit->key, NULL))
+		r = allow_option_edit(edit->key, value, edit->value, add, &list, e);
+	else
+		r = edit_dns_servers(value, edit->value, add, &list, e);
 
-	return r < 0 ? r : set_option(net, edit->key, list, e);
+	if (r < 0)
+		return r;
+	return set_option(net, edit->key, list, e);
 }
 
 static int apply_options(struct network *net, const struct network_update *u, struct err *e)
@@ -217,9 +222,12 @@ static int apply_addresses(struct network *net, const struct network_update *u, 
 		remove_aux_address(net, u->ipam.aux.items[i].key);
 	for (size_t i = 0; i < given.n_subnets; i++) {
 		const struct network_subnet *from = &given.subnets[i];
-		struct network_subnet *to = i < n_old ? &net->subnets[i]
-						      : network_add_subnet(net, &from->subnet);
+		struct network_subnet *to;
 
+		if (i < n_old)
+			to = &net->subnets[i];
+		else
+			to = network_add_subnet(net, &from->subnet);
 		if (ip_is_set(&from->gateway))
 			to->gateway = from->gateway;
 		if (ip_range_is_set(from) && !ip_range_is_same(from, to)) {
@@ -252,7 +260,11 @@ int network_update_apply(const struct network *old, const struct network_update 
 		network_pairs_remove(&net.labels, u->labels_rm.items[i]);
 	for (size_t i = 0; i < u->labels.count; i++)
 		network_pairs_set(&net.labels, u->labels.items[i].key, u->labels.items[i].value);
-	if ((r = apply_addresses(&net, u, e)) < 0 || (r = apply_options(&net, u, e)) < 0)
+	r = apply_addresses(&net, u, e);
+	if (r < 0)
+		return r;
+	r = apply_options(&net, u, e);
+	if (r < 0)
 		return r;
 	driver_options_derive_flags(&net, old);
 	*ret = net;
@@ -516,9 +528,17 @@ int network_update_compare(const struct network *old, const struct network *new,
 
 	add_change(&c, CHANGE_INTERNAL, NULL, old->internal ? "true" : "false",
 		   new->internal ? "true" : "false", UPDATE_LIVE);
-	if ((r = check_kind_unchanged(old, new, e)) < 0 ||
-	    (r = compare_options(old, new, &c, e)) < 0 ||
-	    (r = compare_subnets(old, new, &c, e)) < 0 || (r = check_ipv6_mtu(old, new, e)) < 0)
+	r = check_kind_unchanged(old, new, e);
+	if (r < 0)
+		return r;
+	r = compare_options(old, new, &c, e);
+	if (r < 0)
+		return r;
+	r = compare_subnets(old, new, &c, e);
+	if (r < 0)
+		return r;
+	r = check_ipv6_mtu(old, new, e);
+	if (r < 0)
 		return r;
 	compare_pairs(&old->labels, &new->labels, CHANGE_LABEL, UPDATE_LIVE, &c);
 	*ret = c;

@@ -263,7 +263,9 @@ int network_check_addresses(const struct network *net, struct err *e)
 			r = validate_aux_address(s, k, e);
 	}
 
-	return r < 0 ? r : validate_host_access(net, e);
+	if (r < 0)
+		return r;
+	return validate_host_access(net, e);
 }
 
 bool network_can_share_subnet(const struct network *net, const struct network_subnet *s,

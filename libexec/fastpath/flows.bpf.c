@@ -346,10 +346,13 @@ INLINE const struct flow *find_lease(struct __sk_buff *skb, const struct packet 
 	if (flow && p->segment_len <= flow->max_segment &&
 	    bpf_ktime_get_coarse_ns() < flow->expires_ns)
 		return flow;
-	if ((flow || bpf_get_prandom_u32() % SAMPLE_ONE_IN == 0) && (s = get_sample())) {
-		s->packet = *p;
-		s->skb = (__u64)skb;
-		s->has_socket = skb->sk;
+	if (flow || bpf_get_prandom_u32() % SAMPLE_ONE_IN == 0) {
+		s = get_sample();
+		if (s) {
+			s->packet = *p;
+			s->skb = (__u64)skb;
+			s->has_socket = skb->sk;
+		}
 	}
 
 	return NULL;
@@ -378,13 +381,17 @@ SEC("tc") int uplink_egress(struct __sk_buff *skb)
 	const struct sample *s = take_sample(skb);
 	const struct outer *o;
 
-	if (s && s->has_socket && !s->packet.key.in.remote && (o = parse_outer(skb))) {
-		struct flow new = {
-			.out = { skb->ifindex, o->ip.saddr, o->ip.daddr, o->vni, o->udp.dest },
-			.outer = *o,
-		};
+	if (s && s->has_socket && !s->packet.key.in.remote) {
+		o = parse_outer(skb);
+		if (o) {
+			struct flow new = {
+				.out = { skb->ifindex, o->ip.saddr, o->ip.daddr, o->vni,
+					 o->udp.dest },
+				.outer = *o,
+			};
 
-		learn(skb, s, sizeof(*o), &new);
+			learn(skb, s, sizeof(*o), &new);
+		}
 	}
 
 	return KERNEL_PATH;
@@ -430,7 +437,10 @@ SEC("tc") int port_ingress(struct __sk_buff *skb)
 	struct packet p = { 0 };
 	const struct flow *flow;
 
-	if (!parse_frame(skb, 0, &p) || !(flow = find_lease(skb, &p)))
+	if (!parse_frame(skb, 0, &p))
+		return KERNEL_PATH;
+	flow = find_lease(skb, &p);
+	if (!flow)
 		return KERNEL_PATH;
 	if (flow->out.remote)
 		return encapsulate(skb, &p, flow);
@@ -450,7 +460,10 @@ SEC("tc") int uplink_ingress(struct __sk_buff *skb)
 	if (!o || skb->pkt_type != PACKET_HOST || (o->ip.tos & ECN_CE) == ECN_CE || !o->ip.saddr)
 		return KERNEL_PATH;
 	p.key.in = (struct hop){ skb->ifindex, o->ip.daddr, o->ip.saddr, o->vni, o->udp.dest };
-	if (!parse_frame(skb, sizeof(*o), &p) || !(flow = find_lease(skb, &p)) || has_ipsec(flow))
+	if (!parse_frame(skb, sizeof(*o), &p))
+		return KERNEL_PATH;
+	flow = find_lease(skb, &p);
+	if (!flow || has_ipsec(flow))
 		return KERNEL_PATH;
 	if (p.key.eth.type == bpf_htons(ETH_P_IPV6))
 		flags |= DECAP_L3_IPV6;

@@ -60,7 +60,9 @@ int main(int argc, char **argv)
 									     ".rodata.conf"),
 						&ms, sizeof(ms))
 		   : -errno;
-	if (r < 0 || (r = bpf_object__load(object)) < 0) {
+	if (r >= 0)
+		r = bpf_object__load(object);
+	if (r < 0) {
 		fprintf(stderr,
 			"the kernel does not load them (%s); they need Linux 6.1 with BTF, and "
 			"root on the host\n",
@@ -70,10 +72,14 @@ int main(int argc, char **argv)
 	}
 	for (size_t i = 0; i < FASTPATH_PROGRAMS; i++)
 		fds[i] = bpf_program__fd(bpf_object__find_program_by_name(object, names[i]));
-	if ((r = nl_open(NETLINK_ROUTE, &route, &e)) < 0 ||
-	    (r = fastpath_tc_attach_to_bridge(route, bridge, argv[2], fds, &e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &route, &e);
+	if (r >= 0)
+		r = fastpath_tc_attach_to_bridge(route, bridge, argv[2], fds, &e);
+	if (r < 0)
 		fprintf(stderr, "%s\n", e.msg);
 	bpf_object__close(object);
 
-	return r == 0 ? 0 : r == -ENODEV ? 2 : 1;
+	if (r == 0)
+		return 0;
+	return r == -ENODEV ? 2 : 1;
 }

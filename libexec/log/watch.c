@@ -28,9 +28,11 @@ static uint32_t bind_free_group(struct watch *w)
 	const uint32_t hash = hash_table_fnv1a(w->network, strlen(w->network)) % GROUPS;
 	uint32_t group = w->log.header.source.nflog_group;
 
-	if (group >= FIRST_GROUP && group < FIRST_GROUP + GROUPS &&
-	    (w->nflog_fd = nflog_bind((uint16_t)group)) >= 0)
-		return group;
+	if (group >= FIRST_GROUP && group < FIRST_GROUP + GROUPS) {
+		w->nflog_fd = nflog_bind((uint16_t)group);
+		if (w->nflog_fd >= 0)
+			return group;
+	}
 	for (uint32_t i = 0; i < GROUP_TRIES; i++) {
 		group = FIRST_GROUP + (hash + i) % GROUPS;
 		w->nflog_fd = nflog_bind((uint16_t)group);

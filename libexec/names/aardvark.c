@@ -28,9 +28,15 @@ static int read_aardvark_file(const char *dir, const char *file, struct dns_zone
 	AUTO_FREE char *path = xasprintf("%s/%s", dir, file);
 	AUTO_FD int fd = file_broker_open(path, O_RDONLY | O_NONBLOCK);
 	AUTO_FREE char *text = NULL;
-	int r = fd < 0 ? -errno : file_read(fd, FILE_MAX, &text, NULL);
+	int r;
 
-	return r < 0 ? r : aardvark_file_parse(text, file, ret);
+	if (fd < 0)
+		r = -errno;
+	else
+		r = file_read(fd, FILE_MAX, &text, NULL);
+	if (r < 0)
+		return r;
+	return aardvark_file_parse(text, file, ret);
 }
 
 /* Return: 0, or a transient errno such as -EMFILE. All readable files are read anyway. */
@@ -101,7 +107,8 @@ int aardvark_watch_config_dir(struct aardvark *a, struct ev_loop *loop, struct e
 
 	*a = (struct aardvark){ .loop = loop, .iteration = ev_iteration(loop) - 1 };
 	snprintf(a->dir, sizeof(a->dir), "%s" SUBDIR, is_rootless ? run : "/run");
-	if ((r = file_watch_open(&a->files, e)) < 0)
+	r = file_watch_open(&a->files, e);
+	if (r < 0)
 		return r;
 	ev_io_init(&a->watch, on_aardvark_dir_change, a->files.fd, EV_READ);
 	ev_init(&a->retry_timer, on_aardvark_retry_timer);

@@ -147,8 +147,10 @@ static void log_addresses(const struct listed_query *q, const struct dns_answer 
 static void record_addresses(const struct pending_record *p, const struct dns_answer *answer)
 {
 	const int64_t until = address_record_now() + ALLOW_NAME_SET_TIMEOUT_S;
-	AUTO_FD int fd = answer->n_addresses > 0 ? address_record_open(p->network) : -1;
+	AUTO_FD int fd = -1;
 
+	if (answer->n_addresses > 0)
+		fd = address_record_open(p->network);
 	for (size_t i = 0; fd >= 0 && i < answer->n_addresses; i++) {
 		for (size_t k = 0; k < p->entry_names.count; k++)
 			address_record_add(fd, p->entry_names.items[k], true, &answer->addresses[i],

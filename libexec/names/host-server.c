@@ -93,7 +93,11 @@ static int set_up_link(struct host_server *s, struct err *e)
 	struct link link;
 	int r;
 
-	if ((r = create_link(s->nl, e)) < 0 || (r = link_get(s->nl, HOST_NAMES_LINK, &link, e)) < 0)
+	r = create_link(s->nl, e);
+	if (r < 0)
+		return r;
+	r = link_get(s->nl, HOST_NAMES_LINK, &link, e);
+	if (r < 0)
 		return r;
 	if (strcmp(link.kind, "dummy") != 0 && strcmp(link.kind, "ifb") != 0)
 		return err_msg(e, EEXIST,
@@ -141,8 +145,14 @@ static int open_sockets(struct host_server *s, struct err *e)
 	r = s->fds[FD_ADDRESSES].fd = nl_subscribe(NETLINK_ROUTE, RTMGRP_IPV4_IFADDR);
 	if (r < 0)
 		return err_sys(e, -r, "watch the host's addresses");
-	if ((r = nl_open(NETLINK_ROUTE, &s->nl, e)) < 0 || (r = set_up_link(s, e)) < 0 ||
-	    (r = s->fds[FD_UDP].fd = open_listener(s, SOCK_DGRAM, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &s->nl, e);
+	if (r < 0)
+		return r;
+	r = set_up_link(s, e);
+	if (r < 0)
+		return r;
+	r = s->fds[FD_UDP].fd = open_listener(s, SOCK_DGRAM, e);
+	if (r < 0)
 		return r;
 
 	return s->fds[FD_TCP].fd = open_listener(s, SOCK_STREAM, e);
@@ -292,10 +302,13 @@ static void accept_connection(struct host_server *s)
 static bool serve_connection(struct host_server *s, struct pollfd *slot, struct connection *c)
 {
 	const bool is_sending = slot->events == POLLOUT;
-	const int r = is_sending ? dns_tcp_send(slot->fd, c->frame, &c->n_transferred)
-				 : dns_tcp_receive(slot->fd, c->frame, &c->n_transferred);
+	int r;
 	size_t len;
 
+	if (is_sending)
+		r = dns_tcp_send(slot->fd, c->frame, &c->n_transferred);
+	else
+		r = dns_tcp_receive(slot->fd, c->frame, &c->n_transferred);
 	if (r <= 0)
 		return r == 0;
 	c->n_transferred = 0;
@@ -350,10 +363,15 @@ int host_server_run(struct err *e)
 
 	(void)prctl(PR_SET_NAME, PROCESS_NAME);
 	(void)ip_net_parse(HOST_NAMES_ADDRESS "/32", &s.address);
-	if ((r = open_sockets(&s, e)) < 0 || (r = file_broker_start(&broker, e)) < 0)
+	r = open_sockets(&s, e);
+	if (r < 0)
+		return r;
+	r = file_broker_start(&broker, e);
+	if (r < 0)
 		return r;
 	systemd = helper_sd_connect();
-	if ((r = confine_process(&confinement, e)) < 0)
+	r = confine_process(&confinement, e);
+	if (r < 0)
 		return r;
 	if (systemd >= 0)
 		(void)send(systemd, "READY=1", strlen("READY=1"), MSG_NOSIGNAL);

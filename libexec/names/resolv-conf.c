@@ -60,7 +60,10 @@ void resolv_conf_reload_if_changed(const char *path, struct resolv *resolv)
 	    memcmp(&current.st_mtim, &resolv->file_stat.st_mtim, sizeof(current.st_mtim)) == 0)
 		return;
 	fd = file_broker_open(path, O_RDONLY);
-	f = fd < 0 ? NULL : fdopen(fd, "r");
+	if (fd < 0)
+		f = NULL;
+	else
+		f = fdopen(fd, "r");
 	if (fd >= 0 && !f)
 		close(fd);
 	if (!f && resolv->n_servers > 0)

@@ -61,5 +61,7 @@ int sk_lookup_attach(const int sockets[LOOKUP_SOCKETS], struct err *e)
 	AUTO_FD int program = load_dns_program(sockets);
 	const int r = program < 0 ? program : sk_lookup_link(program);
 
-	return r < 0 ? err_sys(e, -r, "steer port 53 to a socket with BPF") : r;
+	if (r < 0)
+		return err_sys(e, -r, "steer port 53 to a socket with BPF");
+	return r;
 }

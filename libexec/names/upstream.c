@@ -297,9 +297,12 @@ static ssize_t exchange_dns_over_udp(const struct attempt *a, uint8_t **ret)
 static ssize_t exchange_dns_over_tcp(struct attempt *a, int events, uint8_t **ret)
 {
 	const struct upstream_query *q = a->query;
-	int r = (events & EV_WRITE) ? dns_tcp_send(a->io.fd, q->frame, &a->sent)
-				    : dns_tcp_receive(a->io.fd, a->response, &a->received);
+	int r;
 
+	if (events & EV_WRITE)
+		r = dns_tcp_send(a->io.fd, q->frame, &a->sent);
+	else
+		r = dns_tcp_receive(a->io.fd, a->response, &a->received);
 	if (r <= 0)
 		return r;
 	if (events & EV_WRITE) {
@@ -320,9 +323,12 @@ static void on_upstream_socket_ready(struct ev_loop *, ev_io *io, int events)
 	struct attempt *a = io->data;
 	struct upstream_query *q = a->query;
 	uint8_t *response = NULL;
-	ssize_t len = q->rq.by_tcp ? exchange_dns_over_tcp(a, events, &response)
-				   : exchange_dns_over_udp(a, &response);
+	ssize_t len;
 
+	if (q->rq.by_tcp)
+		len = exchange_dns_over_tcp(a, events, &response);
+	else
+		len = exchange_dns_over_udp(a, &response);
 	if (len == 0)
 		return;
 	if (len > 0) {

@@ -30,8 +30,9 @@ static int common_client_group(const union address *a, const union address *b)
 	    memcmp(&a->ip6.sin6_addr, &b->ip6.sin6_addr, 8) != 0)
 		return SAME_SIDE;
 
-	return IN6_ARE_ADDR_EQUAL(&a->ip6.sin6_addr, &b->ip6.sin6_addr) ? SAME_ADDRESS
-									: SAME_PREFIX;
+	if (IN6_ARE_ADDR_EQUAL(&a->ip6.sin6_addr, &b->ip6.sin6_addr))
+		return SAME_ADDRESS;
+	return SAME_PREFIX;
 }
 
 struct flow *flow_find_over_limit(const struct flows *flows, const struct flow_id *id)

@@ -41,7 +41,9 @@ int channel_receive_message(int channel, struct message *ret)
 		memcpy(m.fds, CMSG_DATA(c), c->cmsg_len - CMSG_LEN(0));
 	if ((size_t)n != iov.iov_len || msg.msg_flags & (MSG_TRUNC | MSG_CTRUNC)) {
 		message_close_fds(&m);
-		return n == 0 ? -EPIPE : (msg.msg_flags & MSG_CTRUNC) ? -EMFILE : -EPROTO;
+		if (n == 0)
+			return -EPIPE;
+		return (msg.msg_flags & MSG_CTRUNC) ? -EMFILE : -EPROTO;
 	}
 	*ret = m;
 
@@ -62,7 +64,13 @@ int worker_request_from_parent(struct worker *w, enum message_kind kind, struct 
 	struct message m = { .kind = kind, .id = *id, .fds = { -1, -1 } };
 	int r = channel_send_message(w->channel, &m);
 
-	if (r < 0 || (r = channel_receive_message(w->channel, &m)) < 0 || (r = m.error) < 0)
+	if (r < 0)
+		return r;
+	r = channel_receive_message(w->channel, &m);
+	if (r < 0)
+		return r;
+	r = m.error;
+	if (r < 0)
 		return r;
 	id->container = m.id.container;
 

@@ -260,8 +260,10 @@ static void on_worker_request(struct ev_loop *, ev_io *io, int)
 		_exit(1);
 	}
 	message_close_fds(&m);
-	r = m.kind == MESSAGE_REDIRECTED ? leave_redirected_clients_alone(parent)
-					 : find_flow_container_address(parent, m.kind, &m.id);
+	if (m.kind == MESSAGE_REDIRECTED)
+		r = leave_redirected_clients_alone(parent);
+	else
+		r = find_flow_container_address(parent, m.kind, &m.id);
 	if (r == 0 && m.kind == MESSAGE_CONNECT)
 		r = m.fds[0] = connect_to_container(&m.id);
 	m.error = r < 0 ? r : 0;
@@ -387,7 +389,9 @@ int parent_start_worker(struct relay_parent *parent, struct sockets *s, int priv
 	parent->channel = pair[0];
 	r = channel_receive_message(parent->channel, &ready);
 
-	return r < 0 ? err_sys(e, -r, "start the worker process") : 0;
+	if (r < 0)
+		return err_sys(e, -r, "start the worker process");
+	return 0;
 }
 
 /*

@@ -197,9 +197,12 @@ static int ensure_tproxy_chains(struct rules *rules, struct err *e)
 {
 	/* The chain `relay_bridged` has to be newer than those hooks, see ruleset-relay.c. */
 	const bool renew = !rules->had_bridge_hooks && has_br_netfilter_hooks();
-	const int result = renew ? ruleset_rebuild(rules->nft, &ruleset_relay, e)
-				 : ruleset_ensure(rules->nft, &ruleset_relay, e);
+	int result;
 
+	if (renew)
+		result = ruleset_rebuild(rules->nft, &ruleset_relay, e);
+	else
+		result = ruleset_ensure(rules->nft, &ruleset_relay, e);
 	rules->had_bridge_hooks |= renew && result == 0;
 
 	return result;

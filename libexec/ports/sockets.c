@@ -122,8 +122,12 @@ void relay_sockets_inherit(struct sockets *s, int channel)
 int relay_sockets_open(struct sockets *s, struct err *e)
 {
 	for (int i = 0; i < N_LISTENERS; i++) {
-		const int fd = s->listeners[i] >= 0 ? s->listeners[i] : open_relay_listener(i);
+		int fd;
 
+		if (s->listeners[i] >= 0)
+			fd = s->listeners[i];
+		else
+			fd = open_relay_listener(i);
 		s->listeners[i] = fd;
 		/* A host may have no IPv6. */
 		if (fd == -EADDRINUSE || (fd < 0 && !(i & LISTENER_IP6)))

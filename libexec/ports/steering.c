@@ -390,14 +390,20 @@ int steering_load(struct steering *s, int local_listener, int outside_listener)
 	const int listeners[] = { local_listener, outside_listener };
 	int r;
 
-	if ((r = s->ports_map = bpf_map_open(BPF_MAP_TYPE_HASH, sizeof(uint32_t), 1 << 16)) < 0 ||
-	    (r = s->internal_map =
-		     bpf_map_open(BPF_MAP_TYPE_HASH, sizeof(uint32_t), MAX_INTERNAL)) < 0 ||
-	    (r = s->addresses_map = bpf_map_open(BPF_MAP_TYPE_LPM_TRIE, sizeof(struct map_key),
-						 MAX_ADDRESSES)) < 0 ||
-	    (r = bpf_map_put(s->addresses_map, &link_local, FROM_LINK_LOCAL)) < 0 ||
-	    (r = s->route_events = subscribe_to_local_routes()) < 0 ||
-	    (r = s->program = load_steering_program(s, listeners)) < 0) {
+	r = s->ports_map = bpf_map_open(BPF_MAP_TYPE_HASH, sizeof(uint32_t), 1 << 16);
+	if (r >= 0)
+		r = s->internal_map =
+			bpf_map_open(BPF_MAP_TYPE_HASH, sizeof(uint32_t), MAX_INTERNAL);
+	if (r >= 0)
+		r = s->addresses_map =
+			bpf_map_open(BPF_MAP_TYPE_LPM_TRIE, sizeof(struct map_key), MAX_ADDRESSES);
+	if (r >= 0)
+		r = bpf_map_put(s->addresses_map, &link_local, FROM_LINK_LOCAL);
+	if (r >= 0)
+		r = s->route_events = subscribe_to_local_routes();
+	if (r >= 0)
+		r = s->program = load_steering_program(s, listeners);
+	if (r < 0) {
 		steering_close(s);
 		return r;
 	}

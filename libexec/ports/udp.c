@@ -105,8 +105,10 @@ static void retry_udp_flow_over_ipv4(struct udp_flow *f)
 	int fd;
 
 	id.ipv4_fallback = true;
-	if (id.container.any.sa_family != AF_INET6 ||
-	    (fd = worker_request_from_parent(w, MESSAGE_CONNECT, &id)) < 0)
+	if (id.container.any.sa_family != AF_INET6)
+		return;
+	fd = worker_request_from_parent(w, MESSAGE_CONNECT, &id);
+	if (fd < 0)
 		return;
 	if (f->first_datagram)
 		(void)send(fd, f->first_datagram, f->first_len, MSG_NOSIGNAL);
@@ -245,8 +247,11 @@ void udp_relay_forward_datagram(struct worker *w, int listener, bool outside)
 	if (!id.original_dst.any.sa_family)
 		return;
 	f = find_udp_flow(w, &id);
-	if ((!f || !revalidate_udp_flow(f)) && !(f = open_udp_flow(w, &id, (size_t)n)))
-		return;
+	if (!f || !revalidate_udp_flow(f)) {
+		f = open_udp_flow(w, &id, (size_t)n);
+		if (!f)
+			return;
+	}
 	flow_lru_touch(&w->udp, &f->flow);
 	if (send(f->fd, w->buffer, (size_t)n, MSG_NOSIGNAL) < 0 && errno == ECONNREFUSED)
 		retry_udp_flow_over_ipv4(f);

@@ -56,7 +56,9 @@ static int append_recent_address(uid_t uid, const char *what, struct err *e)
 						       .len = len,
 						       .mode = 0600 });
 
-	return r < 0 ? err_sys(e, -r, "write %s", path) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "write %s", path);
+	return 0;
 }
 
 /* Return: the lines of the last ten minutes, oldest first; owned by the caller. */

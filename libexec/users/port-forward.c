@@ -135,7 +135,7 @@ static int select_ports_with_listener(const struct forward_list *all, struct for
 {
 	AUTO_FREE struct listened_port *ports = NULL;
 	size_t n = 0;
-	int r;
+	int r = 0;
 
 	for (size_t i = 0; i < all->count; i++)
 		n += all->items[i]->publish.n_ports;
@@ -145,7 +145,8 @@ static int select_ports_with_listener(const struct forward_list *all, struct for
 		for (size_t k = 0; k < all->items[i]->publish.n_ports; k++)
 			ports[n++] = (struct listened_port){ .port = &all->items[i]->ports[k],
 							     .uid = all->items[i]->uid };
-	r = n > 0 ? mark_ports_with_listeners(ports, n, e) : 0;
+	if (n > 0)
+		r = mark_ports_with_listeners(ports, n, e);
 	n = 0;
 	for (size_t i = 0; r == 0 && i < all->count; i++) {
 		struct forward *forward = NULL;
@@ -257,8 +258,10 @@ static int write_dnat_ports(struct forward_state *state, struct forward_list *wa
 static int reconcile_port_forwards(struct forward_state *state, const struct forward_list *all,
 				   struct forward_list *wanted, struct err *e)
 {
-	int r = state->nl ? 0 : nl_open(NETLINK_NETFILTER, &state->nl, e);
+	int r = 0;
 
+	if (!state->nl)
+		r = nl_open(NETLINK_NETFILTER, &state->nl, e);
 	if (r == 0 && !state->l2_filter_written)
 		r = write_l2_filter(state, all, e);
 	if (r == 0 && !port_forward_lists_equal(wanted, &state->written))
@@ -279,7 +282,9 @@ int port_forward_create_eventfd(struct err *e)
 {
 	wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 
-	return wake_fd < 0 ? err_sys(e, errno, "create an eventfd") : 0;
+	if (wake_fd < 0)
+		return err_sys(e, errno, "create an eventfd");
+	return 0;
 }
 
 void port_forward_wake_reconciler(void)

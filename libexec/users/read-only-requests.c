@@ -55,9 +55,13 @@ int show_permitted_network(const struct host_paths *env, const struct caller *c,
 	struct network *net;
 	int r = store_load(env, NULL, &store, e);
 
-	if (r < 0 ||
-	    (r = authorize_user_for_network(c, &store, rq->network, &grant, &net, e)) < 0 ||
-	    (r = network_enable_antispoof(net, e)) < 0)
+	if (r < 0)
+		return r;
+	r = authorize_user_for_network(c, &store, rq->network, &grant, &net, e);
+	if (r < 0)
+		return r;
+	r = network_enable_antispoof(net, e);
+	if (r < 0)
 		return r;
 	*ret = network_to_json(net);
 
@@ -71,7 +75,10 @@ int show_permitted_networks(const struct host_paths *env, const struct caller *c
 	AUTO_JSON json_t *list = json_array();
 	int r = store_load(env, NULL, &store, e);
 
-	if (r < 0 || (r = authorize_user_for_any_network(c, &store, e)) < 0)
+	if (r < 0)
+		return r;
+	r = authorize_user_for_any_network(c, &store, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < store.n_networks; i++) {
 		struct users_acl_grant grant;
@@ -132,9 +139,9 @@ static const char *unprefixed_container_id(const struct user_containers *contain
 {
 	const size_t len = strlen(containers->id_prefix);
 
-	return strncmp(endpoint->container_id, containers->id_prefix, len) == 0
-		       ? endpoint->container_id + len
-		       : endpoint->container_id;
+	if (strncmp(endpoint->container_id, containers->id_prefix, len) == 0)
+		return endpoint->container_id + len;
+	return endpoint->container_id;
 }
 
 int show_user_containers(const struct host_paths *env, const struct caller *c,
@@ -148,15 +155,22 @@ int show_user_containers(const struct host_paths *env, const struct caller *c,
 	struct network *net;
 	int r;
 
-	if ((r = store_load(env, NULL, &store, e)) < 0 ||
-	    (r = load_user_containers(env, &store, c, *rq->network ? rq->network : NULL,
-				      &containers, e)) < 0)
+	r = store_load(env, NULL, &store, e);
+	if (r < 0)
 		return r;
-	if (containers.own.n_endpoints == 0)
-		r = *rq->network
-			    ? authorize_user_for_network(c, &store, rq->network, &grant, &net, e)
-			    : authorize_user_for_any_network(c, &store, e);
-	if (r < 0 || (r = nl_open(NETLINK_ROUTE, &route, e)) < 0)
+	r = load_user_containers(env, &store, c, *rq->network ? rq->network : NULL, &containers, e);
+	if (r < 0)
+		return r;
+	if (containers.own.n_endpoints == 0) {
+		if (*rq->network)
+			r = authorize_user_for_network(c, &store, rq->network, &grant, &net, e);
+		else
+			r = authorize_user_for_any_network(c, &store, e);
+	}
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_ROUTE, &route, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < containers.own.n_endpoints; i++) {
 		json_t *row = ps_format_attachment_row(route, containers.own.endpoints[i]);
@@ -274,14 +288,23 @@ int diagnose_user_connection(const struct host_paths *env, const struct caller *
 	struct why w = { .env = env, .target_arg = rq->target, .client_arg = rq->id };
 	int r = lock;
 
-	if (r < 0 || (r = why_parse_target(&w, e)) < 0 ||
-	    (r = store_load(env, NULL, &store, e)) < 0 ||
-	    (r = load_user_containers(env, &store, c, NULL, &containers, e)) < 0)
+	if (r < 0)
+		return r;
+	r = why_parse_target(&w, e);
+	if (r < 0)
+		return r;
+	r = store_load(env, NULL, &store, e);
+	if (r < 0)
+		return r;
+	r = load_user_containers(env, &store, c, NULL, &containers, e);
+	if (r < 0)
 		return r;
 	from = find_user_container(&containers, rq->id, NULL);
-	if (!from && containers.own.n_endpoints == 0 &&
-	    (r = authorize_user_for_any_network(c, &store, e)) < 0)
-		return r;
+	if (!from && containers.own.n_endpoints == 0) {
+		r = authorize_user_for_any_network(c, &store, e);
+		if (r < 0)
+			return r;
+	}
 	if (!from)
 		return err_msg(e, ENOENT, "%s has no container %s on a network of this host",
 			       c->name, rq->id);

@@ -120,7 +120,9 @@ int user_request_validate(const struct request *rq, struct err *e)
 	if (r == 0 && *rq->ifname)
 		r = cni_validate_ifname(rq->ifname, "interface", e);
 
-	return r < 0 ? r : validate_request_lists(rq, e);
+	if (r < 0)
+		return r;
+	return validate_request_lists(rq, e);
 }
 
 /* ---- parsing --------------------------------------------------------------- */
@@ -272,7 +274,9 @@ int user_request_parse(const char *text, size_t len, struct request *ret, struct
 	if (r == 0 && !jn_get(&root, "method", &method))
 		r = jn_error(&root, e, "the method is missing");
 
-	return r < 0 ? r : user_request_validate(ret, e);
+	if (r < 0)
+		return r;
+	return user_request_validate(ret, e);
 }
 
 /* ---- privilege separation -------------------------------------------------- */

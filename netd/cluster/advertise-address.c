@@ -251,7 +251,9 @@ static int select_advertise_address(const struct cluster *c, struct ip_addr *ret
 		return 0;
 	}
 
-	return guess_address(c, 0, ret) ? 0 : set_no_address_error(0, e);
+	if (!guess_address(c, 0, ret))
+		return set_no_address_error(0, e);
+	return 0;
 }
 
 static void set_gossip_source(struct cluster *c, const struct ip_addr *ip)
@@ -314,10 +316,10 @@ struct ip_addr cluster_underlay_address(const struct cluster *c)
 {
 	struct ip_addr ip;
 
-	return c->daemon->self.has_tunnel && c->underlay &&
-			       underlay_default_source_address(c->underlay, 0, &ip)
-		       ? ip
-		       : c->source_ip;
+	if (c->daemon->self.has_tunnel && c->underlay &&
+	    underlay_default_source_address(c->underlay, 0, &ip))
+		return ip;
+	return c->source_ip;
 }
 
 void cluster_update_underlay_members(struct cluster *c)
@@ -454,12 +456,13 @@ static struct ip_addr find_candidate(const struct cluster *c, const struct probe
 	const struct ip_addr *own = &c->addr.ip, none = { 0 };
 	struct ip_addr ip;
 
-	if (!can_advertise_address(c, own))
-		return find_source_towards(c, targets->list, targets->count, s->cursor, own->family,
-					   &ip) ||
-				       guess_address(c, own->family, &ip)
-			       ? ip
-			       : none;
+	if (!can_advertise_address(c, own)) {
+		if (find_source_towards(c, targets->list, targets->count, s->cursor, own->family,
+					&ip) ||
+		    guess_address(c, own->family, &ip))
+			return ip;
+		return none;
+	}
 	if ((s->is_confirmed && !ip_is_set(&s->home) && !is_expiring_address(c, own)) ||
 	    !find_source_towards(c, targets->list, targets->n_members, s->cursor, own->family,
 				 &ip) ||
@@ -468,10 +471,9 @@ static struct ip_addr find_candidate(const struct cluster *c, const struct probe
 	if (is_expiring_address(c, own))
 		return ip;
 
-	return (!s->is_confirmed || is_home_address(c, &ip)) &&
-			       !is_source_towards_member(c, targets)
-		       ? ip
-		       : none;
+	if ((!s->is_confirmed || is_home_address(c, &ip)) && !is_source_towards_member(c, targets))
+		return ip;
+	return none;
 }
 
 /* Log that the host has lost the advertised address or has it again, once for each change. */
@@ -482,9 +484,12 @@ static void log_search_state(struct cluster *c, bool present)
 	char own[IP_STRLEN], other[IP_STRLEN];
 	struct err e = { 0 };
 
-	s->state = present		      ? ADDRESS_PRESENT
-		   : ip_is_set(&s->candidate) ? ADDRESS_LOST
-					      : ADDRESS_LOST_NO_CANDIDATE;
+	if (present)
+		s->state = ADDRESS_PRESENT;
+	else if (ip_is_set(&s->candidate))
+		s->state = ADDRESS_LOST;
+	else
+		s->state = ADDRESS_LOST_NO_CANDIDATE;
 	if (s->state == was)
 		return;
 	if (s->state == ADDRESS_PRESENT) {

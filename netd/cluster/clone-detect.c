@@ -83,10 +83,11 @@ int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,
 		check->deadline = now + CHECK_TIMEOUT_MS;
 	}
 
-	return check->found_at ? set_cloned_host_error(c, old_ip, e)
-			       : err_msg(e, EAGAIN,
-					 "this host's address has changed: asking the other nodes "
-					 "whether an earlier host with this node's key still runs");
+	if (check->found_at)
+		return set_cloned_host_error(c, old_ip, e);
+	return err_msg(e, EAGAIN,
+		       "this host's address has changed: asking the other nodes "
+		       "whether an earlier host with this node's key still runs");
 }
 
 const struct ip_addr *cluster_clone_original_address(const struct cluster *c)

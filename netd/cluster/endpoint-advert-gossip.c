@@ -117,9 +117,9 @@ size_t cluster_append_member_endpoints(const struct cluster *c, const struct mem
 					  advert_record_key, sizeof(advert_record_key));
 	struct endpoint_advert advert;
 
-	return row && parse_endpoint_advert_row(row, &advert)
-		       ? append_tcp_endpoints(&advert, m->profile->addr.port, list, n, max)
-		       : n;
+	if (row && parse_endpoint_advert_row(row, &advert))
+		return append_tcp_endpoints(&advert, m->profile->addr.port, list, n, max);
+	return n;
 }
 
 size_t cluster_append_admitter_addrs(const struct cluster *c, struct node_addr *list, size_t n,
@@ -128,9 +128,9 @@ size_t cluster_append_admitter_addrs(const struct cluster *c, struct node_addr *
 	struct node_id id;
 	struct endpoint_advert advert;
 
-	return load_admitter_advert(c, &id, &advert)
-		       ? append_tcp_endpoints(&advert, c->addr.port, list, n, max)
-		       : n;
+	if (!load_admitter_advert(c, &id, &advert))
+		return n;
+	return append_tcp_endpoints(&advert, c->addr.port, list, n, max);
 }
 
 /* ---- this node's advert ---------------------------------------------------- */
@@ -169,18 +169,19 @@ static size_t list_node_tcp_endpoints(void *ctx, const struct node_id *id, struc
 	const struct cluster *c = ctx;
 	const struct members *members = c->gossip ? gossip_members(c->gossip) : NULL;
 	const uint32_t slot = members ? members_find(members, id) : MEMBER_NONE;
-	size_t n = slot != MEMBER_NONE && members_at(members, slot)->profile
-			   ? cluster_append_member_endpoints(c, members_at(members, slot), list, 0,
-							     max - 1)
-			   : 0;
+	size_t n = 0;
 	struct node_id admitter_id;
 	struct endpoint_advert advert;
 
+	if (slot != MEMBER_NONE && members_at(members, slot)->profile)
+		n = cluster_append_member_endpoints(c, members_at(members, slot), list, 0, max - 1);
 	if (n > 0 && load_admitter_advert(c, &admitter_id, &advert) &&
 	    node_id_equal(&admitter_id, id) && advert.n_addrs > 0)
 		list[n++] = (struct node_addr){ advert.addrs[advert.n_addrs - 1].ip, c->addr.port };
 
-	return n > 0 ? n : cluster_append_admitter_addrs(c, list, 0, max);
+	if (n > 0)
+		return n;
+	return cluster_append_admitter_addrs(c, list, 0, max);
 }
 
 void split_brain_record_node_reply(struct cluster *c, const struct node_id *id)

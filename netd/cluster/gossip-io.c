@@ -373,7 +373,9 @@ int cluster_listen_and_pick_address(struct cluster *c, struct err *e)
 	if (!c->sockets)
 		r = sockets_listen(c->daemon->loop, all->list, all->count, &ops, c, &c->sockets, e);
 
-	return r < 0 ? r : cluster_pick_address(c, e);
+	if (r < 0)
+		return r;
+	return cluster_pick_address(c, e);
 }
 
 /* ---- streams --------------------------------------------------------------------------- */

@@ -172,13 +172,23 @@ static int create_gossip(struct cluster *c, struct err *e)
 	blocks_set_space_lister(c->blocks,
 				(struct blocks_space_lister){ cluster_list_used_spaces, c });
 	definitions_set_cluster_key(c->definitions, self->cluster_key);
-	if ((r = gossip_attach_module(c->gossip, &rows_ops, c->rows, e)) < 0 ||
-	    (r = gossip_attach_module(c->gossip, &blocks_ops, c->blocks, e)) < 0 ||
-	    (r = gossip_attach_module(c->gossip, &definitions_ops, c->definitions, e)) < 0 ||
-	    (r = gossip_attach_module(c->gossip, &dataplane_ack_ops, c->dataplane_acks, e)) < 0 ||
-	    (r = gossip_attach_module(c->gossip, &endpoint_counts_ops, c->endpoint_counts, e)) <
-		    0 ||
-	    (r = gossip_attach_module(c->gossip, &remote_trace_ops, c->remote_trace, e)) < 0)
+	r = gossip_attach_module(c->gossip, &rows_ops, c->rows, e);
+	if (r < 0)
+		return r;
+	r = gossip_attach_module(c->gossip, &blocks_ops, c->blocks, e);
+	if (r < 0)
+		return r;
+	r = gossip_attach_module(c->gossip, &definitions_ops, c->definitions, e);
+	if (r < 0)
+		return r;
+	r = gossip_attach_module(c->gossip, &dataplane_ack_ops, c->dataplane_acks, e);
+	if (r < 0)
+		return r;
+	r = gossip_attach_module(c->gossip, &endpoint_counts_ops, c->endpoint_counts, e);
+	if (r < 0)
+		return r;
+	r = gossip_attach_module(c->gossip, &remote_trace_ops, c->remote_trace, e);
+	if (r < 0)
 		return r;
 
 	return restore_gossip_state_from_store(c, e);
@@ -232,9 +242,11 @@ int cluster_start_gossip(struct cluster *c, struct err *e)
 
 	if (r < 0)
 		return r;
-	if (cluster_load_advertise_address(c, &old_ip) && !ip_equal(&old_ip, &c->addr.ip) &&
-	    (r = handle_changed_address(c, &old_ip, last, e)) < 0)
-		return r;
+	if (cluster_load_advertise_address(c, &old_ip) && !ip_equal(&old_ip, &c->addr.ip)) {
+		r = handle_changed_address(c, &old_ip, last, e);
+		if (r < 0)
+			return r;
+	}
 	cluster_save_advertise_address(c);
 	/*
 	 * The generation must exceed that of all earlier starts, even if the disk was restored from

@@ -369,7 +369,9 @@ static int join_initiator_handle_proof(struct join_handshaker *handshaker, struc
 	uint8_t out[HANDSHAKE_INITIATOR_PROOF_LEN];
 	int r = handshake_prove_identity(&handshaker->request.handshake, &self, msg, len, out, e);
 
-	return r < 0 ? r : conn_send(conn, out, sizeof(out));
+	if (r < 0)
+		return r;
+	return conn_send(conn, out, sizeof(out));
 }
 
 /* Store the certificate and the keys.  In a cluster with a tunnel, reply with this node's advert. */
@@ -575,9 +577,9 @@ int join_request_gossip_keys(struct join_handshaker *handshaker, const struct ke
 
 int join_refusal_errno(const struct join_handshaker *handshaker)
 {
-	return handshaker->request.active && handshaker->request.is_refusal
-		       ? handshaker->request.err.errnum
-		       : 0;
+	if (handshaker->request.active && handshaker->request.is_refusal)
+		return handshaker->request.err.errnum;
+	return 0;
 }
 
 bool join_handshake_is_pending(const struct join_handshaker *handshaker)

@@ -168,11 +168,12 @@ static int check_store_allows_leave(const struct cluster *c, struct err *e)
 				"this node is still a member: stop netd, and run heddle node "
 				"forget on another host");
 
-	return r < 0 ? err_wrap(e, r,
+	if (r < 0)
+		return err_wrap(e, r,
 				"this node is still a member: free some disk space and try again, "
 				"or "
-				"stop netd and run heddle node forget on another host")
-		     : 0;
+				"stop netd and run heddle node forget on another host");
+	return 0;
 }
 
 static bool has_other_member(const struct cluster *c)
@@ -195,8 +196,9 @@ static const char *explain_kept_ranges(const struct cluster *c)
 	if (!blocks_recovery_is_done(c->blocks))
 		return "the other members have not confirmed them since netd started";
 
-	return members_alive_count(gossip_members(c->gossip)) == 1 ? "no other member is alive"
-								   : "the store cannot be written";
+	if (members_alive_count(gossip_members(c->gossip)) == 1)
+		return "no other member is alive";
+	return "the store cannot be written";
 }
 
 /* Return: a new warning that names where this node still owns ranges; NULL if nobody misses any. */

@@ -75,7 +75,9 @@ static int find_node_to_readmit(const struct cluster *c, const struct jnode *par
 			       "trust, from heddle node ls",
 			       n, name);
 
-	return n == 1 ? 0 : cluster_find_node_from_params(c, params, false, ret, e);
+	if (n == 1)
+		return 0;
+	return cluster_find_node_from_params(c, params, false, ret, e);
 }
 
 static void handle_node_readmit(void *ctx, struct control_call *call, const struct jnode *params)

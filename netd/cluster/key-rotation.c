@@ -127,9 +127,9 @@ static size_t append_member_addresses(const struct cluster *c, const struct memb
 		return n;
 	list[n++] = m->profile->addr;
 
-	return c->daemon->self.has_tunnel
-		       ? cluster_append_member_endpoints(c, m, list, n, ADMIT_ADDRS_MAX)
-		       : n;
+	if (!c->daemon->self.has_tunnel)
+		return n;
+	return cluster_append_member_endpoints(c, m, list, n, ADMIT_ADDRS_MAX);
 }
 
 /* Append the addresses of the other members that are dead, or of those that are not. */

@@ -155,10 +155,10 @@ static const char *find_link_name(const struct cluster *c, const struct member_l
 	    has_lost_name(c, link))
 		return NULL;
 
-	return !underlay_find_ifindex(c->underlay, &link->node_ip) &&
-			       underlay_has_left_subnet(c->underlay, link->ifname, &link->link_ip)
-		       ? NULL
-		       : link->ifname;
+	if (!underlay_find_ifindex(c->underlay, &link->node_ip) &&
+	    underlay_has_left_subnet(c->underlay, link->ifname, &link->link_ip))
+		return NULL;
+	return link->ifname;
 }
 
 /*
@@ -167,10 +167,10 @@ static const char *find_link_name(const struct cluster *c, const struct member_l
  */
 static const char *find_successor_name(const struct cluster *c, const struct answered_link *link)
 {
-	return ip_equal(&link->link_ip, &link->node_ip) || has_lost_name(c, link)
-		       ? underlay_get_ifname(c->underlay,
-					     underlay_find_ifindex(c->underlay, &link->link_ip))
-		       : NULL;
+	if (ip_equal(&link->link_ip, &link->node_ip) || has_lost_name(c, link))
+		return underlay_get_ifname(c->underlay,
+					   underlay_find_ifindex(c->underlay, &link->link_ip));
+	return NULL;
 }
 
 static bool has_answered_on(const struct cluster *c, const struct member_links *m,
@@ -262,9 +262,13 @@ static void record_answer(struct cluster *c, struct member_links *m, int ifindex
 	if (!changed)
 		return;
 	/* The old name would count again once its interface has no address. */
-	for (struct answered_link *link = m->links; link < m->links + m->n_links; link++)
-		if (has_lost_name(c, link) && (name = find_successor_name(c, link)))
-			memcpy(link->ifname, name, IFNAMSIZ);
+	for (struct answered_link *link = m->links; link < m->links + m->n_links; link++) {
+		if (has_lost_name(c, link)) {
+			name = find_successor_name(c, link);
+			if (name)
+				memcpy(link->ifname, name, IFNAMSIZ);
+		}
+	}
 	m->local = c->addr.ip;
 	m->remote = m->addr.ip;
 	save_links(c, m);
@@ -322,10 +326,9 @@ static struct member_links *find_member_links(const struct cluster *c, const str
 {
 	const uint32_t slot = members_find(gossip_members(c->gossip), id);
 
-	return slot < c->admitted_links.count &&
-			       node_id_equal(&c->admitted_links.slots[slot].id, id)
-		       ? &c->admitted_links.slots[slot]
-		       : NULL;
+	if (slot < c->admitted_links.count && node_id_equal(&c->admitted_links.slots[slot].id, id))
+		return &c->admitted_links.slots[slot];
+	return NULL;
 }
 
 /* Return the next hop at which the filter drops the packets to a member, or NULL.  @m may be NULL. */
@@ -498,10 +501,10 @@ static const struct profile *find_peer_profile(const struct cluster *c, uint32_t
 	const struct member *m = slot < members_slot_count(members) ? members_at(members, slot)
 								    : NULL;
 
-	return m && m->profile && m->state != MEMBER_LEFT &&
-			       !node_id_equal(&m->profile->id, gossip_node_id(c->gossip))
-		       ? m->profile
-		       : NULL;
+	if (m && m->profile && m->state != MEMBER_LEFT &&
+	    !node_id_equal(&m->profile->id, gossip_node_id(c->gossip)))
+		return m->profile;
+	return NULL;
 }
 
 /* Make the entry @slot that of the member in the same slot of the gossip core's table. */

@@ -14,7 +14,9 @@ int cluster_require_up(const struct cluster *c, struct err *e)
 {
 	const char *why = cluster_why_not_up(c);
 
-	return why ? err_cni(e, CNI_E_AGAIN, "%s", why) : 0;
+	if (why)
+		return err_cni(e, CNI_E_AGAIN, "%s", why);
+	return 0;
 }
 
 static bool member_matches_name_or_id(const struct member *m, const char *name_or_id)

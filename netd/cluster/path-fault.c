@@ -103,8 +103,12 @@ static struct route_view look_up_route(const struct cluster *c, struct nl *nl,
 static const char *describe_link_failure(struct nl *nl, const char *ifname)
 {
 	struct link link;
-	const int r = *ifname ? link_find(nl, ifname, &link, NULL) : -1;
+	int r;
 
+	if (*ifname)
+		r = link_find(nl, ifname, &link, NULL);
+	else
+		r = -1;
 	if (r <= 0)
 		return r == 0 ? "is gone" : NULL;
 	if (!(link.flags & IFF_UP))
@@ -329,10 +333,10 @@ const char *cluster_get_path_fault(const struct cluster *c, const struct member 
 {
 	const uint32_t slot = members_find(gossip_members(c->gossip), &m->profile->id);
 
-	return has_path(c, m) && slot < c->paths.count &&
-			       is_record_of(c, &c->paths.list[slot], m->profile)
-		       ? c->paths.list[slot].fault
-		       : NULL;
+	if (has_path(c, m) && slot < c->paths.count &&
+	    is_record_of(c, &c->paths.list[slot], m->profile))
+		return c->paths.list[slot].fault;
+	return NULL;
 }
 
 char *cluster_describe_path_route(struct cluster *c, const struct node_id *id)

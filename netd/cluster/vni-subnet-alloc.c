@@ -109,9 +109,12 @@ int cluster_create_vni_subnet_pools(struct cluster *c, struct daemon *d, struct 
 	v6.pools[0] =
 		(struct subnet_pool){ subnet_pools_ula_prefix(d->self.cluster_key, NODE_KEY_LEN),
 				      SUBNET6_LEN };
-	if ((r = create_allocation_space(c, VNI, &vni, e)) < 0 ||
-	    (r = create_allocation_space(c, SUBNETS, &v4, e)) < 0 ||
-	    (r = create_allocation_space(c, SUBNETS6, &v6, e)) < 0)
+	r = create_allocation_space(c, VNI, &vni, e);
+	if (r >= 0)
+		r = create_allocation_space(c, SUBNETS, &v4, e);
+	if (r >= 0)
+		r = create_allocation_space(c, SUBNETS6, &v6, e);
+	if (r < 0)
 		return err_wrap(e, r, "create the cluster's VNI and subnet pools");
 
 	return node_state_clear_founder_flag(d->store, &d->self, e);
@@ -313,7 +316,9 @@ static int explain_allocation_error(struct cluster *c, const struct space_def *s
 			       "remove a network, or specify one for the new network",
 			       what);
 	/* -ENOENT: this node has the space's definition, but not its blocks yet. */
-	return r == -ENOENT || r == -EAGAIN ? set_no_range_owner_error(what, e) : r;
+	if (r == -ENOENT || r == -EAGAIN)
+		return set_no_range_owner_error(what, e);
+	return r;
 }
 
 int cluster_alloc_vni(struct cluster *c, uint32_t *ret, struct err *e)

@@ -165,7 +165,9 @@ static int bind_replacing_stale_socket(int fd, const struct sockaddr_un *addr, s
 			       "process or remove the file",
 			       addr->sun_path);
 
-	return r < 0 ? err_sys(e, -r, "listen on %s", addr->sun_path) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "listen on %s", addr->sun_path);
+	return 0;
 }
 
 static int grant_group_socket_access(const char *path, gid_t group, struct err *e)

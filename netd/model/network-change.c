@@ -59,11 +59,16 @@ int network_edit_parse(const struct definition *def, struct network_edit *ret, s
 	int r = jn_parse((const char *)def->body, def->body_len, &doc, e);
 
 	root = jn_root(doc);
-	if (r < 0 || (r = jn_object(&root, e)) < 0 ||
-	    (r = jn_get_uint(&root, "version", 0, UINT32_MAX, &version, e)) < 0 ||
-	    (r = jn_get_uint(&root, "revision", 2, UINT32_MAX, &revision, e)) < 0 ||
-	    (r = network_def_parse_hex_field(&root, "network", network.bytes, NETWORK_ID_LEN, NULL,
-					     e)) < 0)
+	if (r >= 0)
+		r = jn_object(&root, e);
+	if (r >= 0)
+		r = jn_get_uint(&root, "version", 0, UINT32_MAX, &version, e);
+	if (r >= 0)
+		r = jn_get_uint(&root, "revision", 2, UINT32_MAX, &revision, e);
+	if (r >= 0)
+		r = network_def_parse_hex_field(&root, "network", network.bytes, NETWORK_ID_LEN,
+						NULL, e);
+	if (r < 0)
 		return err_wrap(e, r, "change of a network");
 	if (version != NETWORK_CHANGE_VERSION || revision == 0)
 		return err_cni(e, CNI_E_CONFIG, "change of a network: %s",
@@ -157,8 +162,11 @@ int network_settings_apply(const struct definition *def, const struct network_de
 		if (pool)
 			copy_keys(subnet, pool, pool_keys, ARRAY_SIZE(pool_keys));
 	}
-	if ((r = parse_with_body(def, body, &d, e)) < 0 ||
-	    (r = network_update_compare(&current->net, &d.net, &changes, e)) < 0)
+	r = parse_with_body(def, body, &d, e);
+	if (r < 0)
+		return r;
+	r = network_update_compare(&current->net, &d.net, &changes, e);
+	if (r < 0)
 		return r;
 	*ret = d;
 	d = (struct network_def){ 0 };

@@ -258,10 +258,23 @@ static int parse_network_user_settings(const char *name, const struct jnode *n,
 			       DEFINITION_NAME_MAX);
 	net->name = xstrdup(name);
 	network_id(name, net->id);
-	if ((r = network_metadata_parse(n, net, e)) < 0 || (r = network_check_scope(net, e)) < 0 ||
-	    (r = network_check_ip_families(net, e)) < 0 || (r = network_check_config(net, e)) < 0 ||
-	    (r = driver_options_parse(net, &d->options, e)) < 0 ||
-	    (r = allow_options_validate(net, &d->options, e)) < 0)
+	r = network_metadata_parse(n, net, e);
+	if (r < 0)
+		return r;
+	r = network_check_scope(net, e);
+	if (r < 0)
+		return r;
+	r = network_check_ip_families(net, e);
+	if (r < 0)
+		return r;
+	r = network_check_config(net, e);
+	if (r < 0)
+		return r;
+	r = driver_options_parse(net, &d->options, e);
+	if (r < 0)
+		return r;
+	r = allow_options_validate(net, &d->options, e);
+	if (r < 0)
 		return r;
 	/*
 	 * A network created from a config-only network has copied its values, so netd needs none.
@@ -286,8 +299,11 @@ int network_def_parse_create_request(const struct jnode *params, struct network_
 
 	if (!jn_get(params, "name", &n))
 		return jn_error(params, e, "a network needs a name");
-	if ((r = jn_str(&n, &name, e)) < 0 ||
-	    (r = parse_network_user_settings(name, params, &d, e)) < 0)
+	r = jn_str(&n, &name, e);
+	if (r < 0)
+		return r;
+	r = parse_network_user_settings(name, params, &d, e);
+	if (r < 0)
 		return r;
 	d.vni = d.options.vni;
 	d.net.binds_dns_to_tunnel = allow_options_can_bind_dns(&d.net);
@@ -332,9 +348,12 @@ int network_def_parse(const struct definition *def, struct network_def *ret, str
 	if (!network_metadata_is_supported(&root))
 		return err_cni(e, CNI_E_CONFIG,
 			       "definition of %s: its version is newer than this netd", def->name);
-	if ((r = parse_network_user_settings(def->name, &root, &d, e)) < 0 ||
-	    (r = parse_vni_and_address_spaces(&root, &d, e)) < 0 ||
-	    (r = network_def_validate(&d, e)) < 0)
+	r = parse_network_user_settings(def->name, &root, &d, e);
+	if (r >= 0)
+		r = parse_vni_and_address_spaces(&root, &d, e);
+	if (r >= 0)
+		r = network_def_validate(&d, e);
+	if (r < 0)
 		return err_wrap(e, r, "definition of %s", def->name);
 	free(d.net.created);
 	d.net.created = network_time_str(&created);

@@ -72,7 +72,9 @@ static int service_port_read_proto(const struct jnode *n, void *data, struct err
 		return 0;
 	}
 
-	return r < 0 ? r : jn_error(n, e, "\"%.16s\" must be tcp, udp or sctp", text);
+	if (r < 0)
+		return r;
+	return jn_error(n, e, "\"%.16s\" must be tcp, udp or sctp", text);
 }
 
 static int service_port_read_publish_mode(const struct jnode *n, void *data, struct err *e)
@@ -85,9 +87,9 @@ static int service_port_read_publish_mode(const struct jnode *n, void *data, str
 		return r;
 	p->host_mode = strcmp(text, "host") == 0;
 
-	return p->host_mode || strcmp(text, "ingress") == 0
-		       ? 0
-		       : jn_error(n, e, "\"%.16s\" is neither ingress nor host", text);
+	if (!p->host_mode && strcmp(text, "ingress") != 0)
+		return jn_error(n, e, "\"%.16s\" is neither ingress nor host", text);
+	return 0;
 }
 
 static int service_port_read_host_ip(const struct jnode *n, void *data, struct err *e)
@@ -118,8 +120,9 @@ static json_t *host_ip_json(const struct service_port *p)
 	if (!ip_is_set(&p->host_net.addr))
 		return NULL;
 
-	return p->host_net.len == 8 * ip_size(p->host_net.addr.family) ? ip_json(&p->host_net.addr)
-								       : ip_net_json(&p->host_net);
+	if (p->host_net.len == 8 * ip_size(p->host_net.addr.family))
+		return ip_json(&p->host_net.addr);
+	return ip_net_json(&p->host_net);
 }
 
 struct service_port_numbers {
@@ -234,8 +237,9 @@ enum service_check service_get_check(const struct service_settings *s)
 	if (service_health_is_enabled(&s->health))
 		return SERVICE_CHECK_OWN;
 
-	return s->engine_health == SERVICE_ENGINE_HEALTH_ON ? SERVICE_CHECK_ENGINE
-							    : SERVICE_CHECK_NONE;
+	if (s->engine_health == SERVICE_ENGINE_HEALTH_ON)
+		return SERVICE_CHECK_ENGINE;
+	return SERVICE_CHECK_NONE;
 }
 
 int service_settings_read(const struct jnode *n, struct service_settings *s, struct err *e)
@@ -293,9 +297,9 @@ int service_read_endpoint_mode(const struct jnode *n, bool *ret_dnsrr, struct er
 		return r;
 	*ret_dnsrr = strcmp(mode, service_endpoint_mode_name(true)) == 0;
 
-	return *ret_dnsrr || strcmp(mode, service_endpoint_mode_name(false)) == 0
-		       ? 0
-		       : jn_error(n, e, "mode \"%.16s\" is neither vip nor dnsrr", mode);
+	if (!*ret_dnsrr && strcmp(mode, service_endpoint_mode_name(false)) != 0)
+		return jn_error(n, e, "mode \"%.16s\" is neither vip nor dnsrr", mode);
+	return 0;
 }
 
 /* ---- definitions --------------------------------------------------------------- */
@@ -388,9 +392,12 @@ static int service_def_read_vips(const struct jnode *n, struct service_def *d, s
 
 		if (!jn_get(&item, "address", &ip))
 			return jn_error(&item, e, "address is missing");
-		if ((r = jn_ip(&ip, &v->ip, e)) < 0 ||
-		    (r = network_def_parse_hex_field(&item, "return", v->reservation.bytes,
-						     sizeof(v->reservation.bytes), &len, e)) < 0)
+		r = jn_ip(&ip, &v->ip, e);
+		if (r < 0)
+			return r;
+		r = network_def_parse_hex_field(&item, "return", v->reservation.bytes,
+						sizeof(v->reservation.bytes), &len, e);
+		if (r < 0)
 			return r;
 		if (i > 0 && d->vips[0].ip.family == v->ip.family)
 			return jn_error(&item, e, "two VIPs have the same address family");
@@ -436,13 +443,19 @@ static int parse_version_and_settings(const struct definition *def, json_t **ret
 	if (r < 0)
 		return r;
 	root = jn_root(*ret);
-	if ((r = jn_object(&root, e)) < 0 ||
-	    (r = jn_get_uint(&root, "version", 0, UINT32_MAX, &version, e)) < 0)
+	r = jn_object(&root, e);
+	if (r < 0)
+		return r;
+	r = jn_get_uint(&root, "version", 0, UINT32_MAX, &version, e);
+	if (r < 0)
 		return r;
 	if (version != SERVICE_DEF_VERSION)
 		return err_cni(e, CNI_E_CONFIG, "its version is not known to this netd");
-	if ((r = service_settings_read(&root, s, e)) < 0 ||
-	    (r = read_restricted_ports(&root, s, e)) < 0)
+	r = service_settings_read(&root, s, e);
+	if (r < 0)
+		return r;
+	r = read_restricted_ports(&root, s, e);
+	if (r < 0)
 		return r;
 	/* Unlike a request, a definition must have every published port assigned. */
 	for (size_t i = 0; i < s->n_ports; i++)
@@ -462,10 +475,14 @@ int service_def_parse(const struct definition *def, struct service_def *ret, str
 	if (r == 0)
 		r = parse_version_and_settings(def, &doc, &d.settings, e);
 	root = jn_root(doc);
-	if (r < 0 || (r = service_read_endpoint_mode(&root, &d.dnsrr, e)) < 0 ||
-	    (r = network_def_parse_hex_field(&root, "network", d.network.bytes, NETWORK_ID_LEN,
-					     NULL, e)) < 0 ||
-	    (r = service_def_read_vips(&root, &d, e)) < 0)
+	if (r >= 0)
+		r = service_read_endpoint_mode(&root, &d.dnsrr, e);
+	if (r >= 0)
+		r = network_def_parse_hex_field(&root, "network", d.network.bytes, NETWORK_ID_LEN,
+						NULL, e);
+	if (r >= 0)
+		r = service_def_read_vips(&root, &d, e);
+	if (r < 0)
 		return err_wrap(e, r, "definition of service %s", def->name);
 	if (d.dnsrr != (d.n_vips == 0))
 		return err_cni(e, CNI_E_CONFIG,

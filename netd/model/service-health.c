@@ -39,7 +39,9 @@ static int service_health_read_type(const struct jnode *n, void *data, struct er
 		return 0;
 	}
 
-	return r < 0 ? r : jn_error(n, e, "\"%.16s\" must be none, tcp or http", text);
+	if (r < 0)
+		return r;
+	return jn_error(n, e, "\"%.16s\" must be none, tcp or http", text);
 }
 
 /* Read a value that goes into an HTTP request, where spaces and control characters are unsafe. */
@@ -69,9 +71,9 @@ static int service_health_read_path(const struct jnode *n, void *data, struct er
 	struct service_health *h = data;
 	int r = read_printable_ascii(n, h->path, sizeof(h->path), e);
 
-	return r < 0 || h->path[0] == '/'
-		       ? r
-		       : jn_error(n, e, "\"%.80s\" does not begin with '/'", h->path);
+	if (r >= 0 && h->path[0] != '/')
+		return jn_error(n, e, "\"%.80s\" does not begin with '/'", h->path);
+	return r;
 }
 
 static int service_health_read_host(const struct jnode *n, void *data, struct err *e)
@@ -160,9 +162,12 @@ uint32_t service_health_next_check_delay(const struct service_health *h,
 
 	if (health != ENDPOINT_STARTING)
 		return h->interval_ms;
-	ms = ms < STARTUP_PROBE_MIN_MS	 ? STARTUP_PROBE_MIN_MS
-	     : ms > STARTUP_PROBE_MAX_MS ? STARTUP_PROBE_MAX_MS
-					 : ms;
+	if (ms < STARTUP_PROBE_MIN_MS)
+		ms = STARTUP_PROBE_MIN_MS;
+	else if (ms > STARTUP_PROBE_MAX_MS)
+		ms = STARTUP_PROBE_MAX_MS;
+	else
+		ms = ms;
 
 	return ms < h->interval_ms ? (uint32_t)ms : h->interval_ms;
 }

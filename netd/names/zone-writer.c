@@ -128,10 +128,15 @@ int zone_writer_update_line(struct zone_writer *writer, const char *name, const 
 {
 	const struct file *file = track_zone_file(writer, name);
 	struct err e = { 0 };
-	int r = file->ino ? zone_update_line(writer->dir, name, file->ino, line, gone, &e)
-			  : -ESTALE;
+	int r;
 
-	return r == -ESTALE ? r : count_zone_write_result(writer, r, &e);
+	if (file->ino)
+		r = zone_update_line(writer->dir, name, file->ino, line, gone, &e);
+	else
+		r = -ESTALE;
+	if (r == -ESTALE)
+		return r;
+	return count_zone_write_result(writer, r, &e);
 }
 
 static double thread_cpu_seconds(void)

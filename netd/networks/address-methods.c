@@ -62,8 +62,11 @@ static int preallocate_address(struct address_call *call, struct cluster_network
 	call->id = n->id;
 	network_stop_idle_timer(n);
 	requested[call->ip.family == AF_INET6] = call->ip;
-	if ((r = network_start_forwarding(n, requested, e)) < 0 ||
-	    (r = ipam_alloc_address(n, i, &call->ip, e)) < 0)
+	r = network_start_forwarding(n, requested, e);
+	if (r < 0)
+		return r;
+	r = ipam_alloc_address(n, i, &call->ip, e);
+	if (r < 0)
 		return r;
 	r = network_store_preallocated_ip(n, &call->ip, e);
 	if (r < 0)

@@ -81,9 +81,12 @@ static void publish_report(const struct cluster_network *n)
 	struct cluster *c = n->nets->cluster;
 	struct err e = { 0 };
 
-	report.state = !network_is_supported(n) ? REPORT_UNSUPPORTED
-		       : n->awaits_repair	? REPORT_UNREPAIRED
-						: REPORT_APPLIED;
+	if (!network_is_supported(n))
+		report.state = REPORT_UNSUPPORTED;
+	else if (n->awaits_repair)
+		report.state = REPORT_UNREPAIRED;
+	else
+		report.state = REPORT_APPLIED;
 	snprintf(report.merge_error, sizeof(report.merge_error), "%s", n->merge_error ?: "");
 	content.value_len = (uint16_t)(REPORT_MIN_LEN + strlen(report.merge_error));
 	if (find_report(n, gossip_node_id(cluster_gossip(c)), &published) &&

@@ -177,9 +177,11 @@ static void scan_other_conflists(struct conflists *c, int dir, const json_t *syn
 {
 	AUTO_JSON json_t *local = json_object();
 	int copy = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *d = copy < 0 ? NULL : fdopendir(copy);
+	DIR *d = NULL;
 	const struct dirent *entry;
 
+	if (copy >= 0)
+		d = fdopendir(copy);
 	if (!d && copy >= 0)
 		close(copy);
 	while (d && (entry = readdir(d))) {

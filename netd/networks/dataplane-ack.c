@@ -66,9 +66,9 @@ bool acks_are_skipped(const struct networks *nets, const struct ack_wait *w)
 
 int acks_timeout_ms(const struct networks *nets, const struct ack_wait *w)
 {
-	return rows_initial_sync_is_done(cluster_gossip_rows(nets->cluster), &w->network)
-		       ? DATAPLANE_ACK_MS
-		       : INITIAL_SYNC_MS;
+	if (rows_initial_sync_is_done(cluster_gossip_rows(nets->cluster), &w->network))
+		return DATAPLANE_ACK_MS;
+	return INITIAL_SYNC_MS;
 }
 
 int acks_poll_all_received(const struct networks *nets, const struct ack_wait *w)
@@ -82,8 +82,9 @@ int acks_poll_all_received(const struct networks *nets, const struct ack_wait *w
 					    w->version))
 		return 0;
 
-	return cluster_now_ms(nets->cluster) - w->published_at < DATAPLANE_ACK_MS ? -EAGAIN
-										  : -ETIME;
+	if (cluster_now_ms(nets->cluster) - w->published_at < DATAPLANE_ACK_MS)
+		return -EAGAIN;
+	return -ETIME;
 }
 
 bool acks_finish_dataplane_wait(struct networks *nets, const struct ack_wait *w, int r)

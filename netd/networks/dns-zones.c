@@ -469,9 +469,11 @@ int rootless_dns_names_check_free(const struct cluster_network *n, const struct 
 	for (const struct owned_row *item = endpoint_rows; item->row; item++) {
 		if (node_id_equal(item->owner, self) || !endpoint_decode_row(item->row, &other))
 			continue;
-		for (size_t i = 0; i < other.n_names; i++)
-			if ((name = find_rootless_dns_name(info, other.names[i])))
+		for (size_t i = 0; i < other.n_names; i++) {
+			name = find_rootless_dns_name(info, other.names[i]);
+			if (name)
 				return set_dns_name_taken_error(n, item->owner, name, e);
+		}
 	}
 	cluster_rows = rows_list_in_network(all, &cluster_wide, ROWS_ALL);
 	for (const struct owned_row *item = cluster_rows; item->row; item++) {
@@ -479,9 +481,11 @@ int rootless_dns_names_check_free(const struct cluster_network *n, const struct 
 		    !parse_dns_name_reservation(item->row, &reservation) ||
 		    !network_id_equal(&reservation.network, &n->id))
 			continue;
-		for (char *rest = reservation.names, *reserved; (reserved = strsep(&rest, " "));)
-			if ((name = find_rootless_dns_name(info, reserved)))
+		for (char *rest = reservation.names, *reserved; (reserved = strsep(&rest, " "));) {
+			name = find_rootless_dns_name(info, reserved);
+			if (name)
 				return set_dns_name_taken_error(n, item->owner, name, e);
+		}
 	}
 
 	return 0;

@@ -81,12 +81,15 @@ static int parse_endpoint_names(const struct jnode *params, const char *containe
 	struct jnode list;
 	int r = jn_get_str(params, "name", &own_name, e);
 
-	if (r == 0 && jn_get(params, "names", &list) && (r = jn_array(&list, e)) == 0)
-		for (size_t i = 0; r == 0 && i < jn_count(&list); i++) {
-			const struct jnode item = jn_item(&list, i);
+	if (r == 0 && jn_get(params, "names", &list)) {
+		r = jn_array(&list, e);
+		if (r == 0)
+			for (size_t i = 0; r == 0 && i < jn_count(&list); i++) {
+				const struct jnode item = jn_item(&list, i);
 
-			r = parse_dns_alias(&item, container, ret, e);
-		}
+				r = parse_dns_alias(&item, container, ret, e);
+			}
+	}
 	if (r < 0 || !*own_name)
 		return r;
 	/* Users do not choose a pod's name for DNS, so a long one does not prevent the ADD. */
@@ -196,9 +199,14 @@ static int parse_endpoint_reserve_params(const struct jnode *params, struct rese
 		return jn_error(params, e,
 				"the parameters network, container and ifname are required");
 	call->conflist_name = call->conflist_name ? call->conflist_name : call->network;
-	if ((r = cni_validate_id(call->conflist_name, "owner", CNI_E_CONFIG, e)) < 0 ||
-	    (r = cni_validate_id(call->container, "container", CNI_E_CONFIG, e)) < 0 ||
-	    (r = cni_validate_ifname(call->ifname, "ifname", e)) < 0)
+	r = cni_validate_id(call->conflist_name, "owner", CNI_E_CONFIG, e);
+	if (r < 0)
+		return r;
+	r = cni_validate_id(call->container, "container", CNI_E_CONFIG, e);
+	if (r < 0)
+		return r;
+	r = cni_validate_ifname(call->ifname, "ifname", e);
+	if (r < 0)
 		return r;
 	snprintf(call->info.ifname, sizeof(call->info.ifname), "%s", call->ifname);
 
@@ -290,7 +298,10 @@ static int allocate_endpoint_addresses(struct reserve_call *call, struct cluster
 		if (ip_is_set(&call->allocated_ips[i]))
 			continue;
 		if (v6 && network_mtu_too_small_for_ipv6(n)) {
-			r = ip_is_set(&ip) ? network_err_ipv6_mtu(n, e) : 0;
+			if (ip_is_set(&ip))
+				r = network_err_ipv6_mtu(n, e);
+			else
+				r = 0;
 			continue;
 		}
 		r = ipam_alloc_address(n, i, &ip, e);
@@ -320,15 +331,23 @@ static int try_reserve_endpoint(struct deferred_op *op, struct err *e)
 			       call->network, n->def.net.driver);
 	call->id = n->id;
 	network_stop_idle_timer(n);
-	if ((r = node_drain_check_admission(call->nets, call->anonymous ? NULL : call->container,
-					    call->name, e)) < 0 ||
-	    (r = networks_check_attach_allowed(n, call->network, e)) < 0 ||
-	    (r = validate_endpoint_reservation(call, n, e)) < 0 ||
-	    (r = network_start_forwarding(n, call->requested_ips, e)) < 0 ||
-	    (r = plane_check_host_firewall(call->nets->plane, e)) < 0 ||
-	    (r = rootless_dns_names_check_free(n, &call->info, e)) < 0 ||
-	    (r = allocate_endpoint_addresses(call, n, e)) < 0 ||
-	    (r = endpoint_choose_mac(call, n, e)) < 0)
+	r = node_drain_check_admission(call->nets, call->anonymous ? NULL : call->container,
+				       call->name, e);
+	if (r >= 0)
+		r = networks_check_attach_allowed(n, call->network, e);
+	if (r >= 0)
+		r = validate_endpoint_reservation(call, n, e);
+	if (r >= 0)
+		r = network_start_forwarding(n, call->requested_ips, e);
+	if (r >= 0)
+		r = plane_check_host_firewall(call->nets->plane, e);
+	if (r >= 0)
+		r = rootless_dns_names_check_free(n, &call->info, e);
+	if (r >= 0)
+		r = allocate_endpoint_addresses(call, n, e);
+	if (r >= 0)
+		r = endpoint_choose_mac(call, n, e);
+	if (r < 0)
 		return r == -EBUSY ? -EAGAIN : r;
 	call->info.n_ips = 0;
 	for (size_t i = 0; i < n->def.net.n_subnets; i++)
@@ -602,8 +621,11 @@ void networks_handle_endpoint_rename(struct networks *nets, struct control_call 
 	int r = has_health;
 
 	ep = endpoints_find_by_key(nets, owner->tag);
-	if (r >= 0 && (r = jn_get_str(params, id_key, &engine_container_id, &e)) == 0)
-		r = cni_validate_id(engine_container_id, id_key, CNI_E_CONFIG, &e);
+	if (r >= 0) {
+		r = jn_get_str(params, id_key, &engine_container_id, &e);
+		if (r == 0)
+			r = cni_validate_id(engine_container_id, id_key, CNI_E_CONFIG, &e);
+	}
 	if (ep && !ep->network->def.net.dns)
 		ep = NULL;
 	if (r == 0 && ep) {
@@ -766,10 +788,17 @@ static int drain_container_endpoints(struct drain_call *call, const struct jnode
 	bool on = true, starting = false;
 	int r;
 
-	if ((r = jn_get_str(params, "container", &ref, e)) < 0 ||
-	    (r = jn_get_str(params, "network", &network, e)) < 0 ||
-	    (r = jn_get_bool(params, "on", &on, e)) < 0 ||
-	    (r = jn_get_bool(params, "starting", &starting, e)) < 0)
+	r = jn_get_str(params, "container", &ref, e);
+	if (r < 0)
+		return r;
+	r = jn_get_str(params, "network", &network, e);
+	if (r < 0)
+		return r;
+	r = jn_get_bool(params, "on", &on, e);
+	if (r < 0)
+		return r;
+	r = jn_get_bool(params, "starting", &starting, e);
+	if (r < 0)
 		return r;
 	id = resolve_container_id(call->nets, ref, e);
 	if (!id)

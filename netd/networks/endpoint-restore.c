@@ -81,7 +81,10 @@ static int restore_endpoint(struct cluster_network *n, const char *conflist_name
 		return err_msg(e, ESTALE, "its port is locked to a different MAC or IP address");
 	for (size_t i = 0; r == 0 && i < info->n_ips; i++)
 		r = ipam_mark_address_used(n, &info->ips[i], e);
-	if (r < 0 || (r = endpoints_add(n, &origin, info, &ep, e)) < 0)
+	if (r < 0)
+		return r;
+	r = endpoints_add(n, &origin, info, &ep, e);
+	if (r < 0)
 		return r;
 	r = endpoints_attach_and_publish(ep, e);
 	if (r < 0)
@@ -121,9 +124,9 @@ static bool own_endpoint_row_is_current(const struct cluster_network *n, const s
 	const struct endpoint *ep =
 		row->key_len == OWNER_KEY_LEN ? endpoints_find_by_key(n->nets, row->bytes) : NULL;
 
-	return row->key_len == NETWORKS_OWN_KEY_LEN
-		       ? n->state == NETWORK_SERVED
-		       : ep && ep->network == n && endpoint_is_published(ep);
+	if (row->key_len == NETWORKS_OWN_KEY_LEN)
+		return n->state == NETWORK_SERVED;
+	return ep && ep->network == n && endpoint_is_published(ep);
 }
 
 /* Rows arrive in datagrams and the ledger in a stream, so a row may precede its range. */

@@ -102,8 +102,11 @@ static void handle_endpoint_health(void *ctx, struct control_call *call, const s
 
 		if (!name || strcmp(guess_engine(&ep->info), engine) != 0)
 			continue;
-		if (has_results && (r = engine_health_read(&results, id, &health, &e)) > 0)
-			engine_health_publish(ep, health);
+		if (has_results) {
+			r = engine_health_read(&results, id, &health, &e);
+			if (r > 0)
+				engine_health_publish(ep, health);
+		}
 		health = endpoint_health(&ep->info, name);
 		/* A container on several networks is listed as starting if it is so on any. */
 		if (!json_object_get(containers, id) || health == ENDPOINT_STARTING)

@@ -236,10 +236,10 @@ static int64_t ms_since_range_denial(const struct cluster_network *n,
 	const struct denial *d = &n->range_denials[s - n->def.net.subnets];
 	int64_t age_ms = clock_ms() - d->denied_at_ms;
 
-	return d->denied_at_ms && age_ms < DENIAL_MS && d->range.first == range.first &&
-			       d->range.last == range.last
-		       ? age_ms
-		       : INT64_MAX;
+	if (d->denied_at_ms && age_ms < DENIAL_MS && d->range.first == range.first &&
+	    d->range.last == range.last)
+		return age_ms;
+	return INT64_MAX;
 }
 
 /* ---- allocation ------------------------------------------------------------ */
@@ -299,9 +299,9 @@ static int set_pool_exhausted_error(struct cluster_network *n, const struct netw
 	if (dead)
 		cluster_append_path_fault(n->nets->cluster, e);
 
-	return !has_rows && clock_ms() - n->range_denials[i].denied_at_ms < OWNER_ROW_WAIT_MS
-		       ? -EAGAIN
-		       : -ENOSPC;
+	if (!has_rows && clock_ms() - n->range_denials[i].denied_at_ms < OWNER_ROW_WAIT_MS)
+		return -EAGAIN;
+	return -ENOSPC;
 }
 
 static int allocate_any_address(struct cluster_network *n, const struct network_subnet *s,
@@ -318,15 +318,20 @@ static int allocate_any_address(struct cluster_network *n, const struct network_
 
 	/* Skip reserved addresses, and leave them allocated. */
 	while (r == 0) {
-		r = denied ? blocks_alloc_quarantined(b, space, &offset, e)
-			   : retry_if_address_space_unknown(
-				     blocks_alloc_address(b, space, &offset,
-							  cluster_now_ms(n->nets->cluster), e),
-				     e);
+		if (denied)
+			r = blocks_alloc_quarantined(b, space, &offset, e);
+		else
+			r = retry_if_address_space_unknown(
+				blocks_alloc_address(b, space, &offset,
+						     cluster_now_ms(n->nets->cluster), e),
+				e);
 		if (r == -EAGAIN)
 			cluster_append_path_fault(n->nets->cluster, e);
-		if (r < 0)
-			return r == -ENOSPC ? set_pool_exhausted_error(n, s, e) : r;
+		if (r < 0) {
+			if (r == -ENOSPC)
+				return set_pool_exhausted_error(n, s, e);
+			return r;
+		}
 		allocated = subnet_ip_at_offset(s, offset);
 		if (!network_def_is_reserved_ip(s, &allocated)) {
 			n->remote_quarantine_until[s - n->def.net.subnets] = 0;
@@ -393,7 +398,9 @@ static int allocate_exact_address(struct cluster_network *n, const struct networ
 	if (r == -EADDRINUSE && blocks_mark_address_used(b, space, offset, NULL) == 0)
 		return 0;
 
-	return r == -EADDRINUSE ? set_address_in_use_error(n, ip, e) : r;
+	if (r == -EADDRINUSE)
+		return set_address_in_use_error(n, ip, e);
+	return r;
 }
 
 int ipam_alloc_address(struct cluster_network *n, size_t i, struct ip_addr *ip, struct err *e)
@@ -415,10 +422,15 @@ int ipam_alloc_address(struct cluster_network *n, size_t i, struct ip_addr *ip, 
 			      n->def.net.name, n->n_unknown_ports);
 		return -EAGAIN;
 	}
-	r = ip_is_set(ip) ? allocate_exact_address(n, s, ip, e)
-			  : allocate_any_address(n, s, &allocated, e);
-	if (r < 0)
-		return r == -EBUSY ? networks_err_cannot_allocate_ip(n->nets, e) : r;
+	if (ip_is_set(ip))
+		r = allocate_exact_address(n, s, ip, e);
+	else
+		r = allocate_any_address(n, s, &allocated, e);
+	if (r < 0) {
+		if (r == -EBUSY)
+			return networks_err_cannot_allocate_ip(n->nets, e);
+		return r;
+	}
 	add_used_address(n, &allocated);
 	*ip = allocated;
 
@@ -549,10 +561,11 @@ int ipam_recover_vip_reservation(struct cluster_network *n, const struct ip_addr
 {
 	const struct network_subnet *s = find_subnet_of_address(n, ip);
 
-	return s ? blocks_recover_reservation(cluster_block_allocator(n->nets->cluster),
-					      subnet_address_space(n, s),
-					      subnet_offset_of_ip(s, ip), seed, ret)
-		 : -ENOENT;
+	if (!s)
+		return -ENOENT;
+	return blocks_recover_reservation(cluster_block_allocator(n->nets->cluster),
+					  subnet_address_space(n, s), subnet_offset_of_ip(s, ip),
+					  seed, ret);
 }
 
 void ipam_mark_reserved_ips_used(struct cluster_network *n)

@@ -147,10 +147,14 @@ static enum lan_overlap classify_lan_overlap(const struct cluster_network *n,
 		const struct ip_net *s = &n->def.net.subnets[i].subnet;
 		const bool cuts_off = is_local_network(lan) ? ip_net_overlaps(s, &lan->net)
 							    : ip_net_contains(s, &lan->ip);
-		enum lan_overlap overlap = cuts_off			   ? LAN_CUT_OFF
-					   : ip_net_overlaps(s, &lan->net) ? LAN_OVERLAPS
-									   : LAN_DISJOINT;
+		enum lan_overlap overlap;
 
+		if (cuts_off)
+			overlap = LAN_CUT_OFF;
+		else if (ip_net_overlaps(s, &lan->net))
+			overlap = LAN_OVERLAPS;
+		else
+			overlap = LAN_DISJOINT;
 		if (overlap <= found)
 			continue;
 		found = overlap;

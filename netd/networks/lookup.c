@@ -366,8 +366,10 @@ void endpoints_count_unknown_ports(struct networks *nets, bool log_each)
 		if (!port->master || !owner_tag_to_ifname(tag, strlen(tag), name))
 			continue;
 		ep = endpoints_find_by_key(nets, tag);
-		if ((ep && owner_tag_matches(&ep->owner, tag, strlen(tag))) ||
-		    !(n = networks_find_by_bridge(nets, port->master)))
+		if (ep && owner_tag_matches(&ep->owner, tag, strlen(tag)))
+			continue;
+		n = networks_find_by_bridge(nets, port->master);
+		if (!n)
 			continue;
 		n->n_unknown_ports++;
 		nets->n_unknown_ports++;
@@ -430,7 +432,9 @@ enum service_check service_get_health_check(const struct cluster_network *n, con
 {
 	const struct networks_watcher *w = &n->nets->watcher;
 
-	return w->get_health_check ? w->get_health_check(w->ctx, &n->id, name) : SERVICE_CHECK_NONE;
+	if (!w->get_health_check)
+		return SERVICE_CHECK_NONE;
+	return w->get_health_check(w->ctx, &n->id, name);
 }
 
 void endpoint_mark_health_starting(const struct cluster_network *n, struct endpoint_info *info)

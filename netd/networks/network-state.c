@@ -30,9 +30,9 @@ static uint32_t get_underlay_mtu(const struct cluster_network *n)
 {
 	const struct networks *nets = n->nets;
 
-	return nets->underlay
-		       ? underlay_mtu(nets->underlay, &cluster_advertised_addr(nets->cluster)->ip)
-		       : 0;
+	if (!nets->underlay)
+		return 0;
+	return underlay_mtu(nets->underlay, &cluster_advertised_addr(nets->cluster)->ip);
 }
 
 static uint32_t network_encap_overhead(const struct cluster_network *n)
@@ -88,9 +88,9 @@ int network_err_ipv6_mtu(const struct cluster_network *n, struct err *e)
 
 int network_check_ipv6_only_mtu(const struct cluster_network *n, struct err *e)
 {
-	return network_mtu_too_small_for_ipv6(n) && !network_count_subnets(&n->def.net, AF_INET)
-		       ? network_err_ipv6_mtu(n, e)
-		       : 0;
+	if (network_mtu_too_small_for_ipv6(n) && !network_count_subnets(&n->def.net, AF_INET))
+		return network_err_ipv6_mtu(n, e);
+	return 0;
 }
 
 /* ---- all members ----------------------------------------------------------- */
@@ -103,8 +103,9 @@ static uint32_t avoid_wireguard_padding(uint32_t mtu)
 {
 	const uint32_t excess = (mtu + plane_encap_overhead(AF_INET6, false)) % WIREGUARD_PADDING;
 
-	return mtu <= excess || (mtu >= IPV6_MIN_MTU && mtu - excess < IPV6_MIN_MTU) ? mtu
-										     : mtu - excess;
+	if (mtu <= excess || (mtu >= IPV6_MIN_MTU && mtu - excess < IPV6_MIN_MTU))
+		return mtu;
+	return mtu - excess;
 }
 
 /* The MTU that the options and the other members allow.  @local: this node's limit, or 0 */
@@ -151,8 +152,9 @@ enum fastpath_mode network_fastpath_mode(const struct cluster_network *n)
 	if (!n->def.options.fastpath)
 		return host;
 
-	return strcmp(n->def.options.fastpath, "false") == 0 ? FASTPATH_DISABLED
-							     : host ?: FASTPATH_ENABLED;
+	if (strcmp(n->def.options.fastpath, "false") == 0)
+		return FASTPATH_DISABLED;
+	return host ?: FASTPATH_ENABLED;
 }
 
 /* ---- the table ----------------------------------------------------------- */
@@ -454,7 +456,9 @@ int network_alloc_node_addresses(struct cluster_network *n, const struct ip_addr
 		has_allocated |= r == 0;
 	}
 
-	return r == 0 && has_allocated ? persist_node_addresses(n, e) : r;
+	if (r == 0 && has_allocated)
+		return persist_node_addresses(n, e);
+	return r;
 }
 
 static bool network_bridge_exists(const struct cluster_network *n)
@@ -685,9 +689,9 @@ static const char *get_enforced_ingress_list(const struct network *net)
 {
 	const char *mode = network_pairs_get(&net->options, "allow-mode");
 
-	return mode && strcmp(mode, "audit") == 0
-		       ? NULL
-		       : network_pairs_get(&net->options, "allow-ingress");
+	if (mode && strcmp(mode, "audit") == 0)
+		return NULL;
+	return network_pairs_get(&net->options, "allow-ingress");
 }
 
 bool networks_local_state(const struct networks *nets, const struct network_id *id,

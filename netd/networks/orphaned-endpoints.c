@@ -54,11 +54,12 @@ static struct owner get_owner(const json_t *record)
 
 void orphaned_endpoints_append_replaced(const struct networks *nets, json_t *lost)
 {
-	AUTO_JSON json_t *records = plane_has_orphaned_network(nets->plane) ? load_orphans(nets)
-									    : NULL;
+	AUTO_JSON json_t *records = NULL;
 	const json_t *record;
 	size_t i;
 
+	if (plane_has_orphaned_network(nets->plane))
+		records = load_orphans(nets);
 	json_array_foreach(records, i, record) {
 		const struct owner owner = get_owner(record);
 		const char *name = json_text(record, "list");

@@ -111,10 +111,14 @@ static int open_packet_trace(const struct trace_packet *p, struct packet_trace *
 	int r;
 
 	trace->packet = *p;
-	if ((r = trace_generate_table_name(trace->table, e)) < 0 ||
-	    (r = trace_subscribe_nft_events(&trace->events, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &trace->nl, e)) < 0 ||
-	    (r = add_nft_trace_tables(trace, e)) < 0) {
+	r = trace_generate_table_name(trace->table, e);
+	if (r >= 0)
+		r = trace_subscribe_nft_events(&trace->events, e);
+	if (r >= 0)
+		r = nl_open(NETLINK_NETFILTER, &trace->nl, e);
+	if (r >= 0)
+		r = add_nft_trace_tables(trace, e);
+	if (r < 0) {
 		close_packet_trace(trace);
 		return r;
 	}
@@ -136,9 +140,9 @@ static enum trace_stage classify_nft_trace_stage(const struct packet_trace *trac
 	if (strcmp(chain, "last") == 0)
 		return TRACE_STAGE_DELIVERED;
 
-	return nftnl_trace_get_u32(t, NFTNL_TRACE_FAMILY) == NFPROTO_BRIDGE
-		       ? TRACE_STAGE_DECAPSULATED
-		       : TRACE_STAGE_IN_TUNNEL;
+	if (nftnl_trace_get_u32(t, NFTNL_TRACE_FAMILY) == NFPROTO_BRIDGE)
+		return TRACE_STAGE_DECAPSULATED;
+	return TRACE_STAGE_IN_TUNNEL;
 }
 
 static int handle_nft_trace_event(const struct nlmsghdr *nlh, void *data)
@@ -370,14 +374,29 @@ static int parse_packet_trace_params(const struct networks *nets, const struct j
 	char text[IP_STRLEN];
 	int r;
 
-	if ((r = jn_get_uint(params, "number", 1, UINT32_MAX, &number, e)) < 0 ||
-	    (r = jn_get_bool(params, "ipv6", &ipv6, e)) < 0 ||
-	    (r = jn_get_bool(params, "udp", &udp, e)) < 0 ||
-	    (r = jn_get_uint(params, "sequence", 0, UINT32_MAX, &seq, e)) < 0 ||
-	    (r = jn_get_uint(params, "fromPort", 1, UINT16_MAX, &sport, e)) < 0 ||
-	    (r = jn_get_uint(params, "toPort", 1, UINT16_MAX, &dport, e)) < 0 ||
-	    (jn_get(params, "host", &host) && (r = jn_ip(&host, &ip, e)) < 0))
+	r = jn_get_uint(params, "number", 1, UINT32_MAX, &number, e);
+	if (r < 0)
 		return r;
+	r = jn_get_bool(params, "ipv6", &ipv6, e);
+	if (r < 0)
+		return r;
+	r = jn_get_bool(params, "udp", &udp, e);
+	if (r < 0)
+		return r;
+	r = jn_get_uint(params, "sequence", 0, UINT32_MAX, &seq, e);
+	if (r < 0)
+		return r;
+	r = jn_get_uint(params, "fromPort", 1, UINT16_MAX, &sport, e);
+	if (r < 0)
+		return r;
+	r = jn_get_uint(params, "toPort", 1, UINT16_MAX, &dport, e);
+	if (r < 0)
+		return r;
+	if (jn_get(params, "host", &host)) {
+		r = jn_ip(&host, &ip, e);
+		if (r < 0)
+			return r;
+	}
 	m = find_live_member_by_ip(nets, &ip);
 	if (!m)
 		return err_cni(

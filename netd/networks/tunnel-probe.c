@@ -544,8 +544,9 @@ static bool is_large_probe_due(struct peer_tunnel *tunnel)
 	if (tunnel->outbound != TUNNEL_OK)
 		return true;
 
-	return tunnel->is_legacy_peer ? tunnel->n_rounds++ % LARGE_EVERY == 0
-				      : tunnel->peer_flags & PROBE_WANTS_LARGE;
+	if (tunnel->is_legacy_peer)
+		return tunnel->n_rounds++ % LARGE_EVERY == 0;
+	return tunnel->peer_flags & PROBE_WANTS_LARGE;
 }
 
 /* Whether the peer's probes are missing on a hop of ports.  This host's firewall may drop only them. */
@@ -857,7 +858,10 @@ int tunnel_probes_new(struct networks *nets, struct err *e)
 	t->nets = nets;
 	load_unreachable_nodes(t);
 	t->fd = tunnel_probe_open_socket(e);
-	t->echo_fd = t->fd < 0 ? t->fd : hop_echo_open_socket(e);
+	if (t->fd < 0)
+		t->echo_fd = t->fd;
+	else
+		t->echo_fd = hop_echo_open_socket(e);
 	if (t->echo_fd < 0)
 		return t->echo_fd;
 	ev_io_init(&t->echo_io, receive_hop_echoes, t->echo_fd, EV_READ);

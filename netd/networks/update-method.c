@@ -48,7 +48,9 @@ static int check_settings_here(const struct cluster_network *n, json_t *settings
 			       "the link's MTU on all hosts",
 			       def.options.mtu, n->def.net.name, max_mtu);
 
-	return force ? 0 : networks_require_features(n->nets, &n->def.net, &def.net, e);
+	if (force)
+		return 0;
+	return networks_require_features(n->nets, &n->def.net, &def.net, e);
 }
 
 /*
@@ -61,11 +63,20 @@ static int update_network(struct cluster_network *n, const struct jnode *params,
 	bool force = false, dry_run = false;
 	int r;
 
-	if ((r = jn_get_bool(params, "force", &force, e)) < 0 ||
-	    (r = jn_get_bool(params, "dry_run", &dry_run, e)) < 0 ||
-	    (r = read_settings(params, "before", &before, e)) < 0 ||
-	    (r = read_settings(params, "after", &after, e)) < 0 ||
-	    (r = network_check_supported(n, e)) < 0)
+	r = jn_get_bool(params, "force", &force, e);
+	if (r < 0)
+		return r;
+	r = jn_get_bool(params, "dry_run", &dry_run, e);
+	if (r < 0)
+		return r;
+	r = read_settings(params, "before", &before, e);
+	if (r < 0)
+		return r;
+	r = read_settings(params, "after", &after, e);
+	if (r < 0)
+		return r;
+	r = network_check_supported(n, e);
+	if (r < 0)
 		return r;
 	merged = network_settings_merge(&n->def.net, before, after, n->settings, NULL);
 	/* A new revision ends the report of a dropped change, even with the same settings. */

@@ -102,7 +102,9 @@ static int start_wireguard(struct networks *nets, struct err *e)
 
 int encrypted_start_wireguard(const struct cluster_network *n, struct err *e)
 {
-	return network_has_wireguard(n) ? start_wireguard(n->nets, e) : 0;
+	if (!network_has_wireguard(n))
+		return 0;
+	return start_wireguard(n->nets, e);
 }
 
 static bool network_is_served_with_wireguard(const struct cluster_network *n)

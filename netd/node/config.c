@@ -102,9 +102,13 @@ int config_parse_addr(const char *text, struct node_addr *ret)
 	int64_t n = CONFIG_PORT;
 
 	if (snprintf(copy, sizeof(copy), "%s", text) >= (int)sizeof(copy) ||
-	    config_split_port(copy, &ip, &port) < 0 || ip_parse(ip, &a.ip) < 0 ||
-	    (port && (n = decimal_parse(port, 1, UINT16_MAX)) < 0))
+	    config_split_port(copy, &ip, &port) < 0 || ip_parse(ip, &a.ip) < 0)
 		return -EINVAL;
+	if (port) {
+		n = decimal_parse(port, 1, UINT16_MAX);
+		if (n < 0)
+			return -EINVAL;
+	}
 	a.port = (uint16_t)n;
 	*ret = a;
 
@@ -120,9 +124,13 @@ int config_parse_host_and_port(const char *text, struct config_name *ret)
 	int64_t n = CONFIG_PORT;
 
 	if (snprintf(copy, sizeof(copy), "%s", text) >= (int)sizeof(copy) ||
-	    config_split_port(copy, &host, &port) < 0 || strlen(host) >= sizeof(ret->host) ||
-	    (port && (n = decimal_parse(port, 1, UINT16_MAX)) < 0))
+	    config_split_port(copy, &host, &port) < 0 || strlen(host) >= sizeof(ret->host))
 		return -EINVAL;
+	if (port) {
+		n = decimal_parse(port, 1, UINT16_MAX);
+		if (n < 0)
+			return -EINVAL;
+	}
 	/* A last label without letters indicates a mistyped address, not a host name. */
 	last = strrchr(host, '.');
 	if (host[strspn(host, all)] || *host == '-' || *host == '.' ||
@@ -540,8 +548,12 @@ static int config_read_boolean(struct config *, void *member, const char *value,
 
 static int config_read_fastpath(struct config *c, void *, const char *value, struct err *e)
 {
-	const int r = strcmp(value, "force") == 0 ? FASTPATH_FORCED : boolean_parse(value);
+	int r;
 
+	if (strcmp(value, "force") == 0)
+		r = FASTPATH_FORCED;
+	else
+		r = boolean_parse(value);
 	if (r < 0)
 		return set_invalid_config_value_error(e, "expected true, false or force");
 	c->fastpath = (enum fastpath_mode)r;

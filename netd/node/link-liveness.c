@@ -94,8 +94,11 @@ static int read_neighbours(struct nl *nl, struct neighbours *n)
 
 	if (r < 0 || n->index == 0)
 		return r < 0 ? r : -ENODEV;
-	if ((r = link_get_by_index(nl, n->index, &link, NULL)) < 0 ||
-	    (r = route_each_on_link(nl, n->index, collect_route_gateway, n, NULL)) < 0)
+	r = link_get_by_index(nl, n->index, &link, NULL);
+	if (r < 0)
+		return r;
+	r = route_each_on_link(nl, n->index, collect_route_gateway, n, NULL);
+	if (r < 0)
 		return r;
 	n->is_bridge = strcmp(link.kind, "bridge") == 0;
 	req = nl_put(nl, RTM_GETNEIGH, NLM_F_DUMP, "list neighbours");

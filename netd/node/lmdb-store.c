@@ -181,14 +181,17 @@ static int check_lmdb_file_not_truncated(struct store *s)
 	uint64_t used;
 	int fd, rc = store_used_bytes(s, &used);
 
-	if (rc || (rc = mdb_env_get_fd(s->env, &fd)))
+	if (rc)
+		return rc;
+	rc = mdb_env_get_fd(s->env, &fd);
+	if (rc)
 		return rc;
 	if (fstat(fd, &st) < 0)
 		return errno;
 
-	return (uint64_t)st.st_size < used && fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, 1) == 0
-		       ? MDB_CORRUPTED
-		       : 0;
+	if ((uint64_t)st.st_size < used && fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, 1) == 0)
+		return MDB_CORRUPTED;
+	return 0;
 }
 
 /* LMDB leaves its data file open across exec(), which would hand the node's key to wireguard-go. */
@@ -251,13 +254,18 @@ static int create_store_file(const struct store *s, const char *dir_path)
 	if (lstat(s->path, &st) == 0 || errno != ENOENT)
 		return 0;
 	(void)unlink(temp);
-	if ((rc = mdb_env_create(&env)))
+	rc = mdb_env_create(&env);
+	if (rc)
 		return rc;
-	rc = mdb_env_open(env, temp, MDB_NOSUBDIR | MDB_NOLOCK, FILE_MODE) ?: mdb_env_sync(env, 1);
+	rc = mdb_env_open(env, temp, MDB_NOSUBDIR | MDB_NOLOCK, FILE_MODE);
+	if (!rc)
+		rc = mdb_env_sync(env, 1);
 	mdb_env_close(env);
-	if (!rc && ((dir = open(dir_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0 ||
-		    rename(temp, s->path) < 0 || fsync(dir) < 0))
-		rc = errno;
+	if (!rc) {
+		dir = open(dir_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+		if (dir < 0 || rename(temp, s->path) < 0 || fsync(dir) < 0)
+			rc = errno;
+	}
 	if (rc)
 		(void)unlink(temp);
 
@@ -287,7 +295,10 @@ static int preallocate_disk_reserve(struct store *s)
 	uint64_t used;
 	int fd, rc = store_used_bytes(s, &used);
 
-	if (rc || (rc = mdb_env_get_fd(s->env, &fd)))
+	if (rc)
+		return rc;
+	rc = mdb_env_get_fd(s->env, &fd);
+	if (rc)
 		return rc;
 	if (used + RESERVE - TOP_UP <= s->reserved)
 		return 0;
@@ -422,8 +433,10 @@ static int store_try_commit(struct store *s, const struct store_change *last)
 
 static void update_store_write_error(struct store *s, int rc)
 {
-	int error = rc ? lmdb_to_errno(rc) : 0;
+	int error = 0;
 
+	if (rc)
+		error = lmdb_to_errno(rc);
 	s->is_damaged = is_damage(rc);
 	if (error && error != s->last_error)
 		log_error("%s: %s: nothing new can be stored, but running containers are "
@@ -462,7 +475,9 @@ static int finish_store_transaction(struct store *s, int rc, const char *what, s
 	}
 	update_store_flush_timer(s);
 
-	return rc ? set_lmdb_error(s, rc, what, e) : 0;
+	if (rc)
+		return set_lmdb_error(s, rc, what, e);
+	return 0;
 }
 
 static int store_commit(struct store *s, const struct store_change *last, struct err *e)
@@ -520,7 +535,9 @@ int store_put(struct store *s, enum store_table table, const void *key, size_t k
 
 int store_flush(struct store *s, struct err *e)
 {
-	return s->pending ? store_commit(s, NULL, e) : 0;
+	if (!s->pending)
+		return 0;
+	return store_commit(s, NULL, e);
 }
 
 int store_test_write(struct store *s, struct err *e)
@@ -537,8 +554,10 @@ static int store_try_clear(struct store *s, uint8_t table)
 	MDB_val k = { .mv_size = 1, .mv_data = &table }, v;
 	MDB_cursor *cursor;
 	MDB_txn *txn;
-	int rc = s->env ? mdb_txn_begin(s->env, NULL, 0, &txn) : MDB_PANIC;
+	int rc = MDB_PANIC;
 
+	if (s->env)
+		rc = mdb_txn_begin(s->env, NULL, 0, &txn);
 	if (rc)
 		return rc;
 	rc = mdb_cursor_open(txn, s->dbi, &cursor);
@@ -565,9 +584,9 @@ int store_clear_table(struct store *s, enum store_table table, struct err *e)
 
 	assert(!s->walking);
 
-	return r < 0 ? r
-		     : finish_store_transaction(s, store_try_clear(s, (uint8_t)table),
-						"clear a table", e);
+	if (r < 0)
+		return r;
+	return finish_store_transaction(s, store_try_clear(s, (uint8_t)table), "clear a table", e);
 }
 
 /* ---- reading --------------------------------------------------------------- */
@@ -598,7 +617,10 @@ static int store_get_value(struct store *s, const struct key *key, void **ret, s
 		store_copy_value(c->value, c->len, ret, ret_len);
 		return 0;
 	}
-	rc = s->env ? mdb_txn_begin(s->env, NULL, MDB_RDONLY, &txn) : MDB_PANIC;
+	if (s->env)
+		rc = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &txn);
+	else
+		rc = MDB_PANIC;
 	if (rc)
 		return set_lmdb_error(s, rc, "read", e);
 	rc = mdb_get(txn, s->dbi, &k, &v);
@@ -827,7 +849,8 @@ int store_open(struct ev_loop *loop, const char *dir, struct store **ret, struct
 	r = store_take_lock(s, dir, e);
 	if (r < 0)
 		return r;
-	if ((rc = create_store_file(s, dir)))
+	rc = create_store_file(s, dir);
+	if (rc)
 		return set_lmdb_error(s, rc, "create", e);
 	rc = store_open_lmdb_env(s);
 	if (rc == MDB_CORRUPTED)

@@ -168,7 +168,10 @@ static int parse_stored_node_state(const void *bytes, size_t len, struct node_st
 
 	if (len == sizeof(record)) {
 		memcpy(&record, bytes, sizeof(record));
-		r = record.format == FORMAT ? node_state_decode(&record, &self) : -EIO;
+		if (record.format == FORMAT)
+			r = node_state_decode(&record, &self);
+		else
+			r = -EIO;
 		sodium_memzero(&record, sizeof(record));
 	}
 	if (r == 0)
@@ -271,7 +274,9 @@ static int clear_stored_cluster_records(struct store *s, struct err *e)
 {
 	int r = store_clear_table(s, STORE_RECORDS, e);
 
-	return r < 0 ? r : store_clear_table(s, STORE_CLUSTER, e);
+	if (r < 0)
+		return r;
+	return store_clear_table(s, STORE_CLUSTER, e);
 }
 
 static int check_node_name(const char *name, struct err *e)
@@ -291,7 +296,10 @@ int node_state_create_cluster(struct store *s, struct node_state *self, const ch
 	AUTO(node_state_zero_memory) struct node_state next = *self;
 	int r = check_not_in_cluster(self, e);
 
-	if (r < 0 || (r = check_node_name(name, e)) < 0)
+	if (r < 0)
+		return r;
+	r = check_node_name(name, e);
+	if (r < 0)
 		return r;
 	if (seed)
 		identity_init(&next.cluster_identity, seed);
@@ -324,8 +332,13 @@ int node_state_save_pending_join(struct store *s, struct node_state *self, const
 	AUTO(node_state_zero_memory) struct node_state next = *self;
 	int r = check_not_in_cluster(self, e);
 
-	if (r < 0 || (name && (r = check_node_name(name, e)) < 0))
+	if (r < 0)
 		return r;
+	if (name) {
+		r = check_node_name(name, e);
+		if (r < 0)
+			return r;
+	}
 	if (strlen(token) > TOKEN_TEXT_LEN)
 		return err_msg(e, EINVAL, "join token: longer than %d characters", TOKEN_TEXT_LEN);
 	ensure_node_keypair(&next);

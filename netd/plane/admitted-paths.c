@@ -86,7 +86,9 @@ static int dump_elements(struct nl *nl, struct path_elements *ret, struct err *e
 	}
 	sort_elements(ret);
 
-	return r == -EINTR ? nft_report_busy(e) : r;
+	if (r == -EINTR)
+		return nft_report_busy(e);
+	return r;
 }
 
 /* List the elements that the plane wants, sorted.  The caller frees the list. */

@@ -192,7 +192,9 @@ static int find_created_link(struct nl *nl, const struct device_conf *c, const c
 	if (r == 0)
 		return err_sys(e, ENODEV, "%s has been deleted meanwhile", name);
 
-	return r < 0 ? r : check_link_ownership(ret, c, kind, e);
+	if (r < 0)
+		return r;
+	return check_link_ownership(ret, c, kind, e);
 }
 
 static int create_bridge(struct nl *nl, const struct device_conf *c, struct err *e)
@@ -387,14 +389,20 @@ static int ensure_bridge_or_vxlan_device(struct nl *nl, const struct device_conf
 {
 	const char *name = bridge ? c->net->vxlan : c->net->bridge;
 	struct link link;
-	int r = bridge ? find_vxlan_or_delete_stale(nl, c, &link, e)
-		       : link_find(nl, name, &link, e);
+	int r;
 
+	if (bridge)
+		r = find_vxlan_or_delete_stale(nl, c, &link, e);
+	else
+		r = link_find(nl, name, &link, e);
 	if (r > 0 && !bridge && check_link_ownership(&link, c, "bridge", e) < 0)
 		return -EEXIST;
 	if (r == 0) {
 		++*changed;
-		r = bridge ? create_vxlan_device(nl, c, bridge, e) : create_bridge(nl, c, e);
+		if (bridge)
+			r = create_vxlan_device(nl, c, bridge, e);
+		else
+			r = create_bridge(nl, c, e);
 		if (r == 0)
 			r = find_created_link(nl, c, name, bridge ? "vxlan" : "bridge", &link, e);
 	}
@@ -404,7 +412,9 @@ static int ensure_bridge_or_vxlan_device(struct nl *nl, const struct device_conf
 	*changed += bridge ? queue_vxlan_setting_repairs(nl, c, &link, bridge)
 			   : queue_bridge_setting_repairs(nl, c, &link);
 
-	return bridge ? commit_vxlan_link_up(nl, c, e) : nl_commit(nl, e);
+	if (bridge)
+		return commit_vxlan_link_up(nl, c, e);
+	return nl_commit(nl, e);
 }
 
 /* ---- removal ---------------------------------------------------------------------------- */
@@ -430,7 +440,9 @@ int plane_remove_bridge_and_vxlan(struct plane *p, const struct network_id *id, 
 	plane_vxlan_name(id, vxlan);
 	r = delete_owned_link(p->rtnl, id, vxlan, e);
 
-	return r < 0 ? r : delete_owned_link(p->rtnl, id, bridge, e);
+	if (r < 0)
+		return r;
+	return delete_owned_link(p->rtnl, id, bridge, e);
 }
 
 /* Find the bridge of the network that @net->conf.bridge_owner names.  Return: its index, or an errno. */
@@ -445,9 +457,9 @@ static int find_shared_bridge(struct plane *p, const struct plane_net *net, stru
 	if (r > 0 && link_belongs_to_network(&link, &net->conf.bridge_owner))
 		return link.index;
 
-	return r < 0 ? r
-		     : err_msg(e, ENODEV, "network %s: its bridge %s is missing", net->conf.name,
-			       name);
+	if (r < 0)
+		return r;
+	return err_msg(e, ENODEV, "network %s: its bridge %s is missing", net->conf.name, name);
 }
 
 static int ensure_bridge_and_vxlan(struct plane *p, struct plane_net *net, struct err *e)

@@ -138,14 +138,21 @@ static int ensure_endpoint_nft_elements(struct plane *p, const struct plane_net 
 	int r = 0, result = 0;
 
 	list_antispoof_elements(&elements, ep);
-	if (net->conf.antispoof)
-		r = changed ? owned_elements_check(p->nft, &ruleset_antispoof, &elements,
-						   &ep->owner, e)
-			    : -ESTALE;
+	if (net->conf.antispoof) {
+		if (changed)
+			r = owned_elements_check(p->nft, &ruleset_antispoof, &elements, &ep->owner,
+						 e);
+		else
+			r = -ESTALE;
+	}
 	if (r == -ESTALE && ++n)
 		r = owned_elements_acquire(p->nft, &ruleset_antispoof, &elements, &ep->owner, e);
-	if (network_is_masqueraded(net) && (r == 0 || changed))
-		result = changed ? masq_check(p->nft, &m, &next) : -ESTALE;
+	if (network_is_masqueraded(net) && (r == 0 || changed)) {
+		if (changed)
+			result = masq_check(p->nft, &m, &next);
+		else
+			result = -ESTALE;
+	}
 	if (result == -ESTALE && ++n)
 		result = masq_add(p->nft, &m, &next);
 	if (changed)
@@ -170,9 +177,9 @@ static int release_endpoint_nft_elements(struct plane *p, const struct plane_net
 					   e);
 	r = r < 0 ? r : 0;
 
-	return all || !network_is_masqueraded(net)
-		       ? err_keep_first(r, e, masq_del(p->nft, &m, &next), &next)
-		       : r;
+	if (all || !network_is_masqueraded(net))
+		return err_keep_first(r, e, masq_del(p->nft, &m, &next), &next);
+	return r;
 }
 
 bool plane_endpoint_was_attached(struct plane *p, const struct plane_endpoint *ep)
@@ -211,7 +218,9 @@ int plane_gc_nft_elements(struct plane *p, const struct plane_net *net, struct e
 	owner_init_network(&owner, net->conf.name);
 	r = owned_elements_delete_matching(p->nft, antispoof_sets, orphaned, e);
 
-	return r < 0 ? r : owned_elements_delete_matching(p->nft, masq_sets, orphaned, e);
+	if (r < 0)
+		return r;
+	return owned_elements_delete_matching(p->nft, masq_sets, orphaned, e);
 }
 
 /* ---- per-network nftables elements ----------------------------------------- */
@@ -244,13 +253,15 @@ int plane_isolate_network(const struct plane *p, const struct plane_net *net, st
 		r = owned_elements_acquire(p->nft, &ruleset_elsewhere_tcp, &owned, &owner, e);
 
 		/* The chain `forward` marks the replies, for other firewalls that drop by default. */
-		return r < 0 ? r : ruleset_ensure(p->nft, &ruleset_inet, e);
+		if (r < 0)
+			return r;
+		return ruleset_ensure(p->nft, &ruleset_inet, e);
 	}
 	owned_elements_append(&owned, &ruleset_spanning, net->bridge, net->bridge);
 
-	return network_has_ingress_guard(net)
-		       ? owned_elements_acquire(p->nft, &ruleset_elsewhere, &owned, &owner, e)
-		       : 0;
+	if (!network_has_ingress_guard(net))
+		return 0;
+	return owned_elements_acquire(p->nft, &ruleset_elsewhere, &owned, &owner, e);
 }
 
 /*
@@ -483,9 +494,11 @@ create_local_endpoint(struct plane *p, const struct plane_endpoint *ep, int *r, 
 	struct plane_net *net = plane_find_served_network(p, &ep->network);
 	struct local_endpoint *l;
 
-	*r = net ? plane_detach_endpoint(p, &ep->network, ep->owner.host_ifname, e)
-		 : err_msg(e, ENOENT, "%s: its network is not set up on this node",
-			   ep->owner.host_ifname);
+	if (net)
+		*r = plane_detach_endpoint(p, &ep->network, ep->owner.host_ifname, e);
+	else
+		*r = err_msg(e, ENOENT, "%s: its network is not set up on this node",
+			     ep->owner.host_ifname);
 	if (*r < 0)
 		return NULL;
 	l = xcalloc(1, sizeof(*l));

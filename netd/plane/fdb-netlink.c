@@ -126,10 +126,16 @@ static void parse_neigh_attrs(const struct nlmsghdr *nlh, uint8_t family, struct
 				memcpy(tuple->mac, mnl_attr_get_payload(attr), len);
 			break;
 		case NDA_DST:
-			if (family == PF_BRIDGE)
-				tuple->ip.family = len == 4 ? AF_INET : len == 16 ? AF_INET6 : 0;
-			else if (len == ip_size(family))
+			if (family == PF_BRIDGE) {
+				if (len == 4)
+					tuple->ip.family = AF_INET;
+				else if (len == 16)
+					tuple->ip.family = AF_INET6;
+				else
+					tuple->ip.family = 0;
+			} else if (len == ip_size(family)) {
 				tuple->ip.family = family;
+			}
 			if (tuple->ip.family)
 				memcpy(tuple->ip.bytes, mnl_attr_get_payload(attr), len);
 			break;

@@ -99,7 +99,9 @@ static int forward_accept_rules_missing(struct coexist_job *job, struct err *e)
 	for (size_t i = 0; r == 0 && in_sync > 0 && i < ARRAY_SIZE(families); i++)
 		in_sync = docker_bridges_are_synced(job->nl, families[i], e);
 
-	return r < 0 ? r : in_sync < 0 ? in_sync : !in_sync;
+	if (r < 0)
+		return r;
+	return in_sync < 0 ? in_sync : !in_sync;
 }
 
 static void read_iptables_child_error(struct ev_loop *, ev_io *io, int)
@@ -152,8 +154,11 @@ void coexist_ensure_accept_rules(struct coexist_job *job)
 		return;
 	}
 	r = forward_accept_rules_missing(job, &e);
-	if (r > 0 && (r = fork_iptables_child(job)) < 0)
-		(void)err_sys(&e, -r, "start a child");
+	if (r > 0) {
+		r = fork_iptables_child(job);
+		if (r < 0)
+			(void)err_sys(&e, -r, "start a child");
+	}
 	if (r < 0)
 		log_forward_rule_failure(job, e.msg);
 }

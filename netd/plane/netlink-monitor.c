@@ -115,8 +115,9 @@ static const char *get_nft_string_attr(const struct nlmsghdr *nlh, uint16_t type
 {
 	const struct nlattr *attr = find_netlink_attr(nlh, sizeof(struct nfgenmsg), type);
 
-	return attr && mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) >= 0 ? mnl_attr_get_str(attr)
-									 : "";
+	if (attr && mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) >= 0)
+		return mnl_attr_get_str(attr);
+	return "";
 }
 
 /*

@@ -13,7 +13,9 @@ int packet_socket_open(uint16_t protocol, struct err *e)
 {
 	int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, htons(protocol));
 
-	return fd < 0 ? err_sys(e, errno, "open a packet socket (CAP_NET_RAW)") : fd;
+	if (fd < 0)
+		return err_sys(e, errno, "open a packet socket (CAP_NET_RAW)");
+	return fd;
 }
 
 int packet_socket_send(int fd, int index, const uint8_t *frame, size_t len)

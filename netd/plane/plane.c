@@ -135,7 +135,9 @@ static int reconfigure_network(struct plane *p, struct plane_net *net,
 	if (r == 0)
 		r = plane_prune_nft_elements(p, net, e);
 
-	return r < 0 ? r : plane_ensure_nft_elements(p, net, e);
+	if (r < 0)
+		return r;
+	return plane_ensure_nft_elements(p, net, e);
 }
 
 int plane_configure_network(struct plane *p, const struct plane_network *net, struct err *e)
@@ -156,7 +158,10 @@ int plane_configure_network(struct plane *p, const struct plane_network *net, st
 	n->conf.name = MOVE_PTR(name);
 	n->mtu = plane_compute_mtu(p, n);
 	n->was_synced = false;
-	r = n->served ? reconfigure_network(p, n, &old_conf, e) : start_serving_network(p, n, e);
+	if (n->served)
+		r = reconfigure_network(p, n, &old_conf, e);
+	else
+		r = start_serving_network(p, n, e);
 	p->unflushed = true;
 	if (r == 0) {
 		free((char *)old_conf.name);

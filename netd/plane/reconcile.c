@@ -213,7 +213,10 @@ static int send_fdb_or_filter_batch(struct plane *p, struct plane_net *net, stru
 		else
 			fdb_put_delete_request(p->rtnl, &net->ifindex, &list[i]->tuple);
 	}
-	r = is_filter ? nft_commit(&nft, e) : nl_commit(p->rtnl, e);
+	if (is_filter)
+		r = nft_commit(&nft, e);
+	else
+		r = nl_commit(p->rtnl, e);
 	/* The entries to be deleted were already gone. */
 	if (!is_filter && r == -ENOENT && !(list[0]->state & ENTRY_WANTED))
 		r = 0;
@@ -306,7 +309,7 @@ static int flush_network_to_kernel(struct plane *p, struct plane_net *net, struc
 {
 	struct fdb_entry *entry;
 	struct err next;
-	int r;
+	int r = 0;
 
 	net->has_due_checks = false;
 	/* A network that is not served sends nothing, and frees unwanted entries. */
@@ -319,7 +322,8 @@ static int flush_network_to_kernel(struct plane *p, struct plane_net *net, struc
 	/*
 	 * Containers can communicate without the gateway, so an error here does not block entries.
 	 */
-	r = net->devices_dirty ? plane_ensure_links_and_routes(p, net, e) : 0;
+	if (net->devices_dirty)
+		r = plane_ensure_links_and_routes(p, net, e);
 	if (!net->devices_failed && net->needs_blocking_dump)
 		r = err_keep_first(r, e, reconcile_fdb_blocking(p, net, &next), &next);
 	plane_send_garps(p, net);
@@ -336,8 +340,10 @@ int plane_flush_to_kernel(struct plane *p, struct err *e)
 	struct budget budget = { .entries = ENTRIES_PER_FLUSH, .checks = CHECKS_PER_FLUSH };
 	bool has_work = false, has_checks = false;
 	struct err next;
-	int r = p->filter_dirty ? vxlan_filter_reconcile(p, e) : 0;
+	int r = 0;
 
+	if (p->filter_dirty)
+		r = vxlan_filter_reconcile(p, e);
 	for (struct plane_net *n = p->nets; n; n = n->next)
 		r = err_keep_first(r, e, flush_network_to_kernel(p, n, &budget, &next), &next);
 	plane_free_unused_networks(p);
@@ -404,8 +410,11 @@ static int remove_network_leftovers(struct plane *p, const struct plane_net *net
 {
 	int r = 0;
 
-	if (!net->served && (r = plane_remove_bridge_and_vxlan(p, &net->id, e)) == 0)
-		r = plane_release_network_isolation(p, net, e);
+	if (!net->served) {
+		r = plane_remove_bridge_and_vxlan(p, &net->id, e);
+		if (r == 0)
+			r = plane_release_network_isolation(p, net, e);
+	}
 	if (r == 0)
 		r = plane_gc_nft_elements(p, net, e);
 

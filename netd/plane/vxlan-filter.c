@@ -313,7 +313,7 @@ int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open_po
 	};
 	const struct ruleset rs = { &filter_table, FILTER_TABLE_COMMENT, leak_guard_sets, all,
 				    CHAINS };
-	int r;
+	int r = 0;
 
 	(void)ip_net_str(&relayed, net);
 	snprintf(double_encap, sizeof(double_encap),
@@ -325,7 +325,8 @@ int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open_po
 	snprintf(ports[2], sizeof(ports[2]), FROM_TUNNEL "udp dport %d " ACCEPT, open_ports->vxlan);
 	snprintf(ports[3], sizeof(ports[3]), FROM_TUNNEL "udp dport %d " ACCEPT,
 		 open_ports->wireguard);
-	r = renew ? 0 : ruleset_is_installed(nl, &rs, e);
+	if (!renew)
+		r = ruleset_is_installed(nl, &rs, e);
 	if (r == 0)
 		r = ruleset_rebuild(nl, &rs, e);
 
@@ -448,16 +449,20 @@ int vxlan_filter_add_network(struct plane *p, struct plane_net *net, struct err 
 	struct nft_elem elem;
 	struct nft_batch b;
 	int exists[2];
-	int r = net->conf.encrypted ? filter_ensure_wg_leak_guard(p->nft, &p->tunnel_ports,
-								  !p->leak_guard_installed, e)
-				    : 0;
+	int r;
 
-	if (r < 0)
-		return r;
+	if (net->conf.encrypted) {
+		r = filter_ensure_wg_leak_guard(p->nft, &p->tunnel_ports, !p->leak_guard_installed,
+						e);
+		if (r < 0)
+			return r;
+	}
 	p->leak_guard_installed |= net->conf.encrypted;
-	for (int i = 0; i < 2; i++)
-		if ((exists[i] = nft_get_elem(p->nft, key_sets[i], &keys[i], &elem, e)) < 0)
+	for (int i = 0; i < 2; i++) {
+		exists[i] = nft_get_elem(p->nft, key_sets[i], &keys[i], &elem, e);
+		if (exists[i] < 0)
 			return exists[i];
+	}
 	nft_begin_batch(&b, p->nft, 0);
 	for (int i = 0; i < 2; i++)
 		if (!exists[i])
@@ -574,7 +579,9 @@ static int dump_vxlan_filter_sets(struct filter_dump *dump, struct err *e)
 		}
 	}
 
-	return r == -EINTR ? nft_report_busy(e) : r;
+	if (r == -EINTR)
+		return nft_report_busy(e);
+	return r;
 }
 
 static bool peer_is_missing_from_filter(const struct fdb_entry *entry)

@@ -54,7 +54,12 @@ int tunnel_probe_send_frame(int fd, int vxlan, const struct probe *p, size_t len
 	uint8_t frame[PROBE_FRAME_MAX];
 
 	len += ETH_HLEN;
-	len = len < PROBE_FRAME_MIN ? PROBE_FRAME_MIN : len > sizeof(frame) ? sizeof(frame) : len;
+	if (len < PROBE_FRAME_MIN)
+		len = PROBE_FRAME_MIN;
+	else if (len > sizeof(frame))
+		len = sizeof(frame);
+	else
+		len = len;
 	build_tunnel_probe_frame(p, len, frame);
 
 	return packet_socket_send(fd, vxlan, frame, len);

@@ -58,7 +58,9 @@ int wireguard_source_ensure_chains(struct nl *nl, const struct ip_addr *from, ui
 	snprintf(set, sizeof(set), "%s %s saddr set %s", match, v4 ? "ip" : "ip6",
 		 ip_str(from, ip));
 
-	return renew ? ruleset_rebuild(nl, &rs, e) : ruleset_ensure(nl, &rs, e);
+	if (renew)
+		return ruleset_rebuild(nl, &rs, e);
+	return ruleset_ensure(nl, &rs, e);
 }
 
 /* A kernel may refuse payload writes, so a failure must not hold up the data plane. */

@@ -38,8 +38,9 @@ bool backend_holddown_set_suspected(struct holddown *holddown, bool suspected)
 
 uint32_t backend_holddown_ms(const struct holddown *holddown)
 {
-	return holddown->suspected ? HOLDDOWN_FIRST_MS << holddown->false_alarms
-				   : HOLDDOWN_RESET_MS;
+	if (holddown->suspected)
+		return HOLDDOWN_FIRST_MS << holddown->false_alarms;
+	return HOLDDOWN_RESET_MS;
 }
 
 bool backend_holddown_expire(struct holddown *holddown)

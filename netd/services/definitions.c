@@ -176,7 +176,9 @@ static int parse_settings_and_assign_ports(const struct service *s, json_t *text
 	const struct jnode root = jn_root(text);
 	int r = service_settings_read(&root, ret, e);
 
-	return r < 0 ? r : service_assign_ports(s->svcs, s, s->name, ret, e);
+	if (r < 0)
+		return r;
+	return service_assign_ports(s->svcs, s, s->name, ret, e);
 }
 
 static void reapply_lost_service_edit(struct service *s, const struct lost_change *lost)
@@ -186,8 +188,11 @@ static void reapply_lost_service_edit(struct service *s, const struct lost_chang
 	struct err e = { 0 };
 	int r = service_merge_settings(lost->before, lost->after, current, &e);
 
-	if (r > 0 && (r = parse_settings_and_assign_ports(s, current, &settings, &e)) == 0)
-		r = service_update_settings(s, &settings, &e);
+	if (r > 0) {
+		r = parse_settings_and_assign_ports(s, current, &settings, &e);
+		if (r == 0)
+			r = service_update_settings(s, &settings, &e);
+	}
 	if (r < 0)
 		log_warning(
 			"service %s was changed on two nodes at the same moment, and one change is "

@@ -43,9 +43,9 @@ static const char *const health_names[] = {
 
 const char *task_health_status_name(const struct task *t)
 {
-	return service_get_check(&t->service->settings) != SERVICE_CHECK_NONE
-		       ? health_names[t->health]
-		       : NULL;
+	if (service_get_check(&t->service->settings) != SERVICE_CHECK_NONE)
+		return health_names[t->health];
+	return NULL;
 }
 
 /* Gossip a task's health if it has changed.  @why: the reason of a failed check, or NULL */

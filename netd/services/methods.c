@@ -331,7 +331,8 @@ static int read_requested_vips(struct create_call *call, const struct jnode *par
 		const struct jnode item = jn_item(&list, i);
 		struct ip_addr ip;
 
-		if ((r = jn_ip(&item, &ip, e)) < 0)
+		r = jn_ip(&item, &ip, e);
+		if (r < 0)
 			break;
 		if (call->def.dnsrr)
 			r = jn_error(&item, e, "a service with the endpoint mode dnsrr has no VIP");
@@ -363,20 +364,38 @@ static int parse_service_create_params(struct create_call *call, const struct jn
 	struct networks_found net;
 	int r;
 
-	if ((r = store_check_writable(call->svcs->daemon->store, e)) < 0 ||
-	    (r = jn_get_str(params, "name", &name, e)) < 0 ||
-	    (r = service_def_check_name(name, e)) < 0 ||
-	    (r = jn_get_str(params, "network", &network, e)) < 0)
+	r = store_check_writable(call->svcs->daemon->store, e);
+	if (r < 0)
+		return r;
+	r = jn_get_str(params, "name", &name, e);
+	if (r < 0)
+		return r;
+	r = service_def_check_name(name, e);
+	if (r < 0)
+		return r;
+	r = jn_get_str(params, "network", &network, e);
+	if (r < 0)
 		return r;
 	if (!network)
 		return jn_error(params, e, "a service needs a network");
 	snprintf(call->name, sizeof(call->name), "%s", name);
-	if ((r = networks_get_summary_by_name(call->svcs->nets, network, &net, e)) < 0 ||
-	    (r = service_read_endpoint_mode(params, &call->def.dnsrr, e)) < 0 ||
-	    (r = read_requested_settings(params, &call->def.settings, e)) < 0 ||
-	    (r = read_requested_vips(call, params, e)) < 0 ||
-	    (r = check_members_support(call->svcs, NULL, &call->def.settings, e)) < 0 ||
-	    (r = check_service_name_unused(call, e)) < 0)
+	r = networks_get_summary_by_name(call->svcs->nets, network, &net, e);
+	if (r < 0)
+		return r;
+	r = service_read_endpoint_mode(params, &call->def.dnsrr, e);
+	if (r < 0)
+		return r;
+	r = read_requested_settings(params, &call->def.settings, e);
+	if (r < 0)
+		return r;
+	r = read_requested_vips(call, params, e);
+	if (r < 0)
+		return r;
+	r = check_members_support(call->svcs, NULL, &call->def.settings, e);
+	if (r < 0)
+		return r;
+	r = check_service_name_unused(call, e);
+	if (r < 0)
 		return r;
 	call->def.network = call->vip_alloc.network = net.id;
 
@@ -387,7 +406,9 @@ static int reserve_service_vips(struct deferred_op *op, struct err *e)
 {
 	struct create_call *call = (struct create_call *)op;
 
-	return call->def.dnsrr ? 0 : networks_alloc_vips(call->svcs->nets, &call->vip_alloc, e);
+	if (call->def.dnsrr)
+		return 0;
+	return networks_alloc_vips(call->svcs->nets, &call->vip_alloc, e);
 }
 
 static int add_service_definition(struct create_call *call, struct definition_id *ret,
@@ -399,8 +420,11 @@ static int add_service_definition(struct create_call *call, struct definition_id
 	int r;
 
 	/* Another service may have taken the name or a port while this one waited for its VIPs. */
-	if ((r = check_service_name_unused(call, e)) < 0 ||
-	    (r = service_assign_ports(call->svcs, NULL, call->name, &call->def.settings, e)) < 0)
+	r = check_service_name_unused(call, e);
+	if (r < 0)
+		return r;
+	r = service_assign_ports(call->svcs, NULL, call->name, &call->def.settings, e);
+	if (r < 0)
 		return r;
 	memcpy(call->def.vips, call->vip_alloc.vips, sizeof(call->vip_alloc.vips));
 	call->def.n_vips = call->vip_alloc.n_vips;
@@ -490,8 +514,11 @@ static int apply_service_update_params(struct service *s, const struct jnode *pa
 	uint64_t revision = s->history.revision;
 	int r;
 
-	if ((r = store_check_writable(s->svcs->daemon->store, e)) < 0 ||
-	    (r = jn_get_uint(params, "revision", 1, UINT32_MAX, &revision, e)) < 0)
+	r = store_check_writable(s->svcs->daemon->store, e);
+	if (r < 0)
+		return r;
+	r = jn_get_uint(params, "revision", 1, UINT32_MAX, &revision, e);
+	if (r < 0)
 		return r;
 	if (revision != s->history.revision)
 		return err_cni(e, CNI_E_AGAIN,
@@ -499,10 +526,17 @@ static int apply_service_update_params(struct service *s, const struct jnode *pa
 			       "revision %u",
 			       s->name, s->history.revision);
 	/* Start from the current settings, and apply @params on top. */
-	if ((r = service_settings_read(&root, &settings, e)) < 0 ||
-	    (r = read_requested_settings(params, &settings, e)) < 0 ||
-	    (r = check_members_support(s->svcs, &s->settings, &settings, e)) < 0 ||
-	    (r = service_assign_ports(s->svcs, s, s->name, &settings, e)) < 0)
+	r = service_settings_read(&root, &settings, e);
+	if (r < 0)
+		return r;
+	r = read_requested_settings(params, &settings, e);
+	if (r < 0)
+		return r;
+	r = check_members_support(s->svcs, &s->settings, &settings, e);
+	if (r < 0)
+		return r;
+	r = service_assign_ports(s->svcs, s, s->name, &settings, e);
+	if (r < 0)
 		return r;
 
 	return service_update_settings(s, &settings, e);

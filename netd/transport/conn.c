@@ -284,8 +284,12 @@ static int conn_read_input(struct conn *c)
 	if (n < 0)
 		return errno == EAGAIN || errno == EINTR ? 0 : errno;
 	c->in.len += (size_t)n;
-	while (r == 0 && !c->close_pending && !c->finishing)
-		r = c->open ? conn_deliver_message(c) : conn_handle_preamble(c);
+	while (r == 0 && !c->close_pending && !c->finishing) {
+		if (c->open)
+			r = conn_deliver_message(c);
+		else
+			r = conn_handle_preamble(c);
+	}
 
 	return r == -EAGAIN ? 0 : -r;
 }

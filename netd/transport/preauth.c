@@ -56,8 +56,9 @@ static const struct conn_role preauth_tunnel_role = { .idle_s = 1,
 /* Return whichever of @p and @best has been idle longer.  @best may be NULL. */
 static struct preauth_slot *pick_longer_idle_conn(struct preauth_slot *p, struct preauth_slot *best)
 {
-	return best && conn_last_message_time(best->conn) <= conn_last_message_time(p->conn) ? best
-											     : p;
+	if (best && conn_last_message_time(best->conn) <= conn_last_message_time(p->conn))
+		return best;
+	return p;
 }
 
 static void evict_unauthenticated_conn(struct preauth_pool *pool, struct preauth_slot *p,

@@ -140,8 +140,10 @@ static int stream_send_one_message(struct stream *s, const uint8_t *plain, size_
 static void stream_send_first_hello(struct stream *s)
 {
 	uint8_t hello[FRAME_MIN];
-	int r = s->hello_sent ? 0 : s->pool->ops->build_first_hello(s->pool->ctx, hello);
+	int r = 0;
 
+	if (!s->hello_sent)
+		r = s->pool->ops->build_first_hello(s->pool->ctx, hello);
 	if (r <= 0)
 		return;
 	s->hello_sent = true;

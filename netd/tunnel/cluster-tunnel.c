@@ -483,9 +483,9 @@ static enum path_quality probe_path_quality(struct cluster_tunnel *t, struct tun
 		return PATH_LOW_MTU;
 	}
 
-	return t->conf.underlay && underlay_address_is_on_vpn(t->conf.underlay, local_ip)
-		       ? PATH_VIA_VPN
-		       : PATH_GOOD;
+	if (t->conf.underlay && underlay_address_is_on_vpn(t->conf.underlay, local_ip))
+		return PATH_VIA_VPN;
+	return PATH_GOOD;
 }
 
 static void set_peer_mtu_limit(struct cluster_tunnel *t, struct tunnel_peer *peer,
@@ -684,7 +684,12 @@ static int ensure_tunnel_interface(struct cluster_tunnel *t, struct err *e)
 	sodium_memzero(want.secret, sizeof(want.secret));
 	if (r > 0)
 		t->wg_read_at = 0;
-	t->failing_since = r >= 0 ? 0 : t->failing_since ? t->failing_since : monotonic_ms();
+	if (r >= 0)
+		t->failing_since = 0;
+	else if (t->failing_since)
+		t->failing_since = t->failing_since;
+	else
+		t->failing_since = monotonic_ms();
 	if (r >= 0 && wg_routing_ensure(&t->routing, t->loop, t->nl, &why) < 0)
 		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA,
 				"%s; a VPN of this host may capture the tunnel's packets", why.msg);

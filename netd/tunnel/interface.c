@@ -47,7 +47,9 @@ static int stop_relaying(struct nl *nl, const struct route *route, struct err *e
 	if (r < 0 && r != -ESRCH)
 		return r;
 
-	return sysctl_equals("1", FORCE_FORWARDING) ? sysctl_set("0", e, FORCE_FORWARDING) : 0;
+	if (!sysctl_equals("1", FORCE_FORWARDING))
+		return 0;
+	return sysctl_set("0", e, FORCE_FORWARDING);
 }
 
 static int ensure_tunnel_routes(struct nl *nl, const struct tunnel_interface *want, int index,
@@ -154,7 +156,9 @@ int tunnel_check_wireguard_support(struct err *e)
 {
 	int r = wg_check_support(e);
 
-	return r < 0 ? err_wrap(e, r, "a cluster with a tunnel needs WireGuard on each host") : 0;
+	if (r < 0)
+		return err_wrap(e, r, "a cluster with a tunnel needs WireGuard on each host");
+	return 0;
 }
 
 int tunnel_interface_ensure(struct nl *nl, const struct tunnel_interface *want, int *index,
@@ -175,7 +179,10 @@ int tunnel_interface_ensure(struct nl *nl, const struct tunnel_interface *want, 
 		return r;
 	created = r == 0;
 	set_blackhole_routes(nl, true);
-	r = created ? wg_create_interface(nl, TUNNEL_ALL, e) : 0;
+	if (created)
+		r = wg_create_interface(nl, TUNNEL_ALL, e);
+	else
+		r = 0;
 	if (r == 0 && created)
 		r = link_get(nl, TUNNEL_ALL, &link, e);
 	if (r == 0 && created)

@@ -122,9 +122,11 @@ static int rank_endpoint_by_path_quality(const struct peer_path *path,
 {
 	const int rank = rank_candidate_endpoint(path, endpoint);
 
-	return quality == PATH_LOW_MTU	    ? RANK_LOW_MTU
-	       : quality && rank < RANK_VPN ? RANK_VPN
-					    : rank;
+	if (quality == PATH_LOW_MTU)
+		return RANK_LOW_MTU;
+	if (quality && rank < RANK_VPN)
+		return RANK_VPN;
+	return rank;
 }
 
 /* The rank of the current path. */
@@ -363,9 +365,10 @@ void path_table_on_wg_state(struct path_table *paths, const struct node_id *id, 
 	 */
 	if (!has_session || !ip_is_set(&endpoint->ip) || node_addr_equal(&path->endpoint, endpoint))
 		return;
-	rank = node_addr_equal(&path->low_mtu_endpoint, endpoint)
-		       ? RANK_LOW_MTU
-		       : rank_candidate_endpoint(path, endpoint);
+	if (node_addr_equal(&path->low_mtu_endpoint, endpoint))
+		rank = RANK_LOW_MTU;
+	else
+		rank = rank_candidate_endpoint(path, endpoint);
 	/* A late packet on the old path has made WireGuard roam back. */
 	if (path_is_doubly_relayed(paths, path, endpoint) ||
 	    (path->confirmed && rank >= RANK_TCP && rank > current_path_rank(path))) {
@@ -491,7 +494,9 @@ enum path_state path_state(const struct path_table *paths, const struct node_id 
 	if (!path->confirmed)
 		return PATH_LOST;
 
-	return path_is_tcp(path) ? PATH_TCP : path_is_relayed(path) ? PATH_RELAYED : PATH_DIRECT;
+	if (path_is_tcp(path))
+		return PATH_TCP;
+	return path_is_relayed(path) ? PATH_RELAYED : PATH_DIRECT;
 }
 
 struct path_counts path_counts(const struct path_table *paths)

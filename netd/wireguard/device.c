@@ -117,7 +117,9 @@ int wg_create_interface(struct nl *route, const char *name, struct err *e)
 	if (r == 0)
 		wg_userspace_remove_socket(name);
 
-	return r == -EOPNOTSUPP ? wg_userspace_start(name, e) : r;
+	if (r == -EOPNOTSUPP)
+		return wg_userspace_start(name, e);
+	return r;
 }
 
 int wg_bring_up_interface(struct nl *nl, int index, uint16_t port, const char *who, struct err *e)
@@ -127,11 +129,12 @@ int wg_bring_up_interface(struct nl *nl, int index, uint16_t port, const char *w
 	link_put_flags(nl, index, IFF_UP, IFF_UP);
 	r = nl_commit(nl, e);
 
-	return r == -EADDRINUSE ? err_msg(e, EADDRINUSE,
-					  "UDP port %u, which %s, is in use: set wireguard-port in "
-					  "netd.conf",
-					  port, who)
-				: r;
+	if (r == -EADDRINUSE)
+		return err_msg(e, EADDRINUSE,
+			       "UDP port %u, which %s, is in use: set wireguard-port in "
+			       "netd.conf",
+			       port, who);
+	return r;
 }
 
 /* The only way to test the kernel is to create an interface, which loads the module. */
@@ -160,7 +163,9 @@ int wg_set_private_key_and_port(const char *name, const uint8_t secret[WG_KEY_LE
 
 int wg_change(const char *name, const struct wg_change *changes, size_t n, struct err *e)
 {
-	return n == 0 ? 0 : select_wg_backend(name)->change(name, changes, n, e);
+	if (n == 0)
+		return 0;
+	return select_wg_backend(name)->change(name, changes, n, e);
 }
 
 int wg_read_device_state(const char *name, struct wg_state *ret, struct err *e)

@@ -96,8 +96,12 @@ static int load_wg_interface(struct wireguard *w, struct wg_interface *iface, st
 	struct wg_state state = { .n_peers = 0 };
 	struct link link;
 	const int found = link_find(w->nl, iface->name, &link, e);
-	const int r = found > 0 ? wg_read_device_state(iface->name, &state, e) : found;
+	int r;
 
+	if (found > 0)
+		r = wg_read_device_state(iface->name, &state, e);
+	else
+		r = found;
 	if (r < 0)
 		return r;
 	clear_wg_interface_cache(iface);
@@ -137,10 +141,11 @@ static int repair_wg_interface(struct wireguard *w, struct wg_interface *iface, 
 	(void)sysctl_set("0", NULL, "net/ipv6/conf/%s/disable_ipv6", iface->name);
 	r = addr_ensure(w->nl, iface->index, wanted, ARRAY_SIZE(wanted), PROTOCOL, e);
 
-	return r >= 0 ? r + mtu
-		      : err_wrap(e, -EINVAL,
-				 "encrypted networks need IPv6 in the kernel, for addresses "
-				 "inside the tunnel");
+	if (r < 0)
+		return err_wrap(e, -EINVAL,
+				"encrypted networks need IPv6 in the kernel, for addresses "
+				"inside the tunnel");
+	return r + mtu;
 }
 
 /* Configure a new interface.  The alias is set last, and marks the setup as complete. */
@@ -168,7 +173,10 @@ static int configure_wg_interface(struct wireguard *w, struct wg_interface *ifac
 	if (r < 0)
 		return r;
 	r = wg_bring_up_interface(w->nl, iface->index, port, "encrypted networks need", e);
-	if (r < 0 || (r = repair_wg_interface(w, iface, e)) < 0)
+	if (r < 0)
+		return r;
+	r = repair_wg_interface(w, iface, e);
+	if (r < 0)
 		return r;
 	link_put_alias(w->nl, iface->index, alias);
 
@@ -233,7 +241,9 @@ static int delete_host_routes(struct wireguard *w, const struct wg_interface *if
 	if (r == 0)
 		r = route_each_on_link(list, iface->index, queue_host_route_delete, w->nl, e);
 
-	return r < 0 ? r : nl_commit(w->nl, e);
+	if (r < 0)
+		return r;
+	return nl_commit(w->nl, e);
 }
 
 /* ---- the two interfaces --------------------------------------------------------------------- */
@@ -243,8 +253,11 @@ static struct wg_interface *newest_wg_interface(struct wireguard *w)
 {
 	struct wg_interface *a = &w->interfaces[0], *b = &w->interfaces[1];
 
-	if (!a->index || !b->index)
-		return a->index ? a : b->index ? b : NULL;
+	if (!a->index || !b->index) {
+		if (a->index)
+			return a;
+		return b->index ? b : NULL;
+	}
 
 	/* Compare interface indexes, which only grow, because the clock may have been set back. */
 	return a->index > b->index ? a : b;
@@ -308,9 +321,10 @@ static int repair_wg_interfaces(struct wireguard *w, struct err *e)
 
 	for (size_t i = 0; i < TUNNEL_SLOTS; i++) {
 		struct err next;
-		int each = w->interfaces[i].index ? repair_wg_interface(w, &w->interfaces[i], &next)
-						  : 0;
+		int each = 0;
 
+		if (w->interfaces[i].index)
+			each = repair_wg_interface(w, &w->interfaces[i], &next);
 		repairs += each > 0 ? each : 0;
 		r = err_keep_first(r, e, each, &next);
 	}
@@ -349,7 +363,9 @@ static int wireguard_set_peers(struct wireguard *w, struct wg_interface *iface, 
 	r = wg_change(iface->name, changes, n, e);
 	free(changes);
 
-	return r < 0 || n == 0 ? r : load_wg_interface(w, iface, e);
+	if (r < 0 || n == 0)
+		return r;
+	return load_wg_interface(w, iface, e);
 }
 
 static void wireguard_count_peers(struct wireguard *w)
@@ -633,12 +649,13 @@ void wireguard_free(struct wireguard *w)
 int wireguard_start(struct wireguard *w, const struct node_id *self, uint32_t mtu, uint32_t epoch,
 		    struct err *e)
 {
-	int r;
+	int r = 0;
 
 	w->self = *self;
 	w->mtu = mtu;
 	w->epoch = epoch;
-	r = w->is_started ? 0 : load_wg_interfaces(w, e);
+	if (!w->is_started)
+		r = load_wg_interfaces(w, e);
 	if (r == 0)
 		r = create_first_wg_interface(w, e);
 	if (r == 0)
@@ -745,10 +762,11 @@ json_t *wireguard_status_json(const struct wireguard *w)
 {
 	const struct wg_interface *newest = newest_wg_interface((struct wireguard *)w);
 
-	return newest ? json_pack("{s:s, s:i, s:I}", "interface", newest->name, "port",
-				  (int)newest->state.port, "key_age_s",
-				  (json_int_t)(time(NULL) - newest->created_at))
-		      : NULL;
+	if (!newest)
+		return NULL;
+	return json_pack("{s:s, s:i, s:I}", "interface", newest->name, "port",
+			 (int)newest->state.port, "key_age_s",
+			 (json_int_t)(time(NULL) - newest->created_at));
 }
 
 void wireguard_register_metrics(struct wireguard *w, struct metrics *m)

@@ -44,16 +44,22 @@ static int wg_genl_request(struct nl_msg *msg, nl_recvmsg_msg_cb_t on_reply, voi
 
 	nl_socket_modify_err_cb(sock, NL_CB_CUSTOM, save_netlink_errno, &sys);
 	nl_socket_modify_cb(sock, NL_CB_VALID, NL_CB_CUSTOM, on_reply, data);
-	if ((r = genl_connect(sock)) == 0 && (r = genl_ctrl_resolve(sock, WG_GENL_NAME)) >= 0) {
-		nlmsg_hdr(msg)->nlmsg_type = (uint16_t)r;
-		r = nl_send_auto(sock, msg);
+	r = genl_connect(sock);
+	if (r == 0) {
+		r = genl_ctrl_resolve(sock, WG_GENL_NAME);
+		if (r >= 0) {
+			nlmsg_hdr(msg)->nlmsg_type = (uint16_t)r;
+			r = nl_send_auto(sock, msg);
+		}
 	}
 	if (r >= 0)
 		r = nl_wait_for_ack(sock);
 	nlmsg_free(msg);
 	nl_socket_free(sock);
 
-	return r < 0 ? err_sys(e, sys, "%s %s", what, name) : 0;
+	if (r < 0)
+		return err_sys(e, sys, "%s %s", what, name);
+	return 0;
 }
 
 /* ---- writing --------------------------------------------------------------------------- */

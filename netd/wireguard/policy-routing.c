@@ -84,7 +84,10 @@ static int reconcile_rules(const struct wg_routing *routing, struct nl *nl, stru
 
 	if (ret == 0 && routing)
 		list_desired_rules(routing, &current, &wanted);
-	if (ret < 0 || (ret = fib_rule_add_missing(nl, &current, &wanted, e)) < 0)
+	if (ret < 0)
+		return ret;
+	ret = fib_rule_add_missing(nl, &current, &wanted, e);
+	if (ret < 0)
 		return ret;
 	for (const struct rule *rule = current.list; rule < current.list + current.count; rule++)
 		if (rule->protocol == RULE_PROTOCOL && tunnel_contains_address(&rule->dst.addr) &&
@@ -172,7 +175,9 @@ static int set_mark_chains(const char *name, bool renew, struct err *e)
 	if (!name)
 		return ruleset_remove_chains(nft, &rs, e);
 
-	return renew ? ruleset_rebuild(nft, &rs, e) : ruleset_ensure(nft, &rs, e);
+	if (renew)
+		return ruleset_rebuild(nft, &rs, e);
+	return ruleset_ensure(nft, &rs, e);
 }
 
 int wg_routing_mark_interface(struct wg_routing *routing, struct nl *nl, int index,

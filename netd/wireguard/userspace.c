@@ -65,8 +65,11 @@ int wg_userspace_check_support(struct err *e)
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	int r = subprocess_run(argv, "", &result, e);
 
-	if (r < 0)
-		return r == -ENOENT ? set_no_wireguard_error(e) : r;
+	if (r < 0) {
+		if (r == -ENOENT)
+			return set_no_wireguard_error(e);
+		return r;
+	}
 	if (access(TUN, F_OK) == 0)
 		return 0;
 
@@ -153,7 +156,9 @@ static int uapi_request(const char *name, const char *text, size_t len, int ms, 
 	if (r == 0)
 		r = uapi_receive(fd, ret);
 
-	return r < 0 ? err_sys(e, -r, "contact wireguard-go at %s", addr.sun_path) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "contact wireguard-go at %s", addr.sun_path);
+	return 0;
 }
 
 /* ---- writing ------------------------------------------------------------------------------ */
@@ -183,7 +188,9 @@ static int uapi_send_settings(const char *name, FILE *f, char **text, size_t *le
 		return r;
 	r = wg_uapi_parse(answer, &none);
 
-	return r < 0 ? err_sys(e, -r, "wireguard-go: set up %s", name) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "wireguard-go: set up %s", name);
+	return 0;
 }
 
 /* Whether a socket of either family is bound to this UDP port. */
@@ -267,10 +274,10 @@ static int parse_hex_key(const char *text, uint8_t ret[WG_KEY_LEN])
 {
 	size_t len;
 
-	return sodium_hex2bin(ret, WG_KEY_LEN, text, strlen(text), NULL, &len, NULL) == 0 &&
-			       len == WG_KEY_LEN
-		       ? 0
-		       : -EBADMSG;
+	if (sodium_hex2bin(ret, WG_KEY_LEN, text, strlen(text), NULL, &len, NULL) != 0 ||
+	    len != WG_KEY_LEN)
+		return -EBADMSG;
+	return 0;
 }
 
 /* Parse an endpoint: "10.0.0.1:51820" or "[fd00::1]:51820". */
@@ -312,7 +319,9 @@ static int uapi_parse_field(const char *field, char *value, struct wg_state *s)
 	if (strcmp(field, "errno") == 0) {
 		long error = strtol(value, NULL, 10);
 
-		return error == 0 ? 0 : error > -4096 && error < 4096 ? -abs((int)error) : -EIO;
+		if (error == 0)
+			return 0;
+		return error > -4096 && error < 4096 ? -abs((int)error) : -EIO;
 	}
 	if (strcmp(field, "private_key") == 0)
 		return public_key_from_hex_private(value, s->key);
@@ -374,7 +383,9 @@ static int uapi_read_state(const char *name, struct wg_state *ret, struct err *e
 	r = wg_uapi_parse(text, ret);
 	sodium_memzero(text, len); /* it contains the private key */
 
-	return r < 0 ? err_sys(e, -r, "wireguard-go: read %s", name) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "wireguard-go: read %s", name);
+	return 0;
 }
 
 const struct wg_backend wg_userspace = { uapi_set_private_key_and_port, uapi_change_peers,

@@ -154,8 +154,9 @@ static int blocks_encode_broadcast(void *self, uint32_t key, struct tlv_writer *
 	const struct blocks *b = self;
 
 	/* ledger_drop_forget() may have shortened the ledger. */
-	return key < b->ledger.n_entries ? ledger_append_entry_tlv(&b->ledger.entries[key], w)
-					 : -ENOENT;
+	if (key >= b->ledger.n_entries)
+		return -ENOENT;
+	return ledger_append_entry_tlv(&b->ledger.entries[key], w);
 }
 
 struct blocks *blocks_new(struct gossip *gossip)
@@ -291,7 +292,8 @@ int blocks_alloc_address(struct blocks *b, const struct grant_id *space, uint64_
 	struct space *s;
 	int r;
 
-	if ((r = get_or_create_address_space(b, space, &s, e)) < 0)
+	r = get_or_create_address_space(b, space, &s, e);
+	if (r < 0)
 		return r;
 	pool_expire_quarantine(&s->pool, now);
 	if (find_lowest_free(b, s, now, &number)) {
@@ -336,7 +338,9 @@ int blocks_alloc_quarantined(struct blocks *b, const struct grant_id *space, uin
 			return pool_mark_address_used(&s->pool, number);
 		}
 
-	return r < 0 ? r : err_sys(e, ENOSPC, "all addresses of this node are in use");
+	if (r < 0)
+		return r;
+	return err_sys(e, ENOSPC, "all addresses of this node are in use");
 }
 
 uint64_t blocks_count_quarantined(struct blocks *b, const struct grant_id *space,
@@ -366,7 +370,8 @@ int blocks_alloc_exact_address(struct blocks *b, const struct grant_id *space, u
 	struct space *s;
 	int r;
 
-	if ((r = get_or_create_address_space(b, space, &s, e)) < 0)
+	r = get_or_create_address_space(b, space, &s, e);
+	if (r < 0)
 		return r;
 	owned = range_map_lookup(ledger_get_range_map(&b->ledger, space), number);
 	if (!owned)
@@ -385,9 +390,10 @@ int blocks_alloc_exact_address(struct blocks *b, const struct grant_id *space, u
 			       blocks_pending_recovery_replies(b));
 	r = pool_alloc_address(&s->pool, number, now);
 
-	return r == -EBUSY ? err_sys(e, EADDRINUSE,
-				     "the address is in use, or was released only recently")
-			   : r;
+	if (r == -EBUSY)
+		return err_sys(e, EADDRINUSE,
+			       "the address is in use, or was released only recently");
+	return r;
 }
 
 int blocks_mark_address_used(struct blocks *b, const struct grant_id *space, uint64_t number,
@@ -412,7 +418,9 @@ int blocks_release_address(struct blocks *b, const struct grant_id *space, uint6
 	struct space *s;
 	int r = get_or_create_address_space(b, space, &s, NULL);
 
-	return r < 0 ? r : pool_quarantine_address(&s->pool, number, now);
+	if (r < 0)
+		return r;
+	return pool_quarantine_address(&s->pool, number, now);
 }
 
 /* ---- operator commands ----------------------------------------------------- */

@@ -33,9 +33,10 @@ void ledger_clear(struct ledger *l)
 
 uint64_t ledger_entry_digest(const struct ledger_entry *entry)
 {
-	return entry->grant ? digest_of_id_and_state(entry->grant->id.bytes, 0)
-			    : digest_of_id_and_state(entry->forget->id.bytes,
-						     (unsigned int)entry->forget->state + 1);
+	if (entry->grant)
+		return digest_of_id_and_state(entry->grant->id.bytes, 0);
+	return digest_of_id_and_state(entry->forget->id.bytes,
+				      (unsigned int)entry->forget->state + 1);
 }
 
 uint32_t ledger_find_grant_or_forget(const struct ledger *l, const struct grant_id *grant)
@@ -75,9 +76,9 @@ struct range_map *ledger_get_range_map(const struct ledger *l, const struct gran
 	const uint32_t root = ledger_find_grant_or_forget(l, space);
 	const struct grant *grant = root == DIGEST_SET_NONE ? NULL : l->entries[root].grant;
 
-	return grant && grant_id_equal(&grant->body.space, space)
-		       ? &l->spaces[l->entries[root].space]
-		       : NULL;
+	if (grant && grant_id_equal(&grant->body.space, space))
+		return &l->spaces[l->entries[root].space];
+	return NULL;
 }
 
 /*
@@ -233,9 +234,12 @@ static int insert_grant_entry(struct ledger *l, struct grant *grant, const enum 
 		ledger_grow(l);
 	if (r == 0 && how)
 		r = store_grant(l, grant, *how);
-	if (r == 0)
-		r = space ? range_map_add_grant(space, grant, &successors)
-			  : range_map_init(&l->spaces[l->n_spaces], grant);
+	if (r == 0) {
+		if (space)
+			r = range_map_add_grant(space, grant, &successors);
+		else
+			r = range_map_init(&l->spaces[l->n_spaces], grant);
+	}
 	if (r < 0) {
 		grant_free(grant);
 		return r == -EINVAL ? -EPERM : r;
@@ -429,12 +433,13 @@ uint32_t ledger_restore_finish(struct ledger *l)
 
 struct tlv ledger_entry_as_tlv(const struct ledger_entry *entry)
 {
-	return entry->grant ? (struct tlv){ .kind = TLV_GRANT,
-					    .len = entry->grant->len,
-					    .body = entry->grant->bytes }
-			    : (struct tlv){ .kind = TLV_FORGET,
-					    .len = entry->forget->len,
-					    .body = entry->forget->bytes };
+	if (entry->grant)
+		return (struct tlv){ .kind = TLV_GRANT,
+				     .len = entry->grant->len,
+				     .body = entry->grant->bytes };
+	return (struct tlv){ .kind = TLV_FORGET,
+			     .len = entry->forget->len,
+			     .body = entry->forget->bytes };
 }
 
 bool ledger_append_entry_tlv(const struct ledger_entry *entry, struct tlv_writer *w)

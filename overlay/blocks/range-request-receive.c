@@ -52,8 +52,9 @@ static int evaluate_range_request(struct blocks *b, struct space *s, const block
 	if (m->prefetch && left < (s->bounds.last - s->bounds.first) / 8)
 		return block_Refusal_SCARCE;
 
-	return pick_range_to_donate(b, s, m->prefetch, m->most, now, ret) ? -1
-									  : block_Refusal_NONE_FREE;
+	if (pick_range_to_donate(b, s, m->prefetch, m->most, now, ret))
+		return -1;
+	return block_Refusal_NONE_FREE;
 }
 
 static void handle_range_request(struct blocks *b, struct space *s, const struct origin *o,

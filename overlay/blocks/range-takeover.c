@@ -519,11 +519,11 @@ static const struct profile *find_competing_forget_issuer(const struct blocks *b
 
 	uint32_t slot = other ? members_find(members, &other->issuer) : MEMBER_NONE;
 
-	return slot == MEMBER_NONE || grant_id_equal(&other->id, &f->id) ||
-			       forget_is_superseded(b, &other->id, f) ||
-			       ledger_issuer_is_forgotten(&b->ledger, other, false)
-		       ? NULL
-		       : members_at(members, slot)->profile;
+	if (slot == MEMBER_NONE || grant_id_equal(&other->id, &f->id) ||
+	    forget_is_superseded(b, &other->id, f) ||
+	    ledger_issuer_is_forgotten(&b->ledger, other, false))
+		return NULL;
+	return members_at(members, slot)->profile;
 }
 
 int blocks_forget_node(struct blocks *b, const struct node_id *id, ms_t now, struct err *e)

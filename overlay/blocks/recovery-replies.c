@@ -111,8 +111,9 @@ uint32_t blocks_pending_recovery_replies(const struct blocks *b)
 	 * known to be stale, a member has already replied, and all have since left or been
 	 * forgotten.
 	 */
-	return pending == 0 && b->recovery_acks.senders.count == 0 && !b->disk_is_stale ? 1
-											: pending;
+	if (pending == 0 && b->recovery_acks.senders.count == 0 && !b->disk_is_stale)
+		return 1;
+	return pending;
 }
 
 void recovery_start_ledger_check(struct blocks *b, ms_t now)

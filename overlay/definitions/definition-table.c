@@ -170,9 +170,9 @@ uint32_t definitions_find_name_holder(const struct definitions *d, uint8_t kind,
 static uint32_t find_definition_holding_name(const struct definitions *d,
 					     const struct definition *def)
 {
-	return definition_has_name(def->kind)
-		       ? definitions_find_name_holder(d, def->kind, def->name)
-		       : DIGEST_SET_NONE;
+	if (!definition_has_name(def->kind))
+		return DIGEST_SET_NONE;
+	return definitions_find_name_holder(d, def->kind, def->name);
 }
 
 /* A new definition takes the name, unless the present holder wins over it. */
@@ -314,9 +314,9 @@ int definitions_cmp_keyring_version(const struct definitions *d, const struct de
 
 uint64_t definitions_wall_clock(const struct definitions *d, ms_t now)
 {
-	return d->wall_clock_s && now > d->wall_clock_at
-		       ? d->wall_clock_s + (now - d->wall_clock_at) / 1000
-		       : d->wall_clock_s;
+	if (d->wall_clock_s && now > d->wall_clock_at)
+		return d->wall_clock_s + (now - d->wall_clock_at) / 1000;
+	return d->wall_clock_s;
 }
 
 static bool definition_entry_has_expired(const struct definitions *d, uint64_t expires, ms_t now)

@@ -232,9 +232,11 @@ int definitions_remove(struct definitions *d, const struct definition_id *id, ms
 	struct removal *removal;
 	int r;
 
-	if (handle == DIGEST_SET_NONE)
-		return definitions_is_removed(d, id) ? 0
-						     : err_sys(e, ENOENT, "definition: unknown ID");
+	if (handle == DIGEST_SET_NONE) {
+		if (!definitions_is_removed(d, id))
+			return err_sys(e, ENOENT, "definition: unknown ID");
+		return 0;
+	}
 	if (definition_is_irremovable(d->entries[handle].live->def.kind))
 		return err_sys(e, EPERM, "cannot remove a keyring version or a token revocation");
 	removal = definition_removal_sign(gossip_env(d->gossip), gossip_self(d->gossip), id,

@@ -22,12 +22,13 @@ static struct tlv definition_entry_as_tlv(const void *self, uint32_t handle)
 	const struct definitions *d = self;
 	const struct definitions_entry *entry = &d->entries[handle];
 
-	return entry->live ? (struct tlv){ .kind = TLV_DEFINITION,
-					   .len = entry->live->len,
-					   .body = entry->live->bytes }
-			   : (struct tlv){ .kind = TLV_REMOVAL,
-					   .len = entry->tombstone->len,
-					   .body = entry->tombstone->bytes };
+	if (entry->live)
+		return (struct tlv){ .kind = TLV_DEFINITION,
+				     .len = entry->live->len,
+				     .body = entry->live->bytes };
+	return (struct tlv){ .kind = TLV_REMOVAL,
+			     .len = entry->tombstone->len,
+			     .body = entry->tombstone->bytes };
 }
 
 /* ---- sending --------------------------------------------------------------- */

@@ -244,8 +244,10 @@ ms_t gossip_next_deadline(const struct gossip *gossip)
 
 	for (unsigned int i = 0; i < gossip->n_modules; i++) {
 		const struct module_ops *ops = gossip->modules[i].ops;
-		ms_t due = ops->deadline ? ops->deadline(gossip->modules[i].self) : MS_NEVER;
+		ms_t due = MS_NEVER;
 
+		if (ops->deadline)
+			due = ops->deadline(gossip->modules[i].self);
 		if (due < at)
 			at = due;
 	}

@@ -190,7 +190,10 @@ static const struct profile *verify_claim_profile(struct members *members,
 			count->bad_tlv += r != -EKEYREJECTED;
 			return NULL;
 		}
-		p = env->ops->profile_intern ? env->ops->profile_intern(env->ctx, new) : new;
+		if (env->ops->profile_intern)
+			p = env->ops->profile_intern(env->ctx, new);
+		else
+			p = new;
 	}
 	if (node_id_equal(&p->id, &c->id))
 		return p;

@@ -556,8 +556,9 @@ static bool last_row_change_is_removal(const struct row_table *t)
  */
 static uint32_t choose_row_transfer_mode(const struct row_table *t, const row_Pull *pull)
 {
-	return pull->reach == row_Reach_DELTA && last_row_change_is_removal(t) ? row_Reach_LIST
-									       : pull->reach;
+	if (pull->reach == row_Reach_DELTA && last_row_change_is_removal(t))
+		return row_Reach_LIST;
+	return pull->reach;
 }
 
 static void send_row_table(struct rows *rows, const struct row_network *net, const struct peer *to,

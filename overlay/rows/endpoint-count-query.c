@@ -150,13 +150,14 @@ void endpoint_count_reply(const struct endpoint_counts *c,
 
 static struct row *sample_row_from_reply(const row_Count *m)
 {
-	return m->one.size == 0 ? NULL
-				: row_create(&(struct row_content){ .kind = ROW_ENDPOINT,
-								    .key = m->network,
-								    .key_len = NETWORK_ID_LEN,
-								    .value = m->one.bytes,
-								    .value_len = m->one.size },
-					     1, false);
+	if (m->one.size == 0)
+		return NULL;
+	return row_create(&(struct row_content){ .kind = ROW_ENDPOINT,
+						 .key = m->network,
+						 .key_len = NETWORK_ID_LEN,
+						 .value = m->one.bytes,
+						 .value_len = m->one.size },
+			  1, false);
 }
 
 static void handle_endpoint_count_reply(struct endpoint_counts *c, const struct node_id *from,

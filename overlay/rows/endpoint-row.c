@@ -39,8 +39,9 @@ enum endpoint_health endpoint_health(const struct endpoint_info *info, const cha
 {
 	size_t i = find_endpoint_name_index(info, name);
 
-	return i < info->n_names ? info->health >> i * HEALTH_BITS & HEALTH_MASK
-				 : ENDPOINT_UNCHECKED;
+	if (i < info->n_names)
+		return info->health >> i * HEALTH_BITS & HEALTH_MASK;
+	return ENDPOINT_UNCHECKED;
 }
 
 void endpoint_set_health(struct endpoint_info *info, const char *name, enum endpoint_health health)
@@ -107,10 +108,12 @@ size_t endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[ROW_VAL
 		to->port = info->tunnels[i].port;
 		to->slot = info->tunnels[i].slot;
 	}
-	if ((len = encode_endpoint_protobuf(&m, ret)) > 0)
+	len = encode_endpoint_protobuf(&m, ret);
+	if (len > 0)
 		return len;
 	m.engine_id[0] = '\0';
-	if ((len = encode_endpoint_protobuf(&m, ret)) > 0)
+	len = encode_endpoint_protobuf(&m, ret);
+	if (len > 0)
 		return len;
 	m.health = 0;
 

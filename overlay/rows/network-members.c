@@ -40,8 +40,9 @@ struct row_owner *row_owner_find(const struct row_network *net, const struct nod
 {
 	uint32_t i = row_owner_lower_bound(net, id);
 
-	return i < net->n_owners && node_id_equal(&net->owners[i].id, id) ? net->owners[i].owner
-									  : NULL;
+	if (i < net->n_owners && node_id_equal(&net->owners[i].id, id))
+		return net->owners[i].owner;
+	return NULL;
 }
 
 static uint32_t row_owner_range_bound(const struct row_network *net, const struct id_range *range,
@@ -111,8 +112,9 @@ const uint8_t *rows_member_public_key(struct rows *rows, const struct node_id *i
 bool rows_is_network_member(struct rows *rows, const struct row_network *net,
 			    const struct node_id *id)
 {
-	return net == rows->networks ? rows_member_public_key(rows, id) != NULL
-				     : row_owner_find(net, id) != NULL;
+	if (net == rows->networks)
+		return rows_member_public_key(rows, id) != NULL;
+	return row_owner_find(net, id) != NULL;
 }
 
 struct row_owner *row_owner_get_or_create(struct rows *rows, struct row_network *net,

@@ -44,15 +44,16 @@ static void drop_gossiped_row_change(struct rows *rows, uint32_t key)
 /* The change with that serial number, unless a later one has replaced it. */
 static struct gossiped_change *gossiped_row_change_by_serial(struct rows *rows, uint32_t serial)
 {
-	return serial != 0 && rows->next_serial - serial <= GOSSIP_RING_SIZE
-		       ? &rows->change_ring[serial % GOSSIP_RING_SIZE]
-		       : NULL;
+	if (serial != 0 && rows->next_serial - serial <= GOSSIP_RING_SIZE)
+		return &rows->change_ring[serial % GOSSIP_RING_SIZE];
+	return NULL;
 }
 
 static uint32_t count_network_members(struct rows *rows, const struct row_network *net)
 {
-	return net == rows->networks ? members_alive_count(gossip_members(rows->gossip))
-				     : net->n_owners;
+	if (net != rows->networks)
+		return net->n_owners;
+	return members_alive_count(gossip_members(rows->gossip));
 }
 
 static void gossip_row_change(struct rows *rows, const struct row_network *net, struct row_owner *o,
@@ -249,8 +250,10 @@ static int change_own_row(struct rows *rows, struct row_network *net,
 	struct row *row = row_create(content, version, remove);
 	uint8_t root[MERKLE_HASH_LEN];
 	struct row_change *c;
-	int err = o ? row_table_root_after_change(&o->table, row, root) : -ENOENT;
+	int err = -ENOENT;
 
+	if (o)
+		err = row_table_root_after_change(&o->table, row, root);
 	if (err < 0) {
 		free(row);
 		return err;
@@ -297,9 +300,9 @@ static int change_row_or_defer(struct rows *rows, struct row_network *net,
 		return 0;
 	}
 
-	return row_change_is_noop(rows, net, content, remove)
-		       ? 0
-		       : change_own_row(rows, net, content, remove, now);
+	if (row_change_is_noop(rows, net, content, remove))
+		return 0;
+	return change_own_row(rows, net, content, remove, now);
 }
 
 static void start_own_row_recovery(struct rows *rows, struct row_network *net, ms_t now)
@@ -738,7 +741,9 @@ static int validate_and_change_row(struct rows *rows, const struct network_id *n
 			       "and %d bytes",
 			       TABLE_ROWS, TABLE_BYTES);
 
-	return err < 0 ? err_sys(e, -err, "cannot publish a row") : 0;
+	if (err < 0)
+		return err_sys(e, -err, "cannot publish a row");
+	return 0;
 }
 
 int rows_put_own(struct rows *rows, const struct network_id *network,

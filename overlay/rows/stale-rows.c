@@ -124,9 +124,9 @@ static const struct member *find_live_member(const struct rows *rows, const stru
 	const struct members *members = gossip_members(rows->gossip);
 	const uint32_t slot = members_find(members, id);
 
-	return slot != MEMBER_NONE && members_at(members, slot)->state <= MEMBER_SUSPECT
-		       ? members_at(members, slot)
-		       : NULL;
+	if (slot != MEMBER_NONE && members_at(members, slot)->state <= MEMBER_SUSPECT)
+		return members_at(members, slot);
+	return NULL;
 }
 
 static bool is_table_unconfirmed(const struct row_owner *o)

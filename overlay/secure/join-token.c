@@ -162,9 +162,14 @@ static int token_decode(const char *text, size_t len, uint64_t now_s, uint8_t by
 {
 	int r;
 
-	if ((r = token_check_prefix(text, len, e)) < 0 ||
-	    (r = decode_token_base64(text, len, bytes, e)) < 0 ||
-	    (r = token_check_expiry(get_le32(bytes + AT_EXPIRES), now_s, e)) < 0)
+	r = token_check_prefix(text, len, e);
+	if (r < 0)
+		return r;
+	r = decode_token_base64(text, len, bytes, e);
+	if (r < 0)
+		return r;
+	r = token_check_expiry(get_le32(bytes + AT_EXPIRES), now_s, e);
+	if (r < 0)
 		return r;
 	if (identity_has_zero_seed(bytes))
 		return err_msg(e, EINVAL,

@@ -343,8 +343,9 @@ static enum channel_verdict wire_receive_frame(struct wire *w, const struct node
 	in->plain = buf;
 	in->len = (size_t)r;
 
-	return h.kind == FRAME_DATA ? wire_receive_data(w, &h, session, from, now, in)
-				    : wire_receive_hello(w, &h, from, now, in);
+	if (h.kind == FRAME_DATA)
+		return wire_receive_data(w, &h, session, from, now, in);
+	return wire_receive_hello(w, &h, from, now, in);
 }
 
 enum channel_verdict channel_decrypt_message(struct wire *w, const struct node_addr *from,

@@ -29,8 +29,9 @@
 static const char *bridge_gateway_name(const struct bridge_gateway *g, const char *bridge,
 				       char buf[IFNAMSIZ])
 {
-	return bridge && g->vlan && g->is_gateway ? bridge_vlan_gateway_name(buf, bridge, g->vlan)
-						  : bridge;
+	if (bridge && g->vlan && g->is_gateway)
+		return bridge_vlan_gateway_name(buf, bridge, g->vlan);
+	return bridge;
 }
 
 /* Add a default route via @gw, unless IPAM returned one (with or without a gateway). */
@@ -69,8 +70,10 @@ static int reclaim_gateway_address(struct nl *host, const char *name, const stru
 	char text[IP_STRLEN];
 	size_t ports = 1;
 	struct link link;
-	int r = ip_is_link_local(ip) ? 0 : route_is_local_address(host, ip, e);
+	int r = 0;
 
+	if (!ip_is_link_local(ip))
+		r = route_is_local_address(host, ip, e);
 	if (r > 0)
 		r = addr_list_all(host, 0, &all, e);
 	/* An address without a prefix route cannot conflict. */
@@ -78,12 +81,16 @@ static int reclaim_gateway_address(struct nl *host, const char *name, const stru
 		if (ip_equal(&addr->net.addr, ip) && !(addr->flags & IFA_F_NOPREFIXROUTE) &&
 		    addr->net.len != ip_bits(ip->family))
 			holder = addr;
-	if (r < 0 || !holder || (r = link_get_by_index(host, holder->index, &link, e)) < 0 ||
-	    strcmp(link.name, name) == 0)
+	if (r < 0 || !holder)
 		return r;
-	if (bridge_is_set_up_by_heddle(&link) &&
-	    (r = bridge_count_ports(host, link.index, &ports, e)) < 0)
+	r = link_get_by_index(host, holder->index, &link, e);
+	if (r < 0 || strcmp(link.name, name) == 0)
 		return r;
+	if (bridge_is_set_up_by_heddle(&link)) {
+		r = bridge_count_ports(host, link.index, &ports, e);
+		if (r < 0)
+			return r;
+	}
 	if (ports == 0) {
 		addr_put_del(host, link.index, &holder->net);
 		r = nl_commit(host, e);
@@ -161,7 +168,9 @@ int bridge_gateway_set_up(struct nl *host, const struct bridge_gateway *g,
 		if (repair || !is_forwarding_enabled(ret, gateways[i].addr.family))
 			r = forwarding_enable(gateways[i].addr.family, ret->name, e);
 
-	return r < 0 ? err_wrap(e, r, "set up the bridge %s", bridge->name) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "set up the bridge %s", bridge->name);
+	return 0;
 }
 
 static int bridge_check_gateway(struct nl *host, const struct link *gateway,
@@ -195,9 +204,9 @@ static int bridge_check_gateway(struct nl *host, const struct link *gateway,
 
 struct ip_net bridge_gateway_get_routed_address(const struct cni_ip *ip)
 {
-	return ip_net_contains(&ip->address, &ip->gateway)
-		       ? ip->address
-		       : (struct ip_net){ ip->gateway, ip->address.len };
+	if (ip_net_contains(&ip->address, &ip->gateway))
+		return ip->address;
+	return (struct ip_net){ ip->gateway, ip->address.len };
 }
 
 static int check_policy_routing(struct nl *host, const struct link *gateway,
@@ -207,11 +216,12 @@ static int check_policy_routing(struct nl *host, const struct link *gateway,
 	struct rule rule;
 	int r = fib_rule_find_diverting(host, gateway->index, &address, &rule, e);
 
-	return r <= 0 ? r
-		      : cni_check_report_mismatch(e,
-						  "rule %u of " PHRASE_IP_RULE
-						  " diverts packets for containers away from %s",
-						  rule.priority, gateway->name);
+	if (r > 0)
+		return cni_check_report_mismatch(e,
+						 "rule %u of " PHRASE_IP_RULE
+						 " diverts packets for containers away from %s",
+						 rule.priority, gateway->name);
+	return r;
 }
 
 int bridge_gateway_check(struct nl *host, const struct bridge_gateway *g, const struct link *bridge,

@@ -96,11 +96,17 @@ static int bandwidth_conf_read(const struct cni_request *rq, struct bandwidth_co
 
 	while (k->name && !jn_get(&rq->conf, k->name, &value))
 		k++;
-	if ((k->name || cni_get_runtime_config(rq, "bandwidth", &parent, &limits)) &&
-	    ((r = jn_read_object_keys(&limits, conf_keys, &conf, e)) < 0 ||
-	     (r = validate_rate_limit(&limits, &conf.ingress, "ingress", e)) < 0 ||
-	     (r = validate_rate_limit(&limits, &conf.egress, "egress", e)) < 0))
-		return r;
+	if (k->name || cni_get_runtime_config(rq, "bandwidth", &parent, &limits)) {
+		r = jn_read_object_keys(&limits, conf_keys, &conf, e);
+		if (r < 0)
+			return r;
+		r = validate_rate_limit(&limits, &conf.ingress, "ingress", e);
+		if (r < 0)
+			return r;
+		r = validate_rate_limit(&limits, &conf.egress, "egress", e);
+		if (r < 0)
+			return r;
+	}
 	if (!k->name) {
 		replace_placeholder_burst(&conf.ingress);
 		replace_placeholder_burst(&conf.egress);
@@ -216,14 +222,19 @@ static int check_qdisc_conflicts(struct bandwidth_call *call, struct err *e)
 
 	if (r == 0)
 		r = find_host_veth(call->rq, call->host, &call->port, e);
-	if (r <= 0)
-		return r < 0 ? r
-			     : err_cni(e, CNI_E_CONFIG,
-				       "prevResult: none of its host interfaces is the veth peer "
-				       "of %s in %s; bandwidth can limit only veth pairs",
-				       call->rq->ifname, call->rq->netns);
+	if (r <= 0) {
+		if (r < 0)
+			return r;
+		return err_cni(e, CNI_E_CONFIG,
+			       "prevResult: none of its host interfaces is the veth peer "
+			       "of %s in %s; bandwidth can limit only veth pairs",
+			       call->rq->ifname, call->rq->netns);
+	}
 
-	r = call->conf.ingress.rate ? tc_get_tbf(call->host, call->port.index, &tbf, e) : 0;
+	if (call->conf.ingress.rate)
+		r = tc_get_tbf(call->host, call->port.index, &tbf, e);
+	else
+		r = 0;
 	if (r == 0 && call->conf.egress.rate)
 		r = tc_get_ingress(call->host, call->port.index, e);
 	if (r == TC_CLSACT) {
@@ -273,17 +284,22 @@ static int create_ifb(struct bandwidth_call *call, struct err *e)
 		return r;
 	r = link_del_async(call->host, old.index, e);
 
-	return r < 0 ? r : ifb_add(call->host, &call->rq->owner, call->port.mtu, &call->ifb, e);
+	if (r < 0)
+		return r;
+	return ifb_add(call->host, &call->rq->owner, call->port.mtu, &call->ifb, e);
 }
 
 static int install_bandwidth_limits(struct bandwidth_call *call, struct cni_result *res,
 				    struct err *e)
 {
-	int r = call->conf.egress.rate ? create_ifb(call, e) : 0;
+	int r;
 	struct tc_tbf ingress, egress;
 
-	if (r < 0)
-		return r;
+	if (call->conf.egress.rate) {
+		r = create_ifb(call, e);
+		if (r < 0)
+			return r;
+	}
 	/* Set up the ifb's tbf before redirecting packets to it. */
 	ingress = rate_limit_to_tbf(&call->conf.ingress);
 	egress = rate_limit_to_tbf(&call->conf.egress);
@@ -299,7 +315,10 @@ static int install_bandwidth_limits(struct bandwidth_call *call, struct cni_resu
 		tc_put_redirect(call->host, call->port.index, call->has_clsact, call->ifb.index);
 		r = nl_commit(call->host, e);
 	}
-	r = r < 0 ? err_wrap(e, r, "limit %s", call->port.name) : 0;
+	if (r < 0)
+		r = err_wrap(e, r, "limit %s", call->port.name);
+	else
+		r = 0;
 	if (r == 0 && call->conf.egress.rate)
 		(void)attachment_add_to_result(res, call->ifb.name, call->ifb.mac, NULL);
 	if (r < 0)
@@ -345,9 +364,10 @@ static int remove_veth_qdiscs(const struct cni_request *rq, struct nl *host, con
 {
 	struct bandwidth_conf conf;
 	struct link port;
-	int r;
+	int r = 0;
 
-	r = rq->netns_fd >= 0 ? find_host_veth(rq, host, &port, e) : 0;
+	if (rq->netns_fd >= 0)
+		r = find_host_veth(rq, host, &port, e);
 	if (r <= 0)
 		return r == -ENODEV ? 0 : r;
 	r = bandwidth_remove_redirect(host, port.index, ifb, e);
@@ -355,7 +375,9 @@ static int remove_veth_qdiscs(const struct cni_request *rq, struct nl *host, con
 	    !conf.ingress.rate && !has_own_tbf(host, port.index))
 		return r;
 
-	return r < 0 ? r : bandwidth_remove_tbf(host, port.index, e);
+	if (r < 0)
+		return r;
+	return bandwidth_remove_tbf(host, port.index, e);
 }
 
 static int bandwidth_del(const struct cni_request *rq, struct err *e)
@@ -376,7 +398,10 @@ static int bandwidth_del(const struct cni_request *rq, struct err *e)
 	    has_no_bandwidth_limits(&conf))
 		return 0;
 	first = remove_veth_qdiscs(rq, host, &ifb, e);
-	r = ifb.index ? link_del_async(host, ifb.index, &next) : 0;
+	if (ifb.index)
+		r = link_del_async(host, ifb.index, &next);
+	else
+		r = 0;
 
 	return err_keep_first(first, e, r, &next);
 }
@@ -425,8 +450,10 @@ static int bandwidth_check_egress(struct bandwidth_call *c, struct err *e)
 	if (r == 0)
 		return cni_check_report_mismatch(
 			e, "egressRate: the ifb device of this attachment is missing");
-	r = (ifb.flags & IFF_UP) ? 0
-				 : cni_check_report_mismatch(e, "egressRate: %s is down", ifb.name);
+	if (ifb.flags & IFF_UP)
+		r = 0;
+	else
+		r = cni_check_report_mismatch(e, "egressRate: %s is down", ifb.name);
 	CNI_CHECK_STEP(r, bandwidth_check_tbf(c, &ifb, &c->conf.egress, "egress", e));
 	found = tc_get_redirect(c->host, c->port.index, &redirect, &step);
 	if (found < 0)
@@ -483,15 +510,24 @@ static int check_bandwidth_limits(struct bandwidth_call *c, struct err *e)
 	/* The interface plugin reports a missing veth. */
 	if (r <= 0 && has_no_bandwidth_limits(&c->conf))
 		return 0;
-	if (r <= 0)
-		return r == -ENODEV ? cni_check_report_mismatch(e, "%s is missing in the container",
-								c->rq->ifname)
-		       : r < 0	    ? r
-			       : cni_check_report_mismatch(e, "%s has no veth peer " PHRASE_ON_HOST,
-							   c->rq->ifname);
-	if (!cni_check_is_strict(c->rq))
-		return c->conf.egress.rate ? check_redirect_target(c, e) : 0;
-	r = plugin_env_prunes("bandwidth") ? check_surplus_limits(c, e) : 0;
+	if (r <= 0) {
+		if (r == -ENODEV)
+			return cni_check_report_mismatch(e, "%s is missing in the container",
+							 c->rq->ifname);
+		if (r < 0)
+			return r;
+		return cni_check_report_mismatch(e, "%s has no veth peer " PHRASE_ON_HOST,
+						 c->rq->ifname);
+	}
+	if (!cni_check_is_strict(c->rq)) {
+		if (!c->conf.egress.rate)
+			return 0;
+		return check_redirect_target(c, e);
+	}
+	if (plugin_env_prunes("bandwidth"))
+		r = check_surplus_limits(c, e);
+	else
+		r = 0;
 	if (c->conf.ingress.rate)
 		CNI_CHECK_STEP(r, bandwidth_check_tbf(c, &c->port, &c->conf.ingress, "ingress", e));
 	if (c->conf.egress.rate)
@@ -505,9 +541,11 @@ static int bandwidth_check(const struct cni_request *rq, struct err *e)
 	struct bandwidth_call c = { .rq = rq };
 	int r;
 
-	if ((r = bandwidth_conf_read(rq, &c.conf, e)) < 0 ||
-	    (has_no_bandwidth_limits(&c.conf) && !plugin_env_prunes("bandwidth")) ||
-	    (r = nl_open(NETLINK_ROUTE, &c.host, e)) < 0)
+	r = bandwidth_conf_read(rq, &c.conf, e);
+	if (r < 0 || (has_no_bandwidth_limits(&c.conf) && !plugin_env_prunes("bandwidth")))
+		return r;
+	r = nl_open(NETLINK_ROUTE, &c.host, e);
+	if (r < 0)
 		return r;
 	r = check_bandwidth_limits(&c, e);
 	nl_close(c.host);
@@ -524,8 +562,11 @@ static int bandwidth_repair(const struct cni_request *rq, struct err *e)
 	struct bandwidth_call call = { .rq = rq };
 	int r;
 
-	if ((r = bandwidth_conf_read(rq, &call.conf, e)) < 0 || (r = bandwidth_del(rq, e)) < 0 ||
-	    has_no_bandwidth_limits(&call.conf))
+	r = bandwidth_conf_read(rq, &call.conf, e);
+	if (r < 0)
+		return r;
+	r = bandwidth_del(rq, e);
+	if (r < 0 || has_no_bandwidth_limits(&call.conf))
 		return r;
 	r = check_qdisc_conflicts(&call, e);
 	if (r == 0)

@@ -56,8 +56,11 @@ static int find_configured_chained_plugins(const struct cni_request *rq, struct 
 			*part = (struct part){ .rq = *rq };
 			continue;
 		}
-		if (!lenient && (r = jn_object(&conf, e)) < 0)
-			return r;
+		if (!lenient) {
+			r = jn_object(&conf, e);
+			if (r < 0)
+				return r;
+		}
 		*part = (struct part){ .plugin = plugins[i], .rq = *rq };
 		part->rq.conf = conf;
 		part->rq.root_conf = &rq->conf;
@@ -132,9 +135,10 @@ static int enable_former_chained_plugins(struct parts *p, struct nl *nft,
 					 const struct cni_result *prev, struct err *e)
 {
 	bool has_both = p->list[PORTMAP].plugin && p->list[FIREWALL].plugin;
-	int n = has_both || !nft ? 0
-				 : count_owned_nft_elements(nft, &p->list[MAIN_PLUGIN].rq, prev, e);
+	int n = 0;
 
+	if (!has_both && nft)
+		n = count_owned_nft_elements(nft, &p->list[MAIN_PLUGIN].rq, prev, e);
 	p->list[TUNING].plugin = plugins[TUNING];
 	p->list[BANDWIDTH].plugin = may_have_ifb(&p->list[MAIN_PLUGIN].rq) ? plugins[BANDWIDTH]
 									   : NULL;
@@ -165,7 +169,10 @@ static int run_chained_del_in_reverse(struct parts *p, const struct cni_result *
 		part->rq.prev = prev;
 		part->rq.nft = nft;
 		part->rq.keeps_address = keeps_address;
-		result = part->plugin ? part->plugin->del(&part->rq, &next) : 0;
+		if (part->plugin)
+			result = part->plugin->del(&part->rq, &next);
+		else
+			result = 0;
 		keeps_address |= result < 0 && i != TUNING && i != BANDWIDTH;
 		r = err_keep_first(r, e, result, &next);
 	}
@@ -178,7 +185,9 @@ static int builtin_chain_del(const struct cni_request *rq, struct err *e)
 	struct parts p;
 	int r = find_configured_chained_plugins(rq, &p, e);
 
-	return r < 0 ? r : run_chained_del_in_reverse(&p, rq->prev, e);
+	if (r < 0)
+		return r;
+	return run_chained_del_in_reverse(&p, rq->prev, e);
 }
 
 /* ---- ADD ----------------------------------------------------------------- */
@@ -251,25 +260,48 @@ static int install_nat_and_forward_rules(struct parts *p, const struct cni_resul
 	int r;
 
 	portmap->rq.prev = firewall->rq.prev = res;
-	if (portmap->plugin && (r = portmap_prepare_add(&portmap->rq, &ports, e)) < 0)
-		return r;
+	if (portmap->plugin) {
+		r = portmap_prepare_add(&portmap->rq, &ports, e);
+		if (r < 0)
+			return r;
+	}
 	if (p->masq.n_addrs == 0 && !ports && !firewall->plugin)
 		return 0;
-	if ((r = attachment_open_nft(&p->list[MAIN_PLUGIN].rq, &own_nft, &nft, e)) < 0 ||
-	    (firewall->plugin && (r = firewall_prepare_add(nft, &firewall->rq, &forward, e)) < 0))
+	r = attachment_open_nft(&p->list[MAIN_PLUGIN].rq, &own_nft, &nft, e);
+	if (r < 0)
 		return r;
+	if (firewall->plugin) {
+		r = firewall_prepare_add(nft, &firewall->rq, &forward, e);
+		if (r < 0)
+			return r;
+	}
 	p->masq.ifname = attachment_host_ifname(res);
 	masq_set_mac(&p->masq, res, p->list[MAIN_PLUGIN].rq.ifname);
 	batch.masq = p->masq.n_addrs > 0 ? &p->masq : NULL;
 	batch.publish = portmap_get_mappings(ports);
 	batch.forward = firewall->plugin ? &forward : NULL;
 	r = firewall_add_in_one_transaction(nft, &batch, e);
-	if (r == 0 && ((batch.masq && (r = masq_add(nft, batch.masq, e)) < 0) ||
-		       (batch.publish && (r = dnat_add_ports(nft, batch.publish, e)) < 0) ||
-		       (batch.forward && (r = forward_policy_add(nft, batch.forward, e)) < 0)))
-		return r;
+	if (r == 0) {
+		if (batch.masq) {
+			r = masq_add(nft, batch.masq, e);
+			if (r < 0)
+				return r;
+		}
+		if (batch.publish) {
+			r = dnat_add_ports(nft, batch.publish, e);
+			if (r < 0)
+				return r;
+		}
+		if (batch.forward) {
+			r = forward_policy_add(nft, batch.forward, e);
+			if (r < 0)
+				return r;
+		}
+	}
 
-	return r >= 0 && ports ? portmap_finish_add(nft, ports, e) : r;
+	if (r >= 0 && ports)
+		return portmap_finish_add(nft, ports, e);
+	return r;
 }
 
 /* After a failure, DEL runs for all parts; that is safe because DEL is idempotent. */
@@ -294,12 +326,19 @@ static int builtin_chain_add(const struct cni_request *rq, struct cni_result *re
 		builtin_chain_send_early_requests(rq, res);
 	else
 		undo_early_steps(&p, res);
-	if (r >= 0 && ((r = run_chained_add(&p.list[TUNING], res, e)) < 0 ||
-		       (r = install_nat_and_forward_rules(&p, res, e)) < 0 ||
-		       (r = run_chained_add(&p.list[BANDWIDTH], res, e)) < 0 ||
-		       (r = run_chained_add(&p.list[DNSNAME], res, e)) < 0 ||
-		       (r = run_chained_add(&p.list[POLICY], res, e)) < 0))
-		(void)run_chained_del_in_reverse(&p, res, NULL);
+	if (r >= 0) {
+		r = run_chained_add(&p.list[TUNING], res, e);
+		if (r >= 0)
+			r = install_nat_and_forward_rules(&p, res, e);
+		if (r >= 0)
+			r = run_chained_add(&p.list[BANDWIDTH], res, e);
+		if (r >= 0)
+			r = run_chained_add(&p.list[DNSNAME], res, e);
+		if (r >= 0)
+			r = run_chained_add(&p.list[POLICY], res, e);
+		if (r < 0)
+			(void)run_chained_del_in_reverse(&p, res, NULL);
+	}
 	masq_clear(&p.masq);
 
 	return r;

@@ -61,7 +61,9 @@ static int dnsname_cni_check(const struct cni_request *rq, struct err *e)
 	struct dnsname d;
 	int r = dnsname_read_conf(rq, &d, e);
 
-	return r < 0 || !cni_check_is_strict(rq) ? r : dns_registration_check(rq, d.domain, e);
+	if (r < 0 || !cni_check_is_strict(rq))
+		return r;
+	return dns_registration_check(rq, d.domain, e);
 }
 
 static int dnsname_repair(const struct cni_request *rq, struct err *e)
@@ -69,7 +71,9 @@ static int dnsname_repair(const struct cni_request *rq, struct err *e)
 	struct dnsname d;
 	int r = dnsname_read_conf(rq, &d, e);
 
-	return r < 0 ? r : dns_registration_repair(rq, d.domain, e);
+	if (r < 0)
+		return r;
+	return dns_registration_repair(rq, d.domain, e);
 }
 
 static int dnsname_status(const struct cni_request *rq, struct err *e)

@@ -77,9 +77,12 @@ static int firewall_read_fastpath(const struct jnode *n, void *data, struct err 
 	if (!json_is_boolean(n->json) && !(word && strcmp(word, "force") == 0))
 		return jn_error(n, e, "must be true, false or \"force\"");
 	policy->has_fastpath_key = true;
-	policy->fastpath = word			   ? FASTPATH_FORCED
-			   : json_is_true(n->json) ? FASTPATH_ENABLED
-						   : FASTPATH_DISABLED;
+	if (word)
+		policy->fastpath = FASTPATH_FORCED;
+	else if (json_is_true(n->json))
+		policy->fastpath = FASTPATH_ENABLED;
+	else
+		policy->fastpath = FASTPATH_DISABLED;
 
 	return 0;
 }
@@ -252,7 +255,9 @@ static int check_fastpath(struct nl *nft, const struct cni_request *rq,
 	char loader[PATH_MAX];
 	const struct fastpath_request req = describe_fastpath(rq, policy, loader);
 
-	return *policy->ifname && cni_check_is_strict(rq) ? fastpath_check(nft, &req, e) : 0;
+	if (*policy->ifname && cni_check_is_strict(rq))
+		return fastpath_check(nft, &req, e);
+	return 0;
 }
 
 int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct forward_policy *ret,
@@ -268,7 +273,10 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
 	if (!*ret->port && has_keyword_list(rq))
 		return report_keywords_unsupported(e);
 	r = forward_policy_choose_backend(nft, ret, e);
-	if (r < 0 || (r = lan_isolation_detect(nft, ret, e)) < 0)
+	if (r < 0)
+		return r;
+	r = lan_isolation_detect(nft, ret, e);
+	if (r < 0)
 		return r;
 	forward_policy_skip_needless_sources(ret);
 	c = (struct coexist){ .nl = nft, .chain = "FORWARD" };
@@ -282,7 +290,9 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
 			add_third_party_input_accept(&c);
 	}
 
-	return r < 0 ? r : configure_fastpath(nft, rq, ret, e);
+	if (r < 0)
+		return r;
+	return configure_fastpath(nft, rq, ret, e);
 }
 
 int firewall_restrict_early(const struct cni_request *rq, struct err *e)
@@ -299,7 +309,9 @@ int firewall_restrict_early(const struct cni_request *rq, struct err *e)
 	if (r == 0)
 		r = lan_isolation_detect(nft, &policy, e);
 
-	return r < 0 ? r : lan_isolation_add(nft, &policy, e);
+	if (r < 0)
+		return r;
+	return lan_isolation_add(nft, &policy, e);
 }
 
 /* Idempotent, so REPAIR uses it too. */
@@ -309,8 +321,11 @@ static int install_forward_rules(const struct cni_request *rq, struct err *e)
 	AUTO(forward_policy_free_fields) struct forward_policy policy = { 0 };
 	int r;
 
-	if ((r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0 ||
-	    (r = firewall_prepare_add(nft, rq, &policy, e)) < 0)
+	r = nl_open(NETLINK_NETFILTER, &nft, e);
+	if (r < 0)
+		return r;
+	r = firewall_prepare_add(nft, rq, &policy, e);
+	if (r < 0)
 		return r;
 
 	return forward_policy_add(nft, &policy, e);
@@ -347,7 +362,9 @@ static int firewall_del(const struct cni_request *rq, struct err *e)
 	policy.may_set_port_down = !may_need_port(rq);
 	r = attachment_open_nft(rq, &own_nft, &nft, e);
 
-	return r < 0 ? r : forward_policy_del(nft, &policy, e);
+	if (r < 0)
+		return r;
+	return forward_policy_del(nft, &policy, e);
 }
 
 /* ---- CHECK, GC, STATUS ----------------------------------------------------- */
@@ -377,13 +394,21 @@ static int firewall_check(const struct cni_request *rq, struct err *e)
 	struct err next;
 	int r, other;
 
-	if ((r = firewall_conf_read(rq, &policy, e)) < 0 || !cni_check_expects_own_rules(rq))
+	r = firewall_conf_read(rq, &policy, e);
+	if (r < 0 || !cni_check_expects_own_rules(rq))
 		return r;
 	forward_policy_init(&policy, rq);
-	if ((r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0 ||
-	    (r = forward_policy_choose_backend(nft, &policy, e)) < 0 ||
-	    (cni_check_is_strict(rq) && (r = lan_isolation_detect(nft, &policy, e)) < 0))
+	r = nl_open(NETLINK_NETFILTER, &nft, e);
+	if (r < 0)
 		return r;
+	r = forward_policy_choose_backend(nft, &policy, e);
+	if (r < 0)
+		return r;
+	if (cni_check_is_strict(rq)) {
+		r = lan_isolation_detect(nft, &policy, e);
+		if (r < 0)
+			return r;
+	}
 	if (cni_check_is_strict(rq))
 		forward_policy_skip_needless_sources(&policy);
 	/* Missing rules cut a container off only where the host's own firewall drops its packets. */
@@ -435,7 +460,9 @@ static int firewall_status(const struct cni_request *rq, struct err *e)
 	if (r == 0)
 		r = nl_open(NETLINK_NETFILTER, &nft, e);
 
-	return r < 0 ? r : forward_policy_choose_backend(nft, &conf, e);
+	if (r < 0)
+		return r;
+	return forward_policy_choose_backend(nft, &conf, e);
 }
 
 const struct cni_plugin firewall_plugin = {

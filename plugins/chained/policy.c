@@ -149,9 +149,10 @@ static int enforce_pod_policies(const struct cni_request *rq, const struct cni_r
 		r = pod_to_json(rq, res, &pod, e);
 	if (r <= 0)
 		return r;
-	r = json_equal(pod, pending_request.pod)
-		    ? netd_receive_response(pending_request.agent, WAIT_MS, NULL, e)
-		    : -ECONNRESET;
+	if (json_equal(pod, pending_request.pod))
+		r = netd_receive_response(pending_request.agent, WAIT_MS, NULL, e);
+	else
+		r = -ECONNRESET;
 	clear_pending_policy_request();
 	/* The request was not sent early, or the agent has restarted since. */
 	if (r == -ECONNRESET) {
@@ -162,7 +163,9 @@ static int enforce_pod_policies(const struct cni_request *rq, const struct cni_r
 	if (r == 0)
 		daemon_status_mark_answered(conf.socket);
 
-	return r < 0 ? err_wrap(e, r, "enforce the pod's NetworkPolicies") : 0;
+	if (r < 0)
+		return err_wrap(e, r, "enforce the pod's NetworkPolicies");
+	return 0;
 }
 
 /*
@@ -187,9 +190,10 @@ static json_t *deleted_pod_to_json(const struct cni_request *rq)
 	AUTO_FREE char *namespace = cni_arg(rq->args, "K8S_POD_NAMESPACE");
 	AUTO_FREE char *name = cni_arg(rq->args, CNI_ARG_NAME);
 
-	return namespace && name ? json_pack("{s:s, s:s, s:s}", "namespace", namespace, "name",
-					     name, "id", rq->owner.host_ifname)
-				 : NULL;
+	if (namespace && name)
+		return json_pack("{s:s, s:s, s:s}", "namespace", namespace, "name", name, "id",
+				 rq->owner.host_ifname);
+	return NULL;
 }
 
 /* An invalid config must not make DEL fail. */
@@ -223,7 +227,9 @@ static int policy_add(const struct cni_request *rq, struct cni_result *res, stru
 /* A pod's network works while the agent is not running. */
 static int policy_check(const struct cni_request *rq, struct err *e)
 {
-	return cni_check_is_strict(rq) ? enforce_pod_policies(rq, rq->prev, e) : 0;
+	if (!cni_check_is_strict(rq))
+		return 0;
+	return enforce_pod_policies(rq, rq->prev, e);
 }
 
 struct policy_gc {

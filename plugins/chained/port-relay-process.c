@@ -21,8 +21,11 @@ int relay_process_ensure(struct nl *nft, struct err *e)
 	const bool answers = relay_sync_wait();
 	int r;
 
-	if (helper_is_running(PUBLISH_RELAYS_CURRENT))
-		return answers ? 0 : ruleset_ensure(nft, &ruleset_relay, e);
+	if (helper_is_running(PUBLISH_RELAYS_CURRENT)) {
+		if (answers)
+			return 0;
+		return ruleset_ensure(nft, &ruleset_relay, e);
+	}
 	r = helper_check_installed(&relay, e);
 	if (r < 0)
 		return r;

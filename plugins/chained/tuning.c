@@ -80,7 +80,10 @@ static int parse_tuning_keys(const struct jnode *obj, struct tuning_conf *conf, 
 	json_t *value;
 	int r = link_tuning_from_json(obj, &conf->want, e);
 
-	if (r < 0 || !jn_get(obj, "sysctl", &sysctls) || (r = jn_object(&sysctls, e)) < 0)
+	if (r < 0 || !jn_get(obj, "sysctl", &sysctls))
+		return r;
+	r = jn_object(&sysctls, e);
+	if (r < 0)
 		return r;
 	conf->settings = xreallocarray(conf->settings,
 				       n_before + json_object_size(sysctls.json) + 1,
@@ -302,9 +305,10 @@ static int tuning_restore_from_backup(struct tuning_add *a, struct err *e)
 	int r = 0;
 
 	if (a->backup.link.valid_mask) {
-		r = a->container_nl
-			    ? 0
-			    : netns_nl_open(a->rq->netns_fd, NETLINK_ROUTE, &a->container_nl, e);
+		if (a->container_nl)
+			r = 0;
+		else
+			r = netns_nl_open(a->rq->netns_fd, NETLINK_ROUTE, &a->container_nl, e);
 		if (r == 0)
 			r = link_get(a->container_nl, a->rq->ifname, &a->link, e);
 		if (r == 0) {
@@ -415,9 +419,14 @@ static int plan_tuning(struct tuning_add *a, struct err *e)
 {
 	int r;
 
-	if ((r = tuning_conf_read(a->rq, &a->conf, e)) < 0 ||
-	    (r = check_sysctl_allowlist(&a->conf, e)) < 0 || (r = plan_link_changes(a, e)) < 0 ||
-	    a->conf.n_settings == 0)
+	r = tuning_conf_read(a->rq, &a->conf, e);
+	if (r < 0)
+		return r;
+	r = check_sysctl_allowlist(&a->conf, e);
+	if (r < 0)
+		return r;
+	r = plan_link_changes(a, e);
+	if (r < 0 || a->conf.n_settings == 0)
 		return r;
 
 	return netns_run_inside(a->rq->netns_fd, plan_sysctl_changes, a, e);
@@ -433,7 +442,10 @@ static int apply_tuning(struct tuning_add *a, struct err *e)
 	r = tuning_backup_save(&location, &a->backup, e);
 	if (r < 0)
 		return r;
-	r = a->backup.n_sysctls > 0 ? netns_run_inside(a->rq->netns_fd, write_sysctls, a, e) : 0;
+	if (a->backup.n_sysctls > 0)
+		r = netns_run_inside(a->rq->netns_fd, write_sysctls, a, e);
+	else
+		r = 0;
 	if (r == 0)
 		r = tuning_set_link(a, e);
 	if (r < 0) {
@@ -498,10 +510,13 @@ static int check_sysctls(void *data, struct err *e)
 
 		if (r == -EACCES || (r == 0 && netsysctl_values_equal(current, s->value)))
 			continue;
-		r = r == -ENOENT ? cni_check_report_mismatch(e, "sysctl %s is missing", s->key)
-		    : r < 0	 ? cni_check_merge_error(e, r, &step)
-				 : cni_check_report_mismatch(e, "sysctl %s is \"%s\", not \"%s\"",
-							     s->key, current, s->value);
+		if (r == -ENOENT)
+			r = cni_check_report_mismatch(e, "sysctl %s is missing", s->key);
+		else if (r < 0)
+			r = cni_check_merge_error(e, r, &step);
+		else
+			r = cni_check_report_mismatch(e, "sysctl %s is \"%s\", not \"%s\"", s->key,
+						      current, s->value);
 		CNI_CHECK_STEP(first, r);
 	}
 
@@ -520,7 +535,9 @@ static int tuning_check_link(const struct cni_request *rq, const struct tuning_c
 		return cni_check_merge_error(e, r, &step);
 	r = attachment_check_link(inside, rq->ifname, "in the container", &link, e);
 
-	return r < 0 ? r : link_tuning_check(&link, &conf->want, e);
+	if (r < 0)
+		return r;
+	return link_tuning_check(&link, &conf->want, e);
 }
 
 static int tuning_check(const struct cni_request *rq, struct err *e)
@@ -528,7 +545,8 @@ static int tuning_check(const struct cni_request *rq, struct err *e)
 	AUTO(tuning_conf_clear) struct tuning_conf conf = { 0 };
 	int r;
 
-	if ((r = tuning_conf_read(rq, &conf, e)) < 0)
+	r = tuning_conf_read(rq, &conf, e);
+	if (r < 0)
 		return r;
 	r = 0;
 	/* A container may change these settings, and still has its network. */

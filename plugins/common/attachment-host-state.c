@@ -70,7 +70,9 @@ int iface_plugin_add_masquerade(struct plugin_call *call, struct err *e)
 	}
 	r = prepare_masquerade(call, e);
 
-	return r < 0 ? r : masq_add(call->nft, &call->masq, e);
+	if (r < 0)
+		return r;
+	return masq_add(call->nft, &call->masq, e);
 }
 
 /* Runs masq_check_surplus() or masq_remove_surplus(), after prepare_masquerade(). */
@@ -117,18 +119,22 @@ int iface_plugin_repair_masquerade(struct plugin_call *call, struct err *e)
 	if (r == 0 && call->conf->ip_masq)
 		r = masq_repair(call->nft, &call->masq, e);
 
-	return r == 0 && prunes ? handle_surplus_masquerade(call, masq_remove_surplus, e) : r;
+	if (r == 0 && prunes)
+		return handle_surplus_masquerade(call, masq_remove_surplus, e);
+	return r;
 }
 
 /* ---- DEL ---------------------------------------------------------------------- */
 
 static int delete_masquerade(struct plugin_call *call, struct err *e)
 {
-	int r = call->new_result ? 0 : prepare_masquerade(call, e);
+	int r = 0;
 
-	return r < 0 || (call->new_result && call->masq.n_addrs == 0)
-		       ? r
-		       : masq_del(call->nft, &call->masq, e);
+	if (!call->new_result)
+		r = prepare_masquerade(call, e);
+	if (r < 0 || (call->new_result && call->masq.n_addrs == 0))
+		return r;
+	return masq_del(call->nft, &call->masq, e);
 }
 
 static int delete_antispoof_rules(struct plugin_call *call, struct err *e)
@@ -157,9 +163,9 @@ static int delete_ifb_of_update(struct nl *host, const struct cni_request *rq, s
 		return 0;
 	ifb_format_name(&rq->owner, name);
 
-	return link_find(host, name, &ifb, NULL) > 0 && strcmp(ifb.kind, "ifb") == 0
-		       ? link_del_async(host, ifb.index, e)
-		       : 0;
+	if (link_find(host, name, &ifb, NULL) > 0 && strcmp(ifb.kind, "ifb") == 0)
+		return link_del_async(host, ifb.index, e);
+	return 0;
 }
 
 /* Delete the interface, whichever plugin created it: the config's type may have changed. */
@@ -196,9 +202,11 @@ static int delete_attachment_link(struct plugin_call *call, struct err *e)
 static int delete_attachment_host_state(struct plugin_call *call, struct err *e)
 {
 	bool rules = call->new_result ? call->nft != NULL : iface_plugin_may_have_host_state(call);
-	int r = call->new_result ? 0 : dns_unregister(call->rq, e);
+	int r = 0;
 	struct err next = { 0 };
 
+	if (!call->new_result)
+		r = dns_unregister(call->rq, e);
 	if (rules && !call->new_result) {
 		const int opened = iface_plugin_open_nft(call, &next);
 
@@ -211,9 +219,9 @@ static int delete_attachment_host_state(struct plugin_call *call, struct err *e)
 		r = err_keep_first(r, e, delete_masquerade(call, &next), &next);
 	r = err_keep_first(r, e, delete_attachment_link(call, &next), &next);
 
-	return rules && !call->rq->lacks_antispoof
-		       ? err_keep_first(r, e, delete_antispoof_rules(call, &next), &next)
-		       : r;
+	if (rules && !call->rq->lacks_antispoof)
+		return err_keep_first(r, e, delete_antispoof_rules(call, &next), &next);
+	return r;
 }
 
 static int gc_attachment_host_state(struct plugin_call *call, struct err *e)

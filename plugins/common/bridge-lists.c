@@ -104,7 +104,9 @@ int bridge_lists_apply(struct plugin_call *call, bool is_routed, struct err *e)
 
 int bridge_lists_seal_port(struct plugin_call *call, struct err *e)
 {
-	return call->seals_port ? allow_bridge_seal_port(call->rq->owner.host_ifname, e) : 0;
+	if (!call->seals_port)
+		return 0;
+	return allow_bridge_seal_port(call->rq->owner.host_ifname, e);
 }
 
 int bridge_lists_check(struct plugin_call *call, bool is_routed, struct err *e)
@@ -126,5 +128,7 @@ int bridge_lists_check(struct plugin_call *call, bool is_routed, struct err *e)
 		return cni_check_report_mismatch(e, ALLOW_LOGGER_NAME
 						 " is not running" PHRASE_REPAIR_STARTS);
 
-	return r < 0 ? cni_check_merge_error(e, r, &step) : 0;
+	if (r < 0)
+		return cni_check_merge_error(e, r, &step);
+	return 0;
 }

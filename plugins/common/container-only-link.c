@@ -23,10 +23,9 @@
 
 int container_link_parse_master(const struct jnode *n, void *data, struct err *e)
 {
-	return json_is_string(n->json) && json_string_length(n->json) == 0
-		       ? 0
-		       : attachment_read_existing_ifname(
-				 n, &((struct container_link *)data)->master_name, e);
+	if (json_is_string(n->json) && json_string_length(n->json) == 0)
+		return 0;
+	return attachment_read_existing_ifname(n, &((struct container_link *)data)->master_name, e);
 }
 
 /* The default route of the main table with the best metric. */
@@ -51,10 +50,10 @@ static int find_or_create_vlan_master(struct plugin_call *call, struct err *e)
 {
 	struct container_link *conf = call->priv;
 	struct link trunk;
-	int id = strlen(conf->master_name) < IFNAMSIZ
-			 ? vlan_find_parent(call->host_nl, conf->master_name, &trunk, e)
-			 : 0;
+	int id = 0;
 
+	if (strlen(conf->master_name) < IFNAMSIZ)
+		id = vlan_find_parent(call->host_nl, conf->master_name, &trunk, e);
 	if (id < 0)
 		return id;
 	if (id == 0)
@@ -131,8 +130,11 @@ int container_link_create(struct plugin_call *call, struct err *e)
 	struct container_link *conf = call->priv;
 	int r;
 
-	if ((r = conf->create(call, e)) < 0 ||
-	    (r = link_get(call->container_nl, call->rq->owner.host_ifname, &conf->link, e)) < 0)
+	r = conf->create(call, e);
+	if (r < 0)
+		return r;
+	r = link_get(call->container_nl, call->rq->owner.host_ifname, &conf->link, e);
+	if (r < 0)
 		return r;
 	link_put_alias(call->container_nl, conf->link.index, call->rq->owner.tag);
 	link_put_name(call->container_nl, conf->link.index, call->rq->ifname);
@@ -241,19 +243,25 @@ int container_link_run_ipam(struct plugin_call *call, struct err *e)
 	struct container_link *conf = call->priv;
 	int r = 0;
 
-	if (ipam_configured(call->rq))
-		r = conf->on_lan ? lan_allocate_unused_addresses(call, e)
-				 : ipam_add(call->rq, call->new_result, 0, e);
-	else if (call->new_result->n_ips == 0 && conf->needs_address)
+	if (ipam_configured(call->rq)) {
+		if (conf->on_lan)
+			r = lan_allocate_unused_addresses(call, e);
+		else
+			r = ipam_add(call->rq, call->new_result, 0, e);
+	} else if (call->new_result->n_ips == 0 && conf->needs_address) {
 		r = err_cni(e, CNI_E_CONFIG,
 			    "ipam: a %s needs an address: configure an IPAM plugin", conf->kind);
+	}
 	for (size_t i = 0; i < call->new_result->n_ips; i++)
 		call->new_result->ips[i].iface = 0;
 	if (r < 0)
 		return r;
 	add_interface_to_result(call);
-	if (conf->after_ipam && (r = conf->after_ipam(call, e)) < 0)
-		return r;
+	if (conf->after_ipam) {
+		r = conf->after_ipam(call, e);
+		if (r < 0)
+			return r;
+	}
 
 	return attachment_set_dns(call->rq, call->new_result, e);
 }
@@ -293,10 +301,16 @@ static int delete_owned_link(void *data, struct err *e)
 	struct link link;
 	int r = nl_open(NETLINK_ROUTE, &inside, e);
 
-	if (r < 0 || (r = link_find(inside, rq->owner.host_ifname, &link, e)) < 0)
+	if (r < 0)
 		return r;
-	if (r == 0 && (r = link_find(inside, rq->ifname, &link, e)) <= 0)
+	r = link_find(inside, rq->owner.host_ifname, &link, e);
+	if (r < 0)
 		return r;
+	if (r == 0) {
+		r = link_find(inside, rq->ifname, &link, e);
+		if (r <= 0)
+			return r;
+	}
 	d->is_host_device = hostdev_is_moved(rq, &link);
 	if (d->is_host_device ||
 	    (strcmp(link.name, rq->owner.host_ifname) != 0 &&
@@ -321,7 +335,9 @@ int container_link_delete(struct plugin_call *call, const char *kind, struct err
 	call->userspace_driver = true;
 	r = nl_open(NETLINK_ROUTE, &host, e);
 
-	return r < 0 ? r : hostdev_move_back_to_host(host, call->rq, e);
+	if (r < 0)
+		return r;
+	return hostdev_move_back_to_host(host, call->rq, e);
 }
 
 /* ---- GC ------------------------------------------------------------------ */
@@ -361,8 +377,10 @@ static int gc_links_in_netns(int fd, const char *path, void *data, struct err *e
 	struct link_gc_state *state = data;
 	int r, host_id; /* nsid of the host, as seen from the container */
 
-	if ((r = netns_nl_open(fd, NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = netns_get_nsid(nl, state->host_fd, &host_id, e)) < 0)
+	r = netns_nl_open(fd, NETLINK_ROUTE, &nl, e);
+	if (r >= 0)
+		r = netns_get_nsid(nl, state->host_fd, &host_id, e);
+	if (r < 0)
 		return err_wrap(e, r, "%s", path);
 	r = link_list_all(nl, &all, e);
 	for (const struct link *link = all.list; r == 0 && link < all.list + all.count; link++)
@@ -374,7 +392,9 @@ static int gc_links_in_netns(int fd, const char *path, void *data, struct err *e
 	if (r == 0)
 		r = nl_commit(nl, e);
 
-	return r < 0 && r != -ENODEV ? err_wrap(e, r, "%s", path) : 0;
+	if (r < 0 && r != -ENODEV)
+		return err_wrap(e, r, "%s", path);
+	return 0;
 }
 
 int container_link_gc(struct plugin_call *call, struct err *e)

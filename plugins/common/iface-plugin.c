@@ -56,7 +56,9 @@ static int read_plugin_conf(struct plugin_call *call, struct err *e)
 {
 	int r = jn_read_object_keys(&call->rq->conf, plugin->keys, call->priv, e);
 
-	return r < 0 || !plugin->read_conf ? r : plugin->read_conf(call, e);
+	if (r < 0 || !plugin->read_conf)
+		return r;
+	return plugin->read_conf(call, e);
 }
 
 int iface_plugin_parse_mac_key(const struct jnode *n, void *data, struct err *e)
@@ -90,9 +92,9 @@ static int read_conf_and_open_netlink(struct plugin_call *call, struct err *e)
 {
 	int r = read_plugin_conf(call, e);
 
-	return r < 0 || call->userspace_driver
-		       ? r
-		       : attachment_open_netlink(call->rq, &call->host_nl, &call->container_nl, e);
+	if (r < 0 || call->userspace_driver)
+		return r;
+	return attachment_open_netlink(call->rq, &call->host_nl, &call->container_nl, e);
 }
 
 static void close_cni_call_context(struct plugin_call *call)
@@ -112,7 +114,9 @@ static void close_cni_call_context(struct plugin_call *call)
 
 int iface_plugin_open_nft(struct plugin_call *call, struct err *e)
 {
-	return call->nft ? 0 : attachment_open_nft(call->rq, &call->own_nft, &call->nft, e);
+	if (call->nft)
+		return 0;
+	return attachment_open_nft(call->rq, &call->own_nft, &call->nft, e);
 }
 
 /* ---- steps that plugins share ---------------------------------------------- */
@@ -129,24 +133,26 @@ int iface_plugin_run_ipam(struct plugin_call *call, struct err *e)
 	if (r == 0 && plugin->amend_result)
 		r = plugin->amend_result(call, e);
 
-	return r < 0 ? r : attachment_set_dns(call->rq, call->new_result, e);
+	if (r < 0)
+		return r;
+	return attachment_set_dns(call->rq, call->new_result, e);
 }
 
 int iface_plugin_configure_link(struct plugin_call *call, struct err *e)
 {
-	return call->userspace_driver
-		       ? 0
-		       : iface_configure(call->container_nl, &call->iface, &call->ifindex, e);
+	if (call->userspace_driver)
+		return 0;
+	return iface_configure(call->container_nl, &call->iface, &call->ifindex, e);
 }
 
 int iface_plugin_check_link(struct plugin_call *call, struct err *e)
 {
-	int r;
+	int r = 0;
 
 	if (plugin_env_get().skips_container_side)
 		return 0;
-	r = call->userspace_driver ? 0
-				   : iface_check_against_result(call->container_nl, call->rq, e);
+	if (!call->userspace_driver)
+		r = iface_check_against_result(call->container_nl, call->rq, e);
 	if (call->iface.via_gateway)
 		CNI_CHECK_STEP(r, iface_check_by_gateway(call->container_nl, call->rq, e));
 
@@ -158,21 +164,21 @@ int iface_plugin_repair_link(struct plugin_call *call, struct err *e)
 	/* An address from DHCP is not put back if its lease has expired. */
 	int r = call->ipam_needs_link ? ipam_repair(call->rq, e) : 0;
 
-	return r < 0 || call->userspace_driver || plugin_env_get().skips_container_side
-		       ? r
-		       : iface_repair_from_result(call->container_nl, &call->iface, &call->ifindex,
-						  e);
+	if (r < 0 || call->userspace_driver || plugin_env_get().skips_container_side)
+		return r;
+	return iface_repair_from_result(call->container_nl, &call->iface, &call->ifindex, e);
 }
 
 int iface_plugin_announce_addresses(struct plugin_call *call, struct err *e)
 {
-	int r = call->ifindex ? link_wait_up_by_name(call->host_nl, call->rq->owner.host_ifname,
-						     &call->port, e)
-			      : 0;
+	int r = 0;
 
-	return r < 0 || !call->ifindex || call->result->n_ips == 0 || !call->mac
-		       ? r
-		       : iface_announce_addresses(call->container_nl, call->ifindex, call->mac, e);
+	if (call->ifindex)
+		r = link_wait_up_by_name(call->host_nl, call->rq->owner.host_ifname, &call->port,
+					 e);
+	if (r < 0 || !call->ifindex || call->result->n_ips == 0 || !call->mac)
+		return r;
+	return iface_announce_addresses(call->container_nl, call->ifindex, call->mac, e);
 }
 
 /* ---- teardown -------------------------------------------------------------- */
@@ -197,8 +203,10 @@ static int delegate_to_bridge_plugin(const struct cni_request *rq, struct err *e
 	static const char prefix[] = "bridge: ";
 	char path[PATH_MAX];
 	int r = sibling_program_path("bridge", path, e);
-	AUTO_FD int fd = r < 0 ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+	AUTO_FD int fd = -1;
 
+	if (r >= 0)
+		fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 || !is_heddle_binary(fd))
 		return r;
 	r = exec_delegate(rq, path, "bridge", rq->command, NULL, NULL, e);
@@ -211,9 +219,9 @@ static int delegate_to_bridge_plugin(const struct cni_request *rq, struct err *e
 
 static int delete_container_link(struct plugin_call *call, struct err *e)
 {
-	return call->new_result && !plugin->kind
-		       ? 0
-		       : container_link_delete(call, plugin->kind ?: "veth", e);
+	if (call->new_result && !plugin->kind)
+		return 0;
+	return container_link_delete(call, plugin->kind ?: "veth", e);
 }
 
 /*
@@ -275,11 +283,13 @@ static bool is_netns_of_exiting_process(const char *path)
 		return false;
 	if (file_read_proc(pid, "stat", text, sizeof(text)) == 0)
 		return true;
-	if ((pos = strrchr(text, ')')))
+	pos = strrchr(text, ')');
+	if (pos)
 		(void)sscanf(pos, ") %*c %*d %*d %*d %*d %*d %u", &flags);
 	/* The kernel marks each thread of a killed process with SIGKILL. */
 	(void)file_read_proc(pid, "status", text, sizeof(text));
-	if ((pos = strstr(text, "\nSigPnd:")))
+	pos = strstr(text, "\nSigPnd:");
+	if (pos)
 		(void)sscanf(pos, "\nSigPnd: %llx", &pending);
 
 	return (flags & PF_EXITING) || (pending & 1ULL << (SIGKILL - 1));
@@ -330,14 +340,23 @@ static int run_cni_add_steps(const struct cni_request *rq, struct cni_result *re
 
 	init_cni_call_context(&call, rq, res);
 	/* Validate as much as possible before changing anything. */
-	if ((r = read_conf_and_open_netlink(&call, e)) < 0 ||
-	    (plugin->prepare && (r = plugin->prepare(&call, e)) < 0) ||
-	    (r = link_random_macs(call.host_mac, call.conf->has_mac ? NULL : call.conf->mac, e)) <
-		    0)
+	r = read_conf_and_open_netlink(&call, e);
+	if (r < 0)
+		return r;
+	if (plugin->prepare) {
+		r = plugin->prepare(&call, e);
+		if (r < 0)
+			return r;
+	}
+	r = link_random_macs(call.host_mac, call.conf->has_mac ? NULL : call.conf->mac, e);
+	if (r < 0)
 		return r;
 	call.mac = call.conf->mac;
 	wait_for_old_veth_removal(&call);
-	r = call.ipam_needs_link || plugin->kind ? 0 : iface_plugin_run_ipam(&call, e);
+	if (call.ipam_needs_link || plugin->kind)
+		r = 0;
+	else
+		r = iface_plugin_run_ipam(&call, e);
 	for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(plugin->steps); i++)
 		if (plugin->steps[i].add)
 			r = plugin->steps[i].add(&call, e);
@@ -393,7 +412,9 @@ static int iface_plugin_del(const struct cni_request *rq, struct err *e)
 	    (iface_plugin_may_have_host_state(&call) || jn_get(&rq->conf, "tuning", &tuning)))
 		r = delegate_to_bridge_plugin(rq, e);
 
-	return r < 0 ? r : tear_down_attachment(&call, r == 0, e);
+	if (r < 0)
+		return r;
+	return tear_down_attachment(&call, r == 0, e);
 }
 
 static int iface_plugin_check(const struct cni_request *rq, struct err *e)
@@ -402,8 +423,11 @@ static int iface_plugin_check(const struct cni_request *rq, struct err *e)
 	int r;
 
 	init_cni_call_context(&call, rq, NULL);
-	if ((r = cni_require_prev_result(rq, e)) < 0 ||
-	    (r = read_conf_and_open_netlink(&call, e)) < 0)
+	r = cni_require_prev_result(rq, e);
+	if (r < 0)
+		return r;
+	r = read_conf_and_open_netlink(&call, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < ARRAY_SIZE(plugin->steps); i++)
 		if (plugin->steps[i].check)
@@ -421,10 +445,14 @@ static int iface_plugin_repair(const struct cni_request *rq, struct err *e)
 	int r;
 
 	init_cni_call_context(&call, rq, NULL);
-	if ((r = read_conf_and_open_netlink(&call, e)) < 0)
+	r = read_conf_and_open_netlink(&call, e);
+	if (r < 0)
 		return r;
 	/* The lease comes first: never recreate an interface with another container's address. */
-	r = call.ipam_needs_link ? 0 : ipam_repair(rq, e);
+	if (call.ipam_needs_link)
+		r = 0;
+	else
+		r = ipam_repair(rq, e);
 	if (r < 0 && call.container_nl &&
 	    link_find(call.container_nl, rq->ifname, &link, NULL) == 0)
 		return r;
@@ -432,7 +460,9 @@ static int iface_plugin_repair(const struct cni_request *rq, struct err *e)
 		if (plugin->steps[i].repair)
 			r = err_keep_first(r, e, plugin->steps[i].repair(&call, &next), &next);
 
-	return call.ipam_needs_link ? err_keep_first(r, e, ipam_repair(rq, &next), &next) : r;
+	if (call.ipam_needs_link)
+		return err_keep_first(r, e, ipam_repair(rq, &next), &next);
+	return r;
 }
 
 static int iface_plugin_gc(const struct cni_request *rq, struct err *e)
@@ -442,13 +472,17 @@ static int iface_plugin_gc(const struct cni_request *rq, struct err *e)
 	int r, host_result;
 
 	init_del_or_gc_context(&call, rq);
-	host_result = plugin->host_ops ? plugin->host_ops->gc(&call, e)
-				       : delegate_to_bridge_plugin(rq, e);
+	if (plugin->host_ops)
+		host_result = plugin->host_ops->gc(&call, e);
+	else
+		host_result = delegate_to_bridge_plugin(rq, e);
 	r = host_result < 0 ? host_result : 0;
 	if (plugin->gc)
 		r = err_keep_first(r, e, plugin->gc(&call, &next), &next);
 
-	return host_result > 0 ? r : err_keep_first(r, e, ipam_gc(rq, &next), &next);
+	if (host_result <= 0)
+		return err_keep_first(r, e, ipam_gc(rq, &next), &next);
+	return r;
 }
 
 static int iface_plugin_status(const struct cni_request *rq, struct err *e)
@@ -457,9 +491,14 @@ static int iface_plugin_status(const struct cni_request *rq, struct err *e)
 	int r;
 
 	init_cni_call_context(&call, rq, NULL);
-	if ((r = read_plugin_conf(&call, e)) < 0 ||
-	    (plugin->status && (r = plugin->status(&call, e)) < 0))
+	r = read_plugin_conf(&call, e);
+	if (r < 0)
 		return r;
+	if (plugin->status) {
+		r = plugin->status(&call, e);
+		if (r < 0)
+			return r;
+	}
 
 	return ipam_status(rq, e);
 }

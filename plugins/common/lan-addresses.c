@@ -36,8 +36,9 @@ int lan_disable_ra_if_ipv4_only(const struct cni_request *rq, const struct cni_r
 	for (size_t i = 0; i < res->n_ips; i++)
 		has_ipv6 |= res->ips[i].address.addr.family == AF_INET6;
 
-	return has_ipv6 ? 0
-			: netns_run_inside(rq->netns_fd, disable_accept_ra, (void *)rq->ifname, e);
+	if (has_ipv6)
+		return 0;
+	return netns_run_inside(rq->netns_fd, disable_accept_ra, (void *)rq->ifname, e);
 }
 
 static int probe_address_conflict(const struct plugin_call *call, struct err *e)
@@ -52,10 +53,12 @@ static int probe_address_conflict(const struct plugin_call *call, struct err *e)
 		.ifindex = conf->link.index,
 		.mac = conf->link.mac,
 	};
-	int r = conf->probe_via_master && self < 0
-			? self
-			: lan_disable_ra_if_ipv4_only(call->rq, call->new_result, e);
+	int r;
 
+	if (conf->probe_via_master && self < 0)
+		r = self;
+	else
+		r = lan_disable_ra_if_ipv4_only(call->rq, call->new_result, e);
 	if (r < 0)
 		return r;
 	link_put_flags(call->container_nl, conf->link.index, IFF_UP, IFF_UP);
@@ -67,7 +70,9 @@ static int probe_address_conflict(const struct plugin_call *call, struct err *e)
 		probe_link.mac = conf->master.mac;
 	}
 
-	return r < 0 ? r : addr_conflict_check(&probe_link, call->new_result, e);
+	if (r < 0)
+		return r;
+	return addr_conflict_check(&probe_link, call->new_result, e);
 }
 
 /*
@@ -117,6 +122,7 @@ int lan_allocate_unused_addresses(struct plugin_call *call, struct err *e)
 {
 	int r = ipam_add(call->rq, call->new_result, 0, e);
 
-	return r < 0 || ipam_needs_interface(call->rq) ? r
-						       : lan_replace_conflicting_addresses(call, e);
+	if (r < 0 || ipam_needs_interface(call->rq))
+		return r;
+	return lan_replace_conflicting_addresses(call, e);
 }

@@ -164,7 +164,8 @@ int macvlan_relay_install_chains(struct nl *nft, const struct relay *relay, stru
 	if (relay->n_addrs > RELAY_ADDRESSES)
 		return err_msg(e, E2BIG, "more than %d addresses for one interface",
 			       RELAY_ADDRESSES);
-	if ((has_veth_chain = nft_get_chain(nft, &veth_chain, &state, e)) < 0 ||
+	has_veth_chain = nft_get_chain(nft, &veth_chain, &state, e);
+	if (has_veth_chain < 0 ||
 	    (has_macvlan_chain = nft_get_chain(nft, &macvlan_chain, &state, e)) < 0)
 		return has_veth_chain < 0 ? has_veth_chain : has_macvlan_chain;
 	nft_begin_batch(&b, nft, 0);
@@ -174,9 +175,10 @@ int macvlan_relay_install_chains(struct nl *nft, const struct relay *relay, stru
 	add_macvlan_relay_rules(&b, &veth_chain, &macvlan_chain, relay);
 	status = nft_commit(&b, e);
 
-	return status < 0 ? err_wrap(e, status, "install the anti-spoofing rules of %s",
-				     relay->veth.name)
-			  : 0;
+	if (status < 0)
+		return err_wrap(e, status, "install the anti-spoofing rules of %s",
+				relay->veth.name);
+	return 0;
 }
 
 /* Delete @device's chain if it exists: some kernels remove a netdev chain with its interface. */
@@ -201,7 +203,9 @@ static int delete_macvlan_relay_chains(struct nl *nft, const char *pair, const c
 {
 	int r = delete_ingress_chain(nft, pair, e);
 
-	return r < 0 ? r : delete_ingress_chain(nft, outer, e);
+	if (r < 0)
+		return r;
+	return delete_ingress_chain(nft, outer, e);
 }
 
 struct orphaned_chains {
@@ -306,10 +310,9 @@ static int look_up_macvlan_relay_links(const struct cni_request *rq, const uint8
 		.n_addrs = n,
 	};
 
-	return ret->veth.index && ret->macvlan.index
-		       ? 0
-		       : err_msg(e, ENODEV, "%s or %s is gone from the host", ret->veth.name,
-				 outer);
+	if (!ret->veth.index || !ret->macvlan.index)
+		return err_msg(e, ENODEV, "%s or %s is gone from the host", ret->veth.name, outer);
+	return 0;
 }
 
 int macvlan_relay_enable_forwarding(const struct cni_request *rq, const uint8_t *mac,
@@ -324,7 +327,9 @@ int macvlan_relay_enable_forwarding(const struct cni_request *rq, const uint8_t 
 	if (r == 0)
 		r = nl_open(NETLINK_NETFILTER, &nft, e);
 
-	return r < 0 ? r : macvlan_relay_install_chains(nft, &relay, e);
+	if (r < 0)
+		return r;
+	return macvlan_relay_install_chains(nft, &relay, e);
 }
 
 int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wanted, struct err *e)
@@ -353,16 +358,29 @@ int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wa
 	macvlan.netns = -1;
 	link_put_macvlan(call->host_nl, &macvlan);
 	link_put_veth(call->host_nl, &veth);
-	if ((r = nl_commit(call->host_nl, e)) < 0 || (r = isolate_from_host_stack(outer, e)) < 0 ||
-	    (r = isolate_from_host_stack(veth.name, e)) < 0 ||
-	    (r = macvlan_relay_enable_forwarding(call->rq, wanted->mac, NULL, e)) < 0 ||
-	    (r = link_get(call->host_nl, inner, &end, e)) < 0)
+	r = nl_commit(call->host_nl, e);
+	if (r < 0)
+		return r;
+	r = isolate_from_host_stack(outer, e);
+	if (r < 0)
+		return r;
+	r = isolate_from_host_stack(veth.name, e);
+	if (r < 0)
+		return r;
+	r = macvlan_relay_enable_forwarding(call->rq, wanted->mac, NULL, e);
+	if (r < 0)
+		return r;
+	r = link_get(call->host_nl, inner, &end, e);
+	if (r < 0)
 		return r;
 	/* Move the veth in only now that the filter is in place. */
 	link_put_move_to_netns(call->host_nl, end.index, call->rq->netns_fd,
 			       call->rq->owner.host_ifname);
-	if ((r = nl_commit(call->host_nl, e)) < 0 ||
-	    (r = link_get(call->host_nl, outer, &end, e)) < 0)
+	r = nl_commit(call->host_nl, e);
+	if (r < 0)
+		return r;
+	r = link_get(call->host_nl, outer, &end, e);
+	if (r < 0)
 		return r;
 	/*
 	 * ALLMULTI, because the container joins multicast groups (such as NDP's) on its own side.
@@ -390,14 +408,22 @@ int macvlan_relay_delete(const struct cni_request *rq, struct err *e)
 	int r = nl_open(NETLINK_ROUTE, &host, e);
 
 	format_relay_link_name(rq, PAIR_OUTER, name);
-	if (r < 0 || (r = link_find(host, name, &outer, e)) < 0 ||
-	    (r = link_find(host, rq->owner.host_ifname, &pair, e)) < 0)
+	if (r < 0)
+		return r;
+	r = link_find(host, name, &outer, e);
+	if (r < 0)
+		return r;
+	r = link_find(host, rq->owner.host_ifname, &pair, e);
+	if (r < 0)
 		return r;
 	/* The macvlan vanishes with its parent, and the veth pair with the container. */
 	if (!outer.index && !pair.index)
 		return 0;
-	if ((r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0 ||
-	    (r = delete_macvlan_relay_chains(nft, rq->owner.host_ifname, name, e)) < 0)
+	r = nl_open(NETLINK_NETFILTER, &nft, e);
+	if (r < 0)
+		return r;
+	r = delete_macvlan_relay_chains(nft, rq->owner.host_ifname, name, e);
+	if (r < 0)
 		return r;
 	if (pair.index)
 		r = link_del_async(host, pair.index, e);
@@ -412,8 +438,10 @@ int macvlan_relay_gc(const struct cni_request *rq, struct err *e)
 	AUTO(nl_closep) struct nl *nft = NULL;
 	int r;
 
-	if ((r = link_gc(rq, PAIR_OUTER, "macvlan", e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0)
+	r = link_gc(rq, PAIR_OUTER, "macvlan", e);
+	if (r >= 0)
+		r = nl_open(NETLINK_NETFILTER, &nft, e);
+	if (r < 0)
 		return r == -EPROTONOSUPPORT ? 0 : r;
 
 	return gc_macvlan_relay_chains(nft, e);
@@ -430,7 +458,10 @@ int macvlan_relay_check(const struct cni_request *rq, const uint8_t *mac, uint32
 	struct link link;
 	int r = nl_open(NETLINK_ROUTE, &host, e);
 
-	if (r < 0 || (r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0)
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_NETFILTER, &nft, e);
+	if (r < 0)
 		return r;
 	if (look_up_macvlan_relay_links(rq, mac, rq->prev, &relay, addrs, outer, NULL) < 0 ||
 	    link_get(host, outer, &link, NULL) < 0)

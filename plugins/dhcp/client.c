@@ -79,9 +79,9 @@ static int bring_up_dhcp_interface(struct dhcp_transaction *t, struct err *e)
 		return 0;
 	ifr.ifr_flags |= IFF_UP;
 
-	return ioctl(fd, SIOCSIFFLAGS, &ifr) < 0
-		       ? err_sys(e, errno, "bring %s up", t->client->ifname)
-		       : 0;
+	if (ioctl(fd, SIOCSIFFLAGS, &ifr) < 0)
+		return err_sys(e, errno, "bring %s up", t->client->ifname);
+	return 0;
 }
 
 int dhcp_client_bring_up(const struct dhcp_client *c, struct err *e)
@@ -108,9 +108,9 @@ static int open_packet_socket(struct dhcp_transaction *t, struct err *e)
 	if (t->fd >= 0)
 		(void)setsockopt(t->fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter));
 
-	return t->fd < 0 || bind(t->fd, (const struct sockaddr *)&local, sizeof(local)) < 0
-		       ? err_sys(e, errno, "open a packet socket")
-		       : 0;
+	if (t->fd < 0 || bind(t->fd, (const struct sockaddr *)&local, sizeof(local)) < 0)
+		return err_sys(e, errno, "open a packet socket");
+	return 0;
 }
 
 static int open_udp_socket(const struct dhcp_transaction *t, struct in_addr addr, struct err *e)
@@ -172,9 +172,9 @@ static int send_dhcp_message(const struct dhcp_transaction *t, struct err *e)
 		n = sendto(t->fd, p.msg, len, 0, (const struct sockaddr *)&t->dst, sizeof(t->dst));
 	}
 
-	return n < 0 && errno != ENOBUFS && errno != ENETDOWN
-		       ? err_sys(e, errno, "send a DHCP message on %s", t->client->ifname)
-		       : 0;
+	if (n < 0 && errno != ENOBUFS && errno != ENETDOWN)
+		return err_sys(e, errno, "send a DHCP message on %s", t->client->ifname);
+	return 0;
 }
 
 /* Return: as dhcp_decode_reply(). */
@@ -187,8 +187,11 @@ static int receive_dhcp_reply(const struct dhcp_transaction *t, int fd, struct d
 			 MSG_DONTWAIT);
 	size_t ip_len;
 
-	if (!t->raw)
-		return n > 0 ? dhcp_decode_reply(p.msg, (size_t)n, &t->request, ret, why) : 0;
+	if (!t->raw) {
+		if (n <= 0)
+			return 0;
+		return dhcp_decode_reply(p.msg, (size_t)n, &t->request, ret, why);
+	}
 	/* The UDP checksum is not verified: it may be incomplete if the server is on this host. */
 	if (n < (ssize_t)header_len || p.ip.ihl != 5 || p.ip.protocol != IPPROTO_UDP ||
 	    p.udp.dest != htons(CLIENT_PORT) || p.udp.source != htons(SERVER_PORT))
@@ -370,7 +373,11 @@ int dhcp_client_acquire(const struct dhcp_client *c, const struct ip_addr *wante
 	char why[256] = "";
 	int r;
 
-	if ((r = bring_up_dhcp_interface(&t, e)) < 0 || (r = open_packet_socket(&t, e)) < 0)
+	r = bring_up_dhcp_interface(&t, e);
+	if (r < 0)
+		return r;
+	r = open_packet_socket(&t, e);
+	if (r < 0)
 		return r;
 	do {
 		r = dhcp_discover_and_request(&t, deadline_ms, &lease, why, e);
@@ -428,7 +435,10 @@ static int open_dhcp_renewal_sockets(struct dhcp_transaction *t, const struct dh
 				       .sin_addr = server };
 	/* Servers broadcast their NAKs: RFC 2131, section 4.1. */
 	t->fd = open_udp_socket(t, ciaddr, e);
-	t->broadcast_fd = t->fd < 0 ? t->fd : open_udp_socket(t, broadcast, e);
+	if (t->fd < 0)
+		t->broadcast_fd = t->fd;
+	else
+		t->broadcast_fd = open_udp_socket(t, broadcast, e);
 	if (t->broadcast_fd != -EADDRINUSE)
 		return t->broadcast_fd < 0 ? t->broadcast_fd : 0;
 
@@ -462,7 +472,9 @@ int dhcp_client_renew(const struct dhcp_client *c, struct dhcp_lease *lease, boo
 		return err_msg(e, EADDRNOTAVAIL, "the DHCP server revoked the address%s%s",
 			       *why ? ": " : "", why);
 
-	return r < 0 ? r : err_msg(e, ETIMEDOUT, "no DHCP server answered on %s", c->ifname);
+	if (r < 0)
+		return r;
+	return err_msg(e, ETIMEDOUT, "no DHCP server answered on %s", c->ifname);
 }
 
 int dhcp_client_release(const struct dhcp_client *c, const struct dhcp_lease *lease, struct err *e)
@@ -491,5 +503,7 @@ int dhcp_client_release(const struct dhcp_client *c, const struct dhcp_lease *le
 	close_dhcp_sockets(&t);
 	r = open_packet_socket(&t, e);
 
-	return r < 0 ? r : send_dhcp_message(&t, e);
+	if (r < 0)
+		return r;
+	return send_dhcp_message(&t, e);
 }

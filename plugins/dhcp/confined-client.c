@@ -122,7 +122,10 @@ static int run_exchange(const struct dhcp_client *c, const struct exchange *exch
 	child = fork();
 	if (child == 0)
 		run_child(*c, exchange, lease, pair[1]);
-	r = child < 0 ? err_sys(e, errno, "start the DHCP client of %s", c->ifname) : 0;
+	if (child < 0)
+		r = err_sys(e, errno, "start the DHCP client of %s", c->ifname);
+	else
+		r = 0;
 	close(pair[1]);
 	if (r == 0)
 		r = receive_result(c, pair[0], lease, e);

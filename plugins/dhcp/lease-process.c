@@ -138,7 +138,9 @@ static int save_lease_file(const struct lease_process *proc, struct err *e)
 			   (struct file_new){
 				   .name = proc->file, .temp_name = temp, .mode = 0600 });
 
-	return r < 0 ? err_sys(e, -r, "save a lease as %s", proc->file) : 0;
+	if (r < 0)
+		return err_sys(e, -r, "save a lease as %s", proc->file);
+	return 0;
 }
 
 /* ---- in the container ---------------------------------------------------- */
@@ -206,24 +208,30 @@ static int reacquire_lost_lease(void *data, struct err *e)
 	struct lease_process *proc = data;
 	const struct ip_addr address = proc->lease.address.addr;
 	struct dhcp_lease next;
-	int r = proc->snapshot
-			? 0
-			: dhcp_address_snapshot(proc->request.ifname, &address, &proc->snapshot, e);
+	int r;
 
-	if (r < 0)
-		return r;
+	if (!proc->snapshot) {
+		r = dhcp_address_snapshot(proc->request.ifname, &address, &proc->snapshot, e);
+		if (r < 0)
+			return r;
+	}
 	/* Saved first, so that the next daemon can restore the routes if this one is killed. */
 	(void)save_lease_file(proc, NULL);
-	if ((r = dhcp_address_remove(proc->request.ifname, &address, e)) < 0 ||
-	    (r = dhcp_confined_acquire(&proc->client, &address, proc->settings->timeout_ms, &next,
-				       e)) < 0)
+	r = dhcp_address_remove(proc->request.ifname, &address, e);
+	if (r < 0)
+		return r;
+	r = dhcp_confined_acquire(&proc->client, &address, proc->settings->timeout_ms, &next, e);
+	if (r < 0)
 		return r;
 	if (!ip_equal(&next.address.addr, &address)) {
 		(void)dhcp_client_release(&proc->client, &next, NULL);
 		return dhcp_client_report_other_address(&next.address.addr, e);
 	}
 	enter_dhcp_bound_state(proc, &next);
-	r = proc->snapshot ? dhcp_address_restore(proc->request.ifname, proc->snapshot, e) : 0;
+	if (proc->snapshot)
+		r = dhcp_address_restore(proc->request.ifname, proc->snapshot, e);
+	else
+		r = 0;
 	json_decref(MOVE_PTR(proc->snapshot));
 
 	return r;
@@ -253,7 +261,9 @@ static int run_in_container_netns(struct lease_process *proc, int (*fn)(void *k,
 			path);
 	proc->cookie = cookie ?: proc->cookie;
 
-	return fn ? netns_run_inside(fd, fn, proc, e) : 0;
+	if (!fn)
+		return 0;
+	return netns_run_inside(fd, fn, proc, e);
 }
 
 /* ---- responding to ADD ----------------------------------------------------- */
@@ -365,8 +375,9 @@ static uint32_t sleep_until(const struct lease_process *proc, int64_t when)
 	timerfd_settime(proc->timer_fd, TFD_TIMER_ABSTIME, &timer, NULL);
 	(void)TEMP_FAILURE_RETRY(poll(fds, ARRAY_SIZE(fds), -1));
 
-	return read(proc->client.cancel_fd, &info, sizeof(info)) == sizeof(info) ? info.ssi_signo
-										 : 0;
+	if (read(proc->client.cancel_fd, &info, sizeof(info)) == sizeof(info))
+		return info.ssi_signo;
+	return 0;
 }
 
 /* One transition of RFC 2131, figure 5. */
@@ -465,7 +476,9 @@ static int open_signal_and_timer_fds(struct lease_process *proc, struct err *e)
 		return err_sys(e, errno, "wait for signals");
 	proc->timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
 
-	return proc->timer_fd < 0 ? err_sys(e, errno, "create the timer of a lease") : 0;
+	if (proc->timer_fd < 0)
+		return err_sys(e, errno, "create the timer of a lease");
+	return 0;
 }
 
 int dhcp_lease_process_run(const struct dhcp_options *o, json_t *doc, int conn, const char *file)
@@ -487,9 +500,12 @@ int dhcp_lease_process_run(const struct dhcp_options *o, json_t *doc, int conn, 
 		r = open_signal_and_timer_fds(&proc, &e);
 	if (r == 0)
 		r = build_dhcp_options(&proc, &e);
-	if (r == 0)
-		r = conn >= 0 ? acquire_lease_and_respond(&proc, conn, &e)
-			      : resume_saved_lease(&proc, &e);
+	if (r == 0) {
+		if (conn >= 0)
+			r = acquire_lease_and_respond(&proc, conn, &e);
+		else
+			r = resume_saved_lease(&proc, &e);
+	}
 	if (r < 0) {
 		AUTO_JSON json_t *answer = json_pack("{s:s}", "error", e.msg);
 

@@ -150,8 +150,9 @@ static uint32_t get_dhcp_u32_option(const uint8_t *msg, size_t len, uint8_t code
 {
 	uint32_t n;
 
-	return get_dhcp_option(msg, len, code, (uint8_t *)&n, sizeof(n)) == sizeof(n) ? ntohl(n)
-										      : fallback;
+	if (get_dhcp_option(msg, len, code, (uint8_t *)&n, sizeof(n)) != sizeof(n))
+		return fallback;
+	return ntohl(n);
 }
 
 /* Strings from servers are untrusted: replace unprintable characters. */
@@ -182,7 +183,10 @@ static void parse_classless_routes(const uint8_t *data, size_t n, struct dhcp_le
 		memcpy(route.dst.addr.bytes, data + 1, bytes);
 		route.dst.addr = ip_net_first(&route.dst);
 		route.gw = ipv4_from_bytes(data + 1 + bytes);
-		pos = ip_is_unspecified(&route.gw) ? on_link++ : ret->n_routes;
+		if (ip_is_unspecified(&route.gw))
+			pos = on_link++;
+		else
+			pos = ret->n_routes;
 		memmove(ret->routes + pos + 1, ret->routes + pos,
 			(ret->n_routes - pos) * sizeof(route));
 		ret->routes[pos] = route;

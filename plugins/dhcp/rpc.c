@@ -49,9 +49,14 @@ int dhcp_rpc_decode_request(json_t *doc, struct dhcp_rpc_request *ret, struct er
 	int r;
 
 	*ret = (struct dhcp_rpc_request){ "", "", "", "", "", "", 0, NULL, NULL, NULL };
-	if ((r = jn_read_object_keys(&root, keys, ret, e)) < 0 ||
-	    (r = read_json_array_member(&root, "options", &ret->options, e)) < 0 ||
-	    (r = read_json_array_member(&root, "provide", &ret->provide, e)) < 0)
+	r = jn_read_object_keys(&root, keys, ret, e);
+	if (r < 0)
+		return r;
+	r = read_json_array_member(&root, "options", &ret->options, e);
+	if (r < 0)
+		return r;
+	r = read_json_array_member(&root, "provide", &ret->provide, e);
+	if (r < 0)
 		return r;
 
 	return read_json_array_member(&root, "valid", &ret->valid, e);
@@ -72,9 +77,9 @@ int dhcp_rpc_send(int fd, const json_t *doc, struct err *e)
 		return err_msg(e, EMSGSIZE, "a dhcp RPC message is too large (%zu bytes, limit %u)",
 			       strlen(text), DHCP_RPC_MAX);
 
-	return send(fd, text, strlen(text), MSG_NOSIGNAL) < 0
-		       ? err_sys(e, errno, "send on the dhcp daemon's socket")
-		       : 0;
+	if (send(fd, text, strlen(text), MSG_NOSIGNAL) < 0)
+		return err_sys(e, errno, "send on the dhcp daemon's socket");
+	return 0;
 }
 
 int dhcp_rpc_receive(int fd, json_t **ret, struct err *e)

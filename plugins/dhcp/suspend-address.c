@@ -71,9 +71,15 @@ int dhcp_address_snapshot(const char *ifname, const struct ip_addr *address, jso
 	const int index = open_rtnetlink_for_link(ifname, &nl, e);
 	char text[IP_NET_STRLEN];
 	struct addr found = { 0 };
-	int r = index < 0 ? index : find_address_on_link(nl, index, address, &found, e);
+	int r;
 
-	if (r <= 0 || (r = route_each_on_link(nl, index, save_route_as_json, routes, e)) < 0)
+	if (index < 0)
+		return index;
+	r = find_address_on_link(nl, index, address, &found, e);
+	if (r <= 0)
+		return r;
+	r = route_each_on_link(nl, index, save_route_as_json, routes, e);
+	if (r < 0)
 		return r;
 	*ret = json_pack("{s:s, s:b, s:O}", "address", ip_net_str(&found.net, text),
 			 "noPrefixRoute", (found.flags & IFA_F_NOPREFIXROUTE) != 0, "routes",
@@ -87,8 +93,11 @@ int dhcp_address_remove(const char *ifname, const struct ip_addr *address, struc
 	AUTO(nl_closep) struct nl *nl = NULL;
 	const int index = open_rtnetlink_for_link(ifname, &nl, e);
 	struct addr found = { 0 };
-	int r = index < 0 ? index : find_address_on_link(nl, index, address, &found, e);
+	int r;
 
+	if (index < 0)
+		return index;
+	r = find_address_on_link(nl, index, address, &found, e);
 	if (r <= 0)
 		return r;
 	addr_put_del(nl, index, &found.net);

@@ -77,7 +77,10 @@ static json_t *format_cni_ips(const struct network *net, const struct docker_end
 		const struct network_subnet *subnet;
 		json_t *item;
 
-		if (!ip_is_set(&ip->addr) || !(subnet = network_find_subnet(net, &ip->addr)))
+		if (!ip_is_set(&ip->addr))
+			continue;
+		subnet = network_find_subnet(net, &ip->addr);
+		if (!subnet)
 			continue;
 		item = json_pack("{s:o, s:O*}", "address", ip_net_json(ip), "interface", interface);
 		ip_json_set(item, "gateway", &subnet->gateway);
@@ -132,8 +135,13 @@ static int cache_adopted_cni_result(const struct driver *d, const struct network
 	AUTO(reconcile_report_clear) struct reconcile_report report = { 0 };
 	int r = netns;
 
-	if (r < 0 || (r = netns_nl_open(netns, NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = link_each(nl, match_link_by_mac, &inside, e)) < 0)
+	if (r < 0)
+		return r;
+	r = netns_nl_open(netns, NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	r = link_each(nl, match_link_by_mac, &inside, e);
+	if (r < 0)
 		return r;
 	if (!*inside.ifname)
 		return err_msg(e, ENODEV, "its container has no interface with the MAC address %s",
@@ -260,5 +268,7 @@ int adopt_detach_endpoint(const struct driver *d, const struct docker_endpoint *
 	};
 	AUTO_FD int lock = cache_lock_container(&env, a.container_id, e); /* excludes a repair */
 
-	return lock < 0 ? lock : plugin_chain_run_del(&env, &old, &a, e);
+	if (lock < 0)
+		return lock;
+	return plugin_chain_run_del(&env, &old, &a, e);
 }

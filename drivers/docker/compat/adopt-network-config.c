@@ -55,8 +55,10 @@ static void complete_adopted_subnet(struct network *net, const json_t *config)
 	const char *name;
 	struct ip_addr ip;
 
-	if (ip_net_parse(json_text(config, "Subnet"), &subnet) < 0 ||
-	    !(s = network_find_subnet(net, &subnet.addr)))
+	if (ip_net_parse(json_text(config, "Subnet"), &subnet) < 0)
+		return;
+	s = network_find_subnet(net, &subnet.addr);
+	if (!s)
 		return;
 	if (ip_net_parse(json_text(config, "IPRange"), &range) == 0 && range.len >= s->subnet.len &&
 	    ip_net_contains(&s->subnet, &range.addr))
@@ -143,8 +145,10 @@ void adopt_complete_network_configs(const struct driver *d, const json_t *entrie
 	json_array_foreach(entries, i, entry) {
 		struct network *net = find_partly_adopted_network(d, &s, entry);
 		struct err e = { 0 };
-		int r = net ? complete_adopted_network(d, net, entry, &e) : 0;
+		int r = 0;
 
+		if (net)
+			r = complete_adopted_network(d, net, entry, &e);
 		if (net && (r < 0 || store_replace_network(net, &e) < 0))
 			escape_print_line(stderr,
 					  "cannot copy the settings of network %s from Docker: %s",

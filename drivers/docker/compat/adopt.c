@@ -227,7 +227,8 @@ static int adopt_network(const struct driver *d, const char *id, const json_t *r
 		return 0;
 	net = find_adopted_network(d, &s, id, record);
 	if (!net && !linked && !*shared) {
-		if ((r = create_adopted_network(d, &s, id, records, entry, &request, e)) < 0)
+		r = create_adopted_network(d, &s, id, records, entry, &request, e);
+		if (r < 0)
 			return r;
 		net = &request.net;
 	}
@@ -268,9 +269,15 @@ static int lock_adoption(const struct driver *d, struct err *e)
 {
 	AUTO_FREE char *path = xasprintf("%s/adopt.lock", d->env->state_dir);
 	AUTO_FD int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	const int r = fd < 0 ? -errno : file_lock(fd, LOCK_MS);
+	int r;
 
-	return r < 0 ? err_sys(e, -r, "lock %s", path) : MOVE_FD(fd);
+	if (fd < 0)
+		r = -errno;
+	else
+		r = file_lock(fd, LOCK_MS);
+	if (r < 0)
+		return err_sys(e, -r, "lock %s", path);
+	return MOVE_FD(fd);
 }
 
 /*

@@ -130,7 +130,10 @@ static int diff_docker_bridges(struct nl *nl, uint8_t family, struct docker_brid
 
 	ret->set = family == AF_INET ? &ruleset_foreign4 : &ruleset_foreign6;
 	r = list_docker_bridges(nl, family, ret, e);
-	if (r < 0 || ret->wanted.count == 0 || (r = nft_get_chain(nl, &mark_chain, &state, e)) <= 0)
+	if (r < 0 || ret->wanted.count == 0)
+		return r;
+	r = nft_get_chain(nl, &mark_chain, &state, e);
+	if (r <= 0)
 		return r;
 	r = nft_dump_elems(nl, ret->set, match_docker_bridge_element, ret, e);
 	n = (int)ret->stale.count;
@@ -149,9 +152,14 @@ static int try_sync_docker_bridges(struct nl *nl, uint8_t family, struct err *e)
 	uint32_t genid;
 	int r;
 
-	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
-	    (r = diff_docker_bridges(nl, family, &bridges, e)) <= 0 ||
-	    (r = ruleset_probe_installed(nl, &ruleset_inet, &state, e)) < 0)
+	r = nft_get_genid(nl, &genid, e);
+	if (r < 0)
+		return r;
+	r = diff_docker_bridges(nl, family, &bridges, e);
+	if (r <= 0)
+		return r;
+	r = ruleset_probe_installed(nl, &ruleset_inet, &state, e);
+	if (r < 0)
 		return r;
 	nft_begin_batch(&b, nl, genid);
 	ruleset_build(&b, &ruleset_inet, &state);
@@ -172,7 +180,9 @@ int docker_bridges_sync(struct nl *nl, uint8_t family, struct err *e)
 	while (nft_should_retry(&r, &tries, e))
 		r = try_sync_docker_bridges(nl, family, e);
 
-	return r < 0 ? err_wrap(e, r, "update the set of Docker's bridges") : 0;
+	if (r < 0)
+		return err_wrap(e, r, "update the set of Docker's bridges");
+	return 0;
 }
 
 int docker_bridges_are_synced(struct nl *nl, uint8_t family, struct err *e)
@@ -181,7 +191,9 @@ int docker_bridges_are_synced(struct nl *nl, uint8_t family, struct err *e)
 	int r = diff_docker_bridges(nl, family, &bridges, e);
 
 	/* -EINTR: the set is being changed, so another notification will follow. */
-	return r == -EINTR ? 0 : r < 0 ? r : r == 0;
+	if (r == -EINTR)
+		return 0;
+	return r < 0 ? r : r == 0;
 }
 
 int docker_bridges_check(struct nl *nl, uint8_t family, struct err *e)

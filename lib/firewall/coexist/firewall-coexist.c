@@ -146,10 +146,14 @@ static void classify_unconditional_rule(const struct nft_dumped_rule *rule, bool
 		ret->kind = KIND_JUMP;
 		strcpy(ret->target, target);
 	} else {
-		ret->kind = verdict == NF_ACCEPT	      ? KIND_ACCEPT
-			    : verdict == NF_DROP	      ? KIND_DROP
-			    : verdict == (uint32_t)NFT_RETURN ? KIND_RETURN
-							      : KIND_OTHER;
+		if (verdict == NF_ACCEPT)
+			ret->kind = KIND_ACCEPT;
+		else if (verdict == NF_DROP)
+			ret->kind = KIND_DROP;
+		else if (verdict == (uint32_t)NFT_RETURN)
+			ret->kind = KIND_RETURN;
+		else
+			ret->kind = KIND_OTHER;
 	}
 }
 
@@ -390,7 +394,9 @@ static int place_mark_rule_locked(const struct coexist *c, struct err *e)
 	if (r == 0 && is_mark_rule_misplaced(&view))
 		(void)rewrite_mark_rule(c, &view, true, NULL);
 
-	return r == 0 && is_mark_rule_missing(&view) ? insert_and_verify_mark_rule(c, &view, e) : r;
+	if (r == 0 && is_mark_rule_missing(&view))
+		return insert_and_verify_mark_rule(c, &view, e);
+	return r;
 }
 
 /* The chain `forward` always marks packets; for INPUT, ruleset_input must be installed. */
@@ -404,9 +410,10 @@ int coexist_mark_rule_is_current(const struct coexist *c, struct err *e)
 	struct coexist_view view;
 	int r = inspect_filter_chain(c, &view, e);
 
-	return r < 0 ? r
-		     : !is_mark_rule_missing(&view) && !is_mark_rule_misplaced(&view) &&
-			       (!view.drops_by_default || are_packets_marked(c, e));
+	if (r < 0)
+		return r;
+	return !is_mark_rule_missing(&view) && !is_mark_rule_misplaced(&view) &&
+	       (!view.drops_by_default || are_packets_marked(c, e));
 }
 
 int coexist_add_mark_rule(const struct coexist *c, struct err *e)
@@ -418,8 +425,9 @@ int coexist_add_mark_rule(const struct coexist *c, struct err *e)
 	if (r == 0)
 		r = place_mark_rule_locked(c, e);
 
-	return r < 0 ? err_wrap(e, r, "accept containers' packets in iptables chain %s", c->chain)
-		     : 0;
+	if (r < 0)
+		return err_wrap(e, r, "accept containers' packets in iptables chain %s", c->chain);
+	return 0;
 }
 
 int coexist_remove_mark_rule(const struct coexist *c, struct err *e)
@@ -430,8 +438,9 @@ int coexist_remove_mark_rule(const struct coexist *c, struct err *e)
 	if (r == 0 && view.n_mark_rules > 0)
 		r = rewrite_mark_rule(c, &view, false, e);
 
-	return r < 0 ? err_wrap(e, r, "delete the rule for heddle's mark from chain %s", c->chain)
-		     : 0;
+	if (r < 0)
+		return err_wrap(e, r, "delete the rule for heddle's mark from chain %s", c->chain);
+	return 0;
 }
 
 int coexist_check_mark_rule(const struct coexist *c, struct err *e)

@@ -91,7 +91,9 @@ static int run_firewalld_helper(const char *verb, const char *zone, const struct
 			"the plugins, or set backend to \"nftables\"",
 			helper);
 
-	return r < 0 ? r : firewalld_status_to_error(&result, e);
+	if (r < 0)
+		return r;
+	return firewalld_status_to_error(&result, e);
 }
 
 int firewalld_add_sources(const char *name, const struct ip_addr *addrs, size_t n, struct err *e)
@@ -115,7 +117,10 @@ int firewalld_probe(struct nl *nl, const char *zone, struct err *e)
 
 	if (r <= 0)
 		return r;
-	r = firewalld_bus_allowed() ? firewalld_check_sources(zone, NULL, 0, e) : 0;
+	if (firewalld_bus_allowed())
+		r = firewalld_check_sources(zone, NULL, 0, e);
+	else
+		r = 0;
 	if (r != -ENOENT || strcmp(zone, "trusted") != 0)
 		return r;
 	fprintf(stderr, "firewall: firewalld may reject the container's traffic: " FIREWALLD_HELPER

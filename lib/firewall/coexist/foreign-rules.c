@@ -49,10 +49,10 @@ static const char *get_comment(const char *udata, uint32_t len)
 {
 	const size_t size = udata && len > NFT_UDATA_HEADER ? (uint8_t)udata[1] : 0;
 
-	return size > 0 && udata[0] == NFTNL_UDATA_RULE_COMMENT && size <= len - NFT_UDATA_HEADER &&
-			       udata[NFT_UDATA_HEADER + size - 1] == '\0'
-		       ? udata + NFT_UDATA_HEADER
-		       : "";
+	if (size > 0 && udata[0] == NFTNL_UDATA_RULE_COMMENT && size <= len - NFT_UDATA_HEADER &&
+	    udata[NFT_UDATA_HEADER + size - 1] == '\0')
+		return udata + NFT_UDATA_HEADER;
+	return "";
 }
 
 static bool is_list_chain(const char *name)

@@ -333,9 +333,9 @@ static bool read_legacy_iptables_rule(const struct legacy_table *t, uint32_t off
 /* A user's chain begins after an ERROR entry, which holds its name. */
 static const char *legacy_iptables_chain_name(const struct legacy_rule *rule)
 {
-	return strcmp(rule->target->u.user.name, XT_ERROR_TARGET) == 0
-		       ? (const char *)rule->target->data
-		       : NULL;
+	if (strcmp(rule->target->u.user.name, XT_ERROR_TARGET) == 0)
+		return (const char *)rule->target->data;
+	return NULL;
 }
 
 struct legacy_chain {
@@ -435,7 +435,9 @@ static int find_legacy_forward_drop(bool v4, enum forward_filter kind,
 	if (f)
 		fclose(f);
 
-	return r < 0 ? err_sys(e, -r, "read table %s of legacy iptables", name) : r;
+	if (r < 0)
+		return err_sys(e, -r, "read table %s of legacy iptables", name);
+	return r;
 }
 
 /* Return: 1 if there is a rule of at least @kind; 0; a negative errno. */
@@ -449,14 +451,19 @@ static int find_forward_drop(struct nl *nft, enum forward_filter kind,
 	if (r == 0 && kind != FORWARD_FILTER_IPV6)
 		r = find_legacy_forward_drop(true, kind, ret, e);
 
-	return r == 0 ? find_legacy_forward_drop(false, kind, ret, e) : r;
+	if (r != 0)
+		return r;
+	return find_legacy_forward_drop(false, kind, ret, e);
 }
 
 int forward_filter_find_drop(struct nl *nft, char ret[FORWARD_FILTER_STRLEN], struct err *e)
 {
 	int r = find_forward_drop(nft, FORWARD_FILTER_SOME, ret, e);
 
-	if (r <= 0 || (r = find_forward_drop(nft, FORWARD_FILTER_IPV6, ret, e)) < 0)
+	if (r <= 0)
+		return r;
+	r = find_forward_drop(nft, FORWARD_FILTER_IPV6, ret, e);
+	if (r < 0)
 		return r;
 
 	return r > 0 ? FORWARD_FILTER_IPV6 : FORWARD_FILTER_SOME;

@@ -47,8 +47,9 @@ static unsigned int base_chain_filter_kind(uint8_t family, const char *table, ui
 	if (family != NFPROTO_IPV4 && family != NFPROTO_IPV6 && family != NFPROTO_INET)
 		return 0;
 
-	return hook == NF_INET_LOCAL_IN || hook == NF_INET_LOCAL_OUT ? FILTER_LOCAL
-								     : FILTER_FORWARD;
+	if (hook == NF_INET_LOCAL_IN || hook == NF_INET_LOCAL_OUT)
+		return FILTER_LOCAL;
+	return FILTER_FORWARD;
 }
 
 static int classify_base_chain(const struct nlmsghdr *nlh, void *data)

@@ -139,9 +139,14 @@ int fastpath_table_read(struct nl *nft, struct fastpath_table *ret, struct err *
 	struct nft_chain_lookup chains[] = { { .chain = &forward }, { .chain = &unsupported } };
 	int r;
 
-	if ((r = nft_dump_elems(nft, &bridges, collect_bridge_name, &ret->bridges, e)) < 0 ||
-	    (r = nft_dump_elems(nft, &forced, collect_bridge_name, &ret->forced, e)) < 0 ||
-	    (r = nft_get_chains(nft, chains, ARRAY_SIZE(chains), e)) < 0)
+	r = nft_dump_elems(nft, &bridges, collect_bridge_name, &ret->bridges, e);
+	if (r < 0)
+		return r;
+	r = nft_dump_elems(nft, &forced, collect_bridge_name, &ret->forced, e);
+	if (r < 0)
+		return r;
+	r = nft_get_chains(nft, chains, ARRAY_SIZE(chains), e);
+	if (r < 0)
 		return r;
 	if (chains[0].found)
 		parse_forward_chain(&chains[0].state, ret);
@@ -160,7 +165,9 @@ int fastpath_table_get_mode(struct nl *nft, const char *bridge, struct err *e)
 		return r < 0 ? r : FASTPATH_DISABLED;
 	r = nft_get_elem(nft, &forced, &key, &elem, e);
 
-	return r < 0 ? r : r ? FASTPATH_FORCED : FASTPATH_ENABLED;
+	if (r < 0)
+		return r;
+	return r ? FASTPATH_FORCED : FASTPATH_ENABLED;
 }
 
 bool fastpath_table_matches(const struct fastpath_table *actual,

@@ -232,10 +232,14 @@ int fastpath_tc_attach_to_bridge(struct nl *route, int bridge, const char *build
 /* The first page of a program has its build ID.  @ret is "" without a loader. */
 static void read_loader_build(const char *loader, char ret[BUILD_SIZE])
 {
-	AUTO_FD int fd = loader ? open(loader, O_RDONLY | O_CLOEXEC) : -1;
+	AUTO_FD int fd = -1;
 	char page[4096];
-	const ssize_t len = fd < 0 ? 0 : read(fd, page, sizeof(page));
+	ssize_t len = 0;
 
+	if (loader)
+		fd = open(loader, O_RDONLY | O_CLOEXEC);
+	if (fd >= 0)
+		len = read(fd, page, sizeof(page));
 	*ret = '\0';
 	if (len > 0)
 		snprintf(ret, BUILD_SIZE, "%08x", hash_table_fnv1a(page, (size_t)len));
@@ -248,8 +252,9 @@ static enum fastpath_programs classify_programs(const struct filters *f, const c
 	if (n == 0)
 		return PROGRAMS_NONE;
 
-	return n == HELD && (!*build || strcmp(f->build, build) == 0) ? PROGRAMS_CURRENT
-								      : PROGRAMS_OUTDATED;
+	if (n == HELD && (!*build || strcmp(f->build, build) == 0))
+		return PROGRAMS_CURRENT;
+	return PROGRAMS_OUTDATED;
 }
 
 enum fastpath_programs fastpath_tc_get_programs(struct nl *route, int bridge, const char *loader)
@@ -406,9 +411,9 @@ bool fastpath_tc_port_lacks_programs(struct nl *route, const struct link *port)
 
 static struct filters get_link_filters(const struct tc_sync *sync, const struct link *l)
 {
-	return has_qdisc(&sync->qdiscs, l->index, QDISC_CLSACT)
-		       ? get_filters(sync->nl, l->index)
-		       : (struct filters){ .has_any = false };
+	if (!has_qdisc(&sync->qdiscs, l->index, QDISC_CLSACT))
+		return (struct filters){ .has_any = false };
+	return get_filters(sync->nl, l->index);
 }
 
 static void record_change(struct tc_sync *sync, const struct link *l, const char *what)

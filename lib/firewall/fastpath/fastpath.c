@@ -68,8 +68,9 @@ enum fastpath_conntrack fastpath_check_conntrack(const struct link *bridge)
 	if (is_tracked(bridge) && !is_sysctl_on(BE_LIBERAL))
 		return CONNTRACK_CHECKS_WINDOWS;
 
-	return bridge->nf_call_iptables && !is_sysctl_on(IGNORE_INVALID_RST) ? CONNTRACK_CHECKS_RST
-									     : CONNTRACK_ALLOWS;
+	if (bridge->nf_call_iptables && !is_sysctl_on(IGNORE_INVALID_RST))
+		return CONNTRACK_CHECKS_RST;
+	return CONNTRACK_ALLOWS;
 }
 
 /* These sysctls relax conntrack for the whole host, so only "force" sets them. */
@@ -94,9 +95,11 @@ static bool is_requested(const struct fastpath_request *req, const char *name)
 
 static enum fastpath_mode get_mode(const struct fastpath_table *t, const char *name)
 {
-	return ifname_list_contains(&t->forced, name)	 ? FASTPATH_FORCED
-	       : ifname_list_contains(&t->bridges, name) ? FASTPATH_ENABLED
-							 : FASTPATH_DISABLED;
+	if (ifname_list_contains(&t->forced, name))
+		return FASTPATH_FORCED;
+	if (ifname_list_contains(&t->bridges, name))
+		return FASTPATH_ENABLED;
+	return FASTPATH_DISABLED;
 }
 
 static void derive_modes_and_devices(struct fastpath_state *state,
@@ -152,15 +155,19 @@ static int read_fastpath_state(struct nl *nft, struct fastpath_request *req, enu
 
 	if (r < 0 || (op != RECONCILE_ALL && state->actual.flowtable == FLOWTABLE_OFF))
 		return r;
-	if ((r = nl_open(NETLINK_ROUTE, &state->rtnl, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &state->rtnl, e);
+	if (r < 0)
 		return r;
 	/* After `nft flush ruleset` there are programs without a table. */
 	if (req->mode == FASTPATH_DISABLED &&
 	    fastpath_table_matches(&state->actual, &state->wanted) &&
 	    !fastpath_tc_has_any_clsact(state->rtnl))
 		return 0;
-	if ((r = fastpath_find_packet_filters(nft, &state->filters, e)) < 0 ||
-	    (r = link_list_all(state->rtnl, &state->links, e)) < 0)
+	r = fastpath_find_packet_filters(nft, &state->filters, e);
+	if (r < 0)
+		return r;
+	r = link_list_all(state->rtnl, &state->links, e);
+	if (r < 0)
 		return r;
 	derive_modes_and_devices(state, req);
 	if (op != PAUSE_FLOWTABLE)
@@ -243,11 +250,20 @@ static int try_reconcile(struct nl *nft, struct fastpath_request *req, enum oper
 	int r;
 
 	snprintf(req->off_reason, sizeof(req->off_reason), "no network has it");
-	if ((r = nft_get_genid(nft, &genid, e)) < 0 ||
-	    (r = read_fastpath_state(nft, req, op, &state, e)) <= 0 ||
-	    (r = reconcile_table(nft, genid, &state, req, op, e)) < 0 ||
-	    (op == RECONCILE_ALL && (r = reconcile_programs(&state, req, e)) < 0))
+	r = nft_get_genid(nft, &genid, e);
+	if (r < 0)
 		return r;
+	r = read_fastpath_state(nft, req, op, &state, e);
+	if (r <= 0)
+		return r;
+	r = reconcile_table(nft, genid, &state, req, op, e);
+	if (r < 0)
+		return r;
+	if (op == RECONCILE_ALL) {
+		r = reconcile_programs(&state, req, e);
+		if (r < 0)
+			return r;
+	}
 
 	return op == PAUSE_FLOWTABLE ? 1 : (int)state.wanted.flowtable;
 }
@@ -323,8 +339,11 @@ static int check_programs(const struct fastpath_request *req, struct err *e)
 	struct link link;
 	int r;
 
-	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
-	    (r = link_find(route, req->bridges[0], &link, e)) <= 0)
+	r = nl_open(NETLINK_ROUTE, &route, e);
+	if (r < 0)
+		return r;
+	r = link_find(route, req->bridges[0], &link, e);
+	if (r <= 0)
 		return r;
 	programs = fastpath_tc_get_programs(route, link.index, req->loader);
 	if (programs == PROGRAMS_NONE)

@@ -85,7 +85,9 @@ int antispoof_update_mac(struct nl *nft, const struct cni_request *rq, const uin
 	owned_elements_append(&owned, &ruleset_pinned, rq->owner.host_ifname);
 	r = owned_elements_match(nft, &owned, element_filter_by_owner(&rq->owner), e);
 
-	return r <= 0 ? r : antispoof_install(nft, rq, rq->prev, mac, e);
+	if (r <= 0)
+		return r;
+	return antispoof_install(nft, rq, rq->prev, mac, e);
 }
 
 /* ---- source MAC only (macspoofchk) ----------------------------------------- */
@@ -108,7 +110,9 @@ int macspoof_add(struct nl *nl, const struct macspoof *spoof, struct err *e)
 	if (r == 0)
 		r = owned_elements_prune(nl, &owned, spoof_sets, spoof->owner, e);
 
-	return r < 0 ? err_wrap(e, r, "enable macspoofchk on port %s", spoof->port) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "enable macspoofchk on port %s", spoof->port);
+	return 0;
 }
 
 /*
@@ -128,7 +132,9 @@ int macspoof_update_mac(struct nl *nl, const struct macspoof *spoof, struct err 
 {
 	int r = port_has_macspoof_check(nl, spoof, e);
 
-	return r <= 0 ? r : macspoof_add(nl, spoof, e);
+	if (r <= 0)
+		return r;
+	return macspoof_add(nl, spoof, e);
 }
 
 /*
@@ -150,7 +156,9 @@ int macspoof_del(struct nl *nl, const struct macspoof *spoof, struct err *e)
 						   element_filter_by_owner(spoof->owner), e);
 	}
 
-	return r < 0 ? err_wrap(e, r, "disable macspoofchk on port %s", spoof->port) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "disable macspoofchk on port %s", spoof->port);
+	return 0;
 }
 
 int macspoof_check(struct nl *nl, const struct macspoof *spoof, struct err *e)
@@ -161,13 +169,16 @@ int macspoof_check(struct nl *nl, const struct macspoof *spoof, struct err *e)
 	list_macspoof_elements(&owned, spoof);
 	r = owned_elements_check(nl, &ruleset_antispoof, &owned, spoof->owner, e);
 
-	return r < 0 ? err_wrap(e, r, "macspoofchk of port %s", spoof->port) : 0;
+	if (r < 0)
+		return err_wrap(e, r, "macspoofchk of port %s", spoof->port);
+	return 0;
 }
 
 int macspoof_gc(struct nl *nl, const struct gc *gc, struct err *e)
 {
 	int r = owned_elements_delete_matching(nl, spoof_sets, element_filter_garbage(gc), e);
 
-	return r < 0 ? err_wrap(e, r, "delete stale macspoofchk rules of network %s", gc->network)
-		     : 0;
+	if (r < 0)
+		return err_wrap(e, r, "delete stale macspoofchk rules of network %s", gc->network);
+	return 0;
 }

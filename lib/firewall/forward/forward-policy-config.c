@@ -76,10 +76,11 @@ int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, 
 			       "set \"nftables\"");
 	if (policy->backend == FORWARD_BACKEND_FIREWALLD) {
 		r = firewalld_check_sources(policy->zone, NULL, 0, e);
-		return r != 0 ? (r < 0 ? r : 0)
-			      : err_cni(e, CNI_E_UNAVAILABLE,
-					"backend: \"firewalld\" is not on the system bus: start "
-					"it, or omit the key");
+		if (r == 0)
+			return err_cni(e, CNI_E_UNAVAILABLE,
+				       "backend: \"firewalld\" is not on the system bus: start "
+				       "it, or omit the key");
+		return r < 0 ? r : 0;
 	}
 	if (policy->backend != FORWARD_BACKEND_AUTO)
 		return 0;

@@ -335,8 +335,10 @@ static int remove_obsolete_bridge_elements(struct nl *nl, const struct forward_p
 					   struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
-	int r = policy->keep_surplus ? 0 : find_obsolete_bridge_elements(nl, policy, &owned, e);
+	int r = 0;
 
+	if (!policy->keep_surplus)
+		r = find_obsolete_bridge_elements(nl, policy, &owned, e);
 	if (r > 0)
 		r = owned_elements_release(nl, &owned, any_network_filter, e);
 	if (r > 0)
@@ -360,8 +362,11 @@ static int try_replace_routed_acl(struct nl *nl, const struct forward_policy *po
 
 	append_bridge_element(&wanted, get_routed_acl_map(policy), policy);
 	element = wanted.list;
-	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
-	    (r = nft_get_elem(nl, element->set, &element->key, &elem, e)) <= 0)
+	r = nft_get_genid(nl, &genid, e);
+	if (r < 0)
+		return r;
+	r = nft_get_elem(nl, element->set, &element->key, &elem, e);
+	if (r <= 0)
 		return r;
 	if (nft_value_equal(&element->data, &elem.data) ||
 	    !tag_matches_network(elem.comment, strlen(elem.comment), &policy->network_owner))
@@ -475,7 +480,9 @@ static int prune_routed_acls(const struct owner *network, struct err *e)
 	AUTO(nl_closep) struct nl *nl = NULL;
 	const int r = nl_open(NETLINK_NETFILTER, &nl, e);
 
-	return r < 0 ? r : shared_chain_prune(nl, network, ROUTED_ACLS, e);
+	if (r < 0)
+		return r;
+	return shared_chain_prune(nl, network, ROUTED_ACLS, e);
 }
 
 /*
@@ -502,14 +509,20 @@ static int try_release_unused_bridges(struct nl *nl, const struct forward_policy
 
 	for (size_t i = 0; policy && shared_sets[i]; i++)
 		append_bridge_element(&owned, shared_sets[i], policy);
-	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
-	    (r = policy ? owned_elements_match(nl, &owned, own_filter, e)
-			: owned_elements_find(nl, shared_sets, own_filter, &owned, e)) < 0)
+	r = nft_get_genid(nl, &genid, e);
+	if (r < 0)
+		return r;
+	if (policy)
+		r = owned_elements_match(nl, &owned, own_filter, e);
+	else
+		r = owned_elements_find(nl, shared_sets, own_filter, &owned, e);
+	if (r < 0)
 		return r;
 	for (size_t i = 0; i < owned.count; i++)
 		if (!policy || owned.list[i].state == OWNERSHIP_OURS)
 			owned.list[u.n_unused++] = owned.list[i];
-	if ((owned.count = u.n_unused) == 0)
+	owned.count = u.n_unused;
+	if (owned.count == 0)
 		return 0;
 	r = nft_dump_elems(nl, &ruleset_admitted4, mark_bridge_in_use, &u, e);
 	if (r == 0)
@@ -574,7 +587,9 @@ static int enable_br_netfilter_for_acls(const struct forward_policy *policy, str
 			       acl_is_set(&policy->ingress) ? "ingress" : "egress");
 	r = nl_open(NETLINK_ROUTE, &nl, e);
 
-	return r < 0 ? r : bridge_enable_netfilter(nl, policy->bridge, e);
+	if (r < 0)
+		return r;
+	return bridge_enable_netfilter(nl, policy->bridge, e);
 }
 
 /* Appends the router's element to @own, unless another attachment has it. */
@@ -584,10 +599,11 @@ static int list_router_element_if_free(struct nl *nl, const struct forward_polic
 	const struct element_filter others_filter = { .match = tag_matches_other_attachment,
 						      .data = policy->owner };
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
-	int r;
+	int r = 0;
 
 	list_router_element(&owned, policy, false);
-	r = owned.count > 0 ? owned_elements_match(nl, &owned, others_filter, e) : 0;
+	if (owned.count > 0)
+		r = owned_elements_match(nl, &owned, others_filter, e);
 	if (r == 0)
 		list_router_element(own, policy, false);
 
@@ -602,8 +618,7 @@ static int list_router_element_if_free(struct nl *nl, const struct forward_polic
 static int add_forward_elements(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
 	AUTO(owned_elements_clear)
-	struct owned_elements port = { 0 },
-			      own = { 0 }, zone_sources = { 0 };
+	struct owned_elements port = { 0 }, own = { 0 }, zone_sources = { 0 };
 	struct ruleset rs = ruleset_inet;
 	int r = 0;
 
@@ -617,22 +632,34 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 	if (r < 0)
 		return r;
 	/* A container that starts again without a DEL may have another MAC address. */
-	if (port.count > 0 &&
-	    ((r = owned_elements_acquire(nl, &ruleset_bridge, &port, policy->owner, e)) < 0 ||
-	     (r = owned_elements_prune(nl, &port, antispoof_sets, policy->owner, e)) < 0))
-		return r;
-	if ((r = lan_isolation_add(nl, policy, e)) < 0 ||
-	    (r = list_router_element_if_free(nl, policy, &own, e)) < 0 ||
-	    (r = owned_elements_acquire(nl, &rs, &own, policy->owner, e)) < 0 ||
+	if (port.count > 0) {
+		r = owned_elements_acquire(nl, &ruleset_bridge, &port, policy->owner, e);
+		if (r < 0)
+			return r;
+		r = owned_elements_prune(nl, &port, antispoof_sets, policy->owner, e);
+		if (r < 0)
+			return r;
+	}
+	r = lan_isolation_add(nl, policy, e);
+	if (r >= 0)
+		r = list_router_element_if_free(nl, policy, &own, e);
+	if (r >= 0)
+		r = owned_elements_acquire(nl, &rs, &own, policy->owner, e);
+	if (r < 0 ||
 	    (!policy->prune && !policy->keep_surplus &&
 	     (r = owned_elements_prune(nl, &own, own_sets, policy->owner, e)) < 0) ||
 	    zone_sources.count == 0)
 		return r < 0 ? r : 0;
-	if ((r = owned_elements_acquire(nl, &ruleset_inet, &zone_sources, policy->owner, e)) < 0 ||
-	    (r = firewalld_add_sources(policy->zone, policy->addrs, policy->n_addrs, e)) < 0)
+	r = owned_elements_acquire(nl, &ruleset_inet, &zone_sources, policy->owner, e);
+	if (r < 0)
+		return r;
+	r = firewalld_add_sources(policy->zone, policy->addrs, policy->n_addrs, e);
+	if (r < 0)
 		return r;
 
-	return r > 0 ? 0 : err_cni(e, CNI_E_AGAIN, "firewalld has just stopped: try again");
+	if (r <= 0)
+		return err_cni(e, CNI_E_AGAIN, "firewalld has just stopped: try again");
+	return 0;
 }
 
 /* Call @fn for each address family of the attachment. */
@@ -648,12 +675,18 @@ static int for_each_address_family(struct nl *nl, const struct forward_policy *p
 /* Refuses settings that could not be enforced. */
 static int validate_forward_policy(const struct forward_policy *policy, struct err *e)
 {
-	const char *key = policy->ingress_policy != INGRESS_OPEN ? "ingressPolicy"
-			  : policy->internal			 ? "internal"
-			  : acl_is_set(&policy->ingress)	 ? "ingress"
-			  : acl_is_set(&policy->egress)		 ? "egress"
-								 : NULL;
+	const char *key;
 
+	if (policy->ingress_policy != INGRESS_OPEN)
+		key = "ingressPolicy";
+	else if (policy->internal)
+		key = "internal";
+	else if (acl_is_set(&policy->ingress))
+		key = "ingress";
+	else if (acl_is_set(&policy->egress))
+		key = "egress";
+	else
+		key = NULL;
 	if (!*policy->ifname && key)
 		return err_cni(e, CNI_E_CONFIG,
 			       "%s: needs a bridge on the host, but prevResult.interfaces[0] is "
@@ -678,11 +711,16 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
 		return r;
 	if (nftables)
 		r = enable_br_netfilter_for_acls(policy, e);
-	for (int try = 0; nftables && (try == 0 ? r == 0 : r == -ENOENT && try < ACL_TRIES); try++)
-		if ((r = acl_install_chain(nl, &policy->ingress, &policy->network_owner, e)) == 0 &&
-		    (r = acl_install_chain(nl, &policy->egress, &policy->network_owner, e)) == 0 &&
-		    (r = install_routed_acl(nl, policy, e)) == 0)
+	for (int try = 0; nftables && (try == 0 ? r == 0 : r == -ENOENT && try < ACL_TRIES);
+	     try++) {
+		r = acl_install_chain(nl, &policy->ingress, &policy->network_owner, e);
+		if (r == 0)
+			r = acl_install_chain(nl, &policy->egress, &policy->network_owner, e);
+		if (r == 0)
+			r = install_routed_acl(nl, policy, e);
+		if (r == 0)
 			r = add_forward_elements(nl, policy, e);
+	}
 	if (r == 0 && policy->backend == FORWARD_BACKEND_IPTABLES)
 		r = iptables_run_op(forward_policy_iptables, FIREWALL_ADD, policy, e);
 	if (r == 0 && !policy->prune && !policy->keep_surplus)
@@ -699,7 +737,9 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
 	if (r < 0 && nftables && !policy->prune && !policy->keep_surplus)
 		(void)delete_forward_elements(nl, policy, NULL);
 
-	return r < 0 ? err_wrap(e, r, "add forwarding rules") : 0;
+	if (r < 0)
+		return err_wrap(e, r, "add forwarding rules");
+	return 0;
 }
 
 /* ---- del, gc ------------------------------------------------------------------------ */
@@ -714,7 +754,9 @@ static int find_forward_elements(struct nl *nl, struct element_filter filter,
 	if (r == 0)
 		r = owned_elements_find(nl, lan_isolation_sets, filter, ret, e);
 
-	return r < 0 ? r : owned_elements_find(nl, antispoof_sets, filter, ret, e);
+	if (r < 0)
+		return r;
+	return owned_elements_find(nl, antispoof_sets, filter, ret, e);
 }
 
 /*
@@ -742,7 +784,9 @@ static int release_elements_and_zone_sources(struct nl *nl, const char *zone,
 	if (n > 0 && firewalld_bus_allowed())
 		r = firewalld_remove_sources(zone, addrs, n, e);
 
-	return r < 0 ? r : owned_elements_release(nl, owned, filter, e);
+	if (r < 0)
+		return r;
+	return owned_elements_release(nl, owned, filter, e);
 }
 
 /*
@@ -778,12 +822,16 @@ static int delete_forward_elements(struct nl *nl, const void *subject, struct er
 	    (r = owned_elements_prune(nl, &owned, antispoof_sets, policy->owner, e)) < 0)
 		return n_deleted < 0 ? n_deleted : r;
 	n_deleted += r;
-	if ((r = owned_elements_prune(nl, &owned, lan_isolation_sets, policy->owner, e)) < 0)
+	r = owned_elements_prune(nl, &owned, lan_isolation_sets, policy->owner, e);
+	if (r < 0)
 		return r;
 
 	for (const struct acl *acl = &policy->ingress; acl;
 	     acl = acl == &policy->ingress ? &policy->egress : NULL) {
-		r = acl_is_set(acl) ? shared_chain_release(nl, acl->name, e) : 0;
+		if (acl_is_set(acl))
+			r = shared_chain_release(nl, acl->name, e);
+		else
+			r = 0;
 		if (r < 0)
 			return r;
 		n_acls += r;
@@ -791,9 +839,11 @@ static int delete_forward_elements(struct nl *nl, const void *subject, struct er
 	/* The config may have changed since ADD. */
 	for (size_t i = 0; i < owned.count; i++)
 		had_acl |= owned.list[i].state == OWNERSHIP_OURS && owned.list[i].data.len > 0;
-	if (n_acls == 0 && had_acl &&
-	    (n_acls = shared_chain_prune(nl, NULL, SHARED_CHAIN_ACLS, e)) < 0)
-		return n_acls;
+	if (n_acls == 0 && had_acl) {
+		n_acls = shared_chain_prune(nl, NULL, SHARED_CHAIN_ACLS, e);
+		if (n_acls < 0)
+			return n_acls;
+	}
 
 	if (*policy->ifname ? policy->n_addrs > 0 : n_deleted > 0)
 		r = release_unused_bridges(nl, *policy->ifname ? policy : NULL,
@@ -858,7 +908,9 @@ static int check_zone_sources(struct nl *nl, const struct ruleset *rs,
 		return err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD_STOPPED);
 	list_firewalld_elements(&zone_sources, policy, false);
 
-	return r < 0 ? r : owned_elements_check(nl, rs, &zone_sources, policy->owner, e);
+	if (r < 0)
+		return r;
+	return owned_elements_check(nl, rs, &zone_sources, policy->owner, e);
 }
 
 static int check_forward_elements(struct nl *nl, const struct forward_policy *policy, struct err *e)
@@ -898,28 +950,32 @@ static int check_br_netfilter(const struct forward_policy *policy, struct err *e
 
 	if (!has_acls(policy) || !*policy->port)
 		return 0;
-	if ((r = nl_open(NETLINK_ROUTE, &nl, e)) < 0 ||
-	    (r = link_get(nl, policy->bridge, &bridge, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	r = link_get(nl, policy->bridge, &bridge, e);
+	if (r < 0)
 		return r;
 
-	return bridge.nf_call_iptables
-		       ? 0
-		       : cni_check_report_mismatch(e,
-						   "bridge %s" PHRASE_NF_CALL_OFF
-						   ", so traffic between its ports bypasses the "
-						   "ingress and egress lists",
-						   policy->bridge);
+	if (!bridge.nf_call_iptables)
+		return cni_check_report_mismatch(e,
+						 "bridge %s" PHRASE_NF_CALL_OFF
+						 ", so traffic between its ports bypasses the "
+						 "ingress and egress lists",
+						 policy->bridge);
+	return 0;
 }
 
 int forward_policy_check(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
 	const bool nftables = forward_policy_uses_nftables(policy);
 	struct err next;
-	int r;
+	int r = 0;
 
 	if (!*policy->ifname)
 		return 0;
-	r = nftables ? check_forward_elements(nl, policy, e) : 0;
+	if (nftables)
+		r = check_forward_elements(nl, policy, e);
 	if (nftables && policy->prune)
 		r = err_keep_first(r, e, check_surplus_elements(nl, policy, &next), &next);
 	r = err_keep_first(r, e, check_br_netfilter(policy, &next), &next);
@@ -936,7 +992,9 @@ int forward_policy_check(struct nl *nl, const struct forward_policy *policy, str
 				   for_each_address_family(nl, policy, docker_bridges_check, &next),
 				   &next);
 
-	return r < 0 ? err_wrap(e, r, PHRASE_FORWARD_RULES) : 0;
+	if (r < 0)
+		return err_wrap(e, r, PHRASE_FORWARD_RULES);
+	return 0;
 }
 
 /* ---- with masquerading and ports, in one transaction ------------------------------------------- */
@@ -967,13 +1025,17 @@ static bool fits_one_nft_transaction(const struct firewall_batch *batch)
 int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *batch,
 				    struct err *e)
 {
-	struct ruleset rs = batch->publish   ? ruleset_publish
-			    : batch->forward ? ruleset_inet
-					     : ruleset_masq;
+	struct ruleset rs;
 	const struct owner *owner = NULL; /* the same in each part */
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r;
 
+	if (batch->publish)
+		rs = ruleset_publish;
+	else if (batch->forward)
+		rs = ruleset_inet;
+	else
+		rs = ruleset_masq;
 	if (!fits_one_nft_transaction(batch))
 		return 0;
 	if (batch->publish) {

@@ -327,7 +327,9 @@ int lan_isolation_add(struct nl *nl, const struct forward_policy *policy, struct
 	/* The bridge's chains come first, since they remove the tags that the others set. */
 	r = owned_elements_acquire(nl, get_bridge_ruleset(policy), &ports, policy->owner, e);
 
-	return r < 0 ? r : owned_elements_acquire(nl, &ruleset_lan_inet, &inet, policy->owner, e);
+	if (r < 0)
+		return r;
+	return owned_elements_acquire(nl, &ruleset_lan_inet, &inet, policy->owner, e);
 }
 
 int lan_isolation_check(struct nl *nl, const struct forward_policy *policy, struct err *e)
@@ -341,7 +343,9 @@ int lan_isolation_check(struct nl *nl, const struct forward_policy *policy, stru
 	list_port_elements(&ports, policy, false);
 	r = owned_elements_check(nl, get_bridge_ruleset(policy), &ports, policy->owner, e);
 
-	return r < 0 ? r : owned_elements_check(nl, &ruleset_lan_inet, &inet, policy->owner, e);
+	if (r < 0)
+		return r;
+	return owned_elements_check(nl, &ruleset_lan_inet, &inet, policy->owner, e);
 }
 
 int lan_isolation_prune(struct nl *nl, const struct forward_policy *policy, struct err *e)
@@ -405,12 +409,15 @@ int lan_isolation_remove_bridge_wide(struct nl *nl, const struct forward_policy 
 		return 0;
 	if (acl_is_set(&policy->routed_exempt))
 		owned_elements_append(&bridge_wide, &ruleset_routed_exempt, bridge, bridge, "");
-	if (is_restricted(policy) && (r = find_unconverted_container(nl, bridge, e)) <= 0) {
-		if (r < 0)
-			return r;
-		owned_elements_append(&bridge_wide, &ruleset_shut, bridge);
-		owned_elements_append(&bridge_wide, &ruleset_internal, bridge);
-		owned_elements_append(&bridge_wide, &ruleset_isolated, bridge, bridge);
+	if (is_restricted(policy)) {
+		r = find_unconverted_container(nl, bridge, e);
+		if (r <= 0) {
+			if (r < 0)
+				return r;
+			owned_elements_append(&bridge_wide, &ruleset_shut, bridge);
+			owned_elements_append(&bridge_wide, &ruleset_internal, bridge);
+			owned_elements_append(&bridge_wide, &ruleset_isolated, bridge, bridge);
+		}
 	}
 	r = owned_elements_release(nl, &bridge_wide, heddle_filter, e);
 

@@ -167,7 +167,9 @@ static int add_masq_elements(struct nl *nl, const void *subject, struct err *e)
 		r = owned_elements_acquire(nl, &ruleset_masq, &owned, m->owner, e);
 	}
 
-	return r < 0 ? r : masq_drop_stale_floating(nl, m, &owned, e);
+	if (r < 0)
+		return r;
+	return masq_drop_stale_floating(nl, m, &owned, e);
 }
 
 static int delete_masq_elements(struct nl *nl, const void *subject, struct err *e)
@@ -229,7 +231,9 @@ static int check_masq_elements(struct nl *nl, const void *subject, struct err *e
 	list_assigned_address_elements(&owned, m, false);
 	r = owned_elements_check(nl, &ruleset_masq, &owned, m->owner, e);
 
-	return r < 0 ? r : check_floating_masq_elements(nl, m, e);
+	if (r < 0)
+		return r;
+	return check_floating_masq_elements(nl, m, e);
 }
 
 static void list_surplus_masq_elements(struct owned_elements *ret, const struct masq *all,
@@ -255,7 +259,9 @@ int masq_check_surplus(struct nl *nl, const struct masq *all, const struct masq 
 	list_surplus_masq_elements(&owned, all, wanted);
 	r = surplus_elements_check(nl, &owned, element_filter_by_owner(all->owner), e);
 
-	return r < 0 ? err_wrap(e, r, "masquerade (ipMasq)") : 0;
+	if (r < 0)
+		return err_wrap(e, r, "masquerade (ipMasq)");
+	return 0;
 }
 
 int masq_remove_surplus(struct nl *nl, const struct masq *all, const struct masq *wanted,

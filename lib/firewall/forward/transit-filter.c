@@ -331,8 +331,11 @@ int transit_filter_open(struct transit_filter **ret, struct err *e)
 	filter->link_events = nl_subscribe(NETLINK_ROUTE, RTMGRP_LINK);
 	if (filter->link_events < 0)
 		return err_sys(e, -filter->link_events, "watch the host's interfaces");
-	if ((r = nl_open(NETLINK_ROUTE, &filter->rtnl, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &filter->nft, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &filter->rtnl, e);
+	if (r < 0)
+		return r;
+	r = nl_open(NETLINK_NETFILTER, &filter->nft, e);
+	if (r < 0)
 		return r;
 	*ret = MOVE_PTR(filter);
 

@@ -25,5 +25,7 @@ int firewall_dispatch_to_backend(struct nl *nl, const struct firewall_ops *ops,
 		return err_wrap(e, r, "%s of network %s", ops->error_prefix[verb],
 				((const struct gc *)subject)->network);
 
-	return r < 0 ? err_wrap(e, r, "%s", ops->error_prefix[verb]) : n;
+	if (r < 0)
+		return err_wrap(e, r, "%s", ops->error_prefix[verb]);
+	return n;
 }

@@ -102,12 +102,12 @@ static unsigned int parse_dnat_destination(const struct iptables_line *line, str
 	char text[IP_STRLEN];
 	unsigned int port;
 
-	return to &&
-			       (sscanf(to, "[%45[^]]]:%u", text, &port) == 2 ||
-				sscanf(to, "%45[0-9.]:%u", text, &port) == 2) &&
-			       ip_parse(text, ip) == 0
-		       ? port
-		       : 0;
+	if (to &&
+	    (sscanf(to, "[%45[^]]]:%u", text, &port) == 2 ||
+	     sscanf(to, "%45[0-9.]:%u", text, &port) == 2) &&
+	    ip_parse(text, ip) == 0)
+		return port;
+	return 0;
 }
 
 /* Find a DNAT address of @chain other than @except.  Return: whether there is one. */

@@ -307,8 +307,11 @@ static int run_iptables_op_for_family(const void *data, uint8_t family, struct e
 
 	if (v->has_family && !v->has_family(edit.subject, family))
 		return 0;
-	if (!v->skips_dump && (r = iptables_list_table(family, v->table, &dump, e)) < 0)
-		return r;
+	if (!v->skips_dump) {
+		r = iptables_list_table(family, v->table, &dump, e);
+		if (r < 0)
+			return r;
+	}
 	edit.dump = dump;
 	edit.script = xcheck_alloc(open_memstream(&script, &size));
 	fprintf(edit.script, "*%s\n", v->table);
@@ -318,7 +321,9 @@ static int run_iptables_op_for_family(const void *data, uint8_t family, struct e
 	fputs("COMMIT\n", edit.script);
 	fclose(edit.script);
 
-	return r < 0 || empty ? r : iptables_restore(family, xcheck_alloc(script), e);
+	if (r < 0 || empty)
+		return r;
+	return iptables_restore(family, xcheck_alloc(script), e);
 }
 
 int iptables_run_op(const struct iptables_verb verbs[FIREWALL_VERBS], enum firewall_verb verb,
@@ -333,7 +338,8 @@ int iptables_run_op(const struct iptables_verb verbs[FIREWALL_VERBS], enum firew
 	} else if (r == 0) {
 		do {
 			r = run_iptables_op_for_family(&job, AF_INET, e);
-			r = r < 0 ? r : run_iptables_op_for_family(&job, AF_INET6, e);
+			if (r >= 0)
+				r = run_iptables_op_for_family(&job, AF_INET6, e);
 		} while (r == -EIO && ++tries < verbs[verb].max_tries);
 	}
 	if (lock >= 0)

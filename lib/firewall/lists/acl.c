@@ -103,10 +103,12 @@ static int acl_add_disjoint_matches(struct acl *a, const struct acl_box *box)
 		const struct acl_box *hole = &a->boxes[i];
 		struct acl remainder = { 0 };
 
-		for (size_t j = 0; r == 0 && j < pieces.n_boxes; j++)
-			r = acl_matches_overlap(&pieces.boxes[j], hole)
-				    ? acl_subtract_match(&remainder, pieces.boxes[j], hole)
-				    : acl_append_match(&remainder, &pieces.boxes[j]);
+		for (size_t j = 0; r == 0 && j < pieces.n_boxes; j++) {
+			if (acl_matches_overlap(&pieces.boxes[j], hole))
+				r = acl_subtract_match(&remainder, pieces.boxes[j], hole);
+			else
+				r = acl_append_match(&remainder, &pieces.boxes[j]);
+		}
 		free(pieces.boxes);
 		pieces = remainder;
 	}
@@ -134,7 +136,9 @@ static int parse_acl_rule_protocol(const struct jnode *n, void *data, struct err
 		return r;
 	rule->protocol = ip_protocol_find_number(name);
 
-	return rule->protocol ? 0 : jn_error(n, e, "\"%s\" is not tcp, udp, sctp or icmp", name);
+	if (!rule->protocol)
+		return jn_error(n, e, "\"%s\" is not tcp, udp, sctp or icmp", name);
+	return 0;
 }
 
 /* A number, or "FROM-TO". */
@@ -152,7 +156,8 @@ static int parse_acl_port_range(const struct jnode *n, void *data, struct err *e
 			rule->first_port = rule->last_port = (uint16_t)number;
 		return r;
 	}
-	if ((r = jn_str(n, &text, e)) < 0)
+	r = jn_str(n, &text, e);
+	if (r < 0)
 		return r;
 	if (sscanf(text, "%5u-%5u%n", &from, &to, &end) != 2 || text[end]) {
 		end = 0;

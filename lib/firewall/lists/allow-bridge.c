@@ -123,10 +123,12 @@ static int list_ports(const struct allow_bridge *request, uint32_t group,
 		      struct other_ports *others, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	const int r = allow_list_has_lan_names(&request->lists->egress)
-			      ? link_list_all(request->rtnl, &all, e)
-			      : bridge_list_ports(request->rtnl, request->link->index, &all, e);
+	int r;
 
+	if (allow_list_has_lan_names(&request->lists->egress))
+		r = link_list_all(request->rtnl, &all, e);
+	else
+		r = bridge_list_ports(request->rtnl, request->link->index, &all, e);
 	for (const struct link *l = all.list; l < all.list + all.count; l++) {
 		strlist_add(&others->all_links, l->name);
 		if (l->master != request->link->index || l->group == group)
@@ -252,12 +254,14 @@ static int actual_read(struct nl *nft, struct actual *actual, struct err *e)
 		r = nft_each_chain(nft, &ruleset_inet_table, note_chain, actual, e);
 	for (size_t i = 0; r >= 0 && i < N_RULESETS; i++)
 		r = ruleset_probe_installed(nft, &allow_rulesets[i], &actual->rulesets[i], e);
-	if (r >= 0 && (r = nft_each_set(nft, &ruleset_inet_table, note_set, actual, e)) >= 0)
+	if (r >= 0)
+		r = nft_each_set(nft, &ruleset_inet_table, note_set, actual, e);
+	if (r >= 0)
 		r = nft_each_set(nft, &ruleset_bridge_table, note_set, actual, e);
 
-	return r < 0 ? r
-		     : owned_elements_find(nft, allow_shared_sets, own_filter, &actual->elements,
-					   e);
+	if (r < 0)
+		return r;
+	return owned_elements_find(nft, allow_shared_sets, own_filter, &actual->elements, e);
 }
 
 static bool jumps_to_old_mark_chain(const struct owned_element *element)
@@ -367,7 +371,9 @@ static int is_current(struct nl *nft, const struct desired *d, const struct actu
 			return 0;
 	r = are_sets_current(nft, &d->rules, actual, e);
 
-	return r <= 0 ? r : are_chains_current(nft, &d->rules, actual->is_partial, e);
+	if (r <= 0)
+		return r;
+	return are_chains_current(nft, &d->rules, actual->is_partial, e);
 }
 
 /*
@@ -559,14 +565,18 @@ static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, 
 	uint32_t genid;
 	int r;
 
-	if ((r = nft_get_genid(nft, &genid, e)) < 0 || (r = actual_read(nft, &actual, e)) < 0 ||
-	    (r = is_current(nft, d, &actual, e)) != 0)
+	r = nft_get_genid(nft, &genid, e);
+	if (r >= 0)
+		r = actual_read(nft, &actual, e);
+	if (r < 0 || (r = is_current(nft, d, &actual, e)) != 0)
 		return r < 0 ? r : 0;
 	if (dry_run)
 		return 1;
-	if ((d->rules.lists || actual.has_other_networks) &&
-	    (r = find_unused_hooks(nft, d, &actual, is_unused, e)) < 0)
-		return r;
+	if (d->rules.lists || actual.has_other_networks) {
+		r = find_unused_hooks(nft, d, &actual, is_unused, e);
+		if (r < 0)
+			return r;
+	}
 	nft_begin_batch(&b, nft, genid);
 	put_deletions(&b, d, &actual);
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
@@ -638,7 +648,9 @@ static int desired_init(struct desired *d, const struct allow_bridge *request, s
 	desired_clear(d);
 	r = list_ports(request, owner.group, &others, e);
 
-	return r < 0 ? r : desired_build(d, request, owner.group, &others, e);
+	if (r < 0)
+		return r;
+	return desired_build(d, request, owner.group, &others, e);
 }
 
 /* ---- the bridge -------------------------------------------------------------------------------- */
@@ -657,13 +669,20 @@ static int remove_lists(struct nl *route, struct nl *nft, const struct link *bri
 			const char *comment, struct err *e)
 {
 	struct desired none = { .fails_closed = false };
-	int r = bridge ? tc_mark_filter_del(route, bridge->index, e) : 0;
+	int r = 0;
 
+	if (bridge)
+		r = tc_mark_filter_del(route, bridge->index, e);
 	snprintf(none.comment, sizeof(none.comment), "%.128s", comment);
-	if (r < 0 || (r = reconcile(nft, &none, false, e)) < 0)
+	if (r < 0)
+		return r;
+	r = reconcile(nft, &none, false, e);
+	if (r < 0)
 		return r;
 
-	return bridge ? set_alias(route, bridge, "", e) : 0;
+	if (!bridge)
+		return 0;
+	return set_alias(route, bridge, "", e);
 }
 
 static int install_lists(const struct allow_bridge *request, const struct desired *d, struct err *e)
@@ -671,9 +690,16 @@ static int install_lists(const struct allow_bridge *request, const struct desire
 	const int index = request->link->index;
 	int r;
 
-	if ((r = set_alias(request->rtnl, request->link, d->comment, e)) < 0 ||
-	    (!d->fails_closed && (r = tc_mark_filter_del(request->rtnl, index, e)) < 0) ||
-	    (r = reconcile(request->nft, d, false, e)) < 0)
+	r = set_alias(request->rtnl, request->link, d->comment, e);
+	if (r < 0)
+		return r;
+	if (!d->fails_closed) {
+		r = tc_mark_filter_del(request->rtnl, index, e);
+		if (r < 0)
+			return r;
+	}
+	r = reconcile(request->nft, d, false, e);
+	if (r < 0)
 		return r;
 	if (!d->fails_closed)
 		return 0;
@@ -683,10 +709,11 @@ static int install_lists(const struct allow_bridge *request, const struct desire
 	if (r == -ENOENT && !allow_lists_have_keywords(request->lists))
 		return 0;
 
-	return r < 0 ? err_wrap(e, r,
+	if (r < 0)
+		return err_wrap(e, r,
 				"add the filter that keeps the allow-list closed after a flush "
-				"(it needs the kernel modules sch_ingress and cls_bpf)")
-		     : 1;
+				"(it needs the kernel modules sch_ingress and cls_bpf)");
+	return 1;
 }
 
 /* @ret: the comment of the network whose lists are on the bridge.  Return: 1, 0 or an errno. */
@@ -718,7 +745,8 @@ static int evict_holder(const struct allow_bridge *request, const char *holder, 
 	int r;
 
 	owner_init_network(&owner, request->lists->network);
-	if ((r = list_ports(request, owner.group, &others, e)) < 0)
+	r = list_ports(request, owner.group, &others, e);
+	if (r < 0)
 		return r;
 	/* After a flush the kind of list is unknown, and the filter must stay. */
 	if (others.has_containers &&
@@ -749,7 +777,8 @@ int allow_bridge_apply(const struct allow_bridge *request, struct err *e)
 	struct link link = *request->link;
 	int has_holder, r;
 
-	if ((r = desired_init(&d, request, e)) < 0)
+	r = desired_init(&d, request, e);
+	if (r < 0)
 		return r;
 	has_holder = find_holder(request->nft, request->link, holder, e);
 	if (has_holder < 0)
@@ -757,19 +786,20 @@ int allow_bridge_apply(const struct allow_bridge *request, struct err *e)
 	if (has_holder && !is_same_network(holder, d.comment)) {
 		if (!request->is_add && !d.rules.lists)
 			return 0;
-		if ((r = evict_holder(request, holder, e)) < 0)
+		r = evict_holder(request, holder, e);
+		if (r < 0)
 			return r;
 		has_holder = 0;
 		if (has_prefix(link.alias))
 			*link.alias = '\0';
 	}
 	updated.link = &link;
-	if (!d.rules.lists)
-		return (request->prune || has_lists(request->lists)) &&
-				       (has_holder ||
-					tc_mark_filter_exists(request->rtnl, link.index, NULL) > 0)
-			       ? remove_lists(request->rtnl, request->nft, &link, d.comment, e)
-			       : 0;
+	if (!d.rules.lists) {
+		if ((request->prune || has_lists(request->lists)) &&
+		    (has_holder || tc_mark_filter_exists(request->rtnl, link.index, NULL) > 0))
+			return remove_lists(request->rtnl, request->nft, &link, d.comment, e);
+		return 0;
+	}
 
 	return install_lists(&updated, &d, e);
 }
@@ -781,14 +811,21 @@ int allow_bridge_check(const struct allow_bridge *request, struct err *e)
 	char holder[NFT_COMMENT_SIZE];
 	int differs, has_filter, r;
 
-	if ((r = desired_init(&d, request, e)) < 0)
+	r = desired_init(&d, request, e);
+	if (r < 0)
 		return r;
-	if (!d.rules.lists && ((!request->prune && !has_lists(request->lists)) ||
-			       ((r = find_holder(request->nft, request->link, holder, NULL)) != 0 &&
-				(r < 0 || !is_same_network(holder, d.comment)))))
-		return 0;
-	if ((r = has_filter = tc_mark_filter_exists(request->rtnl, request->link->index, e)) < 0 ||
-	    (r = differs = reconcile(request->nft, &d, true, e)) < 0)
+	if (!d.rules.lists) {
+		if (!request->prune && !has_lists(request->lists))
+			return 0;
+		r = find_holder(request->nft, request->link, holder, NULL);
+		if (r != 0 && (r < 0 || !is_same_network(holder, d.comment)))
+			return 0;
+	}
+	r = has_filter = tc_mark_filter_exists(request->rtnl, request->link->index, e);
+	if (r < 0)
+		return r;
+	r = differs = reconcile(request->nft, &d, true, e);
+	if (r < 0)
 		return r;
 	/* Containers of one network can have different plain ACLs, from the configs of their ADDs. */
 	if (differs && d.rules.lists && !request->prune &&
@@ -807,13 +844,17 @@ int allow_bridge_check(const struct allow_bridge *request, struct err *e)
 		return err_cni(e, CNI_E_CHECK,
 			       PHRASE_THE_BRIDGE "%s %s the tc filter of an allow-list", bridge,
 			       has_filter ? "still has" : "lacks");
-	if (has_filter &&
-	    (r = tc_mark_filter_is_current(request->rtnl, request->link->index, e)) <= 0)
-		return r
-			       ?: err_cni(e, CNI_E_CHECK,
-					  PHRASE_THE_BRIDGE
-					  "%s has the tc filter of an earlier release",
-					  bridge);
+	if (has_filter) {
+		r = tc_mark_filter_is_current(request->rtnl, request->link->index, e);
+		if (r <= 0) {
+			if (r != 0)
+				return r;
+			return err_cni(e, CNI_E_CHECK,
+				       PHRASE_THE_BRIDGE
+				       "%s has the tc filter of an earlier release",
+				       bridge);
+		}
+	}
 
 	return d.fails_closed;
 }
@@ -844,9 +885,12 @@ int allow_bridge_remove(const char *network, const char *bridge, struct err *e)
 	int r;
 
 	format_comment(network, comment);
-	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &nft, e)) < 0 ||
-	    (r = link_find(route, bridge, &link, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &route, e);
+	if (r >= 0)
+		r = nl_open(NETLINK_NETFILTER, &nft, e);
+	if (r >= 0)
+		r = link_find(route, bridge, &link, e);
+	if (r < 0)
 		return r == -EPROTONOSUPPORT ? 0 : r;
 	if (r > 0 && find_holder(nft, &link, holder, NULL) > 0 && !is_same_network(holder, comment))
 		r = 0;
@@ -933,11 +977,20 @@ int allow_bridge_is_cut_off(const char *network, const char *bridge)
 
 	owner_init_network(&owner, network);
 	key = nft_build_key(&allow_groups, owner.group);
-	if ((r = nl_open(NETLINK_ROUTE, &route, NULL)) < 0 ||
-	    (r = link_find(route, bridge, &link, NULL)) <= 0 ||
-	    (r = tc_mark_filter_exists(route, link.index, NULL)) <= 0 ||
-	    (r = nl_open(NETLINK_NETFILTER, &nft, NULL)) < 0 ||
-	    (r = nft_get_elem(nft, &allow_groups, &key, &elem, NULL)) < 0)
+	r = nl_open(NETLINK_ROUTE, &route, NULL);
+	if (r < 0)
+		return r;
+	r = link_find(route, bridge, &link, NULL);
+	if (r <= 0)
+		return r;
+	r = tc_mark_filter_exists(route, link.index, NULL);
+	if (r <= 0)
+		return r;
+	r = nl_open(NETLINK_NETFILTER, &nft, NULL);
+	if (r < 0)
+		return r;
+	r = nft_get_elem(nft, &allow_groups, &key, &elem, NULL);
+	if (r < 0)
 		return r;
 	/* The chain of an earlier layout sets the mark too. */
 	if (r > 0)

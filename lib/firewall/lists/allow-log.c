@@ -128,7 +128,10 @@ int allow_log_open(const char *network, struct allow_log *ret)
 	if (strchr(network, '/'))
 		return -ENOENT;
 	log.fd = file_broker_open(path, O_RDWR | O_NOFOLLOW);
-	r = log.fd < 0 ? -errno : allow_log_reload(&log);
+	if (log.fd < 0)
+		r = -errno;
+	else
+		r = allow_log_reload(&log);
 	if (r < 0)
 		allow_log_close(&log);
 	else
@@ -233,7 +236,9 @@ int allow_log_create(const char *network, const struct strlist *in_use, struct a
 		return -EDQUOT;
 	r = file_replace(AT_FDCWD, &(struct file_new){ path, temp, &header, sizeof(header), 0600 });
 
-	return r < 0 ? r : allow_log_open(network, ret);
+	if (r < 0)
+		return r;
+	return allow_log_open(network, ret);
 }
 
 void allow_log_save_source(struct allow_log *log)
@@ -368,10 +373,10 @@ static int read_slots(const struct allow_log *log, const struct table *table, si
 {
 	*ret = (struct slots){ table, first, n, xcalloc(n, table->slot_size) };
 
-	return pread(log->fd, ret->bytes, n * table->slot_size,
-		     (off_t)(table->offset + first * table->slot_size)) < 0
-		       ? -errno
-		       : 0;
+	if (pread(log->fd, ret->bytes, n * table->slot_size,
+		  (off_t)(table->offset + first * table->slot_size)) < 0)
+		return -errno;
+	return 0;
 }
 
 static int read_bucket(const struct allow_log *log, const struct allow_log_entry *entry,
@@ -641,7 +646,9 @@ const char *allow_log_format_protocol(const struct allow_log_entry *entry,
 
 	snprintf(buf, ALLOW_LOG_PROTOCOL_STRLEN, "%u", protocol);
 
-	return entry->kind == ALLOW_LOG_LOOKUP ? "dns" : ip_protocol_find_name(protocol) ?: buf;
+	if (entry->kind == ALLOW_LOG_LOOKUP)
+		return "dns";
+	return ip_protocol_find_name(protocol) ?: buf;
 }
 
 /* ---- ageing ---------------------------------------------------------------- */

@@ -64,8 +64,9 @@ static int connect_to_logger(void)
 
 	snprintf(addr.sun_path, sizeof(addr.sun_path), "%s/" ALLOW_LOGGER_SOCKET, allow_log_dir());
 
-	return fd < 0 || connect(fd, (struct sockaddr *)&addr, sizeof(addr)) < 0 ? -errno
-										 : MOVE_FD(fd);
+	if (fd < 0 || connect(fd, (struct sockaddr *)&addr, sizeof(addr)) < 0)
+		return -errno;
+	return MOVE_FD(fd);
 }
 
 /* Return: 0; -EAGAIN if the logger is stuck; another negative errno if none runs. */
@@ -128,8 +129,10 @@ bool allow_logger_is_stuck(void)
 
 bool allow_logger_is_dead(const struct allow_log *log)
 {
-	AUTO_FD int fd = log->header.source.heartbeat_us ? connect_to_logger() : -EAGAIN;
+	AUTO_FD int fd = -EAGAIN;
 
+	if (log->header.source.heartbeat_us)
+		fd = connect_to_logger();
 	return fd == -ECONNREFUSED || fd == -ENOENT;
 }
 

@@ -62,9 +62,9 @@ static int parse_keyword_list(const struct jnode *n, enum allow_direction direct
 {
 	struct err why = { 0 };
 
-	return allow_list_from_json(n->json, direction, ret, &why) < 0
-		       ? jn_error(n, e, "%s", why.msg)
-		       : 0;
+	if (allow_list_from_json(n->json, direction, ret, &why) < 0)
+		return jn_error(n, e, "%s", why.msg);
+	return 0;
 }
 
 static int parse_mode(const struct jnode *n, struct allow_lists *l, struct err *e)
@@ -73,9 +73,9 @@ static int parse_mode(const struct jnode *n, struct allow_lists *l, struct err *
 
 	l->audit = strcmp(mode, "audit") == 0;
 
-	return l->audit || strcmp(mode, "enforce") == 0
-		       ? 0
-		       : jn_error(n, e, "must be \"enforce\" or \"audit\"");
+	if (!l->audit && strcmp(mode, "enforce") != 0)
+		return jn_error(n, e, "must be \"enforce\" or \"audit\"");
+	return 0;
 }
 
 int allow_lists_parse(const struct jnode *firewall, const char *network, struct allow_lists *ret,
@@ -85,10 +85,12 @@ int allow_lists_parse(const struct jnode *firewall, const char *network, struct 
 	struct jnode n;
 	int r = 0;
 
-	if (jn_get(firewall, "egress", &n))
-		r = allow_json_has_keywords(n.json)
-			    ? parse_keyword_list(&n, ALLOW_EGRESS, &l.egress, e)
-			    : acl_parse(&n, network, ACL_EGRESS, &l.plain_acl, e);
+	if (jn_get(firewall, "egress", &n)) {
+		if (allow_json_has_keywords(n.json))
+			r = parse_keyword_list(&n, ALLOW_EGRESS, &l.egress, e);
+		else
+			r = acl_parse(&n, network, ACL_EGRESS, &l.plain_acl, e);
+	}
 	if (r == 0 && jn_get(firewall, "ingress", &n) && allow_json_has_keywords(n.json))
 		r = parse_keyword_list(&n, ALLOW_INGRESS, &l.ingress, e);
 	if (r == 0 && jn_get(firewall, "allowMode", &n))

@@ -166,7 +166,9 @@ static int refill_set(struct nl *nft, const struct allow_set *set,
 	for (int i = 0; i < WRITE_TRIES && (r == -EEXIST || r == -ENOENT); i++)
 		r = try_refill_set(nft, set, record, &why);
 
-	return r == 0 || r == -ENFILE || r == -ENOENT ? 0 : err_msg(e, -r, "%s", why.msg);
+	if (r == 0 || r == -ENFILE || r == -ENOENT)
+		return 0;
+	return err_msg(e, -r, "%s", why.msg);
 }
 
 int name_sets_refill(struct nl *nft, const char *network, const struct allow_list *list,
@@ -180,7 +182,8 @@ int name_sets_refill(struct nl *nft, const char *network, const struct allow_lis
 		for (size_t i = 0; r == 0 && entry->kind == ALLOW_NAME && i < ARRAY_SIZE(families);
 		     i++) {
 			allow_init_name_set(&set, network, entry, families[i]);
-			if ((r = nft_has_set(nft, &set.set, e)) > 0)
+			r = nft_has_set(nft, &set.set, e);
+			if (r > 0)
 				r = refill_set(nft, &set, record, e);
 		}
 

@@ -41,9 +41,9 @@ static int probe_payload_write(struct nl *nl, struct err *e)
 {
 	const int r = try_rule(nl, "ip saddr set 192.0.2.1", e);
 
-	return r == -EPERM && try_rule(nl, "accept", NULL) == 0
-		       ? feature_report_kernel_lacks(FEATURE_PAYLOAD_WRITE, e)
-		       : r;
+	if (r == -EPERM && try_rule(nl, "accept", NULL) == 0)
+		return feature_report_kernel_lacks(FEATURE_PAYLOAD_WRITE, e);
+	return r;
 }
 
 /* Older kernels accept a table of any family, and answer its first base chain with ENOENT. */
@@ -60,9 +60,9 @@ static int probe_bridge_family(struct nl *nl, struct err *e)
 	nft_del_table(&b, &table);
 	r = nft_commit(&b, e);
 
-	return r == -EOPNOTSUPP || r == -ENOENT
-		       ? feature_report_kernel_lacks(FEATURE_BRIDGE_FAMILY, e)
-		       : r;
+	if (r == -EOPNOTSUPP || r == -ENOENT)
+		return feature_report_kernel_lacks(FEATURE_BRIDGE_FAMILY, e);
+	return r;
 }
 
 int nft_probe_feature(struct nl *nl, enum feature feature, struct err *e)
@@ -87,7 +87,9 @@ int nft_probe_feature(struct nl *nl, enum feature feature, struct err *e)
 	nft_del_table(&b, &table);
 	r = nft_commit(&b, e);
 
-	return is_unsupported_feature_errno(r) ? feature_report_kernel_lacks(feature, e) : r;
+	if (is_unsupported_feature_errno(r))
+		return feature_report_kernel_lacks(feature, e);
+	return r;
 }
 
 int nft_explain_missing_feature(struct nl *nl, enum feature feature, int r, struct err *e)

@@ -111,7 +111,9 @@ int nft_get_chains(struct nl *nl, struct nft_chain_lookup lookups[], size_t n, s
 		lookups[i] = (struct nft_chain_lookup){ .chain = chain, .state.policy = NF_ACCEPT };
 	}
 
-	return n > 0 ? nl_query_batch(nl, store_nft_chain_reply, lookups, e) : 0;
+	if (n <= 0)
+		return 0;
+	return nl_query_batch(nl, store_nft_chain_reply, lookups, e);
 }
 
 int nft_get_chain(struct nl *nl, const struct nft_chain *chain, struct nft_chain_state *ret,
@@ -466,7 +468,7 @@ int nft_lookup_elems(struct nl *nl, struct nft_lookup lookups[], size_t n, uint3
 		     struct err *e)
 {
 	struct element_lookup l = { .lookups = lookups, .has_genid = genid };
-	int r;
+	int r = 0;
 
 	if (genid)
 		nft_put_nfgenmsg(nl_put(nl, NFT_MESSAGE(NFT_MSG_GETGEN), 0,
@@ -487,7 +489,8 @@ int nft_lookup_elems(struct nl *nl, struct nft_lookup lookups[], size_t n, uint3
 		mnl_attr_nest_end(nlh, list);
 		lookups[i].found = false;
 	}
-	r = n > 0 || genid ? nl_query_batch(nl, store_nft_element_reply, &l, e) : 0;
+	if (n > 0 || genid)
+		r = nl_query_batch(nl, store_nft_element_reply, &l, e);
 	/* nfnetlink answers every request for a missing subsystem with EINVAL. */
 	if (genid && r == -EINVAL && l.genid == 0)
 		return err_sys(e, EOPNOTSUPP, "this kernel has no nftables (CONFIG_NF_TABLES)");
@@ -564,7 +567,9 @@ int nft_dump_elems(struct nl *nl, const struct nft_set *set,
 	struct dump d = { .cb = cb, .data = data };
 	int r = dump_nft_set_once(nl, set, &d, e);
 
-	return r == 0 && d.changed_bits ? err_sys(e, EINTR, "list nftables set %s", set->name) : r;
+	if (r == 0 && d.changed_bits)
+		return err_sys(e, EINTR, "list nftables set %s", set->name);
+	return r;
 }
 
 /*

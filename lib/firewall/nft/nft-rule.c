@@ -611,10 +611,16 @@ static void parse_nft_comparison(struct parser *p, const struct field *f, bool n
 	uint32_t len;
 
 	(void)read_nft_rule_token(p, text);
-	if (!is_name && (slash = strchr(text, '/')))
-		*slash = '\0';
-	if (!is_name && strchr("0123456789abcdef:", *text) && (dash = strchr(text, '-')))
-		*dash = '\0';
+	if (!is_name) {
+		slash = strchr(text, '/');
+		if (slash)
+			*slash = '\0';
+	}
+	if (!is_name && strchr("0123456789abcdef:", *text)) {
+		dash = strchr(text, '-');
+		if (dash)
+			*dash = '\0';
+	}
 	len = parse_nft_field_value(p, f, text, from);
 	if (dash) {
 		(void)parse_nft_field_value(p, f, dash + 1, to);

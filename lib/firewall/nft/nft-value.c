@@ -337,7 +337,9 @@ static uint8_t *put_fields_typeof(uint8_t *to, uint8_t type, const struct nft_se
 			EXPR_PAYLOAD, { 0, 0, BASE_TRANSPORT, set->raw_offset, set->raw_bits }, 5
 		};
 
-	return n > 0 ? put_typeof_udata(to, type, list, n) : to;
+	if (n <= 0)
+		return to;
+	return put_typeof_udata(to, type, list, n);
 }
 
 /*
@@ -349,12 +351,12 @@ static uint8_t *put_byteorder_udata(uint8_t *to, uint8_t type,
 {
 	const uint32_t host = 1; /* enum byteorder in nft's datatype.h */
 
-	return (types[0] != NFT_TYPE_IFNAME && types[0] != NFT_TYPE_MARK &&
-		types[0] != NFT_TYPE_GROUP && types[0] != NFT_TYPE_CLASSID &&
-		types[0] != NFT_TYPE_RAW_ZONE) ||
-			       types[1] != NFT_TYPE_NONE
-		       ? to
-		       : nft_append_udata(to, type, &host, sizeof(host));
+	if ((types[0] != NFT_TYPE_IFNAME && types[0] != NFT_TYPE_MARK &&
+	     types[0] != NFT_TYPE_GROUP && types[0] != NFT_TYPE_CLASSID &&
+	     types[0] != NFT_TYPE_RAW_ZONE) ||
+	    types[1] != NFT_TYPE_NONE)
+		return to;
+	return nft_append_udata(to, type, &host, sizeof(host));
 }
 
 uint8_t *nft_put_set_types(uint8_t *to, const struct nft_set *set)

@@ -293,8 +293,9 @@ int conntrack_flush_stale_ports(struct nl *nl, const struct publish *p, struct e
 {
 	struct flush_search s = { .publish = p, .match_bypassing = true };
 
-	return !has_non_tcp_ports(p) || conntrack_is_empty() ? 0
-							     : flush_matching_conntrack(nl, &s, e);
+	if (!has_non_tcp_ports(p) || conntrack_is_empty())
+		return 0;
+	return flush_matching_conntrack(nl, &s, e);
 }
 
 bool conntrack_flush_needed(const struct publish *p)
@@ -306,5 +307,7 @@ int conntrack_flush_container(struct nl *nl, const struct publish *p, struct err
 {
 	struct flush_search s = { .publish = p };
 
-	return conntrack_flush_needed(p) ? flush_matching_conntrack(nl, &s, e) : 0;
+	if (!conntrack_flush_needed(p))
+		return 0;
+	return flush_matching_conntrack(nl, &s, e);
 }

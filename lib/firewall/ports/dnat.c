@@ -392,7 +392,7 @@ static int find_shared_mapping(struct nl *nl, const struct owned_element *elemen
 	const bool may_map_ipv6 = element->set == &ruleset_near6 ||
 				  element->set == &ruleset_outside6;
 	struct nft_value wildcard_key = { .len = sizeof(struct in6_addr) + element->key.len };
-	int r;
+	int r = 0;
 
 	for (const struct family *f = families; f < families + ARRAY_SIZE(families); f++)
 		if (element->set == f->wildcard_pod || element->set == f->host_ip_pod)
@@ -402,7 +402,8 @@ static int find_shared_mapping(struct nl *nl, const struct owned_element *elemen
 					    &element->key, ret, e);
 	if (element->set == &ruleset_hostrelay6 || element->set == &ruleset_hostoutside6)
 		return nft_get_elem(nl, &ruleset_port64, &element->key, ret, e);
-	r = may_map_ipv6 ? nft_get_elem(nl, &ruleset_port6, &element->key, ret, e) : 0;
+	if (may_map_ipv6)
+		r = nft_get_elem(nl, &ruleset_port6, &element->key, ret, e);
 	if (r == 0 && (element->set == &ruleset_relay6 || element->set == &ruleset_outside6)) {
 		/* The same key, after the address :: */
 		memcpy(wildcard_key.bytes + sizeof(struct in6_addr), element->key.bytes,
@@ -430,8 +431,10 @@ static int try_hand_over_shared_elements(struct nl *nl, const struct owned_eleme
 		if (element->state != OWNERSHIP_OURS || !is_shared_port_set(element->set))
 			continue;
 		r = find_shared_mapping(nl, element, &port, e);
-		if (r <= 0 || !tag_is_sibling_attachment(port.comment, strlen(port.comment), p) ||
-		    (r = nft_get_elem(nl, element->set, &element->key, &existing, e)) != 0)
+		if (r <= 0 || !tag_is_sibling_attachment(port.comment, strlen(port.comment), p))
+			continue;
+		r = nft_get_elem(nl, element->set, &element->key, &existing, e);
+		if (r != 0)
 			continue;
 		owned_elements_append_value(&handed_over, element->set, &element->key, NULL);
 		memcpy(handed_over.list[handed_over.count - 1].tag, port.comment, OWNER_TAG_SIZE);
@@ -573,8 +576,9 @@ static int for_each_conditions_chain(
 {
 	int r = uses_conditions_chain(owned, p->conditions4) ? fn(nl, p->conditions4, e) : 0;
 
-	return r == 0 && uses_conditions_chain(owned, p->conditions6) ? fn(nl, p->conditions6, e)
-								      : r;
+	if (r == 0 && uses_conditions_chain(owned, p->conditions6))
+		return fn(nl, p->conditions6, e);
+	return r;
 }
 
 static bool has_port_conditions(const struct publish *p)
@@ -600,7 +604,10 @@ static int acquire_published_ports(struct nl *nl, struct owned_elements *owned,
 				r = owned_elements_acquire(nl, &ruleset_publish, owned, p->owner,
 							   e);
 		}
-		n_resolved = r == -EEXIST ? port_take_over_from_siblings(nl, owned, p, NULL) : 0;
+		if (r == -EEXIST)
+			n_resolved = port_take_over_from_siblings(nl, owned, p, NULL);
+		else
+			n_resolved = 0;
 		if (r == -EEXIST && n_resolved <= 0)
 			n_resolved = skip_ports_held_by_siblings(nl, owned, p, true, NULL);
 	} while (n_resolved > 0);
@@ -614,10 +621,11 @@ static int add_port_mappings(struct nl *nl, const void *subject, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	const struct publish *p = subject;
-	int r;
+	int r = 0;
 
 	list_desired_dnat_elements(&owned, p);
-	r = p->is_restored ? 0 : check_wildcard_port_conflicts(nl, p, e);
+	if (!p->is_restored)
+		r = check_wildcard_port_conflicts(nl, p, e);
 	if (r == 0 && owned.count > 0)
 		r = acquire_published_ports(nl, &owned, p, e);
 	/* The kernel may have committed the transaction although its reply was lost. */
@@ -725,7 +733,9 @@ int dnat_check_surplus(struct nl *nl, const struct publish *p, struct err *e)
 	list_surplus_port_elements(&owned, p);
 	r = surplus_elements_check(nl, &owned, element_filter_by_owner(p->owner), e);
 
-	return r < 0 ? err_wrap(e, r, "published ports") : 0;
+	if (r < 0)
+		return err_wrap(e, r, "published ports");
+	return 0;
 }
 
 int dnat_remove_surplus(struct nl *nl, const struct publish *p, struct err *e)
@@ -759,15 +769,18 @@ static int gc_port_mappings(struct nl *nl, const void *gc, struct err *e)
 	int r = owned_elements_delete_matching(nl, sets, element_filter_garbage(gc), e),
 	    next_result = 0;
 
-	if (r >= 0 &&
-	    (next_result = port_conditions_prune_chains(nl, &((const struct gc *)gc)->owner, e)) >=
-		    0) {
-		r += next_result;
-		next_result = owned_elements_delete_matching(nl, published,
-							     element_filter_garbage(gc), e);
+	if (r >= 0) {
+		next_result = port_conditions_prune_chains(nl, &((const struct gc *)gc)->owner, e);
+		if (next_result >= 0) {
+			r += next_result;
+			next_result = owned_elements_delete_matching(nl, published,
+								     element_filter_garbage(gc), e);
+		}
 	}
 
-	return r < 0 ? r : next_result < 0 ? next_result : r + next_result;
+	if (r < 0)
+		return r;
+	return next_result < 0 ? next_result : r + next_result;
 }
 
 static const struct firewall_ops dnat_ops = {

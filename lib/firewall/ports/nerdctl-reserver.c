@@ -41,8 +41,10 @@ size_t nerdctl_list_reservers(struct nerdctl_reserver **ret)
 
 	while (namespaces && (namespace = readdir(namespaces))) {
 		AUTO_FREE char *path = xasprintf(NERDCTL_DIR "/%s", namespace->d_name);
-		AUTO_DIR DIR *ids = *namespace->d_name == '.' ? NULL : opendir(path);
+		AUTO_DIR DIR *ids = NULL;
 
+		if (*namespace->d_name != '.')
+			ids = opendir(path);
 		while (ids && (id = readdir(ids))) {
 			const pid_t pid = read_reserver_pid(namespace->d_name, id->d_name);
 

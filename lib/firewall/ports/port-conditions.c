@@ -86,8 +86,9 @@ static int report_bad_condition_token(const struct lexer *lex, struct err *e, co
 {
 	struct jnode item = jn_item(lex->list, lex->arg_index);
 
-	return *lex->token ? jn_error(&item, e, "\"%s\" %s", lex->token, rule)
-			   : jn_error(&item, e, "the last condition is incomplete");
+	if (*lex->token)
+		return jn_error(&item, e, "\"%s\" %s", lex->token, rule);
+	return jn_error(&item, e, "the last condition is incomplete");
 }
 
 /* Skip blanks, also into later strings.  Return: 1, 0 at the end, or a negative errno. */
@@ -95,8 +96,10 @@ static int skip_to_next_token(struct lexer *lex, struct err *e)
 {
 	for (; lex->item_index < jn_count(lex->list); lex->item_index++, lex->pos = NULL) {
 		struct jnode item = jn_item(lex->list, lex->item_index);
-		int ret = lex->pos ? 0 : jn_str(&item, &lex->pos, e);
+		int ret = 0;
 
+		if (!lex->pos)
+			ret = jn_str(&item, &lex->pos, e);
 		if (ret < 0)
 			return ret;
 		lex->arg_index = lex->item_index;
@@ -278,10 +281,14 @@ static int parse_condition_value(struct lexer *lex, const struct match_field *fi
 
 	if (*lex->token == '-' || *lex->token == '!')
 		return report_unknown_condition(lex, e);
-	ret = field->kind == ADDRESS	 ? parse_condition_address(lex, field, value, e)
-	      : field->kind == INTERFACE ? parse_condition_ifname(lex, value, e)
-	      : field->kind == PORT	 ? parse_condition_port(lex, value, e)
-					 : parse_condition_mark(lex, value, e);
+	if (field->kind == ADDRESS)
+		ret = parse_condition_address(lex, field, value, e);
+	else if (field->kind == INTERFACE)
+		ret = parse_condition_ifname(lex, value, e);
+	else if (field->kind == PORT)
+		ret = parse_condition_port(lex, value, e);
+	else
+		ret = parse_condition_mark(lex, value, e);
 	if (ret < 0)
 		return ret;
 	if (match->first_value + match->n_values == CONDITION_VALUES)
@@ -310,8 +317,11 @@ static int parse_mark_mask(struct lexer *lex, struct port_condition *match, stru
 	char mask[CONDITION_VALUE_SIZE];
 	int ret;
 
-	if ((ret = read_condition_token(lex, e)) < 0 ||
-	    (ret = parse_condition_mark(lex, mask, e)) < 0)
+	ret = read_condition_token(lex, e);
+	if (ret < 0)
+		return ret;
+	ret = parse_condition_mark(lex, mask, e);
+	if (ret < 0)
 		return ret;
 	if (strcmp(mask, "0") == 0)
 		return report_bad_condition_token(lex, e, "masks everything");
@@ -343,15 +353,20 @@ static int parse_operator_and_values(struct lexer *lex, const struct match_field
 	if (!condition_token_equals(lex, "{"))
 		return parse_condition_value(lex, field, match, e);
 	do {
-		if ((ret = read_condition_token(lex, e)) < 0 ||
-		    (ret = parse_condition_value(lex, field, match, e)) < 0 ||
-		    (ret = read_condition_token(lex, e)) < 0)
+		ret = read_condition_token(lex, e);
+		if (ret < 0)
+			return ret;
+		ret = parse_condition_value(lex, field, match, e);
+		if (ret < 0)
+			return ret;
+		ret = read_condition_token(lex, e);
+		if (ret < 0)
 			return ret;
 	} while (condition_token_equals(lex, ","));
 
-	return condition_token_equals(lex, "}")
-		       ? 0
-		       : report_bad_condition_token(lex, e, "is unexpected: expected a comma or }");
+	if (!condition_token_equals(lex, "}"))
+		return report_bad_condition_token(lex, e, "is unexpected: expected a comma or }");
+	return 0;
 }
 
 /* The current token is the field's first; "meta" is optional. */
@@ -409,11 +424,11 @@ static int parse_port_condition(struct lexer *lex, struct err *e)
 		return ret;
 	cond->matches[cond->n_matches++] = match;
 
-	return port_conditions_count_alternatives(cond) > CONDITION_ALTERNATIVES
-		       ? report_bad_condition_token(lex, e,
-						    "expands the conditions to more than 64 "
-						    "alternatives: use prefixes or ranges")
-		       : 0;
+	if (port_conditions_count_alternatives(cond) > CONDITION_ALTERNATIVES)
+		return report_bad_condition_token(lex, e,
+						  "expands the conditions to more than 64 "
+						  "alternatives: use prefixes or ranges");
+	return 0;
 }
 
 /* ---- the list of conditions ------------------------------------------------ */

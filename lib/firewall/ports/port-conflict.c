@@ -409,9 +409,9 @@ static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 /* Listing bound TCP sockets takes 3 ms, so it is left out unless root's Podman has run since the boot. */
 static int list_sockets(struct nl *nl, struct listener_search *s, struct err *e)
 {
-	return s->proto == IPPROTO_TCP && access(PODMAN_RUN_DIR, F_OK) == 0
-		       ? sock_diag_each_bound_tcp(nl, report_shadowed_socket, s, e)
-		       : sock_diag_each_listener(nl, s->proto, report_shadowed_socket, s, e);
+	if (s->proto == IPPROTO_TCP && access(PODMAN_RUN_DIR, F_OK) == 0)
+		return sock_diag_each_bound_tcp(nl, report_shadowed_socket, s, e);
+	return sock_diag_each_listener(nl, s->proto, report_shadowed_socket, s, e);
 }
 
 int for_each_shadowed_listener(const struct publish *p, listener_fn *fn, void *data, struct err *e)

@@ -234,7 +234,9 @@ static int read_port_conditions_and_standby(struct nl *nl, struct sibling_port *
 	port->has_conditions = has_conditions > 0;
 	port->switches_role = is_assigned && has_conditions == 0 && has_standby == 0;
 
-	return has_conditions < 0 ? has_conditions : has_standby < 0 ? has_standby : 0;
+	if (has_conditions < 0)
+		return has_conditions;
+	return has_standby < 0 ? has_standby : 0;
 }
 
 static int find_ports_to_take_over(struct nl *nl, const struct owned_elements *owned,
@@ -249,9 +251,10 @@ static int find_ports_to_take_over(struct nl *nl, const struct owned_elements *o
 		struct sibling_port port = { .sets = find_sets_for_port_map(owned->list[i].set),
 					     .key = owned->list[i].key };
 
-		if (!port.sets ||
-		    (r = nft_get_elem(nl, owned->list[i].set, &port.key, &elem, e)) <= 0 ||
-		    owner_tag_matches(p->owner, elem.comment, strlen(elem.comment)))
+		if (!port.sets)
+			continue;
+		r = nft_get_elem(nl, owned->list[i].set, &port.key, &elem, e);
+		if (r <= 0 || owner_tag_matches(p->owner, elem.comment, strlen(elem.comment)))
 			continue;
 		if (!tag_is_sibling_attachment(elem.comment, strlen(elem.comment), p)) {
 			ret->count = 0;
@@ -278,8 +281,10 @@ static int try_take_over_ports(struct nl *nl, const struct owned_elements *owned
 	uint32_t genid;
 	int r = nft_get_genid(nl, &genid, e);
 
-	if (r < 0 || (r = find_ports_to_take_over(nl, owned, p, &outranked, e)) < 0 ||
-	    outranked.count == 0)
+	if (r < 0)
+		return r;
+	r = find_ports_to_take_over(nl, owned, p, &outranked, e);
+	if (r < 0 || outranked.count == 0)
 		return r;
 	nft_begin_batch(&b, nl, genid);
 	for (size_t i = 0; i < outranked.count; i++) {
@@ -317,8 +322,10 @@ int port_check_take_over(struct nl *nl, const struct owned_elements *owned, cons
 {
 	AUTO(sibling_ports_clear) struct sibling_ports outranked = { 0 };
 	char key[NFT_KEY_STRLEN];
-	int r = p->netns_fd > 0 ? find_ports_to_take_over(nl, owned, p, &outranked, e) : 0;
+	int r = 0;
 
+	if (p->netns_fd > 0)
+		r = find_ports_to_take_over(nl, owned, p, &outranked, e);
 	if (r < 0 || outranked.count == 0 || !cni_check_is_strict(NULL))
 		return r < 0 ? r : 0;
 
@@ -416,7 +423,8 @@ static int try_fail_over_ports(struct nl *nl, const struct publish *p, uint32_t 
 		return r;
 	if (*genid == 0)
 		return (r = nft_get_genid(nl, genid, e)) < 0 ? r : -ERESTART;
-	if ((r = select_ports_to_promote(nl, &ports, p, e)) < 0)
+	r = select_ports_to_promote(nl, &ports, p, e);
+	if (r < 0)
 		return r;
 	nft_begin_batch(&b, nl, *genid);
 	for (size_t i = 0; i < ports.count; i++) {

@@ -51,7 +51,9 @@ static int lookup_port_in_dnat_map(struct nl *nft, const struct nft_set *ports,
 		return r;
 	r = nft_set_has_key(nft, conditions, key);
 
-	return r > 0 ? -EACCES : r < 0 ? r : 1;
+	if (r > 0)
+		return -EACCES;
+	return r < 0 ? r : 1;
 }
 
 /* @host_ip: one address, or ::.  Return: 1, 0 or an errno. */
@@ -81,9 +83,12 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 					ret);
 
 	found->is_one_address_6to4 = false;
-	if (r == 0 && !v4 && (r = lookup_6to4_port(nft, &c->dst, c, ret)) > 0) {
-		found->is_one_address_6to4 = true;
-		return !c->ipv4_fallback;
+	if (r == 0 && !v4) {
+		r = lookup_6to4_port(nft, &c->dst, c, ret);
+		if (r > 0) {
+			found->is_one_address_6to4 = true;
+			return !c->ipv4_fallback;
+		}
 	}
 	if (r == 0)
 		r = lookup_port_in_dnat_map(nft, v4 ? &ruleset_port4 : &ruleset_port6,
@@ -107,8 +112,9 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 	if (r <= 0)
 		return r;
 
-	return c->ipv4_fallback ? attach_record_is_of_same_container(port6.comment, ret->comment)
-				: is_port_in_relay_set(nft, &ruleset_relay6, c, ret);
+	if (c->ipv4_fallback)
+		return attach_record_is_of_same_container(port6.comment, ret->comment);
+	return is_port_in_relay_set(nft, &ruleset_relay6, c, ret);
 }
 
 /* ---- the policy for clients from outside --------------------------------------------------- */
@@ -199,11 +205,20 @@ static int check_network_policies(struct nl *nft, struct nl *route, const struct
 	char iifname[IFNAMSIZ], oifname[IFNAMSIZ];
 	int r;
 
-	if ((r = get_interface_name(route, 0, ip, oifname)) < 0 ||
-	    (r = check_relay_destination(nft, ip, oifname)) < 0 ||
-	    (r = get_interface_name(route, c->ifindex, &c->src, iifname)) < 0 ||
-	    (*iifname && (r = check_relay_client_origin(nft, iifname, oifname)) < 0))
+	r = get_interface_name(route, 0, ip, oifname);
+	if (r < 0)
 		return r;
+	r = check_relay_destination(nft, ip, oifname);
+	if (r < 0)
+		return r;
+	r = get_interface_name(route, c->ifindex, &c->src, iifname);
+	if (r < 0)
+		return r;
+	if (*iifname) {
+		r = check_relay_client_origin(nft, iifname, oifname);
+		if (r < 0)
+			return r;
+	}
 
 	/* The bridge itself has delivered a neighbour's broadcast. */
 	return c->dst.family == AF_INET && *iifname && strcmp(iifname, oifname) == 0 ? -EACCES : 0;
@@ -237,7 +252,9 @@ static int check_external_relay_client(struct nl *nft, struct nl *route,
 	if (r == 0 && !v4 && filter_kind != FORWARD_FILTER_IPV6)
 		r = is_port_in_relay_set(nft, lenient6, c, port);
 
-	return r == 0 ? -EPERM : r < 0 ? r : 0;
+	if (r == 0)
+		return -EPERM;
+	return r < 0 ? r : 0;
 }
 
 static struct relay_target parse_port_target(const struct nft_elem *port)
@@ -262,9 +279,10 @@ int relay_find_container_target(struct nl *nft, struct nl *route, const struct r
 	if (r <= 0)
 		return r < 0 ? r : -ENOENT;
 	target = parse_port_target(&port.elem);
-	r = c->is_external
-		    ? check_external_relay_client(nft, route, c, &port, &target.ip, filter_kind)
-		    : 0;
+	if (c->is_external)
+		r = check_external_relay_client(nft, route, c, &port, &target.ip, filter_kind);
+	else
+		r = 0;
 	if (r == 0 || r == -EPERM)
 		*ret = target;
 

@@ -41,9 +41,9 @@ static int parse_port_mapping_protocol(const struct jnode *n, void *data, struct
 		return r;
 	entry->proto = ip_protocol_find_number(text);
 
-	return ip_protocol_has_ports(entry->proto)
-		       ? 0
-		       : jn_error(n, e, "\"%s\" is not tcp, udp or sctp", text);
+	if (!ip_protocol_has_ports(entry->proto))
+		return jn_error(n, e, "\"%s\" is not tcp, udp or sctp", text);
+	return 0;
 }
 
 static int parse_mapping_host_ip(const struct jnode *n, void *data, struct err *e)

@@ -133,10 +133,14 @@ int reply_routing_check(struct nl *nft, const char *ifname, struct err *e)
 	if (r <= 0)
 		return r;
 	r = nft_get_elem(nft, &container_ifaces, &name, &elem, e);
-	if (r > 0 && (r = ifname_ruleset_is_complete(nft, &reply_routing_ruleset, exists, e)) == 0)
-		return cni_check_report_mismatch(e, PHRASE_NFT_TABLE
-						 "inet heddle_answers lacks rules: published ports "
+	if (r > 0) {
+		r = ifname_ruleset_is_complete(nft, &reply_routing_ruleset, exists, e);
+		if (r == 0)
+			return cni_check_report_mismatch(
+				e,
+				PHRASE_NFT_TABLE "inet heddle_answers lacks rules: published ports "
 						 "reply only through the first uplink");
+	}
 	if (r > 0 && !sysctl_accepts_local(ifname))
 		return cni_check_report_mismatch(
 			e,
@@ -144,19 +148,23 @@ int reply_routing_check(struct nl *nft, const char *ifname, struct err *e)
 			"published ports reply only through the first uplink",
 			ifname);
 
-	return r != 0 ? (r < 0 ? r : 0)
-		      : cni_check_report_mismatch(e,
-						  "%s is missing in " PHRASE_NFT_SET
-						  "ways of table inet heddle_answers: published "
-						  "ports reply only through the first uplink",
-						  ifname);
+	if (r == 0)
+		return cni_check_report_mismatch(e,
+						 "%s is missing in " PHRASE_NFT_SET
+						 "ways of table inet heddle_answers: published "
+						 "ports reply only through the first uplink",
+						 ifname);
+	return r < 0 ? r : 0;
 }
 
 int reply_routing_ensure(struct nl *nft, const char *ifname, struct err *e)
 {
 	int r = has_source_routing_rules(e);
 
-	if (r <= 0 || (r = ifname_ruleset_add(nft, &reply_routing_ruleset, ifname, e)) < 0)
+	if (r <= 0)
+		return r;
+	r = ifname_ruleset_add(nft, &reply_routing_ruleset, ifname, e);
+	if (r < 0)
 		return r;
 
 	return sysctl_accept_local(ifname, e);

@@ -36,8 +36,9 @@ int localnet_enable(struct nl *nft, const char *ifname, struct err *e)
 	lock = lock_acquire(LOCK, LOCK_MS);
 	r = ruleset_ensure(nft, &ruleset_localnet, e);
 
-	return r < 0 && r != -EOPNOTSUPP ? r
-					 : host_setting_set(SETTING_ROUTE_LOCALNET, ifname, "1", e);
+	if (r < 0 && r != -EOPNOTSUPP)
+		return r;
+	return host_setting_set(SETTING_ROUTE_LOCALNET, ifname, "1", e);
 }
 
 static bool is_localnet_set_by_heddle(const struct link_list *links, const struct link *link)
@@ -58,8 +59,11 @@ int localnet_find_enabled_link(char ret[IFNAMSIZ], struct err *e)
 	AUTO(nl_closep) struct nl *route = NULL;
 	int r;
 
-	if ((r = nl_open(NETLINK_ROUTE, &route, e)) < 0 ||
-	    (r = link_list_all(route, &links, e)) < 0)
+	r = nl_open(NETLINK_ROUTE, &route, e);
+	if (r < 0)
+		return r;
+	r = link_list_all(route, &links, e);
+	if (r < 0)
 		return r;
 	for (const struct link *link = links.list; link < links.list + links.count; link++) {
 		if (link->route_localnet && is_localnet_set_by_heddle(&links, link)) {
@@ -102,9 +106,10 @@ static int try_release_localnet_guard(struct nl *nft, struct err *e)
 	uint32_t genid;
 	int r;
 
-	if ((r = nft_get_genid(nft, &genid, e)) < 0 ||
-	    (r = ruleset_probe_installed(nft, &ruleset_localnet, &state, e)) < 0 ||
-	    !state.chain_exists[0] ||
+	r = nft_get_genid(nft, &genid, e);
+	if (r >= 0)
+		r = ruleset_probe_installed(nft, &ruleset_localnet, &state, e);
+	if (r < 0 || !state.chain_exists[0] ||
 	    (r = nft_dump_elems(nft, &ruleset_published4, note_nft_set_nonempty, &has_ports, e)) <
 		    0 ||
 	    (r = nft_dump_elems(nft, &ruleset_published6, note_nft_set_nonempty, &has_ports, e)) <

@@ -34,9 +34,14 @@ static int try_add_interface_to_ruleset(struct nl *nft, const struct ruleset *rs
 	uint32_t genid;
 	int r, complete, has_ifname;
 
-	if ((r = nft_get_genid(nft, &genid, e)) < 0 ||
-	    (r = complete = ifname_ruleset_is_complete(nft, rs, exists, e)) < 0 ||
-	    (r = has_ifname = nft_get_elem(nft, rs->sets[0], &name, &elem, e)) < 0)
+	r = nft_get_genid(nft, &genid, e);
+	if (r < 0)
+		return r;
+	r = complete = ifname_ruleset_is_complete(nft, rs, exists, e);
+	if (r < 0)
+		return r;
+	r = has_ifname = nft_get_elem(nft, rs->sets[0], &name, &elem, e);
+	if (r < 0)
 		return r;
 	nft_begin_batch(&b, nft, genid);
 	for (size_t i = 0; !complete && i < rs->n_chains; i++)

@@ -84,8 +84,9 @@ struct element_filter element_filter_garbage(const struct gc *gc)
 
 static const char *describe_element_owner(const struct nft_elem *elem)
 {
-	return *elem->comment ? owner_tag_description(elem->comment)
-			      : "an element without a comment";
+	if (!*elem->comment)
+		return "an element without a comment";
+	return owner_tag_description(elem->comment);
 }
 
 /* Report a conflict in terms of ports and containers, not set elements.  Return: -EEXIST. */
@@ -169,7 +170,9 @@ int owned_elements_delete_dead_owner(struct nl *nl, const struct nft_set *needed
 	}
 	found.count = n;
 
-	return r < 0 ? r : owned_elements_release(nl, &found, element_filter_by_owner(dead), e);
+	if (r < 0)
+		return r;
+	return owned_elements_release(nl, &found, element_filter_by_owner(dead), e);
 }
 
 /* Whether @tag is that of an owner of the elements in the list @data. */
@@ -265,10 +268,17 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 	uint32_t genid;
 	int r;
 
-	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
-	    (r = ruleset_probe_installed(nl, rs, &view, e)) < 0 ||
-	    (!skip_lookup && (r = resolve_all_nft_key_owners(nl, owned, owner, e)) < 0))
+	r = nft_get_genid(nl, &genid, e);
+	if (r < 0)
 		return r;
+	r = ruleset_probe_installed(nl, rs, &view, e);
+	if (r < 0)
+		return r;
+	if (!skip_lookup) {
+		r = resolve_all_nft_key_owners(nl, owned, owner, e);
+		if (r < 0)
+			return r;
+	}
 
 	nft_begin_batch(&b, nl, view.installed ? 0 : genid);
 	ruleset_build(&b, rs, &view);
@@ -313,7 +323,9 @@ static int add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 	for (int i = 0; r == -ERESTART ? i < TAKE_TRIES : r == -ENOENT && i < 2; i++)
 		r = try_add_owned_nft_elements(nl, rs, owned, owner, i == 0 && skip_lookup, e);
 
-	return r == -ERESTART ? nft_report_busy(e) : r;
+	if (r == -ERESTART)
+		return nft_report_busy(e);
+	return r;
 }
 
 /*
@@ -356,7 +368,9 @@ int owned_elements_acquire(struct nl *nl, const struct ruleset *rs, struct owned
 {
 	const int r = add_owned_nft_elements(nl, rs, owned, owner, e);
 
-	return r < 0 ? r : restore_shared_elements(nl, rs, owned, owner, e);
+	if (r < 0)
+		return r;
+	return restore_shared_elements(nl, rs, owned, owner, e);
 }
 
 /* ---- release --------------------------------------------------------------- */
@@ -428,7 +442,9 @@ static int try_release_owned_nft_elements(struct nl *nl, struct owned_element *l
 	uint32_t genid;
 	int r = lookup_matching_nft_elements(nl, list, n, filter, &genid, e);
 
-	return r <= 0 ? r : delete_matched_nft_elements(nl, list, n, genid, e);
+	if (r <= 0)
+		return r;
+	return delete_matched_nft_elements(nl, list, n, genid, e);
 }
 
 int owned_elements_release(struct nl *nl, struct owned_elements *owned,
@@ -568,7 +584,9 @@ int owned_elements_prune(struct nl *nl, const struct owned_elements *owned,
 	}
 	found.count = n;
 
-	return r < 0 ? r : owned_elements_release(nl, &found, element_filter_by_owner(owner), e);
+	if (r < 0)
+		return r;
+	return owned_elements_release(nl, &found, element_filter_by_owner(owner), e);
 }
 
 /* ---- check ----------------------------------------------------------------- */

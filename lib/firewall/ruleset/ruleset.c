@@ -134,7 +134,12 @@ int ruleset_get_mark(struct nl *nl, uint32_t wanted, uint32_t *ret, struct err *
 	r = check_fwmark_conflict(current, wanted, e);
 	if (r < 0)
 		return r;
-	*ret = wanted ? wanted : current ? current : RULESET_MARK;
+	if (wanted)
+		*ret = wanted;
+	else if (current)
+		*ret = current;
+	else
+		*ret = RULESET_MARK;
 
 	return 0;
 }
@@ -214,8 +219,10 @@ static int probe_ruleset_with_host_mark(struct nl *nl, const struct ruleset *rs,
 					struct ruleset_state *ret, struct err *e)
 {
 	uint32_t mark = 0;
-	int r = ruleset_sets_mark(rs) ? ruleset_get_mark(nl, 0, &mark, e) : 0;
+	int r = 0;
 
+	if (ruleset_sets_mark(rs))
+		r = ruleset_get_mark(nl, 0, &mark, e);
 	if (r == 0)
 		r = ruleset_probe_installed(nl, rs, ret, e);
 	if (r < 0)
@@ -241,9 +248,12 @@ static int try_install_ruleset(struct nl *nl, const struct ruleset *rs, bool ren
 	uint32_t genid;
 	int r = nft_get_genid(nl, &genid, e);
 
-	if (r == 0)
-		r = renew ? probe_ruleset_with_host_mark(nl, rs, &state, e)
-			  : ruleset_probe_installed(nl, rs, &state, e);
+	if (r == 0) {
+		if (renew)
+			r = probe_ruleset_with_host_mark(nl, rs, &state, e);
+		else
+			r = ruleset_probe_installed(nl, rs, &state, e);
+	}
 	if (r < 0)
 		return r;
 	state.installed = state.installed && !renew;

@@ -66,9 +66,14 @@ static int try_add_shared_chain(struct nl *nl, const struct shared_chain *c,
 	uint32_t genid;
 	int r;
 
-	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
-	    (r = read_chain_usage(nl, &c->chain, &usage, e)) < 0 ||
-	    (r = ruleset_probe_installed(nl, &ruleset_inet, &table, e)) < 0)
+	r = nft_get_genid(nl, &genid, e);
+	if (r < 0)
+		return r;
+	r = read_chain_usage(nl, &c->chain, &usage, e);
+	if (r < 0)
+		return r;
+	r = ruleset_probe_installed(nl, &ruleset_inet, &table, e);
+	if (r < 0)
 		return r;
 	if (chain_has_all_rules(c, &usage))
 		return 0;
@@ -127,8 +132,11 @@ static int try_delete_unused_chain(struct nl *nl, const char *name, struct err *
 	uint32_t genid;
 	int r;
 
-	if ((r = nft_get_genid(nl, &genid, e)) < 0 ||
-	    (r = read_chain_usage(nl, &chain, &usage, e)) < 0)
+	r = nft_get_genid(nl, &genid, e);
+	if (r < 0)
+		return r;
+	r = read_chain_usage(nl, &chain, &usage, e);
+	if (r < 0)
 		return r;
 	if (!usage.exists || usage.n_users > 0)
 		return 0;

@@ -195,7 +195,9 @@ static int ensure_base_chains(struct nl *nl, struct err *e)
 {
 	const int r = ruleset_is_installed(nl, &ruleset, e);
 
-	return r == 0 ? ruleset_rebuild(nl, &ruleset, e) : r < 0 ? r : 0;
+	if (r == 0)
+		return ruleset_rebuild(nl, &ruleset, e);
+	return r < 0 ? r : 0;
 }
 
 int lb_reconcile_client_filters(struct load_balancer *lb, bool all, struct err *e)
@@ -209,7 +211,10 @@ int lb_reconcile_client_filters(struct load_balancer *lb, bool all, struct err *
 
 		if (!s->allow_ingress || (s->has_client_chains && !all))
 			continue;
-		r = has_base ? 0 : ensure_base_chains(lb->nft, e);
+		if (has_base)
+			r = 0;
+		else
+			r = ensure_base_chains(lb->nft, e);
 		has_base = true;
 		for (size_t i = 0; r == 0 && i < s->n_ports; i++)
 			r = ensure_port_chain(lb->nft, s, &s->ports[i], e);

@@ -79,12 +79,12 @@ int lb_scan_host_listeners(struct load_balancer *lb, struct err *e)
 	AUTO_FREE struct publish_port *ports = NULL;
 	struct listener_scan scan = { .lb = lb };
 	struct publish p = { 0 };
-	int r;
+	int r = 0;
 
 	p.n_ports = list_published_ports(lb, &ports);
 	p.ports = ports;
-	r = p.n_ports ? for_each_shadowed_listener(&p, exempt_port_with_host_listener, &scan, e)
-		      : 0;
+	if (p.n_ports)
+		r = for_each_shadowed_listener(&p, exempt_port_with_host_listener, &scan, e);
 	/* An incomplete scan must not give a listener's port to a service. */
 	if (r < 0) {
 		element_list_unref_all(&lb->elements, &scan.host_listeners);

@@ -99,8 +99,14 @@ static void order_pending_elements(struct nft_element_table *t)
 	struct element *lists[3] = { NULL }, **ends[3] = { &lists[0], &lists[1], &lists[2] };
 
 	for (struct element *el = t->queue; el; el = el->next_queued) {
-		const int i = !nft_element_selects_wireguard(el) ? 1 : el->refcount ? 0 : 2;
+		int i;
 
+		if (!nft_element_selects_wireguard(el))
+			i = 1;
+		else if (el->refcount)
+			i = 0;
+		else
+			i = 2;
 		*ends[i] = el;
 		ends[i] = &el->next_queued;
 	}
@@ -138,7 +144,9 @@ static int dump_lb_maps(struct load_balancer *lb, struct err *e)
 			r = elements_read_kernel_set(&lb->elements, map, lb->nft, lb_maps[map], e);
 	}
 
-	return r == -EINTR ? nft_report_busy(e) : r;
+	if (r == -EINTR)
+		return nft_report_busy(e);
+	return r;
 }
 
 static int diff_lb_table_with_kernel(struct load_balancer *lb, struct err *e)
@@ -146,13 +154,17 @@ static int diff_lb_table_with_kernel(struct load_balancer *lb, struct err *e)
 	uint32_t drifted;
 	int created = lb_ensure_vip_chains(lb->nft, e), repaired, r;
 
-	r = created < 0 ? created : lb_set_segments_chain(lb->nft, lb->path_mtu > 0, e);
+	if (created < 0)
+		return created;
+	r = lb_set_segments_chain(lb->nft, lb->path_mtu > 0, e);
 	if (r < 0)
 		return r;
 	if (created)
 		lb_queue_pre_dnat_flow_flush(lb);
 	repaired = lb_reconcile_backend_chains(&lb->selectors, lb->nft, e);
-	r = repaired < 0 ? repaired : dump_lb_maps(lb, e);
+	if (repaired < 0)
+		return repaired;
+	r = dump_lb_maps(lb, e);
 	if (r < 0)
 		return r;
 	drifted =
@@ -281,10 +293,10 @@ static int add_or_delete_vip_in_kernel(struct load_balancer *lb, const struct el
 		addr_put_del(lb->rtnl, index, &net);
 	r = nl_commit(lb->rtnl, e);
 
-	return r == -EEXIST || r == -EADDRNOTAVAIL || r == -ESRCH || r == -ENODEV || r == -EACCES ||
-			       r == -EOPNOTSUPP
-		       ? 0
-		       : r;
+	if (r == -EEXIST || r == -EADDRNOTAVAIL || r == -ESRCH || r == -ENODEV || r == -EACCES ||
+	    r == -EOPNOTSUPP)
+		return 0;
+	return r;
 }
 
 /* Refused VIPs go back to the end of the queue; stop on reaching the first of them. */

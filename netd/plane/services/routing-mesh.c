@@ -414,8 +414,10 @@ static int set_encrypted_device(struct load_balancer *lb, bool wanted, struct er
 		return 0;
 	derive_mesh_mac(&m->self, net.gateway_mac);
 	derive_encrypted_mesh_mac(&m->self, net.node_mac);
-	r = wanted ? plane_configure_network(lb->plane, &net, e)
-		   : plane_remove_network(lb->plane, &encrypted_mesh_id, e);
+	if (wanted)
+		r = plane_configure_network(lb->plane, &net, e);
+	else
+		r = plane_remove_network(lb->plane, &encrypted_mesh_id, e);
 	m->encryption_served = wanted && r == 0;
 
 	return r;
@@ -447,8 +449,9 @@ void lb_set_mesh_encryption(struct load_balancer *lb, bool on)
 
 const char *lb_get_mesh_encryption_error(const struct load_balancer *lb)
 {
-	return lb->mesh.encryption_served ? plane_get_device_error(lb->plane, &encrypted_mesh_id)
-					  : lb->mesh.encryption_error.msg;
+	if (lb->mesh.encryption_served)
+		return plane_get_device_error(lb->plane, &encrypted_mesh_id);
+	return lb->mesh.encryption_error.msg;
 }
 
 /* ---- routes and rules ------------------------------------------------------------------------ */
@@ -692,7 +695,8 @@ static int ensure_mesh_routes(struct load_balancer *lb, int bridge, int families
 			route_put_del(lb->rtnl, &routes.stale.list[i]);
 	route_list_clear(&routes.missing);
 	route_list_clear(&routes.stale);
-	r = r < 0 ? r : nl_commit(lb->rtnl, e);
+	if (r >= 0)
+		r = nl_commit(lb->rtnl, e);
 
 	return r == -EEXIST ? 0 : r;
 }
@@ -753,8 +757,9 @@ static int find_mesh_bridge_ifindex(struct load_balancer *lb, struct err *e)
 	if (r <= 0)
 		return r;
 
-	return plane_is_overlay_device(&link, &id) && network_id_equal(&id, &mesh_id) ? link.index
-										      : 0;
+	if (plane_is_overlay_device(&link, &id) && network_id_equal(&id, &mesh_id))
+		return link.index;
+	return 0;
 }
 
 const char *lb_get_mesh_limit(struct load_balancer *lb)
@@ -874,7 +879,9 @@ int lb_set_local_mesh_node(struct load_balancer *lb, const struct node_id *id, u
 	lb->mesh.is_dirty = lb->needs_flush = true;
 
 	/* Connections of the earlier process need the devices until lb_end_startup_resync(). */
-	return if_nametoindex(MESH_BRIDGE) ? ensure_routing_mesh(lb, e) : 0;
+	if (!if_nametoindex(MESH_BRIDGE))
+		return 0;
+	return ensure_routing_mesh(lb, e);
 }
 
 void routing_mesh_free(struct load_balancer *lb)

@@ -553,7 +553,9 @@ int lb_ensure_vip_chains(struct nl *nl, struct err *e)
 	nft_add_set(&b, &map_node);
 	r = nft_commit(&b, e);
 
-	return r < 0 ? r : ensure_nft_ruleset(nl, &vips, e);
+	if (r < 0)
+		return r;
+	return ensure_nft_ruleset(nl, &vips, e);
 }
 
 int lb_set_segments_chain(struct nl *nl, bool wanted, struct err *e)
@@ -563,7 +565,9 @@ int lb_set_segments_chain(struct nl *nl, bool wanted, struct err *e)
 	};
 	static const struct ruleset rs = RULESET(table, LB_TABLE_COMMENT, inet_maps, chain);
 
-	return wanted ? ruleset_ensure(nl, &rs, e) : ruleset_remove_chains(nl, &rs, e);
+	if (wanted)
+		return ruleset_ensure(nl, &rs, e);
+	return ruleset_remove_chains(nl, &rs, e);
 }
 
 /* Return a copy of @rules without those that rewrite an address, which the caller frees. */

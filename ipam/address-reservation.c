@@ -39,9 +39,9 @@ static int open_lease_store(const struct network *net, struct lease_store *s, st
 	int r = lease_store_open(s, network_get_lease_dir(net), net->name, LEASE_CREATE,
 				 LEASE_LOCK_MS, e);
 
-	/* Loading the index restores deleted leases of running containers. */
 	if (r < 0)
 		return r;
+	/* Loading the index restores deleted leases of running containers. */
 	return lease_load_index(s, e);
 }
 
@@ -137,16 +137,15 @@ int reservation_add_lowest(const struct network *net, const struct ip_net *subne
 	struct ip_addr ip, last;
 	size_t n_skip, n_forbidden = 0;
 	struct lease_owner o;
-	int set, n_used, r;
+	int set, n_used = 0, r;
 
 	if (net->scope == NETWORK_SWARM)
 		return call_netd_for_address("address.take", net, "subnet", ip_net_json(subnet),
 					     ret, e);
-	n_used = r = net->has_adopted_bridge
-			     ? lan_bridge_list_used_addresses(net->link, &skip, &n_forbidden, e)
-			     : 0;
-	if (r < 0)
-		return r;
+	if (net->has_adopted_bridge)
+		n_used = lan_bridge_list_used_addresses(net->link, &skip, &n_forbidden, e);
+	if (n_used < 0)
+		return n_used;
 	r = host_local_read_ranges(&ipam, &conf, e);
 	if (r < 0)
 		return r;
@@ -166,11 +165,10 @@ int reservation_add_lowest(const struct network *net, const struct ip_net *subne
 		set = find_lowest_unleased_address(&s, &conf, subnet, skip, (size_t)n_used, &ip, e);
 	if (set == -ENOSPC)
 		set = find_lowest_unleased_address(&s, &conf, subnet, skip, n_forbidden, &ip, e);
-	if (set < 0) {
-		if (set == -ENOSPC)
-			return err_msg(e, ENOSPC, "no available addresses on this pool");
+	if (set == -ENOSPC)
+		return err_msg(e, ENOSPC, "no available addresses on this pool");
+	if (set < 0)
 		return set;
-	}
 	r = init_placeholder_owner(&ip, &o, e);
 	if (r < 0)
 		return r;

@@ -60,9 +60,8 @@ static const struct cni_plugin *find_builtin_ipam(const char *type, const char *
 	else if (strcmp(name, static_plugin.name) == 0)
 		builtin = &static_plugin;
 	else
-		builtin = NULL;
-	if (builtin)
-		fd = open(path, O_RDONLY | O_CLOEXEC);
+		return NULL;
+	fd = open(path, O_RDONLY | O_CLOEXEC);
 	return fd >= 0 && build_id_matches_plugin(fd, name) ? builtin : NULL;
 }
 
@@ -147,11 +146,10 @@ int ipam_add(const struct cni_request *rq, struct cni_result *res, int iface, st
 		r = ipam.builtin->add(rq, res, e);
 	else
 		r = exec_ipam_add(&ipam, rq, res, e);
-	if (r < 0) {
-		if (ipam.builtin)
-			return err_wrap(e, r, "%s", ipam.type);
+	if (r < 0 && ipam.builtin)
+		return err_wrap(e, r, "%s", ipam.type);
+	if (r < 0)
 		return r;
-	}
 	if (res->n_ips == 0) {
 		(void)ipam_del(rq, NULL);
 		return err_cni(e, CNI_E_CONFIG, "ipam: the IPAM plugin returned no address");
@@ -189,8 +187,9 @@ static int run_ipam_command(const struct cni_request *rq, enum cni_command comma
 		handler = ipam.builtin->status;
 	else
 		handler = ipam.builtin->repair;
-	r = handler ? handler(rq, e) : 0;
-
+	if (!handler)
+		return 0;
+	r = handler(rq, e);
 	if (r < 0)
 		return err_wrap(e, r, "%s", ipam.type);
 	return r;

@@ -670,9 +670,8 @@ struct ip_addr lease_get_last_reserved(struct lease_store *s, size_t set)
 		s->last_ip_fd = openat(s->dir, name, O_RDONLY | O_CLOEXEC);
 	s->last_ip_set = set;
 	if (s->last_ip_fd < 0)
-		len = -1;
-	else
-		len = read(s->last_ip_fd, text, sizeof(text) - 1);
+		return ip;
+	len = read(s->last_ip_fd, text, sizeof(text) - 1);
 	if (len < 0)
 		return ip;
 	s->last_ip_len = (size_t)len;

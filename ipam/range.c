@@ -77,13 +77,11 @@ int range_set_check_requested_ip(const struct range_set *set, const struct ip_ad
 	else if (range_set_is_reserved(set, ip))
 		what = "excluded";
 	else
-		what = NULL;
+		return 0;
 
-	if (what)
-		return err_cni(e, CNI_E_CONFIG,
-			       "requested address %s is %s in subnet %s; ask for another one",
-			       ip_str(ip, text), what, ip_net_str(&range->subnet, subnet));
-	return 0;
+	return err_cni(e, CNI_E_CONFIG,
+		       "requested address %s is %s in subnet %s; ask for another one",
+		       ip_str(ip, text), what, ip_net_str(&range->subnet, subnet));
 }
 
 static const struct range *range_find_dynamic(const struct range_set *set, const struct ip_addr *ip)

@@ -342,11 +342,12 @@ static int host_device_move_out(struct plugin_call *call, struct err *e)
 	const struct link *original = &((struct host_device *)call->priv)->base.master;
 	AUTO(nl_closep) struct nl *host = NULL;
 	struct link link;
-	int r = 0;
+	int r;
 
-	if (!call->userspace_driver)
-		r = nl_open(NETLINK_ROUTE, &host, e);
-	if (r < 0 || call->userspace_driver)
+	if (call->userspace_driver)
+		return 0;
+	r = nl_open(NETLINK_ROUTE, &host, e);
+	if (r < 0)
 		return r;
 	r = hostdev_move_back_to_host(host, call->rq, e);
 	if (r < 0 || !call->new_result || link_get(host, original->name, &link, NULL) < 0)
@@ -379,11 +380,13 @@ static int host_device_get_addresses(struct plugin_call *call, struct err *e)
 	const struct link *link = &d->base.link;
 	int r = 0;
 
-	if (call->ipam_needs_link)
+	if (call->ipam_needs_link) {
 		r = iface_plugin_run_ipam(call, e);
-	else if (!call->userspace_driver && call->new_result->n_ips > 0 &&
-		 (r = lan_replace_conflicting_addresses(call, e)) == 0)
-		r = attachment_set_dns(call->rq, call->new_result, e);
+	} else if (!call->userspace_driver && call->new_result->n_ips > 0) {
+		r = lan_replace_conflicting_addresses(call, e);
+		if (r == 0)
+			r = attachment_set_dns(call->rq, call->new_result, e);
+	}
 	if (r < 0)
 		return r;
 	/* A device with a userspace driver is reported without a MAC address. */

@@ -322,11 +322,12 @@ static int macvlan_gc(struct plugin_call *call, struct err *e)
 static int macvlan_status(struct plugin_call *call, struct err *e)
 {
 	const struct container_link *conf = call->priv;
-	int r = 0;
+	int r;
 
-	if (!conf->master_in_container)
-		r = nl_open(NETLINK_ROUTE, &call->host_nl, e);
-	if (r < 0 || conf->master_in_container)
+	if (conf->master_in_container)
+		return 0;
+	r = nl_open(NETLINK_ROUTE, &call->host_nl, e);
+	if (r < 0)
 		return r;
 	r = container_link_find_master(call, e);
 	if (r == 0 && !(conf->master.flags & IFF_UP))

@@ -443,10 +443,9 @@ static int fetch_endpoint_from_netd(struct plugin_call *call, struct err *e)
 	struct jnode root, bridge;
 	int r;
 
-	if (params)
-		r = call_netd(o, "endpoint.check", params, REQUEST_MS, &o->lease, e);
-	else
-		r = report_non_utf8_ifname(e);
+	if (!params)
+		return report_non_utf8_ifname(e);
+	r = call_netd(o, "endpoint.check", params, REQUEST_MS, &o->lease, e);
 	if (r < 0)
 		return r;
 	root = jn_root(o->lease);

@@ -121,9 +121,9 @@ static int create_tap_with_selinux_label(void *data, struct err *e)
 	if (r == 0 && result.status != 0)
 		r = err_msg(e, EIO, "ip tuntap add: %s", result.errors);
 
-	/* Reset the label: with it, an IPAM plugin executed next could not write its leases. */
 	if (r < 0)
 		return r;
+	/* Reset the label: with it, an IPAM plugin executed next could not write its leases. */
 	return set_selinux_exec_label("\n", e);
 }
 

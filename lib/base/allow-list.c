@@ -183,12 +183,14 @@ static bool find_correction(const char *text, char ret[ALLOW_ENTRY_STRLEN])
 	const char *host = strstr(text, "://");
 
 	if (host) {
-		const char *port = strncasecmp(text, "https:", strlen("https:")) == 0 ? ":443"
-				   : strncasecmp(text, "http:", strlen("http:")) == 0 ? ":80"
-										      : ":PORT";
+		const char *port = ":PORT";
 		const int len = (int)strcspn(host += strlen("://"), "/?#");
 		const char *colon = memrchr(host, ':', (size_t)len);
 
+		if (strncasecmp(text, "https:", strlen("https:")) == 0)
+			port = ":443";
+		else if (strncasecmp(text, "http:", strlen("http:")) == 0)
+			port = ":80";
 		snprintf(ret, ALLOW_ENTRY_STRLEN, "%.*s%s", len, host,
 			 colon && host[len - 1] != ']' ? "" : port);
 		return len > 0;
@@ -430,10 +432,14 @@ int allow_list_parse(const char *text, enum allow_direction direction, struct al
 				return err_cni(e, CNI_E_CONFIG,
 					       "%s cannot be combined with other entries", word);
 			list.is_set = strcmp(word, "none") == 0;
-		} else if ((r = allow_entry_parse(word, direction, &entry, e)) < 0 ||
-			   (r = allow_list_add(&list, &entry, e)) < 0) {
-			return r;
+			continue;
 		}
+		r = allow_entry_parse(word, direction, &entry, e);
+		if (r < 0)
+			return r;
+		r = allow_list_add(&list, &entry, e);
+		if (r < 0)
+			return r;
 	}
 	*ret = list;
 	list = (struct allow_list){ 0 };
@@ -525,7 +531,10 @@ static const char *parse_json_keys(json_t *rule, enum allow_direction direction,
 			why = parse_cidr(*ret_where = text, ret);
 		} else if (!*ret_where && strcmp(key, get_keyword_key(direction)) == 0) {
 			*ret_where = text;
-			why = strcmp(text, OWN_NETWORK) == 0 ? NULL : parse_where(text, ret);
+			if (strcmp(text, OWN_NETWORK) == 0)
+				why = NULL;
+			else
+				why = parse_where(text, ret);
 		} else {
 			why = direction == ALLOW_EGRESS
 				      ? "a rule has the keys protocol, port, and either cidr or to"
@@ -560,10 +569,10 @@ static int add_json_rule(struct allow_list *list, const json_t *rules, size_t i,
 	/* As in a plain ACL, a rule without an address covers both families. */
 	entry.cidr.addr.family = AF_INET;
 	r = allow_list_add(list, &entry, e);
-	entry.cidr.addr.family = AF_INET6;
-
 	if (r < 0)
 		return r;
+	entry.cidr.addr.family = AF_INET6;
+
 	return allow_list_add(list, &entry, e);
 }
 

@@ -97,8 +97,6 @@ bool dockerd_process_has_path(const char *path)
 		return true;
 	if (*path)
 		fd = dockerd_process_open(path, O_PATH);
-	else
-		fd = -1;
 
 	return fd >= 0;
 }
@@ -130,22 +128,22 @@ json_t *dockerd_process_get_setting(const char *key)
 {
 	AUTO_FD int process = open_process();
 	size_t len = 0, size = 0;
-	AUTO_FREE char *args =
-		process < 0 ? NULL
-			    : read_and_close(openat(process, "cmdline", O_RDONLY | O_CLOEXEC),
-					     PROC_FILE_MAX, &len);
-	const char *flag = find_flag(args, len, key), *file = find_flag(args, len, "config-file");
+	AUTO_FREE char *args = NULL;
+	const char *flag, *file;
 	AUTO_FREE char *text = NULL;
 	AUTO_JSON json_t *config = NULL;
 
+	if (process >= 0)
+		args = read_and_close(openat(process, "cmdline", O_RDONLY | O_CLOEXEC),
+				      PROC_FILE_MAX, &len);
+	flag = find_flag(args, len, key);
+	file = find_flag(args, len, "config-file");
 	if (flag)
 		return json_string_nocheck(flag);
 	text = read_and_close(dockerd_process_open(file ?: DOCKERD_CONFIG, O_RDONLY | O_NONBLOCK),
 			      CONFIG_MAX, &size);
 	if (text)
 		config = json_load_lenient(text, size, NULL);
-	else
-		config = NULL;
 
 	return json_incref(json_object_get(config, key));
 }

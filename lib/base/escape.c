@@ -14,8 +14,7 @@ static size_t get_utf8_size(const char *text, size_t len)
 {
 	const uint8_t *p = (const uint8_t *)text;
 	size_t size;
-	uint8_t min;
-	uint8_t max;
+	uint8_t min = 0x80, max = 0xbf;
 
 	if (*p < 0x80)
 		size = 1;
@@ -29,14 +28,10 @@ static size_t get_utf8_size(const char *text, size_t len)
 		min = 0xa0;
 	else if (*p == 0xf0)
 		min = 0x90;
-	else
-		min = 0x80;
-	if (*p == 0xed)
+	else if (*p == 0xed)
 		max = 0x9f;
 	else if (*p == 0xf4)
 		max = 0x8f;
-	else
-		max = 0xbf;
 	if (size > 1 && (*p < 0xc2 || *p > 0xf4 || size > len || p[1] < min || p[1] > max))
 		return 0;
 	for (size_t i = 2; i < size; i++)
@@ -126,9 +121,13 @@ void escape_print_json(FILE *stream, const json_t *doc, size_t flags)
 	/* The text is UTF-8, so 0xc2 always begins a character of two bytes. */
 	for (const char *at = text ?: ""; *at;) {
 		const size_t plain = strcspn(at, "\x7f\xc2");
-		const size_t size = !at[plain] ? 0 : at[plain] == 0x7f ? 1 : 2;
-		const int code = size > 0 ? get_control_code(at + plain, size) : -1;
+		size_t size = 0;
+		int code = -1;
 
+		if (at[plain]) {
+			size = at[plain] == 0x7f ? 1 : 2;
+			code = get_control_code(at + plain, size);
+		}
 		fwrite(at, 1, code < 0 ? plain + size : plain, stream);
 		if (code >= 0)
 			fprintf(stream, "\\u%04X", code);

@@ -251,11 +251,12 @@ int file_broker_open(const char *path, int flags)
 DIR *file_broker_opendir(const char *path)
 {
 	const int fd = file_broker_open(path, O_RDONLY | O_DIRECTORY);
-	DIR *dir = NULL;
+	DIR *dir;
 
-	if (fd >= 0)
-		dir = fdopendir(fd);
-	if (fd >= 0 && !dir)
+	if (fd < 0)
+		return NULL;
+	dir = fdopendir(fd);
+	if (!dir)
 		close(fd);
 
 	return dir;

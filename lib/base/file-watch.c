@@ -197,9 +197,9 @@ int file_watch_open(struct file_watch *w, struct err *e)
 {
 	*w = (struct file_watch)FILE_WATCH_CLOSED;
 	w->fd = epoll_create1(EPOLL_CLOEXEC);
-	if (w->fd < 0 ||
-	    (w->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)) < 0 ||
-	    add_to_epoll(w, w->timer) < 0) {
+	if (w->fd >= 0)
+		w->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
+	if (w->fd < 0 || w->timer < 0 || add_to_epoll(w, w->timer) < 0) {
 		const int r = err_sys(e, errno, "prepare to watch files");
 
 		file_watch_close(w);

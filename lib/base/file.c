@@ -139,9 +139,14 @@ int file_replace(int dir, const struct file_new *f)
 		r = -errno;
 	if (r == 0 && f->expected)
 		r = check_expected_contents(dir, f);
-	if (r == 0 && (f->no_replace ? linkat(dir, f->temp_name, dir, f->name, 0)
-				     : renameat(dir, f->temp_name, dir, f->name)) < 0)
-		r = -errno;
+	if (r == 0) {
+		if (f->no_replace)
+			r = linkat(dir, f->temp_name, dir, f->name, 0);
+		else
+			r = renameat(dir, f->temp_name, dir, f->name);
+		if (r < 0)
+			r = -errno;
+	}
 	if (r < 0 || f->no_replace)
 		(void)unlinkat(dir, f->temp_name, 0);
 
@@ -220,7 +225,9 @@ static int resolve_for_rewrite(int dir, const char *name, struct link_end *end)
 	end->dir = fcntl(dir, F_DUPFD_CLOEXEC, 0);
 	snprintf(end->name, sizeof(end->name), "%s", name);
 
-	return end->dir < 0 ? -errno : find_writable_end(end);
+	if (end->dir < 0)
+		return -errno;
+	return find_writable_end(end);
 }
 
 int file_check_rewritable(int dir, const char *name)

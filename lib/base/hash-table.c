@@ -82,9 +82,9 @@ static struct hash_node *find_hash_in_chain(struct hash_node *node, uint32_t has
 
 struct hash_node *hash_table_find(const struct hash_table *table, uint32_t hash)
 {
-	return find_hash_in_chain(table->buckets ? table->buckets[hash & (table->n_buckets - 1)]
-						 : table->single_chain,
-				  hash);
+	if (!table->buckets)
+		return find_hash_in_chain(table->single_chain, hash);
+	return find_hash_in_chain(table->buckets[hash & (table->n_buckets - 1)], hash);
 }
 
 struct hash_node *hash_table_find_next(const struct hash_node *node)

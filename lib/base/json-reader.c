@@ -327,10 +327,9 @@ static int read_json_key_by_type(const struct jnode *value, const struct jn_key 
 		return jn_uint(value, key->min, key->max ? key->max : INT64_MAX, member, e);
 	case JN_WORD:
 		if (is_empty)
-			r = 0;
-		else
-			r = parse_enum_value(value, key->choices, e);
-		if (r >= 0 && !is_empty)
+			return 0;
+		r = parse_enum_value(value, key->choices, e);
+		if (r >= 0)
 			*(int *)member = (int)key->min + r;
 		return r < 0 ? r : 0;
 	case JN_IP:

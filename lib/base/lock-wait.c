@@ -31,8 +31,13 @@ static void noop_signal_handler(int)
 /* Return: 0; -ETIMEDOUT if the lock is taken, or a signal has ended the wait; another errno. */
 static int request_lock(int fd, const struct flock *range, bool blocks)
 {
-	if ((range ? fcntl(fd, blocks ? F_OFD_SETLKW : F_OFD_SETLK, range)
-		   : flock(fd, blocks ? LOCK_EX : LOCK_EX | LOCK_NB)) == 0)
+	int r;
+
+	if (range)
+		r = fcntl(fd, blocks ? F_OFD_SETLKW : F_OFD_SETLK, range);
+	else
+		r = flock(fd, blocks ? LOCK_EX : LOCK_EX | LOCK_NB);
+	if (r == 0)
 		return 0;
 
 	return errno == EAGAIN || errno == EACCES || errno == EINTR ? -ETIMEDOUT : -errno;

@@ -90,9 +90,8 @@ int lock_acquire(const char *name, int wait_ms)
 	int r;
 
 	if (fd < 0)
-		r = fd;
-	else
-		r = acquire_named_lock(fd, name, F_WRLCK, wait_ms);
+		return fd;
+	r = acquire_named_lock(fd, name, F_WRLCK, wait_ms);
 	return r < 0 ? r : MOVE_FD(fd);
 }
 

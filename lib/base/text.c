@@ -18,9 +18,16 @@
 static uint32_t utf8_decode_char(const char *s, size_t len, size_t *ret_size)
 {
 	const unsigned char *p = (const unsigned char *)s;
-	size_t size = *p >= 0xf0 ? 4 : *p >= 0xe0 ? 3 : *p >= 0xc0 ? 2 : 1;
-	uint32_t c = size == 1 ? *p : *p & (0x7fu >> size);
+	size_t size = 1;
+	uint32_t c;
 
+	if (*p >= 0xf0)
+		size = 4;
+	else if (*p >= 0xe0)
+		size = 3;
+	else if (*p >= 0xc0)
+		size = 2;
+	c = size == 1 ? *p : *p & (0x7fu >> size);
 	*ret_size = 1;
 	if (size > len)
 		return *p;

@@ -206,10 +206,10 @@ static enum liveness_netns identify_attachment_netns(struct probe *p, int fd)
 	const struct liveness_query *q = p->query;
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
 	const bool has_record = attach_record_read(q->tag, &record);
-	const int matches_record =
-		record.identity.inode ? netns_identity_matches(&record.identity, fd) : 0;
-	int r;
+	int matches_record = 0, r;
 
+	if (record.identity.inode)
+		matches_record = netns_identity_matches(&record.identity, fd);
 	if (matches_record < 0)
 		return report_netns_error(p, matches_record);
 	if (has_record && q->result && (matches_record || p->host_veth.index) &&
@@ -253,9 +253,13 @@ static enum liveness_netns check_liveness_by_netns(struct probe *p)
 		return set_netns_replaced_reason(p, EARLIER_BOOT);
 	if (fstat(fd, &st) < 0)
 		return report_netns_error(p, -errno);
-	r = q->identity ? netns_identity_matches(q->identity, fd) : 1;
-	if (r <= 0)
-		return r < 0 ? report_netns_error(p, r) : set_netns_replaced_reason(p, NULL);
+	if (q->identity) {
+		r = netns_identity_matches(q->identity, fd);
+		if (r < 0)
+			return report_netns_error(p, r);
+		if (r == 0)
+			return set_netns_replaced_reason(p, NULL);
+	}
 	if (st.st_ino != own_netns())
 		return identify_attachment_netns(p, fd);
 	if (q->may_be_host)
@@ -369,7 +373,9 @@ static int find_attachment_in_netns(int fd, const char *, void *data, struct err
 	for (size_t i = 0; i < all.count; i++)
 		p->verdict.has_interface |= has_own_owner_tag(p, &all.list[i]);
 
-	return r == 0 && q->ip ? find_attachment_by_address(p, inside) : r;
+	if (r == 0 && q->ip)
+		return find_attachment_by_address(p, inside);
+	return r;
 }
 
 static int visit_all_netns(struct probe *p)
@@ -455,9 +461,12 @@ static enum liveness_state decide_liveness(struct probe *p)
 	if (q->tag && !q->scan && find_host_veth(p) < 0)
 		return return_liveness_with_reason(p, LIVENESS_UNKNOWN,
 						   "the host's interfaces cannot be read");
-	if (q->tag && q->netns)
-		verdict->netns = q->scope == LIVENESS_HOST_ONLY ? check_liveness_by_netns_path(p)
-								: check_liveness_by_netns(p);
+	if (q->tag && q->netns) {
+		if (q->scope == LIVENESS_HOST_ONLY)
+			verdict->netns = check_liveness_by_netns_path(p);
+		else
+			verdict->netns = check_liveness_by_netns(p);
+	}
 	if (verdict->netns == LIVENESS_NETNS_SAME) {
 		set_liveness_reason(p, "its namespace %s exists", q->netns);
 		return LIVENESS_ALIVE;

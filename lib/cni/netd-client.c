@@ -61,14 +61,16 @@ int netd_connect(const char *path, struct netd **ret, struct err *e)
 	if (n->fd < 0)
 		return err_sys(e, errno, "connect to netd");
 	if (connect(n->fd, (struct sockaddr *)&n->addr, sizeof(n->addr)) < 0) {
+		const char *advice = "start it: systemctl start heddle-netd";
+
 		sys = errno;
+		if (sys == EACCES)
+			advice = "only root and members of the group heddle "
+				 "(control-group in netd.conf) have access";
+		else if (kubernetes_node_has_daemonset())
+			advice = "heddle's pod has to run on this node";
 		(void)err_cni(e, CNI_E_AGAIN, PHRASE_NETD_UNREACHABLE "%s: %s; %s", path,
-			      strerror(sys),
-			      sys == EACCES ? "only root and members of the group heddle "
-					      "(control-group in netd.conf) have access"
-			      : kubernetes_node_has_daemonset()
-				      ? "heddle's pod has to run on this node"
-				      : "start it: systemctl start heddle-netd");
+			      strerror(sys), advice);
 		if (e)
 			e->errnum = sys;
 		return -sys;

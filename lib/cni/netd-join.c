@@ -48,11 +48,13 @@ static size_t read_first_line(char *buf, size_t size)
 int netd_join_read_token(char *arg, char ret[NETD_JOIN_TOKEN_SIZE], struct err *e)
 {
 	const bool in_file = strchr(arg, '/'), is_argument = !in_file && strcmp(arg, "-") != 0;
-	const char *source = in_file ? arg : is_argument ? "the argument" : "standard input";
+	const char *source = is_argument ? "the argument" : "standard input";
 	AUTO_FREE char *text = xmalloc(TOKEN_INPUT_SIZE);
 	const char *token;
 	size_t len;
 
+	if (in_file)
+		source = arg;
 	if (in_file && !freopen(arg, "re", stdin))
 		return err_sys(e, errno, "join: open token file %s", arg);
 	if (is_argument) {

@@ -93,8 +93,12 @@ char **plugin_env_format(const struct plugin_env *env)
 
 bool cni_check_is_strict(const struct cni_request *rq)
 {
-	const bool is_check = rq ? rq->command == CNI_CHECK
-				 : strcmp(getenv("CNI_COMMAND") ?: "", "CHECK") == 0;
+	bool is_check;
+
+	if (rq)
+		is_check = rq->command == CNI_CHECK;
+	else
+		is_check = strcmp(getenv("CNI_COMMAND") ?: "", "CHECK") == 0;
 
 	return !is_check || plugin_env_get().strict_check;
 }

@@ -83,9 +83,11 @@ int pod_registry_each(const char *socket, int (*fn)(const char *id, const json_t
 		return dir == -ENOENT ? 0 : dir;
 	list = xcheck_alloc(fdopendir(dir));
 	while (r == 0 && (entry = readdir(list))) {
-		AUTO_JSON json_t *pod =
-			*entry->d_name == '.' ? NULL : read_pod_registry_file(dir, entry->d_name);
+		AUTO_JSON json_t *pod = NULL;
 
+		if (*entry->d_name == '.')
+			continue;
+		pod = read_pod_registry_file(dir, entry->d_name);
 		if (pod)
 			r = fn(entry->d_name, pod, data);
 	}

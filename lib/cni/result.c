@@ -624,7 +624,10 @@ static void parse_resolv_conf_line(char *line, struct cni_dns *dns)
 		add_resolv_conf_values(&dns->search, &save, true);
 	} else if (strcmp(key, "options") == 0) {
 		add_resolv_conf_values(&dns->options, &save, true);
-	} else if (strcmp(key, "domain") == 0 && (domain = strtok_r(NULL, SPACE, &save))) {
+	} else if (strcmp(key, "domain") == 0) {
+		domain = strtok_r(NULL, SPACE, &save);
+		if (!domain)
+			return;
 		free(dns->domain);
 		dns->domain = xstrdup(domain);
 	}

@@ -97,14 +97,14 @@ int addr_conflict_probe(struct addr_conflict_search *s, struct err *e)
 	r = dad_probe_run(&p, e);
 	if (r > 0) {
 		r = detect_proxy_arp(&p, &s->nets[p.conflict_index], e);
-		if (r >= 0) {
-			memcpy(proxy, p.conflict_mac, MAC_LEN);
-			p.proxy_mac = proxy;
-			if (r)
-				r = dad_probe_run(&p, e);
-			else
-				r = 1;
-		}
+		if (r < 0)
+			return r;
+		memcpy(proxy, p.conflict_mac, MAC_LEN);
+		p.proxy_mac = proxy;
+		if (r)
+			r = dad_probe_run(&p, e);
+		else
+			r = 1;
 	}
 	if (r > 0) {
 		s->conflict = &s->nets[p.conflict_index];

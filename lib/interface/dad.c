@@ -85,10 +85,12 @@ static int send_dad_probes(int fd, const struct dad_probe *p, struct err *e)
 {
 	for (size_t i = 0; i < p->n_addrs; i++) {
 		union probe_frame f = { 0 };
-		size_t len = p->addrs[i].family == AF_INET
-				     ? build_arp_probe(&f, p->mac, &p->addrs[i])
-				     : build_dad_solicitation(&f, &p->addrs[i]);
+		size_t len;
 
+		if (p->addrs[i].family == AF_INET)
+			len = build_arp_probe(&f, p->mac, &p->addrs[i]);
+		else
+			len = build_dad_solicitation(&f, &p->addrs[i]);
 		memcpy(f.arp.ether.ether_shost, p->mac, ETH_ALEN);
 		if (send(fd, &f, len, 0) < 0 && errno != ENOBUFS)
 			return err_sys(e, errno, "probe for an address");

@@ -155,9 +155,9 @@ static bool is_older_default_route(const struct route *route, const struct route
 static int demote_older_default_routes(struct nl *container_nl, struct route_list *routes,
 				       const struct route *added, struct err *e)
 {
-	const uint32_t metric = added->priority
-					?: added->dst.addr.family == AF_INET6 ? IPV6_DEFAULT_METRIC
-									      : 0;
+	const uint32_t default_metric = added->dst.addr.family == AF_INET6 ? IPV6_DEFAULT_METRIC
+									   : 0;
+	const uint32_t metric = added->priority ?: default_metric;
 	uint32_t free_metric = metric;
 	int r = 0;
 

@@ -49,9 +49,11 @@ static bool host_device_matches_filter(const struct filter *f, const struct link
 	size_t len = strlen(link->alias);
 	char name[IFNAMSIZ];
 
-	return parse_original_ifname(link->alias, name) &&
-	       (f->gc ? gc_is_garbage_tag(f->gc, link->alias, len)
-		      : owner_tag_matches(&f->rq->owner, link->alias, len));
+	if (!parse_original_ifname(link->alias, name))
+		return false;
+	if (f->gc)
+		return gc_is_garbage_tag(f->gc, link->alias, len);
+	return owner_tag_matches(&f->rq->owner, link->alias, len);
 }
 
 bool hostdev_is_moved(const struct cni_request *rq, const struct link *link)

@@ -25,16 +25,12 @@ int allowlist_read_sysctl_file(const char *path, char **ret, struct err *e)
 	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
 	AUTO_FREE char *text = NULL;
 	size_t len;
-	int r;
+	int r = 0;
 
-	if (fd < 0 && errno != ENOENT) {
+	if (fd >= 0)
+		r = file_read(fd, LIST_MAX, &text, &len);
+	else if (errno != ENOENT)
 		r = -errno;
-	} else {
-		if (fd < 0)
-			r = 0;
-		else
-			r = file_read(fd, LIST_MAX, &text, &len);
-	}
 	if (r == -EFBIG)
 		return err_cni(e, CNI_E_CONFIG, "%s is longer than %u bytes", path, LIST_MAX);
 	if (r == 0 && text)

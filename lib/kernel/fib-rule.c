@@ -273,10 +273,9 @@ static bool fib_rule_diverts_subnet(struct nl *nl, const struct rule *rule,
 	(void)addr_list_all(nl, 0, &host_addrs, NULL);
 	while (i < host_addrs.count && !ip_net_contains(&rule->src, &host_addrs.list[i].net.addr))
 		i++;
-	if (i < host_addrs.count)
-		oif = route_lookup_oif(nl, &host_addrs.list[i].net.addr, dst, NULL);
-	else
-		oif = 0;
+	if (i == host_addrs.count)
+		return false;
+	oif = route_lookup_oif(nl, &host_addrs.list[i].net.addr, dst, NULL);
 
 	return oif > 0 && oif != index;
 }

@@ -117,10 +117,13 @@ static int enable_global_forwarding(uint8_t family, const char *ifname, struct e
 	AUTO(saved_sysctls_clear) struct saved_settings saved = { 0 };
 	int r;
 
-	if (family == AF_INET)
+	if (family == AF_INET) {
 		host_setting_record(SETTING_ACCEPT_REDIRECTS, NULL, "0");
-	else if ((r = uplink_keep_accept_ra(e)) < 0)
-		return r;
+	} else {
+		r = uplink_keep_accept_ra(e);
+		if (r < 0)
+			return r;
+	}
 	save_interface_sysctls(&saved, family, "forwarding");
 	for (size_t i = 0; i < saved.count; i++)
 		if (strcmp(saved.list[i].ifname, ifname) != 0)

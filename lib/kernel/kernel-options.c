@@ -121,10 +121,16 @@ static const struct kernel_option *find_nft_option(const struct nlmsghdr *reques
 	     (type != NFT(NEWCHAIN) || nfg->nfgen_family != NFPROTO_BRIDGE)))
 		return NULL;
 
-	return find_option(FAMILY, nfg->nfgen_family == NFPROTO_INET	 ? "inet"
-				   : nfg->nfgen_family == NFPROTO_BRIDGE ? "bridge"
-				   : nfg->nfgen_family == NFPROTO_NETDEV ? "netdev"
-									 : "");
+	switch (nfg->nfgen_family) {
+	case NFPROTO_INET:
+		return find_option(FAMILY, "inet");
+	case NFPROTO_BRIDGE:
+		return find_option(FAMILY, "bridge");
+	case NFPROTO_NETDEV:
+		return find_option(FAMILY, "netdev");
+	default:
+		return find_option(FAMILY, "");
+	}
 }
 
 static const struct kernel_option *find_missing_option(const struct kernel_refusal *refusal)

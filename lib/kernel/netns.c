@@ -78,8 +78,10 @@ int netns_open(const char *path, struct err *e)
 {
 	struct err why = { 0 };
 	const int r = open_on_host(path, &why);
-	const int fd = r == -ENOENT || r == -EINVAL ? open_sandbox_of_dockerd(path) : -1;
+	int fd = -1;
 
+	if (r == -ENOENT || r == -EINVAL)
+		fd = open_sandbox_of_dockerd(path);
 	if (r < 0 && fd < 0 && e)
 		*e = why;
 
@@ -125,7 +127,9 @@ bool netns_is_of_other_user(int fd)
 	while (userns >= 0) {
 		const int parent = ioctl(userns, NS_GET_PARENT);
 
-		if (parent < 0 ? errno != EPERM : ioctl(userns, NS_GET_OWNER_UID, &owner) < 0)
+		if (parent < 0 && errno != EPERM)
+			owner = 0;
+		if (parent >= 0 && ioctl(userns, NS_GET_OWNER_UID, &owner) < 0)
 			owner = 0;
 		close(userns);
 		userns = parent;
@@ -160,13 +164,16 @@ int netns_open_current(struct err *e)
 	AUTO_FD int original_ns = netns_open_self(e);
 	int r;
 
-	if (original_ns < 0 || can_reenter)
-		r = original_ns;
-	else
+	if (original_ns < 0)
+		return original_ns;
+	if (!can_reenter) {
 		r = netns_enter(original_ns, e);
-	can_reenter |= r >= 0;
+		if (r < 0)
+			return r;
+		can_reenter = true;
+	}
 
-	return r < 0 ? r : MOVE_FD(original_ns);
+	return MOVE_FD(original_ns);
 }
 
 int netns_run_inside(int fd, int (*fn)(void *data, struct err *e), void *data, struct err *e)
@@ -448,10 +455,8 @@ static int netns_visit_mounts(struct netns_walk *w, struct err *e)
 			r = err_keep_first(r, e, netns_visit_if_unseen(w, inode, path, &next),
 					   &next);
 	}
-	if (ferror(mounts)) {
-		if (r >= 0)
-			r = err_sys(e, EIO, "read /proc/thread-self/mountinfo");
-	}
+	if (ferror(mounts) && r >= 0)
+		r = err_sys(e, EIO, "read /proc/thread-self/mountinfo");
 
 	return r;
 }
@@ -486,16 +491,12 @@ static int netns_walk(struct netns_walk *w, bool processes, struct err *e)
 	AUTO_FD int self = netns_open_self(e);
 	struct err next = { 0 };
 	struct stat st;
-	int r = self;
+	int r;
 
-	if (self >= 0) {
-		if (fstat(self, &st) < 0)
-			r = err_sys(e, errno, "stat /proc/thread-self/ns/net");
-		else
-			r = 0;
-	}
-	if (r < 0)
-		return r;
+	if (self < 0)
+		return self;
+	if (fstat(self, &st) < 0)
+		return err_sys(e, errno, "stat /proc/thread-self/ns/net");
 	netns_add_seen(&w->seen, st.st_ino);
 	r = netns_visit_mounts(w, e);
 	if (processes)

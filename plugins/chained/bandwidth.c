@@ -222,14 +222,13 @@ static int check_qdisc_conflicts(struct bandwidth_call *call, struct err *e)
 
 	if (r == 0)
 		r = find_host_veth(call->rq, call->host, &call->port, e);
-	if (r <= 0) {
-		if (r < 0)
-			return r;
+	if (r < 0)
+		return r;
+	if (r == 0)
 		return err_cni(e, CNI_E_CONFIG,
 			       "prevResult: none of its host interfaces is the veth peer "
 			       "of %s in %s; bandwidth can limit only veth pairs",
 			       call->rq->ifname, call->rq->netns);
-	}
 
 	if (call->conf.ingress.rate)
 		r = tc_get_tbf(call->host, call->port.index, &tbf, e);
@@ -315,16 +314,15 @@ static int install_bandwidth_limits(struct bandwidth_call *call, struct cni_resu
 		tc_put_redirect(call->host, call->port.index, call->has_clsact, call->ifb.index);
 		r = nl_commit(call->host, e);
 	}
-	if (r < 0)
+	if (r < 0) {
 		r = err_wrap(e, r, "limit %s", call->port.name);
-	else
-		r = 0;
-	if (r == 0 && call->conf.egress.rate)
-		(void)attachment_add_to_result(res, call->ifb.name, call->ifb.mac, NULL);
-	if (r < 0)
 		roll_back_bandwidth_limits(call);
+		return r;
+	}
+	if (call->conf.egress.rate)
+		(void)attachment_add_to_result(res, call->ifb.name, call->ifb.mac, NULL);
 
-	return r;
+	return 0;
 }
 
 static int bandwidth_add(const struct cni_request *rq, struct cni_result *res, struct err *e)
@@ -510,15 +508,14 @@ static int check_bandwidth_limits(struct bandwidth_call *c, struct err *e)
 	/* The interface plugin reports a missing veth. */
 	if (r <= 0 && has_no_bandwidth_limits(&c->conf))
 		return 0;
-	if (r <= 0) {
-		if (r == -ENODEV)
-			return cni_check_report_mismatch(e, "%s is missing in the container",
-							 c->rq->ifname);
-		if (r < 0)
-			return r;
+	if (r == -ENODEV)
+		return cni_check_report_mismatch(e, "%s is missing in the container",
+						 c->rq->ifname);
+	if (r < 0)
+		return r;
+	if (r == 0)
 		return cni_check_report_mismatch(e, "%s has no veth peer " PHRASE_ON_HOST,
 						 c->rq->ifname);
-	}
 	if (!cni_check_is_strict(c->rq)) {
 		if (!c->conf.egress.rate)
 			return 0;

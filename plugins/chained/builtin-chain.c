@@ -322,11 +322,10 @@ static int builtin_chain_add(const struct cni_request *rq, struct cni_result *re
 		p.list[MAIN_PLUGIN].rq.nft = nft;
 	}
 	r = plugins[MAIN_PLUGIN]->add(&p.list[MAIN_PLUGIN].rq, res, e);
-	if (r >= 0)
-		builtin_chain_send_early_requests(rq, res);
-	else
+	if (r < 0) {
 		undo_early_steps(&p, res);
-	if (r >= 0) {
+	} else {
+		builtin_chain_send_early_requests(rq, res);
 		r = run_chained_add(&p.list[TUNING], res, e);
 		if (r >= 0)
 			r = install_nat_and_forward_rules(&p, res, e);

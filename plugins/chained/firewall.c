@@ -234,10 +234,13 @@ static int configure_fastpath(struct nl *nft, const struct cni_request *rq,
 
 	if (!*policy->ifname)
 		return 0;
-	if (!policy->has_fastpath_key &&
-	    (rq->command == CNI_ADD ? fastpath_table_get_mode(nft, policy->ifname, NULL) <= 0
-				    : fastpath_check(nft, &req, NULL) == 0))
-		return 0;
+	if (!policy->has_fastpath_key) {
+		if (rq->command == CNI_ADD &&
+		    fastpath_table_get_mode(nft, policy->ifname, NULL) <= 0)
+			return 0;
+		if (rq->command != CNI_ADD && fastpath_check(nft, &req, NULL) == 0)
+			return 0;
+	}
 	if (rq->command == CNI_ADD && req.loader && access(req.loader, X_OK) < 0)
 		fprintf(stderr,
 			"firewall: fastpath runs without BPF programs: %s is missing: build it "
@@ -408,9 +411,8 @@ static int firewall_check(const struct cni_request *rq, struct err *e)
 		r = lan_isolation_detect(nft, &policy, e);
 		if (r < 0)
 			return r;
-	}
-	if (cni_check_is_strict(rq))
 		forward_policy_skip_needless_sources(&policy);
+	}
 	/* Missing rules cut a container off only where the host's own firewall drops its packets. */
 	if (cni_check_is_strict(rq))
 		r = forward_policy_check(nft, &policy, e);

@@ -37,14 +37,15 @@ int relay_process_ensure(struct nl *nft, struct err *e)
 /* The relay removes its chains on exit, so chains without a relay mean that it was killed. */
 int relay_process_check(struct nl *nft, struct err *e)
 {
+	const char *problem = "does not run";
 	struct nft_chain_state state;
 	int r = nft_get_chain(nft, &ruleset_relay_source.chains[0].chain, &state, e);
 
 	if (r <= 0 || helper_is_running(PUBLISH_RELAYS_CURRENT))
 		return r < 0 ? r : 0;
 
-	return cni_check_report_mismatch(e, "heddle-ports %s" PHRASE_REPAIR_STARTS,
-					 helper_is_running(PUBLISH_RELAYS)
-						 ? "of this release does not run"
-						 : "does not run");
+	if (helper_is_running(PUBLISH_RELAYS))
+		problem = "of this release does not run";
+
+	return cni_check_report_mismatch(e, "heddle-ports %s" PHRASE_REPAIR_STARTS, problem);
 }

@@ -305,9 +305,7 @@ static int tuning_restore_from_backup(struct tuning_add *a, struct err *e)
 	int r = 0;
 
 	if (a->backup.link.valid_mask) {
-		if (a->container_nl)
-			r = 0;
-		else
+		if (!a->container_nl)
 			r = netns_nl_open(a->rq->netns_fd, NETLINK_ROUTE, &a->container_nl, e);
 		if (r == 0)
 			r = link_get(a->container_nl, a->rq->ifname, &a->link, e);

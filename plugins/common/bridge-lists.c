@@ -115,10 +115,13 @@ int bridge_lists_check(struct plugin_call *call, bool is_routed, struct err *e)
 	const char *port = call->rq->owner.host_ifname;
 	struct err step = { 0 };
 	struct allow_bridge bridge;
-	int r = cni_check_is_strict(call->rq) ? prepare(call, is_routed, &lists, &bridge, &step)
-					      : 0;
-	const bool has_dead_logger = r > 0 && read_logging(&lists);
+	bool has_dead_logger;
+	int r;
 
+	if (!cni_check_is_strict(call->rq))
+		return 0;
+	r = prepare(call, is_routed, &lists, &bridge, &step);
+	has_dead_logger = r > 0 && read_logging(&lists);
 	if (r > 0)
 		r = allow_bridge_check(&bridge, &step);
 	if (r > 0 && !allow_bridge_is_port_sealed(port))

@@ -325,11 +325,12 @@ int container_link_delete(struct plugin_call *call, const char *kind, struct err
 {
 	struct link_deletion d = { .rq = call->rq, .kind = kind };
 	AUTO(nl_closep) struct nl *host = NULL;
-	/* In a namespace that is gone there is nothing to delete. */
-	int r = call->rq->netns_fd >= 0
-			? netns_run_inside(call->rq->netns_fd, delete_owned_link, &d, e)
-			: 0;
+	int r;
 
+	/* In a namespace that is gone there is nothing to delete. */
+	if (call->rq->netns_fd < 0)
+		return 0;
+	r = netns_run_inside(call->rq->netns_fd, delete_owned_link, &d, e);
 	if (r < 0 || !d.is_host_device)
 		return r;
 	call->userspace_driver = true;

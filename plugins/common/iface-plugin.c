@@ -161,9 +161,11 @@ int iface_plugin_check_link(struct plugin_call *call, struct err *e)
 
 int iface_plugin_repair_link(struct plugin_call *call, struct err *e)
 {
-	/* An address from DHCP is not put back if its lease has expired. */
-	int r = call->ipam_needs_link ? ipam_repair(call->rq, e) : 0;
+	int r = 0;
 
+	/* An address from DHCP is not put back if its lease has expired. */
+	if (call->ipam_needs_link)
+		r = ipam_repair(call->rq, e);
 	if (r < 0 || call->userspace_driver || plugin_env_get().skips_container_side)
 		return r;
 	return iface_repair_from_result(call->container_nl, &call->iface, &call->ifindex, e);
@@ -171,12 +173,12 @@ int iface_plugin_repair_link(struct plugin_call *call, struct err *e)
 
 int iface_plugin_announce_addresses(struct plugin_call *call, struct err *e)
 {
-	int r = 0;
+	int r;
 
-	if (call->ifindex)
-		r = link_wait_up_by_name(call->host_nl, call->rq->owner.host_ifname, &call->port,
-					 e);
-	if (r < 0 || !call->ifindex || call->result->n_ips == 0 || !call->mac)
+	if (!call->ifindex)
+		return 0;
+	r = link_wait_up_by_name(call->host_nl, call->rq->owner.host_ifname, &call->port, e);
+	if (r < 0 || call->result->n_ips == 0 || !call->mac)
 		return r;
 	return iface_announce_addresses(call->container_nl, call->ifindex, call->mac, e);
 }

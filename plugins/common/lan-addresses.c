@@ -44,7 +44,7 @@ int lan_disable_ra_if_ipv4_only(const struct cni_request *rq, const struct cni_r
 static int probe_address_conflict(const struct plugin_call *call, struct err *e)
 {
 	const struct container_link *conf = call->priv;
-	AUTO_FD int self = conf->probe_via_master ? netns_open_self(e) : -1;
+	AUTO_FD int self = -1;
 	struct addr_conflict_link probe_link = {
 		.host_nl = conf->master_in_container ? call->container_nl : call->host_nl,
 		.master = &conf->master,
@@ -55,10 +55,12 @@ static int probe_address_conflict(const struct plugin_call *call, struct err *e)
 	};
 	int r;
 
-	if (conf->probe_via_master && self < 0)
-		r = self;
-	else
-		r = lan_disable_ra_if_ipv4_only(call->rq, call->new_result, e);
+	if (conf->probe_via_master) {
+		self = netns_open_self(e);
+		if (self < 0)
+			return self;
+	}
+	r = lan_disable_ra_if_ipv4_only(call->rq, call->new_result, e);
 	if (r < 0)
 		return r;
 	link_put_flags(call->container_nl, conf->link.index, IFF_UP, IFF_UP);

@@ -165,9 +165,11 @@ int macvlan_relay_install_chains(struct nl *nft, const struct relay *relay, stru
 		return err_msg(e, E2BIG, "more than %d addresses for one interface",
 			       RELAY_ADDRESSES);
 	has_veth_chain = nft_get_chain(nft, &veth_chain, &state, e);
-	if (has_veth_chain < 0 ||
-	    (has_macvlan_chain = nft_get_chain(nft, &macvlan_chain, &state, e)) < 0)
-		return has_veth_chain < 0 ? has_veth_chain : has_macvlan_chain;
+	if (has_veth_chain < 0)
+		return has_veth_chain;
+	has_macvlan_chain = nft_get_chain(nft, &macvlan_chain, &state, e);
+	if (has_macvlan_chain < 0)
+		return has_macvlan_chain;
 	nft_begin_batch(&b, nft, 0);
 	nft_add_table(&b, &relay_table, "containers of heddle, see docs/nftables.md");
 	create_or_flush_chain(&b, &veth_chain, has_veth_chain > 0);

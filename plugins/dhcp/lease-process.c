@@ -251,8 +251,11 @@ static int run_in_container_netns(struct lease_process *proc, int (*fn)(void *k,
 
 	snprintf(path, sizeof(path), "%s%s", proc->settings->host_prefix, proc->request.netns);
 	fd = netns_open(path, e);
-	if (fd < 0 || (r = netns_cookie(fd, &cookie, e)) < 0)
-		return fd < 0 ? fd : r;
+	if (fd < 0)
+		return fd;
+	r = netns_cookie(fd, &cookie, e);
+	if (r < 0)
+		return r;
 	/* A path such as /proc/PID/ns/net may by now be another process's, or the host's. */
 	if (proc->cookie && cookie && cookie != proc->cookie)
 		return err_msg(
@@ -414,11 +417,12 @@ static int64_t next_dhcp_attempt_time(const struct lease_process *proc, int r)
 				      ? MIN(proc->rebind_at, proc->expires_at)
 				      : proc->expires_at;
 
-	if (proc->loss_reason.msg[0])
-		return now +
-		       (r == -ETIMEDOUT || r == -EADDRNOTAVAIL
-				? MIN(proc->settings->timeout_ms, proc->settings->max_backoff_ms)
-				: RETRY_MS);
+	if (proc->loss_reason.msg[0]) {
+		if (r == -ETIMEDOUT || r == -EADDRNOTAVAIL)
+			return now +
+			       MIN(proc->settings->timeout_ms, proc->settings->max_backoff_ms);
+		return now + RETRY_MS;
+	}
 	if (r == 0 || proc->renew_at > now)
 		return MIN(MAX(proc->renew_at, proc->attempted_at + 1000), proc->expires_at);
 

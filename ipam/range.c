@@ -329,6 +329,34 @@ static int require_ip_in_subnet(const struct range *range, const struct ip_addr 
 	return 0;
 }
 
+/* Set the addresses to allocate: from start to end, and within ipRange if it is set. */
+static int set_allocation_bounds(const struct jnode *obj, struct range *range, struct err *e)
+{
+	const struct jnode pool = json_member_or_parent(obj, "ipRange");
+	char text[IP_NET_STRLEN];
+
+	range->first = range->start;
+	range->last = range->end;
+	if (ip_is_set(&range->pool_first)) {
+		if (!ip_net_contains(&range->subnet, &range->pool_first) ||
+		    !ip_net_contains(&range->subnet, &range->pool_last))
+			return jn_error(&pool, e, "%s is not inside the subnet %s",
+					json_string_value(pool.json),
+					ip_net_str(&range->subnet, text));
+		if (ip_cmp(&range->pool_first, &range->first) > 0)
+			range->first = range->pool_first;
+		if (ip_cmp(&range->pool_last, &range->last) < 0)
+			range->last = range->pool_last;
+	}
+	if (ip_cmp(&range->first, &range->last) > 0)
+		return jn_error(
+			obj, e,
+			"no address is left between rangeStart and rangeEnd, within ipRange, "
+			"apart from the network and broadcast addresses");
+
+	return 0;
+}
+
 static int parse_ipam_range(const struct jnode *obj, struct range *ret, struct err *e)
 {
 	static const struct jn_key keys[] = {
@@ -340,7 +368,6 @@ static int parse_ipam_range(const struct jnode *obj, struct range *ret, struct e
 		{ 0 },
 	};
 	const struct jnode subnet = json_member_or_parent(obj, "subnet"),
-			   pool = json_member_or_parent(obj, "ipRange"),
 			   gateway = json_member_or_parent(obj, "gateway"),
 			   start = json_member_or_parent(obj, "rangeStart"),
 			   end = json_member_or_parent(obj, "rangeEnd");
@@ -384,25 +411,9 @@ static int parse_ipam_range(const struct jnode *obj, struct range *ret, struct e
 	if (ip_net_is_broadcast(&range.subnet, &range.end))
 		ip_prev(&range.end);
 
-	/* The addresses to allocate: from start to end, and within ipRange if it is set. */
-	range.first = range.start;
-	range.last = range.end;
-	if (ip_is_set(&range.pool_first)) {
-		if (!ip_net_contains(&range.subnet, &range.pool_first) ||
-		    !ip_net_contains(&range.subnet, &range.pool_last))
-			return jn_error(&pool, e, "%s is not inside the subnet %s",
-					json_string_value(pool.json),
-					ip_net_str(&range.subnet, text));
-		if (ip_cmp(&range.pool_first, &range.first) > 0)
-			range.first = range.pool_first;
-		if (ip_cmp(&range.pool_last, &range.last) < 0)
-			range.last = range.pool_last;
-	}
-	if (ip_cmp(&range.first, &range.last) > 0)
-		return jn_error(
-			obj, e,
-			"no address is left between rangeStart and rangeEnd, within ipRange, "
-			"apart from the network and broadcast addresses");
+	r = set_allocation_bounds(obj, &range, e);
+	if (r < 0)
+		return r;
 	*ret = range;
 
 	return 0;

@@ -232,13 +232,10 @@ static struct ip_net host_ula_prefix(void)
 	return subnet_pools_ula_prefix(random, sizeof(random));
 }
 
-int subnet_pools_init(struct pools *ret, struct err *e)
+/* Add the pools of POOLS_FILE, if it exists. */
+static int read_pools_file(struct pools *p, struct err *e)
 {
-	AUTO(subnet_pools_clear) struct pools p = { .ula_prefix = host_ula_prefix() };
 	AUTO_FD int fd = open(POOLS_FILE, O_RDONLY | O_CLOEXEC);
-	AUTO(route_list_clear) struct route_list routes = { 0 };
-	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
-	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO_FREE char *text = NULL;
 	size_t len;
 	int r;
@@ -247,15 +244,26 @@ int subnet_pools_init(struct pools *ret, struct err *e)
 		r = -errno;
 	else
 		r = file_read(fd, POOL_FILE_SIZE, &text, &len);
-	if (r < 0 && r != -ENOENT)
+	if (r == -ENOENT)
+		return 0;
+	if (r < 0)
 		return err_sys(e, -r, "read %s", POOLS_FILE);
-	if (r == 0 && text_normalize(&text, &len) < 0)
+	if (text_normalize(&text, &len) < 0)
 		return err_msg(e, EINVAL, "%s is malformed UTF-16: save it as UTF-8", POOLS_FILE);
-	if (r == 0) {
-		r = subnet_pools_parse(&p, text, POOLS_FILE, e);
-		if (r < 0)
-			return r;
-	}
+
+	return subnet_pools_parse(p, text, POOLS_FILE, e);
+}
+
+int subnet_pools_init(struct pools *ret, struct err *e)
+{
+	AUTO(subnet_pools_clear) struct pools p = { .ula_prefix = host_ula_prefix() };
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	int r = read_pools_file(&p, e);
+
+	if (r < 0)
+		return r;
 	r = nl_open(NETLINK_ROUTE, &nl, e);
 	if (r < 0)
 		return r;

@@ -334,6 +334,26 @@ int macvlan_relay_enable_forwarding(const struct cni_request *rq, const uint8_t 
 	return macvlan_relay_install_chains(nft, &relay, e);
 }
 
+/* Bring the macvlan @name up, and wait for its carrier if @master has one. */
+static int bring_up_relay_macvlan(struct nl *host_nl, const char *name, const struct link *master,
+				  struct err *e)
+{
+	struct link link;
+	int r = link_get(host_nl, name, &link, e);
+
+	if (r < 0)
+		return r;
+	/*
+	 * ALLMULTI, because the container joins multicast groups (such as NDP's) on its own side.
+	 */
+	link_put_flags(host_nl, link.index, IFF_UP | IFF_ALLMULTI, IFF_UP | IFF_ALLMULTI);
+	r = nl_commit(host_nl, e);
+	if (r == 0 && master->flags & IFF_RUNNING)
+		r = link_wait_up(host_nl, link.index, e);
+
+	return r;
+}
+
 int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wanted, struct err *e)
 {
 	struct container_link *conf = call->priv;
@@ -381,16 +401,7 @@ int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wa
 	r = nl_commit(call->host_nl, e);
 	if (r < 0)
 		return r;
-	r = link_get(call->host_nl, outer, &end, e);
-	if (r < 0)
-		return r;
-	/*
-	 * ALLMULTI, because the container joins multicast groups (such as NDP's) on its own side.
-	 */
-	link_put_flags(call->host_nl, end.index, IFF_UP | IFF_ALLMULTI, IFF_UP | IFF_ALLMULTI);
-	r = nl_commit(call->host_nl, e);
-	if (r == 0 && conf->master.flags & IFF_RUNNING)
-		r = link_wait_up(call->host_nl, end.index, e);
+	r = bring_up_relay_macvlan(call->host_nl, outer, &conf->master, e);
 	if (r < 0)
 		return r;
 	conf->probe_via_master = true;

@@ -56,8 +56,8 @@ struct header {
 	uint32_t highest4;	/* IPv4, in network order; 0 in the first release */
 	uint64_t device, inode; /* of the directory, and its time stamps */
 	struct timespec mtime, ctime;
-	uint64_t
-		highest6_and_count; /* lower half: records that follow; upper half: highest IPv6, 0 in earlier releases */
+	/* Lower half: records that follow; upper half: highest IPv6, 0 in earlier releases. */
+	uint64_t highest6_and_count;
 };
 
 static const char magic[8] = "heddle1";

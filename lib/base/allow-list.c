@@ -299,7 +299,7 @@ void allow_list_clear(struct allow_list *list)
 	*list = (struct allow_list){ 0 };
 }
 
-/* Return: the entry's index, or @list->n. */
+/* Return: the entry's index, or @list->count. */
 static size_t find_entry(const struct allow_list *list, const struct allow_entry *b)
 {
 	for (size_t i = 0; i < list->count; i++) {

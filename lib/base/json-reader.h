@@ -117,8 +117,8 @@ enum jn_type {
 	JN_U64,	   /* uint64_t, min..max */
 	JN_IP,	   /* struct ip_addr; "" counts as absent, as with Go's net.IP */
 	JN_IP_NET, /* struct ip_net */
-	JN_WORD, /* enum: one of @choices, of which the first has the value @min; "" counts as absent */
-	JN_CALL, /* read by call(), which gets the member */
+	JN_WORD,   /* enum: one of @choices, numbered from @min; "" counts as absent */
+	JN_CALL,   /* read by call(), which gets the member */
 };
 
 struct jn_key {

@@ -55,7 +55,7 @@ const char *netd_connected_path(const struct netd *n);
  * @ret: the result, owned by the caller; may be NULL
  *
  * Return: 0; -ETIMEDOUT or -ECONNRESET with CNI_E_AGAIN; -EPROTO for an invalid response; or netd's
- * error, with its code in @e->cni and the matching errno (see err_cni()).
+ * error, with its code in @e->cni_code and the matching errno (see err_cni()).
  */
 int netd_call(struct netd *n, const char *method, const json_t *params, int timeout_ms,
 	      json_t **ret, struct err *e);

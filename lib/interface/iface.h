@@ -7,7 +7,7 @@
  *
  * Check and repair leave out IPv6 and default routes if struct plugin_env says so.
  *
- * @inside is an rtnetlink socket opened in the container's namespace.
+ * @container_nl is an rtnetlink socket opened in the container's namespace.
  */
 #ifndef IFACE_H
 #define IFACE_H

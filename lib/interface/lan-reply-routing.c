@@ -57,7 +57,9 @@ static int replace_fib_policy_rule(struct nl *nl, const struct rule *rule, struc
 	return r == -EEXIST || r == -EOPNOTSUPP || r == -EAFNOSUPPORT ? 0 : r;
 }
 
-/* @reply_route: a veth's default route, in that veth's table.  Return: how many rules, or an errno. */
+/*
+ * @reply_route: a veth's default route, in that veth's table.  Return: how many rules, or an errno.
+ */
 static int add_lan_reply_rules(const struct container *c, const struct route *reply_route,
 			       struct err *e)
 {

@@ -2,7 +2,7 @@
 /*
  * loopback-link - the loopback interface of a container
  *
- * @inside is an rtnetlink socket opened in the container's namespace.
+ * @container_nl is an rtnetlink socket opened in the container's namespace.
  */
 #ifndef LOOPBACK_LINK_H
 #define LOOPBACK_LINK_H

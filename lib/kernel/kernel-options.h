@@ -32,8 +32,8 @@ struct kernel_refusal {
 };
 
 /*
- * If a missing option has caused @refusal, set @e to say so, with the same errno.  @description: describes
- * the request.  Return: whether it has.
+ * If a missing option has caused @refusal, set @e to say so, with the same errno.  @description:
+ * describes the request.  Return: whether it has.
  */
 bool kernel_option_report_missing(const struct kernel_refusal *refusal, const char *description,
 				  struct err *e);

@@ -179,8 +179,8 @@ struct nlmsghdr *nl_put(struct nl *nl, uint16_t type, uint16_t flags, const char
 }
 
 /*
- * @request: the copy of the refused message in @nlh, or NULL.  @attr_offset: the payload offset of the
- * extended ACK's attributes.
+ * @request: the copy of the refused message in @nlh, or NULL.  @attr_offset: the payload offset of
+ * the extended ACK's attributes.
  */
 static int report_netlink_error(const struct nl *nl, const struct nlmsghdr *nlh, int errnum,
 				const struct nlmsghdr *request, size_t attr_offset, struct err *e)

@@ -127,8 +127,8 @@ uint32_t nl_port_id(const struct nl *nl);
 int nl_subscribe(int bus, unsigned int groups);
 
 /*
- * Drain a socket from nl_subscribe(), passing each message to @cb unless that is NULL.  Return: 0 if
- * there were none; 1 if there were some; -ENOBUFS if some were lost.
+ * Drain a socket from nl_subscribe(), passing each message to @cb unless that is NULL.  Return: 0
+ * if there were none; 1 if there were some; -ENOBUFS if some were lost.
  */
 int nl_drain_events(int fd, void (*cb)(const struct nlmsghdr *nlh, void *data), void *data);
 

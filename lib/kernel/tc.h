@@ -46,7 +46,9 @@ struct tc_tbf tc_tbf_of_bits(uint64_t rate, uint64_t burst);
 /* -EEXIST: the interface already has such a qdisc. */
 void tc_put_tbf(struct nl *nl, int index, const struct tc_tbf *tbf);
 void tc_put_ingress(struct nl *nl, int index);
-/* Redirect the ingress of @index, which has a clsact or an ingress qdisc, to the egress of @target. */
+/*
+ * Redirect the ingress of @index, which has a clsact or an ingress qdisc, to the egress of @target.
+ */
 void tc_put_redirect(struct nl *nl, int index, bool has_clsact, int target);
 /* Redirect the ingress of @index, which has an ingress qdisc, to the ingress of @target. */
 void tc_put_ingress_redirect(struct nl *nl, int index, int target);

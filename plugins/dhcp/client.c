@@ -331,9 +331,9 @@ static int decline_address_if_taken(struct dhcp_transaction *t, const struct dhc
 }
 
 /*
- * DISCOVER keeps its transaction ID until @deadline_ms, so that a late OFFER counts: dnsmasq pings each new
- * address for 3 s, one client after the other.  Return: DHCP_ACK, DHCP_NAK, 0 without a response, or
- * an errno.
+ * DISCOVER keeps its transaction ID until @deadline_ms, so that a late OFFER counts: dnsmasq pings
+ * each new address for 3 s, one client after the other.  Return: DHCP_ACK, DHCP_NAK, 0 without a
+ * response, or an errno.
  */
 static int dhcp_discover_and_request(struct dhcp_transaction *t, int64_t deadline_ms,
 				     struct dhcp_lease *ret, char why[256], struct err *e)

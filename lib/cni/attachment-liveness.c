@@ -479,11 +479,10 @@ static enum liveness_state decide_liveness(struct probe *p)
 		r = find_attachment_in_any_netns(p);
 
 	/* If there is a path, keep the reason why it is not the attachment's namespace. */
-	if (verdict->has_interface) {
-		if (q->netns)
-			return LIVENESS_ALIVE;
+	if (verdict->has_interface && q->netns)
+		return LIVENESS_ALIVE;
+	if (verdict->has_interface)
 		return return_liveness_with_reason(p, LIVENESS_ALIVE, "its interface exists");
-	}
 	if (q->netns && verdict->netns == LIVENESS_NETNS_UNPROVEN)
 		return LIVENESS_UNKNOWN;
 	if (q->earlier_boot) {

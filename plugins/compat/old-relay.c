@@ -64,8 +64,9 @@ static void wait_for_port_relay_restart(void)
 	const bool has_systemd = access(SYSTEMD_BOOTED_DIR, F_OK) == 0;
 
 	for (int ms = 0; ms < WAIT_MS; ms += POLL_MS) {
-		if (has_systemd ? helper_is_running(PUBLISH_RELAYS_CURRENT)
-				: !helper_is_running(PUBLISH_RELAYS))
+		if (has_systemd && helper_is_running(PUBLISH_RELAYS_CURRENT))
+			return;
+		if (!has_systemd && !helper_is_running(PUBLISH_RELAYS))
 			return;
 		usleep(POLL_MS * 1000);
 	}

@@ -57,11 +57,15 @@ void attach_options_clear(struct attach_options *o)
 int attach_options_finish(struct attach_options *o, const char *fallback,
 			  struct container_request *ret, struct err *e)
 {
-	int r = o->networks.count > 0 ? 0 : endpoint_specs_add(&o->networks, fallback, e);
-	struct endpoint_spec *to = o->networks.items, *from = &o->single;
+	struct endpoint_spec *to, *from = &o->single;
 
-	if (r < 0)
-		return r;
+	if (o->networks.count == 0) {
+		const int r = endpoint_specs_add(&o->networks, fallback, e);
+
+		if (r < 0)
+			return r;
+	}
+	to = o->networks.items;
 	if (o->networks.count > 1 &&
 	    (from->ifname || from->mac || ip_is_set(&from->ip4) || ip_is_set(&from->ip6) ||
 	     from->aliases.count > 0 || from->links.count > 0))

@@ -72,11 +72,10 @@ static int find_container(struct disconnection *d, struct err *e)
 						    : NULL;
 	const int r = container_find_with_uncached(d->env, d->store, &query, first, &d->found, e);
 
-	if (r < 0) {
-		if (r == -ENOENT)
-			return store_hint_not_a_container(d->store, query.ref, e);
+	if (r == -ENOENT)
+		return store_hint_not_a_container(d->store, query.ref, e);
+	if (r < 0)
 		return r;
-	}
 	for (size_t i = 0; i < network_refs->count; i++)
 		strlist_add(&d->networks, get_network_name(d, network_refs->items[i]));
 	d->selection = (struct detach_request){ .networks = &d->networks,
@@ -336,7 +335,10 @@ int disconnect_container(const struct host_paths *env, const struct store *store
 		disconnect_list_losses(env, store, &d.found.attachments, &d.networks, &d.warnings);
 		r = dockerd_disconnect_container(d.found.id, d.networks.items[0], request->force,
 						 e);
-	} else if ((r = check_selection(&d, e)) == 0) {
+	} else {
+		r = check_selection(&d, e);
+		if (r != 0)
+			return r;
 		if (request->drain_s > 0)
 			drain_selected(&d);
 		list_losses(&d);

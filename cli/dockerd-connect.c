@@ -44,13 +44,15 @@ static int post_change(const char *verb, const char *network, const json_t *body
 {
 	AUTO_FREE char *path = xasprintf("/networks/%s/%s", network, verb), *why = NULL;
 
-	if (engine_call_docker("POST", path, body, CHANGE_TIMEOUT_MS, &why) < 0 && !why)
+	if (engine_call_docker("POST", path, body, CHANGE_TIMEOUT_MS, &why) < 0 && !why) {
+		const char *silence = engine_describe_silence(ENGINE_DOCKER);
+
 		return err_msg(e, EIO,
 			       "cannot %s Docker's container %.12s: %s; `docker inspect` shows "
 			       "whether it has done so since",
 			       verb, json_text(body, "Container"),
-			       engine_describe_silence(ENGINE_DOCKER)
-				       ?: "dockerd does not respond");
+			       silence ?: "dockerd does not respond");
+	}
 
 	if (why)
 		return err_msg(e, EIO, "Docker: %s", why);

@@ -401,10 +401,9 @@ static int output_network_graph(const struct store *s, const struct attachment_i
 
 	fd = open(rq->file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
 	if (fd < 0)
-		r = -errno;
-	else
-		r = file_write(fd, text, len);
-	if (fd >= 0 && close(fd) < 0 && r == 0)
+		return err_sys(e, errno, "write %s", rq->file);
+	r = file_write(fd, text, len);
+	if (close(fd) < 0 && r == 0)
 		r = -errno;
 
 	if (r < 0)
@@ -475,8 +474,6 @@ int command_graph(const struct host_paths *env, struct command_line *line, struc
 		return r;
 	if (all)
 		added = engine_networks_add(&w);
-	else
-		added = NULL;
 	engine_networks_warn_unseen(added);
 	engines = json_object_get(added, "networks");
 

@@ -95,6 +95,7 @@ static json_t *format_connection_row(const char *key, const json_t *sums, const 
 {
 	char client[IP_STRLEN], server[IP_STRLEN];
 	const json_t *client_name, *server_name;
+	const char *status = "ended";
 	char port[16];
 	json_int_t counters[4];
 
@@ -104,15 +105,16 @@ static json_t *format_connection_row(const char *key, const json_t *sums, const 
 		counters[i] = json_integer_value(json_array_get(sums, i));
 	client_name = json_object_get(names, client);
 	server_name = json_object_get(names, server);
+	if (counters[1] > 0)
+		status = "no answer";
+	else if (counters[0] > 0)
+		status = "open";
 
 	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:I, s:I, s:I, s:s}", "Client",
 			 client_name ? json_string_value(client_name) : client, "ClientAddress",
 			 client, "Server", server_name ? json_string_value(server_name) : server,
 			 "ServerAddress", server, "Port", port, "Connections", counters[0], "Ended",
-			 counters[3], "Bytes", counters[2], "Status",
-			 counters[1] > 0   ? "no answer"
-			 : counters[0] > 0 ? "open"
-					   : "ended");
+			 counters[3], "Bytes", counters[2], "Status", status);
 }
 
 int command_list_connections(const struct host_paths *env, struct command_line *line, struct err *e)

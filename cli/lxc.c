@@ -83,24 +83,26 @@ static int lxc_hook_attach(const struct host_paths *env, const struct store *sto
 {
 	struct container c = { .id = rq->name, .name = rq->name };
 	const char *pid = getenv("LXC_PID"), *path = getenv("LXC_CONFIG_FILE");
-	AUTO_FD int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	AUTO_FD int fd = -1;
 	struct attach_options *o = rq->options;
 	AUTO_FREE char *config = NULL;
 	struct container_request request;
 	char netns[64];
 	int r;
 
+	if (path)
+		fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd >= 0) {
 		r = file_read(fd, CONFIG_MAX, &config, NULL);
 		if (r < 0)
 			return err_sys(e, -r, "read %s", path);
 	}
-	/* Options in the hook's own line take precedence over the container's environment. */
 	if (config) {
 		r = lxc_environment_check(config, e);
 		if (r < 0)
 			return r;
 	}
+	/* Options in the hook's own line take precedence over the container's environment. */
 	if (config && o->networks.count == 0) {
 		r = apply_lxc_env_option(config, "HEDDLE_NETWORK", o, "network", e);
 		if (r < 0)

@@ -292,16 +292,14 @@ static int run_accept_loop(const struct host_paths *env, const struct map_key *k
 		while (waitpid(-1, NULL, children < MAX_CHILDREN ? WNOHANG : 0) > 0)
 			children--;
 		if (client < 0)
-			pid = -1;
-		else
-			pid = fork();
+			continue;
+		pid = fork();
 		if (pid == 0) {
 			close(fd);
 			handle_http_connection(env, key, client);
 		}
 		children += pid > 0;
-		if (client >= 0)
-			close(client);
+		close(client);
 	}
 }
 

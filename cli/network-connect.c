@@ -79,11 +79,10 @@ static int connect_container(const struct host_paths *env, const struct store *s
 	struct container c;
 	int r = container_find(env, &query, &found, e);
 
-	if (r < 0) {
-		if (r == -ENOENT)
-			return store_hint_not_a_container(store, ref, e);
+	if (r == -ENOENT)
+		return store_hint_not_a_container(store, ref, e);
+	if (r < 0)
 		return r;
-	}
 	if (!found.id)
 		return err_msg(e, ENOENT,
 			       "%s has no name in `ip netns`, and a container needs one: attach it "
@@ -94,9 +93,8 @@ static int connect_container(const struct host_paths *env, const struct store *s
 	container_prepare_attach(&found, &c);
 	lock = cache_lock_container(env, c.id, e);
 	if (lock < 0)
-		r = lock;
-	else
-		r = container_attach(env, store, &c, &request, &rows, e);
+		return lock;
+	r = container_attach(env, store, &c, &request, &rows, e);
 	if (r == 0)
 		engine_advice_warn_attached(store, &found, &networks, rows);
 

@@ -136,7 +136,10 @@ static const char *format_time(const struct log_view *v, int64_t us, char buf[TI
 	struct tm tm = { 0 };
 	size_t len;
 
-	(void)(v->json ? gmtime_r(&seconds, &tm) : localtime_r(&seconds, &tm));
+	if (v->json)
+		(void)gmtime_r(&seconds, &tm);
+	else
+		(void)localtime_r(&seconds, &tm);
 	len = strftime(buf, TIME_STRLEN, "%Y-%m-%dT%H:%M:%S", &tm);
 	if (v->json)
 		snprintf(buf + len, TIME_STRLEN - len, ".%06dZ", (int)(us % US_PER_S));
@@ -166,23 +169,24 @@ static json_t *format_row(const struct log_view *v, const struct allow_log_entry
 	char name[ALLOW_LOG_ESCAPED_STRLEN], protocol[ALLOW_LOG_PROTOCOL_STRLEN];
 	char first[TIME_STRLEN], last[TIME_STRLEN], container_ip[IP_STRLEN], peer[IP_STRLEN];
 	const bool is_lookup = entry->kind == ALLOW_LOG_LOOKUP;
+	const char *name_or_ip = container_ip;
 	json_t *answers = json_array();
 
 	for (size_t i = 0; i < entry->n_addresses; i++)
 		json_array_append_new(answers, json_string(ip_str(&entry->addresses[i], peer)));
 	(void)ip_str(&entry->address, container_ip);
+	if (*entry->container.name)
+		name_or_ip = allow_log_escape(entry->container.name, container);
 
 	return json_pack(
 		"{s:s, s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:o, s:b}",
 		"Time", format_time(v, entry->last_us, last), "First",
 		format_time(v, entry->first_us, first), "Count", (json_int_t)entry->count, "Type",
 		is_lookup ? "lookup" : "connection", "Verdict", verdicts[entry->verdict],
-		"Container",
-		*entry->container.name ? allow_log_escape(entry->container.name, container)
-				       : container_ip,
-		"ContainerID", allow_log_escape(entry->container.id, id), "ContainerAddress",
-		container_ip, "Direction", entry->kind == ALLOW_LOG_INGRESS ? "ingress" : "egress",
-		"Name", allow_log_escape(entry->name, name), "Address",
+		"Container", name_or_ip, "ContainerID", allow_log_escape(entry->container.id, id),
+		"ContainerAddress", container_ip, "Direction",
+		entry->kind == ALLOW_LOG_INGRESS ? "ingress" : "egress", "Name",
+		allow_log_escape(entry->name, name), "Address",
 		is_lookup ? "" : ip_str(&entry->peer, peer), "Port", entry->port, "Protocol",
 		allow_log_format_protocol(entry, protocol), "Answers", answers, "Probe",
 		entry->is_probe);
@@ -227,9 +231,10 @@ static void print_entry(struct log_view *v, const struct allow_log_entry *entry,
 {
 	AUTO_FREE char *key =
 		xasprintf("%" PRId64 " %u %u", entry->first_us, entry->kind, entry->port);
-	AUTO_JSON json_t *row = mark_printed_if_due(v, key, entry->count) ? format_row(v, entry)
-									  : NULL;
+	AUTO_JSON json_t *row = NULL;
 
+	if (mark_printed_if_due(v, key, entry->count))
+		row = format_row(v, entry);
 	json_object_set(keys, key, json_object_get(v->printed, key));
 	if (row && v->json)
 		command_print_json(row, JSON_COMPACT);
@@ -290,11 +295,10 @@ static int print_new_entries(struct log_view *v, struct err *e)
 
 	allow_log_close(&v->log);
 	r = allow_log_open(v->network, &v->log);
-	if (r < 0) {
-		if (r == -ENOENT)
-			return 0;
+	if (r == -ENOENT)
+		return 0;
+	if (r < 0)
 		return err_sys(e, -r, "read the log of network %s", v->network);
-	}
 	r = allow_log_read(&v->log, &entries, e);
 	if (r < 0)
 		return r;

@@ -62,8 +62,8 @@ static int parse_list_flag(const struct command_option *o, const char *text, str
 {
 	const char *before = network_pairs_get(o->dest, o->name);
 	/* A comment must not run on into the next value. */
-	const char *separator = !before ? "" : strchr(before, '#') ? "\n" : ",";
-	AUTO_FREE char *list = xasprintf("%s%s%s", before ?: "", separator, text);
+	const char *separator = before && strchr(before, '#') ? "\n" : ",";
+	AUTO_FREE char *list = xasprintf("%s%s%s", before ?: "", before ? separator : "", text);
 
 	if (network_flag_check_utf8(text, e) < 0)
 		return -EINVAL;

@@ -247,7 +247,8 @@ static void reexec_in_rootless_podman(void)
 	size_t n = 3, len;
 
 	if (!podman_unshare_works(words[2])) {
-		if (!podman_unshare_works(words[2] = "--"))
+		words[2] = "--";
+		if (!podman_unshare_works(words[2]))
 			return;
 	}
 	if (fd < 0 || file_read(fd, MAX_CMDLINE_BYTES, &line, &len) < 0 ||

@@ -136,8 +136,6 @@ int doctor_check_docker_gwbridge(struct doctor *d, struct err *e)
 	old_tables = why_read_file("/proc/net/ip_tables_names", NULL);
 	if (*old_tables)
 		old_rules = why_run_command(legacy);
-	else
-		old_rules = NULL;
 	check_ruleset_for_gwbridge(&s, old_rules);
 
 	return 0;

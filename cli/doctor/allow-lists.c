@@ -26,7 +26,7 @@ static int check_default_routes(struct doctor *d, const struct network *net,
 {
 	int r = 0;
 
-	if (routes->count <= 0)
+	if (routes->count == 0)
 		r = route_list_all(d->route, 0, routes, e);
 	for (size_t i = 0; i < routes->count; i++) {
 		const struct route *route = &routes->list[i];

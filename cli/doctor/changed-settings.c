@@ -24,14 +24,17 @@ static void report_rows(struct doctor *d, const json_t *rows, bool is_left)
 
 	json_array_foreach(rows, i, row) {
 		const bool is_harmful = !json_object_get(row, "harmless");
+		const char *container = json_text(row, "container");
+		const char *ifname = json_text(row, "interface");
+		const char *network = json_text(row, "network"), *why = json_text(row, "why");
 
-		if (is_harmful || !is_left)
+		if (!is_left)
 			doctor_report(d,
-				      is_left	   ? CAUSE_FOREIGN_PORT_CHANGED
-				      : is_harmful ? CAUSE_SETTING_CHANGED
-						   : CAUSE_SETTING_HARMLESS,
-				      json_text(row, "container"), json_text(row, "interface"),
-				      json_text(row, "network"), json_text(row, "why"));
+				      is_harmful ? CAUSE_SETTING_CHANGED : CAUSE_SETTING_HARMLESS,
+				      container, ifname, network, why);
+		else if (is_harmful)
+			doctor_report(d, CAUSE_FOREIGN_PORT_CHANGED, container, ifname, network,
+				      why);
 	}
 }
 
@@ -67,14 +70,26 @@ static const struct inventory_endpoint *find_container_in(const struct doctor *d
 	return NULL;
 }
 
+/* Return: the name of a route type that rejects packets; NULL for any other. */
+static const char *get_reject_type_name(uint8_t type)
+{
+	switch (type) {
+	case RTN_BLACKHOLE:
+		return "blackhole";
+	case RTN_UNREACHABLE:
+		return "unreachable";
+	case RTN_PROHIBIT:
+		return "prohibit";
+	default:
+		return NULL;
+	}
+}
+
 /* The check "bridges" finds routes of other tables, against which a repair adds a rule. */
 static int check_route(const struct nlmsghdr *nlh, void *data)
 {
 	const struct rtmsg *rtm = mnl_nlmsg_get_payload(nlh);
-	const char *type = rtm->rtm_type == RTN_BLACKHOLE     ? "blackhole"
-			   : rtm->rtm_type == RTN_UNREACHABLE ? "unreachable"
-			   : rtm->rtm_type == RTN_PROHIBIT    ? "prohibit"
-							      : NULL;
+	const char *type = get_reject_type_name(rtm->rtm_type);
 	struct ip_net dst = { .len = rtm->rtm_dst_len };
 	AUTO(nl_closep) struct nl *route = NULL; /* doctor's socket is busy with the dump */
 	const struct inventory_endpoint *ep;

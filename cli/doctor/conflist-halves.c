@@ -10,12 +10,15 @@ static void report_mismatches(struct doctor *d, const struct network *net)
 	AUTO(conflist_mismatches_clear) struct conflist_mismatches list;
 
 	conflist_find_mismatches(net->conf, net, &list);
-	for (const struct conflist_mismatch *m = list.items; m < list.items + list.count; m++)
-		doctor_report(d,
-			      m->update_class == UPDATE_REFUSED ? CAUSE_SETTING_LINK_DIFFERS
-			      : m->is_looser			? CAUSE_SETTING_LOOSER
-								: CAUSE_SETTING_DIFFERS,
-			      net->name, net->file, m->description, m->update_flags);
+	for (const struct conflist_mismatch *m = list.items; m < list.items + list.count; m++) {
+		if (m->update_class == UPDATE_REFUSED)
+			doctor_report(d, CAUSE_SETTING_LINK_DIFFERS, net->name, net->file,
+				      m->description, m->update_flags);
+		else
+			doctor_report(d,
+				      m->is_looser ? CAUSE_SETTING_LOOSER : CAUSE_SETTING_DIFFERS,
+				      net->name, net->file, m->description, m->update_flags);
+	}
 }
 
 /* netd restores the files of cluster networks, and adds the settings of netd.conf to them. */

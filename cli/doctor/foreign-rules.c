@@ -140,12 +140,14 @@ static char *describe_rule(const struct foreign_rule *rule)
 int doctor_check_foreign_rules(struct doctor *d, struct err *e)
 {
 	struct foreign_rules all = { 0 };
-	const int r = d->nft ? foreign_rules_find(d->nft, &all, e) : 0;
 	/* A program repeats its rule in many chains, which get one note: {RULE: CHAINS} */
 	AUTO_JSON json_t *harmless = json_object();
 	const json_t *chains;
 	const char *key;
+	int r = 0;
 
+	if (d->nft)
+		r = foreign_rules_find(d->nft, &all, e);
 	for (const struct foreign_rule *rule = all.list; rule < all.list + all.count; rule++) {
 		AUTO_FREE char *chain_path = xasprintf("%s %s %s", nft_family_name(rule->family),
 						       rule->table, rule->chain);

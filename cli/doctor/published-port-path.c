@@ -140,7 +140,7 @@ static void check_dnat_target(struct prober *p, const struct sample_container *c
 {
 	struct why *w = &p->why;
 	const struct packet *packet = &w->packet;
-	bool is_translated;
+	bool is_translated, is_explained;
 
 	if (!ip_is_set(&packet->post_nat_dst) ||
 	    is_expected_dnat_target(p->doctor, c, &packet->post_nat_dst))
@@ -148,7 +148,11 @@ static void check_dnat_target(struct prober *p, const struct sample_container *c
 	is_translated = !ip_equal(&packet->post_nat_dst, &w->ip) ||
 			packet->post_nat_dport != w->port;
 	snprintf(w->server.name, sizeof(w->server.name), "%s", cause_arg_ip(&packet->post_nat_dst));
-	if (is_translated ? diagnose_hijacked_port(w, ep->name, true) : diagnose_notrack(w, true))
+	if (is_translated)
+		is_explained = diagnose_hijacked_port(w, ep->name, true);
+	else
+		is_explained = diagnose_notrack(w, true);
+	if (is_explained)
 		doctor_add_finding(p->doctor, causes[CAUSE_PORT_TAKEN_UNTRACED].check, false,
 				   w->cause, w->fix);
 	else if (is_translated)

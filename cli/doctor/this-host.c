@@ -758,22 +758,25 @@ static void check_own_name_resolves(struct doctor *d, const struct inventory_end
 	AUTO(why_release_namespaces)
 	struct why w = { .host_netns = -1, .client.netns = -1, .server.netns = -1 };
 	struct ip_addr server = { 0 };
-	const int r = netns < 0 ? DNS_OK : why_query_own_name(netns, entry, &server);
-	const int family = server.family;
+	int r;
 
+	if (netns < 0)
+		return;
+	r = why_query_own_name(netns, entry, &server);
 	if (r == DNS_OK)
 		return;
-	if (r < 0 && dns_server_check(family, NULL) >= 0 &&
+	if (r < 0 && dns_server_check(server.family, NULL) >= 0 &&
 	    why_probe_udp(d->env, &d->store, &d->inventory, ep, &server, 53, NULL, &w, NULL) == 0 &&
 	    (w.packet.drop.found || doctor_is_legacy_drop(&w)))
 		doctor_report(d, CAUSE_NAMES_DROPPED, w.fix, ep->name, ep->network,
 			      cause_arg_ip(&server), w.cause);
+	else if (r > 0)
+		doctor_report(d, CAUSE_NAMES_WRONG, ep->name, ep->network, cause_arg_ip(&server));
+	else if (dns_server_check(server.family, NULL) < 0)
+		doctor_report(d, CAUSE_NAMES_INCOMPLETE, ep->name, ep->network,
+			      cause_arg_ip(&server));
 	else
-		doctor_report(d,
-			      r > 0				   ? CAUSE_NAMES_WRONG
-			      : dns_server_check(family, NULL) < 0 ? CAUSE_NAMES_INCOMPLETE
-								   : CAUSE_NAMES_SILENT,
-			      ep->name, ep->network, cause_arg_ip(&server));
+		doctor_report(d, CAUSE_NAMES_SILENT, ep->name, ep->network, cause_arg_ip(&server));
 }
 
 /* Queries from one container per network, unless an earlier error would explain a failure. */

@@ -129,11 +129,16 @@ static void check_daemon(struct doctor *d, pid_t pid, const struct daemon *daemo
 
 	/* No release before 2.1.0 has a version note. */
 	version = version_is_known(&running) ? version_format(&running, text) : "2.0.0";
-	if (!deleted)
+	if (!deleted) {
 		doctor_report(d, CAUSE_OLD_PROGRAM, program, version, heddle_version);
-	else if (daemon->follows_file)
+		return;
+	}
+	if (daemon->follows_file) {
 		doctor_report(d, CAUSE_OLD_HELPER, program, version, heddle_version);
-	else if ((unit = find_unit(pid, cgroups, sizeof(cgroups))))
+		return;
+	}
+	unit = find_unit(pid, cgroups, sizeof(cgroups));
+	if (unit)
 		doctor_report(d, CAUSE_OLD_UNIT, unit, version, heddle_version);
 	else
 		doctor_report(d, CAUSE_OLD_PROCESS, program, version, heddle_version);

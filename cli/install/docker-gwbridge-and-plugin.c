@@ -200,13 +200,19 @@ static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
 
 	/* An existing network keeps its options. */
 	host_paths_init(&env);
-	if (g->state == INSTALL_MISSING)
+	if (g->state == INSTALL_MISSING) {
 		r = docker_gwbridge_make_request(&env, &request, e);
-	else if ((r = run_docker(inspect, &options, e)) == 0 && (r = gwbridge_check_unused(e)) == 0)
-		r = run_docker(gwbridge_rm, NULL, e);
+	} else {
+		r = run_docker(inspect, &options, e);
+		if (r == 0)
+			r = gwbridge_check_unused(e);
+		if (r == 0)
+			r = run_docker(gwbridge_rm, NULL, e);
+	}
 	if (r < 0)
 		return r;
-	options = options ?: gwbridge_format_options(request);
+	if (!options)
+		options = gwbridge_format_options(request);
 	r = run_docker_with_args(create, options, NULL, e);
 	docker_gwbridge_release_subnet(&env, request);
 	if (r < 0 && g->state != INSTALL_MISSING)
@@ -432,6 +438,14 @@ static int swarm_plugin_uninstall(struct install_swarm *s, struct err *e)
 
 /* ---- output ------------------------------------------------------------------- */
 
+static const char *describe_unusable_plugin(const struct install_swarm *s)
+{
+	if (s->state == INSTALL_MISSING)
+		return "is missing";
+
+	return s->state == INSTALL_OUTDATED ? "is from another build" : "is disabled";
+}
+
 int install_swarm(const struct install_options *o, bool json, struct err *e)
 {
 	struct install_swarm s = { 0 };
@@ -469,10 +483,7 @@ int install_swarm(const struct install_options *o, bool json, struct err *e)
 		printf("Docker's plugin " SWARM_PLUGIN
 		       " %s (source: %s)\nheddle install --engine docker --swarm --write "
 		       "installs and enables it\n",
-		       s.state == INSTALL_MISSING    ? "is missing"
-		       : s.state == INSTALL_OUTDATED ? "is from another build"
-						     : "is disabled",
-		       s.dir);
+		       describe_unusable_plugin(&s), s.dir);
 	if (o->write)
 		printf("To use a heddle network for services, run once on a manager: "
 		       "heddle docker-join --swarm --run NETWORK\n");

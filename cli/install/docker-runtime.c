@@ -150,11 +150,15 @@ static char *query_default_runtime(void)
 static char *describe_runtime_users(const struct install_options *o)
 {
 	AUTO_FREE char *data_root = xasprintf("%s/var/lib/docker", o->root), *names = xstrdup("");
-	AUTO_FREE char *runtime = *o->root ? NULL : query_default_runtime();
-	AUTO_JSON json_t *containers = runtime ? inspect_all_containers() : NULL;
+	AUTO_FREE char *runtime = NULL;
+	AUTO_JSON json_t *containers = NULL;
 	const json_t *container;
 	size_t i, n = 0;
 
+	if (!*o->root)
+		runtime = query_default_runtime();
+	if (runtime)
+		containers = inspect_all_containers();
 	/* Docker has never run in such an image. */
 	if (*o->root && access(data_root, F_OK) < 0)
 		return NULL;
@@ -219,9 +223,12 @@ static int check_foreign_file_undone(const struct install_options *o,
 static int plan_undo(const struct install_options *o, const struct daemon_json *file,
 		     struct install_plan *p, struct err *e)
 {
-	AUTO_FREE char *users = get_runtime(file) ? describe_runtime_users(o) : NULL;
-	const char *undo_text = users ? file->alias_text : "";
+	AUTO_FREE char *users = NULL;
+	const char *undo_text;
 
+	if (get_runtime(file))
+		users = describe_runtime_users(o);
+	undo_text = users ? file->alias_text : "";
 	if (!file->config)
 		return install_plan_add_owned_file(p, o->root, DOCKERD_CONFIG, file->drain_text,
 						   false, e);

@@ -322,10 +322,10 @@ static int plan_podman_cni(const struct host_paths *env, const struct install_op
 			    dirs, networks);
 	if (!o->undo || file_exists_in_root(o, PODMAN_DROP_IN))
 		r = podman_plan_backend_change(env, o, p, e);
-
-	/* The drop-in is written last, because it switches the backend. */
 	if (r < 0)
 		return r;
+
+	/* The drop-in is written last, because it switches the backend. */
 	return plan_toml_dropin(p, o, PODMAN_DROP_IN, content, e);
 }
 
@@ -387,12 +387,13 @@ static int plan_podman_runtime_wrappers(const struct install_options *o, struct 
 static int plan_podman_config(const struct host_paths *env, const struct install_options *o,
 			      struct install_plan *p, struct err *e)
 {
-	/* With --root, Podman cannot be run to find its version. */
-	const int has_cni = o->undo || *o->root ? !o->netavark : podman_supports_cni(e);
-	int r = has_cni < 0 ? has_cni : 0;
+	int has_cni = !o->netavark, r = 0;
 
-	if (r < 0)
-		return r;
+	/* With --root, Podman cannot be run to find its version. */
+	if (!o->undo && !*o->root)
+		has_cni = podman_supports_cni(e);
+	if (has_cni < 0)
+		return has_cni;
 	if (!o->undo || !o->drain) {
 		if (o->undo || has_cni)
 			r = plan_podman_cni(env, o, p, e);

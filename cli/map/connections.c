@@ -440,9 +440,9 @@ static int open_tcp_reset_capture(void)
 
 bool connections_parse_tcp_reset(const uint8_t *packet, size_t len, struct refused_connection *ret)
 {
-	const bool v6 = len > 0 && packet[0] >> 4 == 6;
-	const size_t tcp_offset = v6 ? sizeof(struct ip6_hdr)
-				     : 4u * ((len > 0 ? packet[0] : 0) & 15u);
+	const uint8_t first_byte = len > 0 ? packet[0] : 0;
+	const bool v6 = first_byte >> 4 == 6;
+	const size_t tcp_offset = v6 ? sizeof(struct ip6_hdr) : 4u * (first_byte & 15u);
 	struct ip_addr server = { .family = v6 ? AF_INET6 : AF_INET }, client = server;
 
 	if (tcp_offset < sizeof(struct iphdr) || len < tcp_offset + 2)

@@ -56,12 +56,8 @@ static int parse_integer_option(const struct command_option *o, const char *text
 
 static int store_option_value(const struct command_option *o, const char *text, struct err *e)
 {
-	int value;
+	const int value = o->flag && text ? boolean_parse(text) : 1;
 
-	if (o->flag && text)
-		value = boolean_parse(text);
-	else
-		value = 1;
 	if (value < 0)
 		return err_msg(
 			e, EINVAL,
@@ -205,13 +201,12 @@ void command_parse_args(struct command_line *line, const struct command_option *
 	for (int i = 0; i < n; i++) {
 		const struct command_option *o = &rows[i];
 		const bool is_alias = is_option_alias(o);
+		const int key = o->letter ? o->letter : KEY_FIRST + i;
 
 		hidden = is_alias ? hidden : !o->help;
 		all[i] = (struct argp_option){
 			.name = o->name,
-			.key = is_alias && !hidden ? 0
-			       : o->letter	   ? o->letter
-						   : KEY_FIRST + i,
+			.key = is_alias && !hidden ? 0 : key,
 			.arg = hidden ? "VALUE" : o->value,
 			.doc = o->help,
 			.flags = is_alias ? OPTION_ALIAS : 0,

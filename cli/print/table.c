@@ -84,9 +84,8 @@ static char *format_table_cell(const struct table_layout *layout, const struct t
 	char *text = table_value_to_string(json_object_get(row, c->field));
 	/* The "uUID_" prefix of a rootless container's ID doesn't count towards the limit. */
 	const size_t digits = *text == 'u' ? strspn(text + 1, "0123456789") : 0;
-	size_t cut = c->max_width
-			     ? c->max_width + (digits && text[digits + 1] == '_' ? digits + 2 : 0)
-			     : 0;
+	const size_t prefix_len = digits && text[digits + 1] == '_' ? digits + 2 : 0;
+	size_t cut = c->max_width ? c->max_width + prefix_len : 0;
 
 	if (cut > 0 && !layout->style->no_trunc && strlen(text) > cut) {
 		const char *id = container_id_strip_namespace(text);

@@ -204,7 +204,7 @@ static json_t *eval_template_primary(struct format *f, json_t *dot, struct forma
 {
 	const char *begin = f->pos, *end;
 	struct format_variable *v;
-	json_t *value;
+	json_t *value = NULL;
 	char *after;
 	json_int_t number;
 	size_t len;
@@ -231,7 +231,8 @@ static json_t *eval_template_primary(struct format *f, json_t *dot, struct forma
 	case '(':
 		f->pos++;
 		push_nesting_level(f);
-		value = f->result == 0 ? eval_template_pipeline(f, dot) : NULL;
+		if (f->result == 0)
+			value = eval_template_pipeline(f, dot);
 		f->depth--;
 		skip_whitespace(f);
 		if (f->result == 0 && *f->pos != ')')
@@ -337,7 +338,9 @@ static json_t *apply_template_arguments(struct format *f, const struct format_he
 		return json_incref(args[0]);
 	if (fn) {
 		ret = template_call_function(fn, args, n, &why);
-		return ret ? ret : template_error(f, head->pos, "%s: %s", fn->name, why.msg);
+		if (!ret)
+			return template_error(f, head->pos, "%s: %s", fn->name, why.msg);
+		return ret;
 	}
 	/* .Label "k" */
 	if (n != 1 || !json_is_object(value) || !json_is_string(args[0]))
@@ -374,6 +377,7 @@ static json_t *eval_template_command(struct format *f, json_t *dot, json_t *pipe
 	first = eval_template_operand(f, dot, &head);
 	for (skip_whitespace(f); is_at_template_operand(f); skip_whitespace(f)) {
 		struct format_head arg_head = { 0 };
+		json_t *arg = NULL;
 
 		if (!head.function && !head.field)
 			template_error(
@@ -381,8 +385,10 @@ static json_t *eval_template_command(struct format *f, json_t *dot, json_t *pipe
 				"unexpected argument: the preceding operand is not a function");
 		else if (n == ARGS_MAX)
 			template_error(f, f->pos, "more than %d arguments", ARGS_MAX);
-		else if ((args[n] = eval_template_operand(f, dot, &arg_head)))
-			n++;
+		else
+			arg = eval_template_operand(f, dot, &arg_head);
+		if (arg)
+			args[n++] = arg;
 		if (n > 0 && is_short_circuit(head.function, args[n - 1]))
 			f->is_skipping = true;
 	}
@@ -527,7 +533,9 @@ static enum format_end eval_range_loop(struct format *f, json_t *dot, const json
 		pop_template_variables(f, variables);
 	}
 
-	return n > 0 ? end : eval_template_branch(f, dot, false);
+	if (n == 0)
+		return eval_template_branch(f, dot, false);
+	return end;
 }
 
 /* Evaluates from after the keyword to its {{end}}. @kind: the keyword's first letter */
@@ -545,7 +553,8 @@ static void eval_control_block(struct format *f, json_t *dot, char kind)
 	(void)parse_template_assignment(f, names);
 	skip_whitespace(f);
 	pos = f->pos;
-	value = f->result == 0 ? eval_template_pipeline(f, dot) : NULL;
+	if (f->result == 0)
+		value = eval_template_pipeline(f, dot);
 	if (f->result == 0)
 		expect_template_action_end(f);
 	if (f->result < 0)
@@ -558,8 +567,10 @@ static void eval_control_block(struct format *f, json_t *dot, char kind)
 	}
 	if (kind != 'r')
 		declare_template_variable(f, &names[0], value);
-	end = kind == 'r' && taken ? eval_range_loop(f, dot, value, names)
-				   : eval_template_branch(f, kind == 'w' ? value : dot, taken);
+	if (kind == 'r' && taken)
+		end = eval_range_loop(f, dot, value, names);
+	else
+		end = eval_template_branch(f, kind == 'w' ? value : dot, taken);
 	if (end == FORMAT_NO_END)
 		template_error(f, begin, "a block without its {{end}}");
 	if (end == FORMAT_ELSE && f->result == 0) {

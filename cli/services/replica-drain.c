@@ -133,10 +133,9 @@ int replica_drain_tasks(const struct host_paths *env, const char *service_id, co
 		const char *name = replica_name_at(names, i);
 		const json_t *endpoints = json_object_get(draining, name);
 
-		if (endpoints)
-			r = wait_for_connections(env, name, endpoints, limit, e);
-		else
-			r = 0;
+		if (!endpoints)
+			continue;
+		r = wait_for_connections(env, name, endpoints, limit, e);
 		if (r == -ECANCELED)
 			return r;
 		if (r < 0)

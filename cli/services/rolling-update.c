@@ -259,9 +259,11 @@ static int commit_replacement(struct rolling_update *u, struct err *e)
 /* Print the end of the log of a task that is about to be removed. */
 static void print_last_log_lines(const struct rolling_update *u, const char *name)
 {
-	AUTO_FREE char *log =
-		u->quiet || interrupted ? NULL : replica_engine_read_log(&u->set.service, name);
+	AUTO_FREE char *log = NULL;
 
+	if (u->quiet || interrupted)
+		return;
+	log = replica_engine_read_log(&u->set.service, name);
 	if (log)
 		fprintf(stderr, "%s: its log ends with:\n%s", name, log);
 }

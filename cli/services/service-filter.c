@@ -65,12 +65,13 @@ static bool is_known_filter(enum service_filter_kind kind, const char *key)
 
 int service_filter_check(const struct filters *f, enum service_filter_kind kind, struct err *e)
 {
+	const char *valid = kind == SELECT_LS ? "id, label, mode, name"
+					      : "desired-state, id, name, node";
+
 	for (size_t i = 0; i < f->count; i++)
 		if (!is_known_filter(kind, f->items[i].key))
 			return err_msg(e, EINVAL, "invalid filter '%s': valid filters are %s",
-				       f->items[i].key,
-				       kind == SELECT_LS ? "id, label, mode, name"
-							 : "desired-state, id, name, node");
+				       f->items[i].key, valid);
 
 	return 0;
 }

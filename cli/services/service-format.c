@@ -145,10 +145,10 @@ static json_t *format_task_state(const json_t *task, bool draining)
 		return json_string("Running (unreachable from this node)");
 	if (draining || !*health)
 		return json_string(draining ? "Draining" : "Running");
+	if (strcmp(health, "starting") == 0)
+		return json_sprintf("Running (health: %s)", health);
 
-	return json_sprintf(strcmp(health, "starting") == 0 ? "Running (health: %s)"
-							    : "Running (%s)",
-			    health);
+	return json_sprintf("Running (%s)", health);
 }
 
 json_t *service_format_task(const json_t *service, const json_t *task)

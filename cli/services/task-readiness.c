@@ -67,9 +67,11 @@ bool task_has_restarted(const struct task_watch *w, const char *name)
 
 void task_watch_set_predecessor(struct task_watch *w, const char *name)
 {
-	AUTO_JSON json_t *inspect = name ? inspect_task(w, name) : NULL, *service = NULL;
+	AUTO_JSON json_t *inspect = NULL, *service = NULL;
 	json_t *task = NULL;
 
+	if (name)
+		inspect = inspect_task(w, name);
 	if (inspect && fetch_service(w, &service, NULL) == 0)
 		task = make_task_view(inspect, service).task;
 	w->old_started_us = replica_get_start_time(inspect);

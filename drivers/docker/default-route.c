@@ -364,12 +364,15 @@ bool default_route_has_lost_spare_to_lan(const struct sandbox *s)
 
 bool default_route_restore_spare(const struct sandbox *s)
 {
-	AUTO_FD int netns = expects_gwbridge_link(s) ? -1 : netns_open(s->path, NULL);
+	AUTO_FD int netns = -1;
 	AUTO(nl_closep) struct nl *inside = NULL, *host = NULL;
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	struct route route = { .dst.addr.family = AF_INET, .scope = -1 };
 	struct link spare, port;
 
+	if (expects_gwbridge_link(s))
+		return false;
+	netns = netns_open(s->path, NULL);
 	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0)
 		return false;
 	route.index = find_gwbridge_link(inside, &port, NULL);

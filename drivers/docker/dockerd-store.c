@@ -120,9 +120,10 @@ static json_t *read_sandbox_container(const char *bytes, size_t len, const char 
 	AUTO_JSON json_t *record =
 		at ? json_loadb(at, len - (size_t)(at - bytes), JSON_DISABLE_EOF_CHECK, NULL)
 		   : NULL;
-	AUTO_DIR DIR *containers = *json_text(record, "Cid") ? dockerd_store_open_containers()
-							     : NULL;
+	AUTO_DIR DIR *containers = NULL;
 
+	if (*json_text(record, "Cid"))
+		containers = dockerd_store_open_containers();
 	if (!containers)
 		return NULL;
 	return dockerd_store_read_container(containers, json_text(record, "Cid"), "{");
@@ -166,21 +167,22 @@ bool dockerd_store_has_lan_gateway(const char *sandbox)
 	static const char lan_type_end[] = "vlan\",\""; /* of "macvlan" and "ipvlan" */
 	AUTO_FREE char *path = dockerd_data_root_get_path(DOCKERD_DATABASE);
 	size_t len = 0;
-	AUTO_FREE char *bytes = *sandbox ? read_dockerd_file(path, &len) : NULL;
-	/* Most hosts have no such network, and parse nothing. */
-	AUTO_JSON json_t *container =
-		bytes && memmem(bytes, len, lan_type_end, strlen(lan_type_end))
-			? read_sandbox_container(bytes, len, sandbox)
-			: NULL;
-	json_t *endpoints =
-		json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
-	/* During `docker network connect` the file lacks the new network, so it may list only the macvlan. */
-	AUTO_JSON json_t *records =
-		json_object_size(endpoints) > 0 ? scan_network_records(bytes, len) : NULL;
+	AUTO_FREE char *bytes = NULL;
+	AUTO_JSON json_t *container = NULL, *records = NULL;
+	json_t *endpoints;
 	const json_t *endpoint;
 	bool has_lan = false;
 	const char *key;
 
+	if (*sandbox)
+		bytes = read_dockerd_file(path, &len);
+	/* Most hosts have no such network, and parse nothing. */
+	if (bytes && memmem(bytes, len, lan_type_end, strlen(lan_type_end)))
+		container = read_sandbox_container(bytes, len, sandbox);
+	endpoints = json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
+	/* During `docker network connect` the file lacks the new network, so it may list only the macvlan. */
+	if (json_object_size(endpoints) > 0)
+		records = scan_network_records(bytes, len);
 	json_object_foreach(endpoints, key, endpoint) {
 		const json_t *record = find_network_record(records, key, endpoint);
 

@@ -516,10 +516,10 @@ static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
 	struct container_request attach_request = { .networks = &specs, .is_from_engine = true };
 	struct host_paths call_env = *j->driver->env;
 	AUTO_FD int lock = cache_lock_container(j->driver->env, c.id, e);
-	int r = lock;
+	int r;
 
-	if (r < 0)
-		return r;
+	if (lock < 0)
+		return lock;
 	r = endpoint_specs_add(&specs, j->net->name, e);
 	if (r < 0)
 		return r;
@@ -684,14 +684,19 @@ static void record_endpoint_join(struct join *j, enum port_mode mode)
 
 static int refuse_gwbridge(const struct join *j, struct err *e)
 {
+	const char *fix;
+
+	if (has_ipv6_loopback_port(j))
+		fix = "publish them on 127.0.0.1 instead of [::1]";
+	else if (network_can_publish_ports(j->net))
+		fix = "restart the container, which an earlier release started";
+	else
+		fix = "add portmap to the network's conflist";
+
 	return err_msg(e, EPERM,
 		       "network %s has an allow-list, and the container's ports would "
 		       "need " DOCKER_GWBRIDGE ", which bypasses it: %s",
-		       j->net->name,
-		       has_ipv6_loopback_port(j) ? "publish them on 127.0.0.1 instead of [::1]"
-		       : network_can_publish_ports(j->net)
-			       ? "restart the container, which an earlier release started"
-			       : "add portmap to the network's conflist");
+		       j->net->name, fix);
 }
 
 static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t **reply,

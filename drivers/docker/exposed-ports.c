@@ -66,7 +66,8 @@ static bool is_on_network(const json_t *container, const struct network *net, co
 			return true;
 		if (*json_text(endpoint, "NetworkID"))
 			continue;
-		*networks = *networks ?: dockerd_store_read_networks();
+		if (!*networks)
+			*networks = dockerd_store_read_networks();
 		if (strcmp(key, json_text(json_object_get(*networks, id), "Name")) == 0)
 			return true;
 	}

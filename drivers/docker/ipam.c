@@ -131,6 +131,8 @@ static int parse_pool_id(const struct driver *d, const json_t *rq, struct pool *
  */
 static int refuse_overlapping_pool(const struct store *s, const struct pool *pool, struct err *e)
 {
+	const char *cluster_hint = "; to use that cluster network, declare it with its name and "
+				   "`external: true` in the Compose file";
 	struct network_subnet wanted = { .subnet = pool->subnet };
 	char text[IP_NET_STRLEN];
 
@@ -143,11 +145,7 @@ static int refuse_overlapping_pool(const struct store *s, const struct pool *poo
 					       "Pool overlaps with other one on this address "
 					       "space: the network %s has %s%s",
 					       net->name, ip_net_str(&net->subnets[k].subnet, text),
-					       net->scope == NETWORK_SWARM
-						       ? "; to use that cluster network, declare "
-							 "it with its name and `external: true` in "
-							 "the Compose file"
-						       : "");
+					       net->scope == NETWORK_SWARM ? cluster_hint : "");
 
 	return 0;
 }

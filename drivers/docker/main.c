@@ -140,9 +140,11 @@ static char *dispatch_driver_request(const struct driver *d, const char *path, c
 	struct err e = { 0 };
 	int r;
 
-	if (m && m->response)
-		return xstrdup(d->via_swarm_plugin && m->swarm_response ? m->swarm_response
-									: m->response);
+	if (m && m->response) {
+		if (d->via_swarm_plugin && m->swarm_response)
+			return xstrdup(m->swarm_response);
+		return xstrdup(m->response);
+	}
 	if (!m)
 		r = err_msg(&e, ENOSYS, "no such method: %s", path);
 	else if (!is_teardown_method(path) && docker_mirror_is_disabled())

@@ -162,17 +162,19 @@ static struct ranked_network rank_network(const json_t *container, const char *n
 	/* Docker's resolver has no names of the default network, and forwards them. */
 	json_t *names = strcmp(name, "bridge") == 0 ? json_array()
 						    : list_docker_names(container, endpoint);
+	size_t n_gateways =
+		(size_t) !!*json_text(endpoint, "Gateway") + !!*json_text(endpoint, "IPv6Gateway");
+
+	/* dockerd does not know the gateways of an endpoint with a spare (sandbox.h). */
+	if (record && record->has_gateway_list)
+		n_gateways = record->n_gateways;
 
 	return (struct ranked_network){
 		.name = name,
 		.is_swarm = strcmp(json_text(network, "Scope"), "swarm") == 0,
 		.is_internal = json_is_true(json_object_get(network, "Internal")),
 		.priority = json_integer_value(json_object_get(endpoint, "GwPriority")),
-		/* dockerd does not know the gateways of an endpoint with a spare (sandbox.h). */
-		.n_gateways = record && record->has_gateway_list
-				      ? record->n_gateways
-				      : (size_t) !!*json_text(endpoint, "Gateway") +
-						!!*json_text(endpoint, "IPv6Gateway"),
+		.n_gateways = n_gateways,
 		.json = json_pack("{s:s, s:s, s:s*, s:o*, s:o, s:o, s:o}", "id", id, "name", name,
 				  "zone", has_zone ? record->network : NULL, "external",
 				  is_external ? json_true() : NULL, "addresses",
@@ -187,13 +189,15 @@ static json_t *list_ordered_networks(const struct driver *d, const json_t *conta
 	json_t *endpoints =
 		json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
 	const size_t count = json_object_size(endpoints);
-	AUTO_JSON json_t *all = count > 1 ? dockerd_get_json(d->dockerd_socket, "/networks") : NULL;
+	AUTO_JSON json_t *all = NULL;
 	AUTO_FREE struct ranked_network *ranked = xcalloc(count + 1, sizeof(*ranked));
 	json_t *list = json_array();
 	const json_t *endpoint;
 	const char *name;
 	size_t n = 0;
 
+	if (count > 1)
+		all = dockerd_get_json(d->dockerd_socket, "/networks");
 	json_object_foreach(endpoints, name, endpoint)
 		if (*json_text(endpoint, "EndpointID"))
 			ranked[n++] = rank_network(container, name, endpoint, all);

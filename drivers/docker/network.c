@@ -402,9 +402,8 @@ static int link_existing_network(const struct driver *d, const json_t *rq, const
 		r = create_cluster_network(d, rq, name, e);
 		if (r < 0)
 			return r;
-	}
-	if (is_new)
 		(void)store_wait_for_network(d->env, name, &store);
+	}
 	r = store_find_network(&store, name, &net, e);
 	/* A swarm repeats this call for its existing networks, whenever a host gets their first task. */
 	if (r == 0 && !is_new && !d->via_swarm_plugin)
@@ -491,9 +490,9 @@ static int remove_network_if_owned(const struct driver *d, const char *id, const
 
 	ask_engines_for_removal(&refs, id, name);
 	r = network_remover_open(&remover, d->env, e);
-	/* The watcher may just have renamed a docker-ID network; that name is its alias then. */
 	if (r < 0)
 		return r;
+	/* The watcher may just have renamed a docker-ID network; that name is its alias then. */
 	net = store_network_by_name_or_alias(&remover.store, name);
 	if (!net)
 		return r;

@@ -66,14 +66,17 @@ bool placeholder_link_prepare(const struct docker_endpoint *record, char ret[IFN
 static int create_pair(const struct docker_endpoint *record, const char *ifname, struct err *e)
 {
 	AUTO_FD int netns = netns_open(record->sandbox, e);
-	AUTO_FD int host = netns < 0 ? netns : netns_open_self(e);
+	AUTO_FD int host = -1;
 	AUTO(nl_closep) struct nl *inside = NULL;
 	uint8_t mac[MAC_LEN], peer_mac[MAC_LEN];
 	char peer[IFNAMSIZ];
-	int r = host;
+	int r;
 
-	if (r < 0)
-		return r;
+	if (netns < 0)
+		return netns;
+	host = netns_open_self(e);
+	if (host < 0)
+		return host;
 	r = netns_nl_open(netns, NETLINK_ROUTE, &inside, e);
 	if (r < 0)
 		return r;

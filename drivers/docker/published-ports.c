@@ -288,10 +288,10 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 	AUTO_JSON json_t *mappings = mark_reserved_ports(s, ports);
 	AUTO_FD int lock = cache_lock_container(d->env, id, e);
 	const json_t *cached_ports;
-	int r = lock;
+	int r;
 
-	if (r < 0)
-		return r;
+	if (lock < 0)
+		return lock;
 	r = cache_load_attachment(d->env, endpoint->network, id, endpoint->ifname, &entry, e);
 	if (r <= 0)
 		return r;
@@ -335,10 +335,12 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool 
 	const struct docker_endpoint *holder =
 		default_route_choose_port_endpoint(s, s->spare_ifindex ? DOCKER_PORTS_BY_DOCKERD
 								       : DOCKER_PORTS_BY_HEDDLE);
-	const json_t *ports = s->spare_ifindex ? find_reserved_ports(s, stage) : NULL;
+	const json_t *ports = NULL;
 	AUTO_JSON json_t *mappings = NULL;
 	int r;
 
+	if (s->spare_ifindex)
+		ports = find_reserved_ports(s, stage);
 	if (holder && !s->spare_ifindex) {
 		ports = holder->port_mappings;
 	} else if (!holder && default_route_has_lost_spare_to_lan(s)) {
@@ -358,7 +360,7 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool 
 		return 0;
 	mappings = apply_bind_address(ports, holder);
 
-	if (json_array_size(mappings) <= 0)
+	if (json_array_size(mappings) == 0)
 		return 0;
 	return set_port_mappings(s, holder, mappings, has_failed, e);
 }

@@ -541,22 +541,45 @@ static void install_signal_handlers(void)
 	sigaction(SIGCHLD, &action, NULL);
 }
 
+/* Listen in the container's namespace, and drop privileges.  Return: as open_dns_listeners(). */
+static int set_up_resolver(struct resolver *resolver, const char *sandbox, const char *state_file,
+			   struct err *e)
+{
+	int owned, r;
+
+	resolver->netns = netns_open(sandbox, e);
+	if (resolver->netns < 0)
+		return resolver->netns;
+	r = take_resolver_lock(state_file, e);
+	if (r < 0)
+		return r;
+	resolver->broker_pid = start_file_broker(sandbox, state_file, e);
+	if (resolver->broker_pid < 0)
+		return resolver->broker_pid;
+	r = netns_enter(resolver->netns, e);
+	if (r < 0)
+		return r;
+	owned = open_dns_listeners(resolver, e);
+	if (owned < 0)
+		return owned;
+	r = confine_resolver(!owned, e);
+
+	return r < 0 ? r : owned;
+}
+
 int resolver_main(const char *sandbox)
 {
 	static struct resolver resolver;
 	AUTO_FREE char *state_file = sandbox_get_state_file(sandbox);
 	struct err e = { 0 };
-	int owned = -1;
+	int owned;
 
 	(void)prctl(PR_SET_NAME, PROC_NAME_RESOLVER);
 	install_signal_handlers();
 	resolver.lookup = dns_lookup_create(state_file);
 	(void)stat(sandbox, &sandbox_file);
-	resolver.netns = netns_open(sandbox, &e);
-	if (resolver.netns < 0 || take_resolver_lock(state_file, &e) < 0 ||
-	    (resolver.broker_pid = start_file_broker(sandbox, state_file, &e)) < 0 ||
-	    netns_enter(resolver.netns, &e) < 0 ||
-	    (owned = open_dns_listeners(&resolver, &e)) < 0 || confine_resolver(!owned, &e) < 0) {
+	owned = set_up_resolver(&resolver, sandbox, state_file, &e);
+	if (owned < 0) {
 		if (dprintf(RESOLVER_READY, "%s", e.msg) < 0)
 			escape_print_line(stderr, "heddle-docker: %s", e.msg);
 		return EXIT_FAILURE;

@@ -107,9 +107,10 @@ int sandbox_load_interfaces(struct sandbox *s, struct err *e)
 	const char *id;
 	void *next;
 
-	if (n > 1)
-		r = addr_list_all(s->rtnl, 0, &addrs, e);
-	if (r < 0 || n <= 1)
+	if (n <= 1)
+		return 0;
+	r = addr_list_all(s->rtnl, 0, &addrs, e);
+	if (r < 0)
 		return r;
 	s->interfaces = xcalloc(n, sizeof(*s->interfaces));
 	for (size_t i = 0; i < s->endpoints.count; i++)

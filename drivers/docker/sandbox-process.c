@@ -35,22 +35,32 @@ int sandbox_open_netns_of_init(const char *path)
 bool sandbox_is_running(const char *path)
 {
 	AUTO_FREE char *file = sandbox_get_state_file(path);
-	AUTO_JSON json_t *state = *path ? json_load_file(file, 0, NULL) : NULL;
-	const json_int_t pid = json_integer_value(json_object_get(state, "init"));
-	AUTO_FREE char *of_process = xasprintf("/proc/%" JSON_INTEGER_FORMAT "/ns/net", pid);
+	AUTO_JSON json_t *state = NULL;
+	AUTO_FREE char *of_process = NULL;
 	AUTO_FD int process = -1;
 	AUTO_FD int sandbox = -1;
 	AUTO_FREE pid_t *all = NULL;
+	json_int_t pid;
 
-	if (pid > 0)
+	if (*path)
+		state = json_load_file(file, 0, NULL);
+	if (!state)
+		return false;
+	pid = json_integer_value(json_object_get(state, "init"));
+	if (pid > 0) {
+		of_process = xasprintf("/proc/%" JSON_INTEGER_FORMAT "/ns/net", pid);
 		process = netns_open(of_process, NULL);
-	if (state && (process >= 0 || pid <= 0))
-		sandbox = netns_open(path, NULL);
+		if (process < 0)
+			return false;
+	}
+	sandbox = netns_open(path, NULL);
 	if (sandbox < 0)
 		return false;
+	if (pid > 0)
+		return netns_same(process, sandbox);
 
 	/* Only just after the start must all of /proc be searched. */
-	return pid > 0 ? netns_same(process, sandbox) : proc_list_netns_pids(sandbox, &all) > 0;
+	return proc_list_netns_pids(sandbox, &all) > 0;
 }
 
 static bool has_called_execve(pid_t pid)

@@ -66,9 +66,8 @@ static int lock_sandbox(const char *file, struct err *e)
 		AUTO_FD int fd = open(file, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
 		if (fd < 0)
-			r = -errno;
-		else
-			r = file_lock(fd, LOCK_MS);
+			return err_sys(e, errno, "lock %s", file);
+		r = file_lock(fd, LOCK_MS);
 		if (r == 0 && (fstat(fd, &st) < 0 || st.st_nlink > 0))
 			return MOVE_FD(fd);
 	}
@@ -153,10 +152,11 @@ int sandbox_add_endpoint(const char *path, const char *id, struct err *e)
 	AUTO_FREE char *lock_file = xasprintf("%s.lock", s.state_file);
 	AUTO_FD int lock = -1;
 
-	if (*path)
-		lock = lock_sandbox(lock_file, e);
+	if (!*path)
+		return 0;
+	lock = lock_sandbox(lock_file, e);
 	if (lock < 0)
-		return *path ? lock : 0;
+		return lock;
 	s.state = json_load_file(s.state_file, 0, NULL);
 	sandbox_load_listed_endpoints(path, s.state, &s.endpoints);
 	if (!s.state)
@@ -263,9 +263,10 @@ static int reconcile_default_routes(struct sandbox *s, enum sandbox_stage stage,
 {
 	const int r = default_route_set(s, stage, e);
 
-	/* The spare goes down only when another interface has the default route. */
 	if (r < 0)
 		return r;
+
+	/* The spare goes down only when another interface has the default route. */
 	return default_route_disable_spare(s, e);
 }
 
@@ -341,10 +342,11 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 	bool lost_spare;
 	int r;
 
-	if (*path)
-		lock = lock_sandbox(lock_file, e);
+	if (!*path)
+		return 1;
+	lock = lock_sandbox(lock_file, e);
 	if (lock < 0)
-		return *path ? lock : 1;
+		return lock;
 	s.state = json_load_file(s.state_file, 0, NULL);
 	/* Another release may have added endpoints. */
 	if (stage == SANDBOX_RESTORED)

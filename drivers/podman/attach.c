@@ -67,9 +67,8 @@ static int remove_unused_bridge(const struct host_paths *env, const struct netwo
 		return r < 0 ? r : 0;
 	lock = cache_lock_all_containers(env, e);
 	if (lock < 0)
-		r = lock;
-	else
-		r = cache_has_network_entries(env, net->name, e);
+		return lock;
+	r = cache_has_network_entries(env, net->name, e);
 
 	if (r != 0)
 		return r < 0 ? r : 0;

@@ -145,11 +145,11 @@ void adopt_complete_network_configs(const struct driver *d, const json_t *entrie
 	json_array_foreach(entries, i, entry) {
 		struct network *net = find_partly_adopted_network(d, &s, entry);
 		struct err e = { 0 };
-		int r = 0;
 
-		if (net)
-			r = complete_adopted_network(d, net, entry, &e);
-		if (net && (r < 0 || store_replace_network(net, &e) < 0))
+		if (!net)
+			continue;
+		if (complete_adopted_network(d, net, entry, &e) < 0 ||
+		    store_replace_network(net, &e) < 0)
 			escape_print_line(stderr,
 					  "cannot copy the settings of network %s from Docker: %s",
 					  net->name, e.msg);

@@ -272,9 +272,8 @@ static int lock_adoption(const struct driver *d, struct err *e)
 	int r;
 
 	if (fd < 0)
-		r = -errno;
-	else
-		r = file_lock(fd, LOCK_MS);
+		return err_sys(e, errno, "lock %s", path);
+	r = file_lock(fd, LOCK_MS);
 	if (r < 0)
 		return err_sys(e, -r, "lock %s", path);
 	return MOVE_FD(fd);

@@ -292,6 +292,18 @@ static int start_rootless_port_proxy(const struct port_proxy *proxy, const struc
 	return port_proxy_spawn(proxy, &backend, e);
 }
 
+static void undo_rootless_attachments(const char *id, const json_t *rows)
+{
+	const json_t *row;
+	size_t i;
+
+	json_array_foreach(rows, i, row)
+		(void)users_daemon_call("detach",
+					json_pack("{s:s, s:O}", "id", id, "network",
+						  json_object_get(row, "Network")),
+					-1, NULL, NULL);
+}
+
 /* All or nothing, as for root. Ports are published on the first network. */
 static int attach_container_rootless(const struct host_paths *env, struct attach_request *rq,
 				     struct err *e)
@@ -352,11 +364,7 @@ static int attach_container_rootless(const struct host_paths *env, struct attach
 				    why.msg);
 		return table_print(columns, ARRAY_SIZE(columns), rows, &rq->style, e);
 	}
-	json_array_foreach(rows, i, row)
-		(void)users_daemon_call("detach",
-					json_pack("{s:s, s:O}", "id", c.id, "network",
-						  json_object_get(row, "Network")),
-					-1, NULL, NULL);
+	undo_rootless_attachments(c.id, rows);
 
 	return r;
 }

@@ -118,12 +118,48 @@ static int remove_stale_resources(const struct host_paths *env, bool only_own, j
 	return gc_remove_stale_host_state(env, stale, e);
 }
 
+static int report_attachments(const struct attachment_inventory *inventory, bool dry_run,
+			      json_t *removed, json_t *kept, struct err *e)
+{
+	int r;
+
+	for (size_t i = 0; i < inventory->n_endpoints; i++) {
+		const struct inventory_endpoint *ep = inventory->endpoints[i];
+
+		if (ep->is_removed || (dry_run && ep->state == INVENTORY_GONE)) {
+			r = add_gc_report_rows(removed, ep, e);
+			if (r < 0)
+				return r;
+		}
+		if (ep->state == INVENTORY_UNKNOWN) {
+			r = add_gc_report_rows(kept, ep, e);
+			if (r < 0)
+				return r;
+		}
+	}
+
+	return 0;
+}
+
+static void print_gc_result(json_t *removed, json_t *kept, bool dry_run, bool json)
+{
+	AUTO_JSON json_t *all = NULL;
+
+	if (json) {
+		all = json_pack("{s:b, s:O, s:O}", "dryRun", dry_run, "removed", removed, "kept",
+				kept);
+		command_print_json(all, JSON_INDENT(2));
+	} else {
+		print_gc_report(dry_run ? "would remove" : "removed", removed);
+		print_gc_report("kept", kept);
+	}
+}
+
 int command_gc(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	AUTO_JSON json_t *leftovers = json_array(), *removed = json_array(), *kept = json_array();
-	AUTO_JSON json_t *all = NULL;
 	AUTO(progress_bar_end) struct progress progress = { 0 };
 	struct gc_context c = {
 		.env = env, .store = &store, .inventory = &inventory, .progress = &progress
@@ -174,29 +210,11 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 			status = command_error(e);
 	}
 
-	for (size_t i = 0; i < inventory.n_endpoints; i++) {
-		const struct inventory_endpoint *ep = inventory.endpoints[i];
-
-		if (ep->is_removed || (dry_run && ep->state == INVENTORY_GONE)) {
-			r = add_gc_report_rows(removed, ep, e);
-			if (r < 0)
-				return r;
-		}
-		if (ep->state == INVENTORY_UNKNOWN) {
-			r = add_gc_report_rows(kept, ep, e);
-			if (r < 0)
-				return r;
-		}
-	}
+	r = report_attachments(&inventory, dry_run, removed, kept, e);
+	if (r < 0)
+		return r;
 	(void)json_array_extend(removed, leftovers);
-	if (line->json) {
-		all = json_pack("{s:b, s:O, s:O}", "dryRun", dry_run, "removed", removed, "kept",
-				kept);
-		command_print_json(all, JSON_INDENT(2));
-	} else {
-		print_gc_report(dry_run ? "would remove" : "removed", removed);
-		print_gc_report("kept", kept);
-	}
+	print_gc_result(removed, kept, dry_run, line->json);
 
 	return status;
 }

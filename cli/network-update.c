@@ -399,6 +399,21 @@ static int find_network(const struct store *s, const char *name, const struct ne
 	return r;
 }
 
+static int find_updatable_network(const struct store *s, const char *name,
+				  const struct fixed_flags *fixed, const struct network **ret,
+				  struct err *e)
+{
+	int r = find_network(s, name, ret, e);
+
+	if (r < 0)
+		return r;
+	r = update_check_owner(*ret, e);
+	if (r < 0)
+		return r;
+
+	return check_fixed_flags(*ret, fixed, e);
+}
+
 int command_network_update(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	AUTO(reconcile_report_clear) struct reconcile_report report = { 0 };
@@ -417,13 +432,7 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 	r = store_load(env, notice_warn_text, &s, e);
 	if (r < 0)
 		return r;
-	r = find_network(&s, line->argv[0], &net, e);
-	if (r < 0)
-		return r;
-	r = update_check_owner(net, e);
-	if (r < 0)
-		return r;
-	r = check_fixed_flags(net, &fixed, e);
+	r = find_updatable_network(&s, line->argv[0], &fixed, &net, e);
 	if (r < 0)
 		return r;
 	had_pending_edit = update_has_pending_edit(env, net);

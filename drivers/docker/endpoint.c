@@ -699,6 +699,23 @@ static int refuse_gwbridge(const struct join *j, struct err *e)
 		       j->net->name, fix);
 }
 
+/* Store the attached endpoint, and add it to its container's sandbox. */
+static int commit_join(const struct join *j, struct err *e)
+{
+	int r = docker_endpoint_save(j->record, e);
+
+	if (r < 0)
+		return r;
+	r = address_reuse_finish_flush(j->record, e);
+	if (r < 0)
+		return r;
+	r = sandbox_add_endpoint(j->record->sandbox, j->record->id, e);
+	if (r < 0)
+		return r;
+
+	return cross_network_sources_sync(j->driver->env, NULL, j->record, e);
+}
+
 static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t **reply,
 				struct err *e)
 {
@@ -742,16 +759,7 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 		r = attach_endpoint(&j, false, e);
 	if (r < 0)
 		return r;
-	r = docker_endpoint_save(j.record, e);
-	if (r < 0)
-		return r;
-	r = address_reuse_finish_flush(j.record, e);
-	if (r < 0)
-		return r;
-	r = sandbox_add_endpoint(j.record->sandbox, j.record->id, e);
-	if (r < 0)
-		return r;
-	r = cross_network_sources_sync(d->env, NULL, j.record, e);
+	r = commit_join(&j, e);
 	if (r < 0)
 		return r;
 	if (j.record->gateway_state == DOCKER_GATEWAY_RETURNED &&

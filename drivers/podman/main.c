@@ -48,6 +48,22 @@ static int print_json_response(const json_t *doc, struct err *e)
 	return 0;
 }
 
+static int run_create_command(const struct host_paths *env, json_t *doc, struct err *e)
+{
+	int r = compat_api_apply_labels(doc, e);
+
+	if (r < 0)
+		return r;
+	if (rootless_uses_rootful_network(env, doc))
+		r = rootless_create_network(doc, e);
+	else
+		r = netavark_handle_network_create(env, doc, e);
+	if (r < 0)
+		return r;
+
+	return print_json_response(doc, e);
+}
+
 static int run_netavark_command(const struct host_paths *env, const char *command,
 				const char *netns, struct err *e)
 {
@@ -72,21 +88,9 @@ static int run_netavark_command(const struct host_paths *env, const char *comman
 	r = jn_parse(text, len, &doc, e);
 	if (r < 0)
 		return r;
-	if (strcmp(command, "create") == 0) {
-		r = compat_api_apply_labels(doc, e);
-		if (r < 0)
-			return r;
-	}
+	if (strcmp(command, "create") == 0)
+		return run_create_command(env, doc, e);
 	is_host = rootless_uses_rootful_network(env, doc);
-	if (strcmp(command, "create") == 0) {
-		if (is_host)
-			r = rootless_create_network(doc, e);
-		else
-			r = netavark_handle_network_create(env, doc, e);
-		if (r < 0)
-			return r;
-		return print_json_response(doc, e);
-	}
 	if (strcmp(command, "setup") != 0 && strcmp(command, "teardown") != 0)
 		return err_msg(e, EINVAL,
 			       "unknown command %s: expected create, setup, teardown or info",

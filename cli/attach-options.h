@@ -25,23 +25,25 @@ struct attach_options {
 #define ATTACH_OPTIONS(o)                                                                          \
 	{ "network", 'n', "NETWORK[:OPTIONS]",                                                     \
 	  "Attach to this network (bridge); may be repeated. OPTIONS are ip=, ip6=, mac=, "        \
-	  "ifname=, alias= and link=, with commas between", .parse = attach_options_parse, .dest = (o) },                \
+	  "ifname=, alias= and link=, with commas between",                                        \
+	  .parse = attach_options_parse, .dest = (o) },                                            \
 	{ "publish", 'p', "[[IP:]HOSTPORT:]PORT[/PROTOCOL]",                                       \
 	  "Publish a port or a range of ports; may be repeated. Without HOSTPORT a free one is "   \
-	  "chosen", .parse = attach_options_parse, .dest = (o) },                                      \
+	  "chosen",                                                                                \
+	  .parse = attach_options_parse, .dest = (o) },                                            \
 	{ "ip", 0, "ADDRESS", "IPv4 or IPv6 address in the only network",                          \
-	  .parse = attach_options_parse, .dest = (o) },                                                \
+	  .parse = attach_options_parse, .dest = (o) },                                            \
 	{ "ip6", 0, "ADDRESS", "IPv6 address in the only network",                                 \
-	  .parse = attach_options_parse, .dest = (o) },                                                \
+	  .parse = attach_options_parse, .dest = (o) },                                            \
 	{ "mac", 0, "ADDRESS", "MAC address in the only network",                                  \
-	  .parse = attach_options_parse, .dest = (o) },                                                \
+	  .parse = attach_options_parse, .dest = (o) },                                            \
 	{ "mac-address" },                                                                         \
 	{ "ifname", 0, "NAME",                                                                     \
 	  "Name of the interface in the container (eth0, or the next that is free)",               \
-	  .parse = attach_options_parse, .dest = (o) },                                                \
+	  .parse = attach_options_parse, .dest = (o) },                                            \
 	{ "alias", 0, "NAME",                                                                      \
 	  "Additional DNS name in the only network (needs DNS enabled); may be repeated",          \
-	  .parse = attach_options_parse, .dest = (o) },                                                \
+	  .parse = attach_options_parse, .dest = (o) },                                            \
 	{ "link", 0, "NAME:ALIAS",                                                                 \
 	  "Find container NAME of the only network as ALIAS, too; may be repeated",                \
 	  .parse = attach_options_parse, .dest = (o) }

@@ -170,7 +170,9 @@ static int cmd_cluster_init(const struct host_paths *env, struct command_line *l
 
 /* ---- join ------------------------------------------------------------------- */
 
-/* Append the addresses of @host_port, which is HOST[:PORT].  netd parses and checks IP addresses. */
+/*
+ * Append the addresses of @host_port, which is HOST[:PORT].  netd parses and checks IP addresses.
+ */
 static int resolve_member_address(const char *host_port, json_t *addresses, struct err *e)
 {
 	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };

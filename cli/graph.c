@@ -56,7 +56,8 @@ struct picture {
 	const struct store *store;
 	const struct attachment_inventory *inventory;
 	const json_t *engines; /* "networks" of engine_networks_add(); NULL without --all */
-	size_t *first_endpoint; /* per endpoint: its container's first endpoint, which names the node */
+	/* per endpoint: its container's first endpoint, which names the node */
+	size_t *first_endpoint;
 	size_t *next_endpoint; /* per endpoint: its container's next endpoint; n at the end */
 	size_t *network;       /* per endpoint: the network's index in the store; n if it is gone */
 	bool *is_multihomed;   /* per first endpoint: the container is on several networks */

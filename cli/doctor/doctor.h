@@ -27,7 +27,8 @@ struct doctor {
 	struct attachment_inventory inventory;
 	struct nl *route, *nft; /* of the host's namespace */
 	const char *check;	/* name of the running check */
-	bool is_storage_full; /* doctor_check_state_dirs_writable() has found that nothing can be written */
+	/* doctor_check_state_dirs_writable() has found that nothing can be written */
+	bool is_storage_full;
 	bool is_cluster_status; /* for `heddle cluster status`, which members of the control group run */
 	bool has_changed;	/* containers or networks have changed since the first check */
 	bool notes_only; /* set by a check: its next findings may be deliberate, so they are notes */

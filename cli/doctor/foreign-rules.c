@@ -101,7 +101,8 @@ static bool is_in_force(struct nl *nft, const struct protection *p, const struct
 }
 
 /*
- * Return: the names of the protections that @rule lifts in the chain @chain_path, owned by the caller; or NULL.
+ * Return: the names of the protections that @rule lifts in the chain @chain_path, owned by the
+ * caller; or NULL.
  * @only_defaults: cleared if the user has asked for one of them.
  */
 static char *format_lifted(struct nl *nft, const struct foreign_rule *rule, const char *chain_path,

@@ -39,7 +39,9 @@ struct listed_rules {
 	size_t count, capacity;
 };
 
-/* Append the filters and jumps of @ruleset to @ret.  They point into @ruleset, which is modified. */
+/*
+ * Append the filters and jumps of @ruleset to @ret.  They point into @ruleset, which is modified.
+ */
 static void parse_ruleset(char *ruleset, struct listed_rules *ret)
 {
 	struct listed_rule rule = { 0 };

@@ -157,7 +157,10 @@ static bool dns_query_fails(const struct sample_container *c, const struct inven
 	return r == -ETIMEDOUT || r == DNS_REFUSED || r == DNS_SERVFAIL;
 }
 
-/* Return: true only if that was observed.  @dns_endpoint: the endpoint that has @name; both may be NULL. */
+/*
+ * Return: true only if that was observed.
+ * @dns_endpoint: the endpoint that has @name; both may be NULL.
+ */
 static bool is_dns_server_dead(const struct sample_container *c, const struct ip_addr *server,
 			       const struct inventory_endpoint *dns_endpoint, const char *name)
 {
@@ -197,7 +200,10 @@ static void check_moved_resolver(struct doctor *d, const struct sample_container
 	}
 }
 
-/* Return: whether there was a finding.  @dns_endpoint: an endpoint with the DNS name @name; that may be NULL */
+/*
+ * Return: whether there was a finding.
+ * @dns_endpoint: an endpoint with the DNS name @name; that may be NULL
+ */
 static bool check_container_nameservers(struct doctor *d, const struct sample_container *c,
 					const struct resolv_conf *conf,
 					const struct inventory_endpoint *dns_endpoint,

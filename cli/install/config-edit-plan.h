@@ -44,7 +44,8 @@ struct install_plan {
 	/* Changes to the running host, or NULL: before any file is changed, and after one was. */
 	int (*pre_apply)(struct err *e);
 	int (*post_apply)(struct err *e);
-	char *refusal_reason; /* why the engine would ignore or reject the files; NULL: no reason is known */
+	/* why the engine would ignore or reject the files; NULL: no reason is known */
+	char *refusal_reason;
 	/* Queries the engine after --write, or NULL.  If it fails, the files are restored. */
 	int (*verify)(const struct install_options *o, struct install_plan *p, struct err *e);
 };

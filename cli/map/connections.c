@@ -49,9 +49,10 @@ enum {
 struct connection_scan {
 	const struct host_paths *env;
 	json_t *counters, *handshakes;
-	json_t *health_targets; /* {"ADDRESS PORT": true} that netd probes; NULL until it is needed */
-	json_t *listeners;	/* of the current namespace */
-	json_t *host_ips;	/* this host's addresses */
+	/* {"ADDRESS PORT": true} that netd probes; NULL until it is needed */
+	json_t *health_targets;
+	json_t *listeners;     /* of the current namespace */
+	json_t *host_ips;      /* this host's addresses */
 	json_t *container_ips; /* addresses of the selected containers */
 	const json_t *rows;
 	bool is_waiting; /* so tasks may be newer than @health_targets */

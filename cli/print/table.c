@@ -253,8 +253,8 @@ static size_t display_width(const char *text)
 }
 
 /*
- * On a narrow terminal, hides the columns that have @hide_order set, lowest value first. Return: whether
- * the table is still too wide.
+ * On a narrow terminal, hides the columns that have @hide_order set, lowest value first.
+ * Return: whether the table is still too wide.
  */
 static bool choose_visible_columns(const struct table_layout *layout, const json_t *rows,
 				   bool *shown)

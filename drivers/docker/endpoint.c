@@ -64,7 +64,8 @@ struct join {
 	struct port_spec *ports;   /* that the container publishes */
 	size_t n_ports;
 	char ifname[IFNAMSIZ]; /* @record borrows it */
-	int awaited_marker_fd; /* from docker_names_mark_awaited(); the background process inherits it */
+	/* from docker_names_mark_awaited(); the background process inherits it */
+	int awaited_marker_fd;
 };
 
 static void join_clear(struct join *j)

@@ -263,7 +263,9 @@ static json_t *mark_reserved_ports(const struct sandbox *s, const json_t *ports)
 	return mappings;
 }
 
-/* Whether @cached_ports is @ports as a release up to 2.0.0-5 has published them: without any mark. */
+/*
+ * Whether @cached_ports is @ports as a release up to 2.0.0-5 has published them: without any mark.
+ */
 static bool lacks_only_marks(const json_t *cached_ports, const json_t *ports)
 {
 	AUTO_JSON json_t *unmarked = json_deep_copy(ports);

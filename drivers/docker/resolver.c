@@ -160,7 +160,7 @@ static void send_dns_udp_response(const struct resolver *resolver, const struct 
 			     sizeof(*to));
 }
 
-/* @len: of Docker's response in @remote, 0 if there is none */
+/* @len: of Docker's response in @remote_response, 0 if there is none */
 static void finish_pending_dns_query(struct resolver *resolver, size_t i, size_t len)
 {
 	struct pending *p = &resolver->pending[i];
@@ -312,7 +312,10 @@ static bool dns_tcp_send_message(int fd, uint8_t *frame, size_t len)
 	return len > 0 && send(fd, frame, 2 + len, MSG_NOSIGNAL) == (ssize_t)(2 + len);
 }
 
-/* Look up the message of @len bytes in @query, until the verdict is not premature.  The response is in @local. */
+/*
+ * Look up the message of @len bytes in @query, until the verdict is not premature.  The response is
+ * in @local_response.
+ */
 static struct lookup_verdict look_up_dns_tcp_query(struct lookup *lookup, size_t len,
 						   size_t *ret_len)
 {

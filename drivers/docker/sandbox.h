@@ -156,8 +156,8 @@ pid_t resolver_find_pid(const char *state_file);
 /* ---- default-route.c ----------------------------------------------------------- */
 
 /*
- * Set @s->spare_ifindex, and note its addresses in the state.  Return: 1; 0 if dockerd has not added its
- * default route yet; a negative errno.
+ * Set @s->spare_ifindex, and note its addresses in the state.
+ * Return: 1; 0 if dockerd has not added its default route yet; a negative errno.
  */
 int default_route_find_spare(struct sandbox *s, struct err *e);
 

@@ -234,9 +234,10 @@ static void print_firewalld_zone_sources(DBusConnection *bus, const char *zone)
 	char *path = find_permanent_firewalld_zone(bus, zone);
 	const struct firewalld_method in_use = { PATH, ZONE, "getSources" };
 	const struct firewalld_method saved = { path, PERMANENT ".zone", "getSources" };
-	char **lists[] = { get_firewalld_zone_sources(bus, &in_use, zone),
-			   path ? get_firewalld_zone_sources(bus, &saved, NULL) : NULL };
+	char **lists[] = { get_firewalld_zone_sources(bus, &in_use, zone), NULL };
 
+	if (path)
+		lists[1] = get_firewalld_zone_sources(bus, &saved, NULL);
 	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
 		for (char **source = lists[i]; source && *source; source++)
 			puts(*source);
@@ -269,9 +270,11 @@ static int remove_permanent_zone_sources(DBusConnection *bus, const char *zone, 
 {
 	char *path = find_permanent_firewalld_zone(bus, zone);
 	const struct firewalld_method m = { path, PERMANENT ".zone", "getSources" };
-	char **saved = path ? get_firewalld_zone_sources(bus, &m, NULL) : NULL;
+	char **saved = NULL;
 	int r = DONE;
 
+	if (path)
+		saved = get_firewalld_zone_sources(bus, &m, NULL);
 	for (char **s = saved; s && *s; s++)
 		for (char **unwanted = sources; *unwanted && r == DONE; unwanted++)
 			if (strcmp(*s, *unwanted) == 0)

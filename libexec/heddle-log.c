@@ -199,7 +199,9 @@ static void serve_client(struct logger *l)
 	if (w)
 		drain_watch(l, w);
 	if (rq.mode != ALLOW_LOG_NO_LIST) {
-		if (w || (w = add_watch(l, rq.network)))
+		if (!w)
+			w = add_watch(l, rq.network);
+		if (w)
 			record_holder(w, &rq);
 	}
 	has_responded = send(client, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL) == 1;
@@ -331,11 +333,10 @@ static int open_logger(struct logger *l, struct err *e)
 		 allow_log_dir());
 	if (r == 0)
 		r = l->listener = unix_socket_listen(l->socket_path, SOCK_SEQPACKET);
-	if (r < 0) {
-		if (r == -EADDRINUSE)
-			return 0;
+	if (r == -EADDRINUSE)
+		return 0;
+	if (r < 0)
 		return err_sys(e, -r, "listen at %s", l->socket_path);
-	}
 	l->socket_ino = get_inode(l->socket_path);
 	allow_logger_clear_stuck();
 	r = sibling_program_path(ALLOW_LOGGER_NAME, l->binary_path, e);

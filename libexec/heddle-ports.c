@@ -81,11 +81,10 @@ static int open_port_relay(struct relay_parent *parent, struct sockets *s, bool 
 	const int wait_ms = getenv("NOTIFY_SOCKET") ? 3 * EXIT_WAIT_MS : EXIT_WAIT_MS;
 	int r = parent_acquire_locks(parent, replaces ? 2 * EXIT_WAIT_MS : 0);
 
-	if (r <= 0) {
-		if (r < 0)
-			return err_sys(e, -r, "take the lock of heddle-ports");
+	if (r < 0)
+		return err_sys(e, -r, "take the lock of heddle-ports");
+	if (r == 0)
 		return 0;
-	}
 	r = nl_open(NETLINK_NETFILTER, &parent->rules.nft, e);
 	if (r < 0)
 		return r;

@@ -103,14 +103,13 @@ static void send_json_response(int fd, json_t *result, const struct err *error)
 		(void)cni_error_to_json(error, why);
 	json_object_set(answer, result ? "result" : "error", result ? result : why);
 	text = json_dumps(answer, JSON_COMPACT);
+	if (!text)
+		return;
 	/* The response is a single packet, and is large if the user has many containers. */
-	if (text) {
-		size = (int)strlen(text);
-		if (size > DEFAULT_SNDBUF)
-			(void)setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size));
-	}
-	if (text)
-		(void)send(fd, text, strlen(text), MSG_NOSIGNAL);
+	size = (int)strlen(text);
+	if (size > DEFAULT_SNDBUF)
+		(void)setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size));
+	(void)send(fd, text, strlen(text), MSG_NOSIGNAL);
 }
 
 /* ---- one request --------------------------------------------------------- */
@@ -331,7 +330,9 @@ static void accept_user_connection(struct heddle_users *u)
 	if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) < 0)
 		return;
 	slot = find_worker_slot(u, peer.uid);
-	child = slot < 0 ? -1 : fork_worker();
+	child = -1;
+	if (slot >= 0)
+		child = fork_worker();
 	if (child == 0) {
 		close(u->socket);
 		serve_user_connection(u->env, fd);

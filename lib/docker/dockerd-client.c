@@ -83,14 +83,15 @@ static bool has_timed_out(FILE *f)
 static int open_response(const char *socket_path, const char *method, const char *url_path,
 			 const char *body, int timeout_ms, FILE **ret, long *length)
 {
-	AUTO_FD int fd = -EINVAL;
+	AUTO_FD int fd = -1;
 	AUTO(dockerd_closep) FILE *f = NULL;
 	AUTO_FREE char *line = NULL;
 	size_t size = 0;
 	int status;
 
-	if (is_valid_request_path(url_path))
-		fd = connect_with_timeout(socket_path, timeout_ms);
+	if (!is_valid_request_path(url_path))
+		return -EINVAL;
+	fd = connect_with_timeout(socket_path, timeout_ms);
 	if (fd < 0)
 		return fd;
 	f = xcheck_alloc(fdopen(MOVE_FD(fd), "r+"));
@@ -169,10 +170,11 @@ int dockerd_request(const char *socket_path, const char *method, const char *url
 	long length = -1;
 	const int status =
 		open_response(socket_path, method, url_path, text, timeout_ms, &f, &length);
-	json_t *response = status > 0 ? read_body(f, length) : NULL;
+	json_t *response;
 
 	if (status < 0)
 		return status;
+	response = read_body(f, length);
 	if (!response && has_timed_out(f))
 		return -ETIMEDOUT;
 	*ret = response;

@@ -46,10 +46,9 @@ static char *find_remapped_root(const char *root)
 	struct timespec newest = { 0 };
 	char *found = NULL;
 
-	if (fd >= 0)
-		dir = xcheck_alloc(fdopendir(fd));
-	if (!dir)
+	if (fd < 0)
 		return NULL;
+	dir = xcheck_alloc(fdopendir(fd));
 	for (const struct dirent *entry = readdir(dir); entry; entry = readdir(dir)) {
 		AUTO_FREE char *database = xasprintf("%s/" DOCKERD_DATABASE, entry->d_name);
 		struct stat st;
@@ -72,7 +71,10 @@ char *dockerd_data_root_get_path(const char *name)
 	AUTO_JSON json_t *remap = dockerd_process_get_setting("userns-remap");
 	const char *root = json_string_length(setting) > 0 ? json_string_value(setting)
 							   : DEFAULT_DATA_ROOT;
-	AUTO_FREE char *remapped = json_string_length(remap) > 0 ? find_remapped_root(root) : NULL;
+	AUTO_FREE char *remapped = NULL;
+
+	if (json_string_length(remap) > 0)
+		remapped = find_remapped_root(root);
 
 	return xasprintf("%s/%s", remapped ?: root, name);
 }

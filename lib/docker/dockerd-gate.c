@@ -174,8 +174,11 @@ static enum dockerd_state get_dockerd_state(int file, bool is_waiting)
 static int wait_for_client_lock(int timeout_ms, int *gate_fd)
 {
 	const int64_t deadline = timeout_ms > 0 ? clock_ms() + timeout_ms : INT64_MAX;
+	AUTO_FD int file = -1;
+
 	/* The watcher needs no client lock, and would wait for its own. */
-	AUTO_FD int file = draining_pid == getpid() ? -1 : open_gate_file();
+	if (draining_pid != getpid())
+		file = open_gate_file();
 
 	for (bool is_waiting = false;; is_waiting = true) {
 		enum dockerd_state state;

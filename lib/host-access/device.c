@@ -141,12 +141,14 @@ static int check_parent(struct nl *nl, const struct link *parent, struct err *e)
 	if (parent->type != ARPHRD_ETHER)
 		return err_msg(e, ENOTSUP, "the parent %s is not an Ethernet interface",
 			       parent->name);
-	if (parent->master && link_get_by_index(nl, parent->master, &master, NULL) == 0)
+	if (parent->master && link_get_by_index(nl, parent->master, &master, NULL) == 0) {
+		const char *advice = strcmp(master.kind, "vrf") == 0
+					     ? "routes in a VRF are not supported"
+					     : "use that interface as the parent";
+
 		return err_msg(e, ENOTSUP, "the parent %s is a port of %s: %s", parent->name,
-			       master.name,
-			       strcmp(master.kind, "vrf") == 0
-				       ? "routes in a VRF are not supported"
-				       : "use that interface as the parent");
+			       master.name, advice);
+	}
 	if (strcmp(parent->kind, "macvlan") == 0 || strcmp(parent->kind, "ipvlan") == 0)
 		return err_msg(e, ENOTSUP,
 			       "the parent %s is itself a %s: use the interface below it as the "
@@ -208,9 +210,11 @@ static int get_wanted_mtu(struct nl *nl, const struct host_access *a, const stru
 			  uint32_t *ret, struct err *e)
 {
 	struct link parent = { .mtu = a->mtu ?: dev->mtu };
-	/* The lower device of a macvlan may be in another namespace. */
-	const int r = dev->peer_netns_id < 0 ? link_get_by_index(nl, dev->peer, &parent, e) : 0;
+	int r = 0;
 
+	/* The lower device of a macvlan may be in another namespace. */
+	if (dev->peer_netns_id < 0)
+		r = link_get_by_index(nl, dev->peer, &parent, e);
 	if (r == 0)
 		*ret = a->mtu && a->mtu < parent.mtu ? a->mtu : parent.mtu;
 
@@ -271,15 +275,14 @@ static int refuse_local_addresses(struct nl *nl, const struct ip_addr addrs[2], 
 	int r = 0;
 
 	for (size_t f = 0; r == 0 && f < 2; f++) {
-		if (ip_is_set(&addrs[f])) {
-			r = route_is_local_address(nl, &addrs[f], e);
-			if (r > 0)
-				return err_msg(
-					e, EADDRINUSE,
-					"%s is already an address of this host: choose an unused "
-					"one",
-					ip_str(&addrs[f], text));
-		}
+		if (!ip_is_set(&addrs[f]))
+			continue;
+		r = route_is_local_address(nl, &addrs[f], e);
+		if (r > 0)
+			return err_msg(e, EADDRINUSE,
+				       "%s is already an address of this host: choose an unused "
+				       "one",
+				       ip_str(&addrs[f], text));
 	}
 
 	return r;
@@ -613,12 +616,16 @@ int host_access_repair_filter(const struct host_access *a, bool dry_run, struct 
 	if (!dry_run)
 		lock = lock_acquire(LOCK_NAME, LOCK_MS);
 	if (lock == -ETIMEDOUT)
-		r = report_lock_timeout(e);
-	else
-		r = nl_open(NETLINK_ROUTE, &nl, e);
+		return report_lock_timeout(e);
+	r = nl_open(NETLINK_ROUTE, &nl, e);
+	if (r < 0)
+		return r;
+	r = host_access_find_device(nl, a->network, &dev, e);
+	if (r <= 0)
+		return r;
 	/* An outdated device is about to be replaced. */
-	if (r < 0 || (r = host_access_find_device(nl, a->network, &dev, e)) <= 0 ||
-	    (r = host_access_is_outdated(nl, a, e)) != 0)
+	r = host_access_is_outdated(nl, a, e);
+	if (r != 0)
 		return r < 0 ? r : 0;
 	if (host_access_filter_check(dev.name, a, true, &difference) == 0)
 		return 0;
@@ -641,9 +648,8 @@ int host_access_withdraw_if_taken(const struct host_access *a, bool dry_run, str
 	if (!dry_run)
 		lock = lock_acquire(LOCK_NAME, LOCK_MS);
 	if (lock == -ETIMEDOUT)
-		r = report_lock_timeout(e);
-	else
-		r = nl_open(NETLINK_ROUTE, &nl, e);
+		return report_lock_timeout(e);
+	r = nl_open(NETLINK_ROUTE, &nl, e);
 	if (r < 0)
 		return r;
 	r = host_access_find_device(nl, a->network, &dev, e);
@@ -669,9 +675,8 @@ int host_access_remove_device(const char *ifname, struct err *e)
 	int r;
 
 	if (lock == -ETIMEDOUT)
-		r = report_lock_timeout(e);
-	else
-		r = nl_open(NETLINK_ROUTE, &nl, e);
+		return report_lock_timeout(e);
+	r = nl_open(NETLINK_ROUTE, &nl, e);
 	if (r < 0)
 		return r;
 	return remove_device_and_filter(nl, ifname, e);

@@ -94,9 +94,7 @@ int host_access_routes_ensure(struct nl *nl, const struct host_access *a, const 
 
 			keep = is_same_route(existing, &want);
 		}
-		if (keep)
-			r = 0;
-		else
+		if (!keep)
 			r = delete_route(nl, existing, e);
 	}
 	for (size_t i = 0; r == 0 && i < res->n_ips; i++) {

@@ -23,12 +23,15 @@ static char *format_path(const char *ifname)
 void withdrawal_set(const char *ifname, const char *reason)
 {
 	AUTO_FREE char *path = format_path(ifname), *temp = xasprintf("%s.tmp", path);
-	/* Without the advice that follows. */
-	const char *end = reason ? strstr(reason, ": ") ?: strchr(reason, '\0') : NULL;
+	const char *end;
 
-	if (!reason)
+	if (!reason) {
 		(void)unlink(path);
-	else if (file_make_dirs(CNI_RUN_DIR, 0755) == 0)
+		return;
+	}
+	/* Without the advice that follows. */
+	end = strstr(reason, ": ") ?: strchr(reason, '\0');
+	if (file_make_dirs(CNI_RUN_DIR, 0755) == 0)
 		(void)file_replace(AT_FDCWD, &(struct file_new){ path, temp, reason,
 								 (size_t)(end - reason), 0644 });
 }

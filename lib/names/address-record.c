@@ -99,9 +99,9 @@ static size_t choose_slot(const struct slot bucket[BUCKET_SLOTS], const struct s
 void address_record_add(int fd, const char *name, bool is_entry, const struct ip_addr *ip,
 			int64_t expires_s)
 {
-	const enum address_source source = !is_entry	  ? ADDRESS_OF_LOOKUP
-					   : *name == '*' ? ADDRESS_OF_WILDCARD
-							  : ADDRESS_OF_ENTRY;
+	const enum address_source entry_source = *name == '*' ? ADDRESS_OF_WILDCARD
+							      : ADDRESS_OF_ENTRY;
+	const enum address_source source = is_entry ? entry_source : ADDRESS_OF_LOOKUP;
 	const uint32_t hash = hash_table_fnv1a(name, strlen(name)) ^
 			      hash_table_fnv1a(ip->bytes, ip_size(ip->family));
 	struct slot bucket[BUCKET_SLOTS] = { 0 };
@@ -168,9 +168,11 @@ static int read_slots(int fd, struct address_record *record, size_t *capacity)
 static int compare_pairs(const void *one, const void *other)
 {
 	const struct named_address *a = one, *b = other;
+	const int order = ip_cmp(&a->ip, &b->ip);
 
-	return ip_cmp(&a->ip, &b->ip)
-		       ?: (a->expires_s < b->expires_s) - (a->expires_s > b->expires_s);
+	if (order != 0)
+		return order;
+	return (a->expires_s < b->expires_s) - (a->expires_s > b->expires_s);
 }
 
 int address_record_read(const char *network, struct address_record *ret, struct err *e)

@@ -568,11 +568,10 @@ size_t dns_respond_to_host(const struct dns_zone_view *view, bool by_tcp, const 
 	struct lookup lookup = { .view = view, .client = &host, .query = &q, .addrs = addrs };
 	int r = dns_parse_query(packet, len, &q);
 
-	if (r < 0) {
-		if (r == -EBADMSG)
-			return 0;
+	if (r == -EBADMSG)
+		return 0;
+	if (r < 0)
 		return respond_to_invalid_query(r, packet, len, ret);
-	}
 	r = host_names_is_in_domain(q.name) ? DNS_OK : DNS_REFUSED;
 	dns_response_begin(&resp, ret, by_tcp ? DNS_SIZE : q.max_response, packet, &q,
 			   q.edns_version > 0 ? DNS_BADVERS : r);

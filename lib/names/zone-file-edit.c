@@ -38,9 +38,8 @@ static int create_zone_dir(const char *dir)
 	int r;
 
 	if (access(dir, F_OK) == 0)
-		r = 1;
-	else
-		r = file_make_dirs(dir, 0700);
+		return 0;
+	r = file_make_dirs(dir, 0700);
 	if (r == 0 && strcmp(dir, zone_dir()) == 0)
 		zone_dir_set_owner();
 
@@ -140,10 +139,13 @@ static int blank_out_zone_line(int fd, struct edit_line line)
 static int zone_edit_commit(struct edit *edit, const char *path)
 {
 	AUTO_FD int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
-	off_t size = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
+	off_t size;
 	const bool only_removes = ftell(edit->append_stream) == 0;
 	int r;
 
+	if (fd < 0)
+		return -errno;
+	size = lseek(fd, 0, SEEK_END);
 	if (size < 0)
 		return -errno;
 	for (size_t i = 0; i < edit->n_removed; i++) {
@@ -425,11 +427,13 @@ int zone_write(const char *dir, const char *network, const char *text, int wait_
 	if (!text && access(path, F_OK) < 0)
 		return 0;
 	lock = lock_acquire(NAMES_DIR_LOCK, wait_ms);
-	if (lock < 0) {
+	if (lock < 0)
 		r = lock;
-	} else if (!text) {
+	else if (!text)
 		r = unlink(path) < 0 && errno != ENOENT ? -errno : 0;
-	} else if ((r = create_zone_dir(dir)) == 0) {
+	else
+		r = create_zone_dir(dir);
+	if (r == 0 && text) {
 		(void)read_zone_text(path, &old);
 		if (old) {
 			old_copy = xstrdup(old);

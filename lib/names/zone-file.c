@@ -595,7 +595,10 @@ void zone_print_entry(FILE *f, const struct zone_entry *entry)
 	}
 	fputs(entry->names[0] ? "" : "-", f);
 	for (size_t i = 0; entry->link_aliases && entry->link_aliases[i]; i++) {
-		fputs(i % 2 ? ":" : i ? "," : " ", f);
+		if (i == 0)
+			fputs(" ", f);
+		else
+			fputs(i % 2 ? ":" : ",", f);
 		print_lowercase(f, entry->link_aliases[i]);
 	}
 	if (flag || ip_is_set(&entry->host_addrs[0]) || ip_is_set(&entry->host_addrs[1]) ||

@@ -72,13 +72,13 @@ int allow_option_edit(const char *key, const char *value, const char *entries, b
 			r = allow_list_add(&list, &edit.entries[i], e);
 			if (r < 0)
 				return err_wrap(e, r, "%s", key);
-		}
-		if (!add && !allow_list_remove(&list, &edit.entries[i]))
+		} else if (!allow_list_remove(&list, &edit.entries[i])) {
 			return err_msg(
 				e, EINVAL,
 				"%s has no entry %s: remove an entry as `heddle network inspect` "
 				"shows it, or add one with except=",
 				key, allow_entry_format(&edit.entries[i], text));
+		}
 	}
 	*ret = allow_list_format(&list);
 
@@ -197,9 +197,10 @@ void allow_options_to_conf(const struct network *net, const struct driver_option
 
 const json_t *allow_conf_get_dns_servers(const json_t *conf)
 {
-	return json_object_get(conflist_find_plugin(conf, "dnsname")
-				       ?: conflist_find_plugin(conf, "bridge"),
-			       "dnsServers");
+	const json_t *plugin = conflist_find_plugin(conf, "dnsname")
+				       ?: conflist_find_plugin(conf, "bridge");
+
+	return json_object_get(plugin, "dnsServers");
 }
 
 bool allow_conf_binds_dns(const json_t *conf)

@@ -92,10 +92,11 @@ static char *read_value(const struct conflist_side *side, const char *key)
 	char text[IP_STRLEN];
 	struct ip_addr ip;
 
-	if (json_string_length(value) > 0)
-		return xstrdup(ip_parse(json_string_value(value), &ip) == 0
-				       ? ip_str(&ip, text)
-				       : json_string_value(value));
+	if (json_string_length(value) > 0) {
+		if (ip_parse(json_string_value(value), &ip) == 0)
+			return xstrdup(ip_str(&ip, text));
+		return xstrdup(json_string_value(value));
+	}
 	if (json_number_value(value) > 0)
 		return xasprintf("%.0f", json_number_value(value));
 
@@ -145,8 +146,11 @@ static char *read_gateway_mode(const struct conflist_side *side, const char *key
 static char *read_relay(const struct conflist_side *side, const char *key)
 {
 	const bool is_lenient = json_is_true(get_key(side, "portmap.relayLenient"));
+	char *value = read_value(side, key);
 
-	return read_value(side, key) ?: xstrdup(is_lenient ? "lenient" : "auto");
+	if (value)
+		return value;
+	return xstrdup(is_lenient ? "lenient" : "auto");
 }
 
 static char *read_dns_servers(const struct conflist_side *side, const char *key)
@@ -420,7 +424,8 @@ static void compare_setting(const struct mismatch_rule *rule, const struct netwo
 	if (rule->is_link && !pair)
 		return;
 	m.kind = rule->option ? CHANGE_OPTION : CHANGE_INTERNAL;
-	m.name = rule->option ? xstrdup(pair ? pair->key : rule->option) : NULL;
+	if (rule->option)
+		m.name = xstrdup(pair ? pair->key : rule->option);
 	m.description = xasprintf("%s is %s in the object heddle, but %s by the key %s in plugins",
 				  rule->option ?: "internal", declared ?: "unset",
 				  actual ?: "unset", rule->keys[0]);

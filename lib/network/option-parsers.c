@@ -191,11 +191,13 @@ static int parse_snat_address(const struct option_arg *arg, uint8_t family, stru
 	struct ip_addr ip;
 
 	if (ip_parse(arg->pair->value, &ip) < 0 || ip.family != family || ip_is_unspecified(&ip) ||
-	    ip_is_multicast(&ip) || ip_is_loopback(&ip))
-		return report_invalid_value(
-			arg, e,
-			family == AF_INET ? "it must be an external IPv4 address of this host"
-					  : "it must be an external IPv6 address of this host");
+	    ip_is_multicast(&ip) || ip_is_loopback(&ip)) {
+		const char *why = family == AF_INET
+					  ? "it must be an external IPv4 address of this host"
+					  : "it must be an external IPv6 address of this host";
+
+		return report_invalid_value(arg, e, why);
+	}
 	*(struct ip_addr *)arg->result = ip;
 
 	return 0;

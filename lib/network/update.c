@@ -103,10 +103,13 @@ static int edit_dns_servers(const char *value, const char *entries, bool add, ch
 {
 	AUTO(strlist_clear) struct strlist edits = { 0 };
 	struct dns_servers servers = { .count = 0 };
-	int r = value ? dns_servers_add_text(&servers, value, e) : 0;
-	const size_t n_before = servers.count;
 	struct ip_addr ip;
+	size_t n_before;
+	int r = 0;
 
+	if (value)
+		r = dns_servers_add_text(&servers, value, e);
+	n_before = servers.count;
 	strlist_add_csv(&edits, entries);
 	for (size_t i = 0; r == 0 && i < edits.count; i++)
 		if (add)
@@ -179,8 +182,11 @@ static bool has_subnet(const struct network *net, const char *text)
 	const struct network_subnet *s;
 	struct ip_net subnet;
 
-	return ip_net_parse(text, &subnet) == 0 && (s = network_find_subnet(net, &subnet.addr)) &&
-	       ip_net_same(&s->subnet, &subnet);
+	if (ip_net_parse(text, &subnet) != 0)
+		return false;
+	s = network_find_subnet(net, &subnet.addr);
+
+	return s && ip_net_same(&s->subnet, &subnet);
 }
 
 /* Parses the flags as `create` would, after a --subnet for each subnet of @net, in their order. */

@@ -56,10 +56,11 @@ int main(int argc, char **argv)
 	ms = (uint32_t)MIN(strtoul(seconds, NULL, 10), INT32_MAX / 1000) * 1000;
 	object = bpf_object__open_mem(object_start, (uintptr_t)object_end - (uintptr_t)object_start,
 				      NULL);
-	r = object ? bpf_map__set_initial_value(bpf_object__find_map_by_name(object,
-									     ".rodata.conf"),
-						&ms, sizeof(ms))
-		   : -errno;
+	if (object)
+		r = bpf_map__set_initial_value(bpf_object__find_map_by_name(object, ".rodata.conf"),
+					       &ms, sizeof(ms));
+	else
+		r = -errno;
 	if (r >= 0)
 		r = bpf_object__load(object);
 	if (r < 0) {

@@ -48,10 +48,11 @@ void watch_start(struct watch *w, bool has_nflog)
 {
 	struct allow_log_source *source = &w->log.header.source;
 	const int64_t now = allow_log_now();
-	uint32_t group;
+	uint32_t group = 0;
 
 	w->nflog_fd = -1;
-	group = has_nflog ? bind_free_group(w) : 0;
+	if (has_nflog)
+		group = bind_free_group(w);
 	if (!group)
 		syslog(LOG_WARNING, "the refused connections of network %s are not logged: %s",
 		       w->network,
@@ -229,11 +230,14 @@ bool watch_read(struct watch *w, struct parser *parser, struct nl *nft)
 {
 	static struct nflog_packet packets[PARSER_BATCH];
 	AUTO(context_clear) struct context c = { .watch = w, .nft = nft };
-	const size_t n = w->nflog_fd < 0 ? 0 : parser_read(parser, w->nflog_fd, packets);
 	char prefix[ALLOW_OBJECT_STRLEN];
 	const size_t len = strlen(allow_object_name(w->network, "", prefix));
 	uint32_t drops;
+	size_t n;
 
+	if (w->nflog_fd < 0)
+		return false;
+	n = parser_read(parser, w->nflog_fd, packets);
 	if (n == 0 || allow_log_reload(&w->log) < 0)
 		return false;
 	drops = nflog_count_drops(w->nflog_fd);

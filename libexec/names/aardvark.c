@@ -31,9 +31,8 @@ static int read_aardvark_file(const char *dir, const char *file, struct dns_zone
 	int r;
 
 	if (fd < 0)
-		r = -errno;
-	else
-		r = file_read(fd, FILE_MAX, &text, NULL);
+		return -errno;
+	r = file_read(fd, FILE_MAX, &text, NULL);
 	if (r < 0)
 		return r;
 	return aardvark_file_parse(text, file, ret);

@@ -186,12 +186,17 @@ static void fail_listed_query(struct listed_query *q, int error)
 	const struct pending_record *first = q->records;
 
 	if (ev_now(q->forwarder->loop) >= next_log) {
+		const char *why;
+
+		if (error == -ENFILE)
+			why = "its entry in the egress list has too many addresses";
+		else if (error == -ENOENT)
+			why = "its nftables set is missing: run heddle repair";
+		else
+			why = strerror(-error);
 		next_log = ev_now(q->forwarder->loop) + LOG_EVERY_S;
 		syslog(LOG_WARNING, "cannot allow the addresses of %s for %s: %s",
-		       first->record.name, first->record.container,
-		       error == -ENFILE	  ? "its entry in the egress list has too many addresses"
-		       : error == -ENOENT ? "its nftables set is missing: run heddle repair"
-					  : strerror(-error));
+		       first->record.name, first->record.container, why);
 	}
 	finish_listed_query(q, q->servfail, q->servfail_len);
 }
@@ -372,7 +377,8 @@ static struct listed_query *create_listed_query(struct forwarder *f, const struc
 	     attachment < route->entries + route->n_entries; attachment++) {
 		if (attachment->entry->list_mode == ZONE_LIST_NONE)
 			continue;
-		q = q ?: xcalloc(1, sizeof(*q));
+		if (!q)
+			q = xcalloc(1, sizeof(*q));
 		add_list_of_attachment(q, attachment, route->name, rq->packet);
 	}
 	if (!q)

@@ -276,8 +276,11 @@ static void serve_datagram(struct host_server *s)
 	uint8_t query[4096];
 	const ssize_t n =
 		recvfrom(fd, query, sizeof(query), 0, (struct sockaddr *)&from, &from_len);
-	const size_t len = n > 0 ? respond(s, query, (size_t)n, false) : 0;
+	size_t len;
 
+	if (n <= 0)
+		return;
+	len = respond(s, query, (size_t)n, false);
 	if (len > 0)
 		(void)sendto(fd, s->response, len, 0, (struct sockaddr *)&from, from_len);
 }

@@ -59,8 +59,10 @@ static int load_dns_program(const int sockets[LOOKUP_SOCKETS])
 int sk_lookup_attach(const int sockets[LOOKUP_SOCKETS], struct err *e)
 {
 	AUTO_FD int program = load_dns_program(sockets);
-	const int r = program < 0 ? program : sk_lookup_link(program);
+	int r = program;
 
+	if (r >= 0)
+		r = sk_lookup_link(program);
 	if (r < 0)
 		return err_sys(e, -r, "steer port 53 to a socket with BPF");
 	return r;

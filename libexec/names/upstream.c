@@ -236,11 +236,14 @@ static bool query_next_nameserver(struct upstream_query *q)
 	a->io.data = a;
 	if (fd < 0)
 		return false;
-	if ((connect_via(fd, server, device) < 0 && errno != EINPROGRESS) ||
-	    (q->rq.by_tcp ? !(a->response = malloc(FRAME_SIZE))
-			  : send(fd, q->rq.packet, q->rq.len, 0) < 0)) {
-		close_upstream_socket(a);
-		return false;
+	if (connect_via(fd, server, device) < 0 && errno != EINPROGRESS)
+		goto fail;
+	if (q->rq.by_tcp) {
+		a->response = malloc(FRAME_SIZE);
+		if (!a->response)
+			goto fail;
+	} else if (send(fd, q->rq.packet, q->rq.len, 0) < 0) {
+		goto fail;
 	}
 	ev_io_start(q->loop, &a->io);
 	h = get_nameserver_health(a);
@@ -249,6 +252,10 @@ static bool query_next_nameserver(struct upstream_query *q)
 	ev_timer_again(q->loop, &q->next_server_timer);
 
 	return true;
+
+fail:
+	close_upstream_socket(a);
+	return false;
 }
 
 /* Add the next server.  If none is left and none is pending, the query fails from the event loop. */

@@ -366,7 +366,10 @@ int parent_start_worker(struct relay_parent *parent, struct sockets *s, int priv
 	parent->generations = mmap(NULL, sizeof(*parent->generations), PROT_READ | PROT_WRITE,
 				   MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (parent->generations == MAP_FAILED ||
-	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0 || (child = fork()) < 0)
+	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
+		return err_sys(e, errno, "start the worker process");
+	child = fork();
+	if (child < 0)
 		return err_sys(e, errno, "start the worker process");
 	if (child == 0) {
 		parent_release_locks(parent);

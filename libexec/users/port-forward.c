@@ -339,6 +339,7 @@ void port_forward_run_reconciler(const struct host_paths *env)
 		AUTO(port_forward_list_clear) struct forward_list wanted = { 0 };
 		struct err e = { 0 };
 		bool polls_fast;
+		int timeout_ms;
 		int r = 0;
 
 		if (poll_cache_dir_mtime(env, &mtime) || !loaded) {
@@ -357,10 +358,11 @@ void port_forward_run_reconciler(const struct host_paths *env)
 		if (n_failures == 2)
 			fprintf(stderr, "heddle-users: cannot forward published ports: %s\n",
 				e.msg);
-		if (poll(&event, 1,
-			 r == 0 && all.count == 0 ? -1
-			 : polls_fast		  ? FAST_POLL_MS
-						  : SLOW_POLL_MS) <= 0)
+		if (r == 0 && all.count == 0)
+			timeout_ms = -1;
+		else
+			timeout_ms = polls_fast ? FAST_POLL_MS : SLOW_POLL_MS;
+		if (poll(&event, 1, timeout_ms) <= 0)
 			continue;
 		(void)eventfd_read(wake_fd, &count);
 		woken_at = monotonic_seconds();

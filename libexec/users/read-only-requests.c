@@ -308,17 +308,21 @@ int diagnose_user_connection(const struct host_paths *env, const struct caller *
 	if (!from)
 		return err_msg(e, ENOENT, "%s has no container %s on a network of this host",
 			       c->name, rq->id);
-	if (ip_parse(w.target_host, &w.ip) == 0)
+	if (ip_parse(w.target_host, &w.ip) == 0) {
 		to = ip_is_loopback(&w.ip) ? from : find_user_container_by_ip(&containers, &w.ip);
-	else if ((to = find_user_container(&containers, w.target_host, from)) && to->n_ips > 0)
-		w.ip = *inventory_get_ip(to);
-	else if (resolve_container_name(&containers, from, w.target_host, &w.ip))
-		to = find_user_container_by_ip(&containers, &w.ip);
-	else
-		return err_msg(e, EINVAL,
-			       "no container on the networks of %s has the name %s: for any other "
-			       "target, give its IP address",
-			       from->name, w.target_host);
+	} else {
+		to = find_user_container(&containers, w.target_host, from);
+		if (to && to->n_ips > 0)
+			w.ip = *inventory_get_ip(to);
+		else if (resolve_container_name(&containers, from, w.target_host, &w.ip))
+			to = find_user_container_by_ip(&containers, &w.ip);
+		else
+			return err_msg(
+				e, EINVAL,
+				"no container on the networks of %s has the name %s: for any other "
+				"target, give its IP address",
+				from->name, w.target_host);
+	}
 	r = why_probe_user_connection(env, &store, &containers.own, from, to, &w, &w, e);
 	refer_fix_to_administrator(&w);
 	if (r == 0)

@@ -145,15 +145,14 @@ static void classify_unconditional_rule(const struct nft_dumped_rule *rule, bool
 	    strlen(target) < sizeof(ret->target)) {
 		ret->kind = KIND_JUMP;
 		strcpy(ret->target, target);
+	} else if (verdict == NF_ACCEPT) {
+		ret->kind = KIND_ACCEPT;
+	} else if (verdict == NF_DROP) {
+		ret->kind = KIND_DROP;
+	} else if (verdict == (uint32_t)NFT_RETURN) {
+		ret->kind = KIND_RETURN;
 	} else {
-		if (verdict == NF_ACCEPT)
-			ret->kind = KIND_ACCEPT;
-		else if (verdict == NF_DROP)
-			ret->kind = KIND_DROP;
-		else if (verdict == (uint32_t)NFT_RETURN)
-			ret->kind = KIND_RETURN;
-		else
-			ret->kind = KIND_OTHER;
+		ret->kind = KIND_OTHER;
 	}
 }
 
@@ -291,10 +290,12 @@ int coexist_find_default_drop(struct nl *nl, const struct nft_chain *chain, uint
 	struct nft_chain_state state;
 	int r = nft_get_chain(nl, chain, &state, e);
 
-	if (r > 0)
-		r = state.n_rules > 0 ? find_chain_default_verdict(&w, chain->name, 0) : END_OPEN;
-	else
+	if (r <= 0)
 		state.policy = NF_ACCEPT;
+	else if (state.n_rules > 0)
+		r = find_chain_default_verdict(&w, chain->name, 0);
+	else
+		r = END_OPEN;
 	if (r < 0)
 		return r;
 	w.view.drops_by_default = r == END_DROP || (r == END_OPEN && state.policy == NF_DROP);

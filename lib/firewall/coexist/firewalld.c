@@ -117,10 +117,9 @@ int firewalld_probe(struct nl *nl, const char *zone, struct err *e)
 
 	if (r <= 0)
 		return r;
-	if (firewalld_bus_allowed())
-		r = firewalld_check_sources(zone, NULL, 0, e);
-	else
-		r = 0;
+	if (!firewalld_bus_allowed())
+		return 0;
+	r = firewalld_check_sources(zone, NULL, 0, e);
 	if (r != -ENOENT || strcmp(zone, "trusted") != 0)
 		return r;
 	fprintf(stderr, "firewall: firewalld may reject the container's traffic: " FIREWALLD_HELPER

@@ -335,10 +335,12 @@ static int parse_qdisc(const struct nlmsghdr *nlh, void *data)
 	if (strcmp(kind, "noqueue") == 0)
 		return 0;
 	q->list = array_grow(q->list, q->count, &q->capacity, sizeof(*q->list));
-	q->list[q->count++] =
-		(struct qdisc){ tcm->tcm_ifindex, strcmp(kind, "clsact") == 0	    ? QDISC_CLSACT
-						  : tcm->tcm_parent == TC_H_INGRESS ? QDISC_INGRESS
-										    : QDISC_ROOT };
+	if (strcmp(kind, "clsact") == 0)
+		q->list[q->count++] = (struct qdisc){ tcm->tcm_ifindex, QDISC_CLSACT };
+	else if (tcm->tcm_parent == TC_H_INGRESS)
+		q->list[q->count++] = (struct qdisc){ tcm->tcm_ifindex, QDISC_INGRESS };
+	else
+		q->list[q->count++] = (struct qdisc){ tcm->tcm_ifindex, QDISC_ROOT };
 
 	return 0;
 }

@@ -288,8 +288,11 @@ static int reconcile_with_retries(struct nl *nft, struct fastpath_request *req, 
 int fastpath_reconcile(struct nl *nft, struct fastpath_request *req, struct err *e)
 {
 	const int wait_ms = req->loader ? LOAD_WAIT_MS : DETACH_WAIT_MS;
-	int lock = req->dry_run ? -1 : lock_acquire(FASTPATH_LOADER, wait_ms);
-	const int r = reconcile_with_retries(nft, req, RECONCILE_ALL, e);
+	int lock = -1, r;
+
+	if (!req->dry_run)
+		lock = lock_acquire(FASTPATH_LOADER, wait_ms);
+	r = reconcile_with_retries(nft, req, RECONCILE_ALL, e);
 
 	cleanup_fd(&lock);
 

@@ -645,11 +645,12 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 		r = list_router_element_if_free(nl, policy, &own, e);
 	if (r >= 0)
 		r = owned_elements_acquire(nl, &rs, &own, policy->owner, e);
-	if (r < 0 ||
-	    (!policy->prune && !policy->keep_surplus &&
-	     (r = owned_elements_prune(nl, &own, own_sets, policy->owner, e)) < 0) ||
-	    zone_sources.count == 0)
-		return r < 0 ? r : 0;
+	if (r >= 0 && !policy->prune && !policy->keep_surplus)
+		r = owned_elements_prune(nl, &own, own_sets, policy->owner, e);
+	if (r < 0)
+		return r;
+	if (zone_sources.count == 0)
+		return 0;
 	r = owned_elements_acquire(nl, &ruleset_inet, &zone_sources, policy->owner, e);
 	if (r < 0)
 		return r;
@@ -657,7 +658,7 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 	if (r < 0)
 		return r;
 
-	if (r <= 0)
+	if (r == 0)
 		return err_cni(e, CNI_E_AGAIN, "firewalld has just stopped: try again");
 	return 0;
 }
@@ -667,9 +668,14 @@ static int for_each_address_family(struct nl *nl, const struct forward_policy *p
 				   int (*fn)(struct nl *nl, uint8_t family, struct err *e),
 				   struct err *e)
 {
-	int r = forward_policy_has_family(policy, AF_INET) ? fn(nl, AF_INET, e) : 0;
+	int r = 0;
 
-	return r == 0 && forward_policy_has_family(policy, AF_INET6) ? fn(nl, AF_INET6, e) : r;
+	if (forward_policy_has_family(policy, AF_INET))
+		r = fn(nl, AF_INET, e);
+	if (r == 0 && forward_policy_has_family(policy, AF_INET6))
+		r = fn(nl, AF_INET6, e);
+
+	return r;
 }
 
 /* Refuses settings that could not be enforced. */
@@ -806,9 +812,10 @@ static int delete_forward_elements(struct nl *nl, const void *subject, struct er
 		list_router_element(&owned, policy, true);
 		list_bridge_port_elements(&owned, policy, true);
 		lan_isolation_list_elements(&owned, policy, true);
-	} else if ((r = find_forward_elements(nl, element_filter_by_owner(policy->owner), &owned,
-					      e)) < 0) {
-		return r;
+	} else {
+		r = find_forward_elements(nl, element_filter_by_owner(policy->owner), &owned, e);
+		if (r < 0)
+			return r;
 	}
 	r = owned_elements_match(nl, &owned, element_filter_by_owner(policy->owner), e);
 	if (r < 0)
@@ -817,10 +824,12 @@ static int delete_forward_elements(struct nl *nl, const void *subject, struct er
 		lan_isolation_set_port_down(&owned);
 	n_deleted = release_elements_and_zone_sources(nl, policy->zone, &owned,
 						      element_filter_by_owner(policy->owner), e);
+	if (n_deleted < 0)
+		return n_deleted;
 	/* Anti-spoofing elements with another MAC: a later plugin of the chain has changed it. */
-	if (n_deleted < 0 ||
-	    (r = owned_elements_prune(nl, &owned, antispoof_sets, policy->owner, e)) < 0)
-		return n_deleted < 0 ? n_deleted : r;
+	r = owned_elements_prune(nl, &owned, antispoof_sets, policy->owner, e);
+	if (r < 0)
+		return r;
 	n_deleted += r;
 	r = owned_elements_prune(nl, &owned, lan_isolation_sets, policy->owner, e);
 	if (r < 0)
@@ -864,9 +873,11 @@ static int gc_forward_elements(struct nl *nl, const void *subject, struct err *e
 	if (n_deleted >= 0)
 		n_deleted = release_elements_and_zone_sources(nl, gc->firewalld_zone, &owned,
 							      element_filter_garbage(gc), e);
-	if (n_deleted < 0 ||
-	    (n_acls = shared_chain_prune(nl, &gc->owner, SHARED_CHAIN_ACLS, e)) < 0)
-		return n_deleted < 0 ? n_deleted : n_acls;
+	if (n_deleted < 0)
+		return n_deleted;
+	n_acls = shared_chain_prune(nl, &gc->owner, SHARED_CHAIN_ACLS, e);
+	if (n_acls < 0)
+		return n_acls;
 	if (gc->n_valid == 0)
 		n_shared = release_unused_bridges(nl, NULL, &gc->owner, e);
 

@@ -411,9 +411,9 @@ int lan_isolation_remove_bridge_wide(struct nl *nl, const struct forward_policy 
 		owned_elements_append(&bridge_wide, &ruleset_routed_exempt, bridge, bridge, "");
 	if (is_restricted(policy)) {
 		r = find_unconverted_container(nl, bridge, e);
-		if (r <= 0) {
-			if (r < 0)
-				return r;
+		if (r < 0)
+			return r;
+		if (r == 0) {
 			owned_elements_append(&bridge_wide, &ruleset_shut, bridge);
 			owned_elements_append(&bridge_wide, &ruleset_internal, bridge);
 			owned_elements_append(&bridge_wide, &ruleset_isolated, bridge, bridge);

@@ -144,10 +144,11 @@ void masq_list_elements(struct owned_elements *ret, const struct masq *m)
 int masq_drop_stale_floating(struct nl *nl, const struct masq *m,
 			     const struct owned_elements *acquired, struct err *e)
 {
+	int r = 0;
+
 	/* A REPAIR has the MAC of the ADD, and the search would read all containers' elements. */
-	const int r = m->covers_floating && !m->is_repair
-			      ? owned_elements_prune(nl, acquired, sets, m->owner, e)
-			      : 0;
+	if (m->covers_floating && !m->is_repair)
+		r = owned_elements_prune(nl, acquired, sets, m->owner, e);
 
 	return r < 0 ? r : 0;
 }

@@ -12,8 +12,12 @@ int firewall_dispatch_to_backend(struct nl *nl, const struct firewall_ops *ops,
 				 struct err *e)
 {
 	const bool removes = verb == FIREWALL_DEL || verb == FIREWALL_GC;
-	int n = nl && (removes || !iptables) ? ops->nftables[verb](nl, subject, e) : 0, r = n;
 	struct err next;
+	int n = 0, r;
+
+	if (nl && (removes || !iptables))
+		n = ops->nftables[verb](nl, subject, e);
+	r = n;
 
 	if (iptables || (removes && nl && (n == 0 || verb == FIREWALL_GC) &&
 			 ops->has_chains(nl, verb, subject))) {

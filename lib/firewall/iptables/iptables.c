@@ -331,8 +331,10 @@ int iptables_run_op(const struct iptables_verb verbs[FIREWALL_VERBS], enum firew
 {
 	const struct iptables_job job = { &verbs[verb], subject };
 	AUTO_FD int lock = -1;
-	int r = verbs[verb].needs_lock ? iptables_lock_acquire(&lock, e) : 0, tries = 0;
+	int r = 0, tries = 0;
 
+	if (verbs[verb].needs_lock)
+		r = iptables_lock_acquire(&lock, e);
 	if (r == 0 && (verb == FIREWALL_DEL || verb == FIREWALL_GC)) {
 		r = iptables_cleanup_each_family(run_iptables_op_for_family, &job, e);
 	} else if (r == 0) {

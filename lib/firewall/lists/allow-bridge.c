@@ -568,7 +568,9 @@ static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, 
 	r = nft_get_genid(nft, &genid, e);
 	if (r >= 0)
 		r = actual_read(nft, &actual, e);
-	if (r < 0 || (r = is_current(nft, d, &actual, e)) != 0)
+	if (r >= 0)
+		r = is_current(nft, d, &actual, e);
+	if (r != 0)
 		return r < 0 ? r : 0;
 	if (dry_run)
 		return 1;
@@ -818,7 +820,7 @@ int allow_bridge_check(const struct allow_bridge *request, struct err *e)
 		if (!request->prune && !has_lists(request->lists))
 			return 0;
 		r = find_holder(request->nft, request->link, holder, NULL);
-		if (r != 0 && (r < 0 || !is_same_network(holder, d.comment)))
+		if (r < 0 || (r > 0 && !is_same_network(holder, d.comment)))
 			return 0;
 	}
 	r = has_filter = tc_mark_filter_exists(request->rtnl, request->link->index, e);
@@ -846,14 +848,13 @@ int allow_bridge_check(const struct allow_bridge *request, struct err *e)
 			       has_filter ? "still has" : "lacks");
 	if (has_filter) {
 		r = tc_mark_filter_is_current(request->rtnl, request->link->index, e);
-		if (r <= 0) {
-			if (r != 0)
-				return r;
+		if (r < 0)
+			return r;
+		if (r == 0)
 			return err_cni(e, CNI_E_CHECK,
 				       PHRASE_THE_BRIDGE
 				       "%s has the tc filter of an earlier release",
 				       bridge);
-		}
 	}
 
 	return d.fails_closed;

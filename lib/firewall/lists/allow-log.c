@@ -587,10 +587,12 @@ static int compare_times(const void *one, const void *other)
 int allow_log_read(const struct allow_log *log, struct allow_log_entries *ret, struct err *e)
 {
 	AUTO(allow_log_entries_clear) struct allow_log_entries holders = { 0 };
-	const int r = allow_log_read_table(log, ALLOW_LOG_HOLDER, &holders)
-			      ?: allow_log_read_table(log, ALLOW_LOG_EGRESS, ret)
-					 ?: allow_log_read_table(log, ALLOW_LOG_LOOKUP, ret);
+	int r = allow_log_read_table(log, ALLOW_LOG_HOLDER, &holders);
 
+	if (r == 0)
+		r = allow_log_read_table(log, ALLOW_LOG_EGRESS, ret);
+	if (r == 0)
+		r = allow_log_read_table(log, ALLOW_LOG_LOOKUP, ret);
 	if (r < 0)
 		return err_sys(e, -r, "read a log in %s", allow_log_dir());
 	for (size_t i = 0; i < ret->count; i++) {

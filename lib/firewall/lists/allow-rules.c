@@ -730,11 +730,12 @@ struct nft_chain allow_rules_get_chain(const struct allow_rules *rules, enum all
 	 * Before every chain that changes the source address.  A NAT chain sees only a connection's first
 	 * packet, and is no filter chain of the input hook, which has no other place.
 	 */
-	if (id == ALLOW_CHAIN_RECHECK_OUT || id == ALLOW_CHAIN_RECHECK_HOST)
+	if (id == ALLOW_CHAIN_RECHECK_OUT)
 		return (struct nft_chain){ &ruleset_inet_table, rules->chains[id], "nat",
-					   id == ALLOW_CHAIN_RECHECK_OUT ? NF_INET_POST_ROUTING
-									 : NF_INET_LOCAL_IN,
-					   NF_IP_PRI_CONNTRACK + 1 };
+					   NF_INET_POST_ROUTING, NF_IP_PRI_CONNTRACK + 1 };
+	if (id == ALLOW_CHAIN_RECHECK_HOST)
+		return (struct nft_chain){ &ruleset_inet_table, rules->chains[id], "nat",
+					   NF_INET_LOCAL_IN, NF_IP_PRI_CONNTRACK + 1 };
 
 	return (struct nft_chain){ &ruleset_inet_table, rules->chains[id] };
 }

@@ -92,8 +92,9 @@ static void put_missing(struct nft_batch *b, const struct allow_set *set,
 		old = present->count ? bsearch(last_ip, present->items, present->count,
 					       sizeof(*old), compare_elements)
 				     : NULL;
-		if (old ? old->remaining_s + RENEW_GAIN_S >= address->expires_s - now
-			: n++ >= ALLOW_NAME_SET_SIZE)
+		if (old && old->remaining_s + RENEW_GAIN_S >= address->expires_s - now)
+			continue;
+		if (!old && n++ >= ALLOW_NAME_SET_SIZE)
 			continue;
 		key = nft_build_key(&set->set, last_ip);
 		if (old)

@@ -111,7 +111,7 @@ int nft_get_chains(struct nl *nl, struct nft_chain_lookup lookups[], size_t n, s
 		lookups[i] = (struct nft_chain_lookup){ .chain = chain, .state.policy = NF_ACCEPT };
 	}
 
-	if (n <= 0)
+	if (n == 0)
 		return 0;
 	return nl_query_batch(nl, store_nft_chain_reply, lookups, e);
 }

@@ -200,12 +200,12 @@ static void format_nft_key_field(enum nft_type type, const uint8_t *bytes, char 
 		snprintf(buf, size, "%s", mac_str(bytes, text));
 	} else if (format->kind == NAME) {
 		snprintf(buf, size, "%.*s", IFNAMSIZ, (const char *)bytes);
-	} else if (type == NFT_TYPE_PROTO &&
-		   (*bytes == IPPROTO_TCP || *bytes == IPPROTO_UDP || *bytes == IPPROTO_SCTP)) {
-		snprintf(buf, size, "%s",
-			 *bytes == IPPROTO_TCP	 ? "tcp"
-			 : *bytes == IPPROTO_UDP ? "udp"
-						 : "sctp");
+	} else if (type == NFT_TYPE_PROTO && *bytes == IPPROTO_TCP) {
+		snprintf(buf, size, "tcp");
+	} else if (type == NFT_TYPE_PROTO && *bytes == IPPROTO_UDP) {
+		snprintf(buf, size, "udp");
+	} else if (type == NFT_TYPE_PROTO && *bytes == IPPROTO_SCTP) {
+		snprintf(buf, size, "sctp");
 	} else {
 		memcpy(&number, bytes, format->size);
 		if (format->kind == NET)
@@ -337,7 +337,7 @@ static uint8_t *put_fields_typeof(uint8_t *to, uint8_t type, const struct nft_se
 			EXPR_PAYLOAD, { 0, 0, BASE_TRANSPORT, set->raw_offset, set->raw_bits }, 5
 		};
 
-	if (n <= 0)
+	if (n == 0)
 		return to;
 	return put_typeof_udata(to, type, list, n);
 }

@@ -394,12 +394,12 @@ static int find_shared_mapping(struct nl *nl, const struct owned_element *elemen
 	struct nft_value wildcard_key = { .len = sizeof(struct in6_addr) + element->key.len };
 	int r = 0;
 
-	for (const struct family *f = families; f < families + ARRAY_SIZE(families); f++)
-		if (element->set == f->wildcard_pod || element->set == f->host_ip_pod)
-			return nft_get_elem(nl,
-					    element->set == f->wildcard_pod ? f->wildcard_map
-									    : f->host_ip_map,
-					    &element->key, ret, e);
+	for (const struct family *f = families; f < families + ARRAY_SIZE(families); f++) {
+		if (element->set == f->wildcard_pod)
+			return nft_get_elem(nl, f->wildcard_map, &element->key, ret, e);
+		if (element->set == f->host_ip_pod)
+			return nft_get_elem(nl, f->host_ip_map, &element->key, ret, e);
+	}
 	if (element->set == &ruleset_hostrelay6 || element->set == &ruleset_hostoutside6)
 		return nft_get_elem(nl, &ruleset_port64, &element->key, ret, e);
 	if (may_map_ipv6)
@@ -574,7 +574,10 @@ static int for_each_conditions_chain(
 	struct nl *nl, const struct owned_elements *owned, const struct publish *p,
 	int (*fn)(struct nl *nl, const struct port_conditions *cond, struct err *e), struct err *e)
 {
-	int r = uses_conditions_chain(owned, p->conditions4) ? fn(nl, p->conditions4, e) : 0;
+	int r = 0;
+
+	if (uses_conditions_chain(owned, p->conditions4))
+		r = fn(nl, p->conditions4, e);
 
 	if (r == 0 && uses_conditions_chain(owned, p->conditions6))
 		return fn(nl, p->conditions6, e);
@@ -640,14 +643,19 @@ static int delete_port_mappings_by_owner(struct nl *nl, const struct publish *p,
 	AUTO(owned_elements_clear) struct owned_elements shared = { 0 };
 	int r = find_shared_elements_to_hand_over(nl, p, &shared, e), next_result;
 
-	if (r < 0 ||
-	    (r = owned_elements_delete_matching(nl, sets, element_filter_by_owner(p->owner), e)) <
-		    0 ||
-	    (next_result = port_fail_over_to_siblings(nl, p, e)) < 0 ||
-	    (next_result = hand_over_shared_elements(nl, &shared, p, e)) < 0 ||
-	    /* The config may have changed, so it does not name the chains to remove. */
-	    (next_result = port_conditions_prune_chains(nl, p->owner, e)) < 0)
-		return r < 0 ? r : next_result;
+	if (r < 0)
+		return r;
+	r = owned_elements_delete_matching(nl, sets, element_filter_by_owner(p->owner), e);
+	if (r < 0)
+		return r;
+	next_result = port_fail_over_to_siblings(nl, p, e);
+	if (next_result >= 0)
+		next_result = hand_over_shared_elements(nl, &shared, p, e);
+	/* The config may have changed, so it does not name the chains to remove. */
+	if (next_result >= 0)
+		next_result = port_conditions_prune_chains(nl, p->owner, e);
+	if (next_result < 0)
+		return next_result;
 	next_result =
 		owned_elements_delete_matching(nl, published, element_filter_by_owner(p->owner), e);
 
@@ -678,13 +686,15 @@ static int delete_port_mappings(struct nl *nl, const void *subject, struct err *
 		return delete_port_mappings_by_owner(nl, p, e);
 	if (r > 0)
 		r = owned_elements_release(nl, &owned, element_filter_by_owner(p->owner), e);
-	if (r < 0 || (next_result = port_fail_over_to_siblings(nl, p, e)) < 0 ||
-	    (next_result > 0 && (next_result = hand_over_shared_elements(nl, &owned, p, e)) < 0) ||
-	    (has_port_conditions(p) &&
-	     (next_result = port_conditions_prune_chains(nl, p->owner, e)) < 0))
-		return r < 0 ? r : next_result;
+	if (r < 0)
+		return r;
+	next_result = port_fail_over_to_siblings(nl, p, e);
+	if (next_result > 0)
+		next_result = hand_over_shared_elements(nl, &owned, p, e);
+	if (next_result >= 0 && has_port_conditions(p))
+		next_result = port_conditions_prune_chains(nl, p->owner, e);
 
-	return r;
+	return next_result < 0 ? next_result : r;
 }
 
 static int check_port_mappings(struct nl *nl, const void *subject, struct err *e)
@@ -769,17 +779,14 @@ static int gc_port_mappings(struct nl *nl, const void *gc, struct err *e)
 	int r = owned_elements_delete_matching(nl, sets, element_filter_garbage(gc), e),
 	    next_result = 0;
 
-	if (r >= 0) {
-		next_result = port_conditions_prune_chains(nl, &((const struct gc *)gc)->owner, e);
-		if (next_result >= 0) {
-			r += next_result;
-			next_result = owned_elements_delete_matching(nl, published,
-								     element_filter_garbage(gc), e);
-		}
-	}
-
 	if (r < 0)
 		return r;
+	next_result = port_conditions_prune_chains(nl, &((const struct gc *)gc)->owner, e);
+	if (next_result < 0)
+		return next_result;
+	r += next_result;
+	next_result = owned_elements_delete_matching(nl, published, element_filter_garbage(gc), e);
+
 	return next_result < 0 ? next_result : r + next_result;
 }
 

@@ -205,11 +205,13 @@ static int parse_condition_address(const struct lexer *lex, const struct match_f
 		return report_bad_condition_token(
 			lex, e, "is not an address, a prefix or a range A-B of addresses");
 	}
-	if (from.family != field->family || to.family != field->family)
-		return report_bad_condition_token(
-			lex, e,
-			field->family == AF_INET ? "is not an IPv4 address, as ip requires"
-						 : "is not an IPv6 address, as ip6 requires");
+	if (from.family != field->family || to.family != field->family) {
+		const char *why = field->family == AF_INET
+					  ? "is not an IPv4 address, as ip requires"
+					  : "is not an IPv6 address, as ip6 requires";
+
+		return report_bad_condition_token(lex, e, why);
+	}
 	if (ip_cmp(&from, &to) > 0)
 		return report_bad_condition_token(lex, e, "ends before it begins");
 	snprintf(ret, CONDITION_VALUE_SIZE, "%s%s%s", ip_str(&from, first),
@@ -411,11 +413,13 @@ static int parse_port_condition(struct lexer *lex, struct err *e)
 	ret = parse_condition_field(lex, &field, e);
 	if (ret < 0)
 		return ret;
-	if (field->kind == ADDRESS && field->family != cond->family)
-		return report_bad_condition_token(
-			lex, e,
-			cond->family == AF_INET ? "is an ip6 match: IPv4 conditions need ip"
-						: "is an ip match: IPv6 conditions need ip6");
+	if (field->kind == ADDRESS && field->family != cond->family) {
+		const char *why = cond->family == AF_INET
+					  ? "is an ip6 match: IPv4 conditions need ip"
+					  : "is an ip match: IPv6 conditions need ip6";
+
+		return report_bad_condition_token(lex, e, why);
+	}
 	snprintf(match.field, sizeof(match.field), "%s%s%s",
 		 field->kind == INTERFACE ? "" : field->group, field->kind == INTERFACE ? "" : " ",
 		 field->name);

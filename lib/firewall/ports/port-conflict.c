@@ -259,8 +259,10 @@ bool port_proxy_describe_container(pid_t pid, const char *container_id,
 	size_t len = file_read_proc(pid, "cmdline", args, sizeof(args));
 	int kind = find_port_proxy_type(pid);
 	AUTO_FREE struct nerdctl_reserver *reservers = NULL;
-	const size_t n_reservers = kind < 0 ? nerdctl_list_reservers(&reservers) : 0;
+	size_t n_reservers = 0;
 
+	if (kind < 0)
+		n_reservers = nerdctl_list_reservers(&reservers);
 	for (size_t i = 0; i < n_reservers; i++) {
 		if (reservers[i].pid != pid)
 			continue;

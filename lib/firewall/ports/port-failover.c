@@ -57,8 +57,11 @@ int address_is_more_reachable(int netns_fd, const struct ip_addr *ip, const stru
 	AUTO(nl_closep) struct nl *container_nl = NULL;
 	int rank, other_rank, r = netns_nl_open(netns_fd, NETLINK_ROUTE, &container_nl, e);
 
-	if (r < 0 || (other_rank = rank_address_reachability(container_nl, other, e)) < 0)
-		return r < 0 ? r : other_rank;
+	if (r < 0)
+		return r;
+	other_rank = rank_address_reachability(container_nl, other, e);
+	if (other_rank < 0)
+		return other_rank;
 	rank = rank_address_reachability(container_nl, ip, e);
 
 	return rank < 0 ? rank : rank > other_rank;
@@ -167,9 +170,10 @@ static void standby_element_to_port(struct sibling_port *port, const struct nft_
 	struct ip_addr host = { .family = size == 4 ? AF_INET : AF_INET6 };
 
 	memcpy(host.bytes, key, size);
-	port->sets = standby_map == &ruleset_spare64
-			     ? find_sets_for_port_map(&ruleset_port64)
-			     : &maps[(size == 4 ? 0 : 2) + !ip_is_unspecified(&host)];
+	if (standby_map == &ruleset_spare64)
+		port->sets = find_sets_for_port_map(&ruleset_port64);
+	else
+		port->sets = &maps[(size == 4 ? 0 : 2) + !ip_is_unspecified(&host)];
 	port->ip.family = port->sets->family;
 	memcpy(port->ip.bytes, key + size + 8, ip_size(port->ip.family));
 	port->key = port->data = (struct nft_value){ .len = 0 };
@@ -226,10 +230,11 @@ static int read_port_conditions_and_standby(struct nl *nl, struct sibling_port *
 					    bool is_assigned, struct err *e)
 {
 	struct nft_elem elem;
-	int has_conditions = port->sets->conditions ? nft_get_elem(nl, port->sets->conditions,
-								   &port->key, &elem, e)
-						    : 0;
-	int has_standby = nft_get_elem(nl, port->sets->standby_map, &port->standby_key, &elem, e);
+	int has_conditions = 0, has_standby;
+
+	if (port->sets->conditions)
+		has_conditions = nft_get_elem(nl, port->sets->conditions, &port->key, &elem, e);
+	has_standby = nft_get_elem(nl, port->sets->standby_map, &port->standby_key, &elem, e);
 
 	port->has_conditions = has_conditions > 0;
 	port->switches_role = is_assigned && has_conditions == 0 && has_standby == 0;
@@ -305,10 +310,13 @@ static int try_take_over_ports(struct nl *nl, const struct owned_elements *owned
 int port_take_over_from_siblings(struct nl *nl, const struct owned_elements *owned,
 				 const struct publish *p, struct err *e)
 {
-	/* A table of an older layout has no standby maps. */
-	int r = p->netns_fd > 0 ? ruleset_ensure(nl, &ruleset_publish, e) : 0, tries = 0;
+	int r, tries = 0;
 
-	if (r < 0 || p->netns_fd <= 0)
+	if (p->netns_fd <= 0)
+		return 0;
+	/* A table of an older layout has no standby maps. */
+	r = ruleset_ensure(nl, &ruleset_publish, e);
+	if (r < 0)
 		return r;
 	r = -ERESTART;
 	while (nft_should_retry(&r, &tries, e))
@@ -421,8 +429,10 @@ static int try_fail_over_ports(struct nl *nl, const struct publish *p, uint32_t 
 				   &(struct sibling_search){ p, standby_maps[i], &ports, e }, e);
 	if (r < 0 || ports.count == 0)
 		return r;
-	if (*genid == 0)
-		return (r = nft_get_genid(nl, genid, e)) < 0 ? r : -ERESTART;
+	if (*genid == 0) {
+		r = nft_get_genid(nl, genid, e);
+		return r < 0 ? r : -ERESTART;
+	}
 	r = select_ports_to_promote(nl, &ports, p, e);
 	if (r < 0)
 		return r;

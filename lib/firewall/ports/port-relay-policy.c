@@ -33,7 +33,9 @@ static int is_port_in_relay_set(struct nl *nft, const struct nft_set *relay_set,
 	struct nft_elem elem;
 	int r = nft_get_elem(nft, relay_set, &key, &elem, NULL);
 
-	return r <= 0 ? r : attach_record_is_of_same_container(elem.comment, port->comment);
+	if (r <= 0)
+		return r;
+	return attach_record_is_of_same_container(elem.comment, port->comment);
 }
 
 /* ---- the port ---------------------------------------------------------------------------- */

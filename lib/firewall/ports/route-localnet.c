@@ -109,12 +109,18 @@ static int try_release_localnet_guard(struct nl *nft, struct err *e)
 	r = nft_get_genid(nft, &genid, e);
 	if (r >= 0)
 		r = ruleset_probe_installed(nft, &ruleset_localnet, &state, e);
-	if (r < 0 || !state.chain_exists[0] ||
-	    (r = nft_dump_elems(nft, &ruleset_published4, note_nft_set_nonempty, &has_ports, e)) <
-		    0 ||
-	    (r = nft_dump_elems(nft, &ruleset_published6, note_nft_set_nonempty, &has_ports, e)) <
-		    0 ||
-	    has_ports || (r = localnet_find_enabled_link(ifname, e)) != 0)
+	if (r < 0 || !state.chain_exists[0])
+		return r < 0 ? r : 0;
+	r = nft_dump_elems(nft, &ruleset_published4, note_nft_set_nonempty, &has_ports, e);
+	if (r < 0)
+		return r;
+	r = nft_dump_elems(nft, &ruleset_published6, note_nft_set_nonempty, &has_ports, e);
+	if (r < 0)
+		return r;
+	if (has_ports)
+		return 0;
+	r = localnet_find_enabled_link(ifname, e);
+	if (r != 0)
 		return r < 0 ? r : 0;
 	nft_begin_batch(&b, nft, genid);
 	for (size_t i = 0; i < ruleset_localnet.n_chains; i++) {

@@ -311,9 +311,11 @@ static int add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 				  struct err *e)
 {
 	const bool skip_lookup = owned->count > MAX_KEYS_LOOKED_UP && !owned->is_mostly_present;
-	/* Creating the table is bound to a generation, so keep it out of a long transaction. */
-	int r = owned->count > MAX_KEYS_LOOKED_UP ? ruleset_ensure(nl, rs, e) : 0;
+	int r = 0;
 
+	/* Creating the table is bound to a generation, so keep it out of a long transaction. */
+	if (owned->count > MAX_KEYS_LOOKED_UP)
+		r = ruleset_ensure(nl, rs, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < owned->count; i++)

@@ -22,6 +22,7 @@
 #include "lib/firewall/iptables/iptables.h"
 #include "lib/firewall/forward/masquerade.h"
 #include "lib/firewall/forward/antispoof.h"
+#include "lib/firewall/forward/forward-policy-elements.h"
 #include "lib/firewall/forward/lan-isolation.h"
 #include "lib/firewall/lists/icc-chain.h"
 #include "lib/firewall/ports/dnat.h"
@@ -42,17 +43,11 @@
 
 /* ---- the attachment ------------------------------------------------------------ */
 
-static bool has_acls(const struct forward_policy *policy)
-{
-	return acl_is_set(&policy->ingress) || acl_is_set(&policy->egress);
-}
-
 bool forward_policy_uses_nftables(const struct forward_policy *policy)
 {
-	return policy->backend != FORWARD_BACKEND_IPTABLES || has_acls(policy) || policy->spoofchk;
+	return policy->backend != FORWARD_BACKEND_IPTABLES || forward_policy_has_acls(policy) ||
+	       policy->spoofchk;
 }
-
-/* ---- elements of one attachment -------------------------------------------- */
 
 static const struct nft_set *const own_sets[] = { TWINS(admitted),  TWINS(ingress),
 						  TWINS(egress),    TWINS(listed),
@@ -61,218 +56,7 @@ static const struct nft_set *const own_sets[] = { TWINS(admitted),  TWINS(ingres
 static const struct nft_set *const other_sets[] = { TWINS(zoned), &ruleset_isolated_ports,
 						    &ruleset_hairpin_ports, NULL };
 
-static bool has_hairpin(const struct forward_policy *policy)
-{
-	return policy->hairpin && policy->ingress_policy == INGRESS_ISOLATED &&
-	       policy->backend != FORWARD_BACKEND_IPTABLES;
-}
-
-static bool may_route_sources(const struct forward_policy *policy)
-{
-	return policy->routed_sources && policy->has_mac &&
-	       policy->backend != FORWARD_BACKEND_IPTABLES &&
-	       policy->ingress_policy != INGRESS_ISOLATED && !policy->internal &&
-	       !policy->spoofchk && !has_acls(policy);
-}
-
-static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set);
-
-/*
- * Append the elements that admit other machines of the bridge.  A bridge that heddle has named leads to
- * no LAN, so its containers are spared these interval elements, which are slow to add.
- */
-static void list_lan_elements(struct owned_elements *ret, const struct forward_policy *policy,
-			      bool all_keys)
-{
-	if (is_heddle_ifname(policy->ifname) ||
-	    (!all_keys && (policy->backend == FORWARD_BACKEND_IPTABLES ||
-			   !bridge_belongs_in_set(policy, &ruleset_shut_own))))
-		return;
-	for (size_t i = 0; i < policy->n_addrs; i++) {
-		const struct ip_net subnet = { policy->addrs[i], policy->prefix_lens[i] };
-		const struct ip_addr ends[] = { ip_net_first(&subnet), ip_net_last(&subnet) };
-		struct nft_value key = { 0 };
-
-		for (size_t k = 0; k < ARRAY_SIZE(ends); k++) {
-			nft_value_append_ip(&key, &ends[k]);
-			nft_value_append_ip(&key, &subnet.addr);
-			nft_value_append_ifname(&key, policy->ifname);
-		}
-		owned_elements_append_value(ret,
-					    subnet.addr.family == AF_INET ? &ruleset_lan4
-									  : &ruleset_lan6,
-					    &key, NULL);
-	}
-}
-
-/*
- * Append the elements keyed by address and host interface, which identify a container's packets.
- * @all_keys: every key that the attachment may have had, not only those of its current config.
- */
-static void list_container_address_elements(struct owned_elements *ret,
-					    const struct forward_policy *policy, bool all_keys)
-{
-	/* Neighbours also reach the container at its IPv6 link-local address. */
-	const struct ip_addr link_local = ip_link_local_from_mac(policy->mac);
-	/*
-	 * Where br_netfilter is on, packets between neighbours in a VLAN enter and leave by the bridge,
-	 * routed packets by the VLAN's gateway.
-	 */
-	const char *const ifnames[] = { policy->ifname, policy->bridge };
-	const size_t n_ifnames = strcmp(policy->bridge, policy->ifname) != 0 ? 2 : 1;
-
-	for (size_t i = 0; i < (policy->n_addrs + policy->has_mac) * n_ifnames; i++) {
-		const bool is_assigned = i / n_ifnames < policy->n_addrs;
-		const struct ip_addr *ip = is_assigned ? &policy->addrs[i / n_ifnames]
-						       : &link_local;
-		const char *host_ifname = ifnames[i % n_ifnames];
-		const bool v4 = ip->family == AF_INET;
-
-		/* With the iptables backend, its chains accept the traffic instead. */
-		if (is_assigned && (all_keys || policy->backend != FORWARD_BACKEND_IPTABLES))
-			owned_elements_append(ret, v4 ? &ruleset_admitted4 : &ruleset_admitted6, ip,
-					      host_ifname);
-		if (all_keys || acl_is_set(&policy->ingress)) {
-			owned_elements_append(ret, v4 ? &ruleset_listed4 : &ruleset_listed6, ip,
-					      host_ifname);
-			owned_elements_append(ret, v4 ? &ruleset_ingress4 : &ruleset_ingress6, ip,
-					      host_ifname, policy->ingress.name);
-		}
-		if (all_keys || acl_is_set(&policy->egress))
-			owned_elements_append(ret, v4 ? &ruleset_egress4 : &ruleset_egress6, ip,
-					      host_ifname, policy->egress.name);
-	}
-	if (policy->has_mac && (all_keys || acl_is_set(&policy->egress)))
-		owned_elements_append(ret, &ruleset_floating_egress, policy->mac, policy->ifname,
-				      policy->egress.name);
-	list_lan_elements(ret, policy, all_keys);
-}
-
-/* Append the element for routed sources.  Containers of a bridge with the same MAC share one. */
-static void list_router_element(struct owned_elements *ret, const struct forward_policy *policy,
-				bool all_keys)
-{
-	if (all_keys ? policy->has_mac : may_route_sources(policy))
-		owned_elements_append(ret, &ruleset_routers, policy->mac, policy->ifname);
-}
-
-/* Append the elements keyed by the attachment's bridge port. */
-static void list_bridge_port_elements(struct owned_elements *ret,
-				      const struct forward_policy *policy, bool all_keys)
-{
-	const struct antispoof spoof = { policy->port, policy->mac, policy->addrs,
-					 policy->n_addrs };
-
-	if (*policy->port && (all_keys || policy->spoofchk))
-		antispoof_list_elements(ret, &spoof);
-	if (*policy->port && (all_keys || (policy->backend != FORWARD_BACKEND_IPTABLES &&
-					   policy->ingress_policy == INGRESS_ISOLATED &&
-					   !forward_policy_is_icc_exempt(policy))))
-		owned_elements_append(ret, &ruleset_isolated_ports, policy->port);
-	if (*policy->port && policy->has_mac && (all_keys || has_hairpin(policy)))
-		owned_elements_append(ret, &ruleset_hairpin_ports, policy->port, policy->mac);
-}
-
-/* Append the elements that record which of its addresses are sources of a firewalld zone. */
-static void list_firewalld_elements(struct owned_elements *ret, const struct forward_policy *policy,
-				    bool all_keys)
-{
-	for (size_t i = 0;
-	     (all_keys || policy->backend == FORWARD_BACKEND_FIREWALLD) && i < policy->n_addrs; i++)
-		owned_elements_append(ret,
-				      policy->addrs[i].family == AF_INET ? &ruleset_zoned4
-									 : &ruleset_zoned6,
-				      &policy->addrs[i]);
-}
-
 /* ---- elements that the attachments of a bridge share ----------------------- */
-
-static const struct nft_set *const shared_sets[] = { &ruleset_shut,
-						     &ruleset_shut_own,
-						     &ruleset_isolated,
-						     &ruleset_internal,
-						     &ruleset_strict,
-						     &ruleset_reached,
-						     &ruleset_closed,
-						     &ruleset_isolated_hairpin,
-						     &ruleset_routed_blocked,
-						     &ruleset_routed_exempt,
-						     &ruleset_lan_bridges,
-						     &ruleset_lan_with_internal,
-						     &ruleset_lan_with_isolated,
-						     &ruleset_lan_routed,
-						     NULL };
-
-/* The map that leads to the bridge's ACL of routed subnets. */
-static const struct nft_set *get_routed_acl_map(const struct forward_policy *policy)
-{
-	return policy->on_lan_bridge ? &ruleset_lan_routed : &ruleset_routed_exempt;
-}
-
-/* Whether the policy puts its bridge into @set, which is one of shared_sets. */
-static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set)
-{
-	const bool open = policy->ingress_policy == INGRESS_OPEN;
-	const bool isolated = policy->ingress_policy == INGRESS_ISOLATED &&
-			      !forward_policy_has_icc_except(policy);
-	const bool is_bridge_wide =
-		!policy->on_lan_bridge; /* restrictions may name the whole interface */
-	/* The set shut blocks unpublished ports already. */
-	const bool closed = open ? policy->unpublished_ports == UNPUBLISHED_CLOSED
-				 : !is_bridge_wide && policy->unpublished_ports != UNPUBLISHED_OPEN;
-	const struct {
-		const struct nft_set *set;
-		bool belongs;
-	} rows[] = {
-		{ &ruleset_shut, is_bridge_wide && !open },
-		/* This also permits traffic between the containers of an internal network. */
-		{ &ruleset_shut_own, !isolated && (!open || policy->internal || closed) },
-		{ &ruleset_isolated, is_bridge_wide && isolated },
-		{ &ruleset_internal, is_bridge_wide && policy->internal },
-		{ &ruleset_strict, policy->strict },
-		{ &ruleset_reached, !open && policy->unpublished_ports == UNPUBLISHED_OPEN },
-		{ &ruleset_closed, closed },
-		{ &ruleset_isolated_hairpin, has_hairpin(policy) },
-		{ &ruleset_routed_blocked, acl_is_set(&policy->routed_exempt) },
-		{ get_routed_acl_map(policy), acl_is_set(&policy->routed_exempt) },
-		{ &ruleset_lan_bridges, lan_isolation_applies(policy) },
-		{ &ruleset_lan_with_internal, !is_bridge_wide && policy->internal },
-		{ &ruleset_lan_with_isolated, !is_bridge_wide && isolated },
-	};
-
-	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
-		if (rows[i].set == set)
-			return rows[i].belongs;
-
-	return false;
-}
-
-/* Append the bridge's element of @set, which takes the arguments that its key and data need. */
-static void append_bridge_element(struct owned_elements *ret, const struct nft_set *set,
-				  const struct forward_policy *policy)
-{
-	owned_elements_append(ret, set, policy->ifname, policy->ifname, policy->routed_exempt.name);
-}
-
-/* Whether other containers may still depend on @set: see lan_isolation_remove_bridge_wide(). */
-static bool is_left_to_lan_isolation(const struct forward_policy *policy, const struct nft_set *set)
-{
-	return lan_isolation_applies(policy) &&
-	       (set == &ruleset_shut || set == &ruleset_internal || set == &ruleset_isolated);
-}
-
-/* Append the bridge's @wanted or unwanted elements.  The iptables backend has chains instead. */
-static void list_bridge_elements(struct owned_elements *ret, const struct forward_policy *policy,
-				 bool wanted)
-{
-	ret->shared_owner = &policy->network_owner;
-	for (size_t i = 0;
-	     !(wanted && policy->backend == FORWARD_BACKEND_IPTABLES) && shared_sets[i]; i++)
-		if (bridge_belongs_in_set(policy, shared_sets[i]) == wanted &&
-		    !is_left_to_lan_isolation(policy, shared_sets[i]))
-			append_bridge_element(ret, shared_sets[i], policy);
-	ret->shared_owner = NULL;
-}
 
 /* Whether @tag is heddle's, not the administrator's, and of @network (an owner; NULL: any). */
 static bool tag_matches_network(const char *tag, size_t len, const void *network)
@@ -319,7 +103,7 @@ static int find_obsolete_bridge_elements(struct nl *nl, const struct forward_pol
 	AUTO(owned_elements_clear) struct owned_elements foreign = { 0 };
 	int n, r;
 
-	list_bridge_elements(ret, policy, false);
+	forward_list_bridge_elements(ret, policy, false);
 	n = owned_elements_match(nl, ret, any_network_filter, e);
 	if (n <= 0 || (policy->prune && plugin_env_prunes("shared-bridge")))
 		return n;
@@ -360,7 +144,7 @@ static int try_replace_routed_acl(struct nl *nl, const struct forward_policy *po
 	uint32_t genid;
 	int r;
 
-	append_bridge_element(&wanted, get_routed_acl_map(policy), policy);
+	forward_append_bridge_element(&wanted, forward_get_routed_acl_map(policy), policy);
 	element = wanted.list;
 	r = nft_get_genid(nl, &genid, e);
 	if (r < 0)
@@ -404,15 +188,15 @@ static void list_surplus_elements(struct owned_elements *ret, const struct forwa
 {
 	AUTO(owned_elements_clear) struct owned_elements wanted = { 0 };
 
-	list_container_address_elements(ret, policy, true);
+	forward_list_address_elements(ret, policy, true);
 	/* A rebuilt cache entry has lost the key routedSources. */
-	list_router_element(ret, policy, policy->routed_sources);
-	list_bridge_port_elements(ret, policy, true);
+	forward_list_router_element(ret, policy, policy->routed_sources);
+	forward_list_bridge_port_elements(ret, policy, true);
 	lan_isolation_list_elements(ret, policy, true);
 	lan_isolation_list_elements(&wanted, policy, false);
-	list_container_address_elements(&wanted, policy, false);
-	list_router_element(&wanted, policy, false);
-	list_bridge_port_elements(&wanted, policy, false);
+	forward_list_address_elements(&wanted, policy, false);
+	forward_list_router_element(&wanted, policy, false);
+	forward_list_bridge_port_elements(&wanted, policy, false);
 	/* No update turns anti-spoofing off, and netd has elements for an overlay's ports. */
 	if (*policy->port)
 		antispoof_list_elements(&wanted,
@@ -507,15 +291,15 @@ static int try_release_unused_bridges(struct nl *nl, const struct forward_policy
 	uint32_t genid;
 	int n = 0, r;
 
-	for (size_t i = 0; policy && shared_sets[i]; i++)
-		append_bridge_element(&owned, shared_sets[i], policy);
+	for (size_t i = 0; policy && forward_shared_sets[i]; i++)
+		forward_append_bridge_element(&owned, forward_shared_sets[i], policy);
 	r = nft_get_genid(nl, &genid, e);
 	if (r < 0)
 		return r;
 	if (policy)
 		r = owned_elements_match(nl, &owned, own_filter, e);
 	else
-		r = owned_elements_find(nl, shared_sets, own_filter, &owned, e);
+		r = owned_elements_find(nl, forward_shared_sets, own_filter, &owned, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < owned.count; i++)
@@ -578,7 +362,7 @@ static int enable_br_netfilter_for_acls(const struct forward_policy *policy, str
 	AUTO(nl_closep) struct nl *nl = NULL;
 	int r;
 
-	if (!has_acls(policy) || !*policy->port)
+	if (!forward_policy_has_acls(policy) || !*policy->port)
 		return 0;
 	if (access("/proc/sys/net/bridge", F_OK) < 0)
 		return err_cni(e, CNI_E_CONFIG,
@@ -601,11 +385,11 @@ static int list_router_element_if_free(struct nl *nl, const struct forward_polic
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r = 0;
 
-	list_router_element(&owned, policy, false);
+	forward_list_router_element(&owned, policy, false);
 	if (owned.count > 0)
 		r = owned_elements_match(nl, &owned, others_filter, e);
 	if (r == 0)
-		list_router_element(own, policy, false);
+		forward_list_router_element(own, policy, false);
 
 	return r < 0 ? r : 0;
 }
@@ -623,10 +407,10 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 	int r = 0;
 
 	rs.mark = policy->mark;
-	list_bridge_port_elements(&port, policy, false);
-	list_container_address_elements(&own, policy, false);
-	list_bridge_elements(&own, policy, true);
-	list_firewalld_elements(&zone_sources, policy, false);
+	forward_list_bridge_port_elements(&port, policy, false);
+	forward_list_address_elements(&own, policy, false);
+	forward_list_bridge_elements(&own, policy, true);
+	forward_list_firewalld_elements(&zone_sources, policy, false);
 	if (forward_policy_has_icc_except(policy))
 		r = icc_chain_add(nl, policy->bridge, e);
 	if (r < 0)
@@ -807,10 +591,10 @@ static int delete_forward_elements(struct nl *nl, const void *subject, struct er
 	bool had_acl = false;
 
 	if (*policy->ifname) {
-		list_firewalld_elements(&owned, policy, true);
-		list_container_address_elements(&owned, policy, true);
-		list_router_element(&owned, policy, true);
-		list_bridge_port_elements(&owned, policy, true);
+		forward_list_firewalld_elements(&owned, policy, true);
+		forward_list_address_elements(&owned, policy, true);
+		forward_list_router_element(&owned, policy, true);
+		forward_list_bridge_port_elements(&owned, policy, true);
 		lan_isolation_list_elements(&owned, policy, true);
 	} else {
 		r = find_forward_elements(nl, element_filter_by_owner(policy->owner), &owned, e);
@@ -917,7 +701,7 @@ static int check_zone_sources(struct nl *nl, const struct ruleset *rs,
 
 	if (r == 0)
 		return err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD_STOPPED);
-	list_firewalld_elements(&zone_sources, policy, false);
+	forward_list_firewalld_elements(&zone_sources, policy, false);
 
 	if (r < 0)
 		return r;
@@ -932,9 +716,9 @@ static int check_forward_elements(struct nl *nl, const struct forward_policy *po
 	int r;
 
 	rs.mark = policy->mark;
-	list_container_address_elements(&own, policy, false);
-	list_bridge_elements(&own, policy, true);
-	list_bridge_port_elements(&port, policy, false);
+	forward_list_address_elements(&own, policy, false);
+	forward_list_bridge_elements(&own, policy, true);
+	forward_list_bridge_port_elements(&port, policy, false);
 	r = list_router_element_if_free(nl, policy, &own, e);
 	if (r == 0)
 		r = owned_elements_check(nl, &rs, &own, policy->owner, e);
@@ -959,7 +743,7 @@ static int check_br_netfilter(const struct forward_policy *policy, struct err *e
 	struct link bridge;
 	int r;
 
-	if (!has_acls(policy) || !*policy->port)
+	if (!forward_policy_has_acls(policy) || !*policy->port)
 		return 0;
 	r = nl_open(NETLINK_ROUTE, &nl, e);
 	if (r < 0)
@@ -1029,7 +813,7 @@ static bool fits_one_nft_transaction(const struct firewall_batch *batch)
 		       !port_conditions_are_set(p->conditions6))) &&
 	       (!policy || (*policy->ifname && policy->backend == FORWARD_BACKEND_NFTABLES &&
 			    policy->ingress_policy != INGRESS_ISOLATED && !policy->spoofchk &&
-			    !policy->on_lan_bridge && !has_acls(policy) &&
+			    !policy->on_lan_bridge && !forward_policy_has_acls(policy) &&
 			    !acl_is_set(&policy->routed_exempt)));
 }
 
@@ -1058,9 +842,9 @@ int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *
 		owner = batch->masq->owner;
 	}
 	if (batch->forward) {
-		list_container_address_elements(&owned, batch->forward, false);
-		list_router_element(&owned, batch->forward, false);
-		list_bridge_elements(&owned, batch->forward, true);
+		forward_list_address_elements(&owned, batch->forward, false);
+		forward_list_router_element(&owned, batch->forward, false);
+		forward_list_bridge_elements(&owned, batch->forward, true);
 		rs.mark = batch->forward->mark;
 		owner = batch->forward->owner;
 	}

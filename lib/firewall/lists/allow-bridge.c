@@ -28,7 +28,6 @@
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
-#include "lib/kernel/sysctl.h"
 #include "lib/kernel/tc-mark-filter.h"
 #include "lib/names/address-record.h"
 
@@ -860,23 +859,6 @@ int allow_bridge_check(const struct allow_bridge *request, struct err *e)
 	return d.fails_closed;
 }
 
-/* Without an address of its own, any reverse path filter drops all of a port's IPv4. */
-int allow_bridge_seal_port(const char *port, struct err *e)
-{
-	int r = sysctl_set("1", e, "net/ipv4/conf/%s/rp_filter", port);
-
-	if (r == 0)
-		r = sysctl_set("1", e, "net/ipv6/conf/%s/disable_ipv6", port);
-
-	return r == -ENOENT ? 0 : r; /* no IPv6 on this host, or the container has just exited */
-}
-
-bool allow_bridge_is_port_sealed(const char *port)
-{
-	return !sysctl_equals("0", "net/ipv4/conf/%s/rp_filter", port) &&
-	       !sysctl_equals("0", "net/ipv6/conf/%s/disable_ipv6", port);
-}
-
 int allow_bridge_remove(const char *network, const char *bridge, struct err *e)
 {
 	AUTO(async_close_netlinkp) struct nl *nft = NULL;
@@ -964,38 +946,4 @@ bool allow_bridge_is_shared_object_unused(struct nl *nft, const char *name)
 int allow_bridge_filters_clients(struct nl *nft, const char *bridge)
 {
 	return has_bridge(nft, &allow_no_relay, bridge, NULL);
-}
-
-int allow_bridge_is_cut_off(const char *network, const char *bridge)
-{
-	AUTO(nl_closep) struct nl *route = NULL, *nft = NULL;
-	struct nft_chain_state state;
-	struct nft_value key;
-	struct nft_elem elem;
-	struct owner owner;
-	struct link link;
-	int r;
-
-	owner_init_network(&owner, network);
-	key = nft_build_key(&allow_groups, owner.group);
-	r = nl_open(NETLINK_ROUTE, &route, NULL);
-	if (r < 0)
-		return r;
-	r = link_find(route, bridge, &link, NULL);
-	if (r <= 0)
-		return r;
-	r = tc_mark_filter_exists(route, link.index, NULL);
-	if (r <= 0)
-		return r;
-	r = nl_open(NETLINK_NETFILTER, &nft, NULL);
-	if (r < 0)
-		return r;
-	r = nft_get_elem(nft, &allow_groups, &key, &elem, NULL);
-	if (r < 0)
-		return r;
-	/* The chain of an earlier layout sets the mark too. */
-	if (r > 0)
-		r = nft_get_chain(nft, &allow_frames_chain.chain, &state, NULL);
-
-	return r < 0 ? r : r == 0 || state.n_rules == 0;
 }

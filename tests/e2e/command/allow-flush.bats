@@ -4,7 +4,7 @@
 #
 # allow-flush - an egress list stays closed while the kernel commits `nft flush ruleset`, and the reload that follows
 #
-# covers: lib/firewall/lists/allow-bridge.* lib/kernel/tc-mark-filter.*
+# covers: lib/firewall/lists/allow-bridge* lib/kernel/tc-mark-filter.*
 
 load ../../lib/cluster
 load ../../lib/allow

@@ -4,7 +4,7 @@
 #
 # allow-mark - the bit of the packet mark that an allow-list uses, beside other programs' marks and after release 2.1.0
 #
-# covers: lib/kernel/tc-mark-filter.* lib/firewall/lists/allow-bridge.*
+# covers: lib/kernel/tc-mark-filter.* lib/firewall/lists/allow-bridge*
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster

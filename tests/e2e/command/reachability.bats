@@ -9,7 +9,7 @@
 #
 # The host did not forward before heddle was installed.  Every client routes everything through the host.
 #
-# covers: lib/firewall/forward/forward-policy.* lib/firewall/ruleset/ruleset-{inet,bridge}.c lib/firewall/fastpath/fastpath.*
+# covers: lib/firewall/forward/forward-policy{,-elements}.* lib/firewall/ruleset/ruleset-{inet,bridge}.c lib/firewall/fastpath/fastpath.*
 # covers: lib/network/conflist.* tests/lib/py/reachability.py lib/network/conflist-lookup.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # that shell's variable; bats runs each test in a subshell

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # routed-subnets - who reaches a subnet behind a container, and the option block-routed-except
-# covers: cli/doctor/routed-subnets.c lib/firewall/forward/forward-policy.*
+# covers: cli/doctor/routed-subnets.c lib/firewall/forward/forward-policy{,-elements}.*
 #
 #	lan ---- a ---- the container "server", with 10.200.0.1, 10.201.0.1 and fd00:200::1 behind it
 

@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* forward-policy-elements - see forward-policy-elements.h. */
+#include "lib/firewall/forward/forward-policy-elements.h"
+
+#include <string.h>
+#include <sys/socket.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/cni/owner-tag.h"
+#include "lib/firewall/forward/antispoof.h"
+#include "lib/firewall/forward/forward-policy.h"
+#include "lib/firewall/forward/lan-isolation.h"
+#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/host-settings.h"
+
+/* ---- elements of one attachment -------------------------------------------- */
+
+bool forward_policy_has_acls(const struct forward_policy *policy)
+{
+	return acl_is_set(&policy->ingress) || acl_is_set(&policy->egress);
+}
+
+static bool has_hairpin(const struct forward_policy *policy)
+{
+	return policy->hairpin && policy->ingress_policy == INGRESS_ISOLATED &&
+	       policy->backend != FORWARD_BACKEND_IPTABLES;
+}
+
+static bool may_route_sources(const struct forward_policy *policy)
+{
+	return policy->routed_sources && policy->has_mac &&
+	       policy->backend != FORWARD_BACKEND_IPTABLES &&
+	       policy->ingress_policy != INGRESS_ISOLATED && !policy->internal &&
+	       !policy->spoofchk && !forward_policy_has_acls(policy);
+}
+
+static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set);
+
+/*
+ * Append the elements that admit other machines of the bridge.  A bridge that heddle has named leads to
+ * no LAN, so its containers are spared these interval elements, which are slow to add.
+ */
+static void list_lan_elements(struct owned_elements *ret, const struct forward_policy *policy,
+			      bool all_keys)
+{
+	if (is_heddle_ifname(policy->ifname) ||
+	    (!all_keys && (policy->backend == FORWARD_BACKEND_IPTABLES ||
+			   !bridge_belongs_in_set(policy, &ruleset_shut_own))))
+		return;
+	for (size_t i = 0; i < policy->n_addrs; i++) {
+		const struct ip_net subnet = { policy->addrs[i], policy->prefix_lens[i] };
+		const struct ip_addr ends[] = { ip_net_first(&subnet), ip_net_last(&subnet) };
+		struct nft_value key = { 0 };
+
+		for (size_t k = 0; k < ARRAY_SIZE(ends); k++) {
+			nft_value_append_ip(&key, &ends[k]);
+			nft_value_append_ip(&key, &subnet.addr);
+			nft_value_append_ifname(&key, policy->ifname);
+		}
+		owned_elements_append_value(ret,
+					    subnet.addr.family == AF_INET ? &ruleset_lan4
+									  : &ruleset_lan6,
+					    &key, NULL);
+	}
+}
+
+void forward_list_address_elements(struct owned_elements *ret, const struct forward_policy *policy,
+				   bool all_keys)
+{
+	/* Neighbours also reach the container at its IPv6 link-local address. */
+	const struct ip_addr link_local = ip_link_local_from_mac(policy->mac);
+	/*
+	 * Where br_netfilter is on, packets between neighbours in a VLAN enter and leave by the bridge,
+	 * routed packets by the VLAN's gateway.
+	 */
+	const char *const ifnames[] = { policy->ifname, policy->bridge };
+	const size_t n_ifnames = strcmp(policy->bridge, policy->ifname) != 0 ? 2 : 1;
+
+	for (size_t i = 0; i < (policy->n_addrs + policy->has_mac) * n_ifnames; i++) {
+		const bool is_assigned = i / n_ifnames < policy->n_addrs;
+		const struct ip_addr *ip = is_assigned ? &policy->addrs[i / n_ifnames]
+						       : &link_local;
+		const char *host_ifname = ifnames[i % n_ifnames];
+		const bool v4 = ip->family == AF_INET;
+
+		/* With the iptables backend, its chains accept the traffic instead. */
+		if (is_assigned && (all_keys || policy->backend != FORWARD_BACKEND_IPTABLES))
+			owned_elements_append(ret, v4 ? &ruleset_admitted4 : &ruleset_admitted6, ip,
+					      host_ifname);
+		if (all_keys || acl_is_set(&policy->ingress)) {
+			owned_elements_append(ret, v4 ? &ruleset_listed4 : &ruleset_listed6, ip,
+					      host_ifname);
+			owned_elements_append(ret, v4 ? &ruleset_ingress4 : &ruleset_ingress6, ip,
+					      host_ifname, policy->ingress.name);
+		}
+		if (all_keys || acl_is_set(&policy->egress))
+			owned_elements_append(ret, v4 ? &ruleset_egress4 : &ruleset_egress6, ip,
+					      host_ifname, policy->egress.name);
+	}
+	if (policy->has_mac && (all_keys || acl_is_set(&policy->egress)))
+		owned_elements_append(ret, &ruleset_floating_egress, policy->mac, policy->ifname,
+				      policy->egress.name);
+	list_lan_elements(ret, policy, all_keys);
+}
+
+void forward_list_router_element(struct owned_elements *ret, const struct forward_policy *policy,
+				 bool all_keys)
+{
+	if (all_keys ? policy->has_mac : may_route_sources(policy))
+		owned_elements_append(ret, &ruleset_routers, policy->mac, policy->ifname);
+}
+
+void forward_list_bridge_port_elements(struct owned_elements *ret,
+				       const struct forward_policy *policy, bool all_keys)
+{
+	const struct antispoof spoof = { policy->port, policy->mac, policy->addrs,
+					 policy->n_addrs };
+
+	if (*policy->port && (all_keys || policy->spoofchk))
+		antispoof_list_elements(ret, &spoof);
+	if (*policy->port && (all_keys || (policy->backend != FORWARD_BACKEND_IPTABLES &&
+					   policy->ingress_policy == INGRESS_ISOLATED &&
+					   !forward_policy_is_icc_exempt(policy))))
+		owned_elements_append(ret, &ruleset_isolated_ports, policy->port);
+	if (*policy->port && policy->has_mac && (all_keys || has_hairpin(policy)))
+		owned_elements_append(ret, &ruleset_hairpin_ports, policy->port, policy->mac);
+}
+
+void forward_list_firewalld_elements(struct owned_elements *ret,
+				     const struct forward_policy *policy, bool all_keys)
+{
+	for (size_t i = 0;
+	     (all_keys || policy->backend == FORWARD_BACKEND_FIREWALLD) && i < policy->n_addrs; i++)
+		owned_elements_append(ret,
+				      policy->addrs[i].family == AF_INET ? &ruleset_zoned4
+									 : &ruleset_zoned6,
+				      &policy->addrs[i]);
+}
+
+/* ---- elements that the attachments of a bridge share ----------------------- */
+
+const struct nft_set *const forward_shared_sets[] = { &ruleset_shut,
+						      &ruleset_shut_own,
+						      &ruleset_isolated,
+						      &ruleset_internal,
+						      &ruleset_strict,
+						      &ruleset_reached,
+						      &ruleset_closed,
+						      &ruleset_isolated_hairpin,
+						      &ruleset_routed_blocked,
+						      &ruleset_routed_exempt,
+						      &ruleset_lan_bridges,
+						      &ruleset_lan_with_internal,
+						      &ruleset_lan_with_isolated,
+						      &ruleset_lan_routed,
+						      NULL };
+
+const struct nft_set *forward_get_routed_acl_map(const struct forward_policy *policy)
+{
+	return policy->on_lan_bridge ? &ruleset_lan_routed : &ruleset_routed_exempt;
+}
+
+/* Whether the policy puts its bridge into @set, which is one of forward_shared_sets. */
+static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set)
+{
+	const bool open = policy->ingress_policy == INGRESS_OPEN;
+	const bool isolated = policy->ingress_policy == INGRESS_ISOLATED &&
+			      !forward_policy_has_icc_except(policy);
+	const bool is_bridge_wide =
+		!policy->on_lan_bridge; /* restrictions may name the whole interface */
+	/* The set shut blocks unpublished ports already. */
+	const bool closed = open ? policy->unpublished_ports == UNPUBLISHED_CLOSED
+				 : !is_bridge_wide && policy->unpublished_ports != UNPUBLISHED_OPEN;
+	const struct {
+		const struct nft_set *set;
+		bool belongs;
+	} rows[] = {
+		{ &ruleset_shut, is_bridge_wide && !open },
+		/* This also permits traffic between the containers of an internal network. */
+		{ &ruleset_shut_own, !isolated && (!open || policy->internal || closed) },
+		{ &ruleset_isolated, is_bridge_wide && isolated },
+		{ &ruleset_internal, is_bridge_wide && policy->internal },
+		{ &ruleset_strict, policy->strict },
+		{ &ruleset_reached, !open && policy->unpublished_ports == UNPUBLISHED_OPEN },
+		{ &ruleset_closed, closed },
+		{ &ruleset_isolated_hairpin, has_hairpin(policy) },
+		{ &ruleset_routed_blocked, acl_is_set(&policy->routed_exempt) },
+		{ forward_get_routed_acl_map(policy), acl_is_set(&policy->routed_exempt) },
+		{ &ruleset_lan_bridges, lan_isolation_applies(policy) },
+		{ &ruleset_lan_with_internal, !is_bridge_wide && policy->internal },
+		{ &ruleset_lan_with_isolated, !is_bridge_wide && isolated },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+		if (rows[i].set == set)
+			return rows[i].belongs;
+
+	return false;
+}
+
+void forward_append_bridge_element(struct owned_elements *ret, const struct nft_set *set,
+				   const struct forward_policy *policy)
+{
+	owned_elements_append(ret, set, policy->ifname, policy->ifname, policy->routed_exempt.name);
+}
+
+/* Whether other containers may still depend on @set: see lan_isolation_remove_bridge_wide(). */
+static bool is_left_to_lan_isolation(const struct forward_policy *policy, const struct nft_set *set)
+{
+	return lan_isolation_applies(policy) &&
+	       (set == &ruleset_shut || set == &ruleset_internal || set == &ruleset_isolated);
+}
+
+void forward_list_bridge_elements(struct owned_elements *ret, const struct forward_policy *policy,
+				  bool wanted)
+{
+	ret->shared_owner = &policy->network_owner;
+	for (size_t i = 0;
+	     !(wanted && policy->backend == FORWARD_BACKEND_IPTABLES) && forward_shared_sets[i];
+	     i++)
+		if (bridge_belongs_in_set(policy, forward_shared_sets[i]) == wanted &&
+		    !is_left_to_lan_isolation(policy, forward_shared_sets[i]))
+			forward_append_bridge_element(ret, forward_shared_sets[i], policy);
+	ret->shared_owner = NULL;
+}

@@ -161,8 +161,8 @@ struct firewalld_method {
 };
 
 /*
- * @arg1, @arg2: string arguments, or NULL.  The call must not activate firewalld: the administrator may
- * have stopped it.
+ * @arg1, @arg2: string arguments, or NULL.  The call must not activate firewalld: the administrator
+ * may have stopped it.
  */
 static DBusMessage *call_firewalld(DBusConnection *bus, const struct firewalld_method *m,
 				   const char *arg1, const char *arg2, DBusError *error)

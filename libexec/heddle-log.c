@@ -167,8 +167,8 @@ static void record_holder(struct watch *w, const struct allow_logger_request *rq
 }
 
 /*
- * A plugin that has stopped waiting has loaded its rules without a group that is new since @requested_us.
- * The next one that gets a response adds it.
+ * A plugin that has stopped waiting has loaded its rules without a group that is new since
+ * @requested_us.  The next one that gets a response adds it.
  */
 static void record_coverage(struct watch *w, int64_t requested_us, bool has_responded)
 {

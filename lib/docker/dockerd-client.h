@@ -5,8 +5,8 @@
  * It uses HTTP/1.0, so a response is never chunked.  Paths
  * contain others' names and IDs, so one with a space or a control character is never sent.
  *
- * Except in an interactive command, each request to DOCKERD_SOCKET passes dockerd-gate.h: it waits for a
- * starting dockerd, and is not sent to one that is stopping or stopped.
+ * Except in an interactive command, each request to DOCKERD_SOCKET passes dockerd-gate.h: it waits
+ * for a starting dockerd, and is not sent to one that is stopping or stopped.
  */
 #ifndef DOCKERD_CLIENT_H
 #define DOCKERD_CLIENT_H
@@ -60,8 +60,8 @@ int dockerd_request(const char *socket_path, const char *method, const char *url
 char *dockerd_describe_failure(int status, const json_t *response);
 
 /*
- * GET @url_path.  Return: a stream of the response body; NULL if there is no response, or its status is
- * not 200.
+ * GET @url_path.  Return: a stream of the response body; NULL if there is no response, or its
+ * status is not 200.
  */
 FILE *dockerd_open(const char *socket_path, const char *url_path, int timeout_ms);
 void dockerd_closep(FILE **f);
@@ -78,7 +78,9 @@ int dockerd_open_idle(const char *socket_path);
 /* Set this process's timeout for the two functions below.  0, the default, waits forever. */
 void dockerd_set_timeout(int ms);
 
-/* GET @url_path as JSON.  Return: owned by the caller; NULL as above, or if the body is not JSON. */
+/*
+ * GET @url_path as JSON.  Return: owned by the caller; NULL as above, or if the body is not JSON.
+ */
 json_t *dockerd_get_json(const char *socket_path, const char *url_path);
 
 /**

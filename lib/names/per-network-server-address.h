@@ -50,7 +50,9 @@ bool is_per_network_dns_address(const struct ip_addr *ip);
 int per_network_dns_assign(const struct block_request *rq, struct block_servers *ret,
 			   struct err *e);
 
-/* Restore the route to @server, which per_network_dns_assign() has chosen.  Return: 0 or an errno. */
+/*
+ * Restore the route to @server, which per_network_dns_assign() has chosen.  Return: 0 or an errno.
+ */
 int per_network_dns_repair(const struct block_request *rq, const struct ip_addr *server,
 			   struct err *e);
 

@@ -126,8 +126,9 @@ size_t dns_respond_to_host(const struct dns_zone_view *view, bool by_tcp, const 
 bool dns_query_is_single_label(const struct dns_query *q);
 
 /*
- * Whether @q is for the single-label name of a container of @zone whose host is dead.  Unless a live
- * one has it too, such a name gets NXDOMAIN: a failover must not wait for the upstream servers.
+ * Whether @q is for the single-label name of a container of @zone whose host is dead.  Unless a
+ * live one has it too, such a name gets NXDOMAIN: a failover must not wait for the upstream
+ * servers.
  */
 bool dns_query_is_for_lost_container(const struct dns_query *q, const struct dns_zone *zone);
 

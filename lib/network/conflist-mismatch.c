@@ -33,8 +33,8 @@ struct mismatch_rule {
 	char *(*read)(const struct conflist_side *side, const char *key);
 	bool (*is_relevant)(
 		const struct conflist_side *side); /* must hold for both sides; may be NULL */
-	const char *
-		strictness_order; /* the values from the strictest to the loosest, for word_in_list() */
+	/* the values from the strictest to the loosest, for word_in_list() */
+	const char *strictness_order;
 	bool (*is_looser)(const char *key, const char *actual, const char *declared);
 	bool must_be_named; /* to count as looser: otherwise the edit only replaces a default */
 	bool is_link; /* running containers cannot follow, and heddle may have chosen the value */
@@ -331,13 +331,15 @@ static bool is_looser(const struct mismatch_rule *rule, const char *actual, cons
 static const struct mismatch_rule rules[] = {
 	{ NULL, { "firewall.internal", "firewall.hairpin", "ipMasq", "ipMasqSubnet" }, read_bool,
 	  .strictness_order = " true false " },
-	{ "icc", { "firewall.ingressPolicy", "firewall.hairpin" }, read_icc, .strictness_order = " false true " },
+	{ "icc", { "firewall.ingressPolicy", "firewall.hairpin" }, read_icc,
+	  .strictness_order = " false true " },
 	{ DRIVER_OPTION_ICC_EXCEPT, { "firewall.iccExcept" }, read_addresses, .is_looser = exempts_other_container },
 	{ "isolate", { "firewall.ingressPolicy", "firewall.strict" }, read_isolate, has_icc,
 	  .strictness_order = " strict true false ", .must_be_named = true },
 	{ "gateway_mode", { "firewall.unpublished" }, read_gateway_mode, has_no_empty_unpublished,
 	  .strictness_order = " nat nat-unprotected ", .must_be_named = true },
-	{ "ip-masq", { "ipMasq", "ipMasqSubnet" }, read_bool, is_not_internal, .strictness_order = " false true " },
+	{ "ip-masq", { "ipMasq", "ipMasqSubnet" }, read_bool, is_not_internal,
+	  .strictness_order = " false true " },
 	{ "outbound_addr4", { "ipMasqSourceV4" } },
 	{ "outbound_addr6", { "ipMasqSourceV6" } },
 	{ "mtu", { "mtu" } },
@@ -346,7 +348,8 @@ static const struct mismatch_rule rules[] = {
 	  .strictness_order = " off auto lenient force ", .must_be_named = true },
 	{ "dns-servers", { "dnsServers" }, read_dns_servers },
 	{ "host-access", { "hostAccess" }, read_addresses },
-	{ "host-access-forward", { "hostAccessForward" }, read_bool, .strictness_order = " false true " },
+	{ "host-access-forward", { "hostAccessForward" }, read_bool,
+	  .strictness_order = " false true " },
 	{ "fastpath", { "firewall.fastpath" }, read_bool },
 	{ "ingress_rate", { "bandwidth.ingressRate", "bandwidth.ingressBurst" }, read_rate,
 	  .is_looser = has_higher_rate },

@@ -69,8 +69,9 @@ static size_t count_ranges(const json_t *sets, const char *subnet)
 }
 
 /*
- * Patches @in_file, an element of @sets.  A new ipRange replaces hand-written bounds, which host-local
- * would intersect with it.  Several ranges of one subnet keep their bounds, or they would overlap.
+ * Patches @in_file, an element of @sets.  A new ipRange replaces hand-written bounds, which
+ * host-local would intersect with it.  Several ranges of one subnet keep their bounds, or they
+ * would overlap.
  */
 static void patch_range(const json_t *sets, json_t *in_file, json_t *old, json_t *new)
 {
@@ -82,7 +83,10 @@ static void patch_range(const json_t *sets, json_t *in_file, json_t *old, json_t
 	conflist_patch_object(in_file, old, new);
 }
 
-/* Whether the metadata's array @in_file has the subnets of @generated, which a hand edit can change. */
+/*
+ * Whether the metadata's array @in_file has the subnets of @generated, which a hand edit can
+ * change.
+ */
 static bool has_same_subnets(const json_t *in_file, const json_t *generated)
 {
 	const json_t *subnet;

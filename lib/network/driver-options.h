@@ -157,7 +157,7 @@ int driver_options_apply_families(struct network *net, bool ipv4_given, bool ipv
 int driver_options_normalize(struct network *net, struct err *e);
 
 /**
- * driver_options_derive_flags() - set @net->routes_only_published and @net->binds_dns_to_tunnel from its options
+ * driver_options_derive_flags() - set routes_only_published and binds_dns_to_tunnel from options
  * @old: the network before an update; NULL for a new one
  *
  * A network of an earlier release lacks these flags, and keeps its behaviour.  So an update sets a

@@ -3,8 +3,8 @@
  * ip-range - the part of a subnet from which containers get their addresses
  *
  * A range is a first and a last address.  Docker and `--ip-range` write it as a CIDR block, Podman as
- * its bounds, and a conflist in either way or in both.  Only these functions set the members @range_first,
- * @range_last and @range of struct network_subnet.  No I/O, and no validation.
+ * its bounds, and a conflist in either way or in both.  Only these functions set the members
+ * @range_first, @range_last and @range of struct network_subnet.  No I/O, and no validation.
  */
 #ifndef NETWORK_IP_RANGE_H
 #define NETWORK_IP_RANGE_H

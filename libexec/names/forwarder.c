@@ -325,7 +325,9 @@ static bool has_server(const struct zone_entry *entry, const union resolv_addres
 	return dns_servers_remove(&servers, &ip);
 }
 
-/* @are_host_servers: the host's servers stand in for those of the networks, so they are bound too. */
+/*
+ * @are_host_servers: the host's servers stand in for those of the networks, so they are bound too.
+ */
 static void bind_servers(const struct dns_route *route, bool are_host_servers,
 			 struct upstream_request *rq)
 {

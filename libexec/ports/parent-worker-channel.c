@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* parent-worker-channel - pass messages and descriptors between the parent and the worker; see ports.h */
+/* parent-worker-channel - pass messages and descriptors between parent and worker; see ports.h */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>

@@ -53,7 +53,7 @@ static inline socklen_t address_size(const union address *a)
 	return a->any.sa_family == AF_INET ? sizeof(a->ip4) : sizeof(a->ip6);
 }
 
-/* ---- parent-worker-channel.c ----------------------------------------------------------------------------- */
+/* ---- parent-worker-channel.c ----------------------------------------------------------------- */
 
 /* One TCP connection, or the datagrams between one client port and one host address and port. */
 struct flow_id {
@@ -156,7 +156,7 @@ bool relay_rules_lag_behind_ports(const struct rules *rules);
 void relay_rescan_forward_filter(struct rules *rules);
 void relay_rules_remove(struct rules *rules);
 
-/* ---- privileged-parent.c ------------------------------------------------------------------------------ */
+/* ---- privileged-parent.c --------------------------------------------------------------------- */
 
 /* In memory that both processes share.  The parent increments, the worker compares. */
 struct generations {

@@ -237,7 +237,9 @@ static int connect_to_container(const struct flow_id *id)
 	return MOVE_FD(fd);
 }
 
-/* The sk_lookup program cannot tell such clients from those of a published port, but the rules can. */
+/*
+ * The sk_lookup program cannot tell such clients from those of a published port, but the rules can.
+ */
 static int leave_redirected_clients_alone(struct relay_parent *parent)
 {
 	if (!parent->rules.keeps_tproxy)
@@ -398,7 +400,8 @@ int parent_start_worker(struct relay_parent *parent, struct sockets *s, int priv
 }
 
 /*
- * Keep only the capabilities for nftables and BPF, and those that a new program needs to start its worker.
+ * Keep only the capabilities for nftables and BPF, and those that a new program needs to start its
+ * worker.
  */
 static void drop_capabilities(void)
 {

@@ -25,7 +25,7 @@ struct caller {
 int caller_from_socket(int fd, struct caller *ret, struct err *e);
 void caller_clear(struct caller *c);
 
-/* Whether a struct caller is in @group, a name or GID; the is_in() of struct users_acl_user. */
+/* Whether a struct caller is in @group, a name or GID; for users_acl_user.is_in_group. */
 bool caller_is_in_group(const char *group, const void *caller);
 
 /*

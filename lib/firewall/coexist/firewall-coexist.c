@@ -116,7 +116,8 @@ static bool is_dst_type_local_match(const struct nftnl_expr *expr)
 }
 
 /*
- * A rule is unconditional if only comments precede its verdict.  @is_input: see struct parsed_rules.
+ * A rule is unconditional if only comments precede its verdict.  @is_input: see struct
+ * parsed_rules.
  */
 static void classify_unconditional_rule(const struct nft_dumped_rule *rule, bool is_input,
 					struct parsed_rule *ret)

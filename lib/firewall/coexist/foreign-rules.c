@@ -117,7 +117,10 @@ static bool matches_only_known_connections(const struct nftnl_expr *const exprs[
 	       nftnl_expr_get_u32(exprs[2], NFTNL_EXPR_CMP_DATA) == 0;
 }
 
-/* Whether @expr can end the chain other than by a drop.  A jump's target, or a verdict map, may accept. */
+/*
+ * Whether @expr can end the chain other than by a drop.  A jump's target, or a verdict map, may
+ * accept.
+ */
 static bool may_accept(const struct nftnl_expr *expr)
 {
 	return nft_expr_is(expr, "queue") ||
@@ -184,9 +187,10 @@ static int parse_rule(const struct nlmsghdr *nlh, void *data)
 }
 
 /*
- * Whether heddle did not write @listed.  Handles only grow, so the surplus that rules without a comment do
- * not explain has the highest.  A regular chain's surplus may also be jumps to it, so there the handle
- * must lie beyond the consecutive ones of heddle's transaction, too.  A list's chain has only that sign.
+ * Whether heddle did not write @listed.  Handles only grow, so the surplus that rules without a
+ * comment do not explain has the highest.  A regular chain's surplus may also be jumps to it, so
+ * there the handle must lie beyond the consecutive ones of heddle's transaction, too.  A list's
+ * chain has only that sign.
  */
 static bool is_foreign(const struct own_chain *c, const struct listed_rule *listed)
 {

@@ -270,8 +270,8 @@ static int prune_routed_acls(const struct owner *network, struct err *e)
 }
 
 /*
- * Delete the shared elements of bridges without containers: of @policy's bridge, or if @policy is NULL, all
- * that @network (NULL: any) owns.
+ * Delete the shared elements of bridges without containers: of @policy's bridge, or if @policy is
+ * NULL, all that @network (NULL: any) owns.
  *
  * The dump stops as soon as every bridge is known to be in use, so the socket cannot be used for
  * another dump afterwards.  (Closing a second socket would block until earlier deletions are

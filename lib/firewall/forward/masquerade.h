@@ -96,13 +96,16 @@ int masq_del(struct nl *nl, const struct masq *m, struct err *e);
 /* Append the nftables elements of masq_add(), for a combined transaction (forward-policy.h). */
 void masq_list_elements(struct owned_elements *ret, const struct masq *m);
 
-/* Append only those of floating addresses.  @all_keys: every key that it may have, whatever its config is now */
+/*
+ * Append only those of floating addresses.  @all_keys: every key that it may have, whatever its
+ * config is now
+ */
 void masq_list_floating_elements(struct owned_elements *ret, const struct masq *m, bool all_keys);
 
 /*
  * Delete the floating elements of an earlier ADD with another MAC.  Call it after
- * owned_elements_acquire() of @acquired, which includes the elements of masq_list_elements().  Sends
- * nothing after a first ADD.  Return: 0, or a negative errno.
+ * owned_elements_acquire() of @acquired, which includes the elements of masq_list_elements().
+ * Sends nothing after a first ADD.  Return: 0, or a negative errno.
  */
 int masq_drop_stale_floating(struct nl *nl, const struct masq *m,
 			     const struct owned_elements *acquired, struct err *e);

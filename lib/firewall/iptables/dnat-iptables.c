@@ -205,8 +205,8 @@ static const struct iptables_line *next_dnat_rule_for_port(const struct dnat_rul
 
 /*
  * Two attachments of one container may publish the same port.  Chains of dead containers are
- * deleted by the script @script.  Return: 0; 1 if a restored port of one address must precede another
- * container's wildcard mapping; or -EEXIST.
+ * deleted by the script @script.  Return: 0; 1 if a restored port of one address must precede
+ * another container's wildcard mapping; or -EEXIST.
  */
 static int check_port_conflicts(const struct dnat_family *dnat, FILE *script, struct err *e)
 {

@@ -94,7 +94,8 @@ struct allow_log_header {
 		char bridge[16];
 		/* Since when no logger has died or lacked a group; INT64_MAX: the rules may lack it. */
 		int64_t bound_since_us;
-		int64_t heartbeat_us; /* it last said that it watches the network; 0: it has stopped */
+		/* it last said that it watches the network; 0: it has stopped */
+		int64_t heartbeat_us;
 		uint32_t nflog_group; /* of NFLOG; 0: none, so no connection is logged */
 		uint32_t unused;
 	} source;

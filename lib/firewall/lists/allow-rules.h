@@ -121,7 +121,8 @@ void allow_init_dialled_set(struct allow_set *ret, const char *network, uint8_t 
 struct allow_rules {
 	const struct allow_lists *lists; /* NULL: none */
 	const char *bridge;
-	char *engine_bridge_match; /* the match for engine_bridge_is_hashed(); NULL without lan= names */
+	/* the match for engine_bridge_is_hashed(); NULL without lan= names */
+	char *engine_bridge_match;
 	char version
 		[9]; /* a hash of all that the rules depend on; in the names of the sets of boxes */
 	char chains[ALLOW_CHAINS][ALLOW_OBJECT_STRLEN]; /* "": not needed */

@@ -74,8 +74,8 @@ struct nft_table {
 /*
  * A set, or a map if it has data.  Several fields form a concatenation.
  *
- * The key of an interval set (@is_interval) has the lower bound of each field, followed by all upper
- * bounds. Such a set must be a concatenation, and the kernel refuses elements that overlap.
+ * The key of an interval set (@is_interval) has the lower bound of each field, followed by all
+ * upper bounds. Such a set must be a concatenation, and the kernel refuses elements that overlap.
  */
 struct nft_set {
 	const struct nft_table *table;
@@ -346,8 +346,8 @@ struct nft_count {
 };
 
 /*
- * A dumped rule: its first NFT_MAX_EXPRS expressions without counters, their total number @n_exprs, and the
- * sum of its counters.
+ * A dumped rule: its first NFT_MAX_EXPRS expressions without counters, their total number @n_exprs,
+ * and the sum of its counters.
  */
 #define NFT_MAX_EXPRS 8
 struct nft_dumped_rule {

@@ -208,7 +208,8 @@ int conntrack_delete_queued(struct nl *nl, struct conntrack_delete_queue *queue,
 
 struct flush_search {
 	const struct publish *publish;
-	bool match_bypassing; /* true: entries that bypass the container; false: those that reach it */
+	/* true: entries that bypass the container; false: those that reach it */
+	bool match_bypassing;
 	struct conntrack_delete_queue to_delete;
 };
 

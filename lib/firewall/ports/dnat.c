@@ -252,8 +252,8 @@ static void list_relay_elements(struct owned_elements *ret, const struct publish
 }
 
 /*
- * Also in a family in which the container has no address: that is where DNAT leaves clients.  @all_keys:
- * unmarked ports too, as the arguments of a DEL may lack the marks.
+ * Also in a family in which the container has no address: that is where DNAT leaves clients.
+ * @all_keys: unmarked ports too, as the arguments of a DEL may lack the marks.
  */
 static void list_reserved_port_elements(struct owned_elements *ret, const struct publish *p,
 					bool all_keys)
@@ -339,8 +339,9 @@ static void list_desired_dnat_elements(struct owned_elements *ret, const struct 
 /* ---- other attachments of the container ------------------------------------- */
 
 /*
- * Remove the ports that a sibling holds from @owned, with their conditions.  @make_standby: turn those without
- * conditions into standby elements instead.  Return: the number of such ports, or an errno.
+ * Remove the ports that a sibling holds from @owned, with their conditions.  @make_standby: turn
+ * those without conditions into standby elements instead.  Return: the number of such ports, or an
+ * errno.
  */
 static int skip_ports_held_by_siblings(struct nl *nl, struct owned_elements *owned,
 				       const struct publish *p, bool make_standby, struct err *e)

@@ -485,8 +485,8 @@ int port_conditions_parse(const struct jnode *n, const char *network, uint8_t fa
 /* ---- the chain ------------------------------------------------------------------ */
 
 /*
- * Add the rule for alternative @alternative.  The family match comes first: nft needs it to parse the
- * rest.
+ * Add the rule for alternative @alternative.  The family match comes first: nft needs it to parse
+ * the rest.
  */
 static void put_conditional_dnat_rule(struct nft_batch *b, const struct nft_chain *chain,
 				      const struct port_conditions *cond, size_t alternative,

@@ -116,7 +116,9 @@ static int compare_socket_inodes(const void *a, const void *b)
 	return (x->inode > y->inode) - (x->inode < y->inode);
 }
 
-/* The sockets of all port proxies and of the process @extra_pid, as far as /proc lets us read them. */
+/*
+ * The sockets of all port proxies and of the process @extra_pid, as far as /proc lets us read them.
+ */
 static void list_port_proxy_sockets(pid_t extra_pid, struct socket_owners *ret)
 {
 	AUTO_FREE struct nerdctl_reserver *reservers = NULL;

@@ -188,8 +188,8 @@ static bool tag_matches_listed_owner(const char *tag, size_t len, const void *da
 }
 
 /*
- * Set the state of @element from its lookup.  An element of ours with other data is left from an ADD
- * without DEL, and is added to @old.
+ * Set the state of @element from its lookup.  An element of ours with other data is left from an
+ * ADD without DEL, and is added to @old.
  *
  * Return: 0; -ERESTART after removing the elements of a dead owner; -EEXIST; or another errno.
  */

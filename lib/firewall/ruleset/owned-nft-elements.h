@@ -153,8 +153,8 @@ int owned_elements_prune(struct nl *nl, const struct owned_elements *owned,
 
 /*
  * Delete all elements of a dead attachment, which would otherwise apply to the next container with
- * its address.  The record of firewalld's sources is left to GC, unless it is the set @needed_set (or
- * NULL), whose key another attachment needs.  Return: the number deleted, or a negative errno.
+ * its address.  The record of firewalld's sources is left to GC, unless it is the set @needed_set
+ * (or NULL), whose key another attachment needs.  Return: the number deleted, or a negative errno.
  */
 int owned_elements_delete_dead_owner(struct nl *nl, const struct nft_set *needed_set,
 				     const struct owner *dead, struct err *e);

@@ -159,7 +159,7 @@ static int run_status_of_own_plugins(const struct host_paths *env, const json_t 
 	}
 	probe.conf = doc;
 
-	if (json_array_size(own_plugins) <= 0)
+	if (json_array_size(own_plugins) == 0)
 		return 0;
 	return plugin_chain_run_status(env, &probe, e);
 }

@@ -87,11 +87,15 @@ static int parse_plugin_list(const struct jnode *root, struct conflist *conf, st
 {
 	struct jnode list, type;
 	bool is_list = jn_get(root, "plugins", &list);
-	int r = is_list ? jn_array(&list, e) : 0;
-	size_t n = is_list ? jn_count(&list) : 1;
+	size_t n = 1;
+	int r;
 
-	if (r < 0)
-		return r;
+	if (is_list) {
+		r = jn_array(&list, e);
+		if (r < 0)
+			return r;
+		n = jn_count(&list);
+	}
 	if (n == 0)
 		return jn_error(&list, e, "a network needs a plugin");
 	conf->plugins = xcalloc(n, sizeof(*conf->plugins));

@@ -200,9 +200,9 @@ static int validate_attachment(const struct attach_plan *p, const struct contain
 			    (is_on_network(&p->cached, network, NULL) ||
 			     is_on_network(&p->other_id_entries, network, NULL));
 	r = validate_requested_ip(add->net, &add->spec->ip4, e);
-
 	if (r < 0)
 		return r;
+
 	return validate_requested_ip(add->net, &add->spec->ip6, e);
 }
 

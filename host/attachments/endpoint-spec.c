@@ -127,9 +127,9 @@ int endpoint_spec_set_option(struct endpoint_spec *spec, const char *key, const 
 			"mac, ifname, alias and link",
 			key);
 	r = parse_endpoint_option_value(spec, key, value, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "%s", key);
+
 	return 0;
 }
 
@@ -153,12 +153,12 @@ int endpoint_spec_parse(const char *text, struct endpoint_spec *ret, struct err 
 	     pair = strtok_r(NULL, ",", &save)) {
 		char *value = strchr(pair, '=');
 
-		if (value)
+		if (value) {
 			*value++ = '\0';
-		if (value)
 			r = endpoint_spec_set_option(&spec, pair, value, e);
-		else
+		} else {
 			r = invalid_value_error(e, "not KEY=VALUE", pair);
+		}
 	}
 	if (r == 0 && !spec.network)
 		r = invalid_value_error(e, "no network", text);

@@ -47,9 +47,9 @@ int network_precreate_bridge(const struct host_paths *env, const struct network 
 	snprintf(path, sizeof(path), "/proc/%d/fd/%d", getpid(), netns);
 	snprintf(id, sizeof(id), "heddle-prepare-%d", getpid());
 	r = plugin_chain_run_add(env, net, &a, NULL, e);
-
 	if (r < 0)
 		return r;
+
 	return plugin_chain_run_del(env, net, &a, e);
 }
 
@@ -194,9 +194,9 @@ int ip_reservation_create(const struct host_paths *env, const struct network *ne
 	if (r < 0 || *ret_n > 0)
 		return r;
 	r = reservation_run_ipam(env, &conf, name, CNI_ADD, spec, e);
-
 	if (r < 0)
 		return r;
+
 	return mark_leases_as_reserved(net, name, ret, ret_n, e);
 }
 

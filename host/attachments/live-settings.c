@@ -171,7 +171,10 @@ static void copy_shared_settings(json_t *to, const json_t *from, bool is_held)
 		if (is_held && strcmp(keys[i], "unpublished") == 0 &&
 		    strcmp(json_text(from, keys[i]), "open") == 0)
 			continue;
-		(void)(value ? json_object_set(to, keys[i], value) : json_object_del(to, keys[i]));
+		if (value)
+			(void)json_object_set(to, keys[i], value);
+		else
+			(void)json_object_del(to, keys[i]);
 	}
 }
 

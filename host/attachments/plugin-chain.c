@@ -112,9 +112,9 @@ static int convert_result_version(json_t *doc, enum cni_version version, json_t 
 	root = jn_root(doc);
 	root.key = "result";
 	r = cni_result_from_json(&root, from, &res, e);
-
 	if (r < 0)
 		return r;
+
 	return cni_result_to_json(&res, version, ret, e);
 }
 
@@ -162,9 +162,9 @@ static int chain_run_plugin(const struct chain_call *call, size_t i, char **ret,
 		exec.netns = call->attachment->netns;
 	}
 	r = plugin_find(call->env, exec.name, path, e);
-
 	if (r < 0)
 		return r;
+
 	return exec_plugin(&exec, ret, ret_len, e);
 }
 
@@ -394,8 +394,10 @@ static int load_cached_attachment(const struct host_paths *env, const struct net
 		doc = NULL;
 	if (!doc)
 		return err_sys(e, ENOENT, "no such network, and no cached configuration of it");
-	state->args = state->entry.args ? cni_args_from_json(state->entry.args)
-					: xstrdup(a->args ? a->args : "");
+	if (state->entry.args)
+		state->args = cni_args_from_json(state->entry.args);
+	else
+		state->args = xstrdup(a->args ? a->args : "");
 
 	return conflist_parse(doc, &state->conf, e);
 }
@@ -563,13 +565,17 @@ static int chain_repair_plugin(struct chain_call *call, const struct cache_entry
 	call->command = is_ours && mode != REPAIR_DRY_RUN ? CNI_REPAIR : CNI_CHECK;
 	r = convert_result_version(entry->result, call->version, &prev, &why);
 	call->input.prev_result = prev;
-	if (r == 0 && call->command == CNI_CHECK)
+	if (r == 0 && call->command == CNI_CHECK) {
 		r = chain_run_plugin(call, i, NULL, NULL, &why);
-	else if (r == 0 && (r = chain_run_plugin(call, i, &text, &len, &why)) == 0 && len > 0)
-		r = jn_parse(text, len, &doc, &why);
-	difference = r < 0 && mode == REPAIR_DRY_RUN && why.cni_code == CNI_E_CHECK
-			     ? (*why.details ? why.details : why.msg)
-			     : json_string_value(json_object_get(doc, "repaired"));
+	} else if (r == 0) {
+		r = chain_run_plugin(call, i, &text, &len, &why);
+		if (r == 0 && len > 0)
+			r = jn_parse(text, len, &doc, &why);
+	}
+	if (r < 0 && mode == REPAIR_DRY_RUN && why.cni_code == CNI_E_CHECK)
+		difference = *why.details ? why.details : why.msg;
+	else
+		difference = json_string_value(json_object_get(doc, "repaired"));
 	if (difference) {
 		if (json_array_append_new(differences, json_string(difference)) < 0)
 			return err_msg(e, EINVAL,

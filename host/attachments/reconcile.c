@@ -349,12 +349,15 @@ static void reconcile_host_access(const struct host_paths *env, const struct net
 		if (report->mode != REPAIR_OURS ||
 		    llabs(time(NULL) - withdrawn_time) >= HOST_ACCESS_RETRY_S)
 			r = restore_host_access(env, net, report, &why);
-	} else if ((r = host_access_repair_filter(&a, report->mode == REPAIR_DRY_RUN, &why)) >= 0 &&
-		   host_access_withdraw_if_taken(&a, report->mode == REPAIR_DRY_RUN, &why) ==
-			   -EADDRINUSE) {
-		withdrawn = xasprintf("its host access is withdrawn, because %s", why.msg);
-		change = withdrawn;
-		r = 1;
+	} else {
+		const bool dry_run = report->mode == REPAIR_DRY_RUN;
+
+		r = host_access_repair_filter(&a, dry_run, &why);
+		if (r >= 0 && host_access_withdraw_if_taken(&a, dry_run, &why) == -EADDRINUSE) {
+			withdrawn = xasprintf("its host access is withdrawn, because %s", why.msg);
+			change = withdrawn;
+			r = 1;
+		}
 	}
 	if (r != 0)
 		reconcile_add_network_row(r < 0 ? report->failed : report->repaired, net, "network",
@@ -379,9 +382,8 @@ static int reconcile_network_devices(const struct host_paths *env, struct reconc
 		return 0;
 	lock = store_lock_for_reading(env, e);
 	if (lock < 0)
-		r = lock;
-	else
-		r = store_load(env, NULL, &s, e);
+		return lock;
+	r = store_load(env, NULL, &s, e);
 	for (size_t i = 0; r >= 0 && i < s.n_networks; i++) {
 		const struct network *net = &s.networks[i];
 		struct err why = { 0 };

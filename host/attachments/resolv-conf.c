@@ -207,9 +207,9 @@ int resolv_file_write(const char *netns, const struct resolv_file *file, const s
 			       " name a DNS server that %s can reach: name one with --dns",
 			       netns);
 	r = install_resolv_conf(netns, text, len);
-
 	if (r < 0)
 		return err_sys(e, -r, "write " NETNS_ETC_DIR "/%s/resolv.conf", netns);
+
 	return 0;
 }
 
@@ -323,9 +323,8 @@ static int replace_servers(int fd, const char *path, const struct cache *cached,
 			       " name a DNS server that the container can reach: write one into %s",
 			       path);
 	if (lseek(fd, 0, SEEK_SET) < 0)
-		r = -errno;
-	else
-		r = file_write(fd, text, len);
+		return err_sys(e, errno, "write %s", path);
+	r = file_write(fd, text, len);
 	if (r == 0 && ftruncate(fd, (off_t)len) < 0)
 		r = -errno;
 
@@ -347,9 +346,9 @@ int resolv_file_update_servers(const struct host_paths *env, const char *id, str
 	if (resolv_file_is_ours(path) <= 0)
 		return 0;
 	fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
-
 	if (fd < 0)
 		return err_sys(e, errno, "open %s", path);
+
 	return replace_servers(fd, path, &cached, e);
 }
 
@@ -475,9 +474,8 @@ static int mount_generated_resolv_conf(const char *text, size_t len, pid_t pid, 
 	int r;
 
 	if (fd < 0)
-		r = -errno;
-	else
-		r = file_write(fd, text, len);
+		return -errno;
+	r = file_write(fd, text, len);
 	if (r == 0 && fchmod(fd, 0644) < 0)
 		r = -errno;
 	if (r == 0) {
@@ -488,8 +486,7 @@ static int mount_generated_resolv_conf(const char *text, size_t len, pid_t pid, 
 			r = mount_resolv_conf_in_child(fd, tree, pid, root);
 	}
 	/* The file needs its name until it is mounted. */
-	if (fd >= 0)
-		(void)unlink(path);
+	(void)unlink(path);
 
 	return r;
 }

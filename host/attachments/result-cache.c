@@ -712,7 +712,10 @@ static int read_matching_cache_entries(int fd, const char *network, const char *
 	}
 	if (r >= 0)
 		r = c->count < max ? -errno : 0;
-	dir ? closedir(dir) : close(fd);
+	if (dir)
+		closedir(dir);
+	else
+		close(fd);
 
 	return r;
 }
@@ -812,9 +815,9 @@ static int cache_load_file(const struct host_paths *env, const char *network, co
 			       "possible on a network with this name",
 			       strlen(container), NAME_MAX - strlen(network) - strlen(ifname) - 2);
 	r = cache_read_entry(dir, name, NULL, ret);
-
 	if (r < 0)
 		return err_sys(e, -r, "read %s/results/%s", env->cache_dir, name);
+
 	return r;
 }
 
@@ -871,9 +874,9 @@ static int cache_make_dirs(const struct host_paths *env, struct err *e)
 	path = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
 	/* libcni's mode: arguments may be confidential. */
 	r = file_make_dirs(path, 0700);
-
 	if (r < 0)
 		return err_sys(e, -r, "make %s", path);
+
 	return 0;
 }
 
@@ -915,30 +918,30 @@ static struct flock container_lock_range(const char *container)
 int cache_lock_container(const struct host_paths *env, const char *container, struct err *e)
 {
 	AUTO_FD int fd = cache_open_lock(env, e);
-	int r = fd < 0 ? fd : 0;
+	int r;
 
-	if (r == 0) {
-		r = disk_lock_range(fd, container_lock_range(container), true);
-		if (r < 0)
-			(void)err_sys(e, -r, "lock the container %s", container);
-	}
+	if (fd < 0)
+		return fd;
+	r = disk_lock_range(fd, container_lock_range(container), true);
+	if (r < 0)
+		return err_sys(e, -r, "lock the container %s", container);
 
-	return r < 0 ? r : MOVE_FD(fd);
+	return MOVE_FD(fd);
 }
 
 int cache_lock_all_containers(const struct host_paths *env, struct err *e)
 {
 	const struct flock everything = { .l_whence = SEEK_SET };
 	AUTO_FD int fd = cache_open_lock(env, e);
-	int r = fd < 0 ? fd : 0;
+	int r;
 
-	if (r == 0) {
-		r = disk_lock_range(fd, everything, true);
-		if (r < 0)
-			(void)err_sys(e, -r, "lock the attachments");
-	}
+	if (fd < 0)
+		return fd;
+	r = disk_lock_range(fd, everything, true);
+	if (r < 0)
+		return err_sys(e, -r, "lock the attachments");
 
-	return r < 0 ? r : MOVE_FD(fd);
+	return MOVE_FD(fd);
 }
 
 int cache_try_lock_container(const struct host_paths *env, int *fd, const char *container,
@@ -993,9 +996,9 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 	snprintf(temp, sizeof(temp), TEMP_FILE_FORMAT, getpid());
 	r = json_file_save(dir, doc, JSON_COMPACT,
 			   (struct file_new){ .name = name, .temp_name = temp, .mode = 0600 });
-
 	if (r < 0)
 		return err_sys(e, -r, "write %s/results/%s", env->cache_dir, name);
+
 	return 0;
 }
 

@@ -75,13 +75,15 @@ static pid_t find_holder(const char *path, ino_t ino, const struct flock *range)
 static void print_holder(int fd, ino_t ino, const struct flock *range)
 {
 	AUTO_FREE char *self = xasprintf("/proc/self/fd/%d", fd);
-	char file[PATH_MAX] = "", status[128], *end;
+	char file[PATH_MAX] = "", status[128], *end = NULL;
 	pid_t pid = 0;
 
 	if (readlink(self, file, sizeof(file) - 1) > 0)
 		pid = find_holder(file, ino, range);
 	/* 123 (heddle) T … */
-	if (file_read_proc(pid, "stat", status, sizeof(status)) > 0 && (end = strrchr(status, ')')))
+	if (file_read_proc(pid, "stat", status, sizeof(status)) > 0)
+		end = strrchr(status, ')');
+	if (end)
 		escape_print_line(stderr,
 				  "heddle: waiting for a lock on %s: process %.*s holds it%s", file,
 				  (int)(end + 1 - status), status,

@@ -26,9 +26,9 @@ int netd_request_send(const struct host_paths *env, const char *method, json_t *
 	    strcmp(verb, "status") == 0)
 		return netd_call_idempotent(env->netd_socket, method, owned, timeout_ms, ret, e);
 	r = netd_connect(env->netd_socket, &netd, e);
-
 	if (r < 0)
 		return r;
+
 	return netd_call(netd, method, owned, timeout_ms, ret, e);
 }
 

@@ -134,7 +134,7 @@ static int toml_skip_value(struct scan *s, struct slice *ret, struct err *e)
 		return toml_syntax_error(s, "unterminated array or inline table", e);
 	ret->len = (size_t)(last - ret->start);
 
-	if (ret->len <= 0)
+	if (ret->len == 0)
 		return toml_syntax_error(s, "a key has no value", e);
 	return 0;
 }

@@ -158,9 +158,7 @@ static int reconcile_endpoint(const struct host_paths *env, struct nl *nft,
 	int r;
 
 	owner_init_attachment_tags(&owner, ep->network, ep->container_id, ep->ifname);
-	if (dry_run)
-		lock = -1;
-	else
+	if (!dry_run)
 		lock = lock_acquire(owner.host_ifname, 0);
 	/* The engine may have switched to heddle's plugins, and be restarting the container. */
 	if (lock == -ETIMEDOUT || attach_record_exists(owner.tag))

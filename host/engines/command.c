@@ -33,12 +33,20 @@ static int run_under_timeout(const char *const argv[], int timeout_s, struct sub
 	return subprocess_run(full_argv, "", ret, e);
 }
 
+/* Return: N_ENGINES for any other program. */
+static enum engine get_engine_of_program(const char *program)
+{
+	if (strcmp(program, "docker") == 0)
+		return ENGINE_DOCKER;
+	if (strcmp(program, "podman") == 0)
+		return ENGINE_PODMAN;
+	return N_ENGINES;
+}
+
 enum engine_reply command_run_limited(const char *const argv[], int timeout_s, char **ret,
 				      int *status)
 {
-	const enum engine engine = strcmp(argv[0], "docker") == 0   ? ENGINE_DOCKER
-				   : strcmp(argv[0], "podman") == 0 ? ENGINE_PODMAN
-								    : N_ENGINES;
+	const enum engine engine = get_engine_of_program(argv[0]);
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	const bool is_tracked = engine != N_ENGINES;
 	AUTO_FD int gate_fd = -1;
@@ -53,8 +61,11 @@ enum engine_reply command_run_limited(const char *const argv[], int timeout_s, c
 
 		return silence_record(engine, false, "dockerd is starting or stopping");
 	}
-	if (run_under_timeout(argv, timeout_s, &result, &e) < 0)
-		return is_tracked ? silence_record(engine, false, "%s", e.msg) : ENGINE_SILENT;
+	if (run_under_timeout(argv, timeout_s, &result, &e) < 0) {
+		if (!is_tracked)
+			return ENGINE_SILENT;
+		return silence_record(engine, false, "%s", e.msg);
+	}
 	if (result.status == TIMED_OUT || result.status == KILLED || result.status < 0) {
 		if (!is_tracked)
 			return ENGINE_SILENT;

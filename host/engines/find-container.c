@@ -31,7 +31,9 @@ static json_t *inspect_by_command(const char *program, const char *ref)
 
 static json_t *inspect_in_podman(const char *ref)
 {
-	return engine_is_podman_in_use() ? inspect_by_command("podman", ref) : NULL;
+	if (!engine_is_podman_in_use())
+		return NULL;
+	return inspect_by_command("podman", ref);
 }
 
 /* Whether DOCKER_CONTEXT, or else `docker context use`, has chosen another dockerd than the host's. */

@@ -157,10 +157,13 @@ static int remove_dead_attachment(struct gc_context *c, struct inventory_endpoin
 	call_env.plugin_env.has_lock = true;
 	if (*ep->container_id && *ep->ifname &&
 	    ((ep->entry && ep->entry->conf) ||
-	     (net && net->conf && (ep->entry || net->origin != NETWORK_FOREIGN))))
+	     (net && net->conf && (ep->entry || net->origin != NETWORK_FOREIGN)))) {
 		r = plugin_chain_run_del(&call_env, net, &a, e);
-	else if ((r = remove_tagged_resources(ep, e)) == 0 && ep->entry)
-		r = cache_remove_attachment(c->env, ep->entry, e);
+	} else {
+		r = remove_tagged_resources(ep, e);
+		if (r == 0 && ep->entry)
+			r = cache_remove_attachment(c->env, ep->entry, e);
+	}
 	if (r < 0 && ep->entry)
 		container_mark_if_half_detached(ep->entry);
 

@@ -42,9 +42,9 @@ int network_remover_open(struct network_remover *remover, const struct host_path
 	if (remover->lock < 0)
 		return remover->lock;
 	r = store_load(env, notice_warn_text, &remover->store, e);
-
 	if (r < 0)
 		return r;
+
 	return inventory_load_attachments(env, &remover->store, &remover->inventory, e);
 }
 
@@ -113,9 +113,9 @@ static int exclude_new_endpoints(const struct network_remover *remover, const st
 	if (r < 0 || cache_has_network_entries(remover->env, net->name, NULL) == 0)
 		return r;
 	r = inventory_load_network(remover->env, &remover->store, net->name, &current, e);
-
 	if (r < 0)
 		return r;
+
 	return refuse_if_active_endpoints(&current, net, e);
 }
 

@@ -497,16 +497,21 @@ int gc_remove_stale_host_state(const struct host_paths *env, json_t *stale, stru
 		int in_use = 0;
 		int r = remove_stale_firewall_rule(env, item, &next);
 
-		if (r == 0 && strcmp(kind, "resolv.conf") == 0)
+		if (r == 0 && strcmp(kind, "resolv.conf") == 0) {
 			r = resolv_file_remove(name, &next);
-		else if (r == 0 && strcmp(kind, "table") == 0)
+		} else if (r == 0 && strcmp(kind, "table") == 0) {
 			r = remove_network_policy_tables(&next);
-		else if (r == 0 && strcmp(kind, "interface") == 0)
+		} else if (r == 0 && strcmp(kind, "interface") == 0) {
 			r = host_access_remove_device(name, &next);
-		else if (r == 0 && (r = nl_open(NETLINK_ROUTE, &nl, &next)) == 0 &&
-			 (r = link_get(nl, name, &link, &next)) == 0 &&
-			 (r = in_use = bridge_find_users(nl, &link, true, &users, &next)) == 0)
-			r = link_del_async(nl, link.index, &next);
+		} else if (r == 0) {
+			r = nl_open(NETLINK_ROUTE, &nl, &next);
+			if (r == 0)
+				r = link_get(nl, name, &link, &next);
+			if (r == 0)
+				r = in_use = bridge_find_users(nl, &link, true, &users, &next);
+			if (r == 0)
+				r = link_del_async(nl, link.index, &next);
+		}
 		r = r == -ENODEV ? 0 : r;
 		first_error = err_keep_first(first_error, e, r < 0 ? r : 0, &next);
 		if (r < 0 || in_use > 0)

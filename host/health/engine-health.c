@@ -191,13 +191,15 @@ int health_reporter_run(struct health_reporter *h, const char *changed_id)
 	AUTO_JSON json_t *list = exchange_with_netd(h, NULL);
 	AUTO_JSON json_t *ids =
 		select_due_containers(h, json_object_get(list, "containers"), changed_id);
-	AUTO_JSON json_t *inspections = json_array_size(ids) > 0 ? h->inspect(ids, h->ctx) : NULL;
+	AUTO_JSON json_t *inspections = NULL;
 	AUTO_JSON json_t *results = json_object();
 	const json_t *item;
 	int64_t wait_ms = LIST_MS;
 	const char *id;
 	size_t i;
 
+	if (json_array_size(ids) > 0)
+		inspections = h->inspect(ids, h->ctx);
 	json_array_foreach(ids, i, item) {
 		json_t *status = update_history(h, inspections, json_string_value(item));
 

@@ -55,19 +55,31 @@ static void append_event(struct reader *reader, const struct allow_log_entry *ev
 
 static int compare_flows(const struct allow_log_entry *a, const struct allow_log_entry *b)
 {
-	if (a->kind - b->kind)
-		return a->kind - b->kind;
-	return ip_cmp(&a->address, &b->address)
-				  ?: ip_cmp(&a->peer, &b->peer)
-					     ?: (a->protocol - b->protocol) ?: (a->port - b->port);
+	int r = a->kind - b->kind;
+
+	if (r == 0)
+		r = ip_cmp(&a->address, &b->address);
+	if (r == 0)
+		r = ip_cmp(&a->peer, &b->peer);
+	if (r == 0)
+		r = a->protocol - b->protocol;
+	if (r == 0)
+		r = a->port - b->port;
+
+	return r;
 }
 
 static int compare_events(const void *one, const void *other)
 {
 	const struct allow_log_entry *a = one, *b = other;
+	int r = compare_flows(a, b);
 
-	return compare_flows(a, b)
-		       ?: strcmp(a->container.name, b->container.name) ?: strcmp(a->name, b->name);
+	if (r == 0)
+		r = strcmp(a->container.name, b->container.name);
+	if (r == 0)
+		r = strcmp(a->name, b->name);
+
+	return r;
 }
 
 /* The rules change to audit mode a moment after the log has noted that. */

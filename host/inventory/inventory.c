@@ -852,9 +852,10 @@ static int scan_netns_links(int fd, const char *path, void *data, struct err *e)
 		s->has_foreign_parent = false;
 		for (size_t i = 0; i < links.count; i++)
 			match_link_to_endpoint(s, &links.list[i]);
-	} while (r >= 0 && s->has_foreign_parent && s->host_nsid < 0 &&
-		 (r = netns_get_nsid(nl, s->host_netns, &s->host_nsid, e)) == 0 &&
-		 s->host_nsid >= 0);
+		if (r < 0 || !s->has_foreign_parent || s->host_nsid >= 0)
+			break;
+		r = netns_get_nsid(nl, s->host_netns, &s->host_nsid, e);
+	} while (r == 0 && s->host_nsid >= 0);
 	for (size_t i = 0; i < s->container_ends.count && r >= 0 && s->is_other_netns; i++)
 		r = fill_endpoint_from_link(&s->container_ends.items[i], fd, nl, path, e);
 
@@ -871,9 +872,8 @@ static int scan_all_namespaces(struct attachment_inventory *inv, struct err *e)
 	int r;
 
 	if (host < 0)
-		r = host;
-	else
-		r = scan_netns_links(host, "/proc/self/ns/net", &s, e);
+		return host;
+	r = scan_netns_links(host, "/proc/self/ns/net", &s, e);
 	if (s.host_ends.count > 0)
 		qsort(s.host_ends.items, s.host_ends.count, sizeof(*s.host_ends.items),
 		      compare_by_ifindex);

@@ -274,19 +274,15 @@ json_t *ps_format_attachment_row(struct nl *route, const struct inventory_endpoi
 	AUTO_FREE char *derived = cache_entry_derive_name(ep->entry);
 	AUTO_JSON json_t *addresses = json_array();
 	char text[IP_NET_STRLEN];
+	const char *id = *ep->container_id ? ep->container_id : ep->name;
+	const char *name = is_named ? ep->name : "";
 
 	for (size_t i = 0; i < ep->n_ips; i++)
 		(void)json_array_append_new(addresses, json_string(ip_net_str(&ep->ips[i], text)));
 
 	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:O, s:s, s:o, s:s, s:s, s:s, s:o, s:s}", "ID",
-			 ep->engine_container_id ? ep->engine_container_id
-			 : *ep->container_id	 ? ep->container_id
-						 : ep->name,
-			 "Name",
-			 derived
-				 ?: is_named ? ep->name
-					     : "",
-			 "Network", ep->network, "Interface",
+			 ep->engine_container_id ?: id, "Name", derived ?: name, "Network",
+			 ep->network, "Interface",
 			 ep->container_ifname ? ep->container_ifname : ep->ifname, "HostInterface",
 			 ep->host_ifname, "Addresses", addresses, "MacAddress", ep->mac, "Ports",
 			 port_mappings_format(ep->ports), "NetNS", ep->netns, "Status", status,

@@ -235,8 +235,6 @@ static int check_gateways_unassigned(struct nl *nl, const struct network *net, s
 
 		if (ip_is_set(ip))
 			r = route_is_local_address(nl, ip, e);
-		else
-			r = 0;
 		if (r > 0)
 			r = err_msg(e, EEXIST,
 				    "network %s: its gateway %s is already an address of this host",
@@ -285,9 +283,9 @@ int network_ensure_bridge(const struct network *net, bool dry_run, struct err *e
 	r = nl_open(NETLINK_ROUTE, &nl, e);
 	if (r < 0)
 		return r;
-	state = r = read_bridge_state(nl, net, &bridge, e);
+	state = read_bridge_state(nl, net, &bridge, e);
 	if (state < 0)
-		return r;
+		return state;
 	if (dry_run)
 		return state;
 	if (state == BRIDGE_MISSING) {

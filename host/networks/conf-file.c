@@ -38,9 +38,9 @@ static int read_config_file(const char *path, char **ret, size_t *ret_len, struc
 			       (long long)st->st_size, CONF_FILE_MAX);
 	/* Allocate only the file's size: there may be hundreds of files. */
 	r = file_read(fd, (size_t)st->st_size, ret, ret_len);
-
 	if (r < 0)
 		return err_sys(e, -r, "read");
+
 	return 0;
 }
 

@@ -278,15 +278,20 @@ static json_t *list_lxc_references(void)
 static json_t *list_incus_references(const char *command, const char *instances)
 {
 	AUTO(globfree) glob_t found = { 0 };
-	AUTO_FREE char *text =
-		glob(instances, GLOB_BRACE, NULL, &found) == 0
-			? RUN_TOOL(command, "query",
-				   "local:/1.0/instances?recursion=1&all-projects=true")
-			: xstrdup("[]");
-	AUTO_JSON json_t *all = text ? json_load_lenient(text, strlen(text), NULL) : NULL;
-	json_t *users = json_is_array(all) ? json_object() : json_null();
+	AUTO_FREE char *text = NULL;
+	AUTO_JSON json_t *all = NULL;
 	const json_t *instance;
+	json_t *users;
 	size_t i;
+
+	if (glob(instances, GLOB_BRACE, NULL, &found) == 0)
+		text = RUN_TOOL(command, "query",
+				"local:/1.0/instances?recursion=1&all-projects=true");
+	else
+		text = xstrdup("[]");
+	if (text)
+		all = json_load_lenient(text, strlen(text), NULL);
+	users = json_is_array(all) ? json_object() : json_null();
 
 	json_array_foreach(all, i, instance) {
 		const json_t *config = json_object_get(instance, "expanded_config");

@@ -410,14 +410,15 @@ static int inspect_host_interfaces(struct network_request *request, const struct
 	if (r == 0 && network_is_macvlan(net)) {
 		if (o.parent)
 			r = link_get(nl, o.parent, &link, e);
-		else
-			r = 0;
 		/* The first ADD creates a VLAN parent, so its routers are unknown. */
-		if (r == -ENODEV && (r = vlan_find_parent(nl, o.parent, &trunk, e)) == 0)
-			r = err_msg(e, ENODEV, "parent %s: this host has no such interface",
-				    o.parent);
-		else if (r == 0)
+		if (r == -ENODEV) {
+			r = vlan_find_parent(nl, o.parent, &trunk, e);
+			if (r == 0)
+				r = err_msg(e, ENODEV, "parent %s: this host has no such interface",
+					    o.parent);
+		} else if (r == 0) {
 			r = find_lan_gateways(nl, net, link.index, e);
+		}
 	}
 	if (r >= 0 && o.bridge) {
 		r = bridge_find(nl, o.bridge, &link, e);
@@ -690,9 +691,9 @@ static int complete_settings(struct network_request *request, struct store *s, s
 	if (request->is_in_use)
 		net->binds_dns_to_tunnel = false;
 	r = network_check_driver_config(net, e);
-
 	if (r < 0)
 		return r;
+
 	return driver_options_normalize(net, e);
 }
 

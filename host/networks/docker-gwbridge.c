@@ -92,9 +92,8 @@ static int create_gwbridge_once(const struct host_paths *env, struct err *e)
 	int r;
 
 	if (lock < 0)
-		r = -errno;
-	else
-		r = file_lock(lock, CREATE_MS);
+		return err_sys(e, errno, "lock " DOCKER_ENDPOINT_DIR);
+	r = file_lock(lock, CREATE_MS);
 	if (r < 0)
 		return err_sys(e, -r, "lock " DOCKER_ENDPOINT_DIR);
 	if (has_gwbridge_device())

@@ -179,11 +179,14 @@ int docker_ids_set_keep_marker(const struct host_paths *env, const char *id, boo
 {
 	AUTO_FREE char *path = format_docker_id_path(env, id, KEEP_SUFFIX);
 	AUTO_FD int marker = -1;
+	int r;
 
 	if (keep)
-		marker = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+		r = marker = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	else
+		r = unlink(path);
 	/* Without the directory heddle-docker knows no entry, and removes no network. */
-	if ((keep ? marker : unlink(path)) < 0 && errno != ENOENT)
+	if (r < 0 && errno != ENOENT)
 		return err_sys(e, errno, "%s %s", keep ? "write" : "remove", path);
 
 	return 0;

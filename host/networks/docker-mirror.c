@@ -403,14 +403,13 @@ static void transfer_network_ownership(const struct host_paths *env, const char 
 	AUTO_FD int lock = store_lock(env, &e);
 	int r = lock;
 
-	if (r >= 0) {
+	if (r >= 0)
 		r = store_load_skip_bridge_subnet(env, &s, &e);
-		if (r == 0) {
-			net = store_network_by_name(&s, name);
-			if (net && ownership_get_network_creator(net) == CREATOR_DOCKER) {
-				ownership_set_network_creator(net, CREATOR_DOCKER, id);
-				r = store_replace_network(net, &e);
-			}
+	if (r == 0) {
+		net = store_network_by_name(&s, name);
+		if (net && ownership_get_network_creator(net) == CREATOR_DOCKER) {
+			ownership_set_network_creator(net, CREATOR_DOCKER, id);
+			r = store_replace_network(net, &e);
 		}
 	}
 	if (r < 0)

@@ -213,9 +213,9 @@ int network_check_host_access(const struct store *s, const struct network *old,
 	     ip_equal(&o.host_access[1], &old_access.addrs[1])))
 		return r;
 	r = check_against_host(s, net, &o, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "cannot enable host-access for network %s", net->name);
+
 	return 0;
 }
 

@@ -164,9 +164,13 @@ void podman_mirror_add_network(const struct host_paths *env, const struct networ
 
 void podman_mirror_remove_network(const struct host_paths *env, const char *name)
 {
-	AUTO_JSON json_t *doc = env->podman_dir ? load_podman_network(env->podman_dir, name) : NULL;
-	const char *target_network = doc ? netavark_get_joined_network(doc) : NULL;
+	AUTO_JSON json_t *doc = NULL;
+	const char *target_network;
 
+	if (!env->podman_dir)
+		return;
+	doc = load_podman_network(env->podman_dir, name);
+	target_network = doc ? netavark_get_joined_network(doc) : NULL;
 	if (target_network && strcmp(target_network, name) == 0)
 		delete_podman_network(env->podman_dir, name);
 }
@@ -248,9 +252,7 @@ static void restore_network_if_referenced(struct references *refs, const char *d
 
 	if (existing && ownership_get_network_creator(existing) == CREATOR_PODMAN)
 		return;
-	if (existing)
-		copy = NULL;
-	else
+	if (!existing)
 		copy = load_removed_network(env, dir, name);
 	if (copy && netavark_parse_network(copy, NULL, &net, NULL) >= 0)
 		r = release_unreferenced_network(refs, &net, &why);
@@ -378,10 +380,9 @@ void podman_mirror_start_watch(const struct host_paths *env)
 	const pid_t parent = getpid();
 	pid_t pid;
 
-	if (is_netavark_driver_installed(env))
-		pid = fork();
-	else
-		pid = parent;
+	if (!is_netavark_driver_installed(env))
+		return;
+	pid = fork();
 	if (pid < 0)
 		notice_warn("cannot watch Podman's networks: %s", strerror(errno));
 	if (pid != 0)

@@ -81,10 +81,9 @@ static int open_store_lock(const struct host_paths *env, struct err *e)
 	int fd;
 
 	if (dir < 0)
-		fd = dir;
-	else
-		fd = openat(dir, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (fd < 0 && dir >= 0)
+		return dir;
+	fd = openat(dir, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0)
 		return err_sys(e, errno, "open %s/" LOCK_NAME, env->conf_dir);
 	return fd;
 }

@@ -317,12 +317,11 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 	AUTO_FD int lock = -1, netns = -1;
 	int r;
 
-	if (dry_run)
-		r = 1;
-	else
+	if (!dry_run) {
 		r = cache_try_lock_container(env, &lock, ep->container_id, e);
-	if (r <= 0)
-		return r;
+		if (r <= 0)
+			return r;
+	}
 	r = cache_load_attachment(env, ep->network, ep->container_id, ep->ifname, &existing, e);
 	if (r != 0)
 		return r < 0 ? r : 0;
@@ -384,15 +383,15 @@ static int remove_obsolete_rebuilt_results(const struct host_paths *env, struct 
 		AUTO(cache_entry_clear) struct cache_entry current = { 0 };
 		AUTO_FD int lock = -1;
 
-		if (is_rebuilt_result_obsolete(entry)) {
-			r = cache_try_lock_container(env, &lock, entry->container_id, e);
-			if (r > 0) {
-				r = cache_load_attachment(env, entry->network, entry->container_id,
-							  entry->ifname, &current, e);
-				if (r > 0 && is_rebuilt_result_obsolete(&current))
-					r = cache_remove_attachment(env, &current, e);
-			}
-		}
+		if (!is_rebuilt_result_obsolete(entry))
+			continue;
+		r = cache_try_lock_container(env, &lock, entry->container_id, e);
+		if (r <= 0)
+			continue;
+		r = cache_load_attachment(env, entry->network, entry->container_id, entry->ifname,
+					  &current, e);
+		if (r > 0 && is_rebuilt_result_obsolete(&current))
+			r = cache_remove_attachment(env, &current, e);
 	}
 
 	return r < 0 ? r : 0;

@@ -44,9 +44,7 @@ json_t *docker_pending_list_starts(size_t *n_busy)
 		if (json_object_size(json_object_get(state, SANDBOX_PENDING)) == 0)
 			continue;
 		/* The Join may have ended between the first reading and the test. */
-		if (has_awaited_endpoint(state))
-			later = NULL;
-		else
+		if (!has_awaited_endpoint(state))
 			later = json_load_file(file, 0, NULL);
 		if (json_equal(state, later))
 			json_array_append(states, state);

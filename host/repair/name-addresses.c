@@ -144,9 +144,12 @@ int name_addresses_sync(const struct network *net, struct err *e)
 	r = open_and_save(&s, net->name, net->conf, e);
 	if (r >= 0)
 		r = address_record_read(net->name, &s.record, e);
-	if (r < 0 || (s.record.count > 0 &&
-		      ((r = renew_used_addresses(&s, e)) < 0 ||
-		       (r = name_sets_refill(s.nl, net->name, &s.list, &s.record, e)) < 0)))
+	if (r >= 0 && s.record.count > 0) {
+		r = renew_used_addresses(&s, e);
+		if (r >= 0)
+			r = name_sets_refill(s.nl, net->name, &s.list, &s.record, e);
+	}
+	if (r < 0)
 		return err_wrap(e, r, "restore the addresses of the listed names");
 
 	return 0;

@@ -6,6 +6,7 @@
 #include <linux/if_ether.h>
 #include <linux/netlink.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "host/attachments/live-settings.h"
 #include "host/attachments/reconcile.h"
@@ -282,14 +283,12 @@ static int set_vlan_gateway_mtu(const struct mtu_plan *p, uint32_t bridge_mtu, s
 	    link_find(p->host_nl, network_gateway_ifname(p->net, name), &gateway, NULL) <= 0)
 		return 0;
 	if (strcmp(gateway.kind, "veth") != 0)
-		return network_mtu_set_gateway(p->host_nl, &gateway,
-					       p->wanted_mtu < bridge_mtu ? p->wanted_mtu
-									  : bridge_mtu,
+		return network_mtu_set_gateway(p->host_nl, &gateway, MIN(p->wanted_mtu, bridge_mtu),
 					       e);
 	r = set_link_mtu(p->host_nl, gateway.peer, p->wanted_mtu, e);
-
 	if (r < 0)
 		return r;
+
 	return network_mtu_set_gateway(p->host_nl, &gateway, p->wanted_mtu, e);
 }
 
@@ -351,10 +350,10 @@ static int choose_bridge_mtu(const struct mtu_plan *p, const struct link *bridge
 	}
 
 	/* The kernel may have reset an empty bridge's MTU.  One former value: the key is unchanged. */
-	return (int)(p->n_changes > 0 || is_configured_mtu(p, NULL, bridge->mtu) ||
-				     (!has_ports && json_array_size(p->former_mtus) != 1)
-			     ? mtu
-			     : bridge->mtu);
+	if (p->n_changes > 0 || is_configured_mtu(p, NULL, bridge->mtu) ||
+	    (!has_ports && json_array_size(p->former_mtus) != 1))
+		return (int)mtu;
+	return (int)bridge->mtu;
 }
 
 static int apply_to_bridge_network(struct mtu_plan *p, struct err *e)
@@ -363,9 +362,13 @@ static int apply_to_bridge_network(struct mtu_plan *p, struct err *e)
 	int r = link_find(p->host_nl, p->net->link, &bridge, e);
 	uint32_t mtu;
 
-	if (r <= 0 || strcmp(bridge.kind, "bridge") != 0 ||
-	    (r = choose_bridge_mtu(p, &bridge, e)) < 0)
-		return r < 0 ? r : 0;
+	if (r <= 0)
+		return r;
+	if (strcmp(bridge.kind, "bridge") != 0)
+		return 0;
+	r = choose_bridge_mtu(p, &bridge, e);
+	if (r < 0)
+		return r;
 	mtu = (uint32_t)r;
 	if (mtu != bridge.mtu && p->n_changes == 0 && json_array_size(p->former_mtus) > 0) {
 		AUTO_FREE char *text =
@@ -402,9 +405,9 @@ static int apply_to_bridge_network(struct mtu_plan *p, struct err *e)
 		return r;
 	/* This also puts back another program's bridge, if the kernel has raised it with its ports. */
 	r = network_mtu_set_gateway(p->host_nl, &after, mtu, e);
-
 	if (r < 0)
 		return r;
+
 	return set_vlan_gateway_mtu(p, mtu, e);
 }
 

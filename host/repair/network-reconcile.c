@@ -613,7 +613,9 @@ json_t *network_list_held_changes(const struct host_paths *env, const struct net
 	for (size_t i = 0; i < run.attachments.count && !differs; i++)
 		differs = differs_from_add(net, &run.attachments.entries[i]);
 
-	return differs ? list_held_changes(env, net->name) : NULL;
+	if (!differs)
+		return NULL;
+	return list_held_changes(env, net->name);
 }
 
 static void mark_rows_as_edit(json_t *rows, const char *network)
@@ -683,9 +685,9 @@ int network_reconcile_update(const struct host_paths *env, const char *name,
 		report->scope = REPAIR_SCOPE_UPDATE;
 	r = reconcile_one_network(env, &networks, name, ATTACHMENTS_ALWAYS, true, conn_recheck,
 				  report, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "apply the config of network %s", name);
+
 	return 0;
 }
 

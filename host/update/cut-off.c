@@ -82,11 +82,9 @@ static char *describe_loss(const struct loss *loss)
 	char why[WHY_SIZE] = "";
 
 	if (loses_outbound(loss)) {
+		const char *family = loss->outbound[VIEW_IPV4] ? "IPv4 " : "IPv6 ";
 		AUTO_FREE char *what =
-			xasprintf("its %soutbound connectivity%s",
-				  !loss->is_partial	      ? ""
-				  : loss->outbound[VIEW_IPV4] ? "IPv4 "
-							      : "IPv6 ",
+			xasprintf("its %soutbound connectivity%s", loss->is_partial ? family : "",
 				  loss->needs_router
 					  ? ", unless the LAN routes its subnet to this host"
 					  : "");
@@ -152,9 +150,7 @@ int update_list_cut_off(const struct host_paths *env, const struct store *s,
 	if (!old || !can_cut_off(old, net) || (net->internal && foreign_bridge_has_router(net)))
 		return 0;
 	r = cache_has_network_entries(env, net->name, e);
-	if (r == 0)
-		return 0;
-	if (r < 0)
+	if (r <= 0)
 		return r;
 	r = inventory_load_attachments(env, s, &inv, e);
 	if (r < 0)

@@ -123,10 +123,15 @@ static int check_macvlan_mtu(const struct network *net, uint32_t mtu, struct err
 
 	if (r < 0)
 		return r;
-	if (!net->link && (r = find_default_route_link(nl, e)) > 0)
-		r = link_get_by_index(nl, r, &parent, e);
-	else if (net->link && (r = link_find(nl, net->link, &parent, e)) == 0)
-		r = vlan_find_parent(nl, net->link, &parent, e);
+	if (net->link) {
+		r = link_find(nl, net->link, &parent, e);
+		if (r == 0)
+			r = vlan_find_parent(nl, net->link, &parent, e);
+	} else {
+		r = find_default_route_link(nl, e);
+		if (r > 0)
+			r = link_get_by_index(nl, r, &parent, e);
+	}
 	if (r < 0)
 		return r;
 

@@ -89,6 +89,7 @@ bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct 
 	const struct network *net = find_network_by_ip(w, ip);
 	const struct inventory_container *c = NULL;
 	struct netns_search s = { ip, ret };
+	const char *name;
 	AUTO(nl_closep) struct nl *nl = NULL;
 
 	*ret = (struct why_end_point){ .netns = -1 };
@@ -120,10 +121,13 @@ bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct 
 		(void)netns_each_incl_processes(match_netns_address, &s, NULL);
 	ret->is_container = ret->netns >= 0;
 	ret->pid = c ? c->pid : 0;
-	snprintf(ret->name, sizeof(ret->name), "%.127s",
-		 ep  ? ep->name
-		 : c ? c->name
-		     : cause_arg_ip(ip));
+	if (ep)
+		name = ep->name;
+	else if (c)
+		name = c->name;
+	else
+		name = cause_arg_ip(ip);
+	snprintf(ret->name, sizeof(ret->name), "%.127s", name);
 
 	return ret->is_container;
 }

@@ -196,13 +196,15 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 	char text[ALLOW_ENTRY_STRLEN];
 
 	allow_conf_get_list(net->conf, direction, &list);
-	if (!list.is_set || !network_pairs_get(&net->options, option))
+	if (!list.is_set || !network_pairs_get(&net->options, option)) {
+		const char *peer = is_simulated_client(w, &f->peer) ? "CLIENT"
+								    : cause_arg_ip(&f->peer);
+
 		return why_blame(w, CAUSE_NOT_ON_ACL,
-				 direction == ALLOW_EGRESS ? "egress" : "ingress", net->name,
-				 is_simulated_client(w, &f->peer) ? "CLIENT"
-								  : cause_arg_ip(&f->peer),
+				 direction == ALLOW_EGRESS ? "egress" : "ingress", net->name, peer,
 				 cause_arg_int(list.is_set ? f->port : w->dnat_port),
 				 net->file ?: "its config");
+	}
 	if (direction == ALLOW_INGRESS && is_simulated_client(w, &f->peer))
 		return blame_list_for_unknown_client(w, net, &list, f);
 	exception = allow_list_find_dnat_exception(&list, f);

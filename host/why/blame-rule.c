@@ -41,9 +41,12 @@ char *list_rules_of_chain(const struct trace_drop *d, const char *option)
 
 char *format_rule_text(const struct trace_drop *d)
 {
-	AUTO_FREE char *rules = d->by_policy ? NULL : list_rules_of_chain(d, "-a");
-	char handle[40], *line, *rest = rules;
+	AUTO_FREE char *rules = NULL;
+	char handle[40], *line, *rest;
 
+	if (!d->by_policy)
+		rules = list_rules_of_chain(d, "-a");
+	rest = rules;
 	snprintf(handle, sizeof(handle), " # handle %llu", (unsigned long long)d->handle);
 	while ((line = strsep(&rest, "\n"))) {
 		char *match = strstr(line, handle), *counter;
@@ -294,12 +297,13 @@ void note_source_blocklist(struct why *w)
 	for (size_t i = 0; w->from_outside && w->outside.is_guessed && i < w->packet.n_chains;
 	     i++) {
 		const struct trace_drop *d = &w->packet.chains[i];
-		/* Docker's own rules match the subnets of its internal networks, not clients. */
-		AUTO_FREE char *rules = is_docker_chain(d->table, d->chain)
-						? NULL
-						: list_rules_of_chain(d, "--stateless");
-		char *rest = rules;
+		AUTO_FREE char *rules = NULL;
+		char *rest;
 
+		/* Docker's own rules match the subnets of its internal networks, not clients. */
+		if (!is_docker_chain(d->table, d->chain))
+			rules = list_rules_of_chain(d, "--stateless");
+		rest = rules;
 		for (const char *line; (line = strsep(&rest, "\n"));)
 			if (is_source_blocklist_rule(w, line)) {
 				AUTO_FREE char *rule =

@@ -112,16 +112,16 @@ static char *format_join_network(const struct inventory_container *c, const char
 	const char *key = get_project_network_key(c, network), *name;
 	char current_networks[256] = "";
 	const json_t *aliases;
+	const char *hint =
+		key ? "" : "; if the file does not declare that network, do so with external: true";
 
 	json_object_foreach(c->networks, name, aliases)
 		text_append(current_networks, sizeof(current_networks), ", ", "%s",
 			    get_project_network_key(c, name) ?: name);
 
-	return fix_format(
-		"Add {1} to networks of the service {2} in compose.yaml{3}{4}{=5}", key ?: network,
-		c->service, *current_networks ? ", next to " : "", current_networks,
-		key ? ""
-		    : "; if the file does not declare that network, do so with external: true");
+	return fix_format("Add {1} to networks of the service {2} in compose.yaml{3}{4}{=5}",
+			  key ?: network, c->service, *current_networks ? ", next to " : "",
+			  current_networks, hint);
 }
 
 static bool is_compose_name(const char *label)

@@ -110,12 +110,14 @@ static void add_port_bindings(struct inventory_container *c, json_t *bindings, b
 			struct inventory_port port = {
 				.host_port = (uint16_t)atoi(json_text(binding, "HostPort")),
 				.port = (uint16_t)atoi(key),
-				.proto = strstr(key, "/udp")   ? IPPROTO_UDP
-					 : strstr(key, "/tcp") ? IPPROTO_TCP
-							       : IPPROTO_SCTP,
+				.proto = IPPROTO_SCTP,
 				.is_active = active,
 			};
 
+			if (strstr(key, "/udp"))
+				port.proto = IPPROTO_UDP;
+			else if (strstr(key, "/tcp"))
+				port.proto = IPPROTO_TCP;
 			(void)ip_parse(json_text(binding, "HostIp"), &port.host_ip);
 			if (port.host_port)
 				add_container_port(c, &port);

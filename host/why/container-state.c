@@ -149,10 +149,12 @@ bool diagnose_stopped_container(struct why *w, const struct inventory_container 
 		       why_blame(w, CAUSE_START_FAILED, c->name, c->engine, c->start_error);
 	if (c->was_oom_killed)
 		return why_blame(w, CAUSE_OUT_OF_MEMORY, c->name);
-	if (!container_exited_cleanly(c))
+	if (!container_exited_cleanly(c)) {
+		const bool is_restarting = strcmp(c->status, "restarting") == 0;
+
 		return why_blame(w, CAUSE_CRASHED, c->name, c->engine, code,
-				 strcmp(c->status, "restarting") == 0 ? ", and keeps restarting"
-								      : "");
+				 is_restarting ? ", and keeps restarting" : "");
+	}
 
 	return why_blame(w, CAUSE_STOPPED, c->name, c->engine, c->status);
 }
@@ -202,10 +204,9 @@ int why_open_client_container(struct why *w, const char *id, struct err *e)
 
 	if (!c || is_accidental_id_prefix(w, c)) {
 		c = inventory_find_container(w, w->client_arg, NULL);
-		if (c)
-			r = check_container_name_unique(w, c, e);
-		else
-			r = -ENOENT;
+		if (!c)
+			return -ENOENT;
+		r = check_container_name_unique(w, c, e);
 		if (r < 0)
 			return r;
 	}
@@ -308,12 +309,15 @@ static const char *find_joinable_network(const struct why *w,
 bool diagnose_no_network(struct why *w)
 {
 	const struct inventory_container *c = why_get_client_container(w), *target;
-	const char *network;
+	const char *network = NULL;
 
 	if (!c || strcmp(c->engine, "heddle") == 0)
 		return why_blame(w, CAUSE_NO_NETWORK);
 	target = inventory_find_container(w, w->target_host, c);
-	network = (target ? find_joinable_network(w, target, c, NULL) : NULL) ?: "NETWORK";
+	if (target)
+		network = find_joinable_network(w, target, c, NULL);
+	if (!network)
+		network = "NETWORK";
 
 	if (strcmp(c->network_mode, "none") != 0)
 		return why_blame(w, CAUSE_DISCONNECTED, c->engine, network);
@@ -405,11 +409,14 @@ static char *suggest_network_connect(const struct why *w, const struct inventory
 					kind);
 	has_lists = would_change_lists(w, client, NULL) || would_change_lists(w, target, NULL);
 	if (*target->remote_node) {
+		const char *hint =
+			has_lists ? " Only an internal one leaves their allow-lists in effect."
+				  : "";
+
 		*kind = FIX_ADVICE;
 		return xasprintf(
 			"Connect both containers to a cluster network that has DNS enabled.%s",
-			has_lists ? " Only an internal one leaves their allow-lists in effect."
-				  : "");
+			hint);
 	}
 	cause = has_lists ? CAUSE_CONNECT_INTERNAL : CAUSE_CONNECT_BOTH;
 	*kind = causes[cause].kind;
@@ -521,11 +528,13 @@ static bool explain_dns_on_shared_network(struct why *w, const struct inventory_
 		return why_blame(w, CAUSE_NAME_SERVICE_LOST, c->name, dns_network, c->engine);
 	if (dns_network)
 		return why_blame(w, CAUSE_NAME_NOT_ALIAS, c->name, dns_network);
-	if (inventory_get_network(w, c, shared).is_heddle_network)
-		return why_blame(w,
-				 is_created_by_podman(w, shared) ? CAUSE_NAME_PODMAN_NETWORK_WITHOUT
-								 : CAUSE_NAME_NETWORK_WITHOUT,
-				 shared, json_string_value(json_array_get(c->addresses, 0)) ?: "");
+	if (inventory_get_network(w, c, shared).is_heddle_network) {
+		const char *ip = json_string_value(json_array_get(c->addresses, 0)) ?: "";
+
+		if (is_created_by_podman(w, shared))
+			return why_blame(w, CAUSE_NAME_PODMAN_NETWORK_WITHOUT, shared, ip);
+		return why_blame(w, CAUSE_NAME_NETWORK_WITHOUT, shared, ip);
+	}
 	fix = suggest_network_connect(w, client, c, w->target_host, &kind);
 
 	return why_blame_as(w, kind, CAUSE_NAME_ENGINE_NETWORK, fix, c->name, shared, c->engine);

@@ -130,13 +130,14 @@ static int resolve_name_in_container(const struct why_end_point *client, const c
 	static const char *const names[] = { "resolv.conf", "hosts", "nsswitch.conf", "host.conf",
 					     "gai.conf" };
 	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_ADDRCONFIG };
-	AUTO_FD int container_root =
-		client ? confined_open_container_root(client->netns, client->pid) : -1;
-	AUTO_FD int root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
+	AUTO_FD int container_root = -1, root = -1;
 	struct addrinfo *list = NULL;
 	char *texts[ARRAY_SIZE(names)];
 	int r;
 
+	if (client)
+		container_root = confined_open_container_root(client->netns, client->pid);
+	root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
 		AUTO_FREE char *path = xasprintf("/etc/%s", names[i]);
 		AUTO_FREE char *netns_file =
@@ -146,8 +147,9 @@ static int resolve_name_in_container(const struct why_end_point *client, const c
 
 		texts[i] = confined_read_container_file(container_root < 0 ? root : container_root,
 							has_netns_file ? netns_file : path,
-							MAX_FILE_BYTES)
-				   ?: xstrdup("");
+							MAX_FILE_BYTES);
+		if (!texts[i])
+			texts[i] = xstrdup("");
 	}
 	if (container_root >= 0)
 		texts[2] = filter_nsswitch(texts[2]);
@@ -409,10 +411,9 @@ static bool blame_host_dns_server(struct why *w, const struct resolver_result *h
 static bool blame_foreign_dns_server(struct why *w, const struct ip_addr *server)
 {
 	const char *engine = why_get_container_engine(w, &w->client);
+	const bool is_heddle = strcmp(engine, "heddle") == 0;
 
-	return why_blame(w,
-			 strcmp(engine, "heddle") == 0 ? CAUSE_NAME_SERVER_OTHER
-						       : CAUSE_NAME_SERVER_OWN,
+	return why_blame(w, is_heddle ? CAUSE_NAME_SERVER_OTHER : CAUSE_NAME_SERVER_OWN,
 			 cause_arg_ip(server), engine);
 }
 

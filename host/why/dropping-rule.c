@@ -106,10 +106,12 @@ static bool is_service_without_endpoints(struct why *w)
 				     "-S", d->chain, NULL };
 	AUTO_FREE char *to = xasprintf(" -d %s/", cause_arg_ip(&w->ip));
 	AUTO_FREE char *port = xasprintf(" --dport %u ", w->port);
-	AUTO_FREE char *rules =
-		!w->hide_rules && strncmp(d->chain, "KUBE-", 5) == 0 ? why_run_command(argv) : NULL;
-	char *rest = rules, namespace[64], name[64];
+	AUTO_FREE char *rules = NULL;
+	char *rest, namespace[64], name[64];
 
+	if (!w->hide_rules && strncmp(d->chain, "KUBE-", 5) == 0)
+		rules = why_run_command(argv);
+	rest = rules;
 	for (const char *line; (line = strsep(&rest, "\n"));) {
 		const char *comment = strstr(line, "--comment \"");
 
@@ -143,10 +145,12 @@ static const char *get_isolating_engine(const struct why *w, const struct trace_
 static bool blame_network_policy(struct why *w, const char *verb, const char *traffic)
 {
 	const struct trace_drop *d = &w->packet.drop;
-	AUTO_FREE char *rules = w->hide_rules ? NULL : list_rules_of_chain(d, "--stateless");
+	AUTO_FREE char *rules = NULL;
 	char text[300] = "";
 	const char *comment;
 
+	if (!w->hide_rules)
+		rules = list_rules_of_chain(d, "--stateless");
 	if (rules) {
 		comment = strstr(rules, "comment \"");
 		if (comment)
@@ -185,9 +189,11 @@ static bool diagnose_docker_policy(struct why *w, const char *traffic, const cha
 		return why_blame(w, CAUSE_DOCKER_POLICY_LEFT,
 				 d->family == NFPROTO_IPV6 ? "ip6tables" : "iptables");
 
-	return table_has_chain(w, d, "DOCKER-USER") &&
-	       (is_heddles ? why_blame(w, CAUSE_DOCKER_POLICY, traffic)
-			   : why_blame(w, CAUSE_DOCKER_POLICY_OTHER, fix, traffic));
+	if (!table_has_chain(w, d, "DOCKER-USER"))
+		return false;
+	if (is_heddles)
+		return why_blame(w, CAUSE_DOCKER_POLICY, traffic);
+	return why_blame(w, CAUSE_DOCKER_POLICY_OTHER, fix, traffic);
 }
 
 static bool blame_ufw(struct why *w, const char *verb)
@@ -308,19 +314,18 @@ bool diagnose_dropping_rule(struct why *w)
 {
 	const struct packet *p = &w->packet;
 	const struct trace_drop *d = &p->drop;
-	const char *traffic = w->probe_label ? w->probe_label
-			      : d->is_reply  ? "the reply"
-					     : "the packet",
-		   *verb;
-	const struct why_end_point *container =
-		w->client.is_container && d->netns_index == 0 ? &w->client
-		: w->server.is_container && d->netns_index > 0 &&
-				netns_same(p->namespaces[d->netns_index], w->server.netns)
-			? &w->server
-			: NULL;
+	const char *traffic = w->probe_label, *verb;
+	const struct why_end_point *container = NULL;
 	AUTO_FREE char *text = NULL, *chain = NULL, *fix = NULL;
 	struct suggested_rule rule = { .chain = d };
 
+	if (!traffic)
+		traffic = d->is_reply ? "the reply" : "the packet";
+	if (w->client.is_container && d->netns_index == 0)
+		container = &w->client;
+	else if (w->server.is_container && d->netns_index > 0 &&
+		 netns_same(p->namespaces[d->netns_index], w->server.netns))
+		container = &w->server;
 	if (d->in_tunnel || is_dropped_by_vxlan_filter(d))
 		return diagnose_dropped_vxlan(w);
 	if (container)
@@ -332,7 +337,8 @@ bool diagnose_dropping_rule(struct why *w)
 		return why_blame(w, CAUSE_RULE_INSIDE, fix, container->name,
 				 d->is_reply ? "the reply" : "the packet", d->chain, d->table,
 				 d->by_policy ? " (default policy)" : "");
-	chain = w->hide_rules || !w->is_service ? NULL : list_rules_of_chain(d, "--stateless");
+	if (!w->hide_rules && w->is_service)
+		chain = list_rules_of_chain(d, "--stateless");
 	/* ICMP errors are rate-limited, so the rule's text counts too. */
 	verb = p->reply == PACKET_ICMP_ERROR || p->reply == PACKET_REFUSED ||
 			       (text && strcasestr(text, "reject"))

@@ -16,6 +16,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/network/network.h"
 
 struct conversion {
@@ -105,11 +106,8 @@ static json_t *format_port_mappings(const struct inventory_container *c)
 	for (const struct inventory_port *p = c->ports; p < c->ports + c->n_ports; p++) {
 		AUTO_JSON json_t *mapping =
 			json_pack("{s:i, s:i, s:s, s:s}", "hostPort", p->host_port, "containerPort",
-				  p->port, "protocol",
-				  p->proto == IPPROTO_TCP   ? "tcp"
-				  : p->proto == IPPROTO_UDP ? "udp"
-							    : "sctp",
-				  "hostIP", ip_is_set(&p->host_ip) ? ip_str(&p->host_ip, ip) : "");
+				  p->port, "protocol", portmappings_proto_name(p->proto), "hostIP",
+				  ip_is_set(&p->host_ip) ? ip_str(&p->host_ip, ip) : "");
 
 		if (p->is_active &&
 		    !json_equal(mapping, json_array_get(mappings, json_array_size(mappings) - 1)))

@@ -24,13 +24,18 @@ static enum context find_context(const char *text, const char *at)
 	bool in_backquotes = false, after_colon = false;
 	char quote = '\0';
 
-	for (const char *c = text; c < at; c++)
-		if (*c == '`')
+	for (const char *c = text; c < at; c++) {
+		if (*c == '`') {
 			in_backquotes = !in_backquotes;
-		else if ((*c == ':' || *c == '.') && c[1] == ' ')
+		} else if ((*c == ':' || *c == '.') && c[1] == ' ') {
 			after_colon = *c == ':';
-		else if ((!is_sentence || in_backquotes || after_colon) && strchr("'\"", *c))
-			quote = !quote ? *c : (char)(quote == *c ? '\0' : quote);
+		} else if ((!is_sentence || in_backquotes || after_colon) && strchr("'\"", *c)) {
+			if (!quote)
+				quote = *c;
+			else if (quote == *c)
+				quote = '\0';
+		}
+	}
 	if (is_sentence && !in_backquotes && !after_colon)
 		return IN_PROSE;
 

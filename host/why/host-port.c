@@ -197,11 +197,14 @@ static bool explain_unpublished_port(struct why *w)
 	while ((c = inventory_next_container(w, &cursor)))
 		for (size_t i = 0; i < c->n_ports; i++)
 			if (c->ports[i].is_active && c->ports[i].port == w->port &&
-			    c->ports[i].proto == w->proto && (!listener || listener == c))
-				return why_blame(w,
-						 listener ? CAUSE_PORT_ELSEWHERE
-							  : CAUSE_PORT_SWAPPED,
-						 c->name, cause_arg_int(c->ports[i].host_port));
+			    c->ports[i].proto == w->proto && (!listener || listener == c)) {
+				const char *host_port = cause_arg_int(c->ports[i].host_port);
+
+				if (listener)
+					return why_blame(w, CAUSE_PORT_ELSEWHERE, c->name,
+							 host_port);
+				return why_blame(w, CAUSE_PORT_SWAPPED, c->name, host_port);
+			}
 
 	if (listener)
 		return why_blame(w, CAUSE_PORT_NOT_PUBLISHED_BY, listener->name,
@@ -232,7 +235,9 @@ static bool explain_closed_host_port(struct why *w, const struct port_listeners 
 		return why_blame(w, CAUSE_PORT_ENDED, c->name, c->engine, finished_at);
 	}
 
-	return c ? diagnose_stopped_container(w, c) : explain_unpublished_port(w);
+	if (c)
+		return diagnose_stopped_container(w, c);
+	return explain_unpublished_port(w);
 }
 
 /* ---- the step --------------------------------------------------------------------------------------- */

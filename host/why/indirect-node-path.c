@@ -59,10 +59,15 @@ static bool is_wireguard_port_blocked(uint8_t family, uint16_t port, bool is_rep
 			     .timeout_ms = TRACE_WAIT_MS,
 			     .n_namespaces = 2,
 			     .is_target_local = true };
+	int r;
 
-	if (w.host_netns < 0 || simulated_host_create(&w, &out.dst, NULL) < 0 ||
-	    (is_reply ? why_send_probe(&out, NULL)
-		      : why_find_source_address(&out.dst, port, &out.src, NULL)) < 0)
+	if (w.host_netns < 0 || simulated_host_create(&w, &out.dst, NULL) < 0)
+		return false;
+	if (is_reply)
+		r = why_send_probe(&out, NULL);
+	else
+		r = why_find_source_address(&out.dst, port, &out.src, NULL);
+	if (r < 0)
 		return false;
 	if (is_dropped_by_foreign_rule(&out, ret))
 		return true;
@@ -252,11 +257,13 @@ bool diagnose_indirect_path(struct path_view *v, const json_t *node, struct why 
 	    /* The node may simply be down. */
 	    (v->has_udp_path && strcmp(json_text(node, "state"), "dead") == 0))
 		return false;
-	snprintf(path_text, sizeof(path_text),
-		 *relay			      ? "packets to %s are relayed by %s"
-		 : has_path_type(node, "tcp") ? "packets to %s go over TCP"
-					      : "no packet reaches %s",
-		 name, relay);
+	if (*relay)
+		snprintf(path_text, sizeof(path_text), "packets to %s are relayed by %s", name,
+			 relay);
+	else if (has_path_type(node, "tcp"))
+		snprintf(path_text, sizeof(path_text), "packets to %s go over TCP", name);
+	else
+		snprintf(path_text, sizeof(path_text), "no packet reaches %s", name);
 	if (!(v->has_udp_path && *relay) && diagnose_blocked_wireguard(v, true, "any other", ret))
 		return true;
 	/* No node is reached by UDP: it is blocked, or all other nodes are down. */

@@ -86,10 +86,7 @@ static bool diagnose_probe_send_error(struct why *w)
 	if (diagnose_missing_dnat(w))
 		return true;
 	if (error != ENETUNREACH)
-		return why_blame(w, CAUSE_ROUTE_SAYS_NO,
-				 error == EACCES	 ? "prohibit"
-				 : error == EHOSTUNREACH ? "unreachable"
-							 : "blackhole",
+		return why_blame(w, CAUSE_ROUTE_SAYS_NO, why_route_type_of_errno(error),
 				 w->ip.family == AF_INET6 ? "-6" : "-4");
 	if (!w->client.is_container)
 		return diagnose_missing_host_route(w);
@@ -271,12 +268,13 @@ static bool explain_not_masqueraded(struct why *w, bool host_gets_reply)
 	const char *engine = next_container_attachment(w, w->client.name, &(size_t){ 0 })
 				     ? "heddle"
 				     : why_get_container_engine(w, &w->client);
+	const char *note = host_gets_reply ? ", which answers this host" : "";
 
-	return why_blame(w,
-			 strcmp(engine, "podman") == 0	 ? CAUSE_PODMAN_NOT_MASQUERADED
-			 : strcmp(engine, "docker") == 0 ? CAUSE_DOCKER_NOT_MASQUERADED
-							 : CAUSE_NOT_MASQUERADED,
-			 from, host_gets_reply ? ", which answers this host" : "");
+	if (strcmp(engine, "podman") == 0)
+		return why_blame(w, CAUSE_PODMAN_NOT_MASQUERADED, from, note);
+	if (strcmp(engine, "docker") == 0)
+		return why_blame(w, CAUSE_DOCKER_NOT_MASQUERADED, from, note);
+	return why_blame(w, CAUSE_NOT_MASQUERADED, from, note);
 }
 
 static bool diagnose_forwarding_disabled(struct why *w)
@@ -549,7 +547,9 @@ static bool explain_failed_probe(struct why *w)
 		return true;
 	}
 
-	return may_work ? report_unanswered_datagram(w, false) : report_probe_progress(w);
+	if (may_work)
+		return report_unanswered_datagram(w, false);
+	return report_probe_progress(w);
 }
 
 /* ---- the step ------------------------------------------------------------------------------------------------------- */

@@ -722,8 +722,9 @@ static int route_to_simulated_host(struct nl *host_nl, const struct ip_addr *ip,
 		return nl_commit(host_nl, e);
 	}
 	if (!in_ifindex) {
-		if (why_find_source_address(ip, 9, &host_ip, NULL) < 0 ||
-		    (in_ifindex = route_lookup_oif(host_nl, &host_ip, ip, NULL)) <= 0)
+		if (why_find_source_address(ip, 9, &host_ip, NULL) >= 0)
+			in_ifindex = route_lookup_oif(host_nl, &host_ip, ip, NULL);
+		if (in_ifindex <= 0)
 			return err_msg(e, ENETUNREACH, "this host has no route to %s",
 				       cause_arg_ip(ip));
 	}

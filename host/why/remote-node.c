@@ -190,7 +190,10 @@ static bool diagnose_path_fault(struct why *w, const char *name)
 /* The same for a network.  That the filter holds back plain VXLAN does not stop an encrypted one. */
 static bool diagnose_network_path_fault(struct why *w, const struct tunnel_host *host)
 {
-	AUTO_JSON json_t *check = host->encrypted ? check_path(w, host->node) : NULL;
+	AUTO_JSON json_t *check = NULL;
+
+	if (host->encrypted)
+		check = check_path(w, host->node);
 
 	return !json_is_true(json_object_get(check, "onlyHeldBack")) &&
 	       diagnose_path_fault(w, host->node);
@@ -440,9 +443,12 @@ static bool is_fdb_entry_missing(const struct why *w, const struct tunnel_host *
 {
 	const char *const argv[] = { "bridge", "fdb", "show", "br", host->bridge, NULL };
 	AUTO_FREE char *mac = *host->mac ? xstrdup(host->mac) : neighbour_get_mac(w);
-	AUTO_FREE char *entries = host->bridge && *mac ? why_run_command(argv) : NULL;
-	char *rest = entries;
+	AUTO_FREE char *entries = NULL;
+	char *rest;
 
+	if (host->bridge && *mac)
+		entries = why_run_command(argv);
+	rest = entries;
 	for (const char *line; (line = strsep(&rest, "\n"));)
 		if (strncasecmp(line, mac, strlen(mac)) == 0 && strstr(line, " dst "))
 			return false;
@@ -533,6 +539,7 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 	if (parse_remote_drop_report(response, &d)) {
 		AUTO_FREE char *packets =
 			xasprintf("the tunnel's packets, udp port %u", w->packet.tunnel_port);
+		const char *traffic = d.is_reply ? "the reply" : "the packet";
 
 		if (is_dropped_by_vxlan_filter(&d))
 			return why_blame(w, CAUSE_VXLAN_FILTER_THERE, host->node);
@@ -540,18 +547,18 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 			      ? suggest_tunnel_rule(&d, &host->local_ip, w->packet.tunnel_port, 0)
 			      : suggest_remote_rule(w, &d);
 		return why_blame(w, CAUSE_DROPPED_THERE, fix, host->node,
-				 d.in_tunnel  ? packets
-				 : d.is_reply ? "the reply"
-					      : "the packet",
-				 d.chain, d.table, d.by_policy ? " (default policy)" : "");
+				 d.in_tunnel ? packets : traffic, d.chain, d.table,
+				 d.by_policy ? " (default policy)" : "");
 	}
 	if (explain_local_wireguard_loss(w, host))
 		return true;
-	if (!*last_stage || strcmp(last_stage, "nowhere") == 0)
-		return diagnose_network_path_fault(w, host) ||
-		       (w->packet.is_tunneled
-				? diagnose_checksum_offload(w, host) || blame_underlay(w, host)
-				: report_probe_progress(w));
+	if (!*last_stage || strcmp(last_stage, "nowhere") == 0) {
+		if (diagnose_network_path_fault(w, host))
+			return true;
+		if (!w->packet.is_tunneled)
+			return report_probe_progress(w);
+		return diagnose_checksum_offload(w, host) || blame_underlay(w, host);
+	}
 	if (strcmp(last_stage, "tunnel") == 0)
 		return diagnose_checksum_offload(w, host) ||
 		       why_blame(w, CAUSE_TUNNEL_LOST_THERE, host->node, ip);
@@ -601,11 +608,10 @@ static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *
 				 cause_arg_ip(&host->local_ip));
 	if (answers_icmp_echo(w->host_netns, &host->ip))
 		return why_blame(w, CAUSE_NETD_SILENT_THERE, host->node, ip);
+	if (is_running_but_unreachable(w, host->node))
+		return why_blame(w, CAUSE_HOST_UNREACHABLE, host->node, ip);
 
-	return why_blame(w,
-			 is_running_but_unreachable(w, host->node) ? CAUSE_HOST_UNREACHABLE
-								   : CAUSE_HOST_SILENT,
-			 host->node, ip);
+	return why_blame(w, CAUSE_HOST_SILENT, host->node, ip);
 }
 
 /* No container of a live host has the address. */

@@ -24,14 +24,16 @@ bool diagnose_silent_remote_task(struct why *w)
 	(void)netd_request_send(w->env, "service.inspect", json_pack("{s:s}", "name", service + 1),
 				NETD_REQUEST_MS, &details, NULL);
 	json_array_foreach(json_object_get(details, "tasks"), i, task)
-		json_array_foreach(json_object_get(task, "ips"), k, ip)
-			if (json_is_string(ip) && strcmp(json_string_value(ip), task_ip) == 0)
-				return why_blame(w,
-						 json_object_get(task, "path")
-							 ? CAUSE_REMOTE_TASK_UNREACHABLE
-							 : CAUSE_REMOTE_TASK_SILENT,
-						 json_text(task, "node"), task_ip,
-						 json_text(task, "path"));
+		json_array_foreach(json_object_get(task, "ips"), k, ip) {
+			const char *node = json_text(task, "node"), *path = json_text(task, "path");
+
+			if (!json_is_string(ip) || strcmp(json_string_value(ip), task_ip) != 0)
+				continue;
+			if (json_object_get(task, "path"))
+				return why_blame(w, CAUSE_REMOTE_TASK_UNREACHABLE, node, task_ip,
+						 path);
+			return why_blame(w, CAUSE_REMOTE_TASK_SILENT, node, task_ip);
+		}
 
 	return false;
 }

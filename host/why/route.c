@@ -117,6 +117,18 @@ static bool diagnose_ipsec_block(struct why *w)
 	return false;
 }
 
+const char *why_route_type_of_errno(int error)
+{
+	switch (error) {
+	case EACCES:
+		return "prohibit";
+	case EHOSTUNREACH:
+		return "unreachable";
+	default:
+		return "blackhole";
+	}
+}
+
 /*
  * Looks up the route as for an incoming packet, which covers policy routing and forwarding sysctls.
  */
@@ -147,11 +159,7 @@ bool diagnose_forwarding_route(struct why *w)
 	/* A prohibit, unreachable or blackhole route, or a routing rule of that type. */
 	if (route_find_connected_link(nl, &w->ip, NULL) > 0)
 		return why_blame(w, CAUSE_RULE_OF_ROUTES, cause_arg_ip(&p->src), option);
-	return why_blame(w, CAUSE_HOST_ROUTE_SAYS_NO,
-			 r == -EACCES	      ? "prohibit"
-			 : r == -EHOSTUNREACH ? "unreachable"
-					      : "blackhole",
-			 option);
+	return why_blame(w, CAUSE_HOST_ROUTE_SAYS_NO, why_route_type_of_errno(-r), option);
 }
 
 /* ---- routes to the target's network ---------------------------------------------------------------------- */

@@ -50,4 +50,7 @@ bool diagnose_macvlan_to_port(struct why *w);
 /* The same for a target on a macvlan, which the client would reach through this host. */
 bool diagnose_host_to_macvlan(struct why *w);
 
+/* Return: the type of route that makes a lookup fail with the positive errno @error. */
+const char *why_route_type_of_errno(int error);
+
 #endif

@@ -60,13 +60,15 @@ bool diagnose_lan_overlap(struct why *w, const struct ip_addr *ip)
 			    lan.flags & IFF_UP &&
 			    (ip_equal(&gateway->addr, ip)
 				     ? is_next_hop_address(nl, lan.index, ip)
-				     : route_find_connected_link(nl, ip, NULL) == bridge.index))
+				     : route_find_connected_link(nl, ip, NULL) == bridge.index)) {
+				const char *hidden = is_simulated_client(w, ip) ? "the clients"
+										: cause_arg_ip(ip);
+
 				return why_blame(w, CAUSE_SUBNET_HIDES_LAN,
 						 get_network_name_by_bridge(w, bridge.name),
 						 ip_net_str(gateway, bridge_subnet), lan.name,
-						 ip_net_str(&all.list[k].net, lan_subnet),
-						 is_simulated_client(w, ip) ? "the clients"
-									    : cause_arg_ip(ip));
+						 ip_net_str(&all.list[k].net, lan_subnet), hidden);
+			}
 	}
 
 	return false;

@@ -217,11 +217,13 @@ static bool explain_localhost_target(struct why *w)
 		return why_blame(w, CAUSE_LOCALHOST_MEANS, port, c->name, c->name);
 	if (w->client.is_container && !w->hide_rules &&
 	    why_find_listeners(w->host_netns, w->proto, w->port, &w->ip, &p, NULL) == 0 &&
-	    p.has_match && !p.has_exact_match)
+	    p.has_match && !p.has_exact_match) {
+		const bool is_podman = strcmp(why_get_container_engine(w, &w->client), "podman") ==
+				       0;
+
 		return why_blame(w, CAUSE_LOCALHOST_MEANS, port, "this host",
-				 strcmp(why_get_container_engine(w, &w->client), "podman") == 0
-					 ? "host.containers.internal"
-					 : "host.docker.internal");
+				 is_podman ? "host.containers.internal" : "host.docker.internal");
+	}
 
 	return why_blame(w, CAUSE_LOCALHOST, port);
 }

@@ -188,6 +188,29 @@ static int remove_vlan_parent(const struct store *s, const struct network *net, 
 	return link_del_async(nl, link.index, e);
 }
 
+static int remove_network_interfaces(const struct store *s, const struct network *net,
+				     struct err *e)
+{
+	struct bridge_users users;
+	int r = bridge_remove(net, &users, e);
+
+	if (r < 0)
+		return r;
+	if (users.n_ports > 0)
+		notice_warn("the bridge %s is kept: it still has %zu port%s", net->link,
+			    users.n_ports, users.n_ports == 1 ? "" : "s");
+	else if (*users.upper_ifname)
+		notice_warn("the bridge %s is kept: the interface %s is stacked on it", net->link,
+			    users.upper_ifname);
+	if (network_is_macvlan(net)) {
+		r = host_access_remove(net->name, e);
+		if (r < 0)
+			return r;
+	}
+
+	return remove_vlan_parent(s, net, e);
+}
+
 int network_remover_remove(const struct network_remover *remover, const struct network *net,
 			   struct err *e)
 {
@@ -196,7 +219,6 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 				.store = &remover->store,
 				.inventory = &remover->inventory };
 	struct err why;
-	struct bridge_users users;
 	AUTO_FD int lock = -1;
 	int r = network_remover_check(remover, net, e);
 
@@ -230,21 +252,7 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 	 */
 	if (gc_one_network(&c, net, &pause, &why) < 0)
 		notice_warn("%s", why.msg);
-	r = bridge_remove(net, &users, e);
-	if (r < 0)
-		return r;
-	if (users.n_ports > 0)
-		notice_warn("the bridge %s is kept: it still has %zu port%s", net->link,
-			    users.n_ports, users.n_ports == 1 ? "" : "s");
-	else if (*users.upper_ifname)
-		notice_warn("the bridge %s is kept: the interface %s is stacked on it", net->link,
-			    users.upper_ifname);
-	if (network_is_macvlan(net)) {
-		r = host_access_remove(net->name, e);
-		if (r < 0)
-			return r;
-	}
-	r = remove_vlan_parent(&remover->store, net, e);
+	r = remove_network_interfaces(&remover->store, net, e);
 	if (r < 0)
 		return r;
 	r = remove_empty_lease_dir(net, e);

@@ -3,8 +3,8 @@
 #
 # Whether an attachment is in use: all commands agree, whoever created it and whichever of its records remain.
 #
-# covers: host/inventory/{inventory,endpoint-lookup,recheck-endpoint}.* host/repair/cache-rebuild.*
-# covers: host/attachments/{container-find,result-cache}.* lib/cni/{attachment-liveness,owner-tag}.*
+# covers: host/inventory/{inventory,endpoint-lookup,endpoint-state,recheck-endpoint}.* host/repair/cache-rebuild.*
+# covers: host/attachments/{cache-entry-netns,container-find,result-cache}.* lib/cni/{attachment-liveness,owner-tag}.*
 # covers: tests/stored/rebuilt-pod-1.json
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell

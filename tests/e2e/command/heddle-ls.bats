@@ -6,7 +6,7 @@
 # Output is compared with tests/e2e/golden, which has networks of heddle, Podman, nerdctl and a third party, and their
 # attachments.  HEDDLE_GOLDEN=write updates the golden files instead (lib/command.bash).
 #
-# covers: cli/network-ls.* cli/{network,ps,graph}.c cli/print/{net,t}* host/inventory/{inventory,endpoint-lookup,lease-count,network-json}.*
+# covers: cli/network-ls.* cli/{network,ps,graph}.c cli/print/{net,t}* host/inventory/{inventory,endpoint-lookup,endpoint-state,lease-count,network-json}.*
 # covers: host/networks/{conf-file,conflist-import,store}.* tests/e2e/golden/{ls,ps,inspect,graph,leases,results}*
 # covers: tests/e2e/golden/{net.d,state/networks}/*
 

@@ -32,7 +32,10 @@ struct applied_config {
 	json_t *conf;		 /* owned; NULL: unknown */
 	json_t *mtus; /* owned; the values of the key mtu that attachments may have, or NULL */
 	time_t applied_time; /* when @conf was recorded */
-	/* Other restrictions than @conf's may have been in force, so open connections must be rechecked. */
+	/*
+	 * Other restrictions than @conf's may have been in force, so open connections must be
+	 * rechecked.
+	 */
 	bool must_recheck_conns;
 	/*
 	 * Owned; has a key for each attachment whose ADD had other restrictions than @conf, and whose

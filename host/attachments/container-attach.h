@@ -34,10 +34,12 @@ struct container {
 	const char *netns;  /* path */
 	uid_t rootless_uid; /* the rootless user (heddle-users), 0: none */
 	int nsid;	    /* with @rootless_uid: the namespace's nsid, netns_assign_nsid() */
-	json_t *ports; /* with @rootless_uid: ports for heddle-users to publish, or NULL; borrowed */
+	/* with @rootless_uid: ports for heddle-users to publish, or NULL; borrowed */
+	json_t *ports;
 	const char *member_id; /* the member (container-find.h) that the user has named, or NULL */
 	const char *engine_command; /* the command of its engine, if a user attaches it; or NULL */
-	bool is_netns_from_engine; /* its engine has given @netns: attachments in another one are stale */
+	/* its engine has given @netns: attachments in another one are stale */
+	bool is_netns_from_engine;
 };
 
 /* The requested attachments; all borrowed. */

@@ -29,7 +29,8 @@ struct attachment {
 	bool is_masqueraded[2];	   /* false unless @is_unrestricted */
 	uint8_t mac[6];
 	char bridge[IFNAMSIZ]; /* "": it has none */
-	bool is_unrestricted; /* still attached, to a network that has no list and is not internal */
+	/* still attached, to a network that has no list and is not internal */
+	bool is_unrestricted;
 };
 
 struct sync {

@@ -170,7 +170,10 @@ static int chain_run_plugin(const struct chain_call *call, size_t i, char **ret,
 
 /* ---- results ------------------------------------------------------------- */
 
-/* Runs ADD of each with the previous result; @call->input.prev_result is owned, and becomes the last. */
+/*
+ * Runs ADD of each with the previous result; @call->input.prev_result is owned, and becomes the
+ * last.
+ */
 static int chain_run_cni_add(struct chain_call *call, struct err *e)
 {
 	for (size_t i = 0; i < call->conf->n_plugins; i++) {

@@ -34,8 +34,9 @@ struct reconcile_report {
 	json_t *repaired,
 		*failed;	/* arrays of {"network", "container", "id", "interface", "why"} */
 	json_t *left_unchanged; /* likewise: what the container's owner has changed */
-	json_t *needs_restart; /* likewise: containers that get a changed setting only by a restart */
-	size_t n_checked;      /* attachments */
+	/* likewise: containers that get a changed setting only by a restart */
+	json_t *needs_restart;
+	size_t n_checked; /* attachments */
 	struct reconcile_pass *pass;
 };
 

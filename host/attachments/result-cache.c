@@ -427,8 +427,8 @@ static void refresh_rootless_netns_path(struct cache_entry *entry)
 }
 
 /*
- * Parses one cache file.  @decoded_configs: memoizes decoded configs, which a network's attachments share;
- * may be NULL
+ * Parses one cache file.  @decoded_configs: memoizes decoded configs, which a network's attachments
+ * share; may be NULL
  *
  * Return: 1; 0 if the file is not an entry or has the wrong name; a negative errno.
  */

@@ -20,12 +20,13 @@
 
 /* Paths and global options. All strings are borrowed. */
 struct host_paths {
-	const char *conf_dir;	    /* networks: --cni-conf-dir */
-	const char *podman_dir;	    /* Podman's own networks: --podman-conf-dir; NULL: none */
-	bool is_default_podman_dir; /* podman_dir is the default, which Podman's files may override */
-	const char *state_dir;	    /* ours: --state-dir */
-	const char *cache_dir;	    /* libcni's cache; only results/ is used */
-	const char *plugin_path;    /* colon-separated: --cni-plugin-path, CNI_PATH or default */
+	const char *conf_dir;	/* networks: --cni-conf-dir */
+	const char *podman_dir; /* Podman's own networks: --podman-conf-dir; NULL: none */
+	/* podman_dir is the default, which Podman's files may override */
+	bool is_default_podman_dir;
+	const char *state_dir;	     /* ours: --state-dir */
+	const char *cache_dir;	     /* libcni's cache; only results/ is used */
+	const char *plugin_path;     /* colon-separated: --cni-plugin-path, CNI_PATH or default */
 	bool is_default_plugin_path; /* plugin_path is the default */
 	const char *netd_socket;     /* --netd-socket, HEDDLE_NETD_SOCKET, or netd's own */
 	bool json;		     /* --json */

@@ -51,8 +51,8 @@ void gc_resume_cni_adds(struct add_pause *p);
 size_t gc_count_dead_attachments(const struct gc_context *c);
 
 /*
- * Collects garbage on all networks, and sets @is_removed of each attachment that it removes.  Continues
- * after a failure, and reports the first.  Return: 0 or a negative errno.
+ * Collects garbage on all networks, and sets @is_removed of each attachment that it removes.
+ * Continues after a failure, and reports the first.  Return: 0 or a negative errno.
  */
 int gc_all_networks(struct gc_context *c, struct err *e);
 

@@ -112,8 +112,8 @@ static json_t *exchange_with_netd(const struct health_reporter *h, json_t *resul
 }
 
 /*
- * Make @h->containers those of @netd_statuses, which is {ID: status in netd}.  Return: the IDs of those
- * that are due, as a new array.
+ * Make @h->containers those of @netd_statuses, which is {ID: status in netd}.  Return: the IDs of
+ * those that are due, as a new array.
  */
 static json_t *select_due_containers(struct health_reporter *h, json_t *netd_statuses,
 				     const char *changed_id)

@@ -149,7 +149,10 @@ static void add_unlogged_lookup(struct reader *reader, const struct lookup_recor
 	append_event(reader, &event);
 }
 
-/* Whether an event explains the set's element @event.  One from before the audit may have been repeated. */
+/*
+ * Whether an event explains the set's element @event.  One from before the audit may have been
+ * repeated.
+ */
 static bool has_refusal(const struct reader *reader, const struct allow_log_entry *event)
 {
 	for (size_t i = 0; i < reader->history->events.count; i++) {

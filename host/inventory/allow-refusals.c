@@ -233,8 +233,8 @@ static void suggest(struct report *report, const struct allow_entry *entry)
 }
 
 /*
- * Adds a row for @event; events that differ only in their verdict get one row.  @entry: the one that
- * would allow it, the except= entry that refuses it, or NULL.
+ * Adds a row for @event; events that differ only in their verdict get one row.  @entry: the one
+ * that would allow it, the except= entry that refuses it, or NULL.
  */
 static void add_row(struct report *report, const struct allow_log_entry *event, const char *name,
 		    const struct allow_entry *entry, bool is_expired)

@@ -55,14 +55,17 @@ struct inventory_endpoint {
 		1];    /* SHA-256 of the same; 32 digits if only a truncated tag is left */
 	char *network; /* "" if the owner tag is truncated within the name */
 	char *container_id, *ifname; /* "" if known only from a truncated owner tag */
-	const char *
-		engine_container_id; /* Docker's container ID, as container_id is then the endpoint's; NULL: the same.  Borrowed */
-	const char *
-		container_ifname; /* the interface's name in the container, NULL: not known.  Borrowed */
+	/*
+	 * Docker's container ID, as container_id is then the endpoint's; NULL: the same.  Borrowed
+	 */
+	const char *engine_container_id;
+	/* the interface's name in the container, NULL: not known.  Borrowed */
+	const char *container_ifname;
 	char found_ifname[IFNAMSIZ]; /* holds @container_ifname if no result is cached */
 	char *name;  /* for display: the container's name, else its ID or a prefix of it */
 	char *netns; /* path, "" if it is not known */
-	bool is_netns_verified; /* without a cached result: more than a tag in it points to @netns */
+	/* without a cached result: more than a tag in it points to @netns */
+	bool is_netns_verified;
 	char mac[MAC_STRLEN];
 	char host_ifname[IFNAMSIZ]; /* the host's end of its veth pair, "": none */
 	struct ip_net *ips;	    /* n_ips of them; a lease gets its subnet's prefix length */
@@ -228,7 +231,9 @@ void inventory_expand_truncated_names(struct inventory_endpoint *ep, const char 
  */
 void heap_use_huge_pages(void);
 
-/* A file's mtime in nanoseconds.  Stored as "made" in a resource, to detect that it was replaced. */
+/*
+ * A file's mtime in nanoseconds.  Stored as "made" in a resource, to detect that it was replaced.
+ */
 static inline json_int_t stat_mtime_ns(const struct stat *st)
 {
 	return (json_int_t)st->st_mtim.tv_sec * 1000000000 + st->st_mtim.tv_nsec;

@@ -200,7 +200,9 @@ static struct jnode find_interface_plugin(const struct jnode *plugins)
 	return jn_item(plugins, 0);
 }
 
-/* Replace the subnets of @net by those of @imported.  One that stays keeps its auxiliary addresses. */
+/*
+ * Replace the subnets of @net by those of @imported.  One that stays keeps its auxiliary addresses.
+ */
 static void merge_edited_subnets(struct network *net, const struct network *imported)
 {
 	const size_t n_before = net->n_subnets;

@@ -61,8 +61,9 @@ static bool is_rule_for_network(const struct rule *rule, const struct network *n
 }
 
 /*
- * Return: the index of the interface by which @net's containers reach the IPv4 address @dst, or 0.  The
- * kernel cannot look that up before the network's bridge exists, so this follows the source rules.
+ * Return: the index of the interface by which @net's containers reach the IPv4 address @dst, or 0.
+ * The kernel cannot look that up before the network's bridge exists, so this follows the source
+ * rules.
  */
 static int find_network_oif(struct nl *route, const struct network *net, const struct ip_addr *dst)
 {

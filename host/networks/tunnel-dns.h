@@ -37,7 +37,10 @@ enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network
 void tunnel_choose_dns_device(const struct network *net, const struct ip_addr *server,
 			      char ret[IFNAMSIZ]);
 
-/* Warn if @net's servers are outside its tunnel.  Needs no conflist.  @is_bound: its binds_dns_to_tunnel, once saved */
+/*
+ * Warn if @net's servers are outside its tunnel.  Needs no conflist.  @is_bound: its
+ * binds_dns_to_tunnel, once saved
+ */
 void tunnel_warn_about_dns_servers(const struct network *net, bool is_bound);
 
 #endif

@@ -53,7 +53,7 @@ static void settings_run_clear(struct settings_run *run)
 	link_list_clear(&run->links);
 }
 
-/* @entry: the container of the port @link; NULL for the bridge.  @text: is freed */
+/* @entry: the container of the port; NULL for the bridge.  @text: is freed */
 static void add_link_row(const struct settings_run *run, const struct cache_entry *entry,
 			 bool is_harmful, char *text)
 {

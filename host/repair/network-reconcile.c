@@ -50,7 +50,8 @@ struct network_run {
 	const struct network *net;
 	struct cache attachments;
 	struct applied_config record;
-	json_t *former_conf; /* borrowed; the conflist that was in effect, NULL: there were no containers */
+	/* borrowed; the conflist that was in effect, NULL: there were no containers */
+	json_t *former_conf;
 	time_t start_time;
 	struct connection_recheck *conn_recheck; /* NULL: not an update */
 };
@@ -474,7 +475,10 @@ static void refill_name_sets(const struct network_run *run)
 		reconcile_add_network_row(run->report->failed, run->net, "network", why.msg);
 }
 
-/* A container that has failed to follow may still open connections, so the next repair rechecks them. */
+/*
+ * A container that has failed to follow may still open connections, so the next repair rechecks
+ * them.
+ */
 static int recheck_connections(struct network_run *run, enum repair_attachments when, struct err *e)
 {
 	int n = 0;

@@ -10,9 +10,9 @@
  *
  * Each step is idempotent and the record comes last, so the next repair finishes an interrupted one.
  *
- * Connections are rechecked only after an edit of the settings in forbidden_connections_may_differ(), or
- * at the caller's request.  That is noted in the record before step 1, and so is not forgotten if the
- * run is interrupted and the edit is then undone.
+ * Connections are rechecked only after an edit of the settings in
+ * forbidden_connections_may_differ(), or at the caller's request.  That is noted in the record
+ * before step 1, and so is not forgotten if the run is interrupted and the edit is then undone.
  *
  * A lock per network keeps `heddle network update` and the watcher apart.
  */
@@ -43,7 +43,10 @@ struct connection_recheck {
 	int n_ended_by_watcher; /* if that has applied the file first */
 };
 
-/* The same for `heddle network update`.  Ended connections are counted in @conn_recheck, and get no row. */
+/*
+ * The same for `heddle network update`.  Ended connections are counted in @conn_recheck, and get no
+ * row.
+ */
 int network_reconcile_update(const struct host_paths *env, const char *name,
 			     struct connection_recheck *conn_recheck,
 			     struct reconcile_report *report, struct err *e);

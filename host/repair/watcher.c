@@ -64,7 +64,8 @@ struct worker {
 	struct work_item *item;
 	pid_t pid;
 	int exit_pipe; /* a pipe that reports EOF when the worker exits */
-	int output_fd; /* a memfd: {"repaired": ROWS, "failed": ROWS, "error": TEXT, "busy": BOOL} */
+	/* a memfd: {"repaired": ROWS, "failed": ROWS, "error": TEXT, "busy": BOOL} */
+	int output_fd;
 	int64_t start_ms;
 };
 
@@ -81,7 +82,8 @@ struct watcher {
 	struct file_watch files;  /* the config directories */
 	int64_t file_scan_due_ms; /* when to look for changed files */
 	bool files_changed;
-	int64_t name_sync_due_ms; /* when to save the addresses of listed names, and check the logger */
+	/* when to save the addresses of listed names, and check the logger */
+	int64_t name_sync_due_ms;
 	pid_t health_reporter;
 	struct work_queue queue;
 	struct worker workers[N_WORKERS];
@@ -331,7 +333,8 @@ static bool remove_cached_key(struct attach_record_keys *keys, const struct cach
 }
 
 /*
- * Queues the ADDs in @w->uncached_adds that now have an entry in @all, and drops those that are too old.
+ * Queues the ADDs in @w->uncached_adds that now have an entry in @all, and drops those that are too
+ * old.
  */
 static void enqueue_newly_cached_containers(struct watcher *w, const struct cache *all, int64_t now)
 {

@@ -296,7 +296,10 @@ static void load_container_inventory(const struct why *w)
 			add_container_from_endpoint(w->inventory.endpoints[i]);
 }
 
-/* Adds a sentence to @omissions unless all @n_listed containers of @engine were read.  -1: no answer */
+/*
+ * Adds a sentence to @omissions unless all @n_listed containers of @engine were read.  -1: no
+ * answer
+ */
 static void note_unseen_containers(json_t *omissions, const char *engine, int n_listed,
 				   size_t n_read)
 {

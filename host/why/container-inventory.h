@@ -45,12 +45,13 @@ struct inventory_container {
 	bool is_running, was_oom_killed;
 	bool node_is_dead;
 	int exit_code;
-	int recent_restarts; /* by its restart policy, if the last one was within a minute; else 0 */
-	pid_t pid;	     /* 0: not known */
-	json_t *networks;    /* {NETWORK: [ALIAS, …]} */
-	json_t *endpoints;   /* the engine's NetworkSettings.Networks; may be NULL */
-	json_t *addresses;   /* [ADDRESS, …] */
-	json_t *static_ips;  /* [ADDRESS, …] of --ip and --ip6, also while it is stopped */
+	/* by its restart policy, if the last one was within a minute; else 0 */
+	int recent_restarts;
+	pid_t pid;		   /* 0: not known */
+	json_t *networks;	   /* {NETWORK: [ALIAS, …]} */
+	json_t *endpoints;	   /* the engine's NetworkSettings.Networks; may be NULL */
+	json_t *addresses;	   /* [ADDRESS, …] */
+	json_t *static_ips;	   /* [ADDRESS, …] of --ip and --ip6, also while it is stopped */
 	const json_t *dns_servers; /* [ADDRESS, …] of --dns; may be NULL */
 	struct inventory_port *ports;
 	size_t n_ports;

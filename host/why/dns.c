@@ -247,7 +247,10 @@ static void probe_dns_server(const struct why *w, const struct ip_addr *server, 
 	ret->server.netns = -1;
 }
 
-/* Whether something stops the queries to @server, or redirects those for a container's name (@is_container_name). */
+/*
+ * Whether something stops the queries to @server, or redirects those for a container's name
+ * (@is_container_name).
+ */
 static bool diagnose_blocked_dns(struct why *w, const struct ip_addr *server,
 				 bool is_container_name)
 {
@@ -417,7 +420,10 @@ static bool blame_foreign_dns_server(struct why *w, const struct ip_addr *server
 			 cause_arg_ip(server), engine);
 }
 
-/* The server in the client's resolv.conf.  @is_container_name: the name is a neighbour's or a service's */
+/*
+ * The server in the client's resolv.conf.  @is_container_name: the name is a neighbour's or a
+ * service's
+ */
 static bool blame_client_dns_server(struct why *w, const struct resolver_result *result,
 				    bool is_container_name)
 {

@@ -21,9 +21,10 @@
 
 struct conversion {
 	struct why *why;
-	size_t n_heddle_endpoints; /* the first attachments of @why, which are from heddle's records */
-	json_t *names;		   /* {"ENGINE:NETWORK": its name in listings} */
-	json_t *details;	   /* "networks" of the result */
+	/* the first attachments of @why, which are from heddle's records */
+	size_t n_heddle_endpoints;
+	json_t *names;	 /* {"ENGINE:NETWORK": its name in listings} */
+	json_t *details; /* "networks" of the result */
 };
 
 /* ---- networks: Docker and Podman spell the same members differently ---------------------------- */

@@ -127,7 +127,9 @@ void note_port_conflict(struct why *w)
 		w->outcome = WHY_CONNECTS;
 }
 
-/* @c runs and requests the port, but no rule translates it.  @is_bound: a socket of the host has it */
+/*
+ * @c runs and requests the port, but no rule translates it.  @is_bound: a socket of the host has it
+ */
 static bool explain_port_without_dnat(struct why *w, const struct inventory_container *c,
 				      const struct inventory_port *port, bool is_bound)
 {

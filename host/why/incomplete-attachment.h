@@ -14,7 +14,10 @@ struct why;
 struct attachment_gaps {
 	/* The first difference that CHECK reports, apart from what is closed.  Owned; NULL: none. */
 	char *missing_part;
-	/* For @missing_part: CAUSE_PART_MISSING, or CAUSE_INSIDE_CHANGED if the host's side is complete. */
+	/*
+	 * For @missing_part: CAUSE_PART_MISSING, or CAUSE_INSIDE_CHANGED if the host's side is
+	 * complete.
+	 */
 	enum cause cause;
 	struct inside_state inside;
 	char *reopening_text; /* inside_describe_reopening(); owned */

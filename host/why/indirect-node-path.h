@@ -32,8 +32,8 @@ void node_paths_clear(struct path_view *v);
 /* Whether no packet reaches @node by any path. */
 bool node_has_no_path(const json_t *node);
 /*
- * Explains why @node, an item of @v->paths, has no direct path. @ret: zeroed by the caller; receives
- * the cause. Return: whether a cause was found.
+ * Explains why @node, an item of @v->paths, has no direct path. @ret: zeroed by the caller;
+ * receives the cause. Return: whether a cause was found.
  */
 bool diagnose_indirect_path(struct path_view *v, const json_t *node, struct why *ret);
 

@@ -33,7 +33,7 @@ enum packet_reply {
 	PACKET_ACCEPTED,   /* SYN-ACK */
 	PACKET_REFUSED,	   /* RST */
 	PACKET_ICMP_ERROR, /* by ICMP: @icmp */
-	PACKET_UNSENT,	   /* @error is why */
+	PACKET_UNSENT,	   /* @send_errno is why */
 	PACKET_DELIVERED,  /* a UDP or contained probe that no rule dropped */
 };
 

@@ -160,8 +160,8 @@ void why_print_verbose(const struct why *w, const char *fmt, ...)
 bool why_open_netns(struct why_end_point *point, const char *netns);
 
 /*
- * Iterates over the live attachments of a container, by name or ID. Start with *@cursor = 0; NULL at
- * the end.
+ * Iterates over the live attachments of a container, by name or ID. Start with *@cursor = 0; NULL
+ * at the end.
  */
 const struct inventory_endpoint *next_container_attachment(const struct why *w, const char *name,
 							   size_t *cursor);

@@ -264,8 +264,8 @@ int policy_nft_diff_with_kernel(struct policy *p, struct nl *nl, struct err *e)
 
 		if (installed == 0) {
 			installed = ruleset_rebuild(nl, &rulesets[i], e);
-			if (!installed)
-				installed = differences++, 0;
+			if (installed == 0)
+				differences++;
 		}
 		if (installed < 0)
 			return installed;

@@ -208,14 +208,12 @@ int main(int argc, char **argv)
 
 	argp_err_exit_status = EXIT_FAILURE;
 	argp_parse(&argp, argc, argv, 0, NULL, &a);
-	if (sodium_init() < 0) {
+	if (sodium_init() < 0)
 		r = err_msg(&e, ENOSYS, "cannot initialize libsodium");
-	} else {
-		if (a.command)
-			r = install_plugins_and_netd_conf(&a.settings, &e);
-		else
-			r = run_node_agent(&a.settings, &e);
-	}
+	else if (a.command)
+		r = install_plugins_and_netd_conf(&a.settings, &e);
+	else
+		r = run_node_agent(&a.settings, &e);
 	if (r < 0)
 		fprintf(stderr, "heddle-kubernetes: %s\n", e.msg);
 

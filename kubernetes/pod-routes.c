@@ -72,6 +72,7 @@ static void schedule_route_sync(struct routes *routes)
 
 static void on_kube_node_updated(void *ctx, json_t *node)
 {
+	json_t *cidrs;
 	const json_t *spec = json_object_get(node, "spec");
 	const char *v4 = nodes_find_address(node, AF_INET),
 		   *v6 = nodes_find_address(node, AF_INET6);
@@ -87,11 +88,13 @@ static void on_kube_node_updated(void *ctx, json_t *node)
 		json_array_append_new(addresses, json_string(v4));
 	if (v6)
 		json_array_append_new(addresses, json_string(v6));
-	node_info = json_pack("{s:o, s:O}", "ranges",
-			      ranges	 ? json_incref(ranges)
-			      : pod_cidr ? json_pack("[O]", pod_cidr)
-					 : json_array(),
-			      "addresses", addresses);
+	if (ranges)
+		cidrs = json_incref(ranges);
+	else if (pod_cidr)
+		cidrs = json_pack("[O]", pod_cidr);
+	else
+		cidrs = json_array();
+	node_info = json_pack("{s:o, s:O}", "ranges", cidrs, "addresses", addresses);
 	if (!node_info ||
 	    json_equal(json_object_get(routes->nodes, api_object_name(node)), node_info))
 		return;

@@ -51,18 +51,24 @@ static json_t *describe_docker_network(const char *conf_dir, const char *id, con
 {
 	AUTO_FREE char *file = xasprintf("%s/" NETWORK_FILE_NAME("%s"), conf_dir, name);
 	AUTO_FREE char *podman_file = xasprintf(PODMAN_NETWORK_DIR "/%s.json", name);
-	AUTO_JSON json_t *doc = load_conflist(file) ?: json_load_file(podman_file, 0, NULL);
-	/* Podman's file has "subnets" and "internal" in the same form. */
-	const json_t *meta = json_object_get(doc, "heddle") ?: doc, *subnet;
-	const char *bridge =
-		json_text(json_array_get(json_object_get(doc, "plugins"), 0), "bridge");
-	const bool is_swarm = strcmp(json_text(meta, "scope"), "swarm") == 0;
-	json_t *row = doc ? json_pack("{s:s, s:s, s:s, s:[]}", "id", id, "bridge",
-				      *bridge ? bridge : json_text(doc, "network_interface"),
-				      "network", is_swarm ? name : "", "subnets")
-			  : NULL;
+	AUTO_JSON json_t *doc = load_conflist(file);
+	const json_t *meta, *subnet;
+	const char *bridge;
+	bool is_swarm;
+	json_t *row;
 	size_t i;
 
+	if (!doc)
+		doc = json_load_file(podman_file, 0, NULL);
+	if (!doc)
+		return NULL;
+	/* Podman's file has "subnets" and "internal" in the same form. */
+	meta = json_object_get(doc, "heddle") ?: doc;
+	bridge = json_text(json_array_get(json_object_get(doc, "plugins"), 0), "bridge");
+	is_swarm = strcmp(json_text(meta, "scope"), "swarm") == 0;
+	row = json_pack("{s:s, s:s, s:s, s:[]}", "id", id, "bridge",
+			*bridge ? bridge : json_text(doc, "network_interface"), "network",
+			is_swarm ? name : "", "subnets");
 	if (!row)
 		return NULL;
 	json_array_foreach(json_object_get(meta, "subnets"), i, subnet)

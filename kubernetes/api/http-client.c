@@ -88,18 +88,16 @@ int api_parse_response(struct api *a, const struct api_response *response, json_
 	} else {
 		answer = json_load_lenient(response->text, response->len, &bad);
 		message = json_string_value(json_object_get(answer, "message"));
-		if (response->status < 200 || response->status > 299) {
+		if (response->status < 200 || response->status > 299)
 			r = err_msg(e,
 				    http_status_to_errno(response->status,
 							 json_text(answer, "reason")),
 				    "HTTP status %d: %s", response->status,
 				    message ? message : "no reason given");
-		} else {
-			if (answer)
-				r = 0;
-			else
-				r = err_msg(e, EAGAIN, "the response is not JSON: %s", bad.text);
-		}
+		else if (answer)
+			r = 0;
+		else
+			r = err_msg(e, EAGAIN, "the response is not JSON: %s", bad.text);
 	}
 	if (r < 0)
 		a->counters.failed++;
@@ -239,8 +237,9 @@ static char *build_authorization_header(const struct api *a)
 	AUTO_FD int fd = -1;
 	AUTO_FREE char *token = NULL;
 
-	if (a->token_file)
-		fd = open(a->token_file, O_RDONLY | O_CLOEXEC);
+	if (!a->token_file)
+		return NULL;
+	fd = open(a->token_file, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 || file_read(fd, TOKEN_MAX, &token, NULL) < 0)
 		return NULL;
 	token[strcspn(token, "\r\n")] = '\0';

@@ -272,11 +272,10 @@ int policy_nft_diff_with_kernel(struct policy *p, struct nl *nl, struct err *e)
 	}
 	for (int i = 0; i < DUMP_TRIES && r == -EINTR; i++)
 		r = dump_policy_tables(p, nl, e);
-	if (r < 0) {
-		if (r == -EINTR)
-			return nft_report_busy(e);
+	if (r == -EINTR)
+		return nft_report_busy(e);
+	if (r < 0)
 		return r;
-	}
 
 	/* A chain with the wrong number of rules is rewritten. */
 	for (struct policy_chain *c = p->chain_list; c; c = c->next) {

@@ -273,8 +273,10 @@ static size_t count_range_prefixes(const struct ip_range *range)
 		const bool to = range->to.bytes[bit / 8] & 0x80 >> bit % 8;
 
 		/* The highest bit that differs splits the range into two halves. */
-		if (from != to)
-			n = low || high ? (low ?: 1) + (high ?: 1) : 1;
+		if (from != to && (low || high))
+			n = (low ?: 1) + (high ?: 1);
+		else if (from != to)
+			n = 1;
 		low += low ? !from : from;
 		high += high ? to : !to;
 	}
@@ -457,6 +459,7 @@ static size_t count_policy_set_entries(const struct policy_set *s)
 /* Set IDs follow the IDs of the fixed maps (ruleset.h). */
 static struct policy_set *insert_policy_set(struct policy_sets *all, const struct policy_set *new)
 {
+	static const char *const family_suffixes[] = { "-4", "-6" };
 	struct policy_set *s = xmemdup(new, sizeof(*new));
 	size_t at = all->first_free;
 
@@ -479,9 +482,7 @@ static struct policy_set *insert_policy_set(struct policy_sets *all, const struc
 		if (i == 1 && s->n_nft == 2)
 			s->nft[i].key[0] = NFT_TYPE_IPV6;
 		snprintf(s->nft_names[i], POLICY_SET_NAME, "%.25s%s", s->name,
-			 s->n_nft == 1 ? ""
-			 : i == 0      ? "-4"
-				       : "-6");
+			 s->n_nft == 1 ? "" : family_suffixes[i]);
 	}
 
 	return s;

@@ -97,6 +97,7 @@ static bool continue_alone_after_timeout(struct cluster *c, ms_t now)
 
 void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
 {
+	bool is_ready;
 	struct boot_readiness *readiness = &c->readiness;
 
 	if (readiness->done || now < readiness->check_at)
@@ -106,9 +107,13 @@ void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
 	 * There is no gossip core without an address, nor on a clone.  The host's other containers must
 	 * still start.
 	 */
-	if (c->gossip ? has_caught_up_with_members(c, now) || continue_alone_after_timeout(c, now)
-		      : cluster_clone_original_address(c) ||
-				now - readiness->started_at >= LINK_WAIT_MS)
+	if (c->gossip)
+		is_ready = has_caught_up_with_members(c, now) ||
+			   continue_alone_after_timeout(c, now);
+	else
+		is_ready = cluster_clone_original_address(c) ||
+			   now - readiness->started_at >= LINK_WAIT_MS;
+	if (is_ready)
 		declare_boot_ready(c);
 }
 

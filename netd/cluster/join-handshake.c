@@ -259,13 +259,14 @@ void join_handshake_accept(struct join_handshaker *handshaker, struct conn *conn
 static struct handshake_self join_initiator_identity(const struct join_handshaker *handshaker)
 {
 	const struct initiator *request = &handshaker->request;
+	const uint8_t *cluster_key = request->with_token ? request->token.cluster_key
+							 : handshaker->self->cluster_key;
 
 	return (struct handshake_self){
 		.identity = &handshaker->self->identity,
 		.name = request->name,
 		.certificate = request->with_token ? NULL : handshaker->self->certificate,
-		.cluster_key = request->with_token ? request->token.cluster_key
-						   : handshaker->self->cluster_key,
+		.cluster_key = cluster_key,
 		.has_tunnel = request->result.has_tunnel,
 	};
 }

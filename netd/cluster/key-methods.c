@@ -88,8 +88,12 @@ static void handle_node_readmit(void *ctx, struct control_call *call, const stru
 	int r;
 
 	if (cluster_require_up(c, &e) < 0 || cluster_require_admitter(c, &e) < 0 ||
-	    find_node_to_readmit(c, params, &m, &e) < 0 ||
-	    (r = cluster_readmit_member(c, m, &e)) < 0)
+	    find_node_to_readmit(c, params, &m, &e) < 0) {
+		control_reply_error(call, &e);
+		return;
+	}
+	r = cluster_readmit_member(c, m, &e);
+	if (r < 0)
 		control_reply_error(call, &e);
 	else
 		control_reply(call,

@@ -263,11 +263,11 @@ static void record_answer(struct cluster *c, struct member_links *m, int ifindex
 		return;
 	/* The old name would count again once its interface has no address. */
 	for (struct answered_link *link = m->links; link < m->links + m->n_links; link++) {
-		if (has_lost_name(c, link)) {
-			name = find_successor_name(c, link);
-			if (name)
-				memcpy(link->ifname, name, IFNAMSIZ);
-		}
+		if (!has_lost_name(c, link))
+			continue;
+		name = find_successor_name(c, link);
+		if (name)
+			memcpy(link->ifname, name, IFNAMSIZ);
 	}
 	m->local = c->addr.ip;
 	m->remote = m->addr.ip;

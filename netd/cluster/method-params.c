@@ -92,10 +92,12 @@ int cluster_find_node_from_params(const struct cluster *c, const struct jnode *p
 	if (n == 1)
 		return 0;
 
+	if (n == 0)
+		return err_cni(e, CNI_E_CONFIG,
+			       "node \"%.64s\": no such node: heddle node ls lists them",
+			       name_or_id);
 	return err_cni(e, CNI_E_CONFIG,
-		       n == 0 ? "node \"%.64s\": no such node: heddle node ls lists them"
-			      : "node \"%.64s\": more than one node matches: give the full ID",
-		       name_or_id);
+		       "node \"%.64s\": more than one node matches: give the full ID", name_or_id);
 }
 
 int cluster_parse_key_param(const struct jnode *params, const char *name,

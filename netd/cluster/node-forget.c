@@ -135,16 +135,18 @@ static int check_node_is_gone(const struct cluster *c, const struct forget_reque
 	int silent_s =
 		(int)(cluster_now_ms(c) / 1000 - (m->since_s ? m->since_s : c->started_at_s));
 
-	if (*responder)
+	if (*responder) {
+		const char *what = kubernetes_node_has_daemonset()
+					   ? "heddle's pod there"
+					   : "netd there: systemctl start heddle-netd";
+
 		return err_cni(
 			e, CNI_E_CONFIG,
 			"netd on node %s does not answer, but %s does: its containers would be cut "
 			"off and their addresses reassigned. Start %s. If that host was "
 			"reinstalled, use --force",
-			name, responder,
-			kubernetes_node_has_daemonset()
-				? "heddle's pod there"
-				: "netd there: systemctl start heddle-netd");
+			name, responder, what);
+	}
 	if (!request->host_is_gone && silent_s < MIN_SILENCE_S &&
 	    node_owns_addresses(c, &request->id))
 		return err_cni(e, CNI_E_CONFIG,

@@ -105,10 +105,9 @@ static const char *describe_link_failure(struct nl *nl, const char *ifname)
 	struct link link;
 	int r;
 
-	if (*ifname)
-		r = link_find(nl, ifname, &link, NULL);
-	else
-		r = -1;
+	if (!*ifname)
+		return NULL;
+	r = link_find(nl, ifname, &link, NULL);
 	if (r <= 0)
 		return r == 0 ? "is gone" : NULL;
 	if (!(link.flags & IFF_UP))

@@ -137,8 +137,10 @@ static int build_token_revocation(const struct cluster *c, const struct jnode *p
 		memcpy(stored.id, token.id, TOKEN_ID_LEN);
 		stored.expires = token.expires;
 		sodium_memzero(&token, sizeof(token));
-	} else if ((r = lookup_token_to_revoke(c, id ? id : "", &stored, e)) < 0) {
-		return r;
+	} else {
+		r = lookup_token_to_revoke(c, id ? id : "", &stored, e);
+		if (r < 0)
+			return r;
 	}
 	memcpy(ret, stored.id, TOKEN_ID_LEN);
 	put_le32(ret + TOKEN_ID_LEN, stored.expires);

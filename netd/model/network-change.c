@@ -70,10 +70,12 @@ int network_edit_parse(const struct definition *def, struct network_edit *ret, s
 						NULL, e);
 	if (r < 0)
 		return err_wrap(e, r, "change of a network");
-	if (version != NETWORK_CHANGE_VERSION || revision == 0)
-		return err_cni(e, CNI_E_CONFIG, "change of a network: %s",
-			       revision ? "its version is not known to this netd"
-					: "it has no revision");
+	if (version != NETWORK_CHANGE_VERSION || revision == 0) {
+		const char *why = revision ? "its version is not known to this netd"
+					   : "it has no revision";
+
+		return err_cni(e, CNI_E_CONFIG, "change of a network: %s", why);
+	}
 	copy_keys(doc, NULL, header, ARRAY_SIZE(header));
 	*ret = (struct network_edit){ network, (uint32_t)revision, MOVE_PTR(doc) };
 

@@ -260,6 +260,7 @@ int service_settings_read(const struct jnode *n, struct service_settings *s, str
 
 json_t *service_settings_json(const struct service_settings *s)
 {
+	json_t *engine_health = NULL;
 	json_t *ports = json_array();
 
 	for (size_t i = 0; i < s->n_ports; i++) {
@@ -273,14 +274,13 @@ json_t *service_settings_json(const struct service_settings *s)
 						"chosen", p->is_auto_assigned ? json_true() : NULL,
 						"hostIP", host_ip_json(p)));
 	}
+	if (s->engine_health != SERVICE_ENGINE_HEALTH_UNSET)
+		engine_health = json_boolean(s->engine_health == SERVICE_ENGINE_HEALTH_ON);
 
 	return json_pack("{s:o, s:o*, s:b, s:o, s:o, s:o*}", "ports", ports, "preferLocal",
 			 s->prefer_local ? json_true() : NULL, "affinity", s->affinity, "labels",
 			 network_pairs_to_json(&s->labels), "health",
-			 service_health_config_json(&s->health), "engineHealth",
-			 s->engine_health == SERVICE_ENGINE_HEALTH_UNSET
-				 ? NULL
-				 : json_boolean(s->engine_health == SERVICE_ENGINE_HEALTH_ON));
+			 service_health_config_json(&s->health), "engineHealth", engine_health);
 }
 
 const char *service_endpoint_mode_name(bool dnsrr)

@@ -166,8 +166,6 @@ uint32_t service_health_next_check_delay(const struct service_health *h,
 		ms = STARTUP_PROBE_MIN_MS;
 	else if (ms > STARTUP_PROBE_MAX_MS)
 		ms = STARTUP_PROBE_MAX_MS;
-	else
-		ms = ms;
 
 	return ms < h->interval_ms ? (uint32_t)ms : h->interval_ms;
 }

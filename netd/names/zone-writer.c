@@ -116,10 +116,13 @@ static int count_zone_write_result(struct zone_writer *writer, int r, const stru
 
 int zone_writer_write_file(struct zone_writer *writer, const char *name, const char *text)
 {
-	struct file *file = text ? track_zone_file(writer, name) : NULL;
+	struct file *file = NULL;
 	struct err e = { 0 };
-	int r = zone_write(writer->dir, name, text, 0, file ? &file->ino : NULL, &e);
+	int r;
 
+	if (text)
+		file = track_zone_file(writer, name);
+	r = zone_write(writer->dir, name, text, 0, file ? &file->ino : NULL, &e);
 	return count_zone_write_result(writer, r, &e);
 }
 
@@ -130,10 +133,9 @@ int zone_writer_update_line(struct zone_writer *writer, const char *name, const 
 	struct err e = { 0 };
 	int r;
 
-	if (file->ino)
-		r = zone_update_line(writer->dir, name, file->ino, line, gone, &e);
-	else
-		r = -ESTALE;
+	if (!file->ino)
+		return -ESTALE;
+	r = zone_update_line(writer->dir, name, file->ino, line, gone, &e);
 	if (r == -ESTALE)
 		return r;
 	return count_zone_write_result(writer, r, &e);

@@ -83,12 +83,11 @@ static int parse_endpoint_names(const struct jnode *params, const char *containe
 
 	if (r == 0 && jn_get(params, "names", &list)) {
 		r = jn_array(&list, e);
-		if (r == 0)
-			for (size_t i = 0; r == 0 && i < jn_count(&list); i++) {
-				const struct jnode item = jn_item(&list, i);
+		for (size_t i = 0; r == 0 && i < jn_count(&list); i++) {
+			const struct jnode item = jn_item(&list, i);
 
-				r = parse_dns_alias(&item, container, ret, e);
-			}
+			r = parse_dns_alias(&item, container, ret, e);
+		}
 	}
 	if (r < 0 || !*own_name)
 		return r;
@@ -300,8 +299,6 @@ static int allocate_endpoint_addresses(struct reserve_call *call, struct cluster
 		if (v6 && network_mtu_too_small_for_ipv6(n)) {
 			if (ip_is_set(&ip))
 				r = network_err_ipv6_mtu(n, e);
-			else
-				r = 0;
 			continue;
 		}
 		r = ipam_alloc_address(n, i, &ip, e);
@@ -713,22 +710,33 @@ static void handle_endpoint_status(void *ctx, struct control_call *call, const s
 	if (!networks_require_cluster_up(nets, call))
 		return;
 	last_error = store_last_error(nets->daemon->store);
-	if (last_error)
+	if (last_error) {
 		control_reply_error_msg(
 			call, CNI_E_UNAVAILABLE,
 			"netd cannot write to its disk: %s; running containers are not affected",
 			strerror(abs(last_error)));
-	else if (cluster_is_draining(nets->cluster))
+		return;
+	}
+	if (cluster_is_draining(nets->cluster)) {
 		control_reply_error_msg(call, CNI_E_UNAVAILABLE, "this node is being drained");
-	else if ((why = cluster_why_cannot_allocate_ips(nets->cluster)))
+		return;
+	}
+	why = cluster_why_cannot_allocate_ips(nets->cluster);
+	if (why) {
 		control_reply_error_msg(call,
 					cluster_is_boot_ready(nets->cluster) ? CNI_E_UNAVAILABLE
 									     : CNI_E_AGAIN,
 					"%s", why);
-	else if (jn_get(params, "network", &name) && jn_str(&name, &text, NULL) == 0 &&
-		 (!(n = networks_find_by_name_or_id(nets, text)) || n->removed))
+		return;
+	}
+	if (!jn_get(params, "network", &name) || jn_str(&name, &text, NULL) != 0) {
+		control_reply(call, NULL);
+		return;
+	}
+	n = networks_find_by_name_or_id(nets, text);
+	if (!n || n->removed)
 		control_reply_error_msg(call, CNI_E_UNAVAILABLE, "network %s not found", text);
-	else if (n && network_check_usable(n, text, &e) < 0)
+	else if (network_check_usable(n, text, &e) < 0)
 		control_reply_error_msg(call, CNI_E_UNAVAILABLE, "%s", e.msg);
 	else
 		control_reply(call, NULL);

@@ -327,11 +327,10 @@ static int allocate_any_address(struct cluster_network *n, const struct network_
 				e);
 		if (r == -EAGAIN)
 			cluster_append_path_fault(n->nets->cluster, e);
-		if (r < 0) {
-			if (r == -ENOSPC)
-				return set_pool_exhausted_error(n, s, e);
+		if (r == -ENOSPC)
+			return set_pool_exhausted_error(n, s, e);
+		if (r < 0)
 			return r;
-		}
 		allocated = subnet_ip_at_offset(s, offset);
 		if (!network_def_is_reserved_ip(s, &allocated)) {
 			n->remote_quarantine_until[s - n->def.net.subnets] = 0;
@@ -426,11 +425,10 @@ int ipam_alloc_address(struct cluster_network *n, size_t i, struct ip_addr *ip, 
 		r = allocate_exact_address(n, s, ip, e);
 	else
 		r = allocate_any_address(n, s, &allocated, e);
-	if (r < 0) {
-		if (r == -EBUSY)
-			return networks_err_cannot_allocate_ip(n->nets, e);
+	if (r == -EBUSY)
+		return networks_err_cannot_allocate_ip(n->nets, e);
+	if (r < 0)
 		return r;
-	}
 	add_used_address(n, &allocated);
 	*ip = allocated;
 

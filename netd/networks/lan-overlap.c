@@ -263,6 +263,7 @@ json_t *lans_overlaps_json(const struct cluster_network *n)
 
 int lans_check_cluster_overlap(const struct cluster_network *n, struct err *e)
 {
+	const char *effect;
 	AUTO_JSON json_t *list = lans_overlaps_json(n);
 	const json_t *lan = json_array_get(list, 0), *candidate;
 	size_t i;
@@ -274,15 +275,17 @@ int lans_check_cluster_overlap(const struct cluster_network *n, struct err *e)
 	if (!lan)
 		return 0;
 
+	if (json_is_true(json_object_get(lan, "refuses")))
+		effect = "which takes no containers of this network";
+	else
+		effect = "which cannot reach hosts in the overlap while it runs a "
+			 "container on this network";
+
 	return err_cni(e, CNI_E_CONFIG,
 		       "network %s: its subnet %s overlaps %s, a %s of node %s, %s: create the "
 		       "network with another subnet",
 		       n->def.net.name, json_string_value(json_object_get(lan, "subnet")),
 		       json_string_value(json_object_get(lan, "lan")),
 		       json_is_true(json_object_get(lan, "local")) ? "local network" : "LAN",
-		       json_string_value(json_object_get(lan, "node")),
-		       json_is_true(json_object_get(lan, "refuses"))
-			       ? "which takes no containers of this network"
-			       : "which cannot reach hosts in the overlap while it runs a "
-				 "container on this network");
+		       json_string_value(json_object_get(lan, "node")), effect);
 }

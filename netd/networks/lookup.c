@@ -140,6 +140,7 @@ int networks_get_summary_by_name(const struct networks *nets, const char *name,
 int networks_require_features(const struct networks *nets, const struct network *old,
 			      const struct network *net, struct err *e)
 {
+	const char *kept;
 	/* The newest first, so that one upgrade of the named nodes is enough. */
 	for (uint32_t feature = UINT32_C(1) << 31; feature; feature >>= 1) {
 		AUTO_FREE char *what = network_find_feature_use(old, net, feature);
@@ -149,12 +150,13 @@ int networks_require_features(const struct networks *nets, const struct network 
 			continue;
 		if (!old)
 			return err_cni(e, CNI_E_CONFIG, "%s", why.msg);
+		kept = feature == FEATURE_NETWORK_CHANGES
+			       ? "the original settings"
+			       : "their settings and refuse new containers";
 
 		return err_cni(e, CNI_E_CONFIG,
 			       "%s. With --force, such nodes keep %s until their upgrade", why.msg,
-			       feature == FEATURE_NETWORK_CHANGES
-				       ? "the original settings"
-				       : "their settings and refuse new containers");
+			       kept);
 	}
 
 	return 0;

@@ -131,11 +131,14 @@ static bool timestamp_is_within_ms(int64_t at, int64_t ms)
 static uint8_t received_probe_flags(const struct tunnels *t, const struct peer_tunnel *tunnel)
 {
 	int64_t ms = tunnel_probe_timeout_ms(t, tunnel);
+	uint8_t flags = 0;
 
-	return (timestamp_is_within_ms(tunnel->small_received_at, ms) ? PROBE_RECEIVED_SMALL : 0) |
-	       (timestamp_is_within_ms(tunnel->large_received_at, LARGE_EVERY * ms)
-			? PROBE_RECEIVED_LARGE
-			: 0);
+	if (timestamp_is_within_ms(tunnel->small_received_at, ms))
+		flags |= PROBE_RECEIVED_SMALL;
+	if (timestamp_is_within_ms(tunnel->large_received_at, LARGE_EVERY * ms))
+		flags |= PROBE_RECEIVED_LARGE;
+
+	return flags;
 }
 
 static enum tunnel_state tunnel_health_from_probe_flags(uint8_t flags)

@@ -93,12 +93,13 @@ static int update_network(struct cluster_network *n, const struct jnode *params,
 static void handle_network_update(void *ctx, struct control_call *call, const struct jnode *params)
 {
 	struct networks *nets = ctx;
-	struct cluster_network *n = networks_require_writable_store(nets, call)
-					    ? networks_find_from_params(nets, call, params)
-					    : NULL;
+	struct cluster_network *n;
 	struct err e = { 0 };
 	uint32_t revision;
 
+	if (!networks_require_writable_store(nets, call))
+		return;
+	n = networks_find_from_params(nets, call, params);
 	if (!n)
 		return;
 	if (update_network(n, params, &e) < 0) {

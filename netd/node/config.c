@@ -393,9 +393,11 @@ static int config_read_port(struct config *c, void *member, const char *value, s
 static int config_read_vni_range(struct config *c, void *, const char *value, struct err *e)
 {
 	const int64_t min = decimal_scan(&value, 1, CONFIG_VNI_MAX);
-	int64_t max;
+	int64_t max = -1;
 
-	if (min < 0 || *value != '-' || (max = decimal_parse(value + 1, min, CONFIG_VNI_MAX)) < 0)
+	if (min >= 0 && *value == '-')
+		max = decimal_parse(value + 1, min, CONFIG_VNI_MAX);
+	if (max < 0)
 		return set_invalid_config_value_error(e, "expected FIRST-LAST, from 1 to %d",
 						      CONFIG_VNI_MAX);
 	c->vni_min = (uint32_t)min;

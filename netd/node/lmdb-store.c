@@ -466,11 +466,12 @@ static void update_store_flush_timer(struct store *s)
 /* Update the state after a transaction.  @rc: LMDB's result; @what: the operation, for errors. */
 static int finish_store_transaction(struct store *s, int rc, const char *what, struct err *e)
 {
-	update_store_write_error(s, rc ? rc : preallocate_disk_reserve(s));
 	if (rc == 0) {
+		update_store_write_error(s, preallocate_disk_reserve(s));
 		s->counters.commits++;
 		free_pending_store_writes(s);
 	} else {
+		update_store_write_error(s, rc);
 		s->counters.failures++;
 	}
 	update_store_flush_timer(s);
@@ -554,10 +555,11 @@ static int store_try_clear(struct store *s, uint8_t table)
 	MDB_val k = { .mv_size = 1, .mv_data = &table }, v;
 	MDB_cursor *cursor;
 	MDB_txn *txn;
-	int rc = MDB_PANIC;
+	int rc;
 
-	if (s->env)
-		rc = mdb_txn_begin(s->env, NULL, 0, &txn);
+	if (!s->env)
+		return MDB_PANIC;
+	rc = mdb_txn_begin(s->env, NULL, 0, &txn);
 	if (rc)
 		return rc;
 	rc = mdb_cursor_open(txn, s->dbi, &cursor);
@@ -617,10 +619,9 @@ static int store_get_value(struct store *s, const struct key *key, void **ret, s
 		store_copy_value(c->value, c->len, ret, ret_len);
 		return 0;
 	}
-	if (s->env)
-		rc = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &txn);
-	else
-		rc = MDB_PANIC;
+	if (!s->env)
+		return set_lmdb_error(s, MDB_PANIC, "read", e);
+	rc = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &txn);
 	if (rc)
 		return set_lmdb_error(s, rc, "read", e);
 	rc = mdb_get(txn, s->dbi, &k, &v);

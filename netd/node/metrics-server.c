@@ -47,11 +47,14 @@ int metrics_server_open(struct metrics *m, struct ev_loop *loop, const struct co
 		*ret = NULL;
 		return 0;
 	}
-	if (where->path)
+	if (where->path) {
 		r = unix_listener_open(where->path, group, &fd, e);
-	else if ((r = http_server_listen(&where->local, &fd)) < 0)
-		(void)err_sys(e, -r, "listen on %s for metrics",
-			      format_ip_and_port(&where->local, text));
+	} else {
+		r = http_server_listen(&where->local, &fd);
+		if (r < 0)
+			(void)err_sys(e, -r, "listen on %s for metrics",
+				      format_ip_and_port(&where->local, text));
+	}
 	if (r < 0)
 		return r;
 	s = xcalloc(1, sizeof(*s));

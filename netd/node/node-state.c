@@ -170,8 +170,6 @@ static int parse_stored_node_state(const void *bytes, size_t len, struct node_st
 		memcpy(&record, bytes, sizeof(record));
 		if (record.format == FORMAT)
 			r = node_state_decode(&record, &self);
-		else
-			r = -EIO;
 		sodium_memzero(&record, sizeof(record));
 	}
 	if (r == 0)

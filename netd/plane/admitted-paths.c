@@ -118,12 +118,16 @@ static int commit_differences(struct nl *nl, const struct path_elements *wanted,
 
 	nft_begin_batch(&b, nl, 0);
 	for (size_t w = 0, f = 0; w < wanted->count || f < found->count;) {
-		const int order = w == wanted->count ? 1
-				  : f == found->count
-					  ? -1
-					  : compare_elements(&wanted->list[w], &found->list[f]);
-		const struct path_element *element = order > 0 ? &found->list[f] : &wanted->list[w];
+		const struct path_element *element;
+		int order;
 
+		if (w == wanted->count)
+			order = 1;
+		else if (f == found->count)
+			order = -1;
+		else
+			order = compare_elements(&wanted->list[w], &found->list[f]);
+		element = order > 0 ? &found->list[f] : &wanted->list[w];
 		if (order < 0)
 			nft_add_elem(&b, &admitted_path_sets[element->set], &element->key, NULL,
 				     NULL);

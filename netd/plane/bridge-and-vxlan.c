@@ -409,11 +409,12 @@ static int ensure_bridge_or_vxlan_device(struct nl *nl, const struct device_conf
 	if (r < 0)
 		return r;
 	*ret_index = link.index;
-	*changed += bridge ? queue_vxlan_setting_repairs(nl, c, &link, bridge)
-			   : queue_bridge_setting_repairs(nl, c, &link);
-
-	if (bridge)
+	if (bridge) {
+		*changed += queue_vxlan_setting_repairs(nl, c, &link, bridge);
 		return commit_vxlan_link_up(nl, c, e);
+	}
+	*changed += queue_bridge_setting_repairs(nl, c, &link);
+
 	return nl_commit(nl, e);
 }
 

@@ -67,10 +67,14 @@ static int ensure_locked_bridge_port(struct plane *p, const struct plane_net *ne
 		return err_msg(e, ENODEV, "network %s: %s is attached to a bridge other than %s",
 			       net->conf.name, name, net->bridge);
 	/* The bridge was deleted, which released its ports. */
-	if (!link.master && ++n)
+	if (!link.master) {
+		n++;
 		link_put_master(p->rtnl, link.index, net->ifindex.bridge);
-	else if (changed && (is_local = fdb_has_static_entry(p->rtnl, link.index, ep->mac, e)) < 0)
-		return is_local;
+	} else if (changed) {
+		is_local = fdb_has_static_entry(p->rtnl, link.index, ep->mac, e);
+		if (is_local < 0)
+			return is_local;
+	}
 	if (link.port_unsupported & LINK_PORT_LOCKED)
 		warn_port_locking_unsupported();
 	/* Unknown unicast is not flooded: the MACs of all containers are known. */
@@ -251,10 +255,10 @@ int plane_isolate_network(const struct plane *p, const struct plane_net *net, st
 	if (network_has_syn_guard(net)) {
 		owned_elements_append(&owned, &ruleset_spanning_tcp, net->bridge, net->bridge);
 		r = owned_elements_acquire(p->nft, &ruleset_elsewhere_tcp, &owned, &owner, e);
-
-		/* The chain `forward` marks the replies, for other firewalls that drop by default. */
 		if (r < 0)
 			return r;
+
+		/* The chain `forward` marks the replies, for other firewalls that drop by default. */
 		return ruleset_ensure(p->nft, &ruleset_inet, e);
 	}
 	owned_elements_append(&owned, &ruleset_spanning, net->bridge, net->bridge);

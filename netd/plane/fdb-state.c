@@ -21,9 +21,11 @@ void fdb_state_clear(struct fdb_table *t)
 
 static bool fdb_tuple_same_key(const struct entry_tuple *a, const struct entry_tuple *b)
 {
-	return a->kind == b->kind &&
-	       (a->kind == ENTRY_FDB ? memcmp(a->mac, b->mac, sizeof(a->mac)) == 0
-				     : ip_equal(&a->ip, &b->ip));
+	if (a->kind != b->kind)
+		return false;
+	if (a->kind == ENTRY_FDB)
+		return memcmp(a->mac, b->mac, sizeof(a->mac)) == 0;
+	return ip_equal(&a->ip, &b->ip);
 }
 
 static bool fdb_tuple_same_value(const struct entry_tuple *a, const struct entry_tuple *b)
@@ -36,9 +38,9 @@ static bool fdb_tuple_same_value(const struct entry_tuple *a, const struct entry
 
 static uint32_t fdb_tuple_hash(const struct entry_tuple *tuple)
 {
-	return tuple->kind + (tuple->kind == ENTRY_FDB
-				      ? hash_table_fnv1a(tuple->mac, sizeof(tuple->mac))
-				      : hash_table_fnv1a(tuple->ip.bytes, sizeof(tuple->ip.bytes)));
+	if (tuple->kind == ENTRY_FDB)
+		return tuple->kind + hash_table_fnv1a(tuple->mac, sizeof(tuple->mac));
+	return tuple->kind + hash_table_fnv1a(tuple->ip.bytes, sizeof(tuple->ip.bytes));
 }
 
 struct fdb_entry *fdb_state_find_entry(const struct fdb_table *t, const struct entry_tuple *tuple)
@@ -200,7 +202,8 @@ void fdb_state_mark_seen_in_dump(struct fdb_table *t, const struct entry_tuple *
 
 	if (!entry && !has_netd_flag)
 		return;
-	entry = entry ? entry : find_or_create_fdb_entry(t, tuple);
+	if (!entry)
+		entry = find_or_create_fdb_entry(t, tuple);
 	if (!(entry->state & ENTRY_WANTED) && (tuple->kind != ENTRY_FDB || ip_is_set(&tuple->ip)))
 		entry->tuple = *tuple;
 	entry->state |= (uint16_t)SEEN_IN(location);

@@ -204,15 +204,16 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 void monitor_schedule_reconcile(struct ev_loop *loop, struct ev_timer *timer, double last_run,
 				bool refused)
 {
+	double delay_s = SOON_S;
 	const double since = ev_now(loop) - last_run;
 
 	if (ev_is_active(timer))
 		return;
-	ev_timer_set(timer,
-		     refused			     ? AFTER_REFUSAL_S
-		     : since >= 0 && since < AGAIN_S ? AGAIN_S
-						     : SOON_S,
-		     0.);
+	if (refused)
+		delay_s = AFTER_REFUSAL_S;
+	else if (since >= 0 && since < AGAIN_S)
+		delay_s = AGAIN_S;
+	ev_timer_set(timer, delay_s, 0.);
 	ev_timer_start(loop, timer);
 }
 

@@ -650,9 +650,10 @@ static void on_neigh_event(void *ctx, const struct neigh_message *msg)
 		schedule_bridge_port_check(p, l);
 	if (!net)
 		return;
-	drift = msg->deleted || !msg->usable
-			? fdb_state_on_kernel_delete(&net->entries, &msg->tuple)
-			: fdb_state_on_kernel_update(&net->entries, &msg->tuple);
+	if (msg->deleted || !msg->usable)
+		drift = fdb_state_on_kernel_delete(&net->entries, &msg->tuple);
+	else
+		drift = fdb_state_on_kernel_update(&net->entries, &msg->tuple);
 	if (!drift)
 		return;
 	if (msg->tuple.kind == ENTRY_NEIGHBOUR)

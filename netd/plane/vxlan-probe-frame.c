@@ -58,8 +58,6 @@ int tunnel_probe_send_frame(int fd, int vxlan, const struct probe *p, size_t len
 		len = PROBE_FRAME_MIN;
 	else if (len > sizeof(frame))
 		len = sizeof(frame);
-	else
-		len = len;
 	build_tunnel_probe_frame(p, len, frame);
 
 	return packet_socket_send(fd, vxlan, frame, len);

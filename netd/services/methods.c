@@ -97,9 +97,12 @@ static json_t *service_to_json(const struct service *s, bool with_tasks)
 				(void)json_array_append_new(lost, service_task_to_json(sorted[i]));
 			continue;
 		}
-		++*(sorted[i]->draining		 ? &draining
-		    : task_is_healthy(sorted[i]) ? &running
-						 : &unready);
+		if (sorted[i]->draining)
+			draining++;
+		else if (task_is_healthy(sorted[i]))
+			running++;
+		else
+			unready++;
 		/* A task whose node has sent invalid UTF-8 is skipped. */
 		(void)json_array_append_new(tasks, service_task_to_json(sorted[i]));
 	}

@@ -686,9 +686,7 @@ static int ensure_tunnel_interface(struct cluster_tunnel *t, struct err *e)
 		t->wg_read_at = 0;
 	if (r >= 0)
 		t->failing_since = 0;
-	else if (t->failing_since)
-		t->failing_since = t->failing_since;
-	else
+	else if (!t->failing_since)
 		t->failing_since = monotonic_ms();
 	if (r >= 0 && wg_routing_ensure(&t->routing, t->loop, t->nl, &why) < 0)
 		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA,

@@ -54,7 +54,10 @@ size_t advert_serialize(const struct endpoint_advert *advert, uint8_t ret[ADVERT
 	ret[AT_COUNT] = (uint8_t)advert->n_addrs;
 	for (size_t i = 0; i < advert->n_addrs; i++, to += ADVERT_ADDR_LEN)
 		advert_encode_endpoint(&advert->addrs[i], to);
-	*to++ = advert->is_relay ? RELAYS : advert->is_public ? OPEN : 0;
+	if (advert->is_relay)
+		*to++ = RELAYS;
+	else
+		*to++ = advert->is_public ? OPEN : 0;
 	*to++ = advert->has_all_probes;
 
 	return (size_t)(to - ret);

@@ -75,10 +75,13 @@ static int ensure_tunnel_routes(struct nl *nl, const struct tunnel_interface *wa
 		return r;
 	route.dst = tunnel_prefix_via_relay(&want->self);
 	route.src = (struct ip_addr){ 0 };
-	if (want->relay_off)
+	if (want->relay_off) {
 		r = stop_relaying(nl, &route, e);
-	else if ((r = route_ensure(nl, &route, e)) == 0)
-		r = forwarding_enable_from(TUNNEL_ALL, e);
+	} else {
+		r = route_ensure(nl, &route, e);
+		if (r == 0)
+			r = forwarding_enable_from(TUNNEL_ALL, e);
+	}
 
 	return r < 0 ? r : 0;
 }

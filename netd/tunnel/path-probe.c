@@ -129,10 +129,10 @@ static int encrypt_path_probe(struct path_prober *self, enum path_probe_form for
 	text[AT_FORM] = (uint8_t)(form | (kind == PATH_PROBE_REPLY ? IS_REPLY : 0));
 	head.counter = ++self->counter;
 	(void)frame_encrypt(&head, key, &end, text, len - FRAME_HEAD_LEN - FRAME_TAG_LEN, ret);
-	if (mimic)
-		mimic_wireguard_header(ret, form != PATH_PROBE_MIMIC	 ? DATA
-					    : kind == PATH_PROBE_REQUEST ? INITIATION
-									 : RESPONSE);
+	if (mimic && form != PATH_PROBE_MIMIC)
+		mimic_wireguard_header(ret, DATA);
+	else if (mimic)
+		mimic_wireguard_header(ret, kind == PATH_PROBE_REQUEST ? INITIATION : RESPONSE);
 
 	return (int)len;
 }

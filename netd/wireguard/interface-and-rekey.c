@@ -253,11 +253,10 @@ static struct wg_interface *newest_wg_interface(struct wireguard *w)
 {
 	struct wg_interface *a = &w->interfaces[0], *b = &w->interfaces[1];
 
-	if (!a->index || !b->index) {
-		if (a->index)
-			return a;
+	if (!a->index)
 		return b->index ? b : NULL;
-	}
+	if (!b->index)
+		return a;
 
 	/* Compare interface indexes, which only grow, because the clock may have been set back. */
 	return a->index > b->index ? a : b;

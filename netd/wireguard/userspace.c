@@ -52,11 +52,12 @@ void wg_userspace_remove_socket(const char *name)
 
 static int set_no_wireguard_error(struct err *e)
 {
+	const bool has_apt = access("/usr/bin/apt-get", X_OK) == 0;
+
 	return err_cni(e, CNI_E_CONFIG,
 		       "this host cannot encrypt: its kernel has no WireGuard (modprobe "
 		       "wireguard), and there is no program wireguard-go (%s)",
-		       access("/usr/bin/apt-get", X_OK) == 0 ? "apt-get install wireguard-go"
-							     : "install it in PATH");
+		       has_apt ? "apt-get install wireguard-go" : "install it in PATH");
 }
 
 int wg_userspace_check_support(struct err *e)
@@ -65,11 +66,10 @@ int wg_userspace_check_support(struct err *e)
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	int r = subprocess_run(argv, "", &result, e);
 
-	if (r < 0) {
-		if (r == -ENOENT)
-			return set_no_wireguard_error(e);
+	if (r == -ENOENT)
+		return set_no_wireguard_error(e);
+	if (r < 0)
 		return r;
-	}
 	if (access(TUN, F_OK) == 0)
 		return 0;
 

@@ -66,9 +66,9 @@ static void delete_hash_slot(struct digest_set *set, uint32_t hole)
 
 uint32_t digest_set_find(const struct digest_set *set, uint64_t digest)
 {
-	return set->n_handles == 0
-		       ? DIGEST_SET_NONE
-		       : set->index[find_digest_slot(set, digest)] - 1; /* 0 - 1: none */
+	if (set->n_handles == 0)
+		return DIGEST_SET_NONE;
+	return set->index[find_digest_slot(set, digest)] - 1; /* 0 - 1: none */
 }
 
 /* ---- entries --------------------------------------------------------------- */

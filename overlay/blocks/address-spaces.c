@@ -64,11 +64,12 @@ size_t blocks_list_used_spaces(const struct blocks *b, uint32_t **ret)
 {
 	const struct ledger *l = &b->ledger;
 	struct grant_id *ids = NULL;
-	const ssize_t listed =
-		b->space_lister.list ? b->space_lister.list(b->space_lister.ctx, &ids) : -1;
-	const size_t most = listed < 0 ? l->n_spaces : (size_t)listed;
-	size_t n = 0;
+	ssize_t listed = -1;
+	size_t most, n = 0;
 
+	if (b->space_lister.list)
+		listed = b->space_lister.list(b->space_lister.ctx, &ids);
+	most = listed < 0 ? l->n_spaces : (size_t)listed;
 	*ret = xcalloc(most + 1, sizeof(**ret));
 	for (size_t i = 0; i < most; i++) {
 		const struct range_map *map = listed < 0 ? &l->spaces[i]

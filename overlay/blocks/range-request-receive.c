@@ -60,6 +60,7 @@ static int evaluate_range_request(struct blocks *b, struct space *s, const block
 static void handle_range_request(struct blocks *b, struct space *s, const struct origin *o,
 				 const block_RangeRequest *m, ms_t now)
 {
+	bool fits;
 	const struct ledger_entry *grant = find_grant_for_request(b, &o->from.id, m->request);
 	const struct range_map *map = ledger_get_range_map(&b->ledger, &s->id);
 	block_RangeRefusal refuse = { .request = m->request };
@@ -78,8 +79,11 @@ static void handle_range_request(struct blocks *b, struct space *s, const struct
 						     false, now, &handle) >= 0)
 			grant = &b->ledger.entries[handle];
 	}
-	if (grant ? ledger_append_entry_tlv(grant, &w)
-		  : tlv_put_protobuf(&w, TLV_RANGE_REFUSAL, block_RangeRefusal_fields, &refuse))
+	if (grant)
+		fits = ledger_append_entry_tlv(grant, &w);
+	else
+		fits = tlv_put_protobuf(&w, TLV_RANGE_REFUSAL, block_RangeRefusal_fields, &refuse);
+	if (fits)
 		gossip_send_datagram(b->gossip, &o->from, &w, 0);
 }
 

@@ -80,12 +80,15 @@ int definition_validate(uint8_t kind, const char *name, size_t body_len, struct 
 {
 	if (kind == 0)
 		return err_sys(e, EINVAL, "definition: invalid kind 0");
-	if (!name_is_valid_for_kind(kind, name))
-		return err_sys(e, EINVAL, "definition of kind %u: name '%s': %s", kind, name,
-			       definition_has_name(kind)
-				       ? "it must have 1 to 63 letters, digits, '_', '.' or '-', "
-					 "and start with a letter or digit"
-				       : "this kind takes no name");
+	if (!name_is_valid_for_kind(kind, name)) {
+		const char *rule =
+			definition_has_name(kind)
+				? "it must have 1 to 63 letters, digits, '_', '.' or '-', "
+				  "and start with a letter or digit"
+				: "this kind takes no name";
+
+		return err_sys(e, EINVAL, "definition of kind %u: name '%s': %s", kind, name, rule);
+	}
 	if (body_len > DEFINITION_BODY_MAX)
 		return err_sys(e, EMSGSIZE, "definition %s: %zu bytes exceed the limit of %d", name,
 			       body_len, DEFINITION_BODY_MAX);

@@ -127,10 +127,13 @@ static void handle_definition_or_removal(struct definitions *d, const struct ori
 	bool in_bulk = o->is_stream &&
 		       broadcast_queue_length(gossip_broadcast_queue(d->gossip)) >= BULK;
 	uint32_t handle;
-	int r = tlv->kind == TLV_DEFINITION ? verify_and_insert_definition(d, tlv, now, &handle)
-					    : verify_and_insert_removal(d, tlv, now, &handle);
 	struct gossip_counters *c = gossip_counters(d->gossip);
+	int r;
 
+	if (tlv->kind == TLV_DEFINITION)
+		r = verify_and_insert_definition(d, tlv, now, &handle);
+	else
+		r = verify_and_insert_removal(d, tlv, now, &handle);
 	c->bad_tlv += r == -EBADMSG;
 	c->forged += r == -EKEYREJECTED;
 	d->counters.not_admitted += r == -EPERM;

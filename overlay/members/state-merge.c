@@ -286,11 +286,16 @@ static uint32_t add_member_from_claim(struct members *members, const struct memb
 /* The generation in a profile that was signed with this node's key, or 0. */
 static uint32_t verified_profile_generation(struct members *members, const struct member_claim *c)
 {
-	const struct profile *p = c->profile ? verify_claim_profile(members, c) : NULL;
-	uint32_t generation = p ? p->generation : 0;
+	const struct profile *p;
+	uint32_t generation;
 
-	if (p)
-		members_release_profile(members, p);
+	if (!c->profile)
+		return 0;
+	p = verify_claim_profile(members, c);
+	if (!p)
+		return 0;
+	generation = p->generation;
+	members_release_profile(members, p);
 	return generation;
 }
 

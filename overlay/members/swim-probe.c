@@ -89,7 +89,11 @@ static void adjust_local_health(struct prober *p, int delta)
 	int most = (int)gossip_settings(p->gossip)->health_max;
 	int h = (int)p->health + delta;
 
-	p->health = (unsigned int)(h < 0 ? 0 : h > most ? most : h);
+	if (h < 0)
+		h = 0;
+	else if (h > most)
+		h = most;
+	p->health = (unsigned int)h;
 }
 
 static ms_t scale_by_local_health(const struct prober *p, ms_t time)
@@ -154,8 +158,10 @@ static void send_relay_ack_or_nack(struct prober *p, const struct relay *relay, 
 	member_Ping ack = { .nonce = relay->request_nonce, .root = members_root_hash(p->members) };
 	member_Nack nack_msg = { .nonce = relay->request_nonce };
 
-	(void)(nack ? tlv_put_protobuf(&w, TLV_NACK, member_Nack_fields, &nack_msg)
-		    : tlv_put_protobuf(&w, TLV_ACK, member_Ping_fields, &ack));
+	if (nack)
+		(void)tlv_put_protobuf(&w, TLV_NACK, member_Nack_fields, &nack_msg);
+	else
+		(void)tlv_put_protobuf(&w, TLV_ACK, member_Ping_fields, &ack);
 	gossip_send_datagram(p->gossip, &relay->requester, &w, 0);
 }
 

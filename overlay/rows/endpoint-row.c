@@ -94,9 +94,13 @@ size_t endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[ROW_VAL
 	snprintf(m.container, sizeof(m.container), "%s", info->container);
 	snprintf(m.engine_id, sizeof(m.engine_id), "%s", info->engine_container_id);
 	snprintf(m.ifname, sizeof(m.ifname), "%s", info->ifname);
-	for (size_t i = 0; i < info->n_names; i++)
-		memcpy(i < FIRST_NAMES ? m.name[m.name_count++] : m.more_name[m.more_name_count++],
-		       info->names[i], sizeof(info->names[i]));
+	for (size_t i = 0; i < info->n_names; i++) {
+		if (i < FIRST_NAMES)
+			memcpy(m.name[m.name_count++], info->names[i], sizeof(info->names[i]));
+		else
+			memcpy(m.more_name[m.more_name_count++], info->names[i],
+			       sizeof(info->names[i]));
+	}
 	m.mtu = info->mtu;
 	m.probes = info->sends_probes;
 	m.draining = info->draining;

@@ -174,7 +174,9 @@ static void handle_row_change(struct rows *rows, const struct origin *from, cons
 		return;
 	}
 	net = rows_find_network(rows, &head.head.network);
-	o = net ? row_owner_get_or_create(rows, net, &head.head.owner) : NULL;
+	o = NULL;
+	if (net)
+		o = row_owner_get_or_create(rows, net, &head.head.owner);
 	if (!o) {
 		rows->counters.not_in_network++;
 		return;

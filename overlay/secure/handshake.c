@@ -389,13 +389,15 @@ static int verify_responder_proof(struct handshake *h, const uint8_t *msg, size_
 	memcpy(signed_data, h->transcript, sizeof(signed_data));
 	if (derive_shared_secret(h, msg) < 0 ||
 	    decrypt_handshake_message(h, MESSAGE_RESPONDER_PROOF, msg + DH_LEN, len - DH_LEN,
-				      proof) < 0)
-		return err_sys(
-			e, EKEYREJECTED, "handshake: %s",
+				      proof) < 0) {
+		const char *why =
 			h->mode == HANDSHAKE_JOIN
 				? "the node at this address does not have the token's secret: it "
 				  "belongs to another cluster, or the address is wrong"
-				: "message 2 was corrupted in transit");
+				: "message 2 was corrupted in transit";
+
+		return err_sys(e, EKEYREJECTED, "handshake: %s", why);
+	}
 	if (verify_identity_proof(h, proof, signed_data, no_key, true) < 0)
 		return err_sys(e, EKEYREJECTED,
 			       "handshake: the node at this address is not a member of the "
@@ -434,11 +436,13 @@ static int verify_initiator_proof(struct handshake *h, const struct handshake_se
 		return r;
 
 	memcpy(signed_data, h->transcript, sizeof(signed_data));
-	if (decrypt_handshake_message(h, MESSAGE_INITIATOR_PROOF, msg, len, proof) < 0)
-		return err_sys(e, EKEYREJECTED, "handshake: %s",
-			       h->mode == HANDSHAKE_JOIN
-				       ? "the node does not have the secret of its token"
-				       : "message 3 was corrupted in transit");
+	if (decrypt_handshake_message(h, MESSAGE_INITIATOR_PROOF, msg, len, proof) < 0) {
+		const char *why = h->mode == HANDSHAKE_JOIN
+					  ? "the node does not have the secret of its token"
+					  : "message 3 was corrupted in transit";
+
+		return err_sys(e, EKEYREJECTED, "handshake: %s", why);
+	}
 	if (verify_identity_proof(h, proof, signed_data, self->identity->key,
 				  h->mode == HANDSHAKE_REKEY) < 0)
 		return err_sys(e, EKEYREJECTED, "handshake: cannot verify the node's identity");

@@ -114,10 +114,14 @@ static bool token_bucket_take(struct wire_bucket *b, uint32_t rate, ms_t now)
 static void send_rate_limited_hello(struct wire *w, const struct hello *h, bool blind, ms_t now,
 				    struct channel_input *in)
 {
+	bool allowed;
 	int r;
 
-	if (!(blind ? token_bucket_take(&w->blind_hellos, WIRE_HELLOS_BLIND, now)
-		    : token_bucket_take(&w->hellos, WIRE_HELLOS, now))) {
+	if (blind)
+		allowed = token_bucket_take(&w->blind_hellos, WIRE_HELLOS_BLIND, now);
+	else
+		allowed = token_bucket_take(&w->hellos, WIRE_HELLOS, now);
+	if (!allowed) {
 		w->hellos_ratelimited++;
 		return;
 	}

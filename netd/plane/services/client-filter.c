@@ -211,9 +211,7 @@ int lb_reconcile_client_filters(struct load_balancer *lb, bool all, struct err *
 
 		if (!s->allow_ingress || (s->has_client_chains && !all))
 			continue;
-		if (has_base)
-			r = 0;
-		else
+		if (!has_base)
 			r = ensure_base_chains(lb->nft, e);
 		has_base = true;
 		for (size_t i = 0; r == 0 && i < s->n_ports; i++)

@@ -787,9 +787,11 @@ const char *mesh_device_error(const struct load_balancer *lb)
 static int ensure_routing_mesh(struct load_balancer *lb, struct err *e)
 {
 	const bool changed = update_mesh_ip_families(lb), local_only = lb_get_mesh_limit(lb);
-	int r = lb->mesh.served && !changed ? 0 : configure_mesh_network(lb, e), bridge, created;
+	int r = 0, bridge, created;
 	struct err next;
 
+	if (!lb->mesh.served || changed)
+		r = configure_mesh_network(lb, e);
 	lb->mesh.served = r == 0;
 	/* Without this device the ports still work, so its error is only reported. */
 	if (lb->mesh.served && set_encrypted_device(lb, lb->mesh.wants_encryption, &next) < 0)

@@ -18,6 +18,7 @@
 #include "netd/tunnel/path-probe.h"
 #include "netd/tunnel/interface.h"
 #include "netd/tunnel/pcp.h"
+#include "netd/tunnel/private.h"
 #include "netd/wireguard/device.h"
 #include "netd/wireguard/policy-routing.h"
 
@@ -35,54 +36,6 @@
 #define PROBE_CYCLE_MS	   6000	 /* every reachable peer replies to a probe within this time */
 #define FIRST_DYNAMIC_PORT 49152 /* start of the dynamic port range */
 #define UNRESPONSIVE_MS	   60000 /* restart wireguard-go if it is unresponsive for this long */
-
-/* State of a peer's low-MTU route.  Unknown: a previous process may have left one. */
-enum mtu_limit { LIMIT_UNKNOWN, LIMIT_OFF, LIMIT_ON };
-
-/* A host route to one of a peer's addresses through an uplink other than the default one. */
-struct uplink_route {
-	struct ip_addr to;
-	struct underlay_uplink uplink;
-};
-
-struct tunnel_peer {
-	struct node_id id;
-	struct endpoint_advert advert;
-	struct node_addr full_mtu_endpoint; /* the endpoint that last replied to an MTU probe */
-	ms_t full_mtu_until;		    /* when to verify that endpoint again */
-	unsigned int missed_mtu_probes;	    /* MTU probes to it without a reply since then */
-	unsigned int mtu_probes;	    /* MTU probes sent while the path has had a low MTU */
-	struct uplink_route routes[ADVERT_ADDRS];
-	size_t n_routes;
-	ms_t failback_until;	  /* no uplink route is added before then */
-	enum mtu_limit mtu_limit; /* whether its route has the low MTU */
-};
-
-struct cluster_tunnel {
-	struct ev_loop *loop;
-	struct tunnel_conf conf;
-	struct nl *nl; /* NULL: not started */
-	struct path_probe_socket *socket;
-	struct tcp_fallback *fallback;
-	struct pcp_mapping mapping; /* at the NAT router in front of this host */
-	struct path_prober prober;
-	struct path_table *paths;
-	struct tunnel_peer *peers;
-	size_t n_peers, capacity;
-	struct endpoint_advert advert; /* as last published */
-	struct reflexive_endpoints reflexive;
-	bool is_public;		     /* this node accepts unsolicited packets */
-	struct node_id confirmed_by; /* the node that last confirmed @is_public */
-	bool accepted_tcp;	     /* a node has connected over the underlay */
-	unsigned int n_nat_tests;    /* reachability tests since the last confirmation */
-	struct node_id last_tested;  /* the target of the last test */
-	ms_t next_test_at;	     /* when the next test is due */
-	struct wg_routing routing;
-	struct wg_state wg_state; /* as of @wg_read_at */
-	ms_t wg_read_at, check_at, started_at;
-	ms_t failing_since; /* since when the interface has been failing; 0: it works */
-	struct ev_timer timer;
-};
 
 static ms_t monotonic_ms(void)
 {
@@ -248,60 +201,7 @@ void tunnel_accept_tcp_fallback(struct cluster_tunnel *t, struct conn *conn)
 		conn_close(conn);
 }
 
-/* ---- this node's advert ---------------------------------------------------- */
-
-#define OWN_ADDRS (ADVERT_ADDRS - REFLEXIVE_MAX)
-
-/*
- * Whether this node should relay.  A port forwarded by a home router is open too, but that uplink
- * should not carry others' traffic.  So a host behind NAT relays only if it has also been reached
- * by TCP.
- */
-static bool can_act_as_relay(const struct cluster_tunnel *t)
-{
-	bool relays = t->accepted_tcp;
-
-	for (size_t i = 0; !relays && t->conf.underlay && i < t->reflexive.count; i++)
-		relays = underlay_mtu(t->conf.underlay, &t->reflexive.addrs[i].ip) != 0;
-
-	return relays && t->is_public && t->conf.relay;
-}
-
-void tunnel_build_own_advert(const struct cluster_tunnel *t, struct endpoint_advert *ret)
-{
-	struct endpoint_advert advert = { .port = t->conf.port,
-					  .is_public = t->is_public,
-					  .is_relay = can_act_as_relay(t),
-					  .has_all_probes = true };
-	struct ip_addr own[OWN_ADDRS];
-	uint8_t secret[ADVERT_KEY_LEN];
-	size_t n = t->conf.underlay ? underlay_list_addresses(t->conf.underlay, OWN_ADDRS, own) : 0;
-
-	derive_wg_private_key(&t->conf.self->identity, secret);
-	derive_wg_public_key(secret, advert.key);
-	sodium_memzero(secret, sizeof(secret));
-	for (size_t i = 0; i < n; i++)
-		advert_add_endpoint(&advert, &(struct node_addr){ own[i], advert.port });
-	advert.n_local = advert.n_addrs;
-	if (ip_is_set(&t->conf.advertise))
-		advert_add_endpoint(&advert, &(struct node_addr){ t->conf.advertise, advert.port });
-	if (ip_is_set(&t->mapping.external.ip))
-		advert_add_endpoint(&advert, &t->mapping.external);
-	for (size_t i = 0; i < t->reflexive.count; i++)
-		advert_add_endpoint(&advert, &t->reflexive.addrs[i]);
-	*ret = advert;
-}
-
-static void publish_advert_if_changed(struct cluster_tunnel *t)
-{
-	struct endpoint_advert current;
-
-	tunnel_build_own_advert(t, &current);
-	if (advert_equal(&current, &t->advert))
-		return;
-	t->advert = current;
-	t->conf.advert_changed(t->conf.ctx);
-}
+/* ---- public reachability --------------------------------------------------- */
 
 static void on_nat_port_mapping_changed(void *ctx)
 {
@@ -314,18 +214,7 @@ static void on_nat_port_mapping_changed(void *ctx)
 	else
 		log_warning("the router did not renew its port mapping, which has expired");
 	t->next_test_at = 0;
-	publish_advert_if_changed(t);
-}
-
-void tunnel_load_reachability_flags(struct cluster_tunnel *t, const struct endpoint_advert *advert)
-{
-	bool same = advert->n_local == t->advert.n_local;
-
-	for (size_t i = 0; same && i < advert->n_local; i++)
-		same = node_addr_equal(&advert->addrs[i], &t->advert.addrs[i]);
-	t->is_public = same && advert->is_public;
-	t->accepted_tcp = same && advert->is_relay;
-	tunnel_build_own_advert(t, &t->advert);
+	tunnel_publish_advert_if_changed(t);
 }
 
 /*
@@ -353,16 +242,7 @@ static void set_publicly_reachable(struct cluster_tunnel *t, bool open)
 	if (open == t->is_public)
 		return;
 	t->is_public = open;
-	publish_advert_if_changed(t);
-}
-
-void tunnel_record_inbound_tcp(struct cluster_tunnel *t)
-{
-	if (t->accepted_tcp)
-		return;
-	t->accepted_tcp = true;
-	if (t->nl)
-		publish_advert_if_changed(t);
+	tunnel_publish_advert_if_changed(t);
 }
 
 /* Record that node @peer has reached this one unsolicited. */
@@ -409,7 +289,7 @@ static void handle_reflexive_endpoint(struct cluster_tunnel *t, const struct tun
 			t->is_public = false;
 			t->next_test_at = 0;
 		}
-		publish_advert_if_changed(t);
+		tunnel_publish_advert_if_changed(t);
 	}
 	if (!t->conf.underlay)
 		return;
@@ -665,7 +545,7 @@ static int ensure_tunnel_interface(struct cluster_tunnel *t, struct err *e)
 {
 	struct tunnel_interface want = { .self = t->conf.self->identity.id,
 					 .port = t->conf.port,
-					 .is_relay = can_act_as_relay(t),
+					 .is_relay = tunnel_can_act_as_relay(t),
 					 .relay_off = !t->conf.relay,
 					 .in_use = t->socket != NULL,
 					 .may_recreate = t->failing_since &&
@@ -880,7 +760,7 @@ void tunnel_on_underlay_change(struct cluster_tunnel *t)
 	t->reflexive.count = 0;
 	t->is_public = false;
 	t->next_test_at = t->n_nat_tests = 0;
-	publish_advert_if_changed(t);
+	tunnel_publish_advert_if_changed(t);
 	path_table_restart_discovery(t->paths, NULL, monotonic_ms());
 	rearm_tunnel_timer(t);
 }

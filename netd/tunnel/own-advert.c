@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* own-advert - build and publish this node's endpoint advert */
+#include "netd/tunnel/private.h"
+
+#include <sodium.h>
+
+#define OWN_ADDRS (ADVERT_ADDRS - REFLEXIVE_MAX)
+
+/*
+ * Whether this node should relay.  A port forwarded by a home router is open too, but that uplink
+ * should not carry others' traffic.  So a host behind NAT relays only if it has also been reached
+ * by TCP.
+ */
+bool tunnel_can_act_as_relay(const struct cluster_tunnel *t)
+{
+	bool relays = t->accepted_tcp;
+
+	for (size_t i = 0; !relays && t->conf.underlay && i < t->reflexive.count; i++)
+		relays = underlay_mtu(t->conf.underlay, &t->reflexive.addrs[i].ip) != 0;
+
+	return relays && t->is_public && t->conf.relay;
+}
+
+void tunnel_build_own_advert(const struct cluster_tunnel *t, struct endpoint_advert *ret)
+{
+	struct endpoint_advert advert = { .port = t->conf.port,
+					  .is_public = t->is_public,
+					  .is_relay = tunnel_can_act_as_relay(t),
+					  .has_all_probes = true };
+	struct ip_addr own[OWN_ADDRS];
+	uint8_t secret[ADVERT_KEY_LEN];
+	size_t n = t->conf.underlay ? underlay_list_addresses(t->conf.underlay, OWN_ADDRS, own) : 0;
+
+	derive_wg_private_key(&t->conf.self->identity, secret);
+	derive_wg_public_key(secret, advert.key);
+	sodium_memzero(secret, sizeof(secret));
+	for (size_t i = 0; i < n; i++)
+		advert_add_endpoint(&advert, &(struct node_addr){ own[i], advert.port });
+	advert.n_local = advert.n_addrs;
+	if (ip_is_set(&t->conf.advertise))
+		advert_add_endpoint(&advert, &(struct node_addr){ t->conf.advertise, advert.port });
+	if (ip_is_set(&t->mapping.external.ip))
+		advert_add_endpoint(&advert, &t->mapping.external);
+	for (size_t i = 0; i < t->reflexive.count; i++)
+		advert_add_endpoint(&advert, &t->reflexive.addrs[i]);
+	*ret = advert;
+}
+
+void tunnel_publish_advert_if_changed(struct cluster_tunnel *t)
+{
+	struct endpoint_advert current;
+
+	tunnel_build_own_advert(t, &current);
+	if (advert_equal(&current, &t->advert))
+		return;
+	t->advert = current;
+	t->conf.advert_changed(t->conf.ctx);
+}
+
+void tunnel_load_reachability_flags(struct cluster_tunnel *t, const struct endpoint_advert *advert)
+{
+	bool same = advert->n_local == t->advert.n_local;
+
+	for (size_t i = 0; same && i < advert->n_local; i++)
+		same = node_addr_equal(&advert->addrs[i], &t->advert.addrs[i]);
+	t->is_public = same && advert->is_public;
+	t->accepted_tcp = same && advert->is_relay;
+	tunnel_build_own_advert(t, &t->advert);
+}
+
+void tunnel_record_inbound_tcp(struct cluster_tunnel *t)
+{
+	if (t->accepted_tcp)
+		return;
+	t->accepted_tcp = true;
+	if (t->nl)
+		tunnel_publish_advert_if_changed(t);
+}

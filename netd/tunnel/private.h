@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* private - the tunnel's state, which cluster-tunnel.c and own-advert.c share */
+#ifndef NETD_PRIVATE_H
+#define NETD_PRIVATE_H
+
+#include <ev.h>
+
+#include "netd/node/underlay.h"
+#include "netd/tunnel/cluster-tunnel.h"
+#include "netd/tunnel/path-probe.h"
+#include "netd/tunnel/pcp.h"
+#include "netd/wireguard/device.h"
+#include "netd/wireguard/policy-routing.h"
+
+/* State of a peer's low-MTU route.  Unknown: a previous process may have left one. */
+enum mtu_limit { LIMIT_UNKNOWN, LIMIT_OFF, LIMIT_ON };
+
+/* A host route to one of a peer's addresses through an uplink other than the default one. */
+struct uplink_route {
+	struct ip_addr to;
+	struct underlay_uplink uplink;
+};
+
+struct tunnel_peer {
+	struct node_id id;
+	struct endpoint_advert advert;
+	struct node_addr full_mtu_endpoint; /* the endpoint that last replied to an MTU probe */
+	ms_t full_mtu_until;		    /* when to verify that endpoint again */
+	unsigned int missed_mtu_probes;	    /* MTU probes to it without a reply since then */
+	unsigned int mtu_probes;	    /* MTU probes sent while the path has had a low MTU */
+	struct uplink_route routes[ADVERT_ADDRS];
+	size_t n_routes;
+	ms_t failback_until;	  /* no uplink route is added before then */
+	enum mtu_limit mtu_limit; /* whether its route has the low MTU */
+};
+
+struct cluster_tunnel {
+	struct ev_loop *loop;
+	struct tunnel_conf conf;
+	struct nl *nl; /* NULL: not started */
+	struct path_probe_socket *socket;
+	struct tcp_fallback *fallback;
+	struct pcp_mapping mapping; /* at the NAT router in front of this host */
+	struct path_prober prober;
+	struct path_table *paths;
+	struct tunnel_peer *peers;
+	size_t n_peers, capacity;
+	struct endpoint_advert advert; /* as last published */
+	struct reflexive_endpoints reflexive;
+	bool is_public;		     /* this node accepts unsolicited packets */
+	struct node_id confirmed_by; /* the node that last confirmed @is_public */
+	bool accepted_tcp;	     /* a node has connected over the underlay */
+	unsigned int n_nat_tests;    /* reachability tests since the last confirmation */
+	struct node_id last_tested;  /* the target of the last test */
+	ms_t next_test_at;	     /* when the next test is due */
+	struct wg_routing routing;
+	struct wg_state wg_state; /* as of @wg_read_at */
+	ms_t wg_read_at, check_at, started_at;
+	ms_t failing_since; /* since when the interface has been failing; 0: it works */
+	struct ev_timer timer;
+};
+
+/* Whether this node should relay for others. */
+bool tunnel_can_act_as_relay(const struct cluster_tunnel *t);
+
+/* Rebuild @t->advert, and call @t->conf.advert_changed if it differs. */
+void tunnel_publish_advert_if_changed(struct cluster_tunnel *t);
+
+#endif

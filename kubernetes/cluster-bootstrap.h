@@ -34,7 +34,7 @@
 #include "kubernetes/node-cache.h"
 
 enum plan_step {
-	PLAN_WAIT,	   /* for the reason in @why */
+	PLAN_WAIT,	   /* for the reason in @wait_reason */
 	PLAN_CREATE,	   /* Secret: create it with a new key and this node as founder */
 	PLAN_RESTORE,	   /* Secret: recreate it, or only its key, from netd's key */
 	PLAN_TAKE_OVER,	   /* Secret: make this node the founder and drop all entries */

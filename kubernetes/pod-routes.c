@@ -401,7 +401,8 @@ static int ensure_masquerade(struct nl *nft, const struct pod_route *desired, si
 /* ---- MTU --------------------------------------------------------------------------------- */
 
 /*
- * Update @routes->uplink.  It stays while no interface has the node's address, so that new pods keep their MTU.
+ * Update @routes->uplink.  It stays while no interface has the node's address, so that new pods
+ * keep their MTU.
  * Return: its MTU; 0 if it is not known; or a negative errno.
  */
 static int refresh_uplink(struct routes *routes, struct err *e)

@@ -2,8 +2,9 @@
 /*
  * http-client - client of the Kubernetes API server: requests, and list-and-watch
  *
- *	static const struct api_watch_handlers pods = { .put = on_pod_updated, .deleted = on_pod_deleted,
- *						  .synced = on_pods_synced };
+ *	static const struct api_watch_handlers pods = { .put = on_pod_updated,
+ *							.deleted = on_pod_deleted,
+ *							.synced = on_pods_synced };
  *
  *	api_list_and_watch(api, "/api/v1/pods", &pods, p);
  *

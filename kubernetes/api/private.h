@@ -59,7 +59,10 @@ struct api_request {
 	void *ctx;
 };
 
-/* Start a request; on_done() is called later. @request: copied. Return: a handle for api_cancel_request(). */
+/*
+ * Start a request; on_done() is called later. @request: copied. Return: a handle for
+ * api_cancel_request().
+ */
 struct api_transfer *api_start_request(struct api *a, const struct api_request *request);
 
 /* Run the callbacks of the requests for which libcurl has new data or a result. */

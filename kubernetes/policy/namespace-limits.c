@@ -23,7 +23,9 @@ static const struct namespace_limit {
 	[LIMIT_ENTRIES] = { ENTRIES_MAX, "prefixes, ports and label values" },
 };
 
-/* Add the cost of @allow_rules to @sum. Calls with the same number @epoch include a set only once. */
+/*
+ * Add the cost of @allow_rules to @sum. Calls with the same number @epoch include a set only once.
+ */
 static void add_cost(const struct policy_rules *allow_rules, uint64_t epoch, uint32_t sum[LIMITS])
 {
 	sum[LIMIT_ALLOW_RULES] += (uint32_t)allow_rules->count;

@@ -157,7 +157,10 @@ static void put_nft_allow_rule(struct nft_batch *b, const struct nft_chain *chai
 	nft_add_rule(b, chain, "allowed", "%s", expr);
 }
 
-/* Return: the number of nftables rules of an allow rule: 2 if it matches addresses, for IPv4 and IPv6. */
+/*
+ * Return: the number of nftables rules of an allow rule: 2 if it matches addresses, for IPv4 and
+ * IPv6.
+ */
 static size_t count_rule_families(const struct policy_rule *allow_rule)
 {
 	return allow_rule->peers || allow_rule->named_ports ? 2 : 1;

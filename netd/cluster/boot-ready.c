@@ -104,8 +104,8 @@ void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
 		return;
 	readiness->check_at = now + POLL_MS;
 	/*
-	 * There is no gossip core without an address, nor on a clone.  The host's other containers must
-	 * still start.
+	 * There is no gossip core without an address, nor on a clone.  The host's other containers
+	 * must still start.
 	 */
 	if (c->gossip)
 		is_ready = has_caught_up_with_members(c, now) ||

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* clock-jump-detect - the gossip core's clock, and detection of suspend or VM cloning by clock jumps */
+/*
+ * clock-jump-detect - the gossip core's clock, and detection of suspend or VM cloning by clock
+ * jumps
+ */
 #include <stdlib.h>
 #include <time.h>
 

@@ -6,14 +6,14 @@
  *
  * This is the control plane of netd.  A node belongs to no cluster until it founds one (netd init)
  * or joins one (netd join); node-state.h stores the result.  While it is a member it is "up": the
- * gossip core runs, and other modules get the gossip core's components from here.  One process may go down
- * and come up again: a node that detects a newer process with its key restarts the gossip core with a
- * higher generation.  A node that has left or was forgotten stays down.
+ * gossip core runs, and other modules get the gossip core's components from here.  One process may
+ * go down and come up again: a node that detects a newer process with its key restarts the gossip
+ * core with a higher generation.  A node that has left or was forgotten stays down.
  *
- * The gossip core is not reentrant, and reports events in the middle of a call.  Events are therefore
- * copied and queued, and dispatched to subscribers before the loop sleeps, when any function may be
- * called.  The one exception is the desired state, which has no side effects and is updated
- * immediately.
+ * The gossip core is not reentrant, and reports events in the middle of a call.  Events are
+ * therefore copied and queued, and dispatched to subscribers before the loop sleeps, when any
+ * function may be called.  The one exception is the desired state, which has no side effects and is
+ * updated immediately.
  *
  * The gossip core's modules may also be called at any time outside of events: the cluster asks the
  * gossip core for its next deadline before the loop sleeps.
@@ -45,16 +45,18 @@ enum cluster_phase {
 	CLUSTER_LEAVING, /* still up while it notifies the other nodes */
 };
 
-/* A subscriber to cluster events.  Any callback may be NULL; none is called inside the gossip core. */
+/*
+ * A subscriber to cluster events.  Any callback may be NULL; none is called inside the gossip core.
+ */
 struct cluster_subscriber {
 	/*
-	 * The gossip core has started: the modules below exist until down().  Rejoin the networks that
-	 * are still in use here (rows_join_network()).
+	 * The gossip core has started: the modules below exist until down().  Rejoin the networks
+	 * that are still in use here (rows_join_network()).
 	 */
 	void (*up)(void *ctx);
 	/*
-	 * The gossip core is about to stop.  @left: this node has left the cluster, so remove all its
-	 * networks; otherwise keep them.
+	 * The gossip core is about to stop.  @left: this node has left the cluster, so remove all
+	 * its networks; otherwise keep them.
 	 */
 	void (*down)(void *ctx, bool left);
 	/*
@@ -136,7 +138,9 @@ const char *cluster_why_not_up(const struct cluster *c);
 const char *cluster_node_name(const struct cluster *c, const struct node_id *id,
 			      char ret[NODE_ID_TEXT + NODE_NAME_MAX]);
 
-/* Report a misbehaving member in the log, the status and a metric.  @offence: a constant, "has …". */
+/*
+ * Report a misbehaving member in the log, the status and a metric.  @offence: a constant, "has …".
+ */
 void cluster_report_misbehaviour(struct cluster *c, const struct node_id *id, const char *offence);
 
 /* Call @fn once, when containers may start on this host: immediately, except after a reboot. */

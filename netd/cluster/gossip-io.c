@@ -77,7 +77,7 @@ static bool is_reply_to_current_datagram(const struct cluster *c, const struct n
 	return c->replying_to.path && node_addr_equal(&c->replying_to.path->from, to);
 }
 
-/* Send a reply from the request's destination address, anything else from @c->source. */
+/* Send a reply from the request's destination address, anything else from @c->source_ip. */
 static const struct ip_addr *select_source_address(const struct cluster *c,
 						   const struct node_addr *to)
 {

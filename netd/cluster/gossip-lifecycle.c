@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* gossip-lifecycle - the gossip core's lifecycle: restore it from disk, start, stop and restart it */
+/*
+ * gossip-lifecycle - the gossip core's lifecycle: restore it from disk, start, stop and restart it
+ */
 #define LOG_AREA "cluster"
 
 #include <errno.h>
@@ -195,9 +197,9 @@ static int create_gossip(struct cluster *c, struct err *e)
 }
 
 /*
- * Decide on the address of a node that would not pick its stored one, @old_ip, if it were alone.  If
- * the host has another address, run clone detection against @old_ip first, then against the stored
- * members.  @last: the stored generation.
+ * Decide on the address of a node that would not pick its stored one, @old_ip, if it were alone.
+ * If the host has another address, run clone detection against @old_ip first, then against the
+ * stored members.  @last: the stored generation.
  */
 static int handle_changed_address(struct cluster *c, const struct ip_addr *old_ip, uint32_t last,
 				  struct err *e)

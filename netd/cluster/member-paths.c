@@ -50,14 +50,14 @@
 /*
  * An interface on which a member has answered.  The store has an array of these for each member.
  *
- * Its last element has no name, and holds the pair of addresses in @node_ip and @link_ip.  2.3.0 admits nothing
- * for that element, and appends its own after it: the pair is then unknown again.
+ * Its last element has no name, and holds the pair of addresses in @node_ip and @link_ip.  2.3.0
+ * admits nothing for that element, and appends its own after it: the pair is then unknown again.
  */
 struct answered_link {
 	char ifname[IFNAMSIZ];
 	struct ip_addr node_ip; /* this node's address at the time */
-	struct ip_addr
-		link_ip; /* the interface's address at the time, @node_ip if it had that; or unset */
+	/* the interface's address at the time, @node_ip if it had that; or unset */
+	struct ip_addr link_ip;
 };
 
 static_assert(sizeof(struct answered_link) == IFNAMSIZ + 2 * 17, "a stored format");

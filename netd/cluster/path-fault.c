@@ -44,8 +44,10 @@ struct member_path {
 	unsigned int n_unanswered;     /* since the last answer, up to SILENT_AFTER */
 	ms_t probed_at, next_probe_at; /* the last probe, and the next */
 	ms_t received_at;	       /* its last message while probes went unanswered; 0: none */
-	ms_t received_before_probe; /* @received_at as of the last probe: a node that has just started will answer the next */
-	ms_t held_back_since; /* since when the VXLAN filter has dropped its packets; 0: it does not */
+	/* @received_at as of the last probe: a node that has just started will answer the next */
+	ms_t received_before_probe;
+	/* since when the VXLAN filter has dropped its packets; 0: it does not */
+	ms_t held_back_since;
 	char out_ifname[IFNAMSIZ]; /* the route's interface at the last answer; "": no answer yet */
 	char other_in_ifname[IFNAMSIZ]; /* where that answer arrived, unless on the route */
 	char *fault;			/* NULL: none */

@@ -282,8 +282,8 @@ struct cluster {
 	struct clone_check clone_check;
 	struct clone_report clones[CLUSTER_CLONES];
 	struct misbehaving_node misbehaving[CLUSTER_MISBEHAVING];
-	uint64_t
-		definitions_over_quota; /* definitions over quota, as of the last cluster_run_maintenance() */
+	/* definitions over quota, as of the last cluster_run_maintenance() */
+	uint64_t definitions_over_quota;
 	uint32_t duplicate_generation; /* generation of the other process with this node's key */
 	unsigned int key_in_use_retries;
 
@@ -349,8 +349,8 @@ enum blocks_start cluster_choose_start_mode(const struct cluster *c, uint32_t la
 /* ---- gossip-lifecycle.c ------------------------------------------------------------------ */
 
 /*
- * Start the gossip core.  Return: 0; -EADDRNOTAVAIL: no usable address yet; -EAGAIN: this host is or may
- * be a clone; errnos of the store.
+ * Start the gossip core.  Return: 0; -EADDRNOTAVAIL: no usable address yet; -EAGAIN: this host is
+ * or may be a clone; errnos of the store.
  */
 int cluster_start_gossip(struct cluster *c, struct err *e);
 void cluster_stop_gossip(struct cluster *c, bool left);
@@ -361,8 +361,8 @@ void cluster_end_membership(struct cluster *c);
 void cluster_erase_membership(struct cluster *c);
 
 /*
- * Restart the gossip core because another process, a clone or the original, has this node's key.  This
- * one comes up with a higher generation; if both keep running, they back off exponentially.
+ * Restart the gossip core because another process, a clone or the original, has this node's key.
+ * This one comes up with a higher generation; if both keep running, they back off exponentially.
  */
 void cluster_restart_on_duplicate_key(struct cluster *c);
 
@@ -447,7 +447,7 @@ int cluster_pick_address(struct cluster *c, struct err *e);
  * @saved:	the result of cluster_load_advertise_address()
  * @members:	the addresses of @n stored members; borrowed for the call
  *
- * Sets @c->addr to the address that the members know, and @c->source to one that the host has.
+ * Sets @c->addr to the address that the members know, and @c->source_ip to one that the host has.
  *
  * Return: 0; -EADDRNOTAVAIL: the host has no address of the cluster's family.
  */
@@ -475,7 +475,10 @@ void cluster_handle_member_answer(struct cluster *c, const struct member_answer 
 
 /* ---- member-paths.c ------------------------------------------------------------------- */
 
-/* Follow the table of members, and publish the result.  Without a gossip core, publish an empty list. */
+/*
+ * Follow the table of members, and publish the result.  Without a gossip core, publish an empty
+ * list.
+ */
 void cluster_sync_member_paths(struct cluster *c);
 /* Look up the routes to members again, and probe new ones.  Return: whether any traffic is held back. */
 bool cluster_refresh_member_paths(struct cluster *c);

@@ -75,7 +75,7 @@ void control_register_methods(struct control *c, const struct control_method *me
  * sends an empty object.
  */
 void control_reply(struct control_call *call, json_t *result);
-/* The error code is @e->cni if set, CNI_E_AGAIN for transient errnos, else CNI_E_INTERNAL. */
+/* The error code is @e->cni_code if set, CNI_E_AGAIN for transient errnos, else CNI_E_INTERNAL. */
 void control_reply_error(struct control_call *call, const struct err *e);
 void control_reply_error_msg(struct control_call *call, int code, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));

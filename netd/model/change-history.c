@@ -220,7 +220,10 @@ bool change_history_is_superseded_by(const struct change_history *h, const struc
 	return memcmp(def->id.bytes, h->change_id.bytes, DEFINITION_ID_LEN) < 0;
 }
 
-/* Return: how many entries of @h->recent_changes, from the newest one on, the change @def has overwritten. */
+/*
+ * Return: how many entries of @h->recent_changes, from the newest one on, the change @def has
+ * overwritten.
+ */
 static size_t count_overwritten_changes(const struct change_history *h,
 					const struct definition *def)
 {

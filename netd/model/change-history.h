@@ -69,15 +69,15 @@ bool change_history_is_superseded_by(const struct change_history *h, const struc
  *
  * Local changes that @def does not include are queued in @h->lost_changes.
  *
- * Return: false if a local change is lost and cannot be reapplied, because @h->recent_changes lacks it, as
- * after a restart.
+ * Return: false if a local change is lost and cannot be reapplied, because @h->recent_changes lacks
+ * it, as after a restart.
  */
 bool change_history_advance(struct change_history *h, const struct definition *def,
 			    uint32_t revision, const struct node_id *self, json_t *current);
 
 /*
- * The change @def has lost against the current settings: queue it in @h->lost_changes if its author will not
- * reapply it.  @settings: those of @def; ownership is taken
+ * The change @def has lost against the current settings: queue it in @h->lost_changes if its author
+ * will not reapply it.  @settings: those of @def; ownership is taken
  */
 void change_history_reject(struct change_history *h, const struct definition *def,
 			   uint32_t revision, json_t *settings);
@@ -89,7 +89,9 @@ void change_history_record_own(struct change_history *h, json_t *before);
 struct lost_change *change_history_dequeue_lost(struct change_history *h);
 void lost_change_free(struct lost_change *lost);
 
-/* Set "revision" and "includes" in @body, a copy of the previous change's, for a change by @author. */
+/*
+ * Set "revision" and "includes" in @body, a copy of the previous change's, for a change by @author.
+ */
 void change_set_revision(json_t *body, uint32_t revision, const struct node_id *author);
 
 /* Return: the revision of the last change by @author that the change @def includes, or 0. */

@@ -271,7 +271,9 @@ static json_t *collapse_options(const struct network *net, json_t *expanded)
 	return options;
 }
 
-/* Append the keys of the object @part that @after and @current have both changed, and differently. */
+/*
+ * Append the keys of the object @part that @after and @current have both changed, and differently.
+ */
 static void list_replaced_keys(json_t *before, json_t *after, json_t *current, const char *part,
 			       json_t *ret)
 {

@@ -160,8 +160,9 @@ static void add_local_subnets(json_t *local, const json_t *doc)
 }
 
 /*
- * Whether @doc, in @file, hides one of netd's files @synced: of two with one network name, engines use the
- * first.  A config with the overlay plugin, such as the one for pods, leads to the cluster's network.
+ * Whether @doc, in @file, hides one of netd's files @synced: of two with one network name, engines
+ * use the first.  A config with the overlay plugin, such as the one for pods, leads to the
+ * cluster's network.
  */
 static bool hides_cluster_network(const char *file, const json_t *doc, const json_t *synced)
 {

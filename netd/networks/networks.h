@@ -82,8 +82,8 @@ struct networks_local_state {
 	uint32_t mtu; /* on the nodes that forward for it; 0: unknown */
 	bool internal;
 	bool encrypted; /* by WireGuard of its own, rather than by the cluster's tunnel */
-	const char *
-		allow_ingress; /* its allow-ingress list, if that is enforced; borrowed like @name */
+	/* its allow-ingress list, if that is enforced; borrowed like @name */
+	const char *allow_ingress;
 };
 
 /* Return: false if the cluster has no such network. */
@@ -151,7 +151,10 @@ bool networks_is_endpoint_drained(const struct networks *nets, const uint8_t *ke
 /* Whether a local container got no default route, as its network was internal.  @key: its row key */
 bool networks_is_endpoint_routeless(const struct networks *nets, const uint8_t *key);
 
-/* The tunnels between two nodes that are probed separately; JSON and the docs call them ways.  Their bits are stored. */
+/*
+ * The tunnels between two nodes that are probed separately; JSON and the docs call them ways.
+ * Their bits are stored.
+ */
 enum tunnel_type {
 	TUNNEL_TYPE_VXLAN,     /* plain networks; in a cluster with a tunnel, all networks */
 	TUNNEL_TYPE_ENCRYPTED, /* encrypted networks */
@@ -160,15 +163,20 @@ enum tunnel_type {
 };
 
 /**
- * networks_find_dead_tunnel() - get the tunnel to a member's containers if even small probes fail on it
- * @by_port:	the tunnel of ports that are published on all hosts, instead of that of @network itself
+ * networks_find_dead_tunnel() - get the tunnel to a member's containers if even small probes fail
+ * on it
+ * @by_port:	the tunnel of ports that are published on all hosts, instead of that of
+ *		@network itself
  *
  * The verdict survives a restart of netd.  Return: an enum tunnel_type; -1 if there is none.
  */
 int networks_find_dead_tunnel(const struct networks *nets, const struct node_id *node,
 			      const struct network_id *network, bool by_port);
 
-/* Name a tunnel to @node with its UDP port, route and interface, for messages.  The caller frees it. */
+/*
+ * Name a tunnel to @node with its UDP port, route and interface, for messages.  The caller frees
+ * it.
+ */
 char *networks_describe_tunnel(const struct networks *nets, const struct node_id *node,
 			       enum tunnel_type type);
 

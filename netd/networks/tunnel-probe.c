@@ -4,22 +4,24 @@
  *
  * A live node may still lose VXLAN packets, because of a firewall, or only large ones, and on one
  * enum tunnel_type but not on another.  So this node sends small and large probes
- * (netd/plane/vxlan-probe-frame.h) on each tunnel that it has to a node: through one shared network of
- * each kind, and through the routing mesh's device for WireGuard.  That one gets only small probes,
- * because its MTU is not the same on all nodes.
+ * (netd/plane/vxlan-probe-frame.h) on each tunnel that it has to a node: through one shared network
+ * of each kind, and through the routing mesh's device for WireGuard.  That one gets only small
+ * probes, because its MTU is not the same on all nodes.
  *
  * A node without FEATURE_WAY_PROBES probes through one network only, and does not tell probes apart.
  * So this node answers through the same network, and knows nothing about the other kind.
  *
- * At most PER_ROUND nodes get a probe on each tunnel in a round: more nodes need more time, not more
- * traffic.  Large probes are sent each time until they arrive, then only when the peer asks.
+ * At most PER_ROUND nodes get a probe on each tunnel in a round: more nodes need more time, not
+ * more traffic.  Large probes are sent each time until they arrive, then only when the peer asks.
  *
- * A node is unreachable on a tunnel while even small probes fail in one direction, and services on that
- * tunnel then avoid its tasks.  Tunnels without probes are dead if all others are, and netd's own port does
- * not answer either.  New results take several periods, so they are stored for the next process:
+ * A node is unreachable on a tunnel while even small probes fail in one direction, and services on
+ * that tunnel then avoid its tasks.  Tunnels without probes are dead if all others are, and netd's
+ * own port does not answer either.  New results take several periods, so they are stored for the
+ * next process:
  *
  *	STORE_CLUSTER, "unreachable-nodes": their IDs, concatenated
- *	STORE_CLUSTER, "unreachable-ways": a byte of dead tunnels for each; without it, all tunnels are dead
+ *	STORE_CLUSTER, "unreachable-ways": a byte of dead tunnels for each;
+ *		without it, all tunnels are dead
  */
 #include <ev.h>
 #include <stdlib.h>
@@ -75,14 +77,16 @@ struct peer_tunnel {
 	int64_t small_received_at, large_received_at;
 	int64_t plain_echo_at;	   /* see port-hop-echo.h */
 	int64_t frame_received_at; /* the last probe that was not such an echo */
-	int64_t ambiguous_since; /* since when an earlier release could probe on either tunnel; 0: it cannot */
+	/* since when an earlier release could probe on either tunnel; 0: it cannot */
+	int64_t ambiguous_since;
 	uint8_t peer_flags;   /* of the node's last probe */
 	uint8_t loss_reports; /* consecutive probes without PROBE_RECEIVED_SMALL */
 	uint16_t period_s;
 	uint32_t n_rounds;
 	enum tunnel_state outbound, inbound;
 	bool is_legacy_peer; /* the peer lacks FEATURE_WAY_PROBES */
-	bool awaits_switch; /* a hop of published ports that has not switched, so it carries no traffic */
+	/* a hop of published ports that has not switched, so it carries no traffic */
+	bool awaits_switch;
 	bool is_still_listed; /* by refresh_tunnel_list() */
 };
 
@@ -432,7 +436,10 @@ static void derive_probe_mac(const struct network_id *network, const struct node
 		derive_encrypted_mesh_mac(node, ret);
 }
 
-/* Append the tunnel to @m through @n, or with NULL the hop of ports.  @previous: the node's earlier ones */
+/*
+ * Append the tunnel to @m through @n, or with NULL the hop of ports.  @previous: the node's earlier
+ * ones
+ */
 static struct peer_tunnel *append_tunnel(struct tunnel_list *all, const struct member *m,
 					 const struct cluster_network *n,
 					 const struct tunnel_list *previous)

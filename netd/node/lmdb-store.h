@@ -108,7 +108,10 @@ int store_clear_table(struct store *s, enum store_table table, struct err *e);
 int store_put_gossip_record(struct store *s, const struct record *record, enum durability how,
 			    struct err *e);
 
-/* Pass every stored gossip record to @fn, for gossip_restore_record().  @fn must not call the store. */
+/*
+ * Pass every stored gossip record to @fn, for gossip_restore_record().  @fn must not call the
+ * store.
+ */
 int store_each_record(struct store *s, void (*fn)(void *ctx, const struct record *record),
 		      void *ctx, struct err *e);
 

@@ -63,7 +63,7 @@ int node_state_create_cluster(struct store *s, struct node_state *self, const ch
 int node_state_save_pending_join(struct store *s, struct node_state *self, const char *token,
 				 const struct config_addrs *addrs, const char *name, struct err *e);
 
-/* The join has succeeded: clear @self->join_pending, set @self->member. */
+/* The join has succeeded: clear @self->join_pending, set @self->is_member. */
 int node_state_complete_join(struct store *s, struct node_state *self, const char *name,
 			     const uint8_t cluster_key[NODE_KEY_LEN],
 			     const uint8_t certificate[NODE_SIG_LEN], const struct keyring *ring,
@@ -83,7 +83,9 @@ int node_state_bump_generation(struct store *s, struct node_state *self, uint32_
 
 int node_state_clear_founder_flag(struct store *s, struct node_state *self, struct err *e);
 
-/* Delete this node's identity and the gossip core's records, after it has left or been forgotten. */
+/*
+ * Delete this node's identity and the gossip core's records, after it has left or been forgotten.
+ */
 int node_state_erase_from_store(struct store *s, struct node_state *self, struct err *e);
 
 #endif

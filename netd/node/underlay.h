@@ -90,7 +90,10 @@ const char *underlay_get_ifname(struct underlay *u, int ifindex);
 struct ip_addr underlay_find_link_address(const struct underlay *u, int ifindex,
 					  const struct ip_addr *preferred);
 
-/* Whether the interface has addresses of the family of @old_ip, but none whose subnet contains @old_ip. */
+/*
+ * Whether the interface has addresses of the family of @old_ip, but none whose subnet contains
+ * @old_ip.
+ */
 bool underlay_has_left_subnet(const struct underlay *u, const char *ifname,
 			      const struct ip_addr *old_ip);
 

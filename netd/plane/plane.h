@@ -68,8 +68,9 @@ struct plane_network {
 	uint8_t node_mac[6];	/* the VXLAN device's MAC, unique to this node */
 	bool internal;		/* no routing into or out of the network */
 	bool masquerade;	/* outbound packets get the host's address */
-	bool blocks_unpublished; /* with @masquerade: only published ports are reachable from outside */
-	bool blocks_tcp;	 /* otherwise: at least the unpublished TCP ports are closed */
+	/* with @masquerade: only published ports are reachable from outside */
+	bool blocks_unpublished;
+	bool blocks_tcp;	     /* otherwise: at least the unpublished TCP ports are closed */
 	enum fastpath_mode fastpath; /* the same for all networks */
 	bool multicast;		     /* flood broadcast and multicast (head-end replication) */
 	bool floods_unicast;	     /* the bridge passes unknown unicast to the VXLAN device */
@@ -177,7 +178,10 @@ int plane_check_host_firewall(const struct plane *p, struct err *e);
  * although their network is not served; or an errno.  Such a network stays in the VXLAN filter.
  */
 int plane_gc_stale_networks(struct plane *p, struct err *e);
-/* Whether one of those orphaned networks still exists: it goes with its last port, unless it is configured first. */
+/*
+ * Whether one of those orphaned networks still exists: it goes with its last port, unless it is
+ * configured first.
+ */
 bool plane_has_orphaned_network(const struct plane *p);
 /* Whether an orphaned network is encrypted. */
 bool plane_has_encrypted_orphan(const struct plane *p);

@@ -191,7 +191,8 @@ struct plane {
 	struct plane_net *nets;
 	struct hash_table endpoints_by_port, endpoints_by_mac; /* local endpoints */
 	struct ip_addr vtep;
-	bool stale_gc_done; /* after plane_gc_stale_networks(): unknown elements of the filter are removed */
+	/* after plane_gc_stale_networks(): unknown elements of the filter are removed */
+	bool stale_gc_done;
 	bool filter_dirty;	  /* the filter may have changed */
 	bool host_firewall_dirty; /* third-party chains may have changed and drop packets */
 	bool filter_was_synced;
@@ -310,7 +311,10 @@ int vxlan_filter_remove_network(struct plane *p, struct plane_net *net, struct e
 
 #define ADMITTED_PATH_SETS 4
 extern const struct nft_set admitted_path_sets[ADMITTED_PATH_SETS];
-/* Make these sets match @p->admitted_paths.  Return: the number of elements that had drifted, or an errno. */
+/*
+ * Make these sets match @p->admitted_paths.  Return: the number of elements that had drifted, or an
+ * errno.
+ */
 int admitted_paths_reconcile(struct plane *p, struct err *e);
 
 /* Start the reconcile timer, with a longer delay if it has just run. */

@@ -46,8 +46,8 @@ struct conn_ops {
 	/* @msg is borrowed for the call, which may close @c. */
 	void (*message)(void *ctx, struct conn *c, const uint8_t *msg, size_t len);
 	/*
-	 * The connection has ended.  @error is an errno, or 0 if the peer closed it.  @c is freed on
-	 * return.
+	 * The connection has ended.  @error is an errno, or 0 if the peer closed it.  @c is freed
+	 * on return.
 	 */
 	void (*closed)(void *ctx, struct conn *c, int error);
 };

@@ -55,8 +55,8 @@ int tunnel_interface_ensure(struct nl *nl, const struct tunnel_interface *want, 
 			    struct err *e);
 
 /*
- * Add (@lower) or remove a route that lowers the MTU to node @id to a size that fits any path, even a
- * relayed one.  Return: 0 or an errno.
+ * Add (@lower) or remove a route that lowers the MTU to node @id to a size that fits any path, even
+ * a relayed one.  Return: 0 or an errno.
  */
 int tunnel_limit_peer_mtu(struct nl *nl, const struct node_id *self, const struct node_id *id,
 			  bool lower, struct err *e);

@@ -82,7 +82,9 @@ int path_probe_build_request(struct path_prober *self, enum path_probe_form form
 			     const struct node_id *to, const struct node_addr *endpoint, ms_t now,
 			     uint8_t ret[PATH_PROBE_MAX]);
 
-/* Build the reply to @request, which came from @endpoint.  Return: as path_probe_build_request(). */
+/*
+ * Build the reply to @request, which came from @endpoint.  Return: as path_probe_build_request().
+ */
 int path_probe_build_reply(struct path_prober *self, const struct path_probe *request,
 			   const struct node_addr *endpoint, uint8_t ret[PATH_PROBE_MAX]);
 

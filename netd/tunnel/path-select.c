@@ -50,8 +50,9 @@ struct peer_path {
 	unsigned int rounds;		   /* discovery rounds so far */
 	unsigned int triggered_probes;	   /* probes sent in return for the peer's in this round */
 	ms_t next_probe_at;		   /* when the next probe is due */
-	ms_t upgrade_at;       /* when to search for a better path; MS_NEVER: not needed */
-	ms_t unanswered_since; /* since when a reply from @endpoint is outstanding; MS_NEVER: none is */
+	ms_t upgrade_at; /* when to search for a better path; MS_NEVER: not needed */
+	/* since when a reply from @endpoint is outstanding; MS_NEVER: none is */
+	ms_t unanswered_since;
 	bool has_session;
 	ms_t handshake_at,
 		handshake_backoff; /* next handshake (MS_NEVER: not needed), and its backoff */
@@ -361,7 +362,8 @@ void path_table_on_wg_state(struct path_table *paths, const struct node_id *id, 
 								 : RESPONDER_TIMEOUT_MS);
 	path->has_session = has_session;
 	/*
-	 * Past this check, WireGuard has roamed to @endpoint on an authenticated packet, so it is a path.
+	 * Past this check, WireGuard has roamed to @endpoint on an authenticated packet, so it is a
+	 * path.
 	 */
 	if (!has_session || !ip_is_set(&endpoint->ip) || node_addr_equal(&path->endpoint, endpoint))
 		return;

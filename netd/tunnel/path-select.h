@@ -79,8 +79,8 @@ void path_table_on_probe_reply(struct path_table *paths, const struct node_id *i
 			       const struct node_addr *from, enum path_quality quality, ms_t now);
 
 /*
- * Report WireGuard's state of a peer: whether it has a session, and its endpoint @endpoint, which may be
- * unset.  WireGuard follows a roaming peer automatically, and so does this module.
+ * Report WireGuard's state of a peer: whether it has a session, and its endpoint @endpoint, which
+ * may be unset.  WireGuard follows a roaming peer automatically, and so does this module.
  */
 void path_table_on_wg_state(struct path_table *paths, const struct node_id *id, bool has_session,
 			    const struct node_addr *endpoint, ms_t now);

@@ -49,10 +49,16 @@ void tcp_fallback_connect(struct tcp_fallback *fallback, const struct node_id *i
 /* Take over an accepted CONN_TCP_FALLBACK connection.  Call from its opened() callback. */
 void tcp_fallback_accept(struct tcp_fallback *fallback, struct conn *conn);
 
-/* Whether @endpoint is the local endpoint of a connection whose peer has not replied to a probe yet. */
+/*
+ * Whether @endpoint is the local endpoint of a connection whose peer has not replied to a probe
+ * yet.
+ */
 bool tcp_fallback_is_unauthenticated(const struct tcp_fallback *fallback,
 				     const struct node_addr *endpoint);
-/* Authenticate the connection at @endpoint as node @id.  Return: whether it is an inbound connection. */
+/*
+ * Authenticate the connection at @endpoint as node @id.  Return: whether it is an inbound
+ * connection.
+ */
 bool tcp_fallback_authenticate(struct tcp_fallback *fallback, const struct node_addr *endpoint,
 			       const struct node_id *id);
 

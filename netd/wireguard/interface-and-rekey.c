@@ -230,8 +230,8 @@ static int queue_host_route_delete(const struct route *route, void *nl)
 }
 
 /*
- * Delete the per-node routes through @iface.  They are dumped on a second socket, because deletions are
- * queued meanwhile.
+ * Delete the per-node routes through @iface.  They are dumped on a second socket, because deletions
+ * are queued meanwhile.
  */
 static int delete_host_routes(struct wireguard *w, const struct wg_interface *iface, struct err *e)
 {
@@ -388,9 +388,9 @@ static bool is_key_rotation_due(const struct wireguard *w, const struct wg_inter
 }
 
 /*
- * Whether packets for @node can move from @old to @newest.  If both nodes rotate, @old may send to the
- * node's new key already.  The node then deletes its idle old key at any moment, so packets must
- * not go back to it.
+ * Whether packets for @node can move from @old to @newest.  If both nodes rotate, @old may send to
+ * the node's new key already.  The node then deletes its idle old key at any moment, so packets
+ * must not go back to it.
  */
 static bool can_move_node(const struct wg_interface *old, const struct wg_interface *newest,
 			  const struct wg_node *node)

@@ -20,16 +20,19 @@ enum event_kind {
 	EVENT_MEMBER_LEFT,	 /* left the cluster: its rows are withdrawn */
 	EVENT_MEMBER_FORGOTTEN,	 /* no longer in the table */
 	/*
-	 * payload: uint32_t generation.  Either another node runs a newer generation with this node's
-	 * key, or it is this node's own generation, and it must restart: its incarnation numbers
-	 * are exhausted by a false claim, or an earlier process has written rows in that generation.
+	 * payload: uint32_t generation.  Either another node runs a newer generation with this
+	 * node's key, or it is this node's own generation, and it must restart: its incarnation
+	 * numbers are exhausted by a false claim, or an earlier process has written rows in that
+	 * generation.
 	 */
 	EVENT_ID_TAKEN,
 	/* rows: from 32; definitions: from 48; blocks and forgets: from 64 */
 	EVENT_ROW = 32,	    /* payload: struct row_event: a row was added, changed or removed */
 	EVENT_ROWS_REMOVED, /* payload: struct network_id: all rows of @node in it were removed */
-	EVENT_OWN_ROWS_RECOVERED, /* payload: struct network_id: own rows are recovered; may recur */
-	EVENT_ROWS_CONFIRMED, /* payload: struct network_id: @node's rows are current after its return */
+	/* payload: struct network_id: own rows are recovered; may recur */
+	EVENT_OWN_ROWS_RECOVERED,
+	/* payload: struct network_id: @node's rows are current after its return */
+	EVENT_ROWS_CONFIRMED,
 	/* @node: the author; payload: struct definition */
 	EVENT_DEFINED = 48, /* a new definition; it may have lost a name conflict already */
 	EVENT_UNDEFINED,    /* removed, expired, or replaced by a newer keyring version */

@@ -209,8 +209,8 @@ int blocks_recover_reservation(const struct blocks *b, const struct grant_id *sp
 /**
  * blocks_unreserve_vip() - end a reservation; idempotent, and any member may call it
  *
- * Return: 0; -ENOENT if this node has not seen the reservation yet; -EBADMSG or -EKEYREJECTED if @reservation
- * is corrupt; or the error from store().
+ * Return: 0; -ENOENT if this node has not seen the reservation yet; -EBADMSG or -EKEYREJECTED if
+ * @reservation is corrupt; or the error from store().
  */
 int blocks_unreserve_vip(struct blocks *b, const struct block_reservation *reservation, ms_t now,
 			 struct err *e);

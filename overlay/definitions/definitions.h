@@ -134,8 +134,8 @@ bool definitions_find_by_name(const struct definitions *d, uint8_t kind, const c
 bool definitions_token_is_revoked(const struct definitions *d, const uint8_t id[TOKEN_ID_LEN]);
 
 /*
- * The next live definition of a kind, for a loop that begins with *@cursor 0.  There are no events for
- * those from the disk.  Return: whether there is one.
+ * The next live definition of a kind, for a loop that begins with *@cursor 0.  There are no events
+ * for those from the disk.  Return: whether there is one.
  */
 bool definitions_next_of_kind(const struct definitions *d, uint8_t kind, uint32_t *cursor,
 			      struct definition *ret);

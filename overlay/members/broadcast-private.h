@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* broadcast-private - internal state of the broadcast queue, and its functions for the gossip core */
+/*
+ * broadcast-private - internal state of the broadcast queue, and its functions for the gossip core
+ */
 #ifndef OVERLAY_BROADCAST_PRIVATE_H
 #define OVERLAY_BROADCAST_PRIVATE_H
 
@@ -25,7 +27,7 @@ struct broadcast_lane {
 	uint8_t class;
 	uint8_t fanout; /* of the next flush, if it is to a whole scope */
 	uint32_t count;
-	ms_t flush_stamp;		     /* @next of the queue at its latest flush */
+	ms_t flush_stamp;		     /* @next_flush_at of the queue at its latest flush */
 	uint32_t nonempty_lists;	     /* bit i: head[i] is not empty */
 	uint32_t head[BROADCAST_SEND_LIMIT]; /* lists by number of sends */
 };

@@ -4,11 +4,12 @@
  *
  * The caller provides sockets and a clock.  It calls
  *
- *	gossip_new -> gossip_attach_module* -> gossip_restore_record* -> gossip_start -> gossip_join_cluster
+ *	gossip_new -> gossip_attach_module* -> gossip_restore_record* -> gossip_start
+ *		-> gossip_join_cluster
  *
- * and then gossip_receive() for each decrypted message, and gossip_run_timers() at gossip_next_deadline().
- * If both are due after a pause, call gossip_receive() first: the message may show that a member
- * is alive.
+ * and then gossip_receive() for each decrypted message, and gossip_run_timers() at
+ * gossip_next_deadline().  If both are due after a pause, call gossip_receive() first: the message
+ * may show that a member is alive.
  *
  * Calls are never reentrant; env's functions must not call back.
  */
@@ -65,8 +66,8 @@ void gossip_start(struct gossip *gossip, ms_t now);
 void gossip_join_cluster(struct gossip *gossip, const struct node_addr *seeds, size_t n, ms_t now);
 
 /*
- * Ask @from for the member @id, also if it has left.  If @from knows it, it is in the table a moment
- * later.  There is no retry.
+ * Ask @from for the member @id, also if it has left.  If @from knows it, it is in the table a
+ * moment later.  There is no retry.
  */
 void gossip_request_member(struct gossip *gossip, const struct peer *from, const struct node_id *id,
 			   ms_t now);

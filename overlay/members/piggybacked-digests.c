@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* piggybacked-digests - write and compare the modules' digests in pings and acks; see gossip-core.h */
+/*
+ * piggybacked-digests - write and compare the modules' digests in pings and acks; see gossip-core.h
+ */
 #include "overlay/base/bytes.h"
 #include "overlay/base/merkle.h"
 #include "overlay/members/gossip-core.h"

@@ -39,8 +39,8 @@ void dataplane_ack_free(struct dataplane_acks *acks);
 
 /*
  * Acknowledge that this node's kernel has @owner's rows of the network up to @version.  The next
- * gossip_run_timers() sends it, at once or within DATAPLANE_ACK_INTERVAL_MS.  Pending acknowledgements to
- * one owner share a datagram.
+ * gossip_run_timers() sends it, at once or within DATAPLANE_ACK_INTERVAL_MS.  Pending
+ * acknowledgements to one owner share a datagram.
  */
 void dataplane_ack_send(struct dataplane_acks *acks, const struct network_id *network,
 			const struct node_id *owner, uint64_t version, ms_t now);

@@ -6,7 +6,8 @@
  * one datagram for the request and one for the reply.  The request is retransmitted until the reply
  * arrives.  Earlier releases do not reply.
  *
- * The gossip core's host knows the count: it gets EVENT_COUNT_REQUEST and calls endpoint_count_reply().
+ * The gossip core's host knows the count: it gets EVENT_COUNT_REQUEST and calls
+ * endpoint_count_reply().
  */
 #ifndef OVERLAY_ENDPOINT_COUNT_QUERY_H
 #define OVERLAY_ENDPOINT_COUNT_QUERY_H

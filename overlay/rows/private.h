@@ -212,7 +212,9 @@ void row_store_clear(struct rows *rows);
 /* row-replication.c: count a member's reply to the request for this node's own rows. */
 void rows_on_recovery_reply(struct rows *rows, struct row_network *net, const struct node_id *from);
 
-/* row-replication.c: tell the gossip core's host to check the own rows that other nodes returned. */
+/*
+ * row-replication.c: tell the gossip core's host to check the own rows that other nodes returned.
+ */
 void rows_emit_recovered_event(struct rows *rows, const struct row_network *net, ms_t now);
 
 /*

@@ -5,9 +5,9 @@
  * Theory of operation
  *
  * The base is a set of rows together with the signed head that proves it complete up to the head's
- * version.  It is updated by a change whose base version it has reached, or replaced by another member's
- * complete table, in both cases only if the resulting Merkle root matches the signed one.  A change
- * that is not newer than the base is ignored.
+ * version.  It is updated by a change whose base version it has reached, or replaced by another
+ * member's complete table, in both cases only if the resulting Merkle root matches the signed one.
+ * A change that is not newer than the base is ignored.
  *
  * Out-of-order changes are kept pending, ahead of the base, and lookups already use the newest of
  * them.  The caller pulls the missing changes.
@@ -102,8 +102,8 @@ const struct row *row_table_find_base(const struct row_table *t, uint64_t key_ha
 const struct row *row_table_find(const struct row_table *t, uint64_t key_hash);
 
 /*
- * Iterate over the @t->n_rows + @t->n_out_of_order rows and pending changes; NULL for a superseded or removed
- * one.
+ * Iterate over the @t->n_rows + @t->n_out_of_order rows and pending changes; NULL for a superseded
+ * or removed one.
  */
 const struct row *row_table_nth(const struct row_table *t, uint32_t i);
 

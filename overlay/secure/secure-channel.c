@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* secure-channel - the secure channel of the gossip core: encryption, replay protection and hellos */
+/*
+ * secure-channel - the secure channel of the gossip core: encryption, replay protection and hellos
+ */
 #include "overlay/secure/secure-channel.h"
 
 #include <assert.h>

@@ -89,7 +89,7 @@ uint32_t sessions_change_counter(const struct sessions *s, const struct node_id 
  * A full table evicts the longest-idle session, but only if it has been idle for more than
  * @min_idle_s: until then the cookie that created it could be replayed.
  *
- * Return: the session, or SESSION_NONE if none can be evicted, or another node has @end->boot.
+ * Return: the session, or SESSION_NONE if none can be evicted, or another node has @end->boot_id.
  */
 uint32_t sessions_establish(struct sessions *s, const struct frame_end *end, uint64_t counter,
 			    const struct node_addr *addr, uint32_t now_s, uint32_t min_idle_s);

@@ -296,7 +296,10 @@ const char *mesh_device_error(const struct load_balancer *lb);
 
 void routing_mesh_free(struct load_balancer *lb);
 
-/* Add the elements that restrict the ports of @next to @clients, if any.  @current: its previous state */
+/*
+ * Add the elements that restrict the ports of @next to @clients, if any.  @current: its previous
+ * state
+ */
 void lb_add_desired_client_filter(struct load_balancer *lb, const struct kernel_service *current,
 				  struct kernel_service *next, const char *clients);
 /* Write the chains that those elements need; with @all, also repair those written earlier. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* private - the tunnel's state, which cluster-tunnel.c and own-advert.c share */
-#ifndef NETD_PRIVATE_H
-#define NETD_PRIVATE_H
+#ifndef NETD_TUNNEL_PRIVATE_H
+#define NETD_TUNNEL_PRIVATE_H
 
 #include <ev.h>
 

@@ -37,7 +37,8 @@ struct profile {
 /**
  * member_profile_sign() - sign a profile of this node
  * @env:	sign()
- * @fields:		key, addr, generation, version, software, features, name, drained and admitter;
+ * @fields:		key, addr, generation, version, software, features, name, is_drained and
+ *			is_admitter;
  *		other fields are ignored
  * @certificate:	the cluster's signature over key and name
  *

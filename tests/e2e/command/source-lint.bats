@@ -1,9 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# source-lint - make lint rejects a message with too few arguments, and an assertion whose failure bats ignores
+# source-lint - make lint rejects a message with too few arguments, an assertion whose failure bats ignores, and folded control flow
 #
-# covers: tests/checks/{cause-arguments,ignored-failures}.py
+# covers: tests/checks/{cause-arguments,control-flow,ignored-failures}.py
 
 load ../../lib/base
 
@@ -37,4 +37,26 @@ setup() { cd "$BATS_TEST_TMPDIR" || return; }
 		'}' >sample.bats
 	run "$TOP_DIR/tests/checks/ignored-failures.py" sample.bats
 	[[ $status == 1 && $(cut -d: -f2 <<<"$output" | xargs) == '2 3 4 5' ]] || fail "$output"
+}
+
+@test "a nested ?:, a return whose ?: spans lines, and an assignment in an if are reported" {
+	printf '%s\n' 'x = a ? b : c ? d : e;' \
+		'f(a ? g(b ?: c) : d);' \
+		'if (a && (r = f()) < 0) stop();' \
+		'return a ? b' ': c;' \
+		'return f(a' '?: b);' >folded.c
+	run "$TOP_DIR/tests/checks/control-flow.py" folded.c
+	[[ $status == 1 && $(cut -d: -f2 <<<"$output" | xargs) == '1 2 3 4 7' ]] || fail "$output"
+}
+
+@test "a ?: that chooses a value, and a loop that fetches its next item, pass" {
+	printf '%s\n' 'return r < 0 ? r : 0;' \
+		'return f(a ? b : c,' 'd ? "?" : "(?"); /* a ? b ? */' \
+		'x = a ? b' ': c;' \
+		'x = a ?: b ?: c;' \
+		'if (a ? b : c) x = 1;' \
+		'if (a ? b : c) f(d ? e : g);' \
+		'if (a <= b && f(&(struct s){ .x = 1 })) stop();' \
+		'while ((entry = readdir(dir))) count++;' >plain.c
+	"$TOP_DIR/tests/checks/control-flow.py" plain.c
 }

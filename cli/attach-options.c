@@ -18,7 +18,7 @@ static int attach_options_set(struct attach_options *o, const char *name, const 
 	if (strcmp(name, "network") == 0)
 		return endpoint_specs_add(&o->networks, text, e);
 	if (strcmp(name, "publish") != 0)
-		return endpoint_spec_set_option(&o->single, name, text, e);
+		return endpoint_spec_set_option(&o->single_network_spec, name, text, e);
 	o->ports = xreallocarray(o->ports, o->n_ports + 1, sizeof(*o->ports));
 	r = port_spec_parse(text, &o->ports[o->n_ports], e);
 	o->n_ports += r == 0;
@@ -49,7 +49,7 @@ int attach_options_add(struct attach_options *o, const char *name, const char *w
 void attach_options_clear(struct attach_options *o)
 {
 	endpoint_specs_clear(&o->networks);
-	endpoint_spec_clear(&o->single);
+	endpoint_spec_clear(&o->single_network_spec);
 	free(o->ports);
 	*o = (struct attach_options){ 0 };
 }
@@ -57,7 +57,7 @@ void attach_options_clear(struct attach_options *o)
 int attach_options_finish(struct attach_options *o, const char *fallback,
 			  struct container_request *ret, struct err *e)
 {
-	struct endpoint_spec *to, *from = &o->single;
+	struct endpoint_spec *to, *from = &o->single_network_spec;
 
 	if (o->networks.count == 0) {
 		const int r = endpoint_specs_add(&o->networks, fallback, e);
@@ -68,7 +68,7 @@ int attach_options_finish(struct attach_options *o, const char *fallback,
 	to = o->networks.items;
 	if (o->networks.count > 1 &&
 	    (from->ifname || from->mac || ip_is_set(&from->ip4) || ip_is_set(&from->ip6) ||
-	     from->aliases.count > 0 || from->links.count > 0))
+	     from->aliases.count > 0 || from->link_aliases.count > 0))
 		return err_msg(e, EINVAL,
 			       "--ip, --ip6, --mac, --ifname, --alias and --link need a single "
 			       "network: with several, use --network NETWORK:ip=ADDRESS");
@@ -86,9 +86,9 @@ int attach_options_finish(struct attach_options *o, const char *fallback,
 		to->aliases = from->aliases;
 		from->aliases = (struct strlist){ 0 };
 	}
-	if (to->links.count == 0) {
-		to->links = from->links;
-		from->links = (struct strlist){ 0 };
+	if (to->link_aliases.count == 0) {
+		to->link_aliases = from->link_aliases;
+		from->link_aliases = (struct strlist){ 0 };
 	}
 	*ret = (struct container_request){
 		.networks = &o->networks,

@@ -15,7 +15,7 @@ struct command_option;
 
 struct attach_options {
 	struct endpoint_specs networks;
-	struct endpoint_spec single; /* --ip and the like, for the only network */
+	struct endpoint_spec single_network_spec; /* --ip and the like, for the only network */
 	struct port_spec *ports;
 	size_t n_ports;
 };

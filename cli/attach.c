@@ -86,7 +86,7 @@ static int describe_container(const struct attach_request *rq, const struct foun
 			       rq->target);
 	container_prepare_attach(found, ret);
 	ret->name = name;
-	if (found->is_namespace)
+	if (found->is_bare_netns)
 		ret->id = name;
 
 	return cni_validate_id(name, "name", CNI_E_ENV, e);
@@ -96,7 +96,7 @@ static int check_resolv_conf_possible(const struct attach_request *rq,
 				      const struct found_container *found, struct err *e)
 {
 	/* The path /etc/netns/NAME/resolv.conf needs a named namespace. */
-	if (!found->is_namespace || !found->netns.name)
+	if (!found->is_bare_netns || !found->netns.name)
 		return err_msg(e, EINVAL,
 			       "%s has no name in `ip netns`, so no resolv.conf can be written for "
 			       "it: leave out --resolv-conf, --dns, --dns-search and --dns-option",
@@ -234,7 +234,8 @@ static int reject_root_only_options(const struct attach_request *rq,
 				    const struct container_request *request, struct err *e)
 {
 	for (size_t i = 0; i < request->networks->count; i++)
-		if (request->networks->items[i].mac || request->networks->items[i].links.count > 0)
+		if (request->networks->items[i].mac ||
+		    request->networks->items[i].link_aliases.count > 0)
 			return err_msg(e, EPERM,
 				       "network %s: only root can set a MAC address or use --link",
 				       request->networks->items[i].network);
@@ -243,7 +244,7 @@ static int reject_root_only_options(const struct attach_request *rq,
 			return err_msg(
 				e, EINVAL,
 				"publish: without root, specify the host port, as in 8080:%u",
-				request->ports[i].port);
+				request->ports[i].container_port);
 	if (rq->force)
 		return err_msg(e, EPERM, "--force: only root can publish ports that are in use");
 	if (rq->resolv.is_requested)
@@ -259,11 +260,13 @@ static json_t *expand_port_mappings(const struct container_request *request)
 	json_t *list = json_array();
 
 	for (size_t i = 0; i < request->n_ports; i++)
-		for (uint32_t k = 0;
-		     k <= (uint32_t)(request->ports[i].last_port - request->ports[i].port); k++)
+		for (uint32_t k = 0; k <= (uint32_t)(request->ports[i].last_container_port -
+						     request->ports[i].container_port);
+		     k++)
 			port_spec_append_mapping(&request->ports[i],
 						 (uint16_t)(request->ports[i].host_port + k),
-						 (uint16_t)(request->ports[i].port + k), list);
+						 (uint16_t)(request->ports[i].container_port + k),
+						 list);
 
 	return list;
 }

@@ -52,7 +52,7 @@ static int start_netd_if_stopped(const struct host_paths *env, const struct comm
 			       "cannot start netd: systemctl enable --now " NETD_UNIT
 			       ": %.*s Check that the package " NETD_UNIT
 			       " is installed, and see journalctl -u " NETD_UNIT,
-			       (int)strcspn(result.errors, "\n"), result.errors);
+			       (int)strcspn(result.stderr_text, "\n"), result.stderr_text);
 	if (!line->json)
 		puts("Enabled and started " NETD_UNIT ".service.");
 
@@ -134,7 +134,7 @@ static int cmd_cluster_init(const struct host_paths *env, struct command_line *l
 		  "Connect the nodes through a WireGuard tunnel, which works behind NAT",
 		  .flag = &tunnel },
 		{ "advertise-addr", 0, "ADDRESS",
-		  .refusal = "set advertise in /etc/heddle/netd.conf instead" },
+		  .unsupported_reason = "set advertise in /etc/heddle/netd.conf instead" },
 		{ 0 },
 	};
 	struct err why = { 0 };
@@ -215,7 +215,7 @@ static int cmd_cluster_join(const struct host_paths *env, struct command_line *l
 		{ "name", 0, "NAME", "Name of this node (the host name, or name in netd.conf)",
 		  .text = &name },
 		{ "token", 0, "TOKEN",
-		  .refusal = "run heddle cluster join - ADDRESS, and enter the token" },
+		  .unsupported_reason = "run heddle cluster join - ADDRESS, and enter the token" },
 		{ 0 },
 	};
 	AUTO_JSON json_t *addresses = json_array(), *status = NULL;

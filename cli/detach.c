@@ -17,17 +17,17 @@ int command_detach(const struct host_paths *env, struct command_line *line, stru
 {
 	AUTO(strlist_clear) struct strlist networks = { 0 };
 	AUTO(store_clear) struct store store = { 0 };
-	struct disconnect_request rq = { .networks = &networks, .is_detach = true };
+	struct disconnect_request rq = { .networks = &networks, .is_detach_command = true };
 	const struct command_option options[] = {
 		{ "network", 'n', "NETWORK", "Detach from this network only; may be repeated",
 		  .list = &networks },
 		{ "all", 'a', NULL,
 		  "Also detach from networks that the container's engine attached",
-		  .flag = &rq.all },
+		  .flag = &rq.includes_engine_networks },
 		{ "drain", 0, "SECONDS",
 		  "First stop sending new service connections to the container, and wait for "
 		  "existing ones to close (60)",
-		  .number = &rq.drain_s, .min = 1, .max = DRAIN_WAIT_MAX_S,
+		  .number = &rq.drain_timeout_s, .min = 1, .max = DRAIN_WAIT_MAX_S,
 		  .implicit_value = DRAIN_WAIT_S },
 		{ 0 },
 	};
@@ -48,7 +48,7 @@ int command_detach(const struct host_paths *env, struct command_line *line, stru
 	}
 
 	/* Rootless: only the user's own containers, by the name given to `heddle attach`. */
-	if (rq.drain_s > 0)
+	if (rq.drain_timeout_s > 0)
 		return err_msg(e, EPERM, "--drain: only root can drain connections");
 	for (size_t i = 0; r == 0 && i < (networks.count > 0 ? networks.count : 1); i++)
 		r = users_daemon_call("detach",

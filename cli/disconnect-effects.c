@@ -14,7 +14,7 @@
 static bool takes_over_ports(const struct view_attachment *a, const struct view_attachment *from,
 			     bool is_docker)
 {
-	if (a->is_internal || !a->offers_ports)
+	if (a->is_internal || !a->can_publish_ports)
 		return false;
 
 	return is_docker || (a->endpoint && from->endpoint &&
@@ -53,7 +53,8 @@ static void list_lost_dns(const struct container_view *view, const struct invent
 	AUTO_FREE char *text = NULL;
 	bool has_network = false;
 
-	if (!view->dns_via || ep->engine_container_id || !cache_entry_is_engine_owned(ep->entry))
+	if (!view->dns_attachment || ep->engine_container_id ||
+	    !cache_entry_is_engine_owned(ep->cache_entry))
 		return;
 	for (const struct view_attachment *a = view->attachments;
 	     a < view->attachments + view->n_attachments; a++) {
@@ -87,7 +88,7 @@ void disconnect_list_losses(const struct host_paths *env, const struct store *st
 	for (size_t i = 0; i < inv.n_endpoints; i++) {
 		const struct inventory_endpoint *ep = inv.endpoints[i];
 
-		if (ep->entry && strcmp(ep->container_id, c->entries[0].container_id) == 0 &&
+		if (ep->cache_entry && strcmp(ep->container_id, c->entries[0].container_id) == 0 &&
 		    container_view_load(store, &inv, ep, &view)) {
 			list_closed_ports(&view, ep, networks, ret);
 			list_lost_dns(&view, ep, networks, ret);

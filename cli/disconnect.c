@@ -81,13 +81,13 @@ static int find_container(struct disconnection *d, struct err *e)
 	d->selection = (struct detach_request){ .networks = &d->networks,
 						.ifname = request->rollback_ifname,
 						.force = request->force,
-						.removes_resolv_conf = request->is_detach };
+						.removes_resolv_conf = request->is_detach_command };
 	/* Other containers in the namespace keep what was attached for them, unless the network is named. */
 	if (network_refs->count == 0)
 		d->selection.container = d->found.id;
-	if (d->found.owner_id)
+	if (d->found.netns_owner_id)
 		d->selection.engine_policy = DETACH_ENGINES_NEVER;
-	else if (network_refs->count == 0 && !request->all)
+	else if (network_refs->count == 0 && !request->includes_engine_networks)
 		d->selection.engine_policy = DETACH_ENGINES_IF_GONE;
 
 	return 0;
@@ -116,21 +116,21 @@ static int owners_network_error(const struct disconnection *d, const char *netwo
 	AUTO_FREE char *command = engine_advice_format_disconnect(d->store, &d->found, network);
 
 	if (!command)
-		command =
-			xasprintf("heddle network disconnect %s %.12s", network, d->found.owner_id);
+		command = xasprintf("heddle network disconnect %s %.12s", network,
+				    d->found.netns_owner_id);
 
 	return err_msg(
 		e, EPERM,
 		"container %s uses the network namespace of %s, which its engine has "
 		"connected to network %s; to disconnect all containers that share it, run `%s`",
-		d->request->container, d->found.owner_name, network, command);
+		d->request->container, d->found.netns_owner_name, network, command);
 }
 
 /* For an attachment of the container's namespace that was made for another container. */
 static int shared_attachment_error(const struct disconnection *d, const struct cache_entry *entry,
 				   struct err *e)
 {
-	if (d->found.owner_id &&
+	if (d->found.netns_owner_id &&
 	    (cache_entry_is_engine_owned(entry) || cache_entry_is_uncached(entry)))
 		return owners_network_error(d, entry->network, e);
 
@@ -149,7 +149,7 @@ static int unattached_error(const struct disconnection *d, struct err *e)
 	AUTO_FREE char *command = NULL;
 
 	(void)container_unattached_error(found, d->request->container, e);
-	if (found->is_stopped && !found->owner_id && d->networks.count > 0)
+	if (found->is_stopped && !found->netns_owner_id && d->networks.count > 0)
 		command = engine_advice_format_disconnect(d->store, found, d->networks.items[0]);
 	if (command)
 		err_detail(e, "to keep it off the network at its next start, run `%s`", command);
@@ -171,9 +171,9 @@ static int check_selection(const struct disconnection *d, struct err *e)
 
 		if (count_selected(d, network) > 0)
 			continue;
-		if (d->found.owner_id && find_on_network(attachments, network))
+		if (d->found.netns_owner_id && find_on_network(attachments, network))
 			return owners_network_error(d, network, e);
-		if (!d->request->is_detach)
+		if (!d->request->is_detach_command)
 			r = store_find_network(d->store, network, &net, e);
 		if (r < 0)
 			return r;
@@ -182,7 +182,7 @@ static int check_selection(const struct disconnection *d, struct err *e)
 	}
 	if (d->networks.count > 0 || count_selected(d, NULL) > 0)
 		return 0;
-	if (d->found.owner_id || !cache_entry_is_engine_owned(&attachments->entries[0]))
+	if (d->found.netns_owner_id || !cache_entry_is_engine_owned(&attachments->entries[0]))
 		return shared_attachment_error(d, &attachments->entries[0], e);
 
 	return err_msg(e, EPERM,
@@ -204,7 +204,7 @@ static void drain_selected(const struct disconnection *d)
 		/* Only cluster networks have services, so an unknown network is fine. */
 		if (detach_selects_entry(&d->selection, entry) &&
 		    service_drain_on_network(d->env, entry->container_id, entry->network,
-					     d->request->drain_s, &e) < 0 &&
+					     d->request->drain_timeout_s, &e) < 0 &&
 		    e.cni_code != CNI_E_UNKNOWN)
 			notice_warn("%s", e.msg);
 	}
@@ -221,7 +221,7 @@ static void list_losses(struct disconnection *d)
 	for (size_t i = 0; i < attachments->count; i++)
 		if (!strlist_has(&staying, attachments->entries[i].network))
 			strlist_add(&leaving, attachments->entries[i].network);
-	if (!d->request->is_detach || staying.count > 0)
+	if (!d->request->is_detach_command || staying.count > 0)
 		disconnect_list_losses(d->env, d->store, attachments, &leaving, &d->warnings);
 }
 
@@ -250,7 +250,7 @@ static int hand_to_dockerd(struct disconnection *d, const struct cache_entry *en
 	d->is_handed_over |= r == 0;
 	if (r == 0 || (r == -ENOENT && is_dead(entry)))
 		return 0;
-	if (!d->request->force && !d->request->is_detach) {
+	if (!d->request->force && !d->request->is_detach_command) {
 		err_detail(e, "with -f, heddle disconnects it without dockerd");
 		return r;
 	}
@@ -299,7 +299,7 @@ static void list_owners_networks(struct disconnection *d)
 /* Whether the network may be one of Docker's own, of which heddle has no attachment.  -f is only for heddle's. */
 static bool is_only_for_dockerd(const struct disconnection *d)
 {
-	return !d->request->is_detach && !d->request->force && !d->found.owner_id &&
+	return !d->request->is_detach_command && !d->request->force && !d->found.netns_owner_id &&
 	       container_find_docker_endpoint(&d->found) &&
 	       !find_on_network(&d->found.attachments, d->networks.items[0]);
 }
@@ -339,10 +339,11 @@ int disconnect_container(const struct host_paths *env, const struct store *store
 		r = check_selection(&d, e);
 		if (r != 0)
 			return r;
-		if (request->drain_s > 0)
+		if (request->drain_timeout_s > 0)
 			drain_selected(&d);
 		list_losses(&d);
-		if (request->all && d.networks.count == 0 && d.found.owner_id)
+		if (request->includes_engine_networks && d.networks.count == 0 &&
+		    d.found.netns_owner_id)
 			list_owners_networks(&d);
 		r = involve_engine(&d, e);
 		if (r == 0)

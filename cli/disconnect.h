@@ -22,10 +22,10 @@ struct strlist;
 struct disconnect_request {
 	const char *container;		/* as typed */
 	const struct strlist *networks; /* as typed; empty: those that no engine has attached */
-	bool all;			/* without @networks: also the engine's */
+	bool includes_engine_networks;	/* without @networks: also the engine's */
 	bool force;			/* a plugin's failure is only a warning */
-	bool is_detach;			/* the command is heddle detach */
-	unsigned int drain_s;		/* 0: do not drain it */
+	bool is_detach_command;		/* the command is heddle detach */
+	unsigned int drain_timeout_s;	/* 0: do not drain it */
 	const char *rollback_ifname;	/* CONTAINER_ROLLBACK_VARIABLE, or NULL */
 };
 

@@ -38,16 +38,16 @@ static char *format_command(const struct store *store, const struct found_contai
 			    const char *verb, const char *network)
 {
 	const struct network *net = store_network_by_name(store, network);
-	const char *name = found->owner_name ?: found->name;
+	const char *name = found->netns_owner_name ?: found->name;
 	/* Podman gives heddle a pod's name for its infra container, and tells of no renaming. */
 	const bool needs_id = is_run_by(found, "podman") &&
-			      (found->owner_id || !found->is_named_by_engine);
+			      (found->netns_owner_id || !found->is_named_by_engine);
 
 	if (is_run_by(found, "docker") && net && *ownership_get_network_alias(net))
 		network = ownership_get_network_alias(net);
 	if (needs_id)
 		return xasprintf("%s network %s %s %.*s", found->engine_command, verb, network,
-				 CONTAINER_SHORT_ID, found->owner_id ?: found->id);
+				 CONTAINER_SHORT_ID, found->netns_owner_id ?: found->id);
 
 	return xasprintf("%s network %s %s %s", found->engine_command, verb, network, name);
 }
@@ -124,7 +124,7 @@ void engine_advice_warn_attached(const struct store *store, const struct found_c
 
 		if (!net)
 			continue;
-		if (net->dns && !resolves_added_networks(found) &&
+		if (net->has_dns && !resolves_added_networks(found) &&
 		    !is_connected_by_engine(found, net->name))
 			text_append(effects, sizeof(effects), ", and ",
 				    "the container does not resolve the names there");

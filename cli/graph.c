@@ -223,7 +223,8 @@ static void write_dot_network_subgraph(const struct picture *p, size_t network)
 		"\t\tn%zu [shape=box, style=\"rounded,filled\", fillcolor=\"%s\", color=\"%s\", "
 		"fontcolor=white, margin=\"0.16,0.09\", label=<",
 		network, colours->line, colours->line);
-	write_dot_font(p, "point-size=\"12\"", net->link ? net->link : net->driver);
+	write_dot_font(p, "point-size=\"12\"",
+		       net->bridge_or_parent ? net->bridge_or_parent : net->driver);
 	for (size_t i = 0; !net->internal && i < net->n_subnets; i++) {
 		if (!ip_is_set(&net->subnets[i].gateway))
 			continue;
@@ -373,7 +374,7 @@ static int run_graphviz(const char *text, const struct graph_request *rq, struct
 			       rq->file);
 	if (r < 0)
 		return r;
-	fputs(result.errors, stderr);
+	fputs(result.stderr_text, stderr);
 
 	if (result.status != 0)
 		return err_msg(e, EIO, "dot could not draw %s", rq->file);
@@ -422,7 +423,7 @@ static int print_graph_json(const struct store *s, const struct attachment_inven
 		json_t *doc = network_json_inspect(net, inventory, NULL, 0, true);
 
 		if (json_array_append_new(docs, doc) < 0)
-			return err_msg(e, EINVAL, "the path %s is not UTF-8", net->file);
+			return err_msg(e, EINVAL, "the path %s is not UTF-8", net->conflist_path);
 		if (!engines)
 			continue;
 		(void)json_object_update_recursive(doc, json_object_get(engines, net->name));

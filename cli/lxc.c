@@ -116,7 +116,7 @@ static int lxc_hook_attach(const struct host_paths *env, const struct store *sto
 	r = attach_options_finish(o, "bridge", &request, e);
 	if (r < 0)
 		return r;
-	request.ifprefix = rq->ifprefix;
+	request.ifname_prefix = rq->ifprefix;
 	request.is_from_engine = request.is_from_hook = true;
 
 	if (!pid || !*pid || pid[strspn(pid, "0123456789")])
@@ -124,7 +124,7 @@ static int lxc_hook_attach(const struct host_paths *env, const struct store *sto
 			       "the start-host hook needs a PID in LXC_PID, but got \"%.32s\"",
 			       pid ? pid : "");
 	snprintf(netns, sizeof(netns), "/proc/%.32s/ns/net", pid);
-	c.netns = netns;
+	c.netns_path = netns;
 	r = container_attach(env, store, &c, &request, NULL, e);
 	if (r == 0)
 		resolv_conf_mount_in_container(env, c.id, atoi(pid), "/");
@@ -230,7 +230,7 @@ int command_lxc_hook(const struct host_paths *env, struct command_line *line, st
 static int print_pre_start_hook(const struct host_paths *env, const struct network *net,
 				struct err *e)
 {
-	struct install_options paths = { .root = "" };
+	struct install_options paths = { .root_dir = "" };
 	AUTO_FREE char *command = NULL;
 	const int r = install_find_own_binary(&paths, e);
 
@@ -293,7 +293,7 @@ int command_lxc_config(const struct host_paths *env, struct command_line *line, 
 
 	printf("# network %s, reserved for %s\n", net->name, name);
 	printf("lxc.net.%u.type = veth\n", index);
-	printf("lxc.net.%u.link = %s\n", index, net->link);
+	printf("lxc.net.%u.link = %s\n", index, net->bridge_or_parent);
 	printf("lxc.net.%u.flags = up\n", index);
 	printf("lxc.net.%u.name = eth%u\n", index, index);
 	for (size_t i = 0; i < n; i++) {

@@ -88,7 +88,7 @@ static int connect_container(const struct host_paths *env, const struct store *s
 			       "%s has no name in `ip netns`, and a container needs one: attach it "
 			       "with `heddle attach --name NAME`",
 			       ref);
-	if (!found.owner_id && container_find_docker_endpoint(&found))
+	if (!found.netns_owner_id && container_find_docker_endpoint(&found))
 		return connect_through_dockerd(store, &found, spec, e);
 	container_prepare_attach(&found, &c);
 	lock = cache_lock_container(env, c.id, e);
@@ -118,9 +118,9 @@ int command_network_connect(const struct host_paths *env, struct command_line *l
 		{ "ip6", 0, "ADDRESS", "IPv6 address", .parse = endpoint_spec_parse_option,
 		  .dest = &spec },
 		{ "link", 0, "CONTAINER", "Refused: legacy Docker links are not supported",
-		  .refusal = "containers of one network reach each other anyway" },
+		  .unsupported_reason = "containers of one network reach each other anyway" },
 		{ "link-local-ip", 0, "ADDRESS", "Refused",
-		  .refusal = "the kernel assigns link-local addresses" },
+		  .unsupported_reason = "the kernel assigns link-local addresses" },
 		{ "mac-address", 0, "ADDRESS", "MAC address", .parse = endpoint_spec_parse_option,
 		  .dest = &spec },
 		{ 0 },

@@ -80,7 +80,7 @@ static void select_known_containers(const struct host_paths *env, const struct s
 
 	(void)inventory_load_attachments(env, s, &host.inventory, NULL);
 	exact = inventory_get_container(&host, v->container);
-	if (exact && !json_object_get(exact->networks, v->network))
+	if (exact && !json_object_get(exact->aliases_by_network, v->network))
 		exact = NULL;
 	for (size_t cursor = 0; (c = inventory_next_container(&host, &cursor));)
 		if (exact ? c == exact : inventory_container_has_name(c, v->container)) {
@@ -112,7 +112,7 @@ static void resolve_container(const struct host_paths *env, const struct store *
 		if (is_of_container(v, &lines.items[i]))
 			return;
 	if (container_find(env, &query, &found, NULL) == 0 && found.id) {
-		select_container(v, NULL, found.owner_id ?: found.id);
+		select_container(v, NULL, found.netns_owner_id ?: found.id);
 		return;
 	}
 	for (size_t i = 0; i < lines.count; i++) {
@@ -189,7 +189,7 @@ static json_t *format_row(const struct log_view *v, const struct allow_log_entry
 		allow_log_escape(entry->name, name), "Address",
 		is_lookup ? "" : ip_str(&entry->peer, peer), "Port", entry->port, "Protocol",
 		allow_log_format_protocol(entry, protocol), "Answers", answers, "Probe",
-		entry->is_probe);
+		entry->is_why_probe);
 }
 
 static void print_text_row(const struct allow_log_entry *entry, const json_t *row)
@@ -218,7 +218,7 @@ static void print_text_row(const struct allow_log_entry *entry, const json_t *ro
 		printf(" %s", name);
 	if (entry->count > 1)
 		printf(" (%" PRIu32 " times since %s)", entry->count, json_text(row, "First"));
-	puts(entry->is_probe ? " (by heddle why)" : "");
+	puts(entry->is_why_probe ? " (by heddle why)" : "");
 }
 
 static bool is_selected(const struct log_view *v, const struct allow_log_entry *entry)
@@ -319,7 +319,7 @@ static int print_new_entries(struct log_view *v, struct err *e)
 
 static bool has_list(const struct network *net)
 {
-	return conflist_get_firewall(net->conf).has_allow_list;
+	return conflist_get_firewall(net->conflist).has_allow_list;
 }
 
 static void parse_log_options(struct command_line *line, struct log_view *v)
@@ -413,5 +413,5 @@ void network_log_warn_of_audit_without_list(const struct network *net)
 		notice_warn(
 			"network %s has no allow-list, so audit mode records nothing; to record "
 			"all outbound connections: heddle network update --allow-egress %s %s",
-			net->name, net->dns ? "none" : "dns", net->name);
+			net->name, net->has_dns ? "none" : "dns", net->name);
 }

@@ -74,14 +74,14 @@ static bool complete_encrypted_column(const struct host_paths *env, json_t *rows
 /* Return: what limits the traffic of @net's containers, as an array of words owned by the caller. */
 static json_t *list_restrictions(const struct network *net, bool is_internal)
 {
-	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
 	json_t *words = json_array();
 
 	if (is_internal)
 		json_array_append_new(words, json_string("internal"));
-	if (firewall.egress.restricts)
+	if (firewall.egress.drops_unlisted)
 		json_array_append_new(words, json_string("egress"));
-	if (firewall.ingress.restricts)
+	if (firewall.ingress.drops_unlisted)
 		json_array_append_new(words, json_string("ingress"));
 	if (firewall.is_audit && firewall.has_allow_list)
 		json_array_append_new(words, json_string("audit"));

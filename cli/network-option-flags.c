@@ -33,7 +33,7 @@ int network_flag_parse_pair(const struct command_option *o, const char *text, st
 	const char *equals = strchr(text, '=');
 	AUTO_FREE char *key = xstrndup(text, strcspn(text, "="));
 
-	if (!equals && strcmp(o->value, "NAME=IP") == 0)
+	if (!equals && strcmp(o->value_name, "NAME=IP") == 0)
 		return err_msg(e, EINVAL,
 			       "invalid argument \"%s\" for \"--%s\" flag: it must be NAME=IP",
 			       text, o->name);
@@ -50,7 +50,7 @@ static void warn_if_file_name(const struct command_option *o, const char *text)
 {
 	struct stat st;
 
-	if (strcmp(o->value, "LIST") == 0 && strchr(text, '.') && stat(text, &st) == 0 &&
+	if (strcmp(o->value_name, "LIST") == 0 && strchr(text, '.') && stat(text, &st) == 0 &&
 	    S_ISREG(st.st_mode))
 		notice_warn("--%s takes entries, and does not read the file %s: for that, write "
 			    "--%s \"$(cat %s)\"",
@@ -83,8 +83,8 @@ static int parse_entry_flag(const struct command_option *o, const char *text, st
 	if (network_flag_check_utf8(text, e) < 0)
 		return -EINVAL;
 	warn_if_file_name(o, text);
-	network_pairs_add(strcmp(suffix, "-add") == 0 ? &u->entries_add : &u->entries_rm, option,
-			  text);
+	network_pairs_add(strcmp(suffix, "-add") == 0 ? &u->list_entries_add : &u->list_entries_rm,
+			  option, text);
 
 	return 0;
 }
@@ -101,8 +101,8 @@ const struct command_option network_option_flags[] = {
 	  .parse = parse_list_flag },
 	{ "dns-servers", 0, "IP,...", "Forward DNS queries to these servers, not to the host's",
 	  .parse = parse_list_flag },
-	{ "mtu", .refusal = "that is a driver option: use -o mtu=BYTES" },
-	{ "encrypted", .refusal = "that is a driver option: use -o encrypted=true" },
+	{ "mtu", .unsupported_reason = "that is a driver option: use -o mtu=BYTES" },
+	{ "encrypted", .unsupported_reason = "that is a driver option: use -o encrypted=true" },
 	{ 0 },
 };
 

@@ -82,7 +82,7 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 		  "Part of a subnet that new containers get addresses from (repeatable)",
 		  .list = &u->ipam.ranges },
 		{ "aux-address", 0, "NAME=IP", "Address that no new container gets (repeatable)",
-		  .parse = network_flag_parse_pair, .dest = &u->ipam.aux },
+		  .parse = network_flag_parse_pair, .dest = &u->ipam.aux_addresses },
 		{ "aux-address-rm", 0, "NAME", "Remove an auxiliary address (repeatable)",
 		  .list = &u->aux_rm },
 		{ "ipv6", 0, "BOOL", "Add IPv6 for new containers", .flag = &u->ipv6,
@@ -101,13 +101,16 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 		{ "dns", 0, "BOOL", "Refused unless unchanged", .flag = &fixed->dns,
 		  .given = &fixed->dns_given, .value_hint = NETWORK_DNS_FLAG_HINT },
 		{ "disable-dns", 0, NULL, "Refused unless unchanged", .flag = &fixed->no_dns },
-		{ "attachable", .refusal = "containers may always attach" },
-		{ "config-only", .refusal = "a network cannot become a template" },
-		{ "config-from", .refusal = "a template is copied only when a network is created" },
-		{ "ingress", .refusal = "publish ports with -p" },
-		{ "ipam-driver", .refusal = "the containers have their addresses from host-local" },
-		{ "ipam-opt", .refusal = "host-local has no options" },
-		{ "name", .refusal = "engines and leases refer to a network by its name" },
+		{ "attachable", .unsupported_reason = "containers may always attach" },
+		{ "config-only", .unsupported_reason = "a network cannot become a template" },
+		{ "config-from",
+		  .unsupported_reason = "a template is copied only when a network is created" },
+		{ "ingress", .unsupported_reason = "publish ports with -p" },
+		{ "ipam-driver",
+		  .unsupported_reason = "the containers have their addresses from host-local" },
+		{ "ipam-opt", .unsupported_reason = "host-local has no options" },
+		{ "name",
+		  .unsupported_reason = "engines and leases refer to a network by its name" },
 		{ 0 },
 	};
 
@@ -124,7 +127,7 @@ static int check_fixed_flags(const struct network *net, const struct fixed_flags
 					 .driver = net->driver,
 					 .scope = net->scope,
 					 .ipv4 = net->ipv4,
-					 .dns = net->dns };
+					 .has_dns = net->has_dns };
 	struct network wanted = current;
 
 	if (fixed->scope && network_scope_parse(fixed->scope, &wanted.scope) < 0)
@@ -135,7 +138,7 @@ static int check_fixed_flags(const struct network *net, const struct fixed_flags
 	if (fixed->ipv4_given)
 		wanted.ipv4 = fixed->ipv4;
 	if (fixed->dns_given || fixed->no_dns)
-		wanted.dns = fixed->dns && !fixed->no_dns;
+		wanted.has_dns = fixed->dns && !fixed->no_dns;
 
 	return network_update_compare(&current, &wanted, &changes, e);
 }
@@ -195,10 +198,10 @@ static int list_cut_off(const struct host_paths *env, const struct store *s,
 
 	for (size_t i = 0; i < s->n_networks; i++) {
 		networks[i] = s->networks[i];
-		if (job->effective_old.name &&
-		    strcmp(networks[i].name, job->effective_old.name) == 0) {
-			networks[i].internal = job->effective_old.internal;
-			networks[i].options = job->effective_old.options;
+		if (job->effective_old_net.name &&
+		    strcmp(networks[i].name, job->effective_old_net.name) == 0) {
+			networks[i].internal = job->effective_old_net.internal;
+			networks[i].options = job->effective_old_net.options;
 		}
 	}
 	before.networks = networks;
@@ -208,7 +211,7 @@ static int list_cut_off(const struct host_paths *env, const struct store *s,
 
 static bool has_list_of_any_kind(const struct network *net)
 {
-	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
 
 	return firewall.egress.is_set || firewall.ingress.is_set;
 }
@@ -228,7 +231,8 @@ static bool names_restriction(const struct update_job *job)
 /* The watcher may apply the new file before this process does. */
 static int count_ended_connections(const struct update_job *job, const struct connection_recheck *v)
 {
-	return v->n_ended + (v->is_requested && job->changes.count > 0 ? v->n_ended_by_watcher : 0);
+	return v->n_ended_conns +
+	       (v->is_requested && job->changes.count > 0 ? v->n_ended_by_watcher : 0);
 }
 
 /* Also runs if no setting has changed: that finishes an update that was killed. */
@@ -259,11 +263,11 @@ static int apply_saved_settings(const struct host_paths *env, const struct updat
 	if (!has_list_of_any_kind(net))
 		allow_logger_set_mode(net->name, ALLOW_LOG_NO_LIST);
 	else if (has_changed_option(job, OPTION_ALLOW_MODE))
-		allow_logger_set_mode(net->name, conflist_get_firewall(net->conf).is_audit
+		allow_logger_set_mode(net->name, conflist_get_firewall(net->conflist).is_audit
 							 ? ALLOW_LOG_AUDIT
 							 : ALLOW_LOG_ENFORCE);
-	if (net->link && has_change(job, CHANGE_OPTION) && !has_list_of_any_kind(net) &&
-	    allow_bridge_remove(net->name, net->link, &why) < 0)
+	if (net->bridge_or_parent && has_change(job, CHANGE_OPTION) && !has_list_of_any_kind(net) &&
+	    allow_bridge_remove(net->name, net->bridge_or_parent, &why) < 0)
 		notice_warn("%s", why.msg);
 	if (has_change(job, CHANGE_SUBNET) && network_ensure_bridge(net, false, &why) < 0)
 		notice_warn("%s", why.msg);
@@ -291,7 +295,7 @@ static void print_json(const struct update_job *job, const struct reconcile_repo
 	AUTO_JSON json_t *all = json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O, s:O*}", "network",
 					  job->net.name, "dryRun", job->dry_run, "changes", changes,
 					  "repaired", report->repaired, "restart", restart, "left",
-					  report->left_unchanged, "failed", report->failed,
+					  report->changed_by_owner, "failed", report->failed,
 					  "pendingNodes", pending);
 
 	for (const struct network_change *c = job->changes.items;
@@ -336,7 +340,7 @@ static void print_text(const struct update_job *job, const struct reconcile_repo
 					    report->repaired);
 	reconcile_print_report_rows(stdout, job->dry_run ? "would have to restart" : "restart",
 				    restart);
-	reconcile_print_report_rows(stdout, "left", report->left_unchanged);
+	reconcile_print_report_rows(stdout, "left", report->changed_by_owner);
 	reconcile_print_report_rows(stderr, "heddle: cannot update", report->failed);
 }
 

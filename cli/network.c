@@ -47,7 +47,7 @@
 
 /* ---- network create ----------------------------------------------------------------- */
 
-/* Builds the file name, because @net->file is not set for a network that netd creates. */
+/* Builds the file name, because @net->conflist_path is not set for a network that netd creates. */
 static void warn_if_default_pod_network(const struct host_paths *env, const struct network *net)
 {
 	AUTO_FREE char *first = NULL;
@@ -108,7 +108,7 @@ static void parse_create_options(struct command_line *line, struct network_reque
 		{ "gateway", 0, "IP", "Gateway of a subnet (repeatable)",
 		  .list = &new->ipam.gateways },
 		{ "aux-address", 0, "NAME=IP", "Address that no container gets (repeatable)",
-		  .parse = network_flag_parse_pair, .dest = &new->ipam.aux },
+		  .parse = network_flag_parse_pair, .dest = &new->ipam.aux_addresses },
 		{ "ipv4", 0, "BOOL", "IPv4 addresses (default: true)", .flag = &new->net.ipv4,
 		  .given = &new->ipv4_given },
 		{ "ipv6", 0, "BOOL", "IPv6 addresses", .flag = &new->net.ipv6,
@@ -116,7 +116,8 @@ static void parse_create_options(struct command_line *line, struct network_reque
 		{ "internal", 0, "BOOL", "No traffic to or from outside the network",
 		  .flag = &new->net.internal },
 		{ "dns", 0, "BOOL", "Resolve container names (the default, except for macvlan)",
-		  .flag = &new->net.dns, .given = &dns_given, .value_hint = NETWORK_DNS_FLAG_HINT },
+		  .flag = &new->net.has_dns, .given = &dns_given,
+		  .value_hint = NETWORK_DNS_FLAG_HINT },
 		{ "disable-dns", 0, NULL, "Do not resolve container names", .flag = &no_dns },
 		{ "attachable", 0, "BOOL",
 		  "Accepted for Docker compatibility: containers may always attach",
@@ -138,7 +139,7 @@ static void parse_create_options(struct command_line *line, struct network_reque
 		{ "ipam-driver", 0, "DRIVER", "IPAM driver; only default (host-local) is supported",
 		  .text = &new->ipam_driver },
 		{ "ipam-opt", 0, "KEY=VALUE", "Refused: host-local has no options",
-		  .refusal = "host-local has no options" },
+		  .unsupported_reason = "host-local has no options" },
 		{ "ingress", 0, "BOOL", "Refused: publish ports with -p", .flag = &new->ingress },
 		{ 0 },
 	};
@@ -150,7 +151,7 @@ static void parse_create_options(struct command_line *line, struct network_reque
 
 	new->net.name = xstrdup(line->argv[0]);
 	new->net.config_from = config_from ? xstrdup(config_from) : NULL;
-	new->net.dns = new->net.dns && !no_dns;
+	new->net.has_dns = new->net.has_dns && !no_dns;
 	new->dns_by_default = !dns_given && !no_dns;
 }
 
@@ -234,7 +235,7 @@ static int cmd_network_inspect(const struct host_paths *env, struct command_line
 		doc = network_json_inspect(net, &inventory, counts, n, verbose);
 		if (!doc) {
 			(void)err_msg(e, EINVAL, "network %s: the path %s is not UTF-8",
-				      line->argv[i], net->file);
+				      line->argv[i], net->conflist_path);
 			status = command_error(e);
 			continue;
 		}

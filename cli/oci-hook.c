@@ -70,7 +70,7 @@ static int oci_hook_attach(const struct host_paths *env, const struct store *sto
 	r = oci_get_netns_path(state, config, netns, e);
 	if (r <= 0)
 		return r;
-	c.netns = netns;
+	c.netns_path = netns;
 	request.is_from_engine = request.is_from_hook = true;
 	/* IDs are unique, so existing attachments are from a run that missed its poststop. */
 	r = container_detach_by_id(env, store, c.id, e);

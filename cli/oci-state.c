@@ -36,7 +36,7 @@ int oci_state_parse(json_t *doc, struct oci_state *ret, struct err *e)
 		{ "status", JN_STR, offsetof(struct document, status) },
 		{ "pid", JN_U32, offsetof(struct document, state.pid), 0, INT32_MAX },
 		{ "bundle", JN_STR, offsetof(struct document, state.bundle) },
-		{ "annotations", JN_CALL, 0, .call = parse_annotations },
+		{ "annotations", JN_CALL, 0, .parse = parse_annotations },
 		{ 0 },
 	};
 	struct document d = { .status = "", .state = { .id = "", .bundle = "" } };
@@ -133,7 +133,7 @@ int oci_parse_annotations(const struct oci_state *state, struct attach_options *
 			r = attach_options_add(ret, "publish", text, e);
 		else if (strcmp(suffix, "ip") == 0 || strcmp(suffix, "ip6") == 0 ||
 			 strcmp(suffix, "mac") == 0 || strcmp(suffix, "ifname") == 0)
-			r = endpoint_spec_set_option(&ret->single, suffix, text, e);
+			r = endpoint_spec_set_option(&ret->single_network_spec, suffix, text, e);
 		else
 			r = err_msg(e, EINVAL,
 				    "no such annotation: valid ones are networks, ports, ip, ip6, "

@@ -42,8 +42,9 @@ static bool depends_on_heddle(const struct store *s, const struct inventory_endp
 
 	if (ep->origin != ORIGIN_OTHER || (net && net->origin == NETWORK_OURS))
 		return true;
-	json_array_foreach(ep->entry ? json_object_get(ep->entry->result, "interfaces") : NULL, i,
-			   iface) {
+	json_array_foreach(ep->cache_entry ? json_object_get(ep->cache_entry->result, "interfaces")
+					   : NULL,
+			   i, iface) {
 		const char *name = json_text(iface, "name");
 
 		if (!*json_text(iface, "sandbox") &&
@@ -60,14 +61,14 @@ static int refuse_if_containers_attached(const struct store *s,
 					 struct err *e)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	const char *user = NULL;
 	int r;
 
-	r = nl_open(NETLINK_ROUTE, &route, e);
+	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)
 		return r;
-	r = link_list_all(route, &all, e);
+	r = link_list_all(route_nl, &all, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < all.count; i++)
@@ -129,16 +130,16 @@ static int remove_mark_accept_rules(struct err *e)
 static int detach_all_fastpath_programs(struct err *e)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	int r;
 
-	r = nl_open(NETLINK_ROUTE, &route, e);
+	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)
 		return r;
-	r = link_list_all(route, &all, e);
+	r = link_list_all(route_nl, &all, e);
 	if (r < 0)
 		return r;
-	r = fastpath_tc_reconcile(route, &all, &(struct fastpath_tc_request){ 0 }, e);
+	r = fastpath_tc_reconcile(route_nl, &all, &(struct fastpath_tc_request){ 0 }, e);
 	if (r < 0)
 		return r;
 	r = host_setting_restore(SETTING_TCP_IGNORE_INVALID_RST, e);

@@ -50,10 +50,10 @@ find_unanswered_client(const struct host_paths *env, const struct store *store,
 		}
 		entry = zone_find_entry(&zone, NAMES_CONTAINER, inventory_get_engine_id(ep),
 					&(size_t){ 0 });
-		if (!entry || !entry->names[0] || !ep->entry ||
-		    !reconcile_can_repair_attachment(ep->entry))
+		if (!entry || !entry->names[0] || !ep->cache_entry ||
+		    !reconcile_can_repair_attachment(ep->cache_entry))
 			continue;
-		netns = netns_open(ep->netns, NULL);
+		netns = netns_open(ep->netns_path, NULL);
 		if (netns < 0)
 			continue;
 		if (why_query_own_name(netns, entry, &server) >= 0)
@@ -130,24 +130,24 @@ int silent_name_server_restart(const struct host_paths *env, struct reconcile_re
 	if (!client)
 		return 0;
 	if (report->mode == REPAIR_DRY_RUN)
-		return reconcile_add_report_row(report->repaired, client->entry, silent, e);
+		return reconcile_add_report_row(report->repaired, client->cache_entry, silent, e);
 	if (!stop_server())
 		return reconcile_add_report_row(
-			report->left_unchanged, client->entry,
+			report->changed_by_owner, client->cache_entry,
 			SERVER " does not answer, and cannot be stopped from here: run heddle "
 			       "repair on the host",
 			e);
 	/* The plugins start the server, for any container that is left.  Only failures are reported. */
-	retry_report.repaired = retry_report.left_unchanged = unreported;
+	retry_report.repaired = retry_report.changed_by_owner = unreported;
 	r = repair_all(env, &retry_report, e);
 	if (r < 0)
 		return err_wrap(e, r, "start " SERVER " again");
 	if (find_unanswered_client(env, &store, &inventory))
 		return reconcile_add_report_row(
-			report->left_unchanged, client->entry,
+			report->changed_by_owner, client->cache_entry,
 			"its DNS queries get no answer, even from a new " SERVER
 			": look for a rule that drops the responses, also in the container",
 			e);
 
-	return reconcile_add_report_row(report->repaired, client->entry, silent, e);
+	return reconcile_add_report_row(report->repaired, client->cache_entry, silent, e);
 }

@@ -66,8 +66,8 @@ static void diagnose_alternate_address(const struct why *w, const struct ip_addr
 			     .host_netns = w->host_netns,
 			     .client = w->client,
 			     .server.netns = -1,
-			     .ip = *ip,
-			     .port = w->port,
+			     .target_ip = *ip,
+			     .target_port = w->target_port,
 			     .proto = w->proto };
 	snprintf(ret->target_host, sizeof(ret->target_host), "%s", w->target_host);
 	if (!diagnose_service_vip(ret) && !diagnose_target_address(ret) &&
@@ -83,18 +83,18 @@ static void diagnose_other_resolved_ips(struct why *w)
 	const struct why original = *w;
 	struct why next;
 
-	for (size_t i = 0; original.outcome == WHY_FAULT && i < original.n_other_ips; i++) {
-		diagnose_alternate_address(w, &original.other_ips[i], &next);
+	for (size_t i = 0; original.outcome == WHY_FAULT && i < original.n_other_target_ips; i++) {
+		diagnose_alternate_address(w, &original.other_target_ips[i], &next);
 		if (next.outcome == WHY_CONNECTS) {
 			why_blame_as(w, w->server.is_container ? original.fix_kind : FIX_ADVICE,
 				     w->server.is_container ? CAUSE_NAME_FIRST_FAILS
 							    : CAUSE_NAME_FIRST_ADDRESS,
-				     original.fix, cause_arg_ip(&next.ip), original.cause);
+				     original.fix, cause_arg_ip(&next.target_ip), original.cause);
 			return;
 		}
 		/* Ports are published at 127.0.0.1 rather than ::1, so its cause is the one to fix. */
-		if (next.outcome == WHY_FAULT && next.ip.family == AF_INET &&
-		    ip_is_loopback(&next.ip))
+		if (next.outcome == WHY_FAULT && next.target_ip.family == AF_INET &&
+		    ip_is_loopback(&next.target_ip))
 			(void)why_blame_as(w, next.fix_kind, CAUSE_OF_AGENT, next.fix, next.cause);
 	}
 }
@@ -104,24 +104,25 @@ static void diagnose_round_robin_addresses(struct why *w)
 {
 	struct why next;
 
-	for (size_t i = 0; w->server.is_container && w->is_from_dns && i < w->n_other_ips; i++) {
+	for (size_t i = 0; w->server.is_container && w->is_from_dns && i < w->n_other_target_ips;
+	     i++) {
 		const struct inventory_container *first, *other;
 
-		if (w->other_ips[i].family != w->ip.family)
+		if (w->other_target_ips[i].family != w->target_ip.family)
 			continue;
-		other = inventory_get_container_by_ip(w, &w->other_ips[i]);
+		other = inventory_get_container_by_ip(w, &w->other_target_ips[i]);
 		if (!other)
 			continue;
 		first = inventory_get_container(w, w->server.name);
 		if (!first || first == other)
 			continue;
-		diagnose_alternate_address(w, &w->other_ips[i], &next);
+		diagnose_alternate_address(w, &w->other_target_ips[i], &next);
 		if (next.outcome == WHY_FAULT) {
 			(void)why_blame_as(w, next.fix_kind, CAUSE_NAMESAKE_FAILS, next.fix,
 					   other->name, next.cause);
 			return;
 		}
-		if (strcmp(first->project, other->project) != 0) {
+		if (strcmp(first->compose_project, other->compose_project) != 0) {
 			(void)why_blame(w, CAUSE_NAMESAKES, other->name);
 			w->outcome = WHY_CONNECTS;
 		}
@@ -143,18 +144,18 @@ static void diagnose_host_port_over_ipv6(struct why *w)
 			    .client.netns = -1,
 			    .server.netns = -1,
 			    .from_outside = true,
-			    .outside.is_guessed = true,
-			    .port = w->port,
+			    .outside_client.is_ip_guessed = true,
+			    .target_port = w->target_port,
 			    .proto = w->proto,
 			    .verbose = w->verbose };
 
-	if (*w->target_host || !w->outside.is_guessed || w->ip.family != AF_INET ||
-	    !why_find_host_address(w, AF_INET6, &ipv6.ip))
+	if (*w->target_host || !w->outside_client.is_ip_guessed || w->target_ip.family != AF_INET ||
+	    !why_find_host_address(w, AF_INET6, &ipv6.target_ip))
 		return;
 	simulated_host_destroy(w);
 	ipv6.host_netns = fcntl(w->host_netns, F_DUPFD_CLOEXEC, 3);
 	snprintf(ipv6.client.name, sizeof(ipv6.client.name), "%s", w->client.name);
-	(void)ip_str(&ipv6.ip, ipv6.target_host);
+	(void)ip_str(&ipv6.target_ip, ipv6.target_host);
 	why_print_verbose(w, "over IPv6, to %s:", ipv6.target_host);
 	run_diagnosis_steps(&ipv6);
 	why_release_namespaces(&ipv6);
@@ -177,9 +178,10 @@ static void note_published_port(struct why *w)
 {
 	const enum why_outcome end = w->outcome;
 
-	if (w->outside.container_port)
+	if (w->outside_client.container_port)
 		(void)why_blame_as(w, w->fix_kind, CAUSE_PUBLISHED_AS, w->fix, w->cause,
-				   *w->cause ? ". " : "", cause_arg_int(w->outside.container_port));
+				   *w->cause ? ". " : "",
+				   cause_arg_int(w->outside_client.container_port));
 	w->outcome = end;
 }
 

@@ -101,7 +101,7 @@ static int find_lowest_free_address(const struct host_local_conf *conf, const st
 				    const struct ip_addr *taken, size_t n, struct ip_addr *ret)
 {
 	for (size_t i = 0; i < conf->n_sets; i++)
-		if (range_set_lowest_free(&conf->sets[i], subnet, taken, n, ret) == 0)
+		if (range_set_lowest_free(&conf->range_sets[i], subnet, taken, n, ret) == 0)
 			return (int)i;
 
 	return -ENOSPC;
@@ -143,7 +143,8 @@ int reservation_add_lowest(const struct network *net, const struct ip_net *subne
 		return call_netd_for_address("address.take", net, "subnet", ip_net_json(subnet),
 					     ret, e);
 	if (net->has_adopted_bridge)
-		n_used = lan_bridge_list_used_addresses(net->link, &skip, &n_forbidden, e);
+		n_used = lan_bridge_list_used_addresses(net->bridge_or_parent, &skip, &n_forbidden,
+							e);
 	if (n_used < 0)
 		return n_used;
 	r = host_local_read_ranges(&ipam, &conf, e);

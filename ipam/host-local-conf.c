@@ -35,8 +35,9 @@ static int parse_range_sets(const struct jnode *n, bool legacy, struct host_loca
 			if (r < 0)
 				break;
 		}
-		conf->sets = xreallocarray(conf->sets, conf->n_sets + 1, sizeof(*conf->sets));
-		r = range_set_parse_config(&set, &conf->sets[conf->n_sets], e);
+		conf->range_sets = xreallocarray(conf->range_sets, conf->n_sets + 1,
+						 sizeof(*conf->range_sets));
+		r = range_set_parse_config(&set, &conf->range_sets[conf->n_sets], e);
 		conf->n_sets += r == 0;
 	}
 
@@ -51,13 +52,13 @@ static int validate_range_sets(const struct cni_request *rq, const struct host_l
 	int r;
 
 	for (size_t i = 0; i < conf->n_sets; i++)
-		n_ipv4 += range_set_family(&conf->sets[i]) == AF_INET;
+		n_ipv4 += range_set_family(&conf->range_sets[i]) == AF_INET;
 	r = requested_ips_check_cni_version(rq, n_ipv4, conf->n_sets - n_ipv4, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 1; i < conf->n_sets; i++) {
 		for (size_t k = 0; k < i; k++) {
-			const struct range_set *a = &conf->sets[k], *b = &conf->sets[i];
+			const struct range_set *a = &conf->range_sets[k], *b = &conf->range_sets[i];
 
 			if (range_set_overlaps(a, b))
 				return err_cni(e, CNI_E_CONFIG,
@@ -91,7 +92,7 @@ int host_local_conf_read(const struct cni_request *rq, struct host_local_conf *r
 	static const struct jn_key keys[] = {
 		{ "dataDir", JN_STR, offsetof(struct host_local_conf, data_dir) },
 		{ "resolvConf", JN_STR, offsetof(struct host_local_conf, resolv_conf) },
-		{ "fromTop", JN_BOOL, offsetof(struct host_local_conf, from_top) },
+		{ "fromTop", JN_BOOL, offsetof(struct host_local_conf, allocates_from_top) },
 		{ 0 },
 	};
 	AUTO(host_local_conf_clear) struct host_local_conf conf = { 0 };
@@ -146,8 +147,8 @@ int host_local_conf_read(const struct cni_request *rq, struct host_local_conf *r
 void host_local_conf_clear(struct host_local_conf *conf)
 {
 	for (size_t i = 0; i < conf->n_sets; i++)
-		range_set_clear(&conf->sets[i]);
-	free(conf->sets);
+		range_set_clear(&conf->range_sets[i]);
+	free(conf->range_sets);
 	requested_ips_clear(&conf->requested);
 	*conf = (struct host_local_conf){ 0 };
 }

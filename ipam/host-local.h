@@ -16,11 +16,11 @@ extern const struct cni_plugin host_local_plugin, static_plugin;
 
 /* Settings from the config and the runtime. */
 struct host_local_conf {
-	const char *data_dir;	 /* parent of the networks' lease directories */
-	const char *resolv_conf; /* path, NULL: none */
-	struct range_set *sets;	 /* runtimeConfig.ipRanges first */
+	const char *data_dir;	      /* parent of the networks' lease directories */
+	const char *resolv_conf;      /* path, NULL: none */
+	struct range_set *range_sets; /* runtimeConfig.ipRanges first */
 	size_t n_sets;
-	bool from_top; /* see range_set_next_free_from_top() */
+	bool allocates_from_top; /* see range_set_next_free_from_top() */
 	struct requested requested;
 };
 

@@ -87,18 +87,19 @@ static int build_lease_index_header(const struct lease_index *index, struct head
 {
 	struct stat st;
 
-	if (fstat(index->dir, &st) < 0)
+	if (fstat(index->dir_fd, &st) < 0)
 		return -errno;
 
 	memset(ret, 0, sizeof(*ret));
 	memcpy(ret->magic, magic, sizeof(magic));
 	memcpy(ret->boot_id, index->boot_id, sizeof(ret->boot_id));
-	ret->highest4 = htobe32(index->high_water[0]);
+	ret->highest4 = htobe32(index->highest_leased[0]);
 	ret->device = st.st_dev;
 	ret->inode = st.st_ino;
 	ret->mtime = st.st_mtim;
 	ret->ctime = st.st_ctim;
-	ret->highest6_and_count = (uint64_t)index->high_water[1] << 32 | (uint32_t)index->n_records;
+	ret->highest6_and_count = (uint64_t)index->highest_leased[1] << 32 |
+				  (uint32_t)index->n_records;
 
 	return 0;
 }
@@ -147,7 +148,7 @@ void lease_index_open(struct lease_index *index, int dir, const char *boot)
 	struct iovec parts[2] = { { &h, sizeof(h) } };
 	ssize_t n;
 
-	*index = (struct lease_index){ .dir = dir,
+	*index = (struct lease_index){ .dir_fd = dir,
 				       .fd = -1,
 				       .is_local_fs = is_local_file_system(dir) };
 	strncpy(index->boot_id, boot, sizeof(index->boot_id) - 1);
@@ -163,8 +164,8 @@ void lease_index_open(struct lease_index *index, int dir, const char *boot)
 		return;
 	n = (n - (ssize_t)sizeof(h)) / (ssize_t)sizeof(*first_records);
 
-	index->same_boot = memcmp(h.magic, magic, sizeof(magic)) == 0 &&
-			   memcmp(h.boot_id, index->boot_id, sizeof(h.boot_id)) == 0;
+	index->scanned_this_boot = memcmp(h.magic, magic, sizeof(magic)) == 0 &&
+				   memcmp(h.boot_id, index->boot_id, sizeof(h.boot_id)) == 0;
 	if (build_lease_index_header(index, &want) < 0)
 		return;
 	want.highest6_and_count = h.highest6_and_count;
@@ -173,8 +174,8 @@ void lease_index_open(struct lease_index *index, int dir, const char *boot)
 		return;
 	index->was_complete = true;
 	index->sealed_mtime = h.mtime;
-	index->high_water[0] = be32toh(h.highest4);
-	index->high_water[1] = (uint32_t)(h.highest6_and_count >> 32);
+	index->highest_leased[0] = be32toh(h.highest4);
+	index->highest_leased[1] = (uint32_t)(h.highest6_and_count >> 32);
 	if (n >= FIRST_READ_RECORDS || (uint32_t)h.highest6_and_count > (size_t)n) {
 		mmap_lease_index_records(index, &h);
 		return;
@@ -195,12 +196,12 @@ void lease_index_close(struct lease_index *index)
 			clock_gettime(CLOCK_REALTIME, &times[1]);
 			times[1].tv_sec--;
 		}
-		if (futimens(index->dir, times) == 0 && build_lease_index_header(index, &h) == 0)
+		if (futimens(index->dir_fd, times) == 0 && build_lease_index_header(index, &h) == 0)
 			(void)!pwrite(index->fd, &h, sizeof(h), 0);
 	}
 	cleanup_fd(&index->fd);
 	free_lease_index_records(index);
-	*index = (struct lease_index){ .dir = -1, .fd = -1 };
+	*index = (struct lease_index){ .dir_fd = -1, .fd = -1 };
 }
 
 /* ---- changing ------------------------------------------------------------ */
@@ -242,9 +243,10 @@ void lease_index_reset(struct lease_index *index)
 void lease_index_start_high_water(struct lease_index *index)
 {
 	for (size_t i = 0;
-	     i < ARRAY_SIZE(index->high_water) && index->is_complete && index->n_records == 0; i++)
-		if (index->high_water[i] == 0)
-			index->high_water[i] = 1;
+	     i < ARRAY_SIZE(index->highest_leased) && index->is_complete && index->n_records == 0;
+	     i++)
+		if (index->highest_leased[i] == 0)
+			index->highest_leased[i] = 1;
 }
 
 static uint32_t ip_low_32_bits(const struct ip_addr *ip)
@@ -258,7 +260,7 @@ static uint32_t ip_low_32_bits(const struct ip_addr *ip)
 
 bool lease_index_is_never_leased(const struct lease_index *index, const struct ip_addr *ip)
 {
-	const uint32_t highest = index->high_water[ip->family == AF_INET6];
+	const uint32_t highest = index->highest_leased[ip->family == AF_INET6];
 
 	return highest != 0 && ip_low_32_bits(ip) > highest;
 }
@@ -283,10 +285,10 @@ void lease_index_add(struct lease_index *index, uint64_t key, const struct ip_ad
 
 	/* Padding goes to disk too. */
 	memset(&index->records[n], 0, sizeof(*index->records));
-	index->records[n].key = key;
+	index->records[n].owner_hash = key;
 	index->records[n].ip = *ip;
 	if (lease_index_is_never_leased(index, ip))
-		index->high_water[ip->family == AF_INET6] = ip_low_32_bits(ip);
+		index->highest_leased[ip->family == AF_INET6] = ip_low_32_bits(ip);
 	index->n_records++;
 	if (index->is_complete)
 		write_lease_index_records(index, n, 1);
@@ -319,7 +321,7 @@ void lease_index_save(struct lease_index *index)
 	    pwrite(index->fd, &zero_header, sizeof(zero_header), 0) != sizeof(zero_header))
 		abandon_lease_index_file(index);
 	else if (index->fd < 0 && index->is_local_fs && *index->boot_id)
-		index->fd = openat(index->dir, LEASE_INDEX_NAME,
+		index->fd = openat(index->dir_fd, LEASE_INDEX_NAME,
 				   O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	write_lease_index_records(index, 0, index->n_records);
 	grow_lease_index_file(index);

@@ -50,9 +50,9 @@ int lease_owner_init(struct lease_owner *o, const char *container_id, const char
 			strlen(container_id), sizeof(o->text) - sizeof(separator) - strlen(ifname));
 
 	o->len = (size_t)len;
-	o->id_len = strlen(container_id);
-	o->key = lease_hash_owner(o->text, o->len);
-	o->legacy_key = lease_hash_owner(o->text, o->id_len);
+	o->container_id_len = strlen(container_id);
+	o->owner_hash = lease_hash_owner(o->text, o->len);
+	o->legacy_owner_hash = lease_hash_owner(o->text, o->container_id_len);
 
 	return 0;
 }
@@ -76,7 +76,7 @@ enum lease_match lease_owner_match(const struct lease_owner *o, const char *text
 	text += lease_text_trim(text, &len);
 	if (len == o->len && memcmp(text, o->text, len) == 0)
 		return LEASE_OWN;
-	if (len == o->id_len && memcmp(text, o->text, len) == 0)
+	if (len == o->container_id_len && memcmp(text, o->text, len) == 0)
 		return LEASE_OLD;
 
 	return LEASE_OTHER;
@@ -99,7 +99,7 @@ bool lease_text_parse(char *text, size_t len, struct lease_text *ret)
 		return false;
 
 	text += lease_text_trim(text, &len);
-	ret->key = lease_hash_owner(text, len);
+	ret->owner_hash = lease_hash_owner(text, len);
 	text[len] = '\0';
 	split = strstr(text, separator);
 	ret->container_id = text;
@@ -183,11 +183,11 @@ static int lease_lock_dir(struct lease_store *s, int wait_ms, struct err *e)
 	int r;
 
 	do {
-		cleanup_fd(&s->lock);
-		s->lock = openat(s->dir, "lock", O_RDONLY | O_CREAT | O_CLOEXEC, 0640);
-		if (s->lock < 0)
+		cleanup_fd(&s->lock_fd);
+		s->lock_fd = openat(s->dir_fd, "lock", O_RDONLY | O_CREAT | O_CLOEXEC, 0640);
+		if (s->lock_fd < 0)
 			return err_sys(e, errno, "open %s/lock", s->path);
-		r = file_lock(s->lock, wait_ms);
+		r = file_lock(s->lock_fd, wait_ms);
 		if (r == -ETIMEDOUT)
 			return err_cni(e, CNI_E_AGAIN,
 				       "%s/lock: another process has held the lock for %d ms; try "
@@ -195,7 +195,7 @@ static int lease_lock_dir(struct lease_store *s, int wait_ms, struct err *e)
 				       s->path, wait_ms);
 		if (r < 0)
 			return err_sys(e, -r, "lock %s/lock", s->path);
-	} while (!revalidate_lock_file(s->lock));
+	} while (!revalidate_lock_file(s->lock_fd));
 
 	return 0;
 }
@@ -208,21 +208,21 @@ int lease_store_open(struct lease_store *s, const char *data_dir, const char *ne
 
 	*s = LEASE_CLOSED;
 	s->path = xasprintf("%s/%s", data_dir, network);
-	s->dir = open(s->path, flags);
-	if (s->dir < 0 && errno == ENOENT && mode == LEASE_CREATE) {
+	s->dir_fd = open(s->path, flags);
+	if (s->dir_fd < 0 && errno == ENOENT && mode == LEASE_CREATE) {
 		r = file_make_dirs(s->path, 0755);
 		if (r < 0)
 			err_sys(e, -r, "create the lease directory %s", s->path);
 		else
-			s->dir = open(s->path, flags);
+			s->dir_fd = open(s->path, flags);
 	}
-	if (r == 0 && s->dir < 0)
+	if (r == 0 && s->dir_fd < 0)
 		r = err_sys(e, errno, "open the lease directory %s", s->path);
 	if (r == 0 && mode != LEASE_READ)
 		r = lease_lock_dir(s, wait_ms, e);
 	if (r == 0 && mode != LEASE_READ) {
 		read_boot_id(&s->host);
-		lease_index_open(&s->index, s->dir, s->host.boot_id);
+		lease_index_open(&s->index, s->dir_fd, s->host.boot_id);
 	}
 	if (r < 0)
 		lease_store_close(s);
@@ -234,8 +234,8 @@ void lease_store_close(struct lease_store *s)
 {
 	lease_index_close(&s->index);
 	cleanup_fd(&s->last_ip_fd);
-	cleanup_fd(&s->lock);
-	cleanup_fd(&s->dir);
+	cleanup_fd(&s->lock_fd);
+	cleanup_fd(&s->dir_fd);
 	free(s->path);
 	*s = LEASE_CLOSED;
 }
@@ -262,7 +262,7 @@ int lease_check_owner(const struct lease_store *s, const struct lease_owner *o,
 		      const struct ip_addr *ip, struct err *e)
 {
 	char text[LEASE_TEXT_MAX + 1], name[IP_STRLEN];
-	int len = lease_file_read(s->dir, ip_str(ip, name), text, NULL);
+	int len = lease_file_read(s->dir_fd, ip_str(ip, name), text, NULL);
 
 	if (len == -ENOENT)
 		return LEASE_OTHER;
@@ -277,7 +277,7 @@ const char *lease_describe_holder(const struct lease_store *s, const struct ip_a
 {
 	char text[LEASE_TEXT_MAX + 1], name[IP_STRLEN];
 	struct lease_text lease;
-	int got = lease_file_read(s->dir, ip_str(ip, name), text, NULL);
+	int got = lease_file_read(s->dir_fd, ip_str(ip, name), text, NULL);
 
 	if (got < 0 || !lease_text_parse(text, (size_t)got, &lease))
 		snprintf(buf, len, "an unknown container");
@@ -297,7 +297,7 @@ int lease_release(struct lease_store *s, const struct lease_owner *o, const stru
 
 	if (r < 0 || r == LEASE_OTHER)
 		return r < 0 ? r : 0;
-	if (unlinkat(s->dir, ip_str(ip, name), 0) < 0) {
+	if (unlinkat(s->dir_fd, ip_str(ip, name), 0) < 0) {
 		if (errno != ENOENT)
 			return err_sys(e, errno, "remove the lease %s/%s", s->path, name);
 		return 0;
@@ -383,9 +383,9 @@ int lease_create(struct lease_store *s, const struct lease_owner *o, const struc
 
 	if (!*s->host.machine_id)
 		read_machine_id(&s->host);
-	r = lease_file_create(s->dir, ip_str(ip, name), o, &s->host);
+	r = lease_file_create(s->dir_fd, ip_str(ip, name), o, &s->host);
 	if (r == 0)
-		lease_index_add(&s->index, o->key, ip);
+		lease_index_add(&s->index, o->owner_hash, ip);
 	else if (r != -EEXIST)
 		err_sys(e, -r, "write the lease %s/%s", s->path, name);
 
@@ -416,7 +416,7 @@ static int is_lease_file_stale(const struct lease_store *s, const char *name, bo
 	char text[LEASE_TEXT_MAX + 1], stamp[LEASE_STAMP_LEN + 1];
 	struct lease_text lease;
 	AUTO_FD int fd = -1;
-	int len = lease_file_read(s->dir, name, text, &fd);
+	int len = lease_file_read(s->dir_fd, name, text, &fd);
 	ssize_t stamp_len;
 
 	*ret_key = 0;
@@ -424,7 +424,7 @@ static int is_lease_file_stale(const struct lease_store *s, const char *name, bo
 		return len;
 	if (!lease_text_parse(text, (size_t)len, &lease))
 		return 1;
-	*ret_key = lease.key;
+	*ret_key = lease.owner_hash;
 	if (!check_stamps)
 		return 0;
 	stamp_len = fgetxattr(fd, LEASE_STAMP_XATTR, stamp, sizeof(stamp));
@@ -461,7 +461,7 @@ static bool all_lease_files_exist(const struct lease_store *s, const struct atta
 
 	for (size_t i = 0; i < record->n_ips; i++)
 		if (!ip_is_loopback(&record->ips[i]) &&
-		    faccessat(s->dir, ip_str(&record->ips[i], name), F_OK, 0) < 0)
+		    faccessat(s->dir_fd, ip_str(&record->ips[i], name), F_OK, 0) < 0)
 			return false;
 
 	return true;
@@ -496,7 +496,7 @@ static void restore_deleted_leases(struct lease_store *s)
 
 static int rebuild_lease_index(struct lease_store *s, bool check_stamps, struct err *e)
 {
-	int fd = openat(s->dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), r = 0;
+	int fd = openat(s->dir_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), r = 0;
 	const struct dirent *entry;
 	struct ip_addr ip;
 	struct err next;
@@ -507,7 +507,7 @@ static int rebuild_lease_index(struct lease_store *s, bool check_stamps, struct 
 	if (fd < 0)
 		return err_sys(e, errno, "list the lease directory %s", s->path);
 	d = xcheck_alloc(fdopendir(fd));
-	check_stamps = check_stamps && (s->index.is_local_fs || !is_network_file_system(s->dir));
+	check_stamps = check_stamps && (s->index.is_local_fs || !is_network_file_system(s->dir_fd));
 	if (check_stamps && !*s->host.machine_id)
 		read_machine_id(&s->host);
 	lease_index_reset(&s->index);
@@ -516,7 +516,7 @@ static int rebuild_lease_index(struct lease_store *s, bool check_stamps, struct 
 			continue;
 		/* Unreadable leases count as in use, as do stale ones that cannot be removed. */
 		if (is_lease_file_stale(s, entry->d_name, check_stamps, &key) > 0) {
-			if (unlinkat(s->dir, entry->d_name, 0) == 0 || errno == ENOENT)
+			if (unlinkat(s->dir_fd, entry->d_name, 0) == 0 || errno == ENOENT)
 				continue;
 			result = err_sys(&next, errno, "remove the lease %s/%s", s->path,
 					 entry->d_name);
@@ -548,7 +548,7 @@ int lease_load_index(struct lease_store *s, struct err *e)
 
 	if (s->index.is_complete)
 		return 0;
-	r = rebuild_lease_index(s, !s->index.same_boot, e);
+	r = rebuild_lease_index(s, !s->index.scanned_this_boot, e);
 
 	return s->index.is_complete ? 0 : r;
 }
@@ -575,7 +575,7 @@ int lease_prune_except(struct lease_store *s, uint64_t *keys, size_t n, struct e
 		qsort(keys, n, sizeof(*keys), lease_compare_keys);
 	for (size_t i = index->n_records; i-- > 0;) {
 		const struct ip_addr ip = index->records[i].ip;
-		uint64_t key = index->records[i].key;
+		uint64_t key = index->records[i].owner_hash;
 		struct err next = { 0 };
 		char name[IP_STRLEN];
 		bool kept;
@@ -588,7 +588,7 @@ int lease_prune_except(struct lease_store *s, uint64_t *keys, size_t n, struct e
 		       bsearch(&key, keys, n, sizeof(*keys), lease_compare_keys);
 		if (stale < 0 && stale != -ENOENT)
 			stale = err_sys(&next, -stale, "read the lease %s/%s", s->path, name);
-		else if (!kept && unlinkat(s->dir, name, 0) < 0 && errno != ENOENT)
+		else if (!kept && unlinkat(s->dir_fd, name, 0) < 0 && errno != ENOENT)
 			stale = err_sys(&next, errno, "remove the lease %s/%s", s->path, name);
 		else
 			stale = 0;
@@ -614,7 +614,8 @@ int lease_find_by_owner(struct lease_store *s, const struct lease_owner *o, stru
 		for (size_t i = 0; i < s->index.n_records; i++) {
 			const struct lease_record *record = &s->index.records[i];
 
-			if (record->key != (kind == LEASE_OWN ? o->key : o->legacy_key))
+			if (record->owner_hash !=
+			    (kind == LEASE_OWN ? o->owner_hash : o->legacy_owner_hash))
 				continue;
 			match = lease_check_owner(s, o, &record->ip, e);
 			if (match < 0)
@@ -665,10 +666,10 @@ struct ip_addr lease_get_last_reserved(struct lease_store *s, size_t set)
 
 	format_last_reserved_name(name, set);
 	cleanup_fd(&s->last_ip_fd);
-	s->last_ip_fd = openat(s->dir, name, O_RDWR | O_CLOEXEC);
+	s->last_ip_fd = openat(s->dir_fd, name, O_RDWR | O_CLOEXEC);
 	if (s->last_ip_fd < 0 && errno != ENOENT) /* read-only: let the lease report the error */
-		s->last_ip_fd = openat(s->dir, name, O_RDONLY | O_CLOEXEC);
-	s->last_ip_set = set;
+		s->last_ip_fd = openat(s->dir_fd, name, O_RDONLY | O_CLOEXEC);
+	s->last_ip_range_set = set;
 	if (s->last_ip_fd < 0)
 		return ip;
 	len = read(s->last_ip_fd, text, sizeof(text) - 1);
@@ -688,15 +689,15 @@ void lease_set_last_reserved(struct lease_store *s, size_t set, const struct ip_
 	size_t len = strlen(ip_str(ip, text));
 
 	format_last_reserved_name(name, set);
-	if (s->last_ip_fd < 0 || s->last_ip_set != set) {
+	if (s->last_ip_fd < 0 || s->last_ip_range_set != set) {
 		cleanup_fd(&s->last_ip_fd);
-		s->last_ip_fd = openat(s->dir, name, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-		s->last_ip_set = set;
+		s->last_ip_fd = openat(s->dir_fd, name, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+		s->last_ip_range_set = set;
 		s->last_ip_len = SIZE_MAX; /* not known */
 	}
 	if (s->last_ip_fd < 0 || pwrite(s->last_ip_fd, text, len, 0) != (ssize_t)len ||
 	    (s->last_ip_len > len && ftruncate(s->last_ip_fd, (off_t)len) < 0))
-		unlinkat(s->dir, name, 0);
+		unlinkat(s->dir_fd, name, 0);
 	s->last_ip_len = len;
 }
 

@@ -48,9 +48,9 @@ struct err;
 /* An attachment, encoded in both lease formats. */
 struct lease_owner {
 	char text[LEASE_TEXT_MAX];
-	size_t len;		  /* of the whole content */
-	size_t id_len;		  /* of the container ID, the content of a legacy lease */
-	uint64_t key, legacy_key; /* lease_hash_owner() of both formats */
+	size_t len;		 /* of the whole content */
+	size_t container_id_len; /* of the container ID, the content of a legacy lease */
+	uint64_t owner_hash, legacy_owner_hash; /* lease_hash_owner() of both formats */
 };
 
 /*
@@ -73,7 +73,7 @@ enum lease_match lease_owner_match(const struct lease_owner *o, const char *text
 struct lease_text {
 	const char *container_id;
 	const char *ifname; /* NULL in a legacy lease */
-	uint64_t key;
+	uint64_t owner_hash;
 };
 
 /**
@@ -106,16 +106,16 @@ bool lease_stamp_is_stale(const struct lease_host *host, const char *stamp, size
 /* ---- all leases of a network ----------------------------------------------- */
 
 struct lease_record {
-	uint64_t key; /* lease_hash_owner() of the content */
+	uint64_t owner_hash; /* lease_hash_owner() of the content */
 	struct ip_addr ip;
 };
 
 struct lease_index {
-	int dir;	  /* borrowed, locked by the caller */
+	int dir_fd;	  /* borrowed, locked by the caller */
 	int fd;		  /* -1: no index file */
 	char boot_id[40]; /* current boot ID, "" if unknown */
 	/* Per family, the low 32 bits of the highest address leased on this bridge; 0: unknown. */
-	uint32_t high_water[2];
+	uint32_t highest_leased[2];
 	struct lease_record *records;
 	size_t n_records, capacity;
 	void *map; /* private file mapping that holds @records; NULL: malloc() */
@@ -123,7 +123,7 @@ struct lease_index {
 	bool is_local_fs;	      /* on a local file system, with reliable timestamps */
 	bool is_complete;	      /* @records lists every lease */
 	bool was_complete;	      /* the index was complete when it was opened */
-	bool same_boot;		      /* all leases have been read since this boot */
+	bool scanned_this_boot;	      /* all leases have been read since this boot */
 	bool is_dirty;		      /* the file must be sealed again */
 	struct timespec sealed_mtime; /* directory mtime that seals the index; 0: none */
 };
@@ -139,15 +139,15 @@ enum lease_mode {
 
 struct lease_store {
 	char *path;
-	int dir, lock;	/* lock: -1 with LEASE_READ */
-	int last_ip_fd; /* last_reserved_ip of range set @last_ip_set, -1: closed */
-	size_t last_ip_set, last_ip_len;
+	int dir_fd, lock_fd; /* lock: -1 with LEASE_READ */
+	int last_ip_fd;	     /* last_reserved_ip of range set @last_ip_range_set, -1: closed */
+	size_t last_ip_range_set, last_ip_len;
 	struct lease_host host;
 	struct lease_index index;
 };
 
 #define LEASE_CLOSED                                                                               \
-	((struct lease_store){ .dir = -1, .lock = -1, .last_ip_fd = -1, .index.fd = -1 })
+	((struct lease_store){ .dir_fd = -1, .lock_fd = -1, .last_ip_fd = -1, .index.fd = -1 })
 
 /**
  * lease_store_open() - open a network's lease directory

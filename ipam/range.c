@@ -25,8 +25,9 @@ static bool ip_is_between(const struct ip_addr *ip, const struct ip_addr *low,
 
 static bool range_overlaps(const struct range *a, const struct range *b)
 {
-	return a->subnet.addr.family == b->subnet.addr.family && ip_cmp(&a->start, &b->end) <= 0 &&
-	       ip_cmp(&b->start, &a->end) <= 0;
+	return a->subnet.addr.family == b->subnet.addr.family &&
+	       ip_cmp(&a->first_requestable, &b->last_requestable) <= 0 &&
+	       ip_cmp(&b->first_requestable, &a->last_requestable) <= 0;
 }
 
 bool range_set_overlaps(const struct range_set *a, const struct range_set *b)
@@ -52,7 +53,7 @@ bool range_set_is_reserved(const struct range_set *set, const struct ip_addr *ip
 const struct range *range_set_find_by_ip(const struct range_set *set, const struct ip_addr *ip)
 {
 	for (const struct range *range = set->ranges; range < set->ranges + set->n_ranges; range++)
-		if (ip_is_between(ip, &range->start, &range->end) ||
+		if (ip_is_between(ip, &range->first_requestable, &range->last_requestable) ||
 		    (ip_is_set(&range->pool_first) && ip_net_contains(&range->subnet, ip) &&
 		     !ip_is_between(ip, &range->pool_first, &range->pool_last)))
 			return range;
@@ -87,7 +88,7 @@ int range_set_check_requested_ip(const struct range_set *set, const struct ip_ad
 static const struct range *range_find_dynamic(const struct range_set *set, const struct ip_addr *ip)
 {
 	for (size_t i = 0; i < set->n_ranges; i++)
-		if (ip_is_between(ip, &set->ranges[i].first, &set->ranges[i].last))
+		if (ip_is_between(ip, &set->ranges[i].first_dynamic, &set->ranges[i].last_dynamic))
 			return &set->ranges[i];
 
 	return NULL;
@@ -103,7 +104,8 @@ uint64_t range_set_size(const struct range_set *set)
 	uint64_t size = 0;
 
 	for (size_t i = 0; i < set->n_ranges; i++) {
-		uint64_t steps = ip_distance(&set->ranges[i].first, &set->ranges[i].last);
+		uint64_t steps =
+			ip_distance(&set->ranges[i].first_dynamic, &set->ranges[i].last_dynamic);
 
 		if (steps > UINT64_MAX - 1 - size)
 			return UINT64_MAX;
@@ -124,7 +126,8 @@ const char *range_set_str(const struct range_set *set, char *buf, size_t len)
 		const struct range *range = &set->ranges[i];
 
 		text_append(buf, len, ", ", "%s (%s to %s)", ip_net_str(&range->subnet, subnet),
-			    ip_str(&range->first, first), ip_str(&range->last, last));
+			    ip_str(&range->first_dynamic, first),
+			    ip_str(&range->last_dynamic, last));
 	}
 
 	return buf;
@@ -187,18 +190,18 @@ int range_set_next_free(const struct range_set *set, const struct ip_addr *last,
 	const struct range *range = range_find_dynamic(set, last);
 	const size_t begin = range ? (size_t)(range - set->ranges) : 0;
 	struct ip_addr from = *last, ip;
-	bool found = range && ip_cmp(last, &range->last) < 0 && ip_next(&from) &&
-		     find_free_address(&s, &from, &range->last, &ip);
+	bool found = range && ip_cmp(last, &range->last_dynamic) < 0 && ip_next(&from) &&
+		     find_free_address(&s, &from, &range->last_dynamic, &ip);
 
 	for (size_t i = range ? 1 : 0; !found && i < set->n_ranges; i++) {
 		const struct range *other = &set->ranges[(begin + i) % set->n_ranges];
 
-		found = find_free_address(&s, &other->first, &other->last, &ip);
+		found = find_free_address(&s, &other->first_dynamic, &other->last_dynamic, &ip);
 		if (found)
 			range = other;
 	}
 	if (!found && range)
-		found = find_free_address(&s, &range->first, last, &ip);
+		found = find_free_address(&s, &range->first_dynamic, last, &ip);
 	if (!found)
 		return -ENOSPC;
 	*ret = ip;
@@ -214,12 +217,14 @@ int range_set_next_free_from_top(const struct range_set *set, const struct ip_ad
 	const struct range_search s = { set, taken, n_taken, bits, .descending = true };
 	const struct range *range = range_find_dynamic(set, last);
 	struct ip_addr below = *last, ip;
-	bool found = range && ip_cmp(last, &range->first) > 0 && ip_prev(&below) &&
-		     find_free_address(&s, &range->first, &below, &ip) &&
-		     ip_distance(&ip, &range->last) <= ip_distance(&range->first, &range->last) / 4;
+	bool found = range && ip_cmp(last, &range->first_dynamic) > 0 && ip_prev(&below) &&
+		     find_free_address(&s, &range->first_dynamic, &below, &ip) &&
+		     ip_distance(&ip, &range->last_dynamic) <=
+			     ip_distance(&range->first_dynamic, &range->last_dynamic) / 4;
 
 	for (size_t i = 0; !found && i < set->n_ranges; i++)
-		found = find_free_address(&s, &set->ranges[i].first, &set->ranges[i].last, &ip);
+		found = find_free_address(&s, &set->ranges[i].first_dynamic,
+					  &set->ranges[i].last_dynamic, &ip);
 	if (!found)
 		return -ENOSPC;
 	*ret = ip;
@@ -236,7 +241,7 @@ int range_set_lowest_free(const struct range_set *set, const struct ip_net *subn
 
 	for (const struct range *range = set->ranges; range < set->ranges + set->n_ranges; range++)
 		if (ip_net_same(&range->subnet, subnet) &&
-		    find_free_address(&s, &range->first, &range->last, &ip) &&
+		    find_free_address(&s, &range->first_dynamic, &range->last_dynamic, &ip) &&
 		    (!ip_is_set(&lowest) || ip_cmp(&ip, &lowest) < 0))
 			lowest = ip;
 	if (!ip_is_set(&lowest))
@@ -335,20 +340,20 @@ static int set_allocation_bounds(const struct jnode *obj, struct range *range, s
 	const struct jnode pool = json_member_or_parent(obj, "ipRange");
 	char text[IP_NET_STRLEN];
 
-	range->first = range->start;
-	range->last = range->end;
+	range->first_dynamic = range->first_requestable;
+	range->last_dynamic = range->last_requestable;
 	if (ip_is_set(&range->pool_first)) {
 		if (!ip_net_contains(&range->subnet, &range->pool_first) ||
 		    !ip_net_contains(&range->subnet, &range->pool_last))
 			return jn_error(&pool, e, "%s is not inside the subnet %s",
 					json_string_value(pool.json),
 					ip_net_str(&range->subnet, text));
-		if (ip_cmp(&range->pool_first, &range->first) > 0)
-			range->first = range->pool_first;
-		if (ip_cmp(&range->pool_last, &range->last) < 0)
-			range->last = range->pool_last;
+		if (ip_cmp(&range->pool_first, &range->first_dynamic) > 0)
+			range->first_dynamic = range->pool_first;
+		if (ip_cmp(&range->pool_last, &range->last_dynamic) < 0)
+			range->last_dynamic = range->pool_last;
 	}
-	if (ip_cmp(&range->first, &range->last) > 0)
+	if (ip_cmp(&range->first_dynamic, &range->last_dynamic) > 0)
 		return jn_error(
 			obj, e,
 			"no address is left between rangeStart and rangeEnd, within ipRange, "
@@ -361,10 +366,10 @@ static int parse_ipam_range(const struct jnode *obj, struct range *ret, struct e
 {
 	static const struct jn_key keys[] = {
 		{ "subnet", JN_IP_NET, offsetof(struct range, subnet) },
-		{ "rangeStart", JN_IP, offsetof(struct range, start) },
-		{ "rangeEnd", JN_IP, offsetof(struct range, end) },
+		{ "rangeStart", JN_IP, offsetof(struct range, first_requestable) },
+		{ "rangeEnd", JN_IP, offsetof(struct range, last_requestable) },
 		{ "gateway", JN_IP, offsetof(struct range, gateway) },
-		{ "ipRange", JN_CALL, 0, .call = parse_ip_range_key },
+		{ "ipRange", JN_CALL, 0, .parse = parse_ip_range_key },
 		{ 0 },
 	};
 	const struct jnode subnet = json_member_or_parent(obj, "subnet"),
@@ -387,29 +392,30 @@ static int parse_ipam_range(const struct jnode *obj, struct range *ret, struct e
 			ip_net_str(&range.subnet, text), longest);
 	if (!ip_is_set(&range.gateway))
 		range.gateway = ip_net_first_host(&range.subnet);
-	if (!ip_is_set(&range.start))
-		range.start = ip_net_first_host(&range.subnet);
-	if (!ip_is_set(&range.end))
-		range.end = ip_net_last(&range.subnet);
+	if (!ip_is_set(&range.first_requestable))
+		range.first_requestable = ip_net_first_host(&range.subnet);
+	if (!ip_is_set(&range.last_requestable))
+		range.last_requestable = ip_net_last(&range.subnet);
 	r = reject_host_bits(&range.subnet, &subnet, e);
 	if (r < 0)
 		return r;
 	r = require_ip_in_subnet(&range, &range.gateway, &gateway, e);
 	if (r < 0)
 		return r;
-	r = require_ip_in_subnet(&range, &range.start, &start, e);
+	r = require_ip_in_subnet(&range, &range.first_requestable, &start, e);
 	if (r < 0)
 		return r;
-	r = require_ip_in_subnet(&range, &range.end, &end, e);
+	r = require_ip_in_subnet(&range, &range.last_requestable, &end, e);
 	if (r < 0)
 		return r;
-	if (ip_cmp(&range.start, &range.end) > 0)
+	if (ip_cmp(&range.first_requestable, &range.last_requestable) > 0)
 		return jn_error(&end, e, "%s is before the start of the range, %s",
-				ip_str(&range.end, text), ip_str(&range.start, other));
-	if (ip_net_is_network(&range.subnet, &range.start))
-		ip_next(&range.start);
-	if (ip_net_is_broadcast(&range.subnet, &range.end))
-		ip_prev(&range.end);
+				ip_str(&range.last_requestable, text),
+				ip_str(&range.first_requestable, other));
+	if (ip_net_is_network(&range.subnet, &range.first_requestable))
+		ip_next(&range.first_requestable);
+	if (ip_net_is_broadcast(&range.subnet, &range.last_requestable))
+		ip_prev(&range.last_requestable);
 
 	r = set_allocation_bounds(obj, &range, e);
 	if (r < 0)
@@ -431,7 +437,7 @@ static int range_compare_starts(const void *a, const void *b)
 {
 	const struct indexed_range *x = a, *y = b;
 
-	return ip_cmp(&x->range->start, &y->range->start);
+	return ip_cmp(&x->range->first_requestable, &y->range->first_requestable);
 }
 
 /*
@@ -455,10 +461,10 @@ static int reject_overlapping_ranges(const struct range_set *set, const struct j
 
 		if (range_overlaps(a->range, b->range))
 			return jn_error(&item, e, "%s to %s overlaps %s to %s of the same set",
-					ip_str(&later->range->start, text[0]),
-					ip_str(&later->range->end, text[1]),
-					ip_str(&other->start, text[2]),
-					ip_str(&other->end, text[3]));
+					ip_str(&later->range->first_requestable, text[0]),
+					ip_str(&later->range->last_requestable, text[1]),
+					ip_str(&other->first_requestable, text[2]),
+					ip_str(&other->last_requestable, text[3]));
 	}
 
 	return 0;

@@ -11,7 +11,7 @@
  *	   |    |-- start          may be requested          end --|  |
  *	   |    |         |== first   given round robin   last ==| |  |
  *
- * Without ipRange first and last are start and end.  With it they are its ends,
+ * start and end are the members *_requestable, first and last *_dynamic.  Without ipRange first and last are start and end.  With it they are its ends,
  * and the whole subnet outside of ipRange may be requested.  start and end are
  * moved off the network and broadcast address, because Podman names the
  * broadcast address as rangeEnd.
@@ -35,8 +35,8 @@ struct jnode;
 
 struct range {
 	struct ip_net subnet; /* without host bits */
-	struct ip_addr start, end;
-	struct ip_addr first, last;
+	struct ip_addr first_requestable, last_requestable;
+	struct ip_addr first_dynamic, last_dynamic;
 	struct ip_addr gateway;
 	struct ip_addr pool_first, pool_last; /* ipRange; family 0: not given */
 };

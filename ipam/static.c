@@ -182,14 +182,14 @@ static int static_check(const struct cni_request *rq, struct err *e)
 	struct err next;
 	int r;
 
-	if (!rq->prev)
+	if (!rq->prev_result)
 		return err_cni(e, CNI_E_CONFIG, "CHECK needs prevResult");
 	r = static_read_addresses(rq, &list, e);
 	/* A container keeps working with the addresses of an earlier config. */
 	if (r < 0 || !cni_check_is_strict(rq))
 		return r;
 	for (size_t i = 0; i < list.count; i++)
-		r = err_keep_first(r, e, static_check_address(rq->prev, &list.ips[i], &next),
+		r = err_keep_first(r, e, static_check_address(rq->prev_result, &list.ips[i], &next),
 				   &next);
 
 	return r;

@@ -33,15 +33,15 @@ static const struct {
 
 void subnet_pools_clear(struct pools *p)
 {
-	free(p->uses);
-	free(p->custom);
+	free(p->used_nets);
+	free(p->custom_pools);
 	*p = (struct pools){ 0 };
 }
 
 void subnet_pools_mark_used(struct pools *p, const struct pools_use *use)
 {
-	p->uses = xreallocarray(p->uses, p->n_uses + 1, sizeof(*p->uses));
-	p->uses[p->n_uses++] = *use;
+	p->used_nets = xreallocarray(p->used_nets, p->n_used_nets + 1, sizeof(*p->used_nets));
+	p->used_nets[p->n_used_nets++] = *use;
 }
 
 static int parse_subnet_pool_line(const char *line, struct pools_range *ret, struct err *e)
@@ -59,7 +59,7 @@ static int parse_subnet_pool_line(const char *line, struct pools_range *ret, str
 	if (len < pool.base.len || len > ip_bits(pool.base.addr.family) - 2u)
 		return err_msg(e, EINVAL, "\"%s\": the size must be from %u to %u", line,
 			       pool.base.len, ip_bits(pool.base.addr.family) - 2u);
-	pool.len = (uint8_t)len;
+	pool.subnet_len = (uint8_t)len;
 	*ret = pool;
 
 	return 0;
@@ -80,8 +80,9 @@ int subnet_pools_parse(struct pools *p, const char *text, const char *name, stru
 		r = parse_subnet_pool_line(line, &pool, e);
 		if (r < 0)
 			return err_wrap(e, r, "%s:%d", name, i);
-		p->custom = xreallocarray(p->custom, p->n_custom + 1, sizeof(*p->custom));
-		p->custom[p->n_custom++] = pool;
+		p->custom_pools = xreallocarray(p->custom_pools, p->n_custom_pools + 1,
+						sizeof(*p->custom_pools));
+		p->custom_pools[p->n_custom_pools++] = pool;
 	}
 
 	return 0;
@@ -110,7 +111,7 @@ enum { POOLS_ANY, POOLS_ON_LINK, POOLS_ON_HOST, POOLS_ON_LAN };
 static const struct pools_use *find_overlapping_subnet(const struct pools *p,
 						       const struct ip_net *net, int kind)
 {
-	for (const struct pools_use *use = p->uses; use < p->uses + p->n_uses; use++)
+	for (const struct pools_use *use = p->used_nets; use < p->used_nets + p->n_used_nets; use++)
 		if ((kind == POOLS_ANY || (kind == POOLS_ON_LINK && use->on_link) ||
 		     (kind == POOLS_ON_HOST && use->ifindex) ||
 		     (kind == POOLS_ON_LAN && use->is_lan)) &&
@@ -124,7 +125,7 @@ static const struct pools_use *find_overlapping_subnet(const struct pools *p,
 static bool pick_subnet_from_pool(const struct pools *p, struct pools_range pool, uint8_t len,
 				  int conflict_kind, struct ip_net *ret)
 {
-	struct ip_net subnet = { pool.base.addr, len ?: pool.len };
+	struct ip_net subnet = { pool.base.addr, len ?: pool.subnet_len };
 	const struct pools_use *use;
 
 	if (subnet.len < pool.base.len)
@@ -149,10 +150,10 @@ static bool pick_free_subnet(const struct pools *p, uint8_t family, uint8_t len,
 {
 	bool has_custom = false;
 
-	for (size_t i = 0; i < p->n_custom; i++) {
-		if (p->custom[i].base.addr.family != family)
+	for (size_t i = 0; i < p->n_custom_pools; i++) {
+		if (p->custom_pools[i].base.addr.family != family)
 			continue;
-		if (pick_subnet_from_pool(p, p->custom[i], len, conflict_kind, ret))
+		if (pick_subnet_from_pool(p, p->custom_pools[i], len, conflict_kind, ret))
 			return true;
 		has_custom = true;
 	}
@@ -162,7 +163,7 @@ static bool pick_free_subnet(const struct pools *p, uint8_t family, uint8_t len,
 		return pick_subnet_from_pool(p, (struct pools_range){ p->ula_prefix, 64 }, len,
 					     conflict_kind, ret);
 	for (size_t i = 0; i < ARRAY_SIZE(ipv4_pools); i++) {
-		struct pools_range pool = { .len = ipv4_pools[i].len };
+		struct pools_range pool = { .subnet_len = ipv4_pools[i].len };
 
 		(void)ip_net_parse(ipv4_pools[i].base, &pool.base);
 		if (pick_subnet_from_pool(p, pool, len, conflict_kind, ret))
@@ -285,14 +286,14 @@ int subnet_pools_init(struct pools *ret, struct err *e)
 			subnet_pools_mark_used(
 				&p, &(struct pools_use){
 					    .net = route->dst,
-					    .ifindex = route->index,
+					    .ifindex = route->ifindex,
 					    .on_link = !via_gateway &&
 						       route->dst.len ==
 							       ip_bits(route->dst.addr.family) });
 		if (route->dst.len == 0 && via_gateway)
 			subnet_pools_mark_used(&p,
 					       &(struct pools_use){ .net = ip_host_net(&route->gw),
-								    .ifindex = route->index,
+								    .ifindex = route->ifindex,
 								    .on_link = true,
 								    .is_lan = true });
 	}
@@ -300,7 +301,7 @@ int subnet_pools_init(struct pools *ret, struct err *e)
 	for (const struct addr *addr = addrs.list; addr < addrs.list + addrs.count; addr++)
 		subnet_pools_mark_used(&p, &(struct pools_use){ .net = { ip_net_first(&addr->net),
 									 addr->net.len },
-								.ifindex = addr->index,
+								.ifindex = addr->ifindex,
 								.on_link = true,
 								.is_lan = true });
 	*ret = p;

@@ -39,14 +39,14 @@ struct pools_use {
 
 struct pools_range {
 	struct ip_net base;
-	uint8_t len; /* prefix length of the subnets to allocate */
+	uint8_t subnet_len; /* prefix length of the subnets to allocate */
 };
 
 struct pools {
-	struct pools_use *uses;
-	size_t n_uses;
-	struct pools_range *custom; /* from POOLS_FILE */
-	size_t n_custom;
+	struct pools_use *used_nets;
+	size_t n_used_nets;
+	struct pools_range *custom_pools; /* from POOLS_FILE */
+	size_t n_custom_pools;
 	struct ip_net ula_prefix; /* the host's /48 */
 };
 

@@ -30,7 +30,7 @@ static const char *get_member_id_from_secret(const struct bootstrap_view *v, con
 
 static bool kube_node_exists(const struct bootstrap_view *v, const char *name)
 {
-	return json_object_get(v->nodes, name);
+	return json_object_get(v->node_addresses, name);
 }
 
 static const json_t *find_netd_member(const struct bootstrap_view *v, const char *key,
@@ -105,14 +105,14 @@ static struct plan plan_bootstrap_as_nonmember(const struct bootstrap_view *v)
 {
 	const char *founder = json_text(v->secret, "founder");
 
-	if (!v->secret && !v->stalled &&
-	    (v->others_ready || find_other_node_in_secret(v, v->deleted_secret, true)))
+	if (!v->secret && !v->secret_wait_expired &&
+	    (v->other_node_is_ready || find_other_node_in_secret(v, v->deleted_secret, true)))
 		return make_wait_plan(
 			"the Secret heddle-cluster is missing: waiting up to a minute for "
 			"other nodes to restore it");
 	if (!v->secret)
 		return (struct plan){ .step = PLAN_CREATE };
-	if (!*v->key)
+	if (!*v->secret_public_key_hex)
 		return make_wait_plan(bad_key_message);
 	if (v->legacy_name && *get_member_id_from_secret(v, v->legacy_name))
 		return make_secret_update_plan(PLAN_ANNOUNCE, v->legacy_name);
@@ -124,7 +124,7 @@ static struct plan plan_bootstrap_as_nonmember(const struct bootstrap_view *v)
 		return (struct plan){ .step = PLAN_JOIN };
 	if (strcmp(founder, v->own_name) == 0)
 		return (struct plan){ .step = PLAN_FOUND };
-	if (v->stalled || !kube_node_exists(v, founder))
+	if (v->secret_wait_expired || !kube_node_exists(v, founder))
 		return (struct plan){ .step = PLAN_TAKE_OVER };
 
 	return make_wait_plan("waiting for another node to found the cluster");
@@ -158,7 +158,7 @@ static bool is_in_split_cluster(const struct bootstrap_view *v)
 
 static bool has_just_joined_cluster(const struct bootstrap_view *v)
 {
-	const json_t *me = find_netd_member(v, "id", json_text(v->cluster, "id"));
+	const json_t *me = find_netd_member(v, "id", json_text(v->cluster_status, "id"));
 	const json_t *for_s = json_object_get(me, "state_for_s");
 
 	return !me || (for_s && json_integer_value(for_s) < JOIN_GRACE_S);
@@ -166,16 +166,17 @@ static bool has_just_joined_cluster(const struct bootstrap_view *v)
 
 static struct plan plan_bootstrap_as_member(const struct bootstrap_view *v)
 {
-	const char *id = json_text(v->cluster, "id"), *gone;
+	const char *id = json_text(v->cluster_status, "id"), *gone;
 
 	if (!v->secret)
 		return (struct plan){ .step = PLAN_RESTORE };
 	/* A node may bring a disk from another cluster, whose key must not get into the Secret. */
-	if (!*v->key && strcmp(get_member_id_from_secret(v, v->own_name), id) != 0)
+	if (!*v->secret_public_key_hex &&
+	    strcmp(get_member_id_from_secret(v, v->own_name), id) != 0)
 		return make_wait_plan(bad_key_message);
-	if (!*v->key)
+	if (!*v->secret_public_key_hex)
 		return (struct plan){ .step = PLAN_RESTORE };
-	if (strcmp(json_text(v->cluster, "cluster"), v->key) != 0)
+	if (strcmp(json_text(v->cluster_status, "cluster"), v->secret_public_key_hex) != 0)
 		return (struct plan){ .step = PLAN_LEAVE };
 	/* This node is a member, but the Secret does not say so. */
 	if (strcmp(get_member_id_from_secret(v, v->own_name), id) != 0) {
@@ -185,7 +186,7 @@ static struct plan plan_bootstrap_as_member(const struct bootstrap_view *v)
 			return make_wait_plan("netd has not learned of the other members yet");
 		return (struct plan){ .step = PLAN_LEAVE };
 	}
-	if (!json_is_true(json_object_get(v->cluster, "admitter")))
+	if (!json_is_true(json_object_get(v->cluster_status, "admitter")))
 		return (struct plan){ .step = PLAN_ADMIT };
 	if (is_cluster_leader(v)) {
 		gone = find_other_node_in_secret(v, v->secret, false);
@@ -202,7 +203,7 @@ static struct plan plan_bootstrap_as_member(const struct bootstrap_view *v)
 
 struct plan bootstrap_plan_next_step(const struct bootstrap_view *v)
 {
-	const char *phase = json_text(v->cluster, "phase");
+	const char *phase = json_text(v->cluster_status, "phase");
 
 	if (!kube_node_exists(v, v->own_name))
 		return make_wait_plan("the API server has no Node named as in --node that has an "
@@ -210,7 +211,7 @@ struct plan bootstrap_plan_next_step(const struct bootstrap_view *v)
 	if (strcmp(phase, "up") == 0)
 		return plan_bootstrap_as_member(v);
 	/* After a reboot, the host may get its address late. */
-	if (json_is_true(json_object_get(v->cluster, "member")))
+	if (json_is_true(json_object_get(v->cluster_status, "member")))
 		return make_wait_plan("netd is not in its cluster yet");
 	if (strcmp(phase, "none") == 0)
 		return plan_bootstrap_as_nonmember(v);
@@ -255,7 +256,7 @@ json_t *bootstrap_list_seeds(const struct bootstrap_view *v)
 	json_t *seeds = json_array(), *address;
 	const char *name;
 
-	json_object_foreach((json_t *)v->nodes, name, address)
+	json_object_foreach((json_t *)v->node_addresses, name, address)
 		if (strcmp(name, v->own_name) != 0 && *get_member_id_from_secret(v, name))
 			json_array_append(seeds, address);
 

@@ -61,9 +61,9 @@ static const char *get_node_not_ready_reason(const struct health *h)
 {
 	const struct node *n = h->node;
 
-	if (n->not_ready.msg[0])
-		return n->not_ready.msg;
-	if (n->network_unavailable.msg[0] && !h->cleared && h->patch_error.msg[0])
+	if (n->not_ready_reason.msg[0])
+		return n->not_ready_reason.msg;
+	if (n->network_unavailable_reason.msg[0] && !h->cleared && h->patch_error.msg[0])
 		return h->patch_error.msg;
 
 	return n->route_error.msg[0] ? n->route_error.msg : NULL;
@@ -137,7 +137,7 @@ static void on_node_patch_response(void *ctx, int r, json_t *, const struct err 
 	err_msg(&h->patch_error, -r, "cannot %s of Node %s: %s",
 		h->clearing ? "clear the condition NetworkUnavailable"
 			    : "set the condition " READY_CONDITION,
-		h->node->settings->node, e->msg);
+		h->node->settings->node_name, e->msg);
 	h->backoff_s = h->backoff_s > 0 ? MIN(2 * h->backoff_s, RETRY_MAX_S) : CHECK_S;
 	log_warning("%s; retrying in %.0f s", h->patch_error.msg, h->backoff_s);
 	h->retry_at = ev_now(h->node->loop) + h->backoff_s;
@@ -163,7 +163,7 @@ static json_t *build_condition(const char *type, bool status, const char *reason
 /* Merge conditions into the Node's, by type. The references are stolen. @second: may be NULL */
 static void patch_node_conditions(struct health *h, json_t *first, json_t *second)
 {
-	AUTO_FREE char *path = xasprintf("/api/v1/nodes/%s/status", h->node->settings->node);
+	AUTO_FREE char *path = xasprintf("/api/v1/nodes/%s/status", h->node->settings->node_name);
 	AUTO_JSON json_t *patch =
 		json_pack("{s:{s:[o, o*]}}", "status", "conditions", first, second);
 
@@ -178,7 +178,8 @@ static void publish_readiness(struct health *h, const struct err *why)
 {
 	static const char serves[] = "heddle's pod serves this node";
 	const double now = ev_now(h->node->loop);
-	const bool must_clear = !h->cleared && !h->node->not_ready.msg[0], ready = !why->msg[0];
+	const bool must_clear = !h->cleared && !h->node->not_ready_reason.msg[0],
+		   ready = !why->msg[0];
 	const bool is_new = !h->is_published || strcmp(why->msg, h->published_reason.msg) != 0;
 
 	/* Pods wait for this PATCH, so earlier failures, as of a booting API server, do not count. */
@@ -204,11 +205,11 @@ static void check_network_unavailable(struct health *h)
 {
 	const double age = ev_now(h->node->loop) - h->cleared_at;
 
-	if (!h->cleared || !h->node->network_unavailable.msg[0] || age < h->reclear_s)
+	if (!h->cleared || !h->node->network_unavailable_reason.msg[0] || age < h->reclear_s)
 		return;
 	log_warning(
 		"the condition NetworkUnavailable of Node %s was set again, with %s; clearing it",
-		h->node->settings->node, h->node->network_unavailable.msg);
+		h->node->settings->node_name, h->node->network_unavailable_reason.msg);
 	h->reclear_s = age > 2 * RECLEAR_MAX_S ? RECLEAR_MIN_S
 					       : MIN(2 * h->reclear_s, RECLEAR_MAX_S);
 	h->cleared = false;
@@ -217,14 +218,14 @@ static void check_network_unavailable(struct health *h)
 static void on_node_condition_timer(struct ev_loop *loop, ev_timer *t, int)
 {
 	struct health *h = t->data;
-	const struct err *why = h->node->not_ready.msg[0] ? &h->node->not_ready
-							  : &h->node->route_error;
+	const struct err *why = h->node->not_ready_reason.msg[0] ? &h->node->not_ready_reason
+								 : &h->node->route_error;
 
 	if (h->stopping) {
 		ev_break(loop, EVBREAK_ALL);
 		return;
 	}
-	pod_network_log_earlier_config(h->node->settings->conf_dir);
+	pod_network_log_earlier_config(h->node->settings->cni_conf_dir);
 	if (strcmp(why->msg, h->logged_reason.msg) != 0) {
 		if (why->msg[0])
 			log_warning("this node is not ready: %s", why->msg);
@@ -260,13 +261,13 @@ int health_server_open(const struct node *node, struct metrics *m, struct health
 		{ 0 },
 	};
 	struct health *h = xcalloc(1, sizeof(*h));
-	int fd = -1, r = open_health_listener(node->settings->listen, &fd, e);
+	int fd = -1, r = open_health_listener(node->settings->metrics_listen, &fd, e);
 
 	h->node = node;
 	h->metrics = m;
 	h->patched_at = ev_now(node->loop);
 	h->reclear_s = RECLEAR_MIN_S;
-	h->logged_reason = node->not_ready;
+	h->logged_reason = node->not_ready_reason;
 	if (r == 0)
 		r = http_server_start(&h->server, node->loop, fd, READERS_MAX, serve_health_page, h,
 				      e);

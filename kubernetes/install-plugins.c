@@ -28,7 +28,7 @@
 static int install_cni_plugin(const struct settings *s, const char *name, const char *as,
 			      struct err *e)
 {
-	AUTO_FREE char *from = xasprintf("%s/%s", s->plugin_dir, name), *bytes = NULL;
+	AUTO_FREE char *from = xasprintf("%s/%s", s->image_plugin_dir, name), *bytes = NULL;
 	AUTO_FD int fd = open(from, O_RDONLY | O_CLOEXEC);
 	size_t len;
 	int r;
@@ -39,7 +39,7 @@ static int install_cni_plugin(const struct settings *s, const char *name, const 
 	if (r < 0)
 		return err_sys(e, -r, "read %s", from);
 
-	return replace_host_file(s->bin_dir, as, bytes, len, 0755, e);
+	return replace_host_file(s->cni_bin_dir, as, bytes, len, 0755, e);
 }
 
 /*
@@ -52,11 +52,11 @@ static int write_netd_conf(const struct settings *s, struct err *e)
 	AUTO_FREE char *text = NULL;
 	char name[NODES_NAME_LEN];
 
-	node_to_member_name(s->node, name);
+	node_to_member_name(s->node_name, name);
 	text = xasprintf("name = %s\nadvertise = %s\nrun-dir = %s\ncni-conf-dir = %s/networks\n"
 			 "docker-socket = off\nalways-in = " PODS_NETWORK
 			 "\nunguarded = " PODS_NETWORK "\n%s\n",
-			 name, s->address, s->run_dir, s->run_dir, s->netd_conf);
+			 name, s->address, s->run_dir, s->run_dir, s->extra_netd_conf);
 
 	return replace_host_file(s->run_dir, CONF_FILE, text, strlen(text), 0644, e);
 }
@@ -98,7 +98,7 @@ static void install_tmpfiles_rule(const struct settings *s)
 
 	if (access(systemd, F_OK) < 0)
 		return;
-	if (has_other_cni_configs(s->conf_dir)) {
+	if (has_other_cni_configs(s->cni_conf_dir)) {
 		(void)unlink(path);
 		return;
 	}
@@ -109,16 +109,16 @@ static void install_tmpfiles_rule(const struct settings *s)
 
 int install_plugins_and_netd_conf(const struct settings *s, struct err *e)
 {
-	AUTO_FREE char *loopback = xasprintf("%s/loopback", s->bin_dir);
+	AUTO_FREE char *loopback = xasprintf("%s/loopback", s->cni_bin_dir);
 	AUTO_FREE char *conf = xasprintf("%s/" CONF_FILE, s->run_dir);
-	AUTO_FREE char *conflist = xasprintf("%s/" CNI_PODS_FILE, s->conf_dir);
+	AUTO_FREE char *conflist = xasprintf("%s/" CNI_PODS_FILE, s->cni_conf_dir);
 	int r;
 
 	/*
 	 * A conflist from before a reboot would let pods be scheduled here before netd has rejoined
 	 * its cluster. The agent writes it again. run-dir is empty only after a reboot.
 	 */
-	if (access(conf, F_OK) < 0 && !has_other_cni_configs(s->conf_dir))
+	if (access(conf, F_OK) < 0 && !has_other_cni_configs(s->cni_conf_dir))
 		(void)unlink(conflist);
 	install_tmpfiles_rule(s);
 	r = install_cni_plugin(s, "overlay", "overlay", e);

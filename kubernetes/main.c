@@ -28,24 +28,24 @@
 #define KEY(member) (0x100 + (int)offsetof(struct settings, member))
 
 static const struct argp_option options[] = {
-	{ "node", KEY(node), "NAME", 0, "Name of this Node" },
+	{ "node", KEY(node_name), "NAME", 0, "Name of this Node" },
 	{ "address", KEY(address), "ADDRESS", 0, "Address of this Node, as in status.hostIP" },
 	{ "namespace", KEY(namespace), "NAME", 0, "Namespace of the Secret (heddle)" },
-	{ "network", KEY(network), "KIND", 0,
+	{ "network", KEY(network_mode), "KIND", 0,
 	  "overlay, or routes for direct routes to each node's podCIDR (overlay)" },
 	{ "pod-cidr", KEY(pod_cidr), "RANGE,...", 0,
 	  "Pod CIDRs of the cluster, one per IP family (from kubeadm-config)" },
-	{ "netd-conf", KEY(netd_conf), "LINES", 0,
+	{ "netd-conf", KEY(extra_netd_conf), "LINES", 0,
 	  "install: extra lines for netd's configuration" },
-	{ "server", KEY(server), "URL", 0, "API server (from the pod's environment)" },
-	{ "listen", KEY(listen), "ADDRESS:PORT", 0,
+	{ "server", KEY(api_server_url), "URL", 0, "API server (from the pod's environment)" },
+	{ "listen", KEY(metrics_listen), "ADDRESS:PORT", 0,
 	  "Address for health probes and metrics (127.0.0.1:4795)" },
 	{ "run-dir", KEY(run_dir), "DIR", 0, "netd's run-dir (/run/heddle)" },
-	{ "plugins", KEY(plugin_dir), "DIR", 0,
+	{ "plugins", KEY(image_plugin_dir), "DIR", 0,
 	  "install: directory to copy the plugins from (/plugins)" },
-	{ "bin-dir", KEY(bin_dir), "DIR", 0,
+	{ "bin-dir", KEY(cni_bin_dir), "DIR", 0,
 	  "install: the host's CNI plugin directory (/host/opt/cni/bin)" },
-	{ "conf-dir", KEY(conf_dir), "DIR", 0,
+	{ "conf-dir", KEY(cni_conf_dir), "DIR", 0,
 	  "The runtime's CNI configuration directory (/host/etc/cni/net.d)" },
 	{ "etc-dir", KEY(etc_dir), "DIR", 0, "install: the host's /etc (/host-etc)" },
 	{ "version", 'V', NULL, 0, "Print the version" },
@@ -62,8 +62,8 @@ static error_t parse_command_line_option(int key, char *arg, struct argp_state *
 	struct arguments *a = state->input;
 	struct settings *s = &a->settings;
 
-	if (key >= KEY(node) && key <= KEY(etc_dir)) {
-		*(const char **)((char *)s + key - KEY(node)) = arg;
+	if (key >= KEY(node_name) && key <= KEY(etc_dir)) {
+		*(const char **)((char *)s + key - KEY(node_name)) = arg;
 		return 0;
 	}
 	switch (key) {
@@ -79,7 +79,7 @@ static error_t parse_command_line_option(int key, char *arg, struct argp_state *
 		a->command = arg;
 		return 0;
 	case ARGP_KEY_END:
-		if (!s->node || !s->address)
+		if (!s->node_name || !s->address)
 			argp_error(state, "--node and --address are required");
 		return 0;
 	default:
@@ -121,7 +121,7 @@ static const struct metric api_metrics[] = {
 
 static int run_agent_components(struct node *node, struct err *e)
 {
-	const char *network = node->settings->network;
+	const char *network = node->settings->network_mode;
 	struct metrics *m = metrics_new();
 	AUTO_FREE char *socket = xasprintf("%s/policy.sock", node->settings->run_dir);
 	struct policy_agent *policies = NULL;
@@ -129,12 +129,13 @@ static int run_agent_components(struct node *node, struct err *e)
 	struct agent *agent = NULL;
 	struct health *health = NULL;
 	ev_signal term, interrupt;
-	int r = policy_agent_new(node->loop, node->api, node->settings->node, socket, &policies, e);
+	int r = policy_agent_new(node->loop, node->api, node->settings->node_name, socket,
+				 &policies, e);
 
 	metrics_register(m, api_metrics, api_counters(node->api));
 	if (r == 0) {
 		policy_agent_register_metrics(policies, m);
-		node->policies = policies;
+		node->policy_agent = policies;
 		if (strcmp(network, "routes") == 0)
 			r = routes_mode_start(node, &routes, e);
 		else if (!*network || strcmp(network, "overlay") == 0)
@@ -165,14 +166,14 @@ static int run_agent_components(struct node *node, struct err *e)
 
 static int run_node_agent(const struct settings *s, struct err *e)
 {
-	AUTO_FREE char *url = s->server ? xstrdup(s->server) : in_cluster_api_url();
+	AUTO_FREE char *url = s->api_server_url ? xstrdup(s->api_server_url) : in_cluster_api_url();
 	struct node node = { .loop = ev_default_loop(EVFLAG_NOENV), .settings = s };
 	int r;
 
 	if (!url)
 		return err_msg(e, EINVAL,
 			       "--server is required, because KUBERNETES_SERVICE_HOST is not set");
-	err_msg(&node.not_ready, EAGAIN, "the agent is starting");
+	err_msg(&node.not_ready_reason, EAGAIN, "the agent is starting");
 	r = api_client_new(node.loop,
 			   &(struct api_server){ .url = url,
 						 .token_file = API_TOKEN_FILE,
@@ -194,14 +195,14 @@ int main(int argc, char **argv)
 		       "network.",
 	};
 	struct arguments a = { .settings = { .namespace = "heddle",
-					     .network = "",
+					     .network_mode = "",
 					     .pod_cidr = "",
-					     .netd_conf = "",
-					     .listen = "127.0.0.1:4795",
+					     .extra_netd_conf = "",
+					     .metrics_listen = "127.0.0.1:4795",
 					     .run_dir = HEDDLE_RUN_DIR,
-					     .plugin_dir = "/plugins",
-					     .bin_dir = "/host/opt/cni/bin",
-					     .conf_dir = "/host/etc/cni/net.d",
+					     .image_plugin_dir = "/plugins",
+					     .cni_bin_dir = "/host/opt/cni/bin",
+					     .cni_conf_dir = "/host/etc/cni/net.d",
 					     .etc_dir = "/host-etc" } };
 	struct err e = { 0 };
 	int r;

@@ -96,8 +96,8 @@ static void on_kube_node_updated(void *ctx, json_t *node)
 {
 	struct agent *a = ctx;
 
-	if (strcmp(api_object_name(node), a->node->settings->node) == 0)
-		nodes_get_unavailable_reason(node, &a->node->network_unavailable);
+	if (strcmp(api_object_name(node), a->node->settings->node_name) == 0)
+		nodes_get_unavailable_reason(node, &a->node->network_unavailable_reason);
 	if (nodes_cache_upsert(&a->nodes, node))
 		schedule_overlay_reconcile(a);
 }
@@ -228,7 +228,7 @@ static void finish_bootstrap_step(struct agent *a, int r, const struct err *e)
 	if (r < 0 && r != -ESTALE && r != -EEXIST) {
 		a->counters.failed++;
 		log_warning("%s", e->msg);
-		a->node->not_ready = *e;
+		a->node->not_ready_reason = *e;
 	}
 	timer_restart(a->node->loop, &a->timer,
 		      r < 0 ? RETRY_S + api_retry_after_s(a->node->api) : SOON_S);
@@ -403,7 +403,7 @@ static void explain_leftover_bridge(const struct agent *a, struct err *why)
 
 	if (!a->overlapping_network ||
 	    !kubernetes_node_find_leftover_bridge(a->overlapping_network,
-						  a->node->settings->conf_dir, &b))
+						  a->node->settings->cni_conf_dir, &b))
 		return;
 	if (*b.conflist)
 		advice = xasprintf("remove the CNI config %s, which names it, and delete its pods",
@@ -424,7 +424,7 @@ static void on_pod_network_status(void *ctx, int r, json_t *, const struct err *
 {
 	struct agent *a = ctx;
 	const char *why = json_string_value(json_object_get(a->status, "why"));
-	const char *missing = policy_agent_not_ready_reason(a->node->policies);
+	const char *missing = policy_agent_not_ready_reason(a->node->policy_agent);
 	struct err next = { 0 };
 	char bridge[IFNAMSIZ];
 
@@ -436,13 +436,13 @@ static void on_pod_network_status(void *ctx, int r, json_t *, const struct err *
 		err_msg(&next, EAGAIN, "%s", why ? why : "netd is not ready");
 	else if (missing)
 		err_msg(&next, EAGAIN, "%s", missing);
-	else if (pod_network_publish_conflist(a->node->settings->conf_dir, bridge,
+	else if (pod_network_publish_conflist(a->node->settings->cni_conf_dir, bridge,
 					      pod_network_overlay_conflist(), &next) < 0 &&
 		 next.errnum != EAGAIN)
 		log_error("%s", next.msg);
 	if (next.msg[0])
 		explain_leftover_bridge(a, &next);
-	a->node->not_ready = next;
+	a->node->not_ready_reason = next;
 	timer_restart(a->node->loop, &a->timer, next.msg[0] ? RETRY_S : IDLE_S);
 }
 
@@ -497,7 +497,7 @@ static const char *const step_descriptions[] = {
 static void execute_bootstrap_step(struct agent *a, const struct plan *p,
 				   const struct bootstrap_view *v)
 {
-	const char *id = json_string_value(json_object_get(v->cluster, "id"));
+	const char *id = json_string_value(json_object_get(v->cluster_status, "id"));
 	uint8_t seed[IDENTITY_SEED_LEN];
 
 	switch (p->step) {
@@ -558,20 +558,21 @@ static void run_next_bootstrap_step(struct agent *a)
 {
 	const struct bootstrap_view v = {
 		.own_name = a->own_name,
-		.legacy_name = strcmp(a->own_name, a->legacy_name) != 0 &&
-					       nodes_member_name_belongs_to(&a->nodes,
-									    a->legacy_name,
-									    a->node->settings->node)
-				       ? a->legacy_name
-				       : NULL,
-		.cluster = json_object_get(a->status, "cluster"),
+		.legacy_name =
+			strcmp(a->own_name, a->legacy_name) != 0 &&
+					nodes_member_name_belongs_to(&a->nodes, a->legacy_name,
+								     a->node->settings->node_name)
+				? a->legacy_name
+				: NULL,
+		.cluster_status = json_object_get(a->status, "cluster"),
 		.members = a->members,
-		.nodes = a->nodes.addresses,
+		.node_addresses = a->nodes.addresses,
 		.secret = a->secret.values,
 		.deleted_secret = a->secret.deleted_values,
-		.key = a->secret.key,
-		.others_ready = nodes_any_other_is_ready(&a->nodes, a->node->settings->node),
-		.stalled = ev_now(a->node->loop) - a->secret.changed_at > STALLED_S,
+		.secret_public_key_hex = a->secret.key,
+		.other_node_is_ready =
+			nodes_any_other_is_ready(&a->nodes, a->node->settings->node_name),
+		.secret_wait_expired = ev_now(a->node->loop) - a->secret.changed_at > STALLED_S,
 		.has_network = a->has_network,
 	};
 	const struct plan p = bootstrap_plan_next_step(&v);
@@ -580,14 +581,14 @@ static void run_next_bootstrap_step(struct agent *a)
 		log_info("%s", step_descriptions[p.step]);
 	a->last_step = p.step;
 	if (p.step == PLAN_WAIT) {
-		err_msg(&a->node->not_ready, EAGAIN, "%s", p.wait_reason);
+		err_msg(&a->node->not_ready_reason, EAGAIN, "%s", p.wait_reason);
 		timer_restart(a->node->loop, &a->timer, RETRY_S);
 		return;
 	}
 	a->busy = true;
 	if (p.step != PLAN_SERVE) {
 		a->counters.steps++;
-		err_msg(&a->node->not_ready, EAGAIN, "%s", step_descriptions[p.step]);
+		err_msg(&a->node->not_ready_reason, EAGAIN, "%s", step_descriptions[p.step]);
 	}
 	execute_bootstrap_step(a, &p, &v);
 }
@@ -646,7 +647,7 @@ static void on_netd_status(void *ctx, int r, json_t *answer, const struct err *e
 	if (strcmp(json_text(cluster, "name"), a->legacy_name) == 0)
 		strcpy(a->own_name, a->legacy_name);
 	else
-		node_to_member_name(a->node->settings->node, a->own_name);
+		node_to_member_name(a->node->settings->node_name, a->own_name);
 	if (strcmp(json_text(cluster, "phase"), "up") == 0) {
 		call_netd(a, "node.list", NULL, REQUEST_S, on_netd_member_list);
 		return;
@@ -668,8 +669,9 @@ static void start_overlay_reconcile(struct agent *a)
 		/*
 		 * An existing member keeps working without the API server, so /healthz stays good.
 		 */
-		err_msg(&a->node->not_ready, EAGAIN, "the API server has not answered yet%s%s",
-			watch_error ? ": " : "", watch_error ? watch_error : "");
+		err_msg(&a->node->not_ready_reason, EAGAIN,
+			"the API server has not answered yet%s%s", watch_error ? ": " : "",
+			watch_error ? watch_error : "");
 		a->node->netd_seen_at = ev_now(a->node->loop);
 		timer_restart(a->node->loop, &a->timer, RETRY_S);
 		return;
@@ -714,8 +716,8 @@ int agent_start_overlay_mode(struct node *node, struct metrics *m, struct agent 
 	a = xcalloc(1, sizeof(*a));
 	a->node = node;
 	node->netd_seen_at = ev_now(node->loop);
-	node_to_member_name(node->settings->node, a->own_name);
-	node_to_legacy_member_name(node->settings->node, a->legacy_name);
+	node_to_member_name(node->settings->node_name, a->own_name);
+	node_to_legacy_member_name(node->settings->node_name, a->legacy_name);
 	ev_timer_init(&a->timer, on_overlay_reconcile_timer, 0., 0.);
 	a->timer.data = a;
 	nodes_cache_init(&a->nodes, address.family);

@@ -25,19 +25,19 @@ struct routes;
 
 /* Command-line options. */
 struct settings {
-	const char *node;	/* name of this Node */
-	const char *address;	/* its address, as in status.hostIP */
-	const char *namespace;	/* namespace of the DaemonSet */
-	const char *network;	/* "overlay", "routes"; "": overlay */
-	const char *pod_cidr;	/* "10.244.0.0/16,fd00:10:244::/56"; "": from kubeadm */
-	const char *netd_conf;	/* extra lines for netd's configuration */
-	const char *server;	/* URL of the API server */
-	const char *listen;	/* "127.0.0.1:4795": health and metrics */
-	const char *run_dir;	/* netd's */
-	const char *plugin_dir; /* plugin directory in the image */
-	const char *bin_dir;	/* the host's CNI plugin directory */
-	const char *conf_dir;	/* the host's CNI conflist directory */
-	const char *etc_dir;	/* the host's /etc */
+	const char *node_name;	      /* name of this Node */
+	const char *address;	      /* its address, as in status.hostIP */
+	const char *namespace;	      /* namespace of the DaemonSet */
+	const char *network_mode;     /* "overlay", "routes"; "": overlay */
+	const char *pod_cidr;	      /* "10.244.0.0/16,fd00:10:244::/56"; "": from kubeadm */
+	const char *extra_netd_conf;  /* extra lines for netd's configuration */
+	const char *api_server_url;   /* URL of the API server */
+	const char *metrics_listen;   /* "127.0.0.1:4795": health and metrics */
+	const char *run_dir;	      /* netd's */
+	const char *image_plugin_dir; /* plugin directory in the image */
+	const char *cni_bin_dir;      /* the host's CNI plugin directory */
+	const char *cni_conf_dir;     /* the host's CNI conflist directory */
+	const char *etc_dir;	      /* the host's /etc */
 };
 
 /* State shared by all components; it outlives them. */
@@ -45,11 +45,12 @@ struct node {
 	struct ev_loop *loop;
 	struct api *api;
 	const struct settings *settings;
-	const struct policy_agent *policies; /* pods start once these are enforced */
-	struct err not_ready;		     /* why pods cannot start; empty: they can */
+	const struct policy_agent *policy_agent; /* pods start once these are enforced */
+	struct err not_ready_reason;		 /* why pods cannot start; empty: they can */
 	struct err route_error; /* why pods of some other node are unreachable; empty: none is */
-	struct err network_unavailable; /* why the Node has NetworkUnavailable; empty: it has not */
-	double netd_seen_at;		/* time of netd's last response; 0: netd is not needed */
+	struct err
+		network_unavailable_reason; /* why the Node has NetworkUnavailable; empty: it has not */
+	double netd_seen_at; /* time of netd's last response; 0: netd is not needed */
 };
 
 /*

@@ -213,7 +213,7 @@ static int update_conflist(int dir, const json_t *own)
 					      .temp_name = "." CNI_PODS_FILE ".heddle",
 					      .mode = 0644,
 					      .durable = true,
-					      .expected = old ?: "",
+					      .expected_contents = old ?: "",
 					      .expected_len = len });
 
 	return r < 0 ? r : 1;

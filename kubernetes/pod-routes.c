@@ -52,7 +52,7 @@ struct routes {
 	struct node *node;
 	struct ip_addr address;
 	struct link uplink; /* the interface that last had @address; zero if none had */
-	struct nl *route, *nft;
+	struct nl *route_nl, *nft;
 	ev_io events;  /* rtnetlink notifications */
 	json_t *nodes; /* name -> {ranges: [...], addresses: [...]} */
 	bool synced, changed;
@@ -82,8 +82,8 @@ static void on_kube_node_updated(void *ctx, json_t *node)
 	AUTO_JSON json_t *addresses = json_array(), *node_info = NULL;
 	struct routes *routes = ctx;
 
-	if (strcmp(api_object_name(node), routes->node->settings->node) == 0)
-		nodes_get_unavailable_reason(node, &routes->node->network_unavailable);
+	if (strcmp(api_object_name(node), routes->node->settings->node_name) == 0)
+		nodes_get_unavailable_reason(node, &routes->node->network_unavailable_reason);
 	if (v4)
 		json_array_append_new(addresses, json_string(v4));
 	if (v6)
@@ -135,7 +135,7 @@ static struct pod_route *compute_pod_routes(const struct routes *routes, size_t 
 	size_t n = 0, i, k;
 
 	json_object_foreach(routes->nodes, name, node_info) {
-		const bool own = strcmp(name, routes->node->settings->node) == 0;
+		const bool own = strcmp(name, routes->node->settings->node_name) == 0;
 		const size_t max = n + 2;
 
 		json_array_foreach(json_object_get(node_info, "ranges"), i, range) {
@@ -270,7 +270,7 @@ static bool is_route_drift_event(const struct routes *routes, const struct nlmsg
 	case RTM_DELROUTE:
 		return len >= sizeof(*route) && route->rtm_protocol == ROUTES_PROTOCOL &&
 		       route->rtm_table == RT_TABLE_MAIN &&
-		       nlh->nlmsg_pid != nl_port_id(routes->route);
+		       nlh->nlmsg_pid != nl_port_id(routes->route_nl);
 	default:
 		return false;
 	}
@@ -408,11 +408,12 @@ static int ensure_masquerade(struct nl *nft, const struct pod_route *desired, si
 static int refresh_uplink(struct routes *routes, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	int r = addr_list_all(routes->route, 0, &all, e);
+	int r = addr_list_all(routes->route_nl, 0, &all, e);
 
 	for (size_t i = 0; r == 0 && i < all.count; i++)
 		if (ip_equal(&all.list[i].net.addr, &routes->address))
-			r = link_get_by_index(routes->route, all.list[i].index, &routes->uplink, e);
+			r = link_get_by_index(routes->route_nl, all.list[i].ifindex,
+					      &routes->uplink, e);
 
 	return r < 0 ? r : (int)routes->uplink.mtu;
 }
@@ -512,16 +513,16 @@ static int ensure_bridge_and_conflist(struct routes *routes, const json_t *range
 
 	if (mtu < 0)
 		return mtu;
-	r = bridge_find(routes->route, ROUTES_BRIDGE, &link, e);
+	r = bridge_find(routes->route_nl, ROUTES_BRIDGE, &link, e);
 	if (r > 0)
-		r = remove_stale_gateway_addresses(routes->route, link.index, ranges, e);
+		r = remove_stale_gateway_addresses(routes->route_nl, link.index, ranges, e);
 	else if (r == 0)
-		r = bridge_ensure(routes->route, &conf, &link, e);
+		r = bridge_ensure(routes->route_nl, &conf, &link, e);
 	/* The plugin applies the IPv6 sysctls; it runs where /proc/sys is writable. */
 	if (r < 0 && r != -EROFS)
 		return r;
 
-	return pod_network_publish_conflist(routes->node->settings->conf_dir, ROUTES_BRIDGE,
+	return pod_network_publish_conflist(routes->node->settings->cni_conf_dir, ROUTES_BRIDGE,
 					    pod_network_bridge_conflist(ROUTES_BRIDGE, mtu, ranges),
 					    e);
 }
@@ -534,7 +535,7 @@ static int reconcile_routes_mode(struct routes *routes, const json_t *ranges, st
 	AUTO_FREE struct pod_route *desired = compute_pod_routes(routes, &n, &unrouted);
 	int first, r;
 
-	if (reconcile_pod_routes(routes->route, desired, n, &next) < 0)
+	if (reconcile_pod_routes(routes->route_nl, desired, n, &next) < 0)
 		unrouted = next;
 	if (unrouted.msg[0] && strcmp(unrouted.msg, routes->node->route_error.msg) != 0)
 		log_error("%s", unrouted.msg);
@@ -551,10 +552,10 @@ static int reconcile_routes_mode(struct routes *routes, const json_t *ranges, st
 static void on_routes_reconcile_timer(struct ev_loop *, ev_timer *t, int)
 {
 	struct routes *routes = t->data;
-	const char *node_name = routes->node->settings->node,
+	const char *node_name = routes->node->settings->node_name,
 		   *watch_error = api_watch_last_error(routes->node->api);
 	const json_t *ranges = json_object_get(json_object_get(routes->nodes, node_name), "ranges");
-	const char *missing = policy_agent_not_ready_reason(routes->node->policies);
+	const char *missing = policy_agent_not_ready_reason(routes->node->policy_agent);
 	struct err e = { 0 };
 
 	if (!routes->netd_has_left && !routes->busy) {
@@ -576,9 +577,9 @@ static void on_routes_reconcile_timer(struct ev_loop *, ev_timer *t, int)
 	else if (!routes->netd_has_left)
 		e = routes->leave_error;
 	else if (reconcile_routes_mode(routes, ranges, &e) < 0 &&
-		 strcmp(e.msg, routes->node->not_ready.msg) != 0)
+		 strcmp(e.msg, routes->node->not_ready_reason.msg) != 0)
 		log_error("%s", e.msg);
-	routes->node->not_ready = e;
+	routes->node->not_ready_reason = e;
 	timer_restart(routes->node->loop, &routes->timer,
 		      e.msg[0] || routes->node->route_error.msg[0] ? RETRY_S : IDLE_S);
 }
@@ -602,7 +603,7 @@ int routes_mode_start(struct node *node, struct routes **ret, struct err *e)
 		r = err_msg(e, EINVAL, "--address: \"%s\" is not an IP address",
 			    node->settings->address);
 	if (r == 0)
-		r = nl_open(NETLINK_ROUTE, &routes->route, e);
+		r = nl_open(NETLINK_ROUTE, &routes->route_nl, e);
 	if (r == 0)
 		r = nl_open(NETLINK_NETFILTER, &routes->nft, e);
 	if (r == 0)
@@ -627,7 +628,7 @@ void routes_mode_stop(struct routes *routes)
 		ev_io_stop(routes->node->loop, &routes->events);
 		close(routes->events.fd);
 	}
-	nl_close(routes->route);
+	nl_close(routes->route_nl);
 	nl_close(routes->nft);
 	json_decref(routes->nodes);
 	free(routes);

@@ -154,7 +154,7 @@ static void record_holder(struct watch *w, const struct allow_logger_request *rq
 	struct allow_log_source *source = &w->log.header.source;
 	struct allow_log_entry holder = { .last_us = allow_log_now(),
 					  .kind = ALLOW_LOG_HOLDER,
-					  .container = rq->holder };
+					  .container = rq->container };
 
 	w->requested_ms = clock_ms();
 	snprintf(source->bridge, sizeof(source->bridge), "%.15s", rq->bridge);

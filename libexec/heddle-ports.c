@@ -94,7 +94,7 @@ static int open_port_relay(struct relay_parent *parent, struct sockets *s, bool 
 	parent->nft_monitor = nl_subscribe(NETLINK_NETFILTER, 1u << (NFNLGRP_NFTABLES - 1));
 	if (parent->nft_monitor < 0)
 		return err_sys(e, -parent->nft_monitor, "subscribe to changes of nftables");
-	(void)file_watch_open(&parent->rules.sysctls, NULL);
+	(void)file_watch_open(&parent->rules.localnet_watch, NULL);
 	(void)relay_rules_are_needed(&parent->rules);
 	r = ruleset_ensure(parent->rules.nft, &ruleset_relay_source, e);
 	if (r < 0)
@@ -146,7 +146,7 @@ int main(int argc, char **argv)
 	/* A daemon must not keep the locks and pipes that the plugin has inherited. */
 	if (!foreground)
 		(void)syscall(SYS_close_range, STDERR_FILENO + 1U, ~0U, 0U);
-	parent.locks[0] = parent.locks[1] = -1;
+	parent.lock_fds[0] = parent.lock_fds[1] = -1;
 	openlog("heddle-ports", LOG_PID, LOG_DAEMON);
 	/* systemd restarts it with all capabilities; elsewhere the next ADD or repair does. */
 	parent.lacks_setuid = foreground && !handover && has_old_capabilities();

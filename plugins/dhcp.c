@@ -81,7 +81,7 @@ static int parse_dhcp_option_key(const struct jnode *n, void *data, struct err *
 
 static const struct jn_key option_keys[] = {
 	{ "skipDefault", JN_BOOL, offsetof(struct dhcp_conf_option, skip_default) },
-	{ "option", JN_CALL, 0, .call = parse_dhcp_option_key },
+	{ "option", JN_CALL, 0, .parse = parse_dhcp_option_key },
 	{ "value", JN_STR, offsetof(struct dhcp_conf_option, value) },
 	{ "fromArg", JN_STR, offsetof(struct dhcp_conf_option, from_arg) },
 	{ 0 },
@@ -156,8 +156,8 @@ static int parse_provided_dhcp_options(const struct jnode *list, void *data, str
 static const struct jn_key conf_keys[] = {
 	{ "daemonSocketPath", JN_STR, offsetof(struct dhcp_conf, socket) },
 	{ "priority", JN_U32, offsetof(struct dhcp_conf, priority) },
-	{ "request", JN_CALL, 0, .call = parse_requested_dhcp_options },
-	{ "provide", JN_CALL, 0, .call = parse_provided_dhcp_options },
+	{ "request", JN_CALL, 0, .parse = parse_requested_dhcp_options },
+	{ "provide", JN_CALL, 0, .parse = parse_provided_dhcp_options },
 	{ 0 },
 };
 
@@ -233,11 +233,11 @@ static int call_dhcp_daemon(const struct cni_request *rq, const struct dhcp_conf
 		.container = rq->container_id,
 		.ifname = rq->ifname,
 		.netns = rq->netns,
-		.address = conf->address,
-		.priority = conf->priority,
-		.options = conf->options,
-		.provide = conf->provide,
-		.valid = valid,
+		.previous_address = conf->address,
+		.route_metric = conf->priority,
+		.requested_options = conf->options,
+		.options_to_send = conf->provide,
+		.valid_attachments = valid,
 	};
 	AUTO_JSON json_t *doc = NULL, *answer = NULL;
 	AUTO_FD int fd = connect_to_dhcp_daemon(conf->socket, e);
@@ -357,9 +357,9 @@ static int dhcp_repair(const struct cni_request *rq, struct err *e)
 	const struct ip_addr *ip = NULL;
 	int r;
 
-	for (size_t i = 0; i < rq->prev->n_ips && !ip; i++)
-		if (rq->prev->ips[i].address.addr.family == AF_INET)
-			ip = &rq->prev->ips[i].address.addr;
+	for (size_t i = 0; i < rq->prev_result->n_ips && !ip; i++)
+		if (rq->prev_result->ips[i].address.addr.family == AF_INET)
+			ip = &rq->prev_result->ips[i].address.addr;
 	if (!ip)
 		return err_cni(e, CNI_E_CONFIG, "prevResult: ips has no IPv4 address to lease");
 	r = request_dhcp_lease(rq, ip, &res, e);

@@ -14,7 +14,7 @@ int main(void)
 							.needs_address = true };
 	static const struct iface_plugin dummy = {
 		.name = "dummy",
-		.keys = conf_keys,
+		.conf_keys = conf_keys,
 		.priv_size = sizeof(defaults),
 		.defaults = &defaults,
 		.kind = "dummy",

@@ -167,9 +167,9 @@ static int device_read_kernelpath(const struct jnode *n, void *data, struct err 
 }
 
 static const struct jn_key conf_keys[] = {
-	{ "device", JN_CALL, 0, .call = parse_host_device_name },
-	{ "hwaddr", JN_CALL, 0, .call = device_read_hwaddr },
-	{ "kernelpath", JN_CALL, 0, .call = device_read_kernelpath },
+	{ "device", JN_CALL, 0, .parse = parse_host_device_name },
+	{ "hwaddr", JN_CALL, 0, .parse = device_read_hwaddr },
+	{ "kernelpath", JN_CALL, 0, .parse = device_read_kernelpath },
 	{ "pciBusID", JN_STR, offsetof(struct host_device, pci_id) },
 	{ 0 },
 };
@@ -224,11 +224,11 @@ static int host_device_read_conf(struct plugin_call *call, struct err *e)
 	return 0;
 }
 
-static int device_find_by_mac(struct nl *host, const struct host_device *conf, struct link *ret,
+static int device_find_by_mac(struct nl *host_nl, const struct host_device *conf, struct link *ret,
 			      struct err *e)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	int r = link_list_all(host, &all, e);
+	int r = link_list_all(host_nl, &all, e);
 
 	if (r < 0)
 		return r;
@@ -245,9 +245,10 @@ static int device_find_by_mac(struct nl *host, const struct host_device *conf, s
 		       conf->hwaddr);
 }
 
-static int device_find_by_name(struct nl *host, const char *name, struct link *ret, struct err *e)
+static int device_find_by_name(struct nl *host_nl, const char *name, struct link *ret,
+			       struct err *e)
 {
-	int r = link_get(host, name, ret, e);
+	int r = link_get(host_nl, name, ret, e);
 
 	if (r != -ENODEV)
 		return r;
@@ -340,32 +341,32 @@ static int host_device_repair(struct plugin_call *call, struct err *e)
 static int host_device_move_out(struct plugin_call *call, struct err *e)
 {
 	const struct link *original = &((struct host_device *)call->priv)->base.master;
-	AUTO(nl_closep) struct nl *host = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL;
 	struct link link;
 	int r;
 
 	if (call->userspace_driver)
 		return 0;
-	r = nl_open(NETLINK_ROUTE, &host, e);
+	r = nl_open(NETLINK_ROUTE, &host_nl, e);
 	if (r < 0)
 		return r;
-	r = hostdev_move_back_to_host(host, call->rq, e);
-	if (r < 0 || !call->new_result || link_get(host, original->name, &link, NULL) < 0)
+	r = hostdev_move_back_to_host(host_nl, call->rq, e);
+	if (r < 0 || !call->new_result || link_get(host_nl, original->name, &link, NULL) < 0)
 		return r;
-	link_put_alias(host, link.index, original->alias);
-	link_put_flags(host, link.index, original->flags, IFF_UP);
+	link_put_alias(host_nl, link.index, original->alias);
+	link_put_flags(host_nl, link.index, original->flags, IFF_UP);
 
-	return nl_commit(host, e);
+	return nl_commit(host_nl, e);
 }
 
 static int host_device_gc(struct plugin_call *call, struct err *e)
 {
-	AUTO(nl_closep) struct nl *host = NULL;
-	int r = nl_open(NETLINK_ROUTE, &host, e);
+	AUTO(nl_closep) struct nl *host_nl = NULL;
+	int r = nl_open(NETLINK_ROUTE, &host_nl, e);
 
 	if (r < 0)
 		return r;
-	return hostdev_gc(host, call->rq, e);
+	return hostdev_gc(host_nl, call->rq, e);
 }
 
 /* ---- step: the addresses -------------------------------------------------------- */
@@ -401,7 +402,7 @@ int main(void)
 {
 	static const struct iface_plugin host_device = {
 		.name = "host-device",
-		.keys = conf_keys,
+		.conf_keys = conf_keys,
 		.priv_size = sizeof(struct host_device),
 		.read_conf = host_device_read_conf,
 		.prepare = host_device_find,

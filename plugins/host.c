@@ -71,7 +71,7 @@ static int host_network_add(const struct cni_request *rq, struct cni_result *res
 		struct cni_ip ip = { .iface = -1, .address = addrs.list[i].net };
 
 		for (size_t k = 0; k < links.count; k++)
-			if (links.list[k].index == addrs.list[i].index)
+			if (links.list[k].index == addrs.list[i].ifindex)
 				ip.iface = (int)k;
 		cni_result_add_ip(res, &ip);
 	}

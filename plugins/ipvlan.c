@@ -20,7 +20,7 @@
 #include "plugins/common/container-only-link.h"
 
 static const struct jn_key conf_keys[] = {
-	{ "master", JN_CALL, 0, .call = container_link_parse_master },
+	{ "master", JN_CALL, 0, .parse = container_link_parse_master },
 	{ "mode", JN_WORD, offsetof(struct container_link, mode_or_vlan), IPVLAN_MODE_L2,
 	  .choices = "l2 l3 l3s" },
 	{ "mtu", JN_U32, offsetof(struct iface_plugin_conf, mtu) },
@@ -30,7 +30,7 @@ static const struct jn_key conf_keys[] = {
 
 static int ipvlan_read_conf(struct plugin_call *call, struct err *e)
 {
-	const struct cni_result *prev = call->rq->command == CNI_ADD ? call->rq->prev : NULL;
+	const struct cni_result *prev = call->rq->command == CNI_ADD ? call->rq->prev_result : NULL;
 	struct container_link *conf = call->priv;
 
 	/* In modes l3 and l3s the kernel routes, without ARP. */
@@ -56,8 +56,8 @@ static int ipvlan_create(struct plugin_call *call, struct err *e)
 				"master: %s is a port of a bridge, or has macvlans, and so cannot "
 				"also have ipvlans",
 				((struct container_link *)call->priv)->master.name);
-	if (r == 0 && call->new_result && call->rq->prev && !ipam_configured(call->rq))
-		cni_result_copy(call->rq->prev, call->new_result);
+	if (r == 0 && call->new_result && call->rq->prev_result && !ipam_configured(call->rq))
+		cni_result_copy(call->rq->prev_result, call->new_result);
 
 	return r;
 }
@@ -68,14 +68,14 @@ int main(void)
 							.create = ipvlan_create,
 							.has_master = true,
 							.needs_address = true,
-							.value_name = "mode" };
+							.mode_or_vlan_label = "mode" };
 	static const struct iface_plugin ipvlan = {
 		.name = "ipvlan",
-		.keys = conf_keys,
+		.conf_keys = conf_keys,
 		.priv_size = sizeof(defaults),
 		.defaults = &defaults,
 		.kind = "ipvlan",
-		.shares_addresses = true,
+		.may_use_prev_addresses = true,
 		.read_conf = ipvlan_read_conf,
 		.prepare = container_link_find_master,
 		.gc = container_link_gc,

@@ -15,46 +15,46 @@
 
 static int loopback_add(const struct cni_request *rq, struct cni_result *res, struct err *e)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
-	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	AUTO(nl_closep) struct nl *container_nl = NULL;
+	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 
 	if (r == 0)
-		r = loopback_set_up_or_down(inside, true, e);
+		r = loopback_set_up_or_down(container_nl, true, e);
 	if (r < 0)
 		return r;
 
-	if (!rq->prev)
-		return loopback_add_to_result(inside, rq->netns, res, e);
-	cni_result_copy(rq->prev, res);
+	if (!rq->prev_result)
+		return loopback_add_to_result(container_nl, rq->netns, res, e);
+	cni_result_copy(rq->prev_result, res);
 
 	return 0;
 }
 
 static int loopback_check(const struct cni_request *rq, struct err *e)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
-	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	AUTO(nl_closep) struct nl *container_nl = NULL;
+	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 
 	if (r < 0)
 		return r;
-	return loopback_check_is_up(inside, e);
+	return loopback_check_is_up(container_nl, e);
 }
 
 static int loopback_repair(const struct cni_request *rq, struct err *e)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
-	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	AUTO(nl_closep) struct nl *container_nl = NULL;
+	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 
 	if (r < 0)
 		return r;
-	return loopback_set_up_or_down(inside, true, e);
+	return loopback_set_up_or_down(container_nl, true, e);
 }
 
 int main(void)
 {
 	static const struct cni_plugin loopback = {
 		.name = "loopback",
-		.container_only = true,
+		.has_no_host_state = true,
 		.add = loopback_add,
 		.del = loopback_bring_down_on_del,
 		.check = loopback_check,

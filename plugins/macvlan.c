@@ -77,16 +77,16 @@ static int macvlan_read_mode(const struct jnode *n, void *data, struct err *e)
 }
 
 static const struct jn_key conf_keys[] = {
-	{ "master", JN_CALL, 0, .call = container_link_parse_master },
-	{ "mode", JN_CALL, 0, .call = macvlan_read_mode },
+	{ "master", JN_CALL, 0, .parse = container_link_parse_master },
+	{ "mode", JN_CALL, 0, .parse = macvlan_read_mode },
 	{ "mtu", JN_U32, offsetof(struct iface_plugin_conf, mtu) },
-	{ "mac", JN_CALL, 0, .call = iface_plugin_parse_mac_key },
+	{ "mac", JN_CALL, 0, .parse = iface_plugin_parse_mac_key },
 	{ "bcqueuelen", JN_U32, offsetof(struct macvlan, bc_queue_len) },
 	{ "linkInContainer", JN_BOOL, offsetof(struct container_link, master_in_container) },
 	{ "pinned", JN_BOOL, offsetof(struct macvlan, pinned) },
 	{ HOST_ACCESS_KEY, JN_CALL, offsetof(struct macvlan, access),
-	  .call = host_access_parse_key },
-	{ HOST_ACCESS_FORWARD_KEY, JN_BOOL, offsetof(struct macvlan, access.forwards) },
+	  .parse = host_access_parse_key },
+	{ HOST_ACCESS_FORWARD_KEY, JN_BOOL, offsetof(struct macvlan, access.allows_forwarding) },
 	{ 0 },
 };
 
@@ -160,7 +160,7 @@ static int macvlan_create(struct plugin_call *call, struct err *e)
 		.mode = macvlan->mode,
 		.mac = macvlan->mode == MACVLAN_MODE_PASSTHRU ? NULL : call->mac,
 		.mtu = call->conf->mtu,
-		.group = call->rq->owner.group,
+		.group = call->rq->owner.link_group,
 		.bc_queue_len = macvlan->bc_queue_len,
 	};
 	struct nl *nl = macvlan->base.master_in_container ? call->container_nl : call->host_nl;
@@ -351,7 +351,7 @@ int main(void)
 	static const struct iface_plugin macvlan = {
 		.name = "macvlan",
 		.host_ops = &iface_plugin_host_ops,
-		.keys = conf_keys,
+		.conf_keys = conf_keys,
 		.priv_size = sizeof(struct macvlan),
 		.defaults = &defaults,
 		.kind = "macvlan",

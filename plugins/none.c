@@ -38,18 +38,18 @@ static bool is_network_interface(const struct link *link)
 
 static int none_network_add(const struct cni_request *rq, struct cni_result *res, struct err *e)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	struct link lo;
 	int r;
 
-	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 	if (r < 0)
 		return r;
-	r = link_list_all(inside, &all, e);
+	r = link_list_all(container_nl, &all, e);
 	if (r < 0)
 		return r;
-	r = link_get(inside, "lo", &lo, e);
+	r = link_get(container_nl, "lo", &lo, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < all.count; i++)
@@ -60,48 +60,48 @@ static int none_network_add(const struct cni_request *rq, struct cni_result *res
 				"%s: remove that interface, or choose another network",
 				rq->network, all.list[i].name);
 	if (!(lo.flags & IFF_UP)) {
-		link_put_alias(inside, lo.index, rq->owner.alias);
-		link_put_flags(inside, lo.index, IFF_UP, IFF_UP);
-		r = nl_commit(inside, e);
+		link_put_alias(container_nl, lo.index, rq->owner.link_alias);
+		link_put_flags(container_nl, lo.index, IFF_UP, IFF_UP);
+		r = nl_commit(container_nl, e);
 	}
 
 	if (r < 0)
 		return r;
-	return loopback_add_to_result(inside, rq->netns, res, e);
+	return loopback_add_to_result(container_nl, rq->netns, res, e);
 }
 
 static int none_network_del(const struct cni_request *rq, struct err *e)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	struct link lo;
 	int r;
 
 	if (rq->netns_fd < 0)
 		return 0;
-	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 	if (r < 0)
 		return r;
-	r = link_get(inside, "lo", &lo, e);
-	if (r < 0 || strcmp(lo.alias, rq->owner.alias) != 0)
+	r = link_get(container_nl, "lo", &lo, e);
+	if (r < 0 || strcmp(lo.alias, rq->owner.link_alias) != 0)
 		return r;
-	link_put_flags(inside, lo.index, 0, IFF_UP);
-	link_put_alias(inside, lo.index, "");
+	link_put_flags(container_nl, lo.index, 0, IFF_UP);
+	link_put_alias(container_nl, lo.index, "");
 
-	return nl_commit(inside, e);
+	return nl_commit(container_nl, e);
 }
 
 static int none_network_check(const struct cni_request *rq, struct err *e)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	struct err mismatches = { 0 };
-	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 
 	if (r == 0)
-		r = loopback_check_is_up(inside, &mismatches);
+		r = loopback_check_is_up(container_nl, &mismatches);
 	if (r < 0 && r != -ESTALE)
 		return r;
-	r = link_list_all(inside, &all, e);
+	r = link_list_all(container_nl, &all, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < all.count; i++)
@@ -120,7 +120,7 @@ int main(void)
 {
 	static const struct cni_plugin none = {
 		.name = "none",
-		.container_only = true,
+		.has_no_host_state = true,
 		.add = none_network_add,
 		.del = none_network_del,
 		.check = none_network_check,

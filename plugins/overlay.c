@@ -90,12 +90,12 @@ static int overlay_read_ipam(const struct jnode *n, void *data, struct err *e)
 }
 
 static const struct jn_key conf_keys[] = {
-	{ "network", JN_CALL, 0, .call = overlay_read_network },
+	{ "network", JN_CALL, 0, .parse = overlay_read_network },
 	{ "socket", JN_STR, offsetof(struct overlay, socket) },
 	{ "hairpinMode", JN_BOOL, offsetof(struct overlay, hairpin) },
 	{ "linkLocal", JN_BOOL, offsetof(struct overlay, link_local) },
 	{ "netdInPod", JN_BOOL, offsetof(struct overlay, netd_in_pod) },
-	{ "ipam", JN_CALL, 0, .call = overlay_read_ipam },
+	{ "ipam", JN_CALL, 0, .parse = overlay_read_ipam },
 	{ 0 },
 };
 
@@ -104,7 +104,7 @@ static int overlay_read_conf(struct plugin_call *call, struct err *e)
 	struct overlay *o = call->priv;
 
 	o->network = o->network ?: call->rq->network;
-	call->iface.no_link_local = !o->link_local;
+	call->iface_conf.no_link_local = !o->link_local;
 
 	if (o->has_ipam)
 		return err_cni(e, CNI_E_FIELD,
@@ -350,11 +350,11 @@ static void set_route_gateways(struct cni_result *res)
 static int overlay_read_lease(struct overlay *o, struct cni_result *res, struct err *e)
 {
 	static const struct jn_key keys[] = {
-		{ "bridge", JN_CALL, .call = overlay_read_bridge },
-		{ "mac", JN_CALL, .call = overlay_read_mac },
+		{ "bridge", JN_CALL, .parse = overlay_read_bridge },
+		{ "mac", JN_CALL, .parse = overlay_read_mac },
 		{ "mtu", JN_U32, offsetof(struct overlay_lease, mtu), 0, 65535 },
-		{ "ips", JN_CALL, .call = overlay_read_ips },
-		{ "routes", JN_CALL, .call = overlay_read_routes },
+		{ "ips", JN_CALL, .parse = overlay_read_ips },
+		{ "routes", JN_CALL, .parse = overlay_read_routes },
 		{ 0 },
 	};
 	struct overlay_lease lease = { .overlay = o, .res = res };
@@ -427,7 +427,7 @@ static int release_endpoint_in_netd(struct plugin_call *call, struct err *e)
 			return 0;
 		return netd_call(o->netd, "endpoint.release", params, REQUEST_MS, NULL, e);
 	}
-	if (call->keeps_address)
+	if (call->address_still_in_use)
 		return 0;
 	r = netd_call_idempotent(configured_netd_socket(call->rq), "endpoint.release", params,
 				 REQUEST_MS, NULL, e);
@@ -502,15 +502,15 @@ static int diff_mtu_route(const struct plugin_call *call, uint32_t mtu, int inde
 	if (ip && effective_mtu(call->result, mtu) > mtu)
 		*want = (struct route){ .dst = { ip_net_first(&ip->address), ip->address.len },
 					.src = ip->address.addr,
-					.index = index,
+					.ifindex = index,
 					.mtu = mtu,
 					.scope = RT_SCOPE_LINK,
 					.protocol = MTU_ROUTE_PROTOCOL };
 	for (const struct route *route = all.list; route < all.list + all.count; route++) {
-		if (route->index != index || route->protocol != MTU_ROUTE_PROTOCOL)
+		if (route->ifindex != index || route->protocol != MTU_ROUTE_PROTOCOL)
 			continue;
-		if (want->index && route->mtu == want->mtu)
-			want->index = 0;
+		if (want->ifindex && route->mtu == want->mtu)
+			want->ifindex = 0;
 		else
 			*old = *route;
 	}
@@ -534,8 +534,8 @@ static int overlay_compare_mtu(const struct plugin_call *call, uint32_t mtu, str
 	r = diff_mtu_route(call, mtu, link.index, &want, &old, e);
 	if (r < 0)
 		return r;
-	if (link.mtu != call->port.mtu ||
-	    (link.mtu == effective_mtu(call->result, mtu) && !want.index && !old.index))
+	if (link.mtu != call->host_veth.mtu ||
+	    (link.mtu == effective_mtu(call->result, mtu) && !want.ifindex && !old.ifindex))
 		return 0;
 
 	return cni_check_report_mismatch(
@@ -560,21 +560,21 @@ static int overlay_set_mtu(const struct plugin_call *call, uint32_t mtu, struct 
 		return r;
 	/* Each end drops packets above its own MTU, so the container's must never be the larger. */
 	if (link_mtu > link.mtu)
-		link_put_mtu(call->host_nl, call->port.index, link_mtu);
+		link_put_mtu(call->host_nl, call->host_veth.index, link_mtu);
 	r = nl_commit(call->host_nl, e);
 	if (r < 0)
 		return r;
 	link_put_mtu(call->container_nl, link.index, link_mtu);
-	if (old.index)
+	if (old.ifindex)
 		route_put_del(call->container_nl, &old);
-	if (want.index)
+	if (want.ifindex)
 		route_put_add(call->container_nl, &want);
 	r = nl_commit(call->container_nl, e);
 	if (r < 0)
 		return r;
 	if (ifb_find(call->host_nl, call->rq, &ifb, NULL) > 0)
 		link_put_mtu(call->host_nl, ifb.index, link_mtu);
-	link_put_mtu(call->host_nl, call->port.index, link_mtu);
+	link_put_mtu(call->host_nl, call->host_veth.index, link_mtu);
 
 	return nl_commit(call->host_nl, e);
 }
@@ -618,18 +618,18 @@ static int create_veth_pair(struct plugin_call *call, struct err *e)
 
 	veth_put_create_pair(call->host_nl, call->rq, call->host_mac, call->mac,
 			     effective_mtu(call->new_result, call->conf->mtu), 0);
-	link_put_bridge_port_flags(call->host_nl, owner->host_ifname, owner->alias, 0, 0);
+	link_put_bridge_port_flags(call->host_nl, owner->host_ifname, owner->link_alias, 0, 0);
 	r = nl_commit(call->host_nl, e);
 	if (r < 0)
 		return r;
-	r = link_get(call->host_nl, owner->host_ifname, &call->port, e);
+	r = link_get(call->host_nl, owner->host_ifname, &call->host_veth, e);
 	if (r < 0)
 		return r;
 	/*
 	 * A bridge port needs no IPv6 of its own.  With it the kernel searches the routes of all
 	 * ports whenever one is added or deleted.
 	 */
-	(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", call->port.name);
+	(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", call->host_veth.name);
 
 	return 0;
 }
@@ -652,8 +652,8 @@ static int overlay_join_bridge(struct plugin_call *call, struct err *e)
 {
 	int r;
 
-	link_put_master(call->host_nl, call->port.index, call->bridge.index);
-	queue_bridge_port_flags(call, call->port.name, NULL);
+	link_put_master(call->host_nl, call->host_veth.index, call->bridge.index);
+	queue_bridge_port_flags(call, call->host_veth.name, NULL);
 	r = nl_commit(call->host_nl, e);
 
 	if (r < 0)
@@ -702,21 +702,22 @@ static int overlay_check_port(struct plugin_call *call, struct err *e)
 	r = attachment_check_link(call->host_nl, bridge, PHRASE_ON_HOST, &call->bridge, e);
 	if (r < 0)
 		return r;
-	r = attachment_check_link(call->host_nl, name, PHRASE_ON_HOST, &call->port, e);
+	r = attachment_check_link(call->host_nl, name, PHRASE_ON_HOST, &call->host_veth, e);
 	if (r < 0)
 		return r;
-	if (call->port.master != call->bridge.index)
+	if (call->host_veth.master != call->bridge.index)
 		r = cni_check_report_mismatch(e, "%s is not a port of " PHRASE_THE_BRIDGE "%s",
 					      name, bridge);
-	if (!(call->port.flags & IFF_UP))
+	if (!(call->host_veth.flags & IFF_UP))
 		r = cni_check_report_mismatch(e, "%s is down", name);
 	/* A port that netd has reattached has lost hairpin mode. */
-	if (!(call->port.port_flags & LINK_PORT_HAIRPIN) ==
+	if (!(call->host_veth.port_flags & LINK_PORT_HAIRPIN) ==
 		    ((struct overlay *)call->priv)->hairpin &&
 	    cni_check_is_strict(call->rq))
 		r = cni_check_report_mismatch(e, "%s has hairpin mode %s", name,
-					      call->port.port_flags & LINK_PORT_HAIRPIN ? "on"
-											: "off");
+					      call->host_veth.port_flags & LINK_PORT_HAIRPIN
+						      ? "on"
+						      : "off");
 
 	return r;
 }
@@ -775,11 +776,11 @@ static int repair_veth_pair(struct plugin_call *call, struct err *e)
 	if (r < 0)
 		return r;
 	r = veth_repair(call->host_nl, call->container_nl, call->rq, iface ? iface->mtu : 0,
-			call->bridge.index, &call->port, e);
+			call->bridge.index, &call->host_veth, e);
 	if (r < 0)
 		return r;
-	(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", call->port.name);
-	queue_bridge_port_flags(call, owner->host_ifname, owner->alias);
+	(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", call->host_veth.name);
+	queue_bridge_port_flags(call, owner->host_ifname, owner->link_alias);
 
 	return nl_commit(call->host_nl, e);
 }
@@ -843,7 +844,7 @@ static int commit_endpoint_to_netd(struct plugin_call *call, struct err *e)
 
 	/* The same order as the bridge plugin's; chained plugins rely on it. */
 	(void)attachment_add_to_result(res, call->bridge.name, call->bridge.mac, NULL);
-	(void)attachment_add_to_result(res, call->port.name, call->host_mac, NULL);
+	(void)attachment_add_to_result(res, call->host_veth.name, call->host_mac, NULL);
 	(void)attachment_add_to_result(res, call->rq->ifname, call->mac, call->rq->netns);
 	o->committed = true;
 	r = netd_send_request(o->netd, "endpoint.commit", params, ADD_MS, e);
@@ -872,7 +873,8 @@ static int overlay_check_mtu(struct plugin_call *call, struct err *e)
 		return 0;
 
 	/* An earlier step has reported a missing interface. */
-	if (call->port.index && link_get(call->container_nl, call->rq->ifname, &link, NULL) == 0)
+	if (call->host_veth.index &&
+	    link_get(call->container_nl, call->rq->ifname, &link, NULL) == 0)
 		return overlay_compare_mtu(call, mtu, e);
 	return 0;
 }
@@ -881,7 +883,7 @@ static int overlay_repair_mtu(struct plugin_call *call, struct err *e)
 {
 	const uint32_t mtu = overlay_read_mtu(((struct overlay *)call->priv)->lease);
 
-	if (!call->port.index)
+	if (!call->host_veth.index)
 		return 0;
 	return overlay_set_mtu(call, mtu, e);
 }
@@ -940,7 +942,7 @@ int main(void)
 	static const struct iface_plugin overlay = {
 		.name = "overlay",
 		.host_ops = &iface_plugin_host_ops,
-		.keys = conf_keys,
+		.conf_keys = conf_keys,
 		.priv_size = sizeof(struct overlay),
 		.defaults = &defaults,
 		.result_index = CONTAINER_IFACE,

@@ -69,7 +69,7 @@ static int sbr_conf_read(const struct cni_request *rq, struct sbr_conf *ret, str
 {
 	static const struct jn_key keys[] = {
 		{ "table", JN_U32, offsetof(struct sbr_conf, table), 1, UINT32_MAX },
-		{ "gateways", JN_CALL, 0, .call = sbr_read_gateways },
+		{ "gateways", JN_CALL, 0, .parse = sbr_read_gateways },
 		{ "addSourceHints", JN_BOOL, offsetof(struct sbr_conf, add_source_hints) },
 		{ 0 },
 	};
@@ -152,7 +152,7 @@ static void sbr_add_source(struct sbr *s, const struct ip_net *net, const struct
 /* The result's addresses of CNI_IFNAME, and those without an interface. */
 static void add_sources_from_prev_result(struct sbr *s)
 {
-	const struct cni_result *prev = s->rq->prev;
+	const struct cni_result *prev = s->rq->prev_result;
 
 	for (size_t i = 0; prev && i < prev->n_ips; i++) {
 		const struct cni_ip *ip = &prev->ips[i];
@@ -214,7 +214,7 @@ static int delete_rules_and_routes(struct sbr *s, struct err *e)
 	for (size_t i = 0; s->link.index && i < s->routes.count; i++) {
 		const struct route *route = &s->routes.list[i];
 
-		if (route->protocol == RULE_PROTOCOL && route->index == s->link.index)
+		if (route->protocol == RULE_PROTOCOL && route->ifindex == s->link.index)
 			route_put_del(s->container_nl, route);
 	}
 
@@ -231,7 +231,7 @@ static bool has_stale_rules_or_routes(const struct sbr *s)
 	}
 	for (size_t i = 0; i < s->routes.count; i++) {
 		if (s->routes.list[i].protocol == RULE_PROTOCOL &&
-		    s->routes.list[i].index == s->link.index)
+		    s->routes.list[i].ifindex == s->link.index)
 			return true;
 	}
 
@@ -252,11 +252,11 @@ static int delete_stale_rules_and_routes(struct sbr *s, struct err *e)
 	return dump_rules_and_routes(s, e);
 }
 
-static void queue_route_requests(struct nl *inside, const struct route_list *routes,
+static void queue_route_requests(struct nl *container_nl, const struct route_list *routes,
 				 void (*put)(struct nl *nl, const struct route *route))
 {
 	for (size_t i = 0; i < routes->count; i++)
-		put(inside, &routes->list[i]);
+		put(container_nl, &routes->list[i]);
 }
 
 static void queue_source_routing_rules(struct sbr *s,
@@ -293,14 +293,14 @@ static int install_source_routing(struct sbr *s, struct err *e)
 	/* Clear the main table last, so that every packet has a route throughout. */
 	if (r == 0) {
 		queue_route_requests(s->container_nl, &plan.removed, route_put_del);
-		queue_route_requests(s->container_nl, &plan.hints, route_put_add);
+		queue_route_requests(s->container_nl, &plan.source_hint_routes, route_put_add);
 		r = nl_commit(s->container_nl, e);
 	}
 	if (r == 0)
 		return 0;
 
 	/* Roll back.  Requests with nothing to undo fail, but the others are still executed. */
-	queue_route_requests(s->container_nl, &plan.hints, route_put_del);
+	queue_route_requests(s->container_nl, &plan.source_hint_routes, route_put_del);
 	queue_route_requests(s->container_nl, &plan.removed, route_put_add);
 	queue_source_routing_rules(s, fib_rule_put_del);
 	queue_route_requests(s->container_nl, &plan.added, route_put_del);
@@ -410,8 +410,8 @@ static bool sbr_has_default_route(const struct sbr *s, const struct source_routi
 	for (size_t i = 0; i < s->routes.count; i++) {
 		const struct route *route = &s->routes.list[i];
 
-		if (route->dst.len == 0 && route->table == table && route->index == s->link.index &&
-		    ip_equal(&route->gw, &source->gateway))
+		if (route->dst.len == 0 && route->table == table &&
+		    route->ifindex == s->link.index && ip_equal(&route->gw, &source->gateway))
 			return true;
 	}
 
@@ -422,7 +422,7 @@ static bool has_default_route_of_family(const struct sbr *s, uint8_t family)
 {
 	for (const struct route *route = s->routes.list; route < s->routes.list + s->routes.count;
 	     route++)
-		if (route->dst.len == 0 && route->index == s->link.index &&
+		if (route->dst.len == 0 && route->ifindex == s->link.index &&
 		    route->dst.addr.family == family)
 			return true;
 
@@ -432,7 +432,7 @@ static bool has_default_route_of_family(const struct sbr *s, uint8_t family)
 static bool has_route_in_table(const struct sbr *s, uint32_t table)
 {
 	for (size_t i = 0; i < s->routes.count; i++)
-		if (s->routes.list[i].index == s->link.index && s->routes.list[i].table == table)
+		if (s->routes.list[i].ifindex == s->link.index && s->routes.list[i].table == table)
 			return true;
 
 	return false;
@@ -447,7 +447,8 @@ static void drop_skipped_sources(struct sbr *s)
 		struct source_routing_source source = s->sources[i];
 		const uint8_t family = source.net.addr.family;
 
-		if (plugin_env_get().no_default_route && !has_default_route_of_family(s, family)) {
+		if (plugin_env_get().skips_default_route &&
+		    !has_default_route_of_family(s, family)) {
 			source.gateway = (struct ip_addr){ 0 };
 			source.has_fixed_gateway = false;
 		}
@@ -479,7 +480,7 @@ static int sbr_check_source(const struct sbr *s, const struct source_routing_sou
 			e, "table %u (for source %s) has no default route via %s", rule->table, ip,
 			ip_str(&source->gateway, gateway));
 	/* The rule outlives a deleted interface.  Usually the default route reveals the empty table. */
-	if (plugin_env_get().no_default_route && !s->conf.table &&
+	if (plugin_env_get().skips_default_route && !s->conf.table &&
 	    source->net.len < ip_bits(source->net.addr.family) &&
 	    !has_route_in_table(s, rule->table))
 		r = cni_check_report_mismatch(e, "table %u (for source %s) is empty", rule->table,
@@ -529,7 +530,7 @@ static bool main_table_has_route(const struct sbr *s, const struct route *like)
 		const struct route *route = &s->routes.list[i];
 
 		if (route->table == RT_TABLE_MAIN && route->protocol != RULE_PROTOCOL &&
-		    route->index == like->index && route->dst.len == like->dst.len &&
+		    route->ifindex == like->ifindex && route->dst.len == like->dst.len &&
 		    ip_equal(&route->dst.addr, &like->dst.addr) && ip_equal(&route->gw, &like->gw))
 			return true;
 	}
@@ -548,7 +549,7 @@ static int restore_main_table_routes(struct sbr *s, struct err *e)
 			struct route route = s->routes.list[i];
 			int r;
 
-			if (route.protocol != RULE_PROTOCOL || route.index != s->link.index ||
+			if (route.protocol != RULE_PROTOCOL || route.ifindex != s->link.index ||
 			    ip_is_set(&route.gw) != (bool)by_gateway ||
 			    main_table_has_route(s, &route))
 				continue;
@@ -602,7 +603,7 @@ int main(void)
 {
 	static const struct cni_plugin sbr = {
 		.name = "sbr",
-		.container_only = true,
+		.has_no_host_state = true,
 		.chained = true,
 		.add = sbr_add,
 		.del = sbr_del,

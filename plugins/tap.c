@@ -36,7 +36,7 @@ struct tap {
 static const struct jn_key conf_keys[] = {
 	{ "multiQueue", JN_BOOL, offsetof(struct tap, multi_queue) },
 	{ "mtu", JN_U32, offsetof(struct iface_plugin_conf, mtu) },
-	{ "mac", JN_CALL, 0, .call = iface_plugin_parse_mac_key },
+	{ "mac", JN_CALL, 0, .parse = iface_plugin_parse_mac_key },
 	{ "owner", JN_U32, offsetof(struct tap, owner), 0, NOBODY - 1 },
 	{ "group", JN_U32, offsetof(struct tap, group), 0, NOBODY - 1 },
 	{ "selinuxContext", JN_STR, offsetof(struct tap, selinux_context) },
@@ -119,7 +119,7 @@ static int create_tap_with_selinux_label(void *data, struct err *e)
 	}
 	r = subprocess_run(argv, "", &result, e);
 	if (r == 0 && result.status != 0)
-		r = err_msg(e, EIO, "ip tuntap add: %s", result.errors);
+		r = err_msg(e, EIO, "ip tuntap add: %s", result.stderr_text);
 
 	if (r < 0)
 		return r;
@@ -150,7 +150,7 @@ static int tap_create(struct plugin_call *call, struct err *e)
 		r = link_get(call->container_nl, job.name, &tap, e);
 	if (r < 0)
 		return r;
-	link_put_group(call->container_nl, tap.index, call->rq->owner.group);
+	link_put_group(call->container_nl, tap.index, call->rq->owner.link_group);
 	if (call->conf->mtu)
 		link_put_mtu(call->container_nl, tap.index, call->conf->mtu);
 	if (call->conf->has_mac)
@@ -170,7 +170,7 @@ int main(void)
 					     .bridge = "" };
 	static const struct iface_plugin tap = {
 		.name = "tap",
-		.keys = conf_keys,
+		.conf_keys = conf_keys,
 		.priv_size = sizeof(defaults),
 		.defaults = &defaults,
 		.kind = "tun",

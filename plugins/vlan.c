@@ -15,7 +15,7 @@
 #include "plugins/common/container-only-link.h"
 
 static const struct jn_key conf_keys[] = {
-	{ "master", JN_CALL, 0, .call = container_link_parse_master },
+	{ "master", JN_CALL, 0, .parse = container_link_parse_master },
 	{ "vlanId", JN_U32, offsetof(struct container_link, mode_or_vlan), 0, 4094 },
 	{ "mtu", JN_U32, offsetof(struct iface_plugin_conf, mtu) },
 	{ "linkInContainer", JN_BOOL, offsetof(struct container_link, master_in_container) },
@@ -49,10 +49,10 @@ int main(void)
 							.create = vlan_create,
 							.has_master = true,
 							.on_lan = true,
-							.value_name = "VLAN" };
+							.mode_or_vlan_label = "VLAN" };
 	static const struct iface_plugin vlan = {
 		.name = "vlan",
-		.keys = conf_keys,
+		.conf_keys = conf_keys,
 		.priv_size = sizeof(defaults),
 		.defaults = &defaults,
 		.kind = "vlan",

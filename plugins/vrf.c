@@ -35,7 +35,7 @@ struct vrf_conf {
 };
 
 static const struct jn_key conf_keys[] = {
-	{ "vrfname", JN_CALL, offsetof(struct vrf_conf, name), .call = attachment_read_ifname },
+	{ "vrfname", JN_CALL, offsetof(struct vrf_conf, name), .parse = attachment_read_ifname },
 	{ "table", JN_U32, offsetof(struct vrf_conf, table) },
 	{ 0 },
 };
@@ -76,12 +76,12 @@ static int vrf_create(struct nl *nl, const struct vrf_conf *conf, struct link *r
 		if (r < 0)
 			return r;
 	}
-	vrf.kind_value = conf->table ? conf->table : 1;
+	vrf.vid_mode_or_table = conf->table ? conf->table : 1;
 	/* Find the lowest table that no VRF uses. */
 	for (size_t i = 0; !conf->table && i < all.count; i++)
 		if (strcmp(all.list[i].kind, "vrf") == 0 &&
-		    all.list[i].kind_value == vrf.kind_value) {
-			vrf.kind_value++;
+		    all.list[i].vid_mode_or_table == vrf.vid_mode_or_table) {
+			vrf.vid_mode_or_table++;
 			i = SIZE_MAX;
 		}
 	link_put_create_by_kind(nl, &vrf);
@@ -159,10 +159,10 @@ static int move_link_into_vrf(struct nl *nl, const struct link *port, const stru
 		for (size_t i = 0; i < routes.count && r == 0; i++) {
 			struct route *route = &routes.list[i];
 
-			if (route->index == port->index && route->table == RT_TABLE_MAIN &&
+			if (route->ifindex == port->index && route->table == RT_TABLE_MAIN &&
 			    route->protocol != RTPROT_KERNEL &&
 			    ip_is_set(&route->gw) == via_gateway)
-				r = add_route_to_table(nl, route, vrf->kind_value, e);
+				r = add_route_to_table(nl, route, vrf->vid_mode_or_table, e);
 		}
 
 	return r;
@@ -177,10 +177,10 @@ static int vrf_enslave(struct nl *nl, const struct cni_request *rq, const struct
 	if (r < 0)
 		return r;
 	r = vrf_find(nl, conf->name, &vrf, e);
-	if (r > 0 && conf->table && vrf.kind_value != conf->table)
+	if (r > 0 && conf->table && vrf.vid_mode_or_table != conf->table)
 		return err_cni(e, CNI_E_CONFIG,
 			       "table: the VRF %s in the container has table %u, not %u",
-			       conf->name, vrf.kind_value, conf->table);
+			       conf->name, vrf.vid_mode_or_table, conf->table);
 	if (r >= 0 && port.master && (r == 0 || port.master != vrf.index))
 		return err_cni(e, CNI_E_CONFIG, "%s is already enslaved to another device",
 			       rq->ifname);
@@ -203,25 +203,25 @@ static int vrf_enslave(struct nl *nl, const struct cni_request *rq, const struct
 
 static int vrf_add(const struct cni_request *rq, struct cni_result *, struct err *e)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	struct vrf_conf conf = { .table = 0 };
 	int r;
 
 	r = vrf_conf_read(rq, &conf, e);
 	if (r < 0)
 		return r;
-	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 	if (r < 0)
 		return r;
 
-	return vrf_enslave(inside, rq, &conf, e);
+	return vrf_enslave(container_nl, rq, &conf, e);
 }
 
 /* ---- DEL, CHECK ---------------------------------------------------------- */
 
 static int vrf_del(const struct cni_request *rq, struct err *e)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	struct vrf_conf conf = { .table = 0 };
 	struct link vrf, port;
 	int r;
@@ -229,31 +229,31 @@ static int vrf_del(const struct cni_request *rq, struct err *e)
 	/* Without a namespace or a valid config there is nothing to remove. */
 	if (rq->netns_fd < 0 || vrf_conf_read(rq, &conf, NULL) < 0)
 		return 0;
-	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 	if (r < 0)
 		return r;
-	r = link_get(inside, conf.name, &vrf, e);
+	r = link_get(container_nl, conf.name, &vrf, e);
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
 	/* ADD has refused a device of another kind. */
 	if (strcmp(vrf.kind, "vrf") != 0)
 		return 0;
-	if (link_get(inside, rq->ifname, &port, NULL) == 0) {
+	if (link_get(container_nl, rq->ifname, &port, NULL) == 0) {
 		/* The interface is in another VRF, which stays. */
 		if (port.master != vrf.index)
 			return 0;
-		link_put_master(inside, port.index, 0);
-		r = nl_commit(inside, e);
+		link_put_master(container_nl, port.index, 0);
+		r = nl_commit(container_nl, e);
 	}
 
 	if (r < 0)
 		return r;
-	return vrf_remove_empty(inside, &vrf, e);
+	return vrf_remove_empty(container_nl, &vrf, e);
 }
 
 static int vrf_check(const struct cni_request *rq, struct err *e)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	struct vrf_conf conf = { .table = 0 };
 	struct link vrf, port;
 	int r;
@@ -261,13 +261,13 @@ static int vrf_check(const struct cni_request *rq, struct err *e)
 	r = vrf_conf_read(rq, &conf, e);
 	if (r < 0)
 		return r;
-	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 	if (r < 0)
 		return r;
-	r = attachment_check_link(inside, rq->ifname, "in the container", &port, e);
+	r = attachment_check_link(container_nl, rq->ifname, "in the container", &port, e);
 	if (r < 0)
 		return r;
-	r = attachment_check_link(inside, conf.name, "in the container", &vrf, e);
+	r = attachment_check_link(container_nl, conf.name, "in the container", &vrf, e);
 	if (r < 0)
 		return r;
 	if (port.master != vrf.index)
@@ -276,9 +276,9 @@ static int vrf_check(const struct cni_request *rq, struct err *e)
 	if (!(vrf.flags & IFF_UP))
 		return cni_check_report_mismatch(e, "the VRF %s in the container is down",
 						 vrf.name);
-	if (conf.table && vrf.kind_value != conf.table)
+	if (conf.table && vrf.vid_mode_or_table != conf.table)
 		return cni_check_report_mismatch(e, "the VRF %s has table %u, not %u", vrf.name,
-						 vrf.kind_value, conf.table);
+						 vrf.vid_mode_or_table, conf.table);
 	if (strcmp(vrf.kind, "vrf") != 0)
 		return cni_check_report_mismatch(e, "%s in the container is not a VRF", vrf.name);
 
@@ -301,7 +301,7 @@ int main(void)
 {
 	static const struct cni_plugin vrf = {
 		.name = "vrf",
-		.container_only = true,
+		.has_no_host_state = true,
 		.chained = true,
 		.min_version = CNI_0_3_0,
 		.add = vrf_add,

@@ -118,14 +118,14 @@ int doctor_check_docker_gwbridge(struct doctor *d, struct err *e)
 	int r = 0;
 
 	for (size_t i = 0; i < d->inventory.n_endpoints && !s.example; i++)
-		if (d->inventory.endpoints[i]->entry &&
-		    cache_entry_has_ports_reserved(d->inventory.endpoints[i]->entry))
+		if (d->inventory.endpoints[i]->cache_entry &&
+		    cache_entry_has_ports_reserved(d->inventory.endpoints[i]->cache_entry))
 			s.example = d->inventory.endpoints[i];
 	if (s.example)
-		r = link_find(d->route, DOCKER_GWBRIDGE, &bridge, e);
+		r = link_find(d->route_nl, DOCKER_GWBRIDGE, &bridge, e);
 	if (r <= 0)
 		return r;
-	r = addr_list_all(d->route, bridge.index, &s.subnets, e);
+	r = addr_list_all(d->route_nl, bridge.index, &s.subnets, e);
 	if (r < 0)
 		return r;
 	rules = why_run_command(nft);

@@ -18,7 +18,7 @@ int doctor_check_held_networks(struct doctor *d, struct err *)
 		const json_t *first = json_array_get(changes, 0);
 
 		if (json_object_get(first, "container"))
-			doctor_report(d, CAUSE_NETWORK_HELD, net->name, net->file,
+			doctor_report(d, CAUSE_NETWORK_HELD, net->name, net->conflist_path,
 				      json_text(first, "container"), json_text(first, "why"));
 	}
 

@@ -27,15 +27,15 @@ static int check_default_routes(struct doctor *d, const struct network *net,
 	int r = 0;
 
 	if (routes->count == 0)
-		r = route_list_all(d->route, 0, routes, e);
+		r = route_list_all(d->route_nl, 0, routes, e);
 	for (size_t i = 0; i < routes->count; i++) {
 		const struct route *route = &routes->list[i];
 		struct link link;
 
-		if (route->dst.len == 0 && route->table == RT_TABLE_MAIN && route->index &&
+		if (route->dst.len == 0 && route->table == RT_TABLE_MAIN && route->ifindex &&
 		    route->gw.family != route->dst.addr.family &&
 		    (route->dst.addr.family == AF_INET ? net->ipv4 : net->ipv6) &&
-		    link_get_by_index(d->route, route->index, &link, NULL) == 0 &&
+		    link_get_by_index(d->route_nl, route->ifindex, &link, NULL) == 0 &&
 		    link.type == ARPHRD_ETHER)
 			doctor_report(d, CAUSE_ALLOW_LIST_NO_GATEWAY, net->name, link.name,
 				      ip_family_name(route->dst.addr.family));
@@ -51,21 +51,23 @@ static void check_tunnels(struct doctor *d, const struct network *net,
 	struct allow_flow server;
 	enum tunnel_dns dns_location;
 
-	if (!devices || net->internal || conflist_get_firewall(net->conf).is_audit)
+	if (!devices || net->internal || conflist_get_firewall(net->conflist).is_audit)
 		return;
 	for (const struct allow_entry *entry = egress->entries;
 	     entry < egress->entries + egress->count; entry++) {
-		const char *fault =
-			entry->kind == ALLOW_DEV ? tunnel_find_fault(d->route, entry->name) : NULL;
+		const char *fault = entry->kind == ALLOW_DEV
+					    ? tunnel_find_fault(d->route_nl, entry->name)
+					    : NULL;
 
 		if (fault)
 			doctor_report(d, CAUSE_TUNNEL_IS_DOWN, net->name, entry->name, fault);
 	}
 	/* Without heddle's DNS server, the containers send their queries themselves. */
-	if (!net->dns || !allow_list_relies_on_devices(egress) || !allow_list_resolves_all(egress))
+	if (!net->has_dns || !allow_list_relies_on_devices(egress) ||
+	    !allow_list_resolves_all(egress))
 		return;
-	dns_location = tunnel_locate_dns_servers(d->route, net, &server);
-	if (allow_conf_binds_dns(net->conf)) {
+	dns_location = tunnel_locate_dns_servers(d->route_nl, net, &server);
+	if (allow_conf_binds_dns(net->conflist)) {
 		if (dns_location == TUNNEL_DNS_OUTSIDE)
 			doctor_report(d, CAUSE_TUNNEL_DNS_OUTSIDE, net->name, devices,
 				      cause_arg_ip(&server.peer), server.device);
@@ -73,7 +75,7 @@ static void check_tunnels(struct doctor *d, const struct network *net,
 	}
 	if (!allow_list_has_only_devices(egress))
 		doctor_report(d, CAUSE_TUNNEL_DNS_MIXED, net->name, devices);
-	else if (json_array_size(allow_conf_get_dns_servers(net->conf)) == 0)
+	else if (json_array_size(allow_conf_get_dns_servers(net->conflist)) == 0)
 		doctor_report(d, CAUSE_TUNNEL_DNS_OF_HOST, net->name, devices);
 	else if (dns_location != TUNNEL_DNS_ROUTED)
 		doctor_report(d, CAUSE_TUNNEL_DNS_UNBOUND_OUTSIDE, net->name, devices,
@@ -89,10 +91,10 @@ static void check_ingress_interfaces(struct doctor *d, const struct network *net
 
 	for (char *rest = devices; rest;) {
 		const char *name = strsep(&rest, ",");
-		const char *fault = tunnel_find_fault(d->route, name);
+		const char *fault = tunnel_find_fault(d->route_nl, name);
 		struct link link;
 
-		if (!fault && link_find(d->route, name, &link, NULL) > 0 && link.master)
+		if (!fault && link_find(d->route_nl, name, &link, NULL) > 0 && link.master)
 			fault = "is a port of another one, so the entry matches nothing";
 		if (fault)
 			doctor_report(d, CAUSE_INGRESS_INTERFACE_UNUSABLE, net->name, name, fault);
@@ -105,13 +107,13 @@ static int check_network(struct doctor *d, const struct network *net, struct rou
 	AUTO(allow_list_clear) struct allow_list egress = { 0 }, ingress = { 0 };
 	char text[ALLOW_ENTRY_STRLEN];
 
-	allow_conf_get_list(net->conf, ALLOW_EGRESS, &egress);
-	allow_conf_get_list(net->conf, ALLOW_INGRESS, &ingress);
+	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &egress);
+	allow_conf_get_list(net->conflist, ALLOW_INGRESS, &ingress);
 	/* Without containers nothing is cut off, and the next ADD restores the rules. */
-	if (net->link && inventory_find_live_endpoint(&d->inventory, net->name) &&
-	    allow_bridge_is_cut_off(net->name, net->link) > 0)
-		doctor_report(d, CAUSE_ALLOW_LIST_FILTER, net->name, net->link);
-	if ((egress.is_set || ingress.is_set) && conflist_get_firewall(net->conf).is_audit)
+	if (net->bridge_or_parent && inventory_find_live_endpoint(&d->inventory, net->name) &&
+	    allow_bridge_is_cut_off(net->name, net->bridge_or_parent) > 0)
+		doctor_report(d, CAUSE_ALLOW_LIST_FILTER, net->name, net->bridge_or_parent);
+	if ((egress.is_set || ingress.is_set) && conflist_get_firewall(net->conflist).is_audit)
 		doctor_report(d, CAUSE_ALLOW_LIST_AUDIT, net->name);
 	check_tunnels(d, net, &egress);
 	check_ingress_interfaces(d, net, &ingress);
@@ -132,9 +134,9 @@ static const struct network *find_enforcing_network(const struct doctor *d)
 {
 	for (const struct network *net = d->store.networks;
 	     net < d->store.networks + d->store.n_networks; net++) {
-		const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+		const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
 
-		if (firewall.egress.restricts || firewall.ingress.is_enforced_allow_list)
+		if (firewall.egress.drops_unlisted || firewall.ingress.is_enforced_allow_list)
 			return net;
 	}
 
@@ -144,7 +146,7 @@ static const struct network *find_enforcing_network(const struct doctor *d)
 static void check_mark_bit(struct doctor *d, const struct network *net, const char *plugin,
 			   const char *key)
 {
-	const json_t *bit = json_object_get(conflist_find_plugin(net->conf, plugin), key);
+	const json_t *bit = json_object_get(conflist_find_plugin(net->conflist, plugin), key);
 	const struct network *enforcing_net = json_integer_value(bit) ==
 							      __builtin_ctz(TC_MARK_FILTER_BIT)
 						      ? find_enforcing_network(d)
@@ -152,7 +154,7 @@ static void check_mark_bit(struct doctor *d, const struct network *net, const ch
 
 	if (enforcing_net)
 		doctor_report(d, CAUSE_ALLOW_LIST_MARK_BIT, net->name, key, enforcing_net->name,
-			      net->file ?: "its config");
+			      net->conflist_path ?: "its config");
 }
 
 int doctor_check_allow_lists(struct doctor *d, struct err *e)

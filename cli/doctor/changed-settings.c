@@ -40,20 +40,20 @@ static void report_rows(struct doctor *d, const json_t *rows, bool is_left)
 
 /*
  * Find a running container of a bridge network in @dst, which must be narrower than the subnet.
- * @route: if not NULL, skip those that the host has a route to.  @net: receives its network.
+ * @route_nl: if not NULL, skip those that the host has a route to.  @net: receives its network.
  * Return: NULL if there is none.
  */
 static const struct inventory_endpoint *find_container_in(const struct doctor *d,
 							  const struct ip_net *dst,
-							  struct nl *route,
+							  struct nl *route_nl,
 							  const struct network **net)
 {
 	for (*net = d->store.networks; *net < d->store.networks + d->store.n_networks; ++*net) {
 		struct inventory_endpoint *const *endpoints;
 		size_t n;
 
-		if (!network_find_subnet(*net, &dst->addr) || !(*net)->link ||
-		    !conflist_find_plugin((*net)->conf, "bridge"))
+		if (!network_find_subnet(*net, &dst->addr) || !(*net)->bridge_or_parent ||
+		    !conflist_find_plugin((*net)->conflist, "bridge"))
 			continue;
 		endpoints = inventory_network_endpoints(&d->inventory, (*net)->name, &n);
 		for (size_t i = 0; i < n; i++)
@@ -61,8 +61,8 @@ static const struct inventory_endpoint *find_container_in(const struct doctor *d
 			     k < endpoints[i]->n_ips && endpoints[i]->state == INVENTORY_ALIVE; k++)
 				if (dst->len > endpoints[i]->ips[k].len &&
 				    ip_net_contains(dst, &endpoints[i]->ips[k].addr) &&
-				    (!route ||
-				     route_lookup_oif(route, NULL, &endpoints[i]->ips[k].addr,
+				    (!route_nl ||
+				     route_lookup_oif(route_nl, NULL, &endpoints[i]->ips[k].addr,
 						      NULL) <= 0))
 					return endpoints[i];
 	}
@@ -91,7 +91,7 @@ static int check_route(const struct nlmsghdr *nlh, void *data)
 	const struct rtmsg *rtm = mnl_nlmsg_get_payload(nlh);
 	const char *type = get_reject_type_name(rtm->rtm_type);
 	struct ip_net dst = { .len = rtm->rtm_dst_len };
-	AUTO(nl_closep) struct nl *route = NULL; /* doctor's socket is busy with the dump */
+	AUTO(nl_closep) struct nl *route_nl = NULL; /* doctor's socket is busy with the dump */
 	const struct inventory_endpoint *ep;
 	const struct network *net;
 	const struct nlattr *attr;
@@ -104,8 +104,8 @@ static int check_route(const struct nlmsghdr *nlh, void *data)
 			nl_attr_ip(attr, rtm->rtm_family, &dst.addr);
 	/* A longer prefix, a lower metric or a rule may take precedence over the route. */
 	if (ip_is_set(&dst.addr) && find_container_in(data, &dst, NULL, &net) &&
-	    nl_open(NETLINK_ROUTE, &route, NULL) == 0) {
-		ep = find_container_in(data, &dst, route, &net);
+	    nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0) {
+		ep = find_container_in(data, &dst, route_nl, &net);
 		if (ep)
 			doctor_report(data, CAUSE_ROUTE_REJECTS, ep->name, net->name, type,
 				      ip_net_str(&dst, text));
@@ -153,18 +153,18 @@ int doctor_check_changed_settings(struct doctor *d, struct err *e)
 	reconcile_report_init(&report, REPAIR_DRY_RUN);
 	r = changed_settings_reconcile(&d->store, &d->inventory.cache, &report, true, e);
 	report_rows(d, report.repaired, false);
-	report_rows(d, report.left_unchanged, true);
+	report_rows(d, report.changed_by_owner, true);
 	if (r < 0)
 		return r;
-	(void)mnl_nlmsg_put_extra_header(nl_put(d->route, RTM_GETROUTE, NLM_F_DUMP,
+	(void)mnl_nlmsg_put_extra_header(nl_put(d->route_nl, RTM_GETROUTE, NLM_F_DUMP,
 						"list the routes"),
 					 sizeof(struct rtmsg));
-	r = nl_query(d->route, check_route, d, e);
+	r = nl_query(d->route_nl, check_route, d, e);
 	if (r < 0)
 		return r;
-	(void)mnl_nlmsg_put_extra_header(nl_put(d->route, RTM_GETNEIGH, NLM_F_DUMP,
+	(void)mnl_nlmsg_put_extra_header(nl_put(d->route_nl, RTM_GETNEIGH, NLM_F_DUMP,
 						"list the neighbours"),
 					 sizeof(struct ndmsg));
 
-	return nl_query(d->route, check_neighbour, d, e);
+	return nl_query(d->route_nl, check_neighbour, d, e);
 }

@@ -9,15 +9,17 @@ static void report_mismatches(struct doctor *d, const struct network *net)
 {
 	AUTO(conflist_mismatches_clear) struct conflist_mismatches list;
 
-	conflist_find_mismatches(net->conf, net, &list);
+	conflist_find_mismatches(net->conflist, net, &list);
 	for (const struct conflist_mismatch *m = list.items; m < list.items + list.count; m++) {
 		if (m->update_class == UPDATE_REFUSED)
-			doctor_report(d, CAUSE_SETTING_LINK_DIFFERS, net->name, net->file,
+			doctor_report(d, CAUSE_SETTING_LINK_DIFFERS, net->name, net->conflist_path,
 				      m->description, m->update_flags);
 		else
 			doctor_report(d,
-				      m->is_looser ? CAUSE_SETTING_LOOSER : CAUSE_SETTING_DIFFERS,
-				      net->name, net->file, m->description, m->update_flags);
+				      m->actual_is_looser ? CAUSE_SETTING_LOOSER
+							  : CAUSE_SETTING_DIFFERS,
+				      net->name, net->conflist_path, m->description,
+				      m->update_flags);
 	}
 }
 
@@ -27,7 +29,7 @@ int doctor_check_conflist_halves(struct doctor *d, struct err *)
 	for (const struct network *net = d->store.networks;
 	     net < d->store.networks + d->store.n_networks; net++)
 		if (net->origin == NETWORK_OURS && !net->config_only &&
-		    !*json_text(json_object_get(net->conf, "heddle"), "netd"))
+		    !*json_text(json_object_get(net->conflist, "heddle"), "netd"))
 			report_mismatches(d, net);
 
 	return 0;

@@ -27,8 +27,8 @@ struct candidate {
 
 static bool is_endpoint_running(const struct inventory_endpoint *ep)
 {
-	return doctor_is_running(ep) && ep->origin != ORIGIN_OTHER && *ep->netns && ep->n_ips > 0 &&
-	       inventory_is_endpoint_listed(ep);
+	return doctor_is_running(ep) && ep->origin != ORIGIN_OTHER && *ep->netns_path &&
+	       ep->n_ips > 0 && inventory_is_endpoint_listed(ep);
 }
 
 static enum sample_engine get_endpoint_engine(const struct inventory_endpoint *ep)
@@ -60,7 +60,7 @@ static size_t list_sample_candidates(const struct attachment_inventory *inv, str
 
 	for (size_t i = 0; i < inv->n_endpoints; i++) {
 		const struct inventory_endpoint *ep = inv->endpoints[i];
-		const json_t *first = json_object_get(seen, ep->netns);
+		const json_t *first = json_object_get(seen, ep->netns_path);
 
 		if (i > 0 && strcmp(ep->network, inv->endpoints[i - 1]->network) != 0)
 			memset(ranks, 0, sizeof(ranks));
@@ -70,7 +70,8 @@ static size_t list_sample_candidates(const struct attachment_inventory *inv, str
 			ret[json_integer_value(first)].is_multihomed = true;
 			continue;
 		}
-		(void)json_object_set_new_nocheck(seen, ep->netns, json_integer((json_int_t)n));
+		(void)json_object_set_new_nocheck(seen, ep->netns_path,
+						  json_integer((json_int_t)n));
 		ret[n++] = (struct candidate){ .endpoint = ep,
 					       .rank = ranks[get_endpoint_engine(ep)]++ };
 	}
@@ -90,13 +91,13 @@ static void sample_running_containers(const struct attachment_inventory *inv, st
 		struct sample_container c = { .engine = get_endpoint_engine(ep) };
 
 		if (n_sampled[c.engine] == SAMPLE_PER_ENGINE ||
-		    attachment_is_closed(ep->entry, inventory_get_ip(ep)->family))
+		    attachment_is_closed(ep->cache_entry, inventory_get_ip(ep)->family))
 			continue;
-		c.netns = netns_open(ep->netns, NULL);
+		c.netns = netns_open(ep->netns_path, NULL);
 		if (c.netns < 0)
 			continue;
 		for (size_t k = 0; k < inv->n_endpoints; k++) {
-			if (strcmp(inv->endpoints[k]->netns, ep->netns) != 0 ||
+			if (strcmp(inv->endpoints[k]->netns_path, ep->netns_path) != 0 ||
 			    !is_endpoint_running(inv->endpoints[k]))
 				continue;
 			c.endpoints = xreallocarray(c.endpoints, c.n_endpoints + 1,
@@ -146,7 +147,8 @@ static bool report_missing_default_route(struct doctor *d, const struct sample_c
 		AUTO_FREE char *restart = NULL;
 
 		if (!net || !gives_route(net) ||
-		    cache_entry_omits_default_route(ep->entry, inventory_get_ip(ep)->family) ||
+		    cache_entry_omits_default_route(ep->cache_entry,
+						    inventory_get_ip(ep)->family) ||
 		    !lacks_default_route(d, c, ep))
 			continue;
 		restart = why_format_restart_command(ep);
@@ -183,7 +185,7 @@ static void check_docker_dns_server(struct doctor *d, const struct sample_contai
 		forwards |= net && !net->internal;
 	}
 	if (c->engine != SAMPLE_DOCKER || !forwards ||
-	    !docker_find_stale_dns_server(ep->netns, c->netns, &server))
+	    !docker_find_stale_dns_server(ep->netns_path, c->netns, &server))
 		return;
 	restart = why_format_restart_command(ep);
 	doctor_report(d, CAUSE_STALE_SERVER, restart, ep->name, cause_arg_ip(&server));

@@ -35,8 +35,8 @@ int doctor_check_containers_conf(struct doctor *d, struct err *)
 	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 
-		if (dns && net->dns && !net->internal && !allow_conf_get_dns_servers(net->conf) &&
-		    is_used_by_podman5(d, net))
+		if (dns && net->has_dns && !net->internal &&
+		    !allow_conf_get_dns_servers(net->conflist) && is_used_by_podman5(d, net))
 			doctor_report(d, CAUSE_CONTAINERS_CONF_DNS, net->name, list, dns);
 		if (pools && ownership_get_network_creator(net) == CREATOR_PODMAN)
 			doctor_report(d, CAUSE_CONTAINERS_CONF_POOLS, pools);

@@ -77,8 +77,8 @@ static void check_network_pods(struct doctor *d, const struct network *net,
 	for (size_t i = 0; i < n; i++) {
 		if (endpoints[i]->state == INVENTORY_GONE ||
 		    endpoints[i]->state == INVENTORY_RESERVED ||
-		    (endpoints[i]->entry && endpoints[i]->entry->metadata &&
-		     !cache_entry_is_rebuilt(endpoints[i]->entry)))
+		    (endpoints[i]->cache_entry && endpoints[i]->cache_entry->metadata &&
+		     !cache_entry_is_rebuilt(endpoints[i]->cache_entry)))
 			continue;
 		for (size_t k = 0; k < endpoints[i]->n_ips; k++) {
 			const struct ip_addr *ip = &endpoints[i]->ips[k].addr;
@@ -103,8 +103,8 @@ int doctor_check_crio_ports(struct doctor *d, struct err *)
 	for (size_t i = 0; crio_socket_exists() && i < d->store.n_networks; i++) {
 		const struct driver_options o = driver_options_get(&d->store.networks[i]);
 
-		if (ip_is_set(&o.host_ip) && !ip_is_unspecified(&o.host_ip))
-			check_network_pods(d, &d->store.networks[i], &o.host_ip, rules);
+		if (ip_is_set(&o.default_host_ip) && !ip_is_unspecified(&o.default_host_ip))
+			check_network_pods(d, &d->store.networks[i], &o.default_host_ip, rules);
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++) {
 		free(rules[i].map);

@@ -20,9 +20,10 @@
 
 static bool may_restrict_dns(const struct network *net)
 {
-	return net && (net->internal || conflist_get_firewall(net->conf).egress.is_set ||
-		       network_pairs_get(&net->options, "dns-servers") ||
-		       json_object_get(conflist_find_plugin(net->conf, "bridge"), "dnsServers"));
+	return net &&
+	       (net->internal || conflist_get_firewall(net->conflist).egress.is_set ||
+		network_pairs_get(&net->options, "dns-servers") ||
+		json_object_get(conflist_find_plugin(net->conflist, "bridge"), "dnsServers"));
 }
 
 static json_t *get_endpoints(const json_t *container)
@@ -52,7 +53,7 @@ static bool refuses_query(const struct network *net, const json_t *endpoint,
 
 	return ip_parse(json_text(endpoint, key), &client) == 0 &&
 	       enforced_lists_init(&lists, net, NULL) == 0 &&
-	       !allow_list_relies_on_devices(&lists.lists[ALLOW_EGRESS]) &&
+	       !allow_list_relies_on_devices(&lists.by_direction[ALLOW_EGRESS]) &&
 	       enforced_lists_forbid_egress(&lists, &client, *f, false);
 }
 
@@ -95,7 +96,7 @@ static void check_servers(struct doctor *d, const json_t *container, const char 
 		net = find_refusing_network(d, container, &f);
 		if (!net)
 			continue;
-		allow_flow_locate(d->route, &f, false);
+		allow_flow_locate(d->route_nl, &f, false);
 		entry = allow_suggest_entry(&f, NULL);
 		doctor_report(d, CAUSE_DOCKER_DNS_REFUSED, name, net->name, cause_arg_ip(&f.peer),
 			      allow_entry_format(&entry, text));

@@ -55,7 +55,7 @@ static bool expects_reserved_ports(const struct cache_entry *entry)
 static bool has_port_mappings(const struct doctor *d, const char *id)
 {
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
-		const struct cache_entry *entry = d->inventory.endpoints[i]->entry;
+		const struct cache_entry *entry = d->inventory.endpoints[i]->cache_entry;
 
 		if (entry && strcmp(cache_entry_docker_id(entry), id) == 0 &&
 		    json_array_size(cache_entry_port_mappings(entry)) > 0)
@@ -88,7 +88,7 @@ void doctor_report_missing_ports(struct doctor *d)
 	AUTO_JSON json_t *running = NULL;
 
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
-		const struct cache_entry *entry = d->inventory.endpoints[i]->entry;
+		const struct cache_entry *entry = d->inventory.endpoints[i]->cache_entry;
 		const char *id = entry ? cache_entry_docker_id(entry) : "";
 
 		if (!*id || !expects_reserved_ports(entry) || has_port_mappings(d, id))

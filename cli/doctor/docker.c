@@ -125,15 +125,16 @@ static void check_adopted_containers(struct doctor *d)
 			attachment_gaps_find(&env, &d->store, entry, &gaps);
 		/* Only a repair without a target reads this cache. */
 		if (gaps.missing_part)
-			doctor_report_as(d, d->check, CAUSE_PART_MISSING, container_name(entry),
-					 gaps.missing_part, network ?: entry->network);
+			doctor_report_as(d, d->current_check, CAUSE_PART_MISSING,
+					 container_name(entry), gaps.missing_part,
+					 network ?: entry->network);
 	}
 }
 
 static void check_container_names(struct doctor *d)
 {
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
-		const struct cache_entry *entry = d->inventory.endpoints[i]->entry;
+		const struct cache_entry *entry = d->inventory.endpoints[i]->cache_entry;
 		const enum docker_name_state state = entry ? docker_names_get_state(d->env, entry)
 							   : DOCKER_NAME_OK;
 

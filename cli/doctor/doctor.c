@@ -31,7 +31,7 @@ static const struct doctor_check checks[] = {
 
 static void doctor_clear(struct doctor *d)
 {
-	nl_close(d->route);
+	nl_close(d->route_nl);
 	nl_close(d->nft);
 	inventory_clear_attachments(&d->inventory);
 	store_clear(&d->store);
@@ -62,12 +62,12 @@ static void print_summary(const struct doctor *d)
 	if (doctor_has_only_notes(d, 0))
 		printf("%zu checks, nothing found%s", ARRAY_SIZE(checks),
 		       json_array_size(d->findings) > 0 ? " apart from these notes" : "");
-	else if (d->n_skipped > 0)
+	else if (d->n_skipped_checks > 0)
 		printf("%zu checks", ARRAY_SIZE(checks));
 	else
 		return;
-	if (d->n_skipped > 0)
-		printf("; %zu could not run completely", d->n_skipped);
+	if (d->n_skipped_checks > 0)
+		printf("; %zu could not run completely", d->n_skipped_checks);
 	putchar('\n');
 }
 
@@ -77,7 +77,7 @@ int doctor_run_cluster_checks(const struct host_paths *env, const json_t *nodes,
 	static const char *const names[] = { "netd", "tunnels", "paths", "versions" };
 	AUTO(doctor_clear)
 	struct doctor d = { .env = env, .is_cluster_status = true, .findings = json_array() };
-	int r = nl_open(NETLINK_ROUTE, &d.route, e);
+	int r = nl_open(NETLINK_ROUTE, &d.route_nl, e);
 
 	if (r < 0)
 		return r;
@@ -111,7 +111,7 @@ int command_doctor(const struct host_paths *env, struct command_line *line, stru
 		"firewall rules, overlapping subnets, missing state and leftovers. Each "
 		"finding comes with a suggested fix; nothing is changed.\vThe exit status is "
 		"0 if all is well, and 1 if there are errors or warnings.");
-	r = nl_open(NETLINK_ROUTE, &d.route, e);
+	r = nl_open(NETLINK_ROUTE, &d.route_nl, e);
 	if (r < 0)
 		return r;
 	r = nl_open(NETLINK_NETFILTER, &d.nft, e);

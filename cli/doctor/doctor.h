@@ -25,15 +25,15 @@ struct doctor {
 	const struct host_paths *env;
 	struct store store;
 	struct attachment_inventory inventory;
-	struct nl *route, *nft; /* of the host's namespace */
-	const char *check;	/* name of the running check */
+	struct nl *route_nl, *nft; /* of the host's namespace */
+	const char *current_check; /* name of the running check */
 	/* doctor_check_state_dirs_writable() has found that nothing can be written */
 	bool is_storage_full;
 	bool is_cluster_status; /* for `heddle cluster status`, which members of the control group run */
-	bool has_changed;	/* containers or networks have changed since the first check */
-	bool notes_only; /* set by a check: its next findings may be deliberate, so they are notes */
-	const char *last_skipped; /* name of the last check that could not run */
-	size_t n_skipped;
+	bool has_inventory_changed; /* containers or networks have changed since the first check */
+	bool reports_as_notes; /* set by a check: its next findings may be deliberate, so they are notes */
+	const char *last_skipped_check; /* name of the last check that could not run */
+	size_t n_skipped_checks;
 	json_t *findings;
 };
 

@@ -42,7 +42,7 @@ static const char *last_line(char *text)
 
 static enum fastpath_flowtable get_flowtable(const struct fastpath_table *t, const char *bridge)
 {
-	if (ifname_list_contains(t->only_forced ? &t->forced : &t->bridges, bridge))
+	if (ifname_list_contains(t->only_forced ? &t->forced_bridges : &t->bridges, bridge))
 		return t->flowtable;
 	return FLOWTABLE_OFF;
 }
@@ -57,11 +57,12 @@ static char *describe_flowtable(const struct host_state *s, const char *bridge)
 	if (state == FLOWTABLE_WITHOUT_TCP)
 		return xstrdup("on for UDP only, because TCP needs "
 			       "net.netfilter.nf_conntrack_tcp_ignore_invalid_rst = 1");
-	if (s->table.no_flowtables)
+	if (s->table.kernel_lacks_flowtables)
 		return xstrdup("off, because this kernel has no flowtables");
 
 	if (s->filters.kinds & FILTERS_FLOWTABLE)
-		return xasprintf("off, because %s may need to see every packet", s->filters.name);
+		return xasprintf("off, because %s may need to see every packet",
+				 s->filters.chain_name);
 	return xstrdup("off");
 }
 
@@ -75,10 +76,10 @@ static void explain_missing_programs(struct doctor *d, const struct host_state *
 
 	if (!is_forced && s->filters.kinds & FILTERS_NEIGHBOURS)
 		doctor_report(d,
-			      get_flowtable(&s->table, net->link) == FLOWTABLE_OFF
+			      get_flowtable(&s->table, net->bridge_or_parent) == FLOWTABLE_OFF
 				      ? CAUSE_FASTPATH_FILTERED
 				      : CAUSE_FASTPATH_PROGRAMS_FILTERED,
-			      net->name, s->filters.name);
+			      net->name, s->filters.chain_name);
 	else if (conntrack == CONNTRACK_CHECKS_WINDOWS)
 		doctor_report(d, CAUSE_FASTPATH_CONNTRACK, net->name);
 	else if (conntrack == CONNTRACK_CHECKS_RST)
@@ -94,19 +95,20 @@ static void report_network(struct doctor *d, const struct host_state *s, const s
 	static const char *const words[] = { [PROGRAMS_NONE] = "off",
 					     [PROGRAMS_OUTDATED] = "those of another build",
 					     [PROGRAMS_CURRENT] = "on" };
-	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
 	const bool is_wanted = firewall.wants_fastpath && !net->internal;
 	AUTO_FREE char *flowtable = NULL;
 	enum fastpath_programs programs;
 	char loader[PATH_MAX];
 	struct link bridge;
 
-	if (!net->link || (!is_wanted && !ifname_list_contains(&s->table.bridges, net->link)) ||
-	    link_find(d->route, net->link, &bridge, NULL) <= 0)
+	if (!net->bridge_or_parent ||
+	    (!is_wanted && !ifname_list_contains(&s->table.bridges, net->bridge_or_parent)) ||
+	    link_find(d->route_nl, net->bridge_or_parent, &bridge, NULL) <= 0)
 		return;
-	programs = fastpath_tc_get_programs(d->route, bridge.index,
+	programs = fastpath_tc_get_programs(d->route_nl, bridge.index,
 					    fastpath_find_loader(d->env, loader));
-	flowtable = describe_flowtable(s, net->link);
+	flowtable = describe_flowtable(s, net->bridge_or_parent);
 	doctor_report(d, CAUSE_FASTPATH_STATE, net->name, words[programs], flowtable);
 	if (is_wanted && programs == PROGRAMS_NONE)
 		explain_missing_programs(d, s, net, &bridge, firewall.forces_fastpath);

@@ -48,12 +48,12 @@ static void add_finding(struct doctor *d, const char *check, const char *severit
 	json_array_foreach(d->findings, i, finding)
 		if (json_equal(json_object_get(finding, "finding"), message))
 			return;
-	if (d->notes_only)
+	if (d->reports_as_notes)
 		severity = "note";
 	json_array_append_new(d->findings,
 			      json_pack("{s:s, s:s, s:O, s:O, s:O}", "check",
-					check ? check : d->check, "severity", severity, "finding",
-					message, "fix", safe_fix, "mend", safe_fix));
+					check ? check : d->current_check, "severity", severity,
+					"finding", message, "fix", safe_fix, "mend", safe_fix));
 }
 
 void doctor_add_finding(struct doctor *d, const char *check, bool warning, const char *text,
@@ -76,10 +76,10 @@ void doctor_report_cause(struct doctor *d, const char *check, enum cause cause,
 /* Return: whether the running check was not counted yet. */
 static bool count_skipped_check(struct doctor *d)
 {
-	if (d->last_skipped == d->check)
+	if (d->last_skipped_check == d->current_check)
 		return false;
-	d->last_skipped = d->check;
-	d->n_skipped++;
+	d->last_skipped_check = d->current_check;
+	d->n_skipped_checks++;
 
 	return true;
 }
@@ -87,7 +87,7 @@ static bool count_skipped_check(struct doctor *d)
 void doctor_skip_check(struct doctor *d, const char *reason)
 {
 	if (count_skipped_check(d))
-		doctor_report(d, CAUSE_CHECK_SKIPPED, d->check, reason);
+		doctor_report(d, CAUSE_CHECK_SKIPPED, d->current_check, reason);
 }
 
 void doctor_fail_check(struct doctor *d, const char *reason)

@@ -14,9 +14,9 @@
 
 static bool has_recorded_source(const struct inventory_endpoint *ep)
 {
-	for (size_t i = 0; i < ep->elements.count; i++)
-		if (ep->elements.list[i].set == &ruleset_zoned4 ||
-		    ep->elements.list[i].set == &ruleset_zoned6)
+	for (size_t i = 0; i < ep->nft_elements.count; i++)
+		if (ep->nft_elements.list[i].set == &ruleset_zoned4 ||
+		    ep->nft_elements.list[i].set == &ruleset_zoned6)
 			return true;
 
 	return false;
@@ -28,13 +28,13 @@ static char *find_endpoint_reason(json_t *config, const struct network *net,
 {
 	AUTO_FREE struct ip_addr *addrs = xcalloc(ep->n_ips, sizeof(*addrs));
 
-	if (*conflist_get_firewall(net->conf).firewalld_zone)
+	if (*conflist_get_firewall(net->conflist).firewalld_zone)
 		return xstrdup("its config sets firewalldZone");
 	for (size_t i = 0; i < ep->n_ips; i++)
 		addrs[i] = ep->ips[i].addr;
 
-	return firewalld_zones_find_source_reason(config, net->link ?: ep->host_ifname, addrs,
-						  ep->n_ips);
+	return firewalld_zones_find_source_reason(config, net->bridge_or_parent ?: ep->host_ifname,
+						  addrs, ep->n_ips);
 }
 
 int doctor_check_firewalld_sources(struct doctor *d, struct err *)

@@ -86,7 +86,7 @@ static int check_next_hop(const struct nlmsghdr *nlh, void *data)
 	for (size_t i = 0; ep && i < s->routes->count; i++) {
 		const struct route *route = &s->routes->list[i];
 
-		if (route->index != s->gateway_index || !ip_equal(&route->gw, &ip) ||
+		if (route->ifindex != s->gateway_index || !ip_equal(&route->gw, &ip) ||
 		    is_exempt(s->exemptions, &route->dst))
 			continue;
 		doctor_report(s->doctor, CAUSE_FLOATING_NEXT_HOP, s->net->name,
@@ -105,21 +105,21 @@ static int check_next_hops_of(struct doctor *d, const struct network *net, struc
 	struct link bridge;
 	int r;
 
-	search.exemptions = conflist_get_firewall(net->conf).routed_exempt;
-	if (!search.exemptions || !net->link)
+	search.exemptions = conflist_get_firewall(net->conflist).block_routed_except;
+	if (!search.exemptions || !net->bridge_or_parent)
 		return 0;
-	r = lan_bridge_find(d->route, net->link, &bridge, e);
+	r = lan_bridge_find(d->route_nl, net->bridge_or_parent, &bridge, e);
 	if (r <= 0)
 		return r;
-	r = route_list_all(d->route, 0, &routes, e);
+	r = route_list_all(d->route_nl, 0, &routes, e);
 	if (r < 0)
 		return r;
 	search.gateway_index = (int)if_nametoindex(network_gateway_ifname(net, gateway));
-	(void)mnl_nlmsg_put_extra_header(nl_put(d->route, RTM_GETNEIGH, NLM_F_DUMP,
+	(void)mnl_nlmsg_put_extra_header(nl_put(d->route_nl, RTM_GETNEIGH, NLM_F_DUMP,
 						"list the neighbours"),
 					 sizeof(struct ndmsg));
 
-	return nl_query(d->route, check_next_hop, &search, e);
+	return nl_query(d->route_nl, check_next_hop, &search, e);
 }
 
 int doctor_check_floating_next_hops(struct doctor *d, struct err *e)

@@ -108,12 +108,13 @@ static bool is_in_force(struct nl *nft, const struct protection *p, const struct
 static char *format_lifted(struct nl *nft, const struct foreign_rule *rule, const char *chain_path,
 			   bool *only_defaults)
 {
-	char *names = rule->skips_own_rules && strcmp(chain_path, "inet heddle forward") == 0 &&
+	char *names = rule->bypasses_heddle_rules &&
+				      strcmp(chain_path, "inet heddle forward") == 0 &&
 				      nft_count_rules(nft, ruleset_inet.admin_chain, NULL) > 0
 			      ? xstrdup("your rules in the chain admin")
 			      : NULL;
 
-	for (size_t i = 0; rule->skips_own_rules && i < ARRAY_SIZE(protections); i++) {
+	for (size_t i = 0; rule->bypasses_heddle_rules && i < ARRAY_SIZE(protections); i++) {
 		const struct protection *p = &protections[i];
 		AUTO_FREE char *before = NULL;
 

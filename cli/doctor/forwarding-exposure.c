@@ -67,7 +67,7 @@ static int find_forwarding_link_pair(struct doctor *d, uint8_t family, const cha
 	r = coexist_find_default_drop(d->nft, &forward, RULESET_MARK, &view, e);
 	if (r < 0 || view.drops_by_default)
 		return r;
-	r = link_list_all(d->route, &all, e);
+	r = link_list_all(d->route_nl, &all, e);
 	if (r < 0)
 		return r;
 	for (const struct link *link = all.list; n < 2 && link < all.list + all.count; link++)

@@ -56,7 +56,7 @@ static bool is_plain_bridge_attachment(const struct network *net, const struct c
 		n_covered += json_object_get(entry->capability_args, covered[i]) != NULL;
 
 	return n_covered == json_object_size(entry->capability_args) &&
-	       is_plain_bridge_conf(entry->conf) && is_plain_bridge_conf(net->conf);
+	       is_plain_bridge_conf(entry->conf) && is_plain_bridge_conf(net->conflist);
 }
 
 /* Hash all that attachment_config_load() takes from @entry: an update leaves its config as it was. */
@@ -113,7 +113,7 @@ static uint64_t hash_routes(const struct route_list *routes, int index)
 
 	for (const struct route *route = routes->list; route < routes->list + routes->count;
 	     route++)
-		if (route->index == index && route->table != RT_TABLE_LOCAL)
+		if (route->ifindex == index && route->table != RT_TABLE_LOCAL)
 			sum += fnv1a(ip_net_str(&route->dst, dst)) *
 			       fnv1a(ip_is_set(&route->gw) ? ip_str(&route->gw, gw) : "") *
 			       (2 * ((uint64_t)route->table << 32 | route->priority) + 1);
@@ -126,13 +126,13 @@ static char *describe_container_interface(const struct network *net,
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
-	AUTO_FD int netns = netns_open(cache_entry_netns(ep->entry), NULL);
+	AUTO_FD int netns = netns_open(cache_entry_netns(ep->cache_entry), NULL);
 	AUTO(nl_closep) struct nl *nl = NULL;
 	char mac[MAC_STRLEN];
 	struct link link;
 
 	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    link_get(nl, cache_entry_container_ifname(ep->entry), &link, NULL) < 0 ||
+	    link_get(nl, cache_entry_container_ifname(ep->cache_entry), &link, NULL) < 0 ||
 	    addr_list_all(nl, link.index, &addrs, NULL) < 0 ||
 	    route_list_all(nl, net->ipv6 ? 0 : AF_INET, &routes, NULL) < 0)
 		return NULL;
@@ -140,7 +140,7 @@ static char *describe_container_interface(const struct network *net,
 	return xasprintf("%x %u %d %d %zu %zu %llx", link.flags, link.mtu,
 			 strcmp(mac_str(link.mac, mac), ep->mac) == 0,
 			 strncmp(link.alias, ep->owner_key, OWNER_KEY_LEN) == 0,
-			 count_missing_addresses(ep->entry, &addrs), addrs.count,
+			 count_missing_addresses(ep->cache_entry, &addrs), addrs.count,
 			 (unsigned long long)hash_routes(&routes, link.index));
 }
 
@@ -155,8 +155,9 @@ static char *describe_attachment_dns_name(const struct dns_zone *names,
 	       (entry = zone_find_entry(names, NAMES_CONTAINER, ep->container_id, &cursor)))
 		if (strncmp(entry->key, ep->owner_key, OWNER_KEY_LEN) == 0)
 			return xasprintf("%s %d %d %s %s %llx", entry->query_ifname,
-					 entry->internal, (int)entry->list_mode,
-					 entry->servers ?: "-", entry->via_ifnames ?: "-",
+					 entry->internal, (int)entry->allow_list_mode,
+					 entry->upstream_servers ?: "-",
+					 entry->upstream_ifnames ?: "-",
 					 (unsigned long long)fnv1a(entry->allowed_names ?: ""));
 
 	return xstrdup("nameless");
@@ -176,17 +177,17 @@ static uint64_t hash_element(const struct owned_element *element,
 }
 
 /* Whether the port has a rate limit or lacks fastpath's programs, or Docker's DNS guard is wrong. */
-static bool needs_own_check(struct nl *host, const struct link *port,
+static bool needs_own_check(struct nl *host_nl, const struct link *port,
 			    const struct cache_entry *entry)
 {
 	struct tc_tbf_state tbf;
 
-	return tc_get_tbf(host, port->index, &tbf, NULL) != 0 ||
-	       fastpath_tc_port_lacks_programs(host, port) ||
+	return tc_get_tbf(host_nl, port->index, &tbf, NULL) != 0 ||
+	       fastpath_tc_port_lacks_programs(host_nl, port) ||
 	       docker_dns_guard_check(cache_entry_netns(entry), NULL) < 0;
 }
 
-char *group_compute_signature(struct nl *host, const struct network *net,
+char *group_compute_signature(struct nl *host_nl, const struct network *net,
 			      const struct applied_config *applied, const struct dns_zone *names,
 			      const struct inventory_endpoint *ep)
 {
@@ -196,21 +197,21 @@ char *group_compute_signature(struct nl *host, const struct network *net,
 	struct link port;
 	size_t i;
 
-	if (!is_plain_bridge_attachment(net, ep->entry) ||
-	    link_get(host, ep->host_ifname, &port, NULL) < 0)
+	if (!is_plain_bridge_attachment(net, ep->cache_entry) ||
+	    link_get(host_nl, ep->host_ifname, &port, NULL) < 0)
 		return NULL;
 	inside = describe_container_interface(net, ep);
-	if (!inside || needs_own_check(host, &port, ep->entry))
+	if (!inside || needs_own_check(host_nl, &port, ep->cache_entry))
 		return NULL;
 	name = describe_attachment_dns_name(names, ep);
 	json_array_foreach(ep->resources, i, resource)
 		records += fnv1a(json_text(resource, "kind"));
-	for (i = 0; i < ep->elements.count; i++)
-		records += hash_element(&ep->elements.list[i], ep);
+	for (i = 0; i < ep->nft_elements.count; i++)
+		records += hash_element(&ep->nft_elements.list[i], ep);
 
 	return xasprintf("%llx %llx %llx %zu %d %x %u %x %u %d %s %s",
-			 (unsigned long long)hash_config(net, applied, ep->entry),
-			 (unsigned long long)hash_expected_routes_and_ports(ep->entry),
+			 (unsigned long long)hash_config(net, applied, ep->cache_entry),
+			 (unsigned long long)hash_expected_routes_and_ports(ep->cache_entry),
 			 (unsigned long long)records, ep->n_ips, port.master, port.flags, port.mtu,
 			 port.port_flags, port.group, allow_bridge_is_port_sealed(port.name), name,
 			 inside);

@@ -18,14 +18,14 @@ struct inventory_endpoint;
 
 /**
  * group_compute_signature() - the signature of an attachment that is alive and has a cached result
- * @host:	rtnetlink socket of the host
+ * @host_nl:	rtnetlink socket of the host
  * @applied:	the record of @net
  * @names:	the names of @net; empty if it has none
  *
  * Return: a string, owned by the caller; NULL if the attachment has settings that a signature does not
  * cover, or cannot be read.
  */
-char *group_compute_signature(struct nl *host, const struct network *net,
+char *group_compute_signature(struct nl *host_nl, const struct network *net,
 			      const struct applied_config *applied, const struct dns_zone *names,
 			      const struct inventory_endpoint *ep);
 

@@ -22,10 +22,11 @@ static const struct network *find_receiving_network(struct doctor *d, const stru
 		const struct network *net = &d->store.networks[i];
 		struct link bridge;
 
-		if (net->link && network_is_bridge(net) && network_find_subnet(net, ip) &&
-		    link_find(d->route, net->link, &bridge, NULL) > 0 &&
+		if (net->bridge_or_parent && network_is_bridge(net) &&
+		    network_find_subnet(net, ip) &&
+		    link_find(d->route_nl, net->bridge_or_parent, &bridge, NULL) > 0 &&
 		    !lan_bridge_is_foreign(&bridge) &&
-		    route_lookup_oif(d->route, NULL, ip, NULL) == bridge.index)
+		    route_lookup_oif(d->route_nl, NULL, ip, NULL) == bridge.index)
 			return net;
 	}
 
@@ -40,8 +41,8 @@ static void report_if_hidden(struct doctor *d, enum cause cause, const struct ip
 	char ifname[IF_NAMESIZE];
 
 	if (net && route->table == RT_TABLE_MAIN &&
-	    if_nametoindex(net->link) != (unsigned int)route->index &&
-	    if_indextoname((unsigned int)route->index, ifname))
+	    if_nametoindex(net->bridge_or_parent) != (unsigned int)route->ifindex &&
+	    if_indextoname((unsigned int)route->ifindex, ifname))
 		doctor_report(d, cause, net->name, cause_arg_ip(ip), ifname);
 }
 
@@ -70,7 +71,7 @@ int doctor_check_hidden_servers(struct doctor *d, struct err *e)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(cni_dns_clear) struct cni_dns dns = { 0 };
-	const int r = route_list_all(d->route, 0, &routes, e);
+	const int r = route_list_all(d->route_nl, 0, &routes, e);
 
 	for (size_t i = 0; i < routes.count; i++) {
 		const struct route *route = &routes.list[i];

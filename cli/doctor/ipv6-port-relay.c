@@ -15,7 +15,7 @@
 static int find_host_ipv6_address(struct doctor *d, struct ip_addr *ret, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	int r = addr_list_all(d->route, 0, &all, e);
+	int r = addr_list_all(d->route_nl, 0, &all, e);
 
 	*ret = (struct ip_addr){ 0 };
 	for (size_t i = 0; i < all.count; i++) {
@@ -51,7 +51,7 @@ static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory
 		if (ports[i].host_ip.family != AF_INET6)
 			continue;
 		/* The ports of one container are alike, and may be thousands. */
-		if (relay_find_container_target(d->nft, d->route, &client, filtered, &target) ==
+		if (relay_find_container_target(d->nft, d->route_nl, &client, filtered, &target) ==
 			    -EPERM &&
 		    target.ip.family == AF_INET)
 			return client.port;

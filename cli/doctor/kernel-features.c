@@ -41,7 +41,7 @@ static bool has_overlay_network(const struct doctor *d)
 static bool is_plugin_used(const struct doctor *d, const char *type)
 {
 	for (size_t i = 0; i < d->store.n_networks; i++)
-		if (conflist_find_plugin(d->store.networks[i].conf, type))
+		if (conflist_find_plugin(d->store.networks[i].conflist, type))
 			return true;
 
 	return false;
@@ -58,7 +58,7 @@ static void report_cannot_create(struct doctor *d, const char *what, const char 
 }
 
 /* The kernel looks for the driver before it misses the attributes that the kind requires. */
-static void check_link_drivers(struct doctor *d, struct nl *route)
+static void check_link_drivers(struct doctor *d, struct nl *route_nl)
 {
 	const struct {
 		const char *kind, *module, *what;
@@ -80,9 +80,10 @@ static void check_link_drivers(struct doctor *d, struct nl *route)
 
 		if (!drivers[i].is_needed)
 			continue;
-		link_put_create_by_kind(route, &(struct link_child){
-						       .kind = kind, .name = kind, .netns = -1 });
-		r = nl_commit(route, &why);
+		link_put_create_by_kind(route_nl, &(struct link_child){ .kind = kind,
+									.name = kind,
+									.netns = -1 });
+		r = nl_commit(route_nl, &why);
 		if (r == 0 || r == -EINVAL)
 			continue;
 		if (drivers[i].is_note)
@@ -112,19 +113,19 @@ static void check_ruleset(struct doctor *d, struct nl *nft, const struct ruleset
 int doctor_check_kernel_features(struct doctor *d, struct err *e)
 {
 	AUTO_FD int scratch = netns_create_anonymous(e);
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	AUTO(nl_closep) struct nl *nft = NULL;
 	int r;
 
 	if (scratch < 0)
 		return scratch;
-	r = netns_nl_open(scratch, NETLINK_ROUTE, &route, e);
+	r = netns_nl_open(scratch, NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)
 		return r;
 	r = netns_nl_open(scratch, NETLINK_NETFILTER, &nft, e);
 	if (r < 0)
 		return r;
-	check_link_drivers(d, route);
+	check_link_drivers(d, route_nl);
 	check_ruleset(d, nft, &ruleset_inet, "table inet heddle");
 	check_ruleset(d, nft, &ruleset_bridge, "table bridge heddle");
 
@@ -195,7 +196,7 @@ static int probe_locked_bridge_ports(int netns, struct err *e)
 						 { 2, 0, 0, 0, 0, 3 } };
 	const struct link_bridge bridge = { .name = "bridge0" };
 	const struct link_veth veth = { .name = "veth0",
-					.peer = "veth1",
+					.peer_name = "veth1",
 					.mac = macs[1],
 					.peer_mac = macs[2],
 					.peer_netns = netns };
@@ -224,7 +225,7 @@ static int probe_locked_bridge_ports(int netns, struct err *e)
 	if (r < 0)
 		return r;
 
-	if (port.port_unsupported & LINK_PORT_LOCKED)
+	if (port.unsupported_port_flags & LINK_PORT_LOCKED)
 		return feature_report_kernel_lacks(FEATURE_LOCKED_PORTS, e);
 	return 0;
 }

@@ -111,7 +111,7 @@ int doctor_check_pod_network(struct doctor *d, struct err *e)
 		doctor_report(d, CAUSE_PODS_ON_OTHER, first, d->env->conf_dir);
 	for (size_t i = 0; socket && r == 0 && first && i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
-		const char *name = net->file ? strrchr(net->file, '/') : NULL;
+		const char *name = net->conflist_path ? strrchr(net->conflist_path, '/') : NULL;
 
 		if (net->origin == NETWORK_OURS && name && strcmp(name + 1, first) == 0)
 			doctor_report(d, CAUSE_PODS_ON_OURS, first, d->env->conf_dir, socket,
@@ -126,18 +126,20 @@ int doctor_check_crio_gc(struct doctor *d, struct err *)
 {
 	for (size_t i = 0; crio_socket_exists() && i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
-		const char *end = net->file ? strrchr(net->file, '.') : NULL;
+		const char *end = net->conflist_path ? strrchr(net->conflist_path, '.') : NULL;
 		size_t n, k = 0;
 		struct inventory_endpoint *const *endpoints =
 			inventory_network_endpoints(&d->inventory, net->name, &n);
 
-		while (k < n && (endpoints[k]->state != INVENTORY_ALIVE || !endpoints[k]->entry ||
-				 !endpoints[k]->entry->metadata))
+		while (k < n &&
+		       (endpoints[k]->state != INVENTORY_ALIVE || !endpoints[k]->cache_entry ||
+			!endpoints[k]->cache_entry->metadata))
 			k++;
 		/* libcni reads the key in lists alone. */
 		if (k < n && end && strcmp(end, ".conflist") == 0 &&
-		    !json_object_get(net->conf, "disableGC"))
-			doctor_report(d, CAUSE_CRIO_GC, endpoints[k]->name, net->name, net->file);
+		    !json_object_get(net->conflist, "disableGC"))
+			doctor_report(d, CAUSE_CRIO_GC, endpoints[k]->name, net->name,
+				      net->conflist_path);
 	}
 
 	return 0;
@@ -163,7 +165,7 @@ int doctor_check_podman_aliases(struct doctor *d, struct err *)
 static void check_plugin_binary(struct doctor *d, const struct network *net, const char *type,
 				bool is_ipam, json_t *seen)
 {
-	const char *version = json_text(net->conf, "cniVersion"), *dirs = d->env->plugin_path;
+	const char *version = json_text(net->conflist, "cniVersion"), *dirs = d->env->plugin_path;
 	AUTO_FREE char *key = xasprintf("%d %s %s", net->origin, version, type);
 	AUTO_FREE char *first_dir = xstrndup(dirs, strcspn(dirs, ":"));
 	/* make install picks a directory that is searched first and has no foreign plugins. */
@@ -187,8 +189,8 @@ static void check_plugin_binary(struct doctor *d, const struct network *net, con
 			doctor_report(d, CAUSE_PLUGIN_MISSING, install, type, net->name, dirs);
 		else
 			doctor_report(d, CAUSE_PLUGIN_OF_OTHER,
-				      net->file ? net->file : d->env->conf_dir, type, net->name,
-				      dirs);
+				      net->conflist_path ? net->conflist_path : d->env->conf_dir,
+				      type, net->name, dirs);
 		return;
 	}
 	if ((net->origin == NETWORK_OURS || net->origin == NETWORK_BUILTIN) &&
@@ -212,15 +214,16 @@ int doctor_check_plugins(struct doctor *d, struct err *)
 		const json_t *plugin;
 		size_t j;
 
-		if (!net->file && !inventory_find_live_endpoint(&d->inventory, net->name))
+		if (!net->conflist_path && !inventory_find_live_endpoint(&d->inventory, net->name))
 			continue;
-		json_array_foreach(json_object_get(net->conf, "plugins"), j, plugin) {
+		json_array_foreach(json_object_get(net->conflist, "plugins"), j, plugin) {
 			const json_t *ipam = json_object_get(plugin, "ipam");
 
 			/* The upstream plugins also treat this as "no addresses". */
-			if (net->file && json_object_size(ipam) > 0 &&
+			if (net->conflist_path && json_object_size(ipam) > 0 &&
 			    !json_object_get(ipam, "type"))
-				doctor_report(d, CAUSE_IPAM_WITHOUT_TYPE, net->name, net->file);
+				doctor_report(d, CAUSE_IPAM_WITHOUT_TYPE, net->name,
+					      net->conflist_path);
 			check_plugin_binary(d, net, json_text(plugin, "type"), false, seen);
 			check_plugin_binary(d, net, json_text(ipam, "type"), true, seen);
 		}
@@ -234,11 +237,11 @@ int doctor_check_plugins(struct doctor *d, struct err *)
 /* The conflist as CNI 1.1, reduced to heddle's plugins that answer STATUS without netd. */
 static json_t *build_status_conflist(const struct doctor *d, const struct network *net)
 {
-	json_t *conf = json_copy(net->conf), *own_plugins = json_array(), *plugin;
+	json_t *conf = json_copy(net->conflist), *own_plugins = json_array(), *plugin;
 	char path[PATH_MAX];
 	size_t i;
 
-	json_array_foreach(json_object_get(net->conf, "plugins"), i, plugin)
+	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin)
 		if (strcmp(json_text(plugin, "type"), "overlay") != 0 &&
 		    exec_find_plugin(d->env->plugin_path, json_text(plugin, "type"), path) == 0 &&
 		    plugin_is_heddle(path))
@@ -291,7 +294,7 @@ static bool network_lacks_leases(const struct doctor *d, const struct network *n
 
 		json_array_foreach(endpoints[i]->resources, k, resource)
 			leases += strcmp(json_text(resource, "kind"), "lease") == 0;
-		if (endpoints[i]->state == INVENTORY_ALIVE && endpoints[i]->entry &&
+		if (endpoints[i]->state == INVENTORY_ALIVE && endpoints[i]->cache_entry &&
 		    leases < endpoints[i]->n_ips)
 			return true;
 	}
@@ -309,18 +312,18 @@ int doctor_check_cni_status(struct doctor *d, struct err *)
 
 	for (size_t i = 0; i < d->store.n_networks && !d->is_storage_full; i++) {
 		const struct network *net = &d->store.networks[i];
-		AUTO_JSON json_t *conf = net->conf && net->file ? build_status_conflist(d, net)
-								: NULL;
+		AUTO_JSON json_t *conf =
+			net->conflist && net->conflist_path ? build_status_conflist(d, net) : NULL;
 		struct network status_net = *net;
 		struct err why = { 0 };
 
-		status_net.conf = conf;
+		status_net.conflist = conf;
 		if (json_array_size(json_object_get(conf, "plugins")) > 0 &&
 		    !is_equivalent_config_checked(net, conf, seen) &&
 		    (plugin_chain_run_status(d->env, &status_net, &why) < 0 ||
 		     (!network_lacks_leases(d, net) &&
 		      leases_check_available(&status_net, &why) < 0)))
-			doctor_report(d, CAUSE_NO_ATTACHMENT, why.msg, net->file);
+			doctor_report(d, CAUSE_NO_ATTACHMENT, why.msg, net->conflist_path);
 	}
 
 	return 0;
@@ -366,7 +369,7 @@ static void check_machine_id(struct doctor *d)
 		return;
 	for (const struct network *net = d->store.networks;
 	     net < d->store.networks + d->store.n_networks; net++)
-		if (net->file &&
+		if (net->conflist_path &&
 		    strcmp(json_text(network_get_ipam_config(net), "type"), "host-local") == 0)
 			doctor_report(d, CAUSE_NO_MACHINE_ID);
 }
@@ -387,8 +390,8 @@ int doctor_check_leases(struct doctor *d, struct err *)
 		if (!net || net->n_subnets == 0 || ep->state == INVENTORY_GONE)
 			continue;
 		/* Apptainer has a network "bridge" of its own. */
-		if (net->origin == NETWORK_BUILTIN && ep->entry && ep->entry->conf &&
-		    !ep->entry->metadata && !json_object_get(ep->entry->conf, "heddle"))
+		if (net->origin == NETWORK_BUILTIN && ep->cache_entry && ep->cache_entry->conf &&
+		    !ep->cache_entry->metadata && !json_object_get(ep->cache_entry->conf, "heddle"))
 			continue;
 		/* A network may be recreated with another subnet while it has containers. */
 		json_array_foreach(ep->resources, j, resource)
@@ -475,7 +478,7 @@ int doctor_check_state_dirs_writable(struct doctor *d, struct err *)
 	check_run_dirs_writable(d);
 	check_directory_writable(d, results, seen);
 	for (size_t i = 0; i < d->store.n_networks && !d->is_storage_full; i++)
-		if (d->store.networks[i].conf && d->store.networks[i].file)
+		if (d->store.networks[i].conflist && d->store.networks[i].conflist_path)
 			check_directory_writable(d, network_get_lease_dir(&d->store.networks[i]),
 						 seen);
 	if (!d->is_storage_full) {
@@ -506,7 +509,7 @@ static void check_users_acl_line(struct doctor *d, const struct users_acl_line *
 	if (!net)
 		doctor_report(d, CAUSE_USER_NETWORK, number, line->network);
 	for (size_t i = 0; net && i < USERS_ACL_MAX_ADDRESSES; i++) {
-		const struct ip_net *addresses = &line->grant.addresses[i];
+		const struct ip_net *addresses = &line->grant.allowed_addresses[i];
 
 		if (ip_is_set(&addresses->addr) && !network_find_subnet(net, &addresses->addr))
 			doctor_report(d, CAUSE_USER_ADDRESSES, number,

@@ -31,7 +31,7 @@ static bool find_ipv4ll_veth(const struct addr *addr, char ret_ifname[IFNAMSIZ])
 {
 	return addr->net.addr.family == AF_INET && addr->net.len == 16 &&
 	       ip_is_link_local(&addr->net.addr) &&
-	       if_indextoname((unsigned int)addr->index, ret_ifname) && is_host_veth(ret_ifname);
+	       if_indextoname((unsigned int)addr->ifindex, ret_ifname) && is_host_veth(ret_ifname);
 }
 
 /* Looks for dhcpcd's run directory, or the PID file of versions before 9. */
@@ -52,7 +52,7 @@ int doctor_check_dhcpcd(struct doctor *d, struct err *e)
 
 	if (!has_dhcpcd_run())
 		return 0;
-	r = addr_list_all(d->route, 0, &all, e);
+	r = addr_list_all(d->route_nl, 0, &all, e);
 	for (size_t i = 0; i < all.count; i++) {
 		AUTO_FREE char *before = NULL;
 
@@ -77,15 +77,15 @@ int doctor_check_network_managers(struct doctor *d, struct err *e)
 	bool has_ipv4ll = false;
 	char name[IFNAMSIZ];
 	struct link uplink;
-	int r = addr_list_all(d->route, 0, &all, e);
+	int r = addr_list_all(d->route_nl, 0, &all, e);
 
 	for (size_t i = 0; i < all.count && !has_ipv4ll; i++)
 		has_ipv4ll = find_ipv4ll_veth(&all.list[i], name);
 	if (r < 0 || (has_ipv4ll && has_dhcpcd_run() && access("/run/connman", F_OK) < 0))
 		return r;
-	r = route_lookup_oif(d->route, NULL, &outside, e);
+	r = route_lookup_oif(d->route_nl, NULL, &outside, e);
 	/* A route through a bridge's port cannot work.  One through a container of ptp can. */
-	if (r > 0 && link_get_by_index(d->route, r, &uplink, NULL) == 0 && uplink.master &&
+	if (r > 0 && link_get_by_index(d->route_nl, r, &uplink, NULL) == 0 && uplink.master &&
 	    is_host_veth(uplink.name))
 		doctor_report(d, CAUSE_VETH_HAS_DEFAULT_ROUTE, uplink.name);
 	else if (has_ipv4ll)

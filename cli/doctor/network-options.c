@@ -98,13 +98,13 @@ static void check_lists_of_other_driver(struct doctor *d, const json_t *entry)
 /* A network keeps the meaning that its options had when it was created. */
 static void check_options_of_earlier_release(struct doctor *d, const struct network *net)
 {
-	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
 	struct driver_options o;
 
 	if ((net->origin != NETWORK_OURS && net->origin != NETWORK_PODMAN) || net->config_only ||
 	    driver_options_parse(net, &o, NULL) < 0)
 		return;
-	if (o.host_ip.family == AF_INET && ip_is_unspecified(&o.host_ip))
+	if (o.default_host_ip.family == AF_INET && ip_is_unspecified(&o.default_host_ip))
 		doctor_report(d, CAUSE_BINDS_IPV4_ONLY, net->name);
 	if (net->origin == NETWORK_OURS && !o.icc && !net->internal && firewall.exists &&
 	    !firewall.has_hairpin_key)
@@ -128,13 +128,13 @@ static void check_router_on_bridge(struct doctor *d, const struct network *net)
 		doctor_report(d,
 			      foreign_bridge_confirm_router(net) ? CAUSE_ROUTER_ON_BRIDGE
 								 : CAUSE_ROUTER_POSSIBLE,
-			      setting, net->name, net->link);
+			      setting, net->name, net->bridge_or_parent);
 }
 
 /* Whether ADD and DEL can restrict a container for as long as it can send. */
 static bool is_restricted_throughout(const struct network *net)
 {
-	const json_t *bridge = conflist_find_plugin(net->conf, "bridge");
+	const json_t *bridge = conflist_find_plugin(net->conflist, "bridge");
 
 	return firewall_conf_parse(json_object_get(bridge, "firewall")).exists &&
 	       strcmp(json_text(json_object_get(bridge, "ipam"), "type"), "dhcp") != 0;
@@ -142,30 +142,30 @@ static bool is_restricted_throughout(const struct network *net)
 
 static void check_limits_on_lan_bridge(struct doctor *d, const struct network *net)
 {
-	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
 	const bool is_isolated = firewall.isolation == FIREWALL_ISOLATED;
 
 	if ((!is_isolated && !firewall.is_internal) || firewall.uses_iptables ||
 	    !foreign_bridge_is_lan(net))
 		return;
 	if (is_isolated)
-		doctor_report(d, CAUSE_ICC_ON_LAN_BRIDGE, net->name, net->link);
+		doctor_report(d, CAUSE_ICC_ON_LAN_BRIDGE, net->name, net->bridge_or_parent);
 	if (firewall.is_internal)
-		doctor_report(d, CAUSE_INTERNAL_HIDES_CLASSES, net->name, net->link);
+		doctor_report(d, CAUSE_INTERNAL_HIDES_CLASSES, net->name, net->bridge_or_parent);
 	if (firewall.is_internal && !is_restricted_throughout(net))
-		doctor_report(d, CAUSE_INTERNAL_HAS_GAP, net->name, net->link);
+		doctor_report(d, CAUSE_INTERNAL_HAS_GAP, net->name, net->bridge_or_parent);
 }
 
 /* Upstream's bridge has another default for preserveDefaultVlan. */
 static void check_default_vlan(struct doctor *d, const struct network *net)
 {
-	const struct jnode bridge = jn_root(conflist_find_plugin(net->conf, "bridge"));
+	const struct jnode bridge = jn_root(conflist_find_plugin(net->conflist, "bridge"));
 	struct jnode key;
 
-	if (net->file && !jn_get(&bridge, "preserveDefaultVlan", &key) &&
+	if (net->conflist_path && !jn_get(&bridge, "preserveDefaultVlan", &key) &&
 	    ((jn_get(&bridge, "vlan", &key) && json_integer_value(key.json) > 1) ||
 	     (jn_get(&bridge, "vlanTrunk", &key) && jn_count(&key) > 0)))
-		doctor_report(d, CAUSE_DEFAULT_VLAN_KEPT, net->name, net->file);
+		doctor_report(d, CAUSE_DEFAULT_VLAN_KEPT, net->name, net->conflist_path);
 }
 
 int doctor_check_network_options(struct doctor *d, struct err *)
@@ -254,7 +254,7 @@ int doctor_check_fixed_addresses(struct doctor *d, struct err *)
 						     sizeof(addresses));
 		if (*addresses)
 			doctor_report(d, CAUSE_FIXED_IN_RANGE, net->name, addresses);
-		if (net->link)
+		if (net->bridge_or_parent)
 			check_duplicate_macs(d, net);
 	}
 

@@ -89,7 +89,7 @@ static char *find_load_error(struct doctor *d, const char *rules)
 	if (self < 0 || netns_run_inside(self, check_in_empty_netns, &t, &e) < 0) {
 		doctor_skip_check(d, e.msg);
 	} else if (t.result.status != 0) {
-		const char *error = strstr(t.result.errors, "Error: ") ?: t.result.errors;
+		const char *error = strstr(t.result.stderr_text, "Error: ") ?: t.result.stderr_text;
 
 		reason = xstrndup(error, strcspn(error, "\n"));
 	}

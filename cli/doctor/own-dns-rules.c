@@ -86,7 +86,7 @@ void own_dns_rules_check(struct doctor *d, const struct sample_container *c,
 	struct forwarded_query q = { 0 };
 
 	if (c->engine != SAMPLE_DOCKER ||
-	    docker_dns_get_mode(dns_endpoint->netns) != DOCKER_DNS_UNCHANGED)
+	    docker_dns_get_mode(dns_endpoint->netns_path) != DOCKER_DNS_UNCHANGED)
 		return;
 	(void)netns_run_inside(c->netns, send_as_resolver, &q, NULL);
 	if (q.verdict)

@@ -16,7 +16,7 @@ static bool has_server(const struct network *net, const char *address)
 	const json_t *server;
 	size_t i;
 
-	json_array_foreach(allow_conf_get_dns_servers(net->conf), i, server)
+	json_array_foreach(allow_conf_get_dns_servers(net->conflist), i, server)
 		if (strcmp(json_string_value(server) ?: "", address) == 0)
 			return true;
 
@@ -33,7 +33,7 @@ int doctor_check_podman_dns(struct doctor *d, struct err *)
 		const struct inventory_container *container;
 		const char *server;
 
-		if (!net || !net->dns || net->internal || !is_podman_endpoint(ep))
+		if (!net || !net->has_dns || net->internal || !is_podman_endpoint(ep))
 			continue;
 		container = inventory_get_container(&host, ep->container_id);
 		if (engine_describe_silence(ENGINE_PODMAN))

@@ -58,7 +58,8 @@ static struct ip_addr pick_in_cidr(const struct doctor *d, const struct ip_net *
 
 	if (cidr->len + 1 < ip_bits(ip.family))
 		(void)ip_prev(&ip);
-	if (!is_outside_address(d, &ip, family) || route_is_local_address(d->route, &ip, NULL) > 0)
+	if (!is_outside_address(d, &ip, family) ||
+	    route_is_local_address(d->route_nl, &ip, NULL) > 0)
 		return (struct ip_addr){ 0 };
 
 	return ip;
@@ -84,7 +85,7 @@ bool peers_find_destination(const struct doctor *d, const struct network *net, u
 {
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 
-	allow_conf_get_list(net->conf, ALLOW_EGRESS, &list);
+	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &list);
 	if (!list.is_set) {
 		*ret = (struct allow_flow){ simulated_host_ip(family), IPPROTO_TCP, TRIAL_PORT };
 		return true;
@@ -99,7 +100,7 @@ bool peers_find_destination(const struct doctor *d, const struct network *net, u
 
 		if (!ip_is_set(&flow.peer))
 			continue;
-		allow_flow_locate(d->route, &flow, false);
+		allow_flow_locate(d->route_nl, &flow, false);
 		if (*flow.device && !flow.is_container_network &&
 		    allow_list_permits(&list, &flow)) {
 			*ret = flow;
@@ -129,7 +130,7 @@ size_t peers_list_clients(const struct doctor *d, const struct network *net,
 
 	(void)ip_next(&defaults[1]); /* simulated_host_ip() itself would get a route of its own */
 	if (net)
-		allow_conf_get_list(net->conf, ALLOW_INGRESS, &list);
+		allow_conf_get_list(net->conflist, ALLOW_INGRESS, &list);
 	for (size_t i = 0; i < ARRAY_SIZE(defaults); i++)
 		if (is_client_permitted(&list, &defaults[i], port))
 			ret[n++] = defaults[i];

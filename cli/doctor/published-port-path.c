@@ -62,7 +62,7 @@ static void port_prober_clear(struct prober *p)
 static int port_prober_open(struct prober *p, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	const int r = addr_list_all(p->doctor->route, 0, &all, e);
+	const int r = addr_list_all(p->doctor->route_nl, 0, &all, e);
 	const struct ip_addr outside = simulated_host_ip(p->family);
 	struct ip_addr source;
 
@@ -75,7 +75,7 @@ static int port_prober_open(struct prober *p, struct err *e)
 		p->tunnel = source;
 	for (size_t i = 0; i < all.count; i++)
 		if (ip_equal(&all.list[i].net.addr, &p->uplink))
-			p->uplink_index = all.list[i].index;
+			p->uplink_index = all.list[i].ifindex;
 	p->why.host_netns = netns_open_self(e);
 
 	return p->why.host_netns < 0 ? p->why.host_netns : 0;
@@ -90,17 +90,17 @@ static int send_from_client(struct why *w, const struct ip_addr *client, int in_
 {
 	int r;
 
-	if (!w->outside.veth_index || !ip_equal(&w->outside.ip, client) ||
-	    w->outside.in_ifindex != in_ifindex) {
+	if (!w->outside_client.veth_index || !ip_equal(&w->outside_client.target_ip, client) ||
+	    w->outside_client.in_ifindex != in_ifindex) {
 		simulated_host_destroy(w);
-		w->outside.ip = *client;
-		w->outside.in_ifindex = in_ifindex;
+		w->outside_client.target_ip = *client;
+		w->outside_client.in_ifindex = in_ifindex;
 		r = simulated_host_create(w, client, e);
 		if (r < 0) {
 			simulated_host_destroy(w);
 			return r == -ENETUNREACH ? 0 : r;
 		}
-		w->client.netns = w->outside.netns;
+		w->client.netns = w->outside_client.netns;
 	}
 	why_prepare_probe(w);
 	w->packet.timeout_ms = PROBE_TIMEOUT_MS;
@@ -145,8 +145,8 @@ static void check_dnat_target(struct prober *p, const struct sample_container *c
 	if (!ip_is_set(&packet->post_nat_dst) ||
 	    is_expected_dnat_target(p->doctor, c, &packet->post_nat_dst))
 		return;
-	is_translated = !ip_equal(&packet->post_nat_dst, &w->ip) ||
-			packet->post_nat_dport != w->port;
+	is_translated = !ip_equal(&packet->post_nat_dst, &w->target_ip) ||
+			packet->post_nat_dport != w->target_port;
 	snprintf(w->server.name, sizeof(w->server.name), "%s", cause_arg_ip(&packet->post_nat_dst));
 	if (is_translated)
 		is_explained = diagnose_hijacked_port(w, ep->name, true);
@@ -156,7 +156,7 @@ static void check_dnat_target(struct prober *p, const struct sample_container *c
 		doctor_add_finding(p->doctor, causes[CAUSE_PORT_TAKEN_UNTRACED].check, false,
 				   w->cause, w->fix);
 	else if (is_translated)
-		doctor_report(p->doctor, CAUSE_PORT_TAKEN_UNTRACED, cause_arg_int(w->port),
+		doctor_report(p->doctor, CAUSE_PORT_TAKEN_UNTRACED, cause_arg_int(w->target_port),
 			      ep->name, cause_arg_int(packet->post_nat_dport),
 			      cause_arg_ip(&packet->post_nat_dst));
 }
@@ -166,15 +166,15 @@ static int check_dnat_from_tunnel(struct prober *p, const struct sample_containe
 				  const struct inventory_endpoint *ep,
 				  const struct publish_port *port, struct err *e)
 {
-	const struct ip_addr client = pick_lan_neighbour_ip(&p->tunnel), target = p->why.ip;
+	const struct ip_addr client = pick_lan_neighbour_ip(&p->tunnel), target = p->why.target_ip;
 	int r;
 
 	if (ip_is_unspecified(&port->host_ip))
-		p->why.ip = p->tunnel;
+		p->why.target_ip = p->tunnel;
 	r = send_from_client(&p->why, &client, 0, e);
 	if (r > 0)
 		check_dnat_target(p, c, ep);
-	p->why.ip = target;
+	p->why.target_ip = target;
 
 	return r;
 }
@@ -198,7 +198,7 @@ static char *find_default_drop(struct why *w)
 	if (is_heddle_table(drop->table) || strcmp(drop->table, "firewalld") == 0)
 		return NULL;
 	rule = format_rule_text(drop);
-	if (!drop->by_policy && (!rule || strstr(rule, "addr ") || strstr(rule, "dport ")))
+	if (!drop->by_chain_policy && (!rule || strstr(rule, "addr ") || strstr(rule, "dport ")))
 		return NULL;
 
 	return xasprintf("chain %s of table %s %s", drop->chain, nft_family_name(drop->family),
@@ -214,8 +214,8 @@ static void check_default_drop(struct prober *p, struct why *w, enum cause cause
 	if (!chain)
 		return;
 	p->has_noted_drop = true;
-	doctor_report(p->doctor, cause, chain, ep->name, cause_arg_target(&w->ip),
-		      cause_arg_int(w->port), portmappings_proto_name(w->proto));
+	doctor_report(p->doctor, cause, chain, ep->name, cause_arg_target(&w->target_ip),
+		      cause_arg_int(w->target_port), portmappings_proto_name(w->proto));
 }
 
 /* Return: whether heddle-ports relays @client to the IPv4 address and port @ret. */
@@ -224,14 +224,14 @@ static bool find_relay_target(const struct prober *p, const struct ip_addr *clie
 {
 	const struct relay_client relayed = { .proto = p->why.proto,
 					      .src = *client,
-					      .dst = p->why.ip,
-					      .port = p->why.port,
+					      .dst = p->why.target_ip,
+					      .port = p->why.target_port,
 					      .is_external = true };
 	char chain[FORWARD_FILTER_STRLEN];
 	const int filter = forward_filter_find_drop(p->doctor->nft, chain, NULL);
 
 	return filter >= 0 &&
-	       relay_find_container_target(p->doctor->nft, p->doctor->route, &relayed,
+	       relay_find_container_target(p->doctor->nft, p->doctor->route_nl, &relayed,
 					   (enum forward_filter)filter, ret) == 0 &&
 	       ret->ip.family == AF_INET;
 }
@@ -265,15 +265,15 @@ static bool has_competing_route(const struct prober *p, const struct ip_addr *cl
 	bool by_uplink = false, by_other = false;
 	char name[IFNAMSIZ];
 
-	(void)route_list_all(p->doctor->route, p->family, &routes, NULL);
+	(void)route_list_all(p->doctor->route_nl, p->family, &routes, NULL);
 	for (size_t i = 0; i < routes.count; i++) {
 		const struct route *route = &routes.list[i];
 
 		if (!ip_net_contains(&route->dst, client))
 			continue;
-		if (route->index == p->uplink_index)
+		if (route->ifindex == p->uplink_index)
 			by_uplink |= is_public || route->dst.len > 0;
-		else if (if_indextoname((unsigned int)route->index, name))
+		else if (if_indextoname((unsigned int)route->ifindex, name))
 			by_other |= !is_heddle_ifname(name);
 	}
 
@@ -298,7 +298,7 @@ static void check_reply_route(struct prober *p, const struct inventory_endpoint 
 	if (send_from_client(&p->why, client, p->uplink_index, NULL) <= 0 || packet->drop.found)
 		return;
 	if (packet->reply == PACKET_SILENT &&
-	    route_lookup_input(p->doctor->route, p->uplink_index, client, inventory_get_ip(ep),
+	    route_lookup_input(p->doctor->route_nl, p->uplink_index, client, inventory_get_ip(ep),
 			       NULL) == -EXDEV)
 		doctor_report(p->doctor, CAUSE_PORTS_FAIL_RP_FILTER, uplink);
 	if (packet->reply != PACKET_DELIVERED ||
@@ -326,20 +326,23 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 	struct why *w = &p->why;
 	int r;
 
-	w->ip = ip_is_unspecified(&port->host_ip) ? p->uplink : port->host_ip;
-	w->port = port->host_port;
+	w->target_ip = ip_is_unspecified(&port->host_ip) ? p->uplink : port->host_ip;
+	w->target_port = port->host_port;
 	w->proto = port->proto;
-	if (n_clients == 0 || route_is_local_address(p->doctor->route, &w->ip, NULL) <= 0 ||
+	if (n_clients == 0 ||
+	    route_is_local_address(p->doctor->route_nl, &w->target_ip, NULL) <= 0 ||
 	    (needs_relay && !find_relay_target(p, &clients[0], &target)))
 		return 0;
 	/* The port may have no users over IPv6, or none at the address picked from a list. */
-	p->doctor->notes_only = p->family == AF_INET6 ||
-				(net && conflist_get_firewall(net->conf).ingress.is_allow_list);
-	if (ip_is_set(&p->tunnel) && !p->doctor->notes_only) {
+	p->doctor->reports_as_notes =
+		p->family == AF_INET6 ||
+		(net && conflist_get_firewall(net->conflist).ingress.is_allow_list);
+	if (ip_is_set(&p->tunnel) && !p->doctor->reports_as_notes) {
 		r = check_dnat_from_tunnel(p, c, ep, port, e);
 		if (r < 0)
 			return r;
-		p->doctor->notes_only = true; /* the port may be meant only for the VPN's clients */
+		p->doctor->reports_as_notes =
+			true; /* the port may be meant only for the VPN's clients */
 	}
 	r = send_from_client(w, &clients[0], 0, e);
 	if (r <= 0)
@@ -349,7 +352,7 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 	check_default_drop(p, w, CAUSE_PORT_BEHIND_FIREWALL, ep);
 	if (needs_relay)
 		return probe_from_relay(p, ep, &target, e);
-	if (w->proto == IPPROTO_TCP && ip_equal(&w->ip, &p->uplink))
+	if (w->proto == IPPROTO_TCP && ip_equal(&w->target_ip, &p->uplink))
 		for (size_t i = 0; i < n_clients; i++)
 			check_reply_route(p, ep, &clients[i]);
 
@@ -394,7 +397,7 @@ static int check_endpoint_published_ports(struct prober *p, const struct sample_
 			r = probe_published_port(p, c, ep, &ports[i], e);
 		if (r < 0)
 			return r;
-		p->doctor->notes_only = false;
+		p->doctor->reports_as_notes = false;
 	}
 
 	return 0;

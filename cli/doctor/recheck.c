@@ -24,17 +24,17 @@ void recheck_run_once(struct doctor *d, const struct doctor_check *check)
 {
 	struct err why = { 0 };
 
-	d->check = check->name;
+	d->current_check = check->name;
 	if (check->run(d, &why) < 0)
 		doctor_fail_check(d, why.msg);
-	d->notes_only = false;
+	d->reports_as_notes = false;
 }
 
 static bool has_same_networks(const struct store *old, const struct store *current)
 {
 	for (size_t i = 0; i < old->n_networks && i < current->n_networks; i++)
-		if (old->networks[i].conf &&
-		    !json_equal(old->networks[i].conf, current->networks[i].conf))
+		if (old->networks[i].conflist &&
+		    !json_equal(old->networks[i].conflist, current->networks[i].conflist))
 			return false;
 
 	return old->n_networks == current->n_networks;
@@ -45,7 +45,7 @@ static bool has_same_attachments(const struct attachment_inventory *old,
 {
 	for (size_t i = 0; i < old->n_endpoints && i < current->n_endpoints; i++)
 		if (strcmp(old->endpoints[i]->owner_key, current->endpoints[i]->owner_key) != 0 ||
-		    strcmp(old->endpoints[i]->netns, current->endpoints[i]->netns) != 0 ||
+		    strcmp(old->endpoints[i]->netns_path, current->endpoints[i]->netns_path) != 0 ||
 		    old->endpoints[i]->state != current->endpoints[i]->state ||
 		    json_array_size(old->endpoints[i]->resources) !=
 			    json_array_size(current->endpoints[i]->resources))
@@ -54,7 +54,7 @@ static bool has_same_attachments(const struct attachment_inventory *old,
 	return old->n_endpoints == current->n_endpoints;
 }
 
-/* Read the networks and attachments again, and set @d->has_changed.  After a failure the old ones stay. */
+/* Read the networks and attachments again, and set @d->has_inventory_changed.  After a failure the old ones stay. */
 static void reload_state(struct doctor *d)
 {
 	struct attachment_inventory inventory = { 0 };
@@ -68,7 +68,7 @@ static void reload_state(struct doctor *d)
 	}
 	if (!has_same_networks(&d->store, &store) ||
 	    !has_same_attachments(&d->inventory, &inventory))
-		d->has_changed = true;
+		d->has_inventory_changed = true;
 	inventory_clear_containers();
 	inventory_clear_attachments(&d->inventory);
 	store_clear(&d->store);
@@ -80,9 +80,9 @@ static void reload_state(struct doctor *d)
 static int get_needed_runs(const struct doctor *d, size_t first)
 {
 	if (doctor_has_only_notes(d, first))
-		return d->has_changed ? 2 : 1;
+		return d->has_inventory_changed ? 2 : 1;
 
-	return d->has_changed ? MAX_RUNS : 2;
+	return d->has_inventory_changed ? MAX_RUNS : 2;
 }
 
 static json_int_t get_count(const json_t *counts, const json_t *finding)
@@ -124,7 +124,7 @@ static void replace_unconfirmed_findings(struct doctor *d, size_t first, const j
 
 void recheck_run_until_confirmed(struct doctor *d, const struct doctor_check *check)
 {
-	const size_t first = json_array_size(d->findings), n_skipped = d->n_skipped;
+	const size_t first = json_array_size(d->findings), n_skipped = d->n_skipped_checks;
 	AUTO_JSON json_t *counts = json_object();
 
 	for (int run = 1;; run++) {
@@ -142,8 +142,8 @@ void recheck_run_until_confirmed(struct doctor *d, const struct doctor_check *ch
 			return;
 		while (json_array_size(d->findings) > first)
 			(void)json_array_remove(d->findings, first);
-		d->n_skipped = n_skipped;
-		d->last_skipped = NULL;
+		d->n_skipped_checks = n_skipped;
+		d->last_skipped_check = NULL;
 	}
 	replace_unconfirmed_findings(d, first, counts);
 }

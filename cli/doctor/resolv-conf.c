@@ -97,7 +97,7 @@ static void read_container_resolv_confs(const void *sample, void *confs)
 	/* A namespace of ip-netns(8) has its file on the host. */
 	for (size_t i = 0; i < s->count; i++) {
 		const char *netns_path =
-			strstr(s->containers[i].endpoints[0]->netns, NAMED_NETNS_DIR "/");
+			strstr(s->containers[i].endpoints[0]->netns_path, NAMED_NETNS_DIR "/");
 		AUTO_FREE char *path = NULL;
 
 		if (ret[i].was_read || !netns_path)
@@ -193,7 +193,7 @@ static void check_moved_resolver(struct doctor *d, const struct sample_container
 
 		if (!subnet || !ip_equal(&subnet->gateway, server))
 			continue;
-		mode = docker_dns_get_mode(ep->netns);
+		mode = docker_dns_get_mode(ep->netns_path);
 		if ((mode == DOCKER_DNS_CLOSED || mode == DOCKER_DNS_OWN_SERVERS) &&
 		    dns_query_fails(c, ep, server, "localhost"))
 			doctor_report(d, CAUSE_RESOLVER_MOVED, ep->name, cause_arg_ip(server));
@@ -221,7 +221,7 @@ static bool check_container_nameservers(struct doctor *d, const struct sample_co
 	for (size_t i = 0; i < conf->n_servers; i++)
 		if (!is_dns_server_dead(c, &conf->servers[i], dns_endpoint, name))
 			return false;
-	netns = netns_open(ep->netns, NULL);
+	netns = netns_open(ep->netns_path, NULL);
 	if (netns < 0)
 		return false;
 	/* Of the engines only Podman rewrites the file at a restart. */

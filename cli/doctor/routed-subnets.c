@@ -31,7 +31,7 @@ static bool is_container_address(const struct route_search *s, const struct ip_a
 		if (inventory_has_ip(endpoints[i], ip))
 			return true;
 
-	return n > 0 && is_heddle_ifname(s->net->link) && ip_is_set(ip);
+	return n > 0 && is_heddle_ifname(s->net->bridge_or_parent) && ip_is_set(ip);
 }
 
 static int collect_route_via_container(const struct route *route, void *data)
@@ -51,10 +51,11 @@ static int check_routed_subnets(struct doctor *d, const struct network *net, str
 	struct route_search s = { .doctor = d, .net = net };
 	char buf[IFNAMSIZ], text[IP_NET_STRLEN];
 	struct link bridge;
-	int r = link_find(d->route, network_gateway_ifname(net, buf), &bridge, e);
+	int r = link_find(d->route_nl, network_gateway_ifname(net, buf), &bridge, e);
 
 	if (r > 0)
-		r = route_each_on_link(d->route, bridge.index, collect_route_via_container, &s, e);
+		r = route_each_on_link(d->route_nl, bridge.index, collect_route_via_container, &s,
+				       e);
 	for (size_t i = 0; r == 0 && i < s.n_found; i++) {
 		const struct ip_net *subnet = &s.found[i].dst;
 		const struct ip_addr to = ip_net_last(subnet);
@@ -74,7 +75,8 @@ int doctor_check_routed_subnets(struct doctor *d, struct err *e)
 
 	for (const struct network *net = d->store.networks;
 	     r == 0 && net < d->store.networks + d->store.n_networks; net++)
-		if (net->link && network_is_bridge(net) && update_check_owner(net, NULL) == 0 &&
+		if (net->bridge_or_parent && network_is_bridge(net) &&
+		    update_check_owner(net, NULL) == 0 &&
 		    !network_pairs_get(&net->options, DRIVER_OPTION_BLOCK_ROUTED))
 			r = check_routed_subnets(d, net, e);
 

@@ -34,15 +34,16 @@ static void report_address(struct doctor *d, enum cause cause, const struct netw
 
 static void check_outbound_addresses(struct doctor *d, const struct network *net)
 {
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	const struct driver_options o = driver_options_get(net);
 	const struct ip_addr *const sources[] = { &o.snat_ip4, &o.snat_ip6 };
 
 	if (net->config_only || net->internal || !o.masquerade)
 		return;
 	for (size_t i = 0; i < ARRAY_SIZE(sources); i++)
-		if (ip_is_set(sources[i]) && (route || nl_open(NETLINK_ROUTE, &route, NULL) == 0) &&
-		    route_is_local_address(route, sources[i], NULL) == 0)
+		if (ip_is_set(sources[i]) &&
+		    (route_nl || nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0) &&
+		    route_is_local_address(route_nl, sources[i], NULL) == 0)
 			report_address(d, CAUSE_OUTBOUND_NOT_LOCAL, net, sources[i]);
 }
 

@@ -28,7 +28,7 @@ static void check_route_and_ports(struct doctor *d, const struct container_view 
 	const struct view_attachment *next;
 
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
-		if (view->route_via[f] == a && before.egress != VIEW_CLOSED) {
+		if (view->egress_attachment[f] == a && before.egress != VIEW_CLOSED) {
 			next = container_view_find_next_route(view, f);
 			if (next)
 				doctor_report(d, CAUSE_ROUTE_ON_INTERNAL, restart,
@@ -64,7 +64,8 @@ static void check_attachment(struct doctor *d, const struct network *net,
 /* An attachment that was made on an internal network has neither a default route nor ports. */
 static bool has_become_internal(const struct network *net, const struct inventory_endpoint *ep)
 {
-	return net->internal && ep->entry && !conflist_get_firewall(ep->entry->conf).is_internal;
+	return net->internal && ep->cache_entry &&
+	       !conflist_get_firewall(ep->cache_entry->conf).is_internal;
 }
 
 int doctor_check_several_networks(struct doctor *d, struct err *)
@@ -72,7 +73,7 @@ int doctor_check_several_networks(struct doctor *d, struct err *)
 	for (const struct network *net = d->store.networks;
 	     net < d->store.networks + d->store.n_networks; net++) {
 		const bool has_list = !net->internal &&
-				      conflist_get_firewall(net->conf).egress.restricts;
+				      conflist_get_firewall(net->conflist).egress.drops_unlisted;
 		size_t n;
 		struct inventory_endpoint *const *endpoints =
 			inventory_network_endpoints(&d->inventory, net->name, &n);

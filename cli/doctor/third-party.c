@@ -48,11 +48,11 @@
 static int find_active_gwbridge(struct doctor *d, struct link *ret, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
-	int r = link_find(d->route, DOCKER_GWBRIDGE, ret, e);
+	int r = link_find(d->route_nl, DOCKER_GWBRIDGE, ret, e);
 
 	if (r <= 0)
 		return r;
-	r = link_list_all(d->route, &links, e);
+	r = link_list_all(d->route_nl, &links, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < links.count; i++)
@@ -68,7 +68,7 @@ static bool has_container_on_docker_bridge(struct doctor *d)
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	char name[IFNAMSIZ];
 
-	(void)link_list_all(d->route, &links, NULL);
+	(void)link_list_all(d->route_nl, &links, NULL);
 	for (const struct link *l = links.list; l < links.list + links.count; l++)
 		if (strcmp(l->kind, "veth") == 0 && !is_heddle_ifname(l->name) && l->master &&
 		    if_indextoname((unsigned int)l->master, name) &&
@@ -149,10 +149,10 @@ int doctor_check_docker_ipv6(struct doctor *d, struct err *e)
 
 	if (r <= 0)
 		return r;
-	r = addr_list_all(d->route, bridge.index, &addrs, e);
+	r = addr_list_all(d->route_nl, bridge.index, &addrs, e);
 	if (r < 0)
 		return r;
-	r = route_list_all(d->route, AF_INET6, &routes, e);
+	r = route_list_all(d->route_nl, AF_INET6, &routes, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < addrs.count; i++)
@@ -289,9 +289,9 @@ static bool report_port_conflict(const struct publish_port *port, const struct l
 	AUTO_FREE char *fix = NULL;
 
 	/* dockerd has bound the port for this container, so the listener is its own. */
-	if (ep->entry && cache_entry_has_ports_reserved(ep->entry))
+	if (ep->cache_entry && cache_entry_has_ports_reserved(ep->cache_entry))
 		return true;
-	if (ep->entry && l->proxy_pid && is_own_docker_proxy(ep->entry, l->proxy_pid))
+	if (ep->cache_entry && l->proxy_pid && is_own_docker_proxy(ep->cache_entry, l->proxy_pid))
 		return true;
 	if (!l->proxy_pid)
 		(void)socket_owner_describe(l->inode, owner);
@@ -313,16 +313,16 @@ int doctor_check_published_ports(struct doctor *d, struct err *e)
 	/* Earlier releases took the mode routed for Docker's nat-unprotected. */
 	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
-		const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+		const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
 
 		for (size_t k = 0; k < net->options.count; k++)
-			if (strcmp(net->options.items[k].value, "routed") == 0 && net->file &&
-			    firewall.opens_unpublished)
+			if (strcmp(net->options.items[k].value, "routed") == 0 &&
+			    net->conflist_path && firewall.opens_unpublished)
 				doctor_report(d,
 					      net->origin == NETWORK_PODMAN
 						      ? CAUSE_PODMAN_PORTS_OPEN
 						      : CAUSE_PORTS_OPEN,
-					      net->name, net->file);
+					      net->name, net->conflist_path);
 	}
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		size_t n;

@@ -66,19 +66,20 @@
 
 bool doctor_is_running(const struct inventory_endpoint *ep)
 {
-	return ep->state == INVENTORY_ALIVE && strcmp(ep->netns, CACHE_NETNS_PENDING) != 0;
+	return ep->state == INVENTORY_ALIVE && strcmp(ep->netns_path, CACHE_NETNS_PENDING) != 0;
 }
 
 /* Whether it is a bridge network with a conflist, which is what most checks are about. */
 static bool is_bridge_network(const struct network *net)
 {
-	return net->conf && net->link && conflist_find_plugin(net->conf, "bridge");
+	return net->conflist && net->bridge_or_parent &&
+	       conflist_find_plugin(net->conflist, "bridge");
 }
 
 /* Whether it is such a network, and its bridge is the containers' gateway. */
 static bool is_gateway_network(const struct network *net)
 {
-	const json_t *bridge = conflist_find_plugin(net->conf, "bridge");
+	const json_t *bridge = conflist_find_plugin(net->conflist, "bridge");
 
 	return is_bridge_network(net) &&
 	       (json_is_true(json_object_get(bridge, "isGateway")) ||
@@ -91,15 +92,15 @@ static bool is_gateway_network(const struct network *net)
 static int list_uplinks(struct doctor *d, int ret[HOST_UPLINKS + 1], struct err *e)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
-	const int r = route_list_all(d->route, AF_INET, &routes, e);
+	const int r = route_list_all(d->route_nl, AF_INET, &routes, e);
 
 	for (size_t i = 0; i < routes.count; i++) {
 		size_t k = 0;
 
-		while (k < HOST_UPLINKS && ret[k] && ret[k] != routes.list[i].index)
+		while (k < HOST_UPLINKS && ret[k] && ret[k] != routes.list[i].ifindex)
 			k++;
 		if (routes.list[i].dst.len == 0 && k < HOST_UPLINKS)
-			ret[k] = routes.list[i].index;
+			ret[k] = routes.list[i].ifindex;
 	}
 
 	return r;
@@ -142,8 +143,8 @@ static bool is_egress_attachment(const struct inventory_endpoint *ep, const stru
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link link;
 
-	if (*ep->netns)
-		netns = netns_open(ep->netns, NULL);
+	if (*ep->netns_path)
+		netns = netns_open(ep->netns_path, NULL);
 	return netns >= 0 && netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) == 0 &&
 	       link_find(nl, inventory_get_ifname(ep), &link, NULL) > 0 &&
 	       route_lookup_oif(nl, from, &outside, NULL) == link.index;
@@ -174,7 +175,7 @@ static void check_multihomed_rp_filter(struct doctor *d, const struct inventory_
 	index = (int)if_nametoindex(network_gateway_ifname(net, buf));
 	/* The host's own address there always has a route. */
 	if (index > 0 && is_egress_attachment(ep, from) &&
-	    route_lookup_input(d->route, index, from, &subnet->gateway, NULL) == -EXDEV)
+	    route_lookup_input(d->route_nl, index, from, &subnet->gateway, NULL) == -EXDEV)
 		doctor_report(d, CAUSE_STRICT_TWO_NETWORKS, network_gateway_ifname(net, buf),
 			      net->name);
 }
@@ -189,16 +190,16 @@ static void check_uplink_rp_filter(struct doctor *d, int uplink, const struct ip
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
 	char name[IFNAMSIZ];
 
-	(void)addr_list_all(d->route, uplink, &all, NULL);
+	(void)addr_list_all(d->route_nl, uplink, &all, NULL);
 
 	for (size_t i = 0; i < all.count && !uplink_ip; i++)
 		if (all.list[i].net.addr.family == AF_INET)
 			uplink_ip = &all.list[i].net.addr;
 	/* A blackhole route to the container gives the same error as the filter. */
 	if (uplink_ip && if_indextoname((unsigned int)uplink, name) &&
-	    route_lookup_oif(d->route, NULL, container, NULL) > 0 &&
-	    route_lookup_input(d->route, uplink, &outside, uplink_ip, NULL) == 0 &&
-	    route_lookup_input(d->route, uplink, &outside, container, NULL) == -EXDEV)
+	    route_lookup_oif(d->route_nl, NULL, container, NULL) > 0 &&
+	    route_lookup_input(d->route_nl, uplink, &outside, uplink_ip, NULL) == 0 &&
+	    route_lookup_input(d->route_nl, uplink, &outside, container, NULL) == -EXDEV)
 		doctor_report(d, CAUSE_STRICT_UPLINK, name, cause_arg_ip(uplink_ip));
 }
 
@@ -248,8 +249,9 @@ int doctor_check_subnet_overlap(struct doctor *d, struct err *)
 			 * Skip config-only networks, which have no containers, and two networks on
 			 * the same link.
 			 */
-			if (!a->conf || a->config_only || !b->conf || b->config_only ||
-			    (a->link && b->link && strcmp(a->link, b->link) == 0 &&
+			if (!a->conflist || a->config_only || !b->conflist || b->config_only ||
+			    (a->bridge_or_parent && b->bridge_or_parent &&
+			     strcmp(a->bridge_or_parent, b->bridge_or_parent) == 0 &&
 			     network_get_vlan_id(a) == network_get_vlan_id(b)))
 				continue;
 			for (size_t k = 0; k < a->n_subnets; k++)
@@ -275,7 +277,7 @@ int doctor_check_subnet_overlap(struct doctor *d, struct err *)
 /* @buf: gets the name of the route's interface, or "?".  Return: @buf. */
 static const char *get_route_ifname(const struct route *route, char buf[IF_NAMESIZE])
 {
-	if (route->index == 0 || !if_indextoname((unsigned int)route->index, buf))
+	if (route->ifindex == 0 || !if_indextoname((unsigned int)route->ifindex, buf))
 		snprintf(buf, IF_NAMESIZE, "?");
 
 	return buf;
@@ -291,7 +293,7 @@ static void report_conflicting_routes(struct doctor *d, const struct network *ne
 		gateway_ifname[IFNAMSIZ];
 
 	ip_net_str(&s->subnet, subnet);
-	if (router && route_is_local_address(d->route, &router->gw, NULL) > 0) {
+	if (router && route_is_local_address(d->route_nl, &router->gw, NULL) > 0) {
 		doctor_report(d, CAUSE_ROUTER_ADDRESS_TAKEN, ip_str(&router->gw, other), net->name,
 			      subnet, get_route_ifname(router, ifname));
 		return;
@@ -315,7 +317,7 @@ static void report_conflicting_routes(struct doctor *d, const struct network *ne
 int doctor_check_route_conflicts(struct doctor *d, struct err *e)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
-	const int r = route_list_all(d->route, 0, &routes, e);
+	const int r = route_list_all(d->route_nl, 0, &routes, e);
 
 	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
@@ -327,7 +329,7 @@ int doctor_check_route_conflicts(struct doctor *d, struct err *e)
 		if (!is_bridge_network(net) ||
 		    (net->origin != NETWORK_OURS &&
 		     !inventory_find_live_endpoint(&d->inventory, net->name) &&
-		     if_nametoindex(net->link) == 0))
+		     if_nametoindex(net->bridge_or_parent) == 0))
 			continue;
 		for (size_t j = 0; j < net->n_subnets; j++)
 			report_conflicting_routes(d, net, &net->subnets[j], &routes);
@@ -339,26 +341,27 @@ int doctor_check_route_conflicts(struct doctor *d, struct err *e)
 int doctor_check_mtu(struct doctor *d, struct err *e)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
-	int index = 0, r = route_list_all(d->route, 0, &routes, e);
+	int index = 0, r = route_list_all(d->route_nl, 0, &routes, e);
 	struct link uplink = { 0 }, bridge;
 
 	/* Other tables only route special traffic, such as that of published services. */
 	for (size_t i = 0; i < routes.count; i++)
-		if (routes.list[i].dst.len == 0 && routes.list[i].index != 0 &&
+		if (routes.list[i].dst.len == 0 && routes.list[i].ifindex != 0 &&
 		    routes.list[i].table == RT_TABLE_MAIN)
-			index = routes.list[i].index;
+			index = routes.list[i].ifindex;
 	if (r == 0 && index != 0)
-		r = link_get_by_index(d->route, index, &uplink, e);
+		r = link_get_by_index(d->route_nl, index, &uplink, e);
 	for (size_t i = 0; r == 0 && index != 0 && i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 
 		/* The firewall plugin does MSS clamping. */
-		if (!net->internal && net->file && is_bridge_network(net) &&
-		    !conflist_get_firewall(net->conf).exists &&
-		    link_get(d->route, net->link, &bridge, NULL) == 0 && bridge.mtu > uplink.mtu)
-			doctor_report(d, CAUSE_BRIDGE_MTU, net->link, net->name,
+		if (!net->internal && net->conflist_path && is_bridge_network(net) &&
+		    !conflist_get_firewall(net->conflist).exists &&
+		    link_get(d->route_nl, net->bridge_or_parent, &bridge, NULL) == 0 &&
+		    bridge.mtu > uplink.mtu)
+			doctor_report(d, CAUSE_BRIDGE_MTU, net->bridge_or_parent, net->name,
 				      cause_arg_int(bridge.mtu), uplink.name,
-				      cause_arg_int(uplink.mtu), net->file);
+				      cause_arg_int(uplink.mtu), net->conflist_path);
 	}
 
 	return r;
@@ -371,7 +374,7 @@ static bool report_incomplete_attachment(struct doctor *d, const struct inventor
 {
 	AUTO(attachment_gaps_clear) struct attachment_gaps gaps;
 
-	attachment_gaps_find(d->env, &d->store, ep->entry, &gaps);
+	attachment_gaps_find(d->env, &d->store, ep->cache_entry, &gaps);
 	/* CHECK takes a blackhole route to the subnet's first container for a missing route. */
 	if (gaps.missing_part && strstr(gaps.missing_part, PHRASE_NO_HOST_ROUTE) &&
 	    doctor_has_error(d, (const char *const[]){ "changed-settings", NULL }))
@@ -379,8 +382,8 @@ static bool report_incomplete_attachment(struct doctor *d, const struct inventor
 	if (gaps.missing_part)
 		doctor_report_as(d, difference_get_check_name(gaps.missing_part, ep->network),
 				 gaps.cause, ep->name, gaps.missing_part, ep->network,
-				 gaps.caution);
-	else if (inside_is_closed(&gaps.inside))
+				 gaps.reopening_clause);
+	else if (inside_is_closed(&gaps.container_state))
 		doctor_report(d, CAUSE_CONTAINER_CLOSED, ep->name, gaps.reopening_text,
 			      ep->network);
 
@@ -397,7 +400,7 @@ static bool has_check_failed(const struct inventory_endpoint *ep, int r)
 
 	if (r >= 0 || r == -ESTALE || r == -ENOENT || r == -EAGAIN || r == -ENOTSUP)
 		return false;
-	netns = netns_open(ep->netns, NULL);
+	netns = netns_open(ep->netns_path, NULL);
 
 	return netns >= 0;
 }
@@ -423,18 +426,19 @@ static bool check_attachments_complete(struct doctor *d, const struct network *n
 		struct err why = { 0 };
 		int r;
 
-		if (!doctor_is_running(endpoints[i]) || !endpoints[i]->entry ||
-		    !endpoints[i]->has_tagged_link)
+		if (!doctor_is_running(endpoints[i]) || !endpoints[i]->cache_entry ||
+		    !endpoints[i]->has_owner_tagged_link)
 			continue;
 		if (n > ALWAYS_CHECKED)
-			signature = group_compute_signature(d->route, net, &applied, &names,
+			signature = group_compute_signature(d->route_nl, net, &applied, &names,
 							    endpoints[i]);
 		if (signature && json_object_get(passed_signatures, signature))
 			continue;
-		env.plugin_env.bridge_checked = json_equal(endpoints[i]->entry->conf, passed_conf);
-		r = container_check_attachment(&env, &d->store, endpoints[i]->entry, &why);
+		env.plugin_env.bridge_checked =
+			json_equal(endpoints[i]->cache_entry->conf, passed_conf);
+		r = container_check_attachment(&env, &d->store, endpoints[i]->cache_entry, &why);
 		if (r >= 0)
-			passed_conf = endpoints[i]->entry->conf;
+			passed_conf = endpoints[i]->cache_entry->conf;
 		if (r == -ESTALE && report_incomplete_attachment(d, endpoints[i]))
 			return true;
 		if (has_check_failed(endpoints[i], r))
@@ -454,8 +458,8 @@ static void check_extra_bridge_addresses(struct doctor *d, const struct network 
 	char buf[IFNAMSIZ];
 	struct link link;
 
-	if (link_find(d->route, network_gateway_ifname(net, buf), &link, NULL) > 0)
-		(void)addr_list_all(d->route, link.index, &all, NULL);
+	if (link_find(d->route_nl, network_gateway_ifname(net, buf), &link, NULL) > 0)
+		(void)addr_list_all(d->route_nl, link.index, &all, NULL);
 
 	for (size_t i = 0; i < net->n_subnets; i++) {
 		const struct ip_addr *gateway = &net->subnets[i].gateway, *other = NULL;
@@ -492,9 +496,9 @@ bool doctor_is_legacy_drop(const struct why *w)
 
 static bool can_send_probe(const struct inventory_endpoint *ep)
 {
-	AUTO_FD int netns = netns_open(ep->netns, NULL);
+	AUTO_FD int netns = netns_open(ep->netns_path, NULL);
 
-	return !(netns < 0 && netns_is_gone(netns)) && !inside_is_sandbox(ep->entry);
+	return !(netns < 0 && netns_is_gone(netns)) && !inside_is_sandbox(ep->cache_entry);
 }
 
 /* The next attachment of heddle's after @after that can send a probe; NULL if there is none. */
@@ -509,7 +513,7 @@ next_running_attachment(const struct doctor *d, const struct network *net,
 
 	for (size_t i = 0; i < n; i++) {
 		if (found && doctor_is_running(endpoints[i]) &&
-		    endpoints[i]->origin != ORIGIN_OTHER && *endpoints[i]->netns &&
+		    endpoints[i]->origin != ORIGIN_OTHER && *endpoints[i]->netns_path &&
 		    endpoints[i]->n_ips > 0 && can_send_probe(endpoints[i]))
 			return endpoints[i];
 		found = found || endpoints[i] == after;
@@ -538,10 +542,10 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 	const bool legacy = doctor_is_legacy_drop(w);
 	const bool chain = drop->found && drop->netns_index == 1 && w->doctor_check &&
 			   strcmp(w->doctor_check, "forward-chains") == 0;
-	const struct trace_drop forward = rule_make_filter_chain(w->ip.family, "FORWARD");
+	const struct trace_drop forward = rule_make_filter_chain(w->target_ip.family, "FORWARD");
 	struct suggested_rule rule = { .chain = legacy ? &forward : drop,
 				       .tool = legacy ? RULE_TOOL_LEGACY : RULE_TOOL_OF_CHAIN,
-				       .is_next_to_drop = true };
+				       .inserts_before_drop = true };
 	AUTO_FREE char *text = NULL, *accept = NULL;
 	char buf[IFNAMSIZ];
 	uint32_t mark;
@@ -551,9 +555,9 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 		return r;
 	if (!legacy && !chain) {
 		text = xasprintf("%s of %s does not reach the outside%s: %s", ep->name, net->name,
-				 w->ip.family == AF_INET6 ? " by IPv6" : "", w->cause);
+				 w->target_ip.family == AF_INET6 ? " by IPv6" : "", w->cause);
 		doctor_add_finding(d, w->doctor_check, false, text, w->fix);
-	} else if (!conflist_get_firewall(net->conf).exists) {
+	} else if (!conflist_get_firewall(net->conflist).exists) {
 		/* Only the firewall plugin sets the mark. */
 		accept = suggest_bridge_egress_rules(rule, network_gateway_ifname(net, buf));
 		doctor_report(d, CAUSE_UNMARKED, accept, net->name);
@@ -575,7 +579,7 @@ static bool is_routed_elsewhere(const struct doctor *d, const struct inventory_e
 	const struct view_attachment *route;
 
 	(void)container_view_load(&d->store, &d->inventory, ep, &view);
-	route = view.route_via[view_family_of(family)];
+	route = view.egress_attachment[view_family_of(family)];
 
 	return route && route->endpoint != ep;
 }
@@ -587,9 +591,9 @@ next_attachment_with_default_route(const struct doctor *d, const struct network 
 {
 	do {
 		ep = next_running_attachment(d, net, ep);
-	} while (ep &&
-		 (cache_entry_omits_default_route(ep->entry, family) ||
-		  attachment_is_closed(ep->entry, family) || is_routed_elsewhere(d, ep, family)));
+	} while (ep && (cache_entry_omits_default_route(ep->cache_entry, family) ||
+			attachment_is_closed(ep->cache_entry, family) ||
+			is_routed_elsewhere(d, ep, family)));
 
 	return ep;
 }
@@ -629,12 +633,13 @@ static int check_network_egress(struct doctor *d, const struct network *net, uin
 /* Podman's `-o no_default_route`, which alone writes this key as false (host/networks/netavark.c). */
 static bool is_without_default_route(const struct network *net)
 {
-	return net->origin == NETWORK_PODMAN && conflist_get_firewall(net->conf).is_external;
+	return net->origin == NETWORK_PODMAN &&
+	       conflist_get_firewall(net->conflist).has_internal_false;
 }
 
 bool doctor_network_has_egress(const struct network *net)
 {
-	return !net->internal && !conflist_get_firewall(net->conf).is_internal &&
+	return !net->internal && !conflist_get_firewall(net->conflist).is_internal &&
 	       !is_without_default_route(net) && is_gateway_network(net);
 }
 
@@ -665,7 +670,7 @@ static int check_egress_of_networks(struct doctor *d, bool with_list, struct err
 		const struct network *net = &d->store.networks[i];
 
 		if (!doctor_network_has_egress(net) ||
-		    conflist_get_firewall(net->conf).egress.is_allow_list != with_list)
+		    conflist_get_firewall(net->conflist).egress.is_allow_list != with_list)
 			continue;
 		r = check_network_egress(d, net, AF_INET, e);
 		if (r == 0)
@@ -692,7 +697,7 @@ int doctor_check_egress(struct doctor *d, struct err *e)
 	if (!doctor_has_error(d, NULL))
 		check_host_default_route(d);
 	/* The host's firewall may restrict a network further than its list does. */
-	d->notes_only = true;
+	d->reports_as_notes = true;
 
 	return check_egress_of_networks(d, true, e);
 }
@@ -703,7 +708,7 @@ int doctor_check_egress(struct doctor *d, struct err *e)
 static char *suggest_neighbour_rule(const struct why *w, const char *bridge)
 {
 	const struct suggested_rule rule = { .chain = &w->packet.drop,
-					     .is_next_to_drop = true,
+					     .inserts_before_drop = true,
 					     .iifname = bridge,
 					     .oifname = bridge };
 
@@ -730,14 +735,14 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 		if (!is_bridge_network(net) || !to)
 			continue;
 		r = why_probe_udp(d->env, &d->store, &d->inventory, from, inventory_get_ip(to),
-				  HOST_PORT, to->netns, &w, e);
+				  HOST_PORT, to->netns_path, &w, e);
 		if (r < 0)
 			return r;
 		if (w.packet.trace_error == -ENOSYS)
 			doctor_skip_check(d, "this kernel cannot trace packets");
 		if (w.packet.drop.found && w.packet.drop.netns_index == 1 &&
 		    !is_allow_list_rule(&w.packet.drop)) {
-			AUTO_FREE char *fix = suggest_neighbour_rule(&w, net->link);
+			AUTO_FREE char *fix = suggest_neighbour_rule(&w, net->bridge_or_parent);
 
 			doctor_report(d, CAUSE_BRIDGE_NETFILTER, fix, from->name, to->name,
 				      net->name, w.cause);
@@ -754,7 +759,7 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 static void check_own_name_resolves(struct doctor *d, const struct inventory_endpoint *ep,
 				    const struct zone_entry *entry)
 {
-	AUTO_FD int netns = netns_open(ep->netns, NULL);
+	AUTO_FD int netns = netns_open(ep->netns_path, NULL);
 	AUTO(why_release_namespaces)
 	struct why w = { .host_netns = -1, .client.netns = -1, .server.netns = -1 };
 	struct ip_addr server = { 0 };

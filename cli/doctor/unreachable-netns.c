@@ -14,7 +14,7 @@
 /* Whether the attachment's ports have their rules.  Those of the iptables backend are not compared. */
 static bool has_port_rules(const struct doctor *d, const struct inventory_endpoint *ep)
 {
-	const json_t *portmap = conflist_find_plugin(ep->entry->conf, "portmap");
+	const json_t *portmap = conflist_find_plugin(ep->cache_entry->conf, "portmap");
 	struct owner owner;
 	const struct publish p = { .owner = &owner,
 				   .network = ep->network,
@@ -31,12 +31,12 @@ static bool has_port_rules(const struct doctor *d, const struct inventory_endpoi
 /* Whether the container publishes ports, and none of its networks has their rules. */
 static bool lacks_port_rules(const struct doctor *d, const struct inventory_endpoint *ep)
 {
-	if (!d->nft || json_array_size(cache_entry_port_mappings(ep->entry)) == 0)
+	if (!d->nft || json_array_size(cache_entry_port_mappings(ep->cache_entry)) == 0)
 		return false;
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		const struct inventory_endpoint *other = d->inventory.endpoints[i];
 
-		if (other->entry && strcmp(other->container_id, ep->container_id) == 0 &&
+		if (other->cache_entry && strcmp(other->container_id, ep->container_id) == 0 &&
 		    has_port_rules(d, other))
 			return false;
 	}
@@ -49,11 +49,11 @@ void unreachable_netns_report(struct doctor *d)
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
 
-		if (ep->has_tagged_link && ep->entry &&
-		    cache_entry_has_unreachable_netns(ep->entry))
+		if (ep->has_owner_tagged_link && ep->cache_entry &&
+		    cache_entry_has_unreachable_netns(ep->cache_entry))
 			doctor_report(d,
 				      lacks_port_rules(d, ep) ? CAUSE_UNREACHABLE_PORTS
 							      : CAUSE_UNREACHABLE_NETNS,
-				      ep->name, ep->network, cache_entry_netns(ep->entry));
+				      ep->name, ep->network, cache_entry_netns(ep->cache_entry));
 	}
 }

@@ -56,7 +56,7 @@ static int incus_api_request(const char *client, const char *method, const char 
 		return r;
 	if (result.status != 0)
 		return err_msg(e, EIO, "%s query %s: %.*s", client, path,
-			       (int)strcspn(result.errors, "\n"), result.errors);
+			       (int)strcspn(result.stderr_text, "\n"), result.stderr_text);
 
 	if (!ret)
 		return 0;
@@ -268,7 +268,7 @@ void install_plan_add_shared_file(struct install_plan *p, const char *root, cons
 {
 	struct install_file *f = append_planned_file(p, root, path);
 
-	f->is_shared = true;
+	f->has_foreign_content = true;
 	f->old_text = old_text ? xstrdup(old_text) : NULL;
 	f->new_text = xstrdup(new_text);
 	f->undo_text = *undo_text ? xstrdup(undo_text) : NULL;

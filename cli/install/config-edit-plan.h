@@ -29,7 +29,7 @@ struct install_file {
 	char *old_text;		  /* present content, NULL: no file */
 	char *new_text;		  /* wanted content, NULL: no file */
 	char *undo_text;	  /* content after --undo, NULL: no file */
-	bool is_shared;		  /* a foreign file with lines of ours */
+	bool has_foreign_content; /* a foreign file with lines of ours */
 	const char *own_lines;	  /* our lines in a shared file that is not TOML */
 	const char *incus_client; /* "incus" or "lxc" if this is a profile, not a file */
 	enum install_state state;
@@ -40,7 +40,8 @@ struct install_plan {
 	size_t n_files;
 	char **notes; /* manual steps to show to the user */
 	size_t n_notes;
-	const struct network *bridge; /* --undo removes its bridge if unused; NULL: none */
+	const struct network
+		*bridge_net_to_remove; /* --undo removes its bridge if unused; NULL: none */
 	/* Changes to the running host, or NULL: before any file is changed, and after one was. */
 	int (*pre_apply)(struct err *e);
 	int (*post_apply)(struct err *e);

@@ -69,8 +69,8 @@ int containerd_dump_config(const char *config, char **ret, struct err *e)
 		return 0;
 	}
 	/* Log lines may precede the error. */
-	why = strstr(result.errors, "\ncontainerd: ");
-	why = why ? why + 1 : result.errors;
+	why = strstr(result.stderr_text, "\ncontainerd: ");
+	why = why ? why + 1 : result.stderr_text;
 	if (run_dump("", &empty, NULL) < 0 || empty.status != 0)
 		return err_msg(e, EIO, "containerd config dump fails even for an empty file: %.*s",
 			       (int)strcspn(why, "\n"), why);

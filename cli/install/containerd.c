@@ -98,7 +98,7 @@ static int containerd_parse_config_version(const char *config,
 		return err_msg(e, EINVAL,
 			       "the value of version contains the character %s, which keeps "
 			       "containerd from starting: retype the line",
-			       bad_char.name);
+			       bad_char.char_name);
 
 	return err_msg(e, EINVAL, "version %s is not known: expected 1 to 4", version);
 }
@@ -258,13 +258,13 @@ static int set_runtime(struct config_edit *edit, const char *table, const struct
 	};
 	AUTO_FREE char *installed = get_installed_value(edit, CRI_BINARY_KEY(table));
 	AUTO_FREE char *installed_type = get_installed_value(edit, type_key);
-	AUTO_FREE char *wrapper = xasprintf("\"%s-runc\"", o->program), *type = NULL;
+	AUTO_FREE char *wrapper = xasprintf("\"%s-runc\"", o->heddle_path), *type = NULL;
 	const char *binary = wrapper;
 	int r;
 
-	if (!o->drain && !installed)
+	if (!o->drains_before_stop && !installed)
 		return 0;
-	if (!o->drain && !is_path_of(installed, RUNC_WRAPPER))
+	if (!o->drains_before_stop && !is_path_of(installed, RUNC_WRAPPER))
 		binary = installed;
 	/* containerd drops its defaults for runc once the file has any key for it, so set the type too. */
 	r = toml_get(edit->new_text, &type_key, &type, e);
@@ -365,7 +365,7 @@ static void check_effect(const struct host_paths *env, const struct install_opti
 	AUTO_FREE char *dirs = containerd_get_plugin_dirs(dump);
 	AUTO_FREE char *networks = containerd_get_cri_value(dump, CRI_CNI_KEY("", "conf_dir"));
 	AUTO_FREE char *binary = containerd_get_cri_value(dump, CRI_BINARY_KEY(""));
-	AUTO_FREE char *wrapper = xasprintf("%s-runc", o->program);
+	AUTO_FREE char *wrapper = xasprintf("%s-runc", o->heddle_path);
 
 	if (!dirs || !networks) {
 		install_plan_note_unverified(
@@ -377,7 +377,7 @@ static void check_effect(const struct host_paths *env, const struct install_opti
 			", and use the plugins in %s and the networks in %s: give the file the "
 			"version and the table names that containerd config default prints",
 			dirs, networks);
-	} else if (o->drain && !toml_first_string_equals(binary, wrapper)) {
+	} else if (o->drains_before_stop && !toml_first_string_equals(binary, wrapper)) {
 		AUTO_FREE char *import = containerd_find_import(dump, "BinaryName")
 						 ?: containerd_find_import(dump, "cri");
 
@@ -395,7 +395,7 @@ static int verify_config(const struct host_paths *env, const struct install_opti
 	struct err failure = { 0 };
 	int r;
 
-	if (*o->root) {
+	if (*o->root_dir) {
 		install_plan_note_unverified(
 			p,
 			"containerd is not queried with --root; repeat the command on that system");
@@ -467,7 +467,7 @@ static int plan_write(const struct host_paths *env, const struct install_options
 {
 	int r;
 
-	if (!*o->root)
+	if (!*o->root_dir)
 		(void)containerd_dump_config(edit->new_text, &edit->undo_dump, NULL);
 	r = edit_config(env, o, edit, e);
 	if (r == 0)
@@ -476,7 +476,7 @@ static int plan_write(const struct host_paths *env, const struct install_options
 		return r;
 	warn_of_replaced_dir(edit, "bin_dir", o->plugin_dir, "--cni-plugin-path");
 	warn_of_replaced_dir(edit, "conf_dir", env->conf_dir, "--cni-conf-dir");
-	if (o->drain)
+	if (o->drains_before_stop)
 		report_drain_effect(edit, p);
 
 	return note_if_cri_disabled(edit->new_text, edit->new_dump, p, e);
@@ -536,13 +536,13 @@ static int plan_undo(const struct install_options *o, struct config_edit *edit,
 
 	if (!edit->old_text || strcmp(edit->old_text, edit->undo_text) == 0)
 		return 0;
-	if (o->drain) {
+	if (o->drains_before_stop) {
 		r = keep_cni_dirs(edit, p, e);
 		if (r < 0)
 			return r;
 	}
 	/* This happens if the user has spread one of heddle's lines over several. */
-	if (!*o->root &&
+	if (!*o->root_dir &&
 	    containerd_dump_config(edit->undo_text, &edit->undo_dump, &failure) == -EBADMSG &&
 	    containerd_dump_config(edit->old_text, &present_dump, NULL) == 0)
 		return err_msg(e, EINVAL,
@@ -558,7 +558,7 @@ int install_plan_containerd(const struct host_paths *env, const struct install_o
 			    struct install_plan *p, struct err *e)
 {
 	AUTO(config_edit_clear) struct config_edit edit = { 0 };
-	int r = install_read_config_file(o->root, CONTAINERD_CONFIG, &edit.old_text, e);
+	int r = install_read_config_file(o->root_dir, CONTAINERD_CONFIG, &edit.old_text, e);
 
 	if (r < 0)
 		return r;
@@ -569,12 +569,12 @@ int install_plan_containerd(const struct host_paths *env, const struct install_o
 	else
 		r = plan_write(env, o, &edit, p, e);
 	if (r < 0)
-		return err_wrap(e, r, "%s" CONTAINERD_CONFIG, o->root);
+		return err_wrap(e, r, "%s" CONTAINERD_CONFIG, o->root_dir);
 	/* Only the first line of a file that we created is left: delete the file. */
 	if (strcmp(edit.undo_text, CONTAINERD_NEW) == 0)
 		*edit.undo_text = '\0';
-	install_plan_add_shared_file(p, o->root, CONTAINERD_CONFIG, edit.old_text, edit.new_text,
-				     edit.undo_text);
+	install_plan_add_shared_file(p, o->root_dir, CONTAINERD_CONFIG, edit.old_text,
+				     edit.new_text, edit.undo_text);
 
 	if (!o->undo && strcmp(o->plugin_dir, "/opt/cni/bin") != 0)
 		install_plan_add_note(

@@ -40,7 +40,7 @@ static int run_docker(const char *const argv[], char **ret, struct err *e)
 		return r;
 	if (result.status != 0)
 		return err_msg(e, EIO, "docker %s %s: %.*s", argv[1], argv[2],
-			       (int)strcspn(result.errors, "\n"), result.errors);
+			       (int)strcspn(result.stderr_text, "\n"), result.stderr_text);
 	if (ret)
 		*ret = MOVE_PTR(result.output);
 
@@ -451,7 +451,7 @@ int install_swarm(const struct install_options *o, bool json, struct err *e)
 	struct install_swarm s = { 0 };
 	const char *outcome = "as it should be";
 	AUTO_JSON json_t *doc = NULL;
-	int r = swarm_plugin_get_state(o->program, &s, e);
+	int r = swarm_plugin_get_state(o->heddle_path, &s, e);
 
 	if (r < 0)
 		return r;

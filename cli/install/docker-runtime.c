@@ -89,7 +89,7 @@ static int plan_write(const struct install_options *o, const struct daemon_json 
 	const char *default_runtime = json_text(file->config, "default-runtime");
 	int r;
 
-	if (!*o->root)
+	if (!*o->root_dir)
 		p->refusal_reason = find_conflicting_flag(file);
 	if (*default_runtime && strcmp(default_runtime, "runc") != 0 && !is_wrapper_default(file))
 		notice_warn("these settings replace Docker's default runtime %s with " RUNC_WRAPPER
@@ -102,12 +102,12 @@ static int plan_write(const struct install_options *o, const struct daemon_json 
 				     "docker info shows the default runtime " RUNC_WRAPPER);
 	if (!file->is_ours && is_wrapper_default(file) &&
 	    strcmp(json_text(get_runtime(file), "path"), file->wrapper) == 0) {
-		install_plan_add_shared_file(p, o->root, DOCKERD_CONFIG, file->text, file->text,
+		install_plan_add_shared_file(p, o->root_dir, DOCKERD_CONFIG, file->text, file->text,
 					     file->text);
 		p->files[p->n_files - 1].own_lines = "\"default-runtime\": \"" RUNC_WRAPPER "\"\n";
 		return 0;
 	}
-	r = install_plan_add_owned_file(p, o->root, DOCKERD_CONFIG, file->drain_text, false, e);
+	r = install_plan_add_owned_file(p, o->root_dir, DOCKERD_CONFIG, file->drain_text, false, e);
 	if (r == 0 && file->is_ours && !is_wrapper_default(file))
 		p->files[p->n_files - 1].state = INSTALL_OUTDATED;
 
@@ -149,18 +149,19 @@ static char *query_default_runtime(void)
 /* Returns a clause that says why the runtime's name must stay, owned by the caller; NULL if no container has or can get it. */
 static char *describe_runtime_users(const struct install_options *o)
 {
-	AUTO_FREE char *data_root = xasprintf("%s/var/lib/docker", o->root), *names = xstrdup("");
+	AUTO_FREE char *data_root = xasprintf("%s/var/lib/docker", o->root_dir),
+		       *names = xstrdup("");
 	AUTO_FREE char *runtime = NULL;
 	AUTO_JSON json_t *containers = NULL;
 	const json_t *container;
 	size_t i, n = 0;
 
-	if (!*o->root)
+	if (!*o->root_dir)
 		runtime = query_default_runtime();
 	if (runtime)
 		containers = inspect_all_containers();
 	/* Docker has never run in such an image. */
-	if (*o->root && access(data_root, F_OK) < 0)
+	if (*o->root_dir && access(data_root, F_OK) < 0)
 		return NULL;
 	if (!containers)
 		return xstrdup("containers may have it, and dockerd is stopped or does not answer");
@@ -201,7 +202,7 @@ static int check_foreign_file_undone(const struct install_options *o,
 			       "set the path of " RUNC_WRAPPER
 			       " in \"runtimes\" to \"runc\", then run "
 			       "systemctl reload docker. Keep that runtime, because %s",
-			       o->root, users);
+			       o->root_dir, users);
 	}
 	if (users)
 		return err_msg(e, EEXIST,
@@ -210,13 +211,13 @@ static int check_foreign_file_undone(const struct install_options *o,
 			       " from \"default-runtime\" by setting that to \"runc\", then run "
 			       "systemctl reload docker. Keep " RUNC_WRAPPER
 			       " in \"runtimes\", with the path \"runc\", because %s",
-			       o->root, users);
+			       o->root_dir, users);
 
 	return err_msg(e, EEXIST,
 		       "%s" DOCKERD_CONFIG
 		       " was edited, or not written by heddle install: remove " RUNC_WRAPPER
 		       " from \"runtimes\" yourself%s, then run systemctl reload docker",
-		       o->root,
+		       o->root_dir,
 		       is_wrapper_default(file) ? ", set \"default-runtime\" to \"runc\"" : "");
 }
 
@@ -230,7 +231,7 @@ static int plan_undo(const struct install_options *o, const struct daemon_json *
 		users = describe_runtime_users(o);
 	undo_text = users ? file->alias_text : "";
 	if (!file->config)
-		return install_plan_add_owned_file(p, o->root, DOCKERD_CONFIG, file->drain_text,
+		return install_plan_add_owned_file(p, o->root_dir, DOCKERD_CONFIG, file->drain_text,
 						   false, e);
 	if (!file->is_ours) {
 		const int r = check_foreign_file_undone(o, file, users, e);
@@ -239,13 +240,14 @@ static int plan_undo(const struct install_options *o, const struct daemon_json *
 			return r;
 		undo_text = file->text;
 	}
-	install_plan_add_shared_file(p, o->root, DOCKERD_CONFIG, file->text, file->text, undo_text);
+	install_plan_add_shared_file(p, o->root_dir, DOCKERD_CONFIG, file->text, file->text,
+				     undo_text);
 	if (users)
 		notice_warn("the runtime name " RUNC_WRAPPER " stays in %s" DOCKERD_CONFIG
 			    ", because %s; "
 			    "to remove it, repeat --drain --undo when dockerd runs with this file "
 			    "and has no such container",
-			    o->root, users);
+			    o->root_dir, users);
 	install_plan_add_note(p, "to make dockerd read the file, run systemctl reload docker");
 
 	return 0;
@@ -254,7 +256,7 @@ static int plan_undo(const struct install_options *o, const struct daemon_json *
 int install_plan_docker_runtime(const struct install_options *o, struct install_plan *p,
 				struct err *e)
 {
-	AUTO_FREE char *text = NULL, *wrapper = xasprintf("%s-runc", o->program);
+	AUTO_FREE char *text = NULL, *wrapper = xasprintf("%s-runc", o->heddle_path);
 	AUTO_FREE char *drain_text = format_daemon_json(RUNC_WRAPPER, wrapper);
 	/* A reload keeps the former default runtime unless the file names another. */
 	AUTO_FREE char *alias_text = format_daemon_json("runc", "runc");
@@ -262,7 +264,7 @@ int install_plan_docker_runtime(const struct install_options *o, struct install_
 				    .drain_text = drain_text,
 				    .alias_text = alias_text };
 	AUTO_JSON json_t *config = NULL;
-	const int r = install_read_config_file(o->root, DOCKERD_CONFIG, &text, e);
+	const int r = install_read_config_file(o->root_dir, DOCKERD_CONFIG, &text, e);
 
 	if (r < 0)
 		return r;

@@ -158,11 +158,11 @@ static char *podman_find_prefix_network_dir(void)
 
 int install_find_own_binary(struct install_options *o, struct err *e)
 {
-	const ssize_t len = readlink("/proc/self/exe", o->program, sizeof(o->program) - 1);
+	const ssize_t len = readlink("/proc/self/exe", o->heddle_path, sizeof(o->heddle_path) - 1);
 
 	if (len < 0)
 		return err_sys(e, errno, "find the heddle binary");
-	o->program[len] = '\0';
+	o->heddle_path[len] = '\0';
 
 	return 0;
 }
@@ -174,11 +174,11 @@ static int plan_toml_dropin(struct install_plan *p, const struct install_options
 	int r;
 
 	if (!o->undo) {
-		r = check_dropin_not_overridden(o->root, path, content, e);
+		r = check_dropin_not_overridden(o->root_dir, path, content, e);
 		if (r < 0)
 			return r;
 	}
-	return install_plan_add_owned_file(p, o->root, path, content, true, e);
+	return install_plan_add_owned_file(p, o->root_dir, path, content, true, e);
 }
 
 /* ---- draining before a stop ------------------------------------------------ */
@@ -190,10 +190,10 @@ static char *find_oci_runtime(const struct install_options *o, const char *name)
 					    "/usr/bin" };
 
 	for (size_t i = 0; i < ARRAY_SIZE(dirs); i++) {
-		AUTO_FREE char *path = xasprintf("%s%s/%s", o->root, dirs[i], name);
+		AUTO_FREE char *path = xasprintf("%s%s/%s", o->root_dir, dirs[i], name);
 
 		if (access(path, X_OK) == 0)
-			return xstrdup(path + strlen(o->root));
+			return xstrdup(path + strlen(o->root_dir));
 	}
 
 	return NULL;
@@ -201,7 +201,7 @@ static char *find_oci_runtime(const struct install_options *o, const char *name)
 
 static bool file_exists_in_root(const struct install_options *o, const char *file)
 {
-	AUTO_FREE char *path = xasprintf("%s%s", o->root, file);
+	AUTO_FREE char *path = xasprintf("%s%s", o->root_dir, file);
 
 	return access(path, F_OK) == 0;
 }
@@ -213,7 +213,7 @@ static const char *const podman_driver_dirs[] = NETAVARK_PLUGIN_DIRS;
 
 static bool has_netavark_plugin(const struct install_options *o, const char *dir)
 {
-	AUTO_FREE char *path = xasprintf("%s%s/heddle", o->root, dir);
+	AUTO_FREE char *path = xasprintf("%s%s/heddle", o->root_dir, dir);
 
 	return access(path, X_OK) == 0;
 }
@@ -224,10 +224,10 @@ static bool has_netavark_plugin(const struct install_options *o, const char *dir
  */
 static char *find_netavark_plugin_dir(const struct install_options *o)
 {
-	const char *slash = strrchr(o->program, '/');
-	const int dir = slash ? (int)(slash - o->program) : 0;
-	AUTO_FREE char *sibling_dir = xasprintf("%.*s/netavark", dir, o->program);
-	AUTO_FREE char *prefix = xasprintf("%.*s", dir, o->program);
+	const char *slash = strrchr(o->heddle_path, '/');
+	const int dir = slash ? (int)(slash - o->heddle_path) : 0;
+	AUTO_FREE char *sibling_dir = xasprintf("%.*s/netavark", dir, o->heddle_path);
+	AUTO_FREE char *prefix = xasprintf("%.*s", dir, o->heddle_path);
 	char *last_slash = strrchr(prefix, '/'), *lib;
 
 	if (last_slash)
@@ -248,8 +248,8 @@ static char *find_netavark_plugin_dir(const struct install_options *o)
 static void note_settings_without_effect(const struct install_options *o, struct install_plan *p)
 {
 	struct dns_servers servers = { .count = 0 };
-	AUTO_FREE char *dns = containers_conf_get_dns_servers(o->root, &servers);
-	AUTO_FREE char *pools = containers_conf_find_subnet_pools(o->root);
+	AUTO_FREE char *dns = containers_conf_get_dns_servers(o->root_dir, &servers);
+	AUTO_FREE char *pools = containers_conf_find_subnet_pools(o->root_dir);
 	AUTO_FREE char *list = dns_servers_format(&servers);
 
 	if (dns)
@@ -276,7 +276,7 @@ static int plan_podman_netavark(const struct install_options *o, struct install_
 		return err_msg(e, ENOENT,
 			       "this Podman has no CNI, and heddle's driver for it is not in "
 			       "%s/usr/lib/netavark: make install",
-			       o->root);
+			       o->root_dir);
 	/* The key replaces Podman's own list, so the other directories follow ours. */
 	content = xasprintf("[network]\nnetavark_plugin_dirs = [\"%s\"", dir);
 	for (size_t i = 0; i < ARRAY_SIZE(podman_driver_dirs); i++)
@@ -290,7 +290,7 @@ static int plan_podman_netavark(const struct install_options *o, struct install_
 				 "create --driver heddle NETWORK");
 	note_settings_without_effect(o, p);
 
-	networks = *o->root ? NULL : podman_find_prefix_network_dir();
+	networks = *o->root_dir ? NULL : podman_find_prefix_network_dir();
 	if (networks)
 		install_plan_add_note(
 			p,
@@ -334,7 +334,7 @@ static void warn_of_replaced_runtime(const struct install_options *o, const char
 				     const char *path)
 {
 	const struct toml_key key = { { "engine", "runtimes", name }, 3 };
-	AUTO_FREE char *value = podman_get_other_setting(o->root, PODMAN_DRAIN, &key);
+	AUTO_FREE char *value = podman_get_other_setting(o->root_dir, PODMAN_DRAIN, &key);
 	AUTO(strlist_clear) struct strlist programs = { 0 };
 
 	toml_list_strings(value, &programs);
@@ -371,8 +371,8 @@ static int plan_podman_runtime_wrappers(const struct install_options *o, struct 
 		if (path && !o->undo)
 			warn_of_replaced_runtime(o, names[i], path);
 		if (path)
-			append_format(&content, "%s = [\"%s-%s\", \"%s\"]\n", names[i], o->program,
-				      names[i], path);
+			append_format(&content, "%s = [\"%s-%s\", \"%s\"]\n", names[i],
+				      o->heddle_path, names[i], path);
 	}
 	r = plan_toml_dropin(p, o, PODMAN_DRAIN, content, e);
 	if (r == 0 && !o->undo)
@@ -387,14 +387,14 @@ static int plan_podman_runtime_wrappers(const struct install_options *o, struct 
 static int plan_podman_config(const struct host_paths *env, const struct install_options *o,
 			      struct install_plan *p, struct err *e)
 {
-	int has_cni = !o->netavark, r = 0;
+	int has_cni = !o->assumes_netavark, r = 0;
 
 	/* With --root, Podman cannot be run to find its version. */
-	if (!o->undo && !*o->root)
+	if (!o->undo && !*o->root_dir)
 		has_cni = podman_supports_cni(e);
 	if (has_cni < 0)
 		return has_cni;
-	if (!o->undo || !o->drain) {
+	if (!o->undo || !o->drains_before_stop) {
 		if (o->undo || has_cni)
 			r = plan_podman_cni(env, o, p, e);
 		else
@@ -402,7 +402,7 @@ static int plan_podman_config(const struct host_paths *env, const struct install
 	} else if (file_exists_in_root(o, PODMAN_DROP_IN)) {
 		install_note_network_settings_kept(p, "podman");
 	}
-	if (r == 0 && (o->drain || (o->undo && file_exists_in_root(o, PODMAN_DRAIN))))
+	if (r == 0 && (o->drains_before_stop || (o->undo && file_exists_in_root(o, PODMAN_DRAIN))))
 		r = plan_podman_runtime_wrappers(o, p, e);
 	if (r == 0 && o->write)
 		podman_plan_verification(o, p);
@@ -437,22 +437,23 @@ static int plan_crio_config(const struct host_paths *env, const struct install_o
 static int plan_docker_config(const struct host_paths *, const struct install_options *o,
 			      struct install_plan *p, struct err *e)
 {
-	AUTO_FREE char *address = xasprintf("unix://%s\n", o->socket);
+	AUTO_FREE char *address = xasprintf("unix://%s\n", o->driver_socket);
 	int r = 0;
 
-	if (strcmp(o->socket, PLUGIN_SOCKET) != 0)
-		r = install_plan_add_owned_file(p, o->root, "/etc/docker/plugins/heddle.spec",
+	if (strcmp(o->driver_socket, PLUGIN_SOCKET) != 0)
+		r = install_plan_add_owned_file(p, o->root_dir, "/etc/docker/plugins/heddle.spec",
 						address, false, e);
 	if (r < 0)
 		return r;
 	install_plan_add_note(p,
 			      "Docker does not use CNI: it reaches heddle's network driver at "
 			      "%s%s",
-			      o->socket, p->n_files == 0 ? ", where dockerd looks by default" : "");
+			      o->driver_socket,
+			      p->n_files == 0 ? ", where dockerd looks by default" : "");
 	if (o->write && p->n_files > 0)
 		install_plan_note_unverified(
 			p, "dockerd reads heddle.spec only when it first uses the driver");
-	if (!o->drain)
+	if (!o->drains_before_stop)
 		return 0;
 
 	return install_plan_docker_runtime(o, p, e);
@@ -471,7 +472,7 @@ static int plan_dhcpcd_config(const struct host_paths *, const struct install_op
 {
 	AUTO_FREE char *old_text = NULL, *undo_text = NULL, *new_text = NULL;
 	const char *text, *mark, *rest;
-	int r = install_read_config_file(o->root, DHCPCD_CONFIG, &old_text, e);
+	int r = install_read_config_file(o->root_dir, DHCPCD_CONFIG, &old_text, e);
 
 	if (r < 0)
 		return r;
@@ -486,7 +487,7 @@ static int plan_dhcpcd_config(const struct host_paths *, const struct install_op
 	 * effect.
 	 */
 	new_text = xasprintf(DHCPCD_MARK DHCPCD_LINE "%s", undo_text);
-	install_plan_add_shared_file(p, o->root, DHCPCD_CONFIG, old_text, new_text, undo_text);
+	install_plan_add_shared_file(p, o->root_dir, DHCPCD_CONFIG, old_text, new_text, undo_text);
 	p->files[p->n_files - 1].own_lines = DHCPCD_MARK DHCPCD_LINE;
 	install_plan_add_note(p, "dhcpcd reads its file when it starts: systemctl restart dhcpcd, "
 				 "which interrupts the host's traffic");
@@ -509,7 +510,7 @@ static int plan_lxc_config(const struct host_paths *env, const struct install_op
 			    "lxc.hook.start-host = %s lxc-hook\n"
 			    "lxc.hook.post-stop = %s lxc-hook\n",
 			    command, command);
-	r = install_plan_add_owned_file(p, o->root, "/etc/lxc/heddle.conf", content, true, e);
+	r = install_plan_add_owned_file(p, o->root_dir, "/etc/lxc/heddle.conf", content, true, e);
 
 	if (r == 0)
 		install_plan_add_note(p, "to connect a container, add this line to its config: "
@@ -531,7 +532,7 @@ static int plan_lxc_hook_profile(const char *client, const char *title,
 	AUTO_FREE char *command = install_format_hook_command(env, o), *content = NULL;
 	int r;
 
-	if (*o->root)
+	if (*o->root_dir)
 		return err_msg(e, ENOTSUP,
 			       "--root is not supported: %s is in a database, which only the "
 			       "running daemon can change",

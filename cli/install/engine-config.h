@@ -30,14 +30,14 @@ struct install_plan;
 struct toml_key;
 
 struct install_options {
-	const char *root;	   /* "" or the directory that /etc is in */
-	const char *socket;	   /* the Docker driver's socket */
-	bool write;		   /* apply our settings */
-	bool undo;		   /* remove our settings */
-	bool netavark;		   /* assume that Podman has no CNI support */
-	bool drain;		   /* drain a service's tasks before they stop */
-	char plugin_dir[PATH_MAX]; /* with our plugins, below @root; "" for undo */
-	char program[PATH_MAX];	   /* the heddle binary, for hooks */
+	const char *root_dir;	    /* "" or the directory that /etc is in */
+	const char *driver_socket;  /* the Docker driver's socket */
+	bool write;		    /* apply our settings */
+	bool undo;		    /* remove our settings */
+	bool assumes_netavark;	    /* assume that Podman has no CNI support */
+	bool drains_before_stop;    /* drain a service's tasks before they stop */
+	char plugin_dir[PATH_MAX];  /* with our plugins, below @root_dir; "" for undo */
+	char heddle_path[PATH_MAX]; /* the heddle binary, for hooks */
 };
 
 struct install_engine {
@@ -81,7 +81,7 @@ void podman_plan_verification(const struct install_options *o, struct install_pl
 int install_plan_docker_runtime(const struct install_options *o, struct install_plan *p,
 				struct err *e);
 
-/* Sets @o->program to this executable's path.  Return: 0 or a negative errno. */
+/* Sets @o->heddle_path to this executable's path.  Return: 0 or a negative errno. */
 int install_find_own_binary(struct install_options *o, struct err *e);
 
 /* Return: the shell command by which a hook runs heddle with the directories of @env, owned by the caller. */

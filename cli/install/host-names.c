@@ -47,7 +47,7 @@ static int run_systemctl(const char *verb, const char *unit, struct err *e)
 		return r;
 
 	return err_msg(e, result.status == UNIT_NOT_LOADED ? ENOENT : EIO, "systemctl %s: %.*s",
-		       verb, (int)strcspn(result.errors, "\n"), result.errors);
+		       verb, (int)strcspn(result.stderr_text, "\n"), result.stderr_text);
 }
 
 /* ---- changes to the running host ------------------------------------------- */
@@ -152,7 +152,7 @@ static bool would_lose_fallback_servers(void)
 
 static void note_host_resolver(const struct install_options *o, struct install_plan *p)
 {
-	const bool has_resolved = !*o->root && has_systemd() &&
+	const bool has_resolved = !*o->root_dir && has_systemd() &&
 				  run_systemctl("is-active", "systemd-resolved.service", NULL) == 0;
 
 	if (has_resolved && would_lose_fallback_servers())
@@ -162,10 +162,10 @@ static void note_host_resolver(const struct install_options *o, struct install_p
 			"resolve no other name: set DNS= in /etc/systemd/resolved.conf, and run "
 			"systemctl restart systemd-resolved",
 			RESOLVED_KEEPS_FALLBACK);
-	if (has_resolved || *o->root)
+	if (has_resolved || *o->root_dir)
 		install_plan_add_note(p, "It registers that domain, and no other, with "
 					 "systemd-resolved.");
-	if (*o->root)
+	if (*o->root_dir)
 		note_other_resolvers(p, "Without systemd-resolved, one more step is needed.");
 	else if (!has_resolved)
 		note_other_resolvers(p, "systemd-resolved is not running.");
@@ -176,9 +176,9 @@ static void note_host_resolver(const struct install_options *o, struct install_p
 int install_plan_host_names(const struct host_paths *, const struct install_options *o,
 			    struct install_plan *p, struct err *e)
 {
-	const bool has_unit = *o->root || has_systemd();
+	const bool has_unit = *o->root_dir || has_systemd();
 
-	if (!*o->root) {
+	if (!*o->root_dir) {
 		if (o->undo)
 			p->pre_apply = stop_service;
 		else if (has_unit)
@@ -211,6 +211,6 @@ int install_plan_host_names(const struct host_paths *, const struct install_opti
 	if (!has_unit && !o->undo)
 		return 0;
 
-	return install_plan_add_owned_file(p, o->root, HOST_NAMES_DROP_IN,
+	return install_plan_add_owned_file(p, o->root_dir, HOST_NAMES_DROP_IN,
 					   "[Unit]\nWants=" UNIT "\n", true, e);
 }

@@ -65,14 +65,14 @@ static int find_binary_and_plugin_dir(const struct host_paths *env, struct insta
 				      struct err *e)
 {
 	const char *const paths[] = { env->conf_dir, env->state_dir,   env->cache_dir,
-				      o->plugin_dir, env->plugin_path, o->program };
+				      o->plugin_dir, env->plugin_path, o->heddle_path };
 	const char *dir = env->plugin_path;
 	bool found = false;
 	int r;
 
 	while (*dir && !found) {
 		const size_t len = strcspn(dir, ":");
-		AUTO_FREE char *bridge = xasprintf("%s%.*s/bridge", o->root, (int)len, dir);
+		AUTO_FREE char *bridge = xasprintf("%s%.*s/bridge", o->root_dir, (int)len, dir);
 		AUTO_FD int fd = -1;
 
 		if (len > 0)
@@ -126,7 +126,8 @@ static void print_install_plan_text(const struct install_plan *p)
 		while (*line) {
 			const size_t len = strcspn(line, "\n");
 
-			if (!f->is_shared || f->own_lines || toml_is_heddle_line(line, len))
+			if (!f->has_foreign_content || f->own_lines ||
+			    toml_is_heddle_line(line, len))
 				printf("\t%.*s\n", (int)len, line);
 			line += len + (line[len] == '\n');
 		}
@@ -238,8 +239,8 @@ static int apply_install_plan(const struct install_request *rq, struct install_p
 		if (r < 0)
 			return r;
 	}
-	if (rq->options.undo && p->bridge) {
-		r = bridge_remove(p->bridge, &users, e);
+	if (rq->options.undo && p->bridge_net_to_remove) {
+		r = bridge_remove(p->bridge_net_to_remove, &users, e);
 		if (r < 0)
 			return r;
 	}
@@ -264,13 +265,13 @@ static void parse_install_options(struct command_line *line, struct install_requ
 		{ "write", 0, NULL, "Write the settings", .flag = &rq->options.write },
 		{ "undo", 0, NULL, "Undo the changes of --write", .flag = &rq->options.undo },
 		{ "root", 0, "DIR", "Configure the system whose root directory is DIR",
-		  .text = &rq->options.root },
+		  .text = &rq->options.root_dir },
 		{ "netavark", 0, NULL,
 		  "With --root: assume that Podman has no CNI (version 5 and later)",
-		  .flag = &rq->options.netavark },
+		  .flag = &rq->options.assumes_netavark },
 		{ "socket", 0, "PATH",
 		  "For Docker: the network driver's socket (" PLUGIN_SOCKET ")",
-		  .text = &rq->options.socket },
+		  .text = &rq->options.driver_socket },
 		{ "swarm", 0, NULL, "For Docker: install the plugin for swarm services",
 		  .flag = &rq->swarm },
 		{ "ipv6", 0, NULL, "For Docker: create docker_gwbridge with IPv6",
@@ -278,15 +279,15 @@ static void parse_install_options(struct command_line *line, struct install_requ
 		{ "drain", 0, NULL,
 		  "For Podman, Docker and containerd: drain service connections "
 		  "before a container stops",
-		  .flag = &rq->options.drain },
+		  .flag = &rq->options.drains_before_stop },
 		{ 0 },
 	};
 
 	command_parse_args(line, options, NULL,
 			   "Show the settings that an engine needs to use heddle; --write "
 			   "applies them, and --undo removes them.");
-	if (strcmp(rq->options.root, "/") == 0)
-		rq->options.root = "";
+	if (strcmp(rq->options.root_dir, "/") == 0)
+		rq->options.root_dir = "";
 	rq->json = line->json;
 }
 
@@ -309,22 +310,22 @@ static void check_install_options(const struct command_line *line, const struct 
 		command_exit_usage(line, "%s is for --engine docker",
 				   rq->swarm ? "--swarm" : "--ipv6");
 	if ((rq->swarm || rq->ipv6) &&
-	    (*rq->options.root || strcmp(rq->options.socket, PLUGIN_SOCKET) != 0))
+	    (*rq->options.root_dir || strcmp(rq->options.driver_socket, PLUGIN_SOCKET) != 0))
 		command_exit_usage(
 			line,
 			"%s acts on the running Docker, and cannot be combined with --root "
 			"or --socket",
 			rq->swarm ? "--swarm" : "--ipv6");
-	if (rq->options.drain && !is_docker && strcmp(engine, "podman") != 0 &&
+	if (rq->options.drains_before_stop && !is_docker && strcmp(engine, "podman") != 0 &&
 	    strcmp(engine, "containerd") != 0)
 		command_exit_usage(line,
 				   "--drain is for --engine podman, docker and containerd: "
 				   "before other engines stop a container, call heddle service "
 				   "drain");
-	if (!is_plain_absolute_path(rq->options.socket))
+	if (!is_plain_absolute_path(rq->options.driver_socket))
 		command_exit_usage(
 			line, "socket: '%s' is not an absolute path of letters, digits and /._+@:-",
-			rq->options.socket);
+			rq->options.driver_socket);
 }
 
 /* Finds the paths that the engine's settings refer to. */
@@ -335,7 +336,7 @@ static int find_install_paths(const struct host_paths *env, struct install_reque
 	 * daemon.json cannot have a checksum comment, so --undo recognises it by the program's
 	 * path.
 	 */
-	if (rq->swarm || (rq->options.undo && rq->options.drain))
+	if (rq->swarm || (rq->options.undo && rq->options.drains_before_stop))
 		return install_find_own_binary(&rq->options, e);
 
 	if (rq->options.undo)
@@ -360,7 +361,8 @@ static int show_or_apply_settings(const struct host_paths *env, struct install_r
 
 int command_install(const struct host_paths *env, struct command_line *line, struct err *e)
 {
-	struct install_request rq = { .options = { .root = "", .socket = PLUGIN_SOCKET } };
+	struct install_request rq = { .options = { .root_dir = "",
+						   .driver_socket = PLUGIN_SOCKET } };
 	int r;
 
 	parse_install_options(line, &rq);

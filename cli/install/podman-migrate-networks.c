@@ -36,7 +36,7 @@
 /* The default network, which both backends have without a file, with its bridge under CNI. */
 static const struct network default_network = { .name = (char[]){ "podman" },
 						.driver = (char[]){ "bridge" },
-						.link = (char[]){ "cni-podman0" } };
+						.bridge_or_parent = (char[]){ "cni-podman0" } };
 
 /* Runs a program.  Return: its output, owned by the caller; NULL if it fails. */
 static char *capture_command_output(const char *const argv[])
@@ -144,7 +144,7 @@ static int convert_netavark_to_conflist(const struct host_paths *env, const char
 	r = netavark_parse_network(doc, leases, &net, e);
 	if (r < 0)
 		return err_wrap(e, r, "%s", file);
-	text = json_dumps(net.conf, JSON_INDENT(2));
+	text = json_dumps(net.conflist, JSON_INDENT(2));
 	*ret = xasprintf("%s\n", text);
 	*name = xstrdup(net.name);
 
@@ -256,7 +256,7 @@ int podman_plan_backend_change(const struct host_paths *env, const struct instal
 	int r;
 
 	/* Podman creates the directory when it first runs with netavark. */
-	if (*o->root || !env->podman_dir || (!o->undo && access(env->podman_dir, F_OK) < 0) ||
+	if (*o->root_dir || !env->podman_dir || (!o->undo && access(env->podman_dir, F_OK) < 0) ||
 	    !podman_uses_backend(o->undo ? "cni" : "netavark", true) ||
 	    (o->undo && !is_netavark_next()))
 		return 0;
@@ -291,7 +291,7 @@ int podman_plan_backend_change(const struct host_paths *env, const struct instal
 	 * subnet.
 	 */
 	if (o->undo)
-		p->bridge = &default_network;
+		p->bridge_net_to_remove = &default_network;
 
 	return 0;
 }

@@ -30,7 +30,7 @@ static int query_info(json_t **ret, struct err *e)
 
 	if (r < 0)
 		return r;
-	why = strstr(result.errors, "Error: ") ?: result.errors;
+	why = strstr(result.stderr_text, "Error: ") ?: result.stderr_text;
 	if (result.status != 0)
 		return err_msg(e, EBADMSG, "podman info fails: %.*s", (int)strcspn(why, "\n"), why);
 	*ret = json_loads(result.output, 0, NULL);
@@ -67,7 +67,7 @@ static int check_runtime(const struct install_options *o, const json_t *info, st
 {
 	const json_t *runtime = json_object_get(json_object_get(info, "host"), "ociRuntime");
 	const char *name = json_text(runtime, "name"), *path = json_text(runtime, "path");
-	AUTO_FREE char *wrapper = xasprintf("%s-%s", o->program, name);
+	AUTO_FREE char *wrapper = xasprintf("%s-%s", o->heddle_path, name);
 
 	if (strcmp(name, "runc") != 0 && strcmp(name, "crun") != 0)
 		notice_warn("Podman's default runtime is %s, whose containers are not drained: "
@@ -95,7 +95,7 @@ static int verify_settings(const struct install_options *o, struct install_plan 
 		return 0;
 	}
 	r = check_network_settings(info, e);
-	if (r < 0 || !o->drain)
+	if (r < 0 || !o->drains_before_stop)
 		return r;
 
 	return check_runtime(o, info, e);
@@ -117,7 +117,7 @@ void podman_plan_verification(const struct install_options *o, struct install_pl
 {
 	AUTO_JSON json_t *info = NULL;
 
-	if (*o->root)
+	if (*o->root_dir)
 		install_plan_note_unverified(p, "Podman is not queried with --root");
 	else if (!engine_is_podman_in_use())
 		install_plan_note_unverified(

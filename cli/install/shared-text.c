@@ -70,7 +70,7 @@ char *install_format_hook_command(const struct host_paths *env, const struct ins
 		{ "--state-dir", "", env->state_dir, DEFAULT_HEDDLE_STATE_DIR },
 		{ "--cache-dir", "", env->cache_dir, DEFAULT_CNI_CACHE_DIR },
 	};
-	char *ret = shell_word_quote(o->program);
+	char *ret = shell_word_quote(o->heddle_path);
 
 	for (size_t i = 0; i < ARRAY_SIZE(dirs); i++) {
 		AUTO_FREE char *path = make_dirs_absolute(dirs[i].value, dirs[i].separator);

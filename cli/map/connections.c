@@ -473,7 +473,7 @@ static void add_logged_refusals(const struct host_paths *env, const char *networ
 		const struct allow_log_entry *entry = &entries.items[i];
 		const bool is_egress = entry->kind == ALLOW_LOG_EGRESS;
 
-		if (entry->verdict != ALLOW_LOG_REFUSED || entry->is_probe || !entry->port ||
+		if (entry->verdict != ALLOW_LOG_REFUSED || entry->is_why_probe || !entry->port ||
 		    entry->last_us < since_us)
 			continue;
 		(void)ip_str(&entry->address, local);

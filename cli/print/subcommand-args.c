@@ -35,7 +35,7 @@ struct parse_state {
 /* A row with only a name is an alias of the previous option. */
 static bool is_option_alias(const struct command_option *o)
 {
-	return !o->help && !o->refusal;
+	return !o->help && !o->unsupported_reason;
 }
 
 static int parse_integer_option(const struct command_option *o, const char *text, struct err *e)
@@ -43,7 +43,7 @@ static int parse_integer_option(const struct command_option *o, const char *text
 	int64_t n = decimal_parse(text, o->min, o->max), ns;
 
 	/* A time may also have units, as in 20s or 1m30s. */
-	if (n < 0 && strcmp(o->value, "SECONDS") == 0 && go_duration_parse(text, &ns) &&
+	if (n < 0 && strcmp(o->value_name, "SECONDS") == 0 && go_duration_parse(text, &ns) &&
 	    ns % NS_PER_S == 0 && ns / NS_PER_S >= o->min && ns / NS_PER_S <= o->max)
 		n = ns / NS_PER_S;
 	if (n < 0)
@@ -109,8 +109,8 @@ static error_t handle_argp_key(int key, char *arg, struct argp_state *state)
 		o--;
 	if (o->value_hint && !arg)
 		p->hint = o->value_hint;
-	if (o->refusal)
-		command_exit_usage(p->line, "--%s: %s", named->name, o->refusal);
+	if (o->unsupported_reason)
+		command_exit_usage(p->line, "--%s: %s", named->name, o->unsupported_reason);
 	else if (store_option_value(o, arg, &e) < 0)
 		command_exit_usage(p->line, "%s", e.msg);
 
@@ -207,13 +207,13 @@ void command_parse_args(struct command_line *line, const struct command_option *
 		all[i] = (struct argp_option){
 			.name = o->name,
 			.key = is_alias && !hidden ? 0 : key,
-			.arg = hidden ? "VALUE" : o->value,
+			.arg = hidden ? "VALUE" : o->value_name,
 			.doc = o->help,
 			.flags = is_alias ? OPTION_ALIAS : 0,
 		};
 		if (hidden)
 			all[i].flags |= OPTION_HIDDEN;
-		if (hidden || (o->value && (o->flag || o->implicit_value)))
+		if (hidden || (o->value_name && (o->flag || o->implicit_value)))
 			all[i].flags |= OPTION_ARG_OPTIONAL;
 	}
 	/* An invalid option may come before --json. */

@@ -59,17 +59,17 @@ struct command {
 	const char *name;    /* one word, NULL ends a table */
 	const char *summary; /* one line for the list of commands */
 	command_run *run;
-	const char *alias;	   /* such as "list" for "ls"; NULL: none */
-	const struct command *sub; /* a table of sub-commands instead of run, or NULL */
+	const char *alias;		   /* such as "list" for "ls"; NULL: none */
+	const struct command *subcommands; /* a table of sub-commands instead of run, or NULL */
 };
 
 /* An option. Its value goes to one of @flag, @text, @list, @number or @parse. */
 struct command_option {
-	const char *name;  /* NULL ends a table; a row with only a name is an alias */
-	char letter;	   /* 0: none */
-	const char *value; /* placeholder in the help; NULL: takes no value */
+	const char *name;	/* NULL ends a table; a row with only a name is an alias */
+	char letter;		/* 0: none */
+	const char *value_name; /* placeholder in the help; NULL: takes no value */
 	const char *help;
-	bool *flag; /* with @value: takes an optional true or false */
+	bool *flag; /* with @value_name: takes an optional true or false */
 	const char **text;
 	struct strlist *list; /* for a repeatable option */
 	unsigned int *number;
@@ -78,9 +78,9 @@ struct command_option {
 	/* Parses @text into @dest. Return: 0, or a negative errno with a message for the user. */
 	int (*parse)(const struct command_option *o, const char *text, struct err *e);
 	void *dest;
-	bool *given;		/* set if the option is present */
-	const char *value_hint; /* for users who give @flag a value of another kind */
-	const char *refusal;	/* why the option is unsupported */
+	bool *given;			/* set if the option is present */
+	const char *value_hint;		/* for users who give @flag a value of another kind */
+	const char *unsupported_reason; /* why the option is unsupported */
 	const struct command_option *children; /* a nested table, whose rows use this @dest */
 };
 

@@ -383,7 +383,7 @@ static const char *read_endpoints(const json_t *endpoints, struct connections *c
 int drain_wait_for_endpoints(const struct host_paths *env, const char *ref, const json_t *endpoints,
 			     int64_t deadline, unsigned int wait_s, struct err *e)
 {
-	const struct drain_limit limit = { .deadline_ms = deadline, .wait_s = wait_s };
+	const struct drain_limit limit = { .deadline_ms = deadline, .timeout_s = wait_s };
 
 	return drain_wait_within(env, ref, endpoints, &limit, e);
 }
@@ -402,7 +402,7 @@ int drain_wait_within(const struct host_paths *env, const char *ref, const json_
 	while ((r = count_container_connections(env, container, c, e)) == 0 &&
 	       (!poll_udp_idle(c, &udp) || c->n_open > 0)) {
 		if (clock_ms() >= limit->deadline_ms)
-			return drain_timeout_error(env, ref, endpoints, c, limit->wait_s, e);
+			return drain_timeout_error(env, ref, endpoints, c, limit->timeout_s, e);
 		if (limit->check && limit->check(limit->ctx, e) < 0)
 			return -ECANCELED;
 		sleep_ms(POLL_MS);

@@ -61,7 +61,7 @@ int drain_begin(const struct host_paths *env, const char *ref, json_t **ret, str
 /* What ends the wait for a container's connections. */
 struct drain_limit {
 	int64_t deadline_ms;			/* ms of clock_ms() */
-	unsigned int wait_s;			/* the whole time limit, for the error */
+	unsigned int timeout_s;			/* the whole time limit, for the error */
 	int (*check)(void *ctx, struct err *e); /* polled during the wait; may be NULL */
 	void *ctx;
 };

@@ -26,8 +26,8 @@ struct err;
 struct replica_service {
 	const char *name, *network;
 	const json_t *command;
-	int64_t started_us;    /* microseconds since 1970, for the label heddle.started */
-	const char *directory; /* in which the engine runs; NULL: the current one */
+	int64_t started_us;	 /* microseconds since 1970, for the label heddle.started */
+	const char *working_dir; /* in which the engine runs; NULL: the current one */
 };
 
 /* Return: 0, or -EINVAL if @command is not `ENGINE run … IMAGE`. */

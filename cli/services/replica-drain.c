@@ -95,7 +95,7 @@ static int wait_for_connections(const struct host_paths *env, const char *name,
 {
 	int r;
 
-	notice_wait_begin("the connections of %s to close (--timeout %u)", name, limit->wait_s);
+	notice_wait_begin("the connections of %s to close (--timeout %u)", name, limit->timeout_s);
 	r = drain_wait_within(env, name, endpoints, limit, e);
 	notice_wait_end();
 
@@ -124,11 +124,11 @@ int replica_drain_tasks(const struct host_paths *env, const char *service_id, co
 			(void)json_object_set(draining, name,
 					      json_object_get(response, "endpoints"));
 	}
-	if (limit->wait_s == 0)
+	if (limit->timeout_s == 0)
 		return 0;
 	if (response)
 		drain_wait_for_peers(response);
-	limit->deadline_ms = clock_ms() + 1000 * (int64_t)limit->wait_s;
+	limit->deadline_ms = clock_ms() + 1000 * (int64_t)limit->timeout_s;
 	for (size_t i = 0; i < json_array_size(names); i++) {
 		const char *name = replica_name_at(names, i);
 		const json_t *endpoints = json_object_get(draining, name);
@@ -148,7 +148,7 @@ int replica_drain_tasks(const struct host_paths *env, const char *service_id, co
 int replica_drain_permanently(const struct host_paths *env, const char *ref, unsigned int wait_s,
 			      struct err *e)
 {
-	struct drain_limit limit = { .wait_s = wait_s };
+	struct drain_limit limit = { .timeout_s = wait_s };
 	AUTO_JSON json_t *response = NULL;
 	const int r = drain_begin(env, ref, &response, e);
 	const json_t *endpoints = json_object_get(response, "endpoints"), *endpoint;

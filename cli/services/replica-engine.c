@@ -53,13 +53,13 @@ int replica_engine_run(const struct replica_service *s, json_t *command, char **
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	AUTO_JSON json_t *owned = command;
 	const char *engine = json_string_value(json_array_get(owned, 0));
-	const int r = run_in_directory(s->directory, owned, ret ? ENGINE_PATIENT_TIMEOUT_S : 0,
+	const int r = run_in_directory(s->working_dir, owned, ret ? ENGINE_PATIENT_TIMEOUT_S : 0,
 				       &result, e);
 
 	if (r < 0)
 		return r;
 	if (result.status != 0) {
-		AUTO_FREE char *cause = replica_parse_engine_error(result.errors);
+		AUTO_FREE char *cause = replica_parse_engine_error(result.stderr_text);
 
 		return err_msg(e, EIO, "%s failed: %s", engine,
 			       *cause ? cause : "it printed no error");
@@ -101,11 +101,12 @@ char *replica_engine_read_log(const struct replica_service *s, const char *name)
 	AUTO_JSON json_t *command = replica_build_command(s, "logs --tail 10", names);
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 
-	if (run_in_directory(s->directory, command, ENGINE_COMMAND_TIMEOUT_S, &result, NULL) < 0 ||
-	    result.status != 0 || (!*result.output && !*result.errors))
+	if (run_in_directory(s->working_dir, command, ENGINE_COMMAND_TIMEOUT_S, &result, NULL) <
+		    0 ||
+	    result.status != 0 || (!*result.output && !*result.stderr_text))
 		return NULL;
 
-	return xasprintf("%s%s", result.output, result.errors);
+	return xasprintf("%s%s", result.output, result.stderr_text);
 }
 
 int replica_engine_ensure_image(const struct replica_service *s, struct err *e)

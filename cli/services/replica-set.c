@@ -72,7 +72,7 @@ static int read_service(struct replica_set *set, struct err *e)
 	if (json_unpack_ex(set->doc, &json_error, 0, "{s:s, s:s, s:o}", "service", &s->name,
 			   "network", &s->network, "command", &s->command) < 0)
 		return err_msg(e, EINVAL, "%s: %s", set->path, json_error.text);
-	s->directory = json_string_value(json_object_get(set->doc, "directory"));
+	s->working_dir = json_string_value(json_object_get(set->doc, "directory"));
 	upgrade_document(set);
 	r = replica_check_names(s, e);
 
@@ -158,7 +158,7 @@ int replica_set_use_command(struct replica_set *set, const json_t *service, cons
 		if (!set->current_directory)
 			set->current_directory = get_current_dir_name();
 		set->service.command = command;
-		set->service.directory = set->current_directory;
+		set->service.working_dir = set->current_directory;
 	}
 
 	return replica_check_names(&set->service, e);
@@ -175,7 +175,7 @@ int replica_set_store_command(struct replica_set *set, const char *id, struct er
 		return r;
 	/* A directory that is unknown, or not UTF-8, is stored as null. */
 	doc = json_pack("{s:s, s:s, s:O, s:o?}", "service", s->name, "network", s->network,
-			"command", s->command, "directory", json_string(s->directory));
+			"command", s->command, "directory", json_string(s->working_dir));
 	if (!doc)
 		return err_msg(e, EINVAL, "cannot store the command: a name is not UTF-8");
 	(void)json_object_update_missing(doc, set->doc);

@@ -53,9 +53,9 @@ static int wait_until_ready(struct rolling_update *u, struct err *e)
 	int64_t start_ms = clock_ms();
 	int r = 0;
 
-	notice_wait_begin("the tasks of %s to become ready", u->set.service.name);
+	notice_wait_begin("the tasks of %s to become ready", u->replica_set.service.name);
 	while (!interrupted) {
-		r = task_watch_check(&u->watch, e);
+		r = task_watch_check(&u->new_task_watch, e);
 		if (r == TASK_AWAITS_CHECK && u->start_timeout_s == 0)
 			start_ms = clock_ms();
 		if (r > TASK_READY && clock_ms() - start_ms >= 1000 * (int64_t)limit_s)
@@ -80,7 +80,7 @@ static int check_new_tasks(struct rolling_update *u, struct err *e)
 	if (interrupted)
 		r = err_msg(e, EINTR, "interrupted");
 	else
-		r = task_watch_check(&u->watch, e);
+		r = task_watch_check(&u->new_task_watch, e);
 	u->last_check_ms = clock_ms();
 
 	return r;
@@ -102,7 +102,7 @@ static int monitor_new_tasks(struct rolling_update *u, struct err *e)
 	bool is_over = false;
 	int r = 0;
 
-	notice_wait_begin("the tasks of %s to stay healthy for %d s", u->set.service.name,
+	notice_wait_begin("the tasks of %s to stay healthy for %d s", u->replica_set.service.name,
 			  UPDATE_MONITOR_S);
 	while (r == 0 && !is_over) {
 		const int64_t left_ms = deadline_ms - clock_ms();
@@ -121,30 +121,30 @@ static int monitor_new_tasks(struct rolling_update *u, struct err *e)
 /* Start a task that gets no connections, and send it some once it is ready. */
 static int start_new_task(struct rolling_update *u, const char *name, struct err *e)
 {
-	int r = replica_engine_vacate_name(&u->set, name, e);
+	int r = replica_engine_vacate_name(&u->replica_set, name, e);
 
 	print_progress(u, name, "starting");
 	if (r == 0)
-		r = replica_set_store_progress(&u->set, "starting", json_string(name), e);
+		r = replica_set_store_progress(&u->replica_set, "starting", json_string(name), e);
 	if (r == 0)
-		r = replica_drain_hold(u->set.env, name, e);
+		r = replica_drain_hold(u->replica_set.env, name, e);
 	if (r == 0)
-		r = replica_engine_start(&u->set, name, e);
+		r = replica_engine_start(&u->replica_set, name, e);
 	if (r < 0)
 		return err_wrap(e, r, "cannot start %s", name);
-	task_watch_add(&u->watch, name, false);
+	task_watch_add(&u->new_task_watch, name, false);
 	r = wait_until_ready(u, e);
 	if (r == 0)
-		r = replica_set_store_progress(&u->set, "starting", NULL, e);
+		r = replica_set_store_progress(&u->replica_set, "starting", NULL, e);
 
 	if (r < 0)
 		return r;
-	return replica_drain_release(u->set.env, name, e);
+	return replica_drain_release(u->replica_set.env, name, e);
 }
 
 static int add_task(struct rolling_update *u, struct err *e)
 {
-	AUTO_FREE char *name = replica_engine_choose_name(&u->set);
+	AUTO_FREE char *name = replica_engine_choose_name(&u->replica_set);
 	int r;
 
 	defer_interrupts(true);
@@ -180,22 +180,22 @@ static const char *find_predecessor(const struct replica_set *set)
  */
 static int test_existing_tasks(struct rolling_update *u, struct err *e)
 {
-	const struct replica_set *set = &u->set;
+	const struct replica_set *set = &u->replica_set;
 	const bool has_old = find_predecessor(set) != NULL;
-	const size_t watched = json_object_size(u->watch.tasks);
+	const size_t watched = json_object_size(u->new_task_watch.state_by_task);
 	int r;
 
 	for (size_t i = 0; i < json_array_size(set->up_to_date); i++) {
 		const char *name = replica_name_at(set->up_to_date, i);
 
-		if (json_object_get(u->watch.tasks, name))
+		if (json_object_get(u->new_task_watch.state_by_task, name))
 			continue;
 		/* A task that keeps crashing does not run at every moment. */
 		if (replica_list_has(set->tasks.running, name) ||
-		    (has_old && task_has_restarted(&u->watch, name)))
-			task_watch_add(&u->watch, name, !has_old);
+		    (has_old && task_has_restarted(&u->new_task_watch, name)))
+			task_watch_add(&u->new_task_watch, name, !has_old);
 	}
-	if (json_object_size(u->watch.tasks) == watched)
+	if (json_object_size(u->new_task_watch.state_by_task) == watched)
 		return 0;
 	r = wait_until_ready(u, e);
 
@@ -209,7 +209,7 @@ static int test_existing_tasks(struct rolling_update *u, struct err *e)
 /* Drain and stop an old task, unless a new one fails before. */
 static int stop_old_task(struct rolling_update *u, const char *name, struct err *e)
 {
-	struct drain_limit limit = { .wait_s = u->drain_timeout_s,
+	struct drain_limit limit = { .timeout_s = u->drain_timeout_s,
 				     .check = check_new_tasks_if_due,
 				     .ctx = u };
 	AUTO_JSON json_t *names = json_pack("[s]", name);
@@ -217,20 +217,21 @@ static int stop_old_task(struct rolling_update *u, const char *name, struct err 
 	int r;
 
 	print_progress(u, name, "draining");
-	r = replica_drain_tasks(u->set.env, u->watch.service_id, names, &limit, e);
-	u->was_user_drained = replica_drain_is_permanent(u->set.env, u->watch.service_id, name);
+	r = replica_drain_tasks(u->replica_set.env, u->new_task_watch.service_id, names, &limit, e);
+	u->was_old_task_user_drained =
+		replica_drain_is_permanent(u->replica_set.env, u->new_task_watch.service_id, name);
 	if (r == 0)
 		r = check_new_tasks(u, e);
 	if (r == 0)
-		r = replica_set_store_progress(&u->set, "stopped", json_string(name), e);
+		r = replica_set_store_progress(&u->replica_set, "stopped", json_string(name), e);
 	if (r == 0) {
 		print_progress(u, name, "stopping");
-		r = replica_engine_stop(&u->set, names, e);
+		r = replica_engine_stop(&u->replica_set, names, e);
 	}
 	if (r < 0)
-		(void)replica_drain_release(u->set.env, name, &ignored);
+		(void)replica_drain_release(u->replica_set.env, name, &ignored);
 	else
-		replica_drain_unmark(u->set.env, name);
+		replica_drain_unmark(u->replica_set.env, name);
 
 	return r;
 }
@@ -238,16 +239,16 @@ static int stop_old_task(struct rolling_update *u, const char *name, struct err 
 /* If the new tasks are still healthy, store their command and remove the stopped tasks. */
 static int commit_replacement(struct rolling_update *u, struct err *e)
 {
-	AUTO_JSON json_t *ended = json_copy(u->set.tasks.stopped);
+	AUTO_JSON json_t *ended = json_copy(u->replica_set.tasks.stopped);
 	int r = check_new_tasks(u, e);
 
 	if (r == 0)
-		r = replica_set_store_command(&u->set, u->watch.service_id, e);
+		r = replica_set_store_command(&u->replica_set, u->new_task_watch.service_id, e);
 	if (r == 0)
-		r = replica_set_store(&u->set, "update",
-				      json_pack("{s:i}", "replicas", (int)u->replicas), e);
+		r = replica_set_store(&u->replica_set, "update",
+				      json_pack("{s:i}", "replicas", (int)u->wanted_replicas), e);
 	if (r == 0)
-		r = replica_engine_remove(&u->set, ended, e);
+		r = replica_engine_remove(&u->replica_set, ended, e);
 	for (size_t i = 0; r == 0 && i < json_array_size(ended); i++)
 		print_progress(u, replica_name_at(ended, i), "removed");
 
@@ -263,7 +264,7 @@ static void print_last_log_lines(const struct rolling_update *u, const char *nam
 
 	if (u->quiet || interrupted)
 		return;
-	log = replica_engine_read_log(&u->set.service, name);
+	log = replica_engine_read_log(&u->replica_set.service, name);
 	if (log)
 		fprintf(stderr, "%s: its log ends with:\n%s", name, log);
 }
@@ -271,48 +272,48 @@ static void print_last_log_lines(const struct rolling_update *u, const char *nam
 /* Remove the new tasks that have failed or are not ready, and end the drains. */
 static int remove_failed_tasks(struct rolling_update *u, struct err *e)
 {
-	const char *starting = replica_set_get_progress(&u->set, "starting");
+	const char *starting = replica_set_get_progress(&u->replica_set, "starting");
 	AUTO_JSON json_t *unready = json_pack("[s*]", starting);
-	AUTO_JSON json_t *failed = replica_list_subtract(u->watch.failed, unready);
+	AUTO_JSON json_t *failed = replica_list_subtract(u->new_task_watch.failed_names, unready);
 	int r;
 
-	if (starting && json_object_get(u->watch.tasks, starting))
+	if (starting && json_object_get(u->new_task_watch.state_by_task, starting))
 		print_last_log_lines(u, starting);
 	for (size_t i = 0; i < json_array_size(failed); i++) {
 		const char *name = replica_name_at(failed, i);
 		struct err ignored = { 0 };
 
 		/* The task gets no more connections while it stops, even if the engine restarts it. */
-		if (replica_drain_hold(u->set.env, name, &ignored) == 0)
-			(void)service_drain_container(u->set.env, name, 0, &ignored);
+		if (replica_drain_hold(u->replica_set.env, name, &ignored) == 0)
+			(void)service_drain_container(u->replica_set.env, name, 0, &ignored);
 		print_last_log_lines(u, name);
 	}
-	r = replica_engine_remove(&u->set, failed, e);
+	r = replica_engine_remove(&u->replica_set, failed, e);
 
 	if (r < 0)
 		return r;
-	return replica_engine_recover(&u->set, e);
+	return replica_engine_recover(&u->replica_set, e);
 }
 
 /* Start the stopped old task again if its place is free.  It gets connections once it is ready. */
 static int restart_old_task(struct rolling_update *u, struct err *e)
 {
-	struct replica_set *set = &u->set;
+	struct replica_set *set = &u->replica_set;
 	const char *name = replica_set_get_progress(set, "stopped");
 	struct err ignored = { 0 };
 	int r;
 
 	if (!replica_list_has(set->tasks.stopped, name) ||
-	    json_array_size(set->tasks.running) >= u->replicas)
+	    json_array_size(set->tasks.running) >= u->wanted_replicas)
 		return 0;
 	r = replica_drain_hold(set->env, name, e);
-	if (u->was_user_drained)
+	if (u->was_old_task_user_drained)
 		replica_drain_unmark(set->env, name);
 	if (r == 0)
 		r = replica_engine_run_on(&set->service, "start", name, e);
 	if (r == 0) {
-		task_watch_clear(&u->watch);
-		task_watch_add(&u->watch, name, false);
+		task_watch_clear(&u->new_task_watch);
+		task_watch_add(&u->new_task_watch, name, false);
 		(void)wait_until_ready(u, &ignored);
 		print_progress(u, name, "started again");
 	}
@@ -329,7 +330,7 @@ static int restart_old_task(struct rolling_update *u, struct err *e)
 static int handle_failure(struct rolling_update *u, int r, struct err *e)
 {
 	const struct err cause = *e;
-	struct replica_set *set = &u->set;
+	struct replica_set *set = &u->replica_set;
 	struct err why = { 0 };
 
 	if (remove_failed_tasks(u, &why) < 0) {
@@ -339,7 +340,7 @@ static int handle_failure(struct rolling_update *u, int r, struct err *e)
 	if (restart_old_task(u, &why) < 0)
 		notice_warn("%s", why.msg);
 	/* Without the saved number, the next update would count a replaced task as well. */
-	if (json_array_size(set->tasks.running) == u->replicas &&
+	if (json_array_size(set->tasks.running) == u->wanted_replicas &&
 	    json_array_size(set->tasks.stopped) == 0)
 		(void)replica_set_store(set, "update", NULL, &why);
 
@@ -354,8 +355,8 @@ static int handle_failure(struct rolling_update *u, int r, struct err *e)
 
 static bool is_complete(const struct rolling_update *u)
 {
-	return json_array_size(u->set.outdated) == 0 &&
-	       json_array_size(u->set.tasks.running) >= u->replicas;
+	return json_array_size(u->replica_set.outdated) == 0 &&
+	       json_array_size(u->replica_set.tasks.running) >= u->wanted_replicas;
 }
 
 /* Return: the old task to replace next, for free(); or NULL. */
@@ -369,12 +370,12 @@ static char *choose_old_task(const struct replica_set *set)
 /* Replace an old task; or only add or remove one, if too few or too many are running. */
 static int take_step(struct rolling_update *u, struct err *e)
 {
-	const size_t running = json_array_size(u->set.tasks.running);
-	const bool adds = running <= u->replicas, stops = running >= u->replicas;
-	AUTO_FREE char *old = choose_old_task(&u->set);
+	const size_t running = json_array_size(u->replica_set.tasks.running);
+	const bool adds = running <= u->wanted_replicas, stops = running >= u->wanted_replicas;
+	AUTO_FREE char *old = choose_old_task(&u->replica_set);
 	int r;
 
-	task_watch_set_predecessor(&u->watch, find_predecessor(&u->set));
+	task_watch_set_predecessor(&u->new_task_watch, find_predecessor(&u->replica_set));
 	r = test_existing_tasks(u, e);
 	if (r == 0 && stops && u->stop_first)
 		r = stop_old_task(u, old, e);
@@ -383,9 +384,9 @@ static int take_step(struct rolling_update *u, struct err *e)
 	if (r == 0 && stops && !u->stop_first)
 		r = stop_old_task(u, old, e);
 	if (r == 0)
-		r = replica_engine_list(&u->set, e);
+		r = replica_engine_list(&u->replica_set, e);
 	/* A surplus task of another update can go before any task has proved this command. */
-	if (r < 0 || json_object_size(u->watch.tasks) == 0)
+	if (r < 0 || json_object_size(u->new_task_watch.state_by_task) == 0)
 		return r;
 
 	return commit_replacement(u, e);
@@ -397,19 +398,19 @@ static int take_step(struct rolling_update *u, struct err *e)
  */
 static int prepare_stop_first(struct rolling_update *u, struct err *e)
 {
-	const int r = replica_engine_ensure_image(&u->set.service, e);
+	const int r = replica_engine_ensure_image(&u->replica_set.service, e);
 
 	if (r < 0)
 		return r;
-	return replica_engine_stop(&u->set, u->set.tasks.stopped, e);
+	return replica_engine_stop(&u->replica_set, u->replica_set.tasks.stopped, e);
 }
 
 static int check_fixed_name(const struct rolling_update *u, struct err *e)
 {
 	const char *name = replica_get_fixed_name(u->command);
-	const int r = replica_engine_check_name(&u->set, u->replicas, e);
+	const int r = replica_engine_check_name(&u->replica_set, u->wanted_replicas, e);
 
-	if (r < 0 || u->stop_first || !replica_list_has(u->set.outdated, name))
+	if (r < 0 || u->stop_first || !replica_list_has(u->replica_set.outdated, name))
 		return r;
 
 	return err_msg(e, EEXIST,
@@ -421,7 +422,7 @@ static int check_fixed_name(const struct rolling_update *u, struct err *e)
 int rolling_update_prepare(const struct host_paths *env, struct rolling_update *u, struct err *e)
 {
 	const char *name = json_text(u->service, "name"), *id = json_text(u->service, "id");
-	struct replica_set *set = &u->set;
+	struct replica_set *set = &u->replica_set;
 	int r = replica_set_open(env, id, name, set, e);
 
 	if (r == 0 && !replica_commands_share_engine(set->service.command, u->command))
@@ -436,13 +437,14 @@ int rolling_update_prepare(const struct host_paths *env, struct rolling_update *
 		r = replica_engine_list(set, e);
 	if (r < 0 && (r != -ENOENT || set->doc))
 		return r;
-	u->watch = (struct task_watch){ .service = &set->service, .env = env, .service_id = id };
-	u->replicas = (size_t)json_integer_value(
+	u->new_task_watch =
+		(struct task_watch){ .service = &set->service, .env = env, .service_id = id };
+	u->wanted_replicas = (size_t)json_integer_value(
 		json_object_get(json_object_get(set->doc, "update"), "replicas"));
 	/* Stopped tasks count, so that an update can replace a version that crashes. */
-	if (u->replicas == 0)
-		u->replicas = json_array_size(set->tasks.all);
-	if (u->replicas == 0)
+	if (u->wanted_replicas == 0)
+		u->wanted_replicas = json_array_size(set->tasks.all);
+	if (u->wanted_replicas == 0)
 		return err_msg(e, ENOENT,
 			       "cannot update %s: heddle has started none of its tasks on this "
 			       "host; run the command on their host, or start some with heddle "
@@ -457,11 +459,11 @@ int rolling_update_prepare(const struct host_paths *env, struct rolling_update *
 
 int rolling_update_run(struct rolling_update *u, struct err *e)
 {
-	struct replica_set *set = &u->set;
+	struct replica_set *set = &u->replica_set;
 	/* Each step adds a new task or stops an old one. */
-	const size_t max_steps = u->replicas + json_array_size(set->tasks.all);
-	int r = replica_set_store_progress(set, "replicas", json_integer((json_int_t)u->replicas),
-					   e);
+	const size_t max_steps = u->wanted_replicas + json_array_size(set->tasks.all);
+	int r = replica_set_store_progress(set, "replicas",
+					   json_integer((json_int_t)u->wanted_replicas), e);
 	size_t steps = 0;
 
 	if (r == 0)
@@ -469,7 +471,7 @@ int rolling_update_run(struct rolling_update *u, struct err *e)
 	if (r < 0)
 		return r;
 	if (is_complete(u)) {
-		task_watch_set_predecessor(&u->watch, find_predecessor(set));
+		task_watch_set_predecessor(&u->new_task_watch, find_predecessor(set));
 		r = test_existing_tasks(u, e);
 		if (r == 0)
 			r = commit_replacement(u, e);
@@ -484,7 +486,7 @@ int rolling_update_run(struct rolling_update *u, struct err *e)
 		return handle_failure(u, r, e);
 	if (!u->quiet)
 		fprintf(stderr, "%s: %zu of %zu tasks on this host %s this command\n",
-			set->service.name, u->replicas, u->replicas,
+			set->service.name, u->wanted_replicas, u->wanted_replicas,
 			steps > 0 ? "run" : "already run");
 
 	return replica_set_store(set, "update", NULL, e);
@@ -492,6 +494,6 @@ int rolling_update_run(struct rolling_update *u, struct err *e)
 
 void rolling_update_clear(struct rolling_update *u)
 {
-	task_watch_clear(&u->watch);
-	replica_set_clear(&u->set);
+	task_watch_clear(&u->new_task_watch);
+	replica_set_clear(&u->replica_set);
 }

@@ -28,11 +28,11 @@ struct rolling_update {
 		start_timeout_s; /* for a new task; 0: its check decides, or UPDATE_PORT_WAIT_S */
 	bool quiet;		 /* print no progress */
 	/* The rest is zeroed by the caller, and freed by rolling_update_clear(). */
-	struct replica_set set;
-	struct task_watch watch; /* of the tasks that run @command */
-	size_t replicas;	 /* the number of tasks to end with */
-	int64_t last_check_ms;	 /* ms of clock_ms(): the last look at @watch */
-	bool was_user_drained;	 /* the user had drained the old task that was stopped last */
+	struct replica_set replica_set;
+	struct task_watch new_task_watch; /* of the tasks that run @command */
+	size_t wanted_replicas;		  /* the number of tasks to end with */
+	int64_t last_check_ms;		  /* ms of clock_ms(): the last look at @new_task_watch */
+	bool was_old_task_user_drained; /* the user had drained the old task that was stopped last */
 };
 
 /*

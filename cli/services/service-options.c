@@ -147,9 +147,9 @@ static int add_short_syntax_ports(const char *text, const char *mode, json_t *po
 		return err_cni(e, CNI_E_CONFIG,
 			       "publish %.64s: the published and target ranges differ in length",
 			       text);
-	for (uint32_t i = 0; i <= (uint32_t)(spec.last_port - spec.port); i++) {
+	for (uint32_t i = 0; i <= (uint32_t)(spec.last_container_port - spec.container_port); i++) {
 		uint16_t published = spec.host_port ? (uint16_t)(spec.host_port + i) : 0;
-		uint16_t target = (uint16_t)(spec.port + i);
+		uint16_t target = (uint16_t)(spec.container_port + i);
 		json_t *port = json_pack("{s:s, s:i, s:i, s:s, s:s*}", "protocol",
 					 portmappings_proto_name(spec.proto), "publishedPort",
 					 published, "targetPort", target, "publishMode", mode,
@@ -239,7 +239,8 @@ int service_remove_published_ports(const char *text, json_t *ports, struct err *
 
 	if (r < 0)
 		return r;
-	if (spec.host_port || ip_is_set(&spec.host_ip) || spec.last_port != spec.port)
+	if (spec.host_port || ip_is_set(&spec.host_ip) ||
+	    spec.last_container_port != spec.container_port)
 		return err_cni(e, CNI_E_CONFIG,
 			       "publish-rm %.64s: expected one target port, such as 80 or 80/udp",
 			       text);
@@ -247,8 +248,8 @@ int service_remove_published_ports(const char *text, json_t *ports, struct err *
 		const json_t *p = json_array_get(ports, i);
 		const char *proto = json_string_value(json_object_get(p, "protocol"));
 
-		if (json_integer_value(json_object_get(p, "targetPort")) == spec.port && proto &&
-		    strcmp(proto, portmappings_proto_name(spec.proto)) == 0)
+		if (json_integer_value(json_object_get(p, "targetPort")) == spec.container_port &&
+		    proto && strcmp(proto, portmappings_proto_name(spec.proto)) == 0)
 			n += json_array_remove(ports, i) == 0;
 	}
 

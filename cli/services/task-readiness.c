@@ -55,7 +55,7 @@ static json_t *inspect_task(const struct task_watch *w, const char *name)
 static bool has_restarted(const struct task_watch *w, const json_t *inspect)
 {
 	return json_integer_value(json_object_get(inspect, "RestartCount")) > 0 &&
-	       replica_get_start_time(inspect) >= w->old_started_us;
+	       replica_get_start_time(inspect) >= w->old_task_started_us;
 }
 
 bool task_has_restarted(const struct task_watch *w, const char *name)
@@ -74,7 +74,7 @@ void task_watch_set_predecessor(struct task_watch *w, const char *name)
 		inspect = inspect_task(w, name);
 	if (inspect && fetch_service(w, &service, NULL) == 0)
 		task = make_task_view(inspect, service).task;
-	w->old_started_us = replica_get_start_time(inspect);
+	w->old_task_started_us = replica_get_start_time(inspect);
 	w->must_listen = task && (service_task_listens(w->env, task, "tcp", 0) ||
 				  service_task_listens(w->env, task, "udp", 0));
 }
@@ -149,19 +149,19 @@ static int check_task(const struct task_watch *w, const struct task_view *v, jso
 
 void task_watch_add(struct task_watch *w, const char *name, bool is_established)
 {
-	if (!w->tasks) {
-		w->tasks = json_object();
-		w->failed = json_array();
+	if (!w->state_by_task) {
+		w->state_by_task = json_object();
+		w->failed_names = json_array();
 	}
-	(void)json_object_set_new(w->tasks, name,
+	(void)json_object_set_new(w->state_by_task, name,
 				  json_pack("{s:b, s:{}}", "established", is_established,
 					    "history"));
 }
 
 void task_watch_clear(struct task_watch *w)
 {
-	json_decref(MOVE_PTR(w->tasks));
-	json_decref(MOVE_PTR(w->failed));
+	json_decref(MOVE_PTR(w->state_by_task));
+	json_decref(MOVE_PTR(w->failed_names));
 }
 
 /* Inspect the containers with these @names.  One that has exited is gone if it ran with --rm. */
@@ -192,7 +192,7 @@ int task_watch_check(struct task_watch *w, struct err *e)
 	json_t *record;
 	size_t i = 0;
 
-	json_object_foreach(w->tasks, name, record)
+	json_object_foreach(w->state_by_task, name, record)
 		(void)json_array_append_new(names, json_string(name));
 	if (json_array_size(names) == 0)
 		return TASK_READY;
@@ -201,7 +201,7 @@ int task_watch_check(struct task_watch *w, struct err *e)
 		r = fetch_service(w, &service, e);
 	if (r < 0)
 		return r;
-	json_object_foreach(w->tasks, name, record) {
+	json_object_foreach(w->state_by_task, name, record) {
 		const struct task_view v = make_task_view(json_array_get(containers, i++), service);
 		const bool is_new = json_is_false(json_object_get(record, "established"));
 		struct err why = { 0 };
@@ -210,7 +210,7 @@ int task_watch_check(struct task_watch *w, struct err *e)
 		if (r == TASK_READY)
 			(void)json_object_set_new(record, "wasReady", json_true());
 		if (r < 0 && is_new)
-			(void)json_array_append_new(w->failed, json_string(name));
+			(void)json_array_append_new(w->failed_names, json_string(name));
 		if (r != TASK_READY && result >= 0) {
 			result = r;
 			(void)err_msg(e, why.errnum, "%stask %s: %s", is_new ? "new " : "", name,

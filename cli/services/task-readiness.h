@@ -26,20 +26,20 @@ enum task_readiness {
 	TASK_AWAITS_PORT,
 };
 
-/* The tasks that an update watches.  @tasks and @failed are NULL at first. */
+/* The tasks that an update watches.  @state_by_task and @failed_names are NULL at first. */
 struct task_watch {
 	const struct replica_service *service;
 	const struct host_paths *env;
 	const char *service_id;
-	bool must_listen;	/* even if the service publishes no port */
-	int64_t old_started_us; /* the label heddle.started of the task to replace, or 0 */
-	json_t *tasks;		/* {name: what earlier looks have found} */
-	json_t *failed;		/* an array of names */
+	bool must_listen;	     /* even if the service publishes no port */
+	int64_t old_task_started_us; /* the label heddle.started of the task to replace, or 0 */
+	json_t *state_by_task;	     /* {name: what earlier looks have found} */
+	json_t *failed_names;	     /* an array of names */
 };
 
 /*
  * Watch a task.  @is_established: the task replaces no other, so that its earlier restarts and its
- * ports do not count, and it is never added to @w->failed
+ * ports do not count, and it is never added to @w->failed_names
  */
 void task_watch_add(struct task_watch *w, const char *name, bool is_established);
 void task_watch_clear(struct task_watch *w);
@@ -48,7 +48,7 @@ void task_watch_clear(struct task_watch *w);
  * task_watch_check() - look at all watched tasks once
  *
  * Return: enum task_readiness of a task that has not been ready yet, with what it waits for in @e;
- * -EIO if tasks have failed, which are added to @w->failed; or an error from the engine or netd.
+ * -EIO if tasks have failed, which are added to @w->failed_names; or an error from the engine or netd.
  */
 int task_watch_check(struct task_watch *w, struct err *e);
 

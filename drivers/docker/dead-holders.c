@@ -108,7 +108,7 @@ static bool is_dead_port_holder(const struct driver *d, const struct docker_endp
 				  NULL) <= 0)
 		return false;
 
-	return strcmp(entry.netns, record->sandbox) == 0 && !has_init_process(record, &entry);
+	return strcmp(entry.netns_path, record->sandbox) == 0 && !has_init_process(record, &entry);
 }
 
 void dead_holders_free_ports(const struct driver *d)

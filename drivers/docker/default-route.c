@@ -83,7 +83,7 @@ static bool precedes_foreign_network(const struct sandbox *s, const struct docke
 				     const struct sandbox_interface *b)
 {
 	const json_int_t priority_a = get_gateway_priority(s, a->id),
-			 priority_b = get_gateway_priority(s, b->id);
+			 priority_b = get_gateway_priority(s, b->endpoint_id);
 	const size_t n_gateways = (size_t)ip_is_set(&b->gateway[0]) + ip_is_set(&b->gateway[1]);
 
 	if (priority_a != priority_b)
@@ -129,7 +129,7 @@ static bool routes_via_docker_bridge(const struct sandbox *s, const struct route
 
 	for (size_t i = 0; i < routes->count; i++)
 		if (is_default_route(&routes->list[i]) &&
-		    link_get_by_index(s->rtnl, routes->list[i].index, &link, NULL) == 0 &&
+		    link_get_by_index(s->rtnl, routes->list[i].ifindex, &link, NULL) == 0 &&
 		    strcmp(link.kind, "veth") == 0 && !is_endpoint_link(s, &link))
 			return true;
 
@@ -175,28 +175,28 @@ static bool expects_gwbridge_link(const struct sandbox *s)
  * Return: the index of the container's veth whose peer is a port of docker_gwbridge, or 0.  @port:
  * gets that peer.
  */
-static int find_gwbridge_link(struct nl *inside, struct link *port, struct err *e)
+static int find_gwbridge_link(struct nl *container_nl, struct link *port, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
-	AUTO(nl_closep) struct nl *host = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL;
 	struct link bridge, peer;
 	int r;
 
-	r = nl_open(NETLINK_ROUTE, &host, e);
+	r = nl_open(NETLINK_ROUTE, &host_nl, e);
 	if (r < 0)
 		return r;
-	r = link_list_all(inside, &links, e);
+	r = link_list_all(container_nl, &links, e);
 	if (r < 0)
 		return r;
-	r = link_find(host, DOCKER_GWBRIDGE, &bridge, e);
+	r = link_find(host_nl, DOCKER_GWBRIDGE, &bridge, e);
 	if (r <= 0)
 		return r;
 	for (size_t i = 0; i < links.count; i++) {
 		const struct link *link = &links.list[i];
 
 		if (link->peer_netns_id >= 0 &&
-		    link_get_by_index(host, link->peer, &peer, NULL) == 0 &&
-		    peer.master == bridge.index && peer.peer == link->index) {
+		    link_get_by_index(host_nl, link->iflink, &peer, NULL) == 0 &&
+		    peer.master == bridge.index && peer.iflink == link->index) {
 			*port = peer;
 			return link->index;
 		}
@@ -206,11 +206,11 @@ static int find_gwbridge_link(struct nl *inside, struct link *port, struct err *
 }
 
 /* Default routes are the last thing that dockerd adds to a namespace, IPv6 after IPv4. */
-static bool has_docker_default_route(struct nl *inside, uint8_t family)
+static bool has_docker_default_route(struct nl *container_nl, uint8_t family)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 
-	(void)route_list_all(inside, family, &routes, NULL);
+	(void)route_list_all(container_nl, family, &routes, NULL);
 	for (size_t i = 0; i < routes.count; i++)
 		if (is_default_route(&routes.list[i]) &&
 		    routes.list[i].priority != (family == AF_INET ? METRIC4 : METRIC6))
@@ -269,14 +269,14 @@ int default_route_find_spare(struct sandbox *s, struct err *e)
 /* A container with CAP_NET_ADMIN can set its own end up again, and would bypass its network's rules. */
 static int disable_gwbridge_port(int index, struct err *e)
 {
-	AUTO(nl_closep) struct nl *host = NULL;
-	const int r = nl_open(NETLINK_ROUTE, &host, e);
+	AUTO(nl_closep) struct nl *host_nl = NULL;
+	const int r = nl_open(NETLINK_ROUTE, &host_nl, e);
 
 	if (r < 0)
 		return r;
-	link_put_flags(host, index, 0, IFF_UP);
+	link_put_flags(host_nl, index, 0, IFF_UP);
 
-	return nl_commit(host, e);
+	return nl_commit(host_nl, e);
 }
 
 static bool has_ipv4_endpoint(const struct sandbox *s)
@@ -294,7 +294,8 @@ static int remove_spare_default_routes(const struct sandbox *s, struct err *e)
 	const int r = route_list_all(s->rtnl, 0, &routes, e);
 
 	for (size_t i = 0; i < routes.count; i++)
-		if (routes.list[i].index == s->spare_ifindex && is_default_route(&routes.list[i])) {
+		if (routes.list[i].ifindex == s->spare_ifindex &&
+		    is_default_route(&routes.list[i])) {
 			route_put_del(s->rtnl, &routes.list[i]);
 			(void)nl_commit(s->rtnl, NULL); /* dockerd may have been quicker */
 		}
@@ -333,17 +334,17 @@ int default_route_disable_spare(struct sandbox *s, struct err *e)
 void default_route_prepare_spare_removal(const char *path)
 {
 	AUTO_FD int netns = netns_open(path, NULL);
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	struct link port;
 	int spare;
 
-	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0)
+	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &container_nl, NULL) < 0)
 		return;
-	spare = find_gwbridge_link(inside, &port, NULL);
+	spare = find_gwbridge_link(container_nl, &port, NULL);
 	if (spare <= 0)
 		return;
-	link_put_flags(inside, spare, IFF_UP, IFF_UP);
-	(void)nl_commit(inside, NULL);
+	link_put_flags(container_nl, spare, IFF_UP, IFF_UP);
+	(void)nl_commit(container_nl, NULL);
 }
 
 bool default_route_has_lost_spare_to_lan(const struct sandbox *s)
@@ -365,31 +366,32 @@ bool default_route_has_lost_spare_to_lan(const struct sandbox *s)
 bool default_route_restore_spare(const struct sandbox *s)
 {
 	AUTO_FD int netns = -1;
-	AUTO(nl_closep) struct nl *inside = NULL, *host = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL, *host_nl = NULL;
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	struct route route = { .dst.addr.family = AF_INET, .scope = -1 };
 	struct link spare, port;
 
 	if (expects_gwbridge_link(s))
 		return false;
-	netns = netns_open(s->path, NULL);
-	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0)
+	netns = netns_open(s->netns_path, NULL);
+	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &container_nl, NULL) < 0)
 		return false;
-	route.index = find_gwbridge_link(inside, &port, NULL);
-	if (route.index <= 0 || link_get_by_index(inside, route.index, &spare, NULL) < 0 ||
+	route.ifindex = find_gwbridge_link(container_nl, &port, NULL);
+	if (route.ifindex <= 0 ||
+	    link_get_by_index(container_nl, route.ifindex, &spare, NULL) < 0 ||
 	    strcmp(spare.alias, DOCKER_SPARE_ALIAS) != 0 ||
-	    nl_open(NETLINK_ROUTE, &host, NULL) < 0 ||
-	    addr_list_all(host, port.master, &addrs, NULL) < 0)
+	    nl_open(NETLINK_ROUTE, &host_nl, NULL) < 0 ||
+	    addr_list_all(host_nl, port.master, &addrs, NULL) < 0)
 		return false;
 	for (size_t i = addrs.count; i-- > 0;)
 		if (addrs.list[i].net.addr.family == AF_INET)
 			route.gw = addrs.list[i].net.addr;
-	link_put_flags(host, port.index, IFF_UP, IFF_UP);
-	(void)nl_commit(host, NULL);
-	link_put_alias(inside, spare.index, "");
-	link_put_flags(inside, spare.index, IFF_UP, IFF_UP);
-	route_put_add(inside, &route);
-	(void)nl_commit(inside, NULL);
+	link_put_flags(host_nl, port.index, IFF_UP, IFF_UP);
+	(void)nl_commit(host_nl, NULL);
+	link_put_alias(container_nl, spare.index, "");
+	link_put_flags(container_nl, spare.index, IFF_UP, IFF_UP);
+	route_put_add(container_nl, &route);
+	(void)nl_commit(container_nl, NULL);
 
 	return true;
 }
@@ -404,14 +406,15 @@ void default_route_delete_last_spare(const struct sandbox *s)
 	AUTO_JSON json_t *state = json_load_file(s->state_file, 0, NULL);
 	const json_t *spare = json_object_get(state, "spare");
 	AUTO(link_list_clear) struct link_list links = { 0 };
-	AUTO(nl_closep) struct nl *inside = NULL, *host = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL, *host_nl = NULL;
 	AUTO_FD int netns = -1;
 	struct link port;
 
-	if (spare && !sandbox_is_running(s->path))
-		netns = netns_open(s->path, NULL);
-	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0 ||
-	    link_list_all(inside, &links, NULL) < 0 || find_gwbridge_link(inside, &port, NULL) <= 0)
+	if (spare && !sandbox_is_running(s->netns_path))
+		netns = netns_open(s->netns_path, NULL);
+	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &container_nl, NULL) < 0 ||
+	    link_list_all(container_nl, &links, NULL) < 0 ||
+	    find_gwbridge_link(container_nl, &port, NULL) <= 0)
 		return;
 	for (size_t i = 0; i < links.count; i++) {
 		const struct link *link = &links.list[i];
@@ -420,8 +423,8 @@ void default_route_delete_last_spare(const struct sandbox *s)
 		    strcmp(link->alias, DOCKER_SPARE_ALIAS) != 0)
 			return; /* another driver's network may still need docker_gwbridge */
 	}
-	if (nl_open(NETLINK_ROUTE, &host, NULL) == 0)
-		(void)link_del_async(host, port.index, NULL);
+	if (nl_open(NETLINK_ROUTE, &host_nl, NULL) == 0)
+		(void)link_del_async(host_nl, port.index, NULL);
 }
 
 /* ---- default routes ------------------------------------------------------- */
@@ -502,7 +505,7 @@ static void displace_foreign_route(struct sandbox *s, uint8_t family)
 		const struct sandbox_interface *other = &s->interfaces[i];
 		const struct route route = { .dst.addr.family = family,
 					     .gw = other->gateway[family == AF_INET6],
-					     .index = other->index,
+					     .ifindex = other->ifindex,
 					     .scope = -1 };
 
 		if (other->endpoint || !other->is_lan || !ip_is_set(&route.gw))

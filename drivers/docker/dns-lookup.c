@@ -51,7 +51,7 @@ struct lookup {
 	struct dns_zone *zones;
 	int *zone_fds; /* of @zones, kept open so that a replacement gets another inode number */
 	size_t n_zones;
-	unsigned int rotation[ANSWER_ROTATIONS];
+	unsigned int round_robin_counters[ANSWER_ROTATIONS];
 	/* What has been checked since dns_lookup_expire_checks(): */
 	bool are_zones_checked, is_order_checked;
 	char live_links[ALIVE_LINKS][IFNAMSIZ];
@@ -110,7 +110,7 @@ static bool is_dns_zone_current(struct lookup *l, size_t i)
 	struct stat st;
 
 	return fstat(l->zone_fds[i], &st) == 0 && st.st_nlink > 0 && st.st_ino == l->zones[i].ino &&
-	       ((size_t)st.st_size == l->zones[i].len ||
+	       ((size_t)st.st_size == l->zones[i].bytes_read ||
 		zone_read_changes(l->zone_dir, &l->zones[i]) == 0);
 }
 
@@ -309,9 +309,12 @@ static void add_preceding_subnets(struct lookup_verdict *v, const json_t *networ
 	size_t i;
 
 	json_array_foreach(json_object_get(network, "addresses"), i, address) {
-		v->subnets = xreallocarray(v->subnets, v->n_subnets + 1, sizeof(*v->subnets));
-		if (ip_net_parse(json_string_value(address) ?: "", &v->subnets[v->n_subnets]) == 0)
-			v->n_subnets++;
+		v->preceding_subnets = xreallocarray(v->preceding_subnets,
+						     v->n_preceding_subnets + 1,
+						     sizeof(*v->preceding_subnets));
+		if (ip_net_parse(json_string_value(address) ?: "",
+				 &v->preceding_subnets[v->n_preceding_subnets]) == 0)
+			v->n_preceding_subnets++;
 	}
 }
 
@@ -330,14 +333,14 @@ static struct lookup_verdict check_preceding_networks(const struct lookup *l,
 	json_array_foreach(networks, i, network)
 		if (i < position && may_lack_dockers_names(l, network))
 			add_preceding_subnets(&v, network);
-	if (v.n_subnets == 0)
+	if (v.n_preceding_subnets == 0)
 		return v;
 	found = network_order_find_name(q->name);
 	json_array_foreach(networks, i, network) {
 		if (!json_object_get(found, json_text(network, "id")))
 			continue;
 		v.result = LOOKUP_CONTESTED;
-		v.is_preceded |= i < position;
+		v.is_in_preceding_network |= i < position;
 	}
 
 	return v;
@@ -346,7 +349,9 @@ static struct lookup_verdict check_preceding_networks(const struct lookup *l,
 /* The alias of a link precedes the names of all networks, while the linked container runs. */
 static struct lookup_verdict check_link_aliases(const struct lookup *l, const struct dns_query *q)
 {
-	struct lookup_verdict v = { .result = LOOKUP_CONTESTED, .query = *q, .is_preceded = true };
+	struct lookup_verdict v = { .result = LOOKUP_CONTESTED,
+				    .query = *q,
+				    .is_in_preceding_network = true };
 	const json_t *network;
 	size_t i;
 
@@ -382,7 +387,7 @@ static struct lookup_verdict judge_found_name(const struct lookup *l, const stru
 {
 	struct lookup_verdict v = check_link_aliases(l, q);
 
-	if (v.n_subnets > 0)
+	if (v.n_preceding_subnets > 0)
 		return v;
 	lookup_verdict_clear(&v);
 	if (position != SIZE_MAX)
@@ -395,7 +400,7 @@ static struct lookup_verdict judge_found_name(const struct lookup *l, const stru
 
 void lookup_verdict_clear(struct lookup_verdict *v)
 {
-	free(v->subnets);
+	free(v->preceding_subnets);
 	*v = (struct lookup_verdict){ 0 };
 }
 
@@ -416,12 +421,12 @@ bool lookup_verdict_prefers_docker(const struct lookup_verdict *v, const uint8_t
 	if (v->result != LOOKUP_CONTESTED)
 		return v->result == LOOKUP_UNKNOWN || dns_rcode(response) == DNS_OK;
 	r = dns_parse_first_address(response, len, &v->query, &ip);
-	for (size_t i = 0; r > 0 && i < v->n_subnets; i++)
-		if (ip_net_contains(&v->subnets[i], &ip))
+	for (size_t i = 0; r > 0 && i < v->n_preceding_subnets; i++)
+		if (ip_net_contains(&v->preceding_subnets[i], &ip))
 			return true;
 
 	/* The preceding network lacks this address family; a later one must not fill in. */
-	return r == 0 && v->is_preceded;
+	return r == 0 && v->is_in_preceding_network;
 }
 
 /* ---- queries -------------------------------------------------------------- */
@@ -449,7 +454,7 @@ static struct dns_zone_view get_zone_view(struct lookup *l)
 				       .n_zones = l->n_zones,
 				       .is_alive = is_attachment_alive,
 				       .data = l,
-				       .rotation = l->rotation };
+				       .round_robin_counters = l->round_robin_counters };
 }
 
 /*
@@ -782,8 +787,8 @@ struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *q
 	v = look_up_name(l, &rq);
 	if (v.result == LOOKUP_UNKNOWN && respond_from_wildcard(l, &rq))
 		return (struct lookup_verdict){ .result = LOOKUP_FOUND,
-						.is_premature = is_inspection_pending(l) };
-	v.is_premature = v.result == LOOKUP_UNKNOWN && may_ask_for_unread_alias(l, &rq);
+						.should_retry = is_inspection_pending(l) };
+	v.should_retry = v.result == LOOKUP_UNKNOWN && may_ask_for_unread_alias(l, &rq);
 	v.name_exists = name_exists;
 	if (v.result == LOOKUP_UNKNOWN && respond_to_lost_name(l, &rq))
 		v.result = LOOKUP_FOUND;

@@ -161,7 +161,7 @@ int resolver_start(const struct sandbox *s, bool renew, struct err *e)
 	ready = ends[0];
 	child = fork();
 	if (child == 0)
-		exec_resolver(s->path, ends[1]);
+		exec_resolver(s->netns_path, ends[1]);
 	cleanup_fd(&ends[1]);
 	if (child < 0)
 		return err_sys(e, errno, "start the container's resolver");

@@ -40,8 +40,9 @@ struct driver_method {
 	driver_fn fn;
 	const char
 		*required_key; /* required key: dockerd's retry of a call may have an empty body */
-	const char *response;  /* constant JSON response of a method without @fn */
-	const char *swarm_response; /* the same for the plugin heddle:swarm; NULL: use @response */
+	const char *fixed_response; /* constant JSON response of a method without @fn */
+	const char *
+		fixed_swarm_response; /* the same for the plugin heddle:swarm; NULL: use @fixed_response */
 };
 
 extern const struct driver_method network_methods[], ipam_methods[], endpoint_methods[];

@@ -37,7 +37,7 @@ static void record_container_ifname(struct cache_entry *entry)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
-	AUTO_FD int netns = netns_open(entry->netns, NULL);
+	AUTO_FD int netns = netns_open(entry->netns_path, NULL);
 	struct owner owner;
 
 	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
@@ -58,7 +58,7 @@ static int detach_uncached_endpoint(const struct driver *d, const struct docker_
 		.network = xstrdup(record->network),
 		.container_id = xstrdup(record->id),
 		.ifname = xstrdup(record->ifname),
-		.netns = xstrdup(record->sandbox),
+		.netns_path = xstrdup(record->sandbox),
 	};
 
 	if (!store_network_by_name(store, entry.network))
@@ -121,7 +121,7 @@ static int release_endpoint(const struct driver *d, const char *id, bool may_joi
 		return r;
 	net = record ? store_network_by_name(&store, record->network) : NULL;
 	if (record) {
-		r = cross_network_sources_remove(record, net ? net->link : NULL, e);
+		r = cross_network_sources_remove(record, net ? net->bridge_or_parent : NULL, e);
 		if (r < 0)
 			return r;
 	}

@@ -96,7 +96,7 @@ static size_t parse_requested_ports(const json_t *rq, struct port_spec **ret)
 		const char *ip = json_text(port, "HostIP");
 
 		p->proto = (uint8_t)json_integer_value(json_object_get(port, "Proto"));
-		p->port = p->last_port =
+		p->container_port = p->last_container_port =
 			(uint16_t)json_integer_value(json_object_get(port, "Port"));
 		p->host_port = (uint16_t)json_integer_value(json_object_get(port, "HostPort"));
 		p->last_host_port =
@@ -137,7 +137,7 @@ static bool network_can_publish_ports(const struct network *net)
 {
 	AUTO(conflist_clear) struct conflist conf = { 0 };
 
-	return conflist_parse(net->conf, &conf, NULL) == 0 &&
+	return conflist_parse(net->conflist, &conf, NULL) == 0 &&
 	       conflist_has_capability(&conf, "portMappings");
 }
 
@@ -283,7 +283,7 @@ static json_t *inherit_sibling_port_mappings(const struct join *j)
 	list = json_array();
 	for (const struct port_spec *p = j->ports; p < j->ports + j->n_ports; p++)
 		if (!port_spec_needs_host_port(p))
-			port_spec_append_mapping(p, p->host_port, p->port, list);
+			port_spec_append_mapping(p, p->host_port, p->container_port, list);
 
 	return list;
 }
@@ -321,7 +321,8 @@ static void record_default_host_ip(const struct join *j)
 	record->n_default_ip_ports = 0;
 	for (size_t i = 0; i < j->n_ports; i++)
 		if (!ip_is_set(&j->ports[i].host_ip))
-			record->default_ip_ports[record->n_default_ip_ports++] = j->ports[i].port;
+			record->default_ip_ports[record->n_default_ip_ports++] =
+				j->ports[i].container_port;
 }
 
 /* A further network takes over the ports that the first one has allocated. */
@@ -457,7 +458,7 @@ static void strip_ipv6_from_conflist(const struct network *net)
 	const json_t *plugin;
 	size_t i;
 
-	json_array_foreach(json_object_get(net->conf, "plugins"), i, plugin) {
+	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin) {
 		remove_ipv6_from_json_array(json_object_get(json_object_get(plugin, "ipam"),
 							    "ranges"),
 					    "subnet");
@@ -473,7 +474,7 @@ static void strip_ipv6_from_conflist(const struct network *net)
  */
 static void allow_routed_sources(const struct network *net)
 {
-	json_t *firewall = conflist_find_plugin(net->conf, "firewall");
+	json_t *firewall = conflist_find_plugin(net->conflist, "firewall");
 
 	if (docker_mirror_is_possible(net) && network_is_bridge(net) &&
 	    !json_object_get(firewall, "routedSources"))
@@ -513,7 +514,9 @@ static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
 	const struct docker_endpoint *record = j->record;
 	AUTO(endpoint_specs_clear) struct endpoint_specs specs = { 0 };
 	AUTO_FREE char *name = xstrndup(record->id, 12);
-	const struct container c = { .id = record->id, .name = name, .netns = "/proc/self/ns/net" };
+	const struct container c = { .id = record->id,
+				     .name = name,
+				     .netns_path = "/proc/self/ns/net" };
 	struct container_request attach_request = { .networks = &specs, .is_from_engine = true };
 	struct host_paths call_env = *j->driver->env;
 	AUTO_FD int lock = cache_lock_container(j->driver->env, c.id, e);
@@ -587,7 +590,7 @@ static int choose_dns_route_prefix(const struct docker_endpoint_list *siblings)
 	int len = 32;
 
 	for (size_t i = 0; i < siblings->count; i++)
-		used |= 1ULL << (siblings->items[i]->dns_route_len & 63);
+		used |= 1ULL << (siblings->items[i]->dns_route_prefix_len & 63);
 	while (len >= 24 && used >> len & 1)
 		len--;
 
@@ -652,8 +655,8 @@ static void record_endpoint_join(struct join *j, enum port_mode mode)
 	record->ifname = j->ifname;
 	record->sandbox = json_text(j->rq, "SandboxKey");
 	record->gateway_state = returns_gateway ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
-	record->has_dns = j->net->dns;
-	record->dns_route_len = choose_dns_route_prefix(&j->siblings);
+	record->has_dns = j->net->has_dns;
+	record->dns_route_prefix_len = choose_dns_route_prefix(&j->siblings);
 	record->in_cluster = j->net->scope == NETWORK_SWARM;
 	switch (mode) {
 	case PORTS_LISTED:
@@ -742,8 +745,8 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 	record_gateways(j.net, j.record);
 	mode = choose_port_mode(&j);
 	if (mode == PORTS_GWBRIDGE &&
-	    (conflist_get_firewall(j.net->conf).egress.restricts ||
-	     conflist_get_firewall(j.net->conf).ingress.is_enforced_allow_list))
+	    (conflist_get_firewall(j.net->conflist).egress.drops_unlisted ||
+	     conflist_get_firewall(j.net->conflist).ingress.is_enforced_allow_list))
 		return refuse_gwbridge(&j, e);
 	/*
 	 * With DAD, docker-proxy's first connection gets another interface's source address, and no
@@ -821,8 +824,8 @@ const struct driver_method endpoint_methods[] = {
 	{ "/NetworkDriver.EndpointOperInfo", handle_endpoint_info, "EndpointID" },
 	{ "/NetworkDriver.Join", handle_endpoint_join, "EndpointID" },
 	{ "/NetworkDriver.Leave", handle_endpoint_leave, "EndpointID" },
-	{ "/NetworkDriver.ProgramExternalConnectivity", .response = "{}" },
-	{ "/NetworkDriver.RevokeExternalConnectivity", .response = "{}" },
+	{ "/NetworkDriver.ProgramExternalConnectivity", .fixed_response = "{}" },
+	{ "/NetworkDriver.RevokeExternalConnectivity", .fixed_response = "{}" },
 	{ DOCKER_NAMES_METHOD, handle_refresh_endpoint, "EndpointID" },
 	{ 0 },
 };

@@ -115,10 +115,10 @@ static int rename_network(const struct network_remover *remover, const struct ne
 	if (existing && strcmp(ownership_get_network_alias(existing), old->name) != 0)
 		return 0;
 	net.name = xstrdup(ownership_get_network_alias(old));
-	net.file = NULL;
+	net.conflist_path = NULL;
 	/* A copy keeps an administrator's changes, and the bridge's name. */
-	net.conf = json_deep_copy(old->conf);
-	json_object_set_new(net.conf, "name", json_string(net.name));
+	net.conflist = json_deep_copy(old->conflist);
+	json_object_set_new(net.conflist, "name", json_string(net.name));
 	network_id(net.name, net.id);
 	r = hook_users_rename_network(remover->env, old->name, net.name, e);
 	if (r == 0 && !existing) {
@@ -132,8 +132,8 @@ static int rename_network(const struct network_remover *remover, const struct ne
 	if (r == 0)
 		r = network_ensure_bridge(&net, false, e);
 	free(net.name);
-	free(net.file);
-	json_decref(net.conf);
+	free(net.conflist_path);
+	json_decref(net.conflist);
 
 	return r;
 }

@@ -193,7 +193,7 @@ int address_reuse_flush_and_announce(const struct driver *d, const struct networ
 
 	if (net->scope == NETWORK_SWARM || network_is_macvlan(net))
 		return 0;
-	bridge = net->link ? (int)if_nametoindex(net->link) : 0;
+	bridge = net->bridge_or_parent ? (int)if_nametoindex(net->bridge_or_parent) : 0;
 	for (size_t i = 0; bridge > 0 && i < s.n_ips; i++) {
 		delete_neighbour(bridge, &s.ips[i]);
 		/* The bridge's own frames are not in the network's VLAN. */

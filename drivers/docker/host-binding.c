@@ -16,7 +16,7 @@
 
 struct ip_addr host_binding_get_address(const struct network *net)
 {
-	return driver_options_get(net).host_ip;
+	return driver_options_get(net).default_host_ip;
 }
 
 /* @ip: unset for any IPv4 address.  With SO_REUSEADDR, closed TCP connections do not count. */
@@ -67,7 +67,7 @@ static const struct port_spec *find_unbound_port(const json_t *mapping,
 	const json_int_t port = json_integer_value(json_object_get(mapping, "containerPort"));
 
 	for (const struct port_spec *p = ports; p < ports + n; p++)
-		if (!ip_is_set(&p->host_ip) && p->port == port &&
+		if (!ip_is_set(&p->host_ip) && p->container_port == port &&
 		    strcmp(json_text(mapping, "protocol"), portmappings_proto_name(p->proto)) ==
 			    0 &&
 		    (p->host_port == 0 ||

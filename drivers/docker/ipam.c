@@ -389,10 +389,10 @@ static int ipam_release_pool(const struct driver *d, const json_t *rq, json_t **
 }
 
 const struct driver_method ipam_methods[] = {
-	{ "/IpamDriver.GetCapabilities", .response = "{\"RequiresMACAddress\":false}" },
+	{ "/IpamDriver.GetCapabilities", .fixed_response = "{\"RequiresMACAddress\":false}" },
 	{ "/IpamDriver.GetDefaultAddressSpaces",
-	  .response = "{\"LocalDefaultAddressSpace\":\"heddle\","
-		      "\"GlobalDefaultAddressSpace\":\"heddle\"}" },
+	  .fixed_response = "{\"LocalDefaultAddressSpace\":\"heddle\","
+			    "\"GlobalDefaultAddressSpace\":\"heddle\"}" },
 	{ "/IpamDriver.RequestPool", ipam_request_pool, "AddressSpace" },
 	{ "/IpamDriver.ReleasePool", ipam_release_pool, "PoolID" },
 	{ "/IpamDriver.RequestAddress", ipam_request_address, "PoolID" },

@@ -61,7 +61,8 @@
 #define CONTENT_TYPE	   "application/vnd.docker.plugins.v1.2+json"
 
 static const struct driver_method plugin_methods[] = {
-	{ "/Plugin.Activate", .response = "{\"Implements\":[\"NetworkDriver\",\"IpamDriver\"]}" },
+	{ "/Plugin.Activate",
+	  .fixed_response = "{\"Implements\":[\"NetworkDriver\",\"IpamDriver\"]}" },
 	{ 0 },
 };
 
@@ -140,10 +141,10 @@ static char *dispatch_driver_request(const struct driver *d, const char *path, c
 	struct err e = { 0 };
 	int r;
 
-	if (m && m->response) {
-		if (d->via_swarm_plugin && m->swarm_response)
-			return xstrdup(m->swarm_response);
-		return xstrdup(m->response);
+	if (m && m->fixed_response) {
+		if (d->via_swarm_plugin && m->fixed_swarm_response)
+			return xstrdup(m->fixed_swarm_response);
+		return xstrdup(m->fixed_response);
 	}
 	if (!m)
 		r = err_msg(&e, ENOSYS, "no such method: %s", path);

@@ -111,7 +111,7 @@ static void add_requested_subnets(const json_t *list, struct network_request *re
 			const char *text = json_string_value(aux);
 			AUTO_FREE char *aux_ip = xstrndup(text, strcspn(text, "/"));
 
-			network_pairs_add(&request->ipam.aux, name, aux_ip);
+			network_pairs_add(&request->ipam.aux_addresses, name, aux_ip);
 		}
 	}
 }
@@ -580,18 +580,19 @@ static int handle_delete_network(const struct driver *d, const json_t *rq, json_
 
 const struct driver_method network_methods[] = {
 	{ "/NetworkDriver.GetCapabilities",
-	  .response = "{\"Scope\":\"local\",\"ConnectivityScope\":\"local\","
-		      "\"GwAllocChecker\":true}",
+	  .fixed_response = "{\"Scope\":\"local\",\"ConnectivityScope\":\"local\","
+			    "\"GwAllocChecker\":true}",
 	  /* With "global", Docker's resolver knows the tasks on other hosts. */
-	  .swarm_response = "{\"Scope\":\"local\",\"ConnectivityScope\":\"global\","
-			    "\"GwAllocChecker\":true}" },
+	  .fixed_swarm_response = "{\"Scope\":\"local\",\"ConnectivityScope\":\"global\","
+				  "\"GwAllocChecker\":true}" },
 	/* Docker 28 asks whether a network needs a gateway address for its bridge: yes. */
-	{ "/NetworkDriver.GwAllocCheck", .response = "{\"SkipIPv4\":false,\"SkipIPv6\":false}" },
-	{ "/NetworkDriver.AllocateNetwork", .response = "{}" },
-	{ "/NetworkDriver.FreeNetwork", .response = "{}" },
+	{ "/NetworkDriver.GwAllocCheck",
+	  .fixed_response = "{\"SkipIPv4\":false,\"SkipIPv6\":false}" },
+	{ "/NetworkDriver.AllocateNetwork", .fixed_response = "{}" },
+	{ "/NetworkDriver.FreeNetwork", .fixed_response = "{}" },
 	{ "/NetworkDriver.CreateNetwork", handle_create_network, "NetworkID" },
 	{ "/NetworkDriver.DeleteNetwork", handle_delete_network, "NetworkID" },
-	{ "/NetworkDriver.DiscoverNew", .response = "{}" },
-	{ "/NetworkDriver.DiscoverDelete", .response = "{}" },
+	{ "/NetworkDriver.DiscoverNew", .fixed_response = "{}" },
+	{ "/NetworkDriver.DiscoverDelete", .fixed_response = "{}" },
 	{ 0 },
 };

@@ -29,7 +29,7 @@ static bool is_attachment_link(const struct link *link, const struct owner *owne
 			       const struct link *port)
 {
 	if (port->index)
-		return link->index == port->peer && link->peer == port->index;
+		return link->index == port->iflink && link->iflink == port->index;
 	return owner_tag_matches(owner, link->alias, strlen(link->alias));
 }
 
@@ -37,20 +37,20 @@ bool placeholder_link_prepare(const struct docker_endpoint *record, char ret[IFN
 {
 	AUTO_FD int netns = -1;
 	AUTO(link_list_clear) struct link_list links = { 0 };
-	AUTO(nl_closep) struct nl *host = NULL, *inside = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL, *container_nl = NULL;
 	struct link port = { 0 };
 	struct owner owner;
 
 	if (sandbox_is_running(record->sandbox))
 		netns = netns_open(record->sandbox, NULL);
-	if (netns < 0 || nl_open(NETLINK_ROUTE, &host, NULL) < 0 ||
-	    netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) < 0 ||
-	    link_list_all(inside, &links, NULL) < 0)
+	if (netns < 0 || nl_open(NETLINK_ROUTE, &host_nl, NULL) < 0 ||
+	    netns_nl_open(netns, NETLINK_ROUTE, &container_nl, NULL) < 0 ||
+	    link_list_all(container_nl, &links, NULL) < 0)
 		return false;
 	owner_init_attachment_tags(&owner, record->network, record->id, record->ifname);
-	(void)link_find(host, owner.host_ifname, &port, NULL);
+	(void)link_find(host_nl, owner.host_ifname, &port, NULL);
 	for (size_t i = 0; i < links.count; i++) {
-		struct nl *const side = port.index ? host : inside;
+		struct nl *const side = port.index ? host_nl : container_nl;
 
 		if (!is_attachment_link(&links.list[i], &owner, &port))
 			continue;
@@ -67,7 +67,7 @@ static int create_pair(const struct docker_endpoint *record, const char *ifname,
 {
 	AUTO_FD int netns = netns_open(record->sandbox, e);
 	AUTO_FD int host = -1;
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	uint8_t mac[MAC_LEN], peer_mac[MAC_LEN];
 	char peer[IFNAMSIZ];
 	int r;
@@ -77,19 +77,20 @@ static int create_pair(const struct docker_endpoint *record, const char *ifname,
 	host = netns_open_self(e);
 	if (host < 0)
 		return host;
-	r = netns_nl_open(netns, NETLINK_ROUTE, &inside, e);
+	r = netns_nl_open(netns, NETLINK_ROUTE, &container_nl, e);
 	if (r < 0)
 		return r;
 	r = link_random_macs(mac, peer_mac, e);
 	if (r < 0)
 		return r;
-	link_put_veth(inside, &(struct link_veth){ .name = ifname,
-						   .peer = format_host_ifname(record->id, peer),
-						   .peer_netns = host,
-						   .mac = mac,
-						   .peer_mac = peer_mac });
+	link_put_veth(container_nl,
+		      &(struct link_veth){ .name = ifname,
+					   .peer_name = format_host_ifname(record->id, peer),
+					   .peer_netns = host,
+					   .mac = mac,
+					   .peer_mac = peer_mac });
 
-	return nl_commit(inside, e);
+	return nl_commit(container_nl, e);
 }
 
 void placeholder_link_create(const struct docker_endpoint *record, const char *ifname)
@@ -109,10 +110,10 @@ void placeholder_link_delete(const char *id)
 {
 	char name[IFNAMSIZ];
 	const int index = (int)if_nametoindex(format_host_ifname(id, name));
-	AUTO(nl_closep) struct nl *host = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL;
 	struct err e = { 0 };
 
 	if (index > 0 &&
-	    (nl_open(NETLINK_ROUTE, &host, &e) < 0 || link_del_async(host, index, &e) < 0))
+	    (nl_open(NETLINK_ROUTE, &host_nl, &e) < 0 || link_del_async(host_nl, index, &e) < 0))
 		escape_print_line(stderr, "cannot delete the interface %s: %s", name, e.msg);
 }

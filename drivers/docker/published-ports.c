@@ -204,7 +204,7 @@ static int run_portmap_repair(const struct driver *d, struct cache_entry entry, 
 			json_array_append(plugins, plugin);
 	json_object_set_new(conf, "plugins", plugins);
 	entry.conf = conf;
-	call_env.plugin_env.ports_only = true;
+	call_env.plugin_env.repairs_only_ports = true;
 
 	return plugin_chain_run_repair(&call_env, &entry, REPAIR_OURS, repaired, e);
 }

@@ -31,7 +31,7 @@ void driver_release_addresses(const struct network *net, const struct docker_end
 struct ip_net driver_get_dns_route(const struct docker_endpoint *record)
 {
 	const bool ipv4 = ip_is_set(&record->ipv4.addr);
-	struct ip_net net = { .len = (uint8_t)(record->dns_route_len + (ipv4 ? 0 : 96)) };
+	struct ip_net net = { .len = (uint8_t)(record->dns_route_prefix_len + (ipv4 ? 0 : 96)) };
 
 	(void)ip_parse(ipv4 ? NAMES_ADDRESS : NAMES_ADDRESS6, &net.addr);
 	net.addr = ip_net_first(&net);
@@ -41,7 +41,7 @@ struct ip_net driver_get_dns_route(const struct docker_endpoint *record)
 
 bool driver_has_dns_route(const struct docker_endpoint *record)
 {
-	return record->has_dns && record->dns_route_len > 0;
+	return record->has_dns && record->dns_route_prefix_len > 0;
 }
 
 bool sandbox_endpoint_is_external(const struct docker_endpoint *endpoint)

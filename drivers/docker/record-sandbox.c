@@ -79,8 +79,8 @@ static void set_cni_result_sandbox(struct cache_entry *entry, const char *path, 
 	json_t *iface;
 	size_t i;
 
-	free(entry->netns);
-	entry->netns = xstrdup(path);
+	free(entry->netns_path);
+	entry->netns_path = xstrdup(path);
 	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface)
 		if (json_object_get(iface, "sandbox")) {
 			json_object_set_new(iface, "sandbox", json_string(path));

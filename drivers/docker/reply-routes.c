@@ -51,7 +51,7 @@ static int find_default_interface(const struct route_list *routes, uint8_t famil
 		    route->table == RT_TABLE_MAIN && (!best || route->priority < best->priority))
 			best = route;
 
-	return best ? best->index : 0;
+	return best ? best->ifindex : 0;
 }
 
 static struct rule make_reply_rule(struct ip_net src, uint32_t table)
@@ -62,7 +62,7 @@ static struct rule make_reply_rule(struct ip_net src, uint32_t table)
 			      .protocol = RULE_PROTOCOL,
 			      .mark = REPLY_MARK,
 			      .mark_mask = UINT32_MAX,
-			      .suppress_wider = table == RT_TABLE_MAIN };
+			      .suppress_wider_routes = table == RT_TABLE_MAIN };
 }
 
 static bool has_rule(const struct rule_list *rules, const struct rule *wanted)
@@ -77,20 +77,20 @@ static bool has_rule(const struct rule_list *rules, const struct rule *wanted)
 }
 
 /* Make @wanted the container's rules for marked replies. */
-static int sync_reply_rules(struct nl *inside, const struct rule_list *wanted, struct err *e)
+static int sync_reply_rules(struct nl *container_nl, const struct rule_list *wanted, struct err *e)
 {
 	AUTO(fib_rule_list_clear) struct rule_list all = { 0 };
-	int r = fib_rule_list_all(inside, &all, e);
+	int r = fib_rule_list_all(container_nl, &all, e);
 
 	for (size_t i = 0; r == 0 && i < wanted->count; i++)
 		if (!has_rule(&all, &wanted->list[i]))
-			fib_rule_put_add(inside, &wanted->list[i]);
+			fib_rule_put_add(container_nl, &wanted->list[i]);
 	for (const struct rule *rule = all.list; r == 0 && rule < all.list + all.count; rule++)
 		if (rule->protocol == RULE_PROTOCOL && rule->mark == REPLY_MARK &&
 		    !has_rule(wanted, rule))
-			fib_rule_put_del(inside, rule);
+			fib_rule_put_del(container_nl, rule);
 	if (r == 0)
-		r = nl_commit(inside, e);
+		r = nl_commit(container_nl, e);
 
 	/* Without policy routing in the kernel, replies follow the default route. */
 	return r == -EOPNOTSUPP || r == -EAFNOSUPPORT ? 0 : r;
@@ -117,7 +117,7 @@ static void want_main_rules(struct rule_list *wanted, const struct route_list *r
 		want_rule(wanted, rule);
 		return;
 	}
-	rule.suppress_wider = false;
+	rule.suppress_wider_routes = false;
 	for (const struct route *route = routes->list; route < routes->list + routes->count;
 	     route++)
 		if (route->dst.addr.family == AF_INET6 && route->dst.len > 0 &&
@@ -138,14 +138,14 @@ static int add_reply_tables(const struct sandbox *s, const struct sandbox_interf
 		const uint8_t family = iface->gateway[i].family;
 		const struct route reply_route = { .dst.addr.family = family,
 						   .gw = iface->gateway[i],
-						   .index = iface->index,
+						   .ifindex = iface->ifindex,
 						   .table = IFACE_FIRST_TABLE +
-							    (uint32_t)iface->index,
+							    (uint32_t)iface->ifindex,
 						   .scope = -1 };
 
 		/* The route fails if the container has set the interface down, or disabled IPv6. */
 		if (!family || !ip_is_set(&iface->address[i]) ||
-		    iface->index == find_default_interface(routes, family) ||
+		    iface->ifindex == find_default_interface(routes, family) ||
 		    route_ensure(s->rtnl, &reply_route, NULL) < 0)
 			continue;
 		want_main_rules(wanted, routes, reply_route.dst);

@@ -189,7 +189,7 @@ static bool handle_dns_udp_query(struct resolver *resolver, const struct sockadd
 		return true;
 	p.verdict = dns_lookup_answer_query(resolver->lookup, packet, len, false, local_response,
 					    &p.len);
-	if (p.verdict.is_premature && may_wait) {
+	if (p.verdict.should_retry && may_wait) {
 		lookup_verdict_clear(&p.verdict);
 		return false;
 	}
@@ -328,7 +328,7 @@ static struct lookup_verdict look_up_dns_tcp_query(struct lookup *lookup, size_t
 		*ret_len = 0;
 		v = dns_lookup_answer_query(lookup, query + 2, len, true, local_response + 2,
 					    ret_len);
-		if (!v.is_premature || clock_ms() >= deadline)
+		if (!v.should_retry || clock_ms() >= deadline)
 			return v;
 		lookup_verdict_clear(&v);
 		(void)poll(NULL, 0, RETRY_MS);
@@ -508,9 +508,9 @@ static int confine_resolver(bool keep_net_admin, struct err *e)
 {
 	const struct confinement confinement = {
 		.name = PROC_NAME_RESOLVER,
-		.capabilities = keep_net_admin ? 1U << CAP_NET_ADMIN : 0,
-		.syscalls = SYSCALLS_FORK | SYSCALLS_BROKER | SYSCALLS_IPV4 | SYSCALLS_IPV6 |
-			    SYSCALLS_BIND,
+		.kept_capabilities = keep_net_admin ? 1U << CAP_NET_ADMIN : 0,
+		.syscall_groups = SYSCALLS_FORK | SYSCALLS_BROKER | SYSCALLS_IPV4 | SYSCALLS_IPV6 |
+				  SYSCALLS_BIND,
 	};
 
 	/* Otherwise the first JSON object would make jansson open /dev/urandom. */

@@ -74,12 +74,12 @@ struct lookup_verdict {
 	enum lookup_result result;
 	struct ip_addr names_server; /* ask heddle-names there, in place of Docker; unset: do not */
 	bool name_exists;	     /* a container has it, so the client must not get NXDOMAIN */
-	bool is_premature; /* a new container may have it: try again, for up to ALIAS_WAIT_MS */
+	bool should_retry; /* a new container may have it: try again, for up to ALIAS_WAIT_MS */
 	/* Only with LOOKUP_CONTESTED: */
 	struct dns_query query;
-	struct ip_net *subnets; /* of the preceding networks; owned */
-	size_t n_subnets;
-	bool is_preceded; /* one of those networks is known to have the name */
+	struct ip_net *preceding_subnets; /* of the preceding networks; owned */
+	size_t n_preceding_subnets;
+	bool is_in_preceding_network; /* one of those networks is known to have the name */
 };
 
 void lookup_verdict_clear(struct lookup_verdict *v);

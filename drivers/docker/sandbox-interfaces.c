@@ -50,7 +50,7 @@ void sandbox_record_foreign_networks(struct sandbox *s)
 static struct sandbox_interface describe_own_endpoint(const struct docker_endpoint *endpoint)
 {
 	struct sandbox_interface iface = { .endpoint = endpoint,
-					   .id = endpoint->id,
+					   .endpoint_id = endpoint->id,
 					   .network = endpoint->network,
 					   .address = { endpoint->ipv4.addr,
 							endpoint->ipv6.addr } };
@@ -66,7 +66,8 @@ static struct sandbox_interface describe_own_endpoint(const struct docker_endpoi
 /* dockerd lists no gateway for an internal network. */
 static struct sandbox_interface describe_foreign_endpoint(const char *id, const json_t *saved)
 {
-	struct sandbox_interface iface = { .id = id, .network = json_text(saved, "network") };
+	struct sandbox_interface iface = { .endpoint_id = id,
+					   .network = json_text(saved, "network") };
 
 	(void)ip_parse(json_text(saved, "ipv4"), &iface.address[0]);
 	(void)ip_parse(json_text(saved, "ipv6"), &iface.address[1]);
@@ -85,10 +86,10 @@ static bool add_interface(struct sandbox *s, const struct addr_list *addrs,
 
 	for (const struct addr *a = addrs->list; a < addrs->list + addrs->count; a++) {
 		if (!ip_equal(&a->net.addr, &iface.address[a->net.addr.family == AF_INET6]) ||
-		    link_get_by_index(s->rtnl, a->index, &link, NULL) < 0 ||
+		    link_get_by_index(s->rtnl, a->ifindex, &link, NULL) < 0 ||
 		    (*mac && strcmp(mac, mac_str(link.mac, text)) != 0))
 			continue;
-		iface.index = link.index;
+		iface.ifindex = link.index;
 		iface.is_lan = is_lan_iface(&link);
 		memcpy(iface.ifname, link.name, sizeof(iface.ifname));
 		s->interfaces[s->n_interfaces++] = iface;

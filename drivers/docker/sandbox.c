@@ -191,7 +191,7 @@ static json_t *map_owner_tags(const struct sandbox *s)
 /* The resolver reads the state's "names" and "external" (struct docker_dns_view). */
 static int reconcile_sandbox_resolver(struct sandbox *s, bool renew, struct err *e)
 {
-	AUTO_FD int change __attribute__((unused)) = docker_dns_guard_begin_change(s->path);
+	AUTO_FD int change __attribute__((unused)) = docker_dns_guard_begin_change(s->netns_path);
 	json_t *names = json_object();
 	int r;
 
@@ -209,7 +209,7 @@ static int reconcile_sandbox_resolver(struct sandbox *s, bool renew, struct err 
 	json_object_set_new(s->state, "tags", map_owner_tags(s));
 	r = save_sandbox_state(s, e);
 	if (r == 0)
-		r = docker_dns_guard_sync(s->path, NULL, e);
+		r = docker_dns_guard_sync(s->netns_path, NULL, e);
 	if (r == 0 && json_object_size(names) == 0)
 		resolver_stop(s);
 	else if (r == 0)
@@ -252,7 +252,7 @@ static void undo_routes(struct sandbox *s)
 {
 	if (!has_routes_to_undo(s))
 		return;
-	s->netns = netns_open(s->path, NULL);
+	s->netns = netns_open(s->netns_path, NULL);
 	if (s->netns < 0 || netns_nl_open(s->netns, NETLINK_ROUTE, &s->rtnl, NULL) < 0)
 		return;
 	default_route_restore_displaced(s);
@@ -332,7 +332,7 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 {
 	AUTO(sandbox_clear)
 	struct sandbox s = { .driver = d,
-			     .path = path,
+			     .netns_path = path,
 			     .state_file = sandbox_get_state_file(path),
 			     .container = container,
 			     .netns = -1 };

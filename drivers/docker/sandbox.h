@@ -47,18 +47,18 @@ struct publish_port;
 /* The container's interface on one network.  Strings are borrowed from the sandbox. */
 struct sandbox_interface {
 	const struct docker_endpoint *endpoint; /* NULL: the network is another driver's */
-	const char *id, *network;		/* Docker's endpoint ID, and the network's name */
+	const char *endpoint_id, *network;	/* Docker's endpoint ID, and the network's name */
 	struct ip_addr address[2], gateway[2];	/* IPv4, IPv6; an internal network has no gateway */
-	int index;
+	int ifindex;
 	char ifname[IFNAMSIZ];
 	bool is_lan; /* a macvlan, ipvlan or VLAN */
 };
 
 struct sandbox {
 	const struct driver *driver;
-	const char *path; /* Docker's SandboxKey */
-	char *state_file; /* in SANDBOX_DIR */
-	json_t *state;	  /* its content; sandbox_reconcile() saves changes */
+	const char *netns_path; /* Docker's SandboxKey */
+	char *state_file;	/* in SANDBOX_DIR */
+	json_t *state;		/* its content; sandbox_reconcile() saves changes */
 	struct docker_endpoint_list endpoints;
 	const json_t *container; /* `docker inspect`, or NULL */
 	int netns;

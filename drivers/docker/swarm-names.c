@@ -41,15 +41,16 @@ static bool is_task_name(const char *name, const char *service)
  * Whether the container's image has the stack label @stack.  An image that has been deleted counts as
  * not having it, so that a running task keeps its name.
  */
-static bool is_stack_from_image(const char *dockerd, const json_t *container, const char *stack)
+static bool is_stack_from_image(const char *dockerd_socket, const json_t *container,
+				const char *stack)
 {
 	AUTO_FREE char *api_path = xasprintf("/images/%s/json", json_text(container, "Image"));
-	AUTO_JSON json_t *image = dockerd_get_json(dockerd, api_path);
+	AUTO_JSON json_t *image = dockerd_get_json(dockerd_socket, api_path);
 
 	return strcmp(get_label(image, STACK_LABEL), stack) == 0;
 }
 
-void swarm_names_add(const char *dockerd, const json_t *container, json_t *names)
+void swarm_names_add(const char *dockerd_socket, const json_t *container, json_t *names)
 {
 	const char *name = json_text(container, "Name");
 	const char *service = get_label(container, SERVICE_LABEL);
@@ -60,6 +61,6 @@ void swarm_names_add(const char *dockerd, const json_t *container, json_t *names
 		return;
 	json_array_append_new(names, json_string(service));
 	if (len > 0 && strncmp(service, stack, len) == 0 && service[len] == '_' &&
-	    service[len + 1] && !is_stack_from_image(dockerd, container, stack))
+	    service[len + 1] && !is_stack_from_image(dockerd_socket, container, stack))
 		json_array_append_new(names, json_string(service + len + 1));
 }

@@ -12,10 +12,10 @@
 
 /**
  * swarm_names_add() - append the name of a task's service, and for STACK_SERVICE also SERVICE
- * @dockerd: the path of its socket; the image of a stack's task is inspected there
+ * @dockerd_socket: the path of its socket; the image of a stack's task is inspected there
  * @container: the response to `docker inspect`; nothing is appended unless it is a task
  * @names: an array
  */
-void swarm_names_add(const char *dockerd, const json_t *container, json_t *names);
+void swarm_names_add(const char *dockerd_socket, const json_t *container, json_t *names);
 
 #endif

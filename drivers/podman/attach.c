@@ -80,7 +80,9 @@ static int remove_unused_bridge(const struct host_paths *env, const struct netwo
 static int attach_container(const struct host_paths *env, const struct request *request,
 			    const char *netns, json_t **ret, struct err *e)
 {
-	const struct container c = { .id = request->id, .name = request->name, .netns = netns };
+	const struct container c = { .id = request->id,
+				     .name = request->name,
+				     .netns_path = netns };
 	const struct container_request attach_request = {
 		.networks = &request->spec,
 		.ports = request->ports,
@@ -128,7 +130,7 @@ static int detach_container(const struct host_paths *env, const struct request *
 		.network = (char *)(uintptr_t)request->network,
 		.container_id = (char *)(uintptr_t)request->id,
 		.ifname = (char *)(uintptr_t)ifname,
-		.netns = (char *)(uintptr_t)netns,
+		.netns_path = (char *)(uintptr_t)netns,
 	};
 	AUTO_FD int lock = cache_lock_container(env, request->id, e);
 	int r = lock;

@@ -85,19 +85,19 @@ static int create_network_reference(const struct host_paths *env, json_t *doc, c
 	r = store_find_network(&store, name, &found, e);
 	if (r < 0)
 		return r;
-	if (found->config_only || !found->conf || strcmp(found->driver, "host") == 0 ||
+	if (found->config_only || !found->conflist || strcmp(found->driver, "host") == 0 ||
 	    strcmp(found->driver, "null") == 0)
 		return err_cni(e, CNI_E_CONFIG,
 			       "-o network=%s: containers cannot be attached to this network",
 			       name);
-	if (found->dns) {
+	if (found->has_dns) {
 		r = netavark_refuse_disabled_dns(doc, name, e);
 		if (r < 0)
 			return r;
 	}
 	net = *found;
 	/* Only networks that Podman defines have these keys. */
-	net.dns = net.has_adopted_bridge = net.binds_dns_to_tunnel = false;
+	net.has_dns = net.has_adopted_bridge = net.binds_dns_to_tunnel = false;
 
 	netavark_update_network_json(&net, doc);
 
@@ -232,7 +232,7 @@ static void warn_about_rootless_list(const struct network *net)
 {
 	AUTO(allow_list_clear) struct allow_list egress = { 0 };
 
-	allow_conf_get_list(net->conf, ALLOW_EGRESS, &egress);
+	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &egress);
 	if (allow_list_has_kind(&egress, ALLOW_HOST))
 		notice_warn("network %s is rootless, so host in its egress list opens no port of "
 			    "this host: list the host's address instead",
@@ -284,9 +284,9 @@ int netavark_handle_network_create(const struct host_paths *env, json_t *doc, st
 	net->ipv6 = net->ipv6 || wants_ipv6;
 	/* netavark_parse_settings() has read -o dns=. */
 	if (!json_object_get(json_object_get(doc, "options"), "dns"))
-		net->dns = is_json_key_true(doc, "dns_enabled");
-	if (net->link)
-		network_pairs_set(&net->options, BRIDGE_NAME, net->link);
+		net->has_dns = is_json_key_true(doc, "dns_enabled");
+	if (net->bridge_or_parent)
+		network_pairs_set(&net->options, BRIDGE_NAME, net->bridge_or_parent);
 	given_options = network_pairs_to_json(&net->options);
 
 	r = network_prepare_for_engine(env, &request, e);

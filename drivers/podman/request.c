@@ -67,7 +67,7 @@ static int parse_request_network(const struct host_paths *env, const struct jnod
 	if (r == 0)
 		r = store_find_network(&request->store, joined_network, &request->net, e);
 	if (r == 0)
-		netavark_default_route_metrics(request->net->conf);
+		netavark_default_route_metrics(request->net->conflist);
 
 	if (r < 0)
 		return err_wrap(e, r, "-o network=%s", joined_network);
@@ -165,7 +165,7 @@ static int parse_network_options(const struct jnode *root, struct request *reque
 	if (!spec->ifname)
 		return jn_error(&options, e, "interface_name is missing");
 
-	if (!request->net->dns)
+	if (!request->net->has_dns)
 		return 0;
 	return copy_list_option(&options, "aliases", "alias", spec, e);
 }
@@ -176,7 +176,7 @@ static int parse_mirror_dns_servers(const json_t *doc, struct request *request, 
 	struct dns_servers servers = { .count = 0 };
 	int r;
 
-	if (request->is_podman_network || !request->net->dns)
+	if (request->is_podman_network || !request->net->has_dns)
 		return 0;
 	r = netavark_add_dns_servers(json_object_get(doc, "network"), &servers, e);
 	if (r == 0)
@@ -295,7 +295,7 @@ int netavark_parse_setup_request(const struct host_paths *env, json_t *doc, stru
 	r = parse_request_network(env, &root, ret, e);
 	if (r < 0)
 		return r;
-	if (!ret->net || !ret->net->conf)
+	if (!ret->net || !ret->net->conflist)
 		return err_cni(e, CNI_E_CONFIG, "network: it has no CNI plugin configuration");
 	r = parse_network_options(&root, ret, e);
 	if (r < 0)
@@ -303,7 +303,7 @@ int netavark_parse_setup_request(const struct host_paths *env, json_t *doc, stru
 	r = parse_mirror_dns_servers(doc, ret, e);
 	if (r < 0)
 		return r;
-	r = conflist_parse(ret->net->conf, &conf, e);
+	r = conflist_parse(ret->net->conflist, &conf, e);
 	if (r < 0)
 		return r;
 	/* Podman passes a container's ports to all its networks, even those that cannot publish. */

@@ -63,7 +63,7 @@ void applied_config_read(const struct host_paths *env, const char *network,
 		.exists = true,
 		.is_held_by_upgrade = json_is_true(json_object_get(doc, "held")),
 		.conf = json_incref(json_object_get(doc, "conflist")),
-		.mtus = json_incref(json_object_get(doc, "mtus")),
+		.accepted_mtus = json_incref(json_object_get(doc, "mtus")),
 		.applied_time = (time_t)json_integer_value(json_object_get(doc, "applied")),
 		.must_recheck_conns = json_is_true(json_object_get(doc, "mustJudge")),
 		.rechecked_attachments = json_incref(json_object_get(doc, "judged")),
@@ -74,7 +74,7 @@ void applied_config_read(const struct host_paths *env, const char *network,
 void applied_config_clear(struct applied_config *record)
 {
 	json_decref(record->conf);
-	json_decref(record->mtus);
+	json_decref(record->accepted_mtus);
 	json_decref(record->rechecked_attachments);
 	*record = (struct applied_config){ 0 };
 }
@@ -85,9 +85,9 @@ int applied_config_write(const struct host_paths *env, const char *network,
 	AUTO_JSON json_t *doc =
 		json_pack("{s:i, s:b, s:I, s:O*, s:O*, s:b, s:O*, s:i}", "version", RECORD_VERSION,
 			  "held", record->is_held_by_upgrade, "applied",
-			  (json_int_t)record->applied_time, "mtus", record->mtus, "conflist",
-			  record->conf, "mustJudge", record->must_recheck_conns, "judged",
-			  record->rechecked_attachments, "ended", record->n_ended_conns);
+			  (json_int_t)record->applied_time, "mtus", record->accepted_mtus,
+			  "conflist", record->conf, "mustJudge", record->must_recheck_conns,
+			  "judged", record->rechecked_attachments, "ended", record->n_ended_conns);
 	AUTO_FREE char *name = format_record_name(env, network);
 	AUTO_FREE char *path = xasprintf(RECORD_DIR "/%s", name);
 	AUTO_FREE char *temp = xasprintf(RECORD_DIR "/.%s", name);
@@ -124,10 +124,10 @@ bool applied_config_is_held(const struct applied_config *record, const struct ne
 	struct owner owner;
 
 	if (record->exists)
-		return record->is_held_by_upgrade && json_equal(record->conf, net->conf);
+		return record->is_held_by_upgrade && json_equal(record->conf, net->conflist);
 	cache_entry_init_owner(entry, &owner);
 
-	return !attach_record_read(owner.tag, &add_record) || !add_record.follows_config;
+	return !attach_record_read(owner.tag, &add_record) || !add_record.repair_follows_config;
 }
 
 /* ---- validation ------------------------------------------------------------ */
@@ -157,7 +157,7 @@ static int run_status_of_own_plugins(const struct host_paths *env, const json_t 
 		    plugin_is_heddle(path))
 			(void)json_array_append(own_plugins, copy);
 	}
-	probe.conf = doc;
+	probe.conflist = doc;
 
 	if (json_array_size(own_plugins) == 0)
 		return 0;
@@ -170,14 +170,14 @@ int applied_config_validate(const struct host_paths *env, const struct network *
 	static json_t *last_valid;
 	struct err why = { 0 };
 
-	if (json_equal(last_valid, net->conf))
+	if (json_equal(last_valid, net->conflist))
 		return 0;
-	if (run_status_of_own_plugins(env, net->conf, &why) < 0 &&
+	if (run_status_of_own_plugins(env, net->conflist, &why) < 0 &&
 	    (why.cni_code == CNI_E_CONFIG || why.cni_code == CNI_E_FIELD ||
 	     why.cni_code == CNI_E_DECODE))
 		return err_msg(e, EINVAL, "%s", why.msg);
 	json_decref(last_valid);
-	last_valid = json_deep_copy(net->conf);
+	last_valid = json_deep_copy(net->conflist);
 
 	return 0;
 }
@@ -192,9 +192,9 @@ static bool tighten_for_shared_bridge(const struct host_paths *env, const struct
 
 	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
 	     other++)
-		if (other != net && live_settings_share_firewall(conf, other->conf) &&
+		if (other != net && live_settings_share_firewall(conf, other->conflist) &&
 		    cache_has_network_entries(env, other->name, NULL) > 0) {
-			covers_all &= live_settings_tighten(conf, other->conf,
+			covers_all &= live_settings_tighten(conf, other->conflist,
 							    foreign_bridge_is_lan(net));
 			is_shared = true;
 		}
@@ -214,8 +214,8 @@ void attachment_config_load(const struct host_paths *env, const struct store *s,
 	*ret = (struct attachment_config){ 0 };
 	applied_config_read(env, entry->network, &record);
 	is_held = net && !ignores_hold && applied_config_is_held(&record, net, entry);
-	merged = live_settings_merge(entry, net, net ? net->conf : NULL, is_held);
-	if (!net || (!json_equal(merged, entry->conf) && !json_equal(record.conf, net->conf) &&
+	merged = live_settings_merge(entry, net, net ? net->conflist : NULL, is_held);
+	if (!net || (!json_equal(merged, entry->conf) && !json_equal(record.conf, net->conflist) &&
 		     applied_config_validate(env, net, NULL) < 0)) {
 		/* An attachment that is younger than the record has a newer config. */
 		ret->conf =
@@ -226,10 +226,10 @@ void attachment_config_load(const struct host_paths *env, const struct store *s,
 					    record.is_held_by_upgrade);
 		return;
 	}
-	if (!is_held && live_settings_can_follow(entry->conf, net->conf)) {
+	if (!is_held && live_settings_can_follow(entry->conf, net->conflist)) {
 		is_shared = tighten_for_shared_bridge(env, s, net, merged);
 		ret->prunable_parts =
-			live_settings_list_prunable(entry, merged, net->conf, is_shared);
+			live_settings_list_prunable(entry, merged, net->conflist, is_shared);
 	}
 	ret->conf = MOVE_PTR(merged);
 }

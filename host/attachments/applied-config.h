@@ -30,7 +30,7 @@ struct applied_config {
 	bool exists;
 	bool is_held_by_upgrade; /* @conf was found at the upgrade, and has not been applied */
 	json_t *conf;		 /* owned; NULL: unknown */
-	json_t *mtus; /* owned; the values of the key mtu that attachments may have, or NULL */
+	json_t *accepted_mtus; /* owned; the values of the key mtu that attachments may have, or NULL */
 	time_t applied_time; /* when @conf was recorded */
 	/*
 	 * Other restrictions than @conf's may have been in force, so open connections must be

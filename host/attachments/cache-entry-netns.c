@@ -58,7 +58,8 @@ static bool netns_awaits_first_process(const struct cache_entry *entry)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 
-	return cache_entry_owner_uid(entry) != 0 && strcmp(entry->netns, NETNS_PATH_NONE) == 0 &&
+	return cache_entry_owner_uid(entry) != 0 &&
+	       strcmp(entry->netns_path, NETNS_PATH_NONE) == 0 &&
 	       nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
 	       netns_nsid_exists(nl, cache_entry_nsid(entry), NULL) == 1;
 }
@@ -89,11 +90,11 @@ enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 	q.ifname = cache_entry_container_ifname(entry);
 	if (cache_entry_parse_result(entry, &res) == 0)
 		q.result = &res;
-	q.identity = identity.inode ? &identity : NULL;
-	q.is_rebuilt = cache_entry_is_rebuilt(entry);
-	q.may_be_host = may_use_host_netns(entry);
-	q.earlier_boot |= cache_entry_has_earlier_boot_id(entry);
-	q.predates_boot = predates_boot(entry);
+	q.netns_identity = identity.inode ? &identity : NULL;
+	q.is_rebuilt_result = cache_entry_is_rebuilt(entry);
+	q.may_use_host_netns = may_use_host_netns(entry);
+	q.has_old_boot_id |= cache_entry_has_earlier_boot_id(entry);
+	q.predates_boot_time = predates_boot(entry);
 	if (!*path)
 		q.inconclusive_reason = "its cached result has no namespace";
 	else if (netns_awaits_first_process(entry))
@@ -105,7 +106,7 @@ enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 	if (liveness_check(&q, ret) == LIVENESS_ALIVE && !ret->has_interface &&
 	    del_marker_is_lasting(owner.host_ifname)) {
 		ret->state = LIVENESS_DEAD;
-		snprintf(ret->why, sizeof(ret->why), "its detach has failed halfway");
+		snprintf(ret->reason, sizeof(ret->reason), "its detach has failed halfway");
 	}
 
 	return ret->state;
@@ -134,7 +135,7 @@ int cache_entry_open_netns(const struct cache_entry *entry, struct err *e)
 		return fd;
 	/* Docker's entry has the host's namespace until the container has one of its own. */
 	(void)cache_entry_check_liveness(entry, NULL, &l);
-	if (l.netns == LIVENESS_NETNS_OTHER && strcmp(path, CACHE_NETNS_PENDING) != 0)
+	if (l.netns_state == LIVENESS_NETNS_OTHER && strcmp(path, CACHE_NETNS_PENDING) != 0)
 		return err_msg(e, ENOENT, "%s now refers to a different network namespace", path);
 
 	return MOVE_FD(fd);

@@ -50,7 +50,7 @@ static int parse_cni_version(const struct jnode *node, struct conflist *conf, st
 
 	/* Ignore unknown, newer versions: the list may also have known ones. */
 	if (r == 0 && cni_version_parse(text, &v) == 0)
-		conf->versions[v] = true;
+		conf->allowed_versions[v] = true;
 
 	return r;
 }
@@ -72,9 +72,9 @@ static int parse_cni_versions(const struct jnode *root, struct conflist *conf, s
 			r = parse_cni_version(&item, conf, e);
 		}
 	} else if (r == 0 && !has_version) {
-		conf->versions[CNI_0_1_0] = true;
+		conf->allowed_versions[CNI_0_1_0] = true;
 	}
-	if (r < 0 || conflist_has_version(conf->versions))
+	if (r < 0 || conflist_has_version(conf->allowed_versions))
 		return r;
 
 	if (has_version && jn_str(&version, &text, NULL) == 0)

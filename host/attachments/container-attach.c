@@ -55,7 +55,7 @@ int container_check_attachment(const struct host_paths *env, const struct store 
 
 	attachment_config_load(env, store, entry, false, &config);
 	conf = attachment_filter_conflist(env, entry, config.conf, origin);
-	call_env.plugin_env.pruned_parts = config.prunable_parts;
+	call_env.plugin_env.parts_to_prune = config.prunable_parts;
 	if (origin == ORIGIN_OTHER && json_array_size(json_object_get(conf, "plugins")) == 0)
 		return err_msg(e, ENOTSUP, "network %s: " ORIGIN_OTHER_REASON, entry->network);
 	a.conf = conf;
@@ -170,7 +170,7 @@ static bool is_on_network(const struct cache *entries, const char *network, cons
 static int validate_attachment(const struct attach_plan *p, const struct container_request *request,
 			       struct planned_add *add, struct err *e)
 {
-	const char *requester = p->container->member_id ?: p->container->id,
+	const char *requester = p->container->netns_member_id ?: p->container->id,
 		   *network = add->net->name;
 	const bool has_none = is_none_network(add->net) || is_on_network(&p->cached, "none", NULL);
 	bool is_attached = is_on_network(&p->cached, network, requester) ||
@@ -185,7 +185,7 @@ static int validate_attachment(const struct attach_plan *p, const struct contain
 		return err_msg(e, EOPNOTSUPP,
 			       "cannot connect container to host network - container must be "
 			       "created in host network mode");
-	if (!add->net->conf)
+	if (!add->net->conflist)
 		return err_msg(e, EINVAL, "network %s has no config", add->net->name);
 
 	for (size_t i = 0; i < p->n_adds; i++)
@@ -227,7 +227,7 @@ static bool is_ifname_taken(const struct attach_plan *p, const char *ifname)
 /* Sets the aliases capability: the container's own name, then its aliases. */
 static int set_dns_aliases(struct planned_add *add, const char *name, struct err *e)
 {
-	const struct strlist *aliases = &add->spec->aliases, *links = &add->spec->links;
+	const struct strlist *aliases = &add->spec->aliases, *links = &add->spec->link_aliases;
 	AUTO_JSON json_t *list = json_array();
 	bool has_names = false;
 
@@ -263,7 +263,7 @@ static int set_dns_aliases(struct planned_add *add, const char *name, struct err
 static int build_cni_args(struct planned_add *add, const char *name, struct err *e)
 {
 	const struct ip_addr *const ips[] = { &add->spec->ip4, &add->spec->ip6 };
-	const struct strlist *links = &add->spec->links;
+	const struct strlist *links = &add->spec->link_aliases;
 	AUTO_JSON json_t *list = json_array();
 	const char *mac = add->spec->mac;
 	char ip[IP_STRLEN];
@@ -313,7 +313,7 @@ static void container_choose_ifname(const struct attach_plan *p,
 				    struct planned_add *add)
 {
 	struct driver_options o = { 0 };
-	const char *prefix = request->ifprefix;
+	const char *prefix = request->ifname_prefix;
 
 	if (is_none_network(add->net) || add->spec->ifname) {
 		snprintf(add->ifname, sizeof(add->ifname), "%s",
@@ -344,7 +344,7 @@ static int plan_network_attachment(struct attach_plan *p, const struct store *st
 	r = validate_attachment(p, request, add, e);
 	if (r < 0)
 		return r;
-	r = conflist_parse(add->net->conf, &add->conf, e);
+	r = conflist_parse(add->net->conflist, &add->conf, e);
 	if (r < 0)
 		return r;
 	container_choose_ifname(p, request, add);
@@ -359,7 +359,7 @@ static bool network_assigns_addresses(const struct network *net)
 	const json_t *plugin;
 	size_t i;
 
-	json_array_foreach(json_object_get(net->conf, "plugins"), i, plugin) {
+	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin) {
 		const char *type = json_string_value(json_object_get(plugin, "type"));
 
 		if (json_object_size(json_object_get(plugin, "ipam")) > 0 ||
@@ -412,7 +412,7 @@ static int plan_published_ports(struct attach_plan *p, const struct host_paths *
 	for (size_t k = 0; k < request->n_ports; k++) {
 		p->port_specs[k] = request->ports[k];
 		if (!ip_is_set(&p->port_specs[k].host_ip))
-			p->port_specs[k].host_ip = o.host_ip;
+			p->port_specs[k].host_ip = o.default_host_ip;
 	}
 	r = host_ports_allocate(env, p->port_specs, request->n_ports, &p->ports, e);
 	if (r == 0 && request->refuse_used_ports)
@@ -449,9 +449,10 @@ static bool is_stale_entry(struct attach_plan *p, const struct cache_entry *entr
 		return true;
 	if (cache_entry_check_liveness(entry, NULL, &liveness) != LIVENESS_ALIVE)
 		return liveness.state == LIVENESS_DEAD;
-	p->is_in_other_netns |= liveness.netns == LIVENESS_NETNS_SAME;
+	p->is_in_other_netns |= liveness.netns_state == LIVENESS_NETNS_SAME;
 
-	return liveness.netns == LIVENESS_NETNS_GONE || liveness.netns == LIVENESS_NETNS_OTHER;
+	return liveness.netns_state == LIVENESS_NETNS_GONE ||
+	       liveness.netns_state == LIVENESS_NETNS_OTHER;
 }
 
 /* Loads @p->cached, and removes what is stale.  @netns: the container's, open */
@@ -489,16 +490,17 @@ static int make_metadata(struct attach_plan *p, const struct container_request *
 	json_object_set_new(p->metadata, "attached", json_integer(time(NULL)));
 	if (request->is_from_engine)
 		json_object_set_new(p->metadata, "engine", json_true());
-	if (p->container->member_id)
-		json_object_set_new(p->metadata, "member", json_string(p->container->member_id));
+	if (p->container->netns_member_id)
+		json_object_set_new(p->metadata, "member",
+				    json_string(p->container->netns_member_id));
 	if (p->container->engine_command)
 		json_object_set_new(p->metadata, "program",
 				    json_string(p->container->engine_command));
 	if (p->container->rootless_uid) {
 		json_object_set_new(p->metadata, "user", json_integer(p->container->rootless_uid));
 		json_object_set_new(p->metadata, "number", json_integer(p->container->nsid));
-		if (p->container->ports)
-			json_object_set(p->metadata, "ports", p->container->ports);
+		if (p->container->rootless_ports)
+			json_object_set(p->metadata, "ports", p->container->rootless_ports);
 	}
 
 	return 0;
@@ -509,7 +511,7 @@ static int attach_plan_build(struct attach_plan *p, const struct host_paths *env
 			     struct err *e)
 {
 	const bool is_starting = request->is_starting || p->container->is_netns_from_engine;
-	AUTO_FD int netns = netns_open(p->container->netns, e);
+	AUTO_FD int netns = netns_open(p->container->netns_path, e);
 	int r;
 
 	if (netns < 0)
@@ -618,8 +620,8 @@ static struct chain_attachment attachment_from_plan(const struct attach_plan *p,
 		.network = add->net->name,
 		.container_id = p->container->id,
 		.ifname = add->ifname,
-		.netns = p->container->netns,
-		.args = add->args,
+		.netns_path = p->container->netns_path,
+		.cni_args = add->args,
 		.capability_args = add->capability_args,
 		.metadata = p->metadata,
 	};
@@ -809,7 +811,7 @@ int container_attach(const struct host_paths *env, const struct store *store,
 		notice_warn("%s may be unable to resolve external names: %s", c->name, why.msg);
 	if (is_manual_request(&p, request)) {
 		warn_about_duplicates(&p);
-		if (!request->writes_resolv_conf && resolv_file_exists(c->netns) &&
+		if (!request->writes_resolv_conf && resolv_file_exists(c->netns_path) &&
 		    resolv_file_update_servers(env, c->id, &why) < 0)
 			notice_warn("%s", why.msg);
 	}

@@ -29,16 +29,17 @@ struct store;
 #define CONTAINER_ROLLBACK_VARIABLE "HEDDLE_ROLLBACK_INTERFACE"
 
 struct container {
-	const char *id;	    /* CNI_CONTAINERID */
-	const char *name;   /* for display */
-	const char *netns;  /* path */
-	uid_t rootless_uid; /* the rootless user (heddle-users), 0: none */
-	int nsid;	    /* with @rootless_uid: the namespace's nsid, netns_assign_nsid() */
+	const char *id;		/* CNI_CONTAINERID */
+	const char *name;	/* for display */
+	const char *netns_path; /* path */
+	uid_t rootless_uid;	/* the rootless user (heddle-users), 0: none */
+	int nsid;		/* with @rootless_uid: the namespace's nsid, netns_assign_nsid() */
 	/* with @rootless_uid: ports for heddle-users to publish, or NULL; borrowed */
-	json_t *ports;
-	const char *member_id; /* the member (container-find.h) that the user has named, or NULL */
+	json_t *rootless_ports;
+	const char *
+		netns_member_id; /* the member (container-find.h) that the user has named, or NULL */
 	const char *engine_command; /* the command of its engine, if a user attaches it; or NULL */
-	/* its engine has given @netns: attachments in another one are stale */
+	/* its engine has given @netns_path: attachments in another one are stale */
 	bool is_netns_from_engine;
 };
 
@@ -47,13 +48,13 @@ struct container_request {
 	const struct endpoint_specs *networks;
 	const struct port_spec *ports; /* n_ports; published on the last network that can */
 	size_t n_ports;
-	bool refuse_used_ports;	 /* refuse ports on which a host process listens */
-	bool is_from_engine;	 /* requested by the container's engine, which will detach it */
-	bool is_from_hook;	 /* requested by a hook (hook-attached-containers.h) */
-	bool is_starting;	 /* it is starting: attachments in another namespace are stale */
-	const char *ifprefix;	 /* "net": interfaces without a name are net0, net1 …; NULL: the
+	bool refuse_used_ports;	   /* refuse ports on which a host process listens */
+	bool is_from_engine;	   /* requested by the container's engine, which will detach it */
+	bool is_from_hook;	   /* requested by a hook (hook-attached-containers.h) */
+	bool is_starting;	   /* it is starting: attachments in another namespace are stale */
+	const char *ifname_prefix; /* "net": interfaces without a name are net0, net1 …; NULL: the
 			       * network's (driver-options.h), or "eth" */
-	bool writes_resolv_conf; /* @finish does, so an existing one is not updated */
+	bool writes_resolv_conf;   /* @finish does, so an existing one is not updated */
 	/* The last step, with the rows of container_attach(); its failure is rolled back too.  May be NULL. */
 	int (*finish)(void *data, const json_t *rows, struct err *e);
 	void *finish_data;

@@ -42,9 +42,9 @@ static int run_cni_del(const struct host_paths *env, const struct store *store,
 	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
 	int r;
 
-	a.force = force;
+	a.continues_on_error = force;
 	if (netns < 0)
-		a.netns = "";
+		a.netns_path = "";
 	r = plugin_chain_run_del(&call_env, store_network_by_name(store, entry->network), &a, e);
 	if (r < 0)
 		container_mark_if_half_detached(entry);

@@ -48,8 +48,8 @@ void found_container_clear(struct found_container *found)
 	container_unlock(found);
 	free(found->id);
 	free(found->name);
-	free(found->owner_id);
-	free(found->owner_name);
+	free(found->netns_owner_id);
+	free(found->netns_owner_name);
 	netns_target_close(&found->netns);
 	cache_clear(&found->attachments);
 	*found = FOUND_CONTAINER_NONE;
@@ -88,7 +88,7 @@ static bool ask_engines(struct search *s)
 
 static int load_all_entries(struct search *s, struct err *e)
 {
-	const struct cache *uncached = s->query->uncached;
+	const struct cache *uncached = s->query->uncached_attachments;
 	int r = 0;
 
 	cache_clear(&s->cache);
@@ -116,7 +116,7 @@ static int load_entries(struct search *s, struct err *e)
 {
 	int r;
 
-	if (s->query->skips_cache || s->query->uncached)
+	if (s->query->skips_cache || s->query->uncached_attachments)
 		return load_all_entries(s, e);
 	r = cache_load_attachments(s->env, NULL, s->ref, &s->cache, e);
 	if (r < 0)
@@ -276,10 +276,10 @@ static void set_owner(const struct search *s, const struct cache_entry *entry,
 
 	if (container_id_is_same(container_engine_id(entry), found->id))
 		return;
-	found->owner_id = xstrdup(container_engine_id(entry));
-	add_entries_of_container(s, found->owner_id, found);
+	found->netns_owner_id = xstrdup(container_engine_id(entry));
+	add_entries_of_container(s, found->netns_owner_id, found);
 	engine_entry = find_engine_entry(&found->attachments);
-	found->owner_name = xstrdup(container_name(engine_entry ?: entry));
+	found->netns_owner_name = xstrdup(container_name(engine_entry ?: entry));
 }
 
 /* Opens the namespace of the first entry that leads to one.  An engine's entry has the latest. */
@@ -405,8 +405,8 @@ static int select_engine_container(struct search *s, struct found_container *fou
 		set_owner(s, owner_entry, found);
 	} else if (strncmp(mode, JOINED_MODE, strlen(JOINED_MODE)) == 0 &&
 		   container_id_is_generated(mode + strlen(JOINED_MODE))) {
-		found->owner_id = xstrdup(mode + strlen(JOINED_MODE));
-		found->owner_name = xstrndup(found->owner_id, CONTAINER_SHORT_ID);
+		found->netns_owner_id = xstrdup(mode + strlen(JOINED_MODE));
+		found->netns_owner_name = xstrndup(found->netns_owner_id, CONTAINER_SHORT_ID);
 	}
 
 	return 0;
@@ -417,7 +417,7 @@ static void select_namespace(struct search *s, struct found_container *found)
 {
 	found->netns = s->netns;
 	s->netns = TARGET_NONE;
-	found->is_namespace = true;
+	found->is_bare_netns = true;
 	if (found->netns.name) {
 		found->id = xstrdup(found->netns.name);
 		found->name = xstrdup(found->netns.name);
@@ -457,7 +457,7 @@ static bool has_rival_in_engines(struct search *s, const struct match *match,
 	const bool is_given_name = match->kind == BY_ID && !container_id_is_generated(s->ref);
 
 	if (match->kind == BY_NAME || (is_given_name && is_attaching(s)))
-		return ask_engines(s) && s->from_engine.is_exact;
+		return ask_engines(s) && s->from_engine.is_exact_match;
 	if (is_given_name || (match->kind == BY_ID && s->query->purpose == CONTAINER_TO_DETACH))
 		return false;
 
@@ -481,7 +481,7 @@ static bool is_name_of_running_container(struct search *s, const struct match *m
 			container_id_is_generated(container_engine_id(match->entry)) &&
 			!cache_entry_is_docker_endpoint(match->entry) && !open_named_netns(s);
 
-	return may_be_engines && ask_engines(s) && s->from_engine.is_exact &&
+	return may_be_engines && ask_engines(s) && s->from_engine.is_exact_match &&
 	       s->from_engine.pid > 0;
 }
 
@@ -567,7 +567,7 @@ static int search_by_kinds(struct search *s, struct found_container *found, stru
 			select_namespace(s, found);
 			return 0;
 		}
-		if (!is_cached_short_id(s) && ask_engines(s) && s->from_engine.is_exact)
+		if (!is_cached_short_id(s) && ask_engines(s) && s->from_engine.is_exact_match)
 			return select_engine_container(s, found, e);
 	}
 	if (ask_engines(s))
@@ -631,7 +631,7 @@ int container_find(const struct host_paths *env, const struct container_query *q
 	if (!is_attaching(&s) || ret->netns.fd >= 0)
 		return 0;
 	/* dockerd also connects a container that does not run. */
-	if (query->purpose == CONTAINER_TO_CONNECT && !ret->owner_id &&
+	if (query->purpose == CONTAINER_TO_CONNECT && !ret->netns_owner_id &&
 	    container_find_docker_endpoint(ret))
 		return 0;
 
@@ -645,7 +645,7 @@ int container_unattached_error(const struct found_container *found, const char *
 	if (found->is_stopped)
 		return err_msg(e, ENOENT, "container %s does not run, so it has no attachments",
 			       ref);
-	if (found->is_namespace)
+	if (found->is_bare_netns)
 		return err_msg(e, ENOENT, "%s is on no network", ref);
 
 	return err_msg(e, ENOENT, "container %s is on none of heddle's networks", ref);
@@ -685,14 +685,14 @@ int container_lock(const struct host_paths *env, struct found_container *found, 
 	/* In one order for all commands, or two could wait for each other. */
 	if (ids.count > 1)
 		qsort(ids.items, ids.count, sizeof(*ids.items), compare_strings);
-	found->locks = xcalloc(ids.count + 1, sizeof(*found->locks));
+	found->lock_fds = xcalloc(ids.count + 1, sizeof(*found->lock_fds));
 	for (size_t i = 0; i < ids.count; i++) {
 		AUTO(cache_clear) struct cache current = { 0 };
 		int r = cache_lock_container(env, ids.items[i], e);
 
 		if (r < 0)
 			return r;
-		found->locks[found->n_locks++] = r;
+		found->lock_fds[found->n_locks++] = r;
 		r = cache_load_attachments(env, NULL, ids.items[i], &current, e);
 		if (r < 0)
 			return r;
@@ -710,9 +710,9 @@ int container_lock(const struct host_paths *env, struct found_container *found, 
 void container_unlock(struct found_container *found)
 {
 	for (size_t i = 0; i < found->n_locks; i++)
-		close(found->locks[i]);
-	free(found->locks);
-	found->locks = NULL;
+		close(found->lock_fds[i]);
+	free(found->lock_fds);
+	found->lock_fds = NULL;
 	found->n_locks = 0;
 }
 
@@ -743,10 +743,10 @@ void container_prepare_attach(const struct found_container *found, struct contai
 	const struct cache_entry *engine_entry = NULL;
 
 	*ret = (struct container){
-		.id = found->owner_id ?: found->id,
+		.id = found->netns_owner_id ?: found->id,
 		.name = found->name,
-		.netns = found->netns.path,
-		.member_id = found->owner_id ? found->id : NULL,
+		.netns_path = found->netns.path,
+		.netns_member_id = found->netns_owner_id ? found->id : NULL,
 		.engine_command = found->engine_command,
 	};
 	for (size_t i = 0; i < found->attachments.count; i++) {
@@ -758,7 +758,7 @@ void container_prepare_attach(const struct found_container *found, struct contai
 			ret->nsid = cache_entry_nsid(entry);
 		}
 		if (cache_entry_is_engine_owned(entry) &&
-		    strcmp(cache_entry_netns(entry), ret->netns) == 0)
+		    strcmp(cache_entry_netns(entry), ret->netns_path) == 0)
 			engine_entry = entry;
 	}
 	ret->is_netns_from_engine = found->is_named_by_engine || engine_entry;

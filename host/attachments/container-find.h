@@ -42,21 +42,22 @@ struct container_query {
 	enum container_purpose purpose;
 	bool skips_engines; /* for a caller within an engine's own call, or with a container's lock */
 	bool skips_cache;   /* for a user who cannot read it */
-	const struct cache *uncached; /* attachments whose results were deleted; may be NULL */
+	const struct cache
+		*uncached_attachments; /* attachments whose results were deleted; may be NULL */
 };
 
 /* Initialise it with FOUND_CONTAINER_NONE.  It owns all members but @engine_command. */
 struct found_container {
-	char *id, *name;	     /* NULL for a namespace without a name or attachments */
-	char *owner_id, *owner_name; /* NULL unless it is a member */
-	const char *engine_command;  /* "docker", "podman" or "nerdctl"; NULL: none, or not known */
-	struct target netns;	     /* fd is negative if it cannot be opened */
-	struct cache attachments;    /* not loaded for a namespace with CONTAINER_TO_ATTACH */
-	bool is_namespace;	     /* only its namespace is known */
-	bool is_stopped;	     /* its engine says so */
-	bool is_named_by_engine;     /* @name is the engine's, and not only a cached one */
-	bool has_network_mode_none;  /* its engine says so */
-	int *locks;
+	char *id, *name; /* NULL for a namespace without a name or attachments */
+	char *netns_owner_id, *netns_owner_name; /* NULL unless it is a member */
+	const char *engine_command; /* "docker", "podman" or "nerdctl"; NULL: none, or not known */
+	struct target netns;	    /* fd is negative if it cannot be opened */
+	struct cache attachments;   /* not loaded for a namespace with CONTAINER_TO_ATTACH */
+	bool is_bare_netns;	    /* only its namespace is known */
+	bool is_stopped;	    /* its engine says so */
+	bool is_named_by_engine;    /* @name is the engine's, and not only a cached one */
+	bool has_network_mode_none; /* its engine says so */
+	int *lock_fds;
 	size_t n_locks;
 };
 

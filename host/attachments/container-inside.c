@@ -206,13 +206,13 @@ static int has_packet_socket(void *, struct err *)
 /* Whether something behind the attachment's veth answers ARP or NDP for @ip. */
 static bool answers_for_address(const struct inside_view *v, struct ip_addr ip)
 {
-	AUTO(nl_closep) struct nl *host = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL;
 	struct link port;
 	struct dad_probe probe = { .mac = port.mac, .addrs = &ip, .n_addrs = 1 };
 	int r = 0;
 
-	if (nl_open(NETLINK_ROUTE, &host, NULL) < 0 ||
-	    link_get(host, v->owner.host_ifname, &port, NULL) < 0)
+	if (nl_open(NETLINK_ROUTE, &host_nl, NULL) < 0 ||
+	    link_get(host_nl, v->owner.host_ifname, &port, NULL) < 0)
 		return false;
 	probe.ifindex = port.index;
 	for (int i = 0; r == 0 && i < STACK_PROBES; i++)
@@ -279,8 +279,8 @@ void inside_read_state(const struct cache_entry *entry, struct inside_state *ret
 	if (!open_inside_view(entry, &v))
 		return;
 	ret->needs_interface = v.needs_interface;
-	ret->is_sandbox = is_sandbox(&v);
-	if (ret->is_sandbox)
+	ret->is_sandboxed_runtime = is_sandbox(&v);
+	if (ret->is_sandboxed_runtime)
 		return;
 	ret->is_ipv6_off = has_ipv6_address(&v) &&
 			   netns_run_inside(v.netns, is_ipv6_disabled, &v, NULL) > 0;
@@ -288,13 +288,13 @@ void inside_read_state(const struct cache_entry *entry, struct inside_state *ret
 	/* sbr adds default routes that are in no result. */
 	if (!ret->lacks_default_route && !conflist_find_plugin(entry->conf, "sbr"))
 		return;
-	snprintf(ret->tunnel, sizeof(ret->tunnel), "%s", iface_find_tunnel(&v.links));
-	ret->has_net_admin = !*ret->tunnel && has_net_admin_process(v.netns);
+	snprintf(ret->tunnel_ifname, sizeof(ret->tunnel_ifname), "%s", iface_find_tunnel(&v.links));
+	ret->has_net_admin = !*ret->tunnel_ifname && has_net_admin_process(v.netns);
 }
 
 static bool may_run_vpn(const struct inside_state *state)
 {
-	return *state->tunnel || state->has_net_admin;
+	return *state->tunnel_ifname || state->has_net_admin;
 }
 
 bool inside_is_closed(const struct inside_state *state)
@@ -304,9 +304,9 @@ bool inside_is_closed(const struct inside_state *state)
 
 void inside_keep_closed(const struct inside_state *state, struct plugin_env *env)
 {
-	env->skips_container_side = state->is_sandbox;
+	env->skips_container_side = state->is_sandboxed_runtime;
 	env->keep_ipv6_off = state->is_ipv6_off;
-	env->no_default_route = may_run_vpn(state);
+	env->skips_default_route = may_run_vpn(state);
 }
 
 char *inside_describe_reopening(const struct inside_state *state)
@@ -316,8 +316,8 @@ char *inside_describe_reopening(const struct inside_state *state)
 
 	if (!state->lacks_default_route)
 		return xstrdup(ipv6);
-	if (*state->tunnel)
-		snprintf(sign, sizeof(sign), " (it has the tunnel %s)", state->tunnel);
+	if (*state->tunnel_ifname)
+		snprintf(sign, sizeof(sign), " (it has the tunnel %s)", state->tunnel_ifname);
 	else if (state->has_net_admin)
 		snprintf(sign, sizeof(sign), " (it has NET_ADMIN)");
 	/* The container chooses the tunnel's name, which need not be printable or UTF-8. */
@@ -351,7 +351,7 @@ static int repair_both_sides(const struct host_paths *env, const struct cache_en
 
 	cache_entry_init_owner(entry, &owner);
 	inside_read_state(entry, &state);
-	if (!reopens || state.is_sandbox)
+	if (!reopens || state.is_sandboxed_runtime)
 		inside_keep_closed(&state, &call_env.plugin_env);
 	if (!state.needs_interface || mode == REPAIR_DRY_RUN)
 		return plugin_chain_run_repair(&call_env, entry, mode, differences, e);

@@ -40,18 +40,18 @@ struct inside_state {
 	 * One that the container has renamed is not missing.
 	 */
 	bool needs_interface;
-	bool is_sandbox;	  /* the members below are then unset */
-	bool is_ipv6_off;	  /* although the attachment has an IPv6 address */
-	bool lacks_default_route; /* one of its result */
+	bool is_sandboxed_runtime; /* the members below are then unset */
+	bool is_ipv6_off;	   /* although the attachment has an IPv6 address */
+	bool lacks_default_route;  /* one of its result */
 	/* Signs of a VPN.  They are looked for only if a repair might add a default route. */
-	char tunnel[IFNAMSIZ]; /* a tun or WireGuard device; "": none */
+	char tunnel_ifname[IFNAMSIZ]; /* a tun or WireGuard device; "": none */
 	bool has_net_admin;
 };
 
 /* Changes nothing.  @ret is empty if the namespace or the cached result cannot be read. */
 void inside_read_state(const struct cache_entry *entry, struct inside_state *ret);
 
-/* The same for @is_sandbox alone.  It may probe the container for a second.  @entry: may be NULL. */
+/* The same for @is_sandboxed_runtime alone.  It may probe the container for a second.  @entry: may be NULL. */
 bool inside_is_sandbox(const struct cache_entry *entry);
 
 /* Whether only a repair that names the container restores everything. */

@@ -17,24 +17,24 @@
 /* Whether @netns holds the peer of a host veth in the result.  A later ADD's has another MAC. */
 static bool has_veth_peer(const struct cache_entry *entry, int netns)
 {
-	AUTO(nl_closep) struct nl *host = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL;
 	const json_t *iface;
 	size_t i;
 	int id;
 
-	if (nl_open(NETLINK_ROUTE, &host, NULL) < 0)
+	if (nl_open(NETLINK_ROUTE, &host_nl, NULL) < 0)
 		return false;
 	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface) {
 		uint8_t mac[MAC_LEN];
 		struct link link;
 
 		if (*json_text(iface, "sandbox") ||
-		    link_find(host, json_text(iface, "name"), &link, NULL) <= 0 ||
+		    link_find(host_nl, json_text(iface, "name"), &link, NULL) <= 0 ||
 		    strcmp(link.kind, "veth") != 0 ||
 		    (mac_parse(json_text(iface, "mac"), mac) == 0 &&
 		     memcmp(mac, link.mac, MAC_LEN) != 0))
 			continue;
-		if (netns_get_nsid(host, netns, &id, NULL) >= 0 && id >= 0 &&
+		if (netns_get_nsid(host_nl, netns, &id, NULL) >= 0 && id >= 0 &&
 		    id == link.peer_netns_id)
 			return true;
 	}
@@ -51,7 +51,8 @@ static bool had_veth_peer(const struct cache_entry *entry, int netns)
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
 
 	return attach_record_read(owner.tag, &record) && *record.host_mac &&
-	       record.identity.inode && netns_identity_matches(&record.identity, netns) > 0;
+	       record.netns_identity.inode &&
+	       netns_identity_matches(&record.netns_identity, netns) > 0;
 }
 
 bool cri_dockerd_accept_entry(struct cache_entry *entry, const char *netns_path)
@@ -66,7 +67,7 @@ bool cri_dockerd_accept_entry(struct cache_entry *entry, const char *netns_path)
 		return true;
 	if (!had_veth_peer(entry, netns))
 		return false;
-	*entry->netns = '\0';
+	*entry->netns_path = '\0';
 	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface)
 		if (*json_text(iface, "sandbox"))
 			json_object_set_new(iface, "sandbox", json_string(""));

@@ -71,12 +71,14 @@ static int read_attachment(const struct sync *s, const struct docker_endpoint *e
 	struct firewall_conf firewall;
 
 	*ret = (struct attachment){ .address = { endpoint->ipv4.addr, endpoint->ipv6.addr } };
-	if (r < 0 || !net || !net->link || !ip_is_set(ip) || mac_parse(endpoint->mac, ret->mac) < 0)
+	if (r < 0 || !net || !net->bridge_or_parent || !ip_is_set(ip) ||
+	    mac_parse(endpoint->mac, ret->mac) < 0)
 		return r;
-	snprintf(ret->bridge, sizeof(ret->bridge), "%s", net->link);
+	snprintf(ret->bridge, sizeof(ret->bridge), "%s", net->bridge_or_parent);
 	owner_init_attachment_tags(&ret->owner, endpoint->network, endpoint->id, endpoint->ifname);
-	firewall = conflist_get_firewall(net->conf);
-	if (firewall.is_internal || firewall.egress.restricts || firewall.ingress.restricts)
+	firewall = conflist_get_firewall(net->conflist);
+	if (firewall.is_internal || firewall.egress.drops_unlisted ||
+	    firewall.ingress.drops_unlisted)
 		return 0;
 	owned_elements_append(&admitted,
 			      ip->family == AF_INET ? &ruleset_admitted4 : &ruleset_admitted6, ip,
@@ -108,8 +110,8 @@ static void list_elements(const struct attachment *from, const struct attachment
 				  .addrs = &host,
 				  .n_addrs = 1,
 				  .has_mac = true,
-				  .covers_floating = from->is_masqueraded[i] &&
-						     via->is_unrestricted };
+				  .covers_floating_ips = from->is_masqueraded[i] &&
+							 via->is_unrestricted };
 
 		if (!ip_is_set(&host.addr))
 			continue;
@@ -165,7 +167,7 @@ static int add_elements(const struct sync *s, struct owned_elements *wanted, str
 		return 0;
 	r = owned_elements_acquire(s->nft, &ruleset_masq, wanted, &s->attachments[0].owner, e);
 	for (size_t i = 0; i < wanted->count; i++)
-		added += wanted->list[i].state != OWNERSHIP_OURS;
+		added += wanted->list[i].ownership != OWNERSHIP_OURS;
 
 	return r < 0 ? r : added;
 }

@@ -26,7 +26,8 @@ static bool can_register(const struct cache_entry *entry)
 static bool is_internal(const struct store *store, const struct cache_entry *entry)
 {
 	const struct network *net = store_network_by_name(store, entry->network);
-	const struct firewall_conf firewall = conflist_get_firewall(net ? net->conf : entry->conf);
+	const struct firewall_conf firewall =
+		conflist_get_firewall(net ? net->conflist : entry->conf);
 
 	if (firewall.exists)
 		return firewall.is_internal;

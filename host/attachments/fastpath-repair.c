@@ -25,10 +25,10 @@ int fastpath_repair_host(const struct host_paths *env, struct fastpath_request *
 
 	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0)
 		return 0;
-	req->loader = fastpath_find_loader(env, loader);
+	req->loader_path = fastpath_find_loader(env, loader);
 	req->cni_path = env->plugin_path;
 	r = fastpath_reconcile(nft, req, e);
-	req->loader = NULL;
+	req->loader_path = NULL;
 
 	return r < 0 && r != -EOPNOTSUPP ? r : 0;
 }

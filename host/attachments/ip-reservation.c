@@ -32,13 +32,13 @@ int network_precreate_bridge(const struct host_paths *env, const struct network 
 		.network = net->name,
 		.container_id = id,
 		.ifname = "eth0",
-		.netns = path,
+		.netns_path = path,
 	};
 	int r;
 
-	if (!net->link || !network_is_bridge(net))
+	if (!net->bridge_or_parent || !network_is_bridge(net))
 		return err_msg(e, EINVAL, "network %s has no bridge", net->name);
-	if (if_nametoindex(net->link) > 0)
+	if (if_nametoindex(net->bridge_or_parent) > 0)
 		return 0;
 	netns = netns_create_anonymous(e);
 	if (netns < 0)
@@ -92,7 +92,7 @@ static int reservation_run_ipam(const struct host_paths *env, const struct confl
 		return err_msg(e, ENOENT, "there is no plugin \"" IPAM "\" in %s",
 			       env->plugin_path);
 
-	doc = conflist_build_plugin_config(conf, 0, conflist_newest_version(conf->versions),
+	doc = conflist_build_plugin_config(conf, 0, conflist_newest_version(conf->allowed_versions),
 					   &(struct chain_input){ 0 });
 	if (spec) {
 		append_ip_if_set(ips, &spec->ip4);
@@ -157,7 +157,7 @@ static int check_can_reserve_ip(const struct host_paths *env, const struct netwo
 	struct jnode root, ipam, type;
 	int r;
 
-	if (!net->conf)
+	if (!net->conflist)
 		return err_msg(e, EINVAL, "network %s has no config", net->name);
 	r = cni_validate_id(name, "name", CNI_E_ENV, e);
 	if (r < 0)
@@ -170,7 +170,7 @@ static int check_can_reserve_ip(const struct host_paths *env, const struct netwo
 			e, EEXIST,
 			"container %s is attached to network %s: cannot reserve an address for it",
 			name, net->name);
-	r = conflist_parse(net->conf, ret, e);
+	r = conflist_parse(net->conflist, ret, e);
 	if (r < 0)
 		return r;
 

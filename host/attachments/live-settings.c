@@ -240,7 +240,7 @@ bool live_settings_tighten(json_t *conf, const json_t *other, bool is_lan_bridge
 		(void)json_object_del(firewall, "iccExcept");
 	if (b.is_internal)
 		(void)json_object_set_new(firewall, "internal", json_true());
-	if (b.is_strict)
+	if (b.strict_isolation)
 		(void)json_object_set_new(firewall, "strict", json_true());
 
 	return true;

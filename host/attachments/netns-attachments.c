@@ -14,30 +14,31 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 
-/* Finds the host's end of the container's veth @link.  @host: opened when it is needed */
-static bool find_host_end(struct nl **host, const struct link *link, struct link *ret)
+/* Finds the host's end of the container's veth @link.  @host_nl: opened when it is needed */
+static bool find_host_end(struct nl **host_nl, const struct link *link, struct link *ret)
 {
 	return strcmp(link->kind, "veth") == 0 && link->peer_netns_id >= 0 &&
-	       (*host || nl_open(NETLINK_ROUTE, host, NULL) == 0) &&
-	       link_get_by_index(*host, link->peer, ret, NULL) == 0 && ret->peer == link->index;
+	       (*host_nl || nl_open(NETLINK_ROUTE, host_nl, NULL) == 0) &&
+	       link_get_by_index(*host_nl, link->iflink, ret, NULL) == 0 &&
+	       ret->iflink == link->index;
 }
 
 bool netns_attachments_load_by_tags(const struct host_paths *env, int netns, struct cache *ret)
 {
-	AUTO(nl_closep) struct nl *host = NULL, *inside = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL, *container_nl = NULL;
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	char network[OWNER_TAG_SIZE], id[OWNER_TAG_SIZE], ifname[OWNER_TAG_SIZE];
 	char first_id[OWNER_TAG_SIZE] = "";
 
-	if (netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) == 0)
-		(void)link_list_all(inside, &links, NULL);
+	if (netns_nl_open(netns, NETLINK_ROUTE, &container_nl, NULL) == 0)
+		(void)link_list_all(container_nl, &links, NULL);
 	for (size_t i = 0; i < links.count; i++) {
 		struct owner owner;
 		struct link host_end;
 
 		if (links.list[i].type != ARPHRD_ETHER)
 			continue;
-		if (!find_host_end(&host, &links.list[i], &host_end) ||
+		if (!find_host_end(&host_nl, &links.list[i], &host_end) ||
 		    sscanf(owner_tag_description(host_end.alias), "%128s %128s %128s", network, id,
 			   ifname) != 3)
 			return false;
@@ -69,13 +70,13 @@ static bool has_interface(const struct cache *entries, const char *ifname)
 	return false;
 }
 
-int netns_attachments_load_others(const struct host_paths *env, int netns, struct nl *inside,
+int netns_attachments_load_others(const struct host_paths *env, int netns, struct nl *container_nl,
 				  const struct cache *own, struct cache *ret, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
-	AUTO(nl_closep) struct nl *host = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL;
 	AUTO(cache_clear) struct cache all = { 0 };
-	int r = link_list_all(inside, &links, e);
+	int r = link_list_all(container_nl, &links, e);
 	bool has_others = false;
 
 	for (size_t i = 0; i < links.count && !has_others; i++) {
@@ -83,8 +84,8 @@ int netns_attachments_load_others(const struct host_paths *env, int netns, struc
 		struct link host_end;
 
 		has_others = !has_interface(own, link->name) &&
-			     (has_owner_tag(link) ||
-			      (find_host_end(&host, link, &host_end) && has_owner_tag(&host_end)));
+			     (has_owner_tag(link) || (find_host_end(&host_nl, link, &host_end) &&
+						      has_owner_tag(&host_end)));
 	}
 	if (has_others)
 		r = cache_load_attachments(env, NULL, NULL, &all, e);

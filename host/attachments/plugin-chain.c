@@ -37,7 +37,7 @@ static int negotiate_cni_version(const struct host_paths *env, const struct conf
 	bool versions[CNI_N_VERSIONS];
 	int n = 0;
 
-	memcpy(versions, conf->versions, sizeof(versions));
+	memcpy(versions, conf->allowed_versions, sizeof(versions));
 	for (int v = 0; v < CNI_N_VERSIONS; v++)
 		n += versions[v];
 	for (size_t i = 0; n > 1 && i < conf->n_plugins; i++) {
@@ -75,7 +75,7 @@ static int cni_version_for_result(const struct host_paths *env, const struct con
 	const char *text = json_string_value(json_object_get(result, "cniVersion"));
 	enum cni_version v;
 
-	if (text && cni_version_parse(text, &v) == 0 && conf->versions[v]) {
+	if (text && cni_version_parse(text, &v) == 0 && conf->allowed_versions[v]) {
 		*ret = v;
 		return 0;
 	}
@@ -159,7 +159,7 @@ static int chain_run_plugin(const struct chain_call *call, size_t i, char **ret,
 	if (call->attachment) {
 		exec.container_id = call->attachment->container_id;
 		exec.ifname = call->attachment->ifname;
-		exec.netns = call->attachment->netns;
+		exec.netns = call->attachment->netns_path;
 	}
 	r = plugin_find(call->env, exec.name, path, e);
 	if (r < 0)
@@ -208,7 +208,7 @@ static int chain_run_cni_del(const struct chain_call *call, struct err *e)
 	int first_error = 0;
 
 	for (size_t i = call->conf->n_plugins;
-	     i-- > 0 && (first_error == 0 || call->attachment->force);) {
+	     i-- > 0 && (first_error == 0 || call->attachment->continues_on_error);) {
 		struct err step = { 0 };
 		int r = chain_run_plugin(call, i, NULL, NULL, &step);
 		bool refused = i >= call->n_added && r != -EINTR && r != -ETIMEDOUT;
@@ -247,7 +247,7 @@ static struct cache_entry make_cache_entry(const char *network, const struct cha
 		.network = (char *)(uintptr_t)network,
 		.container_id = (char *)(uintptr_t)a->container_id,
 		.ifname = (char *)(uintptr_t)a->ifname,
-		.netns = (char *)(uintptr_t)a->netns,
+		.netns_path = (char *)(uintptr_t)a->netns_path,
 		.capability_args = a->capability_args,
 		.metadata = a->metadata,
 	};
@@ -261,7 +261,7 @@ static int write_cache_entry(const struct chain_call *call, json_t *conf, struct
 	if (!args)
 		return err_msg(e, EINVAL, "CNI_ARGS %s: not UTF-8", call->args);
 	entry.conf = conf;
-	entry.args = json_array_size(args) > 0 ? args : NULL;
+	entry.cni_args = json_array_size(args) > 0 ? args : NULL;
 	entry.result = call->input.prev_result;
 
 	return cache_write_attachment(call->env, &entry, e);
@@ -310,10 +310,10 @@ int plugin_chain_run_add(const struct host_paths *env, const struct network *net
 		.conf = &conf,
 		.command = CNI_ADD,
 		.attachment = a,
-		.args = a->args,
+		.args = a->cni_args,
 		.input.capability_args = a->capability_args,
 	};
-	int r = conflist_parse(net->conf, &conf, e);
+	int r = conflist_parse(net->conflist, &conf, e);
 	struct cache_entry entry;
 	AUTO_FD int network_lock = -1;
 
@@ -326,12 +326,12 @@ int plugin_chain_run_add(const struct host_paths *env, const struct network *net
 		r = chain_prepare_cni_add(env, &conf, a, &call.version, e);
 	/* Cache the entry before ADD too: an entry without a result then reveals a killed ADD. */
 	if (r == 0)
-		r = write_cache_entry(&call, net->conf, e);
+		r = write_cache_entry(&call, net->conflist, e);
 	if (r < 0)
 		return err_wrap(e, r, "network %s", net->name);
 	r = chain_run_cni_add(&call, e);
 	if (r == 0)
-		r = write_cache_entry(&call, net->conf, e);
+		r = write_cache_entry(&call, net->conflist, e);
 	if (r < 0) {
 		/* If DEL fails, the cached result stays. */
 		entry = make_cache_entry(call.conf->name, call.attachment);
@@ -356,7 +356,7 @@ struct chain_attachment chain_attachment_from_entry(const struct cache_entry *en
 		.network = entry->network,
 		.container_id = entry->container_id,
 		.ifname = entry->ifname,
-		.netns = cache_entry_netns(entry),
+		.netns_path = cache_entry_netns(entry),
 	};
 }
 
@@ -392,15 +392,15 @@ static int load_cached_attachment(const struct host_paths *env, const struct net
 	else if (state->entry.conf)
 		doc = state->entry.conf;
 	else if (net)
-		doc = net->conf;
+		doc = net->conflist;
 	else
 		doc = NULL;
 	if (!doc)
 		return err_sys(e, ENOENT, "no such network, and no cached configuration of it");
-	if (state->entry.args)
-		state->args = cni_args_from_json(state->entry.args);
+	if (state->entry.cni_args)
+		state->args = cni_args_from_json(state->entry.cni_args);
 	else
-		state->args = xstrdup(a->args ? a->args : "");
+		state->args = xstrdup(a->cni_args ? a->cni_args : "");
 
 	return conflist_parse(doc, &state->conf, e);
 }
@@ -501,12 +501,13 @@ int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
 	struct chain_call call = {
 		.env = env, .conf = &conf, .command = CNI_GC, .input.valid_attachments = valid
 	};
-	int r = conflist_parse(net->conf, &conf, e);
+	int r = conflist_parse(net->conflist, &conf, e);
 
 	/* "disableGC" in a file of ours is for engines, which do not know all attachments. */
-	if (r == 0 && !is_heddle && (!conf.versions[CNI_1_1_0] || (conf.disable_gc && !is_ours)))
+	if (r == 0 && !is_heddle &&
+	    (!conf.allowed_versions[CNI_1_1_0] || (conf.disable_gc && !is_ours)))
 		return 0;
-	conf.versions[CNI_1_1_0] = true;
+	conf.allowed_versions[CNI_1_1_0] = true;
 	if (r == 0)
 		r = negotiate_cni_version(env, &conf, &call.version, e);
 	if (r < 0)
@@ -529,9 +530,9 @@ int plugin_chain_run_status(const struct host_paths *env, const struct network *
 {
 	AUTO(conflist_clear) struct conflist conf = { 0 };
 	struct chain_call call = { .env = env, .conf = &conf, .command = CNI_STATUS };
-	int r = conflist_parse(net->conf, &conf, e);
+	int r = conflist_parse(net->conflist, &conf, e);
 
-	if (r == 0 && conf.versions[CNI_1_1_0])
+	if (r == 0 && conf.allowed_versions[CNI_1_1_0])
 		r = negotiate_cni_version(env, &conf, &call.version, e);
 	if (r == 0 && call.version >= CNI_1_1_0)
 		r = run_plugins_in_order(&call, e);
@@ -600,10 +601,10 @@ int plugin_chain_run_repair(const struct host_paths *env, const struct cache_ent
 			    enum repair_mode mode, json_t *ret, struct err *e)
 {
 	AUTO(conflist_clear) struct conflist conf = { 0 };
-	AUTO_FREE char *args = cni_args_from_json(entry->args);
+	AUTO_FREE char *args = cni_args_from_json(entry->cni_args);
 	const struct chain_attachment a = { .container_id = entry->container_id,
 					    .ifname = entry->ifname,
-					    .netns = cache_entry_netns(entry) };
+					    .netns_path = cache_entry_netns(entry) };
 	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
 	struct chain_call call = { .env = &call_env,
 				   .conf = &conf,

@@ -58,8 +58,8 @@ struct chain_plugin {
 struct conflist {
 	const char *name; /* borrowed from the document, like all strings */
 	struct chain_plugin *plugins;
-	size_t n_plugins;	       /* 1 or more */
-	bool versions[CNI_N_VERSIONS]; /* those that the config allows; at least one */
+	size_t n_plugins;		       /* 1 or more */
+	bool allowed_versions[CNI_N_VERSIONS]; /* those that the config allows; at least one */
 	bool disable_check, disable_gc;
 };
 
@@ -105,13 +105,13 @@ char *cni_args_from_json(const json_t *args);
 struct chain_attachment {
 	const char *network; /* its name, where no struct network is given */
 	const char *container_id, *ifname;
-	const char *netns;	 /* path; NULL or "" for a DEL of one that is gone */
-	const char *args;	 /* CNI_ARGS, NULL: none */
+	const char *netns_path;	 /* path; NULL or "" for a DEL of one that is gone */
+	const char *cni_args;	 /* CNI_ARGS, NULL: none */
 	json_t *capability_args; /* {"ips": [...], "mac": ..., "portMappings": [...]}, borrowed;
 				    NULL: none */
 	json_t *conf;		 /* replaces the cached conflist, borrowed; NULL: none */
 	json_t *metadata;	 /* kept in the cache, borrowed; NULL: nothing */
-	bool force;		 /* DEL of all plugins, also after one has failed */
+	bool continues_on_error; /* DEL of all plugins, also after one has failed */
 };
 
 /* The names and the namespace of @entry, from which the result borrows. */
@@ -119,7 +119,7 @@ struct chain_attachment chain_attachment_from_entry(const struct cache_entry *en
 
 /**
  * plugin_chain_run_add() - attach, and cache the result
- * @net:	with net->conf
+ * @net:	with net->conflist
  * @ret:	the last plugin's result, owned by the caller; may be NULL
  *
  * If a plugin fails, DEL runs for the whole chain.

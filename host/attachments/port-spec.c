@@ -84,7 +84,7 @@ int port_spec_parse(const char *text, struct port_spec *ret, struct err *e)
 	}
 	if (proto && port_parse_proto(proto, &spec.proto) < 0)
 		return port_spec_error(text, e, "the protocol is not tcp, udp or sctp", proto);
-	if (decimal_parse_port_range(port, &spec.port, &spec.last_port) < 0)
+	if (decimal_parse_port_range(port, &spec.container_port, &spec.last_container_port) < 0)
 		return port_spec_error(
 			text, e, "the container's port is not a port or range from 1 to 65535",
 			port);
@@ -96,7 +96,8 @@ int port_spec_parse(const char *text, struct port_spec *ret, struct err *e)
 		return port_spec_error(text, e,
 				       "not an IPv4 address or an IPv6 address in brackets",
 				       host_ip);
-	if (spec.host_port && spec.last_port != spec.port && port_spec_needs_host_port(&spec))
+	if (spec.host_port && spec.last_container_port != spec.container_port &&
+	    port_spec_needs_host_port(&spec))
 		return port_spec_error(text, e, "the ranges of host and container differ in length",
 				       text);
 	*ret = spec;

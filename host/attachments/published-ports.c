@@ -33,7 +33,7 @@
 void host_ports_release(struct host_ports *p)
 {
 	for (size_t i = 0; i < p->count; i++)
-		cleanup_fd(&p->items[i].fd);
+		cleanup_fd(&p->items[i].reserving_fd);
 	free(p->items);
 	json_decref(p->mappings);
 	*p = (struct host_ports){ 0 };
@@ -163,8 +163,8 @@ static int bind_host_port(const struct port_spec *spec, uint16_t port)
 /* Closes the previous socket only now, so that the kernel could not choose its port again. */
 static void hold_host_port(struct host_port *mapping, int fd, uint16_t port)
 {
-	cleanup_fd(&mapping->fd);
-	mapping->fd = fd;
+	cleanup_fd(&mapping->reserving_fd);
+	mapping->reserving_fd = fd;
 	mapping->host_port = port;
 }
 
@@ -241,7 +241,7 @@ static int choose_host_ports(struct host_ports *p, struct publications *publishe
 
 		if (!port_spec_needs_host_port(mapping->spec))
 			continue;
-		if (mapping->fd >= 0 &&
+		if (mapping->reserving_fd >= 0 &&
 		    !check_port_is_published(published, mapping->spec, mapping->host_port))
 			continue;
 		if (mapping->spec->host_port == 0)
@@ -292,17 +292,18 @@ int host_ports_allocate(const struct host_paths *env, const struct port_spec *sp
 	int r;
 
 	for (size_t i = 0; i < n; i++)
-		total += specs[i].last_port - specs[i].port + 1u;
+		total += specs[i].last_container_port - specs[i].container_port + 1u;
 	p.items = xcalloc(total, sizeof(*p.items));
 	for (size_t i = 0; i < n; i++) {
-		for (uint32_t k = 0; k <= (uint32_t)(specs[i].last_port - specs[i].port); k++)
+		for (uint32_t k = 0;
+		     k <= (uint32_t)(specs[i].last_container_port - specs[i].container_port); k++)
 			p.items[p.count++] = (struct host_port){
 				.spec = &specs[i],
-				.port = (uint16_t)(specs[i].port + k),
+				.container_port = (uint16_t)(specs[i].container_port + k),
 				.host_port = port_spec_needs_host_port(&specs[i])
 						     ? 0
 						     : (uint16_t)(specs[i].host_port + k),
-				.fd = -1,
+				.reserving_fd = -1,
 			};
 	}
 	r = allocate_host_ports(env, &p, e);
@@ -310,8 +311,8 @@ int host_ports_allocate(const struct host_paths *env, const struct port_spec *sp
 		return r;
 	p.mappings = json_array();
 	for (size_t i = 0; i < p.count; i++)
-		port_spec_append_mapping(p.items[i].spec, p.items[i].host_port, p.items[i].port,
-					 p.mappings);
+		port_spec_append_mapping(p.items[i].spec, p.items[i].host_port,
+					 p.items[i].container_port, p.mappings);
 	*ret = p;
 	p = (struct host_ports){ 0 };
 
@@ -332,8 +333,8 @@ static bool is_port_reservation_socket(const struct host_ports *p, uint16_t port
 	struct stat st;
 
 	for (size_t i = 0; i < p->count; i++)
-		if (p->items[i].host_port == port && p->items[i].fd >= 0 &&
-		    fstat(p->items[i].fd, &st) == 0 && st.st_ino == inode)
+		if (p->items[i].host_port == port && p->items[i].reserving_fd >= 0 &&
+		    fstat(p->items[i].reserving_fd, &st) == 0 && st.st_ino == inode)
 			return true;
 
 	return false;

@@ -42,12 +42,12 @@ json_t *port_mappings_format(const json_t *mappings);
  */
 
 struct port_spec {
-	struct ip_addr host_ip;	  /* unset: every address of the host */
-	uint16_t host_port;	  /* 0: to be chosen */
-	uint16_t last_host_port;  /* the end of the range to choose from, or of the ports */
-	uint16_t port, last_port; /* in the container */
-	uint8_t proto;		  /* IPPROTO_TCP, _UDP or _SCTP */
-	bool is_direct;		  /* as in struct publish_port; never set by port_spec_parse() */
+	struct ip_addr host_ip;	 /* unset: every address of the host */
+	uint16_t host_port;	 /* 0: to be chosen */
+	uint16_t last_host_port; /* the end of the range to choose from, or of the ports */
+	uint16_t container_port, last_container_port; /* in the container */
+	uint8_t proto;				      /* IPPROTO_TCP, _UDP or _SCTP */
+	bool is_direct; /* as in struct publish_port; never set by port_spec_parse() */
 };
 
 /* Return: 0; -EINVAL naming the text and the error. */
@@ -56,8 +56,8 @@ int port_spec_parse(const char *text, struct port_spec *ret, struct err *e);
 /* Whether the host port must be allocated, from a range or by the kernel. */
 static inline int port_spec_needs_host_port(const struct port_spec *spec)
 {
-	return spec->host_port == 0 ||
-	       spec->last_host_port - spec->host_port != spec->last_port - spec->port;
+	return spec->host_port == 0 || spec->last_host_port - spec->host_port !=
+					       spec->last_container_port - spec->container_port;
 }
 
 /**
@@ -79,9 +79,9 @@ void port_spec_append_mapping(const struct port_spec *spec, uint16_t host_port, 
  */
 
 struct host_port {
-	const struct port_spec *spec; /* borrowed */
-	uint16_t host_port, port;     /* of the host, in the container */
-	int fd; /* the socket that holds an allocated port; -1: a fixed port */
+	const struct port_spec *spec;	    /* borrowed */
+	uint16_t host_port, container_port; /* of the host, in the container */
+	int reserving_fd; /* the socket that holds an allocated port; -1: a fixed port */
 };
 
 struct host_ports {

@@ -73,20 +73,20 @@ void reconcile_report_init(struct reconcile_report *report, enum repair_mode mod
 	*report = (struct reconcile_report){ .mode = mode,
 					     .scope = mode == REPAIR_OURS ? REPAIR_SCOPE_AUTOMATIC
 									  : REPAIR_SCOPE_PLAIN,
-					     .left_unchanged = json_array(),
+					     .changed_by_owner = json_array(),
 					     .needs_restart = json_array(),
 					     .repaired = json_array(),
 					     .failed = json_array(),
-					     .pass = reconcile_pass_create() };
+					     .pass_cache = reconcile_pass_create() };
 }
 
 void reconcile_report_clear(struct reconcile_report *report)
 {
 	json_decref(report->repaired);
 	json_decref(report->failed);
-	json_decref(report->left_unchanged);
+	json_decref(report->changed_by_owner);
 	json_decref(report->needs_restart);
-	reconcile_pass_freep(&report->pass);
+	reconcile_pass_freep(&report->pass_cache);
 }
 
 json_t *reconcile_make_report_row(const char *network, const char *container, const char *id,
@@ -116,8 +116,9 @@ int reconcile_add_report_row(json_t *rows, const struct cache_entry *entry, cons
 void reconcile_add_network_row(json_t *rows, const struct network *net, const char *what,
 			       const char *why)
 {
-	(void)json_array_append_new(rows, reconcile_make_report_row(net->name, what, "",
-								    net->link ?: "-", why));
+	(void)json_array_append_new(rows,
+				    reconcile_make_report_row(net->name, what, "",
+							      net->bridge_or_parent ?: "-", why));
 }
 
 void reconcile_print_report_rows(FILE *out, const char *verb, const json_t *rows)
@@ -138,7 +139,7 @@ bool reconcile_can_repair_attachment(const struct cache_entry *entry)
 
 	return entry->result && strcmp(cache_entry_netns(entry), CACHE_NETNS_PENDING) != 0 &&
 	       cache_entry_check_liveness(entry, NULL, &l) == LIVENESS_ALIVE &&
-	       l.netns == LIVENESS_NETNS_SAME;
+	       l.netns_state == LIVENESS_NETNS_SAME;
 }
 
 /* @ret: attachment_config_clear() frees it.  Return: 0 or a negative errno. */
@@ -181,7 +182,7 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 	int r = 0;
 
 	cache_entry_init_owner(entry, &owner);
-	call_env.plugin_env.was_recorded = attach_record_exists(owner.tag);
+	call_env.plugin_env.caller_saw_record = attach_record_exists(owner.tag);
 	if (origin == ORIGIN_OTHER || !reconcile_can_repair_attachment(entry))
 		return 0;
 	for (int i = 0; i < CONFIG_TRIES; i++) {
@@ -198,7 +199,7 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 			json_equal(bridge, json_object_get(pass->bridges, entry->network));
 		json_decref(used_conf);
 		merged.conf = used_conf = MOVE_PTR(config.conf);
-		call_env.plugin_env.pruned_parts = config.prunable_parts;
+		call_env.plugin_env.parts_to_prune = config.prunable_parts;
 		r = inside_run_repair(&call_env, &merged, mode, scope, differences, e);
 		if (r < 0 || (mode == REPAIR_DRY_RUN && json_array_size(differences) > n_found))
 			(void)json_object_del(pass->bridges, entry->network);
@@ -273,7 +274,7 @@ int reconcile_cached_attachments(const struct host_paths *env, const struct cach
 		AUTO_JSON json_t *differences = json_array();
 		struct err why = { 0 };
 		const int outcome = reconcile_attachment(env, entry, report->mode, report->scope,
-							 report->pass, differences, &why);
+							 report->pass_cache, differences, &why);
 
 		report->n_checked += outcome != 0;
 		/* For the watcher it is no failure that a container has just ended. */
@@ -282,10 +283,10 @@ int reconcile_cached_attachments(const struct host_paths *env, const struct cach
 		     (!is_being_detached(entry) && reconcile_can_repair_attachment(entry))))
 			r = reconcile_add_report_row(report->failed, entry, why.msg, e);
 		if (outcome > 0 && report->scope == REPAIR_SCOPE_PLAIN)
-			r = add_row_if_closed(report->left_unchanged, entry, e);
+			r = add_row_if_closed(report->changed_by_owner, entry, e);
 		if (outcome == 0 && report->scope == REPAIR_SCOPE_PLAIN &&
 		    cache_entry_has_unreachable_netns(entry))
-			r = reconcile_add_report_row(report->left_unchanged, entry,
+			r = reconcile_add_report_row(report->changed_by_owner, entry,
 						     RECONCILE_UNREACHABLE, e);
 		for (size_t k = 0; k < json_array_size(differences) && r == 0; k++)
 			r = add_repaired_row(report->repaired, entry,

@@ -48,7 +48,7 @@ static json_t *find_name_arg(const struct cache_entry *entry)
 	json_t *pair;
 	size_t i;
 
-	json_array_foreach(entry->args, i, pair)
+	json_array_foreach(entry->cni_args, i, pair)
 		if (strcmp(json_string_value(json_array_get(pair, 0)) ?: "", "K8S_POD_NAME") == 0)
 			return pair;
 
@@ -76,12 +76,13 @@ static void set_docker_name_arg(struct cache_entry *entry)
 
 	if (!*name || !*cache_entry_docker_id(entry))
 		return;
-	if (!entry->args)
-		entry->args = json_pack("[[s, s]]", "IgnoreUnknown", "1");
+	if (!entry->cni_args)
+		entry->cni_args = json_pack("[[s, s]]", "IgnoreUnknown", "1");
 	if (pair)
 		(void)json_array_set_new(pair, 1, json_string(name));
 	else
-		(void)json_array_append_new(entry->args, json_pack("[s, s]", "K8S_POD_NAME", name));
+		(void)json_array_append_new(entry->cni_args,
+					    json_pack("[s, s]", "K8S_POD_NAME", name));
 }
 
 const char *container_name(const struct cache_entry *entry)
@@ -128,9 +129,9 @@ char *cache_entry_derive_name(const struct cache_entry *entry)
 {
 	AUTO_FREE char *args = NULL;
 
-	if (!entry || !entry->args || cache_entry_container_name(entry))
+	if (!entry || !entry->cni_args || cache_entry_container_name(entry))
 		return NULL;
-	args = cni_args_from_json(entry->args);
+	args = cni_args_from_json(entry->cni_args);
 
 	return args ? container_name_derive(args, entry->container_id) : NULL;
 }
@@ -179,9 +180,9 @@ void cache_entry_clear(struct cache_entry *entry)
 	free(entry->network);
 	free(entry->container_id);
 	free(entry->ifname);
-	free(entry->netns);
+	free(entry->netns_path);
 	json_decref(entry->conf);
-	json_decref(entry->args);
+	json_decref(entry->cni_args);
 	json_decref(entry->capability_args);
 	json_decref(entry->result);
 	json_decref(entry->metadata);
@@ -193,8 +194,8 @@ const char *cache_entry_netns(const struct cache_entry *entry)
 	const json_t *iface;
 	size_t i;
 
-	if (*entry->netns)
-		return entry->netns;
+	if (*entry->netns_path)
+		return entry->netns_path;
 	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface) {
 		const char *name = json_string_value(json_object_get(iface, "name"));
 		const char *sandbox = json_string_value(json_object_get(iface, "sandbox"));
@@ -344,9 +345,9 @@ void cache_add_copy(struct cache *c, const struct cache_entry *entry)
 		.network = xstrdup(entry->network),
 		.container_id = xstrdup(entry->container_id),
 		.ifname = xstrdup(entry->ifname),
-		.netns = xstrdup(entry->netns),
+		.netns_path = xstrdup(entry->netns_path),
 		.conf = json_incref(entry->conf),
-		.args = json_incref(entry->args),
+		.cni_args = json_incref(entry->cni_args),
 		.capability_args = json_incref(entry->capability_args),
 		.result = json_incref(entry->result),
 		.metadata = json_incref(entry->metadata),
@@ -422,8 +423,8 @@ static void refresh_rootless_netns_path(struct cache_entry *entry)
 	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface)
 		if (json_object_get(iface, "sandbox"))
 			json_object_set_new(iface, "sandbox", json_string(path));
-	free(entry->netns);
-	entry->netns = xstrdup(path);
+	free(entry->netns_path);
+	entry->netns_path = xstrdup(path);
 }
 
 /*
@@ -450,8 +451,8 @@ static int cache_read_entry(int dir, const char *name, json_t *decoded_configs,
 	entry.network = xstrdup(json_text(doc, "networkName"));
 	entry.container_id = xstrdup(json_text(doc, "containerId"));
 	entry.ifname = xstrdup(json_text(doc, "ifName"));
-	entry.netns = xstrdup(json_text(doc, "netns"));
-	entry.args = get_json_member_of_type(doc, "cniArgs", JSON_ARRAY);
+	entry.netns_path = xstrdup(json_text(doc, "netns"));
+	entry.cni_args = get_json_member_of_type(doc, "cniArgs", JSON_ARRAY);
 	entry.capability_args = get_json_member_of_type(doc, "capabilityArgs", JSON_OBJECT);
 	entry.result = get_json_member_of_type(doc, "result", JSON_OBJECT);
 	entry.metadata = get_json_member_of_type(doc, "heddle", JSON_OBJECT);
@@ -797,7 +798,7 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 	AUTO_FREE char *conf = json_dumps(entry->conf, JSON_COMPACT);
 	AUTO_FREE char *config = conf ? base64_encode(conf, strlen(conf)) : NULL;
 	AUTO_FREE char *name = cache_file_name(entry);
-	const char *netns = entry->netns && *entry->netns ? entry->netns : NULL;
+	const char *netns = entry->netns_path && *entry->netns_path ? entry->netns_path : NULL;
 	AUTO_JSON json_t *doc = NULL;
 	char temp[NAME_MAX + 1];
 	AUTO_FD int dir = cache_open_dir(env, NULL);
@@ -812,7 +813,7 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 	doc = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s*, s:O*, s:O*, s:O*, s:O*}", "kind", KIND,
 			"containerId", entry->container_id, "config", config, "ifName",
 			entry->ifname, "networkName", entry->network, "netns", netns, "cniArgs",
-			entry->args, "capabilityArgs", entry->capability_args, "result",
+			entry->cni_args, "capabilityArgs", entry->capability_args, "result",
 			entry->result, "heddle", entry->metadata);
 	if (!doc)
 		return err_msg(e, EINVAL, "cannot cache the attachment %s: a string is not UTF-8",

@@ -31,9 +31,9 @@ struct owner;
 
 struct cache_entry {
 	char *network, *container_id, *ifname;
-	char *netns;		 /* path, "" if unknown */
+	char *netns_path;	 /* path, "" if unknown */
 	json_t *conf;		 /* the ADD's conflist, shared between entries; NULL: unreadable */
-	json_t *args;		 /* [[key, value], ...], NULL: none */
+	json_t *cni_args;	 /* [[key, value], ...], NULL: none */
 	json_t *capability_args; /* NULL: none */
 	json_t *result;		 /* as the last plugin gave it */
 	json_t *metadata;	 /* heddle's metadata, NULL: written by an engine */

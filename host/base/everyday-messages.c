@@ -155,7 +155,7 @@ bool everyday_message_find(const char *message, struct everyday_message *ret)
 		if (!matches)
 			continue;
 		ret->cause = fill_placeholders(row->cause, message, groups);
-		ret->step = fill_placeholders(row->step, message, groups);
+		ret->next_step = fill_placeholders(row->step, message, groups);
 		ret->is_step_for_scripts = row->is_step_for_scripts;
 		return true;
 	}
@@ -166,5 +166,5 @@ bool everyday_message_find(const char *message, struct everyday_message *ret)
 void everyday_message_clear(struct everyday_message *message)
 {
 	free(message->cause);
-	free(message->step);
+	free(message->next_step);
 }

@@ -11,8 +11,8 @@
 #include <stdbool.h>
 
 struct everyday_message {
-	char *cause, *step;	  /* owned */
-	bool is_step_for_scripts; /* the original text misleads, so @step follows it in a pipe too */
+	char *cause, *next_step; /* owned */
+	bool is_step_for_scripts; /* the original text misleads, so @next_step follows it in a pipe too */
 };
 
 /**

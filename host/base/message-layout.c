@@ -163,10 +163,10 @@ void message_print(const char *prefix, const char *text, const char *details)
 		if (*details)
 			escape_print_line(stderr, "%s%s", lead, details);
 		if (reworded.is_step_for_scripts)
-			escape_print_line(stderr, "%s%s", lead, reworded.step);
+			escape_print_line(stderr, "%s%s", lead, reworded.next_step);
 	} else if (is_everyday) {
 		print_split(lead, reworded.cause);
-		print_next_step(reworded.step);
+		print_next_step(reworded.next_step);
 	} else {
 		print_split(lead, text);
 		if (*details)

@@ -29,7 +29,7 @@ struct host_paths {
 	const char *plugin_path;     /* colon-separated: --cni-plugin-path, CNI_PATH or default */
 	bool is_default_plugin_path; /* plugin_path is the default */
 	const char *netd_socket;     /* --netd-socket, HEDDLE_NETD_SOCKET, or netd's own */
-	bool json;		     /* --json */
+	bool json_output;	     /* --json */
 	/* Passed to every plugin of a chain. A caller that needs a parameter sets it in a copy. */
 	struct plugin_env plugin_env;
 };

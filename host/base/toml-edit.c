@@ -64,7 +64,7 @@ static int toml_syntax_error(const struct scan *s, const char *why, struct err *
 	if (text_find_invalid_char(s->pos, strnlen(s->pos, 4), &invalid) && invalid.line == 1 &&
 	    invalid.column == 1)
 		return err_msg(e, EINVAL, "line %zu, column %zu: %s: %s", line, column, why,
-			       invalid.name);
+			       invalid.char_name);
 
 	return err_msg(e, EINVAL, "line %zu, column %zu: %s", line, column, why);
 }

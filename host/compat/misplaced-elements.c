@@ -99,7 +99,7 @@ static bool has_elements_from_repair(const struct host_paths *env,
 				     const struct upstream_rules *rules,
 				     const struct inventory_endpoint *ep)
 {
-	const json_t *plugins = json_object_get(ep->entry->conf, "plugins"), *plugin;
+	const json_t *plugins = json_object_get(ep->cache_entry->conf, "plugins"), *plugin;
 	size_t i;
 
 	if (json_array_size(ep->ports) > 0) {
@@ -115,7 +115,7 @@ static bool has_elements_from_repair(const struct host_paths *env,
 			return true;
 
 	/* A config of one plugin has no chained ones. */
-	return ep->entry->conf && !plugins;
+	return ep->cache_entry->conf && !plugins;
 }
 
 /* ---- one attachment -------------------------------------------------------- */
@@ -140,7 +140,7 @@ static int remove_elements_and_rules(struct nl *nft, const struct upstream_rules
 				     struct err *e)
 {
 	const struct gc gc = { .network = ep->network, .only_container = ep->container_id };
-	int r = owned_elements_release(nft, &ep->elements, element_filter_by_owner(owner), e);
+	int r = owned_elements_release(nft, &ep->nft_elements, element_filter_by_owner(owner), e);
 
 	if (r >= 0 && has_commented_rule(rules->filter, "", ep))
 		r = iptables_run_op(forward_policy_iptables, FIREWALL_GC, &gc, e);
@@ -165,7 +165,7 @@ static int reconcile_endpoint(const struct host_paths *env, struct nl *nft,
 		return 0;
 	if (!has_elements_from_repair(env, rules, ep)) {
 		if (!dry_run && ep->state == INVENTORY_ALIVE)
-			record_chained_add(ep->entry, &owner);
+			record_chained_add(ep->cache_entry, &owner);
 		return 0;
 	}
 	if (!dry_run) {
@@ -212,7 +212,7 @@ int misplaced_elements_remove(const struct host_paths *env, struct reconcile_rep
 	for (size_t i = 0; i < inv.n_endpoints && r >= 0; i++) {
 		struct inventory_endpoint *ep = inv.endpoints[i];
 
-		if (ep->origin != ORIGIN_OTHER || !ep->entry || ep->elements.count == 0)
+		if (ep->origin != ORIGIN_OTHER || !ep->cache_entry || ep->nft_elements.count == 0)
 			continue;
 		if (!nft) {
 			r = nl_open(NETLINK_NETFILTER, &nft, e);
@@ -223,7 +223,7 @@ int misplaced_elements_remove(const struct host_paths *env, struct reconcile_rep
 		r = reconcile_endpoint(env, nft, &rules, ep, dry_run, e);
 		has_found |= r > 0;
 		if (r > 0)
-			r = reconcile_add_report_row(report->repaired, ep->entry, REASON, e);
+			r = reconcile_add_report_row(report->repaired, ep->cache_entry, REASON, e);
 	}
 	if (r >= 0 && has_found && !dry_run) {
 		r = forward_policy_prune_unused(nft, e);

@@ -62,7 +62,7 @@ struct engine_container {
 	json_t *inspect;	    /* owned; in the format of `docker inspect` */
 	const char *id, *name;	    /* within @inspect */
 	pid_t pid;		    /* 0: it does not run */
-	bool is_exact;		    /* it was found by its name or full ID, and not by a prefix */
+	bool is_exact_match;	    /* it was found by its name or full ID, and not by a prefix */
 };
 
 /**

@@ -93,7 +93,8 @@ static struct engine_container parse_container(const char *program, const char *
 		.pid = (pid_t)json_integer_value(json_object_get(state, "Pid")),
 	};
 
-	container.is_exact = strcmp(container.id, ref) == 0 || strcmp(container.name, ref) == 0;
+	container.is_exact_match = strcmp(container.id, ref) == 0 ||
+				   strcmp(container.name, ref) == 0;
 	if (!*container.id || !*container.name)
 		engine_container_clear(&container);
 
@@ -105,7 +106,7 @@ static int rank_container(const struct engine_container *container)
 	if (!container->inspect)
 		return 0;
 
-	return 1 + (container->pid > 0) + 2 * container->is_exact;
+	return 1 + (container->pid > 0) + 2 * container->is_exact_match;
 }
 
 bool engine_find_container(const char *ref, struct engine_container *ret)
@@ -120,7 +121,7 @@ bool engine_find_container(const char *ref, struct engine_container *ret)
 
 	if (!*ref || ref[strspn(ref, NAME_CHARACTERS)])
 		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(engines) && !(best.is_exact && best.pid > 0); i++) {
+	for (size_t i = 0; i < ARRAY_SIZE(engines) && !(best.is_exact_match && best.pid > 0); i++) {
 		struct engine_container next =
 			parse_container(engines[i].program, ref, engines[i].inspect(ref));
 

@@ -51,7 +51,7 @@ static int release_stale_lease(const struct inventory_endpoint *ep, const json_t
 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
-	if (ip_parse(name, &ip) < 0 || fstatat(store.dir, name, &st, 0) < 0 ||
+	if (ip_parse(name, &ip) < 0 || fstatat(store.dir_fd, name, &st, 0) < 0 ||
 	    stat_mtime_ns(&st) != json_integer_value(json_object_get(resource, "made")))
 		return 0;
 	r = lease_owner_init(&owner, ep->container_id, ep->ifname, e);
@@ -67,8 +67,8 @@ static int release_stale_lease(const struct inventory_endpoint *ep, const json_t
  */
 static int remove_tagged_resources(struct inventory_endpoint *ep, struct err *e)
 {
-	AUTO(nl_closep) struct nl *route = NULL, *nft = NULL;
-	struct owner owner = { .group = 0 };
+	AUTO(nl_closep) struct nl *route_nl = NULL, *nft = NULL;
+	struct owner owner = { .link_group = 0 };
 	const struct backup_location backup = { .dir = BACKUP_DIR,
 						.container_id = ep->container_id,
 						.ifname = ep->ifname,
@@ -83,18 +83,19 @@ static int remove_tagged_resources(struct inventory_endpoint *ep, struct err *e)
 	/* With a truncated tag, only the key is known. */
 	memcpy(owner.tag, ep->owner_key, OWNER_KEY_LEN);
 	attach_record_remove(ep->owner_key);
-	r = nl_open(NETLINK_ROUTE, &route, e);
+	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)
 		return r;
 	json_array_foreach(ep->resources, i, resource)
 		if (strcmp(json_text(resource, "kind"), "interface") == 0 &&
-		    link_get(route, json_text(resource, "name"), &link, NULL) == 0 &&
+		    link_get(route_nl, json_text(resource, "name"), &link, NULL) == 0 &&
 		    owner_tag_matches(&owner, link.alias, strlen(link.alias)))
-			r = err_keep_first(r, e, link_del_async(route, link.index, &next), &next);
-	if (ep->elements.count > 0) {
+			r = err_keep_first(r, e, link_del_async(route_nl, link.index, &next),
+					   &next);
+	if (ep->nft_elements.count > 0) {
 		n_released = nl_open(NETLINK_NETFILTER, &nft, &next);
 		if (n_released == 0)
-			n_released = owned_elements_release(nft, &ep->elements,
+			n_released = owned_elements_release(nft, &ep->nft_elements,
 							    element_filter_by_owner(&owner), &next);
 		r = err_keep_first(r, e, n_released < 0 ? n_released : 0, &next);
 	}
@@ -143,7 +144,7 @@ static int remove_dead_attachment(struct gc_context *c, struct inventory_endpoin
 		.network = ep->network,
 		.container_id = ep->container_id,
 		.ifname = ep->ifname,
-		.netns = "",
+		.netns_path = "",
 	};
 	struct host_paths call_env = *c->env;
 	AUTO_FD int container_lock_fd = -1, attachment_lock = -1;
@@ -154,18 +155,18 @@ static int remove_dead_attachment(struct gc_context *c, struct inventory_endpoin
 	if (r <= 0 || !lock_attachment(ep->owner_key, &attachment_lock) ||
 	    !inventory_confirm_endpoint_gone(c->env, c->inventory, ep))
 		return r < 0 ? r : 0;
-	call_env.plugin_env.has_lock = true;
+	call_env.plugin_env.caller_holds_lock = true;
 	if (*ep->container_id && *ep->ifname &&
-	    ((ep->entry && ep->entry->conf) ||
-	     (net && net->conf && (ep->entry || net->origin != NETWORK_FOREIGN)))) {
+	    ((ep->cache_entry && ep->cache_entry->conf) ||
+	     (net && net->conflist && (ep->cache_entry || net->origin != NETWORK_FOREIGN)))) {
 		r = plugin_chain_run_del(&call_env, net, &a, e);
 	} else {
 		r = remove_tagged_resources(ep, e);
-		if (r == 0 && ep->entry)
-			r = cache_remove_attachment(c->env, ep->entry, e);
+		if (r == 0 && ep->cache_entry)
+			r = cache_remove_attachment(c->env, ep->cache_entry, e);
 	}
-	if (r < 0 && ep->entry)
-		container_mark_if_half_detached(ep->entry);
+	if (r < 0 && ep->cache_entry)
+		container_mark_if_half_detached(ep->cache_entry);
 
 	return r < 0 ? r : 1;
 }
@@ -248,7 +249,7 @@ static bool needs_plugin_gc(const struct host_paths *env, const struct network *
 	size_t i;
 
 	*is_heddle = true;
-	json_array_foreach(json_object_get(net->conf, "plugins"), i, plugin) {
+	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin) {
 		const char *type = json_text(plugin, "type");
 		const char *ipam = json_text(json_object_get(plugin, "ipam"), "type");
 
@@ -258,7 +259,7 @@ static bool needs_plugin_gc(const struct host_paths *env, const struct network *
 					is_heddle_plugin_type(env, ipam)));
 	}
 
-	return net->conf && net->origin != NETWORK_FOREIGN && !(*is_heddle && is_tagged);
+	return net->conflist && net->origin != NETWORK_FOREIGN && !(*is_heddle && is_tagged);
 }
 
 /* Runs CNI GC for @net; the valid attachments are those in @inv that are not gone. */

@@ -85,7 +85,7 @@ int network_remover_check(const struct network_remover *remover, const struct ne
 	if (network_is_predefined(net->name))
 		return err_msg(e, EPERM, "%s is a pre-defined network and cannot be removed",
 			       net->name);
-	if (net->file && access(net->file, F_OK) < 0 && errno == ENOENT)
+	if (net->conflist_path && access(net->conflist_path, F_OK) < 0 && errno == ENOENT)
 		return err_msg(e, ENOENT, "network %s not found", net->name);
 	for (size_t i = 0; net->config_only && i < remover->store.n_networks; i++) {
 		const char *from = remover->store.networks[i].config_from;
@@ -165,21 +165,21 @@ static int remove_vlan_parent(const struct store *s, const struct network *net, 
 	struct link link;
 	int r;
 
-	if (!net->link || !network_is_macvlan(net))
+	if (!net->bridge_or_parent || !network_is_macvlan(net))
 		return 0;
 	/* Another network that still exists may use the same interface. */
 	for (size_t i = 0; i < s->n_networks; i++) {
 		const struct network *other = &s->networks[i];
 
-		if (strcmp(other->name, net->name) != 0 && other->link &&
-		    strcmp(other->link, net->link) == 0 && other->file &&
-		    access(other->file, F_OK) == 0)
+		if (strcmp(other->name, net->name) != 0 && other->bridge_or_parent &&
+		    strcmp(other->bridge_or_parent, net->bridge_or_parent) == 0 &&
+		    other->conflist_path && access(other->conflist_path, F_OK) == 0)
 			return 0;
 	}
 	r = nl_open(NETLINK_ROUTE, &nl, e);
 	if (r < 0)
 		return r;
-	r = link_get(nl, net->link, &link, e);
+	r = link_get(nl, net->bridge_or_parent, &link, e);
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
 
@@ -197,11 +197,11 @@ static int remove_network_interfaces(const struct store *s, const struct network
 	if (r < 0)
 		return r;
 	if (users.n_ports > 0)
-		notice_warn("the bridge %s is kept: it still has %zu port%s", net->link,
+		notice_warn("the bridge %s is kept: it still has %zu port%s", net->bridge_or_parent,
 			    users.n_ports, users.n_ports == 1 ? "" : "s");
 	else if (*users.upper_ifname)
-		notice_warn("the bridge %s is kept: the interface %s is stacked on it", net->link,
-			    users.upper_ifname);
+		notice_warn("the bridge %s is kept: the interface %s is stacked on it",
+			    net->bridge_or_parent, users.upper_ifname);
 	if (network_is_macvlan(net)) {
 		r = host_access_remove(net->name, e);
 		if (r < 0)

@@ -92,7 +92,7 @@ static void add_iptables_gc_candidate(const struct firewall_scan *s,
 			       !iptables_parse_comment(line, "dnat ", network, container)))
 		return;
 	net = store_network_by_name(s->store, network);
-	if (!net || !uses_iptables_backend(json_object_get(net->conf, "plugins")) ||
+	if (!net || !uses_iptables_backend(json_object_get(net->conflist, "plugins")) ||
 	    has_gc_candidate(s->candidates, network, "container", container))
 		return;
 	(void)json_array_append_new(s->candidates,
@@ -190,7 +190,7 @@ static int scan_firewalld_zones(const struct firewall_scan *s, struct err *e)
 		return r < 0 ? r : 0;
 	}
 	for (size_t i = 0; i < s->store->n_networks; i++) {
-		zone = conflist_get_firewall(s->store->networks[i].conf).firewalld_zone;
+		zone = conflist_get_firewall(s->store->networks[i].conflist).firewalld_zone;
 		if (*zone)
 			(void)json_object_set_new(zones, zone, json_true());
 	}
@@ -243,7 +243,8 @@ static int find_stale_firewall_rules(const struct host_paths *env, const struct 
 	 * that.
 	 */
 	for (i = 0; i < store->n_networks; i++)
-		if (uses_iptables_backend(json_object_get(store->networks[i].conf, "plugins"))) {
+		if (uses_iptables_backend(
+			    json_object_get(store->networks[i].conflist, "plugins"))) {
 			(void)iptables_cleanup_each_family(scan_iptables_rules, &s, NULL);
 			break;
 		}
@@ -295,7 +296,7 @@ static int remove_stale_firewall_rule(const struct host_paths *env, const json_t
 							  json_text(item, "name"), NULL },
 				   "", &result, e);
 	if (r == 0 && result.status != 0)
-		r = err_msg(e, EIO, "firewalld: %.400s", result.errors);
+		r = err_msg(e, EIO, "firewalld: %.400s", result.stderr_text);
 
 	return r < 0 ? r : 1;
 }
@@ -324,8 +325,8 @@ static int has_network_policy_table(struct err *e)
 bool policy_table_is_wanted(const struct store *store)
 {
 	for (size_t i = 0; i < store->n_networks; i++)
-		if (store->networks[i].conf &&
-		    conflist_find_plugin(store->networks[i].conf, "policy"))
+		if (store->networks[i].conflist &&
+		    conflist_find_plugin(store->networks[i].conflist, "policy"))
 			return true;
 
 	return false;
@@ -399,8 +400,8 @@ static int find_orphaned_bridges(const struct host_paths *env, const struct stor
 		struct bridge_users users;
 
 		for (size_t k = 0; k < store->n_networks && !used; k++)
-			used = store->networks[k].link &&
-			       strcmp(store->networks[k].link, links.list[i].name) == 0;
+			used = store->networks[k].bridge_or_parent &&
+			       strcmp(store->networks[k].bridge_or_parent, links.list[i].name) == 0;
 		used = used || draft_is_host_bridge(env, links.list[i].name);
 		if (!used && bridge_is_in_use(&links, &links.list[i], true, &users))
 			why = users.n_ports > 0

@@ -112,24 +112,24 @@ static json_t *exchange_with_netd(const struct health_reporter *h, json_t *resul
 }
 
 /*
- * Make @h->containers those of @netd_statuses, which is {ID: status in netd}.  Return: the IDs of
+ * Make @h->history_by_id those of @netd_statuses, which is {ID: status in netd}.  Return: the IDs of
  * those that are due, as a new array.
  */
 static json_t *select_due_containers(struct health_reporter *h, json_t *netd_statuses,
 				     const char *changed_id)
 {
-	AUTO_JSON json_t *before = MOVE_PTR(h->containers);
+	AUTO_JSON json_t *before = MOVE_PTR(h->history_by_id);
 	json_t *ids = json_array(), *status;
 	const char *id;
 
-	h->containers = json_object();
+	h->history_by_id = json_object();
 	json_object_foreach(netd_statuses, id, status) {
 		json_t *history;
 
 		if (cni_validate_id(id, "", CNI_E_CONFIG, NULL) < 0)
 			continue;
 		history = json_incref(json_object_get(before, id)) ?: json_object();
-		(void)json_object_set_new(h->containers, id, history);
+		(void)json_object_set_new(h->history_by_id, id, history);
 		/* netd has another status if the container or netd has started again. */
 		if (!json_equal(status, json_object_get(history, "status")) ||
 		    clock_ms() >= json_integer_value(json_object_get(history, "due")) ||
@@ -160,9 +160,9 @@ static const json_t *find_container(const json_t *inspections, const char *id)
 static json_t *update_history(const struct health_reporter *h, const json_t *inspections,
 			      const char *id)
 {
-	json_t *history = json_object_get(h->containers, id);
+	json_t *history = json_object_get(h->history_by_id, id);
 	const json_t *inspect = find_container(inspections, id);
-	const bool has_failed = !inspect && !(inspections && h->gets_foreign_ids);
+	const bool has_failed = !inspect && !(inspections && h->gets_other_engines_ids);
 	const bool had_failed = json_is_true(json_object_get(history, "failed"));
 	const int64_t now = clock_ms(), interval = get_check_ms(inspect, "Interval");
 	const char *status =
@@ -208,7 +208,7 @@ int health_reporter_run(struct health_reporter *h, const char *changed_id)
 	}
 	if (json_object_size(results) > 0)
 		json_decref(exchange_with_netd(h, results));
-	json_object_foreach(h->containers, id, item)
+	json_object_foreach(h->history_by_id, id, item)
 		wait_ms =
 			MIN(wait_ms, json_integer_value(json_object_get(item, "due")) - clock_ms());
 

@@ -54,8 +54,8 @@ struct health_reporter {
 	 * netd also lists other engines' containers for this one, so a container that is missing from a
 	 * response is not inspected again.  Otherwise that counts as a failure.
 	 */
-	bool gets_foreign_ids;
-	json_t *containers; /* {ID: history}; NULL at first, and the caller releases it */
+	bool gets_other_engines_ids;
+	json_t *history_by_id; /* {ID: history}; NULL at first, and the caller releases it */
 };
 
 /**

@@ -42,7 +42,7 @@ static void run_reporter(const struct host_paths *env, pid_t parent)
 	struct health_reporter reporter = { .engine = "podman",
 					    .netd_socket = env->netd_socket,
 					    .inspect = inspect_with_podman,
-					    .gets_foreign_ids = true };
+					    .gets_other_engines_ids = true };
 	AUTO_FREE char *results = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
 	struct file_watch files;
 
@@ -55,7 +55,7 @@ static void run_reporter(const struct host_paths *env, pid_t parent)
 		(void)file_watch_drain(&files);
 	}
 	file_watch_close(&files);
-	json_decref(reporter.containers);
+	json_decref(reporter.history_by_id);
 }
 
 /* Return: the child's ID, or 0. */

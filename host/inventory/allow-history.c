@@ -42,7 +42,7 @@ static void reader_clear(struct reader *reader)
 void allow_history_clear(struct allow_history *h)
 {
 	allow_log_entries_clear(&h->events);
-	strlist_clear(&h->gaps);
+	strlist_clear(&h->gap_descriptions);
 }
 
 static void append_event(struct reader *reader, const struct allow_log_entry *event)
@@ -85,7 +85,7 @@ static int compare_events(const void *one, const void *other)
 /* The rules change to audit mode a moment after the log has noted that. */
 static bool is_current(const struct reader *reader, const struct allow_log_entry *event)
 {
-	return !event->is_probe && event->last_us >= reader->log.header.since_us &&
+	return !event->is_why_probe && event->last_us >= reader->log.header.mode_since_us &&
 	       (event->verdict != ALLOW_LOG_REFUSED ||
 		reader->unlisted_verdict == ALLOW_LOG_REFUSED);
 }
@@ -108,9 +108,9 @@ static int read_log(struct reader *reader, struct err *e)
 	for (enum allow_log_loss_kind kind = 0; kind < ALLOW_LOSS_NO_LOGGER; kind++) {
 		AUTO_FREE char *text = allow_log_describe_loss(&reader->log, kind);
 
-		if (h->losses[kind].count > 0 && h->losses[kind].last_us >= h->since_us &&
+		if (h->losses[kind].count > 0 && h->losses[kind].last_us >= h->mode_since_us &&
 		    h->losses[kind].last_us >= allow_log_oldest())
-			strlist_add(&reader->history->gaps, text);
+			strlist_add(&reader->history->gap_descriptions, text);
 	}
 
 	return allow_log_read(&reader->log, &reader->history->events, e);
@@ -136,7 +136,7 @@ static void add_unlogged_lookup(struct reader *reader, const struct lookup_recor
 		.kind = ALLOW_LOG_LOOKUP,
 		.address = record->client,
 		.verdict = record->is_unlisted ? reader->unlisted_verdict : ALLOW_LOG_ALLOWED,
-		.has_records = record->n_addresses > 0,
+		.has_dns_answer = record->n_addresses > 0,
 		.n_addresses = record->n_addresses,
 	};
 
@@ -204,7 +204,7 @@ static int add_unlogged_refusal(const struct nft_elem *elem, void *data)
 
 static int read_refused_sets(struct reader *reader, struct nl *nft, struct err *e)
 {
-	const struct firewall_conf firewall = conflist_get_firewall(reader->net->conf);
+	const struct firewall_conf firewall = conflist_get_firewall(reader->net->conflist);
 	static const char gap[] = "the kernel's set of refusals is full";
 	int r = 0;
 
@@ -222,8 +222,8 @@ static int read_refused_sets(struct reader *reader, struct nl *nft, struct err *
 				       reader->has_port);
 		r = nft_dump_elems_complete(nft, &s.set, add_unlogged_refusal, reader, e);
 		if (reader->n_elements >= ALLOW_REFUSED_MAX &&
-		    !strlist_has(&reader->history->gaps, gap))
-			strlist_add(&reader->history->gaps, gap);
+		    !strlist_has(&reader->history->gap_descriptions, gap))
+			strlist_add(&reader->history->gap_descriptions, gap);
 	}
 
 	return r < 0 ? r : 0;
@@ -259,7 +259,7 @@ int allow_history_read(struct nl *nft, const struct network *net,
 	struct reader reader = { .net = net,
 				 .history = ret,
 				 .log = ALLOW_LOG_CLOSED,
-				 .unlisted_verdict = conflist_get_firewall(net->conf).is_audit
+				 .unlisted_verdict = conflist_get_firewall(net->conflist).is_audit
 							     ? ALLOW_LOG_AUDITED
 							     : ALLOW_LOG_REFUSED,
 				 .complete_since_us = INT64_MAX };

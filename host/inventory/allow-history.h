@@ -20,7 +20,7 @@ struct nl;
 
 struct allow_history {
 	struct allow_log_entries events; /* by address, peer, protocol, port, container and name */
-	struct strlist gaps;		 /* what is missing from @events, as phrases */
+	struct strlist gap_descriptions; /* what is missing from @events, as phrases */
 };
 
 /**

@@ -86,7 +86,7 @@ bool allow_refusals_need_all_attachments(const struct network *net)
 {
 	AUTO(allow_list_clear) struct allow_list egress = { 0 };
 
-	allow_conf_get_list(net->conf, ALLOW_EGRESS, &egress);
+	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &egress);
 
 	return allow_list_has_kind(&egress, ALLOW_EXCEPT);
 }
@@ -269,7 +269,7 @@ static void add_connection(struct report *report, const struct allow_log_entry *
 
 	/* @expired may be a wildcard.  What an earlier audit has passed was not refused. */
 	if (expired && (event->verdict == ALLOW_LOG_REFUSED ||
-			conflist_get_firewall(report->net->conf).is_audit))
+			conflist_get_firewall(report->net->conflist).is_audit))
 		add_row(report, event, has_name(&report->list, name, &f) ? name : expired, NULL,
 			true);
 	if (allow_list_permits(&report->list, &f) ||
@@ -348,10 +348,10 @@ static bool is_needed(const struct report *report, const struct allow_log_entry 
 	if (dns_parse_reverse_name(lookup->name, &ip))
 		return false;
 	if (lookup->verdict != ALLOW_LOG_REFUSED)
-		return lookup->has_records;
+		return lookup->has_dns_answer;
 	for (const struct allow_log_entry *event = NULL;
 	     next_event(report, ALLOW_LOG_LOOKUP, &event);)
-		if (event->verdict == ALLOW_LOG_AUDITED && !event->has_records &&
+		if (event->verdict == ALLOW_LOG_AUDITED && !event->has_dns_answer &&
 		    strcmp(event->name, lookup->name) == 0)
 			return false;
 
@@ -400,8 +400,8 @@ static void add_direction(struct report *report, enum allow_direction direction,
 	report->direction = direction;
 	allow_list_clear(&report->list);
 	allow_list_clear(&report->suggested);
-	allow_conf_get_list(report->net->conf, direction, &report->list);
-	allow_conf_get_list(report->net->conf, direction, &report->suggested);
+	allow_conf_get_list(report->net->conflist, direction, &report->list);
+	allow_conf_get_list(report->net->conflist, direction, &report->suggested);
 	if (!report->list.is_set)
 		return;
 	for (const struct allow_log_entry *event = NULL; next_event(report, kind, &event);)
@@ -426,17 +426,19 @@ static json_t *report_gaps(struct report *report)
 	json_t *reasons = json_array();
 
 	if (report->is_suggestion_full)
-		strlist_add(&report->history.gaps, "more entries are needed than a list can have");
+		strlist_add(&report->history.gap_descriptions,
+			    "more entries are needed than a list can have");
 	/* Even if no other node has a container now: a job there may have ended. */
 	if (report->net->scope == NETWORK_SWARM &&
-	    conflist_get_firewall(report->net->conf).is_audit)
-		strlist_add(&report->history.gaps,
+	    conflist_get_firewall(report->net->conflist).is_audit)
+		strlist_add(&report->history.gap_descriptions,
 			    "it covers only this node; add the suggestions of the "
 			    "other nodes that have run its containers");
-	for (size_t i = 0; i < report->history.gaps.count; i++) {
+	for (size_t i = 0; i < report->history.gap_descriptions.count; i++) {
 		notice_warn("the suggested list of network %s is cut short: %s", report->net->name,
-			    report->history.gaps.items[i]);
-		json_array_append_new(reasons, json_string(report->history.gaps.items[i]));
+			    report->history.gap_descriptions.items[i]);
+		json_array_append_new(reasons,
+				      json_string(report->history.gap_descriptions.items[i]));
 	}
 
 	return reasons;
@@ -447,15 +449,15 @@ json_t *allow_refusals_format_lists(const struct network *net)
 	static const enum allow_direction directions[] = { ALLOW_EGRESS, ALLOW_INGRESS };
 	json_t *lists;
 
-	if (!net->conf || !conflist_get_firewall(net->conf).has_allow_list)
+	if (!net->conflist || !conflist_get_firewall(net->conflist).has_allow_list)
 		return NULL;
 	lists = json_pack("{s:s}", "Mode",
-			  conflist_get_firewall(net->conf).is_audit ? "audit" : "enforce");
+			  conflist_get_firewall(net->conflist).is_audit ? "audit" : "enforce");
 	for (size_t i = 0; i < ARRAY_SIZE(directions); i++) {
 		AUTO(allow_list_clear) struct allow_list list = { 0 };
 		AUTO_FREE char *text = NULL;
 
-		allow_conf_get_list(net->conf, directions[i], &list);
+		allow_conf_get_list(net->conflist, directions[i], &list);
 		if (!list.is_set)
 			continue;
 		text = allow_list_format(&list);
@@ -475,14 +477,14 @@ int allow_refusals_add_to_inspect(const struct network *net,
 	json_t *lists;
 	int r;
 
-	if (!conflist_get_firewall(net->conf).has_allow_list)
+	if (!conflist_get_firewall(net->conflist).has_allow_list)
 		return 0;
 	r = read_report(&report, e);
 	if (r < 0)
 		return r;
 	search_twins_init(&report.search_domains, net->name);
 	lists = json_pack("{s:s}", "Mode",
-			  conflist_get_firewall(net->conf).is_audit ? "audit" : "enforce");
+			  conflist_get_firewall(net->conflist).is_audit ? "audit" : "enforce");
 	add_direction(&report, ALLOW_EGRESS, lists);
 	add_direction(&report, ALLOW_INGRESS, lists);
 	json_object_set(lists, "Refused", report.rows);
@@ -511,9 +513,9 @@ bool allow_refusals_find_expired(const struct network *net, const struct invento
 	AUTO(report_clear) struct report report = { .net = net };
 	int64_t looked_up_us = 0;
 
-	allow_conf_get_list(net->conf, ALLOW_EGRESS, &report.list);
+	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &report.list);
 	if (!allow_list_has_kind(&report.list, ALLOW_NAME) ||
-	    conflist_get_firewall(net->conf).is_audit || read_report(&report, NULL) < 0)
+	    conflist_get_firewall(net->conflist).is_audit || read_report(&report, NULL) < 0)
 		return false;
 	for (const struct allow_log_entry *event = NULL;
 	     next_event(&report, ALLOW_LOG_LOOKUP, &event);)

@@ -73,7 +73,8 @@ struct view_network_access view_get_network_access(const struct network *net)
 		access.ingress = get_list_access(o.allow_ingress, ALLOW_INGRESS);
 	}
 	/* A list that was written into the conflist by hand. */
-	if (access.egress == VIEW_OPEN && conflist_get_firewall(net->conf).egress.restricts)
+	if (access.egress == VIEW_OPEN &&
+	    conflist_get_firewall(net->conflist).egress.drops_unlisted)
 		access.egress = VIEW_LISTED;
 
 	return access;
@@ -102,8 +103,8 @@ static bool carries_ports(const struct inventory_endpoint *ep)
 {
 	bool is_standby = false;
 
-	for (size_t i = 0; i < ep->elements.count; i++) {
-		const struct nft_set *set = ep->elements.list[i].set;
+	for (size_t i = 0; i < ep->nft_elements.count; i++) {
+		const struct nft_set *set = ep->nft_elements.list[i].set;
 
 		if (set == &ruleset_port4 || set == &ruleset_port6 || set == &ruleset_hostport4 ||
 		    set == &ruleset_hostport6)
@@ -116,9 +117,9 @@ static bool carries_ports(const struct inventory_endpoint *ep)
 
 static bool has_ipv4_port(const struct inventory_endpoint *ep)
 {
-	for (size_t i = 0; i < ep->elements.count; i++)
-		if (ep->elements.list[i].set == &ruleset_port4 ||
-		    ep->elements.list[i].set == &ruleset_hostport4)
+	for (size_t i = 0; i < ep->nft_elements.count; i++)
+		if (ep->nft_elements.list[i].set == &ruleset_port4 ||
+		    ep->nft_elements.list[i].set == &ruleset_hostport4)
 			return true;
 
 	return false;
@@ -130,7 +131,8 @@ static bool has_ipv4_port(const struct inventory_endpoint *ep)
  */
 static json_t *format_outside_ports(const struct inventory_endpoint *ep)
 {
-	const json_t *portmap = ep->entry ? conflist_find_plugin(ep->entry->conf, "portmap") : NULL;
+	const json_t *portmap =
+		ep->cache_entry ? conflist_find_plugin(ep->cache_entry->conf, "portmap") : NULL;
 	AUTO_JSON json_t *outside = json_array();
 	json_t *port;
 	size_t i;
@@ -157,10 +159,10 @@ static bool has_unused_gateway(const struct inventory_endpoint *ep, uint8_t fami
 	struct ip_addr gateway;
 	size_t i;
 
-	if (!ep->entry ||
-	    (!ep->engine_container_id && !conflist_get_firewall(ep->entry->conf).is_internal))
+	if (!ep->cache_entry ||
+	    (!ep->engine_container_id && !conflist_get_firewall(ep->cache_entry->conf).is_internal))
 		return false;
-	json_array_foreach(json_object_get(ep->entry->result, "ips"), i, ip)
+	json_array_foreach(json_object_get(ep->cache_entry->result, "ips"), i, ip)
 		if (ip_parse(json_text(ip, "gateway"), &gateway) == 0 && gateway.family == family)
 			return true;
 
@@ -174,18 +176,18 @@ static void read_endpoint(const struct store *store, struct view_attachment *a)
 	const json_t *conf;
 
 	if (net)
-		conf = net->conf;
-	else if (ep->entry)
-		conf = ep->entry->conf;
+		conf = net->conflist;
+	else if (ep->cache_entry)
+		conf = ep->cache_entry->conf;
 	else
 		conf = NULL;
 	a->network = xstrdup(ep->network);
-	a->has_dns = ep->entry && cache_entry_has_dns(ep->entry);
-	a->offers_ports = conflist_find_plugin(conf, "portmap");
+	a->has_dns = ep->cache_entry && cache_entry_has_dns(ep->cache_entry);
+	a->can_publish_ports = conflist_find_plugin(conf, "portmap");
 	a->ports = port_mappings_format(carries_ports(ep) ? ep->ports : NULL);
 	a->outside_ports = format_outside_ports(ep);
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++)
-		a->offers_route[f] = has_unused_gateway(ep, families[f]);
+		a->can_provide_route[f] = has_unused_gateway(ep, families[f]);
 	if (net)
 		apply_network_settings(a, net);
 }
@@ -199,7 +201,7 @@ static const struct inventory_endpoint *find_link_endpoint(const struct attachme
 		const struct inventory_endpoint *ep = inv->endpoints[i];
 
 		if (ep->state == INVENTORY_ALIVE && strcmp(inventory_get_ifname(ep), ifname) == 0 &&
-		    (strcmp(ep->netns, sibling->netns) == 0 ||
+		    (strcmp(ep->netns_path, sibling->netns_path) == 0 ||
 		     strcmp(inventory_get_engine_id(ep), inventory_get_engine_id(sibling)) == 0))
 			return ep;
 	}
@@ -216,8 +218,8 @@ static void read_docker_network(const char *name, const json_t *endpoint, struct
 	(void)engine_inspect_network(ENGINE_DOCKER, json_text(endpoint, "NetworkID"), &network);
 	a->network = xstrdup(name);
 	set_internal(a, json_is_true(json_object_get(network, "Internal")));
-	a->offers_route[VIEW_IPV4] |= *json_text(endpoint, "IPAddress") != '\0';
-	a->offers_route[VIEW_IPV6] |= *json_text(endpoint, "GlobalIPv6Address") != '\0';
+	a->can_provide_route[VIEW_IPV4] |= *json_text(endpoint, "IPAddress") != '\0';
+	a->can_provide_route[VIEW_IPV6] |= *json_text(endpoint, "GlobalIPv6Address") != '\0';
 }
 
 /* dockerd publishes on the network with the default route.  It has a binding for each family. */
@@ -254,8 +256,8 @@ static void ask_dockerd(const char *id, struct container_view *view)
 		json_object_foreach(json_object_get(settings, "Networks"), name, endpoint)
 			if (!a->network && strcmp(json_text(endpoint, "MacAddress"), a->mac) == 0)
 				read_docker_network(name, endpoint, a);
-		if (!a->endpoint && !has_ports && a->offers_ports &&
-		    a == view->route_via[VIEW_IPV4])
+		if (!a->endpoint && !has_ports && a->can_publish_ports &&
+		    a == view->egress_attachment[VIEW_IPV4])
 			read_docker_ports(settings, a);
 	}
 }
@@ -276,7 +278,7 @@ static void add_link(const struct store *store, const struct inventory_endpoint 
 	}
 	/* A veth, macvlan, ipvlan or VLAN has its other end or its parent in another namespace. */
 	a->is_tunnel = *link->kind && link->peer_netns_id < 0;
-	a->offers_ports = !a->is_tunnel && strcmp(link->kind, "veth") == 0;
+	a->can_publish_ports = !a->is_tunnel && strcmp(link->kind, "veth") == 0;
 	a->ports = json_array();
 }
 
@@ -294,30 +296,30 @@ static void read_routes(struct nl *nl, const struct route_list *routes, struct c
 	for (const struct route *route = routes->list; route < routes->list + routes->count;
 	     route++) {
 		const enum view_family f = view_family_of(route->dst.addr.family);
-		struct view_attachment *a = find_by_index(view, route->index);
+		struct view_attachment *a = find_by_index(view, route->ifindex);
 
 		view->has_default_route[f] |= route->dst.len <= 1;
 		if (a && route->dst.len == 0)
-			a->offers_route[f] = true;
+			a->can_provide_route[f] = true;
 	}
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
 		const struct ip_addr outside = view_get_outside_ip(families[f]);
 
 		if (view->has_default_route[f])
-			view->route_via[f] =
+			view->egress_attachment[f] =
 				find_by_index(view, route_lookup_oif(nl, NULL, &outside, NULL));
 	}
 }
 
 static int open_namespace(const struct inventory_endpoint *ep)
 {
-	if (ep->state != INVENTORY_ALIVE || !*ep->netns ||
-	    strcmp(ep->netns, CACHE_NETNS_PENDING) == 0)
+	if (ep->state != INVENTORY_ALIVE || !*ep->netns_path ||
+	    strcmp(ep->netns_path, CACHE_NETNS_PENDING) == 0)
 		return -1;
 
-	if (ep->entry)
-		return cache_entry_open_netns(ep->entry, NULL);
-	return netns_open(ep->netns, NULL);
+	if (ep->cache_entry)
+		return cache_entry_open_netns(ep->cache_entry, NULL);
+	return netns_open(ep->netns_path, NULL);
 }
 
 bool container_view_load(const struct store *store, const struct attachment_inventory *inv,
@@ -350,11 +352,12 @@ bool container_view_load(const struct store *store, const struct attachment_inve
 				      : xasprintf("interface %s", a->ifname);
 		/* Without a default route, an unknown network is presumably internal. */
 		if (!a->network && !a->is_tunnel)
-			set_internal(a, !a->offers_route[VIEW_IPV4] && !a->offers_route[VIEW_IPV6]);
+			set_internal(a, !a->can_provide_route[VIEW_IPV4] &&
+						!a->can_provide_route[VIEW_IPV6]);
 		if (!a->network)
 			a->network = xstrdup("");
-		if (!ret->dns_via && a->has_dns)
-			ret->dns_via = a;
+		if (!ret->dns_attachment && a->has_dns)
+			ret->dns_attachment = a;
 	}
 
 	return true;
@@ -376,7 +379,7 @@ void container_view_clear(struct container_view *view)
 
 bool container_view_has_outbound(const struct container_view *view, enum view_family family)
 {
-	const struct view_attachment *route = view->route_via[family];
+	const struct view_attachment *route = view->egress_attachment[family];
 
 	for (size_t i = 0; route && route->is_tunnel && i < view->n_attachments; i++)
 		if (!view->attachments[i].is_tunnel && view->attachments[i].egress != VIEW_CLOSED)
@@ -392,7 +395,7 @@ const struct view_attachment *container_view_find_next_route(const struct contai
 
 	for (const struct view_attachment *a = view->attachments;
 	     a < view->attachments + view->n_attachments; a++) {
-		if (a->is_internal || a->is_tunnel || !a->offers_route[family])
+		if (a->is_internal || a->is_tunnel || !a->can_provide_route[family])
 			continue;
 		if (a->egress == VIEW_CLOSED)
 			return NULL;
@@ -408,7 +411,7 @@ const struct view_attachment *container_view_find_next_ports(const struct contai
 
 	for (const struct view_attachment *a = view->attachments;
 	     a < view->attachments + view->n_attachments; a++) {
-		if (a->is_internal || !a->offers_ports)
+		if (a->is_internal || !a->can_publish_ports)
 			continue;
 		if (a->ingress == VIEW_CLOSED)
 			return NULL;

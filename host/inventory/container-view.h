@@ -56,7 +56,7 @@ struct view_attachment {
 	bool is_internal, has_dns, masquerades;
 	enum view_access egress, ingress;
 	/* What it would provide if no other attachment did, as after a restart. */
-	bool offers_route[VIEW_FAMILIES], offers_ports;
+	bool can_provide_route[VIEW_FAMILIES], can_publish_ports;
 	json_t *ports; /* owned; those that it carries now, as port_mappings_format() has them */
 	/* Owned; those of @ports that closing heddle's network takes away.  NULL for other drivers. */
 	json_t *outside_ports;
@@ -66,8 +66,9 @@ struct view_attachment {
 struct container_view {
 	struct view_attachment *attachments; /* by ifindex */
 	size_t n_attachments;
-	const struct view_attachment *route_via[VIEW_FAMILIES]; /* to view_get_outside_ip() */
-	const struct view_attachment *dns_via; /* the first one with heddle's DNS */
+	const struct view_attachment
+		*egress_attachment[VIEW_FAMILIES];    /* to view_get_outside_ip() */
+	const struct view_attachment *dns_attachment; /* the first one with heddle's DNS */
 	/* In any table, or as the two halves that VPN clients set. */
 	bool has_default_route[VIEW_FAMILIES];
 };

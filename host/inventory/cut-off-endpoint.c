@@ -6,11 +6,11 @@
 #include "lib/kernel/link.h"
 #include "lib/network/conflist.h"
 
-bool inventory_is_endpoint_cut_off(struct nl *route, const struct inventory_endpoint *ep)
+bool inventory_is_endpoint_cut_off(struct nl *route_nl, const struct inventory_endpoint *ep)
 {
 	struct link port;
 
-	return ep->state == INVENTORY_ALIVE && ep->origin != ORIGIN_OTHER && ep->entry &&
-	       *ep->host_ifname && conflist_find_plugin(ep->entry->conf, "overlay") &&
-	       link_find(route, ep->host_ifname, &port, NULL) > 0 && !port.master;
+	return ep->state == INVENTORY_ALIVE && ep->origin != ORIGIN_OTHER && ep->cache_entry &&
+	       *ep->host_ifname && conflist_find_plugin(ep->cache_entry->conf, "overlay") &&
+	       link_find(route_nl, ep->host_ifname, &port, NULL) > 0 && !port.master;
 }

@@ -10,8 +10,8 @@ struct nl;
 
 /*
  * Whether @ep is a running container of an overlay network whose veth is on no bridge, as after the
- * host has left its cluster by force.  @route: a NETLINK_ROUTE socket.
+ * host has left its cluster by force.  @route_nl: a NETLINK_ROUTE socket.
  */
-bool inventory_is_endpoint_cut_off(struct nl *route, const struct inventory_endpoint *ep);
+bool inventory_is_endpoint_cut_off(struct nl *route_nl, const struct inventory_endpoint *ep);
 
 #endif

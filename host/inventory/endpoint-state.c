@@ -42,16 +42,16 @@ static void check_endpoint_liveness(struct inventory_endpoint *ep, struct livene
 						       [LIVENESS_UNKNOWN] = INVENTORY_UNKNOWN };
 	struct liveness_query q = { .tag = ep->owner_key,
 				    .scan = scan,
-				    .earlier_boot = ep->has_stale_lease };
+				    .has_old_boot_id = ep->has_stale_lease };
 	struct liveness l;
 
-	scan->has_tagged_link = ep->has_tagged_link;
-	if (ep->entry && !ep->has_tagged_link) {
+	scan->has_tagged_link = ep->has_owner_tagged_link;
+	if (ep->cache_entry && !ep->has_owner_tagged_link) {
 		/* Its namespace may be mounted only in another mount namespace.  Every one has lo. */
 		if (ep->n_ips > 0 && !ep->has_stale_lease && strcmp(ep->ifname, "lo") != 0 &&
-		    !cache_entry_is_before_boot(ep->entry))
+		    !cache_entry_is_before_boot(ep->cache_entry))
 			q.ip = &ep->ips[0].addr;
-		(void)cache_entry_check_liveness(ep->entry, &q, &l);
+		(void)cache_entry_check_liveness(ep->cache_entry, &q, &l);
 	} else {
 		q.inconclusive_reason = reason_maybe_in_use(ep, has_results);
 		q.ip = ep->n_ips > 0 && !q.inconclusive_reason && !ep->has_stale_lease
@@ -59,18 +59,18 @@ static void check_endpoint_liveness(struct inventory_endpoint *ep, struct livene
 			       : NULL;
 		(void)liveness_check(&q, &l);
 	}
-	set_endpoint_state(ep, states[l.state], l.why);
+	set_endpoint_state(ep, states[l.state], l.reason);
 }
 
 /* A lease's stamp outlasts a reboot.  Without a cached result, only a lease can be another's. */
 static enum attachment_origin find_endpoint_origin(const struct inventory_endpoint *ep)
 {
-	if (ep->has_tagged_link || ep->has_stale_lease || ep->is_legacy_docker)
+	if (ep->has_owner_tagged_link || ep->has_stale_lease || ep->is_legacy_docker)
 		return ORIGIN_HEDDLE;
-	if (ep->entry)
-		return attachment_find_recorded_origin(ep->entry);
+	if (ep->cache_entry)
+		return attachment_find_recorded_origin(ep->cache_entry);
 
-	if (ep->has_foreign_lease && ep->elements.count == 0 &&
+	if (ep->has_foreign_lease && ep->nft_elements.count == 0 &&
 	    !attach_record_exists(ep->owner_key))
 		return ORIGIN_OTHER;
 	return ORIGIN_HEDDLE;
@@ -87,15 +87,16 @@ void inventory_set_endpoint_states(struct attachment_inventory *inv, const struc
 	for (size_t i = 0; i < inv->n_endpoints; i++) {
 		struct inventory_endpoint *ep = inv->endpoints[i];
 
-		if (ep->is_legacy_docker && !ep->has_tagged_link)
+		if (ep->is_legacy_docker && !ep->has_owner_tagged_link)
 			set_endpoint_state(ep, INVENTORY_ALIVE, "Docker has not stopped it");
-		else if (ep->has_reservation && !ep->has_tagged_link)
+		else if (ep->has_reservation && !ep->has_owner_tagged_link)
 			set_endpoint_state(ep, INVENTORY_RESERVED, "its address is reserved");
 		else
 			check_endpoint_liveness(ep, &scan, has_results);
 		ep->origin = find_endpoint_origin(ep);
-		ep->from_earlier_boot = ep->state == INVENTORY_GONE &&
-					(ep->has_stale_lease ||
-					 (ep->entry && cache_entry_is_before_boot(ep->entry)));
+		ep->from_earlier_boot =
+			ep->state == INVENTORY_GONE &&
+			(ep->has_stale_lease ||
+			 (ep->cache_entry && cache_entry_is_before_boot(ep->cache_entry)));
 	}
 }

@@ -127,7 +127,7 @@ static struct inventory_endpoint *get_endpoint_by_key(struct attachment_inventor
 	ep->container_id = xstrdup("");
 	ep->ifname = xstrdup("");
 	ep->name = xstrdup("");
-	ep->netns = xstrdup("");
+	ep->netns_path = xstrdup("");
 	ep->resources = json_array();
 	(void)xcheck_alloc(tsearch(ep, &inv->by_key, compare_endpoint_keys));
 	inv->endpoints = array_grow(inv->endpoints, inv->n_endpoints, &inv->capacity,
@@ -156,7 +156,8 @@ static struct inventory_endpoint *find_or_create_endpoint(struct attachment_inve
 /* Whether the owner tag @tag belongs to a network that is being listed. */
 static bool is_tag_of_listed_network(const struct attachment_inventory *inv, const char *tag)
 {
-	return !inv->only_network || owner_tag_matches_network(&inv->owner, tag, strlen(tag));
+	return !inv->only_network ||
+	       owner_tag_matches_network(&inv->only_network_owner, tag, strlen(tag));
 }
 
 /* Returns the names in an owner tag.  A moved host device has "was NAME for " before them. */
@@ -222,9 +223,9 @@ void inventory_clear_attachments(struct attachment_inventory *inv)
 		free(ep->container_id);
 		free(ep->ifname);
 		free(ep->name);
-		free(ep->netns);
+		free(ep->netns_path);
 		free(ep->ips);
-		owned_elements_clear(&ep->elements);
+		owned_elements_clear(&ep->nft_elements);
 		json_decref(ep->ports);
 		json_decref(ep->resources);
 		free(ep);
@@ -264,12 +265,12 @@ static int load_cached_results(const struct host_paths *env, struct attachment_i
 			xasprintf("%s-%s-%s", entry->network, entry->container_id, entry->ifname);
 		const char *text = cache_entry_docker_id(entry);
 
-		replace_string(&ep->netns, cache_entry_netns(entry));
+		replace_string(&ep->netns_path, cache_entry_netns(entry));
 		if (name)
 			replace_string(&ep->name, name);
 		ep->engine_container_id = *text ? text : NULL;
 		ep->container_ifname = cache_entry_container_ifname(entry);
-		ep->entry = entry;
+		ep->cache_entry = entry;
 		ep->ports = json_incref(cache_entry_port_mappings(entry));
 		/* A result of an unknown version counts as empty. */
 		(void)cache_entry_parse_result(entry, &res);
@@ -405,7 +406,7 @@ static int load_all_leases(const struct host_paths *env, const struct store *s,
 	if (json_object_set_new(dirs, default_dir, json_true()) < 0)
 		return err_msg(e, EINVAL, "the path %s is not UTF-8", default_dir);
 	for (size_t i = 0; i < s->n_networks; i++)
-		add_ipam_data_dirs(dirs, s->networks[i].conf);
+		add_ipam_data_dirs(dirs, s->networks[i].conflist);
 	for (size_t i = 0; i < inv->cache.count; i++)
 		add_ipam_data_dirs(dirs, inv->cache.entries[i].conf);
 	lease_read_host_ids(&scan.host);
@@ -523,7 +524,8 @@ static void add_port_from_dnat_element(struct inventory_endpoint *ep,
 	char text[IP_STRLEN];
 	size_t i;
 
-	if (ep->entry || (!is_wildcard && set != &ruleset_hostport4 && set != &ruleset_hostport6))
+	if (ep->cache_entry ||
+	    (!is_wildcard && set != &ruleset_hostport4 && set != &ruleset_hostport6))
 		return;
 	port = json_pack("{s:i, s:i, s:s}", "hostPort", key[4] << 8 | key[5], "containerPort",
 			 container_port[0] << 8 | container_port[1], "protocol",
@@ -561,7 +563,7 @@ static int load_nft_elements(struct attachment_inventory *inv, struct nl *nl,
 		struct inventory_endpoint *ep = get_endpoint_by_owner_tag(inv, element->tag);
 		char key[NFT_KEY_STRLEN];
 
-		owned_elements_append_value(&ep->elements, element->set, &element->key,
+		owned_elements_append_value(&ep->nft_elements, element->set, &element->key,
 					    &element->data);
 		add_port_from_dnat_element(ep, element);
 		r = endpoint_add_resource(ep, "element",
@@ -586,10 +588,10 @@ static int load_rootless_ports(struct attachment_inventory *inv, struct nl *nl, 
 		for (size_t k = 0; k < inv->n_endpoints; k++) {
 			struct inventory_endpoint *ep = inv->endpoints[k];
 
-			if (ep->entry && !ep->ports &&
+			if (ep->cache_entry && !ep->ports &&
 			    strncmp(found.list[i].tag, ep->owner_key, OWNER_KEY_LEN) == 0)
-				ep->ports =
-					json_incref(json_object_get(ep->entry->metadata, "ports"));
+				ep->ports = json_incref(
+					json_object_get(ep->cache_entry->metadata, "ports"));
 		}
 
 	return r;
@@ -598,16 +600,16 @@ static int load_rootless_ports(struct attachment_inventory *inv, struct nl *nl, 
 /* Adds the endpoints that own ifb devices or nftables elements. */
 static int load_ifbs_and_nft_elements(struct attachment_inventory *inv, struct err *e)
 {
-	AUTO(nl_closep) struct nl *route = NULL, *nft = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL, *nft = NULL;
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	struct nft_chain_state state;
 	char name[IFNAMSIZ];
 	int r;
 
-	r = nl_open(NETLINK_ROUTE, &route, e);
+	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)
 		return r;
-	r = link_list_all(route, &links, e);
+	r = link_list_all(route_nl, &links, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < links.count && r == 0; i++)
@@ -689,11 +691,12 @@ static bool is_tag_credible(const struct netns_scan *s, const struct link *link)
 		tfind(tag, &s->inventory->by_key, compare_endpoint_keys);
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
 
-	if (!s->is_other_netns || (endpoint && (*endpoint)->entry) ||
+	if (!s->is_other_netns || (endpoint && (*endpoint)->cache_entry) ||
 	    !netns_is_of_other_user(s->netns))
 		return true;
-	if (attach_record_read(tag, &record) && record.identity.inode != 0)
-		return has_host_parent || netns_identity_matches(&record.identity, s->netns) != 0;
+	if (attach_record_read(tag, &record) && record.netns_identity.inode != 0)
+		return has_host_parent ||
+		       netns_identity_matches(&record.netns_identity, s->netns) != 0;
 
 	return endpoint || attach_record_exists(tag);
 }
@@ -704,7 +707,7 @@ static bool is_tag_credible(const struct netns_scan *s, const struct link *link)
  */
 static void match_link_to_endpoint(struct netns_scan *s, const struct link *link)
 {
-	const struct veth_end wanted = { .index = link->peer }, *pair = NULL;
+	const struct veth_end wanted = { .index = link->iflink }, *pair = NULL;
 	struct inventory_endpoint *ep;
 	bool is_host_end;
 	char name[IFNAMSIZ];
@@ -734,10 +737,10 @@ static void match_link_to_endpoint(struct netns_scan *s, const struct link *link
 	    !is_tag_credible(s, link))
 		return;
 	ep = get_endpoint_by_owner_tag(s->inventory, link->alias);
-	ep->has_tagged_link = true;
+	ep->has_owner_tagged_link = true;
 	if (is_host_end)
 		snprintf(ep->host_ifname, sizeof(ep->host_ifname), "%s", link->name);
-	if (!ep->entry)
+	if (!ep->cache_entry)
 		veth_ends_append(is_host_end ? &s->host_ends : &s->container_ends,
 				 (struct veth_end){ link->index, ep, false });
 }
@@ -781,8 +784,9 @@ static enum netns_evidence find_netns_evidence(const struct veth_end *end, int n
 
 	if (end->is_peer)
 		return EVIDENCE_THIS_NETNS;
-	if (attach_record_read(end->endpoint->owner_key, &record) && record.identity.inode != 0) {
-		if (netns_identity_matches(&record.identity, netns) == 1)
+	if (attach_record_read(end->endpoint->owner_key, &record) &&
+	    record.netns_identity.inode != 0) {
+		if (netns_identity_matches(&record.netns_identity, netns) == 1)
 			return EVIDENCE_THIS_NETNS;
 		return EVIDENCE_OTHER_NETNS;
 	}
@@ -817,8 +821,9 @@ static int fill_endpoint_from_link(const struct veth_end *end, int netns, struct
 	/* Docker renames the interface, but leases and owner tags keep the name that ADD had. */
 	if (!*ep->container_id)
 		replace_string(&ep->ifname, link.name);
-	ep->container_ifname = memcpy(ep->found_ifname, link.name, sizeof(ep->found_ifname));
-	replace_string(&ep->netns, path);
+	ep->container_ifname =
+		memcpy(ep->container_ifname_buf, link.name, sizeof(ep->container_ifname_buf));
+	replace_string(&ep->netns_path, path);
 	r = addr_list_all(nl, end->index, &addrs, e);
 	for (size_t i = 0; i < addrs.count; i++) /* a lease has no prefix length */
 		if (!ip_is_link_local(&addrs.list[i].net.addr))
@@ -904,7 +909,7 @@ int inventory_load_network(const struct host_paths *env, const struct store *s, 
 	(void)clock_gettime(CLOCK_REALTIME_COARSE, &now);
 	inv.load_time_ns = (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 	if (network)
-		owner_init_network(&inv.owner, network);
+		owner_init_network(&inv.only_network_owner, network);
 	r = load_cached_results(env, &inv, e);
 	if (r < 0)
 		return r;

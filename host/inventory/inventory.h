@@ -61,25 +61,25 @@ struct inventory_endpoint {
 	const char *engine_container_id;
 	/* the interface's name in the container, NULL: not known.  Borrowed */
 	const char *container_ifname;
-	char found_ifname[IFNAMSIZ]; /* holds @container_ifname if no result is cached */
-	char *name;  /* for display: the container's name, else its ID or a prefix of it */
-	char *netns; /* path, "" if it is not known */
-	/* without a cached result: more than a tag in it points to @netns */
+	char container_ifname_buf[IFNAMSIZ]; /* holds @container_ifname if no result is cached */
+	char *name;	  /* for display: the container's name, else its ID or a prefix of it */
+	char *netns_path; /* path, "" if it is not known */
+	/* without a cached result: more than a tag in it points to @netns_path */
 	bool is_netns_verified;
 	char mac[MAC_STRLEN];
 	char host_ifname[IFNAMSIZ]; /* the host's end of its veth pair, "": none */
 	struct ip_net *ips;	    /* n_ips of them; a lease gets its subnet's prefix length */
 	size_t n_ips;
-	json_t *ports;			 /* portMappings, NULL: none */
-	const struct cache_entry *entry; /* in the list's cache, NULL: no result is cached */
+	json_t *ports;			       /* portMappings, NULL: none */
+	const struct cache_entry *cache_entry; /* in the list's cache, NULL: no result is cached */
 	json_t *resources; /* [{"kind": "lease", "name": "10.1.0.5", "where": DATADIR}, ...] */
-	struct owned_elements elements; /* its elements in heddle's nftables sets */
-	bool has_foreign_lease;		/* it has a lease without heddle's stamp */
-	bool has_lease_under_60s;	/* it has a lease less than a minute old */
-	bool is_just_added;		/* it has a lease less than ten seconds old */
-	bool has_stale_lease;		/* it has a lease from an earlier boot */
-	bool has_reservation;		/* it has a lease that is a reservation */
-	bool has_tagged_link;		/* an interface has its owner tag */
+	struct owned_elements nft_elements; /* its elements in heddle's nftables sets */
+	bool has_foreign_lease;		    /* it has a lease without heddle's stamp */
+	bool has_lease_under_60s;	    /* it has a lease less than a minute old */
+	bool is_just_added;		    /* it has a lease less than ten seconds old */
+	bool has_stale_lease;		    /* it has a lease from an earlier boot */
+	bool has_reservation;		    /* it has a lease that is a reservation */
+	bool has_owner_tagged_link;	    /* an interface has its owner tag */
 	bool is_legacy_docker;	/* a Docker endpoint that an earlier release's netd created */
 	bool from_earlier_boot; /* it is gone, and was made before this boot */
 	bool is_removed;	/* garbage collection has removed it */
@@ -139,8 +139,8 @@ struct attachment_inventory {
 	size_t n_endpoints, capacity;
 	void *by_key;	      /* of tsearch() */
 	int64_t load_time_ns; /* when loading began: ns of CLOCK_REALTIME_COARSE, as file times */
-	const char *only_network; /* the network whose records are read, NULL: all */
-	struct owner owner;	  /* of @only_network */
+	const char *only_network;	 /* the network whose records are read, NULL: all */
+	struct owner only_network_owner; /* of @only_network */
 };
 
 /**

@@ -59,9 +59,9 @@ static void count_lease(const struct host_local_conf *conf, const struct ip_addr
 
 	for (size_t i = 0; i < conf->n_sets; i++) {
 		/* Another program may have leased a reserved address, which is counted already. */
-		if (range_set_is_reserved(&conf->sets[i], ip))
+		if (range_set_is_reserved(&conf->range_sets[i], ip))
 			return;
-		is_dynamic = is_dynamic || range_set_is_dynamic(&conf->sets[i], ip);
+		is_dynamic = is_dynamic || range_set_is_dynamic(&conf->range_sets[i], ip);
 	}
 	for (size_t i = 0; i < n; i++) {
 		if (!ip_net_contains(&counts[i].subnet, ip))
@@ -79,8 +79,8 @@ static size_t list_distinct_subnets(const struct host_local_conf *conf, struct l
 	size_t n = 0;
 
 	for (size_t i = 0; i < conf->n_sets; i++) {
-		for (size_t k = 0; k < conf->sets[i].n_ranges; k++) {
-			const struct ip_net *subnet = &conf->sets[i].ranges[k].subnet;
+		for (size_t k = 0; k < conf->range_sets[i].n_ranges; k++) {
+			const struct ip_net *subnet = &conf->range_sets[i].ranges[k].subnet;
 
 			if (find_subnet_lease_count(counts, n, subnet))
 				continue;
@@ -102,7 +102,7 @@ static json_t *find_host_local_plugin(const struct network *net)
 	json_t *plugin;
 	size_t i;
 
-	json_array_foreach(json_object_get(net->conf, "plugins"), i, plugin) {
+	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin) {
 		const char *type =
 			json_string_value(json_object_get(json_object_get(plugin, "ipam"), "type"));
 
@@ -121,7 +121,7 @@ static struct cni_request make_cni_status_request(const struct network *net, jso
 		.netns = "",
 		.ifname = "",
 		.args = "",
-		.path = "",
+		.cni_path = "",
 		.version = CNI_1_0_0,
 		.network = net->name,
 		.conf = jn_root(plugin),
@@ -157,12 +157,12 @@ int leases_count(const struct network *net, struct leases_count **ret, size_t *r
 		return 0;
 	}
 	for (size_t i = 0; i < conf.n_sets; i++)
-		capacity += conf.sets[i].n_ranges;
+		capacity += conf.range_sets[i].n_ranges;
 	counts = xcalloc(capacity, sizeof(*counts));
 	n = list_distinct_subnets(&conf, counts);
 	for (size_t i = 0; i < n; i++)
 		for (size_t k = 0; k < conf.n_sets; k++)
-			count_range_set_capacity(&conf.sets[k], &counts[i]);
+			count_range_set_capacity(&conf.range_sets[k], &counts[i]);
 
 	path = xasprintf("%s/%s", network_get_lease_dir(net), net->name);
 	dir = opendir(path);

@@ -75,7 +75,7 @@ json_t *network_json_format_time(const char *created)
 static bool is_internal(const struct network *net)
 {
 	return net->internal ||
-	       (net->origin != NETWORK_OURS && conflist_get_firewall(net->conf).is_internal);
+	       (net->origin != NETWORK_OURS && conflist_get_firewall(net->conflist).is_internal);
 }
 
 json_t *network_json_ls_row(const struct network *net)
@@ -107,7 +107,7 @@ static json_t *network_ipam_json(const struct network *net)
 	const json_t *plugin;
 	size_t i;
 
-	json_array_foreach(json_object_get(net->conf, "plugins"), i, plugin) {
+	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin) {
 		const char *type =
 			json_string_value(json_object_get(json_object_get(plugin, "ipam"), "type"));
 
@@ -220,8 +220,8 @@ json_t *network_json_inspect(const struct network *net,
 		network_containers_json(net, inventory));
 	AUTO_JSON json_t *heddle_fields = json_pack("{s:s, s:s, s:s}", "Origin",
 						    network_origin_name(net->origin), "Interface",
-						    string_or_empty(net->link), "File",
-						    string_or_empty(net->file));
+						    string_or_empty(net->bridge_or_parent), "File",
+						    string_or_empty(net->conflist_path));
 	AUTO_JSON json_t *subnets = json_object();
 	char subnet[IP_NET_STRLEN], hidden[16];
 	const char *key;
@@ -255,23 +255,23 @@ json_t *network_json_inspect(const struct network *net,
 
 static json_t *attach_time_json(const struct inventory_endpoint *ep)
 {
-	const struct timespec attach_time = { .tv_sec = ep->entry
-								? cache_entry_attach_time(ep->entry)
-								: 0 };
+	const struct timespec attach_time = {
+		.tv_sec = ep->cache_entry ? cache_entry_attach_time(ep->cache_entry) : 0
+	};
 	AUTO_FREE char *text = attach_time.tv_sec ? network_time_str(&attach_time) : NULL;
 
 	return network_json_format_time(text);
 }
 
-json_t *ps_format_attachment_row(struct nl *route, const struct inventory_endpoint *ep)
+json_t *ps_format_attachment_row(struct nl *route_nl, const struct inventory_endpoint *ep)
 {
 	/* A generated ID is not shown again as the name. */
 	const bool is_named = strcmp(ep->name, ep->container_id) != 0 ||
 			      strlen(ep->name) <= NAME_MAX_LEN;
-	const char *status = inventory_is_endpoint_cut_off(route, ep)
+	const char *status = inventory_is_endpoint_cut_off(route_nl, ep)
 				     ? "disconnected"
 				     : inventory_state_str(ep->state);
-	AUTO_FREE char *derived = cache_entry_derive_name(ep->entry);
+	AUTO_FREE char *derived = cache_entry_derive_name(ep->cache_entry);
 	AUTO_JSON json_t *addresses = json_array();
 	char text[IP_NET_STRLEN];
 	const char *id = *ep->container_id ? ep->container_id : ep->name;
@@ -285,7 +285,7 @@ json_t *ps_format_attachment_row(struct nl *route, const struct inventory_endpoi
 			 ep->network, "Interface",
 			 ep->container_ifname ? ep->container_ifname : ep->ifname, "HostInterface",
 			 ep->host_ifname, "Addresses", addresses, "MacAddress", ep->mac, "Ports",
-			 port_mappings_format(ep->ports), "NetNS", ep->netns, "Status", status,
+			 port_mappings_format(ep->ports), "NetNS", ep->netns_path, "Status", status,
 			 "EndpointID", ep->id, "AttachedAt", attach_time_json(ep), "Origin",
 			 attachment_origin_str(ep->origin));
 }
@@ -296,7 +296,7 @@ int ps_list_attachment_rows(const struct host_paths *env, const char *network, j
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	AUTO_JSON json_t *rows = json_array();
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	const struct network *net = NULL;
 	int r;
 
@@ -317,13 +317,13 @@ int ps_list_attachment_rows(const struct host_paths *env, const char *network, j
 					 ret, e);
 	if (r < 0)
 		return r;
-	r = nl_open(NETLINK_ROUTE, &route, e);
+	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < inventory.n_endpoints; i++)
 		if (inventory_is_endpoint_listed(inventory.endpoints[i]) &&
-		    json_array_append_new(rows,
-					  ps_format_attachment_row(route, inventory.endpoints[i])) <
+		    json_array_append_new(rows, ps_format_attachment_row(route_nl,
+									 inventory.endpoints[i])) <
 			    0)
 			return err_msg(e, EINVAL,
 				       "cannot list the attachments of %s: a name is not UTF-8",

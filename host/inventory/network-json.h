@@ -46,10 +46,10 @@ json_t *network_json_inspect(const struct network *net,
 			     const struct leases_count *counts, size_t n_counts, bool verbose);
 
 /*
- * An attachment with the fields of heddle-ps(8).  @route: a NETLINK_ROUTE socket.  Return: owned by
+ * An attachment with the fields of heddle-ps(8).  @route_nl: a NETLINK_ROUTE socket.  Return: owned by
  * the caller; NULL: a name is not UTF-8.
  */
-json_t *ps_format_attachment_row(struct nl *route, const struct inventory_endpoint *ep);
+json_t *ps_format_attachment_row(struct nl *route_nl, const struct inventory_endpoint *ep);
 
 /*
  * The rows of a network, by name or ID, or of all (NULL); without root the user's own.  Return: 0

@@ -63,7 +63,7 @@ bool inventory_confirm_endpoint_gone(const struct host_paths *env,
 {
 	const struct liveness_query q = { .scope = LIVENESS_ONE_NETNS,
 					  .tag = ep->owner_key,
-					  .earlier_boot = ep->has_stale_lease };
+					  .has_old_boot_id = ep->has_stale_lease };
 	AUTO(cache_entry_clear) struct cache_entry current = { 0 };
 	int r = 0;
 
@@ -72,11 +72,11 @@ bool inventory_confirm_endpoint_gone(const struct host_paths *env,
 	if (*ep->container_id != '\0' && *ep->ifname != '\0')
 		r = cache_load_attachment(env, ep->network, ep->container_id, ep->ifname, &current,
 					  NULL);
-	if (r <= 0 || !ep->entry)
-		return r == 0 && !ep->entry && liveness_check(&q, NULL) == LIVENESS_DEAD;
+	if (r <= 0 || !ep->cache_entry)
+		return r == 0 && !ep->cache_entry && liveness_check(&q, NULL) == LIVENESS_DEAD;
 
-	return strcmp(cache_entry_netns(&current), cache_entry_netns(ep->entry)) == 0 &&
-	       json_equal_or_both_null(current.metadata, ep->entry->metadata) &&
-	       json_equal_or_both_null(current.result, ep->entry->result) &&
+	return strcmp(cache_entry_netns(&current), cache_entry_netns(ep->cache_entry)) == 0 &&
+	       json_equal_or_both_null(current.metadata, ep->cache_entry->metadata) &&
+	       json_equal_or_both_null(current.result, ep->cache_entry->result) &&
 	       cache_entry_check_liveness(&current, &q, NULL) == LIVENESS_DEAD;
 }

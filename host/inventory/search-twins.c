@@ -48,12 +48,12 @@ void search_twins_init(struct search_twins *ret, const char *network)
 {
 	*ret = (struct search_twins){ 0 };
 	(void)zone_read(zone_dir(), network, &ret->zone, NULL);
-	search_read_host_domains(&ret->domains);
+	search_read_host_domains(&ret->search_domains);
 }
 
 void search_twins_clear(struct search_twins *t)
 {
-	strlist_clear(&t->domains);
+	strlist_clear(&t->search_domains);
 	zone_clear(&t->zone);
 }
 
@@ -79,7 +79,7 @@ bool search_twins_match(const struct search_twins *t, const struct allow_log_ent
 {
 	for (const char *dot = strchr(lookup->name, '.'); dot; dot = strchr(dot + 1, '.')) {
 		AUTO_FREE char *stem = xstrndup(lookup->name, (size_t)(dot - lookup->name));
-		const bool is_host_domain = strlist_has(&t->domains, dot + 1);
+		const bool is_host_domain = strlist_has(&t->search_domains, dot + 1);
 		size_t cursor = 0;
 
 		if (is_host_domain && t->zone.n_entries > 0 &&

@@ -19,8 +19,8 @@ struct allow_log_entries;
 struct allow_log_entry;
 
 struct search_twins {
-	struct strlist domains; /* this host's, which the engines give to containers */
-	struct dns_zone zone;	/* the network's own names */
+	struct strlist search_domains; /* this host's, which the engines give to containers */
+	struct dns_zone zone;	       /* the network's own names */
 };
 
 /* Append the search domains of this host's resolv.conf, in lower case; none if it cannot be read. */

@@ -38,7 +38,8 @@ const char *network_gateway_ifname(const struct network *net, char buf[IFNAMSIZ]
 {
 	uint32_t vlan = network_get_vlan_id(net);
 
-	return vlan ? bridge_vlan_gateway_name(buf, net->link, vlan) : net->link;
+	return vlan ? bridge_vlan_gateway_name(buf, net->bridge_or_parent, vlan)
+		    : net->bridge_or_parent;
 }
 
 /* ---- removal --------------------------------------------------------------- */
@@ -94,7 +95,7 @@ static int delete_bridge(struct nl *nl, const struct network *net, struct bridge
 		}
 	}
 
-	r = link_get(nl, net->link, &link, e);
+	r = link_get(nl, net->bridge_or_parent, &link, e);
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
 	if (strcmp(link.kind, "bridge") != 0)
@@ -138,7 +139,7 @@ static int bridge_has_container_ports(struct nl *nl, const char *name, struct er
 static int restore_bridge_settings(struct nl *nl, const struct network *net, struct err *e)
 {
 	char name[IFNAMSIZ];
-	int r = bridge_has_container_ports(nl, net->link, e);
+	int r = bridge_has_container_ports(nl, net->bridge_or_parent, e);
 
 	if (r != 0)
 		return r < 0 ? r : 0;
@@ -148,7 +149,7 @@ static int restore_bridge_settings(struct nl *nl, const struct network *net, str
 
 	if (r < 0)
 		return r;
-	return host_settings_restore_link(net->link, e);
+	return host_settings_restore_link(net->bridge_or_parent, e);
 }
 
 int bridge_remove(const struct network *net, struct bridge_users *users, struct err *e)
@@ -158,12 +159,12 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 	int r;
 
 	*users = (struct bridge_users){ 0 };
-	if (!net->link || !network_is_bridge(net))
+	if (!net->bridge_or_parent || !network_is_bridge(net))
 		return 0;
 	r = nl_open(NETLINK_ROUTE, &nl, e);
 	if (r < 0)
 		return r;
-	r = allow_bridge_remove(net->name, net->link, e);
+	r = allow_bridge_remove(net->name, net->bridge_or_parent, e);
 	if (r < 0)
 		return r;
 	if (!net->has_adopted_bridge) {
@@ -174,17 +175,17 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 	r = restore_bridge_settings(nl, net, e);
 	if (r < 0)
 		return r;
-	if (conflist_get_firewall(net->conf).icc_except && users->n_ports == 0)
-		r = icc_chain_remove(net->link, e);
+	if (conflist_get_firewall(net->conflist).icc_except && users->n_ports == 0)
+		r = icc_chain_remove(net->bridge_or_parent, e);
 	if (r < 0)
 		return r;
 	/* A leftover route_localnet guard or set element is harmless, so errors are ignored. */
 	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0)
 		return 0;
 	(void)localnet_release_guard(nft, NULL);
-	if (fastpath_table_get_mode(nft, net->link, NULL) > 0) {
+	if (fastpath_table_get_mode(nft, net->bridge_or_parent, NULL) > 0) {
 		/* A bridge that is kept leaves the fast path too, unless another network uses it. */
-		const char *bridge = net->link;
+		const char *bridge = net->bridge_or_parent;
 		struct fastpath_request off = {
 			.bridges = &bridge,
 			.n_bridges = bridge_has_container_ports(nl, bridge, NULL) == 0,
@@ -203,7 +204,7 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 static bool needs_own_bridge(const struct network *net, struct driver_options *o)
 {
 	return net->origin == NETWORK_OURS && net->scope == NETWORK_LOCAL && !net->config_only &&
-	       !net->has_adopted_bridge && net->link && network_is_bridge(net) &&
+	       !net->has_adopted_bridge && net->bridge_or_parent && network_is_bridge(net) &&
 	       driver_options_parse(net, o, NULL) == 0 && o->bridge_has_gateway;
 }
 
@@ -248,7 +249,7 @@ static int check_gateways_unassigned(struct nl *nl, const struct network *net, s
 static int read_bridge_state(struct nl *nl, const struct network *net, struct link *bridge,
 			     struct err *e)
 {
-	int r = bridge_find(nl, net->link, bridge, e);
+	int r = bridge_find(nl, net->bridge_or_parent, bridge, e);
 	struct link gateway_link;
 	char name[IFNAMSIZ];
 
@@ -294,8 +295,9 @@ int network_ensure_bridge(const struct network *net, bool dry_run, struct err *e
 			return r;
 	}
 	r = bridge_ensure(nl,
-			  &(struct bridge_conf){
-				  .name = net->link, .mtu = o.mtu, .vlan_filtering = o.vlan > 0 },
+			  &(struct bridge_conf){ .name = net->bridge_or_parent,
+						 .mtu = o.mtu,
+						 .vlan_filtering = o.vlan > 0 },
 			  &bridge, e);
 	if (r < 0)
 		return r;

@@ -104,8 +104,8 @@ int builtin_network_build(size_t i, const struct ip_net *subnet, const char *lea
 
 	network_id(net.name, net.id);
 	if (builtins[i].plugin) {
-		net.conf = json_pack("{s:s, s:s, s:[{s:s}]}", "cniVersion", "1.0.0", "name",
-				     net.name, "plugins", "type", builtins[i].plugin);
+		net.conflist = json_pack("{s:s, s:s, s:[{s:s}]}", "cniVersion", "1.0.0", "name",
+					 net.name, "plugins", "type", builtins[i].plugin);
 	} else {
 		network_add_subnet(&net, subnet)->gateway = ip_net_first_host(subnet);
 		net.ipv4 = true;

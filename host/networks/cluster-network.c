@@ -28,7 +28,7 @@
 
 bool is_managed_by_netd(const struct network *net)
 {
-	return *json_text(json_object_get(net->conf, "heddle"), "netd");
+	return *json_text(json_object_get(net->conflist, "heddle"), "netd");
 }
 
 bool is_cluster_network(const struct host_paths *env, const struct network *net)
@@ -36,7 +36,7 @@ bool is_cluster_network(const struct host_paths *env, const struct network *net)
 	AUTO(netd_closep) struct netd *netd = NULL;
 
 	/* It was created while netd was not running, and the cluster may have another of its name. */
-	if (net->scope == NETWORK_GLOBAL && net->file && !is_managed_by_netd(net))
+	if (net->scope == NETWORK_GLOBAL && net->conflist_path && !is_managed_by_netd(net))
 		return false;
 
 	return net->scope == NETWORK_SWARM ||
@@ -97,7 +97,7 @@ int cluster_network_remove_by_id(const struct host_paths *env, const char *id, b
 
 void cluster_network_report_repaired(const struct host_paths *env, const struct network *net)
 {
-	const json_t *metadata = json_object_get(net->conf, "heddle");
+	const json_t *metadata = json_object_get(net->conflist, "heddle");
 	json_t *change = json_object_get(metadata, "change");
 
 	if (change)

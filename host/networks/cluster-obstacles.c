@@ -15,7 +15,7 @@
 /* Return: the ID of the cluster network's newest change, or else its own. */
 static const char *get_revision_id(const struct network *net)
 {
-	const json_t *metadata = json_object_get(net->conf, "heddle");
+	const json_t *metadata = json_object_get(net->conflist, "heddle");
 	const char *change = json_text(metadata, "change");
 
 	return *change ? change : json_text(metadata, "netd");

@@ -59,7 +59,7 @@ static void note_encoding_problem(const char *text, size_t len, char ret[400])
 			 "only heddle can use this network: containerd, CRI-O and Podman cannot "
 			 "read line %zu, column %zu: %s: save the file as UTF-8 without that "
 			 "character",
-			 invalid.line, invalid.column, invalid.name);
+			 invalid.line, invalid.column, invalid.char_name);
 }
 
 /* ---- drop-in plugins ------------------------------------------------------- */

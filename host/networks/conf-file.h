@@ -49,7 +49,7 @@ int conf_file_read(const char *path, bool with_dropins, struct conf_file *ret, s
 
 /**
  * network_from_conflist() - build a network from a conflist or a single plugin config
- * @doc: borrowed; @ret->conf is always a conflist
+ * @doc: borrowed; @ret->conflist is always in list form
  * @file: the document's path, which helps to recognise Podman's files
  * @ret: free with network_clear(); created is NULL if the conflist doesn't record it
  *

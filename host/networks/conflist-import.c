@@ -283,7 +283,7 @@ static int import_third_party_conflist(const struct jnode *doc, const char *file
 	if (!*link)
 		link = get_json_string(&plugin, "master");
 	net->driver = xstrdup(get_json_string(&plugin, "type"));
-	net->link = *link ? xstrdup(link) : NULL;
+	net->bridge_or_parent = *link ? xstrdup(link) : NULL;
 	r = import_ipam_ranges(&ipam, net, e);
 	if (r < 0)
 		return r;
@@ -357,7 +357,7 @@ static int import_heddle_conflist(const struct jnode *doc, const struct jnode *h
 	plugin = jn_item(&plugins, 0);
 	if ((jn_get(&plugin, "bridge", &link) || jn_get(&plugin, "master", &link)) &&
 	    json_is_string(link.json)) {
-		net->link = xstrdup(json_string_value(link.json));
+		net->bridge_or_parent = xstrdup(json_string_value(link.json));
 	}
 
 	return apply_manual_conflist_edits(doc, net, e);
@@ -374,8 +374,8 @@ int network_from_conflist(json_t *doc, const char *file, struct network *ret, st
 
 	if (r < 0)
 		return r;
-	net.conf = convert_to_conflist(&given);
-	root = jn_root(net.conf);
+	net.conflist = convert_to_conflist(&given);
+	root = jn_root(net.conflist);
 	if (!jn_get(&root, "name", &node))
 		return jn_error(&root, e,
 				"a network needs a name: write \"name\": \"NAME\" into the file");
@@ -386,7 +386,7 @@ int network_from_conflist(json_t *doc, const char *file, struct network *ret, st
 	if (r < 0)
 		return r;
 	net.name = xstrdup(name);
-	net.file = xstrdup(file);
+	net.conflist_path = xstrdup(file);
 	network_id(name, net.id);
 
 	/* A config-only network of ours has no plugins. */

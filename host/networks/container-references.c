@@ -27,19 +27,21 @@
 
 void references_clear(struct references *refs)
 {
-	json_decref(refs->docker);
-	json_decref(refs->podman);
-	json_decref(refs->nerdctl);
-	json_decref(refs->lxc);
-	json_decref(refs->incus);
-	json_decref(refs->lxd);
-	json_decref(refs->docker_entries);
+	json_decref(refs->docker_by_network);
+	json_decref(refs->podman_by_network);
+	json_decref(refs->nerdctl_by_network);
+	json_decref(refs->lxc_by_network);
+	json_decref(refs->incus_by_network);
+	json_decref(refs->lxd_by_network);
+	json_decref(refs->docker_networks);
 }
 
 void references_stop_asking(struct references *refs)
 {
-	json_t **const answers[] = { &refs->docker, &refs->podman, &refs->nerdctl,	 &refs->lxc,
-				     &refs->incus,  &refs->lxd,	   &refs->docker_entries };
+	json_t **const answers[] = { &refs->docker_by_network,	&refs->podman_by_network,
+				     &refs->nerdctl_by_network, &refs->lxc_by_network,
+				     &refs->incus_by_network,	&refs->lxd_by_network,
+				     &refs->docker_networks };
 
 	for (size_t i = 0; i < ARRAY_SIZE(answers); i++)
 		if (!*answers[i])
@@ -96,13 +98,15 @@ int references_check_docker_network(struct references *refs, const json_t *entry
 	const char *id = json_text(entry, "Id"), *key = NULL;
 	const json_t *container;
 
-	if (!refs->docker)
-		refs->docker = list_docker_references();
-	json_object_foreach(refs->docker, key, container)
+	if (!refs->docker_by_network)
+		refs->docker_by_network = list_docker_references();
+	json_object_foreach(refs->docker_by_network, key, container)
 		if (strncmp(id, key, strlen(key)) == 0 && strlen(key) >= 12)
-			return check_network_unreferenced(refs->docker, key, "Docker", e);
+			return check_network_unreferenced(refs->docker_by_network, key, "Docker",
+							  e);
 
-	return check_network_unreferenced(refs->docker, json_text(entry, "Name"), "Docker", e);
+	return check_network_unreferenced(refs->docker_by_network, json_text(entry, "Name"),
+					  "Docker", e);
 }
 
 static int check_docker_references(struct references *refs, const struct network *net,
@@ -115,12 +119,12 @@ static int check_docker_references(struct references *refs, const struct network
 	if (!docker_ids_has_network(refs->env, net->name))
 		return 0;
 	/* A stopped dockerd has its containers too. */
-	if (!refs->docker_entries &&
-	    engine_list_networks(ENGINE_DOCKER, &refs->docker_entries) != ENGINE_ANSWERED)
-		refs->docker_entries = json_null();
-	if (!json_is_array(refs->docker_entries))
-		return check_network_unreferenced(refs->docker_entries, "", "Docker", e);
-	json_array_foreach(refs->docker_entries, i, entry) {
+	if (!refs->docker_networks &&
+	    engine_list_networks(ENGINE_DOCKER, &refs->docker_networks) != ENGINE_ANSWERED)
+		refs->docker_networks = json_null();
+	if (!json_is_array(refs->docker_networks))
+		return check_network_unreferenced(refs->docker_networks, "", "Docker", e);
+	json_array_foreach(refs->docker_networks, i, entry) {
 		AUTO_FREE char *name = docker_ids_resolve_nowait(refs->env, json_text(entry, "Id"));
 
 		if (r == 0 && name && strcmp(name, net->name) == 0)
@@ -177,13 +181,13 @@ static int check_podman_references(struct references *refs, const struct network
 	const struct network_pairs *joined = &refs->store->podman_aliases;
 	int r;
 
-	if (!refs->podman)
-		refs->podman = list_podman_references();
-	r = check_network_unreferenced(refs->podman, net->name, "Podman", e);
+	if (!refs->podman_by_network)
+		refs->podman_by_network = list_podman_references();
+	r = check_network_unreferenced(refs->podman_by_network, net->name, "Podman", e);
 	for (size_t i = 0; r == 0 && i < joined->count; i++)
 		if (ownership_has_name_or_alias(net, joined->items[i].value))
-			r = check_network_unreferenced(refs->podman, joined->items[i].key, "Podman",
-						       e);
+			r = check_network_unreferenced(refs->podman_by_network,
+						       joined->items[i].key, "Podman", e);
 
 	return r;
 }
@@ -321,20 +325,21 @@ static int check_lxc_references(struct references *refs, const struct network *n
 
 	if (host_is_rootless())
 		return 0;
-	if (!refs->lxc) {
-		refs->lxc = list_lxc_references();
-		refs->incus = list_incus_references("incus", "/var/lib/incus/containers/*");
-		refs->lxd =
+	if (!refs->lxc_by_network) {
+		refs->lxc_by_network = list_lxc_references();
+		refs->incus_by_network =
+			list_incus_references("incus", "/var/lib/incus/containers/*");
+		refs->lxd_by_network =
 			list_incus_references("lxc", "/var/{lib,snap/lxd/common}/lxd/containers/*");
 	}
-	r = check_name_and_alias_unused(refs->lxc, net, "LXC", e);
+	r = check_name_and_alias_unused(refs->lxc_by_network, net, "LXC", e);
 	if (r < 0)
 		return r;
-	r = check_name_and_alias_unused(refs->incus, net, "Incus", e);
+	r = check_name_and_alias_unused(refs->incus_by_network, net, "Incus", e);
 	if (r < 0)
 		return r;
 
-	return check_name_and_alias_unused(refs->lxd, net, "LXD", e);
+	return check_name_and_alias_unused(refs->lxd_by_network, net, "LXD", e);
 }
 
 int references_check_network_unused(struct references *refs, const struct network *net,
@@ -353,8 +358,8 @@ int references_check_network_unused(struct references *refs, const struct networ
 	/* nerdctl reads only conflists, so it cannot use Podman's networks. */
 	if (r < 0 || net->origin != NETWORK_OURS)
 		return r;
-	if (!refs->nerdctl)
-		refs->nerdctl = list_nerdctl_references();
+	if (!refs->nerdctl_by_network)
+		refs->nerdctl_by_network = list_nerdctl_references();
 
-	return check_name_and_alias_unused(refs->nerdctl, net, "nerdctl", e);
+	return check_name_and_alias_unused(refs->nerdctl_by_network, net, "nerdctl", e);
 }

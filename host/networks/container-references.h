@@ -23,8 +23,9 @@ struct references {
 	const struct host_paths *env;
 	const struct store *store;
 	/* {engine's network name or ID: container}; JSON null: failed; NULL: not asked yet; false: may not be asked */
-	json_t *docker, *podman, *nerdctl, *lxc, *incus, *lxd;
-	json_t *docker_entries; /* dockerd's list of networks */
+	json_t *docker_by_network, *podman_by_network, *nerdctl_by_network, *lxc_by_network,
+		*incus_by_network, *lxd_by_network;
+	json_t *docker_networks; /* dockerd's list of networks */
 };
 
 void references_clear(struct references *refs);

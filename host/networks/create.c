@@ -60,7 +60,8 @@ static int validate_config_only_network(const struct network_request *request, s
 		return err_msg(e, EINVAL,
 			       "a configuration network cannot depend on another configuration "
 			       "network");
-	if (request->net.internal || request->net.attachable || request->net.dns || request->scope)
+	if (request->net.internal || request->net.attachable || request->net.has_dns ||
+	    request->scope)
 		return err_msg(
 			e, EINVAL,
 			"configuration network can only contain network specific fields; "
@@ -275,7 +276,7 @@ static int check_host_subnet_overlap(const struct network_request *request,
 			continue;
 		if (lan)
 			return lan_overlap_error(s, lan, pools, e);
-		if (use && !request->has_bridge)
+		if (use && !request->owns_existing_bridge)
 			notice_warn("subnet %s overlaps %s, which this host routes through %s",
 				    ip_net_str(s, subnet), ip_net_str(&use->net, other),
 				    format_ifname(use, ifname));
@@ -286,7 +287,8 @@ static int check_host_subnet_overlap(const struct network_request *request,
 
 int network_check_ipam_ranges(const struct network *net, struct err *e)
 {
-	struct jnode root = jn_root(net->conf), plugins, plugin, ipam, ranges = { .json = NULL };
+	struct jnode root = jn_root(net->conflist), plugins, plugin, ipam,
+		     ranges = { .json = NULL };
 	int r = 0;
 
 	(void)jn_get(&root, "plugins", &plugins);
@@ -328,11 +330,11 @@ static int find_lan_gateways(struct nl *nl, struct network *net, int parent, str
 		const struct route *route = &routes.list[k];
 
 		if (route->dst.len != 0 || !ip_is_set(&route->gw) ||
-		    route->table != RT_TABLE_MAIN || (parent && route->index != parent))
+		    route->table != RT_TABLE_MAIN || (parent && route->ifindex != parent))
 			continue;
 		if (route->gw.family == AF_INET6 && ip_is_link_local(&route->gw) && !ra_ifindex) {
 			ra_router = route->gw;
-			ra_ifindex = route->index;
+			ra_ifindex = route->ifindex;
 		}
 		for (size_t i = 0; i < net->n_subnets; i++) {
 			struct network_subnet *subnet = &net->subnets[i];
@@ -388,9 +390,9 @@ static int warn_if_gateway_is_local(const struct network *net, struct err *e)
 static bool is_external_bridge(const char *bridge, const struct store *s)
 {
 	for (size_t i = 0; i < s->n_networks; i++)
-		if (s->networks[i].link && network_is_bridge(&s->networks[i]) &&
+		if (s->networks[i].bridge_or_parent && network_is_bridge(&s->networks[i]) &&
 		    !s->networks[i].has_adopted_bridge && s->networks[i].origin == NETWORK_OURS &&
-		    strcmp(s->networks[i].link, bridge) == 0)
+		    strcmp(s->networks[i].bridge_or_parent, bridge) == 0)
 			return false;
 
 	return true;
@@ -424,7 +426,7 @@ static int inspect_host_interfaces(struct network_request *request, const struct
 		r = bridge_find(nl, o.bridge, &link, e);
 		/* An existing bridge that the user named is not removed with the network. */
 		if (r >= 0)
-			net->has_adopted_bridge = r > 0 && !request->has_bridge &&
+			net->has_adopted_bridge = r > 0 && !request->owns_existing_bridge &&
 						  is_external_bridge(o.bridge, s);
 	}
 
@@ -629,7 +631,7 @@ int network_complete_added_subnet(const struct host_paths *env, struct network *
 	request.net.n_subnets = is_any ? 0 : 1;
 	request.net.ipv4 = false;
 	request.net.ipv6 = true;
-	free(MOVE_PTR(request.net.link));
+	free(MOVE_PTR(request.net.bridge_or_parent));
 	if (r == 0 && network_is_macvlan(net))
 		r = inspect_host_interfaces(&request, s, e);
 	if (r < 0)
@@ -660,7 +662,7 @@ static void warn_if_mtu_is_below_ipv6(const struct network *net)
 /* Removes the option dns-servers from a network without DNS, which could have no conflist with it. */
 static void drop_unusable_dns_servers(struct network *net)
 {
-	if (net->dns || !driver_options_get(net).dns_servers)
+	if (net->has_dns || !driver_options_get(net).dns_servers)
 		return;
 	notice_warn("network %s has no DNS, so dns-servers is ignored: give its containers their "
 		    "servers with the engine's --dns",
@@ -683,7 +685,7 @@ static int complete_settings(struct network_request *request, struct store *s, s
 		return r;
 	drop_disabled_family_subnets(net);
 	if (request->dns_by_default && !network_is_macvlan(net))
-		net->dns = driver_options_get(net).bridge_has_gateway;
+		net->has_dns = driver_options_get(net).bridge_has_gateway;
 	if (request->dns_by_default && net->config_from)
 		drop_unusable_dns_servers(net);
 	driver_options_derive_flags(net, NULL);
@@ -774,7 +776,8 @@ int network_create_and_save(const struct host_paths *env, struct network_request
 	if (!request->net.config_only && is_cluster_network(env, &request->net))
 		return create_cluster_network(env, request, e);
 	/* Not for an adopted network: an upgrade must not open its ports to more clients. */
-	request->net.relay_lenient = request->creator == CREATOR_DOCKER && !request->is_in_use;
+	request->net.relay_defaults_to_lenient = request->creator == CREATOR_DOCKER &&
+						 !request->is_in_use;
 	lock = store_lock(env, e);
 	if (lock < 0)
 		return lock;

@@ -41,11 +41,11 @@ struct network_request {
 	const char *driver, *scope, *ipam_driver; /* borrowed, NULL: not given */
 	bool ipv4_given, ipv6_given;		  /* explicit flags, which --config-from forbids */
 	bool ingress;
-	bool force;	       /* allow a subnet that overlaps the host's LAN */
-	bool has_bridge;       /* the bridge exists, but is deleted with the network */
-	bool dns_by_default;   /* enable DNS, unless containers cannot reach the host */
-	bool is_in_use;	       /* it already has containers, so overlaps are tolerated */
-	bool may_span_cluster; /* it may become a cluster network: avoid all nodes' subnets */
+	bool force;		   /* allow a subnet that overlaps the host's LAN */
+	bool owns_existing_bridge; /* the bridge exists, but is deleted with the network */
+	bool dns_by_default;	   /* enable DNS, unless containers cannot reach the host */
+	bool is_in_use;		   /* it already has containers, so overlaps are tolerated */
+	bool may_span_cluster;	   /* it may become a cluster network: avoid all nodes' subnets */
 	enum creator creator;
 	const char *docker_id; /* with CREATOR_DOCKER; borrowed */
 };
@@ -79,7 +79,7 @@ int network_prepare_for_engine(const struct host_paths *env, struct network_requ
 int network_complete_added_subnet(const struct host_paths *env, struct network *net,
 				  const struct store *s, bool force, struct err *e);
 
-/* Run host-local's parser on @net->conf, so that the plugin cannot reject the ranges later. */
+/* Run host-local's parser on @net->conflist, so that the plugin cannot reject the ranges later. */
 int network_check_ipam_ranges(const struct network *net, struct err *e);
 
 /* End the reservation of network_prepare_for_engine() once the subnets are routed or unwanted. */

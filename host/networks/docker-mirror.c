@@ -532,7 +532,7 @@ static bool survives_docker_network_rm(const struct host_paths *env, const struc
 		removal_lock = docker_ids_lock_removal(id);
 	lock = store_lock_for_reading(env, NULL);
 
-	return access(net->file, F_OK) == 0;
+	return access(net->conflist_path, F_OK) == 0;
 }
 
 /*

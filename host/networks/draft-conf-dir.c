@@ -78,10 +78,12 @@ static bool dir_has_same_name_or_bridge(const struct host_paths *env, const char
 		return true;
 	for (const struct network *other = s.networks; other < s.networks + s.n_networks; other++) {
 		/* Podman's networks and templates are in the store of every directory. */
-		if (other->file && net->file && strcmp(other->file, net->file) == 0)
+		if (other->conflist_path && net->conflist_path &&
+		    strcmp(other->conflist_path, net->conflist_path) == 0)
 			continue;
 		if ((net->name && strcmp(other->name, net->name) == 0) ||
-		    (other->link && net->link && strcmp(other->link, net->link) == 0))
+		    (other->bridge_or_parent && net->bridge_or_parent &&
+		     strcmp(other->bridge_or_parent, net->bridge_or_parent) == 0))
 			return true;
 	}
 
@@ -104,5 +106,5 @@ bool draft_network_is_shadowed(const struct host_paths *env, const struct networ
 
 bool draft_is_host_bridge(const struct host_paths *env, char *bridge)
 {
-	return draft_network_is_shadowed(env, &(struct network){ .link = bridge });
+	return draft_network_is_shadowed(env, &(struct network){ .bridge_or_parent = bridge });
 }

@@ -12,7 +12,7 @@ void engines_register_network(const struct host_paths *env, const struct network
 	AUTO(store_clear) struct store s = { 0 };
 
 	/* netd chooses the subnets, and writes the file. */
-	if (net->scope != NETWORK_LOCAL && !net->file)
+	if (net->scope != NETWORK_LOCAL && !net->conflist_path)
 		net = store_wait_for_network(env, net->name, &s);
 	if (!net)
 		return;

@@ -25,7 +25,7 @@ static bool has_default_route_on_bridge(struct nl *nl, const struct network *net
 	if (link_find(nl, network_gateway_ifname(net, name), &bridge, NULL) > 0)
 		(void)route_list_all(nl, 0, &routes, NULL);
 	for (size_t i = 0; i < routes.count; i++)
-		if (routes.list[i].dst.len == 0 && routes.list[i].index == bridge.index)
+		if (routes.list[i].dst.len == 0 && routes.list[i].ifindex == bridge.index)
 			return true;
 
 	return false;
@@ -38,9 +38,9 @@ static bool find_router(const struct network *net, bool must_answer)
 	struct driver_options o;
 	struct link bridge;
 
-	if (!net->link || !network_is_bridge(net) || driver_options_parse(net, &o, NULL) < 0 ||
-	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    lan_bridge_find(nl, net->link, &bridge, NULL) <= 0)
+	if (!net->bridge_or_parent || !network_is_bridge(net) ||
+	    driver_options_parse(net, &o, NULL) < 0 || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    lan_bridge_find(nl, net->bridge_or_parent, &bridge, NULL) <= 0)
 		return false;
 	for (size_t i = 0; !o.bridge_has_gateway && i < net->n_subnets; i++) {
 		struct ip_addr gateway = net->subnets[i].gateway;
@@ -87,12 +87,12 @@ void foreign_bridge_warn_about_bypass(const struct network *net)
 		notice_warn("%s holds on network %s only while its bridge %s has no router; none "
 			    "answers "
 			    "at the network's gateway",
-			    setting, net->name, net->link);
+			    setting, net->name, net->bridge_or_parent);
 	else
 		notice_warn(
 			"%s does not hold on network %s: its bridge %s leads to a router, through "
 			"which its containers reach %s; give the network a bridge of its own",
-			setting, net->name, net->link,
+			setting, net->name, net->bridge_or_parent,
 			net->internal ? "the outside" : "each other");
 }
 
@@ -100,8 +100,9 @@ bool foreign_bridge_is_lan(const struct network *net)
 {
 	char ifname[IFNAMSIZ];
 
-	return net->link &&
-	       lan_isolation_is_lan_bridge(net->link, network_gateway_ifname(net, ifname));
+	return net->bridge_or_parent &&
+	       lan_isolation_is_lan_bridge(net->bridge_or_parent,
+					   network_gateway_ifname(net, ifname));
 }
 
 void foreign_bridge_warn_about_mtu(const struct network *net)
@@ -111,9 +112,10 @@ void foreign_bridge_warn_about_mtu(const struct network *net)
 	struct link bridge;
 
 	if (net->has_adopted_bridge && o.mtu && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-	    link_find(nl, net->link, &bridge, NULL) > 0 && o.mtu < bridge.mtu)
+	    link_find(nl, net->bridge_or_parent, &bridge, NULL) > 0 && o.mtu < bridge.mtu)
 		notice_warn("while network %s has containers, the kernel may lower the MTU of the "
 			    "host's bridge %s from %u to %u; to avoid that, run `heddle network "
 			    "update -o mtu=%u %s`",
-			    net->name, net->link, bridge.mtu, o.mtu, bridge.mtu, net->name);
+			    net->name, net->bridge_or_parent, bridge.mtu, o.mtu, bridge.mtu,
+			    net->name);
 }

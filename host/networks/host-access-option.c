@@ -23,11 +23,11 @@
 
 struct host_access network_get_host_access(const struct network *net)
 {
-	const json_t *plugin = conflist_find_plugin(net->conf, "macvlan");
+	const json_t *plugin = conflist_find_plugin(net->conflist, "macvlan");
 	const struct jnode key = jn_root(json_object_get(plugin, HOST_ACCESS_KEY));
 	struct host_access a = { .network = net->name,
 				 .lease_dir = network_get_lease_dir(net),
-				 .forwards = json_is_true(
+				 .allows_forwarding = json_is_true(
 					 json_object_get(plugin, HOST_ACCESS_FORWARD_KEY)) };
 
 	if (key.json && host_access_parse_key(&key, &a, NULL) == 0)
@@ -75,8 +75,8 @@ static int find_parent(struct nl *nl, const char *name, const struct route_list 
 	/* The plugin's choice.  The kernel dumps IPv4 first, and in the order of the metrics. */
 	for (const struct route *route = routes->list; route < routes->list + routes->count;
 	     route++)
-		if (route->dst.len == 0 && route->table == RT_TABLE_MAIN && route->index)
-			return link_get_by_index(nl, route->index, ret, e);
+		if (route->dst.len == 0 && route->table == RT_TABLE_MAIN && route->ifindex)
+			return link_get_by_index(nl, route->ifindex, ret, e);
 
 	return 0;
 }
@@ -98,9 +98,9 @@ static int refuse_users_shim(struct nl *nl, const struct network *net, const str
 
 	for (const struct route *route = routes->list; route < routes->list + routes->count;
 	     route++)
-		if (route->index && routes_into_network(route, net) &&
-		    link_get_by_index(nl, route->index, &link, NULL) == 0 &&
-		    strcmp(link.kind, "macvlan") == 0 && link.peer == parent->index &&
+		if (route->ifindex && routes_into_network(route, net) &&
+		    link_get_by_index(nl, route->ifindex, &link, NULL) == 0 &&
+		    strcmp(link.kind, "macvlan") == 0 && link.iflink == parent->index &&
 		    link.peer_netns_id < 0 && !is_heddle_ifname(link.name))
 			return err_msg(e, EEXIST,
 				       "this host already reaches the subnet through %s, a macvlan "
@@ -114,7 +114,8 @@ static int refuse_users_shim(struct nl *nl, const struct network *net, const str
 static int check_against_host(const struct store *s, const struct network *net,
 			      const struct driver_options *o, struct err *e)
 {
-	const struct host_access a = { net->name, { o->host_access[0], o->host_access[1] } };
+	const struct host_access a = { net->name,
+				       { o->host_access_addrs[0], o->host_access_addrs[1] } };
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link parent = { 0 };
@@ -144,7 +145,7 @@ static int check_against_host(const struct store *s, const struct network *net,
 int network_restore_host_access(const struct network *net, bool dry_run, struct err *e)
 {
 	const json_t *master =
-		json_object_get(conflist_find_plugin(net->conf, "macvlan"), "master");
+		json_object_get(conflist_find_plugin(net->conflist, "macvlan"), "master");
 	const struct host_access a = network_get_host_access(net);
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
@@ -190,14 +191,14 @@ void network_warn_about_host_access(const struct network *old, const struct netw
 	char text[IP_STRLEN];
 
 	/* Docker keeps the range and the auxiliary addresses with which it created the network. */
-	for (size_t f = 0; f < ARRAY_SIZE(o.host_access); f++)
-		if (network_can_docker_allocate(old ?: net, &o.host_access[f]) &&
-		    !ip_equal(&o.host_access[f], &old_access.addrs[f]))
+	for (size_t f = 0; f < ARRAY_SIZE(o.host_access_addrs); f++)
+		if (network_can_docker_allocate(old ?: net, &o.host_access_addrs[f]) &&
+		    !ip_equal(&o.host_access_addrs[f], &old_access.addrs[f]))
 			notice_warn("Docker's own IPAM may give the host-access address %s to a "
 				    "container of network %s, which withdraws host access: choose "
 				    "an address outside Docker's --ip-range, or one of its "
 				    "--aux-address",
-				    ip_str(&o.host_access[f], text), net->name);
+				    ip_str(&o.host_access_addrs[f], text), net->name);
 }
 
 int network_check_host_access(const struct store *s, const struct network *old,
@@ -208,9 +209,9 @@ int network_check_host_access(const struct store *s, const struct network *old,
 	struct driver_options o;
 	int r = driver_options_parse(net, &o, e);
 
-	if (r < 0 || (!ip_is_set(&o.host_access[0]) && !ip_is_set(&o.host_access[1])) ||
-	    (ip_equal(&o.host_access[0], &old_access.addrs[0]) &&
-	     ip_equal(&o.host_access[1], &old_access.addrs[1])))
+	if (r < 0 || (!ip_is_set(&o.host_access_addrs[0]) && !ip_is_set(&o.host_access_addrs[1])) ||
+	    (ip_equal(&o.host_access_addrs[0], &old_access.addrs[0]) &&
+	     ip_equal(&o.host_access_addrs[1], &old_access.addrs[1])))
 		return r;
 	r = check_against_host(s, net, &o, e);
 	if (r < 0)

@@ -20,7 +20,7 @@
 /* Otherwise the setting holds, because docker_gwbridge inherits it. */
 static bool ignores_default_binding(const struct driver_options *o)
 {
-	AUTO_JSON json_t *defaults = o->heddle_publishes_ports && !ip_is_set(&o->host_ip)
+	AUTO_JSON json_t *defaults = o->heddle_publishes_ports && !ip_is_set(&o->default_host_ip)
 					     ? dockerd_process_get_setting("default-network-opts")
 					     : NULL;
 	struct ip_addr ip;
@@ -54,11 +54,11 @@ char *port_settings_find_ignored(enum engine engine, const struct network *net)
 {
 	struct driver_options o;
 
-	if (host_is_rootless() || !net->conf || net->internal || net->config_only ||
+	if (host_is_rootless() || !net->conflist || net->internal || net->config_only ||
 	    network_is_macvlan(net) ||
-	    conflist_get_firewall(net->conf).ingress.is_enforced_allow_list ||
+	    conflist_get_firewall(net->conflist).ingress.is_enforced_allow_list ||
 	    driver_options_parse(net, &o, NULL) < 0 ||
-	    (ip_is_set(&o.host_ip) && ip_is_loopback(&o.host_ip)))
+	    (ip_is_set(&o.default_host_ip) && ip_is_loopback(&o.default_host_ip)))
 		return NULL;
 
 	return engine == ENGINE_DOCKER ? find_in_docker(&o) : find_in_podman();

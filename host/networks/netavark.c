@@ -71,7 +71,7 @@ static int parse_subnet(const struct jnode *node, struct network *net, struct er
 		{ 0 },
 	};
 	static const struct jn_key range[] = {
-		{ "lease_range", JN_CALL, .call = parse_lease_range },
+		{ "lease_range", JN_CALL, .parse = parse_lease_range },
 		{ 0 },
 	};
 	struct network_subnet given = { 0 }, *s;
@@ -139,7 +139,7 @@ static int parse_driver_options(const struct jnode *node, void *data, struct err
 	int r = network_pairs_from_json(node, &options, e);
 
 	if (r == 0)
-		r = get_bool_option(&options, "dns", &net->dns, e);
+		r = get_bool_option(&options, "dns", &net->has_dns, e);
 	if (r == 0)
 		r = get_bool_option(&options, "adopted", &net->has_adopted_bridge, e);
 	if (r == 0)
@@ -186,7 +186,7 @@ static int parse_network_interface(const struct jnode *node, void *data, struct 
 
 	if (r < 0 || !*text)
 		return r;
-	net->link = xstrdup(text);
+	net->bridge_or_parent = xstrdup(text);
 
 	return 0;
 }
@@ -205,13 +205,13 @@ static void copy_podman_network_id(const json_t *doc, struct network *net)
 int netavark_parse_settings(json_t *doc, struct network *ret, struct err *e)
 {
 	static const struct jn_key keys[] = {
-		{ "name", JN_CALL, .call = parse_network_name },
-		{ "network_interface", JN_CALL, .call = parse_network_interface },
-		{ "subnets", JN_CALL, .call = parse_subnets },
+		{ "name", JN_CALL, .parse = parse_network_name },
+		{ "network_interface", JN_CALL, .parse = parse_network_interface },
+		{ "subnets", JN_CALL, .parse = parse_subnets },
 		{ "internal", JN_BOOL, offsetof(struct network, internal) },
-		{ "options", JN_CALL, .call = parse_driver_options },
+		{ "options", JN_CALL, .parse = parse_driver_options },
 		{ "labels", JN_CALL, offsetof(struct network, labels),
-		  .call = network_pairs_from_json },
+		  .parse = network_pairs_from_json },
 		{ 0 },
 	};
 	AUTO(network_clear) struct network net = { .origin = NETWORK_PODMAN };
@@ -275,7 +275,7 @@ static int add_static_route(const struct jnode *node, json_t *routes, struct err
 
 static int apply_route_settings(json_t *doc, const struct network *net, struct err *e)
 {
-	json_t *plugin = json_array_get(json_object_get(net->conf, "plugins"), 0), *route;
+	json_t *plugin = json_array_get(json_object_get(net->conflist, "plugins"), 0), *route;
 	json_t *routes = json_object_get(json_object_get(plugin, "ipam"), "routes");
 	const json_t *options = json_object_get(doc, "options");
 	const char *metric = json_text(options, "metric");
@@ -345,12 +345,12 @@ static int apply_dns_servers(json_t *doc, const struct network *net, struct err 
 	struct dns_servers servers = { .count = 0 };
 	int r = 0;
 
-	if (net->dns)
+	if (net->has_dns)
 		r = netavark_add_dns_servers(doc, &servers, e);
 	if (r == 0 && option)
 		r = dns_servers_add_text(&servers, option, e);
 	if (r == 0 && servers.count > 0)
-		json_object_set_new(conflist_find_plugin(net->conf, "bridge"), "dnsServers",
+		json_object_set_new(conflist_find_plugin(net->conflist, "bridge"), "dnsServers",
 				    dns_servers_to_json(&servers));
 
 	return r;
@@ -366,8 +366,8 @@ int netavark_parse_network(json_t *doc, const char *lease_dir, struct network *r
 	if (r == 0 && !netavark_uses_heddle_driver(doc))
 		return err_cni(e, CNI_E_CONFIG, "network %s: its driver is not " NETAVARK_DRIVER,
 			       net.name);
-	if (r == 0 && net.link && !network_pairs_get(&net.options, NETAVARK_BRIDGE))
-		network_pairs_set(&net.options, NETAVARK_BRIDGE, net.link);
+	if (r == 0 && net.bridge_or_parent && !network_pairs_get(&net.options, NETAVARK_BRIDGE))
+		network_pairs_set(&net.options, NETAVARK_BRIDGE, net.bridge_or_parent);
 	if (r == 0)
 		r = network_build_conflist(&net, lease_dir, e);
 	if (r == 0)
@@ -376,7 +376,7 @@ int netavark_parse_network(json_t *doc, const char *lease_dir, struct network *r
 		r = apply_dns_servers(doc, &net, e);
 	if (r < 0)
 		return r;
-	netavark_default_route_metrics(net.conf);
+	netavark_default_route_metrics(net.conflist);
 	copy_podman_network_id(doc, &net);
 	*ret = net;
 	net = (struct network){ 0 };
@@ -423,12 +423,12 @@ void netavark_update_network_json(const struct network *net, json_t *doc)
 	json_object_set_new(doc, "subnets", subnets);
 	json_object_set_new(doc, "ipv6_enabled", json_boolean(net->ipv6));
 	json_object_set_new(doc, "internal", json_boolean(net->internal));
-	if (net->link)
-		json_object_set_new(doc, "network_interface", json_string(net->link));
+	if (net->bridge_or_parent)
+		json_object_set_new(doc, "network_interface", json_string(net->bridge_or_parent));
 	json_object_set_new(doc, "ipam_options",
 			    json_pack("{s:s, s:s*}", "driver", "none", "dns_bound",
 				      net->binds_dns_to_tunnel ? "true" : NULL));
-	set_option_if_true(doc, "dns", net->dns);
+	set_option_if_true(doc, "dns", net->has_dns);
 	set_option_if_true(doc, "adopted", net->has_adopted_bridge);
 	set_option_if_true(doc, "routes_published", net->routes_only_published);
 }

@@ -14,13 +14,13 @@ static const char *const creator_names[] = {
 
 static json_t *get_heddle_network_metadata(const struct network *net)
 {
-	return net->origin == NETWORK_OURS ? json_object_get(net->conf, "heddle") : NULL;
+	return net->origin == NETWORK_OURS ? json_object_get(net->conflist, "heddle") : NULL;
 }
 
 /* Podman 4 writes conflists, which have the same origin and are not for heddle's driver. */
 static bool is_netavark_file(const struct network *net)
 {
-	const char *suffix = net->file ? strrchr(net->file, '.') : NULL;
+	const char *suffix = net->conflist_path ? strrchr(net->conflist_path, '.') : NULL;
 
 	return net->origin == NETWORK_PODMAN && suffix && strcmp(suffix, ".json") == 0;
 }

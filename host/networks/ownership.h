@@ -32,7 +32,7 @@ const char *ownership_get_network_alias(const struct network *net);
 bool ownership_has_name_or_alias(const struct network *net, const char *name);
 
 /*
- * The setters change @net->conf only: store_add_network() or store_replace_network() saves it, and
+ * The setters change @net->conflist only: store_add_network() or store_replace_network() saves it, and
  * network_build_conflist() discards it.  @docker_id: NULL unless @creator is CREATOR_DOCKER
  */
 void ownership_set_network_creator(const struct network *net, enum creator creator,

@@ -131,7 +131,7 @@ static json_t *format_podman_mirror_json(const struct network *net, const char *
 			NETAVARK_DRIVER, "created", net->created, "dns_enabled", false, "options",
 			options, "labels", network_pairs_to_json(&net->labels));
 	/* These options don't apply to mirrors. */
-	mirror.dns = mirror.has_adopted_bridge = mirror.binds_dns_to_tunnel = false;
+	mirror.has_dns = mirror.has_adopted_bridge = mirror.binds_dns_to_tunnel = false;
 	if (doc)
 		netavark_update_network_json(&mirror, doc);
 
@@ -201,7 +201,7 @@ void podman_mirror_delete_backup(const struct host_paths *env, const char *name)
 static void update_podman_network_backup(const struct host_paths *env, const struct network *net)
 {
 	AUTO_FREE char *dir = format_backup_dir(env);
-	AUTO_JSON json_t *doc = json_load_file(net->file, 0, NULL),
+	AUTO_JSON json_t *doc = json_load_file(net->conflist_path, 0, NULL),
 			 *copy = load_podman_network(dir, net->name);
 
 	if (doc && !json_equal(doc, copy))

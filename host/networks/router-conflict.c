@@ -15,10 +15,10 @@
 
 static bool is_bridge_the_gateway(const struct network *net)
 {
-	const json_t *plugin = conflist_find_plugin(net->conf, "bridge");
+	const json_t *plugin = conflist_find_plugin(net->conflist, "bridge");
 
-	return net->link && (json_is_true(json_object_get(plugin, "isGateway")) ||
-			     json_is_true(json_object_get(plugin, "isDefaultGateway")));
+	return net->bridge_or_parent && (json_is_true(json_object_get(plugin, "isGateway")) ||
+					 json_is_true(json_object_get(plugin, "isDefaultGateway")));
 }
 
 const struct route *router_conflict_find(const struct network *net,
@@ -34,8 +34,8 @@ const struct route *router_conflict_find(const struct network *net,
 		gateway = ip_net_first_host(&subnet->subnet);
 	for (const struct route *route = routes->list; route < routes->list + routes->count;
 	     route++)
-		if (route->index > 0 && ip_equal(&route->gw, &gateway) &&
-		    (unsigned int)route->index !=
+		if (route->ifindex > 0 && ip_equal(&route->gw, &gateway) &&
+		    (unsigned int)route->ifindex !=
 			    if_nametoindex(network_gateway_ifname(net, ifname)))
 			return route;
 
@@ -56,7 +56,7 @@ void router_conflict_warn(const struct network *net)
 
 		if (!route)
 			continue;
-		if_indextoname((unsigned int)route->index, ifname);
+		if_indextoname((unsigned int)route->ifindex, ifname);
 		notice_warn("the gateway %s of network %s is this host's router on %s: the host "
 			    "takes the router's address for the bridge, loses the router, and "
 			    "answers for it on the LAN; remove the network, and choose another "

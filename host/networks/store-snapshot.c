@@ -26,18 +26,18 @@ static bool is_file_unchanged(const struct host_paths *env, const struct network
 	struct conf_file file;
 	struct stat st;
 
-	if (!net->file)
+	if (!net->conflist_path)
 		return true;
-	if (conf_file_read(net->file, !net->config_only, &file, &st, NULL) < 0)
+	if (conf_file_read(net->conflist_path, !net->config_only, &file, &st, NULL) < 0)
 		return false;
 	doc = file.doc;
 	if (!netavark_uses_heddle_driver(doc))
-		return json_equal(doc, net->conf);
+		return json_equal(doc, net->conflist);
 	lease_dir = store_get_lease_dir(env);
 
 	return !netavark_get_joined_network(doc) &&
 	       netavark_parse_network(doc, lease_dir, &podman, NULL) == 0 &&
-	       json_equal(podman.conf, net->conf);
+	       json_equal(podman.conflist, net->conflist);
 }
 
 static bool is_network_unchanged(const struct host_paths *env, const struct store *s,
@@ -45,8 +45,9 @@ static bool is_network_unchanged(const struct host_paths *env, const struct stor
 {
 	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
 	     other++) {
-		const bool shares_link = net->link && other->link &&
-					 strcmp(net->link, other->link) == 0;
+		const bool shares_link = net->bridge_or_parent && other->bridge_or_parent &&
+					 strcmp(net->bridge_or_parent, other->bridge_or_parent) ==
+						 0;
 
 		if ((other == net || shares_link) && !is_file_unchanged(env, other))
 			return false;

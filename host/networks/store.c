@@ -141,7 +141,7 @@ int store_hold_network(const struct network *net, int *lock, struct err *e)
 	if (lock_acquire_shared(lock, name, LOCK_MS) == -ETIMEDOUT)
 		return err_msg(e, EAGAIN, "network %s has been in removal for %d s: try again",
 			       net->name, LOCK_MS / 1000);
-	if (net->file && access(net->file, F_OK) < 0 && errno == ENOENT)
+	if (net->conflist_path && access(net->conflist_path, F_OK) < 0 && errno == ENOENT)
 		return err_msg(e, ENOENT, "network %s not found: it has just been removed",
 			       net->name);
 
@@ -216,11 +216,11 @@ static int write_conflist_file(const struct network *net, const char *path, bool
 
 	if (dir < 0)
 		return dir;
-	r = check_conflist_file(net->conf, path, e);
+	r = check_conflist_file(net->conflist, path, e);
 	if (r < 0)
 		return r;
 	snprintf(temp, sizeof(temp), TEMP_PREFIX "%d" TEMP_SUFFIX, getpid());
-	r = json_file_save(dir, net->conf, CONF_FORMAT | JSON_FILE_NEWLINE | JSON_FILE_REWRITE,
+	r = json_file_save(dir, net->conflist, CONF_FORMAT | JSON_FILE_NEWLINE | JSON_FILE_REWRITE,
 			   (struct file_new){ .name = name,
 					      .temp_name = temp,
 					      .mode = 0644, /* readable by all engines */
@@ -245,8 +245,8 @@ int store_add_network(const struct host_paths *env, struct network *net, struct 
 
 	if (r < 0)
 		return r;
-	free(net->file);
-	net->file = MOVE_PTR(path);
+	free(net->conflist_path);
+	net->conflist_path = MOVE_PTR(path);
 
 	return 0;
 }
@@ -254,37 +254,39 @@ int store_add_network(const struct host_paths *env, struct network *net, struct 
 /* A loaded conflist ends with its drop-in plugins, which would run twice if they were saved in it. */
 int store_replace_network(const struct network *net, struct err *e)
 {
-	AUTO_JSON json_t *doc = json_deep_copy(net->conf);
+	AUTO_JSON json_t *doc = json_deep_copy(net->conflist);
 	json_t *plugins = json_object_get(doc, "plugins");
 	struct conf_file saved;
 	struct stat st;
 	size_t n_inline;
-	const int r = conf_file_read(net->file, false, &saved, &st, e);
+	const int r = conf_file_read(net->conflist_path, false, &saved, &st, e);
 
 	if (r < 0)
-		return err_wrap(e, r, "%s", net->file);
+		return err_wrap(e, r, "%s", net->conflist_path);
 	n_inline = json_array_size(json_object_get(saved.doc, "plugins"));
 	json_decref(saved.doc);
 	while (json_array_size(plugins) > n_inline)
 		(void)json_array_remove(plugins, n_inline);
 
-	return write_conflist_file(&(struct network){ .conf = doc }, net->file, false, e);
+	return write_conflist_file(&(struct network){ .conflist = doc }, net->conflist_path, false,
+				   e);
 }
 
 int store_check_replace_network(const struct network *net, struct err *e)
 {
-	return check_conflist_file(net->conf, net->file, e);
+	return check_conflist_file(net->conflist, net->conflist_path, e);
 }
 
 int store_remove_network(const struct network *net, struct err *e)
 {
-	const char *slash = strrchr(net->file, '/');
+	const char *slash = strrchr(net->conflist_path, '/');
 
-	if (unlink(net->file) < 0 && errno != ENOENT)
-		return err_sys(e, errno, "remove %s", net->file);
+	if (unlink(net->conflist_path) < 0 && errno != ENOENT)
+		return err_sys(e, errno, "remove %s", net->conflist_path);
 	/* nerdctl has a directory for each of its namespaces, and Podman 5 one of its own. */
 	if (slash && (net->origin == NETWORK_NERDCTL || net->origin == NETWORK_PODMAN)) {
-		AUTO_FREE char *path = xstrndup(net->file, (size_t)(slash - net->file));
+		AUTO_FREE char *path =
+			xstrndup(net->conflist_path, (size_t)(slash - net->conflist_path));
 		AUTO_FD int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 		if (dir >= 0)
@@ -401,7 +403,7 @@ bool store_has_file_changed(const struct network *net)
 	struct network current = { 0 };
 	struct stat st;
 
-	if (!net->file || net->file_inode == 0 || stat(net->file, &st) < 0)
+	if (!net->conflist_path || net->file_inode == 0 || stat(net->conflist_path, &st) < 0)
 		return false;
 	record_file_version(&current, &st);
 
@@ -447,7 +449,7 @@ static bool warn_if_name_taken(const struct store_load *load, const struct netwo
 	}
 	if (other)
 		store_warn(load, "%s: not used: the network %s is already defined in %s", path,
-			   net->name, other->file);
+			   net->name, other->conflist_path);
 
 	return other;
 }
@@ -537,7 +539,7 @@ static int read_podman_network(struct store_load *load, const char *path, struct
 	r = netavark_parse_network(doc, lease_dir, &net, e);
 	if (r < 0)
 		return r;
-	net.file = xstrdup(path);
+	net.conflist_path = xstrdup(path);
 	net.created = network_time_str(&st.st_mtim);
 	record_file_version(&net, &st);
 

@@ -183,7 +183,7 @@ int store_lock_network(const struct network *net, int *lock, struct err *e);
 
 /**
  * store_add_network() - save a new network; call it under store_lock()
- * @net: must have @net->conf; receives @net->file
+ * @net: must have @net->conflist; receives @net->conflist_path
  *
  * The write is atomic and durable.
  *
@@ -192,12 +192,12 @@ int store_lock_network(const struct network *net, int *lock, struct err *e);
 int store_add_network(const struct host_paths *env, struct network *net, struct err *e);
 
 /*
- * Save a changed @net->conf over @net->file as file_rewrite() does, under store_lock().
+ * Save a changed @net->conflist over @net->conflist_path as file_rewrite() does, under store_lock().
  * Return: 0; as store_check_replace_network(); the errno of writing.
  */
 int store_replace_network(const struct network *net, struct err *e);
 
-/* Return: 0; -EFBIG above CONF_FILE_MAX; -EROFS if @net->file is a symlink to a read-only file. */
+/* Return: 0; -EFBIG above CONF_FILE_MAX; -EROFS if @net->conflist_path is a symlink to a read-only file. */
 int store_check_replace_network(const struct network *net, struct err *e);
 
 /*

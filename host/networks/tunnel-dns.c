@@ -19,10 +19,10 @@
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
-const char *tunnel_find_fault(struct nl *route, const char *name)
+const char *tunnel_find_fault(struct nl *route_nl, const char *name)
 {
 	struct link link;
-	const int r = link_find(route, name, &link, NULL);
+	const int r = link_find(route_nl, name, &link, NULL);
 
 	if (r == 0)
 		return "does not exist";
@@ -65,20 +65,21 @@ static bool is_rule_for_network(const struct rule *rule, const struct network *n
  * The kernel cannot look that up before the network's bridge exists, so this follows the source
  * rules.
  */
-static int find_network_oif(struct nl *route, const struct network *net, const struct ip_addr *dst)
+static int find_network_oif(struct nl *route_nl, const struct network *net,
+			    const struct ip_addr *dst)
 {
 	AUTO(fib_rule_list_clear) struct rule_list rules = { 0 };
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	const struct route *found = NULL;
 
-	if (fib_rule_list_all(route, &rules, NULL) < 0 ||
-	    route_list_all(route, AF_INET, &routes, NULL) < 0)
+	if (fib_rule_list_all(route_nl, &rules, NULL) < 0 ||
+	    route_list_all(route_nl, AF_INET, &routes, NULL) < 0)
 		return 0;
 	for (size_t i = 0; i < rules.count && !found; i++)
 		if (is_rule_for_network(&rules.list[i], net))
 			found = find_route_in_table(&routes, rules.list[i].table, dst);
 
-	return found ? found->index : 0;
+	return found ? found->ifindex : 0;
 }
 
 /*
@@ -86,48 +87,48 @@ static int find_network_oif(struct nl *route, const struct network *net, const s
  * socket without a route takes its peer to be on the link, which works where that needs no ARP.  IPv6
  * has no such fallback.  A server on this host or on one of its links is not behind the tunnel.
  */
-static bool is_source_routed(struct nl *route, const struct network *net,
+static bool is_source_routed(struct nl *route_nl, const struct network *net,
 			     const struct allow_list *list, const struct allow_flow *server)
 {
 	struct link link;
 	int index;
 
-	if (!allow_conf_binds_dns(net->conf) || server->peer.family != AF_INET ||
+	if (!allow_conf_binds_dns(net->conflist) || server->peer.family != AF_INET ||
 	    server->peer_location == ALLOW_PLACE_HOST ||
-	    route_find_connected_link(route, &server->peer, NULL) > 0)
+	    route_find_connected_link(route_nl, &server->peer, NULL) > 0)
 		return false;
-	index = find_network_oif(route, net, &server->peer);
+	index = find_network_oif(route_nl, net, &server->peer);
 
-	return index > 0 && link_get_by_index(route, index, &link, NULL) == 0 &&
+	return index > 0 && link_get_by_index(route_nl, index, &link, NULL) == 0 &&
 	       link.type != ARPHRD_ETHER && (link.flags & IFF_RUNNING) &&
 	       allow_list_has_device(list, link.name);
 }
 
-enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network *net,
+enum tunnel_dns tunnel_locate_dns_servers(struct nl *route_nl, const struct network *net,
 					  struct allow_flow *ret)
 {
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
-	const json_t *servers = allow_conf_get_dns_servers(net->conf);
+	const json_t *servers = allow_conf_get_dns_servers(net->conflist);
 
 	*ret = (struct allow_flow){ .peer_location = ALLOW_PLACE_NONE };
 	if (json_array_size(servers) == 0)
 		return TUNNEL_DNS_ROUTED;
-	allow_conf_get_list(net->conf, ALLOW_EGRESS, &list);
+	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &list);
 	for (size_t i = json_array_size(servers); i-- > 0;) {
 		if (ip_parse(json_string_value(json_array_get(servers, i)) ?: "", &ret->peer) < 0)
 			return TUNNEL_DNS_ROUTED;
-		allow_flow_locate(route, ret, false);
+		allow_flow_locate(route_nl, ret, false);
 		if (allow_list_has_device(&list, ret->device) &&
-		    !tunnel_find_fault(route, ret->device))
+		    !tunnel_find_fault(route_nl, ret->device))
 			return TUNNEL_DNS_ROUTED;
-		if (is_source_routed(route, net, &list, ret))
+		if (is_source_routed(route_nl, net, &list, ret))
 			return TUNNEL_DNS_ROUTED;
 	}
 	if (!*ret->device)
 		strcpy(ret->device, ret->peer_location == ALLOW_PLACE_HOST ? "lo" : "no interface");
 	for (const struct allow_entry *entry = list.entries; entry < list.entries + list.count;
 	     entry++)
-		if (entry->kind == ALLOW_DEV && tunnel_find_fault(route, entry->name))
+		if (entry->kind == ALLOW_DEV && tunnel_find_fault(route_nl, entry->name))
 			return TUNNEL_DNS_DOWN;
 
 	return TUNNEL_DNS_OUTSIDE;
@@ -138,21 +139,22 @@ void tunnel_choose_dns_device(const struct network *net, const struct ip_addr *s
 {
 	const struct driver_options options = driver_options_get(net);
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	struct allow_flow flow = { .peer = *server };
 
 	*ret = '\0';
 	if (!net->binds_dns_to_tunnel || options.allow_audit || !options.allow_egress ||
 	    allow_list_parse(options.allow_egress, ALLOW_EGRESS, &list, NULL) < 0 ||
-	    nl_open(NETLINK_ROUTE, &route, NULL) < 0)
+	    nl_open(NETLINK_ROUTE, &route_nl, NULL) < 0)
 		return;
-	allow_flow_locate(route, &flow, false);
+	allow_flow_locate(route_nl, &flow, false);
 	for (size_t i = 0; i < list.count; i++) {
 		const struct allow_entry *entry = &list.entries[i];
 
 		if (entry->kind != ALLOW_DEV)
 			continue;
-		if (!*ret || tunnel_find_fault(route, ret) || strcmp(entry->name, flow.device) == 0)
+		if (!*ret || tunnel_find_fault(route_nl, ret) ||
+		    strcmp(entry->name, flow.device) == 0)
 			snprintf(ret, IFNAMSIZ, "%.*s", IFNAMSIZ - 1, entry->name);
 	}
 }
@@ -160,7 +162,7 @@ void tunnel_choose_dns_device(const struct network *net, const struct ip_addr *s
 void tunnel_warn_about_dns_servers(const struct network *net, bool is_bound)
 {
 	AUTO(network_clear) struct network copy = { 0 };
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	struct allow_flow server;
 	char text[IP_STRLEN];
 
@@ -168,9 +170,9 @@ void tunnel_warn_about_dns_servers(const struct network *net, bool is_bound)
 		return;
 	network_copy(net, &copy);
 	copy.binds_dns_to_tunnel = true;
-	if (network_build_conflist(&copy, NULL, NULL) == 0 && allow_conf_binds_dns(copy.conf) &&
-	    nl_open(NETLINK_ROUTE, &route, NULL) == 0 &&
-	    tunnel_locate_dns_servers(route, &copy, &server) == TUNNEL_DNS_OUTSIDE)
+	if (network_build_conflist(&copy, NULL, NULL) == 0 && allow_conf_binds_dns(copy.conflist) &&
+	    nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0 &&
+	    tunnel_locate_dns_servers(route_nl, &copy, &server) == TUNNEL_DNS_OUTSIDE)
 		notice_warn("the DNS queries of network %s leave only by its tunnel, but this host "
 			    "routes its DNS server %s by %s, so names may not resolve: choose a "
 			    "server behind the tunnel with `heddle network update --dns-servers`",

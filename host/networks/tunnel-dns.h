@@ -13,7 +13,7 @@ struct network;
 struct nl;
 
 /* Return: "does not exist" or "is down"; NULL if the interface @name is up, or on an error. */
-const char *tunnel_find_fault(struct nl *route, const char *name);
+const char *tunnel_find_fault(struct nl *route_nl, const char *name);
 
 enum tunnel_dns {
 	TUNNEL_DNS_ROUTED,  /* a server is behind a listed interface that is up, or there is none */
@@ -27,7 +27,7 @@ enum tunnel_dns {
  *
  * Routing rules that match the containers' interface or a mark are not seen.
  */
-enum tunnel_dns tunnel_locate_dns_servers(struct nl *route, const struct network *net,
+enum tunnel_dns tunnel_locate_dns_servers(struct nl *route_nl, const struct network *net,
 					  struct allow_flow *ret);
 
 /*

@@ -54,7 +54,7 @@ int network_check_name_unused(const struct network *net, const struct store *s, 
 
 static bool network_has_bridge(const struct network *net)
 {
-	return net->link && network_is_bridge(net);
+	return net->bridge_or_parent && network_is_bridge(net);
 }
 
 static int check_network_conflict(const struct network *net, const struct network *other,
@@ -85,11 +85,12 @@ static int check_network_conflict(const struct network *net, const struct networ
 
 	/* Networks can share a bridge if each has its own VLAN. */
 	if (network_has_bridge(net) && network_has_bridge(other) &&
-	    strcmp(net->link, other->link) == 0 && (!vlan || !other_vlan || vlan == other_vlan))
+	    strcmp(net->bridge_or_parent, other->bridge_or_parent) == 0 &&
+	    (!vlan || !other_vlan || vlan == other_vlan))
 		return err_msg(e, EEXIST,
 			       "cannot create network %.12s (%s): conflicts with network %.12s "
 			       "(%s): networks have same bridge name",
-			       net->id, net->link, other->id, other->link);
+			       net->id, net->bridge_or_parent, other->id, other->bridge_or_parent);
 
 	return 0;
 }

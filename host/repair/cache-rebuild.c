@@ -44,8 +44,9 @@ static bool is_rootless_container_id(const char *id)
  */
 bool cache_rebuild_is_needed(const struct inventory_endpoint *ep)
 {
-	return ep->has_tagged_link && !ep->entry && !ep->is_just_added && *ep->container_id &&
-	       *ep->ifname && ep->is_netns_verified && !is_rootless_container_id(ep->container_id);
+	return ep->has_owner_tagged_link && !ep->cache_entry && !ep->is_just_added &&
+	       *ep->container_id && *ep->ifname && ep->is_netns_verified &&
+	       !is_rootless_container_id(ep->container_id);
 }
 
 bool cache_rebuild_is_behind_multus(const struct attachment_inventory *inv,
@@ -107,12 +108,13 @@ static const struct zone_entry *find_dns_names(const struct inventory_endpoint *
 /* ---- the result --------------------------------------------------------------------- */
 
 /* Adds the host interface @name to the result, if it exists. */
-static void add_host_interface_to_result(struct cni_result *res, struct nl *host, const char *name)
+static void add_host_interface_to_result(struct cni_result *res, struct nl *host_nl,
+					 const char *name)
 {
 	char mac[MAC_STRLEN];
 	struct link link;
 
-	if (name && link_get(host, name, &link, NULL) == 0)
+	if (name && link_get(host_nl, name, &link, NULL) == 0)
 		(void)cni_result_add_iface(res, name, mac_str(link.mac, mac), NULL);
 }
 
@@ -120,15 +122,16 @@ static void add_host_interface_to_result(struct cni_result *res, struct nl *host
  * Returns the name of the attachment's bridge or parent, in @net or @buf; NULL: it has none.  An
  * overlay's conflist may leave the bridge to netd, so the veth's master counts too.
  */
-static const char *find_bridge_name(const struct network *net, struct nl *host,
+static const char *find_bridge_name(const struct network *net, struct nl *host_nl,
 				    const struct owner *owner, struct link *buf)
 {
 	struct link veth;
 
-	if (net->link && link_get(host, net->link, buf, NULL) == 0)
-		return net->link;
-	if (link_get(host, owner->host_ifname, &veth, NULL) < 0 || veth.master <= 0 ||
-	    link_get_by_index(host, veth.master, buf, NULL) < 0 || strcmp(buf->kind, "bridge") != 0)
+	if (net->bridge_or_parent && link_get(host_nl, net->bridge_or_parent, buf, NULL) == 0)
+		return net->bridge_or_parent;
+	if (link_get(host_nl, owner->host_ifname, &veth, NULL) < 0 || veth.master <= 0 ||
+	    link_get_by_index(host_nl, veth.master, buf, NULL) < 0 ||
+	    strcmp(buf->kind, "bridge") != 0)
 		return NULL;
 
 	return buf->name;
@@ -139,11 +142,11 @@ static const char *find_bridge_name(const struct network *net, struct nl *host,
  * if the host has that.  Unset: there is none.
  */
 static struct ip_addr find_gateway(const struct ip_net *address, const struct network *net,
-				   struct nl *host, const struct owner *owner,
+				   struct nl *host_nl, const struct owner *owner,
 				   const struct route_list *routes)
 {
 	const struct network_subnet *subnet = network_find_subnet(net, &address->addr);
-	const char *const ifnames[] = { net->link, owner->host_ifname };
+	const char *const ifnames[] = { net->bridge_or_parent, owner->host_ifname };
 	const struct ip_addr first_host = ip_net_first_host(address);
 
 	if (subnet && ip_is_set(&subnet->gateway))
@@ -155,8 +158,8 @@ static struct ip_addr find_gateway(const struct ip_net *address, const struct ne
 		AUTO(addr_list_clear) struct addr_list all = { 0 };
 		struct link link;
 
-		if (!ifnames[i] || link_get(host, ifnames[i], &link, NULL) < 0 ||
-		    addr_list_all(host, link.index, &all, NULL) < 0)
+		if (!ifnames[i] || link_get(host_nl, ifnames[i], &link, NULL) < 0 ||
+		    addr_list_all(host_nl, link.index, &all, NULL) < 0)
 			continue;
 		for (size_t k = 0; k < all.count; k++)
 			if (ip_equal(&all.list[k].net.addr, &first_host))
@@ -182,8 +185,8 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 				       struct err *e)
 {
 	const char *ifname = inventory_get_ifname(ep);
-	AUTO(nl_closep) struct nl *host = NULL;
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	char gateway[IFNAMSIZ];
 	struct owner owner;
@@ -191,26 +194,26 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 	int r, iface_index;
 
 	owner_init_attachment_tags(&owner, ep->network, ep->container_id, ep->ifname);
-	r = nl_open(NETLINK_ROUTE, &host, e);
+	r = nl_open(NETLINK_ROUTE, &host_nl, e);
 	if (r < 0)
 		return r;
-	r = netns_nl_open(netns, NETLINK_ROUTE, &inside, e);
+	r = netns_nl_open(netns, NETLINK_ROUTE, &container_nl, e);
 	if (r < 0)
 		return r;
-	r = link_get(inside, ifname, &link, e);
+	r = link_get(container_nl, ifname, &link, e);
 	if (r < 0)
 		return r;
-	add_host_interface_to_result(res, host, find_bridge_name(net, host, &owner, &bridge));
-	add_host_interface_to_result(res, host, owner.host_ifname);
+	add_host_interface_to_result(res, host_nl, find_bridge_name(net, host_nl, &owner, &bridge));
+	add_host_interface_to_result(res, host_nl, owner.host_ifname);
 	iface_index = cni_result_add_iface(res, ifname, ep->mac, records->netns);
 	if (network_get_vlan_id(net) > 0)
-		add_host_interface_to_result(res, host, network_gateway_ifname(net, gateway));
-	r = route_list_all(inside, 0, &routes, e);
+		add_host_interface_to_result(res, host_nl, network_gateway_ifname(net, gateway));
+	r = route_list_all(container_nl, 0, &routes, e);
 	for (size_t i = 0; i < ep->n_ips; i++) {
 		const struct cni_ip ip = {
 			.iface = iface_index,
 			.address = ep->ips[i],
-			.gateway = find_gateway(&ep->ips[i], net, host, &owner, &routes),
+			.gateway = find_gateway(&ep->ips[i], net, host_nl, &owner, &routes),
 		};
 
 		cni_result_add_ip(res, &ip);
@@ -220,7 +223,7 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 	 * moves between its networks, so it is in no result.
 	 */
 	for (size_t i = 0; i < routes.count; i++)
-		if (routes.list[i].index == link.index && ip_is_set(&routes.list[i].gw) &&
+		if (routes.list[i].ifindex == link.index && ip_is_set(&routes.list[i].gw) &&
 		    routes.list[i].table == RT_TABLE_MAIN &&
 		    (!records->docker || is_dns_route(&routes.list[i])))
 			cni_result_add_route(res, &(struct cni_route){ .dst = routes.list[i].dst,
@@ -235,8 +238,8 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 /* Whether portmap has published the ports as a pod's.  The CNI_ARGS that told it are lost. */
 static bool has_pod_ports(const struct inventory_endpoint *ep)
 {
-	for (size_t i = 0; i < ep->elements.count; i++) {
-		const struct nft_set *set = ep->elements.list[i].set;
+	for (size_t i = 0; i < ep->nft_elements.count; i++) {
+		const struct nft_set *set = ep->nft_elements.list[i].set;
 
 		if (set == &ruleset_pod4 || set == &ruleset_pod6 || set == &ruleset_hostpod4 ||
 		    set == &ruleset_hostpod6)
@@ -309,7 +312,7 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 	const struct surviving_records records = {
 		.docker = docker,
 		.names = find_dns_names(ep, zone),
-		.netns = docker ? docker->sandbox : ep->netns,
+		.netns = docker ? docker->sandbox : ep->netns_path,
 	};
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
 	AUTO(cache_entry_clear) struct cache_entry existing = { 0 };
@@ -345,8 +348,8 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 	entry.network = xstrdup(ep->network);
 	entry.container_id = xstrdup(ep->container_id);
 	entry.ifname = xstrdup(ep->ifname);
-	entry.netns = xstrdup(records.netns);
-	entry.conf = json_incref(net->conf);
+	entry.netns_path = xstrdup(records.netns);
+	entry.conf = json_incref(net->conflist);
 	entry.capability_args =
 		make_capability_args(ep, records.names,
 				     docker && docker->port_allocator == DOCKER_PORTS_BY_DOCKERD);
@@ -368,8 +371,8 @@ static bool is_rebuilt_result_obsolete(const struct cache_entry *entry)
 
 	return cache_entry_is_rebuilt(entry) &&
 	       cache_entry_check_liveness(entry, NULL, &l) != LIVENESS_UNKNOWN &&
-	       (l.netns == LIVENESS_NETNS_OTHER || l.has_interface) &&
-	       l.netns != LIVENESS_NETNS_SAME && l.netns != LIVENESS_NETNS_UNPROVEN;
+	       (l.netns_state == LIVENESS_NETNS_OTHER || l.has_interface) &&
+	       l.netns_state != LIVENESS_NETNS_SAME && l.netns_state != LIVENESS_NETNS_UNPROVEN;
 }
 
 /* A runtime that keeps no results does not remove the one that was written for it. */
@@ -422,9 +425,10 @@ int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cac
 		const struct network *net = NULL;
 
 		if (!cache_rebuild_is_needed(inv.endpoints[i]) ||
-		    store_find_network(&s, inv.endpoints[i]->network, &net, NULL) < 0 || !net->conf)
+		    store_find_network(&s, inv.endpoints[i]->network, &net, NULL) < 0 ||
+		    !net->conflist)
 			continue;
-		if (!json_is_true(json_object_get(net->conf, "disableGC")) &&
+		if (!json_is_true(json_object_get(net->conflist, "disableGC")) &&
 		    cache_rebuild_is_behind_multus(&inv, inv.endpoints[i]))
 			continue;
 		r = rebuild_cache_entry(env, inv.endpoints[i], net, &zone, dry_run,
@@ -453,13 +457,13 @@ static struct cache list_uncached_attachments(struct attachment_inventory *inv, 
 		/* A full ID on the command line can complete a truncated owner tag. */
 		if (*ep->container_id == '\0' && strncmp(ref, ep->name, strlen(ep->name)) == 0)
 			inventory_expand_truncated_names(ep, ep->network, ref, ep->ifname);
-		if (ep->entry || ep->state == INVENTORY_RESERVED)
+		if (ep->cache_entry || ep->state == INVENTORY_RESERVED)
 			continue;
 		uncached.entries[uncached.count] = (struct cache_entry){
 			.network = xstrdup(ep->network),
 			.container_id = xstrdup(ep->container_id),
 			.ifname = xstrdup(ep->ifname),
-			.netns = xstrdup(ep->netns),
+			.netns_path = xstrdup(ep->netns_path),
 			.metadata = json_pack("{s:s, s:s*}", "name", ep->name, "container",
 					      ep->engine_container_id),
 		};
@@ -499,7 +503,7 @@ int container_find_with_uncached(const struct host_paths *env, const struct stor
 	if (uncached.count == 0)
 		return cached_result;
 	found_container_clear(ret);
-	wider.uncached = &uncached;
+	wider.uncached_attachments = &uncached;
 	r = container_find(env, &wider, ret, e);
 	for (size_t i = 0; r == 0 && i < ret->attachments.count; i++)
 		if (*ret->attachments.entries[i].container_id == '\0')

@@ -32,7 +32,8 @@
 /* The forwarding flags of a new port, which the plugin bridge keeps. */
 #define PORT_DEFAULTS                                                                              \
 	(LINK_PORT_LEARNING | LINK_PORT_FLOOD | LINK_PORT_MCAST_FLOOD | LINK_PORT_BCAST_FLOOD)
-#define PORT_DISABLED (1u << 31) /* in link.port: it has a carrier, but the STP state "disabled" */
+#define PORT_DISABLED                                                                              \
+	(1u << 31) /* in link.port_flags: it has a carrier, but the STP state "disabled" */
 
 struct settings_run {
 	const struct cache *attachments;
@@ -57,7 +58,8 @@ static void settings_run_clear(struct settings_run *run)
 static void add_link_row(const struct settings_run *run, const struct cache_entry *entry,
 			 bool is_harmful, char *text)
 {
-	json_t *rows = run->is_foreign_bridge ? run->report->left_unchanged : run->report->repaired;
+	json_t *rows = run->is_foreign_bridge ? run->report->changed_by_owner
+					      : run->report->repaired;
 
 	if (entry)
 		(void)reconcile_add_report_row(rows, entry, text, NULL);
@@ -131,7 +133,7 @@ static uint32_t read_container_mtu(const struct cache_entry *entry, const struct
 	struct link inside;
 
 	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    link_get_by_index(nl, port->peer, &inside, NULL) < 0)
+	    link_get_by_index(nl, port->iflink, &inside, NULL) < 0)
 		return 0;
 
 	return inside.mtu;
@@ -172,7 +174,7 @@ static bool is_cut_off_by_flags(const struct settings_run *run, const struct lin
 static int reconcile_port(const struct settings_run *run, struct link *port, struct err *e)
 {
 	const unsigned int changed = (port->port_flags ^ PORT_DEFAULTS) & LINK_PORT_FORWARDING &
-				     ~port->port_unsupported;
+				     ~port->unsupported_port_flags;
 	const bool is_disabled = port->port_flags & PORT_DISABLED && run->bridge.flags & IFF_UP;
 	const bool has_other_mtu = port->mtu < run->mtu ||
 				   (port->mtu > run->mtu && !run->is_foreign_bridge);
@@ -228,7 +230,7 @@ static int reconcile_bridge(const struct settings_run *run, struct err *e)
 		if (port->master != bridge->index)
 			continue;
 		has_ports = true;
-		if (port->group == network.group)
+		if (port->group == network.link_group)
 			r = reconcile_port(run, port, e);
 		min_mtu = MIN(min_mtu, port->mtu);
 		max_mtu = MAX(max_mtu, port->mtu);
@@ -266,15 +268,15 @@ static void reconcile_network(struct settings_run *run, const struct network *ne
 	for (size_t i = 0; i < run->attachments->count && !is_used; i++)
 		is_used = strcmp(run->attachments->entries[i].network, net->name) == 0 &&
 			  attachment_find_origin(&run->attachments->entries[i]) != ORIGIN_OTHER;
-	if (!is_used || !net->link ||
-	    strcmp(json_text(live_settings_get_interface_plugin(net->conf), "type"), "bridge") !=
-		    0 ||
-	    link_find(run->nl, net->link, &run->bridge, NULL) <= 0)
+	if (!is_used || !net->bridge_or_parent ||
+	    strcmp(json_text(live_settings_get_interface_plugin(net->conflist), "type"),
+		   "bridge") != 0 ||
+	    link_find(run->nl, net->bridge_or_parent, &run->bridge, NULL) <= 0)
 		return;
 	run->net = net;
-	run->mtu = (uint32_t)network_mtu_of_conflist(net->conf) ?: ETH_DATA_LEN;
+	run->mtu = (uint32_t)network_mtu_of_conflist(net->conflist) ?: ETH_DATA_LEN;
 	run->is_foreign_bridge = !bridge_origin_is_heddle(&(struct bridge_evidence){
-		.link = &run->bridge, .is_adopted = net->has_adopted_bridge });
+		.link = &run->bridge, .predates_network = net->has_adopted_bridge });
 	run->may_restore = !run->is_foreign_bridge && run->report->mode != REPAIR_DRY_RUN;
 	if (reconcile_bridge(run, &why) < 0)
 		reconcile_add_network_row(run->report->failed, net, "bridge", why.msg);

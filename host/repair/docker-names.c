@@ -99,13 +99,13 @@ static int repair_name(const struct host_paths *env, const struct cache_entry *e
 		return reconcile_add_report_row(report->repaired, entry, reason, e);
 	if (dockerd_request(PLUGIN_SOCKET, "POST", DOCKER_NAMES_METHOD, request, DRIVER_TIMEOUT_MS,
 			    &response) < 0)
-		return reconcile_add_report_row(report->left_unchanged, entry,
+		return reconcile_add_report_row(report->changed_by_owner, entry,
 						"its Docker container's name is unknown, and "
 						"heddle-docker does not respond: start it",
 						e);
 	if (reload_unnamed_entry(env, entry, &current))
 		return reconcile_add_report_row(
-			report->left_unchanged, entry,
+			report->changed_by_owner, entry,
 			"it has no name, because dockerd lists no container "
 			"for it: restart the container, which interrupts its traffic",
 			e);

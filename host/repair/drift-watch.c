@@ -203,15 +203,15 @@ static void record_if_diverted(struct drift_watch *watch, const struct addr *hos
 {
 	struct rule rule;
 
-	if (fib_rule_find_diverting(watch->route_nl, host_addr->index, &host_addr->net, &rule,
+	if (fib_rule_find_diverting(watch->route_nl, host_addr->ifindex, &host_addr->net, &rule,
 				    NULL) > 0)
-		record_drifted_ifindex(watch, host_addr->index, false);
+		record_drifted_ifindex(watch, host_addr->ifindex, false);
 }
 
 static bool has_address(const struct addr_list *list, const struct addr *addr)
 {
 	for (size_t i = 0; i < list->count; i++)
-		if (list->list[i].index == addr->index &&
+		if (list->list[i].ifindex == addr->ifindex &&
 		    ip_net_same(&list->list[i].net, &addr->net))
 			return true;
 
@@ -269,7 +269,7 @@ static void handle_policy_route_event(struct drift_watch *watch, const struct nl
 		if (!ip_net_overlaps(&host_addr->net, &dst))
 			continue;
 		if (dst.len > host_addr->net.len)
-			record_drifted_ifindex(watch, host_addr->index, true);
+			record_drifted_ifindex(watch, host_addr->ifindex, true);
 		else
 			record_if_diverted(watch, host_addr);
 	}

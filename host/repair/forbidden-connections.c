@@ -97,7 +97,7 @@ static bool is_forbidden(const struct policy *p, const struct connection *c)
 		       !c->server.is_icc_exempt;
 	case END_OTHER_NETWORK:
 		return p->firewall.is_internal ||
-		       (!c->is_dnat && (p->firewall.is_strict || peer->is_strict ||
+		       (!c->is_dnat && (p->firewall.strict_isolation || peer->is_strict ||
 					(p->firewall.isolation != FIREWALL_OPEN &&
 					 peer->isolation != FIREWALL_OPEN)));
 	case END_LAN:
@@ -135,7 +135,7 @@ static bool is_on_lan_bridge(const struct connection_search *s, const struct net
 {
 	char ifname[IFNAMSIZ];
 
-	for (size_t i = 0; net->link && i < s->lan_bridges.count; i++)
+	for (size_t i = 0; net->bridge_or_parent && i < s->lan_bridges.count; i++)
 		if (strcmp((const char *)s->lan_bridges.list[i].key.bytes,
 			   network_gateway_ifname(net, ifname)) == 0)
 			return true;
@@ -237,12 +237,12 @@ static struct connection_end classify_end(const struct connection_search *s,
 
 		if (!is_container_of(s, other, ip))
 			continue;
-		firewall = conflist_get_firewall(other->conf);
+		firewall = conflist_get_firewall(other->conflist);
 		if (!firewall.exists)
 			continue;
 		end.isolation = firewall.isolation;
-		end.is_strict = firewall.is_strict;
-		if (!live_settings_share_firewall(s->net->conf, other->conf))
+		end.is_strict = firewall.strict_isolation;
+		if (!live_settings_share_firewall(s->net->conflist, other->conflist))
 			end.kind = END_OTHER_NETWORK;
 		else
 			end.kind = is_on_lan_bridge(s, s->net) ? END_LAN : END_NETWORK;
@@ -310,16 +310,16 @@ int forbidden_connections_cut(const struct store *s, const struct network *net, 
 	AUTO(connection_search_clear)
 	struct connection_search search = { .store = s,
 					    .net = net,
-					    .policy = get_policy(net->conf) };
-	AUTO(nl_closep) struct nl *route = NULL, *ct = NULL;
+					    .policy = get_policy(net->conflist) };
+	AUTO(nl_closep) struct nl *route_nl = NULL, *ct = NULL;
 	int r;
 
 	if (!search.policy.firewall.exists || conntrack_is_empty())
 		return 0;
-	r = nl_open(NETLINK_ROUTE, &route, e);
+	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)
 		return r;
-	r = addr_list_all(route, 0, &search.host_addrs, e);
+	r = addr_list_all(route_nl, 0, &search.host_addrs, e);
 	if (r < 0)
 		return r;
 	r = enforced_lists_init(&search.lists, net, e);

@@ -20,14 +20,14 @@ int enforced_lists_init(struct enforced_lists *l, const struct network *net, str
 	int r;
 
 	*l = (struct enforced_lists){ .network = net->name };
-	if (conflist_get_firewall(net->conf).is_audit)
+	if (conflist_get_firewall(net->conflist).is_audit)
 		return 0;
 	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
-		allow_conf_get_list(net->conf, d, &l->lists[d]);
-	if (!l->lists[ALLOW_EGRESS].is_set &&
-	    !allow_list_has_kind(&l->lists[ALLOW_INGRESS], ALLOW_DEV))
+		allow_conf_get_list(net->conflist, d, &l->by_direction[d]);
+	if (!l->by_direction[ALLOW_EGRESS].is_set &&
+	    !allow_list_has_kind(&l->by_direction[ALLOW_INGRESS], ALLOW_DEV))
 		return 0;
-	l->bridge_index = net->link ? (int)if_nametoindex(net->link) : 0;
+	l->bridge_index = net->bridge_or_parent ? (int)if_nametoindex(net->bridge_or_parent) : 0;
 	r = nl_open(NETLINK_ROUTE, &l->route_nl, e);
 	if (r < 0)
 		return r;
@@ -41,7 +41,7 @@ int enforced_lists_init(struct enforced_lists *l, const struct network *net, str
 void enforced_lists_clear(struct enforced_lists *l)
 {
 	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
-		allow_list_clear(&l->lists[d]);
+		allow_list_clear(&l->by_direction[d]);
 	address_record_clear(&l->addresses);
 	nl_closep(&l->route_nl);
 	nl_closep(&l->nft);
@@ -86,7 +86,7 @@ static void find_device_for_client(const struct enforced_lists *l, const struct 
 bool enforced_lists_forbid_egress(const struct enforced_lists *l, const struct ip_addr *client,
 				  struct allow_flow flow, bool is_dnat)
 {
-	const struct allow_list *list = &l->lists[ALLOW_EGRESS];
+	const struct allow_list *list = &l->by_direction[ALLOW_EGRESS];
 
 	if (!list->is_set || is_dns_query(&flow))
 		return false;
@@ -111,7 +111,7 @@ static bool is_mesh_address(const struct ip_addr *ip)
 bool enforced_lists_forbid_ingress(const struct enforced_lists *l, const struct ip_addr *orig_dst,
 				   struct allow_flow flow)
 {
-	const struct allow_list *current = &l->lists[ALLOW_INGRESS];
+	const struct allow_list *current = &l->by_direction[ALLOW_INGRESS];
 	const bool knows_port = flow.port != 0;
 
 	allow_flow_locate_client(l->route_nl, current, orig_dst, &flow);

@@ -12,7 +12,7 @@ struct network;
 
 struct enforced_lists {
 	const char *network;
-	struct allow_list lists[2]; /* by enum allow_direction; not set in audit mode */
+	struct allow_list by_direction[2]; /* by enum allow_direction; not set in audit mode */
 	struct address_record addresses;
 	int bridge_index;	   /* its index; 0: missing */
 	struct nl *route_nl, *nft; /* of its own, because the caller is in the middle of a dump */

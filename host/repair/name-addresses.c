@@ -99,7 +99,7 @@ static void renew_audited_connections(struct name_sync *s)
 		const int64_t age_s = (allow_log_now() - event->last_us) / US_PER_S;
 
 		if (event->kind == ALLOW_LOG_EGRESS && event->verdict == ALLOW_LOG_AUDITED &&
-		    !event->is_probe && age_s >= 0 && age_s < ALLOW_NAME_SET_TIMEOUT_S)
+		    !event->is_why_probe && age_s >= 0 && age_s < ALLOW_NAME_SET_TIMEOUT_S)
 			renew_address(s, &event->peer, event->protocol, event->port,
 				      address_record_now() + ALLOW_NAME_SET_TIMEOUT_S - age_s);
 	}
@@ -139,9 +139,9 @@ int name_addresses_sync(const struct network *net, struct err *e)
 	AUTO(name_sync_clear) struct name_sync s = { .net = net, .record_fd = -1 };
 	int r;
 
-	if (!name_addresses_are_listed(net->conf))
+	if (!name_addresses_are_listed(net->conflist))
 		return 0;
-	r = open_and_save(&s, net->name, net->conf, e);
+	r = open_and_save(&s, net->name, net->conflist, e);
 	if (r >= 0)
 		r = address_record_read(net->name, &s.record, e);
 	if (r >= 0 && s.record.count > 0) {

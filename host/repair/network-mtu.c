@@ -113,10 +113,10 @@ static bool find_attachment_links(const struct mtu_plan *p, struct mtu_change *c
 		    !owner_tag_matches(&owner, inside.alias, strlen(inside.alias)) ||
 		    inside.peer_netns_id < 0)
 			return false;
-		c->parent_index = inside.peer;
+		c->parent_index = inside.iflink;
 	} else if (link_get(p->host_nl, owner.host_ifname, &c->port, NULL) < 0 ||
-		   link_get_by_index(nl, c->port.peer, &inside, NULL) < 0 ||
-		   inside.peer != c->port.index) {
+		   link_get_by_index(nl, c->port.iflink, &inside, NULL) < 0 ||
+		   inside.iflink != c->port.index) {
 		return false;
 	}
 	(void)link_find(p->host_nl, ifb, &c->ifb, NULL);
@@ -148,7 +148,7 @@ static bool has_ipv6_address(const struct cache_entry *entry)
 static void set_fallback_mtu(struct mtu_plan *p, uint32_t mtu)
 {
 	p->default_mtu = mtu;
-	p->wanted_mtu = (uint32_t)network_mtu_of_conflist(p->net->conf) ?: mtu;
+	p->wanted_mtu = (uint32_t)network_mtu_of_conflist(p->net->conflist) ?: mtu;
 }
 
 static int plan_attachment(struct mtu_plan *p, const struct cache_entry *entry, struct err *e)
@@ -158,7 +158,7 @@ static int plan_attachment(struct mtu_plan *p, const struct cache_entry *entry, 
 	AUTO_FREE char *text = NULL;
 	struct link parent;
 
-	if (!live_settings_can_follow(entry->conf, p->net->conf) ||
+	if (!live_settings_can_follow(entry->conf, p->net->conflist) ||
 	    json_object_get(conflist_find_plugin(entry->conf, "tuning"), "mtu") ||
 	    json_is_true(json_object_get(plugin, "pinned")) || !find_attachment_links(p, &c) ||
 	    (p->is_macvlan && link_get_by_index(p->host_nl, c.parent_index, &parent, NULL) < 0))
@@ -175,7 +175,8 @@ static int plan_attachment(struct mtu_plan *p, const struct cache_entry *entry, 
 				 c.inside_mtu, p->wanted_mtu);
 		/* That is news only when the network's MTU changes. */
 		if (json_array_size(p->former_mtus) > 1)
-			return reconcile_add_report_row(p->report->left_unchanged, entry, text, e);
+			return reconcile_add_report_row(p->report->changed_by_owner, entry, text,
+							e);
 		return 0;
 	}
 	if (p->wanted_mtu < IPV6_MIN_MTU && has_ipv6_address(entry)) {
@@ -285,7 +286,7 @@ static int set_vlan_gateway_mtu(const struct mtu_plan *p, uint32_t bridge_mtu, s
 	if (strcmp(gateway.kind, "veth") != 0)
 		return network_mtu_set_gateway(p->host_nl, &gateway, MIN(p->wanted_mtu, bridge_mtu),
 					       e);
-	r = set_link_mtu(p->host_nl, gateway.peer, p->wanted_mtu, e);
+	r = set_link_mtu(p->host_nl, gateway.iflink, p->wanted_mtu, e);
 	if (r < 0)
 		return r;
 
@@ -295,13 +296,13 @@ static int set_vlan_gateway_mtu(const struct mtu_plan *p, uint32_t bridge_mtu, s
 /* Whether the bridge's MTU is heddle's to set.  A hand edit of the plugin's key claims no bridge. */
 static bool may_set_bridge_mtu(const struct network *net)
 {
-	struct bridge_evidence bridge = { .name = net->link,
-					  .is_adopted = net->has_adopted_bridge };
+	struct bridge_evidence bridge = { .name = net->bridge_or_parent,
+					  .predates_network = net->has_adopted_bridge };
 	struct driver_options o;
 
 	if (driver_options_parse(net, &o, NULL) < 0)
 		return false;
-	bridge.is_claimed = o.bridge && strcmp(o.bridge, net->link) == 0;
+	bridge.is_claimed_by_heddle = o.bridge && strcmp(o.bridge, net->bridge_or_parent) == 0;
 
 	return bridge_origin_is_heddle(&bridge);
 }
@@ -342,10 +343,10 @@ static int choose_bridge_mtu(const struct mtu_plan *p, const struct link *bridge
 	owner_init_attachment_tags(&network, p->net->name, "", "");
 	(void)link_find(p->host_nl, network_gateway_ifname(p->net, name), &gateway, NULL);
 	for (const struct link *port = all.list; port < all.list + all.count; port++) {
-		if (port->master != bridge->index || port->index == gateway.peer)
+		if (port->master != bridge->index || port->index == gateway.iflink)
 			continue;
 		has_ports = true;
-		if (port->group != network.group && port->mtu < mtu)
+		if (port->group != network.link_group && port->mtu < mtu)
 			mtu = port->mtu;
 	}
 
@@ -359,7 +360,7 @@ static int choose_bridge_mtu(const struct mtu_plan *p, const struct link *bridge
 static int apply_to_bridge_network(struct mtu_plan *p, struct err *e)
 {
 	struct link bridge, after;
-	int r = link_find(p->host_nl, p->net->link, &bridge, e);
+	int r = link_find(p->host_nl, p->net->bridge_or_parent, &bridge, e);
 	uint32_t mtu;
 
 	if (r <= 0)
@@ -424,7 +425,8 @@ static int lower_overlay_devices(const struct mtu_plan *p, struct err *e)
 
 	if (p->report->mode == REPAIR_DRY_RUN || o.mtu == 0 ||
 	    (o.mtu < IPV6_MIN_MTU && p->net->ipv6) ||
-	    link_find(p->host_nl, p->net->link, &bridge, NULL) <= 0 || bridge.mtu <= o.mtu)
+	    link_find(p->host_nl, p->net->bridge_or_parent, &bridge, NULL) <= 0 ||
+	    bridge.mtu <= o.mtu)
 		return 0;
 	r = link_list_all(p->host_nl, &all, e);
 	if (r < 0)
@@ -465,7 +467,7 @@ static int apply_to_macvlans(struct mtu_plan *p, const struct cache *attachments
 int network_mtu_reconcile(const struct network *net, const struct cache *attachments,
 			  const json_t *former_mtus, struct reconcile_report *report, struct err *e)
 {
-	const char *type = json_text(live_settings_get_interface_plugin(net->conf), "type");
+	const char *type = json_text(live_settings_get_interface_plugin(net->conflist), "type");
 	AUTO(mtu_plan_clear)
 	struct mtu_plan p = { .net = net,
 			      .former_mtus = former_mtus,
@@ -473,7 +475,7 @@ int network_mtu_reconcile(const struct network *net, const struct cache *attachm
 			      .is_macvlan = strcmp(type, "macvlan") == 0 };
 	int r;
 
-	if ((!net->link && !p.is_macvlan) || !json_object_get(net->conf, "heddle"))
+	if ((!net->bridge_or_parent && !p.is_macvlan) || !json_object_get(net->conflist, "heddle"))
 		return 0;
 	r = nl_open(NETLINK_ROUTE, &p.host_nl, e);
 	if (r < 0)

@@ -65,13 +65,13 @@ static void network_run_clear(struct network_run *run)
 /* Predefined networks and templates have no file that could change. */
 static bool has_conflist_file(const struct network *net)
 {
-	return net && net->conf && net->file && !net->config_only;
+	return net && net->conflist && net->conflist_path && !net->config_only;
 }
 
 /* Whether the file has a live setting that the attachment's ADD did not. */
 static bool differs_from_add(const struct network *net, const struct cache_entry *entry)
 {
-	AUTO_JSON json_t *merged = live_settings_merge(entry, net, net->conf, false);
+	AUTO_JSON json_t *merged = live_settings_merge(entry, net, net->conflist, false);
 
 	return merged && !json_equal(merged, entry->conf);
 }
@@ -89,7 +89,7 @@ bool network_has_unapplied_edit(const struct host_paths *env, const struct netwo
 		return true;
 
 	if (record.conf && !record.is_held_by_upgrade)
-		return !json_equal(record.conf, net->conf);
+		return !json_equal(record.conf, net->conflist);
 	return differs_from_add(net, entry);
 }
 
@@ -101,7 +101,7 @@ bool network_has_new_file(const struct host_paths *env, const struct network *ne
 		return false;
 	applied_config_read(env, net->name, &record);
 
-	return record.must_recheck_conns || !json_equal(record.conf, net->conf) ||
+	return record.must_recheck_conns || !json_equal(record.conf, net->conflist) ||
 	       record.applied_time + RECENT_S > time(NULL);
 }
 
@@ -157,9 +157,9 @@ static json_t *list_attachments_with_other_restrictions(const struct network_run
 		AUTO_FREE char *key = NULL;
 
 		if (!entry->conf || attachment_find_recorded_origin(entry) == ORIGIN_OTHER ||
-		    !forbidden_connections_may_differ(entry->conf, run->net->conf))
+		    !forbidden_connections_may_differ(entry->conf, run->net->conflist))
 			continue;
-		merged = live_settings_merge(entry, run->net, run->net->conf, false);
+		merged = live_settings_merge(entry, run->net, run->net->conflist, false);
 		key = xasprintf("%s %s", entry->container_id, entry->ifname);
 		if (merged && forbidden_connections_may_differ(entry->conf, merged))
 			(void)json_object_set_new(keys, key, json_true());
@@ -178,7 +178,7 @@ static bool must_recheck_connections(const struct network_run *run)
 	const char *key;
 
 	if (record->must_recheck_conns || (run->conn_recheck && run->conn_recheck->is_requested) ||
-	    (is_applied && forbidden_connections_may_differ(record->conf, run->net->conf)))
+	    (is_applied && forbidden_connections_may_differ(record->conf, run->net->conflist)))
 		return true;
 	if (is_applied && !record->rechecked_attachments)
 		return false;
@@ -205,7 +205,7 @@ static int write_record(const struct network_run *run, const struct applied_conf
 static int record_intent(struct network_run *run, bool must_recheck, struct err *e)
 {
 	struct applied_config *record = &run->record;
-	AUTO_JSON json_t *mtu = json_integer(network_mtu_of_conflist(run->net->conf));
+	AUTO_JSON json_t *mtu = json_integer(network_mtu_of_conflist(run->net->conflist));
 	bool has_mtu = false, was_noted;
 	const json_t *value;
 	size_t i;
@@ -215,20 +215,21 @@ static int record_intent(struct network_run *run, bool must_recheck, struct err 
 	was_noted = record->must_recheck_conns == must_recheck;
 	record->must_recheck_conns = must_recheck;
 	record->n_ended_conns = 0;
-	json_array_foreach(record->mtus, i, value)
+	json_array_foreach(record->accepted_mtus, i, value)
 		has_mtu |= json_equal(value, mtu);
 	if (has_mtu) {
 		if (was_noted)
 			return 0;
 		return write_record(run, record, e);
 	}
-	if (!record->mtus)
-		record->mtus = json_array();
-	if (json_array_size(record->mtus) == 0 && run->former_conf &&
+	if (!record->accepted_mtus)
+		record->accepted_mtus = json_array();
+	if (json_array_size(record->accepted_mtus) == 0 && run->former_conf &&
 	    network_mtu_of_conflist(run->former_conf) != json_integer_value(mtu))
-		(void)json_array_append_new(record->mtus, json_integer(network_mtu_of_conflist(
-								  run->former_conf)));
-	(void)json_array_append(record->mtus, mtu);
+		(void)json_array_append_new(record->accepted_mtus,
+					    json_integer(
+						    network_mtu_of_conflist(run->former_conf)));
+	(void)json_array_append(record->accepted_mtus, mtu);
 
 	return write_record(run, record, e);
 }
@@ -237,10 +238,10 @@ static int record_intent(struct network_run *run, bool must_recheck, struct err 
 static int record_file(const struct network_run *run, bool is_held, json_t *rechecked,
 		       struct err *e)
 {
-	AUTO_JSON json_t *mtus = json_pack("[I]", network_mtu_of_conflist(run->net->conf));
+	AUTO_JSON json_t *mtus = json_pack("[I]", network_mtu_of_conflist(run->net->conflist));
 	const struct applied_config record = { .is_held_by_upgrade = is_held,
-					       .conf = run->net->conf,
-					       .mtus = mtus,
+					       .conf = run->net->conflist,
+					       .accepted_mtus = mtus,
 					       .applied_time = run->start_time,
 					       .must_recheck_conns = run->record.must_recheck_conns,
 					       .rechecked_attachments = rechecked,
@@ -255,10 +256,10 @@ static int record_file(const struct network_run *run, bool is_held, json_t *rech
 static bool has_relay_changed(const struct network_run *run)
 {
 	return !json_equal(conflist_find_plugin(run->former_conf, "portmap"),
-			   conflist_find_plugin(run->net->conf, "portmap")) ||
-	       conflist_firewall_key_differs(run->former_conf, run->net->conf, "internal") ||
-	       conflist_firewall_key_differs(run->former_conf, run->net->conf, "ingress") ||
-	       conflist_firewall_key_differs(run->former_conf, run->net->conf, "allowMode");
+			   conflist_find_plugin(run->net->conflist, "portmap")) ||
+	       conflist_firewall_key_differs(run->former_conf, run->net->conflist, "internal") ||
+	       conflist_firewall_key_differs(run->former_conf, run->net->conflist, "ingress") ||
+	       conflist_firewall_key_differs(run->former_conf, run->net->conflist, "allowMode");
 }
 
 /* The entry is read again under the container's lock: the container may be detached by then. */
@@ -279,7 +280,7 @@ static int repair_listed_attachment(const struct network_run *run, const struct 
 	/* The container's other networks may still want the relay that this one has given up. */
 	if (r == 0 && run->report->mode != REPAIR_DRY_RUN && has_relay_changed(run) &&
 	    json_array_size(cache_entry_port_mappings(&entry)) > 0)
-		container_republish_ports(run->env, entry.container_id, run->report->pass);
+		container_republish_ports(run->env, entry.container_id, run->report->pass_cache);
 
 	return r;
 }
@@ -346,7 +347,7 @@ static int repair_network_attachments(struct network_run *run, struct err *e)
 	cache_clear(c);
 	r = cache_load_attachments(run->env, run->net->name, NULL, c, e);
 	for (size_t i = 0; r == 0 && i < c->count; i++) {
-		const char *reason = find_restart_reason(&c->entries[i], run->net->conf);
+		const char *reason = find_restart_reason(&c->entries[i], run->net->conflist);
 
 		if (reason && is_running_attachment(&c->entries[i]))
 			r = reconcile_add_report_row(run->report->needs_restart, &c->entries[i],
@@ -375,17 +376,17 @@ static int report_gwbridge_users(const struct network_run *run, struct err *e)
 	static const char why[] = "it bypasses the network's restrictions through " DOCKER_GWBRIDGE
 				  ": stop the container, and run heddle repair";
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	const struct cache *c = &run->attachments;
 	int r = 0;
 
 	for (size_t i = 0; r >= 0 && i < c->count; i++) {
-		if (!has_gained_restriction(&c->entries[i], run->net->conf))
+		if (!has_gained_restriction(&c->entries[i], run->net->conflist))
 			continue;
-		if (!route) {
-			r = nl_open(NETLINK_ROUTE, &route, e);
+		if (!route_nl) {
+			r = nl_open(NETLINK_ROUTE, &route_nl, e);
 			if (r >= 0)
-				r = link_list_all(route, &all, e);
+				r = link_list_all(route_nl, &all, e);
 		}
 		if (r >= 0 && attachment_has_gwbridge_port(&c->entries[i], &all))
 			r = reconcile_add_report_row(run->report->failed, &c->entries[i], why, e);
@@ -411,13 +412,13 @@ static bool has_failed_attachment(const struct network_run *run)
 /* On a node without containers, no plugin runs that would remove a cluster network's last list. */
 static int remove_unused_lists(const struct network *net, struct err *e)
 {
-	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
 
-	if (net->scope != NETWORK_SWARM || !net->link || firewall.egress.restricts ||
-	    firewall.has_allow_list)
+	if (net->scope != NETWORK_SWARM || !net->bridge_or_parent ||
+	    firewall.egress.drops_unlisted || firewall.has_allow_list)
 		return 0;
 
-	return allow_bridge_remove(net->name, net->link, e);
+	return allow_bridge_remove(net->name, net->bridge_or_parent, e);
 }
 
 /* Removes the chain of a former icc-except, once all containers have the rules that replace it. */
@@ -426,12 +427,12 @@ static int remove_unused_icc_chain(const struct network_run *run, struct err *e)
 	const bool had_option = conflist_get_firewall(run->former_conf).icc_except ||
 				(run->conn_recheck && run->conn_recheck->changes_icc_except);
 
-	if (!had_option || conflist_get_firewall(run->net->conf).icc_except || !run->net->link ||
-	    run->report->mode == REPAIR_DRY_RUN || has_failed_attachment(run) ||
-	    draft_network_is_shadowed(run->env, run->net))
+	if (!had_option || conflist_get_firewall(run->net->conflist).icc_except ||
+	    !run->net->bridge_or_parent || run->report->mode == REPAIR_DRY_RUN ||
+	    has_failed_attachment(run) || draft_network_is_shadowed(run->env, run->net))
 		return 0;
 
-	return icc_chain_remove(run->net->link, e);
+	return icc_chain_remove(run->net->bridge_or_parent, e);
 }
 
 /* The plugin only adds a host access device, and does not run for a network without containers. */
@@ -492,7 +493,7 @@ static int recheck_connections(struct network_run *run, enum repair_attachments 
 	run->record.n_ended_conns = when == ATTACHMENTS_IF_CHANGED ? n : 0;
 	text = xasprintf("ended %d that the settings forbid", n);
 	if (run->conn_recheck)
-		run->conn_recheck->n_ended = n;
+		run->conn_recheck->n_ended_conns = n;
 	else if (n > 0)
 		reconcile_add_network_row(run->report->repaired, run->net, "connections", text);
 
@@ -502,7 +503,7 @@ static int recheck_connections(struct network_run *run, enum repair_attachments 
 static int apply_network_file(struct network_run *run, enum repair_attachments when, struct err *e)
 {
 	const bool is_changed = run->record.is_held_by_upgrade ||
-				!json_equal(run->record.conf, run->net->conf);
+				!json_equal(run->record.conf, run->net->conflist);
 	const bool must_recheck = must_recheck_connections(run);
 	AUTO_JSON json_t *former = json_incref(find_former_conflist(run));
 	AUTO_JSON json_t *rechecked = NULL;
@@ -516,7 +517,7 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 	run->former_conf = former;
 	if (run->conn_recheck && !is_changed)
 		run->conn_recheck->n_ended_by_watcher = run->record.n_ended_conns;
-	if (is_changed && former && !json_equal(former, run->net->conf))
+	if (is_changed && former && !json_equal(former, run->net->conflist))
 		r = applied_config_validate(run->env, run->net, e);
 	if (r < 0)
 		return r;
@@ -535,7 +536,8 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 		(void)name_addresses_save(run->net->name, former, NULL);
 	if (when == ATTACHMENTS_ALWAYS ||
 	    (when == ATTACHMENTS_IF_CHANGED && former &&
-	     (must_recheck || (is_changed && (was_held || !json_equal(former, run->net->conf))))))
+	     (must_recheck ||
+	      (is_changed && (was_held || !json_equal(former, run->net->conflist))))))
 		r = repair_network_attachments(run, e);
 	else if (when == ATTACHMENTS_IF_CHANGED)
 		r = repair_late_attachments(run, e);
@@ -549,8 +551,8 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 		r = remove_unused_icc_chain(run, e);
 	r = err_keep_first(r < 0 ? r : 0, e,
 			   network_mtu_reconcile(run->net, &run->attachments,
-						 knows_mtus ? run->record.mtus : NULL, run->report,
-						 &next),
+						 knows_mtus ? run->record.accepted_mtus : NULL,
+						 run->report, &next),
 			   &next);
 
 	if (r == 0 && (is_changed || must_recheck))
@@ -637,7 +639,7 @@ static bool is_file_edited(const struct network_run *run)
 {
 	const json_t *former = run->record.conf ?: find_former_conflist(run);
 
-	return former && !json_equal(former, run->net->conf);
+	return former && !json_equal(former, run->net->conflist);
 }
 
 static int reconcile_one_network(const struct host_paths *env, struct store_snapshot *networks,
@@ -712,7 +714,7 @@ static bool is_edit_in_progress(const struct host_paths *env, const struct netwo
 {
 	struct stat st;
 
-	return has_conflist_file(net) && stat(net->file, &st) == 0 &&
+	return has_conflist_file(net) && stat(net->conflist_path, &st) == 0 &&
 	       st.st_ctime + UPDATE_S > time(NULL) && network_has_unapplied_edit(env, net, entry);
 }
 

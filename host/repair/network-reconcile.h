@@ -39,7 +39,7 @@ struct connection_recheck {
 	bool is_requested;	 /* recheck the open connections, even if the file is unchanged */
 	bool changes_icc_except; /* the update sets or removes that option */
 	/* Results */
-	int n_ended;		/* connections */
+	int n_ended_conns;	/* connections */
 	int n_ended_by_watcher; /* if that has applied the file first */
 };
 

@@ -179,7 +179,7 @@ static void finish_repair_job(struct watcher *w, struct work_item *item, const j
 	json_t *repaired = json_object_get(doc, "repaired");
 	const json_t *failed = json_object_get(doc, "failed"), *row;
 	const struct work_outcome outcome = {
-		.was_busy = json_is_true(json_object_get(doc, "busy")),
+		.was_lock_busy = json_is_true(json_object_get(doc, "busy")),
 		.repair_hash = hash_repair_report(repaired, ""),
 		.failure_hash = hash_repair_report(failed, error),
 	};
@@ -199,7 +199,7 @@ static void finish_repair_job(struct watcher *w, struct work_item *item, const j
 	if (log_events.is_new_failure && *error)
 		notice_warn("%s", error);
 	row = json_array_get(repaired, 0);
-	if (log_events.is_now_limited)
+	if (log_events.is_now_rate_limited)
 		notice_warn("%s %s of %s needs the same repair again and again, so its repairs are "
 			    "delayed by up to %d s: find the program that undoes them",
 			    json_text(row, "container"), json_text(row, "interface"),
@@ -407,10 +407,10 @@ static void enqueue_changed_networks(struct watcher *w)
 	}
 	for (size_t i = 0; i < s.n_networks; i++) {
 		AUTO_FREE char *key = xasprintf(KEY_NETWORK "%s", s.networks[i].name);
-		const bool lists_names = name_addresses_are_listed(s.networks[i].conf);
+		const bool lists_names = name_addresses_are_listed(s.networks[i].conflist);
 		const bool is_new = network_has_new_file(w->env, &s.networks[i]);
 
-		if (conflist_get_firewall(s.networks[i].conf).has_allow_list) {
+		if (conflist_get_firewall(s.networks[i].conflist).has_allow_list) {
 			has_lists = true;
 			enqueue_if_logger_is_dead(w, s.networks[i].name);
 		}

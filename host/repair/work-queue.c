@@ -49,7 +49,7 @@ void work_queue_add(struct work_queue *q, const char *key, int64_t now)
 		q->items = array_grow(q->items, q->count, &q->capacity, sizeof(struct work_item *));
 		q->items[q->count++] = item;
 	}
-	item->was_added = true;
+	item->was_added_since_taken = true;
 	schedule_work_item(item, now);
 }
 
@@ -100,8 +100,8 @@ struct work_item *work_queue_take_due_item(struct work_queue *q, int64_t now)
 			first = q->items[i];
 	if (first) {
 		first->is_running = true;
-		first->is_retry = !first->was_added;
-		first->was_added = false;
+		first->is_retry = !first->was_added_since_taken;
+		first->was_added_since_taken = false;
 		first->due_ms = WORK_NEVER;
 	}
 
@@ -115,25 +115,25 @@ static bool count_repair_for_rate_limit(struct work_item *item, uint64_t repair,
 	int64_t hold_ms = 0;
 
 	if (now >= item->history_expires_at) {
-		memset(item->recent_repairs, 0, sizeof(item->recent_repairs));
-		item->n_repeats = 0;
+		memset(item->recent_repair_hashes, 0, sizeof(item->recent_repair_hashes));
+		item->n_repeated_repairs = 0;
 	}
 	for (size_t i = 0; i < WORK_RECENT; i++)
-		is_repeated |= item->recent_repairs[i] == repair;
+		is_repeated |= item->recent_repair_hashes[i] == repair;
 	if (is_repeated) {
-		item->n_repeats++;
+		item->n_repeated_repairs++;
 		for (unsigned int i = WORK_REPEATS_FREE;
-		     i < item->n_repeats && hold_ms < WORK_HOLD_LAST_MS; i++)
+		     i < item->n_repeated_repairs && hold_ms < WORK_HOLD_LAST_MS; i++)
 			hold_ms = hold_ms ? 2 * hold_ms : WORK_HOLD_FIRST_MS;
 	} else {
-		memmove(item->recent_repairs + 1, item->recent_repairs,
-			sizeof(item->recent_repairs) - sizeof(repair));
-		item->recent_repairs[0] = repair;
+		memmove(item->recent_repair_hashes + 1, item->recent_repair_hashes,
+			sizeof(item->recent_repair_hashes) - sizeof(repair));
+		item->recent_repair_hashes[0] = repair;
 	}
 	item->not_before_ms = now + (hold_ms < WORK_HOLD_LAST_MS ? hold_ms : WORK_HOLD_LAST_MS);
 	item->history_expires_at = item->not_before_ms + WORK_CALM_MS;
 
-	return is_repeated && item->n_repeats == WORK_REPEATS_FREE + 1;
+	return is_repeated && item->n_repeated_repairs == WORK_REPEATS_FREE + 1;
 }
 
 struct work_log_events work_queue_finish_item(struct work_item *item,
@@ -142,13 +142,13 @@ struct work_log_events work_queue_finish_item(struct work_item *item,
 	struct work_log_events log_events = { 0 };
 
 	item->is_running = false;
-	if (outcome->was_busy) {
-		item->was_added |= !item->is_retry;
+	if (outcome->was_lock_busy) {
+		item->was_added_since_taken |= !item->is_retry;
 		schedule_work_item(item, now + WORK_BUSY_MS);
 		return log_events;
 	}
 	if (outcome->repair_hash)
-		log_events.is_now_limited =
+		log_events.is_now_rate_limited =
 			count_repair_for_rate_limit(item, outcome->repair_hash, now);
 	/* A failing repair may itself cause the notification that cuts its backoff short. */
 	else if (outcome->failure_hash && !item->is_retry)
@@ -157,19 +157,19 @@ struct work_log_events work_queue_finish_item(struct work_item *item,
 	 * A first failure is not reported: it is often a race with another program that edits
 	 * rules.
 	 */
-	if (item->retry_ms > 0) {
+	if (item->backoff_ms > 0) {
 		log_events.is_new_failure = outcome->failure_hash &&
 					    outcome->failure_hash != item->failure_hash;
 		item->failure_hash = outcome->failure_hash;
 	}
 	if (!outcome->failure_hash) {
-		item->retry_ms = 0;
+		item->backoff_ms = 0;
 		return log_events;
 	}
-	item->retry_ms = item->retry_ms ? 2 * item->retry_ms : WORK_RETRY_FIRST_MS;
-	if (item->retry_ms > WORK_RETRY_LAST_MS)
-		item->retry_ms = WORK_RETRY_LAST_MS;
-	schedule_work_item(item, now + item->retry_ms);
+	item->backoff_ms = item->backoff_ms ? 2 * item->backoff_ms : WORK_RETRY_FIRST_MS;
+	if (item->backoff_ms > WORK_RETRY_LAST_MS)
+		item->backoff_ms = WORK_RETRY_LAST_MS;
+	schedule_work_item(item, now + item->backoff_ms);
 
 	return log_events;
 }

@@ -32,12 +32,13 @@ struct work_item {
 	int64_t due_ms;	       /* WORK_NEVER: not queued */
 	int64_t not_before_ms; /* it is not due before this */
 	bool is_running;
-	bool was_added, is_retry; /* added since it was last taken; running only as a retry */
-	int retry_ms;		  /* the last backoff; 0: it has not failed */
-	uint64_t failure_hash;	  /* hash of the last reported failure, 0: none */
-	uint64_t recent_repairs[WORK_RECENT]; /* hashes of the last repairs */
-	unsigned int n_repeats;
-	int64_t history_expires_at; /* when @recent_repairs and @n_repeats expire */
+	bool was_added_since_taken,
+		is_retry;      /* added since it was last taken; running only as a retry */
+	int backoff_ms;	       /* the last backoff; 0: it has not failed */
+	uint64_t failure_hash; /* hash of the last reported failure, 0: none */
+	uint64_t recent_repair_hashes[WORK_RECENT]; /* hashes of the last repairs */
+	unsigned int n_repeated_repairs;
+	int64_t history_expires_at; /* when @recent_repair_hashes and @n_repeated_repairs expire */
 };
 
 struct work_queue {
@@ -48,14 +49,14 @@ struct work_queue {
 
 /* The outcome of one run.  Repair and failure are hashes of their descriptions; 0: none. */
 struct work_outcome {
-	bool was_busy; /* a lock was held, so it did not start */
+	bool was_lock_busy; /* a lock was held, so it did not start */
 	uint64_t repair_hash, failure_hash;
 };
 
 /* What the caller should log after a run. */
 struct work_log_events {
-	bool is_new_failure; /* it failed again, for a reason not yet reported */
-	bool is_now_limited; /* it is rate limited from now on */
+	bool is_new_failure;	  /* it failed again, for a reason not yet reported */
+	bool is_now_rate_limited; /* it is rate limited from now on */
 };
 
 void work_queue_clear(struct work_queue *q);

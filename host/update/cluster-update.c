@@ -58,13 +58,13 @@ int update_save_cluster_network(const struct host_paths *env, const struct store
 	if (r < 0)
 		return r;
 
-	return netd_request_send(env, "network.update",
-				 json_pack("{s:s, s:o, s:o, s:b, s:b}", "name",
-					   json_text(json_object_get(old->conf, "heddle"), "netd"),
-					   "before", network_metadata_to_json(old), "after",
-					   network_metadata_to_json(net), "force", job->force,
-					   "dry_run", job->dry_run),
-				 NETD_REQUEST_MS, NULL, e);
+	return netd_request_send(
+		env, "network.update",
+		json_pack("{s:s, s:o, s:o, s:b, s:b}", "name",
+			  json_text(json_object_get(old->conflist, "heddle"), "netd"), "before",
+			  network_metadata_to_json(old), "after", network_metadata_to_json(net),
+			  "force", job->force, "dry_run", job->dry_run),
+		NETD_REQUEST_MS, NULL, e);
 }
 
 const char *update_describe_pending(const char *reason)

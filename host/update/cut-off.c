@@ -45,7 +45,7 @@ static void find_loss(struct container_view *view, const struct network *net, st
 
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
 		had_outbound[f] = container_view_has_outbound(view, f);
-		was_masqueraded[f] = had_outbound[f] && view->route_via[f]->masquerades;
+		was_masqueraded[f] = had_outbound[f] && view->egress_attachment[f]->masquerades;
 	}
 	for (size_t i = 0; i < view->n_attachments; i++)
 		was_reachable[i] = view->attachments[i].ingress != VIEW_CLOSED;
@@ -55,7 +55,7 @@ static void find_loss(struct container_view *view, const struct network *net, st
 			ret->outbound[f] = true;
 			ret->next_route = ret->next_route
 						  ?: container_view_find_next_route(view, f);
-		} else if (was_masqueraded[f] && !view->route_via[f]->masquerades) {
+		} else if (was_masqueraded[f] && !view->egress_attachment[f]->masquerades) {
 			ret->outbound[f] = ret->needs_router = true;
 		} else {
 			ret->is_partial |= had_outbound[f];
@@ -161,13 +161,14 @@ int update_list_cut_off(const struct host_paths *env, const struct store *s,
 		AUTO(loss_clear) struct loss loss = { 0 };
 
 		/* The interfaces of one container on the network are adjacent. */
-		if (!endpoints[i]->entry ||
-		    (i > 0 && strcmp(endpoints[i]->netns, endpoints[i - 1]->netns) == 0) ||
+		if (!endpoints[i]->cache_entry ||
+		    (i > 0 &&
+		     strcmp(endpoints[i]->netns_path, endpoints[i - 1]->netns_path) == 0) ||
 		    !container_view_load(s, &inv, endpoints[i], &view))
 			continue;
 		find_loss(&view, net, &loss);
 		if (loses_outbound(&loss) || json_array_size(loss.ports) > 0)
-			r = add_row(endpoints[i]->entry, &loss, rows, restart, e);
+			r = add_row(endpoints[i]->cache_entry, &loss, rows, restart, e);
 	}
 
 	return r;

@@ -81,10 +81,10 @@ void update_adopt_fixed_options(const struct network *old, const struct update_j
 	const struct network_pair *pair;
 
 	network_copy(old, ret);
-	ret->conf = json_incref(old->conf);
-	ret->file = xstrdup(old->file);
+	ret->conflist = json_incref(old->conflist);
+	ret->conflist_path = xstrdup(old->conflist_path);
 	if (old->origin == NETWORK_OURS)
-		conflist_find_mismatches(old->conf, old, &list);
+		conflist_find_mismatches(old->conflist, old, &list);
 	for (const struct conflist_mismatch *m = list.items; m < list.items + list.count; m++) {
 		if (!states_fixed_option(&job->net, m))
 			continue;
@@ -103,8 +103,7 @@ int update_patch_conflist(json_t *doc, const struct network *old, struct update_
 			  struct err *e)
 {
 	AUTO(conflist_mismatches_clear)
-	struct conflist_mismatches before = { 0 },
-				   remaining = { 0 };
+	struct conflist_mismatches before = { 0 }, remaining = { 0 };
 	int r;
 
 	/* The patch takes the options that @old has adopted for unchanged. */
@@ -119,7 +118,7 @@ int update_patch_conflist(json_t *doc, const struct network *old, struct update_
 	     m++) {
 		if (!is_named(job, m))
 			continue;
-		set_actual_value(&job->effective_old, m);
+		set_actual_value(&job->effective_old_net, m);
 		network_changes_add_missing(&job->changes, &job->net,
 					    &(struct network_change){ m->kind, m->name, m->actual,
 								      m->declared,

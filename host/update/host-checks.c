@@ -75,7 +75,7 @@ static int check_bridge_mtu(const struct store *s, const struct network *net, ui
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	const int r = list_links(&all, e);
-	const struct link *bridge = find_link(&all, net->link);
+	const struct link *bridge = find_link(&all, net->bridge_or_parent);
 
 	if (r < 0)
 		return r;
@@ -86,12 +86,13 @@ static int check_bridge_mtu(const struct store *s, const struct network *net, ui
 	}
 	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
 	     other++)
-		if (net->link && other->link && strcmp(other->link, net->link) == 0 &&
+		if (net->bridge_or_parent && other->bridge_or_parent &&
+		    strcmp(other->bridge_or_parent, net->bridge_or_parent) == 0 &&
 		    network_is_bridge(other) && strcmp(other->name, net->name) != 0)
 			return err_msg(e, EBUSY,
 				       "cannot change the MTU of network %s: network %s shares its "
 				       "bridge %s, which has only one MTU",
-				       net->name, other->name, net->link);
+				       net->name, other->name, net->bridge_or_parent);
 	for (const struct link *port = all.list; bridge && port < all.list + all.count; port++)
 		if (port->master == bridge->index && port->mtu < mtu &&
 		    !is_heddle_ifname(port->name))
@@ -109,8 +110,8 @@ static int find_default_route_link(struct nl *nl, struct err *e)
 	/* The kernel dumps IPv4 first, and in the order of the metrics. */
 	for (size_t i = 0; r == 0 && i < routes.count; i++)
 		if (routes.list[i].dst.len == 0 && routes.list[i].table == RT_TABLE_MAIN &&
-		    routes.list[i].index)
-			return routes.list[i].index;
+		    routes.list[i].ifindex)
+			return routes.list[i].ifindex;
 
 	return r;
 }
@@ -123,10 +124,10 @@ static int check_macvlan_mtu(const struct network *net, uint32_t mtu, struct err
 
 	if (r < 0)
 		return r;
-	if (net->link) {
-		r = link_find(nl, net->link, &parent, e);
+	if (net->bridge_or_parent) {
+		r = link_find(nl, net->bridge_or_parent, &parent, e);
 		if (r == 0)
-			r = vlan_find_parent(nl, net->link, &parent, e);
+			r = vlan_find_parent(nl, net->bridge_or_parent, &parent, e);
 	} else {
 		r = find_default_route_link(nl, e);
 		if (r > 0)
@@ -195,19 +196,19 @@ static void warn_about_stricter_networks(const struct host_paths *env, const str
 {
 	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
 	     other++) {
-		const struct firewall_conf firewall = conflist_get_firewall(other->conf);
+		const struct firewall_conf firewall = conflist_get_firewall(other->conflist);
 		const bool stays_internal = firewall.is_internal && old->internal && !new->internal;
 		const bool stays_isolated = !has_icc(old) && has_icc(new) &&
 					    firewall.isolation == FIREWALL_ISOLATED;
 
 		if ((stays_internal || stays_isolated) && strcmp(other->name, old->name) != 0 &&
-		    live_settings_share_firewall(old->conf, other->conf) &&
+		    live_settings_share_firewall(old->conflist, other->conflist) &&
 		    cache_has_network_entries(env, other->name, NULL) > 0 &&
 		    !foreign_bridge_is_lan(old))
 			notice_warn("network %s stays %s while network %s has containers on its "
 				    "bridge %s; change %s too",
 				    old->name, stays_internal ? "internal" : "isolated",
-				    other->name, old->link, other->file);
+				    other->name, old->bridge_or_parent, other->conflist_path);
 	}
 }
 
@@ -242,7 +243,7 @@ static int check_gwbridge_unused(const struct host_paths *env, const struct netw
 
 static bool starts_enforcing_list(const struct network *old, const struct network *new)
 {
-	const struct firewall_conf old_firewall = conflist_get_firewall(old->conf);
+	const struct firewall_conf old_firewall = conflist_get_firewall(old->conflist);
 	const struct driver_options o = driver_options_get(new);
 
 	return !o.allow_audit &&

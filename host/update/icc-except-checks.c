@@ -67,7 +67,7 @@ int icc_except_check_docker(const struct host_paths *env, const struct network *
 	size_t i;
 	int r = 0;
 
-	if (!exempt || json_equal(exempt, conflist_get_firewall(old->conf).icc_except) ||
+	if (!exempt || json_equal(exempt, conflist_get_firewall(old->conflist).icc_except) ||
 	    !docker_ids_has_network(env, old->name))
 		return 0;
 	reply = engine_list_networks(ENGINE_DOCKER, &entries);

@@ -22,7 +22,7 @@ struct update_job {
 	/* Results */
 	struct network net; /* with the new settings */
 	/* Of a local network: the old settings, but those that were named as the plugins had them. */
-	struct network effective_old;
+	struct network effective_old_net;
 	struct network_changes changes;
 };
 

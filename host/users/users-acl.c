@@ -34,12 +34,12 @@ static int parse_allowed_subnet(const char *subnet, struct users_acl_grant *ret)
 {
 	size_t i = 0;
 
-	while (i < USERS_ACL_MAX_ADDRESSES && ip_is_set(&ret->addresses[i].addr))
+	while (i < USERS_ACL_MAX_ADDRESSES && ip_is_set(&ret->allowed_addresses[i].addr))
 		i++;
 
 	if (i >= USERS_ACL_MAX_ADDRESSES)
 		return -E2BIG;
-	return ip_net_parse(subnet, &ret->addresses[i]);
+	return ip_net_parse(subnet, &ret->allowed_addresses[i]);
 }
 
 static int parse_acl_option(const char *word, unsigned int line, struct users_acl_grant *ret,

@@ -55,7 +55,7 @@ bool host_has_link_for_ip(const char *kind, const struct ip_addr *ip, bool exact
 	for (size_t i = 0; i < all.count; i++)
 		if ((exact ? ip_equal(&all.list[i].net.addr, ip)
 			   : ip_net_contains(&all.list[i].net, ip)) &&
-		    link_get_by_index(nl, all.list[i].index, &link, NULL) == 0 &&
+		    link_get_by_index(nl, all.list[i].ifindex, &link, NULL) == 0 &&
 		    strcmp(link.kind, kind) == 0)
 			return true;
 
@@ -77,7 +77,7 @@ static int match_netns_address(int fd, const char *path, void *data, struct err 
 	if (s->ret->netns < 0 && netns_nl_open(fd, NETLINK_ROUTE, &nl, NULL) == 0)
 		(void)addr_list_all(nl, 0, &all, NULL);
 	for (size_t i = 0; i < all.count && s->ret->netns < 0; i++)
-		if (all.list[i].index != 1 && ip_equal(&all.list[i].net.addr, s->ip)) /* 1: lo */
+		if (all.list[i].ifindex != 1 && ip_equal(&all.list[i].net.addr, s->ip)) /* 1: lo */
 			(void)why_open_netns(s->ret, path);
 
 	return 0;
@@ -94,7 +94,7 @@ bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct 
 
 	*ret = (struct why_end_point){ .netns = -1 };
 	if (ep)
-		(void)why_open_netns(ret, ep->netns);
+		(void)why_open_netns(ret, ep->netns_path);
 	else if (net)
 		/* The address may have been added by hand. */
 		for (size_t i = 0; i < w->inventory.n_endpoints && ret->netns < 0; i++) {
@@ -102,9 +102,9 @@ bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct 
 
 			ep = w->inventory.endpoints[i];
 			if (ep->state == INVENTORY_ALIVE && strcmp(ep->network, net->name) == 0) {
-				fd = netns_open(ep->netns, NULL);
+				fd = netns_open(ep->netns_path, NULL);
 				if (fd >= 0)
-					(void)match_netns_address(fd, ep->netns, &s, NULL);
+					(void)match_netns_address(fd, ep->netns_path, &s, NULL);
 			}
 		}
 	if (ret->netns < 0)
@@ -112,7 +112,7 @@ bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct 
 	if (!ep && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
 	    route_find_connected_link(nl, ip, NULL) > 0) {
 		c = inventory_get_container_by_ip(w, ip);
-		if (c && !why_open_netns(ret, c->netns))
+		if (c && !why_open_netns(ret, c->netns_path))
 			c = NULL;
 	}
 	/* Other tools' containers. On a cluster network the address may be on another host. */

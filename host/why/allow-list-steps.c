@@ -93,7 +93,7 @@ static bool offer_lan_name(struct why *w, const struct network *net, const struc
 	entry.protocol = by_address.protocol;
 	entry.first_port = entry.last_port = by_address.first_port;
 
-	return net->dns && allow_name_could_permit(&entry, f) &&
+	return net->has_dns && allow_name_could_permit(&entry, f) &&
 	       why_blame(w, CAUSE_ALLOW_NAME_ON_LAN, net->name, allow_entry_format(&entry, text),
 			 cause_arg_ip(&f->peer));
 }
@@ -158,10 +158,10 @@ void note_ingress_list(struct why *w)
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 	const struct network *net = w->from_outside ? find_network_by_ip(w, &w->dnat_ip) : NULL;
 
-	if (!net || !w->outside.is_guessed || !w->is_published_port)
+	if (!net || !w->outside_client.is_ip_guessed || !w->is_published_port)
 		return;
-	allow_conf_get_list(net->conf, ALLOW_INGRESS, &list);
-	if (list.is_set && !conflist_get_firewall(net->conf).is_audit)
+	allow_conf_get_list(net->conflist, ALLOW_INGRESS, &list);
+	if (list.is_set && !conflist_get_firewall(net->conflist).is_audit)
 		(void)why_blame(w, CAUSE_LIST_DEPENDS_ON_CLIENT, net->name);
 }
 
@@ -170,17 +170,17 @@ static bool blame_unlisted_client(struct why *w, const struct network *net,
 				  const struct allow_list *list, struct allow_flow flow)
 {
 	const char *interface = find_interface_for_port(list, &flow), *fault;
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	char text[ALLOW_ENTRY_STRLEN];
 	struct allow_entry entry;
 
-	if (allow_list_has_kind(list, ALLOW_DEV) && nl_open(NETLINK_ROUTE, &route, NULL) == 0)
-		allow_flow_locate_client(route, list, NULL, &flow);
+	if (allow_list_has_kind(list, ALLOW_DEV) && nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0)
+		allow_flow_locate_client(route_nl, list, NULL, &flow);
 	entry = allow_suggest_client_entry(list, &flow);
 	allow_entry_format(&entry, text);
-	if (!route || !interface || entry.kind == ALLOW_DEV)
+	if (!route_nl || !interface || entry.kind == ALLOW_DEV)
 		return why_blame(w, CAUSE_NOT_ON_ALLOW_LIST, OPTION_ALLOW_INGRESS, net->name, text);
-	fault = tunnel_find_fault(route, interface)
+	fault = tunnel_find_fault(route_nl, interface)
 			?: "is not the one by which this client arrives";
 
 	return why_blame(w, CAUSE_INGRESS_OTHER_INTERFACE, net->name, interface, fault, text);
@@ -195,7 +195,7 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 	const struct allow_entry entry = allow_suggest_entry(f, name), *exception;
 	char text[ALLOW_ENTRY_STRLEN];
 
-	allow_conf_get_list(net->conf, direction, &list);
+	allow_conf_get_list(net->conflist, direction, &list);
 	if (!list.is_set || !network_pairs_get(&net->options, option)) {
 		const char *peer = is_simulated_client(w, &f->peer) ? "CLIENT"
 								    : cause_arg_ip(&f->peer);
@@ -203,7 +203,7 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 		return why_blame(w, CAUSE_NOT_ON_ACL,
 				 direction == ALLOW_EGRESS ? "egress" : "ingress", net->name, peer,
 				 cause_arg_int(list.is_set ? f->port : w->dnat_port),
-				 net->file ?: "its config");
+				 net->conflist_path ?: "its config");
 	}
 	if (direction == ALLOW_INGRESS && is_simulated_client(w, &f->peer))
 		return blame_list_for_unknown_client(w, net, &list, f);
@@ -236,7 +236,7 @@ bool diagnose_allow_list_rule(struct why *w)
 	struct allow_flow f = { .peer = is_ingress ? w->packet.src : w->packet.dst,
 				.protocol = w->packet.proto,
 				.port = w->packet.dport };
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	const struct network *net;
 
 	if (!is_allow_list_rule(&w->packet.drop))
@@ -246,8 +246,8 @@ bool diagnose_allow_list_rule(struct why *w)
 	net = find_list_owner(w, direction);
 	if (!net)
 		return false;
-	if (!is_ingress && nl_open(NETLINK_ROUTE, &route, NULL) == 0)
-		allow_flow_locate(route, &f, w->is_published_port);
+	if (!is_ingress && nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0)
+		allow_flow_locate(route_nl, &f, w->is_published_port);
 	if (!is_ingress && w->is_published_port) {
 		f.dnat_ip = w->dnat_ip;
 		f.dnat_port = w->dnat_port;
@@ -269,17 +269,18 @@ json_t *why_explain_list_refusal(const struct host_paths *env, const char *netwo
 	struct allow_flow f = { .peer = event->peer,
 				.protocol = event->protocol,
 				.port = event->port };
-	struct why w = {
-		.env = env, .ip = event->peer, .port = event->port, .dnat_port = event->port
-	};
-	AUTO(nl_closep) struct nl *route = NULL;
+	struct why w = { .env = env,
+			 .target_ip = event->peer,
+			 .target_port = event->port,
+			 .dnat_port = event->port };
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	const struct network *net = NULL;
 	json_t *answer = NULL;
 
 	if (store_load(env, NULL, &w.store, NULL) == 0)
 		net = store_network_by_name(&w.store, network);
-	if (direction == ALLOW_EGRESS && nl_open(NETLINK_ROUTE, &route, NULL) == 0)
-		allow_flow_locate(route, &f, false);
+	if (direction == ALLOW_EGRESS && nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0)
+		allow_flow_locate(route_nl, &f, false);
 	if (net && f.peer_location == ALLOW_PLACE_HOST &&
 	    allow_refusals_need_all_attachments(net) &&
 	    inventory_load_attachments(env, &w.store, &w.inventory, NULL) == 0)
@@ -301,12 +302,12 @@ static bool lets_resolve(const struct network *net, const char *name)
 {
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 
-	allow_conf_get_list(net->conf, ALLOW_EGRESS, &list);
+	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &list);
 	for (size_t i = 0; i < list.count; i++)
 		if (allow_entry_matches_name(&list.entries[i], name))
 			return true;
 
-	return allow_list_resolves_all(&list) || conflist_get_firewall(net->conf).is_audit;
+	return allow_list_resolves_all(&list) || conflist_get_firewall(net->conflist).is_audit;
 }
 
 bool diagnose_unlisted_name(struct why *w)
@@ -333,10 +334,10 @@ bool diagnose_unlisted_name(struct why *w)
 	}
 	if (!restricted_net)
 		return false;
-	entry.protocol = w->port ? w->proto : 0;
-	entry.first_port = entry.last_port = w->port;
+	entry.protocol = w->target_port ? w->proto : 0;
+	entry.first_port = entry.last_port = w->target_port;
 	/* An entry for the name would allow its addresses beside the tunnel, too. */
-	allow_conf_get_list(restricted_net->conf, ALLOW_EGRESS, &list);
+	allow_conf_get_list(restricted_net->conflist, ALLOW_EGRESS, &list);
 	if (allow_list_relies_on_devices(&list))
 		entry = (struct allow_entry){ .kind = ALLOW_DNS };
 
@@ -373,7 +374,7 @@ static bool blame_full_entry_of(struct why *w, struct nl *nft, const struct netw
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 	char text[ALLOW_ENTRY_STRLEN];
 
-	allow_conf_get_list(net->conf, ALLOW_EGRESS, &list);
+	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &list);
 	for (const struct allow_entry *entry = list.entries; entry < list.entries + list.count;
 	     entry++)
 		if (allow_entry_matches_name(entry, w->target_host) &&
@@ -395,7 +396,7 @@ bool diagnose_full_name_entry(struct why *w)
 	       (ep = next_container_attachment(w, w->client.name, &cursor))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
 
-		if (net && conflist_get_firewall(net->conf).egress.is_allow_list &&
+		if (net && conflist_get_firewall(net->conflist).egress.is_allow_list &&
 		    (nft || nl_open(NETLINK_NETFILTER, &nft, NULL) == 0) &&
 		    blame_full_entry_of(w, nft, net))
 			return true;
@@ -406,7 +407,7 @@ bool diagnose_full_name_entry(struct why *w)
 
 bool diagnose_expired_address(struct why *w)
 {
-	struct allow_flow f = { .protocol = w->proto, .port = w->port };
+	struct allow_flow f = { .protocol = w->proto, .port = w->target_port };
 	const struct inventory_endpoint *ep;
 	struct allow_entry entry;
 	size_t cursor = 0;
@@ -434,8 +435,10 @@ static bool blame_filter_of(struct why *w, const struct why_end_point *point)
 	while (point->is_container && (ep = next_container_attachment(w, point->name, &cursor))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
 
-		if (net && net->link && allow_bridge_is_cut_off(net->name, net->link) > 0)
-			return why_blame(w, CAUSE_ALLOW_LIST_FILTER, net->name, net->link);
+		if (net && net->bridge_or_parent &&
+		    allow_bridge_is_cut_off(net->name, net->bridge_or_parent) > 0)
+			return why_blame(w, CAUSE_ALLOW_LIST_FILTER, net->name,
+					 net->bridge_or_parent);
 	}
 
 	return false;

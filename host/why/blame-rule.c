@@ -44,7 +44,7 @@ char *format_rule_text(const struct trace_drop *d)
 	AUTO_FREE char *rules = NULL;
 	char handle[40], *line, *rest;
 
-	if (!d->by_policy)
+	if (!d->by_chain_policy)
 		rules = list_rules_of_chain(d, "-a");
 	rest = rules;
 	snprintf(handle, sizeof(handle), " # handle %llu", (unsigned long long)d->handle);
@@ -70,7 +70,7 @@ char *format_rule_text(const struct trace_drop *d)
 
 bool is_simulated_client(const struct why *w, const struct ip_addr *ip)
 {
-	return w->outside.is_guessed && ip_equal(ip, &w->outside.ip);
+	return w->outside_client.is_ip_guessed && ip_equal(ip, &w->outside_client.target_ip);
 }
 
 bool is_on_host_subnet(const struct ip_addr *ip, struct ip_net *ret)
@@ -114,7 +114,7 @@ struct trace_headers get_request_at_rule(const struct why *w, const struct trace
 	if (ip_is_set(&p->post_nat_dst) && !ip_equal(&p->post_nat_dst, &p->dst)) {
 		request.dst = p->post_nat_dst;
 		request.dport = p->post_nat_dport;
-	} else if (w->dnat_ip.family == p->dst.family && ip_equal(&p->dst, &w->ip)) {
+	} else if (w->dnat_ip.family == p->dst.family && ip_equal(&p->dst, &w->target_ip)) {
 		request.dst = w->dnat_ip;
 		request.dport = w->dnat_port;
 	}
@@ -138,7 +138,7 @@ static bool is_before_conntrack(const struct why *w, const struct suggested_rule
 	if (d->family == NFPROTO_NETDEV || d->family == NFPROTO_BRIDGE ||
 	    strcmp(d->table, "raw") == 0)
 		return true;
-	if (w->hide_rules || rule->exec_prefix || is_iptables_chain(d))
+	if (w->is_unprivileged || rule->exec_prefix || is_iptables_chain(d))
 		return false;
 	rules = list_rules_of_chain(d, "--numeric-priority");
 	if (!rules)
@@ -194,9 +194,10 @@ char *suggest_connection_rule(const struct why *w, struct suggested_rule rule, b
 bool diagnose_dropped_pmtu_icmp(struct why *w, unsigned int bytes)
 {
 	const struct trace_drop *d = &w->packet.drop;
-	const struct suggested_rule rule = {
-		.chain = d, .family = w->ip.family, .proto = IPPROTO_ICMP, .is_pmtu_error = true
-	};
+	const struct suggested_rule rule = { .chain = d,
+					     .family = w->target_ip.family,
+					     .proto = IPPROTO_ICMP,
+					     .is_pmtu_error = true };
 	AUTO_FREE char *fix = rule_format_command(&rule);
 
 	return why_blame(w, CAUSE_ICMP_DROPPED, fix, cause_arg_int(bytes), d->chain, d->table);
@@ -285,18 +286,19 @@ static bool is_source_blocklist_rule(const struct why *w, const char *rule)
 	const long port = dport ? strtol(dport + strlen("dport "), NULL, 10) : 0;
 	const bool is_single = port > 0 && dport[6 + strspn(dport + 6, "0123456789")] != '-';
 
-	return (strstr(rule, w->ip.family == AF_INET ? "ip saddr " : "ip6 saddr ") ||
+	return (strstr(rule, w->target_ip.family == AF_INET ? "ip saddr " : "ip6 saddr ") ||
 		strstr(rule, "match-set") || strstr(rule, "xt match \"set\"")) &&
 	       !strstr(rule, "saddr 127.") && !strstr(rule, "saddr != 127.") &&
 	       (strcasestr(rule, " drop") || strcasestr(rule, "reject")) &&
-	       (!is_single || port == w->port || port == w->dnat_port);
+	       (!is_single || port == w->target_port || port == w->dnat_port);
 }
 
 void note_source_blocklist(struct why *w)
 {
-	for (size_t i = 0; w->from_outside && w->outside.is_guessed && i < w->packet.n_chains;
+	for (size_t i = 0;
+	     w->from_outside && w->outside_client.is_ip_guessed && i < w->packet.n_foreign_chains;
 	     i++) {
-		const struct trace_drop *d = &w->packet.chains[i];
+		const struct trace_drop *d = &w->packet.foreign_chains[i];
 		AUTO_FREE char *rules = NULL;
 		char *rest;
 
@@ -310,7 +312,7 @@ void note_source_blocklist(struct why *w)
 					xstrndup(line + strspn(line, "\t "), RULE_SHOWN);
 
 				(void)why_blame(w, CAUSE_DEPENDS_ON_CLIENT, d->chain, d->table,
-						rule, cause_arg_ip(&w->outside.ip));
+						rule, cause_arg_ip(&w->outside_client.target_ip));
 				return;
 			}
 	}

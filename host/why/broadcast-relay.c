@@ -21,15 +21,16 @@ static bool find_broadcast_filter(uint16_t port, char ret_chain[FORWARD_FILTER_S
 		.port = port,
 		.is_external = true,
 	};
-	AUTO(nl_closep) struct nl *nft = NULL, *route = NULL;
+	AUTO(nl_closep) struct nl *nft = NULL, *route_nl = NULL;
 	struct relay_target target;
 	int r;
 
-	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0 || nl_open(NETLINK_ROUTE, &route, NULL) < 0)
+	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0 ||
+	    nl_open(NETLINK_ROUTE, &route_nl, NULL) < 0)
 		return false;
 	r = forward_filter_find_drop(nft, ret_chain, NULL);
 
-	return r > 0 && relay_find_container_target(nft, route, &client, (enum forward_filter)r,
+	return r > 0 && relay_find_container_target(nft, route_nl, &client, (enum forward_filter)r,
 						    &target) == -EPERM;
 }
 
@@ -38,8 +39,8 @@ void note_filtered_broadcasts(struct why *w)
 	char chain[FORWARD_FILTER_STRLEN];
 
 	if (w->outcome != WHY_CONNECTS || !w->from_outside || !w->is_target_this_host ||
-	    w->proto != IPPROTO_UDP || w->ip.family != AF_INET ||
-	    !find_broadcast_filter(w->port, chain))
+	    w->proto != IPPROTO_UDP || w->target_ip.family != AF_INET ||
+	    !find_broadcast_filter(w->target_port, chain))
 		return;
 	/* An earlier note and its fix are kept. */
 	(void)why_blame_as(w, w->fix_kind, CAUSE_BROADCASTS_FILTERED, w->fix, w->cause,

@@ -53,13 +53,13 @@ const char *netns_exec_prefix(const struct why *w, const struct why_end_point *p
 
 	if (!point->is_container)
 		return "";
-	if (!w->hide_rules && isalnum((unsigned char)*point->netns_name) &&
+	if (!w->is_unprivileged && isalnum((unsigned char)*point->netns_name) &&
 	    shell_word_is_plain(point->netns_name))
 		snprintf(text, sizeof(text), "ip netns exec %s ", point->netns_name);
 	else /* The owner of a rootless container has all capabilities in its user namespace. */
 		snprintf(text, sizeof(text), "nsenter --target %d --net %s",
 			 proc_list_netns_pids(point->netns, &pids) > 0 ? pids[0] : 0,
-			 w->hide_rules ? "--user --preserve-credentials " : "");
+			 w->is_unprivileged ? "--user --preserve-credentials " : "");
 
 	return text;
 }
@@ -77,14 +77,14 @@ static const char *expand_placeholder(const char *key, size_t len, const struct 
 		{ "server", w ? w->server.name : NULL },
 		{ "host", w ? w->target_host : NULL },
 		{ "target", w ? w->target_arg : NULL },
-		{ "ip", w ? ip_str(&w->ip, ip) : NULL },
+		{ "ip", w ? ip_str(&w->target_ip, ip) : NULL },
 		{ "port", w ? port : NULL },
 		{ "vxlan", w ? vxlan : NULL },
 		{ "proto", w ? portmappings_proto_name(w->proto) : NULL },
 	};
 
-	snprintf(port, sizeof(port), "%d", w ? w->port : 0);
-	snprintf(vxlan, sizeof(vxlan), "%d", w ? w->packet.tunnel_port : 0);
+	snprintf(port, sizeof(port), "%d", w ? w->target_port : 0);
+	snprintf(vxlan, sizeof(vxlan), "%d", w ? w->packet.vxlan_port : 0);
 	if (len == 1 && *key >= '1' && *key <= '9')
 		return args[*key - '0'];
 	for (size_t i = 0; i < ARRAY_SIZE(placeholders); i++)

@@ -96,9 +96,9 @@ static const struct compose_fix {
 /* Compose calls a network that it creates PROJECT_KEY.  Return: KEY; NULL for any other network. */
 static const char *get_project_network_key(const struct inventory_container *c, const char *network)
 {
-	const size_t len = strlen(c->project);
+	const size_t len = strlen(c->compose_project);
 
-	if (strncmp(network, c->project, len) == 0 && network[len] == '_')
+	if (strncmp(network, c->compose_project, len) == 0 && network[len] == '_')
 		return network + len + 1;
 	return NULL;
 }
@@ -115,12 +115,12 @@ static char *format_join_network(const struct inventory_container *c, const char
 	const char *hint =
 		key ? "" : "; if the file does not declare that network, do so with external: true";
 
-	json_object_foreach(c->networks, name, aliases)
+	json_object_foreach(c->aliases_by_network, name, aliases)
 		text_append(current_networks, sizeof(current_networks), ", ", "%s",
 			    get_project_network_key(c, name) ?: name);
 
 	return fix_format("Add {1} to networks of the service {2} in compose.yaml{3}{4}{=5}",
-			  key ?: network, c->service, *current_networks ? ", next to " : "",
+			  key ?: network, c->compose_service, *current_networks ? ", next to " : "",
 			  current_networks, hint);
 }
 
@@ -141,7 +141,8 @@ char *compose_format_fix(enum cause cause, const struct why *w, const char *cons
 		name = cause_expand_text(f->container, false, w, args);
 		c = inventory_get_container(w, name);
 		/* An image can have these labels too, with any text. */
-		if (!c || !is_compose_name(c->service) || !is_compose_name(c->project))
+		if (!c || !is_compose_name(c->compose_service) ||
+		    !is_compose_name(c->compose_project))
 			continue;
 		/* @args is only as long as its cause needs. */
 		for (const char *at = f->text; (at = strchr(at, '{')); at++)
@@ -153,7 +154,7 @@ char *compose_format_fix(enum cause cause, const struct why *w, const char *cons
 		}
 		all_args[ARG_JOIN] = join;
 		all_args[ARG_ENGINE] = c->engine;
-		all_args[ARG_SERVICE] = c->service;
+		all_args[ARG_SERVICE] = c->compose_service;
 
 		return cause_expand_text(f->text, true, w, all_args);
 	}

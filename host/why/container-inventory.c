@@ -65,11 +65,12 @@ static struct inventory_container *add_container(const char *name, const char *i
 	c->name = retain_string(name);
 	c->id = retain_string(id);
 	c->engine = engine;
-	c->service = c->project = c->hostname = c->network_mode = c->start_error = "";
-	c->finished_at = c->remote_node = c->netns = "";
+	c->compose_service = c->compose_project = c->hostname = c->network_mode = c->start_error =
+		"";
+	c->finished_at = c->remote_node = c->netns_path = "";
 	c->status = "running";
 	c->is_running = true;
-	c->networks = retain_json(json_object());
+	c->aliases_by_network = retain_json(json_object());
 	c->addresses = retain_json(json_array());
 	c->static_ips = retain_json(json_array());
 	inventory.items =
@@ -82,9 +83,9 @@ static struct inventory_container *add_container(const char *name, const char *i
 static void add_container_network(struct inventory_container *c, const char *network,
 				  const json_t *aliases)
 {
-	if (!json_object_get(c->networks, network))
-		json_object_set_new_nocheck(c->networks, network, json_array());
-	(void)json_array_extend(json_object_get(c->networks, network), (json_t *)aliases);
+	if (!json_object_get(c->aliases_by_network, network))
+		json_object_set_new_nocheck(c->aliases_by_network, network, json_array());
+	(void)json_array_extend(json_object_get(c->aliases_by_network, network), (json_t *)aliases);
 }
 
 static void add_container_port(struct inventory_container *c, const struct inventory_port *port)
@@ -109,7 +110,7 @@ static void add_port_bindings(struct inventory_container *c, json_t *bindings, b
 		json_array_foreach(list, i, binding) {
 			struct inventory_port port = {
 				.host_port = (uint16_t)atoi(json_text(binding, "HostPort")),
-				.port = (uint16_t)atoi(key),
+				.container_port = (uint16_t)atoi(key),
 				.proto = IPPROTO_SCTP,
 				.is_active = active,
 			};
@@ -144,7 +145,7 @@ static void read_container_run_state(struct inventory_container *c, const json_t
 
 		c->pid = (pid_t)json_integer_value(json_object_get(state, "Pid"));
 		path = xasprintf("/proc/%d/ns/net", c->pid);
-		c->netns = retain_string(path);
+		c->netns_path = retain_string(path);
 	}
 }
 
@@ -170,8 +171,8 @@ static void add_inspected_container(const char *engine, const json_t *inspected)
 	if (!*name)
 		return;
 	c = add_container(name + (*name == '/'), json_text(inspected, "Id"), engine);
-	c->service = json_text(labels, "com.docker.compose.service");
-	c->project = json_text(labels, "com.docker.compose.project");
+	c->compose_service = json_text(labels, "com.docker.compose.service");
+	c->compose_project = json_text(labels, "com.docker.compose.project");
 	c->hostname = json_text(config, "Hostname");
 	c->network_mode = json_text(host, "NetworkMode");
 	/* Docker keeps that mode after `network disconnect none`. */
@@ -186,8 +187,8 @@ static void add_inspected_container(const char *engine, const json_t *inspected)
 	/* Podman repeats the networks and ports of a pod for each member. */
 	if (strncmp(c->network_mode, JOINED, strlen(JOINED)) == 0)
 		return;
-	c->endpoints = json_object_get(settings, "Networks");
-	json_object_foreach(c->endpoints, network, endpoint) {
+	c->engine_endpoints = json_object_get(settings, "Networks");
+	json_object_foreach(c->engine_endpoints, network, endpoint) {
 		if (strcmp(network, "host") == 0 || strcmp(network, "none") == 0)
 			continue;
 		add_container_network(c, network, json_object_get(endpoint, "Aliases"));
@@ -243,11 +244,11 @@ static struct inventory_container *get_local_container(const char *name)
 
 static void add_container_from_endpoint(const struct inventory_endpoint *ep)
 {
-	const json_t *args = ep->entry ? ep->entry->capability_args : NULL;
+	const json_t *args = ep->cache_entry ? ep->cache_entry->capability_args : NULL;
 	struct inventory_container *c = get_local_container(inventory_get_engine_id(ep));
 	size_t n = 0;
 	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n);
-	AUTO_FREE char *derived = cache_entry_derive_name(ep->entry);
+	AUTO_FREE char *derived = cache_entry_derive_name(ep->cache_entry);
 
 	/* The attachment is of an earlier or later run.  A second item would hide the restarts. */
 	if (c && strcmp(c->status, "restarting") == 0)
@@ -257,13 +258,13 @@ static void add_container_from_endpoint(const struct inventory_endpoint *ep)
 	if (!c || !c->is_running)
 		c = add_container(ep->name, inventory_get_engine_id(ep),
 				  inventory_get_connect_program(ep));
-	if (!*c->netns && ep->netns)
-		c->netns = retain_string(ep->netns);
+	if (!*c->netns_path && ep->netns_path)
+		c->netns_path = retain_string(ep->netns_path);
 	add_container_network(c, ep->network,
 			      json_object_get(json_object_get(args, "aliases"), ep->network));
 	/* As an alias, since replicas share it and an explicit name goes first. */
 	if (derived)
-		(void)json_array_append_new(json_object_get(c->networks, ep->network),
+		(void)json_array_append_new(json_object_get(c->aliases_by_network, ep->network),
 					    json_string(derived));
 	for (size_t i = 0; i < ep->n_ips; i++)
 		(void)json_array_append_new(c->addresses,
@@ -286,7 +287,7 @@ static void load_container_inventory(const struct why *w)
 	if (inventory.documents && inventory.load_time_ns == w->inventory.load_time_ns)
 		return;
 	start_empty_inventory(w);
-	if (!w->hide_rules) {
+	if (!w->is_unprivileged) {
 		(void)load_engine_containers(ENGINE_DOCKER, ENGINE_ALL);
 		(void)load_engine_containers(ENGINE_PODMAN, ENGINE_ALL);
 	}
@@ -395,7 +396,7 @@ static void add_remote_container(const struct why *w, const char *network, const
 void inventory_add_remote_containers(const struct why *w)
 {
 	load_container_inventory(w);
-	for (size_t i = 0; i < w->store.n_networks && !inventory.has_cluster && !w->hide_rules;
+	for (size_t i = 0; i < w->store.n_networks && !inventory.has_cluster && !w->is_unprivileged;
 	     i++) {
 		const struct network *net = &w->store.networks[i];
 		json_t *answer = NULL;
@@ -490,7 +491,7 @@ static bool is_container_name_or_id(const struct inventory_container *c, const c
 bool inventory_has_name_on_network(const struct inventory_container *c, const char *network,
 				   const char *ref)
 {
-	const json_t *aliases = json_object_get(c->networks, network);
+	const json_t *aliases = json_object_get(c->aliases_by_network, network);
 
 	return aliases && (is_container_name_or_id(c, ref) || strcasecmp(c->hostname, ref) == 0 ||
 			   json_array_has_string(aliases, ref));
@@ -501,20 +502,22 @@ bool inventory_container_has_name(const struct inventory_container *c, const cha
 	const char *network = NULL;
 	const json_t *aliases;
 
-	json_object_foreach(c->networks, network, aliases)
+	json_object_foreach(c->aliases_by_network, network, aliases)
 		if (json_array_has_string(aliases, ref))
 			return true;
 
 	/* A container on the host's network has the host's name. */
-	return *ref && (is_container_name_or_id(c, ref) || strcasecmp(c->service, ref) == 0 ||
-			(json_object_size(c->networks) > 0 && strcasecmp(c->hostname, ref) == 0));
+	return *ref &&
+	       (is_container_name_or_id(c, ref) || strcasecmp(c->compose_service, ref) == 0 ||
+		(json_object_size(c->aliases_by_network) > 0 && strcasecmp(c->hostname, ref) == 0));
 }
 
 static int rank_container_name_match(const struct inventory_container *c, const char *ref,
 				     const struct inventory_container *client)
 {
 	const char *shared = inventory_find_shared_network(client, c);
-	const bool same_project = client && *c->project && strcmp(c->project, client->project) == 0;
+	const bool same_project = client && *c->compose_project &&
+				  strcmp(c->compose_project, client->compose_project) == 0;
 	const bool is_up = c->is_running && !c->node_is_dead;
 
 	return 32 * (is_up && shared && inventory_has_name_on_network(c, shared, ref)) +
@@ -554,8 +557,8 @@ const char *inventory_find_similar_name(const struct why *w, const char *ref)
 
 	while ((c = inventory_next_container(w, &cursor))) {
 		best = choose_closer_spelling(ref, choose_closer_spelling(ref, best, c->name),
-					      c->service);
-		json_object_foreach(c->networks, network, aliases)
+					      c->compose_service);
+		json_object_foreach(c->aliases_by_network, network, aliases)
 			json_array_foreach(aliases, i, alias)
 				best = choose_closer_spelling(ref, best, json_string_value(alias));
 	}
@@ -569,8 +572,8 @@ const char *inventory_find_shared_network(const struct inventory_container *a,
 	const char *network = NULL;
 	const json_t *aliases;
 
-	json_object_foreach(a &&b ? a->networks : NULL, network, aliases)
-		if (json_object_get(b->networks, network))
+	json_object_foreach(a &&b ? a->aliases_by_network : NULL, network, aliases)
+		if (json_object_get(b->aliases_by_network, network))
 			return network;
 
 	return NULL;
@@ -578,7 +581,7 @@ const char *inventory_find_shared_network(const struct inventory_container *a,
 
 const char *inventory_first_network(const struct inventory_container *c)
 {
-	return json_object_iter_key(json_object_iter(c->networks)) ?: "";
+	return json_object_iter_key(json_object_iter(c->aliases_by_network)) ?: "";
 }
 
 static bool is_macvlan_or_ipvlan(const char *driver)
@@ -595,7 +598,7 @@ inventory_get_network(const struct why *w, const struct inventory_container *c, 
 
 	if (is_docker && strcmp(name, "bridge") == 0)
 		return (struct inventory_network){ .has_dns = false };
-	if (is_docker && !w->hide_rules)
+	if (is_docker && !w->is_unprivileged)
 		(void)engine_inspect_network(ENGINE_DOCKER, name, &inspected);
 	if (inspected && strncmp(json_text(inspected, "Driver"), "heddle", strlen("heddle")) != 0)
 		return (struct inventory_network){
@@ -604,7 +607,7 @@ inventory_get_network(const struct why *w, const struct inventory_container *c, 
 			.is_on_lan = is_macvlan_or_ipvlan(json_text(inspected, "Driver")),
 		};
 	if (store_find_network(&w->store, name, &net, NULL) == 0)
-		return (struct inventory_network){ true, net->internal, net->dns,
+		return (struct inventory_network){ true, net->internal, net->has_dns,
 						   is_macvlan_or_ipvlan(net->driver) };
 	if (strcmp(c->engine, "podman") == 0)
 		(void)engine_inspect_network(ENGINE_PODMAN, name, &inspected);
@@ -621,11 +624,11 @@ bool inventory_all_networks_internal(const struct why *w, const struct inventory
 	const char *network = NULL;
 	const json_t *aliases;
 
-	json_object_foreach(c ? c->networks : NULL, network, aliases)
+	json_object_foreach(c ? c->aliases_by_network : NULL, network, aliases)
 		if (!inventory_get_network(w, c, network).internal)
 			return false;
 
-	return c && json_object_size(c->networks) > 0;
+	return c && json_object_size(c->aliases_by_network) > 0;
 }
 
 bool inventory_find_container_address(const struct inventory_container *c, uint8_t family,

@@ -5,7 +5,7 @@
  * heddle's own records (host/inventory/inventory.h) have only running containers on heddle's
  * networks.  The inventory adds what Docker and Podman report: stopped containers, those on an
  * engine's own networks, Compose services, and requested ports.  It is loaded on first use, because
- * asking Podman is slow.  For an ordinary user's question (why.hide_rules) no engine is asked.
+ * asking Podman is slow.  For an ordinary user's question (why.is_unprivileged) no engine is asked.
  *
  * All results are borrowed, and valid until a question with another struct attachment_inventory is asked.
  */
@@ -25,7 +25,7 @@ struct why_end_point;
 
 struct inventory_port {
 	struct ip_addr host_ip; /* unset: all addresses */
-	uint16_t host_port, port;
+	uint16_t host_port, container_port;
 	uint8_t proto;
 	bool is_active; /* in effect now; otherwise only requested */
 };
@@ -34,25 +34,25 @@ struct inventory_port {
 struct inventory_container {
 	const char *name, *id;
 	const char *engine; /* the command that manages it: "docker", "podman" or "heddle" */
-	const char *service, *project; /* of Compose */
+	const char *compose_service, *compose_project; /* of Compose */
 	const char *hostname;
 	const char *network_mode; /* "host", "none", "container:ID", or another word */
 	const char *status;	  /* the engine's: "running", "exited", "restarting" … */
 	const char *start_error;  /* why its last start failed */
 	const char *finished_at;
 	const char *remote_node; /* another host of the cluster that has it */
-	const char *netns;	 /* path */
+	const char *netns_path;	 /* path */
 	bool is_running, was_oom_killed;
 	bool node_is_dead;
 	int exit_code;
 	/* by its restart policy, if the last one was within a minute; else 0 */
 	int recent_restarts;
-	pid_t pid;		   /* 0: not known */
-	json_t *networks;	   /* {NETWORK: [ALIAS, …]} */
-	json_t *endpoints;	   /* the engine's NetworkSettings.Networks; may be NULL */
-	json_t *addresses;	   /* [ADDRESS, …] */
-	json_t *static_ips;	   /* [ADDRESS, …] of --ip and --ip6, also while it is stopped */
-	const json_t *dns_servers; /* [ADDRESS, …] of --dns; may be NULL */
+	pid_t pid;		    /* 0: not known */
+	json_t *aliases_by_network; /* {NETWORK: [ALIAS, …]} */
+	json_t *engine_endpoints;   /* the engine's NetworkSettings.Networks; may be NULL */
+	json_t *addresses;	    /* [ADDRESS, …] */
+	json_t *static_ips;	    /* [ADDRESS, …] of --ip and --ip6, also while it is stopped */
+	const json_t *dns_servers;  /* [ADDRESS, …] of --dns; may be NULL */
 	struct inventory_port *ports;
 	size_t n_ports;
 };

@@ -178,7 +178,7 @@ static int check_container_name_unique(const struct why *w, const struct invento
 
 	while (strcmp(c->name, w->client_arg) != 0 &&
 	       (other = inventory_next_container(w, &cursor)))
-		if (other->is_running && strcmp(other->project, c->project) != 0 &&
+		if (other->is_running && strcmp(other->compose_project, c->compose_project) != 0 &&
 		    inventory_container_has_name(other, w->client_arg))
 			return err_msg(e, ENOTUNIQ,
 				       "%s can mean %s or %s: give the container's name",
@@ -213,7 +213,7 @@ int why_open_client_container(struct why *w, const char *id, struct err *e)
 	owner = inventory_get_netns_owner(w, c);
 	if (diagnose_stopped_container(w, c) || diagnose_stopped_container(w, owner))
 		return 0;
-	if (!why_open_netns(&w->client, c->netns)) {
+	if (!why_open_netns(&w->client, c->netns_path)) {
 		if (c->pid <= 0 || kill(c->pid, 0) == 0 || errno != ESRCH)
 			return -ENOENT;
 		/* It has exited since its engine described it. */
@@ -224,7 +224,7 @@ int why_open_client_container(struct why *w, const char *id, struct err *e)
 	if (owner != c)
 		why_print_verbose(w, "%s uses the network namespace of %s", c->name, owner->name);
 	if (owner != c) {
-		AUTO_FD int current = netns_open(owner->netns, NULL);
+		AUTO_FD int current = netns_open(owner->netns_path, NULL);
 
 		if (current >= 0 && !netns_same(current, w->client.netns))
 			(void)why_blame(w, CAUSE_OWNER_RESTARTED, c->name, c->engine, owner->name);
@@ -258,7 +258,7 @@ static bool would_change_lists(const struct why *w, const struct inventory_conta
 	const json_t *aliases;
 	const char *current_network;
 
-	json_object_foreach(c->networks, current_network, aliases)
+	json_object_foreach(c->aliases_by_network, current_network, aliases)
 		for (size_t i = 0; i < ARRAY_SIZE(directions); i++)
 			if (strcmp(get_list_text(w, current_network, directions[i]),
 				   get_list_text(w, network, directions[i])) != 0 &&
@@ -288,7 +288,8 @@ static const char *find_joinable_network(const struct why *w,
 	const char *network = NULL, *internal = NULL;
 	const json_t *aliases;
 
-	json_object_foreach(*joiner->remote_node ? NULL : member->networks, network, aliases) {
+	json_object_foreach(*joiner->remote_node ? NULL : member->aliases_by_network, network,
+			    aliases) {
 		const struct inventory_network net = inventory_get_network(w, member, network);
 
 		if ((!net.is_heddle_network && strcmp(member->engine, joiner->engine) != 0) ||
@@ -432,9 +433,9 @@ static bool diagnose_address_on_other_network(struct why *w,
 					      const struct inventory_container *client,
 					      const char *shared)
 {
-	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->ip);
+	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->target_ip);
 
-	return ep && !json_object_get(client->networks, ep->network) &&
+	return ep && !json_object_get(client->aliases_by_network, ep->network) &&
 	       why_blame(w, CAUSE_ADDRESS_ON_OTHER_NETWORK, ep->network, shared);
 }
 
@@ -474,10 +475,10 @@ static const char *get_name_of_owner(const struct why *w, const struct inventory
 
 	if (strcmp(owner->name, w->client.name) == 0)
 		return "localhost";
-	if (*owner->service)
-		return owner->service;
+	if (*owner->compose_service)
+		return owner->compose_service;
 	while ((ep = next_container_attachment(w, owner->id, &cursor)))
-		if (ep->entry && cache_entry_is_engine_owned(ep->entry))
+		if (ep->cache_entry && cache_entry_is_engine_owned(ep->cache_entry))
 			return ep->name;
 
 	return owner->name;
@@ -515,16 +516,16 @@ static bool explain_dns_on_shared_network(struct why *w, const struct inventory_
 	const json_t *aliases;
 	enum fix_kind kind;
 
-	json_object_foreach(c->networks, network, aliases) {
-		if (!json_object_get(client->networks, network) ||
+	json_object_foreach(c->aliases_by_network, network, aliases) {
+		if (!json_object_get(client->aliases_by_network, network) ||
 		    !inventory_get_network(w, c, network).has_dns)
 			continue;
 		if (inventory_has_name_on_network(c, network, w->target_host))
 			return false;
 		dns_network = network;
 	}
-	if (dns_network && strcasecmp(c->service, w->target_host) == 0 &&
-	    strcmp(c->project, client->project) == 0)
+	if (dns_network && strcasecmp(c->compose_service, w->target_host) == 0 &&
+	    strcmp(c->compose_project, client->compose_project) == 0)
 		return why_blame(w, CAUSE_NAME_SERVICE_LOST, c->name, dns_network, c->engine);
 	if (dns_network)
 		return why_blame(w, CAUSE_NAME_NOT_ALIAS, c->name, dns_network);
@@ -568,12 +569,12 @@ bool diagnose_container_name_lookup(struct why *w, const struct inventory_contai
 	if (shared)
 		return explain_dns_on_shared_network(w, client, c, shared);
 	fix = suggest_network_connect(w, client, c, w->target_host, &kind);
-	if (json_object_size(c->networks) == 0)
+	if (json_object_size(c->aliases_by_network) == 0)
 		return why_blame_as(w, kind, CAUSE_TARGET_DISCONNECTED, fix, c->name);
 
-	json_object_foreach(c->networks, network, aliases)
+	json_object_foreach(c->aliases_by_network, network, aliases)
 		text_append(networks, sizeof(networks), ", ", "%s", network);
 
 	return why_blame_as(w, kind, CAUSE_NAME_APART, fix,
-			    json_object_size(c->networks) > 1 ? "s" : "", networks);
+			    json_object_size(c->aliases_by_network) > 1 ? "s" : "", networks);
 }

@@ -229,8 +229,8 @@ static void probe_dns_server(const struct why *w, const struct ip_addr *server, 
 	int container = -1;
 
 	*ret = *w;
-	ret->ip = ret->dnat_ip = *server;
-	ret->port = ret->dnat_port = 53;
+	ret->target_ip = ret->dnat_ip = *server;
+	ret->target_port = ret->dnat_port = 53;
 	ret->proto = IPPROTO_UDP;
 	ret->probe_label = "DNS queries";
 	if (ip_is_loopback(server))
@@ -274,20 +274,21 @@ bool diagnose_dns_target(struct why *w)
 	static const char name[] = "localhost"; /* needs no upstream server (RFC 6761) */
 	char address[IP_STRLEN];
 
-	if (w->proto != IPPROTO_UDP || w->port != 53 || w->from_outside)
+	if (w->proto != IPPROTO_UDP || w->target_port != 53 || w->from_outside)
 		return false;
 	allow_logger_mark_probe(name, true);
-	allow_logger_mark_probe(ip_str(&w->ip, address), true);
-	w->has_unanswered_query = why_query_dns_server(w->client.netns, &w->ip, name, AF_INET) < 0;
+	allow_logger_mark_probe(ip_str(&w->target_ip, address), true);
+	w->has_unanswered_dns_query =
+		why_query_dns_server(w->client.netns, &w->target_ip, name, AF_INET) < 0;
 	allow_logger_mark_probe(address, false);
 	allow_logger_mark_probe(name, false);
-	if (!w->has_unanswered_query) {
+	if (!w->has_unanswered_dns_query) {
 		w->packet.reply = PACKET_DELIVERED;
 		w->outcome = WHY_CONNECTS;
 		return true;
 	}
 
-	return why_is_heddle_dns_target(w) && (diagnose_blocked_dns(w, &w->ip, false) ||
+	return why_is_heddle_dns_target(w) && (diagnose_blocked_dns(w, &w->target_ip, false) ||
 					       diagnose_incomplete_attachment(w, w->client.name) ||
 					       why_blame(w, CAUSE_NAME_SERVER_SILENT, address));
 }
@@ -333,8 +334,8 @@ static bool blame_network_dns_server(struct why *w)
 	while (w->client.is_container &&
 	       (ep = next_container_attachment(w, w->client.name, &cursor))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
-		const json_t *first = net ? json_array_get(allow_conf_get_dns_servers(net->conf), 0)
-					  : NULL;
+		const json_t *first =
+			net ? json_array_get(allow_conf_get_dns_servers(net->conflist), 0) : NULL;
 		struct ip_addr server;
 		int code;
 
@@ -368,7 +369,7 @@ static bool blame_containers_conf_servers(struct why *w, const struct resolver_r
 	while ((ep = next_container_attachment(w, c->name, &cursor))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
 
-		if (net && net->dns && !net->internal)
+		if (net && net->has_dns && !net->internal)
 			return why_blame(w, CAUSE_NAME_CONTAINERS_CONF, net->name,
 					 cause_arg_ip(&servers.list[0]), list, file);
 	}
@@ -383,7 +384,7 @@ static bool blame_stale_docker_server(struct why *w)
 	struct ip_addr server;
 
 	if (!c || strcmp(c->engine, "docker") != 0 ||
-	    !docker_find_stale_dns_server(c->netns, w->client.netns, &server))
+	    !docker_find_stale_dns_server(c->netns_path, w->client.netns, &server))
 		return false;
 	restart = fix_format("docker restart {1}", c->name);
 
@@ -552,7 +553,7 @@ static const char *find_container_address(const struct why *w, const struct inve
 	size_t cursor = 0;
 
 	while (client && (ep = next_container_attachment(w, c->name, &cursor)))
-		if (ep->n_ips > 0 && json_object_get(client->networks, ep->network))
+		if (ep->n_ips > 0 && json_object_get(client->aliases_by_network, ep->network))
 			return cause_arg_ip(inventory_get_ip(ep));
 
 	return json_string_value(json_array_get(c->addresses, 0)) ?: "another one";
@@ -562,7 +563,8 @@ static const char *find_container_address(const struct why *w, const struct inve
 static bool explain_etc_hosts_shadowing(struct why *w)
 {
 	const struct inventory_container *client = why_get_client_container(w), *c;
-	const struct inventory_container *ip_owner = inventory_get_container_by_ip(w, &w->ip);
+	const struct inventory_container *ip_owner =
+		inventory_get_container_by_ip(w, &w->target_ip);
 	size_t cursor = 0;
 
 	while ((c = inventory_next_container(w, &cursor)))
@@ -571,7 +573,7 @@ static bool explain_etc_hosts_shadowing(struct why *w)
 		    inventory_find_shared_network(client, c)) {
 			if (ip_owner == client && strcasecmp(client->hostname, w->target_host) == 0)
 				return why_blame(w, CAUSE_NAME_IS_OWN, c->name);
-			return why_blame(w, CAUSE_NAME_OLD, cause_arg_ip(&w->ip),
+			return why_blame(w, CAUSE_NAME_OLD, cause_arg_ip(&w->target_ip),
 					 find_container_address(w, c));
 		}
 
@@ -589,14 +591,15 @@ static bool explain_podman_host_name(struct why *w)
 	    (strcasecmp(w->target_host, PODMAN_HOST_NAME) != 0 &&
 	     strcasecmp(w->target_host, "host.docker.internal") != 0))
 		return false;
-	problem = podman_describe_host_address_problem(w->client.netns, &w->ip);
+	problem = podman_describe_host_address_problem(w->client.netns, &w->target_ip);
 	while (problem && (ep = next_container_attachment(w, c->name, &cursor))) {
 		const struct ip_addr *gateway =
 			podman_find_host_gateway(store_network_by_name(&w->store, ep->network));
 
 		if (gateway)
-			return why_blame(w, CAUSE_NAME_OF_HOST_UNREACHABLE, cause_arg_ip(&w->ip),
-					 problem, cause_arg_ip(gateway));
+			return why_blame(w, CAUSE_NAME_OF_HOST_UNREACHABLE,
+					 cause_arg_ip(&w->target_ip), problem,
+					 cause_arg_ip(gateway));
 	}
 
 	return false;
@@ -630,7 +633,7 @@ bool diagnose_shadowed_name(struct why *w)
 		       diagnose_container_restart_loop(w, find_server_container(w));
 	c = find_target_container(w);
 
-	return (c && c != inventory_get_container_by_ip(w, &w->ip) &&
+	return (c && c != inventory_get_container_by_ip(w, &w->target_ip) &&
 		diagnose_container_name_lookup(w, c)) ||
 	       diagnose_container_restart_loop(w, c);
 }
@@ -644,7 +647,7 @@ static bool is_hosts_entry_stale(struct why *w, const struct ip_addr *hosts_file
 	while ((ep = next_container_attachment(w, w->target_host, &cursor))) {
 		first = first ?: ep;
 		for (size_t i = 0; i < ep->n_ips; i++)
-			if (ip_equal(&ep->ips[i].addr, &w->ip))
+			if (ip_equal(&ep->ips[i].addr, &w->target_ip))
 				return false;
 	}
 
@@ -692,30 +695,31 @@ bool why_find_host_address(const struct why *w, uint8_t family, struct ip_addr *
 /* For ":8080": in the family of the client's address, if one is given; else IPv4 first. */
 static bool choose_host_address(struct why *w)
 {
-	if (ip_is_set(&w->outside.ip))
-		return why_find_host_address(w, w->outside.ip.family, &w->ip) ||
-		       why_find_host_address(w, AF_INET, &w->ip);
+	if (ip_is_set(&w->outside_client.target_ip))
+		return why_find_host_address(w, w->outside_client.target_ip.family,
+					     &w->target_ip) ||
+		       why_find_host_address(w, AF_INET, &w->target_ip);
 
-	return why_find_host_address(w, AF_INET, &w->ip) ||
-	       why_find_host_address(w, AF_INET6, &w->ip);
+	return why_find_host_address(w, AF_INET, &w->target_ip) ||
+	       why_find_host_address(w, AF_INET6, &w->target_ip);
 }
 
 /* Prints the wildcard aliases that cover the target's name, of the container to which it has resolved. */
 static void print_wildcard_aliases(const struct why *w)
 {
-	const struct network *net = find_network_by_ip(w, &w->ip);
+	const struct network *net = find_network_by_ip(w, &w->target_ip);
 	AUTO(zone_clear) struct dns_zone zone = { 0 };
 	const struct zone_entry *entry;
 
 	if (!net || zone_read(zone_dir(), net->name, &zone, NULL) < 0)
 		return;
-	entry = zone_find_entry(&zone, NAMES_IP, &w->ip, &(size_t){ 0 });
+	entry = zone_find_entry(&zone, NAMES_IP, &w->target_ip, &(size_t){ 0 });
 	for (size_t i = 0; entry && entry->names[i]; i++) {
 		const char *domain = wildcard_get_domain(entry->names[i]);
 
 		if (domain && dns_name_is_below(w->target_host, domain))
-			why_print_verbose(w, "%s has the wildcard alias %s", cause_arg_ip(&w->ip),
-					  entry->names[i]);
+			why_print_verbose(w, "%s has the wildcard alias %s",
+					  cause_arg_ip(&w->target_ip), entry->names[i]);
 	}
 }
 
@@ -729,15 +733,15 @@ static bool resolve_target(struct why *w)
 		return why_blame(w, CAUSE_NAME_FILES, e.msg);
 	if (result.n_ips == 0)
 		return diagnose_qualified_name(w) || diagnose_unresolved_name(w, &result);
-	w->ip = result.ips[0];
-	w->n_other_ips = result.n_ips - 1;
-	memcpy(w->other_ips, result.ips + 1, sizeof(*result.ips) * w->n_other_ips);
-	why_print_verbose(w, "%s is %s", w->target_host, cause_arg_ip(&w->ip));
+	w->target_ip = result.ips[0];
+	w->n_other_target_ips = result.n_ips - 1;
+	memcpy(w->other_target_ips, result.ips + 1, sizeof(*result.ips) * w->n_other_target_ips);
+	why_print_verbose(w, "%s is %s", w->target_host, cause_arg_ip(&w->target_ip));
 	w->is_from_hosts_file = ip_is_set(&result.hosts_file_ip);
 	w->is_from_dns = !w->is_from_hosts_file;
 	if (w->verbose && w->is_from_dns)
 		print_wildcard_aliases(w);
-	if (ip_is_unspecified(&w->ip))
+	if (ip_is_unspecified(&w->target_ip))
 		return why_blame(w, CAUSE_NAME_BLOCKED,
 				 w->is_from_hosts_file ? "/etc/hosts" : "the DNS server");
 
@@ -748,10 +752,10 @@ bool diagnose_name_resolution(struct why *w)
 {
 	bool has_ended;
 
-	if (w->from_outside && *w->target_host && ip_parse(w->target_host, &w->ip) < 0 &&
+	if (w->from_outside && *w->target_host && ip_parse(w->target_host, &w->target_ip) < 0 &&
 	    diagnose_name_for_external_client(w))
 		return true;
-	if (ip_parse(w->target_host, &w->ip) == 0)
+	if (ip_parse(w->target_host, &w->target_ip) == 0)
 		return false;
 	if (!*w->target_host)
 		return !choose_host_address(w) && why_blame(w, CAUSE_NO_ADDRESS);

@@ -70,7 +70,7 @@ static int get_gateway(const struct route *route, void *ret)
 }
 
 /* @veth: in the container.  Its peer's own peer shows that the index is one of this host. */
-static bool diagnose_host_end(struct why *w, const char *container, struct nl *inside,
+static bool diagnose_host_end(struct why *w, const char *container, struct nl *container_nl,
 			      const struct link *veth)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
@@ -78,7 +78,7 @@ static bool diagnose_host_end(struct why *w, const char *container, struct nl *i
 	struct link port, bridge;
 
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    link_get_by_index(nl, veth->peer, &port, NULL) < 0 || port.peer != veth->index ||
+	    link_get_by_index(nl, veth->iflink, &port, NULL) < 0 || port.iflink != veth->index ||
 	    strcmp(port.kind, "veth") != 0)
 		return false;
 	if (!port.master || !(port.flags & IFF_UP))
@@ -88,7 +88,7 @@ static bool diagnose_host_end(struct why *w, const char *container, struct nl *i
 		return false;
 	if (!(bridge.flags & IFF_UP))
 		return why_blame(w, CAUSE_DOCKER_BRIDGE_BROKEN, container, bridge.name, "is down");
-	(void)route_each_on_link(inside, veth->index, get_gateway, &gateway, NULL);
+	(void)route_each_on_link(container_nl, veth->index, get_gateway, &gateway, NULL);
 
 	/* Neighbours need no gateway. */
 	return ip_is_set(&gateway) &&
@@ -102,17 +102,17 @@ static bool diagnose_host_end(struct why *w, const char *container, struct nl *i
 bool diagnose_docker_bridge(struct why *w, const struct why_end_point *container)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 
 	if (!container->is_container || container->netns < 0 ||
 	    next_container_attachment(w, container->name, &(size_t){ 0 }) ||
 	    strcmp(why_get_container_engine(w, container), "docker") != 0 ||
-	    netns_nl_open(container->netns, NETLINK_ROUTE, &inside, NULL) < 0)
+	    netns_nl_open(container->netns, NETLINK_ROUTE, &container_nl, NULL) < 0)
 		return false;
-	(void)link_list_all(inside, &links, NULL);
+	(void)link_list_all(container_nl, &links, NULL);
 	for (const struct link *l = links.list; l < links.list + links.count; l++)
 		if (strcmp(l->kind, "veth") == 0 && l->flags & IFF_UP && l->peer_netns_id >= 0 &&
-		    diagnose_host_end(w, container->name, inside, l))
+		    diagnose_host_end(w, container->name, container_nl, l))
 			return true;
 
 	return false;

@@ -66,7 +66,7 @@ static bool blame_legacy_chain(struct why *w, const char *chain, const char *tex
 	if (!text)
 		return why_blame(w, CAUSE_LEGACY_POLICY, fix, chain);
 
-	return why_blame(w, CAUSE_LEGACY_RULE, fix, chain, w->hide_rules ? "" : text);
+	return why_blame(w, CAUSE_LEGACY_RULE, fix, chain, w->is_unprivileged ? "" : text);
 }
 
 /* Finds a dropping rule or policy of iptables-legacy whose counter has changed. */
@@ -124,13 +124,13 @@ bool reprobe_with_drop_counters(struct why *w)
 	size_t cursor = 0;
 
 	/* The host's end of the client's interface; "lo", which has no rules, if there is none. */
-	snprintf(w->packet.devices[0], IFNAMSIZ, "lo");
+	snprintf(w->packet.traced_ifnames[0], IFNAMSIZ, "lo");
 	while ((ep = next_container_attachment(w, w->client.name, &cursor)) &&
 	       (nl || netns_nl_open(w->client.netns, NETLINK_ROUTE, &nl, NULL) == 0))
-		if (link_get(nl, inventory_get_ifname(ep), &link, NULL) == 0 && link.peer > 0 &&
-		    if_indextoname((unsigned int)link.peer, w->packet.devices[0]))
+		if (link_get(nl, inventory_get_ifname(ep), &link, NULL) == 0 && link.iflink > 0 &&
+		    if_indextoname((unsigned int)link.iflink, w->packet.traced_ifnames[0]))
 			break;
-	snprintf(w->packet.devices[1], IFNAMSIZ, "%s", w->packet.oifname);
+	snprintf(w->packet.traced_ifnames[1], IFNAMSIZ, "%s", w->packet.oifname);
 	w->packet.timeout_ms = AGAIN_MS;
 	read_drop_counters(&before);
 	if (why_send_probe(&w->packet, NULL) < 0)
@@ -153,12 +153,12 @@ bool diagnose_rp_filter(struct why *w)
 
 	if (!w->rp_filtered || w->packet.dst.family != AF_INET)
 		return false;
-	if (!*device && if_indextoname((unsigned int)w->outside.in_ifindex, ingress))
+	if (!*device && if_indextoname((unsigned int)w->outside_client.in_ifindex, ingress))
 		device = ingress;
 	ep = next_container_attachment(w, w->client.name, &cursor);
 	if (!*device && ep && store_find_network(&w->store, ep->network, &net, NULL) == 0 &&
-	    net->link)
-		device = net->link;
+	    net->bridge_or_parent)
+		device = net->bridge_or_parent;
 
 	return *device && why_blame(w, CAUSE_RP_FILTER, device);
 }

@@ -74,7 +74,8 @@ static bool diagnose_closed_routed_subnet(struct why *w)
 		return false;
 	for (const struct network *net = w->store.networks;
 	     net < w->store.networks + w->store.n_networks; net++)
-		if (net->link && strcmp(network_gateway_ifname(net, buf), p->oifname) == 0)
+		if (net->bridge_or_parent &&
+		    strcmp(network_gateway_ifname(net, buf), p->oifname) == 0)
 			return why_blame(w, CAUSE_ROUTED_SUBNET_CLOSED, net->name,
 					 cause_arg_ip(&p->post_nat_dst));
 
@@ -104,12 +105,12 @@ static bool is_service_without_endpoints(struct why *w)
 	const struct trace_drop *d = &w->packet.drop;
 	const char *const argv[] = { d->family == NFPROTO_IPV6 ? "ip6tables" : "iptables", "-w",
 				     "-S", d->chain, NULL };
-	AUTO_FREE char *to = xasprintf(" -d %s/", cause_arg_ip(&w->ip));
-	AUTO_FREE char *port = xasprintf(" --dport %u ", w->port);
+	AUTO_FREE char *to = xasprintf(" -d %s/", cause_arg_ip(&w->target_ip));
+	AUTO_FREE char *port = xasprintf(" --dport %u ", w->target_port);
 	AUTO_FREE char *rules = NULL;
 	char *rest, namespace[64], name[64];
 
-	if (!w->hide_rules && strncmp(d->chain, "KUBE-", 5) == 0)
+	if (!w->is_unprivileged && strncmp(d->chain, "KUBE-", 5) == 0)
 		rules = why_run_command(argv);
 	rest = rules;
 	for (const char *line; (line = strsep(&rest, "\n"));) {
@@ -149,7 +150,7 @@ static bool blame_network_policy(struct why *w, const char *verb, const char *tr
 	char text[300] = "";
 	const char *comment;
 
-	if (!w->hide_rules)
+	if (!w->is_unprivileged)
 		rules = list_rules_of_chain(d, "--stateless");
 	if (rules) {
 		comment = strstr(rules, "comment \"");
@@ -182,7 +183,7 @@ static bool diagnose_docker_policy(struct why *w, const char *traffic, const cha
 	const bool is_heddles = next_container_attachment(w, w->client.name, &(size_t){ 0 }) ||
 				next_container_attachment(w, w->server.name, &(size_t){ 0 });
 
-	if (!d->by_policy || strcmp(d->chain, "FORWARD") != 0)
+	if (!d->by_chain_policy || strcmp(d->chain, "FORWARD") != 0)
 		return false;
 	if (!is_heddles && (w->client.is_container || w->server.is_container) &&
 	    is_iptables_chain(d) && docker_has_nftables_backend(d->family))
@@ -241,9 +242,10 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 		return why_blame(w, CAUSE_FIREWALLD, verb, traffic, d->chain);
 	w->doctor_check = "forward-chains";
 	if (strncmp(d->chain, "ufw", 3) == 0 ||
-	    (d->by_policy && table_has_chain(w, d,
-					     d->family == NFPROTO_IPV6 ? "ufw6-before-forward"
-								       : "ufw-before-forward")))
+	    (d->by_chain_policy &&
+	     table_has_chain(w, d,
+			     d->family == NFPROTO_IPV6 ? "ufw6-before-forward"
+						       : "ufw-before-forward")))
 		return blame_ufw(w, verb);
 	if (diagnose_docker_policy(w, traffic, fix))
 		return true;
@@ -282,7 +284,7 @@ static bool diagnose_whole_mark(struct why *w)
 	char *rest, other_bits[16], mask[16];
 	uint32_t bit;
 
-	if (w->hide_rules || !d->mark || is_heddle_table(d->table) ||
+	if (w->is_unprivileged || !d->mark || is_heddle_table(d->table) ||
 	    netns_nl_open(w->host_netns, NETLINK_NETFILTER, &nl, NULL) < 0 ||
 	    ruleset_get_mark(nl, 0, &bit, NULL) < 0 || !(d->mark & bit))
 		return false;
@@ -316,7 +318,7 @@ bool diagnose_dropping_rule(struct why *w)
 	const struct trace_drop *d = &p->drop;
 	const char *traffic = w->probe_label, *verb;
 	const struct why_end_point *container = NULL;
-	AUTO_FREE char *text = NULL, *chain = NULL, *fix = NULL;
+	AUTO_FREE char *text = NULL, *chain_listing = NULL, *fix = NULL;
 	struct suggested_rule rule = { .chain = d };
 
 	if (!traffic)
@@ -330,28 +332,30 @@ bool diagnose_dropping_rule(struct why *w)
 		return diagnose_dropped_vxlan(w);
 	if (container)
 		rule.exec_prefix = netns_exec_prefix(w, container);
-	else if (!w->hide_rules)
+	else if (!w->is_unprivileged)
 		text = format_rule_text(d);
-	fix = suggest_connection_rule(w, rule, d->by_policy || (text && is_unconditional(text)));
+	fix = suggest_connection_rule(w, rule,
+				      d->by_chain_policy || (text && is_unconditional(text)));
 	if (container)
 		return why_blame(w, CAUSE_RULE_INSIDE, fix, container->name,
 				 d->is_reply ? "the reply" : "the packet", d->chain, d->table,
-				 d->by_policy ? " (default policy)" : "");
-	if (!w->hide_rules && w->is_service)
-		chain = list_rules_of_chain(d, "--stateless");
+				 d->by_chain_policy ? " (default policy)" : "");
+	if (!w->is_unprivileged && w->is_service)
+		chain_listing = list_rules_of_chain(d, "--stateless");
 	/* ICMP errors are rate-limited, so the rule's text counts too. */
 	verb = p->reply == PACKET_ICMP_ERROR || p->reply == PACKET_REFUSED ||
 			       (text && strcasestr(text, "reject"))
 		       ? "rejects"
 		       : "drops";
 
-	if (diagnose_host_firewall(w, verb, traffic, text, chain) || diagnose_whole_mark(w) ||
-	    blame_program_owning_rule(w, verb, traffic, fix))
+	if (diagnose_host_firewall(w, verb, traffic, text, chain_listing) ||
+	    diagnose_whole_mark(w) || blame_program_owning_rule(w, verb, traffic, fix))
 		return true;
 	w->is_rule_for_some_targets = text && strstr(text, " daddr ");
 
 	return why_blame(w, CAUSE_RULE, fix,
-			 d->by_policy ? "the default policy of a chain" : "an administrator's rule",
+			 d->by_chain_policy ? "the default policy of a chain"
+					    : "an administrator's rule",
 			 verb, traffic, nft_family_name(d->family), d->table, d->chain,
 			 text ? ": " : "", text ? text : "");
 }

@@ -41,7 +41,8 @@ const struct inventory_endpoint *next_container_attachment(const struct why *w, 
 
 bool why_is_heddle_dns_target(const struct why *w)
 {
-	return w->client.is_container && w->port == 53 && dns_is_server_address(&w->ip);
+	return w->client.is_container && w->target_port == 53 &&
+	       dns_is_server_address(&w->target_ip);
 }
 
 bool why_client_is_pod(const struct why *w)

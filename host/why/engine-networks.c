@@ -49,7 +49,7 @@ static void insert_network(struct store *s, const char *name, const json_t *doc)
 		.driver = xstrdup(get_either_text(doc, "Driver", "driver")),
 		.created = xstrdup(get_either_text(doc, "Created", "created")),
 		.internal = json_is_true(get_either(doc, "Internal", "internal")),
-		.link = *link ? xstrdup(link) : NULL,
+		.bridge_or_parent = *link ? xstrdup(link) : NULL,
 	};
 	struct ip_net prefix;
 	size_t i;
@@ -107,8 +107,8 @@ static json_t *format_port_mappings(const struct inventory_container *c)
 	for (const struct inventory_port *p = c->ports; p < c->ports + c->n_ports; p++) {
 		AUTO_JSON json_t *mapping =
 			json_pack("{s:i, s:i, s:s, s:s}", "hostPort", p->host_port, "containerPort",
-				  p->port, "protocol", portmappings_proto_name(p->proto), "hostIP",
-				  ip_is_set(&p->host_ip) ? ip_str(&p->host_ip, ip) : "");
+				  p->container_port, "protocol", portmappings_proto_name(p->proto),
+				  "hostIP", ip_is_set(&p->host_ip) ? ip_str(&p->host_ip, ip) : "");
 
 		if (p->is_active &&
 		    !json_equal(mapping, json_array_get(mappings, json_array_size(mappings) - 1)))
@@ -131,7 +131,7 @@ static json_t *list_dns_names(const struct inventory_container *c, const json_t 
 	return names;
 }
 
-/* @settings: a member of @c->endpoints */
+/* @settings: a member of @c->engine_endpoints */
 static struct inventory_endpoint *append_attachment(struct attachment_inventory *inv,
 						    const struct inventory_container *c,
 						    const struct network *net,
@@ -145,7 +145,7 @@ static struct inventory_endpoint *append_attachment(struct attachment_inventory 
 	ep->container_id = xstrdup(c->id);
 	ep->ifname = xstrdup("");
 	ep->name = xstrdup(c->name);
-	ep->netns = xstrdup(c->netns);
+	ep->netns_path = xstrdup(c->netns_path);
 	ep->origin = ORIGIN_OTHER;
 	ep->state = INVENTORY_ALIVE;
 	snprintf(ep->id, sizeof(ep->id), "%s", json_text(settings, "EndpointID"));
@@ -181,14 +181,14 @@ static void add_container(struct conversion *conv, const struct inventory_contai
 	const char *name = NULL;
 	const json_t *settings;
 
-	json_object_foreach(c->endpoints, name, settings) {
+	json_object_foreach(c->engine_endpoints, name, settings) {
 		const json_t *doc = inventory_get_engine_network(c->engine, name);
 		const char *driver = get_either_text(doc, "Driver", "driver");
 		struct inventory_endpoint *ep;
 		const struct network *net;
 
-		if (!doc || !json_object_get(c->networks, name) || is_recorded(conv, c, name) ||
-		    strncmp(driver, "heddle", strlen("heddle")) == 0)
+		if (!doc || !json_object_get(c->aliases_by_network, name) ||
+		    is_recorded(conv, c, name) || strncmp(driver, "heddle", strlen("heddle")) == 0)
 			continue;
 		net = get_network(conv, c->engine, name, doc);
 		ep = append_attachment(&conv->why->inventory, c, net, settings);
@@ -240,10 +240,11 @@ json_t *engine_networks_add(struct why *w)
 			continue;
 		add_container(&conv, c);
 		n_host_mode += strcmp(c->network_mode, "host") == 0;
-		if (*c->project)
+		if (*c->compose_project)
 			(void)json_object_set_new(compose, c->id,
-						  json_pack("{s:s, s:s}", "Project", c->project,
-							    "Service", c->service));
+						  json_pack("{s:s, s:s}", "Project",
+							    c->compose_project, "Service",
+							    c->compose_service));
 	}
 	inventory_clear_containers();
 	inventory_sort_endpoints(&w->inventory);

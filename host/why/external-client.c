@@ -36,9 +36,9 @@ static const struct inventory_port *find_queried_mapping(const struct why *w,
 	for (size_t i = 0; i < c->n_ports; i++) {
 		if (!c->ports[i].is_active || c->ports[i].proto != w->proto)
 			continue;
-		if (!w->port || c->ports[i].port == w->port)
+		if (!w->target_port || c->ports[i].container_port == w->target_port)
 			return &c->ports[i];
-		if (c->ports[i].host_port == w->port)
+		if (c->ports[i].host_port == w->target_port)
 			found = &c->ports[i];
 	}
 
@@ -58,14 +58,15 @@ bool diagnose_name_for_external_client(struct why *w)
 	c = inventory_get_netns_owner(w, c);
 	mapping = find_queried_mapping(w, c);
 	if (mapping) {
-		w->outside.container_port = mapping->port;
-		w->port = mapping->host_port;
+		w->outside_client.container_port = mapping->container_port;
+		w->target_port = mapping->host_port;
 		*w->target_host = '\0';
 		if (ip_is_set(&mapping->host_ip) && !ip_is_loopback(&mapping->host_ip))
 			(void)ip_str(&mapping->host_ip, w->target_host);
 		return false;
 	}
-	if (!inventory_find_container_address(c, w->outside.ip.family ?: AF_INET, &ip))
+	if (!inventory_find_container_address(c, w->outside_client.target_ip.family ?: AF_INET,
+					      &ip))
 		return why_blame(w, CAUSE_NAME_OUTSIDE);
 	(void)ip_str(&ip, w->target_host);
 
@@ -76,8 +77,8 @@ static int pick_client_address(void *data, struct err *)
 {
 	struct why *w = data;
 
-	if (!ip_is_set(&w->outside.ip))
-		w->outside.ip = pick_lan_neighbour_ip(&w->ip);
+	if (!ip_is_set(&w->outside_client.target_ip))
+		w->outside_client.target_ip = pick_lan_neighbour_ip(&w->target_ip);
 
 	return 0;
 }
@@ -86,16 +87,16 @@ static int pick_client_address(void *data, struct err *)
 static bool aim_at_macvlan(struct why *w)
 {
 	struct why_end_point target;
-	AUTO_FD int netns = find_container_by_ip(w, &w->ip, &target) ? target.netns : -1;
+	AUTO_FD int netns = find_container_by_ip(w, &w->target_ip, &target) ? target.netns : -1;
 	struct link link;
 
-	if (netns < 0 || !find_link_with_address(netns, &w->ip, &link) ||
+	if (netns < 0 || !find_link_with_address(netns, &w->target_ip, &link) ||
 	    strcmp(link.kind, "macvlan") != 0)
 		return false;
-	w->outside.bypasses_host = true;
-	w->outside.in_ifindex = link.peer;
-	w->outside.reply_ifindex = link.index;
-	memcpy(w->outside.target_mac, link.mac, MAC_LEN);
+	w->outside_client.bypasses_host = true;
+	w->outside_client.in_ifindex = link.iflink;
+	w->outside_client.reply_ifindex = link.index;
+	memcpy(w->outside_client.target_mac, link.mac, MAC_LEN);
 	(void)netns_run_inside(netns, pick_client_address, w, NULL);
 
 	return true;
@@ -111,7 +112,7 @@ static bool has_wide_route(struct nl *nl, int index, const struct ip_addr *to, u
 	for (size_t i = 0; i < routes.count; i++) {
 		const struct route *route = &routes.list[i];
 
-		if (route->index == index && route->dst.len <= max_len &&
+		if (route->ifindex == index && route->dst.len <= max_len &&
 		    ip_net_contains(&route->dst, to) && (!table || route->table == table))
 			return true;
 	}
@@ -126,7 +127,7 @@ static bool has_wide_route(struct nl *nl, int index, const struct ip_addr *to, u
  */
 static int find_ingress_interface(const struct why *w)
 {
-	const struct ip_addr *client = &w->outside.ip;
+	const struct ip_addr *client = &w->outside_client.target_ip;
 	AUTO(addr_list_clear) struct addr_list host_addrs = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct route return_route;
@@ -134,20 +135,21 @@ static int find_ingress_interface(const struct why *w)
 
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return 0;
-	return_route =
-		find_matching_route(nl,
-				    route_is_local_address(nl, &w->ip, NULL) > 0 ? &w->ip : NULL,
-				    client);
-	index = return_route.index;
+	return_route = find_matching_route(nl,
+					   route_is_local_address(nl, &w->target_ip, NULL) > 0
+						   ? &w->target_ip
+						   : NULL,
+					   client);
+	index = return_route.ifindex;
 	if (return_route.dst.len > CATCH_ALL_LEN)
 		return index;
 	(void)addr_list_all(nl, 0, &host_addrs, NULL);
 	for (size_t i = 0; i < host_addrs.count; i++) {
 		if (ip_net_contains(&host_addrs.list[i].net, client))
-			return host_addrs.list[i].index;
-		if (ip_equal(&host_addrs.list[i].net.addr, &w->ip) &&
-		    has_wide_route(nl, host_addrs.list[i].index, client, 0, 0))
-			index = host_addrs.list[i].index;
+			return host_addrs.list[i].ifindex;
+		if (ip_equal(&host_addrs.list[i].net.addr, &w->target_ip) &&
+		    has_wide_route(nl, host_addrs.list[i].ifindex, client, 0, 0))
+			index = host_addrs.list[i].ifindex;
 	}
 
 	return index;
@@ -159,20 +161,24 @@ bool open_simulated_client(struct why *w)
 	struct link host_link;
 	int r;
 
-	if (ip_is_set(&w->outside.ip) && w->outside.ip.family != w->ip.family)
-		return why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->ip.family));
-	if (find_link_with_address(w->host_netns, &w->ip, &host_link) || !aim_at_macvlan(w)) {
+	if (ip_is_set(&w->outside_client.target_ip) &&
+	    w->outside_client.target_ip.family != w->target_ip.family)
+		return why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->target_ip.family));
+	if (find_link_with_address(w->host_netns, &w->target_ip, &host_link) ||
+	    !aim_at_macvlan(w)) {
 		(void)pick_client_address(w, NULL);
-		if (!ip_is_loopback(&w->ip) && diagnose_lan_overlap(w, &w->outside.ip))
+		if (!ip_is_loopback(&w->target_ip) &&
+		    diagnose_lan_overlap(w, &w->outside_client.target_ip))
 			return true;
-		w->outside.in_ifindex = w->outside.reply_ifindex = find_ingress_interface(w);
+		w->outside_client.in_ifindex = w->outside_client.reply_ifindex =
+			find_ingress_interface(w);
 	}
-	r = simulated_host_create(w, &w->outside.ip, &e);
-	if (r == -ENETUNREACH && !w->outside.is_guessed)
+	r = simulated_host_create(w, &w->outside_client.target_ip, &e);
+	if (r == -ENETUNREACH && !w->outside_client.is_ip_guessed)
 		return why_blame(w, CAUSE_NO_ROUTE_TO_CLIENT);
 	if (r < 0)
 		return why_set_cause_unknown(w, e.msg);
-	w->client.netns = fcntl(w->outside.netns, F_DUPFD_CLOEXEC, 3);
+	w->client.netns = fcntl(w->outside_client.netns, F_DUPFD_CLOEXEC, 3);
 
 	return false;
 }
@@ -187,17 +193,17 @@ static bool is_full_tunnel(struct nl *nl, int index, const struct ip_addr *to)
 bool diagnose_asymmetric_reply(struct why *w)
 {
 	const struct packet *p = &w->packet;
-	const int netns = w->outside.bypasses_host ? w->server.netns : w->host_netns;
-	const char *router = w->outside.bypasses_host ? w->server.name : "this host";
+	const int netns = w->outside_client.bypasses_host ? w->server.netns : w->host_netns;
+	const char *router = w->outside_client.bypasses_host ? w->server.name : "this host";
 	/* A reply that is forged where it is routed lacks the mark of the server's socket, which may route it. */
 	const bool may_lack_mark = p->forges_reply && p->n_namespaces < PACKET_NAMESPACES;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link in, out;
 
-	if (!p->is_sender_simulated || !p->reply_ifindex || !w->outside.reply_ifindex ||
-	    p->reply_ifindex == w->outside.reply_ifindex ||
+	if (!p->is_sender_simulated || !p->reply_ifindex || !w->outside_client.reply_ifindex ||
+	    p->reply_ifindex == w->outside_client.reply_ifindex ||
 	    netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    link_get_by_index(nl, w->outside.reply_ifindex, &in, NULL) < 0 ||
+	    link_get_by_index(nl, w->outside_client.reply_ifindex, &in, NULL) < 0 ||
 	    link_get_by_index(nl, p->reply_ifindex, &out, NULL) < 0)
 		return false;
 	if (!may_lack_mark && is_full_tunnel(nl, out.index, &p->src))

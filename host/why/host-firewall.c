@@ -41,16 +41,16 @@ static bool diagnose_firewalld_setting(struct why *w, const char *verb, const ch
 }
 
 bool diagnose_host_firewall(struct why *w, const char *verb, const char *traffic, const char *rule,
-			    const char *chain)
+			    const char *chain_listing)
 {
 	const struct trace_drop *d = &w->packet.drop;
 	/* A filter may also accept the valid packets, and leave the others to the end of its chain. */
-	const bool is_end = d->by_policy || (rule && strcmp(rule, "drop") == 0);
+	const bool is_end = d->by_chain_policy || (rule && strcmp(rule, "drop") == 0);
 
 	if (strcmp(d->table, "firewalld") == 0)
 		return diagnose_firewalld_setting(w, verb, traffic, rule);
 
 	return w->is_service && w->is_published_port && !is_heddle_table(d->table) &&
-	       is_strict_rpfilter_rule(is_end ? chain : rule) &&
+	       is_strict_rpfilter_rule(is_end ? chain_listing : rule) &&
 	       why_blame(w, CAUSE_RPFILTER, d->chain, d->table, traffic);
 }

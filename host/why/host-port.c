@@ -45,13 +45,14 @@ static bool find_published_port_mapping(const struct why *w, struct publish_port
 		for (size_t k = 0; k < n; k++) {
 			const struct publish_port *port = &ports[k];
 
-			if (port->host_port != w->port || port->host_ip.family != w->ip.family ||
+			if (port->host_port != w->target_port ||
+			    port->host_ip.family != w->target_ip.family ||
 			    (found && port->proto != w->proto))
 				continue;
 			*ret = *port;
 			found = true;
 			if (port->proto != w->proto || (!ip_is_unspecified(&port->host_ip) &&
-							!ip_equal(&port->host_ip, &w->ip)))
+							!ip_equal(&port->host_ip, &w->target_ip)))
 				continue;
 			*ret_ep = w->inventory.endpoints[i];
 			return true;
@@ -70,16 +71,16 @@ static void set_dnat_target(struct why *w, struct ip_addr ip, uint16_t port)
 	if (w->server.netns >= 0)
 		close(w->server.netns);
 	(void)find_container_by_ip(w, &ip, &w->server);
-	why_print_verbose(w, "port %u of this host is forwarded to port %u of %s", w->port, port,
-			  w->server.name);
+	why_print_verbose(w, "port %u of this host is forwarded to port %u of %s", w->target_port,
+			  port, w->server.name);
 }
 
 /* ---- what the engines say ------------------------------------------------------------------------ */
 
 static bool matches_queried_port(const struct why *w, const struct inventory_port *port)
 {
-	return port->host_port == w->port && port->proto == w->proto &&
-	       (!ip_is_set(&port->host_ip) || ip_equal(&port->host_ip, &w->ip));
+	return port->host_port == w->target_port && port->proto == w->proto &&
+	       (!ip_is_set(&port->host_ip) || ip_equal(&port->host_ip, &w->target_ip));
 }
 
 /* Its mapping of the host's port: the one that is asked for, or else any.  NULL: it has none. */
@@ -91,7 +92,7 @@ static const struct inventory_port *find_container_port_mapping(const struct why
 	for (size_t i = 0; i < c->n_ports; i++) {
 		if (matches_queried_port(w, &c->ports[i]))
 			return &c->ports[i];
-		if (c->ports[i].host_port == w->port && (!other || other->proto != w->proto))
+		if (c->ports[i].host_port == w->target_port && (!other || other->proto != w->proto))
 			other = &c->ports[i];
 	}
 
@@ -122,8 +123,8 @@ void note_port_conflict(struct why *w)
 	const struct inventory_container *c =
 		w->is_target_this_host ? find_stopped_port_publisher(w, true) : NULL;
 
-	if (c && strstr(c->start_error, cause_arg_int(w->port)) && diagnose_port_in_use(w, c) &&
-	    w->server.is_container)
+	if (c && strstr(c->start_error, cause_arg_int(w->target_port)) &&
+	    diagnose_port_in_use(w, c) && w->server.is_container)
 		w->outcome = WHY_CONNECTS;
 }
 
@@ -138,30 +139,31 @@ static bool explain_port_without_dnat(struct why *w, const struct inventory_cont
 	if (port->proto != w->proto)
 		return !is_bound &&
 		       why_blame(w, CAUSE_PORT_OTHER_PROTO, portmappings_proto_name(port->proto),
-				 cause_arg_int(port->port), c->name);
+				 cause_arg_int(port->container_port), c->name);
 	if (!matches_queried_port(w, port))
 		return !is_bound &&
 		       why_blame(w, CAUSE_PORT_OTHER_ADDRESS, cause_arg_ip(&port->host_ip),
-				 cause_arg_int(port->port), c->name);
+				 cause_arg_int(port->container_port), c->name);
 	if (strcmp(c->network_mode, "host") == 0)
-		return !is_bound && port->port != w->port &&
-		       why_blame(w, CAUSE_PORT_HOST_MODE, c->name, cause_arg_int(port->port));
+		return !is_bound && port->container_port != w->target_port &&
+		       why_blame(w, CAUSE_PORT_HOST_MODE, c->name,
+				 cause_arg_int(port->container_port));
 	if (inventory_all_networks_internal(w, c))
 		return why_blame(w, CAUSE_PORT_INTERNAL, c->name, c->engine,
 				 inventory_first_network(c));
-	if (json_object_size(c->networks) == 1 &&
+	if (json_object_size(c->aliases_by_network) == 1 &&
 	    inventory_get_network(w, c, inventory_first_network(c)).is_on_lan)
 		return why_blame(w, CAUSE_PORT_ON_MACVLAN, c->name, inventory_first_network(c));
 	if (!port->is_active)
 		return !is_bound && why_blame(w, CAUSE_PORT_IGNORED, c->name, c->engine);
-	if (host_is_rootless() || !inventory_find_container_address(c, w->ip.family, &ip))
+	if (host_is_rootless() || !inventory_find_container_address(c, w->target_ip.family, &ip))
 		return false;
 	/* Podman only reserves the port by its socket, whereas docker-proxy relays. */
-	if (strcmp(c->engine, "podman") == 0 && w->ip.family == AF_INET)
+	if (strcmp(c->engine, "podman") == 0 && w->target_ip.family == AF_INET)
 		return !w->packet.drop.found && w->packet.reply != PACKET_UNSENT &&
 		       why_blame(w, CAUSE_PODMAN_PORT_LOST, c->name);
 	if (is_bound && w->proto == IPPROTO_TCP && strcmp(c->engine, "docker") == 0)
-		set_dnat_target(w, ip, port->port);
+		set_dnat_target(w, ip, port->container_port);
 
 	return false;
 }
@@ -198,7 +200,7 @@ static bool explain_unpublished_port(struct why *w)
 	}
 	while ((c = inventory_next_container(w, &cursor)))
 		for (size_t i = 0; i < c->n_ports; i++)
-			if (c->ports[i].is_active && c->ports[i].port == w->port &&
+			if (c->ports[i].is_active && c->ports[i].container_port == w->target_port &&
 			    c->ports[i].proto == w->proto && (!listener || listener == c)) {
 				const char *host_port = cause_arg_int(c->ports[i].host_port);
 
@@ -247,7 +249,7 @@ static bool explain_closed_host_port(struct why *w, const struct port_listeners 
 /* Another program's DNAT rule has sent the packet past @ep, which publishes the port. */
 static bool is_diverted_by_foreign_dnat(struct why *w, const struct inventory_endpoint *ep)
 {
-	AUTO_FD int netns = netns_open(ep->netns, NULL);
+	AUTO_FD int netns = netns_open(ep->netns_path, NULL);
 
 	return netns >= 0 && !(w->server.netns >= 0 && netns_same(netns, w->server.netns)) &&
 	       diagnose_hijacked_port(w, ep->name, false);
@@ -260,7 +262,8 @@ static bool is_host_port_dnatted(struct why *w)
 	w->packet.keep_on_host = true;
 
 	return why_send_probe(&w->packet, NULL) == 0 && ip_is_set(&w->packet.post_nat_dst) &&
-	       (!ip_equal(&w->packet.post_nat_dst, &w->ip) || w->packet.post_nat_dport != w->port);
+	       (!ip_equal(&w->packet.post_nat_dst, &w->target_ip) ||
+		w->packet.post_nat_dport != w->target_port);
 }
 
 static bool has_ipv6_address(const struct inventory_endpoint *ep)
@@ -297,10 +300,12 @@ bool diagnose_host_port(struct why *w)
 		return false;
 	}
 	/* These clients are reset before docker-proxy sees them. */
-	if (ep && port.reserved && w->ip.family == AF_INET6 && !has_ipv6_address(ep))
+	if (ep && port.reserved_by_engine && w->target_ip.family == AF_INET6 &&
+	    !has_ipv6_address(ep))
 		return why_blame(w, CAUSE_PORT_WITHOUT_IPV6, ep->name);
 	/* An engine reserves a published port by a socket, which accepts what no rule translates. */
-	if (why_find_listeners(w->host_netns, w->proto, w->port, &w->ip, &p, NULL) == 0 &&
+	if (why_find_listeners(w->host_netns, w->proto, w->target_port, &w->target_ip, &p, NULL) ==
+		    0 &&
 	    p.has_match) {
 		if (ep)
 			return diagnose_incomplete_attachment(w, ep->name);
@@ -309,11 +314,11 @@ bool diagnose_host_port(struct why *w)
 	if (!has_mapping)
 		return explain_closed_host_port(w, &p);
 	for (size_t i = 0; ep && i < ep->n_ips; i++)
-		if (ep->ips[i].addr.family == w->ip.family) {
+		if (ep->ips[i].addr.family == w->target_ip.family) {
 			set_dnat_target(w, ep->ips[i].addr, port.container_port);
 			return false; /* diagnose_with_probe() explains the missing DNAT */
 		}
-	if (ep && w->ip.family == AF_INET6)
+	if (ep && w->target_ip.family == AF_INET6)
 		return why_blame(w, CAUSE_PORT_WITHOUT_IPV6, ep->name);
 
 	return explain_closed_host_port(w, &p);

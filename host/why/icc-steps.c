@@ -13,7 +13,7 @@
 
 static bool is_exempt(const struct why *w, const struct network *net, const char *container)
 {
-	const struct firewall_conf firewall = conflist_get_firewall(net->conf);
+	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
 	size_t cursor = 0;
 
 	for (const struct inventory_endpoint *ep = next_container_attachment(w, container, &cursor);

@@ -39,7 +39,7 @@ bool attachment_is_closed(const struct cache_entry *entry, uint8_t family)
 	inside_read_state(entry, &state);
 	state.is_ipv6_off &= family == AF_INET6;
 
-	return state.is_sandbox || inside_is_closed(&state);
+	return state.is_sandboxed_runtime || inside_is_closed(&state);
 }
 
 bool why_is_sandbox(const struct why *w, const char *container)
@@ -48,7 +48,7 @@ bool why_is_sandbox(const struct why *w, const char *container)
 	size_t cursor = 0;
 
 	while ((ep = next_container_attachment(w, container, &cursor)))
-		if (inside_is_sandbox(ep->entry))
+		if (inside_is_sandbox(ep->cache_entry))
 			return true;
 
 	return false;
@@ -82,11 +82,11 @@ void attachment_gaps_find(const struct host_paths *env, const struct store *stor
 	char *on_host;
 
 	*ret = (struct attachment_gaps){ .cause = CAUSE_PART_MISSING };
-	inside_read_state(entry, &ret->inside);
-	inside_keep_closed(&ret->inside, &call_env.plugin_env);
-	ret->reopening_text = inside_describe_reopening(&ret->inside);
+	inside_read_state(entry, &ret->container_state);
+	inside_keep_closed(&ret->container_state, &call_env.plugin_env);
+	ret->reopening_text = inside_describe_reopening(&ret->container_state);
 	ret->missing_part = find_first_difference(&call_env, store, entry);
-	if (ret->missing_part && !ret->inside.needs_interface) {
+	if (ret->missing_part && !ret->container_state.needs_interface) {
 		call_env.plugin_env.skips_container_side = true;
 		on_host = find_first_difference(&call_env, store, entry);
 		if (on_host) {
@@ -96,14 +96,15 @@ void attachment_gaps_find(const struct host_paths *env, const struct store *stor
 			ret->cause = CAUSE_INSIDE_CHANGED;
 		}
 	}
-	ret->caution = ret->cause == CAUSE_INSIDE_CHANGED
-			       ? why_format_reopening_caution(env, container_engine_id(entry))
-			       : xstrdup("");
+	ret->reopening_clause =
+		ret->cause == CAUSE_INSIDE_CHANGED
+			? why_format_reopening_caution(env, container_engine_id(entry))
+			: xstrdup("");
 }
 
 void attachment_gaps_clear(struct attachment_gaps *gaps)
 {
 	free(gaps->missing_part);
 	free(gaps->reopening_text);
-	free(gaps->caution);
+	free(gaps->reopening_clause);
 }

@@ -19,9 +19,9 @@ struct attachment_gaps {
 	 * complete.
 	 */
 	enum cause cause;
-	struct inside_state inside;
-	char *reopening_text; /* inside_describe_reopening(); owned */
-	char *caution;	      /* the same as a clause to append to a message, or ""; owned */
+	struct inside_state container_state;
+	char *reopening_text;	/* inside_describe_reopening(); owned */
+	char *reopening_clause; /* the same as a clause to append to a message, or ""; owned */
 };
 
 /* Runs CHECK, and changes nothing.  @ret: attachment_gaps_clear() frees it. */

@@ -71,7 +71,7 @@ static bool is_wireguard_port_blocked(uint8_t family, uint16_t port, bool is_rep
 		return false;
 	if (is_dropped_by_foreign_rule(&out, ret))
 		return true;
-	in.namespaces[0] = w.outside.netns;
+	in.namespaces[0] = w.outside_client.netns;
 	in.namespaces[1] = w.host_netns;
 	in.dst = out.src;
 
@@ -188,18 +188,18 @@ static bool diagnose_blocked_wireguard(struct path_view *v, bool is_reply,
 {
 	const json_t *self = json_object_get(v->paths, "self");
 	const char *const port = cause_arg_int(tunnel_port(self));
-	const struct trace_drop *d = &v->rules[is_reply].drop;
+	const struct trace_drop *d = &v->firewall_probes[is_reply].drop;
 	struct suggested_rule rule = { .chain = d, .proto = IPPROTO_UDP };
 	AUTO_FREE char *fix = NULL;
 
-	if (!v->rules[is_reply].was_probed)
-		v->rules[is_reply].is_dropped =
+	if (!v->firewall_probes[is_reply].was_probed)
+		v->firewall_probes[is_reply].is_dropped =
 			is_wireguard_port_blocked(strchr(first_local_address(self), ':') ? AF_INET6
 											 : AF_INET,
 						  (uint16_t)tunnel_port(self), is_reply,
-						  &v->rules[is_reply].drop);
-	v->rules[is_reply].was_probed = true;
-	if (!v->rules[is_reply].is_dropped)
+						  &v->firewall_probes[is_reply].drop);
+	v->firewall_probes[is_reply].was_probed = true;
+	if (!v->firewall_probes[is_reply].is_dropped)
 		return false;
 	rule.is_local_source = d->local_origin;
 	if (d->local_origin)
@@ -209,8 +209,8 @@ static bool diagnose_blocked_wireguard(struct path_view *v, bool is_reply,
 	fix = rule_format_command(&rule);
 
 	return why_blame(ret, CAUSE_PATH_RULE, fix, d->chain, nft_family_name(d->family), d->table,
-			 d->by_policy ? ", by its policy," : "", d->local_origin ? "from" : "to",
-			 port, affected_hosts);
+			 d->by_chain_policy ? ", by its policy," : "",
+			 d->local_origin ? "from" : "to", port, affected_hosts);
 }
 
 /* Both hosts are behind NAT. Port forwarding on one router is enough, whatever the other does. */

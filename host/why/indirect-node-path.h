@@ -18,7 +18,7 @@ struct path_view {
 	struct {
 		bool was_probed, is_dropped;
 		struct trace_drop drop;
-	} rules[2]; /* 0: unsolicited packets; 1: replies to this host's */
+	} firewall_probes[2]; /* 0: unsolicited packets; 1: replies to this host's */
 };
 
 /* Whether a rule of another program dropped @p.  @ret: receives @p->drop. */

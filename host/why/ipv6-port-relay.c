@@ -18,26 +18,26 @@ bool diagnose_ipv6_relay(struct why *w, struct ip_addr *ret_ip, uint16_t *ret_po
 {
 	const struct relay_client client = { .proto = w->proto,
 					     .src = w->packet.src,
-					     .dst = w->ip,
-					     .port = w->port,
+					     .dst = w->target_ip,
+					     .port = w->target_port,
 					     .is_external =
 						     !netns_same(w->client.netns, w->host_netns) };
-	AUTO(nl_closep) struct nl *nft = NULL, *route = NULL;
+	AUTO(nl_closep) struct nl *nft = NULL, *route_nl = NULL;
 	char chain[FORWARD_FILTER_STRLEN];
 	struct relay_target target;
 	int r;
 
 	*ret_ip = (struct ip_addr){ 0 };
-	if (w->ip.family != AF_INET6 || nl_open(NETLINK_NETFILTER, &nft, NULL) < 0 ||
-	    nl_open(NETLINK_ROUTE, &route, NULL) < 0)
+	if (w->target_ip.family != AF_INET6 || nl_open(NETLINK_NETFILTER, &nft, NULL) < 0 ||
+	    nl_open(NETLINK_ROUTE, &route_nl, NULL) < 0)
 		return false;
 	r = forward_filter_find_drop(nft, chain, NULL);
-	r = relay_find_container_target(nft, route, &client,
+	r = relay_find_container_target(nft, route_nl, &client,
 					r > 0 ? (enum forward_filter)r : FORWARD_FILTER_NONE,
 					&target);
 	if (r == -EPERM)
 		return why_blame(w, CAUSE_RELAY_FILTERED,
-				 w->hide_rules ? "the host's firewall" : chain);
+				 w->is_unprivileged ? "the host's firewall" : chain);
 	if (r < 0 || target.ip.family != AF_INET)
 		return false;
 	if (!helper_is_running(PUBLISH_RELAYS))

@@ -25,7 +25,8 @@ int why_query_pod_agent(struct why *w, struct err *e)
 	if (r < 0)
 		return r;
 	params = json_pack("{s:s, s:s, s:i, s:s}", "from", w->client_arg, "target", w->target_host,
-			   "port", w->port, "proto", w->proto == IPPROTO_UDP ? "udp" : "tcp");
+			   "port", w->target_port, "proto",
+			   w->proto == IPPROTO_UDP ? "udp" : "tcp");
 	if (!params)
 		return err_msg(e, EINVAL, "the name of a pod is not UTF-8");
 	r = netd_connect(POLICY_SOCKET, &agent, NULL);

@@ -26,8 +26,8 @@ static const struct network *find_eligible_network(const struct why *w, const st
 		if (owner_tag_matches_network(&owner, link->alias, strlen(link->alias))) {
 			if (net->origin == NETWORK_OURS && net->scope == NETWORK_LOCAL &&
 			    link->macvlan_mode == MACVLAN_MODE_BRIDGE &&
-			    network_count_subnets(net, w->ip.family) == 1 &&
-			    network_find_subnet(net, &w->ip))
+			    network_count_subnets(net, w->target_ip.family) == 1 &&
+			    network_find_subnet(net, &w->target_ip))
 				return net;
 			return NULL;
 		}
@@ -38,7 +38,7 @@ static const struct network *find_eligible_network(const struct why *w, const st
 
 static struct ip_addr get_configured_address(const struct why *w, const struct network *net)
 {
-	return network_get_host_access(net).addrs[w->ip.family == AF_INET6];
+	return network_get_host_access(net).addrs[w->target_ip.family == AF_INET6];
 }
 
 /* The option's value keeps the other family's address.  Return: the added one; unset if none is free. */
@@ -46,10 +46,11 @@ static struct ip_addr suggest_option(const struct why *w, const struct network *
 				     char value[VALUE_SIZE])
 {
 	const struct ip_addr added =
-		network_suggest_host_access(&w->store, net, network_find_subnet(net, &w->ip));
+		network_suggest_host_access(&w->store, net,
+					    network_find_subnet(net, &w->target_ip));
 	struct host_access a = network_get_host_access(net);
 
-	a.addrs[w->ip.family == AF_INET6] = added;
+	a.addrs[w->target_ip.family == AF_INET6] = added;
 	*value = '\0';
 	for (size_t f = 0; f < 2; f++)
 		if (ip_is_set(&a.addrs[f]))
@@ -110,7 +111,7 @@ bool diagnose_host_access_forwarding(struct why *w, const struct link *link)
 
 	return ip_is_set(&ip) &&
 	       (diagnose_withdrawal(w, net) ||
-		(!network_get_host_access(net).forwards &&
+		(!network_get_host_access(net).allows_forwarding &&
 		 why_blame(w, CAUSE_HOST_ACCESS_NOT_FORWARDED, net->name, w->server.name)));
 }
 
@@ -120,8 +121,8 @@ bool diagnose_host_access_port(struct why *w, const struct link *link)
 	const struct ip_addr ip = net ? get_configured_address(w, net) : (struct ip_addr){ 0 };
 
 	/* The relay serves a port of the other family without forwarding. */
-	return net && ip_equal(&ip, &w->ip) && w->dnat_ip.family == ip.family &&
-	       !network_get_host_access(net).forwards &&
+	return net && ip_equal(&ip, &w->target_ip) && w->dnat_ip.family == ip.family &&
+	       !network_get_host_access(net).allows_forwarding &&
 	       why_blame(w, CAUSE_HOST_ACCESS_NO_PORTS, net->name);
 }
 
@@ -134,7 +135,7 @@ bool diagnose_host_access_filter(struct why *w)
 		host_access_format_ifname(net->name, chain);
 		if (strcmp(strcat(chain, "-forward"), w->packet.drop.chain) != 0)
 			continue;
-		if (network_get_host_access(net).forwards || !w->client.is_container)
+		if (network_get_host_access(net).allows_forwarding || !w->client.is_container)
 			return why_blame(w, CAUSE_HOST_ACCESS_DROPS, net->name);
 		return why_blame(w, CAUSE_HOST_ACCESS_NOT_FORWARDED, net->name,
 				 cause_arg_ip(&w->packet.post_nat_dst));

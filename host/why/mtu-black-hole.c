@@ -21,7 +21,7 @@ static bool probe_size_passes(struct why *w, unsigned int bytes)
 	struct packet p = w->packet;
 	bool passes;
 
-	p.payload_len = bytes - (w->ip.family == AF_INET ? HEADERS4 : HEADERS6);
+	p.payload_len = bytes - (w->target_ip.family == AF_INET ? HEADERS4 : HEADERS6);
 	p.timeout_ms = LARGE_MS + 4 * (unsigned int)w->packet.reply_ms;
 	passes = why_send_probe(&p, NULL) == 0 && p.reply != PACKET_SILENT;
 	if (p.drop.found)

@@ -58,8 +58,8 @@ char *neighbour_get_mac(const struct why *w)
 
 bool diagnose_wrong_neighbour_mac(struct why *w)
 {
-	struct neighbour_lookup lookup = { .ip = cause_arg_ip(&w->ip) };
-	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->ip);
+	struct neighbour_lookup lookup = { .ip = cause_arg_ip(&w->target_ip) };
+	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->target_ip);
 
 	if (!ep || !w->client.is_container ||
 	    netns_run_inside(w->client.netns, read_neighbour_entry, &lookup, NULL) < 0 ||
@@ -90,7 +90,7 @@ static int has_ip6_input_chain(void *, struct err *e)
  */
 static bool is_target_unresolved(const struct why *w)
 {
-	struct neighbour_lookup lookup = { .ip = cause_arg_ip(&w->ip) };
+	struct neighbour_lookup lookup = { .ip = cause_arg_ip(&w->target_ip) };
 	struct packet retry = w->packet;
 
 	retry.timeout_ms = TRACE_WAIT_MS;
@@ -110,11 +110,11 @@ static bool blame_dropped_discovery(struct why *w, const struct inventory_endpoi
 				       .family = AF_INET6,
 				       .proto = IPPROTO_ICMP };
 	AUTO_FREE char *sources = NULL, *fix = NULL;
-	struct ip_net subnet = { w->ip, 64 };
+	struct ip_net subnet = { w->target_ip, 64 };
 	char text[IP_NET_STRLEN];
 
 	for (size_t i = 0; i < server->n_ips; i++)
-		if (ip_equal(&server->ips[i].addr, &w->ip))
+		if (ip_equal(&server->ips[i].addr, &w->target_ip))
 			subnet.len = server->ips[i].len;
 	subnet.addr = ip_net_first(&subnet);
 	sources = xasprintf("%s,fe80::/10", ip_net_str(&subnet, text));
@@ -136,7 +136,7 @@ static bool blame_duplicate_mac(struct why *w, const struct inventory_endpoint *
 
 bool diagnose_neighbour_failure(struct why *w)
 {
-	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->ip);
+	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->target_ip);
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct driver_options o;
 	const struct network *net;
@@ -155,7 +155,7 @@ bool diagnose_neighbour_failure(struct why *w)
 	    driver_options_parse(net, &o, NULL) == 0 && !o.icc && diagnose_icc_isolation(w, net))
 		return true;
 
-	if (w->ip.family == AF_INET6 &&
+	if (w->target_ip.family == AF_INET6 &&
 	    netns_run_inside(w->server.netns, has_ip6_input_chain, NULL, NULL) > 0)
 		return blame_dropped_discovery(w, ep);
 	return why_blame(w, CAUSE_ARP_DROPPED);

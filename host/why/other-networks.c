@@ -16,8 +16,8 @@
 /* Podman has this name for its namespaces with both. */
 bool is_podman_endpoint(const struct inventory_endpoint *ep)
 {
-	return ep->entry && cache_entry_is_engine_owned(ep->entry) &&
-	       strstr(ep->netns, "/netns/netns-");
+	return ep->cache_entry && cache_entry_is_engine_owned(ep->cache_entry) &&
+	       strstr(ep->netns_path, "/netns/netns-");
 }
 
 char *why_format_restart_command(const struct inventory_endpoint *ep)
@@ -54,8 +54,8 @@ bool diagnose_route_on_internal_network(struct why *w)
 {
 	AUTO(container_view_clear) struct container_view view = { 0 };
 	const struct inventory_endpoint *ep = load_view(w, &w->client, &view);
-	const enum view_family f = view_family_of(w->ip.family);
-	const struct view_attachment *route = view.route_via[f], *next;
+	const enum view_family f = view_family_of(w->target_ip.family);
+	const struct view_attachment *route = view.egress_attachment[f], *next;
 	AUTO_FREE char *restart = NULL;
 
 	if (!ep || !route || !route->endpoint || !route->is_internal)

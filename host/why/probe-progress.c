@@ -51,7 +51,7 @@ bool report_probe_progress(struct why *w)
 	snprintf(w->fix, sizeof(w->fix), "Ruled out: a route missing in %s", w->client.name);
 	if (*w->target_host && ip_parse(w->target_host, &literal_ip) < 0)
 		text_append(w->fix, sizeof(w->fix), "; ", "DNS (%s is %s)", w->target_host,
-			    cause_arg_ip(&w->ip));
+			    cause_arg_ip(&w->target_ip));
 	if (w->has_listener)
 		text_append(w->fix, sizeof(w->fix), "; ", "the program (it listens on port %u)",
 			    w->dnat_port);

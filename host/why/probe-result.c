@@ -50,10 +50,11 @@ static bool can_repair_reopen_client(struct why *w)
 	size_t cursor = 0;
 
 	while ((ep = next_container_attachment(w, w->client.name, &cursor))) {
-		if (!ep->entry)
+		if (!ep->cache_entry)
 			continue;
-		inside_read_state(ep->entry, &state);
-		if (state.lacks_default_route || (state.is_ipv6_off && w->ip.family == AF_INET6))
+		inside_read_state(ep->cache_entry, &state);
+		if (state.lacks_default_route ||
+		    (state.is_ipv6_off && w->target_ip.family == AF_INET6))
 			return true;
 	}
 
@@ -87,7 +88,7 @@ static bool diagnose_probe_send_error(struct why *w)
 		return true;
 	if (error != ENETUNREACH)
 		return why_blame(w, CAUSE_ROUTE_SAYS_NO, why_route_type_of_errno(error),
-				 w->ip.family == AF_INET6 ? "-6" : "-4");
+				 w->target_ip.family == AF_INET6 ? "-6" : "-4");
 	if (!w->client.is_container)
 		return diagnose_missing_host_route(w);
 	if (diagnose_internal_network(w))
@@ -95,26 +96,27 @@ static bool diagnose_probe_send_error(struct why *w)
 	while ((ep = next_container_attachment(w, w->client.name, &cursor))) {
 		is_attached = true;
 		for (size_t i = 0; i < ep->n_ips; i++)
-			has_family |= ep->ips[i].addr.family == w->ip.family;
-		if (cache_entry_omits_default_route(ep->entry, w->ip.family))
+			has_family |= ep->ips[i].addr.family == w->target_ip.family;
+		if (cache_entry_omits_default_route(ep->cache_entry, w->target_ip.family))
 			routeless_network = ep->network;
 		else
 			may_have_route = true;
 	}
-	if (!has_family && w->ip.family == AF_INET6 && diagnose_disabled_slaac(w))
+	if (!has_family && w->target_ip.family == AF_INET6 && diagnose_disabled_slaac(w))
 		return true;
 	if (has_family && !may_have_route)
-		return why_blame(w, CAUSE_CONFIG_NO_DEFAULT_ROUTE, ip_family_name(w->ip.family),
-				 routeless_network, w->ip.family == AF_INET ? "0.0.0.0/0" : "::/0");
+		return why_blame(w, CAUSE_CONFIG_NO_DEFAULT_ROUTE,
+				 ip_family_name(w->target_ip.family), routeless_network,
+				 w->target_ip.family == AF_INET ? "0.0.0.0/0" : "::/0");
 	engine = is_attached ? "heddle" : why_get_container_engine(w, &w->client);
 	if (strcmp(engine, "heddle") != 0) {
-		if (w->ip.family == AF_INET)
+		if (w->target_ip.family == AF_INET)
 			return why_blame(w, CAUSE_OWN_NO_DEFAULT_ROUTE, engine);
 		return why_blame(w, CAUSE_NO_ROUTE6);
 	}
 
 	if (is_attached && !has_family)
-		return why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->ip.family));
+		return why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->target_ip.family));
 	return blame_missing_default_route(w);
 }
 
@@ -152,9 +154,10 @@ static bool is_network_off_path(const struct why *w, const char *container, cons
 /* Two containers on one network need no default route. */
 static bool is_closed_for_probe(const struct why *w, const struct inside_state *inside)
 {
-	return inside_is_closed(inside) && ((inside->is_ipv6_off && w->ip.family == AF_INET6) ||
-					    (inside->lacks_default_route &&
-					     !(w->client.is_container && w->server.is_container)));
+	return inside_is_closed(inside) &&
+	       ((inside->is_ipv6_off && w->target_ip.family == AF_INET6) ||
+		(inside->lacks_default_route &&
+		 !(w->client.is_container && w->server.is_container)));
 }
 
 /* @on_path_only: skip the container's networks that the probe does not use */
@@ -172,8 +175,8 @@ static bool blame_missing_part(struct why *w, const char *container, bool on_pat
 		attachment_gaps_find(w->env, &w->store, &c.entries[i], &gaps);
 		if (gaps.missing_part)
 			return why_blame(w, gaps.cause, container, gaps.missing_part, network,
-					 gaps.caution);
-		if (is_closed_for_probe(w, &gaps.inside))
+					 gaps.reopening_clause);
+		if (is_closed_for_probe(w, &gaps.container_state))
 			return why_blame(w, CAUSE_CONTAINER_CLOSED, container, gaps.reopening_text,
 					 network);
 	}
@@ -279,7 +282,7 @@ static bool explain_not_masqueraded(struct why *w, bool host_gets_reply)
 
 static bool diagnose_forwarding_disabled(struct why *w)
 {
-	const bool v6 = w->ip.family == AF_INET6;
+	const bool v6 = w->target_ip.family == AF_INET6;
 
 	return w->server.netns < 0 && w->client.is_container && !*w->packet.oifname &&
 	       why_probe_was_seen_in(&w->packet, w->host_netns) &&
@@ -308,15 +311,16 @@ enum host_trial { HOST_NOT_TRIED, HOST_NO_REPLY, HOST_GETS_REPLY };
 /* The same SYN as a container's, but from this host, for comparison. */
 static enum host_trial send_probe_from_host(const struct why *w, struct packet *ret)
 {
-	*ret = (struct packet){ .dst = w->ip,
-				.dport = w->port,
+	*ret = (struct packet){ .dst = w->target_ip,
+				.dport = w->target_port,
 				.proto = w->proto,
 				.timeout_ms = ANSWER_MS,
 				.namespaces = { w->host_netns },
 				.n_namespaces = 1 };
 	/* No reply proves nothing for UDP, and an ordinary user may not send as root. */
 	if (!w->client.is_container || w->proto != IPPROTO_TCP || w->keep_on_host ||
-	    w->hide_rules || why_send_probe(ret, NULL) < 0 || !*ret->oifname || ret->drop.found)
+	    w->is_unprivileged || why_send_probe(ret, NULL) < 0 || !*ret->oifname ||
+	    ret->drop.found)
 		return HOST_NOT_TRIED;
 
 	if (ret->reply == PACKET_ACCEPTED || ret->reply == PACKET_REFUSED)
@@ -335,10 +339,10 @@ static bool diagnose_absent_machine(struct why *w)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link link;
-	struct dad_probe job = { .mac = link.mac, .addrs = &w->ip, .n_addrs = 1 };
+	struct dad_probe job = { .mac = link.mac, .addrs = &w->target_ip, .n_addrs = 1 };
 
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
-		job.ifindex = route_find_connected_link(nl, &w->ip, NULL);
+		job.ifindex = route_find_connected_link(nl, &w->target_ip, NULL);
 
 	/* A more specific route may hide the interface that has the machine. */
 	return job.ifindex > 0 && !w->is_service && !w->is_target_this_host &&
@@ -357,7 +361,8 @@ static bool diagnose_loss_beyond_host(struct why *w)
 
 	if (trial == HOST_GETS_REPLY && strcmp(host_probe.oifname, p->oifname) != 0)
 		return why_blame(w, CAUSE_POLICY_ROUTED, p->oifname, host_probe.oifname,
-				 w->ip.family == AF_INET6 ? "-6" : "-4", cause_arg_ip(&p->src));
+				 w->target_ip.family == AF_INET6 ? "-6" : "-4",
+				 cause_arg_ip(&p->src));
 	if (diagnose_wrong_egress(w))
 		return true;
 	if (!w->client.is_container)
@@ -525,8 +530,9 @@ static bool report_unanswered_datagram(struct why *w, bool has_suspicion)
 
 	(void)why_blame(w, CAUSE_UDP_UNANSWERED, *out ? "this host" : w->client.name,
 			*out ? " via " : "", out,
-			w->has_unanswered_query ? "a DNS query gets no answer"
-						: "most UDP servers do not answer an empty one");
+			w->has_unanswered_dns_query
+				? "a DNS query gets no answer"
+				: "most UDP servers do not answer an empty one");
 	if (has_suspicion)
 		(void)why_blame_as(w, kind, CAUSE_UDP_SUSPICION, fix, w->cause, cause);
 	w->outcome = WHY_UNKNOWN;
@@ -572,7 +578,7 @@ static bool diagnose_leg(struct why *w)
 		return true;
 	(void)diagnose_udp_reply_source(w); /* only a note: the server may choose its source */
 	note_ingress_list(w);
-	if (!w->outside.bypasses_host)
+	if (!w->outside_client.bypasses_host)
 		note_source_blocklist(w);
 	note_asymmetric_routing(w);
 	w->outcome = WHY_CONNECTS;

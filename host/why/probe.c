@@ -127,7 +127,7 @@ static uint16_t find_vxlan_port(int netns)
 	for (size_t i = 0; i < links.count; i++)
 		if (strcmp(links.list[i].kind, "vxlan") == 0 &&
 		    is_heddle_ifname(links.list[i].name))
-			return links.list[i].vxlan.port_flags;
+			return links.list[i].vxlan.udp_port;
 
 	return VXLAN_PORT;
 }
@@ -155,7 +155,7 @@ static void add_l2_trace_chains(struct nft_batch *b, const struct probe_session 
 			&(struct nft_chain){ &bridge, "in", "filter", NF_BR_PRE_ROUTING, -500 });
 	nft_add_owned_table(b, &netdev);
 	for (size_t i = 0; i < PACKET_DEVICES; i++) {
-		const char *device = run->packet->devices[i];
+		const char *device = run->packet->traced_ifnames[i];
 
 		if (*device)
 			add_trace_chain(b, run,
@@ -217,7 +217,7 @@ static int start_trace_in_netns(struct probe_session *run, size_t i, struct err 
 		if (i == run->host_ns)
 			trace_add_tunnel_rules(&b, &chains[c], &run->traced);
 	}
-	if (*p->devices[0] && i == run->host_ns)
+	if (*p->traced_ifnames[0] && i == run->host_ns)
 		add_l2_trace_chains(&b, run);
 	nft_add_chain(&b, &chains[2], NULL);
 	if (i == run->host_ns)
@@ -286,14 +286,14 @@ static void record_traced_headers(struct probe_session *run, const struct nftnl_
 
 static void record_traversed_chain(struct packet *p, const struct trace_drop *event)
 {
-	if (is_heddle_table(event->table) || p->n_chains == PACKET_CHAINS)
+	if (is_heddle_table(event->table) || p->n_foreign_chains == PACKET_CHAINS)
 		return;
-	for (size_t i = 0; i < p->n_chains; i++)
-		if (p->chains[i].family == event->family &&
-		    strcmp(p->chains[i].table, event->table) == 0 &&
-		    strcmp(p->chains[i].chain, event->chain) == 0)
+	for (size_t i = 0; i < p->n_foreign_chains; i++)
+		if (p->foreign_chains[i].family == event->family &&
+		    strcmp(p->foreign_chains[i].table, event->table) == 0 &&
+		    strcmp(p->foreign_chains[i].chain, event->chain) == 0)
 			return;
-	p->chains[p->n_chains++] = *event;
+	p->foreign_chains[p->n_foreign_chains++] = *event;
 }
 
 static int handle_trace_event(const struct nlmsghdr *nlh, void *data)
@@ -567,10 +567,10 @@ int why_send_probe(struct packet *p, struct err *e)
 	const int *const fds[] = { &run.port_fd, &run.raw_fd, &run.icmp_fd };
 	int r;
 
-	p->tunnel_port = run.traced.tunnel_port = find_vxlan_port(p->namespaces[run.host_ns]);
+	p->vxlan_port = run.traced.tunnel_port = find_vxlan_port(p->namespaces[run.host_ns]);
 	p->reply = PACKET_SILENT;
 	p->drop.found = p->is_tunneled = p->has_arrived = false;
-	p->n_matched_rules = p->n_chains = 0;
+	p->n_matched_rules = p->n_foreign_chains = 0;
 	memset(p->seen_in_netns, 0, sizeof(p->seen_in_netns));
 	p->oifname[0] = p->reply_iifname[0] = p->reply_oifname[0] = '\0';
 	p->reply_ifindex = 0;
@@ -584,8 +584,8 @@ int why_send_probe(struct packet *p, struct err *e)
 		r = netns_run_inside(p->namespaces[0], open_probe_sockets, &run, e);
 	for (size_t i = 0; r == 0 && i < p->n_namespaces; i++)
 		r = start_trace_in_netns(&run, i, e);
-	if (r == 0 && p->on_ready)
-		p->on_ready(p->ctx, &run.traced);
+	if (r == 0 && p->on_trace_ready)
+		p->on_trace_ready(p->ctx, &run.traced);
 	if (r == 0) {
 		AUTO_FREE char *port = xasprintf(ALLOW_LOG_PROBE_PORT, p->sport);
 
@@ -697,7 +697,7 @@ static int configure_simulated_host(struct nl *simulated_nl, const struct ip_add
 	put_static_neighbour(simulated_nl, peer->index, router, next_hop);
 	route_put_add(simulated_nl, &(struct route){ .dst = default_dst,
 						     .gw = *router,
-						     .index = peer->index,
+						     .ifindex = peer->index,
 						     .scope = -1,
 						     .onlink = true });
 
@@ -717,7 +717,7 @@ static int route_to_simulated_host(struct nl *host_nl, const struct ip_addr *ip,
 	if (ip_equal(ip, &simulated_sender)) {
 		put_static_neighbour(host_nl, link->index, ip, peer->mac);
 		route_put_add(host_nl, &(struct route){ .dst = ip_host_net(ip),
-							.index = link->index,
+							.ifindex = link->index,
 							.scope = -1 });
 		return nl_commit(host_nl, e);
 	}
@@ -760,7 +760,7 @@ int simulated_host_create(struct why *w, const struct ip_addr *ip, struct err *e
 	/* The previous veth may still exist. */
 	snprintf(name, sizeof(name), "why%d-%u", getpid(), number++ % 100);
 	link_put_veth(host_nl, &(struct link_veth){ .name = name,
-						    .peer = peer_ifname,
+						    .peer_name = peer_ifname,
 						    .peer_netns = netns,
 						    .mac = mac,
 						    .peer_mac = peer_mac });
@@ -770,15 +770,16 @@ int simulated_host_create(struct why *w, const struct ip_addr *ip, struct err *e
 	r = link_get(host_nl, name, &link, e);
 	if (r < 0)
 		return r;
-	w->outside.veth_index = link.index;
-	w->outside.netns = MOVE_FD(netns);
+	w->outside_client.veth_index = link.index;
+	w->outside_client.netns = MOVE_FD(netns);
 	/* A veth drops packets until both ends are up. */
 	r = configure_simulated_host(simulated_nl, ip,
-				     w->outside.bypasses_host ? w->outside.target_mac : link.mac,
+				     w->outside_client.bypasses_host ? w->outside_client.target_mac
+								     : link.mac,
 				     &peer, e);
 	if (r < 0)
 		return r;
-	r = route_to_simulated_host(host_nl, ip, &link, &peer, w->outside.in_ifindex, e);
+	r = route_to_simulated_host(host_nl, ip, &link, &peer, w->outside_client.in_ifindex, e);
 	if (r < 0)
 		return r;
 	r = link_wait_up(host_nl, link.index, e);
@@ -793,16 +794,17 @@ void simulated_host_destroy(struct why *w)
 	AUTO(nl_closep) struct nl *host_nl = NULL;
 
 	/* Its route would divert the next probe. */
-	if (w->outside.veth_index && nl_open(NETLINK_ROUTE, &host_nl, NULL) == 0)
-		(void)link_del_async(host_nl, w->outside.veth_index, NULL);
-	if (w->outside.netns > 0)
-		close(w->outside.netns);
-	w->outside.veth_index = w->outside.netns = 0;
+	if (w->outside_client.veth_index && nl_open(NETLINK_ROUTE, &host_nl, NULL) == 0)
+		(void)link_del_async(host_nl, w->outside_client.veth_index, NULL);
+	if (w->outside_client.netns > 0)
+		close(w->outside_client.netns);
+	w->outside_client.veth_index = w->outside_client.netns = 0;
 }
 
 bool why_is_relayed(const struct why *w)
 {
-	return w->is_published_port && w->ip.family == AF_INET6 && w->dnat_ip.family == AF_INET;
+	return w->is_published_port && w->target_ip.family == AF_INET6 &&
+	       w->dnat_ip.family == AF_INET;
 }
 
 struct why why_get_last_leg(const struct why *w)
@@ -812,10 +814,10 @@ struct why why_get_last_leg(const struct why *w)
 	if (!why_is_relayed(w))
 		return leg;
 	leg.client = (struct why_end_point){ .name = "this host", .netns = w->host_netns };
-	leg.outside = (typeof(leg.outside)){ 0 };
+	leg.outside_client = (typeof(leg.outside_client)){ 0 };
 	leg.from_outside = leg.is_published_port = leg.is_target_this_host = false;
-	leg.ip = w->dnat_ip;
-	leg.port = w->dnat_port;
+	leg.target_ip = w->dnat_ip;
+	leg.target_port = w->dnat_port;
 
 	return leg;
 }
@@ -832,24 +834,26 @@ bool why_probe_was_seen_in(const struct packet *p, int netns)
 void why_prepare_probe(struct why *w)
 {
 	const int server = why_is_relayed(w) ? w->host_netns : w->server.netns;
-	const struct ip_addr simulated_sender = simulated_host_ip(w->ip.family);
+	const struct ip_addr simulated_sender = simulated_host_ip(w->target_ip.family);
 	struct packet *p = &w->packet;
 
-	*p = (struct packet){ .dst = w->ip,
-			      .dport = w->port,
-			      /* The load balancer hashes the source port: stay with one task. */
-			      .fixed_sport = w->is_service ? p->sport : 0,
-			      .proto = w->proto,
-			      .timeout_ms = w->ip.family == AF_INET6 ? ANSWER6_MS : ANSWER_MS,
-			      .is_sender_simulated = w->from_outside &&
-						     !ip_equal(&w->outside.ip, &simulated_sender),
-			      .is_target_local = server >= 0,
-			      .ends_at_sender = server >= 0 && netns_same(server, w->client.netns),
-			      .starts_on_host = netns_same(w->client.netns, w->host_netns),
-			      .keep_on_host = w->keep_on_host };
+	*p = (struct packet){
+		.dst = w->target_ip,
+		.dport = w->target_port,
+		/* The load balancer hashes the source port: stay with one task. */
+		.fixed_sport = w->is_service ? p->sport : 0,
+		.proto = w->proto,
+		.timeout_ms = w->target_ip.family == AF_INET6 ? ANSWER6_MS : ANSWER_MS,
+		.is_sender_simulated = w->from_outside &&
+				       !ip_equal(&w->outside_client.target_ip, &simulated_sender),
+		.is_target_local = server >= 0,
+		.ends_at_sender = server >= 0 && netns_same(server, w->client.netns),
+		.starts_on_host = netns_same(w->client.netns, w->host_netns),
+		.keep_on_host = w->keep_on_host
+	};
 	p->namespaces[p->n_namespaces++] = w->client.netns;
 	/* Where the probe bypasses this host, the server's namespace takes its place. */
-	if (!p->starts_on_host && !w->outside.bypasses_host)
+	if (!p->starts_on_host && !w->outside_client.bypasses_host)
 		p->namespaces[p->n_namespaces++] = w->host_netns;
 	if (server >= 0 && !netns_same(server, w->host_netns) && !p->ends_at_sender)
 		p->namespaces[p->n_namespaces++] = server;

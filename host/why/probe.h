@@ -56,9 +56,9 @@ struct packet {
 	bool keep_on_host;	  /* drop the probe before it leaves this host */
 	bool is_sender_simulated; /* simulated sender: drop the reply before it leaves this host */
 	/* Host interfaces whose netdev and bridge rules are traced too; "": none. */
-	char devices[PACKET_DEVICES][IFNAMSIZ];
+	char traced_ifnames[PACKET_DEVICES][IFNAMSIZ];
 	/* Called once tracing is set up, before the probe is sent; may be NULL. */
-	void (*on_ready)(void *ctx, const struct trace_packet *p);
+	void (*on_trace_ready)(void *ctx, const struct trace_packet *p);
 	void *ctx;
 
 	int trace_error; /* set by diagnose_with_probe(): negative errno of why_send_probe() */
@@ -77,13 +77,14 @@ struct packet {
 	struct trace_drop
 		matched_rules[PACKET_MATCHED_RULES]; /* host rules that matched without dropping */
 	size_t n_matched_rules;
-	struct trace_drop chains[PACKET_CHAINS]; /* other programs' chains that it traversed */
-	size_t n_chains;
+	struct trace_drop
+		foreign_chains[PACKET_CHAINS]; /* other programs' chains that it traversed */
+	size_t n_foreign_chains;
 	bool seen_in_netns[PACKET_NAMESPACES];
 	/* Addresses after NAT, as last traced in the host's namespace. */
 	struct ip_addr post_nat_src, post_nat_dst;
 	uint16_t post_nat_dport;      /* destination port */
-	uint16_t tunnel_port;	      /* this host's VXLAN port */
+	uint16_t vxlan_port;	      /* this host's VXLAN port */
 	bool is_tunneled;	      /* this host encapsulated it in VXLAN */
 	char oifname[IFNAMSIZ];	      /* egress interface; "": it did not leave */
 	char reply_iifname[IFNAMSIZ]; /* ingress interface of the reply; "": no reply */
@@ -117,7 +118,7 @@ int why_find_source_address(const struct ip_addr *to, uint16_t port, struct ip_a
 			    unsigned int *ret_mtu);
 
 /*
- * Creates a simulated external host with address @ip in w->outside. It lasts until why_release_namespaces() or
+ * Creates a simulated external host with address @ip in w->outside_client. It lasts until why_release_namespaces() or
  * exit. Return: 0; -ENETUNREACH if this host has no route to @ip; another negative errno.
  */
 int simulated_host_create(struct why *w, const struct ip_addr *ip, struct err *e);

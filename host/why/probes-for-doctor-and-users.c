@@ -33,7 +33,7 @@ static int init_container_probe(const struct host_paths *env, const struct store
 			     .store = *store,
 			     .inventory = *inventory,
 			     .client_arg = from->name,
-			     .port = TRIAL_PORT,
+			     .target_port = TRIAL_PORT,
 			     .dnat_port = TRIAL_PORT,
 			     .proto = IPPROTO_TCP,
 			     .client = { .netns = -1, .is_container = true },
@@ -41,7 +41,7 @@ static int init_container_probe(const struct host_paths *env, const struct store
 	snprintf(ret->client.name, sizeof(ret->client.name), "%s", from->name);
 	ret->host_netns = netns_open_self(e);
 	if (ret->host_netns >= 0)
-		ret->client.netns = netns_open(from->netns, e);
+		ret->client.netns = netns_open(from->netns_path, e);
 
 	if (ret->host_netns < 0)
 		return ret->host_netns;
@@ -62,13 +62,13 @@ int why_probe_egress(const struct host_paths *env, const struct store *store,
 		return r;
 	if (!inventory_find_ip(from, to->peer.family))
 		return err_msg(e, EAFNOSUPPORT, "%s has no address of that IP family", from->name);
-	ret->ip = ret->dnat_ip = to->peer;
-	ret->port = ret->dnat_port = to->port;
+	ret->target_ip = ret->dnat_ip = to->peer;
+	ret->target_port = ret->dnat_port = to->port;
 	ret->proto = to->protocol;
 	ret->keep_on_host = true;
 	/* Without a default route, a simulated external host provides one. */
-	if (why_find_source_address(&ret->ip, TRIAL_PORT, &host_ip, NULL) < 0) {
-		r = simulated_host_create(ret, &ret->ip, e);
+	if (why_find_source_address(&ret->target_ip, TRIAL_PORT, &host_ip, NULL) < 0) {
+		r = simulated_host_create(ret, &ret->target_ip, e);
 		if (r < 0)
 			return r;
 	}
@@ -86,8 +86,8 @@ int why_probe_udp(const struct host_paths *env, const struct store *store,
 
 	if (r < 0)
 		return r;
-	ret->ip = ret->dnat_ip = *to;
-	ret->port = ret->dnat_port = port;
+	ret->target_ip = ret->dnat_ip = *to;
+	ret->target_port = ret->dnat_port = port;
 	ret->proto = IPPROTO_UDP;
 	if (netns)
 		ret->server.netns = netns_open(netns, e);
@@ -107,8 +107,8 @@ int why_probe_forwards_from_lan(const struct host_paths *env, const struct store
 	AUTO(why_release_namespaces)
 	struct why w = { .env = env,
 			 .store = *store,
-			 .ip = *to,
-			 .port = TRIAL_PORT,
+			 .target_ip = *to,
+			 .target_port = TRIAL_PORT,
 			 .proto = IPPROTO_TCP,
 			 .client.netns = -1,
 			 .server.netns = -1,
@@ -119,14 +119,14 @@ int why_probe_forwards_from_lan(const struct host_paths *env, const struct store
 
 	if (r < 0)
 		return r;
-	w.outside.ip = why_find_host_address(&w, to->family, &host_ip) &&
-				       !find_network_by_ip(&w, &host_ip)
-			       ? pick_lan_neighbour_ip(&host_ip)
-			       : simulated_host_ip(to->family);
-	r = simulated_host_create(&w, &w.outside.ip, e);
+	w.outside_client.target_ip = why_find_host_address(&w, to->family, &host_ip) &&
+						     !find_network_by_ip(&w, &host_ip)
+					     ? pick_lan_neighbour_ip(&host_ip)
+					     : simulated_host_ip(to->family);
+	r = simulated_host_create(&w, &w.outside_client.target_ip, e);
 	if (r < 0)
 		return r;
-	w.client.netns = fcntl(w.outside.netns, F_DUPFD_CLOEXEC, 3);
+	w.client.netns = fcntl(w.outside_client.netns, F_DUPFD_CLOEXEC, 3);
 	why_prepare_probe(&w);
 	r = why_send_probe(&w.packet, e);
 
@@ -145,17 +145,17 @@ int why_probe_user_connection(const struct host_paths *env, const struct store *
 	if (r < 0)
 		return r;
 	inventory_clear_containers(); /* it may have another user's containers */
-	ret->hide_rules = true;
+	ret->is_unprivileged = true;
 	ret->target_arg = saved_query.target_arg;
-	ret->ip = ret->dnat_ip = saved_query.ip;
-	ret->port = ret->dnat_port = saved_query.port;
+	ret->target_ip = ret->dnat_ip = saved_query.target_ip;
+	ret->target_port = ret->dnat_port = saved_query.target_port;
 	ret->proto = saved_query.proto;
 	snprintf(ret->target_host, sizeof(ret->target_host), "%s", saved_query.target_host);
 	snprintf(ret->server.name, sizeof(ret->server.name), "%.127s",
 		 to ? to->name : saved_query.target_host);
 	ret->server.is_container = to;
 	if (to)
-		ret->server.netns = netns_open(to->netns, NULL);
+		ret->server.netns = netns_open(to->netns_path, NULL);
 	else
 		ret->server.netns = -1;
 	if (!diagnose_client_links(ret) && !diagnose_target_listener(ret) &&
@@ -163,7 +163,7 @@ int why_probe_user_connection(const struct host_paths *env, const struct store *
 		ret->outcome = WHY_UNKNOWN;
 	/* An address of the client's own network that no container has. */
 	for (size_t i = 0; ret->outcome == WHY_UNKNOWN && !to && i < from->n_ips; i++)
-		if (ip_net_contains(&from->ips[i], &ret->ip))
+		if (ip_net_contains(&from->ips[i], &ret->target_ip))
 			(void)why_blame(ret, CAUSE_NOTHING_THERE, from->network);
 
 	return 0;

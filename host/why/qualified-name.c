@@ -72,7 +72,7 @@ static bool explain_on_host(struct why *w, const char *name, const struct networ
 	code = qualified_name_query_server(w->host_netns, w->target_host);
 	if (code == DNS_OK)
 		return why_blame(w, CAUSE_NAME_HOST_NAMES_NOT_ASKED);
-	if (!net->dns)
+	if (!net->has_dns)
 		return why_blame(w, CAUSE_NAME_NETWORK_HAS_NONE, net->name);
 	if (code == -ETIMEDOUT)
 		return why_blame(w, CAUSE_NAME_HOST_NAMES_OFF);
@@ -97,7 +97,7 @@ bool diagnose_qualified_name(struct why *w)
 	if (!w->client.is_container)
 		return explain_on_host(w, name, net);
 	client = why_get_client_container(w);
-	if (net && client && !json_object_get(client->networks, net->name))
+	if (net && client && !json_object_get(client->aliases_by_network, net->name))
 		return why_blame(w, CAUSE_NAME_OF_OTHER_NETWORK, net->name);
 	if (!inventory_find_container(w, name, client) && !why_service_exists(w, name))
 		return why_blame(w, CAUSE_NAME_UNKNOWN);

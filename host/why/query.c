@@ -34,11 +34,11 @@ static bool parse_port(const char *text, struct why *w)
 	const int64_t port = decimal_parse_lenient(text, 1, UINT16_MAX);
 
 	if (service)
-		w->port = ntohs((uint16_t)service->s_port);
+		w->target_port = ntohs((uint16_t)service->s_port);
 	else if (port > 0)
-		w->port = (uint16_t)port;
+		w->target_port = (uint16_t)port;
 
-	return service || w->port;
+	return service || w->target_port;
 }
 
 /*
@@ -71,7 +71,7 @@ int why_parse_target(struct why *w, struct err *e)
 		*end = '\0';
 	port = strrchr(host, ':');
 	/* An IPv6 address without a port has colons, too. */
-	if (port && ip_parse(host, &w->ip) < 0) {
+	if (port && ip_parse(host, &w->target_ip) < 0) {
 		*port = '\0';
 		if (!parse_port(port + 1, w))
 			return err_msg(e, EINVAL,
@@ -113,11 +113,12 @@ static int open_client_container_netns(struct why *w, struct err *e)
 	int r;
 
 	w->client.is_container = true;
-	if (ep && !found.owner_id &&
-	    (why_open_netns(&w->client, found.netns.path) || why_open_netns(&w->client, ep->netns)))
+	if (ep && !found.netns_owner_id &&
+	    (why_open_netns(&w->client, found.netns.path) ||
+	     why_open_netns(&w->client, ep->netns_path)))
 		return 0;
 	/* The inventory knows why a container does not run, and also its host name and aliases. */
-	if (!found.is_namespace) {
+	if (!found.is_bare_netns) {
 		r = why_open_client_container(w, is_found ? found.id : NULL, e);
 		if (r != -ENOENT)
 			return r;
@@ -125,7 +126,7 @@ static int open_client_container_netns(struct why *w, struct err *e)
 	if (is_found && why_open_netns(&w->client, found.netns.path)) {
 		if (found.attachments.count > 0)
 			snprintf(w->client.name, sizeof(w->client.name), "%s",
-				 found.owner_name ?: found.name);
+				 found.netns_owner_name ?: found.name);
 		return 0;
 	}
 	inventory_add_remote_containers(w);
@@ -164,8 +165,8 @@ static int open_query_client(struct why *w, struct err *e)
 	w->from_outside = is_ip || strcmp(w->client_arg, "outside") == 0;
 	snprintf(w->client.name, sizeof(w->client.name), "%s",
 		 strcmp(w->client_arg, "outside") == 0 ? "a machine outside" : w->client_arg);
-	w->outside.ip = is_ip ? ip : (struct ip_addr){ 0 };
-	w->outside.is_guessed = !is_ip;
+	w->outside_client.target_ip = is_ip ? ip : (struct ip_addr){ 0 };
+	w->outside_client.is_ip_guessed = !is_ip;
 
 	if (w->from_outside)
 		return 0;

@@ -97,7 +97,7 @@ static bool find_target_node(const struct why *w, struct tunnel_host *ret)
 			ret->network = net->name;
 	if (!ret->network || !net)
 		return false;
-	ret->bridge = net->link;
+	ret->bridge = net->bridge_or_parent;
 	ret->encrypted = driver_options_get(net).encrypted;
 	ret->is_netd_down = netd_request_send(w->env, "network.inspect",
 					      json_pack("{s:s}", "name", ret->network),
@@ -270,17 +270,18 @@ bool diagnose_dropped_vxlan(struct why *w)
 	if (!find_target_node(w, &host))
 		return why_blame(w, CAUSE_TUNNEL_DROPPED, "nft list ruleset", "", "", "", d->chain,
 				 d->table);
-	fix = suggest_tunnel_rule(d, &host.ip, w->packet.tunnel_port, 0);
+	fix = suggest_tunnel_rule(d, &host.ip, w->packet.vxlan_port, 0);
 
 	return why_blame(w, CAUSE_TUNNEL_DROPPED, fix, d->local_origin ? " to " : " from ",
-			 host.node, d->by_policy ? " (default policy)" : "", d->chain, d->table);
+			 host.node, d->by_chain_policy ? " (default policy)" : "", d->chain,
+			 d->table);
 }
 
 static char *suggest_remote_rule(const struct why *w, const struct trace_drop *d)
 {
 	const struct suggested_rule rule = { .chain = d, .exec_prefix = "" };
 
-	return suggest_connection_rule(w, rule, d->by_policy);
+	return suggest_connection_rule(w, rule, d->by_chain_policy);
 }
 
 static bool parse_remote_drop_report(const json_t *report, struct trace_drop *ret)
@@ -293,7 +294,7 @@ static bool parse_remote_drop_report(const json_t *report, struct trace_drop *re
 			"answer", &is_reply, "tunnel", &tunnel, "madeHere", &local_origin) < 0)
 		return false;
 	*ret = (struct trace_drop){ .found = true,
-				    .by_policy = policy,
+				    .by_chain_policy = policy,
 				    .is_reply = is_reply,
 				    .in_tunnel = tunnel,
 				    .local_origin = local_origin };
@@ -338,7 +339,7 @@ static bool is_port_dropped_by_rule(const struct why *w, const struct tunnel_hos
 				     .dport = port,
 				     .proto = IPPROTO_UDP,
 				     .timeout_ms = TRACE_WAIT_MS,
-				     .namespaces = { peer.outside.netns, w->host_netns },
+				     .namespaces = { peer.outside_client.netns, w->host_netns },
 				     .n_namespaces = 2,
 				     .is_target_local = true,
 				     .is_sender_simulated = true };
@@ -369,7 +370,7 @@ static bool explain_local_wireguard_loss(struct why *w, const struct tunnel_host
 
 	return why_blame(w, CAUSE_WIREGUARD_DROPPED, fix, host->network,
 			 d.local_origin ? "to" : "from", host->node, cause_arg_int(first), d.chain,
-			 d.table, d.by_policy ? " (default policy)" : "");
+			 d.table, d.by_chain_policy ? " (default policy)" : "");
 }
 
 /* ---- hosts that do not answer ------------------------------------------------------------------------- */
@@ -538,17 +539,17 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 
 	if (parse_remote_drop_report(response, &d)) {
 		AUTO_FREE char *packets =
-			xasprintf("the tunnel's packets, udp port %u", w->packet.tunnel_port);
+			xasprintf("the tunnel's packets, udp port %u", w->packet.vxlan_port);
 		const char *traffic = d.is_reply ? "the reply" : "the packet";
 
 		if (is_dropped_by_vxlan_filter(&d))
 			return why_blame(w, CAUSE_VXLAN_FILTER_THERE, host->node);
 		fix = d.in_tunnel
-			      ? suggest_tunnel_rule(&d, &host->local_ip, w->packet.tunnel_port, 0)
+			      ? suggest_tunnel_rule(&d, &host->local_ip, w->packet.vxlan_port, 0)
 			      : suggest_remote_rule(w, &d);
 		return why_blame(w, CAUSE_DROPPED_THERE, fix, host->node,
 				 d.in_tunnel ? packets : traffic, d.chain, d.table,
-				 d.by_policy ? " (default policy)" : "");
+				 d.by_chain_policy ? " (default policy)" : "");
 	}
 	if (explain_local_wireguard_loss(w, host))
 		return true;
@@ -592,7 +593,7 @@ static bool is_running_but_unreachable(const struct why *w, const char *name)
 static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *host)
 {
 	struct packet p = { .dst = host->ip,
-			    .dport = w->packet.tunnel_port,
+			    .dport = w->packet.vxlan_port,
 			    .proto = IPPROTO_TCP,
 			    .timeout_ms = NODE_TIMEOUT_MS,
 			    .namespaces = { w->host_netns },
@@ -649,7 +650,7 @@ bool diagnose_remote_target(struct why *w, unsigned int bytes)
 
 	if (!find_target_node(w, &host)) {
 		if (host.is_netd_down)
-			return !w->hide_rules && explain_loss_without_netd(w, &host);
+			return !w->is_unprivileged && explain_loss_without_netd(w, &host);
 		return host.is_address_unused && diagnose_unassigned_address(w, &host);
 	}
 	if (bytes == 0 && !w->packet.is_tunneled && is_fdb_entry_missing(w, &host))
@@ -663,12 +664,12 @@ bool diagnose_remote_target(struct why *w, unsigned int bytes)
 
 	/* The first packet.watch starts the remote trace; the second fetches its result. */
 	w->packet.timeout_ms = TRACE_WAIT_MS;
-	w->packet.on_ready = start_remote_trace;
+	w->packet.on_trace_ready = start_remote_trace;
 	w->packet.ctx = &watch;
 	if (why_send_probe(&w->packet, NULL) == 0 && watch.response)
 		(void)netd_request_send(w->env, "packet.watch", json_incref(watch.request),
 					NETD_REQUEST_MS, &report, NULL);
-	w->packet.on_ready = NULL;
+	w->packet.on_trace_ready = NULL;
 	json_decref(watch.request);
 	json_decref(watch.response);
 

@@ -45,11 +45,11 @@ static bool find_link_on_target_subnet(const struct why *w, bool down, struct li
 
 	ret->index = 0;
 	for (size_t i = 0; i < all.count; i++) {
-		const bool is_on_subnet = ip_net_contains(&all.list[i].net, &w->ip);
+		const bool is_on_subnet = ip_net_contains(&all.list[i].net, &w->target_ip);
 
 		if ((!is_on_subnet && (found_on_subnet || !down)) ||
-		    all.list[i].net.addr.family != w->ip.family ||
-		    link_get_by_index(nl, all.list[i].index, &link, NULL) < 0 ||
+		    all.list[i].net.addr.family != w->target_ip.family ||
+		    link_get_by_index(nl, all.list[i].ifindex, &link, NULL) < 0 ||
 		    down == !!(link.flags & IFF_UP) ||
 		    (found_on_subnet && strcmp(link.name, w->packet.oifname) != 0))
 			continue;
@@ -68,11 +68,11 @@ static bool diagnose_accept_ra(struct why *w)
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
 	char name[IFNAMSIZ];
 
-	if (ip_net_contains(&global, &w->ip) && nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
+	if (ip_net_contains(&global, &w->target_ip) && nl_open(NETLINK_ROUTE, &nl, NULL) == 0)
 		(void)addr_list_all(nl, 0, &all, NULL);
 	for (size_t i = 0; i < all.count; i++)
 		if (ip_net_contains(&global, &all.list[i].net.addr) &&
-		    if_indextoname((unsigned int)all.list[i].index, name) &&
+		    if_indextoname((unsigned int)all.list[i].ifindex, name) &&
 		    sysctl_equals("1", "net/ipv6/conf/%s/accept_ra", name) &&
 		    !sysctl_equals("0", "net/ipv6/conf/%s/forwarding", name))
 			return why_blame(w, CAUSE_ROUTERS_IGNORED, name);
@@ -134,8 +134,8 @@ const char *why_route_type_of_errno(int error)
  */
 bool diagnose_forwarding_route(struct why *w)
 {
-	const char *family = w->ip.family == AF_INET6 ? "ipv6" : "ipv4";
-	const char *const option = w->ip.family == AF_INET6 ? "-6" : "-4";
+	const char *family = w->target_ip.family == AF_INET6 ? "ipv6" : "ipv4";
+	const char *const option = w->target_ip.family == AF_INET6 ? "-6" : "-4";
 	const struct packet *p = &w->packet;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	char device[IFNAMSIZ];
@@ -157,7 +157,7 @@ bool diagnose_forwarding_route(struct why *w)
 		return diagnose_ipsec_block(w);
 
 	/* A prohibit, unreachable or blackhole route, or a routing rule of that type. */
-	if (route_find_connected_link(nl, &w->ip, NULL) > 0)
+	if (route_find_connected_link(nl, &w->target_ip, NULL) > 0)
 		return why_blame(w, CAUSE_RULE_OF_ROUTES, cause_arg_ip(&p->src), option);
 	return why_blame(w, CAUSE_HOST_ROUTE_SAYS_NO, why_route_type_of_errno(-r), option);
 }
@@ -190,8 +190,8 @@ static bool blame_route_past_bridge(struct why *w, struct nl *nl, const struct i
 {
 	const struct inventory_endpoint *ep = find_attachment_by_ip(w, ip);
 	const struct network *net = ep ? store_network_by_name(&w->store, ep->network) : NULL;
-	const struct network_subnet *subnet = net && net->link ? network_find_subnet(net, ip)
-							       : NULL;
+	const struct network_subnet *subnet =
+		net && net->bridge_or_parent ? network_find_subnet(net, ip) : NULL;
 	char buf[IFNAMSIZ], other[IFNAMSIZ], prefix[IP_NET_STRLEN];
 	struct route found;
 	struct link bridge;
@@ -204,11 +204,11 @@ static bool blame_route_past_bridge(struct why *w, struct nl *nl, const struct i
 	    !(bridge.flags & IFF_UP))
 		return false;
 	found = find_matching_route(nl, NULL, ip);
-	actual_oif = traced_oif ?: found.index;
+	actual_oif = traced_oif ?: found.ifindex;
 	if (actual_oif == bridge.index || !if_indextoname((unsigned int)actual_oif, other))
 		return false;
 	has_route = route_exists(nl,
-				 &(struct route){ .dst = subnet->subnet, .index = bridge.index },
+				 &(struct route){ .dst = subnet->subnet, .ifindex = bridge.index },
 				 NULL) > 0;
 	(void)ip_net_str(&subnet->subnet, prefix);
 	if (route_find_connected_link(nl, ip, NULL) == actual_oif) {
@@ -222,7 +222,7 @@ static bool blame_route_past_bridge(struct why *w, struct nl *nl, const struct i
 	/* This host has no route to some networks on purpose. */
 	if (!has_route && (!traced_oif || w->packet.drop.found))
 		return false;
-	if (!has_route || (found.index == actual_oif && found.table == RT_TABLE_MAIN))
+	if (!has_route || (found.ifindex == actual_oif && found.table == RT_TABLE_MAIN))
 		return why_blame(w, CAUSE_ROUTE_PAST, other, bridge.name, cause_arg_ip(ip),
 				 ep->name);
 	if (network_is_bridge(net) && ep->origin != ORIGIN_OTHER &&
@@ -253,7 +253,7 @@ static int find_traced_egress(const struct why *w, struct nl *nl)
 /* Whether the client is on the target's network, so that this host's routes do not apply. */
 static bool is_target_on_client_network(const struct why *w)
 {
-	const struct network *net = find_network_by_ip(w, &w->ip);
+	const struct network *net = find_network_by_ip(w, &w->target_ip);
 
 	return net && !w->is_published_port && w->client.is_container &&
 	       !netns_same(w->server.netns, w->host_netns) &&
@@ -281,8 +281,8 @@ bool diagnose_diverted_source(struct why *w)
 	const struct ip_addr *source = w->packet.drop.is_reply ? &w->dnat_ip : &w->packet.src;
 	const struct inventory_endpoint *ep = find_attachment_by_ip(w, source);
 	const struct network *net = ep ? store_network_by_name(&w->store, ep->network) : NULL;
-	const struct network_subnet *subnet = net && net->link ? network_find_subnet(net, source)
-							       : NULL;
+	const struct network_subnet *subnet =
+		net && net->bridge_or_parent ? network_find_subnet(net, source) : NULL;
 	char buf[IFNAMSIZ], other[IFNAMSIZ] = "no interface";
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link bridge;
@@ -315,13 +315,13 @@ bool diagnose_missing_dnat(struct why *w)
 	char buf[IFNAMSIZ];
 
 	if (!w->is_published_port || !ep ||
-	    store_find_network(&w->store, ep->network, &net, NULL) < 0 || !net->link)
+	    store_find_network(&w->store, ep->network, &net, NULL) < 0 || !net->bridge_or_parent)
 		return false;
-	if (ip_is_loopback(&w->ip) &&
+	if (ip_is_loopback(&w->target_ip) &&
 	    sysctl_equals("0", "net/ipv4/conf/%s/route_localnet", network_gateway_ifname(net, buf)))
 		return why_blame(w, CAUSE_PORT_NOT_AT_LOOPBACK, network_gateway_ifname(net, buf));
 
-	return ip_equal(&w->packet.post_nat_dst, &w->ip) && why_blame(w, CAUSE_PORT_NOT_LED);
+	return ip_equal(&w->packet.post_nat_dst, &w->target_ip) && why_blame(w, CAUSE_PORT_NOT_LED);
 }
 
 struct source_lookup {
@@ -344,8 +344,8 @@ bool find_client_egress_link(const struct why *w, struct link *ret)
 
 	return netns_nl_open(w->client.netns, NETLINK_ROUTE, &nl, NULL) == 0 &&
 	       netns_run_inside(w->client.netns, lookup_source_address,
-				&(struct source_lookup){ &w->ip, &source_ip }, NULL) > 0 &&
-	       (index = route_lookup_oif(nl, &source_ip, &w->ip, NULL)) > 0 &&
+				&(struct source_lookup){ &w->target_ip, &source_ip }, NULL) > 0 &&
+	       (index = route_lookup_oif(nl, &source_ip, &w->target_ip, NULL)) > 0 &&
 	       link_get_by_index(nl, index, ret, NULL) == 0;
 }
 
@@ -356,11 +356,12 @@ bool diagnose_udp_reply_source(struct why *w)
 	struct port_listeners p;
 
 	return w->proto == IPPROTO_UDP && w->server.is_container && !w->is_published_port &&
-	       !ip_is_loopback(&w->ip) &&
-	       why_find_listeners(w->server.netns, w->proto, w->port, &w->ip, &p, NULL) == 0 &&
+	       !ip_is_loopback(&w->target_ip) &&
+	       why_find_listeners(w->server.netns, w->proto, w->target_port, &w->target_ip, &p,
+				  NULL) == 0 &&
 	       !p.has_exact_match &&
 	       netns_run_inside(w->server.netns, lookup_source_address, &lookup, NULL) > 0 &&
-	       !ip_equal(&source_ip, &w->ip) &&
+	       !ip_equal(&source_ip, &w->target_ip) &&
 	       why_blame(w, CAUSE_ANSWERS_ELSEWHERE, cause_arg_ip(&source_ip));
 }
 
@@ -376,7 +377,7 @@ static int keep_main_default_route(const struct route *route, void *data)
 
 	if (route->dst.len == 0 && route->table == RT_TABLE_MAIN &&
 	    route->dst.addr.family == best->dst.addr.family &&
-	    (!best->index || route->priority < best->priority))
+	    (!best->ifindex || route->priority < best->priority))
 		*best = *route;
 
 	return 0;
@@ -396,10 +397,10 @@ bool find_uplink_address(uint8_t family, struct ip_addr *ret)
 	if (actual_oif <= 0)
 		return false;
 	(void)route_each_on_link(nl, actual_oif, keep_main_default_route, &uplink, NULL);
-	if (uplink.index || route_each(nl, family, keep_main_default_route, &uplink, NULL) < 0 ||
-	    !uplink.index)
+	if (uplink.ifindex || route_each(nl, family, keep_main_default_route, &uplink, NULL) < 0 ||
+	    !uplink.ifindex)
 		return false;
-	(void)addr_list_all(nl, uplink.index, &uplink_addrs, NULL);
+	(void)addr_list_all(nl, uplink.ifindex, &uplink_addrs, NULL);
 	for (size_t i = 0; i < uplink_addrs.count; i++)
 		if (uplink_addrs.list[i].net.addr.family == family &&
 		    uplink_addrs.list[i].scope == RT_SCOPE_UNIVERSE) {
@@ -420,16 +421,19 @@ void note_asymmetric_routing(struct why *w)
 	/*
 	 * Remote clients arrive on the interface that has the address, if it has a default route.
 	 */
-	if (!w->from_outside || w->outside.bypasses_host ||
+	if (!w->from_outside || w->outside_client.bypasses_host ||
 	    (w->proto == IPPROTO_UDP && !w->packet.forges_reply) ||
 	    !find_link_on_target_subnet(w, false, &link) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    route_each_on_link(nl, link.index, match_default_route, &w->ip.family, NULL) != -EEXIST)
+	    route_each_on_link(nl, link.index, match_default_route, &w->target_ip.family, NULL) !=
+		    -EEXIST)
 		return;
-	remote.outside = (typeof(remote.outside)){ .ip = simulated_host_ip(w->ip.family),
-						   .in_ifindex = link.index };
-	(void)ip_next(&remote.outside.ip); /* simulated_host_ip() itself gets a route of its own */
-	if (simulated_host_create(&remote, &remote.outside.ip, NULL) == 0) {
-		remote.client.netns = remote.outside.netns;
+	remote.outside_client = (typeof(remote.outside_client)){
+		.target_ip = simulated_host_ip(w->target_ip.family), .in_ifindex = link.index
+	};
+	(void)ip_next(&remote.outside_client
+			       .target_ip); /* simulated_host_ip() itself gets a route of its own */
+	if (simulated_host_create(&remote, &remote.outside_client.target_ip, NULL) == 0) {
+		remote.client.netns = remote.outside_client.netns;
 		why_prepare_probe(&remote);
 		remote.packet.forges_reply = w->packet.forges_reply;
 		(void)why_send_probe(&remote.packet, NULL);
@@ -438,8 +442,8 @@ void note_asymmetric_routing(struct why *w)
 			(void)why_blame(w, CAUSE_FAR_ASTRAY, link.name,
 					remote.packet.reply_oifname);
 		else if (remote.packet.reply == PACKET_SILENT && !remote.packet.drop.found &&
-			 route_lookup_input(nl, link.index, &remote.outside.ip, &w->dnat_ip,
-					    NULL) == -EXDEV)
+			 route_lookup_input(nl, link.index, &remote.outside_client.target_ip,
+					    &w->dnat_ip, NULL) == -EXDEV)
 			(void)why_blame(w, CAUSE_FAR_FILTERED, link.name);
 	}
 	simulated_host_destroy(&remote);
@@ -448,21 +452,21 @@ void note_asymmetric_routing(struct why *w)
 /* The kernel does not deliver between a macvlan and its parent interface. */
 bool diagnose_macvlan_to_host(struct why *w)
 {
-	AUTO(nl_closep) struct nl *inside = NULL, *nl = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL, *nl = NULL;
 	struct link link, parent;
 	struct ip_addr source_ip;
 	int index;
 
 	/* A macvlan on the host, such as heddle-shim, is reachable. */
-	return w->client.is_container && !host_has_link_for_ip("macvlan", &w->ip, true) &&
-	       netns_nl_open(w->client.netns, NETLINK_ROUTE, &inside, NULL) == 0 &&
+	return w->client.is_container && !host_has_link_for_ip("macvlan", &w->target_ip, true) &&
+	       netns_nl_open(w->client.netns, NETLINK_ROUTE, &container_nl, NULL) == 0 &&
 	       nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-	       (index = route_find_connected_link(inside, &w->ip, NULL)) > 0 &&
-	       link_get_by_index(inside, index, &link, NULL) == 0 &&
+	       (index = route_find_connected_link(container_nl, &w->target_ip, NULL)) > 0 &&
+	       link_get_by_index(container_nl, index, &link, NULL) == 0 &&
 	       (strcmp(link.kind, "macvlan") == 0 || strcmp(link.kind, "ipvlan") == 0) &&
-	       link_get_by_index(nl, link.peer, &parent, NULL) == 0 &&
+	       link_get_by_index(nl, link.iflink, &parent, NULL) == 0 &&
 	       netns_run_inside(w->client.netns, lookup_source_address,
-				&(struct source_lookup){ &w->ip, &source_ip }, NULL) > 0 &&
+				&(struct source_lookup){ &w->target_ip, &source_ip }, NULL) > 0 &&
 	       (diagnose_host_access_from_container(w, &link, parent.name) ||
 		why_blame(w, CAUSE_MACVLAN_OF_HOST, parent.name, cause_arg_ip(&source_ip)));
 }
@@ -478,14 +482,14 @@ bool diagnose_macvlan_to_port(struct why *w)
 
 bool find_link_with_address(int netns, const struct ip_addr *ip, struct link *ret)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
 
-	if (netns_nl_open(netns, NETLINK_ROUTE, &inside, NULL) == 0)
-		(void)addr_list_all(inside, 0, &all, NULL);
+	if (netns_nl_open(netns, NETLINK_ROUTE, &container_nl, NULL) == 0)
+		(void)addr_list_all(container_nl, 0, &all, NULL);
 	for (size_t i = 0; i < all.count; i++)
 		if (ip_equal(&all.list[i].net.addr, ip))
-			return link_get_by_index(inside, all.list[i].index, ret, NULL) == 0;
+			return link_get_by_index(container_nl, all.list[i].ifindex, ret, NULL) == 0;
 
 	return false;
 }
@@ -507,15 +511,15 @@ bool diagnose_host_to_macvlan(struct why *w)
 	struct link link, parent;
 	struct ip_addr source_ip;
 
-	if (!find_link_with_address(w->server.netns, &w->ip, &link) ||
+	if (!find_link_with_address(w->server.netns, &w->target_ip, &link) ||
 	    strcmp(link.kind, "macvlan") != 0 || !is_routed_by_host(w))
 		return false;
 	if (diagnose_host_access_forwarding(w, &link))
 		return true;
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    route_find_connected_link(nl, &w->ip, NULL) != link.peer ||
-	    link_get_by_index(nl, link.peer, &parent, NULL) < 0 ||
-	    why_find_source_address(&w->ip, 9, &source_ip, NULL) != 0)
+	    route_find_connected_link(nl, &w->target_ip, NULL) != link.iflink ||
+	    link_get_by_index(nl, link.iflink, &parent, NULL) < 0 ||
+	    why_find_source_address(&w->target_ip, 9, &source_ip, NULL) != 0)
 		return false;
 	if (if_nametoindex("heddle-shim"))
 		return why_blame(w, CAUSE_MACVLAN_NO_ROUTE, parent.name);

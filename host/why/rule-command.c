@@ -105,9 +105,9 @@ static void write_nft_command(FILE *out, const struct suggested_rule *rule)
 	const char *ip = rule->family == AF_INET ? "ip" : "ip6";
 
 	fprintf(out, "nft %s rule %s %s %s",
-		rule->is_next_to_drop && d->by_policy ? "add" : "insert",
+		rule->inserts_before_drop && d->by_chain_policy ? "add" : "insert",
 		nft_family_name(d->family), d->table, d->chain);
-	if (rule->is_next_to_drop && !d->by_policy)
+	if (rule->inserts_before_drop && !d->by_chain_policy)
 		fprintf(out, " position %" PRIu64, d->handle);
 	write_interface(out, "iifname", rule->iifname);
 	write_interface(out, "oifname", rule->oifname);

@@ -25,7 +25,7 @@ struct suggested_rule {
 	enum rule_tool tool;
 	const char *exec_prefix; /* from netns_exec_prefix(); "": another node; NULL: this host */
 	/* nft puts the rule directly before the drop, so that earlier rules still apply. */
-	bool is_next_to_drop;
+	bool inserts_before_drop;
 	bool has_return_verdict; /* the verdict is return instead of accept */
 
 	/* The matches.  One that is zero or NULL is left out. */

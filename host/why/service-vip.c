@@ -23,7 +23,7 @@
 
 static bool is_queried_port(const struct why *w, const json_t *port)
 {
-	return json_integer_value(json_object_get(port, "publishedPort")) == w->port &&
+	return json_integer_value(json_object_get(port, "publishedPort")) == w->target_port &&
 	       strcmp(json_text(port, "protocol"), portmappings_proto_name(w->proto)) == 0;
 }
 
@@ -47,7 +47,8 @@ bool diagnose_restricted_service_port(struct why *w)
 
 	json_array_foreach(json_object_get(list, "services"), i, service)
 		json_array_foreach(json_object_get(service, "ports"), k, port)
-			if (is_queried_port(w, port) && !service_port_covers_address(port, &w->ip))
+			if (is_queried_port(w, port) &&
+			    !service_port_covers_address(port, &w->target_ip))
 				return why_blame(w, CAUSE_SERVICE_OTHER_ADDRESS,
 						 json_text(port, "hostIP"),
 						 json_text(service, "name"));
@@ -59,9 +60,9 @@ bool diagnose_restricted_service_port(struct why *w)
 static const json_t *find_service_by_vip_or_port(struct why *w, const json_t *list)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
-	const bool is_host_address =
-		nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-		(ip_is_loopback(&w->ip) || route_is_local_address(nl, &w->ip, NULL) > 0);
+	const bool is_host_address = nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+				     (ip_is_loopback(&w->target_ip) ||
+				      route_is_local_address(nl, &w->target_ip, NULL) > 0);
 	const json_t *service, *port, *vip;
 	struct ip_net net;
 	size_t i, k;
@@ -69,7 +70,8 @@ static const json_t *find_service_by_vip_or_port(struct why *w, const json_t *li
 	json_array_foreach(json_object_get(list, "services"), i, service) {
 		json_array_foreach(is_host_address ? json_object_get(service, "ports") : NULL, k,
 				   port) {
-			if (!is_queried_port(w, port) || !service_port_covers_address(port, &w->ip))
+			if (!is_queried_port(w, port) ||
+			    !service_port_covers_address(port, &w->target_ip))
 				continue;
 			w->dnat_port =
 				(uint16_t)json_integer_value(json_object_get(port, "targetPort"));
@@ -78,7 +80,7 @@ static const json_t *find_service_by_vip_or_port(struct why *w, const json_t *li
 		}
 		json_array_foreach(json_object_get(service, "vips"), k, vip)
 			if (ip_net_parse(json_string_value(vip), &net) == 0 &&
-			    ip_equal(&net.addr, &w->ip))
+			    ip_equal(&net.addr, &w->target_ip))
 				return service;
 	}
 
@@ -97,7 +99,7 @@ static bool find_service_task_ip(const struct why *w, const json_t *service, str
 				continue;
 			json_array_foreach(json_object_get(task, "ips"), k, ip)
 				if (ip_parse(json_string_value(ip), ret) == 0 &&
-				    ret->family == w->ip.family)
+				    ret->family == w->target_ip.family)
 					return true;
 		}
 
@@ -132,7 +134,7 @@ static bool lacks_query_family(const struct why *w, const json_t *service)
 
 	json_array_foreach(vips, i, vip)
 		if (ip_net_parse(json_string_value(vip), &net) == 0 &&
-		    net.addr.family == w->ip.family)
+		    net.addr.family == w->target_ip.family)
 			return false;
 
 	return json_array_size(vips) > 0;
@@ -175,8 +177,8 @@ bool diagnose_service_vip(struct why *w)
 	const json_t *service;
 	const char *network;
 
-	w->dnat_ip = w->ip;
-	w->dnat_port = w->port;
+	w->dnat_ip = w->target_ip;
+	w->dnat_port = w->target_port;
 	if (!list)
 		return false;
 	service = find_service_by_vip_or_port(w, list);
@@ -185,8 +187,8 @@ bool diagnose_service_vip(struct why *w)
 	details = query_netd_for_service(w, json_text(service, "name"));
 	if (!details)
 		return false;
-	if (!w->port)
-		w->port = w->dnat_port = (uint16_t)json_integer_value(
+	if (!w->target_port)
+		w->target_port = w->dnat_port = (uint16_t)json_integer_value(
 			json_object_get(json_array_get(json_object_get(service, "ports"), 0),
 					"targetPort"));
 	snprintf(w->server.name, sizeof(w->server.name), "service %s", json_text(service, "name"));
@@ -194,7 +196,7 @@ bool diagnose_service_vip(struct why *w)
 	network = json_text(service, "network");
 	if (lacks_query_family(w, service))
 		return why_blame(w, CAUSE_SERVICE_NO_FAMILY, json_text(service, "name"), network,
-				 ip_family_name(w->ip.family));
+				 ip_family_name(w->target_ip.family));
 	if (!find_service_task_ip(w, details, &w->dnat_ip))
 		return blame_lost_tasks(w, details) || blame_dead_node(w, details) ||
 		       why_blame(w, CAUSE_NO_TASK, json_text(service, "name"),
@@ -209,8 +211,8 @@ void why_select_service_task(struct why *w)
 
 	why_prepare_probe(w);
 	w->packet.keep_on_host = true;
-	if (w->port && why_send_probe(&w->packet, NULL) == 0 &&
-	    ip_is_set(&w->packet.post_nat_dst) && !ip_equal(&w->packet.post_nat_dst, &w->ip))
+	if (w->target_port && why_send_probe(&w->packet, NULL) == 0 &&
+	    ip_is_set(&w->packet.post_nat_dst) && !ip_equal(&w->packet.post_nat_dst, &w->target_ip))
 		w->dnat_ip = w->packet.post_nat_dst;
 	why_print_verbose(w, "%s: following the task at %s", w->server.name,
 			  cause_arg_ip(&w->dnat_ip));
@@ -218,8 +220,8 @@ void why_select_service_task(struct why *w)
 	if (!ep)
 		return;
 	snprintf(w->server.name, sizeof(w->server.name), "%s", ep->name);
-	if (ep->netns)
-		w->server.netns = netns_open(ep->netns, NULL);
+	if (ep->netns_path)
+		w->server.netns = netns_open(ep->netns_path, NULL);
 	else
 		w->server.netns = -1;
 	w->server.is_container = true;

@@ -18,7 +18,8 @@
 static const char *get_network_name_by_bridge(const struct why *w, const char *bridge)
 {
 	for (size_t i = 0; i < w->store.n_networks; i++)
-		if (w->store.networks[i].link && strcmp(w->store.networks[i].link, bridge) == 0)
+		if (w->store.networks[i].bridge_or_parent &&
+		    strcmp(w->store.networks[i].bridge_or_parent, bridge) == 0)
 			return w->store.networks[i].name;
 
 	return bridge;
@@ -30,7 +31,7 @@ static bool is_next_hop_address(struct nl *nl, int index, const struct ip_addr *
 
 	(void)route_list_all(nl, ip->family, &routes, NULL);
 	for (size_t i = 0; i < routes.count; i++)
-		if (routes.list[i].index == index && ip_equal(&routes.list[i].gw, ip))
+		if (routes.list[i].ifindex == index && ip_equal(&routes.list[i].gw, ip))
 			return true;
 
 	return false;
@@ -50,13 +51,13 @@ bool diagnose_lan_overlap(struct why *w, const struct ip_addr *ip)
 		const struct ip_net *gateway = &all.list[i].net;
 
 		if (!ip_net_contains(gateway, ip) ||
-		    link_get_by_index(nl, all.list[i].index, &bridge, NULL) < 0 ||
+		    link_get_by_index(nl, all.list[i].ifindex, &bridge, NULL) < 0 ||
 		    strcmp(bridge.kind, "bridge") != 0)
 			continue;
 		for (size_t k = 0; k < all.count; k++)
-			if (all.list[k].index != bridge.index &&
+			if (all.list[k].ifindex != bridge.index &&
 			    ip_net_contains(&all.list[k].net, ip) &&
-			    link_get_by_index(nl, all.list[k].index, &lan, NULL) == 0 &&
+			    link_get_by_index(nl, all.list[k].ifindex, &lan, NULL) == 0 &&
 			    lan.flags & IFF_UP &&
 			    (ip_equal(&gateway->addr, ip)
 				     ? is_next_hop_address(nl, lan.index, ip)
@@ -80,11 +81,12 @@ bool diagnose_gateway_overlap(struct why *w)
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    route_find_connected_link(nl, &w->ip, NULL) > 0)
+	    route_find_connected_link(nl, &w->target_ip, NULL) > 0)
 		return false;
-	(void)route_list_all(nl, w->ip.family, &routes, NULL);
+	(void)route_list_all(nl, w->target_ip.family, &routes, NULL);
 	for (size_t i = 0; i < routes.count; i++)
-		if (ip_is_set(&routes.list[i].gw) && ip_net_contains(&routes.list[i].dst, &w->ip) &&
+		if (ip_is_set(&routes.list[i].gw) &&
+		    ip_net_contains(&routes.list[i].dst, &w->target_ip) &&
 		    route_is_local_address(nl, &routes.list[i].gw, NULL) > 0 &&
 		    diagnose_lan_overlap(w, &routes.list[i].gw))
 			return true;

@@ -29,13 +29,13 @@ static bool diagnose_spare_address(struct why *w)
 
 	/* The container itself reaches it, as any of its addresses. */
 	return !netns_same(w->client.netns, w->server.netns) &&
-	       find_link_with_address(w->server.netns, &w->ip, &link) &&
+	       find_link_with_address(w->server.netns, &w->target_ip, &link) &&
 	       strcmp(link.alias, DOCKER_SPARE_ALIAS) == 0 && why_blame(w, CAUSE_SPARE_ADDRESS);
 }
 
 bool diagnose_target_address(struct why *w)
 {
-	AUTO(nl_closep) struct nl *inside = NULL, *nl = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL, *nl = NULL;
 	const struct inventory_endpoint *ep;
 	const struct network *net;
 	char text[IP_NET_STRLEN];
@@ -49,36 +49,37 @@ bool diagnose_target_address(struct why *w)
 		why_select_service_task(w);
 		return false;
 	}
-	if (w->client.is_container && ip_is_loopback(&w->ip)) {
+	if (w->client.is_container && ip_is_loopback(&w->target_ip)) {
 		w->server = w->client;
 		w->server.netns = fcntl(w->client.netns, F_DUPFD_CLOEXEC, 3);
-		return netns_nl_open(w->client.netns, NETLINK_ROUTE, &inside, NULL) == 0 &&
-		       link_get(inside, "lo", &lo, NULL) == 0 && !(lo.flags & IFF_UP) &&
+		return netns_nl_open(w->client.netns, NETLINK_ROUTE, &container_nl, NULL) == 0 &&
+		       link_get(container_nl, "lo", &lo, NULL) == 0 && !(lo.flags & IFF_UP) &&
 		       why_blame(w, CAUSE_LO_DOWN);
 	}
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-	    (ip_is_loopback(&w->ip) || route_is_local_address(nl, &w->ip, NULL) > 0)) {
-		if (!w->port)
+	    (ip_is_loopback(&w->target_ip) ||
+	     route_is_local_address(nl, &w->target_ip, NULL) > 0)) {
+		if (!w->target_port)
 			return why_blame(w, CAUSE_NO_PORT);
-		return diagnose_lan_overlap(w, &w->ip) || diagnose_macvlan_to_host(w) ||
+		return diagnose_lan_overlap(w, &w->target_ip) || diagnose_macvlan_to_host(w) ||
 		       diagnose_host_port(w) || diagnose_macvlan_to_port(w);
 	}
-	if (find_container_by_ip(w, &w->ip, &w->server))
+	if (find_container_by_ip(w, &w->target_ip, &w->server))
 		return diagnose_spare_address(w) || diagnose_host_to_macvlan(w);
 	snprintf(w->server.name, sizeof(w->server.name), "%.127s", w->target_host);
-	if (!w->port)
+	if (!w->target_port)
 		return why_blame(w, CAUSE_NO_PORT);
 
-	if (diagnose_lan_overlap(w, &w->ip))
+	if (diagnose_lan_overlap(w, &w->target_ip))
 		return true;
 
 	/* An address of one of our subnets that no container has. */
-	net = find_network_by_ip(w, &w->ip);
+	net = find_network_by_ip(w, &w->target_ip);
 	if (!net || net->scope != NETWORK_LOCAL || !network_is_bridge(net) ||
 	    !inventory_find_live_endpoint(&w->inventory, net->name) ||
-	    route_find_connected_link(nl, &w->ip, NULL) <= 0)
+	    route_find_connected_link(nl, &w->target_ip, NULL) <= 0)
 		return false;
-	subnet = ip_net_str(&network_find_subnet(net, &w->ip)->subnet, text);
+	subnet = ip_net_str(&network_find_subnet(net, &w->target_ip)->subnet, text);
 	while ((ep = next_container_attachment(w, w->client.name, &cursor)))
 		if (strcmp(ep->network, net->name) == 0)
 			return why_blame(w, CAUSE_ADDRESS_FREE, net->name, subnet);

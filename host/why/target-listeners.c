@@ -134,9 +134,9 @@ static uint16_t container_port_for_host_port(const struct why *w, uint16_t host_
 	const struct inventory_container *c = inventory_get_container(w, w->server.name);
 
 	for (size_t i = 0; c && i < c->n_ports; i++)
-		if (c->ports[i].host_port == host_port && c->ports[i].port != host_port &&
+		if (c->ports[i].host_port == host_port && c->ports[i].container_port != host_port &&
 		    c->ports[i].proto == w->proto)
-			return c->ports[i].port;
+			return c->ports[i].container_port;
 
 	return 0;
 }
@@ -157,12 +157,13 @@ static bool diagnose_stale_address(struct why *w)
 		const struct inventory_endpoint *ep = w->inventory.endpoints[i];
 		AUTO_FD int fd = -1;
 
-		if (ep->state == INVENTORY_ALIVE && ep->netns &&
+		if (ep->state == INVENTORY_ALIVE && ep->netns_path &&
 		    strcmp(ep->network, server->network) == 0 &&
 		    strcmp(ep->name, w->client.name) != 0) {
-			fd = netns_open(ep->netns, NULL);
+			fd = netns_open(ep->netns_path, NULL);
 			if (fd >= 0 &&
-			    why_find_listeners(fd, w->proto, w->port, &literal_ip, &p, NULL) == 0 &&
+			    why_find_listeners(fd, w->proto, w->target_port, &literal_ip, &p,
+					       NULL) == 0 &&
 			    p.has_match)
 				return why_blame(w, CAUSE_NEXT_DOOR, ep->name);
 		}
@@ -190,12 +191,12 @@ const struct inventory_container *find_listening_container(const struct why *w)
 	while ((c = inventory_next_container(w, &cursor))) {
 		AUTO_FD int netns = -1;
 
-		if (c->is_running && *c->netns)
-			netns = netns_open(c->netns, NULL);
+		if (c->is_running && *c->netns_path)
+			netns = netns_open(c->netns_path, NULL);
 		if (netns < 0 || inventory_get_netns_owner(w, c) != c || c == client ||
 		    netns_same(netns, w->host_netns) ||
 		    (w->client.is_container && !inventory_find_shared_network(client, c)) ||
-		    why_find_listeners(netns, w->proto, w->port, &any, &p, NULL) < 0 ||
+		    why_find_listeners(netns, w->proto, w->target_port, &any, &p, NULL) < 0 ||
 		    !p.has_match)
 			continue;
 		if (found)
@@ -215,8 +216,9 @@ static bool explain_localhost_target(struct why *w)
 
 	if (c)
 		return why_blame(w, CAUSE_LOCALHOST_MEANS, port, c->name, c->name);
-	if (w->client.is_container && !w->hide_rules &&
-	    why_find_listeners(w->host_netns, w->proto, w->port, &w->ip, &p, NULL) == 0 &&
+	if (w->client.is_container && !w->is_unprivileged &&
+	    why_find_listeners(w->host_netns, w->proto, w->target_port, &w->target_ip, &p, NULL) ==
+		    0 &&
 	    p.has_match && !p.has_exact_match) {
 		const bool is_podman = strcmp(why_get_container_engine(w, &w->client), "podman") ==
 				       0;
@@ -271,7 +273,7 @@ static bool explain_missing_listener(struct why *w, const struct port_listeners 
 
 	if (w->is_published_port)
 		snprintf(prefix, sizeof(prefix), "port %u of this host is forwarded to %s, and ",
-			 w->port, w->server.name);
+			 w->target_port, w->server.name);
 	for (size_t i = 0; i < p->n_other_ports && strlen(other_ports) + 8 < sizeof(other_ports);
 	     i++)
 		text_append(other_ports, sizeof(other_ports), ", ", "%u", p->other_ports[i]);
@@ -282,7 +284,7 @@ static bool explain_missing_listener(struct why *w, const struct port_listeners 
 	if (ip_is_set(&p->loopback_ip))
 		return why_blame(w, CAUSE_ON_LOOPBACK, prefix, cause_arg_int(w->dnat_port),
 				 cause_arg_ip(&p->loopback_ip));
-	container_port = container_port_for_host_port(w, w->port);
+	container_port = container_port_for_host_port(w, w->target_port);
 	if (!w->is_published_port && container_port)
 		return why_blame(w, CAUSE_PORT_OF_HOST, cause_arg_int(container_port));
 	if (w->is_published_port && p->n_other_ports > 0)
@@ -308,11 +310,11 @@ bool diagnose_target_listener(struct why *w)
 {
 	struct port_listeners p;
 
-	if (!w->port && w->server.netns >= 0 &&
+	if (!w->target_port && w->server.netns >= 0 &&
 	    why_find_listeners(w->server.netns, w->proto, 0, &w->dnat_ip, &p, NULL) == 0 &&
 	    p.n_other_ports > 0)
-		w->port = w->dnat_port = p.other_ports[0];
-	if (!w->port)
+		w->target_port = w->dnat_port = p.other_ports[0];
+	if (!w->target_port)
 		return why_blame(w, CAUSE_NO_PORT);
 	if (w->server.netns < 0 || why_is_heddle_dns_target(w) ||
 	    why_find_listeners(w->server.netns, w->proto, w->dnat_port, &w->dnat_ip, &p, NULL) < 0)

@@ -29,7 +29,7 @@ bool diagnose_target_listener(struct why *w); /* does a program listen there? */
 int why_find_listeners(int netns, uint8_t proto, uint16_t port, const struct ip_addr *address,
 		       struct port_listeners *ret, struct err *e);
 
-/* Return: the only container within the client's reach that listens on w->port, or NULL. */
+/* Return: the only container within the client's reach that listens on w->target_port, or NULL. */
 const struct inventory_container *find_listening_container(const struct why *w);
 
 #endif

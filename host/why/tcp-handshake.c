@@ -28,8 +28,8 @@ static int tcp_connect_and_await_close(void *data, struct err *)
 	const struct timeval timeout = { .tv_sec = CONNECT_S };
 	struct handshake *h = data;
 	struct sockaddr_storage to;
-	const socklen_t len = ip_to_sockaddr(&h->why->ip, h->why->port, &to);
-	AUTO_FD int fd = socket(h->why->ip.family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	const socklen_t len = ip_to_sockaddr(&h->why->target_ip, h->why->target_port, &to);
+	AUTO_FD int fd = socket(h->why->target_ip.family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	struct pollfd wait = { .fd = fd, .events = POLLRDHUP };
 	ssize_t n;
 
@@ -60,9 +60,9 @@ bool diagnose_full_tcp_handshake(struct why *w)
 	int r;
 
 	/* This host cannot stand in for a client whose packets bypass it. */
-	if (w->proto != IPPROTO_TCP || w->outside.bypasses_host)
+	if (w->proto != IPPROTO_TCP || w->outside_client.bypasses_host)
 		return false;
-	allow_logger_mark_probe(ip_str(&w->ip, address), true);
+	allow_logger_mark_probe(ip_str(&w->target_ip, address), true);
 	r = netns_run_inside(netns, tcp_connect_and_await_close, &h, NULL);
 	allow_logger_mark_probe(address, false);
 	if (r < 0)

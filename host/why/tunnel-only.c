@@ -16,7 +16,7 @@
 #include "lib/network/network.h"
 
 /* In a list with another way out, only a tunnel that would have allowed @f counts. */
-static bool blame_tunnel_that_is_down(struct why *w, struct nl *route, const struct network *net,
+static bool blame_tunnel_that_is_down(struct why *w, struct nl *route_nl, const struct network *net,
 				      const struct allow_list *list, const struct allow_flow *f)
 {
 	const bool counts_all = allow_list_relies_on_devices(list);
@@ -28,7 +28,7 @@ static bool blame_tunnel_that_is_down(struct why *w, struct nl *route, const str
 		if (entry->kind != ALLOW_DEV ||
 		    !(counts_all || allow_entry_matches_port(entry, f->protocol, f->port)))
 			continue;
-		fault = tunnel_find_fault(route, entry->name);
+		fault = tunnel_find_fault(route_nl, entry->name);
 		if (fault)
 			return why_blame(w, CAUSE_TUNNEL_DOWN, net->name, entry->name, fault);
 	}
@@ -40,13 +40,13 @@ bool diagnose_tunnel_flow(struct why *w, const struct network *net, const struct
 			  const struct allow_flow *f)
 {
 	AUTO_FREE char *devices = allow_list_format_devices(list);
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	char text[ALLOW_ENTRY_STRLEN];
 
 	if (!devices)
 		return false;
 	if (f->peer_location == ALLOW_PLACE_HOST)
-		return allow_conf_binds_dns(net->conf) &&
+		return allow_conf_binds_dns(net->conflist) &&
 		       why_blame(w, CAUSE_TUNNEL_NOT_HOST, net->name, devices,
 				 cause_arg_ip(&f->peer));
 	/* It takes the tunnel, so only its port is missing. */
@@ -58,8 +58,8 @@ bool diagnose_tunnel_flow(struct why *w, const struct network *net, const struct
 		return why_blame(w, CAUSE_NOT_ON_ALLOW_LIST, OPTION_ALLOW_EGRESS, net->name,
 				 allow_entry_format(&entry, text));
 	}
-	if (nl_open(NETLINK_ROUTE, &route, NULL) == 0 &&
-	    blame_tunnel_that_is_down(w, route, net, list, f))
+	if (nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0 &&
+	    blame_tunnel_that_is_down(w, route_nl, net, list, f))
 		return true;
 
 	return allow_list_relies_on_devices(list) &&
@@ -68,16 +68,16 @@ bool diagnose_tunnel_flow(struct why *w, const struct network *net, const struct
 }
 
 /* The queries fail if no server is behind a tunnel that is up. */
-static bool blame_bound_servers(struct why *w, struct nl *route, const struct network *net)
+static bool blame_bound_servers(struct why *w, struct nl *route_nl, const struct network *net)
 {
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 	AUTO_FREE char *devices = NULL;
 	struct allow_flow f;
 
-	if (tunnel_locate_dns_servers(route, net, &f) == TUNNEL_DNS_ROUTED)
+	if (tunnel_locate_dns_servers(route_nl, net, &f) == TUNNEL_DNS_ROUTED)
 		return false;
-	allow_conf_get_list(net->conf, ALLOW_EGRESS, &list);
-	if (blame_tunnel_that_is_down(w, route, net, &list, &f))
+	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &list);
+	if (blame_tunnel_that_is_down(w, route_nl, net, &list, &f))
 		return true;
 	devices = allow_list_format_devices(&list);
 
@@ -87,7 +87,7 @@ static bool blame_bound_servers(struct why *w, struct nl *route, const struct ne
 
 bool diagnose_tunnel_dns(struct why *w)
 {
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	const struct inventory_endpoint *ep;
 	size_t cursor = 0;
 
@@ -95,9 +95,9 @@ bool diagnose_tunnel_dns(struct why *w)
 	       (ep = next_container_attachment(w, w->client.name, &cursor))) {
 		const struct network *net = store_network_by_name(&w->store, ep->network);
 
-		if (net && !net->internal && allow_conf_binds_dns(net->conf) &&
-		    (route || nl_open(NETLINK_ROUTE, &route, NULL) == 0) &&
-		    blame_bound_servers(w, route, net))
+		if (net && !net->internal && allow_conf_binds_dns(net->conflist) &&
+		    (route_nl || nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0) &&
+		    blame_bound_servers(w, route_nl, net))
 			return true;
 	}
 

@@ -162,7 +162,7 @@ json_t *verdict_to_json(const struct why *w)
 	sentence = w->outcome != WHY_CONNECTS
 			   ? xasprintf("%s.", w->cause)
 			   : xasprintf("It connects: %s → %s (%s), %s.", w->client.name,
-				       w->server.name, cause_arg_ip(&w->ip), detail);
+				       w->server.name, cause_arg_ip(&w->target_ip), detail);
 	json_object_set_new(answer, "result", json_string(result_names[w->outcome]));
 	json_object_set_new(answer, "cause", escape_to_json_string(w->cause));
 	verdict_set_fix(answer, w->fix);

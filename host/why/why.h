@@ -97,21 +97,22 @@ struct why {
 	struct why_end_point client, server;
 	bool from_outside;
 	struct {
-		struct ip_addr ip;     /* its address; unset: choose one */
-		bool is_guessed;       /* no address was given */
-		int netns, veth_index; /* its namespace and host-side veth; 0: none */
-		int in_ifindex;	       /* ingress ifindex; 0: that of the route to it */
-		int reply_ifindex;     /* by which a reply must leave; 0: any */
+		struct ip_addr target_ip; /* its address; unset: choose one */
+		bool is_ip_guessed;	  /* no address was given */
+		int netns, veth_index;	  /* its namespace and host-side veth; 0: none */
+		int in_ifindex;		  /* ingress ifindex; 0: that of the route to it */
+		int reply_ifindex;	  /* by which a reply must leave; 0: any */
 		/* The target is on a macvlan of the ingress interface, and has this MAC address. */
 		bool bypasses_host;
 		uint8_t target_mac[MAC_LEN];
 		uint16_t
 			container_port; /* the query has named it in place of its published port; 0: no */
-	} outside;
-	struct ip_addr other_ips[WHY_MAX_ADDRESSES]; /* the name's further addresses, in order */
-	size_t n_other_ips;
-	struct ip_addr ip; /* the destination that the client uses */
-	uint16_t port;	   /* 0: the port that the target listens on */
+	} outside_client;
+	struct ip_addr
+		other_target_ips[WHY_MAX_ADDRESSES]; /* the name's further addresses, in order */
+	size_t n_other_target_ips;
+	struct ip_addr target_ip; /* the destination that the client uses */
+	uint16_t target_port;	  /* 0: the port that the target listens on */
 	uint8_t proto;
 	struct ip_addr dnat_ip; /* the destination after DNAT */
 	uint16_t dnat_port;
@@ -123,9 +124,9 @@ struct why {
 	bool is_published_port;	  /* the destination is a published port */
 
 	struct packet packet;
-	bool has_unanswered_query; /* the target is port 53, and has not answered a DNS query */
-	bool rp_filtered;	   /* rp_filter dropped the repeated probe */
-	const char *probe_label;   /* what messages call the probe; NULL: "the packet" */
+	bool has_unanswered_dns_query; /* the target is port 53, and has not answered a DNS query */
+	bool rp_filtered;	       /* rp_filter dropped the repeated probe */
+	const char *probe_label;       /* what messages call the probe; NULL: "the packet" */
 	enum why_outcome outcome;
 	/*
 	 * The doctor check that the cause belongs to; NULL: none; WHY_OWN_ROUTE: the client's own
@@ -136,8 +137,8 @@ struct why {
 	enum fix_kind fix_kind;
 	bool is_rule_for_some_targets; /* the cause is an administrator's rule that matches the destination */
 	bool verbose;
-	bool keep_on_host; /* drop probes before they leave this host */
-	bool hide_rules;   /* hide this host's rules from the user */
+	bool keep_on_host;    /* drop probes before they leave this host */
+	bool is_unprivileged; /* the caller is: hide this host's rules, and ask no engine */
 };
 
 /* Ends the diagnosis with a cause: why_blame(w, CAUSE_…, arguments …). Return: true. */

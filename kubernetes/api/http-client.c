@@ -162,15 +162,15 @@ static void deliver_http_body_chunk(struct api_transfer *t)
 	if (!t->request.on_data || get_http_status(t) != 200)
 		return;
 	text = MOVE_PTR(t->text);
-	a->in_callback = t;
+	a->transfer_in_callback = t;
 	n = t->request.on_data(t->request.ctx, text ? text : nothing, len);
-	if (a->in_callback == t && text) {
+	if (a->transfer_in_callback == t && text) {
 		if (n > 0)
 			memmove(text, text + n, len - n + 1);
 		t->text = MOVE_PTR(text);
 		t->len = len - n;
 	}
-	a->in_callback = NULL;
+	a->transfer_in_callback = NULL;
 }
 
 static void complete_http_transfer(struct api_transfer *t)
@@ -264,13 +264,13 @@ static void set_curl_options(struct api_transfer *t, const struct api_request *r
 	curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
 	curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_TIMEOUT_S);
 	curl_easy_setopt(easy, CURLOPT_TIMEOUT, (long)request->timeout_s);
-	curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, (long)request->own_connection);
-	curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, (long)request->own_connection);
+	curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, (long)request->needs_fresh_connection);
+	curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, (long)request->needs_fresh_connection);
 	if (t->api->skips_proxy)
 		curl_easy_setopt(easy, CURLOPT_NOPROXY, "*");
-	if (request->stall_s) {
+	if (request->stall_timeout_s) {
 		curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
-		curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)request->stall_s);
+		curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)request->stall_timeout_s);
 	}
 	curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L);
 	curl_easy_setopt(easy, CURLOPT_TCP_KEEPIDLE, (long)KEEPALIVE_IDLE_S);
@@ -316,8 +316,8 @@ struct api_transfer *api_start_request(struct api *a, const struct api_request *
 
 void api_cancel_request(struct api_transfer *t)
 {
-	if (t->api->in_callback == t)
-		t->api->in_callback = NULL;
+	if (t->api->transfer_in_callback == t)
+		t->api->transfer_in_callback = NULL;
 	*t->pprev = t->next;
 	if (t->next)
 		t->next->pprev = t->pprev;

@@ -26,7 +26,8 @@ struct api {
 	CURLM *multi;
 	ev_timer timer; /* libcurl's */
 	struct api_transfer *transfers;
-	struct api_transfer *in_callback; /* whose on_data() is running; NULL once cancelled */
+	struct api_transfer
+		*transfer_in_callback; /* whose on_data() is running; NULL once cancelled */
 	struct api_socket *sockets;
 	struct reflector *watches;
 	struct api_counters counters;
@@ -43,10 +44,10 @@ struct api_response {
 /* Callbacks run outside libcurl, so they may start and cancel any request, including this one. */
 struct api_request {
 	const char *method, *path;
-	const char *body;    /* text; NULL: none */
-	int timeout_s;	     /* for the whole request */
-	int stall_s;	     /* without a response byte; 0: only @timeout_s */
-	bool own_connection; /* an idle one may lead to a dead server */
+	const char *body;	     /* text; NULL: none */
+	int timeout_s;		     /* for the whole request */
+	int stall_timeout_s;	     /* without a response byte; 0: only @timeout_s */
+	bool needs_fresh_connection; /* an idle one may lead to a dead server */
 	/*
 	 * Called when a 200 response starts (@len may be 0), and whenever more of it arrives. @text
 	 * is NUL-terminated. Return: bytes consumed; the rest is passed again with the next data.

@@ -547,7 +547,7 @@ static void request_api_list_page(struct reflector *reflector)
 	api_start_request(reflector->api, &(struct api_request){ .method = "GET",
 								 .path = path,
 								 .timeout_s = LIST_TIMEOUT_S,
-								 .stall_s = LIST_STALL_S,
+								 .stall_timeout_s = LIST_STALL_S,
 								 .on_data = on_api_list_body_chunk,
 								 .on_done = on_api_list_response,
 								 .ctx = reflector });
@@ -567,7 +567,7 @@ static void send_watch_request(struct reflector *reflector)
 					     &(struct api_request){ .method = "GET",
 								    .path = path,
 								    .timeout_s = WATCH_TIMEOUT_S,
-								    .own_connection = true,
+								    .needs_fresh_connection = true,
 								    .on_data = on_watch_stream_data,
 								    .on_done = on_watch_closed,
 								    .ctx = reflector });

@@ -19,8 +19,8 @@ static bool policy_set_contains_port(const struct policy_set *s, const struct po
 
 static bool policy_set_contains_address(const struct policy_set *s, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < s->blocks.count; i++) {
-		const struct ip_range *range = &s->blocks.list[i];
+	for (size_t i = 0; i < s->ip_blocks.count; i++) {
+		const struct ip_range *range = &s->ip_blocks.list[i];
 
 		if (range->from.family == ip->family && ip_cmp(&range->from, ip) <= 0 &&
 		    ip_cmp(ip, &range->to) <= 0)
@@ -118,9 +118,9 @@ static bool policies_deny_in_direction(const struct policy *p, enum policy_direc
 	}
 	*ret = (struct policy_denial){ .direction = direction,
 				       .pod = pod,
-				       .policies = names,
+				       .policy_names = names,
 				       .n_policies = n,
-				       .limited_policy = limited,
+				       .over_limit_policy = limited,
 				       .unreadable_pod = find_unreadable_end(ends) };
 
 	return true;

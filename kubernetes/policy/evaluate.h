@@ -16,11 +16,11 @@ struct policy_connection {
 struct policy_denial {
 	enum policy_direction direction; /* target's ingress, or client's egress */
 	const struct policy_pod *pod;	 /* the pod that the policies select */
-	char *policies;			 /* their names, "deny-all, web"; the caller frees it */
+	char *policy_names;		 /* their names, "deny-all, web"; the caller frees it */
 	int n_policies;
 	/* What may keep a rule from allowing the connection; NULL: nothing. */
 	const struct network_policy
-		*limited_policy;		 /* the first of the policies with a skipped rule */
+		*over_limit_policy;		 /* the first of the policies with a skipped rule */
 	const struct policy_pod *unreadable_pod; /* an end whose pod cannot be parsed */
 };
 

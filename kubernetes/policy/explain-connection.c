@@ -120,8 +120,8 @@ static void backend_verdicts_clear(struct backend_results *results)
 static char *format_denial_advice(const struct policy_denial *d)
 {
 	AUTO_FREE char *skipped =
-		d->limited_policy
-			? namespace_limits_describe_skipped(d->limited_policy, d->direction)
+		d->over_limit_policy
+			? namespace_limits_describe_skipped(d->over_limit_policy, d->direction)
 			: NULL;
 
 	if (d->unreadable_pod)
@@ -163,12 +163,12 @@ static void evaluate_policy_for_backend(const struct policy_why *w, const struct
 		results->first_denial =
 			xasprintf("the NetworkPolic%s %s of the namespace %s refuse%s it: no %s "
 				  "rule lets %s/%s reach port %u/%s of %s",
-				  *many ? "ies" : "y", refusal.policies, ns, *many ? "" : "s",
+				  *many ? "ies" : "y", refusal.policy_names, ns, *many ? "" : "s",
 				  refusal.direction == POLICY_IN ? "ingress" : "egress", w->from[0],
 				  w->from[1], port, w->proto_name, name);
 		results->fix = format_denial_advice(&refusal);
 	}
-	free(refusal.policies);
+	free(refusal.policy_names);
 }
 
 /* Reply and free @w. @what: the target, such as "shop/db". */
@@ -199,7 +199,7 @@ static void diagnose_target_pod(struct policy_why *w, const struct policy_pod *p
 		reply_port_required(w, name);
 		return;
 	}
-	if (!pod->facts.selectable) {
+	if (!pod->facts.subject_to_policy) {
 		reply_with_policy_verdict(
 			w, NULL,
 			"%s has terminated or uses hostNetwork, so no NetworkPolicy applies", name);
@@ -498,7 +498,7 @@ static bool diagnose_client_pod(struct policy_why *w)
 	if (!pod)
 		reply_with_policy_verdict(w, "Check the name: kubectl get pods -A",
 					  "there is no pod %s/%s", w->from[0], w->from[1]);
-	else if (!pod->facts.selectable)
+	else if (!pod->facts.subject_to_policy)
 		reply_with_policy_verdict(
 			w, NULL,
 			"%s/%s has terminated or uses hostNetwork, so no NetworkPolicy applies",

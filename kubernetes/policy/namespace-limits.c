@@ -35,9 +35,9 @@ static void add_cost(const struct policy_rules *allow_rules, uint64_t epoch, uin
 						    allow_rules->list[i].named_ports };
 
 		for (size_t k = 0; k < ARRAY_SIZE(sets); k++) {
-			if (!sets[k] || sets[k]->count_epoch == epoch)
+			if (!sets[k] || sets[k]->limit_count_epoch == epoch)
 				continue;
-			sets[k]->count_epoch = epoch;
+			sets[k]->limit_count_epoch = epoch;
 			sum[LIMIT_SETS]++;
 			sum[LIMIT_ENTRIES] += (uint32_t)sets[k]->n_entries;
 		}
@@ -51,8 +51,9 @@ static void measure_new_rules(struct network_policy *np, struct policy_sets *set
 		for (size_t i = 0; i < np->n_rules[direction]; i++) {
 			struct policy_spec_rule *rule = &np->rules[direction][i];
 
-			if (rule->cost[LIMIT_ALLOW_RULES] == 0)
-				add_cost(&rule->allow_rules, ++sets->count_epoch, rule->cost);
+			if (rule->cost_by_limit[LIMIT_ALLOW_RULES] == 0)
+				add_cost(&rule->allow_rules, ++sets->limit_count_epoch,
+					 rule->cost_by_limit);
 		}
 	}
 }
@@ -77,18 +78,18 @@ static bool admit_rules(struct network_policy *np, enum policy_direction directi
 		struct policy_spec_rule *rule = &np->rules[direction][i];
 		const struct namespace_limit *before = rule->exceeded_limit;
 
-		rule->exceeded_limit = find_exceeded_limit(used, rule->cost);
+		rule->exceeded_limit = find_exceeded_limit(used, rule->cost_by_limit);
 		if (rule->exceeded_limit && !before) {
 			free(rule->allow_rules.list);
 			rule->allow_rules = (struct policy_rules){ 0 };
-			np->skips_logged = false;
+			np->skipped_rules_logged = false;
 			freed = true;
 		} else if (before && !rule->exceeded_limit) {
 			parse_skipped_rule(rule, direction, np->namespace, sets);
 		}
 		if (rule->exceeded_limit != before)
-			np->digests[direction][0] = '\0';
-		add_cost(&rule->allow_rules, sets->count_epoch, used);
+			np->rule_digests[direction][0] = '\0';
+		add_cost(&rule->allow_rules, sets->limit_count_epoch, used);
 	}
 
 	return freed;
@@ -105,7 +106,7 @@ bool namespace_limits_apply(struct network_policy *policies, const char *namespa
 		policies = policies->next;
 	for (np = policies; np && strcmp(np->namespace, namespace) == 0; np = np->next)
 		measure_new_rules(np, sets);
-	sets->count_epoch++;
+	sets->limit_count_epoch++;
 	for (; policies != np; policies = policies->next) {
 		freed |= admit_rules(policies, POLICY_IN, sets, used);
 		freed |= admit_rules(policies, POLICY_OUT, sets, used);

@@ -184,8 +184,8 @@ static int parse_peer_selectors(const struct jnode *n, const char *namespace,
 	*ret = policy_sets_get_or_create(
 		sets,
 		&(struct policy_set){ .kind = POLICY_PODS,
-				      .pods = pods,
-				      .namespaces = namespaces,
+				      .pod_selector = pods,
+				      .namespace_selector = namespaces,
 				      .namespace = with_namespaces ? NULL : xstrdup(namespace) });
 	pods = namespaces = (struct selector){ 0 };
 
@@ -208,9 +208,9 @@ static void append_allow_rules(struct policy_rules *to, struct policy_set *const
 		numbered = policy_sets_get_or_create(sets, &s);
 	}
 	if (ports->n_named > 0) {
-		struct policy_set s = { .kind = POLICY_NAMED, .n_names = ports->n_named };
+		struct policy_set s = { .kind = POLICY_NAMED, .n_named_ports = ports->n_named };
 
-		s.names = xmemdup(ports->named, s.n_names * sizeof(*s.names));
+		s.named_ports = xmemdup(ports->named, s.n_named_ports * sizeof(*s.named_ports));
 		named = policy_sets_get_or_create(sets, &s);
 	}
 	for (size_t i = 0; i < n_peers; i++) {
@@ -255,9 +255,8 @@ static int parse_policy_rule(const struct jnode *n, enum policy_direction direct
 		n_peers = 1; /* a NULL peer matches everything */
 	ip_ranges_merge(&blocks);
 	if (blocks.count > 0) {
-		peers[n_peers++] =
-			policy_sets_get_or_create(sets, &(struct policy_set){ .kind = POLICY_BLOCKS,
-									      .blocks = blocks });
+		peers[n_peers++] = policy_sets_get_or_create(
+			sets, &(struct policy_set){ .kind = POLICY_BLOCKS, .ip_blocks = blocks });
 		blocks = (struct ip_ranges){ 0 };
 	}
 	append_allow_rules(to, peers, n_peers, &ports, sets);
@@ -316,7 +315,7 @@ static int parse_policy_spec(const struct jnode *n, struct policy_sets *sets,
 
 	if (!jn_get(n, "spec", &spec) || !jn_get(&spec, "podSelector", &pods))
 		return jn_error(n, e, "a policy needs a spec with a podSelector");
-	r = label_selector_parse(&pods, &p->pods, e);
+	r = label_selector_parse(&pods, &p->pod_selector, e);
 	if (r < 0)
 		return r;
 	r = parse_policy_types(&spec, p->isolates, e);
@@ -353,7 +352,7 @@ int network_policy_parse(const struct jnode *n, const char *namespace, const cha
 	p->namespace = xstrdup(namespace);
 	p->name = xstrdup(name);
 	r = parse_policy_spec(n, sets, p, e);
-	if (p->pods.text)
+	if (p->pod_selector.canonical_text)
 		*ret = p;
 	else
 		network_policy_free(p);
@@ -372,7 +371,7 @@ void network_policy_free(struct network_policy *p)
 		}
 		free(p->rules[direction]);
 	}
-	label_selector_clear(&p->pods);
+	label_selector_clear(&p->pod_selector);
 	free(p->namespace);
 	free(p->name);
 	free(p);
@@ -384,7 +383,7 @@ void pod_policy_fields_clear(struct pod_facts *f)
 {
 	json_decref(f->labels);
 	free(f->uid);
-	free(f->static_uid);
+	free(f->static_pod_uid);
 	free(f->ports);
 	*f = (struct pod_facts){ .n_ports = 0 };
 }
@@ -476,7 +475,7 @@ static int parse_pod_status(const struct jnode *n, struct pod_facts *f, struct e
 	}
 	/* A terminated pod's addresses may have been reused. */
 	if (strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0)
-		f->selectable = false;
+		f->subject_to_policy = false;
 
 	return r;
 }
@@ -498,7 +497,7 @@ int pod_policy_fields_parse(const struct jnode *n, const char *node, struct pod_
 	if (r == 0)
 		r = jn_get_bool(&spec, "hostNetwork", &host_network, e);
 	f.local = strcmp(node_name, node) == 0;
-	f.selectable = !host_network;
+	f.subject_to_policy = !host_network;
 	if (r == 0)
 		r = jn_get_str(&metadata, "uid", &uid, e);
 	if (r == 0 && jn_get(&metadata, "annotations", &annotations))
@@ -510,7 +509,7 @@ int pod_policy_fields_parse(const struct jnode *n, const char *node, struct pod_
 	if (r < 0)
 		return r;
 	f.uid = uid ? xstrdup(uid) : NULL;
-	f.static_uid = static_uid ? xstrdup(static_uid) : NULL;
+	f.static_pod_uid = static_uid ? xstrdup(static_uid) : NULL;
 	*ret = f;
 	f = (struct pod_facts){ 0 };
 
@@ -530,7 +529,7 @@ static bool have_same_named_ports(const struct pod_facts *a, const struct pod_fa
 
 bool pod_policy_fields_equal(const struct pod_facts *a, const struct pod_facts *b)
 {
-	return a->local == b->local && a->selectable == b->selectable &&
+	return a->local == b->local && a->subject_to_policy == b->subject_to_policy &&
 	       a->unreadable == b->unreadable && ip_equal(&a->ips[0], &b->ips[0]) &&
 	       ip_equal(&a->ips[1], &b->ips[1]) && have_same_named_ports(a, b) &&
 	       (a->labels == b->labels || json_equal(a->labels, b->labels));

@@ -46,18 +46,18 @@ struct policy_spec_rule {
 	char *json; /* to parse a skipped rule again; NULL if it allows nothing */
 	/* For namespace-limits.c: */
 	const struct namespace_limit *exceeded_limit; /* why it is skipped; NULL: it is not */
-	uint32_t cost[3];			      /* by limit */
+	uint32_t cost_by_limit[3];		      /* by limit */
 };
 
 struct network_policy {
 	struct network_policy *next; /* sorted by namespace and name */
 	char *namespace, *name;
-	struct selector pods;
+	struct selector pod_selector;
 	bool isolates[2]; /* by direction */
 	struct policy_spec_rule *rules[2];
 	size_t n_rules[2];
-	char digests[2][POLICY_DIGEST]; /* hash of all allow rules; "": not computed yet */
-	bool skips_logged;		/* the log has named the rules that are skipped now */
+	char rule_digests[2][POLICY_DIGEST]; /* hash of all allow rules; "": not computed yet */
+	bool skipped_rules_logged;	     /* the log has named the rules that are skipped now */
 };
 
 /**
@@ -90,13 +90,13 @@ struct pod_facts {
 	 * metadata.uid and, for the mirror of a static pod, the UID that the container runtime
 	 * knows it by. Owned; NULL: unknown.
 	 */
-	char *uid, *static_uid;
+	char *uid, *static_pod_uid;
 	struct pod_port *ports; /* owned */
 	size_t n_ports;
-	struct ip_addr ips[2]; /* IPv4, IPv6; unset: none yet */
-	bool local;	       /* scheduled to this node */
-	bool selectable;       /* not hostNetwork, and not terminated */
-	bool unreadable;       /* its latest version cannot be parsed: no labels, no ports */
+	struct ip_addr ips[2];	/* IPv4, IPv6; unset: none yet */
+	bool local;		/* scheduled to this node */
+	bool subject_to_policy; /* not hostNetwork, and not terminated */
+	bool unreadable;	/* its latest version cannot be parsed: no labels, no ports */
 };
 
 /* @node: name of this node.  Return: 0; -EINVAL with the path. */

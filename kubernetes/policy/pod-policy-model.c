@@ -63,10 +63,10 @@ enum policy_effect policy_get_effect_on_pod(const struct network_policy *np,
 {
 	if (!np->isolates[direction] || strcmp(np->namespace, pod->namespace) != 0)
 		return POLICY_IGNORES;
-	if (pod->facts.unreadable && np->pods.n_terms > 0)
+	if (pod->facts.unreadable && np->pod_selector.n_terms > 0)
 		return POLICY_ISOLATES;
 
-	if (label_selector_matches(&np->pods, pod->facts.labels))
+	if (label_selector_matches(&np->pod_selector, pod->facts.labels))
 		return POLICY_APPLIES;
 	return POLICY_IGNORES;
 }
@@ -78,8 +78,8 @@ static const char *get_policy_digest(struct network_policy *np, enum policy_dire
 	size_t len;
 	FILE *f;
 
-	if (*np->digests[direction])
-		return np->digests[direction];
+	if (*np->rule_digests[direction])
+		return np->rule_digests[direction];
 	f = xcheck_alloc(open_memstream(&text, &len));
 	for (size_t i = 0; i < np->n_rules[direction]; i++) {
 		const struct policy_rules *allow_rules = &np->rules[direction][i].allow_rules;
@@ -93,9 +93,10 @@ static const char *get_policy_digest(struct network_policy *np, enum policy_dire
 		}
 	}
 	fclose(f);
-	policy_make_hashed_nft_name(np->digests[direction], POLICY_DIGEST, "", xcheck_alloc(text));
+	policy_make_hashed_nft_name(np->rule_digests[direction], POLICY_DIGEST, "",
+				    xcheck_alloc(text));
 
-	return np->digests[direction];
+	return np->rule_digests[direction];
 }
 
 /* Give a new chain the allow rules of the policies that apply to @pod. */
@@ -121,8 +122,8 @@ static struct policy_chain *select_policy_chain_for_pod(struct policy *p,
 							enum policy_direction direction)
 {
 	/* The pod runs, or is about to run, in its own network namespace. */
-	const bool runs = pod->ifaces || (pod->state == POLICY_POD_KNOWN && pod->facts.selectable &&
-					  !pod->from_plugin);
+	const bool runs = pod->ifaces || (pod->state == POLICY_POD_KNOWN &&
+					  pod->facts.subject_to_policy && !pod->attached_by_plugin);
 	const bool reported = pod->state != POLICY_POD_NEW;
 	AUTO_FREE char *text = NULL, *hashed = NULL;
 	struct policy_chain *c;
@@ -157,9 +158,9 @@ static struct policy_chain *select_policy_chain_for_pod(struct policy *p,
 	policy_make_hashed_nft_name(name, sizeof(name), direction == POLICY_IN ? "i" : "e",
 				    xcheck_alloc(hashed));
 	c = get_or_create_policy_chain(p, name);
-	if (c->text)
+	if (c->description)
 		return c;
-	c->text = MOVE_PTR(text);
+	c->description = MOVE_PTR(text);
 	c->direction = direction;
 	if (reported)
 		collect_chain_rules(p, pod, c);
@@ -172,15 +173,15 @@ static struct policy_chain *select_policy_chain_for_pod(struct policy *p,
 bool policy_set_selects_pod(const struct policy *p, const struct policy_set *s,
 			    const struct policy_pod *pod)
 {
-	const json_t *labels = json_object_get(p->namespaces, pod->namespace);
+	const json_t *labels = json_object_get(p->namespace_labels, pod->namespace);
 
 	if (pod->facts.unreadable)
 		return false;
 	if (s->namespace ? strcmp(s->namespace, pod->namespace) != 0
-			 : !labels || !label_selector_matches(&s->namespaces, labels))
+			 : !labels || !label_selector_matches(&s->namespace_selector, labels))
 		return false;
 
-	return label_selector_matches(&s->pods, pod->facts.labels);
+	return label_selector_matches(&s->pod_selector, pod->facts.labels);
 }
 
 static bool holds_pod_addresses(const struct policy_set *s)
@@ -192,7 +193,7 @@ static bool holds_pod_addresses(const struct policy_set *s)
 static void add_pod_ips_to_policy_set(struct policy *p, struct policy_pod *pod,
 				      const struct policy_set *s)
 {
-	if (pod->state != POLICY_POD_KNOWN || !pod->facts.selectable)
+	if (pod->state != POLICY_POD_KNOWN || !pod->facts.subject_to_policy)
 		return;
 	p->n_evaluations += s->kind == POLICY_PODS;
 	if (s->kind == POLICY_PODS && !policy_set_selects_pod(p, s, pod))
@@ -230,8 +231,8 @@ static void add_pod_verdict_map_elements(struct policy *p, struct policy_pod *po
 	struct element_list *own = &pod->elements;
 	struct nft_value port = { 0 };
 
-	nft_value_append_ifname(&port, iface->port);
-	if (*iface->port)
+	nft_value_append_ifname(&port, iface->host_veth);
+	if (*iface->host_veth)
 		element_list_ref_desired(&p->elements, own, POLICY_MAP_PORT, &port, NULL);
 	for (uint32_t v6 = 0; v6 < 2; v6++) {
 		struct nft_value self = { 0 }, port_ip = port;
@@ -242,7 +243,7 @@ static void add_pod_verdict_map_elements(struct policy *p, struct policy_pod *po
 		nft_value_append_ip(&self, &iface->ips[v6]);
 		nft_value_append_ip(&port_ip, &iface->ips[v6]);
 		element_list_ref_desired(&p->elements, own, POLICY_MAP_SELF + v6, &self, NULL);
-		if (*iface->port)
+		if (*iface->host_veth)
 			element_list_ref_desired(&p->elements, own, POLICY_MAP_PORT_IP + v6,
 						 &port_ip, NULL);
 	}
@@ -262,7 +263,7 @@ static void add_pod_verdict_map_elements(struct policy *p, struct policy_pod *po
 				element_list_ref_desired(&p->elements, own, of_ip[direction] + v6,
 							 &ip, &chain);
 		}
-		if (!*iface->port)
+		if (!*iface->host_veth)
 			continue;
 		element_list_ref_desired(&p->elements, own, POLICY_MAP_NUMBER + direction, &port,
 					 &number);
@@ -316,9 +317,9 @@ static bool fill_policy_set(struct policy *p, struct policy_set *s, int64_t *bud
 /* Fill the sets of a chain's next rules as far as @budget lasts. Return: whether it is complete. */
 static bool prepare_policy_chain(struct policy *p, struct policy_chain *c, int64_t *budget)
 {
-	for (; c->n_prepared<c->allow_rules.count && * budget> 0;
-	     c->n_prepared++, *budget -= RULE_COST) {
-		const struct policy_rule *allow_rule = &c->allow_rules.list[c->n_prepared];
+	for (; c->n_prepared_rules<c->allow_rules.count && * budget> 0;
+	     c->n_prepared_rules++, *budget -= RULE_COST) {
+		const struct policy_rule *allow_rule = &c->allow_rules.list[c->n_prepared_rules];
 
 		if ((allow_rule->ports && !fill_policy_set(p, allow_rule->ports, budget)) ||
 		    (allow_rule->named_ports &&
@@ -327,7 +328,7 @@ static bool prepare_policy_chain(struct policy *p, struct policy_chain *c, int64
 			break;
 	}
 
-	return c->n_prepared == c->allow_rules.count;
+	return c->n_prepared_rules == c->allow_rules.count;
 }
 
 /* Prepare the chains that a pod waits for, and switch to complete ones. Return: whether it did. */
@@ -368,7 +369,7 @@ static void mark_sets_referenced_by_rules(const struct policy_rules *allow_rules
 
 		for (size_t k = 0; k < ARRAY_SIZE(sets); k++)
 			if (sets[k])
-				sets[k]->marked = true;
+				sets[k]->gc_marked = true;
 	}
 }
 
@@ -404,15 +405,15 @@ static void update_used_chains_and_sets(struct policy *p)
 		}
 	}
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		s->marked = false;
+		s->gc_marked = false;
 	for (struct policy_chain *c = p->chain_list; c; c = c->next) {
 		if (c->used)
 			mark_sets_referenced_by_rules(&c->allow_rules);
 		else
-			c->n_prepared = 0;
+			c->n_prepared_rules = 0;
 	}
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));) {
-		if (!s->used || s->marked)
+		if (!s->used || s->gc_marked)
 			continue;
 		s->used = false;
 		element_list_unref_all(&p->elements, &s->elements);
@@ -463,7 +464,7 @@ static void reapply_namespace_policies(struct policy *p, const char *namespace)
 {
 	bool changed = false;
 
-	if (!p->is_listed)
+	if (!p->initial_list_done)
 		return;
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next)
 		if (!namespace || strcmp(pod->namespace, namespace) == 0)
@@ -476,10 +477,10 @@ static void reapply_namespace_policies(struct policy *p, const char *namespace)
 static void set_namespace_labels(struct policy *p, const char *name, json_t *labels)
 {
 	if (labels)
-		json_object_set(p->namespaces, name, labels);
+		json_object_set(p->namespace_labels, name, labels);
 	else
-		json_object_del(p->namespaces, name);
-	for (struct policy_pod *pod = p->pods; p->is_listed && pod; pod = pod->next)
+		json_object_del(p->namespace_labels, name);
+	for (struct policy_pod *pod = p->pods; p->initial_list_done && pod; pod = pod->next)
 		if (strcmp(pod->namespace, name) == 0)
 			recompute_pod_nft_elements(p, pod);
 }
@@ -498,17 +499,17 @@ void policy_free_unused_chains_sets(struct policy *p)
 		}
 		*at = c->next;
 		free(c->allow_rules.list);
-		free(c->text);
+		free(c->description);
 		free(c);
 	}
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		s->marked = s->used || s->installed;
+		s->gc_marked = s->used || s->installed_mask;
 	for (const struct network_policy *np = p->policies; np; np = np->next)
 		for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++)
 			for (size_t i = 0; i < np->n_rules[direction]; i++)
 				mark_sets_referenced_by_rules(&np->rules[direction][i].allow_rules);
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		if (!s->marked)
+		if (!s->gc_marked)
 			policy_sets_free_one(&p->sets, s);
 }
 
@@ -533,7 +534,7 @@ static struct policy_pod *find_pod_by_state_and_uid(const struct policy *p, cons
 		if (pod->state == state && strcmp(pod->name, name) == 0 &&
 		    strcmp(pod->namespace, namespace) == 0 &&
 		    (!uid || !pod->facts.uid || is_same_uid(pod->facts.uid, uid) ||
-		     is_same_uid(pod->facts.static_uid, uid) ||
+		     is_same_uid(pod->facts.static_pod_uid, uid) ||
 		     is_same_uid(pod->facts.uid, static_uid)))
 			return pod;
 	}
@@ -565,7 +566,7 @@ static struct policy_iface *add_pod_iface(struct policy_pod *pod, const char *id
 {
 	struct policy_iface *iface = xcalloc(1, sizeof(*iface));
 
-	iface->id = xstrdup(id);
+	iface->attachment_id = xstrdup(id);
 	memcpy(iface->ips, ips, sizeof(iface->ips));
 	iface->next = pod->ifaces;
 	pod->ifaces = iface;
@@ -581,12 +582,12 @@ static void remove_pod_ifaces(struct policy_pod *pod, const char *id)
 	while (*link) {
 		struct policy_iface *iface = *link;
 
-		if (id && strcmp(iface->id, id) != 0) {
+		if (id && strcmp(iface->attachment_id, id) != 0) {
 			link = &iface->next;
 			continue;
 		}
 		*link = iface->next;
-		free(iface->id);
+		free(iface->attachment_id);
 		free(iface);
 	}
 }
@@ -612,11 +613,11 @@ static void refresh_pod_rules(struct policy *p, struct policy_pod *pod)
 {
 	int64_t budget = STEP_BUDGET;
 
-	if (p->is_listed && select_pod_policy_chains(p, pod)) {
+	if (p->initial_list_done && select_pod_policy_chains(p, pod)) {
 		(void)switch_to_prepared_chains(p, pod, &budget);
 		update_used_chains_and_sets(p);
 	}
-	if (p->is_listed)
+	if (p->initial_list_done)
 		recompute_pod_nft_elements(p, pod);
 	if (!pod->ifaces && pod->state != POLICY_POD_KNOWN)
 		free_pod_record(p, pod);
@@ -640,7 +641,7 @@ void policy_mark_pod_unreadable(struct policy *p, const char *namespace, const c
 		if (!pod)
 			return;
 		pod->state = POLICY_POD_KNOWN;
-		pod->facts.selectable = true;
+		pod->facts.subject_to_policy = true;
 	}
 	json_decref(MOVE_PTR(pod->facts.labels));
 	pod->facts.n_ports = 0;
@@ -653,35 +654,37 @@ static int add_or_update_pod(struct policy *p, const char *namespace, const char
 {
 	struct policy_pod *pod, *other = policy_find_pod(p, namespace, name);
 	struct pod_facts f;
-	int r = pod_policy_fields_parse(n, p->node, &f, e);
+	int r = pod_policy_fields_parse(n, p->own_node_name, &f, e);
 
 	if (r < 0) {
 		policy_mark_pod_unreadable(p, namespace, name);
 		return r;
 	}
-	pod = find_pod_by_state_and_uid(p, namespace, name, POLICY_POD_KNOWN, f.uid, f.static_uid);
+	pod = find_pod_by_state_and_uid(p, namespace, name, POLICY_POD_KNOWN, f.uid,
+					f.static_pod_uid);
 	if (pod && pod_policy_fields_equal(&pod->facts, &f)) {
 		pod_policy_fields_clear(&f);
 		return 0;
 	}
 	/* The plugin may have attached the pod while we still knew it as unscheduled. */
 	if (pod && !pod->facts.local && f.local &&
-	    find_pod_by_state_and_uid(p, namespace, name, POLICY_POD_NEW, f.uid, f.static_uid))
+	    find_pod_by_state_and_uid(p, namespace, name, POLICY_POD_NEW, f.uid, f.static_pod_uid))
 		pod = NULL;
 	if (other && !pod)
 		mark_pod_deleted(p, other);
 	if (!pod && f.local)
 		pod = find_pod_by_state_and_uid(p, namespace, name, POLICY_POD_NEW, f.uid,
-						f.static_uid);
+						f.static_pod_uid);
 	if (!pod)
 		pod = create_pod_record(p, namespace, name);
 	pod_policy_fields_clear(&pod->facts);
 	pod->facts = f;
 	pod->state = POLICY_POD_KNOWN;
-	pod->port_searched = false;
-	if (!pod->from_plugin)
+	pod->bridge_port_searched = false;
+	if (!pod->attached_by_plugin)
 		remove_pod_ifaces(pod, NULL);
-	if (!pod->from_plugin && f.selectable && (ip_is_set(&f.ips[0]) || ip_is_set(&f.ips[1])))
+	if (!pod->attached_by_plugin && f.subject_to_policy &&
+	    (ip_is_set(&f.ips[0]) || ip_is_set(&f.ips[1])))
 		add_pod_iface(pod, "", f.ips);
 	refresh_pod_rules(p, pod);
 
@@ -692,7 +695,7 @@ const struct policy_pod *policy_find_pod_by_ip(const struct policy *p, const str
 {
 	for (const struct policy_pod *pod = p->pods; pod; pod = pod->next)
 		for (const struct policy_iface *iface = pod->ifaces; iface; iface = iface->next)
-			if (pod->facts.selectable &&
+			if (pod->facts.subject_to_policy &&
 			    ip_equal(&iface->ips[ip->family == AF_INET6], ip))
 				return pod;
 
@@ -706,7 +709,7 @@ struct policy_pod *policy_find_pod_by_iface(const struct policy *p, const char *
 {
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next)
 		for (const struct policy_iface *iface = pod->ifaces; iface; iface = iface->next)
-			if (pod->facts.local && strcmp(iface->id, id) == 0 &&
+			if (pod->facts.local && strcmp(iface->attachment_id, id) == 0 &&
 			    strcmp(pod->namespace, namespace) == 0)
 				return pod;
 
@@ -726,12 +729,12 @@ void policy_record_pod_bridge_port(struct policy *p, const struct ip_addr *ip, c
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next) {
 		struct policy_iface *iface = pod->ifaces;
 
-		if (!pod->facts.local || pod->from_plugin || !iface || *iface->port ||
+		if (!pod->facts.local || pod->attached_by_plugin || !iface || *iface->host_veth ||
 		    !ip_equal(&iface->ips[ip->family == AF_INET6], ip))
 			continue;
-		snprintf(iface->port, sizeof(iface->port), "%s", port);
-		free(iface->id);
-		iface->id = xstrdup(port);
+		snprintf(iface->host_veth, sizeof(iface->host_veth), "%s", port);
+		free(iface->attachment_id);
+		iface->attachment_id = xstrdup(port);
 		refresh_pod_rules(p, pod);
 	}
 }
@@ -755,9 +758,9 @@ static void evict_previous_address_owners(struct policy *p, const struct policy_
 		}
 		if (!had)
 			continue;
-		if (!pod->from_plugin)
+		if (!pod->attached_by_plugin)
 			remove_pod_ifaces(pod, NULL);
-		pod->from_plugin = true;
+		pod->attached_by_plugin = true;
 		refresh_pod_rules(p, pod);
 	}
 }
@@ -778,12 +781,13 @@ void policy_attach_pod(struct policy *p, const struct policy_attachment *a)
 		pod->facts.local = true;
 		pod->facts.uid = a->uid ? xstrdup(a->uid) : NULL;
 	}
-	remove_pod_ifaces(pod, pod->from_plugin ? a->id : NULL);
+	remove_pod_ifaces(pod, pod->attached_by_plugin ? a->id : NULL);
 	iface = add_pod_iface(pod, a->id, a->ips);
-	snprintf(iface->port, sizeof(iface->port), "%s", a->port ? a->port : "");
-	pod->from_plugin = true;
-	pod->bridge_checked = false;
-	if (p->is_listed)
+	snprintf(iface->host_veth, sizeof(iface->host_veth), "%s",
+		 a->host_veth ? a->host_veth : "");
+	pod->attached_by_plugin = true;
+	pod->br_netfilter_checked = false;
+	if (p->initial_list_done)
 		evict_previous_address_owners(p, iface);
 	refresh_pod_rules(p, pod);
 }
@@ -794,7 +798,7 @@ void policy_detach_pod(struct policy *p, const char *namespace, const char *id)
 
 	if (!pod)
 		return;
-	pod->from_plugin = true;
+	pod->attached_by_plugin = true;
 	remove_pod_ifaces(pod, id);
 	refresh_pod_rules(p, pod);
 }
@@ -821,7 +825,7 @@ static void replace_network_policy(struct policy *p, const char *namespace, cons
 	}
 	network_policy_free(old);
 	/* Once the lists are complete, each commit frees the sets of skipped rules. */
-	if (namespace_limits_apply(p->policies, namespace, &p->sets) && !p->is_listed)
+	if (namespace_limits_apply(p->policies, namespace, &p->sets) && !p->initial_list_done)
 		policy_free_unused_chains_sets(p);
 	reapply_namespace_policies(p, namespace);
 }
@@ -855,7 +859,7 @@ int policy_update_kube_object(struct policy *p, enum policy_kind kind, json_t *o
 	}
 	if (!jn_get(&metadata, "labels", &labels))
 		labels.json = none;
-	if (!json_equal(json_object_get(p->namespaces, name), labels.json))
+	if (!json_equal(json_object_get(p->namespace_labels, name), labels.json))
 		set_namespace_labels(p, name, labels.json);
 
 	return 0;
@@ -876,16 +880,16 @@ void policy_remove_kube_object(struct policy *p, enum policy_kind kind, const ch
 
 void policy_finish_initial_sync(struct policy *p)
 {
-	if (p->is_listed)
+	if (p->initial_list_done)
 		return;
 	/* An address belongs to the pod that the plugin has assigned it to. */
 	for (const struct policy_pod *pod = p->pods; pod; pod = pod->next)
-		for (const struct policy_iface *iface = pod->ifaces; pod->from_plugin && iface;
-		     iface = iface->next)
+		for (const struct policy_iface *iface = pod->ifaces;
+		     pod->attached_by_plugin && iface; iface = iface->next)
 			evict_previous_address_owners(p, iface);
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next)
 		pod->policies_known = pod->state == POLICY_POD_KNOWN;
-	p->is_listed = true;
+	p->initial_list_done = true;
 	reapply_namespace_policies(p, NULL);
 	elements_mark_desired_complete(&p->elements);
 }
@@ -896,8 +900,8 @@ struct policy *policy_model_new(const char *node)
 {
 	struct policy *p = xcalloc(1, sizeof(*p));
 
-	p->node = xstrdup(node);
-	p->namespaces = json_object();
+	p->own_node_name = xstrdup(node);
+	p->namespace_labels = json_object();
 
 	return p;
 }
@@ -921,14 +925,14 @@ void policy_model_free(struct policy *p)
 		c->used = c->installed = false;
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));) {
 		s->used = false;
-		s->installed = 0;
+		s->installed_mask = 0;
 	}
 	policy_free_unused_chains_sets(p);
 	free(p->sets.list);
 	hash_table_clear(&p->sets.by_name);
 	hash_table_clear(&p->pods_by_name);
 	elements_free_nft_cache(&p->elements);
-	json_decref(p->namespaces);
-	free(p->node);
+	json_decref(p->namespace_labels);
+	free(p->own_node_name);
 	free(p);
 }

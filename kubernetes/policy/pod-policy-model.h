@@ -47,12 +47,12 @@ enum policy_kind { POLICY_NAMESPACE, POLICY_POD, POLICY_POLICY, POLICY_KINDS };
 struct policy_chain {
 	struct policy_chain *next;
 	char name[IFNAMSIZ]; /* hash of everything its rules depend on */
-	char *text;	     /* "ingress of NS: POLICY, …"; NULL: left by a previous process */
+	char *description;   /* "ingress of NS: POLICY, …"; NULL: left by a previous process */
 	uint32_t number;     /* unique among chains; see ruleset.h */
 	enum policy_direction direction;
 	struct policy_rules allow_rules;
-	size_t n_prepared;	   /* this many rules have their sets filled, and can be written */
-	size_t n_written;	   /* this many are in the kernel, if @installed */
+	size_t n_prepared_rules;   /* this many rules have their sets filled, and can be written */
+	size_t n_written_rules;	   /* this many are in the kernel, if @installed */
 	uint32_t dumped_use_count; /* its use count in the last dump, without the jumps from maps */
 	bool used;		   /* some pod has it, or waits for it */
 	bool installed;		   /* it exists in the kernel */
@@ -62,9 +62,9 @@ struct policy_chain {
 /* An interface of a pod. */
 struct policy_iface {
 	struct policy_iface *next;
-	char *id;	       /* from the plugin; "": known only from the API */
-	char port[IFNAMSIZ];   /* host end of the veth; "": none or unknown */
-	struct ip_addr ips[2]; /* IPv4, IPv6; unset: none */
+	char *attachment_id;	  /* from the plugin; "": known only from the API */
+	char host_veth[IFNAMSIZ]; /* host end of the veth; "": none or unknown */
+	struct ip_addr ips[2];	  /* IPv4, IPv6; unset: none */
 };
 
 enum policy_pod_state {
@@ -81,10 +81,10 @@ struct policy_pod {
 	enum policy_pod_state state;
 	struct pod_facts facts;
 	struct policy_iface *ifaces;
-	bool from_plugin; /* attached by the plugin: ignore the API's addresses, which may be stale */
-	bool policies_known; /* the policies that predate the pod are known */
-	bool bridge_checked; /* br_netfilter is enabled on its bridges, if any (ruleset.h) */
-	bool port_searched;  /* policy_find_bridge_ports() has tried to find its bridge port */
+	bool attached_by_plugin; /* attached by the plugin: ignore the API's addresses, which may be stale */
+	bool policies_known;	   /* the policies that predate the pod are known */
+	bool br_netfilter_checked; /* br_netfilter is enabled on its bridges, if any (ruleset.h) */
+	bool bridge_port_searched; /* policy_find_bridge_ports() has tried to find its bridge port */
 	struct policy_chain *chains[2]; /* by direction; NULL: not isolated */
 	struct policy_chain
 		*desired_chains[2]; /* differs from @chains while it is being prepared */
@@ -92,18 +92,18 @@ struct policy_pod {
 };
 
 struct policy {
-	char *node; /* only this node's pods get chains */
-	bool is_listed;
-	json_t *namespaces; /* {name: labels} */
+	char *own_node_name; /* only this node's pods get chains */
+	bool initial_list_done;
+	json_t *namespace_labels; /* {name: labels} */
 	struct network_policy *policies;
 	struct policy_pod *pods;
 	struct hash_table pods_by_name;
 	struct policy_sets sets;
 	struct policy_chain *chain_list;
 	struct nft_element_table elements;
-	bool in_sync;		/* the kernel's tables are believed to be in sync */
-	bool has_written;	/* elements have been written to the kernel */
-	uint64_t n_evaluations; /* number of selector evaluations, for tests */
+	bool in_sync;		   /* the kernel's tables are believed to be in sync */
+	bool has_written_elements; /* elements have been written to the kernel */
+	uint64_t n_evaluations;	   /* number of selector evaluations, for tests */
 };
 
 struct policy *policy_model_new(const char *node);
@@ -166,7 +166,7 @@ struct policy_attachment {
 	const char *id; /* unique per interface; differs between sandboxes of one pod */
 	const char *namespace, *name;
 	const char *uid;       /* pod UID from the container runtime; NULL: unknown */
-	const char *port;      /* host end of the veth; NULL: none */
+	const char *host_veth; /* host end of the veth; NULL: none */
 	struct ip_addr ips[2]; /* IPv4, IPv6; unset: none */
 };
 

@@ -178,11 +178,11 @@ static void put_policy_chain_rules(struct nft_batch *b, const struct policy_chai
 {
 	const struct nft_chain chain = { .table = &policy_table, .name = c->name };
 
-	for (size_t i = from; i < c->n_prepared; i++)
+	for (size_t i = from; i < c->n_prepared_rules; i++)
 		for (size_t v6 = 0; v6 < count_rule_families(&c->allow_rules.list[i]); v6++)
 			put_nft_allow_rule(b, &chain, c->direction, &c->allow_rules.list[i],
 					   v6 == 1);
-	if (c->n_prepared == c->allow_rules.count)
+	if (c->n_prepared_rules == c->allow_rules.count)
 		nft_add_rules(b, &chain, chain_end, 0);
 }
 
@@ -223,7 +223,7 @@ static int dump_policy_tables(struct policy *p, struct nl *nl, struct err *e)
 	for (struct policy_chain *c = p->chain_list; c; c = c->next)
 		c->installed = false;
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		s->installed = 0;
+		s->installed_mask = 0;
 	r = nft_each_chain(nl, &policy_table, record_installed_nft_chain, p, e);
 	if (r == 0)
 		r = nft_each_set(nl, &policy_table, record_installed_nft_set, p, e);
@@ -236,8 +236,10 @@ static int dump_policy_tables(struct policy *p, struct nl *nl, struct err *e)
 	for (uint32_t map = 0; r == 0 && map < POLICY_MAPS; map++)
 		r = elements_read_kernel_set(&p->elements, map, nl, policy_maps[map], e);
 	for (size_t i = 0; r == 0 && (s = policy_sets_next(&p->sets, &i));)
-		for (uint32_t k = 0; r == 0 && s->text && s->installed && k < s->n_nft; k++)
-			r = elements_read_kernel_set(&p->elements, s->id + k, nl, &s->nft[k], e);
+		for (uint32_t k = 0;
+		     r == 0 && s->definition_text && s->installed_mask && k < s->n_nft_sets; k++)
+			r = elements_read_kernel_set(&p->elements, s->id + k, nl, &s->nft_sets[k],
+						     e);
 
 	return r;
 }
@@ -245,10 +247,10 @@ static int dump_policy_tables(struct policy *p, struct nl *nl, struct err *e)
 /* Return: 1 if the kernel's chain has the rules that were written, 0 if not, or a negative errno. */
 static int check_chain_rule_count(const struct policy_chain *c, struct nl *nl, struct err *e)
 {
-	size_t wanted = c->n_written == c->allow_rules.count ? ARRAY_SIZE(chain_end) - 1 : 0;
+	size_t wanted = c->n_written_rules == c->allow_rules.count ? ARRAY_SIZE(chain_end) - 1 : 0;
 	int r;
 
-	for (size_t i = 0; i < c->n_written; i++)
+	for (size_t i = 0; i < c->n_written_rules; i++)
 		wanted += count_rule_families(&c->allow_rules.list[i]);
 	/* The kernel takes quadratic time to dump a chain, so its use count is tried first. */
 	if (c->dumped_use_count == wanted)
@@ -285,7 +287,7 @@ int policy_nft_diff_with_kernel(struct policy *p, struct nl *nl, struct err *e)
 		if (!c->used)
 			continue;
 		if (!c->was_written)
-			c->n_written = c->n_prepared;
+			c->n_written_rules = c->n_prepared_rules;
 		if (c->installed)
 			r = check_chain_rule_count(c, nl, e);
 		else
@@ -309,9 +311,9 @@ static void put_missing_nft_sets(struct nft_batch *b, const struct policy *p)
 	const struct policy_set *s;
 
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		for (uint32_t k = 0; s->used && k < s->n_nft; k++)
-			if (!(s->installed & 1 << k))
-				nft_add_set(b, &s->nft[k]);
+		for (uint32_t k = 0; s->used && k < s->n_nft_sets; k++)
+			if (!(s->installed_mask & 1 << k))
+				nft_add_set(b, &s->nft_sets[k]);
 }
 
 static void put_nft_element_change(struct nft_batch *b, const struct policy *p,
@@ -334,12 +336,12 @@ static void put_prepared_chain_rules(struct nft_batch *b, const struct policy_ch
 {
 	const struct nft_chain chain = { .table = &policy_table, .name = c->name };
 
-	if (!c->installed || c->n_written > c->n_prepared) {
-		nft_ensure_chain(b, &chain, c->text);
+	if (!c->installed || c->n_written_rules > c->n_prepared_rules) {
+		nft_ensure_chain(b, &chain, c->description);
 		nft_flush_chain(b, &chain);
 		put_policy_chain_rules(b, c, 0);
-	} else if (c->n_written < c->n_prepared) {
-		put_policy_chain_rules(b, c, c->n_written);
+	} else if (c->n_written_rules < c->n_prepared_rules) {
+		put_policy_chain_rules(b, c, c->n_written_rules);
 	}
 }
 
@@ -352,9 +354,9 @@ static void delete_unused_chains_and_sets(struct nft_batch *b, const struct poli
 			nft_del_chain(b, &(struct nft_chain){ .table = &policy_table,
 							      .name = c->name });
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		for (uint32_t k = 0; !s->used && k < s->n_nft; k++)
-			if (s->installed & 1 << k)
-				nft_del_set(b, &s->nft[k]);
+		for (uint32_t k = 0; !s->used && k < s->n_nft_sets; k++)
+			if (s->installed_mask & 1 << k)
+				nft_del_set(b, &s->nft_sets[k]);
 }
 
 /* Whether the change only adds an element to a set, so that it can be committed early. */
@@ -390,7 +392,7 @@ static int commit_policy_changes(struct policy *p, struct element **list, size_t
 		if (r < 0)
 			return r;
 		for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-			s->installed = s->used ? 3 : s->installed;
+			s->installed_mask = s->used ? 3 : s->installed_mask;
 	}
 	nft_begin_batch(&b, nl, 0);
 	put_missing_nft_sets(&b, p);
@@ -425,12 +427,12 @@ int policy_nft_commit(struct policy *p, struct nl *nl, struct err *e)
 	}
 	for (struct policy_chain *c = p->chain_list; c; c = c->next) {
 		c->installed = c->was_written = c->used;
-		c->n_written = c->n_prepared;
+		c->n_written_rules = c->n_prepared_rules;
 	}
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		s->installed = s->used ? 3 : 0;
+		s->installed_mask = s->used ? 3 : 0;
 	policy_free_unused_chains_sets(p);
-	p->has_written |= n > 0;
+	p->has_written_elements |= n > 0;
 
 	return 0;
 }
@@ -465,9 +467,9 @@ int policy_find_bridge_ports(struct policy *p, struct nl *nl, struct err *e)
 	int r = 0;
 
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next) {
-		any = any ||
-		      (pod->facts.local && pod->ifaces && !pod->from_plugin && !pod->port_searched);
-		pod->port_searched = true;
+		any = any || (pod->facts.local && pod->ifaces && !pod->attached_by_plugin &&
+			      !pod->bridge_port_searched);
+		pod->bridge_port_searched = true;
 	}
 	for (size_t i = 0; any && r == 0 && i < ARRAY_SIZE(sets); i++) {
 		search.family = i < 2 ? AF_INET : AF_INET6;
@@ -486,12 +488,12 @@ static int find_pod_bridge(const struct policy_iface *iface, struct nl *nl, stru
 	struct link port;
 	int r;
 
-	if (!*iface->port) {
+	if (!*iface->host_veth) {
 		if (!ip_is_set(ip))
 			return 0;
 		return route_find_connected_link(nl, ip, e);
 	}
-	r = link_find(nl, iface->port, &port, e);
+	r = link_find(nl, iface->host_veth, &port, e);
 
 	return r > 0 ? port.master : r;
 }
@@ -519,7 +521,7 @@ int policy_enable_br_netfilter(struct policy *p, struct nl *nl, struct err *e)
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next) {
 		bool found = true;
 
-		if (pod->bridge_checked || !pod->facts.local)
+		if (pod->br_netfilter_checked || !pod->facts.local)
 			continue;
 		for (const struct policy_iface *iface = pod->ifaces; iface; iface = iface->next) {
 			int index = find_pod_bridge(iface, nl, e);
@@ -534,7 +536,7 @@ int policy_enable_br_netfilter(struct policy *p, struct nl *nl, struct err *e)
 			last = index > 0 ? index : last;
 			found = found && index > 0;
 		}
-		pod->bridge_checked = found && pod->ifaces;
+		pod->br_netfilter_checked = found && pod->ifaces;
 	}
 
 	return 0;
@@ -543,5 +545,5 @@ int policy_enable_br_netfilter(struct policy *p, struct nl *nl, struct err *e)
 void policy_invalidate_bridge_cache(struct policy *p)
 {
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next)
-		pod->bridge_checked = pod->port_searched = false;
+		pod->br_netfilter_checked = pod->bridge_port_searched = false;
 }

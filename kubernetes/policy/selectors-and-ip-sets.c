@@ -31,8 +31,8 @@ void label_selector_clear(struct selector *s)
 		free(s->terms[i].text);
 	}
 	free(s->terms);
-	free(s->text);
-	json_decref(s->source);
+	free(s->canonical_text);
+	json_decref(s->source_json);
 	*s = (struct selector){ .n_terms = 0 };
 }
 
@@ -104,11 +104,11 @@ static void format_label_selector(struct selector *s)
 	}
 	if (s->n_terms > 0)
 		qsort(s->terms, s->n_terms, sizeof(*s->terms), compare_selector_terms);
-	f = xcheck_alloc(open_memstream(&s->text, &len));
+	f = xcheck_alloc(open_memstream(&s->canonical_text, &len));
 	for (size_t i = 0; i < s->n_terms; i++)
 		fprintf(f, "%s%s", i > 0 ? "," : "", s->terms[i].text);
 	fclose(f);
-	xcheck_alloc(s->text);
+	xcheck_alloc(s->canonical_text);
 }
 
 static int parse_selector_values(const struct jnode *n, struct selector_term *t, struct err *e)
@@ -199,7 +199,7 @@ static int parse_match_labels(const struct jnode *n, struct selector *s, struct 
 
 int label_selector_parse(const struct jnode *n, struct selector *ret, struct err *e)
 {
-	AUTO(label_selector_clear) struct selector s = { .source = json_incref(n->json) };
+	AUTO(label_selector_clear) struct selector s = { .source_json = json_incref(n->json) };
 	struct jnode labels = { 0 }, expressions = { 0 };
 	int r = jn_object(n, e);
 
@@ -360,25 +360,25 @@ static const char *protocol_name(uint8_t proto)
 static const char *describe_label_selector(const struct selector *s)
 {
 	/* The result names the set, so "Exists" on the label key "all" must read differently. */
-	if (strcmp(s->text, "all") == 0)
+	if (strcmp(s->canonical_text, "all") == 0)
 		return "all exists";
 
-	return *s->text ? s->text : "all";
+	return *s->canonical_text ? s->canonical_text : "all";
 }
 
 static void print_policy_set_definition(FILE *f, const struct policy_set *s)
 {
 	char text[IP_STRLEN];
 
-	for (size_t i = 0; i < s->n_names; i++)
-		fprintf(f, "%s%s port %s", i > 0 ? ", " : "", protocol_name(s->names[i].proto),
-			s->names[i].name);
+	for (size_t i = 0; i < s->n_named_ports; i++)
+		fprintf(f, "%s%s port %s", i > 0 ? ", " : "",
+			protocol_name(s->named_ports[i].proto), s->named_ports[i].name);
 	if (s->kind == POLICY_PODS)
-		fprintf(f, "pods: %s; ", describe_label_selector(&s->pods));
+		fprintf(f, "pods: %s; ", describe_label_selector(&s->pod_selector));
 	if (s->kind == POLICY_PODS && s->namespace)
 		fprintf(f, "namespace %s", s->namespace);
 	else if (s->kind == POLICY_PODS)
-		fprintf(f, "namespaces: %s", describe_label_selector(&s->namespaces));
+		fprintf(f, "namespaces: %s", describe_label_selector(&s->namespace_selector));
 	for (size_t i = 0; i < s->n_ports; i++) {
 		const struct port_range *p = &s->ports[i];
 
@@ -387,9 +387,9 @@ static void print_policy_set_definition(FILE *f, const struct policy_set *s)
 			fprintf(f, "-%u", p->to);
 		fprintf(f, "/%s", protocol_name(p->proto));
 	}
-	for (size_t i = 0; i < s->blocks.count; i++) {
-		fprintf(f, "%s%s-", i > 0 ? ", " : "", ip_str(&s->blocks.list[i].from, text));
-		fputs(ip_str(&s->blocks.list[i].to, text), f);
+	for (size_t i = 0; i < s->ip_blocks.count; i++) {
+		fprintf(f, "%s%s-", i > 0 ? ", " : "", ip_str(&s->ip_blocks.list[i].from, text));
+		fputs(ip_str(&s->ip_blocks.list[i].to, text), f);
 	}
 }
 
@@ -447,11 +447,11 @@ static size_t count_selector_entries(const struct selector *s)
 
 static size_t count_policy_set_entries(const struct policy_set *s)
 {
-	size_t n = s->n_ports + s->n_names + count_selector_entries(&s->pods) +
-		   count_selector_entries(&s->namespaces);
+	size_t n = s->n_ports + s->n_named_ports + count_selector_entries(&s->pod_selector) +
+		   count_selector_entries(&s->namespace_selector);
 
-	for (size_t i = 0; i < s->blocks.count; i++)
-		n += count_range_prefixes(&s->blocks.list[i]);
+	for (size_t i = 0; i < s->ip_blocks.count; i++)
+		n += count_range_prefixes(&s->ip_blocks.list[i]);
 
 	return n;
 }
@@ -472,17 +472,17 @@ static struct policy_set *insert_policy_set(struct policy_sets *all, const struc
 	s->n_entries = count_policy_set_entries(s);
 	hash_table_add(&all->by_name, &s->by_name, hash_table_fnv1a(s->name, strlen(s->name)));
 	s->id = POLICY_SETS + 2 * (uint32_t)at;
-	s->n_nft = s->kind == POLICY_PORTS ? 1 : 2;
+	s->n_nft_sets = s->kind == POLICY_PORTS ? 1 : 2;
 	for (uint32_t i = 0; i < 2; i++) {
-		s->nft[i] = (struct nft_set){ .table = &policy_table,
-					      .name = s->nft_names[i],
-					      .comment = s->text,
-					      .is_interval = shapes[s->kind].ranges };
-		memcpy(s->nft[i].key, shapes[s->kind].key, sizeof(s->nft[i].key));
-		if (i == 1 && s->n_nft == 2)
-			s->nft[i].key[0] = NFT_TYPE_IPV6;
+		s->nft_sets[i] = (struct nft_set){ .table = &policy_table,
+						   .name = s->nft_names[i],
+						   .comment = s->definition_text,
+						   .is_interval = shapes[s->kind].ranges };
+		memcpy(s->nft_sets[i].key, shapes[s->kind].key, sizeof(s->nft_sets[i].key));
+		if (i == 1 && s->n_nft_sets == 2)
+			s->nft_sets[i].key[0] = NFT_TYPE_IPV6;
 		snprintf(s->nft_names[i], POLICY_SET_NAME, "%.25s%s", s->name,
-			 s->n_nft == 1 ? "" : family_suffixes[i]);
+			 s->n_nft_sets == 1 ? "" : family_suffixes[i]);
 	}
 
 	return s;
@@ -490,14 +490,14 @@ static struct policy_set *insert_policy_set(struct policy_sets *all, const struc
 
 static void clear_policy_set_definition(struct policy_set *s)
 {
-	label_selector_clear(&s->pods);
-	label_selector_clear(&s->namespaces);
-	ip_ranges_clear(&s->blocks);
+	label_selector_clear(&s->pod_selector);
+	label_selector_clear(&s->namespace_selector);
+	ip_ranges_clear(&s->ip_blocks);
 	free(s->elements.list);
 	free(s->namespace);
 	free(s->ports);
-	free(s->names);
-	free(s->text);
+	free(s->named_ports);
+	free(s->definition_text);
 }
 
 void policy_sets_free_one(struct policy_sets *all, struct policy_set *s)
@@ -521,31 +521,32 @@ static int compare_named_ports(const void *a, const void *b)
 
 bool policy_set_has_named_port(const struct policy_set *s, const struct pod_port *port)
 {
-	return bsearch(port, s->names, s->n_names, sizeof(*s->names), compare_named_ports) != NULL;
+	return bsearch(port, s->named_ports, s->n_named_ports, sizeof(*s->named_ports),
+		       compare_named_ports) != NULL;
 }
 
 struct policy_set *policy_sets_get_or_create(struct policy_sets *all, struct policy_set *definition)
 {
 	struct policy_set *s;
 	size_t len;
-	FILE *f = xcheck_alloc(open_memstream(&definition->text, &len));
+	FILE *f = xcheck_alloc(open_memstream(&definition->definition_text, &len));
 
-	if (definition->n_names > 0)
-		qsort(definition->names, definition->n_names, sizeof(*definition->names),
-		      compare_named_ports);
+	if (definition->n_named_ports > 0)
+		qsort(definition->named_ports, definition->n_named_ports,
+		      sizeof(*definition->named_ports), compare_named_ports);
 	print_policy_set_definition(f, definition);
 	fclose(f);
 	policy_make_hashed_nft_name(definition->name, sizeof(definition->name),
 				    shapes[definition->kind].prefix,
-				    xcheck_alloc(definition->text));
+				    xcheck_alloc(definition->definition_text));
 	s = find_policy_set_by_name(all, definition->name);
-	if (s && s->text) {
+	if (s && s->definition_text) {
 		clear_policy_set_definition(definition);
 		return s;
 	}
 	/* Replace the placeholder for a set that a previous process left in the kernel. */
 	if (s) {
-		definition->installed = s->installed;
+		definition->installed_mask = s->installed_mask;
 		policy_sets_free_one(all, s);
 	}
 
@@ -570,7 +571,7 @@ void policy_sets_mark_installed(struct policy_sets *all, const char *name)
 	s = find_policy_set_by_name(all, leftover.name);
 	if (!s)
 		s = insert_policy_set(all, &leftover);
-	s->installed |= v6 ? 2 : 1;
+	s->installed_mask |= v6 ? 2 : 1;
 }
 
 struct policy_set *policy_sets_find_by_map(const struct policy_sets *all, uint32_t map)
@@ -582,7 +583,7 @@ const struct nft_set *policy_sets_get_nft_set(const struct policy_sets *all, uin
 {
 	if (map < POLICY_SETS)
 		return policy_maps[map];
-	return &policy_sets_find_by_map(all, map)->nft[map % 2];
+	return &policy_sets_find_by_map(all, map)->nft_sets[map % 2];
 }
 
 /* ---- elements -------------------------------------------------------------------------------- */
@@ -596,7 +597,7 @@ static void append_nft_interval_bound(struct nft_value *key, const struct policy
 		nft_value_append_proto(key, s->ports[i].proto);
 		return;
 	}
-	nft_value_append_ip(key, upper ? &s->blocks.list[i].to : &s->blocks.list[i].from);
+	nft_value_append_ip(key, upper ? &s->ip_blocks.list[i].to : &s->ip_blocks.list[i].from);
 	nft_value_append_proto(key, upper ? UINT8_MAX : 0);
 	nft_value_append_port(key, upper ? UINT16_MAX : 0);
 }
@@ -604,10 +605,11 @@ static void append_nft_interval_bound(struct nft_value *key, const struct policy
 bool policy_set_add_static_elements(struct policy_set *s, struct nft_element_table *t,
 				    int64_t *budget)
 {
-	const size_t n = s->kind == POLICY_PORTS ? s->n_ports : s->blocks.count;
+	const size_t n = s->kind == POLICY_PORTS ? s->n_ports : s->ip_blocks.count;
 
 	for (size_t i = s->elements.count; i < n; i++) {
-		const struct ip_range *block = s->kind == POLICY_PORTS ? NULL : &s->blocks.list[i];
+		const struct ip_range *block = s->kind == POLICY_PORTS ? NULL
+								       : &s->ip_blocks.list[i];
 		const uint32_t map = s->id + (block && block->from.family == AF_INET6);
 		struct nft_value key = { 0 };
 

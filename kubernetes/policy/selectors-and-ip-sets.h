@@ -42,13 +42,13 @@ struct jnode;
  * Source: Kubernetes API reference, LabelSelector.
  */
 
-/* A zeroed selector matches everything, but has no @text. */
+/* A zeroed selector matches everything, but has no @canonical_text. */
 struct selector {
 	struct selector_term *terms; /* all must match */
 	size_t n_terms;
-	json_t *source; /* owns the strings of the terms */
+	json_t *source_json; /* owns the strings of the terms */
 	/* Canonical form, such as "role=db,tier"; "" matches everything. */
-	char *text;
+	char *canonical_text;
 };
 
 /**
@@ -113,28 +113,28 @@ enum policy_set_kind { POLICY_PODS, POLICY_BLOCKS, POLICY_PORTS, POLICY_NAMED, P
 struct policy_set {
 	enum policy_set_kind kind;
 	/* The definition. For POLICY_PODS: */
-	struct selector pods, namespaces;
-	char *namespace; /* NULL: all that @namespaces selects */
+	struct selector pod_selector, namespace_selector;
+	char *namespace; /* NULL: all that @namespace_selector selects */
 	/* POLICY_BLOCKS: */
-	struct ip_ranges blocks;
+	struct ip_ranges ip_blocks;
 	/* POLICY_PORTS: */
 	struct port_range *ports;
 	size_t n_ports;
 	/* POLICY_NAMED, in any order; the table sorts them: */
-	struct pod_port *names;
-	size_t n_names;
+	struct pod_port *named_ports;
+	size_t n_named_ports;
 
 	struct hash_node by_name;
-	char *text;		    /* the definition as text; hashed for the name */
+	char *definition_text;	    /* the definition as text; hashed for the name */
 	char name[POLICY_SET_NAME]; /* without the family suffix */
 	size_t n_entries;	    /* size of the definition (namespace-limits.h) */
-	uint64_t count_epoch;	    /* for namespace-limits.c: the last count that had it */
+	uint64_t limit_count_epoch; /* for namespace-limits.c: the last count that had it */
 	bool used;		    /* a chain of this node refers to it */
-	bool marked;		    /* for pod-policy-model.c's mark and sweep */
-	uint8_t installed;	    /* bit i: nft[i] exists in the kernel */
+	bool gc_marked;		    /* for pod-policy-model.c's mark and sweep */
+	uint8_t installed_mask;	    /* bit i: nft_sets[i] exists in the kernel */
 	uint32_t id;		    /* map ID of its IPv4 elements; IPv6 has the next */
-	uint32_t n_nft;		    /* 2: IPv4 and IPv6; 1: ports, which have no family */
-	struct nft_set nft[2];
+	uint32_t n_nft_sets;	    /* 2: IPv4 and IPv6; 1: ports, which have no family */
+	struct nft_set nft_sets[2];
 	char nft_names[2][POLICY_SET_NAME];
 	struct element_list elements; /* of POLICY_BLOCKS and POLICY_PORTS */
 };
@@ -143,8 +143,8 @@ struct policy_set {
 struct policy_sets {
 	struct policy_set **list; /* by id; NULL: none */
 	size_t count;
-	size_t first_free;    /* @list has no gap below this index */
-	uint64_t count_epoch; /* for namespace-limits.c: how many counts it has begun */
+	size_t first_free;	    /* @list has no gap below this index */
+	uint64_t limit_count_epoch; /* for namespace-limits.c: how many counts it has begun */
 	struct hash_table by_name;
 };
 

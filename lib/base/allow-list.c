@@ -129,7 +129,7 @@ static const char *parse_where(const char *text, struct allow_entry *ret)
 	}
 	if (strncmp(text, ALLOW_LAN_PREFIX, strlen(ALLOW_LAN_PREFIX)) == 0) {
 		ret->kind = ALLOW_NAME;
-		ret->is_lan = true;
+		ret->is_lan_name = true;
 		return parse_lan_name(text + strlen(ALLOW_LAN_PREFIX), ret);
 	}
 	if (strpbrk(text, "/:") || ip_parse(text, &ip) == 0) {
@@ -211,7 +211,7 @@ static int report_invalid_entry(const char *text, enum allow_direction direction
 
 	if (text_find_invalid_char(text, strlen(text), &bad_char))
 		return err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\": character %zu is %s", text,
-			       bad_char.column, bad_char.name);
+			       bad_char.column, bad_char.char_name);
 	if (direction == ALLOW_EGRESS && find_correction(text, correction))
 		return err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\": write %s", text, correction);
 	if (!parse_ports(text, &(struct allow_entry){ 0 }))
@@ -260,8 +260,8 @@ static const char *format_where(const struct allow_entry *entry, bool before_por
 	if (entry->kind == ALLOW_DEV)
 		snprintf(buf, ALLOW_ENTRY_STRLEN, "dev=%s", entry->name);
 	else if (entry->kind == ALLOW_NAME)
-		snprintf(buf, ALLOW_ENTRY_STRLEN, "%s%s", entry->is_lan ? ALLOW_LAN_PREFIX : "",
-			 entry->name);
+		snprintf(buf, ALLOW_ENTRY_STRLEN, "%s%s",
+			 entry->is_lan_name ? ALLOW_LAN_PREFIX : "", entry->name);
 	else if (entry->kind != ALLOW_CIDR && entry->kind != ALLOW_EXCEPT)
 		snprintf(buf, ALLOW_ENTRY_STRLEN, "%s", keywords[entry->kind]);
 	else if (net->len < ip_bits(net->addr.family))
@@ -305,10 +305,10 @@ static size_t find_entry(const struct allow_list *list, const struct allow_entry
 	for (size_t i = 0; i < list->count; i++) {
 		const struct allow_entry *a = &list->entries[i];
 
-		if (a->kind == b->kind && a->is_lan == b->is_lan && a->protocol == b->protocol &&
-		    a->first_port == b->first_port && a->last_port == b->last_port &&
-		    a->cidr.len == b->cidr.len && ip_equal(&a->cidr.addr, &b->cidr.addr) &&
-		    strcmp(a->name, b->name) == 0)
+		if (a->kind == b->kind && a->is_lan_name == b->is_lan_name &&
+		    a->protocol == b->protocol && a->first_port == b->first_port &&
+		    a->last_port == b->last_port && a->cidr.len == b->cidr.len &&
+		    ip_equal(&a->cidr.addr, &b->cidr.addr) && strcmp(a->name, b->name) == 0)
 			return i;
 	}
 
@@ -330,7 +330,7 @@ static size_t count_lan_names(const struct allow_list *list)
 	size_t n = 0;
 
 	for (size_t i = 0; i < list->count; i++)
-		n += list->entries[i].is_lan;
+		n += list->entries[i].is_lan_name;
 
 	return n;
 }
@@ -351,7 +351,7 @@ int allow_list_add(struct allow_list *list, const struct allow_entry *entry, str
 	if (entry->kind == ALLOW_NAME && count_entries(list, ALLOW_NAME) == ALLOW_MAX_NAMES)
 		return err_cni(e, CNI_E_CONFIG, "the list has more than %d names: use %s",
 			       ALLOW_MAX_NAMES,
-			       entry->is_lan ? "CIDRs in place of lan= names" : "wildcards");
+			       entry->is_lan_name ? "CIDRs in place of lan= names" : "wildcards");
 	list->entries =
 		array_grow(list->entries, list->count, &list->capacity, sizeof(*list->entries));
 	list->entries[list->count++] = *entry;
@@ -744,7 +744,7 @@ const char *allow_name_set(const char *network, const struct allow_entry *entry,
 {
 	char text[ALLOW_ENTRY_STRLEN], hash[HASH_STRLEN], suffix[24];
 
-	snprintf(suffix, sizeof(suffix), "%s_%s_%c", entry->is_lan ? "lname" : "name",
+	snprintf(suffix, sizeof(suffix), "%s_%s_%c", entry->is_lan_name ? "lname" : "name",
 		 format_hash(allow_entry_format(entry, text), hash), family == AF_INET ? '4' : '6');
 
 	return allow_object_name(network, suffix, buf);

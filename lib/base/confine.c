@@ -69,10 +69,10 @@ int confine_process(const struct confinement *c, struct err *e)
 	syscall_filter_open_log(c->name);
 	if (!c->watches_paths && (!enter_empty_root() || !become_nobody()))
 		return err_sys(e, errno, "drop the privileges of %s", c->name);
-	r = confine_drop_capabilities(c->capabilities);
+	r = confine_drop_capabilities(c->kept_capabilities);
 	if (r < 0)
 		return err_sys(e, -r, "drop the capabilities of %s", c->name);
-	syscall_filter_install(c->syscalls);
+	syscall_filter_install(c->syscall_groups);
 
 	return 0;
 }

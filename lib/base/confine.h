@@ -22,9 +22,9 @@
 struct err;
 
 struct confinement {
-	const char *name;      /* for the log; a literal */
-	uint32_t capabilities; /* to keep: 1U << CAP_… */
-	unsigned int syscalls; /* enum syscall_group */
+	const char *name;	     /* for the log; a literal */
+	uint32_t kept_capabilities;  /* to keep: 1U << CAP_… */
+	unsigned int syscall_groups; /* enum syscall_group */
 	/* Keep the UID and the root directory, for stat() and inotify on the host's paths. */
 	bool watches_paths;
 };

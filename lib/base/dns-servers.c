@@ -29,7 +29,7 @@ static int add_server(struct dns_servers *servers, const char *text, struct err 
 
 	if (text_find_invalid_char(text, strlen(text), &bad_char))
 		return err_cni(e, CNI_E_CONFIG, "DNS server \"%.64s\" contains %s", text,
-			       bad_char.name);
+			       bad_char.char_name);
 	if (text[strcspn(text, "\r\n")])
 		return err_cni(e, CNI_E_CONFIG,
 			       "DNS server \"%.64s\" contains a line break: put only commas "

@@ -94,7 +94,7 @@ static void set_poll_interval(const struct file_watch *w, time_t seconds)
 	const struct itimerspec interval = { .it_interval.tv_sec = seconds,
 					     .it_value.tv_sec = seconds };
 
-	(void)timerfd_settime(w->timer, 0, &interval, NULL);
+	(void)timerfd_settime(w->timer_fd, 0, &interval, NULL);
 }
 
 static void stop_polling(struct file_watch *w, size_t i)
@@ -124,9 +124,9 @@ static int add_to_epoll(const struct file_watch *w, int fd)
 
 static void open_inotify(struct file_watch *w)
 {
-	w->inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-	if (w->inotify >= 0 && add_to_epoll(w, w->inotify) < 0)
-		close(MOVE_FD(w->inotify));
+	w->inotify_fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+	if (w->inotify_fd >= 0 && add_to_epoll(w, w->inotify_fd) < 0)
+		close(MOVE_FD(w->inotify_fd));
 }
 
 static struct watched_path *find_watched_path(const struct file_watch *w, const char *path)
@@ -148,7 +148,7 @@ static void remove_inotify_watch(struct file_watch *w, struct watched_path *watc
 	for (size_t i = 0; i < w->n_watched; i++)
 		if (w->watched[i].descriptor == descriptor)
 			return;
-	(void)inotify_rm_watch(w->inotify, descriptor);
+	(void)inotify_rm_watch(w->inotify_fd, descriptor);
 }
 
 /* Store the @descriptor of @path, and end the watch of a file that had this path before. */
@@ -169,10 +169,10 @@ static int add_inotify_watch(struct file_watch *w, const char *path, uint32_t ma
 {
 	int descriptor = -1;
 
-	if (w->inotify < 0 && access(path, F_OK) == 0)
+	if (w->inotify_fd < 0 && access(path, F_OK) == 0)
 		open_inotify(w);
-	if (w->inotify >= 0)
-		descriptor = inotify_add_watch(w->inotify, path, mask);
+	if (w->inotify_fd >= 0)
+		descriptor = inotify_add_watch(w->inotify_fd, path, mask);
 	if (descriptor < 0)
 		return errno == ENOENT || errno == ENOTDIR ? -ENOENT : 1;
 	record_inotify_watch(w, path, descriptor);
@@ -198,8 +198,8 @@ int file_watch_open(struct file_watch *w, struct err *e)
 	*w = (struct file_watch)FILE_WATCH_CLOSED;
 	w->fd = epoll_create1(EPOLL_CLOEXEC);
 	if (w->fd >= 0)
-		w->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
-	if (w->fd < 0 || w->timer < 0 || add_to_epoll(w, w->timer) < 0) {
+		w->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
+	if (w->fd < 0 || w->timer_fd < 0 || add_to_epoll(w, w->timer_fd) < 0) {
 		const int r = err_sys(e, errno, "prepare to watch files");
 
 		file_watch_close(w);
@@ -213,8 +213,8 @@ int file_watch_open(struct file_watch *w, struct err *e)
 void file_watch_close(struct file_watch *w)
 {
 	cleanup_fd(&w->fd);
-	cleanup_fd(&w->inotify);
-	cleanup_fd(&w->timer);
+	cleanup_fd(&w->inotify_fd);
+	cleanup_fd(&w->timer_fd);
 	while (w->n_watched > 0)
 		free(w->watched[--w->n_watched].path);
 	free(w->watched);
@@ -259,7 +259,7 @@ const struct inotify_event *file_watch_next_event(struct file_watch *w)
 	const struct inotify_event *event;
 	uint64_t ticks;
 
-	if (w->n_polled > 0 && read(w->timer, &ticks, sizeof(ticks)) > 0) {
+	if (w->n_polled > 0 && read(w->timer_fd, &ticks, sizeof(ticks)) > 0) {
 		return_to_inotify(w);
 		compare_polled_paths(w);
 	}
@@ -270,8 +270,8 @@ const struct inotify_event *file_watch_next_event(struct file_watch *w)
 	if (w->events_offset == w->events_len) {
 		ssize_t len = 0;
 
-		if (w->inotify >= 0)
-			len = read(w->inotify, w->events, sizeof(w->events));
+		if (w->inotify_fd >= 0)
+			len = read(w->inotify_fd, w->events, sizeof(w->events));
 		if (len <= 0)
 			return NULL;
 		w->events_offset = 0;

@@ -18,7 +18,7 @@ struct err;
 
 struct file_watch {
 	int fd; /* an epoll set of the next two; if it is readable, call file_watch_next_event() */
-	int inotify, timer;
+	int inotify_fd, timer_fd;
 	struct watched_path *watched;
 	size_t n_watched;
 	struct polled_path *polled;
@@ -31,7 +31,7 @@ struct file_watch {
 
 #define FILE_WATCH_CLOSED                                                                          \
 	{                                                                                          \
-		.fd = -1, .inotify = -1, .timer = -1                                               \
+		.fd = -1, .inotify_fd = -1, .timer_fd = -1                                         \
 	}
 
 /*

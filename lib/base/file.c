@@ -97,7 +97,7 @@ static int write_contents_and_mode(int fd, const struct file_new *f)
 	return f->durable && fsync(fd) < 0 ? -errno : 0;
 }
 
-/* Return: 0; -ESTALE if the file differs from @f->expected; or another errno. */
+/* Return: 0; -ESTALE if the file differs from @f->expected_contents; or another errno. */
 static int check_expected_contents(int dir, const struct file_new *f)
 {
 	AUTO_FD int fd = openat(dir, f->name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -113,7 +113,7 @@ static int check_expected_contents(int dir, const struct file_new *f)
 	if (r < 0)
 		return r == -EFBIG ? -ESTALE : r;
 
-	return len == f->expected_len && memcmp(text, f->expected, len) == 0 ? 0 : -ESTALE;
+	return len == f->expected_len && memcmp(text, f->expected_contents, len) == 0 ? 0 : -ESTALE;
 }
 
 /*
@@ -137,7 +137,7 @@ int file_replace(int dir, const struct file_new *f)
 	/* Close before renaming: an executable that is open for writing cannot be run (ETXTBSY). */
 	if (close(fd) < 0 && r == 0)
 		r = -errno;
-	if (r == 0 && f->expected)
+	if (r == 0 && f->expected_contents)
 		r = check_expected_contents(dir, f);
 	if (r == 0) {
 		if (f->no_replace)

@@ -50,7 +50,7 @@ struct file_new {
 	 * For a file that other programs edit without a lock: fail with -ESTALE unless it has these
 	 * contents just before the rename.  A missing file counts as empty.  NULL: do not compare.
 	 */
-	const void *expected;
+	const void *expected_contents;
 	size_t expected_len;
 };
 

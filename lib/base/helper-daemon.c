@@ -149,7 +149,7 @@ int helper_start(const struct helper *h, struct err *e)
 	if (r < 0 || result.status == 0)
 		return r;
 
-	return err_cni(e, CNI_E_IO, "%.500s", result.errors);
+	return err_cni(e, CNI_E_IO, "%.500s", result.stderr_text);
 }
 
 void helper_begin_stopping_unit(const char *name)

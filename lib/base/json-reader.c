@@ -50,7 +50,7 @@ static int report_json_syntax_error(const json_error_t *parse_error,
 	if (bad_char->line > 0 && !is_bad_utf8)
 		return err_cni(e, CNI_E_DECODE,
 			       "not valid JSON: line %zu, column %zu: %s appears outside a string",
-			       bad_char->line, bad_char->column, bad_char->name);
+			       bad_char->line, bad_char->column, bad_char->char_name);
 
 	return err_cni(e, CNI_E_DECODE, "not valid JSON: line %d, column %d: %s%s",
 		       parse_error->line, parse_error->column, parse_error->text,
@@ -339,7 +339,7 @@ static int read_json_key_by_type(const struct jnode *value, const struct jn_key 
 	case JN_IP_NET:
 		return jn_ip_net(value, member, e);
 	case JN_CALL:
-		return key->call(value, member, e);
+		return key->parse(value, member, e);
 	}
 
 	return -EINVAL;

@@ -126,7 +126,7 @@ struct jn_key {
 	enum jn_type type;
 	size_t offset;	   /* in the struct that jn_read_object_keys() fills */
 	uint64_t min, max; /* of JN_U32 and JN_U64; max 0 means the type's own */
-	int (*call)(const struct jnode *value, void *member, struct err *e);
+	int (*parse)(const struct jnode *value, void *member, struct err *e);
 	const char *choices; /* for JN_WORD: "nftables iptables" */
 };
 

@@ -66,7 +66,7 @@ static int spawn_from_path_or_sbin(pid_t *ret, const char *const argv[],
 void subprocess_result_clear(struct subprocess_result *result)
 {
 	free(result->output);
-	free(result->errors);
+	free(result->stderr_text);
 	*result = (struct subprocess_result){ 0 };
 }
 
@@ -145,12 +145,12 @@ int subprocess_run_within(const char *const argv[], const char *input, int timeo
 	r = read_captured_output(fds[1], &result.output, e);
 	if (r < 0)
 		return r;
-	r = read_captured_output(fds[2], &result.errors, e);
+	r = read_captured_output(fds[2], &result.stderr_text, e);
 	if (r < 0)
 		return r;
 	ret->status = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 	ret->output = MOVE_PTR(result.output);
-	ret->errors = MOVE_PTR(result.errors);
+	ret->stderr_text = MOVE_PTR(result.stderr_text);
 
 	return 0;
 }

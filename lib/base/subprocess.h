@@ -20,9 +20,9 @@ int sibling_program_path(const char *name, char ret[PATH_MAX], struct err *e);
 
 /* The result of a subprocess; free it with subprocess_result_clear(). */
 struct subprocess_result {
-	int status;   /* exit status, -1 if killed by a signal */
-	char *output; /* its standard output */
-	char *errors; /* its standard error */
+	int status;	   /* exit status, -1 if killed by a signal */
+	char *output;	   /* its standard output */
+	char *stderr_text; /* its standard error */
 };
 
 /**

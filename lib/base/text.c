@@ -224,7 +224,7 @@ bool text_find_invalid_char(const char *text, size_t len, struct text_position *
 		if (i >= string_end &&
 		    (c >= 0x7f || (c < ' ' && c != '\t' && c != '\r' && c != '\n'))) {
 			*ret = (struct text_position){ .line = line, .column = column };
-			snprintf(ret->name, sizeof(ret->name), "U+%04X (%s)", c,
+			snprintf(ret->char_name, sizeof(ret->char_name), "U+%04X (%s)", c,
 				 describe_unicode_char(c));
 			return true;
 		}

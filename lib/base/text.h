@@ -18,7 +18,7 @@
 /* The position and description of an invalid character. */
 struct text_position {
 	size_t line, column; /* from 1; columns are characters */
-	char name[64];	     /* "U+201C (a typographic quote)" */
+	char char_name[64];  /* "U+201C (a typographic quote)" */
 };
 
 /**

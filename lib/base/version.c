@@ -47,11 +47,11 @@ const char *version_format(const struct version *v, char buf[VERSION_STRLEN])
 {
 	if (!version_is_known(v))
 		snprintf(buf, VERSION_STRLEN, "unknown");
-	else if (v->distance == 0 && v->commit == 0)
+	else if (v->commits_since_release == 0 && v->commit == 0)
 		snprintf(buf, VERSION_STRLEN, "%u.%u.%u", v->major, v->minor, v->patch);
 	else
 		snprintf(buf, VERSION_STRLEN, "%u.%u.%u+%u.g%07x", v->major, v->minor, v->patch,
-			 v->distance, v->commit & COMMIT_MAX);
+			 v->commits_since_release, v->commit & COMMIT_MAX);
 
 	return buf;
 }
@@ -59,7 +59,7 @@ const char *version_format(const struct version *v, char buf[VERSION_STRLEN])
 static uint64_t sort_key(const struct version *v)
 {
 	return (uint64_t)v->major << 32 | (uint64_t)v->minor << 24 | (uint64_t)v->patch << 16 |
-	       v->distance;
+	       v->commits_since_release;
 }
 
 int version_cmp(const struct version *a, const struct version *b)
@@ -72,8 +72,8 @@ void version_pack(const struct version *v, uint8_t out[VERSION_PACKED_LEN])
 	out[0] = v->major;
 	out[1] = v->minor;
 	out[2] = v->patch;
-	out[3] = (uint8_t)(v->distance >> 8);
-	out[4] = (uint8_t)v->distance;
+	out[3] = (uint8_t)(v->commits_since_release >> 8);
+	out[4] = (uint8_t)v->commits_since_release;
 	for (int i = 0; i < 4; i++)
 		out[5 + i] = (uint8_t)(v->commit >> (24 - 8 * i));
 }

@@ -19,8 +19,8 @@ extern const char heddle_version[];
 /* All zero if the version is unknown. */
 struct version {
 	uint8_t major, minor, patch;
-	uint16_t distance; /* commits since the release */
-	uint32_t commit;   /* the first seven digits of its hash; 0 for a release */
+	uint16_t commits_since_release; /* commits since the release */
+	uint32_t commit;		/* the first seven digits of its hash; 0 for a release */
 };
 
 static inline bool version_is_known(const struct version *v)

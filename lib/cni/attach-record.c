@@ -86,7 +86,7 @@ static char *format_attach_record(const struct cni_request *rq, const struct cni
 	const struct netns_identity id = get_netns_identity(rq);
 	/* These flags tell the release of the ADD, so any other rewrite keeps them. */
 	AUTO(attach_record_clear)
-	struct attach_record add = { .follows_config = rq->command == CNI_ADD,
+	struct attach_record add = { .repair_follows_config = rq->command == CNI_ADD,
 				     .relays_6to4 = rq->command == CNI_ADD };
 	AUTO_JSON json_t *ips = json_array(), *doc = NULL;
 	char text[IP_STRLEN];
@@ -102,7 +102,7 @@ static char *format_attach_record(const struct cni_request *rq, const struct cni
 			"hostMac", attach_record_find_host_mac(rq->owner.tag, res), "ips", ips);
 	if (doc && is_chained)
 		(void)json_object_set_new(doc, "chained", json_true());
-	if (doc && add.follows_config)
+	if (doc && add.repair_follows_config)
 		(void)json_object_set_new(doc, "follows", json_true());
 	if (doc && add.relays_6to4)
 		(void)json_object_set_new(doc, "relays6to4", json_true());
@@ -145,11 +145,12 @@ void attach_record_write_chained(const struct cni_request *rq, const struct cni_
 	    (attach_record_read(rq->owner.tag, &record) && !record.is_chained))
 		return;
 	/* Another project's DEL may have left the record of an earlier namespace behind. */
-	if (record.plugins && netns_identity_matches(&record.identity, rq->netns_fd) == 0)
-		(void)json_array_clear(record.plugins);
+	if (record.chained_plugin_types &&
+	    netns_identity_matches(&record.netns_identity, rq->netns_fd) == 0)
+		(void)json_array_clear(record.chained_plugin_types);
 	if (*type) {
-		plugins = json_incref(record.plugins) ?: json_array();
-		if (!record.plugins || !attach_record_has_plugin(&record, type))
+		plugins = json_incref(record.chained_plugin_types) ?: json_array();
+		if (!record.chained_plugin_types || !attach_record_has_plugin(&record, type))
 			(void)json_array_append_new(plugins, json_string(type));
 	}
 	write_attach_record(rq, res, true, plugins);
@@ -160,11 +161,11 @@ bool attach_record_has_plugin(const struct attach_record *record, const char *ty
 	const json_t *plugin;
 	size_t i;
 
-	json_array_foreach(record->plugins, i, plugin)
+	json_array_foreach(record->chained_plugin_types, i, plugin)
 		if (strcmp(json_string_value(plugin) ?: "", type) == 0)
 			return true;
 
-	return !record->plugins;
+	return !record->chained_plugin_types;
 }
 
 bool attach_record_relays_6to4(const char *key)
@@ -232,13 +233,14 @@ bool attach_record_read(const char *key, struct attach_record *ret)
 		.container_id = xstrdup(json_text(doc, "container")),
 		.ifname = xstrdup(json_text(doc, "ifname")),
 		.netns = xstrdup(json_text(doc, "netns")),
-		.identity.inode = (uint64_t)json_integer_value(json_object_get(doc, "inode")),
-		.identity.cookie = (uint64_t)json_integer_value(json_object_get(doc, "cookie")),
+		.netns_identity.inode = (uint64_t)json_integer_value(json_object_get(doc, "inode")),
+		.netns_identity.cookie =
+			(uint64_t)json_integer_value(json_object_get(doc, "cookie")),
 		.ips = xcalloc(json_array_size(ips) + 1, sizeof(*ret->ips)),
 		.is_chained = json_is_true(json_object_get(doc, "chained")),
-		.follows_config = json_is_true(json_object_get(doc, "follows")),
+		.repair_follows_config = json_is_true(json_object_get(doc, "follows")),
 		.relays_6to4 = json_is_true(json_object_get(doc, "relays6to4")),
-		.plugins = json_incref(json_object_get(doc, "plugins")),
+		.chained_plugin_types = json_incref(json_object_get(doc, "plugins")),
 	};
 	memcpy(ret->key, key, OWNER_KEY_LEN);
 	snprintf(ret->host_mac, sizeof(ret->host_mac), "%s", json_text(doc, "hostMac"));
@@ -255,7 +257,7 @@ void attach_record_clear(struct attach_record *record)
 	free(record->ifname);
 	free(record->netns);
 	free(record->ips);
-	json_decref(record->plugins);
+	json_decref(record->chained_plugin_types);
 	*record = (struct attach_record){ 0 };
 }
 

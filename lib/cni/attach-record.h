@@ -39,15 +39,16 @@ int netns_identity_matches(const struct netns_identity *id, int fd);
 struct attach_record {
 	char key[OWNER_KEY_LEN + 1];
 	char *container_id, *ifname;
-	char *netns;			/* path, as the runtime gave it */
-	struct netns_identity identity; /* not known if the ADD was into the host's namespace */
-	char host_mac[MAC_STRLEN];	/* of the veth's host end, new at each ADD; "": none */
+	char *netns; /* path, as the runtime gave it */
+	struct netns_identity
+		netns_identity;	   /* not known if the ADD was into the host's namespace */
+	char host_mac[MAC_STRLEN]; /* of the veth's host end, new at each ADD; "": none */
 	struct ip_addr *ips;
 	size_t n_ips;
-	bool is_chained;     /* written by a chained plugin: the interface is another project's */
-	bool follows_config; /* the ADD was by 2.1.0 or later, whose repair follows an edited config */
-	bool relays_6to4;    /* the ADD was by 2.2.0 or later, which opens more ports (dnat.h) */
-	json_t *plugins;     /* the types of the chained plugins that wrote it; NULL: not known */
+	bool is_chained; /* written by a chained plugin: the interface is another project's */
+	bool repair_follows_config; /* the ADD was by 2.1.0 or later, whose repair follows an edited config */
+	bool relays_6to4; /* the ADD was by 2.2.0 or later, which opens more ports (dnat.h) */
+	json_t *chained_plugin_types; /* the types of the chained plugins that wrote it; NULL: not known */
 };
 
 /* Records that @rq's attachment has @res.  After a failure there is no record. */

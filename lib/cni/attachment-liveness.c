@@ -50,7 +50,7 @@ __attribute__((format(printf, 2, 3))) static void set_liveness_reason(struct pro
 	va_list ap;
 
 	va_start(ap, fmt);
-	vsnprintf(p->verdict.why, sizeof(p->verdict.why), fmt, ap);
+	vsnprintf(p->verdict.reason, sizeof(p->verdict.reason), fmt, ap);
 	va_end(ap);
 }
 
@@ -85,7 +85,7 @@ static bool link_has_mac(const struct link *link, const char *text)
 /* ---- the host end of a veth pair ---------------------------------------------------------- */
 
 /* The kernel removes a pair a moment after the namespace of either end has gone. */
-static bool is_veth_being_removed(struct nl *host, const struct link *link)
+static bool is_veth_being_removed(struct nl *host_nl, const struct link *link)
 {
 	struct link peer;
 	int r;
@@ -93,10 +93,10 @@ static bool is_veth_being_removed(struct nl *host, const struct link *link)
 	if (strcmp(link->kind, "veth") != 0)
 		return false;
 	if (link->peer_netns_id >= 0)
-		return netns_nsid_exists(host, link->peer_netns_id, NULL) == 0;
-	r = link_get_by_index(host, link->peer, &peer, NULL);
+		return netns_nsid_exists(host_nl, link->peer_netns_id, NULL) == 0;
+	r = link_get_by_index(host_nl, link->iflink, &peer, NULL);
 
-	return r == -ENODEV || (r == 0 && peer.peer != link->index);
+	return r == -ENODEV || (r == 0 && peer.iflink != link->index);
 }
 
 /* Return: 0, with @p->host_veth if there is one; or a negative errno. */
@@ -118,7 +118,8 @@ static int find_host_veth(struct probe *p)
 /* ---- the namespace at the recorded path ------------------------------------ */
 
 /* Whether @link has the MAC and an address that the result reports for it. */
-static bool link_matches_result(const struct probe *p, struct nl *inside, const struct link *link)
+static bool link_matches_result(const struct probe *p, struct nl *container_nl,
+				const struct link *link)
 {
 	const struct cni_result *res = p->query->result;
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
@@ -133,7 +134,7 @@ static bool link_matches_result(const struct probe *p, struct nl *inside, const 
 			return false;
 		same_mac = true;
 	}
-	if (same_mac || addr_list_all(inside, link->index, &addrs, NULL) < 0)
+	if (same_mac || addr_list_all(container_nl, link->index, &addrs, NULL) < 0)
 		return same_mac;
 	for (size_t i = 0; i < addrs.count; i++)
 		for (size_t k = 0; k < res->n_ips; k++)
@@ -149,7 +150,7 @@ static int find_attachment_interface(struct probe *p, int fd)
 	const struct liveness_query *q = p->query;
 	const char *host_mac = q->result ? attach_record_find_host_mac(q->tag, q->result) : NULL;
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	int id, r;
 
 	/* A veth with a different MAC comes from a later ADD. */
@@ -162,10 +163,10 @@ static int find_attachment_interface(struct probe *p, int fd)
 	}
 	if (host_mac)
 		return 0;
-	r = netns_nl_open(fd, NETLINK_ROUTE, &inside, NULL);
+	r = netns_nl_open(fd, NETLINK_ROUTE, &container_nl, NULL);
 	if (r < 0)
 		return r;
-	r = link_list_all(inside, &all, NULL);
+	r = link_list_all(container_nl, &all, NULL);
 	if (r < 0)
 		return r;
 	for (const struct link *link = all.list; link < all.list + all.count; link++) {
@@ -174,7 +175,7 @@ static int find_attachment_interface(struct probe *p, int fd)
 			return 1;
 		}
 		if (q->result && q->ifname && strcmp(link->name, q->ifname) == 0 &&
-		    !has_any_owner_tag(link) && link_matches_result(p, inside, link))
+		    !has_any_owner_tag(link) && link_matches_result(p, container_nl, link))
 			r = 1;
 	}
 
@@ -208,26 +209,26 @@ static enum liveness_netns identify_attachment_netns(struct probe *p, int fd)
 	const bool has_record = attach_record_read(q->tag, &record);
 	int matches_record = 0, r;
 
-	if (record.identity.inode)
-		matches_record = netns_identity_matches(&record.identity, fd);
+	if (record.netns_identity.inode)
+		matches_record = netns_identity_matches(&record.netns_identity, fd);
 	if (matches_record < 0)
 		return report_netns_error(p, matches_record);
 	if (has_record && q->result && (matches_record || p->host_veth.index) &&
 	    !attach_record_has_result(&record, q->result))
 		return set_netns_replaced_reason(
 			p, "it was attached again after this result was cached");
-	if (q->identity && !q->is_rebuilt)
+	if (q->netns_identity && !q->is_rebuilt_result)
 		return LIVENESS_NETNS_SAME;
 	r = find_attachment_interface(p, fd);
 	if (matches_record || r > 0)
 		return LIVENESS_NETNS_SAME;
 	if (r < 0)
 		return report_netns_error(p, r);
-	if (p->host_veth.index || record.identity.inode)
+	if (p->host_veth.index || record.netns_identity.inode)
 		return set_netns_replaced_reason(p, NULL);
-	if (q->is_rebuilt)
+	if (q->is_rebuilt_result)
 		return set_netns_replaced_reason(p, "it was detached");
-	if (q->predates_boot && !has_record)
+	if (q->predates_boot_time && !has_record)
 		return set_netns_replaced_reason(p, EARLIER_BOOT);
 	set_liveness_reason(
 		p, "its interface is missing, and %s may now refer to a different namespace",
@@ -249,12 +250,12 @@ static enum liveness_netns check_liveness_by_netns(struct probe *p)
 		set_liveness_reason(p, "its namespace %s is gone", q->netns);
 		return LIVENESS_NETNS_GONE;
 	}
-	if (q->earlier_boot)
+	if (q->has_old_boot_id)
 		return set_netns_replaced_reason(p, EARLIER_BOOT);
 	if (fstat(fd, &st) < 0)
 		return report_netns_error(p, -errno);
-	if (q->identity) {
-		r = netns_identity_matches(q->identity, fd);
+	if (q->netns_identity) {
+		r = netns_identity_matches(q->netns_identity, fd);
 		if (r < 0)
 			return report_netns_error(p, r);
 		if (r == 0)
@@ -262,7 +263,7 @@ static enum liveness_netns check_liveness_by_netns(struct probe *p)
 	}
 	if (st.st_ino != own_netns())
 		return identify_attachment_netns(p, fd);
-	if (q->may_be_host)
+	if (q->may_use_host_netns)
 		return LIVENESS_NETNS_SAME;
 	set_liveness_reason(p, "its namespace path %s now refers to the host's namespace",
 			    q->netns);
@@ -315,13 +316,13 @@ static bool is_another_attachment(const struct probe *p, const struct link *link
 }
 
 /* Whether an interface may be the attachment's.  Return: 1, 0 or a negative errno. */
-static int link_may_be_attachment(struct probe *p, struct nl *inside, int index)
+static int link_may_be_attachment(struct probe *p, struct nl *container_nl, int index)
 {
 	struct link link, outside;
-	int host_id = -1, r = link_get_by_index(inside, index, &link, NULL);
+	int host_id = -1, r = link_get_by_index(container_nl, index, &link, NULL);
 
 	if (r >= 0)
-		r = netns_get_nsid(inside, p->host_netns, &host_id, NULL);
+		r = netns_get_nsid(container_nl, p->host_netns, &host_id, NULL);
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
 	if (is_another_attachment(p, &link))
@@ -330,28 +331,29 @@ static int link_may_be_attachment(struct probe *p, struct nl *inside, int index)
 	/* An interface whose peer is in a third namespace belongs to a nested host's container. */
 	return link.peer_netns_id < 0 ||
 	       (link.peer_netns_id == host_id &&
-		(link_get_by_index(p->host_nl, link.peer, &outside, NULL) < 0 ||
+		(link_get_by_index(p->host_nl, link.iflink, &outside, NULL) < 0 ||
 		 !is_another_attachment(p, &outside)));
 }
 
-static int find_attachment_by_address(struct probe *p, struct nl *inside)
+static int find_attachment_by_address(struct probe *p, struct nl *container_nl)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
 	struct liveness_scan *scan = p->query->scan;
-	int r = addr_list_all(inside, 0, &all, NULL);
+	int r = addr_list_all(container_nl, 0, &all, NULL);
 
 	for (size_t i = 0; r >= 0 && i < all.count; i++) {
 		const struct ip_addr *ip = &all.list[i].net.addr;
 
 		if (scan ? ip_is_link_local(ip) : !ip_equal(ip, p->query->ip))
 			continue;
-		r = link_may_be_attachment(p, inside, all.list[i].index);
+		r = link_may_be_attachment(p, container_nl, all.list[i].ifindex);
 		if (r > 0 && !scan)
 			p->has_address = true;
 		if (r <= 0 || !scan)
 			continue;
-		scan->addrs = array_grow(scan->addrs, scan->n_addrs, &scan->capacity, sizeof(*ip));
-		scan->addrs[scan->n_addrs++] = *ip;
+		scan->untagged_addrs = array_grow(scan->untagged_addrs, scan->n_untagged_addrs,
+						  &scan->capacity, sizeof(*ip));
+		scan->untagged_addrs[scan->n_untagged_addrs++] = *ip;
 	}
 
 	return r < 0 ? r : 0;
@@ -360,21 +362,22 @@ static int find_attachment_by_address(struct probe *p, struct nl *inside)
 static int find_attachment_in_netns(int fd, const char *, void *data, struct err *)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	struct probe *p = data;
 	const struct liveness_query *q = p->query;
 	int r;
 
-	if (p->verdict.has_interface || (q->new_netns > 0 && netns_same(fd, q->new_netns)))
+	if (p->verdict.has_interface ||
+	    (q->skipped_netns_fd > 0 && netns_same(fd, q->skipped_netns_fd)))
 		return 0;
-	r = netns_nl_open(fd, NETLINK_ROUTE, &inside, NULL);
+	r = netns_nl_open(fd, NETLINK_ROUTE, &container_nl, NULL);
 	if (r == 0 && q->tag && !q->scan)
-		r = link_list_all(inside, &all, NULL);
+		r = link_list_all(container_nl, &all, NULL);
 	for (size_t i = 0; i < all.count; i++)
 		p->verdict.has_interface |= has_own_owner_tag(p, &all.list[i]);
 
 	if (r == 0 && q->ip)
-		return find_attachment_by_address(p, inside);
+		return find_attachment_by_address(p, container_nl);
 	return r;
 }
 
@@ -398,7 +401,7 @@ static int find_attachment_in_any_netns(struct probe *p)
 		return visit_all_netns(p);
 	if (!p->query->ip)
 		return 0;
-	if (!scan->is_read) {
+	if (!scan->has_read_addrs) {
 		const int r = visit_all_netns(p);
 
 		/*
@@ -406,17 +409,17 @@ static int find_attachment_in_any_netns(struct probe *p)
 		 * entered.
 		 */
 		scan->has_failed = r < 0 && r != -EPERM && r != -EACCES;
-		scan->is_read = true;
+		scan->has_read_addrs = true;
 	}
-	for (size_t i = 0; i < scan->n_addrs; i++)
-		p->has_address |= ip_equal(&scan->addrs[i], p->query->ip);
+	for (size_t i = 0; i < scan->n_untagged_addrs; i++)
+		p->has_address |= ip_equal(&scan->untagged_addrs[i], p->query->ip);
 
 	return scan->has_failed ? -EIO : 0;
 }
 
 void liveness_scan_clear(struct liveness_scan *scan)
 {
-	free(scan->addrs);
+	free(scan->untagged_addrs);
 	*scan = (struct liveness_scan){ 0 };
 }
 
@@ -463,16 +466,16 @@ static enum liveness_state decide_liveness(struct probe *p)
 						   "the host's interfaces cannot be read");
 	if (q->tag && q->netns) {
 		if (q->scope == LIVENESS_HOST_ONLY)
-			verdict->netns = check_liveness_by_netns_path(p);
+			verdict->netns_state = check_liveness_by_netns_path(p);
 		else
-			verdict->netns = check_liveness_by_netns(p);
+			verdict->netns_state = check_liveness_by_netns(p);
 	}
-	if (verdict->netns == LIVENESS_NETNS_SAME) {
+	if (verdict->netns_state == LIVENESS_NETNS_SAME) {
 		set_liveness_reason(p, "its namespace %s exists", q->netns);
 		return LIVENESS_ALIVE;
 	}
 	/* An unprivileged user cannot scan namespaces, but can see the host-side veth. */
-	if (q->scan && q->netns && verdict->netns == LIVENESS_NETNS_UNPROVEN &&
+	if (q->scan && q->netns && verdict->netns_state == LIVENESS_NETNS_UNPROVEN &&
 	    find_host_veth(p) == 0 && verdict->has_interface)
 		return return_liveness_with_reason(p, LIVENESS_ALIVE, "its interface exists");
 	if (!verdict->has_interface && q->scope == LIVENESS_ALL_NETNS)
@@ -483,9 +486,9 @@ static enum liveness_state decide_liveness(struct probe *p)
 		return LIVENESS_ALIVE;
 	if (verdict->has_interface)
 		return return_liveness_with_reason(p, LIVENESS_ALIVE, "its interface exists");
-	if (q->netns && verdict->netns == LIVENESS_NETNS_UNPROVEN)
+	if (q->netns && verdict->netns_state == LIVENESS_NETNS_UNPROVEN)
 		return LIVENESS_UNKNOWN;
-	if (q->earlier_boot) {
+	if (q->has_old_boot_id) {
 		if (q->netns)
 			return LIVENESS_DEAD;
 		return return_liveness_with_reason(p, LIVENESS_DEAD, EARLIER_BOOT);
@@ -521,7 +524,7 @@ enum liveness_state liveness_check(const struct liveness_query *q, struct livene
 void liveness_remove_dead_record(const char *key, enum liveness_scope scope)
 {
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
-	struct liveness_query q = { .scope = scope, .tag = key, .may_be_host = true };
+	struct liveness_query q = { .scope = scope, .tag = key, .may_use_host_netns = true };
 
 	if (!attach_record_read(key, &record))
 		return;

@@ -40,9 +40,9 @@ enum liveness_scope {
 struct liveness_scan {
 	bool has_tagged_link; /* set by the caller for each query: an interface has the tag */
 	/* Addresses of interfaces without a tag, read by the first query that needs them. */
-	struct ip_addr *addrs;
-	size_t n_addrs, capacity;
-	bool is_read, has_failed;
+	struct ip_addr *untagged_addrs;
+	size_t n_untagged_addrs, capacity;
+	bool has_read_addrs, has_failed;
 };
 
 void liveness_scan_clear(struct liveness_scan *scan);
@@ -53,18 +53,18 @@ struct liveness_query {
 	const char *tag;	  /* the attachment's tag */
 	const char *container_id; /* instead of @tag, for rules of iptables */
 	const struct ip_addr *ip; /* one of its addresses: third-party plugins set no tags */
-	int new_netns; /* a starting container's, which is not searched; 0 or less: none */
+	int skipped_netns_fd; /* a starting container's, which is not searched; 0 or less: none */
 	struct liveness_scan *scan;
 
 	/* From a cached result, or from the request of a REPAIR. */
 	const char *netns;  /* path */
 	const char *ifname; /* in that namespace */
 	const struct cni_result *result;
-	const struct netns_identity *identity;
-	bool is_rebuilt;   /* its runtime does not know of this result, so DEL does not remove it */
-	bool may_be_host;  /* the container may use the host's own namespace */
-	bool earlier_boot; /* by a boot ID */
-	bool predates_boot; /* by the wall clock, which may have changed: weakest evidence */
+	const struct netns_identity *netns_identity;
+	bool is_rebuilt_result; /* its runtime does not know of this result, so DEL does not remove it */
+	bool may_use_host_netns; /* the container may use the host's own namespace */
+	bool has_old_boot_id;	 /* by a boot ID */
+	bool predates_boot_time; /* by the wall clock, which may have changed: weakest evidence */
 
 	const char *inconclusive_reason; /* if set, why missing evidence does not prove it dead */
 };
@@ -79,9 +79,9 @@ enum liveness_netns {
 
 struct liveness {
 	enum liveness_state state;
-	enum liveness_netns netns;
+	enum liveness_netns netns_state;
 	bool has_interface; /* one with its tag exists */
-	char why[256];	    /* for people: "its namespace /run/netns/web is gone" */
+	char reason[256];   /* for people: "its namespace /run/netns/web is gone" */
 };
 
 /* Changes nothing.  @ret: the details, may be NULL. */

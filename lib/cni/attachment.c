@@ -51,24 +51,24 @@ int attachment_read_existing_ifname(const struct jnode *n, void *ret, struct err
 	return attachment_read_ifname(n, ret, e);
 }
 
-int attachment_open_netlink(const struct cni_request *rq, struct nl **host, struct nl **inside,
-			    struct err *e)
+int attachment_open_netlink(const struct cni_request *rq, struct nl **host_nl,
+			    struct nl **container_nl, struct err *e)
 {
 	struct link link;
 	int r;
 
-	r = nl_open(NETLINK_ROUTE, host, e);
+	r = nl_open(NETLINK_ROUTE, host_nl, e);
 	if (r < 0)
 		return r;
-	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, inside, e);
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, container_nl, e);
 	if (r < 0 || rq->command != CNI_ADD)
 		return r;
 	/*
 	 * Read the cookie now, so that writing the attach record need not re-enter the namespace.
 	 */
 	if (rq->netns_cookie)
-		(void)netns_cookie_of_socket(nl_fd(*inside), rq->netns_cookie, NULL);
-	r = link_get(*inside, rq->ifname, &link, e);
+		(void)netns_cookie_of_socket(nl_fd(*container_nl), rq->netns_cookie, NULL);
+	r = link_get(*container_nl, rq->ifname, &link, e);
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
 	(void)err_cni(e, CNI_E_ENV, "CNI_IFNAME: %s exists already in %s", rq->ifname, rq->netns);
@@ -174,8 +174,8 @@ const char *attachment_host_ifname(const struct cni_result *prev)
 
 const struct cni_iface *attachment_find_in_prev_result(const struct cni_request *rq)
 {
-	for (size_t i = 0; rq->prev && i < rq->prev->n_ifaces; i++) {
-		const struct cni_iface *iface = &rq->prev->ifaces[i];
+	for (size_t i = 0; rq->prev_result && i < rq->prev_result->n_ifaces; i++) {
+		const struct cni_iface *iface = &rq->prev_result->ifaces[i];
 
 		if (iface->sandbox && strcmp(iface->name, rq->ifname) == 0 && iface->mac)
 			return iface;

@@ -29,16 +29,16 @@ int attachment_read_existing_ifname(const struct jnode *n, void *ret, struct err
 /**
  * attachment_open_netlink() - open rtnetlink in both namespaces of an attachment
  * @rq:		an ADD, CHECK or REPAIR
- * @host:	a socket of this process's namespace, owned by the caller also after an error
- * @inside:	a socket of CNI_NETNS, owned likewise
+ * @host_nl:	a socket of this process's namespace, owned by the caller also after an error
+ * @container_nl:	a socket of CNI_NETNS, owned likewise
  *
  * For ADD the name CNI_IFNAME must be free.
  *
  * Return: 0; -EEXIST with CNI_E_ENV if the container has an interface of that name; or
  * another errno.
  */
-int attachment_open_netlink(const struct cni_request *rq, struct nl **host, struct nl **inside,
-			    struct err *e);
+int attachment_open_netlink(const struct cni_request *rq, struct nl **host_nl,
+			    struct nl **container_nl, struct err *e);
 
 /**
  * attachment_open_nft() - get a netfilter socket in this process's namespace

@@ -325,13 +325,13 @@ int exec_delegate(const struct cni_request *rq, const char *path, const char *na
 		.netns = rq->netns,
 		.ifname = rq->orig_ifname ?: rq->ifname,
 		.args = rq->args,
-		.cni_path = rq->path,
+		.cni_path = rq->cni_path,
 		.env = plugin_env_get(),
 		.config = rq->conf_text,
 		.config_len = rq->conf_len,
 	};
 
-	exec.env.has_lock = true;
+	exec.env.caller_holds_lock = true;
 	exec.env.strict_check = cni_check_is_strict(rq);
 
 	return exec_plugin(&exec, ret, ret_len, e);

@@ -21,7 +21,7 @@ static struct firewall_list parse_list(const json_t *rules, bool is_audit)
 		.is_set = rules != NULL,
 		.is_allow_list = is_allow_list,
 		.is_enforced_allow_list = is_allow_list && !is_audit,
-		.restricts = json_is_array(rules) && !(is_allow_list && is_audit),
+		.drops_unlisted = json_is_array(rules) && !(is_allow_list && is_audit),
 		.governs_dns = is_allow_list || (json_is_array(rules) && !json_array_size(rules)),
 	};
 }
@@ -33,12 +33,12 @@ struct firewall_conf firewall_conf_parse(const json_t *firewall)
 	const json_t *fastpath = json_object_get(firewall, "fastpath");
 	struct firewall_conf c = {
 		.exists = firewall != NULL,
-		.routed_exempt = json_object_get(firewall, "blockRoutedExcept"),
+		.block_routed_except = json_object_get(firewall, "blockRoutedExcept"),
 		.is_audit = has_word(firewall, "allowMode", "audit"),
-		.binds_dns = json_is_true(json_object_get(firewall, "bindDNS")),
+		.binds_dns_to_tunnel = json_is_true(json_object_get(firewall, "bindDNS")),
 		.is_internal = json_is_true(internal),
-		.is_external = json_is_false(internal),
-		.is_strict = json_is_true(json_object_get(firewall, "strict")),
+		.has_internal_false = json_is_false(internal),
+		.strict_isolation = json_is_true(json_object_get(firewall, "strict")),
 		.has_hairpin_key = hairpin != NULL,
 		.opens_unpublished = has_word(firewall, "unpublished", "open"),
 		.wants_fastpath = fastpath && !json_is_false(fastpath),

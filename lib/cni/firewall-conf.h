@@ -30,8 +30,8 @@ struct ip_addr;
 struct firewall_list {
 	const json_t *rules; /* borrowed; NULL unless is_set */
 	bool is_set, is_allow_list, is_enforced_allow_list;
-	bool restricts;	  /* it drops what it does not list */
-	bool governs_dns; /* as "egress", it also decides which names resolve */
+	bool drops_unlisted; /* it drops what it does not list */
+	bool governs_dns;    /* as "egress", it also decides which names resolve */
 };
 
 /* The key "ingressPolicy", from the most open to the strictest. */
@@ -44,16 +44,16 @@ enum firewall_isolation {
 struct firewall_conf {
 	bool exists; /* the config has a firewall; otherwise all members are 0 */
 	struct firewall_list egress, ingress;
-	const json_t *routed_exempt; /* "blockRoutedExcept", borrowed; NULL without the key */
-	bool has_allow_list;	     /* in either direction */
-	bool is_audit;		     /* "allowMode", even without a list */
-	bool binds_dns;		     /* "bindDNS", which takes effect only with a list of devices */
+	const json_t *block_routed_except; /* "blockRoutedExcept", borrowed; NULL without the key */
+	bool has_allow_list;		   /* in either direction */
+	bool is_audit;			   /* "allowMode", even without a list */
+	bool binds_dns_to_tunnel; /* "bindDNS", which takes effect only with a list of devices */
 	bool is_internal;
-	bool is_external; /* "internal" is false, not just absent */
+	bool has_internal_false; /* "internal" is false, not just absent */
 	enum firewall_isolation isolation;
 	/* The addresses that are exempt from FIREWALL_ISOLATED, or NULL. */
 	const json_t *icc_except;
-	bool is_strict;
+	bool strict_isolation;
 	bool has_hairpin_key;	 /* of any type */
 	bool blocks_hairpin;	 /* containers cannot reach each other's published ports */
 	bool closes_unpublished; /* to other hosts, by the key or by default */

@@ -11,7 +11,7 @@
 
 const char *cni_check_get_host_veth(const struct cni_request *rq)
 {
-	const struct cni_result *prev = rq->prev;
+	const struct cni_result *prev = rq->prev_result;
 
 	if (cni_check_is_strict(rq) || !prev || attach_record_find_host_mac(rq->owner.tag, prev))
 		return rq->owner.host_ifname;
@@ -27,5 +27,5 @@ bool cni_check_expects_own_veth(const struct cni_request *rq)
 bool cni_check_expects_own_rules(const struct cni_request *rq)
 {
 	return cni_check_is_strict(rq) || attach_record_exists(rq->owner.tag) ||
-	       (rq->prev && attach_record_find_host_mac(rq->owner.tag, rq->prev));
+	       (rq->prev_result && attach_record_find_host_mac(rq->owner.tag, rq->prev_result));
 }

@@ -19,7 +19,7 @@ static bool is_running(const struct attach_record *record)
 	struct liveness answer;
 
 	return liveness_check(&q, &answer) == LIVENESS_ALIVE ||
-	       answer.netns == LIVENESS_NETNS_UNPROVEN;
+	       answer.netns_state == LIVENESS_NETNS_UNPROVEN;
 }
 
 static void append_attachment(json_t *list, const char *container_id, const char *ifname)

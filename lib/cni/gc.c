@@ -25,14 +25,17 @@ void gc_init_valid_attachments(struct gc *gc, const char *network,
 	}
 	qsort(keys, n_valid, sizeof(*keys), compare_attachment_keys);
 
-	*gc = (struct gc){ .network = network, .valid = valid, .n_valid = n_valid, .keys = keys };
+	*gc = (struct gc){ .network = network,
+			   .valid_attachments = valid,
+			   .n_valid = n_valid,
+			   .valid_keys = keys };
 	owner_init_network(&gc->owner, network);
 }
 
 void gc_clear_valid_attachments(struct gc *gc)
 {
-	free(gc->keys);
-	gc->keys = NULL;
+	free(gc->valid_keys);
+	gc->valid_keys = NULL;
 }
 
 bool gc_is_garbage_tag(const struct gc *gc, const char *tag, size_t len)
@@ -40,7 +43,8 @@ bool gc_is_garbage_tag(const struct gc *gc, const char *tag, size_t len)
 	if (!owner_tag_matches_network(&gc->owner, tag, len) || len < OWNER_KEY_LEN)
 		return false;
 
-	return !bsearch(tag, gc->keys, gc->n_valid, sizeof(*gc->keys), compare_attachment_keys);
+	return !bsearch(tag, gc->valid_keys, gc->n_valid, sizeof(*gc->valid_keys),
+			compare_attachment_keys);
 }
 
 bool gc_is_garbage_id(const struct gc *gc, const char *network, const char *container_id)
@@ -50,7 +54,7 @@ bool gc_is_garbage_id(const struct gc *gc, const char *network, const char *cont
 	if (gc->only_container)
 		return strcmp(container_id, gc->only_container) == 0;
 	for (size_t i = 0; i < gc->n_valid; i++)
-		if (strcmp(gc->valid[i].container_id, container_id) == 0)
+		if (strcmp(gc->valid_attachments[i].container_id, container_id) == 0)
 			return false;
 
 	return true;

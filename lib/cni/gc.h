@@ -17,11 +17,11 @@ struct cni_attachment;
 
 struct gc {
 	const char *network; /* borrowed, like the list */
-	const struct cni_attachment *valid;
+	const struct cni_attachment *valid_attachments;
 	size_t n_valid;
-	struct owner owner;	     /* the network's tags */
-	char (*keys)[OWNER_KEY_LEN]; /* of the valid ones, sorted */
-	const char *firewalld_zone;  /* firewalld zone that may hold its addresses; NULL: none */
+	struct owner owner;		   /* the network's tags */
+	char (*valid_keys)[OWNER_KEY_LEN]; /* of the valid ones, sorted */
+	const char *firewalld_zone; /* firewalld zone that may hold its addresses; NULL: none */
 	const char *only_container; /* gc_is_garbage_id(): if set, only this container is garbage */
 };
 

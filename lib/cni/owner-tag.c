@@ -63,8 +63,8 @@ void owner_init_network(struct owner *o, const char *network)
 	sha256_strings(&network, 1, digest);
 	memcpy(o->tag, "h1:", 3);
 	encode_hex(o->tag + 3, digest, 8);
-	o->group = 1u << 30 | (uint32_t)(digest[8] & 0x3f) << 24 | (uint32_t)digest[9] << 16 |
-		   (uint32_t)digest[10] << 8 | digest[11];
+	o->link_group = 1u << 30 | (uint32_t)(digest[8] & 0x3f) << 24 | (uint32_t)digest[9] << 16 |
+			(uint32_t)digest[10] << 8 | digest[11];
 	if (strlen(network) < sizeof(last_name)) {
 		strcpy(last_name, network);
 		last = *o;
@@ -85,10 +85,10 @@ void owner_init_attachment_tags(struct owner *o, const char *network, const char
 	encode_hex(o->tag + OWNER_NET_LEN + 1, digest, 16);
 	snprintf(o->tag + OWNER_KEY_LEN, sizeof(o->tag) - OWNER_KEY_LEN, " %s %s %s", network,
 		 container_id, ifname);
-	strcpy(o->alias, o->tag);
+	strcpy(o->link_alias, o->tag);
 	if (n > 0 && container_id[n + 1] == '_')
-		snprintf(o->alias + OWNER_KEY_LEN, sizeof(o->alias) - OWNER_KEY_LEN, " %s %.*s %s",
-			 network, (int)n + 1, container_id, ifname);
+		snprintf(o->link_alias + OWNER_KEY_LEN, sizeof(o->link_alias) - OWNER_KEY_LEN,
+			 " %s %.*s %s", network, (int)n + 1, container_id, ifname);
 
 	memcpy(o->host_ifname, OWNER_LINK_PREFIX, 2);
 	encode_base32(o->host_ifname + 2, digest, 13);

@@ -34,9 +34,10 @@ struct owner {
 	 * The tag for the host-side interface's alias, which is world-readable.  A rootless
 	 * container's ID contains its name, so only the UID is kept here.
 	 */
-	char alias[OWNER_TAG_SIZE];
-	uint32_t group;	  /* IFLA_GROUP of the network's links: bit 30, and 30 bits of H(network) */
-	uint8_t hash[32]; /* H(network, id, ifname), untruncated */
+	char link_alias[OWNER_TAG_SIZE];
+	uint32_t
+		link_group; /* IFLA_GROUP of the network's links: bit 30, and 30 bits of H(network) */
+	uint8_t hash[32];   /* H(network, id, ifname), untruncated */
 };
 
 /**
@@ -49,7 +50,7 @@ struct owner {
 void owner_init_attachment_tags(struct owner *o, const char *network, const char *container_id,
 				const char *ifname);
 
-/* Sets only @o->group and the first OWNER_NET_LEN characters of @o->tag, which GC compares. */
+/* Sets only @o->link_group and the first OWNER_NET_LEN characters of @o->tag, which GC compares. */
 void owner_init_network(struct owner *o, const char *network);
 
 /* Whether @tag (a comment or an alias, @len bytes, NULL for none) belongs to the attachment @o. */

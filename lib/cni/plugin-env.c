@@ -16,18 +16,18 @@ static const struct plugin_variable {
 	bool is_string; /* otherwise a flag */
 } variables[] = {
 	{ "HEDDLE_STRICT_CHECK", offsetof(struct plugin_env, strict_check), false },
-	{ "HEDDLE_HAS_TURN", offsetof(struct plugin_env, has_lock), false },
-	{ "HEDDLE_WAS_RECORDED", offsetof(struct plugin_env, was_recorded), false },
+	{ "HEDDLE_HAS_TURN", offsetof(struct plugin_env, caller_holds_lock), false },
+	{ "HEDDLE_WAS_RECORDED", offsetof(struct plugin_env, caller_saw_record), false },
 	{ "HEDDLE_KEEP_INSIDE", offsetof(struct plugin_env, skips_container_side), false },
 	{ "HEDDLE_KEEP_IPV6_OFF", offsetof(struct plugin_env, keep_ipv6_off), false },
-	{ "HEDDLE_NO_DEFAULT_ROUTE", offsetof(struct plugin_env, no_default_route), false },
+	{ "HEDDLE_NO_DEFAULT_ROUTE", offsetof(struct plugin_env, skips_default_route), false },
 	{ "HEDDLE_BARE", offsetof(struct plugin_env, skips_ip_config), false },
-	{ "HEDDLE_PORTS_ONLY", offsetof(struct plugin_env, ports_only), false },
+	{ "HEDDLE_PORTS_ONLY", offsetof(struct plugin_env, repairs_only_ports), false },
 	{ "HEDDLE_PORTS_RESERVED", offsetof(struct plugin_env, ports_reserved), false },
 	{ "HEDDLE_BRIDGE_CHECKED", offsetof(struct plugin_env, bridge_checked), false },
 	{ "HEDDLE_INSIDE", offsetof(struct plugin_env, container_ifname), true },
 	{ "HEDDLE_ENGINE_ID", offsetof(struct plugin_env, engine_container_id), true },
-	{ "HEDDLE_PRUNE", offsetof(struct plugin_env, pruned_parts), true },
+	{ "HEDDLE_PRUNE", offsetof(struct plugin_env, parts_to_prune), true },
 };
 
 struct plugin_env plugin_env_get(void)
@@ -56,7 +56,7 @@ bool plugin_env_skips_family(uint8_t family)
 
 bool plugin_env_prunes(const char *part)
 {
-	return word_in_list(plugin_env_get().pruned_parts ?: "", part);
+	return word_in_list(plugin_env_get().parts_to_prune ?: "", part);
 }
 
 bool plugin_env_is_variable(const char *assignment)

@@ -24,13 +24,13 @@ struct plugin_env {
 	bool strict_check;
 
 	/* HEDDLE_HAS_TURN: the caller, a plugin or gc, already holds the attachment's lock. */
-	bool has_lock;
+	bool caller_holds_lock;
 
 	/*
 	 * HEDDLE_WAS_RECORDED: the caller of REPAIR has seen the attachment's record.  If the record
 	 * is gone once the plugin has the lock, a DEL has run in between, however long ago.
 	 */
-	bool was_recorded;
+	bool caller_saw_record;
 
 	/*
 	 * What CHECK and REPAIR leave to the container's owner (host/attachments/container-inside.h).
@@ -40,13 +40,13 @@ struct plugin_env {
 	 * HEDDLE_KEEP_IPV6_OFF: IPv6 in the container, which is disabled.
 	 * HEDDLE_NO_DEFAULT_ROUTE: the container's default routes.
 	 */
-	bool skips_container_side, keep_ipv6_off, no_default_route;
+	bool skips_container_side, keep_ipv6_off, skips_default_route;
 
 	/* HEDDLE_BARE: ADD sets no addresses or routes on the interface, because dockerd does. */
 	bool skips_ip_config;
 
 	/* HEDDLE_PORTS_ONLY: REPAIR of an interface plugin runs only its built-in portmap. */
-	bool ports_only;
+	bool repairs_only_ports;
 
 	/*
 	 * HEDDLE_PORTS_RESERVED: the listeners on the published ports are dockerd's reservations.
@@ -72,7 +72,7 @@ struct plugin_env {
 	 * firewall, masquerade, portmap, bandwidth.  "shared-bridge" says that the firewall's settings
 	 * also cover the other networks on the bridge.  Without a word, REPAIR only adds.
 	 */
-	const char *pruned_parts;
+	const char *parts_to_prune;
 };
 
 /* The parameters with which this process was started. */

@@ -26,27 +26,27 @@
 static int has_foreign_interface(const struct cni_request *rq, bool is_recorded, struct err *e)
 {
 	const struct cni_iface *reported = attachment_find_in_prev_result(rq);
-	AUTO(nl_closep) struct nl *inside = NULL, *host = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL, *host_nl = NULL;
 	char name[IFNAMSIZ];
 	uint8_t mac[MAC_LEN];
 	struct link link, port;
-	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 
 	if (r < 0)
 		return r;
-	r = link_find(inside, rq->ifname, &link, e);
+	r = link_find(container_nl, rq->ifname, &link, e);
 	if (r <= 0)
 		return r;
 	if (owner_tag_matches(&rq->owner, link.alias, strlen(link.alias)))
 		return 0;
-	r = nl_open(NETLINK_ROUTE, &host, e);
+	r = nl_open(NETLINK_ROUTE, &host_nl, e);
 	if (r < 0)
 		return r;
-	r = link_find(host, rq->owner.host_ifname, &port, e);
+	r = link_find(host_nl, rq->owner.host_ifname, &port, e);
 	if (r < 0)
 		return r;
-	if (r > 0 || attach_record_find_host_mac(rq->owner.tag, rq->prev))
-		return r == 0 || port.peer != link.index;
+	if (r > 0 || attach_record_find_host_mac(rq->owner.tag, rq->prev_result))
+		return r == 0 || port.iflink != link.index;
 	if (!reported || mac_parse(reported->mac, mac) < 0 || memcmp(mac, link.mac, MAC_LEN) == 0)
 		return 0;
 
@@ -60,22 +60,22 @@ int repair_check_preconditions(const struct cni_request *rq, bool may_record, st
 					  .tag = rq->owner.tag,
 					  .netns = rq->netns,
 					  .ifname = rq->ifname,
-					  .result = rq->prev,
-					  .may_be_host = true };
+					  .result = rq->prev_result,
+					  .may_use_host_netns = true };
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
 	const bool is_recorded = attach_record_read(rq->owner.tag, &record);
 	struct liveness l;
 	int r;
 
 	if (del_marker_exists(rq->owner.host_ifname) ||
-	    (plugin_env_get().was_recorded && !attach_record_exists(rq->owner.tag)))
+	    (plugin_env_get().caller_saw_record && !attach_record_exists(rq->owner.tag)))
 		return err_cni(e, CNI_E_AGAIN, "%s is being detached", rq->container_id);
 	if (rq->netns_fd < 0)
 		return 0;
 	(void)liveness_check(&q, &l);
-	if (l.netns == LIVENESS_NETNS_OTHER)
+	if (l.netns_state == LIVENESS_NETNS_OTHER)
 		return err_msg(e, ESTALE, "container %s is not repaired: %s", rq->container_id,
-			       l.why);
+			       l.reason);
 	r = has_foreign_interface(rq, is_recorded && !record.is_chained, e);
 	if (r > 0)
 		return err_msg(
@@ -83,9 +83,9 @@ int repair_check_preconditions(const struct cni_request *rq, bool may_record, st
 			"%s in container %s is not the interface of this attachment: remove or "
 			"rename it, or restart the container",
 			rq->ifname, rq->container_id);
-	if (r == 0 && may_record && !record.identity.inode && l.has_interface &&
-	    l.netns == LIVENESS_NETNS_SAME)
-		attach_record_write(rq, rq->prev);
+	if (r == 0 && may_record && !record.netns_identity.inode && l.has_interface &&
+	    l.netns_state == LIVENESS_NETNS_SAME)
+		attach_record_write(rq, rq->prev_result);
 
 	return r;
 }

@@ -203,7 +203,7 @@ bool cni_is_valid_attachment(const struct cni_request *rq, const char *container
 
 int cni_require_prev_result(const struct cni_request *rq, struct err *e)
 {
-	if (rq->prev)
+	if (rq->prev_result)
 		return 0;
 
 	return err_cni(e, CNI_E_CONFIG, "prevResult: CHECK and REPAIR need the result of ADD");

@@ -249,7 +249,7 @@ static int cni_result_read_ip(const struct jnode *n, struct cni_result *res, str
 {
 	static const struct jn_key keys[] = {
 		{ "interface", JN_CALL, offsetof(struct cni_ip, iface),
-		  .call = read_interface_index },
+		  .parse = read_interface_index },
 		{ "address", JN_IP_NET, offsetof(struct cni_ip, address) },
 		{ "gateway", JN_IP, offsetof(struct cni_ip, gateway) },
 		{ 0 },

@@ -76,7 +76,7 @@ struct cni_result {
 	size_t n_ifaces, n_ips, n_routes;
 	struct cni_dns dns;
 	bool had_stale_lease; /* host-local: the attachment had an address in a namespace that is gone */
-	bool was_never_leased; /* host-local: no neighbour on the bridge has cached the addresses */
+	bool ips_never_leased; /* host-local: no neighbour on the bridge has cached the addresses */
 };
 
 void cni_result_clear(struct cni_result *res); /* leaves an empty result */

@@ -88,7 +88,7 @@ struct docker_endpoint *docker_endpoint_from_json(const json_t *doc)
 		.ifname = json_text(doc, "ifname"),
 		.gateway_state = parse_gateway(json_object_get(doc, "gateway")),
 		.has_dns = get_flag(doc, "names"),
-		.dns_route_len = (int)json_integer_value(json_object_get(doc, "way")),
+		.dns_route_prefix_len = (int)json_integer_value(json_object_get(doc, "way")),
 		.in_cluster = get_flag(doc, "shared"),
 		.sandbox = json_text(doc, "sandbox"),
 		.sets_default_route = get_flag(doc, "routes"),
@@ -177,7 +177,7 @@ json_t *docker_endpoint_to_json(const struct docker_endpoint *ep)
 	put_flag(doc, "announce", ep->needs_announcement);
 	put_if(doc, "gateways", ep->has_gateway_list, ip_list_json(ep->gateways, ep->n_gateways));
 	put_text(doc, "sandbox", ep->sandbox);
-	put_if(doc, "way", has_joined, json_integer(ep->dns_route_len));
+	put_if(doc, "way", has_joined, json_integer(ep->dns_route_prefix_len));
 	put_text(doc, "ifname", ep->ifname);
 	put_if(doc, "gateway", ep->gateway_state != DOCKER_GATEWAY_UNKNOWN,
 	       json_boolean(ep->gateway_state == DOCKER_GATEWAY_RETURNED));

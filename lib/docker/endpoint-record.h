@@ -62,9 +62,9 @@ struct docker_endpoint {
 	size_t n_gateways;
 	bool has_gateway_list; /* false, unlike an empty list: an earlier release attached it */
 	enum docker_gateway gateway_state;
-	bool has_dns;	   /* the network has DNS names */
-	int dns_route_len; /* IPv4 prefix length of its route to heddle-names; 0: no route */
-	bool in_cluster;   /* the network spans hosts */
+	bool has_dns;		  /* the network has DNS names */
+	int dns_route_prefix_len; /* IPv4 prefix length of its route to heddle-names; 0: no route */
+	bool in_cluster;	  /* the network spans hosts */
 
 	/* ---- set by Join, and cleared by Leave ---- */
 	const char *sandbox;	  /* Docker's SandboxKey: the path of the container's namespace */

@@ -107,7 +107,7 @@ static int apply_settings(const struct host_access *a, const struct link *dev, s
 			r = sysctl_set_required(s.value, e, "net/%s/conf/%s/%s", s.family,
 						dev->name, s.name);
 	/* With 0 it stands in for the filter after a ruleset flush.  IPv6 has only the global setting. */
-	if (r == 0 && a->forwards)
+	if (r == 0 && a->allows_forwarding)
 		r = sysctl_set_required("1", e, FORWARDING, dev->name);
 	else if (r == 0)
 		(void)sysctl_set("0", NULL, FORWARDING, dev->name);
@@ -125,7 +125,7 @@ static int check_settings(const struct host_access *a, const struct link *dev, s
 		    !sysctl_equals(s.value, "net/%s/conf/%s/%s", s.family, dev->name, s.name))
 			r = cni_check_report_mismatch(e, "%s" PHRASE_OF_HOST_ACCESS "%s is not %s",
 						      s.name, dev->name, s.value);
-	if (a->forwards && sysctl_equals("0", FORWARDING, dev->name))
+	if (a->allows_forwarding && sysctl_equals("0", FORWARDING, dev->name))
 		r = cni_check_report_mismatch(e, "the host access device %s" PHRASE_NOT_FORWARDING,
 					      dev->name);
 
@@ -214,7 +214,7 @@ static int get_wanted_mtu(struct nl *nl, const struct host_access *a, const stru
 
 	/* The lower device of a macvlan may be in another namespace. */
 	if (dev->peer_netns_id < 0)
-		r = link_get_by_index(nl, dev->peer, &parent, e);
+		r = link_get_by_index(nl, dev->iflink, &parent, e);
 	if (r == 0)
 		*ret = a->mtu && a->mtu < parent.mtu ? a->mtu : parent.mtu;
 
@@ -657,7 +657,7 @@ int host_access_withdraw_if_taken(const struct host_access *a, bool dry_run, str
 		return r;
 	r = refuse_leased_addresses(a, e);
 	if (r == 0 && dev.flags & IFF_UP && dev.peer_netns_id < 0 &&
-	    link_get_by_index(nl, dev.peer, &parent, NULL) == 0)
+	    link_get_by_index(nl, dev.iflink, &parent, NULL) == 0)
 		r = probe_addresses(nl, &dev, &parent, a->addrs, e);
 	/* A probe that cannot be sent, as without privileges, proves nothing. */
 	if (r != -EADDRINUSE)

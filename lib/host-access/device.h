@@ -36,7 +36,7 @@ struct host_access {
 	struct ip_addr addrs[2]; /* IPv4, IPv6; unset: none */
 	uint32_t mtu;		 /* 0: the parent's */
 	const char *lease_dir;	 /* host-local's dataDir; NULL: leases are not compared */
-	bool forwards;		 /* for published ports and bridge containers (filter.h) */
+	bool allows_forwarding;	 /* for published ports and bridge containers (filter.h) */
 };
 
 static inline bool host_access_is_enabled(const struct host_access *a)

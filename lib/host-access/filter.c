@@ -54,14 +54,14 @@ static bool is_docker_bridge(const struct link *link)
 static int read_forwarded_sources(struct filter *f, bool with_bridges, struct err *e)
 {
 	const size_t len = strlen(f->comment);
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	uint32_t hash = 0;
 	int r = ruleset_get_mark(f->nft, 0, &f->mark, e);
 
 	if (r == 0 && with_bridges) {
-		r = nl_open(NETLINK_ROUTE, &route, e);
+		r = nl_open(NETLINK_ROUTE, &route_nl, e);
 		if (r == 0)
-			r = link_list_all(route, &f->links, e);
+			r = link_list_all(route_nl, &f->links, e);
 	}
 	for (const struct link *link = f->links.list; link < f->links.list + f->links.count; link++)
 		if (is_docker_bridge(link))
@@ -85,13 +85,13 @@ static int open_filter(struct filter *f, bool with_bridges, struct err *e)
 		if (ip_is_set(&f->access->addrs[i]))
 			len += (size_t)snprintf(f->comment + len, sizeof(f->comment) - len, " %s",
 						ip_str(&f->access->addrs[i], text));
-	if (r == 0 && f->access->forwards)
+	if (r == 0 && f->access->allows_forwarding)
 		r = read_forwarded_sources(f, with_bridges, e);
 	f->chains[CHAIN_IN] = (struct nft_chain){ table, f->names[CHAIN_IN], "filter",
 						  NF_INET_PRE_ROUTING, PRIORITY_RAW };
 	f->chains[CHAIN_FORWARD] =
 		(struct nft_chain){ table, f->names[CHAIN_FORWARD], "filter", NF_INET_FORWARD,
-				    f->access->forwards ? PRIORITY_MARKED : PRIORITY_RAW };
+				    f->access->allows_forwarding ? PRIORITY_MARKED : PRIORITY_RAW };
 	f->chains[CHAIN_NAT] = (struct nft_chain){ table, f->names[CHAIN_NAT], "nat",
 						   NF_INET_POST_ROUTING, PRIORITY_SNAT };
 	for (size_t i = 0; i < N_CHAINS; i++) {
@@ -106,7 +106,7 @@ static int open_filter(struct filter *f, bool with_bridges, struct err *e)
 
 static size_t count_wanted_chains(const struct filter *f)
 {
-	return f->access->forwards ? N_CHAINS : CHAIN_NAT;
+	return f->access->allows_forwarding ? N_CHAINS : CHAIN_NAT;
 }
 
 static const char *const families[] = { "ip", "ip6" };
@@ -168,7 +168,7 @@ static void add_rules(struct nft_batch *b, const struct filter *f)
 			nft_add_rule(b, in, "from a container", "%s daddr %s accept", families[i],
 				     ip_str(&f->access->addrs[i], text));
 	nft_add_rule(b, in, "not for the host access address", "drop");
-	if (f->access->forwards)
+	if (f->access->allows_forwarding)
 		add_forwarding_rules(b, f);
 	nft_add_rule(b, forward, "not forwarded by host access", "iifname %s drop", f->ifname);
 	nft_add_rule(b, forward, "not forwarded by host access", "oifname %s drop", f->ifname);

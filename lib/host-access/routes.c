@@ -42,7 +42,7 @@ static struct route build_route(const struct host_access *a, const struct link *
 {
 	return (struct route){ .dst = ip_host_net(dst),
 			       .src = a->addrs[dst->family == AF_INET6],
-			       .index = dev->index,
+			       .ifindex = dev->index,
 			       .priority = get_metric(&rq->owner),
 			       .scope = -1,
 			       .protocol = RULE_PROTOCOL };

@@ -141,7 +141,7 @@ int addr_conflict_check(const struct addr_conflict_link *link, const struct cni_
 		if (result_has_address(res, &addrs.list[i].net.addr))
 			return report_address_conflict(&addrs.list[i].net.addr, e, "this host");
 	for (size_t i = 0; i < routes.count; i++)
-		if (routes.list[i].index == link->master->index &&
+		if (routes.list[i].ifindex == link->master->index &&
 		    result_has_address(res, &routes.list[i].gw))
 			return report_address_conflict(&routes.list[i].gw, e, "this host's router");
 	if (res->n_ips == 0 || !(link->master->flags & IFF_RUNNING))

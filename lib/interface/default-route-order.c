@@ -102,10 +102,10 @@ static int add_reply_source_routing(struct nl *container_nl, int netns_fd,
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	struct route reply_route = *route;
 	struct link link;
-	int r = addr_list_all(container_nl, route->index, &addrs, e);
+	int r = addr_list_all(container_nl, route->ifindex, &addrs, e);
 	bool is_new = false;
 
-	reply_route.table = IFACE_FIRST_TABLE + (uint32_t)route->index;
+	reply_route.table = IFACE_FIRST_TABLE + (uint32_t)route->ifindex;
 	reply_route.priority = 0; /* so that a demoted route is not added a second time */
 	for (const struct addr *addr = addrs.list; r == 0 && addr < addrs.list + addrs.count;
 	     addr++) {
@@ -113,7 +113,7 @@ static int add_reply_source_routing(struct nl *container_nl, int netns_fd,
 		const struct rule by_own_table = { .src = from, .table = reply_route.table };
 		const struct rule by_main = { .src = from,
 					      .table = RT_TABLE_MAIN,
-					      .suppress_wider = true };
+					      .suppress_wider_routes = true };
 
 		if (from.addr.family != route->dst.addr.family || addr->scope != RT_SCOPE_UNIVERSE)
 			continue;
@@ -129,7 +129,7 @@ static int add_reply_source_routing(struct nl *container_nl, int netns_fd,
 	}
 	if (r < 0 || !is_new)
 		return r;
-	r = link_get_by_index(container_nl, route->index, &link, e);
+	r = link_get_by_index(container_nl, route->ifindex, &link, e);
 	if (r < 0)
 		return r;
 
@@ -145,7 +145,7 @@ static bool is_main_default_route(const struct route *route)
 
 static bool is_older_default_route(const struct route *route, const struct route *added)
 {
-	return is_main_default_route(route) && route->index != added->index;
+	return is_main_default_route(route) && route->ifindex != added->ifindex;
 }
 
 /*
@@ -192,7 +192,7 @@ static int find_preferred_interface(const struct route_list *routes)
 		if (is_main_default_route(route) && (!best || route->priority < best->priority))
 			best = route;
 
-	return best ? best->index : 0;
+	return best ? best->ifindex : 0;
 }
 
 int default_route_order_insert(struct nl *container_nl, int netns_fd, const struct route *added,
@@ -204,7 +204,7 @@ int default_route_order_insert(struct nl *container_nl, int netns_fd, const stru
 	bool is_shared = false, has_older = false;
 
 	for (const struct route *route = routes.list; route < routes.list + routes.count; route++) {
-		is_shared |= route->index > LOOPBACK_INDEX && route->index != added->index;
+		is_shared |= route->ifindex > LOOPBACK_INDEX && route->ifindex != added->ifindex;
 		has_older |= is_older_default_route(route, added);
 	}
 	if (r < 0 || !has_older || (added->table && added->table != RT_TABLE_MAIN))
@@ -216,7 +216,7 @@ int default_route_order_insert(struct nl *container_nl, int netns_fd, const stru
 	preferred = find_preferred_interface(&routes);
 	for (const struct route *route = routes.list; r == 0 && route < routes.list + routes.count;
 	     route++)
-		if (is_main_default_route(route) && route->index != preferred)
+		if (is_main_default_route(route) && route->ifindex != preferred)
 			r = add_reply_source_routing(container_nl, netns_fd, &rules, route, e);
 
 	return r < 0 ? r : 1;

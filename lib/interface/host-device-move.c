@@ -67,7 +67,7 @@ bool hostdev_is_moved(const struct cni_request *rq, const struct link *link)
 
 /* ---- moving into a container ----------------------------------------------- */
 
-int hostdev_move_into_container(struct nl *host, const struct link *device,
+int hostdev_move_into_container(struct nl *host_nl, const struct link *device,
 				const struct cni_request *rq, struct err *e)
 {
 	char new_alias[256], name[IFNAMSIZ];
@@ -77,10 +77,10 @@ int hostdev_move_into_container(struct nl *host, const struct link *device,
 		snprintf(name, sizeof(name), "%s", device->name);
 	snprintf(new_alias, sizeof(new_alias), "%.*s was %s for%s", OWNER_KEY_LEN, rq->owner.tag,
 		 name, rq->owner.tag + OWNER_KEY_LEN);
-	link_put_alias(host, device->index, new_alias);
-	link_put_move_to_netns(host, device->index, rq->netns_fd, rq->ifname);
+	link_put_alias(host_nl, device->index, new_alias);
+	link_put_move_to_netns(host_nl, device->index, rq->netns_fd, rq->ifname);
 
-	return nl_commit(host, e);
+	return nl_commit(host_nl, e);
 }
 
 /* ---- moving out of a container --------------------------------------------- */
@@ -91,11 +91,11 @@ struct device_search {
 	int host_netns_fd;
 };
 
-static bool is_ifname_free(struct nl *host, const char *name)
+static bool is_ifname_free(struct nl *host_nl, const char *name)
 {
 	struct link link;
 
-	return link_get(host, name, &link, NULL) == -ENODEV;
+	return link_get(host_nl, name, &link, NULL) == -ENODEV;
 }
 
 static int move_devices_to_host(int fd, const char *path, void *data, struct err *e)
@@ -138,14 +138,14 @@ static int move_devices_to_host(int fd, const char *path, void *data, struct err
 	return 0;
 }
 
-static int init_host_device_search(struct device_search *s, struct nl *host, struct filter filter,
-				   struct err *e)
+static int init_host_device_search(struct device_search *s, struct nl *host_nl,
+				   struct filter filter, struct err *e)
 {
 	int fd = netns_open_self(e);
 
 	if (fd < 0)
 		return fd;
-	*s = (struct device_search){ .filter = filter, .host_nl = host, .host_netns_fd = fd };
+	*s = (struct device_search){ .filter = filter, .host_nl = host_nl, .host_netns_fd = fd };
 
 	return 0;
 }
@@ -178,10 +178,10 @@ static int restore_device_name(struct nl *nl, const struct link *link, const cha
 		       name, link->name);
 }
 
-static int restore_device_names(struct nl *host, struct filter filter, struct err *e)
+static int restore_device_names(struct nl *host_nl, struct filter filter, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
-	int r = link_list_all(host, &links, e);
+	int r = link_list_all(host_nl, &links, e);
 
 	for (const struct link *link = links.list; link < links.list + links.count; link++) {
 		struct err next = { 0 };
@@ -190,7 +190,7 @@ static int restore_device_names(struct nl *host, struct filter filter, struct er
 		if (!host_device_matches_filter(&filter, link))
 			continue;
 		(void)parse_original_ifname(link->alias, name);
-		r = err_keep_first(r, e, restore_device_name(host, link, name, &next), &next);
+		r = err_keep_first(r, e, restore_device_name(host_nl, link, name, &next), &next);
 	}
 
 	return r;
@@ -198,12 +198,12 @@ static int restore_device_names(struct nl *host, struct filter filter, struct er
 
 /* ---- DEL and GC ------------------------------------------------------------ */
 
-int hostdev_move_back_to_host(struct nl *host, const struct cni_request *rq, struct err *e)
+int hostdev_move_back_to_host(struct nl *host_nl, const struct cni_request *rq, struct err *e)
 {
 	const struct filter filter = { .rq = rq };
 	struct err next = { 0 };
 	struct device_search s;
-	int r = init_host_device_search(&s, host, filter, e);
+	int r = init_host_device_search(&s, host_nl, filter, e);
 
 	if (r < 0)
 		return r;
@@ -211,10 +211,10 @@ int hostdev_move_back_to_host(struct nl *host, const struct cni_request *rq, str
 		r = move_devices_to_host(rq->netns_fd, rq->netns, &s, e);
 	close(s.host_netns_fd);
 
-	return err_keep_first(r, e, restore_device_names(host, filter, &next), &next);
+	return err_keep_first(r, e, restore_device_names(host_nl, filter, &next), &next);
 }
 
-int hostdev_gc(struct nl *host, const struct cni_request *rq, struct err *e)
+int hostdev_gc(struct nl *host_nl, const struct cni_request *rq, struct err *e)
 {
 	AUTO(gc_clear_valid_attachments) struct gc gc = { 0 };
 	const struct filter filter = { .rq = rq, .gc = &gc };
@@ -223,11 +223,11 @@ int hostdev_gc(struct nl *host, const struct cni_request *rq, struct err *e)
 	int r;
 
 	gc_init_valid_attachments(&gc, rq->network, rq->gc_valid, rq->n_gc_valid);
-	r = init_host_device_search(&s, host, filter, e);
+	r = init_host_device_search(&s, host_nl, filter, e);
 	if (r < 0)
 		return r;
 	r = netns_each(move_devices_to_host, &s, e);
 	close(s.host_netns_fd);
 
-	return err_keep_first(r, e, restore_device_names(host, filter, &next), &next);
+	return err_keep_first(r, e, restore_device_names(host_nl, filter, &next), &next);
 }

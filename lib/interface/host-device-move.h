@@ -28,19 +28,19 @@ struct nl;
 
 /**
  * hostdev_move_into_container() - move a host device into a container
- * @host:	rtnetlink socket of the host's namespace
+ * @host_nl:	rtnetlink socket of the host's namespace
  * @device:	the interface
  * @rq:		an ADD; it gets the name CNI_IFNAME in CNI_NETNS
  *
  * Return: 0; on failure it may be in either namespace, under either name:
  * hostdev_move_back_to_host() finds it.
  */
-int hostdev_move_into_container(struct nl *host, const struct link *device,
+int hostdev_move_into_container(struct nl *host_nl, const struct link *device,
 				const struct cni_request *rq, struct err *e);
 
 /**
  * hostdev_move_back_to_host() - bring back the attachment's interface, if it has one
- * @host:	rtnetlink socket of the host's namespace
+ * @host_nl:	rtnetlink socket of the host's namespace
  * @rq:	an ADD that failed, or a DEL; without a namespace, an interface that
  *		the kernel brought back is only renamed
  *
@@ -51,10 +51,10 @@ int hostdev_move_into_container(struct nl *host, const struct link *device,
  * Return: 0, also if there is no such device; -EEXIST if it is back under another name;
  * or another errno.
  */
-int hostdev_move_back_to_host(struct nl *host, const struct cni_request *rq, struct err *e);
+int hostdev_move_back_to_host(struct nl *host_nl, const struct cni_request *rq, struct err *e);
 
 /* Bring back interfaces that are not on GC's list of attachments.  Return: as hostdev_move_back_to_host(). */
-int hostdev_gc(struct nl *host, const struct cni_request *rq, struct err *e);
+int hostdev_gc(struct nl *host_nl, const struct cni_request *rq, struct err *e);
 
 /* Whether an interface in a container is one that hostdev_move_back_to_host() would bring back. */
 bool hostdev_is_moved(const struct cni_request *rq, const struct link *link);

@@ -35,7 +35,7 @@ struct iface_conf {
 	bool dad;		      /* IPv6 duplicate address detection; nothing waits for it */
 	bool no_link_local;	      /* no link-local address unless it has IPv6 */
 	bool host_is_router;	      /* the host is the IPv6 router: ignore RAs */
-	bool via_gateway;	      /* route even the own subnet via the gateway */
+	bool subnet_via_gateway;      /* route even the own subnet via the gateway */
 };
 
 /**
@@ -102,7 +102,7 @@ bool iface_is_owners_choice(struct nl *container_nl, const struct cni_request *r
 int iface_has_result_route(struct nl *container_nl, const struct link *link,
 			   const struct cni_result *res, int iface, size_t i);
 
-/* As iface_check_against_result(), for the routes of iface_conf.via_gateway. */
+/* As iface_check_against_result(), for the routes of iface_conf.subnet_via_gateway. */
 int iface_check_by_gateway(struct nl *container_nl, const struct cni_request *rq, struct err *e);
 
 /**
@@ -114,7 +114,7 @@ int iface_check_by_gateway(struct nl *container_nl, const struct cni_request *rq
  * gateway is removed; otherwise traffic would be split between them.
  *
  * Return: 1; 0 if iface_check_against_result() found no difference, and @ret_index is untouched; -ENODEV if there
- * is no such interface; or another negative errno.  With @conf->via_gateway never 0.
+ * is no such interface; or another negative errno.  With @conf->subnet_via_gateway never 0.
  */
 int iface_repair_from_result(struct nl *container_nl, const struct iface_conf *conf, int *ret_index,
 			     struct err *e);

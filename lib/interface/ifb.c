@@ -36,7 +36,7 @@ int ifb_add(struct nl *nl, const struct owner *owner, uint32_t mtu, struct link 
 	mnl_attr_put_strz(req, IFLA_IFNAME, name);
 	mnl_attr_put(req, IFLA_ADDRESS, MAC_LEN, mac);
 	mnl_attr_put_u32(req, IFLA_MTU, mtu);
-	mnl_attr_put_u32(req, IFLA_GROUP, owner->group);
+	mnl_attr_put_u32(req, IFLA_GROUP, owner->link_group);
 	info = mnl_attr_nest_start(req, IFLA_LINKINFO);
 	mnl_attr_put_strz(req, IFLA_INFO_KIND, "ifb");
 	mnl_attr_nest_end(req, info);

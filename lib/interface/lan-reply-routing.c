@@ -68,7 +68,7 @@ static int add_lan_reply_rules(const struct container *c, const struct route *re
 	int n = 0, r = 0;
 
 	for (const struct addr *veth_addr = c->addrs.list; veth_addr < end; veth_addr++) {
-		if (veth_addr->index != reply_route->index ||
+		if (veth_addr->ifindex != reply_route->ifindex ||
 		    veth_addr->net.addr.family != family || veth_addr->scope != RT_SCOPE_UNIVERSE)
 			continue;
 		for (const struct addr *lan = c->addrs.list; r == 0 && lan < end; lan++) {
@@ -79,7 +79,7 @@ static int add_lan_reply_rules(const struct container *c, const struct route *re
 						   .protocol = RULE_PROTOCOL };
 
 			if (lan->net.addr.family != family || lan->scope != RT_SCOPE_UNIVERSE ||
-			    !is_lan_iface(find_link_by_index(c, lan->index)) ||
+			    !is_lan_iface(find_link_by_index(c, lan->ifindex)) ||
 			    ip_net_overlaps(&lan->net, &veth_addr->net))
 				continue;
 			r = replace_fib_policy_rule(c->nl, &rule, e);
@@ -110,8 +110,8 @@ int lan_route_replies(struct nl *container_nl, int netns_fd, uint32_t priority, 
 		return r;
 	for (size_t i = 0; r >= 0 && i < routes.count; i++) {
 		struct route reply_route = routes.list[i];
-		const struct link *veth = find_link_by_index(&c, reply_route.index);
-		const uint32_t table = IFACE_FIRST_TABLE + (uint32_t)reply_route.index;
+		const struct link *veth = find_link_by_index(&c, reply_route.ifindex);
+		const uint32_t table = IFACE_FIRST_TABLE + (uint32_t)reply_route.ifindex;
 
 		if (reply_route.dst.len > 0 || !ip_is_set(&reply_route.gw) ||
 		    (reply_route.table != RT_TABLE_MAIN && reply_route.table != table) || !veth ||

@@ -37,7 +37,7 @@ static int choose_link_group_for_delete(uint32_t *ret, struct err *e)
  */
 static bool link_belongs_to_network(const struct link *link, const struct owner *network)
 {
-	return link->group == network->group ||
+	return link->group == network->link_group ||
 	       (link->group >> 29 == 1 &&
 		owner_tag_matches_network(network, link->alias, strlen(link->alias)));
 }

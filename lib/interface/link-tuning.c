@@ -36,7 +36,7 @@ static int tune_read_mac(const struct jnode *n, void *data, struct err *e)
 int link_tuning_from_json(const struct jnode *obj, struct tune *t, struct err *e)
 {
 	static const struct jn_key keys[] = {
-		{ "mac", JN_CALL, 0, .call = tune_read_mac },
+		{ "mac", JN_CALL, 0, .parse = tune_read_mac },
 		{ "promisc", JN_BOOL, offsetof(struct tune, promisc) },
 		{ "mtu", JN_U32, offsetof(struct tune, mtu), 0, INT32_MAX },
 		{ "allmulti", JN_BOOL, offsetof(struct tune, allmulti) },

@@ -19,7 +19,7 @@ void source_routing_plan_clear(struct source_routing_plan *plan)
 {
 	free(plan->added.list);
 	free(plan->removed.list);
-	free(plan->hints.list);
+	free(plan->source_hint_routes.list);
 	*plan = (struct source_routing_plan){ 0 };
 }
 
@@ -85,7 +85,7 @@ static struct route build_default_route(const struct srcroute *s,
 	return (struct route){
 		.dst.addr.family = source->net.addr.family,
 		.gw = source->gateway,
-		.index = s->ifindex,
+		.ifindex = s->ifindex,
 		.table = source->table,
 		.protocol = RULE_PROTOCOL,
 		.scope = -1,
@@ -98,7 +98,7 @@ static bool has_default_route(const struct route_list *routes, const struct rout
 		const struct route *route = &routes->list[i];
 
 		if (route->dst.len == 0 && route->dst.addr.family == wanted->dst.addr.family &&
-		    route->table == wanted->table && route->index == wanted->index)
+		    route->table == wanted->table && route->ifindex == wanted->ifindex)
 			return true;
 	}
 
@@ -113,7 +113,7 @@ static bool has_default_route(const struct route_list *routes, const struct rout
 static bool route_applies_to_source(const struct srcroute *s, const struct route *route,
 				    const struct source_routing_source *source)
 {
-	if (route->index != s->ifindex || route->table != RT_TABLE_MAIN ||
+	if (route->ifindex != s->ifindex || route->table != RT_TABLE_MAIN ||
 	    route->dst.addr.family != source->net.addr.family || ip_is_link_local(&route->dst.addr))
 		return false;
 	if (!ip_is_set(&route->src) && !ip_is_set(&route->gw))
@@ -184,7 +184,7 @@ bool source_routing_has_prefsrc_route(const struct route_list *routes, int index
 	for (size_t i = 0; i < routes->count; i++) {
 		const struct route *route = &routes->list[i];
 
-		if (route->table == RT_TABLE_MAIN && route->index == index &&
+		if (route->table == RT_TABLE_MAIN && route->ifindex == index &&
 		    is_subnet_route(route, source) && ip_is_set(&route->src))
 			return true;
 	}
@@ -200,7 +200,7 @@ static void plan_prefsrc_routes(const struct srcroute *s, struct route_list *ret
 		const struct route hint = {
 			.dst = { ip_net_first(&source->net), source->net.len },
 			.src = source->net.addr,
-			.index = s->ifindex,
+			.ifindex = s->ifindex,
 			.table = RT_TABLE_MAIN,
 			.protocol = RULE_PROTOCOL,
 			.scope = -1,
@@ -231,7 +231,7 @@ void source_routing_plan_tables(const struct srcroute *s, struct source_routing_
 	plan_main_table_removals(s, false, &ret->removed);
 	plan_main_table_removals(s, true, &ret->removed);
 	if (s->source_hints)
-		plan_prefsrc_routes(s, &ret->hints);
+		plan_prefsrc_routes(s, &ret->source_hint_routes);
 }
 
 void source_routing_plan_given_table(const struct srcroute *s, struct source_routing_plan *ret)

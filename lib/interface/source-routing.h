@@ -52,9 +52,9 @@ void source_routing_choose_tables(struct srcroute *s);
  * after the route to that gateway.
  */
 struct source_routing_plan {
-	struct route_list added;   /* to the tables */
-	struct route_list removed; /* from the main table */
-	struct route_list hints;   /* added to the main table */
+	struct route_list added;	      /* to the tables */
+	struct route_list removed;	      /* from the main table */
+	struct route_list source_hint_routes; /* added to the main table */
 };
 
 void source_routing_plan_clear(struct source_routing_plan *plan);

@@ -28,8 +28,8 @@
 void tuning_backup_clear(struct backup *b)
 {
 	for (size_t i = 0; i < b->n_sysctls; i++) {
-		free(b->sysctls[i].old);
-		free(b->sysctls[i].new);
+		free(b->sysctls[i].old_value);
+		free(b->sysctls[i].new_value);
 	}
 	free(b->sysctls);
 	*b = (struct backup){ 0 };
@@ -42,8 +42,8 @@ void tuning_backup_add_sysctl(struct backup *b, const char *path, const char *ol
 	b->sysctls = xreallocarray(b->sysctls, b->n_sysctls + 1, sizeof(*b->sysctls));
 	added = &b->sysctls[b->n_sysctls++];
 	snprintf(added->path, sizeof(added->path), "%s", path);
-	added->old = old ? xstrdup(old) : NULL;
-	added->new = xstrdup(new);
+	added->old_value = old ? xstrdup(old) : NULL;
+	added->new_value = xstrdup(new);
 }
 
 /* ---- as JSON ------------------------------------------------------------- */
@@ -53,13 +53,14 @@ static json_t *tuning_backup_to_json(const struct backup *b, const struct owner 
 	json_t *obj = json_object();
 	AUTO_JSON json_t *sysctls = json_object();
 
-	link_tuning_to_json(&b->link, obj);
+	link_tuning_to_json(&b->link_settings, obj);
 	for (size_t i = 0; i < b->n_sysctls; i++) {
 		const struct backup_sysctl *s = &b->sysctls[i];
 
 		/* A value that cannot be read cannot be restored. */
-		if (s->old)
-			json_object_set_new(sysctls, s->path, json_pack("[s,s]", s->old, s->new));
+		if (s->old_value)
+			json_object_set_new(sysctls, s->path,
+					    json_pack("[s,s]", s->old_value, s->new_value));
 	}
 	if (json_object_size(sysctls) > 0)
 		(void)json_object_set(obj, "sysctl", sysctls);
@@ -224,7 +225,7 @@ int tuning_backup_load(const struct backup_location *location, struct backup *re
 	if (r <= 0 || tuning_backup_has_other_owner(doc, location->owner))
 		return r < 0 ? r : 0;
 	root = jn_root(doc);
-	r = link_tuning_from_json(&root, &b.link, NULL);
+	r = link_tuning_from_json(&root, &b.link_settings, NULL);
 	if (r == 0 && jn_get(&root, "sysctl", &sysctls))
 		r = tuning_backup_read_sysctls(&sysctls, &b, NULL);
 	if (r < 0)

@@ -32,12 +32,12 @@ struct owner;
 /* A setting of the namespace; strings are owned. */
 struct backup_sysctl {
 	char path[NETSYSCTL_PATH_SIZE];
-	char *old; /* NULL: it cannot be read */
-	char *new;
+	char *old_value; /* NULL: it cannot be read */
+	char *new_value;
 };
 
 struct backup {
-	struct tune link;
+	struct tune link_settings;
 	struct backup_sysctl *sysctls;
 	size_t n_sysctls;
 };

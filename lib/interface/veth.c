@@ -19,12 +19,12 @@ void veth_put_create_pair(struct nl *host_nl, const struct cni_request *rq, cons
 {
 	const struct link_veth veth = {
 		.name = rq->owner.host_ifname,
-		.peer = rq->ifname,
+		.peer_name = rq->ifname,
 		.peer_netns = rq->netns_fd,
 		.mac = host_mac,
 		.peer_mac = mac,
 		.mtu = mtu,
-		.group = rq->owner.group,
+		.group = rq->owner.link_group,
 		.master = master,
 	};
 
@@ -48,8 +48,8 @@ void veth_rollback(struct nl *host_nl, const struct owner *owner, const uint8_t 
 static int get_previous_mac(const struct cni_request *rq, const char *name, bool on_host,
 			    uint8_t ret[MAC_LEN], struct err *e)
 {
-	for (size_t i = 0; i < rq->prev->n_ifaces; i++) {
-		const struct cni_iface *iface = &rq->prev->ifaces[i];
+	for (size_t i = 0; i < rq->prev_result->n_ifaces; i++) {
+		const struct cni_iface *iface = &rq->prev_result->ifaces[i];
 
 		if (!iface->sandbox == on_host && strcmp(iface->name, name) == 0 && iface->mac &&
 		    mac_parse(iface->mac, ret) == 0)
@@ -94,11 +94,11 @@ static int restore_container_ifname(struct nl *container_nl, const struct cni_re
 	struct link container_end;
 	int r = link_get(container_nl, rq->ifname, &container_end, NULL);
 
-	if (r == 0 && container_end.index == port->peer)
+	if (r == 0 && container_end.index == port->iflink)
 		return 0;
 	if (r == -ENODEV &&
-	    link_get_by_index(container_nl, port->peer, &container_end, NULL) == 0 &&
-	    container_end.peer == port->index && strcmp(container_end.kind, "veth") == 0) {
+	    link_get_by_index(container_nl, port->iflink, &container_end, NULL) == 0 &&
+	    container_end.iflink == port->index && strcmp(container_end.kind, "veth") == 0) {
 		link_put_flags(container_nl, container_end.index, 0, IFF_UP);
 		link_put_name(container_nl, container_end.index, rq->ifname);
 		return nl_commit(container_nl, e);

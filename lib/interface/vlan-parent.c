@@ -41,7 +41,7 @@ int vlan_create_subinterface(struct nl *nl, const char *name, const struct link 
 					 .name = name,
 					 .master = trunk->index,
 					 .netns = -1,
-					 .kind_value = (uint32_t)id };
+					 .vid_mode_or_table = (uint32_t)id };
 	struct link link;
 	int create_result, r;
 

@@ -104,10 +104,10 @@ struct addr_walk_state {
 /* Return: false if @seen already has this address of this interface. */
 static bool record_dumped_address(struct key_set *seen, const struct addr *addr)
 {
-	char key[sizeof(addr->index) + sizeof(addr->net)];
+	char key[sizeof(addr->ifindex) + sizeof(addr->net)];
 
-	memcpy(key, &addr->index, sizeof(addr->index));
-	memcpy(key + sizeof(addr->index), &addr->net, sizeof(addr->net));
+	memcpy(key, &addr->ifindex, sizeof(addr->ifindex));
+	memcpy(key + sizeof(addr->ifindex), &addr->net, sizeof(addr->net));
 
 	return key_set_add(seen, key, sizeof(key));
 }
@@ -125,7 +125,7 @@ static int parse_addr_message(const struct nlmsghdr *nlh, void *data)
 	    (walk->index && (int)ifa->ifa_index != walk->index))
 		return 0;
 
-	found = (struct addr){ .index = (int)ifa->ifa_index,
+	found = (struct addr){ .ifindex = (int)ifa->ifa_index,
 			       .scope = ifa->ifa_scope,
 			       .flags = ifa->ifa_flags,
 			       .net.len = ifa->ifa_prefixlen };

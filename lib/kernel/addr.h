@@ -20,7 +20,7 @@ struct err;
 struct nl;
 
 struct addr {
-	int index;	   /* interface */
+	int ifindex;	   /* interface */
 	struct ip_net net; /* the local address and its prefix length */
 	uint32_t flags;	   /* IFA_F_* */
 	uint8_t scope;	   /* RT_SCOPE_* */

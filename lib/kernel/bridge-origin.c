@@ -55,17 +55,17 @@ bool bridge_origin_is_heddle(const struct bridge_evidence *evidence)
 	const struct link *link = evidence->link;
 	char path[RECORD_PATH_SIZE];
 
-	if (evidence->is_adopted)
+	if (evidence->predates_network)
 		return false;
-	if (evidence->is_claimed)
+	if (evidence->is_claimed_by_heddle)
 		return true;
 	if (!link)
 		return is_heddle_ifname(evidence->name);
 	if (is_heddle_ifname(link->name))
-		return evidence->is_lenient || link->no_ll_learn || *link->alias;
-	if (!link->no_ll_learn)
+		return evidence->accepts_weak_evidence || link->no_linklocal_learn || *link->alias;
+	if (!link->no_linklocal_learn)
 		return false;
-	if (evidence->is_lenient)
+	if (evidence->accepts_weak_evidence)
 		return !host_setting_is_recorded(SETTING_BRIDGE_ACCEPT_RA, link->name);
 
 	return !has_dad(link->name) && access(format_record_path(link, path), F_OK) < 0;

@@ -16,10 +16,10 @@ struct link;
 /* What the caller knows about a bridge.  Either @link or @name is set. */
 struct bridge_evidence {
 	const struct link *link;
-	const char *name; /* to decide without the bridge's settings */
-	bool is_adopted;  /* it existed before its network, which settles the question */
-	bool is_claimed;  /* heddle was told to create it, or has accepted it as its own before */
-	bool is_lenient; /* "no" would fail an ADD, so ignore DAD, and who set no_linklocal_learn */
+	const char *name;      /* to decide without the bridge's settings */
+	bool predates_network; /* it existed before its network, which settles the question */
+	bool is_claimed_by_heddle; /* heddle was told to create it, or has accepted it as its own before */
+	bool accepts_weak_evidence; /* "no" would fail an ADD, so ignore DAD, and who set no_linklocal_learn */
 };
 
 /* Whether heddle created the bridge.  A sysctl or record that cannot be read does not count against that. */

@@ -188,7 +188,7 @@ static int is_veth_gateway_in_vlan(struct nl *nl, const struct link *bridge, uin
 {
 	struct bridge_vlans have, want = { 0 };
 	struct link port;
-	int r = link_get_by_index(nl, gateway->peer, &port, e);
+	int r = link_get_by_index(nl, gateway->iflink, &port, e);
 
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
@@ -212,7 +212,7 @@ int bridge_vlan_is_gateway_connected(struct nl *nl, const struct link *bridge, u
 		return is_veth_gateway_in_vlan(nl, bridge, vlan, gateway, e);
 	r = bridge_vlan_read_port(nl, bridge->index, &have, e);
 
-	return r < 0 ? r : gateway->peer == bridge->index && have.flags[vlan];
+	return r < 0 ? r : gateway->iflink == bridge->index && have.flags[vlan];
 }
 
 /*
@@ -222,9 +222,9 @@ static int reconnect_vlan_gateway(struct nl *nl, const struct link *bridge, uint
 				  const struct link *gateway, struct err *e)
 {
 	if (strcmp(gateway->kind, "veth") == 0) {
-		link_put_master(nl, gateway->peer, bridge->index);
-		link_put_flags(nl, gateway->peer, IFF_UP, IFF_UP);
-		link_put_bridge_port_vlan(nl, gateway->peer, (uint16_t)vlan, (uint16_t)vlan, true,
+		link_put_master(nl, gateway->iflink, bridge->index);
+		link_put_flags(nl, gateway->iflink, IFF_UP, IFF_UP);
+		link_put_bridge_port_vlan(nl, gateway->iflink, (uint16_t)vlan, (uint16_t)vlan, true,
 					  true);
 	} else {
 		put_bridge_self_vlan(nl, bridge, vlan);
@@ -250,7 +250,7 @@ int bridge_vlan_ensure_gateway(struct nl *nl, const struct link *bridge, uint32_
 	if (r < 0)
 		return r;
 	if (strcmp(ret->kind, "veth") != 0 &&
-	    (strcmp(ret->kind, "vlan") != 0 || ret->peer != bridge->index))
+	    (strcmp(ret->kind, "vlan") != 0 || ret->iflink != bridge->index))
 		return err_cni(e, CNI_E_CONFIG, "vlan: %s exists and is not the gateway of VLAN %u",
 			       name, vlan);
 	r = bridge_vlan_is_gateway_connected(nl, bridge, vlan, ret, e);

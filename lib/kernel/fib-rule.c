@@ -50,7 +50,7 @@ static struct nlmsghdr *put_fib_rule_request(struct nl *nl, uint16_t type, uint1
 	mnl_attr_put_u8(req, FRA_PROTOCOL, rule->protocol);
 	if (rule->priority)
 		mnl_attr_put_u32(req, FRA_PRIORITY, rule->priority);
-	if (rule->suppress_wider)
+	if (rule->suppress_wider_routes)
 		mnl_attr_put_u32(req, FRA_SUPPRESS_PREFIXLEN, get_suppressed_length(rule));
 	if (*rule->iifname)
 		mnl_attr_put_strz(req, FRA_IIFNAME, rule->iifname);
@@ -121,7 +121,7 @@ static void parse_fib_rule_attr(const struct nlattr *attr, struct rule *rule)
 		break;
 	/* The kernel sends -1 for no suppression. */
 	case FRA_SUPPRESS_PREFIXLEN:
-		rule->suppress_wider = nl_attr_u32(attr) == get_suppressed_length(rule);
+		rule->suppress_wider_routes = nl_attr_u32(attr) == get_suppressed_length(rule);
 		rule->is_src_only &= nl_attr_u32(attr) == UINT32_MAX;
 		break;
 	case FRA_SUPPRESS_IFGROUP:
@@ -319,7 +319,7 @@ static struct rule build_main_table_rule(const struct ip_net *subnet, uint32_t p
 	return (struct rule){ .src.addr.family = subnet->addr.family,
 			      .dst = { ip_net_first(subnet), subnet->len },
 			      .table = RT_TABLE_MAIN,
-			      .suppress_wider = true,
+			      .suppress_wider_routes = true,
 			      .priority = priority,
 			      .protocol = RULE_PROTOCOL };
 }
@@ -353,7 +353,7 @@ static int upgrade_main_table_rule(struct nl *nl, const struct ip_net *subnet, s
 	for (const struct rule *old = l.list; r == 0 && old < l.list + l.count; old++) {
 		const struct rule wanted = build_main_table_rule(subnet, old->priority);
 
-		if (old->suppress_wider || old->protocol != RULE_PROTOCOL ||
+		if (old->suppress_wider_routes || old->protocol != RULE_PROTOCOL ||
 		    old->table != RT_TABLE_MAIN || !ip_net_same(&old->dst, &wanted.dst))
 			continue;
 		fib_rule_put_add(nl, &wanted);

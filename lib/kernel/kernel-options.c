@@ -145,7 +145,7 @@ static const struct kernel_option *find_missing_option(const struct kernel_refus
 	if (refusal->errnum != ENOENT && refusal->errnum != EOPNOTSUPP)
 		return NULL;
 	if (NFNL_SUBSYS_ID(refusal->request->nlmsg_type) == NFNL_SUBSYS_NFTABLES)
-		return find_nft_option(refusal->request, refusal->errnum, refusal->offset);
+		return find_nft_option(refusal->request, refusal->errnum, refusal->bad_attr_offset);
 	for (enum object object = LINK; refusal->ext_ack && object <= ACTION; object++)
 		if (strncmp(refusal->ext_ack, unknown[object], strlen(unknown[object])) == 0)
 			return find_used_option(object, refusal->request,

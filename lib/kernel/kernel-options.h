@@ -28,7 +28,7 @@ struct kernel_refusal {
 	const struct nlmsghdr *request; /* the whole message */
 	int errnum;			/* the positive errno */
 	const char *ext_ack;		/* NLMSGERR_ATTR_MSG, or NULL */
-	size_t offset;			/* NLMSGERR_ATTR_OFFS, or 0 */
+	size_t bad_attr_offset;		/* NLMSGERR_ATTR_OFFS, or 0 */
 };
 
 /*

@@ -40,13 +40,13 @@ static bool may_lead_to_machine(const struct link *port)
 	       (strcmp(port->kind, "veth") != 0 || !is_engine_port_name(port->name));
 }
 
-int lan_bridge_detect(struct nl *route, const struct link *link, struct err *e)
+int lan_bridge_detect(struct nl *route_nl, const struct link *link, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list ports = { 0 };
 	int r = 0;
 
 	if (lan_bridge_is_foreign(link))
-		r = bridge_list_ports(route, link->index, &ports, e);
+		r = bridge_list_ports(route_nl, link->index, &ports, e);
 	for (size_t i = 0; r >= 0 && i < ports.count; i++)
 		if (may_lead_to_machine(&ports.list[i]))
 			return 1;
@@ -54,13 +54,13 @@ int lan_bridge_detect(struct nl *route, const struct link *link, struct err *e)
 	return r < 0 ? r : 0;
 }
 
-int lan_bridge_find(struct nl *route, const char *name, struct link *ret, struct err *e)
+int lan_bridge_find(struct nl *route_nl, const char *name, struct link *ret, struct err *e)
 {
-	const int r = link_find(route, name, ret, e);
+	const int r = link_find(route_nl, name, ret, e);
 
 	if (r <= 0)
 		return r;
-	return lan_bridge_detect(route, ret, e);
+	return lan_bridge_detect(route_nl, ret, e);
 }
 
 /* Copy the next hops of the default routes through @bridge, or of its other routes.  Return: how many. */
@@ -73,7 +73,7 @@ static int copy_next_hops(const struct route_list *routes, const struct link *br
 		const struct route *route = &routes->list[i];
 		const bool is_default = route->dst.len <= 1; /* VPNs split it into two halves */
 
-		if (route->index == bridge->index && ip_is_set(&route->gw) &&
+		if (route->ifindex == bridge->index && ip_is_set(&route->gw) &&
 		    is_default == of_default_routes)
 			ret[n++] = route->gw;
 	}

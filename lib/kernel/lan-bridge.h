@@ -21,13 +21,13 @@ struct nl;
 bool lan_bridge_is_foreign(const struct link *link);
 
 /*
- * Whether @link is a LAN bridge now.  @route: a NETLINK_ROUTE socket, used only for a foreign bridge.
+ * Whether @link is a LAN bridge now.  @route_nl: a NETLINK_ROUTE socket, used only for a foreign bridge.
  * Return: 1, 0 or a negative errno.
  */
-int lan_bridge_detect(struct nl *route, const struct link *link, struct err *e);
+int lan_bridge_detect(struct nl *route_nl, const struct link *link, struct err *e);
 
 /* As lan_bridge_detect(), by name; 0 if there is no such interface.  @ret: receives it. */
-int lan_bridge_find(struct nl *route, const char *name, struct link *ret, struct err *e);
+int lan_bridge_find(struct nl *route_nl, const char *name, struct link *ret, struct err *e);
 
 /**
  * lan_bridge_list_used_addresses() - the addresses that IPAM should avoid on a LAN bridge

@@ -195,7 +195,7 @@ static int report_netlink_error(const struct nl *nl, const struct nlmsghdr *nlh,
 	if (nlh->nlmsg_flags & NLM_F_ACK_TLVS)
 		mnl_attr_for_each(attr, nlh, (unsigned int)attr_offset) {
 			if (mnl_attr_get_type(attr) == NLMSGERR_ATTR_OFFS)
-				refusal.offset = nl_attr_u32(attr);
+				refusal.bad_attr_offset = nl_attr_u32(attr);
 			else if (mnl_attr_get_type(attr) == NLMSGERR_ATTR_MSG &&
 				 mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) >= 0)
 				refusal.ext_ack = mnl_attr_get_str(attr);

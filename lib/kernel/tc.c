@@ -53,7 +53,7 @@ bool tc_tbf_matches(const struct tc_tbf_state *have, const struct tc_tbf *want)
 	if (ticks > UINT32_MAX - rounding)
 		return true;
 
-	return have->buffer + rounding >= ticks && have->buffer <= ticks + rounding;
+	return have->burst_ticks + rounding >= ticks && have->burst_ticks <= ticks + rounding;
 }
 
 bool tc_tbf_has_own_latency(const struct tc_tbf_state *have)
@@ -255,7 +255,7 @@ static int parse_tbf_reply(const struct nlmsghdr *nlh, void *data)
 	reply->state = (struct tc_tbf_state){
 		.rate = qopt->rate.rate,
 		.limit = qopt->limit,
-		.buffer = qopt->buffer,
+		.burst_ticks = qopt->buffer,
 	};
 	if (rate64 && attr_payload_checked(rate64, sizeof(uint64_t)))
 		reply->state.rate = mnl_attr_get_u64(rate64);

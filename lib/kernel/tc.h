@@ -61,9 +61,10 @@ void tc_put_del_redirect(struct nl *nl, int index, uint32_t handle);
 
 /* The kernel's state of a tbf. */
 struct tc_tbf_state {
-	uint64_t rate;	 /* bytes per second */
-	uint32_t limit;	 /* bytes */
-	uint32_t buffer; /* time in which a burst is sent: the low 32 bits, in units of 64 ns */
+	uint64_t rate;	/* bytes per second */
+	uint32_t limit; /* bytes */
+	uint32_t
+		burst_ticks; /* time in which a burst is sent: the low 32 bits, in units of 64 ns */
 };
 
 /* Whether @have is @want, as far as the kernel's values show it. */

@@ -15,8 +15,8 @@
 
 void dns_policy_text_clear(struct dns_policy_text *text)
 {
-	free(text->servers);
-	free(text->via_ifnames);
+	free(text->upstream_servers);
+	free(text->upstream_ifnames);
 	free(text->allowed_names);
 	*text = (struct dns_policy_text){ 0 };
 }
@@ -70,11 +70,11 @@ int dns_policy_fill_zone_entry(const struct cni_request *rq, struct zone_entry *
 	const struct firewall_conf firewall = get_firewall_config(rq);
 	const bool is_audited = firewall.egress.is_allow_list && firewall.is_audit;
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
-	int r = read_servers(rq, &text->servers, e);
+	int r = read_servers(rq, &text->upstream_servers, e);
 
 	if (r < 0)
 		return r;
-	entry->servers = entry->internal ? NULL : text->servers;
+	entry->upstream_servers = entry->internal ? NULL : text->upstream_servers;
 	if (!firewall.egress.governs_dns)
 		return 0;
 	r = allow_list_from_json(firewall.egress.rules, ALLOW_EGRESS, &list, e);
@@ -83,19 +83,19 @@ int dns_policy_fill_zone_entry(const struct cni_request *rq, struct zone_entry *
 	/* Docker 25 and earlier forward on an internal network, so a list must still block that. */
 	if (entry->internal) {
 		if (!is_audited && !allow_list_resolves_all(&list))
-			entry->list_mode = ZONE_LIST_ENFORCED;
+			entry->allow_list_mode = ZONE_LIST_ENFORCED;
 		return 0;
 	}
-	if (entry->servers && !is_audited && allow_list_has_only_devices(&list) &&
-	    firewall.binds_dns)
-		entry->via_ifnames = text->via_ifnames = allow_list_format_devices(&list);
+	if (entry->upstream_servers && !is_audited && allow_list_has_only_devices(&list) &&
+	    firewall.binds_dns_to_tunnel)
+		entry->upstream_ifnames = text->upstream_ifnames = allow_list_format_devices(&list);
 	entry->allowed_names = text->allowed_names = format_listed_names(&list);
 	if (allow_list_resolves_all(&list))
-		entry->list_mode = entry->allowed_names || is_audited ? ZONE_LIST_RESOLVES_ALL
-								      : ZONE_LIST_NONE;
+		entry->allow_list_mode = entry->allowed_names || is_audited ? ZONE_LIST_RESOLVES_ALL
+									    : ZONE_LIST_NONE;
 	else
-		entry->list_mode = is_audited ? ZONE_LIST_AUDITED : ZONE_LIST_ENFORCED;
-	entry->internal = entry->list_mode == ZONE_LIST_ENFORCED;
+		entry->allow_list_mode = is_audited ? ZONE_LIST_AUDITED : ZONE_LIST_ENFORCED;
+	entry->internal = entry->allow_list_mode == ZONE_LIST_ENFORCED;
 
 	return 0;
 }
@@ -110,9 +110,9 @@ bool dns_policy_is_configured(const struct cni_request *rq)
 
 bool dns_policy_equal(const struct zone_entry *a, const struct zone_entry *b)
 {
-	return a->internal == b->internal && a->list_mode == b->list_mode &&
-	       strcmp(a->servers ?: "", b->servers ?: "") == 0 &&
-	       strcmp(a->via_ifnames ?: "", b->via_ifnames ?: "") == 0 &&
+	return a->internal == b->internal && a->allow_list_mode == b->allow_list_mode &&
+	       strcmp(a->upstream_servers ?: "", b->upstream_servers ?: "") == 0 &&
+	       strcmp(a->upstream_ifnames ?: "", b->upstream_ifnames ?: "") == 0 &&
 	       strcmp(a->allowed_names ?: "", b->allowed_names ?: "") == 0;
 }
 

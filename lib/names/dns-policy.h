@@ -25,7 +25,7 @@ struct zone_entry;
 
 /* The strings that a zone entry borrows. */
 struct dns_policy_text {
-	char *servers, *via_ifnames, *allowed_names;
+	char *upstream_servers, *upstream_ifnames, *allowed_names;
 };
 
 void dns_policy_text_clear(struct dns_policy_text *text);

@@ -39,7 +39,7 @@ struct docker_dns_view {
 	 * "external" has a key for each of heddle's networks on which dockerd forwards queries.
 	 * "tags" has the attachments' owner tags by network; earlier releases did not write it.
 	 */
-	const json_t *state;
+	const json_t *sandbox_state;
 	const json_t *network_order;  /* the content of ID.networks; NULL: not known yet */
 	const struct dns_zone *zones; /* those of "names" that exist */
 	size_t n_zones;

@@ -41,7 +41,7 @@ static struct ip_addr get_route_source_address(const struct ip_addr *to)
 
 void host_address_fill_zone_entry(const struct cni_request *rq, struct zone_entry *entry)
 {
-	if ((entry->internal && entry->list_mode == ZONE_LIST_NONE) ||
+	if ((entry->internal && entry->allow_list_mode == ZONE_LIST_NONE) ||
 	    attachment_is_kubernetes_pod(rq) || is_rootless(rq))
 		return;
 	for (size_t i = 0; i < entry->n_addrs; i++) {

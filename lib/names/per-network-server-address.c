@@ -67,7 +67,7 @@ static const struct route *find_host_route(const struct container_view *view,
 		const struct route *route = &view->routes.list[i];
 
 		if (ip_equal(&route->dst.addr, dst) &&
-		    (route->index == view->ifindex) == on_own_link)
+		    (route->ifindex == view->ifindex) == on_own_link)
 			return route;
 	}
 
@@ -77,7 +77,7 @@ static const struct route *find_host_route(const struct container_view *view,
 static bool has_per_network_dns_route(const struct container_view *view, int index)
 {
 	for (size_t i = 0; i < view->routes.count; i++)
-		if (view->routes.list[i].index == index &&
+		if (view->routes.list[i].ifindex == index &&
 		    is_per_network_dns_address(&view->routes.list[i].dst.addr))
 			return true;
 
@@ -89,9 +89,9 @@ static bool other_link_needs_common_dns(const struct container_view *view)
 	for (size_t i = 0; i < view->routes.count; i++) {
 		const struct route *route = &view->routes.list[i];
 
-		if (route->index != view->ifindex &&
+		if (route->ifindex != view->ifindex &&
 		    ip_equal(&route->dst.addr, &view->common_server) &&
-		    !has_per_network_dns_route(view, route->index))
+		    !has_per_network_dns_route(view, route->ifindex))
 			return true;
 	}
 
@@ -106,7 +106,7 @@ static struct ip_addr choose_dns_address(const struct container_view *view, cons
 	owner_init_network(&owner, network);
 	for (uint32_t i = 0; i < BLOCK_SIZE; i++) {
 		ip.bytes[ip_size(ip.family) - 1] =
-			(uint8_t)(BLOCK_FIRST + (owner.group + i) % BLOCK_SIZE);
+			(uint8_t)(BLOCK_FIRST + (owner.link_group + i) % BLOCK_SIZE);
 		if (!find_host_route(view, &ip, false))
 			break;
 	}
@@ -119,7 +119,7 @@ static int ensure_dns_route(const struct container_view *view, const struct ip_a
 			    struct err *e)
 {
 	const struct route *to_common = find_host_route(view, &view->common_server, true);
-	struct route route = { .dst = ip_host_net(server), .index = view->ifindex, .scope = -1 };
+	struct route route = { .dst = ip_host_net(server), .ifindex = view->ifindex, .scope = -1 };
 
 	if (!to_common)
 		return 0;

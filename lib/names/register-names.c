@@ -135,7 +135,7 @@ static bool is_internal_network(const struct cni_request *rq, const struct cni_r
 	const struct firewall_conf firewall =
 		firewall_conf_parse(json_object_get(plugin, "firewall"));
 
-	return firewall.is_internal || (!firewall.is_external && res->n_routes == 0);
+	return firewall.is_internal || (!firewall.has_internal_false && res->n_routes == 0);
 }
 
 /* @reg: cleared by the caller, also after an error */
@@ -295,7 +295,7 @@ static int apply_dns_registration(const struct registration *reg,
 
 	host_address_fill_zone_entry(reg->rq, &entry);
 	r = zone_put_entry(zone_dir(), reg->rq->network, reg->domain, &entry, e);
-	if (r == 0 && entry.list_mode != ZONE_LIST_NONE) {
+	if (r == 0 && entry.allow_list_mode != ZONE_LIST_NONE) {
 		r = lookup_log_create(reg->rq->network, e);
 		if (r == 0)
 			r = address_record_create(reg->rq->network, e);
@@ -400,7 +400,7 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 {
 	AUTO(zone_clear) struct dns_zone zone = { 0 };
 	AUTO(dns_registration_clear) struct registration reg = { 0 };
-	int r = build_dns_registration(rq, domain, rq->prev, &reg, e), mismatch = 0;
+	int r = build_dns_registration(rq, domain, rq->prev_result, &reg, e), mismatch = 0;
 	size_t i = 0;
 
 	if (r < 0)
@@ -419,7 +419,7 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 			rq->container_id, rq->ifname, reg.entry.query_ifname, zone_dir(),
 			rq->network, zone.entries[i].query_ifname);
 	else if (zone.entries[i].internal != reg.entry.internal &&
-		 zone.entries[i].list_mode == reg.entry.list_mode)
+		 zone.entries[i].allow_list_mode == reg.entry.allow_list_mode)
 		mismatch = cni_check_report_mismatch(
 			e,
 			"%s/%s is %s an internal network, but the zone file %s/%s says otherwise",
@@ -460,7 +460,7 @@ static int repair_per_network_dns_route(const struct registration *reg, struct e
 int dns_registration_repair(const struct cni_request *rq, const char *domain, struct err *e)
 {
 	AUTO(dns_registration_clear) struct registration reg = { 0 };
-	int r = build_dns_registration(rq, domain, rq->prev, &reg, e);
+	int r = build_dns_registration(rq, domain, rq->prev_result, &reg, e);
 
 	if (r >= 0)
 		r = apply_dns_registration(&reg, NULL, e);

@@ -396,7 +396,7 @@ static bool find_route(const struct lookup *lookup, struct dns_route *route)
 				continue;
 			can_forward |= dns_policy_can_forward(entry, lookup->query->name);
 			if (route && route->n_entries < ARRAY_SIZE(route->entries) &&
-			    (entry->servers || entry->list_mode != ZONE_LIST_NONE))
+			    (entry->upstream_servers || entry->allow_list_mode != ZONE_LIST_NONE))
 				route->entries[route->n_entries++] =
 					(struct dns_route_entry){ lookup->view->zones[i].name,
 								  entry };
@@ -426,7 +426,7 @@ static size_t next_dns_answer_rotation(const struct lookup *lookup)
 	uint32_t hash = 2166136261u; /* FNV-1a */
 	size_t slot;
 
-	if (lookup->n_addrs < 2 || !lookup->view->rotation)
+	if (lookup->n_addrs < 2 || !lookup->view->round_robin_counters)
 		return 0;
 	for (const char *at = lookup->client->container_id; *at; at++)
 		hash = (hash ^ (uint8_t)*at) * 16777619u;
@@ -435,7 +435,7 @@ static size_t next_dns_answer_rotation(const struct lookup *lookup)
 	slot = (hash % (ANSWER_ROTATIONS / 2)) * 2 + (lookup->query->type == DNS_AAAA);
 
 	/* The offset spreads the first queries of different clients over the replicas. */
-	return (lookup->view->rotation[slot]++ + (hash >> 16)) % lookup->n_addrs;
+	return (lookup->view->round_robin_counters[slot]++ + (hash >> 16)) % lookup->n_addrs;
 }
 
 static bool zone_entry_has_host_address(const struct zone_entry *entry)

@@ -51,7 +51,7 @@ struct dns_zone_view {
 	 * ANSWER_ROTATIONS round-robin counters, zero at first, which dns_respond() advances.
 	 * NULL: addresses are not rotated.
 	 */
-	unsigned int *rotation;
+	unsigned int *round_robin_counters;
 	enum dns_wildcards wildcards;
 };
 

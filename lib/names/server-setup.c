@@ -96,17 +96,18 @@ static int ensure_dns_server(const struct dns_server_host *host, int family, str
 
 int dns_server_ensure(int family, const struct dns_server_host *host, struct err *e)
 {
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	AUTO(async_close_netlinkp) struct nl *nft = NULL;
 	int r = 0;
 
 	if (!host) {
-		r = nl_open(NETLINK_ROUTE, &route, e);
+		r = nl_open(NETLINK_ROUTE, &route_nl, e);
 		if (r == 0)
 			r = nl_open(NETLINK_NETFILTER, &nft, e);
 	}
 	if (r == 0)
-		r = ensure_dns_server(host ? host : &(struct dns_server_host){ route, nft, NULL },
+		r = ensure_dns_server(host ? host
+					   : &(struct dns_server_host){ route_nl, nft, NULL },
 				      family, e);
 
 	if (r < 0)
@@ -116,16 +117,16 @@ int dns_server_ensure(int family, const struct dns_server_host *host, struct err
 
 int dns_server_check(int family, struct err *e)
 {
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	AUTO(nl_closep) struct nl *nft = NULL;
 	const struct ip_net net = dns_server_prefix(family);
 	struct err step = { 0 };
 	int mismatch = 0, r;
 
-	r = nl_open(NETLINK_ROUTE, &route, e);
+	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)
 		return r;
-	r = addr_exists_on_link(route, LO, &net, e);
+	r = addr_exists_on_link(route_nl, LO, &net, e);
 	if (r < 0)
 		return r;
 	if (r == 0)

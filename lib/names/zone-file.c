@@ -251,15 +251,15 @@ static void parse_named_field(char *field, struct zone_entry *ret)
 	if (strncmp(field, HOST, strlen(HOST)) == 0)
 		parse_host_addresses(field + strlen(HOST), ret);
 	else if (strncmp(field, SERVERS, strlen(SERVERS)) == 0)
-		ret->servers = field + strlen(SERVERS);
+		ret->upstream_servers = field + strlen(SERVERS);
 	else if (strncmp(field, VIA, strlen(VIA)) == 0)
-		ret->via_ifnames = field + strlen(VIA);
+		ret->upstream_ifnames = field + strlen(VIA);
 	else if (strncmp(field, LISTED, strlen(LISTED)) == 0)
 		ret->allowed_names = field + strlen(LISTED);
 	else if (strncmp(field, LIST, strlen(LIST)) == 0)
 		for (size_t i = ZONE_LIST_ENFORCED; i < ARRAY_SIZE(list_modes); i++)
 			if (strcmp(field + strlen(LIST), list_modes[i]) == 0)
-				ret->list_mode = (enum zone_list)i;
+				ret->allow_list_mode = (enum zone_list)i;
 }
 
 /* Return: whether the line is a valid entry. */
@@ -483,7 +483,7 @@ int zone_read(const char *dir, const char *name, struct dns_zone *ret, struct er
 	if (r < 0)
 		return r;
 	ret->ino = ino;
-	ret->len = (size_t)len;
+	ret->bytes_read = (size_t)len;
 
 	return 0;
 }
@@ -496,13 +496,13 @@ int zone_read_changes(const char *dir, struct dns_zone *zone)
 	int r;
 
 	snprintf(path, sizeof(path), "%s/%s", dir, zone->name);
-	r = read_zone_text_from_offset(path, zone->len, &zone->ino, &text);
+	r = read_zone_text_from_offset(path, zone->bytes_read, &zone->ino, &text);
 	if (!text)
 		return r;
 	len = strip_partial_line(text);
 	text = track_zone_allocation(zone, text);
-	from = zone->len;
-	zone->len += len;
+	from = zone->bytes_read;
+	zone->bytes_read += len;
 	if (len > 0)
 		parse_zone_lines(zone, text, from);
 
@@ -602,20 +602,20 @@ void zone_print_entry(FILE *f, const struct zone_entry *entry)
 		print_lowercase(f, entry->link_aliases[i]);
 	}
 	if (flag || ip_is_set(&entry->host_addrs[0]) || ip_is_set(&entry->host_addrs[1]) ||
-	    entry->servers || entry->list_mode != ZONE_LIST_NONE)
+	    entry->upstream_servers || entry->allow_list_mode != ZONE_LIST_NONE)
 		fprintf(f, "%s %s", entry->link_aliases && entry->link_aliases[0] ? "" : " -",
 			flag ?: "-");
 	for (size_t i = 0, n = 0; i < ARRAY_SIZE(entry->host_addrs); i++)
 		if (ip_is_set(&entry->host_addrs[i]))
 			fprintf(f, "%s%s", n++ ? "," : " " HOST,
 				ip_str(&entry->host_addrs[i], text));
-	if (entry->servers)
-		fprintf(f, " " SERVERS "%s", entry->servers);
-	if (entry->servers && entry->via_ifnames)
-		fprintf(f, " " VIA "%s", entry->via_ifnames);
-	if (entry->list_mode != ZONE_LIST_NONE)
-		fprintf(f, " " LIST "%s", list_modes[entry->list_mode]);
-	if (entry->list_mode != ZONE_LIST_NONE && entry->allowed_names)
+	if (entry->upstream_servers)
+		fprintf(f, " " SERVERS "%s", entry->upstream_servers);
+	if (entry->upstream_servers && entry->upstream_ifnames)
+		fprintf(f, " " VIA "%s", entry->upstream_ifnames);
+	if (entry->allow_list_mode != ZONE_LIST_NONE)
+		fprintf(f, " " LIST "%s", list_modes[entry->allow_list_mode]);
+	if (entry->allow_list_mode != ZONE_LIST_NONE && entry->allowed_names)
 		fprintf(f, " " LISTED "%s", entry->allowed_names);
 	fputc('\n', f);
 }

@@ -78,12 +78,14 @@ struct zone_entry {
 	const char **names;	   /* lower case, NULL-terminated */
 	const char **link_aliases; /* name, alias, name, …, NULL; or NULL */
 	struct ip_addr
-		host_addrs[2];	 /* host.docker.internal, IPv4 and IPv6; unset: no such address */
-	const char *servers;	 /* upstream servers, with commas between them; NULL: the host's */
-	const char *via_ifnames; /* interfaces that lead to @servers, likewise; NULL: any */
+		host_addrs[2]; /* host.docker.internal, IPv4 and IPv6; unset: no such address */
+	const char *
+		upstream_servers; /* upstream servers, with commas between them; NULL: the host's */
+	const char *
+		upstream_ifnames; /* interfaces that lead to @upstream_servers, likewise; NULL: any */
 	const char
 		*allowed_names; /* the list's names, as entries with commas between them; or NULL */
-	enum zone_list list_mode;
+	enum zone_list allow_list_mode;
 	bool internal;	 /* no query is forwarded, except for @allowed_names */
 	bool is_service; /* the name resolves only to these addresses */
 	bool draining;	 /* the container with these addresses is stopping or unhealthy */
@@ -103,7 +105,7 @@ struct dns_zone {
 	bool has_allowed_names; /* some entry has or had @allowed_names */
 	bool has_wildcard;	/* some entry has or had a wildcard alias that answers */
 	ino_t ino;		/* of the file */
-	size_t len;		/* bytes of the file read so far */
+	size_t bytes_read;	/* bytes of the file read so far */
 	void **allocations;	/* allocations that hold the entries' strings and lists */
 	size_t n_allocations;
 };

@@ -117,7 +117,7 @@ static const char *find_egress_obstacle(const struct network *net, const struct 
 	     ip_is_set(&o->snat_ip6)))
 		return "dev= needs masquerading, without a routed gateway mode or an outbound "
 		       "address";
-	if (!net->dns &&
+	if (!net->has_dns &&
 	    (!allow_list_resolves_all(egress) || allow_list_has_kind(egress, ALLOW_NAME)))
 		return "without heddle's DNS server, an engine's resolver forwards every query; "
 		       "keep "
@@ -210,8 +210,8 @@ bool allow_conf_binds_dns(const json_t *conf)
 
 	allow_conf_get_list(conf, ALLOW_EGRESS, &egress);
 
-	return firewall.binds_dns && allow_list_has_only_devices(&egress) && !firewall.is_audit &&
-	       json_array_size(allow_conf_get_dns_servers(conf)) > 0;
+	return firewall.binds_dns_to_tunnel && allow_list_has_only_devices(&egress) &&
+	       !firewall.is_audit && json_array_size(allow_conf_get_dns_servers(conf)) > 0;
 }
 
 void allow_conf_get_list(const json_t *conf, enum allow_direction direction, struct allow_list *ret)

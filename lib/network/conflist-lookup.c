@@ -42,7 +42,7 @@ json_t *network_get_ipam_config(const struct network *net)
 	json_t *plugin;
 	size_t i;
 
-	json_array_foreach(json_object_get(net->conf, "plugins"), i, plugin)
+	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin)
 		if (json_object_get(plugin, "ipam"))
 			return json_object_get(plugin, "ipam");
 

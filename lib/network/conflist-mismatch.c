@@ -274,7 +274,7 @@ static bool entry_covers(const struct allow_entry *wide, const struct allow_entr
 	    (wide->first_port &&
 	     (narrow->first_port < wide->first_port || narrow->last_port > wide->last_port)))
 		return false;
-	if (wide->kind != narrow->kind || wide->is_lan != narrow->is_lan)
+	if (wide->kind != narrow->kind || wide->is_lan_name != narrow->is_lan_name)
 		return wide->kind == ALLOW_ANY &&
 		       (narrow->kind == ALLOW_CIDR || narrow->kind == ALLOW_DEV);
 	if (wide->kind == ALLOW_CIDR || wide->kind == ALLOW_EXCEPT)
@@ -380,7 +380,7 @@ void conflist_mismatches_clear(struct conflist_mismatches *list)
 		free(m->update_flags);
 	}
 	free(list->items);
-	json_decref(list->generated);
+	json_decref(list->generated_conflist);
 	*list = (struct conflist_mismatches){ 0 };
 }
 
@@ -438,7 +438,7 @@ static void compare_setting(const struct mismatch_rule *rule, const struct netwo
 		m.update_class = UPDATE_REFUSED;
 	else
 		m.update_class = option.update_class ?: UPDATE_LIVE;
-	m.is_looser = (pair || !rule->must_be_named) && is_looser(rule, actual, declared);
+	m.actual_is_looser = (pair || !rule->must_be_named) && is_looser(rule, actual, declared);
 	m.declared = MOVE_PTR(declared);
 	m.actual = MOVE_PTR(actual);
 	append_mismatch(list, &m);
@@ -505,9 +505,9 @@ void conflist_find_mismatches(const json_t *doc, const struct network *net,
 	network_copy(net, &copy);
 	if (!file.plugin || network_build_conflist(&copy, NULL, NULL) < 0)
 		return;
-	ret->generated = json_incref(copy.conf);
-	generated =
-		(struct conflist_side){ copy.conf, conflist_find_plugin(copy.conf, net->driver) };
+	ret->generated_conflist = json_incref(copy.conflist);
+	generated = (struct conflist_side){ copy.conflist,
+					    conflist_find_plugin(copy.conflist, net->driver) };
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
 		compare_setting(&rules[i], net, &file, &generated, ret);
 	for (const struct network_subnet *s = net->subnets; s < net->subnets + net->n_subnets; s++)
@@ -547,9 +547,9 @@ void conflist_resolve_mismatch(json_t *doc, const struct network *net,
 			       const struct conflist_mismatches *list, size_t i)
 {
 	const struct conflist_side file = { doc, conflist_find_plugin(doc, net->driver) };
-	const struct conflist_side generated = {
-		list->generated, conflist_find_plugin(list->generated, net->driver)
-	};
+	const struct conflist_side generated = { list->generated_conflist,
+						 conflist_find_plugin(list->generated_conflist,
+								      net->driver) };
 	const struct conflist_mismatch *m = &list->items[i];
 
 	if (m->kind == CHANGE_AUX_ADDRESS) {

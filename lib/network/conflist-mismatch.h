@@ -23,14 +23,14 @@ struct conflist_mismatch {
 	char *description;  /* "internal is true in the object heddle, but false in …" */
 	char *update_flags; /* with which `heddle network update` applies @declared */
 	enum update_class update_class; /* UPDATE_REFUSED: no update can apply it */
-	bool is_looser;			/* "plugins" permits traffic that "heddle" forbids */
+	bool actual_is_looser;		/* "plugins" permits traffic that "heddle" forbids */
 	const struct mismatch_rule *rule;
 };
 
 struct conflist_mismatches {
 	struct conflist_mismatch *items;
 	size_t count;
-	json_t *generated; /* the conflist of the settings */
+	json_t *generated_conflist; /* the conflist of the settings */
 };
 
 void conflist_mismatches_clear(struct conflist_mismatches *list);

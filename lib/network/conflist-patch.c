@@ -206,13 +206,13 @@ int conflist_patch(json_t *doc, const struct network *old, const struct network 
 	r = network_build_conflist(&to, NULL, e);
 	if (r < 0)
 		return r;
-	old_plugin = conflist_find_plugin(from.conf, old->driver);
-	new_plugin = conflist_find_plugin(to.conf, old->driver);
+	old_plugin = conflist_find_plugin(from.conflist, old->driver);
+	new_plugin = conflist_find_plugin(to.conflist, old->driver);
 	patch_chained_plugins(doc, old_plugin, new_plugin);
 	conflist_patch_object(plugin, old_plugin, new_plugin);
-	json_object_del(from.conf, "plugins");
-	json_object_del(to.conf, "plugins");
-	conflist_patch_object(doc, from.conf, to.conf);
+	json_object_del(from.conflist, "plugins");
+	json_object_del(to.conflist, "plugins");
+	conflist_patch_object(doc, from.conflist, to.conflist);
 
 	return 0;
 }

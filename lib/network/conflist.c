@@ -179,9 +179,9 @@ static void add_builtin_chained_plugins(json_t *plugin, const struct network *ne
 				    strcmp(o->fastpath, "force") == 0
 					    ? json_string(o->fastpath)
 					    : json_boolean(strcmp(o->fastpath, "true") == 0));
-	ip_json_set(portmap, "hostIP", &o->host_ip);
-	if (o->relay)
-		json_object_set_new(portmap, "relay", json_string(o->relay));
+	ip_json_set(portmap, "hostIP", &o->default_host_ip);
+	if (o->port_relay)
+		json_object_set_new(portmap, "relay", json_string(o->port_relay));
 	allow_options_to_conf(net, o, firewall);
 	json_object_set_new(plugin, "firewall", firewall);
 	json_object_set_new(plugin, "portmap", portmap);
@@ -223,7 +223,7 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 				    const char *lease_dir)
 {
 	json_t *plugin = json_pack("{s:s, s:s, s:b, s:b, s:s, s:b, s:{s:b, s:b}, s:o}", "type",
-				   "bridge", "bridge", net->link, "isGateway",
+				   "bridge", "bridge", net->bridge_or_parent, "isGateway",
 				   o->bridge_has_gateway, "ipMasq", o->masquerade, "ipMasqBackend",
 				   "heddle", "hairpinMode", true, "capabilities", "ips", true,
 				   "mac", true, "ipam", format_ipam_config(net, lease_dir));
@@ -241,9 +241,9 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 		json_object_set_new(plugin, "routedV4", json_true());
 	if (o->routed6)
 		json_object_set_new(plugin, "routedV6", json_true());
-	if (!net->ipv6 && !o->link_local)
+	if (!net->ipv6 && !o->keeps_link_local)
 		json_object_set_new(plugin, "linkLocal", json_false());
-	if (net->dns) {
+	if (net->has_dns) {
 		json_object_set_new(plugin, "names", json_string(NETWORK_DOMAIN));
 		set_dns_servers(plugin, o);
 		json_object_set_new(json_object_get(plugin, "capabilities"), "aliases",
@@ -268,7 +268,7 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 	if (o->block_routed_except)
 		json_object_set_new(json_object_get(plugin, "firewall"), "blockRoutedExcept",
 				    format_routed_exemptions(net, o->block_routed_except));
-	if (net->relay_lenient && !o->relay)
+	if (net->relay_defaults_to_lenient && !o->port_relay)
 		json_object_set_new(json_object_get(plugin, "portmap"), "relayLenient",
 				    json_true());
 
@@ -289,20 +289,20 @@ static void set_host_access(json_t *plugin, const struct network *net,
 	const json_t *sets = json_object_get(json_object_get(plugin, "ipam"), "ranges");
 	AUTO_JSON json_t *addrs = json_array();
 
-	for (size_t f = 0; f < ARRAY_SIZE(o->host_access); f++) {
+	for (size_t f = 0; f < ARRAY_SIZE(o->host_access_addrs); f++) {
 		/* The family has one subnet, and IPv4's range set comes first. */
 		const size_t set = f > 0 && network_count_subnets(net, AF_INET) > 0;
 		json_t *range = json_array_get(json_array_get(sets, set), 0);
 
-		if (!ip_is_set(&o->host_access[f]))
+		if (!ip_is_set(&o->host_access_addrs[f]))
 			continue;
-		json_array_append_new(addrs, ip_json(&o->host_access[f]));
-		if (is_aux_address(net, &o->host_access[f]))
+		json_array_append_new(addrs, ip_json(&o->host_access_addrs[f]));
+		if (is_aux_address(net, &o->host_access_addrs[f]))
 			continue;
 		if (!json_object_get(range, "exclude"))
 			json_object_set_new(range, "exclude", json_array());
 		json_array_append_new(json_object_get(range, "exclude"),
-				      ip_json(&o->host_access[f]));
+				      ip_json(&o->host_access_addrs[f]));
 	}
 	if (json_array_size(addrs) > 0)
 		json_object_set(plugin, "hostAccess", addrs);
@@ -337,11 +337,11 @@ static json_t *format_overlay_plugin(const struct network *net, const struct dri
 				     net->internal ? json_true() : NULL);
 
 	add_builtin_chained_plugins(plugin, net, o, firewall);
-	if (net->link)
-		json_object_set_new(plugin, "bridge", json_string(net->link));
-	if (!net->ipv6 && !o->link_local)
+	if (net->bridge_or_parent)
+		json_object_set_new(plugin, "bridge", json_string(net->bridge_or_parent));
+	if (!net->ipv6 && !o->keeps_link_local)
 		json_object_set_new(plugin, "linkLocal", json_false());
-	if (net->dns)
+	if (net->has_dns)
 		json_object_set_new(plugin, "dnsname",
 				    json_pack("{s:s}", "domainName", NETWORK_DOMAIN));
 	set_dns_servers(json_object_get(plugin, "dnsname"), o);
@@ -402,7 +402,7 @@ int network_build_conflist(struct network *net, const char *lease_dir, struct er
 		r = icc_except_validate(net, &o, e);
 		if (r < 0)
 			return r;
-		if (o.dns_servers && !net->dns)
+		if (o.dns_servers && !net->has_dns)
 			return err_cni(
 				e, CNI_E_CONFIG,
 				"network %s has no DNS, so it cannot have DNS servers: create it "
@@ -415,8 +415,8 @@ int network_build_conflist(struct network *net, const char *lease_dir, struct er
 		}
 		/* netd names the bridge of an overlay network. */
 		if (!network_is_overlay(net)) {
-			free(net->link);
-			net->link = link ? xstrdup(link) : NULL;
+			free(net->bridge_or_parent);
+			net->bridge_or_parent = link ? xstrdup(link) : NULL;
 		}
 		doc = format_conflist(net, &o, lease_dir);
 	}
@@ -424,8 +424,8 @@ int network_build_conflist(struct network *net, const char *lease_dir, struct er
 		return err_msg(e, EINVAL,
 			       "cannot save network %s: a name, option or label is not UTF-8",
 			       net->name);
-	json_decref(net->conf);
-	net->conf = doc;
+	json_decref(net->conflist);
+	net->conflist = doc;
 
 	return 0;
 }

@@ -49,12 +49,12 @@ struct driver_options {
 	const char *parent;	  /* macvlan parent; NULL: the default route's interface */
 	const char *macvlan_mode; /* macvlan mode; NULL: the plugin's default */
 	const char *ifprefix; /* "net": containers have net0, net1 …; NULL: the caller's default */
-	const char *relay;    /* portmap's "relay" key; NULL: not given */
+	const char *port_relay;		    /* portmap's "relay" key; NULL: not given */
 	const char *dns_servers;	    /* with commas between them; NULL: the host's */
 	const char *fastpath;		    /* "true", "false" or "force"; NULL: not given */
 	uint64_t ingress_rate, egress_rate; /* of each container, in bits per second; 0: no limit */
 	uint32_t mtu, vlan;		    /* 0: not given */
-	struct ip_addr host_ip;		    /* default address of published ports; unset: all */
+	struct ip_addr default_host_ip;	    /* default address of published ports; unset: all */
 	struct ip_addr snat_ip4, snat_ip6;  /* SNAT addresses; unset: the egress interface's */
 	bool icc;			    /* inter-container communication within the network */
 	struct ip_addr icc_except[2];	    /* icc-except.h: IPv4, IPv6; unset: none */
@@ -63,7 +63,7 @@ struct driver_options {
 	bool masquerade;		    /* masquerade outbound traffic */
 	bool routed4, routed6;		    /* route this family without NAT, published ports too */
 	bool bridge_has_gateway;	    /* the bridge holds the gateway address */
-	bool link_local;		    /* keep link-local addresses even without IPv6 */
+	bool keeps_link_local;		    /* keep link-local addresses even without IPv6 */
 	bool unpublished_reachable;	    /* unpublished ports are reachable from outside */
 	bool block_unpublished_tcp;	    /* on an overlay, also without masquerading */
 	const char *
@@ -74,7 +74,7 @@ struct driver_options {
 	bool encrypted;		     /* encrypt overlay traffic between hosts */
 	const char *allow_egress, *allow_ingress; /* allow-options.h; NULL: no list */
 	bool allow_audit;
-	struct ip_addr host_access[2]; /* the host's on a macvlan: IPv4, IPv6; unset: none */
+	struct ip_addr host_access_addrs[2]; /* the host's on a macvlan: IPv4, IPv6; unset: none */
 	bool host_access_forward;
 	/* Options of the Docker network driver. */
 	const char *cluster_network; /* the heddle network to join; NULL: not given */
@@ -105,10 +105,10 @@ struct driver_option_info {
 	enum update_class update_class;
 	const char *immutable_reason; /* with UPDATE_REFUSED: the reason */
 	bool is_list;		      /* the value has entries, separated by commas */
-	const char *empty_list;	      /* the value of a list without entries; NULL: it is removed */
+	const char *empty_list_value; /* the value of a list without entries; NULL: it is removed */
 	/* What all members need for a cluster network, as an enum member_feature; 0: nothing. */
-	uint32_t feature;	 /* to have the option under this name */
-	uint32_t update_feature; /* to add, change or remove it, if older releases cannot */
+	uint32_t required_feature; /* to have the option under this name */
+	uint32_t update_feature;   /* to add, change or remove it, if older releases cannot */
 };
 
 /* Look up @key for the driver of @net.  Return: 0; -EINVAL, with a hint, for an unknown option. */

@@ -15,13 +15,13 @@ void network_ipam_clear(struct network_ipam *ipam)
 	strlist_clear(&ipam->subnets);
 	strlist_clear(&ipam->ranges);
 	strlist_clear(&ipam->gateways);
-	network_pairs_clear(&ipam->aux);
+	network_pairs_clear(&ipam->aux_addresses);
 }
 
 bool network_ipam_is_set(const struct network_ipam *ipam)
 {
 	return ipam->subnets.count > 0 || ipam->ranges.count > 0 || ipam->gateways.count > 0 ||
-	       ipam->aux.count > 0;
+	       ipam->aux_addresses.count > 0;
 }
 
 static int parse_subnet_flag(struct network *net, const char *text, struct err *e)
@@ -135,8 +135,8 @@ int network_parse_ipam_flags(const struct network_ipam *ipam, struct network *ne
 		r = parse_ip_range_flag(net, ipam->ranges.items[i], e);
 	for (size_t i = 0; r == 0 && i < ipam->gateways.count; i++)
 		r = parse_gateway_flag(net, ipam->gateways.items[i], e);
-	for (size_t i = 0; r == 0 && i < ipam->aux.count; i++)
-		r = parse_aux_address_flag(net, &ipam->aux.items[i], e);
+	for (size_t i = 0; r == 0 && i < ipam->aux_addresses.count; i++)
+		r = parse_aux_address_flag(net, &ipam->aux_addresses.items[i], e);
 
 	return r;
 }

@@ -15,7 +15,7 @@
 
 struct network_ipam {
 	struct strlist subnets, ranges, gateways;
-	struct network_pairs aux; /* name and address */
+	struct network_pairs aux_addresses; /* name and address */
 };
 
 void network_ipam_clear(struct network_ipam *ipam);

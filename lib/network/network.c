@@ -30,9 +30,9 @@ void network_clear(struct network *net)
 	free(net->driver);
 	free(net->created);
 	free(net->config_from);
-	free(net->link);
-	free(net->file);
-	json_decref(net->conf);
+	free(net->bridge_or_parent);
+	free(net->conflist_path);
+	json_decref(net->conflist);
 	*net = (struct network){ 0 };
 }
 
@@ -58,11 +58,11 @@ void network_copy(const struct network *net, struct network *ret)
 	ret->driver = copy_optional_text(net->driver);
 	ret->created = copy_optional_text(net->created);
 	ret->config_from = copy_optional_text(net->config_from);
-	ret->link = copy_optional_text(net->link);
+	ret->bridge_or_parent = copy_optional_text(net->bridge_or_parent);
 	ret->options = copy_pairs(&net->options);
 	ret->labels = copy_pairs(&net->labels);
-	ret->file = NULL;
-	ret->conf = NULL;
+	ret->conflist_path = NULL;
+	ret->conflist = NULL;
 	ret->subnets = NULL;
 	ret->n_subnets = 0;
 	for (size_t i = 0; i < net->n_subnets; i++) {

@@ -69,20 +69,20 @@ struct network {
 	enum network_scope scope;
 	char *created; /* RFC 3339 with nanoseconds, UTC */
 	bool ipv4, ipv6, internal, attachable, config_only;
-	bool dns;		    /* containers resolve each other by name */
+	bool has_dns;		    /* containers resolve each other by name */
 	bool has_adopted_bridge;    /* the bridge existed before and is never deleted */
 	bool routes_only_published; /* routed mode opens only published ports; false: all */
 	bool allocates_from_top;    /* allocate downwards, as Docker's IPAM allocates upwards */
-	bool relay_lenient;	  /* the default of the option relay is portmap's "relayLenient" */
-	bool binds_dns_to_tunnel; /* see allow_options_can_bind_dns() */
-	char *config_from;	  /* NULL: none */
+	bool relay_defaults_to_lenient; /* the default of the option relay is portmap's "relayLenient" */
+	bool binds_dns_to_tunnel;	/* see allow_options_can_bind_dns() */
+	char *config_from;		/* NULL: none */
 	struct network_subnet *subnets;
 	size_t n_subnets;
 	struct network_pairs options, labels;
-	char *link;   /* the bridge, or the parent of a macvlan; NULL: none */
-	char *file;   /* path of the conflist; NULL: not on disk */
-	json_t *conf; /* the conflist, or NULL */
-	/* The inode of @file and its ctime in ns, when the store read it; 0: it has not. */
+	char *bridge_or_parent; /* the bridge, or the parent of a macvlan; NULL: none */
+	char *conflist_path;	/* path of the conflist; NULL: not on disk */
+	json_t *conflist;	/* the conflist, or NULL */
+	/* The inode of @conflist_path and its ctime in ns, when the store read it; 0: it has not. */
 	uint64_t file_inode, file_ctime_ns;
 };
 

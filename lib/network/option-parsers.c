@@ -32,7 +32,7 @@ static int report_invalid_value(const struct option_arg *arg, struct err *e, con
 
 	if (text_find_invalid_char(arg->pair->value, strlen(arg->pair->value), &invalid))
 		return err_cni(e, CNI_E_CONFIG, "failed to parse %s value: it contains %s (%s)",
-			       arg->pair->key, invalid.name, why);
+			       arg->pair->key, invalid.char_name, why);
 
 	return err_cni(e, CNI_E_CONFIG, "failed to parse %s value: %s (%s)", arg->pair->key,
 		       arg->pair->value, why);

@@ -25,7 +25,7 @@ static bool supports_antispoof(const struct network *net, const char *type)
  */
 int network_enable_antispoof(struct network *net, struct err *e)
 {
-	json_t *plugins = json_object_get(net->conf, "plugins"), *first, *firewall;
+	json_t *plugins = json_object_get(net->conflist, "plugins"), *first, *firewall;
 	const char *type;
 
 	first = json_array_get(plugins, 0);

@@ -20,8 +20,8 @@ void network_update_clear(struct network_update *u)
 {
 	network_pairs_clear(&u->options);
 	network_pairs_clear(&u->labels);
-	network_pairs_clear(&u->entries_add);
-	network_pairs_clear(&u->entries_rm);
+	network_pairs_clear(&u->list_entries_add);
+	network_pairs_clear(&u->list_entries_rm);
 	strlist_clear(&u->options_rm);
 	strlist_clear(&u->labels_rm);
 	strlist_clear(&u->aux_rm);
@@ -156,10 +156,10 @@ static int apply_options(struct network *net, const struct network_update *u, st
 		r = set_option(net, u->options_rm.items[i], NULL, e);
 	if (r == 0)
 		r = set_requested_options(net, &u->options, e);
-	for (size_t i = 0; r == 0 && i < u->entries_rm.count; i++)
-		r = edit_list_option(net, &u->entries_rm.items[i], false, e);
-	for (size_t i = 0; r == 0 && i < u->entries_add.count; i++)
-		r = edit_list_option(net, &u->entries_add.items[i], true, e);
+	for (size_t i = 0; r == 0 && i < u->list_entries_rm.count; i++)
+		r = edit_list_option(net, &u->list_entries_rm.items[i], false, e);
+	for (size_t i = 0; r == 0 && i < u->list_entries_add.count; i++)
+		r = edit_list_option(net, &u->list_entries_add.items[i], true, e);
 
 	return r;
 }
@@ -224,8 +224,8 @@ static int apply_addresses(struct network *net, const struct network_update *u, 
 		return r;
 	for (size_t i = 0; i < u->aux_rm.count; i++)
 		remove_aux_address(net, u->aux_rm.items[i]);
-	for (size_t i = 0; i < u->ipam.aux.count; i++)
-		remove_aux_address(net, u->ipam.aux.items[i].key);
+	for (size_t i = 0; i < u->ipam.aux_addresses.count; i++)
+		remove_aux_address(net, u->ipam.aux_addresses.items[i].key);
 	for (size_t i = 0; i < given.n_subnets; i++) {
 		const struct network_subnet *from = &given.subnets[i];
 		struct network_subnet *to;
@@ -297,14 +297,14 @@ bool network_update_names(const struct network_update *u, const struct network *
 	if (kind == CHANGE_INTERNAL)
 		return u->internal_given;
 	if (kind == CHANGE_AUX_ADDRESS)
-		return network_pairs_get(&u->ipam.aux, name);
+		return network_pairs_get(&u->ipam.aux_addresses, name);
 	for (size_t i = 0; i < u->options_rm.count; i++)
 		if (driver_option_is_alias(net, u->options_rm.items[i], name))
 			return true;
 
 	return has_option_key(&u->options, net, name) ||
-	       has_option_key(&u->entries_add, net, name) ||
-	       has_option_key(&u->entries_rm, net, name);
+	       has_option_key(&u->list_entries_add, net, name) ||
+	       has_option_key(&u->list_entries_rm, net, name);
 }
 
 static void list_aux_addresses(const struct network *net, struct network_pairs *ret)
@@ -339,9 +339,9 @@ void network_update_list_absent(const struct network *old, const struct network_
 	for (size_t i = 0; i < u->aux_rm.count; i++)
 		if (!network_pairs_get(&aux, u->aux_rm.items[i]))
 			add_absent(ret, "auxiliary address named", u->aux_rm.items[i]);
-	for (size_t i = 0; i < u->entries_rm.count; i++)
-		if (strcmp(u->entries_rm.items[i].key, "dns-servers") == 0)
-			strlist_add_csv(&removed, u->entries_rm.items[i].value);
+	for (size_t i = 0; i < u->list_entries_rm.count; i++)
+		if (strcmp(u->list_entries_rm.items[i].key, "dns-servers") == 0)
+			strlist_add_csv(&removed, u->list_entries_rm.items[i].value);
 	if (old_servers)
 		(void)dns_servers_add_text(&servers, old_servers, NULL);
 	for (size_t i = 0; i < removed.count; i++)
@@ -504,7 +504,7 @@ static int check_kind_unchanged(const struct network *old, const struct network 
 	if (old->scope != new->scope)
 		return network_update_refuse(old, "the scope",
 					     "it decides who allocates the addresses", e);
-	if (old->dns != new->dns)
+	if (old->has_dns != new->has_dns)
 		return network_update_refuse(old, "--dns", "it is in the containers' resolv.conf",
 					     e);
 

@@ -28,7 +28,7 @@ struct network_update {
 	struct network_pairs options, labels; /* to set; an option may have any of its aliases */
 	struct strlist options_rm, labels_rm, aux_rm;
 	/* Single entries of list options: the option and "a,b".  A key may be repeated. */
-	struct network_pairs entries_add, entries_rm;
+	struct network_pairs list_entries_add, list_entries_rm;
 	struct network_ipam ipam; /* a range that is the whole subnet removes the range */
 	bool internal, internal_given;
 	bool ipv6, ipv6_given;

@@ -226,11 +226,12 @@ static int validate_host_access(const struct network *net, struct err *e)
 	const struct driver_options o = driver_options_get(net);
 	char text[IP_STRLEN];
 
-	if (o.host_access_forward && !ip_is_set(&o.host_access[0]) && !ip_is_set(&o.host_access[1]))
+	if (o.host_access_forward && !ip_is_set(&o.host_access_addrs[0]) &&
+	    !ip_is_set(&o.host_access_addrs[1]))
 		return err_msg(e, EINVAL,
 			       "host-access-forward needs host-access: give that option an "
 			       "address, or remove both");
-	for (const struct ip_addr *ip = o.host_access; ip < o.host_access + 2; ip++) {
+	for (const struct ip_addr *ip = o.host_access_addrs; ip < o.host_access_addrs + 2; ip++) {
 		const char *why = ip_is_set(ip) ? get_unusable_host_access_reason(net, ip) : NULL;
 
 		if (why)
@@ -294,7 +295,7 @@ int network_check_driver_config(const struct network *net, struct err *e)
 			       "a macvlan cannot be internal: its containers are directly on the "
 			       "parent's LAN; use the bridge driver");
 
-	if (net->dns && macvlan)
+	if (net->has_dns && macvlan)
 		return err_msg(e, ENOTSUP,
 			       "--dns is only supported by the bridge and overlay drivers");
 

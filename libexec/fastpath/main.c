@@ -33,7 +33,7 @@ static const char *const names[] = { "port_ingress", "port_egress", "uplink_ingr
 int main(int argc, char **argv)
 {
 	const int bridge = argc == 3 ? (int)if_nametoindex(argv[1]) : 0;
-	AUTO(nl_closep) struct nl *route = NULL, *conntrack = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL, *conntrack = NULL;
 	int fds[FASTPATH_PROGRAMS], r;
 	struct bpf_object *object;
 	char seconds[16] = "432000";
@@ -73,9 +73,9 @@ int main(int argc, char **argv)
 	}
 	for (size_t i = 0; i < FASTPATH_PROGRAMS; i++)
 		fds[i] = bpf_program__fd(bpf_object__find_program_by_name(object, names[i]));
-	r = nl_open(NETLINK_ROUTE, &route, &e);
+	r = nl_open(NETLINK_ROUTE, &route_nl, &e);
 	if (r >= 0)
-		r = fastpath_tc_attach_to_bridge(route, bridge, argv[2], fds, &e);
+		r = fastpath_tc_attach_to_bridge(route_nl, bridge, argv[2], fds, &e);
 	if (r < 0)
 		fprintf(stderr, "%s\n", e.msg);
 	bpf_object__close(object);

@@ -81,7 +81,7 @@ void parser_stop(struct parser *p)
 		return;
 	(void)kill(p->pid, SIGKILL);
 	(void)waitpid(p->pid, NULL, 0);
-	close(p->channel);
+	close(p->channel_fd);
 	p->pid = 0;
 }
 
@@ -96,11 +96,12 @@ static bool call_parser(const struct parser *p, int nflog, struct response *ret)
 {
 	ssize_t len;
 
-	if (fd_passing_send(p->channel, "", 1, &(struct fd_list){ { nflog }, 1 }, MSG_DONTWAIT) <
+	if (fd_passing_send(p->channel_fd, "", 1, &(struct fd_list){ { nflog }, 1 }, MSG_DONTWAIT) <
 		    0 ||
-	    TEMP_FAILURE_RETRY(poll(&(struct pollfd){ p->channel, POLLIN }, 1, RESPONSE_MS)) <= 0)
+	    TEMP_FAILURE_RETRY(poll(&(struct pollfd){ p->channel_fd, POLLIN }, 1, RESPONSE_MS)) <=
+		    0)
 		return false;
-	len = recv(p->channel, ret, sizeof(*ret), MSG_DONTWAIT);
+	len = recv(p->channel_fd, ret, sizeof(*ret), MSG_DONTWAIT);
 
 	return len > 0 && ret->n_packets <= PARSER_BATCH &&
 	       (size_t)len == get_response_size((size_t)ret->n_packets);

@@ -17,7 +17,7 @@
 
 struct parser {
 	pid_t pid; /* 0: it does not run */
-	int channel;
+	int channel_fd;
 };
 
 /* Return: 0 or a negative errno. */

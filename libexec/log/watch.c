@@ -179,7 +179,7 @@ static void find_name(const struct context *c, struct allow_log_entry *event)
 									  : lookup->first_us;
 
 		if (time_us > latest_us && time_us <= event->last_us &&
-		    (event->is_probe || !lookup->is_probe) &&
+		    (event->is_why_probe || !lookup->is_why_probe) &&
 		    strcmp(lookup->container.host_ifname, event->container.host_ifname) == 0 &&
 		    allow_log_has_address(lookup, &event->peer)) {
 			latest_us = time_us;
@@ -207,7 +207,7 @@ static void log_packet(struct context *c, const struct nflog_packet *packet, con
 	char port[sizeof(ALLOW_LOG_PROBE_PORT) + 5];
 
 	snprintf(port, sizeof(port), ALLOW_LOG_PROBE_PORT, packet->source_port);
-	event.is_probe = allow_log_is_probe(&c->watch->log, port, event.last_us);
+	event.is_why_probe = allow_log_is_probe(&c->watch->log, port, event.last_us);
 	if (flags[2] == ALLOW_PREFIX_DNAT && event.port) {
 		const struct original_dst *original = find_original_dst(c, packet);
 
@@ -241,10 +241,10 @@ bool watch_read(struct watch *w, struct parser *parser, struct nl *nft)
 	if (n == 0 || allow_log_reload(&w->log) < 0)
 		return false;
 	drops = nflog_count_drops(w->nflog_fd);
-	if (drops != w->logged_drops)
-		allow_log_add_loss(&w->log, ALLOW_LOSS_FLOOD, drops - w->logged_drops,
+	if (drops != w->logged_nflog_drops)
+		allow_log_add_loss(&w->log, ALLOW_LOSS_FLOOD, drops - w->logged_nflog_drops,
 				   allow_log_now(), allow_log_now());
-	w->logged_drops = drops;
+	w->logged_nflog_drops = drops;
 	(void)zone_read(zone_dir(), w->network, &c.zone, NULL);
 	(void)allow_log_read_table(&w->log, ALLOW_LOG_LOOKUP, &c.lookups);
 	/* The rules of a network without containers may still name the group. */

@@ -76,11 +76,11 @@ static void reload_aardvark_zones(struct aardvark *a)
 {
 	const int r = read_aardvark_dir(a);
 
-	if (r < 0 && !a->has_failed)
+	if (r < 0 && !a->has_read_failed)
 		syslog(LOG_WARNING, "read the names of Podman's networks in %s: %s; retrying",
 		       a->dir, strerror(-r));
 	a->is_stale = false;
-	a->has_failed = r < 0;
+	a->has_read_failed = r < 0;
 	if (r < 0 && !ev_is_active(&a->retry_timer)) {
 		ev_timer_set(&a->retry_timer, RETRY_S, 0.);
 		ev_timer_start(a->loop, &a->retry_timer);
@@ -91,10 +91,10 @@ static void on_aardvark_dir_change(struct ev_loop *, ev_io *io, int)
 {
 	struct aardvark *a = io->data;
 
-	if (!file_watch_drain(&a->files))
+	if (!file_watch_drain(&a->dir_watch))
 		return;
 	/* The directory itself may be gone; adding a watch that exists does no harm. */
-	a->is_watched = false;
+	a->is_dir_watched = false;
 	a->is_stale = true;
 }
 
@@ -104,31 +104,31 @@ int aardvark_watch_config_dir(struct aardvark *a, struct ev_loop *loop, struct e
 	const bool is_rootless = user && strcmp(user, "0") != 0 && run;
 	int r;
 
-	*a = (struct aardvark){ .loop = loop, .iteration = ev_iteration(loop) - 1 };
+	*a = (struct aardvark){ .loop = loop, .refresh_loop_iteration = ev_iteration(loop) - 1 };
 	snprintf(a->dir, sizeof(a->dir), "%s" SUBDIR, is_rootless ? run : "/run");
-	r = file_watch_open(&a->files, e);
+	r = file_watch_open(&a->dir_watch, e);
 	if (r < 0)
 		return r;
-	ev_io_init(&a->watch, on_aardvark_dir_change, a->files.fd, EV_READ);
+	ev_io_init(&a->dir_io, on_aardvark_dir_change, a->dir_watch.fd, EV_READ);
 	ev_init(&a->retry_timer, on_aardvark_retry_timer);
-	a->watch.data = a->retry_timer.data = a;
-	ev_set_priority(&a->watch, EV_MAXPRI);
-	ev_io_start(loop, &a->watch);
+	a->dir_io.data = a->retry_timer.data = a;
+	ev_set_priority(&a->dir_io, EV_MAXPRI);
+	ev_io_start(loop, &a->dir_io);
 
 	return 0;
 }
 
 void aardvark_refresh_zones(struct aardvark *a)
 {
-	if (a->iteration == ev_iteration(a->loop))
+	if (a->refresh_loop_iteration == ev_iteration(a->loop))
 		return;
-	a->iteration = ev_iteration(a->loop);
-	if (file_watch_poll_now(&a->files))
-		on_aardvark_dir_change(a->loop, &a->watch, 0);
-	if (!a->is_watched &&
-	    file_watch_add(&a->files, a->dir,
+	a->refresh_loop_iteration = ev_iteration(a->loop);
+	if (file_watch_poll_now(&a->dir_watch))
+		on_aardvark_dir_change(a->loop, &a->dir_io, 0);
+	if (!a->is_dir_watched &&
+	    file_watch_add(&a->dir_watch, a->dir,
 			   IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE | IN_ONLYDIR) >= 0)
-		a->is_watched = a->is_stale = true;
+		a->is_dir_watched = a->is_stale = true;
 	if (a->is_stale)
 		reload_aardvark_zones(a);
 }

@@ -22,13 +22,13 @@ struct dns_zone;
 struct aardvark {
 	char dir[PATH_MAX];
 	struct ev_loop *loop;
-	struct file_watch files;
-	ev_io watch;
+	struct file_watch dir_watch;
+	ev_io dir_io;
 	ev_timer retry_timer;
-	bool has_failed;	/* a file could not be read the last time */
-	bool is_watched;	/* the directory exists only after Podman has needed it */
-	bool is_stale;		/* @zones has to be read again */
-	unsigned int iteration; /* of the loop, at the last refresh */
+	bool has_read_failed; /* a file could not be read the last time */
+	bool is_dir_watched;  /* the directory exists only after Podman has needed it */
+	bool is_stale;	      /* @zones has to be read again */
+	unsigned int refresh_loop_iteration; /* of the loop, at the last refresh */
 	struct dns_zone *zones;
 	size_t n_zones;
 };

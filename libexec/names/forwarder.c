@@ -54,7 +54,8 @@ struct listed_query {
 static struct lookup_record make_lookup_record(const struct zone_entry *entry, const char *name)
 {
 	struct lookup_record record = { .time_s = time(NULL),
-					.is_unlisted = entry->list_mode != ZONE_LIST_RESOLVES_ALL &&
+					.is_unlisted = entry->allow_list_mode !=
+							       ZONE_LIST_RESOLVES_ALL &&
 						       !dns_policy_is_listed(entry, name) };
 
 	if (entry->n_addrs > 0)
@@ -85,8 +86,8 @@ static struct allow_log_entry make_log_event(const struct zone_entry *entry,
 					 .container = allow_log_container_of_zone(entry) };
 
 	if (record->is_unlisted)
-		event.verdict = entry->list_mode == ZONE_LIST_AUDITED ? ALLOW_LOG_AUDITED
-								      : ALLOW_LOG_REFUSED;
+		event.verdict = entry->allow_list_mode == ZONE_LIST_AUDITED ? ALLOW_LOG_AUDITED
+									    : ALLOW_LOG_REFUSED;
 	snprintf(event.name, sizeof(event.name), "%s", record->name);
 	restore_unusual_bytes(event.name, query);
 
@@ -107,8 +108,8 @@ static void log_response(struct pending_record *p, const uint8_t *response, size
 {
 	struct allow_log_entry *event = &p->event;
 
-	event->has_records = len >= DNS_HEADER && dns_rcode(response) == DNS_OK &&
-			     dns_get16(response + 6) > 0;
+	event->has_dns_answer = len >= DNS_HEADER && dns_rcode(response) == DNS_OK &&
+				dns_get16(response + 6) > 0;
 	for (size_t i = 0; i < answer->n_addresses && i < ALLOW_LOG_ADDRESSES; i++)
 		event->addresses[event->n_addresses++] = answer->addresses[i];
 	log_event(p->network, event);
@@ -123,7 +124,7 @@ void forwarder_log_refusal(const struct dns_route *route, const uint8_t *query)
 		const struct allow_log_entry event =
 			make_log_event(attachment->entry, &record, query);
 
-		if (attachment->entry->list_mode == ZONE_LIST_NONE)
+		if (attachment->entry->allow_list_mode == ZONE_LIST_NONE)
 			continue;
 		lookup_log_add(attachment->network, &record);
 		log_event(attachment->network, &event);
@@ -221,11 +222,11 @@ static int request_set_update(const struct listed_query *q, const struct dns_ans
 
 	if (q->forwarder->set_writer_fd < 0)
 		return -ECHILD;
-	if (q->sets.count > ARRAY_SIZE(rq.sets))
+	if (q->sets.count > ARRAY_SIZE(rq.set_names))
 		return -E2BIG;
 	rq.n_sets = (uint32_t)q->sets.count;
 	for (size_t i = 0; i < q->sets.count; i++)
-		snprintf(rq.sets[i], sizeof(rq.sets[i]), "%s", q->sets.items[i]);
+		snprintf(rq.set_names[i], sizeof(rq.set_names[i]), "%s", q->sets.items[i]);
 	rq.n_addresses = (uint32_t)answer->n_addresses;
 	memcpy(rq.addresses, answer->addresses, answer->n_addresses * sizeof(*rq.addresses));
 
@@ -295,12 +296,12 @@ static bool find_network_servers(const struct dns_route *route, struct resolv *r
 
 	for (const struct dns_route_entry *attachment = route->entries;
 	     attachment < route->entries + route->n_entries; attachment++) {
-		if (!attachment->entry->servers ||
+		if (!attachment->entry->upstream_servers ||
 		    !dns_policy_can_forward(attachment->entry, route->name))
 			continue;
 		found = true;
 		/* Several networks may have more than DNS_SERVERS_MAX together. */
-		(void)dns_servers_add_text(&servers, attachment->entry->servers, NULL);
+		(void)dns_servers_add_text(&servers, attachment->entry->upstream_servers, NULL);
 	}
 	ret->n_servers = 0;
 	for (size_t i = 0; i < servers.count; i++) {
@@ -320,7 +321,7 @@ static bool has_server(const struct zone_entry *entry, const union resolv_addres
 	const struct ip_addr ip = ip_from_sockaddr(&server->any, NULL);
 	struct dns_servers servers = { .count = 0 };
 
-	(void)dns_servers_add_text(&servers, entry->servers, NULL);
+	(void)dns_servers_add_text(&servers, entry->upstream_servers, NULL);
 
 	return dns_servers_remove(&servers, &ip);
 }
@@ -333,16 +334,17 @@ static void bind_servers(const struct dns_route *route, bool are_host_servers,
 {
 	const union resolv_address *servers = rq->servers->servers;
 
-	memset(rq->devices, 0, sizeof(rq->devices));
+	memset(rq->bind_ifnames, 0, sizeof(rq->bind_ifnames));
 	for (const struct dns_route_entry *attachment = route->entries;
 	     attachment < route->entries + route->n_entries; attachment++) {
-		if (!attachment->entry->via_ifnames || !attachment->entry->servers ||
+		if (!attachment->entry->upstream_ifnames || !attachment->entry->upstream_servers ||
 		    !dns_policy_can_forward(attachment->entry, route->name))
 			continue;
 		for (size_t i = 0; i < rq->servers->n_servers; i++)
 			if (are_host_servers || has_server(attachment->entry, &servers[i]))
-				upstream_choose_device(&servers[i], attachment->entry->via_ifnames,
-						       rq->devices[i]);
+				upstream_choose_device(&servers[i],
+						       attachment->entry->upstream_ifnames,
+						       rq->bind_ifnames[i]);
 	}
 }
 
@@ -359,7 +361,7 @@ static void add_list_of_attachment(struct listed_query *q, const struct dns_rout
 	q->records[q->n_records++] =
 		(struct pending_record){ xstrdup(attachment->network), record,
 					 make_log_event(attachment->entry, &record, query) };
-	q->is_audited |= attachment->entry->list_mode == ZONE_LIST_AUDITED;
+	q->is_audited |= attachment->entry->allow_list_mode == ZONE_LIST_AUDITED;
 	names = &q->records[q->n_records - 1].entry_names;
 	while (dns_policy_find_listed(attachment->entry, name, &cursor, &listed)) {
 		strlist_add_csv(&q->sets,
@@ -377,7 +379,7 @@ static struct listed_query *create_listed_query(struct forwarder *f, const struc
 
 	for (const struct dns_route_entry *attachment = route->entries;
 	     attachment < route->entries + route->n_entries; attachment++) {
-		if (attachment->entry->list_mode == ZONE_LIST_NONE)
+		if (attachment->entry->allow_list_mode == ZONE_LIST_NONE)
 			continue;
 		if (!q)
 			q = xcalloc(1, sizeof(*q));

@@ -47,7 +47,7 @@ struct host_server {
 	struct pollfd fds[FD_CONNECTIONS + CONNECTIONS];
 	struct connection connections[CONNECTIONS];
 	size_t next_connection;
-	unsigned int rotation[ANSWER_ROTATIONS];
+	unsigned int round_robin_counters[ANSWER_ROTATIONS];
 	uint8_t response[DNS_SIZE];
 };
 
@@ -250,7 +250,7 @@ static size_t respond(struct host_server *s, const uint8_t *query, size_t len, b
 {
 	struct dns_zone_view view = { .is_alive = is_reachable,
 				      .data = s,
-				      .rotation = s->rotation };
+				      .round_robin_counters = s->round_robin_counters };
 	AUTO_FREE struct dns_zone *zones = NULL;
 	struct dns_query q;
 	const bool is_complete = dns_parse_query(query, len, &q) < 0 ||
@@ -354,7 +354,7 @@ static int serve(struct host_server *s, struct err *e)
 int host_server_run(struct err *e)
 {
 	static const struct confinement confinement = { .name = PROCESS_NAME,
-							.syscalls = SYSCALLS_BROKER };
+							.syscall_groups = SYSCALLS_BROKER };
 	const struct file_rule rules[] = { { zone_dir(), FILE_ACCESS_ENTRIES },
 					   { get_conf_dir() },
 					   { PODMAN_NETWORK_DIR },

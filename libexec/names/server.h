@@ -156,9 +156,9 @@ struct link_cache_slot {
 };
 
 struct link_cache {
-	int socket;		 /* any socket, for ioctl() */
+	int ioctl_fd;		 /* any socket, for ioctl() */
 	unsigned int generation; /* starts at 1; incremented by each change */
-	ev_io watch;
+	ev_io link_events_io;
 	struct link_cache_slot by_name[LINK_CACHE_SLOTS], by_index[LINK_CACHE_SLOTS];
 };
 
@@ -171,16 +171,16 @@ struct dns_zones {
 	struct ev_loop *loop;
 	struct dns_zone *items;
 	size_t count;
-	struct file_watch files;
-	ev_io watch;
-	ev_check poll;
+	struct file_watch dir_watch;
+	ev_io dir_io;
+	ev_check dir_poll;
 	ev_timer reload_timer;	       /* reloads all files */
-	bool is_incomplete;	       /* the last reload failed for some file */
+	bool has_reload_failed;	       /* the last reload failed for some file */
 	void (*on_change)(void *data); /* called before any later query; or NULL */
 	void *data;
-	struct link_cache links;
+	struct link_cache link_cache;
 	struct aardvark aardvark;
-	unsigned int rotation[ANSWER_ROTATIONS]; /* see struct dns_zone_view */
+	unsigned int round_robin_counters[ANSWER_ROTATIONS]; /* see struct dns_zone_view */
 };
 
 /**
@@ -228,12 +228,12 @@ struct udp {
 	struct ev_loop *loop;
 	struct dns_zones *zones;
 	struct forwarder *forwarder;
-	struct udp_port ports[2];    /* IPv4, IPv6 */
-	int packet_fd;		     /* a packet socket; -1: none */
-	struct udp_query *forwarded; /* list of forwarded queries */
+	struct udp_port ports[2];	     /* IPv4, IPv6 */
+	int packet_fd;			     /* a packet socket; -1: none */
+	struct udp_query *forwarded_queries; /* list of forwarded queries */
 	struct udp_memory
-		*shared_memory; /* shared with the next server, in case this one is killed */
-	size_t next_saved;	/* next slot to try in that memory */
+		*shared_memory;	 /* shared with the next server, in case this one is killed */
+	size_t next_shared_slot; /* next slot to try in that memory */
 };
 
 struct tcp {

@@ -25,7 +25,7 @@ struct err;
 struct set_request {
 	uint32_t n_sets, n_addresses;
 	/* The names of IPv4 sets.  An IPv6 address goes to the set whose name ends in 6 instead. */
-	char sets[SET_REQUEST_SETS][ALLOW_OBJECT_STRLEN];
+	char set_names[SET_REQUEST_SETS][ALLOW_OBJECT_STRLEN];
 	struct ip_addr addresses[DNS_ANSWER_ADDRESSES];
 };
 

@@ -224,7 +224,7 @@ static void on_upstream_socket_ready(struct ev_loop *loop, ev_io *io, int events
 static bool query_next_nameserver(struct upstream_query *q)
 {
 	const union resolv_address *server = &q->servers.servers[q->n_attempts];
-	const char *device = q->rq.devices[q->n_attempts];
+	const char *device = q->rq.bind_ifnames[q->n_attempts];
 	struct attempt *a = &q->attempts[q->n_attempts++];
 	const int type = q->rq.by_tcp ? SOCK_STREAM : SOCK_DGRAM;
 	int fd = fd_reserve_reject_reserved_fd(
@@ -378,7 +378,7 @@ struct upstream_query *upstream_start_query(struct ev_loop *loop, const struct u
 	dns_put16(q->frame, rq->len);
 	memcpy(q->frame + FRAME_PREFIX, rq->packet, rq->len);
 	if (rq->fallback_len > 0)
-		memcpy(q->frame + FRAME_PREFIX + rq->len, rq->fallback, rq->fallback_len);
+		memcpy(q->frame + FRAME_PREFIX + rq->len, rq->fallback_response, rq->fallback_len);
 	dns_put16(q->frame + FRAME_PREFIX, id);
 	ev_init(&q->next_server_timer, on_next_nameserver_timer);
 	ev_timer_init(&q->timeout, on_upstream_query_timeout,

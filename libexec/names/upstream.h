@@ -31,12 +31,12 @@ struct upstream_query;
 struct upstream_request {
 	const struct resolv *servers; /* copied */
 	/* For each server, the interface that its socket is bound to; "": none. */
-	char devices[DNS_SERVERS_MAX][IFNAMSIZ];
+	char bind_ifnames[DNS_SERVERS_MAX][IFNAMSIZ];
 	bool by_tcp;
 	const uint8_t *packet; /* copied; dns_parse_query() accepts it */
 	size_t len;
-	const uint8_t *fallback; /* copied; the response in the cases of @fallback_on */
-	size_t fallback_len;	 /* 0: none */
+	const uint8_t *fallback_response; /* copied; the response in the cases of @fallback_on */
+	size_t fallback_len;		  /* 0: none */
 	enum dns_fallback fallback_on;
 	/*
 	 * Called once, from the event loop; the query is freed afterwards.  @response has the ID of

@@ -38,14 +38,14 @@ static int open_link_cache(struct link_cache *links, struct ev_loop *loop, struc
 {
 	const int fd = nl_subscribe(NETLINK_ROUTE, RTMGRP_LINK);
 
-	links->socket = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	links->ioctl_fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	links->generation = 1;
-	if (fd < 0 || links->socket < 0)
+	if (fd < 0 || links->ioctl_fd < 0)
 		return err_sys(e, fd < 0 ? -fd : errno, "watch the host's interfaces");
-	ev_io_init(&links->watch, invalidate_link_cache, fd, EV_READ);
-	links->watch.data = links;
-	ev_set_priority(&links->watch, EV_MAXPRI);
-	ev_io_start(loop, &links->watch);
+	ev_io_init(&links->link_events_io, invalidate_link_cache, fd, EV_READ);
+	links->link_events_io.data = links;
+	ev_set_priority(&links->link_events_io, EV_MAXPRI);
+	ev_io_start(loop, &links->link_events_io);
 
 	return 0;
 }
@@ -62,7 +62,7 @@ static int cached_ifindex(struct link_cache *links, const char *name)
 	if (strlen(name) >= sizeof(ifr.ifr_name))
 		return 0;
 	strcpy(ifr.ifr_name, name);
-	slot->index = ioctl(links->socket, SIOCGIFINDEX, &ifr) == 0 ? ifr.ifr_ifindex : 0;
+	slot->index = ioctl(links->ioctl_fd, SIOCGIFINDEX, &ifr) == 0 ? ifr.ifr_ifindex : 0;
 	slot->generation = links->generation;
 	strcpy(slot->name, name);
 
@@ -77,7 +77,7 @@ static const char *cached_ifname(struct link_cache *links, int index)
 
 	if (slot->generation == links->generation && slot->index == index)
 		return slot->name;
-	if (ioctl(links->socket, SIOCGIFNAME, &ifr) < 0)
+	if (ioctl(links->ioctl_fd, SIOCGIFNAME, &ifr) < 0)
 		return NULL;
 	slot->index = index;
 	slot->generation = links->generation;
@@ -112,9 +112,9 @@ static void unload_dns_zone(struct dns_zones *zones, size_t i)
 /* @why: logged only for the first of consecutive failures */
 static void schedule_zone_reload(struct dns_zones *zones, const char *why)
 {
-	if (!zones->is_incomplete)
+	if (!zones->has_reload_failed)
 		syslog(LOG_WARNING, "%s: retrying every second", why);
-	zones->is_incomplete = true;
+	zones->has_reload_failed = true;
 	if (ev_is_active(&zones->reload_timer))
 		return;
 	ev_timer_set(&zones->reload_timer, RETRY_S, 0.);
@@ -181,7 +181,7 @@ static void on_zone_reload_timer(struct ev_loop *, ev_timer *timer, int)
 	struct dns_zones *zones = timer->data;
 
 	(void)zones_reload_files(zones);
-	zones->is_incomplete = ev_is_active(timer);
+	zones->has_reload_failed = ev_is_active(timer);
 	if (zones->on_change)
 		zones->on_change(zones->data);
 }
@@ -201,7 +201,7 @@ static void on_zone_dir_change(struct ev_loop *, ev_io *io, int)
 	struct dns_zones *zones = io->data;
 	const struct inotify_event *change;
 
-	while ((change = file_watch_next_event(&zones->files))) {
+	while ((change = file_watch_next_event(&zones->dir_watch))) {
 		if (change->mask & IN_Q_OVERFLOW)
 			(void)zones_reload_files(zones);
 		else if (change->len > 0 && change->mask & IN_MODIFY)
@@ -218,17 +218,17 @@ static void poll_zone_dir_before_queries(struct ev_loop *loop, ev_check *check, 
 {
 	struct dns_zones *zones = check->data;
 
-	if (file_watch_poll_now(&zones->files))
-		on_zone_dir_change(loop, &zones->watch, 0);
+	if (file_watch_poll_now(&zones->dir_watch))
+		on_zone_dir_change(loop, &zones->dir_io, 0);
 }
 
 int zones_load_and_watch(struct dns_zones *zones, struct ev_loop *loop, struct err *e)
 {
-	int r = file_watch_open(&zones->files, e);
+	int r = file_watch_open(&zones->dir_watch, e);
 
 	if (r < 0)
 		return r;
-	if (file_watch_add(&zones->files, zones->dir,
+	if (file_watch_add(&zones->dir_watch, zones->dir,
 			   IN_MOVE | IN_DELETE | IN_MODIFY | IN_ONLYDIR) > 0)
 		syslog(LOG_NOTICE, "cannot watch %s with inotify: polling it", zones->dir);
 	zones->loop = loop;
@@ -237,16 +237,16 @@ int zones_load_and_watch(struct dns_zones *zones, struct ev_loop *loop, struct e
 	r = zones_reload_files(zones);
 	if (r < 0)
 		return err_sys(e, -r, "read %s", zones->dir);
-	r = open_link_cache(&zones->links, loop, e);
+	r = open_link_cache(&zones->link_cache, loop, e);
 	if (r < 0)
 		return r;
-	ev_io_init(&zones->watch, on_zone_dir_change, zones->files.fd, EV_READ);
-	ev_check_init(&zones->poll, poll_zone_dir_before_queries);
-	zones->watch.data = zones->poll.data = zones;
-	ev_set_priority(&zones->watch, EV_MAXPRI);
-	ev_set_priority(&zones->poll, EV_MAXPRI);
-	ev_io_start(loop, &zones->watch);
-	ev_check_start(loop, &zones->poll);
+	ev_io_init(&zones->dir_io, on_zone_dir_change, zones->dir_watch.fd, EV_READ);
+	ev_check_init(&zones->dir_poll, poll_zone_dir_before_queries);
+	zones->dir_io.data = zones->dir_poll.data = zones;
+	ev_set_priority(&zones->dir_io, EV_MAXPRI);
+	ev_set_priority(&zones->dir_poll, EV_MAXPRI);
+	ev_io_start(loop, &zones->dir_io);
+	ev_check_start(loop, &zones->dir_poll);
 
 	return aardvark_watch_config_dir(&zones->aardvark, loop, e);
 }
@@ -256,12 +256,12 @@ static bool is_container_alive(const struct zone_entry *entry, void *data)
 {
 	struct dns_zones *zones = data;
 
-	return cached_ifindex(&zones->links, entry->host_ifname) > 0;
+	return cached_ifindex(&zones->link_cache, entry->host_ifname) > 0;
 }
 
 bool zones_have_live_container(struct dns_zones *zones)
 {
-	if (zones->is_incomplete)
+	if (zones->has_reload_failed)
 		return true;
 	for (size_t i = 0; i < zones->count; i++)
 		for (size_t k = 0; k < zones->items[i].n_entries; k++)
@@ -306,7 +306,7 @@ static const char *find_ingress_device(struct dns_zones *zones, const struct ip_
 	const struct zone_entry *entry;
 
 	if (client->family != AF_INET6 || ifindex != LOOPBACK_INDEX)
-		return cached_ifname(&zones->links, ifindex);
+		return cached_ifname(&zones->link_cache, ifindex);
 	for (size_t i = 0; i < zones->count; i++) {
 		size_t cursor = 0;
 
@@ -331,7 +331,7 @@ enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_
 					    .n_zones = n,
 					    .is_alive = is_container_alive,
 					    .data = zones,
-					    .rotation = zones->rotation };
+					    .round_robin_counters = zones->round_robin_counters };
 	enum dns_action action;
 
 	if (!from.device)

@@ -62,11 +62,11 @@ void message_close_fds(struct message *m)
 int worker_request_from_parent(struct worker *w, enum message_kind kind, struct flow_id *id)
 {
 	struct message m = { .kind = kind, .id = *id, .fds = { -1, -1 } };
-	int r = channel_send_message(w->channel, &m);
+	int r = channel_send_message(w->parent_channel, &m);
 
 	if (r < 0)
 		return r;
-	r = channel_receive_message(w->channel, &m);
+	r = channel_receive_message(w->parent_channel, &m);
 	if (r < 0)
 		return r;
 	r = m.error;

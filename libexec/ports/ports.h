@@ -106,9 +106,9 @@ enum { LISTENER_UDP = 1, LISTENER_OUTSIDE = 2, LISTENER_IP6 = 4, N_LISTENERS = 8
  */
 struct sockets {
 	int listeners[N_LISTENERS];
-	int raw[2];	       /* for UDP replies over IPv4 and IPv6 */
-	struct message *flows; /* handed over by the previous program; owned */
-	size_t n_flows;
+	int raw_reply_fds[2];		 /* for UDP replies over IPv4 and IPv6 */
+	struct message *inherited_flows; /* handed over by the previous program; owned */
+	size_t n_inherited_flows;
 };
 
 /*
@@ -126,17 +126,17 @@ void relay_sockets_close(struct sockets *s);
 
 struct rules {
 	struct nl *nft;
-	struct file_watch sysctls; /* route_localnet */
+	struct file_watch localnet_watch; /* route_localnet */
 	struct published_link {
 		char name[IFNAMSIZ];
 		bool had_route_localnet; /* its route_localnet has been on */
-	} * links; /* host interfaces towards containers with published ports */
-	size_t n_links;
+	} * published_links; /* host interfaces towards containers with published ports */
+	size_t n_published_links;
 	enum forward_filter forward_filter;
 	bool had_bridge_hooks; /* br_netfilter's hooks existed when the chains were created */
 	struct steering steering;
-	bool relays_localhost; /* the set `detour` is filled */
-	bool keeps_tproxy;     /* for a reason that lasts as long as this program */
+	bool relays_localhost;	  /* the set `detour` is filled */
+	bool always_needs_tproxy; /* for a reason that lasts as long as this program */
 	bool has_source_guard; /* outside clients get the relay's source address, and nobody else */
 	bool uses_tproxy;      /* as of the last relay_rules_ensure_chains() */
 };
@@ -169,16 +169,16 @@ struct generations {
 struct relay_parent {
 	struct rules rules;
 	struct nl *rtnl;
-	int locks[2];	   /* PUBLISH_RELAYS_CURRENT, PUBLISH_RELAYS; -1: not held */
+	int lock_fds[2];   /* PUBLISH_RELAYS_CURRENT, PUBLISH_RELAYS; -1: not held */
 	bool lacks_setuid; /* cannot change the worker's UID, and asks to be replaced */
-	int channel;
+	int worker_channel;
 	int nft_monitor;     /* nftables notifications */
 	int sync_listener;   /* see port-relay-sync.h; negative: none */
 	bool rules_changed;  /* since the last scan for forward rules */
 	bool chains_changed; /* in heddle's table, since the relay's were last ensured */
 	ev_tstamp filter_scanned_at;
 	struct generations *generations;
-	ev_io request_io, sysctl_io, nft_io, address_io, plugin_io;
+	ev_io request_io, sysctl_io, nft_io, address_io, sync_listener_io;
 	ev_timer reconcile_timer, scan_timer;
 	/*
 	 * Resolved at startup: once the caller's mount namespace is gone, the link /proc/self/exe
@@ -214,19 +214,19 @@ struct flow {
 /* The flows of one protocol, the most recently active first. */
 struct flows {
 	TAILQ_HEAD(flow_list, flow) list;
-	size_t max; /* limit for all outside clients together */
+	size_t max_outside_flows; /* limit for all outside clients together */
 };
 
 struct worker {
 	struct ev_loop *loop;
-	int channel;
+	int parent_channel;
 	const struct generations *generations;
 	unsigned int
 		rechecked_generation; /* the ruleset generation of the last run of @recheck_timer */
 	struct sockets sockets;
 	ev_io listeners[N_LISTENERS], shutdown_io;
 	ev_timer expiry_timer, recheck_timer;
-	struct flows tcp, udp;
+	struct flows tcp_flows, udp_flows;
 	char buffer[1 << 16];
 };
 

@@ -36,10 +36,10 @@
 
 void parent_release_locks(struct relay_parent *parent)
 {
-	for (size_t i = ARRAY_SIZE(parent->locks); i-- > 0;) {
-		if (parent->locks[i] >= 0)
-			close(parent->locks[i]);
-		parent->locks[i] = -1;
+	for (size_t i = ARRAY_SIZE(parent->lock_fds); i-- > 0;) {
+		if (parent->lock_fds[i] >= 0)
+			close(parent->lock_fds[i]);
+		parent->lock_fds[i] = -1;
 	}
 }
 
@@ -48,10 +48,10 @@ int parent_acquire_locks(struct relay_parent *parent, int wait_ms)
 	int r = 0;
 
 	if (!parent->lacks_setuid)
-		r = parent->locks[0] = lock_acquire(PUBLISH_RELAYS_CURRENT, wait_ms);
+		r = parent->lock_fds[0] = lock_acquire(PUBLISH_RELAYS_CURRENT, wait_ms);
 	/* A plugin takes this lock briefly to test whether a relay is running. */
 	if (r >= 0)
-		r = parent->locks[1] = lock_acquire(PUBLISH_RELAYS, LOCK_MS);
+		r = parent->lock_fds[1] = lock_acquire(PUBLISH_RELAYS, LOCK_MS);
 	if (r >= 0)
 		return 1;
 	parent_release_locks(parent);
@@ -113,9 +113,9 @@ static void follow_published_ports(struct relay_parent *parent)
 
 	/* A flush notifies of its rules before its sets, so the copy of those may be behind. */
 	parent->rules.steering.sets_stale |= parent->chains_changed &&
-					     parent->rules.steering.n_relayed > 0;
+					     parent->rules.steering.n_relayed_ports > 0;
 	steering_refresh(&parent->rules.steering, parent->rules.nft, parent->rtnl);
-	if (parent->rules.steering.n_relayed == 0 ||
+	if (parent->rules.steering.n_relayed_ports == 0 ||
 	    !(parent->chains_changed || relay_rules_lag_behind_ports(&parent->rules)))
 		return;
 	parent->chains_changed = false;
@@ -242,10 +242,10 @@ static int connect_to_container(const struct flow_id *id)
  */
 static int leave_redirected_clients_alone(struct relay_parent *parent)
 {
-	if (!parent->rules.keeps_tproxy)
+	if (!parent->rules.always_needs_tproxy)
 		syslog(LOG_NOTICE, "using tproxy from now on: another tool's DNAT rule leads to a "
 				   "published port of this host");
-	parent->rules.keeps_tproxy = true;
+	parent->rules.always_needs_tproxy = true;
 	follow_published_ports(parent);
 
 	return -EACCES;
@@ -255,7 +255,7 @@ static void on_worker_request(struct ev_loop *, ev_io *io, int)
 {
 	struct relay_parent *parent = io->data;
 	struct message m;
-	int r = channel_receive_message(parent->channel, &m);
+	int r = channel_receive_message(parent->worker_channel, &m);
 
 	if (r < 0) {
 		syslog(LOG_ERR, "exiting, as the worker process has ended: %s", strerror(-r));
@@ -269,7 +269,7 @@ static void on_worker_request(struct ev_loop *, ev_io *io, int)
 	if (r == 0 && m.kind == MESSAGE_CONNECT)
 		r = m.fds[0] = connect_to_container(&m.id);
 	m.error = r < 0 ? r : 0;
-	if (channel_send_message(parent->channel, &m) < 0)
+	if (channel_send_message(parent->worker_channel, &m) < 0)
 		_exit(1);
 	message_close_fds(&m);
 }
@@ -296,7 +296,7 @@ static void reconcile_port_relay(struct relay_parent *parent)
 	if (!relay_rules_are_needed(&parent->rules))
 		exit_if_no_published_ports(parent);
 	/* Without the locks no plugin would see that this program runs. */
-	if (parent->locks[1] < 0 || lock_file_was_unlinked(parent->locks[1])) {
+	if (parent->lock_fds[1] < 0 || lock_file_was_unlinked(parent->lock_fds[1])) {
 		parent_release_locks(parent);
 		(void)parent_acquire_locks(parent, LOCK_MS);
 	}
@@ -304,7 +304,7 @@ static void reconcile_port_relay(struct relay_parent *parent)
 	 * A bridge may have been created anew under its name.  With skip_notify_on_dev_down, an
 	 * interface that goes down loses its local routes without a notification.
 	 */
-	parent->rules.steering.internal_stale = parent->rules.steering.routes_stale = true;
+	parent->rules.steering.internal_links_stale = parent->rules.steering.routes_stale = true;
 	steering_refresh(&parent->rules.steering, parent->rules.nft, parent->rtnl);
 	if (relay_rules_reconcile(&parent->rules, &e) < 0)
 		syslog(LOG_WARNING, "%s", e.msg);
@@ -328,14 +328,14 @@ static void reexec_if_binary_replaced(struct relay_parent *parent)
 
 	if (!is_binary_unlinked())
 		return;
-	snprintf(number, sizeof(number), "%d", parent->channel);
+	snprintf(number, sizeof(number), "%d", parent->worker_channel);
 	if (access(path, X_OK) < 0 || setenv(HANDOVER_VARIABLE, number, 1) < 0 ||
-	    fcntl(parent->channel, F_SETFD, 0) < 0)
+	    fcntl(parent->worker_channel, F_SETFD, 0) < 0)
 		return;
 	/* The sk_lookup program ends with this one, and the rules deliver clients meanwhile. */
-	parent->rules.keeps_tproxy = true;
+	parent->rules.always_needs_tproxy = true;
 	(void)relay_rules_ensure_chains(&parent->rules, NULL);
-	(void)shutdown(parent->channel, SHUT_WR);
+	(void)shutdown(parent->worker_channel, SHUT_WR);
 	execl(path, path, "--foreground", NULL);
 	syslog(LOG_WARNING, "cannot run the new %s, continuing with the old one: %m", path);
 	execl("/proc/self/exe", path, "--foreground", NULL);
@@ -352,7 +352,7 @@ static void on_route_localnet_change(struct ev_loop *, ev_io *io, int)
 {
 	struct relay_parent *parent = io->data;
 
-	if (file_watch_drain(&parent->rules.sysctls))
+	if (file_watch_drain(&parent->rules.localnet_watch))
 		reconcile_port_relay(parent);
 }
 
@@ -378,7 +378,7 @@ int parent_start_worker(struct relay_parent *parent, struct sockets *s, int priv
 		nl_close(parent->rules.nft);
 		nl_close(parent->rtnl);
 		closelog();
-		file_watch_close(&parent->rules.sysctls);
+		file_watch_close(&parent->rules.localnet_watch);
 		close(parent->nft_monitor);
 		if (parent->sync_listener >= 0)
 			close(parent->sync_listener);
@@ -391,8 +391,8 @@ int parent_start_worker(struct relay_parent *parent, struct sockets *s, int priv
 	(void)prctl(PR_SET_NAME, "ports-keeper");
 	relay_sockets_close(s);
 	close(pair[1]);
-	parent->channel = pair[0];
-	r = channel_receive_message(parent->channel, &ready);
+	parent->worker_channel = pair[0];
+	r = channel_receive_message(parent->worker_channel, &ready);
 
 	if (r < 0)
 		return err_sys(e, -r, "start the worker process");
@@ -434,13 +434,14 @@ void parent_run_event_loop(struct relay_parent *parent)
 		_exit(1);
 	/* Reap the previous program's worker; libev reaps only children that exit from now on. */
 	(void)waitpid(-1, NULL, WNOHANG);
-	start_read_watcher(parent, &parent->request_io, on_worker_request, parent->channel);
+	start_read_watcher(parent, &parent->request_io, on_worker_request, parent->worker_channel);
 	start_read_watcher(parent, &parent->sysctl_io, on_route_localnet_change,
-			   parent->rules.sysctls.fd);
+			   parent->rules.localnet_watch.fd);
 	start_read_watcher(parent, &parent->nft_io, on_nftables_event, parent->nft_monitor);
 	start_read_watcher(parent, &parent->address_io, on_address_change,
-			   parent->rules.steering.route_events);
-	start_read_watcher(parent, &parent->plugin_io, on_plugin_waiting, parent->sync_listener);
+			   parent->rules.steering.route_events_fd);
+	start_read_watcher(parent, &parent->sync_listener_io, on_plugin_waiting,
+			   parent->sync_listener);
 	ev_timer_init(&parent->scan_timer, on_filter_scan_timer, SCAN_DELAY_S, 0);
 	ev_timer_init(&parent->reconcile_timer, on_port_relay_reconcile_timer, RECONCILE_S,
 		      RECONCILE_S);

@@ -74,11 +74,12 @@ static void unwatch_unlisted_links(struct rules *rules, const struct published_l
 {
 	char path[PATH_MAX];
 
-	for (size_t i = 0; i < rules->n_links; i++) {
-		if (find_link_by_name(current->links, current->n_links, rules->links[i].name))
+	for (size_t i = 0; i < rules->n_published_links; i++) {
+		if (find_link_by_name(current->links, current->n_links,
+				      rules->published_links[i].name))
 			continue;
-		snprintf(path, sizeof(path), "/proc/sys/" LOCALNET, rules->links[i].name);
-		file_watch_remove(&rules->sysctls, path);
+		snprintf(path, sizeof(path), "/proc/sys/" LOCALNET, rules->published_links[i].name);
+		file_watch_remove(&rules->localnet_watch, path);
 	}
 }
 
@@ -95,16 +96,17 @@ bool relay_rules_are_needed(struct rules *rules)
 						record_published_port_owner, &current, NULL);
 	}
 	for (size_t i = 0; i < current.n_links; i++) {
-		const struct published_link *before =
-			find_link_by_name(rules->links, rules->n_links, current.links[i].name);
+		const struct published_link *before = find_link_by_name(rules->published_links,
+									rules->n_published_links,
+									current.links[i].name);
 
 		current.links[i].had_route_localnet = before && before->had_route_localnet;
 		current.has_live_container |= link_has_carrier(rules, &current.links[i]);
 	}
 	unwatch_unlisted_links(rules, &current);
-	free(rules->links);
-	rules->links = current.links;
-	rules->n_links = current.n_links;
+	free(rules->published_links);
+	rules->published_links = current.links;
+	rules->n_published_links = current.n_links;
 
 	return current.has_live_container || result < 0;
 }
@@ -139,11 +141,11 @@ static bool lacks_route_localnet(struct rules *rules)
 	char path[PATH_MAX];
 	bool lacks = false;
 
-	for (size_t i = 0; i < rules->n_links; i++) {
-		struct published_link *link = &rules->links[i];
+	for (size_t i = 0; i < rules->n_published_links; i++) {
+		struct published_link *link = &rules->published_links[i];
 
 		snprintf(path, sizeof(path), "/proc/sys/" LOCALNET, link->name);
-		(void)file_watch_add(&rules->sysctls, path, IN_MODIFY);
+		(void)file_watch_add(&rules->localnet_watch, path, IN_MODIFY);
 		if (sysctl_equals("1", LOCALNET, link->name))
 			link->had_route_localnet = true;
 		else if (sysctl_equals("0", LOCALNET, link->name) &&
@@ -181,10 +183,10 @@ void relay_rescan_forward_filter(struct rules *rules)
 static bool has_br_netfilter_hooks(void)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 
-	if (access("/proc/sys/net/bridge", F_OK) < 0 || nl_open(NETLINK_ROUTE, &route, NULL) < 0 ||
-	    link_list_all(route, &all, NULL) < 0)
+	if (access("/proc/sys/net/bridge", F_OK) < 0 ||
+	    nl_open(NETLINK_ROUTE, &route_nl, NULL) < 0 || link_list_all(route_nl, &all, NULL) < 0)
 		return false;
 	for (size_t i = 0; i < all.count; i++)
 		if (strcmp(all.list[i].kind, "bridge") == 0)
@@ -226,8 +228,9 @@ static void delete_relay_chains(struct rules *rules, size_t n)
 /* sk_lookup sees no UDP broadcast, and the program handles only IPv6 ports of all addresses. */
 static bool needs_tproxy(const struct rules *rules)
 {
-	return rules->keeps_tproxy || rules->relays_localhost || rules->steering.n_datagram > 0 ||
-	       rules->steering.n_single_address > 0 || rules->steering.error < 0;
+	return rules->always_needs_tproxy || rules->relays_localhost ||
+	       rules->steering.n_datagram_ports > 0 || rules->steering.n_single_address_ports > 0 ||
+	       rules->steering.map_error < 0;
 }
 
 bool relay_rules_lag_behind_ports(const struct rules *rules)

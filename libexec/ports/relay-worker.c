@@ -22,8 +22,10 @@ static void set_flow_limits(struct worker *w)
 	struct rlimit files = { .rlim_cur = 1024 };
 
 	(void)getrlimit(RLIMIT_NOFILE, &files);
-	w->tcp.max = files.rlim_cur / 4 < MAX_TCP ? (size_t)files.rlim_cur / 4 : MAX_TCP;
-	w->udp.max = files.rlim_cur / 8 < MAX_UDP ? (size_t)files.rlim_cur / 8 : MAX_UDP;
+	w->tcp_flows.max_outside_flows = files.rlim_cur / 4 < MAX_TCP ? (size_t)files.rlim_cur / 4
+								      : MAX_TCP;
+	w->udp_flows.max_outside_flows = files.rlim_cur / 8 < MAX_UDP ? (size_t)files.rlim_cur / 8
+								      : MAX_UDP;
 }
 
 /* ---- the channel --------------------------------------------------------------------------- */
@@ -40,7 +42,7 @@ static void on_parent_shutdown(struct ev_loop *, ev_io *io, int)
 					   .id.proto = i & LISTENER_UDP ? IPPROTO_UDP : IPPROTO_TCP,
 					   .fds = { w->sockets.listeners[i], -1 } };
 
-		if (m.fds[0] >= 0 && channel_send_message(w->channel, &m) < 0)
+		if (m.fds[0] >= 0 && channel_send_message(w->parent_channel, &m) < 0)
 			_exit(0);
 	}
 	tcp_relay_hand_over_streams(w);
@@ -94,32 +96,32 @@ static void on_flow_expiry_timer(struct ev_loop *loop, ev_timer *timer, int)
 
 static void adopt_inherited_flows(struct worker *w)
 {
-	for (size_t i = 0; i < w->sockets.n_flows; i++) {
-		const struct message *m = &w->sockets.flows[i];
+	for (size_t i = 0; i < w->sockets.n_inherited_flows; i++) {
+		const struct message *m = &w->sockets.inherited_flows[i];
 
 		if (m->id.proto == IPPROTO_TCP)
 			tcp_relay_adopt_connection(w, &m->id, m->fds[0], m->fds[1]);
 		else
 			udp_relay_adopt_flow(w, &m->id, m->fds[0]);
 	}
-	free(w->sockets.flows);
-	w->sockets.flows = NULL;
-	w->sockets.n_flows = 0;
+	free(w->sockets.inherited_flows);
+	w->sockets.inherited_flows = NULL;
+	w->sockets.n_inherited_flows = 0;
 }
 
 void worker_run_relay_loop(struct sockets *s, int channel, const struct generations *generations)
 {
 	/* A UDP socket finds the source address of replies. */
 	static const struct confinement confinement = { .name = "heddle-ports",
-							.syscalls = SYSCALLS_IPV4 };
+							.syscall_groups = SYSCALLS_IPV4 };
 	static struct worker w;
 
 	w.loop = ev_default_loop(EVFLAG_AUTO);
-	w.channel = channel;
+	w.parent_channel = channel;
 	w.generations = generations;
 	w.sockets = *s;
-	TAILQ_INIT(&w.tcp.list);
-	TAILQ_INIT(&w.udp.list);
+	TAILQ_INIT(&w.tcp_flows.list);
+	TAILQ_INIT(&w.udp_flows.list);
 	set_flow_limits(&w);
 	if (confine_process(&confinement, NULL) < 0)
 		_exit(1);

@@ -101,15 +101,16 @@ void relay_sockets_inherit(struct sockets *s, int channel)
 	struct message m;
 	size_t capacity = 0;
 
-	*s = (struct sockets){ .raw = { -1, -1 } };
+	*s = (struct sockets){ .raw_reply_fds = { -1, -1 } };
 	for (int i = 0; i < N_LISTENERS; i++)
 		s->listeners[i] = -1;
 	if (channel < 0 || setsockopt(channel, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait)) < 0)
 		return;
 	while (channel_receive_message(channel, &m) == 0) {
 		if (m.kind == MESSAGE_FLOW && m.fds[0] >= 0) {
-			s->flows = array_grow(s->flows, s->n_flows, &capacity, sizeof(*s->flows));
-			s->flows[s->n_flows++] = m;
+			s->inherited_flows = array_grow(s->inherited_flows, s->n_inherited_flows,
+							&capacity, sizeof(*s->inherited_flows));
+			s->inherited_flows[s->n_inherited_flows++] = m;
 			continue;
 		}
 		if (m.kind == MESSAGE_LISTENER)
@@ -135,8 +136,8 @@ int relay_sockets_open(struct sockets *s, struct err *e)
 				       "listen on %s port %d for clients of published ports",
 				       i & LISTENER_UDP ? "udp" : "tcp", RULESET_RELAY_PORT);
 	}
-	s->raw[0] = open_raw_reply_socket(AF_INET);
-	s->raw[1] = open_raw_reply_socket(AF_INET6);
+	s->raw_reply_fds[0] = open_raw_reply_socket(AF_INET);
+	s->raw_reply_fds[1] = open_raw_reply_socket(AF_INET6);
 
 	return 0;
 }
@@ -146,11 +147,11 @@ void relay_sockets_close(struct sockets *s)
 	for (int i = 0; i < N_LISTENERS; i++)
 		if (s->listeners[i] >= 0)
 			close(s->listeners[i]);
-	for (size_t i = 0; i < ARRAY_SIZE(s->raw); i++)
-		if (s->raw[i] >= 0)
-			close(s->raw[i]);
-	for (size_t i = 0; i < s->n_flows; i++)
-		message_close_fds(&s->flows[i]);
-	free(s->flows);
+	for (size_t i = 0; i < ARRAY_SIZE(s->raw_reply_fds); i++)
+		if (s->raw_reply_fds[i] >= 0)
+			close(s->raw_reply_fds[i]);
+	for (size_t i = 0; i < s->n_inherited_flows; i++)
+		message_close_fds(&s->inherited_flows[i]);
+	free(s->inherited_flows);
 	relay_sockets_inherit(s, -1);
 }

@@ -87,7 +87,7 @@ static int load_steering_program(const struct steering *s, const int listeners[2
 		INSN_IF_EQUAL(7, 0, INSN_PASS),
 
 		INSN_STORE(9, KEY),
-		INSN_LOOKUP(s->internal_map, KEY),
+		INSN_LOOKUP(s->internal_links_map, KEY),
 		INSN_SET(3, 0),
 		INSN_IF_EQUAL(8, FROM_HOST, 2),
 		INSN_IF_PRESENT(INSN_PASS),
@@ -101,8 +101,8 @@ static int load_steering_program(const struct steering *s, const int listeners[2
 
 static void put_entry(struct steering *s, int map, const void *key, uint32_t value)
 {
-	if (s->program >= 0 && s->error == 0)
-		s->error = bpf_map_put(map, key, value);
+	if (s->program_fd >= 0 && s->map_error == 0)
+		s->map_error = bpf_map_put(map, key, value);
 }
 
 static int compare_keys(const void *a, const void *b)
@@ -165,14 +165,14 @@ static uint32_t select_clients(uint8_t sets, enum forward_filter filtered)
 
 static void set_port_sets(struct steering *s, bool udp, uint32_t port, uint8_t sets)
 {
-	const uint8_t before = s->sets[udp][port];
+	const uint8_t before = s->set_bits_by_port[udp][port];
 	const uint8_t datagram = udp ? IN(RELAY6) | IN(NEAR6) | IN(OUTSIDE4) | IN(OUTSIDE6) : 0;
 
 	if (sets == before)
 		return;
-	s->sets[udp][port] = sets;
-	s->n_relayed += (size_t)(!!(sets & ~IN(PORT6)) - !!(before & ~IN(PORT6)));
-	s->n_datagram += (size_t)(!!(sets & datagram) - !!(before & datagram));
+	s->set_bits_by_port[udp][port] = sets;
+	s->n_relayed_ports += (size_t)(!!(sets & ~IN(PORT6)) - !!(before & ~IN(PORT6)));
+	s->n_datagram_ports += (size_t)(!!(sets & datagram) - !!(before & datagram));
 	if (!udp &&
 	    select_clients(sets, s->forward_filter) != select_clients(before, s->forward_filter))
 		put_entry(s, s->ports_map, &port, select_clients(sets, s->forward_filter));
@@ -219,15 +219,15 @@ static int count_one_address_ports(struct steering *s, struct nl *nft)
 
 	if (r < 0)
 		return r;
-	s->n_relayed += n - s->n_single_address;
-	s->n_single_address = n;
+	s->n_relayed_ports += n - s->n_single_address_ports;
+	s->n_single_address_ports = n;
 
 	return 0;
 }
 
 static int read_port_sets(struct steering *s, struct nl *nft)
 {
-	AUTO_FREE void *sets = xcalloc(1, sizeof(s->sets));
+	AUTO_FREE void *sets = xcalloc(1, sizeof(s->set_bits_by_port));
 	struct set_change c = { .sets = sets, .added = true };
 
 	for (int i = 0; i < N_SETS; i++) {
@@ -252,26 +252,27 @@ void steering_set_forward_filter(struct steering *s, enum forward_filter filtere
 		return;
 	s->forward_filter = filtered;
 	for (uint32_t port = 0; port <= UINT16_MAX; port++)
-		if (s->sets[false][port] & IN(OUTSIDE6))
+		if (s->set_bits_by_port[false][port] & IN(OUTSIDE6))
 			put_entry(s, s->ports_map, &port,
-				  select_clients(s->sets[false][port], filtered));
+				  select_clients(s->set_bits_by_port[false][port], filtered));
 }
 
 void steering_note_event(struct steering *s, const struct nlmsghdr *nlh)
 {
 	const int type = nlh ? NFNL_MSG_TYPE(nlh->nlmsg_type) : NFT_MSG_DELTABLE;
-	struct set_change c = { s, s->sets, .added = type == NFT_MSG_NEWSETELEM };
+	struct set_change c = { s, s->set_bits_by_port, .added = type == NFT_MSG_NEWSETELEM };
 	const struct nlattr *attr;
 
 	/* These delete elements without a notification for each. */
 	if (type == NFT_MSG_DELTABLE || type == NFT_MSG_DELSET)
-		s->sets_stale = s->internal_stale = true;
+		s->sets_stale = s->internal_links_stale = true;
 	if (type != NFT_MSG_NEWSETELEM && type != NFT_MSG_DELSETELEM)
 		return;
 	mnl_attr_for_each(attr, nlh, sizeof(struct nfgenmsg)) {
 		if (mnl_attr_get_type(attr) != NFTA_SET_ELEM_LIST_SET)
 			continue;
-		s->internal_stale |= strcmp(mnl_attr_get_str(attr), ruleset_internal.name) == 0;
+		s->internal_links_stale |= strcmp(mnl_attr_get_str(attr), ruleset_internal.name) ==
+					   0;
 		s->sets_stale |= strcmp(mnl_attr_get_str(attr), ruleset_hostrelay6.name) == 0;
 		for (int i = 0; i < N_SETS; i++)
 			if (strcmp(mnl_attr_get_str(attr), port_sets[i]->name) == 0)
@@ -303,8 +304,8 @@ static int read_internal_links(struct steering *s, struct nl *nft)
 		free(links.list);
 		return r;
 	}
-	replace_keys(s, s->internal_map, &s->internal_links, links);
-	s->lacks_bridge = has_key(&s->internal_links, &(struct map_key){ .bits = 0 });
+	replace_keys(s, s->internal_links_map, &s->internal_links, links);
+	s->lacks_internal_bridge = has_key(&s->internal_links, &(struct map_key){ .bits = 0 });
 
 	return 0;
 }
@@ -325,17 +326,17 @@ static int append_local_route(const struct route *route, void *data)
 		key.bits = KEY_BITS;
 		key.index = LOOPBACK_INDEX;
 		append_key(data, &key);
-		key.index = (uint32_t)route->index;
+		key.index = (uint32_t)route->ifindex;
 	}
 	append_key(data, &key);
 
 	return 0;
 }
 
-static int read_local_routes(struct steering *s, struct nl *route)
+static int read_local_routes(struct steering *s, struct nl *route_nl)
 {
 	struct map_keys routes = { 0 };
-	const int r = route_each_local(route, AF_INET6, append_local_route, &routes, NULL);
+	const int r = route_each_local(route_nl, AF_INET6, append_local_route, &routes, NULL);
 
 	if (r < 0)
 		free(routes.list);
@@ -365,23 +366,23 @@ static int subscribe_to_local_routes(void)
 
 /* ---- the whole ----------------------------------------------------------------------------- */
 
-void steering_refresh(struct steering *s, struct nl *nft, struct nl *route)
+void steering_refresh(struct steering *s, struct nl *nft, struct nl *route_nl)
 {
 	if (s->sets_stale)
 		s->sets_stale = read_port_sets(s, nft) < 0;
-	if (s->program < 0)
+	if (s->program_fd < 0)
 		return;
-	if (nl_drain_events(s->route_events, NULL, NULL) != 0 || s->routes_stale)
-		s->routes_stale = read_local_routes(s, route) < 0;
-	if (s->internal_stale || s->lacks_bridge)
-		s->internal_stale = read_internal_links(s, nft) < 0;
+	if (nl_drain_events(s->route_events_fd, NULL, NULL) != 0 || s->routes_stale)
+		s->routes_stale = read_local_routes(s, route_nl) < 0;
+	if (s->internal_links_stale || s->lacks_internal_bridge)
+		s->internal_links_stale = read_internal_links(s, nft) < 0;
 }
 
 void steering_init(struct steering *s)
 {
-	s->program = s->bpf_link = s->ports_map = s->addresses_map = s->internal_map =
-		s->route_events = -1;
-	s->sets_stale = s->internal_stale = s->routes_stale = true;
+	s->program_fd = s->bpf_link = s->ports_map = s->addresses_map = s->internal_links_map =
+		s->route_events_fd = -1;
+	s->sets_stale = s->internal_links_stale = s->routes_stale = true;
 }
 
 int steering_load(struct steering *s, int local_listener, int outside_listener)
@@ -392,7 +393,7 @@ int steering_load(struct steering *s, int local_listener, int outside_listener)
 
 	r = s->ports_map = bpf_map_open(BPF_MAP_TYPE_HASH, sizeof(uint32_t), 1 << 16);
 	if (r >= 0)
-		r = s->internal_map =
+		r = s->internal_links_map =
 			bpf_map_open(BPF_MAP_TYPE_HASH, sizeof(uint32_t), MAX_INTERNAL);
 	if (r >= 0)
 		r = s->addresses_map =
@@ -400,9 +401,9 @@ int steering_load(struct steering *s, int local_listener, int outside_listener)
 	if (r >= 0)
 		r = bpf_map_put(s->addresses_map, &link_local, FROM_LINK_LOCAL);
 	if (r >= 0)
-		r = s->route_events = subscribe_to_local_routes();
+		r = s->route_events_fd = subscribe_to_local_routes();
 	if (r >= 0)
-		r = s->program = load_steering_program(s, listeners);
+		r = s->program_fd = load_steering_program(s, listeners);
 	if (r < 0) {
 		steering_close(s);
 		return r;
@@ -420,8 +421,8 @@ static void close_descriptor(int *fd)
 
 void steering_close(struct steering *s)
 {
-	int *const all[] = { &s->bpf_link,	&s->program,	  &s->ports_map,
-			     &s->addresses_map, &s->internal_map, &s->route_events };
+	int *const all[] = { &s->bpf_link,	&s->program_fd,		&s->ports_map,
+			     &s->addresses_map, &s->internal_links_map, &s->route_events_fd };
 
 	for (size_t i = 0; i < ARRAY_SIZE(all); i++)
 		close_descriptor(all[i]);
@@ -429,10 +430,11 @@ void steering_close(struct steering *s)
 
 bool steering_attach(struct steering *s)
 {
-	if (s->program < 0 || s->error < 0 || s->sets_stale || s->internal_stale || s->routes_stale)
+	if (s->program_fd < 0 || s->map_error < 0 || s->sets_stale || s->internal_links_stale ||
+	    s->routes_stale)
 		return false;
 	if (s->bpf_link < 0)
-		s->bpf_link = sk_lookup_link(s->program);
+		s->bpf_link = sk_lookup_link(s->program_fd);
 
 	return s->bpf_link >= 0;
 }

@@ -29,17 +29,18 @@ struct map_keys {
 
 struct steering {
 	/* Descriptors; -1: none.  Without the program, only the copy of the sets is kept. */
-	int program, bpf_link, ports_map, addresses_map, internal_map;
-	int route_events; /* readable when steering_refresh() should run */
+	int program_fd, bpf_link, ports_map, addresses_map, internal_links_map;
+	int route_events_fd; /* readable when steering_refresh() should run */
 	struct map_keys local_routes, internal_links;
 	enum forward_filter forward_filter;
-	bool sets_stale, internal_stale, routes_stale;
-	bool lacks_bridge;	  /* an internal network's bridge does not exist yet */
-	int error;		  /* of a map update; the program must not be used then */
-	size_t n_relayed;	  /* elements of the relay's sets */
-	size_t n_datagram;	  /* of these, those that only tproxy can serve */
-	size_t n_single_address;  /* and those of one IPv6 address, which need tproxy too */
-	uint8_t sets[2][1 << 16]; /* for TCP and UDP, by port: a bit for each set that has it */
+	bool sets_stale, internal_links_stale, routes_stale;
+	bool lacks_internal_bridge;    /* an internal network's bridge does not exist yet */
+	int map_error;		       /* of a map update; the program must not be used then */
+	size_t n_relayed_ports;	       /* elements of the relay's sets */
+	size_t n_datagram_ports;       /* of these, those that only tproxy can serve */
+	size_t n_single_address_ports; /* and those of one IPv6 address, which need tproxy too */
+	uint8_t set_bits_by_port
+		[2][1 << 16]; /* for TCP and UDP, by port: a bit for each set that has it */
 };
 
 void steering_init(struct steering *s);
@@ -54,7 +55,7 @@ void steering_close(struct steering *s);
 /* Take a notification of nftables about table inet heddle; NULL if some were lost. */
 void steering_note_event(struct steering *s, const struct nlmsghdr *nlh);
 /* Read what the notifications have left open, and the host's addresses if they have changed. */
-void steering_refresh(struct steering *s, struct nl *nft, struct nl *route);
+void steering_refresh(struct steering *s, struct nl *nft, struct nl *route_nl);
 void steering_set_forward_filter(struct steering *s, enum forward_filter filtered);
 
 /* Attach the program if it is loaded and its maps are complete.  Return: whether it is attached. */

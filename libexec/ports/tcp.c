@@ -72,7 +72,7 @@ static void close_tcp_stream(struct stream *s, bool failed)
 {
 	close_tcp_stream_side(&s->sides[CLIENT], failed);
 	close_tcp_stream_side(&s->sides[CONTAINER], failed);
-	TAILQ_REMOVE(&s->flow.worker->tcp.list, &s->flow, list);
+	TAILQ_REMOVE(&s->flow.worker->tcp_flows.list, &s->flow, list);
 	free(s);
 }
 
@@ -160,7 +160,7 @@ static void forward_data(struct side *from, struct side *to, size_t len)
 		close_tcp_stream(s, true);
 		return;
 	}
-	flow_lru_touch(&w->tcp, &s->flow);
+	flow_lru_touch(&w->tcp_flows, &s->flow);
 	if (sent < (ssize_t)len) {
 		ev_io_stop(w->loop, &from->readable);
 		ev_io_start(w->loop, &to->writable);
@@ -258,7 +258,7 @@ void tcp_relay_adopt_connection(struct worker *w, const struct flow_id *id, int 
 
 	s->flow = (struct flow){ .worker = w, .id = *id };
 	s->sides[CLIENT] = s->sides[CONTAINER] = (struct side){ .stream = s, .fd = -1 };
-	flow_lru_insert(&w->tcp, &s->flow);
+	flow_lru_insert(&w->tcp_flows, &s->flow);
 	open_tcp_stream_side(&s->sides[CLIENT], client);
 	if (container < 0) {
 		connect_stream_to_container(s);
@@ -299,7 +299,7 @@ void tcp_relay_accept_client(struct worker *w, int listener, bool outside)
 			ev_io_stop(w->loop, &w->listeners[listener]);
 		return;
 	}
-	excess = outside ? flow_find_over_limit(&w->tcp, &id) : NULL;
+	excess = outside ? flow_find_over_limit(&w->tcp_flows, &id) : NULL;
 	if ((excess && ev_now(w->loop) - excess->last_active < IDLE_S) ||
 	    getsockname(fd, &id.original_dst.any, &dst_size) < 0) {
 		close_with_rst(fd);
@@ -319,7 +319,7 @@ void tcp_relay_accept_client(struct worker *w, int listener, bool outside)
 
 void tcp_relay_hand_over_streams(struct worker *w)
 {
-	for (struct flow *f = TAILQ_LAST(&w->tcp.list, flow_list); f;
+	for (struct flow *f = TAILQ_LAST(&w->tcp_flows.list, flow_list); f;
 	     f = TAILQ_PREV(f, flow_list, list)) {
 		const struct stream *s = (const struct stream *)f;
 		const struct message m = { .kind = MESSAGE_FLOW,
@@ -331,13 +331,13 @@ void tcp_relay_hand_over_streams(struct worker *w)
 		if (is_stream_reset(s))
 			close_with_rst(s->sides[s->sides[CLIENT].reset].fd);
 		else
-			(void)channel_send_message(w->channel, &m);
+			(void)channel_send_message(w->parent_channel, &m);
 	}
 }
 
 void tcp_relay_expire_streams(struct worker *w)
 {
-	for (struct flow *f = TAILQ_LAST(&w->tcp.list, flow_list), *newer;
+	for (struct flow *f = TAILQ_LAST(&w->tcp_flows.list, flow_list), *newer;
 	     f && ev_now(w->loop) - f->last_active > DRAIN_S; f = newer) {
 		newer = TAILQ_PREV(f, flow_list, list);
 		if (is_stream_reset((struct stream *)f))
@@ -349,7 +349,7 @@ bool tcp_relay_recheck_streams(struct worker *w, unsigned int generation)
 {
 	int budget = RECHECK_BATCH;
 
-	for (struct flow *f = TAILQ_FIRST(&w->tcp.list), *next; f && budget > 0; f = next) {
+	for (struct flow *f = TAILQ_FIRST(&w->tcp_flows.list), *next; f && budget > 0; f = next) {
 		struct stream *s = (struct stream *)f;
 
 		next = TAILQ_NEXT(f, list);

@@ -43,7 +43,7 @@ static void close_udp_flow(struct udp_flow *f)
 
 	ev_io_stop(w->loop, &f->readable);
 	close(f->fd);
-	TAILQ_REMOVE(&w->udp.list, &f->flow, list);
+	TAILQ_REMOVE(&w->udp_flows.list, &f->flow, list);
 	free(f->first_datagram);
 	free(f);
 }
@@ -94,7 +94,7 @@ static void send_udp_reply_to_client(const struct udp_flow *f, size_t len)
 	memcpy(CMSG_DATA(c), v4 ? (const void *)&source4 : &source6,
 	       v4 ? sizeof(source4) : sizeof(source6));
 	msg.msg_controllen = v4 ? CMSG_SPACE(sizeof(source4)) : CMSG_SPACE(sizeof(source6));
-	(void)sendmsg(w->sockets.raw[!v4], &msg, MSG_NOSIGNAL);
+	(void)sendmsg(w->sockets.raw_reply_fds[!v4], &msg, MSG_NOSIGNAL);
 }
 
 /* The container has refused a datagram over IPv6: its server may listen on 0.0.0.0 only. */
@@ -134,7 +134,7 @@ static void on_container_udp_reply(struct ev_loop *, ev_io *io, int)
 		return;
 	free(f->first_datagram);
 	f->first_datagram = NULL;
-	flow_lru_touch(&w->udp, &f->flow);
+	flow_lru_touch(&w->udp_flows, &f->flow);
 	send_udp_reply_to_client(f, (size_t)n);
 }
 
@@ -169,7 +169,7 @@ static struct udp_flow *add_udp_flow(struct worker *w, const struct flow_id *id,
 	ev_io_init(&f->readable, on_container_udp_reply, fd, EV_READ);
 	f->readable.data = f;
 	ev_io_start(w->loop, &f->readable);
-	flow_lru_insert(&w->udp, &f->flow);
+	flow_lru_insert(&w->udp_flows, &f->flow);
 
 	return f;
 }
@@ -184,7 +184,7 @@ static struct udp_flow *open_udp_flow(struct worker *w, struct flow_id *id, size
 {
 	const unsigned int generation = w->generations->ruleset;
 	const int fd = worker_request_from_parent(w, MESSAGE_CONNECT, id);
-	struct flow *excess = fd < 0 ? NULL : flow_find_over_limit(&w->udp, id);
+	struct flow *excess = fd < 0 ? NULL : flow_find_over_limit(&w->udp_flows, id);
 	struct udp_flow *f;
 
 	if (fd < 0)
@@ -223,7 +223,7 @@ static void parse_cmsgs(struct msghdr *msg, struct flow_id *id)
 
 static struct udp_flow *find_udp_flow(struct worker *w, const struct flow_id *id)
 {
-	for (struct flow *f = TAILQ_FIRST(&w->udp.list); f; f = TAILQ_NEXT(f, list))
+	for (struct flow *f = TAILQ_FIRST(&w->udp_flows.list); f; f = TAILQ_NEXT(f, list))
 		if (is_same_address(&f->id.client, &id->client) &&
 		    is_same_address(&f->id.original_dst, &id->original_dst) &&
 		    f->id.from_outside == id->from_outside && f->id.ifindex == id->ifindex)
@@ -252,26 +252,26 @@ void udp_relay_forward_datagram(struct worker *w, int listener, bool outside)
 		if (!f)
 			return;
 	}
-	flow_lru_touch(&w->udp, &f->flow);
+	flow_lru_touch(&w->udp_flows, &f->flow);
 	if (send(f->fd, w->buffer, (size_t)n, MSG_NOSIGNAL) < 0 && errno == ECONNREFUSED)
 		retry_udp_flow_over_ipv4(f);
 }
 
 void udp_relay_hand_over_flows(struct worker *w)
 {
-	for (struct flow *f = TAILQ_LAST(&w->udp.list, flow_list); f;
+	for (struct flow *f = TAILQ_LAST(&w->udp_flows.list, flow_list); f;
 	     f = TAILQ_PREV(f, flow_list, list)) {
 		const struct message m = { .kind = MESSAGE_FLOW,
 					   .id = f->id,
 					   .fds = { ((const struct udp_flow *)f)->fd, -1 } };
 
-		(void)channel_send_message(w->channel, &m);
+		(void)channel_send_message(w->parent_channel, &m);
 	}
 }
 
 void udp_relay_expire_flows(struct worker *w)
 {
-	for (struct flow *f = TAILQ_LAST(&w->udp.list, flow_list), *newer;
+	for (struct flow *f = TAILQ_LAST(&w->udp_flows.list, flow_list), *newer;
 	     f && ev_now(w->loop) - f->last_active > TIMEOUT_S; f = newer) {
 		newer = TAILQ_PREV(f, flow_list, list);
 		close_udp_flow((struct udp_flow *)f);

@@ -104,12 +104,12 @@ static char *format_recent_address(const char *network, const char *container,
 
 static bool may_request_address(const struct address_rules *rules, const struct ip_addr *ip)
 {
-	AUTO_FREE char *record = format_recent_address(rules->net->name, rules->container, ip);
+	AUTO_FREE char *record = format_recent_address(rules->net->name, rules->container_id, ip);
 	AUTO_FREE char *all = list_recent_addresses(rules->uid);
 	char *rest = all, *line;
 
 	for (size_t i = 0; i < USERS_ACL_MAX_ADDRESSES; i++)
-		if (ip_net_contains(&rules->grant->addresses[i], ip))
+		if (ip_net_contains(&rules->grant->allowed_addresses[i], ip))
 			return true;
 	while ((line = strsep(&rest, "\n")))
 		if (strcmp(line, record) == 0)
@@ -183,7 +183,7 @@ bool address_reuse_recent(const struct host_paths *env, const struct address_rul
 	 */
 	while ((line = strsep(&rest, "\n"))) {
 		char *at = line, *network = strsep(&at, " "), *container = strsep(&at, " ");
-		const bool is_own = container && strcmp(container, rules->container) == 0;
+		const bool is_own = container && strcmp(container, rules->container_id) == 0;
 		struct ip_addr ip;
 
 		if (!at || strcmp(network, rules->net->name) != 0 || ip_parse(at, &ip) < 0 ||

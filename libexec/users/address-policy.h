@@ -17,7 +17,7 @@ struct users_acl_grant;
 
 struct address_rules {
 	uid_t uid;
-	const char *container; /* its ID in cache_entry */
+	const char *container_id; /* its ID in cache_entry */
 	const struct network *net;
 	const struct users_acl_grant *grant;
 };

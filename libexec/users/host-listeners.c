@@ -57,7 +57,7 @@ static int on_sock_diag_listener(const struct nlmsghdr *nlh, void *data)
 	l.on_device = msg->id.idiag_if != 0;
 	l.address = sock_diag_parse_ip(msg, msg->id.idiag_src);
 	for (uint32_t i = s->first_by_port[ntohs(msg->id.idiag_sport)]; i > 0;
-	     i = s->ports[i - 1].next)
+	     i = s->ports[i - 1].next_same_port)
 		if (s->ports[i - 1].port->proto == s->proto)
 			match_listener_to_port(&s->ports[i - 1], &l);
 
@@ -77,11 +77,11 @@ int mark_ports_with_listeners(struct listened_port *ports, size_t n, struct err 
 
 		ports[i].has_own_listener = ports[i].has_foreign_listener = ports[i].is_duplicate =
 			false;
-		for (uint32_t k = *first; k > 0; k = ports[k - 1].next)
+		for (uint32_t k = *first; k > 0; k = ports[k - 1].next_same_port)
 			ports[i].is_duplicate |= ports[k - 1].uid == ports[i].uid &&
 						 portmappings_compare_host_side(ports[k - 1].port,
 										ports[i].port) == 0;
-		ports[i].next = *first;
+		ports[i].next_same_port = *first;
 		*first = (uint32_t)i + 1;
 	}
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(protocols); i++) {

@@ -24,7 +24,7 @@ struct listened_port {
 	bool has_own_listener;	   /* a socket of this user covers the whole mapping */
 	bool has_foreign_listener; /* another user's socket overlaps it */
 	bool is_duplicate;	   /* duplicates an earlier entry of this user */
-	uint32_t next;		   /* private: next entry with this port number */
+	uint32_t next_same_port;   /* private: next entry with this port number */
 };
 
 /**

@@ -44,7 +44,8 @@ static json_t *network_to_json(const struct network *net)
 		(void)ip_json_set(item, "gateway", &net->subnets[i].gateway);
 	}
 
-	return json_pack("{s:s, s:o, s:b}", "Name", net->name, "Subnets", subnets, "DNS", net->dns);
+	return json_pack("{s:s, s:o, s:b}", "Name", net->name, "Subnets", subnets, "DNS",
+			 net->has_dns);
 }
 
 int show_permitted_network(const struct host_paths *env, const struct caller *c,
@@ -126,7 +127,7 @@ static int load_user_containers(const struct host_paths *env, const struct store
 	for (size_t i = 0; i < ret->all.n_endpoints; i++) {
 		struct inventory_endpoint *endpoint = ret->all.endpoints[i];
 
-		if (endpoint->entry && cache_entry_owner_uid(endpoint->entry) == c->uid)
+		if (endpoint->cache_entry && cache_entry_owner_uid(endpoint->cache_entry) == c->uid)
 			ret->own.endpoints[ret->own.n_endpoints++] = endpoint;
 	}
 
@@ -150,7 +151,7 @@ int show_user_containers(const struct host_paths *env, const struct caller *c,
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO(user_containers_clear) struct user_containers containers = { 0 };
 	AUTO_JSON json_t *rows = json_array();
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	struct users_acl_grant grant;
 	struct network *net;
 	int r;
@@ -169,11 +170,11 @@ int show_user_containers(const struct host_paths *env, const struct caller *c,
 	}
 	if (r < 0)
 		return r;
-	r = nl_open(NETLINK_ROUTE, &route, e);
+	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < containers.own.n_endpoints; i++) {
-		json_t *row = ps_format_attachment_row(route, containers.own.endpoints[i]);
+		json_t *row = ps_format_attachment_row(route_nl, containers.own.endpoints[i]);
 
 		json_object_set_new(row, "ID",
 				    json_string(
@@ -308,14 +309,16 @@ int diagnose_user_connection(const struct host_paths *env, const struct caller *
 	if (!from)
 		return err_msg(e, ENOENT, "%s has no container %s on a network of this host",
 			       c->name, rq->id);
-	if (ip_parse(w.target_host, &w.ip) == 0) {
-		to = ip_is_loopback(&w.ip) ? from : find_user_container_by_ip(&containers, &w.ip);
+	if (ip_parse(w.target_host, &w.target_ip) == 0) {
+		to = ip_is_loopback(&w.target_ip)
+			     ? from
+			     : find_user_container_by_ip(&containers, &w.target_ip);
 	} else {
 		to = find_user_container(&containers, w.target_host, from);
 		if (to && to->n_ips > 0)
-			w.ip = *inventory_get_ip(to);
-		else if (resolve_container_name(&containers, from, w.target_host, &w.ip))
-			to = find_user_container_by_ip(&containers, &w.ip);
+			w.target_ip = *inventory_get_ip(to);
+		else if (resolve_container_name(&containers, from, w.target_host, &w.target_ip))
+			to = find_user_container_by_ip(&containers, &w.target_ip);
 		else
 			return err_msg(
 				e, EINVAL,

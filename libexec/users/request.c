@@ -240,15 +240,15 @@ static int parse_request_ports(const struct jnode *n, void *data, struct err *e)
 static int parse_request_params(const struct jnode *n, void *data, struct err *e)
 {
 	static const struct jn_key keys[] = {
-		{ "network", JN_CALL, 0, .call = request_read_network },
-		{ "id", JN_CALL, 0, .call = request_read_id },
-		{ "name", JN_CALL, 0, .call = request_read_name },
-		{ "interface", JN_CALL, 0, .call = request_read_ifname },
-		{ "mac", JN_CALL, 0, .call = request_read_mac },
-		{ "target", JN_CALL, 0, .call = request_read_target },
-		{ "ips", JN_CALL, 0, .call = parse_request_ips },
-		{ "aliases", JN_CALL, 0, .call = parse_request_aliases },
-		{ "ports", JN_CALL, 0, .call = parse_request_ports },
+		{ "network", JN_CALL, 0, .parse = request_read_network },
+		{ "id", JN_CALL, 0, .parse = request_read_id },
+		{ "name", JN_CALL, 0, .parse = request_read_name },
+		{ "interface", JN_CALL, 0, .parse = request_read_ifname },
+		{ "mac", JN_CALL, 0, .parse = request_read_mac },
+		{ "target", JN_CALL, 0, .parse = request_read_target },
+		{ "ips", JN_CALL, 0, .parse = parse_request_ips },
+		{ "aliases", JN_CALL, 0, .parse = parse_request_aliases },
+		{ "ports", JN_CALL, 0, .parse = parse_request_ports },
 		{ 0 },
 	};
 
@@ -258,8 +258,8 @@ static int parse_request_params(const struct jnode *n, void *data, struct err *e
 int user_request_parse(const char *text, size_t len, struct request *ret, struct err *e)
 {
 	static const struct jn_key keys[] = {
-		{ "method", JN_CALL, 0, .call = parse_request_method },
-		{ "params", JN_CALL, 0, .call = parse_request_params },
+		{ "method", JN_CALL, 0, .parse = parse_request_method },
+		{ "params", JN_CALL, 0, .parse = parse_request_params },
 		{ 0 },
 	};
 	AUTO_JSON json_t *doc = NULL;

@@ -373,7 +373,7 @@ static void announce_address(struct cluster *c)
 	cluster_start_address_search(c);
 	cluster_update_underlay_members(c);
 	/* Gossip goes to the members' old addresses, and they may have moved too. */
-	c->seeds_are_due = true;
+	c->must_contact_seeds = true;
 	log_info("this node's address is %s now; it was %s", format_ip_and_port(&c->addr, new),
 		 format_ip_and_port(&was, old));
 }
@@ -432,7 +432,7 @@ static bool is_home_address(const struct cluster *c, const struct ip_addr *ip)
 {
 	const struct address_search *s = &c->address_search;
 
-	return ip_equal(ip, &s->home) ||
+	return ip_equal(ip, &s->home_ip) ||
 	       (s->home_ifindex && find_ifindex(c, ip) == s->home_ifindex);
 }
 
@@ -457,14 +457,14 @@ static struct ip_addr find_candidate(const struct cluster *c, const struct probe
 	struct ip_addr ip;
 
 	if (!can_advertise_address(c, own)) {
-		if (find_source_towards(c, targets->list, targets->count, s->cursor, own->family,
-					&ip) ||
+		if (find_source_towards(c, targets->list, targets->count, s->peer_cursor,
+					own->family, &ip) ||
 		    guess_address(c, own->family, &ip))
 			return ip;
 		return none;
 	}
-	if ((s->is_confirmed && !ip_is_set(&s->home) && !is_expiring_address(c, own)) ||
-	    !find_source_towards(c, targets->list, targets->n_members, s->cursor, own->family,
+	if ((s->is_confirmed && !ip_is_set(&s->home_ip) && !is_expiring_address(c, own)) ||
+	    !find_source_towards(c, targets->list, targets->n_members, s->peer_cursor, own->family,
 				 &ip) ||
 	    ip_equal(&ip, own) || is_expiring_address(c, &ip))
 		return none;
@@ -486,7 +486,7 @@ static void log_search_state(struct cluster *c, bool present)
 
 	if (present)
 		s->state = ADDRESS_PRESENT;
-	else if (ip_is_set(&s->candidate))
+	else if (ip_is_set(&s->candidate_ip))
 		s->state = ADDRESS_LOST;
 	else
 		s->state = ADDRESS_LOST_NO_CANDIDATE;
@@ -497,8 +497,8 @@ static void log_search_state(struct cluster *c, bool present)
 	} else if (s->state == ADDRESS_LOST) {
 		log_warning("this host no longer has this node's address %s: trying %s, which "
 			    "replaces it once a member %s",
-			    ip_str(&c->addr.ip, own), ip_str(&s->candidate, other),
-			    leaves_private_address(c, &s->candidate)
+			    ip_str(&c->addr.ip, own), ip_str(&s->candidate_ip, other),
+			    leaves_private_address(c, &s->candidate_ip)
 				    ? "with a public address answers there. To move without "
 				      "one, set advertise in netd.conf"
 				    : "answers there");
@@ -515,17 +515,18 @@ static void run_probe_round(struct cluster *c, const struct probe_targets *targe
 	const bool present = can_advertise_address(c, &c->addr.ip);
 
 	s->ifindex = find_ifindex(c, &c->addr.ip) ?: s->ifindex;
-	s->candidate = find_candidate(c, targets);
-	set_gossip_source(c, present || !ip_is_set(&s->candidate) ? &c->addr.ip : &s->candidate);
+	s->candidate_ip = find_candidate(c, targets);
+	set_gossip_source(c,
+			  present || !ip_is_set(&s->candidate_ip) ? &c->addr.ip : &s->candidate_ip);
 	log_search_state(c, present);
 	if (present && !s->is_confirmed)
 		cluster_send_probes(c, targets, &c->addr.ip, now);
-	if (ip_is_set(&s->candidate))
-		cluster_send_probes(c, targets, &s->candidate, now);
+	if (ip_is_set(&s->candidate_ip))
+		cluster_send_probes(c, targets, &s->candidate_ip, now);
 	if (now - s->candidate_answered_at > 2 * ROUND_MS)
-		s->cursor++;
-	if (!present || !s->is_confirmed || ip_is_set(&s->candidate) ||
-	    (ip_is_set(&s->home) && now - s->changed_at < HOME_WAIT_MS))
+		s->peer_cursor++;
+	if (!present || !s->is_confirmed || ip_is_set(&s->candidate_ip) ||
+	    (ip_is_set(&s->home_ip) && now - s->underlay_changed_at < HOME_WAIT_MS))
 		s->next_round_at = now + ROUND_MS;
 }
 
@@ -600,21 +601,21 @@ void cluster_handle_member_answer(struct cluster *c, const struct member_answer 
 		s->is_confirmed |= answer->member != NULL;
 		return;
 	}
-	if (!ip_equal(&answer->local, &s->candidate) || ip_is_loopback(&answer->local) ||
+	if (!ip_equal(&answer->local, &s->candidate_ip) || ip_is_loopback(&answer->local) ||
 	    !should_move(c, answer, now))
 		return;
 	if (is_home_address(c, &answer->local)) {
-		s->home = (struct ip_addr){ 0 };
+		s->home_ip = (struct ip_addr){ 0 };
 		s->home_ifindex = 0;
-	} else if (!ip_is_set(&s->home) && find_ifindex(c, &answer->local) != s->ifindex &&
+	} else if (!ip_is_set(&s->home_ip) && find_ifindex(c, &answer->local) != s->ifindex &&
 		   !is_expiring_address(c, &c->addr.ip)) {
-		s->home = c->addr.ip;
+		s->home_ip = c->addr.ip;
 		s->home_ifindex = s->ifindex;
 	}
 	was = *s;
 	move_to_address(c, &answer->local);
 	s->is_confirmed = answer->member != NULL;
-	s->home = was.home;
+	s->home_ip = was.home_ip;
 	s->home_ifindex = was.home_ifindex;
 }
 
@@ -632,8 +633,8 @@ static void readvertise_on_underlay_change(void *ctx)
 	} else if (has_fixed_address(c)) {
 		reselect_advertise_address(c);
 	} else {
-		c->address_search.cursor = 0;
-		c->address_search.next_round_at = c->address_search.changed_at = now;
+		c->address_search.peer_cursor = 0;
+		c->address_search.next_round_at = c->address_search.underlay_changed_at = now;
 		cluster_run_address_search(c, now);
 	}
 	if (c->gossip)

@@ -101,11 +101,11 @@ void cluster_report_clone(struct cluster *c, const char *name, const struct node
 			  const struct node_addr *clone)
 {
 	ms_t now = cluster_now_ms(c);
-	struct clone_report *slot = &c->clones[0];
+	struct clone_report *slot = &c->clone_reports[0];
 	char original_text[IP_STRLEN], other[IP_STRLEN];
 
 	for (size_t i = 0; i < CLUSTER_CLONES; i++) {
-		struct clone_report *report = &c->clones[i];
+		struct clone_report *report = &c->clone_reports[i];
 
 		if (report->reported_at && ip_equal(&report->clone_ip, &clone->ip)) {
 			slot = report;
@@ -147,7 +147,7 @@ json_t *cluster_cloned_nodes_json(const struct cluster *c)
 	char original_text[IP_STRLEN], other[IP_STRLEN];
 
 	for (size_t i = 0; i < CLUSTER_CLONES; i++) {
-		const struct clone_report *report = &c->clones[i];
+		const struct clone_report *report = &c->clone_reports[i];
 
 		if (report->reported_at && cluster_now_ms(c) - report->reported_at <= REPORT_MS &&
 		    !cluster_has_member_at_address(c, &report->clone_ip))

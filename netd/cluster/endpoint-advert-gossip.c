@@ -91,7 +91,7 @@ void cluster_save_admitter_advert(struct cluster *c, const struct node_id *id,
 	 * reachable.
 	 */
 	advert_add_endpoint(&completed, &(struct node_addr){ *ip, advert->port });
-	completed.is_public = true;
+	completed.is_publicly_reachable = true;
 	cluster_apply_endpoint_advert(c, id, &completed);
 	memcpy(saved.id, id->bytes, sizeof(saved.id));
 	(void)advert_serialize(&completed, saved.advert);
@@ -209,8 +209,8 @@ void cluster_create_tunnel(struct cluster *c)
 	const struct tunnel_conf conf = { .self = &c->daemon->self,
 					  .underlay = c->underlay,
 					  .port = c->daemon->config.wireguard_port,
-					  .advertise = c->daemon->config.advertise,
-					  .relay = c->daemon->config.relay,
+					  .extra_advertised_ip = c->daemon->config.advertise,
+					  .may_relay = c->daemon->config.relay,
 					  .request_port_mapping =
 						  c->daemon->config.request_port_mapping,
 					  .tcp_port = c->daemon->config.listen.list[0].port,

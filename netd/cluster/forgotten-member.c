@@ -128,16 +128,16 @@ bool cluster_is_locked_out(const struct cluster *c)
 
 	if (!c->gossip || c->keys_refused_at == 0 || members_count(gossip_members(c->gossip)) == 1)
 		return false;
-	if (c->received_at <= c->lockout_loaded_at)
+	if (c->last_message_at <= c->lockout_loaded_at)
 		return true;
 	if (now / 1000 - c->started_at_s < FIRST_CONTACT_S)
 		return false;
 	for (unsigned int i = 0; i < ring->version.n_keys; i++)
 		lacks_key |= !ring->has_key[i];
-	if (!lacks_key && c->received_at > c->keys_refused_at)
+	if (!lacks_key && c->last_message_at > c->keys_refused_at)
 		return false;
 
-	return now - c->received_at >= SILENCE_MS || !has_live_full_member(c);
+	return now - c->last_message_at >= SILENCE_MS || !has_live_full_member(c);
 }
 
 void cluster_load_lockout(struct cluster *c)
@@ -146,7 +146,7 @@ void cluster_load_lockout(struct cluster *c)
 
 	c->is_lockout_stored = store_get(c->daemon->store, STORE_CLUSTER, key_locked_out,
 					 sizeof(key_locked_out), &value, NULL, NULL) == 0;
-	c->lockout_loaded_at = c->keys_refused_at = c->is_lockout_stored ? c->received_at : 0;
+	c->lockout_loaded_at = c->keys_refused_at = c->is_lockout_stored ? c->last_message_at : 0;
 }
 
 static void save_lockout_if_changed(struct cluster *c)

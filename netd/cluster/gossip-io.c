@@ -317,10 +317,10 @@ static void handle_received_gossip_frame(struct cluster *c, const struct packet_
 	cluster_note_path_message(c, &in->from, now);
 	if (!stream)
 		c->replying_to =
-			(struct reply_context){ .path = path, .allowance = &in->allowance };
+			(struct reply_context){ .path = path, .allowance = &in->reply_allowance };
 	gossip_receive(c->gossip, &o, in->plain, in->len, now);
 	c->replying_to.path = NULL;
-	c->received_at = now;
+	c->last_message_at = now;
 }
 
 static void on_gossip_datagram(void *ctx, const struct packet_addrs *path, const uint8_t *data,
@@ -335,7 +335,7 @@ static void on_gossip_datagram(void *ctx, const struct packet_addrs *path, const
 		c->counters.not_up++;
 		return;
 	}
-	channel_decrypt_message(&c->channel, &path->from, data, len, now, c->plain, &in);
+	channel_decrypt_message(&c->channel, &path->from, data, len, now, c->plaintext_buf, &in);
 	/* Do not reply: that would move this node's session to an address that it only tries. */
 	if (channel_is_probe_answer(&c->channel, &in, &path->local, &path->from, now)) {
 		cluster_note_path_answer(c, &in.claimed_id, path, now);
@@ -406,13 +406,14 @@ static void on_gossip_stream_frame(void *ctx, struct stream *s, const struct nod
 {
 	struct cluster *c = ctx;
 	const struct packet_addrs path = { .from = *from };
-	AUTO_FREE uint8_t *large = len > sizeof(c->plain) ? xmalloc(len) : NULL;
+	AUTO_FREE uint8_t *large = len > sizeof(c->plaintext_buf) ? xmalloc(len) : NULL;
 	ms_t now = cluster_now_ms(c);
 	struct channel_input in;
 
 	if (!c->gossip)
 		return;
-	channel_decrypt_message(&c->channel, from, frame, len, now, large ? large : c->plain, &in);
+	channel_decrypt_message(&c->channel, from, frame, len, now,
+				large ? large : c->plaintext_buf, &in);
 	if (in.hello_len > 0)
 		stream_send_reply(s, in.hello, in.hello_len);
 	if (is_authentic_frame(in.verdict))

@@ -128,7 +128,7 @@ static void start_gossip(struct cluster *c, enum blocks_start how)
 	c->clocks = clocks_take_snapshot();
 	c->maintenance_at = now;
 	c->started_at_s = now / 1000;
-	c->received_at = now;
+	c->last_message_at = now;
 	c->unknown_keys_since = MS_NEVER;
 	cluster_apply_stored_keyring(c);
 	cluster_start_address_search(c);
@@ -153,7 +153,7 @@ static int create_gossip(struct cluster *c, struct err *e)
 	struct env env = { .ops = &cluster_env, .ctx = c };
 	struct gossip_self own = { .addr = c->addr,
 				   .generation = self->generation,
-				   .software = version_parse(heddle_version),
+				   .software_version = version_parse(heddle_version),
 				   .features = cluster_local_features(),
 				   .is_drained = c->draining,
 				   .is_admitter = self->is_admitter };
@@ -301,10 +301,10 @@ static void clear_membership_state(struct cluster *c)
 {
 	memset(c->forgotten_nodes, 0, sizeof(c->forgotten_nodes));
 	memset(c->newcomers, 0, sizeof(c->newcomers));
-	memset(c->clones, 0, sizeof(c->clones));
+	memset(c->clone_reports, 0, sizeof(c->clone_reports));
 	memset(c->misbehaving, 0, sizeof(c->misbehaving));
 	c->clone_check = (struct clone_check){ .state = CLONE_UNKNOWN };
-	c->key_in_use_retries = 0;
+	c->duplicate_key_retries = 0;
 	c->draining = false;
 }
 
@@ -320,11 +320,11 @@ void cluster_erase_membership(struct cluster *c)
 				       ? "stop netd, and delete its damaged store"
 				       : "free some disk space, and netd removes its records of "
 					 "the cluster");
-		if (!c->must_erase)
+		if (!c->must_erase_membership)
 			log_error("%s", e.msg);
 		c->retry_at = cluster_now_ms(c) + RETRY_MIN_MS;
 	}
-	c->must_erase = r < 0;
+	c->must_erase_membership = r < 0;
 	c->retry_error = e;
 	cluster_complete_leave_call(c, r < 0 ? &e : NULL);
 }
@@ -366,5 +366,5 @@ void cluster_restart_on_duplicate_key(struct cluster *c)
 	cluster_stop_gossip(c, false);
 	(void)err_msg(&c->retry_error, EAGAIN,
 		      "another host runs with this node's key: a copy of its disk is in use there");
-	c->retry_at = cluster_now_ms(c) + retry_backoff_ms(c->key_in_use_retries++);
+	c->retry_at = cluster_now_ms(c) + retry_backoff_ms(c->duplicate_key_retries++);
 }

@@ -205,7 +205,7 @@ static void on_rekey_done(void *ctx, int r, const struct join_handshake_result *
 		 * Restart with a higher generation, so that the other process detects the conflict
 		 * too.
 		 */
-		c->key_in_use |= e->errnum == EADDRINUSE;
+		c->own_key_is_duplicated |= e->errnum == EADDRINUSE;
 		if (count_missing_keyring_keys(&c->daemon->self.keyring) > 0)
 			schedule_rekey(c, REKEY_RETRY_MS);
 		return;
@@ -371,7 +371,7 @@ static int apply_key_rotation_step(struct cluster *c, unsigned int which,
 	struct keyring ring = c->daemon->self.keyring;
 	struct keyring_version version;
 	int r = step(&ring.version, &c->daemon->self.cluster_identity,
-		     get_le32(ring.version.hash[which]), &version, e);
+		     get_le32(ring.version.key_hashes[which]), &version, e);
 
 	if (r == 0)
 		r = issue_keyring_version(c, &ring, &version, NULL, e);
@@ -388,7 +388,7 @@ int cluster_keyring_set_primary(struct cluster *c, struct err *e)
 
 	if (r < 0)
 		return r;
-	if (version->primary == version->n_keys - 1)
+	if (version->primary_index == version->n_keys - 1)
 		return err_cni(e, CNI_E_CONFIG,
 			       "the newest key is already in use: add one first (step \"add\")");
 
@@ -407,6 +407,6 @@ int cluster_keyring_remove_old_key(struct cluster *c, struct err *e)
 		return err_cni(e, CNI_E_CONFIG,
 			       "cannot remove the only key: add another and use it first");
 
-	return apply_key_rotation_step(c, version->primary == 0 ? 1 : 0, keyring_version_remove_key,
-				       e);
+	return apply_key_rotation_step(c, version->primary_index == 0 ? 1 : 0,
+				       keyring_version_remove_key, e);
 }

@@ -132,8 +132,8 @@ static int check_node_is_gone(const struct cluster *c, const struct forget_reque
 			      const struct member *m, const char *responder, struct err *e)
 {
 	const char *name = m->profile->name;
-	int silent_s =
-		(int)(cluster_now_ms(c) / 1000 - (m->since_s ? m->since_s : c->started_at_s));
+	int silent_s = (int)(cluster_now_ms(c) / 1000 -
+			     (m->state_since_s ? m->state_since_s : c->started_at_s));
 
 	if (*responder) {
 		const char *what = kubernetes_node_has_daemonset()
@@ -314,7 +314,8 @@ static void probe_node_containers(struct liveness_check *check, const struct net
 
 	for (const struct owned_row *o = rows; o->row; o++) {
 		if (!node_id_equal(o->owner, &check->request.id) ||
-		    !endpoint_decode_row(o->row, &info) || !*info.container || info.n_ips == 0)
+		    !endpoint_decode_row(o->row, &info) || !*info.container_or_endpoint_id ||
+		    info.n_ips == 0)
 			continue;
 		addr.ip = info.ips[0];
 		snprintf(name, sizeof(name), "its container %.12s at %s", endpoint_get_id(&info),

@@ -55,7 +55,8 @@ static struct space_list list_defined_spaces(const struct cluster *c)
 		for (size_t i = 0; def.net.scope == NETWORK_SWARM && i < def.net.n_subnets &&
 				   i < NETWORK_DEF_SUBNETS;
 		     i++) {
-			struct space_info *space = append_space(&l, &d, def.spaces[i].bytes);
+			struct space_info *space =
+				append_space(&l, &d, def.address_spaces[i].bytes);
 
 			space->is_subnet = true;
 			space->subnet = def.net.subnets[i].subnet;
@@ -135,7 +136,8 @@ json_t *cluster_owned_ranges_json(const struct cluster *c, const struct node_id 
 			const struct owned_range *range = &map->ranges[k];
 			json_t *o;
 
-			if (owner ? !node_id_equal(range_owner(range), owner) : !range->frozen)
+			if (owner ? !node_id_equal(range_owner(range), owner)
+				  : !range->frozen_by_conflict)
 				continue;
 			o = owned_range_to_json(&spaces.items[i], range);
 			json_array_append_new(list, o);

@@ -67,9 +67,9 @@ static int note_next_hop(const struct route *hop, void *data)
 {
 	struct route_view *v = data;
 
-	if (!v->first_hop.index)
+	if (!v->first_hop.ifindex)
 		v->first_hop = *hop;
-	v->has_wanted |= hop->index == v->wanted_index;
+	v->has_wanted |= hop->ifindex == v->wanted_index;
 
 	return 0;
 }
@@ -85,7 +85,7 @@ static struct route_view look_up_route(const struct cluster *c, struct nl *nl,
 
 	(void)route_each_match(nl, is_local ? &p->local : NULL, &p->remote, note_next_hop, &v,
 			       NULL);
-	if (!hop->index || !if_indextoname((unsigned int)hop->index, v.ifname))
+	if (!hop->ifindex || !if_indextoname((unsigned int)hop->ifindex, v.ifname))
 		return v;
 	if (hop->dst.len == 0)
 		text_append(v.text, sizeof(v.text), "", "default");
@@ -122,9 +122,9 @@ static const char *describe_link_failure(struct nl *nl, const char *ifname)
 
 static bool does_any_member_answer_by(const struct cluster *c, const char *ifname)
 {
-	for (size_t i = 0; *ifname && i < c->paths.count; i++)
-		if (c->paths.list[i].n_unanswered < SILENT_AFTER &&
-		    strcmp(c->paths.list[i].out_ifname, ifname) == 0)
+	for (size_t i = 0; *ifname && i < c->member_paths.count; i++)
+		if (c->member_paths.list[i].n_unanswered < SILENT_AFTER &&
+		    strcmp(c->member_paths.list[i].out_ifname, ifname) == 0)
 			return true;
 
 	return false;
@@ -133,7 +133,7 @@ static bool does_any_member_answer_by(const struct cluster *c, const char *ifnam
 /* Describe the loss of this node's address.  @route_clause: says how the member is routed now. */
 static char *describe_lost_address(const struct cluster *c, const char *route_clause)
 {
-	const char *ifname = c->paths.own_ifname;
+	const char *ifname = c->member_paths.own_ifname;
 	char own[IP_STRLEN];
 
 	return xasprintf("%s, and this host no longer has this node's address %s%s%s: restore that "
@@ -163,7 +163,7 @@ static char *describe_one_way_path(const struct member_path *p, const struct pro
 static char *describe_silence(const struct cluster *c, struct nl *nl, const struct member_path *p,
 			      const struct profile *peer)
 {
-	const char *usual_ifname = *p->out_ifname ? p->out_ifname : c->paths.own_ifname;
+	const char *usual_ifname = *p->out_ifname ? p->out_ifname : c->member_paths.own_ifname;
 	const char *failure = describe_link_failure(nl, usual_ifname);
 	const struct route_view route = look_up_route(c, nl, p, (int)if_nametoindex(usual_ifname));
 	const bool is_heard = p->received_before_probe &&
@@ -303,7 +303,7 @@ static struct member_path *get_path(struct cluster *c, uint32_t slot)
 {
 	const struct members *members = gossip_members(c->gossip);
 	const struct member *m = slot == MEMBER_NONE ? NULL : members_at(members, slot);
-	struct member_paths *all = &c->paths;
+	struct member_paths *all = &c->member_paths;
 	struct member_path *p;
 
 	if (!m || !has_path(c, m))
@@ -334,9 +334,9 @@ const char *cluster_get_path_fault(const struct cluster *c, const struct member 
 {
 	const uint32_t slot = members_find(gossip_members(c->gossip), &m->profile->id);
 
-	if (has_path(c, m) && slot < c->paths.count &&
-	    is_record_of(c, &c->paths.list[slot], m->profile))
-		return c->paths.list[slot].fault;
+	if (has_path(c, m) && slot < c->member_paths.count &&
+	    is_record_of(c, &c->member_paths.list[slot], m->profile))
+		return c->member_paths.list[slot].fault;
 	return NULL;
 }
 
@@ -367,10 +367,10 @@ void cluster_append_path_fault(const struct cluster *c, struct err *e)
 
 void cluster_clear_paths(struct cluster *c)
 {
-	for (size_t i = 0; i < c->paths.count; i++)
-		free(c->paths.list[i].fault);
-	free(c->paths.list);
-	c->paths = (struct member_paths){ 0 };
+	for (size_t i = 0; i < c->member_paths.count; i++)
+		free(c->member_paths.list[i].fault);
+	free(c->member_paths.list);
+	c->member_paths = (struct member_paths){ 0 };
 }
 
 /* ---- probing --------------------------------------------------------------- */
@@ -384,8 +384,8 @@ static void schedule_path_check(struct cluster *c, struct member_path *p)
 	/* An unanswered probe keeps its time. */
 	p->next_probe_at = p->n_unanswered > 0 ? p->probed_at + ROUND_MS : now;
 	p->needs_check = true;
-	if (p->next_probe_at < c->paths.next_round_at)
-		c->paths.next_round_at = p->next_probe_at;
+	if (p->next_probe_at < c->member_paths.next_round_at)
+		c->member_paths.next_round_at = p->next_probe_at;
 }
 
 void cluster_check_path(struct cluster *c, const struct node_id *id)
@@ -448,18 +448,18 @@ static void probe_path(struct cluster *c, struct nl *nl, struct member_path *p,
 void cluster_run_path_checks(struct cluster *c, ms_t now)
 {
 	const struct members *members = gossip_members(c->gossip);
-	const uint32_t slots = members_slot_count(members), first = c->paths.cursor;
+	const uint32_t slots = members_slot_count(members), first = c->member_paths.cursor;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	bool has_new_silent = false;
 	unsigned int sent = 0;
 	ms_t next = MS_NEVER;
 	int own;
 
-	if (now < c->paths.next_round_at)
+	if (now < c->member_paths.next_round_at)
 		return;
 	own = c->underlay ? underlay_find_ifindex(c->underlay, &c->addr.ip) : 0;
 	if (own)
-		(void)if_indextoname((unsigned int)own, c->paths.own_ifname);
+		(void)if_indextoname((unsigned int)own, c->member_paths.own_ifname);
 	for (uint32_t i = 0; i < slots; i++) {
 		const uint32_t slot = (first + i) % slots;
 		struct member_path *p = get_path(c, slot);
@@ -471,13 +471,13 @@ void cluster_run_path_checks(struct cluster *c, ms_t now)
 				(void)nl_open(NETLINK_ROUTE, &nl, NULL);
 			probe_path(c, nl, p, members_at(members, slot)->profile, now);
 			has_new_silent |= !*p->out_ifname && p->n_unanswered > 1;
-			c->paths.cursor = slot + 1;
+			c->member_paths.cursor = slot + 1;
 		}
 		next = p->next_probe_at < next ? p->next_probe_at : next;
 	}
 	if (has_new_silent)
 		probe_other_addresses(c, now);
-	c->paths.next_round_at = next <= now ? now + ROUND_MS : next;
+	c->member_paths.next_round_at = next <= now ? now + ROUND_MS : next;
 }
 
 void cluster_note_path_message(struct cluster *c, const struct node_id *id, ms_t now)

@@ -167,17 +167,18 @@ struct address_search {
 		ADDRESS_PRESENT,
 		ADDRESS_LOST,
 		ADDRESS_LOST_NO_CANDIDATE
-	} state;		  /* as last logged */
-	bool is_confirmed;	  /* a member has answered at the advertised address */
-	int ifindex;		  /* the interface that last had that address; 0: unknown */
-	struct ip_addr candidate; /* the address on trial; unset: none */
-	uint32_t cursor;	  /* selects the peer whose route gives the candidate */
+	} state;		     /* as last logged */
+	bool is_confirmed;	     /* a member has answered at the advertised address */
+	int ifindex;		     /* the interface that last had that address; 0: unknown */
+	struct ip_addr candidate_ip; /* the address on trial; unset: none */
+	uint32_t peer_cursor;	     /* selects the peer whose route gives the candidate */
 	ms_t candidate_answered_at;
-	ms_t move_at;	     /* from when the candidate's answers outweigh a silent address */
-	struct ip_addr home; /* the address on the interface that the node had to leave; or unset */
+	ms_t move_at; /* from when the candidate's answers outweigh a silent address */
+	struct ip_addr
+		home_ip; /* the address on the interface that the node had to leave; or unset */
 	int home_ifindex;
-	ms_t changed_at;    /* when the underlay last changed */
-	ms_t next_round_at; /* the next round of probes; MS_NEVER: none is needed */
+	ms_t underlay_changed_at; /* when the underlay last changed */
+	ms_t next_round_at;	  /* the next round of probes; MS_NEVER: none is needed */
 };
 
 /* What is known about the paths to the members; see path-fault.c. */
@@ -270,34 +271,35 @@ struct cluster {
 	unsigned int retries;
 	bool is_lockout_stored;
 	uint64_t started_at_s; /* when the gossip core started, by its clock */
-	ms_t received_at;      /* when the last message from another member arrived */
+	ms_t last_message_at;  /* when the last message from another member arrived */
 	ms_t left_at;	      /* when this process last left a cluster or was forgotten; 0: never */
 	bool is_new_identity; /* this process created the identity */
 	bool draining;
 	/* Set by events, and handled after all events have been dispatched. */
-	bool forgotten, key_in_use, members_changed, spaces_changed, seeds_are_due;
-	bool must_erase; /* this node has left, but the store still has its membership */
+	bool self_is_forgotten, own_key_is_duplicated, members_changed, spaces_changed,
+		must_contact_seeds;
+	bool must_erase_membership; /* this node has left, but the store still has its membership */
 	struct forgotten_node forgotten_nodes[CLUSTER_FORGOTTEN];
 	struct ev_timer split_brain_timer;
 	struct clone_check clone_check;
-	struct clone_report clones[CLUSTER_CLONES];
+	struct clone_report clone_reports[CLUSTER_CLONES];
 	struct misbehaving_node misbehaving[CLUSTER_MISBEHAVING];
 	/* definitions over quota, as of the last cluster_run_maintenance() */
 	uint64_t definitions_over_quota;
 	uint32_t duplicate_generation; /* generation of the other process with this node's key */
-	unsigned int key_in_use_retries;
+	unsigned int duplicate_key_retries;
 
 	struct address_search address_search;
 	struct admitted_links admitted_links;
 	struct boot_readiness readiness;
-	struct member_paths paths;
+	struct member_paths member_paths;
 	void (*on_boot_ready)(void); /* NULL: none */
 	char reason_buf[512];	     /* buffer of cluster_why_cannot_allocate_ips() */
 
 	struct cluster_calls calls;
 	struct forget_call forget_calls[CLUSTER_FORGETS];
 	struct cluster_counters counters;
-	uint8_t plain[DATAGRAM_MAX];
+	uint8_t plaintext_buf[DATAGRAM_MAX];
 };
 
 /* ---- clock-jump-detect.c ----------------------------------------------------------------- */

@@ -26,7 +26,7 @@ static json_t *endpoint_advert_to_json(const struct endpoint_advert *advert)
 	char text[ADDRESS_STRLEN], ip[IP_STRLEN];
 
 	for (size_t i = 0; i < advert->n_addrs; i++)
-		if (i < advert->n_local)
+		if (i < advert->n_local_addrs)
 			json_array_append_new(own, json_string(ip_str(&advert->addrs[i].ip, ip)));
 		else
 			json_array_append_new(reflexive,
@@ -34,7 +34,7 @@ static json_t *endpoint_advert_to_json(const struct endpoint_advert *advert)
 						      format_ip_and_port(&advert->addrs[i], text)));
 
 	return json_pack("{s:o, s:o, s:i, s:b}", "own", own, "seen", reflexive, "port",
-			 advert->port, "public", advert->is_public);
+			 advert->port, "public", advert->is_publicly_reachable);
 }
 
 static json_t *tunnel_path_to_json(const struct cluster *c, const struct member *m)

@@ -104,8 +104,8 @@ int cluster_create_vni_subnet_pools(struct cluster *c, struct daemon *d, struct 
 	if (!d->self.is_founder)
 		return 0;
 	for (size_t i = 0; i < v4.n_pools; i++)
-		v4.pools[i] =
-			(struct subnet_pool){ d->config.pools[i].net, d->config.pools[i].size };
+		v4.pools[i] = (struct subnet_pool){ d->config.pools[i].net,
+						    d->config.pools[i].subnet_prefix_len };
 	v6.pools[0] =
 		(struct subnet_pool){ subnet_pools_ula_prefix(d->self.cluster_key, NODE_KEY_LEN),
 				      SUBNET6_LEN };
@@ -180,7 +180,7 @@ static int load_allocation_space(struct cluster *c, const char *name, struct spa
 	static const struct jn_key keys[] = {
 		{ "first", JN_U32, offsetof(struct space_def, first) },
 		{ "count", JN_U32, offsetof(struct space_def, count) },
-		{ "pools", JN_CALL, .call = parse_subnet_pools },
+		{ "pools", JN_CALL, .parse = parse_subnet_pools },
 		{ 0 },
 	};
 	struct space_def s = { 0 };

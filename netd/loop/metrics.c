@@ -98,7 +98,7 @@ static double metrics_read_value(const struct metric *row, const void *base)
 {
 	const void *at = (const char *)base + row->offset;
 
-	switch (row->value) {
+	switch (row->value_type) {
 	case METRIC_U64:
 		return (double)*(const uint64_t *)at;
 	case METRIC_U32:

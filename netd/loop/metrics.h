@@ -28,7 +28,7 @@ struct metric {
 	const char *labels; /* reason="stranger", or NULL */
 	const char *help;   /* set in a name's first row, NULL in the others */
 	enum metric_type type;
-	enum metric_value value;
+	enum metric_value value_type;
 	size_t offset; /* into the struct passed to metrics_register() */
 };
 

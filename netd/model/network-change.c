@@ -192,7 +192,7 @@ static json_t *split_list(const char *value, const struct driver_option_info *op
 	json_t *entries = json_object();
 	char *rest = NULL;
 
-	if (option->empty_list && strcmp(value, option->empty_list) == 0)
+	if (option->empty_list_value && strcmp(value, option->empty_list_value) == 0)
 		return entries;
 	for (char *entry = strtok_r(copy, ",", &rest); entry; entry = strtok_r(NULL, ",", &rest))
 		json_object_set_new(entries, entry, json_true());
@@ -213,7 +213,7 @@ static json_t *join_list(json_t *entries, const struct driver_option_info *optio
 			     : json_string(entry);
 	}
 
-	return value ?: json_string(option->empty_list);
+	return value ?: json_string(option->empty_list_value);
 }
 
 /* Options that cannot change keep their key: the keys of such a row need not be aliases. */
@@ -355,7 +355,7 @@ static const char *find_changed_option(const struct network *old, const struct n
 		struct driver_option_info option;
 
 		if (driver_option_describe(net, pair->key, &option, NULL) == 0 &&
-		    ((!before && (option.feature & features)) ||
+		    ((!before && (option.required_feature & features)) ||
 		     (is_updated && (option.update_feature & features))))
 			return pair->key;
 	}

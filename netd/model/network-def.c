@@ -232,7 +232,7 @@ int network_def_validate(const struct network_def *d, struct err *e)
 		return err_cni(e, CNI_E_CONFIG, "network %s: vni %u is not in 1..%d", net->name,
 			       d->vni, VNI_MAX);
 	for (size_t i = 0; i < net->n_subnets; i++)
-		if (grant_id_equal(&d->spaces[i], &none))
+		if (grant_id_equal(&d->address_spaces[i], &none))
 			return err_cni(e, CNI_E_CONFIG,
 				       "network %s: subnet %zu has no address space ID", net->name,
 				       i);
@@ -327,8 +327,8 @@ static int parse_vni_and_address_spaces(const struct jnode *n, struct network_de
 	for (size_t i = 0; r == 0 && i < d->net.n_subnets; i++) {
 		const struct jnode item = jn_item(&subnets, i);
 
-		r = network_def_parse_hex_field(&item, "space", d->spaces[i].bytes, GRANT_ID_LEN,
-						NULL, e);
+		r = network_def_parse_hex_field(&item, "space", d->address_spaces[i].bytes,
+						GRANT_ID_LEN, NULL, e);
 	}
 
 	return r;
@@ -373,7 +373,8 @@ char *network_def_serialize(const struct network_def *d)
 	if (d->net.scope == NETWORK_SWARM) {
 		for (size_t i = 0; i < d->net.n_subnets; i++)
 			json_object_set_new(json_array_get(subnets, i), "space",
-					    json_hex_string(d->spaces[i].bytes, GRANT_ID_LEN));
+					    json_hex_string(d->address_spaces[i].bytes,
+							    GRANT_ID_LEN));
 		json_object_set_new(body, "vni", json_integer(d->vni));
 	}
 	json_object_del(body, "created");

@@ -35,7 +35,7 @@ struct network_def {
 	struct network net;
 	struct driver_options options; /* borrowed from @net */
 	uint32_t vni;		       /* 0: not a swarm network, or not allocated yet */
-	struct grant_id spaces[NETWORK_DEF_SUBNETS]; /* indexed like net.subnets */
+	struct grant_id address_spaces[NETWORK_DEF_SUBNETS]; /* indexed like net.subnets */
 };
 
 void network_def_clear(struct network_def *d);

@@ -133,9 +133,9 @@ struct service_port_numbers {
 static int service_port_read(const struct jnode *n, struct service_port *ret, struct err *e)
 {
 	static const struct jn_key keys[] = {
-		{ "protocol", JN_CALL, .call = service_port_read_proto },
-		{ "publishMode", JN_CALL, .call = service_port_read_publish_mode },
-		{ "hostIP", JN_CALL, .call = service_port_read_host_ip },
+		{ "protocol", JN_CALL, .parse = service_port_read_proto },
+		{ "publishMode", JN_CALL, .parse = service_port_read_publish_mode },
+		{ "hostIP", JN_CALL, .parse = service_port_read_host_ip },
 		{ "publishedPort", JN_U32, offsetof(struct service_port_numbers, published), 0,
 		  UINT16_MAX },
 		{ "targetPort", JN_U32, offsetof(struct service_port_numbers, target), 1,
@@ -245,13 +245,13 @@ enum service_check service_get_check(const struct service_settings *s)
 int service_settings_read(const struct jnode *n, struct service_settings *s, struct err *e)
 {
 	static const struct jn_key keys[] = {
-		{ "ports", JN_CALL, .call = service_settings_read_ports },
-		{ "affinity", JN_BOOL, offsetof(struct service_settings, affinity) },
+		{ "ports", JN_CALL, .parse = service_settings_read_ports },
+		{ "affinity", JN_BOOL, offsetof(struct service_settings, session_affinity) },
 		{ "preferLocal", JN_BOOL, offsetof(struct service_settings, prefer_local) },
-		{ "labels", JN_CALL, .call = service_settings_read_labels },
+		{ "labels", JN_CALL, .parse = service_settings_read_labels },
 		{ "health", JN_CALL, offsetof(struct service_settings, health),
-		  .call = service_health_read_config },
-		{ "engineHealth", JN_CALL, .call = service_settings_read_engine_health },
+		  .parse = service_health_read_config },
+		{ "engineHealth", JN_CALL, .parse = service_settings_read_engine_health },
 		{ 0 },
 	};
 
@@ -278,8 +278,8 @@ json_t *service_settings_json(const struct service_settings *s)
 		engine_health = json_boolean(s->engine_health == SERVICE_ENGINE_HEALTH_ON);
 
 	return json_pack("{s:o, s:o*, s:b, s:o, s:o, s:o*}", "ports", ports, "preferLocal",
-			 s->prefer_local ? json_true() : NULL, "affinity", s->affinity, "labels",
-			 network_pairs_to_json(&s->labels), "health",
+			 s->prefer_local ? json_true() : NULL, "affinity", s->session_affinity,
+			 "labels", network_pairs_to_json(&s->labels), "health",
 			 service_health_config_json(&s->health), "engineHealth", engine_health);
 }
 

@@ -58,8 +58,8 @@ enum service_engine_health {
 struct service_settings {
 	struct service_port ports[SERVICE_PORTS];
 	size_t n_ports;
-	bool affinity;	   /* session affinity: a client sticks to one task */
-	bool prefer_local; /* a node uses its own tasks if it has any */
+	bool session_affinity; /* session affinity: a client sticks to one task */
+	bool prefer_local;     /* a node uses its own tasks if it has any */
 	struct network_pairs labels;
 	struct service_health health;
 	enum service_engine_health engine_health;

@@ -87,10 +87,10 @@ int service_health_read_config(const struct jnode *n, void *health, struct err *
 {
 	struct service_health *ret = health;
 	static const struct jn_key keys[] = {
-		{ "type", JN_CALL, .call = service_health_read_type },
+		{ "type", JN_CALL, .parse = service_health_read_type },
 		{ "port", JN_U32, offsetof(struct service_health, port), 1, UINT16_MAX },
-		{ "path", JN_CALL, .call = service_health_read_path },
-		{ "host", JN_CALL, .call = service_health_read_host },
+		{ "path", JN_CALL, .parse = service_health_read_path },
+		{ "host", JN_CALL, .parse = service_health_read_host },
 		{ "interval", JN_U32, offsetof(struct service_health, interval_ms), HEALTH_MIN_MS,
 		  HEALTH_DAY_MS },
 		{ "timeout", JN_U32, offsetof(struct service_health, timeout_ms), HEALTH_MIN_MS,

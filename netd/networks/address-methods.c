@@ -152,7 +152,7 @@ static void handle_ip_preallocate(void *ctx, struct control_call *call, const st
 						    call,
 						    reply_with_allocated_ip,
 						    free_ip_preallocate_call };
-	deferred_call_start(&nets->deferred, &pending->deferred, RESERVE_MS);
+	deferred_call_start(&nets->deferred_ops, &pending->deferred, RESERVE_MS);
 }
 
 static void handle_preallocated_ip_release(void *ctx, struct control_call *call,

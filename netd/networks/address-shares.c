@@ -99,9 +99,9 @@ static void share_network(struct share_scan *scan, const struct cluster_network 
 
 		(void)subnet_get_inner_range(subnet, &inner);
 		(void)blocks_set_allocation_bounds(cluster_block_allocator(n->nets->cluster),
-						   &n->def.spaces[i], subnet_alloc_range(subnet),
-						   NULL);
-		share_space(scan, space_name, &n->def.spaces[i], inner);
+						   &n->def.address_spaces[i],
+						   subnet_alloc_range(subnet), NULL);
+		share_space(scan, space_name, &n->def.address_spaces[i], inner);
 	}
 }
 
@@ -122,7 +122,7 @@ static void run_scan(struct share_scan *scan)
 	     n && scan->n_grants < GRANTS_PER_SCAN; n = n->next)
 		share_network(scan, n);
 	if (scan->n_grants >= GRANTS_PER_SCAN)
-		timer_restart(nets->daemon->loop, &nets->share_timer, NEXT_SCAN_S);
+		timer_restart(nets->daemon->loop, &nets->address_share_timer, NEXT_SCAN_S);
 	else if (scan->is_waiting)
 		address_shares_schedule(nets);
 }
@@ -134,8 +134,8 @@ static void on_share_timer(struct ev_loop *, struct ev_timer *timer, int)
 
 void address_shares_schedule(struct networks *nets)
 {
-	if (!ev_is_active(&nets->share_timer))
-		timer_restart(nets->daemon->loop, &nets->share_timer, DELAY_S);
+	if (!ev_is_active(&nets->address_share_timer))
+		timer_restart(nets->daemon->loop, &nets->address_share_timer, DELAY_S);
 }
 
 static void handle_node_share(void *ctx, struct control_call *call, const struct jnode *)
@@ -157,7 +157,7 @@ void address_shares_init(struct networks *nets)
 		{ 0 },
 	};
 
-	ev_init(&nets->share_timer, on_share_timer);
-	nets->share_timer.data = nets;
+	ev_init(&nets->address_share_timer, on_share_timer);
+	nets->address_share_timer.data = nets;
 	control_register_methods(nets->daemon->control, methods, nets);
 }

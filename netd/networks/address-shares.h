@@ -10,7 +10,7 @@
 
 struct networks;
 
-/* Initialize @nets->share_timer, which the caller stops, and register the method. */
+/* Initialize @nets->address_share_timer, which the caller stops, and register the method. */
 void address_shares_init(struct networks *nets);
 
 /* Look for spaces that need a share soon, unless that is scheduled already. */

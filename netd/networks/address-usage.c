@@ -53,7 +53,7 @@ static const struct range_map *get_range_map(const struct cluster_network *n, si
 {
 	return ledger_get_range_map(blocks_get_grant_ledger(
 					    cluster_block_allocator(n->nets->cluster)),
-				    &n->def.spaces[i]);
+				    &n->def.address_spaces[i]);
 }
 
 static void add_quarantined(struct address_usage *u, uint64_t count, ms_t ms_left)
@@ -85,13 +85,13 @@ struct address_usage address_usage_count(const struct cluster_network *n, size_t
 
 		/* A VIP is owned by a key that is no member's. */
 		u.in_use += !owner && range->first == range->last;
-		if (!owner || owner->state > MEMBER_SUSPECT || range->frozen ||
+		if (!owner || owner->state > MEMBER_SUSPECT || range->frozen_by_conflict ||
 		    part.first > part.last)
 			continue;
 		unused = part.last - part.first + 1 - pool_count_unavailable(&used, part);
 		if (cluster_is_local_node(c, range_owner(range)))
 			quarantined = blocks_count_quarantined(cluster_block_allocator(c),
-							       &n->def.spaces[i], part,
+							       &n->def.address_spaces[i], part,
 							       cluster_now_ms(c), &ms_left);
 		else if (remote_ms > 0)
 			quarantined = unused;
@@ -124,7 +124,7 @@ const struct member *address_usage_find_dead_owner(const struct cluster_network 
 /* Add the owners of subnet @i that cannot grant their addresses to the object @usage. */
 static void add_absent_owners(const struct cluster_network *n, size_t i, json_t *usage)
 {
-	const struct grant_id *space = &n->def.spaces[i];
+	const struct grant_id *space = &n->def.address_spaces[i];
 	const struct member *left = cluster_find_range_owner(n->nets->cluster, space, MEMBER_LEFT);
 	const struct member *dead = cluster_find_range_owner(n->nets->cluster, space, MEMBER_DEAD);
 	const struct member *refuser =

@@ -81,7 +81,7 @@ static void add_name_servers(struct prefix_scan *s, const char *path)
 static int add_single_address(const struct addr *addr, void *data)
 {
 	if (addr->net.len == 32)
-		add_prefix(data, addr->net, addr->index);
+		add_prefix(data, addr->net, addr->ifindex);
 
 	return 0;
 }
@@ -92,7 +92,7 @@ static int add_route(const struct route *route, void *data)
 	struct prefix_scan *s = data;
 
 	if (route->dst.len >= (route->protocol == RTPROT_KERNEL ? 32 : SHORTEST))
-		add_prefix(s, route->dst, route->index);
+		add_prefix(s, route->dst, route->ifindex);
 
 	return ++s->n_routes < ROUTES_MAX ? 0 : -E2BIG;
 }

@@ -83,7 +83,7 @@ static void publish_report(const struct cluster_network *n)
 
 	if (!network_is_supported(n))
 		report.state = REPORT_UNSUPPORTED;
-	else if (n->awaits_repair)
+	else if (n->containers_need_update)
 		report.state = REPORT_UNREPAIRED;
 	else
 		report.state = REPORT_APPLIED;
@@ -119,10 +119,10 @@ static void withdraw_stale_reports(struct networks *nets)
 
 void change_reports_mark_repaired(struct cluster_network *n)
 {
-	if (!n->awaits_repair)
+	if (!n->containers_need_update)
 		return;
-	n->awaits_repair = false;
-	n->nets->reports_dirty = true;
+	n->containers_need_update = false;
+	n->nets->change_reports_dirty = true;
 	network_save_history(n);
 }
 
@@ -134,29 +134,29 @@ static bool may_have_containers(const struct cluster_network *n)
 	if (net->scope == NETWORK_SWARM)
 		return n->n_endpoints > 0;
 
-	return n->owns_name &&
-	       (!network_is_bridge(net) || !net->link || if_nametoindex(net->link) != 0);
+	return n->owns_name && (!network_is_bridge(net) || !net->bridge_or_parent ||
+				if_nametoindex(net->bridge_or_parent) != 0);
 }
 
 void change_reports_publish(struct networks *nets)
 {
 	for (struct cluster_network *n = nets->networks; n; n = n->next)
-		if (n->awaits_repair && !n->removed &&
-		    (n->def.net.scope == NETWORK_SWARM || nets->reports_dirty) &&
+		if (n->containers_need_update && !n->removed &&
+		    (n->def.net.scope == NETWORK_SWARM || nets->change_reports_dirty) &&
 		    !may_have_containers(n))
 			change_reports_mark_repaired(n);
-	if (!nets->is_cluster_up || !nets->reports_dirty ||
+	if (!nets->is_cluster_up || !nets->change_reports_dirty ||
 	    !conflists_are_synced(nets->conflists) ||
 	    !rows_own_are_recovered(cluster_gossip_rows(nets->cluster), &cluster_wide))
 		return;
-	nets->reports_dirty = false;
+	nets->change_reports_dirty = false;
 	nets->call_retry_due = true;
 	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
 		if (!needs_report(n))
 			continue;
 		/* The kernel may lack the settings while the reconciler retries. */
 		if (n->state == NETWORK_SERVED && n->retry_delay_s > 0 && !n->only_endpoints_failed)
-			nets->reports_dirty = true;
+			nets->change_reports_dirty = true;
 		else
 			publish_report(n);
 	}
@@ -174,7 +174,7 @@ static const char *why_pending(const struct cluster_network *n, const struct mem
 	const bool is_changed = n->history.revision > 1;
 
 	if (!(m->profile->features & FEATURE_NETWORK_CHANGES))
-		return is_changed || n->has_new_option ? "old" : NULL;
+		return is_changed || n->old_releases_reject_option ? "old" : NULL;
 	if (is_current && report.state == REPORT_UNSUPPORTED)
 		return "unsupported";
 	if (is_current ? report.state == REPORT_APPLIED : !is_changed)

@@ -70,9 +70,9 @@ static void on_dead_endpoint_scan_timer(struct ev_loop *loop, struct ev_timer *t
 
 void endpoints_init_dead_scan_timer(struct networks *nets)
 {
-	ev_timer_init(&nets->reclaim_timer, on_dead_endpoint_scan_timer, VANISHED_SCAN_S,
+	ev_timer_init(&nets->missing_port_timer, on_dead_endpoint_scan_timer, VANISHED_SCAN_S,
 		      VANISHED_SCAN_S);
-	nets->reclaim_timer.data = nets;
+	nets->missing_port_timer.data = nets;
 }
 
 void endpoints_on_port_change(void *ctx, const struct owner *owner, bool gone)

@@ -57,7 +57,7 @@ static void print_draining_dns_record(struct zone_output *out, const struct endp
 
 	out->has_draining = true;
 	memcpy(ips, info->ips, sizeof(ips));
-	snprintf(container, sizeof(container), "%s@draining", info->container);
+	snprintf(container, sizeof(container), "%s@draining", info->container_or_endpoint_id);
 	zone_print_entry(out->file, &(struct zone_entry){ .key = "-",
 							  .host_ifname = out->bridge,
 							  .query_ifname = "-",
@@ -105,7 +105,7 @@ static void print_endpoint_dns_records(struct zone_output *out, const struct end
 	size_t n = 0;
 
 	snprintf(short_id, sizeof(short_id), "%.*s", ENDPOINT_SHORT_ID,
-		 container_id_strip_namespace(info->container));
+		 container_id_strip_namespace(info->container_or_endpoint_id));
 	for (size_t i = 0; i < info->n_names; i++)
 		add_unique_dns_name(list, &n, info->names[i]);
 	add_unique_dns_name(list, &n, short_id);
@@ -261,14 +261,14 @@ static void queue_zone_update(struct cluster_network *n, const struct endpoint *
 
 void zones_update_local_endpoint(const struct endpoint *ep, bool gone)
 {
-	if (ep->network->def.net.dns)
+	if (ep->network->def.net.has_dns)
 		queue_zone_update(ep->network, ep, NULL, NULL, gone);
 }
 
 void zones_update_remote_endpoint(struct cluster_network *n, const struct node_id *owner,
 				  const struct row *row, bool gone)
 {
-	if (!n->def.net.dns)
+	if (!n->def.net.has_dns)
 		return;
 	/* The file may have the container's names without its addresses. */
 	if (!rows_row_is_current(cluster_gossip_rows(n->nets->cluster), &n->id, owner, NULL))
@@ -376,7 +376,7 @@ void rootless_dns_names_reserve(const struct endpoint *ep)
 	struct name_reservation reservation;
 	struct err e = { 0 };
 
-	if (!user || !ep->network->def.net.dns)
+	if (!user || !ep->network->def.net.has_dns)
 		return;
 	rows = rows_list_in_network(cluster_gossip_rows(c), &cluster_wide, ROWS_ALL);
 	for (const struct owned_row *item = rows; item->row; item++) {
@@ -457,7 +457,7 @@ int rootless_dns_names_check_free(const struct cluster_network *n, const struct 
 
 	for (size_t i = 0; i < info->n_names; i++)
 		has_rootless_name |= rootless_dns_name_suffix(info->names[i]) != NULL;
-	if (!has_rootless_name || !n->def.net.dns)
+	if (!has_rootless_name || !n->def.net.has_dns)
 		return 0;
 	/* A node that has just joined the network does not know its containers yet. */
 	if (!rows_initial_sync_is_done(all, &n->id))
@@ -497,7 +497,7 @@ static bool needs_zone_file(const struct cluster_network *n)
 {
 	const struct endpoint *ep = n->nets->endpoints;
 
-	if (!n->def.net.dns || n->n_endpoints == 0)
+	if (!n->def.net.has_dns || n->n_endpoints == 0)
 		return false;
 	while (ep && !(ep->network == n && ep->committed))
 		ep = ep->next;
@@ -570,7 +570,7 @@ static bool write_dirty_zones(void *ctx, bool all)
 
 void zones_mark_dirty(struct cluster_network *n)
 {
-	if (!n->def.net.dns)
+	if (!n->def.net.has_dns)
 		return;
 	n->zone_dirty = true;
 	zone_writer_mark_dirty(n->nets->zone_writer, false);

@@ -32,7 +32,8 @@ static bool endpoint_fits_in_gossip_row(struct endpoint_info info, const char *c
 	uint8_t value[ROW_VALUE_MAX];
 
 	info.draining = true; /* leave room for the flag */
-	snprintf(info.container, sizeof(info.container), "%s", container);
+	snprintf(info.container_or_endpoint_id, sizeof(info.container_or_endpoint_id), "%s",
+		 container);
 	info.n_ips = n_ips;
 	for (size_t i = 0; i < n_ips; i++)
 		info.ips[i].family = i == 0 ? AF_INET : AF_INET6;
@@ -186,8 +187,8 @@ static int parse_endpoint_reserve_params(const struct jnode *params, struct rese
 		{ "netns", JN_STR, offsetof(struct reserve_call, netns) },
 		{ "name", JN_STR, offsetof(struct reserve_call, name) },
 		{ "anonymous", JN_BOOL, offsetof(struct reserve_call, anonymous) },
-		{ "ips", JN_CALL, .call = parse_requested_ips },
-		{ "mac", JN_CALL, .call = parse_requested_mac },
+		{ "ips", JN_CALL, .parse = parse_requested_ips },
+		{ "mac", JN_CALL, .parse = parse_requested_mac },
 		{ 0 },
 	};
 	int r = jn_read_object_keys(params, keys, call, e);
@@ -248,7 +249,8 @@ static int set_mac_in_use_error(const struct cluster_network *n, const struct no
 	return err_cni(e, CNI_E_CONFIG,
 		       "mac %s is in use in network %s by container %.12s on node %s",
 		       mac_str(holder->mac, text), n->def.net.name,
-		       holder->container[0] ? holder->container : "(its own)",
+		       holder->container_or_endpoint_id[0] ? holder->container_or_endpoint_id
+							   : "(its own)",
 		       cluster_node_name(n->nets->cluster, owner, node));
 }
 
@@ -456,7 +458,7 @@ static void handle_endpoint_reserve(void *ctx, struct control_call *call,
 	n = networks_find_by_name_or_id(nets, reserve->network);
 	if (n && !ip_is_set(&reserve->requested_ips[0]) && !ip_is_set(&reserve->requested_ips[1]))
 		reserve->deferred.op.queue_key = &n->used_ips;
-	deferred_call_start(&nets->deferred, &reserve->deferred, RESERVE_MS);
+	deferred_call_start(&nets->deferred_ops, &reserve->deferred, RESERVE_MS);
 }
 
 /* ---- identifying an endpoint ----------------------------------------------- */
@@ -545,7 +547,7 @@ static void handle_endpoint_commit(void *ctx, struct control_call *call, const s
 					  free_endpoint_commit_call },
 					.nets = nets,
 					.acks = acks_begin_dataplane_wait(nets, &ep->network->id) };
-	deferred_call_start(&nets->deferred, &commit->deferred,
+	deferred_call_start(&nets->deferred_ops, &commit->deferred,
 			    acks_timeout_ms(nets, &commit->acks));
 }
 
@@ -623,7 +625,7 @@ void networks_handle_endpoint_rename(struct networks *nets, struct control_call 
 		if (r == 0)
 			r = cni_validate_id(engine_container_id, id_key, CNI_E_CONFIG, &e);
 	}
-	if (ep && !ep->network->def.net.dns)
+	if (ep && !ep->network->def.net.has_dns)
 		ep = NULL;
 	if (r == 0 && ep) {
 		info = ep->info;
@@ -885,7 +887,7 @@ static void handle_endpoint_drain(void *ctx, struct control_call *call, const st
 		free_endpoint_drain_call(&drain->deferred);
 		return;
 	}
-	deferred_call_start(&nets->deferred, &drain->deferred, DATAPLANE_ACK_MS);
+	deferred_call_start(&nets->deferred_ops, &drain->deferred, DATAPLANE_ACK_MS);
 }
 
 void endpoint_methods_register(struct networks *nets)

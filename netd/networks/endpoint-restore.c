@@ -44,7 +44,8 @@ static bool endpoint_recover_owner_tag(const struct cluster_network *n,
 			continue;
 		snprintf(conflist_name, NETWORK_NAME_MAX + 1, "%.*s", (int)candidates[i].len,
 			 candidates[i].name);
-		owner_init_attachment_tags(ret, conflist_name, info->container, info->ifname);
+		owner_init_attachment_tags(ret, conflist_name, info->container_or_endpoint_id,
+					   info->ifname);
 		if (owner_tag_matches(ret, tag, strlen(tag)))
 			return true;
 	}
@@ -69,7 +70,7 @@ static int restore_endpoint(struct cluster_network *n, const char *conflist_name
 			    struct err *e)
 {
 	const struct endpoint_origin origin = { .conflist_name = conflist_name,
-						.container_id = info->container };
+						.container_id = info->container_or_endpoint_id };
 	struct plane_endpoint p;
 	struct endpoint *ep;
 	int r = network_start_forwarding(n, NULL, e);
@@ -108,12 +109,12 @@ static bool restore_endpoint_from_row(struct cluster_network *n, const struct ro
 	if (restore_endpoint(n, conflist_name, &owner, &info, &e) < 0) {
 		log_error("network %s: container %.12s is running, but its endpoint cannot be "
 			  "restored: %s",
-			  n->def.net.name, info.container, e.msg);
+			  n->def.net.name, info.container_or_endpoint_id, e.msg);
 		return false;
 	}
 	log_warning("network %s: container %.12s runs and was missing on this node's disk: "
 		    "restored from other nodes",
-		    n->def.net.name, info.container);
+		    n->def.net.name, info.container_or_endpoint_id);
 	n->nets->counters.restored++;
 
 	return true;

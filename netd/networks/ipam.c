@@ -34,7 +34,7 @@ static struct network_subnet *find_subnet_of_address(struct cluster_network *n,
 static const struct grant_id *subnet_address_space(const struct cluster_network *n,
 						   const struct network_subnet *s)
 {
-	return &n->def.spaces[s - n->def.net.subnets];
+	return &n->def.address_spaces[s - n->def.net.subnets];
 }
 
 /* ---- owners -------------------------------------------------------------- */
@@ -165,7 +165,7 @@ static int set_address_in_use_error(struct cluster_network *n, const struct ip_a
 	for (const struct owned_row *item = rows; item->row; item++) {
 		if (!endpoint_decode_row(item->row, &info) || !endpoint_has_ip(&info, ip))
 			continue;
-		if (!info.container[0])
+		if (!info.container_or_endpoint_id[0])
 			return set_node_has_address_error(n, ip, item->owner, e);
 		set_container_has_address_error(n, ip, item->owner, &info, e);
 		return -EADDRINUSE;
@@ -502,7 +502,7 @@ static bool address_space_is_shared(const struct cluster_network *n, const struc
 		for (size_t i = 0; other != n && other->def.net.scope == NETWORK_SWARM &&
 				   i < other->def.net.n_subnets;
 		     i++)
-			if (grant_id_equal(&other->def.spaces[i], space))
+			if (grant_id_equal(&other->def.address_spaces[i], space))
 				return true;
 
 	return false;
@@ -511,9 +511,9 @@ static bool address_space_is_shared(const struct cluster_network *n, const struc
 void ipam_release_address_spaces(const struct cluster_network *n)
 {
 	for (size_t i = 0; n->def.net.scope == NETWORK_SWARM && i < n->def.net.n_subnets; i++)
-		if (!address_space_is_shared(n, &n->def.spaces[i]))
+		if (!address_space_is_shared(n, &n->def.address_spaces[i]))
 			blocks_release_space(cluster_block_allocator(n->nets->cluster),
-					     &n->def.spaces[i]);
+					     &n->def.address_spaces[i]);
 }
 
 static int mark_ip_used_in_allocator(struct cluster_network *n, const struct ip_addr *ip,
@@ -585,5 +585,5 @@ void ipam_mark_reserved_ips_used(struct cluster_network *n)
 bool ipam_event_is_for_subnet(const struct cluster_network *n, size_t i,
 			      const struct block_event *ev)
 {
-	return grant_id_equal(&n->def.spaces[i], &ev->space);
+	return grant_id_equal(&n->def.address_spaces[i], &ev->space);
 }

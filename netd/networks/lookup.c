@@ -234,7 +234,7 @@ bool network_next_service(const struct cluster_network *n, const struct ip_addr 
 int networks_find_dead_tunnel(const struct networks *nets, const struct node_id *node,
 			      const struct network_id *network, bool by_port)
 {
-	const uint8_t dead = unreachable_get_dead_types(&nets->unreachable, node);
+	const uint8_t dead = unreachable_get_dead_types(&nets->unreachable_nodes, node);
 	const struct cluster_network *n = dead ? networks_find_by_id(nets, network) : NULL;
 	enum tunnel_type type, hop;
 

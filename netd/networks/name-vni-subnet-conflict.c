@@ -77,7 +77,7 @@ static void update_network_conflict(struct cluster_network *n, enum conflict kin
 		    conflict_between_networks(kind, &n->def, &rival->def, text))
 			winner = rival;
 	n->conflict_winner[kind] = winner;
-	n->nets->conflicts[kind] += (winner != NULL) - (old_winner != NULL);
+	n->nets->conflict_counts[kind] += (winner != NULL) - (old_winner != NULL);
 	if (old_winner && !winner && !n->removed)
 		log_info("network %s: its %s is unique again", n->def.net.name,
 			 conflict_kind_name(kind));
@@ -191,11 +191,11 @@ void conflicts_register_metrics(struct networks *nets)
 	static const struct metric table[] = {
 		LABEL_ROW(METRIC_GAUGE, "heddle_netd_network_conflicts", "what=\"name\"",
 			  "networks that lost a name, VNI or subnet to an older one",
-			  struct networks, conflicts[CONFLICT_NAME]),
+			  struct networks, conflict_counts[CONFLICT_NAME]),
 		LABEL_ROW(METRIC_GAUGE, "heddle_netd_network_conflicts", "what=\"vni\"", NULL,
-			  struct networks, conflicts[CONFLICT_VNI]),
+			  struct networks, conflict_counts[CONFLICT_VNI]),
 		LABEL_ROW(METRIC_GAUGE, "heddle_netd_network_conflicts", "what=\"subnet\"", NULL,
-			  struct networks, conflicts[CONFLICT_SUBNET]),
+			  struct networks, conflict_counts[CONFLICT_SUBNET]),
 		{ 0 },
 	};
 

@@ -82,7 +82,7 @@ static void apply_settings(struct cluster_network *n, json_t *settings)
 		log_warning("network %s keeps its previous settings on this node, and takes no new "
 			    "containers: %s",
 			    n->def.net.name, n->unsupported_error.msg);
-	n->nets->conflists_dirty = n->nets->reports_dirty = true;
+	n->nets->conflists_dirty = n->nets->change_reports_dirty = true;
 	network_mark_dirty(n);
 	zones_mark_dirty(n);
 	notify_watcher_network_changed(n);
@@ -96,7 +96,7 @@ void network_save_history(const struct cluster_network *n)
 	AUTO_JSON json_t *doc = json_pack("{s:o, s:O, s:O*, s:s*, s:b}", "history",
 					  change_history_to_json(&n->history), "settings",
 					  n->settings, "applied", n->applied_settings, "dropped",
-					  n->merge_error, "unrepaired", n->awaits_repair);
+					  n->merge_error, "unrepaired", n->containers_need_update);
 	AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
 	struct store *store = n->nets->daemon->store;
 
@@ -123,7 +123,7 @@ static void load_history(struct cluster_network *n)
 	if (json_object_get(doc, "applied"))
 		(void)replace_network_def(n, json_object_get(doc, "applied"), NULL);
 	apply_settings(n, json_object_get(doc, "settings"));
-	n->awaits_repair = json_is_true(json_object_get(doc, "unrepaired"));
+	n->containers_need_update = json_is_true(json_object_get(doc, "unrepaired"));
 	dropped = json_string_value(json_object_get(doc, "dropped"));
 	n->merge_error = dropped ? xstrdup(dropped) : NULL;
 }
@@ -137,7 +137,7 @@ static void record_dropped_change(struct cluster_network *n, const char *why)
 		    n->def.net.name, why, n->def.net.name);
 	free(n->merge_error);
 	n->merge_error = xstrdup(why);
-	n->nets->reports_dirty = true;
+	n->nets->change_reports_dirty = true;
 }
 
 static void accept_change(struct cluster_network *n, const struct definition *def,
@@ -150,7 +150,7 @@ static void accept_change(struct cluster_network *n, const struct definition *de
 				    json_incref(n->settings)))
 		record_dropped_change(n, "netd had no record of it after a restart");
 	apply_settings(n, edit->settings);
-	n->awaits_repair = true;
+	n->containers_need_update = true;
 	log_info("network %s has revision %u, by node %s", n->def.net.name, edit->revision,
 		 cluster_node_name(n->nets->cluster, &def->author, author));
 }
@@ -226,7 +226,7 @@ void network_changes_remove(struct networks *nets, const struct network_id *id, 
 	}
 	(void)store_put(nets->daemon->store, STORE_CLUSTER, &key, sizeof(key), NULL, 0, STORE_LAZY,
 			NULL);
-	nets->reports_dirty = true;
+	nets->change_reports_dirty = true;
 }
 
 /* ---- changes of this node -------------------------------------------------- */

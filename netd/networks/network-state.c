@@ -213,13 +213,13 @@ create_network_from_definition(struct networks *nets, const struct definition *d
 	n->settings = network_settings_from_definition(def);
 	n->applied_settings = network_is_supported(n) ? json_incref(n->settings) : NULL;
 	new_option = network_find_feature_use(NULL, &n->def.net, UINT32_MAX);
-	n->has_new_option = !n->applied_settings || new_option;
+	n->old_releases_reject_option = !n->applied_settings || new_option;
 	n->nets = nets;
 	n->id = definition_network(&def->id);
 	n->author = def->author;
 	n->created_at = def->created;
 	n->owns_name = def->holds_name;
-	n->stays_joined = config_stays_in_network(&nets->daemon->config, n->def.net.name);
+	n->is_always_joined = config_stays_in_network(&nets->daemon->config, n->def.net.name);
 	ev_timer_init(&n->idle_timer, on_network_idle_timer, IDLE_S, 0);
 	ev_timer_init(&n->retry_timer, on_network_retry_timer, 0, 0);
 	n->idle_timer.data = n->retry_timer.data = n;
@@ -242,7 +242,7 @@ void networks_on_name_owner_change(struct networks *nets, const struct definitio
 	n->owns_name = def->holds_name;
 	nets->conflists_dirty = true;
 	zone_writer_mark_dirty(nets->zone_writer, true);
-	if (n->stays_joined)
+	if (n->is_always_joined)
 		network_start_idle_timer(n);
 	network_mark_dirty(n);
 }
@@ -265,7 +265,7 @@ void networks_add_definition(struct networks *nets, const struct definition *def
 	log_info("network %s is defined, with VNI %u", n->def.net.name, n->def.vni);
 	if (network_check_supported(n, &e) < 0) {
 		log_warning("%s", e.msg);
-		nets->reports_dirty = true;
+		nets->change_reports_dirty = true;
 	}
 	network_conflicts_recompute(n);
 

@@ -65,7 +65,7 @@ static void handle_node_drain(void *ctx, struct control_call *call, const struct
 		return;
 	}
 	for (struct endpoint *ep = nets->endpoints; ep; ep = ep->next) {
-		ep->info.draining = on || ep->drained;
+		ep->info.draining = on || ep->drained_by_request;
 		if (endpoint_is_published(ep) && endpoint_reconcile(ep, NULL) < 0)
 			endpoint_mark_dirty(ep);
 	}
@@ -81,7 +81,7 @@ static void handle_node_drain(void *ctx, struct control_call *call, const struct
 			xreallocarray(drain->waits, drain->n_waits + 1, sizeof(*drain->waits));
 		drain->waits[drain->n_waits++] = acks_begin_dataplane_wait(nets, &n->id);
 	}
-	deferred_call_start(&nets->deferred, &drain->deferred, DATAPLANE_ACK_MS);
+	deferred_call_start(&nets->deferred_ops, &drain->deferred, DATAPLANE_ACK_MS);
 }
 
 /* ---- endpoint.hold --------------------------------------------------------- */

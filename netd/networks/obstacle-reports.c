@@ -89,8 +89,9 @@ static void refresh_check(struct cluster_network *n)
 	const bool is_name_taken = conflists_is_name_taken(nets->conflists, n->def.net.name);
 
 	if (memcmp(n->obstacle_check.revision.bytes, get_revision_id(n), DEFINITION_ID_LEN) != 0) {
-		n->obstacle_check = (struct obstacle_check){ .serial = ++nets->last_check_serial,
-							     .started_at_ms = clock_ms() };
+		n->obstacle_check =
+			(struct obstacle_check){ .serial = ++nets->obstacle_check_serial,
+						 .started_at_ms = clock_ms() };
 		memcpy(n->obstacle_check.revision.bytes, get_revision_id(n), DEFINITION_ID_LEN);
 		nets->obstacles_dirty = true;
 	}
@@ -143,7 +144,7 @@ static void publish_row(struct networks *nets)
 		if (n->removed || !n->owns_name ||
 		    !get_own_result(n, is_watched, published, &result))
 			continue;
-		if (nets->last_check_serial - n->obstacle_check.serial >= RECENT_MAX) {
+		if (nets->obstacle_check_serial - n->obstacle_check.serial >= RECENT_MAX) {
 			if (result.obstacles == 0 || n_older == OLDER_MAX)
 				continue;
 			n_older++;

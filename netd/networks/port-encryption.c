@@ -78,8 +78,8 @@ static uint16_t encode_key_row(const struct networks *nets, uint8_t ret[ROW_VALU
 	for (size_t i = 0; i < n; i++) {
 		encoded[i] = (struct published_key){ .port = { (uint8_t)(keys[i].port >> 8),
 							       (uint8_t)keys[i].port },
-						     .slot = keys[i].slot };
-		memcpy(encoded[i].key, keys[i].key, WG_KEY_LEN);
+						     .slot = keys[i].interface_slot };
+		memcpy(encoded[i].key, keys[i].public_key, WG_KEY_LEN);
 	}
 	len = 1 + error_len + n * sizeof(*encoded);
 	if (n > 0 && nets->daemon->config.encrypt_all)
@@ -142,10 +142,10 @@ size_t port_encryption_get_peer_keys(const struct networks *nets, const struct m
 	for (size_t i = 0; i < n; i++) {
 		ret[i] = (struct endpoint_tunnel){
 			.port = (uint16_t)(encoded[i].port[0] << 8 | encoded[i].port[1]),
-			.slot = encoded[i].slot,
+			.interface_slot = encoded[i].slot,
 		};
-		memcpy(ret[i].key, encoded[i].key, WG_KEY_LEN);
-		if (ret[i].port == 0 || ret[i].slot >= ENDPOINT_TUNNELS)
+		memcpy(ret[i].public_key, encoded[i].key, WG_KEY_LEN);
+		if (ret[i].port == 0 || ret[i].interface_slot >= ENDPOINT_TUNNELS)
 			return 0;
 	}
 
@@ -184,8 +184,8 @@ static void notify_watcher_peers_changed(const struct networks *nets)
 						 nets->port_encryption.encrypted_peers,
 						 nets->port_encryption.n_peers);
 	/* Another tunnel now decides about these nodes' tasks. */
-	for (size_t i = 0; nets->watcher.on_reachability && i < nets->unreachable.count; i++)
-		nets->watcher.on_reachability(nets->watcher.ctx, &nets->unreachable.ids[i]);
+	for (size_t i = 0; nets->watcher.on_reachability && i < nets->unreachable_nodes.count; i++)
+		nets->watcher.on_reachability(nets->watcher.ctx, &nets->unreachable_nodes.ids[i]);
 }
 
 void port_encryption_load(struct networks *nets)

@@ -278,9 +278,9 @@ void remote_trace_on_request(struct networks *nets, const struct trace_report *r
 		return;
 	report.stage = read_packet_trace_result(slot->trace, &drop);
 	if (drop.found) {
-		report.policy = drop.by_policy;
+		report.by_chain_policy = drop.by_chain_policy;
 		report.is_reply = drop.is_reply;
-		report.tunnel = drop.in_tunnel;
+		report.in_tunnel = drop.in_tunnel;
 		report.local_origin = drop.local_origin;
 		report.table_family = drop.family;
 		snprintf(report.table, sizeof(report.table), "%s", drop.table);
@@ -335,9 +335,9 @@ static void reply_with_packet_trace(struct deferred_call *c, int, const struct e
 	if (*report->table)
 		drop = json_pack("{s:s, s:s, s:s, s:b, s:b, s:b, s:b}", "family",
 				 nft_family_name(report->table_family), "table", report->table,
-				 "chain", report->chain, "policy", report->policy, "answer",
-				 report->is_reply, "tunnel", report->tunnel, "madeHere",
-				 report->local_origin);
+				 "chain", report->chain, "policy", report->by_chain_policy,
+				 "answer", report->is_reply, "tunnel", report->in_tunnel,
+				 "madeHere", report->local_origin);
 	control_reply(c->call,
 		      json_pack("{s:s, s:o*}", "seen", stage_names[report->stage], "drop", drop));
 }
@@ -437,7 +437,7 @@ static void handle_packet_trace_request(void *ctx, struct control_call *call,
 					free_packet_trace_call },
 				      .nets = nets,
 				      .request = request };
-	deferred_call_start(&nets->deferred, &trace->deferred, REPLY_TIMEOUT_MS);
+	deferred_call_start(&nets->deferred_ops, &trace->deferred, REPLY_TIMEOUT_MS);
 }
 
 void remote_trace_register_method(struct networks *nets)

@@ -271,7 +271,8 @@ static void evaluate_all_tunnels(struct tunnels *t)
 
 static bool is_type_dead(const struct tunnels *t, const struct peer_tunnel *tunnel)
 {
-	return unreachable_get_dead_types(&t->nets->unreachable, &tunnel->node) & 1 << tunnel->type;
+	return unreachable_get_dead_types(&t->nets->unreachable_nodes, &tunnel->node) &
+	       1 << tunnel->type;
 }
 
 static bool has_crossed_both_ways(const struct tunnels *t, const struct peer_tunnel *tunnel)
@@ -294,8 +295,8 @@ static bool is_peer_unreachable(const struct tunnels *t, const struct peer_tunne
 /* Return the bits of a node's dead tunnels.  @tunnels: its @n tunnels */
 static uint8_t find_dead_types(const struct tunnels *t, const struct peer_tunnel *tunnels, size_t n)
 {
-	const bool was_cut_off =
-		unreachable_get_dead_types(&t->nets->unreachable, &tunnels->node) == ALL_TYPES;
+	const bool was_cut_off = unreachable_get_dead_types(&t->nets->unreachable_nodes,
+							    &tunnels->node) == ALL_TYPES;
 	bool has_live_type = false;
 	enum path_check check;
 	uint8_t dead = 0;
@@ -324,7 +325,7 @@ static bool notify_reachability_changes(struct networks *nets, const struct unre
 	bool has_changed = false;
 
 	for (size_t i = 0; i < some->count; i++) {
-		if (unreachable_get_dead_types(others, &some->ids[i]) == some->dead_types[i])
+		if (unreachable_get_dead_types(others, &some->ids[i]) == some->dead_tunnel_masks[i])
 			continue;
 		has_changed = true;
 		if (nets->watcher.on_reachability)
@@ -337,24 +338,25 @@ static bool notify_reachability_changes(struct networks *nets, const struct unre
 static void clear_unreachable_nodes(struct unreachable_nodes *all)
 {
 	free(all->ids);
-	free(all->dead_types);
+	free(all->dead_tunnel_masks);
 }
 
 static void update_unreachable_nodes(struct tunnels *t)
 {
-	AUTO(clear_unreachable_nodes) struct unreachable_nodes previous = t->nets->unreachable;
+	AUTO(clear_unreachable_nodes)
+	struct unreachable_nodes previous = t->nets->unreachable_nodes;
 	struct unreachable_nodes current = { xcalloc(t->list.count + 1, sizeof(*current.ids)),
 					     xcalloc(t->list.count + 1,
-						     sizeof(*current.dead_types)) };
+						     sizeof(*current.dead_tunnel_masks)) };
 	bool has_changed;
 
 	for (size_t i = 0, n; i < t->list.count; i += n) {
 		n = count_node_tunnels(&t->list, i);
-		current.dead_types[current.count] = find_dead_types(t, &t->list.items[i], n);
-		if (current.dead_types[current.count])
+		current.dead_tunnel_masks[current.count] = find_dead_types(t, &t->list.items[i], n);
+		if (current.dead_tunnel_masks[current.count])
 			current.ids[current.count++] = t->list.items[i].node;
 	}
-	t->nets->unreachable = current;
+	t->nets->unreachable_nodes = current;
 	has_changed = notify_reachability_changes(t->nets, &current, &previous);
 	has_changed |= notify_reachability_changes(t->nets, &previous, &current);
 	if (!has_changed)
@@ -364,13 +366,13 @@ static void update_unreachable_nodes(struct tunnels *t)
 			sizeof(key_unreachable), current.count > 0 ? current.ids : NULL,
 			current.count * sizeof(*current.ids), STORE_LAZY, NULL);
 	(void)store_put(t->nets->daemon->store, STORE_CLUSTER, key_types, sizeof(key_types),
-			current.count > 0 ? current.dead_types : NULL, current.count, STORE_LAZY,
-			NULL);
+			current.count > 0 ? current.dead_tunnel_masks : NULL, current.count,
+			STORE_LAZY, NULL);
 }
 
 static void load_unreachable_nodes(struct tunnels *t)
 {
-	struct unreachable_nodes *all = &t->nets->unreachable;
+	struct unreachable_nodes *all = &t->nets->unreachable_nodes;
 	void *ids = NULL, *types = NULL;
 	size_t len = 0;
 
@@ -383,7 +385,7 @@ static void load_unreachable_nodes(struct tunnels *t)
 		      &len, NULL) < 0 ||
 	    len != all->count)
 		types = memset(xreallocarray(types, all->count + 1, 1), ALL_TYPES, all->count);
-	all->dead_types = types;
+	all->dead_tunnel_masks = types;
 }
 
 /* ---- list of tunnels -------------------------------------------------------------- */
@@ -400,7 +402,7 @@ static bool peer_sends_tunnel_probes(const struct cluster_network *n, const stru
 	struct endpoint_info info;
 
 	return row && (member_probes_each_type(m) ||
-		       (endpoint_decode_row(row, &info) && info.sends_probes));
+		       (endpoint_decode_row(row, &info) && info.sends_tunnel_probes));
 }
 
 /* Return the first network of @type that this node shares with @m, or NULL. */
@@ -700,7 +702,7 @@ static void receive_hop_echoes(struct ev_loop *, ev_io *io, int)
 		     tunnel < t->list.items + t->list.count; tunnel++) {
 			derive_mesh_mac(&tunnel->node, mac);
 			if (tunnel->type != TUNNEL_TYPE_PORTS ||
-			    memcmp(mac, echo.from, sizeof(mac)) != 0)
+			    memcmp(mac, echo.src_mac, sizeof(mac)) != 0)
 				continue;
 			if (echo.is_encrypted)
 				record_tunnel_probe(tunnel, &round_trip);
@@ -800,7 +802,7 @@ static json_t *node_health_json(const struct tunnels *t, const struct peer_tunne
 			 types);
 	(void)json_object_update_new(
 		json, tunnel_result_json(t, &worst,
-					 unreachable_get_dead_types(&t->nets->unreachable,
+					 unreachable_get_dead_types(&t->nets->unreachable_nodes,
 								    &tunnels->node)));
 
 	return json;
@@ -903,7 +905,7 @@ void tunnel_probes_free(struct networks *nets)
 	if (t->echo_fd >= 0)
 		close(t->echo_fd);
 	free(t->list.items);
-	clear_unreachable_nodes(&nets->unreachable);
+	clear_unreachable_nodes(&nets->unreachable_nodes);
 	free(t);
 	nets->tunnels = NULL;
 }

@@ -175,7 +175,7 @@ static void handle_network_wait(void *ctx, struct control_call *call, const stru
 				      free_network_wait_call },
 				    .nets = nets,
 				    .id = n->id };
-	deferred_call_start(&nets->deferred, &wait->deferred, WAIT_MS);
+	deferred_call_start(&nets->deferred_ops, &wait->deferred, WAIT_MS);
 }
 
 /* ---- network.repaired ------------------------------------------------------ */

@@ -97,7 +97,7 @@ static int start_wireguard(struct networks *nets, struct err *e)
 	 * Tie it to the primary gossip key, so that `heddle key rotate` also rotates WireGuard's.
 	 */
 	return wireguard_start(nets->wireguard, gossip_node_id(cluster_gossip(nets->cluster)),
-			       inner_mtu, get_le32(version->hash[version->primary]), e);
+			       inner_mtu, get_le32(version->key_hashes[version->primary_index]), e);
 }
 
 int encrypted_start_wireguard(const struct cluster_network *n, struct err *e)

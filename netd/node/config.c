@@ -356,7 +356,7 @@ static int config_read_metrics(struct config *c, void *, const char *value, stru
 	if (!ip_is_loopback(&local.ip))
 		return set_invalid_config_value_error(
 			e, "metrics are served on a loopback address or a unix socket only");
-	c->metrics.local = local;
+	c->metrics.loopback_addr = local;
 
 	return 0;
 }
@@ -435,7 +435,7 @@ static int config_read_pool(const char *item, struct config_pool *ret, struct er
 						      ip_bits(pool.net.addr.family) - 2u);
 	if (ip_net_has_host_bits(&pool.net))
 		return set_invalid_config_value_error(e, "\"%s\": host bits are set", net);
-	pool.size = (uint8_t)len;
+	pool.subnet_prefix_len = (uint8_t)len;
 	*ret = pool;
 
 	return 0;

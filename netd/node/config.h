@@ -52,16 +52,16 @@ struct config_name {
 	uint16_t port;
 };
 
-/* A network created without a subnet is allocated one with prefix length @size from @net. */
+/* A network created without a subnet is allocated one with prefix length @subnet_prefix_len from @net. */
 struct config_pool {
 	struct ip_net net;
-	uint8_t size; /* prefix length */
+	uint8_t subnet_prefix_len; /* prefix length */
 };
 
 /* The metrics listener.  Neither member is set if it is disabled. */
 struct config_metrics {
-	char *path;		/* unix socket */
-	struct node_addr local; /* loopback address; ip not set: none */
+	char *path;			/* unix socket */
+	struct node_addr loopback_addr; /* loopback address; ip not set: none */
 };
 
 #define CONFIG_KEYS 25

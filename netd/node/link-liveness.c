@@ -31,7 +31,7 @@ static int record_ifindex_of_own_address(const struct addr *addr, void *data)
 	struct neighbours *n = data;
 
 	if (ip_equal(&addr->net.addr, n->own_ip))
-		n->index = addr->index;
+		n->index = addr->ifindex;
 
 	return 0;
 }

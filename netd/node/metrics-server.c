@@ -43,17 +43,17 @@ int metrics_server_open(struct metrics *m, struct ev_loop *loop, const struct co
 	char text[ADDRESS_STRLEN];
 	int fd, r;
 
-	if (!where->path && !ip_is_set(&where->local.ip)) {
+	if (!where->path && !ip_is_set(&where->loopback_addr.ip)) {
 		*ret = NULL;
 		return 0;
 	}
 	if (where->path) {
 		r = unix_listener_open(where->path, group, &fd, e);
 	} else {
-		r = http_server_listen(&where->local, &fd);
+		r = http_server_listen(&where->loopback_addr, &fd);
 		if (r < 0)
 			(void)err_sys(e, -r, "listen on %s for metrics",
-				      format_ip_and_port(&where->local, text));
+				      format_ip_and_port(&where->loopback_addr, text));
 	}
 	if (r < 0)
 		return r;

@@ -48,7 +48,7 @@ static void start_seed_dns_queries(struct seed_resolver *resolver)
 {
 	struct gaicb *list[CONFIG_NAMES_MAX];
 
-	resolver->stale = false;
+	resolver->queries_are_stale = false;
 	resolver->n_queries = resolver->config->n_seed_names;
 	for (size_t i = 0; i < resolver->n_queries; i++) {
 		const struct config_name *name = &resolver->config->seed_names[i];
@@ -89,7 +89,7 @@ static void apply_resolved_seeds(struct seed_resolver *resolver)
 	same = updated.count == seeds->count;
 	for (size_t i = 0; same && i < updated.count; i++)
 		same = node_addr_equal(&updated.list[i], &seeds->list[i]);
-	if (resolver->stale || same)
+	if (resolver->queries_are_stale || same)
 		return;
 	*seeds = updated;
 	resolver->changed(resolver->ctx);
@@ -107,14 +107,14 @@ static void poll_seed_dns_queries(struct ev_loop *loop, struct ev_timer *timer, 
 	else if (resolver->n_queries == 0)
 		start_seed_dns_queries(resolver);
 	timer_restart(loop, &resolver->timer,
-		      resolver->n_queries > 0 || resolver->stale ? POLL_S : REFRESH_S);
+		      resolver->n_queries > 0 || resolver->queries_are_stale ? POLL_S : REFRESH_S);
 }
 
 void seed_resolver_reload(struct seed_resolver *resolver, struct ev_loop *loop)
 {
 	resolver->literal_seeds = resolver->config->seeds;
 	resolver->literal_seeds.count = resolver->config->n_literal_seeds;
-	resolver->stale = true;
+	resolver->queries_are_stale = true;
 	timer_restart(loop, &resolver->timer, 0);
 }
 

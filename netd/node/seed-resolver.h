@@ -29,7 +29,7 @@ struct seed_resolver {
 	struct gaicb queries[CONFIG_NAMES_MAX];		/* their getaddrinfo_a() requests */
 	struct config_addrs resolved[CONFIG_NAMES_MAX]; /* their last known addresses */
 	struct config_addrs literal_seeds;		/* the seeds given as IP addresses */
-	bool stale;					/* reloaded since the queries began */
+	bool queries_are_stale;				/* reloaded since the queries began */
 };
 
 void seed_resolver_start(struct seed_resolver *resolver, struct ev_loop *loop,

@@ -36,7 +36,7 @@ size_t underlay_list_lan_subnets(const struct underlay *u, size_t max, struct un
 
 	EACH(struct addr, addr, u->cache.addrs)
 	{
-		const struct underlay_link *link = underlay_find_link(&u->cache, addr->index);
+		const struct underlay_link *link = underlay_find_link(&u->cache, addr->ifindex);
 		const bool is_wide = addr->net.addr.family == AF_INET &&
 				     addr->net.len < LAN_SHORTEST;
 		const struct ip_net own = ip_host_net(&addr->net.addr);
@@ -47,7 +47,7 @@ size_t underlay_list_lan_subnets(const struct underlay *u, size_t max, struct un
 	}
 	EACH(struct route, route, u->cache.routes)
 	{
-		const struct underlay_link *link = underlay_find_link(&u->cache, route->index);
+		const struct underlay_link *link = underlay_find_link(&u->cache, route->ifindex);
 		const struct ip_net router = ip_host_net(&route->gw);
 
 		if (route->dst.len == 0 && ip_is_set(&route->gw) && is_underlay_link(link) &&
@@ -64,7 +64,7 @@ size_t underlay_list_bridge_subnets(const struct underlay *u, size_t max, struct
 
 	EACH(struct addr, addr, u->cache.addrs)
 	{
-		const struct underlay_link *link = underlay_find_link(&u->cache, addr->index);
+		const struct underlay_link *link = underlay_find_link(&u->cache, addr->ifindex);
 
 		if (link && !link->is_overlay && addr->net.len < ip_bits(addr->net.addr.family) &&
 		    is_heddle_ifname(link->name))

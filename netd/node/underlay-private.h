@@ -43,10 +43,10 @@ struct tables {
 struct member_route {
 	struct ip_addr member_ip;
 	uint32_t mtu; /* the smallest of the route and its interfaces; 0: no route */
-	int index;    /* of the first next hop */
+	int ifindex;  /* of the first next hop */
 	uint8_t prefix_len;
-	bool is_indirect;    /* see underlay_has_indirect_routes() */
-	bool is_unconfirmed; /* the kernel has another route now */
+	bool bypasses_own_address;   /* see underlay_has_indirect_routes() */
+	bool has_unconfirmed_change; /* the kernel has another route now */
 };
 
 struct underlay {

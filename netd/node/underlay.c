@@ -67,7 +67,7 @@ static bool first_stable_address_of_link(const struct underlay *u, int index, ui
 {
 	EACH(struct addr, addr, u->cache.addrs)
 	{
-		if (addr->index != index || addr->net.addr.family != family ||
+		if (addr->ifindex != index || addr->net.addr.family != family ||
 		    !addr_is_stable(addr))
 			continue;
 		*ret = addr->net.addr;
@@ -81,7 +81,7 @@ int underlay_find_ifindex(const struct underlay *u, const struct ip_addr *ip)
 {
 	EACH(struct addr, addr, u->cache.addrs)
 	if (ip_equal(&addr->net.addr, ip))
-		return addr->index;
+		return addr->ifindex;
 
 	return 0;
 }
@@ -103,7 +103,7 @@ bool underlay_is_public_address(const struct ip_addr *ip)
 static bool link_has_public_address(const struct underlay *u, int index, uint8_t family)
 {
 	EACH(struct addr, addr, u->cache.addrs)
-	if (addr->index == index && addr->net.addr.family == family &&
+	if (addr->ifindex == index && addr->net.addr.family == family &&
 	    underlay_is_public_address(&addr->net.addr))
 		return true;
 
@@ -121,7 +121,7 @@ static const struct route *best_default_route(const struct underlay *u, uint8_t 
 	{
 		if (route->dst.addr.family != family || route->dst.len > 0 ||
 		    route->table != RT_TABLE_MAIN ||
-		    !link_is_usable(underlay_find_link(&u->cache, route->index)))
+		    !link_is_usable(underlay_find_link(&u->cache, route->ifindex)))
 			continue;
 		if (!best || route->priority < best->priority)
 			best = route;
@@ -142,7 +142,7 @@ static bool address_from_default_route(const struct underlay *u, uint8_t family,
 		return true;
 	}
 
-	return first_stable_address_of_link(u, route->index, family, ret);
+	return first_stable_address_of_link(u, route->ifindex, family, ret);
 }
 
 /* Use the interface with the lowest ifindex, so that the choice is deterministic. */
@@ -175,15 +175,15 @@ size_t underlay_list_uplinks(const struct underlay *u, size_t max, struct underl
 		EACH(struct route, route, u->cache.routes)
 		{
 			struct underlay_uplink uplink = { .router = route->gw,
-							  .index = route->index };
+							  .index = route->ifindex };
 			bool known = false;
 
 			for (size_t i = 0; i < n; i++)
-				known = known || ret[i].index == route->index;
+				known = known || ret[i].index == route->ifindex;
 			if (n < max && !known && (others || route == best) && route->dst.len == 0 &&
 			    route->table == RT_TABLE_MAIN && route->gw.family == AF_INET &&
-			    link_is_usable(underlay_find_link(&u->cache, route->index)) &&
-			    first_stable_address_of_link(u, route->index, AF_INET,
+			    link_is_usable(underlay_find_link(&u->cache, route->ifindex)) &&
+			    first_stable_address_of_link(u, route->ifindex, AF_INET,
 							 &uplink.local_ip))
 				ret[n++] = uplink;
 		}
@@ -228,7 +228,7 @@ size_t underlay_list_addresses(const struct underlay *u, size_t max, struct ip_a
 		n = append_unique_address(ret, n, max, &ip);
 	EACH(struct addr, addr, u->cache.addrs)
 	{
-		const struct underlay_link *link = underlay_find_link(&u->cache, addr->index);
+		const struct underlay_link *link = underlay_find_link(&u->cache, addr->ifindex);
 
 		if (link_is_usable(link) && !link->for_containers && addr_is_stable(addr))
 			n = append_unique_address(ret, n, max, &addr->net.addr);
@@ -274,9 +274,9 @@ bool underlay_is_return_path(const struct underlay *u, const struct ip_addr *loc
 
 	EACH(struct route, hop, hops)
 	{
-		is_hop |= hop->index == ifindex;
-		has_gateway |= hop->index == ifindex && ip_is_set(&hop->gw);
-		is_public |= link_has_public_address(u, hop->index, local->family);
+		is_hop |= hop->ifindex == ifindex;
+		has_gateway |= hop->ifindex == ifindex && ip_is_set(&hop->gw);
+		is_public |= link_has_public_address(u, hop->ifindex, local->family);
 	}
 	free(hops.items);
 
@@ -300,14 +300,14 @@ static uint32_t find_default_mtu(const struct underlay *u, const struct ip_addr 
 	/* Packets from an address on the loopback interface leave by the default route. */
 	if (link && link->flags & IFF_LOOPBACK) {
 		default_route = best_default_route(u, ip->family);
-		link = default_route ? underlay_find_link(&u->cache, default_route->index) : NULL;
+		link = default_route ? underlay_find_link(&u->cache, default_route->ifindex) : NULL;
 	}
 	if (!link)
 		return 0;
 	mtu = link->mtu;
 	/* All routes into the cluster's tunnel lead to members. */
 	EACH(struct route, route, u->cache.routes)
-	if (route->index == link->index &&
+	if (route->ifindex == link->index &&
 	    ((route->dst.len == 0 && route->dst.addr.family == ip->family) ||
 	     is_heddle_tunnel_ifname(link->name)))
 		mtu = min_mtu(mtu, route->mtu);
@@ -324,7 +324,7 @@ bool underlay_address_is_on_vpn(const struct underlay *u, const struct ip_addr *
 {
 	EACH(struct addr, addr, u->cache.addrs)
 	{
-		const struct underlay_link *link = underlay_find_link(&u->cache, addr->index);
+		const struct underlay_link *link = underlay_find_link(&u->cache, addr->ifindex);
 
 		if (ip_equal(&addr->net.addr, ip))
 			return link && link->is_vpn;
@@ -406,10 +406,10 @@ static int refresh_underlay_cache(struct underlay *u, struct err *e)
 	/* Fetch only links with addresses or routes: there may be thousands of container veths. */
 	EACH(struct addr, addr, t.addrs)
 	if (r == 0)
-		r = cache_link(u->nl, &t, addr->index, e);
+		r = cache_link(u->nl, &t, addr->ifindex, e);
 	EACH(struct route, route, t.routes)
 	if (r == 0)
-		r = cache_link(u->nl, &t, route->index, e);
+		r = cache_link(u->nl, &t, route->ifindex, e);
 	if (r < 0) {
 		underlay_cache_clear(&t);
 		return r;
@@ -451,7 +451,7 @@ bool underlay_has_left_subnet(const struct underlay *u, const char *ifname,
 
 	EACH(struct addr, addr, u->cache.addrs)
 	{
-		const struct underlay_link *link = underlay_find_link(&u->cache, addr->index);
+		const struct underlay_link *link = underlay_find_link(&u->cache, addr->ifindex);
 
 		if (!link || addr->net.addr.family != old_ip->family ||
 		    strcmp(link->name, ifname) != 0)
@@ -472,14 +472,14 @@ size_t underlay_list_next_hops(struct underlay *u, const struct ip_addr *from,
 
 	EACH(struct route, hop, hops)
 	{
-		const char *ifname = underlay_get_ifname(u, hop->index);
+		const char *ifname = underlay_get_ifname(u, hop->ifindex);
 		bool known = false;
 
 		for (size_t i = 0; i < n; i++)
-			known = known || ret[i].index == hop->index;
+			known = known || ret[i].index == hop->ifindex;
 		if (!ifname || known || n == max)
 			continue;
-		ret[n] = (struct underlay_hop){ hop->dst, hop->gw, hop->index, "" };
+		ret[n] = (struct underlay_hop){ hop->dst, hop->gw, hop->ifindex, "" };
 		memcpy(ret[n++].ifname, ifname, IFNAMSIZ);
 	}
 	free(hops.items);
@@ -500,18 +500,18 @@ static struct member_route find_member_route(struct underlay *u, const struct ip
 	{
 		const struct underlay_link *link;
 
-		(void)cache_link(u->nl, &u->cache, hop->index, NULL);
-		link = underlay_find_link(&u->cache, hop->index);
+		(void)cache_link(u->nl, &u->cache, hop->ifindex, NULL);
+		link = underlay_find_link(&u->cache, hop->ifindex);
 		/* An overlay's MTU derives from this result, and would lower it again and again. */
 		if (link && !link->is_overlay)
 			route.mtu = min_mtu(route.mtu, min_mtu(link->mtu, hop->mtu));
-		route.index = route.index ?: hop->index;
+		route.ifindex = route.ifindex ?: hop->ifindex;
 		route.prefix_len = hop->dst.len;
-		route.is_indirect |= hop->index != underlay_find_ifindex(u, &u->own_ip);
+		route.bypasses_own_address |= hop->ifindex != underlay_find_ifindex(u, &u->own_ip);
 	}
 	free(hops.items);
-	route.is_indirect |= udp_path_find(NULL, to, DISCARD_PORT, &path) == 0 &&
-			     !ip_equal(&path.source, &u->own_ip);
+	route.bypasses_own_address |= udp_path_find(NULL, to, DISCARD_PORT, &path) == 0 &&
+				      !ip_equal(&path.source, &u->own_ip);
 
 	return route;
 }
@@ -521,9 +521,9 @@ static void update_member_route(struct underlay *u, struct member_route *m, bool
 {
 	const struct member_route current = find_member_route(u, &m->member_ip);
 
-	m->is_unconfirmed = current.mtu > 0;
+	m->has_unconfirmed_change = current.mtu > 0;
 	if (current.mtu > 0 &&
-	    (is_up || (current.index == m->index && current.prefix_len >= m->prefix_len)))
+	    (is_up || (current.ifindex == m->ifindex && current.prefix_len >= m->prefix_len)))
 		*m = current;
 }
 
@@ -540,7 +540,7 @@ static bool update_own_mtu(struct underlay *u)
 	EACH(struct member_route, member, u->member_routes)
 	{
 		mtu = min_mtu(mtu, member->mtu);
-		u->has_indirect_routes |= link && member->is_indirect;
+		u->has_indirect_routes |= link && member->bypasses_own_address;
 	}
 	/* An outage must not raise the MTU: all containers of the cluster would follow twice. */
 	if (!mtu && u->member_routes.count > 0)
@@ -600,7 +600,7 @@ void underlay_confirm_member_route(struct underlay *u, const struct ip_addr *fro
 	struct member_route *members = u->member_routes.items;
 
 	for (size_t i = 0; ip_equal(from, &u->own_ip) && i < u->member_routes.count; i++) {
-		if (!members[i].is_unconfirmed || !ip_equal(&members[i].member_ip, to))
+		if (!members[i].has_unconfirmed_change || !ip_equal(&members[i].member_ip, to))
 			continue;
 		update_member_route(u, &members[i], true);
 		if (update_own_mtu(u))
@@ -611,7 +611,7 @@ void underlay_confirm_member_route(struct underlay *u, const struct ip_addr *fro
 bool underlay_has_unconfirmed_routes(const struct underlay *u)
 {
 	EACH(struct member_route, member, u->member_routes)
-	if (member->is_unconfirmed)
+	if (member->has_unconfirmed_change)
 		return true;
 
 	return false;
@@ -630,7 +630,7 @@ uint32_t underlay_find_path_mtu(struct underlay *u, const struct ip_addr *to, ui
 		return 0;
 	/* Compare with the present route, whose change may still be unread. */
 	EACH(struct member_route, member, u->member_routes)
-	if (ip_equal(&member->member_ip, to) && !member->is_unconfirmed &&
+	if (ip_equal(&member->member_ip, to) && !member->has_unconfirmed_change &&
 	    path.mtu < find_member_route(u, to).mtu)
 		return path.mtu;
 

@@ -267,7 +267,7 @@ static void put_vxlan_linkinfo(struct nlmsghdr *req, const struct device_conf *c
 	data = mnl_attr_nest_start(req, IFLA_INFO_DATA);
 	if (is_new) {
 		mnl_attr_put_u32(req, IFLA_VXLAN_ID, c->net->conf.vni);
-		mnl_attr_put_u16(req, IFLA_VXLAN_PORT, htons(c->net->conf.port));
+		mnl_attr_put_u16(req, IFLA_VXLAN_PORT, htons(c->net->conf.vxlan_port));
 		mnl_attr_put(req, IFLA_VXLAN_PORT_RANGE, sizeof(source), &source);
 	}
 	mnl_attr_put(req, c->local.family == AF_INET ? IFLA_VXLAN_LOCAL : IFLA_VXLAN_LOCAL6,
@@ -295,7 +295,7 @@ static int commit_vxlan_link_up(struct nl *nl, const struct device_conf *c, stru
 		e, EADDRINUSE,
 		"network %s: another program of this host has UDP port %u, which VXLAN needs: find "
 		"it with ss -ulnp and stop it, or set another vxlan-port in netd.conf on all hosts",
-		c->net->conf.name, c->net->conf.port);
+		c->net->conf.name, c->net->conf.vxlan_port);
 }
 
 /* The device is brought up last, after its bridge port is configured. */
@@ -316,7 +316,7 @@ static int create_vxlan_device(struct nl *nl, const struct device_conf *c, int b
 		return err_msg(e, EEXIST,
 			       "network %s: another VXLAN device on this host uses VNI %u on UDP "
 			       "port %u: give the network a different VNI",
-			       c->net->conf.name, c->net->conf.vni, c->net->conf.port);
+			       c->net->conf.name, c->net->conf.vni, c->net->conf.vxlan_port);
 	if (r < 0)
 		return r;
 	put_link_alias(nl, c, c->net->vxlan);
@@ -376,7 +376,8 @@ static int find_vxlan_or_delete_stale(struct nl *nl, const struct device_conf *c
 	r = check_link_ownership(link, c, "vxlan", e);
 	if (r < 0)
 		return r;
-	if (link->vxlan.vni == c->net->conf.vni && link->vxlan.port_flags == c->net->conf.port &&
+	if (link->vxlan.vni == c->net->conf.vni &&
+	    link->vxlan.udp_port == c->net->conf.vxlan_port &&
 	    vxlan_local_address(link).family == c->local.family)
 		return 1;
 
@@ -447,7 +448,7 @@ int plane_remove_bridge_and_vxlan(struct plane *p, const struct network_id *id, 
 }
 
 /*
- * Find the bridge of the network that @net->conf.bridge_owner names.  Return: its index, or an
+ * Find the bridge of the network that @net->conf.bridge_owner_network names.  Return: its index, or an
  * errno.
  */
 static int find_shared_bridge(struct plane *p, const struct plane_net *net, struct err *e)
@@ -456,9 +457,9 @@ static int find_shared_bridge(struct plane *p, const struct plane_net *net, stru
 	struct link link;
 	int r;
 
-	plane_bridge_name(&net->conf.bridge_owner, name);
+	plane_bridge_name(&net->conf.bridge_owner_network, name);
 	r = link_find(p->rtnl, name, &link, e);
-	if (r > 0 && link_belongs_to_network(&link, &net->conf.bridge_owner))
+	if (r > 0 && link_belongs_to_network(&link, &net->conf.bridge_owner_network))
 		return link.index;
 
 	if (r < 0)
@@ -481,7 +482,7 @@ static int ensure_bridge_and_vxlan(struct plane *p, struct plane_net *net, struc
 		if (net->conf.subnets[i].net.addr.family == AF_INET6 && !net->conf.no_ipv6 &&
 		    conf.mtu < IPV6_MIN_MTU)
 			conf.mtu = IPV6_MIN_MTU;
-	if (network_id_is_set(&net->conf.bridge_owner)) {
+	if (network_id_is_set(&net->conf.bridge_owner_network)) {
 		conf.mtu = conf.mtu < IPV6_MIN_MTU ? IPV6_MIN_MTU : conf.mtu;
 		r = find_shared_bridge(p, net, &why);
 	} else {
@@ -601,7 +602,7 @@ static int ensure_subnet_routes(struct plane *p, const struct plane_net *net,
 		routes.wanted[i] = (struct route){
 			.dst = { ip_net_first(&subnets[i].net), subnets[i].net.len },
 			.src = subnets[i].node_ip,
-			.index = net->ifindex.bridge,
+			.ifindex = net->ifindex.bridge,
 			.priority = subnets[i].net.addr.family == AF_INET6 ? IPV6_METRIC : 0,
 			.mtu = net->mtu,
 			.scope = -1,

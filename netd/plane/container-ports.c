@@ -75,11 +75,11 @@ static int ensure_locked_bridge_port(struct plane *p, const struct plane_net *ne
 		if (is_local < 0)
 			return is_local;
 	}
-	if (link.port_unsupported & LINK_PORT_LOCKED)
+	if (link.unsupported_port_flags & LINK_PORT_LOCKED)
 		warn_port_locking_unsupported();
 	/* Unknown unicast is not flooded: the MACs of all containers are known. */
 	if ((link.port_flags & LINK_PORT_FORWARDING) !=
-		    (LINK_PORT_MANAGED & ~link.port_unsupported) &&
+		    (LINK_PORT_MANAGED & ~link.unsupported_port_flags) &&
 	    ++n)
 		link_put_bridge_port_flags(p->rtnl, link.name, NULL, LINK_PORT_MANAGED,
 					   LINK_PORT_FORWARDING);
@@ -237,7 +237,8 @@ static bool network_has_ingress_guard(const struct plane_net *net)
 
 static bool network_has_syn_guard(const struct plane_net *net)
 {
-	return net->conf.blocks_tcp && !net->conf.internal && !network_has_ingress_guard(net);
+	return net->conf.blocks_unpublished_tcp && !net->conf.internal &&
+	       !network_has_ingress_guard(net);
 }
 
 int plane_isolate_network(const struct plane *p, const struct plane_net *net, struct err *e)
@@ -476,7 +477,7 @@ static void insert_local_endpoint(struct plane *p, struct local_endpoint *l)
 	hash_table_add(&p->endpoints_by_mac, &l->by_mac,
 		       hash_table_fnv1a(l->conf.mac, sizeof(l->conf.mac)));
 	p->counters.endpoints++;
-	p->unflushed = true;
+	p->has_unflushed_changes = true;
 }
 
 /* Deferred, so that ADD does not wait while the kernel floods each frame to all ports. */
@@ -566,14 +567,14 @@ int plane_detach_endpoint(struct plane *p, const struct network_id *network, con
 	hash_table_remove(&p->endpoints_by_port, &l->by_port);
 	hash_table_remove(&p->endpoints_by_mac, &l->by_mac);
 	p->counters.endpoints--;
-	p->unflushed = true;
+	p->has_unflushed_changes = true;
 	r = release_endpoint_nft_elements(p, net, &l->conf, true, e);
 	if (r < 0)
 		plane_schedule_network_cleanup(p, net);
 	delete_port_fdb_entry(p, &l->conf);
 	/* A remote container may have this MAC by now: install its deferred FDB entry. */
 	memcpy(fdb.mac, l->conf.mac, sizeof(fdb.mac));
-	fdb_state_requeue_entry(&net->entries, &fdb);
+	fdb_state_requeue_entry(&net->fdb, &fdb);
 	free(l);
 
 	return r;

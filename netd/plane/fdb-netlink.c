@@ -165,7 +165,7 @@ static bool classify_fdb_message(const struct ndmsg *ndm, uint32_t master,
 		msg->tuple.ip = (struct ip_addr){ 0 };
 	if (msg->tuple.kind == ENTRY_FLOOD)
 		memset(msg->tuple.mac, 0, sizeof(msg->tuple.mac));
-	msg->usable = true;
+	msg->has_valid_mac = true;
 
 	return true;
 }
@@ -188,7 +188,7 @@ bool neigh_message_parse(const struct nlmsghdr *nlh, struct neigh_message *ret)
 	} else {
 		msg.tuple.kind = ENTRY_NEIGHBOUR;
 		msg.location = ENTRY_IN_VXLAN;
-		msg.usable = ndm->ndm_state & NUD_PERMANENT;
+		msg.has_valid_mac = ndm->ndm_state & NUD_PERMANENT;
 		is_relevant = ip_is_set(&msg.tuple.ip);
 	}
 	if (is_relevant)
@@ -203,9 +203,9 @@ int fdb_handle_dump_reply(const struct nlmsghdr *nlh, void *data)
 	const struct fdb_dump_context *context = data;
 	struct neigh_message msg;
 
-	if (!neigh_message_parse(nlh, &msg) || !msg.usable ||
-	    msg.ifindex != (msg.tuple.kind == ENTRY_NEIGHBOUR ? context->dev->bridge
-							      : context->dev->vxlan))
+	if (!neigh_message_parse(nlh, &msg) || !msg.has_valid_mac ||
+	    msg.ifindex != (msg.tuple.kind == ENTRY_NEIGHBOUR ? context->ifindexes->bridge
+							      : context->ifindexes->vxlan))
 		return 0;
 	fdb_state_mark_seen_in_dump(context->table, &msg.tuple, msg.location, msg.is_ext_learned);
 

@@ -96,7 +96,7 @@ void plane_free_network(struct plane *p, struct plane_net *n)
 		hash_table_remove(&p->endpoints_by_mac, &l->by_mac);
 		free(l);
 	}
-	fdb_state_clear(&n->entries);
+	fdb_state_clear(&n->fdb);
 	free((char *)n->conf.name);
 	free(n);
 }
@@ -108,8 +108,7 @@ void plane_free_unused_networks(struct plane *p)
 	while (*at) {
 		struct plane_net *n = *at;
 
-		if (n->served || n->is_orphaned || n->needs_cleanup ||
-		    n->entries.by_key.count > 0) {
+		if (n->served || n->is_orphaned || n->needs_cleanup || n->fdb.by_key.count > 0) {
 			at = &n->next;
 			continue;
 		}
@@ -126,19 +125,19 @@ static void update_vxlan_flood_entry(struct plane_net *net, const struct ip_addr
 	const struct entry_tuple flood = { .kind = ENTRY_FLOOD, .ip = *vtep };
 
 	if (net->conf.multicast && (!net->conf.encrypted || tunnel_is_destination_address(vtep)))
-		fdb_state_add_desired(&net->entries, &flood);
+		fdb_state_add_desired(&net->fdb, &flood);
 	else
-		fdb_state_remove_desired(&net->entries, &flood);
+		fdb_state_remove_desired(&net->fdb, &flood);
 }
 
 /* Collect the VTEPs first, because the table must not grow during a walk. */
 void plane_update_flood_list(struct plane_net *net)
 {
-	AUTO_FREE struct ip_addr *vteps = xcalloc(net->entries.by_key.count, sizeof(*vteps));
+	AUTO_FREE struct ip_addr *vteps = xcalloc(net->fdb.by_key.count, sizeof(*vteps));
 	size_t n = 0;
 
 	for (const struct fdb_entry *entry = NULL;
-	     (entry = fdb_state_next_entry(&net->entries, entry));)
+	     (entry = fdb_state_next_entry(&net->fdb, entry));)
 		if (entry->tuple.kind == ENTRY_PEER && entry->state & ENTRY_WANTED)
 			vteps[n++] = entry->tuple.ip;
 	for (size_t i = 0; i < n; i++)
@@ -172,7 +171,7 @@ void plane_update_desired_fdb(void *p, const struct desired_entry *before,
 	if (after) {
 		const struct entry_tuple tuple = fdb_tuple_from_desired(after);
 
-		fdb_state_add_desired(&net->entries, &tuple);
+		fdb_state_add_desired(&net->fdb, &tuple);
 		if (tuple.kind == ENTRY_PEER)
 			update_vxlan_flood_entry(net, &tuple.ip);
 	}
@@ -182,11 +181,11 @@ void plane_update_desired_fdb(void *p, const struct desired_entry *before,
 		const struct entry_tuple tuple = fdb_tuple_from_desired(before);
 		const struct entry_tuple flood = { .kind = ENTRY_FLOOD, .ip = tuple.ip };
 
-		fdb_state_remove_desired(&net->entries, &tuple);
+		fdb_state_remove_desired(&net->fdb, &tuple);
 		if (tuple.kind == ENTRY_PEER)
-			fdb_state_remove_desired(&net->entries, &flood);
+			fdb_state_remove_desired(&net->fdb, &flood);
 	}
-	plane->unflushed = true;
+	plane->has_unflushed_changes = true;
 }
 
 bool plane_has_remote_mac(const struct plane *p, const struct network_id *id, const uint8_t mac[6])
@@ -196,13 +195,13 @@ bool plane_has_remote_mac(const struct plane *p, const struct network_id *id, co
 
 	memcpy(tuple.mac, mac, sizeof(tuple.mac));
 
-	return net && fdb_state_find_entry(&net->entries, &tuple);
+	return net && fdb_state_find_entry(&net->fdb, &tuple);
 }
 
 void plane_begin_fdb_resync(struct plane *p)
 {
 	for (struct plane_net *n = p->nets; n; n = n->next)
-		fdb_state_mark_all_stale(&n->entries);
+		fdb_state_mark_all_stale(&n->fdb);
 }
 
 void plane_end_fdb_resync(struct plane *p, const struct network_id *id)
@@ -211,9 +210,9 @@ void plane_end_fdb_resync(struct plane *p, const struct network_id *id)
 
 	if (!net)
 		return;
-	fdb_state_purge_stale(&net->entries);
+	fdb_state_purge_stale(&net->fdb);
 	net->needs_blocking_dump = p->filter_dirty = true;
-	p->unflushed = true;
+	p->has_unflushed_changes = true;
 }
 
 /* ---- the reconcile timer --------------------------------------------------- */

@@ -35,7 +35,7 @@ static int validate_network_config(const struct plane_network *conf, struct err 
 	if (conf->vni == 0 || conf->vni > VNI_MAX)
 		return err_msg(e, EINVAL, "network %s: VNI %u is out of range (1 to %u)", name,
 			       conf->vni, VNI_MAX);
-	if (conf->port == 0)
+	if (conf->vxlan_port == 0)
 		return err_msg(e, EINVAL, "network %s: no VXLAN UDP port is set", name);
 	if (conf->n_subnets > PLANE_SUBNETS)
 		return err_msg(e, EINVAL, "network %s: %zu subnets exceed the limit of %d", name,
@@ -123,7 +123,7 @@ static int reconfigure_network(struct plane *p, struct plane_net *net,
 {
 	int r = 0;
 
-	if (old_conf->vni != net->conf.vni || old_conf->port != net->conf.port) {
+	if (old_conf->vni != net->conf.vni || old_conf->vxlan_port != net->conf.vxlan_port) {
 		struct plane_network new_conf = net->conf;
 
 		net->conf = *old_conf;
@@ -162,7 +162,7 @@ int plane_configure_network(struct plane *p, const struct plane_network *net, st
 		r = reconfigure_network(p, n, &old_conf, e);
 	else
 		r = start_serving_network(p, n, e);
-	p->unflushed = true;
+	p->has_unflushed_changes = true;
 	if (r == 0) {
 		free((char *)old_conf.name);
 		return 0;
@@ -207,18 +207,19 @@ int plane_remove_network(struct plane *p, const struct network_id *id, struct er
 	(void)allow_bridge_prune(p->nft, NULL);
 	(void)localnet_release_guard(p->nft, NULL);
 	r = err_keep_first(r, e, vxlan_filter_remove_network(p, net, &next), &next);
-	net->conf.internal = net->conf.blocks_unpublished = net->conf.blocks_tcp = false;
+	net->conf.internal = net->conf.blocks_unpublished = net->conf.blocks_unpublished_tcp =
+		false;
 	r = err_keep_first(r, e, plane_release_network_isolation(p, net, &next), &next);
 	if (net->conf.fastpath)
 		(void)fastpath_unset_mode(p->nft, net->bridge, NULL);
 	net->served = false;
 	p->counters.networks--;
-	p->unflushed = true;
+	p->has_unflushed_changes = true;
 	net->ifindex = (struct overlay_ifindexes){ 0 };
 	plane_abort_fdb_dump(p, net);
 	/* Simulate an empty dump: the kernel has none of the network's entries now. */
-	fdb_state_begin_dump(&net->entries, ~0u);
-	(void)fdb_state_end_dump(&net->entries, ~0u);
+	fdb_state_begin_dump(&net->fdb, ~0u);
+	(void)fdb_state_end_dump(&net->fdb, ~0u);
 	if (r < 0) {
 		p->filter_dirty = true;
 		plane_schedule_network_cleanup(p, net);
@@ -253,8 +254,8 @@ const struct network_id *plane_find_network_by_bridge(const struct plane *p, int
 const char *plane_get_encrypted_bridge(const struct plane *p, size_t i)
 {
 	for (const struct plane_net *n = p->nets; n; n = n->next)
-		if (n->served && n->conf.encrypted && !network_id_is_set(&n->conf.bridge_owner) &&
-		    i-- == 0)
+		if (n->served && n->conf.encrypted &&
+		    !network_id_is_set(&n->conf.bridge_owner_network) && i-- == 0)
 			return n->bridge;
 
 	return NULL;

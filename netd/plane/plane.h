@@ -61,7 +61,7 @@ struct plane_network {
 	struct network_id id;
 	const char *name; /* borrowed for the call */
 	uint32_t vni;
-	uint16_t port;		/* VXLAN UDP port */
+	uint16_t vxlan_port;	/* VXLAN UDP port */
 	uint32_t mtu;		/* upper limit; 0: derive it from the underlay */
 	bool no_ipv6;		/* if false, IPv6 subnets force a device MTU of at least 1280 */
 	uint8_t gateway_mac[6]; /* the bridge's MAC, the same on every node */
@@ -70,7 +70,7 @@ struct plane_network {
 	bool masquerade;	/* outbound packets get the host's address */
 	/* with @masquerade: only published ports are reachable from outside */
 	bool blocks_unpublished;
-	bool blocks_tcp;	     /* otherwise: at least the unpublished TCP ports are closed */
+	bool blocks_unpublished_tcp; /* otherwise: at least the unpublished TCP ports are closed */
 	enum fastpath_mode fastpath; /* the same for all networks */
 	bool multicast;		     /* flood broadcast and multicast (head-end replication) */
 	bool floods_unicast;	     /* the bridge passes unknown unicast to the VXLAN device */
@@ -81,7 +81,7 @@ struct plane_network {
 	struct plane_subnet subnets[PLANE_SUBNETS];
 	size_t n_subnets;
 	/* If set, the network is only a VXLAN device, on this network's bridge, without subnets. */
-	struct network_id bridge_owner;
+	struct network_id bridge_owner_network;
 };
 
 /* A local container, which is a port of the network's bridge. */

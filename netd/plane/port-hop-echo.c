@@ -94,7 +94,7 @@ bool hop_echo_receive(int fd, struct hop_echo *ret)
 
 	if (recv(fd, &header, sizeof(header), 0) < (ssize_t)sizeof(header))
 		return false;
-	memcpy(ret->from, header.ether_shost, sizeof(ret->from));
+	memcpy(ret->src_mac, header.ether_shost, sizeof(ret->src_mac));
 	/* The MACs of a node's two devices differ in the first byte. */
 	ret->is_encrypted = header.ether_dhost[0] != header.ether_shost[0];
 

@@ -18,7 +18,7 @@ struct err;
 struct node_id;
 
 struct hop_echo {
-	uint8_t from[6]; /* the MAC of the node's mesh bridge */
+	uint8_t src_mac[6]; /* the MAC of the node's mesh bridge */
 	bool is_encrypted;
 };
 

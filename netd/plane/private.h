@@ -76,7 +76,7 @@ void fdb_put_dump_request(struct nl *nl, const struct overlay_ifindexes *dev, in
 /* Argument of the callback that handles dump replies. */
 struct fdb_dump_context {
 	struct fdb_table *table;
-	const struct overlay_ifindexes *dev;
+	const struct overlay_ifindexes *ifindexes;
 };
 int fdb_handle_dump_reply(const struct nlmsghdr *nlh, void *data);
 
@@ -87,7 +87,7 @@ struct neigh_message {
 	int ifindex;	     /* ifindex */
 	bool is_ext_learned; /* it has NTF_EXT_LEARNED */
 	bool deleted;	     /* RTM_DELNEIGH */
-	bool usable;	     /* a neighbour with a known MAC */
+	bool has_valid_mac;  /* a neighbour with a known MAC */
 };
 
 /* Return: whether the message is about a kind of entry that netd creates. */
@@ -142,7 +142,7 @@ struct local_endpoint {
 struct plane_net {
 	struct plane_net *next;
 	struct network_id id;
-	struct fdb_table entries;
+	struct fdb_table fdb;
 	bool served;
 	/* Not served, but an earlier process has left containers on it.  @conf has the filter's keys. */
 	bool is_orphaned;
@@ -204,8 +204,8 @@ struct plane {
 	bool leak_guard_failed;	   /* in plane_set_tunnel_udp_ports(): reconciliation retries */
 	struct plane_ports tunnel_ports; /* from plane_set_tunnel_udp_ports() */
 	struct wireguard_source wireguard_source;
-	bool unflushed;	   /* there are changes since the last flush */
-	bool awaits_retry; /* the kernel refused a change: wait for the retry timer */
+	bool has_unflushed_changes; /* there are changes since the last flush */
+	bool awaits_retry;	    /* the kernel refused a change: wait for the retry timer */
 	ev_prepare prepare;
 	ev_idle flush_idle; /* runs while changes wait to be sent */
 	ev_timer reconcile_timer, resync_timer;
@@ -215,7 +215,7 @@ struct plane {
 	struct coexist_job coexist_job;
 	struct {
 		uint64_t out, in, relayed, input, forward, spoofed;
-	} last_counts; /* the chains' counters at the last reconciliation */
+	} last_chain_counters; /* the chains' counters at the last reconciliation */
 	struct plane_counters counters;
 };
 

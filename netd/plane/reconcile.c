@@ -36,8 +36,8 @@
 
 static void finish_fdb_dump(struct plane *p, struct plane_net *net)
 {
-	uint32_t n_fdb = fdb_state_end_dump(&net->entries, FDB);
-	uint32_t n_neighbours = fdb_state_end_dump(&net->entries, NEIGHBOURS);
+	uint32_t n_fdb = fdb_state_end_dump(&net->fdb, FDB);
+	uint32_t n_neighbours = fdb_state_end_dump(&net->fdb, NEIGHBOURS);
 
 	p->counters.repaired_fdb += n_fdb;
 	p->counters.repaired_neighbours += n_neighbours;
@@ -49,11 +49,11 @@ static void finish_fdb_dump(struct plane *p, struct plane_net *net)
 
 static int reconcile_fdb_blocking(struct plane *p, struct plane_net *net, struct err *e)
 {
-	struct fdb_dump_context context = { .table = &net->entries, .dev = &net->ifindex };
+	struct fdb_dump_context context = { .table = &net->fdb, .ifindexes = &net->ifindex };
 	int r = 0;
 
 	plane_abort_fdb_dump(p, net);
-	fdb_state_begin_dump(&net->entries, FDB | NEIGHBOURS);
+	fdb_state_begin_dump(&net->fdb, FDB | NEIGHBOURS);
 	for (int i = 0; r == 0 && i < FDB_DUMPS; i++) {
 		fdb_put_dump_request(p->rtnl, &net->ifindex, i);
 		r = nl_query(p->rtnl, fdb_handle_dump_reply, &context, e);
@@ -92,8 +92,8 @@ static int request_fdb_dump(struct fdb_dump *dump, int step, struct err *e)
 static int read_fdb_dump(struct plane *p, struct err *e)
 {
 	struct fdb_dump *dump = &p->fdb_dump;
-	struct fdb_dump_context context = { .table = &dump->net->entries,
-					    .dev = &dump->net->ifindex };
+	struct fdb_dump_context context = { .table = &dump->net->fdb,
+					    .ifindexes = &dump->net->ifindex };
 	int r = nl_dump_next(dump->nl, fdb_handle_dump_reply, &context, e);
 
 	if (r != 0)
@@ -126,7 +126,7 @@ static void on_fdb_dump_readable(struct ev_loop *, ev_io *io, int)
 		p->counters.failures++;
 	}
 	/* Before the loop sleeps, send the differences and start the next network's dump. */
-	p->unflushed = true;
+	p->has_unflushed_changes = true;
 	plane_abort_fdb_dump(p, NULL);
 }
 
@@ -145,7 +145,7 @@ static int start_fdb_dump(struct plane *p, struct plane_net *net, struct err *e)
 	ev_io_init(&dump->io, on_fdb_dump_readable, nl_fd(dump->nl), EV_READ);
 	dump->io.data = p;
 	ev_io_start(p->loop, &dump->io);
-	fdb_state_begin_dump(&net->entries, FDB | NEIGHBOURS);
+	fdb_state_begin_dump(&net->fdb, FDB | NEIGHBOURS);
 
 	return request_fdb_dump(dump, 0, e);
 }
@@ -228,11 +228,11 @@ static int send_fdb_or_filter_batch(struct plane *p, struct plane_net *net, stru
 		struct fdb_entry *entry = list[i];
 
 		if (r < 0 && is_filter)
-			fdb_state_requeue_entry(&net->entries, &entry->tuple);
+			fdb_state_requeue_entry(&net->fdb, &entry->tuple);
 		if (r < 0)
 			continue;
 		if (!(entry->state & ENTRY_WANTED)) {
-			fdb_state_mark_deleted(&net->entries, entry);
+			fdb_state_mark_deleted(&net->fdb, entry);
 			continue;
 		}
 		if (entry->tuple.kind == ENTRY_NEIGHBOUR && entry->state & ENTRY_NEEDS_GARP &&
@@ -259,12 +259,11 @@ static int flush_pending_fdb_entries(struct plane *p, struct plane_net *net, siz
 	struct err next;
 	int r = 0;
 
-	while (r == 0 && net->entries.pending && *budget > 0) {
+	while (r == 0 && net->fdb.pending && *budget > 0) {
 		struct fdb_entry *peers[BATCH], *puts[BATCH], *dels[BATCH], *entry;
 		size_t n_peers = 0, n_puts = 0, n_dels = 0;
 
-		for (size_t i = 0; i < BATCH && (entry = fdb_state_pop_pending(&net->entries));
-		     i++) {
+		for (size_t i = 0; i < BATCH && (entry = fdb_state_pop_pending(&net->fdb)); i++) {
 			/* The VXLAN device has one socket, of one address family. */
 			const bool wrong_family = entry->tuple.kind != ENTRY_NEIGHBOUR &&
 						  entry->tuple.ip.family !=
@@ -278,7 +277,7 @@ static int flush_pending_fdb_entries(struct plane *p, struct plane_net *net, siz
 				continue;
 			}
 			if (!wanted && (wrong_family || !(entry->state & ENTRY_PRESENT))) {
-				fdb_state_mark_deleted(&net->entries, entry);
+				fdb_state_mark_deleted(&net->fdb, entry);
 				continue;
 			}
 			entry->state |= ENTRY_PRESENT;
@@ -313,9 +312,9 @@ static int flush_network_to_kernel(struct plane *p, struct plane_net *net, struc
 
 	net->has_due_checks = false;
 	/* A network that is not served sends nothing, and frees unwanted entries. */
-	while (!net->served && (entry = fdb_state_pop_pending(&net->entries)))
+	while (!net->served && (entry = fdb_state_pop_pending(&net->fdb)))
 		if (!(entry->state & ENTRY_WANTED))
-			fdb_state_mark_deleted(&net->entries, entry);
+			fdb_state_mark_deleted(&net->fdb, entry);
 	if (!net->served)
 		return 0;
 
@@ -349,10 +348,10 @@ int plane_flush_to_kernel(struct plane *p, struct err *e)
 	plane_free_unused_networks(p);
 	p->counters.entries = 0;
 	for (const struct plane_net *n = p->nets; n; n = n->next) {
-		has_work |= n->entries.pending != NULL;
+		has_work |= n->fdb.pending != NULL;
 		has_checks |= n->served && n->has_due_checks;
 		for (int kind = 0; kind < ENTRY_KINDS; kind++)
-			p->counters.entries += n->entries.n_desired[kind];
+			p->counters.entries += n->fdb.n_desired[kind];
 	}
 	if (r < 0) {
 		p->counters.failures++;
@@ -366,7 +365,7 @@ int plane_flush_to_kernel(struct plane *p, struct err *e)
 	 * Notify even if nothing was sent: the row to be acknowledged may need no change, or an
 	 * earlier flush in this iteration has sent it.
 	 */
-	p->unflushed = false;
+	p->has_unflushed_changes = false;
 	if (p->events.on_flushed)
 		p->events.on_flushed(p->events.ctx);
 
@@ -526,7 +525,7 @@ static void flush_dataplane_before_poll(struct ev_loop *, ev_prepare *w, int)
 	int r;
 
 	/* Without new changes to send, the checks wait for the timer. */
-	if (p->awaits_retry || (!p->unflushed && !ev_is_active(&p->flush_idle)))
+	if (p->awaits_retry || (!p->has_unflushed_changes && !ev_is_active(&p->flush_idle)))
 		return;
 	r = plane_flush_to_kernel(p, &e);
 	start_next_fdb_dump(p);
@@ -650,10 +649,10 @@ static void on_neigh_event(void *ctx, const struct neigh_message *msg)
 		schedule_bridge_port_check(p, l);
 	if (!net)
 		return;
-	if (msg->deleted || !msg->usable)
-		drift = fdb_state_on_kernel_delete(&net->entries, &msg->tuple);
+	if (msg->deleted || !msg->has_valid_mac)
+		drift = fdb_state_on_kernel_delete(&net->fdb, &msg->tuple);
 	else
-		drift = fdb_state_on_kernel_update(&net->entries, &msg->tuple);
+		drift = fdb_state_on_kernel_update(&net->fdb, &msg->tuple);
 	if (!drift)
 		return;
 	if (msg->tuple.kind == ENTRY_NEIGHBOUR)
@@ -687,7 +686,7 @@ static void schedule_network_nft_check(struct plane *p, const char *tag)
 
 		/* Only internal and guarded networks have elements without a container. */
 		if (!n->served || (tag && !n->conf.internal && !n->conf.blocks_unpublished &&
-				   !n->conf.blocks_tcp))
+				   !n->conf.blocks_unpublished_tcp))
 			continue;
 		owner_init_attachment_tags(&owner, n->conf.name, "", "");
 		if (tag && !owner_tag_matches(&owner, tag, strlen(tag)))

@@ -83,7 +83,7 @@ static void keep_network(struct plane *p, const struct network_id *id, const str
 	net->is_orphaned = true;
 	plane_bridge_name(id, net->bridge);
 	net->conf.vni = vxlan->vxlan.vni;
-	net->conf.port = vxlan->vxlan.port_flags;
+	net->conf.vxlan_port = vxlan->vxlan.udp_port;
 	/* Only an encrypted network's device leaves its source address to the route. */
 	net->conf.encrypted = !ip_is_set(&vxlan->vxlan.local);
 }
@@ -133,7 +133,7 @@ int plane_gc_stale_networks(struct plane *p, struct err *e)
 	for (const struct plane_net *n = p->nets; n; n = n->next)
 		if (n->served)
 			r = err_keep_first(r, e, plane_gc_nft_elements(p, n, &next), &next);
-	p->filter_dirty = p->unflushed = true;
+	p->filter_dirty = p->has_unflushed_changes = true;
 
 	return r;
 }
@@ -148,7 +148,7 @@ int plane_gc_orphaned_networks(struct plane *p, struct err *e)
 			continue;
 		r = remove_stale_network(p, &n->id, e);
 		n->is_orphaned = r < 0;
-		p->filter_dirty = p->unflushed = true;
+		p->filter_dirty = p->has_unflushed_changes = true;
 	}
 
 	return r;

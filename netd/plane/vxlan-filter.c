@@ -392,7 +392,7 @@ int filter_ensure_arp_guard(struct nl *nl, struct err *e)
 
 static struct nft_value make_port_vni_nft_key(const struct plane_net *net)
 {
-	return nft_build_key(&networks, net->conf.port, net->conf.vni);
+	return nft_build_key(&networks, net->conf.vxlan_port, net->conf.vni);
 }
 
 static struct nft_value make_bridge_pair_nft_key(const struct plane_net *net)
@@ -487,7 +487,7 @@ int vxlan_filter_remove_network(struct plane *p, struct plane_net *net, struct e
 		nft_del_elem(&b, select_port_vni_nft_set(net), &port);
 		nft_del_elem(&b, &bridges, &bridge);
 	}
-	while ((peer = fdb_state_next_entry(&net->entries, peer))) {
+	while ((peer = fdb_state_next_entry(&net->fdb, peer))) {
 		if (peer->tuple.kind != ENTRY_PEER || !(peer->state & ENTRY_PRESENT))
 			continue;
 		vxlan_filter_put_peer_vtep(&b, net, &peer->tuple.ip, false);
@@ -538,7 +538,7 @@ static bool match_filter_element_to_network(struct plane_net *net, const struct 
 	if (!nft_value_equal(key, &member))
 		return false;
 	if (net->served)
-		fdb_state_mark_seen_in_dump(&net->entries, &tuple, ENTRY_IN_VXLAN, true);
+		fdb_state_mark_seen_in_dump(&net->fdb, &tuple, ENTRY_IN_VXLAN, true);
 
 	return true;
 }
@@ -568,7 +568,7 @@ static int dump_vxlan_filter_sets(struct filter_dump *dump, struct err *e)
 	for (int i = 0; i < DUMP_TRIES && r == -EINTR; i++) {
 		dump->n_orphans = 0;
 		for (struct plane_net *n = dump->plane->nets; n; n = n->next) {
-			fdb_state_begin_dump(&n->entries, ENTRY_BIT(ENTRY_PEER));
+			fdb_state_begin_dump(&n->fdb, ENTRY_BIT(ENTRY_PEER));
 			n->vni_in_dump = n->bridge_in_dump = false;
 		}
 		r = 0;
@@ -610,8 +610,7 @@ static int repair_vxlan_filter_elements(const struct filter_dump *dump, uint32_t
 
 		if (!(n->served || n->is_orphaned) || (n->vni_in_dump && n->bridge_in_dump))
 			continue;
-		while (n->served && !n->vni_in_dump &&
-		       (peer = fdb_state_next_entry(&n->entries, peer)))
+		while (n->served && !n->vni_in_dump && (peer = fdb_state_next_entry(&n->fdb, peer)))
 			if (peer_is_missing_from_filter(peer))
 				vxlan_filter_put_peer_vtep(&b, n, &peer->tuple.ip, true);
 		if (!n->vni_in_dump)
@@ -625,8 +624,7 @@ static int repair_vxlan_filter_elements(const struct filter_dump *dump, uint32_t
 		nft_del_elem(&b, dump->orphans[i].set, &dump->orphans[i].key);
 	r = nft_commit(&b, e);
 	for (struct plane_net *n = p->nets; r == 0 && n; n = n->next)
-		while (n->served && !n->vni_in_dump &&
-		       (peer = fdb_state_next_entry(&n->entries, peer)))
+		while (n->served && !n->vni_in_dump && (peer = fdb_state_next_entry(&n->fdb, peer)))
 			if (peer_is_missing_from_filter(peer))
 				fdb_state_mark_installed(peer);
 
@@ -680,7 +678,8 @@ static int ensure_vxlan_filter_chains(struct plane *p, uint32_t *drifted, struct
 
 	if (r != 0)
 		return r < 0 ? r : 0;
-	p->last_counts.input = p->last_counts.forward = p->last_counts.spoofed = 0;
+	p->last_chain_counters.input = p->last_chain_counters.forward =
+		p->last_chain_counters.spoofed = 0;
 	++*drifted;
 
 	return vxlan_filter_install(p->nft, e);
@@ -710,7 +709,7 @@ static int repair_vxlan_filter(struct plane *p, struct err *e)
 	}
 	for (struct plane_net *n = p->nets; r == 0 && n; n = n->next)
 		if (n->served)
-			drifted += fdb_state_end_dump(&n->entries, ENTRY_BIT(ENTRY_PEER));
+			drifted += fdb_state_end_dump(&n->fdb, ENTRY_BIT(ENTRY_PEER));
 	if (r == 0)
 		r = repair_vxlan_filter_elements(&dump, &drifted, e);
 	free(dump.orphans);
@@ -753,16 +752,16 @@ void plane_read_drop_counters(struct plane *p)
 		uint64_t *total, *before;
 		bool bytes;
 	} all[] = {
-		{ &leak_guard_chains[OUT], &p->counters.dropped_out, &p->last_counts.out },
-		{ &leak_guard_chains[INSIDE], &p->counters.dropped_in, &p->last_counts.in },
-		{ &leak_guard_chains[THROUGH], &p->counters.relayed_bytes, &p->last_counts.relayed,
-		  true },
+		{ &leak_guard_chains[OUT], &p->counters.dropped_out, &p->last_chain_counters.out },
+		{ &leak_guard_chains[INSIDE], &p->counters.dropped_in, &p->last_chain_counters.in },
+		{ &leak_guard_chains[THROUGH], &p->counters.relayed_bytes,
+		  &p->last_chain_counters.relayed, true },
 		{ &filter_chains[RECEIVED].chain, &p->counters.dropped_input,
-		  &p->last_counts.input },
+		  &p->last_chain_counters.input },
 		{ &filter_chains[FORWARDED].chain, &p->counters.dropped_forward,
-		  &p->last_counts.forward },
+		  &p->last_chain_counters.forward },
 		{ &compat_chains[PREROUTING].chain, &p->counters.dropped_input,
-		  &p->last_counts.spoofed },
+		  &p->last_chain_counters.spoofed },
 	};
 	const size_t n = ARRAY_SIZE(all) - (active_ruleset == &compat_ruleset ? 0 : 1);
 	struct nft_count count;

@@ -50,7 +50,8 @@ static struct task *next_task_of_endpoint(const struct endpoint_row *row, struct
 	for (; n; n = hash_table_find_next(n)) {
 		struct task *t = HASH_ENTRY(struct task, by_row, n);
 
-		if (t->key_len != row->key_len || memcmp(t->key, row->key, row->key_len) != 0 ||
+		if (t->row_key_len != row->key_len ||
+		    memcmp(t->row_key, row->key, row->key_len) != 0 ||
 		    !node_id_equal(&t->node, row->node) ||
 		    !network_id_equal(&t->service->def.network, row->network))
 			continue;
@@ -113,8 +114,8 @@ static void upsert_service_task(struct service *s, const struct endpoint_row *ro
 		t = xcalloc(1, sizeof(*t));
 		t->service = s;
 		t->node = *row->node;
-		t->key_len = (uint8_t)row->key_len;
-		memcpy(t->key, row->key, row->key_len);
+		t->row_key_len = (uint8_t)row->key_len;
+		memcpy(t->row_key, row->key, row->key_len);
 		t->next = s->tasks;
 		t->pprev = &s->tasks;
 		if (t->next)
@@ -246,8 +247,8 @@ bool task_node_is_live(const struct task *t)
 
 	return rows_row_is_current(rows, network, &t->node, NULL) ||
 	       rows_row_is_current(rows, network, &t->node,
-				   rows_find(rows, network, &t->node, ROW_ENDPOINT, t->key,
-					     t->key_len));
+				   rows_find(rows, network, &t->node, ROW_ENDPOINT, t->row_key,
+					     t->row_key_len));
 }
 
 bool task_is_healthy(const struct task *t)
@@ -262,9 +263,10 @@ static int compare_service_tasks(const void *a, const void *b)
 	int r = node_id_cmp(&x->node, &y->node);
 
 	if (r == 0)
-		r = memcmp(x->key, y->key, x->key_len < y->key_len ? x->key_len : y->key_len);
+		r = memcmp(x->row_key, y->row_key,
+			   x->row_key_len < y->row_key_len ? x->row_key_len : y->row_key_len);
 
-	return r ? r : (int)x->key_len - (int)y->key_len;
+	return r ? r : (int)x->row_key_len - (int)y->row_key_len;
 }
 
 const struct task **tasks_of_service_sorted(const struct service *s, size_t *ret_n)
@@ -383,13 +385,13 @@ static void set_network_subscription(struct service *s, bool needed)
 {
 	struct err e = { 0 };
 
-	if (s->subscribed == needed)
+	if (s->subscribed_to_network == needed)
 		return;
-	s->subscribed = needed;
+	s->subscribed_to_network = needed;
 	if (!needed) {
 		networks_unsubscribe_from_gossip(s->svcs->nets, &s->def.network);
 	} else if (networks_subscribe_to_gossip(s->svcs->nets, &s->def.network, &e) < 0) {
-		s->subscribed = false;
+		s->subscribed_to_network = false;
 		log_warning("service %s: cannot publish its ports on this node: %s", s->name,
 			    e.msg);
 	}
@@ -414,7 +416,7 @@ bool service_has_encrypted_port(const struct service *s)
 
 static void count_encrypting_service(struct service *s, bool encrypts)
 {
-	s->svcs->n_encrypting += (uint32_t)(encrypts - s->needs_wireguard);
+	s->svcs->n_needing_wireguard += (uint32_t)(encrypts - s->needs_wireguard);
 	s->needs_wireguard = encrypts;
 }
 
@@ -444,8 +446,8 @@ static struct lb_task make_ranked_backend(const struct task *t)
 	memcpy(ret.ips, t->ips, sizeof(ret.ips));
 	ret.local = cluster_is_local_node(c, &t->node);
 	ret.no_default_route = ret.local &&
-			       networks_is_endpoint_routeless(t->service->svcs->nets, t->key);
-	ret.lacks_restricted_ports =
+			       networks_is_endpoint_routeless(t->service->svcs->nets, t->row_key);
+	ret.node_predates_restricted_ports =
 		!ret.local &&
 		!(cluster_find_member(c, &t->node)->profile->features & FEATURE_SERVICE_OPTIONS);
 	ret.vtep = ret.local ? cluster_advertised_addr(c)->ip
@@ -479,7 +481,7 @@ static int send_service_to_load_balancer(struct service *s,
 				      .internal = local->internal,
 				      .encrypted = local->encrypted,
 				      .allow_ingress = local->allow_ingress,
-				      .affinity = s->settings.affinity,
+				      .session_affinity = s->settings.session_affinity,
 				      .prefer_local = s->settings.prefer_local,
 				      .ports = ports };
 
@@ -527,7 +529,7 @@ static bool sync_service_to_load_balancer(struct service *s)
 
 	set_network_subscription(s, has_network && service_has_mesh_port(s));
 	count_encrypting_service(s, service_has_encrypted_port(s));
-	if (!s->subscribed && !*local.bridge) {
+	if (!s->subscribed_to_network && !*local.bridge) {
 		service_remove_from_lb(s);
 		return true;
 	}
@@ -568,10 +570,10 @@ void services_flush_dirty_to_lb(struct services *svcs)
 		return;
 	svcs->initial_sync_done = true;
 	for (size_t i = 0; i < svcs->n_stale_ids; i++)
-		if (!service_find_by_id(svcs, &svcs->stale_ids[i]))
-			lb_remove_service(svcs->lb, &svcs->stale_ids[i]);
-	free(svcs->stale_ids);
-	svcs->stale_ids = NULL;
+		if (!service_find_by_id(svcs, &svcs->stale_service_ids[i]))
+			lb_remove_service(svcs->lb, &svcs->stale_service_ids[i]);
+	free(svcs->stale_service_ids);
+	svcs->stale_service_ids = NULL;
 	svcs->n_stale_ids = 0;
 	lb_end_startup_resync(svcs->lb);
 }

@@ -96,7 +96,7 @@ static void apply_service_edit(struct services *svcs, const struct definition *d
 		return;
 	}
 	s = service_find_by_id(svcs, &c.service);
-	svcs->has_early_changes |= !s;
+	svcs->has_change_before_service |= !s;
 	if (s && change_history_is_superseded_by(&s->history, def, c.revision)) {
 		if (!change_history_advance(&s->history, def, c.revision, local_node_id(s),
 					    service_settings_json(&s->settings)))
@@ -243,9 +243,9 @@ void services_resolve_conflicts(struct services *svcs)
 			reapply_lost_service_edit(s, lost);
 			lost_change_free(lost);
 		}
-		if (s->ports_dirty)
+		if (s->auto_ports_may_conflict)
 			reassign_lost_published_ports(s);
-		s->ports_dirty = false;
+		s->auto_ports_may_conflict = false;
 	}
 }
 
@@ -296,7 +296,7 @@ static void add_service_from_definition(struct services *svcs, const struct defi
 	log_info("service %s is defined", s->name);
 	service_claim_ports(s, s->settings.n_ports);
 	networks_mark_dns_names_dirty(svcs->nets, &s->def.network);
-	if (svcs->has_early_changes)
+	if (svcs->has_change_before_service)
 		apply_all_service_edits(svcs);
 }
 

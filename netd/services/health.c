@@ -62,8 +62,8 @@ static void publish_task_health(struct task *t, enum endpoint_health health, con
 	else if (t->health == ENDPOINT_UNHEALTHY && health == ENDPOINT_HEALTHY)
 		log_info("service %s: task %s is healthy again", t->service->name,
 			 ip_str(&t->ips[!ip_is_set(&t->ips[0])], ip));
-	if (networks_set_endpoint_health(t->service->svcs->nets, t->key, t->service->name, health,
-					 &e) < 0)
+	if (networks_set_endpoint_health(t->service->svcs->nets, t->row_key, t->service->name,
+					 health, &e) < 0)
 		log_warning("service %s: %s", t->service->name, e.msg);
 }
 
@@ -175,7 +175,7 @@ static void on_health_check_timer(struct ev_loop *, ev_timer *timer, int)
 	set_initial_task_health(h->task);
 	/* A rolling update keeps a new task drained until it has passed. */
 	if (h->task->health != ENDPOINT_STARTING &&
-	    networks_is_endpoint_drained(h->task->service->svcs->nets, h->task->key)) {
+	    networks_is_endpoint_drained(h->task->service->svcs->nets, h->task->row_key)) {
 		schedule_next_health_check(h);
 		return;
 	}

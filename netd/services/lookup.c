@@ -154,7 +154,7 @@ static void mark_port_claimants_dirty(const struct services *svcs, uint8_t proto
 {
 	for (const struct port_claim *c = NULL;
 	     (c = next_published_port_claim(svcs, proto, port, c));) {
-		c->service->ports_dirty = c->service->svcs->has_conflicts = true;
+		c->service->auto_ports_may_conflict = c->service->svcs->has_conflicts = true;
 		service_mark_dirty(c->service);
 	}
 }

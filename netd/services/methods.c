@@ -33,10 +33,10 @@ static json_t *service_task_to_json(const struct task *t)
 
 	/* A local container has no row yet right after netd has started. */
 	if (cluster_is_local_node(c, &t->node))
-		local_info = networks_find_local_endpoint(t->service->svcs->nets, t->key);
+		local_info = networks_find_local_endpoint(t->service->svcs->nets, t->row_key);
 	row = local_info ? NULL
 			 : rows_find(cluster_gossip_rows(c), &t->service->def.network, &t->node,
-				     ROW_ENDPOINT, t->key, t->key_len);
+				     ROW_ENDPOINT, t->row_key, t->row_key_len);
 	if (local_info)
 		info = *local_info;
 	else if (row)
@@ -249,7 +249,7 @@ static void start_service_query_call(struct services *svcs, struct control_call 
 		    networks_subscribe_to_gossip(svcs->nets, &s->def.network, NULL) == 0)
 			query->subscriptions[query->n_subscriptions++] = s->def.network;
 	}
-	deferred_call_start(&svcs->deferred, &query->deferred, QUERY_MS);
+	deferred_call_start(&svcs->deferred_ops, &query->deferred, QUERY_MS);
 }
 
 static void handle_service_list(void *ctx, struct control_call *call, const struct jnode *)
@@ -504,7 +504,7 @@ static void handle_service_create(void *ctx, struct control_call *call, const st
 		free_service_create_call(&create->deferred);
 		return;
 	}
-	deferred_call_start(&svcs->deferred, &create->deferred, CREATE_MS);
+	deferred_call_start(&svcs->deferred_ops, &create->deferred, CREATE_MS);
 }
 
 /* ---- update ------------------------------------------------------------------------- */

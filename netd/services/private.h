@@ -53,8 +53,8 @@ struct task {
 	struct hash_node by_row; /* in services.tasks_by_row */
 	struct service *service;
 	struct node_id node;
-	uint8_t key[ROW_KEY_MAX]; /* of its row */
-	uint8_t key_len;
+	uint8_t row_key[ROW_KEY_MAX]; /* of its row */
+	uint8_t row_key_len;
 	struct ip_addr ips[NETWORK_DEF_SUBNETS]; /* IPv4, IPv6 */
 	bool draining;				 /* gets no new connection */
 	enum endpoint_health health;
@@ -84,7 +84,7 @@ struct service {
 	struct service_def def;
 	struct service_settings settings; /* of the latest change */
 	struct change_history history;
-	bool ports_dirty; /* another service may have won a port that netd chose for this one */
+	bool auto_ports_may_conflict; /* another service may have won a port that netd chose for this one */
 	struct port_claim port_claims[SERVICE_PORTS];
 	size_t n_claims;
 	struct task *tasks;
@@ -92,9 +92,9 @@ struct service {
 	bool dirty,
 		needs_task_reload; /* reload: tasks_reload_from_gossip() must rebuild the tasks */
 	struct service *next_dirty;
-	bool is_in_lb;	      /* the load balancer has it */
-	bool subscribed;      /* subscribed to its network's rows */
-	bool needs_wireguard; /* counted in services.n_encrypting */
+	bool is_in_lb;		    /* the load balancer has it */
+	bool subscribed_to_network; /* subscribed to its network's rows */
+	bool needs_wireguard;	    /* counted in services.n_needing_wireguard */
 };
 
 struct services {
@@ -104,15 +104,15 @@ struct services {
 	struct load_balancer *lb;
 	bool is_cluster_up;
 	bool initial_sync_done; /* the load balancer has received all services since the start */
-	struct definition_id *stale_ids; /* programmed when this node lost its cluster */
+	struct definition_id *stale_service_ids; /* programmed when this node lost its cluster */
 	size_t n_stale_ids;
 	struct service *services, *dirty_list;
 	uint32_t n_services, n_tasks;
-	uint32_t n_encrypting; /* services whose ports need WireGuard */
+	uint32_t n_needing_wireguard; /* services whose ports need WireGuard */
 	struct hash_table by_name, by_id, tasks_by_row, claims_by_port, holddowns;
-	bool has_early_changes; /* a change arrived before its service */
-	bool has_conflicts;	/* services_resolve_conflicts() has work */
-	struct deferred_list deferred;
+	bool has_change_before_service; /* a change arrived before its service */
+	bool has_conflicts;		/* services_resolve_conflicts() has work */
+	struct deferred_list deferred_ops;
 	bool retry_calls;
 	struct ev_timer conflict_timer;
 	struct health *probe_queue; /* tasks that wait for a probe slot */

@@ -221,10 +221,10 @@ static void flush_load_balancer(void *ctx)
 			service_mark_dirty(s);
 	has_work = svcs->dirty_list || !svcs->initial_sync_done;
 	services_flush_dirty_to_lb(svcs);
-	lb_set_mesh_encryption(svcs->lb, svcs->n_encrypting > 0);
+	lb_set_mesh_encryption(svcs->lb, svcs->n_needing_wireguard > 0);
 	if (has_work && lb_flush_to_kernel(svcs->lb, &e) < 0)
 		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA, "%s", e.msg);
-	networks_set_port_encryption(svcs->nets, svcs->n_encrypting > 0,
+	networks_set_port_encryption(svcs->nets, svcs->n_needing_wireguard > 0,
 				     lb_get_mesh_encryption_error(svcs->lb));
 }
 
@@ -237,7 +237,7 @@ static void resolve_services_after_events(void *ctx)
 	if (!svcs->retry_calls)
 		return;
 	svcs->retry_calls = false;
-	deferred_retry_all_calls(&svcs->deferred);
+	deferred_retry_all_calls(&svcs->deferred_ops);
 }
 
 /* ---- joining and leaving the cluster --------------------------------------- */
@@ -251,7 +251,7 @@ static void load_services_on_cluster_up(void *ctx)
 
 	svcs->is_cluster_up = true;
 	svcs->initial_sync_done = false;
-	svcs->n_encrypting = 0;
+	svcs->n_needing_wireguard = 0;
 	/* Remove the members of a previous cluster: every cluster's mesh has the same VNI. */
 	for (size_t i = 0; i < n_peers; i++)
 		(void)update_node_vtep(svcs, &peers[i], false);
@@ -272,14 +272,15 @@ static void unload_services_on_cluster_down(void *ctx, bool left)
 	struct services *svcs = ctx;
 
 	svcs->is_cluster_up = false;
-	deferred_retry_all_calls(&svcs->deferred);
-	svcs->stale_ids = xreallocarray(svcs->stale_ids, svcs->n_stale_ids + svcs->n_services + 1,
-					sizeof(*svcs->stale_ids));
+	deferred_retry_all_calls(&svcs->deferred_ops);
+	svcs->stale_service_ids = xreallocarray(svcs->stale_service_ids,
+						svcs->n_stale_ids + svcs->n_services + 1,
+						sizeof(*svcs->stale_service_ids));
 	for (struct service *s = svcs->services; s; s = s->next) {
 		if (left)
 			service_remove_from_lb(s);
 		else if (s->is_in_lb)
-			svcs->stale_ids[svcs->n_stale_ids++] = s->id;
+			svcs->stale_service_ids[svcs->n_stale_ids++] = s->id;
 	}
 	services_free_all_services(svcs);
 }
@@ -342,7 +343,7 @@ struct services *services_manager_new(struct daemon *d, struct cluster *c, struc
 	struct services *svcs = xcalloc(1, sizeof(*svcs));
 
 	*svcs = (struct services){ .daemon = d, .cluster = c, .nets = nets, .lb = lb };
-	deferred_list_init(&svcs->deferred, d->loop);
+	deferred_list_init(&svcs->deferred_ops, d->loop);
 	metrics_register(d->metrics, metrics, svcs);
 	status_register_section(d->status, "services", services_status_json, svcs);
 	services_register_rpc_methods(svcs);
@@ -374,8 +375,8 @@ void services_manager_free(struct services *svcs)
 		return;
 	networks_set_watcher(svcs->nets, NULL);
 	ev_timer_stop(svcs->daemon->loop, &svcs->conflict_timer);
-	deferred_list_abort_all(&svcs->deferred);
+	deferred_list_abort_all(&svcs->deferred_ops);
 	services_free_all_services(svcs);
-	free(svcs->stale_ids);
+	free(svcs->stale_service_ids);
 	free(svcs);
 }

@@ -88,9 +88,9 @@ static struct wg_change build_desired_wg_peer(const struct cluster_tunnel *t,
 					tunnel_relayed_address(&t->conf.self->identity.id,
 							       &peer->id) },
 			       .n_ips = 2,
-			       .net = tunnel_prefix_via_relay(&peer->id) };
+			       .allowed_prefix = tunnel_prefix_via_relay(&peer->id) };
 
-	memcpy(c.key, peer->advert.key, sizeof(c.key));
+	memcpy(c.key, peer->advert.public_key, sizeof(c.key));
 
 	return c;
 }
@@ -120,7 +120,7 @@ static void send_path_probe(struct cluster_tunnel *t, enum path_probe_form form,
 	int r = path_probe_build_request(&t->prober, form, id, endpoint, monotonic_ms(), frame);
 
 	if (r > 0)
-		path_probe_socket_send(t->socket, endpoint, &from, uplink ? uplink->index : 0,
+		path_probe_socket_send(t->probe_socket, endpoint, &from, uplink ? uplink->index : 0,
 				       frame, (size_t)r);
 }
 
@@ -128,7 +128,8 @@ static void probe_peer_endpoint(void *ctx, const struct node_id *id,
 				const struct node_addr *endpoint)
 {
 	const struct tunnel_peer *peer = find_tunnel_peer(ctx, id);
-	const bool mimic = peer && peer->advert.has_all_probes && !ip_is_loopback(&endpoint->ip);
+	const bool mimic = peer && peer->advert.supports_all_probe_forms &&
+			   !ip_is_loopback(&endpoint->ip);
 
 	send_path_probe(ctx, mimic ? PATH_PROBE_MIMIC : PATH_PROBE_PLAIN, id, endpoint, NULL);
 }
@@ -150,7 +151,7 @@ static void set_peer_endpoint(void *ctx, const struct node_id *id, const struct 
 	refresh_wg_state(t);
 	/* The peer has just completed a handshake itself. */
 	if (action == PATH_START_HANDSHAKE &&
-	    wg_has_session(wg_find_peer(&t->wg_state, peer->advert.key)))
+	    wg_has_session(wg_find_peer(&t->wg_state, peer->advert.public_key)))
 		return;
 	log_debug("%s a node at %s",
 		  action == PATH_START_HANDSHAKE ? "starting a session with" : "send to",
@@ -170,7 +171,7 @@ static void dial_tcp_fallback(void *ctx, const struct node_id *id)
 	struct cluster_tunnel *t = ctx;
 	struct node_addr endpoints[TCP_ENDPOINTS];
 
-	tcp_fallback_connect(t->fallback, id, endpoints,
+	tcp_fallback_connect(t->tcp_fallback, id, endpoints,
 			     t->conf.list_tcp_endpoints(t->conf.ctx, id, endpoints, TCP_ENDPOINTS));
 }
 
@@ -195,8 +196,8 @@ static const struct tcp_fallback_ops fallback_callbacks = {
 
 void tunnel_accept_tcp_fallback(struct cluster_tunnel *t, struct conn *conn)
 {
-	if (t->fallback)
-		tcp_fallback_accept(t->fallback, conn);
+	if (t->tcp_fallback)
+		tcp_fallback_accept(t->tcp_fallback, conn);
 	else
 		conn_close(conn);
 }
@@ -208,12 +209,12 @@ static void on_nat_port_mapping_changed(void *ctx)
 	struct cluster_tunnel *t = ctx;
 	char text[ADDRESS_STRLEN];
 
-	if (ip_is_set(&t->mapping.external.ip))
+	if (ip_is_set(&t->port_mapping.external_endpoint.ip))
 		log_info("the router forwards %s to this host",
-			 format_ip_and_port(&t->mapping.external, text));
+			 format_ip_and_port(&t->port_mapping.external_endpoint, text));
 	else
 		log_warning("the router did not renew its port mapping, which has expired");
-	t->next_test_at = 0;
+	t->next_nat_test_at = 0;
 	tunnel_publish_advert_if_changed(t);
 }
 
@@ -239,9 +240,9 @@ static bool is_behind_same_nat(const struct cluster_tunnel *t, const struct tunn
 static void set_publicly_reachable(struct cluster_tunnel *t, bool open)
 {
 	t->n_nat_tests = 0;
-	if (open == t->is_public)
+	if (open == t->is_publicly_reachable)
 		return;
-	t->is_public = open;
+	t->is_publicly_reachable = open;
 	tunnel_publish_advert_if_changed(t);
 }
 
@@ -250,8 +251,8 @@ static void confirm_public_reachability(struct cluster_tunnel *t, const struct t
 {
 	if (!peer || is_behind_same_nat(t, peer))
 		return;
-	t->confirmed_by = peer->id;
-	t->next_test_at = monotonic_ms() + TEST_MAX_MS;
+	t->reachability_confirmed_by = peer->id;
+	t->next_nat_test_at = monotonic_ms() + TEST_MAX_MS;
 	set_publicly_reachable(t, true);
 }
 
@@ -261,16 +262,17 @@ static void test_public_reachability(struct cluster_tunnel *t, const struct tunn
 	const ms_t now = monotonic_ms(),
 		   pause = (ms_t)TEST_MIN_MS << (t->n_nat_tests < 6 ? t->n_nat_tests : 6);
 
-	if (now < t->next_test_at || is_behind_same_nat(t, peer))
+	if (now < t->next_nat_test_at || is_behind_same_nat(t, peer))
 		return;
 	/* Rotate targets: replies come in a fixed order, and only the first node may be failing. */
-	if (t->n_nat_tests > 0 && t->n_peers > 1 && node_id_equal(&peer->id, &t->last_tested) &&
-	    now < t->next_test_at + PROBE_CYCLE_MS)
+	if (t->n_nat_tests > 0 && t->n_peers > 1 &&
+	    node_id_equal(&peer->id, &t->last_nat_test_peer) &&
+	    now < t->next_nat_test_at + PROBE_CYCLE_MS)
 		return;
-	t->last_tested = peer->id;
+	t->last_nat_test_peer = peer->id;
 	send_path_probe(t, PATH_PROBE_NAT_TEST, &peer->id, endpoint, NULL);
-	t->next_test_at = now + (pause < TEST_MAX_MS ? pause : TEST_MAX_MS);
-	if (++t->n_nat_tests > TEST_FAILURES_MAX && t->is_public)
+	t->next_nat_test_at = now + (pause < TEST_MAX_MS ? pause : TEST_MAX_MS);
+	if (++t->n_nat_tests > TEST_FAILURES_MAX && t->is_publicly_reachable)
 		set_publicly_reachable(t, false);
 }
 
@@ -284,10 +286,11 @@ static void handle_reflexive_endpoint(struct cluster_tunnel *t, const struct tun
 	if (tunnel_contains_address(&endpoint->ip) || ip_is_loopback(&endpoint->ip))
 		return;
 	if (reflexive_endpoint_record(&t->reflexive, endpoint, monotonic_ms())) {
-		confirmed_by = find_tunnel_peer(t, &t->confirmed_by);
-		if (t->is_public && confirmed_by && is_behind_same_nat(t, confirmed_by)) {
-			t->is_public = false;
-			t->next_test_at = 0;
+		confirmed_by = find_tunnel_peer(t, &t->reachability_confirmed_by);
+		if (t->is_publicly_reachable && confirmed_by &&
+		    is_behind_same_nat(t, confirmed_by)) {
+			t->is_publicly_reachable = false;
+			t->next_nat_test_at = 0;
 		}
 		tunnel_publish_advert_if_changed(t);
 	}
@@ -295,14 +298,14 @@ static void handle_reflexive_endpoint(struct cluster_tunnel *t, const struct tun
 		return;
 	/* Releases up to 2.0 have no reachability test; being seen at a local address has to do. */
 	if (underlay_mtu(t->conf.underlay, &endpoint->ip) != 0) {
-		if (peer && !peer->advert.has_all_probes)
+		if (peer && !peer->advert.supports_all_probe_forms)
 			confirm_public_reachability(t, peer);
-	} else if (t->conf.request_port_mapping && !t->is_public &&
+	} else if (t->conf.request_port_mapping && !t->is_publicly_reachable &&
 		   underlay_list_uplinks(t->conf.underlay, 1, &uplink) > 0) {
 		uint8_t secret[PCP_SECRET_LEN];
 
 		derive_wg_private_key(&t->conf.self->identity, secret);
-		pcp_request_mapping(&t->mapping, &uplink.router, secret);
+		pcp_request_mapping(&t->port_mapping, &uplink.router, secret);
 		sodium_memzero(secret, sizeof(secret));
 	}
 }
@@ -321,7 +324,7 @@ static void send_path_probe_reply(struct cluster_tunnel *t, const struct path_pr
 		from.port = (uint16_t)(FIRST_DYNAMIC_PORT +
 				       randombytes_uniform(UINT16_MAX - FIRST_DYNAMIC_PORT));
 	if (r > 0)
-		path_probe_socket_send(t->socket, to, &from, 0, answer, (size_t)r);
+		path_probe_socket_send(t->probe_socket, to, &from, 0, answer, (size_t)r);
 }
 
 #define MTU_PROBE_TRIES	      4	    /* unanswered MTU probes that mark a path as low-MTU */
@@ -347,7 +350,7 @@ static enum path_quality probe_path_quality(struct cluster_tunnel *t, struct tun
 					    const struct node_addr *from,
 					    const struct ip_addr *local_ip)
 {
-	const bool can_probe_mtu = peer && peer->advert.has_all_probes &&
+	const bool can_probe_mtu = peer && peer->advert.supports_all_probe_forms &&
 				   !ip_is_loopback(&from->ip);
 
 	if (can_probe_mtu && probe->form == PATH_PROBE_MTU) {
@@ -502,7 +505,7 @@ static void handle_path_probe_reply(struct cluster_tunnel *t, const struct path_
 	if (!peer)
 		t->conf.nonmember_replied(t->conf.ctx, &probe->from);
 	/* An inbound TCP connection is unsolicited, so it proves reachability. */
-	if (tcp_fallback_authenticate(t->fallback, from, &probe->from)) {
+	if (tcp_fallback_authenticate(t->tcp_fallback, from, &probe->from)) {
 		tunnel_record_inbound_tcp(t);
 		confirm_public_reachability(t, peer);
 	}
@@ -514,7 +517,7 @@ static void handle_path_probe_reply(struct cluster_tunnel *t, const struct path_
 		update_peer_route_mtu(t, peer);
 	}
 	handle_reflexive_endpoint(t, peer, &probe->reflexive);
-	if (peer && peer->advert.has_all_probes && !tunnel_contains_address(&from->ip) &&
+	if (peer && peer->advert.supports_all_probe_forms && !tunnel_contains_address(&from->ip) &&
 	    !ip_is_loopback(&from->ip))
 		test_public_reachability(t, peer, from);
 }
@@ -528,7 +531,8 @@ static void on_path_probe_received(void *ctx, const struct node_addr *from,
 	if (path_probe_parse(&t->prober, frame, len, from, monotonic_ms(), &probe) < 0)
 		return;
 	/* Probe first: the peer's reply must arrive before its WireGuard packets do. */
-	if (tcp_fallback_is_unauthenticated(t->fallback, from) && probe.kind == PATH_PROBE_REQUEST)
+	if (tcp_fallback_is_unauthenticated(t->tcp_fallback, from) &&
+	    probe.kind == PATH_PROBE_REQUEST)
 		probe_peer_endpoint(t, &probe.from, from);
 	if (probe.kind == PATH_PROBE_REQUEST) {
 		send_path_probe_reply(t, &probe, from, local_ip);
@@ -546,8 +550,8 @@ static int ensure_tunnel_interface(struct cluster_tunnel *t, struct err *e)
 	struct tunnel_interface want = { .self = t->conf.self->identity.id,
 					 .port = t->conf.port,
 					 .is_relay = tunnel_can_act_as_relay(t),
-					 .relay_off = !t->conf.relay,
-					 .in_use = t->socket != NULL,
+					 .relay_off = !t->conf.may_relay,
+					 .keeps_blackhole_routes = t->probe_socket != NULL,
 					 .may_recreate = t->failing_since &&
 							 monotonic_ms() - t->failing_since >
 								 UNRESPONSIVE_MS };
@@ -559,9 +563,9 @@ static int ensure_tunnel_interface(struct cluster_tunnel *t, struct err *e)
 		if (t->peers[i].advert.is_relay)
 			tunnel_interface_add_relay(&want, &t->peers[i].id);
 
-	derive_wg_private_key(&t->conf.self->identity, want.secret);
+	derive_wg_private_key(&t->conf.self->identity, want.private_key);
 	r = tunnel_interface_ensure(t->nl, &want, &index, e);
-	sodium_memzero(want.secret, sizeof(want.secret));
+	sodium_memzero(want.private_key, sizeof(want.private_key));
 	if (r > 0)
 		t->wg_read_at = 0;
 	if (r >= 0)
@@ -583,12 +587,12 @@ static bool wg_peer_matches_desired(const struct wg_peer *p, const struct wg_cha
 		found += ip_equal(&p->ips[i], &c->ips[0]) || ip_equal(&p->ips[i], &c->ips[1]);
 
 	return p && !p->has_more_ips && p->n_ips == 2 && found == 2 &&
-	       ip_net_same(&p->net, &c->net);
+	       ip_net_same(&p->allowed_prefix, &c->allowed_prefix);
 }
 
 static void reconcile_wg_peer(struct cluster_tunnel *t, const struct tunnel_peer *peer)
 {
-	const struct wg_peer *p = wg_find_peer(&t->wg_state, peer->advert.key);
+	const struct wg_peer *p = wg_find_peer(&t->wg_state, peer->advert.public_key);
 	const bool has_session = wg_has_session(p);
 	const struct node_addr endpoint = p ? p->endpoint : (struct node_addr){ .port = 0 };
 	struct wg_change c = build_desired_wg_peer(t, peer);
@@ -614,8 +618,8 @@ static void remove_unknown_wg_peers(struct cluster_tunnel *t)
 		bool known = false;
 
 		for (size_t k = 0; k < t->n_peers; k++)
-			known = known || memcmp(t->peers[k].advert.key, t->wg_state.peers[i].key,
-						ADVERT_KEY_LEN) == 0;
+			known = known || memcmp(t->peers[k].advert.public_key,
+						t->wg_state.peers[i].key, ADVERT_KEY_LEN) == 0;
 		if (known)
 			continue;
 		memcpy(c.key, t->wg_state.peers[i].key, sizeof(c.key));
@@ -661,7 +665,7 @@ void tunnel_set_peer(struct cluster_tunnel *t, const struct node_id *id,
 
 	if (peer && advert_equal(&peer->advert, advert))
 		return;
-	if (peer && memcmp(peer->advert.key, advert->key, ADVERT_KEY_LEN) != 0) {
+	if (peer && memcmp(peer->advert.public_key, advert->public_key, ADVERT_KEY_LEN) != 0) {
 		tunnel_remove_peer(t, id);
 		peer = NULL;
 	}
@@ -686,7 +690,7 @@ void tunnel_remove_peer(struct cluster_tunnel *t, const struct node_id *id)
 
 	if (!peer)
 		return;
-	memcpy(c.key, peer->advert.key, sizeof(c.key));
+	memcpy(c.key, peer->advert.public_key, sizeof(c.key));
 	if (t->nl) {
 		remove_all_uplink_routes(t, peer);
 		set_peer_mtu_limit(t, peer, LIMIT_OFF);
@@ -753,13 +757,13 @@ void tunnel_on_underlay_change(struct cluster_tunnel *t)
 	tunnel_build_own_advert(t, &current);
 	if (advert_equal(&current, &t->advert))
 		return;
-	pcp_stop(&t->mapping);
+	pcp_stop(&t->port_mapping);
 	for (size_t i = 0; i < t->n_peers; i++)
 		remove_all_uplink_routes(t, &t->peers[i]);
 	/* The reflexive endpoints and reachability applied to the old addresses. */
 	t->reflexive.count = 0;
-	t->is_public = false;
-	t->next_test_at = t->n_nat_tests = 0;
+	t->is_publicly_reachable = false;
+	t->next_nat_test_at = t->n_nat_tests = 0;
 	tunnel_publish_advert_if_changed(t);
 	path_table_restart_discovery(t->paths, NULL, monotonic_ms());
 	rearm_tunnel_timer(t);
@@ -791,7 +795,7 @@ struct cluster_tunnel *cluster_tunnel_new(struct ev_loop *loop, const struct tun
 	t->loop = loop;
 	t->conf = *conf;
 	t->routing.has_relays = true;
-	pcp_init(&t->mapping, loop, conf->port, on_nat_port_mapping_changed, t);
+	pcp_init(&t->port_mapping, loop, conf->port, on_nat_port_mapping_changed, t);
 	ev_timer_init(&t->timer, on_tunnel_maintenance_timer, 0, 0);
 	t->timer.data = t;
 
@@ -801,16 +805,16 @@ struct cluster_tunnel *cluster_tunnel_new(struct ev_loop *loop, const struct tun
 static void close_tunnel_resources(struct cluster_tunnel *t)
 {
 	ev_timer_stop(t->loop, &t->timer);
-	pcp_stop(&t->mapping);
+	pcp_stop(&t->port_mapping);
 	wg_routing_stop(&t->routing);
-	path_probe_socket_close(t->socket);
-	tcp_fallback_free(t->fallback);
+	path_probe_socket_close(t->probe_socket);
+	tcp_fallback_free(t->tcp_fallback);
 	path_table_free(t->paths);
 	nl_close(t->nl);
 	wg_state_clear(&t->wg_state);
 	sodium_memzero(&t->prober, sizeof(t->prober));
-	t->socket = NULL;
-	t->fallback = NULL;
+	t->probe_socket = NULL;
+	t->tcp_fallback = NULL;
 	t->paths = NULL;
 	t->nl = NULL;
 }
@@ -827,7 +831,7 @@ void cluster_tunnel_free(struct cluster_tunnel *t)
 void tunnel_renew_boot_id(struct cluster_tunnel *t)
 {
 	randombytes_buf(&t->prober.boot_id, sizeof(t->prober.boot_id));
-	randombytes_buf(t->prober.secret, sizeof(t->prober.secret));
+	randombytes_buf(t->prober.nonce_key, sizeof(t->prober.nonce_key));
 }
 
 static int open_tunnel_resources(struct cluster_tunnel *t, struct err *e)
@@ -839,13 +843,13 @@ static int open_tunnel_resources(struct cluster_tunnel *t, struct err *e)
 		r = ensure_tunnel_interface(t, e);
 	if (r >= 0)
 		r = path_probe_socket_open(t->loop, t->conf.port, on_path_probe_received, t,
-					   &t->socket, e);
+					   &t->probe_socket, e);
 	if (r < 0)
 		return r;
 	/* Remove the uplink routes of a previous process, whose reasons are unknown. */
 	tunnel_clear_uplink_routes(t->nl);
 	t->paths = path_table_new(self, &path_callbacks, t);
-	t->fallback =
+	t->tcp_fallback =
 		tcp_fallback_new(t->loop, t->conf.port, t->conf.tcp_port, &fallback_callbacks, t);
 	t->prober = (struct path_prober){ .id = *self, .keyring = &t->conf.self->keyring };
 	tunnel_renew_boot_id(t);
@@ -884,6 +888,6 @@ void cluster_tunnel_destroy(struct cluster_tunnel *t)
 	close_tunnel_resources(t);
 	t->n_peers = 0;
 	t->reflexive.count = 0;
-	t->is_public = t->accepted_tcp = false;
-	t->next_test_at = t->n_nat_tests = 0;
+	t->is_publicly_reachable = t->accepted_tcp = false;
+	t->next_nat_test_at = t->n_nat_tests = 0;
 }

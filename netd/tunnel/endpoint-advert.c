@@ -48,17 +48,17 @@ size_t advert_serialize(const struct endpoint_advert *advert, uint8_t ret[ADVERT
 
 	memset(ret, 0, ADVERT_MAX);
 	ret[0] = FORMAT;
-	ret[AT_OWN] = (uint8_t)advert->n_local;
+	ret[AT_OWN] = (uint8_t)advert->n_local_addrs;
 	put_le16(ret + AT_PORT, advert->port);
-	memcpy(ret + AT_KEY, advert->key, ADVERT_KEY_LEN);
+	memcpy(ret + AT_KEY, advert->public_key, ADVERT_KEY_LEN);
 	ret[AT_COUNT] = (uint8_t)advert->n_addrs;
 	for (size_t i = 0; i < advert->n_addrs; i++, to += ADVERT_ADDR_LEN)
 		advert_encode_endpoint(&advert->addrs[i], to);
 	if (advert->is_relay)
 		*to++ = RELAYS;
 	else
-		*to++ = advert->is_public ? OPEN : 0;
-	*to++ = advert->has_all_probes;
+		*to++ = advert->is_publicly_reachable ? OPEN : 0;
+	*to++ = advert->supports_all_probe_forms;
 
 	return (size_t)(to - ret);
 }
@@ -82,20 +82,20 @@ int advert_parse(const uint8_t *bytes, size_t len, struct endpoint_advert *ret)
 	    len < AT_ADDRS + (size_t)bytes[AT_COUNT] * ADVERT_ADDR_LEN)
 		return -EBADMSG;
 	advert.port = get_le16(bytes + AT_PORT);
-	memcpy(advert.key, bytes + AT_KEY, ADVERT_KEY_LEN);
-	if (advert.port == 0 || sodium_is_zero(advert.key, ADVERT_KEY_LEN))
+	memcpy(advert.public_key, bytes + AT_KEY, ADVERT_KEY_LEN);
+	if (advert.port == 0 || sodium_is_zero(advert.public_key, ADVERT_KEY_LEN))
 		return -EBADMSG;
 	for (size_t i = 0; i < bytes[AT_COUNT]; i++) {
 		if (advert_decode_endpoint(bytes + AT_ADDRS + i * ADVERT_ADDR_LEN, &endpoint) &&
 		    is_usable_endpoint(&endpoint))
 			advert_add_endpoint(&advert, &endpoint);
-		advert.n_local = i < bytes[AT_OWN] ? advert.n_addrs : advert.n_local;
+		advert.n_local_addrs = i < bytes[AT_OWN] ? advert.n_addrs : advert.n_local_addrs;
 	}
 	bytes += AT_ADDRS + (size_t)bytes[AT_COUNT] * ADVERT_ADDR_LEN;
 	memcpy(last, bytes, end - bytes < 2 ? (size_t)(end - bytes) : 2);
 	advert.is_relay = last[0] == RELAYS;
-	advert.is_public = last[0] == RELAYS || last[0] == OPEN;
-	advert.has_all_probes = last[1] == 1;
+	advert.is_publicly_reachable = last[0] == RELAYS || last[0] == OPEN;
+	advert.supports_all_probe_forms = last[1] == 1;
 	*ret = advert;
 
 	return 0;

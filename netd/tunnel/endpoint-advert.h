@@ -41,12 +41,13 @@
 	(36 + 1 + ADVERT_ADDR_LEN * ADVERT_ADDRS + 2) /* buffer size for advert_serialize() */
 
 struct endpoint_advert {
-	uint8_t key[ADVERT_KEY_LEN]; /* WireGuard public key */
+	uint8_t public_key[ADVERT_KEY_LEN]; /* WireGuard public key */
 	uint16_t port;
 	struct node_addr addrs[ADVERT_ADDRS];
-	size_t n_addrs, n_local;  /* the first @n_local addresses are local */
-	bool is_public, is_relay; /* accepts unsolicited packets; if so, whether it also relays */
-	bool has_all_probes;	  /* supports all forms of probes */
+	size_t n_addrs, n_local_addrs; /* the first @n_local_addrs addresses are local */
+	bool is_publicly_reachable,
+		is_relay; /* accepts unsolicited packets; if so, whether it also relays */
+	bool supports_all_probe_forms; /* supports all forms of probes */
 };
 
 /*

@@ -57,7 +57,7 @@ static int ensure_tunnel_routes(struct nl *nl, const struct tunnel_interface *wa
 {
 	struct route route = { .dst = tunnel_direct_prefix(),
 			       .src = tunnel_address_of_node(&want->self),
-			       .index = index,
+			       .ifindex = index,
 			       .priority = METRIC,
 			       .mtu = ROUTE_MTU,
 			       .scope = -1,
@@ -103,7 +103,7 @@ static int interface_matches_key_and_port(const struct tunnel_interface *want, s
 
 	if (r < 0)
 		return r;
-	derive_wg_public_key(want->secret, key);
+	derive_wg_public_key(want->private_key, key);
 	r = s.port == want->port && memcmp(s.key, key, sizeof(key)) == 0;
 	wg_state_clear(&s);
 
@@ -189,7 +189,7 @@ int tunnel_interface_ensure(struct nl *nl, const struct tunnel_interface *want, 
 	if (r == 0 && created)
 		r = link_get(nl, TUNNEL_ALL, &link, e);
 	if (r == 0 && created)
-		r = wg_set_private_key_and_port(TUNNEL_ALL, want->secret, want->port, e);
+		r = wg_set_private_key_and_port(TUNNEL_ALL, want->private_key, want->port, e);
 	if (r == 0 && (created || !(link.flags & IFF_UP) || link.mtu != MTU)) {
 		link_put_mtu(nl, link.index, MTU);
 		r = wg_bring_up_interface(nl, link.index, want->port,
@@ -198,7 +198,7 @@ int tunnel_interface_ensure(struct nl *nl, const struct tunnel_interface *want, 
 	if (r == 0)
 		r = ensure_tunnel_addrs_and_routes(nl, want, link.index, e);
 	if (r < 0) {
-		if (created && want->in_use)
+		if (created && want->keeps_blackhole_routes)
 			delete_tunnel_link(nl);
 		else if (created)
 			tunnel_interface_delete(nl);
@@ -225,7 +225,7 @@ int tunnel_limit_peer_mtu(struct nl *nl, const struct node_id *self, const struc
 
 	if (r < 0)
 		return r;
-	route.index = link.index;
+	route.ifindex = link.index;
 	if (lower)
 		return route_ensure(nl, &route, e);
 	route_put_del(nl, &route);
@@ -239,7 +239,7 @@ int tunnel_route_via_uplink(struct nl *nl, const struct ip_addr *to,
 {
 	const struct route route = { .dst = ip_host_net(to),
 				     .gw = uplink->router,
-				     .index = uplink->index,
+				     .ifindex = uplink->index,
 				     .priority = METRIC_UPLINK,
 				     .scope = -1,
 				     .protocol = PROTOCOL,

@@ -31,8 +31,8 @@ struct tunnel_interface {
 	bool is_relay;	   /* this node is a relay, too */
 	bool relay_off;	   /* relaying is disabled: undo what a previous process set up for it */
 	bool may_recreate; /* recreate it if its state cannot be read */
-	bool in_use;	   /* keep the blackhole routes even if it cannot be recreated */
-	uint8_t secret[ADVERT_KEY_LEN];
+	bool keeps_blackhole_routes; /* keep the blackhole routes even if it cannot be recreated */
+	uint8_t private_key[ADVERT_KEY_LEN];
 	uint16_t port;
 };
 

@@ -18,29 +18,30 @@ bool tunnel_can_act_as_relay(const struct cluster_tunnel *t)
 	for (size_t i = 0; !relays && t->conf.underlay && i < t->reflexive.count; i++)
 		relays = underlay_mtu(t->conf.underlay, &t->reflexive.addrs[i].ip) != 0;
 
-	return relays && t->is_public && t->conf.relay;
+	return relays && t->is_publicly_reachable && t->conf.may_relay;
 }
 
 void tunnel_build_own_advert(const struct cluster_tunnel *t, struct endpoint_advert *ret)
 {
 	struct endpoint_advert advert = { .port = t->conf.port,
-					  .is_public = t->is_public,
+					  .is_publicly_reachable = t->is_publicly_reachable,
 					  .is_relay = tunnel_can_act_as_relay(t),
-					  .has_all_probes = true };
+					  .supports_all_probe_forms = true };
 	struct ip_addr own[OWN_ADDRS];
 	uint8_t secret[ADVERT_KEY_LEN];
 	size_t n = t->conf.underlay ? underlay_list_addresses(t->conf.underlay, OWN_ADDRS, own) : 0;
 
 	derive_wg_private_key(&t->conf.self->identity, secret);
-	derive_wg_public_key(secret, advert.key);
+	derive_wg_public_key(secret, advert.public_key);
 	sodium_memzero(secret, sizeof(secret));
 	for (size_t i = 0; i < n; i++)
 		advert_add_endpoint(&advert, &(struct node_addr){ own[i], advert.port });
-	advert.n_local = advert.n_addrs;
-	if (ip_is_set(&t->conf.advertise))
-		advert_add_endpoint(&advert, &(struct node_addr){ t->conf.advertise, advert.port });
-	if (ip_is_set(&t->mapping.external.ip))
-		advert_add_endpoint(&advert, &t->mapping.external);
+	advert.n_local_addrs = advert.n_addrs;
+	if (ip_is_set(&t->conf.extra_advertised_ip))
+		advert_add_endpoint(&advert, &(struct node_addr){ t->conf.extra_advertised_ip,
+								  advert.port });
+	if (ip_is_set(&t->port_mapping.external_endpoint.ip))
+		advert_add_endpoint(&advert, &t->port_mapping.external_endpoint);
 	for (size_t i = 0; i < t->reflexive.count; i++)
 		advert_add_endpoint(&advert, &t->reflexive.addrs[i]);
 	*ret = advert;
@@ -59,11 +60,11 @@ void tunnel_publish_advert_if_changed(struct cluster_tunnel *t)
 
 void tunnel_load_reachability_flags(struct cluster_tunnel *t, const struct endpoint_advert *advert)
 {
-	bool same = advert->n_local == t->advert.n_local;
+	bool same = advert->n_local_addrs == t->advert.n_local_addrs;
 
-	for (size_t i = 0; same && i < advert->n_local; i++)
+	for (size_t i = 0; same && i < advert->n_local_addrs; i++)
 		same = node_addr_equal(&advert->addrs[i], &t->advert.addrs[i]);
-	t->is_public = same && advert->is_public;
+	t->is_publicly_reachable = same && advert->is_publicly_reachable;
 	t->accepted_tcp = same && advert->is_relay;
 	tunnel_build_own_advert(t, &t->advert);
 }

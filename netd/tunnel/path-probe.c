@@ -84,7 +84,7 @@ static void compute_probe_nonce(const struct path_prober *self, const struct nod
 	memcpy(text, to->bytes, NODE_ID_LEN);
 	advert_encode_endpoint(endpoint, text + NODE_ID_LEN);
 	put_le64(text + NODE_ID_LEN + ADVERT_ADDR_LEN, period);
-	crypto_shorthash(ret, text, sizeof(text), self->secret);
+	crypto_shorthash(ret, text, sizeof(text), self->nonce_key);
 }
 
 /*
@@ -127,7 +127,7 @@ static int encrypt_path_probe(struct path_prober *self, enum path_probe_form for
 	if (!key)
 		return -ENOKEY;
 	text[AT_FORM] = (uint8_t)(form | (kind == PATH_PROBE_REPLY ? IS_REPLY : 0));
-	head.counter = ++self->counter;
+	head.counter = ++self->send_counter;
 	(void)frame_encrypt(&head, key, &end, text, len - FRAME_HEAD_LEN - FRAME_TAG_LEN, ret);
 	if (mimic && form != PATH_PROBE_MIMIC)
 		mimic_wireguard_header(ret, DATA);

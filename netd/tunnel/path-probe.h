@@ -51,8 +51,8 @@ struct path_prober {
 	struct node_id id;
 	const struct keyring *keyring;
 	struct boot_id boot_id; /* random, and used for nothing else */
-	uint64_t counter;	/* of the last frame sent */
-	uint8_t secret[16];	/* random key for nonces */
+	uint64_t send_counter;	/* of the last frame sent */
+	uint8_t nonce_key[16];	/* random key for nonces */
 };
 
 enum path_probe_kind { PATH_PROBE_REQUEST = 3, PATH_PROBE_REPLY = 4 }; /* extends enum frame_kind */

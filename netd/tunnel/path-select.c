@@ -110,7 +110,7 @@ static int rank_candidate_endpoint(const struct peer_path *path, const struct no
 		return RANK_TCP;
 	if (tunnel_contains_address(&endpoint->ip))
 		return RANK_RELAYED;
-	for (size_t i = 0; i < path->advert.n_local; i++)
+	for (size_t i = 0; i < path->advert.n_local_addrs; i++)
 		if (node_addr_equal(&path->advert.addrs[i], endpoint))
 			return RANK_LOCAL;
 
@@ -228,7 +228,7 @@ static void probe_all_candidate_endpoints(const struct path_table *paths, struct
 	     i++)
 		if (paths->peers[i].advert.is_relay && path_is_relayed(&paths->peers[i]))
 			paths->ops->dial_tcp(paths->ctx, &paths->peers[i].id);
-	if (lacks_usable_path(path) && (path->advert.is_public || path->has_used_tcp) &&
+	if (lacks_usable_path(path) && (path->advert.is_publicly_reachable || path->has_used_tcp) &&
 	    path->rounds >= tcp_round && !has_usable_relay(paths))
 		paths->ops->dial_tcp(paths->ctx, &path->id);
 	path->rounds++;
@@ -241,8 +241,9 @@ static void probe_all_candidate_endpoints(const struct path_table *paths, struct
  */
 static ms_t path_discovery_interval(const struct path_table *paths, const struct peer_path *path)
 {
-	const bool eager = path->confirmed ? path_is_tcp(path)
-					   : path->advert.is_public && !has_usable_relay(paths);
+	const bool eager = path->confirmed
+				   ? path_is_tcp(path)
+				   : path->advert.is_publicly_reachable && !has_usable_relay(paths);
 
 	for (size_t i = 0; i < ARRAY_SIZE(discovery_backoff); i++)
 		if (path->rounds < discovery_backoff[i].rounds)

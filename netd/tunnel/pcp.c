@@ -80,7 +80,7 @@ static bool set_mapped_external_endpoint(struct pcp_mapping *m, const struct ip_
 {
 	if (port == 0 || ip_is_unspecified(ip) || !ip_is_set(ip))
 		return false;
-	m->external = (struct node_addr){ *ip, port };
+	m->external_endpoint = (struct node_addr){ *ip, port };
 
 	return true;
 }
@@ -144,7 +144,7 @@ static void on_pcp_request_timer(struct ev_loop *, struct ev_timer *timer, int)
 		m->is_natpmp = false;
 		m->external_ip = (struct ip_addr){ 0 };
 		timer_restart(m->loop, &m->timer,
-			      ip_is_set(&m->external.ip) ? RETRY_S : UNSUPPORTED_RETRY_S);
+			      ip_is_set(&m->external_endpoint.ip) ? RETRY_S : UNSUPPORTED_RETRY_S);
 		return;
 	}
 	(void)send(m->io.fd, msg, pcp_build_request(m, msg), MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -154,7 +154,7 @@ static void on_pcp_request_timer(struct ev_loop *, struct ev_timer *timer, int)
 static void on_pcp_response(struct ev_loop *, struct ev_io *io, int)
 {
 	struct pcp_mapping *m = io->data;
-	const struct node_addr before = m->external;
+	const struct node_addr before = m->external_endpoint;
 	uint8_t msg[1100]; /* Source: RFC 6887, section 7 */
 	const ssize_t len = recv(io->fd, msg, sizeof(msg), MSG_DONTWAIT);
 	uint32_t seconds;
@@ -167,8 +167,8 @@ static void on_pcp_response(struct ev_loop *, struct ev_io *io, int)
 		return;
 	}
 	timer_restart(m->loop, &m->timer, MIN(MAX(seconds / 2., RENEW_MIN_S), RENEW_MAX_S));
-	timer_restart(m->loop, &m->expiry, seconds);
-	if (!node_addr_equal(&before, &m->external))
+	timer_restart(m->loop, &m->expiry_timer, seconds);
+	if (!node_addr_equal(&before, &m->external_endpoint))
 		m->changed(m->ctx);
 }
 
@@ -176,7 +176,7 @@ static void on_port_mapping_expired(struct ev_loop *, struct ev_timer *timer, in
 {
 	struct pcp_mapping *m = timer->data;
 
-	m->external = (struct node_addr){ 0 };
+	m->external_endpoint = (struct node_addr){ 0 };
 	m->changed(m->ctx);
 }
 
@@ -238,8 +238,8 @@ void pcp_init(struct pcp_mapping *m, struct ev_loop *loop, uint16_t port,
 	ev_io_init(&m->io, on_pcp_response, -1, EV_READ);
 	ev_init(&m->timer, on_pcp_request_timer);
 	ev_io_init(&m->announcements, on_pcp_announcement, -1, EV_READ);
-	ev_init(&m->expiry, on_port_mapping_expired);
-	m->io.data = m->announcements.data = m->timer.data = m->expiry.data = m;
+	ev_init(&m->expiry_timer, on_port_mapping_expired);
+	m->io.data = m->announcements.data = m->timer.data = m->expiry_timer.data = m;
 }
 
 void pcp_request_mapping(struct pcp_mapping *m, const struct ip_addr *router,
@@ -272,7 +272,7 @@ void pcp_stop(struct pcp_mapping *m)
 		return;
 	ev_io_stop(m->loop, &m->io);
 	ev_timer_stop(m->loop, &m->timer);
-	ev_timer_stop(m->loop, &m->expiry);
+	ev_timer_stop(m->loop, &m->expiry_timer);
 	ev_io_stop(m->loop, &m->announcements);
 	if (m->announcements.fd >= 0)
 		close(m->announcements.fd);

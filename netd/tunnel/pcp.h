@@ -25,19 +25,19 @@
 
 struct pcp_mapping {
 	struct ev_loop *loop;
-	void (*changed)(void *ctx); /* called when @external changes */
+	void (*changed)(void *ctx); /* called when @external_endpoint changes */
 	void *ctx;
 	struct ev_io io;	    /* fd -1: not started */
 	struct ev_io announcements; /* fd -1: their port is not available */
-	struct ev_timer timer, expiry;
+	struct ev_timer timer, expiry_timer;
 	struct ip_addr server;	 /* the router's internal address */
 	struct ip_addr local_ip; /* this host's address towards the router */
 	uint16_t port;
 	uint8_t nonce[12];
-	bool is_natpmp;		    /* the router supports only NAT-PMP */
-	unsigned int n_unanswered;  /* requests since the last response */
-	struct ip_addr external_ip; /* its external address, from NAT-PMP */
-	struct node_addr external;  /* the external endpoint; unset: no mapping */
+	bool is_natpmp;			    /* the router supports only NAT-PMP */
+	unsigned int n_unanswered;	    /* requests since the last response */
+	struct ip_addr external_ip;	    /* its external address, from NAT-PMP */
+	struct node_addr external_endpoint; /* the external endpoint; unset: no mapping */
 };
 
 void pcp_init(struct pcp_mapping *m, struct ev_loop *loop, uint16_t port,

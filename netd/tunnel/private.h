@@ -38,21 +38,22 @@ struct cluster_tunnel {
 	struct ev_loop *loop;
 	struct tunnel_conf conf;
 	struct nl *nl; /* NULL: not started */
-	struct path_probe_socket *socket;
-	struct tcp_fallback *fallback;
-	struct pcp_mapping mapping; /* at the NAT router in front of this host */
+	struct path_probe_socket *probe_socket;
+	struct tcp_fallback *tcp_fallback;
+	struct pcp_mapping port_mapping; /* at the NAT router in front of this host */
 	struct path_prober prober;
 	struct path_table *paths;
 	struct tunnel_peer *peers;
 	size_t n_peers, capacity;
 	struct endpoint_advert advert; /* as last published */
 	struct reflexive_endpoints reflexive;
-	bool is_public;		     /* this node accepts unsolicited packets */
-	struct node_id confirmed_by; /* the node that last confirmed @is_public */
-	bool accepted_tcp;	     /* a node has connected over the underlay */
-	unsigned int n_nat_tests;    /* reachability tests since the last confirmation */
-	struct node_id last_tested;  /* the target of the last test */
-	ms_t next_test_at;	     /* when the next test is due */
+	bool is_publicly_reachable; /* this node accepts unsolicited packets */
+	struct node_id
+		reachability_confirmed_by; /* the node that last confirmed @is_publicly_reachable */
+	bool accepted_tcp;		   /* a node has connected over the underlay */
+	unsigned int n_nat_tests;	   /* reachability tests since the last confirmation */
+	struct node_id last_nat_test_peer; /* the target of the last test */
+	ms_t next_nat_test_at;		   /* when the next test is due */
 	struct wg_routing routing;
 	struct wg_state wg_state; /* as of @wg_read_at */
 	ms_t wg_read_at, check_at, started_at;

@@ -75,8 +75,8 @@ static void sort_and_merge_wg_peers(struct wg_state *s)
 		to->has_more_ips |= p->has_more_ips;
 		for (size_t k = 0; k < p->n_ips; k++)
 			wg_peer_add_allowed_ip(to, &p->ips[k], ip_bits(p->ips[k].family));
-		if (p->net.len)
-			wg_peer_add_allowed_ip(to, &p->net.addr, p->net.len);
+		if (p->allowed_prefix.len)
+			wg_peer_add_allowed_ip(to, &p->allowed_prefix.addr, p->allowed_prefix.len);
 	}
 	s->n_peers = n + 1;
 }
@@ -95,9 +95,9 @@ static const struct wg_backend *select_wg_backend(const char *name)
 }
 
 /* Return: 0; -EOPNOTSUPP: the kernel has no WireGuard; others of the kernel. */
-static int create_kernel_wg_link(struct nl *route, const char *name, struct err *e)
+static int create_kernel_wg_link(struct nl *route_nl, const char *name, struct err *e)
 {
-	struct nlmsghdr *req = nl_put(route, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL,
+	struct nlmsghdr *req = nl_put(route_nl, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL,
 				      "add the WireGuard interface %s", name);
 	struct nlattr *info;
 
@@ -107,12 +107,12 @@ static int create_kernel_wg_link(struct nl *route, const char *name, struct err 
 	mnl_attr_put_strz(req, IFLA_INFO_KIND, "wireguard");
 	mnl_attr_nest_end(req, info);
 
-	return nl_commit(route, e);
+	return nl_commit(route_nl, e);
 }
 
-int wg_create_interface(struct nl *route, const char *name, struct err *e)
+int wg_create_interface(struct nl *route_nl, const char *name, struct err *e)
 {
-	int r = create_kernel_wg_link(route, name, e);
+	int r = create_kernel_wg_link(route_nl, name, e);
 
 	if (r == 0)
 		wg_userspace_remove_socket(name);
@@ -140,17 +140,17 @@ int wg_bring_up_interface(struct nl *nl, int index, uint16_t port, const char *w
 /* The only way to test the kernel is to create an interface, which loads the module. */
 int wg_check_support(struct err *e)
 {
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	struct link link;
-	int r = nl_open(NETLINK_ROUTE, &route, e);
+	int r = nl_open(NETLINK_ROUTE, &route_nl, e);
 
 	if (r < 0)
 		return r;
-	r = create_kernel_wg_link(route, TEST_IFNAME, e);
+	r = create_kernel_wg_link(route_nl, TEST_IFNAME, e);
 	if (r == -EOPNOTSUPP)
 		return wg_userspace_check_support(e);
-	if (r == 0 && link_find(route, TEST_IFNAME, &link, NULL) > 0)
-		(void)link_del_async(route, link.index, NULL);
+	if (r == 0 && link_find(route_nl, TEST_IFNAME, &link, NULL) > 0)
+		(void)link_del_async(route_nl, link.index, NULL);
 
 	return r == -EEXIST || r == -EPERM ? 0 : r;
 }

@@ -39,8 +39,8 @@ struct wg_peer {
 	uint64_t rx_bytes, tx_bytes; /* bytes */
 	struct ip_addr ips[WG_IPS];
 	size_t n_ips;
-	struct ip_net net; /* one allowed prefix besides @ips; length 0: none */
-	bool has_more_ips; /* it has further allowed IPs that did not fit */
+	struct ip_net allowed_prefix; /* one allowed prefix besides @ips; length 0: none */
+	bool has_more_ips;	      /* it has further allowed IPs that did not fit */
 };
 
 /* A snapshot of an interface's state.  Free it with wg_state_clear(). */
@@ -60,17 +60,17 @@ struct wg_change {
 	int keepalive_s;	    /* -1: unchanged */
 	struct ip_addr ips[WG_IPS]; /* allowed IPs to add, or to move from another peer */
 	size_t n_ips;
-	struct ip_net net; /* likewise; length 0: none */
+	struct ip_net allowed_prefix; /* likewise; length 0: none */
 };
 
 /**
  * wg_create_interface() - create an interface, initially down
- * @route:	an open rtnetlink socket
+ * @route_nl:	an open rtnetlink socket
  *
  * Return: 0; -EINVAL: neither the kernel nor wireguard-go is available, as @e explains; -EEXIST;
  * other errnos.
  */
-int wg_create_interface(struct nl *route, const char *name, struct err *e);
+int wg_create_interface(struct nl *route_nl, const char *name, struct err *e);
 
 /**
  * wg_check_support() - check that this host supports WireGuard, in the kernel or in userspace

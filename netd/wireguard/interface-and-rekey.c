@@ -211,7 +211,7 @@ static int route_prefix_via_wg_interface(struct wireguard *w, const struct wg_in
 					 struct ip_net nodes, struct err *e)
 {
 	const struct route route = { .dst = nodes,
-				     .index = iface->index,
+				     .ifindex = iface->index,
 				     .priority = METRIC + iface->slot,
 				     .scope = -1,
 				     .protocol = PROTOCOL,
@@ -397,13 +397,14 @@ static bool can_move_node(const struct wg_interface *old, const struct wg_interf
 {
 	const struct ip_addr tunnel_ip = tunnel_address_of_node(&node->id);
 	const struct wg_peer *p = wg_find_active_peer(&newest->state, node);
-	const struct wg_peer *newest_on_old = wg_find_peer(&old->state, node->tunnels[0].key);
+	const struct wg_peer *newest_on_old =
+		wg_find_peer(&old->state, node->tunnels[0].public_key);
 
 	/* A handshake may be more recent than the last update of the allowed IPs. */
 	if (!p || !p->last_handshake || !wg_peer_allows_ip(p, &tunnel_ip))
 		return false;
 
-	return p == wg_find_peer(&newest->state, node->tunnels[0].key) ||
+	return p == wg_find_peer(&newest->state, node->tunnels[0].public_key) ||
 	       !wg_has_session(newest_on_old);
 }
 
@@ -556,7 +557,7 @@ static void publish_wg_keys_if_changed(struct wireguard *w)
 	const size_t n = wireguard_get_public_keys(w, tunnels);
 
 	for (size_t i = 0; i < n; i++)
-		memcpy(keys[i], tunnels[i].key, WG_KEY_LEN);
+		memcpy(keys[i], tunnels[i].public_key, WG_KEY_LEN);
 	if (memcmp(keys, w->published_keys, sizeof(keys)) == 0)
 		return;
 	memcpy(w->published_keys, keys, sizeof(keys));
@@ -712,8 +713,9 @@ size_t wireguard_get_public_keys(const struct wireguard *w,
 
 		if (!iface->index)
 			continue;
-		ret[n] = (struct endpoint_tunnel){ .port = iface->state.port, .slot = iface->slot };
-		memcpy(ret[n++].key, iface->state.key, WG_KEY_LEN);
+		ret[n] = (struct endpoint_tunnel){ .port = iface->state.port,
+						   .interface_slot = iface->slot };
+		memcpy(ret[n++].public_key, iface->state.key, WG_KEY_LEN);
 	}
 
 	return n;

@@ -100,8 +100,8 @@ static void put_wg_peer_attr(struct nl_msg *msg, const struct wg_change *c, bool
 		ips = nla_nest_start(msg, WGPEER_A_ALLOWEDIPS);
 		for (size_t i = 0; i < c->n_ips; i++)
 			put_allowed_ip_attr(msg, &c->ips[i], ip_bits(c->ips[i].family));
-		if (c->net.len)
-			put_allowed_ip_attr(msg, &c->net.addr, c->net.len);
+		if (c->allowed_prefix.len)
+			put_allowed_ip_attr(msg, &c->allowed_prefix.addr, c->allowed_prefix.len);
 		nla_nest_end(msg, ips);
 		if (c->keepalive_s >= 0)
 			nla_put_u16(msg, WGPEER_A_PERSISTENT_KEEPALIVE_INTERVAL,

@@ -15,7 +15,7 @@
 static size_t active_wg_key_index(const struct wg_state *s, const struct wg_node *node)
 {
 	for (size_t i = 0; i < node->n_tunnels; i++) {
-		const struct wg_peer *p = wg_find_peer(s, node->tunnels[i].key);
+		const struct wg_peer *p = wg_find_peer(s, node->tunnels[i].public_key);
 
 		if (p && p->last_handshake)
 			return i;
@@ -26,7 +26,7 @@ static size_t active_wg_key_index(const struct wg_state *s, const struct wg_node
 
 const struct wg_peer *wg_find_active_peer(const struct wg_state *s, const struct wg_node *node)
 {
-	return wg_find_peer(s, node->tunnels[active_wg_key_index(s, node)].key);
+	return wg_find_peer(s, node->tunnels[active_wg_key_index(s, node)].public_key);
 }
 
 /* Whether @p has allowed IPs that do not belong to the node. */
@@ -37,7 +37,7 @@ static bool peer_has_foreign_allowed_ips(const struct wg_peer *p, const struct w
 		    !ip_equal(&p->ips[i], &desired->ips[1]))
 			return true;
 
-	return p->has_more_ips || p->net.len;
+	return p->has_more_ips || p->allowed_prefix.len;
 }
 
 /*
@@ -93,7 +93,7 @@ static void resolve_duplicate_wg_key_owners(struct peers_diff_state *diff, struc
 		nodes[i].has_duplicate_key = false;
 		for (size_t k = 0; k < nodes[i].n_tunnels; k++) {
 			const struct wg_peer *p =
-				wg_find_peer(diff->state, nodes[i].tunnels[k].key);
+				wg_find_peer(diff->state, nodes[i].tunnels[k].public_key);
 			struct wg_node **holder = p ? &diff->key_owners[p - diff->state->peers]
 						    : NULL;
 			struct wg_node *loser = &nodes[i];
@@ -115,19 +115,19 @@ static void diff_one_wg_peer(struct peers_diff_state *diff, const struct wg_node
 			     size_t active)
 {
 	const struct endpoint_tunnel *t = &node->tunnels[i];
-	const struct wg_peer *p = wg_find_peer(diff->state, t->key);
+	const struct wg_peer *p = wg_find_peer(diff->state, t->public_key);
 	struct wg_change c = {
 		.endpoint = { node->underlay_ip, t->port },
 		/* The newest key needs a handshake before it can become active. */
 		.keepalive_s = i == active || i == 0 ? WG_KEEPALIVE_S : 0,
-		.ips = { tunnel_source_address(&node->id, t->slot),
+		.ips = { tunnel_source_address(&node->id, t->interface_slot),
 			 tunnel_address_of_node(&node->id) },
 		.n_ips = i == active ? 2 : 1,
 	};
 
 	if (p && diff->key_owners[p - diff->state->peers] != node)
 		return;
-	memcpy(c.key, t->key, sizeof(c.key));
+	memcpy(c.key, t->public_key, sizeof(c.key));
 	if (wg_peer_needs_update(p,
 				 node->has_moved || (p && diff->now - p->last_handshake > SILENT_S),
 				 &c))

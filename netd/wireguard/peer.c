@@ -32,10 +32,11 @@ void wg_peer_add_allowed_ip(struct wg_peer *p, const struct ip_addr *ip, unsigne
 {
 	const struct ip_net net = { *ip, (uint8_t)len };
 
-	if ((wg_peer_allows_ip(p, ip) && len == ip_bits(ip->family)) || ip_net_same(&p->net, &net))
+	if ((wg_peer_allows_ip(p, ip) && len == ip_bits(ip->family)) ||
+	    ip_net_same(&p->allowed_prefix, &net))
 		return;
-	if (len != ip_bits(ip->family) && len > 0 && !p->net.len)
-		p->net = net;
+	if (len != ip_bits(ip->family) && len > 0 && !p->allowed_prefix.len)
+		p->allowed_prefix = net;
 	else if (p->n_ips == WG_IPS || len != ip_bits(ip->family))
 		p->has_more_ips = true;
 	else

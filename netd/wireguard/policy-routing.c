@@ -55,7 +55,7 @@ static void list_desired_rules(const struct wg_routing *routing, const struct ru
 	struct rule rule = { .src.addr.family = AF_INET6,
 			     .dst = tunnel_relayed_prefix(),
 			     .table = RT_TABLE_MAIN,
-			     .suppress_wider = true,
+			     .suppress_wider_routes = true,
 			     .priority = (foreign ?: MAIN_PRIORITY) - 1,
 			     .protocol = RULE_PROTOCOL };
 
@@ -115,9 +115,9 @@ int wg_routing_ensure(struct wg_routing *routing, struct ev_loop *loop, struct n
 		if (fd < 0)
 			return err_sys(e, -fd, "watch the IPv6 routing rules");
 		routing->loop = loop;
-		ev_io_init(&routing->events, on_rule_event, fd, EV_READ);
-		routing->events.data = routing;
-		ev_io_start(loop, &routing->events);
+		ev_io_init(&routing->rule_events, on_rule_event, fd, EV_READ);
+		routing->rule_events.data = routing;
+		ev_io_start(loop, &routing->rule_events);
 	}
 
 	return reconcile_rules(routing, nl, e);
@@ -127,8 +127,8 @@ void wg_routing_stop(struct wg_routing *routing)
 {
 	if (!routing->loop)
 		return;
-	ev_io_stop(routing->loop, &routing->events);
-	close(routing->events.fd);
+	ev_io_stop(routing->loop, &routing->rule_events);
+	close(routing->rule_events.fd);
 	routing->loop = NULL;
 }
 
@@ -194,7 +194,7 @@ int wg_routing_mark_interface(struct wg_routing *routing, struct nl *nl, int ind
 		route_put_del(nl, &route);
 		(void)nl_commit(nl, NULL);
 	}
-	route.index = index;
+	route.ifindex = index;
 	if (index)
 		ret = route_ensure(nl, &route, e);
 	if (ret == 0 && (index || changed))

@@ -259,8 +259,9 @@ static int uapi_change_peers(const char *name, const struct wg_change *changes, 
 		for (size_t i = 0; i < c->n_ips; i++)
 			fprintf(f, "allowed_ip=%s/%u\n", ip_str(&c->ips[i], ip),
 				ip_bits(c->ips[i].family));
-		if (c->net.len)
-			fprintf(f, "allowed_ip=%s/%u\n", ip_str(&c->net.addr, ip), c->net.len);
+		if (c->allowed_prefix.len)
+			fprintf(f, "allowed_ip=%s/%u\n", ip_str(&c->allowed_prefix.addr, ip),
+				c->allowed_prefix.len);
 		if (c->keepalive_s >= 0)
 			fprintf(f, "persistent_keepalive_interval=%d\n", c->keepalive_s);
 	}

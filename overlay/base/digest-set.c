@@ -10,7 +10,7 @@
 void digest_set_clear(struct digest_set *set)
 {
 	free(set->digests);
-	free(set->index);
+	free(set->handles_by_digest);
 	*set = (struct digest_set){ .n_handles = 0 };
 }
 
@@ -35,15 +35,16 @@ uint64_t digest_of_id_and_state(const uint8_t *id, unsigned int state)
 
 static uint32_t digest_home_slot(const struct digest_set *set, uint64_t digest)
 {
-	return (uint32_t)digest & (set->n_index - 1);
+	return (uint32_t)digest & (set->n_hash_slots - 1);
 }
 
 static uint32_t find_digest_slot(const struct digest_set *set, uint64_t digest)
 {
 	uint32_t slot = digest_home_slot(set, digest);
 
-	while (set->index[slot] && set->digests[set->index[slot] - 1] != digest)
-		slot = (slot + 1) & (set->n_index - 1);
+	while (set->handles_by_digest[slot] &&
+	       set->digests[set->handles_by_digest[slot] - 1] != digest)
+		slot = (slot + 1) & (set->n_hash_slots - 1);
 
 	return slot;
 }
@@ -51,24 +52,25 @@ static uint32_t find_digest_slot(const struct digest_set *set, uint64_t digest)
 /* Backward-shift deletion, so that linear probing can stop at the first empty slot. */
 static void delete_hash_slot(struct digest_set *set, uint32_t hole)
 {
-	uint32_t mask = set->n_index - 1, next = hole;
+	uint32_t mask = set->n_hash_slots - 1, next = hole;
 
-	while (set->index[next = (next + 1) & mask]) {
-		uint32_t home = digest_home_slot(set, set->digests[set->index[next] - 1]);
+	while (set->handles_by_digest[next = (next + 1) & mask]) {
+		uint32_t home =
+			digest_home_slot(set, set->digests[set->handles_by_digest[next] - 1]);
 
 		if (((next - home) & mask) < ((next - hole) & mask))
 			continue;
-		set->index[hole] = set->index[next];
+		set->handles_by_digest[hole] = set->handles_by_digest[next];
 		hole = next;
 	}
-	set->index[hole] = 0;
+	set->handles_by_digest[hole] = 0;
 }
 
 uint32_t digest_set_find(const struct digest_set *set, uint64_t digest)
 {
 	if (set->n_handles == 0)
 		return DIGEST_SET_NONE;
-	return set->index[find_digest_slot(set, digest)] - 1; /* 0 - 1: none */
+	return set->handles_by_digest[find_digest_slot(set, digest)] - 1; /* 0 - 1: none */
 }
 
 /* ---- entries --------------------------------------------------------------- */
@@ -82,13 +84,14 @@ void digest_set_reserve(struct digest_set *set, uint32_t handle)
 	while (cap <= handle)
 		cap *= 2;
 	set->digests = xreallocarray(set->digests, cap, sizeof(*set->digests));
-	set->index = xreallocarray(set->index, 2 * cap, sizeof(*set->index));
+	set->handles_by_digest =
+		xreallocarray(set->handles_by_digest, 2 * cap, sizeof(*set->handles_by_digest));
 	set->cap = cap;
-	set->n_index = 2 * cap;
-	memset(set->index, 0, set->n_index * sizeof(*set->index));
+	set->n_hash_slots = 2 * cap;
+	memset(set->handles_by_digest, 0, set->n_hash_slots * sizeof(*set->handles_by_digest));
 	for (uint32_t i = 0; i < set->n_handles; i++)
 		if (set->digests[i])
-			set->index[find_digest_slot(set, set->digests[i])] = i + 1;
+			set->handles_by_digest[find_digest_slot(set, set->digests[i])] = i + 1;
 }
 
 /* XOR is its own inverse, so this both adds and removes a digest. */
@@ -102,7 +105,7 @@ void digest_set_add(struct digest_set *set, uint32_t handle, uint64_t digest)
 {
 	while (set->n_handles <= handle)
 		set->digests[set->n_handles++] = 0;
-	set->index[find_digest_slot(set, digest)] = handle + 1;
+	set->handles_by_digest[find_digest_slot(set, digest)] = handle + 1;
 	set->digests[handle] = digest;
 	xor_digest_into_root(set, digest);
 }

@@ -19,10 +19,10 @@
 #define DIGEST_SET_NONE	 UINT32_MAX
 
 struct digest_set {
-	uint64_t *digests;  /* by handle; 0: no entry */
-	uint32_t *index;    /* hash table of digests: handle + 1; 0 is empty */
-	uint32_t n_handles; /* upper bound of the handles */
-	uint32_t cap, n_index;
+	uint64_t *digests;	     /* by handle; 0: no entry */
+	uint32_t *handles_by_digest; /* hash table of digests: handle + 1; 0 is empty */
+	uint32_t n_handles;	     /* upper bound of the handles */
+	uint32_t cap, n_hash_slots;
 	uint64_t buckets[DIGEST_BUCKETS], root;
 };
 

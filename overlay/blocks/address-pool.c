@@ -40,7 +40,7 @@ bool pool_address_is_used(const struct pool *p, uint64_t address)
 {
 	const struct pool_entry *entry = pool_find_address(p, address);
 
-	return entry && entry->free_at == MS_NEVER;
+	return entry && entry->quarantined_until == MS_NEVER;
 }
 
 static void pool_insert_address(struct pool *p, uint64_t address)
@@ -52,7 +52,7 @@ static void pool_insert_address(struct pool *p, uint64_t address)
 		p->entries = xreallocarray(p->entries, p->cap, sizeof(*p->entries));
 	}
 	memmove(p->entries + at + 1, p->entries + at, (p->count - at) * sizeof(*p->entries));
-	p->entries[at] = (struct pool_entry){ .address = address, .free_at = MS_NEVER };
+	p->entries[at] = (struct pool_entry){ .address = address, .quarantined_until = MS_NEVER };
 	p->count++;
 	p->n_in_use++;
 }
@@ -65,9 +65,9 @@ int pool_alloc_address(struct pool *p, uint64_t address, ms_t now)
 		pool_insert_address(p, address);
 		return 0;
 	}
-	if (entry->free_at > now)
+	if (entry->quarantined_until > now)
 		return -EBUSY;
-	entry->free_at = MS_NEVER;
+	entry->quarantined_until = MS_NEVER;
 	p->n_in_use++;
 
 	return 0;
@@ -81,8 +81,8 @@ int pool_mark_address_used(struct pool *p, uint64_t address)
 		pool_insert_address(p, address);
 		return 0;
 	}
-	p->n_in_use += entry->free_at != MS_NEVER;
-	entry->free_at = MS_NEVER;
+	p->n_in_use += entry->quarantined_until != MS_NEVER;
+	entry->quarantined_until = MS_NEVER;
 
 	return 0;
 }
@@ -91,9 +91,9 @@ int pool_quarantine_address(struct pool *p, uint64_t address, ms_t now)
 {
 	struct pool_entry *entry = pool_find_address(p, address);
 
-	if (!entry || entry->free_at != MS_NEVER)
+	if (!entry || entry->quarantined_until != MS_NEVER)
 		return -ENOENT;
-	entry->free_at = now + p->quarantine_ms;
+	entry->quarantined_until = now + p->quarantine_ms;
 	p->n_in_use--;
 
 	return 0;
@@ -106,7 +106,7 @@ bool pool_remove_address(struct pool *p, uint64_t address)
 
 	if (at == p->count || p->entries[at].address != address)
 		return false;
-	used = p->entries[at].free_at == MS_NEVER;
+	used = p->entries[at].quarantined_until == MS_NEVER;
 	p->n_in_use -= used;
 	p->count--;
 	memmove(p->entries + at, p->entries + at + 1, (p->count - at) * sizeof(*p->entries));
@@ -126,7 +126,7 @@ void pool_expire_quarantine(struct pool *p, ms_t now)
 	uint32_t kept = 0;
 
 	for (uint32_t i = 0; i < p->count; i++)
-		if (p->entries[i].free_at > now)
+		if (p->entries[i].quarantined_until > now)
 			p->entries[kept++] = p->entries[i];
 	p->count = kept;
 }
@@ -148,7 +148,7 @@ bool pool_largest_free_range(const struct pool *p, struct span within, ms_t now,
 	     i < p->count && p->entries[i].address <= within.last; i++) {
 		uint64_t address = p->entries[i].address;
 
-		if (p->entries[i].free_at <= now)
+		if (p->entries[i].quarantined_until <= now)
 			continue;
 		if (address > first)
 			keep_larger_free_range(ret, &any, first, address - 1);
@@ -167,7 +167,7 @@ bool pool_lowest_free(const struct pool *p, struct span within, ms_t now, uint64
 
 	for (uint32_t i = pool_address_lower_bound(p, address);
 	     i < p->count && p->entries[i].address == address; i++) {
-		if (p->entries[i].free_at <= now)
+		if (p->entries[i].quarantined_until <= now)
 			break;
 		if (address == within.last)
 			return false;
@@ -184,9 +184,9 @@ bool pool_oldest_quarantined(const struct pool *p, struct span within, uint64_t 
 
 	for (uint32_t i = pool_address_lower_bound(p, within.first);
 	     i < p->count && p->entries[i].address <= within.last; i++) {
-		if (p->entries[i].free_at >= first)
+		if (p->entries[i].quarantined_until >= first)
 			continue;
-		first = p->entries[i].free_at;
+		first = p->entries[i].quarantined_until;
 		*ret = p->entries[i].address;
 	}
 

@@ -14,7 +14,7 @@
 
 struct pool_entry {
 	uint64_t address;
-	ms_t free_at; /* end of quarantine; MS_NEVER while in use */
+	ms_t quarantined_until; /* end of quarantine; MS_NEVER while in use */
 };
 
 struct pool {

@@ -110,7 +110,7 @@ static void blocks_on_peer_digest(void *self, const struct origin *o, bool equal
 	struct blocks *b = self;
 
 	if (equal) {
-		b->has_matched_peer = true;
+		b->ledger_has_matched_peer = true;
 		b->has_unreplicated_share = false;
 	}
 	set_sync_on_peer_digest(&b->sync, o, equal, now);
@@ -182,7 +182,7 @@ void blocks_free(struct blocks *b)
 		pool_clear(&b->spaces[i].pool);
 	free(b->spaces);
 	free(b->recovery_acks.senders.ids);
-	free(b->evidence_due.ids);
+	free(b->members_owed_evidence.ids);
 	free(b->recovery_grants);
 	takeover_clear(b);
 	set_sync_clear(&b->sync);
@@ -235,7 +235,7 @@ bool blocks_recovery_is_done(const struct blocks *b)
 bool blocks_can_alloc_address(const struct blocks *b)
 {
 	return b->is_recovered ||
-	       (!b->was_refused && members_alive_count(gossip_members(b->gossip)) > 1);
+	       (!b->recovery_request_refused && members_alive_count(gossip_members(b->gossip)) > 1);
 }
 
 bool blocks_has_recovery_reply(const struct blocks *b)
@@ -256,7 +256,7 @@ int blocks_create_address_space(struct blocks *b, uint64_t count, struct grant_i
 	const struct env *env = gossip_env(b->gossip);
 	struct grant_body body = { .count = count,
 				   .grantee = *gossip_node_id(b->gossip),
-				   .generation = gossip_own_generation(b->gossip),
+				   .grantee_generation = gossip_own_generation(b->gossip),
 				   .sequence = b->ledger.own_sequence + 1 };
 	struct grant_id id;
 	struct grant *grant;
@@ -353,11 +353,11 @@ uint64_t blocks_count_quarantined(struct blocks *b, const struct grant_id *space
 	*ret_ms = 0;
 	for (; entry && entry < s->pool.entries + s->pool.count && entry->address <= within.last;
 	     entry++) {
-		if (entry->free_at == MS_NEVER || entry->free_at <= now)
+		if (entry->quarantined_until == MS_NEVER || entry->quarantined_until <= now)
 			continue;
 		n++;
-		if (entry->free_at - now > *ret_ms)
-			*ret_ms = entry->free_at - now;
+		if (entry->quarantined_until - now > *ret_ms)
+			*ret_ms = entry->quarantined_until - now;
 	}
 
 	return n;
@@ -376,7 +376,7 @@ int blocks_alloc_exact_address(struct blocks *b, const struct grant_id *space, u
 	owned = range_map_lookup(ledger_get_range_map(&b->ledger, space), number);
 	if (!owned)
 		return err_sys(e, ERANGE, "the address is not in the subnet");
-	if (owned->frozen)
+	if (owned->frozen_by_conflict)
 		return err_sys(e, EADDRNOTAVAIL, "two nodes claim the address");
 	if (!node_id_equal(range_owner(owned), gossip_node_id(b->gossip))) {
 		range_request_start(b, s, &number, now);
@@ -447,7 +447,7 @@ static int for_each_owned_range(struct blocks *b, const struct range_map *map,
 
 static int unfreeze_address_range(struct blocks *b, const struct owned_range *range, ms_t now)
 {
-	return range->frozen &&
+	return range->frozen_by_conflict &&
 	       blocks_transfer_range(b, range->grant, (struct span){ range->first, range->last },
 				     gossip_node_id(b->gossip), gossip_own_generation(b->gossip), 0,
 				     true, now, NULL) >= 0;

@@ -64,7 +64,7 @@ int blocks_apply_grant(struct blocks *b, struct grant *grant, uint64_t from, ms_
 	}
 	if (r == 1)
 		blocks_emit_event(b, EVENT_BLOCK_FROZEN, NULL, &payload, now);
-	if (to_self && !added->body.unfreezes)
+	if (to_self && !added->body.resolves_conflict)
 		blocks_emit_event(b, EVENT_BLOCK_GAINED, NULL, &payload, now);
 	takeover_on_grant(b, added, now);
 
@@ -81,10 +81,10 @@ int blocks_transfer_range(struct blocks *b, const struct grant *parent, struct s
 					 .count = range.last - range.first + 1,
 					 .depth = parent->body.depth + 1,
 					 .grantee = *to,
-					 .generation = generation,
+					 .grantee_generation = generation,
 					 .request_id = request,
 					 .sequence = b->ledger.own_sequence + 1,
-					 .unfreezes = unfreezes };
+					 .resolves_conflict = unfreezes };
 	struct grant *grant = grant_create(gossip_env(b->gossip), blocks_own_public_key(b), &body);
 	int r = blocks_apply_grant(b, grant, 0, now);
 

@@ -29,7 +29,7 @@ static struct evidence select_evidence(const struct ledger *l, const struct node
 	if (recovering)
 		id_set_add(&nodes, recovering);
 	for (uint32_t i = 0; i < l->n_forgets; i++) {
-		const struct forget *f = l->entries[l->forgets[i]].forget;
+		const struct forget *f = l->entries[l->forget_handles[i]].forget;
 
 		if (f->state == FORGET_COMPLETE || ledger_forget_is_pending(l, f))
 			id_set_add(&nodes, &f->subject);

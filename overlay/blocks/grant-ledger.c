@@ -22,10 +22,10 @@ void ledger_clear(struct ledger *l)
 		range_map_clear(&l->spaces[i]);
 	free(l->entries);
 	digest_set_clear(&l->digests);
-	free(l->forgets);
+	free(l->forget_handles);
 	for (uint32_t i = 0; i < l->n_restored; i++)
-		grant_free(l->restored[i]);
-	free(l->restored);
+		grant_free(l->restored_grants[i]);
+	free(l->restored_grants);
 	free(l->spaces);
 }
 
@@ -77,7 +77,7 @@ struct range_map *ledger_get_range_map(const struct ledger *l, const struct gran
 	const struct grant *grant = root == DIGEST_SET_NONE ? NULL : l->entries[root].grant;
 
 	if (grant && grant_id_equal(&grant->body.space, space))
-		return &l->spaces[l->entries[root].space];
+		return &l->spaces[l->entries[root].space_index];
 	return NULL;
 }
 
@@ -91,12 +91,12 @@ static const struct forget *find_completed_forget(const struct ledger *l, const 
 	const struct forget *best = NULL;
 
 	for (uint32_t i = 0; i < l->n_forgets; i++) {
-		const struct forget *f = l->entries[l->forgets[i]].forget;
+		const struct forget *f = l->entries[l->forget_handles[i]].forget;
 
-		if (f->state == FORGET_COMPLETE && f->generation >= generation &&
+		if (f->state == FORGET_COMPLETE && f->subject_generation >= generation &&
 		    node_id_equal(&f->subject, id) &&
-		    (!best || f->generation < best->generation ||
-		     (f->generation == best->generation &&
+		    (!best || f->subject_generation < best->subject_generation ||
+		     (f->subject_generation == best->subject_generation &&
 		      node_id_cmp(&f->issuer, &best->issuer) < 0)))
 			best = f;
 	}
@@ -115,19 +115,20 @@ bool ledger_is_valid_successor(const struct ledger *l, const struct grant *grant
 	uint32_t *found = xcalloc(l->n_forgets + 1, sizeof(*found)), n = 0;
 	bool *seen = xcalloc(l->n_forgets + 1, sizeof(*seen)), is_valid = false;
 	struct node_id owner = grant->body.grantee;
-	uint32_t generation = grant->body.generation;
+	uint32_t generation = grant->body.grantee_generation;
 
 	for (uint32_t next = 0; !is_valid; next++) {
 		const struct forget *other;
 
 		for (uint32_t i = 0; i < l->n_forgets; i++) {
-			const struct forget *f = l->entries[l->forgets[i]].forget;
+			const struct forget *f = l->entries[l->forget_handles[i]].forget;
 
-			if (seen[i] || f->state != FORGET_COMPLETE || f->generation < generation ||
+			if (seen[i] || f->state != FORGET_COMPLETE ||
+			    f->subject_generation < generation ||
 			    !node_id_equal(&f->subject, &owner))
 				continue;
 			seen[i] = true;
-			found[n++] = l->forgets[i];
+			found[n++] = l->forget_handles[i];
 		}
 		if (next == n)
 			break;
@@ -146,7 +147,7 @@ bool ledger_is_current_successor(const struct ledger *l, const struct grant *gra
 				 const struct node_id *successor)
 {
 	const struct forget *f = find_completed_forget(l, &grant->body.grantee,
-						       grant->body.generation),
+						       grant->body.grantee_generation),
 			    *next;
 
 	for (uint32_t i = 0; f && i < l->n_forgets; i++) {
@@ -161,7 +162,8 @@ bool ledger_is_current_successor(const struct ledger *l, const struct grant *gra
 
 bool ledger_owner_is_forgotten(const struct ledger *l, const struct grant *grant)
 {
-	return find_completed_forget(l, &grant->body.grantee, grant->body.generation) != NULL;
+	return find_completed_forget(l, &grant->body.grantee, grant->body.grantee_generation) !=
+	       NULL;
 }
 
 static bool is_valid_successor_cb(void *ctx, const struct grant *grant,
@@ -247,7 +249,8 @@ static int insert_grant_entry(struct ledger *l, struct grant *grant, const enum 
 	if (!space)
 		space = &l->spaces[l->n_spaces++];
 	handle = ledger_append(l, (struct ledger_entry){ .grant = grant,
-							 .space = (uint32_t)(space - l->spaces) });
+							 .space_index =
+								 (uint32_t)(space - l->spaces) });
 	if (!how || *how == STORE_DURABLE)
 		l->n_durable = l->n_entries;
 	if (node_id_equal(&grant->signer_id, gossip_node_id(l->gossip)) &&
@@ -269,8 +272,8 @@ int ledger_add_grant(struct ledger *l, struct grant *grant, enum durability how,
 uint32_t ledger_find_forget(const struct ledger *l, const struct grant_id *id)
 {
 	for (uint32_t i = 0; i < l->n_forgets; i++)
-		if (grant_id_equal(&l->entries[l->forgets[i]].forget->id, id))
-			return l->forgets[i];
+		if (grant_id_equal(&l->entries[l->forget_handles[i]].forget->id, id))
+			return l->forget_handles[i];
 
 	return DIGEST_SET_NONE;
 }
@@ -299,8 +302,9 @@ static int insert_forget_entry(struct ledger *l, const struct forget *f, const e
 		ledger_grow(l);
 		handle =
 			ledger_append(l, (struct ledger_entry){ .forget = xmemdup(f, sizeof(*f)) });
-		l->forgets = xreallocarray(l->forgets, l->n_forgets + 1, sizeof(*l->forgets));
-		l->forgets[l->n_forgets++] = handle;
+		l->forget_handles = xreallocarray(l->forget_handles, l->n_forgets + 1,
+						  sizeof(*l->forget_handles));
+		l->forget_handles[l->n_forgets++] = handle;
 	} else {
 		digest_set_remove(&l->digests, handle);
 		*l->entries[handle].forget = *f;
@@ -331,9 +335,9 @@ bool ledger_is_forgotten(const struct ledger *l, const struct node_id *id, uint3
 			 bool complete)
 {
 	for (uint32_t i = 0; i < l->n_forgets; i++) {
-		const struct forget *f = l->entries[l->forgets[i]].forget;
+		const struct forget *f = l->entries[l->forget_handles[i]].forget;
 
-		if (f->generation >= generation && node_id_equal(&f->subject, id) &&
+		if (f->subject_generation >= generation && node_id_equal(&f->subject, id) &&
 		    (f->state == FORGET_COMPLETE || (!complete && ledger_forget_is_pending(l, f))))
 			return true;
 	}
@@ -360,11 +364,11 @@ int ledger_drop_forget(struct ledger *l, uint32_t handle)
 	if (r < 0)
 		return r;
 	for (uint32_t i = 0; i < l->n_forgets; i++) {
-		const struct ledger_entry *entry = &l->entries[l->forgets[i]];
+		const struct ledger_entry *entry = &l->entries[l->forget_handles[i]];
 
-		if (l->forgets[i] != handle &&
+		if (l->forget_handles[i] != handle &&
 		    insert_forget_entry(&next, entry->forget, NULL, &at) == 0)
-			next.entries[at].is_history = entry->is_history;
+			next.entries[at].subject_was_never_seen = entry->subject_was_never_seen;
 	}
 	for (uint32_t i = 0; i < l->n_entries; i++) {
 		const struct grant *grant = l->entries[i].grant;
@@ -404,9 +408,10 @@ void ledger_restore_record(struct ledger *l, const struct record *record)
 	}
 	if (l->n_restored == l->cap_restored) {
 		l->cap_restored = l->cap_restored ? 2 * l->cap_restored : 64;
-		l->restored = xreallocarray(l->restored, l->cap_restored, sizeof(struct grant *));
+		l->restored_grants =
+			xreallocarray(l->restored_grants, l->cap_restored, sizeof(struct grant *));
 	}
-	l->restored[l->n_restored++] = grant;
+	l->restored_grants[l->n_restored++] = grant;
 }
 
 static int cmp_grant_depth(const void *a, const void *b)
@@ -421,9 +426,9 @@ uint32_t ledger_restore_finish(struct ledger *l)
 	uint32_t bad = 0;
 
 	if (l->n_restored > 0)
-		qsort(l->restored, l->n_restored, sizeof(struct grant *), cmp_grant_depth);
+		qsort(l->restored_grants, l->n_restored, sizeof(struct grant *), cmp_grant_depth);
 	for (uint32_t i = 0; i < l->n_restored; i++)
-		bad += insert_grant_entry(l, l->restored[i], NULL, NULL) < 0;
+		bad += insert_grant_entry(l, l->restored_grants[i], NULL, NULL) < 0;
 	l->n_restored = 0;
 
 	return bad;
@@ -458,9 +463,9 @@ static struct tlv ledger_entry_tlv_cb(const void *self, uint32_t handle)
 
 void ledger_sync_init(struct set_sync *s, const struct ledger *l)
 {
-	static const struct set_ops ops = { .compare = TLV_COMPARE,
-					    .have = TLV_HAVE,
-					    .want = TLV_WANT,
+	static const struct set_ops ops = { .compare_kind = TLV_COMPARE,
+					    .have_kind = TLV_HAVE,
+					    .want_kind = TLV_WANT,
 					    .get_tlv = ledger_entry_tlv_cb };
 
 	set_sync_init(s, l->gossip, &ops, &l->digests, l);

@@ -24,17 +24,17 @@ struct gossip;
 struct ledger_entry {
 	const struct grant *grant; /* NULL for a forget */
 	struct forget *forget;
-	uint32_t space;	 /* of a grant: its index in the ledger's @spaces */
-	bool is_history; /* a forget of a generation that was never in the member table */
+	uint32_t space_index;	     /* of a grant: its index in the ledger's @spaces */
+	bool subject_was_never_seen; /* a forget of a generation that was never in the member table */
 };
 
 struct ledger {
 	struct gossip *gossip;
 	struct range_map *spaces; /* by the order of arrival */
 	struct ledger_entry *entries;
-	struct digest_set digests; /* entry digests, for anti-entropy */
-	uint32_t *forgets;	   /* handles of the forget entries */
-	struct grant **restored;   /* grants loaded from disk, not yet sorted */
+	struct digest_set digests;	/* entry digests, for anti-entropy */
+	uint32_t *forget_handles;	/* handles of the forget entries */
+	struct grant **restored_grants; /* grants loaded from disk, not yet sorted */
 	uint32_t n_spaces, cap_spaces, n_entries, cap_entries, n_forgets, n_restored, cap_restored;
 	uint32_t n_durable;    /* the grants with lower handles are known to be on disk */
 	uint64_t own_sequence; /* highest sequence number this node has signed */

@@ -30,15 +30,15 @@ static bool stored_ledger_is_trusted(const struct blocks *b)
 {
 	const struct members *members = gossip_members(b->gossip);
 
-	for (uint32_t i = 0; i < b->evidence_due.count; i++) {
-		const uint32_t slot = members_find(members, &b->evidence_due.ids[i]);
+	for (uint32_t i = 0; i < b->members_owed_evidence.count; i++) {
+		const uint32_t slot = members_find(members, &b->members_owed_evidence.ids[i]);
 
 		if (slot != MEMBER_NONE &&
 		    member_must_reply_to_recovery(b, members_at(members, slot)))
 			return false;
 	}
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
-		const struct forget *f = b->ledger.entries[b->ledger.forgets[i]].forget;
+		const struct forget *f = b->ledger.entries[b->ledger.forget_handles[i]].forget;
 
 		if (node_id_equal(&f->subject, gossip_node_id(b->gossip)) &&
 		    ledger_forget_is_pending(&b->ledger, f))
@@ -79,7 +79,7 @@ static void finish_ledger_recovery(struct blocks *b, ms_t now)
 {
 	if (ledger_persist_grants(&b->ledger) < 0)
 		return;
-	b->evidence_due.count = 0;
+	b->members_owed_evidence.count = 0;
 	b->is_recovered = true;
 	b->disk_is_stale = false;
 	blocks_emit_event(b, EVENT_BLOCKS_READY, NULL, NULL, now);
@@ -144,10 +144,10 @@ static void handle_recovery_reply(struct blocks *b, const struct origin *o,
 	if (m->members > b->max_members_reported)
 		b->max_members_reported = m->members;
 	if (!evidence_is_complete(&b->ledger, gossip_node_id(b->gossip), m->evidence)) {
-		id_set_add(&b->evidence_due, &o->from.id);
+		id_set_add(&b->members_owed_evidence, &o->from.id);
 		return;
 	}
-	id_set_remove(&b->evidence_due, &o->from.id);
+	id_set_remove(&b->members_owed_evidence, &o->from.id);
 	if (ack_set_add(b, &b->recovery_acks, &o->from.id, m->view_hash) &&
 	    blocks_pending_recovery_replies(b) == 0)
 		finish_ledger_recovery(b, now);

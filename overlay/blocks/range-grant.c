@@ -35,10 +35,10 @@ static bool grant_body_from_protobuf(const block_Grant *m, struct grant_body *re
 		.first = m->first,
 		.count = m->count,
 		.depth = m->depth,
-		.generation = m->generation,
+		.grantee_generation = m->generation,
 		.request_id = m->request,
 		.sequence = m->sequence,
-		.unfreezes = m->settles,
+		.resolves_conflict = m->settles,
 	};
 	memcpy(ret->space.bytes, m->space.bytes, m->space.size);
 	memcpy(ret->parent.bytes, m->parent.bytes, m->parent.size);
@@ -81,10 +81,10 @@ struct grant *grant_create(const struct env *env, const uint8_t key[NODE_KEY_LEN
 		.first = body->first,
 		.count = body->count,
 		.depth = body->depth,
-		.generation = body->generation,
+		.generation = body->grantee_generation,
 		.request = body->request_id,
 		.sequence = body->sequence,
-		.settles = body->unfreezes,
+		.settles = body->resolves_conflict,
 		.signed_kind = SIGNED_GRANT,
 	};
 

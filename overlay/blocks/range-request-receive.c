@@ -42,7 +42,7 @@ static int evaluate_range_request(struct blocks *b, struct space *s, const block
 		 * Quarantine does not block an exact request: the container has moved to the
 		 * requester, which announces its new MAC.
 		 */
-		if (range->frozen || !grant_is_usable(b, range->grant) ||
+		if (range->frozen_by_conflict || !grant_is_usable(b, range->grant) ||
 		    pool_address_is_used(&s->pool, m->address))
 			return block_Refusal_IN_USE;
 		*ret = (struct span){ m->address, m->address };

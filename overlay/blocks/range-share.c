@@ -89,7 +89,7 @@ static const struct member *choose_taker(const struct blocks *b, const struct ra
 		const struct member *member = members_at(members, slot);
 
 		if (!member->profile || !is_in_service(member) ||
-		    (best && member->since_s >= best->since_s))
+		    (best && member->state_since_s >= best->state_since_s))
 			continue;
 		if (node_id_equal(&member->profile->id, gossip_node_id(b->gossip)) ||
 		    ledger_is_forgotten(&b->ledger, &member->profile->id, member->generation,
@@ -156,10 +156,10 @@ enum share_result share_give_if_needed(struct blocks *b, const struct share_offe
 	if (!taker)
 		return SHARE_NO_TAKER;
 	/* An old disk that was trusted while no member answered may lack an earlier share. */
-	if (!b->is_recovered || !b->has_matched_peer)
+	if (!b->is_recovered || !b->ledger_has_matched_peer)
 		return SHARE_NOT_READY;
 	pool_expire_quarantine(&space->pool, now);
-	if (!choose_range(b, space, offer->within, now, &range))
+	if (!choose_range(b, space, offer->shareable_range, now, &range))
 		return SHARE_FEW_ADDRESSES;
 	if (blocks_transfer_range(b, range_map_lookup(map, range.first)->grant, range,
 				  &taker->profile->id, taker->generation, SHARE_REQUEST_ID, false,

@@ -20,7 +20,7 @@
 
 struct share_offer {
 	struct grant_id space;
-	struct span within; /* the addresses that may be shared */
+	struct span shareable_range; /* the addresses that may be shared */
 	/* This node is about to be switched off, so holders that are off or drained do not count. */
 	bool is_for_drain;
 };

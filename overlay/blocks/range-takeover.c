@@ -82,7 +82,8 @@ static bool forget_is_in_cycle(const struct blocks *b, const struct forget *f)
 	do {
 		before = ancestors.count;
 		for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
-			const struct forget *other = forget_record_at(b, b->ledger.forgets[i]);
+			const struct forget *other =
+				forget_record_at(b, b->ledger.forget_handles[i]);
 
 			if (id_set_has(&ancestors, &other->subject) &&
 			    ledger_forget_is_pending(&b->ledger, other))
@@ -109,7 +110,7 @@ static bool forget_is_superseded(const struct blocks *b, const struct grant_id *
 	if (!f)
 		return false;
 	if (f->state == FORGET_COMPLETE)
-		return other->generation > f->generation;
+		return other->subject_generation > f->subject_generation;
 
 	return !ledger_forget_is_pending(&b->ledger, f) ||
 	       (node_id_cmp(&f->issuer, &f->subject) < 0 && forget_is_in_cycle(b, f));
@@ -130,9 +131,9 @@ static int last_known_generation(const struct blocks *b, const struct node_id *i
 		if (entry->forget && node_id_equal(&entry->forget->issuer, id))
 			generation = entry->forget->issuer_generation;
 		else if (entry->forget && node_id_equal(&entry->forget->subject, id))
-			generation = entry->forget->generation;
+			generation = entry->forget->subject_generation;
 		else if (entry->grant && node_id_equal(&entry->grant->body.grantee, id))
-			generation = entry->grant->body.generation;
+			generation = entry->grant->body.grantee_generation;
 		else
 			continue;
 		known = true;
@@ -150,7 +151,7 @@ static bool forget_subject_has_restarted(const struct blocks *b, const struct fo
 
 	(void)last_known_generation(b, &f->subject, &last);
 
-	return last > f->generation;
+	return last > f->subject_generation;
 }
 
 /* ---- validating received forgets ------------------------------------------- */
@@ -162,7 +163,7 @@ static bool forget_subject_is_alive(const struct blocks *b, const struct forget 
 	uint32_t slot = members_find(members, &f->subject);
 
 	return slot != MEMBER_NONE && members_at(members, slot)->state <= MEMBER_SUSPECT &&
-	       members_at(members, slot)->generation <= f->generation;
+	       members_at(members, slot)->generation <= f->subject_generation;
 }
 
 /*
@@ -232,8 +233,9 @@ static bool forget_is_acceptable(struct blocks *b, const struct peer *sender, st
 		gossip_request_member(b->gossip, sender, &f->issuer, now);
 		return false;
 	}
-	if (generation_is_in_future(b, f->generation, now) && !forget_subject_is_unknown(b, f) &&
-	    (last_known_generation(b, &f->subject, &last) < 0 || f->generation > last))
+	if (generation_is_in_future(b, f->subject_generation, now) &&
+	    !forget_subject_is_unknown(b, f) &&
+	    (last_known_generation(b, &f->subject, &last) < 0 || f->subject_generation > last))
 		return false;
 
 	return f->state != FORGET_COMPLETE || !b->is_recovered ||
@@ -246,7 +248,7 @@ static bool forget_is_acceptable(struct blocks *b, const struct peer *sender, st
 static bool has_conflicting_forget(const struct blocks *b, const struct forget *f)
 {
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
-		const struct forget *other = forget_record_at(b, b->ledger.forgets[i]);
+		const struct forget *other = forget_record_at(b, b->ledger.forget_handles[i]);
 
 		if (forget_conflicts(other, f) && !forget_is_superseded(b, &other->id, f))
 			return true;
@@ -291,7 +293,7 @@ static bool try_persist_forget_ack(struct blocks *b, const struct forget *f)
 static struct takeover *find_conflicting_takeover(const struct blocks *b, const struct forget *f)
 {
 	for (uint32_t i = 0; i < b->n_takeovers; i++)
-		if (forget_conflicts(forget_record_at(b, b->takeovers[i].handle), f))
+		if (forget_conflicts(forget_record_at(b, b->takeovers[i].forget_handle), f))
 			return &b->takeovers[i];
 
 	return NULL;
@@ -334,7 +336,7 @@ static void add_pending_takeover(struct blocks *b, uint32_t handle, ms_t now)
 {
 	b->takeovers = xreallocarray(b->takeovers, b->n_takeovers + 1, sizeof(*b->takeovers));
 	b->takeovers[b->n_takeovers++] =
-		(struct takeover){ .handle = handle, .retransmit_at = now };
+		(struct takeover){ .forget_handle = handle, .retransmit_at = now };
 }
 
 static void remove_pending_takeover(struct blocks *b, struct takeover *takeover)
@@ -358,7 +360,7 @@ static uint32_t request_missing_forget_acks(struct blocks *b, const struct takeo
 					    bool send)
 {
 	const struct members *members = gossip_members(b->gossip);
-	const struct forget *f = forget_record_at(b, takeover->handle);
+	const struct forget *f = forget_record_at(b, takeover->forget_handle);
 	uint8_t buf[FORGET_BYTES_MAX + TLV_HEADER];
 	uint32_t missing = 0;
 
@@ -374,7 +376,7 @@ static uint32_t request_missing_forget_acks(struct blocks *b, const struct takeo
 		if (!send || m->state == MEMBER_DEAD)
 			continue;
 		to = member_peer(m);
-		if (ledger_append_entry_tlv(&b->ledger.entries[takeover->handle], &w))
+		if (ledger_append_entry_tlv(&b->ledger.entries[takeover->forget_handle], &w))
 			gossip_send_no_piggyback(b->gossip, &to, &w);
 	}
 
@@ -405,7 +407,7 @@ static int claim_inherited_ranges_of_space(struct blocks *b, uint32_t space, ms_
 static bool has_issued_forget(const struct blocks *b)
 {
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++)
-		if (node_id_equal(&forget_record_at(b, b->ledger.forgets[i])->issuer,
+		if (node_id_equal(&forget_record_at(b, b->ledger.forget_handles[i])->issuer,
 				  gossip_node_id(b->gossip)))
 			return true;
 
@@ -419,21 +421,21 @@ static int claim_inherited_ranges(struct blocks *b, ms_t now)
 	size_t n;
 	int r = 0;
 
-	if (b->claimed_root == b->ledger.digests.root || !has_issued_forget(b))
+	if (b->digest_at_last_claim == b->ledger.digests.root || !has_issued_forget(b))
 		return 0;
 	n = blocks_list_used_spaces(b, &spaces);
 	for (size_t i = 0; r == 0 && i < n; i++)
 		r = claim_inherited_ranges_of_space(b, spaces[i], now);
 	free(spaces);
 	if (r == 0)
-		b->claimed_root = b->ledger.digests.root;
+		b->digest_at_last_claim = b->ledger.digests.root;
 
 	return r;
 }
 
 void blocks_on_space_used(struct blocks *b, ms_t now)
 {
-	b->claimed_root = 0;
+	b->digest_at_last_claim = 0;
 	if (b->is_recovered)
 		(void)claim_inherited_ranges(b, now);
 }
@@ -457,7 +459,7 @@ static void apply_completed_forget(struct blocks *b, const struct forget *f, ms_
 
 	/* This node was forgotten while down: members may have acked other issuers since. */
 	for (uint32_t i = b->n_takeovers; about_self && i-- > 0;) {
-		uint32_t handle = b->takeovers[i].handle;
+		uint32_t handle = b->takeovers[i].forget_handle;
 
 		if (ledger_issuer_is_forgotten(&b->ledger, forget_record_at(b, handle), true) &&
 		    set_forget_state(b, handle, FORGET_WITHDRAWN, now) == 0)
@@ -469,8 +471,9 @@ static void apply_completed_forget(struct blocks *b, const struct forget *f, ms_
 	    node_id_equal(&copy.issuer, self))
 		blocks_emit_event(b, EVENT_FORGET_DONE, &copy.subject, NULL, now);
 	if (!about_self) {
-		members_forget(gossip_members(b->gossip), &copy.subject, copy.generation, now);
-	} else if (copy.generation >= gossip_own_generation(b->gossip)) {
+		members_forget(gossip_members(b->gossip), &copy.subject, copy.subject_generation,
+			       now);
+	} else if (copy.subject_generation >= gossip_own_generation(b->gossip)) {
 		b->is_recovered = false;
 		b->n_recovery_grants = 0;
 		b->recovery_deadline = MS_NEVER;
@@ -481,7 +484,7 @@ static void apply_completed_forget(struct blocks *b, const struct forget *f, ms_
 void takeover_on_recovery_done(struct blocks *b, ms_t now)
 {
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
-		const struct forget *f = forget_record_at(b, b->ledger.forgets[i]);
+		const struct forget *f = forget_record_at(b, b->ledger.forget_handles[i]);
 
 		if (f->state == FORGET_COMPLETE &&
 		    node_id_equal(&f->issuer, gossip_node_id(b->gossip)))
@@ -491,7 +494,7 @@ void takeover_on_recovery_done(struct blocks *b, ms_t now)
 
 static void try_commit_takeover(struct blocks *b, struct takeover *takeover, ms_t now)
 {
-	uint32_t handle = takeover->handle, pending;
+	uint32_t handle = takeover->forget_handle, pending;
 
 	(void)ack_set_reset_if_stale(b, &takeover->acks);
 	if (count_required_members(b, &takeover->acks.senders, &pending) <
@@ -536,7 +539,7 @@ int blocks_forget_node(struct blocks *b, const struct node_id *id, ms_t now, str
 	uint32_t handle;
 	int r;
 
-	if (last_known_generation(b, id, &f.generation) < 0)
+	if (last_known_generation(b, id, &f.subject_generation) < 0)
 		return err_sys(e, ENOENT, "cannot forget the node: no such member");
 	if (node_id_equal(id, gossip_node_id(b->gossip)))
 		return err_sys(e, EINVAL,
@@ -576,10 +579,10 @@ static bool drop_forget_record(struct blocks *b, uint32_t handle)
 	bool is_dropped;
 
 	for (uint32_t i = 0; i < b->n_takeovers; i++)
-		ids[i] = forget_record_at(b, b->takeovers[i].handle)->id;
+		ids[i] = forget_record_at(b, b->takeovers[i].forget_handle)->id;
 	is_dropped = ledger_drop_forget(&b->ledger, handle) == 0;
 	for (uint32_t i = 0; i < b->n_takeovers; i++)
-		b->takeovers[i].handle = ledger_find_forget(&b->ledger, &ids[i]);
+		b->takeovers[i].forget_handle = ledger_find_forget(&b->ledger, &ids[i]);
 	free(ids);
 
 	return is_dropped;
@@ -590,18 +593,19 @@ bool takeover_on_contact(struct blocks *b, const struct node_id *id, uint32_t ge
 	bool any = false;
 
 	for (uint32_t i = b->ledger.n_forgets; i-- > 0;) {
-		const struct ledger_entry *entry = &b->ledger.entries[b->ledger.forgets[i]];
+		const struct ledger_entry *entry = &b->ledger.entries[b->ledger.forget_handles[i]];
 		const struct forget *f = entry->forget;
 
 		/*
 		 * A subject that runs in the forgotten generation proves that one real, and its
 		 * successor may use its addresses.  A takeover in progress withdraws itself.
 		 */
-		if (entry->is_history && node_id_equal(&f->subject, id) &&
-		    f->generation > generation && generation_is_in_future(b, f->generation, now) &&
+		if (entry->subject_was_never_seen && node_id_equal(&f->subject, id) &&
+		    f->subject_generation > generation &&
+		    generation_is_in_future(b, f->subject_generation, now) &&
 		    (f->state != FORGET_ISSUED ||
 		     !node_id_equal(&f->issuer, gossip_node_id(b->gossip))))
-			any |= drop_forget_record(b, b->ledger.forgets[i]);
+			any |= drop_forget_record(b, b->ledger.forget_handles[i]);
 	}
 
 	return any;
@@ -613,14 +617,15 @@ void takeover_resume_all(struct blocks *b, ms_t now)
 
 	/* The profile of a forgotten member stays on disk, so it is in the table until now. */
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
-		struct ledger_entry *entry = &b->ledger.entries[b->ledger.forgets[i]];
+		struct ledger_entry *entry = &b->ledger.entries[b->ledger.forget_handles[i]];
 		const uint32_t slot = members_find(members, &entry->forget->subject);
 
-		entry->is_history = slot == MEMBER_NONE || members_at(members, slot)->generation <
-								   entry->forget->generation;
+		entry->subject_was_never_seen = slot == MEMBER_NONE ||
+						members_at(members, slot)->generation <
+							entry->forget->subject_generation;
 	}
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
-		uint32_t handle = b->ledger.forgets[i];
+		uint32_t handle = b->ledger.forget_handles[i];
 		const struct forget *f = forget_record_at(b, handle);
 
 		if (f->state == FORGET_COMPLETE)
@@ -640,7 +645,7 @@ static bool loses_takeover_tie_break(const struct blocks *b, const struct forget
 	const struct members *members = gossip_members(b->gossip);
 
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
-		const struct forget *other = forget_record_at(b, b->ledger.forgets[i]);
+		const struct forget *other = forget_record_at(b, b->ledger.forget_handles[i]);
 		uint32_t slot = members_find(members, &other->issuer);
 
 		if (forget_conflicts(other, f) && node_id_cmp(&f->issuer, &other->issuer) > 0 &&
@@ -664,11 +669,12 @@ void takeover_tick(struct blocks *b, ms_t now)
 		if (now < takeover->retransmit_at)
 			continue;
 		takeover->retransmit_at = now + RETRY_INTERVAL_MS;
-		f = forget_record_at(b, takeover->handle);
+		f = forget_record_at(b, takeover->forget_handle);
 		/* The subject is back, or another issuer has won. */
 		if (forget_subject_has_restarted(b, f) || loses_takeover_tie_break(b, f) ||
-		    ledger_is_forgotten(&b->ledger, &f->subject, f->generation, true)) {
-			if (set_forget_state(b, takeover->handle, FORGET_WITHDRAWN, now) == 0)
+		    ledger_is_forgotten(&b->ledger, &f->subject, f->subject_generation, true)) {
+			if (set_forget_state(b, takeover->forget_handle, FORGET_WITHDRAWN, now) ==
+			    0)
 				remove_pending_takeover(b, takeover);
 			continue;
 		}
@@ -709,7 +715,7 @@ static void resume_or_withdraw_own_forget(struct blocks *b, uint32_t handle, ms_
 	struct forget f = *forget_record_at(b, handle);
 
 	for (uint32_t i = b->n_takeovers; i-- > 0;)
-		if (b->takeovers[i].handle == handle)
+		if (b->takeovers[i].forget_handle == handle)
 			remove_pending_takeover(b, &b->takeovers[i]);
 	if (f.state != FORGET_ISSUED)
 		return;
@@ -736,7 +742,7 @@ static void handle_forget_record(struct blocks *b, const struct origin *o, const
 		return;
 	r = ledger_add_forget(&b->ledger, &f, STORE_DURABLE, &handle);
 	if (r == 0) {
-		b->ledger.entries[handle].is_history = forget_subject_is_unknown(b, &f);
+		b->ledger.entries[handle].subject_was_never_seen = forget_subject_is_unknown(b, &f);
 		blocks_gossip_ledger_entry(b, handle, now);
 	}
 	/* The disk lacked our own forget, so it may lack grants as well. */
@@ -769,7 +775,7 @@ void takeover_receive_tlv(struct blocks *b, const struct origin *o, const struct
 		return;
 	}
 	for (uint32_t i = 0; !takeover && i < b->n_takeovers; i++)
-		if (memcmp(forget_record_at(b, b->takeovers[i].handle)->id.bytes, ack.forget,
+		if (memcmp(forget_record_at(b, b->takeovers[i].forget_handle)->id.bytes, ack.forget,
 			   GRANT_ID_LEN) == 0)
 			takeover = &b->takeovers[i];
 	if (!takeover)

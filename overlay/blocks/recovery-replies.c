@@ -52,7 +52,7 @@ uint64_t membership_view_hash(const struct blocks *b)
 
 bool ack_set_reset_if_stale(const struct blocks *b, struct ack_set *acks)
 {
-	if (acks->senders.count > 0 && acks->view_hash != membership_view_hash(b))
+	if (acks->senders.count > 0 && acks->membership_hash != membership_view_hash(b))
 		acks->senders.count = 0;
 
 	return acks->senders.count > 0;
@@ -64,7 +64,7 @@ bool ack_set_add(const struct blocks *b, struct ack_set *acks, const struct node
 	if (view_hash != membership_view_hash(b))
 		return false;
 	(void)ack_set_reset_if_stale(b, acks);
-	acks->view_hash = view_hash;
+	acks->membership_hash = view_hash;
 
 	id_set_add(&acks->senders, id);
 

@@ -34,7 +34,7 @@ static struct grant *sign_return_grant(const struct blocks *b, struct identity *
 					 .count = 1,
 					 .depth = escrow_grant->body.depth + 1,
 					 .grantee = *gossip_node_id(b->gossip),
-					 .generation = gossip_own_generation(b->gossip),
+					 .grantee_generation = gossip_own_generation(b->gossip),
 					 .sequence = 1 };
 
 	return grant_create(&env, escrow->key, &body);
@@ -80,7 +80,7 @@ int blocks_recover_reservation(const struct blocks *b, const struct grant_id *sp
 	int r = -ENOENT;
 
 	identity_init(&escrow, seed);
-	if (owned && !owned->frozen && node_id_equal(range_owner(owned), &escrow.id)) {
+	if (owned && !owned->frozen_by_conflict && node_id_equal(range_owner(owned), &escrow.id)) {
 		return_grant = sign_return_grant(b, &escrow, owned->grant);
 		save_return_grant(return_grant, ret);
 		r = 0;
@@ -100,7 +100,7 @@ int blocks_reserve_vip(struct blocks *b, const struct grant_id *space, uint64_t 
 	struct space *s = blocks_get_address_space(b, space);
 	int r;
 
-	if (!s || !owned || owned->frozen ||
+	if (!s || !owned || owned->frozen_by_conflict ||
 	    !node_id_equal(range_owner(owned), gossip_node_id(b->gossip)) ||
 	    !grant_is_usable(b, owned->grant))
 		return err_sys(e, EPERM,

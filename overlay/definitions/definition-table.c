@@ -42,8 +42,8 @@ static bool digest_is_present(const struct definitions *d, uint64_t digest)
 uint32_t definitions_find_live_handle(const struct definitions *d, const struct definition_id *id)
 {
 	uint32_t handle = digest_set_find(&d->digests, definition_digest(id));
-	const struct signed_definition *live = handle == DIGEST_SET_NONE ? NULL
-									 : d->entries[handle].live;
+	const struct signed_definition *live =
+		handle == DIGEST_SET_NONE ? NULL : d->entries[handle].live_definition;
 
 	return live && definition_id_equal(&live->def.id, id) ? handle : DIGEST_SET_NONE;
 }
@@ -78,10 +78,10 @@ static uint32_t alloc_definition_slot(struct definitions *d)
 
 static struct signed_definition *unlink_live_definition(struct definitions *d, uint32_t handle)
 {
-	struct signed_definition *unlinked = d->entries[handle].live;
+	struct signed_definition *unlinked = d->entries[handle].live_definition;
 
 	digest_set_remove(&d->digests, handle);
-	d->entries[handle] = (struct definitions_entry){ .live = NULL };
+	d->entries[handle] = (struct definitions_entry){ .live_definition = NULL };
 	d->counters.live--;
 	d->live_bytes -= unlinked->len;
 
@@ -106,7 +106,7 @@ static void free_definition_slot(struct definitions *d, uint32_t handle)
 void definitions_table_clear(struct definitions *d)
 {
 	for (uint32_t i = 0; i < d->n_entries; i++) {
-		free(d->entries[i].live);
+		free(d->entries[i].live_definition);
 		free(d->entries[i].tombstone);
 	}
 	free(d->entries);
@@ -160,7 +160,7 @@ uint32_t definitions_find_name_holder(const struct definitions *d, uint8_t kind,
 {
 	for (uint32_t i = 0; i < d->n_entries; i++)
 		if (d->entries[i].holds_name &&
-		    definition_has_kind_and_name(d->entries[i].live, kind, name))
+		    definition_has_kind_and_name(d->entries[i].live_definition, kind, name))
 			return i;
 
 	return DIGEST_SET_NONE;
@@ -180,9 +180,10 @@ static void resolve_name_conflict(struct definitions *d, uint32_t handle, uint32
 {
 	struct definitions_entry *entry = &d->entries[handle];
 
-	entry->holds_name = name_holder == DIGEST_SET_NONE ||
-			    definition_wins_name_conflict(&entry->live->def,
-							  &d->entries[name_holder].live->def);
+	entry->holds_name =
+		name_holder == DIGEST_SET_NONE ||
+		definition_wins_name_conflict(&entry->live_definition->def,
+					      &d->entries[name_holder].live_definition->def);
 	if (entry->holds_name && name_holder != DIGEST_SET_NONE)
 		d->entries[name_holder].holds_name = false;
 }
@@ -196,7 +197,7 @@ static uint32_t reassign_definition_name(struct definitions *d, const struct def
 	if (!gone->holds_name || !definition_has_name(gone->kind))
 		return DIGEST_SET_NONE;
 	for (uint32_t i = 0; i < d->n_entries; i++) {
-		const struct signed_definition *live = d->entries[i].live;
+		const struct signed_definition *live = d->entries[i].live_definition;
 
 		if (!definition_has_kind_and_name(live, gone->kind, gone->name) ||
 		    (best && !definition_wins_name_conflict(&live->def, best)))
@@ -212,7 +213,7 @@ static uint32_t reassign_definition_name(struct definitions *d, const struct def
 
 struct definition definitions_get_by_handle(const struct definitions *d, uint32_t handle)
 {
-	struct definition def = d->entries[handle].live->def;
+	struct definition def = d->entries[handle].live_definition->def;
 
 	def.holds_name = d->entries[handle].holds_name;
 
@@ -302,8 +303,8 @@ int definitions_cmp_keyring_version(const struct definitions *d, const struct de
 		return -EKEYREJECTED;
 	r = keyring_version_parse(def->body, def->body_len, d->cluster_key, &after);
 	if (r == 0 && handle != DIGEST_SET_NONE)
-		r = keyring_version_parse(d->entries[handle].live->def.body, KEYRING_VERSION_LEN,
-					  d->cluster_key, &before);
+		r = keyring_version_parse(d->entries[handle].live_definition->def.body,
+					  KEYRING_VERSION_LEN, d->cluster_key, &before);
 	if (r == 0)
 		*ret = handle == DIGEST_SET_NONE ? 1 : keyring_version_cmp(&after, &before);
 
@@ -338,8 +339,9 @@ int definitions_check_insert(const struct definitions *d, const struct signed_de
 		if (r < 0)
 			return r;
 		if (order == 0)
-			order = memcmp(d->entries[find_keyring_version(d)].live->def.id.bytes,
-				       incoming->def.id.bytes, sizeof(incoming->def.id.bytes));
+			order = memcmp(
+				d->entries[find_keyring_version(d)].live_definition->def.id.bytes,
+				incoming->def.id.bytes, sizeof(incoming->def.id.bytes));
 
 		return order > 0 ? 0 : -EEXIST;
 	}
@@ -366,7 +368,7 @@ static uint32_t insert_definition(struct definitions *d, struct signed_definitio
 	uint32_t name_holder = find_definition_holding_name(d, &incoming->def);
 	uint32_t handle = alloc_definition_slot(d);
 
-	d->entries[handle] = (struct definitions_entry){ .live = incoming };
+	d->entries[handle] = (struct definitions_entry){ .live_definition = incoming };
 	digest_set_add(&d->digests, handle, definition_digest(&incoming->def.id));
 	d->counters.live++;
 	d->live_bytes += incoming->len;
@@ -416,7 +418,7 @@ static bool definition_quota_allows(const struct definitions *d, struct signer_q
 		return true;
 	for (uint32_t i = 0; i < d->n_entries; i++) {
 		const struct removal *removed = d->entries[i].tombstone;
-		const struct signed_definition *live = d->entries[i].live;
+		const struct signed_definition *live = d->entries[i].live_definition;
 		const uint8_t *id;
 
 		if (quota->is_for_tombstones ? !removed : !live)
@@ -506,7 +508,7 @@ int definitions_insert_removal(struct definitions *d, struct removal *removal,
 
 	/* These kinds are never removed.  The removal is stored without effect, as on all nodes. */
 	if (handle != DIGEST_SET_NONE &&
-	    definition_is_irremovable(d->entries[handle].live->def.kind))
+	    definition_is_irremovable(d->entries[handle].live_definition->def.kind))
 		handle = DIGEST_SET_NONE;
 	if (r == 0)
 		r = make_room_in_signer_quota(d, &quota, 0, &removal->id, source);
@@ -536,7 +538,8 @@ void definitions_expire(struct definitions *d, ms_t now)
 		const struct definitions_source source = { .now = now };
 		const struct definitions_entry *entry = &d->entries[i];
 
-		if ((entry->live && definition_entry_has_expired(d, entry->live->expires, now)) ||
+		if ((entry->live_definition &&
+		     definition_entry_has_expired(d, entry->live_definition->expires, now)) ||
 		    (entry->tombstone &&
 		     definition_entry_has_expired(d, entry->tombstone->expires, now)))
 			purge_definition_or_tombstone(d, &source, i);

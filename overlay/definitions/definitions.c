@@ -237,7 +237,7 @@ int definitions_remove(struct definitions *d, const struct definition_id *id, ms
 			return err_sys(e, ENOENT, "definition: unknown ID");
 		return 0;
 	}
-	if (definition_is_irremovable(d->entries[handle].live->def.kind))
+	if (definition_is_irremovable(d->entries[handle].live_definition->def.kind))
 		return err_sys(e, EPERM, "cannot remove a keyring version or a token revocation");
 	removal = definition_removal_sign(gossip_env(d->gossip), gossip_self(d->gossip), id,
 					  get_removal_time(d, now));
@@ -276,7 +276,7 @@ bool definitions_find_by_name(const struct definitions *d, uint8_t kind, const c
 bool definitions_token_is_revoked(const struct definitions *d, const uint8_t id[TOKEN_ID_LEN])
 {
 	for (uint32_t i = 0; i < d->n_entries; i++) {
-		const struct signed_definition *live = d->entries[i].live;
+		const struct signed_definition *live = d->entries[i].live_definition;
 
 		if (live && live->def.kind == DEFINITION_REVOKED &&
 		    memcmp(live->def.body, id, TOKEN_ID_LEN) == 0)
@@ -292,7 +292,8 @@ bool definitions_next_of_kind(const struct definitions *d, uint8_t kind, uint32_
 	while (*cursor < d->n_entries) {
 		const uint32_t i = (*cursor)++;
 
-		if (!d->entries[i].live || d->entries[i].live->def.kind != kind)
+		if (!d->entries[i].live_definition ||
+		    d->entries[i].live_definition->def.kind != kind)
 			continue;
 		*ret = definitions_get_by_handle(d, i);
 		return true;

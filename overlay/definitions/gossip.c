@@ -22,10 +22,10 @@ static struct tlv definition_entry_as_tlv(const void *self, uint32_t handle)
 	const struct definitions *d = self;
 	const struct definitions_entry *entry = &d->entries[handle];
 
-	if (entry->live)
+	if (entry->live_definition)
 		return (struct tlv){ .kind = TLV_DEFINITION,
-				     .len = entry->live->len,
-				     .body = entry->live->bytes };
+				     .len = entry->live_definition->len,
+				     .body = entry->live_definition->bytes };
 	return (struct tlv){ .kind = TLV_REMOVAL,
 			     .len = entry->tombstone->len,
 			     .body = entry->tombstone->bytes };
@@ -39,7 +39,7 @@ static int write_definition_broadcast(void *self, uint32_t key, struct tlv_write
 	struct tlv tlv = definition_entry_as_tlv(d, key);
 
 	if (tlv.len + TLV_HEADER > INLINE_MAX) {
-		const struct signed_definition *live = d->entries[key].live;
+		const struct signed_definition *live = d->entries[key].live_definition;
 		definition_News m = definition_News_init_zero;
 
 		/* Only for definitions: removals always fit into a datagram. */
@@ -53,9 +53,9 @@ static int write_definition_broadcast(void *self, uint32_t key, struct tlv_write
 
 void definitions_gossip_init(struct definitions *d)
 {
-	static const struct set_ops ops = { .compare = TLV_DEFINITION_COMPARE,
-					    .have = TLV_DEFINITION_HAVE,
-					    .want = TLV_DEFINITION_WANT,
+	static const struct set_ops ops = { .compare_kind = TLV_DEFINITION_COMPARE,
+					    .have_kind = TLV_DEFINITION_HAVE,
+					    .want_kind = TLV_DEFINITION_WANT,
 					    .get_tlv = definition_entry_as_tlv };
 
 	set_sync_init(&d->sync, d->gossip, &ops, &d->digests, d);
@@ -149,12 +149,12 @@ static void handle_definition_or_removal(struct definitions *d, const struct ori
 static bool throttle_definition_request(struct definitions *d, uint64_t digest, ms_t now)
 {
 	for (unsigned int i = 0; i < DEFINITIONS_REQUESTED; i++)
-		if (d->requested[i].digest == digest &&
-		    now - d->requested[i].sent_at < REQUEST_RETRY_MS)
+		if (d->recent_requests[i].digest == digest &&
+		    now - d->recent_requests[i].sent_at < REQUEST_RETRY_MS)
 			return true;
-	d->requested[d->next_requested].digest = digest;
-	d->requested[d->next_requested].sent_at = now;
-	d->next_requested = (d->next_requested + 1) % DEFINITIONS_REQUESTED;
+	d->recent_requests[d->next_request_slot].digest = digest;
+	d->recent_requests[d->next_request_slot].sent_at = now;
+	d->next_request_slot = (d->next_request_slot + 1) % DEFINITIONS_REQUESTED;
 
 	return false;
 }

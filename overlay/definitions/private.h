@@ -12,7 +12,7 @@
 
 /* A live definition or a tombstone.  Its index (handle) is local to this process. */
 struct definitions_entry {
-	struct signed_definition *live;
+	struct signed_definition *live_definition;
 	struct removal *tombstone;
 	bool holds_name;    /* a live definition that holds its name, or whose kind has none */
 	uint32_t next_free; /* if the entry is unused */
@@ -33,8 +33,8 @@ struct definitions {
 	struct {
 		uint64_t digest;
 		ms_t sent_at;
-	} requested[DEFINITIONS_REQUESTED];
-	uint32_t next_requested;
+	} recent_requests[DEFINITIONS_REQUESTED];
+	uint32_t next_request_slot;
 	struct definitions_counters counters;
 };
 

@@ -13,8 +13,8 @@
 
 struct broadcast_item {
 	uint32_t key;
-	uint16_t lane;
-	uint8_t sends; /* number of sends so far: selects the list */
+	uint16_t lane_index;
+	uint8_t n_sends; /* number of sends so far: selects the list */
 	uint8_t max_sends;
 	bool used;
 	uint32_t prev, next; /* in the list, or in that of free items */
@@ -27,9 +27,9 @@ struct broadcast_lane {
 	uint8_t class;
 	uint8_t fanout; /* of the next flush, if it is to a whole scope */
 	uint32_t count;
-	ms_t flush_stamp;		     /* @next_flush_at of the queue at its latest flush */
-	uint32_t nonempty_lists;	     /* bit i: head[i] is not empty */
-	uint32_t head[BROADCAST_SEND_LIMIT]; /* lists by number of sends */
+	ms_t flush_stamp;	 /* @next_flush_at of the queue at its latest flush */
+	uint32_t nonempty_lists; /* bit i: head_by_send_count[i] is not empty */
+	uint32_t head_by_send_count[BROADCAST_SEND_LIMIT]; /* lists by number of sends */
 };
 
 struct broadcast_queue {
@@ -38,11 +38,11 @@ struct broadcast_queue {
 	struct broadcast_targets targets[BROADCAST_SCOPES];
 	struct broadcast_lane *lanes;
 	struct broadcast_item *items;
-	uint32_t *hash;
+	uint32_t *hash_buckets;
 	uint32_t cap, first_free, n_items, hash_len;
 	uint16_t n_lanes;
 	int64_t tokens; /* bytes; negative after a datagram that exceeded the balance */
-	ms_t filled_at, pruned_at, next_flush_at;
+	ms_t tokens_filled_at, pruned_at, next_flush_at;
 	/* A separate token bucket for urgent items, which go to a whole small scope at once. */
 	ms_t urgent_due, urgent_filled_at;
 	int64_t urgent_tokens;

@@ -31,9 +31,9 @@ static uint32_t find_queued_broadcast(const struct broadcast_queue *queue, uint1
 
 	if (queue->hash_len == 0)
 		return NONE;
-	for (i = queue->hash[hash_broadcast_key(queue, lane, key)]; i != NONE;
+	for (i = queue->hash_buckets[hash_broadcast_key(queue, lane, key)]; i != NONE;
 	     i = queue->items[i].hash_next)
-		if (queue->items[i].key == key && queue->items[i].lane == lane)
+		if (queue->items[i].key == key && queue->items[i].lane_index == lane)
 			break;
 	return i;
 }
@@ -60,7 +60,7 @@ static uint16_t get_or_create_broadcast_lane(struct broadcast_queue *queue, uint
 	queue->lanes = xreallocarray(queue->lanes, i + 1U, sizeof(*queue->lanes));
 	queue->lanes[i] = (struct broadcast_lane){ .scope = scope, .class = (uint8_t) class };
 	for (unsigned int n = 0; n < BROADCAST_SEND_LIMIT; n++)
-		queue->lanes[i].head[n] = NONE;
+		queue->lanes[i].head_by_send_count[n] = NONE;
 	queue->n_lanes++;
 	return i;
 }
@@ -71,39 +71,39 @@ static uint16_t get_or_create_broadcast_lane(struct broadcast_queue *queue, uint
 static void link_broadcast_into_lane(struct broadcast_queue *queue, uint32_t i)
 {
 	struct broadcast_item *item = &queue->items[i];
-	struct broadcast_lane *lane = &queue->lanes[item->lane];
-	uint32_t *head = &lane->head[item->sends];
+	struct broadcast_lane *lane = &queue->lanes[item->lane_index];
+	uint32_t *head = &lane->head_by_send_count[item->n_sends];
 
 	item->prev = NONE;
 	item->next = *head;
 	if (*head != NONE)
 		queue->items[*head].prev = i;
 	*head = i;
-	lane->nonempty_lists |= 1U << item->sends;
+	lane->nonempty_lists |= 1U << item->n_sends;
 	lane->count++;
 }
 
 static void unlink_broadcast_from_lane(struct broadcast_queue *queue, uint32_t i)
 {
 	struct broadcast_item *item = &queue->items[i];
-	struct broadcast_lane *lane = &queue->lanes[item->lane];
+	struct broadcast_lane *lane = &queue->lanes[item->lane_index];
 
 	if (item->prev != NONE)
 		queue->items[item->prev].next = item->next;
 	else
-		lane->head[item->sends] = item->next;
+		lane->head_by_send_count[item->n_sends] = item->next;
 	if (item->next != NONE)
 		queue->items[item->next].prev = item->prev;
-	if (lane->head[item->sends] == NONE)
-		lane->nonempty_lists &= ~(1U << item->sends);
+	if (lane->head_by_send_count[item->n_sends] == NONE)
+		lane->nonempty_lists &= ~(1U << item->n_sends);
 	lane->count--;
 }
 
 /* Free an item that is in no list. */
 static void free_broadcast(struct broadcast_queue *queue, uint32_t i)
 {
-	uint32_t *at =
-		&queue->hash[hash_broadcast_key(queue, queue->items[i].lane, queue->items[i].key)];
+	uint32_t *at = &queue->hash_buckets[hash_broadcast_key(queue, queue->items[i].lane_index,
+							       queue->items[i].key)];
 
 	while (*at != i)
 		at = &queue->items[*at].hash_next;
@@ -122,20 +122,20 @@ static void grow_broadcast_pool(struct broadcast_queue *queue)
 	uint32_t cap = queue->cap ? queue->cap * 2 : 16;
 
 	queue->items = xreallocarray(queue->items, cap, sizeof(*queue->items));
-	queue->hash = xreallocarray(queue->hash, cap, sizeof(*queue->hash));
+	queue->hash_buckets = xreallocarray(queue->hash_buckets, cap, sizeof(*queue->hash_buckets));
 	for (uint32_t i = queue->cap; i < cap; i++)
 		queue->items[i] = (struct broadcast_item){ .next = i + 1 < cap ? i + 1 : NONE };
 	queue->first_free = queue->cap;
 	queue->cap = queue->hash_len = cap;
 	for (uint32_t i = 0; i < queue->hash_len; i++)
-		queue->hash[i] = NONE;
+		queue->hash_buckets[i] = NONE;
 	for (uint32_t i = 0; i < queue->cap; i++) {
 		struct broadcast_item *item = &queue->items[i];
 		uint32_t *head;
 
 		if (!item->used)
 			continue;
-		head = &queue->hash[hash_broadcast_key(queue, item->lane, item->key)];
+		head = &queue->hash_buckets[hash_broadcast_key(queue, item->lane_index, item->key)];
 		item->hash_next = *head;
 		*head = i;
 	}
@@ -150,9 +150,9 @@ static uint32_t alloc_broadcast(struct broadcast_queue *queue, uint16_t lane, ui
 
 	i = queue->first_free;
 	queue->first_free = queue->items[i].next;
-	head = &queue->hash[hash_broadcast_key(queue, lane, key)];
+	head = &queue->hash_buckets[hash_broadcast_key(queue, lane, key)];
 	queue->items[i] = (struct broadcast_item){
-		.key = key, .lane = lane, .used = true, .hash_next = *head
+		.key = key, .lane_index = lane, .used = true, .hash_next = *head
 	};
 	*head = i;
 	queue->n_items++;
@@ -176,7 +176,7 @@ void broadcast_queue_free(struct broadcast_queue *queue)
 	if (!queue)
 		return;
 	free(queue->items);
-	free(queue->hash);
+	free(queue->hash_buckets);
 	free(queue->lanes);
 	free(queue);
 }
@@ -233,10 +233,10 @@ void broadcast_enqueue(struct broadcast_queue *queue, uint16_t scope, enum broad
 	else
 		i = alloc_broadcast(queue, lane, key);
 
-	left = queue->items[i].max_sends - queue->items[i].sends;
+	left = queue->items[i].max_sends - queue->items[i].n_sends;
 	if (limit > left)
 		left = limit < BROADCAST_SEND_LIMIT ? limit : BROADCAST_SEND_LIMIT;
-	queue->items[i].sends = 0;
+	queue->items[i].n_sends = 0;
 	queue->items[i].max_sends = (uint8_t)left;
 	queue->items[i].queued_at = now;
 	if (fanout > queue->lanes[lane].fanout)
@@ -276,7 +276,7 @@ static bool fill_datagram_from_list(struct broadcast_queue *queue,
 	const struct broadcast_source *source = &queue->sources[lane->class];
 	uint32_t i, next;
 
-	for (i = lane->head[sends]; i != NONE; i = next) {
+	for (i = lane->head_by_send_count[sends]; i != NONE; i = next) {
 		int r = source->render(source->self, queue->items[i].key, w);
 
 		next = queue->items[i].next;
@@ -312,7 +312,7 @@ static void fill_datagram_from_lane(struct broadcast_queue *queue, struct broadc
 		struct broadcast_item *item = &queue->items[sent];
 
 		next = item->next;
-		if (++item->sends >= item->max_sends)
+		if (++item->n_sends >= item->max_sends)
 			free_broadcast(queue, sent);
 		else
 			link_broadcast_into_lane(queue, sent);
@@ -438,7 +438,7 @@ void broadcast_tick(void *self, ms_t now)
 		flush_urgent_broadcasts(queue, now);
 	if (queue->n_items == 0 || now < queue->next_flush_at)
 		return;
-	refill_token_bucket(&queue->tokens, &queue->filled_at,
+	refill_token_bucket(&queue->tokens, &queue->tokens_filled_at,
 			    gossip_settings(queue->gossip)->gossip_rate, now);
 	queue->next_flush_at = next_gossip_flush_time(queue, now);
 	if (queue->tokens <= 0)
@@ -477,7 +477,7 @@ void broadcast_start_flush_timer(struct broadcast_queue *queue, ms_t now)
 {
 	const struct settings *settings = gossip_settings(queue->gossip);
 
-	queue->filled_at = queue->pruned_at = queue->urgent_filled_at = now;
+	queue->tokens_filled_at = queue->pruned_at = queue->urgent_filled_at = now;
 	queue->next_flush_at = now;
 	queue->urgent_tokens = BROADCAST_URGENT_FACTOR * (int64_t)settings->gossip_rate;
 	queue->urgent_due = MS_NEVER;

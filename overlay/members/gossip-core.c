@@ -22,7 +22,7 @@ static const struct profile *sign_own_member_profile(struct gossip *gossip)
 	struct profile fields = { .addr = gossip->self.addr,
 				  .generation = gossip->self.generation,
 				  .version = gossip->profile_version,
-				  .software = gossip->self.software,
+				  .software_version = gossip->self.software_version,
 				  .features = gossip->self.features,
 				  .is_drained = gossip->self.is_drained,
 				  .is_admitter = gossip->self.is_admitter };

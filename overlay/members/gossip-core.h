@@ -31,7 +31,7 @@ struct gossip_self {
 	struct node_addr addr;
 	uint32_t generation; /* the caller has incremented and persisted it */
 	uint8_t certificate[NODE_SIG_LEN];
-	struct version software;
+	struct version software_version;
 	uint32_t features;	      /* bits of enum member_feature */
 	bool is_drained, is_admitter; /* node flags; see struct profile */
 };

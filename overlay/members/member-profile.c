@@ -53,8 +53,8 @@ struct profile *member_profile_sign(const struct env *env, const struct profile 
 	memcpy(m.admission, certificate, sizeof(m.admission));
 	memcpy(m.ip.bytes, fields->addr.ip.bytes, m.ip.size);
 	memcpy(m.name, fields->name, sizeof(m.name));
-	if (version_is_known(&fields->software)) {
-		version_pack(&fields->software, m.software.bytes);
+	if (version_is_known(&fields->software_version)) {
+		version_pack(&fields->software_version, m.software.bytes);
 		m.software.size = VERSION_PACKED_LEN;
 	}
 	/* Both buffers have room for the largest message, as asserted above. */
@@ -71,11 +71,11 @@ struct profile *member_profile_sign(const struct env *env, const struct profile 
 	p->addr = fields->addr;
 	p->generation = fields->generation;
 	p->version = fields->version;
-	p->protocol = PROTOCOL_VERSION;
+	p->protocol_version = PROTOCOL_VERSION;
 	p->is_drained = fields->is_drained;
 	p->is_admitter = fields->is_admitter;
 	p->has_short_digests = true;
-	p->software = fields->software;
+	p->software_version = fields->software_version;
 	p->features = fields->features;
 	return p;
 }
@@ -109,13 +109,13 @@ static int member_profile_from_protobuf(struct profile *p, const member_Profile 
 	p->addr.port = (uint16_t)m->port;
 	p->generation = m->generation;
 	p->version = m->version;
-	p->protocol = m->protocol;
+	p->protocol_version = m->protocol;
 	p->is_drained = m->drained;
 	p->is_admitter = m->admitter;
 	p->has_short_digests = m->brief;
 	p->features = m->features;
 	if (m->software.size == VERSION_PACKED_LEN)
-		p->software = version_unpack(m->software.bytes);
+		p->software_version = version_unpack(m->software.bytes);
 	node_id_of_key(p->key, &p->id);
 	return 0;
 }

@@ -22,9 +22,9 @@ struct profile {
 	struct node_addr addr;
 	uint32_t generation;
 	uint32_t version;
-	uint32_t protocol;
+	uint32_t protocol_version;
 	uint32_t refs; /* references, counted by the code that shares it */
-	struct version software;
+	struct version software_version;
 	uint32_t features; /* bits of enum member_feature */
 	char name[NODE_NAME_MAX + 1];
 	bool is_drained;	/* takes no new containers */

@@ -39,11 +39,14 @@ struct member_version {
 /* One entry of the member table.  With its share of the indexes it takes at most MEMBER_BYTES. */
 struct member {
 	const struct profile *profile; /* shared; NULL: a free slot */
-	uint32_t generation;	       /* equals that of the profile */
+	union {
+		uint32_t generation;	 /* the profile's */
+		uint32_t next_free_slot; /* while this slot is free */
+	};
 	uint32_t incarnation;
-	uint32_t since_s;   /* when the state began, in seconds of the local clock */
-	uint16_t suspicion; /* slot of its suspicion + 1; 0: none */
-	uint8_t state;	    /* enum member_state */
+	uint32_t state_since_s;		  /* when the state began, in seconds of the local clock */
+	uint16_t suspicion_slot_plus_one; /* slot of its suspicion + 1; 0: none */
+	uint8_t state;			  /* enum member_state */
 };
 
 #define MEMBER_BYTES 64

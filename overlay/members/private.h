@@ -18,26 +18,27 @@ struct prober;
 struct members {
 	struct gossip *gossip;
 	struct member *slots;
-	uint32_t n_slots, cap, free_slots;
-	uint32_t count;		  /* in the table */
-	uint32_t n_alive;	  /* alive or suspect */
-	uint32_t n_dead;	  /* dead, not left */
-	uint32_t *index, n_index; /* hash of ids: slot + 1, 0 is empty; n_index is a power of two */
+	uint32_t n_slots, cap, first_free_slot;
+	uint32_t count;	  /* in the table */
+	uint32_t n_alive; /* alive or suspect */
+	uint32_t n_dead;  /* dead, not left */
+	uint32_t *slots_by_id,
+		n_hash_slots; /* hash of ids: slot + 1, 0 is empty; n_hash_slots is a power of two */
 	uint32_t *probe_order,
 		probe_cursor; /* order of probing: all slots but this node's, shuffled */
 	uint32_t probe_order_len;
 	struct suspicions suspicions;
 	struct members_forgotten forgotten_filter;
-	uint64_t bucket[MEMBER_BUCKETS]; /* xor of the hashes of the members in a range */
-	uint64_t root;			 /* xor of the buckets */
+	uint64_t bucket_digests[MEMBER_BUCKETS]; /* xor of the hashes of the members in a range */
+	uint64_t root_digest;			 /* xor of the buckets */
 	bool leaving;
-	bool lacks_profiles;	/* a claim needed an unknown profile: push/pull requests it */
-	uint32_t n_refutations; /* refutations by this node; affects local health */
-	uint32_t n_returned;	/* number of dead members that have refuted their death */
-	ms_t returned_at;	/* when the last of them did; 0: none */
-	uint32_t verify_next;	/* a suspect to probe next; MEMBER_SELF: none */
-	uint32_t scratch_cap;
-	uint8_t *scratch; /* per slot: what the push/pull peer knows */
+	bool lacks_profiles;	   /* a claim needed an unknown profile: push/pull requests it */
+	uint32_t n_refutations;	   /* refutations by this node; affects local health */
+	uint32_t n_refuted_deaths; /* number of dead members that have refuted their death */
+	ms_t death_refuted_at;	   /* when the last of them did; 0: none */
+	uint32_t next_suspect_to_probe; /* a suspect to probe next; MEMBER_SELF: none */
+	uint32_t peer_knowledge_cap;
+	uint8_t *peer_knowledge; /* per slot: what the push/pull peer knows */
 };
 
 /* A decoded claim about a member. */

@@ -94,7 +94,7 @@ static void hash_member_ranges(const struct members *members, unsigned int range
 		uint64_t h = 0;
 
 		for (unsigned int b = 0; b < each; b++)
-			h ^= members->bucket[i * each + b];
+			h ^= members->bucket_digests[i * each + b];
 		for (unsigned int b = 0; b < 4; b++)
 			ret[4 * i + b] = (uint8_t)(h >> (8 * b));
 	}
@@ -184,11 +184,11 @@ static void send_member_sync_request(struct push_pull *sync, const struct peer *
 	struct members *members = sync->members;
 	struct message_batch batch;
 
-	if (members->scratch_cap < members->cap) {
-		members->scratch = xreallocarray(members->scratch, members->cap, 1);
-		members->scratch_cap = members->cap;
+	if (members->peer_knowledge_cap < members->cap) {
+		members->peer_knowledge = xreallocarray(members->peer_knowledge, members->cap, 1);
+		members->peer_knowledge_cap = members->cap;
 	}
-	memset(members->scratch, NOT_IN_REPLY, members->scratch_cap);
+	memset(members->peer_knowledge, NOT_IN_REPLY, members->peer_knowledge_cap);
 
 	sync->in_progress = true;
 	sync->requested_at = now;
@@ -369,8 +369,8 @@ static void handle_member_sync_claim(struct push_pull *sync, const struct origin
 	sync->changed |= members_merge_claim(members, &c, false, now);
 	members_refute_dead(members, o, &c);
 	slot = members_find(members, &c.id);
-	if (is_from_sync_peer(sync, o) && slot != MEMBER_NONE && slot < members->scratch_cap)
-		members->scratch[slot] =
+	if (is_from_sync_peer(sync, o) && slot != MEMBER_NONE && slot < members->peer_knowledge_cap)
+		members->peer_knowledge[slot] =
 			(uint8_t)compare_claim_with_member(&members->slots[slot], &c);
 }
 
@@ -400,13 +400,14 @@ static void handle_member_sync_reply(struct push_pull *sync, const struct origin
 		 * the request.
 		 */
 		message_batch_init(&batch, sync, to);
-		for (uint32_t i = 0; i < members->n_slots && i < members->scratch_cap; i++)
-			if (members->slots[i].profile && members->scratch[i] != PEER_HAS &&
+		for (uint32_t i = 0; i < members->n_slots && i < members->peer_knowledge_cap; i++)
+			if (members->slots[i].profile && members->peer_knowledge[i] != PEER_HAS &&
 			    bit_is_set(m.differ.bytes,
 				       id_range_index(&members->slots[i].profile->id,
 						      sync->n_ranges)))
 				message_batch_append_claim(&batch, i,
-							   members->scratch[i] == NOT_IN_REPLY ||
+							   members->peer_knowledge[i] ==
+									   NOT_IN_REPLY ||
 								   sync->wants_profiles);
 		message_batch_flush(&batch);
 	}

@@ -26,8 +26,8 @@ void set_sync_init(struct set_sync *s, struct gossip *gossip, const struct set_o
 
 void set_sync_clear(struct set_sync *s)
 {
-	free(s->peer_has);
-	free(s->wanted);
+	free(s->peer_has_bitmap);
+	free(s->wanted_digests);
 }
 
 /* Whether to send an entry; called for each handle in order. */
@@ -86,13 +86,13 @@ static void start_set_sync_exchange(struct set_sync *s, const struct peer *peer,
 	m.ranges.size = (pb_size_t)(4 * ranges);
 	for (unsigned int i = 0; i < ranges; i++)
 		put_le32(m.ranges.bytes + 4 * i, hash_digest_range(s->digests, i, ranges));
-	if (!tlv_put_protobuf(&w, s->ops->compare, set_Compare_fields, &m))
+	if (!tlv_put_protobuf(&w, s->ops->compare_kind, set_Compare_fields, &m))
 		return;
 	s->in_progress = true;
 	s->n_ranges = ranges;
 	s->requested_at = now;
 	s->peer_id = peer->id;
-	s->n_peer_has = 0;
+	s->n_peer_has_bits = 0;
 	s->n_wanted = 0;
 	gossip_send_no_piggyback(s->gossip, peer, &w);
 }
@@ -107,7 +107,8 @@ void set_sync_on_peer_digest(struct set_sync *s, const struct origin *o, bool eq
 	if (s->differs_since == 0)
 		s->differs_since = now;
 	/* Repair it unless gossip may still do so; never wait right after startup or a join. */
-	if (!s->synced_once || now < s->eager_until || now - s->differs_since >= GOSSIP_SETTLE_MS)
+	if (!s->synced_once || now < s->eager_repair_until ||
+	    now - s->differs_since >= GOSSIP_SETTLE_MS)
 		start_set_sync_exchange(s, &o->from, now);
 }
 
@@ -123,7 +124,7 @@ void set_sync_on_member_joined(struct set_sync *s, const struct node_id *id, ms_
 	uint32_t slot = members_find(members, id);
 	struct peer peer;
 
-	s->eager_until = now + EAGER_PERIOD_MS;
+	s->eager_repair_until = now + EAGER_PERIOD_MS;
 	if (s->differs_since == 0 || slot == MEMBER_NONE)
 		return;
 	peer = member_peer(members_at(members, slot));
@@ -144,7 +145,7 @@ static void send_set_sync_have(struct have_batch *h)
 	uint8_t buf[STREAM_BATCH_BYTES];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
-	if (tlv_put_protobuf(&w, h->sync->ops->have, set_Have_fields, &h->message))
+	if (tlv_put_protobuf(&w, h->sync->ops->have_kind, set_Have_fields, &h->message))
 		gossip_send_stream(h->sync->gossip, h->to, &w);
 	h->message.ids.size = 0;
 }
@@ -190,7 +191,8 @@ static bool grow_set_sync_want_list(struct set_sync *s)
 	if (s->n_wanted == WANTED_MAX)
 		return false;
 	s->cap_wanted = s->cap_wanted ? 2 * s->cap_wanted : 256;
-	s->wanted = xreallocarray(s->wanted, s->cap_wanted, sizeof(*s->wanted));
+	s->wanted_digests =
+		xreallocarray(s->wanted_digests, s->cap_wanted, sizeof(*s->wanted_digests));
 
 	return true;
 }
@@ -208,8 +210,8 @@ static bool peer_lacks_set_entry(void *ctx, uint32_t handle)
 		digest_range_index(filter->sync->digests->digests[handle], filter->n_ranges);
 
 	return filter->have->differ.bytes[range / 8] & 1U << range % 8 &&
-	       (handle >= filter->sync->n_peer_has ||
-		!(filter->sync->peer_has[handle / 8] & 1U << handle % 8));
+	       (handle >= filter->sync->n_peer_has_bits ||
+		!(filter->sync->peer_has_bitmap[handle / 8] & 1U << handle % 8));
 }
 
 void set_sync_request_entries(struct set_sync *s, const struct peer *to, const uint64_t *digests,
@@ -226,7 +228,7 @@ void set_sync_request_entries(struct set_sync *s, const struct peer *to, const u
 			put_le64(m.ids.bytes + m.ids.size, digests[i]);
 			m.ids.size += ENTRY_DIGEST_LEN;
 		}
-		if (tlv_put_protobuf(&w, s->ops->want, set_Want_fields, &m))
+		if (tlv_put_protobuf(&w, s->ops->want_kind, set_Want_fields, &m))
 			gossip_send_stream(s->gossip, to, &w);
 	}
 }
@@ -238,20 +240,21 @@ static void handle_set_sync_have(struct set_sync *s, const struct origin *o, con
 
 	if (!s->in_progress || m->nonce != s->nonce || !node_id_equal(&o->from.id, &s->peer_id))
 		return;
-	if (s->n_peer_has == 0) {
+	if (s->n_peer_has_bits == 0) {
 		/* The bits cover the present entries; later ones are always sent. */
-		s->peer_has = xreallocarray(s->peer_has, s->digests->n_handles / 8 + 1, 1);
-		s->n_peer_has = s->digests->n_handles;
-		memset(s->peer_has, 0, s->n_peer_has / 8 + 1);
+		s->peer_has_bitmap =
+			xreallocarray(s->peer_has_bitmap, s->digests->n_handles / 8 + 1, 1);
+		s->n_peer_has_bits = s->digests->n_handles;
+		memset(s->peer_has_bitmap, 0, s->n_peer_has_bits / 8 + 1);
 	}
 	for (pb_size_t i = 0; i + ENTRY_DIGEST_LEN <= m->ids.size; i += ENTRY_DIGEST_LEN) {
 		uint64_t digest = get_le64(m->ids.bytes + i);
 		uint32_t handle = digest_set_find(s->digests, digest);
 
-		if (handle != DIGEST_SET_NONE && handle < s->n_peer_has)
-			s->peer_has[handle / 8] |= (uint8_t)(1U << handle % 8);
+		if (handle != DIGEST_SET_NONE && handle < s->n_peer_has_bits)
+			s->peer_has_bitmap[handle / 8] |= (uint8_t)(1U << handle % 8);
 		else if (handle == DIGEST_SET_NONE && grow_set_sync_want_list(s))
-			s->wanted[s->n_wanted++] = digest;
+			s->wanted_digests[s->n_wanted++] = digest;
 	}
 	s->requested_at = now;
 	if (!m->last)
@@ -266,7 +269,7 @@ static void handle_set_sync_have(struct set_sync *s, const struct origin *o, con
 		s->differs_since = 0;
 	}
 	send_matching_set_entries(s, &o->from, peer_lacks_set_entry, &filter);
-	set_sync_request_entries(s, &o->from, s->wanted, s->n_wanted);
+	set_sync_request_entries(s, &o->from, s->wanted_digests, s->n_wanted);
 }
 
 /* ---- replying to Want ------------------------------------------------------ */
@@ -307,13 +310,13 @@ void set_sync_receive(struct set_sync *s, const struct origin *o, const struct t
 		set_Want want;
 	} m;
 
-	if (tlv->kind == s->ops->compare &&
+	if (tlv->kind == s->ops->compare_kind &&
 	    tlv_decode_protobuf(tlv, set_Compare_fields, &m.compare))
 		handle_set_sync_compare(s, o, &m.compare);
-	else if (tlv->kind == s->ops->have && o->is_stream &&
+	else if (tlv->kind == s->ops->have_kind && o->is_stream &&
 		 tlv_decode_protobuf(tlv, set_Have_fields, &m.have))
 		handle_set_sync_have(s, o, &m.have, now);
-	else if (tlv->kind == s->ops->want && o->is_stream &&
+	else if (tlv->kind == s->ops->want_kind && o->is_stream &&
 		 tlv_decode_protobuf(tlv, set_Want_fields, &m.want))
 		handle_set_sync_want(s, o, &m.want);
 	else

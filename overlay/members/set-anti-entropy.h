@@ -21,7 +21,7 @@
 
 /* The functions that a table provides. */
 struct set_ops {
-	uint8_t compare, have, want; /* TLV kinds of the messages in set.proto */
+	uint8_t compare_kind, have_kind, want_kind; /* TLV kinds of the messages in set.proto */
 	/* The entry with this handle as a TLV of a message. */
 	struct tlv (*get_tlv)(const void *self, uint32_t handle);
 };
@@ -36,13 +36,13 @@ struct set_sync {
 	unsigned int n_ranges;
 	struct node_id peer_id;
 	ms_t requested_at;
-	ms_t next_sync_at;  /* earliest time of the next exchange */
-	ms_t differs_since; /* 0: the last root was equal */
-	bool synced_once;   /* the table has matched a peer's since startup */
-	ms_t eager_until;   /* until then, divergence is repaired immediately */
-	uint8_t *peer_has;  /* bitmap by handle: the peer has the entry */
-	uint64_t *wanted;   /* digests that only the peer has */
-	uint32_t n_peer_has, n_wanted, cap_wanted;
+	ms_t next_sync_at;	  /* earliest time of the next exchange */
+	ms_t differs_since;	  /* 0: the last root was equal */
+	bool synced_once;	  /* the table has matched a peer's since startup */
+	ms_t eager_repair_until;  /* until then, divergence is repaired immediately */
+	uint8_t *peer_has_bitmap; /* bitmap by handle: the peer has the entry */
+	uint64_t *wanted_digests; /* digests that only the peer has */
+	uint32_t n_peer_has_bits, n_wanted, cap_wanted;
 };
 
 /* @digests and @self must outlive @s. */

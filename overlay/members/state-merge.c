@@ -71,14 +71,14 @@ static void emit_member_event(struct members *members, enum event_kind kind, uin
 
 static void cancel_suspicion(struct members *members, uint32_t slot)
 {
-	uint32_t at = members->slots[slot].suspicion, moved;
+	uint32_t at = members->slots[slot].suspicion_slot_plus_one, moved;
 
 	if (at == 0)
 		return;
 	moved = suspicion_end(&members->suspicions, at - 1);
 	if (moved != MEMBER_NONE)
-		members->slots[moved].suspicion = (uint16_t)at;
-	members->slots[slot].suspicion = 0;
+		members->slots[moved].suspicion_slot_plus_one = (uint16_t)at;
+	members->slots[slot].suspicion_slot_plus_one = 0;
 }
 
 /* A confirmation counts only for the current version; an older suspicion was already refuted. */
@@ -86,7 +86,7 @@ static bool confirm_suspicion(struct members *members, uint32_t slot, const stru
 			      ms_t now)
 {
 	struct member_version own = get_member_version(&members->slots[slot]);
-	uint16_t at = members->slots[slot].suspicion;
+	uint16_t at = members->slots[slot].suspicion_slot_plus_one;
 
 	if (at == 0 || member_version_cmp(&c->version, &own) != 0 ||
 	    !suspicion_confirm(&members->suspicions, at - 1U, c->reporter))
@@ -115,10 +115,10 @@ static void set_member_state(struct members *members, uint32_t slot,
 	adjust_member_state_counts(members, m->state, UINT32_MAX); /* minus one */
 	adjust_member_state_counts(members, (uint8_t)to->state, 1);
 	if (m->state != to->state)
-		m->since_s = (uint32_t)(now / 1000);
+		m->state_since_s = (uint32_t)(now / 1000);
 	if (m->state == MEMBER_DEAD && m->generation == to->generation) {
-		members->n_returned++;
-		members->returned_at = now;
+		members->n_refuted_deaths++;
+		members->death_refuted_at = now;
 	}
 	m->generation = to->generation;
 	m->incarnation = to->incarnation;
@@ -127,7 +127,7 @@ static void set_member_state(struct members *members, uint32_t slot,
 	cancel_suspicion(members, slot);
 	/* Without a free slot this node waits until another member declares the suspect dead. */
 	if (to->state == MEMBER_SUSPECT && members->suspicions.count < UINT16_MAX)
-		m->suspicion =
+		m->suspicion_slot_plus_one =
 			(uint16_t)(1 + suspicion_begin(&members->suspicions, slot, from,
 						       from == node_id_short(gossip_node_id(
 								       members->gossip)),
@@ -443,7 +443,7 @@ bool members_merge_claim(struct members *members, const struct member_claim *c, 
 		 */
 		if (settings->verifiers &&
 		    gossip_random(members->gossip, members->n_alive) < settings->verifiers)
-			members->verify_next = slot;
+			members->next_suspect_to_probe = slot;
 	}
 
 	if (spread)
@@ -489,9 +489,9 @@ static uint64_t latest_suspecting_node(const struct members *members, const stru
 {
 	const struct suspicion *s;
 
-	if (m->suspicion == 0)
+	if (m->suspicion_slot_plus_one == 0)
 		return 0;
-	s = &members->suspicions.items[m->suspicion - 1];
+	s = &members->suspicions.items[m->suspicion_slot_plus_one - 1];
 	return s->reporters[s->n_reporters - 1];
 }
 
@@ -587,13 +587,13 @@ static void receive_member_claim(void *self, const struct origin *o, const struc
 	 * A partition may be healing now, and the other side may still be gossiping that the
 	 * members on this side are dead.
 	 */
-	partition_may_heal =
-		members->n_dead > members->n_alive / 8 ||
-		(members->returned_at != 0 && now - members->returned_at < HEAL_PERIOD_MS);
+	partition_may_heal = members->n_dead > members->n_alive / 8 ||
+			     (members->death_refuted_at != 0 &&
+			      now - members->death_refuted_at < HEAL_PERIOD_MS);
 	/* A member that has been suspect here for so long had time to refute. */
 	slot = members_find(members, &c.id);
 	had_time = slot != MEMBER_NONE && members->slots[slot].state == MEMBER_SUSPECT &&
-		   (uint32_t)(now / 1000) - members->slots[slot].since_s >= REFUTE_S;
+		   (uint32_t)(now / 1000) - members->slots[slot].state_since_s >= REFUTE_S;
 	if (partition_may_heal && !had_time)
 		members_downgrade_dead_to_suspect(members, o, &c);
 	(void)members_merge_claim(members, &c, true, now);
@@ -606,7 +606,7 @@ static void run_suspicion_timers(void *self, ms_t now)
 	int at;
 
 	while ((at = suspicion_next_expired(&members->suspicions, now)) >= 0) {
-		uint32_t slot = members->suspicions.items[at].member;
+		uint32_t slot = members->suspicions.items[at].member_slot;
 		struct member_claim c = { .id = members->slots[slot].profile->id,
 					  .version = get_member_version(&members->slots[slot]),
 					  .reporter =
@@ -616,7 +616,8 @@ static void run_suspicion_timers(void *self, ms_t now)
 		(void)members_merge_claim(members, &c, true, now);
 	}
 	while ((at = suspicion_next_resend(&members->suspicions, now)) >= 0)
-		gossip_member_state(members, KEY_CLAIM(members->suspicions.items[at].member), now);
+		gossip_member_state(members, KEY_CLAIM(members->suspicions.items[at].member_slot),
+				    now);
 }
 
 static ms_t next_suspicion_deadline(const void *self)

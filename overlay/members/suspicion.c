@@ -50,9 +50,10 @@ int suspicion_begin(struct suspicions *table, uint32_t member, uint64_t reporter
 	}
 
 	s = &table->items[table->count];
-	*s = (struct suspicion){
-		.member = member, .n_reporters = 1, .started_at = now, .reporters = { reporter }
-	};
+	*s = (struct suspicion){ .member_slot = member,
+				 .n_reporters = 1,
+				 .started_at = now,
+				 .reporters = { reporter } };
 	s->min_timeout = s->max_timeout =
 		least > settings->suspicion_min_ms ? least : settings->suspicion_min_ms;
 	/*
@@ -94,7 +95,7 @@ uint32_t suspicion_end(struct suspicions *table, uint32_t slot)
 	if (slot != table->count)
 		table->items[slot] = table->items[table->count];
 	recompute_suspicion_deadline(table);
-	return slot != table->count ? table->items[slot].member : MEMBER_NONE;
+	return slot != table->count ? table->items[slot].member_slot : MEMBER_NONE;
 }
 
 int suspicion_next_expired(struct suspicions *table, ms_t now)

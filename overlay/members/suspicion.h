@@ -27,7 +27,7 @@ struct settings;
 #define SUSPICION_FROM 8 /* suspecting members recorded; K is at most one less */
 
 struct suspicion {
-	uint32_t member; /* index in the table */
+	uint32_t member_slot; /* index in the table */
 	uint8_t n_reporters;
 	uint8_t max_confirmations; /* K for this one: 0 if the cluster is too small */
 	ms_t started_at;

@@ -76,9 +76,9 @@ struct prober {
 	struct push_pull *sync;
 	struct round round;
 	struct relay relays[RELAYS];
-	unsigned int health;	/* 0: healthy; at most health_max */
-	uint32_t n_refutations; /* members->n_refutations at the last update of health */
-	uint32_t n_returned;	/* members->n_returned at the last event */
+	unsigned int health;	   /* 0: healthy; at most health_max */
+	uint32_t n_refutations;	   /* members->n_refutations at the last update of health */
+	uint32_t n_refuted_deaths; /* members->n_refuted_deaths at the last event */
 	ms_t next_round_at, next_dead_ping_at;
 };
 
@@ -434,9 +434,9 @@ static void probe_on_member_event(void *self, const struct event *ev, ms_t now)
 {
 	struct prober *p = self;
 
-	if (ev->kind != EVENT_MEMBER_JOINED || p->n_returned == p->members->n_returned)
+	if (ev->kind != EVENT_MEMBER_JOINED || p->n_refuted_deaths == p->members->n_refuted_deaths)
 		return;
-	p->n_returned = p->members->n_returned;
+	p->n_refuted_deaths = p->members->n_refuted_deaths;
 	p->next_dead_ping_at =
 		min_ms(p->next_dead_ping_at, now + gossip_random(p->gossip, DEAD_PROBE_JITTER_MS));
 }

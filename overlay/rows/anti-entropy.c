@@ -122,7 +122,7 @@ uint64_t anti_entropy_shared_root(struct rows *rows, const struct node_id *peer)
 		const struct row_network *net = &rows->networks[i];
 
 		if (net->joined && rows_is_network_member(rows, net, peer))
-			h ^= hash_mix64(net->root + hash_mix64(get_le64(net->id.bytes) + 1));
+			h ^= hash_mix64(net->root_digest + hash_mix64(get_le64(net->id.bytes) + 1));
 	}
 
 	return h;
@@ -189,7 +189,8 @@ static void start_row_comparison(struct rows *rows, const struct peer *to, ms_t 
 	if (!by_stream)
 		s->pending_compare =
 			(struct pending_compare){ .peer = *to,
-						  .root = anti_entropy_shared_root(rows, &to->id),
+						  .digest_at_start =
+							  anti_entropy_shared_root(rows, &to->id),
 						  .retry_at = now + REPLY_TIMEOUT_MS };
 	compare_shared_networks(rows, to, by_stream);
 }
@@ -532,12 +533,12 @@ static void reset_anti_entropy_backoff(struct rows *rows, ms_t now)
 static bool reply_rate_limit_allows(struct rows *rows, ms_t now)
 {
 	struct row_sync *s = &rows->sync;
-	ms_t passed = now - s->filled_at;
+	ms_t passed = now - s->tokens_filled_at;
 
 	s->tokens += passed > 10000 ? REPLY_BURST : (int64_t)passed * REPLY_RATE / 1000;
 	if (s->tokens > REPLY_BURST)
 		s->tokens = REPLY_BURST;
-	s->filled_at = now;
+	s->tokens_filled_at = now;
 
 	return s->tokens > 0;
 }
@@ -674,17 +675,17 @@ static void finish_row_table_transfer(struct rows *rows, const struct origin *or
 		rows->counters.replaced++;
 		reset_anti_entropy_backoff(rows, now);
 		o->pulled_at = 0;
-		if (own && !net->recovering)
+		if (own && !net->is_recovering_own_rows)
 			rows_emit_recovered_event(rows, net, now);
 	} else {
 		rows->counters.mismatch++;
-		if (t->mode < row_Reach_WHOLE)
-			send_row_pull_request(rows, net, o, &origin->from, (row_Reach)(t->mode + 1),
-					      now);
+		if (t->pull_mode < row_Reach_WHOLE)
+			send_row_pull_request(rows, net, o, &origin->from,
+					      (row_Reach)(t->pull_mode + 1), now);
 		own = false;
 	}
 	if (is_from_owner)
-		stale_rows_on_owner_reply(rows, net, o, version, t->recovery);
+		stale_rows_on_owner_reply(rows, net, o, version, t->recovery_state);
 	discard_incoming_row_table(rows);
 	if (own)
 		rows_on_recovery_reply(rows, net, &origin->from.id);
@@ -812,7 +813,7 @@ void anti_entropy_on_peer_digest(struct rows *rows, const struct origin *o, bool
 	}
 	if (equal || now < s->next_compare_at)
 		return;
-	if (now <= s->eager_until || now - since >= row_compare_delay_ms(rows, &o->from.id))
+	if (now <= s->eager_repair_until || now - since >= row_compare_delay_ms(rows, &o->from.id))
 		start_row_comparison(rows, &o->from, now);
 }
 
@@ -829,14 +830,14 @@ void anti_entropy_check_idle_network(struct rows *rows, struct row_network *net,
 
 void anti_entropy_trigger(struct rows *rows, ms_t now)
 {
-	rows->sync.eager_until = now + EAGER_PERIOD_MS;
+	rows->sync.eager_repair_until = now + EAGER_PERIOD_MS;
 	reset_anti_entropy_backoff(rows, now);
 }
 
 void anti_entropy_start(struct rows *rows, ms_t now)
 {
 	anti_entropy_trigger(rows, now);
-	rows->sync.filled_at = now;
+	rows->sync.tokens_filled_at = now;
 	rows->sync.tokens = REPLY_BURST;
 }
 
@@ -848,7 +849,7 @@ void anti_entropy_clear(struct rows *rows)
 /* Whether to compare with a random member instead of waiting for a digest. */
 static bool is_in_eager_sync_period(const struct row_sync *s)
 {
-	return s->differs_since != 0 && s->next_compare_at < s->eager_until;
+	return s->differs_since != 0 && s->next_compare_at < s->eager_repair_until;
 }
 
 void anti_entropy_tick(struct rows *rows, ms_t now)
@@ -870,7 +871,7 @@ void anti_entropy_tick(struct rows *rows, ms_t now)
 		 */
 		pending->retry_at = 0;
 		if (rows->sync.differs_since != 0 &&
-		    anti_entropy_shared_root(rows, &pending->peer.id) == pending->root)
+		    anti_entropy_shared_root(rows, &pending->peer.id) == pending->digest_at_start)
 			compare_shared_networks(rows, &pending->peer, true);
 	}
 	for (unsigned int i = 0; i < SCHEDULED_PULLS; i++)

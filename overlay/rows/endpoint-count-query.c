@@ -91,7 +91,7 @@ void endpoint_count_free(struct count_query *query)
 	if (query->next)
 		query->next->pprev = query->pprev;
 	for (size_t i = 0; i < query->n_nodes; i++)
-		free(query->nodes[i].sample);
+		free(query->nodes[i].sample_row);
 	free(query);
 }
 
@@ -174,8 +174,8 @@ static void handle_endpoint_count_reply(struct endpoint_counts *c, const struct 
 		if (result->answered || !node_id_equal(&result->node, from))
 			continue;
 		result->answered = true;
-		result->containers = m->containers;
-		result->sample = sample_row_from_reply(m);
+		result->n_containers = m->containers;
+		result->sample_row = sample_row_from_reply(m);
 		gossip_emit_event(c->gossip,
 				  &(struct event){ .kind = EVENT_COUNT_REPLY, .node = *from }, now);
 	}
@@ -224,7 +224,7 @@ static void zero_departed_member_count(void *self, const struct event *ev, ms_t)
 
 			if (!node_id_equal(&result->node, &ev->node))
 				continue;
-			free(result->sample);
+			free(result->sample_row);
 			*result = (struct endpoint_count){ .node = ev->node, .answered = true };
 		}
 	}

@@ -31,8 +31,8 @@ struct endpoint_count_request {
 struct endpoint_count {
 	struct node_id node;
 	bool answered;
-	uint32_t containers;
-	struct row *sample; /* a sample container's row, or NULL */
+	uint32_t n_containers;
+	struct row *sample_row; /* a sample container's row, or NULL */
 };
 
 extern const struct module_ops endpoint_counts_ops;

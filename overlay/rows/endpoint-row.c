@@ -64,9 +64,9 @@ static bool decode_wireguard_tunnels(const endpoint_Endpoint *m, struct endpoint
 
 		if (from->port == 0 || from->port > UINT16_MAX || from->slot >= ENDPOINT_TUNNELS)
 			return false;
-		memcpy(to->key, from->key, sizeof(to->key));
+		memcpy(to->public_key, from->key, sizeof(to->public_key));
 		to->port = (uint16_t)from->port;
-		to->slot = (uint8_t)from->slot;
+		to->interface_slot = (uint8_t)from->slot;
 	}
 
 	return true;
@@ -91,7 +91,7 @@ size_t endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[ROW_VAL
 		memcpy(m.ip[i].bytes, info->ips[i].bytes, m.ip[i].size);
 	}
 	m.ip_count = (pb_size_t)info->n_ips;
-	snprintf(m.container, sizeof(m.container), "%s", info->container);
+	snprintf(m.container, sizeof(m.container), "%s", info->container_or_endpoint_id);
 	snprintf(m.engine_id, sizeof(m.engine_id), "%s", info->engine_container_id);
 	snprintf(m.ifname, sizeof(m.ifname), "%s", info->ifname);
 	for (size_t i = 0; i < info->n_names; i++) {
@@ -102,15 +102,15 @@ size_t endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[ROW_VAL
 			       sizeof(info->names[i]));
 	}
 	m.mtu = info->mtu;
-	m.probes = info->sends_probes;
+	m.probes = info->sends_tunnel_probes;
 	m.draining = info->draining;
 	m.health = info->health;
 	for (size_t i = 0; i < info->n_tunnels; i++) {
 		endpoint_Tunnel *to = &m.tunnel[m.tunnel_count++];
 
-		memcpy(to->key, info->tunnels[i].key, sizeof(to->key));
+		memcpy(to->key, info->tunnels[i].public_key, sizeof(to->key));
 		to->port = info->tunnels[i].port;
-		to->slot = info->tunnels[i].slot;
+		to->slot = info->tunnels[i].interface_slot;
 	}
 	len = encode_endpoint_protobuf(&m, ret);
 	if (len > 0)
@@ -157,7 +157,8 @@ bool endpoint_decode_row(const struct row *row, struct endpoint_info *ret)
 	    !decode_endpoint_addresses(&m, &info) || !decode_wireguard_tunnels(&m, &info))
 		return false;
 	memcpy(info.mac, m.mac, sizeof(info.mac));
-	snprintf(info.container, sizeof(info.container), "%s", m.container);
+	snprintf(info.container_or_endpoint_id, sizeof(info.container_or_endpoint_id), "%s",
+		 m.container);
 	if (is_valid_container_id(m.engine_id))
 		snprintf(info.engine_container_id, sizeof(info.engine_container_id), "%s",
 			 m.engine_id);
@@ -167,7 +168,7 @@ bool endpoint_decode_row(const struct row *row, struct endpoint_info *ret)
 	for (pb_size_t i = 0; i < m.more_name_count; i++)
 		memcpy(info.names[info.n_names++], m.more_name[i], sizeof(info.names[0]));
 	info.mtu = m.mtu;
-	info.sends_probes = m.probes;
+	info.sends_tunnel_probes = m.probes;
 	info.draining = m.draining;
 	info.health = m.health;
 	*ret = info;

@@ -21,9 +21,9 @@
 
 /* A WireGuard interface of a node. */
 struct endpoint_tunnel {
-	uint8_t key[32]; /* public */
-	uint16_t port;	 /* UDP */
-	uint8_t slot;	 /* 0 or 1, the number of the interface */
+	uint8_t public_key[32]; /* public */
+	uint16_t port;		/* UDP */
+	uint8_t interface_slot; /* 0 or 1, the number of the interface */
 };
 
 /* The result of a container's health check as a backend of the service with one of its names. */
@@ -38,16 +38,16 @@ struct endpoint_info {
 	uint8_t mac[6];
 	struct ip_addr ips[ENDPOINT_IPS];
 	size_t n_ips;
-	char container[ENDPOINT_ID_MAX + 1]; /* "": the owner's own address */
-	/* Docker's container ID, where @container is Docker's endpoint ID; otherwise "". */
+	char container_or_endpoint_id[ENDPOINT_ID_MAX + 1]; /* "": the owner's own address */
+	/* Docker's container ID, where @container_or_endpoint_id is Docker's endpoint ID; otherwise "". */
 	char engine_container_id[ENDPOINT_ID_MAX + 1];
 	char ifname[ENDPOINT_IFNAME];
 	char names[ENDPOINT_NAMES][ENDPOINT_NAME_MAX + 1]; /* the container's own first */
 	size_t n_names;
-	uint32_t mtu;	   /* 0: not specified */
-	bool sends_probes; /* the owner sends probes through its tunnels */
-	bool draining;	   /* gets no new connections as a service backend */
-	uint32_t health;   /* endpoint_health() */
+	uint32_t mtu;		  /* 0: not specified */
+	bool sends_tunnel_probes; /* the owner sends probes through its tunnels */
+	bool draining;		  /* gets no new connections as a service backend */
+	uint32_t health;	  /* endpoint_health() */
 	/*
 	 * Only for a node's own address in an encrypted network.  During key rotation the new one
 	 * is first.
@@ -59,7 +59,8 @@ struct endpoint_info {
 /* The ID by which users and the engine know the container.  Return: a pointer into @info. */
 static inline const char *endpoint_get_id(const struct endpoint_info *info)
 {
-	return *info->engine_container_id ? info->engine_container_id : info->container;
+	return *info->engine_container_id ? info->engine_container_id
+					  : info->container_or_endpoint_id;
 }
 
 /*

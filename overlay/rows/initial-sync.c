@@ -94,7 +94,7 @@ void initial_sync_tick(struct rows *rows, struct row_network *net, ms_t now)
 	if (!net->joined || now < sync->retry_at)
 		return;
 	/* Members reply only once this node has sent its presence row. */
-	if (rows->networks[0].recovering) {
+	if (rows->networks[0].is_recovering_own_rows) {
 		sync->retry_at = now + RETRY_MS;
 		return;
 	}
@@ -111,7 +111,7 @@ void initial_sync_start(struct rows *rows, struct row_network *net, ms_t now)
 	net->initial_sync = (struct initial_sync){ .retry_at = now,
 						   .deadline = now + TIMEOUT_MS,
 						   .backoff_ms = RETRY_MS,
-						   .direct_sends = DIRECT_SENDS };
+						   .direct_sends_left = DIRECT_SENDS };
 	if (rows->started)
 		initial_sync_tick(rows, net, now);
 }
@@ -127,9 +127,9 @@ void initial_sync_send_row_change(struct rows *rows, struct row_network *net,
 	struct peer to;
 
 	/* In a small network the broadcast queue sends it to all members. */
-	if (net->initial_sync.direct_sends == 0 || net->n_owners <= BROADCAST_FANOUT + 1)
+	if (net->initial_sync.direct_sends_left == 0 || net->n_owners <= BROADCAST_FANOUT + 1)
 		return;
-	net->initial_sync.direct_sends--;
+	net->initial_sync.direct_sends_left--;
 	presence = find_own_presence_row_change(rows, net);
 	if (presence && presence->len + TLV_HEADER + change->len <= w.cap)
 		(void)tlv_put(&w, TLV_ROW, presence->bytes, presence->len);

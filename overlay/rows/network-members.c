@@ -187,7 +187,7 @@ void row_owner_remove(struct rows *rows, struct row_network *net, const struct n
 
 	if (!o)
 		return;
-	net->root ^= net->owners[at].digest;
+	net->root_digest ^= net->owners[at].digest;
 	if (o->table.head)
 		row_store_remove(rows, &net->id, id);
 	memmove(net->owners + at, net->owners + at + 1,
@@ -202,10 +202,10 @@ void rows_network_clear(struct row_network *net)
 	for (uint32_t i = 0; i < net->n_owners; i++)
 		free_row_owner(net->owners[i].owner);
 	free(net->owners);
-	while (net->deferred) {
-		struct deferred_change *first = net->deferred;
+	while (net->deferred_changes) {
+		struct deferred_change *first = net->deferred_changes;
 
-		net->deferred = first->next;
+		net->deferred_changes = first->next;
 		free(first->row);
 		free(first);
 	}
@@ -254,9 +254,9 @@ static void update_network_root_hash(struct row_network *net, const struct row_o
 {
 	struct owner_slot *slot = &net->owners[row_owner_lower_bound(net, &o->table.owner)];
 
-	net->root ^= slot->digest;
+	net->root_digest ^= slot->digest;
 	slot->digest = o->table.head ? hash_mix64(o->table.head->digest) : 0;
-	net->root ^= slot->digest;
+	net->root_digest ^= slot->digest;
 }
 
 enum table_verdict row_owner_apply_change(struct rows *rows, struct row_network *net,

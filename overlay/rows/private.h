@@ -14,12 +14,12 @@ _Static_assert(ROWS_NETWORKS + 1 == BROADCAST_SCOPES, "a network is a scope of t
 
 /* A table that is being received.  Zeros: none. */
 struct row_transfer {
-	uint8_t mode;	  /* row.proto Reach */
-	uint8_t recovery; /* row.proto Recovery */
+	uint8_t pull_mode;	/* row.proto Reach */
+	uint8_t recovery_state; /* row.proto Recovery */
 	struct signed_head *head;
 	struct row **rows; /* the rows so far, sorted by key hash */
-	uint32_t n_rows, n_expected, n_bytes, n_kept;
-	uint8_t *kept_hashes; /* key hashes of rows that the receiver already has */
+	uint32_t n_rows, n_expected, n_bytes, n_unchanged;
+	uint8_t *unchanged_key_hashes; /* key hashes of rows that the receiver already has */
 };
 
 #define SCHEDULED_PULLS 32 /* maximum number of scheduled pulls */
@@ -46,8 +46,8 @@ struct scheduled_pull {
 /* A comparison by datagram that awaits its result. */
 struct pending_compare {
 	struct peer peer;
-	uint64_t root; /* of all shared networks when it started */
-	ms_t retry_at; /* when to retry over a stream; 0: none is pending */
+	uint64_t digest_at_start; /* of all shared networks when it started */
+	ms_t retry_at;		  /* when to retry over a stream; 0: none is pending */
 };
 
 /*
@@ -64,28 +64,28 @@ struct row_sync {
 	struct row_incoming incoming;
 	struct scheduled_pull pulls[SCHEDULED_PULLS];
 	struct pending_compare pending_compare;
-	bool use_stream;    /* send the current message over a stream */
-	ms_t differs_since; /* start of the oldest divergence; 0: none */
-	ms_t eager_until;   /* until then, divergence is repaired immediately */
+	bool use_stream;	 /* send the current message over a stream */
+	ms_t differs_since;	 /* start of the oldest divergence; 0: none */
+	ms_t eager_repair_until; /* until then, divergence is repaired immediately */
 	ms_t next_compare_at, backoff_ms;
 	int64_t tokens;
-	ms_t filled_at;
+	ms_t tokens_filled_at;
 };
 
 struct initial_sync {
 	ms_t retry_at; /* time of the next retry; MS_NEVER: finished */
 	ms_t deadline;
 	ms_t backoff_ms;
-	uint8_t direct_sends; /* own changes still to be sent directly to all members */
+	uint8_t direct_sends_left; /* own changes still to be sent directly to all members */
 };
 
 /* The table of one owner in one network, with its replication state. */
 struct row_owner {
 	struct row_table table;
-	bool dirty;	      /* changed since it was stored */
-	bool is_confirmed;    /* by its owner, since that was last dead (stale-rows.c) */
-	ms_t pulled_at;	      /* when it was last requested; 0: never */
-	uint32_t last_serial; /* serial number of its latest gossiped change; 0: none */
+	bool is_unsaved;	     /* changed since it was stored */
+	bool is_confirmed_by_owner;  /* by its owner, since that was last dead (stale-rows.c) */
+	ms_t pulled_at;		     /* when it was last requested; 0: never */
+	uint32_t last_change_serial; /* serial number of its latest gossiped change; 0: none */
 };
 
 /* An owner's index entry.  It holds the frequently searched fields, for cache locality. */
@@ -106,20 +106,21 @@ struct deferred_change {
 struct row_network {
 	struct network_id id;
 	bool joined;
-	bool recovering;	    /* own rows are requested from other members */
+	bool is_recovering_own_rows; /* own rows are requested from other members */
 	bool own_rows_are_checked;  /* the gossip core's host has handled the end of the recovery */
 	uint8_t recovery_replies;   /* replies to that request, including repeated ones */
 	uint64_t presence_key_hash; /* key hash of this network's presence row */
 	struct owner_slot *owners;  /* sorted by id; cluster network: only members with rows */
 	uint32_t n_owners, cap;
-	uint64_t root;		/* xor of the owners' digests */
-	uint64_t last_key_hash; /* of the row that this process changed last */
+	uint64_t root_digest;		/* xor of the owners' digests */
+	uint64_t last_changed_key_hash; /* of the row that this process changed last */
 	ms_t recovery_retry_at, recovery_until;
-	struct node_id responders[RECOVERY_REPLIES]; /* the distinct senders of recovery replies */
+	struct node_id recovery_responders
+		[RECOVERY_REPLIES]; /* the distinct senders of recovery replies */
 	uint8_t n_responders;
 	struct initial_sync initial_sync;
 	struct divergence divergence;
-	struct deferred_change *deferred, **deferred_end;
+	struct deferred_change *deferred_changes, **deferred_changes_end;
 };
 
 /* A change that is being gossiped.  Its index is its serial number modulo GOSSIP_RING_SIZE. */
@@ -142,8 +143,8 @@ struct rows {
 	struct gossip *gossip;
 	struct row_network networks[ROWS_NETWORKS + 1]; /* by scope; the first is the cluster's */
 	struct gossiped_change change_ring[GOSSIP_RING_SIZE];
-	uint32_t next_serial; /* serial number */
-	uint32_t sequence;    /* of the latest change by this process */
+	uint32_t next_change_serial;  /* serial number */
+	uint32_t own_change_sequence; /* of the latest change by this process */
 	struct row_sync sync;
 	struct absences absences;
 	struct restored_table

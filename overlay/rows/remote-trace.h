@@ -35,7 +35,7 @@ struct trace_report {
 
 	enum trace_stage stage;
 	/* The rule that dropped it: table and chain are "" if none did. */
-	bool policy, is_reply, tunnel, local_origin; /* as in struct trace_drop */
+	bool by_chain_policy, is_reply, in_tunnel, local_origin; /* as in struct trace_drop */
 	uint8_t table_family;
 	char table[64], chain[64];
 };

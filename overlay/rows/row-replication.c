@@ -44,7 +44,7 @@ static void drop_gossiped_row_change(struct rows *rows, uint32_t key)
 /* The change with that serial number, unless a later one has replaced it. */
 static struct gossiped_change *gossiped_row_change_by_serial(struct rows *rows, uint32_t serial)
 {
-	if (serial != 0 && rows->next_serial - serial <= GOSSIP_RING_SIZE)
+	if (serial != 0 && rows->next_change_serial - serial <= GOSSIP_RING_SIZE)
 		return &rows->change_ring[serial % GOSSIP_RING_SIZE];
 	return NULL;
 }
@@ -59,15 +59,15 @@ static uint32_t count_network_members(struct rows *rows, const struct row_networ
 static void gossip_row_change(struct rows *rows, const struct row_network *net, struct row_owner *o,
 			      const struct head *head, const uint8_t *bytes, size_t len, ms_t now)
 {
-	uint32_t serial = rows->next_serial++, all = count_network_members(rows, net);
+	uint32_t serial = rows->next_change_serial++, all = count_network_members(rows, net);
 	unsigned int limit = RETRANSMIT_MULT * (unsigned int)ceil(log10(all + 1.0));
 	unsigned int fanout = gossip_settings(rows->gossip)->gossip_fanout;
 	struct gossiped_change *c = &rows->change_ring[serial % GOSSIP_RING_SIZE];
 	const struct gossiped_change *old;
 
 	/* Stop gossiping the changes that the new one supersedes. */
-	for (uint32_t at = o->last_serial; (old = gossiped_row_change_by_serial(rows, at)) != NULL;
-	     at = old->prev_serial)
+	for (uint32_t at = o->last_change_serial;
+	     (old = gossiped_row_change_by_serial(rows, at)) != NULL; at = old->prev_serial)
 		if (old->version > head->base_version && old->version < head->version)
 			drop_gossiped_row_change(rows, at % GOSSIP_RING_SIZE);
 	drop_gossiped_row_change(rows, serial % GOSSIP_RING_SIZE);
@@ -75,8 +75,8 @@ static void gossip_row_change(struct rows *rows, const struct row_network *net, 
 	c->len = (uint16_t)len;
 	c->scope = (uint16_t)(net - rows->networks);
 	c->version = head->version;
-	c->prev_serial = o->last_serial;
-	o->last_serial = serial;
+	c->prev_serial = o->last_change_serial;
+	o->last_change_serial = serial;
 
 	/* In a small network the owner sends to everyone; receivers still gossip, to cover loss. */
 	if (is_local_node(rows, &head->owner) && all <= BROADCAST_FANOUT + 1) {
@@ -93,7 +93,7 @@ const struct gossiped_change *rows_find_own_change(struct rows *rows, struct row
 	const struct row_owner *o = row_owner_find(net, gossip_node_id(rows->gossip));
 	const struct gossiped_change *c;
 
-	for (uint32_t at = o ? o->last_serial : 0;
+	for (uint32_t at = o ? o->last_change_serial : 0;
 	     (c = gossiped_row_change_by_serial(rows, at)) != NULL; at = c->prev_serial)
 		if (c->bytes && c->scope == net - rows->networks && c->version == version)
 			return c;
@@ -202,7 +202,8 @@ static struct row_owner *get_local_row_owner(struct rows *rows, struct row_netwo
 static uint64_t min_row_base_version(const struct row_network *net, const struct row_table *t,
 				     const struct row *row)
 {
-	if (net->last_key_hash == row->leaf.key_hash && t->head && net->last_key_hash != 0)
+	if (net->last_changed_key_hash == row->leaf.key_hash && t->head &&
+	    net->last_changed_key_hash != 0)
 		return t->head->head.base_version;
 
 	return table_version(t);
@@ -225,7 +226,7 @@ static void sign_and_publish_row_change(struct rows *rows, struct row_network *n
 				      .base_version = min_row_base_version(net, t, c->row) };
 
 	memcpy(unsigned_head.change_hash, c->row->leaf.hash, MERKLE_HASH_LEN);
-	memcpy(unsigned_head.root, root, MERKLE_HASH_LEN);
+	memcpy(unsigned_head.merkle_root, root, MERKLE_HASH_LEN);
 	row_head_sign(gossip_env(rows->gossip), &unsigned_head, &c->head);
 	head = c->head.head;
 	m.has_head = m.has_row = true;
@@ -237,7 +238,7 @@ static void sign_and_publish_row_change(struct rows *rows, struct row_network *n
 		free(c);
 		return;
 	}
-	net->last_key_hash = key_hash;
+	net->last_changed_key_hash = key_hash;
 	row_store_mark_dirty(rows, o);
 	gossip_row_change(rows, net, o, &head, buf + TLV_HEADER, w.len - TLV_HEADER, now);
 	initial_sync_send_row_change(rows, net, &w);
@@ -248,7 +249,7 @@ static int change_own_row(struct rows *rows, struct row_network *net,
 {
 	struct row_owner *o = get_local_row_owner(rows, net);
 	uint64_t version = (uint64_t)gossip_own_generation(rows->gossip) << 32 |
-			   (rows->sequence + 1);
+			   (rows->own_change_sequence + 1);
 	struct row *row = row_create(content, version, remove);
 	uint8_t root[MERKLE_HASH_LEN];
 	struct row_change *c;
@@ -262,7 +263,7 @@ static int change_own_row(struct rows *rows, struct row_network *net,
 	}
 	c = xcalloc(1, sizeof(*c));
 	c->row = row;
-	rows->sequence++;
+	rows->own_change_sequence++;
 	sign_and_publish_row_change(rows, net, o, c, root, now);
 
 	return 0;
@@ -290,14 +291,14 @@ static bool row_change_is_noop(struct rows *rows, struct row_network *net,
 static int change_row_or_defer(struct rows *rows, struct row_network *net,
 			       const struct row_content *content, bool remove, ms_t now)
 {
-	if (net->recovering) {
+	if (net->is_recovering_own_rows) {
 		struct deferred_change *later = xcalloc(1, sizeof(*later));
 
 		later->row = row_create(content, 1, remove);
-		if (!net->deferred)
-			net->deferred_end = &net->deferred;
-		*net->deferred_end = later;
-		net->deferred_end = &later->next;
+		if (!net->deferred_changes)
+			net->deferred_changes_end = &net->deferred_changes;
+		*net->deferred_changes_end = later;
+		net->deferred_changes_end = &later->next;
 
 		return 0;
 	}
@@ -309,7 +310,7 @@ static int change_row_or_defer(struct rows *rows, struct row_network *net,
 
 static void start_own_row_recovery(struct rows *rows, struct row_network *net, ms_t now)
 {
-	net->recovering = gossip_own_generation(rows->gossip) > 1;
+	net->is_recovering_own_rows = gossip_own_generation(rows->gossip) > 1;
 	net->recovery_retry_at = now;
 	net->recovery_until = now + RECOVERY_TIMEOUT_MS;
 }
@@ -358,16 +359,16 @@ static void own_row_recovery_tick(struct rows *rows, struct row_network *net, ms
 	struct peer peers[RECOVERY_REPLIES];
 	size_t count;
 
-	if (!net->joined || !net->recovering || now < net->recovery_retry_at)
+	if (!net->joined || !net->is_recovering_own_rows || now < net->recovery_retry_at)
 		return;
 	count = pick_row_recovery_peers(rows, net, peers, now);
 	if (own_row_recovery_is_done(rows, net, count, now)) {
-		net->recovering = false;
-		while (net->deferred) {
-			struct deferred_change *first = net->deferred;
+		net->is_recovering_own_rows = false;
+		while (net->deferred_changes) {
+			struct deferred_change *first = net->deferred_changes;
 			const struct row_content content = row_content(first->row);
 
-			net->deferred = first->next;
+			net->deferred_changes = first->next;
 			(void)change_row_or_defer(rows, net, &content, first->row->removed, now);
 			free(first->row);
 			free(first);
@@ -385,10 +386,10 @@ static void own_row_recovery_tick(struct rows *rows, struct row_network *net, ms
 static void record_recovery_responder(struct row_network *net, const struct node_id *id)
 {
 	for (size_t i = 0; i < net->n_responders; i++)
-		if (node_id_equal(&net->responders[i], id))
+		if (node_id_equal(&net->recovery_responders[i], id))
 			return;
 	if (net->n_responders < RECOVERY_REPLIES)
-		net->responders[net->n_responders++] = *id;
+		net->recovery_responders[net->n_responders++] = *id;
 }
 
 /* How many different members must reply.  Dead ones are not waited for. */
@@ -408,7 +409,7 @@ void rows_on_recovery_reply(struct rows *rows, struct row_network *net, const st
 {
 	uint32_t others = count_network_members(rows, net) - 1;
 
-	if (!net->recovering)
+	if (!net->is_recovering_own_rows)
 		return;
 	net->recovery_replies++;
 	record_recovery_responder(net, from);
@@ -444,7 +445,7 @@ static void rows_run_timers(void *self, ms_t now)
 		return;
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++) {
 		/* The host has handled the events of the previous tick by now. */
-		rows->networks[i].own_rows_are_checked = !rows->networks[i].recovering;
+		rows->networks[i].own_rows_are_checked = !rows->networks[i].is_recovering_own_rows;
 		own_row_recovery_tick(rows, &rows->networks[i], now);
 		initial_sync_tick(rows, &rows->networks[i], now);
 		anti_entropy_check_idle_network(rows, &rows->networks[i], now);
@@ -468,9 +469,10 @@ static ms_t rows_next_deadline(const void *self)
 
 		if (!net->joined)
 			continue;
-		if (net->recovering && net->recovery_retry_at < first)
+		if (net->is_recovering_own_rows && net->recovery_retry_at < first)
 			first = net->recovery_retry_at;
-		if (i > 0 && !net->recovering && !net->own_rows_are_checked && rows->now < first)
+		if (i > 0 && !net->is_recovering_own_rows && !net->own_rows_are_checked &&
+		    rows->now < first)
 			first = rows->now;
 		if (net->initial_sync.retry_at < first)
 			first = net->initial_sync.retry_at;
@@ -538,11 +540,11 @@ struct rows *rows_new(struct gossip *gossip)
 	struct rows *rows = xcalloc(1, sizeof(*rows));
 
 	rows->gossip = gossip;
-	rows->next_serial = 1;
+	rows->next_change_serial = 1;
 	rows->store_at = MS_NEVER;
 	rows->networks[0].joined = true;
 	rows->networks[0].initial_sync.retry_at = MS_NEVER;
-	rows->networks[0].recovering = gossip_own_generation(gossip) > 1;
+	rows->networks[0].is_recovering_own_rows = gossip_own_generation(gossip) > 1;
 	broadcast_set_source(gossip_broadcast_queue(gossip), BROADCAST_ROW,
 			     (struct broadcast_source){ .render = write_gossiped_row_change,
 							.self = rows });
@@ -614,8 +616,8 @@ bool rows_supersede_own_table(struct rows *rows, struct row_network *net, uint64
 	const struct row_content absent = presence_row_content(&net->id);
 	const uint64_t generation_start = (uint64_t)gossip_own_generation(rows->gossip) << 32;
 
-	if (net == rows->networks || net->recovering ||
-	    version > generation_start + rows->sequence ||
+	if (net == rows->networks || net->is_recovering_own_rows ||
+	    version > generation_start + rows->own_change_sequence ||
 	    rows_own_latest_version(rows, &net->id) > generation_start)
 		return false;
 
@@ -626,7 +628,7 @@ void rows_report_reused_generation(struct rows *rows, uint64_t version, ms_t now
 {
 	const uint32_t generation = gossip_own_generation(rows->gossip);
 
-	if (version >> 32 == generation && (uint32_t)version > rows->sequence)
+	if (version >> 32 == generation && (uint32_t)version > rows->own_change_sequence)
 		gossip_emit_event(rows->gossip,
 				  &(struct event){ .kind = EVENT_ID_TAKEN,
 						   .node = *gossip_node_id(rows->gossip),
@@ -698,13 +700,13 @@ bool rows_own_are_recovered(const struct rows *rows, const struct network_id *ne
 {
 	const struct row_network *net = find_network_const(rows, network);
 
-	return net && !net->recovering;
+	return net && !net->is_recovering_own_rows;
 }
 
 bool rows_has_deferred_writes(const struct rows *rows)
 {
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++)
-		if (rows->networks[i].deferred &&
+		if (rows->networks[i].deferred_changes &&
 		    rows_member_count(rows, &rows->networks[i].id) > 1)
 			return true;
 
@@ -846,7 +848,7 @@ uint64_t rows_network_root_hash(const struct rows *rows, const struct network_id
 {
 	const struct row_network *net = find_network_const(rows, network);
 
-	return net ? net->root : 0;
+	return net ? net->root_digest : 0;
 }
 
 const struct rows_counters *rows_counters(const struct rows *rows)

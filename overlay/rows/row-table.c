@@ -227,7 +227,7 @@ static enum table_verdict try_apply_row_change(struct row_table *t, struct row_c
 	if (err == 0) {
 		old_row = swap_row_in_table(t, key_hash, put);
 		compute_row_table_root(t, root);
-		if (memcmp(root, c->head.head.root, MERKLE_HASH_LEN) == 0) {
+		if (memcmp(root, c->head.head.merkle_root, MERKLE_HASH_LEN) == 0) {
 			t->head = head;
 			*head = c->head;
 			if (!find_newest_pending_row(t, key_hash))
@@ -342,7 +342,7 @@ bool row_table_replace(struct row_table *t, struct signed_head *head, struct row
 	if (bytes > TABLE_BYTES)
 		return false;
 	merkle_root(&leaves, root);
-	if (memcmp(root, head->head.root, MERKLE_HASH_LEN) != 0)
+	if (memcmp(root, head->head.merkle_root, MERKLE_HASH_LEN) != 0)
 		return false;
 	free(t->head);
 	free(t->merkle_cache);

@@ -138,7 +138,7 @@ void row_head_sign(const struct env *env, const struct head *head, struct signed
 	memcpy(m.owner, head->owner.bytes, NODE_ID_LEN);
 	m.network.size = (pb_size_t)network_id_encode(&head->network, m.network.bytes);
 	memcpy(m.change, head->change_hash, MERKLE_HASH_LEN);
-	memcpy(m.root, head->root, MERKLE_HASH_LEN);
+	memcpy(m.root, head->merkle_root, MERKLE_HASH_LEN);
 	/* The buffer has room for the largest head, as asserted above. */
 	(void)pb_encode(&out, row_Head_fields, &m);
 	ret->head = *head;
@@ -161,7 +161,7 @@ bool row_head_decode(const row_SignedHead *m, struct signed_head *ret)
 	ret->head.version = head.version;
 	ret->head.base_version = head.horizon;
 	memcpy(ret->head.change_hash, head.change, MERKLE_HASH_LEN);
-	memcpy(ret->head.root, head.root, MERKLE_HASH_LEN);
+	memcpy(ret->head.merkle_root, head.root, MERKLE_HASH_LEN);
 	memcpy(ret->bytes.head, m->head.bytes, m->head.size);
 	memcpy(ret->bytes.signature, m->signature, NODE_SIG_LEN);
 	ret->bytes.len = (uint8_t)m->head.size;

@@ -107,7 +107,7 @@ struct head {
 	uint64_t version;
 	uint64_t base_version; /* oldest table version to which this change applies directly */
 	uint8_t change_hash[MERKLE_HASH_LEN];
-	uint8_t root[MERKLE_HASH_LEN];
+	uint8_t merkle_root[MERKLE_HASH_LEN];
 };
 
 struct signed_head {

@@ -131,7 +131,7 @@ static const struct member *find_live_member(const struct rows *rows, const stru
 
 static bool is_table_unconfirmed(const struct row_owner *o)
 {
-	return o && o->table.head && !o->is_confirmed;
+	return o && o->table.head && !o->is_confirmed_by_owner;
 }
 
 bool stale_rows_await_owner(const struct rows *rows, const struct row_owner *o)
@@ -157,7 +157,7 @@ bool rows_row_is_current(const struct rows *rows, const struct network_id *netwo
 	net = rows_find_network((struct rows *)(uintptr_t)rows, network);
 	o = net ? row_owner_find(net, owner) : NULL;
 
-	return o && o->is_confirmed;
+	return o && o->is_confirmed_by_owner;
 }
 
 bool rows_await_confirmation(const struct rows *rows)
@@ -183,9 +183,9 @@ bool rows_was_dead_at_start(const struct rows *rows, const struct node_id *id)
 
 static void confirm_table(struct rows *rows, const struct row_network *net, struct row_owner *o)
 {
-	if (!o || o->is_confirmed)
+	if (!o || o->is_confirmed_by_owner)
 		return;
-	o->is_confirmed = true;
+	o->is_confirmed_by_owner = true;
 	gossip_emit_event(rows->gossip,
 			  &(struct event){ .kind = EVENT_ROWS_CONFIRMED,
 					   .node = o->table.owner,
@@ -293,7 +293,7 @@ static void record_death(struct rows *rows, const struct node_id *id)
 		struct row_owner *o = row_owner_find(&rows->networks[i], id);
 
 		if (o)
-			o->is_confirmed = false;
+			o->is_confirmed_by_owner = false;
 	}
 }
 

@@ -35,7 +35,7 @@ void row_store_restore(struct rows *rows, const struct record *record)
 		free(restored);
 		return;
 	}
-	if (restored->table.mode != row_Reach_WHOLE ||
+	if (restored->table.pull_mode != row_Reach_WHOLE ||
 	    !record_key_matches_head(record, &restored->table.head->head)) {
 		transfer_clear_rows(&restored->table);
 		free(restored);

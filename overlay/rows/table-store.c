@@ -51,7 +51,7 @@ static void persist_row_table(struct rows *rows, struct row_owner *o, enum durab
 	const struct network_id *network;
 	struct tlv_writer w;
 
-	o->dirty = false;
+	o->is_unsaved = false;
 	transfer_encode_row_table(t, row_Reach_WHOLE, 0, row_Recovery_UNSTATED, &w);
 	network = &t->head->head.network;
 	if (write_row_table_record(rows, network, &t->owner, w.buf, w.len, how) < 0 &&
@@ -62,7 +62,7 @@ static void persist_row_table(struct rows *rows, struct row_owner *o, enum durab
 
 void row_store_mark_dirty(struct rows *rows, struct row_owner *o)
 {
-	o->dirty = true;
+	o->is_unsaved = true;
 	if (rows->store_at == MS_NEVER)
 		rows->store_at = rows->now + STORE_LAZY_MS;
 }
@@ -76,7 +76,7 @@ void rows_flush_to_disk(struct rows *rows)
 		for (uint32_t k = 0; k < rows->networks[i].n_owners; k++) {
 			struct row_owner *o = rows->networks[i].owners[k].owner;
 
-			if (!o->dirty)
+			if (!o->is_unsaved)
 				continue;
 			if (last)
 				persist_row_table(rows, last, STORE_LAZY);

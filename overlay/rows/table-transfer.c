@@ -75,25 +75,25 @@ void transfer_clear_rows(struct row_transfer *t)
 	for (uint32_t i = 0; i < t->n_rows; i++)
 		free(t->rows[i]);
 	free(t->rows);
-	free(t->kept_hashes);
+	free(t->unchanged_key_hashes);
 	free(t->head);
 	*t = (struct row_transfer){ .head = NULL };
 }
 
 bool transfer_begin_row_table(struct row_transfer *t, const row_Table *m)
 {
-	*t = (struct row_transfer){ .mode = (uint8_t)m->reach,
-				    .recovery = (uint8_t)m->recovery,
+	*t = (struct row_transfer){ .pull_mode = (uint8_t)m->reach,
+				    .recovery_state = (uint8_t)m->recovery,
 				    .n_expected = m->rows };
 	if (m->rows > TABLE_ROWS || m->reach > row_Reach_WHOLE || m->kept.size % KEPT_LEN != 0)
 		return false;
 	t->head = xmalloc(sizeof(*t->head));
-	t->kept_hashes = xmalloc(m->kept.size);
+	t->unchanged_key_hashes = xmalloc(m->kept.size);
 	t->rows = xcalloc(m->rows, sizeof(struct row *));
 	if (!row_head_decode(&m->head, t->head))
 		return false;
-	memcpy(t->kept_hashes, m->kept.bytes, m->kept.size);
-	t->n_kept = m->kept.size / KEPT_LEN;
+	memcpy(t->unchanged_key_hashes, m->kept.bytes, m->kept.size);
+	t->n_unchanged = m->kept.size / KEPT_LEN;
 
 	return true;
 }
@@ -146,20 +146,21 @@ fail:
 /* Whether the sender still has a row of the base that it did not send. */
 static bool sender_still_has_row(const struct row_transfer *t, const struct row *row)
 {
-	uint32_t low = 0, high = t->n_kept, key_hash = (uint32_t)(row->leaf.key_hash >> 32);
+	uint32_t low = 0, high = t->n_unchanged, key_hash = (uint32_t)(row->leaf.key_hash >> 32);
 
-	if (t->mode != row_Reach_LIST)
-		return t->mode == row_Reach_DELTA;
+	if (t->pull_mode != row_Reach_LIST)
+		return t->pull_mode == row_Reach_DELTA;
 	while (low < high) {
 		uint32_t mid = low + (high - low) / 2;
 
-		if (get_le32(t->kept_hashes + (size_t)KEPT_LEN * mid) < key_hash)
+		if (get_le32(t->unchanged_key_hashes + (size_t)KEPT_LEN * mid) < key_hash)
 			low = mid + 1;
 		else
 			high = mid;
 	}
 
-	return low < t->n_kept && get_le32(t->kept_hashes + (size_t)KEPT_LEN * low) == key_hash;
+	return low < t->n_unchanged &&
+	       get_le32(t->unchanged_key_hashes + (size_t)KEPT_LEN * low) == key_hash;
 }
 
 struct row **transfer_merge_rows(const struct row_transfer *t, const struct row_table *base,

@@ -43,7 +43,7 @@ uint32_t key_id(const uint8_t key[FRAME_KEY_LEN])
 static int find_frame_key_by_id(const struct keyring_version *version, uint32_t id)
 {
 	for (int i = 0; i < version->n_keys; i++)
-		if (get_le32(version->hash[i]) == id)
+		if (get_le32(version->key_hashes[i]) == id)
 			return i;
 
 	return -ENOENT;
@@ -54,8 +54,8 @@ static void encode_keyring_body(const struct keyring_version *version, uint8_t r
 	memset(ret, 0, AT_SIGNATURE);
 	put_le64(ret, version->number);
 	ret[AT_N] = version->n_keys;
-	ret[AT_PRIMARY] = version->primary;
-	memcpy(ret + AT_HASHES, version->hash, (size_t)version->n_keys * KEY_HASH_LEN);
+	ret[AT_PRIMARY] = version->primary_index;
+	memcpy(ret + AT_HASHES, version->key_hashes, (size_t)version->n_keys * KEY_HASH_LEN);
 }
 
 static void sign_keyring_version(struct keyring_version *version, const struct identity *cluster)
@@ -71,7 +71,7 @@ void keyring_version_init(struct keyring_version *ret, const struct identity *cl
 			  const uint8_t key[FRAME_KEY_LEN])
 {
 	*ret = (struct keyring_version){ .number = 1, .n_keys = 1 };
-	hash_frame_key(key, ret->hash[0]);
+	hash_frame_key(key, ret->key_hashes[0]);
 	sign_keyring_version(ret, cluster);
 }
 
@@ -91,7 +91,7 @@ int keyring_version_add_key(const struct keyring_version *last, const struct ide
 			       KEYRING_MAX);
 
 	next.number++;
-	hash_frame_key(key, next.hash[next.n_keys++]);
+	hash_frame_key(key, next.key_hashes[next.n_keys++]);
 	sign_keyring_version(&next, cluster);
 	*ret = next;
 
@@ -109,7 +109,7 @@ int keyring_version_set_primary(const struct keyring_version *last, const struct
 			       "cannot use key %08x: it is not in the keyring; add it first", id);
 
 	next.number++;
-	next.primary = (uint8_t)i;
+	next.primary_index = (uint8_t)i;
 	sign_keyring_version(&next, cluster);
 	*ret = next;
 
@@ -124,16 +124,17 @@ int keyring_version_remove_key(const struct keyring_version *last, const struct 
 
 	if (i < 0)
 		return err_sys(e, ENOENT, "cannot remove key %08x: it is not in the keyring", id);
-	if (i == last->primary)
+	if (i == last->primary_index)
 		return err_sys(e, EBUSY,
 			       "cannot remove key %08x: it is the primary key; use another first",
 			       id);
 
 	next.number++;
 	next.n_keys--;
-	memmove(next.hash[i], next.hash[i + 1], (size_t)(next.n_keys - i) * KEY_HASH_LEN);
-	sodium_memzero(next.hash[next.n_keys], KEY_HASH_LEN);
-	next.primary = (uint8_t)(last->primary - (last->primary > i));
+	memmove(next.key_hashes[i], next.key_hashes[i + 1],
+		(size_t)(next.n_keys - i) * KEY_HASH_LEN);
+	sodium_memzero(next.key_hashes[next.n_keys], KEY_HASH_LEN);
+	next.primary_index = (uint8_t)(last->primary_index - (last->primary_index > i));
 	sign_keyring_version(&next, cluster);
 	*ret = next;
 
@@ -150,7 +151,7 @@ void keyring_version_encode(const struct keyring_version *version, uint8_t ret[K
 static bool key_ids_are_unique(const struct keyring_version *version)
 {
 	for (int i = 0; i < version->n_keys; i++)
-		if (find_frame_key_by_id(version, get_le32(version->hash[i])) != i)
+		if (find_frame_key_by_id(version, get_le32(version->key_hashes[i])) != i)
 			return false;
 
 	return true;
@@ -168,8 +169,8 @@ int keyring_version_parse(const uint8_t *bytes, size_t len, const uint8_t cluste
 
 	version.number = get_le64(bytes);
 	version.n_keys = bytes[AT_N];
-	version.primary = bytes[AT_PRIMARY];
-	memcpy(version.hash, bytes + AT_HASHES, (size_t)version.n_keys * KEY_HASH_LEN);
+	version.primary_index = bytes[AT_PRIMARY];
+	memcpy(version.key_hashes, bytes + AT_HASHES, (size_t)version.n_keys * KEY_HASH_LEN);
 	memcpy(version.signature, bytes + AT_SIGNATURE, NODE_SIG_LEN);
 	encode_keyring_body(&version, canonical);
 	if (version.number == 0 || !key_ids_are_unique(&version) ||
@@ -201,7 +202,7 @@ static int find_frame_key_by_hash(const struct keyring_version *version,
 				  const uint8_t hash[KEY_HASH_LEN])
 {
 	for (int i = 0; i < version->n_keys; i++)
-		if (sodium_memcmp(version->hash[i], hash, KEY_HASH_LEN) == 0)
+		if (sodium_memcmp(version->key_hashes[i], hash, KEY_HASH_LEN) == 0)
 			return i;
 
 	return -ENOKEY;
@@ -216,7 +217,7 @@ int keyring_apply_version(struct keyring *ring, const struct keyring_version *ve
 		return -ESTALE;
 
 	for (int i = 0; i < version->n_keys; i++) {
-		int old = find_frame_key_by_hash(&ring->version, version->hash[i]);
+		int old = find_frame_key_by_hash(&ring->version, version->key_hashes[i]);
 
 		if (old >= 0 && ring->has_key[old]) {
 			memcpy(next.key[i], ring->key[old], FRAME_KEY_LEN);
@@ -257,10 +258,10 @@ const uint8_t *keyring_get_primary_key(const struct keyring *ring, uint32_t *id)
 {
 	/* Prefer the primary key, then the following ones in the ring. */
 	for (unsigned int k = 0; k < ring->version.n_keys; k++) {
-		unsigned int i = (ring->version.primary + k) % ring->version.n_keys;
+		unsigned int i = (ring->version.primary_index + k) % ring->version.n_keys;
 
 		if (ring->has_key[i]) {
-			*id = get_le32(ring->version.hash[i]);
+			*id = get_le32(ring->version.key_hashes[i]);
 			return ring->key[i];
 		}
 	}

@@ -34,14 +34,14 @@ struct err;
 struct keyring_version {
 	uint64_t number; /* 0: no version yet */
 	uint8_t n_keys;
-	uint8_t primary; /* below @n_keys */
-	uint8_t hash[KEYRING_MAX][KEY_HASH_LEN];
+	uint8_t primary_index; /* below @n_keys */
+	uint8_t key_hashes[KEYRING_MAX][KEY_HASH_LEN];
 	uint8_t signature[NODE_SIG_LEN];
 };
 
 struct keyring {
 	struct keyring_version version;
-	uint8_t key[KEYRING_MAX][FRAME_KEY_LEN]; /* in the order of @version.hash */
+	uint8_t key[KEYRING_MAX][FRAME_KEY_LEN]; /* in the order of @version.key_hashes */
 	bool has_key[KEYRING_MAX];
 };
 

@@ -32,11 +32,11 @@ void channel_init(struct wire *w, const struct node_id *id, const uint8_t seed[W
 		.version = FRAME_VERSION,
 		.keyring = ring,
 		.sessions = sessions,
-		.hellos = { .tokens = WIRE_HELLOS * 1000 },
-		.blind_hellos = { .tokens = WIRE_HELLOS_BLIND * 1000 },
+		.hello_bucket = { .millitokens = WIRE_HELLOS * 1000 },
+		.blind_hello_bucket = { .millitokens = WIRE_HELLOS_BLIND * 1000 },
 	};
 	memcpy(w->self.boot_id.bytes, seed, BOOT_ID_LEN);
-	memcpy(w->jar.seed, seed + BOOT_ID_LEN, COOKIE_SEED_LEN);
+	memcpy(w->cookie_jar.seed, seed + BOOT_ID_LEN, COOKIE_SEED_LEN);
 }
 
 void channel_wipe_secrets(struct wire *w)
@@ -57,7 +57,7 @@ static int wire_encrypt_frame(struct wire *w, enum frame_kind kind, bool siv,
 
 	if (!key)
 		return -ENOKEY;
-	h.counter = ++w->counter;
+	h.counter = ++w->send_counter;
 
 	return (int)frame_encrypt(&h, key, to, plain, len, out);
 }
@@ -75,7 +75,7 @@ int channel_encrypt_message(struct wire *w, const struct peer *to, const uint8_t
 		return -ENOTCONN;
 	entry = &w->sessions->slots[i];
 
-	return wire_encrypt_frame(w, FRAME_DATA, entry->siv,
+	return wire_encrypt_frame(w, FRAME_DATA, entry->supports_siv,
 				  &(struct frame_end){ entry->id, entry->boot_id }, plain, len,
 				  out);
 }
@@ -102,13 +102,13 @@ static bool token_bucket_take(struct wire_bucket *b, uint32_t rate, ms_t now)
 	uint32_t full = rate * 1000;
 
 	/* In thousandths of a token: each millisecond adds @rate of them. */
-	b->tokens = elapsed >= 1000 || b->tokens + elapsed * rate > full
-			    ? full
-			    : b->tokens + (uint32_t)(elapsed * rate);
+	b->millitokens = elapsed >= 1000 || b->millitokens + elapsed * rate > full
+				 ? full
+				 : b->millitokens + (uint32_t)(elapsed * rate);
 	b->filled_at = now;
-	if (b->tokens < 1000)
+	if (b->millitokens < 1000)
 		return false;
-	b->tokens -= 1000;
+	b->millitokens -= 1000;
 
 	return true;
 }
@@ -120,9 +120,9 @@ static void send_rate_limited_hello(struct wire *w, const struct hello *h, bool 
 	int r;
 
 	if (blind)
-		allowed = token_bucket_take(&w->blind_hellos, WIRE_HELLOS_BLIND, now);
+		allowed = token_bucket_take(&w->blind_hello_bucket, WIRE_HELLOS_BLIND, now);
 	else
-		allowed = token_bucket_take(&w->hellos, WIRE_HELLOS, now);
+		allowed = token_bucket_take(&w->hello_bucket, WIRE_HELLOS, now);
 	if (!allowed) {
 		w->hellos_ratelimited++;
 		return;
@@ -181,12 +181,12 @@ static bool verify_cookie_and_add_session(struct wire *w, const struct frame_hea
 	uint32_t i;
 
 	if (sodium_is_zero(hello->echo, COOKIE_LEN) ||
-	    !cookie_check(&w->jar, &subject, sizeof(subject), now, hello->echo))
+	    !cookie_check(&w->cookie_jar, &subject, sizeof(subject), now, hello->echo))
 		return false;
 	i = sessions_establish(w->sessions, end, h->counter, from, (uint32_t)(now / 1000),
 			       COOKIE_LIFE / 1000 + 1);
 	if (i != SESSION_NONE)
-		w->sessions->slots[i].siv = h->siv;
+		w->sessions->slots[i].supports_siv = h->siv;
 
 	return i != SESSION_NONE;
 }
@@ -207,7 +207,7 @@ static void reply_to_hello(struct wire *w, const struct frame_end *end, const st
 	if (!echoes && (!has_cookie || !has_session_at_address(w, end, from))) {
 		struct cookie_subject subject = build_cookie_subject(w, end, from);
 
-		cookie_create(&w->jar, &subject, sizeof(subject), now, answer.cookie);
+		cookie_create(&w->cookie_jar, &subject, sizeof(subject), now, answer.cookie);
 	}
 	memcpy(answer.echo, h->cookie, COOKIE_LEN);
 	send_rate_limited_hello(w, &answer, false, now, in);
@@ -232,7 +232,7 @@ static enum channel_verdict wire_receive_hello(struct wire *w, const struct fram
 	if (verify_cookie_and_add_session(w, h, &end, &hello, from, now))
 		in->from = end.id;
 	in->claimed_id = end.id;
-	memcpy(in->echo, hello.echo, COOKIE_LEN);
+	memcpy(in->echoed_cookie, hello.echo, COOKIE_LEN);
 	reply_to_hello(w, &end, &hello, from, now, in);
 
 	return node_id_is_set(&in->from) ? WIRE_KNOWN : WIRE_HELLO;
@@ -256,7 +256,7 @@ int channel_build_probe(struct wire *w, const struct ip_addr *local, const struc
 	const struct probe_subject subject = { *local, to->ip, to->port };
 	struct hello probe = { 0 };
 
-	cookie_create(&w->jar, &subject, sizeof(subject), now, probe.cookie);
+	cookie_create(&w->cookie_jar, &subject, sizeof(subject), now, probe.cookie);
 
 	return wire_encrypt_hello(w, &probe, out);
 }
@@ -267,7 +267,7 @@ bool channel_is_probe_answer(const struct wire *w, const struct channel_input *i
 	const struct probe_subject subject = { *local, from->ip, from->port };
 
 	return in->verdict == WIRE_HELLO &&
-	       cookie_check(&w->jar, &subject, sizeof(subject), now, in->echo);
+	       cookie_check(&w->cookie_jar, &subject, sizeof(subject), now, in->echoed_cookie);
 }
 
 /* ---- receiving data ------------------------------------------------------ */
@@ -306,7 +306,7 @@ static enum channel_verdict wire_receive_data(struct wire *w, const struct frame
 	sessions_update_replay_window(w->sessions, session, h->counter, (uint32_t)(now / 1000));
 	in->from = w->sessions->slots[session].id;
 	in->is_source_verified = sessions_address_matches(w->sessions, session, from);
-	in->allowance = amplification_limit(in->is_source_verified);
+	in->reply_allowance = amplification_limit(in->is_source_verified);
 
 	return WIRE_MESSAGE;
 }

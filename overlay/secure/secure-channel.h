@@ -64,27 +64,27 @@ struct channel_input {
 	const uint8_t *plain;	 /* WIRE_MESSAGE; points into @buf */
 	size_t len;		 /* of @plain */
 	bool is_source_verified; /* WIRE_MESSAGE: its source address has returned a cookie */
-	struct channel_allowance allowance;
-	uint8_t hello[FRAME_MIN];  /* a hello to send to the source address */
-	size_t hello_len;	   /* its length; 0: none */
-	struct node_id claimed_id; /* WIRE_HELLO: the sender, by its own word */
-	uint8_t echo[COOKIE_LEN];  /* WIRE_HELLO: the cookie that it returned */
+	struct channel_allowance reply_allowance;
+	uint8_t hello[FRAME_MIN];	   /* a hello to send to the source address */
+	size_t hello_len;		   /* its length; 0: none */
+	struct node_id claimed_id;	   /* WIRE_HELLO: the sender, by its own word */
+	uint8_t echoed_cookie[COOKIE_LEN]; /* WIRE_HELLO: the cookie that it returned */
 };
 
 /* A token bucket that limits a rate. */
 struct wire_bucket {
-	uint32_t tokens; /* thousandths */
+	uint32_t millitokens; /* thousandths */
 	ms_t filled_at;
 };
 
 struct wire {
 	struct frame_end self;
-	uint64_t counter; /* of the last frame sealed */
-	uint8_t version;  /* FRAME_VERSION, except in tests */
-	struct cookie_jar jar;
+	uint64_t send_counter; /* of the last frame sealed */
+	uint8_t version;       /* FRAME_VERSION, except in tests */
+	struct cookie_jar cookie_jar;
 	struct keyring *keyring;   /* borrowed */
 	struct sessions *sessions; /* borrowed */
-	struct wire_bucket hellos, blind_hellos;
+	struct wire_bucket hello_bucket, blind_hello_bucket;
 	uint64_t verdict_counts[WIRE_VERDICTS]; /* datagrams received, by verdict */
 	uint64_t hellos_ratelimited;		/* hellos not sent because the bucket was empty */
 };

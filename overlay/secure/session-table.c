@@ -15,7 +15,8 @@ enum chain {
 };
 
 static_assert(sizeof(struct session) == 64, "a session for each member: watch its size");
-static_assert(sizeof(((struct sessions *)NULL)->key) == crypto_shorthash_KEYBYTES, "of SipHash");
+static_assert(sizeof(((struct sessions *)NULL)->hash_key) == crypto_shorthash_KEYBYTES,
+	      "of SipHash");
 
 /* ---- the table ----------------------------------------------------------- */
 
@@ -23,7 +24,7 @@ static uint64_t session_siphash(const struct sessions *s, const void *what, size
 {
 	uint64_t h;
 
-	crypto_shorthash((uint8_t *)&h, what, len, s->key);
+	crypto_shorthash((uint8_t *)&h, what, len, s->hash_key);
 
 	return h;
 }
@@ -44,7 +45,7 @@ static uint32_t *session_bucket(const struct sessions *s, enum chain chain,
 	uint64_t h = chain == BY_BOOT ? session_siphash(s, end->boot_id.bytes, BOOT_ID_LEN)
 				      : session_siphash(s, end->id.bytes, NODE_ID_LEN);
 
-	return &s->head[chain][h % s->n_slots];
+	return &s->hash_heads[chain][h % s->n_slots];
 }
 
 static void session_chain_add(struct sessions *s, enum chain chain, uint32_t i)
@@ -52,7 +53,7 @@ static void session_chain_add(struct sessions *s, enum chain chain, uint32_t i)
 	struct session *entry = &s->slots[i];
 	uint32_t *head = session_bucket(s, chain, &(struct frame_end){ entry->id, entry->boot_id });
 
-	entry->next[chain] = *head;
+	entry->hash_next[chain] = *head;
 	*head = i;
 }
 
@@ -62,8 +63,8 @@ static void session_chain_remove(struct sessions *s, enum chain chain, uint32_t 
 	uint32_t *at = session_bucket(s, chain, &(struct frame_end){ entry->id, entry->boot_id });
 
 	while (*at != i)
-		at = &s->slots[*at].next[chain];
-	*at = entry->next[chain];
+		at = &s->slots[*at].hash_next[chain];
+	*at = entry->hash_next[chain];
 }
 
 size_t sessions_memory_size(uint32_t n, uint16_t n_windows)
@@ -77,24 +78,24 @@ void sessions_init(struct sessions *s, uint32_t n, uint16_t n_windows, const uin
 	assert(n > 0 && n < SESSION_NONE && n_windows > 0 && n_windows < SESSION_NO_WINDOW);
 	*s = (struct sessions){ .n_slots = n, .n_windows = n_windows };
 	s->slots = xcalloc(n, sizeof(*s->slots));
-	s->windows = xcalloc(n_windows, sizeof(*s->windows));
-	s->head[BY_BOOT] = xcalloc(n, sizeof(uint32_t));
-	s->head[BY_ID] = xcalloc(n, sizeof(uint32_t));
-	memcpy(s->key, key, sizeof(s->key));
+	s->replay_windows = xcalloc(n_windows, sizeof(*s->replay_windows));
+	s->hash_heads[BY_BOOT] = xcalloc(n, sizeof(uint32_t));
+	s->hash_heads[BY_ID] = xcalloc(n, sizeof(uint32_t));
+	memcpy(s->hash_key, key, sizeof(s->hash_key));
 	for (uint32_t i = 0; i < n; i++) {
-		s->head[BY_BOOT][i] = s->head[BY_ID][i] = SESSION_NONE;
-		s->slots[i].next[0] = i + 1 < n ? i + 1 : SESSION_NONE;
+		s->hash_heads[BY_BOOT][i] = s->hash_heads[BY_ID][i] = SESSION_NONE;
+		s->slots[i].hash_next[0] = i + 1 < n ? i + 1 : SESSION_NONE;
 	}
 	for (uint16_t i = 0; i < n_windows; i++)
-		s->windows[i].session = SESSION_NONE;
+		s->replay_windows[i].session = SESSION_NONE;
 }
 
 void sessions_clear(struct sessions *s)
 {
 	free(s->slots);
-	free(s->windows);
-	free(s->head[BY_BOOT]);
-	free(s->head[BY_ID]);
+	free(s->replay_windows);
+	free(s->hash_heads[BY_BOOT]);
+	free(s->hash_heads[BY_ID]);
 	sodium_memzero(s, sizeof(*s));
 }
 
@@ -105,7 +106,7 @@ uint32_t sessions_find_by_boot_id(const struct sessions *s, const struct boot_id
 	uint32_t i = *session_bucket(s, BY_BOOT, &(struct frame_end){ .boot_id = *boot });
 
 	while (i != SESSION_NONE && !boot_id_equal(&s->slots[i].boot_id, boot))
-		i = s->slots[i].next[BY_BOOT];
+		i = s->slots[i].hash_next[BY_BOOT];
 
 	return i;
 }
@@ -115,7 +116,7 @@ uint32_t sessions_find_by_node_id(const struct sessions *s, const struct node_id
 	uint32_t i = *session_bucket(s, BY_ID, &(struct frame_end){ .id = *id });
 
 	while (i != SESSION_NONE && !node_id_equal(&s->slots[i].id, id))
-		i = s->slots[i].next[BY_ID];
+		i = s->slots[i].hash_next[BY_ID];
 
 	return i;
 }
@@ -148,9 +149,9 @@ bool sessions_address_matches(const struct sessions *s, uint32_t session,
 
 static void release_replay_window(struct sessions *s, uint32_t i)
 {
-	if (s->slots[i].window != SESSION_NO_WINDOW)
-		s->windows[s->slots[i].window].session = SESSION_NONE;
-	s->slots[i].window = SESSION_NO_WINDOW;
+	if (s->slots[i].replay_window_index != SESSION_NO_WINDOW)
+		s->replay_windows[s->slots[i].replay_window_index].session = SESSION_NONE;
+	s->slots[i].replay_window_index = SESSION_NO_WINDOW;
 }
 
 static void remove_session(struct sessions *s, uint32_t i)
@@ -158,7 +159,7 @@ static void remove_session(struct sessions *s, uint32_t i)
 	release_replay_window(s, i);
 	session_chain_remove(s, BY_BOOT, i);
 	session_chain_remove(s, BY_ID, i);
-	s->slots[i] = (struct session){ .next = { s->first_free } };
+	s->slots[i] = (struct session){ .hash_next = { s->first_free } };
 	s->first_free = i;
 	s->n_used--;
 }
@@ -192,8 +193,8 @@ static uint32_t alloc_session(struct sessions *s, const struct node_id *id, uint
 	if (i == SESSION_NONE)
 		return i;
 
-	s->first_free = s->slots[i].next[0];
-	s->slots[i] = (struct session){ .id = *id, .window = SESSION_NO_WINDOW };
+	s->first_free = s->slots[i].hash_next[0];
+	s->slots[i] = (struct session){ .id = *id, .replay_window_index = SESSION_NO_WINDOW };
 	session_chain_add(s, BY_ID, i);
 	s->n_used++;
 
@@ -228,7 +229,7 @@ uint32_t sessions_establish(struct sessions *s, const struct frame_end *end, uin
 		entry->max_counter = counter;
 	}
 	entry->address_hash = session_hash_address(s, addr);
-	entry->change_stamp = ++s->changes;
+	entry->change_stamp = ++s->change_counter;
 	entry->last_used_s = (uint16_t)now_s;
 
 	return i;
@@ -241,7 +242,7 @@ void sessions_remove(struct sessions *s, const struct node_id *id)
 	if (i == SESSION_NONE)
 		return;
 	remove_session(s, i);
-	s->removal_stamp = ++s->changes;
+	s->removal_stamp = ++s->change_counter;
 }
 
 /* ---- anti-replay window ---------------------------------------------------- */
@@ -263,29 +264,30 @@ bool sessions_passes_replay_check(const struct sessions *s, uint32_t session, ui
 	if (counter > entry->max_counter)
 		return true;
 	/* Without a window all counters up to the highest are rejected. */
-	if (entry->window == SESSION_NO_WINDOW || entry->max_counter - counter >= SESSION_WINDOW)
+	if (entry->replay_window_index == SESSION_NO_WINDOW ||
+	    entry->max_counter - counter >= SESSION_WINDOW)
 		return false;
 
-	return !(*replay_window_word(&s->windows[entry->window], counter) &
+	return !(*replay_window_word(&s->replay_windows[entry->replay_window_index], counter) &
 		 replay_window_bit(counter));
 }
 
 static struct session_window *assign_replay_window(struct sessions *s, uint32_t session)
 {
-	uint16_t i = s->slots[session].window;
+	uint16_t i = s->slots[session].replay_window_index;
 	struct session_window *w;
 
 	if (i != SESSION_NO_WINDOW)
-		return &s->windows[i];
+		return &s->replay_windows[i];
 
 	i = s->next_window;
 	s->next_window = (uint16_t)((i + 1) % s->n_windows);
-	w = &s->windows[i];
+	w = &s->replay_windows[i];
 	if (w->session != SESSION_NONE)
-		s->slots[w->session].window = SESSION_NO_WINDOW;
+		s->slots[w->session].replay_window_index = SESSION_NO_WINDOW;
 	memset(w->seen, 0xff, sizeof(w->seen));
 	w->session = session;
-	s->slots[session].window = i;
+	s->slots[session].replay_window_index = i;
 
 	return w;
 }

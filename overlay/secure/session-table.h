@@ -27,13 +27,13 @@ struct err;
 struct session {
 	struct node_id id;
 	struct boot_id boot_id;
-	uint64_t max_counter;  /* highest counter accepted; 0: unused session */
-	uint64_t address_hash; /* keyed hash of the proven address */
-	uint32_t next[2];      /* in the hash chains by boot and by id */
-	uint32_t change_stamp; /* @changes when it was last established */
-	uint16_t window : 15;  /* index of its window, or SESSION_NO_WINDOW */
-	uint16_t siv : 1;      /* the peer understands SIV frames */
-	uint16_t last_used_s;  /* when it last accepted a frame: seconds, wraps */
+	uint64_t max_counter;		   /* highest counter accepted; 0: unused session */
+	uint64_t address_hash;		   /* keyed hash of the proven address */
+	uint32_t hash_next[2];		   /* in the hash chains by boot and by id */
+	uint32_t change_stamp;		   /* @change_counter when it was last established */
+	uint16_t replay_window_index : 15; /* index of its window, or SESSION_NO_WINDOW */
+	uint16_t supports_siv : 1;	   /* the peer understands SIV frames */
+	uint16_t last_used_s;		   /* when it last accepted a frame: seconds, wraps */
 };
 
 struct session_window {
@@ -43,15 +43,15 @@ struct session_window {
 
 struct sessions {
 	struct session *slots;
-	struct session_window *windows;
-	uint32_t *head[2]; /* hash tables by boot and by id */
+	struct session_window *replay_windows;
+	uint32_t *hash_heads[2]; /* hash tables by boot and by id */
 	uint32_t n_slots, n_used;
-	uint32_t first_free;	/* chain of unused sessions by next[0] */
-	uint32_t changes;	/* counts sessions established or removed */
-	uint32_t removal_stamp; /* @changes when a session was last removed */
+	uint32_t first_free;	 /* chain of unused sessions by hash_next[0] */
+	uint32_t change_counter; /* counts sessions established or removed */
+	uint32_t removal_stamp;	 /* @change_counter when a session was last removed */
 	uint16_t n_windows;
 	uint16_t next_window; /* the next one to reassign */
-	uint8_t key[16];      /* of the hash tables */
+	uint8_t hash_key[16]; /* of the hash tables */
 };
 
 /**

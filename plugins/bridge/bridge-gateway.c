@@ -62,7 +62,7 @@ void bridge_gateway_add_to_result(const struct bridge_gateway *g, struct cni_res
 }
 
 /* Remove a gateway address from an unused heddle bridge; fail if another interface has it. */
-static int reclaim_gateway_address(struct nl *host, const char *name, const struct ip_addr *ip,
+static int reclaim_gateway_address(struct nl *host_nl, const char *name, const struct ip_addr *ip,
 				   struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
@@ -73,9 +73,9 @@ static int reclaim_gateway_address(struct nl *host, const char *name, const stru
 	int r = 0;
 
 	if (!ip_is_link_local(ip))
-		r = route_is_local_address(host, ip, e);
+		r = route_is_local_address(host_nl, ip, e);
 	if (r > 0)
-		r = addr_list_all(host, 0, &all, e);
+		r = addr_list_all(host_nl, 0, &all, e);
 	/* An address without a prefix route cannot conflict. */
 	for (const struct addr *addr = all.list; addr < all.list + all.count; addr++)
 		if (ip_equal(&addr->net.addr, ip) && !(addr->flags & IFA_F_NOPREFIXROUTE) &&
@@ -83,17 +83,17 @@ static int reclaim_gateway_address(struct nl *host, const char *name, const stru
 			holder = addr;
 	if (r < 0 || !holder)
 		return r;
-	r = link_get_by_index(host, holder->index, &link, e);
+	r = link_get_by_index(host_nl, holder->ifindex, &link, e);
 	if (r < 0 || strcmp(link.name, name) == 0)
 		return r;
 	if (bridge_is_set_up_by_heddle(&link)) {
-		r = bridge_count_ports(host, link.index, &ports, e);
+		r = bridge_count_ports(host_nl, link.index, &ports, e);
 		if (r < 0)
 			return r;
 	}
 	if (ports == 0) {
-		addr_put_del(host, link.index, &holder->net);
-		r = nl_commit(host, e);
+		addr_put_del(host_nl, link.index, &holder->net);
+		r = nl_commit(host_nl, e);
 		return r == -EADDRNOTAVAIL ? 0 : r;
 	}
 	(void)err_cni(e, CNI_E_CONFIG,
@@ -104,7 +104,7 @@ static int reclaim_gateway_address(struct nl *host, const char *name, const stru
 	return -EEXIST;
 }
 
-int bridge_gateway_reclaim_addresses(struct nl *host, const struct bridge_gateway *g,
+int bridge_gateway_reclaim_addresses(struct nl *host_nl, const struct bridge_gateway *g,
 				     const char *bridge, const struct cni_result *res,
 				     struct err *e)
 {
@@ -114,19 +114,19 @@ int bridge_gateway_reclaim_addresses(struct nl *host, const struct bridge_gatewa
 
 	for (size_t i = 0; g->is_gateway && r == 0 && i < res->n_ips; i++)
 		if (ip_is_set(&res->ips[i].gateway))
-			r = reclaim_gateway_address(host, name, &res->ips[i].gateway, e);
+			r = reclaim_gateway_address(host_nl, name, &res->ips[i].gateway, e);
 
 	return r;
 }
 
-static int assign_gateway_addresses(struct nl *host, const struct link *gateway_link,
+static int assign_gateway_addresses(struct nl *host_nl, const struct link *gateway_link,
 				    const struct ip_net *gateways, size_t n, bool force,
 				    struct err *e)
 {
 	int r = 0;
 
 	for (size_t i = 0; i < n && r == 0; i++)
-		r = bridge_set_gateway(host, gateway_link, &gateways[i], gateways, n, force, e);
+		r = bridge_set_gateway(host_nl, gateway_link, &gateways[i], gateways, n, force, e);
 
 	return r;
 }
@@ -141,7 +141,7 @@ static bool is_forwarding_enabled(const struct link *gateway, uint8_t family)
 	       gateway->flags & IFF_RUNNING;
 }
 
-int bridge_gateway_set_up(struct nl *host, const struct bridge_gateway *g,
+int bridge_gateway_set_up(struct nl *host_nl, const struct bridge_gateway *g,
 			  const struct link *bridge, const struct cni_result *res, bool repair,
 			  struct link *ret, struct err *e)
 {
@@ -153,17 +153,18 @@ int bridge_gateway_set_up(struct nl *host, const struct bridge_gateway *g,
 		return 0;
 	gateways = xcalloc(res->n_ips, sizeof(*gateways));
 	if (g->vlan)
-		r = bridge_vlan_ensure_gateway(host, bridge, g->vlan, ret, e);
+		r = bridge_vlan_ensure_gateway(host_nl, bridge, g->vlan, ret, e);
 	else
 		*ret = *bridge;
 	for (size_t i = 0; i < res->n_ips; i++)
 		gateways[i] = (struct ip_net){ res->ips[i].gateway, res->ips[i].address.len };
 	if (r == 0)
-		r = assign_gateway_addresses(host, ret, gateways, res->n_ips, g->force_address, e);
+		r = assign_gateway_addresses(host_nl, ret, gateways, res->n_ips, g->force_address,
+					     e);
 	/* On an empty bridge that heddle named, a conflicting address is from an earlier config. */
 	if (r == -EEXIST && is_heddle_ifname(bridge->name) &&
-	    bridge_count_ports(host, bridge->index, &ports, NULL) == 0 && ports == 0)
-		r = assign_gateway_addresses(host, ret, gateways, res->n_ips, true, e);
+	    bridge_count_ports(host_nl, bridge->index, &ports, NULL) == 0 && ports == 0)
+		r = assign_gateway_addresses(host_nl, ret, gateways, res->n_ips, true, e);
 	for (size_t i = 0; r == 0 && !g->is_internal && i < res->n_ips; i++)
 		if (repair || !is_forwarding_enabled(ret, gateways[i].addr.family))
 			r = forwarding_enable(gateways[i].addr.family, ret->name, e);
@@ -173,14 +174,14 @@ int bridge_gateway_set_up(struct nl *host, const struct bridge_gateway *g,
 	return 0;
 }
 
-static int bridge_check_gateway(struct nl *host, const struct link *gateway,
+static int bridge_check_gateway(struct nl *host_nl, const struct link *gateway,
 				const struct ip_net *address, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
 	struct err why = { 0 };
 	char text[IP_NET_STRLEN];
 	size_t i = 0;
-	int r = addr_list_all(host, gateway->index, &all, &why);
+	int r = addr_list_all(host_nl, gateway->index, &all, &why);
 
 	if (r < 0)
 		return cni_check_merge_error(e, r, &why);
@@ -189,12 +190,12 @@ static int bridge_check_gateway(struct nl *host, const struct link *gateway,
 	if (i == all.count)
 		return cni_check_report_mismatch(e, "%s is missing" PHRASE_GATEWAY_MISSING "%s",
 						 gateway->name, ip_str(&address->addr, text));
-	if (route_has_connected(host, gateway->index, address, NULL) == 0)
+	if (route_has_connected(host_nl, gateway->index, address, NULL) == 0)
 		r = cni_check_report_mismatch(
 			e, PHRASE_NO_HOST_ROUTE " to %s on %s",
 			ip_net_str(&(struct ip_net){ ip_net_first(address), address->len }, text),
 			gateway->name);
-	if (address->addr.family == AF_INET6 && link_local_exists(host, gateway, NULL) == 0)
+	if (address->addr.family == AF_INET6 && link_local_exists(host_nl, gateway, NULL) == 0)
 		r = cni_check_report_mismatch(
 			e, "%s has no IPv6 link-local address, or no route to fe80::/64",
 			gateway->name);
@@ -209,12 +210,12 @@ struct ip_net bridge_gateway_get_routed_address(const struct cni_ip *ip)
 	return (struct ip_net){ ip->gateway, ip->address.len };
 }
 
-static int check_policy_routing(struct nl *host, const struct link *gateway,
+static int check_policy_routing(struct nl *host_nl, const struct link *gateway,
 				const struct cni_ip *ip, struct err *e)
 {
 	const struct ip_net address = bridge_gateway_get_routed_address(ip);
 	struct rule rule;
-	int r = fib_rule_find_diverting(host, gateway->index, &address, &rule, e);
+	int r = fib_rule_find_diverting(host_nl, gateway->index, &address, &rule, e);
 
 	if (r > 0)
 		return cni_check_report_mismatch(e,
@@ -224,10 +225,10 @@ static int check_policy_routing(struct nl *host, const struct link *gateway,
 	return r;
 }
 
-int bridge_gateway_check(struct nl *host, const struct bridge_gateway *g, const struct link *bridge,
-			 const struct cni_request *rq, struct err *e)
+int bridge_gateway_check(struct nl *host_nl, const struct bridge_gateway *g,
+			 const struct link *bridge, const struct cni_request *rq, struct err *e)
 {
-	const struct cni_result *prev = rq->prev;
+	const struct cni_result *prev = rq->prev_result;
 	const struct cni_iface *iface = attachment_find_in_prev_result(rq);
 	char name[IFNAMSIZ];
 	struct link gateway;
@@ -235,12 +236,12 @@ int bridge_gateway_check(struct nl *host, const struct bridge_gateway *g, const 
 
 	if (!g->is_gateway || !iface)
 		return 0;
-	r = attachment_check_link(host, bridge_gateway_name(g, bridge->name, name), PHRASE_ON_HOST,
-				  &gateway, e);
+	r = attachment_check_link(host_nl, bridge_gateway_name(g, bridge->name, name),
+				  PHRASE_ON_HOST, &gateway, e);
 	if (r < 0)
 		return r;
 	if (g->vlan && bridge->vlan_filtering &&
-	    bridge_vlan_is_gateway_connected(host, bridge, g->vlan, &gateway, NULL) == 0)
+	    bridge_vlan_is_gateway_connected(host_nl, bridge, g->vlan, &gateway, NULL) == 0)
 		r = cni_check_report_mismatch(e,
 					      "%s, " PHRASE_GATEWAY_OF_VLAN
 					      " %u, is not connected to that VLAN",
@@ -251,11 +252,11 @@ int bridge_gateway_check(struct nl *host, const struct bridge_gateway *g, const 
 
 		if (ip->iface != iface - prev->ifaces || !ip_is_set(&ip->gateway))
 			continue;
-		CNI_CHECK_STEP(r, bridge_check_gateway(host, &gateway, &address, e));
+		CNI_CHECK_STEP(r, bridge_check_gateway(host_nl, &gateway, &address, e));
 		if (!g->is_internal)
 			CNI_CHECK_STEP(r, attachment_check_forwarding(gateway.name,
 								      ip->gateway.family, e));
-		CNI_CHECK_STEP(r, check_policy_routing(host, &gateway, ip, e));
+		CNI_CHECK_STEP(r, check_policy_routing(host_nl, &gateway, ip, e));
 	}
 
 	return r;

@@ -32,7 +32,7 @@ void bridge_gateway_add_to_result(const struct bridge_gateway *g, struct cni_res
  *
  * Return: 0; -EEXIST with CNI_E_CONFIG naming the conflicting interface; or another errno.
  */
-int bridge_gateway_reclaim_addresses(struct nl *host, const struct bridge_gateway *g,
+int bridge_gateway_reclaim_addresses(struct nl *host_nl, const struct bridge_gateway *g,
 				     const char *bridge, const struct cni_result *res,
 				     struct err *e);
 
@@ -42,7 +42,7 @@ int bridge_gateway_reclaim_addresses(struct nl *host, const struct bridge_gatewa
  * Return: 0, even if the host is not the gateway; -EEXIST with CNI_E_CONFIG naming a conflicting
  * address; or another errno.
  */
-int bridge_gateway_set_up(struct nl *host, const struct bridge_gateway *g,
+int bridge_gateway_set_up(struct nl *host_nl, const struct bridge_gateway *g,
 			  const struct link *bridge, const struct cni_result *res, bool repair,
 			  struct link *ret, struct err *e);
 
@@ -53,7 +53,7 @@ struct ip_net bridge_gateway_get_routed_address(const struct cni_ip *ip);
  * Compare the host with prevResult.  @e may hold earlier differences.
  * Return: 0, -ESTALE with the differences, or another errno.
  */
-int bridge_gateway_check(struct nl *host, const struct bridge_gateway *g, const struct link *bridge,
-			 const struct cni_request *rq, struct err *e);
+int bridge_gateway_check(struct nl *host_nl, const struct bridge_gateway *g,
+			 const struct link *bridge, const struct cni_request *rq, struct err *e);
 
 #endif

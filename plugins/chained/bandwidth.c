@@ -137,31 +137,32 @@ static struct tc_tbf rate_limit_to_tbf(const struct limit *l)
  * Return: 1; 0 if the container's interface has no such peer; -ENODEV if the interface is missing;
  * or another errno.
  */
-static int find_host_veth(const struct cni_request *rq, struct nl *host, struct link *ret,
+static int find_host_veth(const struct cni_request *rq, struct nl *host_nl, struct link *ret,
 			  struct err *e)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	struct link inner = { 0 }, port;
 	bool is_own_veth;
 	int r;
 
 	/* The container may have renamed or moved its end, and the limits still apply. */
 	if (plugin_env_get().skips_container_side &&
-	    link_get(host, rq->owner.host_ifname, ret, NULL) == 0 && strcmp(ret->kind, "veth") == 0)
+	    link_get(host_nl, rq->owner.host_ifname, ret, NULL) == 0 &&
+	    strcmp(ret->kind, "veth") == 0)
 		return 1;
-	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, e);
+	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 	if (r == 0)
-		r = link_get(inside, rq->ifname, &inner, e);
+		r = link_get(container_nl, rq->ifname, &inner, e);
 	if (r < 0 || strcmp(inner.kind, "veth") != 0)
 		return r;
-	r = link_get_by_index(host, inner.peer, &port, e);
+	r = link_get_by_index(host_nl, inner.iflink, &port, e);
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
 	is_own_veth = strcmp(port.name, rq->owner.host_ifname) == 0;
-	for (size_t i = 0; rq->prev && i < rq->prev->n_ifaces; i++)
-		is_own_veth |= !rq->prev->ifaces[i].sandbox &&
-			       strcmp(rq->prev->ifaces[i].name, port.name) == 0;
-	if (!is_own_veth || strcmp(port.kind, "veth") != 0 || port.peer != inner.index)
+	for (size_t i = 0; rq->prev_result && i < rq->prev_result->n_ifaces; i++)
+		is_own_veth |= !rq->prev_result->ifaces[i].sandbox &&
+			       strcmp(rq->prev_result->ifaces[i].name, port.name) == 0;
+	if (!is_own_veth || strcmp(port.kind, "veth") != 0 || port.iflink != inner.index)
 		return 0;
 	*ret = port;
 
@@ -174,34 +175,34 @@ static int ignore_missing_qdisc(int r)
 	return r == -ENOENT || r == -EINVAL || r == -ENODEV ? 0 : r;
 }
 
-static int bandwidth_remove_tbf(struct nl *host, int index, struct err *e)
+static int bandwidth_remove_tbf(struct nl *host_nl, int index, struct err *e)
 {
-	tc_put_del_tbf(host, index);
+	tc_put_del_tbf(host_nl, index);
 
-	return ignore_missing_qdisc(nl_commit(host, e));
+	return ignore_missing_qdisc(nl_commit(host_nl, e));
 }
 
 /* Removes the redirection to @ifb; a clsact of another tool stays. */
-static int bandwidth_remove_redirect(struct nl *host, int index, const struct link *ifb,
+static int bandwidth_remove_redirect(struct nl *host_nl, int index, const struct link *ifb,
 				     struct err *e)
 {
 	struct tc_redirect redirect;
-	int kind = tc_get_ingress(host, index, e), r;
+	int kind = tc_get_ingress(host_nl, index, e), r;
 
 	if (kind <= 0)
 		return kind;
-	r = tc_get_redirect(host, index, &redirect, e);
+	r = tc_get_redirect(host_nl, index, &redirect, e);
 	if (r < 0)
 		return r;
 	/* Our redirection has index 0 if the ifb is gone, and is missing if ADD was killed. */
 	if (r > 0 && redirect.target_ifindex != 0 && redirect.target_ifindex != ifb->index)
 		return 0;
 	if (kind == TC_INGRESS)
-		tc_put_del_ingress(host, index);
+		tc_put_del_ingress(host_nl, index);
 	else if (r > 0)
-		tc_put_del_redirect(host, index, redirect.handle);
+		tc_put_del_redirect(host_nl, index, redirect.handle);
 
-	return ignore_missing_qdisc(nl_commit(host, e));
+	return ignore_missing_qdisc(nl_commit(host_nl, e));
 }
 
 /* ---- ADD ----------------------------------------------------------------- */
@@ -209,19 +210,19 @@ static int bandwidth_remove_redirect(struct nl *host, int index, const struct li
 struct bandwidth_call {
 	const struct cni_request *rq;
 	struct bandwidth_conf conf;
-	struct nl *host;
+	struct nl *host_nl;
 	struct link port, ifb;
 	bool has_clsact; /* the port already has a clsact qdisc, which is kept */
 };
 
 static int check_qdisc_conflicts(struct bandwidth_call *call, struct err *e)
 {
-	int r = nl_open(NETLINK_ROUTE, &call->host, e);
+	int r = nl_open(NETLINK_ROUTE, &call->host_nl, e);
 	struct tc_tbf_state tbf;
 	struct tc_redirect redirect;
 
 	if (r == 0)
-		r = find_host_veth(call->rq, call->host, &call->port, e);
+		r = find_host_veth(call->rq, call->host_nl, &call->port, e);
 	if (r < 0)
 		return r;
 	if (r == 0)
@@ -231,14 +232,14 @@ static int check_qdisc_conflicts(struct bandwidth_call *call, struct err *e)
 			       call->rq->ifname, call->rq->netns);
 
 	if (call->conf.ingress.rate)
-		r = tc_get_tbf(call->host, call->port.index, &tbf, e);
+		r = tc_get_tbf(call->host_nl, call->port.index, &tbf, e);
 	else
 		r = 0;
 	if (r == 0 && call->conf.egress.rate)
-		r = tc_get_ingress(call->host, call->port.index, e);
+		r = tc_get_ingress(call->host_nl, call->port.index, e);
 	if (r == TC_CLSACT) {
 		call->has_clsact = true;
-		r = tc_get_redirect(call->host, call->port.index, &redirect, e);
+		r = tc_get_redirect(call->host_nl, call->port.index, &redirect, e);
 		r = r > 0 && redirect.target_ifindex < 0 ? 0 : r;
 	}
 	if (r > 0)
@@ -266,26 +267,26 @@ static void warn_if_burst_below_mtu(const struct bandwidth_call *call, const str
 static void roll_back_bandwidth_limits(struct bandwidth_call *call)
 {
 	if (call->conf.egress.rate)
-		(void)bandwidth_remove_redirect(call->host, call->port.index, &call->ifb, NULL);
+		(void)bandwidth_remove_redirect(call->host_nl, call->port.index, &call->ifb, NULL);
 	if (call->conf.ingress.rate)
-		(void)bandwidth_remove_tbf(call->host, call->port.index, NULL);
+		(void)bandwidth_remove_tbf(call->host_nl, call->port.index, NULL);
 	if (call->ifb.index)
-		(void)link_del_async(call->host, call->ifb.index, NULL);
+		(void)link_del_async(call->host_nl, call->ifb.index, NULL);
 }
 
 /* An existing ifb is an orphan, left by a container that vanished without a DEL. */
 static int create_ifb(struct bandwidth_call *call, struct err *e)
 {
 	struct link old;
-	int r = ifb_add(call->host, &call->rq->owner, call->port.mtu, &call->ifb, e);
+	int r = ifb_add(call->host_nl, &call->rq->owner, call->port.mtu, &call->ifb, e);
 
-	if (r != -EEXIST || ifb_find(call->host, call->rq, &old, NULL) <= 0)
+	if (r != -EEXIST || ifb_find(call->host_nl, call->rq, &old, NULL) <= 0)
 		return r;
-	r = link_del_async(call->host, old.index, e);
+	r = link_del_async(call->host_nl, old.index, e);
 
 	if (r < 0)
 		return r;
-	return ifb_add(call->host, &call->rq->owner, call->port.mtu, &call->ifb, e);
+	return ifb_add(call->host_nl, &call->rq->owner, call->port.mtu, &call->ifb, e);
 }
 
 static int install_bandwidth_limits(struct bandwidth_call *call, struct cni_result *res,
@@ -303,16 +304,16 @@ static int install_bandwidth_limits(struct bandwidth_call *call, struct cni_resu
 	ingress = rate_limit_to_tbf(&call->conf.ingress);
 	egress = rate_limit_to_tbf(&call->conf.egress);
 	if (call->conf.ingress.rate)
-		tc_put_tbf(call->host, call->port.index, &ingress);
+		tc_put_tbf(call->host_nl, call->port.index, &ingress);
 	if (call->conf.egress.rate) {
-		tc_put_tbf(call->host, call->ifb.index, &egress);
+		tc_put_tbf(call->host_nl, call->ifb.index, &egress);
 		if (!call->has_clsact)
-			tc_put_ingress(call->host, call->port.index);
+			tc_put_ingress(call->host_nl, call->port.index);
 	}
-	r = nl_commit(call->host, e);
+	r = nl_commit(call->host_nl, e);
 	if (r == 0 && call->conf.egress.rate) {
-		tc_put_redirect(call->host, call->port.index, call->has_clsact, call->ifb.index);
-		r = nl_commit(call->host, e);
+		tc_put_redirect(call->host_nl, call->port.index, call->has_clsact, call->ifb.index);
+		r = nl_commit(call->host_nl, e);
 	}
 	if (r < 0) {
 		r = err_wrap(e, r, "limit %s", call->port.name);
@@ -341,7 +342,7 @@ static int bandwidth_add(const struct cni_request *rq, struct cni_result *res, s
 		warn_if_burst_below_mtu(&call, &call.conf.egress, "egress");
 		r = install_bandwidth_limits(&call, res, e);
 	}
-	nl_close(call.host);
+	nl_close(call.host_nl);
 
 	return r;
 }
@@ -349,55 +350,55 @@ static int bandwidth_add(const struct cni_request *rq, struct cni_result *res, s
 /* ---- DEL ----------------------------------------------------------------- */
 
 /* An administrator's tbf often has the same handle, and is no leftover of an earlier config. */
-static bool has_own_tbf(struct nl *host, int index)
+static bool has_own_tbf(struct nl *host_nl, int index)
 {
 	struct tc_tbf_state tbf;
 
-	return tc_get_tbf(host, index, &tbf, NULL) > 0 && tc_tbf_has_own_latency(&tbf);
+	return tc_get_tbf(host_nl, index, &tbf, NULL) > 0 && tc_tbf_has_own_latency(&tbf);
 }
 
 /* Restore the veth to its state before ADD; an earlier plugin of the chain deletes it. */
-static int remove_veth_qdiscs(const struct cni_request *rq, struct nl *host, const struct link *ifb,
-			      struct err *e)
+static int remove_veth_qdiscs(const struct cni_request *rq, struct nl *host_nl,
+			      const struct link *ifb, struct err *e)
 {
 	struct bandwidth_conf conf;
 	struct link port;
 	int r = 0;
 
 	if (rq->netns_fd >= 0)
-		r = find_host_veth(rq, host, &port, e);
+		r = find_host_veth(rq, host_nl, &port, e);
 	if (r <= 0)
 		return r == -ENODEV ? 0 : r;
-	r = bandwidth_remove_redirect(host, port.index, ifb, e);
+	r = bandwidth_remove_redirect(host_nl, port.index, ifb, e);
 	if (rq->command == CNI_REPAIR && bandwidth_conf_read(rq, &conf, NULL) == 0 &&
-	    !conf.ingress.rate && !has_own_tbf(host, port.index))
+	    !conf.ingress.rate && !has_own_tbf(host_nl, port.index))
 		return r;
 
 	if (r < 0)
 		return r;
-	return bandwidth_remove_tbf(host, port.index, e);
+	return bandwidth_remove_tbf(host_nl, port.index, e);
 }
 
 static int bandwidth_del(const struct cni_request *rq, struct err *e)
 {
-	AUTO(nl_closep) struct nl *host = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL;
 	struct bandwidth_conf conf;
 	struct err next = { 0 };
 	struct link ifb = { 0 };
 	int first, r;
 
-	r = nl_open(NETLINK_ROUTE, &host, e);
+	r = nl_open(NETLINK_ROUTE, &host_nl, e);
 	if (r == 0)
-		r = ifb_find(host, rq, &ifb, e);
+		r = ifb_find(host_nl, rq, &ifb, e);
 	if (r < 0)
 		return r;
 	/* No ifb and no limits in the config: an ingress limit would vanish with the veth. */
 	if (r == 0 && rq->command != CNI_REPAIR && bandwidth_conf_read(rq, &conf, NULL) == 0 &&
 	    has_no_bandwidth_limits(&conf))
 		return 0;
-	first = remove_veth_qdiscs(rq, host, &ifb, e);
+	first = remove_veth_qdiscs(rq, host_nl, &ifb, e);
 	if (ifb.index)
-		r = link_del_async(host, ifb.index, &next);
+		r = link_del_async(host_nl, ifb.index, &next);
 	else
 		r = 0;
 
@@ -414,7 +415,7 @@ static int bandwidth_check_tbf(struct bandwidth_call *c, const struct link *link
 	const struct tc_tbf former = tc_tbf_of_bits(l->rate, l->runtime_burst ?: l->burst);
 	struct tc_tbf_state have;
 	struct err step = { 0 };
-	int r = tc_get_tbf(c->host, link->index, &have, &step);
+	int r = tc_get_tbf(c->host_nl, link->index, &have, &step);
 
 	if (r < 0)
 		return cni_check_merge_error(e, r, &step);
@@ -441,7 +442,7 @@ static int bandwidth_check_egress(struct bandwidth_call *c, struct err *e)
 	struct tc_redirect redirect;
 	struct err step = { 0 };
 	struct link ifb;
-	int r = ifb_find(c->host, c->rq, &ifb, &step), found;
+	int r = ifb_find(c->host_nl, c->rq, &ifb, &step), found;
 
 	if (r < 0)
 		return cni_check_merge_error(e, r, &step);
@@ -453,7 +454,7 @@ static int bandwidth_check_egress(struct bandwidth_call *c, struct err *e)
 	else
 		r = cni_check_report_mismatch(e, "egressRate: %s is down", ifb.name);
 	CNI_CHECK_STEP(r, bandwidth_check_tbf(c, &ifb, &c->conf.egress, "egress", e));
-	found = tc_get_redirect(c->host, c->port.index, &redirect, &step);
+	found = tc_get_redirect(c->host_nl, c->port.index, &redirect, &step);
 	if (found < 0)
 		CNI_CHECK_STEP(r, cni_check_merge_error(e, found, &step));
 	else if (found == 0 || redirect.target_ifindex != ifb.index)
@@ -469,12 +470,12 @@ static int check_redirect_target(struct bandwidth_call *c, struct err *e)
 {
 	struct tc_redirect redirect;
 	struct link ifb;
-	int r = tc_get_redirect(c->host, c->port.index, &redirect, e);
+	int r = tc_get_redirect(c->host_nl, c->port.index, &redirect, e);
 
 	if (r <= 0)
 		return r;
 	if (redirect.target_ifindex &&
-	    link_get_by_index(c->host, redirect.target_ifindex, &ifb, NULL) == 0 &&
+	    link_get_by_index(c->host_nl, redirect.target_ifindex, &ifb, NULL) == 0 &&
 	    (ifb.flags & IFF_UP))
 		return 0;
 
@@ -490,11 +491,11 @@ static int check_surplus_limits(struct bandwidth_call *c, struct err *e)
 	struct link ifb;
 	int r = 0;
 
-	if (!c->conf.ingress.rate && has_own_tbf(c->host, c->port.index))
+	if (!c->conf.ingress.rate && has_own_tbf(c->host_nl, c->port.index))
 		r = cni_check_report_mismatch(
 			e, "ingressRate: %s has a limit that is no longer in the config",
 			c->port.name);
-	if (!c->conf.egress.rate && ifb_find(c->host, c->rq, &ifb, NULL) > 0)
+	if (!c->conf.egress.rate && ifb_find(c->host_nl, c->rq, &ifb, NULL) > 0)
 		r = cni_check_report_mismatch(
 			e, "egressRate: %s has a limit that is no longer in the config", ifb.name);
 
@@ -503,7 +504,7 @@ static int check_surplus_limits(struct bandwidth_call *c, struct err *e)
 
 static int check_bandwidth_limits(struct bandwidth_call *c, struct err *e)
 {
-	int r = find_host_veth(c->rq, c->host, &c->port, e);
+	int r = find_host_veth(c->rq, c->host_nl, &c->port, e);
 
 	/* The interface plugin reports a missing veth. */
 	if (r <= 0 && has_no_bandwidth_limits(&c->conf))
@@ -541,11 +542,11 @@ static int bandwidth_check(const struct cni_request *rq, struct err *e)
 	r = bandwidth_conf_read(rq, &c.conf, e);
 	if (r < 0 || (has_no_bandwidth_limits(&c.conf) && !plugin_env_prunes("bandwidth")))
 		return r;
-	r = nl_open(NETLINK_ROUTE, &c.host, e);
+	r = nl_open(NETLINK_ROUTE, &c.host_nl, e);
 	if (r < 0)
 		return r;
 	r = check_bandwidth_limits(&c, e);
-	nl_close(c.host);
+	nl_close(c.host_nl);
 
 	return r;
 }
@@ -568,7 +569,7 @@ static int bandwidth_repair(const struct cni_request *rq, struct err *e)
 	r = check_qdisc_conflicts(&call, e);
 	if (r == 0)
 		r = install_bandwidth_limits(&call, &res, e);
-	nl_close(call.host);
+	nl_close(call.host_nl);
 
 	return r;
 }

@@ -66,7 +66,7 @@ static int find_configured_chained_plugins(const struct cni_request *rq, struct 
 		part->rq.root_conf = &rq->conf;
 	}
 	/* Docker's driver publishes ports while dockerd is still configuring the container. */
-	if (rq->command == CNI_REPAIR && plugin_env_get().ports_only)
+	if (rq->command == CNI_REPAIR && plugin_env_get().repairs_only_ports)
 		for (size_t i = 0; i < N_PARTS; i++)
 			if (i != PORTMAP)
 				ret->list[i].plugin = NULL;
@@ -110,7 +110,7 @@ static int count_owned_nft_elements(struct nl *nft, struct cni_request *rq,
 	owned_elements_append_value(&owned, &ruleset_pinned, &port, NULL);
 	owned_elements_append_value(&owned, &ruleset_guarded, &port, NULL);
 	r = owned_elements_match(nft, &owned, element_filter_by_owner(owner), e);
-	rq->lacks_antispoof = r >= 0 && owned.list[owned.count - 1].state == OWNERSHIP_NONE;
+	rq->lacks_antispoof = r >= 0 && owned.list[owned.count - 1].ownership == OWNERSHIP_NONE;
 
 	return r > 0 && !rq->lacks_antispoof ? r - 1 : r;
 }
@@ -118,10 +118,11 @@ static int count_owned_nft_elements(struct nl *nft, struct cni_request *rq,
 /* An egress limit shows up as an ifb in prevResult.  An ingress limit vanishes with the veth. */
 static bool may_have_ifb(const struct cni_request *rq)
 {
-	bool had_ifb = !rq->prev || rq->command != CNI_DEL;
+	bool had_ifb = !rq->prev_result || rq->command != CNI_DEL;
 
-	for (size_t i = 0; !had_ifb && i < rq->prev->n_ifaces; i++)
-		had_ifb = !rq->prev->ifaces[i].sandbox && ifb_is_name(rq->prev->ifaces[i].name);
+	for (size_t i = 0; !had_ifb && i < rq->prev_result->n_ifaces; i++)
+		had_ifb = !rq->prev_result->ifaces[i].sandbox &&
+			  ifb_is_name(rq->prev_result->ifaces[i].name);
 
 	return had_ifb;
 }
@@ -166,9 +167,9 @@ static int run_chained_del_in_reverse(struct parts *p, const struct cni_result *
 		struct err next = { 0 };
 		int result;
 
-		part->rq.prev = prev;
+		part->rq.prev_result = prev;
 		part->rq.nft = nft;
-		part->rq.keeps_address = keeps_address;
+		part->rq.address_still_in_use = keeps_address;
 		if (part->plugin)
 			result = part->plugin->del(&part->rq, &next);
 		else
@@ -187,7 +188,7 @@ static int builtin_chain_del(const struct cni_request *rq, struct err *e)
 
 	if (r < 0)
 		return r;
-	return run_chained_del_in_reverse(&p, rq->prev, e);
+	return run_chained_del_in_reverse(&p, rq->prev_result, e);
 }
 
 /* ---- ADD ----------------------------------------------------------------- */
@@ -200,7 +201,7 @@ static int run_chained_add(struct part *part, struct cni_result *res, struct err
 
 	if (!part->plugin)
 		return 0;
-	part->rq.prev = res;
+	part->rq.prev_result = res;
 	cni_result_copy(res, &next);
 	r = part->plugin->add(&part->rq, &next, e);
 	if (r < 0) {
@@ -231,7 +232,7 @@ int builtin_chain_restrict_early(const struct cni_request *rq, const struct cni_
 
 	if (r < 0 || !p.list[FIREWALL].plugin || !*rq->has_foreign_bridge)
 		return r;
-	p.list[FIREWALL].rq.prev = res;
+	p.list[FIREWALL].rq.prev_result = res;
 	has_early_restrictions = true;
 
 	return firewall_restrict_early(&p.list[FIREWALL].rq, e);
@@ -242,7 +243,7 @@ static void undo_early_steps(struct parts *p, const struct cni_result *res)
 {
 	policy_cancel_early_add(&p->list[POLICY].rq);
 	if (has_early_restrictions) {
-		p->list[FIREWALL].rq.prev = res;
+		p->list[FIREWALL].rq.prev_result = res;
 		(void)firewall_plugin.del(&p->list[FIREWALL].rq, NULL);
 	}
 }
@@ -259,7 +260,7 @@ static int install_nat_and_forward_rules(struct parts *p, const struct cni_resul
 	struct firewall_batch batch = { 0 };
 	int r;
 
-	portmap->rq.prev = firewall->rq.prev = res;
+	portmap->rq.prev_result = firewall->rq.prev_result = res;
 	if (portmap->plugin) {
 		r = portmap_prepare_add(&portmap->rq, &ports, e);
 		if (r < 0)
@@ -318,7 +319,7 @@ static int builtin_chain_add(const struct cni_request *rq, struct cni_result *re
 	p.list[FIREWALL].rq.has_foreign_bridge = &has_foreign_bridge;
 	if (p.list[PORTMAP].plugin || p.list[FIREWALL].plugin) {
 		(void)nl_open(NETLINK_NETFILTER, &nft, NULL);
-		p.list[MAIN_PLUGIN].rq.masq = &p.masq;
+		p.list[MAIN_PLUGIN].rq.deferred_masq = &p.masq;
 		p.list[MAIN_PLUGIN].rq.nft = nft;
 	}
 	r = plugins[MAIN_PLUGIN]->add(&p.list[MAIN_PLUGIN].rq, res, e);

@@ -27,7 +27,7 @@ static int dnsname_read_conf(const struct cni_request *rq, struct dnsname *ret, 
 {
 	static const struct jn_key keys[] = {
 		{ "domainName", JN_CALL, offsetof(struct dnsname, domain),
-		  .call = dns_parse_domain_option },
+		  .parse = dns_parse_domain_option },
 		{ 0 },
 	};
 

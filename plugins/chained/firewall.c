@@ -64,7 +64,7 @@ static int firewall_read_forward_mark_bit(const struct jnode *n, void *data, str
 	int r = jn_uint(n, 0, 31, &bit, e);
 
 	if (r == 0)
-		((struct forward_policy *)data)->mark = 1u << bit;
+		((struct forward_policy *)data)->accept_mark = 1u << bit;
 
 	return r;
 }
@@ -114,18 +114,18 @@ static const struct jn_key conf_keys[] = {
 	  .choices = "nftables iptables firewalld" },
 	{ "ingressPolicy", JN_WORD, offsetof(struct forward_policy, ingress_policy), INGRESS_OPEN,
 	  .choices = "open same-bridge isolated" },
-	{ "iptablesAdminChainName", JN_CALL, 0, .call = firewall_read_admin_chain },
-	{ "firewalldZone", JN_STR, offsetof(struct forward_policy, zone) },
-	{ "markBit", JN_CALL, 0, .call = firewall_read_forward_mark_bit },
+	{ "iptablesAdminChainName", JN_CALL, 0, .parse = firewall_read_admin_chain },
+	{ "firewalldZone", JN_STR, offsetof(struct forward_policy, firewalld_zone) },
+	{ "markBit", JN_CALL, 0, .parse = firewall_read_forward_mark_bit },
 	{ "unpublished", JN_WORD, offsetof(struct forward_policy, unpublished_ports),
 	  UNPUBLISHED_OPEN, .choices = "open closed" },
-	{ "fastpath", JN_CALL, 0, .call = firewall_read_fastpath },
+	{ "fastpath", JN_CALL, 0, .parse = firewall_read_fastpath },
 	{ "internal", JN_BOOL, offsetof(struct forward_policy, internal) },
-	{ "strict", JN_BOOL, offsetof(struct forward_policy, strict) },
+	{ "strict", JN_BOOL, offsetof(struct forward_policy, strict_isolation) },
 	{ "hairpin", JN_BOOL, offsetof(struct forward_policy, hairpin) },
-	{ "routedSources", JN_BOOL, offsetof(struct forward_policy, routed_sources) },
+	{ "routedSources", JN_BOOL, offsetof(struct forward_policy, accepts_routed_sources) },
 	{ "spoofchk", JN_BOOL, offsetof(struct forward_policy, spoofchk) },
-	{ "iccExcept", JN_CALL, 0, .call = firewall_read_icc_except }, /* overrides spoofchk */
+	{ "iccExcept", JN_CALL, 0, .parse = firewall_read_icc_except }, /* overrides spoofchk */
 	{ 0 },
 };
 
@@ -157,9 +157,9 @@ static int parse_firewall_acls(const struct cni_request *rq, struct forward_poli
 	if (r == 0 && !lists.ingress.is_set && jn_get(&rq->conf, "ingress", &list))
 		r = acl_parse(&list, rq->network, ACL_INGRESS, &conf->ingress, e);
 	if (r == 0 && jn_get(&rq->conf, "blockRoutedExcept", &list))
-		r = acl_parse(&list, rq->network, ACL_ROUTED, &conf->routed_exempt, e);
-	conf->egress = lists.plain_acl;
-	lists.plain_acl = (struct acl){ 0 };
+		r = acl_parse(&list, rq->network, ACL_ROUTED, &conf->block_routed_except, e);
+	conf->egress = lists.plain_egress_acl;
+	lists.plain_egress_acl = (struct acl){ 0 };
 
 	return r;
 }
@@ -167,12 +167,12 @@ static int parse_firewall_acls(const struct cni_request *rq, struct forward_poli
 static int firewall_conf_read(const struct cni_request *rq, struct forward_policy *ret,
 			      struct err *e)
 {
-	struct forward_policy conf = { .admin_chain = "CNI-ADMIN", .zone = "" };
+	struct forward_policy conf = { .admin_chain = "CNI-ADMIN", .firewalld_zone = "" };
 	int r = jn_read_object_keys(&rq->conf, conf_keys, &conf, e);
 
-	conf.has_zone_key = *conf.zone != '\0';
+	conf.has_zone_key = *conf.firewalld_zone != '\0';
 	if (!conf.has_zone_key)
-		conf.zone = "trusted";
+		conf.firewalld_zone = "trusted";
 	if (r == 0)
 		r = parse_firewall_acls(rq, &conf, e);
 	if (r < 0)
@@ -215,9 +215,9 @@ static struct fastpath_request describe_fastpath(const struct cni_request *rq,
 		.n_bridges = 1,
 		.mode = mode,
 		.has_acls = acl_is_set(&policy->ingress) || acl_is_set(&policy->egress),
-		.port = policy->port,
-		.loader = has_loader ? loader : NULL,
-		.cni_path = rq->path,
+		.new_port = policy->port,
+		.loader_path = has_loader ? loader : NULL,
+		.cni_path = rq->cni_path,
 	};
 }
 
@@ -241,12 +241,12 @@ static int configure_fastpath(struct nl *nft, const struct cni_request *rq,
 		if (rq->command != CNI_ADD && fastpath_check(nft, &req, NULL) == 0)
 			return 0;
 	}
-	if (rq->command == CNI_ADD && req.loader && access(req.loader, X_OK) < 0)
+	if (rq->command == CNI_ADD && req.loader_path && access(req.loader_path, X_OK) < 0)
 		fprintf(stderr,
 			"firewall: fastpath runs without BPF programs: %s is missing: build it "
 			"with "
 			"clang and libbpf, and install it in the CNI plugin directory\n",
-			req.loader);
+			req.loader_path);
 	r = fastpath_reconcile(nft, &req, e);
 
 	return r < 0 ? r : 0;
@@ -283,7 +283,7 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
 		return r;
 	forward_policy_skip_needless_sources(ret);
 	c = (struct coexist){ .nl = nft, .chain = "FORWARD" };
-	r = ruleset_get_mark(nft, ret->mark, &c.mark, e);
+	r = ruleset_get_mark(nft, ret->accept_mark, &c.mark, e);
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(families); i++) {
 		c.family = families[i];
 		if (!has_accept_fwmark(ret, c.family))
@@ -357,7 +357,8 @@ static int firewall_del(const struct cni_request *rq, struct err *e)
 	struct nl *nft = NULL;
 	/* If the config has become invalid, assume that it isolated its bridge. */
 	AUTO(forward_policy_free_fields)
-	struct forward_policy policy = { .ingress_policy = INGRESS_ISOLATED, .zone = "trusted" };
+	struct forward_policy policy = { .ingress_policy = INGRESS_ISOLATED,
+					 .firewalld_zone = "trusted" };
 	int r;
 
 	(void)firewall_conf_read(rq, &policy, NULL);
@@ -378,7 +379,7 @@ static int check_third_party_chains(struct nl *nft, const struct forward_policy 
 	static const char *const chains[] = { "FORWARD", "INPUT" };
 	struct coexist c = { .nl = nft };
 	struct err next;
-	int r = ruleset_get_mark(nft, policy->mark, &c.mark, e);
+	int r = ruleset_get_mark(nft, policy->accept_mark, &c.mark, e);
 
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(families) * ARRAY_SIZE(chains); i++) {
 		c.family = families[i / ARRAY_SIZE(chains)];
@@ -430,7 +431,8 @@ static int firewall_gc(const struct cni_request *rq, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nft = NULL;
 	AUTO(gc_clear_valid_attachments) struct gc gc = { 0 };
-	AUTO(forward_policy_free_fields) struct forward_policy conf = { .zone = "trusted" };
+	AUTO(forward_policy_free_fields)
+	struct forward_policy conf = { .firewalld_zone = "trusted" };
 	int r;
 
 	(void)firewall_conf_read(rq, &conf, NULL);
@@ -438,7 +440,7 @@ static int firewall_gc(const struct cni_request *rq, struct err *e)
 	if (r < 0)
 		return r;
 	gc_init_valid_attachments(&gc, rq->network, rq->gc_valid, rq->n_gc_valid);
-	gc.firewalld_zone = conf.zone;
+	gc.firewalld_zone = conf.firewalld_zone;
 	r = forward_policy_gc(nft, conf.backend, &gc, e);
 	if (r >= 0 && conf.fastpath) {
 		char loader[PATH_MAX];

@@ -229,7 +229,7 @@ static int policy_check(const struct cni_request *rq, struct err *e)
 {
 	if (!cni_check_is_strict(rq))
 		return 0;
-	return enforce_pod_policies(rq, rq->prev, e);
+	return enforce_pod_policies(rq, rq->prev_result, e);
 }
 
 struct policy_gc {

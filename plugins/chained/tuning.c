@@ -252,7 +252,7 @@ static int plan_link_changes(struct tuning_add *a, struct err *e)
 	have = link_tuning_from_link(&a->link, a->conf.want.valid_mask);
 	a->changes = a->conf.want;
 	a->changes.valid_mask = link_tuning_diff(&a->conf.want, &have);
-	a->backup.link = link_tuning_from_link(&a->link, a->changes.valid_mask);
+	a->backup.link_settings = link_tuning_from_link(&a->link, a->changes.valid_mask);
 
 	return 0;
 }
@@ -264,7 +264,7 @@ static int write_sysctls(void *data, struct err *e)
 
 	for (size_t i = 0; i < a->backup.n_sysctls; i++) {
 		const struct backup_sysctl *s = &a->backup.sysctls[i];
-		int r = netsysctl_write(s->path, s->new, e);
+		int r = netsysctl_write(s->path, s->new_value, e);
 
 		if (r < 0)
 			return report_sysctl_error(
@@ -289,10 +289,11 @@ static int restore_sysctls(void *data, struct err *e)
 		AUTO_FREE char *current = NULL;
 		int r = netsysctl_read(s->path, &current, &next);
 
-		if (r == 0 && s->old && (a->force || netsysctl_values_equal(current, s->new)))
-			r = netsysctl_write(s->path, s->old, &next);
+		if (r == 0 && s->old_value &&
+		    (a->force || netsysctl_values_equal(current, s->new_value)))
+			r = netsysctl_write(s->path, s->old_value, &next);
 		/* Per-interface sysctls vanish with their interface. */
-		if (r < 0 && r != -ENOENT && s->old)
+		if (r < 0 && r != -ENOENT && s->old_value)
 			first = err_keep_first(first, e, r, &next);
 	}
 
@@ -304,13 +305,13 @@ static int tuning_restore_from_backup(struct tuning_add *a, struct err *e)
 	struct err next = { 0 };
 	int r = 0;
 
-	if (a->backup.link.valid_mask) {
+	if (a->backup.link_settings.valid_mask) {
 		if (!a->container_nl)
 			r = netns_nl_open(a->rq->netns_fd, NETLINK_ROUTE, &a->container_nl, e);
 		if (r == 0)
 			r = link_get(a->container_nl, a->rq->ifname, &a->link, e);
 		if (r == 0) {
-			link_tuning_put(a->container_nl, a->link.index, &a->backup.link);
+			link_tuning_put(a->container_nl, a->link.index, &a->backup.link_settings);
 			r = nl_commit(a->container_nl, e);
 		} else if (r == -ENODEV) {
 			r = 0;
@@ -524,14 +525,14 @@ static int check_sysctls(void *data, struct err *e)
 static int tuning_check_link(const struct cni_request *rq, const struct tuning_conf *conf,
 			     struct err *e)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	struct err step = { 0 };
 	struct link link;
-	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &inside, &step);
+	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, &step);
 
 	if (r < 0)
 		return cni_check_merge_error(e, r, &step);
-	r = attachment_check_link(inside, rq->ifname, "in the container", &link, e);
+	r = attachment_check_link(container_nl, rq->ifname, "in the container", &link, e);
 
 	if (r < 0)
 		return r;
@@ -599,7 +600,7 @@ static int tuning_status(const struct cni_request *rq, struct err *e)
 
 const struct cni_plugin tuning_plugin = {
 	.name = "tuning",
-	.container_only = true,
+	.has_no_host_state = true,
 	.chained = true,
 	.add = tuning_add,
 	.del = tuning_del,

@@ -32,8 +32,9 @@ static void init_masquerade(const struct plugin_call *call, struct masq *masq,
 {
 	masq_init(masq, call->rq, call->conf->masq_backend, gateway_ifname, call->result);
 	memcpy(masq->snat_source, call->conf->masq_source, sizeof(masq->snat_source));
-	masq->covers_floating = call->conf->masq_subnet ||
-				json_is_true(json_object_get(call->rq->conf.json, "ipMasqSubnet"));
+	masq->covers_floating_ips =
+		call->conf->masq_floating_ips ||
+		json_is_true(json_object_get(call->rq->conf.json, "ipMasqSubnet"));
 	if (call->conf->routed4)
 		masq_exclude_family(masq, AF_INET);
 	if (call->conf->routed6)
@@ -52,7 +53,7 @@ static int prepare_masquerade(struct plugin_call *call, struct err *e)
 	if (r < 0)
 		return r;
 	init_masquerade(call, &call->masq, *gateway_ifname ? gateway_ifname : NULL);
-	call->masq.routed = strcmp(gateway_ifname, call->rq->owner.host_ifname) == 0;
+	call->masq.matches_link_group = strcmp(gateway_ifname, call->rq->owner.host_ifname) == 0;
 
 	return 0;
 }
@@ -63,9 +64,9 @@ int iface_plugin_add_masquerade(struct plugin_call *call, struct err *e)
 
 	if (!call->conf->ip_masq || call->new_result->n_ips == 0)
 		return 0;
-	if (call->rq->masq) {
-		init_masquerade(call, call->rq->masq, NULL);
-		call->rq->masq->routed = call->plugin->routed;
+	if (call->rq->deferred_masq) {
+		init_masquerade(call, call->rq->deferred_masq, NULL);
+		call->rq->deferred_masq->matches_link_group = call->plugin->routed;
 		return 0;
 	}
 	r = prepare_masquerade(call, e);
@@ -82,7 +83,7 @@ static int handle_surplus_masquerade(const struct plugin_call *call,
 	AUTO(masq_clear) struct masq all;
 
 	masq_init(&all, call->rq, call->masq.backend, call->masq.ifname, call->result);
-	all.routed = call->masq.routed;
+	all.matches_link_group = call->masq.matches_link_group;
 
 	return handle(call->nft, &all, call->conf->ip_masq ? &call->masq : NULL, e);
 }
@@ -154,7 +155,7 @@ static int delete_antispoof_rules(struct plugin_call *call, struct err *e)
  * Delete the attachment's ifb if the config has the key "bandwidth".  An egress limit that was
  * added to a running container has an ifb that is not in prevResult.
  */
-static int delete_ifb_of_update(struct nl *host, const struct cni_request *rq, struct err *e)
+static int delete_ifb_of_update(struct nl *host_nl, const struct cni_request *rq, struct err *e)
 {
 	char name[IFNAMSIZ];
 	struct link ifb;
@@ -163,8 +164,8 @@ static int delete_ifb_of_update(struct nl *host, const struct cni_request *rq, s
 		return 0;
 	ifb_format_name(&rq->owner, name);
 
-	if (link_find(host, name, &ifb, NULL) > 0 && strcmp(ifb.kind, "ifb") == 0)
-		return link_del_async(host, ifb.index, e);
+	if (link_find(host_nl, name, &ifb, NULL) > 0 && strcmp(ifb.kind, "ifb") == 0)
+		return link_del_async(host_nl, ifb.index, e);
 	return 0;
 }
 
@@ -172,7 +173,7 @@ static int delete_ifb_of_update(struct nl *host, const struct cni_request *rq, s
 static int delete_attachment_link(struct plugin_call *call, struct err *e)
 {
 	const char *kind = call->plugin->kind ?: "veth";
-	AUTO(nl_closep) struct nl *host = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL;
 	struct link link = { 0 };
 	struct err next = { 0 };
 	int r, found;
@@ -184,15 +185,15 @@ static int delete_attachment_link(struct plugin_call *call, struct err *e)
 	}
 	if (call->new_result)
 		return container_link_delete(call, kind, e);
-	r = nl_open(NETLINK_ROUTE, &host, e);
+	r = nl_open(NETLINK_ROUTE, &host_nl, e);
 	if (r < 0)
 		return r;
-	r = delete_ifb_of_update(host, call->rq, e);
-	found = link_find(host, call->rq->owner.host_ifname, &link, &next);
+	r = delete_ifb_of_update(host_nl, call->rq, e);
+	found = link_find(host_nl, call->rq->owner.host_ifname, &link, &next);
 	if (found < 0)
 		return err_keep_first(r, e, found, &next);
 	if (found > 0 && *link.alias)
-		return err_keep_first(r, e, link_del_async(host, link.index, &next), &next);
+		return err_keep_first(r, e, link_del_async(host_nl, link.index, &next), &next);
 	/* A pinned macvlan must go too, or the container could still send from its address. */
 	r = err_keep_first(r, e, macvlan_relay_delete(call->rq, &next), &next);
 

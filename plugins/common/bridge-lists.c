@@ -32,15 +32,16 @@ static int prepare(struct plugin_call *call, bool is_routed, struct allow_lists 
 		return r;
 	r = iface_plugin_open_nft(call, e);
 	if (r < 0)
-		return allow_lists_have_keywords(lists) || acl_is_set(&lists->plain_acl) ? r : 0;
+		return allow_lists_have_keywords(lists) || acl_is_set(&lists->plain_egress_acl) ? r
+												: 0;
 	*ret = (struct allow_bridge){ .rtnl = call->host_nl,
 				      .nft = call->nft,
 				      .link = &call->bridge,
 				      .lists = lists,
-				      .is_routed = is_routed,
+				      .has_gateway = is_routed,
 				      .is_add = is_add,
 				      .already_checked = !is_add && plugin_env_get().bridge_checked,
-				      .prune = is_add || plugin_env_prunes("firewall") };
+				      .prunes_surplus = is_add || plugin_env_prunes("firewall") };
 
 	return 1;
 }
@@ -55,10 +56,10 @@ static void start_logging(const struct plugin_call *call, struct allow_lists *li
 	AUTO_FREE char *name = container_name_for_dns(rq->args, rq->container_id);
 	struct allow_logger_request request = {
 		.mode = lists->audit ? ALLOW_LOG_AUDIT : ALLOW_LOG_ENFORCE,
-		.holder = allow_log_make_container(rq->owner.host_ifname,
-						   plugin_env_get().engine_container_id
-							   ?: rq->container_id,
-						   name),
+		.container = allow_log_make_container(rq->owner.host_ifname,
+						      plugin_env_get().engine_container_id
+							      ?: rq->container_id,
+						      name),
 	};
 	struct err why;
 
@@ -70,7 +71,7 @@ static void start_logging(const struct plugin_call *call, struct allow_lists *li
 	if (allow_logger_watch(&request, &why) < 0 && rq->command == CNI_ADD)
 		fprintf(stderr, "firewall: the allow-lists apply, but nothing is logged: %s\n",
 			why.msg);
-	lists->log_group = allow_logger_get_group(rq->network);
+	lists->nflog_group = allow_logger_get_group(rq->network);
 }
 
 /* Read the logger's group into @lists.  Return: whether the logger has died. */
@@ -80,7 +81,7 @@ static bool read_logging(struct allow_lists *lists)
 
 	if (!allow_lists_have_keywords(lists) || allow_log_open(lists->network, &log) < 0)
 		return false;
-	lists->log_group = (uint16_t)log.header.source.nflog_group;
+	lists->nflog_group = (uint16_t)log.header.source.nflog_group;
 
 	return allow_logger_is_dead(&log);
 }
@@ -93,18 +94,18 @@ int bridge_lists_apply(struct plugin_call *call, bool is_routed, struct err *e)
 
 	if (r > 0 && allow_lists_have_keywords(&lists))
 		start_logging(call, &lists);
-	else if (r > 0 && bridge.prune && !bridge.is_add)
+	else if (r > 0 && bridge.prunes_surplus && !bridge.is_add)
 		allow_logger_set_mode(lists.network, ALLOW_LOG_NO_LIST);
 	if (r > 0)
 		r = allow_bridge_apply(&bridge, e);
-	call->seals_port = r > 0;
+	call->disables_port_ip_stack = r > 0;
 
 	return r < 0 ? r : 0;
 }
 
 int bridge_lists_seal_port(struct plugin_call *call, struct err *e)
 {
-	if (!call->seals_port)
+	if (!call->disables_port_ip_stack)
 		return 0;
 	return allow_bridge_seal_port(call->rq->owner.host_ifname, e);
 }

@@ -37,8 +37,8 @@ static int find_best_default_route(struct nl *nl, uint8_t family, struct route *
 	for (size_t i = 0; i < routes.count; i++) {
 		const struct route *route = &routes.list[i];
 
-		if (route->dst.len == 0 && route->table == RT_TABLE_MAIN && route->index &&
-		    (!best->index || route->priority < best->priority))
+		if (route->dst.len == 0 && route->table == RT_TABLE_MAIN && route->ifindex &&
+		    (!best->ifindex || route->priority < best->priority))
 			*best = *route;
 	}
 
@@ -87,14 +87,14 @@ int container_link_find_master(struct plugin_call *call, struct err *e)
 	} else {
 		/* IPv4 first, as upstream does. */
 		r = find_best_default_route(nl, AF_INET, &best, e);
-		if (r == 0 && !best.index)
+		if (r == 0 && !best.ifindex)
 			r = find_best_default_route(nl, AF_INET6, &best, e);
-		if (r == 0 && !best.index)
+		if (r == 0 && !best.ifindex)
 			return err_cni(e, CNI_E_CONFIG,
 				       "master is not set, and there is no default route to derive "
 				       "it from: set master");
 		if (r == 0)
-			r = link_get_by_index(nl, best.index, &conf->master, e);
+			r = link_get_by_index(nl, best.ifindex, &conf->master, e);
 	}
 	if (r == 0 && conf->common.mtu > conf->master.mtu)
 		return err_cni(e, CNI_E_CONFIG, "mtu: %u exceeds the MTU %u of the master %s",
@@ -116,8 +116,8 @@ int container_link_create_by_netlink(struct plugin_call *call, struct err *e)
 		.master = conf->master.index,
 		.netns = on_host ? call->rq->netns_fd : -1,
 		.mtu = conf->common.mtu,
-		.group = call->rq->owner.group,
-		.kind_value = conf->mode_or_vlan,
+		.group = call->rq->owner.link_group,
+		.vid_mode_or_table = conf->mode_or_vlan,
 	};
 
 	link_put_create_by_kind(nl, &child);
@@ -156,10 +156,10 @@ int container_link_check(struct plugin_call *call, struct err *e)
 	if (strcmp(conf->link.kind, conf->kind) != 0)
 		return cni_check_report_mismatch(e, "%s in the container is not a %s interface",
 						 name, conf->kind);
-	if (conf->value_name && conf->link.kind_value != conf->mode_or_vlan)
+	if (conf->mode_or_vlan_label && conf->link.vid_mode_or_table != conf->mode_or_vlan)
 		r = cni_check_report_mismatch(e, "%s in the container has the %s %u, not %u", name,
-					      conf->value_name, conf->link.kind_value,
-					      conf->mode_or_vlan);
+					      conf->mode_or_vlan_label,
+					      conf->link.vid_mode_or_table, conf->mode_or_vlan);
 	/*
 	 * Without the key "master", the default route may have moved to another interface.  A
 	 * pinned macvlan is on the host, and is checked separately (rootless-macvlan-relay.h).
@@ -172,7 +172,7 @@ int container_link_check(struct plugin_call *call, struct err *e)
 						conf->master_in_container ? "in the container"
 									  : PHRASE_ON_HOST,
 						&master, e));
-	if (r == 0 && conf->link.peer != master.index)
+	if (r == 0 && conf->link.iflink != master.index)
 		r = cni_check_report_mismatch(e, "%s in the container is not attached to %s", name,
 					      master.name);
 
@@ -295,19 +295,19 @@ struct link_deletion {
  */
 static int delete_owned_link(void *data, struct err *e)
 {
-	AUTO(nl_closep) struct nl *inside = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
 	struct link_deletion *d = data;
 	const struct cni_request *rq = d->rq;
 	struct link link;
-	int r = nl_open(NETLINK_ROUTE, &inside, e);
+	int r = nl_open(NETLINK_ROUTE, &container_nl, e);
 
 	if (r < 0)
 		return r;
-	r = link_find(inside, rq->owner.host_ifname, &link, e);
+	r = link_find(container_nl, rq->owner.host_ifname, &link, e);
 	if (r < 0)
 		return r;
 	if (r == 0) {
-		r = link_find(inside, rq->ifname, &link, e);
+		r = link_find(container_nl, rq->ifname, &link, e);
 		if (r <= 0)
 			return r;
 	}
@@ -318,13 +318,13 @@ static int delete_owned_link(void *data, struct err *e)
 	     (strcmp(link.kind, d->kind) != 0 || !attachment_matches_prev_mac(rq, &link))))
 		return 0;
 
-	return link_del_async(inside, link.index, e);
+	return link_del_async(container_nl, link.index, e);
 }
 
 int container_link_delete(struct plugin_call *call, const char *kind, struct err *e)
 {
 	struct link_deletion d = { .rq = call->rq, .kind = kind };
-	AUTO(nl_closep) struct nl *host = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL;
 	int r;
 
 	/* In a namespace that is gone there is nothing to delete. */
@@ -334,11 +334,11 @@ int container_link_delete(struct plugin_call *call, const char *kind, struct err
 	if (r < 0 || !d.is_host_device)
 		return r;
 	call->userspace_driver = true;
-	r = nl_open(NETLINK_ROUTE, &host, e);
+	r = nl_open(NETLINK_ROUTE, &host_nl, e);
 
 	if (r < 0)
 		return r;
-	return hostdev_move_back_to_host(host, call->rq, e);
+	return hostdev_move_back_to_host(host_nl, call->rq, e);
 }
 
 /* ---- GC ------------------------------------------------------------------ */
@@ -358,11 +358,12 @@ static bool is_untagged_orphan_link(const struct gc *gc, const struct link *link
 	struct owner owner;
 
 	if (strncmp(link->name, OWNER_LINK_PREFIX, strlen(OWNER_LINK_PREFIX)) != 0 ||
-	    link->group != gc->owner.group)
+	    link->group != gc->owner.link_group)
 		return false;
 	for (size_t i = 0; i < gc->n_valid; i++) {
-		owner_init_attachment_tags(&owner, gc->network, gc->valid[i].container_id,
-					   gc->valid[i].ifname);
+		owner_init_attachment_tags(&owner, gc->network,
+					   gc->valid_attachments[i].container_id,
+					   gc->valid_attachments[i].ifname);
 		if (strcmp(link->name, owner.host_ifname) == 0)
 			return false;
 	}

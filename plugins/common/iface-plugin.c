@@ -40,10 +40,10 @@ static void init_cni_call_context(struct plugin_call *call, const struct cni_req
 		.plugin = plugin,
 		.rq = rq,
 		.new_result = res,
-		.result = res ?: rq->prev,
+		.result = res ?: rq->prev_result,
 		.priv = xcalloc(1, plugin->priv_size),
 		.ipam_needs_link = ipam_needs_interface(rq),
-		.iface = { .rq = rq, .res = res, .result_index = plugin->result_index }
+		.iface_conf = { .rq = rq, .res = res, .result_index = plugin->result_index }
 	};
 	if (plugin->defaults)
 		memcpy(call->priv, plugin->defaults, plugin->priv_size);
@@ -54,7 +54,7 @@ static void init_cni_call_context(struct plugin_call *call, const struct cni_req
 
 static int read_plugin_conf(struct plugin_call *call, struct err *e)
 {
-	int r = jn_read_object_keys(&call->rq->conf, plugin->keys, call->priv, e);
+	int r = jn_read_object_keys(&call->rq->conf, plugin->conf_keys, call->priv, e);
 
 	if (r < 0 || !plugin->read_conf)
 		return r;
@@ -126,7 +126,7 @@ int iface_plugin_run_ipam(struct plugin_call *call, struct err *e)
 	struct cni_request rq = *call->rq;
 	int r;
 
-	rq.is_new_bridge = !call->bridge.index || call->bridge.never_up;
+	rq.is_new_bridge = !call->bridge.index || call->bridge.never_had_carrier;
 	if (rq.has_foreign_bridge && *rq.has_foreign_bridge)
 		rq.foreign_bridge = call->bridge.name;
 	r = ipam_add(&rq, call->new_result, plugin->result_index, e);
@@ -142,7 +142,7 @@ int iface_plugin_configure_link(struct plugin_call *call, struct err *e)
 {
 	if (call->userspace_driver)
 		return 0;
-	return iface_configure(call->container_nl, &call->iface, &call->ifindex, e);
+	return iface_configure(call->container_nl, &call->iface_conf, &call->ifindex, e);
 }
 
 int iface_plugin_check_link(struct plugin_call *call, struct err *e)
@@ -153,7 +153,7 @@ int iface_plugin_check_link(struct plugin_call *call, struct err *e)
 		return 0;
 	if (!call->userspace_driver)
 		r = iface_check_against_result(call->container_nl, call->rq, e);
-	if (call->iface.via_gateway)
+	if (call->iface_conf.subnet_via_gateway)
 		CNI_CHECK_STEP(r, iface_check_by_gateway(call->container_nl, call->rq, e));
 
 	return r;
@@ -168,7 +168,7 @@ int iface_plugin_repair_link(struct plugin_call *call, struct err *e)
 		r = ipam_repair(call->rq, e);
 	if (r < 0 || call->userspace_driver || plugin_env_get().skips_container_side)
 		return r;
-	return iface_repair_from_result(call->container_nl, &call->iface, &call->ifindex, e);
+	return iface_repair_from_result(call->container_nl, &call->iface_conf, &call->ifindex, e);
 }
 
 int iface_plugin_announce_addresses(struct plugin_call *call, struct err *e)
@@ -177,7 +177,7 @@ int iface_plugin_announce_addresses(struct plugin_call *call, struct err *e)
 
 	if (!call->ifindex)
 		return 0;
-	r = link_wait_up_by_name(call->host_nl, call->rq->owner.host_ifname, &call->port, e);
+	r = link_wait_up_by_name(call->host_nl, call->rq->owner.host_ifname, &call->host_veth, e);
 	if (r < 0 || call->result->n_ips == 0 || !call->mac)
 		return r;
 	return iface_announce_addresses(call->container_nl, call->ifindex, call->mac, e);
@@ -236,14 +236,14 @@ static int tear_down_attachment(struct plugin_call *call, bool leased, struct er
 	struct err next = { 0 };
 	int r = 0;
 
-	leased = leased && !call->rq->keeps_address;
+	leased = leased && !call->rq->address_still_in_use;
 	if (leased && call->ipam_needs_link)
 		r = ipam_del(call->rq, e);
 	if (plugin->host_ops)
 		r = err_keep_first(r, e, plugin->host_ops->del(call, &next), &next);
 	else
 		r = err_keep_first(r, e, delete_container_link(call, &next), &next);
-	call->keeps_address = r < 0 || call->rq->keeps_address;
+	call->address_still_in_use = r < 0 || call->rq->address_still_in_use;
 	if (plugin->release)
 		r = err_keep_first(r, e, plugin->release(call, &next), &next);
 
@@ -253,7 +253,7 @@ static int tear_down_attachment(struct plugin_call *call, bool leased, struct er
 	if (!call->ipam_needs_link)
 		r = err_keep_first(r, e, ipam_del(call->rq, &next), &next);
 	/* Only for DEL: the config may have had another IPAM at ADD. */
-	if (!call->new_result && !plugin->shares_addresses)
+	if (!call->new_result && !plugin->may_use_prev_addresses)
 		r = err_keep_first(r, e, ipam_del_former_leases(call->rq, &next), &next);
 
 	return r;
@@ -265,7 +265,7 @@ static int tear_down_attachment(struct plugin_call *call, bool leased, struct er
 #define TEARDOWN_POLL_MS 5
 
 struct peer_search {
-	struct nl *host;
+	struct nl *host_nl;
 	struct link port;
 	bool found;
 };
@@ -300,7 +300,7 @@ static bool is_netns_of_exiting_process(const char *path)
 static int find_peer_netns(int fd, const char *path, void *data, struct err *e)
 {
 	struct peer_search *s = data;
-	int id, r = netns_get_nsid(s->host, fd, &id, e);
+	int id, r = netns_get_nsid(s->host_nl, fd, &id, e);
 
 	s->found |= r == 0 && id >= 0 && id == s->port.peer_netns_id &&
 		    !is_netns_of_exiting_process(path);
@@ -320,7 +320,7 @@ static int find_peer_netns(int fd, const char *path, void *data, struct err *e)
 static void wait_for_old_veth_removal(const struct plugin_call *call)
 {
 	const char *name = call->rq->owner.host_ifname;
-	struct peer_search s = { .host = call->host_nl };
+	struct peer_search s = { .host_nl = call->host_nl };
 	int64_t deadline;
 
 	if (!call->host_nl || !plugin->host_ops ||

@@ -23,7 +23,7 @@
 struct iface_plugin_conf {
 	bool ip_masq;
 	bool routed4, routed6;	       /* not masqueraded */
-	bool masq_subnet;	       /* floating addresses too (masquerade.h) */
+	bool masq_floating_ips;	       /* floating addresses too (masquerade.h) */
 	struct ip_addr masq_source[2]; /* IPv4, IPv6 */
 	enum masq_backend masq_backend;
 	uint32_t mtu;
@@ -44,14 +44,14 @@ struct plugin_call {
 	bool ipam_needs_link;  /* IPAM uses the interface, as a DHCP client does */
 	bool userspace_driver; /* the device has a userspace driver: no link is changed */
 	struct nl *host_nl, *container_nl;
-	struct nl *own_nft, *nft; /* from iface_plugin_open_nft() */
-	struct link bridge;	  /* index 0: there is none */
-	struct link port;	  /* the host-side veth */
-	struct iface_conf iface;  /* the settings of the container's interface */
-	int ifindex;		  /* its ifindex in the container */
+	struct nl *own_nft, *nft;     /* from iface_plugin_open_nft() */
+	struct link bridge;	      /* index 0: there is none */
+	struct link host_veth;	      /* the host-side veth */
+	struct iface_conf iface_conf; /* the settings of the container's interface */
+	int ifindex;		      /* its ifindex in the container */
 	struct masq masq;
-	bool seals_port;    /* see bridge-lists.h */
-	bool keeps_address; /* for release(): the interface, a rule or a name may still have it */
+	bool disables_port_ip_stack; /* see bridge-lists.h */
+	bool address_still_in_use; /* for release(): the interface, a rule or a name may still have it */
 };
 
 typedef int plugin_step_fn(struct plugin_call *call, struct err *e);
@@ -70,12 +70,12 @@ extern const struct iface_plugin_host_ops iface_plugin_host_ops;
 struct iface_plugin {
 	const char *name;
 	const struct iface_plugin_host_ops *host_ops; /* NULL: the interface is container-only */
-	const struct jn_key *keys;
+	const struct jn_key *conf_keys;
 	size_t priv_size;	      /* of the plugin's own struct */
 	const void *defaults;	      /* its default values */
 	const char *kind;	      /* link kind of a container-only interface; NULL: veth */
 	int result_index;	      /* index of the container's interface in the result */
-	bool shares_addresses;	      /* addresses may come from another plugin in the chain */
+	bool may_use_prev_addresses;  /* addresses may come from another plugin in the chain */
 	bool routed;		      /* containers share no link, see masquerade.h */
 	plugin_step_fn *read_conf;    /* finishes parsing the config; also called by STATUS */
 	plugin_step_fn *prepare;      /* optional; ADD: lookups and checks before any change */

@@ -94,7 +94,7 @@ static void add_antispoof_rules(struct nft_batch *b, const struct nft_chain *cha
 		ip6_set[(RELAY_ADDRESSES + 1) * (IP_STRLEN + 3)] = "";
 	char mac[MAC_STRLEN], text[IP_STRLEN];
 	const struct ip_addr local = ip_link_local_from_mac(relay->mac);
-	const int out_ifindex = relay->macvlan.index;
+	const int out_ifindex = relay->macvlan.ifindex;
 	size_t n = 0;
 
 	(void)mac_str(relay->mac, mac);
@@ -140,7 +140,8 @@ static void add_macvlan_relay_rules(struct nft_batch *b, const struct nft_chain 
 		add_antispoof_rules(b, veth_chain, relay);
 	nft_add_rule(b, veth_chain, "not as itself", "drop");
 	if (relay->n_addrs > 0)
-		nft_add_rule(b, macvlan_chain, "for the container", "fwd to %d", relay->veth.index);
+		nft_add_rule(b, macvlan_chain, "for the container", "fwd to %d",
+			     relay->veth.ifindex);
 }
 
 static void create_or_flush_chain(struct nft_batch *b, const struct nft_chain *chain, bool exists)
@@ -312,7 +313,7 @@ static int look_up_macvlan_relay_links(const struct cni_request *rq, const uint8
 		.n_addrs = n,
 	};
 
-	if (!ret->veth.index || !ret->macvlan.index)
+	if (!ret->veth.ifindex || !ret->macvlan.ifindex)
 		return err_msg(e, ENODEV, "%s or %s is gone from the host", ret->veth.name, outer);
 	return 0;
 }
@@ -362,12 +363,12 @@ int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wa
 	struct link_macvlan macvlan = *wanted;
 	const struct link_veth veth = {
 		.name = call->rq->owner.host_ifname,
-		.peer = inner,
+		.peer_name = inner,
 		.peer_netns = self,
 		.mac = wanted->mac,
 		.peer_mac = wanted->mac,
 		.mtu = wanted->mtu ? wanted->mtu : conf->master.mtu,
-		.group = call->rq->owner.group,
+		.group = call->rq->owner.link_group,
 	};
 	struct link end;
 	int r;
@@ -414,19 +415,19 @@ int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wa
 
 int macvlan_relay_delete(const struct cni_request *rq, struct err *e)
 {
-	AUTO(nl_closep) struct nl *host = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL;
 	AUTO(async_close_netlinkp) struct nl *nft = NULL;
 	struct link outer = { 0 }, pair = { 0 };
 	char name[IFNAMSIZ];
-	int r = nl_open(NETLINK_ROUTE, &host, e);
+	int r = nl_open(NETLINK_ROUTE, &host_nl, e);
 
 	format_relay_link_name(rq, PAIR_OUTER, name);
 	if (r < 0)
 		return r;
-	r = link_find(host, name, &outer, e);
+	r = link_find(host_nl, name, &outer, e);
 	if (r < 0)
 		return r;
-	r = link_find(host, rq->owner.host_ifname, &pair, e);
+	r = link_find(host_nl, rq->owner.host_ifname, &pair, e);
 	if (r < 0)
 		return r;
 	/* The macvlan vanishes with its parent, and the veth pair with the container. */
@@ -439,9 +440,9 @@ int macvlan_relay_delete(const struct cni_request *rq, struct err *e)
 	if (r < 0)
 		return r;
 	if (pair.index)
-		r = link_del_async(host, pair.index, e);
+		r = link_del_async(host_nl, pair.index, e);
 	if (outer.index && (r >= 0 || r == -ENODEV))
-		r = link_del_async(host, outer.index, e);
+		r = link_del_async(host_nl, outer.index, e);
 
 	return r == -ENODEV ? 0 : r;
 }
@@ -464,20 +465,20 @@ int macvlan_relay_check(const struct cni_request *rq, const uint8_t *mac, uint32
 			struct err *e)
 {
 	AUTO(nl_closep) struct nl *nft = NULL;
-	AUTO(nl_closep) struct nl *host = NULL;
+	AUTO(nl_closep) struct nl *host_nl = NULL;
 	struct ip_addr addrs[RELAY_ADDRESSES];
 	char outer[IFNAMSIZ];
 	struct relay relay;
 	struct link link;
-	int r = nl_open(NETLINK_ROUTE, &host, e);
+	int r = nl_open(NETLINK_ROUTE, &host_nl, e);
 
 	if (r < 0)
 		return r;
 	r = nl_open(NETLINK_NETFILTER, &nft, e);
 	if (r < 0)
 		return r;
-	if (look_up_macvlan_relay_links(rq, mac, rq->prev, &relay, addrs, outer, NULL) < 0 ||
-	    link_get(host, outer, &link, NULL) < 0)
+	if (look_up_macvlan_relay_links(rq, mac, rq->prev_result, &relay, addrs, outer, NULL) < 0 ||
+	    link_get(host_nl, outer, &link, NULL) < 0)
 		return cni_check_report_mismatch(e, "the macvlan %s is missing " PHRASE_ON_HOST,
 						 outer);
 	if (!(link.flags & IFF_UP) || !(link.flags & IFF_ALLMULTI) || link.macvlan_mode != mode ||

@@ -57,7 +57,7 @@ int macvlan_relay_check(const struct cni_request *rq, const uint8_t *mac, uint32
 
 struct relay_end {
 	const char *name;
-	int index;
+	int ifindex;
 };
 
 struct relay {

@@ -291,12 +291,12 @@ static void start_dhcp_transaction(struct dhcp_transaction *t, enum dhcp_type ty
 {
 	t->request.type = type;
 	t->request.broadcast = t->client->broadcast;
-	t->request.extras = t->client->extras;
-	t->request.extras_len = t->client->extras_len;
-	t->request.options = t->client->options;
-	t->request.n_options = t->client->n_options;
-	if (getrandom(&t->request.id, sizeof(t->request.id), GRND_NONBLOCK) < 0)
-		t->request.id = (uint32_t)dhcp_now_ms();
+	t->request.encoded_options = t->client->encoded_options;
+	t->request.encoded_options_len = t->client->encoded_options_len;
+	t->request.requested_options = t->client->requested_options;
+	t->request.n_requested_options = t->client->n_requested_options;
+	if (getrandom(&t->request.xid, sizeof(t->request.xid), GRND_NONBLOCK) < 0)
+		t->request.xid = (uint32_t)dhcp_now_ms();
 }
 
 /*

@@ -17,10 +17,10 @@ struct err;
 
 struct dhcp_client {
 	const char *ifname;
-	const uint8_t *extras; /* see struct dhcp_client_message; includes the client ID */
-	size_t extras_len;
-	const uint8_t *options;
-	size_t n_options;
+	const uint8_t *encoded_options; /* see struct dhcp_client_message; includes the client ID */
+	size_t encoded_options_len;
+	const uint8_t *requested_options;
+	size_t n_requested_options;
 	bool broadcast;
 	int timeout_ms;		  /* ms for one attempt */
 	int max_backoff_ms;	  /* maximum retransmission backoff, ms */

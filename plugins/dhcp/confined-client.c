@@ -34,8 +34,8 @@ struct exchange_result {
 
 static const struct confinement client_confinement = {
 	.name = PROC_NAME_DHCP_CLIENT,
-	.capabilities = 1U << CAP_NET_RAW | 1U << CAP_NET_BIND_SERVICE,
-	.syscalls = SYSCALLS_IPV4 | SYSCALLS_PACKET | SYSCALLS_BIND,
+	.kept_capabilities = 1U << CAP_NET_RAW | 1U << CAP_NET_BIND_SERVICE,
+	.syscall_groups = SYSCALLS_IPV4 | SYSCALLS_PACKET | SYSCALLS_BIND,
 };
 
 /* The exchange is cancelled when the parent closes @channel. */

@@ -36,7 +36,7 @@ struct lease_process {
 	json_t *doc; /* that @request points into */
 	const char *file;
 	struct dhcp_client client;
-	uint8_t extras[DHCP_EXTRAS_MAX], options[64];
+	uint8_t encoded_options[DHCP_ENCODED_OPTIONS_MAX], options[64];
 	struct dhcp_lease lease;
 	int64_t renew_at, rebind_at, expires_at; /* dhcp_now_ms(), or NEVER */
 	int64_t attempted_at;			 /* when the last attempt began */
@@ -51,17 +51,17 @@ struct lease_process {
 static int append_dhcp_option(struct lease_process *proc, uint8_t code, const char *data,
 			      size_t len, struct err *e)
 {
-	uint8_t *pos = proc->extras + proc->client.extras_len;
+	uint8_t *pos = proc->encoded_options + proc->client.encoded_options_len;
 
-	if (len > 255 || proc->client.extras_len + 2 + len > sizeof(proc->extras))
+	if (len > 255 || proc->client.encoded_options_len + 2 + len > sizeof(proc->encoded_options))
 		return err_msg(e, E2BIG,
 			       "provide: option %u has %zu bytes; the limits are 255 per option "
 			       "and %d in total",
-			       code, len, DHCP_EXTRAS_MAX);
+			       code, len, DHCP_ENCODED_OPTIONS_MAX);
 	pos[0] = code;
 	pos[1] = (uint8_t)len;
 	memcpy(pos + 2, data, len);
-	proc->client.extras_len += 2 + len;
+	proc->client.encoded_options_len += 2 + len;
 
 	return 0;
 }
@@ -74,10 +74,11 @@ static int build_dhcp_options(struct lease_process *proc, struct err *e)
 	size_t i;
 	int r;
 
-	json_array_foreach(proc->request.options, i, item)
-		if (proc->client.n_options < sizeof(proc->options))
-			proc->options[proc->client.n_options++] = (uint8_t)json_integer_value(item);
-	json_array_foreach(proc->request.provide, i, item) {
+	json_array_foreach(proc->request.requested_options, i, item)
+		if (proc->client.n_requested_options < sizeof(proc->options))
+			proc->options[proc->client.n_requested_options++] =
+				(uint8_t)json_integer_value(item);
+	json_array_foreach(proc->request.options_to_send, i, item) {
 		const json_t *value = json_array_get(item, 1);
 		uint8_t code = (uint8_t)json_integer_value(json_array_get(item, 0));
 
@@ -167,7 +168,7 @@ static int acquire_initial_lease(void *data, struct err *e)
 	struct dhcp_lease lease;
 	int r;
 
-	(void)ip_parse(proc->request.address, &previous);
+	(void)ip_parse(proc->request.previous_address, &previous);
 	r = dhcp_confined_acquire(&proc->client, &previous,
 				  ip_is_set(&previous) ? MIN(proc->settings->timeout_ms,
 							     proc->settings->add_timeout_ms)
@@ -249,7 +250,8 @@ static int run_in_container_netns(struct lease_process *proc, int (*fn)(void *k,
 	uint64_t cookie;
 	int r;
 
-	snprintf(path, sizeof(path), "%s%s", proc->settings->host_prefix, proc->request.netns);
+	snprintf(path, sizeof(path), "%s%s", proc->settings->netns_path_prefix,
+		 proc->request.netns);
 	fd = netns_open(path, e);
 	if (fd < 0)
 		return fd;
@@ -285,7 +287,7 @@ static int send_lease_result(const struct lease_process *proc, int conn, struct 
 	for (size_t i = 0; i < l->n_routes; i++) {
 		struct cni_route route = { .dst = l->routes[i].dst,
 					   .gw = l->routes[i].gw,
-					   .priority = proc->request.priority,
+					   .priority = proc->request.route_metric,
 					   .scope = -1 };
 
 		cni_result_add_route(&res, &route);
@@ -337,7 +339,7 @@ static int resume_saved_lease(struct lease_process *proc, struct err *e)
 	const char *server = json_string_value(json_object_get(proc->doc, "server"));
 	const int64_t now = dhcp_now_ms();
 
-	if (ip_parse(proc->request.address, &proc->lease.address.addr) < 0 || !server ||
+	if (ip_parse(proc->request.previous_address, &proc->lease.address.addr) < 0 || !server ||
 	    ip_parse(server, &proc->lease.server) < 0)
 		return err_msg(e, EINVAL, "%s: not a valid lease file", proc->file);
 	proc->expires_at = get_saved_time(proc, "expires", now + UNKNOWN_MS);
@@ -493,8 +495,8 @@ int dhcp_lease_process_run(const struct dhcp_options *o, json_t *doc, int conn, 
 
 	proc.client = (struct dhcp_client){
 		.ifname = proc.request.ifname,
-		.extras = proc.extras,
-		.options = proc.options,
+		.encoded_options = proc.encoded_options,
+		.requested_options = proc.options,
 		.broadcast = o->broadcast,
 		.timeout_ms = o->timeout_ms,
 		.max_backoff_ms = o->max_backoff_ms,

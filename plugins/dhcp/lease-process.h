@@ -17,7 +17,7 @@
 #define DHCP_RESEND_TIMEOUT_MS 208000 /* upstream's default */
 
 struct dhcp_options {
-	const char *host_prefix;	/* prepended to netns paths */
+	const char *netns_path_prefix;	/* prepended to netns paths */
 	int timeout_ms, max_backoff_ms; /* ms, as in struct dhcp_client */
 	int add_timeout_ms;		/* ms for all attempts of an ADD */
 	bool broadcast;

@@ -31,12 +31,13 @@ static uint8_t *put_dhcp_option(uint8_t *pos, uint8_t code, const void *data, si
 	return pos + len;
 }
 
-/* Return: the client identifier among the extras, from its code on; NULL: there is none. */
+/* Return: the client identifier among the encoded options, from its code on; NULL: there is none. */
 static const uint8_t *find_client_id_option(const struct dhcp_client_message *request)
 {
-	for (size_t pos = 0; pos < request->extras_len; pos += 2u + request->extras[pos + 1])
-		if (request->extras[pos] == DHCP_O_CLIENT)
-			return request->extras + pos;
+	for (size_t pos = 0; pos < request->encoded_options_len;
+	     pos += 2u + request->encoded_options[pos + 1])
+		if (request->encoded_options[pos] == DHCP_O_CLIENT)
+			return request->encoded_options + pos;
 
 	return NULL;
 }
@@ -49,7 +50,7 @@ size_t dhcp_encode_message(const struct dhcp_client_message *request, uint8_t bu
 		.op = 1,
 		.htype = 1,
 		.hlen = MAC_LEN,
-		.id = htonl(request->id),
+		.id = htonl(request->xid),
 		.flags = request->broadcast ? htons(0x8000) : 0,
 		.cookie = htonl(DHCP_COOKIE),
 	};
@@ -66,11 +67,12 @@ size_t dhcp_encode_message(const struct dhcp_client_message *request, uint8_t bu
 		pos = put_dhcp_option(pos, DHCP_O_SERVER, request->server.bytes, 4);
 	if (request->type != DHCP_RELEASE && request->type != DHCP_DECLINE) {
 		pos = put_dhcp_option(pos, DHCP_O_MAX_SIZE, &size, 2);
-		if (request->n_options > 0)
-			pos = put_dhcp_option(pos, DHCP_O_PARAMETER_LIST, request->options,
-					      request->n_options);
-		if (request->extras_len > 0)
-			pos = mempcpy(pos, request->extras, request->extras_len);
+		if (request->n_requested_options > 0)
+			pos = put_dhcp_option(pos, DHCP_O_PARAMETER_LIST,
+					      request->requested_options,
+					      request->n_requested_options);
+		if (request->encoded_options_len > 0)
+			pos = mempcpy(pos, request->encoded_options, request->encoded_options_len);
 	} else if (id) {
 		/* RFC 2131, table 5, forbids all other options in these two. */
 		pos = put_dhcp_option(pos, DHCP_O_CLIENT, id + 2, id[1]);
@@ -246,7 +248,7 @@ int dhcp_decode_reply(const uint8_t *msg, size_t len, const struct dhcp_client_m
 	uint32_t host_mask;
 	size_t n;
 
-	if (len < sizeof(*h) || h->op != 2 || h->id != htonl(request->id) ||
+	if (len < sizeof(*h) || h->op != 2 || h->id != htonl(request->xid) ||
 	    h->cookie != htonl(DHCP_COOKIE) || memcmp(h->mac, request->mac, MAC_LEN) != 0 ||
 	    get_dhcp_option(msg, len, DHCP_O_TYPE, &type, 1) != 1)
 		return 0;

@@ -16,10 +16,10 @@
 #include "lib/base/ip.h"
 #include "lib/kernel/link.h"
 
-#define DHCP_SIZE	1400 /* maximum message size; servers assume 576 unless told */
-#define DHCP_ROUTES	64
-#define DHCP_DNS	8
-#define DHCP_EXTRAS_MAX 512 /* bytes of caller-supplied options */
+#define DHCP_SIZE		 1400 /* maximum message size; servers assume 576 unless told */
+#define DHCP_ROUTES		 64
+#define DHCP_DNS		 8
+#define DHCP_ENCODED_OPTIONS_MAX 512 /* bytes of caller-supplied options */
 
 enum dhcp_type {
 	DHCP_DISCOVER = 1,
@@ -76,15 +76,15 @@ struct dhcp_lease {
 /* A message of the client. */
 struct dhcp_client_message {
 	enum dhcp_type type;
-	uint32_t id; /* transaction ID (xid) */
+	uint32_t xid; /* transaction ID (xid) */
 	uint8_t mac[MAC_LEN];
 	bool broadcast;			     /* ask for a broadcast reply */
 	struct ip_addr ciaddr;		     /* ciaddr, unset: none */
 	struct ip_addr requested_ip, server; /* unset: not sent */
-	const uint8_t *extras;		     /* further options, each with code and length */
-	size_t extras_len;		     /* at most DHCP_EXTRAS_MAX */
-	const uint8_t *options;		     /* codes of the requested options */
-	size_t n_options;		     /* at most 255 */
+	const uint8_t *encoded_options;	     /* further options, each with code and length */
+	size_t encoded_options_len;	     /* at most DHCP_ENCODED_OPTIONS_MAX */
+	const uint8_t *requested_options;    /* codes of the requested options */
+	size_t n_requested_options;	     /* at most 255 */
 };
 
 /* Return: length of the message in @buf. */

@@ -16,9 +16,10 @@ json_t *dhcp_rpc_encode_request(const struct dhcp_rpc_request *call)
 {
 	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:O*, s:O*, s:O*}", "verb",
 			 call->verb, "network", call->network, "container", call->container,
-			 "ifname", call->ifname, "netns", call->netns, "address", call->address,
-			 "priority", (json_int_t)call->priority, "options", call->options,
-			 "provide", call->provide, "valid", call->valid);
+			 "ifname", call->ifname, "netns", call->netns, "address",
+			 call->previous_address, "priority", (json_int_t)call->route_metric,
+			 "options", call->requested_options, "provide", call->options_to_send,
+			 "valid", call->valid_attachments);
 }
 
 static int read_json_array_member(const struct jnode *obj, const char *key, json_t **ret,
@@ -41,8 +42,8 @@ int dhcp_rpc_decode_request(json_t *doc, struct dhcp_rpc_request *ret, struct er
 		{ "container", JN_STR, offsetof(struct dhcp_rpc_request, container) },
 		{ "ifname", JN_STR, offsetof(struct dhcp_rpc_request, ifname) },
 		{ "netns", JN_STR, offsetof(struct dhcp_rpc_request, netns) },
-		{ "address", JN_STR, offsetof(struct dhcp_rpc_request, address) },
-		{ "priority", JN_U32, offsetof(struct dhcp_rpc_request, priority) },
+		{ "address", JN_STR, offsetof(struct dhcp_rpc_request, previous_address) },
+		{ "priority", JN_U32, offsetof(struct dhcp_rpc_request, route_metric) },
 		{ 0 },
 	};
 	const struct jnode root = jn_root(doc);
@@ -52,14 +53,14 @@ int dhcp_rpc_decode_request(json_t *doc, struct dhcp_rpc_request *ret, struct er
 	r = jn_read_object_keys(&root, keys, ret, e);
 	if (r < 0)
 		return r;
-	r = read_json_array_member(&root, "options", &ret->options, e);
+	r = read_json_array_member(&root, "options", &ret->requested_options, e);
 	if (r < 0)
 		return r;
-	r = read_json_array_member(&root, "provide", &ret->provide, e);
+	r = read_json_array_member(&root, "provide", &ret->options_to_send, e);
 	if (r < 0)
 		return r;
 
-	return read_json_array_member(&root, "valid", &ret->valid, e);
+	return read_json_array_member(&root, "valid", &ret->valid_attachments, e);
 }
 
 /* Neither name can contain a colon, so the file name is unique. */

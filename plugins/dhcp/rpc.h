@@ -21,11 +21,11 @@ struct err;
 struct dhcp_rpc_request {
 	const char *verb;				  /* as CNI_COMMAND */
 	const char *network, *container, *ifname, *netns; /* "" if not applicable */
-	const char *address;				  /* previous address, or "" */
-	uint32_t priority;				  /* route metric, 0: unset */
-	json_t *options;				  /* codes of the requested options */
-	json_t *provide;				  /* to send: [[CODE, STRING]...] */
-	json_t *valid;					  /* GC: [[CONTAINER, IFNAME]...] */
+	const char *previous_address;			  /* previous address, or "" */
+	uint32_t route_metric;				  /* route metric, 0: unset */
+	json_t *requested_options;			  /* codes of the requested options */
+	json_t *options_to_send;			  /* to send: [[CODE, STRING]...] */
+	json_t *valid_attachments;			  /* GC: [[CONTAINER, IFNAME]...] */
 };
 
 /* Return: a new object, or NULL if a string is not valid UTF-8. */

@@ -113,7 +113,7 @@ static uint32_t get_json_u32(const json_t *item, const char *key)
 
 static int restore_route_from_json(struct nl *nl, int index, const json_t *item, struct err *e)
 {
-	struct route route = { .index = index,
+	struct route route = { .ifindex = index,
 			       .table = get_json_u32(item, "table"),
 			       .priority = get_json_u32(item, "priority"),
 			       .mtu = get_json_u32(item, "mtu"),

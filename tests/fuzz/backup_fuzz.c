@@ -76,7 +76,7 @@ static void try_file(const uint8_t *data, size_t size)
 	MUST(r == 0 || r == 1);
 	for (size_t i = 0; i < b.n_sysctls; i++) {
 		must_be_below_net(b.sysctls[i].path);
-		MUST(b.sysctls[i].old && b.sysctls[i].new);
+		MUST(b.sysctls[i].old_value && b.sysctls[i].new_value);
 	}
 	tuning_backup_clear(&b);
 }

@@ -29,7 +29,8 @@ static void try_options(const struct oci_state *state)
 	for (size_t i = 0; i < wish.networks->count; i++)
 		MUST(*wish.networks->items[i].network);
 	for (size_t i = 0; i < wish.n_ports; i++)
-		MUST(wish.ports[i].port > 0 && wish.ports[i].port <= wish.ports[i].last_port);
+		MUST(wish.ports[i].container_port > 0 &&
+		     wish.ports[i].container_port <= wish.ports[i].last_container_port);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

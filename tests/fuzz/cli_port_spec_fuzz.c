@@ -25,9 +25,9 @@ static void try_port(const char *text)
 		MUST(*e.msg);
 		return;
 	}
-	MUST(spec.port > 0 && spec.port <= spec.last_port);
+	MUST(spec.container_port > 0 && spec.container_port <= spec.last_container_port);
 	MUST(spec.host_port <= spec.last_host_port);
-	MUST(spec.host_port == 0 || spec.port == spec.last_port ||
+	MUST(spec.host_port == 0 || spec.container_port == spec.last_container_port ||
 	     !port_spec_needs_host_port(&spec));
 }
 

@@ -59,8 +59,8 @@ static int read_host_local(const struct cni_request *rq, struct err *e)
 		struct ip_addr none = { 0 }, ip;
 		const struct range *range;
 
-		(void)range_set_str(&conf.sets[i], text, sizeof(text));
-		if (range_set_next_free(&conf.sets[i], &none, NULL, 0, &ip, &range) == 0)
+		(void)range_set_str(&conf.range_sets[i], text, sizeof(text));
+		if (range_set_next_free(&conf.range_sets[i], &none, NULL, 0, &ip, &range) == 0)
 			MUST(ip_net_contains(&range->subnet, &ip));
 	}
 	if (r == 0)
@@ -75,8 +75,8 @@ static int add(const struct cni_request *rq, struct cni_result *res, struct err 
 
 	if ((r = read_conf(rq, e)) < 0 || (r = read_host_local(rq, e)) < 0)
 		return r;
-	if (rq->prev)
-		cni_result_copy(rq->prev, res);
+	if (rq->prev_result)
+		cni_result_copy(rq->prev_result, res);
 
 	return static_plugin.add(rq, res, e);
 }

@@ -19,13 +19,14 @@ static void parse_as_daemon(json_t *doc)
 	struct lease_process k = { .doc = doc };
 	struct err e = { 0 };
 
-	k.client.extras = k.extras;
-	k.client.options = k.options;
+	k.client.encoded_options = k.encoded_options;
+	k.client.requested_options = k.options;
 	if (dhcp_rpc_decode_request(doc, &k.request, &e) < 0 || build_dhcp_options(&k, &e) < 0) {
 		MUST(*e.msg);
 		return;
 	}
-	MUST(k.client.extras_len <= sizeof(k.extras) && k.client.n_options <= sizeof(k.options));
+	MUST(k.client.encoded_options_len <= sizeof(k.encoded_options) &&
+	     k.client.n_requested_options <= sizeof(k.options));
 }
 
 static void fuzz_request(const struct dhcp_conf *conf)
@@ -36,17 +37,18 @@ static void fuzz_request(const struct dhcp_conf *conf)
 		.container = "web",
 		.ifname = "eth0",
 		.netns = "/run/netns/web",
-		.address = "",
-		.priority = conf->priority,
-		.options = conf->options,
-		.provide = conf->provide,
+		.previous_address = "",
+		.route_metric = conf->priority,
+		.requested_options = conf->options,
+		.options_to_send = conf->provide,
 	};
 	AUTO_JSON json_t *doc = dhcp_rpc_encode_request(&call);
 	struct dhcp_rpc_request again;
 
 	MUST(doc && dhcp_rpc_decode_request(doc, &again, NULL) == 0);
-	MUST(again.priority == conf->priority && json_equal(again.options, conf->options) &&
-	     json_equal(again.provide, conf->provide));
+	MUST(again.route_metric == conf->priority &&
+	     json_equal(again.requested_options, conf->options) &&
+	     json_equal(again.options_to_send, conf->provide));
 	parse_as_daemon(doc);
 }
 

@@ -25,9 +25,10 @@ static void check_invariants(const struct dhcp_lease *l)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const uint8_t id[] = { DHCP_O_CLIENT, 2, 0, 'c' };
-	static const struct dhcp_client_message request = {
-		.id = 7, .mac = { 2, 0, 0x5e, 0x10, 0, 1 }, .extras = id, .extras_len = sizeof(id)
-	};
+	static const struct dhcp_client_message request = { .xid = 7,
+							    .mac = { 2, 0, 0x5e, 0x10, 0, 1 },
+							    .encoded_options = id,
+							    .encoded_options_len = sizeof(id) };
 	static const uint8_t begin[] = { 2, 1, 6, 0, 0, 0, 0, 7 };
 	static const uint8_t cookie[] = { 0x63, 0x82, 0x53, 0x63 };
 	struct dhcp_lease lease;

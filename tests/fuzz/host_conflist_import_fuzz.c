@@ -25,11 +25,11 @@
 
 static void must_be_a_network(const struct network *net)
 {
-	const struct jnode root = jn_root(net->conf);
+	const struct jnode root = jn_root(net->conflist);
 	struct jnode plugins;
 
 	MUST(cni_validate_id(net->name, "name", CNI_E_CONFIG, NULL) == 0);
-	MUST(net->driver && net->file && strlen(net->id) == NETWORK_ID_DIGITS);
+	MUST(net->driver && net->conflist_path && strlen(net->id) == NETWORK_ID_DIGITS);
 	MUST(net->config_only || (jn_get(&root, "plugins", &plugins) && jn_count(&plugins) > 0));
 	MUST(*network_get_lease_dir(net));
 	for (size_t i = 0; i < net->n_subnets; i++)
@@ -69,11 +69,12 @@ static bool reread(const struct network *net, struct network *ret)
 	AUTO_JSON json_t *after = NULL;
 	struct err e;
 
-	MUST(network_from_conflist(net->conf, FILE_NAME, ret, &e) == 0);
+	MUST(network_from_conflist(net->conflist, FILE_NAME, ret, &e) == 0);
 	must_be_a_network(ret);
 	after = network_metadata_to_json(ret);
 	MUST(before && after && strcmp(net->name, ret->name) == 0);
-	MUST(!net->link || net->config_only || strcmp(net->link, ret->link) == 0);
+	MUST(!net->bridge_or_parent || net->config_only ||
+	     strcmp(net->bridge_or_parent, ret->bridge_or_parent) == 0);
 
 	return json_equal(before, after);
 }

@@ -18,7 +18,7 @@
 static void must_be_a_network(const struct network *net)
 {
 	MUST(net->name && net->driver && strlen(net->id) == NETWORK_ID_DIGITS);
-	MUST(json_array_size(json_object_get(net->conf, "plugins")) > 0);
+	MUST(json_array_size(json_object_get(net->conflist, "plugins")) > 0);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

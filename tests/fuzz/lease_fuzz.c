@@ -85,8 +85,8 @@ static void read_content(const uint8_t *data, size_t size)
 	}
 	MUST(strlen(lease.container_id) <= size);
 	MUST(!lease.ifname || strlen(lease.ifname) <= size);
-	MUST((match == LEASE_OWN) <= (lease.key == mine.key));
-	MUST((match == LEASE_OLD) <= (lease.key == mine.legacy_key));
+	MUST((match == LEASE_OWN) <= (lease.owner_hash == mine.owner_hash));
+	MUST((match == LEASE_OLD) <= (lease.owner_hash == mine.legacy_owner_hash));
 }
 
 static void read_stamp(const uint8_t *data, size_t size)
@@ -151,7 +151,7 @@ static void overwrite_records(const uint8_t *data, size_t size)
 
 static void use_list(void)
 {
-	uint64_t key = theirs.key;
+	uint64_t key = theirs.owner_hash;
 	struct lease_store s = open_leases();
 	struct ip_addr *list = NULL, last;
 	char text[64];

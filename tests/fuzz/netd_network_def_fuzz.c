@@ -57,7 +57,7 @@ static void check_round_trip(const struct network_def *d)
 	of = define(text, strlen(text));
 	MUST(network_def_parse(&of, &again, NULL) == 0);
 	MUST(again.vni == d->vni && again.net.n_subnets == d->net.n_subnets);
-	MUST(memcmp(again.spaces, d->spaces, sizeof(again.spaces)) == 0);
+	MUST(memcmp(again.address_spaces, d->address_spaces, sizeof(again.address_spaces)) == 0);
 	twice = network_def_serialize(&again);
 	MUST(twice && strcmp(text, twice) == 0);
 }

@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		const size_t len = data[0] < size ? data[0] : size - 1;
 
 		(void)pcp_parse_response(&m, data + 1, len, &seconds);
-		MUST(!ip_is_set(&m.external.ip) || m.external.port);
+		MUST(!ip_is_set(&m.external_endpoint.ip) || m.external_endpoint.port);
 		MUST(pcp_build_request(&m, msg) <= sizeof(msg));
 		data += 1 + len;
 		size -= 1 + len;

@@ -225,7 +225,7 @@ static void must_have_one_winner(const struct definitions *d, const struct signe
 
 	MUST(definitions_find_by_name(d, of->def.kind, of->def.name, &winner));
 	for (uint32_t i = 0; i < d->n_entries; i++) {
-		const struct signed_definition *other = d->entries[i].live;
+		const struct signed_definition *other = d->entries[i].live_definition;
 
 		if (!other || other->def.kind != of->def.kind ||
 		    strcmp(other->def.name, of->def.name) != 0)
@@ -245,15 +245,16 @@ static void check_invariants(const struct definitions *d)
 	for (uint32_t i = 0; i < d->n_entries; i++) {
 		const struct definitions_entry *e = &d->entries[i];
 
-		MUST(!e->live || !e->tombstone);
-		live += e->live != NULL;
+		MUST(!e->live_definition || !e->tombstone);
+		live += e->live_definition != NULL;
 		removed += e->tombstone != NULL;
-		bytes += e->live ? e->live->len : 0;
-		if (e->live || e->tombstone)
+		bytes += e->live_definition ? e->live_definition->len : 0;
+		if (e->live_definition || e->tombstone)
 			root ^= d->digests.digests[i];
-		orders += e->live && e->live->def.kind == DEFINITION_KEY_ORDER;
-		if (e->live && definition_has_name(e->live->def.kind))
-			must_have_one_winner(d, e->live);
+		orders += e->live_definition &&
+			  e->live_definition->def.kind == DEFINITION_KEY_ORDER;
+		if (e->live_definition && definition_has_name(e->live_definition->def.kind))
+			must_have_one_winner(d, e->live_definition);
 	}
 	MUST(live == d->counters.live && removed == d->counters.removed && bytes == d->live_bytes);
 	MUST(root == definitions_root_hash(d) && orders <= 1);
@@ -301,9 +302,9 @@ static void remove_one(struct node *n, uint8_t which, ms_t now)
 							     : NULL;
 	struct definition_id id;
 
-	if (!e || !e->live)
+	if (!e || !e->live_definition)
 		return;
-	id = e->live->def.id;
+	id = e->live_definition->def.id;
 	MUST((definitions_remove(n->definitions, &id, now, NULL) == 0) == (e->tombstone != NULL));
 }
 

@@ -72,7 +72,7 @@ static void begin(struct story *s)
 	MUST(sessions_establish(&s->sessions, &end, 1, &from, 0, 0) != SESSION_NONE);
 	end = s->wire.self;
 	MUST(sessions_establish(&s->their_sessions, &end, 1, &from, 0, 0) != SESSION_NONE);
-	s->theirs.counter = 1;
+	s->theirs.send_counter = 1;
 }
 
 static void end(struct story *s)
@@ -104,7 +104,7 @@ static void deliver(struct story *s, const uint8_t *frame, size_t len)
 	MUST(in.hello_len <= len);
 	MUST(s->sessions.n_used <= N_SESSIONS);
 	if (v != WIRE_MESSAGE) {
-		MUST(!in.plain && in.len == 0 && in.allowance.datagrams == 0);
+		MUST(!in.plain && in.len == 0 && in.reply_allowance.datagrams == 0);
 		return;
 	}
 	MUST(in.plain >= buf && in.plain + in.len <= buf + sizeof(buf) && in.len < len);

@@ -77,10 +77,11 @@ static void check_counts(const struct members *t)
 		count++;
 		alive += t->slots[i].state <= MEMBER_SUSPECT;
 		dead += t->slots[i].state == MEMBER_DEAD;
-		suspicions += t->slots[i].suspicion != 0;
+		suspicions += t->slots[i].suspicion_slot_plus_one != 0;
 		MUST(members_find(t, &t->slots[i].profile->id) == i);
 		MUST(t->slots[i].generation == t->slots[i].profile->generation);
-		MUST((t->slots[i].suspicion != 0) == (t->slots[i].state == MEMBER_SUSPECT));
+		MUST((t->slots[i].suspicion_slot_plus_one != 0) ==
+		     (t->slots[i].state == MEMBER_SUSPECT));
 	}
 	MUST(count == t->count && alive == t->n_alive && dead == t->n_dead);
 	MUST(suspicions == t->suspicions.count);
@@ -90,16 +91,16 @@ static void check_counts(const struct members *t)
 /* Removing every member from the root must leave zero. */
 static void check_root(struct members *t)
 {
-	uint64_t root = t->root;
+	uint64_t root = t->root_digest;
 
 	for (uint32_t i = 0; i < t->n_slots; i++)
 		if (t->slots[i].profile)
 			members_toggle_in_root_hash(t, i);
-	MUST(t->root == 0);
+	MUST(t->root_digest == 0);
 	for (uint32_t i = 0; i < t->n_slots; i++)
 		if (t->slots[i].profile)
 			members_toggle_in_root_hash(t, i);
-	MUST(t->root == root);
+	MUST(t->root_digest == root);
 }
 
 static struct gossip *make_gossip(void)

@@ -107,7 +107,7 @@ static void check_invariants(const struct rows *r)
 			MUST(n->owners[at].digest == (t->head ? hash_mix64(t->head->digest) : 0));
 			root ^= n->owners[at].digest;
 		}
-		MUST(n->n_owners <= 2 && root == n->root);
+		MUST(n->n_owners <= 2 && root == n->root_digest);
 	}
 }
 

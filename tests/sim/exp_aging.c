@@ -271,7 +271,7 @@ static void rotate_key(struct sim *s, uint32_t node)
 {
 	struct world *w = world_of(s);
 	uint8_t key[FRAME_KEY_LEN], bytes[KEYRING_VERSION_LEN];
-	const uint32_t old = get_le32(w->keyring.hash[0]);
+	const uint32_t old = get_le32(w->keyring.key_hashes[0]);
 
 	sim_env.random(&s->nodes[node], key, sizeof(key));
 	if (keyring_version_add_key(&w->keyring, &w->cluster, key, &w->keyring, NULL) < 0 ||
@@ -411,7 +411,7 @@ static void use_cluster(struct sim *s, uint32_t newcomer)
 /* Let every host offer a share of @n.  Return: how many were given. */
 static unsigned int offer_shares(struct sim *s, const struct network *n)
 {
-	const struct share_offer offer = { n->space, .within = { 16, ADDRESSES - 17 } };
+	const struct share_offer offer = { n->space, .shareable_range = { 16, ADDRESSES - 17 } };
 	const struct world *w = world_of(s);
 	unsigned int given = 0;
 

@@ -57,7 +57,7 @@ static inline bool packets_in_set(const struct policy *p, const struct policy_se
 		return elements_find_desired(&p->elements, s->id + v6, &key);
 	for (size_t i = 0; i < s->elements.count; i++)
 		if ((s->kind == POLICY_PORTS || s->elements.list[i]->map_id == s->id + v6) &&
-		    packets_in_range(s->elements.list[i], &key, s->nft[v6].key))
+		    packets_in_range(s->elements.list[i], &key, s->nft_sets[v6].key))
 			return true;
 
 	return false;

@@ -94,7 +94,8 @@ static json_t *format_cni_ips(const struct network *net, const struct docker_end
 static json_t *format_adopted_conflist(const struct network *net,
 				       const struct docker_endpoint *record)
 {
-	json_t *plugin = json_deep_copy(json_array_get(json_object_get(net->conf, "plugins"), 0));
+	json_t *plugin =
+		json_deep_copy(json_array_get(json_object_get(net->conflist, "plugins"), 0));
 
 	json_object_del(plugin, "names");
 	json_object_del(plugin, "dnsname");
@@ -115,9 +116,9 @@ static json_t *format_adopted_cni_result(const struct network *net,
 	AUTO_JSON json_t *index = json_integer(2);
 
 	return json_pack("{s:s, s:[{s:s}, {s:s}, {s:s, s:s, s:s}], s:o}", "cniVersion", "1.0.0",
-			 "interfaces", "name", net->link, "name", owner->host_ifname, "name",
-			 inside, "mac", record->mac, "sandbox", record->adopted.netns, "ips",
-			 format_cni_ips(net, record, index));
+			 "interfaces", "name", net->bridge_or_parent, "name", owner->host_ifname,
+			 "name", inside, "mac", record->mac, "sandbox", record->adopted.netns,
+			 "ips", format_cni_ips(net, record, index));
 }
 
 /* @ports: netd's record of the ports that it published, or NULL */
@@ -150,7 +151,7 @@ static int cache_adopted_cni_result(const struct driver *d, const struct network
 		.network = xstrdup(record->network_id),
 		.container_id = xstrdup(id),
 		.ifname = xstrdup(OWNER_IFNAME),
-		.netns = xstrdup(sandbox),
+		.netns_path = xstrdup(sandbox),
 		.conf = format_adopted_conflist(net, record),
 		.capability_args =
 			json_pack("{s:O*}", "portMappings", json_object_get(ports, "ports")),
@@ -262,10 +263,11 @@ int adopt_detach_endpoint(const struct driver *d, const struct docker_endpoint *
 					   "1.0.0", "name", id, "plugins", "type",
 					   record->in_cluster ? "overlay" : "bridge", "portmap",
 					   "firewall");
-	const struct network old = { .name = (char *)(uintptr_t)id, .conf = conf };
-	const struct chain_attachment a = {
-		.network = id, .container_id = record->id, .ifname = OWNER_IFNAME, .force = true
-	};
+	const struct network old = { .name = (char *)(uintptr_t)id, .conflist = conf };
+	const struct chain_attachment a = { .network = id,
+					    .container_id = record->id,
+					    .ifname = OWNER_IFNAME,
+					    .continues_on_error = true };
 	AUTO_FD int lock = cache_lock_container(&env, a.container_id, e); /* excludes a repair */
 
 	if (lock < 0)

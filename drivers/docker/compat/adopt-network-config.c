@@ -89,7 +89,7 @@ static int complete_adopted_network(const struct driver *d, struct network *net,
 {
 	const json_t *ipam = json_object_get(entry, "IPAM"), *value;
 	AUTO_FREE char *leases = store_get_lease_dir(d->env);
-	AUTO_JSON json_t *stored = json_incref(net->conf), *before = NULL;
+	AUTO_JSON json_t *stored = json_incref(net->conflist), *before = NULL;
 	json_t *stored_ipam = network_get_ipam_config(net), *ipam_before;
 	const char *key;
 	size_t i;
@@ -97,7 +97,7 @@ static int complete_adopted_network(const struct driver *d, struct network *net,
 
 	if (r < 0)
 		return r;
-	before = json_incref(net->conf);
+	before = json_incref(net->conflist);
 	ipam_before = network_get_ipam_config(net);
 	json_array_foreach(json_object_get(ipam, "Config"), i, value)
 		complete_adopted_subnet(net, value);
@@ -107,10 +107,10 @@ static int complete_adopted_network(const struct driver *d, struct network *net,
 	r = network_build_conflist(net, leases, e);
 	if (r < 0)
 		return r;
-	apply_json_diff(stored, before, net->conf);
+	apply_json_diff(stored, before, net->conflist);
 	apply_json_diff(stored_ipam, ipam_before, network_get_ipam_config(net));
-	json_decref(net->conf);
-	net->conf = MOVE_PTR(stored);
+	json_decref(net->conflist);
+	net->conflist = MOVE_PTR(stored);
 	ownership_set_network_creator(net, CREATOR_DOCKER, json_text(entry, "Id"));
 
 	return 0;

@@ -101,7 +101,7 @@ static void add_aux_addresses(const json_t *records, const char *family, const j
 		    strncmp(key, net, strlen(net)) == 0 &&
 		    strcmp(ip, json_text(subnet, "gateway")) != 0 &&
 		    !has_endpoint_with_ip(records, family, ip))
-			network_pairs_add(&request->ipam.aux, ip, ip);
+			network_pairs_add(&request->ipam.aux_addresses, ip, ip);
 	}
 }
 
@@ -127,7 +127,8 @@ static void add_adopted_subnet(const json_t *records, const char *family, const 
 		add_aux_addresses(records, family, subnet, request);
 	json_object_foreach(json_object_get(config, "AuxiliaryAddresses"), name, ip)
 		if (json_string_length(ip) > 0)
-			network_pairs_set(&request->ipam.aux, name, json_string_value(ip));
+			network_pairs_set(&request->ipam.aux_addresses, name,
+					  json_string_value(ip));
 }
 
 /* @entry: dockerd's description of the network, or NULL */
@@ -143,7 +144,7 @@ static void describe_legacy_network(const json_t *records, const json_t *record,
 	request->net.ipv6 = json_object_get(record, "ipv6");
 	request->net.internal = json_is_true(json_object_get(record, "internal"));
 	request->dns_by_default = request->force = request->is_in_use = true;
-	request->has_bridge = !json_is_true(json_object_get(record, "adopted"));
+	request->owns_existing_bridge = !json_is_true(json_object_get(record, "adopted"));
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++)
 		if (json_object_get(record, families[i]))
 			add_adopted_subnet(records, families[i],

@@ -110,7 +110,7 @@ static int match_docker_bridge_element(const struct nft_elem *elem, void *data)
 					      sizeof(key), compare_bridge_names);
 
 	if (found)
-		found->state = OWNERSHIP_OURS;
+		found->ownership = OWNERSHIP_OURS;
 	else
 		owned_elements_append_value(&bridges->stale, bridges->set, &elem->key, NULL);
 
@@ -138,7 +138,7 @@ static int diff_docker_bridges(struct nl *nl, uint8_t family, struct docker_brid
 	r = nft_dump_elems(nl, ret->set, match_docker_bridge_element, ret, e);
 	n = (int)ret->stale.count;
 	for (size_t i = 0; i < ret->wanted.count; i++)
-		n += ret->wanted.list[i].state != OWNERSHIP_OURS;
+		n += ret->wanted.list[i].ownership != OWNERSHIP_OURS;
 
 	return r < 0 ? r : n;
 }
@@ -164,7 +164,7 @@ static int try_sync_docker_bridges(struct nl *nl, uint8_t family, struct err *e)
 	nft_begin_batch(&b, nl, genid);
 	ruleset_build(&b, &ruleset_inet, &state);
 	for (size_t i = 0; i < bridges.wanted.count; i++)
-		if (bridges.wanted.list[i].state != OWNERSHIP_OURS)
+		if (bridges.wanted.list[i].ownership != OWNERSHIP_OURS)
 			nft_add_elem(&b, bridges.set, &bridges.wanted.list[i].key, NULL,
 				     "Docker's");
 	for (size_t i = 0; i < bridges.stale.count; i++)

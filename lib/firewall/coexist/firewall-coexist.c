@@ -192,7 +192,7 @@ static void record_mark_rule(struct coexist_view *view, const char *chain)
 static void set_mark_rule_position(struct coexist_view *view, const char *chain, size_t position)
 {
 	snprintf(view->chain, sizeof(view->chain), "%s", chain);
-	view->position = position;
+	view->wanted_position = position;
 }
 
 struct chain_walk {
@@ -261,7 +261,8 @@ static int find_chain_default_verdict(struct chain_walk *w, const char *chain, i
 			verdict = find_chain_default_verdict(w, rule->target, depth + 1);
 		if (rule->kind == KIND_ACCEPT)
 			verdict = END_ACCEPT;
-		if (rule->kind == KIND_DROP || (verdict == END_DROP && view->position == 1)) {
+		if (rule->kind == KIND_DROP ||
+		    (verdict == END_DROP && view->wanted_position == 1)) {
 			set_mark_rule_position(view, chain, position);
 			verdict = END_DROP;
 		}
@@ -342,7 +343,8 @@ static int rewrite_mark_rule(const struct coexist *c, const struct coexist_view 
 	for (size_t i = 0; i < view->n_mark_rules; i++)
 		fprintf(f, "-D %s " RULE "\n", view->mark_rule_chain, c->mark, c->mark);
 	if (insert)
-		fprintf(f, "-I %s %zu " RULE "\n", view->chain, view->position, c->mark, c->mark);
+		fprintf(f, "-I %s %zu " RULE "\n", view->chain, view->wanted_position, c->mark,
+			c->mark);
 	fputs("COMMIT\n", f);
 	fclose(f);
 

@@ -55,11 +55,11 @@ static int firewalld_status_to_error(const struct subprocess_result *result, str
 		return 0;
 	case MISSING:
 		return err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD "%.400s" PHRASE_REPAIR_RESTORES,
-			       result->errors);
+			       result->stderr_text);
 	case NO_REPLY:
-		return err_cni(e, CNI_E_AGAIN, "firewalld: %.400s", result->errors);
+		return err_cni(e, CNI_E_AGAIN, "firewalld: %.400s", result->stderr_text);
 	default:
-		return err_cni(e, CNI_E_IO, "firewalld: %.400s", result->errors);
+		return err_cni(e, CNI_E_IO, "firewalld: %.400s", result->stderr_text);
 	}
 }
 

@@ -142,13 +142,13 @@ static void parse_expressions(const struct nftnl_rule *rule, struct listed_rule 
 		last[1] = last[2];
 		last[2] = expr;
 		only_established |= matches_only_known_connections(last);
-		if (!only_established && !ret->skips_own_rules &&
+		if (!only_established && !ret->bypasses_heddle_rules &&
 		    has_number(expr, "immediate", NFTNL_EXPR_IMM_VERDICT, (uint32_t)NFT_JUMP))
 			snprintf(listed->jump_target, sizeof(listed->jump_target), "%s",
 				 nftnl_expr_get_str(expr, NFTNL_EXPR_IMM_CHAIN));
 		listed->returns |=
 			has_number(expr, "immediate", NFTNL_EXPR_IMM_VERDICT, (uint32_t)NFT_RETURN);
-		ret->skips_own_rules |= may_accept(expr) && !only_established;
+		ret->bypasses_heddle_rules |= may_accept(expr) && !only_established;
 		if (has_number(last[1], "meta", NFTNL_EXPR_META_KEY, NFT_META_IIFNAME) &&
 		    has_number(expr, "cmp", NFTNL_EXPR_CMP_OP, NFT_CMP_EQ)) {
 			uint32_t len = 0;
@@ -232,7 +232,7 @@ static bool jumps_only_to_drops(struct nl *nft, const struct listed_rule *from)
 	for (size_t i = 0; only_drops && i < n; i++) {
 		struct own_chain c = { .location = from->rule };
 
-		c.location.skips_own_rules = false;
+		c.location.bypasses_heddle_rules = false;
 		memcpy(c.location.chain, chains[i], sizeof(c.location.chain));
 		/* A name that fills the buffer may have been cut. */
 		only_drops = strlen(chains[i]) < sizeof(from->jump_target) - 1 &&
@@ -241,7 +241,7 @@ static bool jumps_only_to_drops(struct nl *nft, const struct listed_rule *from)
 		     other++)
 			if (*other->jump_target && n < JUMPS_MAX)
 				memcpy(chains[n++], other->jump_target, sizeof(other->jump_target));
-			else if (other->rule.skips_own_rules && !other->returns)
+			else if (other->rule.bypasses_heddle_rules && !other->returns)
 				only_drops = false;
 		free(c.rules);
 	}
@@ -264,8 +264,8 @@ static int search_chain(struct nl *nft, struct own_chain *c, struct foreign_rule
 			precedes_own_rule = true;
 			continue;
 		}
-		c->rules[i].rule.skips_own_rules &= precedes_own_rule &&
-						    !jumps_only_to_drops(nft, &c->rules[i]);
+		c->rules[i].rule.bypasses_heddle_rules &= precedes_own_rule &&
+							  !jumps_only_to_drops(nft, &c->rules[i]);
 		ret->list = array_grow(ret->list, ret->count, &ret->capacity, sizeof(*ret->list));
 		ret->list[ret->count++] = c->rules[i].rule;
 	}

@@ -28,8 +28,8 @@ struct foreign_rule {
 	uint8_t family;
 	char table[64], chain[64];
 	uint64_t handle;
-	bool skips_own_rules;	/* a new connection that it matches may miss rules of heddle */
-	char iifname[IFNAMSIZ]; /* the only input interface that it matches; "": not known */
+	bool bypasses_heddle_rules; /* a new connection that it matches may miss rules of heddle */
+	char iifname[IFNAMSIZ];	    /* the only input interface that it matches; "": not known */
 };
 
 struct foreign_rules {

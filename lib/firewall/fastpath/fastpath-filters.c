@@ -84,8 +84,8 @@ static int classify_base_chain(const struct nlmsghdr *nlh, void *data)
 		return 0;
 	kind = base_chain_filter_kind(family, table, hook);
 	if (kind & FILTERS_NEIGHBOURS && !(filters->kinds & FILTERS_FLOWTABLE))
-		snprintf(filters->name, sizeof(filters->name), "%s %s %s", nft_family_name(family),
-			 table, name);
+		snprintf(filters->chain_name, sizeof(filters->chain_name), "%s %s %s",
+			 nft_family_name(family), table, name);
 	filters->kinds |= kind;
 
 	return 0;
@@ -132,10 +132,10 @@ int fastpath_find_packet_filters(struct nl *nl, struct fastpath_filters *ret, st
 	r = nl_query(nl, classify_base_chain, &filters, e);
 	if (r < 0)
 		return r;
-	if (find_legacy_filter_table("/proc/thread-self/net/ip_tables_names", filters.name,
-				     sizeof(filters.name)) ||
-	    find_legacy_filter_table("/proc/thread-self/net/ip6_tables_names", filters.name,
-				     sizeof(filters.name)))
+	if (find_legacy_filter_table("/proc/thread-self/net/ip_tables_names", filters.chain_name,
+				     sizeof(filters.chain_name)) ||
+	    find_legacy_filter_table("/proc/thread-self/net/ip6_tables_names", filters.chain_name,
+				     sizeof(filters.chain_name)))
 		filters.kinds |= FILTER_FORWARD;
 	*ret = filters;
 

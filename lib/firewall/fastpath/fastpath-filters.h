@@ -16,7 +16,7 @@ struct fastpath_filters {
 		FILTER_BRIDGE = 4,  /* another tool's, for bridged frames */
 		FILTER_LOCAL = 8,   /* another tool's, for the host's own packets, such as VXLAN */
 	} kinds;
-	char name[128]; /* of a chain of FILTERS_NEIGHBOURS */
+	char chain_name[128]; /* of a chain of FILTERS_NEIGHBOURS */
 };
 #define FILTERS_FLOWTABLE  (FILTER_OWN | FILTER_FORWARD)
 #define FILTERS_NEIGHBOURS (FILTERS_FLOWTABLE | FILTER_BRIDGE)

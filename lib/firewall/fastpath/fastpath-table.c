@@ -108,7 +108,7 @@ static uint32_t ifname_list_hash(const struct ifname_list *names)
 void fastpath_table_clear(struct fastpath_table *t)
 {
 	free(t->bridges.list);
-	free(t->forced.list);
+	free(t->forced_bridges.list);
 	free(t->devices.list);
 }
 
@@ -142,7 +142,7 @@ int fastpath_table_read(struct nl *nft, struct fastpath_table *ret, struct err *
 	r = nft_dump_elems(nft, &bridges, collect_bridge_name, &ret->bridges, e);
 	if (r < 0)
 		return r;
-	r = nft_dump_elems(nft, &forced, collect_bridge_name, &ret->forced, e);
+	r = nft_dump_elems(nft, &forced, collect_bridge_name, &ret->forced_bridges, e);
 	if (r < 0)
 		return r;
 	r = nft_get_chains(nft, chains, ARRAY_SIZE(chains), e);
@@ -150,7 +150,7 @@ int fastpath_table_read(struct nl *nft, struct fastpath_table *ret, struct err *
 		return r;
 	if (chains[0].found)
 		parse_forward_chain(&chains[0].state, ret);
-	ret->no_flowtables = chains[1].found;
+	ret->kernel_lacks_flowtables = chains[1].found;
 
 	return 0;
 }
@@ -174,8 +174,8 @@ bool fastpath_table_matches(const struct fastpath_table *actual,
 			    const struct fastpath_table *wanted)
 {
 	if (!ifname_lists_equal(&actual->bridges, &wanted->bridges) ||
-	    !ifname_lists_equal(&actual->forced, &wanted->forced) ||
-	    actual->no_flowtables != wanted->no_flowtables ||
+	    !ifname_lists_equal(&actual->forced_bridges, &wanted->forced_bridges) ||
+	    actual->kernel_lacks_flowtables != wanted->kernel_lacks_flowtables ||
 	    actual->flowtable != wanted->flowtable)
 		return false;
 
@@ -221,8 +221,8 @@ int fastpath_table_replace(struct nl *nft, uint32_t genid, const struct fastpath
 	if (t->bridges.count > 0) {
 		nft_add_table(&b, &table, comment);
 		put_set(&b, &bridges, &t->bridges);
-		put_set(&b, &forced, &t->forced);
-		if (t->no_flowtables)
+		put_set(&b, &forced, &t->forced_bridges);
+		if (t->kernel_lacks_flowtables)
 			nft_add_chain(&b, &unsupported, "this kernel has no flowtables");
 		if (t->flowtable != FLOWTABLE_OFF)
 			put_flowtable(&b, t);

@@ -221,10 +221,10 @@ static void remove_filters(struct nl *nl, int index, unsigned int first, unsigne
 		(void)commit_clsact_qdisc(nl, RTM_DELQDISC, 0, index, NULL);
 }
 
-int fastpath_tc_attach_to_bridge(struct nl *route, int bridge, const char *build,
+int fastpath_tc_attach_to_bridge(struct nl *route_nl, int bridge, const char *build,
 				 const int fds[FASTPATH_PROGRAMS], struct err *e)
 {
-	return set_filters(route, bridge, HELD, HELD, fds, build, e);
+	return set_filters(route_nl, bridge, HELD, HELD, fds, build, e);
 }
 
 /* ---- the loader ---------------------------------------------------------------------------- */
@@ -257,9 +257,9 @@ static enum fastpath_programs classify_programs(const struct filters *f, const c
 	return PROGRAMS_OUTDATED;
 }
 
-enum fastpath_programs fastpath_tc_get_programs(struct nl *route, int bridge, const char *loader)
+enum fastpath_programs fastpath_tc_get_programs(struct nl *route_nl, int bridge, const char *loader)
 {
-	const struct filters f = get_filters(route, bridge);
+	const struct filters f = get_filters(route_nl, bridge);
 	char build[BUILD_SIZE];
 
 	read_loader_build(f.has_own_filter ? loader : NULL, build);
@@ -288,7 +288,7 @@ static void run_loader(const char *loader, const char *bridge, const char *build
 		(void)unlink(FASTPATH_ERROR_FILE);
 	if (fd >= 0)
 		dprintf(fd, "%s",
-			r == 0 ? result.errors
+			r == 0 ? result.stderr_text
 			       : "heddle-fastpath is not installed: building it needs clang and "
 				 "libbpf\n");
 }
@@ -363,11 +363,11 @@ static bool has_qdisc(const struct qdisc_list *q, int index, unsigned int kinds)
 	return false;
 }
 
-bool fastpath_tc_has_any_clsact(struct nl *route)
+bool fastpath_tc_has_any_clsact(struct nl *route_nl)
 {
 	AUTO(qdisc_list_clear) struct qdisc_list q = { 0 };
 
-	return list_qdiscs(route, &q, NULL) < 0 || has_qdisc(&q, 0, QDISC_CLSACT);
+	return list_qdiscs(route_nl, &q, NULL) < 0 || has_qdisc(&q, 0, QDISC_CLSACT);
 }
 
 /* ---- reconciliation ------------------------------------------------------------------------ */
@@ -397,18 +397,18 @@ static bool is_container_port(const struct link *l)
 	return strcmp(l->kind, "veth") == 0 && is_heddle_ifname(l->name);
 }
 
-bool fastpath_tc_port_lacks_programs(struct nl *route, const struct link *port)
+bool fastpath_tc_port_lacks_programs(struct nl *route_nl, const struct link *port)
 {
 	struct filters bridge_filters, f;
 
 	if (!is_container_port(port) || !port->master)
 		return false;
-	bridge_filters = get_filters(route, port->master);
-	f = get_filters(route, port->index);
+	bridge_filters = get_filters(route_nl, port->master);
+	f = get_filters(route_nl, port->index);
 
 	return bridge_filters.has_own_filter &&
 	       !has_same_programs(&f, PORT_INGRESS, 2, &bridge_filters) &&
-	       tc_get_ingress(route, port->index, NULL) != TC_INGRESS;
+	       tc_get_ingress(route_nl, port->index, NULL) != TC_INGRESS;
 }
 
 static struct filters get_link_filters(const struct tc_sync *sync, const struct link *l)
@@ -465,11 +465,11 @@ static bool load_or_share_programs(struct tc_sync *sync, const struct link *brid
 	if (sync->bridge_filters.has_own_filter)
 		return sync->rq->dry_run ||
 		       copy_filters(sync->nl, bridge->index, HELD, HELD, &sync->bridge_filters);
-	if (has_loader_failed(sync->rq->loader))
+	if (has_loader_failed(sync->rq->loader_path))
 		return false;
 	if (sync->rq->dry_run)
 		return true;
-	run_loader(sync->rq->loader, bridge->name, sync->build);
+	run_loader(sync->rq->loader_path, bridge->name, sync->build);
 	f = get_filters(sync->nl, bridge->index);
 	if (classify_programs(&f, sync->build) == PROGRAMS_CURRENT)
 		sync->bridge_filters = f;
@@ -489,7 +489,7 @@ static struct fastpath_tc_bridge *find_requested_bridge(const struct tc_sync *sy
 static void reconcile_bridge(struct tc_sync *sync, const struct link *bridge)
 {
 	struct fastpath_tc_bridge *want = find_requested_bridge(sync, bridge->index);
-	const bool attaches = want && want->can_attach && sync->rq->loader;
+	const bool attaches = want && want->can_attach && sync->rq->loader_path;
 	const struct filters f = get_link_filters(sync, bridge);
 	const enum fastpath_programs old_programs = classify_programs(&f, sync->build);
 	bool is_active = want && old_programs == PROGRAMS_CURRENT;
@@ -504,7 +504,8 @@ static void reconcile_bridge(struct tc_sync *sync, const struct link *bridge)
 	for (const struct link *l = sync->links->list; l < sync->links->list + sync->links->count;
 	     l++) {
 		if (l->master != bridge->index || !is_container_port(l) ||
-		    (!has_changed && sync->rq->port && strcmp(l->name, sync->rq->port) != 0))
+		    (!has_changed && sync->rq->only_port &&
+		     strcmp(l->name, sync->rq->only_port) != 0))
 			continue;
 		if (!is_active)
 			detach_link(sync, l, PORT_INGRESS, 2);
@@ -514,7 +515,7 @@ static void reconcile_bridge(struct tc_sync *sync, const struct link *bridge)
 	if (!is_active && old_programs != PROGRAMS_NONE)
 		detach_link(sync, bridge, HELD, HELD);
 	if (want)
-		want->is_active = is_active;
+		want->has_programs = is_active;
 }
 
 /* The Ethernet interface with the VXLAN device's IPv4 address, or 0. */
@@ -527,8 +528,9 @@ static int find_vxlan_uplink(struct nl *nl, const struct link_list *links, const
 	for (const struct addr *a = addrs.list; a < addrs.list + addrs.count; a++)
 		for (size_t i = 0; ip_equal(&a->net.addr, &vxlan->vxlan.local) && i < links->count;
 		     i++)
-			if (links->list[i].index == a->index && links->list[i].type == ARPHRD_ETHER)
-				return a->index;
+			if (links->list[i].index == a->ifindex &&
+			    links->list[i].type == ARPHRD_ETHER)
+				return a->ifindex;
 
 	return 0;
 }
@@ -540,13 +542,13 @@ static enum uplink_vote get_uplink_vote(const struct tc_sync *sync, const struct
 {
 	const struct fastpath_tc_bridge *bridge = find_requested_bridge(sync, vxlan->master);
 
-	if (!bridge || !bridge->is_active)
+	if (!bridge || !bridge->has_programs)
 		return UPLINK_UNUSED;
 	/* Redirected packets would skip the VXLAN device's qdiscs and filters, such as a rate limit. */
 	if (!bridge->bypasses_uplink || has_qdisc(&sync->qdiscs, vxlan->index, ~0u))
 		return UPLINK_DETACH;
 
-	return bridge->can_attach && sync->rq->loader ? UPLINK_ATTACH : UPLINK_KEEP;
+	return bridge->can_attach && sync->rq->loader_path ? UPLINK_ATTACH : UPLINK_KEEP;
 }
 
 static void reconcile_uplinks(struct tc_sync *sync)
@@ -574,15 +576,15 @@ static void reconcile_uplinks(struct tc_sync *sync)
 	}
 }
 
-int fastpath_tc_reconcile(struct nl *route, const struct link_list *links,
+int fastpath_tc_reconcile(struct nl *route_nl, const struct link_list *links,
 			  struct fastpath_tc_request *rq, struct err *e)
 {
-	AUTO(tc_sync_clear) struct tc_sync sync = { .nl = route, .links = links, .rq = rq };
-	int r = list_qdiscs(route, &sync.qdiscs, e);
+	AUTO(tc_sync_clear) struct tc_sync sync = { .nl = route_nl, .links = links, .rq = rq };
+	int r = list_qdiscs(route_nl, &sync.qdiscs, e);
 
 	if (r < 0)
 		return r;
-	read_loader_build(rq->loader, sync.build);
+	read_loader_build(rq->loader_path, sync.build);
 	for (size_t i = 0; i < rq->n_bridges && !sync.bridge_filters.has_own_filter; i++) {
 		const struct filters f = get_link_filters(&sync, rq->bridges[i].link);
 

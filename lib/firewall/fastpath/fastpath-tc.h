@@ -37,32 +37,33 @@ enum { PORT_INGRESS, PORT_EGRESS, UPLINK_INGRESS, UPLINK_EGRESS, FASTPATH_PROGRA
 enum fastpath_programs { PROGRAMS_NONE, PROGRAMS_OUTDATED, PROGRAMS_CURRENT };
 
 /* Attach the programs to a bridge, which keeps them loaded.  Return: 0 or a negative errno. */
-int fastpath_tc_attach_to_bridge(struct nl *route, int bridge, const char *build,
+int fastpath_tc_attach_to_bridge(struct nl *route_nl, int bridge, const char *build,
 				 const int fds[FASTPATH_PROGRAMS], struct err *e);
 
 /* The programs that a bridge holds.  @loader: its path; with NULL, every build counts as current. */
-enum fastpath_programs fastpath_tc_get_programs(struct nl *route, int bridge, const char *loader);
+enum fastpath_programs fastpath_tc_get_programs(struct nl *route_nl, int bridge,
+						const char *loader);
 
 /* Whether @port is a container's, could have the programs that its bridge holds, and does not. */
-bool fastpath_tc_port_lacks_programs(struct nl *route, const struct link *port);
+bool fastpath_tc_port_lacks_programs(struct nl *route_nl, const struct link *port);
 
 /* Whether any interface has a clsact qdisc.  If not, there is nothing to detach. */
-bool fastpath_tc_has_any_clsact(struct nl *route);
+bool fastpath_tc_has_any_clsact(struct nl *route_nl);
 
 /* A bridge that is to have the programs. */
 struct fastpath_tc_bridge {
 	const struct link *link;
 	bool can_attach;      /* otherwise it keeps current programs, but gets no new filters */
 	bool bypasses_uplink; /* its packets may bypass the uplink's input and output rules */
-	bool is_active;	      /* out: it holds the programs */
+	bool has_programs;    /* out: it holds the programs */
 };
 
 struct fastpath_tc_request {
 	struct fastpath_tc_bridge *bridges; /* all other bridges lose the programs */
 	size_t n_bridges;
-	const char *loader; /* its path; NULL: programs are only detached */
+	const char *loader_path; /* its path; NULL: programs are only detached */
 	/* Only this port is compared, unless a bridge's programs change.  NULL: all ports. */
-	const char *port;
+	const char *only_port;
 	bool dry_run;
 	char first_change[96]; /* out: the first difference, or "" */
 };
@@ -76,7 +77,7 @@ struct fastpath_tc_request {
  *
  * Return: 0, or a negative errno if the qdiscs cannot be listed.
  */
-int fastpath_tc_reconcile(struct nl *route, const struct link_list *links,
+int fastpath_tc_reconcile(struct nl *route_nl, const struct link_list *links,
 			  struct fastpath_tc_request *rq, struct err *e);
 
 /*

@@ -95,7 +95,7 @@ static bool is_requested(const struct fastpath_request *req, const char *name)
 
 static enum fastpath_mode get_mode(const struct fastpath_table *t, const char *name)
 {
-	if (ifname_list_contains(&t->forced, name))
+	if (ifname_list_contains(&t->forced_bridges, name))
 		return FASTPATH_FORCED;
 	if (ifname_list_contains(&t->bridges, name))
 		return FASTPATH_ENABLED;
@@ -114,7 +114,7 @@ static void derive_modes_and_devices(struct fastpath_state *state,
 		if (mode != FASTPATH_DISABLED)
 			ifname_list_add(&state->wanted.bridges, l->name);
 		if (mode == FASTPATH_FORCED)
-			ifname_list_add(&state->wanted.forced, l->name);
+			ifname_list_add(&state->wanted.forced_bridges, l->name);
 		if (!l->master && l->flags & IFF_UP && l->type == ARPHRD_ETHER &&
 		    strcmp(l->name, RULESET_MESH) != 0)
 			ifname_list_add(&state->wanted.devices, l->name);
@@ -130,17 +130,17 @@ static void derive_flowtable(struct fastpath_state *state, struct fastpath_reque
 	struct fastpath_table *t = &state->wanted;
 	const struct ifname_list *users;
 
-	req->no_flowtables |= state->actual.no_flowtables;
-	t->no_flowtables = req->no_flowtables && t->bridges.count > 0;
+	req->kernel_lacks_flowtables |= state->actual.kernel_lacks_flowtables;
+	t->kernel_lacks_flowtables = req->kernel_lacks_flowtables && t->bridges.count > 0;
 	t->only_forced = state->filters.kinds & FILTERS_FLOWTABLE;
 	if (t->only_forced)
 		snprintf(req->off_reason, sizeof(req->off_reason),
-			 "%s may need to see every packet", state->filters.name);
-	else if (req->no_flowtables)
+			 "%s may need to see every packet", state->filters.chain_name);
+	else if (req->kernel_lacks_flowtables)
 		snprintf(req->off_reason, sizeof(req->off_reason), "this kernel has no flowtables");
-	if (req->no_flowtables || state->filters.kinds & FILTER_OWN)
+	if (req->kernel_lacks_flowtables || state->filters.kinds & FILTER_OWN)
 		return;
-	users = t->only_forced ? &t->forced : &t->bridges;
+	users = t->only_forced ? &t->forced_bridges : &t->bridges;
 	for (size_t i = 0; i < users->count && t->flowtable == FLOWTABLE_OFF; i++)
 		if (ifname_list_contains(&t->devices, users->list[i]))
 			t->flowtable = is_sysctl_on(IGNORE_INVALID_RST) ? FLOWTABLE_ON
@@ -183,9 +183,10 @@ static int reconcile_programs(const struct fastpath_state *state, struct fastpat
 {
 	AUTO_FREE struct fastpath_tc_bridge *list =
 		xcalloc(state->wanted.bridges.count + 1, sizeof(*list));
-	struct fastpath_tc_request rq = {
-		.bridges = list, .loader = req->loader, .port = req->port, .dry_run = req->dry_run
-	};
+	struct fastpath_tc_request rq = { .bridges = list,
+					  .loader_path = req->loader_path,
+					  .only_port = req->new_port,
+					  .dry_run = req->dry_run };
 	char plugin[PATH_MAX];
 	int r;
 
@@ -208,7 +209,7 @@ static int reconcile_programs(const struct fastpath_state *state, struct fastpat
 	if (!*req->first_change)
 		memcpy(req->first_change, rq.first_change, sizeof(req->first_change));
 	for (size_t i = 0; i < rq.n_bridges && !req->dry_run; i++)
-		if (list[i].is_active && is_tracked(list[i].link) &&
+		if (list[i].has_programs && is_tracked(list[i].link) &&
 		    get_mode(&state->wanted, list[i].link->name) == FASTPATH_FORCED)
 			relax_conntrack();
 
@@ -233,7 +234,7 @@ static int reconcile_table(struct nl *nft, uint32_t genid, const struct fastpath
 		r = fastpath_table_replace(nft, genid, &state->wanted, e);
 	/* Only now is it known that the kernel has flowtables, and so that the sysctl is of use. */
 	if (r == 0 && state->wanted.flowtable == FLOWTABLE_WITHOUT_TCP &&
-	    state->wanted.forced.count > 0 &&
+	    state->wanted.forced_bridges.count > 0 &&
 	    host_setting_set(SETTING_TCP_IGNORE_INVALID_RST, NULL, "1", NULL) == 0 &&
 	    is_sysctl_on(IGNORE_INVALID_RST))
 		return -ERESTART;
@@ -276,9 +277,10 @@ static int reconcile_with_retries(struct nl *nft, struct fastpath_request *req, 
 	while (nft_should_retry(&r, &tries, e) || missing) {
 		r = try_reconcile(nft, req, op, e);
 		/* An interface that was deleted since it was listed gives ENOENT, too. */
-		missing = (r == -ENOENT || r == -EOPNOTSUPP) && !req->no_flowtables ? missing + 1
-										    : 0;
-		req->no_flowtables |= missing > 2;
+		missing = (r == -ENOENT || r == -EOPNOTSUPP) && !req->kernel_lacks_flowtables
+				  ? missing + 1
+				  : 0;
+		req->kernel_lacks_flowtables |= missing > 2;
 	}
 
 	return r;
@@ -287,7 +289,7 @@ static int reconcile_with_retries(struct nl *nft, struct fastpath_request *req, 
 /* tc has no transactions, hence the lock.  Without it, the next reconciliation corrects a race. */
 int fastpath_reconcile(struct nl *nft, struct fastpath_request *req, struct err *e)
 {
-	const int wait_ms = req->loader ? LOAD_WAIT_MS : DETACH_WAIT_MS;
+	const int wait_ms = req->loader_path ? LOAD_WAIT_MS : DETACH_WAIT_MS;
 	int lock = -1, r;
 
 	if (!req->dry_run)
@@ -336,19 +338,19 @@ bool fastpath_is_in_use(void)
 
 static int check_programs(const struct fastpath_request *req, struct err *e)
 {
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	enum fastpath_programs programs;
 	char plugin[PATH_MAX];
 	struct link link;
 	int r;
 
-	r = nl_open(NETLINK_ROUTE, &route, e);
+	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)
 		return r;
-	r = link_find(route, req->bridges[0], &link, e);
+	r = link_find(route_nl, req->bridges[0], &link, e);
 	if (r <= 0)
 		return r;
-	programs = fastpath_tc_get_programs(route, link.index, req->loader);
+	programs = fastpath_tc_get_programs(route_nl, link.index, req->loader_path);
 	if (programs == PROGRAMS_NONE)
 		return 0;
 	if (req->mode == FASTPATH_DISABLED)
@@ -357,8 +359,9 @@ static int check_programs(const struct fastpath_request *req, struct err *e)
 	if (programs == PROGRAMS_OUTDATED)
 		return err_cni(e, CNI_E_CHECK, "%s has the BPF programs of another build of heddle",
 			       link.name);
-	if (req->port && *req->port && link_find(route, req->port, &link, NULL) > 0 &&
-	    fastpath_tc_port_lacks_programs(route, &link) &&
+	if (req->new_port && *req->new_port &&
+	    link_find(route_nl, req->new_port, &link, NULL) > 0 &&
+	    fastpath_tc_port_lacks_programs(route_nl, &link) &&
 	    (req->mode == FASTPATH_FORCED ||
 	     !fastpath_tc_has_conflicting_plugin(req->cni_path, plugin)))
 		return err_cni(e, CNI_E_CHECK, "%s lacks the BPF programs of fastpath", link.name);

@@ -87,7 +87,7 @@ int antispoof_update_mac(struct nl *nft, const struct cni_request *rq, const uin
 
 	if (r <= 0)
 		return r;
-	return antispoof_install(nft, rq, rq->prev, mac, e);
+	return antispoof_install(nft, rq, rq->prev_result, mac, e);
 }
 
 /* ---- source MAC only (macspoofchk) ----------------------------------------- */

@@ -20,11 +20,11 @@
 
 void forward_policy_init(struct forward_policy *policy, const struct cni_request *rq)
 {
-	const struct cni_result *prev = rq->prev;
+	const struct cni_result *prev = rq->prev_result;
 
 	policy->owner = &rq->owner;
-	policy->prune = rq->command != CNI_ADD && plugin_env_prunes("firewall");
-	policy->keep_surplus = rq->command == CNI_REPAIR && !policy->prune;
+	policy->prunes_surplus = rq->command != CNI_ADD && plugin_env_prunes("firewall");
+	policy->keep_surplus = rq->command == CNI_REPAIR && !policy->prunes_surplus;
 	policy->network = rq->network;
 	policy->has_own_bridge = rq->has_foreign_bridge && !*rq->has_foreign_bridge;
 	policy->container_id = rq->container_id;
@@ -58,7 +58,7 @@ void forward_policy_free_fields(struct forward_policy *policy)
 {
 	acl_clear(&policy->ingress);
 	acl_clear(&policy->egress);
-	acl_clear(&policy->routed_exempt);
+	acl_clear(&policy->block_routed_except);
 	free(policy->addrs);
 	free(policy->prefix_lens);
 	policy->addrs = NULL;
@@ -75,7 +75,7 @@ int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, 
 			       "backend: only root of the host can use firewalld: omit the key, or "
 			       "set \"nftables\"");
 	if (policy->backend == FORWARD_BACKEND_FIREWALLD) {
-		r = firewalld_check_sources(policy->zone, NULL, 0, e);
+		r = firewalld_check_sources(policy->firewalld_zone, NULL, 0, e);
 		if (r == 0)
 			return err_cni(e, CNI_E_UNAVAILABLE,
 				       "backend: \"firewalld\" is not on the system bus: start "
@@ -84,7 +84,7 @@ int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, 
 	}
 	if (policy->backend != FORWARD_BACKEND_AUTO)
 		return 0;
-	r = firewalld_probe(nl, policy->zone, e);
+	r = firewalld_probe(nl, policy->firewalld_zone, e);
 	if (r < 0)
 		return r;
 	policy->backend = r > 0 ? FORWARD_BACKEND_FIREWALLD : FORWARD_BACKEND_NFTABLES;
@@ -147,11 +147,11 @@ int forward_policy_validate_config(const struct forward_policy *policy, struct e
 		return err_cni(
 			e, CNI_E_FIELD,
 			"internal: not supported with backend iptables: omit the key backend");
-	if (acl_is_set(&policy->routed_exempt) && policy->backend == FORWARD_BACKEND_IPTABLES)
+	if (acl_is_set(&policy->block_routed_except) && policy->backend == FORWARD_BACKEND_IPTABLES)
 		return err_cni(e, CNI_E_FIELD,
 			       "blockRoutedExcept: not supported with backend iptables: omit the "
 			       "key backend");
-	if (policy->strict &&
+	if (policy->strict_isolation &&
 	    (policy->ingress_policy == INGRESS_OPEN || policy->backend == FORWARD_BACKEND_IPTABLES))
 		return err_cni(e, CNI_E_FIELD,
 			       "strict: needs the ingressPolicy \"same-bridge\" or \"isolated\", "

@@ -29,7 +29,7 @@ static bool has_hairpin(const struct forward_policy *policy)
 
 static bool may_route_sources(const struct forward_policy *policy)
 {
-	return policy->routed_sources && policy->has_mac &&
+	return policy->accepts_routed_sources && policy->has_mac &&
 	       policy->backend != FORWARD_BACKEND_IPTABLES &&
 	       policy->ingress_policy != INGRESS_ISOLATED && !policy->internal &&
 	       !policy->spoofchk && !forward_policy_has_acls(policy);
@@ -181,12 +181,12 @@ static bool bridge_belongs_in_set(const struct forward_policy *policy, const str
 		{ &ruleset_shut_own, !isolated && (!open || policy->internal || closed) },
 		{ &ruleset_isolated, is_bridge_wide && isolated },
 		{ &ruleset_internal, is_bridge_wide && policy->internal },
-		{ &ruleset_strict, policy->strict },
+		{ &ruleset_strict, policy->strict_isolation },
 		{ &ruleset_reached, !open && policy->unpublished_ports == UNPUBLISHED_OPEN },
 		{ &ruleset_closed, closed },
 		{ &ruleset_isolated_hairpin, has_hairpin(policy) },
-		{ &ruleset_routed_blocked, acl_is_set(&policy->routed_exempt) },
-		{ forward_get_routed_acl_map(policy), acl_is_set(&policy->routed_exempt) },
+		{ &ruleset_routed_blocked, acl_is_set(&policy->block_routed_except) },
+		{ forward_get_routed_acl_map(policy), acl_is_set(&policy->block_routed_except) },
 		{ &ruleset_lan_bridges, lan_isolation_applies(policy) },
 		{ &ruleset_lan_with_internal, !is_bridge_wide && policy->internal },
 		{ &ruleset_lan_with_isolated, !is_bridge_wide && isolated },
@@ -202,7 +202,8 @@ static bool bridge_belongs_in_set(const struct forward_policy *policy, const str
 void forward_append_bridge_element(struct owned_elements *ret, const struct nft_set *set,
 				   const struct forward_policy *policy)
 {
-	owned_elements_append(ret, set, policy->ifname, policy->ifname, policy->routed_exempt.name);
+	owned_elements_append(ret, set, policy->ifname, policy->ifname,
+			      policy->block_routed_except.name);
 }
 
 /* Whether other containers may still depend on @set: see lan_isolation_remove_bridge_wide(). */

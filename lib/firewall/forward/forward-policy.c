@@ -105,7 +105,7 @@ static int find_obsolete_bridge_elements(struct nl *nl, const struct forward_pol
 
 	forward_list_bridge_elements(ret, policy, false);
 	n = owned_elements_match(nl, ret, any_network_filter, e);
-	if (n <= 0 || (policy->prune && plugin_env_prunes("shared-bridge")))
+	if (n <= 0 || (policy->prunes_surplus && plugin_env_prunes("shared-bridge")))
 		return n;
 	r = owned_elements_find(nl, admitted, others_filter, &foreign, e);
 	for (size_t i = 0; r == 0 && i < foreign.count; i++)
@@ -164,14 +164,15 @@ static int try_replace_routed_acl(struct nl *nl, const struct forward_policy *po
 }
 
 /*
- * Install the chain of routed_exempt, and point the bridge's element to it.  A REPAIR with the
+ * Install the chain of block_routed_except, and point the bridge's element to it.  A REPAIR with the
  * config of an earlier ADD leaves the bridge's ACL, like its other settings.
  */
 static int install_routed_acl(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
-	int r = acl_install_chain(nl, &policy->routed_exempt, &policy->network_owner, e), tries = 0;
+	int r = acl_install_chain(nl, &policy->block_routed_except, &policy->network_owner, e),
+	    tries = 0;
 
-	if (r < 0 || !acl_is_set(&policy->routed_exempt) || policy->keep_surplus)
+	if (r < 0 || !acl_is_set(&policy->block_routed_except) || policy->keep_surplus)
 		return r;
 	r = -ERESTART;
 	while (nft_should_retry(&r, &tries, e))
@@ -190,7 +191,7 @@ static void list_surplus_elements(struct owned_elements *ret, const struct forwa
 
 	forward_list_address_elements(ret, policy, true);
 	/* A rebuilt cache entry has lost the key routedSources. */
-	forward_list_router_element(ret, policy, policy->routed_sources);
+	forward_list_router_element(ret, policy, policy->accepts_routed_sources);
 	forward_list_bridge_port_elements(ret, policy, true);
 	lan_isolation_list_elements(ret, policy, true);
 	lan_isolation_list_elements(&wanted, policy, false);
@@ -248,10 +249,10 @@ static int mark_bridge_in_use(const struct nft_elem *elem, void *data)
 	for (size_t i = 0; i < u->elements->count; i++) {
 		struct owned_element *element = &u->elements->list[i];
 
-		if (element->state == OWNERSHIP_OTHER ||
+		if (element->ownership == OWNERSHIP_OTHER ||
 		    !nft_keys_share_bridge(&elem->key, &element->key))
 			continue;
-		element->state = OWNERSHIP_OTHER;
+		element->ownership = OWNERSHIP_OTHER;
 		u->n_unused--;
 	}
 
@@ -303,7 +304,7 @@ static int try_release_unused_bridges(struct nl *nl, const struct forward_policy
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < owned.count; i++)
-		if (!policy || owned.list[i].state == OWNERSHIP_OURS)
+		if (!policy || owned.list[i].ownership == OWNERSHIP_OURS)
 			owned.list[u.n_unused++] = owned.list[i];
 	owned.count = u.n_unused;
 	if (owned.count == 0)
@@ -316,7 +317,7 @@ static int try_release_unused_bridges(struct nl *nl, const struct forward_policy
 
 	nft_begin_batch(&b, nl, genid);
 	for (size_t i = 0; i < owned.count; i++) {
-		if (owned.list[i].state == OWNERSHIP_OTHER)
+		if (owned.list[i].ownership == OWNERSHIP_OTHER)
 			continue;
 		nft_del_elem(&b, owned.list[i].set, &owned.list[i].key);
 		had_acl |= owned.list[i].set->data[0] == NFT_TYPE_VERDICT;
@@ -406,7 +407,7 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 	struct ruleset rs = ruleset_inet;
 	int r = 0;
 
-	rs.mark = policy->mark;
+	rs.mark = policy->accept_mark;
 	forward_list_bridge_port_elements(&port, policy, false);
 	forward_list_address_elements(&own, policy, false);
 	forward_list_bridge_elements(&own, policy, true);
@@ -429,7 +430,7 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 		r = list_router_element_if_free(nl, policy, &own, e);
 	if (r >= 0)
 		r = owned_elements_acquire(nl, &rs, &own, policy->owner, e);
-	if (r >= 0 && !policy->prune && !policy->keep_surplus)
+	if (r >= 0 && !policy->prunes_surplus && !policy->keep_surplus)
 		r = owned_elements_prune(nl, &own, own_sets, policy->owner, e);
 	if (r < 0)
 		return r;
@@ -438,7 +439,7 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 	r = owned_elements_acquire(nl, &ruleset_inet, &zone_sources, policy->owner, e);
 	if (r < 0)
 		return r;
-	r = firewalld_add_sources(policy->zone, policy->addrs, policy->n_addrs, e);
+	r = firewalld_add_sources(policy->firewalld_zone, policy->addrs, policy->n_addrs, e);
 	if (r < 0)
 		return r;
 
@@ -513,18 +514,18 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
 	}
 	if (r == 0 && policy->backend == FORWARD_BACKEND_IPTABLES)
 		r = iptables_run_op(forward_policy_iptables, FIREWALL_ADD, policy, e);
-	if (r == 0 && !policy->prune && !policy->keep_surplus)
+	if (r == 0 && !policy->prunes_surplus && !policy->keep_surplus)
 		r = lan_isolation_prune(nl, policy, e);
 	if (r == 0)
 		r = lan_isolation_remove_bridge_wide(nl, policy, e);
 	if (r == 0 && nftables)
 		r = remove_obsolete_bridge_elements(nl, policy, e);
-	if (r == 0 && nftables && policy->prune)
+	if (r == 0 && nftables && policy->prunes_surplus)
 		r = remove_surplus_elements(nl, policy, e);
 	if (r == 0 && nftables)
 		r = for_each_address_family(nl, policy, docker_bridges_sync, e);
 	/* A failed REPAIR must not lift the restrictions of a running container. */
-	if (r < 0 && nftables && !policy->prune && !policy->keep_surplus)
+	if (r < 0 && nftables && !policy->prunes_surplus && !policy->keep_surplus)
 		(void)delete_forward_elements(nl, policy, NULL);
 
 	if (r < 0)
@@ -564,7 +565,7 @@ static int release_elements_and_zone_sources(struct nl *nl, const char *zone,
 	for (size_t i = 0; i < owned->count; i++) {
 		const struct owned_element *element = &owned->list[i];
 
-		if (element->state != OWNERSHIP_OURS ||
+		if (element->ownership != OWNERSHIP_OURS ||
 		    (element->set != &ruleset_zoned4 && element->set != &ruleset_zoned6))
 			continue;
 		addrs[n].family = element->set == &ruleset_zoned4 ? AF_INET : AF_INET6;
@@ -606,7 +607,7 @@ static int delete_forward_elements(struct nl *nl, const void *subject, struct er
 		return r;
 	if (policy->may_set_port_down)
 		lan_isolation_set_port_down(&owned);
-	n_deleted = release_elements_and_zone_sources(nl, policy->zone, &owned,
+	n_deleted = release_elements_and_zone_sources(nl, policy->firewalld_zone, &owned,
 						      element_filter_by_owner(policy->owner), e);
 	if (n_deleted < 0)
 		return n_deleted;
@@ -631,7 +632,7 @@ static int delete_forward_elements(struct nl *nl, const void *subject, struct er
 	}
 	/* The config may have changed since ADD. */
 	for (size_t i = 0; i < owned.count; i++)
-		had_acl |= owned.list[i].state == OWNERSHIP_OURS && owned.list[i].data.len > 0;
+		had_acl |= owned.list[i].ownership == OWNERSHIP_OURS && owned.list[i].data.len > 0;
 	if (n_acls == 0 && had_acl) {
 		n_acls = shared_chain_prune(nl, NULL, SHARED_CHAIN_ACLS, e);
 		if (n_acls < 0)
@@ -697,7 +698,8 @@ static int check_zone_sources(struct nl *nl, const struct ruleset *rs,
 			      const struct forward_policy *policy, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements zone_sources = { 0 };
-	const int r = firewalld_check_sources(policy->zone, policy->addrs, policy->n_addrs, e);
+	const int r =
+		firewalld_check_sources(policy->firewalld_zone, policy->addrs, policy->n_addrs, e);
 
 	if (r == 0)
 		return err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD_STOPPED);
@@ -715,7 +717,7 @@ static int check_forward_elements(struct nl *nl, const struct forward_policy *po
 	struct err next;
 	int r;
 
-	rs.mark = policy->mark;
+	rs.mark = policy->accept_mark;
 	forward_list_address_elements(&own, policy, false);
 	forward_list_bridge_elements(&own, policy, true);
 	forward_list_bridge_port_elements(&port, policy, false);
@@ -771,12 +773,12 @@ int forward_policy_check(struct nl *nl, const struct forward_policy *policy, str
 		return 0;
 	if (nftables)
 		r = check_forward_elements(nl, policy, e);
-	if (nftables && policy->prune)
+	if (nftables && policy->prunes_surplus)
 		r = err_keep_first(r, e, check_surplus_elements(nl, policy, &next), &next);
 	r = err_keep_first(r, e, check_br_netfilter(policy, &next), &next);
 	r = err_keep_first(r, e, acl_check_chain(nl, &policy->ingress, &next), &next);
 	r = err_keep_first(r, e, acl_check_chain(nl, &policy->egress, &next), &next);
-	r = err_keep_first(r, e, acl_check_chain(nl, &policy->routed_exempt, &next), &next);
+	r = err_keep_first(r, e, acl_check_chain(nl, &policy->block_routed_except, &next), &next);
 	if (policy->backend == FORWARD_BACKEND_IPTABLES)
 		r = err_keep_first(r, e,
 				   iptables_run_op(forward_policy_iptables, FIREWALL_CHECK, policy,
@@ -814,7 +816,7 @@ static bool fits_one_nft_transaction(const struct firewall_batch *batch)
 	       (!policy || (*policy->ifname && policy->backend == FORWARD_BACKEND_NFTABLES &&
 			    policy->ingress_policy != INGRESS_ISOLATED && !policy->spoofchk &&
 			    !policy->on_lan_bridge && !forward_policy_has_acls(policy) &&
-			    !acl_is_set(&policy->routed_exempt)));
+			    !acl_is_set(&policy->block_routed_except)));
 }
 
 int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *batch,
@@ -845,7 +847,7 @@ int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *
 		forward_list_address_elements(&owned, batch->forward, false);
 		forward_list_router_element(&owned, batch->forward, false);
 		forward_list_bridge_elements(&owned, batch->forward, true);
-		rs.mark = batch->forward->mark;
+		rs.mark = batch->forward->accept_mark;
 		owner = batch->forward->owner;
 	}
 	r = owned_elements_acquire(nl, &rs, &owned, owner, e);

@@ -14,13 +14,13 @@
  * With hairpin, the containers of an isolated bridge still reach each other's published ports.
  * With icc_except, they also reach one exempt container, and it reaches them (icc-chain.h).
  *
- * With routed_sources, a container may forward packets of a subnet behind it, as a VPN server does.
+ * With accepts_routed_sources, a container may forward packets of a subnet behind it, as a VPN server does.
  * They are accepted if this host routes their source back through the same bridge, and so are the
  * replies.  They are not masqueraded.  An internal or isolated bridge, spoofchk and ACLs turn it off.
- * Connections into such subnets are left to the host's firewall.  With the ACL routed_exempt, the bridge
+ * Connections into such subnets are left to the host's firewall.  With the ACL block_routed_except, the bridge
  * drops all new ones from other interfaces, unless they are for a container or for a destination in it.
  *
- * With strict, either policy also separates the bridge from the containers of open bridges.  An
+ * With strict_isolation, either policy also separates the bridge from the containers of open bridges.  An
  * internal bridge forwards only between its own containers, whatever its policy.  A network's ACLs
  * (acl.h) limit new connections.  spoofchk drops packets with a spoofed source (antispoof.h).
  *
@@ -72,19 +72,19 @@ struct forward_policy {
 	enum ingress_policy ingress_policy;
 	enum unpublished_ports unpublished_ports;
 	bool internal; /* nothing is routed into or out of its bridge */
-	bool strict;
+	bool strict_isolation;
 	bool hairpin;
-	bool routed_sources;
+	bool accepts_routed_sources;
 	bool spoofchk;
 	struct ip_addr icc_except[2]; /* of the exempt container: IPv4, IPv6; unset: none */
-	bool prune; /* elements that the config no longer wants are differences (plugin-env.h) */
-	bool keep_surplus;     /* a REPAIR without @prune, which removes nothing */
+	bool prunes_surplus; /* elements that the config no longer wants are differences (plugin-env.h) */
+	bool keep_surplus;     /* a REPAIR without @prunes_surplus, which removes nothing */
 	bool has_fastpath_key; /* the config has the key */
 	enum fastpath_mode fastpath;
-	uint32_t mark;	   /* of accepted packets, 0: the host's current one */
-	const char *zone;  /* of firewalld */
-	bool has_zone_key; /* the config names @zone */
-	struct acl ingress, egress, routed_exempt;
+	uint32_t accept_mark;	    /* of accepted packets, 0: the host's current one */
+	const char *firewalld_zone; /* of firewalld */
+	bool has_zone_key;	    /* the config names @firewalld_zone */
+	struct acl ingress, egress, block_routed_except;
 	const struct owner *owner;
 	const char *network;
 	struct owner network_owner;

@@ -60,19 +60,19 @@ enum bridge_kind { NO_LAN_BRIDGE, NEW_LAN_BRIDGE, KNOWN_LAN_BRIDGE /* it is in l
 static int classify_bridge(struct nl *nl, const char *name, const char *ifname, struct err *e)
 {
 	const struct nft_value key = nft_build_key(&ruleset_lan_bridges, ifname, ifname);
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	struct nft_elem elem;
 	struct link bridge;
-	int r = nl_open(NETLINK_ROUTE, &route, e);
+	int r = nl_open(NETLINK_ROUTE, &route_nl, e);
 
 	if (r == 0)
-		r = link_find(route, name, &bridge, e);
+		r = link_find(route_nl, name, &bridge, e);
 	if (r <= 0 || !lan_bridge_is_foreign(&bridge))
 		return r < 0 ? r : NO_LAN_BRIDGE;
 	r = nft_get_elem(nl, &ruleset_lan_bridges, &key, &elem, e);
 	if (r != 0)
 		return r < 0 ? r : KNOWN_LAN_BRIDGE;
-	r = lan_bridge_detect(route, &bridge, e);
+	r = lan_bridge_detect(route_nl, &bridge, e);
 	if (r < 0)
 		return r;
 
@@ -93,7 +93,7 @@ int lan_isolation_detect(struct nl *nl, struct forward_policy *policy, struct er
 
 	if (policy->has_own_bridge || !*policy->port || !policy->has_mac ||
 	    policy->backend == FORWARD_BACKEND_IPTABLES ||
-	    (!is_restricted(policy) && !acl_is_set(&policy->routed_exempt)))
+	    (!is_restricted(policy) && !acl_is_set(&policy->block_routed_except)))
 		return 0;
 	kind = classify_bridge(nl, policy->bridge, policy->ifname, e);
 	if (kind < 0)
@@ -141,7 +141,7 @@ static void list_next_hop_element(struct owned_elements *ret, const struct forwa
 static void list_inet_elements(struct owned_elements *ret, const struct forward_policy *policy,
 			       bool all_keys)
 {
-	if (all_keys || (policy->on_lan_bridge && acl_is_set(&policy->routed_exempt)))
+	if (all_keys || (policy->on_lan_bridge && acl_is_set(&policy->block_routed_except)))
 		list_next_hop_element(ret, policy);
 	if (!all_keys && !lan_isolation_applies(policy))
 		return;
@@ -369,15 +369,15 @@ void lan_isolation_set_port_down(const struct owned_elements *owned)
 {
 	for (size_t i = 0; i < owned->count; i++) {
 		const struct owned_element *element = &owned->list[i];
-		AUTO(nl_closep) struct nl *route = NULL;
+		AUTO(nl_closep) struct nl *route_nl = NULL;
 		struct link port;
 
-		if (element->set != &ruleset_lan_ports || element->state != OWNERSHIP_OURS ||
-		    nl_open(NETLINK_ROUTE, &route, NULL) < 0 ||
-		    link_find(route, get_key_ifname(element), &port, NULL) <= 0)
+		if (element->set != &ruleset_lan_ports || element->ownership != OWNERSHIP_OURS ||
+		    nl_open(NETLINK_ROUTE, &route_nl, NULL) < 0 ||
+		    link_find(route_nl, get_key_ifname(element), &port, NULL) <= 0)
 			continue;
-		link_put_flags(route, port.index, 0, IFF_UP);
-		(void)nl_commit(route, NULL);
+		link_put_flags(route_nl, port.index, 0, IFF_UP);
+		(void)nl_commit(route_nl, NULL);
 	}
 }
 
@@ -407,7 +407,7 @@ int lan_isolation_remove_bridge_wide(struct nl *nl, const struct forward_policy 
 
 	if (!policy->on_lan_bridge)
 		return 0;
-	if (acl_is_set(&policy->routed_exempt))
+	if (acl_is_set(&policy->block_routed_except))
 		owned_elements_append(&bridge_wide, &ruleset_routed_exempt, bridge, bridge, "");
 	if (is_restricted(policy)) {
 		r = find_unconverted_container(nl, bridge, e);

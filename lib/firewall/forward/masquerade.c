@@ -87,9 +87,9 @@ static void list_assigned_address_elements(struct owned_elements *ret, const str
 		/*
 		 * Traffic within a bridge is exempt by its name, within a routed network by group.
 		 */
-		if (m->routed)
+		if (m->matches_link_group)
 			owned_elements_append(ret, ipv4 ? &ruleset_routed4 : &ruleset_routed6, ip,
-					      m->owner->group);
+					      m->owner->link_group);
 		/* A release ignores the data. */
 		if (all_keys || ip_is_set(source))
 			owned_elements_append(ret, ipv4 ? &ruleset_snat4 : &ruleset_snat6, ip,
@@ -109,7 +109,8 @@ static bool address_repeats_subnet(const struct masq *m, size_t i)
 
 void masq_list_floating_elements(struct owned_elements *ret, const struct masq *m, bool all_keys)
 {
-	for (size_t i = 0; (all_keys || m->covers_floating) && m->has_mac && i < m->n_addrs; i++) {
+	for (size_t i = 0; (all_keys || m->covers_floating_ips) && m->has_mac && i < m->n_addrs;
+	     i++) {
 		const struct ip_addr ends[] = { ip_net_first(&m->addrs[i]),
 						ip_net_last(&m->addrs[i]) };
 		const bool ipv4 = ends[0].family == AF_INET;
@@ -147,7 +148,7 @@ int masq_drop_stale_floating(struct nl *nl, const struct masq *m,
 	int r = 0;
 
 	/* A REPAIR has the MAC of the ADD, and the search would read all containers' elements. */
-	if (m->covers_floating && !m->is_repair)
+	if (m->covers_floating_ips && !m->is_repair)
 		r = owned_elements_prune(nl, acquired, sets, m->owner, e);
 
 	return r < 0 ? r : 0;
@@ -162,7 +163,7 @@ static int add_masq_elements(struct nl *nl, const void *subject, struct err *e)
 	masq_list_elements(&owned, m);
 	r = owned_elements_acquire(nl, &ruleset_masq, &owned, m->owner, e);
 	/* Another container of the bridge may have the same MAC.  Its elements match both. */
-	if (r == -EEXIST && m->covers_floating) {
+	if (r == -EEXIST && m->covers_floating_ips) {
 		owned_elements_clear(&owned);
 		list_assigned_address_elements(&owned, m, false);
 		r = owned_elements_acquire(nl, &ruleset_masq, &owned, m->owner, e);
@@ -187,8 +188,9 @@ static int delete_masq_elements(struct nl *nl, const void *subject, struct err *
 	masq_list_floating_elements(&owned, m, true);
 	r = owned_elements_release(nl, &owned, element_filter_by_owner(m->owner), e);
 	for (size_t i = 0; i < owned.count; i++)
-		found |= owned.list[i].set->is_interval && owned.list[i].state == OWNERSHIP_OURS;
-	if (r <= 0 || found || !m->covers_floating)
+		found |= owned.list[i].set->is_interval &&
+			 owned.list[i].ownership == OWNERSHIP_OURS;
+	if (r <= 0 || found || !m->covers_floating_ips)
 		return r;
 	/* The MAC in the result has changed since ADD, for example by the tuning plugin. */
 	n_floating = owned_elements_delete_matching(nl, floating_sets,
@@ -320,20 +322,21 @@ static int add_masq_rules(const struct iptables_edit *edit, struct err *)
 
 	iptables_chain_name(chain, "", m->network, m->container_id);
 	iptables_format_comment(comment, m->network, m->container_id);
-	fprintf(edit->script, ":%s - [0:0]\n", chain);
+	fprintf(edit->restore_script, ":%s - [0:0]\n", chain);
 	for (size_t i = 0; i < m->n_addrs; i++)
 		if (m->addrs[i].addr.family == edit->family)
-			fprintf(edit->script, "-A %s -d %s -m comment --comment \"%s\" -j ACCEPT\n",
-				chain, ip_net_str(&m->addrs[i], text), comment);
-	fprintf(edit->script, "-A %s ! -d %s -m comment --comment \"%s\" -j ", chain,
+			fprintf(edit->restore_script,
+				"-A %s -d %s -m comment --comment \"%s\" -j ACCEPT\n", chain,
+				ip_net_str(&m->addrs[i], text), comment);
+	fprintf(edit->restore_script, "-A %s ! -d %s -m comment --comment \"%s\" -j ", chain,
 		edit->family == AF_INET ? "224.0.0.0/4" : "ff00::/8", comment);
 	if (ip_is_set(source))
-		fprintf(edit->script, "SNAT --to-source %s\n", ip_str(source, text));
+		fprintf(edit->restore_script, "SNAT --to-source %s\n", ip_str(source, text));
 	else
-		fputs("MASQUERADE\n", edit->script);
+		fputs("MASQUERADE\n", edit->restore_script);
 	for (size_t i = 0; i < m->n_addrs; i++)
 		if (m->addrs[i].addr.family == edit->family)
-			fprintf(edit->script,
+			fprintf(edit->restore_script,
 				"-A POSTROUTING -s %s -m comment --comment \"%s\" -j %s\n",
 				ip_str(&m->addrs[i].addr, text), comment, chain);
 
@@ -376,11 +379,11 @@ static int delete_masq_rules(const struct iptables_edit *edit, struct err *)
 				continue;
 			shared |= !is_own_rule;
 			if (emit && is_own_rule)
-				iptables_put_delete_rule(edit->script, &line);
+				iptables_put_delete_rule(edit->restore_script, &line);
 		}
 	if (!shared)
 		iptables_chains_add(&c, chain);
-	iptables_put_delete_chains(edit->script, edit->dump, &c);
+	iptables_put_delete_chains(edit->restore_script, edit->dump, &c);
 
 	return 0;
 }
@@ -429,7 +432,7 @@ static int gc_masq_rules(const struct iptables_edit *edit, struct err *)
 		iptables_chain_name(chain, "", network, id);
 		iptables_chains_add(&c, chain);
 	}
-	iptables_put_delete_chains(edit->script, edit->dump, &c);
+	iptables_put_delete_chains(edit->restore_script, edit->dump, &c);
 
 	return 0;
 }

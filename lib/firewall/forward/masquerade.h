@@ -42,11 +42,11 @@ struct masq {
 	const char *network;
 	const char *container_id;
 	const char *ifname;	    /* host interface that routes to it, usually its bridge */
-	bool routed;		    /* its network is all interfaces of the owner's group */
+	bool matches_link_group;    /* its network is all interfaces of the owner's group */
 	const struct ip_net *addrs; /* its addresses, with their subnet's length */
 	size_t n_addrs;
 	struct ip_addr snat_source[2]; /* SNAT address for IPv4 and IPv6; unset: the interface's */
-	bool covers_floating;	       /* floating addresses too; needs @mac, and nftables */
+	bool covers_floating_ips;      /* floating addresses too; needs @mac, and nftables */
 	bool is_repair;
 	bool has_mac;
 	uint8_t mac[6]; /* the container's */
@@ -54,7 +54,7 @@ struct masq {
 
 /**
  * masq_init() - describe the attachment of a request
- * @m: filled in, with @m->routed false; masq_clear() frees it
+ * @m: filled in, with @m->matches_link_group false; masq_clear() frees it
  * @rq: borrowed
  * @backend: from its config
  * @ifname: the container's host interface, borrowed; NULL if unknown

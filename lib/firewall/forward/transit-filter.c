@@ -116,12 +116,12 @@ static bool is_source(uint8_t family, const struct link *link)
  * List the interfaces that are up and that the filter must cover.  Skips bridge ports, which do not
  * route, and heddle's own bridges and veth ends.
  */
-static int list_links_to_guard(struct nl *route, const struct guard_rules *objects,
+static int list_links_to_guard(struct nl *route_nl, const struct guard_rules *objects,
 			       const struct guarded_links *previous, struct guarded_links *ret,
 			       struct err *e)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
-	int r = link_list_all(route, &links, e);
+	int r = link_list_all(route_nl, &links, e);
 
 	for (const struct link *link = links.list; link < links.list + links.count; link++) {
 		struct guarded_link *new;

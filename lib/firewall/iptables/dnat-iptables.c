@@ -60,7 +60,7 @@ static struct dnat_family init_dnat_family(const struct publish *p, uint8_t fami
 	snprintf(id, sizeof(id), "%s%s", p->container_id, p->container_ifname);
 	iptables_chain_name(dnat.chains[0], "DN-", p->network, p->container_id);
 	iptables_chain_name(dnat.chains[1], "DN-", p->network, id);
-	snprintf(dnat.mark, sizeof(dnat.mark), "0x%x", 1u << p->mark_bit);
+	snprintf(dnat.mark, sizeof(dnat.mark), "0x%x", 1u << p->masq_mark_bit);
 
 	return dnat;
 }
@@ -222,9 +222,9 @@ static int check_port_conflicts(const struct dnat_family *dnat, FILE *script, st
 		const struct iptables_line *rule;
 		struct iptables_line line;
 		struct ip_addr ip;
-		const struct liveness_query holder_query = { .container_id = id,
-							     .ip = &ip,
-							     .new_netns = dnat->publish->netns_fd };
+		const struct liveness_query holder_query = {
+			.container_id = id, .ip = &ip, .skipped_netns_fd = dnat->publish->netns_fd
+		};
 		size_t next = 0;
 
 		while (port->host_ip.family == dnat->family &&
@@ -242,7 +242,7 @@ static int check_port_conflicts(const struct dnat_family *dnat, FILE *script, st
 			}
 			if (!is_other_container)
 				continue;
-			if (dnat->publish->is_restored && !ip_is_unspecified(&port->host_ip) &&
+			if (dnat->publish->is_repair && !ip_is_unspecified(&port->host_ip) &&
 			    !find_iptables_option_value(rule, " -d ")) {
 				precedes = true;
 				continue;
@@ -292,7 +292,7 @@ static bool is_shared_dnat_rule_missing(const struct dnat_family *dnat,
 {
 	struct iptables_line line;
 
-	if (row->masquerades && (!dnat->publish->snat || dnat->publish->set_mark_chain))
+	if (row->masquerades && (!dnat->publish->hairpin_snat || dnat->publish->set_mark_chain))
 		return false;
 	for (const char *at = dnat->dump; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, row->chain, row->target) &&
@@ -307,7 +307,7 @@ static bool is_shared_dnat_rule_missing(const struct dnat_family *dnat,
 static void write_shared_dnat_chains(FILE *script, const struct dnat_family *dnat)
 {
 	static const char *const chains[] = { DNAT, SET_MARK, MASQ };
-	const bool masquerades = dnat->publish->snat && !dnat->publish->set_mark_chain;
+	const bool masquerades = dnat->publish->hairpin_snat && !dnat->publish->set_mark_chain;
 
 	for (size_t i = 0; i < (masquerades ? ARRAY_SIZE(chains) : 1); i++)
 		if (!iptables_has_chain(dnat->dump, chains[i]))
@@ -346,11 +346,11 @@ static void write_port_dnat_rules(FILE *script, const struct dnat_family *dnat,
 		snprintf(match + len, sizeof(match) - (size_t)len, " -d %s",
 			 ip_str(&port->host_ip, text));
 	(void)ip_str(dnat->ip, text);
-	if (dnat->publish->snat && dnat->publish->masq_all)
+	if (dnat->publish->hairpin_snat && dnat->publish->masq_all)
 		fprintf(script, "%s -j %s\n", match, target);
-	else if (dnat->publish->snat)
+	else if (dnat->publish->hairpin_snat)
 		fprintf(script, "%s -s %s/%u -j %s\n", match, text, prefix_len, target);
-	if (dnat->publish->snat && is4)
+	if (dnat->publish->hairpin_snat && is4)
 		fprintf(script, "%s -s 127.0.0.1 -j %s\n", match, target);
 	fprintf(script,
 		is4 ? "%s -j DNAT --to-destination %s:%u\n"
@@ -436,22 +436,22 @@ static int add_dnat_rules(const struct iptables_edit *edit, struct err *e)
 	struct dnat_family dnat = init_dnat_family(edit->subject, edit->family, edit->dump);
 	struct iptables_line line;
 	struct ip_addr other;
-	int r = check_port_conflicts(&dnat, edit->script, e);
+	int r = check_port_conflicts(&dnat, edit->restore_script, e);
 
 	if (r < 0)
 		return r;
 	dnat.chain =
 		dnat.chains[find_chain_dnat_address(edit->dump, dnat.chains[0], dnat.ip, &other)];
-	write_shared_dnat_chains(edit->script, &dnat);
+	write_shared_dnat_chains(edit->restore_script, &dnat);
 	/* Delete jumps left by an ADD without DEL. */
 	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, NULL, dnat.chain))
-			iptables_put_delete_rule(edit->script, &line);
-	fprintf(edit->script, ":%s - [0:0]\n", dnat.chain);
+			iptables_put_delete_rule(edit->restore_script, &line);
+	fprintf(edit->restore_script, ":%s - [0:0]\n", dnat.chain);
 	for (size_t i = 0; i < dnat.publish->n_ports; i++)
 		if (dnat.publish->ports[i].host_ip.family == edit->family)
-			write_port_dnat_rules(edit->script, &dnat, &dnat.publish->ports[i]);
-	write_multiport_jumps(edit->script, &dnat, r > 0);
+			write_port_dnat_rules(edit->restore_script, &dnat, &dnat.publish->ports[i]);
+	write_multiport_jumps(edit->restore_script, &dnat, r > 0);
 
 	return 0;
 }
@@ -474,7 +474,7 @@ static int delete_dnat_rules(const struct iptables_edit *edit, struct err *)
 	for (int i = 0; i < 2; i++)
 		if (is_attachment_chain(dnat.chains[i], &dnat))
 			iptables_chains_add(&c, dnat.chains[i]);
-	iptables_put_delete_chains(edit->script, edit->dump, &c);
+	iptables_put_delete_chains(edit->restore_script, edit->dump, &c);
 
 	return 0;
 }
@@ -552,7 +552,7 @@ static int gc_dnat_rules(const struct iptables_edit *edit, struct err *)
 		    iptables_parse_comment(&line, "dnat ", network, id) &&
 		    gc_is_garbage_id(edit->subject, network, id))
 			iptables_chains_add(&c, line.target);
-	iptables_put_delete_chains(edit->script, edit->dump, &c);
+	iptables_put_delete_chains(edit->restore_script, edit->dump, &c);
 
 	return 0;
 }

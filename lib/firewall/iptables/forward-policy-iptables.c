@@ -230,7 +230,8 @@ static bool is_only_network_on_bridge(const struct forward_policy *policy)
 		return false;
 	for (const struct link *link = l.list; link < l.list + l.count; link++)
 		if (link->master == bridge && strcmp(link->kind, "veth") == 0 &&
-		    link->group != policy->owner->group && strcmp(link->name, policy->port) != 0)
+		    link->group != policy->owner->link_group &&
+		    strcmp(link->name, policy->port) != 0)
 			return false;
 
 	return true;
@@ -253,16 +254,17 @@ static int add_forward_rules(const struct iptables_edit *edit, struct err *e)
 		if (is_stale_accept_rule(&line, policy) ||
 		    (is_obsolete_isolation_rule(&line, policy) &&
 		     is_only_network_on_bridge(policy)))
-			iptables_put_delete_rule(edit->script, &line);
+			iptables_put_delete_rule(edit->restore_script, &line);
 	for (size_t i = 0; i < (policy->ingress_policy == INGRESS_OPEN ? 2 : ARRAY_SIZE(chains));
 	     i++)
 		if (!iptables_has_chain(edit->dump, chains[i]))
-			fprintf(edit->script, ":%s - [0:0]\n", chains[i]);
+			fprintf(edit->restore_script, ":%s - [0:0]\n", chains[i]);
 	list_expected_forward_rules(&rules, policy, edit->family);
 	for (const struct forward_rule *rule = rules.list; rule < rules.list + rules.count; rule++)
 		if (!dump_has_forward_rule(edit->dump, policy, rule))
-			fprintf(edit->script, "-%c %s %s -j %s\n", rule->insert_first ? 'I' : 'A',
-				rule->chain, rule->text, rule->target);
+			fprintf(edit->restore_script, "-%c %s %s -j %s\n",
+				rule->insert_first ? 'I' : 'A', rule->chain, rule->text,
+				rule->target);
 
 	return 0;
 }
@@ -274,7 +276,7 @@ static int delete_forward_rules(const struct iptables_edit *edit, struct err *)
 	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, FORWARD, "ACCEPT") &&
 		    rule_belongs_to_attachment(&line, edit->subject))
-			iptables_put_delete_rule(edit->script, &line);
+			iptables_put_delete_rule(edit->restore_script, &line);
 
 	return 0;
 }
@@ -288,7 +290,7 @@ static int gc_forward_rules(const struct iptables_edit *edit, struct err *)
 		if (iptables_rule_matches(&line, FORWARD, "ACCEPT") &&
 		    iptables_parse_comment(&line, "", network, id) &&
 		    gc_is_garbage_id(edit->subject, network, id))
-			iptables_put_delete_rule(edit->script, &line);
+			iptables_put_delete_rule(edit->restore_script, &line);
 
 	return 0;
 }

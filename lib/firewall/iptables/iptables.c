@@ -74,13 +74,13 @@ static int run_iptables(const char *const argv[], const char *input, char **ret_
 		return r;
 	if (result.status == EXIT_LOCKED)
 		return err_cni(e, CNI_E_AGAIN, "%s: the lock is held by another program: %.400s",
-			       argv[0], result.errors);
+			       argv[0], result.stderr_text);
 	if (result.status < 0)
 		return err_cni(e, CNI_E_IO, "%s: killed by a signal: %.400s", argv[0],
-			       result.errors);
+			       result.stderr_text);
 	if (result.status != 0)
 		return err_cni(e, CNI_E_IO, "%s: exit status %d: %.400s", argv[0], result.status,
-			       result.errors);
+			       result.stderr_text);
 	if (ret_output)
 		*ret_output = MOVE_PTR(result.output);
 
@@ -313,13 +313,13 @@ static int run_iptables_op_for_family(const void *data, uint8_t family, struct e
 			return r;
 	}
 	edit.dump = dump;
-	edit.script = xcheck_alloc(open_memstream(&script, &size));
-	fprintf(edit.script, "*%s\n", v->table);
-	start = ftell(edit.script);
+	edit.restore_script = xcheck_alloc(open_memstream(&script, &size));
+	fprintf(edit.restore_script, "*%s\n", v->table);
+	start = ftell(edit.restore_script);
 	r = v->fn(&edit, e);
-	empty = ftell(edit.script) == start;
-	fputs("COMMIT\n", edit.script);
-	fclose(edit.script);
+	empty = ftell(edit.restore_script) == start;
+	fputs("COMMIT\n", edit.restore_script);
+	fclose(edit.restore_script);
 
 	if (r < 0 || empty)
 		return r;

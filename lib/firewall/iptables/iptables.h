@@ -133,7 +133,7 @@ struct iptables_edit {
 	const void *subject; /* a struct masq, publish or forward_policy; for GC a struct gc */
 	uint8_t family;
 	const char *dump;
-	FILE *script; /* passed to iptables-restore unless it stays empty */
+	FILE *restore_script; /* passed to iptables-restore unless it stays empty */
 };
 
 struct iptables_verb {

@@ -176,8 +176,8 @@ static int parse_acl_port_range(const struct jnode *n, void *data, struct err *e
 
 static const struct jn_key rule_keys[] = {
 	{ "cidr", JN_IP_NET, offsetof(struct acl_rule, cidr) },
-	{ "protocol", JN_CALL, 0, .call = parse_acl_rule_protocol },
-	{ "port", JN_CALL, 0, .call = parse_acl_port_range },
+	{ "protocol", JN_CALL, 0, .parse = parse_acl_rule_protocol },
+	{ "port", JN_CALL, 0, .parse = parse_acl_port_range },
 	{ 0 },
 };
 

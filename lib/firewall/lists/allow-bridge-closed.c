@@ -32,7 +32,7 @@ bool allow_bridge_is_port_sealed(const char *port)
 
 int allow_bridge_is_cut_off(const char *network, const char *bridge)
 {
-	AUTO(nl_closep) struct nl *route = NULL, *nft = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL, *nft = NULL;
 	struct nft_chain_state state;
 	struct nft_value key;
 	struct nft_elem elem;
@@ -41,14 +41,14 @@ int allow_bridge_is_cut_off(const char *network, const char *bridge)
 	int r;
 
 	owner_init_network(&owner, network);
-	key = nft_build_key(&allow_groups, owner.group);
-	r = nl_open(NETLINK_ROUTE, &route, NULL);
+	key = nft_build_key(&allow_groups, owner.link_group);
+	r = nl_open(NETLINK_ROUTE, &route_nl, NULL);
 	if (r < 0)
 		return r;
-	r = link_find(route, bridge, &link, NULL);
+	r = link_find(route_nl, bridge, &link, NULL);
 	if (r <= 0)
 		return r;
-	r = tc_mark_filter_exists(route, link.index, NULL);
+	r = tc_mark_filter_exists(route_nl, link.index, NULL);
 	if (r <= 0)
 		return r;
 	r = nl_open(NETLINK_NETFILTER, &nft, NULL);

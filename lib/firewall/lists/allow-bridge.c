@@ -75,7 +75,7 @@ static bool has_prefix(const char *text)
 
 static bool has_lists(const struct allow_lists *l)
 {
-	return allow_lists_have_keywords(l) || acl_is_set(&l->plain_acl);
+	return allow_lists_have_keywords(l) || acl_is_set(&l->plain_egress_acl);
 }
 
 /* A chain's name is too long for nft_build_key(). */
@@ -146,10 +146,11 @@ static const char *find_obstacle(const struct allow_bridge *request,
 {
 	/* A bridge that has lists keeps them, whatever becomes of its settings. */
 	const struct bridge_evidence bridge = { .link = request->link,
-						.is_claimed = has_prefix(request->link->alias),
-						.is_lenient = true };
+						.is_claimed_by_heddle =
+							has_prefix(request->link->alias),
+						.accepts_weak_evidence = true };
 
-	if (!request->is_routed)
+	if (!request->has_gateway)
 		return "it is not the containers' gateway, or has VLANs";
 	if (!bridge_origin_is_heddle(&bridge))
 		return "heddle did not create it";
@@ -176,7 +177,7 @@ static int desired_build(struct desired *d, const struct allow_bridge *request, 
 		return 0;
 	allow_rules_init(&d->rules, l, request->link->name, &others->all_links);
 	list_bridge_elements(d, l, request->link->name);
-	d->fails_closed = !l->audit || acl_is_set(&l->plain_acl);
+	d->fails_closed = !l->audit || acl_is_set(&l->plain_egress_acl);
 	if (d->fails_closed)
 		owned_elements_append(&d->elements, &allow_groups, group, allow_mark_chain.name);
 	for (size_t i = 0; d->fails_closed && i < others->names.count; i++)
@@ -399,7 +400,7 @@ static bool is_current_by_name(struct nl *nft, const struct desired *d)
 	owner_init_network(&owner, d->rules.lists->network);
 	for (const struct nft_set *const *set = allow_shared_sets; *set; set++) {
 		const struct nft_value key = *set == &allow_groups
-						     ? nft_build_key(*set, owner.group)
+						     ? nft_build_key(*set, owner.link_group)
 						     : nft_build_key(*set, d->rules.bridge);
 		struct nft_elem elem;
 
@@ -495,7 +496,7 @@ static void put_recorded_addresses(struct nft_batch *b, const struct allow_rules
 	bool is_read = false;
 
 	for (const struct allow_set *set = rules->sets; set < rules->sets + rules->n_sets; set++) {
-		if (!set->entry || strlist_has(&actual->sets, set->name))
+		if (!set->name_entry || strlist_has(&actual->sets, set->name))
 			continue;
 		if (!is_read && address_record_read(rules->lists->network, &record, NULL) < 0)
 			return;
@@ -642,38 +643,39 @@ static int desired_init(struct desired *d, const struct allow_bridge *request, s
 		return 0;
 	owner_init_network(&owner, request->lists->network);
 	d->is_installed = request->already_checked &&
-			  desired_build(d, request, owner.group, &others, NULL) == 0 &&
+			  desired_build(d, request, owner.link_group, &others, NULL) == 0 &&
 			  d->rules.lists && is_still_installed(request->nft, d);
 	if (d->is_installed)
 		return 0;
 	desired_clear(d);
-	r = list_ports(request, owner.group, &others, e);
+	r = list_ports(request, owner.link_group, &others, e);
 
 	if (r < 0)
 		return r;
-	return desired_build(d, request, owner.group, &others, e);
+	return desired_build(d, request, owner.link_group, &others, e);
 }
 
 /* ---- the bridge -------------------------------------------------------------------------------- */
 
-static int set_alias(struct nl *route, const struct link *bridge, const char *alias, struct err *e)
+static int set_alias(struct nl *route_nl, const struct link *bridge, const char *alias,
+		     struct err *e)
 {
 	if (strcmp(bridge->alias, alias) == 0 || (*bridge->alias && !has_prefix(bridge->alias)))
 		return 0;
-	link_put_alias(route, bridge->index, alias);
+	link_put_alias(route_nl, bridge->index, alias);
 
-	return nl_commit(route, e);
+	return nl_commit(route_nl, e);
 }
 
 /* The filter goes first and the alias last, so an interrupted removal is finished by the next. */
-static int remove_lists(struct nl *route, struct nl *nft, const struct link *bridge,
+static int remove_lists(struct nl *route_nl, struct nl *nft, const struct link *bridge,
 			const char *comment, struct err *e)
 {
 	struct desired none = { .fails_closed = false };
 	int r = 0;
 
 	if (bridge)
-		r = tc_mark_filter_del(route, bridge->index, e);
+		r = tc_mark_filter_del(route_nl, bridge->index, e);
 	snprintf(none.comment, sizeof(none.comment), "%.128s", comment);
 	if (r < 0)
 		return r;
@@ -683,7 +685,7 @@ static int remove_lists(struct nl *route, struct nl *nft, const struct link *bri
 
 	if (!bridge)
 		return 0;
-	return set_alias(route, bridge, "", e);
+	return set_alias(route_nl, bridge, "", e);
 }
 
 static int install_lists(const struct allow_bridge *request, const struct desired *d, struct err *e)
@@ -746,7 +748,7 @@ static int evict_holder(const struct allow_bridge *request, const char *holder, 
 	int r;
 
 	owner_init_network(&owner, request->lists->network);
-	r = list_ports(request, owner.group, &others, e);
+	r = list_ports(request, owner.link_group, &others, e);
 	if (r < 0)
 		return r;
 	/* After a flush the kind of list is unknown, and the filter must stay. */
@@ -767,7 +769,7 @@ static int evict_holder(const struct allow_bridge *request, const char *holder, 
  */
 bool allow_bridge_may_change(const struct link *link, const struct allow_lists *lists)
 {
-	return has_lists(lists) || *link->alias || link->never_up;
+	return has_lists(lists) || *link->alias || link->never_had_carrier;
 }
 
 int allow_bridge_apply(const struct allow_bridge *request, struct err *e)
@@ -796,7 +798,7 @@ int allow_bridge_apply(const struct allow_bridge *request, struct err *e)
 	}
 	updated.link = &link;
 	if (!d.rules.lists) {
-		if ((request->prune || has_lists(request->lists)) &&
+		if ((request->prunes_surplus || has_lists(request->lists)) &&
 		    (has_holder || tc_mark_filter_exists(request->rtnl, link.index, NULL) > 0))
 			return remove_lists(request->rtnl, request->nft, &link, d.comment, e);
 		return 0;
@@ -816,7 +818,7 @@ int allow_bridge_check(const struct allow_bridge *request, struct err *e)
 	if (r < 0)
 		return r;
 	if (!d.rules.lists) {
-		if (!request->prune && !has_lists(request->lists))
+		if (!request->prunes_surplus && !has_lists(request->lists))
 			return 0;
 		r = find_holder(request->nft, request->link, holder, NULL);
 		if (r < 0 || (r > 0 && !is_same_network(holder, d.comment)))
@@ -829,7 +831,7 @@ int allow_bridge_check(const struct allow_bridge *request, struct err *e)
 	if (r < 0)
 		return r;
 	/* Containers of one network can have different plain ACLs, from the configs of their ADDs. */
-	if (differs && d.rules.lists && !request->prune &&
+	if (differs && d.rules.lists && !request->prunes_surplus &&
 	    !allow_lists_have_keywords(request->lists))
 		differs = has_bridge(request->nft, &allow_unknown, bridge, NULL) <= 0 ||
 			  ruleset_check(request->nft, &allow_rulesets[SHARED_INET], NULL) < 0 ||
@@ -862,23 +864,23 @@ int allow_bridge_check(const struct allow_bridge *request, struct err *e)
 int allow_bridge_remove(const char *network, const char *bridge, struct err *e)
 {
 	AUTO(async_close_netlinkp) struct nl *nft = NULL;
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	char comment[NFT_COMMENT_SIZE], holder[NFT_COMMENT_SIZE];
 	struct link link;
 	int r;
 
 	format_comment(network, comment);
-	r = nl_open(NETLINK_ROUTE, &route, e);
+	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r >= 0)
 		r = nl_open(NETLINK_NETFILTER, &nft, e);
 	if (r >= 0)
-		r = link_find(route, bridge, &link, e);
+		r = link_find(route_nl, bridge, &link, e);
 	if (r < 0)
 		return r == -EPROTONOSUPPORT ? 0 : r;
 	if (r > 0 && find_holder(nft, &link, holder, NULL) > 0 && !is_same_network(holder, comment))
 		r = 0;
 
-	return remove_lists(route, nft, r > 0 ? &link : NULL, comment, e);
+	return remove_lists(route_nl, nft, r > 0 ? &link : NULL, comment, e);
 }
 
 static bool is_list_comment(const char *text, size_t, const void *)

@@ -35,9 +35,9 @@ struct allow_bridge {
 	struct nl *rtnl, *nft;
 	const struct link *link;
 	const struct allow_lists *lists;
-	bool is_routed; /* the bridge itself has the containers' gateway address */
-	bool is_add;	/* a container is about to join */
-	bool prune;	/* remove or replace what @lists no longer asks for; always with @is_add */
+	bool has_gateway; /* the bridge itself has the containers' gateway address */
+	bool is_add;	  /* a container is about to join */
+	bool prunes_surplus; /* remove or replace what @lists no longer asks for; always with @is_add */
 	/* These lists have just been checked for another container: only test that they still exist. */
 	bool already_checked;
 };

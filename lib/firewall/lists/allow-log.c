@@ -253,9 +253,9 @@ void allow_log_set_mode(struct allow_log *log, enum allow_log_mode mode)
 	if (h->mode == mode)
 		return;
 	/* The first mode of a new file may have been in effect under an earlier release. */
-	if (h->mode == ALLOW_LOG_NO_LIST ? h->since_us != 0 : mode != ALLOW_LOG_ENFORCE) {
-		h->since_us = allow_log_now();
-		save_member(log, &h->since_us, sizeof(h->since_us));
+	if (h->mode == ALLOW_LOG_NO_LIST ? h->mode_since_us != 0 : mode != ALLOW_LOG_ENFORCE) {
+		h->mode_since_us = allow_log_now();
+		save_member(log, &h->mode_since_us, sizeof(h->mode_since_us));
 	}
 	h->mode = mode;
 	save_member(log, &h->mode, sizeof(h->mode));
@@ -467,8 +467,9 @@ bool allow_log_has_address(const struct allow_log_entry *lookup, const struct ip
 
 static bool is_repeat(const struct allow_log_entry *a, const struct allow_log_entry *b)
 {
-	return a->kind == b->kind && a->verdict == b->verdict && a->is_probe == b->is_probe &&
-	       a->protocol == b->protocol && a->port == b->port && ip_equal(&a->peer, &b->peer) &&
+	return a->kind == b->kind && a->verdict == b->verdict &&
+	       a->is_why_probe == b->is_why_probe && a->protocol == b->protocol &&
+	       a->port == b->port && ip_equal(&a->peer, &b->peer) &&
 	       ip_equal(&a->address, &b->address) && strcmp(a->name, b->name) == 0 &&
 	       is_same_container(&a->container, &b->container);
 }
@@ -477,7 +478,7 @@ static void merge_earlier(struct allow_log_entry *entry, const struct allow_log_
 {
 	entry->count = old->count + (old->count < UINT32_MAX);
 	entry->first_us = old->first_us;
-	entry->has_records |= old->has_records;
+	entry->has_dns_answer |= old->has_dns_answer;
 	if (!has_name(&entry->container))
 		entry->container = old->container;
 	for (size_t i = 0; i < old->n_addresses && entry->n_addresses < ALLOW_LOG_ADDRESSES; i++)
@@ -524,11 +525,11 @@ void allow_log_add(struct allow_log *log, const struct allow_log_entry *event)
 	entry.count = 1;
 	entry.first_us = entry.last_us;
 	if (entry.kind != ALLOW_LOG_HOLDER)
-		entry.is_probe |= allow_log_is_probe(log,
-						     entry.kind == ALLOW_LOG_LOOKUP
-							     ? entry.name
-							     : ip_str(&entry.peer, peer),
-						     entry.last_us);
+		entry.is_why_probe |= allow_log_is_probe(log,
+							 entry.kind == ALLOW_LOG_LOOKUP
+								 ? entry.name
+								 : ip_str(&entry.peer, peer),
+							 entry.last_us);
 	if (read_bucket(log, &entry, &bucket) < 0 ||
 	    !put_slot(log, &bucket, choose_slot(log, &bucket, &entry), &entry))
 		allow_log_add_loss(log, ALLOW_LOSS_NO_SPACE, 1, entry.last_us, entry.last_us);
@@ -704,7 +705,7 @@ void allow_log_prune(void)
 
 		if (is_old ||
 		    (allow_log_open(networks.items[i], &log) == 0 && !erase_old_entries(&log) &&
-		     log.header.mode == ALLOW_LOG_NO_LIST && log.header.since_us != 0))
+		     log.header.mode == ALLOW_LOG_NO_LIST && log.header.mode_since_us != 0))
 			remove_log(networks.items[i]);
 	}
 }

@@ -58,9 +58,9 @@ struct allow_log_entry {
 	struct allow_log_container container;
 
 	/* A holder ends here. */
-	uint8_t verdict;     /* enum allow_log_verdict */
-	uint8_t is_probe;    /* `heddle why` caused it */
-	uint8_t has_records; /* a lookup: some response had an answer */
+	uint8_t verdict;	/* enum allow_log_verdict */
+	uint8_t is_why_probe;	/* `heddle why` caused it */
+	uint8_t has_dns_answer; /* a lookup: some response had an answer */
 	uint8_t n_addresses;
 	uint16_t port; /* as the client dialled it; 0: the protocol has none */
 	uint8_t protocol;
@@ -86,8 +86,8 @@ enum allow_log_loss_kind {
 
 struct allow_log_header {
 	uint32_t magic;
-	uint32_t mode;	  /* enum allow_log_mode */
-	int64_t since_us; /* the present list or audit began; 0: before the file was created */
+	uint32_t mode;	       /* enum allow_log_mode */
+	int64_t mode_since_us; /* the present list or audit began; 0: before the file was created */
 	int64_t created_us;
 	/* heddle-log writes these. */
 	struct allow_log_source {
@@ -164,7 +164,7 @@ void allow_log_remove_if_empty(const char *network);
 /* Store @log->header.source. */
 void allow_log_save_source(struct allow_log *log);
 
-/* A new list or a new audit restarts since_us.  Does nothing if @mode is the present one. */
+/* A new list or a new audit restarts mode_since_us.  Does nothing if @mode is the present one. */
 void allow_log_set_mode(struct allow_log *log, enum allow_log_mode mode);
 
 void allow_log_add_loss(struct allow_log *log, enum allow_log_loss_kind kind, int64_t count,
@@ -189,7 +189,7 @@ struct allow_log_container allow_log_container_of_zone(const struct zone_entry *
 
 /*
  * Add an event at @event->last_us, or count it as a repeat.  The members up to first_us are
- * ignored, and is_probe is also set if its name or peer is marked.  A failure is counted as a loss.
+ * ignored, and is_why_probe is also set if its name or peer is marked.  A failure is counted as a loss.
  */
 void allow_log_add(struct allow_log *log, const struct allow_log_entry *event);
 

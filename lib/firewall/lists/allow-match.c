@@ -40,7 +40,7 @@ static bool is_container_network(const struct link *link, const struct ip_addr *
 	return nft_get_elem(nft, admitted, &key, &elem, NULL) > 0;
 }
 
-void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat)
+void allow_flow_locate(struct nl *route_nl, struct allow_flow *f, bool is_dnat)
 {
 	const enum allow_scope scope = allow_get_scope(&f->peer);
 	struct link link = { .index = 0 };
@@ -48,18 +48,18 @@ void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat)
 
 	*f->device = '\0';
 	f->is_container_network = false;
-	if (is_dnat || route_is_local_address(route, &f->peer, NULL) > 0) {
+	if (is_dnat || route_is_local_address(route_nl, &f->peer, NULL) > 0) {
 		f->peer_location = ALLOW_PLACE_HOST;
 		return;
 	}
-	index = route_lookup_oif(route, NULL, &f->peer, NULL);
-	if (index > 0 && link_get_by_index(route, index, &link, NULL) == 0)
+	index = route_lookup_oif(route_nl, NULL, &f->peer, NULL);
+	if (index > 0 && link_get_by_index(route_nl, index, &link, NULL) == 0)
 		memcpy(f->device, link.name, sizeof(f->device));
 	if (scope == ALLOW_SCOPE_SPECIAL)
 		f->peer_location = ALLOW_PLACE_NONE;
 	else if (scope == ALLOW_SCOPE_PRIVATE ||
 		 (link.type == ARPHRD_ETHER &&
-		  route_find_connected_link(route, &f->peer, NULL) > 0))
+		  route_find_connected_link(route_nl, &f->peer, NULL) > 0))
 		f->peer_location = ALLOW_PLACE_LAN;
 	else
 		f->peer_location = ALLOW_PLACE_INTERNET;
@@ -67,7 +67,7 @@ void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat)
 				  is_container_network(&link, &f->peer);
 }
 
-void allow_flow_locate_client(struct nl *route, const struct allow_list *list,
+void allow_flow_locate_client(struct nl *route_nl, const struct allow_list *list,
 			      const struct ip_addr *orig_dst, struct allow_flow *f)
 {
 	struct link link;
@@ -75,8 +75,8 @@ void allow_flow_locate_client(struct nl *route, const struct allow_list *list,
 
 	if (!allow_list_has_kind(list, ALLOW_DEV))
 		return;
-	index = route_lookup_oif(route, orig_dst, &f->peer, NULL);
-	if (index > 0 && link_get_by_index(route, index, &link, NULL) == 0)
+	index = route_lookup_oif(route_nl, orig_dst, &f->peer, NULL);
+	if (index > 0 && link_get_by_index(route_nl, index, &link, NULL) == 0)
 		memcpy(f->device, link.name, sizeof(f->device));
 }
 
@@ -137,7 +137,7 @@ bool allow_list_permits(const struct allow_list *list, const struct allow_flow *
 bool allow_name_could_permit(const struct allow_entry *entry, const struct allow_flow *f)
 {
 	return entry->kind == ALLOW_NAME && !f->is_container_network &&
-	       f->peer_location == (entry->is_lan ? ALLOW_PLACE_LAN : ALLOW_PLACE_INTERNET) &&
+	       f->peer_location == (entry->is_lan_name ? ALLOW_PLACE_LAN : ALLOW_PLACE_INTERNET) &&
 	       allow_entry_matches_port(entry, f->protocol, f->port);
 }
 
@@ -183,7 +183,7 @@ struct allow_entry allow_suggest_entry(const struct allow_flow *f, const char *n
 		entry = (struct allow_entry){ .kind = ALLOW_HOST };
 	else if (f->peer_location == ALLOW_PLACE_INTERNET && name &&
 		 allow_entry_parse(name, ALLOW_EGRESS, &named, NULL) == 0 &&
-		 named.kind == ALLOW_NAME && !named.is_lan)
+		 named.kind == ALLOW_NAME && !named.is_lan_name)
 		entry = named;
 	if (f->protocol == IPPROTO_TCP || f->protocol == IPPROTO_UDP ||
 	    f->protocol == IPPROTO_SCTP) {

@@ -35,14 +35,14 @@ struct allow_flow {
 };
 
 /* Set the members from @f->peer_location on.  @is_dnat: the connection goes to a published port. */
-void allow_flow_locate(struct nl *route, struct allow_flow *f, bool is_dnat);
+void allow_flow_locate(struct nl *route_nl, struct allow_flow *f, bool is_dnat);
 
 /*
  * Set @f->device for the ingress @list, if that has dev= entries.  Neither conntrack nor the log has the
  * input interface, so this takes that of the route back to the client.
  * @orig_dst: the address of this host that the client has connected to, or NULL.
  */
-void allow_flow_locate_client(struct nl *route, const struct allow_list *list,
+void allow_flow_locate_client(struct nl *route_nl, const struct allow_list *list,
 			      const struct ip_addr *orig_dst, struct allow_flow *f);
 
 /* Return: the except= entry that refuses @f, before or after DNAT; or NULL. */

@@ -89,7 +89,7 @@ int allow_lists_parse(const struct jnode *firewall, const char *network, struct 
 		if (allow_json_has_keywords(n.json))
 			r = parse_keyword_list(&n, ALLOW_EGRESS, &l.egress, e);
 		else
-			r = acl_parse(&n, network, ACL_EGRESS, &l.plain_acl, e);
+			r = acl_parse(&n, network, ACL_EGRESS, &l.plain_egress_acl, e);
 	}
 	if (r == 0 && jn_get(firewall, "ingress", &n) && allow_json_has_keywords(n.json))
 		r = parse_keyword_list(&n, ALLOW_INGRESS, &l.ingress, e);
@@ -108,7 +108,7 @@ void allow_lists_clear(struct allow_lists *l)
 {
 	allow_list_clear(&l->egress);
 	allow_list_clear(&l->ingress);
-	acl_clear(&l->plain_acl);
+	acl_clear(&l->plain_egress_acl);
 }
 
 /* ---- names and sets ---------------------------------------------------------------------------- */
@@ -143,7 +143,7 @@ void allow_init_refused_set(struct allow_set *ret, const char *network,
 			 .key = { get_ip_type(family), get_ip_type(family), NFT_TYPE_PROTO,
 				  has_port ? NFT_TYPE_PORT : NFT_TYPE_NONE },
 			 .timeout_s = ALLOW_REFUSED_TIMEOUT_S,
-			 .size = ALLOW_REFUSED_MAX },
+			 .max_elems = ALLOW_REFUSED_MAX },
 	};
 	format_set_name(network, direction == ALLOW_EGRESS ? "refused_out" : "refused_in",
 			has_port ? "" : "_other", family, ret->name);
@@ -158,7 +158,7 @@ void allow_init_dialled_set(struct allow_set *ret, const char *network, uint8_t 
 			 .key = { get_ip_type(family), NFT_TYPE_PORT, get_ip_type(family),
 				  NFT_TYPE_PORT },
 			 .timeout_s = 60,
-			 .size = 4096 },
+			 .max_elems = 4096 },
 	};
 	format_set_name(network, "dialled", "", family, ret->name);
 }
@@ -171,9 +171,9 @@ void allow_init_name_set(struct allow_set *ret, const char *network,
 					    .comment = entry->name,
 					    .key = { get_ip_type(family) },
 					    .timeout_s = ALLOW_NAME_SET_TIMEOUT_S,
-					    .size = ALLOW_NAME_SET_SIZE,
+					    .max_elems = ALLOW_NAME_SET_SIZE,
 					    .filled_by_netlink = true },
-				   .entry = entry };
+				   .name_entry = entry };
 	allow_name_set(network, entry, family, ret->name);
 }
 
@@ -198,7 +198,7 @@ static void append_box_set(struct allow_rules *rules, enum allow_direction direc
 			       .is_interval = true });
 
 	format_set_name(rules->lists->network, direction == ALLOW_EGRESS ? "out_" : "in_",
-			rules->version, family, s->name);
+			rules->rules_hash, family, s->name);
 	s->boxes = boxes;
 }
 
@@ -241,16 +241,16 @@ static void compute_version(struct allow_rules *rules)
 	AUTO_FREE char *egress = allow_list_format(&l->egress),
 		       *ingress = allow_list_format(&l->ingress);
 	AUTO_FREE char *text = xasprintf("%d %d %u %s %s %s %s%s", RULES_VERSION, l->audit,
-					 l->log_group, rules->bridge, l->plain_acl.name, egress,
-					 ingress, rules->engine_bridge_match ?: "");
+					 l->nflog_group, rules->bridge, l->plain_egress_acl.name,
+					 egress, ingress, rules->engine_bridge_match ?: "");
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 	SHA256_CTX ctx;
 
 	SHA256_Init(&ctx);
 	SHA256_Update(&ctx, (const uint8_t *)text, strlen(text));
 	SHA256_Final(digest, &ctx);
-	snprintf(rules->version, sizeof(rules->version), "%02x%02x%02x%02x", digest[0], digest[1],
-		 digest[2], digest[3]);
+	snprintf(rules->rules_hash, sizeof(rules->rules_hash), "%02x%02x%02x%02x", digest[0],
+		 digest[1], digest[2], digest[3]);
 }
 
 /* An ingress entry's port is the published one, which nft cannot use in a set's key. */
@@ -273,7 +273,7 @@ static bool needs_chain(const struct allow_lists *l, enum allow_chain_id id)
 {
 	switch (id) {
 	case ALLOW_CHAIN_OUT:
-		return l->egress.is_set || acl_is_set(&l->plain_acl);
+		return l->egress.is_set || acl_is_set(&l->plain_egress_acl);
 	case ALLOW_CHAIN_IN:
 	case ALLOW_CHAIN_REFUSE_IN:
 		return l->ingress.is_set;
@@ -314,15 +314,15 @@ void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, 
 		if (needs_chain(lists, id))
 			allow_object_name(lists->network, names[id], ret->chains[id]);
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
-		if (acl_is_set(&lists->plain_acl))
-			append_box_set(ret, ALLOW_EGRESS, families[i], &lists->plain_acl);
+		if (acl_is_set(&lists->plain_egress_acl))
+			append_box_set(ret, ALLOW_EGRESS, families[i], &lists->plain_egress_acl);
 		if (lists->egress.is_set)
 			append_list_sets(ret, ALLOW_EGRESS, families[i]);
 		if (lists->ingress.is_set)
 			append_list_sets(ret, ALLOW_INGRESS, families[i]);
 		if (needs_scope(&lists->egress))
 			append_scope_sets(ret, families[i]);
-		if (lists->log_group)
+		if (lists->nflog_group)
 			allow_init_dialled_set(&ret->sets[ret->n_sets++], lists->network,
 					       families[i]);
 	}
@@ -446,8 +446,8 @@ static void put_entries(const struct writer *w, enum allow_kind kind)
 static void put_box_lookups(const struct writer *w, const char *verdict)
 {
 	const struct acl *boxes = w->direction == ALLOW_EGRESS &&
-						  acl_is_set(&w->rules->lists->plain_acl)
-					  ? &w->rules->lists->plain_acl
+						  acl_is_set(&w->rules->lists->plain_egress_acl)
+					  ? &w->rules->lists->plain_egress_acl
 					  : &w->rules->boxes[w->direction];
 
 	for (const struct allow_set *s = w->rules->sets; s < w->rules->sets + w->rules->n_sets; s++)
@@ -473,7 +473,7 @@ static void put_egress_addresses(const struct writer *w)
 
 static void put_out_chain(struct writer *w)
 {
-	if (acl_is_set(&w->rules->lists->plain_acl)) {
+	if (acl_is_set(&w->rules->lists->plain_egress_acl)) {
 		put_box_lookups(w, "return");
 		RULE(w, "not on the list", "drop");
 		return;
@@ -571,7 +571,7 @@ static void put_names(const struct writer *w, bool is_lan)
 
 	for (const struct allow_entry *entry = list->entries; entry < list->entries + list->count;
 	     entry++)
-		if (entry->kind == ALLOW_NAME && entry->is_lan == is_lan)
+		if (entry->kind == ALLOW_NAME && entry->is_lan_name == is_lan)
 			put_entry(w, entry);
 }
 
@@ -697,7 +697,7 @@ static void put_log_rules(const struct writer *w)
 		     allow_object_name(l->network, "", prefix),
 		     w->direction == ALLOW_INGRESS ? ALLOW_PREFIX_INGRESS : 'e',
 		     l->audit ? ALLOW_PREFIX_AUDIT : 'r', is_dnat ? ALLOW_PREFIX_DNAT : '-',
-		     l->log_group);
+		     l->nflog_group);
 }
 
 /* A reset for an invalid packet would end the allowed connection that it strayed from. */
@@ -708,7 +708,7 @@ static void put_refuse_chain(struct writer *w)
 	RULE(w, "of no known connection", "ct state invalid %s", audit ? "accept" : "drop");
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++)
 		put_record_rules(w, families[i]);
-	if (w->rules->lists->log_group)
+	if (w->rules->lists->nflog_group)
 		put_log_rules(w);
 	if (audit) {
 		RULE(w, "audit mode", "%s", w->direction == ALLOW_EGRESS ? "accept" : "return");

@@ -42,8 +42,8 @@ struct allow_lists {
 	const char *network; /* borrowed */
 	struct allow_list egress, ingress;
 	bool audit;
-	uint16_t log_group;   /* of NFLOG, for refused connections (allow-logger.h); 0: none */
-	struct acl plain_acl; /* "egress" without keywords; then @egress is not set */
+	uint16_t nflog_group; /* of NFLOG, for refused connections (allow-logger.h); 0: none */
+	struct acl plain_egress_acl; /* "egress" without keywords; then @egress is not set */
 };
 
 /**
@@ -95,7 +95,7 @@ struct allow_set {
 	struct nft_set set;
 	char name[ALLOW_OBJECT_STRLEN];
 	const struct acl *boxes; /* its elements, of its family; NULL: they are added later */
-	const struct allow_entry *entry; /* the name whose addresses it has; or NULL */
+	const struct allow_entry *name_entry; /* the name whose addresses it has; or NULL */
 };
 
 /* The set of allow_name_set().  @entry is borrowed. */
@@ -123,7 +123,7 @@ struct allow_rules {
 	const char *bridge;
 	/* the match for engine_bridge_is_hashed(); NULL without lan= names */
 	char *engine_bridge_match;
-	char version
+	char rules_hash
 		[9]; /* a hash of all that the rules depend on; in the names of the sets of boxes */
 	char chains[ALLOW_CHAINS][ALLOW_OBJECT_STRLEN]; /* "": not needed */
 	struct allow_set *sets;

@@ -85,8 +85,8 @@ static void put_missing(struct nft_batch *b, const struct allow_set *set,
 
 		if (address->expires_s <= now || address->ip.family != get_family(set) ||
 		    (last_ip && ip_equal(last_ip, &address->ip)) ||
-		    !allow_entry_matches_name(set->entry, address->name) ||
-		    !allow_name_set_takes(set->entry->is_lan, &address->ip))
+		    !allow_entry_matches_name(set->name_entry, address->name) ||
+		    !allow_name_set_takes(set->name_entry->is_lan_name, &address->ip))
 			continue;
 		last_ip = &address->ip;
 		old = present->count ? bsearch(last_ip, present->items, present->count,
@@ -116,7 +116,7 @@ static int save_set(struct nl *nft, const struct allow_set *set, int fd, struct 
 	const int r = read_elements(nft, set, &present, e);
 
 	for (size_t i = 0; r == 0 && i < present.count; i++)
-		address_record_add(fd, set->entry->name, true, &present.items[i].ip,
+		address_record_add(fd, set->name_entry->name, true, &present.items[i].ip,
 				   now + present.items[i].remaining_s);
 
 	return r;

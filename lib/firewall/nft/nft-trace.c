@@ -151,9 +151,10 @@ static struct trace_headers parse_headers(const uint8_t *ip, size_t ip_len, cons
 static const struct trace_headers *find_headers(const struct nftnl_trace *t,
 						const struct trace_view *v)
 {
-	for (unsigned int age = 1; age <= v->n_seen && age <= TRACE_IDS; age++)
-		if (v->ids[(v->n_seen - age) % TRACE_IDS] == nftnl_trace_get_u32(t, NFTNL_TRACE_ID))
-			return &v->headers[(v->n_seen - age) % TRACE_IDS];
+	for (unsigned int age = 1; age <= v->n_ids_seen && age <= TRACE_IDS; age++)
+		if (v->trace_ids[(v->n_ids_seen - age) % TRACE_IDS] ==
+		    nftnl_trace_get_u32(t, NFTNL_TRACE_ID))
+			return &v->headers[(v->n_ids_seen - age) % TRACE_IDS];
 
 	return NULL;
 }
@@ -171,8 +172,8 @@ bool trace_matches_probe(const struct nftnl_trace *t, const struct trace_packet 
 		if (ip_len < 20 || len < (p->proto == IPPROTO_TCP ? 12 : 8) ||
 		    !headers_match_probe(p, ip, th))
 			return false;
-		v->headers[v->n_seen % TRACE_IDS] = parse_headers(ip, ip_len, th);
-		v->ids[v->n_seen++ % TRACE_IDS] = id;
+		v->headers[v->n_ids_seen % TRACE_IDS] = parse_headers(ip, ip_len, th);
+		v->trace_ids[v->n_ids_seen++ % TRACE_IDS] = id;
 		return true;
 	}
 
@@ -212,7 +213,7 @@ bool trace_parse_drop_event(const struct nftnl_trace *t, const struct trace_pack
 	*ret = (struct trace_drop){
 		.found = nftnl_trace_get_u32(t, by_policy ? NFTNL_TRACE_POLICY
 							  : NFTNL_TRACE_VERDICT) == NF_DROP,
-		.by_policy = by_policy,
+		.by_chain_policy = by_policy,
 		.is_reply = v->is_reply,
 		.in_tunnel = v->in_tunnel,
 		.local_origin = v->local_origin,

@@ -47,11 +47,11 @@ struct trace_headers {
 
 /* The rule of a trace event, usually the one that dropped or rejected the probe. */
 struct trace_drop {
-	bool found, by_policy;	  /* by_policy: the chain's policy applied, not a rule */
-	bool is_reply;		  /* the packet was the reply */
-	bool in_tunnel;		  /* it was encapsulated in VXLAN */
-	bool local_origin;	  /* it originated on this host */
-	unsigned int netns_index; /* set by the caller: which namespace */
+	bool found, by_chain_policy; /* by_chain_policy: the chain's policy applied, not a rule */
+	bool is_reply;		     /* the packet was the reply */
+	bool in_tunnel;		     /* it was encapsulated in VXLAN */
+	bool local_origin;	     /* it originated on this host */
+	unsigned int netns_index;    /* set by the caller: which namespace */
 	uint8_t family;
 	char table[64], chain[64];
 	uint64_t handle;
@@ -78,9 +78,9 @@ int trace_subscribe_nft_events(struct mnl_socket **ret, struct err *e);
  */
 struct trace_view {
 	bool is_reply, in_tunnel, local_origin;	 /* as in struct trace_drop */
-	uint32_t ids[TRACE_IDS];		 /* the kernel's trace IDs for the probe */
+	uint32_t trace_ids[TRACE_IDS];		 /* the kernel's trace IDs for the probe */
 	struct trace_headers headers[TRACE_IDS]; /* for each of them */
-	unsigned int n_seen;
+	unsigned int n_ids_seen;
 };
 
 /*

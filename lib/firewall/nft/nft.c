@@ -94,13 +94,13 @@ void nft_begin_batch(struct nft_batch *b, struct nl *nl, uint32_t genid)
 
 void nft_begin_counting_rules(struct nft_batch *b, struct nft_use *uses, size_t n)
 {
-	*b = (struct nft_batch){ .uses = uses, .n_uses = n };
+	*b = (struct nft_batch){ .chain_uses = uses, .n_chain_uses = n };
 }
 
 static void count_chain_use(struct nft_batch *b, const char *chain)
 {
-	for (size_t i = 0; i < b->n_uses; i++)
-		b->uses[i].count += strcmp(b->uses[i].chain, chain) == 0;
+	for (size_t i = 0; i < b->n_chain_uses; i++)
+		b->chain_uses[i].count += strcmp(b->chain_uses[i].chain, chain) == 0;
 }
 
 static int nft_count_jump(struct nftnl_expr *expr, void *data)
@@ -239,7 +239,7 @@ void nft_add_set(struct nft_batch *b, const struct nft_set *set)
 		put_concat_field_lengths(nlh, set);
 	if (set->timeout_s) {
 		desc = mnl_attr_nest_start(nlh, NFTA_SET_DESC);
-		mnl_attr_put_u32(nlh, NFTA_SET_DESC_SIZE, htonl(set->size ?: LEARNED_MAX));
+		mnl_attr_put_u32(nlh, NFTA_SET_DESC_SIZE, htonl(set->max_elems ?: LEARNED_MAX));
 		mnl_attr_nest_end(nlh, desc);
 		mnl_attr_put_u64(nlh, NFTA_SET_TIMEOUT, htobe64(1000ull * set->timeout_s));
 	}
@@ -356,7 +356,7 @@ void nft_put_rule(struct nft_batch *b, const struct nft_chain *chain, const char
 {
 	struct nlmsghdr *nlh;
 
-	if (b->uses) {
+	if (b->chain_uses) {
 		count_chain_use(b, chain->name);
 		nftnl_expr_foreach(rule, nft_count_jump, b);
 		nftnl_rule_free(rule);

@@ -95,7 +95,7 @@ struct nft_set {
 	 * the destination port.
 	 */
 	uint8_t raw_offset, raw_bits;
-	uint32_t size;		/* with @timeout_s: the most elements; 0: 65,535 */
+	uint32_t max_elems;	/* with @timeout_s: the most elements; 0: 65,535 */
 	bool filled_by_netlink; /* with @timeout_s: rules only renew its elements */
 };
 
@@ -178,8 +178,8 @@ struct nft_use {
 
 struct nft_batch {
 	struct nl *nl;
-	struct nft_use *uses; /* set by nft_begin_counting_rules(), else NULL */
-	size_t n_uses;
+	struct nft_use *chain_uses; /* set by nft_begin_counting_rules(), else NULL */
+	size_t n_chain_uses;
 	struct nlmsghdr *elem_msg;	/* element message that still takes elements, or NULL */
 	struct nlattr *elem_list;	/* its list */
 	const struct nft_set *elem_set; /* the set of these elements */

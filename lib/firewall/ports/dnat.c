@@ -103,14 +103,14 @@ static void list_port_mapping_elements(struct owned_elements *ret, const struct 
 					      port->container_port);
 			if (port_conditions_are_set(conditions))
 				owned_elements_append(ret, f->wildcard_conditions, port->proto,
-						      number, conditions->name);
+						      number, conditions->chain_name);
 			continue;
 		}
 		owned_elements_append(ret, f->host_ip_map, &port->host_ip, port->proto, number, ip,
 				      port->container_port);
 		if (port_conditions_are_set(conditions))
 			owned_elements_append(ret, f->host_ip_conditions, &port->host_ip,
-					      port->proto, number, conditions->name);
+					      port->proto, number, conditions->chain_name);
 	}
 }
 
@@ -166,7 +166,7 @@ static void list_direct_port_elements(struct owned_elements *ret, const struct f
 		const struct publish_port *port = &p->ports[i];
 
 		if (port->host_ip.family == ip->family &&
-		    (is_routed ? !ip_is_loopback(&port->host_ip) : port->direct))
+		    (is_routed ? !ip_is_loopback(&port->host_ip) : port->skips_dnat))
 			owned_elements_append(ret, is_routed ? f->direct : f->forwarded, ip,
 					      port->proto, port->container_port);
 	}
@@ -265,14 +265,15 @@ static void list_reserved_port_elements(struct owned_elements *ret, const struct
 		const size_t family_index = port->host_ip.family == AF_INET6;
 		const bool is_wildcard = ip_is_unspecified(&port->host_ip);
 
-		if (!(all_keys || port->reserved) || port->proto != IPPROTO_TCP)
+		if (!(all_keys || port->reserved_by_engine) || port->proto != IPPROTO_TCP)
 			continue;
 		if (!is_wildcard)
 			owned_elements_append(ret, families[family_index].host_ip_reserved,
 					      &port->host_ip, port->host_port);
 		for (size_t k = 0; k < ARRAY_SIZE(families); k++) {
-			if (last[k] == port->host_port || !(all_keys || port->reserved_all[k] ||
-							    (is_wildcard && k == family_index)))
+			if (last[k] == port->host_port ||
+			    !(all_keys || port->reserved_on_wildcard[k] ||
+			      (is_wildcard && k == family_index)))
 				continue;
 			owned_elements_append(ret, families[k].wildcard_reserved, port->host_port);
 			last[k] = port->host_port;
@@ -311,16 +312,16 @@ static void list_dnat_elements(struct owned_elements *ret, const struct publish 
 		if (!ip_is_set(ip))
 			continue;
 		list_port_mapping_elements(ret, f, p, ip);
-		if (ip->family == AF_INET && (all_keys || (p->relay && p->relays_6to4)))
+		if (ip->family == AF_INET && (all_keys || (p->relay_mode && p->relays_6to4)))
 			list_6to4_mapping_elements(ret, p);
 		if (ret->count == before && !all_keys)
 			continue;
 		owned_elements_append(ret, f->published, ip, p->ifname);
-		if (all_keys || !p->snat)
+		if (all_keys || !p->hairpin_snat)
 			owned_elements_append(ret, f->keep_source, ip, p->ifname);
-		if (all_keys || (p->snat && p->masq_all))
+		if (all_keys || (p->hairpin_snat && p->masq_all))
 			owned_elements_append(ret, f->masq_all, ip, p->ifname);
-		if (all_keys || (ip->family == AF_INET ? p->direct4 : p->direct6))
+		if (all_keys || (ip->family == AF_INET ? p->direct_routing4 : p->direct_routing6))
 			list_direct_port_elements(ret, f, p, ip, true);
 		list_direct_port_elements(ret, f, p, ip, false);
 	}
@@ -329,10 +330,10 @@ static void list_dnat_elements(struct owned_elements *ret, const struct publish 
 static void list_desired_dnat_elements(struct owned_elements *ret, const struct publish *p)
 {
 	list_dnat_elements(ret, p, false);
-	if (p->relay && ret->count > 0)
-		list_relay_elements(ret, p, p->relay, p->relays_6to4);
+	if (p->relay_mode && ret->count > 0)
+		list_relay_elements(ret, p, p->relay_mode, p->relays_6to4);
 	list_reserved_port_elements(ret, p, false);
-	if (p->after_services)
+	if (p->has_pod_ports)
 		list_pod_port_elements(ret, p);
 }
 
@@ -357,10 +358,11 @@ static int skip_ports_held_by_siblings(struct nl *nl, struct owned_elements *own
 		struct owned_element *element = &owned->list[i];
 
 		/* A shared element, which applies to all networks of the container. */
-		if (element->shared_owner && element->state == OWNERSHIP_OURS)
+		if (element->shared_owner && element->ownership == OWNERSHIP_OURS)
 			continue;
 		if (!is_port_conditions_element(element))
-			skip = element->state == OWNERSHIP_OURS && element_is_port_mapping(element);
+			skip = element->ownership == OWNERSHIP_OURS &&
+			       element_is_port_mapping(element);
 		if (skip && element_is_port_mapping(element)) {
 			n_skipped++;
 			if (!make_standby ||
@@ -429,7 +431,7 @@ static int try_hand_over_shared_elements(struct nl *nl, const struct owned_eleme
 	for (size_t i = 0; r >= 0 && i < released->count; i++) {
 		const struct owned_element *element = &released->list[i];
 
-		if (element->state != OWNERSHIP_OURS || !is_shared_port_set(element->set))
+		if (element->ownership != OWNERSHIP_OURS || !is_shared_port_set(element->set))
 			continue;
 		r = find_shared_mapping(nl, element, &port, e);
 		if (r <= 0 || !tag_is_sibling_attachment(port.comment, strlen(port.comment), p))
@@ -475,7 +477,7 @@ static int find_shared_elements_to_hand_over(struct nl *nl, const struct publish
 		r = owned_elements_find(nl, shared_port_sets, element_filter_by_owner(p->owner),
 					ret, e);
 	for (size_t i = 0; i < ret->count; i++)
-		ret->list[i].state = OWNERSHIP_OURS;
+		ret->list[i].ownership = OWNERSHIP_OURS;
 
 	return r == -EOPNOTSUPP ? 0 : r;
 }
@@ -529,7 +531,7 @@ static void set_published_port_counts(struct owned_elements *owned)
 		ports += element_is_port_mapping(element) || is_port_conditions_element(element);
 		if (element->set != &ruleset_published4 && element->set != &ruleset_published6)
 			continue;
-		element->tag_count = ports;
+		element->n_dependents = ports;
 		ports = 0;
 	}
 }
@@ -548,8 +550,8 @@ static bool were_all_ports_found(const struct owned_elements *found)
 	for (size_t i = 0; i < found->count; i++) {
 		const struct owned_element *element = &found->list[i];
 
-		if (element->state == OWNERSHIP_OURS) {
-			n_added += element->tag_count;
+		if (element->ownership == OWNERSHIP_OURS) {
+			n_added += element->n_dependents;
 			n += element->data.len > 0;
 		}
 	}
@@ -564,7 +566,7 @@ static bool uses_conditions_chain(const struct owned_elements *owned,
 {
 	for (size_t i = 0; i < owned->count; i++)
 		if (is_port_conditions_element(&owned->list[i]) &&
-		    strcmp((const char *)owned->list[i].data.bytes, cond->name) == 0)
+		    strcmp((const char *)owned->list[i].data.bytes, cond->chain_name) == 0)
 			return true;
 
 	return false;
@@ -628,7 +630,7 @@ static int add_port_mappings(struct nl *nl, const void *subject, struct err *e)
 	int r = 0;
 
 	list_desired_dnat_elements(&owned, p);
-	if (!p->is_restored)
+	if (!p->is_repair)
 		r = check_wildcard_port_conflicts(nl, p, e);
 	if (r == 0 && owned.count > 0)
 		r = acquire_published_ports(nl, &owned, p, e);
@@ -770,7 +772,7 @@ bool dnat_has_ports_of_add(struct nl *nl, const struct publish *p)
 	    owned_elements_find(nl, counted, element_filter_by_owner(p->owner), &owned, NULL) < 0)
 		return false;
 	for (size_t i = 0; i < owned.count; i++)
-		owned.list[i].state = OWNERSHIP_OURS;
+		owned.list[i].ownership = OWNERSHIP_OURS;
 
 	return were_all_ports_found(&owned);
 }

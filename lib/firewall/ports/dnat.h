@@ -51,11 +51,11 @@ struct publish_port {
 	uint8_t proto;			    /* IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
 	uint16_t host_port, container_port; /* on the host, in the container; neither is 0 */
 	struct ip_addr host_ip;		    /* 0.0.0.0 or ::: every one of that family */
-	bool reserved; /* the engine's proxy listens on it, and serves no client */
-	bool reserved_all
-		[2]; /* that proxy has every IPv4, every IPv6 address, whatever @host_ip is */
-	bool after_services; /* the container is a pod, even if CNI_ARGS do not say so */
-	bool direct; /* the engine forwards it to the container's own address, without DNAT */
+	bool reserved_by_engine; /* the engine's proxy listens on it, and serves no client */
+	bool reserved_on_wildcard
+		[2];	  /* that proxy has every IPv4, every IPv6 address, whatever @host_ip is */
+	bool is_pod_port; /* the container is a pod, even if CNI_ARGS do not say so */
+	bool skips_dnat;  /* the engine forwards it to the container's own address, without DNAT */
 };
 
 /* Extra iptables arguments for the rule that jumps to the container's chain. */
@@ -67,7 +67,7 @@ struct iptables_args {
 /* An attachment's mappings; all borrowed. */
 struct publish {
 	bool uses_iptables; /* the backend; false: nftables */
-	bool is_restored;   /* by a repair: the ports have worked before */
+	bool is_repair;	    /* by a repair: the ports have worked before */
 	const struct owner *owner;
 	const char *container_id;
 	const char *ifname;	 /* host interface that routes to the container, or "" */
@@ -75,19 +75,20 @@ struct publish {
 	struct ip_addr ip4, ip6; /* the container's; unset: none of that family */
 	const struct publish_port *ports; /* sorted by protocol, port and address; unique */
 	size_t n_ports;
-	bool snat;	       /* hairpin NAT, and SNAT of clients at 127.0.0.1 */
-	bool masq_all;	       /* all clients appear with the host's address */
-	bool direct4, direct6; /* open at the container's own address, too: its network is routed */
+	bool hairpin_snat; /* hairpin NAT, and SNAT of clients at 127.0.0.1 */
+	bool masq_all;	   /* all clients appear with the host's address */
+	bool direct_routing4,
+		direct_routing6; /* open at the container's own address, too: its network is routed */
 	const struct port_conditions *conditions4,
 		*conditions6; /* conditions for clients; only with nftables */
-	bool after_services;  /* a pod's ports, which need ruleset_pod_ports; only with nftables */
-	enum publish_relay relay;
-	bool relays_6to4; /* @relay also serves the ports for which dnat_is_6to4_port() is true */
+	bool has_pod_ports;   /* a pod's ports, which need ruleset_pod_ports; only with nftables */
+	enum publish_relay relay_mode;
+	bool relays_6to4; /* @relay_mode also serves the ports for which dnat_is_6to4_port() is true */
 	/* only with iptables */
 	const char *network;
 	const char *container_ifname;	  /* interface in the container */
 	uint8_t prefix_len4, prefix_len6; /* of the container's network */
-	uint32_t mark_bit;		  /* for packets that are to be masqueraded */
+	uint32_t masq_mark_bit;		  /* for packets that are to be masqueraded */
 	const char *set_mark_chain;	  /* another tool's, which masquerades; NULL: ours */
 	struct iptables_args condition_args4, condition_args6;
 };

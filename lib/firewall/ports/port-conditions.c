@@ -451,7 +451,7 @@ static void compute_conditions_chain_name(struct port_conditions *cond, const ch
 	SHA256_Final(digest, &ctx);
 	for (int i = 0; i < NAME_LEN / 2; i++)
 		snprintf(hex + (ptrdiff_t)2 * i, 3, "%02x", digest[i]);
-	snprintf(cond->name, sizeof(cond->name), "g%.*s", NAME_LEN - 1, hex);
+	snprintf(cond->chain_name, sizeof(cond->chain_name), "g%.*s", NAME_LEN - 1, hex);
 }
 
 int port_conditions_parse(const struct jnode *n, const char *network, uint8_t family,
@@ -535,7 +535,7 @@ static struct shared_chain conditions_to_shared_chain(const struct port_conditio
 {
 	return (struct shared_chain){
 		.description = "conditions of the network's ports",
-		.chain = { .table = &ruleset_inet_table, .name = cond->name },
+		.chain = { .table = &ruleset_inet_table, .name = cond->chain_name },
 		.put_rules = port_conditions_put_rules,
 		.data = cond,
 	};

@@ -56,8 +56,8 @@ struct port_condition {
 };
 
 struct port_conditions {
-	char name[IFNAMSIZ]; /* of its chain: 'g' and a hash; "": none */
-	uint8_t family;	     /* AF_INET or AF_INET6 */
+	char chain_name[IFNAMSIZ]; /* of its chain: 'g' and a hash; "": none */
+	uint8_t family;		   /* AF_INET or AF_INET6 */
 	struct owner network_owner;
 	struct port_condition matches[CONDITION_MATCHES];
 	size_t n_matches; /* 0: no conditions */
@@ -79,7 +79,7 @@ int port_conditions_parse(const struct jnode *n, const char *network, uint8_t fa
 
 static inline bool port_conditions_are_set(const struct port_conditions *cond)
 {
-	return *cond->name;
+	return *cond->chain_name;
 }
 
 /* The number of combinations of values, each of which needs its own rules; 1 without conditions. */

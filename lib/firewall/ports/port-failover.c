@@ -39,13 +39,13 @@ static int rank_address_reachability(struct nl *container_nl, const struct ip_ad
 
 	for (size_t i = 0; i < addrs.count; i++)
 		if (ip_equal(&addrs.list[i].net.addr, ip))
-			index = addrs.list[i].index;
+			index = addrs.list[i].ifindex;
 	if (r < 0 || index == 0)
 		return r < 0 ? r : REACH_NONE;
 	r = route_list_all(container_nl, ip->family, &routes, e);
 	/* In any table: policy routing may give the address a table of its own. */
 	for (size_t i = 0; i < routes.count; i++)
-		if (routes.list[i].index == index && routes.list[i].dst.len == 0)
+		if (routes.list[i].ifindex == index && routes.list[i].dst.len == 0)
 			return REACH_FAR;
 
 	return r < 0 ? r : REACH_NEAR;

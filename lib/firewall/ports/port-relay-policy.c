@@ -188,12 +188,12 @@ static int check_relay_destination(struct nl *nft, const struct ip_addr *ip, con
 }
 
 /* @ret: "" for an address behind a router.  Return: 0 or an errno. */
-static int get_interface_name(struct nl *route, int index, const struct ip_addr *ip,
+static int get_interface_name(struct nl *route_nl, int index, const struct ip_addr *ip,
 			      char ret[IFNAMSIZ])
 {
 	*ret = '\0';
 	if (index == 0 && ip_is_set(ip))
-		index = route_find_connected_link(route, ip, NULL);
+		index = route_find_connected_link(route_nl, ip, NULL);
 	if (index <= 0)
 		return index;
 
@@ -201,19 +201,19 @@ static int get_interface_name(struct nl *route, int index, const struct ip_addr 
 }
 
 /* The policies of the client's and the container's networks.  Return: 0, -EACCES or an errno. */
-static int check_network_policies(struct nl *nft, struct nl *route, const struct relay_client *c,
+static int check_network_policies(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
 				  const struct ip_addr *ip)
 {
 	char iifname[IFNAMSIZ], oifname[IFNAMSIZ];
 	int r;
 
-	r = get_interface_name(route, 0, ip, oifname);
+	r = get_interface_name(route_nl, 0, ip, oifname);
 	if (r < 0)
 		return r;
 	r = check_relay_destination(nft, ip, oifname);
 	if (r < 0)
 		return r;
-	r = get_interface_name(route, c->ifindex, &c->src, iifname);
+	r = get_interface_name(route_nl, c->ifindex, &c->src, iifname);
 	if (r < 0)
 		return r;
 	if (*iifname) {
@@ -226,7 +226,7 @@ static int check_network_policies(struct nl *nft, struct nl *route, const struct
 	return c->dst.family == AF_INET && *iifname && strcmp(iifname, oifname) == 0 ? -EACCES : 0;
 }
 
-static int check_external_relay_client(struct nl *nft, struct nl *route,
+static int check_external_relay_client(struct nl *nft, struct nl *route_nl,
 				       const struct relay_client *c,
 				       const struct published_port *found, const struct ip_addr *ip,
 				       enum forward_filter filter_kind)
@@ -245,7 +245,7 @@ static int check_external_relay_client(struct nl *nft, struct nl *route,
 		r = nft_set_has_key(nft, relayable, nft_build_key(relayable, ip));
 	if (r <= 0)
 		return r < 0 ? r : -EACCES;
-	r = check_network_policies(nft, route, c, ip);
+	r = check_network_policies(nft, route_nl, c, ip);
 	if (r < 0)
 		return r;
 	if (filter_kind == FORWARD_FILTER_NONE)
@@ -271,7 +271,7 @@ static struct relay_target parse_port_target(const struct nft_elem *port)
 	return target;
 }
 
-int relay_find_container_target(struct nl *nft, struct nl *route, const struct relay_client *c,
+int relay_find_container_target(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
 				enum forward_filter filter_kind, struct relay_target *ret)
 {
 	struct relay_target target;
@@ -282,7 +282,7 @@ int relay_find_container_target(struct nl *nft, struct nl *route, const struct r
 		return r < 0 ? r : -ENOENT;
 	target = parse_port_target(&port.elem);
 	if (c->is_external)
-		r = check_external_relay_client(nft, route, c, &port, &target.ip, filter_kind);
+		r = check_external_relay_client(nft, route_nl, c, &port, &target.ip, filter_kind);
 	else
 		r = 0;
 	if (r == 0 || r == -EPERM)
@@ -291,7 +291,7 @@ int relay_find_container_target(struct nl *nft, struct nl *route, const struct r
 	return r;
 }
 
-int relay_check_connection(struct nl *nft, struct nl *route, const struct relay_client *c,
+int relay_check_connection(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
 			   enum forward_filter filter_kind, const struct relay_target *target)
 {
 	struct relay_target mapped;
@@ -300,13 +300,13 @@ int relay_check_connection(struct nl *nft, struct nl *route, const struct relay_
 	if (find_published_port(nft, c, &port) > 0) {
 		mapped = parse_port_target(&port.elem);
 		if (ip_equal(&mapped.ip, &target->ip))
-			return check_external_relay_client(nft, route, c, &port, &target->ip,
+			return check_external_relay_client(nft, route_nl, c, &port, &target->ip,
 							   filter_kind);
 		/* The port has moved to another address, but forward rules concern both. */
-		if (check_external_relay_client(nft, route, c, &port, &mapped.ip, filter_kind) ==
+		if (check_external_relay_client(nft, route_nl, c, &port, &mapped.ip, filter_kind) ==
 		    -EPERM)
 			return -EPERM;
 	}
 
-	return check_network_policies(nft, route, c, &target->ip);
+	return check_network_policies(nft, route_nl, c, &target->ip);
 }

@@ -36,7 +36,7 @@ struct relay_target {
 
 /**
  * relay_find_container_target() - the container's address and port for a client
- * @nft, @route:	open NETLINK_NETFILTER and NETLINK_ROUTE sockets of the host's namespace
+ * @nft, @route_nl:	open NETLINK_NETFILTER and NETLINK_ROUTE sockets of the host's namespace
  * @filter_kind:		the kind of the administrator's forward rules
  * @ret:		also set with -EPERM
  *
@@ -44,7 +44,7 @@ struct relay_target {
  * list, an internal network or the network's option forbid it; -EPERM if only @filter_kind does; or
  * another errno.
  */
-int relay_find_container_target(struct nl *nft, struct nl *route, const struct relay_client *c,
+int relay_find_container_target(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
 				enum forward_filter filter_kind, struct relay_target *ret);
 
 /*
@@ -52,7 +52,7 @@ int relay_find_container_target(struct nl *nft, struct nl *route, const struct r
  * its port mapping: engines remove mappings and add them again.  Return: 0; -EACCES or -EPERM, as
  * above; or another errno.
  */
-int relay_check_connection(struct nl *nft, struct nl *route, const struct relay_client *c,
+int relay_check_connection(struct nl *nft, struct nl *route_nl, const struct relay_client *c,
 			   enum forward_filter filter_kind, const struct relay_target *target);
 
 #endif

@@ -84,22 +84,23 @@ static int record_default_route_outside_main(const struct route *route, void *da
 }
 
 /* Whether @rule is another program's `from ADDRESS lookup main` for an address of this host. */
-static bool is_host_address_rule_to_main(struct nl *route, const struct rule *rule)
+static bool is_host_address_rule_to_main(struct nl *route_nl, const struct rule *rule)
 {
 	return rule->table == RT_TABLE_MAIN && !rule->inverted &&
 	       !is_heddle_protocol(rule->protocol) &&
 	       rule->src.len == ip_bits(rule->src.addr.family) &&
-	       route_is_local_address(route, &rule->src.addr, NULL) > 0;
+	       route_is_local_address(route_nl, &rule->src.addr, NULL) > 0;
 }
 
-int reply_routing_has_vpn_exemption(struct nl *route, const struct rule_list *rules, struct err *e)
+int reply_routing_has_vpn_exemption(struct nl *route_nl, const struct rule_list *rules,
+				    struct err *e)
 {
 	bool is_found = false;
 	int r = 0;
 
 	for (size_t i = 0; i < rules->count && r == 0 && !is_found; i++)
-		if (is_host_address_rule_to_main(route, &rules->list[i]))
-			r = route_each(route, rules->list[i].src.addr.family,
+		if (is_host_address_rule_to_main(route_nl, &rules->list[i]))
+			r = route_each(route_nl, rules->list[i].src.addr.family,
 				       record_default_route_outside_main, &is_found, e);
 
 	return r < 0 ? r : is_found;
@@ -108,17 +109,17 @@ int reply_routing_has_vpn_exemption(struct nl *route, const struct rule_list *ru
 /* Whether the host has routing rules that select a table by source address. */
 static int has_source_routing_rules(struct err *e)
 {
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	AUTO(fib_rule_list_clear) struct rule_list l = { 0 };
-	int r = nl_open(NETLINK_ROUTE, &route, e);
+	int r = nl_open(NETLINK_ROUTE, &route_nl, e);
 
 	if (r == 0)
-		r = fib_rule_list_all(route, &l, e);
+		r = fib_rule_list_all(route_nl, &l, e);
 	for (size_t i = 0; i < l.count && r == 0; i++)
 		r = l.list[i].src.len > 0 && l.list[i].table != RT_TABLE_MAIN &&
 		    l.list[i].protocol != RULE_PROTOCOL;
 	if (r == 0)
-		r = reply_routing_has_vpn_exemption(route, &l, e);
+		r = reply_routing_has_vpn_exemption(route_nl, &l, e);
 
 	return r;
 }

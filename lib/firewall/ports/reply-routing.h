@@ -39,6 +39,7 @@ int reply_routing_check(struct nl *nft, const char *ifname, struct err *e);
  *
  * Return: 1, 0 or a negative errno.
  */
-int reply_routing_has_vpn_exemption(struct nl *route, const struct rule_list *rules, struct err *e);
+int reply_routing_has_vpn_exemption(struct nl *route_nl, const struct rule_list *rules,
+				    struct err *e);
 
 #endif

@@ -47,7 +47,7 @@ static bool is_localnet_set_by_heddle(const struct link_list *links, const struc
 	    host_setting_is_recorded(SETTING_ROUTE_LOCALNET, link->name))
 		return true;
 	for (size_t i = 0; strcmp(link->kind, "vlan") == 0 && i < links->count; i++)
-		if (links->list[i].index == link->peer)
+		if (links->list[i].index == link->iflink)
 			return bridge_is_set_up_by_heddle(&links->list[i]);
 
 	return false;
@@ -56,13 +56,13 @@ static bool is_localnet_set_by_heddle(const struct link_list *links, const struc
 int localnet_find_enabled_link(char ret[IFNAMSIZ], struct err *e)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
-	AUTO(nl_closep) struct nl *route = NULL;
+	AUTO(nl_closep) struct nl *route_nl = NULL;
 	int r;
 
-	r = nl_open(NETLINK_ROUTE, &route, e);
+	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)
 		return r;
-	r = link_list_all(route, &links, e);
+	r = link_list_all(route_nl, &links, e);
 	if (r < 0)
 		return r;
 	for (const struct link *link = links.list; link < links.list + links.count; link++) {

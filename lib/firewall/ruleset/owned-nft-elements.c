@@ -200,20 +200,21 @@ static int resolve_nft_key_owner(struct nl *nl, struct owned_elements *owned,
 {
 	const struct nft_elem *elem = &lookup->elem;
 	const size_t len = lookup->found ? strlen(elem->comment) : 0;
-	struct liveness_query holder = { .tag = elem->comment, .new_netns = owned->netns_fd };
-	struct owner dead = { .group = 0 };
+	struct liveness_query holder = { .tag = elem->comment,
+					 .skipped_netns_fd = owned->netns_fd };
+	struct owner dead = { .link_group = 0 };
 	struct ip_addr ip;
 	int r;
 
-	element->state = lookup->found ? OWNERSHIP_OURS : OWNERSHIP_NONE;
+	element->ownership = lookup->found ? OWNERSHIP_OURS : OWNERSHIP_NONE;
 	if (!lookup->found || element->shared_owner)
 		return 0;
 	if (owner_tag_matches(owner, elem->comment, len)) {
 		if (!nft_value_equal(&element->data, &elem->data) ||
-		    element->tag_count != owner_tag_count(elem->comment)) {
+		    element->n_dependents != owner_tag_count(elem->comment)) {
 			owned_elements_append_value(old, element->set, &element->key, NULL);
 			old->list[old->count - 1].owner = owner;
-			element->state = OWNERSHIP_NONE;
+			element->ownership = OWNERSHIP_NONE;
 		}
 		return 0;
 	}
@@ -288,12 +289,12 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 		const struct owner *tag_owner = element->shared_owner ?: attachment;
 		char counted_tag[OWNER_TAG_SIZE];
 
-		if (element->state == OWNERSHIP_OURS)
+		if (element->ownership == OWNERSHIP_OURS)
 			continue;
-		owner_tag_with_count(tag_owner, element->tag_count, counted_tag);
+		owner_tag_with_count(tag_owner, element->n_dependents, counted_tag);
 		nft_add_elem(&b, element->set, &element->key,
 			     element->data.len ? &element->data : NULL,
-			     element->tag_count ? counted_tag : tag_owner->tag);
+			     element->n_dependents ? counted_tag : tag_owner->tag);
 		flush |= ruleset_set_invalidates_cache(element->set);
 	}
 	/* Established connections must pass the rules again, since they may now be forbidden or marked. */
@@ -319,7 +320,7 @@ static int add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < owned->count; i++)
-		owned->list[i].state = OWNERSHIP_NONE;
+		owned->list[i].ownership = OWNERSHIP_NONE;
 	r = -ERESTART;
 	/* -ENOENT: the table, or a chain that an element refers to, was deleted meanwhile. */
 	for (int i = 0; r == -ERESTART ? i < TAKE_TRIES : r == -ENOENT && i < 2; i++)
@@ -347,7 +348,7 @@ static int restore_shared_elements(struct nl *nl, const struct ruleset *rs,
 	for (const struct owned_element *element = owned->list;
 	     element < owned->list + owned->count; element++) {
 		shared.shared_owner = element->shared_owner;
-		if (element->shared_owner && element->state == OWNERSHIP_OURS)
+		if (element->shared_owner && element->ownership == OWNERSHIP_OURS)
 			owned_elements_append_value(&shared, element->set, &element->key,
 						    &element->data);
 	}
@@ -395,9 +396,9 @@ static int lookup_matching_nft_elements(struct nl *nl, struct owned_element *lis
 					     nft_element_matches_filter(filter, &lookup[k].elem);
 			struct owned_element *element = &list[i + (size_t)k];
 
-			element->state = matches ? OWNERSHIP_OURS : OWNERSHIP_NONE;
+			element->ownership = matches ? OWNERSHIP_OURS : OWNERSHIP_NONE;
 			if (matches)
-				element->tag_count = owner_tag_count(lookup[k].elem.comment);
+				element->n_dependents = owner_tag_count(lookup[k].elem.comment);
 			found += matches;
 		}
 	}
@@ -427,7 +428,7 @@ static int delete_matched_nft_elements(struct nl *nl, const struct owned_element
 
 	nft_begin_batch(&b, nl, genid);
 	for (size_t i = 0; i < n; i++) {
-		if (list[i].state != OWNERSHIP_OURS)
+		if (list[i].ownership != OWNERSHIP_OURS)
 			continue;
 		nft_del_elem(&b, list[i].set, &list[i].key);
 		found++;
@@ -490,7 +491,7 @@ static int collect_matching_nft_element(const struct nft_elem *elem, void *data)
 		return 0;
 	owned_elements_append_value(s->found, s->set, &elem->key, &elem->data);
 	element = &s->found->list[s->found->count - 1];
-	element->tag_count = owner_tag_count(elem->comment);
+	element->n_dependents = owner_tag_count(elem->comment);
 	memcpy(element->tag, elem->comment, sizeof(element->tag));
 
 	return 0;
@@ -567,9 +568,9 @@ int owned_elements_prune(struct nl *nl, const struct owned_elements *owned,
 	for (size_t i = 0; i < owned->count; i++)
 		for (size_t k = 0; sets[k]; k++) {
 			has_some |= sets[k] == owned->list[i].set &&
-				    owned->list[i].state == OWNERSHIP_OURS;
+				    owned->list[i].ownership == OWNERSHIP_OURS;
 			has_all &= sets[k] != owned->list[i].set ||
-				   owned->list[i].state == OWNERSHIP_OURS;
+				   owned->list[i].ownership == OWNERSHIP_OURS;
 		}
 	if (!has_some || has_all)
 		return 0;

@@ -56,10 +56,10 @@ struct owned_element {
 	const struct owner
 		*owner; /* for owned_elements_acquire(), in place of its @owner; or NULL */
 	struct nft_value key;
-	struct nft_value data;	  /* of a map */
-	unsigned int tag_count;	  /* in its tag (owner-tag.h): set by ADD, read by DEL */
-	char tag[OWNER_TAG_SIZE]; /* set by owned_elements_find() */
-	enum ownership state;	  /* as of the last lookup */
+	struct nft_value data;	   /* of a map */
+	unsigned int n_dependents; /* in its tag (owner-tag.h): set by ADD, read by DEL */
+	char tag[OWNER_TAG_SIZE];  /* set by owned_elements_find() */
+	enum ownership ownership;  /* as of the last lookup */
 };
 
 struct owned_elements {

@@ -42,7 +42,7 @@ int surplus_elements_check(struct nl *nl, struct owned_elements *unwanted,
 	r = 0;
 	for (const struct owned_element *element = unwanted->list;
 	     element < unwanted->list + unwanted->count; element++)
-		if (element->state == OWNERSHIP_OURS)
+		if (element->ownership == OWNERSHIP_OURS)
 			r = err_keep_first(r, e,
 					   err_cni(&next, CNI_E_CHECK,
 						   "%s is in " PHRASE_NFT_SET

@@ -33,7 +33,8 @@ static uint32_t hash_vip_and_backend(const struct ip_addr *vip, const struct ip_
 static bool is_stale_backend(const struct conntrack_flush *f, const struct ip_addr *vip,
 			     const struct ip_addr *task, bool answered)
 {
-	struct hash_node *n = hash_table_find(&f->in_dump, hash_vip_and_backend(vip, task));
+	struct hash_node *n =
+		hash_table_find(&f->flushing_backends, hash_vip_and_backend(vip, task));
 
 	for (; n; n = hash_table_find_next(n)) {
 		const struct stale_backend *backend = HASH_ENTRY(struct stale_backend, node, n);
@@ -118,7 +119,7 @@ static void end_conntrack_dump(struct load_balancer *lb)
 	ev_io_stop(lb->loop, &f->io);
 	nl_close(f->nl);
 	f->nl = NULL;
-	clear_stale_backends(&f->in_dump);
+	clear_stale_backends(&f->flushing_backends);
 	free(f->to_delete.list);
 	f->to_delete = (struct conntrack_delete_queue){ .list = NULL };
 }
@@ -154,8 +155,8 @@ static int start_conntrack_dump(struct load_balancer *lb, struct err *e)
 	ev_io_init(&f->io, on_conntrack_dump_readable, nl_fd(f->nl), EV_READ);
 	f->io.data = lb;
 	ev_io_start(lb->loop, &f->io);
-	f->in_dump = f->next_dump;
-	f->next_dump = (struct hash_table){ 0 };
+	f->flushing_backends = f->queued_backends;
+	f->queued_backends = (struct hash_table){ 0 };
 	f->flushing_untranslated = f->untranslated_queued;
 	f->untranslated_queued = false;
 	conntrack_put_dump(f->nl);
@@ -168,11 +169,11 @@ void lb_start_conntrack_flush(struct load_balancer *lb)
 	struct err e;
 
 	if (lb->ct_flush.nl ||
-	    (lb->ct_flush.next_dump.count == 0 && !lb->ct_flush.untranslated_queued))
+	    (lb->ct_flush.queued_backends.count == 0 && !lb->ct_flush.untranslated_queued))
 		return;
 	if (conntrack_is_empty()) {
 		lb->ct_flush.untranslated_queued = false;
-		clear_stale_backends(&lb->ct_flush.next_dump);
+		clear_stale_backends(&lb->ct_flush.queued_backends);
 		return;
 	}
 	if (start_conntrack_dump(lb, &e) < 0) {
@@ -184,7 +185,7 @@ void lb_start_conntrack_flush(struct load_balancer *lb)
 void lb_stop_conntrack_flush(struct load_balancer *lb)
 {
 	end_conntrack_dump(lb);
-	clear_stale_backends(&lb->ct_flush.next_dump);
+	clear_stale_backends(&lb->ct_flush.queued_backends);
 }
 
 void lb_queue_pre_dnat_flow_flush(struct load_balancer *lb)
@@ -205,7 +206,7 @@ static void queue_backend_conntrack_flush(struct load_balancer *lb, const struct
 	backend->vip = vip ? *vip : none;
 	backend->task = *task;
 	backend->kept_flows = keeps;
-	hash_table_add(&lb->ct_flush.next_dump, &backend->node,
+	hash_table_add(&lb->ct_flush.queued_backends, &backend->node,
 		       hash_vip_and_backend(&backend->vip, &backend->task));
 }
 

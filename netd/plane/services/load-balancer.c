@@ -32,7 +32,7 @@ struct service_build {
 /* Whether the task can serve @port, or the VIP if @port is NULL, in family @v6. */
 static bool backend_is_eligible(const struct lb_task *task, const struct lb_port *port, int v6)
 {
-	if (port && ip_is_set(&port->host_net.addr) && task->lacks_restricted_ports)
+	if (port && ip_is_set(&port->host_net.addr) && task->node_predates_restricted_ports)
 		return false;
 
 	return ip_is_set(&task->ips[v6]) && (task->local || !port || !port->host_mode);
@@ -74,7 +74,8 @@ static uint32_t add_backend_map_slots(struct service_build *build, const struct 
 		if (s->tasks[i].local)
 			WANT(build, MAP_SELF + v6, ip, ip);
 	}
-	(void)lb_backend_chain_name(&(struct selector_chain){ (uint16_t)n, n > 0 && s->affinity,
+	(void)lb_backend_chain_name(&(struct selector_chain){ (uint16_t)n,
+							      n > 0 && s->session_affinity,
 							      n > 0 && port },
 				    selector);
 
@@ -111,8 +112,8 @@ static void add_restricted_port(struct kernel_service *s, const struct lb_port *
 	struct restricted_port p = { .port = *port };
 
 	memcpy(p.chain, chain, IFNAMSIZ);
-	s->restricted = xreallocarray(s->restricted, s->n_restricted + 1, sizeof(p));
-	s->restricted[s->n_restricted++] = p;
+	s->restricted_ports = xreallocarray(s->restricted_ports, s->n_restricted + 1, sizeof(p));
+	s->restricted_ports[s->n_restricted++] = p;
 }
 
 /* A port without an eligible task rejects connections, unless the service has other tasks. */
@@ -202,7 +203,7 @@ static void release_service_nft_elements(struct load_balancer *lb, struct kernel
 	free(current->tasks);
 	free(current->low_mtu_tasks);
 	free(current->ports);
-	free(current->restricted);
+	free(current->restricted_ports);
 	free(current->allow_ingress);
 }
 
@@ -261,13 +262,14 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 	lb_bind_restricted_ports(lb, next);
 	lb_queue_conntrack_flushes(lb, current, next);
 	for (int v6 = 0; v6 < 2; v6++)
-		next->publishes[v6] = s->n_ports > 0 && service_has_ip_family(s, v6);
+		next->publishes_family[v6] = s->n_ports > 0 && service_has_ip_family(s, v6);
 	if (next->n_ports != current->n_ports || (next->n_ports > 0 && next->mtu != current->mtu) ||
 	    !has_same_low_mtu_tasks(next, current) ||
 	    !ip_net_same(&next->subnets[0], &current->subnets[0]) ||
 	    !ip_net_same(&next->subnets[1], &current->subnets[1]) ||
 	    (s->encrypted && strcmp(next->bridge, current->bridge) != 0) ||
-	    memcmp(next->publishes, current->publishes, sizeof(next->publishes)) != 0)
+	    memcmp(next->publishes_family, current->publishes_family,
+		   sizeof(next->publishes_family)) != 0)
 		lb->mesh.is_dirty = lb->needs_flush = true;
 	release_service_nft_elements(lb, current);
 	next->node = current->node;
@@ -380,7 +382,7 @@ void lb_free(struct load_balancer *lb)
 	lb_stop_conntrack_flush(lb);
 	elements_free_nft_cache(&lb->elements);
 	elements_free_nft_cache(&lb->vips);
-	free(lb->selectors.names);
+	free(lb->selector_chains.names);
 	nl_close(lb->nft);
 	nl_close(lb->rtnl);
 	free(lb);

@@ -58,10 +58,10 @@ enum lb_keeps {
 struct lb_task {
 	struct ip_addr ips[2]; /* IPv4, IPv6; unset: none */
 	struct node_id node;
-	struct ip_addr vtep;	     /* of its node */
-	bool local;		     /* on this node */
-	bool no_default_route;	     /* it is local, and has no default route to reply by */
-	bool lacks_restricted_ports; /* its node does not know them, and may have no routing mesh */
+	struct ip_addr vtep;		     /* of its node */
+	bool local;			     /* on this node */
+	bool no_default_route;		     /* it is local, and has no default route to reply by */
+	bool node_predates_restricted_ports; /* its node does not know them, and may have no routing mesh */
 	uint8_t rank;	   /* the lowest rank gets new connections; LB_RANK_NONE never does */
 	uint8_t port_rank; /* the same for published ports; LB_RANK_NONE only together with @rank */
 	enum lb_keeps kept_flows;
@@ -76,10 +76,10 @@ struct lb_service {
 	struct ip_addr vips[2];	    /* IPv4, IPv6; unset: none */
 	struct ip_addr node_ips[2]; /* this node's addresses in the network; unset: none yet */
 	struct ip_net subnets[2];   /* the network's: IPv4, IPv6; unset: none */
-	uint32_t mtu;	/* the network's, for packets through the routing mesh; 0: unknown */
-	bool internal;	/* the network is internal */
-	bool encrypted; /* the network uses WireGuard of its own */
-	bool affinity;	/* hash only the client's address */
+	uint32_t mtu;	       /* the network's, for packets through the routing mesh; 0: unknown */
+	bool internal;	       /* the network is internal */
+	bool encrypted;	       /* the network uses WireGuard of its own */
+	bool session_affinity; /* hash only the client's address */
 	const char *allow_ingress; /* the allow-ingress list that restricts @ports; NULL: none */
 	bool prefer_local; /* of the tasks with the lowest rank, use this node's if it has any */
 	const struct lb_port *ports;

@@ -122,9 +122,9 @@ int lb_remove_routing_mesh_chains(struct nl *nl, struct err *e);
 
 /* A chain that selects one of a fixed number of tasks by a hash. */
 struct selector_chain {
-	uint16_t n_tasks; /* 0: connections are refused */
-	bool affinity;	  /* hash only the client's address */
-	bool is_for_port; /* for a published port, not a VIP */
+	uint16_t n_tasks;      /* 0: connections are refused */
+	bool session_affinity; /* hash only the client's address */
+	bool is_for_port;      /* for a published port, not a VIP */
 };
 
 /* The name identifies the rules: if a version changes the rules, it must change the name. */
@@ -156,8 +156,8 @@ struct stale_backend {
 
 /* Conntrack entries are dumped and deleted incrementally; see conntrack-flush.c. */
 struct conntrack_flush {
-	struct hash_table next_dump; /* backends to flush in the next dump */
-	struct hash_table in_dump;   /* backends to flush in the running dump */
+	struct hash_table queued_backends;   /* backends to flush in the next dump */
+	struct hash_table flushing_backends; /* backends to flush in the running dump */
 	bool untranslated_queued,
 		flushing_untranslated; /* likewise, for flows that predate their service */
 	struct nl *nl;		       /* NULL: no dump is running */
@@ -182,13 +182,13 @@ struct mesh {
 	struct node_id self;
 	uint16_t vxlan_port; /* VXLAN port; 0 before lb_set_local_mesh_node() */
 	uint32_t n_services; /* services with published ports */
-	bool served;	     /* the data plane has the mesh network */
-	bool families[2];    /* IPv4, IPv6: used by a published port */
+	bool in_dataplane;   /* the data plane has the mesh network */
+	bool uses_family[2]; /* IPv4, IPv6: used by a published port */
 	bool is_dirty;
-	bool is_probed;
-	struct err unsupported;		 /* of lb_get_mesh_limit(); empty: none */
+	bool kernel_support_checked;
+	struct err unsupported_error;	 /* of lb_get_mesh_limit(); empty: none */
 	bool wants_encryption;		 /* the mesh needs its VXLAN device for WireGuard */
-	bool encryption_served;		 /* the data plane has that device */
+	bool has_encrypted_vxlan;	 /* the data plane has that device */
 	struct err encryption_error;	 /* of the last attempt to set it up; empty: none */
 	struct node_id *encrypted_peers; /* from lb_set_encrypted_peers() */
 	size_t n_encrypted_peers;
@@ -218,15 +218,16 @@ struct kernel_service {
 	struct element_list elements, vip_elements;
 	struct lb_port *ports;
 	size_t n_ports;
-	struct restricted_port *restricted; /* those of @ports that are restricted and served */
+	struct restricted_port
+		*restricted_ports; /* those of @ports that are restricted and served */
 	size_t n_restricted;
 	struct element_list restricted_elements; /* their elements of MAP_PORT_AT */
 	char bridge[IFNAMSIZ];
 	struct ip_addr vip_addrs[2];
 	struct ip_net subnets[2];
-	uint32_t mtu;	   /* as in struct lb_service */
-	bool encrypted;	   /* likewise */
-	bool publishes[2]; /* IPv4, IPv6: it has ports, and a VIP or a task of that family */
+	uint32_t mtu;		  /* as in struct lb_service */
+	bool encrypted;		  /* likewise */
+	bool publishes_family[2]; /* IPv4, IPv6: it has ports, and a VIP or a task of that family */
 	struct backend_retention *tasks; /* all, of both families, sorted */
 	size_t n_tasks;
 	struct low_mtu_task *low_mtu_tasks;
@@ -248,7 +249,7 @@ struct load_balancer {
 	struct nft_element_table elements;  /* of lb_maps */
 	struct nft_element_table vips;	    /* interface . address, see reconcile.c */
 	bool vips_are_addresses;	    /* IPv4 VIPs are addresses too, not local routes */
-	struct selector_chains selectors;
+	struct selector_chains selector_chains;
 	struct conntrack_flush ct_flush;
 	bool elements_dirty, vips_dirty;
 	bool client_chains_dirty; /* a service lacks its client chains */

@@ -64,7 +64,8 @@ static int send_nft_element_batch(struct load_balancer *lb, struct err *e)
 	nft_begin_batch(&batch, lb->nft, 0);
 	for (size_t i = 0; i < n; i++)
 		if (nft_element_needs_add(list[i]) && element_jumps_to_backend_chain(list[i]))
-			lb_add_backend_chain(&lb->selectors, &batch, (const char *)list[i]->data);
+			lb_add_backend_chain(&lb->selector_chains, &batch,
+					     (const char *)list[i]->data);
 	for (size_t i = 0; i < n; i++)
 		element_put_nft_delete(&batch, lb_maps[list[i]->map_id], list[i]);
 	for (size_t i = 0; i < n; i++)
@@ -161,7 +162,7 @@ static int diff_lb_table_with_kernel(struct load_balancer *lb, struct err *e)
 		return r;
 	if (created)
 		lb_queue_pre_dnat_flow_flush(lb);
-	repaired = lb_reconcile_backend_chains(&lb->selectors, lb->nft, e);
+	repaired = lb_reconcile_backend_chains(&lb->selector_chains, lb->nft, e);
 	if (repaired < 0)
 		return repaired;
 	r = dump_lb_maps(lb, e);
@@ -198,7 +199,8 @@ static bool backend_chain_is_referenced(const void *data, const char *name)
 
 static int prune_unused_backend_chains(struct load_balancer *lb, struct err *e)
 {
-	return lb_prune_backend_chains(&lb->selectors, lb->nft, backend_chain_is_referenced, lb, e);
+	return lb_prune_backend_chains(&lb->selector_chains, lb->nft, backend_chain_is_referenced,
+				       lb, e);
 }
 
 /* ---- VIPs ------------------------------------------------------------------------------------ */
@@ -275,7 +277,7 @@ static int add_or_delete_vip_in_kernel(struct load_balancer *lb, const struct el
 	const bool add = nft_element_needs_add(el), del = !add && nft_element_needs_delete(el);
 	const struct ip_net net = vip_prefix_from_element_key(el);
 	const struct route route = { .dst = net,
-				     .index = index,
+				     .ifindex = index,
 				     .priority = VIP_METRIC,
 				     .protocol = LB_PROTOCOL,
 				     .local = true,
@@ -344,7 +346,7 @@ static int record_kernel_vip_address(const struct addr *addr, void *data)
 
 	/* Kernels before Linux 5.18 do not store the protocol of an address. */
 	if (labelled || (addr->protocol == 0 && addr_is_anycast(addr)))
-		mark_vip_present_in_kernel(data, VIP_ADDRESS, addr->index, &addr->net.addr,
+		mark_vip_present_in_kernel(data, VIP_ADDRESS, addr->ifindex, &addr->net.addr,
 					   labelled);
 
 	return 0;
@@ -353,7 +355,7 @@ static int record_kernel_vip_address(const struct addr *addr, void *data)
 static int record_kernel_vip_route(const struct route *route, void *data)
 {
 	if (route->protocol == LB_PROTOCOL)
-		mark_vip_present_in_kernel(data, VIP_ROUTE, route->index, &route->dst.addr, true);
+		mark_vip_present_in_kernel(data, VIP_ROUTE, route->ifindex, &route->dst.addr, true);
 
 	return 0;
 }
@@ -533,7 +535,7 @@ static void on_address_event(void *ctx, int)
 {
 	struct load_balancer *lb = ctx;
 
-	if (lb->vips.n_desired == 0 && !lb->mesh.served)
+	if (lb->vips.n_desired == 0 && !lb->mesh.in_dataplane)
 		return;
 	lb->vips_dirty = lb->mesh.is_dirty = true;
 	schedule_lb_reconcile(lb);
@@ -544,7 +546,7 @@ static void on_routing_change(void *ctx)
 {
 	struct load_balancer *lb = ctx;
 
-	if (!lb->mesh.served)
+	if (!lb->mesh.in_dataplane)
 		return;
 	lb->mesh.is_dirty = true;
 	schedule_lb_reconcile(lb);

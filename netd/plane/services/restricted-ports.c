@@ -24,7 +24,7 @@ void lb_bind_restricted_ports(struct load_balancer *lb, struct kernel_service *s
 	struct element_list bound = { 0 };
 
 	for (size_t i = 0; i < s->n_restricted; i++) {
-		const struct restricted_port *p = &s->restricted[i];
+		const struct restricted_port *p = &s->restricted_ports[i];
 		const struct ip_net *host_net = &p->port.host_net;
 
 		/* The rule checks that the address is local, so a floating one works at once. */

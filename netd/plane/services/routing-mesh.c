@@ -355,11 +355,11 @@ static bool update_mesh_ip_families(struct load_balancer *lb)
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
 		for (int v6 = 0; v6 < 2; v6++)
-			has_family[v6] |= s->publishes[v6];
+			has_family[v6] |= s->publishes_family[v6];
 	}
-	if (memcmp(has_family, lb->mesh.families, sizeof(has_family)) == 0)
+	if (memcmp(has_family, lb->mesh.uses_family, sizeof(has_family)) == 0)
 		return false;
-	memcpy(lb->mesh.families, has_family, sizeof(has_family));
+	memcpy(lb->mesh.uses_family, has_family, sizeof(has_family));
 
 	return true;
 }
@@ -371,9 +371,9 @@ static int configure_mesh_network(struct load_balancer *lb, struct err *e)
 	struct plane_network net = { .id = mesh_id,
 				     .name = "mesh of published ports",
 				     .vni = MESH_VNI,
-				     .port = m->vxlan_port,
+				     .vxlan_port = m->vxlan_port,
 				     .floods_unicast = true,
-				     .no_forwarding = { !m->families[0], !m->families[1] },
+				     .no_forwarding = { !m->uses_family[0], !m->uses_family[1] },
 				     .n_subnets = 2 };
 	int r;
 
@@ -404,13 +404,13 @@ static int set_encrypted_device(struct load_balancer *lb, bool wanted, struct er
 	struct plane_network net = { .id = encrypted_mesh_id,
 				     .name = "mesh of encrypted networks' ports",
 				     .vni = MESH_VNI + 1,
-				     .port = m->vxlan_port,
+				     .vxlan_port = m->vxlan_port,
 				     .floods_unicast = true,
 				     .encrypted = true,
-				     .bridge_owner = mesh_id };
+				     .bridge_owner_network = mesh_id };
 	int r;
 
-	if (wanted == m->encryption_served)
+	if (wanted == m->has_encrypted_vxlan)
 		return 0;
 	derive_mesh_mac(&m->self, net.gateway_mac);
 	derive_encrypted_mesh_mac(&m->self, net.node_mac);
@@ -418,7 +418,7 @@ static int set_encrypted_device(struct load_balancer *lb, bool wanted, struct er
 		r = plane_configure_network(lb->plane, &net, e);
 	else
 		r = plane_remove_network(lb->plane, &encrypted_mesh_id, e);
-	m->encryption_served = wanted && r == 0;
+	m->has_encrypted_vxlan = wanted && r == 0;
 
 	return r;
 }
@@ -449,7 +449,7 @@ void lb_set_mesh_encryption(struct load_balancer *lb, bool on)
 
 const char *lb_get_mesh_encryption_error(const struct load_balancer *lb)
 {
-	if (lb->mesh.encryption_served)
+	if (lb->mesh.has_encrypted_vxlan)
 		return plane_get_device_error(lb->plane, &encrypted_mesh_id);
 	return lb->mesh.encryption_error.msg;
 }
@@ -533,7 +533,7 @@ static void list_desired_ip_rules(const struct load_balancer *lb, int v6,
 
 		if (s->n_ports > 0 && ip_is_set(&s->subnets[v6].addr))
 			list_subnet_ip_rules(&s->subnets[v6],
-					     lb->mesh.encryption_served && s->encrypted &&
+					     lb->mesh.has_encrypted_vxlan && s->encrypted &&
 						     *s->bridge,
 					     &rule, ret);
 	}
@@ -622,7 +622,7 @@ static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge,
 		plane_network_mtu(lb->plane, table == MESH_TABLE ? &mesh_id : &encrypted_mesh_id);
 	struct route route = { .dst.addr.family = mesh_next_hop[v6].family,
 			       .gw = mesh_next_hop[v6],
-			       .index = bridge,
+			       .ifindex = bridge,
 			       .table = table,
 			       .priority = MESH_METRIC,
 			       .mtu = lb_limit_to_path_mtu(mtu, lb->path_mtu, ROUTE_MTU_FLOOR),
@@ -680,7 +680,7 @@ static int ensure_mesh_routes(struct load_balancer *lb, int bridge, int families
 
 	for (int v6 = 0; v6 < families; v6++) {
 		list_desired_mesh_routes(lb, bridge, v6, MESH_TABLE, &routes.missing);
-		if (lb->mesh.encryption_served)
+		if (lb->mesh.has_encrypted_vxlan)
 			list_desired_mesh_routes(lb, bridge, v6, ENCRYPTED_TABLE, &routes.missing);
 	}
 	r = route_each_on_link(lb->rtnl, bridge, mark_mesh_route_present_or_stale, &routes, e);
@@ -764,18 +764,18 @@ static int find_mesh_bridge_ifindex(struct load_balancer *lb, struct err *e)
 
 const char *lb_get_mesh_limit(struct load_balancer *lb)
 {
-	if (!lb->mesh.is_probed) {
+	if (!lb->mesh.kernel_support_checked) {
 		struct err e;
 		const int r = nft_probe_feature(lb->nft, FEATURE_PAYLOAD_WRITE, &e);
 
-		lb->mesh.is_probed = r == 0 || r == -ENOSYS;
+		lb->mesh.kernel_support_checked = r == 0 || r == -ENOSYS;
 		if (r == -ENOSYS) {
-			lb->mesh.unsupported = e;
+			lb->mesh.unsupported_error = e;
 			log_warning("%s", e.msg);
 		}
 	}
 
-	return *lb->mesh.unsupported.msg ? lb->mesh.unsupported.msg : NULL;
+	return *lb->mesh.unsupported_error.msg ? lb->mesh.unsupported_error.msg : NULL;
 }
 
 const char *mesh_device_error(const struct load_balancer *lb)
@@ -790,11 +790,11 @@ static int ensure_routing_mesh(struct load_balancer *lb, struct err *e)
 	int r = 0, bridge, created;
 	struct err next;
 
-	if (!lb->mesh.served || changed)
+	if (!lb->mesh.in_dataplane || changed)
 		r = configure_mesh_network(lb, e);
-	lb->mesh.served = r == 0;
+	lb->mesh.in_dataplane = r == 0;
 	/* Without this device the ports still work, so its error is only reported. */
-	if (lb->mesh.served && set_encrypted_device(lb, lb->mesh.wants_encryption, &next) < 0)
+	if (lb->mesh.in_dataplane && set_encrypted_device(lb, lb->mesh.wants_encryption, &next) < 0)
 		lb->mesh.encryption_error = next;
 	else
 		lb->mesh.encryption_error = (struct err){ 0 };
@@ -805,7 +805,7 @@ static int ensure_routing_mesh(struct load_balancer *lb, struct err *e)
 	bridge = find_mesh_bridge_ifindex(lb, &next);
 	r = err_keep_first(r, e, bridge < 0 ? bridge : 0, &next);
 	/* If the bridge is missing, the data plane recreates it, and we get a link event. */
-	if (lb->mesh.served && bridge > 0) {
+	if (lb->mesh.in_dataplane && bridge > 0) {
 		r = ensure_mesh_routing(lb, bridge, e);
 		r = err_keep_first(r, e, mesh_ensure_sysctls(lb, &next), &next);
 		if (!local_only)
@@ -837,7 +837,7 @@ static int remove_routing_mesh(struct load_balancer *lb, struct err *e)
 	/* The data plane retries a failed removal. */
 	(void)set_encrypted_device(lb, false, NULL);
 	r = plane_remove_network(lb->plane, &mesh_id, e);
-	lb->mesh.served = r < 0;
+	lb->mesh.in_dataplane = r < 0;
 
 	return r;
 }
@@ -855,11 +855,11 @@ int routing_mesh_reconcile(struct load_balancer *lb, struct err *e)
 	update_encrypted_bridges(lb);
 	if (lb->mesh.n_services > 0 && lb->mesh.vxlan_port)
 		r = ensure_routing_mesh(lb, e);
-	else if (lb->mesh.served && lb->elements.desired_complete)
+	else if (lb->mesh.in_dataplane && lb->elements.desired_complete)
 		r = remove_routing_mesh(lb, e);
 	else
 		mesh_remove_damaged_rules(lb);
-	if (r == 0 && lb->mesh.served && lb->elements.desired_complete) {
+	if (r == 0 && lb->mesh.in_dataplane && lb->elements.desired_complete) {
 		plane_end_fdb_resync(lb->plane, &mesh_id);
 		plane_end_fdb_resync(lb->plane, &encrypted_mesh_id);
 	}

@@ -636,7 +636,8 @@ const char *lb_backend_chain_name(const struct selector_chain *c, char buf[IFNAM
 	if (c->n_tasks == 0)
 		snprintf(buf, IFNAMSIZ, "refuse");
 	else
-		snprintf(buf, IFNAMSIZ, "%s%u", names[c->is_for_port][c->affinity], c->n_tasks);
+		snprintf(buf, IFNAMSIZ, "%s%u", names[c->is_for_port][c->session_affinity],
+			 c->n_tasks);
 
 	return buf;
 }
@@ -645,7 +646,7 @@ static bool parse_backend_chain_name(const char *name, struct selector_chain *re
 {
 	struct selector_chain c = {
 		.n_tasks = (uint16_t)strtoul(name + strcspn(name, "0123456789"), NULL, 10),
-		.affinity = strstr(name, "-client") != NULL,
+		.session_affinity = strstr(name, "-client") != NULL,
 		.is_for_port = strncmp(name, "port", 4) == 0,
 	};
 	char buf[IFNAMSIZ];
@@ -681,7 +682,7 @@ static void put_backend_selection_rules(struct nft_batch *b, const char *name)
 	const char *port;
 
 	(void)parse_backend_chain_name(name, &c);
-	port = c.affinity ? "" : " . th sport";
+	port = c.session_affinity ? "" : " . th sport";
 	if (c.is_for_port && c.n_tasks > 0)
 		nft_add_rules(b, &chain, by_port, 0);
 	for (int version = 4; c.n_tasks > 0 && version <= 6; version += 2) {

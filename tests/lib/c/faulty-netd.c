@@ -45,7 +45,7 @@ size_t __wrap_endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[
 {
 	struct endpoint_info wrong = *info;
 
-	if (*info->container) {
+	if (*info->container_or_endpoint_id) {
 		(void)ip_parse(read_fault("/run/fault-ip"), &wrong.ips[0]);
 		(void)mac_parse(read_fault("/run/fault-mac"), wrong.mac);
 	}

@@ -146,7 +146,7 @@ static void annotations_set_the_networks_the_ports_and_the_name(void **state)
 	assert_string_equal(o.networks.items[2].network, "c");
 	assert_int_equal(o.n_ports, 2);
 	assert_int_equal(o.ports[0].host_port, 8080);
-	assert_int_equal(o.ports[1].port, 53);
+	assert_int_equal(o.ports[1].container_port, 53);
 	assert_string_equal(name, "web");
 }
 

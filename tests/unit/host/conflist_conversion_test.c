@@ -79,7 +79,7 @@ static struct network read_as(const char *text, const char *file)
 
 static const json_t *plugin(const struct network *net, size_t i)
 {
-	return json_array_get(json_object_get(net->conf, "plugins"), i);
+	return json_array_get(json_object_get(net->conflist, "plugins"), i);
 }
 
 /* ---- the model ----------------------------------------------------------- */
@@ -122,8 +122,8 @@ static void a_bridge_is_one_plugin_that_engines_can_read(void **state)
 	AUTO(network_clear) struct network net = to_conflist(sample_network());
 
 	(void)state;
-	assert_string_equal(net.link, "hb-6033271e116b");
-	assert_json(json_object_get(net.conf, "plugins"),
+	assert_string_equal(net.bridge_or_parent, "hb-6033271e116b");
+	assert_json(json_object_get(net.conflist, "plugins"),
 		    "[{'type': 'bridge', 'bridge': 'hb-6033271e116b', 'isGateway': true,"
 		    "  'ipMasq': true, 'ipMasqBackend': 'heddle', 'hairpinMode': true, "
 		    "'linkLocal': false, 'ipMasqSubnet': true,"
@@ -135,10 +135,11 @@ static void a_bridge_is_one_plugin_that_engines_can_read(void **state)
 		    "    'routes': [{'dst': '0.0.0.0/0'}]},"
 		    "  'portmap': {}, 'firewall': {'ingressPolicy': 'same-bridge'},"
 		    "  'bandwidth': {}}]");
-	assert_string_equal(json_string_value(json_object_get(net.conf, "cniVersion")), "1.0.0");
-	assert_json(json_object_get(net.conf, "cniVersions"), "['0.4.0', '1.0.0', '1.1.0']");
-	assert_true(json_is_true(json_object_get(net.conf, "disableGC")));
-	assert_null(json_object_get(net.conf, "args"));
+	assert_string_equal(json_string_value(json_object_get(net.conflist, "cniVersion")),
+			    "1.0.0");
+	assert_json(json_object_get(net.conflist, "cniVersions"), "['0.4.0', '1.0.0', '1.1.0']");
+	assert_true(json_is_true(json_object_get(net.conflist, "disableGC")));
+	assert_null(json_object_get(net.conflist, "args"));
 }
 
 static void a_written_network_is_read_back(void **state)
@@ -155,7 +156,8 @@ static void a_written_network_is_read_back(void **state)
 	network_pairs_set(&net.labels, "team", "looms");
 	network_pairs_set(&net.options, "mtu", "1400");
 	net = to_conflist(net);
-	assert_int_equal(network_from_conflist(net.conf, "/d/zz-heddle-lows.conflist", &back, &err),
+	assert_int_equal(network_from_conflist(net.conflist, "/d/zz-heddle-lows.conflist", &back,
+					       &err),
 			 0);
 
 	assert_int_equal(back.origin, NETWORK_OURS);
@@ -164,8 +166,8 @@ static void a_written_network_is_read_back(void **state)
 	assert_string_equal(back.driver, "bridge");
 	assert_string_equal(back.created, net.created);
 	assert_string_equal(back.config_from, "template");
-	assert_string_equal(back.link, "hb-6033271e116b");
-	assert_string_equal(back.file, "/d/zz-heddle-lows.conflist");
+	assert_string_equal(back.bridge_or_parent, "hb-6033271e116b");
+	assert_string_equal(back.conflist_path, "/d/zz-heddle-lows.conflist");
 	assert_int_equal(back.scope, NETWORK_GLOBAL);
 	assert_true(back.ipv4 && back.ipv6 && back.attachable && back.has_adopted_bridge);
 	assert_false(back.internal || back.config_only);
@@ -191,7 +193,7 @@ static void labels_are_also_written_where_podman_reads_them(void **state)
 	(void)state;
 	network_pairs_set(&net.labels, "team", "looms");
 	net = to_conflist(net);
-	assert_json(json_object_get(net.conf, "args"), "{'podman_labels': {'team': 'looms'}}");
+	assert_json(json_object_get(net.conflist, "args"), "{'podman_labels': {'team': 'looms'}}");
 	network_clear(&net);
 }
 
@@ -247,8 +249,8 @@ static void macvlan_is_the_only_plugin_in_its_chain(void **state)
 	network_pairs_set(&net.options, "parent", "eth7");
 	network_pairs_set(&net.options, "macvlan_mode", "vepa");
 	net = to_conflist(net);
-	assert_string_equal(net.link, "eth7");
-	assert_int_equal(json_array_size(json_object_get(net.conf, "plugins")), 1);
+	assert_string_equal(net.bridge_or_parent, "eth7");
+	assert_int_equal(json_array_size(json_object_get(net.conflist, "plugins")), 1);
 	assert_string_equal(json_string_value(json_object_get(plugin(&net, 0), "type")), "macvlan");
 	assert_string_equal(json_string_value(json_object_get(plugin(&net, 0), "master")), "eth7");
 	assert_string_equal(json_string_value(json_object_get(plugin(&net, 0), "mode")), "vepa");
@@ -286,8 +288,8 @@ static void a_template_has_no_plugins(void **state)
 	(void)state;
 	net.config_only = true;
 	net = to_conflist(net);
-	assert_null(json_object_get(net.conf, "plugins"));
-	assert_int_equal(network_from_conflist(net.conf, "/d/lows.json", &back, &err), 0);
+	assert_null(json_object_get(net.conflist, "plugins"));
+	assert_int_equal(network_from_conflist(net.conflist, "/d/lows.json", &back, &err), 0);
 	assert_true(back.config_only);
 	assert_net(&back.subnets[0].range, "192.168.1.128/25");
 	network_clear(&net);
@@ -296,12 +298,12 @@ static void a_template_has_no_plugins(void **state)
 static void a_bad_option_is_refused_and_the_conflist_is_unchanged(void **state)
 {
 	AUTO(network_clear) struct network net = to_conflist(sample_network());
-	const json_t *before = net.conf;
+	const json_t *before = net.conflist;
 
 	(void)state;
 	network_pairs_set(&net.options, "mtu", "x");
 	assert_int_equal(network_build_conflist(&net, NULL, &err), -EINVAL);
-	assert_ptr_equal(net.conf, before);
+	assert_ptr_equal(net.conflist, before);
 }
 
 /* ---- third-party networks -------------------------------------------------- */
@@ -322,7 +324,7 @@ static void a_podman_network_is_detected_by_labels_and_bridge_name(void **state)
 	(void)state;
 	assert_int_equal(net.origin, NETWORK_PODMAN);
 	assert_string_equal(net.driver, "bridge");
-	assert_string_equal(net.link, "cni-podman3");
+	assert_string_equal(net.bridge_or_parent, "cni-podman3");
 	assert_true(net.ipv4 && net.ipv6);
 	assert_false(net.internal || net.attachable);
 	assert_net(&net.subnets[0].range, "10.89.0.128/25");
@@ -359,7 +361,7 @@ static void a_podman_macvlan_is_detected_by_its_file(void **state)
 	(void)state;
 	assert_int_equal(theirs.origin, NETWORK_PODMAN);
 	assert_int_equal(others.origin, NETWORK_FOREIGN);
-	assert_string_equal(theirs.link, "eth0");
+	assert_string_equal(theirs.bridge_or_parent, "eth0");
 	assert_int_equal(theirs.n_subnets, 0);
 }
 
@@ -393,10 +395,10 @@ static void a_conf_of_one_plugin_becomes_a_list(void **state)
 	(void)state;
 	assert_int_equal(net.origin, NETWORK_FOREIGN);
 	assert_string_equal(net.driver, "ptp");
-	assert_null(net.link);
+	assert_null(net.bridge_or_parent);
 	assert_net(&net.subnets[0].subnet, "10.5.0.0/16");
 	assert_string_equal(json_string_value(json_object_get(plugin(&net, 0), "type")), "ptp");
-	assert_string_equal(json_string_value(json_object_get(net.conf, "name")), "flat");
+	assert_string_equal(json_string_value(json_object_get(net.conflist, "name")), "flat");
 }
 
 static void metadata_of_a_later_version_is_left_to_later_versions(void **state)
@@ -408,7 +410,7 @@ static void metadata_of_a_later_version_is_left_to_later_versions(void **state)
 
 	(void)state;
 	assert_int_equal(net.origin, NETWORK_FOREIGN);
-	assert_string_equal(net.link, "b0");
+	assert_string_equal(net.bridge_or_parent, "b0");
 }
 
 static void an_invalid_network_is_refused_with_the_reason(void **state)
@@ -475,7 +477,7 @@ static void three_networks_are_predefined(void **state)
 		assert_string_equal(net.name, want[i].name);
 		assert_string_equal(net.driver, want[i].driver);
 		assert_true(network_is_predefined(net.name));
-		assert_null(net.file);
+		assert_null(net.conflist_path);
 		assert_string_equal(json_string_value(json_object_get(plugin(&net, 0), "type")),
 				    want[i].plugin);
 	}

@@ -53,7 +53,7 @@ static void a_list_of_plugins_is_read(void **state)
 	assert_string_equal(r.conf.name, "n");
 	assert_int_equal(r.conf.n_plugins, 2);
 	assert_string_equal(r.conf.plugins[1].type, "portmap");
-	assert_int_equal(conflist_newest_version(r.conf.versions), CNI_1_1_0);
+	assert_int_equal(conflist_newest_version(r.conf.allowed_versions), CNI_1_1_0);
 	assert_false(r.conf.disable_check || r.conf.disable_gc);
 }
 
@@ -65,7 +65,7 @@ static void a_config_of_one_plugin_is_a_list_of_one(void **state)
 	assert_int_equal(read_text(&r, "{\"name\":\"one\",\"type\":\"ptp\"}", NULL), 0);
 	assert_int_equal(r.conf.n_plugins, 1);
 	assert_string_equal(r.conf.plugins[0].type, "ptp");
-	assert_int_equal(conflist_newest_version(r.conf.versions), CNI_0_1_0);
+	assert_int_equal(conflist_newest_version(r.conf.allowed_versions), CNI_0_1_0);
 }
 
 static void boolean_flags_may_be_strings(void **state)

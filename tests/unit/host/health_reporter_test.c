@@ -72,7 +72,7 @@ static int create_reporter(void **)
 
 static int free_reporter(void **)
 {
-	json_decref(reporter.containers);
+	json_decref(reporter.history_by_id);
 	json_decref(in_netd);
 	json_decref(inspected);
 
@@ -122,7 +122,7 @@ static void a_task_has_no_check_only_while_its_inspections_fail(void **state)
 static void podman_is_asked_about_a_foreign_container_until_it_responds(void **state)
 {
 	(void)state;
-	reporter.gets_foreign_ids = true;
+	reporter.gets_other_engines_ids = true;
 	run_after(0, NULL);
 	run_after(1, ONLY_ONE);
 	assert_string_equal(json_text(in_netd, "two"), "none");

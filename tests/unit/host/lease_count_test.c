@@ -86,10 +86,10 @@ static size_t count(struct lab *lab, const char *ranges, struct leases_count **r
 	struct err e = { 0 };
 	size_t n;
 
-	json_decref(lab->net.conf);
-	lab->net.conf = json_pack("{s:[{s:s,s:{s:s,s:s,s:O}}]}", "plugins", "type", "bridge",
-				  "ipam", "type", "host-local", "dataDir", lab->dir, "ranges",
-				  sets);
+	json_decref(lab->net.conflist);
+	lab->net.conflist = json_pack("{s:[{s:s,s:{s:s,s:s,s:O}}]}", "plugins", "type", "bridge",
+				      "ipam", "type", "host-local", "dataDir", lab->dir, "ranges",
+				      sets);
 	if (leases_count(&lab->net, ret, &n, &e) < 0)
 		fail_msg("%s", e.msg);
 

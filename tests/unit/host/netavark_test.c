@@ -44,7 +44,8 @@ static void netavark_refuses(const char *text, const char *why)
 
 static json_t *ipam_of(const struct network *net)
 {
-	return json_object_get(json_array_get(json_object_get(net->conf, "plugins"), 0), "ipam");
+	return json_object_get(json_array_get(json_object_get(net->conflist, "plugins"), 0),
+			       "ipam");
 }
 
 /* ---- reading ------------------------------------------------------------- */
@@ -68,9 +69,9 @@ static void a_podman_network_is_converted(void **state)
 	assert_string_equal(net.name, "looms");
 	assert_string_equal(net.id, ID);
 	assert_string_equal(net.driver, "bridge");
-	assert_string_equal(net.link, "hb-5f0c5a1be2d4");
+	assert_string_equal(net.bridge_or_parent, "hb-5f0c5a1be2d4");
 	assert_int_equal(net.origin, NETWORK_PODMAN);
-	assert_true(net.ipv4 && net.ipv6 && net.dns);
+	assert_true(net.ipv4 && net.ipv6 && net.has_dns);
 	assert_false(net.internal || net.has_adopted_bridge);
 	assert_int_equal(net.n_subnets, 2);
 	assert_true(ip_net_same(&net.subnets[0].range, &range));
@@ -80,9 +81,9 @@ static void a_podman_network_is_converted(void **state)
 	assert_string_equal(network_pairs_get(&net.labels, "team"), "weavers");
 	assert_json(json_object_get(ipam_of(&net), "routes"),
 		    "[{'dst':'0.0.0.0/0','priority':100},{'dst':'::/0','priority':100}]");
-	assert_int_equal(json_array_size(json_object_get(net.conf, "plugins")), 1);
+	assert_int_equal(json_array_size(json_object_get(net.conflist, "plugins")), 1);
 	assert_string_equal(json_string_value(json_object_get(
-				    json_array_get(json_object_get(net.conf, "plugins"), 0),
+				    json_array_get(json_object_get(net.conflist, "plugins"), 0),
 				    "names")),
 			    NETWORK_DOMAIN);
 }
@@ -154,8 +155,8 @@ static void other_drivers_and_joined_networks_are_recognized(void **state)
 	assert_string_equal(netavark_get_joined_network(joined), "web");
 	assert_false(netavark_uses_heddle_driver(bridge));
 	assert_int_equal(netavark_parse_settings(bridge, &net, &err), 0);
-	assert_string_equal(net.link, "podman1");
-	assert_null(net.conf);
+	assert_string_equal(net.bridge_or_parent, "podman1");
+	assert_null(net.conflist);
 }
 
 /* ---- writing ------------------------------------------------------------- */

@@ -41,7 +41,7 @@ static void ranges_and_gateways_are_assigned_to_their_subnet_in_any_order(void *
 	add(&ipam.ranges, "fd00:1::ff00/120");
 	add(&ipam.ranges, "10.1.0.128/25");
 	add(&ipam.gateways, "fd00:1::1,10.1.0.9");
-	network_pairs_set(&ipam.aux, "nas", "10.1.0.5");
+	network_pairs_set(&ipam.aux_addresses, "nas", "10.1.0.5");
 	assert_true(network_ipam_is_set(&ipam));
 	assert_int_equal(network_parse_ipam_flags(&ipam, &net, &err), 0);
 
@@ -99,7 +99,7 @@ static void a_range_or_gateway_without_a_subnet_is_refused(void **state)
 		add(&ipam.ranges, cases[i].ranges);
 		add(&ipam.gateways, cases[i].gateways);
 		if (cases[i].aux)
-			network_pairs_set(&ipam.aux, "nas", cases[i].aux);
+			network_pairs_set(&ipam.aux_addresses, "nas", cases[i].aux);
 		assert_int_equal(network_parse_ipam_flags(&ipam, &net, &err), -EINVAL);
 		assert_string_equal(err.msg, cases[i].says);
 	}
@@ -374,7 +374,7 @@ static void networks_cannot_share_a_name_subnet_or_bridge(void **state)
 {
 	struct network other = { .name = (char[]){ "other" },
 				 .driver = (char[]){ "bridge" },
-				 .link = (char[]){ "b0" } };
+				 .bridge_or_parent = (char[]){ "b0" } };
 	struct store s = { .networks = &other, .n_networks = 1 };
 	struct network net = other;
 
@@ -396,7 +396,7 @@ static void networks_cannot_share_a_name_subnet_or_bridge(void **state)
 	assert_int_equal(network_check_overlap(&net, &s, &err), 0);
 	network_pairs_clear(&net.options);
 	network_pairs_clear(&other.options);
-	net.link = (char[]){ "b1" };
+	net.bridge_or_parent = (char[]){ "b1" };
 	assert_int_equal(network_check_overlap(&net, &s, &err), 0);
 
 	add_subnet(&net, &(struct given){ "10.1.0.0/24" });

@@ -66,9 +66,9 @@ static void install_plugin(const struct lab *lab, const char *name, const char *
 
 static void set_conf(struct lab *lab, const char *text)
 {
-	json_decref(lab->net.conf);
-	lab->net.conf = json_loads(text, 0, NULL);
-	assert_non_null(lab->net.conf);
+	json_decref(lab->net.conflist);
+	lab->net.conflist = json_loads(text, 0, NULL);
+	assert_non_null(lab->net.conflist);
 }
 
 static int lab_setup(void **state)
@@ -83,8 +83,8 @@ static int lab_setup(void **state)
 		.network = "n",
 		.container_id = "c1",
 		.ifname = "eth0",
-		.netns = "/run/netns/c1",
-		.args = "IgnoreUnknown=1;K=V",
+		.netns_path = "/run/netns/c1",
+		.cni_args = "IgnoreUnknown=1;K=V",
 		.capability_args = json_pack("{s:s}", "mac", "02:00:00:00:00:01"),
 		.metadata = json_pack("{s:s}", "name", "c1"),
 	};
@@ -106,7 +106,7 @@ static int lab_teardown(void **state)
 	assert_int_equal(system(command), 0);
 	json_decref(lab->attachment.capability_args);
 	json_decref(lab->attachment.metadata);
-	json_decref(lab->net.conf);
+	json_decref(lab->net.conflist);
 	free(lab->net.name);
 	free(lab);
 
@@ -209,11 +209,11 @@ static void an_attachment_is_cached(void **state)
 	attach(lab);
 	assert_int_equal(cache_load_attachments(&lab->env, "n", "c1", &c, NULL), 0);
 	assert_int_equal(c.count, 1);
-	assert_true(json_equal(c.entries[0].conf, lab->net.conf));
+	assert_true(json_equal(c.entries[0].conf, lab->net.conflist));
 	assert_true(json_equal(c.entries[0].metadata, lab->attachment.metadata));
 	assert_true(json_equal(c.entries[0].capability_args, lab->attachment.capability_args));
 	assert_string_equal(mac_of(c.entries[0].result), "02:00:00:00:00:0b");
-	assert_int_equal(json_array_size(c.entries[0].args), 2);
+	assert_int_equal(json_array_size(c.entries[0].cni_args), 2);
 }
 
 static void a_result_of_another_version_is_converted(void **state)

@@ -19,9 +19,15 @@ static void each_port_syntax_is_parsed(void **state)
 		const char *text, *host_ip;
 		struct port_spec want;
 	} cases[] = {
-		{ "80", "", { .port = 80, .last_port = 80, .proto = IPPROTO_TCP } },
-		{ "53/udp", "", { .port = 53, .last_port = 53, .proto = IPPROTO_UDP } },
-		{ "80-82/SCTP", "", { .port = 80, .last_port = 82, .proto = IPPROTO_SCTP } },
+		{ "80",
+		  "",
+		  { .container_port = 80, .last_container_port = 80, .proto = IPPROTO_TCP } },
+		{ "53/udp",
+		  "",
+		  { .container_port = 53, .last_container_port = 53, .proto = IPPROTO_UDP } },
+		{ "80-82/SCTP",
+		  "",
+		  { .container_port = 80, .last_container_port = 82, .proto = IPPROTO_SCTP } },
 		{ "8080:80", "", { {}, 8080, 8080, 80, 80, IPPROTO_TCP } },
 		{ ":80", "", { {}, 0, 0, 80, 80, IPPROTO_TCP } },
 		{ "8000-8002:80-82", "", { {}, 8000, 8002, 80, 82, IPPROTO_TCP } },
@@ -45,8 +51,8 @@ static void each_port_syntax_is_parsed(void **state)
 		assert_memory_equal(&got.host_ip, &want.host_ip, sizeof(want.host_ip));
 		assert_int_equal(got.host_port, want.host_port);
 		assert_int_equal(got.last_host_port, want.last_host_port);
-		assert_int_equal(got.port, want.port);
-		assert_int_equal(got.last_port, want.last_port);
+		assert_int_equal(got.container_port, want.container_port);
+		assert_int_equal(got.last_container_port, want.last_container_port);
 		assert_int_equal(got.proto, want.proto);
 	}
 }

@@ -37,7 +37,7 @@ static void publish(const struct lab *lab, const char *host_ip, int port, int co
 		.network = strdup("n"),
 		.container_id = strdup("c"),
 		.ifname = strdup("eth0"),
-		.netns = strdup(""),
+		.netns_path = strdup(""),
 		.conf = json_object(),
 		.result = json_object(),
 		.capability_args = json_pack("{s:o}", "portMappings", mappings),
@@ -80,7 +80,7 @@ static void a_fixed_host_port_is_not_changed(void **state)
 			  "{\"hostPort\":8081,\"containerPort\":81,\"protocol\":\"udp\"}]",
 			  0, NULL);
 	assert_true(json_equal(p.mappings, want));
-	assert_int_equal(p.items[0].fd, -1);
+	assert_int_equal(p.items[0].reserving_fd, -1);
 }
 
 static void a_chosen_host_port_is_reserved_until_its_release(void **state)

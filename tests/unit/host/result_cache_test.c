@@ -42,9 +42,9 @@ static struct cache_entry make_entry(const char *network, const char *container,
 		.network = strdup(network),
 		.container_id = strdup(container),
 		.ifname = strdup(ifname),
-		.netns = strdup("/run/netns/one"),
+		.netns_path = strdup("/run/netns/one"),
 		.conf = json_pack("{s:s, s:s}", "cniVersion", "1.0.0", "name", network),
-		.args = json_pack("[[s, s]]", "IgnoreUnknown", "1"),
+		.cni_args = json_pack("[[s, s]]", "IgnoreUnknown", "1"),
 		.capability_args = json_pack("{s:s}", "mac", "02:00:00:00:00:01"),
 		.result = json_pack("{s:s}", "cniVersion", "1.0.0"),
 		.metadata = json_pack("{s:s}", "name", "one"),
@@ -130,9 +130,9 @@ static void a_written_entry_is_read_back(void **state)
 	assert_string_equal(c.entries[0].network, "lows-network");
 	assert_string_equal(c.entries[0].container_id, "c-1");
 	assert_string_equal(c.entries[0].ifname, "eth0");
-	assert_string_equal(c.entries[0].netns, "/run/netns/one");
+	assert_string_equal(c.entries[0].netns_path, "/run/netns/one");
 	assert_true(json_equal(c.entries[0].conf, entry.conf));
-	assert_true(json_equal(c.entries[0].args, entry.args));
+	assert_true(json_equal(c.entries[0].cni_args, entry.cni_args));
 	assert_true(json_equal(c.entries[0].capability_args, entry.capability_args));
 	assert_true(json_equal(c.entries[0].result, entry.result));
 	assert_true(json_equal(c.entries[0].metadata, entry.metadata));
@@ -168,7 +168,7 @@ static void an_entry_written_by_an_engine_is_read(void **state)
 		   "\"result\":{\"cniVersion\":\"0.4.0\"}}");
 	assert_int_equal(cache_load_attachments(&lab->env, "podman", NULL, &c, NULL), 0);
 	assert_int_equal(c.count, 1);
-	assert_string_equal(c.entries[0].netns, "/run/netns/x");
+	assert_string_equal(c.entries[0].netns_path, "/run/netns/x");
 	assert_true(json_is_object(c.entries[0].conf));
 	assert_null(c.entries[0].metadata);
 	assert_null(c.entries[0].capability_args);

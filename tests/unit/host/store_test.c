@@ -266,7 +266,7 @@ static void dropin_plugins_are_appended(void **state)
 	assert_int_equal(mkdir(path_of("a/40.conf"), 0755), 0);
 	s = load();
 	assert_int_equal(store_find_network(&s, "a", &net, &err), 0);
-	plugins = json_object_get(net->conf, "plugins");
+	plugins = json_object_get(net->conflist, "plugins");
 	assert_int_equal(json_array_size(plugins), 3);
 	assert_string_equal(json_string_value(json_object_get(json_array_get(plugins, 1), "type")),
 			    "y");
@@ -277,7 +277,7 @@ static void dropin_plugins_are_appended(void **state)
 			  "\"plugins\":[{\"type\":\"x\"}]}");
 	only = load();
 	assert_int_equal(store_find_network(&only, "a", &net, &err), 0);
-	assert_int_equal(json_array_size(json_object_get(net->conf, "plugins")), 1);
+	assert_int_equal(json_array_size(json_object_get(net->conflist, "plugins")), 1);
 	assert_int_equal(lab.warnings, 0);
 
 	put("a.conflist", "{\"name\":\"a\"}");
@@ -328,7 +328,7 @@ static void the_first_file_for_a_name_wins(void **state)
 	put_network("b.conflist", "twice");
 	s = load();
 	assert_int_equal(store_find_network(&s, "twice", &net, &err), 0);
-	assert_non_null(strstr(net->file, "/a.conflist"));
+	assert_non_null(strstr(net->conflist_path, "/a.conflist"));
 	assert_int_equal(lab.warnings, 1);
 }
 
@@ -343,7 +343,7 @@ static void an_existing_nerdctl_bridge_replaces_the_predefined_one(void **state)
 	s = load();
 	assert_string_equal(network_names(&s), "bridge host none");
 	assert_int_equal(store_find_network(&s, "bridge", &net, &err), 0);
-	assert_string_equal(net->link, "nerdctl0");
+	assert_string_equal(net->bridge_or_parent, "nerdctl0");
 	assert_int_equal(lab.warnings, 0);
 }
 
@@ -380,7 +380,7 @@ static void podmans_networks_are_read_where_heddle_serves_them(void **state)
 
 	s = load();
 	assert_string_equal(network_names(&s), "bridge host looms none");
-	assert_non_null(s.networks[2].conf);
+	assert_non_null(s.networks[2].conflist);
 	assert_non_null(s.networks[2].created);
 	assert_int_equal(s.n_podman_native, 1);
 	assert_string_equal(s.podman_native[0].name, "theirs");
@@ -402,7 +402,7 @@ static const json_t *refresh(struct store_snapshot *snap, const char *asked, con
 	assert_int_equal(store_snapshot_refresh(&lab.env, asked, snap, &err), 0);
 	net = store_network_by_name(&snap->store, name);
 
-	return net ? net->conf : NULL;
+	return net ? net->conflist : NULL;
 }
 
 static void put_bridge_network(const char *name, const char *bridge, int mtu)
@@ -457,7 +457,7 @@ static void a_snapshot_follows_edits_of_podmans_networks(void **state)
 	put("../podman/looms.json", "{\"name\":\"looms\",\"driver\":\"heddle\","
 				    "\"subnets\":[{\"subnet\":\"10.44.0.0/24\"}]}");
 	assert_non_null(refresh(&snap, "looms", "looms"));
-	first = json_incref(store_network_by_name(&snap.store, "looms")->conf);
+	first = json_incref(store_network_by_name(&snap.store, "looms")->conflist);
 	assert_ptr_equal(refresh(&snap, "looms", "looms"), first);
 	put("../podman/looms.json", "{\"name\":\"looms\",\"driver\":\"heddle\","
 				    "\"subnets\":[{\"subnet\":\"10.45.0.0/24\"}]}");
@@ -523,15 +523,15 @@ static void an_added_network_is_stored_world_readable(void **state)
 	assert_true(lock >= 0);
 	assert_int_equal(store_add_network(&lab.env, &net, &err), 0);
 	umask(022);
-	assert_string_equal(net.file, path_of("zz-heddle-lows.conflist"));
-	assert_int_equal(stat(net.file, &st), 0);
+	assert_string_equal(net.conflist_path, path_of("zz-heddle-lows.conflist"));
+	assert_int_equal(stat(net.conflist_path, &st), 0);
 	assert_int_equal(st.st_mode & 07777, 0644);
 	assert_int_equal(st.st_nlink, 1);
 	s = load();
 	assert_string_equal(network_names(&s), "bridge host lows none");
 	assert_int_equal(store_remove_network(&net, &err), 0);
 	assert_int_equal(store_remove_network(&net, &err), 0);
-	assert_int_equal(access(net.file, F_OK), -1);
+	assert_int_equal(access(net.conflist_path, F_OK), -1);
 }
 
 static void an_existing_file_is_not_overwritten(void **state)
@@ -547,7 +547,7 @@ static void an_existing_file_is_not_overwritten(void **state)
 	assert_int_equal(stat(path_of("zz-heddle-lows.conflist"), &after), 0);
 	assert_int_equal(before.st_ino, after.st_ino);
 	assert_int_equal(after.st_size, 4);
-	assert_null(net.file);
+	assert_null(net.conflist_path);
 }
 
 static void a_template_is_hidden_from_engines(void **state)
@@ -560,7 +560,7 @@ static void a_template_is_hidden_from_engines(void **state)
 	net.config_only = true;
 	assert_int_equal(network_build_conflist(&net, NULL, &err), 0);
 	assert_int_equal(store_add_network(&lab.env, &net, &err), 0);
-	assert_non_null(strstr(net.file, "/state/networks/template.json"));
+	assert_non_null(strstr(net.conflist_path, "/state/networks/template.json"));
 	s = load();
 	assert_int_equal(store_find_network(&s, "template", &found, &err), 0);
 	assert_true(found->config_only);

@@ -9,7 +9,7 @@
 
 #include "lib/base/cleanup.h"
 
-static const struct work_outcome nothing, busy = { .was_busy = true },
+static const struct work_outcome nothing, busy = { .was_lock_busy = true },
 					  repaired = { .repair_hash = 1 },
 					  failed = { .failure_hash = 1 };
 
@@ -93,7 +93,7 @@ static int count_runs(const struct work_outcome outcomes[2], int *ret_reports)
 	*ret_reports = 0;
 	work_queue_add(&q, "a", 0);
 	for (int64_t now = 0; now < 600000; now = work_queue_next_due(&q, now)) {
-		*ret_reports += run_item(&q, "a", &outcomes[runs++ % 2], now).is_now_limited;
+		*ret_reports += run_item(&q, "a", &outcomes[runs++ % 2], now).is_now_rate_limited;
 		work_queue_add(&q, "a", now + 100);
 	}
 
@@ -131,7 +131,7 @@ static void different_and_rare_repairs_are_not_limited(void **)
 	}
 	for (int64_t now = 100; now < 50 * WORK_CALM_MS; now += WORK_CALM_MS) {
 		work_queue_add(&q, "a", now);
-		assert_false(run_item(&q, "a", &repaired, now).is_now_limited);
+		assert_false(run_item(&q, "a", &repaired, now).is_now_rate_limited);
 	}
 }
 
@@ -142,7 +142,7 @@ static void repairs_that_follow_updates_are_not_limited(void **)
 	for (int64_t now = 1; now < 50; now++) {
 		work_queue_forget_repairs(&q);
 		work_queue_add(&q, "a", now);
-		assert_false(run_item(&q, "a", &repaired, now).is_now_limited);
+		assert_false(run_item(&q, "a", &repaired, now).is_now_rate_limited);
 	}
 }
 

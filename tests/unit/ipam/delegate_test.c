@@ -84,7 +84,7 @@ static struct cni_request *request(struct fixture *f, const char *type, const ch
 		.netns_fd = -1,
 		.ifname = "eth0",
 		.args = "",
-		.path = path,
+		.cni_path = path,
 		.version = CNI_1_0_0,
 		.network = "net",
 		.conf = jn_root(f->doc),
@@ -387,7 +387,7 @@ static void the_builtin_host_local_runs_in_process(void **state)
 	assert_int_equal(add(f), 0);
 	assert_int_equal(f->res.n_ips, 1);
 	assert_string_equal(ip_net_str(&f->res.ips[0].address, text), "10.1.0.2/24");
-	f->rq.prev = &f->res;
+	f->rq.prev_result = &f->res;
 	assert_int_equal(ipam_check(&f->rq, &f->err), 0);
 	assert_int_equal(ipam_del(&f->rq, &f->err), 0);
 	assert_int_equal(ipam_check(&f->rq, &f->err), -ESTALE);

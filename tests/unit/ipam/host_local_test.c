@@ -89,7 +89,7 @@ static struct cni_request *request(struct fixture *f, const char *id, const char
 		.netns_fd = -1,
 		.ifname = "eth0",
 		.args = "",
-		.path = "",
+		.cni_path = "",
 		.version = CNI_1_1_0,
 		.network = "net",
 		.conf = jn_root(f->doc),
@@ -456,7 +456,7 @@ static void a_torn_lease_is_removed_before_an_add_is_refused(void **state)
 static int del(struct fixture *f, const char *id, const char *conf, const struct cni_result *prev)
 {
 	request(f, id, conf);
-	f->rq.prev = prev;
+	f->rq.prev_result = prev;
 
 	return host_local_plugin.del(&f->rq, &f->err);
 }
@@ -541,7 +541,7 @@ static void a_del_releases_leases_without_ifname(void **state)
 static int check(struct fixture *f, const char *id, const struct cni_result *prev)
 {
 	request(f, id, DUAL);
-	f->rq.prev = prev;
+	f->rq.prev_result = prev;
 
 	return host_local_plugin.check(&f->rq, &f->err);
 }

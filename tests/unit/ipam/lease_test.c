@@ -493,7 +493,7 @@ static void all_leases_except_the_listed_ones_are_removed(void **state)
 	create_two_leases(f);
 	s = open_leases(f, LEASE_CHANGE);
 	assert_true(s.index.is_complete);
-	assert_int_equal(lease_prune_except(&s, &a.key, 1, NULL), 0);
+	assert_int_equal(lease_prune_except(&s, &a.owner_hash, 1, NULL), 0);
 	assert_found(&s, "a", "eth0", "10.1.0.2");
 	assert_found(&s, "b", "eth0", "");
 	lease_store_close(&s);
@@ -503,7 +503,7 @@ static void all_leases_except_the_listed_ones_are_removed(void **state)
 	put(f, "10.1.0.3", "b\r\neth0");
 	s = open_leases(f, LEASE_CHANGE);
 	assert_false(s.index.is_complete);
-	assert_int_equal(lease_prune_except(&s, &b.key, 1, NULL), 0);
+	assert_int_equal(lease_prune_except(&s, &b.owner_hash, 1, NULL), 0);
 	lease_store_close(&s);
 	assert_false(exists(f, "10.1.0.2"));
 	assert_true(exists(f, "10.1.0.3"));
@@ -519,7 +519,7 @@ static void drop_keeps_a_lease_that_differs_from_the_list(void **state)
 	put(f, "10.1.0.3", "a\r\neth0"); /* overwritten in place: the list still has b */
 	s = open_leases(f, LEASE_CHANGE);
 	assert_true(s.index.is_complete);
-	assert_int_equal(lease_prune_except(&s, &a.key, 1, NULL), 0);
+	assert_int_equal(lease_prune_except(&s, &a.owner_hash, 1, NULL), 0);
 	assert_found(&s, "a", "eth0", "10.1.0.2 10.1.0.3");
 	lease_store_close(&s);
 }
@@ -537,7 +537,7 @@ static void drop_reports_an_unreadable_lease_and_removes_the_others(void **state
 	assert_int_equal(unlink(path), 0);
 	assert_int_equal(mkdir(path, 0755), 0);
 	s = open_leases(f, LEASE_CHANGE);
-	assert_int_equal(lease_prune_except(&s, &a.key, 1, &e), -EISDIR);
+	assert_int_equal(lease_prune_except(&s, &a.owner_hash, 1, &e), -EISDIR);
 	assert_non_null(strstr(e.msg, "10.1.0.2"));
 	assert_true(exists(f, "10.1.0.2"));
 	assert_false(exists(f, "10.1.0.3"));
@@ -861,7 +861,7 @@ static void hold_until(pid_t waiter, const struct fixture *f, const char *remove
 	struct lease_store s = open_leases(f, LEASE_CHANGE);
 	const int64_t end = clock_ms() + 30000;
 
-	if (s.lock < 0 || write(ready, "x", 1) != 1)
+	if (s.lock_fd < 0 || write(ready, "x", 1) != 1)
 		_exit(1);
 	while (clock_ms() < end && !has_lock_waiter(waiter))
 		usleep(1000);

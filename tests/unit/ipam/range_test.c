@@ -101,10 +101,10 @@ static void missing_keys_have_the_upstream_defaults(void **state)
 
 		assert_int_equal(set.n_ranges, 1);
 		assert_ip(&set.ranges[0].gateway, cases[i].gateway);
-		assert_ip(&set.ranges[0].start, cases[i].start);
-		assert_ip(&set.ranges[0].end, cases[i].end);
-		assert_ip(&set.ranges[0].first, cases[i].first);
-		assert_ip(&set.ranges[0].last, cases[i].last);
+		assert_ip(&set.ranges[0].first_requestable, cases[i].start);
+		assert_ip(&set.ranges[0].last_requestable, cases[i].end);
+		assert_ip(&set.ranges[0].first_dynamic, cases[i].first);
+		assert_ip(&set.ranges[0].last_dynamic, cases[i].last);
 	}
 }
 

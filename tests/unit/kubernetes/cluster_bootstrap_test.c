@@ -46,14 +46,14 @@ static void check(const struct situation *s, const char *me)
 	AUTO_JSON json_t *nodes = parse_doc(s->nodes), *secret = parse_doc(s->secret);
 	AUTO_JSON json_t *deleted = parse_doc(s->deleted);
 	const struct bootstrap_view v = { .own_name = me,
-					  .cluster = cluster,
+					  .cluster_status = cluster,
 					  .members = members,
-					  .nodes = nodes,
+					  .node_addresses = nodes,
 					  .secret = secret,
 					  .deleted_secret = deleted,
-					  .key = s->bad_key ? "" : "K",
-					  .others_ready = s->others_ready,
-					  .stalled = s->stalled,
+					  .secret_public_key_hex = s->bad_key ? "" : "K",
+					  .other_node_is_ready = s->others_ready,
+					  .secret_wait_expired = s->stalled,
 					  .has_network = s->has_network };
 	struct plan p = bootstrap_plan_next_step(&v);
 
@@ -164,7 +164,7 @@ static void check_lost(const char *me, const char *expected)
 	AUTO_JSON json_t *secret =
 		parse_doc("{'member.n1':'id1','member.n2':'id2','member.n3':'id3','member.n7':''}");
 	const struct bootstrap_view v = {
-		.own_name = me, .members = members, .nodes = nodes, .secret = secret
+		.own_name = me, .members = members, .node_addresses = nodes, .secret = secret
 	};
 	AUTO_JSON json_t *lost = bootstrap_find_removed_members(&v), *wanted = parse_doc(expected);
 

@@ -193,7 +193,7 @@ static void attach_pod(struct policy *p, const char *id, const char *name, const
 		       const char *ip)
 {
 	struct policy_attachment a = {
-		.id = id, .namespace = "shop", .name = name, .uid = uid, .port = id
+		.id = id, .namespace = "shop", .name = name, .uid = uid, .host_veth = id
 	};
 
 	assert_int_equal(ip_parse(ip, &a.ips[0]), 0);
@@ -473,9 +473,9 @@ static void assert_skipped(struct policy *p, const char *text)
 	assert_int_equal(ip_parse(OTHER, &c.from), 0);
 	assert_int_equal(ip_parse(DB, &c.to), 0);
 	assert_true(policy_denies_connection(p, &c, &denial));
-	free(denial.policies);
-	assert_non_null(denial.limited_policy);
-	said = namespace_limits_describe_skipped(denial.limited_policy, denial.direction);
+	free(denial.policy_names);
+	assert_non_null(denial.over_limit_policy);
+	said = namespace_limits_describe_skipped(denial.over_limit_policy, denial.direction);
 	if (!strstr(said, text))
 		fail_msg("%s", said);
 }
@@ -822,8 +822,8 @@ static void check_verdict(const struct reference_world *w, const struct policy *
 	if (refused == allowed)
 		fail_msg("%s to %s %s %d: the reference says %d, the answer to people %d", c->from,
 			 c->to, c->protocol, c->port, allowed, !refused);
-	assert_int_equal(refused, refusal.n_policies > 0 && *refusal.policies);
-	free(refusal.policies);
+	assert_int_equal(refused, refusal.n_policies > 0 && *refusal.policy_names);
+	free(refusal.policy_names);
 }
 
 static void compare_with_reference(const struct reference_world *w, const struct policy *p,

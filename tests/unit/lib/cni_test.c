@@ -36,8 +36,8 @@ static void log_request(const char *verb, const struct cni_request *rq)
 		"%s network=%s id=%s ifname=%s netns=%s fd=%d version=%s args=%s prev=%zu "
 		"tag=%.19s\n",
 		verb, rq->network, rq->container_id, rq->ifname, rq->netns, rq->netns_fd >= 0,
-		cni_version_str(rq->version), rq->args, rq->prev ? rq->prev->n_ips : 0,
-		rq->owner.tag);
+		cni_version_str(rq->version), rq->args,
+		rq->prev_result ? rq->prev_result->n_ips : 0, rq->owner.tag);
 }
 
 /* Fail with the error given by the config's "fail" key. */

@@ -99,7 +99,8 @@ static void need_filter(void)
 static void make_refused_calls(void)
 {
 	const struct confinement c = { "test",
-				       .syscalls = SYSCALLS_IPV4 | SYSCALLS_FORK | SYSCALLS_SYSLOG,
+				       .syscall_groups = SYSCALLS_IPV4 | SYSCALLS_FORK |
+							 SYSCALLS_SYSLOG,
 				       .watches_paths = true };
 	const struct sockaddr_un new_file = { AF_UNIX, "/dev/new" };
 	const pid_t parent = getppid();
@@ -149,7 +150,7 @@ static void use_broker(void)
 	static const char *const refused[] = { "/dev/secret",	"/dev/zones/../secret",
 					       "/dev/zones/..", "/dev/zones2/web",
 					       "/dev",		"" };
-	const struct confinement c = { "test", .syscalls = SYSCALLS_BROKER };
+	const struct confinement c = { "test", .syscall_groups = SYSCALLS_BROKER };
 	struct stat st;
 	char byte;
 	DIR *dir;

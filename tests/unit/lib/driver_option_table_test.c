@@ -62,7 +62,7 @@ static bool build_network(const char *driver, enum network_scope scope, const ch
 				 .driver = xstrdup(driver),
 				 .scope = scope,
 				 .ipv4 = true,
-				 .dns = true };
+				 .has_dns = true };
 	assert_int_equal(ip_net_parse("10.60.0.0/24", &subnet), 0);
 	network_add_subnet(ret, &subnet)->gateway = ip_net_first_host(&subnet);
 	/* The mode has no effect without a list. */
@@ -105,9 +105,9 @@ static void check_features(const char *driver, const char *key)
 	assert_int_equal(driver_option_describe(&net, key, &option, NULL), 0);
 	while (i < ARRAY_SIZE(released) && !word_in_list(released[i].names, key))
 		i++;
-	if (i == ARRAY_SIZE(released) && option.feature <= NEWEST_RELEASED_FEATURE)
+	if (i == ARRAY_SIZE(released) && option.required_feature <= NEWEST_RELEASED_FEATURE)
 		fail_msg("%s is new: its row needs a new bit as .feature or .alias_feature", key);
-	if (i < ARRAY_SIZE(released) && option.feature != released[i].feature)
+	if (i < ARRAY_SIZE(released) && option.required_feature != released[i].feature)
 		fail_msg("%s was released with the feature %#x", key, released[i].feature);
 	if (option.update_class != UPDATE_REFUSED && word_in_list(released_as_fixed, option.name) &&
 	    option.update_feature <= NEWEST_RELEASED_FEATURE)
@@ -127,9 +127,9 @@ static void check_mismatch_rule(const char *driver, const struct option_spec *o)
 		assert_true(build_network(driver, NETWORK_LOCAL, o->keys[0], NULL, &without));
 		if (!build_network(driver, NETWORK_LOCAL, o->keys[0], values[i], &with))
 			continue;
-		has_effect |= !json_equal(json_object_get(without.conf, "plugins"),
-					  json_object_get(with.conf, "plugins"));
-		conflist_find_mismatches(without.conf, &with, &found);
+		has_effect |= !json_equal(json_object_get(without.conflist, "plugins"),
+					  json_object_get(with.conflist, "plugins"));
+		conflist_find_mismatches(without.conflist, &with, &found);
 		is_noticed |= found.count > 0;
 	}
 	if (has_effect && !is_noticed && !word_in_list(released_without_rule, o->keys[0]))

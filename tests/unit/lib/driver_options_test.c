@@ -69,8 +69,8 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 	assert_int_equal(parse_option("macvlan", "mtu", "9000").mtu, 9000);
 	assert_false(parse_option("bridge", "isolate", "False").isolate);
 	assert_int_equal(parse_option("bridge", "vlan", "42").vlan, 42);
-	assert_true(parse_option("bridge", "link_local", "true").link_local);
-	assert_false(parse_option("overlay", NULL, NULL).link_local);
+	assert_true(parse_option("bridge", "link_local", "true").keeps_link_local);
+	assert_false(parse_option("overlay", NULL, NULL).keeps_link_local);
 	assert_false(parse_option("bridge", "com.docker.network.bridge.inhibit_ipv4", "true")
 			     .bridge_has_gateway);
 	assert_string_equal(parse_option("bridge", "com.docker.network.bridge.name", "b0").bridge,
@@ -82,9 +82,10 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 			    "lan");
 	assert_string_equal(parse_option("macvlan", "macvlan_mode", "vepa").macvlan_mode, "vepa");
 	assert_string_equal(parse_option("macvlan", "mode", "private").macvlan_mode, "private");
-	assert_int_equal(
-		parse_option("macvlan", "host-access", "fd00::9,10.0.0.9").host_access[0].bytes[0],
-		10);
+	assert_int_equal(parse_option("macvlan", "host-access", "fd00::9,10.0.0.9")
+				 .host_access_addrs[0]
+				 .bytes[0],
+			 10);
 	assert_true(parse_option("macvlan", "host-access-forward", "true").host_access_forward);
 	assert_int_equal(parse_option("overlay", mtu[0], "1400").mtu, 1400);
 	assert_int_equal(

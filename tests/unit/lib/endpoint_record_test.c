@@ -84,7 +84,7 @@ static void members_of_a_joined_endpoint(void **)
 	assert_int_equal(ep->n_gateways, 2);
 	assert_ip_text(&gateway6, "fd00:7::1");
 	assert_int_equal(ep->gateway_state, DOCKER_GATEWAY_RETURNED);
-	assert_int_equal(ep->dns_route_len, 32);
+	assert_int_equal(ep->dns_route_prefix_len, 32);
 	assert_int_equal(ep->port_allocator, DOCKER_PORTS_NONE);
 	assert_true(ep->has_dns && *ep->sandbox);
 	assert_false(ep->in_cluster || ep->sets_default_route || ep->needs_announcement);
@@ -183,7 +183,7 @@ static void malformed_members_count_as_not_set(void **)
 	assert_int_equal(ep->gateway_state, DOCKER_GATEWAY_UNKNOWN);
 	assert_int_equal(ep->n_gateways, 1);
 	assert_int_equal(ep->n_default_ip_ports, 0);
-	assert_int_equal(ep->dns_route_len, 0);
+	assert_int_equal(ep->dns_route_prefix_len, 0);
 	assert_null(docker_endpoint_from_json(json_object_get(doc, "gateways")));
 	assert_null(docker_endpoint_from_json(NULL));
 }

@@ -43,7 +43,7 @@ static void add_list(char *text, const char *key, const struct firewall_list *li
 	add_if(words, list->is_set, "set");
 	add_if(words, list->is_allow_list, "allow-list");
 	add_if(words, list->is_enforced_allow_list, "enforced");
-	add_if(words, list->restricts, "restricts");
+	add_if(words, list->drops_unlisted, "restricts");
 	add_if(words, list->governs_dns, "dns");
 	if (*words)
 		text_append(text, TEXT_SIZE, " ", "%s(%s)", key, words);
@@ -59,12 +59,12 @@ static void assert_predicates(const json_t *conf, const char *label, const char 
 	add_list(text, "ingress", &c.ingress);
 	add_if(text, c.has_allow_list, "has-allow-list");
 	add_if(text, c.is_audit, "audit");
-	add_if(text, c.binds_dns, "binds-dns");
+	add_if(text, c.binds_dns_to_tunnel, "binds-dns");
 	add_if(text, c.is_internal, "internal");
-	add_if(text, c.is_external, "external");
+	add_if(text, c.has_internal_false, "external");
 	add_if(text, c.isolation == FIREWALL_SAME_BRIDGE, "same-bridge");
 	add_if(text, c.isolation == FIREWALL_ISOLATED, "isolated");
-	add_if(text, c.is_strict, "strict");
+	add_if(text, c.strict_isolation, "strict");
 	add_if(text, c.has_hairpin_key, "hairpin-key");
 	add_if(text, c.blocks_hairpin, "blocks-hairpin");
 	add_if(text, c.closes_unpublished, "closes");

@@ -44,7 +44,7 @@ static int netns = -1;
 static void add_pair(struct nl *nl, const char *name, const char *peer)
 {
 	link_put_veth(nl, &(struct link_veth){ .name = name,
-					       .peer = peer,
+					       .peer_name = peer,
 					       .peer_netns = netns,
 					       .mac = host_mac,
 					       .peer_mac = mac });
@@ -125,7 +125,7 @@ static int configure(const char *name, const struct cni_result *res, int iface, 
 
 static int check(const char *name, const struct cni_result *res, struct err *e)
 {
-	const struct cni_request rq = { .ifname = name, .netns = "netns", .prev = res };
+	const struct cni_request rq = { .ifname = name, .netns = "netns", .prev_result = res };
 
 	if (e)
 		*e = (struct err){ 0 };
@@ -466,7 +466,9 @@ static void all_differences_are_reported_at_once(void **state)
 static void an_interface_that_is_gone_or_not_in_the_result_is_a_difference(void **state)
 {
 	struct cni_result res = both_families();
-	const struct cni_request rq = { .ifname = "eth0", .netns = "other netns", .prev = &res };
+	const struct cni_request rq = { .ifname = "eth0",
+					.netns = "other netns",
+					.prev_result = &res };
 	struct err e;
 
 	(void)lab_nl(state);

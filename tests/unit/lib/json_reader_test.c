@@ -379,7 +379,7 @@ static const struct jn_key keys[] = {
 	{ "big", JN_U64, offsetof(struct conf, big) },
 	{ "ip", JN_IP, offsetof(struct conf, ip) },
 	{ "net", JN_IP_NET, offsetof(struct conf, net) },
-	{ "items", JN_CALL, 0, .call = read_items },
+	{ "items", JN_CALL, 0, .parse = read_items },
 	{ 0 },
 };
 

@@ -62,7 +62,7 @@ static struct link get_link(struct nl *nl, const char *name)
 static void add_veth(struct nl *nl, const char *name, const char *peer)
 {
 	link_put_veth(nl, &(struct link_veth){ .name = name,
-					       .peer = peer,
+					       .peer_name = peer,
 					       .peer_netns = inside_fd,
 					       .mac = mac_a,
 					       .peer_mac = mac_b });
@@ -93,7 +93,7 @@ static void a_veth_pair_is_created_across_two_namespaces(void **state)
 	struct link host, peer;
 
 	link_put_veth(nl, &(struct link_veth){ .name = "host0",
-					       .peer = "eth0",
+					       .peer_name = "eth0",
 					       .peer_netns = inside_fd,
 					       .mac = mac_a,
 					       .peer_mac = mac_b,
@@ -115,8 +115,8 @@ static void a_veth_pair_is_created_across_two_namespaces(void **state)
 	assert_int_equal(peer.mtu, 1400);
 	assert_int_equal(peer.group, 0);
 	assert_false(peer.flags & IFF_UP);
-	assert_int_equal(peer.peer, host.index);
-	assert_int_equal(host.peer, peer.index);
+	assert_int_equal(peer.iflink, host.index);
+	assert_int_equal(host.iflink, peer.index);
 	lab_expect("ip -json link show host0 | jq -c \".[0] | [.mtu, .master, .group, .address]\"",
 		   "[1400,\"br0\",\"1073741831\",\"02:00:00:00:00:0a\"]\n");
 }
@@ -130,7 +130,7 @@ static void a_pair_with_a_name_that_is_taken_leaves_nothing_behind(void **state)
 	add_veth(nl, "taken0", "taken1");
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
 		link_put_veth(nl, &(struct link_veth){ .name = names[i][0],
-						       .peer = names[i][1],
+						       .peer_name = names[i][1],
 						       .peer_netns = inside_fd,
 						       .mac = mac_a,
 						       .peer_mac = mac_b });
@@ -154,7 +154,7 @@ static void a_bridge_keeps_its_mac_when_ports_are_added(void **state)
 	assert_int_equal(bridge.mtu, 1400);
 
 	link_put_veth(nl, &(struct link_veth){ .name = "port1",
-					       .peer = "eth1",
+					       .peer_name = "eth1",
 					       .peer_netns = inside_fd,
 					       .mac = (const uint8_t[]){ 2, 0, 0, 0, 0, 1 },
 					       .peer_mac = mac_a,
@@ -195,7 +195,7 @@ static void flags_and_alias_of_a_bridge_port_are_set_by_its_name(void **state)
 		snprintf(peer, sizeof(peer), "c%zu", i);
 		snprintf(alias, sizeof(alias), "h1: port %zu", i);
 		link_put_veth(nl, &(struct link_veth){ .name = name,
-						       .peer = peer,
+						       .peer_name = peer,
 						       .peer_netns = inside_fd,
 						       .mac = mac_a,
 						       .peer_mac = mac_b,

@@ -377,7 +377,7 @@ static void the_addresses_of_a_shared_name_are_rotated(void **state)
 	assert_string_equal(format_records(lab), "10.0.0.2 10.0.0.3");
 
 	/* Queries for the other family do not disturb the rotation. */
-	lab->view.rotation = rotation;
+	lab->view.round_robin_counters = rotation;
 	for (int i = 0; i < 4; i++) {
 		bool swapped;
 
@@ -388,7 +388,7 @@ static void the_addresses_of_a_shared_name_are_rotated(void **state)
 		was_swapped = swapped;
 		assert_int_equal(send_query(lab, "10.0.0.2", "br0", "www", DNS_AAAA), DNS_RESPOND);
 	}
-	lab->view.rotation = NULL;
+	lab->view.round_robin_counters = NULL;
 }
 
 /* 100 addresses need 1,600 bytes. */

@@ -69,7 +69,7 @@ static void patched_conflist_equals_that_of_a_new_network(void **)
 	unsigned short seed[3] = { 1, 2, 3 };
 
 	assert_int_equal(network_build_conflist(&net, NULL, &err), 0);
-	doc = json_deep_copy(net.conf);
+	doc = json_deep_copy(net.conflist);
 	for (int step = 0; step < 500; step++) {
 		AUTO(network_update_clear) struct network_update u = { 0 };
 		const char *const *option = options[(size_t)nrand48(seed) % ARRAY_SIZE(options)];
@@ -81,7 +81,8 @@ static void patched_conflist_equals_that_of_a_new_network(void **)
 			strlist_add_csv(&u.options_rm, option[0]);
 		if (bits & 2) {
 			network_pairs_set(&u.labels, "team", "a");
-			network_pairs_set(&u.ipam.aux, "nas", bits & 4 ? "10.60.0.9" : "10.60.0.8");
+			network_pairs_set(&u.ipam.aux_addresses, "nas",
+					  bits & 4 ? "10.60.0.9" : "10.60.0.8");
 		} else {
 			strlist_add_csv(&u.labels_rm, "team");
 			strlist_add_csv(&u.aux_rm, "nas");
@@ -93,7 +94,7 @@ static void patched_conflist_equals_that_of_a_new_network(void **)
 		u.internal = bits & 16;
 		update(&net, &u, doc);
 		assert_int_equal(network_build_conflist(&net, NULL, &err), 0);
-		if (!json_equal(doc, net.conf))
+		if (!json_equal(doc, net.conflist))
 			fail_msg("step %d: %s", step, json_dumps(doc, 0));
 	}
 }
@@ -131,7 +132,7 @@ static void too_many_dns_servers_are_refused_when_they_are_added(void **)
 	for (int i = 0; i < 1000; i++) {
 		AUTO_FREE char *server = xasprintf("10.0.%d.%d", i / 250, 1 + i % 250);
 
-		network_pairs_add(&u.entries_add, "dns-servers", server);
+		network_pairs_add(&u.list_entries_add, "dns-servers", server);
 	}
 	assert_int_equal(network_update_apply(&net, &u, &new, &err), -EINVAL);
 	assert_non_null(strstr(err.msg, "too many DNS servers"));

@@ -34,7 +34,7 @@ static void the_tags_have_the_documented_format(void **state)
 	(void)state;
 	assert_string_equal(o.tag, TAG);
 	assert_string_equal(o.host_ifname, "hvsgqlbaae2y6mw");
-	assert_int_equal(o.group, 0x5c101063);
+	assert_int_equal(o.link_group, 0x5c101063);
 	assert_int_equal(strlen(KEY), OWNER_KEY_LEN);
 }
 
@@ -47,7 +47,7 @@ static void a_networks_tag_is_a_prefix_of_its_attachments_tags(void **state)
 	owner_init_network(&net, "lows-network");
 	assert_int_equal(strlen(net.tag), OWNER_NET_LEN);
 	assert_memory_equal(net.tag, o.tag, OWNER_NET_LEN);
-	assert_int_equal(net.group, o.group);
+	assert_int_equal(net.link_group, o.link_group);
 	assert_string_equal(net.host_ifname, "");
 }
 
@@ -94,7 +94,7 @@ static void the_group_is_a_positive_number_that_no_other_tool_uses(void **state)
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
 		struct owner o = owner_of(names[i], "id", "eth0");
 
-		assert_in_range(o.group, 1u << 30, INT32_MAX);
+		assert_in_range(o.link_group, 1u << 30, INT32_MAX);
 	}
 }
 

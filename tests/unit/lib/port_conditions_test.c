@@ -44,7 +44,7 @@ static void expect_listed(const struct port_conditions *g, const char *expected)
 		command, sizeof(command),
 		"nft list chain inet heddle %s | grep 'any address' |"
 		" sed 's/^\\t*//; s/ *fib daddr type.*//; s/ dnat ip.*//; s/^meta nfproto ipv. //'",
-		g->name);
+		g->chain_name);
 	lab_expect(command, expected);
 }
 
@@ -128,10 +128,10 @@ static void a_flushed_chain_is_noticed_and_restored(void **state)
 	assert_int_equal(parse_conditions("{\"words\": [\"ip saddr 10.0.0.1\"]}", AF_INET, &g), 0);
 	assert_int_equal(port_conditions_check_chain(nl, &g, &said), -ESTALE);
 	assert_int_equal(port_conditions_add_chain(nl, &g, &said), 0);
-	snprintf(command, sizeof(command), "nft flush chain inet heddle %s", g.name);
+	snprintf(command, sizeof(command), "nft flush chain inet heddle %s", g.chain_name);
 	lab_expect(command, "");
 	assert_int_equal(port_conditions_check_chain(nl, &g, &said), -ESTALE);
-	assert_non_null(strstr(said.msg, g.name));
+	assert_non_null(strstr(said.msg, g.chain_name));
 	assert_int_equal(port_conditions_add_chain(nl, &g, &said), 0);
 	assert_int_equal(port_conditions_check_chain(nl, &g, &said), 0);
 }
@@ -150,7 +150,7 @@ static void prune_removes_only_unused_chains_of_its_network(void **state)
 			 0);
 	assert_int_equal(port_conditions_add_chain(nl, &used, &said), 0);
 	assert_int_equal(port_conditions_add_chain(nl, &unused, &said), 0);
-	snprintf(command, sizeof(command), element, used.name);
+	snprintf(command, sizeof(command), element, used.chain_name);
 	lab_expect(command, "");
 	owner_init_attachment_tags(&other, "other", "id", "eth0");
 	assert_int_equal(port_conditions_prune_chains(nl, &other, &said), 0);
@@ -167,12 +167,12 @@ static void the_chain_name_depends_on_network_family_and_conditions(void **state
 	(void)state;
 	assert_int_equal(parse_conditions("{\"words\": [\"meta\", \"mark 1\"]}", AF_INET, &cut), 0);
 	assert_int_equal(parse_conditions("{\"words\": [\"meta mark  1\"]}", AF_INET, &whole), 0);
-	assert_string_equal(cut.name, whole.name);
-	assert_int_equal(strlen(cut.name), 14);
+	assert_string_equal(cut.chain_name, whole.chain_name);
+	assert_int_equal(strlen(cut.chain_name), 14);
 	assert_int_equal(parse_conditions("{\"words\": [\"meta mark 1\"]}", AF_INET6, &other), 0);
-	assert_string_not_equal(cut.name, other.name);
+	assert_string_not_equal(cut.chain_name, other.chain_name);
 	assert_int_equal(parse_conditions("{\"words\": [\"meta mark 2\"]}", AF_INET, &other), 0);
-	assert_string_not_equal(cut.name, other.name);
+	assert_string_not_equal(cut.chain_name, other.chain_name);
 	assert_int_equal(parse_conditions("{\"words\": [\"\", \"  \"]}", AF_INET, &none), 0);
 	assert_false(port_conditions_are_set(&none));
 }
@@ -223,7 +223,7 @@ static void the_error_for_an_invalid_token_names_it_and_the_rule(void **state)
 	(void)state;
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
 		char text[256];
-		struct port_conditions g = { .name = "kept" };
+		struct port_conditions g = { .chain_name = "kept" };
 
 		snprintf(text, sizeof(text), "{\"words\": %s}", cases[i].words);
 		assert_int_equal(parse_conditions(text, AF_INET, &g), -EINVAL);
@@ -231,7 +231,7 @@ static void the_error_for_an_invalid_token_names_it_and_the_rule(void **state)
 		assert_ptr_equal(strstr(said.msg, cases[i].path), said.msg);
 		if (!strstr(said.msg, cases[i].word) || !strstr(said.msg, cases[i].rule))
 			fail_msg("%s: %s", cases[i].words, said.msg);
-		assert_string_equal(g.name, "kept");
+		assert_string_equal(g.chain_name, "kept");
 	}
 }
 

@@ -84,7 +84,7 @@ static struct route route(const char *dst, const char *gw, const char *src)
 		.dst = net(dst),
 		.gw = ip(gw),
 		.src = ip(src),
-		.index = ETH,
+		.ifindex = ETH,
 		.table = RT_TABLE_MAIN,
 		.scope = *gw ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
 		.protocol = RTPROT_KERNEL,
@@ -135,7 +135,7 @@ static void assert_routes(const struct route_list *routes, const char *want)
 			 ip_net_str(&first, dst), ip_is_set(&r->gw) ? " via " : "",
 			 ip_str(&r->gw, gw), ip_is_set(&r->src) ? " src " : "",
 			 ip_str(&r->src, src), r->table);
-		assert_int_equal(r->index, ETH);
+		assert_int_equal(r->ifindex, ETH);
 	}
 	assert_string_equal(text, want);
 }
@@ -149,7 +149,7 @@ static void free_tables_have_no_rules_and_no_routes(void **state)
 
 	has_rule(f, "10.1.0.9/32", 100);
 	r.table = 102;
-	r.index = OTHER;
+	r.ifindex = OTHER;
 	has_route(f, r);
 	has_source(f, "10.1.0.5/24", "");
 	has_source(f, "10.2.0.5/24", "")->table = 7;
@@ -207,7 +207,7 @@ static void the_interfaces_routes_move_to_its_table(void **state)
 	has_route(f, route("0.0.0.0/0", "10.1.0.1", ""));
 	has_route(f, route("10.1.0.0/24", "", "10.1.0.5"));
 	has_route(f, route("10.7.0.0/16", "", ""));
-	other.index = OTHER;
+	other.ifindex = OTHER;
 	has_route(f, other);
 	has_source(f, "10.1.0.5/24", "10.1.0.1");
 	fill(f);
@@ -216,7 +216,7 @@ static void the_interfaces_routes_move_to_its_table(void **state)
 	assert_routes(&f->plan.removed,
 		      "10.1.0.0/24 src 10.1.0.5 table 254, 10.7.0.0/16 table 254, "
 		      "0.0.0.0/0 via 10.1.0.1 table 254");
-	assert_routes(&f->plan.hints, "");
+	assert_routes(&f->plan.source_hint_routes, "");
 	assert_int_equal(f->plan.added.list[0].protocol, RULE_PROTOCOL);
 	assert_int_equal(f->plan.removed.list[0].protocol, RTPROT_KERNEL);
 }
@@ -305,7 +305,7 @@ static void hints_stay_on_the_link_and_have_a_source(void **state)
 	f->work.source_hints = true;
 	fill(f);
 	assert_routes(&f->plan.removed, "fd00::/64 table 254, 0.0.0.0/0 via 10.1.0.1 table 254");
-	assert_routes(&f->plan.hints, "fd00::/64 src fd00::5 table 254");
+	assert_routes(&f->plan.source_hint_routes, "fd00::/64 src fd00::5 table 254");
 	assert_true(source_routing_has_prefsrc_route(&f->routes, ETH, &f->sources[1]));
 	assert_false(source_routing_has_prefsrc_route(&f->routes, ETH, &f->sources[3]));
 }

@@ -47,19 +47,21 @@ static void rate_and_burst_are_converted_from_bits_to_bytes(void **state)
 static void an_installed_bucket_may_differ_only_by_rounding(void **state)
 {
 	const struct tc_tbf want = { .rate = 1250000, .burst = 100000, .limit = 131250 };
-	const struct tc_tbf_state have = { .rate = 1250000, .limit = 131250, .buffer = 1250000 };
+	const struct tc_tbf_state have = { .rate = 1250000,
+					   .limit = 131250,
+					   .burst_ticks = 1250000 };
 	struct tc_tbf_state other;
 
 	(void)state;
 	assert_true(tc_tbf_matches(&have, &want));
 	other = have;
-	other.buffer += 1000;
+	other.burst_ticks += 1000;
 	assert_true(tc_tbf_matches(&other, &want));
-	other.buffer = have.buffer - 1000;
+	other.burst_ticks = have.burst_ticks - 1000;
 	assert_true(tc_tbf_matches(&other, &want));
-	other.buffer = have.buffer + have.buffer / 100;
+	other.burst_ticks = have.burst_ticks + have.burst_ticks / 100;
 	assert_false(tc_tbf_matches(&other, &want));
-	other.buffer = have.buffer - have.buffer / 100;
+	other.burst_ticks = have.burst_ticks - have.burst_ticks / 100;
 	assert_false(tc_tbf_matches(&other, &want));
 	other = have;
 	other.rate++;
@@ -73,7 +75,7 @@ static void a_burst_that_the_kernel_cannot_show_is_not_compared(void **state)
 {
 	/* 3,436 s in units of 64 ns overflow 32 bits. */
 	const struct tc_tbf want = { .rate = 1250000, .burst = UINT32_MAX, .limit = UINT32_MAX };
-	const struct tc_tbf_state have = { .rate = 1250000, .limit = UINT32_MAX, .buffer = 7 };
+	const struct tc_tbf_state have = { .rate = 1250000, .limit = UINT32_MAX, .burst_ticks = 7 };
 	struct tc_tbf_state other = have;
 
 	(void)state;

@@ -203,7 +203,7 @@ static void answer_upstream_queries(const struct server *s, size_t n)
 				 len);
 	}
 	assert_int_equal(recv(s->silent, packet, sizeof(packet), 0), -1);
-	while (s->udp.forwarded)
+	while (s->udp.forwarded_queries)
 		ev_run(s->udp.loop, EVRUN_ONCE);
 }
 
@@ -314,9 +314,9 @@ static void drops_what_no_intact_server_leaves_behind(void **state)
 
 	next = s->udp;
 	assert_done(dns_udp_server_start(&next, &s->sockets, &lab_err));
-	assert_null(next.forwarded);
+	assert_null(next.forwarded_queries);
 	dns_udp_server_replay(&next);
-	for (const struct udp_query *q = next.forwarded; q; q = q->next, n++)
+	for (const struct udp_query *q = next.forwarded_queries; q; q = q->next, n++)
 		assert_true(dns_get16(q->packet) == 2 || dns_get16(q->packet) == 7);
 	assert_int_equal(n, 2);
 	assert_int_equal(count_upstream_queries(s, 'b'), 1);

@@ -45,7 +45,7 @@ static int add(int writer, const char *set, const char *addresses)
 	struct set_request rq = { .n_sets = 1 };
 	char text[256], *rest = text;
 
-	snprintf(rq.sets[0], sizeof(rq.sets[0]), "%s", set);
+	snprintf(rq.set_names[0], sizeof(rq.set_names[0]), "%s", set);
 	snprintf(text, sizeof(text), "%s", addresses);
 	while (rest)
 		assert_int_equal(ip_parse(strsep(&rest, " "), &rq.addresses[rq.n_addresses++]), 0);

@@ -72,10 +72,10 @@ static void a_line_has_subnets_to_choose_from(void **state)
 			 1);
 	assert_int_equal(grant.max_interfaces, 2);
 	assert_int_equal(ip_parse("10.90.0.70", &ip), 0);
-	assert_true(ip_net_contains(&grant.addresses[0], &ip));
+	assert_true(ip_net_contains(&grant.allowed_addresses[0], &ip));
 	assert_int_equal(ip_parse("fd00::70", &ip), 0);
-	assert_true(ip_net_contains(&grant.addresses[1], &ip));
-	assert_false(ip_is_set(&grant.addresses[2].addr));
+	assert_true(ip_net_contains(&grant.allowed_addresses[1], &ip));
+	assert_false(ip_is_set(&grant.allowed_addresses[2].addr));
 }
 
 #define THREE " addresses=10.0.0.0/8 addresses=10.0.0.0/8 addresses=10.0.0.0/8"

@@ -291,7 +291,7 @@ static void leaving_clears_the_drain_flag_and_old_reports(void **state)
 {
 	char dir[] = "/tmp/heddle-leave-XXXXXX";
 	struct daemon *d = calloc(1, sizeof(*d));
-	struct cluster c = { .daemon = d, .draining = true, .key_in_use_retries = 1 };
+	struct cluster c = { .daemon = d, .draining = true, .duplicate_key_retries = 1 };
 	struct err e;
 
 	(void)state;
@@ -306,7 +306,7 @@ static void leaving_clears_the_drain_flag_and_old_reports(void **state)
 	cluster_end_membership(&c);
 	assert_false(cluster_is_draining(&c));
 	assert_null(c.misbehaving[0].offence);
-	assert_int_equal(c.key_in_use_retries, 0);
+	assert_int_equal(c.duplicate_key_retries, 0);
 
 	cluster_tunnel_free(c.tunnel);
 	ev_loop_destroy(d->loop);

@@ -110,13 +110,13 @@ static void every_key_is_read(void **state)
 	assert_int_equal(c.log_level, LOG_DEBUG);
 	assert_int_equal(c.log_format, LOG_JSON);
 	assert_null(c.metrics.path);
-	assert_int_equal(c.metrics.local.port, 9000);
+	assert_int_equal(c.metrics.loopback_addr.port, 9000);
 	assert_string_equal(c.docker_socket, "/d.sock");
 	assert_int_equal(c.n_trusted_interfaces, 2);
 	assert_string_equal(c.trusted_interfaces[1], "br-lan");
 	assert_int_equal(c.vni_min, 7);
 	assert_int_equal(c.n_pools, 2);
-	assert_int_equal(c.pools[1].size, 26);
+	assert_int_equal(c.pools[1].subnet_prefix_len, 26);
 	assert_false(c.masquerade);
 	assert_true(c.fastpath);
 	assert_false(c.relay);

@@ -93,7 +93,7 @@ static void assign_netd_fields(struct network_def *d)
 {
 	d->vni = d->vni ? d->vni : 4096;
 	for (size_t i = 0; i < d->net.n_subnets; i++) {
-		memset(d->spaces[i].bytes, 0x40 + (int)i, GRANT_ID_LEN);
+		memset(d->address_spaces[i].bytes, 0x40 + (int)i, GRANT_ID_LEN);
 		if (!ip_is_set(&d->net.subnets[i].gateway))
 			d->net.subnets[i].gateway = subnet_ip_at_offset(&d->net.subnets[i], 1);
 	}
@@ -145,7 +145,7 @@ static void another_node_reads_the_same_definition(void **state)
 	assert_int_equal(back.options.mtu, 1400);
 	assert_true(back.options.multicast && !back.options.antispoof && !back.options.masquerade);
 	assert_int_equal(back.net.n_subnets, 2);
-	assert_memory_equal(back.spaces, d.spaces, sizeof(d.spaces));
+	assert_memory_equal(back.address_spaces, d.address_spaces, sizeof(d.address_spaces));
 	assert_string_equal(network_pairs_get(&back.net.labels, "a"), "b");
 }
 

@@ -24,11 +24,11 @@ static struct node_addr hello_at(const char *ip, uint16_t port)
 
 static struct endpoint_advert advert_with(size_t n, const struct node_addr *addrs)
 {
-	struct endpoint_advert c = { .port = 51840, .key = { 7 } };
+	struct endpoint_advert c = { .port = 51840, .public_key = { 7 } };
 
 	for (size_t i = 0; i < n; i++)
 		advert_add_endpoint(&c, &addrs[i]);
-	c.n_local = c.n_addrs;
+	c.n_local_addrs = c.n_addrs;
 
 	return c;
 }
@@ -51,18 +51,18 @@ static void an_advertisement_round_trips(void **state)
 	len = advert_serialize(&c, text);
 	assert_int_equal(advert_parse(text, len, &got), 0);
 	assert_true(advert_equal(&c, &got));
-	assert_int_equal(got.n_local, 2);
+	assert_int_equal(got.n_local_addrs, 2);
 	/* A later release has appended more fields. */
 	assert_int_equal(advert_parse(text, len + 4, &got), 0);
 	assert_true(advert_equal(&c, &got));
 	assert_int_equal(advert_parse(text, len - 3, &got), -EBADMSG);
 	/* An earlier release omits the relay flag and the supported hello types. */
-	c.is_relay = c.has_all_probes = true;
+	c.is_relay = c.supports_all_probe_forms = true;
 	assert_int_equal(advert_serialize(&c, text), len);
 	assert_int_equal(advert_parse(text, len, &got), 0);
-	assert_true(got.is_relay && got.has_all_probes);
+	assert_true(got.is_relay && got.supports_all_probe_forms);
 	assert_int_equal(advert_parse(text, len - 1, &got), 0);
-	assert_true(got.is_relay && !got.has_all_probes);
+	assert_true(got.is_relay && !got.supports_all_probe_forms);
 	assert_int_equal(advert_parse(text, len - 2, &got), 0);
 	assert_false(got.is_relay);
 }
@@ -105,7 +105,7 @@ static void unusable_addresses_are_omitted(void **state)
 	(void)state;
 	assert_int_equal(advert_parse(text, advert_serialize(&c, text), &got), 0);
 	assert_int_equal(got.n_addrs, 1);
-	assert_int_equal(got.n_local, 1);
+	assert_int_equal(got.n_local_addrs, 1);
 	assert_true(node_addr_equal(&got.addrs[0], &addrs[6]));
 }
 

@@ -44,12 +44,12 @@ static void a_pcp_response_gives_the_external_port(void **state)
 	msg[3] = 0;
 	msg[24] ^= 1; /* response to another request */
 	assert_false(pcp_parse_response(&m, msg, 60, &seconds));
-	assert_false(ip_is_set(&m.external.ip));
+	assert_false(ip_is_set(&m.external_endpoint.ip));
 	msg[24] ^= 1;
 	assert_true(pcp_parse_response(&m, msg, 60, &seconds));
 	assert_int_equal(seconds, 3600);
-	assert_true(
-		node_addr_equal(&m.external, &(struct node_addr){ ip_of("203.0.113.21"), 0x1234 }));
+	assert_true(node_addr_equal(&m.external_endpoint,
+				    &(struct node_addr){ ip_of("203.0.113.21"), 0x1234 }));
 }
 
 static void the_client_falls_back_to_nat_pmp(void **state)
@@ -67,11 +67,11 @@ static void the_client_falls_back_to_nat_pmp(void **state)
 	assert_int_equal(pcp_build_request(&m, msg), 2);
 	assert_true(pcp_parse_response(&m, address, sizeof(address), &seconds));
 	assert_int_equal(pcp_build_request(&m, msg), 12);
-	assert_false(ip_is_set(&m.external.ip));
+	assert_false(ip_is_set(&m.external_endpoint.ip));
 	assert_true(pcp_parse_response(&m, port, sizeof(port), &seconds));
 	assert_int_equal(seconds, 3600);
-	assert_true(
-		node_addr_equal(&m.external, &(struct node_addr){ ip_of("203.0.113.21"), 0x1234 }));
+	assert_true(node_addr_equal(&m.external_endpoint,
+				    &(struct node_addr){ ip_of("203.0.113.21"), 0x1234 }));
 }
 
 /* ---- with a mock router on the loopback interface -------------------------- */
@@ -137,7 +137,7 @@ static void client_start(struct router *r)
 	pcp_init(&r->client, r->loop, 51840, on_changed, r->loop);
 	pcp_request_mapping(&r->client, &router, secret);
 	ev_run(r->loop, 0);
-	assert_int_equal(r->client.external.ip.bytes[3], r->external);
+	assert_int_equal(r->client.external_endpoint.ip.bytes[3], r->external);
 }
 
 static void router_start(struct router *r)
@@ -182,7 +182,7 @@ static void an_announcement_renews_the_mapping(void **state)
 		assert_true(sendto(r.io.fd, announcement, pmp ? 12 : 24, 0,
 				   (const struct sockaddr *)&all, sizeof(all)) > 0);
 		ev_run(r.loop, 0);
-		assert_true(node_addr_equal(&r.client.external,
+		assert_true(node_addr_equal(&r.client.external_endpoint,
 					    &(struct node_addr){ ip_of("203.0.113.22"), 51840 }));
 		router_stop(&r);
 	}
@@ -196,7 +196,7 @@ static void a_mapping_that_is_not_renewed_expires(void **state)
 	router_start(&r);
 	r.silent = true;
 	ev_run(r.loop, 0);
-	assert_false(ip_is_set(&r.client.external.ip));
+	assert_false(ip_is_set(&r.client.external_endpoint.ip));
 	router_stop(&r);
 }
 

@@ -25,10 +25,10 @@ static struct wg_node node_with(uint8_t key, uint8_t older)
 			     .underlay_ip = ip_of("10.0.0.2"),
 			     .n_tunnels = older ? 2 : 1 };
 
-	memset(n.tunnels[0].key, key, WG_KEY_LEN);
-	memset(n.tunnels[1].key, older, WG_KEY_LEN);
+	memset(n.tunnels[0].public_key, key, WG_KEY_LEN);
+	memset(n.tunnels[1].public_key, older, WG_KEY_LEN);
 	n.tunnels[0].port = 51840;
-	n.tunnels[0].slot = older ? 1 : 0;
+	n.tunnels[0].interface_slot = older ? 1 : 0;
 	n.tunnels[1].port = 51841;
 
 	return n;
@@ -111,7 +111,7 @@ static void a_node_without_rows_is_no_peer(void **state)
 	step(&s, &n);
 	assert_int_equal(compare(&s, NULL, &v), 1);
 	assert_true(v[0].remove);
-	assert_memory_equal(v[0].key, n.tunnels[0].key, WG_KEY_LEN);
+	assert_memory_equal(v[0].key, n.tunnels[0].public_key, WG_KEY_LEN);
 	free(v);
 	wg_state_clear(&s);
 }
@@ -217,7 +217,7 @@ static void the_wireguard_go_response_is_parsed(void **state)
 	assert_int_equal(s.peers[0].tx_bytes, 6);
 	assert_int_equal(s.peers[0].keepalive_s, 25);
 	assert_int_equal(s.peers[0].n_ips, 1);
-	assert_int_equal(s.peers[0].net.len, 8);
+	assert_int_equal(s.peers[0].allowed_prefix.len, 8);
 	assert_true(s.peers[0].has_more_ips);
 	assert_int_equal(wg_uapi_parse(refused, &s), -EADDRINUSE);
 	assert_int_equal(wg_uapi_parse(damaged, &s), -EBADMSG);

@@ -50,7 +50,7 @@ static void a_failing_tunnel_filter_does_not_block_the_vxlan_filter(void **state
 	static const struct plane_network net = { .id = { "web" },
 						  .name = "web",
 						  .vni = 77,
-						  .port = 4789,
+						  .vxlan_port = 4789,
 						  .gateway_mac = { 2, 0, 0, 0, 0, 1 },
 						  .node_mac = { 2, 0, 0, 0, 0, 2 } };
 	static const struct ip_addr own = { AF_INET, { 192, 0, 2, 2 } };
@@ -99,7 +99,7 @@ static void several_networks_with_fastpath_are_served(void **state)
 		const struct plane_network net = { .id = { { i } },
 						   .name = "web",
 						   .vni = i,
-						   .port = 4789,
+						   .vxlan_port = 4789,
 						   .fastpath = FASTPATH_FORCED,
 						   .gateway_mac = { 2, 0, 0, 0, i, 1 },
 						   .node_mac = { 2, 0, 0, 0, i, 2 } };
@@ -193,10 +193,10 @@ static void a_shared_vtep_stays_until_its_last_node_is_removed(void **state)
 	assert_done(lb_set_mesh_peer(b, &second, &vtep, &lab_err));
 
 	assert_done(lb_set_mesh_peer(b, &first, &none, &lab_err));
-	assert_int_equal(p->nets->entries.n_desired[ENTRY_PEER], 1);
-	assert_int_equal(p->nets->entries.n_desired[ENTRY_FDB], 1);
+	assert_int_equal(p->nets->fdb.n_desired[ENTRY_PEER], 1);
+	assert_int_equal(p->nets->fdb.n_desired[ENTRY_FDB], 1);
 	assert_done(lb_set_mesh_peer(b, &second, &none, &lab_err));
-	assert_int_equal(p->nets->entries.n_desired[ENTRY_PEER], 0);
+	assert_int_equal(p->nets->fdb.n_desired[ENTRY_PEER], 0);
 
 	lb_free(b);
 	plane_free(p);

@@ -16,9 +16,9 @@ static void count_change(void *ctx)
 
 static void wait_for_queries(struct ev_loop *loop, const struct seed_resolver *l)
 {
-	for (int i = 0; i < 300 && (l->stale || l->n_queries > 0); i++)
+	for (int i = 0; i < 300 && (l->queries_are_stale || l->n_queries > 0); i++)
 		ev_run(loop, EVRUN_ONCE);
-	assert_false(l->stale || l->n_queries > 0);
+	assert_false(l->queries_are_stale || l->n_queries > 0);
 }
 
 static void a_reload_does_not_accumulate_resolved_addresses(void **)

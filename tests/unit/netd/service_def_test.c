@@ -33,7 +33,8 @@ static struct definition defined(const char *name, const char *body)
 
 static void another_node_reads_the_same_service(void **state)
 {
-	struct service_def d = { .n_vips = 2, .settings = { .n_ports = 2, .affinity = true } };
+	struct service_def d = { .n_vips = 2,
+				 .settings = { .n_ports = 2, .session_affinity = true } };
 	AUTO(service_def_clear) struct service_def back = { 0 };
 	AUTO_FREE char *text = NULL;
 	struct definition of;
@@ -57,7 +58,7 @@ static void another_node_reads_the_same_service(void **state)
 	assert_memory_equal(&back.vips[0], &d.vips[0], sizeof(d.vips[0]));
 	assert_memory_equal(&back.vips[1], &d.vips[1], sizeof(d.vips[1]));
 	assert_int_equal(back.settings.n_ports, 2);
-	assert_true(back.settings.affinity && back.settings.ports[1].host_mode);
+	assert_true(back.settings.session_affinity && back.settings.ports[1].host_mode);
 	assert_int_equal(back.settings.ports[0].published, 8080);
 	assert_int_equal(back.settings.ports[1].proto, IPPROTO_UDP);
 	assert_string_equal(network_pairs_get(&back.settings.labels, "a"), "b");

@@ -33,7 +33,7 @@ static void failed_recreation_keeps_the_blackhole_routes(void **state)
 {
 	struct nl *nl = lab_nl(state);
 	const struct sockaddr_in any = { .sin_family = AF_INET, .sin_port = htons(PORT) };
-	struct tunnel_interface want = { .self.bytes = { 1 }, .secret = { 8 }, .port = PORT };
+	struct tunnel_interface want = { .self.bytes = { 1 }, .private_key = { 8 }, .port = PORT };
 	AUTO_FD int squatter = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	int index;
 
@@ -43,7 +43,7 @@ static void failed_recreation_keeps_the_blackhole_routes(void **state)
 	assert_true(tunnel_interface_ensure(nl, &want, &index, &lab_err) < 0);
 	assert_int_equal(count_blackhole_routes(), 0);
 
-	want.in_use = true;
+	want.keeps_blackhole_routes = true;
 	assert_true(tunnel_interface_ensure(nl, &want, &index, &lab_err) < 0);
 	assert_int_equal(count_blackhole_routes(), 2);
 

@@ -52,7 +52,7 @@ static int set_up_counts(void **state)
 static void reply_to_all(void)
 {
 	for (int i = 0; i < NODES; i++) {
-		struct endpoint_info one = { .container = "first" };
+		struct endpoint_info one = { .container_or_endpoint_id = "first" };
 
 		if (asked[i].request_id == 0)
 			continue;
@@ -99,11 +99,11 @@ static void every_node_answers_with_its_number_of_containers(void **state)
 	assert_false(counted_of(of, 1)->answered);
 	query_and_reply(STEP * 2);
 	assert_true(counted_of(of, 1)->answered);
-	assert_int_equal(counted_of(of, 1)->containers, 2);
-	assert_true(endpoint_decode_row(counted_of(of, 1)->sample, &t));
-	assert_string_equal(t.container, "first");
+	assert_int_equal(counted_of(of, 1)->n_containers, 2);
+	assert_true(endpoint_decode_row(counted_of(of, 1)->sample_row, &t));
+	assert_string_equal(t.container_or_endpoint_id, "first");
 	assert_true(counted_of(of, 2)->answered);
-	assert_int_equal(counted_of(of, 2)->containers, 0);
+	assert_int_equal(counted_of(of, 2)->n_containers, 0);
 	assert_int_equal(nodes[0].heard[EVENT_COUNT_REPLY], 2);
 	endpoint_count_free(of);
 }
@@ -136,7 +136,7 @@ static void a_node_that_left_has_no_containers(void **state)
 	gossip_leave_cluster(nodes[2].gossip, now);
 	run(1000);
 	assert_true(counted_of(of, 2)->answered);
-	assert_int_equal(counted_of(of, 2)->containers, 0);
+	assert_int_equal(counted_of(of, 2)->n_containers, 0);
 	endpoint_count_free(of);
 }
 

@@ -39,7 +39,7 @@ static void all_fields_of_an_endpoint_are_read(void **state)
 		.mac = { 2, 1, 2, 3, 4, 5 },
 		.ips = { ip_of("10.1.0.5"), ip_of("fd01::5") },
 		.n_ips = 2,
-		.container = "0123456789abcdef",
+		.container_or_endpoint_id = "0123456789abcdef",
 		.engine_container_id = "fedcba9876543210",
 		.ifname = "eth0",
 		.names = { "web", "www" },
@@ -54,7 +54,7 @@ static void all_fields_of_an_endpoint_are_read(void **state)
 	assert_memory_equal(t.mac, said.mac, 6);
 	assert_int_equal(t.n_ips, 2);
 	assert_true(ip_equal(&t.ips[0], &said.ips[0]) && ip_equal(&t.ips[1], &said.ips[1]));
-	assert_string_equal(t.container, said.container);
+	assert_string_equal(t.container_or_endpoint_id, said.container_or_endpoint_id);
 	assert_string_equal(endpoint_get_id(&t), said.engine_container_id);
 	assert_string_equal(t.ifname, "eth0");
 	assert_int_equal(t.n_names, 2);
@@ -157,7 +157,8 @@ static void an_endpoint_that_is_too_large_for_a_row_is_refused(void **state)
 
 static void the_engine_id_yields_to_names_and_health(void **state)
 {
-	struct endpoint_info said = { .container = "e1", .n_names = 7, .health = 2 }, t;
+	struct endpoint_info said = { .container_or_endpoint_id = "e1", .n_names = 7, .health = 2 },
+			     t;
 	struct row *row;
 
 	(void)state;
@@ -180,7 +181,7 @@ static void an_invalid_engine_id_is_ignored(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-		struct endpoint_info sent = { .container = "e1" }, t;
+		struct endpoint_info sent = { .container_or_endpoint_id = "e1" }, t;
 		struct row *row;
 
 		snprintf(sent.engine_container_id, sizeof(sent.engine_container_id), "%s", bad[i]);

@@ -32,7 +32,7 @@ static void a_profile_round_trips(void **state)
 	assert_string_equal(read->name, "node-3");
 	assert_int_equal(read->generation, 9);
 	assert_int_equal(read->version, 4);
-	assert_false(version_is_known(&read->software));
+	assert_false(version_is_known(&read->software_version));
 	assert_int_equal(member_profile_cmp(made, read), 0);
 	assert_memory_equal(made->bytes, read->bytes, made->len);
 	member_profile_free(made);
@@ -171,7 +171,7 @@ static void a_signed_message_is_valid_only_as_its_own_kind(void **state)
 	struct person p = person_of(0);
 	struct profile *profile = profile_of(w, &p, "a", 1, 1);
 	struct grant *link = grant_create(&env, p.key, &(struct grant_body){ .count = 9 });
-	struct forget forget = { .generation = 1 };
+	struct forget forget = { .subject_generation = 1 };
 	struct signed_head head;
 	uint8_t content[256];
 

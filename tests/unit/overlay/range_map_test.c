@@ -102,7 +102,7 @@ static int owner(const struct range_map *t, uint64_t number)
 
 	for (int i = 0; i < NODES; i++)
 		if (node_id_equal(range_owner(run), &nodes[i].id))
-			return i + (run->frozen ? 10 : 0);
+			return i + (run->frozen_by_conflict ? 10 : 0);
 
 	return -1;
 }
@@ -118,10 +118,10 @@ static void assert_same_transfer(const struct grant_body *a, const struct grant_
 	assert_int_equal(a->count, b->count);
 	assert_int_equal(a->depth, b->depth);
 	assert_true(node_id_equal(&a->grantee, &b->grantee));
-	assert_int_equal(a->generation, b->generation);
+	assert_int_equal(a->grantee_generation, b->grantee_generation);
 	assert_int_equal(a->request_id, b->request_id);
 	assert_int_equal(a->sequence, b->sequence);
-	assert_int_equal(a->unfreezes, b->unfreezes);
+	assert_int_equal(a->resolves_conflict, b->resolves_conflict);
 	assert_memory_equal(a->nonce, b->nonce, sizeof(a->nonce));
 }
 
@@ -273,7 +273,7 @@ static struct fork make_fork(void)
 						  .depth = 2,
 						  .grantee = nodes[1].id,
 						  .sequence = ++sequence[1],
-						  .unfreezes = true });
+						  .resolves_conflict = true });
 
 	return f;
 }

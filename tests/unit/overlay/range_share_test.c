@@ -26,7 +26,7 @@ static void match_peer_ledger(void)
 
 static void create_subnet(uint64_t size)
 {
-	offer = (struct share_offer){ .within = { 16, size - 17 } };
+	offer = (struct share_offer){ .shareable_range = { 16, size - 17 } };
 	assert_int_equal(blocks_create_address_space(blocks, size, &offer.space, world->now, NULL),
 			 0);
 }
@@ -161,7 +161,7 @@ static void two_members_share_nothing(void **)
 
 static void a_peer_confirms_the_ledger_before_and_after_a_share(void **)
 {
-	blocks->has_matched_peer = false;
+	blocks->ledger_has_matched_peer = false;
 	assert_int_equal(give(), SHARE_NOT_READY);
 	match_peer_ledger();
 	assert_int_equal(give(), SHARE_GIVEN);

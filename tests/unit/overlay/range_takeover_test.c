@@ -58,7 +58,7 @@ static void receive(uint8_t kind, const uint8_t *bytes, size_t len)
 static void receive_forget(uint32_t generation)
 {
 	struct forget f = { .subject = lost.id,
-			    .generation = generation,
+			    .subject_generation = generation,
 			    .state = FORGET_COMPLETE };
 
 	memcpy(f.issuer_key, issuer.key, NODE_KEY_LEN);
@@ -71,7 +71,9 @@ static void receive_forget(uint32_t generation)
 /* Return: the id of a grant of a whole space that @to has signed for itself. */
 static struct grant_id receive_grant(const struct person *to, const struct grant_id *root)
 {
-	struct grant_body body = { .count = 8, .grantee = to->id, .generation = 1, .sequence = 1 };
+	struct grant_body body = {
+		.count = 8, .grantee = to->id, .grantee_generation = 1, .sequence = 1
+	};
 	struct grant *grant;
 	struct grant_id id;
 

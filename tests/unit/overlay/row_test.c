@@ -101,7 +101,7 @@ static struct row_change *publish_row(struct owner *o, uint8_t key, const char *
 	of.version = o->version;
 	of.base_version = o->last_place == c->row->leaf.key_hash ? o->last_horizon
 								 : table_version(&o->table);
-	assert_int_equal(row_table_root_after_change(&o->table, c->row, of.root), 0);
+	assert_int_equal(row_table_root_after_change(&o->table, c->row, of.merkle_root), 0);
 	memcpy(of.change_hash, c->row->leaf.hash, MERKLE_HASH_LEN);
 	row_head_sign(&env, &of, &c->head);
 	o->last_place = c->row->leaf.key_hash;
@@ -159,7 +159,7 @@ static void a_head_round_trips(void **state)
 				 .version = 7ULL << 32 | 9,
 				 .base_version = 7ULL << 32 | 8,
 				 .change_hash = { 1 },
-				 .root = { 2 } };
+				 .merkle_root = { 2 } };
 	struct signed_head h, back;
 	row_SignedHead m;
 
@@ -349,7 +349,8 @@ static bool replace_with_many(struct row_table *t, uint16_t n, uint16_t value_le
 	}
 	qsort((void *)rows, n, sizeof(struct row *), cmp_rows);
 	head->head.version = 1;
-	merkle_root(&(struct merkle_leaves){ nth_leaf, (const void *)rows, n }, head->head.root);
+	merkle_root(&(struct merkle_leaves){ nth_leaf, (const void *)rows, n },
+		    head->head.merkle_root);
 	if (row_table_replace(t, head, rows, n, NULL))
 		return true;
 	for (uint16_t i = 0; i < n; i++)

@@ -736,7 +736,7 @@ static void captured_hellos_are_not_amplified(void **state)
 static void bulk_data_goes_only_to_a_verified_address(void **state)
 {
 	struct lab *l = *state;
-	struct channel_allowance *allowed = &l->host_b.in.allowance;
+	struct channel_allowance *allowed = &l->host_b.in.reply_allowance;
 	struct datagram d;
 
 	establish_session(l, &l->host_a, &l->host_b);
@@ -851,8 +851,8 @@ static void a_node_of_an_earlier_version_gets_frames_that_it_reads(void **state)
 	struct datagram d;
 
 	establish_session(l, &l->host_a, &l->host_b);
-	l->host_a.sessions.slots[sessions_find_by_node_id(&l->host_a.sessions, &peer.id)].siv =
-		false;
+	l->host_a.sessions.slots[sessions_find_by_node_id(&l->host_a.sessions, &peer.id)]
+		.supports_siv = false;
 	d = send_message(&l->host_a, &l->host_b, "ping");
 	assert_int_equal(d.bytes[3], 0);
 	assert_received(l, &l->host_b, &l->host_a, &d, "ping");

@@ -114,10 +114,10 @@ static void the_last_suspicion_moves_to_the_slot_of_an_ended_one(void **state)
 	(void)suspicion_begin(&t, 8, 100, false, 1000, &set, 1000);
 	(void)suspicion_begin(&t, 9, 100, false, 1000, &set, 2000);
 	assert_int_equal(suspicion_end(&t, 0), 9);
-	assert_int_equal(t.items[0].member, 9);
+	assert_int_equal(t.items[0].member_slot, 9);
 	assert_int_equal(t.next_deadline, 73000);
 	assert_int_equal(suspicion_next_expired(&t, 72999), -1);
-	assert_int_equal(t.items[suspicion_next_expired(&t, 73000)].member, 8);
+	assert_int_equal(t.items[suspicion_next_expired(&t, 73000)].member_slot, 8);
 	assert_int_equal(suspicion_end(&t, 1), MEMBER_NONE);
 	free(t.items);
 }

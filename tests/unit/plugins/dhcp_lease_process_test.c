@@ -66,7 +66,7 @@ time_t time(time_t *ret)
 /* Start a renewal process that resumes a lease on eth0 whose server is gone. */
 static pid_t start_renewal_process(const char *file, int64_t expires, time_t wall_step)
 {
-	const struct dhcp_options o = { .host_prefix = "",
+	const struct dhcp_options o = { .netns_path_prefix = "",
 					.timeout_ms = 200,
 					.max_backoff_ms = 200 };
 	AUTO_JSON json_t *lease = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:I}", "network", "lan",

@@ -15,9 +15,10 @@
 	decode_ack(lease, (uint8_t[]){ __VA_ARGS__ }, sizeof((uint8_t[]){ __VA_ARGS__ }))
 
 static const uint8_t extras[] = { 12, 1, 'h', 61, 3, 0, 'c', '1', 60, 1, 'v' };
-static const struct dhcp_client_message request = {
-	.type = DHCP_REQUEST, .id = 7, .extras = extras, .extras_len = sizeof(extras)
-};
+static const struct dhcp_client_message request = { .type = DHCP_REQUEST,
+						    .xid = 7,
+						    .encoded_options = extras,
+						    .encoded_options_len = sizeof(extras) };
 
 static int decode_ack(struct dhcp_lease *ret, const uint8_t *options, size_t len)
 {

@@ -387,7 +387,7 @@ WRAP(int, dhcp_address_restore, const char *, json_t *, struct err *)
 /* Run a daemon for @ms.  Without a lease file, it gets an ADD. */
 static void run_daemon(const char *file, int64_t ms, bool as_of_2_3_0)
 {
-	static const struct dhcp_options o = { .host_prefix = "",
+	static const struct dhcp_options o = { .netns_path_prefix = "",
 					       .timeout_ms = 10000,
 					       .max_backoff_ms = 62000,
 					       .add_timeout_ms = DHCP_RESEND_TIMEOUT_MS };

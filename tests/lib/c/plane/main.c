@@ -99,7 +99,7 @@ static int do_serve(struct driver *d, const struct args *a, struct err *e)
 {
 	struct plane_network net = { .name = word(a, 2),
 				     .vni = (uint32_t)atoi(word(a, 3)),
-				     .port = (uint16_t)atoi(word(a, 4)),
+				     .vxlan_port = (uint16_t)atoi(word(a, 4)),
 				     .mtu = (uint32_t)atoi(word(a, 5)) };
 	int r = read_id(word(a, 1), &net.id, e);
 

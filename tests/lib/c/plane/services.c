@@ -110,7 +110,7 @@ static int read_rest(const struct args *a, struct lb_service *s, struct lb_port 
 
 	for (size_t i = 5; r == 0 && i < a->count; i++) {
 		if (strcmp(a->of[i], "affinity") == 0)
-			s->affinity = true;
+			s->session_affinity = true;
 		else if (strcmp(a->of[i], "internal") == 0)
 			s->internal = true;
 		else if (strchr(a->of[i], '@'))

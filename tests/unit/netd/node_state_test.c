@@ -72,6 +72,37 @@ static void restart(struct lab *lab)
 	open_lab(lab);
 }
 
+/* These structures have padding, so they are compared by member. */
+#define assert_member_equal(a, b, member)                                                          \
+	assert_memory_equal(&(a)->member, &(b)->member, sizeof((a)->member))
+
+static void assert_keyrings_equal(const struct keyring *a, const struct keyring *b)
+{
+	assert_int_equal(keyring_version_cmp(&a->version, &b->version), 0);
+	assert_member_equal(a, b, version.signature);
+	assert_member_equal(a, b, key);
+	assert_member_equal(a, b, has_key);
+}
+
+static void assert_node_states_equal(const struct node_state *a, const struct node_state *b)
+{
+	assert_member_equal(a, b, identity);
+	assert_member_equal(a, b, has_identity);
+	assert_member_equal(a, b, generation);
+	assert_member_equal(a, b, is_member);
+	assert_member_equal(a, b, name);
+	assert_member_equal(a, b, cluster_key);
+	assert_member_equal(a, b, certificate);
+	assert_member_equal(a, b, is_admitter);
+	assert_member_equal(a, b, cluster_identity);
+	assert_member_equal(a, b, has_tunnel);
+	assert_member_equal(a, b, is_founder);
+	assert_member_equal(a, b, join_pending);
+	assert_member_equal(a, b, join_token);
+	assert_member_equal(a, b, join_addrs.count);
+	assert_keyrings_equal(&a->keyring, &b->keyring);
+}
+
 static void a_new_store_has_no_identity_and_no_cluster(void **state)
 {
 	struct lab *lab = *state;
@@ -93,7 +124,7 @@ static void the_founder_of_a_cluster_is_its_first_member(void **state)
 			 0);
 	before = lab->self;
 	restart(lab);
-	assert_memory_equal(&lab->self, &before, sizeof(before));
+	assert_node_states_equal(&lab->self, &before);
 	assert_true(lab->self.is_member && lab->self.is_admitter && lab->self.is_founder);
 	assert_string_equal(lab->self.name, "kiln-1");
 	assert_true(certificate_verify_membership(lab->self.cluster_key, lab->self.identity.key,
@@ -190,7 +221,7 @@ static void a_pending_join_is_stored_until_it_completes(void **state)
 	assert_false(lab->self.is_admitter);
 	assert_true(node_id_equal(&lab->self.identity.id, &id));
 	assert_string_equal(lab->self.name, "kiln-9");
-	assert_memory_equal(&lab->self.keyring, &by.keyring, sizeof(by.keyring));
+	assert_keyrings_equal(&lab->self.keyring, &by.keyring);
 	assert_int_equal(node_state_save_pending_join(lab->store, &lab->self, "t", &addrs, NULL,
 						      &err),
 			 -EEXIST);
@@ -250,11 +281,11 @@ static void a_restart_does_not_change_the_keyring(void **state)
 			 1); /* the new key has not arrived yet */
 	assert_int_equal(node_state_save_keyring(lab->store, &lab->self, &ring, &err), 0);
 	restart(lab);
-	assert_memory_equal(&lab->self.keyring, &ring, sizeof(ring));
+	assert_keyrings_equal(&lab->self.keyring, &ring);
 	assert_int_equal(keyring_install_key(&ring, key), 0);
 	assert_int_equal(node_state_save_keyring(lab->store, &lab->self, &ring, &err), 0);
 	restart(lab);
-	assert_memory_equal(&lab->self.keyring, &ring, sizeof(ring));
+	assert_keyrings_equal(&lab->self.keyring, &ring);
 }
 
 static void put_record(struct lab *lab)

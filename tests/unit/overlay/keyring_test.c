@@ -98,6 +98,16 @@ static int read_version(const struct keyring_version *o, struct keyring_version 
 
 /* ---- keyring versions ------------------------------------------------------ */
 
+/* The structure has padding, so it is compared by member. */
+static void assert_versions_equal(const struct keyring_version *a, const struct keyring_version *b)
+{
+	assert_int_equal(a->number, b->number);
+	assert_int_equal(a->n_keys, b->n_keys);
+	assert_int_equal(a->primary_index, b->primary_index);
+	assert_memory_equal(a->key_hashes, b->key_hashes, sizeof(a->key_hashes));
+	assert_memory_equal(a->signature, b->signature, sizeof(a->signature));
+}
+
 static void a_rotation_takes_three_keyring_versions(void **state)
 {
 	struct keyring_version first = first_version(), add = then_add(&first, 2),
@@ -119,7 +129,7 @@ static void a_rotation_takes_three_keyring_versions(void **state)
 	assert_null(keyring_find_key_by_id(&r, id_of(1)));
 
 	assert_int_equal(read_version(&last, &got), 0);
-	assert_memory_equal(&got, &last, sizeof(got));
+	assert_versions_equal(&got, &last);
 	assert_int_equal(got.number, 4);
 }
 
@@ -262,7 +272,7 @@ static void two_keyring_versions_with_one_number_have_one_winner(void **state)
 	keyring_apply_version(&one, &y);
 	keyring_apply_version(&other, &y);
 	keyring_apply_version(&other, &x);
-	assert_memory_equal(&one.version, &other.version, sizeof(one.version));
+	assert_versions_equal(&one.version, &other.version);
 }
 
 /* ---- keys ---------------------------------------------------------------- */

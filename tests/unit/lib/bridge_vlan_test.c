@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* bridge_vlan_test - the name of a VLAN's gateway interface, and how it appears in a CNI result */
+/* bridge_vlan_test - the name and lookup of a VLAN's gateway interface, and how it appears in a CNI result */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,11 +8,15 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <libmnl/libmnl.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/cni/attachment.h"
 #include "lib/cni/result.h"
 #include "lib/kernel/bridge.h"
+#include "lib/kernel/link.h"
+#include "lib/kernel/nl.h"
 
 static void the_gateway_name_is_derived_from_the_bridge_name(void **state)
 {
@@ -57,12 +62,36 @@ static void untagged_frames_belong_to_one_vlan(void **state)
 			 BRIDGE_VLAN_MEMBER | BRIDGE_VLAN_UNTAGGED | BRIDGE_VLAN_PVID);
 }
 
+ssize_t __wrap_mnl_socket_sendto(const struct mnl_socket *nl, const void *buf, size_t n);
+
+/* No request reaches the kernel. */
+ssize_t __wrap_mnl_socket_sendto(const struct mnl_socket *, const void *, size_t)
+{
+	errno = ENOMEM;
+
+	return -1;
+}
+
+static void a_failed_lookup_of_the_gateway_is_reported(void **state)
+{
+	const struct link bridge = { .name = "br0" };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct err err = { 0 };
+	struct link gateway;
+
+	(void)state;
+	assert_int_equal(nl_open(NETLINK_ROUTE, &nl, &err), 0);
+	assert_int_equal(bridge_vlan_ensure_gateway(nl, &bridge, 100, &gateway, &err), -ENOMEM);
+	assert_non_null(strstr(err.msg, "look up the interface br0.100"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_gateway_name_is_derived_from_the_bridge_name),
 		cmocka_unit_test(packets_use_the_vlan_gateway_or_else_the_first_interface),
 		cmocka_unit_test(untagged_frames_belong_to_one_vlan),
+		cmocka_unit_test(a_failed_lookup_of_the_gateway_is_reported),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -352,3 +352,13 @@ delegate_fails() {
 	echo 'not a program' >"$BATS_TEST_TMPDIR/delegates/custom-ipam"
 	delegate_fails
 }
+
+@test "overlay refuses an IPAM plugin, and an interface name that is not UTF-8" {
+	local config
+	config=$(jq -nc --arg socket "$BATS_TEST_TMPDIR/netd.sock" '{cniVersion: "1.1.0", name: "span", type: "overlay", $socket}')
+	cni ADD overlay "$(jq -c '.ipam.type = "host-local"' <<<"$config")" id c1 eth0
+	assert_error 2 'remove ipam'
+	cni ADD overlay "$config" id c1 $'eth\xff'
+	assert_fails CNI_IFNAME UTF-8
+	assert_nothing_left
+}

@@ -445,6 +445,48 @@ keeps_nothing() { [[ -z $(ls "$BATS_TEST_TMPDIR/dhcp.sock.leases") ]]; }
 	assert_error 7 'ipam.request[0].option' colour host-name
 }
 
+@test "an option's value comes from CNI_ARGS, and the result has the server's DNS settings" {
+	stop_server
+	LEASE=$'option dns 192.168.1.53 192.168.1.54\noption domain home.example' start_server
+	CNI_ARGS='IgnoreUnknown=1;K8S_POD_NAMESPACE=shop;K8S_POD_NAME=web;K8S_POD_UID=1' \
+		cni_add bridge c1 "$(dhcp_conf 'del(.dns) | .ipam.provide = [{option: "host-name", fromArg: "K8S_POD_NAME"}]')"
+	assert_json '.dns == {nameservers: ["192.168.1.53", "192.168.1.54"], domain: "home.example"}'
+	wait_for 30 is_leased_to ' web '
+}
+
+@test "a lease that cannot be saved is released" {
+	local dir=$BATS_TEST_TMPDIR/dhcp.sock.leases
+	rmdir "$dir"
+	cni ADD bridge "$(dhcp_conf)" c1 c1 eth0
+	assert_fails 'save a lease'
+	assert_nothing_left
+	mkdir "$dir"
+	# The server has only one address.
+	cni ADD bridge "$(dhcp_conf)" c2 c1 eth0
+	assert_ok
+}
+
+@test "a running daemon drops the lease of a container that has ended without DEL" {
+	stop_server
+	SECONDS_LEASED=6 start_server
+	cni_add bridge c1 "$(dhcp_conf)"
+	not keeps_nothing
+	netns_del c1
+	wait_for keeps_nothing
+}
+
+@test "the daemon serves the socket that systemd passes, and leaves it in place" {
+	local socket=$BATS_TEST_TMPDIR/dhcp.sock daemon
+	kill_and_wait "$(cat "$BATS_TEST_TMPDIR/dhcp.pid")"
+	started systemd-socket-activate --seqpacket --listen "$socket" "$DHCP" daemon -socketpath "$socket"
+	daemon=$!
+	wait_for grep -q '^Listening on' "$BATS_TEST_TMPDIR/log"
+	cni_add bridge c1 "$(dhcp_conf)"
+	reaches c1 192.168.1.1
+	kill_and_wait "$daemon"
+	[[ -S $socket ]]
+}
+
 @test "a failing ADD releases its address before it removes the port" {
 	in_ns host ip addr add 10.9.9.1/24 dev lows0
 	cni ADD bridge "$(dhcp_conf '.isGateway = true')" c1 c1 eth0

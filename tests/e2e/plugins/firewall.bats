@@ -44,6 +44,40 @@ teardown() { lab_teardown; }
 	assert_no_firewall_state
 }
 
+@test "ADD takes its rule back if iptables is the legacy variant and the drop is in nftables" {
+	local bin=$BATS_TEST_TMPDIR/bin chain variant before
+	in_ns host iptables-legacy -S >/dev/null || skip "kernel: no legacy iptables"
+	mkdir "$bin"
+	ln -s "$(command -v iptables-legacy-restore)" "$bin/iptables-restore"
+	firewall_join c1 a
+	# The rule goes into the chain that drops.
+	for chain in FORWARD site; do
+		for variant in nft legacy; do
+			in_ns host "iptables-$variant-restore" <<-END
+				*filter
+				:site -
+				-A FORWARD -j site
+				-A $chain -i wan0 -j ACCEPT
+				-A $chain -j DROP
+				COMMIT
+			END
+		done
+		before=$(in_ns host iptables-legacy -S)
+		PATH=$bin:$PATH firewall_admit c1 a
+		assert_fails 'choose the nft variant'
+		diff <(echo "$before") <(in_ns host iptables-legacy -S)
+		assert_no_firewall_state
+	done
+}
+
+@test "the chained plugin refuses an allow-list that only bridge and overlay can apply" {
+	firewall_join c1 a
+	keys[a]='.egress = [{to: "internet"}]'
+	firewall_admit c1 a
+	assert_error 7 'move them there'
+	assert_no_firewall_state
+}
+
 @test "same-bridge: neighbours reach each other, networks do not, all reach the outside" {
 	local on
 	policies=([a]=same-bridge [b]=same-bridge)

@@ -97,7 +97,7 @@ lo_is_up() { [[ $(link_json c1 lo '.flags | index("UP") != null') == true ]]; }
 	lo_is_up
 }
 
-@test "loopback: CHECK fails while lo is down" {
+@test "loopback: CHECK fails while lo is down, and REPAIR sets it up" {
 	local config
 	cni ADD loopback "$(conf loopback)" id c1 lo
 	config=$(with_prev "$(conf loopback)")
@@ -106,6 +106,9 @@ lo_is_up() { [[ $(link_json c1 lo '.flags | index("UP") != null') == true ]]; }
 	in_ns c1 ip link set lo down
 	cni CHECK loopback "$config" id c1 lo
 	assert_error 100 lo
+	cni REPAIR loopback "$config" id c1 lo
+	assert_ok
+	reaches c1 127.0.0.1
 }
 
 @test "loopback: DEL sets lo down, and succeeds without a namespace" {

@@ -216,6 +216,13 @@ tap_of() { link_json "$1" eth0 '.linkinfo.info_data | "\(.type) \(.multi_queue) 
 	link_exists c1 blue
 }
 
+@test "vrf: STATUS checks the config" {
+	cni STATUS vrf "$(chained vrf vrf)"
+	assert_silent
+	cni STATUS vrf "$(chained vrf vrf 'del(.vrfname)')"
+	assert_error 7 'needs a name'
+}
+
 # A bridge stands in for the VRF, so that this test runs on any kernel.
 @test "vrf: CHECK reports a missing device, an interface outside it, another table or kind, and a device that is down" {
 	local vrf

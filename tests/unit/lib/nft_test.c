@@ -526,6 +526,18 @@ static void an_empty_batch_is_not_sent(void **state)
 
 #define IN_LAB(test) cmocka_unit_test_setup_teardown(test, lab_setup, lab_teardown)
 
+static void retries_end_if_the_ruleset_keeps_changing(void **state)
+{
+	int r = -ERESTART, tries = 0;
+
+	(void)state;
+	while (nft_should_retry(&r, &tries, &lab_err))
+		assert_true(tries < 100000);
+	assert_true(tries > 1);
+	assert_int_equal(r, -EAGAIN);
+	assert_non_null(strstr(lab_err.msg, "kept changing"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -549,6 +561,7 @@ int main(void)
 		IN_LAB(a_batch_larger_than_the_send_buffer_goes_through),
 		IN_LAB(a_change_during_a_listing_is_an_error),
 		IN_LAB(an_empty_batch_is_not_sent),
+		cmocka_unit_test(retries_end_if_the_ruleset_keeps_changing),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -124,18 +124,33 @@ static void a_socket_of_the_parent_process_is_no_conflict(void **state)
 	close(fd);
 }
 
-/* As count_shadowed(), in a process that may not list root's descriptors, as netd may not. */
-static int count_shadowed_as_netd(void)
+static int wait_for_exit_status(pid_t child)
 {
-	const pid_t child = fork();
 	int status;
 
-	assert_true(child >= 0);
-	if (child == 0)
-		_exit(setuid(65534) < 0 ? 9 : count_shadowed(IPPROTO_TCP, "0.0.0.0", PORT));
-	assert_int_equal(waitpid(child, &status, 0), child);
+	if (child < 0 || waitpid(child, &status, 0) != child || !WIFEXITED(status))
+		return -1;
 
 	return WEXITSTATUS(status);
+}
+
+/*
+ * As count_shadowed(), in a process that may not list root's descriptors, as netd may not.  It is a
+ * grandchild, so that neither it nor its parent has the socket @fd.
+ */
+static int count_shadowed_as_netd(int fd)
+{
+	pid_t child = fork();
+
+	if (child != 0)
+		return wait_for_exit_status(child);
+	close(fd);
+	if (setuid(65534) < 0)
+		_exit(-1);
+	child = fork();
+	if (child != 0)
+		_exit(wait_for_exit_status(child));
+	_exit(count_shadowed(IPPROTO_TCP, "0.0.0.0", PORT));
 }
 
 /* Podman 6 binds a container's TCP ports and leaves them to conmon, which does not listen. */
@@ -159,7 +174,7 @@ static void a_bound_socket_counts_only_if_it_is_conmons(void **state)
 	assert_int_equal(prctl(PR_GET_NAME, name), 0);
 	assert_int_equal(prctl(PR_SET_NAME, "conmon"), 0);
 	of_conmon = count_shadowed(IPPROTO_TCP, "0.0.0.0", PORT);
-	for_netd = count_shadowed_as_netd();
+	for_netd = count_shadowed_as_netd(fd);
 	assert_int_equal(prctl(PR_SET_NAME, name), 0);
 	close(fd);
 	assert_int_equal(of_client, 0);

@@ -74,12 +74,34 @@ static void an_infinite_lease_is_renewed_only_if_it_has_t1(void **)
 	assert_int_equal(lease.t2_s, UINT32_MAX);
 }
 
+static void padding_is_skipped_and_control_characters_are_replaced(void **)
+{
+	struct dhcp_lease lease;
+
+	assert_int_equal(DECODE_ACK(&lease, 0, 15, 3, 'a', '\n', 'b'), DHCP_ACK);
+	assert_string_equal(lease.domain, "a?b");
+}
+
+static void a_static_route_is_a_host_route(void **)
+{
+	struct dhcp_lease lease;
+	char text[IP_STRLEN];
+
+	assert_int_equal(DECODE_ACK(&lease, 33, 8, 198, 51, 100, 7, 192, 0, 2, 9), DHCP_ACK);
+	assert_int_equal(lease.n_routes, 1);
+	assert_string_equal(ip_str(&lease.routes[0].dst.addr, text), "198.51.100.7");
+	assert_int_equal(lease.routes[0].dst.len, 32);
+	assert_string_equal(ip_str(&lease.routes[0].gw, text), "192.0.2.9");
+}
+
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_reply_for_another_client_identifier_is_ignored),
 		cmocka_unit_test(release_and_decline_have_only_the_client_identifier),
 		cmocka_unit_test(an_infinite_lease_is_renewed_only_if_it_has_t1),
+		cmocka_unit_test(padding_is_skipped_and_control_characters_are_replaced),
+		cmocka_unit_test(a_static_route_is_a_host_route),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

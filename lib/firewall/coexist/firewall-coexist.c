@@ -369,7 +369,7 @@ static int insert_and_verify_mark_rule(const struct coexist *c, const struct coe
 	r = inspect_filter_chain(c, &after, e);
 	if (r < 0 || !is_mark_rule_missing(&after))
 		return r;
-	snprintf(inserted.mark_rule_chain, sizeof(inserted.mark_rule_chain), "%s", c->chain);
+	snprintf(inserted.mark_rule_chain, sizeof(inserted.mark_rule_chain), "%s", view->chain);
 	(void)rewrite_mark_rule(c, &inserted, false, NULL);
 
 	return err_cni(

@@ -10,7 +10,10 @@
 
 #include <stdio.h>
 
-/* Returns a constant sentence about the traffic that following @advice interrupts; NULL if it interrupts none. */
+/*
+ * Returns a constant sentence about the traffic that following @advice interrupts; NULL if it interrupts none, or
+ * if @advice says so itself.
+ */
 const char *interruption_describe(const char *advice);
 
 /* Prints that sentence, if any, after @indent spaces.  It is a shell comment, so pasting it does no harm. */

@@ -43,21 +43,37 @@ static bool is_clause_end(const char *at)
 
 /* ---- wrapping -------------------------------------------------------------- */
 
+/* Whether @text begins with a command.  Prose capitalises the engines' names, but not heddle's. */
+static bool begins_with_command(const char *text)
+{
+	static const char *const commands[] = {
+		"docker ",	 "heddle attach", "heddle cluster",  "heddle detach",
+		"heddle doctor", "heddle gc",	  "heddle graph",    "heddle install",
+		"heddle key",	 "heddle map",	  "heddle network ", "heddle node",
+		"heddle ps",	 "heddle repair", "heddle service",  "heddle token",
+		"heddle why",	 "journalctl ",	  "kubectl ",	     "podman ",
+		"sysctl -",	 "systemctl ",
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
+		if (strncmp(text, commands[i], strlen(commands[i])) == 0)
+			return true;
+
+	return false;
+}
+
 /* Returns the length of the word or the command with which @text begins. */
 static size_t measure_unbreakable(const char *text)
 {
-	/* Without backquotes, a command extends to the end of its clause. */
-	static const char *const commands[] = {
-		"heddle cluster", "heddle install", "heddle key", "heddle network", "heddle node",
-		"heddle service", "heddle token",   "kubectl",	  "systemctl",	    NULL
-	};
-	const char *end = text;
+	const char *end = text + strspn(text, "('");
 
-	if (*text == '`')
-		end = strchr(text + 1, '`') ?: text;
-	else if (begins_with_phrase(text, commands))
-		while (*end && *end != ',' && !is_clause_end(end))
+	if (*end == '`') {
+		end = strchr(end + 1, '`') ?: text;
+	} else if (begins_with_command(end)) {
+		/* Without backquotes, a command extends to the next punctuation. */
+		while (*end && !(strchr(",:;.)", *end) && end[1] == ' '))
 			end++;
+	}
 
 	return (size_t)(strchrnul(end, ' ') - text);
 }
@@ -102,6 +118,15 @@ void message_print_wrapped(FILE *to, const char *text, int indent)
 
 /* ---- the cause and the next step ------------------------------------------- */
 
+/* Whether strerror()'s text follows @clause, as in "write FILE: No space left on device". */
+static bool is_failed_operation(const char *clause)
+{
+	while (*clause && !is_clause_end(clause))
+		clause++;
+
+	return *clause == ':' && isupper((unsigned char)clause[2]);
+}
+
 /*
  * Returns the punctuation before the first clause of @text that gives advice, or else the end of @text.
  * Quoted names and parentheses are skipped.
@@ -110,11 +135,12 @@ static const char *find_end_of_cause(const char *text)
 {
 	/* Not "add", "create" or "set", with which a message also names the operation that failed. */
 	static const char *const advice[] = {
-		"choose",   "did you mean", "for that,",  "give",	 "omit",
-		"pass",	    "put",	    "remove it",  "remove them", "restart",
-		"run",	    "save it",	    "save its",	  "see",	 "specify",
-		"start it", "start one",    "start them", "stop",	 "to",
-		"try",	    "upgrade",	    "use",	  "write",	 NULL,
+		"choose",	"copy it",    "did you mean", "for that,", "give",
+		"name another", "omit",	      "pass",	      "put",	   "remove it",
+		"remove them",	"restart",    "run",	      "save it",   "save its",
+		"see",		"specify",    "start it",     "start it:", "start netd",
+		"start one",	"start them", "stop",	      "to",	   "try",
+		"upgrade",	"use",	      "wait for",     "write",	   NULL,
 	};
 	bool is_quoted = false;
 	int depth = 0;
@@ -125,7 +151,8 @@ static const char *find_end_of_cause(const char *text)
 		if (is_quoted)
 			continue;
 		depth += (*text == '(') - (*text == ')');
-		if (depth == 0 && is_clause_end(text) && begins_with_phrase(text + 2, advice))
+		if (depth == 0 && is_clause_end(text) && begins_with_phrase(text + 2, advice) &&
+		    !is_failed_operation(text + 2))
 			break;
 	}
 

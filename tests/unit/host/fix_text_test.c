@@ -148,6 +148,7 @@ static void a_fix_that_interrupts_traffic_says_whose(void **)
 		{ CAUSE_OWNER_RESTARTED, "a container" },
 		{ CAUSE_OWN_LINK_DOWN, "a container" },
 		{ CAUSE_PODMAN_PORT_LOST, "on that network" },
+		{ CAUSE_FIREWALLD_RPFILTER, "firewalld" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -159,6 +160,9 @@ static void a_fix_that_interrupts_traffic_says_whose(void **)
 			       "whole Compose project"));
 	assert_null(interruption_describe("systemctl restart heddle-docker-sync"));
 	assert_null(interruption_describe("docker start web"));
+	assert_null(interruption_describe("Resume it with its engine, or send it SIGCONT."));
+	assert_null(interruption_describe("docker restart web, which interrupts its traffic"));
+	assert_non_null(interruption_describe("Remove the network, and create it again."));
 }
 
 int main(void)

@@ -68,7 +68,7 @@ int attach_options_finish(struct attach_options *o, const char *fallback,
 	to = o->networks.items;
 	if (o->networks.count > 1 &&
 	    (from->ifname || from->mac || ip_is_set(&from->ip4) || ip_is_set(&from->ip6) ||
-	     from->aliases.count > 0 || from->link_aliases.count > 0))
+	     from->aliases.count > 0 || from->docker_link_aliases.count > 0))
 		return err_msg(e, EINVAL,
 			       "--ip, --ip6, --mac, --ifname, --alias and --link need a single "
 			       "network: with several, use --network NETWORK:ip=ADDRESS");
@@ -86,9 +86,9 @@ int attach_options_finish(struct attach_options *o, const char *fallback,
 		to->aliases = from->aliases;
 		from->aliases = (struct strlist){ 0 };
 	}
-	if (to->link_aliases.count == 0) {
-		to->link_aliases = from->link_aliases;
-		from->link_aliases = (struct strlist){ 0 };
+	if (to->docker_link_aliases.count == 0) {
+		to->docker_link_aliases = from->docker_link_aliases;
+		from->docker_link_aliases = (struct strlist){ 0 };
 	}
 	*ret = (struct container_request){
 		.networks = &o->networks,

@@ -134,7 +134,7 @@ static int check_format_and_write_resolv_conf(void *data, const json_t *rows, st
 static int load_networks(const struct host_paths *env, const struct endpoint_specs *wanted,
 			 struct store *store, struct err *e)
 {
-	struct host_paths moved = *env;
+	struct host_paths with_podman_dir_moved = *env;
 	bool wants_bridge = false, is_missing = false;
 	const struct network *net;
 	int r;
@@ -149,11 +149,12 @@ static int load_networks(const struct host_paths *env, const struct endpoint_spe
 	for (size_t i = 0; r == 0 && i < wanted->count; i++)
 		if (store_find_network(store, wanted->items[i].network, &net, NULL) < 0)
 			is_missing = true;
-	if (!is_missing || !podman_network_dir_update(&moved, PODMAN_BACKEND_CONFIGURED))
+	if (!is_missing ||
+	    !podman_network_dir_update(&with_podman_dir_moved, PODMAN_BACKEND_CONFIGURED))
 		return r;
 	store_clear(store);
 
-	return store_load(&moved, NULL, store, e);
+	return store_load(&with_podman_dir_moved, NULL, store, e);
 }
 
 static int attach_container_as_root(const struct host_paths *env, struct attach_request *rq,
@@ -194,10 +195,10 @@ static int attach_container_as_root(const struct host_paths *env, struct attach_
 		return lock;
 
 	step = (struct last_step){ env, rq, c.id, found.netns.name };
-	request.refuse_used_ports = !rq->force;
-	request.writes_resolv_conf = rq->resolv.is_requested;
-	request.finish = check_format_and_write_resolv_conf;
-	request.finish_data = &step;
+	request.refuses_host_listener_ports = !rq->force;
+	request.caller_writes_resolv_conf = rq->resolv.is_requested;
+	request.after_attach = check_format_and_write_resolv_conf;
+	request.after_attach_data = &step;
 	r = container_attach(env, &store, &c, &request, &rows, e);
 	if (r < 0)
 		return r;
@@ -235,7 +236,7 @@ static int reject_root_only_options(const struct attach_request *rq,
 {
 	for (size_t i = 0; i < request->networks->count; i++)
 		if (request->networks->items[i].mac ||
-		    request->networks->items[i].link_aliases.count > 0)
+		    request->networks->items[i].docker_link_aliases.count > 0)
 			return err_msg(e, EPERM,
 				       "network %s: only root can set a MAC address or use --link",
 				       request->networks->items[i].network);
@@ -313,7 +314,7 @@ static int attach_container_rootless(const struct host_paths *env, struct attach
 {
 	const struct container_query query = { .ref = rq->target,
 					       .purpose = CONTAINER_TO_ATTACH,
-					       .skips_cache = true };
+					       .skips_result_cache = true };
 	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
 	const struct target *t = &found.netns;
 	AUTO(port_proxy_clear) struct port_proxy proxy = { 0 };
@@ -388,14 +389,14 @@ int command_attach(const struct host_paths *env, struct command_line *line, stru
 		  .flag = resolv },
 		{ "dns", 0, "ADDRESS",
 		  "DNS server for --resolv-conf, instead of the networks' servers; may be repeated",
-		  .parse = parse_dns_option, .dest = &rq.resolv.servers, .given = resolv },
+		  .parse = parse_dns_option, .dest = &rq.resolv.servers, .set_if_present = resolv },
 		{ "dns-search", 0, "DOMAIN",
 		  "Search domain for --resolv-conf, instead of the networks' domains; may be "
 		  "repeated",
-		  .parse = parse_dns_option, .dest = &rq.resolv.search, .given = resolv },
+		  .parse = parse_dns_option, .dest = &rq.resolv.search, .set_if_present = resolv },
 		{ "dns-option", 0, "OPTION",
 		  "Resolver option for --resolv-conf, such as ndots:2; may be repeated",
-		  .parse = parse_dns_option, .dest = &rq.resolv.options, .given = resolv },
+		  .parse = parse_dns_option, .dest = &rq.resolv.options, .set_if_present = resolv },
 		{ "dns-opt" },
 		{ "format", 0, "FORMAT", TABLE_FORMAT("{{.IPAddress}}"), .text = &rq.style.format },
 		{ 0 },

@@ -39,7 +39,7 @@ int command_detach(const struct host_paths *env, struct command_line *line, stru
 		"if it has exited. TARGET is its name, its ID or an ID prefix, or its network "
 		"namespace, which may be gone.");
 	rq.container = line->argv[0];
-	rq.rollback_ifname = getenv(CONTAINER_ROLLBACK_VARIABLE);
+	rq.failed_attach_ifname = getenv(CONTAINER_ROLLBACK_VARIABLE);
 	if (!users_daemon_is_needed(env)) {
 		r = store_load_skip_bridge_subnet(env, &store, e);
 		if (r < 0)

@@ -22,52 +22,52 @@ static bool takes_over_ports(const struct view_attachment *a, const struct view_
 }
 
 static void list_closed_ports(const struct container_view *view,
-			      const struct inventory_endpoint *ep, const struct strlist *leaving,
-			      struct strlist *ret)
+			      const struct inventory_endpoint *ep,
+			      const struct strlist *networks_to_leave, struct strlist *ret)
 {
 	for (const struct view_attachment *a = view->attachments;
 	     a < view->attachments + view->n_attachments; a++) {
 		AUTO_FREE char *ports = NULL, *text = NULL;
 		bool stays_open = false;
 
-		if (!strlist_has(leaving, a->network) || a->is_internal ||
+		if (!strlist_has(networks_to_leave, a->network) || a->is_internal ||
 		    json_array_size(a->ports) == 0)
 			continue;
 		for (const struct view_attachment *b = view->attachments;
 		     b < view->attachments + view->n_attachments; b++)
-			stays_open |= !strlist_has(leaving, b->network) &&
+			stays_open |= !strlist_has(networks_to_leave, b->network) &&
 				      takes_over_ports(b, a, ep->engine_container_id);
 		if (stays_open)
 			continue;
 		ports = view_format_ports(a->ports);
 		text = xasprintf("closed %s of container %s, which only network %s published",
-				 ports, ep->name, a->network);
+				 ports, ep->display_name, a->network);
 		strlist_add(ret, text);
 	}
 }
 
 /* heddle cannot rewrite a file that the engine or a hook has mounted.  Docker has its own resolver. */
 static void list_lost_dns(const struct container_view *view, const struct inventory_endpoint *ep,
-			  const struct strlist *leaving, struct strlist *ret)
+			  const struct strlist *networks_to_leave, struct strlist *ret)
 {
 	AUTO_FREE char *text = NULL;
-	bool has_network = false;
+	bool keeps_a_network = false;
 
 	if (!view->dns_attachment || ep->engine_container_id ||
 	    !cache_entry_is_engine_owned(ep->cache_entry))
 		return;
 	for (const struct view_attachment *a = view->attachments;
 	     a < view->attachments + view->n_attachments; a++) {
-		if (a->is_tunnel || strlist_has(leaving, a->network))
+		if (a->is_container_made_tunnel || strlist_has(networks_to_leave, a->network))
 			continue;
 		if (a->has_dns)
 			return;
-		has_network = true;
+		keeps_a_network = true;
 	}
 	text = xasprintf("container %s has left its last network with heddle's DNS: if its "
 			 "/etc/resolv.conf lists no other server, connect it to such a network",
-			 ep->name);
-	if (has_network)
+			 ep->display_name);
+	if (keeps_a_network)
 		strlist_add(ret, text);
 }
 

@@ -27,8 +27,8 @@ struct disconnection {
 	struct found_container found;
 	struct strlist networks; /* the request's, by their names */
 	struct detach_request selection;
-	struct strlist warnings; /* printed after a success */
-	bool is_handed_over;	 /* dockerd has disconnected an endpoint */
+	struct strlist warnings;       /* printed after a success */
+	bool dockerd_has_disconnected; /* dockerd has disconnected an endpoint */
 };
 
 static void disconnection_clear(struct disconnection *d)
@@ -67,7 +67,7 @@ static int find_container(struct disconnection *d, struct err *e)
 	const struct strlist *network_refs = request->networks;
 	const struct container_query query = { .ref = request->container,
 					       .purpose = CONTAINER_TO_DETACH,
-					       .skips_engines = request->rollback_ifname };
+					       .asks_no_engine = request->failed_attach_ifname };
 	const char *first = network_refs->count > 0 ? get_network_name(d, network_refs->items[0])
 						    : NULL;
 	const int r = container_find_with_uncached(d->env, d->store, &query, first, &d->found, e);
@@ -79,16 +79,16 @@ static int find_container(struct disconnection *d, struct err *e)
 	for (size_t i = 0; i < network_refs->count; i++)
 		strlist_add(&d->networks, get_network_name(d, network_refs->items[i]));
 	d->selection = (struct detach_request){ .networks = &d->networks,
-						.ifname = request->rollback_ifname,
+						.ifname = request->failed_attach_ifname,
 						.force = request->force,
 						.removes_resolv_conf = request->is_detach_command };
 	/* Other containers in the namespace keep what was attached for them, unless the network is named. */
 	if (network_refs->count == 0)
-		d->selection.container = d->found.id;
+		d->selection.only_for_container_id = d->found.id;
 	if (d->found.netns_owner_id)
-		d->selection.engine_policy = DETACH_ENGINES_NEVER;
+		d->selection.engine_owned_policy = DETACH_ENGINES_NEVER;
 	else if (network_refs->count == 0 && !request->includes_engine_networks)
-		d->selection.engine_policy = DETACH_ENGINES_IF_GONE;
+		d->selection.engine_owned_policy = DETACH_ENGINES_IF_GONE;
 
 	return 0;
 }
@@ -243,11 +243,12 @@ static int hand_to_dockerd(struct disconnection *d, const struct cache_entry *en
 {
 	AUTO(docker_endpoint_freep)
 	struct docker_endpoint *record = docker_endpoint_load(entry->container_id);
-	const char *network = record && *record->network_id ? record->network_id : entry->network;
+	const char *network = record && *record->docker_network_id ? record->docker_network_id
+								   : entry->network;
 	const int r = dockerd_disconnect_container(cache_entry_docker_id(entry), network,
 						   d->request->force, e);
 
-	d->is_handed_over |= r == 0;
+	d->dockerd_has_disconnected |= r == 0;
 	if (r == 0 || (r == -ENOENT && is_dead(entry)))
 		return 0;
 	if (!d->request->force && !d->request->is_detach_command) {
@@ -268,7 +269,7 @@ static int involve_engine(struct disconnection *d, struct err *e)
 	for (size_t i = 0; r == 0 && i < d->found.attachments.count; i++) {
 		const struct cache_entry *entry = &d->found.attachments.entries[i];
 
-		if (d->selection.engine_policy != DETACH_ENGINES_TOO ||
+		if (d->selection.engine_owned_policy != DETACH_ENGINES_TOO ||
 		    !detach_selects_entry(&d->selection, entry))
 			continue;
 		if (d->networks.count > 0 && *cache_entry_docker_id(entry))
@@ -309,7 +310,7 @@ static int detach_locally(struct disconnection *d, struct err *e)
 	int r = container_lock(d->env, &d->found, e);
 
 	/* Another command may have been quicker. */
-	if (r == 0 && !d->is_handed_over &&
+	if (r == 0 && !d->dockerd_has_disconnected &&
 	    (d->found.attachments.count == 0 || d->networks.count > 0))
 		r = check_selection(d, e);
 	if (r < 0)
@@ -329,7 +330,7 @@ int disconnect_container(const struct host_paths *env, const struct store *store
 
 	if (r < 0)
 		return r;
-	if (request->rollback_ifname)
+	if (request->failed_attach_ifname)
 		return detach_locally(&d, e);
 	if (is_only_for_dockerd(&d)) {
 		disconnect_list_losses(env, store, &d.found.attachments, &d.networks, &d.warnings);

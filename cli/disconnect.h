@@ -20,13 +20,13 @@ struct store;
 struct strlist;
 
 struct disconnect_request {
-	const char *container;		/* as typed */
-	const struct strlist *networks; /* as typed; empty: those that no engine has attached */
-	bool includes_engine_networks;	/* without @networks: also the engine's */
-	bool force;			/* a plugin's failure is only a warning */
-	bool is_detach_command;		/* the command is heddle detach */
-	unsigned int drain_timeout_s;	/* 0: do not drain it */
-	const char *rollback_ifname;	/* CONTAINER_ROLLBACK_VARIABLE, or NULL */
+	const char *container;		  /* as typed */
+	const struct strlist *networks;	  /* as typed; empty: those that no engine has attached */
+	bool includes_engine_networks;	  /* without @networks: also the engine's */
+	bool force;			  /* a plugin's failure is only a warning */
+	bool is_detach_command;		  /* the command is heddle detach */
+	unsigned int drain_timeout_s;	  /* 0: do not drain it */
+	const char *failed_attach_ifname; /* CONTAINER_ROLLBACK_VARIABLE, or NULL */
 };
 
 /* Return: 0; -ENOENT if there is no such container or attachment; -EPERM if it is the engine's; another errno. */

@@ -77,26 +77,27 @@ static json_t *format_endpoint_config(const struct endpoint_spec *spec)
 	return config;
 }
 
-static bool has_heddle_driver(const json_t *entry)
+static bool has_heddle_driver(const json_t *docker_network)
 {
-	return strncmp(json_text(entry, "Driver"), "heddle", strlen("heddle")) == 0;
+	return strncmp(json_text(docker_network, "Driver"), "heddle", strlen("heddle")) == 0;
 }
 
 /* Docker's entry for what the user has typed, which may be heddle's ID.  Return: owned by the caller, or NULL. */
 static json_t *find_docker_network(const struct store *store, const char *ref)
 {
 	const struct network *net;
-	json_t *entry = NULL;
+	json_t *docker_network = NULL;
 
-	(void)engine_inspect_network(ENGINE_DOCKER, ref, &entry);
-	if (entry || store_find_network(store, ref, &net, NULL) < 0)
-		return entry;
-	(void)engine_inspect_network(ENGINE_DOCKER, net->name, &entry);
-	if (!entry && *ownership_get_docker_id(net))
-		(void)engine_inspect_network(ENGINE_DOCKER, ownership_get_docker_id(net), &entry);
-	if (has_heddle_driver(entry))
-		return entry;
-	json_decref(entry);
+	(void)engine_inspect_network(ENGINE_DOCKER, ref, &docker_network);
+	if (docker_network || store_find_network(store, ref, &net, NULL) < 0)
+		return docker_network;
+	(void)engine_inspect_network(ENGINE_DOCKER, net->name, &docker_network);
+	if (!docker_network && *ownership_get_docker_id(net))
+		(void)engine_inspect_network(ENGINE_DOCKER, ownership_get_docker_id(net),
+					     &docker_network);
+	if (has_heddle_driver(docker_network))
+		return docker_network;
+	json_decref(docker_network);
 
 	return NULL;
 }
@@ -106,18 +107,20 @@ int dockerd_connect_container(const struct store *store, const char *id,
 {
 	AUTO_JSON json_t *body = json_pack("{s:s, s:o}", "Container", id, "EndpointConfig",
 					   format_endpoint_config(spec));
-	AUTO_JSON json_t *entry = NULL;
+	AUTO_JSON json_t *docker_network = NULL;
 	const char *name;
 	int r = check_container_known("connect", id, e);
 
 	if (r < 0)
 		return r;
-	entry = find_docker_network(store, spec->network);
-	name = entry ? json_text(entry, "Name") : spec->network;
+	docker_network = find_docker_network(store, spec->network);
+	name = docker_network ? json_text(docker_network, "Name") : spec->network;
 	/* Docker's default network is known only by its name, and a name with a space only by its ID. */
 	r = post_change("connect",
-			has_heddle_driver(entry) ? json_text(entry, "Id") : spec->network, body, e);
-	if (r < 0 || !entry || has_heddle_driver(entry))
+			has_heddle_driver(docker_network) ? json_text(docker_network, "Id")
+							  : spec->network,
+			body, e);
+	if (r < 0 || !docker_network || has_heddle_driver(docker_network))
 		return r;
 	if (store_network_by_name(store, name))
 		notice_warn("connected to Docker's own network %s, and not to heddle's network of "

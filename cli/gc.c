@@ -25,7 +25,7 @@ static int add_gc_report_rows(json_t *list, const struct inventory_endpoint *ep,
 	const json_t *resource;
 	size_t i;
 
-	json_array_foreach(ep->resources, i, resource) {
+	json_array_foreach(ep->host_resources, i, resource) {
 		json_t *row = json_pack("{s:O, s:O, s:s, s:s, s:s, s:s}", "kind",
 					json_object_get(resource, "kind"), "name",
 					json_object_get(resource, "name"), "network", ep->network,
@@ -126,7 +126,7 @@ static int report_attachments(const struct attachment_inventory *inventory, bool
 	for (size_t i = 0; i < inventory->n_endpoints; i++) {
 		const struct inventory_endpoint *ep = inventory->endpoints[i];
 
-		if (ep->is_removed || (dry_run && ep->state == INVENTORY_GONE)) {
+		if (ep->is_removed_by_gc || (dry_run && ep->state == INVENTORY_GONE)) {
 			r = add_gc_report_rows(removed, ep, e);
 			if (r < 0)
 				return r;
@@ -166,7 +166,7 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 	};
 	AUTO_FD int lock = -1;
 	bool dry_run = false;
-	struct err next;
+	struct err step_error;
 	const struct command_option options[] = {
 		{ "dry-run", 'n', NULL, "Only print what would be removed", .flag = &dry_run },
 		{ "own", 0, NULL, "Keep what other CNI plugins left behind",
@@ -201,8 +201,8 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 		r = gc_all_networks(&c, e);
 		r = err_keep_first(r, e,
 				   remove_stale_resources(env, c.only_heddle_networks, leftovers,
-							  kept, &next),
-				   &next);
+							  kept, &step_error),
+				   &step_error);
 		allow_log_prune();
 		applied_config_remove_stale(env, &store);
 		progress_bar_hide(&progress);

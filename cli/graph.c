@@ -55,7 +55,7 @@ static const struct colours palette[] = {
 struct picture {
 	const struct store *store;
 	const struct attachment_inventory *inventory;
-	const json_t *engines; /* "networks" of engine_networks_add(); NULL without --all */
+	const json_t *engine_networks; /* "networks" of engine_networks_add(); NULL without --all */
 	/* per endpoint: its container's first endpoint, which names the node */
 	size_t *first_endpoint;
 	size_t *next_endpoint; /* per endpoint: its container's next endpoint; n at the end */
@@ -164,7 +164,7 @@ static void write_dot_container_node(const struct picture *p, size_t first, cons
 		"cellspacing=\"0\" cellpadding=\"3\"><tr><td align=\"left\" colspan=\"2\">",
 		indent, first, gone ? ",dashed" : "", LINE);
 	fprintf(p->out, "<font point-size=\"13\" color=\"%s\"><b>", gone ? FAINT : INK);
-	write_dot_escaped(p, ep->name);
+	write_dot_escaped(p, ep->display_name);
 	fprintf(p->out, "</b>%s</font></td></tr>", gone ? " (gone)" : "");
 
 	for (size_t i = first; i < p->inventory->n_endpoints; i = p->next_endpoint[i]) {
@@ -194,7 +194,7 @@ static void write_dot_network_subgraph(const struct picture *p, size_t network)
 	size_t n, from;
 	struct inventory_endpoint *const *endpoints =
 		inventory_network_endpoints(p->inventory, net->name, &n);
-	const char *engine = json_text(json_object_get(p->engines, net->name), "Engine");
+	const char *engine = json_text(json_object_get(p->engine_networks, net->name), "Engine");
 	char text[IP_NET_STRLEN];
 
 	fprintf(p->out,
@@ -295,9 +295,11 @@ static void write_dot_host_subgraph(const struct picture *p)
 }
 
 static void write_dot_graph(const struct store *s, const struct attachment_inventory *inventory,
-			    const json_t *engines, FILE *out)
+			    const json_t *engine_networks, FILE *out)
 {
-	struct picture p = { .store = s, .inventory = inventory, .engines = engines, .out = out };
+	struct picture p = {
+		.store = s, .inventory = inventory, .engine_networks = engine_networks, .out = out
+	};
 
 	group_endpoints_by_container(&p);
 	fputs("digraph heddle {\n"
@@ -384,7 +386,7 @@ static int run_graphviz(const char *text, const struct graph_request *rq, struct
 /* ---- output -------------------------------------------------------------- */
 
 static int output_network_graph(const struct store *s, const struct attachment_inventory *inventory,
-				const json_t *engines, const struct graph_request *rq,
+				const json_t *engine_networks, const struct graph_request *rq,
 				struct err *e)
 {
 	AUTO_FREE char *text = NULL;
@@ -392,7 +394,7 @@ static int output_network_graph(const struct store *s, const struct attachment_i
 	FILE *out = xcheck_alloc(open_memstream(&text, &len));
 	int fd, r;
 
-	write_dot_graph(s, inventory, engines, out);
+	write_dot_graph(s, inventory, engine_networks, out);
 	(void)xcheck_alloc(fclose(out) == 0 ? text : NULL);
 	if (rq->type)
 		return run_graphviz(text, rq, e);
@@ -413,9 +415,9 @@ static int output_network_graph(const struct store *s, const struct attachment_i
 	return 0;
 }
 
-/* Prints the graph's data in the format of `network inspect`.  @engines: as in struct picture */
+/* Prints the graph's data in the format of `network inspect`.  @engine_networks: as in struct picture */
 static int print_graph_json(const struct store *s, const struct attachment_inventory *inventory,
-			    const json_t *engines, struct err *e)
+			    const json_t *engine_networks, struct err *e)
 {
 	AUTO_JSON json_t *docs = json_array();
 
@@ -424,9 +426,10 @@ static int print_graph_json(const struct store *s, const struct attachment_inven
 
 		if (json_array_append_new(docs, doc) < 0)
 			return err_msg(e, EINVAL, "the path %s is not UTF-8", net->conflist_path);
-		if (!engines)
+		if (!engine_networks)
 			continue;
-		(void)json_object_update_recursive(doc, json_object_get(engines, net->name));
+		(void)json_object_update_recursive(doc,
+						   json_object_get(engine_networks, net->name));
 		(void)json_object_set_new(doc, "AllowLists", allow_refusals_format_lists(net));
 	}
 
@@ -455,7 +458,7 @@ int command_graph(const struct host_paths *env, struct command_line *line, struc
 	};
 	AUTO(clear_networks_and_attachments) struct why w = { .env = env };
 	AUTO_JSON json_t *added = NULL;
-	const json_t *engines;
+	const json_t *engine_networks;
 	int r;
 
 	command_parse_args(
@@ -477,9 +480,9 @@ int command_graph(const struct host_paths *env, struct command_line *line, struc
 	if (all)
 		added = engine_networks_add(&w);
 	engine_networks_warn_unseen(added);
-	engines = json_object_get(added, "networks");
+	engine_networks = json_object_get(added, "networks");
 
 	if (line->json)
-		return print_graph_json(&w.store, &w.inventory, engines, e);
-	return output_network_graph(&w.store, &w.inventory, engines, &rq, e);
+		return print_graph_json(&w.store, &w.inventory, engine_networks, e);
+	return output_network_graph(&w.store, &w.inventory, engine_networks, &rq, e);
 }

@@ -63,7 +63,7 @@ extern const char map_page[];
 /* Returns the containers of all networks, and what is left out; NULL after printing an error. */
 static json_t *list_containers(const struct host_paths *env)
 {
-	AUTO_JSON json_t *engines = NULL;
+	AUTO_JSON json_t *engine_network_rows = NULL;
 	json_t *rows = NULL;
 	struct err e;
 
@@ -71,11 +71,11 @@ static json_t *list_containers(const struct host_paths *env)
 		(void)command_error(&e);
 		return NULL;
 	}
-	engines = engine_cache_get_rows(env);
-	engine_networks_merge_rows(engines, rows);
+	engine_network_rows = engine_cache_get_rows(env);
+	engine_networks_merge_rows(engine_network_rows, rows);
 
 	return json_pack("{s:o, s:O}", "containers", rows, "unseen",
-			 json_object_get(engines, "unseen"));
+			 json_object_get(engine_network_rows, "unseen"));
 }
 
 /* Prints the containers, and the connections in the networks that @rq names, or in all. */
@@ -97,12 +97,13 @@ static void print_live_map_snapshot(const struct host_paths *env, const struct r
 /* Long poll for the next refused connection. */
 static void print_refused_connections(const struct host_paths *env, const struct request *)
 {
-	AUTO_JSON json_t *snapshot = list_containers(env), *links = NULL;
+	AUTO_JSON json_t *snapshot = list_containers(env), *refused_connections = NULL;
 
 	if (!snapshot)
 		return;
-	links = connections_wait_refused(env, json_object_get(snapshot, "containers"), LONG_POLL_S);
-	command_print_json(links, JSON_COMPACT);
+	refused_connections =
+		connections_wait_refused(env, json_object_get(snapshot, "containers"), LONG_POLL_S);
+	command_print_json(refused_connections, JSON_COMPACT);
 }
 
 /* The containers of a cluster network on all hosts, also on dead ones, in netd's words. */
@@ -156,7 +157,7 @@ static void exec_command_for_http_route(const struct host_paths *env,
 	const char *const path_options[][2] = {
 		{ "--cni-conf-dir", env->conf_dir },
 		{ "--cni-plugin-path", env->is_default_plugin_path ? NULL : env->plugin_path },
-		{ "--podman-conf-dir", env->podman_dir },
+		{ "--podman-conf-dir", env->podman_network_dir },
 		{ "--state-dir", env->state_dir },
 		{ "--cache-dir", env->cache_dir },
 		{ "--netd-socket", env->netd_socket },

@@ -17,8 +17,8 @@
 static json_t *format_dns_name_row(const struct dns_zone *zone, const struct zone_entry *entry)
 {
 	json_t *names = json_array(), *addrs = json_array();
-	size_t id = strcspn(entry->container_id, "@");
-	const char *node = entry->is_service ? "" : entry->container_id + id;
+	size_t id_len = strcspn(entry->container_id, "@");
+	const char *node = entry->is_service ? "" : entry->container_id + id_len;
 	char text[IP_STRLEN];
 
 	for (size_t i = 0; entry->names[i]; i++)
@@ -28,7 +28,7 @@ static json_t *format_dns_name_row(const struct dns_zone *zone, const struct zon
 		(void)json_array_append_new(addrs, json_string(ip_str(&entry->addrs[i], text)));
 
 	return json_pack("{s:s, s:s%, s:o, s:o, s:s, s:s}", "Network", zone->name, "Container",
-			 entry->container_id, id, "Names", names, "Addresses", addrs, "Node",
+			 entry->container_id, id_len, "Names", names, "Addresses", addrs, "Node",
 			 node + (*node == '@'), "Domain", zone->domain);
 }
 
@@ -41,7 +41,7 @@ static int add_dns_name_rows(json_t *rows, const char *network, struct err *e)
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
 	for (size_t i = 0; i < zone.n_entries; i++)
-		if (!zone.entries[i].draining && zone.entries[i].n_addrs > 0 &&
+		if (!zone.entries[i].is_stopping_or_unhealthy && zone.entries[i].n_addrs > 0 &&
 		    if_nametoindex(zone.entries[i].host_ifname) > 0)
 			(void)json_array_append_new(rows,
 						    format_dns_name_row(&zone, &zone.entries[i]));

@@ -52,16 +52,16 @@ static bool is_attached_without_dockerd(const struct store *store,
 static int connect_through_dockerd(const struct store *store, struct found_container *found,
 				   const struct endpoint_spec *spec, struct err *e)
 {
-	const bool is_twice = !spec->ifname &&
-			      is_attached_without_dockerd(store, found, spec->network);
+	const bool is_already_attached = !spec->ifname &&
+					 is_attached_without_dockerd(store, found, spec->network);
 	int r;
 
 	/* Releases up to 2.4.0 refuse it in this case only, and scripts may rely on either status. */
 	cache_sort(&found->attachments);
-	if (is_twice && !cache_entry_is_docker_endpoint(&found->attachments.entries[0]))
+	if (is_already_attached && !cache_entry_is_docker_endpoint(&found->attachments.entries[0]))
 		return container_attached_twice_error(found->name, spec->network, e);
 	r = dockerd_connect_container(store, found->id, spec, e);
-	if (r == 0 && is_twice)
+	if (r == 0 && is_already_attached)
 		container_warn_attached_twice(found->name, spec->network);
 
 	return r;
@@ -74,7 +74,7 @@ static int connect_container(const struct host_paths *env, const struct store *s
 	const struct endpoint_specs networks = { .items = spec, .count = 1 };
 	const struct container_request request = { .networks = &networks };
 	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
-	AUTO_JSON json_t *rows = NULL;
+	AUTO_JSON json_t *attach_results = NULL;
 	AUTO_FD int lock = -1;
 	struct container c;
 	int r = container_find(env, &query, &found, e);
@@ -94,9 +94,9 @@ static int connect_container(const struct host_paths *env, const struct store *s
 	lock = cache_lock_container(env, c.id, e);
 	if (lock < 0)
 		return lock;
-	r = container_attach(env, store, &c, &request, &rows, e);
+	r = container_attach(env, store, &c, &request, &attach_results, e);
 	if (r == 0)
-		engine_advice_warn_attached(store, &found, &networks, rows);
+		engine_advice_warn_attached(store, &found, &networks, attach_results);
 
 	return r;
 }

@@ -38,7 +38,7 @@ struct log_view {
 	bool json, follow;
 	struct allow_log log;
 	json_t *printed; /* by the key of a line: [its count, when it was printed] */
-	bool has_warned;
+	bool has_warned_not_logging;
 };
 
 static void log_view_clear(struct log_view *v)
@@ -56,7 +56,7 @@ static bool is_of_container(const struct log_view *v, const struct allow_log_ent
 	char address[IP_STRLEN];
 
 	return strcasecmp(v->container, entry->container.name) == 0 ||
-	       strcmp(v->container, ip_str(&entry->address, address)) == 0 ||
+	       strcmp(v->container, ip_str(&entry->container_ip, address)) == 0 ||
 	       (*entry->container.id &&
 		strncmp(v->container, entry->container.id, CONTAINER_SHORT_ID) == 0) ||
 	       strlist_has(&v->names, entry->container.name) ||
@@ -75,21 +75,21 @@ static void select_container(struct log_view *v, const char *name, const char *i
 static void select_known_containers(const struct host_paths *env, const struct store *s,
 				    struct log_view *v)
 {
-	struct why host = { .env = env, .store = *s };
+	struct why inventory_query = { .env = env, .store = *s };
 	const struct inventory_container *c, *exact;
 
-	(void)inventory_load_attachments(env, s, &host.inventory, NULL);
-	exact = inventory_get_container(&host, v->container);
+	(void)inventory_load_attachments(env, s, &inventory_query.inventory, NULL);
+	exact = inventory_get_container(&inventory_query, v->container);
 	if (exact && !json_object_get(exact->aliases_by_network, v->network))
 		exact = NULL;
-	for (size_t cursor = 0; (c = inventory_next_container(&host, &cursor));)
+	for (size_t cursor = 0; (c = inventory_next_container(&inventory_query, &cursor));)
 		if (exact ? c == exact : inventory_container_has_name(c, v->container)) {
 			/* The log has the owner of a shared namespace. */
-			c = inventory_get_netns_owner(&host, c);
+			c = inventory_get_netns_owner(&inventory_query, c);
 			select_container(v, c->name, c->id);
 		}
 	inventory_clear_containers();
-	inventory_clear_attachments(&host.inventory);
+	inventory_clear_attachments(&inventory_query.inventory);
 }
 
 /*
@@ -172,21 +172,21 @@ static json_t *format_row(const struct log_view *v, const struct allow_log_entry
 	const char *name_or_ip = container_ip;
 	json_t *answers = json_array();
 
-	for (size_t i = 0; i < entry->n_addresses; i++)
-		json_array_append_new(answers, json_string(ip_str(&entry->addresses[i], peer)));
-	(void)ip_str(&entry->address, container_ip);
+	for (size_t i = 0; i < entry->n_answer_ips; i++)
+		json_array_append_new(answers, json_string(ip_str(&entry->answer_ips[i], peer)));
+	(void)ip_str(&entry->container_ip, container_ip);
 	if (*entry->container.name)
 		name_or_ip = allow_log_escape(entry->container.name, container);
 
 	return json_pack(
 		"{s:s, s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:o, s:b}",
-		"Time", format_time(v, entry->last_us, last), "First",
-		format_time(v, entry->first_us, first), "Count", (json_int_t)entry->count, "Type",
-		is_lookup ? "lookup" : "connection", "Verdict", verdicts[entry->verdict],
+		"Time", format_time(v, entry->last_seen_us, last), "First",
+		format_time(v, entry->first_seen_us, first), "Count", (json_int_t)entry->count,
+		"Type", is_lookup ? "lookup" : "connection", "Verdict", verdicts[entry->verdict],
 		"Container", name_or_ip, "ContainerID", allow_log_escape(entry->container.id, id),
 		"ContainerAddress", container_ip, "Direction",
 		entry->kind == ALLOW_LOG_INGRESS ? "ingress" : "egress", "Name",
-		allow_log_escape(entry->name, name), "Address",
+		allow_log_escape(entry->dns_name, name), "Address",
 		is_lookup ? "" : ip_str(&entry->peer, peer), "Port", entry->port, "Protocol",
 		allow_log_format_protocol(entry, protocol), "Answers", answers, "Probe",
 		entry->is_why_probe);
@@ -201,7 +201,7 @@ static void print_text_row(const struct allow_log_entry *entry, const json_t *ro
 	       json_text(row, "Container"));
 	if (entry->kind == ALLOW_LOG_LOOKUP) {
 		printf("lookup %s", *name ? name : ".");
-		for (size_t i = 0; i < entry->n_addresses; i++)
+		for (size_t i = 0; i < entry->n_answer_ips; i++)
 			printf("%s%s", i == 0 ? " is " : ",",
 			       json_string_value(
 				       json_array_get(json_object_get(row, "Answers"), i)));
@@ -223,14 +223,14 @@ static void print_text_row(const struct allow_log_entry *entry, const json_t *ro
 
 static bool is_selected(const struct log_view *v, const struct allow_log_entry *entry)
 {
-	return entry->last_us >= v->since_us && (!v->container || is_of_container(v, entry));
+	return entry->last_seen_us >= v->since_us && (!v->container || is_of_container(v, entry));
 }
 
 /* @keys: gets the key of the line */
 static void print_entry(struct log_view *v, const struct allow_log_entry *entry, json_t *keys)
 {
 	AUTO_FREE char *key =
-		xasprintf("%" PRId64 " %u %u", entry->first_us, entry->kind, entry->port);
+		xasprintf("%" PRId64 " %u %u", entry->first_seen_us, entry->kind, entry->port);
 	AUTO_JSON json_t *row = NULL;
 
 	if (mark_printed_if_due(v, key, entry->count))
@@ -268,7 +268,7 @@ static void print_loss(struct log_view *v, enum allow_log_loss_kind kind, json_t
 
 static void warn_of_missing_connections(struct log_view *v)
 {
-	const struct allow_log_source *source = &v->log.header.source;
+	const struct allow_log_source *source = &v->log.header.logger_state;
 	const char *why = NULL;
 
 	if (allow_logger_is_dead(&v->log))
@@ -278,12 +278,12 @@ static void warn_of_missing_connections(struct log_view *v)
 	else if (source->heartbeat_us && !source->nflog_group)
 		why = "the kernel lacks NFLOG, or other programs have its groups; heddle network "
 		      "inspect shows the refused ones";
-	else if (source->heartbeat_us && source->bound_since_us == INT64_MAX)
+	else if (source->heartbeat_us && source->gapless_since_us == INT64_MAX)
 		why = "heddle-log did not respond when the rules were loaded; run heddle repair";
-	if (why && !v->has_warned)
+	if (why && !v->has_warned_not_logging)
 		notice_warn("the connections of network %s are not being logged: %s", v->network,
 			    why);
-	v->has_warned = why;
+	v->has_warned_not_logging = why;
 }
 
 /* Return: 1; 0 if the network has no log; or a negative errno. */
@@ -359,7 +359,7 @@ int command_network_log(const struct host_paths *env, struct command_line *line,
 	AUTO(store_clear) struct store s = { 0 };
 	const struct network *net = NULL;
 	struct err lookup_error = { 0 };
-	int found, r;
+	int lookup_result, r;
 
 	parse_log_options(line, &v);
 	if (geteuid() != 0)
@@ -369,16 +369,16 @@ int command_network_log(const struct host_paths *env, struct command_line *line,
 	r = store_load(env, NULL, &s, e);
 	if (r < 0)
 		return r;
-	found = store_find_network(&s, line->argv[0], &net, &lookup_error);
-	v.network = found == 0 ? net->name : line->argv[0];
+	lookup_result = store_find_network(&s, line->argv[0], &net, &lookup_error);
+	v.network = lookup_result == 0 ? net->name : line->argv[0];
 	v.printed = json_object();
 	(void)allow_logger_sync(v.network);
 	if (v.container)
 		resolve_container(env, &s, &v);
 	r = print_new_entries(&v, e);
-	if (r == 0 && found < 0) {
+	if (r == 0 && lookup_result < 0) {
 		*e = lookup_error;
-		return found;
+		return lookup_result;
 	}
 	if (r == 0 && !has_list(net))
 		return err_msg(e, ENOENT,
@@ -405,11 +405,11 @@ void network_log_warn_of_audit_without_list(const struct network *net)
 	AUTO(allow_list_clear) struct allow_list egress = { 0 }, ingress = { 0 };
 	const struct driver_options o = driver_options_get(net);
 
-	if (!o.allow_audit)
+	if (!o.allow_lists_audit_only)
 		return;
-	(void)allow_list_parse(o.allow_egress ?: "all", ALLOW_EGRESS, &egress, NULL);
-	(void)allow_list_parse(o.allow_ingress ?: "all", ALLOW_INGRESS, &ingress, NULL);
-	if (!egress.is_set && !ingress.is_set)
+	(void)allow_list_parse(o.egress_allow_list ?: "all", ALLOW_EGRESS, &egress, NULL);
+	(void)allow_list_parse(o.ingress_allow_list ?: "all", ALLOW_INGRESS, &ingress, NULL);
+	if (!egress.restricts_traffic && !ingress.restricts_traffic)
 		notice_warn(
 			"network %s has no allow-list, so audit mode records nothing; to record "
 			"all outbound connections: heddle network update --allow-egress %s %s",

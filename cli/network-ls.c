@@ -112,10 +112,10 @@ static int print_network_rows(const struct host_paths *env, json_t *rows,
 		{ .heading = "NETWORK ID",
 		  .field = "ID",
 		  .max_width = TABLE_ID_LEN,
-		  .hide_order = 2 },
+		  .hide_order_if_narrow = 2 },
 		{ .heading = "NAME", .field = "Name" },
 		{ .heading = "DRIVER", .field = "Driver" },
-		{ .heading = "SCOPE", .field = "Scope", .hide_order = 1 },
+		{ .heading = "SCOPE", .field = "Scope", .hide_order_if_narrow = 1 },
 		{ .heading = "SUBNETS", .field = "Subnets" },
 		{ .heading = "CREATED AT", .field = "CreatedAt", .is_hidden = true },
 		{ .heading = "IPV4", .field = "IPv4", .is_hidden = true },
@@ -156,7 +156,7 @@ int command_network_ls(const struct host_paths *env, struct command_line *line, 
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	AUTO_JSON json_t *rows = json_array();
-	bool is_shared = false, is_terminal_table;
+	bool has_cluster_network = false, is_terminal_table;
 	int r;
 
 	command_parse_args(line, options, NULL,
@@ -174,8 +174,8 @@ int command_network_ls(const struct host_paths *env, struct command_line *line, 
 			return r;
 	}
 	for (size_t i = 0; i < s.n_networks; i++)
-		is_shared = is_shared || s.networks[i].scope != NETWORK_LOCAL;
-	if (is_shared)
+		has_cluster_network = has_cluster_network || s.networks[i].scope != NETWORK_LOCAL;
+	if (has_cluster_network)
 		cluster_network_warn_conflicts(env);
 
 	style.json = line->json;

@@ -63,16 +63,16 @@ static int parse_label_key(const struct command_option *o, const char *text, str
 }
 
 static void parse_update_options(struct command_line *line, struct update_job *job,
-				 struct fixed_flags *fixed)
+				 struct fixed_flags *immutable_flags)
 {
 	struct network_update *u = &job->request;
 	const struct command_option options[] = {
-		{ "options", .children = network_option_flags, .dest = &u->options },
+		{ "options", .nested_options = network_option_flags, .dest = &u->options },
 		{ "opt-rm", 0, "KEY", "Reset an option to its default (repeatable)",
 		  .list = &u->options_rm },
-		{ "lists", .children = network_list_flags, .dest = u },
+		{ "lists", .nested_options = network_list_flags, .dest = u },
 		{ "internal", 0, "BOOL", "No traffic to or from outside the network",
-		  .flag = &u->internal, .given = &u->internal_given },
+		  .flag = &u->internal, .set_if_present = &u->internal_given },
 		{ "label", 0, "KEY=VALUE", "Add or change a label (repeatable)",
 		  .parse = network_flag_parse_pair, .dest = &u->labels },
 		{ "label-add" },
@@ -86,7 +86,7 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 		{ "aux-address-rm", 0, "NAME", "Remove an auxiliary address (repeatable)",
 		  .list = &u->aux_rm },
 		{ "ipv6", 0, "BOOL", "Add IPv6 for new containers", .flag = &u->ipv6,
-		  .given = &u->ipv6_given },
+		  .set_if_present = &u->ipv6_given },
 		{ "subnet", 0, "CIDR", "IPv6 subnet to add", .list = &u->ipam.subnets },
 		{ "gateway", 0, "IP", "Gateway of the added subnet", .list = &u->ipam.gateways },
 		{ "force", 0, NULL,
@@ -94,13 +94,17 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 		  .flag = &job->force },
 		{ "dry-run", 'n', NULL, "Print the changes, and change nothing",
 		  .flag = &job->dry_run },
-		{ "driver", 'd', "DRIVER", "Refused unless unchanged", .text = &fixed->driver },
-		{ "scope", 0, "SCOPE", "Refused unless unchanged", .text = &fixed->scope },
-		{ "ipv4", 0, "BOOL", "Refused unless unchanged", .flag = &fixed->ipv4,
-		  .given = &fixed->ipv4_given },
-		{ "dns", 0, "BOOL", "Refused unless unchanged", .flag = &fixed->dns,
-		  .given = &fixed->dns_given, .value_hint = NETWORK_DNS_FLAG_HINT },
-		{ "disable-dns", 0, NULL, "Refused unless unchanged", .flag = &fixed->no_dns },
+		{ "driver", 'd', "DRIVER", "Refused unless unchanged",
+		  .text = &immutable_flags->driver },
+		{ "scope", 0, "SCOPE", "Refused unless unchanged",
+		  .text = &immutable_flags->scope },
+		{ "ipv4", 0, "BOOL", "Refused unless unchanged", .flag = &immutable_flags->ipv4,
+		  .set_if_present = &immutable_flags->ipv4_given },
+		{ "dns", 0, "BOOL", "Refused unless unchanged", .flag = &immutable_flags->dns,
+		  .set_if_present = &immutable_flags->dns_given,
+		  .value_hint = NETWORK_DNS_FLAG_HINT },
+		{ "disable-dns", 0, NULL, "Refused unless unchanged",
+		  .flag = &immutable_flags->no_dns },
 		{ "attachable", .unsupported_reason = "containers may always attach" },
 		{ "config-only", .unsupported_reason = "a network cannot become a template" },
 		{ "config-from",
@@ -119,7 +123,7 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 			   "which containers need a restart.");
 }
 
-static int check_fixed_flags(const struct network *net, const struct fixed_flags *fixed,
+static int check_fixed_flags(const struct network *net, const struct fixed_flags *immutable_flags,
 			     struct err *e)
 {
 	AUTO(network_changes_clear) struct network_changes changes = { 0 };
@@ -130,15 +134,16 @@ static int check_fixed_flags(const struct network *net, const struct fixed_flags
 					 .has_dns = net->has_dns };
 	struct network wanted = current;
 
-	if (fixed->scope && network_scope_parse(fixed->scope, &wanted.scope) < 0)
+	if (immutable_flags->scope &&
+	    network_scope_parse(immutable_flags->scope, &wanted.scope) < 0)
 		return err_msg(e, EINVAL, "invalid scope %s: must be local, global or swarm",
-			       fixed->scope);
-	if (fixed->driver)
-		wanted.driver = (char *)(uintptr_t)fixed->driver;
-	if (fixed->ipv4_given)
-		wanted.ipv4 = fixed->ipv4;
-	if (fixed->dns_given || fixed->no_dns)
-		wanted.has_dns = fixed->dns && !fixed->no_dns;
+			       immutable_flags->scope);
+	if (immutable_flags->driver)
+		wanted.driver = (char *)(uintptr_t)immutable_flags->driver;
+	if (immutable_flags->ipv4_given)
+		wanted.ipv4 = immutable_flags->ipv4;
+	if (immutable_flags->dns_given || immutable_flags->no_dns)
+		wanted.has_dns = immutable_flags->dns && !immutable_flags->no_dns;
 
 	return network_update_compare(&current, &wanted, &changes, e);
 }
@@ -158,7 +163,7 @@ static bool has_changed_option(const struct update_job *job, const char *key)
 {
 	for (const struct network_change *c = job->changes.items;
 	     c < job->changes.items + job->changes.count; c++)
-		if (c->kind == CHANGE_OPTION && driver_option_is_alias(&job->net, c->name, key))
+		if (c->kind == CHANGE_OPTION && driver_option_is_alias(&job->new_net, c->name, key))
 			return true;
 
 	return false;
@@ -206,7 +211,7 @@ static int list_cut_off(const struct host_paths *env, const struct store *s,
 	}
 	before.networks = networks;
 
-	return update_list_cut_off(env, &before, &job->net, rows, restart, e);
+	return update_list_cut_off(env, &before, &job->new_net, rows, restart, e);
 }
 
 static bool has_list_of_any_kind(const struct network *net)
@@ -222,7 +227,7 @@ static bool names_restriction(const struct update_job *job)
 					       OPTION_ALLOW_MODE, "icc", DRIVER_OPTION_ICC_EXCEPT };
 
 	for (size_t i = 0; i < ARRAY_SIZE(options); i++)
-		if (network_update_names(&job->request, &job->net, CHANGE_OPTION, options[i]))
+		if (network_update_names(&job->request, &job->new_net, CHANGE_OPTION, options[i]))
 			return true;
 
 	return job->request.internal_given;
@@ -232,29 +237,30 @@ static bool names_restriction(const struct update_job *job)
 static int count_ended_connections(const struct update_job *job, const struct connection_recheck *v)
 {
 	return v->n_ended_conns +
-	       (v->is_requested && job->changes.count > 0 ? v->n_ended_by_watcher : 0);
+	       (v->is_recheck_forced && job->changes.count > 0 ? v->n_ended_by_repair_watch : 0);
 }
 
 /* Also runs if no setting has changed: that finishes an update that was killed. */
 static int apply_saved_settings(const struct host_paths *env, const struct update_job *job,
-				struct connection_recheck *verdict, struct reconcile_report *report,
-				struct err *e)
+				struct connection_recheck *conn_recheck,
+				struct reconcile_report *report, struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
 	const struct network *net;
 	struct err why = { 0 };
 	int r;
 
-	verdict->is_requested = names_restriction(job);
-	verdict->changes_icc_except = network_update_names(&job->request, &job->net, CHANGE_OPTION,
-							   DRIVER_OPTION_ICC_EXCEPT);
-	r = network_reconcile_update(env, job->net.name, verdict, report, e);
+	conn_recheck->is_recheck_forced = names_restriction(job);
+	conn_recheck->changes_icc_except = network_update_names(&job->request, &job->new_net,
+								CHANGE_OPTION,
+								DRIVER_OPTION_ICC_EXCEPT);
+	r = network_reconcile_update(env, job->new_net.name, conn_recheck, report, e);
 	if (r < 0)
 		return r;
 	r = store_load_skip_bridge_subnet(env, &s, e);
 	if (r < 0)
 		return r;
-	r = store_find_network(&s, job->net.name, &net, e);
+	r = store_find_network(&s, job->new_net.name, &net, e);
 	if (r < 0)
 		return r;
 	if (is_draft_conf_dir(env))
@@ -289,14 +295,14 @@ static const char *format_update_class(enum update_class update)
 }
 
 static void print_json(const struct update_job *job, const struct reconcile_report *report,
-		       json_t *restart, json_t *cut_off, json_t *pending, int ended)
+		       json_t *restart, json_t *cut_off, json_t *pending_nodes, int n_ended_conns)
 {
 	json_t *changes = json_array();
 	AUTO_JSON json_t *all = json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O, s:O*}", "network",
-					  job->net.name, "dryRun", job->dry_run, "changes", changes,
-					  "repaired", report->repaired, "restart", restart, "left",
-					  report->changed_by_owner, "failed", report->failed,
-					  "pendingNodes", pending);
+					  job->new_net.name, "dryRun", job->dry_run, "changes",
+					  changes, "repaired", report->repaired, "restart", restart,
+					  "left", report->left_unrepaired, "failed", report->failed,
+					  "pendingNodes", pending_nodes);
 
 	for (const struct network_change *c = job->changes.items;
 	     c < job->changes.items + job->changes.count; c++)
@@ -306,7 +312,7 @@ static void print_json(const struct update_job *job, const struct reconcile_repo
 						"from", c->old_value, "to", c->new_value, "live",
 						c->update_class == UPDATE_LIVE));
 	json_object_set(all, "cutOff", cut_off);
-	json_object_set_new(all, "endedConnections", json_integer(ended));
+	json_object_set_new(all, "endedConnections", json_integer(n_ended_conns));
 	command_print_json(all, JSON_INDENT(2));
 }
 
@@ -319,12 +325,13 @@ static const char *format_value(const char *value)
 
 /* The repairs are left out where they would only repeat the changes, once for each container. */
 static void print_text(const struct update_job *job, const struct reconcile_report *report,
-		       const json_t *restart, bool has_options, bool had_pending_edit, int ended)
+		       const json_t *restart, bool has_options, bool had_pending_edit,
+		       int n_ended_conns)
 {
 	if (job->changes.count == 0)
 		printf(has_options ? "network %s already has these settings\n"
 				   : "network %s keeps its settings: no option was given\n",
-		       job->net.name);
+		       job->new_net.name);
 	for (const struct network_change *c = job->changes.items;
 	     c < job->changes.items + job->changes.count; c++)
 		escape_print_line(stdout, "%s %s%s%s: %s -> %s (%s)",
@@ -332,15 +339,15 @@ static void print_text(const struct update_job *job, const struct reconcile_repo
 				  network_change_kind_str(c->kind), c->name ? " " : "",
 				  c->name ?: "", format_value(c->old_value),
 				  format_value(c->new_value), format_update_class(c->update_class));
-	if (ended > 0)
-		printf("ended %d open connection%s that the settings forbid\n", ended,
-		       ended == 1 ? "" : "s");
+	if (n_ended_conns > 0)
+		printf("ended %d open connection%s that the settings forbid\n", n_ended_conns,
+		       n_ended_conns == 1 ? "" : "s");
 	if (job->dry_run || had_pending_edit || !changes_attachments(job))
 		reconcile_print_report_rows(stdout, job->dry_run ? "would repair" : "repaired",
 					    report->repaired);
 	reconcile_print_report_rows(stdout, job->dry_run ? "would have to restart" : "restart",
 				    restart);
-	reconcile_print_report_rows(stdout, "left", report->changed_by_owner);
+	reconcile_print_report_rows(stdout, "left", report->left_unrepaired);
 	reconcile_print_report_rows(stderr, "heddle: cannot update", report->failed);
 }
 
@@ -372,13 +379,14 @@ static void warn_about_likely_typos(const struct network *old, const struct upda
 		notice_warn("network %s has no %s, so that is not removed", old->name,
 			    absent.items[i]);
 	if (has_changed_option(job, "outbound_addr4") || has_changed_option(job, "outbound_addr6"))
-		setting_warn_about_outbound_addresses(&job->net);
+		setting_warn_about_outbound_addresses(&job->new_net);
 	if (has_changed_option(job, "dns-servers"))
-		setting_warn_about_dns_servers(&job->net);
+		setting_warn_about_dns_servers(&job->new_net);
 	if (has_changed_option(job, "dns-servers") || names_restriction(job))
-		tunnel_warn_about_dns_servers(&job->net, job->net.binds_dns_to_tunnel);
-	if (network_update_names(&job->request, &job->net, CHANGE_OPTION, OPTION_ALLOW_MODE))
-		network_log_warn_of_audit_without_list(&job->net);
+		tunnel_warn_about_dns_servers(&job->new_net,
+					      job->new_net.binds_dns_to_egress_ifaces);
+	if (network_update_names(&job->request, &job->new_net, CHANGE_OPTION, OPTION_ALLOW_MODE))
+		network_log_warn_of_audit_without_list(&job->new_net);
 }
 
 /* As store_find_network(), but the error says so if the network belongs to another driver of Docker. */
@@ -404,8 +412,8 @@ static int find_network(const struct store *s, const char *name, const struct ne
 }
 
 static int find_updatable_network(const struct store *s, const char *name,
-				  const struct fixed_flags *fixed, const struct network **ret,
-				  struct err *e)
+				  const struct fixed_flags *immutable_flags,
+				  const struct network **ret, struct err *e)
 {
 	int r = find_network(s, name, ret, e);
 
@@ -415,7 +423,7 @@ static int find_updatable_network(const struct store *s, const char *name,
 	if (r < 0)
 		return r;
 
-	return check_fixed_flags(*ret, fixed, e);
+	return check_fixed_flags(*ret, immutable_flags, e);
 }
 
 int command_network_update(const struct host_paths *env, struct command_line *line, struct err *e)
@@ -423,20 +431,20 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 	AUTO(reconcile_report_clear) struct reconcile_report report = { 0 };
 	AUTO(update_job_clear) struct update_job job = { 0 };
 	AUTO(store_clear) struct store s = { 0 };
-	AUTO_JSON json_t *restart = json_array(), *pending = NULL;
-	AUTO_JSON json_t *cut_off = json_array(), *restorable = json_array();
-	struct connection_recheck verdict = { 0 };
-	struct fixed_flags fixed = { 0 };
+	AUTO_JSON json_t *restart = json_array(), *pending_nodes = NULL;
+	AUTO_JSON json_t *cut_off = json_array(), *restored_by_restart = json_array();
+	struct connection_recheck conn_recheck = { 0 };
+	struct fixed_flags immutable_flags = { 0 };
 	const struct network *net;
 	const int n_words = line->argc;
 	bool had_pending_edit;
 	int r;
 
-	parse_update_options(line, &job, &fixed);
+	parse_update_options(line, &job, &immutable_flags);
 	r = store_load(env, notice_warn_text, &s, e);
 	if (r < 0)
 		return r;
-	r = find_updatable_network(&s, line->argv[0], &fixed, &net, e);
+	r = find_updatable_network(&s, line->argv[0], &immutable_flags, &net, e);
 	if (r < 0)
 		return r;
 	had_pending_edit = update_has_pending_edit(env, net);
@@ -452,30 +460,30 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 		if (job.dry_run)
 			update_list_pending_repairs(env, net, report.repaired);
 		else
-			r = apply_saved_settings(env, &job, &verdict, &report, e);
+			r = apply_saved_settings(env, &job, &conn_recheck, &report, e);
 		if (r < 0)
 			err_detail(e, "the new settings are saved: heddle repair applies them");
 		else
-			r = update_list_restarts(env, &job.net, &job.changes, restart, e);
+			r = update_list_restarts(env, &job.new_net, &job.changes, restart, e);
 		if (r >= 0)
-			r = list_cut_off(env, &s, &job, cut_off, restorable, e);
+			r = list_cut_off(env, &s, &job, cut_off, restored_by_restart, e);
 		add_missing_restarts(restart, report.needs_restart);
 	}
 	if (is_managed_by_netd(net) && !job.dry_run)
-		pending = update_wait_for_nodes(env, net->name);
+		pending_nodes = update_wait_for_nodes(env, net->name);
 	if (line->json) {
-		add_missing_restarts(restart, restorable);
-		print_json(&job, &report, restart, cut_off, pending,
-			   count_ended_connections(&job, &verdict));
+		add_missing_restarts(restart, restored_by_restart);
+		print_json(&job, &report, restart, cut_off, pending_nodes,
+			   count_ended_connections(&job, &conn_recheck));
 	} else {
 		print_text(&job, &report, restart, n_words > 2 + job.dry_run, had_pending_edit,
-			   count_ended_connections(&job, &verdict));
+			   count_ended_connections(&job, &conn_recheck));
 		reconcile_print_report_rows(stdout, job.dry_run ? "would cut off" : "cut off",
 					    cut_off);
 	}
 	warn_about_likely_typos(net, &job);
 	warn_about_docker_network(net, &job);
-	overlay_warn_of_exposure(&job.net, net);
+	overlay_warn_of_exposure(&job.new_net, net);
 	if (r < 0)
 		return r;
 

@@ -51,16 +51,17 @@
 static void warn_if_default_pod_network(const struct host_paths *env, const struct network *net)
 {
 	AUTO_FREE char *first = NULL;
-	const char *socket = find_cri_runtime_socket();
+	const char *cri_socket_path = find_cri_runtime_socket();
 	char file[NAME_MAX + 1];
 
 	snprintf(file, sizeof(file), NETWORK_FILE_NAME("%s"), net->name);
-	if (!socket || net->config_only || cni_find_first_config(env->conf_dir, &first, NULL) < 0 ||
-	    !first || strcmp(first, file) != 0)
+	if (!cri_socket_path || net->config_only ||
+	    cni_find_first_config(env->conf_dir, &first, NULL) < 0 || !first ||
+	    strcmp(first, file) != 0)
 		return;
 	notice_warn("%s sorts first in %s: if the runtime at %s reads its network from there, pods "
 		    "are put on %s until you add a config file that sorts earlier",
-		    first, env->conf_dir, socket, net->name);
+		    first, env->conf_dir, cri_socket_path, net->name);
 }
 
 /* Return: the text of --help, owned by the caller.  Shell completion reads its last paragraph. */
@@ -88,8 +89,8 @@ static char *format_create_help(void)
 		list);
 }
 
-/* Fills in @new from the command line.  Exits on a usage error. */
-static void parse_create_options(struct command_line *line, struct network_request *new,
+/* Fills in @request from the command line.  Exits on a usage error. */
+static void parse_create_options(struct command_line *line, struct network_request *request,
 				 struct err *e)
 {
 	bool dns_given = false, no_dns = false;
@@ -98,49 +99,51 @@ static void parse_create_options(struct command_line *line, struct network_reque
 	const struct command_option options[] = {
 		{ "driver", 'd', "DRIVER",
 		  "bridge (the default), macvlan, or overlay, which spans the nodes of a cluster",
-		  .text = &new->driver },
+		  .text = &request->driver },
 		{ "subnet", 0, "CIDR",
 		  "Subnet; 0.0.0.0/LENGTH or ::/LENGTH for any free one of that size (repeatable)",
-		  .list = &new->ipam.subnets },
+		  .list = &request->ipam.subnets },
 		{ "ip-range", 0, "CIDR",
 		  "Part of a subnet that containers get addresses from (repeatable)",
-		  .list = &new->ipam.ranges },
+		  .list = &request->ipam.ranges },
 		{ "gateway", 0, "IP", "Gateway of a subnet (repeatable)",
-		  .list = &new->ipam.gateways },
+		  .list = &request->ipam.gateways },
 		{ "aux-address", 0, "NAME=IP", "Address that no container gets (repeatable)",
-		  .parse = network_flag_parse_pair, .dest = &new->ipam.aux_addresses },
-		{ "ipv4", 0, "BOOL", "IPv4 addresses (default: true)", .flag = &new->net.ipv4,
-		  .given = &new->ipv4_given },
-		{ "ipv6", 0, "BOOL", "IPv6 addresses", .flag = &new->net.ipv6,
-		  .given = &new->ipv6_given },
+		  .parse = network_flag_parse_pair, .dest = &request->ipam.aux_addresses },
+		{ "ipv4", 0, "BOOL", "IPv4 addresses (default: true)", .flag = &request->net.ipv4,
+		  .set_if_present = &request->ipv4_given },
+		{ "ipv6", 0, "BOOL", "IPv6 addresses", .flag = &request->net.ipv6,
+		  .set_if_present = &request->ipv6_given },
 		{ "internal", 0, "BOOL", "No traffic to or from outside the network",
-		  .flag = &new->net.internal },
+		  .flag = &request->net.internal },
 		{ "dns", 0, "BOOL", "Resolve container names (the default, except for macvlan)",
-		  .flag = &new->net.has_dns, .given = &dns_given,
+		  .flag = &request->net.has_dns, .set_if_present = &dns_given,
 		  .value_hint = NETWORK_DNS_FLAG_HINT },
 		{ "disable-dns", 0, NULL, "Do not resolve container names", .flag = &no_dns },
 		{ "attachable", 0, "BOOL",
 		  "Accepted for Docker compatibility: containers may always attach",
-		  .flag = &new->net.attachable },
+		  .flag = &request->net.attachable },
 		{ "scope", 0, "SCOPE",
 		  "local (the default); global: every node gets its own copy of the network; "
 		  "swarm: one network spans all nodes, with the driver overlay",
-		  .text = &new->scope },
-		{ "options", .children = network_option_flags, .dest = &new->net.options },
+		  .text = &request->scope },
+		{ "options", .nested_options = network_option_flags,
+		  .dest = &request->net.options },
 		{ "label", 0, "KEY=VALUE", "Label (repeatable)", .parse = network_flag_parse_pair,
-		  .dest = &new->net.labels },
+		  .dest = &request->net.labels },
 		{ "force", 0, NULL, "Allow a subnet that overlaps a LAN of this host",
-		  .flag = &new->force },
+		  .flag = &request->skips_host_address_checks },
 		{ "config-only", 0, "BOOL",
 		  "Create only a configuration template, for --config-from",
-		  .flag = &new->net.config_only },
+		  .flag = &request->net.config_only },
 		{ "config-from", 0, "NETWORK",
 		  "Copy the configuration from this config-only network", .text = &config_from },
 		{ "ipam-driver", 0, "DRIVER", "IPAM driver; only default (host-local) is supported",
-		  .text = &new->ipam_driver },
+		  .text = &request->ipam_driver },
 		{ "ipam-opt", 0, "KEY=VALUE", "Refused: host-local has no options",
 		  .unsupported_reason = "host-local has no options" },
-		{ "ingress", 0, "BOOL", "Refused: publish ports with -p", .flag = &new->ingress },
+		{ "ingress", 0, "BOOL", "Refused: publish ports with -p",
+		  .flag = &request->wants_swarm_ingress },
 		{ 0 },
 	};
 
@@ -149,37 +152,37 @@ static void parse_create_options(struct command_line *line, struct network_reque
 	    (config_from && network_flag_check_utf8(config_from, e) < 0))
 		command_exit_usage(line, "%s", e->msg);
 
-	new->net.name = xstrdup(line->argv[0]);
-	new->net.config_from = config_from ? xstrdup(config_from) : NULL;
-	new->net.has_dns = new->net.has_dns && !no_dns;
-	new->dns_by_default = !dns_given && !no_dns;
+	request->net.name = xstrdup(line->argv[0]);
+	request->net.config_from = config_from ? xstrdup(config_from) : NULL;
+	request->net.has_dns = request->net.has_dns && !no_dns;
+	request->dns_by_default = !dns_given && !no_dns;
 }
 
 static int cmd_network_create(const struct host_paths *env, struct command_line *line,
 			      struct err *e)
 {
 	AUTO(network_request_clear)
-	struct network_request new = { .net.ipv4 = true, .creator = CREATOR_COMMAND };
+	struct network_request request = { .net.ipv4 = true, .creator = CREATOR_COMMAND };
 	int r;
 
-	parse_create_options(line, &new, e);
+	parse_create_options(line, &request, e);
 	/* A member of the group heddle creates networks through netd, and cannot write this file. */
 	if (!is_draft_conf_dir(env) && forward_guard_save_policy(env, e) < 0 &&
 	    (e->errnum != EACCES || geteuid() == 0))
 		notice_warn("%s", e->msg);
-	r = network_create_and_save(env, &new, e);
+	r = network_create_and_save(env, &request, e);
 	if (r < 0)
 		return r;
-	warn_if_default_pod_network(env, &new.net);
-	overlay_warn_of_exposure(&new.net, NULL);
-	port_settings_warn_if_ignored(&new.net);
-	network_log_warn_of_audit_without_list(&new.net);
-	setting_warn_about_outbound_addresses(&new.net);
+	warn_if_default_pod_network(env, &request.net);
+	overlay_warn_of_exposure(&request.net, NULL);
+	port_settings_warn_if_ignored(&request.net);
+	network_log_warn_of_audit_without_list(&request.net);
+	setting_warn_about_outbound_addresses(&request.net);
 	if (!is_draft_conf_dir(env))
-		engines_register_network(env, &new.net);
-	if (!new.net.config_only && is_cluster_network(env, &new.net))
-		obstacles_wait_and_warn(env, new.net.name);
-	printf(line->json ? "{\"Id\":\"%s\"}\n" : "%s\n", new.net.id);
+		engines_register_network(env, &request.net);
+	if (!request.net.config_only && is_cluster_network(env, &request.net))
+		obstacles_wait_and_warn(env, request.net.name);
+	printf(line->json ? "{\"Id\":\"%s\"}\n" : "%s\n", request.net.id);
 
 	return COMMAND_OK;
 }

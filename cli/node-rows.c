@@ -12,7 +12,7 @@ static json_t *format_node_row(const json_t *node)
 {
 	static const struct {
 		const char *from, *to;
-	} members[] = {
+	} required_fields[] = {
 		{ "id", "ID" },
 		{ "name", "Name" },
 		{ "state", "State" },
@@ -27,45 +27,48 @@ static json_t *format_node_row(const json_t *node)
 	/* With a cluster tunnel, show the outer address: the inner one means nothing to users. */
 	static const struct {
 		const char *from, *to;
-	} texts[] = { { "by", "By" },
-		      { "over", "Over" },
-		      { "outside", "Address" },
-		      { "version", "Version" } };
-	json_int_t alone_s = json_integer_value(json_object_get(node, "alone_s"));
-	const char *why = json_string_value(json_object_get(node, "why"));
+	} optional_text_fields[] = { { "by", "By" },
+				     { "over", "Over" },
+				     { "outside", "Address" },
+				     { "version", "Version" } };
+	json_int_t no_live_peer_s = json_integer_value(json_object_get(node, "alone_s"));
+	const char *not_ready_reason = json_string_value(json_object_get(node, "why"));
 	const bool is_locked_out = json_is_true(json_object_get(node, "locked_out"));
 	const bool is_forgotten = json_is_true(json_object_get(node, "forgotten"));
-	const bool has_returned = is_forgotten && strcmp(json_text(node, "state"), "alive") == 0;
+	const bool is_forgotten_but_alive = is_forgotten &&
+					    strcmp(json_text(node, "state"), "alive") == 0;
 	AUTO_JSON json_t *row = json_object();
 	AUTO_JSON json_t *notes = json_array();
 
 	if (is_locked_out)
 		json_array_append_new(notes, json_string("locked out"));
-	else if (has_returned)
+	else if (is_forgotten_but_alive)
 		json_array_append_new(notes, json_string("the next key rotation locks it out"));
 	else if (is_forgotten)
 		json_array_append_new(notes, json_string("forgotten"));
-	if (why && !is_locked_out)
-		json_array_append_new(notes, json_sprintf("no new containers: %s", why));
-	if (alone_s > 0)
-		json_array_append_new(notes, json_sprintf("alone for %d s", (int)alone_s));
+	if (not_ready_reason && !is_locked_out)
+		json_array_append_new(notes,
+				      json_sprintf("no new containers: %s", not_ready_reason));
+	if (no_live_peer_s > 0)
+		json_array_append_new(notes, json_sprintf("alone for %d s", (int)no_live_peer_s));
 	if (json_is_true(json_object_get(node, "drained")))
 		json_array_append_new(notes, json_string("drained"));
 	if (json_is_true(json_object_get(node, "admitter")) &&
 	    strcmp(json_text(node, "state"), "left") != 0)
 		json_array_append_new(notes, json_string("cluster's key"));
 
-	for (size_t i = 0; i < ARRAY_SIZE(members); i++)
-		if (json_object_set(row, members[i].to, json_object_get(node, members[i].from)) < 0)
+	for (size_t i = 0; i < ARRAY_SIZE(required_fields); i++)
+		if (json_object_set(row, required_fields[i].to,
+				    json_object_get(node, required_fields[i].from)) < 0)
 			return NULL;
 	/* "alive" would pass it off as a full member. */
-	if (has_returned || is_locked_out)
+	if (is_forgotten_but_alive || is_locked_out)
 		(void)json_object_set_new(row, "State", json_string("forgotten"));
 	(void)json_object_set_new(row, "Version", json_string("unknown"));
-	for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
-		if (json_is_string(json_object_get(node, texts[i].from)))
-			(void)json_object_set(row, texts[i].to,
-					      json_object_get(node, texts[i].from));
+	for (size_t i = 0; i < ARRAY_SIZE(optional_text_fields); i++)
+		if (json_is_string(json_object_get(node, optional_text_fields[i].from)))
+			(void)json_object_set(row, optional_text_fields[i].to,
+					      json_object_get(node, optional_text_fields[i].from));
 	(void)json_object_set(row, "Notes", notes);
 
 	return MOVE_PTR(row);

@@ -199,17 +199,17 @@ static json_t *load_docker_container_config(const char *bundle)
 }
 
 /* Runs `RUNTIME state ID`. Return: its output, or NULL if the container is unknown. */
-static json_t *query_runtime_state(const char *name, const struct runtime_args *args,
+static json_t *query_runtime_state(const char *runtime_name, const struct runtime_args *args,
 				   char *const *argv)
 {
 	AUTO_FREE const char **command = xcalloc((size_t)args->command_index + 3, sizeof(*command));
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 
-	command[0] = name;
+	command[0] = runtime_name;
 	for (int i = 1; i < args->command_index; i++)
 		command[i] = argv[i];
 	command[args->command_index] = "state";
-	command[args->command_index + 1] = args->id;
+	command[args->command_index + 1] = args->container_id;
 
 	if (subprocess_run(command, "", &result, NULL) == 0 && result.status == 0)
 		return json_load_lenient(result.output, strlen(result.output), NULL);
@@ -219,9 +219,10 @@ static json_t *query_runtime_state(const char *name, const struct runtime_args *
 /* ---- kill and start -------------------------------------------------------- */
 
 /* Best effort: the container gets its signal whatever fails here. */
-static void drain_before_kill(const char *name, const struct runtime_args *args, char *const *argv)
+static void drain_before_kill(const char *runtime_name, const struct runtime_args *args,
+			      char *const *argv)
 {
-	AUTO_JSON json_t *doc = query_runtime_state(name, args, argv);
+	AUTO_JSON json_t *doc = query_runtime_state(runtime_name, args, argv);
 	AUTO_JSON json_t *docker = NULL;
 	unsigned int wait_s = RUNTIME_WAIT_S;
 	struct oci_state state;
@@ -230,7 +231,7 @@ static void drain_before_kill(const char *name, const struct runtime_args *args,
 	const char *wait;
 	int r = 0;
 
-	remove_drain_marker(args->id);
+	remove_drain_marker(args->container_id);
 	if (!doc || oci_state_parse(doc, &state, NULL) < 0 || state.stopped)
 		return;
 	docker = load_docker_container_config(state.bundle);
@@ -241,19 +242,19 @@ static void drain_before_kill(const char *name, const struct runtime_args *args,
 	if (wait && !drain_parse_timeout(wait, &wait_s))
 		notice_warn("container %.12s: the annotation io.heddle.drain=%s is not a number "
 			    "of seconds from 0 to %d",
-			    args->id, wait, DRAIN_WAIT_MAX_S);
+			    args->container_id, wait, DRAIN_WAIT_MAX_S);
 	host_paths_init(&env);
 	if (wait_s > 0) {
 		if (oci_is_pod_container(state.annotations))
 			r = drain_pod(&env, state.pid, wait_s, &e);
 		else
-			r = service_drain_if_task(&env, args->id, wait_s, &e);
+			r = service_drain_if_task(&env, args->container_id, wait_s, &e);
 	}
 	if (r == -ETIMEDOUT)
 		notice_warn("%s", e.msg);
 }
 
-static void undrain_before_start(const char *name, const struct runtime_args *args,
+static void undrain_before_start(const char *runtime_name, const struct runtime_args *args,
 				 char *const *argv)
 {
 	AUTO_JSON json_t *doc = NULL;
@@ -261,14 +262,14 @@ static void undrain_before_start(const char *name, const struct runtime_args *ar
 	struct host_paths env;
 
 	if (has_drained_pods())
-		doc = query_runtime_state(name, args, argv);
+		doc = query_runtime_state(runtime_name, args, argv);
 	if (!doc || oci_state_parse(doc, &state, NULL) < 0 || state.pid == 0)
 		return;
 	host_paths_init(&env);
 	undrain_pod(&env, state.pid);
 }
 
-int oci_wrapper_main(const char *name, int argc, char **argv)
+int oci_wrapper_main(const char *runtime_name, int argc, char **argv)
 {
 	struct runtime_args args;
 	struct err e;
@@ -277,12 +278,12 @@ int oci_wrapper_main(const char *name, int argc, char **argv)
 	setenv("PATH", DEFAULT_EXEC_PATH, 0);
 	if (oci_args_parse(argc, argv, &args)) {
 		if (args.signal == 0)
-			undrain_before_start(name, &args, argv);
+			undrain_before_start(runtime_name, &args, argv);
 		else
-			drain_before_kill(name, &args, argv);
+			drain_before_kill(runtime_name, &args, argv);
 	}
-	execvp(name, argv);
-	(void)err_sys(&e, errno, "start the OCI runtime %s", name);
+	execvp(runtime_name, argv);
+	(void)err_sys(&e, errno, "start the OCI runtime %s", runtime_name);
 
 	return command_error(&e);
 }

@@ -31,7 +31,7 @@ struct err;
 
 struct runtime_args {
 	int command_index; /* index of "kill" or "start" in argv */
-	const char *id;
+	const char *container_id;
 	int signal; /* 0 for "start" */
 };
 
@@ -41,12 +41,12 @@ bool oci_args_parse(int argc, char *const *argv, struct runtime_args *ret);
 /**
  * oci_is_stop_signal() - whether a signal is the container's stop signal
  * @annotations: hold the stop signal for Podman and CRI-O; may be NULL
- * @config: Docker's config.v2.json, which holds it for Docker; may be NULL
+ * @docker_config: Docker's config.v2.json, which holds it for Docker; may be NULL
  *
  * The default is SIGTERM; other signals usually mean reload. containerd's CRI doesn't expose the
  * stop signal, but sends no others except SIGKILL.
  */
-bool oci_is_stop_signal(int signal, const json_t *annotations, const json_t *config);
+bool oci_is_stop_signal(int signal, const json_t *annotations, const json_t *docker_config);
 
 /* Whether the container shares the network of a pod, by the annotations of the CRI or of Podman. */
 bool oci_is_pod_container(const json_t *annotations);
@@ -55,6 +55,6 @@ bool oci_is_pod_container(const json_t *annotations);
 const char *oci_runtime_from_argv0(const char *argv0);
 
 /* Drain if needed, then exec the runtime. Returns an exit code only if the exec fails. */
-int oci_wrapper_main(const char *name, int argc, char **argv);
+int oci_wrapper_main(const char *runtime_name, int argc, char **argv);
 
 #endif

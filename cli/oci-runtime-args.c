@@ -65,18 +65,18 @@ bool oci_args_parse(int argc, char *const *argv, struct runtime_args *ret)
 	for (i++; i < argc; i++)
 		if (argv[i][0] != '-' && n < ARRAY_SIZE(words))
 			words[n++] = argv[i];
-	ret->id = words[0];
+	ret->container_id = words[0];
 	if (starts)
 		ret->signal = 0;
 	else
 		ret->signal = parse_signal_name(words[1]);
 
-	return ret->id && ret->signal >= 0;
+	return ret->container_id && ret->signal >= 0;
 }
 
 #define CRI_TYPE_ANNOTATION "io.kubernetes.cri.container-type" /* containerd's */
 
-bool oci_is_stop_signal(int signal, const json_t *annotations, const json_t *config)
+bool oci_is_stop_signal(int signal, const json_t *annotations, const json_t *docker_config)
 {
 	const char *text = json_string_value(
 		json_object_get(annotations, "org.opencontainers.image.stopSignal"));
@@ -85,7 +85,7 @@ bool oci_is_stop_signal(int signal, const json_t *annotations, const json_t *con
 		return signal != SIGKILL;
 	if (!text)
 		text = json_string_value(
-			json_object_get(json_object_get(config, "Config"), "StopSignal"));
+			json_object_get(json_object_get(docker_config, "Config"), "StopSignal"));
 
 	return signal == (text && *text ? parse_signal_name(text) : SIGTERM);
 }

@@ -62,7 +62,7 @@ static int refuse_if_containers_attached(const struct store *s,
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	AUTO(nl_closep) struct nl *route_nl = NULL;
-	const char *user = NULL;
+	const char *attached_name = NULL;
 	int r;
 
 	r = nl_open(NETLINK_ROUTE, &route_nl, e);
@@ -73,33 +73,34 @@ static int refuse_if_containers_attached(const struct store *s,
 		return r;
 	for (size_t i = 0; i < all.count; i++)
 		if (is_attachment_veth(&all.list[i]))
-			user = all.list[i].name;
+			attached_name = all.list[i].name;
 	for (size_t i = 0; i < inventory->n_endpoints; i++)
 		if (inventory->endpoints[i]->state == INVENTORY_ALIVE &&
 		    strcmp(inventory->endpoints[i]->ifname, "lo") != 0 &&
 		    depends_on_heddle(s, inventory->endpoints[i]))
-			user = inventory->endpoints[i]->name;
+			attached_name = inventory->endpoints[i]->display_name;
 
-	if (user)
+	if (attached_name)
 		return err_msg(e, EBUSY,
 			       "cannot restore the host's settings: %s is still attached to a "
 			       "network; "
 			       "stop or detach the containers that heddle ps lists",
-			       user);
+			       attached_name);
 	return 0;
 }
 
 /* The bridges in the configs of other engines are not heddle's to delete. */
 static int remove_bridges(const struct store *s, struct err *e)
 {
-	struct err next;
+	struct err step_error;
 	struct bridge_users users;
 	int r = 0;
 
 	for (const struct network *net = s->networks; net < s->networks + s->n_networks; net++)
 		if ((net->origin == NETWORK_OURS || net->origin == NETWORK_BUILTIN) &&
 		    net->scope != NETWORK_SWARM && !net->config_only)
-			r = err_keep_first(r, e, bridge_remove(net, &users, &next), &next);
+			r = err_keep_first(r, e, bridge_remove(net, &users, &step_error),
+					   &step_error);
 
 	return r;
 }
@@ -108,7 +109,7 @@ static int remove_mark_accept_rules(struct err *e)
 {
 	static const char *const chains[] = { "FORWARD", "INPUT" };
 	AUTO(nl_closep) struct nl *nft = NULL;
-	struct err next;
+	struct err step_error;
 	uint32_t mark;
 	int r;
 
@@ -121,7 +122,8 @@ static int remove_mark_accept_rules(struct err *e)
 		for (size_t i = 0; i < ARRAY_SIZE(chains); i++) {
 			const struct coexist c = { nft, families[f], chains[i], mark };
 
-			r = err_keep_first(r, e, coexist_remove_mark_rule(&c, &next), &next);
+			r = err_keep_first(r, e, coexist_remove_mark_rule(&c, &step_error),
+					   &step_error);
 		}
 
 	return r;
@@ -168,21 +170,22 @@ static int check_route_localnet_off(struct err *e)
 /* Runs every step, even after a failure. */
 static int restore_host_settings(const struct store *s, struct err *e)
 {
-	struct err next;
+	struct err step_error;
 	int r = remove_bridges(s, e);
 
-	r = err_keep_first(r, e, host_access_remove_all(&next), &next);
-	r = err_keep_first(r, e, host_settings_restore_link(NULL, &next), &next);
-	r = err_keep_first(r, e, host_setting_restore(SETTING_GWBRIDGE_DAD, &next), &next);
-	r = err_keep_first(r, e, detach_all_fastpath_programs(&next), &next);
+	r = err_keep_first(r, e, host_access_remove_all(&step_error), &step_error);
+	r = err_keep_first(r, e, host_settings_restore_link(NULL, &step_error), &step_error);
+	r = err_keep_first(r, e, host_setting_restore(SETTING_GWBRIDGE_DAD, &step_error),
+			   &step_error);
+	r = err_keep_first(r, e, detach_all_fastpath_programs(&step_error), &step_error);
 	for (size_t f = 0; f < ARRAY_SIZE(families); f++) {
-		const int off = forwarding_restore(families[f], &next);
+		const int off = forwarding_restore(families[f], &step_error);
 
-		r = err_keep_first(r, e, off < 0 ? off : 0, &next);
+		r = err_keep_first(r, e, off < 0 ? off : 0, &step_error);
 	}
-	r = err_keep_first(r, e, remove_mark_accept_rules(&next), &next);
+	r = err_keep_first(r, e, remove_mark_accept_rules(&step_error), &step_error);
 
-	return err_keep_first(r, e, check_route_localnet_off(&next), &next);
+	return err_keep_first(r, e, check_route_localnet_off(&step_error), &step_error);
 }
 
 int command_restore_host(const struct host_paths *env, struct command_line *line, struct err *e)

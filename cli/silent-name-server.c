@@ -61,7 +61,8 @@ find_unanswered_client(const struct host_paths *env, const struct store *store,
 		tried++;
 		if (found ||
 		    why_probe_udp(env, store, inventory, ep, &server, 53, NULL, &w, NULL) < 0 ||
-		    (!w.packet.has_arrived && w.packet.trace_error != -ENOSYS))
+		    (!w.probe_packet.datagram_reached_target &&
+		     w.probe_packet.trace_error != -ENOSYS))
 			continue;
 		/* A busy server gets more time. */
 		if (why_query_own_name(netns, entry, &server) >= 0)
@@ -133,18 +134,18 @@ int silent_name_server_restart(const struct host_paths *env, struct reconcile_re
 		return reconcile_add_report_row(report->repaired, client->cache_entry, silent, e);
 	if (!stop_server())
 		return reconcile_add_report_row(
-			report->changed_by_owner, client->cache_entry,
+			report->left_unrepaired, client->cache_entry,
 			SERVER " does not answer, and cannot be stopped from here: run heddle "
 			       "repair on the host",
 			e);
 	/* The plugins start the server, for any container that is left.  Only failures are reported. */
-	retry_report.repaired = retry_report.changed_by_owner = unreported;
+	retry_report.repaired = retry_report.left_unrepaired = unreported;
 	r = repair_all(env, &retry_report, e);
 	if (r < 0)
 		return err_wrap(e, r, "start " SERVER " again");
 	if (find_unanswered_client(env, &store, &inventory))
 		return reconcile_add_report_row(
-			report->changed_by_owner, client->cache_entry,
+			report->left_unrepaired, client->cache_entry,
 			"its DNS queries get no answer, even from a new " SERVER
 			": look for a rule that drops the responses, also in the container",
 			e);

@@ -81,31 +81,33 @@ static void diagnose_alternate_address(const struct why *w, const struct ip_addr
 static void diagnose_other_resolved_ips(struct why *w)
 {
 	const struct why original = *w;
-	struct why next;
+	struct why alternate;
 
 	for (size_t i = 0; original.outcome == WHY_FAULT && i < original.n_other_target_ips; i++) {
-		diagnose_alternate_address(w, &original.other_target_ips[i], &next);
-		if (next.outcome == WHY_CONNECTS) {
+		diagnose_alternate_address(w, &original.other_target_ips[i], &alternate);
+		if (alternate.outcome == WHY_CONNECTS) {
 			why_blame_as(w, w->server.is_container ? original.fix_kind : FIX_ADVICE,
 				     w->server.is_container ? CAUSE_NAME_FIRST_FAILS
 							    : CAUSE_NAME_FIRST_ADDRESS,
-				     original.fix, cause_arg_ip(&next.target_ip), original.cause);
+				     original.fix, cause_arg_ip(&alternate.target_ip),
+				     original.cause);
 			return;
 		}
 		/* Ports are published at 127.0.0.1 rather than ::1, so its cause is the one to fix. */
-		if (next.outcome == WHY_FAULT && next.target_ip.family == AF_INET &&
-		    ip_is_loopback(&next.target_ip))
-			(void)why_blame_as(w, next.fix_kind, CAUSE_OF_AGENT, next.fix, next.cause);
+		if (alternate.outcome == WHY_FAULT && alternate.target_ip.family == AF_INET &&
+		    ip_is_loopback(&alternate.target_ip))
+			(void)why_blame_as(w, alternate.fix_kind, CAUSE_OF_AGENT, alternate.fix,
+					   alternate.cause);
 	}
 }
 
 /* It connects, but DNS rotates the name among several containers of this host. */
 static void diagnose_round_robin_addresses(struct why *w)
 {
-	struct why next;
+	struct why alternate;
 
-	for (size_t i = 0; w->server.is_container && w->is_from_dns && i < w->n_other_target_ips;
-	     i++) {
+	for (size_t i = 0;
+	     w->server.is_container && w->is_target_ip_from_dns && i < w->n_other_target_ips; i++) {
 		const struct inventory_container *first, *other;
 
 		if (w->other_target_ips[i].family != w->target_ip.family)
@@ -116,10 +118,10 @@ static void diagnose_round_robin_addresses(struct why *w)
 		first = inventory_get_container(w, w->server.name);
 		if (!first || first == other)
 			continue;
-		diagnose_alternate_address(w, &w->other_target_ips[i], &next);
-		if (next.outcome == WHY_FAULT) {
-			(void)why_blame_as(w, next.fix_kind, CAUSE_NAMESAKE_FAILS, next.fix,
-					   other->name, next.cause);
+		diagnose_alternate_address(w, &w->other_target_ips[i], &alternate);
+		if (alternate.outcome == WHY_FAULT) {
+			(void)why_blame_as(w, alternate.fix_kind, CAUSE_NAMESAKE_FAILS,
+					   alternate.fix, other->name, alternate.cause);
 			return;
 		}
 		if (strcmp(first->compose_project, other->compose_project) != 0) {
@@ -143,14 +145,14 @@ static void diagnose_host_port_over_ipv6(struct why *w)
 			    .target_arg = w->target_arg,
 			    .client.netns = -1,
 			    .server.netns = -1,
-			    .from_outside = true,
-			    .outside_client.is_ip_guessed = true,
+			    .is_client_outside = true,
+			    .outside_client.is_client_ip_guessed = true,
 			    .target_port = w->target_port,
 			    .proto = w->proto,
 			    .verbose = w->verbose };
 
-	if (*w->target_host || !w->outside_client.is_ip_guessed || w->target_ip.family != AF_INET ||
-	    !why_find_host_address(w, AF_INET6, &ipv6.target_ip))
+	if (*w->target_host || !w->outside_client.is_client_ip_guessed ||
+	    w->target_ip.family != AF_INET || !why_find_host_address(w, AF_INET6, &ipv6.target_ip))
 		return;
 	simulated_host_destroy(w);
 	ipv6.host_netns = fcntl(w->host_netns, F_DUPFD_CLOEXEC, 3);
@@ -176,13 +178,13 @@ static void diagnose_host_port_over_ipv6(struct why *w)
 /* Says which port of this host was tried, if the query has named a container's. */
 static void note_published_port(struct why *w)
 {
-	const enum why_outcome end = w->outcome;
+	const enum why_outcome saved_outcome = w->outcome;
 
 	if (w->outside_client.container_port)
 		(void)why_blame_as(w, w->fix_kind, CAUSE_PUBLISHED_AS, w->fix, w->cause,
 				   *w->cause ? ". " : "",
 				   cause_arg_int(w->outside_client.container_port));
-	w->outcome = end;
+	w->outcome = saved_outcome;
 }
 
 /* @connect: the target's program may see a connection */

@@ -135,25 +135,25 @@ int reservation_add_lowest(const struct network *net, const struct ip_net *subne
 	AUTO(lease_store_close) struct lease_store s = LEASE_CLOSED;
 	AUTO_FREE struct ip_addr *skip = NULL; /* those in use on a LAN bridge, and then @avoid */
 	struct ip_addr ip, last;
-	size_t n_skip, n_forbidden = 0;
+	size_t n_skip, n_host_and_router_ips = 0;
 	struct lease_owner o;
-	int set, n_used = 0, r;
+	int set, n_used_on_lan = 0, r;
 
 	if (net->scope == NETWORK_SWARM)
 		return call_netd_for_address("address.take", net, "subnet", ip_net_json(subnet),
 					     ret, e);
-	if (net->has_adopted_bridge)
-		n_used = lan_bridge_list_used_addresses(net->bridge_or_parent, &skip, &n_forbidden,
-							e);
-	if (n_used < 0)
-		return n_used;
+	if (net->has_preexisting_bridge)
+		n_used_on_lan = lan_bridge_list_used_addresses(net->bridge_or_parent, &skip,
+							       &n_host_and_router_ips, e);
+	if (n_used_on_lan < 0)
+		return n_used_on_lan;
 	r = host_local_read_ranges(&ipam, &conf, e);
 	if (r < 0)
 		return r;
 	r = open_lease_store(net, &s, e);
 	if (r < 0)
 		return r;
-	n_skip = (size_t)n_used;
+	n_skip = (size_t)n_used_on_lan;
 	lease_list_append(&skip, &n_skip, avoid, n_avoid);
 	set = find_lowest_unleased_address(&s, &conf, subnet, skip, n_skip, &ip, e);
 	/* This reads every lease.  Loading the index has already removed those of an earlier boot. */
@@ -163,9 +163,11 @@ int reservation_add_lowest(const struct network *net, const struct ip_net *subne
 			set = find_lowest_unleased_address(&s, &conf, subnet, skip, n_skip, &ip, e);
 	}
 	if (set == -ENOSPC)
-		set = find_lowest_unleased_address(&s, &conf, subnet, skip, (size_t)n_used, &ip, e);
+		set = find_lowest_unleased_address(&s, &conf, subnet, skip, (size_t)n_used_on_lan,
+						   &ip, e);
 	if (set == -ENOSPC)
-		set = find_lowest_unleased_address(&s, &conf, subnet, skip, n_forbidden, &ip, e);
+		set = find_lowest_unleased_address(&s, &conf, subnet, skip, n_host_and_router_ips,
+						   &ip, e);
 	if (set == -ENOSPC)
 		return err_msg(e, ENOSPC, "no available addresses on this pool");
 	if (set < 0)

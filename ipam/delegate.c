@@ -155,7 +155,7 @@ int ipam_add(const struct cni_request *rq, struct cni_result *res, int iface, st
 		return err_cni(e, CNI_E_CONFIG, "ipam: the IPAM plugin returned no address");
 	}
 	for (size_t i = 0; i < res->n_ips; i++)
-		res->ips[i].iface = iface;
+		res->ips[i].iface_index = iface;
 
 	return 0;
 }
@@ -206,14 +206,15 @@ int ipam_del_former_leases(const struct cni_request *rq, struct err *e)
 	struct jnode ipam, type;
 	const char *name = ipam_get_type(rq, &ipam, &type) ? json_string_value(type.json) : NULL;
 	int r = 0;
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 
 	if (!name || !strstr(name, host_local_plugin.name))
 		r = host_local_plugin.del(rq, e);
 	/* Without a config, host-local uses its default directory. */
 	defaults.conf = (struct jnode){ .json = NULL };
 	if (strcmp(host_local_data_dir(rq), host_local_data_dir(&defaults)) != 0)
-		r = err_keep_first(r, e, host_local_plugin.del(&defaults, &next), &next);
+		r = err_keep_first(r, e, host_local_plugin.del(&defaults, &step_error),
+				   &step_error);
 
 	return r;
 }

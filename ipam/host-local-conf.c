@@ -128,14 +128,14 @@ int host_local_conf_read(const struct cni_request *rq, struct host_local_conf *r
 
 	r = cni_args_parse(rq->args, &args, e);
 	if (r == 0)
-		r = requested_ips_from_env(&args, false, &conf.requested, e);
+		r = requested_ips_from_env(&args, false, &conf.requested_ips, e);
 	cni_args_clear(&args);
 	if (r < 0)
 		return r;
-	r = requested_ips_from_args(rq, false, &conf.requested, e);
+	r = requested_ips_from_args(rq, false, &conf.requested_ips, e);
 	if (r < 0)
 		return r;
-	r = requested_ips_from_runtime(rq, false, &conf.requested, e);
+	r = requested_ips_from_runtime(rq, false, &conf.requested_ips, e);
 	if (r < 0)
 		return r;
 	*ret = conf;
@@ -149,6 +149,6 @@ void host_local_conf_clear(struct host_local_conf *conf)
 	for (size_t i = 0; i < conf->n_sets; i++)
 		range_set_clear(&conf->range_sets[i]);
 	free(conf->range_sets);
-	requested_ips_clear(&conf->requested);
+	requested_ips_clear(&conf->requested_ips);
 	*conf = (struct host_local_conf){ 0 };
 }

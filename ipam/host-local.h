@@ -21,7 +21,7 @@ struct host_local_conf {
 	struct range_set *range_sets; /* runtimeConfig.ipRanges first */
 	size_t n_sets;
 	bool allocates_from_top; /* see range_set_next_free_from_top() */
-	struct requested requested;
+	struct requested requested_ips;
 };
 
 /**

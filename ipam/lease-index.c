@@ -172,7 +172,7 @@ void lease_index_open(struct lease_index *index, int dir, const char *boot)
 	want.highest4 = h.highest4;
 	if (memcmp(&h, &want, sizeof(want)) != 0)
 		return;
-	index->was_complete = true;
+	index->was_complete_at_open = true;
 	index->sealed_mtime = h.mtime;
 	index->highest_leased[0] = be32toh(h.highest4);
 	index->highest_leased[1] = (uint32_t)(h.highest6_and_count >> 32);

@@ -41,18 +41,20 @@ uint64_t lease_hash_owner(const char *text, size_t len)
 int lease_owner_init(struct lease_owner *o, const char *container_id, const char *ifname,
 		     struct err *e)
 {
-	int len = snprintf(o->text, sizeof(o->text), "%s%s%s", container_id, separator, ifname);
+	int len = snprintf(o->lease_file_text, sizeof(o->lease_file_text), "%s%s%s", container_id,
+			   separator, ifname);
 
-	if (len < 0 || (size_t)len >= sizeof(o->text))
+	if (len < 0 || (size_t)len >= sizeof(o->lease_file_text))
 		return err_cni(
 			e, CNI_E_ENV,
 			"CNI_CONTAINERID: %zu bytes is too long for a lease file (limit %zu)",
-			strlen(container_id), sizeof(o->text) - sizeof(separator) - strlen(ifname));
+			strlen(container_id),
+			sizeof(o->lease_file_text) - sizeof(separator) - strlen(ifname));
 
 	o->len = (size_t)len;
 	o->container_id_len = strlen(container_id);
-	o->owner_hash = lease_hash_owner(o->text, o->len);
-	o->legacy_owner_hash = lease_hash_owner(o->text, o->container_id_len);
+	o->owner_hash = lease_hash_owner(o->lease_file_text, o->len);
+	o->id_only_owner_hash = lease_hash_owner(o->lease_file_text, o->container_id_len);
 
 	return 0;
 }
@@ -74,9 +76,9 @@ static size_t lease_text_trim(const char *text, size_t *len)
 enum lease_match lease_owner_match(const struct lease_owner *o, const char *text, size_t len)
 {
 	text += lease_text_trim(text, &len);
-	if (len == o->len && memcmp(text, o->text, len) == 0)
+	if (len == o->len && memcmp(text, o->lease_file_text, len) == 0)
 		return LEASE_OWN;
-	if (len == o->container_id_len && memcmp(text, o->text, len) == 0)
+	if (len == o->container_id_len && memcmp(text, o->lease_file_text, len) == 0)
 		return LEASE_OLD;
 
 	return LEASE_OTHER;
@@ -221,8 +223,8 @@ int lease_store_open(struct lease_store *s, const char *data_dir, const char *ne
 	if (r == 0 && mode != LEASE_READ)
 		r = lease_lock_dir(s, wait_ms, e);
 	if (r == 0 && mode != LEASE_READ) {
-		read_boot_id(&s->host);
-		lease_index_open(&s->index, s->dir_fd, s->host.boot_id);
+		read_boot_id(&s->host_ids);
+		lease_index_open(&s->index, s->dir_fd, s->host_ids.boot_id);
 	}
 	if (r < 0)
 		lease_store_close(s);
@@ -353,7 +355,7 @@ static int lease_file_create(int dir, const char *name, const struct lease_owner
 	}
 	if (temp.fd < 0)
 		return -errno;
-	written = write(temp.fd, o->text, o->len);
+	written = write(temp.fd, o->lease_file_text, o->len);
 	if (written < 0)
 		return -errno;
 	if ((size_t)written != o->len)
@@ -381,9 +383,9 @@ int lease_create(struct lease_store *s, const struct lease_owner *o, const struc
 	char name[IP_STRLEN];
 	int r;
 
-	if (!*s->host.machine_id)
-		read_machine_id(&s->host);
-	r = lease_file_create(s->dir_fd, ip_str(ip, name), o, &s->host);
+	if (!*s->host_ids.machine_id)
+		read_machine_id(&s->host_ids);
+	r = lease_file_create(s->dir_fd, ip_str(ip, name), o, &s->host_ids);
 	if (r == 0)
 		lease_index_add(&s->index, o->owner_hash, ip);
 	else if (r != -EEXIST)
@@ -429,7 +431,7 @@ static int is_lease_file_stale(const struct lease_store *s, const char *name, bo
 		return 0;
 	stamp_len = fgetxattr(fd, LEASE_STAMP_XATTR, stamp, sizeof(stamp));
 
-	return stamp_len > 0 && lease_stamp_is_stale(&s->host, stamp, (size_t)stamp_len);
+	return stamp_len > 0 && lease_stamp_is_stale(&s->host_ids, stamp, (size_t)stamp_len);
 }
 
 /*
@@ -479,13 +481,13 @@ static void restore_deleted_leases(struct lease_store *s)
 	attach_record_list(strrchr(s->path, '/') + 1, &keys);
 	for (size_t i = 0; i < keys.count; i++) {
 		AUTO(attach_record_clear) struct attach_record record = { 0 };
-		struct liveness_query q = { .tag = keys.items[i] };
+		struct liveness_query q = { .owner_tag = keys.items[i] };
 		struct lease_owner owner;
 
 		if (!attach_record_read(keys.items[i], &record) ||
 		    all_lease_files_exist(s, &record))
 			continue;
-		q.netns = record.netns;
+		q.netns_path = record.netns;
 		if (liveness_check(&q, NULL) == LIVENESS_DEAD ||
 		    lease_owner_init(&owner, record.container_id, record.ifname, NULL) < 0)
 			continue;
@@ -499,7 +501,7 @@ static int rebuild_lease_index(struct lease_store *s, bool check_stamps, struct 
 	int fd = openat(s->dir_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), r = 0;
 	const struct dirent *entry;
 	struct ip_addr ip;
-	struct err next;
+	struct err step_error;
 	uint64_t key;
 	DIR *d;
 	int result;
@@ -508,8 +510,8 @@ static int rebuild_lease_index(struct lease_store *s, bool check_stamps, struct 
 		return err_sys(e, errno, "list the lease directory %s", s->path);
 	d = xcheck_alloc(fdopendir(fd));
 	check_stamps = check_stamps && (s->index.is_local_fs || !is_network_file_system(s->dir_fd));
-	if (check_stamps && !*s->host.machine_id)
-		read_machine_id(&s->host);
+	if (check_stamps && !*s->host_ids.machine_id)
+		read_machine_id(&s->host_ids);
 	lease_index_reset(&s->index);
 	while ((entry = readdir(d))) {
 		if (!is_lease_name(entry->d_name, &ip))
@@ -518,14 +520,14 @@ static int rebuild_lease_index(struct lease_store *s, bool check_stamps, struct 
 		if (is_lease_file_stale(s, entry->d_name, check_stamps, &key) > 0) {
 			if (unlinkat(s->dir_fd, entry->d_name, 0) == 0 || errno == ENOENT)
 				continue;
-			result = err_sys(&next, errno, "remove the lease %s/%s", s->path,
+			result = err_sys(&step_error, errno, "remove the lease %s/%s", s->path,
 					 entry->d_name);
-			r = err_keep_first(r, e, result, &next);
+			r = err_keep_first(r, e, result, &step_error);
 		}
 		lease_index_add(&s->index, key, &ip);
 	}
 	/* Before the index is sealed, so that a kill in between does not hide the deletion. */
-	if (!s->index.was_complete)
+	if (!s->index.was_complete_at_open)
 		restore_deleted_leases(s);
 	lease_index_save(&s->index);
 	closedir(d);
@@ -576,7 +578,7 @@ int lease_prune_except(struct lease_store *s, uint64_t *keys, size_t n, struct e
 	for (size_t i = index->n_records; i-- > 0;) {
 		const struct ip_addr ip = index->records[i].ip;
 		uint64_t key = index->records[i].owner_hash;
-		struct err next = { 0 };
+		struct err step_error = { 0 };
 		char name[IP_STRLEN];
 		bool kept;
 		int stale;
@@ -587,12 +589,13 @@ int lease_prune_except(struct lease_store *s, uint64_t *keys, size_t n, struct e
 		kept = stale == 0 && n > 0 &&
 		       bsearch(&key, keys, n, sizeof(*keys), lease_compare_keys);
 		if (stale < 0 && stale != -ENOENT)
-			stale = err_sys(&next, -stale, "read the lease %s/%s", s->path, name);
+			stale = err_sys(&step_error, -stale, "read the lease %s/%s", s->path, name);
 		else if (!kept && unlinkat(s->dir_fd, name, 0) < 0 && errno != ENOENT)
-			stale = err_sys(&next, errno, "remove the lease %s/%s", s->path, name);
+			stale = err_sys(&step_error, errno, "remove the lease %s/%s", s->path,
+					name);
 		else
 			stale = 0;
-		r = err_keep_first(r, e, stale, &next);
+		r = err_keep_first(r, e, stale, &step_error);
 		if (stale < 0)
 			continue;
 		lease_index_remove_at(index, i);
@@ -615,7 +618,7 @@ int lease_find_by_owner(struct lease_store *s, const struct lease_owner *o, stru
 			const struct lease_record *record = &s->index.records[i];
 
 			if (record->owner_hash !=
-			    (kind == LEASE_OWN ? o->owner_hash : o->legacy_owner_hash))
+			    (kind == LEASE_OWN ? o->owner_hash : o->id_only_owner_hash))
 				continue;
 			match = lease_check_owner(s, o, &record->ip, e);
 			if (match < 0)
@@ -652,24 +655,24 @@ int lease_list(struct lease_store *s, struct ip_addr **ret, size_t *ret_n, struc
 
 /* ---- round robin --------------------------------------------------------- */
 
-static void format_last_reserved_name(char buf[64], size_t set)
+static void format_last_reserved_name(char buf[64], size_t range_set)
 {
-	snprintf(buf, 64, "last_reserved_ip.%zu", set);
+	snprintf(buf, 64, "last_reserved_ip.%zu", range_set);
 }
 
 /* Read the set's last_reserved_ip file, and keep it open for lease_set_last_reserved(). */
-struct ip_addr lease_get_last_reserved(struct lease_store *s, size_t set)
+struct ip_addr lease_get_last_reserved(struct lease_store *s, size_t range_set)
 {
 	char name[64], text[IP_STRLEN];
 	struct ip_addr ip = { 0 };
 	ssize_t len;
 
-	format_last_reserved_name(name, set);
+	format_last_reserved_name(name, range_set);
 	cleanup_fd(&s->last_ip_fd);
 	s->last_ip_fd = openat(s->dir_fd, name, O_RDWR | O_CLOEXEC);
 	if (s->last_ip_fd < 0 && errno != ENOENT) /* read-only: let the lease report the error */
 		s->last_ip_fd = openat(s->dir_fd, name, O_RDONLY | O_CLOEXEC);
-	s->last_ip_range_set = set;
+	s->last_ip_range_set = range_set;
 	if (s->last_ip_fd < 0)
 		return ip;
 	len = read(s->last_ip_fd, text, sizeof(text) - 1);
@@ -683,16 +686,16 @@ struct ip_addr lease_get_last_reserved(struct lease_store *s, size_t set)
 	return ip;
 }
 
-void lease_set_last_reserved(struct lease_store *s, size_t set, const struct ip_addr *ip)
+void lease_set_last_reserved(struct lease_store *s, size_t range_set, const struct ip_addr *ip)
 {
 	char name[64], text[IP_STRLEN];
 	size_t len = strlen(ip_str(ip, text));
 
-	format_last_reserved_name(name, set);
-	if (s->last_ip_fd < 0 || s->last_ip_range_set != set) {
+	format_last_reserved_name(name, range_set);
+	if (s->last_ip_fd < 0 || s->last_ip_range_set != range_set) {
 		cleanup_fd(&s->last_ip_fd);
 		s->last_ip_fd = openat(s->dir_fd, name, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-		s->last_ip_range_set = set;
+		s->last_ip_range_set = range_set;
 		s->last_ip_len = SIZE_MAX; /* not known */
 	}
 	if (s->last_ip_fd < 0 || pwrite(s->last_ip_fd, text, len, 0) != (ssize_t)len ||

@@ -47,10 +47,10 @@ struct err;
 
 /* An attachment, encoded in both lease formats. */
 struct lease_owner {
-	char text[LEASE_TEXT_MAX];
+	char lease_file_text[LEASE_TEXT_MAX];
 	size_t len;		 /* of the whole content */
 	size_t container_id_len; /* of the container ID, the content of a legacy lease */
-	uint64_t owner_hash, legacy_owner_hash; /* lease_hash_owner() of both formats */
+	uint64_t owner_hash, id_only_owner_hash; /* lease_hash_owner() of both formats */
 };
 
 /*
@@ -122,7 +122,7 @@ struct lease_index {
 	size_t map_len;
 	bool is_local_fs;	      /* on a local file system, with reliable timestamps */
 	bool is_complete;	      /* @records lists every lease */
-	bool was_complete;	      /* the index was complete when it was opened */
+	bool was_complete_at_open;    /* the index was complete when it was opened */
 	bool scanned_this_boot;	      /* all leases have been read since this boot */
 	bool is_dirty;		      /* the file must be sealed again */
 	struct timespec sealed_mtime; /* directory mtime that seals the index; 0: none */
@@ -142,7 +142,7 @@ struct lease_store {
 	int dir_fd, lock_fd; /* lock: -1 with LEASE_READ */
 	int last_ip_fd;	     /* last_reserved_ip of range set @last_ip_range_set, -1: closed */
 	size_t last_ip_range_set, last_ip_len;
-	struct lease_host host;
+	struct lease_host host_ids;
 	struct lease_index index;
 };
 
@@ -250,10 +250,10 @@ int lease_load_index(struct lease_store *s, struct err *e);
  */
 int lease_prune_except(struct lease_store *s, uint64_t *keys, size_t n, struct err *e);
 
-/* The address last allocated from range set @set; unset if unknown. */
-struct ip_addr lease_get_last_reserved(struct lease_store *s, size_t set);
+/* The address last allocated from range set @range_set; unset if unknown. */
+struct ip_addr lease_get_last_reserved(struct lease_store *s, size_t range_set);
 /* Record the last allocated address.  It is only a hint, so errors are ignored. */
-void lease_set_last_reserved(struct lease_store *s, size_t set, const struct ip_addr *ip);
+void lease_set_last_reserved(struct lease_store *s, size_t range_set, const struct ip_addr *ip);
 
 /* ---- the lease index ------------------------------------------------------- */
 

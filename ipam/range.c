@@ -46,16 +46,17 @@ static int range_compare_addresses(const void *a, const void *b)
 
 bool range_set_is_reserved(const struct range_set *set, const struct ip_addr *ip)
 {
-	return set->n_reserved > 0 &&
-	       bsearch(ip, set->reserved, set->n_reserved, sizeof(*ip), range_compare_addresses);
+	return set->n_gateways_and_excluded > 0 &&
+	       bsearch(ip, set->gateways_and_excluded, set->n_gateways_and_excluded, sizeof(*ip),
+		       range_compare_addresses);
 }
 
 const struct range *range_set_find_by_ip(const struct range_set *set, const struct ip_addr *ip)
 {
 	for (const struct range *range = set->ranges; range < set->ranges + set->n_ranges; range++)
 		if (ip_is_between(ip, &range->first_requestable, &range->last_requestable) ||
-		    (ip_is_set(&range->pool_first) && ip_net_contains(&range->subnet, ip) &&
-		     !ip_is_between(ip, &range->pool_first, &range->pool_last)))
+		    (ip_is_set(&range->ip_range_first) && ip_net_contains(&range->subnet, ip) &&
+		     !ip_is_between(ip, &range->ip_range_first, &range->ip_range_last)))
 			return range;
 
 	return NULL;
@@ -111,8 +112,8 @@ uint64_t range_set_size(const struct range_set *set)
 			return UINT64_MAX;
 		size += steps + 1;
 	}
-	for (size_t i = 0; i < set->n_reserved; i++)
-		size -= range_find_dynamic(set, &set->reserved[i]) != NULL;
+	for (size_t i = 0; i < set->n_gateways_and_excluded; i++)
+		size -= range_find_dynamic(set, &set->gateways_and_excluded[i]) != NULL;
 
 	return size;
 }
@@ -151,14 +152,15 @@ struct range_search {
 static bool find_free_address(const struct range_search *s, const struct ip_addr *from,
 			      const struct ip_addr *to, struct ip_addr *ret)
 {
-	const size_t n = s->n_taken + s->set->n_reserved;
+	const size_t n = s->n_taken + s->set->n_gateways_and_excluded;
 	const uint64_t steps = ip_distance(from, to);
 	const size_t capacity = steps < n + 1 ? (size_t)steps + 1 : n + 1;
 
 	memset(s->bits, 0, capacity / 8 + 1);
 	for (size_t i = 0; i < n; i++) {
-		const struct ip_addr *ip = i < s->n_taken ? &s->taken[i]
-							  : &s->set->reserved[i - s->n_taken];
+		const struct ip_addr *ip = i < s->n_taken
+						   ? &s->taken[i]
+						   : &s->set->gateways_and_excluded[i - s->n_taken];
 		uint64_t bit = capacity;
 
 		if (ip_is_between(ip, from, to))
@@ -185,7 +187,7 @@ int range_set_next_free(const struct range_set *set, const struct ip_addr *last,
 			const struct ip_addr *taken, size_t n_taken, struct ip_addr *ret,
 			const struct range **ret_range)
 {
-	AUTO_FREE uint8_t *bits = xmalloc((n_taken + set->n_reserved + 1) / 8 + 1);
+	AUTO_FREE uint8_t *bits = xmalloc((n_taken + set->n_gateways_and_excluded + 1) / 8 + 1);
 	const struct range_search s = { set, taken, n_taken, bits };
 	const struct range *range = range_find_dynamic(set, last);
 	const size_t begin = range ? (size_t)(range - set->ranges) : 0;
@@ -213,7 +215,7 @@ int range_set_next_free(const struct range_set *set, const struct ip_addr *last,
 int range_set_next_free_from_top(const struct range_set *set, const struct ip_addr *last,
 				 const struct ip_addr *taken, size_t n_taken, struct ip_addr *ret)
 {
-	AUTO_FREE uint8_t *bits = xmalloc((n_taken + set->n_reserved + 1) / 8 + 1);
+	AUTO_FREE uint8_t *bits = xmalloc((n_taken + set->n_gateways_and_excluded + 1) / 8 + 1);
 	const struct range_search s = { set, taken, n_taken, bits, .descending = true };
 	const struct range *range = range_find_dynamic(set, last);
 	struct ip_addr below = *last, ip;
@@ -235,7 +237,7 @@ int range_set_next_free_from_top(const struct range_set *set, const struct ip_ad
 int range_set_lowest_free(const struct range_set *set, const struct ip_net *subnet,
 			  const struct ip_addr *taken, size_t n_taken, struct ip_addr *ret)
 {
-	AUTO_FREE uint8_t *bits = xmalloc((n_taken + set->n_reserved + 1) / 8 + 1);
+	AUTO_FREE uint8_t *bits = xmalloc((n_taken + set->n_gateways_and_excluded + 1) / 8 + 1);
 	const struct range_search s = { set, taken, n_taken, bits };
 	struct ip_addr lowest = { 0 }, ip;
 
@@ -298,7 +300,7 @@ static int parse_ip_range_key(const struct jnode *n, void *conf, struct err *e)
 	if (text && !*text)
 		return 0;
 	if (text && strchr(text, '-')) {
-		if (!range_parse_ip_range(text, &range->pool_first, &range->pool_last))
+		if (!range_parse_ip_range(text, &range->ip_range_first, &range->ip_range_last))
 			return jn_error(n, e,
 					"must be FIRST-LAST: two addresses of one family, in "
 					"ascending order");
@@ -307,8 +309,8 @@ static int parse_ip_range_key(const struct jnode *n, void *conf, struct err *e)
 	r = jn_ip_net(n, &net, e);
 	if (r < 0)
 		return r;
-	range->pool_first = ip_net_first(&net);
-	range->pool_last = ip_net_last(&net);
+	range->ip_range_first = ip_net_first(&net);
+	range->ip_range_last = ip_net_last(&net);
 
 	return reject_host_bits(&net, n, e);
 }
@@ -342,16 +344,16 @@ static int set_allocation_bounds(const struct jnode *obj, struct range *range, s
 
 	range->first_dynamic = range->first_requestable;
 	range->last_dynamic = range->last_requestable;
-	if (ip_is_set(&range->pool_first)) {
-		if (!ip_net_contains(&range->subnet, &range->pool_first) ||
-		    !ip_net_contains(&range->subnet, &range->pool_last))
+	if (ip_is_set(&range->ip_range_first)) {
+		if (!ip_net_contains(&range->subnet, &range->ip_range_first) ||
+		    !ip_net_contains(&range->subnet, &range->ip_range_last))
 			return jn_error(&pool, e, "%s is not inside the subnet %s",
 					json_string_value(pool.json),
 					ip_net_str(&range->subnet, text));
-		if (ip_cmp(&range->pool_first, &range->first_dynamic) > 0)
-			range->first_dynamic = range->pool_first;
-		if (ip_cmp(&range->pool_last, &range->last_dynamic) < 0)
-			range->last_dynamic = range->pool_last;
+		if (ip_cmp(&range->ip_range_first, &range->first_dynamic) > 0)
+			range->first_dynamic = range->ip_range_first;
+		if (ip_cmp(&range->ip_range_last, &range->last_dynamic) < 0)
+			range->last_dynamic = range->ip_range_last;
 	}
 	if (ip_cmp(&range->first_dynamic, &range->last_dynamic) > 0)
 		return jn_error(
@@ -378,18 +380,18 @@ static int parse_ipam_range(const struct jnode *obj, struct range *ret, struct e
 			   end = json_member_or_parent(obj, "rangeEnd");
 	char text[IP_NET_STRLEN], other[IP_NET_STRLEN];
 	struct range range = { 0 };
-	int r = jn_read_object_keys(obj, keys, &range, e), longest;
+	int r = jn_read_object_keys(obj, keys, &range, e), max_prefix_len;
 
 	if (r < 0)
 		return r;
 	if (!ip_is_set(&range.subnet.addr))
 		return jn_error(obj, e, "a range needs a subnet");
-	longest = ip_bits(range.subnet.addr.family) - 2;
-	if (range.subnet.len > longest)
+	max_prefix_len = ip_bits(range.subnet.addr.family) - 2;
+	if (range.subnet.len > max_prefix_len)
 		return jn_error(
 			&subnet, e,
 			"%s is too small to allocate addresses from; the longest prefix is /%d",
-			ip_net_str(&range.subnet, text), longest);
+			ip_net_str(&range.subnet, text), max_prefix_len);
 	if (!ip_is_set(&range.gateway))
 		range.gateway = ip_net_first_host(&range.subnet);
 	if (!ip_is_set(&range.first_requestable))
@@ -478,9 +480,10 @@ struct range_capacity {
 static void add_reserved_address(struct range_set *set, struct range_capacity *capacity,
 				 const struct ip_addr *ip)
 {
-	set->reserved = array_grow(set->reserved, set->n_reserved, &capacity->reserved,
-				   sizeof(*set->reserved));
-	set->reserved[set->n_reserved++] = *ip;
+	set->gateways_and_excluded = array_grow(set->gateways_and_excluded,
+						set->n_gateways_and_excluded, &capacity->reserved,
+						sizeof(*set->gateways_and_excluded));
+	set->gateways_and_excluded[set->n_gateways_and_excluded++] = *ip;
 }
 
 static int add_range_to_set(struct range_set *set, struct range_capacity *capacity,
@@ -551,11 +554,13 @@ int range_set_parse_config(const struct jnode *n, struct range_set *ret, struct 
 	}
 
 	/* Sort and deduplicate the reserved addresses. */
-	qsort(set.reserved, set.n_reserved, sizeof(*set.reserved), range_compare_addresses);
-	for (size_t i = 0; i < set.n_reserved; i++)
-		if (i == 0 || !ip_equal(&set.reserved[n_reserved - 1], &set.reserved[i]))
-			set.reserved[n_reserved++] = set.reserved[i];
-	set.n_reserved = n_reserved;
+	qsort(set.gateways_and_excluded, set.n_gateways_and_excluded,
+	      sizeof(*set.gateways_and_excluded), range_compare_addresses);
+	for (size_t i = 0; i < set.n_gateways_and_excluded; i++)
+		if (i == 0 || !ip_equal(&set.gateways_and_excluded[n_reserved - 1],
+					&set.gateways_and_excluded[i]))
+			set.gateways_and_excluded[n_reserved++] = set.gateways_and_excluded[i];
+	set.n_gateways_and_excluded = n_reserved;
 	*ret = set;
 	set = (struct range_set){ 0 };
 
@@ -565,6 +570,6 @@ int range_set_parse_config(const struct jnode *n, struct range_set *ret, struct 
 void range_set_clear(struct range_set *set)
 {
 	free(set->ranges);
-	free(set->reserved);
+	free(set->gateways_and_excluded);
 	*set = (struct range_set){ 0 };
 }

@@ -38,13 +38,13 @@ struct range {
 	struct ip_addr first_requestable, last_requestable;
 	struct ip_addr first_dynamic, last_dynamic;
 	struct ip_addr gateway;
-	struct ip_addr pool_first, pool_last; /* ipRange; family 0: not given */
+	struct ip_addr ip_range_first, ip_range_last; /* ipRange; family 0: not given */
 };
 
 struct range_set {
 	struct range *ranges;
-	struct ip_addr *reserved;    /* gateways and exclusions; sorted, unique */
-	size_t n_ranges, n_reserved; /* n_ranges is 1 or more */
+	struct ip_addr *gateways_and_excluded;	  /* gateways and exclusions; sorted, unique */
+	size_t n_ranges, n_gateways_and_excluded; /* n_ranges is 1 or more */
 };
 
 /* Parse an ipRange: "10.1.0.128/25" or "10.1.0.9-10.1.0.15".  Return: false if invalid. */

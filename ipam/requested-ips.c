@@ -36,7 +36,7 @@ static int parse_requested_address(const char *text, bool need_len, struct cni_i
 {
 	struct ip_addr ip;
 
-	*ret = (struct cni_ip){ .iface = -1 };
+	*ret = (struct cni_ip){ .iface_index = -1 };
 	if (ip_net_parse(text, &ret->address) == 0)
 		return 0;
 	if (need_len || ip_parse(text, &ip) < 0)

@@ -31,7 +31,7 @@ static int parse_configured_addresses(const struct cni_request *rq, struct reque
 	r = jn_array(&items, e);
 	for (size_t i = 0; r == 0 && i < jn_count(&items); i++) {
 		const struct jnode item = jn_item(&items, i);
-		struct cni_ip ip = { .iface = -1 };
+		struct cni_ip ip = { .iface_index = -1 };
 
 		r = jn_read_object_keys(&item, keys, &ip, e);
 		if (r == 0 && !ip_is_set(&ip.address.addr))
@@ -179,7 +179,7 @@ static int static_check_address(const struct cni_result *prev, const struct cni_
 static int static_check(const struct cni_request *rq, struct err *e)
 {
 	AUTO(requested_ips_clear) struct requested list = { 0 };
-	struct err next;
+	struct err step_error;
 	int r;
 
 	if (!rq->prev_result)
@@ -189,8 +189,9 @@ static int static_check(const struct cni_request *rq, struct err *e)
 	if (r < 0 || !cni_check_is_strict(rq))
 		return r;
 	for (size_t i = 0; i < list.count; i++)
-		r = err_keep_first(r, e, static_check_address(rq->prev_result, &list.ips[i], &next),
-				   &next);
+		r = err_keep_first(r, e,
+				   static_check_address(rq->prev_result, &list.ips[i], &step_error),
+				   &step_error);
 
 	return r;
 }

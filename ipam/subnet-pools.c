@@ -23,7 +23,7 @@
 #include "lib/kernel/route.h"
 
 static const struct {
-	const char *base;
+	const char *supernet;
 	uint8_t len;
 } ipv4_pools[] = {
 	{ "10.48.0.0/12", 20 },
@@ -51,14 +51,14 @@ static int parse_subnet_pool_line(const char *line, struct pools_range *ret, str
 	unsigned int len;
 	int n = sscanf(line, " %49s %7s %u %1s", net, word, &len, rest);
 
-	if (n != 3 || strcmp(word, "size") != 0 || ip_net_parse(net, &pool.base) < 0)
+	if (n != 3 || strcmp(word, "size") != 0 || ip_net_parse(net, &pool.supernet) < 0)
 		return err_msg(e, EINVAL,
 			       "\"%s\": expected NET size LEN, such as 10.10.0.0/16 size 24", line);
-	if (ip_net_has_host_bits(&pool.base))
+	if (ip_net_has_host_bits(&pool.supernet))
 		return err_msg(e, EINVAL, "\"%s\": the subnet has host bits set", line);
-	if (len < pool.base.len || len > ip_bits(pool.base.addr.family) - 2u)
+	if (len < pool.supernet.len || len > ip_bits(pool.supernet.addr.family) - 2u)
 		return err_msg(e, EINVAL, "\"%s\": the size must be from %u to %u", line,
-			       pool.base.len, ip_bits(pool.base.addr.family) - 2u);
+			       pool.supernet.len, ip_bits(pool.supernet.addr.family) - 2u);
 	pool.subnet_len = (uint8_t)len;
 	*ret = pool;
 
@@ -112,7 +112,7 @@ static const struct pools_use *find_overlapping_subnet(const struct pools *p,
 						       const struct ip_net *net, int kind)
 {
 	for (const struct pools_use *use = p->used_nets; use < p->used_nets + p->n_used_nets; use++)
-		if ((kind == POOLS_ANY || (kind == POOLS_ON_LINK && use->on_link) ||
+		if ((kind == POOLS_ANY || (kind == POOLS_ON_LINK && use->must_not_overlap) ||
 		     (kind == POOLS_ON_HOST && use->ifindex) ||
 		     (kind == POOLS_ON_LAN && use->is_lan)) &&
 		    ip_net_overlaps(&use->net, net))
@@ -125,10 +125,10 @@ static const struct pools_use *find_overlapping_subnet(const struct pools *p,
 static bool pick_subnet_from_pool(const struct pools *p, struct pools_range pool, uint8_t len,
 				  int conflict_kind, struct ip_net *ret)
 {
-	struct ip_net subnet = { pool.base.addr, len ?: pool.subnet_len };
+	struct ip_net subnet = { pool.supernet.addr, len ?: pool.subnet_len };
 	const struct pools_use *use;
 
-	if (subnet.len < pool.base.len)
+	if (subnet.len < pool.supernet.len)
 		return false;
 	/* Skip each conflicting subnet in one step, however large it is. */
 	while ((use = find_overlapping_subnet(p, &subnet, conflict_kind))) {
@@ -136,7 +136,7 @@ static bool pick_subnet_from_pool(const struct pools *p, struct pools_range pool
 
 		if (ip_cmp(&end, &last) > 0)
 			last = end;
-		if (!ip_next(&last) || !ip_net_contains(&pool.base, &last))
+		if (!ip_next(&last) || !ip_net_contains(&pool.supernet, &last))
 			return false;
 		subnet.addr = last;
 	}
@@ -151,7 +151,7 @@ static bool pick_free_subnet(const struct pools *p, uint8_t family, uint8_t len,
 	bool has_custom = false;
 
 	for (size_t i = 0; i < p->n_custom_pools; i++) {
-		if (p->custom_pools[i].base.addr.family != family)
+		if (p->custom_pools[i].supernet.addr.family != family)
 			continue;
 		if (pick_subnet_from_pool(p, p->custom_pools[i], len, conflict_kind, ret))
 			return true;
@@ -165,7 +165,7 @@ static bool pick_free_subnet(const struct pools *p, uint8_t family, uint8_t len,
 	for (size_t i = 0; i < ARRAY_SIZE(ipv4_pools); i++) {
 		struct pools_range pool = { .subnet_len = ipv4_pools[i].len };
 
-		(void)ip_net_parse(ipv4_pools[i].base, &pool.base);
+		(void)ip_net_parse(ipv4_pools[i].supernet, &pool.supernet);
 		if (pick_subnet_from_pool(p, pool, len, conflict_kind, ret))
 			return true;
 	}
@@ -209,7 +209,7 @@ static void reserve_name_server_addresses(struct pools *p)
 	if (resolv_conf_read(HOST_RESOLV_CONF, &dns, NULL) < 0)
 		return;
 	for (char **server = dns.nameservers; server && *server; server++) {
-		struct pools_use use = { .on_link = true, .is_lan = true };
+		struct pools_use use = { .must_not_overlap = true, .is_lan = true };
 
 		if (ip_parse(*server, &use.net.addr) < 0)
 			continue;
@@ -287,14 +287,15 @@ int subnet_pools_init(struct pools *ret, struct err *e)
 				&p, &(struct pools_use){
 					    .net = route->dst,
 					    .ifindex = route->ifindex,
-					    .on_link = !via_gateway &&
-						       route->dst.len ==
-							       ip_bits(route->dst.addr.family) });
+					    .must_not_overlap =
+						    !via_gateway &&
+						    route->dst.len ==
+							    ip_bits(route->dst.addr.family) });
 		if (route->dst.len == 0 && via_gateway)
 			subnet_pools_mark_used(&p,
 					       &(struct pools_use){ .net = ip_host_net(&route->gw),
 								    .ifindex = route->ifindex,
-								    .on_link = true,
+								    .must_not_overlap = true,
 								    .is_lan = true });
 	}
 	/* A bridge that is down has an address and no route. */
@@ -302,7 +303,7 @@ int subnet_pools_init(struct pools *ret, struct err *e)
 		subnet_pools_mark_used(&p, &(struct pools_use){ .net = { ip_net_first(&addr->net),
 									 addr->net.len },
 								.ifindex = addr->ifindex,
-								.on_link = true,
+								.must_not_overlap = true,
 								.is_lan = true });
 	*ret = p;
 	p = (struct pools){ 0 };

@@ -30,15 +30,15 @@ struct err;
 
 struct pools_use {
 	struct ip_net net;
-	int ifindex;  /* ifindex, 0: none */
-	bool on_link; /* directly connected, another network, or a name server */
-	bool is_lan;  /* contains a host address, or is a gateway or name server */
+	int ifindex;	       /* ifindex, 0: none */
+	bool must_not_overlap; /* directly connected, another network, or a name server */
+	bool is_lan;	       /* contains a host address, or is a gateway or name server */
 };
 
 #define POOLS_FILE "/etc/heddle/pools"
 
 struct pools_range {
-	struct ip_net base;
+	struct ip_net supernet;
 	uint8_t subnet_len; /* prefix length of the subnets to allocate */
 };
 

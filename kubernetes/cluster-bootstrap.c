@@ -47,11 +47,11 @@ static const json_t *find_netd_member(const struct bootstrap_view *v, const char
 }
 
 /*
- * Find the first entry of another node: with @exists, a member whose Node exists; otherwise an
+ * Find the first entry of another node: with @node_must_exist, a member whose Node exists; otherwise an
  * entry whose Node does not. @secret: the current or the deleted one. Return: its name, or NULL.
  */
 static const char *find_other_node_in_secret(const struct bootstrap_view *v, const json_t *secret,
-					     bool exists)
+					     bool node_must_exist)
 {
 	const char *key;
 	json_t *value;
@@ -59,8 +59,8 @@ static const char *find_other_node_in_secret(const struct bootstrap_view *v, con
 	json_object_foreach((json_t *)secret, key, value)
 		if (strncmp(key, ENTRY, ENTRY_LEN) == 0 &&
 		    strcmp(key + ENTRY_LEN, v->own_name) != 0 &&
-		    kube_node_exists(v, key + ENTRY_LEN) == exists &&
-		    (!exists || json_string_length(value) > 0))
+		    kube_node_exists(v, key + ENTRY_LEN) == node_must_exist &&
+		    (!node_must_exist || json_string_length(value) > 0))
 			return key + ENTRY_LEN;
 
 	return NULL;
@@ -92,7 +92,7 @@ static struct plan make_secret_update_plan(enum plan_step step, const char *name
 {
 	struct plan p = { .step = step };
 
-	snprintf(p.name, sizeof(p.name), "%s", name);
+	snprintf(p.member_name, sizeof(p.member_name), "%s", name);
 
 	return p;
 }
@@ -114,8 +114,8 @@ static struct plan plan_bootstrap_as_nonmember(const struct bootstrap_view *v)
 		return (struct plan){ .step = PLAN_CREATE };
 	if (!*v->secret_public_key_hex)
 		return make_wait_plan(bad_key_message);
-	if (v->legacy_name && *get_member_id_from_secret(v, v->legacy_name))
-		return make_secret_update_plan(PLAN_ANNOUNCE, v->legacy_name);
+	if (v->old_release_member_name && *get_member_id_from_secret(v, v->old_release_member_name))
+		return make_secret_update_plan(PLAN_ANNOUNCE, v->old_release_member_name);
 	if (*get_member_id_from_secret(v, v->own_name) ||
 	    (find_other_node_in_secret(v, v->secret, true) &&
 	     !get_secret_member_entry(v, v->own_name)))
@@ -139,7 +139,7 @@ static bool is_in_split_cluster(const struct bootstrap_view *v)
 {
 	const char *key;
 	json_t *value;
-	bool others = false;
+	bool lists_other_nodes = false;
 
 	json_object_foreach((json_t *)v->secret, key, value) {
 		if (strncmp(key, ENTRY, ENTRY_LEN) != 0 ||
@@ -147,10 +147,10 @@ static bool is_in_split_cluster(const struct bootstrap_view *v)
 			continue;
 		if (find_netd_member(v, "id", json_string_value(value)))
 			return false;
-		others = others || kube_node_exists(v, key + ENTRY_LEN);
+		lists_other_nodes = lists_other_nodes || kube_node_exists(v, key + ENTRY_LEN);
 	}
 
-	return others || !find_netd_member(v, "name", json_text(v->secret, "founder"));
+	return lists_other_nodes || !find_netd_member(v, "name", json_text(v->secret, "founder"));
 }
 
 /* A node that has just joined learns of the other members a moment later. */
@@ -159,14 +159,14 @@ static bool is_in_split_cluster(const struct bootstrap_view *v)
 static bool has_just_joined_cluster(const struct bootstrap_view *v)
 {
 	const json_t *me = find_netd_member(v, "id", json_text(v->cluster_status, "id"));
-	const json_t *for_s = json_object_get(me, "state_for_s");
+	const json_t *state_age_s = json_object_get(me, "state_for_s");
 
-	return !me || (for_s && json_integer_value(for_s) < JOIN_GRACE_S);
+	return !me || (state_age_s && json_integer_value(state_age_s) < JOIN_GRACE_S);
 }
 
 static struct plan plan_bootstrap_as_member(const struct bootstrap_view *v)
 {
-	const char *id = json_text(v->cluster_status, "id"), *gone;
+	const char *id = json_text(v->cluster_status, "id"), *deleted_node_name;
 
 	if (!v->secret)
 		return (struct plan){ .step = PLAN_RESTORE };
@@ -189,13 +189,13 @@ static struct plan plan_bootstrap_as_member(const struct bootstrap_view *v)
 	if (!json_is_true(json_object_get(v->cluster_status, "admitter")))
 		return (struct plan){ .step = PLAN_ADMIT };
 	if (is_cluster_leader(v)) {
-		gone = find_other_node_in_secret(v, v->secret, false);
-		if (gone && !find_netd_member(v, "name", gone))
-			return make_secret_update_plan(PLAN_REMOVE_ENTRY, gone);
-		if (!v->has_network)
+		deleted_node_name = find_other_node_in_secret(v, v->secret, false);
+		if (deleted_node_name && !find_netd_member(v, "name", deleted_node_name))
+			return make_secret_update_plan(PLAN_REMOVE_ENTRY, deleted_node_name);
+		if (!v->has_pod_network)
 			return (struct plan){ .step = PLAN_NETWORK };
 	}
-	if (!v->has_network)
+	if (!v->has_pod_network)
 		return make_wait_plan("waiting for another node to create the pods' network");
 
 	return (struct plan){ .step = PLAN_SERVE };
@@ -226,18 +226,18 @@ struct plan bootstrap_plan_next_step(const struct bootstrap_view *v)
 
 static bool member_is_long_dead(const json_t *member)
 {
-	const json_t *for_s = json_object_get(member, "state_for_s");
+	const json_t *state_age_s = json_object_get(member, "state_for_s");
 
-	return !for_s || json_integer_value(for_s) >= DEAD_GRACE_S;
+	return !state_age_s || json_integer_value(state_age_s) >= DEAD_GRACE_S;
 }
 
 json_t *bootstrap_find_removed_members(const struct bootstrap_view *v)
 {
-	json_t *lost = json_array(), *m;
+	json_t *removed_member_ids = json_array(), *m;
 	size_t i;
 
 	if (!is_cluster_leader(v))
-		return lost;
+		return removed_member_ids;
 	json_array_foreach(v->members, i, m) {
 		const char *name = json_text(m, "name");
 
@@ -245,10 +245,10 @@ json_t *bootstrap_find_removed_members(const struct bootstrap_view *v)
 		    ((!kube_node_exists(v, name) && member_is_long_dead(m)) ||
 		     (get_secret_member_entry(v, name) &&
 		      strcmp(get_member_id_from_secret(v, name), json_text(m, "id")) != 0)))
-			json_array_append(lost, json_object_get(m, "id"));
+			json_array_append(removed_member_ids, json_object_get(m, "id"));
 	}
 
-	return lost;
+	return removed_member_ids;
 }
 
 json_t *bootstrap_list_seeds(const struct bootstrap_view *v)

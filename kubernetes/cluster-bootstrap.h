@@ -50,23 +50,23 @@ enum plan_step {
 };
 
 struct bootstrap_view {
-	const char *own_name;		   /* this node's name in netd's cluster */
-	const char *legacy_name;	   /* its legacy member name (node-cache.h), or NULL */
-	const json_t *cluster_status;	   /* netd's status, "cluster" */
-	const json_t *members;		   /* netd's node.list */
-	const json_t *node_addresses;	   /* Nodes: member name -> address */
-	const json_t *secret;		   /* the Secret's decoded data; NULL: no Secret */
-	const json_t *deleted_secret;	   /* the same for the deleted Secret; or NULL */
-	const char *secret_public_key_hex; /* the Secret's public key in hex; "": unusable */
-	bool other_node_is_ready;	   /* another Node is Ready, and may be a member */
-	bool secret_wait_expired;	   /* the Secret has long been missing or without members */
-	bool has_network;		   /* the pod network exists */
+	const char *own_name;		     /* this node's name in netd's cluster */
+	const char *old_release_member_name; /* its legacy member name (node-cache.h), or NULL */
+	const json_t *cluster_status;	     /* netd's status, "cluster" */
+	const json_t *members;		     /* netd's node.list */
+	const json_t *node_addresses;	     /* Nodes: member name -> address */
+	const json_t *secret;		     /* the Secret's decoded data; NULL: no Secret */
+	const json_t *deleted_secret;	     /* the same for the deleted Secret; or NULL */
+	const char *secret_public_key_hex;   /* the Secret's public key in hex; "": unusable */
+	bool other_node_is_ready;	     /* another Node is Ready, and may be a member */
+	bool secret_wait_expired; /* the Secret has long been missing or without members */
+	bool has_pod_network;	  /* the pod network exists */
 };
 
 struct plan {
 	enum plan_step step;
 	const char *wait_reason;
-	char name[NODES_NAME_LEN];
+	char member_name[NODES_NAME_LEN];
 };
 
 /* The next step of this node. */

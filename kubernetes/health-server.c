@@ -48,8 +48,8 @@ struct health {
 	struct err logged_reason,
 		published_reason; /* the reasons in the log and in the last PATCH; empty: ready */
 	bool is_published;	  /* the last PATCH has succeeded */
-	bool clearing;		  /* the last PATCH sets NetworkUnavailable to False */
-	bool cleared;		  /* such a PATCH has succeeded */
+	bool is_clearing_unavailable; /* the last PATCH sets NetworkUnavailable to False */
+	bool has_cleared_unavailable; /* such a PATCH has succeeded */
 	double cleared_at, reclear_s; /* its ev_now(), and the time until the next may follow */
 	bool stopping;
 };
@@ -63,10 +63,11 @@ static const char *get_node_not_ready_reason(const struct health *h)
 
 	if (n->not_ready_reason.msg[0])
 		return n->not_ready_reason.msg;
-	if (n->network_unavailable_reason.msg[0] && !h->cleared && h->patch_error.msg[0])
+	if (n->network_unavailable_reason.msg[0] && !h->has_cleared_unavailable &&
+	    h->patch_error.msg[0])
 		return h->patch_error.msg;
 
-	return n->route_error.msg[0] ? n->route_error.msg : NULL;
+	return n->peer_pod_route_error.msg[0] ? n->peer_pod_route_error.msg : NULL;
 }
 
 static unsigned int serve_health_page(void *ctx, const char *, const char *url, char **ret)
@@ -127,16 +128,16 @@ static void on_node_patch_response(void *ctx, int r, json_t *, const struct err 
 	}
 	h->is_published = r == 0;
 	if (r == 0) {
-		h->cleared |= h->clearing;
-		if (h->clearing)
+		h->has_cleared_unavailable |= h->is_clearing_unavailable;
+		if (h->is_clearing_unavailable)
 			h->cleared_at = ev_now(h->node->loop);
 		h->backoff_s = 0;
 		return;
 	}
 	/* An API server that is starting also answers 401, 403 and 404. */
 	err_msg(&h->patch_error, -r, "cannot %s of Node %s: %s",
-		h->clearing ? "clear the condition NetworkUnavailable"
-			    : "set the condition " READY_CONDITION,
+		h->is_clearing_unavailable ? "clear the condition NetworkUnavailable"
+					   : "set the condition " READY_CONDITION,
 		h->node->settings->node_name, e->msg);
 	h->backoff_s = h->backoff_s > 0 ? MIN(2 * h->backoff_s, RETRY_MAX_S) : CHECK_S;
 	log_warning("%s; retrying in %.0f s", h->patch_error.msg, h->backoff_s);
@@ -178,19 +179,19 @@ static void publish_readiness(struct health *h, const struct err *why)
 {
 	static const char serves[] = "heddle's pod serves this node";
 	const double now = ev_now(h->node->loop);
-	const bool must_clear = !h->cleared && !h->node->not_ready_reason.msg[0],
+	const bool must_clear = !h->has_cleared_unavailable && !h->node->not_ready_reason.msg[0],
 		   ready = !why->msg[0];
 	const bool is_new = !h->is_published || strcmp(why->msg, h->published_reason.msg) != 0;
 
 	/* Pods wait for this PATCH, so earlier failures, as of a booting API server, do not count. */
-	if (must_clear && !h->clearing && !h->patch)
+	if (must_clear && !h->is_clearing_unavailable && !h->patch)
 		h->backoff_s = h->retry_at = 0;
 	if (h->patch || now < h->retry_at || api_retry_after_s(h->node->api) > 0 ||
 	    !(must_clear || (is_new && (ready || now - h->patched_at >= SETTLE_S))))
 		return;
 	h->published_reason = *why;
 	h->patched_at = now;
-	h->clearing = must_clear;
+	h->is_clearing_unavailable = must_clear;
 	patch_node_conditions(h,
 			      build_condition(READY_CONDITION, ready,
 					      ready ? "HeddleIsUp" : "HeddleIsNotReady",
@@ -205,21 +206,22 @@ static void check_network_unavailable(struct health *h)
 {
 	const double age = ev_now(h->node->loop) - h->cleared_at;
 
-	if (!h->cleared || !h->node->network_unavailable_reason.msg[0] || age < h->reclear_s)
+	if (!h->has_cleared_unavailable || !h->node->network_unavailable_reason.msg[0] ||
+	    age < h->reclear_s)
 		return;
 	log_warning(
 		"the condition NetworkUnavailable of Node %s was set again, with %s; clearing it",
 		h->node->settings->node_name, h->node->network_unavailable_reason.msg);
 	h->reclear_s = age > 2 * RECLEAR_MAX_S ? RECLEAR_MIN_S
 					       : MIN(2 * h->reclear_s, RECLEAR_MAX_S);
-	h->cleared = false;
+	h->has_cleared_unavailable = false;
 }
 
 static void on_node_condition_timer(struct ev_loop *loop, ev_timer *t, int)
 {
 	struct health *h = t->data;
 	const struct err *why = h->node->not_ready_reason.msg[0] ? &h->node->not_ready_reason
-								 : &h->node->route_error;
+								 : &h->node->peer_pod_route_error;
 
 	if (h->stopping) {
 		ev_break(loop, EVBREAK_ALL);

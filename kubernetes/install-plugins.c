@@ -56,7 +56,7 @@ static int write_netd_conf(const struct settings *s, struct err *e)
 	text = xasprintf("name = %s\nadvertise = %s\nrun-dir = %s\ncni-conf-dir = %s/networks\n"
 			 "docker-socket = off\nalways-in = " PODS_NETWORK
 			 "\nunguarded = " PODS_NETWORK "\n%s\n",
-			 name, s->address, s->run_dir, s->run_dir, s->extra_netd_conf);
+			 name, s->node_ip, s->run_dir, s->run_dir, s->extra_netd_conf);
 
 	return replace_host_file(s->run_dir, CONF_FILE, text, strlen(text), 0644, e);
 }

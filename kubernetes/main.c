@@ -29,7 +29,7 @@
 
 static const struct argp_option options[] = {
 	{ "node", KEY(node_name), "NAME", 0, "Name of this Node" },
-	{ "address", KEY(address), "ADDRESS", 0, "Address of this Node, as in status.hostIP" },
+	{ "address", KEY(node_ip), "ADDRESS", 0, "Address of this Node, as in status.hostIP" },
 	{ "namespace", KEY(namespace), "NAME", 0, "Namespace of the Secret (heddle)" },
 	{ "network", KEY(network_mode), "KIND", 0,
 	  "overlay, or routes for direct routes to each node's podCIDR (overlay)" },
@@ -79,7 +79,7 @@ static error_t parse_command_line_option(int key, char *arg, struct argp_state *
 		a->command = arg;
 		return 0;
 	case ARGP_KEY_END:
-		if (!s->node_name || !s->address)
+		if (!s->node_name || !s->node_ip)
 			argp_error(state, "--node and --address are required");
 		return 0;
 	default:

@@ -110,17 +110,17 @@ void nodes_get_unavailable_reason(const json_t *node, struct err *ret)
 
 bool nodes_member_name_belongs_to(const struct nodes *n, const char *member, const char *node)
 {
-	return strcmp(json_text(n->node_names, member), node) == 0;
+	return strcmp(json_text(n->node_name_by_member, member), node) == 0;
 }
 
 static bool set_member_address(struct nodes *n, const char *member, const char *node,
 			       const char *address)
 {
-	bool same = strcmp(json_text(n->addresses, member), address) == 0;
+	bool same = strcmp(json_text(n->address_by_member, member), address) == 0;
 
-	json_object_set_new(n->node_names, member, json_string(node));
+	json_object_set_new(n->node_name_by_member, member, json_string(node));
 	if (!same)
-		json_object_set_new(n->addresses, member, json_string(address));
+		json_object_set_new(n->address_by_member, member, json_string(address));
 
 	return !same;
 }
@@ -132,15 +132,15 @@ bool nodes_cache_upsert(struct nodes *n, const json_t *node)
 	bool changed;
 
 	if (find_true_condition(node, "Ready"))
-		json_object_set_new(n->ready, name, json_true());
+		json_object_set_new(n->ready_node_names, name, json_true());
 	else
-		json_object_del(n->ready, name);
+		json_object_del(n->ready_node_names, name);
 	if (!address)
 		return false;
 	node_to_member_name(name, member);
 	node_to_legacy_member_name(name, legacy_name);
 	changed = set_member_address(n, member, name, address);
-	if (!json_object_get(n->node_names, legacy_name) ||
+	if (!json_object_get(n->node_name_by_member, legacy_name) ||
 	    nodes_member_name_belongs_to(n, legacy_name, name))
 		changed |= set_member_address(n, legacy_name, name, address);
 
@@ -156,28 +156,29 @@ void nodes_cache_remove(struct nodes *n, const char *node)
 	for (size_t i = 0; i < 2; i++) {
 		if (!nodes_member_name_belongs_to(n, names[i], node))
 			continue;
-		json_object_del(n->node_names, names[i]);
-		json_object_del(n->addresses, names[i]);
+		json_object_del(n->node_name_by_member, names[i]);
+		json_object_del(n->address_by_member, names[i]);
 	}
-	json_object_del(n->ready, node);
+	json_object_del(n->ready_node_names, node);
 }
 
 bool nodes_any_other_is_ready(const struct nodes *n, const char *node)
 {
-	return json_object_size(n->ready) > (json_object_get(n->ready, node) ? 1 : 0);
+	return json_object_size(n->ready_node_names) >
+	       (json_object_get(n->ready_node_names, node) ? 1 : 0);
 }
 
 void nodes_cache_init(struct nodes *n, uint8_t family)
 {
-	*n = (struct nodes){ .addresses = json_object(),
-			     .node_names = json_object(),
-			     .ready = json_object(),
+	*n = (struct nodes){ .address_by_member = json_object(),
+			     .node_name_by_member = json_object(),
+			     .ready_node_names = json_object(),
 			     .family = family };
 }
 
 void nodes_cache_clear(struct nodes *n)
 {
-	json_decref(n->addresses);
-	json_decref(n->node_names);
-	json_decref(n->ready);
+	json_decref(n->address_by_member);
+	json_decref(n->node_name_by_member);
+	json_decref(n->ready_node_names);
 }

@@ -16,10 +16,10 @@
 struct err;
 
 struct nodes {
-	json_t *addresses;  /* member name -> node address */
-	json_t *node_names; /* member name -> Node name */
-	json_t *ready;	    /* the Nodes that are Ready */
-	uint8_t family;	    /* of the addresses */
+	json_t *address_by_member;   /* member name -> node address */
+	json_t *node_name_by_member; /* member name -> Node name */
+	json_t *ready_node_names;    /* the Nodes that are Ready */
+	uint8_t family;		     /* of the addresses */
 };
 
 /**

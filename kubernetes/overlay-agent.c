@@ -47,26 +47,27 @@
 struct agent_secret {
 	json_t *values;		/* its decoded data; NULL: it does not exist */
 	json_t *deleted_values; /* data of the deleted Secret, without the key; or NULL */
-	char *version;
-	bool synced;			 /* its watch has synced */
-	uint8_t seed[IDENTITY_SEED_LEN]; /* of the cluster's key */
-	char key[2 * NODE_KEY_LEN + 1];	 /* the public one; "": the Secret has no usable key */
-	double changed_at; /* when the founder last changed, or the Secret was deleted */
+	char *resource_version;
+	bool synced;				     /* its watch has synced */
+	uint8_t cluster_key_seed[IDENTITY_SEED_LEN]; /* of the cluster's key */
+	char public_key_hex[2 * NODE_KEY_LEN +
+			    1];	   /* the public one; "": the Secret has no usable key */
+	double founder_changed_at; /* when the founder last changed, or the Secret was deleted */
 };
 
 struct agent {
 	struct node *node;
-	char own_name[NODES_NAME_LEN];
+	char own_member_name[NODES_NAME_LEN];
 	char legacy_name[NODES_NAME_LEN]; /* see node_to_legacy_member_name() */
 	struct agent_secret secret;
 	struct nodes nodes;
 	bool nodes_synced;
-	json_t *status, *members; /* netd's last responses */
-	bool has_network;
+	json_t *netd_status, *members; /* netd's last responses */
+	bool has_pod_network;
 	char network_id[65];	     /* its id */
 	json_t *overlapping_network; /* the network if it overlaps a node's own subnet; else NULL */
 	ev_timer timer;
-	bool busy; /* a request is in flight */
+	bool has_request_in_flight; /* a request is in flight */
 	unsigned int n_forgetting;
 	enum plan_step last_step;
 	struct identity unseal_key; /* one-time key pair for unsealing the cluster key */
@@ -86,7 +87,7 @@ static void schedule_overlay_reconcile(void *ctx)
 {
 	struct agent *a = ctx;
 
-	if (!a->busy)
+	if (!a->has_request_in_flight)
 		timer_restart(a->node->loop, &a->timer, SOON_S);
 }
 
@@ -147,19 +148,20 @@ static void parse_cluster_key(struct agent *a)
 	const char *text = json_text(s->values, "key");
 	struct identity cluster;
 	size_t len = 0;
-	bool usable = sodium_hex2bin(s->seed, sizeof(s->seed), text, strlen(text), NULL, &len,
-				     NULL) == 0 &&
-		      len == sizeof(s->seed);
+	bool usable = sodium_hex2bin(s->cluster_key_seed, sizeof(s->cluster_key_seed), text,
+				     strlen(text), NULL, &len, NULL) == 0 &&
+		      len == sizeof(s->cluster_key_seed);
 
-	*s->key = '\0';
+	*s->public_key_hex = '\0';
 	if (usable) {
-		identity_init(&cluster, s->seed);
-		usable = !identity_has_zero_seed(cluster.key);
+		identity_init(&cluster, s->cluster_key_seed);
+		usable = !identity_has_zero_seed(cluster.public_key);
 	}
 	if (usable) {
-		sodium_bin2hex(s->key, sizeof(s->key), cluster.key, sizeof(cluster.key));
+		sodium_bin2hex(s->public_key_hex, sizeof(s->public_key_hex), cluster.public_key,
+			       sizeof(cluster.public_key));
 	} else {
-		sodium_memzero(s->seed, sizeof(s->seed));
+		sodium_memzero(s->cluster_key_seed, sizeof(s->cluster_key_seed));
 		log_error("Secret %s/" SECRET
 			  " has no usable key: a cluster member will restore it",
 			  a->node->settings->namespace);
@@ -171,10 +173,10 @@ static void clear_cached_secret(struct agent_secret *s)
 {
 	json_decref(s->values);
 	json_decref(s->deleted_values);
-	free(s->version);
+	free(s->resource_version);
 	s->values = s->deleted_values = NULL;
-	s->version = NULL;
-	sodium_memzero(s->seed, sizeof(s->seed));
+	s->resource_version = NULL;
+	sodium_memzero(s->cluster_key_seed, sizeof(s->cluster_key_seed));
 }
 
 static void on_secret_updated(void *ctx, json_t *object)
@@ -189,9 +191,10 @@ static void on_secret_updated(void *ctx, json_t *object)
 	s->values = json_object();
 	json_object_foreach(json_object_get(object, "data"), key, value)
 		json_object_set_new(s->values, key, decode_base64_value(value));
-	s->version = xstrdup(json_text(json_object_get(object, "metadata"), "resourceVersion"));
+	s->resource_version =
+		xstrdup(json_text(json_object_get(object, "metadata"), "resourceVersion"));
 	if (strcmp(founder, json_text(s->values, "founder")) != 0)
-		s->changed_at = ev_time();
+		s->founder_changed_at = ev_time();
 	parse_cluster_key(a);
 	if (s->synced)
 		schedule_overlay_reconcile(a);
@@ -206,7 +209,7 @@ static void on_secret_deleted(void *ctx, const char *namespace, const char *name
 	clear_cached_secret(&a->secret);
 	json_object_del(deleted, "key");
 	a->secret.deleted_values = deleted;
-	a->secret.changed_at = ev_time();
+	a->secret.founder_changed_at = ev_time();
 	schedule_overlay_reconcile(a);
 }
 
@@ -215,7 +218,7 @@ static void on_secret_watch_synced(void *ctx)
 	struct agent *a = ctx;
 
 	if (!a->secret.synced && !a->secret.values)
-		a->secret.changed_at = ev_time();
+		a->secret.founder_changed_at = ev_time();
 	a->secret.synced = true;
 	schedule_overlay_reconcile(a);
 }
@@ -224,7 +227,7 @@ static void on_secret_watch_synced(void *ctx)
 
 static void finish_bootstrap_step(struct agent *a, int r, const struct err *e)
 {
-	a->busy = false;
+	a->has_request_in_flight = false;
 	if (r < 0 && r != -ESTALE && r != -EEXIST) {
 		a->counters.failed++;
 		log_warning("%s", e->msg);
@@ -269,7 +272,7 @@ static void reset_secret_as_founder(struct agent *a, const uint8_t seed[IDENTITY
 				       "v1", "kind", "Secret", "metadata", "name", SECRET,
 				       "resourceVersion", version, "data", "key",
 				       encode_base64_value(text), "founder",
-				       encode_base64_value(a->own_name)));
+				       encode_base64_value(a->own_member_name)));
 	sodium_memzero(text, sizeof(text));
 }
 
@@ -285,7 +288,7 @@ static void set_secret_member_entry(struct agent *a, const char *name, const cha
 		first = first && !(strchr(key, '.') && json_string_length(value) > 0);
 	write_cluster_secret(a, "PATCH",
 			     json_pack("{s:{s:s*}, s:{s:o}}", "metadata", "resourceVersion",
-				       first ? a->secret.version : NULL, "data", entry,
+				       first ? a->secret.resource_version : NULL, "data", entry,
 				       id ? encode_base64_value(id) : json_null()));
 }
 
@@ -311,7 +314,7 @@ static void on_sealed_cluster_key(void *ctx, int r, json_t *answer, const struct
 		sodium_bin2hex(hex, sizeof(hex), seed, sizeof(seed));
 		write_cluster_secret(a, "PATCH",
 				     json_pack("{s:{s:s}, s:{s:o}}", "metadata", "resourceVersion",
-					       a->secret.version, "data", "key",
+					       a->secret.resource_version, "data", "key",
 					       encode_base64_value(hex)));
 		sodium_memzero(hex, sizeof(hex));
 	}
@@ -327,7 +330,7 @@ static void restore_secret_from_netd(struct agent *a)
 	randombytes_buf(seed, sizeof(seed));
 	identity_init(&a->unseal_key, seed);
 	sodium_memzero(seed, sizeof(seed));
-	sodium_bin2hex(text, sizeof(text), a->unseal_key.key, NODE_KEY_LEN);
+	sodium_bin2hex(text, sizeof(text), a->unseal_key.public_key, NODE_KEY_LEN);
 	call_netd(a, "admitter.seal", json_pack("{s:s}", "to", text), REQUEST_S,
 		  on_sealed_cluster_key);
 }
@@ -338,7 +341,7 @@ static json_t *build_cluster_key_params(const struct agent *a)
 	char text[2 * IDENTITY_SEED_LEN + 1];
 	json_t *params;
 
-	sodium_bin2hex(text, sizeof(text), a->secret.seed, IDENTITY_SEED_LEN);
+	sodium_bin2hex(text, sizeof(text), a->secret.cluster_key_seed, IDENTITY_SEED_LEN);
 	params = json_pack("{s:s}", "key", text);
 	sodium_memzero(text, sizeof(text));
 
@@ -347,7 +350,7 @@ static json_t *build_cluster_key_params(const struct agent *a)
 
 static void join_netd_cluster(struct agent *a, const struct bootstrap_view *v)
 {
-	AUTO_JSON json_t *seeds = bootstrap_list_seeds(v), *some = json_array();
+	AUTO_JSON json_t *seeds = bootstrap_list_seeds(v), *chosen_seeds = json_array();
 	uint32_t n = (uint32_t)json_array_size(seeds), first = randombytes_uniform(n ? n : 1);
 	uint8_t id[TOKEN_ID_LEN];
 	char text[TOKEN_TEXT_LEN + 1];
@@ -359,14 +362,15 @@ static void join_netd_cluster(struct agent *a, const struct bootstrap_view *v)
 	 * ones.
 	 */
 	for (uint32_t i = 0; i < n && i < SEEDS_MAX; i++)
-		json_array_append(some, json_array_get(seeds, (first + i) % n));
-	identity_init(&cluster, a->secret.seed);
+		json_array_append(chosen_seeds, json_array_get(seeds, (first + i) % n));
+	identity_init(&cluster, a->secret.cluster_key_seed);
 	randombytes_buf(id, sizeof(id));
 	token_issue_for_join(&cluster, id, (uint32_t)time(NULL) + TOKEN_TTL_S, &token);
 	token_format(&token, text);
 	identity_wipe(&cluster);
-	call_netd(a, "cluster.join", json_pack("{s:s, s:O}", "token", text, "addresses", some),
-		  JOIN_S, on_bootstrap_step_response);
+	call_netd(a, "cluster.join",
+		  json_pack("{s:s, s:O}", "token", text, "addresses", chosen_seeds), JOIN_S,
+		  on_bootstrap_step_response);
 }
 
 static void create_pod_network(struct agent *a, const char *cidrs)
@@ -405,10 +409,10 @@ static void explain_leftover_bridge(const struct agent *a, struct err *why)
 	    !kubernetes_node_find_leftover_bridge(a->overlapping_network,
 						  a->node->settings->cni_conf_dir, &b))
 		return;
-	if (*b.conflist)
+	if (*b.config_file_name)
 		advice = xasprintf("remove the CNI config %s, which names it, and delete its pods",
-				   b.conflist);
-	else if (b.has_ports)
+				   b.config_file_name);
+	else if (b.has_bridge_ports)
 		advice = xstrdup("delete the pods that are still on it, or reboot the node");
 	else
 		advice = xasprintf("remove it on the node: ip link delete dev %s", b.name);
@@ -423,27 +427,27 @@ static void explain_leftover_bridge(const struct agent *a, struct err *why)
 static void on_pod_network_status(void *ctx, int r, json_t *, const struct err *e)
 {
 	struct agent *a = ctx;
-	const char *why = json_string_value(json_object_get(a->status, "why"));
-	const char *missing = policy_agent_not_ready_reason(a->node->policy_agent);
-	struct err next = { 0 };
+	const char *why = json_string_value(json_object_get(a->netd_status, "why"));
+	const char *policy_not_ready_reason = policy_agent_not_ready_reason(a->node->policy_agent);
+	struct err step_error = { 0 };
 	char bridge[IFNAMSIZ];
 
-	a->busy = false;
+	a->has_request_in_flight = false;
 	snprintf(bridge, sizeof(bridge), "hb-%.12s", a->network_id);
 	if (r < 0)
-		next = *e;
-	else if (!json_is_true(json_object_get(a->status, "ready")))
-		err_msg(&next, EAGAIN, "%s", why ? why : "netd is not ready");
-	else if (missing)
-		err_msg(&next, EAGAIN, "%s", missing);
+		step_error = *e;
+	else if (!json_is_true(json_object_get(a->netd_status, "ready")))
+		err_msg(&step_error, EAGAIN, "%s", why ? why : "netd is not ready");
+	else if (policy_not_ready_reason)
+		err_msg(&step_error, EAGAIN, "%s", policy_not_ready_reason);
 	else if (pod_network_publish_conflist(a->node->settings->cni_conf_dir, bridge,
-					      pod_network_overlay_conflist(), &next) < 0 &&
-		 next.errnum != EAGAIN)
-		log_error("%s", next.msg);
-	if (next.msg[0])
-		explain_leftover_bridge(a, &next);
-	a->node->not_ready_reason = next;
-	timer_restart(a->node->loop, &a->timer, next.msg[0] ? RETRY_S : IDLE_S);
+					      pod_network_overlay_conflist(), &step_error) < 0 &&
+		 step_error.errnum != EAGAIN)
+		log_error("%s", step_error.msg);
+	if (step_error.msg[0])
+		explain_leftover_bridge(a, &step_error);
+	a->node->not_ready_reason = step_error;
+	timer_restart(a->node->loop, &a->timer, step_error.msg[0] ? RETRY_S : IDLE_S);
 }
 
 static void on_node_forgotten(void *ctx, int r, json_t *, const struct err *e)
@@ -510,16 +514,16 @@ static void execute_bootstrap_step(struct agent *a, const struct plan *p,
 		restore_secret_from_netd(a);
 		break;
 	case PLAN_TAKE_OVER:
-		reset_secret_as_founder(a, a->secret.seed, a->secret.version);
+		reset_secret_as_founder(a, a->secret.cluster_key_seed, a->secret.resource_version);
 		break;
 	case PLAN_REMOVE_ENTRY:
-		set_secret_member_entry(a, p->name, NULL);
+		set_secret_member_entry(a, p->member_name, NULL);
 		break;
 	case PLAN_ANNOUNCE:
-		set_secret_member_entry(a, p->name, "");
+		set_secret_member_entry(a, p->member_name, "");
 		break;
 	case PLAN_WRITE_ENTRY:
-		set_secret_member_entry(a, a->own_name, id);
+		set_secret_member_entry(a, a->own_member_name, id);
 		break;
 	case PLAN_FOUND:
 		call_netd(a, "cluster.init", build_cluster_key_params(a), REQUEST_S,
@@ -557,23 +561,24 @@ static void execute_bootstrap_step(struct agent *a, const struct plan *p,
 static void run_next_bootstrap_step(struct agent *a)
 {
 	const struct bootstrap_view v = {
-		.own_name = a->own_name,
-		.legacy_name =
-			strcmp(a->own_name, a->legacy_name) != 0 &&
+		.own_name = a->own_member_name,
+		.old_release_member_name =
+			strcmp(a->own_member_name, a->legacy_name) != 0 &&
 					nodes_member_name_belongs_to(&a->nodes, a->legacy_name,
 								     a->node->settings->node_name)
 				? a->legacy_name
 				: NULL,
-		.cluster_status = json_object_get(a->status, "cluster"),
+		.cluster_status = json_object_get(a->netd_status, "cluster"),
 		.members = a->members,
-		.node_addresses = a->nodes.addresses,
+		.node_addresses = a->nodes.address_by_member,
 		.secret = a->secret.values,
 		.deleted_secret = a->secret.deleted_values,
-		.secret_public_key_hex = a->secret.key,
+		.secret_public_key_hex = a->secret.public_key_hex,
 		.other_node_is_ready =
 			nodes_any_other_is_ready(&a->nodes, a->node->settings->node_name),
-		.secret_wait_expired = ev_now(a->node->loop) - a->secret.changed_at > STALLED_S,
-		.has_network = a->has_network,
+		.secret_wait_expired = ev_now(a->node->loop) - a->secret.founder_changed_at >
+				       STALLED_S,
+		.has_pod_network = a->has_pod_network,
 	};
 	const struct plan p = bootstrap_plan_next_step(&v);
 
@@ -585,7 +590,7 @@ static void run_next_bootstrap_step(struct agent *a)
 		timer_restart(a->node->loop, &a->timer, RETRY_S);
 		return;
 	}
-	a->busy = true;
+	a->has_request_in_flight = true;
 	if (p.step != PLAN_SERVE) {
 		a->counters.steps++;
 		err_msg(&a->node->not_ready_reason, EAGAIN, "%s", step_descriptions[p.step]);
@@ -601,18 +606,18 @@ static void on_netd_network_list(void *ctx, int r, json_t *answer, const struct 
 	json_t *n;
 	size_t i;
 
-	a->busy = false;
+	a->has_request_in_flight = false;
 	if (r < 0) {
 		finish_bootstrap_step(a, r, e);
 		return;
 	}
-	a->has_network = false;
+	a->has_pod_network = false;
 	json_array_foreach(json_object_get(answer, "networks"), i, n) {
 		if (strcmp(json_text(n, "name"), PODS_NETWORK) != 0 ||
 		    json_is_true(json_object_get(n, "removed")))
 			continue;
 		snprintf(a->network_id, sizeof(a->network_id), "%s", json_text(n, "id"));
-		a->has_network = true;
+		a->has_pod_network = true;
 		json_decref(a->overlapping_network);
 		a->overlapping_network = json_object_get(n, "hidesLAN") ? json_incref(n) : NULL;
 	}
@@ -641,27 +646,27 @@ static void on_netd_status(void *ctx, int r, json_t *answer, const struct err *e
 		return;
 	}
 	a->node->netd_seen_at = ev_now(a->node->loop);
-	json_decref(a->status);
-	a->status = json_incref(answer);
+	json_decref(a->netd_status);
+	a->netd_status = json_incref(answer);
 	/* A member keeps the name that it joined with. */
 	if (strcmp(json_text(cluster, "name"), a->legacy_name) == 0)
-		strcpy(a->own_name, a->legacy_name);
+		strcpy(a->own_member_name, a->legacy_name);
 	else
-		node_to_member_name(a->node->settings->node_name, a->own_name);
+		node_to_member_name(a->node->settings->node_name, a->own_member_name);
 	if (strcmp(json_text(cluster, "phase"), "up") == 0) {
 		call_netd(a, "node.list", NULL, REQUEST_S, on_netd_member_list);
 		return;
 	}
 	json_decref(a->members);
 	a->members = NULL;
-	a->has_network = false;
-	a->busy = false;
+	a->has_pod_network = false;
+	a->has_request_in_flight = false;
 	run_next_bootstrap_step(a);
 }
 
 static void start_overlay_reconcile(struct agent *a)
 {
-	if (a->busy)
+	if (a->has_request_in_flight)
 		return;
 	if (!a->nodes_synced || !a->secret.synced) {
 		const char *watch_error = api_watch_last_error(a->node->api);
@@ -676,7 +681,7 @@ static void start_overlay_reconcile(struct agent *a)
 		timer_restart(a->node->loop, &a->timer, RETRY_S);
 		return;
 	}
-	a->busy = true;
+	a->has_request_in_flight = true;
 	call_netd(a, "status", NULL, REQUEST_S, on_netd_status);
 }
 
@@ -697,10 +702,10 @@ static const struct metric agent_metrics[] = {
 int agent_start_overlay_mode(struct node *node, struct metrics *m, struct agent **ret,
 			     struct err *e)
 {
-	static const struct api_watch_handlers nodes = { .put = on_kube_node_updated,
+	static const struct api_watch_handlers nodes = { .updated = on_kube_node_updated,
 							 .deleted = on_kube_node_deleted,
 							 .synced = on_kube_node_list_synced };
-	static const struct api_watch_handlers secrets = { .put = on_secret_updated,
+	static const struct api_watch_handlers secrets = { .updated = on_secret_updated,
 							   .deleted = on_secret_deleted,
 							   .synced = on_secret_watch_synced };
 	/* With this field selector, RBAC access to the one Secret is enough. */
@@ -710,13 +715,13 @@ int agent_start_overlay_mode(struct node *node, struct metrics *m, struct agent 
 	struct ip_addr address;
 	struct agent *a;
 
-	if (ip_parse(node->settings->address, &address) < 0)
+	if (ip_parse(node->settings->node_ip, &address) < 0)
 		return err_msg(e, EINVAL, "--address: \"%s\" is not an IP address",
-			       node->settings->address);
+			       node->settings->node_ip);
 	a = xcalloc(1, sizeof(*a));
 	a->node = node;
 	node->netd_seen_at = ev_now(node->loop);
-	node_to_member_name(node->settings->node_name, a->own_name);
+	node_to_member_name(node->settings->node_name, a->own_member_name);
 	node_to_legacy_member_name(node->settings->node_name, a->legacy_name);
 	ev_timer_init(&a->timer, on_overlay_reconcile_timer, 0., 0.);
 	a->timer.data = a;
@@ -737,7 +742,7 @@ void agent_stop_overlay_mode(struct agent *a)
 	ev_timer_stop(a->node->loop, &a->timer);
 	clear_cached_secret(&a->secret);
 	nodes_cache_clear(&a->nodes);
-	json_decref(a->status);
+	json_decref(a->netd_status);
 	json_decref(a->members);
 	json_decref(a->overlapping_network);
 	free(a);

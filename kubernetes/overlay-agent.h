@@ -26,7 +26,7 @@ struct routes;
 /* Command-line options. */
 struct settings {
 	const char *node_name;	      /* name of this Node */
-	const char *address;	      /* its address, as in status.hostIP */
+	const char *node_ip;	      /* its address, as in status.hostIP */
 	const char *namespace;	      /* namespace of the DaemonSet */
 	const char *network_mode;     /* "overlay", "routes"; "": overlay */
 	const char *pod_cidr;	      /* "10.244.0.0/16,fd00:10:244::/56"; "": from kubeadm */
@@ -47,7 +47,8 @@ struct node {
 	const struct settings *settings;
 	const struct policy_agent *policy_agent; /* pods start once these are enforced */
 	struct err not_ready_reason;		 /* why pods cannot start; empty: they can */
-	struct err route_error; /* why pods of some other node are unreachable; empty: none is */
+	struct err
+		peer_pod_route_error; /* why pods of some other node are unreachable; empty: none is */
 	struct err
 		network_unavailable_reason; /* why the Node has NetworkUnavailable; empty: it has not */
 	double netd_seen_at; /* time of netd's last response; 0: netd is not needed */

@@ -33,7 +33,7 @@
 
 /* ---- for netd --------------------------------------------------------------------------- */
 
-static int add_pod_subnet(const char *text, json_t *subnets, bool has[2], struct err *e)
+static int add_pod_subnet(const char *text, json_t *subnets, bool has_family[2], struct err *e)
 {
 	struct ip_net net;
 	char shown[IP_NET_STRLEN];
@@ -42,7 +42,7 @@ static int add_pod_subnet(const char *text, json_t *subnets, bool has[2], struct
 	if (ip_net_parse(text, &net) < 0)
 		return err_msg(e, EINVAL, "pod-cidr: \"%.64s\" is not a CIDR such as 10.244.0.0/16",
 			       text);
-	seen = &has[net.addr.family == AF_INET6];
+	seen = &has_family[net.addr.family == AF_INET6];
 	if (*seen)
 		return err_msg(e, EINVAL,
 			       "pod-cidr: \"%.64s\": only one range per IP family is allowed",
@@ -57,13 +57,13 @@ int pod_network_build_create_params(const char *cidrs, json_t **ret, struct err 
 {
 	AUTO_JSON json_t *subnets = json_array();
 	AUTO_FREE char *list = xstrdup(cidrs);
-	bool has[2] = { false, false };
+	bool has_family[2] = { false, false };
 	char *rest = NULL;
 	int r = 0;
 
 	for (char *cidr = strtok_r(list, ", ", &rest); r == 0 && cidr;
 	     cidr = strtok_r(NULL, ", ", &rest))
-		r = add_pod_subnet(cidr, subnets, has, e);
+		r = add_pod_subnet(cidr, subnets, has_family, e);
 	if (r < 0)
 		return r;
 	if (json_array_size(subnets) == 0)
@@ -73,8 +73,8 @@ int pod_network_build_create_params(const char *cidrs, json_t **ret, struct err 
 			       "pod CIDR");
 	/* Name resolution is left to the cluster's DNS. */
 	*ret = json_pack("{s:s, s:s, s:s, s:O, s:b, s:b, s:b}", "name", PODS_NETWORK, "driver",
-			 "overlay", "scope", "swarm", "subnets", subnets, "ipv4", has[0], "ipv6",
-			 has[1], "dns", false);
+			 "overlay", "scope", "swarm", "subnets", subnets, "ipv4", has_family[0],
+			 "ipv6", has_family[1], "dns", false);
 
 	return 0;
 }

@@ -50,23 +50,23 @@ struct pod_route {
 
 struct routes {
 	struct node *node;
-	struct ip_addr address;
-	struct link uplink; /* the interface that last had @address; zero if none had */
+	struct ip_addr node_ip;
+	struct link uplink; /* the interface that last had @node_ip; zero if none had */
 	struct nl *route_nl, *nft;
 	ev_io events;  /* rtnetlink notifications */
 	json_t *nodes; /* name -> {ranges: [...], addresses: [...]} */
-	bool synced, changed;
+	bool node_list_synced, nodes_changed;
 	ev_timer timer;
-	bool netd_has_left;	/* netd is in no cluster */
-	bool busy;		/* a request to netd is in flight */
-	struct err leave_error; /* why netd is still in a cluster */
+	bool netd_has_left;	  /* netd is in no cluster */
+	bool netd_call_in_flight; /* a request to netd is in flight */
+	struct err leave_error;	  /* why netd is still in a cluster */
 };
 
 /* ---- Nodes ------------------------------------------------------------------------------- */
 
 static void schedule_route_sync(struct routes *routes)
 {
-	routes->changed = true;
+	routes->nodes_changed = true;
 	timer_restart(routes->node->loop, &routes->timer, SOON_S);
 }
 
@@ -114,7 +114,7 @@ static void on_kube_node_list_synced(void *ctx)
 {
 	struct routes *routes = ctx;
 
-	routes->synced = true;
+	routes->node_list_synced = true;
 	schedule_route_sync(routes);
 }
 
@@ -227,24 +227,25 @@ static int reconcile_pod_routes(struct nl *nl, const struct pod_route *desired, 
 {
 	AUTO_FREE bool *installed = xcalloc(n, sizeof(*installed));
 	struct route_diff diff = { .desired = desired, .n_desired = n, .installed = installed };
-	struct err next = { 0 };
-	int first = route_each(nl, 0, mark_route_present_or_stale, &diff, e);
+	struct err step_error = { 0 };
+	int first_error = route_each(nl, 0, mark_route_present_or_stale, &diff, e);
 
-	for (size_t i = 0; first == 0 && i < diff.n_stale; i++) {
+	for (size_t i = 0; first_error == 0 && i < diff.n_stale; i++) {
 		route_put_del(nl, &diff.stale[i]);
-		first = nl_commit(nl, e);
-		if (first == -ESRCH)
-			first = 0;
+		first_error = nl_commit(nl, e);
+		if (first_error == -ESRCH)
+			first_error = 0;
 	}
 	free(diff.stale);
-	if (first < 0)
-		return first;
+	if (first_error < 0)
+		return first_error;
 	for (size_t i = 0; i < n; i++)
 		if (!installed[i] && ip_is_set(&desired[i].next_hop))
-			first = err_keep_first(first, e, add_pod_route(nl, &desired[i], &next),
-					       &next);
+			first_error = err_keep_first(first_error, e,
+						     add_pod_route(nl, &desired[i], &step_error),
+						     &step_error);
 
-	return first;
+	return first_error;
 }
 
 /* ---- rtnetlink events -------------------------------------------------------------------- */
@@ -366,22 +367,22 @@ static void put_masquerade_rule(struct nft_batch *b, const struct ip_net *own,
 }
 
 /*
- * Masquerade traffic from local pods to destinations outside the cluster. Unless @changed, nothing
+ * Masquerade traffic from local pods to destinations outside the cluster. Unless @nodes_changed, nothing
  * is written while the chain has the expected number of rules.
  */
 static int ensure_masquerade(struct nl *nft, const struct pod_route *desired, size_t n,
-			     bool changed, struct err *e)
+			     bool nodes_changed, struct err *e)
 {
-	struct nft_chain_state state = { .n_rules = 0 };
+	struct nft_chain_state state = { .n_rules_and_jumps = 0 };
 	int r = 0;
 	uint32_t rules = 0;
 	struct nft_batch b;
 
-	if (!changed)
+	if (!nodes_changed)
 		r = nft_get_chain(nft, &routes_chain, &state, e);
 	for (size_t i = 0; i < n; i++)
 		rules += !ip_is_set(&desired[i].next_hop);
-	if (r < 0 || (r > 0 && state.n_rules == rules))
+	if (r < 0 || (r > 0 && state.n_rules_and_jumps == rules))
 		return r < 0 ? r : 0;
 	nft_begin_batch(&b, nft, 0);
 	nft_add_table(&b, &routes_table, "pods of other nodes, see docs/kubernetes.md");
@@ -411,7 +412,7 @@ static int refresh_uplink(struct routes *routes, struct err *e)
 	int r = addr_list_all(routes->route_nl, 0, &all, e);
 
 	for (size_t i = 0; r == 0 && i < all.count; i++)
-		if (ip_equal(&all.list[i].net.addr, &routes->address))
+		if (ip_equal(&all.list[i].net.addr, &routes->node_ip))
 			r = link_get_by_index(routes->route_nl, all.list[i].ifindex,
 					      &routes->uplink, e);
 
@@ -424,7 +425,7 @@ static void on_netd_left_cluster(void *ctx, int r, json_t *, const struct err *e
 {
 	struct routes *routes = ctx;
 
-	routes->busy = false;
+	routes->netd_call_in_flight = false;
 	if (r < 0)
 		routes->leave_error = *e;
 	else
@@ -439,7 +440,7 @@ static void leave_overlay_if_idle(void *ctx, int r, json_t *answer, const struct
 	const json_int_t pods = json_integer_value(
 		json_object_get(json_object_get(answer, "networks"), "endpoints"));
 
-	routes->busy = false;
+	routes->netd_call_in_flight = false;
 	if (r < 0) {
 		routes->leave_error = *e;
 	} else if (strcmp(phase, "none") == 0) {
@@ -453,7 +454,7 @@ static void leave_overlay_if_idle(void *ctx, int r, json_t *answer, const struct
 	} else {
 		err_msg(&routes->leave_error, EAGAIN,
 			"netd is leaving the cluster of the pods' overlay");
-		routes->busy = true;
+		routes->netd_call_in_flight = true;
 		/* Forcing is safe: the Secret keeps the cluster key for the other nodes. */
 		netd_call_async(routes->node, "leave", json_pack("{s:b}", "force", true), LEAVE_S,
 				on_netd_left_cluster, routes);
@@ -530,23 +531,23 @@ static int ensure_bridge_and_conflist(struct routes *routes, const json_t *range
 /* Local pods may start even if another node is unreachable. */
 static int reconcile_routes_mode(struct routes *routes, const json_t *ranges, struct err *e)
 {
-	struct err unrouted = { 0 }, next = { 0 };
+	struct err unrouted = { 0 }, step_error = { 0 };
 	size_t n;
 	AUTO_FREE struct pod_route *desired = compute_pod_routes(routes, &n, &unrouted);
-	int first, r;
+	int first_error, r;
 
-	if (reconcile_pod_routes(routes->route_nl, desired, n, &next) < 0)
-		unrouted = next;
-	if (unrouted.msg[0] && strcmp(unrouted.msg, routes->node->route_error.msg) != 0)
+	if (reconcile_pod_routes(routes->route_nl, desired, n, &step_error) < 0)
+		unrouted = step_error;
+	if (unrouted.msg[0] && strcmp(unrouted.msg, routes->node->peer_pod_route_error.msg) != 0)
 		log_error("%s", unrouted.msg);
-	routes->node->route_error = unrouted;
+	routes->node->peer_pod_route_error = unrouted;
 
-	first = ensure_masquerade(routes->nft, desired, n, routes->changed, e);
-	if (first == 0)
-		routes->changed = false;
-	r = ensure_bridge_and_conflist(routes, ranges, &next);
+	first_error = ensure_masquerade(routes->nft, desired, n, routes->nodes_changed, e);
+	if (first_error == 0)
+		routes->nodes_changed = false;
+	r = ensure_bridge_and_conflist(routes, ranges, &step_error);
 
-	return err_keep_first(first, e, r < 0 ? r : 0, &next);
+	return err_keep_first(first_error, e, r < 0 ? r : 0, &step_error);
 }
 
 static void on_routes_reconcile_timer(struct ev_loop *, ev_timer *t, int)
@@ -555,15 +556,15 @@ static void on_routes_reconcile_timer(struct ev_loop *, ev_timer *t, int)
 	const char *node_name = routes->node->settings->node_name,
 		   *watch_error = api_watch_last_error(routes->node->api);
 	const json_t *ranges = json_object_get(json_object_get(routes->nodes, node_name), "ranges");
-	const char *missing = policy_agent_not_ready_reason(routes->node->policy_agent);
+	const char *policy_not_ready = policy_agent_not_ready_reason(routes->node->policy_agent);
 	struct err e = { 0 };
 
-	if (!routes->netd_has_left && !routes->busy) {
-		routes->busy = true;
+	if (!routes->netd_has_left && !routes->netd_call_in_flight) {
+		routes->netd_call_in_flight = true;
 		netd_call_async(routes->node, "status", NULL, REQUEST_S, leave_overlay_if_idle,
 				routes);
 	}
-	if (!routes->synced)
+	if (!routes->node_list_synced)
 		err_msg(&e, EAGAIN, "the API server has not answered yet%s%s",
 			watch_error ? ": " : "", watch_error ? watch_error : "");
 	else if (json_array_size(ranges) == 0)
@@ -572,8 +573,8 @@ static void on_routes_reconcile_timer(struct ev_loop *, ev_timer *t, int)
 			"--allocate-node-cidrs=true and --cluster-cidr, or set network to overlay "
 			"in the ConfigMap heddle",
 			node_name);
-	else if (missing)
-		err_msg(&e, EAGAIN, "%s", missing);
+	else if (policy_not_ready)
+		err_msg(&e, EAGAIN, "%s", policy_not_ready);
 	else if (!routes->netd_has_left)
 		e = routes->leave_error;
 	else if (reconcile_routes_mode(routes, ranges, &e) < 0 &&
@@ -581,14 +582,14 @@ static void on_routes_reconcile_timer(struct ev_loop *, ev_timer *t, int)
 		log_error("%s", e.msg);
 	routes->node->not_ready_reason = e;
 	timer_restart(routes->node->loop, &routes->timer,
-		      e.msg[0] || routes->node->route_error.msg[0] ? RETRY_S : IDLE_S);
+		      e.msg[0] || routes->node->peer_pod_route_error.msg[0] ? RETRY_S : IDLE_S);
 }
 
 /* ---- setup and teardown ---------------------------------------------------- */
 
 int routes_mode_start(struct node *node, struct routes **ret, struct err *e)
 {
-	static const struct api_watch_handlers nodes = { .put = on_kube_node_updated,
+	static const struct api_watch_handlers nodes = { .updated = on_kube_node_updated,
 							 .deleted = on_kube_node_deleted,
 							 .synced = on_kube_node_list_synced };
 	struct routes *routes = xcalloc(1, sizeof(*routes));
@@ -599,9 +600,9 @@ int routes_mode_start(struct node *node, struct routes **ret, struct err *e)
 	err_msg(&routes->leave_error, EAGAIN, "netd has not answered yet");
 	ev_timer_init(&routes->timer, on_routes_reconcile_timer, 0., 0.);
 	routes->timer.data = routes;
-	if (ip_parse(node->settings->address, &routes->address) < 0)
+	if (ip_parse(node->settings->node_ip, &routes->node_ip) < 0)
 		r = err_msg(e, EINVAL, "--address: \"%s\" is not an IP address",
-			    node->settings->address);
+			    node->settings->node_ip);
 	if (r == 0)
 		r = nl_open(NETLINK_ROUTE, &routes->route_nl, e);
 	if (r == 0)

@@ -232,12 +232,12 @@ static char **get_firewalld_zone_sources(DBusConnection *bus, const struct firew
 static void print_firewalld_zone_sources(DBusConnection *bus, const char *zone)
 {
 	char *path = find_permanent_firewalld_zone(bus, zone);
-	const struct firewalld_method in_use = { PATH, ZONE, "getSources" };
-	const struct firewalld_method saved = { path, PERMANENT ".zone", "getSources" };
-	char **lists[] = { get_firewalld_zone_sources(bus, &in_use, zone), NULL };
+	const struct firewalld_method runtime_method = { PATH, ZONE, "getSources" };
+	const struct firewalld_method permanent_method = { path, PERMANENT ".zone", "getSources" };
+	char **lists[] = { get_firewalld_zone_sources(bus, &runtime_method, zone), NULL };
 
 	if (path)
-		lists[1] = get_firewalld_zone_sources(bus, &saved, NULL);
+		lists[1] = get_firewalld_zone_sources(bus, &permanent_method, NULL);
 	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
 		for (char **source = lists[i]; source && *source; source++)
 			puts(*source);

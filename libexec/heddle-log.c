@@ -137,10 +137,11 @@ static void resume_watches(struct logger *l, bool has_died)
 	for (size_t i = 0; i < networks.count; i++) {
 		AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
 
-		if (allow_log_open(networks.items[i], &log) < 0 || !log.header.source.heartbeat_us)
+		if (allow_log_open(networks.items[i], &log) < 0 ||
+		    !log.header.logger_state.heartbeat_us)
 			continue;
 		if (!has_died) {
-			log.header.source.heartbeat_us = 0;
+			log.header.logger_state.heartbeat_us = 0;
 			allow_log_save_source(&log);
 		}
 		(void)add_watch(l, networks.items[i]);
@@ -151,18 +152,18 @@ static void resume_watches(struct logger *l, bool has_died)
 
 static void record_holder(struct watch *w, const struct allow_logger_request *rq)
 {
-	struct allow_log_source *source = &w->log.header.source;
-	struct allow_log_entry holder = { .last_us = allow_log_now(),
-					  .kind = ALLOW_LOG_HOLDER,
-					  .container = rq->container };
+	struct allow_log_source *source = &w->log.header.logger_state;
+	struct allow_log_entry address_owner = { .last_seen_us = allow_log_now(),
+						 .kind = ALLOW_LOG_HOLDER,
+						 .container = rq->container };
 
-	w->requested_ms = clock_ms();
+	w->last_plugin_request_ms = clock_ms();
 	snprintf(source->bridge, sizeof(source->bridge), "%.15s", rq->bridge);
 	allow_log_save_source(&w->log);
 	allow_log_set_mode(&w->log, rq->mode);
 	for (size_t i = 0; i < rq->n_addresses && i < ARRAY_SIZE(rq->addresses); i++) {
-		holder.address = rq->addresses[i];
-		allow_log_add(&w->log, &holder);
+		address_owner.container_ip = rq->addresses[i];
+		allow_log_add(&w->log, &address_owner);
 	}
 }
 
@@ -172,12 +173,12 @@ static void record_holder(struct watch *w, const struct allow_logger_request *rq
  */
 static void record_coverage(struct watch *w, int64_t requested_us, bool has_responded)
 {
-	struct allow_log_source *source = &w->log.header.source;
+	struct allow_log_source *source = &w->log.header.logger_state;
 
-	if (has_responded ? source->bound_since_us != INT64_MAX
-			  : source->bound_since_us < requested_us)
+	if (has_responded ? source->gapless_since_us != INT64_MAX
+			  : source->gapless_since_us < requested_us)
 		return;
-	source->bound_since_us = has_responded ? allow_log_now() : INT64_MAX;
+	source->gapless_since_us = has_responded ? allow_log_now() : INT64_MAX;
 	allow_log_save_source(&w->log);
 }
 
@@ -216,15 +217,15 @@ static bool is_in_use(const struct watch *w, const struct link_list *links)
 {
 	const struct link *bridge = links->list, *end = links->list + links->count;
 
-	while (bridge < end && strcmp(bridge->name, w->log.header.source.bridge) != 0)
+	while (bridge < end && strcmp(bridge->name, w->log.header.logger_state.bridge) != 0)
 		bridge++;
-	if (bridge == end || w->log.header.mode == ALLOW_LOG_NO_LIST)
+	if (bridge == end || w->log.header.list_mode == ALLOW_LOG_NO_LIST)
 		return false;
 	for (const struct link *port = links->list; port < end; port++)
 		if (port->master == bridge->index && strcmp(port->kind, "veth") == 0)
 			return true;
 
-	return clock_ms() < w->requested_ms + ADD_MS;
+	return clock_ms() < w->last_plugin_request_ms + ADD_MS;
 }
 
 static void remove_unused_watches(struct logger *l)
@@ -240,7 +241,7 @@ static void remove_unused_watches(struct logger *l)
 			remove_watch(l, w);
 			continue;
 		}
-		w->log.header.source.heartbeat_us = allow_log_now();
+		w->log.header.logger_state.heartbeat_us = allow_log_now();
 		allow_log_save_source(&w->log);
 	}
 }

@@ -56,17 +56,17 @@ static bool has_old_capabilities(void)
 /* Without the program, tproxy delivers all clients. */
 static void load_steering(struct relay_parent *parent, const struct sockets *s)
 {
-	int r = parent->sync_listener = relay_sync_listen();
+	int r = parent->plugin_sync_listen_fd = relay_sync_listen();
 
 	if (r >= 0)
-		r = steering_load(&parent->rules.steering, s->listeners[LISTENER_IP6],
+		r = steering_load(&parent->rules.sk_lookup_steering, s->listeners[LISTENER_IP6],
 				  s->listeners[LISTENER_IP6 | LISTENER_OUTSIDE]);
 	if (r < 0)
 		syslog(LOG_INFO, "using tproxy, which costs time for every packet: cannot %s: %s",
-		       parent->sync_listener < 0 ? "listen on @heddle-ports"
-						 : "load an sk_lookup program",
+		       parent->plugin_sync_listen_fd < 0 ? "listen on @heddle-ports"
+							 : "load an sk_lookup program",
 		       strerror(-r));
-	steering_refresh(&parent->rules.steering, parent->rules.nft, parent->rtnl);
+	steering_refresh(&parent->rules.sk_lookup_steering, parent->rules.nft, parent->rtnl);
 }
 
 /*
@@ -75,11 +75,11 @@ static void load_steering(struct relay_parent *parent, const struct sockets *s)
  *
  * Return: 1; 0 if another relay is running; or a negative errno.
  */
-static int open_port_relay(struct relay_parent *parent, struct sockets *s, bool replaces,
+static int open_port_relay(struct relay_parent *parent, struct sockets *s, bool is_handover,
 			   struct err *e)
 {
 	const int wait_ms = getenv("NOTIFY_SOCKET") ? 3 * EXIT_WAIT_MS : EXIT_WAIT_MS;
-	int r = parent_acquire_locks(parent, replaces ? 2 * EXIT_WAIT_MS : 0);
+	int r = parent_acquire_locks(parent, is_handover ? 2 * EXIT_WAIT_MS : 0);
 
 	if (r < 0)
 		return err_sys(e, -r, "take the lock of heddle-ports");
@@ -116,12 +116,12 @@ static int open_port_relay(struct relay_parent *parent, struct sockets *s, bool 
  */
 static int daemonize_port_relay(struct relay_parent *parent, struct sockets *s, struct err *e)
 {
-	int ready, r = helper_fork_daemon(&ready, e);
+	int start_report_fd, r = helper_fork_daemon(&start_report_fd, e);
 
 	if (r <= 0)
 		return r;
-	r = parent_start_worker(parent, s, ready, e);
-	helper_report_start(&ready, r < 0 ? e->msg : NULL);
+	r = parent_start_worker(parent, s, start_report_fd, e);
+	helper_report_start(&start_report_fd, r < 0 ? e->msg : NULL);
 	if (r < 0)
 		_exit(1);
 	parent_run_event_loop(parent);
@@ -131,7 +131,7 @@ int main(int argc, char **argv)
 {
 	const bool background = argc == 2 && strcmp(argv[1], HELPER_DAEMON_OPTION) == 0;
 	const bool foreground = argc == 2 && strcmp(argv[1], "--foreground") == 0;
-	const char *handover = getenv(HANDOVER_VARIABLE);
+	const char *handover_fd_text = getenv(HANDOVER_VARIABLE);
 	static struct relay_parent parent;
 	static struct sockets s;
 	struct err e = { 0 };
@@ -149,18 +149,18 @@ int main(int argc, char **argv)
 	parent.lock_fds[0] = parent.lock_fds[1] = -1;
 	openlog("heddle-ports", LOG_PID, LOG_DAEMON);
 	/* systemd restarts it with all capabilities; elsewhere the next ADD or repair does. */
-	parent.lacks_setuid = foreground && !handover && has_old_capabilities();
-	if (parent.lacks_setuid && getenv("NOTIFY_SOCKET"))
+	parent.cannot_change_worker_uid = foreground && !handover_fd_text && has_old_capabilities();
+	if (parent.cannot_change_worker_uid && getenv("NOTIFY_SOCKET"))
 		return EX_TEMPFAIL;
 	/* At a handover argv[0] is the path, also if the old program has to run itself again. */
-	if (handover)
+	if (handover_fd_text)
 		snprintf(parent.binary_path, sizeof(parent.binary_path), "%s", argv[0]);
 	else if (sibling_program_path("heddle-ports", parent.binary_path, &e) < 0)
 		syslog(LOG_WARNING, "upgrades will need a restart: %s", e.msg);
 	open_file_limit_raise(RLIM_INFINITY);
-	steering_init(&parent.rules.steering);
-	relay_sockets_inherit(&s, handover ? (int)strtol(handover, NULL, 10) : -1);
-	r = open_port_relay(&parent, &s, handover != NULL, &e);
+	steering_init(&parent.rules.sk_lookup_steering);
+	relay_sockets_inherit(&s, handover_fd_text ? (int)strtol(handover_fd_text, NULL, 10) : -1);
+	r = open_port_relay(&parent, &s, handover_fd_text != NULL, &e);
 	if (r > 0 && !foreground)
 		r = daemonize_port_relay(&parent, &s, &e);
 	if (r > 0) {

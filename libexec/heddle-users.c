@@ -151,7 +151,7 @@ static int dispatch_user_request(const struct host_paths *env, int fd, const str
 		return r;
 	port_forward_wake_reconciler();
 	fprintf(stderr, "%s: %s %s %s\n", c->name,
-		rq.method == REQUEST_DETACH ? "detached" : "attached", rq.id, rq.network);
+		rq.method == REQUEST_DETACH ? "detached" : "attached", rq.container_id, rq.network);
 
 	return 0;
 }
@@ -240,7 +240,7 @@ static int watch_netns_deletions(const struct host_paths *env, struct err *e)
 
 struct heddle_users {
 	const struct host_paths *env;
-	int socket;
+	int listen_fd;
 	pid_t watcher_pid;   /* watches for deleted namespaces */
 	pid_t forwarder_pid; /* forwards published ports */
 	struct {
@@ -318,7 +318,7 @@ static int find_worker_slot(const struct heddle_users *u, uid_t uid)
 
 static void accept_user_connection(struct heddle_users *u)
 {
-	AUTO_FD int fd = accept4(u->socket, NULL, NULL, SOCK_CLOEXEC);
+	AUTO_FD int fd = accept4(u->listen_fd, NULL, NULL, SOCK_CLOEXEC);
 	const struct err busy = { .errnum = EAGAIN,
 				  .cni_code = CNI_E_AGAIN,
 				  .msg = "you have too many concurrent requests: try again" };
@@ -334,7 +334,7 @@ static void accept_user_connection(struct heddle_users *u)
 	if (slot >= 0)
 		child = fork_worker();
 	if (child == 0) {
-		close(u->socket);
+		close(u->listen_fd);
 		serve_user_connection(u->env, fd);
 		_exit(EXIT_SUCCESS);
 	}
@@ -358,7 +358,7 @@ static int run_accept_loop(struct heddle_users *u, struct err *e)
 {
 	const struct sigaction wake = { .sa_handler = on_sigterm_or_sigchld };
 	const struct timespec second = { .tv_sec = 1 };
-	struct pollfd request = { .fd = u->socket, .events = POLLIN };
+	struct pollfd request = { .fd = u->listen_fd, .events = POLLIN };
 	sigset_t blocked, none;
 	int r;
 
@@ -374,12 +374,12 @@ static int run_accept_loop(struct heddle_users *u, struct err *e)
 		return r;
 	u->watcher_pid = fork_worker();
 	if (u->watcher_pid == 0) {
-		close(u->socket);
+		close(u->listen_fd);
 		return watch_netns_deletions(u->env, e);
 	}
 	u->forwarder_pid = fork_worker();
 	if (u->forwarder_pid == 0) {
-		close(u->socket);
+		close(u->listen_fd);
 		port_forward_run_reconciler(u->env);
 	}
 	if (u->watcher_pid < 0 || u->forwarder_pid < 0)
@@ -426,7 +426,7 @@ int main(int argc, char **)
 	stderr_escape_control_chars();
 	host_paths_init(&env);
 	(void)podman_network_dir_update(&env, PODMAN_BACKEND_CONFIGURED);
-	r = u.socket = get_systemd_listen_socket(n_activated, &e);
+	r = u.listen_fd = get_systemd_listen_socket(n_activated, &e);
 	if (r >= 0)
 		r = run_accept_loop(&u, &e);
 	if (r < 0)

@@ -44,8 +44,8 @@
 struct docker_methods {
 	struct daemon *daemon;
 	struct networks *nets;
-	struct control_call *joined_call; /* NULL: none waits */
-	json_t *reported_sandboxes;	  /* {endpoint ID: sandbox} */
+	struct control_call *waiting_joined_call; /* NULL: none waits */
+	json_t *reported_sandboxes;		  /* {endpoint ID: sandbox} */
 	ev_timer joined_timer;
 	struct file_watch records_watch; /* the driver's; closed until docker.joined is called */
 	ev_io records_io;
@@ -259,8 +259,9 @@ static void handle_docker_endpoint_rename(void *ctx, struct control_call *call,
 			"the parameters network, endpoint and container are required");
 		return;
 	}
-	if (record && *record->ifname && strcmp(record->network_id, network) == 0)
-		owner_init_attachment_tags(&owner, record->network, endpoint, record->ifname);
+	if (record && *record->ifname_at_add && strcmp(record->docker_network_id, network) == 0)
+		owner_init_attachment_tags(&owner, record->network, endpoint,
+					   record->ifname_at_add);
 	else /* the owner tag that netd used up to release 2.0.0-3 */
 		owner_init_attachment_tags(&owner, network, endpoint, "docker");
 	networks_handle_endpoint_rename(m->nets, call, params, &owner, "container");
@@ -280,12 +281,12 @@ static json_t *collect_new_docker_sandboxes(struct docker_methods *m)
 	for (size_t i = 0; i < all.count; i++) {
 		const struct docker_endpoint *record = all.items[i];
 
-		if (!*record->sandbox || !record->has_dns)
+		if (!*record->sandbox_key || !record->network_has_dns)
 			continue;
 		json_object_set_new(m->reported_sandboxes, record->id,
-				    json_string(record->sandbox));
-		if (strcmp(record->sandbox, json_text(before, record->id)) != 0)
-			json_array_append_new(sandboxes, json_string(record->sandbox));
+				    json_string(record->sandbox_key));
+		if (strcmp(record->sandbox_key, json_text(before, record->id)) != 0)
+			json_array_append_new(sandboxes, json_string(record->sandbox_key));
 	}
 
 	return sandboxes;
@@ -295,14 +296,14 @@ static void clear_sandbox_wait_call(void *ctx, struct control_call *)
 {
 	struct docker_methods *m = ctx;
 
-	m->joined_call = NULL;
+	m->waiting_joined_call = NULL;
 	ev_timer_stop(m->daemon->loop, &m->joined_timer);
 	ev_io_stop(m->daemon->loop, &m->records_io);
 }
 
 static void reply_with_joined_sandboxes(struct docker_methods *m, json_t *sandboxes)
 {
-	struct control_call *call = m->joined_call;
+	struct control_call *call = m->waiting_joined_call;
 
 	clear_sandbox_wait_call(m, call);
 	control_set_cancel_callback(call, NULL, NULL);
@@ -330,9 +331,9 @@ static void watch_docker_endpoint_dir(struct ev_loop *loop, ev_timer *timer, int
 {
 	struct docker_methods *m = timer->data;
 
-	if (m->records_watch.fd < 0 && file_watch_open(&m->records_watch, NULL) == 0)
-		ev_io_set(&m->records_io, m->records_watch.fd, EV_READ);
-	if (m->records_watch.fd >= 0)
+	if (m->records_watch.epoll_fd < 0 && file_watch_open(&m->records_watch, NULL) == 0)
+		ev_io_set(&m->records_io, m->records_watch.epoll_fd, EV_READ);
+	if (m->records_watch.epoll_fd >= 0)
 		ev_io_start(loop, &m->records_io);
 	if (file_watch_add(&m->records_watch, DOCKER_ENDPOINT_DIR, IN_MOVED_TO | IN_DELETE) == 0)
 		ev_timer_stop(loop, timer);
@@ -344,9 +345,9 @@ static void handle_docker_sandbox_wait(void *ctx, struct control_call *call, con
 {
 	struct docker_methods *m = ctx;
 
-	if (m->joined_call)
+	if (m->waiting_joined_call)
 		reply_with_joined_sandboxes(m, json_array());
-	m->joined_call = call;
+	m->waiting_joined_call = call;
 	control_set_cancel_callback(call, clear_sandbox_wait_call, m);
 	ev_timer_set(&m->joined_timer, 0, JOINED_POLL_S);
 	ev_timer_start(m->daemon->loop, &m->joined_timer);
@@ -370,7 +371,7 @@ static void write_docker_driver_metrics(void *, struct metrics_page *page)
 	write_counter_metric(page, "heddle_netd_docker_refused_total",
 			     "Requests from dockerd that were refused", c.refused_calls);
 	write_counter_metric(page, "heddle_netd_docker_pool_requests_total",
-			     "Subnets that dockerd has asked for", c.pool_requests);
+			     "Subnets that dockerd has asked for", c.ipam_pool_requests);
 	write_counter_metric(page, "heddle_netd_docker_late_total",
 			     "Requests from dockerd that were answered after its timeout",
 			     c.late_responses);
@@ -436,7 +437,7 @@ struct docker_methods *docker_rpc_handlers_new(struct daemon *d, struct networks
 	json_decref(collect_new_docker_sandboxes(m));
 	control_register_methods(d->control, methods, m);
 	metrics_register_collector(d->metrics, write_docker_driver_metrics, NULL);
-	symlink_docker_driver_socket(d->config.docker_socket);
+	symlink_docker_driver_socket(d->config.extra_driver_socket_path);
 	driver_records_warn_of_missing_driver(d);
 
 	return m;

@@ -23,9 +23,9 @@ static void count_docker_endpoints(json_t *row, const struct docker_endpoint_lis
 
 	for (size_t i = 0; i < endpoints->count; i++) {
 		const struct docker_endpoint *record = endpoints->items[i];
-		const bool has_joined = *record->sandbox || record->is_adopted;
+		const bool has_joined = *record->sandbox_key || record->is_adopted_from_netd;
 
-		if (strcmp(record->network_id, json_text(row, "id")) != 0)
+		if (strcmp(record->docker_network_id, json_text(row, "id")) != 0)
 			continue;
 		all++;
 		running += has_joined;

@@ -39,7 +39,7 @@ enum { KEY_ALONE = 0x100, KEY_NAME, KEY_TUNNEL };
 struct arguments {
 	const char *config_file; /* NULL: NETD_CONF_FILE */
 	const char *name;	 /* of the node; NULL: the configuration's */
-	bool alone, tunnel;
+	bool allocates_without_peers, tunnel;
 	char **args; /* the subcommand and its arguments */
 	int n_args;
 };
@@ -65,7 +65,7 @@ static error_t netd_parse_option(int key, char *arg, struct argp_state *state)
 		a->config_file = arg;
 		return 0;
 	case KEY_ALONE:
-		a->alone = true;
+		a->allocates_without_peers = true;
 		return 0;
 	case KEY_TUNNEL:
 		a->tunnel = true;
@@ -96,7 +96,7 @@ static const struct argp argp = {
 
 static int netd_command_run_daemon(struct arguments *a, struct config *c, struct err *e)
 {
-	c->start_alone = a->alone;
+	c->allocates_without_peers = a->allocates_without_peers;
 	privileges_use_data_dir_owner(c);
 
 	return daemon_run(c, a->config_file, e);

@@ -21,10 +21,10 @@
 #include "plugins/dhcp/message.h"
 
 struct dhcp_conf {
-	const char *socket;
-	uint32_t priority;
+	const char *daemon_socket_path;
+	uint32_t route_metric;
 	const char *args; /* CNI_ARGS */
-	json_t *options, *provide;
+	json_t *requested_options, *options_to_send;
 	bool no_defaults;
 	char address[IP_STRLEN]; /* address to request, "": any */
 };
@@ -99,7 +99,7 @@ static int parse_requested_dhcp_options(const struct jnode *list, void *data, st
 		r = jn_read_object_keys(&n, option_keys, &o, e);
 		conf->no_defaults |= o.skip_default;
 		if (r == 0 && o.code)
-			json_array_append_new(conf->options, json_integer(o.code));
+			json_array_append_new(conf->requested_options, json_integer(o.code));
 	}
 
 	return r;
@@ -146,7 +146,7 @@ static int parse_provided_dhcp_options(const struct jnode *list, void *data, str
 			value = find_cni_arg(conf->args, o.from_arg, &len);
 		/* An option without a value from the runtime is not sent. */
 		if (value && len > 0)
-			json_array_append_new(conf->provide,
+			json_array_append_new(conf->options_to_send,
 					      json_pack("[i, s%]", o.code, value, len));
 	}
 
@@ -154,8 +154,8 @@ static int parse_provided_dhcp_options(const struct jnode *list, void *data, str
 }
 
 static const struct jn_key conf_keys[] = {
-	{ "daemonSocketPath", JN_STR, offsetof(struct dhcp_conf, socket) },
-	{ "priority", JN_U32, offsetof(struct dhcp_conf, priority) },
+	{ "daemonSocketPath", JN_STR, offsetof(struct dhcp_conf, daemon_socket_path) },
+	{ "priority", JN_U32, offsetof(struct dhcp_conf, route_metric) },
 	{ "request", JN_CALL, 0, .parse = parse_requested_dhcp_options },
 	{ "provide", JN_CALL, 0, .parse = parse_provided_dhcp_options },
 	{ 0 },
@@ -163,8 +163,8 @@ static const struct jn_key conf_keys[] = {
 
 static void dhcp_conf_clear(struct dhcp_conf *conf)
 {
-	json_decref(conf->options);
-	json_decref(conf->provide);
+	json_decref(conf->requested_options);
+	json_decref(conf->options_to_send);
 }
 
 static int dhcp_conf_read(const struct cni_request *rq, struct dhcp_conf *ret, struct err *e)
@@ -175,9 +175,10 @@ static int dhcp_conf_read(const struct cni_request *rq, struct dhcp_conf *ret, s
 	struct jnode ipam;
 	int r;
 
-	*ret = (struct dhcp_conf){
-		.socket = "", .args = rq->args, .options = json_array(), .provide = json_array()
-	};
+	*ret = (struct dhcp_conf){ .daemon_socket_path = "",
+				   .args = rq->args,
+				   .requested_options = json_array(),
+				   .options_to_send = json_array() };
 	if (jn_get(&rq->conf, "ipam", &ipam)) {
 		r = jn_object(&ipam, e);
 		if (r < 0)
@@ -186,10 +187,10 @@ static int dhcp_conf_read(const struct cni_request *rq, struct dhcp_conf *ret, s
 		if (r < 0)
 			return r;
 	}
-	if (!*ret->socket)
-		ret->socket = DHCP_SOCKET;
+	if (!*ret->daemon_socket_path)
+		ret->daemon_socket_path = DHCP_SOCKET;
 	for (size_t i = 0; !ret->no_defaults && i < sizeof(defaults); i++)
-		json_array_insert_new(ret->options, i, json_integer(defaults[i]));
+		json_array_insert_new(ret->requested_options, i, json_integer(defaults[i]));
 
 	return 0;
 }
@@ -230,25 +231,26 @@ static int call_dhcp_daemon(const struct cni_request *rq, const struct dhcp_conf
 	const struct dhcp_rpc_request call = {
 		.verb = verb,
 		.network = rq->network,
-		.container = rq->container_id,
+		.container_id = rq->container_id,
 		.ifname = rq->ifname,
-		.netns = rq->netns,
+		.netns = rq->netns_path,
 		.previous_address = conf->address,
-		.route_metric = conf->priority,
-		.requested_options = conf->options,
-		.options_to_send = conf->provide,
+		.route_metric = conf->route_metric,
+		.requested_options = conf->requested_options,
+		.options_to_send = conf->options_to_send,
 		.valid_attachments = valid,
 	};
 	AUTO_JSON json_t *doc = NULL, *answer = NULL;
-	AUTO_FD int fd = connect_to_dhcp_daemon(conf->socket, e);
+	AUTO_FD int fd = connect_to_dhcp_daemon(conf->daemon_socket_path, e);
 	const char *error;
 	int r;
 
 	if (fd < 0)
 		return fd;
-	for (size_t i = 0; valid && i < rq->n_gc_valid; i++)
-		json_array_append_new(valid, json_pack("[s, s]", rq->gc_valid[i].container_id,
-						       rq->gc_valid[i].ifname));
+	for (size_t i = 0; valid && i < rq->n_valid_attachments; i++)
+		json_array_append_new(valid,
+				      json_pack("[s, s]", rq->valid_attachments[i].container_id,
+						rq->valid_attachments[i].ifname));
 	doc = dhcp_rpc_encode_request(&call);
 	if (!doc)
 		return err_msg(e, EINVAL,
@@ -297,7 +299,7 @@ static int request_dhcp_lease(const struct cni_request *rq, const struct ip_addr
 	r = call_dhcp_daemon(rq, &conf, "ADD", &answer, e);
 	if (r < 0)
 		return r;
-	daemon_status_mark_answered(conf.socket);
+	daemon_status_mark_answered(conf.daemon_socket_path);
 	root = jn_root(answer);
 	if (!jn_get(&root, "result", &result))
 		return err_msg(e, EPROTO, "the dhcp daemon returned no lease");
@@ -319,12 +321,12 @@ static int dhcp_del(const struct cni_request *rq, struct err *e)
 	int r;
 
 	/* DEL needs only the socket, whose key is read first. */
-	if (dhcp_conf_read(rq, &conf, NULL) < 0 && !*conf.socket)
-		conf.socket = DHCP_SOCKET;
+	if (dhcp_conf_read(rq, &conf, NULL) < 0 && !*conf.daemon_socket_path)
+		conf.daemon_socket_path = DHCP_SOCKET;
 	r = call_dhcp_daemon(rq, &conf, "DEL", NULL, &why);
 	if (r != -ENOENT && r != -ECONNREFUSED)
 		return err_keep_first(0, e, r, &why);
-	dhcp_lease_file_path(conf.socket, rq->container_id, rq->ifname, file);
+	dhcp_lease_file_path(conf.daemon_socket_path, rq->container_id, rq->ifname, file);
 
 	if (remove(file) < 0 && errno != ENOENT && errno != ENOTDIR)
 		return err_sys(e, errno, "remove the lease %s", file);
@@ -391,7 +393,7 @@ static int dhcp_status(const struct cni_request *rq, struct err *e)
 		return r;
 	r = call_dhcp_daemon(rq, &conf, "STATUS", NULL, &why);
 
-	return daemon_status_result(conf.socket, r, &why, e);
+	return daemon_status_result(conf.daemon_socket_path, r, &why, e);
 }
 
 int main(int argc, char **argv)

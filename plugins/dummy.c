@@ -17,7 +17,7 @@ int main(void)
 		.conf_keys = conf_keys,
 		.priv_size = sizeof(defaults),
 		.defaults = &defaults,
-		.kind = "dummy",
+		.container_link_kind = "dummy",
 		.gc = container_link_gc,
 		.steps = { CONTAINER_LINK_STEPS },
 	};

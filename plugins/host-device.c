@@ -116,7 +116,7 @@ struct sysfs_location {
 
 /* The strings are borrowed from the config; NULL or "" means unset.  The first one set is used. */
 struct host_device {
-	struct container_link base; /* its master is the device as it was on the host */
+	struct container_link container_link; /* its master is the device as it was on the host */
 	const char *device;
 	const char *hwaddr;
 	uint8_t mac[MAC_LEN]; /* of hwaddr */
@@ -215,7 +215,7 @@ static int host_device_read_conf(struct plugin_call *call, struct err *e)
 		r = find_device_by_pci_address(d->pci_id, &d->sysfs, e);
 	if (r < 0)
 		return r;
-	call->userspace_driver = *d->sysfs.dir && has_userspace_driver(d->sysfs.dir);
+	call->has_userspace_driver = *d->sysfs.dir && has_userspace_driver(d->sysfs.dir);
 	if (is_nonempty(d->kernelpath)) {
 		snprintf(d->sysfs.dir, sizeof(d->sysfs.dir), "%s", d->kernelpath);
 		d->sysfs.pci_id = NULL;
@@ -264,12 +264,12 @@ static int host_device_find(struct plugin_call *call, struct err *e)
 	char name[IFNAMSIZ];
 	int r;
 
-	if (call->userspace_driver)
+	if (call->has_userspace_driver)
 		return 0;
 	if (is_nonempty(d->device))
-		return device_find_by_name(call->host_nl, d->device, &d->base.master, e);
+		return device_find_by_name(call->host_nl, d->device, &d->container_link.master, e);
 	if (is_nonempty(d->hwaddr))
-		return device_find_by_mac(call->host_nl, d, &d->base.master, e);
+		return device_find_by_mac(call->host_nl, d, &d->container_link.master, e);
 	if (!*d->sysfs.dir)
 		return err_cni(e, CNI_E_CONFIG,
 			       "the device is missing: set device, hwaddr, kernelpath, pciBusID or "
@@ -278,7 +278,7 @@ static int host_device_find(struct plugin_call *call, struct err *e)
 
 	if (r < 0)
 		return r;
-	return device_find_by_name(call->host_nl, name, &d->base.master, e);
+	return device_find_by_name(call->host_nl, name, &d->container_link.master, e);
 }
 
 /* ---- step: the device is in the container ------------------------------------- */
@@ -288,7 +288,7 @@ static int host_device_move_in(struct plugin_call *call, struct err *e)
 	struct container_link *conf = call->priv;
 	int r;
 
-	if (call->userspace_driver)
+	if (call->has_userspace_driver)
 		return 0;
 	r = hostdev_move_into_container(call->host_nl, &conf->master, call->rq, e);
 	if (r < 0)
@@ -302,7 +302,7 @@ static int host_device_check_alias(struct plugin_call *call, struct err *e)
 	struct link link;
 
 	/* iface_plugin_check_link() reports a missing interface. */
-	if (call->userspace_driver || !cni_check_is_strict(call->rq) ||
+	if (call->has_userspace_driver || !cni_check_is_strict(call->rq) ||
 	    plugin_env_get().skips_container_side ||
 	    link_get(call->container_nl, call->rq->ifname, &link, NULL) < 0 ||
 	    hostdev_is_moved(call->rq, &link))
@@ -321,7 +321,7 @@ static int host_device_repair(struct plugin_call *call, struct err *e)
 	struct link link;
 	int r;
 
-	if (call->userspace_driver || plugin_env_get().skips_container_side)
+	if (call->has_userspace_driver || plugin_env_get().skips_container_side)
 		return 0;
 	r = link_find(call->container_nl, call->rq->ifname, &link, e);
 	if (r == 0)
@@ -329,7 +329,7 @@ static int host_device_repair(struct plugin_call *call, struct err *e)
 	if (r == 0)
 		r = host_device_move_in(call, e);
 
-	if (r < 0 || call->userspace_driver)
+	if (r < 0 || call->has_userspace_driver)
 		return r;
 	return lan_disable_ra_if_ipv4_only(call->rq, call->result, e);
 }
@@ -340,18 +340,18 @@ static int host_device_repair(struct plugin_call *call, struct err *e)
  */
 static int host_device_move_out(struct plugin_call *call, struct err *e)
 {
-	const struct link *original = &((struct host_device *)call->priv)->base.master;
+	const struct link *original = &((struct host_device *)call->priv)->container_link.master;
 	AUTO(nl_closep) struct nl *host_nl = NULL;
 	struct link link;
 	int r;
 
-	if (call->userspace_driver)
+	if (call->has_userspace_driver)
 		return 0;
 	r = nl_open(NETLINK_ROUTE, &host_nl, e);
 	if (r < 0)
 		return r;
 	r = hostdev_move_back_to_host(host_nl, call->rq, e);
-	if (r < 0 || !call->new_result || link_get(host_nl, original->name, &link, NULL) < 0)
+	if (r < 0 || !call->add_result || link_get(host_nl, original->name, &link, NULL) < 0)
 		return r;
 	link_put_alias(host_nl, link.index, original->alias);
 	link_put_flags(host_nl, link.index, original->flags, IFF_UP);
@@ -378,21 +378,21 @@ static int host_device_gc(struct plugin_call *call, struct err *e)
 static int host_device_get_addresses(struct plugin_call *call, struct err *e)
 {
 	const struct host_device *d = call->priv;
-	const struct link *link = &d->base.link;
+	const struct link *link = &d->container_link.link;
 	int r = 0;
 
 	if (call->ipam_needs_link) {
 		r = iface_plugin_run_ipam(call, e);
-	} else if (!call->userspace_driver && call->new_result->n_ips > 0) {
+	} else if (!call->has_userspace_driver && call->add_result->n_ips > 0) {
 		r = lan_replace_conflicting_addresses(call, e);
 		if (r == 0)
-			r = attachment_set_dns(call->rq, call->new_result, e);
+			r = attachment_set_dns(call->rq, call->add_result, e);
 	}
 	if (r < 0)
 		return r;
 	/* A device with a userspace driver is reported without a MAC address. */
-	attachment_add_to_result(call->new_result, call->rq->ifname,
-				 link->has_mac ? link->mac : NULL, call->rq->netns)
+	attachment_add_to_result(call->add_result, call->rq->ifname,
+				 link->has_mac ? link->mac : NULL, call->rq->netns_path)
 		->pci_id = d->sysfs.pci_id ? xstrdup(d->sysfs.pci_id) : NULL;
 
 	return 0;
@@ -406,7 +406,7 @@ int main(void)
 		.priv_size = sizeof(struct host_device),
 		.read_conf = host_device_read_conf,
 		.prepare = host_device_find,
-		.release = host_device_move_out,
+		.clean_up_on_del = host_device_move_out,
 		.gc = host_device_gc,
 		.steps = {
 			{ host_device_move_in, NULL, host_device_repair },

@@ -33,7 +33,7 @@ static int require_host_netns(const struct cni_request *rq, struct err *e)
 		"CNI_NETNS: %s is not the host's namespace, but the network \"%s\" is the host's; "
 		"start the container in the host's namespace (Docker and Podman: --network host; "
 		"Kubernetes: hostNetwork: true; runc: no network namespace in config.json)",
-		rq->netns, rq->network);
+		rq->netns_path, rq->network);
 }
 
 static int host_network_add(const struct cni_request *rq, struct cni_result *res, struct err *e)
@@ -63,16 +63,16 @@ static int host_network_add(const struct cni_request *rq, struct cni_result *res
 	for (const struct link *link = links.list; link < links.list + links.count; link++) {
 		int index = cni_result_add_iface(res, link->name,
 						 link->has_mac ? mac_str(link->mac, mac) : NULL,
-						 rq->netns);
+						 rq->netns_path);
 
 		res->ifaces[index].mtu = link->mtu;
 	}
 	for (size_t i = 0; i < addrs.count; i++) {
-		struct cni_ip ip = { .iface = -1, .address = addrs.list[i].net };
+		struct cni_ip ip = { .iface_index = -1, .address = addrs.list[i].net };
 
 		for (size_t k = 0; k < links.count; k++)
 			if (links.list[k].index == addrs.list[i].ifindex)
-				ip.iface = (int)k;
+				ip.iface_index = (int)k;
 		cni_result_add_ip(res, &ip);
 	}
 	for (const struct route *route = routes.list; route < routes.list + routes.count; route++) {

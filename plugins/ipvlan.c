@@ -34,7 +34,8 @@ static int ipvlan_read_conf(struct plugin_call *call, struct err *e)
 	struct container_link *conf = call->priv;
 
 	/* In modes l3 and l3s the kernel routes, without ARP. */
-	conf->on_lan = conf->probe_via_master = conf->mode_or_vlan == IPVLAN_MODE_L2;
+	conf->has_non_ipam_neighbours = conf->probes_conflicts_via_master = conf->mode_or_vlan ==
+									    IPVLAN_MODE_L2;
 	if (conf->master_name || !prev)
 		return 0;
 	if (prev->n_ifaces != 1)
@@ -56,8 +57,8 @@ static int ipvlan_create(struct plugin_call *call, struct err *e)
 				"master: %s is a port of a bridge, or has macvlans, and so cannot "
 				"also have ipvlans",
 				((struct container_link *)call->priv)->master.name);
-	if (r == 0 && call->new_result && call->rq->prev_result && !ipam_configured(call->rq))
-		cni_result_copy(call->rq->prev_result, call->new_result);
+	if (r == 0 && call->add_result && call->rq->prev_result && !ipam_configured(call->rq))
+		cni_result_copy(call->rq->prev_result, call->add_result);
 
 	return r;
 }
@@ -74,8 +75,8 @@ int main(void)
 		.conf_keys = conf_keys,
 		.priv_size = sizeof(defaults),
 		.defaults = &defaults,
-		.kind = "ipvlan",
-		.may_use_prev_addresses = true,
+		.container_link_kind = "ipvlan",
+		.may_use_prev_result_ips = true,
 		.read_conf = ipvlan_read_conf,
 		.prepare = container_link_find_master,
 		.gc = container_link_gc,

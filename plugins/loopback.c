@@ -24,7 +24,7 @@ static int loopback_add(const struct cni_request *rq, struct cni_result *res, st
 		return r;
 
 	if (!rq->prev_result)
-		return loopback_add_to_result(container_nl, rq->netns, res, e);
+		return loopback_add_to_result(container_nl, rq->netns_path, res, e);
 	cni_result_copy(rq->prev_result, res);
 
 	return 0;

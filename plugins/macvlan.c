@@ -32,11 +32,11 @@
 /* ---- config -------------------------------------------------------------- */
 
 struct macvlan {
-	struct container_link base;
+	struct container_link container_link;
 	uint32_t mode; /* MACVLAN_MODE_* */
 	uint32_t bc_queue_len;
-	bool pinned;
-	struct host_access access;
+	bool stays_on_host;
+	struct host_access host_access;
 };
 
 static const struct mode {
@@ -83,21 +83,22 @@ static const struct jn_key conf_keys[] = {
 	{ "mac", JN_CALL, 0, .parse = iface_plugin_parse_mac_key },
 	{ "bcqueuelen", JN_U32, offsetof(struct macvlan, bc_queue_len) },
 	{ "linkInContainer", JN_BOOL, offsetof(struct container_link, master_in_container) },
-	{ "pinned", JN_BOOL, offsetof(struct macvlan, pinned) },
-	{ HOST_ACCESS_KEY, JN_CALL, offsetof(struct macvlan, access),
+	{ "pinned", JN_BOOL, offsetof(struct macvlan, stays_on_host) },
+	{ HOST_ACCESS_KEY, JN_CALL, offsetof(struct macvlan, host_access),
 	  .parse = host_access_parse_key },
-	{ HOST_ACCESS_FORWARD_KEY, JN_BOOL, offsetof(struct macvlan, access.allows_forwarding) },
+	{ HOST_ACCESS_FORWARD_KEY, JN_BOOL,
+	  offsetof(struct macvlan, host_access.allows_forwarded_traffic) },
 	{ 0 },
 };
 
 static int enable_pinned_forwarding(struct plugin_call *call, struct err *e)
 {
-	return macvlan_relay_enable_forwarding(call->rq, call->mac, call->result, e);
+	return macvlan_relay_enable_forwarding(call->rq, call->container_mac, call->result, e);
 }
 
 static int macvlan_read_conf(struct plugin_call *call, struct err *e)
 {
-	const char *leases = json_text(json_object_get(call->rq->conf.json, "ipam"), "dataDir");
+	const char *lease_dir = json_text(json_object_get(call->rq->conf.json, "ipam"), "dataDir");
 	struct macvlan *macvlan = call->priv;
 	int r = iface_plugin_read_runtime_mac(call, e);
 
@@ -107,27 +108,28 @@ static int macvlan_read_conf(struct plugin_call *call, struct err *e)
 		return err_cni(e, CNI_E_CONFIG,
 			       "mac: with mode passthru the interface has the MAC address of its "
 			       "master; ask for none, or choose another mode");
-	if (macvlan->pinned &&
-	    (macvlan->mode == MACVLAN_MODE_PASSTHRU || macvlan->base.master_in_container))
+	if (macvlan->stays_on_host &&
+	    (macvlan->mode == MACVLAN_MODE_PASSTHRU || macvlan->container_link.master_in_container))
 		return err_cni(e, CNI_E_CONFIG,
 			       "pinned: the macvlan stays on the host, so the mode cannot be "
 			       "passthru, and linkInContainer has to be false");
-	if (macvlan->pinned && (!ipam_configured(call->rq) || ipam_needs_interface(call->rq)))
+	if (macvlan->stays_on_host &&
+	    (!ipam_configured(call->rq) || ipam_needs_interface(call->rq)))
 		return err_cni(e, CNI_E_CONFIG,
 			       "pinned: the container is restricted to its assigned addresses, so "
 			       "it needs an ipam type other than dhcp");
-	if (host_access_is_enabled(&macvlan->access) &&
-	    (macvlan->mode != MACVLAN_MODE_BRIDGE || macvlan->base.master_in_container ||
+	if (host_access_is_enabled(&macvlan->host_access) &&
+	    (macvlan->mode != MACVLAN_MODE_BRIDGE || macvlan->container_link.master_in_container ||
 	     call->ipam_needs_link))
 		return err_cni(e, CNI_E_CONFIG,
 			       HOST_ACCESS_KEY ": it needs the mode bridge, a master on the host, "
 					       "and an ipam type other than dhcp");
-	macvlan->access.network = call->rq->network;
-	macvlan->access.mtu = call->conf->mtu;
-	macvlan->access.lease_dir = *leases ? leases : DEFAULT_LEASE_DIR;
-	if (macvlan->pinned) {
-		macvlan->base.kind = "veth";
-		macvlan->base.after_ipam = enable_pinned_forwarding;
+	macvlan->host_access.network = call->rq->network;
+	macvlan->host_access.mtu = call->conf->mtu;
+	macvlan->host_access.lease_dir = *lease_dir ? lease_dir : DEFAULT_LEASE_DIR;
+	if (macvlan->stays_on_host) {
+		macvlan->container_link.kind = "veth";
+		macvlan->container_link.after_ipam = enable_pinned_forwarding;
 	}
 
 	return 0;
@@ -155,26 +157,28 @@ static int macvlan_create(struct plugin_call *call, struct err *e)
 	const struct macvlan *macvlan = call->priv;
 	const struct link_macvlan wanted = {
 		.name = call->rq->owner.host_ifname,
-		.master = macvlan->base.master.index,
-		.netns = macvlan->base.master_in_container ? -1 : call->rq->netns_fd,
+		.parent_ifindex = macvlan->container_link.master.index,
+		.netns = macvlan->container_link.master_in_container ? -1 : call->rq->netns_fd,
 		.mode = macvlan->mode,
-		.mac = macvlan->mode == MACVLAN_MODE_PASSTHRU ? NULL : call->mac,
+		.mac = macvlan->mode == MACVLAN_MODE_PASSTHRU ? NULL : call->container_mac,
 		.mtu = call->conf->mtu,
 		.group = call->rq->owner.link_group,
 		.bc_queue_len = macvlan->bc_queue_len,
 	};
-	struct nl *nl = macvlan->base.master_in_container ? call->container_nl : call->host_nl;
+	struct nl *nl = macvlan->container_link.master_in_container ? call->container_nl
+								    : call->host_nl;
 	int r;
 
-	if (macvlan->pinned && !call->mac)
+	if (macvlan->stays_on_host && !call->container_mac)
 		return err_cni(e, CNI_E_CONFIG, "prevResult: it has no MAC address for %s",
 			       call->rq->ifname);
-	if (macvlan->pinned)
+	if (macvlan->stays_on_host)
 		return macvlan_relay_create(call, &wanted, e);
 	link_put_macvlan(nl, &wanted);
 	r = nl_commit(nl, e);
 	if (r < 0)
-		return err_wrap(e, r, "attach to the master %s", macvlan->base.master.name);
+		return err_wrap(e, r, "attach to the master %s",
+				macvlan->container_link.master.name);
 
 	if (!macvlan->bc_queue_len)
 		return 0;
@@ -189,7 +193,7 @@ static int macvlan_check_mode(struct plugin_call *call, struct err *e)
 	/* An earlier step has reported a missing interface. */
 	if (link_get(call->container_nl, call->rq->ifname, &link, NULL) < 0)
 		return 0;
-	if (macvlan->pinned)
+	if (macvlan->stays_on_host)
 		return macvlan_relay_check(call->rq, link.mac, macvlan->mode, e);
 
 	if (link.macvlan_mode == macvlan->mode || plugin_env_get().skips_container_side ||
@@ -205,13 +209,14 @@ static int delete_mismatched_macvlan(struct plugin_call *call, struct err *e)
 {
 	const struct macvlan *macvlan = call->priv;
 
-	if (!macvlan->pinned) {
+	if (!macvlan->stays_on_host) {
 		if (macvlan_check_mode(call, NULL) == -ESTALE)
 			return container_link_delete(call, "macvlan", e);
 		return 0;
 	}
 
-	if (call->mac && macvlan_relay_check(call->rq, call->mac, macvlan->mode, NULL) == -ESTALE &&
+	if (call->container_mac &&
+	    macvlan_relay_check(call->rq, call->container_mac, macvlan->mode, NULL) == -ESTALE &&
 	    enable_pinned_forwarding(call, NULL) < 0)
 		return macvlan_relay_delete(call->rq, e);
 	return 0;
@@ -219,14 +224,14 @@ static int delete_mismatched_macvlan(struct plugin_call *call, struct err *e)
 
 static int repair_pinned_forwarding(struct plugin_call *call, struct err *e)
 {
-	if (((struct macvlan *)call->priv)->pinned && call->mac)
+	if (((struct macvlan *)call->priv)->stays_on_host && call->container_mac)
 		return enable_pinned_forwarding(call, e);
 	return 0;
 }
 
 static int roll_back_pinned_macvlan(struct plugin_call *call, struct err *e)
 {
-	if (call->new_result && ((struct macvlan *)call->priv)->pinned)
+	if (call->add_result && ((struct macvlan *)call->priv)->stays_on_host)
 		return macvlan_relay_delete(call->rq, e);
 	return 0;
 }
@@ -240,14 +245,14 @@ static int ensure_host_access(struct plugin_call *call, struct err *e)
 	struct link dev;
 	int r;
 
-	if (!host_access_is_enabled(&macvlan->access))
+	if (!host_access_is_enabled(&macvlan->host_access))
 		return 0;
 	r = container_link_find_master(call, e);
 	if (r >= 0)
-		r = host_access_ensure(call->host_nl, &macvlan->access, &macvlan->base.master, &dev,
-				       e);
+		r = host_access_ensure(call->host_nl, &macvlan->host_access,
+				       &macvlan->container_link.master, &dev, e);
 	if (r >= 0)
-		r = host_access_routes_ensure(call->host_nl, &macvlan->access, &dev, call->rq,
+		r = host_access_routes_ensure(call->host_nl, &macvlan->host_access, &dev, call->rq,
 					      call->result, e);
 	if (r < 0)
 		return err_wrap(e, r, "set up host access");
@@ -286,13 +291,13 @@ static int check_host_access(struct plugin_call *call, struct err *e)
 	struct link dev;
 	int r = 0;
 
-	if (!host_access_is_enabled(&macvlan->access) || !cni_check_is_strict(call->rq) ||
-	    withdrawal_find(&macvlan->access, reason))
+	if (!host_access_is_enabled(&macvlan->host_access) || !cni_check_is_strict(call->rq) ||
+	    withdrawal_find(&macvlan->host_access, reason))
 		return 0;
-	CNI_CHECK_STEP(r, host_access_check(call->host_nl, &macvlan->access, &dev, e));
+	CNI_CHECK_STEP(r, host_access_check(call->host_nl, &macvlan->host_access, &dev, e));
 	if (dev.index)
-		CNI_CHECK_STEP(r, host_access_routes_check(call->host_nl, &macvlan->access, &dev,
-							   call->rq, call->result, e));
+		CNI_CHECK_STEP(r, host_access_routes_check(call->host_nl, &macvlan->host_access,
+							   &dev, call->rq, call->result, e));
 
 	return r;
 }
@@ -302,20 +307,20 @@ static int check_host_access(struct plugin_call *call, struct err *e)
 /* The routes go whatever the config says: an update may have added hostAccess since the ADD. */
 static int macvlan_release(struct plugin_call *call, struct err *e)
 {
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	int r = roll_back_pinned_macvlan(call, e);
 
-	return err_keep_first(r, e, host_access_routes_delete(call->rq, &next), &next);
+	return err_keep_first(r, e, host_access_routes_delete(call->rq, &step_error), &step_error);
 }
 
 static int macvlan_gc(struct plugin_call *call, struct err *e)
 {
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	int r = container_link_gc(call, e);
 
-	r = err_keep_first(r, e, host_access_routes_delete(call->rq, &next), &next);
+	r = err_keep_first(r, e, host_access_routes_delete(call->rq, &step_error), &step_error);
 
-	return err_keep_first(r, e, macvlan_relay_gc(call->rq, &next), &next);
+	return err_keep_first(r, e, macvlan_relay_gc(call->rq, &step_error), &step_error);
 }
 
 /* STATUS.  With linkInContainer each container has its own master, so there is nothing to check. */
@@ -342,10 +347,10 @@ static int macvlan_status(struct plugin_call *call, struct err *e)
 int main(void)
 {
 	static const struct macvlan defaults = {
-		.base = { .kind = "macvlan",
-			  .create = macvlan_create,
-			  .has_master = true,
-			  .on_lan = true },
+		.container_link = { .kind = "macvlan",
+				    .create = macvlan_create,
+				    .has_master = true,
+				    .has_non_ipam_neighbours = true },
 		.mode = MACVLAN_MODE_BRIDGE,
 	};
 	static const struct iface_plugin macvlan = {
@@ -354,10 +359,10 @@ int main(void)
 		.conf_keys = conf_keys,
 		.priv_size = sizeof(struct macvlan),
 		.defaults = &defaults,
-		.kind = "macvlan",
+		.container_link_kind = "macvlan",
 		.read_conf = macvlan_read_conf,
 		.prepare = container_link_find_master,
-		.release = macvlan_release,
+		.clean_up_on_del = macvlan_release,
 		.status = macvlan_status,
 		.gc = macvlan_gc,
 		.steps =

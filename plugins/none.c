@@ -67,7 +67,7 @@ static int none_network_add(const struct cni_request *rq, struct cni_result *res
 
 	if (r < 0)
 		return r;
-	return loopback_add_to_result(container_nl, rq->netns, res, e);
+	return loopback_add_to_result(container_nl, rq->netns_path, res, e);
 }
 
 static int none_network_del(const struct cni_request *rq, struct err *e)

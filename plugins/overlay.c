@@ -59,13 +59,13 @@
 struct overlay {
 	struct iface_plugin_conf common; /* MTU and MAC address come from netd's lease */
 	const char *network;
-	const char *socket; /* NULL: the default socket */
+	const char *netd_socket_path; /* NULL: the default socket */
 	bool hairpin;
-	bool link_local;
+	bool keeps_ipv6_link_local;
 	bool netd_in_pod; /* netd runs in a Kubernetes pod */
 	bool has_ipam;
 	struct netd *netd;
-	bool committed;
+	bool commit_was_attempted;
 	json_t *lease; /* netd's answer to a reservation, or to a CHECK */
 	const char *bridge_name;
 };
@@ -91,9 +91,9 @@ static int overlay_read_ipam(const struct jnode *n, void *data, struct err *e)
 
 static const struct jn_key conf_keys[] = {
 	{ "network", JN_CALL, 0, .parse = overlay_read_network },
-	{ "socket", JN_STR, offsetof(struct overlay, socket) },
+	{ "socket", JN_STR, offsetof(struct overlay, netd_socket_path) },
 	{ "hairpinMode", JN_BOOL, offsetof(struct overlay, hairpin) },
-	{ "linkLocal", JN_BOOL, offsetof(struct overlay, link_local) },
+	{ "linkLocal", JN_BOOL, offsetof(struct overlay, keeps_ipv6_link_local) },
 	{ "netdInPod", JN_BOOL, offsetof(struct overlay, netd_in_pod) },
 	{ "ipam", JN_CALL, 0, .parse = overlay_read_ipam },
 	{ 0 },
@@ -104,7 +104,7 @@ static int overlay_read_conf(struct plugin_call *call, struct err *e)
 	struct overlay *o = call->priv;
 
 	o->network = o->network ?: call->rq->network;
-	call->iface_conf.no_link_local = !o->link_local;
+	call->iface_conf.no_link_local_if_ipv4_only = !o->keeps_ipv6_link_local;
 
 	if (o->has_ipam)
 		return err_cni(e, CNI_E_FIELD,
@@ -144,7 +144,8 @@ static int report_netd_down(const struct overlay *o, int r, struct err *e)
 		(void)err_cni(e, CNI_E_AGAIN,
 			      PHRASE_NETD_UNREACHABLE
 			      "%s: %s; heddle's pod has to run on this node",
-			      o->socket ? o->socket : NETD_SOCKET, strerror(-r));
+			      o->netd_socket_path ? o->netd_socket_path : NETD_SOCKET,
+			      strerror(-r));
 
 	return r;
 }
@@ -152,7 +153,7 @@ static int report_netd_down(const struct overlay *o, int r, struct err *e)
 /* @pod_ms: how long a netd in a pod may take to start */
 static int connect_to_netd(const struct overlay *o, int pod_ms, struct netd **ret, struct err *e)
 {
-	int r = netd_connect_retry(o->socket, o->netd_in_pod ? pod_ms : 0, ret, e);
+	int r = netd_connect_retry(o->netd_socket_path, o->netd_in_pod ? pod_ms : 0, ret, e);
 
 	if (is_netd_down(r))
 		return report_netd_down(o, r, e);
@@ -163,7 +164,7 @@ static int connect_to_netd(const struct overlay *o, int pod_ms, struct netd **re
 static int call_netd(const struct overlay *o, const char *method, const json_t *params, int ms,
 		     json_t **ret, struct err *e)
 {
-	int r = netd_call_idempotent(o->socket, method, params, ms, ret, e);
+	int r = netd_call_idempotent(o->netd_socket_path, method, params, ms, ret, e);
 
 	if (is_netd_down(r))
 		return report_netd_down(o, r, e);
@@ -174,7 +175,7 @@ static int call_netd(const struct overlay *o, const char *method, const json_t *
 static json_t *overlay_attachment_json(const struct cni_request *rq)
 {
 	return json_pack("{s:s, s:s, s:s}", "owner", rq->network, "container", rq->container_id,
-			 "ifname", rq->orig_ifname);
+			 "ifname", rq->ifname_at_add);
 }
 
 static int report_non_utf8_ifname(struct err *e)
@@ -255,10 +256,10 @@ static int build_endpoint_reserve_request(const struct cni_request *rq, const st
 	if (name && dns_name_is_valid(name))
 		(void)json_object_set_new(params, "name", json_string(name));
 	/* Docker passes an endpoint's ID, so a drained node cannot recognise its containers. */
-	if (plugin_env_get().skips_ip_config)
+	if (plugin_env_get().dockerd_configures_ips)
 		(void)json_object_set_new(params, "anonymous", json_true());
 	/* netd uses the path to check that the container exists.  It is omitted if not UTF-8. */
-	(void)json_object_set_new(params, "netns", json_string(rq->netns));
+	(void)json_object_set_new(params, "netns", json_string(rq->netns_path));
 	r = add_requested_ips_and_mac(rq, params, e);
 	if (r < 0)
 		return r;
@@ -292,7 +293,7 @@ static int overlay_read_ips(const struct jnode *n, void *data, struct err *e)
 
 	for (size_t i = 0; r >= 0 && i < jn_count(n); i++) {
 		const struct jnode item = jn_item(n, i);
-		struct cni_ip ip = { .iface = CONTAINER_IFACE };
+		struct cni_ip ip = { .iface_index = CONTAINER_IFACE };
 
 		r = jn_read_object_keys(&item, keys, &ip, e);
 		if (r == 0 && !ip_is_set(&ip.address.addr))
@@ -398,16 +399,16 @@ static int reserve_endpoint_in_netd(struct plugin_call *call, struct err *e)
 	r = netd_call(o->netd, "endpoint.reserve", params, ADD_MS, &o->lease, e);
 	if (r < 0)
 		return r;
-	r = overlay_read_lease(o, call->new_result, e);
+	r = overlay_read_lease(o, call->add_result, e);
 	if (r < 0)
 		return r;
 	r = overlay_find_bridge(call, e);
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < call->new_result->n_ips; i++)
-		n4 += call->new_result->ips[i].address.addr.family == AF_INET;
+	for (size_t i = 0; i < call->add_result->n_ips; i++)
+		n4 += call->add_result->ips[i].address.addr.family == AF_INET;
 
-	return requested_ips_check_cni_version(call->rq, n4, call->new_result->n_ips - n4, e);
+	return requested_ips_check_cni_version(call->rq, n4, call->add_result->n_ips - n4, e);
 }
 
 /*
@@ -422,8 +423,8 @@ static int release_endpoint_in_netd(struct plugin_call *call, struct err *e)
 
 	if (!params)
 		return report_non_utf8_ifname(e);
-	if (call->new_result) {
-		if (!o->committed)
+	if (call->add_result) {
+		if (!o->commit_was_attempted)
 			return 0;
 		return netd_call(o->netd, "endpoint.release", params, REQUEST_MS, NULL, e);
 	}
@@ -592,7 +593,7 @@ static int install_antispoof_rules(struct plugin_call *call, struct err *e)
 	if (r < 0)
 		return r;
 
-	return antispoof_install(call->nft, call->rq, call->new_result, call->mac, e);
+	return antispoof_install(call->nft, call->rq, call->add_result, call->container_mac, e);
 }
 
 static int check_lists(struct plugin_call *call, struct err *e)
@@ -616,8 +617,8 @@ static int create_veth_pair(struct plugin_call *call, struct err *e)
 	const struct owner *owner = &call->rq->owner;
 	int r;
 
-	veth_put_create_pair(call->host_nl, call->rq, call->host_mac, call->mac,
-			     effective_mtu(call->new_result, call->conf->mtu), 0);
+	veth_put_create_pair(call->host_nl, call->rq, call->host_veth_mac, call->container_mac,
+			     effective_mtu(call->add_result, call->conf->mtu), 0);
 	link_put_bridge_port_flags(call->host_nl, owner->host_ifname, owner->link_alias, 0, 0);
 	r = nl_commit(call->host_nl, e);
 	if (r < 0)
@@ -838,15 +839,16 @@ static int commit_endpoint_to_netd(struct plugin_call *call, struct err *e)
 	AUTO_JSON json_t *params = overlay_attachment_json(call->rq);
 	AUTO_JSON json_t *answer = NULL;
 	struct overlay *o = call->priv;
-	struct cni_result *res = call->new_result;
+	struct cni_result *res = call->add_result;
 	uint32_t mtu;
 	int r;
 
 	/* The same order as the bridge plugin's; chained plugins rely on it. */
 	(void)attachment_add_to_result(res, call->bridge.name, call->bridge.mac, NULL);
-	(void)attachment_add_to_result(res, call->host_veth.name, call->host_mac, NULL);
-	(void)attachment_add_to_result(res, call->rq->ifname, call->mac, call->rq->netns);
-	o->committed = true;
+	(void)attachment_add_to_result(res, call->host_veth.name, call->host_veth_mac, NULL);
+	(void)attachment_add_to_result(res, call->rq->ifname, call->container_mac,
+				       call->rq->netns_path);
+	o->commit_was_attempted = true;
 	r = netd_send_request(o->netd, "endpoint.commit", params, ADD_MS, e);
 	if (r < 0)
 		return r;
@@ -854,7 +856,7 @@ static int commit_endpoint_to_netd(struct plugin_call *call, struct err *e)
 	r = netd_receive_response(o->netd, ADD_MS, &answer, e);
 	if (r < 0)
 		return r;
-	daemon_status_mark_answered(netd_socket(o->socket));
+	daemon_status_mark_answered(netd_socket(o->netd_socket_path));
 	mtu = overlay_read_mtu(answer);
 	/* Nothing to do if the veth pair already has this MTU and it suits both families. */
 	if (mtu != call->conf->mtu || effective_mtu(res, mtu) != mtu)
@@ -894,8 +896,8 @@ static json_t *valid_attachments_to_json(const struct cni_request *rq)
 {
 	AUTO_JSON json_t *list = json_array();
 
-	for (size_t i = 0; list && i < rq->n_gc_valid; i++) {
-		const struct cni_attachment *a = &rq->gc_valid[i];
+	for (size_t i = 0; list && i < rq->n_valid_attachments; i++) {
+		const struct cni_attachment *a = &rq->valid_attachments[i];
 
 		if (json_array_append_new(list, json_pack("{s:s, s:s}", "container",
 							  a->container_id, "ifname", a->ifname)) <
@@ -933,22 +935,22 @@ static int overlay_status(struct plugin_call *call, struct err *e)
 	struct err why = { 0 };
 	int r = call_netd(o, "endpoint.status", params, STATUS_MS, NULL, &why);
 
-	return daemon_status_result(netd_socket(o->socket), r, &why, e);
+	return daemon_status_result(netd_socket(o->netd_socket_path), r, &why, e);
 }
 
 int main(void)
 {
-	static const struct overlay defaults = { .hairpin = true, .link_local = true };
+	static const struct overlay defaults = { .hairpin = true, .keeps_ipv6_link_local = true };
 	static const struct iface_plugin overlay = {
 		.name = "overlay",
 		.host_ops = &iface_plugin_host_ops,
 		.conf_keys = conf_keys,
 		.priv_size = sizeof(struct overlay),
 		.defaults = &defaults,
-		.result_index = CONTAINER_IFACE,
+		.result_iface_index = CONTAINER_IFACE,
 		.read_conf = overlay_read_conf,
 		.prepare = reserve_endpoint_in_netd,
-		.release = release_endpoint_in_netd,
+		.clean_up_on_del = release_endpoint_in_netd,
 		.status = overlay_status,
 		.gc = overlay_gc,
 		.clear = overlay_free_state,

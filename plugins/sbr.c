@@ -90,7 +90,7 @@ struct sbr {
 	size_t n_sources;
 	struct rule_list rules;
 	struct route_list routes;
-	bool adopts_upstream; /* treat upstream's rules as this attachment's */
+	bool includes_upstream_rules; /* treat upstream's rules as this attachment's */
 };
 
 static void sbr_clear(struct sbr *s)
@@ -121,9 +121,9 @@ static int lock_netns_and_read_routing(struct sbr *s, struct err *e)
 	r = file_lock(s->rq->netns_fd, LOCK_WAIT_MS);
 	if (r == -ETIMEDOUT)
 		return err_cni(e, CNI_E_AGAIN, "CNI_NETNS: another program has locked %s for %d s",
-			       s->rq->netns, LOCK_WAIT_MS / 1000);
+			       s->rq->netns_path, LOCK_WAIT_MS / 1000);
 	if (r < 0)
-		return err_sys(e, -r, "lock the network namespace %s", s->rq->netns);
+		return err_sys(e, -r, "lock the network namespace %s", s->rq->netns_path);
 	r = netns_nl_open(s->rq->netns_fd, NETLINK_ROUTE, &s->container_nl, e);
 	if (r < 0)
 		return r;
@@ -144,7 +144,7 @@ static void sbr_add_source(struct sbr *s, const struct ip_net *net, const struct
 	s->sources[s->n_sources++] = (struct source_routing_source){
 		.net = *net,
 		.gateway = ip_is_set(fixed) ? *fixed : *gateway,
-		.has_fixed_gateway = ip_is_set(fixed),
+		.overrides_iface_gateway = ip_is_set(fixed),
 		.table = s->conf.table,
 	};
 }
@@ -157,8 +157,8 @@ static void add_sources_from_prev_result(struct sbr *s)
 	for (size_t i = 0; prev && i < prev->n_ips; i++) {
 		const struct cni_ip *ip = &prev->ips[i];
 
-		if (ip->iface >= 0 && (size_t)ip->iface < prev->n_ifaces &&
-		    strcmp(prev->ifaces[ip->iface].name, s->rq->ifname) != 0)
+		if (ip->iface_index >= 0 && (size_t)ip->iface_index < prev->n_ifaces &&
+		    strcmp(prev->ifaces[ip->iface_index].name, s->rq->ifname) != 0)
 			continue;
 		sbr_add_source(s, &ip->address, &ip->gateway);
 	}
@@ -193,7 +193,7 @@ static bool is_attachment_fib_rule(const struct sbr *s, const struct rule *rule)
 {
 	return sbr_is_source(s, &rule->src.addr) &&
 	       (source_routing_is_own_rule(rule) ||
-		(s->adopts_upstream && source_routing_is_upstream_rule(rule)));
+		(s->includes_upstream_rules && source_routing_is_upstream_rule(rule)));
 }
 
 /* ---- removal --------------------------------------------------------------- */
@@ -278,7 +278,7 @@ static int install_source_routing(struct sbr *s, struct err *e)
 		.ifindex = s->link.index,
 		.sources = s->sources,
 		.n_sources = s->n_sources,
-		.source_hints = s->conf.add_source_hints,
+		.keeps_prefsrc_in_main = s->conf.add_source_hints,
 	};
 	int r;
 
@@ -287,23 +287,23 @@ static int install_source_routing(struct sbr *s, struct err *e)
 		source_routing_plan_given_table(&work, &plan);
 	else
 		source_routing_plan_tables(&work, &plan);
-	queue_route_requests(s->container_nl, &plan.added, route_put_add);
+	queue_route_requests(s->container_nl, &plan.source_table_routes, route_put_add);
 	queue_source_routing_rules(s, fib_rule_put_add);
 	r = nl_commit(s->container_nl, e);
 	/* Clear the main table last, so that every packet has a route throughout. */
 	if (r == 0) {
-		queue_route_requests(s->container_nl, &plan.removed, route_put_del);
-		queue_route_requests(s->container_nl, &plan.source_hint_routes, route_put_add);
+		queue_route_requests(s->container_nl, &plan.main_table_removals, route_put_del);
+		queue_route_requests(s->container_nl, &plan.main_prefsrc_routes, route_put_add);
 		r = nl_commit(s->container_nl, e);
 	}
 	if (r == 0)
 		return 0;
 
 	/* Roll back.  Requests with nothing to undo fail, but the others are still executed. */
-	queue_route_requests(s->container_nl, &plan.source_hint_routes, route_put_del);
-	queue_route_requests(s->container_nl, &plan.removed, route_put_add);
+	queue_route_requests(s->container_nl, &plan.main_prefsrc_routes, route_put_del);
+	queue_route_requests(s->container_nl, &plan.main_table_removals, route_put_add);
 	queue_source_routing_rules(s, fib_rule_put_del);
-	queue_route_requests(s->container_nl, &plan.added, route_put_del);
+	queue_route_requests(s->container_nl, &plan.source_table_routes, route_put_del);
 	(void)nl_commit(s->container_nl, NULL);
 
 	return err_wrap(e, r, "set up source routing for %s", s->rq->ifname);
@@ -367,7 +367,7 @@ static int delete_orphaned_fib_rules(struct sbr *s, struct err *e)
 
 static int sbr_del(const struct cni_request *rq, struct err *e)
 {
-	AUTO(sbr_clear) struct sbr s = { .rq = rq, .adopts_upstream = true };
+	AUTO(sbr_clear) struct sbr s = { .rq = rq, .includes_upstream_rules = true };
 	int r;
 
 	if (rq->netns_fd < 0)
@@ -450,7 +450,7 @@ static void drop_skipped_sources(struct sbr *s)
 		if (plugin_env_get().skips_default_route &&
 		    !has_default_route_of_family(s, family)) {
 			source.gateway = (struct ip_addr){ 0 };
-			source.has_fixed_gateway = false;
+			source.overrides_iface_gateway = false;
 		}
 		if (!plugin_env_skips_family(family) &&
 		    !iface_is_owners_choice(s->container_nl, s->rq, family, true))
@@ -474,7 +474,7 @@ static int sbr_check_source(const struct sbr *s, const struct source_routing_sou
 							 ip, s->conf.table);
 		return cni_check_report_mismatch(e, "there is no rule from %s", ip);
 	}
-	if (ip_is_set(&source->gateway) && (source->has_fixed_gateway || !s->conf.table) &&
+	if (ip_is_set(&source->gateway) && (source->overrides_iface_gateway || !s->conf.table) &&
 	    !sbr_has_default_route(s, source, rule->table))
 		r = cni_check_report_mismatch(
 			e, "table %u (for source %s) has no default route via %s", rule->table, ip,
@@ -498,7 +498,7 @@ static int sbr_check_source(const struct sbr *s, const struct source_routing_sou
 
 static int sbr_check(const struct cni_request *rq, struct err *e)
 {
-	AUTO(sbr_clear) struct sbr s = { .rq = rq, .adopts_upstream = true };
+	AUTO(sbr_clear) struct sbr s = { .rq = rq, .includes_upstream_rules = true };
 	struct err step = { 0 };
 	int r;
 

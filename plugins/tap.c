@@ -27,10 +27,10 @@
 #define NOBODY UINT32_MAX
 
 struct tap {
-	struct container_link base;
+	struct container_link container_link;
 	bool multi_queue;
-	uint32_t owner, group;		      /* NOBODY: no owner, no group */
-	const char *selinux_context, *bridge; /* "" for none */
+	uint32_t owner, group;				   /* NOBODY: no owner, no group */
+	const char *selinux_context, *bridge_in_container; /* "" for none */
 };
 
 static const struct jn_key conf_keys[] = {
@@ -40,7 +40,7 @@ static const struct jn_key conf_keys[] = {
 	{ "owner", JN_U32, offsetof(struct tap, owner), 0, NOBODY - 1 },
 	{ "group", JN_U32, offsetof(struct tap, group), 0, NOBODY - 1 },
 	{ "selinuxContext", JN_STR, offsetof(struct tap, selinux_context) },
-	{ "bridge", JN_STR, offsetof(struct tap, bridge) },
+	{ "bridge", JN_STR, offsetof(struct tap, bridge_in_container) },
 	{ 0 },
 };
 
@@ -134,11 +134,11 @@ static int tap_create(struct plugin_call *call, struct err *e)
 	struct link tap = { 0 }, bridge = { 0 };
 	int r;
 
-	if (*t->bridge) {
-		r = link_get(call->container_nl, t->bridge, &bridge, e);
+	if (*t->bridge_in_container) {
+		r = link_get(call->container_nl, t->bridge_in_container, &bridge, e);
 		if (r == -ENODEV)
 			return err_cni(e, CNI_E_CONFIG, "bridge: there is no %s in the container",
-				       t->bridge);
+				       t->bridge_in_container);
 		if (r < 0)
 			return r;
 	}
@@ -163,17 +163,18 @@ static int tap_create(struct plugin_call *call, struct err *e)
 
 int main(void)
 {
-	static const struct tap defaults = { .base = { .kind = "tun", .create = tap_create },
+	static const struct tap defaults = { .container_link = { .kind = "tun",
+								 .create = tap_create },
 					     .owner = NOBODY,
 					     .group = NOBODY,
 					     .selinux_context = "",
-					     .bridge = "" };
+					     .bridge_in_container = "" };
 	static const struct iface_plugin tap = {
 		.name = "tap",
 		.conf_keys = conf_keys,
 		.priv_size = sizeof(defaults),
 		.defaults = &defaults,
-		.kind = "tun",
+		.container_link_kind = "tun",
 		.read_conf = iface_plugin_read_runtime_mac,
 		.gc = container_link_gc,
 		.steps = { CONTAINER_LINK_STEPS },

@@ -48,14 +48,14 @@ int main(void)
 	static const struct container_link defaults = { .kind = "vlan",
 							.create = vlan_create,
 							.has_master = true,
-							.on_lan = true,
+							.has_non_ipam_neighbours = true,
 							.mode_or_vlan_label = "VLAN" };
 	static const struct iface_plugin vlan = {
 		.name = "vlan",
 		.conf_keys = conf_keys,
 		.priv_size = sizeof(defaults),
 		.defaults = &defaults,
-		.kind = "vlan",
+		.container_link_kind = "vlan",
 		.read_conf = vlan_read_conf,
 		.prepare = container_link_find_master,
 		.gc = container_link_gc,

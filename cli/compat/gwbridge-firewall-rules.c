@@ -38,10 +38,11 @@ static bool is_in_subnet(const struct scan *s, const char *word)
 	else if (ip_net_parse(word, &net) < 0)
 		return false;
 	for (size_t i = 0; i < s->subnets.count; i++) {
-		const struct addr *own = &s->subnets.list[i];
+		const struct addr *gwbridge_addr = &s->subnets.list[i];
 
-		if (own->scope == RT_SCOPE_UNIVERSE && net.len >= own->net.len &&
-		    ip_net_contains(&own->net, &net.addr))
+		if (gwbridge_addr->scope == RT_SCOPE_UNIVERSE &&
+		    net.len >= gwbridge_addr->net.len &&
+		    ip_net_contains(&gwbridge_addr->net, &net.addr))
 			return true;
 	}
 
@@ -82,7 +83,7 @@ static void check_rule_for_gwbridge(const struct scan *s, const char *rule)
 {
 	if (!is_tool_managed_rule(s, rule) && rule_mentions_gwbridge(s, rule))
 		doctor_report(s->doctor, CAUSE_DOCKER_GWBRIDGE_RULE, s->table, s->chain,
-			      s->example->name, s->example->network);
+			      s->example->display_name, s->example->network);
 }
 
 /* @text: the output of `nft list ruleset` or of iptables-save; may be NULL */
@@ -113,7 +114,7 @@ int doctor_check_docker_gwbridge(struct doctor *d, struct err *e)
 	static const char *const iptables[] = { "iptables-save", NULL };
 	static const char *const legacy[] = { "iptables-legacy-save", NULL };
 	AUTO(gwbridge_scan_clear) struct scan s = { .doctor = d };
-	AUTO_FREE char *rules = NULL, *old_rules = NULL, *old_tables = NULL;
+	AUTO_FREE char *rules = NULL, *iptables_legacy_rules = NULL, *iptables_legacy_tables = NULL;
 	struct link bridge;
 	int r = 0;
 
@@ -133,10 +134,10 @@ int doctor_check_docker_gwbridge(struct doctor *d, struct err *e)
 		rules = why_run_command(iptables);
 	check_ruleset_for_gwbridge(&s, rules);
 	/* iptables-legacy-save would load its kernel modules on a host that does not use them. */
-	old_tables = why_read_file("/proc/net/ip_tables_names", NULL);
-	if (*old_tables)
-		old_rules = why_run_command(legacy);
-	check_ruleset_for_gwbridge(&s, old_rules);
+	iptables_legacy_tables = why_read_file("/proc/net/ip_tables_names", NULL);
+	if (*iptables_legacy_tables)
+		iptables_legacy_rules = why_run_command(legacy);
+	check_ruleset_for_gwbridge(&s, iptables_legacy_rules);
 
 	return 0;
 }

@@ -70,7 +70,7 @@ static void check_tunnels(struct doctor *d, const struct network *net,
 	if (allow_conf_binds_dns(net->conflist)) {
 		if (dns_location == TUNNEL_DNS_OUTSIDE)
 			doctor_report(d, CAUSE_TUNNEL_DNS_OUTSIDE, net->name, devices,
-				      cause_arg_ip(&server.peer), server.device);
+				      cause_arg_ip(&server.peer), server.peer_side_ifname);
 		return;
 	}
 	if (!allow_list_has_only_devices(egress))
@@ -79,7 +79,7 @@ static void check_tunnels(struct doctor *d, const struct network *net,
 		doctor_report(d, CAUSE_TUNNEL_DNS_OF_HOST, net->name, devices);
 	else if (dns_location != TUNNEL_DNS_ROUTED)
 		doctor_report(d, CAUSE_TUNNEL_DNS_UNBOUND_OUTSIDE, net->name, devices,
-			      cause_arg_ip(&server.peer), server.device);
+			      cause_arg_ip(&server.peer), server.peer_side_ifname);
 	else
 		doctor_report(d, CAUSE_TUNNEL_DNS_UNBOUND, net->name, devices);
 }
@@ -113,7 +113,8 @@ static int check_network(struct doctor *d, const struct network *net, struct rou
 	if (net->bridge_or_parent && inventory_find_live_endpoint(&d->inventory, net->name) &&
 	    allow_bridge_is_cut_off(net->name, net->bridge_or_parent) > 0)
 		doctor_report(d, CAUSE_ALLOW_LIST_FILTER, net->name, net->bridge_or_parent);
-	if ((egress.is_set || ingress.is_set) && conflist_get_firewall(net->conflist).is_audit)
+	if ((egress.restricts_traffic || ingress.restricts_traffic) &&
+	    conflist_get_firewall(net->conflist).is_audit)
 		doctor_report(d, CAUSE_ALLOW_LIST_AUDIT, net->name);
 	check_tunnels(d, net, &egress);
 	check_ingress_interfaces(d, net, &ingress);

@@ -17,7 +17,7 @@ bool doctor_has_answer(struct doctor *d, enum engine engine, enum engine_reply r
 /* The checks compare dockerd's answers with the driver's socket and records, which only root can open. */
 static bool may_ask_docker(struct doctor *d)
 {
-	if (geteuid() != 0 && !d->is_cluster_status && engine_is_running(ENGINE_DOCKER))
+	if (geteuid() != 0 && !d->is_cluster_status_command && engine_is_running(ENGINE_DOCKER))
 		doctor_skip_check(d, "only root can compare Docker's state with heddle's");
 
 	return geteuid() == 0;

@@ -17,7 +17,7 @@
 #include "lib/kernel/route.h"
 #include "lib/network/conflist.h"
 
-static void report_rows(struct doctor *d, const json_t *rows, bool is_left)
+static void report_rows(struct doctor *d, const json_t *rows, bool is_left_unrepaired)
 {
 	const json_t *row;
 	size_t i;
@@ -28,7 +28,7 @@ static void report_rows(struct doctor *d, const json_t *rows, bool is_left)
 		const char *ifname = json_text(row, "interface");
 		const char *network = json_text(row, "network"), *why = json_text(row, "why");
 
-		if (!is_left)
+		if (!is_left_unrepaired)
 			doctor_report(d,
 				      is_harmful ? CAUSE_SETTING_CHANGED : CAUSE_SETTING_HARMLESS,
 				      container, ifname, network, why);
@@ -107,7 +107,7 @@ static int check_route(const struct nlmsghdr *nlh, void *data)
 	    nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0) {
 		ep = find_container_in(data, &dst, route_nl, &net);
 		if (ep)
-			doctor_report(data, CAUSE_ROUTE_REJECTS, ep->name, net->name, type,
+			doctor_report(data, CAUSE_ROUTE_REJECTS, ep->display_name, net->name, type,
 				      ip_net_str(&dst, text));
 	}
 
@@ -139,7 +139,7 @@ static int check_neighbour(const struct nlmsghdr *nlh, void *data)
 		return 0;
 	gateway = network_gateway_ifname(net, name);
 	if ((int)if_nametoindex(gateway) == ndm->ndm_ifindex)
-		doctor_report(data, CAUSE_NEIGHBOUR_PINNED, ep->name, net->name,
+		doctor_report(data, CAUSE_NEIGHBOUR_PINNED, ep->display_name, net->name,
 			      cause_arg_ip(&dst.addr), gateway, mac, ep->mac);
 
 	return 0;
@@ -153,7 +153,7 @@ int doctor_check_changed_settings(struct doctor *d, struct err *e)
 	reconcile_report_init(&report, REPAIR_DRY_RUN);
 	r = changed_settings_reconcile(&d->store, &d->inventory.cache, &report, true, e);
 	report_rows(d, report.repaired, false);
-	report_rows(d, report.changed_by_owner, true);
+	report_rows(d, report.left_unrepaired, true);
 	if (r < 0)
 		return r;
 	(void)mnl_nlmsg_put_extra_header(nl_put(d->route_nl, RTM_GETROUTE, NLM_F_DUMP,

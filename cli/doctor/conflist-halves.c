@@ -13,13 +13,13 @@ static void report_mismatches(struct doctor *d, const struct network *net)
 	for (const struct conflist_mismatch *m = list.items; m < list.items + list.count; m++) {
 		if (m->update_class == UPDATE_REFUSED)
 			doctor_report(d, CAUSE_SETTING_LINK_DIFFERS, net->name, net->conflist_path,
-				      m->description, m->update_flags);
+				      m->description, m->update_command_options);
 		else
 			doctor_report(d,
-				      m->actual_is_looser ? CAUSE_SETTING_LOOSER
-							  : CAUSE_SETTING_DIFFERS,
+				      m->plugins_are_looser ? CAUSE_SETTING_LOOSER
+							    : CAUSE_SETTING_DIFFERS,
 				      net->name, net->conflist_path, m->description,
-				      m->update_flags);
+				      m->update_command_options);
 	}
 }
 

@@ -49,7 +49,7 @@ static int compare_sample_candidates(const void *a, const void *b)
 
 	if (x->rank != y->rank)
 		return (x->rank > y->rank) - (x->rank < y->rank);
-	return strcmp(x->endpoint->owner_key, y->endpoint->owner_key);
+	return strcmp(x->endpoint->owner_tag_key, y->endpoint->owner_tag_key);
 }
 
 /* One for each namespace, best first.  @ret: room for all endpoints of @inv.  Return: how many. */
@@ -152,7 +152,7 @@ static bool report_missing_default_route(struct doctor *d, const struct sample_c
 		    !lacks_default_route(d, c, ep))
 			continue;
 		restart = why_format_restart_command(ep);
-		doctor_report(d, cause, restart, ep->name, ep->network);
+		doctor_report(d, cause, restart, ep->display_name, ep->network);
 		return true;
 	}
 
@@ -175,20 +175,20 @@ static void check_docker_dns_server(struct doctor *d, const struct sample_contai
 {
 	const struct inventory_endpoint *ep = c->endpoints[0];
 	AUTO_FREE char *restart = NULL;
-	bool forwards = false;
+	bool has_external_network = false;
 	struct ip_addr server;
 
 	for (size_t i = 0; i < c->n_endpoints; i++) {
 		const struct network *net =
 			store_network_by_name(&d->store, c->endpoints[i]->network);
 
-		forwards |= net && !net->internal;
+		has_external_network |= net && !net->internal;
 	}
-	if (c->engine != SAMPLE_DOCKER || !forwards ||
+	if (c->engine != SAMPLE_DOCKER || !has_external_network ||
 	    !docker_find_stale_dns_server(ep->netns_path, c->netns, &server))
 		return;
 	restart = why_format_restart_command(ep);
-	doctor_report(d, CAUSE_STALE_SERVER, restart, ep->name, cause_arg_ip(&server));
+	doctor_report(d, CAUSE_STALE_SERVER, restart, ep->display_name, cause_arg_ip(&server));
 }
 
 static void check_podman_host_name(struct doctor *d, const struct sample_container *c)

@@ -77,7 +77,7 @@ static void check_network_pods(struct doctor *d, const struct network *net,
 	for (size_t i = 0; i < n; i++) {
 		if (endpoints[i]->state == INVENTORY_GONE ||
 		    endpoints[i]->state == INVENTORY_RESERVED ||
-		    (endpoints[i]->cache_entry && endpoints[i]->cache_entry->metadata &&
+		    (endpoints[i]->cache_entry && endpoints[i]->cache_entry->heddle_metadata &&
 		     !cache_entry_is_rebuilt(endpoints[i]->cache_entry)))
 			continue;
 		for (size_t k = 0; k < endpoints[i]->n_ips; k++) {
@@ -87,8 +87,9 @@ static void check_network_pods(struct doctor *d, const struct network *net,
 			if (!rules[is_ipv6].is_read)
 				read_crio_rules(is_ipv6, &rules[is_ipv6]);
 			if (has_unbound_port(&rules[is_ipv6], ip))
-				doctor_report(d, CAUSE_CRIO_PORT_UNBOUND, endpoints[i]->name,
-					      net->name, cause_arg_ip(binding));
+				doctor_report(d, CAUSE_CRIO_PORT_UNBOUND,
+					      endpoints[i]->display_name, net->name,
+					      cause_arg_ip(binding));
 			else if (!rules[is_ipv6].is_complete)
 				doctor_report(d, CAUSE_CRIO_PORTS_UNREAD, net->name,
 					      cause_arg_ip(binding));

@@ -48,7 +48,7 @@ static bool expects_reserved_ports(const struct cache_entry *entry)
 	struct docker_endpoint *record = docker_endpoint_load(entry->container_id);
 
 	return record && record->port_allocator == DOCKER_PORTS_BY_DOCKERD &&
-	       !record->lists_exposed_ports && !docker_names_is_awaited(record->id);
+	       !record->has_spare_for_exposed_ports && !docker_names_is_awaited(record->id);
 }
 
 /* Whether heddle publishes a port of Docker's container @id, on any of its networks. */

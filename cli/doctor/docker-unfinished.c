@@ -50,7 +50,7 @@ static const char *find_running_container(struct doctor *d, json_t **running, co
 
 static bool can_open_sandbox(const struct docker_endpoint *record, struct err *e)
 {
-	AUTO_FD int netns = netns_open(record->sandbox, e);
+	AUTO_FD int netns = netns_open(record->sandbox_key, e);
 
 	return netns >= 0;
 }
@@ -62,14 +62,14 @@ static bool check_sandbox(struct doctor *d, json_t **running, const struct docke
 	struct err why = { 0 };
 	const char *name;
 
-	if (!*record->sandbox || record->is_adopted || can_open_sandbox(record, NULL))
+	if (!*record->sandbox_key || record->is_adopted_from_netd || can_open_sandbox(record, NULL))
 		return false;
 	name = find_running_container(d, running, record->id);
 	if (!name)
 		return false;
 	/* The container may have started or stopped meanwhile. */
 	reloaded = docker_endpoint_load(record->id);
-	if (!reloaded || !*reloaded->sandbox || can_open_sandbox(reloaded, &why))
+	if (!reloaded || !*reloaded->sandbox_key || can_open_sandbox(reloaded, &why))
 		return false;
 	doctor_report(d, CAUSE_DOCKER_SANDBOX_CLOSED, name, record->network, why.msg);
 
@@ -83,7 +83,7 @@ static void check_teardown(struct doctor *d, const struct docker_endpoint *recor
 
 	if (docker_pending_may_need_teardown(record) &&
 	    doctor_has_answer(d, ENGINE_DOCKER,
-			      engine_inspect_network(ENGINE_DOCKER, record->network_id,
+			      engine_inspect_network(ENGINE_DOCKER, record->docker_network_id,
 						     &network)) &&
 	    !docker_pending_is_listed(network, record->id) &&
 	    !docker_names_is_awaited(record->id) && docker_endpoint_exists(record->id))
@@ -139,7 +139,7 @@ void doctor_report_unfinished_endpoints(struct doctor *d)
 	docker_endpoint_list_load(&all);
 	for (size_t i = 0; i < all.count; i++)
 		if (check_sandbox(d, &running, all.items[i]))
-			json_object_set_new_nocheck(reported_sandboxes, all.items[i]->sandbox,
+			json_object_set_new_nocheck(reported_sandboxes, all.items[i]->sandbox_key,
 						    json_true());
 		else
 			check_teardown(d, all.items[i]);

@@ -45,13 +45,13 @@ static void report_missing_docker_driver(struct doctor *d, const char *network)
 		doctor_report(d, CAUSE_DOCKER_NO_DRIVER, network, path);
 }
 
-static void check_docker_network_mirrors(struct doctor *d, const json_t *entries)
+static void check_docker_network_mirrors(struct doctor *d, const json_t *docker_networks)
 {
 	const bool is_served = !docker_mirror_is_disabled() && is_docker_driver_listening();
 	const json_t *entry;
 	size_t i;
 
-	json_array_foreach(entries, i, entry) {
+	json_array_foreach(docker_networks, i, entry) {
 		AUTO_FREE char *name = NULL;
 
 		if (strcmp(json_text(entry, "Driver"), "heddle") != 0)
@@ -94,14 +94,14 @@ static void check_docker_watcher(struct doctor *d)
 }
 
 static void check_docker_created_networks(struct doctor *d, const struct network *net,
-					  const json_t *entries)
+					  const json_t *docker_networks)
 {
 	const json_t *entry;
 	size_t i;
 
 	if (ownership_get_network_creator(net) != CREATOR_DOCKER)
 		return;
-	json_array_foreach(entries, i, entry)
+	json_array_foreach(docker_networks, i, entry)
 		if (strcmp(json_text(entry, "Id"), ownership_get_docker_id(net)) == 0)
 			return;
 	doctor_report(d, CAUSE_DOCKER_LOST, net->name);
@@ -110,13 +110,13 @@ static void check_docker_created_networks(struct doctor *d, const struct network
 /* Containers that netd attached up to release 2.0.0-3 are in no other check. */
 static void check_adopted_containers(struct doctor *d)
 {
-	AUTO(cache_clear) struct cache adopted = { 0 };
+	AUTO(cache_clear) struct cache netd_era_cache = { 0 };
 	struct host_paths env = *d->env;
 
 	env.cache_dir = ADOPTED_CACHE_DIR;
-	(void)cache_load_attachments(&env, NULL, NULL, &adopted, NULL);
-	for (size_t i = 0; i < adopted.count; i++) {
-		const struct cache_entry *entry = &adopted.entries[i];
+	(void)cache_load_attachments(&env, NULL, NULL, &netd_era_cache, NULL);
+	for (size_t i = 0; i < netd_era_cache.count; i++) {
+		const struct cache_entry *entry = &netd_era_cache.entries[i];
 		AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
 		AUTO(attachment_gaps_clear) struct attachment_gaps gaps = { 0 };
 		AUTO_FREE char *network = docker_ids_resolve_nowait(d->env, entry->network);
@@ -149,22 +149,22 @@ static void check_container_names(struct doctor *d)
 
 int doctor_check_docker(struct doctor *d, struct err *)
 {
-	AUTO_JSON json_t *entries = NULL;
+	AUTO_JSON json_t *docker_networks = NULL;
 
 	check_adopted_containers(d);
 	check_container_names(d);
 	doctor_report_unfinished_endpoints(d);
-	entries = doctor_list_docker_networks(d);
-	if (!entries)
+	docker_networks = doctor_list_docker_networks(d);
+	if (!docker_networks)
 		return 0;
-	doctor_report_missing_database(d, entries);
+	doctor_report_missing_database(d, docker_networks);
 	doctor_report_missing_ports(d);
-	check_docker_network_mirrors(d, entries);
-	for (size_t i = 0; i < json_array_size(entries); i++)
-		check_obstacle(d, json_array_get(entries, i));
+	check_docker_network_mirrors(d, docker_networks);
+	for (size_t i = 0; i < json_array_size(docker_networks); i++)
+		check_obstacle(d, json_array_get(docker_networks, i));
 	check_docker_watcher(d);
 	for (size_t i = 0; i < d->store.n_networks; i++)
-		check_docker_created_networks(d, &d->store.networks[i], entries);
+		check_docker_created_networks(d, &d->store.networks[i], docker_networks);
 
 	return 0;
 }

@@ -76,7 +76,9 @@ int doctor_run_cluster_checks(const struct host_paths *env, const json_t *nodes,
 {
 	static const char *const names[] = { "netd", "tunnels", "paths", "versions" };
 	AUTO(doctor_clear)
-	struct doctor d = { .env = env, .is_cluster_status = true, .findings = json_array() };
+	struct doctor d = { .env = env,
+			    .is_cluster_status_command = true,
+			    .findings = json_array() };
 	int r = nl_open(NETLINK_ROUTE, &d.route_nl, e);
 
 	if (r < 0)

@@ -28,10 +28,10 @@ struct doctor {
 	struct nl *route_nl, *nft; /* of the host's namespace */
 	const char *current_check; /* name of the running check */
 	/* doctor_check_state_dirs_writable() has found that nothing can be written */
-	bool is_storage_full;
-	bool is_cluster_status; /* for `heddle cluster status`, which members of the control group run */
+	bool is_state_dir_unwritable;
+	bool is_cluster_status_command; /* for `heddle cluster status`, which members of the control group run */
 	bool has_inventory_changed; /* containers or networks have changed since the first check */
-	bool reports_as_notes; /* set by a check: its next findings may be deliberate, so they are notes */
+	bool demotes_findings_to_notes; /* set by a check: its next findings may be deliberate, so they are notes */
 	const char *last_skipped_check; /* name of the last check that could not run */
 	size_t n_skipped_checks;
 	json_t *findings;

@@ -42,8 +42,9 @@ static const char *last_line(char *text)
 
 static enum fastpath_flowtable get_flowtable(const struct fastpath_table *t, const char *bridge)
 {
-	if (ifname_list_contains(t->only_forced ? &t->forced_bridges : &t->bridges, bridge))
-		return t->flowtable;
+	if (ifname_list_contains(t->flowtable_only_if_forced ? &t->forced_bridges : &t->bridges,
+				 bridge))
+		return t->flowtable_mode;
 	return FLOWTABLE_OFF;
 }
 
@@ -130,8 +131,8 @@ int doctor_check_fastpath(struct doctor *d, struct err *e)
 	     net < d->store.networks + d->store.n_networks; net++)
 		report_network(d, &s, net);
 	r = fastpath_repair_host(d->env, &req, e);
-	if (r == 0 && *req.first_change)
-		doctor_report(d, CAUSE_FASTPATH_STALE, req.first_change);
+	if (r == 0 && *req.first_difference_text)
+		doctor_report(d, CAUSE_FASTPATH_STALE, req.first_difference_text);
 
 	return r;
 }

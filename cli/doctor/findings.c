@@ -48,7 +48,7 @@ static void add_finding(struct doctor *d, const char *check, const char *severit
 	json_array_foreach(d->findings, i, finding)
 		if (json_equal(json_object_get(finding, "finding"), message))
 			return;
-	if (d->reports_as_notes)
+	if (d->demotes_findings_to_notes)
 		severity = "note";
 	json_array_append_new(d->findings,
 			      json_pack("{s:s, s:s, s:O, s:O, s:O}", "check",

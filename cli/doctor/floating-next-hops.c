@@ -24,7 +24,7 @@ struct next_hop_search {
 	struct doctor *doctor;
 	const struct network *net;
 	const json_t *exemptions; /* the list blockRoutedExcept */
-	int gateway_index;
+	int gateway_ifindex;
 	const struct route_list *routes;
 };
 
@@ -80,17 +80,17 @@ static int check_next_hop(const struct nlmsghdr *nlh, void *data)
 		else if (mnl_attr_get_type(attr) == NDA_LLADDR &&
 			 mnl_attr_get_payload_len(attr) == MAC_LEN)
 			mac = mnl_attr_get_payload(attr);
-	if (ndm->ndm_ifindex != s->gateway_index || !mac || !ip_is_set(&ip))
+	if (ndm->ndm_ifindex != s->gateway_ifindex || !mac || !ip_is_set(&ip))
 		return 0;
 	ep = find_floating_owner(s, &ip, mac);
 	for (size_t i = 0; ep && i < s->routes->count; i++) {
 		const struct route *route = &s->routes->list[i];
 
-		if (route->ifindex != s->gateway_index || !ip_equal(&route->gw, &ip) ||
+		if (route->ifindex != s->gateway_ifindex || !ip_equal(&route->gw, &ip) ||
 		    is_exempt(s->exemptions, &route->dst))
 			continue;
 		doctor_report(s->doctor, CAUSE_FLOATING_NEXT_HOP, s->net->name,
-			      ip_net_str(&route->dst, text), cause_arg_ip(&ip), ep->name);
+			      ip_net_str(&route->dst, text), cause_arg_ip(&ip), ep->display_name);
 		break;
 	}
 
@@ -114,7 +114,7 @@ static int check_next_hops_of(struct doctor *d, const struct network *net, struc
 	r = route_list_all(d->route_nl, 0, &routes, e);
 	if (r < 0)
 		return r;
-	search.gateway_index = (int)if_nametoindex(network_gateway_ifname(net, gateway));
+	search.gateway_ifindex = (int)if_nametoindex(network_gateway_ifname(net, gateway));
 	(void)mnl_nlmsg_put_extra_header(nl_put(d->route_nl, RTM_GETNEIGH, NLM_F_DUMP,
 						"list the neighbours"),
 					 sizeof(struct ndmsg));

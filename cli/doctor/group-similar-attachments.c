@@ -56,14 +56,14 @@ static bool is_plain_bridge_attachment(const struct network *net, const struct c
 		n_covered += json_object_get(entry->capability_args, covered[i]) != NULL;
 
 	return n_covered == json_object_size(entry->capability_args) &&
-	       is_plain_bridge_conf(entry->conf) && is_plain_bridge_conf(net->conflist);
+	       is_plain_bridge_conf(entry->add_conflist) && is_plain_bridge_conf(net->conflist);
 }
 
 /* Hash all that attachment_config_load() takes from @entry: an update leaves its config as it was. */
 static uint64_t hash_config(const struct network *net, const struct applied_config *applied,
 			    const struct cache_entry *entry)
 {
-	AUTO_FREE char *conf = json_dumps(entry->conf, JSON_COMPACT);
+	AUTO_FREE char *conf = json_dumps(entry->add_conflist, JSON_COMPACT);
 
 	return fnv1a(conf ?: "") +
 	       (cache_entry_attach_time(entry) <= applied->applied_time ? 1 : 0) +
@@ -139,7 +139,7 @@ static char *describe_container_interface(const struct network *net,
 
 	return xasprintf("%x %u %d %d %zu %zu %llx", link.flags, link.mtu,
 			 strcmp(mac_str(link.mac, mac), ep->mac) == 0,
-			 strncmp(link.alias, ep->owner_key, OWNER_KEY_LEN) == 0,
+			 strncmp(link.alias, ep->owner_tag_key, OWNER_KEY_LEN) == 0,
 			 count_missing_addresses(ep->cache_entry, &addrs), addrs.count,
 			 (unsigned long long)hash_routes(&routes, link.index));
 }
@@ -153,9 +153,10 @@ static char *describe_attachment_dns_name(const struct dns_zone *names,
 
 	while (names->n_entries > 0 &&
 	       (entry = zone_find_entry(names, NAMES_CONTAINER, ep->container_id, &cursor)))
-		if (strncmp(entry->key, ep->owner_key, OWNER_KEY_LEN) == 0)
-			return xasprintf("%s %d %d %s %s %llx", entry->query_ifname,
-					 entry->internal, (int)entry->allow_list_mode,
+		if (strncmp(entry->owner_tag_key, ep->owner_tag_key, OWNER_KEY_LEN) == 0)
+			return xasprintf("%s %d %d %s %s %llx", entry->query_arrival_ifname,
+					 entry->blocks_query_forwarding,
+					 (int)entry->allow_list_mode,
 					 entry->upstream_servers ?: "-",
 					 entry->upstream_ifnames ?: "-",
 					 (unsigned long long)fnv1a(entry->allowed_names ?: ""));
@@ -204,7 +205,7 @@ char *group_compute_signature(struct nl *host_nl, const struct network *net,
 	if (!inside || needs_own_check(host_nl, &port, ep->cache_entry))
 		return NULL;
 	name = describe_attachment_dns_name(names, ep);
-	json_array_foreach(ep->resources, i, resource)
+	json_array_foreach(ep->host_resources, i, resource)
 		records += fnv1a(json_text(resource, "kind"));
 	for (i = 0; i < ep->nft_elements.count; i++)
 		records += hash_element(&ep->nft_elements.list[i], ep);

@@ -103,16 +103,16 @@ static bool has_reply_routing(const struct doctor *d)
 static void check_filter(struct doctor *d, const struct listed_rules *all,
 			 const struct listed_rule *rule)
 {
-	const struct listed_rule *base = rule;
+	const struct listed_rule *base_chain_rule = rule;
 	bool is_forward, is_after_dnat;
 
-	for (int i = 0; base && !*base->hook && i < MAX_JUMPS; i++)
-		base = find_caller(all, base);
-	if (!base)
+	for (int i = 0; base_chain_rule && !*base_chain_rule->hook && i < MAX_JUMPS; i++)
+		base_chain_rule = find_caller(all, base_chain_rule);
+	if (!base_chain_rule)
 		return;
-	is_forward = strcmp(base->hook, "forward") == 0;
-	is_after_dnat = is_forward || (strcmp(base->hook, "prerouting") == 0 &&
-				       base->priority > NF_IP_PRI_NAT_DST);
+	is_forward = strcmp(base_chain_rule->hook, "forward") == 0;
+	is_after_dnat = is_forward || (strcmp(base_chain_rule->hook, "prerouting") == 0 &&
+				       base_chain_rule->priority > NF_IP_PRI_NAT_DST);
 	if (is_after_dnat && has_reply_routing(d))
 		doctor_report(d, CAUSE_RPFILTER_AFTER_DNAT, rule->chain, rule->family, rule->table);
 	/* A filter for one interface is taken to be for the uplink. */
@@ -126,8 +126,9 @@ static void check_filter(struct doctor *d, const struct listed_rules *all,
 	else if (!strstr(rule->text, " . mark"))
 		doctor_report(d, CAUSE_RPFILTER_NOTE, rule->chain, rule->family, rule->table,
 			      "ignores the packet mark");
-	else if (strcmp(base->hook, "prerouting") != 0 || base->priority < FIRST_PRIORITY ||
-		 base->priority > LAST_PRIORITY)
+	else if (strcmp(base_chain_rule->hook, "prerouting") != 0 ||
+		 base_chain_rule->priority < FIRST_PRIORITY ||
+		 base_chain_rule->priority > LAST_PRIORITY)
 		doctor_report(d, CAUSE_RPFILTER_NOTE, rule->chain, rule->family, rule->table,
 			      "runs at another hook or priority than heddle supports");
 }

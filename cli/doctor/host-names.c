@@ -28,7 +28,7 @@ static bool is_turned_on(void)
 
 int doctor_check_host_names(struct doctor *d, struct err *e)
 {
-	AUTO_FD int self = -1;
+	AUTO_FD int own_netns = -1;
 
 	if (!is_turned_on())
 		return 0;
@@ -36,22 +36,23 @@ int doctor_check_host_names(struct doctor *d, struct err *e)
 		doctor_skip_check(d, "it needs root");
 		return 0;
 	}
-	self = netns_open_self(e);
-	if (self < 0)
-		return self;
-	if (qualified_name_query_server(self, NETWORK_DOMAIN) == -ETIMEDOUT) {
+	own_netns = netns_open_self(e);
+	if (own_netns < 0)
+		return own_netns;
+	if (qualified_name_query_server(own_netns, NETWORK_DOMAIN) == -ETIMEDOUT) {
 		doctor_report(d, CAUSE_HOST_NAMES_SILENT);
 		return 0;
 	}
 	/* One name that the server knows is enough to test the resolver. */
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
-		AUTO_FREE char *name = xasprintf("%s.%s." NETWORK_DOMAIN, ep->name, ep->network);
-		const int code = qualified_name_query_server(self, name);
+		AUTO_FREE char *name =
+			xasprintf("%s.%s." NETWORK_DOMAIN, ep->display_name, ep->network);
+		const int rcode = qualified_name_query_server(own_netns, name);
 
-		if (code == DNS_OK && dns_is_unknown_to_host(name))
+		if (rcode == DNS_OK && dns_is_unknown_to_host(name))
 			doctor_report(d, CAUSE_HOST_NAMES_NOT_ASKED, name);
-		if (code != DNS_NXDOMAIN)
+		if (rcode != DNS_NXDOMAIN)
 			break;
 	}
 

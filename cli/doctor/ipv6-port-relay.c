@@ -34,7 +34,8 @@ static int find_host_ipv6_address(struct doctor *d, struct ip_addr *ret, struct 
 
 /* Return: the first port of @ep that only the forward rule closes to IPv6 clients, or 0. */
 static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory_endpoint *ep,
-					const struct ip_addr *host, enum forward_filter filtered)
+					const struct ip_addr *host_ipv6,
+					enum forward_filter filtered)
 {
 	size_t n = 0;
 	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n);
@@ -42,10 +43,10 @@ static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory
 	for (size_t i = 0; i < n; i++) {
 		const struct relay_client client = { .proto = ports[i].proto,
 						     .dst = ip_is_unspecified(&ports[i].host_ip)
-								    ? *host
+								    ? *host_ipv6
 								    : ports[i].host_ip,
-						     .port = ports[i].host_port,
-						     .is_external = true };
+						     .published_port = ports[i].host_port,
+						     .is_from_outside_host = true };
 		struct relay_target target;
 
 		if (ports[i].host_ip.family != AF_INET6)
@@ -54,7 +55,7 @@ static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory
 		if (relay_find_container_target(d->nft, d->route_nl, &client, filtered, &target) ==
 			    -EPERM &&
 		    target.ip.family == AF_INET)
-			return client.port;
+			return client.published_port;
 		return 0;
 	}
 
@@ -64,10 +65,10 @@ static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory
 int doctor_check_ipv6_port_relay(struct doctor *d, struct err *e)
 {
 	char chain[FORWARD_FILTER_STRLEN];
-	struct ip_addr host;
-	int r = find_host_ipv6_address(d, &host, e);
+	struct ip_addr host_ipv6;
+	int r = find_host_ipv6_address(d, &host_ipv6, e);
 
-	if (r < 0 || !ip_is_set(&host) || !d->nft)
+	if (r < 0 || !ip_is_set(&host_ipv6) || !d->nft)
 		return r;
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
@@ -75,17 +76,17 @@ int doctor_check_ipv6_port_relay(struct doctor *d, struct err *e)
 
 		/* The rules are searched only if some rule could close a port. */
 		if (ep->state != INVENTORY_ALIVE ||
-		    find_ipv6_filtered_port(d, ep, &host, FORWARD_FILTER_IPV6) == 0)
+		    find_ipv6_filtered_port(d, ep, &host_ipv6, FORWARD_FILTER_IPV6) == 0)
 			continue;
 		if (r == 0) {
 			r = forward_filter_find_drop(d->nft, chain, e);
 			if (r <= 0)
 				return r;
 		}
-		port = find_ipv6_filtered_port(d, ep, &host, (enum forward_filter)r);
+		port = find_ipv6_filtered_port(d, ep, &host_ipv6, (enum forward_filter)r);
 		if (port == 0)
 			continue;
-		doctor_report(d, CAUSE_RELAY_CLOSED, chain, cause_arg_int(port), ep->name);
+		doctor_report(d, CAUSE_RELAY_CLOSED, chain, cause_arg_int(port), ep->display_name);
 		break;
 	}
 

@@ -99,23 +99,23 @@ int doctor_check_podman_backend(struct doctor *d, struct err *)
 
 int doctor_check_pod_network(struct doctor *d, struct err *e)
 {
-	const char *socket = find_cri_runtime_socket();
+	const char *cri_socket_path = find_cri_runtime_socket();
 	AUTO_FREE char *first = NULL;
 	AUTO_FREE char *agent_file = xasprintf("%s/" CNI_PODS_FILE, d->env->conf_dir);
 	const bool has_agent = access(agent_file, F_OK) == 0 || kubernetes_node_has_daemonset();
 	int r = 0;
 
-	if (socket || has_agent)
+	if (cri_socket_path || has_agent)
 		r = cni_find_first_config(d->env->conf_dir, &first, e);
 	if (has_agent && first && strcmp(first, CNI_PODS_FILE) < 0)
 		doctor_report(d, CAUSE_PODS_ON_OTHER, first, d->env->conf_dir);
-	for (size_t i = 0; socket && r == 0 && first && i < d->store.n_networks; i++) {
+	for (size_t i = 0; cri_socket_path && r == 0 && first && i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		const char *name = net->conflist_path ? strrchr(net->conflist_path, '/') : NULL;
 
 		if (net->origin == NETWORK_OURS && name && strcmp(name + 1, first) == 0)
-			doctor_report(d, CAUSE_PODS_ON_OURS, first, d->env->conf_dir, socket,
-				      net->name);
+			doctor_report(d, CAUSE_PODS_ON_OURS, first, d->env->conf_dir,
+				      cri_socket_path, net->name);
 	}
 
 	return r;
@@ -133,12 +133,12 @@ int doctor_check_crio_gc(struct doctor *d, struct err *)
 
 		while (k < n &&
 		       (endpoints[k]->state != INVENTORY_ALIVE || !endpoints[k]->cache_entry ||
-			!endpoints[k]->cache_entry->metadata))
+			!endpoints[k]->cache_entry->heddle_metadata))
 			k++;
 		/* libcni reads the key in lists alone. */
 		if (k < n && end && strcmp(end, ".conflist") == 0 &&
 		    !json_object_get(net->conflist, "disableGC"))
-			doctor_report(d, CAUSE_CRIO_GC, endpoints[k]->name, net->name,
+			doctor_report(d, CAUSE_CRIO_GC, endpoints[k]->display_name, net->name,
 				      net->conflist_path);
 	}
 
@@ -148,7 +148,7 @@ int doctor_check_crio_gc(struct doctor *d, struct err *)
 /* Podman keeps its second name for a network after that is removed, possibly on another host. */
 int doctor_check_podman_aliases(struct doctor *d, struct err *)
 {
-	const struct network_pairs *aliases = &d->store.podman_aliases;
+	const struct network_pairs *aliases = &d->store.heddle_name_by_podman_name;
 	const struct network *found;
 
 	for (size_t i = 0; i < aliases->count; i++)
@@ -292,7 +292,7 @@ static bool network_lacks_leases(const struct doctor *d, const struct network *n
 	for (size_t i = 0; i < n; i++) {
 		size_t leases = 0;
 
-		json_array_foreach(endpoints[i]->resources, k, resource)
+		json_array_foreach(endpoints[i]->host_resources, k, resource)
 			leases += strcmp(json_text(resource, "kind"), "lease") == 0;
 		if (endpoints[i]->state == INVENTORY_ALIVE && endpoints[i]->cache_entry &&
 		    leases < endpoints[i]->n_ips)
@@ -310,7 +310,7 @@ int doctor_check_cni_status(struct doctor *d, struct err *)
 {
 	AUTO_JSON json_t *seen = json_object();
 
-	for (size_t i = 0; i < d->store.n_networks && !d->is_storage_full; i++) {
+	for (size_t i = 0; i < d->store.n_networks && !d->is_state_dir_unwritable; i++) {
 		const struct network *net = &d->store.networks[i];
 		AUTO_JSON json_t *conf =
 			net->conflist && net->conflist_path ? build_status_conflist(d, net) : NULL;
@@ -343,7 +343,7 @@ int doctor_check_stale_resources(struct doctor *d, struct err *e)
 
 		if (ep->state == INVENTORY_GONE && inventory_is_endpoint_listed(ep))
 			doctor_report(d, CAUSE_REMAINS,
-				      cause_arg_int((long long)json_array_size(ep->resources)),
+				      cause_arg_int((long long)json_array_size(ep->host_resources)),
 				      ep->container_id, ep->ifname, ep->network, ep->state_reason);
 	}
 	r = gc_find_stale_host_state(d->env, &d->store, stale, kept, e);
@@ -386,15 +386,17 @@ int doctor_check_leases(struct doctor *d, struct err *)
 
 		if (cache_rebuild_is_needed(ep) &&
 		    !cache_rebuild_is_behind_multus(&d->inventory, ep))
-			doctor_report(d, CAUSE_RESULT_GONE, ep->name, ep->ifname, ep->network);
+			doctor_report(d, CAUSE_RESULT_GONE, ep->display_name, ep->ifname,
+				      ep->network);
 		if (!net || net->n_subnets == 0 || ep->state == INVENTORY_GONE)
 			continue;
 		/* Apptainer has a network "bridge" of its own. */
-		if (net->origin == NETWORK_BUILTIN && ep->cache_entry && ep->cache_entry->conf &&
-		    !ep->cache_entry->metadata && !json_object_get(ep->cache_entry->conf, "heddle"))
+		if (net->origin == NETWORK_BUILTIN && ep->cache_entry &&
+		    ep->cache_entry->add_conflist && !ep->cache_entry->heddle_metadata &&
+		    !json_object_get(ep->cache_entry->add_conflist, "heddle"))
 			continue;
 		/* A network may be recreated with another subnet while it has containers. */
-		json_array_foreach(ep->resources, j, resource)
+		json_array_foreach(ep->host_resources, j, resource)
 			if (strcmp(json_text(resource, "kind"), "lease") == 0 &&
 			    ip_parse(json_text(resource, "name"), &ip) == 0 &&
 			    !network_find_subnet(net, &ip))
@@ -446,7 +448,7 @@ static void check_directory_writable(struct doctor *d, const char *wanted, json_
 	(void)json_object_set_new(seen, wanted, json_true());
 	if (r == 0)
 		return;
-	d->is_storage_full = true;
+	d->is_state_dir_unwritable = true;
 	doctor_report(d, r == -EROFS ? CAUSE_READ_ONLY : CAUSE_NO_ROOM, wanted, strerror(-r), path);
 }
 
@@ -477,11 +479,11 @@ int doctor_check_state_dirs_writable(struct doctor *d, struct err *)
 
 	check_run_dirs_writable(d);
 	check_directory_writable(d, results, seen);
-	for (size_t i = 0; i < d->store.n_networks && !d->is_storage_full; i++)
+	for (size_t i = 0; i < d->store.n_networks && !d->is_state_dir_unwritable; i++)
 		if (d->store.networks[i].conflist && d->store.networks[i].conflist_path)
 			check_directory_writable(d, network_get_lease_dir(&d->store.networks[i]),
 						 seen);
-	if (!d->is_storage_full) {
+	if (!d->is_state_dir_unwritable) {
 		r = probe_directory(conf_dir);
 		if (r < 0)
 			doctor_report(d, CAUSE_CONFIG_UNWRITABLE, d->env->conf_dir, strerror(-r),
@@ -496,9 +498,10 @@ int doctor_check_state_dirs_writable(struct doctor *d, struct err *)
 /* Reports a line whose user, group, network or addresses do not exist. */
 static void check_users_acl_line(struct doctor *d, const struct users_acl_line *line)
 {
-	const bool is_group = *line->subject == '@';
-	const char *const number = cause_arg_int(line->number), *const name =
-									line->subject + is_group;
+	const bool is_group = *line->user_or_group == '@';
+	const char *const number = cause_arg_int(line->line_number), *const name =
+									     line->user_or_group +
+									     is_group;
 	const struct network *net = store_network_by_name(&d->store, line->network);
 	char subnet[IP_NET_STRLEN];
 	const int64_t id = decimal_parse_lenient(name, 0, UINT32_MAX);
@@ -532,7 +535,7 @@ int doctor_check_users_acl(struct doctor *d, struct err *)
 	rest = text;
 	while ((r = users_acl_parse_next_line(&rest, &line, &why)) != 0)
 		if (r < 0)
-			doctor_report(d, CAUSE_USER_LINE, cause_arg_int(line.number), why.msg);
+			doctor_report(d, CAUSE_USER_LINE, cause_arg_int(line.line_number), why.msg);
 		else
 			check_users_acl_line(d, &line);
 

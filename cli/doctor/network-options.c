@@ -106,8 +106,8 @@ static void check_options_of_earlier_release(struct doctor *d, const struct netw
 		return;
 	if (o.default_host_ip.family == AF_INET && ip_is_unspecified(&o.default_host_ip))
 		doctor_report(d, CAUSE_BINDS_IPV4_ONLY, net->name);
-	if (net->origin == NETWORK_OURS && !o.icc && !net->internal && firewall.exists &&
-	    !firewall.has_hairpin_key)
+	if (net->origin == NETWORK_OURS && !o.icc && !net->internal &&
+	    firewall.has_firewall_config && !firewall.has_hairpin_key)
 		doctor_report(d, CAUSE_ICC_CLOSES_PORTS, net->name);
 }
 
@@ -136,7 +136,7 @@ static bool is_restricted_throughout(const struct network *net)
 {
 	const json_t *bridge = conflist_find_plugin(net->conflist, "bridge");
 
-	return firewall_conf_parse(json_object_get(bridge, "firewall")).exists &&
+	return firewall_conf_parse(json_object_get(bridge, "firewall")).has_firewall_config &&
 	       strcmp(json_text(json_object_get(bridge, "ipam"), "type"), "dhcp") != 0;
 }
 

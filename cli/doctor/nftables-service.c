@@ -120,7 +120,7 @@ static bool has_chain_of_heddle(const char *table)
 static void check_table(struct doctor *d, const char *boot_file, const char *path,
 			const char *start)
 {
-	AUTO_FREE char *table = NULL, *reason = NULL, *file_reason = NULL;
+	AUTO_FREE char *table = NULL, *reason = NULL, *whole_file_error = NULL;
 	AUTO_FREE char *whole_file = xasprintf("include \"%s\"\n", boot_file);
 	const bool is_one_line = start[strcspn(start, "}\n")] == '}';
 	const char *end = strstr(start, "\n}");
@@ -133,8 +133,8 @@ static void check_table(struct doctor *d, const char *boot_file, const char *pat
 	if (has_chain_of_heddle(table))
 		reason = find_load_error(d, table);
 	if (reason)
-		file_reason = find_load_error(d, whole_file);
-	if (file_reason)
+		whole_file_error = find_load_error(d, whole_file);
+	if (whole_file_error)
 		doctor_report(d, CAUSE_BOOT_FILE_FAILS, path, family, name, reason);
 }
 

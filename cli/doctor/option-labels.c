@@ -125,6 +125,6 @@ void option_labels_check_networks(struct doctor *d)
 		if (!net->config_only && ownership_get_network_creator(net) != CREATOR_DOCKER)
 			check_network_labels(d, net);
 	}
-	for (size_t i = 0; i < d->store.n_podman_native; i++)
-		check_podman_native_labels(d, &d->store.podman_native[i]);
+	for (size_t i = 0; i < d->store.n_netavark_networks; i++)
+		check_podman_native_labels(d, &d->store.netavark_networks[i]);
 }

@@ -90,5 +90,5 @@ void own_dns_rules_check(struct doctor *d, const struct sample_container *c,
 		return;
 	(void)netns_run_inside(c->netns, send_as_resolver, &q, NULL);
 	if (q.verdict)
-		doctor_report(d, CAUSE_OWN_DNS_RULES, dns_endpoint->name, q.verdict);
+		doctor_report(d, CAUSE_OWN_DNS_RULES, dns_endpoint->display_name, q.verdict);
 }

@@ -86,7 +86,7 @@ bool peers_find_destination(const struct doctor *d, const struct network *net, u
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 
 	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &list);
-	if (!list.is_set) {
+	if (!list.restricts_traffic) {
 		*ret = (struct allow_flow){ simulated_host_ip(family), IPPROTO_TCP, TRIAL_PORT };
 		return true;
 	}
@@ -101,7 +101,7 @@ bool peers_find_destination(const struct doctor *d, const struct network *net, u
 		if (!ip_is_set(&flow.peer))
 			continue;
 		allow_flow_locate(d->route_nl, &flow, false);
-		if (*flow.device && !flow.is_container_network &&
+		if (*flow.peer_side_ifname && !flow.is_peer_on_container_net &&
 		    allow_list_permits(&list, &flow)) {
 			*ret = flow;
 			return true;

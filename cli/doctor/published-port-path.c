@@ -43,13 +43,13 @@
 
 struct prober {
 	struct doctor *doctor;
-	struct why why;	       /* has the simulated client, from the first probe on */
-	struct ip_addr uplink; /* the address for ports that are published on all; unset: none */
-	struct ip_addr tunnel; /* the IPv4 address in a VPN that has the default route; or unset */
+	struct why why;		  /* has the simulated client, from the first probe on */
+	struct ip_addr uplink_ip; /* the address for ports that are published on all; unset: none */
+	struct ip_addr vpn_ip; /* the IPv4 address in a VPN that has the default route; or unset */
 	int uplink_index;
 	uint8_t family;
 	bool has_noted_drop;
-	unsigned int probes[SAMPLE_ENGINES];
+	unsigned int n_probes_by_engine[SAMPLE_ENGINES];
 };
 
 static void port_prober_clear(struct prober *p)
@@ -68,13 +68,13 @@ static int port_prober_open(struct prober *p, struct err *e)
 
 	if (r < 0)
 		return r;
-	p->uplink = peers_find_host_address(p->doctor, p->family);
+	p->uplink_ip = peers_find_host_address(p->doctor, p->family);
 	if (p->family == AF_INET &&
 	    why_find_source_address(&outside, TRIAL_PORT, &source, NULL) == 0 &&
-	    !ip_equal(&source, &p->uplink))
-		p->tunnel = source;
+	    !ip_equal(&source, &p->uplink_ip))
+		p->vpn_ip = source;
 	for (size_t i = 0; i < all.count; i++)
-		if (ip_equal(&all.list[i].net.addr, &p->uplink))
+		if (ip_equal(&all.list[i].net.addr, &p->uplink_ip))
 			p->uplink_index = all.list[i].ifindex;
 	p->why.host_netns = netns_open_self(e);
 
@@ -90,10 +90,11 @@ static int send_from_client(struct why *w, const struct ip_addr *client, int in_
 {
 	int r;
 
-	if (!w->outside_client.veth_index || !ip_equal(&w->outside_client.target_ip, client) ||
+	if (!w->outside_client.host_veth_ifindex ||
+	    !ip_equal(&w->outside_client.client_ip, client) ||
 	    w->outside_client.in_ifindex != in_ifindex) {
 		simulated_host_destroy(w);
-		w->outside_client.target_ip = *client;
+		w->outside_client.client_ip = *client;
 		w->outside_client.in_ifindex = in_ifindex;
 		r = simulated_host_create(w, client, e);
 		if (r < 0) {
@@ -103,9 +104,9 @@ static int send_from_client(struct why *w, const struct ip_addr *client, int in_
 		w->client.netns = w->outside_client.netns;
 	}
 	why_prepare_probe(w);
-	w->packet.timeout_ms = PROBE_TIMEOUT_MS;
-	w->packet.is_target_local = true;
-	r = why_send_probe(&w->packet, e);
+	w->probe_packet.timeout_ms = PROBE_TIMEOUT_MS;
+	w->probe_packet.is_target_in_last_netns = true;
+	r = why_send_probe(&w->probe_packet, e);
 
 	return r < 0 ? r : 1;
 }
@@ -139,7 +140,7 @@ static void check_dnat_target(struct prober *p, const struct sample_container *c
 			      const struct inventory_endpoint *ep)
 {
 	struct why *w = &p->why;
-	const struct packet *packet = &w->packet;
+	const struct packet *packet = &w->probe_packet;
 	bool is_translated, is_explained;
 
 	if (!ip_is_set(&packet->post_nat_dst) ||
@@ -149,7 +150,7 @@ static void check_dnat_target(struct prober *p, const struct sample_container *c
 			packet->post_nat_dport != w->target_port;
 	snprintf(w->server.name, sizeof(w->server.name), "%s", cause_arg_ip(&packet->post_nat_dst));
 	if (is_translated)
-		is_explained = diagnose_hijacked_port(w, ep->name, true);
+		is_explained = diagnose_hijacked_port(w, ep->display_name, true);
 	else
 		is_explained = diagnose_notrack(w, true);
 	if (is_explained)
@@ -157,7 +158,7 @@ static void check_dnat_target(struct prober *p, const struct sample_container *c
 				   w->cause, w->fix);
 	else if (is_translated)
 		doctor_report(p->doctor, CAUSE_PORT_TAKEN_UNTRACED, cause_arg_int(w->target_port),
-			      ep->name, cause_arg_int(packet->post_nat_dport),
+			      ep->display_name, cause_arg_int(packet->post_nat_dport),
 			      cause_arg_ip(&packet->post_nat_dst));
 }
 
@@ -166,11 +167,11 @@ static int check_dnat_from_tunnel(struct prober *p, const struct sample_containe
 				  const struct inventory_endpoint *ep,
 				  const struct publish_port *port, struct err *e)
 {
-	const struct ip_addr client = pick_lan_neighbour_ip(&p->tunnel), target = p->why.target_ip;
+	const struct ip_addr client = pick_lan_neighbour_ip(&p->vpn_ip), target = p->why.target_ip;
 	int r;
 
 	if (ip_is_unspecified(&port->host_ip))
-		p->why.target_ip = p->tunnel;
+		p->why.target_ip = p->vpn_ip;
 	r = send_from_client(&p->why, &client, 0, e);
 	if (r > 0)
 		check_dnat_target(p, c, ep);
@@ -184,13 +185,14 @@ static int check_dnat_from_tunnel(struct prober *p, const struct sample_containe
 /* Return: words for the chain that has dropped the last probe by default, owned by the caller; or NULL. */
 static char *find_default_drop(struct why *w)
 {
-	const struct trace_drop *drop = &w->packet.drop;
+	const struct trace_drop *drop = &w->probe_packet.drop;
 	AUTO_FREE char *rule = NULL;
 
 	if (!drop->found) {
 		w->doctor_check = NULL;
-		if (w->packet.reply != PACKET_DELIVERED && w->packet.reply != PACKET_ACCEPTED &&
-		    reprobe_with_drop_counters(w) && doctor_is_legacy_drop(w))
+		if (w->probe_packet.reply != PACKET_DELIVERED &&
+		    w->probe_packet.reply != PACKET_ACCEPTED && reprobe_with_drop_counters(w) &&
+		    doctor_is_legacy_drop(w))
 			return xstrdup("iptables-legacy");
 		return NULL;
 	}
@@ -214,7 +216,7 @@ static void check_default_drop(struct prober *p, struct why *w, enum cause cause
 	if (!chain)
 		return;
 	p->has_noted_drop = true;
-	doctor_report(p->doctor, cause, chain, ep->name, cause_arg_target(&w->target_ip),
+	doctor_report(p->doctor, cause, chain, ep->display_name, cause_arg_target(&w->target_ip),
 		      cause_arg_int(w->target_port), portmappings_proto_name(w->proto));
 }
 
@@ -225,8 +227,8 @@ static bool find_relay_target(const struct prober *p, const struct ip_addr *clie
 	const struct relay_client relayed = { .proto = p->why.proto,
 					      .src = *client,
 					      .dst = p->why.target_ip,
-					      .port = p->why.target_port,
-					      .is_external = true };
+					      .published_port = p->why.target_port,
+					      .is_from_outside_host = true };
 	char chain[FORWARD_FILTER_STRLEN];
 	const int filter = forward_filter_find_drop(p->doctor->nft, chain, NULL);
 
@@ -247,7 +249,7 @@ static int probe_from_relay(struct prober *p, const struct inventory_endpoint *e
 	w.dnat_port = target->port;
 	w = why_get_last_leg(&w);
 	why_prepare_probe(&w);
-	r = why_send_probe(&w.packet, e);
+	r = why_send_probe(&w.probe_packet, e);
 	if (r == 0)
 		check_default_drop(p, &w, CAUSE_RELAY_BEHIND_FIREWALL, ep);
 
@@ -287,7 +289,7 @@ static bool has_competing_route(const struct prober *p, const struct ip_addr *cl
 static void check_reply_route(struct prober *p, const struct inventory_endpoint *ep,
 			      const struct ip_addr *client)
 {
-	const struct packet *packet = &p->why.packet;
+	const struct packet *packet = &p->why.probe_packet;
 	char uplink[IFNAMSIZ];
 	int r;
 
@@ -304,12 +306,12 @@ static void check_reply_route(struct prober *p, const struct inventory_endpoint 
 	if (packet->reply != PACKET_DELIVERED ||
 	    !ip_equal(&packet->post_nat_dst, inventory_find_ip(ep, p->family)))
 		return;
-	p->why.keep_on_host = false;
+	p->why.keeps_probes_on_host = false;
 	r = send_from_client(&p->why, client, p->uplink_index, NULL);
-	p->why.keep_on_host = true;
+	p->why.keeps_probes_on_host = true;
 	if (r > 0 && *packet->reply_oifname && strcmp(packet->reply_oifname, uplink) != 0)
 		doctor_report(p->doctor, CAUSE_PORT_REPLIES_DIVERTED, uplink, packet->reply_oifname,
-			      cause_arg_ip(&p->uplink), p->family == AF_INET6 ? "-6" : "-4");
+			      cause_arg_ip(&p->uplink_ip), p->family == AF_INET6 ? "-6" : "-4");
 }
 
 /* ---- the check ------------------------------------------------------------- */
@@ -321,12 +323,12 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 	const struct network *net = store_network_by_name(&p->doctor->store, ep->network);
 	const bool needs_relay = !inventory_find_ip(ep, p->family);
 	struct ip_addr clients[PEERS_MAX_CLIENTS];
-	const size_t n_clients = peers_list_clients(p->doctor, net, &p->uplink, port, clients);
+	const size_t n_clients = peers_list_clients(p->doctor, net, &p->uplink_ip, port, clients);
 	struct relay_target target = { 0 };
 	struct why *w = &p->why;
 	int r;
 
-	w->target_ip = ip_is_unspecified(&port->host_ip) ? p->uplink : port->host_ip;
+	w->target_ip = ip_is_unspecified(&port->host_ip) ? p->uplink_ip : port->host_ip;
 	w->target_port = port->host_port;
 	w->proto = port->proto;
 	if (n_clients == 0 ||
@@ -334,14 +336,14 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 	    (needs_relay && !find_relay_target(p, &clients[0], &target)))
 		return 0;
 	/* The port may have no users over IPv6, or none at the address picked from a list. */
-	p->doctor->reports_as_notes =
+	p->doctor->demotes_findings_to_notes =
 		p->family == AF_INET6 ||
 		(net && conflist_get_firewall(net->conflist).ingress.is_allow_list);
-	if (ip_is_set(&p->tunnel) && !p->doctor->reports_as_notes) {
+	if (ip_is_set(&p->vpn_ip) && !p->doctor->demotes_findings_to_notes) {
 		r = check_dnat_from_tunnel(p, c, ep, port, e);
 		if (r < 0)
 			return r;
-		p->doctor->reports_as_notes =
+		p->doctor->demotes_findings_to_notes =
 			true; /* the port may be meant only for the VPN's clients */
 	}
 	r = send_from_client(w, &clients[0], 0, e);
@@ -352,7 +354,7 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 	check_default_drop(p, w, CAUSE_PORT_BEHIND_FIREWALL, ep);
 	if (needs_relay)
 		return probe_from_relay(p, ep, &target, e);
-	if (w->proto == IPPROTO_TCP && ip_equal(&w->target_ip, &p->uplink))
+	if (w->proto == IPPROTO_TCP && ip_equal(&w->target_ip, &p->uplink_ip))
 		for (size_t i = 0; i < n_clients; i++)
 			check_reply_route(p, ep, &clients[i]);
 
@@ -370,8 +372,8 @@ static void check_container_port_listener(struct doctor *d, const struct sample_
 			       inventory_find_ip(ep, AF_INET), &listeners, NULL) == 0 &&
 	    !listeners.has_match && !listeners.is_on_other_address &&
 	    ip_is_set(&listeners.loopback_ip))
-		doctor_report(d, CAUSE_PORT_TO_LOOPBACK, cause_arg_int(port->host_port), ep->name,
-			      cause_arg_int(port->container_port),
+		doctor_report(d, CAUSE_PORT_TO_LOOPBACK, cause_arg_int(port->host_port),
+			      ep->display_name, cause_arg_int(port->container_port),
 			      portmappings_proto_name(port->proto));
 }
 
@@ -392,12 +394,12 @@ static int check_endpoint_published_ports(struct prober *p, const struct sample_
 		checked++;
 		if (p->family == AF_INET)
 			check_container_port_listener(p->doctor, c, ep, &ports[i]);
-		if (ip_is_set(&p->uplink) && !ip_is_loopback(&ports[i].host_ip) &&
-		    p->probes[c->engine]++ < PROBES_PER_ENGINE)
+		if (ip_is_set(&p->uplink_ip) && !ip_is_loopback(&ports[i].host_ip) &&
+		    p->n_probes_by_engine[c->engine]++ < PROBES_PER_ENGINE)
 			r = probe_published_port(p, c, ep, &ports[i], e);
 		if (r < 0)
 			return r;
-		p->doctor->reports_as_notes = false;
+		p->doctor->demotes_findings_to_notes = false;
 	}
 
 	return 0;
@@ -414,9 +416,9 @@ static int check_ports_of_family(struct doctor *d, const struct sample *s, uint8
 				     .inventory = d->inventory,
 				     .host_netns = -1,
 				     .server.netns = -1,
-				     .from_outside = true,
+				     .is_client_outside = true,
 				     .is_published_port = true,
-				     .keep_on_host = true } };
+				     .keeps_probes_on_host = true } };
 	int r = port_prober_open(&p, e);
 
 	for (size_t i = 0; r == 0 && i < s->count; i++)

@@ -27,7 +27,7 @@ void recheck_run_once(struct doctor *d, const struct doctor_check *check)
 	d->current_check = check->name;
 	if (check->run(d, &why) < 0)
 		doctor_fail_check(d, why.msg);
-	d->reports_as_notes = false;
+	d->demotes_findings_to_notes = false;
 }
 
 static bool has_same_networks(const struct store *old, const struct store *current)
@@ -44,11 +44,12 @@ static bool has_same_attachments(const struct attachment_inventory *old,
 				 const struct attachment_inventory *current)
 {
 	for (size_t i = 0; i < old->n_endpoints && i < current->n_endpoints; i++)
-		if (strcmp(old->endpoints[i]->owner_key, current->endpoints[i]->owner_key) != 0 ||
+		if (strcmp(old->endpoints[i]->owner_tag_key,
+			   current->endpoints[i]->owner_tag_key) != 0 ||
 		    strcmp(old->endpoints[i]->netns_path, current->endpoints[i]->netns_path) != 0 ||
 		    old->endpoints[i]->state != current->endpoints[i]->state ||
-		    json_array_size(old->endpoints[i]->resources) !=
-			    json_array_size(current->endpoints[i]->resources))
+		    json_array_size(old->endpoints[i]->host_resources) !=
+			    json_array_size(current->endpoints[i]->host_resources))
 			return false;
 
 	return old->n_endpoints == current->n_endpoints;

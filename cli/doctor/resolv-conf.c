@@ -196,7 +196,8 @@ static void check_moved_resolver(struct doctor *d, const struct sample_container
 		mode = docker_dns_get_mode(ep->netns_path);
 		if ((mode == DOCKER_DNS_CLOSED || mode == DOCKER_DNS_OWN_SERVERS) &&
 		    dns_query_fails(c, ep, server, "localhost"))
-			doctor_report(d, CAUSE_RESOLVER_MOVED, ep->name, cause_arg_ip(server));
+			doctor_report(d, CAUSE_RESOLVER_MOVED, ep->display_name,
+				      cause_arg_ip(server));
 	}
 }
 
@@ -226,17 +227,19 @@ static bool check_container_nameservers(struct doctor *d, const struct sample_co
 		return false;
 	/* Of the engines only Podman rewrites the file at a restart. */
 	if (conf->n_servers == 0 && c->engine == SAMPLE_PODMAN)
-		doctor_report(d, CAUSE_RESOLV_CONF_EMPTY, restart, ep->name);
+		doctor_report(d, CAUSE_RESOLV_CONF_EMPTY, restart, ep->display_name);
 	else if (conf->n_servers == 0)
 		doctor_report(d, CAUSE_RESOLV_CONF_EMPTY,
 			      "Create the container again, or add a nameserver line to that file.",
-			      ep->name);
+			      ep->display_name);
 	else if (ip_is_loopback(first) && !is_docker_resolver(first))
-		doctor_report(d, CAUSE_RESOLV_CONF_LOOPBACK, ep->name, cause_arg_ip(first));
+		doctor_report(d, CAUSE_RESOLV_CONF_LOOPBACK, ep->display_name, cause_arg_ip(first));
 	else if (dns_is_server_address(first)) /* on the host, so a restart changes nothing */
-		doctor_report(d, CAUSE_RESOLV_CONF_UNREACHED, ep->name, cause_arg_ip(first));
+		doctor_report(d, CAUSE_RESOLV_CONF_UNREACHED, ep->display_name,
+			      cause_arg_ip(first));
 	else
-		doctor_report(d, CAUSE_RESOLV_CONF_SILENT, restart, ep->name, cause_arg_ip(first));
+		doctor_report(d, CAUSE_RESOLV_CONF_SILENT, restart, ep->display_name,
+			      cause_arg_ip(first));
 
 	return true;
 }

@@ -52,16 +52,16 @@ static void check_dns_servers(struct doctor *d, const struct network *net)
 {
 	struct dns_servers servers = { .count = 0 };
 	const struct driver_options o = driver_options_get(net);
-	AUTO_FD int host = -1;
+	AUTO_FD int host_netns = -1;
 
 	if (net->internal || !o.dns_servers)
 		return;
-	host = netns_open_self(NULL);
-	if (host < 0)
+	host_netns = netns_open_self(NULL);
+	if (host_netns < 0)
 		return;
 	(void)dns_servers_add_text(&servers, o.dns_servers, NULL);
 	for (size_t i = 0; i < servers.count; i++) {
-		if (why_query_network_dns_server(host, net, &servers.list[i], "localhost") !=
+		if (why_query_network_dns_server(host_netns, net, &servers.list[i], "localhost") !=
 		    -ETIMEDOUT)
 			break;
 		report_address(d, CAUSE_NETWORK_SERVER_SILENT, net, &servers.list[i]);

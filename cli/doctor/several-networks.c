@@ -22,24 +22,27 @@ static struct view_network_access get_access_if_external(const struct network *n
 static void check_route_and_ports(struct doctor *d, const struct container_view *view,
 				  const struct network *net, const struct view_attachment *a)
 {
-	const struct view_network_access before = get_access_if_external(net);
+	const struct view_network_access access_if_external = get_access_if_external(net);
 	AUTO_FREE char *restart = why_format_restart_command(a->endpoint);
-	AUTO_FREE char *ports = view_format_ports(a->outside_ports);
-	const struct view_attachment *next;
+	AUTO_FREE char *ports = view_format_ports(a->ports_lost_if_closed);
+	const struct view_attachment *alternative;
 
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
-		if (view->egress_attachment[f] == a && before.egress != VIEW_CLOSED) {
-			next = container_view_find_next_route(view, f);
-			if (next)
+		if (view->egress_attachment[f] == a && access_if_external.egress != VIEW_CLOSED) {
+			alternative = container_view_find_next_route(view, f);
+			if (alternative)
 				doctor_report(d, CAUSE_ROUTE_ON_INTERNAL, restart,
-					      a->endpoint->name, a->network, next->label);
+					      a->endpoint->display_name, a->network,
+					      alternative->display_name);
 		}
 	}
-	if (json_array_size(a->outside_ports) > 0 && before.ingress != VIEW_CLOSED) {
-		next = container_view_find_next_ports(view);
-		if (next)
-			doctor_report(d, CAUSE_PORTS_ON_INTERNAL, restart, a->endpoint->name,
-				      a->network, next->label, ports);
+	if (json_array_size(a->ports_lost_if_closed) > 0 &&
+	    access_if_external.ingress != VIEW_CLOSED) {
+		alternative = container_view_find_next_ports(view);
+		if (alternative)
+			doctor_report(d, CAUSE_PORTS_ON_INTERNAL, restart,
+				      a->endpoint->display_name, a->network,
+				      alternative->display_name, ports);
 	}
 }
 
@@ -57,29 +60,30 @@ static void check_attachment(struct doctor *d, const struct network *net,
 			check_route_and_ports(d, &view, net, a);
 	unrestricted = container_view_find_list_bypass(&view, &restricted);
 	if (unrestricted)
-		doctor_report(d, CAUSE_ALLOW_LIST_BYPASS, ep->name, restricted->network,
-			      unrestricted->label);
+		doctor_report(d, CAUSE_ALLOW_LIST_BYPASS, ep->display_name, restricted->network,
+			      unrestricted->display_name);
 }
 
 /* An attachment that was made on an internal network has neither a default route nor ports. */
 static bool has_become_internal(const struct network *net, const struct inventory_endpoint *ep)
 {
 	return net->internal && ep->cache_entry &&
-	       !conflist_get_firewall(ep->cache_entry->conf).is_internal;
+	       !conflist_get_firewall(ep->cache_entry->add_conflist).is_internal;
 }
 
 int doctor_check_several_networks(struct doctor *d, struct err *)
 {
 	for (const struct network *net = d->store.networks;
 	     net < d->store.networks + d->store.n_networks; net++) {
-		const bool has_list = !net->internal &&
-				      conflist_get_firewall(net->conflist).egress.drops_unlisted;
+		const bool enforces_egress_list =
+			!net->internal &&
+			conflist_get_firewall(net->conflist).egress.drops_unlisted;
 		size_t n;
 		struct inventory_endpoint *const *endpoints =
 			inventory_network_endpoints(&d->inventory, net->name, &n);
 
 		for (size_t i = 0; i < n; i++)
-			if (has_list || has_become_internal(net, endpoints[i]))
+			if (enforces_egress_list || has_become_internal(net, endpoints[i]))
 				check_attachment(d, net, endpoints[i]);
 	}
 

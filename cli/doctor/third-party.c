@@ -252,10 +252,10 @@ static char *suggest_stopping_listener(const struct publish_port *port, const st
 {
 	char name[PORT_PROXY_NAME_SIZE];
 
-	port_proxy_get_podman_name(l->proxy_pid, name);
+	port_proxy_get_podman_name(l->engine_proxy_pid, name);
 	if (*name)
 		return fix_format("podman stop {1}", name);
-	if (socket_owner_is_program(l->proxy_pid, "docker-proxy"))
+	if (socket_owner_is_program(l->engine_proxy_pid, "docker-proxy"))
 		/* docker ps --filter publish matches container ports, not host ports. */
 		return xasprintf("docker stop $(docker ps --format '{{.ID}} {{.Ports}}' | "
 				 "sed -n 's|^\\([^ ]*\\) .*:%u->[0-9]*/%s.*|\\1|p')",
@@ -291,16 +291,17 @@ static bool report_port_conflict(const struct publish_port *port, const struct l
 	/* dockerd has bound the port for this container, so the listener is its own. */
 	if (ep->cache_entry && cache_entry_has_ports_reserved(ep->cache_entry))
 		return true;
-	if (ep->cache_entry && l->proxy_pid && is_own_docker_proxy(ep->cache_entry, l->proxy_pid))
+	if (ep->cache_entry && l->engine_proxy_pid &&
+	    is_own_docker_proxy(ep->cache_entry, l->engine_proxy_pid))
 		return true;
-	if (!l->proxy_pid)
+	if (!l->engine_proxy_pid)
 		(void)socket_owner_describe(l->inode, owner);
-	else if (port_proxy_describe_container(l->proxy_pid, ep->container_id, owner))
+	else if (port_proxy_describe_container(l->engine_proxy_pid, ep->container_id, owner))
 		return true;
 	fix = suggest_stopping_listener(port, l);
-	doctor_report(p->doctor, l->proxy_pid ? CAUSE_PORT_OF_ENGINE : CAUSE_PORT_OF_PROGRAM, fix,
-		      portmappings_proto_name(port->proto), cause_arg_int(port->host_port),
-		      ep->name, ep->network, owner);
+	doctor_report(p->doctor, l->engine_proxy_pid ? CAUSE_PORT_OF_ENGINE : CAUSE_PORT_OF_PROGRAM,
+		      fix, portmappings_proto_name(port->proto), cause_arg_int(port->host_port),
+		      ep->display_name, ep->network, owner);
 
 	return true;
 }
@@ -317,7 +318,7 @@ int doctor_check_published_ports(struct doctor *d, struct err *e)
 
 		for (size_t k = 0; k < net->options.count; k++)
 			if (strcmp(net->options.items[k].value, "routed") == 0 &&
-			    net->conflist_path && firewall.opens_unpublished)
+			    net->conflist_path && firewall.opens_unpublished_ports)
 				doctor_report(d,
 					      net->origin == NETWORK_PODMAN
 						      ? CAUSE_PODMAN_PORTS_OPEN
@@ -352,8 +353,8 @@ static bool report_vxlan_port_conflict(const struct publish_port *port, const st
 	AUTO_FREE char *fix = NULL;
 
 	/* The kernel's own socket has no process, and all VXLAN devices share it. */
-	if (l->proxy_pid)
-		(void)port_proxy_describe_container(l->proxy_pid, "", owner);
+	if (l->engine_proxy_pid)
+		(void)port_proxy_describe_container(l->engine_proxy_pid, "", owner);
 	else if (!socket_owner_describe(l->inode, owner))
 		return false;
 	fix = suggest_stopping_listener(port, l);

@@ -356,7 +356,7 @@ int doctor_check_mtu(struct doctor *d, struct err *e)
 
 		/* The firewall plugin does MSS clamping. */
 		if (!net->internal && net->conflist_path && is_bridge_network(net) &&
-		    !conflist_get_firewall(net->conflist).exists &&
+		    !conflist_get_firewall(net->conflist).has_firewall_config &&
 		    link_get(d->route_nl, net->bridge_or_parent, &bridge, NULL) == 0 &&
 		    bridge.mtu > uplink.mtu)
 			doctor_report(d, CAUSE_BRIDGE_MTU, net->bridge_or_parent, net->name,
@@ -381,10 +381,10 @@ static bool report_incomplete_attachment(struct doctor *d, const struct inventor
 		return true;
 	if (gaps.missing_part)
 		doctor_report_as(d, difference_get_check_name(gaps.missing_part, ep->network),
-				 gaps.cause, ep->name, gaps.missing_part, ep->network,
-				 gaps.reopening_clause);
+				 gaps.cause, ep->display_name, gaps.missing_part, ep->network,
+				 gaps.repair_reopens_clause);
 	else if (inside_is_closed(&gaps.container_state))
-		doctor_report(d, CAUSE_CONTAINER_CLOSED, ep->name, gaps.reopening_text,
+		doctor_report(d, CAUSE_CONTAINER_CLOSED, ep->display_name, gaps.repair_reopens_text,
 			      ep->network);
 
 	return gaps.missing_part;
@@ -434,11 +434,11 @@ static bool check_attachments_complete(struct doctor *d, const struct network *n
 							    endpoints[i]);
 		if (signature && json_object_get(passed_signatures, signature))
 			continue;
-		env.plugin_env.bridge_checked =
-			json_equal(endpoints[i]->cache_entry->conf, passed_conf);
+		env.plugin_env.bridge_lists_just_checked =
+			json_equal(endpoints[i]->cache_entry->add_conflist, passed_conf);
 		r = container_check_attachment(&env, &d->store, endpoints[i]->cache_entry, &why);
 		if (r >= 0)
-			passed_conf = endpoints[i]->cache_entry->conf;
+			passed_conf = endpoints[i]->cache_entry->add_conflist;
 		if (r == -ESTALE && report_incomplete_attachment(d, endpoints[i]))
 			return true;
 		if (has_check_failed(endpoints[i], r))
@@ -538,34 +538,37 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 				 const struct inventory_endpoint *ep, const struct why *w,
 				 struct err *e)
 {
-	const struct trace_drop *drop = &w->packet.drop;
-	const bool legacy = doctor_is_legacy_drop(w);
-	const bool chain = drop->found && drop->netns_index == 1 && w->doctor_check &&
-			   strcmp(w->doctor_check, "forward-chains") == 0;
+	const struct trace_drop *drop = &w->probe_packet.drop;
+	const bool is_iptables_legacy = doctor_is_legacy_drop(w);
+	const bool is_forward_chain_drop = drop->found && drop->probe_path_netns_index == 1 &&
+					   w->doctor_check &&
+					   strcmp(w->doctor_check, "forward-chains") == 0;
 	const struct trace_drop forward = rule_make_filter_chain(w->target_ip.family, "FORWARD");
-	struct suggested_rule rule = { .chain = legacy ? &forward : drop,
-				       .tool = legacy ? RULE_TOOL_LEGACY : RULE_TOOL_OF_CHAIN,
+	struct suggested_rule rule = { .traced_drop = is_iptables_legacy ? &forward : drop,
+				       .tool = is_iptables_legacy ? RULE_TOOL_LEGACY
+								  : RULE_TOOL_OF_CHAIN,
 				       .inserts_before_drop = true };
 	AUTO_FREE char *text = NULL, *accept = NULL;
 	char buf[IFNAMSIZ];
 	uint32_t mark;
 	int r = ruleset_get_mark(d->nft, 0, &mark, e);
 
-	if (r < 0 || w->is_rule_for_some_targets)
+	if (r < 0 || w->blamed_rule_matches_daddr)
 		return r;
-	if (!legacy && !chain) {
-		text = xasprintf("%s of %s does not reach the outside%s: %s", ep->name, net->name,
-				 w->target_ip.family == AF_INET6 ? " by IPv6" : "", w->cause);
+	if (!is_iptables_legacy && !is_forward_chain_drop) {
+		text = xasprintf("%s of %s does not reach the outside%s: %s", ep->display_name,
+				 net->name, w->target_ip.family == AF_INET6 ? " by IPv6" : "",
+				 w->cause);
 		doctor_add_finding(d, w->doctor_check, false, text, w->fix);
-	} else if (!conflist_get_firewall(net->conflist).exists) {
+	} else if (!conflist_get_firewall(net->conflist).has_firewall_config) {
 		/* Only the firewall plugin sets the mark. */
 		accept = suggest_bridge_egress_rules(rule, network_gateway_ifname(net, buf));
 		doctor_report(d, CAUSE_UNMARKED, accept, net->name);
 	} else {
 		rule.mark = mark;
 		accept = rule_format_command(&rule);
-		doctor_report(d, legacy ? CAUSE_LEGACY_DROPS : CAUSE_CHAIN_DROPS, accept,
-			      drop->chain, nft_family_name(drop->family), drop->table);
+		doctor_report(d, is_iptables_legacy ? CAUSE_LEGACY_DROPS : CAUSE_CHAIN_DROPS,
+			      accept, drop->chain, nft_family_name(drop->family), drop->table);
 	}
 
 	return 0;
@@ -576,12 +579,12 @@ static bool is_routed_elsewhere(const struct doctor *d, const struct inventory_e
 				uint8_t family)
 {
 	AUTO(container_view_clear) struct container_view view = { 0 };
-	const struct view_attachment *route;
+	const struct view_attachment *egress;
 
 	(void)container_view_load(&d->store, &d->inventory, ep, &view);
-	route = view.egress_attachment[view_family_of(family)];
+	egress = view.egress_attachment[view_family_of(family)];
 
-	return route && route->endpoint != ep;
+	return egress && egress->endpoint != ep;
 }
 
 /* `nerdctl network create --ipv6` writes a config without an IPv6 default route.  A closed container has a note. */
@@ -613,13 +616,13 @@ static int check_network_egress(struct doctor *d, const struct network *net, uin
 		if (r < 0)
 			return r == -EAFNOSUPPORT ? 0 : r;
 		/* The check "kernel" has the fix for a missing feature. */
-		if (w.packet.trace_error == -ENOSYS)
+		if (w.probe_packet.trace_error == -ENOSYS)
 			doctor_skip_check(d, "this kernel cannot trace packets");
-		if (w.outcome == WHY_CONNECTS || w.packet.trace_error == -ENOSYS ||
-		    is_allow_list_rule(&w.packet.drop))
+		if (w.outcome == WHY_CONNECTS || w.probe_packet.trace_error == -ENOSYS ||
+		    is_allow_list_rule(&w.probe_packet.drop))
 			return 0;
-		if (w.packet.trace_error < 0)
-			return err_msg(e, -w.packet.trace_error, "%s", w.cause);
+		if (w.probe_packet.trace_error < 0)
+			return err_msg(e, -w.probe_packet.trace_error, "%s", w.cause);
 		/*
 		 * A container with its own route, such as a VPN's, says nothing about the others.
 		 */
@@ -634,7 +637,7 @@ static int check_network_egress(struct doctor *d, const struct network *net, uin
 static bool is_without_default_route(const struct network *net)
 {
 	return net->origin == NETWORK_PODMAN &&
-	       conflist_get_firewall(net->conflist).has_internal_false;
+	       conflist_get_firewall(net->conflist).is_explicitly_not_internal;
 }
 
 bool doctor_network_has_egress(const struct network *net)
@@ -697,7 +700,7 @@ int doctor_check_egress(struct doctor *d, struct err *e)
 	if (!doctor_has_error(d, NULL))
 		check_host_default_route(d);
 	/* The host's firewall may restrict a network further than its list does. */
-	d->reports_as_notes = true;
+	d->demotes_findings_to_notes = true;
 
 	return check_egress_of_networks(d, true, e);
 }
@@ -707,7 +710,7 @@ int doctor_check_egress(struct doctor *d, struct err *e)
 /* A command that accepts the frames within @bridge in the chain that dropped the probe of @w. */
 static char *suggest_neighbour_rule(const struct why *w, const char *bridge)
 {
-	const struct suggested_rule rule = { .chain = &w->packet.drop,
+	const struct suggested_rule rule = { .traced_drop = &w->probe_packet.drop,
 					     .inserts_before_drop = true,
 					     .iifname = bridge,
 					     .oifname = bridge };
@@ -738,17 +741,17 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 				  HOST_PORT, to->netns_path, &w, e);
 		if (r < 0)
 			return r;
-		if (w.packet.trace_error == -ENOSYS)
+		if (w.probe_packet.trace_error == -ENOSYS)
 			doctor_skip_check(d, "this kernel cannot trace packets");
-		if (w.packet.drop.found && w.packet.drop.netns_index == 1 &&
-		    !is_allow_list_rule(&w.packet.drop)) {
+		if (w.probe_packet.drop.found && w.probe_packet.drop.probe_path_netns_index == 1 &&
+		    !is_allow_list_rule(&w.probe_packet.drop)) {
 			AUTO_FREE char *fix = suggest_neighbour_rule(&w, net->bridge_or_parent);
 
-			doctor_report(d, CAUSE_BRIDGE_NETFILTER, fix, from->name, to->name,
-				      net->name, w.cause);
+			doctor_report(d, CAUSE_BRIDGE_NETFILTER, fix, from->display_name,
+				      to->display_name, net->name, w.cause);
 		} else if (doctor_is_legacy_drop(&w)) {
-			doctor_report(d, CAUSE_BRIDGE_LEGACY_DROPS, from->name, to->name,
-				      net->name);
+			doctor_report(d, CAUSE_BRIDGE_LEGACY_DROPS, from->display_name,
+				      to->display_name, net->name);
 		}
 	}
 
@@ -772,16 +775,18 @@ static void check_own_name_resolves(struct doctor *d, const struct inventory_end
 		return;
 	if (r < 0 && dns_server_check(server.family, NULL) >= 0 &&
 	    why_probe_udp(d->env, &d->store, &d->inventory, ep, &server, 53, NULL, &w, NULL) == 0 &&
-	    (w.packet.drop.found || doctor_is_legacy_drop(&w)))
-		doctor_report(d, CAUSE_NAMES_DROPPED, w.fix, ep->name, ep->network,
+	    (w.probe_packet.drop.found || doctor_is_legacy_drop(&w)))
+		doctor_report(d, CAUSE_NAMES_DROPPED, w.fix, ep->display_name, ep->network,
 			      cause_arg_ip(&server), w.cause);
 	else if (r > 0)
-		doctor_report(d, CAUSE_NAMES_WRONG, ep->name, ep->network, cause_arg_ip(&server));
+		doctor_report(d, CAUSE_NAMES_WRONG, ep->display_name, ep->network,
+			      cause_arg_ip(&server));
 	else if (dns_server_check(server.family, NULL) < 0)
-		doctor_report(d, CAUSE_NAMES_INCOMPLETE, ep->name, ep->network,
+		doctor_report(d, CAUSE_NAMES_INCOMPLETE, ep->display_name, ep->network,
 			      cause_arg_ip(&server));
 	else
-		doctor_report(d, CAUSE_NAMES_SILENT, ep->name, ep->network, cause_arg_ip(&server));
+		doctor_report(d, CAUSE_NAMES_SILENT, ep->display_name, ep->network,
+			      cause_arg_ip(&server));
 }
 
 /* Queries from one container per network, unless an earlier error would explain a failure. */

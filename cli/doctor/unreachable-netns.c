@@ -14,7 +14,7 @@
 /* Whether the attachment's ports have their rules.  Those of the iptables backend are not compared. */
 static bool has_port_rules(const struct doctor *d, const struct inventory_endpoint *ep)
 {
-	const json_t *portmap = conflist_find_plugin(ep->cache_entry->conf, "portmap");
+	const json_t *portmap = conflist_find_plugin(ep->cache_entry->add_conflist, "portmap");
 	struct owner owner;
 	const struct publish p = { .owner = &owner,
 				   .network = ep->network,
@@ -54,6 +54,7 @@ void unreachable_netns_report(struct doctor *d)
 			doctor_report(d,
 				      lacks_port_rules(d, ep) ? CAUSE_UNREACHABLE_PORTS
 							      : CAUSE_UNREACHABLE_NETNS,
-				      ep->name, ep->network, cache_entry_netns(ep->cache_entry));
+				      ep->display_name, ep->network,
+				      cache_entry_netns(ep->cache_entry));
 	}
 }

@@ -22,18 +22,18 @@
 static const struct daemon {
 	const char *comm;
 	const char *argument; /* that the daemon has, unlike a short run of the same program */
-	bool is_shared_name;  /* other projects have a program of that name */
-	bool follows_file;    /* it runs its program file again when that is replaced */
+	bool other_projects_use_name; /* other projects have a program of that name */
+	bool reexecs_when_replaced;   /* it runs its program file again when that is replaced */
 } daemons[] = {
 	{ "heddle-docker" },
 	{ "heddle-docker-n" }, /* heddle-docker-names; the kernel keeps 15 characters */
 	{ "heddle-users" },
 	{ "heddle", .argument = "--watch" },
-	{ "netd", .is_shared_name = true },
-	{ "dhcp", .argument = "daemon", .is_shared_name = true },
-	{ "heddle-log", .follows_file = true },
-	{ "heddle-names", .follows_file = true },
-	{ "ports-keeper", .follows_file = true },
+	{ "netd", .other_projects_use_name = true },
+	{ "dhcp", .argument = "daemon", .other_projects_use_name = true },
+	{ "heddle-log", .reexecs_when_replaced = true },
+	{ "heddle-names", .reexecs_when_replaced = true },
+	{ "ports-keeper", .reexecs_when_replaced = true },
 };
 
 static bool has_argument(pid_t pid, const char *argument)
@@ -108,7 +108,7 @@ static void check_daemon(struct doctor *d, pid_t pid, const struct daemon *daemo
 	const struct version own_version = version_parse(heddle_version);
 	char path[64], program[PATH_MAX] = "", cgroups[PATH_MAX], text[VERSION_STRLEN];
 	const char *version, *unit;
-	struct version running;
+	struct version running_version;
 	AUTO_FD int fd = -1;
 	char *deleted;
 	bool is_old;
@@ -117,23 +117,24 @@ static void check_daemon(struct doctor *d, pid_t pid, const struct daemon *daemo
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 || readlink(path, program, sizeof(program) - 1) < 0)
 		return;
-	running = build_id_read_version(fd);
+	running_version = build_id_read_version(fd);
 	deleted = strstr(program, " (deleted)");
 	if (deleted)
 		*deleted = '\0';
 	/* Builds of shallow clones all have the distance 0, so only the replaced file shows their order. */
-	is_old = version_cmp(&running, &own_version) < 0 ||
-		 (deleted && running.commit != own_version.commit);
-	if (!is_old || (daemon->is_shared_name && !is_heddle_binary(fd)))
+	is_old = version_cmp(&running_version, &own_version) < 0 ||
+		 (deleted && running_version.commit != own_version.commit);
+	if (!is_old || (daemon->other_projects_use_name && !is_heddle_binary(fd)))
 		return;
 
 	/* No release before 2.1.0 has a version note. */
-	version = version_is_known(&running) ? version_format(&running, text) : "2.0.0";
+	version = version_is_known(&running_version) ? version_format(&running_version, text)
+						     : "2.0.0";
 	if (!deleted) {
 		doctor_report(d, CAUSE_OLD_PROGRAM, program, version, heddle_version);
 		return;
 	}
-	if (daemon->follows_file) {
+	if (daemon->reexecs_when_replaced) {
 		doctor_report(d, CAUSE_OLD_HELPER, program, version, heddle_version);
 		return;
 	}

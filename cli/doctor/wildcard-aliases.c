@@ -42,7 +42,7 @@ static void check_zone_entry(struct doctor *d, const struct dns_zone *zone,
 			     const struct zone_entry *entry)
 {
 	for (const char **name = entry->names; *name; name++)
-		if (strchr(*name, '*') && !entry->draining &&
+		if (strchr(*name, '*') && !entry->is_stopping_or_unhealthy &&
 		    if_nametoindex(entry->host_ifname) > 0)
 			check_alias(d, zone, container_name_strip_mark(entry->names[0]), *name);
 }

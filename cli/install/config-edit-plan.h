@@ -41,7 +41,7 @@ struct install_plan {
 	char **notes; /* manual steps to show to the user */
 	size_t n_notes;
 	const struct network
-		*bridge_net_to_remove; /* --undo removes its bridge if unused; NULL: none */
+		*undo_removes_bridge_of; /* --undo removes its bridge if unused; NULL: none */
 	/* Changes to the running host, or NULL: before any file is changed, and after one was. */
 	int (*pre_apply)(struct err *e);
 	int (*post_apply)(struct err *e);

@@ -146,7 +146,8 @@ char *containerd_find_overriding_import(const char *settings, const char *plugin
 {
 	AUTO_FREE char *list = containerd_get_cri_value(settings, CRI_CNI_KEY("", "bin_dirs"));
 	AUTO_FREE char *single_dir = containerd_get_cri_value(settings, CRI_CNI_KEY("", "bin_dir"));
-	AUTO_FREE char *networks = containerd_get_cri_value(settings, CRI_CNI_KEY("", "conf_dir"));
+	AUTO_FREE char *dumped_conf_dir =
+		containerd_get_cri_value(settings, CRI_CNI_KEY("", "conf_dir"));
 	AUTO_FREE char *dirs = containerd_get_plugin_dirs(settings);
 	char *overriding = NULL;
 
@@ -157,9 +158,9 @@ char *containerd_find_overriding_import(const char *settings, const char *plugin
 	if (list && single_dir && !toml_first_string_equals(single_dir, ""))
 		overriding = containerd_find_import(settings, "bin_dir");
 	/* A disabled CRI plugin has no settings in the dump. */
-	if (overriding || !dirs || !networks ||
+	if (overriding || !dirs || !dumped_conf_dir ||
 	    (toml_first_string_equals(dirs, plugin_dir) &&
-	     toml_first_string_equals(networks, conf_dir)))
+	     toml_first_string_equals(dumped_conf_dir, conf_dir)))
 		return overriding;
 
 	return containerd_find_import(settings, "cri");

@@ -63,7 +63,7 @@ static char *get_installed_value(const struct config_edit *edit, struct toml_key
 
 /* The CRI plugin's table name by config version.  A file without a version is version 1. */
 struct containerd_version {
-	const char *version, *cri;
+	const char *version, *cri_table;
 	/* Whether bin_dirs replaces bin_dir: always, or only since containerd 2.1. */
 	bool has_bin_dirs, may_have_bin_dirs;
 };
@@ -137,17 +137,17 @@ static int choose_cri_table(const struct config_edit *edit, const struct contain
 			    struct err *e)
 {
 	static const struct containerd_version unmigrated = { "1", CRI_TABLE_V3, false, true };
-	AUTO_FREE char *dumped = NULL, *earlier = NULL;
+	AUTO_FREE char *dumped_version = NULL, *old_v3_conf_dir = NULL;
 	const int r = containerd_parse_config_version(edit->new_text, ret, e);
 
 	if (r < 0 || strcmp((*ret)->version, "1") != 0)
 		return r;
 	if (edit->undo_dump)
-		(void)toml_get(edit->undo_dump, &version_key, &dumped, NULL);
+		(void)toml_get(edit->undo_dump, &version_key, &dumped_version, NULL);
 	else if (edit->old_text)
-		(void)toml_get(edit->old_text, &CRI_CNI_KEY(CRI_TABLE_V3, "conf_dir"), &earlier,
-			       NULL);
-	if (earlier || (dumped && strcmp(dumped, "3") == 0))
+		(void)toml_get(edit->old_text, &CRI_CNI_KEY(CRI_TABLE_V3, "conf_dir"),
+			       &old_v3_conf_dir, NULL);
+	if (old_v3_conf_dir || (dumped_version && strcmp(dumped_version, "3") == 0))
 		*ret = &unmigrated;
 
 	return 0;
@@ -188,9 +188,9 @@ static char *format_dir_array(const struct strlist *dirs)
  * Returns the new bin_dirs, owned by the caller: @own_dir, and then the user's directories.
  *
  * @installed: the value in heddle's line, which the user may have edited; or NULL
- * @single, @list: the file's original bin_dir and bin_dirs, or NULL
+ * @bin_dir, @list: the file's original bin_dir and bin_dirs, or NULL
  */
-static char *merge_plugin_dirs(const char *own_dir, const char *installed, const char *single,
+static char *merge_plugin_dirs(const char *own_dir, const char *installed, const char *bin_dir,
 			       const char *list)
 {
 	AUTO(strlist_clear) struct strlist dirs = { 0 }, present = { 0 };
@@ -202,7 +202,7 @@ static char *merge_plugin_dirs(const char *own_dir, const char *installed, const
 	strlist_add(&dirs, own_dir);
 	for (size_t i = has_moved ? 1 : 0; i < present.count; i++)
 		strlist_add(&dirs, present.items[i]);
-	toml_list_strings(single, &dirs);
+	toml_list_strings(bin_dir, &dirs);
 	if (has_moved)
 		toml_list_strings(list, &dirs);
 
@@ -213,27 +213,27 @@ static char *merge_plugin_dirs(const char *own_dir, const char *installed, const
 static int set_plugin_dir(struct config_edit *edit, const struct containerd_version *v,
 			  const char *dir, struct err *e)
 {
-	const struct toml_key list_key = CRI_CNI_KEY(v->cri, "bin_dirs");
-	const struct toml_key single_key = CRI_CNI_KEY(v->cri, "bin_dir");
+	const struct toml_key list_key = CRI_CNI_KEY(v->cri_table, "bin_dirs");
+	const struct toml_key single_key = CRI_CNI_KEY(v->cri_table, "bin_dir");
 	AUTO_FREE char *dumped_list = containerd_get_cri_value(edit->undo_dump, list_key);
 	AUTO_FREE char *installed = get_installed_value(edit, list_key);
 	AUTO_FREE char *own_dir = xasprintf("\"%s\"", dir);
-	AUTO_FREE char *list = NULL, *single = NULL, *merged = NULL;
+	AUTO_FREE char *list = NULL, *bin_dir = NULL, *merged = NULL;
 	const bool may_read_list = dumped_list || !edit->undo_dump;
 	bool uses_list, has_single;
 	int r;
 
 	(void)toml_get(edit->new_text, &list_key, &list, NULL);
-	(void)toml_get(edit->new_text, &single_key, &single, NULL);
+	(void)toml_get(edit->new_text, &single_key, &bin_dir, NULL);
 	uses_list = v->has_bin_dirs || list || installed ||
-		    (v->may_have_bin_dirs && !single && dumped_list);
+		    (v->may_have_bin_dirs && !bin_dir && dumped_list);
 	if (!uses_list || !may_read_list)
 		return containerd_set_config_key(&edit->new_text, &single_key, own_dir, e);
 
-	has_single = single && !toml_first_string_equals(single, "");
+	has_single = bin_dir && !toml_first_string_equals(bin_dir, "");
 	if (!has_single && !installed && toml_first_string_equals(list, dir))
 		return 0;
-	merged = merge_plugin_dirs(own_dir, installed, single, list);
+	merged = merge_plugin_dirs(own_dir, installed, bin_dir, list);
 	r = containerd_set_config_key(&edit->new_text, &list_key, merged, e);
 	if (r < 0 || !has_single)
 		return r;
@@ -280,17 +280,17 @@ static int set_runtime(struct config_edit *edit, const char *table, const struct
 static int edit_config(const struct host_paths *env, const struct install_options *o,
 		       struct config_edit *edit, struct err *e)
 {
-	AUTO_FREE char *networks = xasprintf("\"%s\"", env->conf_dir);
+	AUTO_FREE char *conf_dir = xasprintf("\"%s\"", env->conf_dir);
 	const struct containerd_version *v = containerd_versions;
 	int r = choose_cri_table(edit, &v, e);
 
 	if (r == 0)
 		r = set_plugin_dir(edit, v, o->plugin_dir, e);
 	if (r == 0)
-		r = containerd_set_config_key(&edit->new_text, &CRI_CNI_KEY(v->cri, "conf_dir"),
-					      networks, e);
+		r = containerd_set_config_key(&edit->new_text,
+					      &CRI_CNI_KEY(v->cri_table, "conf_dir"), conf_dir, e);
 	if (r == 0)
-		r = set_runtime(edit, v->cri, o, e);
+		r = set_runtime(edit, v->cri_table, o, e);
 
 	return r;
 }
@@ -363,20 +363,20 @@ static void check_effect(const struct host_paths *env, const struct install_opti
 			 const char *dump, struct install_plan *p)
 {
 	AUTO_FREE char *dirs = containerd_get_plugin_dirs(dump);
-	AUTO_FREE char *networks = containerd_get_cri_value(dump, CRI_CNI_KEY("", "conf_dir"));
+	AUTO_FREE char *conf_dir = containerd_get_cri_value(dump, CRI_CNI_KEY("", "conf_dir"));
 	AUTO_FREE char *binary = containerd_get_cri_value(dump, CRI_BINARY_KEY(""));
 	AUTO_FREE char *wrapper = xasprintf("%s-runc", o->heddle_path);
 
-	if (!dirs || !networks) {
+	if (!dirs || !conf_dir) {
 		install_plan_note_unverified(
 			p, "containerd shows no settings of a disabled CRI plugin");
 	} else if (!toml_first_string_equals(dirs, o->plugin_dir) ||
-		   !toml_first_string_equals(networks, env->conf_dir)) {
+		   !toml_first_string_equals(conf_dir, env->conf_dir)) {
 		p->refusal_reason = xasprintf(
 			"containerd would ignore heddle's lines in " CONTAINERD_CONFIG
 			", and use the plugins in %s and the networks in %s: give the file the "
 			"version and the table names that containerd config default prints",
-			dirs, networks);
+			dirs, conf_dir);
 	} else if (o->drains_before_stop && !toml_first_string_equals(binary, wrapper)) {
 		AUTO_FREE char *import = containerd_find_import(dump, "BinaryName")
 						 ?: containerd_find_import(dump, "cri");
@@ -512,13 +512,13 @@ static void warn_of_removed_dirs(const struct config_edit *edit)
 	AUTO_FREE char *installed = get_installed_value(edit, CRI_CNI_KEY("", "bin_dirs"));
 	AUTO_FREE char *list =
 		containerd_get_cri_value(edit->undo_text, CRI_CNI_KEY("", "bin_dirs"));
-	AUTO_FREE char *single =
+	AUTO_FREE char *bin_dir =
 		containerd_get_cri_value(edit->undo_text, CRI_CNI_KEY("", "bin_dir"));
 	AUTO(strlist_clear) struct strlist present = { 0 }, original = { 0 };
 
 	toml_list_strings(installed, &present);
 	toml_list_strings(list, &original);
-	toml_list_strings(single, &original);
+	toml_list_strings(bin_dir, &original);
 	for (size_t i = 1; i < present.count; i++)
 		if (!has_dir(&original, present.items[i]))
 			notice_warn("the directory %s is removed with heddle's bin_dirs line "

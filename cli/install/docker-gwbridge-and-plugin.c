@@ -235,7 +235,7 @@ int install_gwbridge(const struct install_options *o, bool json, struct err *e)
 	AUTO_JSON json_t *doc = NULL;
 	int r = gwbridge_get_state(&g, e);
 
-	if (r == 0 && o->write && g.state != INSTALL_UP_TO_DATE) {
+	if (r == 0 && o->applies_changes && g.state != INSTALL_UP_TO_DATE) {
 		outcome = "written";
 		r = gwbridge_create_with_ipv6(&g, e);
 	} else if (r == 0 && o->undo && g.has_heddle_label) {
@@ -256,7 +256,7 @@ int install_gwbridge(const struct install_options *o, bool json, struct err *e)
 		putchar('\n');
 		return 0;
 	}
-	if (o->write || o->undo)
+	if (o->applies_changes || o->undo)
 		printf(DOCKER_GWBRIDGE ": %s\n", outcome);
 	else if (g.state == INSTALL_UP_TO_DATE)
 		printf("Docker's network " DOCKER_GWBRIDGE " has IPv6\n");
@@ -265,7 +265,7 @@ int install_gwbridge(const struct install_options *o, bool json, struct err *e)
 		       " %s\nheddle install --engine docker --ipv6 --write creates it with "
 		       "IPv6\n",
 		       g.state == INSTALL_MISSING ? "is missing" : "has no IPv6");
-	if (o->write && run_docker(get_version, &version, NULL) == 0 &&
+	if (o->applies_changes && run_docker(get_version, &version, NULL) == 0 &&
 	    atoi(version) < DOCKER_WITH_IPV6_NAT)
 		printf("Docker %.*s masquerades IPv6 only with \"experimental\": true and "
 		       "\"ip6tables\": true in /etc/docker/daemon.json\n",
@@ -291,11 +291,11 @@ static int swarm_plugin_find_dir(const char *program, char ret[PATH_MAX], struct
 {
 	static const char *const places[] = { "../lib/heddle/docker-plugin", "docker-plugin" };
 	const char *slash = strrchr(program, '/');
-	const int dir = slash ? (int)(slash - program) : 0;
+	const int dir_len = slash ? (int)(slash - program) : 0;
 	char path[PATH_MAX];
 
 	for (size_t i = 0; i < ARRAY_SIZE(places); i++) {
-		snprintf(path, sizeof(path), "%.*s/%s", dir, program, places[i]);
+		snprintf(path, sizeof(path), "%.*s/%s", dir_len, program, places[i]);
 		if (realpath(path, ret))
 			return 0;
 	}
@@ -303,7 +303,7 @@ static int swarm_plugin_find_dir(const char *program, char ret[PATH_MAX], struct
 	return err_msg(e, ENOENT,
 		       "the directory of the Docker plugin, %.*s/%s, is missing: install "
 		       "the package heddle-netd, or make install",
-		       dir, program, places[0]);
+		       dir_len, program, places[0]);
 }
 
 static int swarm_plugin_get_state(const char *program, struct install_swarm *s, struct err *e)
@@ -455,7 +455,7 @@ int install_swarm(const struct install_options *o, bool json, struct err *e)
 
 	if (r < 0)
 		return r;
-	if (o->write && (s.state != INSTALL_UP_TO_DATE || !s.enabled)) {
+	if (o->applies_changes && (s.state != INSTALL_UP_TO_DATE || !s.enabled)) {
 		outcome = "written";
 		r = swarm_plugin_create(&s, e);
 	} else if (o->undo && s.state != INSTALL_MISSING) {
@@ -475,7 +475,7 @@ int install_swarm(const struct install_options *o, bool json, struct err *e)
 		putchar('\n');
 		return 0;
 	}
-	if (o->write || o->undo)
+	if (o->applies_changes || o->undo)
 		printf(SWARM_PLUGIN ": %s\n", outcome);
 	else if (s.state == INSTALL_UP_TO_DATE && s.enabled)
 		printf("Docker's plugin " SWARM_PLUGIN " is as it should be\n");
@@ -484,7 +484,7 @@ int install_swarm(const struct install_options *o, bool json, struct err *e)
 		       " %s (source: %s)\nheddle install --engine docker --swarm --write "
 		       "installs and enables it\n",
 		       describe_unusable_plugin(&s), s.dir);
-	if (o->write)
+	if (o->applies_changes)
 		printf("To use a heddle network for services, run once on a manager: "
 		       "heddle docker-join --swarm --run NETWORK\n");
 

@@ -36,12 +36,12 @@ static char *format_daemon_json(const char *default_runtime, const char *path)
 }
 
 struct daemon_json {
-	const char *text;	/* the present file; NULL: none */
-	const json_t *config;	/* parsed; NULL if it is missing or invalid */
-	const char *wrapper;	/* the path of heddle-runc */
-	const char *drain_text; /* the file of --write */
-	const char *alias_text; /* the file that --undo leaves for existing containers */
-	bool is_ours;		/* the present file is one of those two; heddle changes no other */
+	const char *text;		  /* the present file; NULL: none */
+	const json_t *config;		  /* parsed; NULL if it is missing or invalid */
+	const char *wrapper_path;	  /* the path of heddle-runc */
+	const char *wrapper_default_text; /* the file of --write */
+	const char *runc_alias_text;	  /* the file that --undo leaves for existing containers */
+	bool is_ours; /* the present file is one of those two; heddle changes no other */
 };
 
 static const json_t *get_runtime(const struct daemon_json *file)
@@ -101,13 +101,14 @@ static int plan_write(const struct install_options *o, const struct daemon_json 
 				     "dockerd has no dump of its configuration; after the reload, "
 				     "docker info shows the default runtime " RUNC_WRAPPER);
 	if (!file->is_ours && is_wrapper_default(file) &&
-	    strcmp(json_text(get_runtime(file), "path"), file->wrapper) == 0) {
+	    strcmp(json_text(get_runtime(file), "path"), file->wrapper_path) == 0) {
 		install_plan_add_shared_file(p, o->root_dir, DOCKERD_CONFIG, file->text, file->text,
 					     file->text);
 		p->files[p->n_files - 1].own_lines = "\"default-runtime\": \"" RUNC_WRAPPER "\"\n";
 		return 0;
 	}
-	r = install_plan_add_owned_file(p, o->root_dir, DOCKERD_CONFIG, file->drain_text, false, e);
+	r = install_plan_add_owned_file(p, o->root_dir, DOCKERD_CONFIG, file->wrapper_default_text,
+					false, e);
 	if (r == 0 && file->is_ours && !is_wrapper_default(file))
 		p->files[p->n_files - 1].state = INSTALL_OUTDATED;
 
@@ -187,31 +188,31 @@ static char *describe_runtime_users(const struct install_options *o)
 			 n > MAX_NAMED_CONTAINERS ? " and others" : "");
 }
 
-/* Fails with the edit that the administrator's own file needs, if it needs one.  @users: from describe_runtime_users() */
+/* Fails with the edit that the administrator's own file needs, if it needs one.  @keep_reason: from describe_runtime_users() */
 static int check_foreign_file_undone(const struct install_options *o,
-				     const struct daemon_json *file, const char *users,
+				     const struct daemon_json *file, const char *keep_reason,
 				     struct err *e)
 {
 	if (!get_runtime(file))
 		return 0;
-	if (users && !is_wrapper_default(file)) {
-		if (strcmp(json_text(get_runtime(file), "path"), file->wrapper) != 0)
+	if (keep_reason && !is_wrapper_default(file)) {
+		if (strcmp(json_text(get_runtime(file), "path"), file->wrapper_path) != 0)
 			return 0;
 		return err_msg(e, EEXIST,
 			       "%s" DOCKERD_CONFIG " was edited, or not written by heddle install: "
 			       "set the path of " RUNC_WRAPPER
 			       " in \"runtimes\" to \"runc\", then run "
 			       "systemctl reload docker. Keep that runtime, because %s",
-			       o->root_dir, users);
+			       o->root_dir, keep_reason);
 	}
-	if (users)
+	if (keep_reason)
 		return err_msg(e, EEXIST,
 			       "%s" DOCKERD_CONFIG
 			       " was edited, or not written by heddle install: remove " RUNC_WRAPPER
 			       " from \"default-runtime\" by setting that to \"runc\", then run "
 			       "systemctl reload docker. Keep " RUNC_WRAPPER
 			       " in \"runtimes\", with the path \"runc\", because %s",
-			       o->root_dir, users);
+			       o->root_dir, keep_reason);
 
 	return err_msg(e, EEXIST,
 		       "%s" DOCKERD_CONFIG
@@ -224,17 +225,17 @@ static int check_foreign_file_undone(const struct install_options *o,
 static int plan_undo(const struct install_options *o, const struct daemon_json *file,
 		     struct install_plan *p, struct err *e)
 {
-	AUTO_FREE char *users = NULL;
+	AUTO_FREE char *keep_reason = NULL;
 	const char *undo_text;
 
 	if (get_runtime(file))
-		users = describe_runtime_users(o);
-	undo_text = users ? file->alias_text : "";
+		keep_reason = describe_runtime_users(o);
+	undo_text = keep_reason ? file->runc_alias_text : "";
 	if (!file->config)
-		return install_plan_add_owned_file(p, o->root_dir, DOCKERD_CONFIG, file->drain_text,
-						   false, e);
+		return install_plan_add_owned_file(p, o->root_dir, DOCKERD_CONFIG,
+						   file->wrapper_default_text, false, e);
 	if (!file->is_ours) {
-		const int r = check_foreign_file_undone(o, file, users, e);
+		const int r = check_foreign_file_undone(o, file, keep_reason, e);
 
 		if (r < 0)
 			return r;
@@ -242,12 +243,12 @@ static int plan_undo(const struct install_options *o, const struct daemon_json *
 	}
 	install_plan_add_shared_file(p, o->root_dir, DOCKERD_CONFIG, file->text, file->text,
 				     undo_text);
-	if (users)
+	if (keep_reason)
 		notice_warn("the runtime name " RUNC_WRAPPER " stays in %s" DOCKERD_CONFIG
 			    ", because %s; "
 			    "to remove it, repeat --drain --undo when dockerd runs with this file "
 			    "and has no such container",
-			    o->root_dir, users);
+			    o->root_dir, keep_reason);
 	install_plan_add_note(p, "to make dockerd read the file, run systemctl reload docker");
 
 	return 0;
@@ -257,12 +258,12 @@ int install_plan_docker_runtime(const struct install_options *o, struct install_
 				struct err *e)
 {
 	AUTO_FREE char *text = NULL, *wrapper = xasprintf("%s-runc", o->heddle_path);
-	AUTO_FREE char *drain_text = format_daemon_json(RUNC_WRAPPER, wrapper);
+	AUTO_FREE char *wrapper_default_text = format_daemon_json(RUNC_WRAPPER, wrapper);
 	/* A reload keeps the former default runtime unless the file names another. */
-	AUTO_FREE char *alias_text = format_daemon_json("runc", "runc");
-	struct daemon_json file = { .wrapper = wrapper,
-				    .drain_text = drain_text,
-				    .alias_text = alias_text };
+	AUTO_FREE char *runc_alias_text = format_daemon_json("runc", "runc");
+	struct daemon_json file = { .wrapper_path = wrapper,
+				    .wrapper_default_text = wrapper_default_text,
+				    .runc_alias_text = runc_alias_text };
 	AUTO_JSON json_t *config = NULL;
 	const int r = install_read_config_file(o->root_dir, DOCKERD_CONFIG, &text, e);
 
@@ -272,7 +273,8 @@ int install_plan_docker_runtime(const struct install_options *o, struct install_
 		config = json_loads(text, 0, NULL);
 		file.text = text;
 		file.config = config;
-		file.is_ours = strcmp(text, drain_text) == 0 || strcmp(text, alias_text) == 0;
+		file.is_ours = strcmp(text, wrapper_default_text) == 0 ||
+			       strcmp(text, runc_alias_text) == 0;
 	}
 	if (o->undo)
 		return plan_undo(o, &file, p, e);

@@ -225,9 +225,9 @@ static bool has_netavark_plugin(const struct install_options *o, const char *dir
 static char *find_netavark_plugin_dir(const struct install_options *o)
 {
 	const char *slash = strrchr(o->heddle_path, '/');
-	const int dir = slash ? (int)(slash - o->heddle_path) : 0;
-	AUTO_FREE char *sibling_dir = xasprintf("%.*s/netavark", dir, o->heddle_path);
-	AUTO_FREE char *prefix = xasprintf("%.*s", dir, o->heddle_path);
+	const int dir_len = slash ? (int)(slash - o->heddle_path) : 0;
+	AUTO_FREE char *sibling_dir = xasprintf("%.*s/netavark", dir_len, o->heddle_path);
+	AUTO_FREE char *prefix = xasprintf("%.*s", dir_len, o->heddle_path);
 	char *last_slash = strrchr(prefix, '/'), *lib;
 
 	if (last_slash)
@@ -248,22 +248,22 @@ static char *find_netavark_plugin_dir(const struct install_options *o)
 static void note_settings_without_effect(const struct install_options *o, struct install_plan *p)
 {
 	struct dns_servers servers = { .count = 0 };
-	AUTO_FREE char *dns = containers_conf_get_dns_servers(o->root_dir, &servers);
-	AUTO_FREE char *pools = containers_conf_find_subnet_pools(o->root_dir);
+	AUTO_FREE char *dns_conf_path = containers_conf_get_dns_servers(o->root_dir, &servers);
+	AUTO_FREE char *pools_conf_path = containers_conf_find_subnet_pools(o->root_dir);
 	AUTO_FREE char *list = dns_servers_format(&servers);
 
-	if (dns)
+	if (dns_conf_path)
 		install_plan_add_note(
 			p,
 			"dns_servers of %s has no effect on heddle's networks: create "
 			"them with -o dns-servers=%s",
-			dns, list);
-	if (pools)
+			dns_conf_path, list);
+	if (pools_conf_path)
 		install_plan_add_note(
 			p,
 			"default_subnet_pools of %s has no effect on heddle's networks: "
 			"list the pools in /etc/heddle/pools",
-			pools);
+			pools_conf_path);
 }
 
 static int plan_podman_netavark(const struct install_options *o, struct install_plan *p,
@@ -404,7 +404,7 @@ static int plan_podman_config(const struct host_paths *env, const struct install
 	}
 	if (r == 0 && (o->drains_before_stop || (o->undo && file_exists_in_root(o, PODMAN_DRAIN))))
 		r = plan_podman_runtime_wrappers(o, p, e);
-	if (r == 0 && o->write)
+	if (r == 0 && o->applies_changes)
 		podman_plan_verification(o, p);
 
 	return r;
@@ -425,7 +425,7 @@ static int plan_crio_config(const struct host_paths *env, const struct install_o
 	if (r == 0)
 		install_plan_add_note(p, "CRI-O reads its config when it starts: systemctl restart "
 					 "crio, which leaves pods running");
-	if (o->write)
+	if (o->applies_changes)
 		install_plan_note_unverified(p, "heddle does not query CRI-O");
 
 	return r;
@@ -450,7 +450,7 @@ static int plan_docker_config(const struct host_paths *, const struct install_op
 			      "%s%s",
 			      o->driver_socket,
 			      p->n_files == 0 ? ", where dockerd looks by default" : "");
-	if (o->write && p->n_files > 0)
+	if (o->applies_changes && p->n_files > 0)
 		install_plan_note_unverified(
 			p, "dockerd reads heddle.spec only when it first uses the driver");
 	if (!o->drains_before_stop)
@@ -491,7 +491,7 @@ static int plan_dhcpcd_config(const struct host_paths *, const struct install_op
 	p->files[p->n_files - 1].own_lines = DHCPCD_MARK DHCPCD_LINE;
 	install_plan_add_note(p, "dhcpcd reads its file when it starts: systemctl restart dhcpcd, "
 				 "which interrupts the host's traffic");
-	if (o->write)
+	if (o->applies_changes)
 		install_plan_note_unverified(p, "dhcpcd has no dump of its configuration");
 
 	return 0;
@@ -515,7 +515,7 @@ static int plan_lxc_config(const struct host_paths *env, const struct install_op
 	if (r == 0)
 		install_plan_add_note(p, "to connect a container, add this line to its config: "
 					 "lxc.include = /etc/lxc/heddle.conf");
-	if (o->write)
+	if (o->applies_changes)
 		install_plan_note_unverified(
 			p, "LXC reads the file only for a container that includes it");
 

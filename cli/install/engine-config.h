@@ -32,7 +32,7 @@ struct toml_key;
 struct install_options {
 	const char *root_dir;	    /* "" or the directory that /etc is in */
 	const char *driver_socket;  /* the Docker driver's socket */
-	bool write;		    /* apply our settings */
+	bool applies_changes;	    /* apply our settings */
 	bool undo;		    /* remove our settings */
 	bool assumes_netavark;	    /* assume that Podman has no CNI support */
 	bool drains_before_stop;    /* drain a service's tasks before they stop */

@@ -239,8 +239,8 @@ static int apply_install_plan(const struct install_request *rq, struct install_p
 		if (r < 0)
 			return r;
 	}
-	if (rq->options.undo && p->bridge_net_to_remove) {
-		r = bridge_remove(p->bridge_net_to_remove, &users, e);
+	if (rq->options.undo && p->undo_removes_bridge_of) {
+		r = bridge_remove(p->undo_removes_bridge_of, &users, e);
 		if (r < 0)
 			return r;
 	}
@@ -262,7 +262,7 @@ static void parse_install_options(struct command_line *line, struct install_requ
 		{ "host-names", 0, NULL,
 		  "Instead of an engine: let this host resolve NAME.NETWORK.heddle.internal",
 		  .flag = &rq->host_names },
-		{ "write", 0, NULL, "Write the settings", .flag = &rq->options.write },
+		{ "write", 0, NULL, "Write the settings", .flag = &rq->options.applies_changes },
 		{ "undo", 0, NULL, "Undo the changes of --write", .flag = &rq->options.undo },
 		{ "root", 0, "DIR", "Configure the system whose root directory is DIR",
 		  .text = &rq->options.root_dir },
@@ -301,7 +301,7 @@ static void check_install_options(const struct command_line *line, const struct 
 		command_exit_usage(line, "--engine or --host-names is needed");
 	if (rq->engine && rq->host_names)
 		command_exit_usage(line, "--engine and --host-names cannot be combined");
-	if (rq->options.write && rq->options.undo)
+	if (rq->options.applies_changes && rq->options.undo)
 		command_exit_usage(line, "--write and --undo cannot be combined");
 	if (rq->swarm && rq->ipv6)
 		command_exit_usage(line, "--swarm and --ipv6 cannot be combined");
@@ -354,7 +354,7 @@ static int show_or_apply_settings(const struct host_paths *env, struct install_r
 	if (r != 0)
 		return r;
 
-	if (rq->options.write || rq->options.undo)
+	if (rq->options.applies_changes || rq->options.undo)
 		return apply_install_plan(rq, &plan, e);
 	return print_install_plan(rq, &plan, e);
 }

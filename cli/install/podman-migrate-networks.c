@@ -65,14 +65,14 @@ int podman_supports_cni(struct err *e)
 	return strtoul(digits, NULL, 10) < BACKEND_WITHOUT_CNI;
 }
 
-/* Whether Podman uses the backend @name.  Without @settings, ignores all of containers.conf. */
-static bool podman_uses_backend(const char *name, bool settings)
+/* Whether Podman uses the backend @name.  Without @reads_containers_conf, ignores all of containers.conf. */
+static bool podman_uses_backend(const char *name, bool reads_containers_conf)
 {
 	static const char *const argv[] = { "env",	"CONTAINERS_CONF=/dev/null",
 					    "podman",	"info",
 					    "--format", "{{.Host.NetworkBackend}}",
 					    NULL };
-	AUTO_FREE char *backend = capture_command_output(settings ? argv + 2 : argv);
+	AUTO_FREE char *backend = capture_command_output(reads_containers_conf ? argv + 2 : argv);
 
 	return backend && strncmp(backend, name, strlen(name)) == 0 &&
 	       backend[strlen(name)] == '\n';
@@ -115,7 +115,7 @@ static int convert_netavark_to_conflist(const struct host_paths *env, const char
 					char **ret, struct err *e)
 {
 	AUTO(network_clear) struct network net = { 0 };
-	AUTO_FREE char *leases = store_get_lease_dir(env), *text = NULL;
+	AUTO_FREE char *lease_dir = store_get_lease_dir(env), *text = NULL;
 	AUTO_JSON json_t *doc = NULL;
 	struct conf_file conf;
 	const char *driver;
@@ -141,7 +141,7 @@ static int convert_netavark_to_conflist(const struct host_paths *env, const char
 	if (!json_object_get(options, "isolate"))
 		json_object_set_new(options, "isolate", json_string("false"));
 
-	r = netavark_parse_network(doc, leases, &net, e);
+	r = netavark_parse_network(doc, lease_dir, &net, e);
 	if (r < 0)
 		return err_wrap(e, r, "%s", file);
 	text = json_dumps(net.conflist, JSON_INDENT(2));
@@ -154,7 +154,7 @@ static int convert_netavark_to_conflist(const struct host_paths *env, const char
 static int plan_network_conversion(const struct host_paths *env, const struct install_options *o,
 				   struct install_plan *p, struct err *e)
 {
-	AUTO_FREE char *pattern = xasprintf("%s/*.json", env->podman_dir);
+	AUTO_FREE char *pattern = xasprintf("%s/*.json", env->podman_network_dir);
 	glob_t found = { 0 };
 	int r = 0;
 
@@ -205,8 +205,9 @@ static bool new_backend_has_network(const struct migration *migration, const cha
 	for (size_t i = 0; i < migration->plan->n_files && !migration->options->undo; i++)
 		if (strcmp(migration->plan->files[i].path, path) == 0)
 			return true;
-	for (size_t i = 0; i < migration->store.n_podman_native && migration->options->undo; i++)
-		if (strcmp(migration->store.podman_native[i].name, name) == 0)
+	for (size_t i = 0; i < migration->store.n_netavark_networks && migration->options->undo;
+	     i++)
+		if (strcmp(migration->store.netavark_networks[i].name, name) == 0)
 			return true;
 
 	return false;
@@ -256,7 +257,8 @@ int podman_plan_backend_change(const struct host_paths *env, const struct instal
 	int r;
 
 	/* Podman creates the directory when it first runs with netavark. */
-	if (*o->root_dir || !env->podman_dir || (!o->undo && access(env->podman_dir, F_OK) < 0) ||
+	if (*o->root_dir || !env->podman_network_dir ||
+	    (!o->undo && access(env->podman_network_dir, F_OK) < 0) ||
 	    !podman_uses_backend(o->undo ? "cni" : "netavark", true) ||
 	    (o->undo && !is_netavark_next()))
 		return 0;
@@ -291,7 +293,7 @@ int podman_plan_backend_change(const struct host_paths *env, const struct instal
 	 * subnet.
 	 */
 	if (o->undo)
-		p->bridge_net_to_remove = &default_network;
+		p->undo_removes_bridge_of = &default_network;
 
 	return 0;
 }

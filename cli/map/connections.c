@@ -54,8 +54,8 @@ struct connection_scan {
 	json_t *listeners;     /* of the current namespace */
 	json_t *host_ips;      /* this host's addresses */
 	json_t *container_ips; /* addresses of the selected containers */
-	const json_t *rows;
-	bool is_waiting; /* so tasks may be newer than @health_targets */
+	const json_t *container_rows;
+	bool is_waiting_for_refusals; /* so tasks may be newer than @health_targets */
 	const char *proto;
 	unsigned int n_entries; /* entries of the current namespace */
 };
@@ -117,7 +117,7 @@ static void resolve_published_port(const struct connection_scan *scan, char serv
 
 	if (!json_object_get(scan->host_ips, server))
 		return;
-	json_array_foreach(scan->rows, i, row)
+	json_array_foreach(scan->container_rows, i, row)
 		json_array_foreach(json_object_get(row, "Ports"), k, text) {
 			const unsigned int target_port =
 				published_port_target(json_string_value(text), server, *port);
@@ -187,7 +187,7 @@ static bool match_health_probe(struct connection_scan *scan, const char *client,
 		return false;
 	snprintf(key, sizeof(key), "%s %u", server, port);
 	if (!scan->health_targets ||
-	    (scan->is_waiting && !json_object_get(scan->health_targets, key)))
+	    (scan->is_waiting_for_refusals && !json_object_get(scan->health_targets, key)))
 		load_checked_tasks(scan);
 
 	return json_object_get(scan->health_targets, key);
@@ -204,14 +204,14 @@ static bool could_be_probe(const struct nlmsghdr *nlh)
 }
 
 /* Adds a socket to the entry @key.  Beyond MAX_ENTRIES, a container's new keys share @merged_key. */
-static void count_socket(struct connection_scan *scan, const struct nlmsghdr *nlh, bool is_lost,
+static void count_socket(struct connection_scan *scan, const struct nlmsghdr *nlh, bool is_stalled,
 			 const char *key, const char *merged_key)
 {
 	const struct inet_diag_msg *m = mnl_nlmsg_get_payload(nlh);
 	struct tcp_info info;
 	json_t *counters;
 
-	if (m->idiag_state == LINKS_SYN_SENT && !is_lost) {
+	if (m->idiag_state == LINKS_SYN_SENT && !is_stalled) {
 		if (json_object_size(scan->handshakes) < MAX_ENTRIES)
 			(void)json_object_set_new(scan->handshakes, key, json_true());
 		return;
@@ -230,7 +230,7 @@ static void count_socket(struct connection_scan *scan, const struct nlmsghdr *nl
 	}
 	info = parse_tcp_info(nlh);
 	add_to_json_counter(counters, 0, 1);
-	add_to_json_counter(counters, 1, is_lost);
+	add_to_json_counter(counters, 1, is_stalled);
 	add_to_json_counter(counters, 2,
 			    (json_int_t)(info.tcpi_bytes_acked + info.tcpi_bytes_received));
 }
@@ -243,8 +243,8 @@ static int record_socket_connection(const struct nlmsghdr *nlh, void *data)
 	const struct ip_addr local = sock_diag_parse_ip(m, m->id.idiag_src),
 			     peer = sock_diag_parse_ip(m, m->id.idiag_dst);
 	char client[IP_STRLEN], server[IP_STRLEN], key[CONNECTION_KEY_SIZE];
-	const bool is_lost = m->idiag_retrans >=
-			     (m->idiag_state == LINKS_SYN_SENT ? 1 : STALLED_RETRANSMITS);
+	const bool is_stalled = m->idiag_retrans >=
+				(m->idiag_state == LINKS_SYN_SENT ? 1 : STALLED_RETRANSMITS);
 	char merged_key[CONNECTION_KEY_SIZE];
 	unsigned int port;
 	bool is_server;
@@ -265,20 +265,20 @@ static int record_socket_connection(const struct nlmsghdr *nlh, void *data)
 	(void)ip_str(is_server ? &peer : &local, client);
 	(void)ip_str(is_server ? &local : &peer, server);
 	/* Count a connection between two containers once, at the client. */
-	if (is_server && !is_lost && m->idiag_state == LINKS_ESTABLISHED &&
+	if (is_server && !is_stalled && m->idiag_state == LINKS_ESTABLISHED &&
 	    json_object_get(scan->container_ips, client))
 		return 0;
 	if (is_server && strcmp(scan->proto, "tcp") == 0 && could_be_probe(nlh) &&
 	    match_health_probe(scan, client, server, port))
 		return 0;
 	/* An unanswered connection keeps its original destination. */
-	if (!is_server && !is_lost && m->idiag_state != LINKS_SYN_SENT &&
+	if (!is_server && !is_stalled && m->idiag_state != LINKS_SYN_SENT &&
 	    strcmp(scan->proto, "tcp") == 0)
 		resolve_published_port(scan, server, &port);
 	format_connection_key(client, server, port, scan->proto, key);
 	format_connection_key(is_server ? "0.0.0.0" : client, is_server ? server : "0.0.0.0", 0,
 			      scan->proto, merged_key);
-	count_socket(scan, nlh, is_lost, key, merged_key);
+	count_socket(scan, nlh, is_stalled, key, merged_key);
 
 	return 0;
 }
@@ -361,7 +361,7 @@ json_t *connections_list(const struct host_paths *env, const json_t *rows, char 
 					.host_ips = collect_host_addresses(),
 					.container_ips =
 						collect_container_addresses(rows, networks, n),
-					.rows = rows };
+					.container_rows = rows };
 	json_t *row, *value, *addresses = json_array();
 	const char *key;
 	size_t i;
@@ -459,14 +459,14 @@ bool connections_parse_tcp_reset(const uint8_t *packet, size_t len, struct refus
 
 /* A list's resets are outgoing packets of this host, so the capture misses them. */
 static void add_logged_refusals(const struct host_paths *env, const char *network, int64_t since_us,
-				json_t *links)
+				json_t *refusals)
 {
 	AUTO(allow_log_entries_clear) struct allow_log_entries entries = { 0 };
 	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
 	char local[IP_STRLEN], peer[IP_STRLEN], protocol[ALLOW_LOG_PROTOCOL_STRLEN];
 	char key[CONNECTION_KEY_SIZE];
 
-	if (allow_log_open(network, &log) < 0 || !log.header.source.heartbeat_us)
+	if (allow_log_open(network, &log) < 0 || !log.header.logger_state.heartbeat_us)
 		return;
 	(void)allow_log_read_table(&log, ALLOW_LOG_EGRESS, &entries);
 	for (size_t i = 0; i < entries.count; i++) {
@@ -474,26 +474,26 @@ static void add_logged_refusals(const struct host_paths *env, const char *networ
 		const bool is_egress = entry->kind == ALLOW_LOG_EGRESS;
 
 		if (entry->verdict != ALLOW_LOG_REFUSED || entry->is_why_probe || !entry->port ||
-		    entry->last_us < since_us)
+		    entry->last_seen_us < since_us)
 			continue;
-		(void)ip_str(&entry->address, local);
+		(void)ip_str(&entry->container_ip, local);
 		(void)ip_str(&entry->peer, peer);
 		format_connection_key(is_egress ? local : peer, is_egress ? peer : local,
 				      entry->port, allow_log_format_protocol(entry, protocol), key);
 		/* The first ones show the fault, and each explanation reads the networks' files. */
-		if (json_object_size(links) < MAX_EXPLAINED)
-			(void)json_object_set_new(links, key,
+		if (json_object_size(refusals) < MAX_EXPLAINED)
+			(void)json_object_set_new(refusals, key,
 						  why_explain_list_refusal(env, network, entry));
 	}
 }
 
-static void find_logged_refusals(const struct host_paths *env, int64_t since_us, json_t *links)
+static void find_logged_refusals(const struct host_paths *env, int64_t since_us, json_t *refusals)
 {
 	AUTO(strlist_clear) struct strlist networks = { 0 };
 
 	allow_log_list_networks(&networks);
 	for (size_t i = 0; i < networks.count; i++)
-		add_logged_refusals(env, networks.items[i], since_us, links);
+		add_logged_refusals(env, networks.items[i], since_us, refusals);
 }
 
 json_t *connections_wait_refused(const struct host_paths *env, const json_t *rows, int seconds)
@@ -502,19 +502,19 @@ json_t *connections_wait_refused(const struct host_paths *env, const json_t *row
 	struct connection_scan scan = { .env = env,
 					.host_ips = collect_host_addresses(),
 					.container_ips = collect_container_addresses(rows, NULL, 0),
-					.is_waiting = true };
+					.is_waiting_for_refusals = true };
 	AUTO_FD int fd = open_tcp_reset_capture();
 	struct pollfd pollfd = { .fd = fd, .events = POLLIN };
 	const time_t end = time(NULL) + seconds;
 	/* The page pauses between two requests. */
 	const int64_t since_us = allow_log_now() - 3 * US_PER_S;
 	time_t read_logs_at = 0;
-	json_t *links = json_object();
+	json_t *refusals = json_object();
 	struct refused_connection refused;
 	uint8_t packet[128];
 	char key[CONNECTION_KEY_SIZE];
 
-	while (fd >= 0 && json_object_size(links) == 0 && time(NULL) < end &&
+	while (fd >= 0 && json_object_size(refusals) == 0 && time(NULL) < end &&
 	       poll(&pollfd, 1, 1000) >= 0) {
 		ssize_t len = 0;
 
@@ -522,7 +522,7 @@ json_t *connections_wait_refused(const struct host_paths *env, const json_t *row
 			len = recv(fd, packet, sizeof(packet), 0);
 		if (read_logs_at != time(NULL)) {
 			read_logs_at = time(NULL);
-			find_logged_refusals(env, since_us, links);
+			find_logged_refusals(env, since_us, refusals);
 		}
 		if (len <= 0 || !connections_parse_tcp_reset(packet, (size_t)len, &refused) ||
 		    (!json_object_get(scan.container_ips, refused.server) &&
@@ -530,8 +530,8 @@ json_t *connections_wait_refused(const struct host_paths *env, const json_t *row
 		    match_health_probe(&scan, refused.client, refused.server, refused.port))
 			continue;
 		format_connection_key(refused.client, refused.server, refused.port, "tcp", key);
-		(void)json_object_set_new(links, key, json_true());
+		(void)json_object_set_new(refusals, key, json_true());
 	}
 
-	return links;
+	return refusals;
 }

@@ -153,7 +153,7 @@ static bool filter_match_until(const char *value, const struct network *net, boo
 	clock_gettime(CLOCK_REALTIME, &now);
 
 	return timestamp_parse(value, &now, &until) == 0 &&
-	       timestamp_parse(net->created, &now, &created) == 0 &&
+	       timestamp_parse(net->created_rfc3339, &now, &created) == 0 &&
 	       timestamp_is_before(&created, &until);
 }
 

@@ -63,8 +63,8 @@ static int store_option_value(const struct command_option *o, const char *text, 
 			e, EINVAL,
 			"invalid argument \"%s\" for \"--%s\" flag: neither true nor false%s%s",
 			text, o->name, o->value_hint ? "; " : "", o->value_hint ?: "");
-	if (o->given)
-		*o->given = true;
+	if (o->set_if_present)
+		*o->set_if_present = true;
 	if (o->parse)
 		return o->parse(o, text, e);
 	if (o->number && text)
@@ -165,8 +165,9 @@ static int flatten_option_tables(const struct command_option *options, void *des
 	int n = 0;
 
 	for (const struct command_option *o = options; o && o->name; o++) {
-		if (o->children) {
-			n += flatten_option_tables(o->children, o->dest, ret ? ret + n : NULL);
+		if (o->nested_options) {
+			n += flatten_option_tables(o->nested_options, o->dest,
+						   ret ? ret + n : NULL);
 			continue;
 		}
 		if (ret)

@@ -78,10 +78,10 @@ struct command_option {
 	/* Parses @text into @dest. Return: 0, or a negative errno with a message for the user. */
 	int (*parse)(const struct command_option *o, const char *text, struct err *e);
 	void *dest;
-	bool *given;			/* set if the option is present */
+	bool *set_if_present;		/* set if the option is present */
 	const char *value_hint;		/* for users who give @flag a value of another kind */
 	const char *unsupported_reason; /* why the option is unsupported */
-	const struct command_option *children; /* a nested table, whose rows use this @dest */
+	const struct command_option *nested_options; /* a nested table, whose rows use this @dest */
 };
 
 /**

@@ -129,8 +129,9 @@ static json_t *stringify_table_row(const struct table_layout *layout, const json
 		AUTO_FREE char *text = format_table_cell(layout, &layout->columns[i], row);
 
 		json_object_set_new(texts, layout->columns[i].field, json_string(text));
-		if (layout->columns[i].alias)
-			json_object_set_new(texts, layout->columns[i].alias, json_string(text));
+		if (layout->columns[i].field_alias)
+			json_object_set_new(texts, layout->columns[i].field_alias,
+					    json_string(text));
 	}
 	/* jansson's iterator needs a non-const pointer. */
 	json_object_foreach((json_t *)(uintptr_t)row, key, member)
@@ -253,7 +254,7 @@ static size_t display_width(const char *text)
 }
 
 /*
- * On a narrow terminal, hides the columns that have @hide_order set, lowest value first.
+ * On a narrow terminal, hides the columns that have @hide_order_if_narrow set, lowest value first.
  * Return: whether the table is still too wide.
  */
 static bool choose_visible_columns(const struct table_layout *layout, const json_t *rows,
@@ -283,7 +284,7 @@ static bool choose_visible_columns(const struct table_layout *layout, const json
 	}
 	for (unsigned int order = 1; order <= TABLE_HIDE_ORDER_MAX; order++)
 		for (i = 0; i < layout->n_columns && total_width > size.ws_col + strlen(GAP); i++)
-			if (shown[i] && layout->columns[i].hide_order == order) {
+			if (shown[i] && layout->columns[i].hide_order_if_narrow == order) {
 				shown[i] = false;
 				total_width -= widths[i] + strlen(GAP);
 			}
@@ -398,8 +399,8 @@ static int table_add_template_columns(struct libscols_table *t, const struct tab
 	for (const struct table_column *c = layout->columns;
 	     c < layout->columns + layout->n_columns; c++) {
 		json_object_set_new(headings, c->field, json_string(c->heading));
-		if (c->alias)
-			json_object_set_new(headings, c->alias, json_string(c->heading));
+		if (c->field_alias)
+			json_object_set_new(headings, c->field_alias, json_string(c->heading));
 	}
 	json_object_foreach(json_array_get(rows, 0), key, member)
 		if (key[0] == '.')

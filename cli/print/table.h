@@ -19,16 +19,17 @@
 struct err;
 
 #define TABLE_ID_LEN	     12 /* length of a truncated ID */
-#define TABLE_HIDE_ORDER_MAX 3	/* highest value of a column's @hide_order */
+#define TABLE_HIDE_ORDER_MAX 3	/* highest value of a column's @hide_order_if_narrow */
 
 struct table_column {
-	const char *heading;	 /* "NETWORK ID" */
-	const char *field;	 /* "ID" */
-	size_t max_width;	 /* characters shown, 0: all */
-	const char *red_value;	 /* a value that is red on a terminal, NULL: none */
-	unsigned int hide_order; /* order in which a narrow terminal hides columns; 0: never */
-	bool is_hidden;		 /* in JSON, templates and --wide only */
-	const char *alias;	 /* another name for templates, with a leading dot; NULL: none */
+	const char *heading;   /* "NETWORK ID" */
+	const char *field;     /* "ID" */
+	size_t max_width;      /* characters shown, 0: all */
+	const char *red_value; /* a value that is red on a terminal, NULL: none */
+	unsigned int
+		hide_order_if_narrow; /* order in which a narrow terminal hides columns; 0: never */
+	bool is_hidden;		      /* in JSON, templates and --wide only */
+	const char *field_alias; /* another name for templates, with a leading dot; NULL: none */
 };
 
 struct table_style {

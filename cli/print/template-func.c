@@ -501,10 +501,10 @@ static const struct format_function format_functions[] = {
 	{ "gt", "xx", .make = format_make_gt },
 	{ "index", "x", true, .make = format_make_index },
 	{ "join", "ls", .write = format_write_join },
-	{ "json", "x", .write = format_write_json, .keeps_heading = true },
+	{ "json", "x", .write = format_write_json, .is_noop_in_table_heading = true },
 	{ "le", "xx", .make = format_make_le },
 	{ "len", "x", .make = format_make_len },
-	{ "lower", "s", .write = format_write_lower, .keeps_heading = true },
+	{ "lower", "s", .write = format_write_lower, .is_noop_in_table_heading = true },
 	{ "lt", "xx", .make = format_make_lt },
 	{ "ne", "xx", .make = format_make_ne },
 	{ "not", "x", .make = format_make_not },
@@ -515,9 +515,9 @@ static const struct format_function format_functions[] = {
 	{ "println", "", true, .write = format_write_println },
 	{ "slice", "x", true, .make = format_make_slice },
 	{ "split", "ss", .make = format_make_split },
-	{ "title", "s", .write = format_write_title, .keeps_heading = true },
-	{ "truncate", "sn", .write = format_write_truncate, .keeps_heading = true },
-	{ "upper", "s", .write = format_write_upper, .keeps_heading = true },
+	{ "title", "s", .write = format_write_title, .is_noop_in_table_heading = true },
+	{ "truncate", "sn", .write = format_write_truncate, .is_noop_in_table_heading = true },
+	{ "upper", "s", .write = format_write_upper, .is_noop_in_table_heading = true },
 };
 
 const struct format_function *format_function(const char *name, size_t len)

@@ -50,7 +50,7 @@ struct format {
 	size_t n_variables, steps;
 	unsigned int depth;
 	bool is_skipping; /* in a branch that is not taken, or an argument that is not needed */
-	bool is_heading;
+	bool renders_table_heading;
 	struct err *err;
 	int result; /* the first error, which stops parsing */
 };
@@ -149,8 +149,8 @@ static void pop_template_variables(struct format *f, size_t n)
 /* The function or field at the start of a command, which may take arguments. */
 struct format_head {
 	const struct format_function *function;
-	const char *field, *pos; /* @len bytes */
-	size_t len;
+	const char *field, *pos; /* @field_len bytes */
+	size_t field_len;
 };
 
 static json_t *parse_quoted_string(struct format *f)
@@ -277,7 +277,7 @@ static bool is_string_map(json_t *object)
 static json_t *eval_template_field(struct format *f, json_t *base, const struct format_head *head,
 				   bool is_dot)
 {
-	AUTO_FREE char *hidden = xasprintf(".%.*s", (int)head->len, head->field);
+	AUTO_FREE char *hidden = xasprintf(".%.*s", (int)head->field_len, head->field);
 	char names[256] = "";
 	const char *key;
 	json_t *member;
@@ -307,9 +307,9 @@ static json_t *eval_template_operand(struct format *f, json_t *dot, struct forma
 
 	for (; value && *f->pos == '.' && is_identifier_char(f->pos[1]); is_dot = false) {
 		*head = (struct format_head){ .field = f->pos + 1,
-					      .len = identifier_length(f->pos + 1),
+					      .field_len = identifier_length(f->pos + 1),
 					      .pos = f->pos };
-		f->pos += 1 + head->len;
+		f->pos += 1 + head->field_len;
 		base = value;
 		value = eval_template_field(f, base, head, is_dot);
 		json_decref(base);
@@ -334,7 +334,8 @@ static json_t *apply_template_arguments(struct format *f, const struct format_he
 	if (fn && (n < min_args || (n > min_args && !fn->is_variadic)))
 		return template_error(f, head->pos, "%s expects %zu arguments%s, not %zu", fn->name,
 				      min_args, fn->is_variadic ? " or more" : "", n);
-	if (fn && fn->keeps_heading && f->is_heading && n > 0 && json_is_string(args[0]))
+	if (fn && fn->is_noop_in_table_heading && f->renders_table_heading && n > 0 &&
+	    json_is_string(args[0]))
 		return json_incref(args[0]);
 	if (fn) {
 		ret = template_call_function(fn, args, n, &why);
@@ -345,7 +346,7 @@ static json_t *apply_template_arguments(struct format *f, const struct format_he
 	/* .Label "k" */
 	if (n != 1 || !json_is_object(value) || !json_is_string(args[0]))
 		return template_error(f, head->pos, ".%.*s does not take these arguments",
-				      (int)head->len, head->field);
+				      (int)head->field_len, head->field);
 	ret = json_object_get(value, json_string_value(args[0]));
 
 	return ret ? json_incref(ret) : json_string("");
@@ -680,7 +681,7 @@ static int render(const char *template, const json_t *value, bool is_heading, ch
 		.template = template,
 		.pos = template,
 		.root = (json_t *)(uintptr_t)value, /* only its reference count changes */
-		.is_heading = is_heading,
+		.renders_table_heading = is_heading,
 		.err = e,
 	};
 	AUTO_JSON json_t *valid = json_string(template);

@@ -47,13 +47,13 @@ struct connections {
 	size_t n_ips;
 	uint8_t listen_ports[65536 / 8];    /* bitmap of ports seen listening so far */
 	uint8_t reachable_ports[65536 / 8]; /* of those, the ones that are not bound to loopback */
-	bool has_tcp;			    /* there is such a port */
+	bool has_tcp_listener;		    /* there is such a port */
 	size_t n_open;			    /* TCP connections */
 	struct ip_addr clients[NAMED_CLIENTS + 1]; /* their first distinct peers */
 	size_t n_clients;
-	bool has_udp;	    /* it has an unconnected UDP socket */
-	uint64_t datagrams; /* received since the namespace was created */
-	bool has_netns;	    /* a namespace has one of the addresses */
+	bool has_udp_listener; /* it has an unconnected UDP socket */
+	uint64_t datagrams;    /* received since the namespace was created */
+	bool is_netns_found;   /* a namespace has one of the addresses */
 };
 
 static bool is_container_address(const struct connections *c, const struct ip_addr *ip)
@@ -94,7 +94,7 @@ static int count_tcp_socket(const struct nlmsghdr *nlh, void *data)
 	c->listen_ports[port / 8] |= (uint8_t)(1 << port % 8);
 	if (ip_is_unspecified(&local_ip) || is_container_address(c, &local_ip)) {
 		c->reachable_ports[port / 8] |= (uint8_t)(1 << port % 8);
-		c->has_tcp = true;
+		c->has_tcp_listener = true;
 	}
 
 	return 0;
@@ -107,7 +107,7 @@ static int note_udp_listener(const struct nlmsghdr *nlh, void *data)
 	const struct ip_addr local_ip = sock_diag_parse_ip(m, m->id.idiag_src);
 	struct connections *c = data;
 
-	c->has_udp |= ip_is_unspecified(&local_ip) || is_container_address(c, &local_ip);
+	c->has_udp_listener |= ip_is_unspecified(&local_ip) || is_container_address(c, &local_ip);
 
 	return 0;
 }
@@ -116,10 +116,10 @@ uint64_t snmp_count_udp_datagrams(const char *snmp, const char *snmp6)
 {
 	static const char v4[] = "\nUdp: ", v6[] = "Udp6InDatagrams";
 	const char *names = strstr(snmp, v4), *values = names ? strstr(names + 1, v4) : NULL;
-	const char *second = strstr(snmp6, v6);
+	const char *udp6_line = strstr(snmp6, v6);
 
 	return (values ? strtoull(values + strlen(v4), NULL, 10) : 0) +
-	       (second ? strtoull(second + strlen(v6), NULL, 10) : 0);
+	       (udp6_line ? strtoull(udp6_line + strlen(v6), NULL, 10) : 0);
 }
 
 /* ---- namespaces -------------------------------------------------------------------- */
@@ -173,7 +173,7 @@ static int count_conns_in_current_netns(void *data, struct err *e)
 
 	if (!netns_has_container_address(c))
 		return 0;
-	c->has_netns = true;
+	c->is_netns_found = true;
 	r = nl_open(NETLINK_SOCK_DIAG, &nl, e);
 	if (r < 0)
 		return r;
@@ -206,7 +206,7 @@ static int count_conns_in_cached_netns(const struct host_paths *env, const char 
 	AUTO(cache_clear) struct cache cache = { 0 };
 	int r = cache_load_attachments(env, NULL, container, &cache, e);
 
-	for (size_t i = 0; r == 0 && !c->has_netns && i < cache.count; i++) {
+	for (size_t i = 0; r == 0 && !c->is_netns_found && i < cache.count; i++) {
 		AUTO_FD int fd = cache_entry_open_netns(&cache.entries[i], NULL);
 
 		if (fd >= 0)
@@ -217,7 +217,7 @@ static int count_conns_in_cached_netns(const struct host_paths *env, const char 
 }
 
 /*
- * Count in the container's namespace.  Return: 0 with n_open, has_udp and datagrams set in @c;
+ * Count in the container's namespace.  Return: 0 with n_open, has_udp_listener and datagrams set in @c;
  * -ENOENT if no namespace has the addresses; another negative errno.
  */
 static int count_container_connections(const struct host_paths *env, const char *container,
@@ -226,11 +226,11 @@ static int count_container_connections(const struct host_paths *env, const char 
 	int r;
 
 	c->n_open = c->n_clients = 0;
-	c->has_netns = c->has_udp = false;
+	c->is_netns_found = c->has_udp_listener = false;
 	r = netns_each(count_conns_in_netns, c, e);
-	if (!c->has_netns)
+	if (!c->is_netns_found)
 		r = count_conns_in_cached_netns(env, container, c, e);
-	if (c->has_netns)
+	if (c->is_netns_found)
 		return 0;
 
 	if (r < 0)
@@ -291,7 +291,7 @@ static bool poll_udp_idle(const struct connections *c, struct udp_activity *udp)
 	if (udp->changed_ms == 0 || udp->datagrams != c->datagrams)
 		*udp = (struct udp_activity){ c->datagrams, now };
 
-	return !c->has_udp || now - udp->changed_ms >= UDP_IDLE_MS;
+	return !c->has_udp_listener || now - udp->changed_ms >= UDP_IDLE_MS;
 }
 
 /* Append "NAME (ADDRESS)" for a container on one of the networks of @endpoints, or else the address. */
@@ -310,7 +310,7 @@ static void append_client(char *list, size_t size, const json_t *endpoints,
 		if (zone_read(zone_dir(), json_text(endpoint, "network"), &zone, NULL) < 0)
 			continue;
 		while ((entry = zone_find_entry(&zone, NAMES_IP, ip, &cursor)))
-			if (entry->names[0] && !entry->draining) {
+			if (entry->names[0] && !entry->is_stopping_or_unhealthy) {
 				text_append(list, size, ", ", "%s (%s)",
 					    container_name_strip_mark(entry->names[0]),
 					    ip_str(ip, text));
@@ -403,7 +403,7 @@ int drain_wait_within(const struct host_paths *env, const char *ref, const json_
 	       (!poll_udp_idle(c, &udp) || c->n_open > 0)) {
 		if (clock_ms() >= limit->deadline_ms)
 			return drain_timeout_error(env, ref, endpoints, c, limit->timeout_s, e);
-		if (limit->check && limit->check(limit->ctx, e) < 0)
+		if (limit->check_cancelled && limit->check_cancelled(limit->ctx, e) < 0)
 			return -ECANCELED;
 		sleep_ms(POLL_MS);
 	}
@@ -422,9 +422,9 @@ bool service_task_listens(const struct host_paths *env, json_t *task, const char
 	if (!container || count_container_connections(env, container, c, &e) < 0)
 		return false;
 	if (strcmp(proto, "udp") == 0)
-		return c->has_udp;
+		return c->has_udp_listener;
 
-	return port ? c->reachable_ports[port / 8] >> port % 8 & 1 : c->has_tcp;
+	return port ? c->reachable_ports[port / 8] >> port % 8 & 1 : c->has_tcp_listener;
 }
 
 int service_hold_container(const struct host_paths *env, const char *name, bool on, struct err *e)
@@ -458,13 +458,13 @@ static bool is_service_task(const json_t *endpoints)
 }
 
 static int drain_container(const struct host_paths *env, const char *ref, const char *network,
-			   unsigned int wait_s, bool only_task, struct err *e)
+			   unsigned int wait_s, bool waits_only_if_task, struct err *e)
 {
 	AUTO_JSON json_t *answer = NULL;
 	int r = set_endpoint_draining(env, ref, network, true, &answer, e);
 
 	if (r < 0 || wait_s == 0 ||
-	    (only_task && !is_service_task(json_object_get(answer, "endpoints"))))
+	    (waits_only_if_task && !is_service_task(json_object_get(answer, "endpoints"))))
 		return r;
 	drain_wait_for_peers(answer);
 

@@ -60,13 +60,13 @@ int drain_begin(const struct host_paths *env, const char *ref, json_t **ret, str
 
 /* What ends the wait for a container's connections. */
 struct drain_limit {
-	int64_t deadline_ms;			/* ms of clock_ms() */
-	unsigned int timeout_s;			/* the whole time limit, for the error */
-	int (*check)(void *ctx, struct err *e); /* polled during the wait; may be NULL */
+	int64_t deadline_ms;				  /* ms of clock_ms() */
+	unsigned int timeout_s;				  /* the whole time limit, for the error */
+	int (*check_cancelled)(void *ctx, struct err *e); /* polled during the wait; may be NULL */
 	void *ctx;
 };
 
-/* As drain_wait_for_endpoints().  Return: also -ECANCELED, with its error, if @limit->check fails. */
+/* As drain_wait_for_endpoints().  Return: also -ECANCELED, with its error, if @limit->check_cancelled fails. */
 int drain_wait_within(const struct host_paths *env, const char *ref, const json_t *endpoints,
 		      const struct drain_limit *limit, struct err *e);
 

@@ -16,17 +16,17 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 
-/* Whether heddle has given a task this @name.  @saved: see replica-set.h */
-static bool is_replica_name(const char *name, const json_t *saved)
+/* Whether heddle has given a task this @name.  @replica_set_doc: see replica-set.h */
+static bool is_replica_name(const char *name, const json_t *replica_set_doc)
 {
-	const char *fixed = replica_get_fixed_name(json_object_get(saved, "command"));
+	const char *fixed = replica_get_fixed_name(json_object_get(replica_set_doc, "command"));
 
-	return replica_parse_number(json_text(saved, "service"), name) > 0 ||
-	       replica_list_has(json_object_get(saved, "names"), name) ||
+	return replica_parse_number(json_text(replica_set_doc, "service"), name) > 0 ||
+	       replica_list_has(json_object_get(replica_set_doc, "names"), name) ||
 	       (fixed && strcmp(fixed, name) == 0);
 }
 
-static json_int_t count_replicas_on_node(const json_t *service, const json_t *saved,
+static json_int_t count_replicas_on_node(const json_t *service, const json_t *replica_set_doc,
 					 const char *node)
 {
 	const json_t *task;
@@ -35,7 +35,7 @@ static json_int_t count_replicas_on_node(const json_t *service, const json_t *sa
 
 	json_array_foreach(json_object_get(service, "tasks"), i, task)
 		n += strcmp(json_text(task, "node"), node) == 0 &&
-		     is_replica_name(json_text(task, "name"), saved);
+		     is_replica_name(json_text(task, "name"), replica_set_doc);
 
 	return n;
 }
@@ -45,8 +45,9 @@ static void append_if_missing(const struct host_paths *env, const char *director
 			      json_t *list)
 {
 	AUTO_FREE char *path = xasprintf("%s/%s", directory, file);
-	AUTO_JSON json_t *saved = json_load_file(path, 0, NULL), *service = NULL, *status = NULL;
-	const json_int_t wanted = json_integer_value(json_object_get(saved, "scale"));
+	AUTO_JSON json_t *replica_set_doc = json_load_file(path, 0, NULL), *service = NULL,
+			 *status = NULL;
+	const json_int_t wanted = json_integer_value(json_object_get(replica_set_doc, "scale"));
 	json_int_t running;
 
 	if (wanted <= 0 ||
@@ -55,7 +56,7 @@ static void append_if_missing(const struct host_paths *env, const char *director
 			      NETD_REQUEST_MS, &service, NULL) < 0 ||
 	    netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &status, NULL) < 0)
 		return;
-	running = count_replicas_on_node(service, saved,
+	running = count_replicas_on_node(service, replica_set_doc,
 					 json_text(json_object_get(status, "cluster"), "name"));
 	if (running < wanted)
 		(void)json_array_append_new(list, json_pack("{s:s, s:I, s:I}", "name",

@@ -160,7 +160,7 @@ static void share_ranges(const struct host_paths *env, int64_t deadline)
 int command_node_drain(const struct host_paths *env, struct command_line *line, struct err *e)
 {
 	unsigned int wait_s = DRAIN_WAIT_S;
-	bool off = false, closed = false;
+	bool off = false, connections_closed = false;
 	const struct command_option options[] = {
 		{ "off", 0, NULL, "Accept new connections and containers again", .flag = &off },
 		{ "timeout", 't', "SECONDS",
@@ -195,13 +195,13 @@ int command_node_drain(const struct host_paths *env, struct command_line *line, 
 	share_ranges(env, deadline);
 	if (wait_s > 0 && json_object_size(tasks) > 0) {
 		drain_wait_for_peers(response);
-		closed = wait_for_tasks(env, tasks, deadline, wait_s);
+		connections_closed = wait_for_tasks(env, tasks, deadline, wait_s);
 	}
 	command_report_at_terminal(
 		line,
 		"This node is drained. Tasks that get no new connections: %zu%s. To resume: "
 		"heddle node drain --off",
-		json_object_size(tasks), closed ? ", and none is open" : "");
+		json_object_size(tasks), connections_closed ? ", and none is open" : "");
 
 	return 0;
 }

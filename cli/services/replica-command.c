@@ -274,7 +274,7 @@ static char *make_command_label(const struct replica_service *s)
 static void append_labels(json_t *to, const struct replica_service *s)
 {
 	AUTO_FREE char *label = xasprintf(LABEL "=%s", s->name), *hash = make_command_label(s);
-	AUTO_FREE char *started = xasprintf(STARTED_LABEL "=%" PRId64, s->started_us);
+	AUTO_FREE char *started = xasprintf(STARTED_LABEL "=%" PRId64, s->started_label_us);
 
 	append_arguments(to, (const char *const[]){ "--label", label, "--label", hash, "--label",
 						    started, NULL });
@@ -434,7 +434,7 @@ void replica_lists_clear(struct replica_lists *lists)
 	json_decref(lists->all);
 	json_decref(lists->running);
 	json_decref(lists->stopped);
-	json_decref(lists->off_network);
+	json_decref(lists->running_off_service_net);
 	*lists = (struct replica_lists){ 0 };
 }
 
@@ -493,7 +493,7 @@ struct replica_lists replica_parse_list(const struct replica_service *s, const c
 		insert_by_number(lists.all, s->name, name);
 		insert_by_number(is_running ? lists.running : lists.stopped, s->name, name);
 		if (is_running && is_on_other_network(line, s->network))
-			insert_by_number(lists.off_network, s->name, name);
+			insert_by_number(lists.running_off_service_net, s->name, name);
 	}
 
 	return lists;

@@ -26,8 +26,8 @@ struct err;
 struct replica_service {
 	const char *name, *network;
 	const json_t *command;
-	int64_t started_us;	 /* microseconds since 1970, for the label heddle.started */
-	const char *working_dir; /* in which the engine runs; NULL: the current one */
+	int64_t started_label_us; /* microseconds since 1970, for the label heddle.started */
+	const char *working_dir;  /* in which the engine runs; NULL: the current one */
 };
 
 /* Return: 0, or -EINVAL if @command is not `ENGINE run … IMAGE`. */
@@ -80,7 +80,7 @@ json_t *replica_build_command(const struct replica_service *s, const char *words
 struct replica_lists {
 	json_t *all;
 	json_t *running, *stopped;
-	json_t *off_network; /* those of @running that are not on the service's network */
+	json_t *running_off_service_net; /* those of @running that are not on the service's network */
 };
 
 /**

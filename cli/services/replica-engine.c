@@ -170,7 +170,8 @@ static int fetch_lists(const struct replica_set *set, json_t *command, struct re
 	const int r = replica_engine_run(&set->service, command, &text, e);
 
 	if (r == 0)
-		*ret = replica_parse_list(&set->service, text, json_object_get(set->doc, "names"));
+		*ret = replica_parse_list(&set->service, text,
+					  json_object_get(set->stored_json, "names"));
 
 	return r;
 }
@@ -189,17 +190,19 @@ int replica_engine_list(struct replica_set *set, struct err *e)
 	if (r < 0)
 		return r;
 	replica_lists_clear(&set->tasks);
-	json_decref(set->up_to_date);
-	json_decref(set->outdated);
+	json_decref(set->up_to_date_tasks);
+	json_decref(set->outdated_running_tasks);
 	set->tasks = (struct replica_lists){
 		.all = replica_list_subtract(found.all, foreign),
 		.running = replica_list_subtract(found.running, foreign),
 		.stopped = replica_list_subtract(found.stopped, foreign),
-		.off_network = replica_list_subtract(found.off_network, foreign),
+		.running_off_service_net =
+			replica_list_subtract(found.running_off_service_net, foreign),
 	};
-	on_network = replica_list_subtract(set->tasks.all, set->tasks.off_network);
-	set->up_to_date = replica_list_intersect(on_network, same_command.all);
-	set->outdated = replica_list_subtract(set->tasks.running, set->up_to_date);
+	on_network = replica_list_subtract(set->tasks.all, set->tasks.running_off_service_net);
+	set->up_to_date_tasks = replica_list_intersect(on_network, same_command.all);
+	set->outdated_running_tasks =
+		replica_list_subtract(set->tasks.running, set->up_to_date_tasks);
 
 	return 0;
 }
@@ -324,11 +327,11 @@ static int restore_name(struct replica_set *set, struct err *e)
 static int prune_names(struct replica_set *set, struct err *e)
 {
 	/* The lists lack the tasks of other engines. */
-	if (json_object_get(set->doc, "engines"))
+	if (json_object_get(set->stored_json, "engines"))
 		return 0;
 
 	return replica_set_store(set, "names",
-				 replica_list_intersect(json_object_get(set->doc, "names"),
+				 replica_list_intersect(json_object_get(set->stored_json, "names"),
 							set->tasks.all),
 				 e);
 }

@@ -48,10 +48,10 @@ static char *find_file_by_name(const struct host_paths *env, const char *name)
 static void upgrade_document(struct replica_set *set)
 {
 	static const char *const numbered[] = { "starting", "drained" };
-	json_t *update = json_object_get(set->doc, "update");
+	json_t *update = json_object_get(set->stored_json, "update");
 
-	if (!json_is_array(json_object_get(set->doc, "names")))
-		(void)json_object_set_new(set->doc, "names",
+	if (!json_is_array(json_object_get(set->stored_json, "names")))
+		(void)json_object_set_new(set->stored_json, "names",
 					  json_pack("[s*]",
 						    replica_get_fixed_name(set->service.command)));
 	for (size_t i = 0; i < ARRAY_SIZE(numbered); i++) {
@@ -69,10 +69,10 @@ static int read_service(struct replica_set *set, struct err *e)
 	json_error_t json_error;
 	int r;
 
-	if (json_unpack_ex(set->doc, &json_error, 0, "{s:s, s:s, s:o}", "service", &s->name,
+	if (json_unpack_ex(set->stored_json, &json_error, 0, "{s:s, s:s, s:o}", "service", &s->name,
 			   "network", &s->network, "command", &s->command) < 0)
 		return err_msg(e, EINVAL, "%s: %s", set->path, json_error.text);
-	s->working_dir = json_string_value(json_object_get(set->doc, "directory"));
+	s->working_dir = json_string_value(json_object_get(set->stored_json, "directory"));
 	upgrade_document(set);
 	r = replica_check_names(s, e);
 
@@ -92,7 +92,7 @@ int replica_set_open(const struct host_paths *env, const char *id, const char *n
 	/* A user who may not lock has a state directory of their own, or none. */
 	*ret = (struct replica_set){ .env = env, .lock = lock_acquire(lock, LOCK_MS) };
 	(void)gettimeofday(&now, NULL);
-	ret->service.started_us = (int64_t)now.tv_sec * 1000000 + now.tv_usec;
+	ret->service.started_label_us = (int64_t)now.tv_sec * 1000000 + now.tv_usec;
 	if (ret->lock == -ETIMEDOUT)
 		return err_msg(e, EBUSY,
 			       "another heddle command is changing the tasks of service %s on this "
@@ -105,9 +105,9 @@ int replica_set_open(const struct host_paths *env, const char *id, const char *n
 		return err_msg(e, ENOENT,
 			       "this host has no command that starts a task: append one, such as "
 			       "-- podman run IMAGE");
-	ret->doc = json_load_file(ret->path, 0, &json_error);
+	ret->stored_json = json_load_file(ret->path, 0, &json_error);
 
-	if (!ret->doc)
+	if (!ret->stored_json)
 		return err_msg(e, EINVAL, "%s: %s", ret->path, json_error.text);
 	return read_service(ret, e);
 }
@@ -117,11 +117,11 @@ void replica_set_clear(struct replica_set *set)
 	if (set->env && set->lock >= 0)
 		close(set->lock);
 	free(set->path);
-	json_decref(set->doc);
+	json_decref(set->stored_json);
 	free(set->current_directory);
 	replica_lists_clear(&set->tasks);
-	json_decref(set->up_to_date);
-	json_decref(set->outdated);
+	json_decref(set->up_to_date_tasks);
+	json_decref(set->outdated_running_tasks);
 	*set = (struct replica_set){ .env = NULL };
 }
 
@@ -138,7 +138,7 @@ static int write_file(const struct replica_set *set, struct err *e)
 	fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
 		return err_sys(e, errno, "open %s", dir);
-	r = json_file_save(fd, set->doc, JSON_INDENT(2),
+	r = json_file_save(fd, set->stored_json, JSON_INDENT(2),
 			   (struct file_new){ .name = name,
 					      .temp_name = temp,
 					      .mode = 0600,
@@ -178,13 +178,13 @@ int replica_set_store_command(struct replica_set *set, const char *id, struct er
 			"command", s->command, "directory", json_string(s->working_dir));
 	if (!doc)
 		return err_msg(e, EINVAL, "cannot store the command: a name is not UTF-8");
-	(void)json_object_update_missing(doc, set->doc);
+	(void)json_object_update_missing(doc, set->stored_json);
 	if (!json_object_get(doc, "names"))
 		(void)json_object_set_new(doc, "names", json_array());
 	old_path = set->path;
 	set->path = xasprintf("%s/services/%s.json", set->env->state_dir, id);
-	json_decref(set->doc);
-	set->doc = doc;
+	json_decref(set->stored_json);
+	set->stored_json = doc;
 	r = read_service(set, e);
 	if (r == 0)
 		r = write_file(set, e);
@@ -197,22 +197,22 @@ int replica_set_store_command(struct replica_set *set, const char *id, struct er
 
 int replica_set_store(struct replica_set *set, const char *key, json_t *value, struct err *e)
 {
-	const json_t *old_value = json_object_get(set->doc, key);
+	const json_t *old_value = json_object_get(set->stored_json, key);
 	AUTO_JSON json_t *owned = value;
 
 	if ((!old_value && !owned) || json_equal(old_value, owned))
 		return 0;
 	if (owned)
-		(void)json_object_set(set->doc, key, owned);
+		(void)json_object_set(set->stored_json, key, owned);
 	else
-		(void)json_object_del(set->doc, key);
+		(void)json_object_del(set->stored_json, key);
 
 	return write_file(set, e);
 }
 
 const char *replica_set_get_progress(const struct replica_set *set, const char *key)
 {
-	return json_string_value(json_object_get(json_object_get(set->doc, "update"), key));
+	return json_string_value(json_object_get(json_object_get(set->stored_json, "update"), key));
 }
 
 int replica_set_store_progress(struct replica_set *set, const char *key, json_t *value,
@@ -220,7 +220,7 @@ int replica_set_store_progress(struct replica_set *set, const char *key, json_t 
 {
 	AUTO_JSON json_t *update = json_object();
 
-	(void)json_object_update(update, json_object_get(set->doc, "update"));
+	(void)json_object_update(update, json_object_get(set->stored_json, "update"));
 	if (value)
 		(void)json_object_set_new(update, key, value);
 	else
@@ -232,7 +232,7 @@ int replica_set_store_progress(struct replica_set *set, const char *key, json_t 
 
 int replica_set_store_name(struct replica_set *set, const char *name, struct err *e)
 {
-	json_t *names = json_object_get(set->doc, "names");
+	json_t *names = json_object_get(set->stored_json, "names");
 
 	if (replica_parse_number(set->service.name, name) > 0 || replica_list_has(names, name))
 		return 0;

@@ -37,13 +37,14 @@ struct replica_set {
 	const struct host_paths *env;
 	char *path; /* of the stored file; NULL: not open */
 	int lock;
-	json_t *doc;			/* its content */
-	struct replica_service service; /* borrows from @doc, until replica_set_use_command() */
+	json_t *stored_json; /* its content */
+	struct replica_service
+		service; /* borrows from @stored_json, until replica_set_use_command() */
 	char *current_directory;
 	/* From replica_engine_list(). */
 	struct replica_lists tasks;
-	json_t *up_to_date; /* the tasks, running or not, with @service's command and network */
-	json_t *outdated;   /* the other running ones */
+	json_t *up_to_date_tasks; /* the tasks, running or not, with @service's command and network */
+	json_t *outdated_running_tasks; /* the other running ones */
 };
 
 /**

@@ -160,15 +160,15 @@ static int add_task(struct rolling_update *u, struct err *e)
 /* Return: the old task to replace next, or else the one that an unfinished update has stopped; or NULL. */
 static const char *find_predecessor(const struct replica_set *set)
 {
-	const size_t n_outdated = json_array_size(set->outdated);
+	const size_t n_outdated = json_array_size(set->outdated_running_tasks);
 	const char *stopped = replica_set_get_progress(set, "renamed")
 				      ?: replica_set_get_progress(set, "stopped");
 
 	if (n_outdated > 0)
-		return replica_name_at(set->outdated, n_outdated - 1);
+		return replica_name_at(set->outdated_running_tasks, n_outdated - 1);
 	/* In a rollback, the stopped task may have the command in use, and then is not an old one. */
 	if (!replica_list_has(set->tasks.all, stopped) ||
-	    replica_list_has(set->up_to_date, stopped))
+	    replica_list_has(set->up_to_date_tasks, stopped))
 		return NULL;
 
 	return stopped;
@@ -185,8 +185,8 @@ static int test_existing_tasks(struct rolling_update *u, struct err *e)
 	const size_t watched = json_object_size(u->new_task_watch.state_by_task);
 	int r;
 
-	for (size_t i = 0; i < json_array_size(set->up_to_date); i++) {
-		const char *name = replica_name_at(set->up_to_date, i);
+	for (size_t i = 0; i < json_array_size(set->up_to_date_tasks); i++) {
+		const char *name = replica_name_at(set->up_to_date_tasks, i);
 
 		if (json_object_get(u->new_task_watch.state_by_task, name))
 			continue;
@@ -210,7 +210,7 @@ static int test_existing_tasks(struct rolling_update *u, struct err *e)
 static int stop_old_task(struct rolling_update *u, const char *name, struct err *e)
 {
 	struct drain_limit limit = { .timeout_s = u->drain_timeout_s,
-				     .check = check_new_tasks_if_due,
+				     .check_cancelled = check_new_tasks_if_due,
 				     .ctx = u };
 	AUTO_JSON json_t *names = json_pack("[s]", name);
 	struct err ignored = { 0 };
@@ -347,24 +347,27 @@ static int handle_failure(struct rolling_update *u, int r, struct err *e)
 	return err_msg(e, -r,
 		       "the update of %s has stopped: %s; %zu old and %zu new tasks are running "
 		       "here: run heddle service update again to continue, or with another command",
-		       set->service.name, cause.msg, json_array_size(set->outdated),
-		       json_array_size(set->tasks.running) - json_array_size(set->outdated));
+		       set->service.name, cause.msg, json_array_size(set->outdated_running_tasks),
+		       json_array_size(set->tasks.running) -
+			       json_array_size(set->outdated_running_tasks));
 }
 
 /* ---- the update ------------------------------------------------------------ */
 
 static bool is_complete(const struct rolling_update *u)
 {
-	return json_array_size(u->replica_set.outdated) == 0 &&
+	return json_array_size(u->replica_set.outdated_running_tasks) == 0 &&
 	       json_array_size(u->replica_set.tasks.running) >= u->wanted_replicas;
 }
 
 /* Return: the old task to replace next, for free(); or NULL. */
 static char *choose_old_task(const struct replica_set *set)
 {
-	const size_t n_outdated = json_array_size(set->outdated);
+	const size_t n_outdated = json_array_size(set->outdated_running_tasks);
 
-	return n_outdated > 0 ? xstrdup(replica_name_at(set->outdated, n_outdated - 1)) : NULL;
+	return n_outdated > 0
+		       ? xstrdup(replica_name_at(set->outdated_running_tasks, n_outdated - 1))
+		       : NULL;
 }
 
 /* Replace an old task; or only add or remove one, if too few or too many are running. */
@@ -410,7 +413,8 @@ static int check_fixed_name(const struct rolling_update *u, struct err *e)
 	const char *name = replica_get_fixed_name(u->command);
 	const int r = replica_engine_check_name(&u->replica_set, u->wanted_replicas, e);
 
-	if (r < 0 || u->stop_first || !replica_list_has(u->replica_set.outdated, name))
+	if (r < 0 || u->stop_first ||
+	    !replica_list_has(u->replica_set.outdated_running_tasks, name))
 		return r;
 
 	return err_msg(e, EEXIST,
@@ -421,7 +425,8 @@ static int check_fixed_name(const struct rolling_update *u, struct err *e)
 
 int rolling_update_prepare(const struct host_paths *env, struct rolling_update *u, struct err *e)
 {
-	const char *name = json_text(u->service, "name"), *id = json_text(u->service, "id");
+	const char *name = json_text(u->service_inspect, "name"),
+		   *id = json_text(u->service_inspect, "id");
 	struct replica_set *set = &u->replica_set;
 	int r = replica_set_open(env, id, name, set, e);
 
@@ -432,15 +437,15 @@ int rolling_update_prepare(const struct host_paths *env, struct rolling_update *
 			       "%s=0 first",
 			       name, name);
 	if (r == 0)
-		r = replica_set_use_command(set, u->service, u->command, e);
+		r = replica_set_use_command(set, u->service_inspect, u->command, e);
 	if (r == 0)
 		r = replica_engine_list(set, e);
-	if (r < 0 && (r != -ENOENT || set->doc))
+	if (r < 0 && (r != -ENOENT || set->stored_json))
 		return r;
 	u->new_task_watch =
 		(struct task_watch){ .service = &set->service, .env = env, .service_id = id };
 	u->wanted_replicas = (size_t)json_integer_value(
-		json_object_get(json_object_get(set->doc, "update"), "replicas"));
+		json_object_get(json_object_get(set->stored_json, "update"), "replicas"));
 	/* Stopped tasks count, so that an update can replace a version that crashes. */
 	if (u->wanted_replicas == 0)
 		u->wanted_replicas = json_array_size(set->tasks.all);

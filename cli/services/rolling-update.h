@@ -20,8 +20,8 @@
 #define UPDATE_MONITOR_S   5  /* for which a task must stay healthy once it is ready */
 
 struct rolling_update {
-	const json_t *service; /* netd's service.inspect */
-	json_t *command;       /* the new one */
+	const json_t *service_inspect; /* netd's service.inspect */
+	json_t *command;	       /* the new one */
 	bool stop_first;
 	unsigned int drain_timeout_s; /* time limit for an old task's connections */
 	unsigned int

@@ -75,8 +75,8 @@ void task_watch_set_predecessor(struct task_watch *w, const char *name)
 	if (inspect && fetch_service(w, &service, NULL) == 0)
 		task = make_task_view(inspect, service).task;
 	w->old_task_started_us = replica_get_start_time(inspect);
-	w->must_listen = task && (service_task_listens(w->env, task, "tcp", 0) ||
-				  service_task_listens(w->env, task, "udp", 0));
+	w->must_listen_on_any_port = task && (service_task_listens(w->env, task, "tcp", 0) ||
+					      service_task_listens(w->env, task, "udp", 0));
 }
 
 /* Put what the task waits for into @e.  Return: @state. */
@@ -103,7 +103,7 @@ static int check_ports(const struct task_watch *w, const struct task_view *v, st
 		(void)err_msg(e, EAGAIN, "it does not listen on port %d/%s", target, proto);
 		return TASK_AWAITS_PORT;
 	}
-	if (json_array_size(ports) > 0 || !w->must_listen ||
+	if (json_array_size(ports) > 0 || !w->must_listen_on_any_port ||
 	    service_task_listens(env, v->task, "tcp", 0) ||
 	    service_task_listens(env, v->task, "udp", 0))
 		return TASK_READY;

@@ -31,10 +31,10 @@ struct task_watch {
 	const struct replica_service *service;
 	const struct host_paths *env;
 	const char *service_id;
-	bool must_listen;	     /* even if the service publishes no port */
-	int64_t old_task_started_us; /* the label heddle.started of the task to replace, or 0 */
-	json_t *state_by_task;	     /* {name: what earlier looks have found} */
-	json_t *failed_names;	     /* an array of names */
+	bool must_listen_on_any_port; /* even if the service publishes no port */
+	int64_t old_task_started_us;  /* the label heddle.started of the task to replace, or 0 */
+	json_t *state_by_task;	      /* {name: what earlier looks have found} */
+	json_t *failed_names;	      /* an array of names */
 };
 
 /*

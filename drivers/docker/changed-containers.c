@@ -27,13 +27,13 @@ static json_t *load_owner(const struct host_paths *env, const struct docker_endp
 {
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
-	if (record->is_adopted)
-		return json_string(record->adopted.container_id);
-	if (*record->ifname)
-		(void)cache_load_attachment(env, record->network, record->id, record->ifname,
+	if (record->is_adopted_from_netd)
+		return json_string(record->netd_attachment.container_id);
+	if (*record->ifname_at_add)
+		(void)cache_load_attachment(env, record->network, record->id, record->ifname_at_add,
 					    &entry, NULL);
 
-	return json_string(json_text(entry.metadata, "container"));
+	return json_string(json_text(entry.heddle_metadata, "container"));
 }
 
 static bool has_pending_steps(const char *sandbox)
@@ -49,7 +49,7 @@ static enum changed_work get_endpoint_work(const struct docker_endpoint *record)
 	if (docker_names_is_awaited(record->id))
 		return CHANGED_WORK_RUNNING;
 	if (docker_pending_may_need_teardown(record) ||
-	    (*record->sandbox && has_pending_steps(record->sandbox)))
+	    (*record->sandbox_key && has_pending_steps(record->sandbox_key)))
 		return CHANGED_WORK_PENDING;
 
 	return CHANGED_WORK_DONE;
@@ -61,22 +61,23 @@ static enum changed_work check_endpoint(struct changed_containers *changed,
 					const struct host_paths *env, const char *id)
 {
 	AUTO(docker_endpoint_freep) struct docker_endpoint *record = NULL;
-	const char *owner = json_text(before->by_endpoint, id);
+	const char *container_id = json_text(before->container_id_by_endpoint, id);
 	enum changed_work work;
 
-	if (*owner)
-		(void)json_object_set(changed->by_endpoint, id,
-				      json_object_get(before->by_endpoint, id));
-	if (*owner && !json_object_get(before->ids, owner))
+	if (*container_id)
+		(void)json_object_set(changed->container_id_by_endpoint, id,
+				      json_object_get(before->container_id_by_endpoint, id));
+	if (*container_id && !json_object_get(before->ids, container_id))
 		return CHANGED_WORK_DONE;
 	record = docker_endpoint_load(id);
 	if (!record)
 		return CHANGED_WORK_DONE;
-	if (!*owner)
-		(void)json_object_set_new(changed->by_endpoint, id, load_owner(env, record));
+	if (!*container_id)
+		(void)json_object_set_new(changed->container_id_by_endpoint, id,
+					  load_owner(env, record));
 	work = get_endpoint_work(record);
 	if (work == CHANGED_WORK_RUNNING)
-		changed_containers_add(changed, json_text(changed->by_endpoint, id));
+		changed_containers_add(changed, json_text(changed->container_id_by_endpoint, id));
 
 	return work;
 }
@@ -89,7 +90,7 @@ enum changed_work changed_containers_check(struct changed_containers *changed,
 	enum changed_work most_urgent = CHANGED_WORK_DONE;
 	const struct dirent *entry;
 
-	*changed = (struct changed_containers){ .by_endpoint = json_object() };
+	*changed = (struct changed_containers){ .container_id_by_endpoint = json_object() };
 	while (dir && (entry = readdir(dir))) {
 		enum changed_work work;
 
@@ -105,6 +106,6 @@ enum changed_work changed_containers_check(struct changed_containers *changed,
 void changed_containers_clear(struct changed_containers *changed)
 {
 	json_decref(changed->ids);
-	json_decref(changed->by_endpoint);
+	json_decref(changed->container_id_by_endpoint);
 	*changed = (struct changed_containers){ 0 };
 }

@@ -15,8 +15,8 @@ struct host_paths;
 
 /* Zeroed at first. */
 struct changed_containers {
-	json_t *ids;	     /* {container ID: true} */
-	json_t *by_endpoint; /* {endpoint ID: container ID} */
+	json_t *ids;			  /* {container ID: true} */
+	json_t *container_id_by_endpoint; /* {endpoint ID: container ID} */
 };
 
 /* In ascending order of urgency. */

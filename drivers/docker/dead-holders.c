@@ -28,12 +28,12 @@ static bool has_address(const struct docker_endpoint *record, const struct ip_ad
 static bool is_dead_address_holder(const struct docker_endpoint *other,
 				   const struct docker_endpoint *record)
 {
-	if (strcmp(other->network_id, record->network_id) != 0)
+	if (strcmp(other->docker_network_id, record->docker_network_id) != 0)
 		return false;
 	if (!has_address(record, &other->ipv4.addr) && !has_address(record, &other->ipv6.addr))
 		return false;
 
-	return *other->sandbox && sandbox_is_gone(other->sandbox);
+	return *other->sandbox_key && sandbox_is_gone(other->sandbox_key);
 }
 
 static bool has_result_with_address_of(const struct cache_entry *entry,
@@ -92,7 +92,7 @@ void dead_holders_free_addresses(const struct driver *d, const struct docker_end
 /* A container outlives its SandboxKey in a live restore into a new mount namespace. */
 static bool has_init_process(const struct docker_endpoint *record, const struct cache_entry *entry)
 {
-	AUTO_FD int netns = sandbox_open_netns_of_init(record->sandbox);
+	AUTO_FD int netns = sandbox_open_netns_of_init(record->sandbox_key);
 
 	return netns >= 0 && cache_entry_may_match_netns(entry, netns);
 }
@@ -102,13 +102,14 @@ static bool is_dead_port_holder(const struct driver *d, const struct docker_endp
 {
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
-	if (record->port_allocator == DOCKER_PORTS_NONE || !sandbox_is_gone(record->sandbox))
+	if (record->port_allocator == DOCKER_PORTS_NONE || !sandbox_is_gone(record->sandbox_key))
 		return false;
-	if (cache_load_attachment(d->env, record->network, record->id, record->ifname, &entry,
-				  NULL) <= 0)
+	if (cache_load_attachment(d->env, record->network, record->id, record->ifname_at_add,
+				  &entry, NULL) <= 0)
 		return false;
 
-	return strcmp(entry.netns_path, record->sandbox) == 0 && !has_init_process(record, &entry);
+	return strcmp(entry.netns_path, record->sandbox_key) == 0 &&
+	       !has_init_process(record, &entry);
 }
 
 void dead_holders_free_ports(const struct driver *d)

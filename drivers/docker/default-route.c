@@ -38,12 +38,12 @@
 /* dockerd does not pass gw-priority to drivers, so it is kept from the last `docker inspect`. */
 static void record_gateway_priorities(struct sandbox *s)
 {
-	const json_t *settings = json_object_get(s->container, "NetworkSettings"), *network;
-	json_t *all = json_object_get(s->state, "priorities");
+	const json_t *settings = json_object_get(s->container_inspect, "NetworkSettings"), *network;
+	json_t *all = json_object_get(s->state_file_json, "priorities");
 	const char *name;
 
 	if (!all)
-		json_object_set_new(s->state, "priorities", all = json_object());
+		json_object_set_new(s->state_file_json, "priorities", all = json_object());
 	/* Merged, not replaced: the response may predate an endpoint that is already known. */
 	json_object_foreach(json_object_get(settings, "Networks"), name, network)
 		json_object_set(all, json_text(network, "EndpointID"),
@@ -53,7 +53,7 @@ static void record_gateway_priorities(struct sandbox *s)
 static json_int_t get_gateway_priority(const struct sandbox *s, const char *endpoint_id)
 {
 	return json_integer_value(
-		json_object_get(json_object_get(s->state, "priorities"), endpoint_id));
+		json_object_get(json_object_get(s->state_file_json, "priorities"), endpoint_id));
 }
 
 /*
@@ -129,7 +129,7 @@ static bool routes_via_docker_bridge(const struct sandbox *s, const struct route
 
 	for (size_t i = 0; i < routes->count; i++)
 		if (is_default_route(&routes->list[i]) &&
-		    link_get_by_index(s->rtnl, routes->list[i].ifindex, &link, NULL) == 0 &&
+		    link_get_by_index(s->container_nl, routes->list[i].ifindex, &link, NULL) == 0 &&
 		    strcmp(link.kind, "veth") == 0 && !is_endpoint_link(s, &link))
 			return true;
 
@@ -142,7 +142,7 @@ default_route_choose_port_endpoint(const struct sandbox *s, enum docker_port_all
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	const struct docker_endpoint *first = NULL;
 
-	(void)route_list_all(s->rtnl, AF_INET, &routes, NULL);
+	(void)route_list_all(s->container_nl, AF_INET, &routes, NULL);
 	for (size_t i = 0; i < s->endpoints.count; i++) {
 		const struct docker_endpoint *endpoint = s->endpoints.items[i];
 
@@ -154,7 +154,7 @@ default_route_choose_port_endpoint(const struct sandbox *s, enum docker_port_all
 			first = endpoint;
 	}
 
-	if (first && first->has_host_binding && routes_via_docker_bridge(s, &routes))
+	if (first && first->ports_need_default_host_ip && routes_via_docker_bridge(s, &routes))
 		return NULL;
 	return first;
 }
@@ -165,7 +165,7 @@ static bool expects_gwbridge_link(const struct sandbox *s)
 {
 	for (size_t i = 0; i < s->endpoints.count; i++)
 		if (s->endpoints.items[i]->port_allocator == DOCKER_PORTS_BY_DOCKERD ||
-		    s->endpoints.items[i]->lists_exposed_ports)
+		    s->endpoints.items[i]->has_spare_for_exposed_ports)
 			return true;
 
 	return false;
@@ -223,8 +223,8 @@ int default_route_find_spare(struct sandbox *s, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	const bool has_route =
-		has_docker_default_route(s->rtnl, AF_INET); /* read before the spare */
-	const json_t *saved_spare = json_object_get(s->state, "spare");
+		has_docker_default_route(s->container_nl, AF_INET); /* read before the spare */
+	const json_t *saved_spare = json_object_get(s->state_file_json, "spare");
 	json_t *addresses;
 	bool has_ipv6 = false;
 	char text[IP_STRLEN];
@@ -232,23 +232,23 @@ int default_route_find_spare(struct sandbox *s, struct err *e)
 	int r = 0;
 
 	if (expects_gwbridge_link(s))
-		r = find_gwbridge_link(s->rtnl, &port, e);
+		r = find_gwbridge_link(s->container_nl, &port, e);
 	if (r < 0)
 		return r;
 	s->spare_ifindex = r;
-	s->spare_host_ifindex = (port.flags & IFF_UP) ? port.index : 0;
+	s->spare_host_ifindex_if_up = (port.flags & IFF_UP) ? port.index : 0;
 	if (!s->spare_ifindex) {
 		if (json_object_get(saved_spare, "ports"))
-			json_object_set(s->state, "released",
+			json_object_set(s->state_file_json, "released",
 					json_object_get(saved_spare, "ports"));
-		json_object_del(s->state, "spare");
-		return has_route || json_object_get(s->state, "displaced") ||
+		json_object_del(s->state_file_json, "spare");
+		return has_route || json_object_get(s->state_file_json, "displaced") ||
 		       !expects_gwbridge_link(s);
 	}
-	json_object_del(s->state, "released");
+	json_object_del(s->state_file_json, "released");
 	if (json_integer_value(json_object_get(saved_spare, "index")) == s->spare_ifindex)
 		return 1;
-	r = addr_list_all(s->rtnl, s->spare_ifindex, &addrs, e);
+	r = addr_list_all(s->container_nl, s->spare_ifindex, &addrs, e);
 	if (r < 0)
 		return r;
 	addresses = json_array();
@@ -259,11 +259,11 @@ int default_route_find_spare(struct sandbox *s, struct err *e)
 		json_array_append_new(addresses,
 				      json_string(ip_str(&addrs.list[i].net.addr, text)));
 	}
-	json_object_set_new(s->state, "spare",
+	json_object_set_new(s->state_file_json, "spare",
 			    json_pack("{s:i, s:o}", "index", s->spare_ifindex, "addresses",
 				      addresses));
 
-	return has_route && (!has_ipv6 || has_docker_default_route(s->rtnl, AF_INET6));
+	return has_route && (!has_ipv6 || has_docker_default_route(s->container_nl, AF_INET6));
 }
 
 /* A container with CAP_NET_ADMIN can set its own end up again, and would bypass its network's rules. */
@@ -291,13 +291,13 @@ static bool has_ipv4_endpoint(const struct sandbox *s)
 static int remove_spare_default_routes(const struct sandbox *s, struct err *e)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
-	const int r = route_list_all(s->rtnl, 0, &routes, e);
+	const int r = route_list_all(s->container_nl, 0, &routes, e);
 
 	for (size_t i = 0; i < routes.count; i++)
 		if (routes.list[i].ifindex == s->spare_ifindex &&
 		    is_default_route(&routes.list[i])) {
-			route_put_del(s->rtnl, &routes.list[i]);
-			(void)nl_commit(s->rtnl, NULL); /* dockerd may have been quicker */
+			route_put_del(s->container_nl, &routes.list[i]);
+			(void)nl_commit(s->container_nl, NULL); /* dockerd may have been quicker */
 		}
 
 	return r;
@@ -305,26 +305,26 @@ static int remove_spare_default_routes(const struct sandbox *s, struct err *e)
 
 int default_route_disable_spare(struct sandbox *s, struct err *e)
 {
-	json_t *spare = json_object_get(s->state, "spare");
+	json_t *spare = json_object_get(s->state_file_json, "spare");
 	int r = 0;
 
-	if (s->spare_host_ifindex)
-		r = disable_gwbridge_port(s->spare_host_ifindex, e);
+	if (s->spare_host_ifindex_if_up)
+		r = disable_gwbridge_port(s->spare_host_ifindex_if_up, e);
 	if (r < 0 || !spare || json_object_get(spare, "down"))
 		return r;
-	link_put_alias(s->rtnl, s->spare_ifindex, DOCKER_SPARE_ALIAS);
+	link_put_alias(s->container_nl, s->spare_ifindex, DOCKER_SPARE_ALIAS);
 	/*
 	 * dockerd sets the spare's IPv4 gateway again when an IPv6-only network joins, of any driver,
 	 * and fails if that has no route.  The host's end is down already.
 	 */
 	if (!has_ipv4_endpoint(s)) {
-		r = nl_commit(s->rtnl, e);
+		r = nl_commit(s->container_nl, e);
 		if (r < 0)
 			return r;
 		return remove_spare_default_routes(s, e);
 	}
-	link_put_flags(s->rtnl, s->spare_ifindex, 0, IFF_UP);
-	r = nl_commit(s->rtnl, e);
+	link_put_flags(s->container_nl, s->spare_ifindex, 0, IFF_UP);
+	r = nl_commit(s->container_nl, e);
 	if (r == 0)
 		json_object_set_new(spare, "down", json_true());
 
@@ -354,12 +354,12 @@ bool default_route_has_lost_spare_to_lan(const struct sandbox *s)
 	bool has_lan = false;
 
 	if (s->spare_ifindex || !expects_gwbridge_link(s) ||
-	    link_list_all(s->rtnl, &links, NULL) < 0)
+	    link_list_all(s->container_nl, &links, NULL) < 0)
 		return false;
 	for (size_t i = 0; i < links.count; i++)
 		has_lan |= is_lan_iface(&links.list[i]) && !is_endpoint_link(s, &links.list[i]);
 
-	return has_lan && route_list_all(s->rtnl, 0, &routes, NULL) == 0 &&
+	return has_lan && route_list_all(s->container_nl, 0, &routes, NULL) == 0 &&
 	       !routes_via_docker_bridge(s, &routes);
 }
 
@@ -443,8 +443,9 @@ static bool keeps_default_route(const struct sandbox *s, const struct docker_end
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 
-	if (!json_object_get(s->state, get_route_key(family)) ||
-	    route_list_all(s->rtnl, 0, &routes, NULL) < 0 || routes_via_docker_bridge(s, &routes))
+	if (!json_object_get(s->state_file_json, get_route_key(family)) ||
+	    route_list_all(s->container_nl, 0, &routes, NULL) < 0 ||
+	    routes_via_docker_bridge(s, &routes))
 		return false;
 	for (size_t i = 0; i < s->n_interfaces; i++) {
 		const struct sandbox_interface *other = &s->interfaces[i];
@@ -466,7 +467,7 @@ static const struct docker_endpoint *choose_default_gateway(const struct sandbox
 	for (size_t i = 0; i < s->endpoints.count; i++) {
 		const struct docker_endpoint *endpoint = s->endpoints.items[i];
 
-		if (endpoint->sets_default_route &&
+		if (endpoint->heddle_sets_default_route &&
 		    docker_endpoint_find_gateway(endpoint, family).family &&
 		    (!first || has_gateway_precedence(s, endpoint, first)))
 			first = endpoint;
@@ -487,7 +488,7 @@ static bool precedes_foreign_lans(const struct sandbox *s, const struct docker_e
 	for (size_t i = 0; i < s->n_interfaces; i++) {
 		const struct sandbox_interface *other = &s->interfaces[i];
 
-		if (other->endpoint || !other->is_lan ||
+		if (other->endpoint || !other->is_directly_on_lan ||
 		    !ip_is_set(&other->gateway[family == AF_INET6]))
 			continue;
 		if (!precedes_foreign_network(s, endpoint, other))
@@ -508,30 +509,31 @@ static void displace_foreign_route(struct sandbox *s, uint8_t family)
 					     .ifindex = other->ifindex,
 					     .scope = -1 };
 
-		if (other->endpoint || !other->is_lan || !ip_is_set(&route.gw))
+		if (other->endpoint || !other->is_directly_on_lan || !ip_is_set(&route.gw))
 			continue;
-		route_put_del(s->rtnl, &route);
-		if (nl_commit(s->rtnl, NULL) < 0)
+		route_put_del(s->container_nl, &route);
+		if (nl_commit(s->container_nl, NULL) < 0)
 			continue;
-		if (!json_object_get(s->state, "displaced"))
-			json_object_set_new(s->state, "displaced", json_object());
-		ip_json_set(json_object_get(s->state, "displaced"), get_route_key(family),
+		if (!json_object_get(s->state_file_json, "displaced"))
+			json_object_set_new(s->state_file_json, "displaced", json_object());
+		ip_json_set(json_object_get(s->state_file_json, "displaced"), get_route_key(family),
 			    &route.gw);
 	}
 }
 
 static void restore_displaced_route(struct sandbox *s, uint8_t family)
 {
-	json_t *displaced = json_object_get(s->state, "displaced");
-	struct route route = { .dst.addr.family = family, .scope = -1, .exclusive = true };
+	json_t *displaced = json_object_get(s->state_file_json, "displaced");
+	struct route route = { .dst.addr.family = family, .scope = -1, .fails_if_exists = true };
 
 	if (ip_parse(json_text(displaced, get_route_key(family)), &route.gw) < 0)
 		return;
-	route_put_add(s->rtnl, &route);
-	(void)nl_commit(s->rtnl, NULL); /* its network may have left, or another one taken over */
+	route_put_add(s->container_nl, &route);
+	(void)nl_commit(s->container_nl,
+			NULL); /* its network may have left, or another one taken over */
 	json_object_del(displaced, get_route_key(family));
 	if (json_object_size(displaced) == 0)
-		json_object_del(s->state, "displaced");
+		json_object_del(s->state_file_json, "displaced");
 }
 
 void default_route_restore_displaced(struct sandbox *s)
@@ -551,8 +553,8 @@ static void remove_interim_default_routes(struct sandbox *s, uint8_t family)
 
 		if (!ip_is_set(&route.gw) || !sandbox_has_interim_gateway(endpoint))
 			continue;
-		route_put_del(s->rtnl, &route);
-		(void)nl_commit(s->rtnl, NULL); /* an earlier pass may have done so */
+		route_put_del(s->container_nl, &route);
+		(void)nl_commit(s->container_nl, NULL); /* an earlier pass may have done so */
 	}
 }
 
@@ -581,7 +583,7 @@ static int reconcile_default_route(struct sandbox *s, enum sandbox_stage stage, 
 				   struct err *e)
 {
 	const char *key = get_route_key(family);
-	const json_t *saved_route = json_object_get(s->state, key);
+	const json_t *saved_route = json_object_get(s->state_file_json, key);
 	const struct docker_endpoint *endpoint = choose_default_gateway(s, family);
 	struct route route = { .dst.addr.family = family,
 			       .priority = family == AF_INET ? METRIC4 : METRIC6,
@@ -601,18 +603,19 @@ static int reconcile_default_route(struct sandbox *s, enum sandbox_stage stage, 
 	    (!saved_route && endpoint && sandbox_has_interim_gateway(endpoint)))
 		return 0;
 	if (ip_parse(json_text(saved_route, "gateway"), &route.gw) == 0) {
-		route_put_del(s->rtnl, &route);
-		(void)nl_commit(s->rtnl, NULL); /* it may have vanished with its interface */
+		route_put_del(s->container_nl, &route);
+		(void)nl_commit(s->container_nl,
+				NULL); /* it may have vanished with its interface */
 	}
-	json_object_del(s->state, key);
+	json_object_del(s->state_file_json, key);
 	if (!endpoint)
 		return 0;
 	route.gw = docker_endpoint_find_gateway(endpoint, family);
 	if (family == AF_INET6 && s->endpoints.count > 1)
 		(void)netns_run_inside(s->netns, solicit_gateway, &route.gw, NULL);
-	r = route_ensure(s->rtnl, &route, e);
+	r = route_ensure(s->container_nl, &route, e);
 	if (r == 0)
-		json_object_set_new(s->state, key,
+		json_object_set_new(s->state_file_json, key,
 				    json_pack("{s:s, s:s}", "endpoint", endpoint->id, "gateway",
 					      ip_str(&route.gw, text)));
 

@@ -47,7 +47,7 @@ struct cached_file {
 struct lookup {
 	const char *zone_dir;
 	int host_socket; /* any socket of the host's namespace, for SIOCGIFINDEX */
-	struct cached_file state, order;
+	struct cached_file sandbox_state, network_order;
 	struct dns_zone *zones;
 	int *zone_fds; /* of @zones, kept open so that a replacement gets another inode number */
 	size_t n_zones;
@@ -76,9 +76,10 @@ struct lookup *dns_lookup_create(const char *state_file)
 	struct lookup *l = xcalloc(1, sizeof(*l));
 	int pair[2];
 
-	l->state = (struct cached_file){ .path = xstrdup(state_file), .fd = -1 };
-	l->order = (struct cached_file){ .path = xasprintf("%s" NETWORK_ORDER_SUFFIX, state_file),
-					 .fd = -1 };
+	l->sandbox_state = (struct cached_file){ .path = xstrdup(state_file), .fd = -1 };
+	l->network_order =
+		(struct cached_file){ .path = xasprintf("%s" NETWORK_ORDER_SUFFIX, state_file),
+				      .fd = -1 };
 	l->zone_dir = zone_dir();
 	/* Unlike any other socket, an end of a pair cannot be connected to the host's servers. */
 	l->host_socket = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0 ? -1
@@ -175,9 +176,9 @@ static json_t *reload_dns_zones(struct lookup *l)
 	const char *name;
 
 	if (l->are_zones_checked)
-		return json_incref(json_object_get(l->state.doc, "names"));
+		return json_incref(json_object_get(l->sandbox_state.doc, "names"));
 	l->are_zones_checked = true;
-	wanted = json_object_get(reload_cached_file(&l->state), "names");
+	wanted = json_object_get(reload_cached_file(&l->sandbox_state), "names");
 	for (size_t i = l->n_zones; i-- > 0;)
 		if (!json_object_get(wanted, l->zones[i].name) || !is_dns_zone_current(l, i))
 			unload_dns_zone(l, i);
@@ -198,9 +199,10 @@ static bool find_client_attachment(struct lookup *l, const struct dns_zone *net,
 	if (!json_is_string(address) || ip_net_parse(json_string_value(address), &ip) < 0)
 		return false;
 	while ((entry = zone_find_entry(net, NAMES_IP, &ip.addr, &cursor)))
-		if (strcmp(entry->query_ifname, "-") != 0 && is_attachment_alive(entry, l)) {
+		if (strcmp(entry->query_arrival_ifname, "-") != 0 &&
+		    is_attachment_alive(entry, l)) {
 			client->ip = ip.addr;
-			client->device = entry->query_ifname;
+			client->query_ifname = entry->query_arrival_ifname;
 			return true;
 		}
 
@@ -215,7 +217,7 @@ static size_t find_zone_position(const struct lookup *l, const char *zone)
 	const json_t *network;
 	size_t i;
 
-	json_array_foreach(json_object_get(l->order.doc, "networks"), i, network)
+	json_array_foreach(json_object_get(l->network_order.doc, "networks"), i, network)
 		if (strcmp(json_text(network, "zone"), zone) == 0)
 			return i;
 
@@ -241,7 +243,7 @@ static int compare_ranked_zones(const void *one, const void *other)
 static bool rank_dns_zones(struct lookup *l, struct ranked_zone *ret)
 {
 	if (!l->is_order_checked)
-		(void)reload_cached_file(&l->order);
+		(void)reload_cached_file(&l->network_order);
 	l->is_order_checked = true;
 	for (size_t i = 0; i < l->n_zones; i++)
 		ret[i] = (struct ranked_zone){ &l->zones[i],
@@ -270,7 +272,7 @@ static bool is_on_dockers_own_network(const char *name)
  */
 static bool wait_for_network_order(struct lookup *l, const char *name, struct ranked_zone *zones)
 {
-	const int64_t deadline = l->state.loaded_at_ms + ORDER_WAIT_MS;
+	const int64_t deadline = l->sandbox_state.loaded_at_ms + ORDER_WAIT_MS;
 
 	if (clock_ms() >= deadline || (l->n_zones == 1 && !is_on_dockers_own_network(name)))
 		return false;
@@ -295,7 +297,7 @@ static bool may_lack_dockers_names(const struct lookup *l, const json_t *network
 	for (size_t i = 0; net && i < net->n_entries; i++) {
 		const struct zone_entry *entry = &net->entries[i];
 
-		if (entry->key && entry->names[0] && !entry->names[1] &&
+		if (entry->owner_tag_key && entry->names[0] && !entry->names[1] &&
 		    strlen(entry->container_id) == DOCKER_ID_DIGITS)
 			return true;
 	}
@@ -325,7 +327,7 @@ static void add_preceding_subnets(struct lookup_verdict *v, const json_t *networ
 static struct lookup_verdict check_preceding_networks(const struct lookup *l,
 						      const struct dns_query *q, size_t position)
 {
-	const json_t *networks = json_object_get(l->order.doc, "networks"), *network;
+	const json_t *networks = json_object_get(l->network_order.doc, "networks"), *network;
 	struct lookup_verdict v = { .result = LOOKUP_FOUND, .query = *q };
 	AUTO_JSON json_t *found = NULL;
 	size_t i;
@@ -355,7 +357,7 @@ static struct lookup_verdict check_link_aliases(const struct lookup *l, const st
 	const json_t *network;
 	size_t i;
 
-	json_array_foreach(json_object_get(l->order.doc, "networks"), i, network) {
+	json_array_foreach(json_object_get(l->network_order.doc, "networks"), i, network) {
 		const char *linked = json_text(json_object_get(network, "links"), q->name);
 		AUTO_JSON json_t *found = *linked ? network_order_find_name(linked) : NULL;
 
@@ -474,12 +476,13 @@ static enum dns_action respond_from_zone(struct lookup *l, const struct dns_zone
 	if (is_address_query(&rq->query)) {
 		view.zones = net;
 		view.n_zones = 1;
-		view.wildcards = DNS_WILDCARDS_OFF;
+		view.wildcard_mode = DNS_WILDCARDS_OFF;
 	}
 
 	kind = dns_respond_and_route(&view, &client, rq->packet, rq->len, rq->response,
 				     rq->response_len, &route);
-	if (kind == DNS_FORWARD_WITH_FALLBACK && route.fallback == DNS_FALLBACK_ON_NXDOMAIN) {
+	if (kind == DNS_FORWARD_WITH_FALLBACK &&
+	    route.use_local_answer_on == DNS_FALLBACK_ON_NXDOMAIN) {
 		*rq->name_exists = true;
 		return DNS_FORWARD;
 	}
@@ -546,7 +549,8 @@ static struct lookup_verdict look_up_name(struct lookup *l, const struct request
 
 static struct docker_dns_view get_policy_view(const struct lookup *l)
 {
-	return (struct docker_dns_view){ l->state.doc, l->order.doc, l->zones, l->n_zones };
+	return (struct docker_dns_view){ l->sandbox_state.doc, l->network_order.doc, l->zones,
+					 l->n_zones };
 }
 
 /* Whether @q asks for the address of a container or link that only Docker's resolver knows. */
@@ -559,7 +563,7 @@ static bool is_query_for_docker(const struct lookup *l, const struct dns_query *
 	if (q->type != DNS_A && q->type != DNS_AAAA)
 		return false;
 	found = network_order_find_name(q->name);
-	json_array_foreach(json_object_get(l->order.doc, "networks"), i, network)
+	json_array_foreach(json_object_get(l->network_order.doc, "networks"), i, network)
 		if (json_object_get(found, json_text(network, "id")) ||
 		    json_object_get(json_object_get(network, "links"), q->name))
 			return true;
@@ -589,7 +593,8 @@ static bool is_container_closed(struct lookup *l)
 
 	if (!docker_dns_is_closed(&view))
 		return false;
-	while (!reload_cached_file(&l->order) && clock_ms() < l->state.loaded_at_ms + ORDER_WAIT_MS)
+	while (!reload_cached_file(&l->network_order) &&
+	       clock_ms() < l->sandbox_state.loaded_at_ms + ORDER_WAIT_MS)
 		wait_for_changes(l);
 	view = get_policy_view(l);
 
@@ -614,7 +619,8 @@ static void apply_forward_policy(struct lookup *l, const struct request *rq,
 	if (v->result != LOOKUP_UNKNOWN && is_closed) {
 		v->result = LOOKUP_FOUND;
 	} else if (upstream == DOCKER_DNS_HEDDLE_NAMES) {
-		v->names_server = choose_names_server(json_object_get(l->state.doc, "names"));
+		v->heddle_names_ip =
+			choose_names_server(json_object_get(l->sandbox_state.doc, "names"));
 	} else {
 		dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->query,
 				   *rq->name_exists ? DNS_OK : DNS_NXDOMAIN);
@@ -626,7 +632,8 @@ static void apply_forward_policy(struct lookup *l, const struct request *rq,
 /* A Docker container has at most one name until `docker inspect` has added its short ID and aliases. */
 static bool has_unread_aliases(const struct zone_entry *entry)
 {
-	return entry->key && entry->n_addrs > 0 && (!entry->names[0] || !entry->names[1]) &&
+	return entry->owner_tag_key && entry->n_addrs > 0 &&
+	       (!entry->names[0] || !entry->names[1]) &&
 	       strlen(entry->container_id) == DOCKER_ID_DIGITS;
 }
 
@@ -662,7 +669,7 @@ static bool has_new_container(const struct lookup *l, size_t i)
 static bool may_ask_for_unread_alias(const struct lookup *l, const struct request *rq)
 {
 	const struct docker_dns_view view = get_policy_view(l);
-	const bool has_just_joined = clock_ms() < l->state.loaded_at_ms + ALIAS_WAIT_MS;
+	const bool has_just_joined = clock_ms() < l->sandbox_state.loaded_at_ms + ALIAS_WAIT_MS;
 	bool is_unread = false;
 
 	if (docker_dns_choose_upstream(&view, rq->query.name) == DOCKER_DNS_DOCKER ||
@@ -711,7 +718,7 @@ static bool has_docker_network_suffix(const struct lookup *l, const char *name)
 	const json_t *network;
 	size_t i;
 
-	json_array_foreach(json_object_get(l->order.doc, "networks"), i, network)
+	json_array_foreach(json_object_get(l->network_order.doc, "networks"), i, network)
 		if (dns_name_is_below(name, json_text(network, "name")))
 			return true;
 
@@ -740,7 +747,7 @@ static bool respond_from_wildcard(struct lookup *l, const struct request *rq)
 						      &client);
 	}
 	view.zones = nets;
-	view.wildcards = DNS_WILDCARDS_FIRST_NETWORK;
+	view.wildcard_mode = DNS_WILDCARDS_FIRST_NETWORK;
 	if (!is_attached || dns_respond(&view, &client, rq->packet, rq->len, rq->response,
 					rq->response_len) != DNS_RESPOND)
 		return false;
@@ -758,7 +765,7 @@ static bool is_inspection_pending(const struct lookup *l)
 		if (has_new_container(l, i))
 			return true;
 
-	return !l->order.doc && clock_ms() < l->state.loaded_at_ms + ORDER_WAIT_MS;
+	return !l->network_order.doc && clock_ms() < l->sandbox_state.loaded_at_ms + ORDER_WAIT_MS;
 }
 
 /* ---- the whole lookup ----------------------------------------------------- */
@@ -781,7 +788,7 @@ struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *q
 
 		/* Docker's resolver forwards some queries that heddle cannot parse. */
 		if (docker_dns_choose_upstream(&view, "") != DOCKER_DNS_DOCKER)
-			v.names_server = choose_names_server(addresses);
+			v.heddle_names_ip = choose_names_server(addresses);
 		return v;
 	}
 	v = look_up_name(l, &rq);

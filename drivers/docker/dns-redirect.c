@@ -51,13 +51,13 @@ static void remove_legacy_dns_rules(struct nl *nft)
 	(void)nft_commit(&b, NULL);
 }
 
-static int commit_dns_dnat_rules(struct nl *nft, bool owned, struct err *e)
+static int commit_dns_dnat_rules(struct nl *nft, bool is_owned_by_socket, struct err *e)
 {
 	static const char *const protocols[] = { "udp", "tcp" };
 	struct nft_batch b;
 
 	nft_begin_batch(&b, nft, 0);
-	if (owned)
+	if (is_owned_by_socket)
 		nft_add_owned_table(&b, &table);
 	else
 		nft_add_table(&b, &table, "names of containers");
@@ -144,7 +144,7 @@ static void __attribute__((noreturn)) exec_resolver(const char *sandbox, int rea
 	_exit(1);
 }
 
-int resolver_start(const struct sandbox *s, bool renew, struct err *e)
+int resolver_start(const struct sandbox *s, bool replace_old_binary, struct err *e)
 {
 	const pid_t running_pid = resolver_find_pid(s->state_file);
 	AUTO_FD int ready = -1;
@@ -153,7 +153,7 @@ int resolver_start(const struct sandbox *s, bool renew, struct err *e)
 	pid_t child;
 	ssize_t n;
 
-	if (running_pid >= 0 && (!renew || pid_runs_this_binary(running_pid)))
+	if (running_pid >= 0 && (!replace_old_binary || pid_runs_this_binary(running_pid)))
 		return 0;
 	resolver_stop(s);
 	if (pipe2(ends, O_CLOEXEC) < 0)

@@ -96,7 +96,8 @@ DIR *dockerd_store_open_containers(void)
 	return xcheck_alloc(fdopendir(fd));
 }
 
-json_t *dockerd_store_read_container(DIR *containers, const char *id, const char *text)
+json_t *dockerd_store_read_container(DIR *containers, const char *id,
+				     const char *required_substring)
 {
 	AUTO_FREE char *path = xasprintf("%s/" DOCKER_CONTAINER_FILE, id);
 	AUTO_FD int fd = openat(dirfd(containers), path, O_RDONLY | O_CLOEXEC);
@@ -106,7 +107,7 @@ json_t *dockerd_store_read_container(DIR *containers, const char *id, const char
 	if (fd < 0 || file_read(fd, DATABASE_MAX, &bytes, &len) < 0 || len == 0)
 		return NULL;
 
-	if (memmem(bytes, len, text, strlen(text)))
+	if (memmem(bytes, len, required_substring, strlen(required_substring)))
 		return json_load_lenient(bytes, len, NULL);
 	return json_object();
 }

@@ -24,9 +24,10 @@ DIR *dockerd_store_open_containers(void);
 
 /*
  * Return: a container, owned by the caller, with "Config" and "NetworkSettings" as in Docker's API; {}
- * if its file does not contain @text; NULL if that cannot be read.
+ * if its file does not contain @required_substring; NULL if that cannot be read.
  */
-json_t *dockerd_store_read_container(DIR *containers, const char *id, const char *text);
+json_t *dockerd_store_read_container(DIR *containers, const char *id,
+				     const char *required_substring);
 
 /*
  * Whether the container of the SandboxKey @sandbox is, or is about to be, on a macvlan or ipvlan of

@@ -67,10 +67,10 @@ int driver_poll_and_reap(struct pollfd *fds, size_t n, int timeout_ms);
 /*
  * Find a network by Docker's network ID.  Return: 0 with @store loaded and @ret borrowed from it;
  * -ENOENT.
- * @direct_ports: set to whether heddle allocates published ports (-o ports=heddle); may be NULL
+ * @heddle_publishes_ports: set to whether heddle allocates published ports (-o ports=heddle); may be NULL
  */
 int driver_find_network(const struct driver *d, const char *id, struct store *store,
-			const struct network **ret, bool *direct_ports, struct err *e);
+			const struct network **ret, bool *heddle_publishes_ports, struct err *e);
 
 /* ---- record-lookup.c ----------------------------------------------------- */
 

@@ -44,9 +44,9 @@ static void record_container_ifname(struct cache_entry *entry)
 	    link_list_all(nl, &all, NULL) < 0)
 		return;
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
-	for (size_t i = 0; i < all.count && !entry->metadata; i++)
+	for (size_t i = 0; i < all.count && !entry->heddle_metadata; i++)
 		if (owner_tag_matches(&owner, all.list[i].alias, strlen(all.list[i].alias)))
-			entry->metadata = json_pack("{s:s}", "inside", all.list[i].name);
+			entry->heddle_metadata = json_pack("{s:s}", "inside", all.list[i].name);
 }
 
 /* Detach an endpoint that has joined, but whose cached result has been deleted. */
@@ -57,8 +57,8 @@ static int detach_uncached_endpoint(const struct driver *d, const struct docker_
 	struct cache_entry entry = {
 		.network = xstrdup(record->network),
 		.container_id = xstrdup(record->id),
-		.ifname = xstrdup(record->ifname),
-		.netns_path = xstrdup(record->sandbox),
+		.ifname = xstrdup(record->ifname_at_add),
+		.netns_path = xstrdup(record->sandbox_key),
 	};
 
 	if (!store_network_by_name(store, entry.network))
@@ -72,8 +72,9 @@ static bool has_lost_cached_result(const struct driver *d, const struct docker_e
 {
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
-	return *record->sandbox && cache_load_attachment(d->env, record->network, record->id,
-							 record->ifname, &entry, NULL) == 0;
+	return *record->sandbox_key &&
+	       cache_load_attachment(d->env, record->network, record->id, record->ifname_at_add,
+				     &entry, NULL) == 0;
 }
 
 /*
@@ -88,7 +89,7 @@ static int detach_endpoint(const struct driver *d, const char *id,
 
 	if (lock < 0)
 		return lock;
-	if (record && record->is_adopted)
+	if (record && record->is_adopted_from_netd)
 		return adopt_detach_endpoint(d, record, e);
 
 	if (record && has_lost_cached_result(d, record))
@@ -100,12 +101,13 @@ static int release_endpoint(const struct driver *d, const char *id, bool may_joi
 			    struct err *e)
 {
 	AUTO(docker_endpoint_freep) struct docker_endpoint *record = docker_endpoint_load(id);
-	const char *sandbox = record ? record->sandbox : "";
+	const char *sandbox = record ? record->sandbox_key : "";
 	AUTO(store_clear) struct store store = { 0 };
 	const struct network *net;
 	char ifname[IFNAMSIZ];
 	/* The container may need its DNS guard from the moment that DEL removes it from a zone. */
-	AUTO_FD int change __attribute__((unused)) = docker_dns_guard_begin_change(sandbox);
+	AUTO_FD int dns_guard_change_fd
+		__attribute__((unused)) = docker_dns_guard_begin_change(sandbox);
 	int r = store_load(d->env, NULL, &store, e);
 	const bool needs_placeholder = may_join_again && record &&
 				       placeholder_link_prepare(record, ifname);

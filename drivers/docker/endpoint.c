@@ -59,13 +59,13 @@ struct join {
 	struct docker_endpoint *record;
 	struct docker_endpoint_list siblings; /* the container's other endpoints */
 	struct store store;
-	const struct network *net; /* in @store */
-	bool direct_ports;	   /* from driver_find_network() */
-	struct port_spec *ports;   /* that the container publishes */
+	const struct network *net;    /* in @store */
+	bool has_ports_heddle_option; /* from driver_find_network() */
+	struct port_spec *ports;      /* that the container publishes */
 	size_t n_ports;
 	char ifname[IFNAMSIZ]; /* @record borrows it */
 	/* from docker_names_mark_awaited(); the background process inherits it */
-	int awaited_marker_fd;
+	int names_awaited_marker_fd;
 };
 
 static void join_clear(struct join *j)
@@ -74,7 +74,7 @@ static void join_clear(struct join *j)
 	docker_endpoint_list_clear(&j->siblings);
 	store_clear(&j->store);
 	free(j->ports);
-	cleanup_fd(&j->awaited_marker_fd);
+	cleanup_fd(&j->names_awaited_marker_fd);
 }
 
 /* ---- ports ---------------------------------------------------------------- */
@@ -159,7 +159,7 @@ static bool publishes_ports(const struct docker_endpoint *endpoint)
 
 static bool has_bound_ports(const struct docker_endpoint *endpoint)
 {
-	return endpoint->has_host_binding;
+	return endpoint->ports_need_default_host_ip;
 }
 
 static bool is_from_earlier_release(const struct docker_endpoint *endpoint)
@@ -203,7 +203,7 @@ static bool prepare_gwbridge(const struct driver *d)
  */
 static enum port_mode choose_listing_mode(const struct join *j)
 {
-	bool is_listed = false;
+	bool sibling_lists_ports = false;
 
 	if (json_array_size(json_object_get(json_object_get(j->rq, "Options"), EXPOSED)) == 0 ||
 	    j->record->n_gateways == 0)
@@ -214,12 +214,13 @@ static enum port_mode choose_listing_mode(const struct join *j)
 		if (sibling->gateway_state == DOCKER_GATEWAY_RETURNED ||
 		    is_from_earlier_release(sibling))
 			return PORTS_NONE;
-		is_listed |= sibling->lists_exposed_ports;
+		sibling_lists_ports |= sibling->has_spare_for_exposed_ports;
 	}
-	if (is_listed)
+	if (sibling_lists_ports)
 		return PORTS_LISTED;
 
-	if (exposed_ports_are_listed(j->net, json_text(j->rq, "NetworkID"), j->direct_ports) &&
+	if (exposed_ports_are_listed(j->net, json_text(j->rq, "NetworkID"),
+				     j->has_ports_heddle_option) &&
 	    !dockerd_store_has_lan_gateway(json_text(j->rq, "SandboxKey")) &&
 	    prepare_gwbridge(j->driver))
 		return PORTS_LISTED;
@@ -242,7 +243,7 @@ static enum port_mode choose_port_mode(const struct join *j)
 		return PORTS_NONE;
 	if (j->n_ports == 0)
 		return choose_listing_mode(j);
-	if (j->direct_ports)
+	if (j->has_ports_heddle_option)
 		return PORTS_DIRECT;
 	/* A container that an earlier release started keeps docker_gwbridge until it restarts. */
 	if (find_sibling(j, is_from_earlier_release) || has_ipv6_loopback_port(j))
@@ -267,7 +268,7 @@ static enum port_mode choose_port_mode(const struct join *j)
  */
 static json_t *inherit_sibling_port_mappings(const struct join *j)
 {
-	bool is_reserved = false;
+	bool is_reserved_by_dockerd = false;
 	json_t *list;
 
 	for (size_t i = 0; i < j->siblings.count; i++) {
@@ -275,9 +276,9 @@ static json_t *inherit_sibling_port_mappings(const struct join *j)
 
 		if (sibling->port_mappings)
 			return json_deep_copy(sibling->port_mappings);
-		is_reserved |= sibling->port_allocator == DOCKER_PORTS_BY_DOCKERD;
+		is_reserved_by_dockerd |= sibling->port_allocator == DOCKER_PORTS_BY_DOCKERD;
 	}
-	if (!is_reserved)
+	if (!is_reserved_by_dockerd)
 		return NULL;
 	/* dockerd is about to release its ports, as this network gives it a gateway. */
 	list = json_array();
@@ -302,8 +303,8 @@ static void record_allocated_ports(const struct driver *d, struct docker_endpoin
 {
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
-	if (cache_load_attachment(d->env, record->network, record->id, record->ifname, &entry,
-				  NULL) > 0)
+	if (cache_load_attachment(d->env, record->network, record->id, record->ifname_at_add,
+				  &entry, NULL) > 0)
 		record_port_mappings(record, json_incref(cache_entry_port_mappings(&entry)));
 }
 
@@ -316,12 +317,13 @@ static void record_default_host_ip(const struct join *j)
 	if (!ip_is_set(&address))
 		return;
 	record->default_host_ip = address;
-	record->default_ip_ports = xreallocarray(record->default_ip_ports, j->n_ports,
-						 sizeof(*record->default_ip_ports));
-	record->n_default_ip_ports = 0;
+	record->ports_on_default_host_ip = xreallocarray(record->ports_on_default_host_ip,
+							 j->n_ports,
+							 sizeof(*record->ports_on_default_host_ip));
+	record->n_ports_on_default_host_ip = 0;
 	for (size_t i = 0; i < j->n_ports; i++)
 		if (!ip_is_set(&j->ports[i].host_ip))
-			record->default_ip_ports[record->n_default_ip_ports++] =
+			record->ports_on_default_host_ip[record->n_ports_on_default_host_ip++] =
 				j->ports[i].container_port;
 }
 
@@ -337,7 +339,7 @@ static void record_bound_ports(const struct join *j)
 					     j->n_ports);
 		record_port_mappings(j->record, mappings);
 	}
-	j->record->has_host_binding = true;
+	j->record->ports_need_default_host_ip = true;
 	j->record->host_binding_ip = host_binding_get_address(j->net);
 }
 
@@ -418,12 +420,12 @@ static int handle_create_endpoint(const struct driver *d, const json_t *rq, json
 		*reply = json_pack("{s:{s:s}}", "Interface", "MacAddress", mac);
 	}
 	record->id = json_text(rq, "EndpointID");
-	record->network_id = json_text(rq, "NetworkID");
+	record->docker_network_id = json_text(rq, "NetworkID");
 	record->network = net->name;
 	record->mac = mac;
 	(void)ip_net_parse(json_text(iface, "Address"), &record->ipv4);
 	(void)ip_net_parse(get_usable_ipv6_address(rq), &record->ipv6);
-	record->needs_announcement = address_reuse_needs_container_announcement(net);
+	record->needs_container_garp = address_reuse_needs_container_announcement(net);
 	r = reserve_new_addresses(d, net, record, e);
 	if (r == 0) {
 		r = address_reuse_flush_and_announce(d, net, record, e);
@@ -508,8 +510,8 @@ static void yield_host_access_address(const struct network *net, const struct ip
 	}
 }
 
-/* @allocates: the ADD allocates and publishes the container's ports */
-static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
+/* @allocates_ports: the ADD allocates and publishes the container's ports */
+static int attach_endpoint(const struct join *j, bool allocates_ports, struct err *e)
 {
 	const struct docker_endpoint *record = j->record;
 	AUTO(endpoint_specs_clear) struct endpoint_specs specs = { 0 };
@@ -537,15 +539,15 @@ static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
 	allow_routed_sources(j->net);
 	yield_host_access_address(j->net, &record->ipv4.addr);
 	yield_host_access_address(j->net, &record->ipv6.addr);
-	specs.items[0].ifname = xstrdup(record->ifname);
-	if (allocates) {
+	specs.items[0].ifname = xstrdup(record->ifname_at_add);
+	if (allocates_ports) {
 		attach_request.ports = j->ports;
 		attach_request.n_ports = j->n_ports;
 	}
 	/* Release the reservation: netd gives the address only to the ADD that requests it. */
-	if (record->in_cluster)
+	if (record->is_on_cluster_network)
 		driver_release_addresses(j->net, record);
-	call_env.plugin_env.skips_ip_config = true;
+	call_env.plugin_env.dockerd_configures_ips = true;
 	r = container_attach(&call_env, &j->store, &c, &attach_request, NULL, e);
 	if (r < 0)
 		(void)driver_reserve_addresses(j->net, record, NULL);
@@ -556,7 +558,8 @@ static int attach_endpoint(const struct join *j, bool allocates, struct err *e)
 /* Attach the endpoint that allocates its container's ports, and note these in its record. */
 static int attach_endpoint_with_ports(struct join *j, struct err *e)
 {
-	const bool is_beside_docker_macvlan = !j->direct_ports && !j->record->has_host_binding &&
+	const bool is_beside_docker_macvlan = !j->has_ports_heddle_option &&
+					      !j->record->ports_need_default_host_ip &&
 					      !has_gateway_without_ports(j);
 	int r = host_listeners_check_ports(j->net, j->record, j->ports, j->n_ports, e);
 
@@ -624,9 +627,9 @@ static json_t *make_join_response(const struct network *net, const struct docker
 	const struct driver_options o = driver_options_get(net);
 	json_t *response;
 
-	response = json_pack("{s:{s:s, s:s}, s:b}", "InterfaceName", "SrcName", record->ifname,
-			     "DstPrefix", o.ifprefix ?: "eth", "DisableGatewayService",
-			     no_gwbridge);
+	response = json_pack("{s:{s:s, s:s}, s:b}", "InterfaceName", "SrcName",
+			     record->ifname_at_add, "DstPrefix", o.ifprefix ?: "eth",
+			     "DisableGatewayService", no_gwbridge);
 	for (size_t i = 0;
 	     record->gateway_state == DOCKER_GATEWAY_RETURNED && i < record->n_gateways; i++) {
 		const struct ip_addr *gateway = &record->gateways[i];
@@ -652,23 +655,23 @@ static void record_endpoint_join(struct join *j, enum port_mode mode)
 	struct docker_endpoint *record = j->record;
 
 	snprintf(j->ifname, sizeof(j->ifname), DOCKER_ENDPOINT_IFNAME, record->id);
-	record->ifname = j->ifname;
-	record->sandbox = json_text(j->rq, "SandboxKey");
+	record->ifname_at_add = j->ifname;
+	record->sandbox_key = json_text(j->rq, "SandboxKey");
 	record->gateway_state = returns_gateway ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
-	record->has_dns = j->net->has_dns;
+	record->network_has_dns = j->net->has_dns;
 	record->dns_route_prefix_len = choose_dns_route_prefix(&j->siblings);
-	record->in_cluster = j->net->scope == NETWORK_SWARM;
+	record->is_on_cluster_network = j->net->scope == NETWORK_SWARM;
 	switch (mode) {
 	case PORTS_LISTED:
-		record->sets_default_route = record->lists_exposed_ports = true;
+		record->heddle_sets_default_route = record->has_spare_for_exposed_ports = true;
 		break;
 	case PORTS_RESERVED:
-		record->sets_default_route = true;
+		record->heddle_sets_default_route = true;
 		record->port_allocator = DOCKER_PORTS_BY_DOCKERD;
 		record_default_host_ip(j);
 		break;
 	case PORTS_DIRECT:
-		record->sets_default_route |= has_gateway_without_ports(j);
+		record->heddle_sets_default_route |= has_gateway_without_ports(j);
 		record->port_allocator = DOCKER_PORTS_BY_HEDDLE;
 		record_port_mappings(record, inherit_sibling_port_mappings(j));
 		break;
@@ -678,7 +681,7 @@ static void record_endpoint_join(struct join *j, enum port_mode mode)
 		break;
 	case PORTS_IGNORED:
 	case PORTS_UNSERVED:
-		record->sets_default_route = true;
+		record->heddle_sets_default_route = true;
 		break;
 	case PORTS_NONE:
 	case PORTS_GWBRIDGE:
@@ -713,7 +716,7 @@ static int commit_join(const struct join *j, struct err *e)
 	r = address_reuse_finish_flush(j->record, e);
 	if (r < 0)
 		return r;
-	r = sandbox_add_endpoint(j->record->sandbox, j->record->id, e);
+	r = sandbox_add_endpoint(j->record->sandbox_key, j->record->id, e);
 	if (r < 0)
 		return r;
 
@@ -726,7 +729,7 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 	AUTO(join_clear)
 	struct join j = { .driver = d,
 			  .rq = rq,
-			  .awaited_marker_fd =
+			  .names_awaited_marker_fd =
 				  docker_names_mark_awaited(json_text(rq, "EndpointID")) };
 	enum port_mode mode;
 	int r;
@@ -735,11 +738,11 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 	j.record = docker_endpoint_load(json_text(rq, "EndpointID"));
 	if (!j.record)
 		return err_msg(e, ENOENT, "endpoint %.12s is unknown", json_text(rq, "EndpointID"));
-	r = driver_find_network(d, json_text(rq, "NetworkID"), &j.store, &j.net, &j.direct_ports,
-				e);
+	r = driver_find_network(d, json_text(rq, "NetworkID"), &j.store, &j.net,
+				&j.has_ports_heddle_option, e);
 	if (r < 0)
 		return r;
-	if (*j.record->ifname) /* it has left before */
+	if (*j.record->ifname_at_add) /* it has left before */
 		placeholder_link_delete(j.record->id);
 	j.n_ports = parse_requested_ports(rq, &j.ports);
 	record_gateways(j.net, j.record);
@@ -768,7 +771,7 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 		return r;
 	if (j.record->gateway_state == DOCKER_GATEWAY_RETURNED &&
 	    !ip_is_set(&j.record->ipv4.addr) && j.siblings.count > 0)
-		default_route_prepare_spare_removal(j.record->sandbox);
+		default_route_prepare_spare_removal(j.record->sandbox_key);
 	if (driver_fork_background(d)) {
 		driver_finish_endpoint_join(d, j.record);
 		_exit(0);
@@ -786,7 +789,7 @@ static int handle_endpoint_info(const struct driver *d, const json_t *rq, json_t
 	struct docker_endpoint *record = docker_endpoint_load(json_text(rq, "EndpointID"));
 
 	if (record)
-		(void)sandbox_reconcile(d, record->sandbox, SANDBOX_STARTING, NULL, NULL);
+		(void)sandbox_reconcile(d, record->sandbox_key, SANDBOX_STARTING, NULL, NULL);
 	*reply = json_pack("{s:{}}", "Value");
 
 	return 0;

@@ -121,12 +121,13 @@ static bool has_container_for_traefik(const struct network *net, const char *doc
 	return found;
 }
 
-bool exposed_ports_are_listed(const struct network *net, const char *docker_id, bool direct_ports)
+bool exposed_ports_are_listed(const struct network *net, const char *docker_id,
+			      bool has_ports_heddle_option)
 {
 	const struct driver_options o = driver_options_get(net);
 
-	if (o.list_exposed != LIST_EXPOSED_AUTO || direct_ports)
-		return o.list_exposed == LIST_EXPOSED_TRUE;
+	if (o.list_exposed_ports != LIST_EXPOSED_AUTO || has_ports_heddle_option)
+		return o.list_exposed_ports == LIST_EXPOSED_TRUE;
 
 	return has_container_for_traefik(net, docker_id);
 }

@@ -77,7 +77,7 @@ static const struct port_spec *find_unbound_port(const json_t *mapping,
 	return NULL;
 }
 
-void host_binding_rebind_mappings(json_t *mappings, const struct ip_addr *from,
+void host_binding_rebind_mappings(json_t *mappings, const struct ip_addr *old_default_host_ip,
 				  const struct network *net, const struct port_spec *ports,
 				  size_t n)
 {
@@ -86,8 +86,8 @@ void host_binding_rebind_mappings(json_t *mappings, const struct ip_addr *from,
 	json_t *mapping;
 	size_t i;
 
-	if (ip_is_set(from))
-		(void)ip_str(from, from_text);
+	if (ip_is_set(old_default_host_ip))
+		(void)ip_str(old_default_host_ip, from_text);
 	json_array_foreach(mappings, i, mapping) {
 		const struct port_spec *p = find_unbound_port(mapping, ports, n);
 		const json_int_t port = json_integer_value(json_object_get(mapping, "hostPort"));

@@ -32,10 +32,10 @@ bool host_binding_needs_direct_ports(const struct network *net, const struct por
 /**
  * host_binding_rebind_mappings() - give mappings the default address of another network
  * @mappings:	changed in place; one keeps its address if a socket has the port at the new one
- * @from:	the default address that they have now; unset for all addresses
+ * @old_default_host_ip:	the default address that they have now; unset for all addresses
  * @ports:	the @n ports that the container has asked for
  */
-void host_binding_rebind_mappings(json_t *mappings, const struct ip_addr *from,
+void host_binding_rebind_mappings(json_t *mappings, const struct ip_addr *old_default_host_ip,
 				  const struct network *net, const struct port_spec *ports,
 				  size_t n);
 

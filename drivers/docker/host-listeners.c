@@ -106,8 +106,8 @@ static bool note_conflict(const struct publish_port *port, const struct listener
 	struct conflict *conflict = data;
 	pid_t pid;
 
-	if (conflict->port != 0 || !listener->is_wildcard || listener->is_only_bound ||
-	    listener->proxy_pid || is_ephemeral_udp_port(port))
+	if (conflict->port != 0 || !listener->is_wildcard || listener->is_bound_not_listening ||
+	    listener->engine_proxy_pid || is_ephemeral_udp_port(port))
 		return false;
 	pid = socket_owner_describe(listener->inode, conflict->program);
 	if (pid == 0 || is_dockerd_or_heddle(pid))
@@ -141,7 +141,7 @@ int host_listeners_check_ports(const struct network *net, const struct docker_en
 	struct conflict conflict = { 0 };
 
 	if (!find_conflict(net, record, ports, n, &conflict) ||
-	    sandbox_has_started_program(record->sandbox))
+	    sandbox_has_started_program(record->sandbox_key))
 		return 0;
 
 	return err_msg(e, EADDRINUSE,

@@ -81,18 +81,18 @@ static int update_cached_result(const struct driver *d, const struct docker_endp
 {
 	const char *id = record->id, *network = record->network;
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
-	int r = cache_load_attachment(d->env, network, id, record->ifname, &entry, e);
+	int r = cache_load_attachment(d->env, network, id, record->ifname_at_add, &entry, e);
 
 	if (r <= 0)
 		return r < 0 ? r : -ENOENT;
-	if (container && !container->inspect && *json_text(entry.metadata, "container"))
+	if (container && !container->inspect && *json_text(entry.heddle_metadata, "container"))
 		return -EALREADY;
 	r = driver_record_sandbox(record, netns, container ? container->inspect : NULL, &entry, e);
 	if (r <= 0)
 		return r;
 	if (container) {
-		json_object_set_new(entry.metadata, "container", json_string(container->id));
-		json_object_set(entry.metadata, "name", json_array_get(container->names, 0));
+		json_object_set_new(entry.heddle_metadata, "container", json_string(container->id));
+		json_object_set(entry.heddle_metadata, "name", json_array_get(container->names, 0));
 		json_object_set_new(entry.capability_args, "aliases",
 				    json_pack("{s:o}", network,
 					      filter_valid_dns_names(container->names)));
@@ -109,26 +109,26 @@ static int write_dns_names(const struct docker_endpoint *record,
 	AUTO_JSON json_t *names = filter_valid_dns_names(container->names);
 	AUTO_FREE const char **list = xcalloc(json_array_size(names) + 1, sizeof(*list));
 	const char *network = record->network;
-	AUTO(zone_clear) struct dns_zone net = { 0 };
+	AUTO(zone_clear) struct dns_zone zone = { 0 };
 	struct zone_entry entry;
 	struct owner owner;
 	size_t i, n = 0;
 	json_t *name;
-	int r = zone_read(zone_dir(), network, &net, e);
+	int r = zone_read(zone_dir(), network, &zone, e);
 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
 	json_array_foreach(names, i, name)
 		list[n++] = json_string_value(name);
-	owner_init_attachment_tags(&owner, network, record->id, record->ifname);
-	for (i = 0; i < net.n_entries; i++) {
-		if (!net.entries[i].key ||
-		    strncmp(net.entries[i].key, owner.tag, OWNER_KEY_LEN) != 0)
+	owner_init_attachment_tags(&owner, network, record->id, record->ifname_at_add);
+	for (i = 0; i < zone.n_entries; i++) {
+		if (!zone.entries[i].owner_tag_key ||
+		    strncmp(zone.entries[i].owner_tag_key, owner.tag, OWNER_KEY_LEN) != 0)
 			continue;
-		entry = net.entries[i];
+		entry = zone.entries[i];
 		entry.names = list;
 		entry.container_id = container->id; /* identical on all of its networks */
-		return zone_put_entry(zone_dir(), network, net.domain, &entry, e);
+		return zone_put_entry(zone_dir(), network, zone.domain, &entry, e);
 	}
 
 	return 0;
@@ -137,19 +137,20 @@ static int write_dns_names(const struct docker_endpoint *record,
 static void write_name_to_log(const struct docker_endpoint *record,
 			      const struct container_info *container)
 {
-	struct allow_log_container holder;
+	struct allow_log_container log_container;
 	struct owner owner;
 
-	owner_init_attachment_tags(&owner, record->network, record->id, record->ifname);
-	holder = allow_log_make_container(owner.host_ifname, container->id,
-					  json_string_value(json_array_get(container->names, 0)));
-	allow_log_name_holder(record->network, &holder);
+	owner_init_attachment_tags(&owner, record->network, record->id, record->ifname_at_add);
+	log_container =
+		allow_log_make_container(owner.host_ifname, container->id,
+					 json_string_value(json_array_get(container->names, 0)));
+	allow_log_name_holder(record->network, &log_container);
 }
 
 bool driver_find_container(const struct driver *d, const struct docker_endpoint *record,
 			   char **container, json_t *names)
 {
-	AUTO_FREE char *api_path = xasprintf("/networks/%s", record->network_id);
+	AUTO_FREE char *api_path = xasprintf("/networks/%s", record->docker_network_id);
 	AUTO_JSON json_t *net = dockerd_get_json(d->dockerd_socket, api_path);
 	const char *key;
 	const json_t *entry;
@@ -172,21 +173,21 @@ bool driver_find_container(const struct driver *d, const struct docker_endpoint 
 static int send_dns_names_to_netd(const struct docker_endpoint *record,
 				  const struct container_info *container, struct err *e)
 {
-	AUTO_JSON json_t *history = json_object();
-	const char *health =
-		container->inspect ? engine_health_get_status(container->inspect, history, true, 0)
-				   : "starting";
+	AUTO_JSON json_t *health_history = json_object();
+	const char *health = container->inspect ? engine_health_get_status(container->inspect,
+									   health_history, true, 0)
+						: "starting";
 	json_t *name = json_array_get(container->names, 0);
 	AUTO_JSON json_t *aliases = filter_valid_dns_names(container->names);
 	AUTO_JSON json_t *params = json_pack("{s:s, s:s, s:s, s:s, s:O, s:O, s:s}", "owner",
 					     record->network, "container", record->id, "ifname",
-					     record->ifname, "engineID", container->id, "name",
-					     name, "names", aliases, "health", health);
+					     record->ifname_at_add, "engineID", container->id,
+					     "name", name, "names", aliases, "health", health);
 
 	if (json_equal(json_array_get(aliases, 0), name))
 		json_array_remove(aliases, 0);
 
-	if (!record->in_cluster)
+	if (!record->is_on_cluster_network)
 		return 0;
 	return netd_call_idempotent(NULL, "endpoint.name", params, NETD_TIMEOUT_MS, NULL, e);
 }
@@ -242,11 +243,11 @@ static bool has_outdated_names(const struct driver *d, const json_t *container,
 	AUTO_JSON json_t *valid = filter_valid_dns_names(names);
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
-	if (!record || cache_load_attachment(d->env, record->network, record->id, record->ifname,
-					     &entry, NULL) <= 0)
+	if (!record || cache_load_attachment(d->env, record->network, record->id,
+					     record->ifname_at_add, &entry, NULL) <= 0)
 		return false;
 
-	return !*json_text(entry.metadata, "container") ||
+	return !*json_text(entry.heddle_metadata, "container") ||
 	       !json_equal(valid, json_object_get(json_object_get(entry.capability_args, "aliases"),
 						  record->network));
 }
@@ -264,17 +265,18 @@ static void refresh_endpoint_dns_names(const struct driver *d, const json_t *con
 	struct err e = { 0 };
 
 	if (record)
-		netns = netns_open(record->sandbox, NULL);
-	if (netns >= 0 && !record->is_adopted && publish_dns_names(d, record, netns, &info, &e) < 0)
+		netns = netns_open(record->sandbox_key, NULL);
+	if (netns >= 0 && !record->is_adopted_from_netd &&
+	    publish_dns_names(d, record, netns, &info, &e) < 0)
 		escape_print_line(stderr, "container %s: cannot publish its names on %s: %s",
 				  json_string_value(json_array_get(names, 0)), record->network,
 				  e.msg);
 }
 
 /* A container that exits at once makes its last updates fail, which is not worth a message. */
-static bool is_container_running(const struct driver *d, const char *inspect)
+static bool is_container_running(const struct driver *d, const char *inspect_path)
 {
-	AUTO_JSON json_t *container = dockerd_get_json(d->dockerd_socket, inspect);
+	AUTO_JSON json_t *container = dockerd_get_json(d->dockerd_socket, inspect_path);
 
 	return json_is_true(json_object_get(json_object_get(container, "State"), "Running"));
 }
@@ -339,20 +341,20 @@ static void record_configured_interface(const struct driver *d,
 static bool has_container_started(const struct driver *d, const struct docker_endpoint *record)
 {
 	AUTO_JSON json_t *names = json_array();
-	AUTO_FREE char *container = NULL, *inspect = NULL;
+	AUTO_FREE char *container = NULL, *inspect_path = NULL;
 
 	if (!dockerd_is_running() || !driver_find_container(d, record, &container, names))
 		return false;
-	inspect = xasprintf("/containers/%s/json", container);
+	inspect_path = xasprintf("/containers/%s/json", container);
 
-	return is_container_running(d, inspect);
+	return is_container_running(d, inspect_path);
 }
 
 /* Open the namespace of a container that runs.  Return: as netns_open(), whose error is logged. */
 static int open_sandbox_or_give_up(const struct docker_endpoint *record)
 {
 	struct err e = { 0 };
-	const int netns = netns_open(record->sandbox, &e);
+	const int netns = netns_open(record->sandbox_key, &e);
 
 	if (netns < 0)
 		escape_print_line(stderr,
@@ -372,9 +374,9 @@ static int open_sandbox_or_give_up(const struct docker_endpoint *record)
  */
 static int wait_for_sandbox(const struct driver *d, const struct docker_endpoint *record)
 {
-	const char *path = record->sandbox;
+	const char *path = record->sandbox_key;
 	AUTO_FD int netns = netns_open(path, NULL);
-	bool is_settled = netns >= 0, has_resolver = false;
+	bool is_start_reconciled = netns >= 0, has_resolver = false;
 
 	for (int64_t ms = 0; docker_endpoint_exists(record->id); ms = pause_wait(ms, 2)) {
 		struct link_search link = { 0 };
@@ -394,12 +396,13 @@ static int wait_for_sandbox(const struct driver *d, const struct docker_endpoint
 		if (netns >= 0)
 			sandbox_find_link(record, netns, &link);
 		is_configured = *link.name && !sandbox_lacks_dns_route(record, netns);
-		if (is_configured && !is_settled)
-			is_settled = sandbox_reconcile(d, path, SANDBOX_STARTING, NULL, NULL) != 0;
+		if (is_configured && !is_start_reconciled)
+			is_start_reconciled =
+				sandbox_reconcile(d, path, SANDBOX_STARTING, NULL, NULL) != 0;
 		/* `docker inspect` waits for the rest of a slow start. */
-		if ((is_configured && is_settled) || (netns >= 0 && ms >= SETTLE_MS)) {
+		if ((is_configured && is_start_reconciled) || (netns >= 0 && ms >= SETTLE_MS)) {
 			record_configured_interface(d, record, netns);
-			if (record->needs_announcement)
+			if (record->needs_container_garp)
 				address_reuse_announce_from_container(netns, link.name, record);
 			return MOVE_FD(netns);
 		}
@@ -416,7 +419,7 @@ static bool wait_for_container(const struct driver *d, const struct docker_endpo
 			       char **container, json_t *names)
 {
 	for (int64_t ms = 0;
-	     docker_endpoint_exists(record->id) && dockerd_process_has_path(record->sandbox);
+	     docker_endpoint_exists(record->id) && dockerd_process_has_path(record->sandbox_key);
 	     ms = pause_wait(ms, 20))
 		/* Cheaper than the gate, for a dockerd that has been stopped since. */
 		if ((ms < EAGER_MS || dockerd_is_running()) &&

@@ -36,8 +36,8 @@
  */
 struct pool {
 	struct ip_net subnet;
-	struct ip_net range; /* family 0: not in the ID */
-	bool is_adopted;     /* taken over from netd, whose subnets could overlap other networks' */
+	struct ip_net range;	   /* family 0: not in the ID */
+	bool is_adopted_from_netd; /* taken over from netd, whose subnets could overlap other networks' */
 };
 
 static const struct network_subnet *find_subnet(const struct network *net, bool ipv6,
@@ -68,11 +68,14 @@ static const struct network *find_pool_network(const struct store *s, const stru
 		const struct network_subnet *subnet = network_find_subnet(net, &pool->subnet.addr);
 
 		if (net->config_only || !subnet || !ip_net_same(&subnet->subnet, &pool->subnet) ||
-		    (ip_is_set(&pool->range.addr) && !ip_net_same(&subnet->range, &pool->range)))
+		    (ip_is_set(&pool->range.addr) &&
+		     !ip_net_same(&subnet->ip_range_cidr, &pool->range)))
 			continue;
-		if (pool->is_adopted && ownership_get_network_creator(net) == CREATOR_DOCKER)
+		if (pool->is_adopted_from_netd &&
+		    ownership_get_network_creator(net) == CREATOR_DOCKER)
 			return net;
-		if (!oldest || strcmp(net->created ?: "", oldest->created ?: "") < 0)
+		if (!oldest ||
+		    strcmp(net->created_rfc3339 ?: "", oldest->created_rfc3339 ?: "") < 0)
 			oldest = net;
 	}
 
@@ -117,7 +120,7 @@ static int parse_pool_id(const struct driver *d, const json_t *rq, struct pool *
 	}
 	if (!subnet)
 		return -ENOENT;
-	ret->is_adopted = true;
+	ret->is_adopted_from_netd = true;
 	separator = strchr(subnet, '_');
 	if (separator)
 		*separator = '/';
@@ -182,7 +185,7 @@ static json_t *format_ipam_pool_response(const struct store *s, const struct net
 					 const struct network_subnet *subnet)
 {
 	const struct ip_net gateway = { subnet->gateway, subnet->subnet.len };
-	const struct pool pool = { subnet->subnet, subnet->range };
+	const struct pool pool = { subnet->subnet, subnet->ip_range_cidr };
 	json_t *reply = json_pack("{s:o, s:o}", "PoolID", format_pool_id(s, net, &pool), "Pool",
 				  ip_net_json(&subnet->subnet));
 
@@ -252,8 +255,8 @@ static bool subnet_has_ip_range(const struct network_subnet *subnet, const char 
 	struct ip_net range;
 
 	return ip_net_parse(text, &range) == 0 &&
-	       ip_net_same(&range,
-			   ip_is_set(&subnet->range.addr) ? &subnet->range : &subnet->subnet);
+	       ip_net_same(&range, ip_is_set(&subnet->ip_range_cidr.addr) ? &subnet->ip_range_cidr
+									  : &subnet->subnet);
 }
 
 static int ipam_request_pool(const struct driver *d, const json_t *rq, json_t **reply,

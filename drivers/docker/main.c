@@ -196,13 +196,13 @@ static bool wait_for_dockerd_request(const struct driver *d)
 /* netd reads the endpoint records for docker.list and its metrics, and does not run as root. */
 static void share_records_with_netd(const struct driver *d)
 {
-	AUTO_FREE char *netd = xasprintf("%s/" NETD_DATA_SUBDIR, d->env->state_dir);
+	AUTO_FREE char *netd_data_dir = xasprintf("%s/" NETD_DATA_SUBDIR, d->env->state_dir);
 	AUTO_FD int dir = -1;
 	struct stat st;
 
 	(void)file_make_dirs(DOCKER_ENDPOINT_DIR, 0700);
 	dir = open(DOCKER_ENDPOINT_DIR, O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-	if (dir >= 0 && stat(netd, &st) == 0 && fchown(dir, (uid_t)-1, st.st_gid) == 0)
+	if (dir >= 0 && stat(netd_data_dir, &st) == 0 && fchown(dir, (uid_t)-1, st.st_gid) == 0)
 		(void)fchmod(dir, 0750);
 }
 
@@ -216,7 +216,8 @@ static void serve_dockerd_connection(const struct driver *d)
 	while (wait_for_dockerd_request(d) && read_http_request(in, path, &rq)) {
 		const int64_t start = clock_ms();
 		struct docker_counters count = {
-			.calls = 1, .pool_requests = strcmp(path, "/IpamDriver.RequestPool") == 0
+			.calls = 1,
+			.ipam_pool_requests = strcmp(path, "/IpamDriver.RequestPool") == 0
 		};
 		AUTO_FREE char *text = dispatch_driver_request(d, path, rq, &count);
 
@@ -331,7 +332,8 @@ int main(int argc, char **argv)
 {
 	const char *arg = argc > 1 ? argv[1] : NULL;
 	const int n_activated = socket_activation_take_fds(NULL);
-	const bool may_be_scan = argc == 1 && n_activated == 0 && !helper_is_started_implicitly();
+	const bool may_be_version_query = argc == 1 && n_activated == 0 &&
+					  !helper_is_started_implicitly();
 	/* heddle-docker-names was the watcher's name in releases 2.0.0-2 and 2.0.0-3. */
 	const bool has_watcher_name =
 		strcmp(program_invocation_short_name, "heddle-docker-names") == 0;
@@ -340,9 +342,9 @@ int main(int argc, char **argv)
 	struct pollfd fds[2];
 	int r;
 
-	if (may_be_scan && has_watcher_name && !may_watch_unasked())
+	if (may_be_version_query && has_watcher_name && !may_watch_unasked())
 		return helper_print_version(program_invocation_short_name);
-	if (may_be_scan && access(SYSTEMD_BOOTED_DIR, F_OK) == 0)
+	if (may_be_version_query && access(SYSTEMD_BOOTED_DIR, F_OK) == 0)
 		return helper_print_version(program_invocation_short_name);
 	if (argc == 3 && strcmp(arg, RESOLVER_OPTION) == 0)
 		return resolver_main(argv[2]);
@@ -369,7 +371,7 @@ int main(int argc, char **argv)
 		return helper_print_version("heddle-docker");
 	}
 	r = open_driver_sockets(arg, n_activated, fds);
-	if (r == -EADDRINUSE && may_be_scan)
+	if (r == -EADDRINUSE && may_be_version_query)
 		return helper_print_version("heddle-docker");
 	if (r < 0) {
 		report_listen_failure(arg ? arg : PLUGIN_SOCKET, r);

@@ -155,7 +155,7 @@ static struct ranked_network rank_network(const json_t *container, const char *n
 	AUTO(docker_endpoint_freep)
 	struct docker_endpoint *record = docker_endpoint_load(json_text(endpoint, "EndpointID"));
 	const json_t *network = find_listed_network(all, id);
-	const bool has_zone = record && record->has_dns;
+	const bool has_zone = record && record->network_has_dns;
 	/* An endpoint of heddle's that is leaving has no record either. */
 	const bool is_external = !record && !strstr(json_text(network, "Driver"), "heddle") &&
 				 !json_is_true(json_object_get(network, "Internal"));
@@ -219,7 +219,8 @@ int network_order_save(const struct driver *d, const json_t *container, struct e
 	AUTO_FREE char *next = xasprintf("%s.%d", file, getpid());
 	const struct file_new new = { .name = file, .temp_name = next, .mode = 0644 };
 	AUTO_JSON json_t *saved = NULL, *order = NULL;
-	AUTO_FD int change __attribute__((unused)) = docker_dns_guard_begin_change(sandbox);
+	AUTO_FD int guard_change_lock
+		__attribute__((unused)) = docker_dns_guard_begin_change(sandbox);
 	bool affects_guard;
 	int r;
 

@@ -57,15 +57,15 @@ static void sleep_ms(int ms)
 /* ---- Docker's IDs --------------------------------------------------------- */
 
 int driver_find_network(const struct driver *d, const char *id, struct store *store,
-			const struct network **ret, bool *direct_ports, struct err *e)
+			const struct network **ret, bool *heddle_publishes_ports, struct err *e)
 {
-	bool link_is_direct = false;
-	AUTO_FREE char *name = docker_ids_resolve_network(d->env, id, &link_is_direct);
+	bool entry_has_heddle_ports = false;
+	AUTO_FREE char *name = docker_ids_resolve_network(d->env, id, &entry_has_heddle_ports);
 	int r;
 
 	if (!name) {
 		adopt_networks_on_demand(d, id);
-		name = docker_ids_resolve_network(d->env, id, &link_is_direct);
+		name = docker_ids_resolve_network(d->env, id, &entry_has_heddle_ports);
 	}
 	if (!name)
 		return err_msg(e, ENOENT,
@@ -78,8 +78,9 @@ int driver_find_network(const struct driver *d, const char *id, struct store *st
 	r = store_find_network(store, name, ret, e);
 	if (r < 0)
 		return r;
-	if (direct_ports)
-		*direct_ports = link_is_direct || driver_options_get(*ret).heddle_publishes_ports;
+	if (heddle_publishes_ports)
+		*heddle_publishes_ports = entry_has_heddle_ports ||
+					  driver_options_get(*ret).heddle_publishes_ports;
 
 	return 0;
 }
@@ -198,7 +199,7 @@ static void parse_create_network_request(const json_t *rq, const char *name,
 	request->net.internal = json_is_true(json_object_get(options, INTERNAL)) ||
 				is_option_enabled(generic, INTERNAL);
 	request->dns_by_default = true;
-	request->force = true;
+	request->skips_host_address_checks = true;
 	add_requested_subnets(ipv4, request);
 	add_requested_subnets(json_object_get(rq, "IPv6Data"), request);
 	json_object_foreach((json_t *)(uintptr_t)generic, key, value) {
@@ -253,7 +254,7 @@ static int create_local_network(const struct driver *d, const json_t *rq, const 
 				const char *name, struct network_request *request, struct err *e)
 {
 	request->creator = CREATOR_DOCKER;
-	request->docker_id = json_text(rq, "NetworkID");
+	request->docker_network_id = json_text(rq, "NetworkID");
 	parse_create_network_request(rq, name, request);
 	add_ranges_and_labels(doc, request);
 
@@ -389,8 +390,8 @@ static int create_cluster_network(const struct driver *d, const json_t *rq, cons
 static int link_existing_network(const struct driver *d, const json_t *rq, const char *name,
 				 bool spans_hosts, struct err *e)
 {
-	const bool direct_ports = strcmp(json_text(get_generic_options(rq), "ports"), "heddle") ==
-				  0;
+	const bool heddle_publishes_ports =
+		strcmp(json_text(get_generic_options(rq), "ports"), "heddle") == 0;
 	AUTO(store_clear) struct store store = { 0 };
 	const struct network *net;
 	int r = store_load(d->env, NULL, &store, e);
@@ -412,7 +413,7 @@ static int link_existing_network(const struct driver *d, const json_t *rq, const
 	if (r < 0)
 		return r;
 	return docker_ids_map_to_network(d->env, json_text(rq, "NetworkID"), net->name,
-					 direct_ports, e);
+					 heddle_publishes_ports, e);
 }
 
 static int handle_create_network(const struct driver *d, const json_t *rq, json_t **, struct err *e)
@@ -422,7 +423,8 @@ static int handle_create_network(const struct driver *d, const json_t *rq, json_
 	const char *joined_network = json_text(generic, "network");
 	const bool spans_hosts = strcmp(json_text(generic, "scope"), "swarm") == 0;
 	AUTO_FREE char *name = xasprintf("docker-%.12s", id);
-	AUTO(network_request_clear) struct network_request request = { .force = false };
+	AUTO(network_request_clear)
+	struct network_request request = { .skips_host_address_checks = false };
 	int r;
 
 	if (d->via_swarm_plugin && !*joined_network)
@@ -459,7 +461,7 @@ static int handle_create_network(const struct driver *d, const json_t *rq, json_
 static void ask_engines_for_removal(struct references *refs, const char *id, const char *name)
 {
 	AUTO(store_clear) struct store store = { 0 };
-	const struct store *locked = refs->store;
+	const struct store *remover_store = refs->store;
 	const struct network *net = NULL;
 
 	if (store_load(refs->env, NULL, &store, NULL) == 0)
@@ -473,7 +475,7 @@ static void ask_engines_for_removal(struct references *refs, const char *id, con
 						      has_other_entry ? CREATOR_COMMAND
 								      : CREATOR_DOCKER,
 						      NULL);
-		refs->store = locked;
+		refs->store = remover_store;
 	}
 	references_stop_asking(refs);
 }
@@ -482,7 +484,7 @@ static void ask_engines_for_removal(struct references *refs, const char *id, con
 static int remove_network_if_owned(const struct driver *d, const char *id, const char *name,
 				   struct err *e)
 {
-	AUTO_FD __attribute__((unused)) int removal = docker_ids_lock_removal(id);
+	AUTO_FD __attribute__((unused)) int removal_lock = docker_ids_lock_removal(id);
 	AUTO(network_remover_close) struct network_remover remover = NETWORK_REMOVER_CLOSED;
 	AUTO(references_clear) struct references refs = { .env = d->env, .store = &remover.store };
 	const struct network *net;

@@ -24,12 +24,12 @@ static const char *format_host_ifname(const char *id, char ret[IFNAMSIZ])
 	return ret;
 }
 
-/* A macvlan or ipvlan has the attachment's tag as its alias.  @port: the host's end, if it is a veth. */
+/* A macvlan or ipvlan has the attachment's tag as its alias.  @host_end: the host's end, if it is a veth. */
 static bool is_attachment_link(const struct link *link, const struct owner *owner,
-			       const struct link *port)
+			       const struct link *host_end)
 {
-	if (port->index)
-		return link->index == port->iflink && link->iflink == port->index;
+	if (host_end->index)
+		return link->index == host_end->iflink && link->iflink == host_end->index;
 	return owner_tag_matches(owner, link->alias, strlen(link->alias));
 }
 
@@ -38,24 +38,24 @@ bool placeholder_link_prepare(const struct docker_endpoint *record, char ret[IFN
 	AUTO_FD int netns = -1;
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	AUTO(nl_closep) struct nl *host_nl = NULL, *container_nl = NULL;
-	struct link port = { 0 };
+	struct link host_end = { 0 };
 	struct owner owner;
 
-	if (sandbox_is_running(record->sandbox))
-		netns = netns_open(record->sandbox, NULL);
+	if (sandbox_is_running(record->sandbox_key))
+		netns = netns_open(record->sandbox_key, NULL);
 	if (netns < 0 || nl_open(NETLINK_ROUTE, &host_nl, NULL) < 0 ||
 	    netns_nl_open(netns, NETLINK_ROUTE, &container_nl, NULL) < 0 ||
 	    link_list_all(container_nl, &links, NULL) < 0)
 		return false;
-	owner_init_attachment_tags(&owner, record->network, record->id, record->ifname);
-	(void)link_find(host_nl, owner.host_ifname, &port, NULL);
+	owner_init_attachment_tags(&owner, record->network, record->id, record->ifname_at_add);
+	(void)link_find(host_nl, owner.host_ifname, &host_end, NULL);
 	for (size_t i = 0; i < links.count; i++) {
-		struct nl *const side = port.index ? host_nl : container_nl;
+		struct nl *const side_nl = host_end.index ? host_nl : container_nl;
 
-		if (!is_attachment_link(&links.list[i], &owner, &port))
+		if (!is_attachment_link(&links.list[i], &owner, &host_end))
 			continue;
-		link_put_flags(side, port.index ?: links.list[i].index, 0, IFF_UP);
-		(void)nl_commit(side, NULL); /* DEL deletes it anyway */
+		link_put_flags(side_nl, host_end.index ?: links.list[i].index, 0, IFF_UP);
+		(void)nl_commit(side_nl, NULL); /* DEL deletes it anyway */
 		memcpy(ret, links.list[i].name, IFNAMSIZ);
 		return true;
 	}
@@ -65,8 +65,8 @@ bool placeholder_link_prepare(const struct docker_endpoint *record, char ret[IFN
 
 static int create_pair(const struct docker_endpoint *record, const char *ifname, struct err *e)
 {
-	AUTO_FD int netns = netns_open(record->sandbox, e);
-	AUTO_FD int host = -1;
+	AUTO_FD int netns = netns_open(record->sandbox_key, e);
+	AUTO_FD int host_netns = -1;
 	AUTO(nl_closep) struct nl *container_nl = NULL;
 	uint8_t mac[MAC_LEN], peer_mac[MAC_LEN];
 	char peer[IFNAMSIZ];
@@ -74,9 +74,9 @@ static int create_pair(const struct docker_endpoint *record, const char *ifname,
 
 	if (netns < 0)
 		return netns;
-	host = netns_open_self(e);
-	if (host < 0)
-		return host;
+	host_netns = netns_open_self(e);
+	if (host_netns < 0)
+		return host_netns;
 	r = netns_nl_open(netns, NETLINK_ROUTE, &container_nl, e);
 	if (r < 0)
 		return r;
@@ -86,7 +86,7 @@ static int create_pair(const struct docker_endpoint *record, const char *ifname,
 	link_put_veth(container_nl,
 		      &(struct link_veth){ .name = ifname,
 					   .peer_name = format_host_ifname(record->id, peer),
-					   .peer_netns = host,
+					   .peer_netns = host_netns,
 					   .mac = mac,
 					   .peer_mac = peer_mac });
 

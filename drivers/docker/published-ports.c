@@ -90,17 +90,19 @@ static json_t *make_port_mappings(struct publish_port *ports, size_t n)
 static size_t read_proxied_ports(const struct sandbox *s, enum sandbox_stage stage,
 				 struct publish_port **ret)
 {
-	const json_t *addresses = json_object_get(json_object_get(s->state, "spare"), "addresses");
-	const json_t *settings = json_object_get(s->container, "NetworkSettings");
+	const json_t *addresses =
+		json_object_get(json_object_get(s->state_file_json, "spare"), "addresses");
+	const json_t *settings = json_object_get(s->container_inspect, "NetworkSettings");
 	const bool has_other_networks = json_object_size(json_object_get(settings, "Networks")) >
 					s->endpoints.count;
-	const int after_pid = stage == SANDBOX_RESTORED
-				      ? 0
-				      : (int)json_integer_value(json_object_get(s->state, "pid"));
+	const int after_pid =
+		stage == SANDBOX_RESTORED
+			? 0
+			: (int)json_integer_value(json_object_get(s->state_file_json, "pid"));
 	AUTO_FREE struct publish_port *inspected = NULL;
 	const size_t n = docker_proxy_find_ports(addresses, after_pid, ret);
 
-	if (!after_pid || n >= read_inspected_ports(s->container, &inspected) ||
+	if (!after_pid || n >= read_inspected_ports(s->container_inspect, &inspected) ||
 	    (n == 0 && !has_other_networks)) /* --userland-proxy=false */
 		return n;
 	free(*ret);
@@ -111,7 +113,7 @@ static size_t read_proxied_ports(const struct sandbox *s, enum sandbox_stage sta
 static bool has_foreign_lan(const struct sandbox *s)
 {
 	for (size_t i = 0; i < s->n_interfaces; i++)
-		if (!s->interfaces[i].endpoint && s->interfaces[i].is_lan)
+		if (!s->interfaces[i].endpoint && s->interfaces[i].is_directly_on_lan)
 			return true;
 
 	return false;
@@ -123,7 +125,7 @@ static bool has_foreign_lan(const struct sandbox *s)
  */
 static const json_t *find_reserved_ports(struct sandbox *s, enum sandbox_stage stage)
 {
-	json_t *spare = json_object_get(s->state, "spare");
+	json_t *spare = json_object_get(s->state_file_json, "spare");
 	AUTO_FREE struct publish_port *ports = NULL;
 	size_t n;
 
@@ -137,10 +139,10 @@ static const json_t *find_reserved_ports(struct sandbox *s, enum sandbox_stage s
 	 */
 	n = read_proxied_ports(s, stage, &ports);
 	if (n == 0)
-		n = read_inspected_ports(s->container, &ports);
+		n = read_inspected_ports(s->container_inspect, &ports);
 	if (n > 0)
 		json_object_set_new(spare, "ports", make_port_mappings(ports, n));
-	if (n > 0 && s->container && !has_foreign_lan(s))
+	if (n > 0 && s->container_inspect && !has_foreign_lan(s))
 		json_object_set_new(spare, "final", json_true());
 
 	return json_object_get(spare, "ports");
@@ -150,8 +152,8 @@ static bool gets_default_host_ip(const struct docker_endpoint *endpoint, const j
 {
 	const json_int_t port = json_integer_value(json_object_get(mapping, "containerPort"));
 
-	for (size_t i = 0; i < endpoint->n_default_ip_ports; i++)
-		if (endpoint->default_ip_ports[i] == port)
+	for (size_t i = 0; i < endpoint->n_ports_on_default_host_ip; i++)
+		if (endpoint->ports_on_default_host_ip[i] == port)
 			return true;
 
 	return false;
@@ -193,7 +195,7 @@ static json_t *apply_bind_address(const json_t *mappings, const struct docker_en
  */
 static int run_portmap_repair(const struct driver *d, struct cache_entry entry, struct err *e)
 {
-	AUTO_JSON json_t *conf = json_copy(entry.conf), *repaired = json_array();
+	AUTO_JSON json_t *conf = json_copy(entry.add_conflist), *repaired = json_array();
 	json_t *plugins = json_array(), *plugin;
 	struct host_paths call_env = *d->env;
 	size_t i;
@@ -203,7 +205,7 @@ static int run_portmap_repair(const struct driver *d, struct cache_entry entry, 
 		    json_object_get(plugin, "portmap"))
 			json_array_append(plugins, plugin);
 	json_object_set_new(conf, "plugins", plugins);
-	entry.conf = conf;
+	entry.add_conflist = conf;
 	call_env.plugin_env.repairs_only_ports = true;
 
 	return plugin_chain_run_repair(&call_env, &entry, REPAIR_OURS, repaired, e);
@@ -235,7 +237,7 @@ static int unpublish_ports(const struct cache_entry *entry, struct err *e)
 				   .container_id = entry->container_id,
 				   .network = entry->network,
 				   .container_ifname = cache_entry_container_ifname(entry),
-				   .ifname = "" };
+				   .host_route_ifname = "" };
 	int r = nl_open(NETLINK_NETFILTER, &nft, e);
 
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
@@ -282,7 +284,7 @@ static bool lacks_only_marks(const json_t *cached_ports, const json_t *ports)
 
 /* @ports: NULL for none */
 static int set_port_mappings(const struct sandbox *s, const struct docker_endpoint *endpoint,
-			     const json_t *ports, bool has_failed, struct err *e)
+			     const json_t *ports, bool last_attempt_failed, struct err *e)
 {
 	const struct driver *d = s->driver;
 	const char *id = endpoint->id;
@@ -294,17 +296,18 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 
 	if (lock < 0)
 		return lock;
-	r = cache_load_attachment(d->env, endpoint->network, id, endpoint->ifname, &entry, e);
+	r = cache_load_attachment(d->env, endpoint->network, id, endpoint->ifname_at_add, &entry,
+				  e);
 	if (r <= 0)
 		return r;
 	cached_ports = json_object_get(entry.capability_args, "portMappings");
 	if (mappings ? json_equal(cached_ports, mappings) : !cached_ports) {
-		if (mappings && has_failed)
+		if (mappings && last_attempt_failed)
 			return run_portmap_repair(d, entry, e);
 		return 0;
 	}
 	if (mappings) {
-		r = driver_record_sandbox(endpoint, s->netns, s->container, &entry, e);
+		r = driver_record_sandbox(endpoint, s->netns, s->container_inspect, &entry, e);
 		if (r <= 0)
 			return r;
 	}
@@ -331,7 +334,7 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 	return r;
 }
 
-int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool has_failed,
+int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool last_attempt_failed,
 			      struct err *e)
 {
 	const struct docker_endpoint *holder =
@@ -347,7 +350,7 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool 
 		ports = holder->port_mappings;
 	} else if (!holder && default_route_has_lost_spare_to_lan(s)) {
 		holder = default_route_choose_port_endpoint(s, DOCKER_PORTS_BY_DOCKERD);
-		ports = json_object_get(s->state, "released");
+		ports = json_object_get(s->state_file_json, "released");
 	}
 	for (size_t i = 0; i < s->endpoints.count; i++) {
 		const struct docker_endpoint *endpoint = s->endpoints.items[i];
@@ -364,5 +367,5 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool 
 
 	if (json_array_size(mappings) == 0)
 		return 0;
-	return set_port_mappings(s, holder, mappings, has_failed, e);
+	return set_port_mappings(s, holder, mappings, last_attempt_failed, e);
 }

@@ -41,17 +41,17 @@ struct ip_net driver_get_dns_route(const struct docker_endpoint *record)
 
 bool driver_has_dns_route(const struct docker_endpoint *record)
 {
-	return record->has_dns && record->dns_route_prefix_len > 0;
+	return record->network_has_dns && record->dns_route_prefix_len > 0;
 }
 
 bool sandbox_endpoint_is_external(const struct docker_endpoint *endpoint)
 {
-	return endpoint->gateway_state == DOCKER_GATEWAY_RETURNED || endpoint->sets_default_route ||
-	       endpoint->port_allocator != DOCKER_PORTS_NONE;
+	return endpoint->gateway_state == DOCKER_GATEWAY_RETURNED ||
+	       endpoint->heddle_sets_default_route || endpoint->port_allocator != DOCKER_PORTS_NONE;
 }
 
 bool sandbox_has_interim_gateway(const struct docker_endpoint *endpoint)
 {
-	return endpoint->gateway_state == DOCKER_GATEWAY_RETURNED && endpoint->sets_default_route &&
-	       endpoint->port_allocator == DOCKER_PORTS_NONE;
+	return endpoint->gateway_state == DOCKER_GATEWAY_RETURNED &&
+	       endpoint->heddle_sets_default_route && endpoint->port_allocator == DOCKER_PORTS_NONE;
 }

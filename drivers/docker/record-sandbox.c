@@ -74,7 +74,8 @@ static bool is_endpoint_listed(const json_t *inspect, const struct docker_endpoi
 	return false;
 }
 
-static void set_cni_result_sandbox(struct cache_entry *entry, const char *path, const char *inside)
+static void set_cni_result_sandbox(struct cache_entry *entry, const char *path,
+				   const char *container_ifname)
 {
 	json_t *iface;
 	size_t i;
@@ -84,7 +85,7 @@ static void set_cni_result_sandbox(struct cache_entry *entry, const char *path, 
 	json_array_foreach(json_object_get(entry->result, "interfaces"), i, iface)
 		if (json_object_get(iface, "sandbox")) {
 			json_object_set_new(iface, "sandbox", json_string(path));
-			json_object_set_new(iface, "name", json_string(inside));
+			json_object_set_new(iface, "name", json_string(container_ifname));
 		}
 }
 
@@ -123,7 +124,7 @@ static void replace_cni_result_routes(const struct docker_endpoint *record, json
 	if (gateway && driver_has_dns_route(record))
 		json_array_append_new(routes, json_pack("{s:o, s:O}", "dst",
 							ip_net_json(&dns_route), "gw", gateway));
-	else if (gateway && record->has_dns)
+	else if (gateway && record->network_has_dns)
 		json_array_append_new(routes, make_subnet_route(record));
 	json_object_set_new(result, "routes", routes);
 }
@@ -131,9 +132,9 @@ static void replace_cni_result_routes(const struct docker_endpoint *record, json
 int driver_record_sandbox(const struct docker_endpoint *record, int netns, const json_t *inspect,
 			  struct cache_entry *entry, struct err *e)
 {
-	const bool was_recorded = json_object_get(entry->metadata, "inside");
+	const bool was_recorded = json_object_get(entry->heddle_metadata, "inside");
 	struct link_search link;
-	json_t *heddle;
+	json_t *metadata;
 
 	sandbox_find_link(record, netns, &link);
 	/* The container may have set the interface down since. */
@@ -143,16 +144,16 @@ int driver_record_sandbox(const struct docker_endpoint *record, int netns, const
 	if (!was_recorded && !is_endpoint_listed(inspect, record) &&
 	    sandbox_lacks_dns_route(record, netns))
 		return 0;
-	heddle = cache_make_metadata(container_name(entry), netns, e);
-	if (!heddle)
+	metadata = cache_make_metadata(container_name(entry), netns, e);
+	if (!metadata)
 		return -EIO;
-	json_object_update_missing(heddle, entry->metadata);
-	json_object_set_new(heddle, "inside", json_string(link.name));
-	if (!json_object_get(heddle, "container"))
-		json_object_set_new(heddle, "container", json_string(""));
-	json_decref(entry->metadata);
-	entry->metadata = heddle;
-	set_cni_result_sandbox(entry, record->sandbox, link.name);
+	json_object_update_missing(metadata, entry->heddle_metadata);
+	json_object_set_new(metadata, "inside", json_string(link.name));
+	if (!json_object_get(metadata, "container"))
+		json_object_set_new(metadata, "container", json_string(""));
+	json_decref(entry->heddle_metadata);
+	entry->heddle_metadata = metadata;
+	set_cni_result_sandbox(entry, record->sandbox_key, link.name);
 	replace_cni_result_routes(record, entry->result);
 
 	return 1;

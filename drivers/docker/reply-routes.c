@@ -35,7 +35,7 @@ static bool needs_reply_routes(const struct sandbox *s)
 	bool has_lan = false;
 
 	for (size_t i = 0; i < s->n_interfaces; i++)
-		has_lan |= s->interfaces[i].is_lan;
+		has_lan |= s->interfaces[i].is_directly_on_lan;
 
 	return has_lan && s->n_interfaces > 1;
 }
@@ -146,7 +146,7 @@ static int add_reply_tables(const struct sandbox *s, const struct sandbox_interf
 		/* The route fails if the container has set the interface down, or disabled IPv6. */
 		if (!family || !ip_is_set(&iface->address[i]) ||
 		    iface->ifindex == find_default_interface(routes, family) ||
-		    route_ensure(s->rtnl, &reply_route, NULL) < 0)
+		    route_ensure(s->container_nl, &reply_route, NULL) < 0)
 			continue;
 		want_main_rules(wanted, routes, reply_route.dst);
 		want_rule(wanted,
@@ -160,11 +160,11 @@ static int add_reply_tables(const struct sandbox *s, const struct sandbox_interf
 
 void reply_routes_remove(struct sandbox *s)
 {
-	if (!json_object_get(s->state, "replies"))
+	if (!json_object_get(s->state_file_json, "replies"))
 		return;
-	(void)sync_reply_rules(s->rtnl, &(struct rule_list){ 0 }, NULL);
+	(void)sync_reply_rules(s->container_nl, &(struct rule_list){ 0 }, NULL);
 	reply_mark_remove(s->netns);
-	json_object_del(s->state, "replies");
+	json_object_del(s->state_file_json, "replies");
 }
 
 int reply_routes_reconcile(struct sandbox *s, struct err *e)
@@ -177,16 +177,16 @@ int reply_routes_reconcile(struct sandbox *s, struct err *e)
 		reply_routes_remove(s);
 		return 0;
 	}
-	json_object_set_new(s->state, "replies", json_true());
-	r = route_list_all(s->rtnl, 0, &routes, e);
+	json_object_set_new(s->state_file_json, "replies", json_true());
+	r = route_list_all(s->container_nl, 0, &routes, e);
 	for (size_t i = 0; r == 0 && i < s->n_interfaces; i++)
 		r = add_reply_tables(s, &s->interfaces[i], &routes, &wanted, e);
 	if (r == 0)
-		r = sync_reply_rules(s->rtnl, &wanted, e);
+		r = sync_reply_rules(s->container_nl, &wanted, e);
 	for (size_t i = 0; r == 0 && wanted.count > 0 && i < s->n_interfaces; i++)
 		r = reply_mark_ensure(s->netns, s->interfaces[i].ifname, e);
 
 	if (r < 0)
 		return r;
-	return lan_route_replies(s->rtnl, s->netns, LAN_PRIORITY, e);
+	return lan_route_replies(s->container_nl, s->netns, LAN_PRIORITY, e);
 }

@@ -124,10 +124,10 @@ static int connect_upstream(const struct lookup_verdict *v, int type)
 	AUTO_FD int fd = -1;
 	socklen_t len;
 
-	if (!ip_is_set(&v->names_server))
+	if (!ip_is_set(&v->heddle_names_ip))
 		return connect_to_docker_dns(type);
-	len = ip_to_sockaddr(&v->names_server, 53, &to);
-	fd = socket(v->names_server.family, type | SOCK_CLOEXEC, 0);
+	len = ip_to_sockaddr(&v->heddle_names_ip, 53, &to);
+	fd = socket(v->heddle_names_ip.family, type | SOCK_CLOEXEC, 0);
 
 	return fd < 0 || connect(fd, (const struct sockaddr *)&to, len) < 0 ? -1 : MOVE_FD(fd);
 }
@@ -340,15 +340,15 @@ static bool handle_dns_tcp_query(struct lookup *lookup, int client)
 	const size_t len = dns_tcp_receive_message(client, query, IDLE_MS);
 	size_t local_len = 0, remote_len = 0;
 	AUTO(lookup_verdict_clear) struct lookup_verdict v = { 0 };
-	AUTO_FD int docker = -1;
+	AUTO_FD int upstream_fd = -1;
 
 	if (len == 0)
 		return false;
 	v = look_up_dns_tcp_query(lookup, len, &local_len);
 	if (v.result != LOOKUP_FOUND)
-		docker = connect_upstream(&v, SOCK_STREAM);
-	if (docker >= 0 && dns_tcp_send_message(docker, query, len))
-		remote_len = dns_tcp_receive_message(docker, remote_response,
+		upstream_fd = connect_upstream(&v, SOCK_STREAM);
+	if (upstream_fd >= 0 && dns_tcp_send_message(upstream_fd, query, len))
+		remote_len = dns_tcp_receive_message(upstream_fd, remote_response,
 						     choose_forward_timeout_ms(&v));
 	lookup_verdict_correct_rcode(&v, remote_response + 2, remote_len);
 	if (lookup_verdict_prefers_docker(&v, remote_response + 2, remote_len))
@@ -498,7 +498,7 @@ static pid_t start_file_broker(const char *sandbox, const char *state_file, stru
 	};
 	const struct file_broker broker = { .name = "resolver-files",
 					    .rules = rules,
-					    .capabilities = 1U << CAP_DAC_READ_SEARCH };
+					    .kept_capabilities = 1U << CAP_DAC_READ_SEARCH };
 
 	return file_broker_start(&broker, e);
 }
@@ -548,7 +548,7 @@ static void install_signal_handlers(void)
 static int set_up_resolver(struct resolver *resolver, const char *sandbox, const char *state_file,
 			   struct err *e)
 {
-	int owned, r;
+	int table_has_owner_flag, r;
 
 	resolver->netns = netns_open(sandbox, e);
 	if (resolver->netns < 0)
@@ -562,12 +562,12 @@ static int set_up_resolver(struct resolver *resolver, const char *sandbox, const
 	r = netns_enter(resolver->netns, e);
 	if (r < 0)
 		return r;
-	owned = open_dns_listeners(resolver, e);
-	if (owned < 0)
-		return owned;
-	r = confine_resolver(!owned, e);
+	table_has_owner_flag = open_dns_listeners(resolver, e);
+	if (table_has_owner_flag < 0)
+		return table_has_owner_flag;
+	r = confine_resolver(!table_has_owner_flag, e);
 
-	return r < 0 ? r : owned;
+	return r < 0 ? r : table_has_owner_flag;
 }
 
 int resolver_main(const char *sandbox)
@@ -575,21 +575,21 @@ int resolver_main(const char *sandbox)
 	static struct resolver resolver;
 	AUTO_FREE char *state_file = sandbox_get_state_file(sandbox);
 	struct err e = { 0 };
-	int owned;
+	int table_has_owner_flag;
 
 	(void)prctl(PR_SET_NAME, PROC_NAME_RESOLVER);
 	install_signal_handlers();
 	resolver.lookup = dns_lookup_create(state_file);
 	(void)stat(sandbox, &sandbox_file);
-	owned = set_up_resolver(&resolver, sandbox, state_file, &e);
-	if (owned < 0) {
+	table_has_owner_flag = set_up_resolver(&resolver, sandbox, state_file, &e);
+	if (table_has_owner_flag < 0) {
 		if (dprintf(RESOLVER_READY, "%s", e.msg) < 0)
 			escape_print_line(stderr, "heddle-docker: %s", e.msg);
 		return EXIT_FAILURE;
 	}
 	close(RESOLVER_READY);
 	serve_dns_queries(&resolver, sandbox);
-	if (!owned)
+	if (!table_has_owner_flag)
 		dns_redirect_remove_rules(resolver.nft);
 	_exit(EXIT_SUCCESS);
 }

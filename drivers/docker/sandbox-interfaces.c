@@ -27,7 +27,7 @@ static bool is_own_endpoint(const struct sandbox *s, const char *id)
 /* Merged, not replaced: the response may predate an endpoint that is already known. */
 void sandbox_record_foreign_networks(struct sandbox *s)
 {
-	const json_t *settings = json_object_get(s->container, "NetworkSettings"), *network;
+	const json_t *settings = json_object_get(s->container_inspect, "NetworkSettings"), *network;
 	const char *name;
 
 	json_object_foreach(json_object_get(settings, "Networks"), name, network) {
@@ -35,9 +35,9 @@ void sandbox_record_foreign_networks(struct sandbox *s)
 
 		if (!*id || is_own_endpoint(s, id))
 			continue;
-		if (!json_object_get(s->state, "foreign"))
-			json_object_set_new(s->state, "foreign", json_object());
-		json_object_set_new(json_object_get(s->state, "foreign"), id,
+		if (!json_object_get(s->state_file_json, "foreign"))
+			json_object_set_new(s->state_file_json, "foreign", json_object());
+		json_object_set_new(json_object_get(s->state_file_json, "foreign"), id,
 				    json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "network", name,
 					      "mac", json_text(network, "MacAddress"), "ipv4",
 					      json_text(network, "IPAddress"), "ipv6",
@@ -86,11 +86,11 @@ static bool add_interface(struct sandbox *s, const struct addr_list *addrs,
 
 	for (const struct addr *a = addrs->list; a < addrs->list + addrs->count; a++) {
 		if (!ip_equal(&a->net.addr, &iface.address[a->net.addr.family == AF_INET6]) ||
-		    link_get_by_index(s->rtnl, a->ifindex, &link, NULL) < 0 ||
+		    link_get_by_index(s->container_nl, a->ifindex, &link, NULL) < 0 ||
 		    (*mac && strcmp(mac, mac_str(link.mac, text)) != 0))
 			continue;
 		iface.ifindex = link.index;
-		iface.is_lan = is_lan_iface(&link);
+		iface.is_directly_on_lan = is_lan_iface(&link);
 		memcpy(iface.ifname, link.name, sizeof(iface.ifname));
 		s->interfaces[s->n_interfaces++] = iface;
 		return true;
@@ -102,7 +102,7 @@ static bool add_interface(struct sandbox *s, const struct addr_list *addrs,
 int sandbox_load_interfaces(struct sandbox *s, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
-	json_t *foreign = json_object_get(s->state, "foreign"), *saved;
+	json_t *foreign = json_object_get(s->state_file_json, "foreign"), *saved;
 	const size_t n = s->endpoints.count + json_object_size(foreign);
 	int r = 0;
 	const char *id;
@@ -110,7 +110,7 @@ int sandbox_load_interfaces(struct sandbox *s, struct err *e)
 
 	if (n <= 1)
 		return 0;
-	r = addr_list_all(s->rtnl, 0, &addrs, e);
+	r = addr_list_all(s->container_nl, 0, &addrs, e);
 	if (r < 0)
 		return r;
 	s->interfaces = xcalloc(n, sizeof(*s->interfaces));

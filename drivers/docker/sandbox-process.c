@@ -16,10 +16,10 @@
 
 void sandbox_record_init_process(struct sandbox *s)
 {
-	json_t *pid = json_object_get(json_object_get(s->container, "State"), "Pid");
+	json_t *pid = json_object_get(json_object_get(s->container_inspect, "State"), "Pid");
 
 	if (json_integer_value(pid) > 0)
-		json_object_set(s->state, "init", pid);
+		json_object_set(s->state_file_json, "init", pid);
 }
 
 int sandbox_open_netns_of_init(const char *path)
@@ -36,9 +36,9 @@ bool sandbox_is_running(const char *path)
 {
 	AUTO_FREE char *file = sandbox_get_state_file(path);
 	AUTO_JSON json_t *state = NULL;
-	AUTO_FREE char *of_process = NULL;
-	AUTO_FD int process = -1;
-	AUTO_FD int sandbox = -1;
+	AUTO_FREE char *init_netns_path = NULL;
+	AUTO_FD int init_netns = -1;
+	AUTO_FD int sandbox_netns = -1;
 	AUTO_FREE pid_t *all = NULL;
 	json_int_t pid;
 
@@ -48,19 +48,19 @@ bool sandbox_is_running(const char *path)
 		return false;
 	pid = json_integer_value(json_object_get(state, "init"));
 	if (pid > 0) {
-		of_process = xasprintf("/proc/%" JSON_INTEGER_FORMAT "/ns/net", pid);
-		process = netns_open(of_process, NULL);
-		if (process < 0)
+		init_netns_path = xasprintf("/proc/%" JSON_INTEGER_FORMAT "/ns/net", pid);
+		init_netns = netns_open(init_netns_path, NULL);
+		if (init_netns < 0)
 			return false;
 	}
-	sandbox = netns_open(path, NULL);
-	if (sandbox < 0)
+	sandbox_netns = netns_open(path, NULL);
+	if (sandbox_netns < 0)
 		return false;
 	if (pid > 0)
-		return netns_same(process, sandbox);
+		return netns_same(init_netns, sandbox_netns);
 
 	/* Only just after the start must all of /proc be searched. */
-	return proc_list_netns_pids(sandbox, &all) > 0;
+	return proc_list_netns_pids(sandbox_netns, &all) > 0;
 }
 
 static bool has_called_execve(pid_t pid)
@@ -79,13 +79,13 @@ static bool has_called_execve(pid_t pid)
 /* Docker 28 joins the networks of a start while the runtime's child waits in the sandbox to execute the program. */
 bool sandbox_has_started_program(const char *path)
 {
-	AUTO_FD int sandbox = netns_open(path, NULL);
+	AUTO_FD int sandbox_netns = netns_open(path, NULL);
 	AUTO_FREE pid_t *pids = NULL;
 	size_t n;
 
-	if (sandbox < 0)
+	if (sandbox_netns < 0)
 		return false;
-	n = proc_list_netns_pids(sandbox, &pids);
+	n = proc_list_netns_pids(sandbox_netns, &pids);
 	for (size_t i = 0; i < n; i++)
 		if (has_called_execve(pids[i]))
 			return true;

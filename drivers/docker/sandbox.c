@@ -43,16 +43,16 @@ static void list_endpoints_in_state(struct sandbox *s, const char *except)
 	for (size_t i = 0; i < s->endpoints.count; i++)
 		if (strcmp(s->endpoints.items[i]->id, except) != 0)
 			json_array_append_new(ids, json_string(s->endpoints.items[i]->id));
-	json_object_set_new(s->state, "endpoints", ids);
+	json_object_set_new(s->state_file_json, "endpoints", ids);
 }
 
 static void sandbox_clear(struct sandbox *s)
 {
 	free(s->interfaces);
 	free(s->state_file);
-	json_decref(s->state);
+	json_decref(s->state_file_json);
 	docker_endpoint_list_clear(&s->endpoints);
-	nl_closep(&s->rtnl);
+	nl_closep(&s->container_nl);
 	cleanup_fd(&s->netns);
 }
 
@@ -82,8 +82,8 @@ static int save_sandbox_state(const struct sandbox *s, struct err *e)
 	const struct file_new new = { .name = s->state_file, .temp_name = next, .mode = 0644 };
 	int r;
 
-	if (!json_equal(saved, s->state)) {
-		r = json_file_save(AT_FDCWD, s->state, 0, new);
+	if (!json_equal(saved, s->state_file_json)) {
+		r = json_file_save(AT_FDCWD, s->state_file_json, 0, new);
 		if (r < 0)
 			return err_sys(e, -r, "write %s", s->state_file);
 	}
@@ -109,35 +109,35 @@ static json_t *list_external_networks(const struct sandbox *s)
 
 static void set_step_pending(struct sandbox *s, const char *step, const char *error)
 {
-	if (!json_object_get(s->state, SANDBOX_PENDING))
-		json_object_set_new(s->state, SANDBOX_PENDING, json_object());
-	json_object_set_new(json_object_get(s->state, SANDBOX_PENDING), step,
+	if (!json_object_get(s->state_file_json, SANDBOX_PENDING))
+		json_object_set_new(s->state_file_json, SANDBOX_PENDING, json_object());
+	json_object_set_new(json_object_get(s->state_file_json, SANDBOX_PENDING), step,
 			    escape_to_json_string(error));
 }
 
 static bool is_step_due(const struct sandbox *s, enum sandbox_stage stage, const char *step)
 {
 	return stage != SANDBOX_RETRIED ||
-	       json_object_get(json_object_get(s->state, SANDBOX_PENDING), step);
+	       json_object_get(json_object_get(s->state_file_json, SANDBOX_PENDING), step);
 }
 
 static bool has_step_failed(const struct sandbox *s, const char *step)
 {
-	return *json_text(json_object_get(s->state, SANDBOX_PENDING), step);
+	return *json_text(json_object_get(s->state_file_json, SANDBOX_PENDING), step);
 }
 
 /* Note the result @r of a step.  Until dockerd has finished, a success may be only a part.  Return: @r. */
 static int record_step(struct sandbox *s, enum sandbox_stage stage, const char *step, int r,
 		       const struct err *e)
 {
-	json_t *pending = json_object_get(s->state, SANDBOX_PENDING);
+	json_t *pending = json_object_get(s->state_file_json, SANDBOX_PENDING);
 
 	if (r < 0) {
 		set_step_pending(s, step, e->msg);
 	} else if (stage >= SANDBOX_READY) {
 		json_object_del(pending, step);
 		if (json_object_size(pending) == 0)
-			json_object_del(s->state, SANDBOX_PENDING);
+			json_object_del(s->state_file_json, SANDBOX_PENDING);
 	}
 
 	return r;
@@ -157,12 +157,13 @@ int sandbox_add_endpoint(const char *path, const char *id, struct err *e)
 	lock = lock_sandbox(lock_file, e);
 	if (lock < 0)
 		return lock;
-	s.state = json_load_file(s.state_file, 0, NULL);
-	sandbox_load_listed_endpoints(path, s.state, &s.endpoints);
-	if (!s.state)
-		s.state = json_pack("{s:s, s:i}", "path", path, "pid", docker_proxy_get_last_pid());
+	s.state_file_json = json_load_file(s.state_file, 0, NULL);
+	sandbox_load_listed_endpoints(path, s.state_file_json, &s.endpoints);
+	if (!s.state_file_json)
+		s.state_file_json =
+			json_pack("{s:s, s:i}", "path", path, "pid", docker_proxy_get_last_pid());
 	list_endpoints_in_state(&s, id);
-	json_array_append_new(json_object_get(s.state, "endpoints"), json_string(id));
+	json_array_append_new(json_object_get(s.state_file_json, "endpoints"), json_string(id));
 	/* Now, while a failure to write still fails the Join. */
 	for (size_t i = 0; i < ARRAY_SIZE(steps); i++)
 		if (!has_step_failed(&s, steps[i]))
@@ -180,7 +181,7 @@ static json_t *map_owner_tags(const struct sandbox *s)
 		const struct docker_endpoint *endpoint = s->endpoints.items[i];
 
 		owner_init_attachment_tags(&owner, endpoint->network, endpoint->id,
-					   endpoint->ifname);
+					   endpoint->ifname_at_add);
 		json_object_set_new(tags, endpoint->network,
 				    json_stringn(owner.tag, OWNER_KEY_LEN));
 	}
@@ -189,9 +190,10 @@ static json_t *map_owner_tags(const struct sandbox *s)
 }
 
 /* The resolver reads the state's "names" and "external" (struct docker_dns_view). */
-static int reconcile_sandbox_resolver(struct sandbox *s, bool renew, struct err *e)
+static int reconcile_sandbox_resolver(struct sandbox *s, bool replace_other_release, struct err *e)
 {
-	AUTO_FD int change __attribute__((unused)) = docker_dns_guard_begin_change(s->netns_path);
+	AUTO_FD int dns_guard_change_fd
+		__attribute__((unused)) = docker_dns_guard_begin_change(s->netns_path);
 	json_t *names = json_object();
 	int r;
 
@@ -199,21 +201,21 @@ static int reconcile_sandbox_resolver(struct sandbox *s, bool renew, struct err 
 		const struct docker_endpoint *endpoint = s->endpoints.items[i];
 		const struct ip_net *address = docker_endpoint_get_address(endpoint);
 
-		if (endpoint->has_dns)
+		if (endpoint->network_has_dns)
 			json_object_set_new(names, endpoint->network,
 					    ip_is_set(&address->addr) ? ip_net_json(address)
 								      : json_string(""));
 	}
-	json_object_set_new(s->state, "names", names);
-	json_object_set_new(s->state, "external", list_external_networks(s));
-	json_object_set_new(s->state, "tags", map_owner_tags(s));
+	json_object_set_new(s->state_file_json, "names", names);
+	json_object_set_new(s->state_file_json, "external", list_external_networks(s));
+	json_object_set_new(s->state_file_json, "tags", map_owner_tags(s));
 	r = save_sandbox_state(s, e);
 	if (r == 0)
 		r = docker_dns_guard_sync(s->netns_path, NULL, e);
 	if (r == 0 && json_object_size(names) == 0)
 		resolver_stop(s);
 	else if (r == 0)
-		r = resolver_start(s, renew, e);
+		r = resolver_start(s, replace_other_release, e);
 
 	return r;
 }
@@ -230,7 +232,7 @@ static bool has_published_ports(const struct sandbox *s)
 static bool has_own_default_route(const struct sandbox *s)
 {
 	for (size_t i = 0; i < s->endpoints.count; i++)
-		if (s->endpoints.items[i]->sets_default_route)
+		if (s->endpoints.items[i]->heddle_sets_default_route)
 			return true;
 
 	return false;
@@ -238,13 +240,16 @@ static bool has_own_default_route(const struct sandbox *s)
 
 static bool has_routes_to_undo(const struct sandbox *s)
 {
-	return json_object_get(s->state, "displaced") || json_object_get(s->state, "replies");
+	return json_object_get(s->state_file_json, "displaced") ||
+	       json_object_get(s->state_file_json, "replies");
 }
 
 static bool needs_routes_or_ports(const struct sandbox *s)
 {
 	return has_published_ports(s) || has_own_default_route(s) || has_routes_to_undo(s) ||
-	       s->endpoints.count + json_object_size(json_object_get(s->state, "foreign")) > 1;
+	       s->endpoints.count +
+			       json_object_size(json_object_get(s->state_file_json, "foreign")) >
+		       1;
 }
 
 /* The container may keep running on other drivers' networks. */
@@ -253,7 +258,7 @@ static void undo_routes(struct sandbox *s)
 	if (!has_routes_to_undo(s))
 		return;
 	s->netns = netns_open(s->netns_path, NULL);
-	if (s->netns < 0 || netns_nl_open(s->netns, NETLINK_ROUTE, &s->rtnl, NULL) < 0)
+	if (s->netns < 0 || netns_nl_open(s->netns, NETLINK_ROUTE, &s->container_nl, NULL) < 0)
 		return;
 	default_route_restore_displaced(s);
 	reply_routes_remove(s);
@@ -273,10 +278,10 @@ static int reconcile_default_routes(struct sandbox *s, enum sandbox_stage stage,
 /* @e: not NULL */
 static int reconcile_routes_and_ports(struct sandbox *s, enum sandbox_stage stage, struct err *e)
 {
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	int r;
 
-	r = netns_nl_open(s->netns, NETLINK_ROUTE, &s->rtnl, e);
+	r = netns_nl_open(s->netns, NETLINK_ROUTE, &s->container_nl, e);
 	if (r >= 0)
 		r = default_route_find_spare(s, e);
 	if (r < 0)
@@ -297,8 +302,8 @@ static int reconcile_routes_and_ports(struct sandbox *s, enum sandbox_stage stag
 	if (is_step_due(s, stage, STEP_REPLIES))
 		r = err_keep_first(r, e,
 				   record_step(s, stage, STEP_REPLIES,
-					       reply_routes_reconcile(s, &next), &next),
-				   &next);
+					       reply_routes_reconcile(s, &step_error), &step_error),
+				   &step_error);
 
 	return r < 0 ? r : 1;
 }
@@ -306,8 +311,8 @@ static int reconcile_routes_and_ports(struct sandbox *s, enum sandbox_stage stag
 /* Return: as sandbox_reconcile().  @e: not NULL */
 static int run_steps(struct sandbox *s, enum sandbox_stage stage, struct err *e)
 {
-	struct err next = { 0 };
-	int r = 0, traffic = 1;
+	struct err step_error = { 0 };
+	int r = 0, routes_ports_result = 1;
 
 	if (is_step_due(s, stage, STEP_RESOLVER))
 		r = record_step(s, stage, STEP_RESOLVER,
@@ -315,16 +320,16 @@ static int run_steps(struct sandbox *s, enum sandbox_stage stage, struct err *e)
 	if (stage == SANDBOX_CREATED)
 		return r < 0 ? r : 1;
 	if (needs_routes_or_ports(s))
-		traffic = reconcile_routes_and_ports(s, stage, &next);
+		routes_ports_result = reconcile_routes_and_ports(s, stage, &step_error);
 	else
 		for (size_t i = 1; i < ARRAY_SIZE(steps); i++) /* all after the resolver */
 			(void)record_step(s, stage, steps[i], 0, NULL);
-	r = err_keep_first(r, e, traffic < 0 ? traffic : 0, &next);
+	r = err_keep_first(r, e, routes_ports_result < 0 ? routes_ports_result : 0, &step_error);
 	/* Without dockerd's default route, what is known of the spare may be incomplete. */
-	if (traffic != 0)
-		r = err_keep_first(r, e, save_sandbox_state(s, &next), &next);
+	if (routes_ports_result != 0)
+		r = err_keep_first(r, e, save_sandbox_state(s, &step_error), &step_error);
 
-	return r < 0 ? r : traffic;
+	return r < 0 ? r : routes_ports_result;
 }
 
 int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_stage stage,
@@ -334,7 +339,7 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 	struct sandbox s = { .driver = d,
 			     .netns_path = path,
 			     .state_file = sandbox_get_state_file(path),
-			     .container = container,
+			     .container_inspect = container,
 			     .netns = -1 };
 	AUTO_FREE char *lock_file = xasprintf("%s.lock", s.state_file);
 	AUTO_FD int lock = -1;
@@ -347,12 +352,12 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 	lock = lock_sandbox(lock_file, e);
 	if (lock < 0)
 		return lock;
-	s.state = json_load_file(s.state_file, 0, NULL);
+	s.state_file_json = json_load_file(s.state_file, 0, NULL);
 	/* Another release may have added endpoints. */
 	if (stage == SANDBOX_RESTORED)
 		sandbox_search_endpoints(path, &s.endpoints);
 	else
-		sandbox_load_listed_endpoints(path, s.state, &s.endpoints);
+		sandbox_load_listed_endpoints(path, s.state_file_json, &s.endpoints);
 	lost_spare = stage >= SANDBOX_READY && default_route_restore_spare(&s);
 	if (s.endpoints.count == 0) {
 		resolver_stop(&s);
@@ -366,11 +371,11 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 	s.netns = netns_open(path, e);
 	if (s.netns < 0)
 		return netns_is_gone(s.netns) ? 0 : s.netns;
-	if (!s.state)
-		s.state = json_pack("{s:s}", "path", path);
+	if (!s.state_file_json)
+		s.state_file_json = json_pack("{s:s}", "path", path);
 	list_endpoints_in_state(&s, "");
 	if (lost_spare)
-		json_object_del(s.state, "spare");
+		json_object_del(s.state_file_json, "spare");
 	sandbox_record_init_process(&s);
 	sandbox_record_foreign_networks(&s);
 	r = run_steps(&s, stage, &why);

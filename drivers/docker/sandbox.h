@@ -51,20 +51,20 @@ struct sandbox_interface {
 	struct ip_addr address[2], gateway[2];	/* IPv4, IPv6; an internal network has no gateway */
 	int ifindex;
 	char ifname[IFNAMSIZ];
-	bool is_lan; /* a macvlan, ipvlan or VLAN */
+	bool is_directly_on_lan; /* a macvlan, ipvlan or VLAN */
 };
 
 struct sandbox {
 	const struct driver *driver;
-	const char *netns_path; /* Docker's SandboxKey */
-	char *state_file;	/* in SANDBOX_DIR */
-	json_t *state;		/* its content; sandbox_reconcile() saves changes */
+	const char *netns_path;	 /* Docker's SandboxKey */
+	char *state_file;	 /* in SANDBOX_DIR */
+	json_t *state_file_json; /* its content; sandbox_reconcile() saves changes */
 	struct docker_endpoint_list endpoints;
-	const json_t *container; /* `docker inspect`, or NULL */
+	const json_t *container_inspect; /* `docker inspect`, or NULL */
 	int netns;
-	struct nl *rtnl;		      /* rtnetlink in @netns */
+	struct nl *container_nl;	      /* rtnetlink in @netns */
 	int spare_ifindex;		      /* index of the spare interface, 0: none */
-	int spare_host_ifindex;		      /* index of its end on the host, if that is up */
+	int spare_host_ifindex_if_up;	      /* index of its end on the host, if that is up */
 	struct sandbox_interface *interfaces; /* none for a container with one network */
 	size_t n_interfaces;
 };
@@ -108,7 +108,7 @@ bool sandbox_endpoint_is_external(const struct docker_endpoint *endpoint);
 
 /* ---- sandbox-process.c --------------------------------------------------------- */
 
-/* Note the PID that @s->container has in the state's "init". */
+/* Note the PID that @s->container_inspect has in the state's "init". */
 void sandbox_record_init_process(struct sandbox *s);
 
 /*
@@ -128,7 +128,7 @@ bool sandbox_has_started_program(const char *path);
 
 /* ---- sandbox-interfaces.c ------------------------------------------------------ */
 
-/* Note the networks of other drivers that @s->container lists in the state's "foreign". */
+/* Note the networks of other drivers that @s->container_inspect lists in the state's "foreign". */
 void sandbox_record_foreign_networks(struct sandbox *s);
 
 /* Set @s->interfaces, and forget foreign networks that have left.  Return: 0 or a negative errno. */
@@ -145,9 +145,9 @@ void reply_routes_remove(struct sandbox *s);
 /* ---- dns-redirect.c ------------------------------------------------------------ */
 
 /*
- * Start the container's resolver unless it is running.  @renew: replace one from another release.
+ * Start the container's resolver unless it is running.  @replace_old_binary: replace one from another release.
  */
-int resolver_start(const struct sandbox *s, bool renew, struct err *e);
+int resolver_start(const struct sandbox *s, bool replace_old_binary, struct err *e);
 void resolver_stop(const struct sandbox *s);
 
 /* Return: the resolver's PID; 0 if it runs in another PID namespace; -1 if none runs. */
@@ -161,7 +161,7 @@ pid_t resolver_find_pid(const char *state_file);
  */
 int default_route_find_spare(struct sandbox *s, struct err *e);
 
-/* Set the default routes of the endpoints with sets_default_route.  Return: 0 or a negative errno. */
+/* Set the default routes of the endpoints with heddle_sets_default_route.  Return: 0 or a negative errno. */
 int default_route_set(struct sandbox *s, enum sandbox_stage stage, struct err *e);
 
 /* Give another driver's network the default routes back that heddle has taken: the state's "displaced". */
@@ -204,10 +204,10 @@ default_route_choose_port_endpoint(const struct sandbox *s, enum docker_port_all
 /* ---- published-ports.c ------------------------------------------------------------- */
 
 /*
- * Publish the ports on one endpoint, and on no other.  @has_failed: the last attempt has, so the cached result proves
+ * Publish the ports on one endpoint, and on no other.  @last_attempt_failed: the last attempt has, so the cached result proves
  * nothing.  Return: 0 or a negative errno.
  */
-int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool has_failed,
+int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool last_attempt_failed,
 			      struct err *e);
 
 /* ---- docker-proxy-cmdline.c ----------------------------------------------------------- */

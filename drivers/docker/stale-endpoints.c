@@ -13,7 +13,8 @@
 static bool is_endpoint_unknown_to_dockerd(const struct driver *d,
 					   const struct docker_endpoint *record)
 {
-	AUTO_FREE char *api_path = xasprintf("/networks/%s", record->network_id), *why = NULL;
+	AUTO_FREE char *api_path = xasprintf("/networks/%s", record->docker_network_id),
+		       *why = NULL;
 	AUTO_JSON json_t *network = dockerd_get_json(d->dockerd_socket, api_path);
 
 	if (network)
@@ -24,7 +25,7 @@ static bool is_endpoint_unknown_to_dockerd(const struct driver *d,
 size_t stale_endpoints_remove(const struct driver *d, json_t **suspects)
 {
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
-	AUTO_JSON json_t *earlier = *suspects;
+	AUTO_JSON json_t *previous_suspects = *suspects;
 
 	*suspects = json_object();
 	docker_endpoint_list_load(&all);
@@ -33,7 +34,7 @@ size_t stale_endpoints_remove(const struct driver *d, json_t **suspects)
 
 		if (!docker_pending_may_need_teardown(all.items[i]))
 			continue;
-		if ((!earlier || json_object_get(earlier, id)) &&
+		if ((!previous_suspects || json_object_get(previous_suspects, id)) &&
 		    is_endpoint_unknown_to_dockerd(d, all.items[i]))
 			endpoint_delete_abandoned(d, id);
 		if (docker_endpoint_exists(id))

@@ -97,15 +97,15 @@ static bool can_have_services(const struct driver *d)
 struct retry {
 	int64_t check_all_at_ms; /* in all containers */
 	int pause_ms;
-	json_t *suspects; /* of stale_endpoints_remove() */
-	struct changed_containers changed;
+	json_t *suspected_stale_endpoints; /* of stale_endpoints_remove() */
+	struct changed_containers changed_containers;
 	int64_t check_changed_at_ms; /* in those; INT64_MAX: there are none */
 };
 
 static void retry_clear(struct retry *retry)
 {
-	json_decref(retry->suspects);
-	changed_containers_clear(&retry->changed);
+	json_decref(retry->suspected_stale_endpoints);
+	changed_containers_clear(&retry->changed_containers);
 }
 
 /* @state: of a sandbox.  dockerd lists no container for an endpoint whose Join has failed. */
@@ -129,7 +129,7 @@ static void retry_start(const struct driver *d, const json_t *state)
 
 static void retry_pending_work(const struct driver *d, struct retry *retry)
 {
-	const size_t n_teardowns = stale_endpoints_remove(d, &retry->suspects);
+	const size_t n_teardowns = stale_endpoints_remove(d, &retry->suspected_stale_endpoints);
 	size_t n_busy, i;
 	AUTO_JSON json_t *starts = docker_pending_list_starts(&n_busy);
 	const json_t *state;
@@ -146,7 +146,8 @@ static void retry_pending_work(const struct driver *d, struct retry *retry)
 static void retry_when_due(const struct driver *d, struct retry *retry)
 {
 	if (clock_ms() >= retry->check_changed_at_ms) {
-		const enum changed_work work = changed_containers_check(&retry->changed, d->env);
+		const enum changed_work work =
+			changed_containers_check(&retry->changed_containers, d->env);
 
 		retry->check_changed_at_ms =
 			work == CHANGED_WORK_RUNNING ? clock_ms() + FIRST_PAUSE_MS : INT64_MAX;
@@ -161,8 +162,8 @@ static void retry_when_due(const struct driver *d, struct retry *retry)
 
 /* When to sync the networks again. */
 struct network_sync {
-	int64_t due_ms;		 /* ms */
-	bool has_outdated_entry; /* which may become unused */
+	int64_t due_ms;			  /* ms */
+	bool has_outdated_docker_network; /* which may become unused */
 };
 
 static void sync_networks(const struct driver *d, struct network_sync *sync)
@@ -172,7 +173,7 @@ static void sync_networks(const struct driver *d, struct network_sync *sync)
 
 	if (r < 0)
 		escape_print_line(stderr, "%s", e.msg);
-	sync->has_outdated_entry = r > 0;
+	sync->has_outdated_docker_network = r > 0;
 	sync->due_ms = clock_ms() + RESYNC_MS;
 }
 
@@ -186,7 +187,7 @@ static void handle_docker_event(const struct driver *d, struct health_reporter *
 	const char *type = json_text(event, "Type"), *action = json_text(event, "Action");
 	const bool is_removal = strcmp(action, "destroy") == 0;
 
-	if (sync->has_outdated_entry && (is_removal || strcmp(action, "disconnect") == 0))
+	if (sync->has_outdated_docker_network && (is_removal || strcmp(action, "disconnect") == 0))
 		sync->due_ms = MIN(sync->due_ms, clock_ms() + RELEASE_MS);
 	/* The removed network may have had the name of an overlay. */
 	if (health && is_removal && strcmp(type, "network") == 0)
@@ -200,32 +201,33 @@ static void handle_docker_event(const struct driver *d, struct health_reporter *
 	/* dockerd may have moved the gateway and the ports.  After a Join, names may be missing. */
 	else if (strcmp(action, "connect") == 0 || strcmp(action, "disconnect") == 0) {
 		refresh_in_child(d, json_text(attributes, "container"), REFRESH_NETWORKS);
-		changed_containers_add(&retry->changed, json_text(attributes, "container"));
+		changed_containers_add(&retry->changed_containers,
+				       json_text(attributes, "container"));
 		retry->check_changed_at_ms =
 			MIN(retry->check_changed_at_ms, clock_ms() + FIRST_PAUSE_MS);
 	}
 }
 
-/* Returns when dockerd closes @events or @idle. */
+/* Returns when dockerd closes @events or @idle_connection_fd. */
 static void follow_docker_events(const struct driver *d, struct health_reporter *health,
-				 struct file_watch *files, FILE *events, int idle)
+				 struct file_watch *files, FILE *events, int idle_connection_fd)
 {
-	struct pollfd fds[] = { { .fd = files->fd, .events = POLLIN },
+	struct pollfd fds[] = { { .fd = files->epoll_fd, .events = POLLIN },
 				{ .fd = fileno(events), .events = POLLIN },
-				{ .fd = idle, .events = POLLIN } };
+				{ .fd = idle_connection_fd, .events = POLLIN } };
 	AUTO(retry_clear)
 	struct retry retry = { .check_all_at_ms = clock_ms() + FIRST_PAUSE_MS,
 			       .pause_ms = FIRST_PAUSE_MS,
 			       .check_changed_at_ms = clock_ms() + FIRST_PAUSE_MS };
 	AUTO_FREE char *line = NULL;
-	bool adopted = false, reports_health = false;
+	bool took_over_netd_endpoints = false, reports_health = false;
 	struct network_sync sync = { .due_ms = 0 };
 	size_t size = 0;
 	int64_t next_at;
 	int wait_ms;
 
 	setvbuf(events, NULL, _IONBF, 0); /* so that poll() sees all unread data */
-	(void)stale_endpoints_remove(d, &retry.suspects);
+	(void)stale_endpoints_remove(d, &retry.suspected_stale_endpoints);
 	network_order_prune();
 	refresh_all_containers(d);
 	/* From here on, a container that blocks its inspection must not hold up the events. */
@@ -233,8 +235,8 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 	for (;;) {
 		const bool is_sync_due = clock_ms() >= sync.due_ms;
 
-		if (is_sync_due || (!adopted && adopt_can_read_netd_records(d))) {
-			adopted = adopt_all_docker_networks(d);
+		if (is_sync_due || (!took_over_netd_endpoints && adopt_can_read_netd_records(d))) {
+			took_over_netd_endpoints = adopt_all_docker_networks(d);
 			fallback_names_replace(d);
 		}
 		/* Watch first, as a network may appear during the sync. */
@@ -252,7 +254,8 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 		next_at = MIN(sync.due_ms, MIN(retry.check_all_at_ms, retry.check_changed_at_ms));
 		wait_ms = (int)MIN(wait_ms, MAX(next_at - clock_ms(), 0));
 		(void)driver_poll_and_reap(fds, ARRAY_SIZE(fds),
-					   adopted ? wait_ms : MIN(wait_ms, RETRY_MS));
+					   took_over_netd_endpoints ? wait_ms
+								    : MIN(wait_ms, RETRY_MS));
 		if (fds[2].revents)
 			return;
 		if (store_has_changed(files))
@@ -269,15 +272,15 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 static void watch_until_dockerd_stops(const struct driver *d, struct health_reporter *health,
 				      struct file_watch *files)
 {
-	AUTO_FD int idle = dockerd_open_idle(d->dockerd_socket);
+	AUTO_FD int idle_connection_fd = dockerd_open_idle(d->dockerd_socket);
 	AUTO(dockerd_closep) FILE *events = dockerd_open(d->dockerd_socket, EVENTS, 0);
 	AUTO_FD int obstacle_lock = -1;
 
 	if (!events)
 		return;
 	(void)lock_acquire_shared(&obstacle_lock, OBSTACLE_DOCKER_LOCK, OBSTACLE_LOCK_MS);
-	dockerd_gate_mark_ready(idle);
-	follow_docker_events(d, health, files, events, idle);
+	dockerd_gate_mark_ready(idle_connection_fd);
+	follow_docker_events(d, health, files, events, idle_connection_fd);
 	dockerd_gate_unmark_ready();
 	/* Children may have a copy of the descriptor. */
 	(void)shutdown(fileno(events), SHUT_RDWR);

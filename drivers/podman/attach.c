@@ -26,10 +26,10 @@ static json_t *strings_to_json(char *const *texts)
 	return MOVE_PTR(list);
 }
 
-json_t *netavark_format_status(const json_t *row)
+json_t *netavark_format_status(const json_t *attach_report)
 {
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
-	json_t *result = json_object_get(row, "Result");
+	json_t *result = json_object_get(attach_report, "Result");
 	const struct jnode root = jn_root(result);
 	enum cni_version v = CNI_1_0_0;
 	json_t *subnets;
@@ -49,8 +49,9 @@ json_t *netavark_format_status(const json_t *row)
 	return json_pack("{s:o, s:o, s:{s:{s:O, s:o}}}", "dns_search_domains",
 			 strings_to_json(res.dns.search), "dns_server_ips",
 			 strings_to_json(res.dns.nameservers), "interfaces",
-			 json_string_value(json_object_get(row, "Interface")), "mac_address",
-			 json_object_get(row, "MacAddress"), "subnets", subnets);
+			 json_string_value(json_object_get(attach_report, "Interface")),
+			 "mac_address", json_object_get(attach_report, "MacAddress"), "subnets",
+			 subnets);
 }
 
 /* ---- the bridge ---------------------------------------------------------- */
@@ -88,7 +89,7 @@ static int attach_container(const struct host_paths *env, const struct request *
 		.ports = request->ports,
 		.n_ports = request->n_ports,
 		.is_from_engine = true,
-		.is_starting = true,
+		.container_is_starting = true,
 	};
 	AUTO_JSON json_t *rows = NULL;
 	AUTO_FD int lock = cache_lock_container(env, request->id, e);
@@ -151,7 +152,7 @@ int netavark_handle_teardown(const struct host_paths *env, const char *netns, js
 			     struct err *e)
 {
 	AUTO(netavark_request_clear) struct request request = { 0 };
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	int r = netavark_parse_teardown_request(env, doc, &request, e);
 
 	if (r < 0)
@@ -161,5 +162,6 @@ int netavark_handle_teardown(const struct host_paths *env, const char *netns, js
 	if (!request.is_podman_network)
 		return r;
 
-	return err_keep_first(r, e, remove_unused_bridge(env, request.net, &next), &next);
+	return err_keep_first(r, e, remove_unused_bridge(env, request.net, &step_error),
+			      &step_error);
 }

@@ -97,7 +97,7 @@ static int create_network_reference(const struct host_paths *env, json_t *doc, c
 	}
 	net = *found;
 	/* Only networks that Podman defines have these keys. */
-	net.has_dns = net.has_adopted_bridge = net.binds_dns_to_tunnel = false;
+	net.has_dns = net.has_preexisting_bridge = net.binds_dns_to_egress_ifaces = false;
 
 	netavark_update_network_json(&net, doc);
 
@@ -246,15 +246,15 @@ static void warn_about_rootless_list(const struct network *net)
 int netavark_handle_network_create(const struct host_paths *env, json_t *doc, struct err *e)
 {
 	const bool wants_ipv6 = is_json_key_true(doc, "ipv6_enabled");
-	const char *joined_network = netavark_get_joined_network(doc);
+	const char *referenced_network = netavark_get_joined_network(doc);
 	AUTO(network_request_clear) struct network_request request = { 0 };
 	AUTO(network_clear) struct network reparsed = { 0 };
 	AUTO_JSON json_t *given_options = NULL;
 	struct network *net = &request.net;
 	int r;
 
-	if (joined_network)
-		return create_network_reference(env, doc, joined_network, e);
+	if (referenced_network)
+		return create_network_reference(env, doc, referenced_network, e);
 	complete_bare_isolate_option(doc);
 	r = refuse_unsupported_options(doc, e);
 	if (r < 0)

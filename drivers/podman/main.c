@@ -70,7 +70,7 @@ static int run_netavark_command(const struct host_paths *env, const char *comman
 	AUTO_JSON json_t *doc = NULL, *response = NULL;
 	AUTO_FREE char *text = NULL;
 	const char *network;
-	bool is_host;
+	bool uses_rootful_network;
 	size_t len;
 	int r;
 
@@ -90,7 +90,7 @@ static int run_netavark_command(const struct host_paths *env, const char *comman
 		return r;
 	if (strcmp(command, "create") == 0)
 		return run_create_command(env, doc, e);
-	is_host = rootless_uses_rootful_network(env, doc);
+	uses_rootful_network = rootless_uses_rootful_network(env, doc);
 	if (strcmp(command, "setup") != 0 && strcmp(command, "teardown") != 0)
 		return err_msg(e, EINVAL,
 			       "unknown command %s: expected create, setup, teardown or info",
@@ -98,13 +98,13 @@ static int run_netavark_command(const struct host_paths *env, const char *comman
 	if (!netns)
 		return err_msg(e, EINVAL, "%s needs the path of a network namespace", command);
 	if (strcmp(command, "teardown") == 0) {
-		if (is_host)
+		if (uses_rootful_network)
 			return rootless_detach_container(doc, e);
 		return netavark_handle_teardown(env, netns, doc, e);
 	}
 	request_normalize_aliases(doc);
 	compat_api_drop_repeated_addresses(doc);
-	if (is_host)
+	if (uses_rootful_network)
 		r = rootless_attach_container(netns, doc, &response, e);
 	else
 		r = netavark_handle_setup(env, netns, doc, &response, e);

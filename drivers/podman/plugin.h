@@ -54,10 +54,10 @@ void request_normalize_aliases(json_t *doc);
 /* ---- attach.c -------------------------------------------------------------- */
 
 /*
- * @row: from container_attach().  Return: netavark's status block, owned by the caller; NULL on
+ * @attach_report: from container_attach().  Return: netavark's status block, owned by the caller; NULL on
  *   error.
  */
-json_t *netavark_format_status(const json_t *row);
+json_t *netavark_format_status(const json_t *attach_report);
 
 /*
  * Attach a container.  Podman calls no teardown after a failed setup, so a failure leaves nothing

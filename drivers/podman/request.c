@@ -41,18 +41,18 @@ static int parse_request_network(const struct host_paths *env, const struct jnod
 				 struct request *request, struct err *e)
 {
 	struct jnode network;
-	const char *joined_network;
+	const char *heddle_network_name;
 	int r;
 
 	if (!jn_get(root, "network", &network))
 		return jn_error(root, e, "the network is missing");
-	joined_network = netavark_get_joined_network(network.json);
-	request->is_podman_network = !joined_network;
+	heddle_network_name = netavark_get_joined_network(network.json);
+	request->is_podman_network = !heddle_network_name;
 	if (request->is_podman_network) {
-		AUTO_FREE char *leases = store_get_lease_dir(env);
+		AUTO_FREE char *lease_dir = store_get_lease_dir(env);
 		struct network *own = xcalloc(1, sizeof(*own));
 
-		r = netavark_parse_network(network.json, leases, own, e);
+		r = netavark_parse_network(network.json, lease_dir, own, e);
 		if (r < 0) {
 			free(own);
 			return r;
@@ -62,15 +62,15 @@ static int parse_request_network(const struct host_paths *env, const struct jnod
 		request->network = own->name;
 		return 0;
 	}
-	request->network = joined_network;
+	request->network = heddle_network_name;
 	r = store_load(env, NULL, &request->store, e);
 	if (r == 0)
-		r = store_find_network(&request->store, joined_network, &request->net, e);
+		r = store_find_network(&request->store, heddle_network_name, &request->net, e);
 	if (r == 0)
 		netavark_default_route_metrics(request->net->conflist);
 
 	if (r < 0)
-		return err_wrap(e, r, "-o network=%s", joined_network);
+		return err_wrap(e, r, "-o network=%s", heddle_network_name);
 	return 0;
 }
 
@@ -318,7 +318,7 @@ int netavark_parse_setup_request(const struct host_paths *env, json_t *doc, stru
 	}
 	if (r == 0 && ret->n_ports > 0 && has_pasta_forwarder())
 		for (size_t i = 0; i < ret->n_ports; i++)
-			ret->ports[i].is_direct = true;
+			ret->ports[i].skips_dnat = true;
 
 	return r;
 }

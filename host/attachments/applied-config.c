@@ -60,21 +60,21 @@ void applied_config_read(const struct host_paths *env, const char *network,
 		return;
 	config_keys_normalize(json_object_get(doc, "conflist"));
 	*ret = (struct applied_config){
-		.exists = true,
+		.has_record_file = true,
 		.is_held_by_upgrade = json_is_true(json_object_get(doc, "held")),
 		.conf = json_incref(json_object_get(doc, "conflist")),
-		.accepted_mtus = json_incref(json_object_get(doc, "mtus")),
+		.possible_attachment_mtus = json_incref(json_object_get(doc, "mtus")),
 		.applied_time = (time_t)json_integer_value(json_object_get(doc, "applied")),
 		.must_recheck_conns = json_is_true(json_object_get(doc, "mustJudge")),
 		.rechecked_attachments = json_incref(json_object_get(doc, "judged")),
-		.n_ended_conns = (int)json_integer_value(json_object_get(doc, "ended")),
+		.n_conns_ended_by_watcher = (int)json_integer_value(json_object_get(doc, "ended")),
 	};
 }
 
 void applied_config_clear(struct applied_config *record)
 {
 	json_decref(record->conf);
-	json_decref(record->accepted_mtus);
+	json_decref(record->possible_attachment_mtus);
 	json_decref(record->rechecked_attachments);
 	*record = (struct applied_config){ 0 };
 }
@@ -82,12 +82,13 @@ void applied_config_clear(struct applied_config *record)
 int applied_config_write(const struct host_paths *env, const char *network,
 			 const struct applied_config *record, struct err *e)
 {
-	AUTO_JSON json_t *doc =
-		json_pack("{s:i, s:b, s:I, s:O*, s:O*, s:b, s:O*, s:i}", "version", RECORD_VERSION,
-			  "held", record->is_held_by_upgrade, "applied",
-			  (json_int_t)record->applied_time, "mtus", record->accepted_mtus,
-			  "conflist", record->conf, "mustJudge", record->must_recheck_conns,
-			  "judged", record->rechecked_attachments, "ended", record->n_ended_conns);
+	AUTO_JSON json_t *doc = json_pack("{s:i, s:b, s:I, s:O*, s:O*, s:b, s:O*, s:i}", "version",
+					  RECORD_VERSION, "held", record->is_held_by_upgrade,
+					  "applied", (json_int_t)record->applied_time, "mtus",
+					  record->possible_attachment_mtus, "conflist",
+					  record->conf, "mustJudge", record->must_recheck_conns,
+					  "judged", record->rechecked_attachments, "ended",
+					  record->n_conns_ended_by_watcher);
 	AUTO_FREE char *name = format_record_name(env, network);
 	AUTO_FREE char *path = xasprintf(RECORD_DIR "/%s", name);
 	AUTO_FREE char *temp = xasprintf(RECORD_DIR "/.%s", name);
@@ -123,11 +124,12 @@ bool applied_config_is_held(const struct applied_config *record, const struct ne
 	AUTO(attach_record_clear) struct attach_record add_record = { 0 };
 	struct owner owner;
 
-	if (record->exists)
+	if (record->has_record_file)
 		return record->is_held_by_upgrade && json_equal(record->conf, net->conflist);
 	cache_entry_init_owner(entry, &owner);
 
-	return !attach_record_read(owner.tag, &add_record) || !add_record.repair_follows_config;
+	return !attach_record_read(owner.tag, &add_record) ||
+	       !add_record.add_release_follows_config;
 }
 
 /* ---- validation ------------------------------------------------------------ */
@@ -215,8 +217,9 @@ void attachment_config_load(const struct host_paths *env, const struct store *s,
 	applied_config_read(env, entry->network, &record);
 	is_held = net && !ignores_hold && applied_config_is_held(&record, net, entry);
 	merged = live_settings_merge(entry, net, net ? net->conflist : NULL, is_held);
-	if (!net || (!json_equal(merged, entry->conf) && !json_equal(record.conf, net->conflist) &&
-		     applied_config_validate(env, net, NULL) < 0)) {
+	if (!net ||
+	    (!json_equal(merged, entry->add_conflist) && !json_equal(record.conf, net->conflist) &&
+	     applied_config_validate(env, net, NULL) < 0)) {
 		/* An attachment that is younger than the record has a newer config. */
 		ret->conf =
 			live_settings_merge(entry, net,
@@ -226,7 +229,7 @@ void attachment_config_load(const struct host_paths *env, const struct store *s,
 					    record.is_held_by_upgrade);
 		return;
 	}
-	if (!is_held && live_settings_can_follow(entry->conf, net->conflist)) {
+	if (!is_held && live_settings_can_follow(entry->add_conflist, net->conflist)) {
 		is_shared = tighten_for_shared_bridge(env, s, net, merged);
 		ret->prunable_parts =
 			live_settings_list_prunable(entry, merged, net->conflist, is_shared);

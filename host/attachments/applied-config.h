@@ -27,10 +27,10 @@ struct network;
 struct store;
 
 struct applied_config {
-	bool exists;
+	bool has_record_file;
 	bool is_held_by_upgrade; /* @conf was found at the upgrade, and has not been applied */
 	json_t *conf;		 /* owned; NULL: unknown */
-	json_t *accepted_mtus; /* owned; the values of the key mtu that attachments may have, or NULL */
+	json_t *possible_attachment_mtus; /* owned; the values of the key mtu that attachments may have, or NULL */
 	time_t applied_time; /* when @conf was recorded */
 	/*
 	 * Other restrictions than @conf's may have been in force, so open connections must be
@@ -42,7 +42,7 @@ struct applied_config {
 	 * connections were rechecked since.  NULL in a record of 2.1.0.
 	 */
 	json_t *rechecked_attachments;
-	int n_ended_conns; /* connections that the watcher ended when it applied @conf */
+	int n_conns_ended_by_watcher; /* connections that the watcher ended when it applied @conf */
 };
 
 /* @ret: empty if there is no readable record; applied_config_clear() frees it. */

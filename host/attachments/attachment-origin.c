@@ -41,7 +41,8 @@ static bool is_record_of_entry(const struct attach_record *record, const struct 
 
 	(void)cache_entry_parse_result(entry, &res);
 
-	return (!*record->host_mac || res.n_ifaces == 0) && attach_record_has_result(record, &res);
+	return (!*record->host_veth_mac || res.n_ifaces == 0) &&
+	       attach_record_has_result(record, &res);
 }
 
 enum attachment_origin attachment_find_recorded_origin(const struct cache_entry *entry)
@@ -55,10 +56,10 @@ enum attachment_origin attachment_find_recorded_origin(const struct cache_entry 
 	/* Only root can read a record. */
 	if (attach_record_read(owner.tag, &record) ? is_record_of_entry(&record, entry)
 						   : attach_record_exists(owner.tag))
-		return record.is_chained ? ORIGIN_CHAINED : ORIGIN_HEDDLE;
+		return record.is_by_chained_plugin ? ORIGIN_CHAINED : ORIGIN_HEDDLE;
 
 	/* With --cni-plugin-path, `heddle attach` also runs upstream's plugins. */
-	if (entry->metadata && !has_host_interface(entry, UPSTREAM_VETH_PREFIX))
+	if (entry->heddle_metadata && !has_host_interface(entry, UPSTREAM_VETH_PREFIX))
 		return ORIGIN_HEDDLE;
 	return ORIGIN_OTHER;
 }
@@ -72,7 +73,7 @@ enum attachment_origin attachment_find_origin(const struct cache_entry *entry)
 		return recorded;
 	(void)cache_entry_check_liveness(entry, NULL, &l);
 
-	return l.has_interface ? ORIGIN_HEDDLE : ORIGIN_OTHER;
+	return l.has_tagged_interface ? ORIGIN_HEDDLE : ORIGIN_OTHER;
 }
 
 const char *attachment_origin_str(enum attachment_origin origin)

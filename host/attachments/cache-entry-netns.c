@@ -21,7 +21,7 @@
 /* Only the plugin "host" leaves a container in the host's namespace. */
 static bool may_use_host_netns(const struct cache_entry *entry)
 {
-	const json_t *plugin = json_array_get(json_object_get(entry->conf, "plugins"), 0);
+	const json_t *plugin = json_array_get(json_object_get(entry->add_conflist, "plugins"), 0);
 	const char *type = json_string_value(json_object_get(plugin, "type"));
 
 	return !type || strcmp(type, "host") == 0;
@@ -29,7 +29,7 @@ static bool may_use_host_netns(const struct cache_entry *entry)
 
 bool cache_entry_has_earlier_boot_id(const struct cache_entry *entry)
 {
-	const char *boot = json_text(entry->metadata, "boot");
+	const char *boot = json_text(entry->heddle_metadata, "boot");
 	struct lease_host host;
 
 	if (!*boot)
@@ -67,8 +67,10 @@ static bool netns_awaits_first_process(const struct cache_entry *entry)
 static struct netns_identity get_netns_identity(const struct cache_entry *entry)
 {
 	return (struct netns_identity){
-		.inode = (uint64_t)json_integer_value(json_object_get(entry->metadata, "netns")),
-		.cookie = (uint64_t)json_integer_value(json_object_get(entry->metadata, "cookie")),
+		.inode = (uint64_t)json_integer_value(
+			json_object_get(entry->heddle_metadata, "netns")),
+		.cookie = (uint64_t)json_integer_value(
+			json_object_get(entry->heddle_metadata, "cookie")),
 	};
 }
 
@@ -85,13 +87,13 @@ enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 	struct owner owner;
 
 	cache_entry_init_owner(entry, &owner);
-	q.tag = owner.tag;
-	q.netns = *path ? path : NULL;
-	q.ifname = cache_entry_container_ifname(entry);
+	q.owner_tag = owner.tag;
+	q.netns_path = *path ? path : NULL;
+	q.container_ifname = cache_entry_container_ifname(entry);
 	if (cache_entry_parse_result(entry, &res) == 0)
 		q.result = &res;
 	q.netns_identity = identity.inode ? &identity : NULL;
-	q.is_rebuilt_result = cache_entry_is_rebuilt(entry);
+	q.is_result_unknown_to_runtime = cache_entry_is_rebuilt(entry);
 	q.may_use_host_netns = may_use_host_netns(entry);
 	q.has_old_boot_id |= cache_entry_has_earlier_boot_id(entry);
 	q.predates_boot_time = predates_boot(entry);
@@ -103,7 +105,7 @@ enum liveness_state cache_entry_check_liveness(const struct cache_entry *entry,
 		q.inconclusive_reason = NULL;
 
 	ret = ret ?: &details;
-	if (liveness_check(&q, ret) == LIVENESS_ALIVE && !ret->has_interface &&
+	if (liveness_check(&q, ret) == LIVENESS_ALIVE && !ret->has_tagged_interface &&
 	    del_marker_is_lasting(owner.host_ifname)) {
 		ret->state = LIVENESS_DEAD;
 		snprintf(ret->reason, sizeof(ret->reason), "its detach has failed halfway");
@@ -164,15 +166,16 @@ json_t *cache_make_metadata(const char *name, int netns, struct err *e)
 	return cache_make_metadata_by_socket(name, netns, -1, e);
 }
 
-json_t *cache_make_metadata_by_socket(const char *name, int netns, int socket, struct err *e)
+json_t *cache_make_metadata_by_socket(const char *name, int netns, int socket_in_netns,
+				      struct err *e)
 {
 	struct lease_host host;
 	uint64_t cookie = 0;
 	struct stat st;
 	json_t *ret;
 
-	if (socket >= 0)
-		(void)netns_cookie_of_socket(socket, &cookie, NULL);
+	if (socket_in_netns >= 0)
+		(void)netns_cookie_of_socket(socket_in_netns, &cookie, NULL);
 	if (cookie == 0 && netns_cookie(netns, &cookie, e) < 0)
 		return NULL;
 	lease_read_host_ids(&host);

@@ -212,12 +212,12 @@ json_t *cni_args_to_json(const char *text)
 	AUTO_JSON json_t *list = json_array();
 
 	while (*text) {
-		size_t len = strcspn(text, ";"), key = strcspn(text, "=;");
-		size_t value = key < len ? key + 1 : len;
+		size_t len = strcspn(text, ";"), key_len = strcspn(text, "=;");
+		size_t value_offset = key_len < len ? key_len + 1 : len;
 
-		if (len > 0 &&
-		    json_array_append_new(list, json_pack("[s%, s%]", text, key, text + value,
-							  len - value)) < 0)
+		if (len > 0 && json_array_append_new(list, json_pack("[s%, s%]", text, key_len,
+								     text + value_offset,
+								     len - value_offset)) < 0)
 			return NULL;
 		text += len + (text[len] == ';');
 	}

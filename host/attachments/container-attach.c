@@ -58,7 +58,7 @@ int container_check_attachment(const struct host_paths *env, const struct store 
 	call_env.plugin_env.parts_to_prune = config.prunable_parts;
 	if (origin == ORIGIN_OTHER && json_array_size(json_object_get(conf, "plugins")) == 0)
 		return err_msg(e, ENOTSUP, "network %s: " ORIGIN_OTHER_REASON, entry->network);
-	a.conf = conf;
+	a.conflist_override = conf;
 
 	return plugin_chain_run_check(&call_env, net, &a, e);
 }
@@ -172,7 +172,8 @@ static int validate_attachment(const struct attach_plan *p, const struct contain
 {
 	const char *requester = p->container->netns_member_id ?: p->container->id,
 		   *network = add->net->name;
-	const bool has_none = is_none_network(add->net) || is_on_network(&p->cached, "none", NULL);
+	const bool has_none_network = is_none_network(add->net) ||
+				      is_on_network(&p->cached, "none", NULL);
 	bool is_attached = is_on_network(&p->cached, network, requester) ||
 			   is_on_network(&p->other_id_entries, network, requester);
 	int r;
@@ -190,7 +191,7 @@ static int validate_attachment(const struct attach_plan *p, const struct contain
 
 	for (size_t i = 0; i < p->n_adds; i++)
 		is_attached |= p->adds[i].net == add->net;
-	if (has_none && (request->networks->count != 1 || p->cached.count > 0))
+	if (has_none_network && (request->networks->count != 1 || p->cached.count > 0))
 		return err_msg(e, EINVAL,
 			       "container cannot be connected to multiple networks with one of the "
 			       "networks in private (none) mode");
@@ -227,7 +228,8 @@ static bool is_ifname_taken(const struct attach_plan *p, const char *ifname)
 /* Sets the aliases capability: the container's own name, then its aliases. */
 static int set_dns_aliases(struct planned_add *add, const char *name, struct err *e)
 {
-	const struct strlist *aliases = &add->spec->aliases, *links = &add->spec->link_aliases;
+	const struct strlist *aliases = &add->spec->aliases,
+			     *links = &add->spec->docker_link_aliases;
 	AUTO_JSON json_t *list = json_array();
 	bool has_names = false;
 
@@ -263,7 +265,7 @@ static int set_dns_aliases(struct planned_add *add, const char *name, struct err
 static int build_cni_args(struct planned_add *add, const char *name, struct err *e)
 {
 	const struct ip_addr *const ips[] = { &add->spec->ip4, &add->spec->ip6 };
-	const struct strlist *links = &add->spec->link_aliases;
+	const struct strlist *links = &add->spec->docker_link_aliases;
 	AUTO_JSON json_t *list = json_array();
 	const char *mac = add->spec->mac;
 	char ip[IP_STRLEN];
@@ -415,7 +417,7 @@ static int plan_published_ports(struct attach_plan *p, const struct host_paths *
 			p->port_specs[k].host_ip = o.default_host_ip;
 	}
 	r = host_ports_allocate(env, p->port_specs, request->n_ports, &p->ports, e);
-	if (r == 0 && request->refuse_used_ports)
+	if (r == 0 && request->refuses_host_listener_ports)
 		r = host_ports_check_listeners(&p->ports, e);
 	if (r < 0)
 		return r;
@@ -441,8 +443,8 @@ static bool is_stale_entry(struct attach_plan *p, const struct cache_entry *entr
 {
 	struct liveness liveness;
 
-	if (!entry->metadata || !entry->result)
-		return entry->metadata;
+	if (!entry->heddle_metadata || !entry->result)
+		return entry->heddle_metadata;
 	if (cache_entry_is_in_netns(entry, netns))
 		return false;
 	if (is_starting)
@@ -510,7 +512,8 @@ static int attach_plan_build(struct attach_plan *p, const struct host_paths *env
 			     const struct store *store, const struct container_request *request,
 			     struct err *e)
 {
-	const bool is_starting = request->is_starting || p->container->is_netns_from_engine;
+	const bool is_starting = request->container_is_starting ||
+				 p->container->is_netns_path_from_engine;
 	AUTO_FD int netns = netns_open(p->container->netns_path, e);
 	int r;
 
@@ -623,7 +626,7 @@ static struct chain_attachment attachment_from_plan(const struct attach_plan *p,
 		.netns_path = p->container->netns_path,
 		.cni_args = add->args,
 		.capability_args = add->capability_args,
-		.metadata = p->metadata,
+		.heddle_metadata = p->metadata,
 	};
 }
 
@@ -674,9 +677,10 @@ static void roll_back_attach_in_subprocess(void *)
 			undo.environment[0] = undo.variables[i];
 			execle("/proc/self/exe", "heddle", "--cni-conf-dir", env->conf_dir,
 			       "--cni-plugin-path", env->plugin_path, "--podman-conf-dir",
-			       env->podman_dir, "--state-dir", env->state_dir, "--cache-dir",
-			       env->cache_dir, "--netd-socket", env->netd_socket, "detach",
-			       "--network", undo.networks[i], undo.id, NULL, undo.environment);
+			       env->podman_network_dir, "--state-dir", env->state_dir,
+			       "--cache-dir", env->cache_dir, "--netd-socket", env->netd_socket,
+			       "detach", "--network", undo.networks[i], undo.id, NULL,
+			       undo.environment);
 			_exit(EXIT_FAILURE);
 		}
 		if (child > 0)
@@ -761,8 +765,8 @@ static int attach_all_networks(const struct host_paths *env, const struct attach
 	if (r == 0 && pending_signal)
 		r = err_msg(e, EINTR, "interrupted: %s was not attached to any of these networks",
 			    p->container->name);
-	if (r == 0 && request->finish)
-		r = request->finish(request->finish_data, rows, e);
+	if (r == 0 && request->after_attach)
+		r = request->after_attach(request->after_attach_data, rows, e);
 	while (r < 0 && n_attached-- > 0) {
 		const struct chain_attachment a = attachment_from_plan(p, &p->adds[n_attached]);
 
@@ -811,7 +815,7 @@ int container_attach(const struct host_paths *env, const struct store *store,
 		notice_warn("%s may be unable to resolve external names: %s", c->name, why.msg);
 	if (is_manual_request(&p, request)) {
 		warn_about_duplicates(&p);
-		if (!request->writes_resolv_conf && resolv_file_exists(c->netns_path) &&
+		if (!request->caller_writes_resolv_conf && resolv_file_exists(c->netns_path) &&
 		    resolv_file_update_servers(env, c->id, &why) < 0)
 			notice_warn("%s", why.msg);
 	}

@@ -40,7 +40,7 @@ struct container {
 		netns_member_id; /* the member (container-find.h) that the user has named, or NULL */
 	const char *engine_command; /* the command of its engine, if a user attaches it; or NULL */
 	/* its engine has given @netns_path: attachments in another one are stale */
-	bool is_netns_from_engine;
+	bool is_netns_path_from_engine;
 };
 
 /* The requested attachments; all borrowed. */
@@ -48,16 +48,16 @@ struct container_request {
 	const struct endpoint_specs *networks;
 	const struct port_spec *ports; /* n_ports; published on the last network that can */
 	size_t n_ports;
-	bool refuse_used_ports;	   /* refuse ports on which a host process listens */
-	bool is_from_engine;	   /* requested by the container's engine, which will detach it */
-	bool is_from_hook;	   /* requested by a hook (hook-attached-containers.h) */
-	bool is_starting;	   /* it is starting: attachments in another namespace are stale */
+	bool refuses_host_listener_ports; /* refuse ports on which a host process listens */
+	bool is_from_engine;	    /* requested by the container's engine, which will detach it */
+	bool is_from_hook;	    /* requested by a hook (hook-attached-containers.h) */
+	bool container_is_starting; /* it is starting: attachments in another namespace are stale */
 	const char *ifname_prefix; /* "net": interfaces without a name are net0, net1 …; NULL: the
 			       * network's (driver-options.h), or "eth" */
-	bool writes_resolv_conf;   /* @finish does, so an existing one is not updated */
+	bool caller_writes_resolv_conf; /* @after_attach does, so an existing one is not updated */
 	/* The last step, with the rows of container_attach(); its failure is rolled back too.  May be NULL. */
-	int (*finish)(void *data, const json_t *rows, struct err *e);
-	void *finish_data;
+	int (*after_attach)(void *data, const json_t *rows, struct err *e);
+	void *after_attach_data;
 };
 
 /**

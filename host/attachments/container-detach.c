@@ -30,7 +30,7 @@ void container_mark_if_half_detached(const struct cache_entry *entry)
 		return;
 	(void)cache_entry_check_liveness(entry, NULL, &l);
 	cache_entry_init_owner(entry, &owner);
-	if (!l.has_interface)
+	if (!l.has_tagged_interface)
 		del_marker_write_lasting(owner.host_ifname);
 }
 
@@ -42,7 +42,7 @@ static int run_cni_del(const struct host_paths *env, const struct store *store,
 	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
 	int r;
 
-	a.continues_on_error = force;
+	a.del_continues_on_error = force;
 	if (netns < 0)
 		a.netns_path = "";
 	r = plugin_chain_run_del(&call_env, store_network_by_name(store, entry->network), &a, e);
@@ -111,13 +111,14 @@ bool detach_selects_entry(const struct detach_request *request, const struct cac
 	if ((networks && networks->count > 0 && !strlist_has(networks, entry->network)) ||
 	    (request->ifname && strcmp(request->ifname, entry->ifname) != 0))
 		return false;
-	if (request->container && !belongs_to_container(entry, request->container))
+	if (request->only_for_container_id &&
+	    !belongs_to_container(entry, request->only_for_container_id))
 		return false;
-	switch (request->engine_policy) {
+	switch (request->engine_owned_policy) {
 	case DETACH_ENGINES_IF_GONE:
 		return !cache_entry_is_engine_owned(entry) || is_netns_gone(entry);
 	case DETACH_ENGINES_THROUGH_HEDDLE:
-		return entry->metadata;
+		return entry->heddle_metadata;
 	case DETACH_ENGINES_NEVER:
 		return !cache_entry_is_engine_owned(entry) && !cache_entry_is_uncached(entry);
 	case DETACH_ENGINES_TOO:
@@ -167,7 +168,8 @@ int container_detach_selected(const struct host_paths *env, const struct store *
 int container_detach_by_id(const struct host_paths *env, const struct store *store, const char *id,
 			   struct err *e)
 {
-	const struct detach_request request = { .engine_policy = DETACH_ENGINES_THROUGH_HEDDLE };
+	const struct detach_request request = { .engine_owned_policy =
+							DETACH_ENGINES_THROUGH_HEDDLE };
 	AUTO(cache_clear) struct cache attachments = { 0 };
 	const int r = cache_load_attachments(env, NULL, id, &attachments, e);
 

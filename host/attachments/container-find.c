@@ -79,7 +79,7 @@ static bool open_named_netns(struct search *s)
 
 static bool ask_engines(struct search *s)
 {
-	if (!s->has_queried_engines && !s->query->skips_engines && !is_path_or_pid(s->ref))
+	if (!s->has_queried_engines && !s->query->asks_no_engine && !is_path_or_pid(s->ref))
 		(void)engine_find_container(s->ref, &s->from_engine);
 	s->has_queried_engines = true;
 
@@ -92,7 +92,7 @@ static int load_all_entries(struct search *s, struct err *e)
 	int r = 0;
 
 	cache_clear(&s->cache);
-	if (!s->query->skips_cache)
+	if (!s->query->skips_result_cache)
 		r = cache_load_attachments(s->env, NULL, NULL, &s->cache, e);
 	for (size_t i = 0; uncached && i < uncached->count; i++)
 		cache_add_copy(&s->cache, &uncached->entries[i]);
@@ -116,7 +116,7 @@ static int load_entries(struct search *s, struct err *e)
 {
 	int r;
 
-	if (s->query->skips_cache || s->query->uncached_attachments)
+	if (s->query->skips_result_cache || s->query->uncached_attachments)
 		return load_all_entries(s, e);
 	r = cache_load_attachments(s->env, NULL, s->ref, &s->cache, e);
 	if (r < 0)
@@ -183,7 +183,8 @@ static bool matches_entry(const struct search *s, enum match_kind kind,
 		       (s->netns.fd >= 0 && cache_entry_is_in_netns(entry, s->netns.fd));
 	case BY_ALIAS:
 		/* Docker's containers only: the others are known by the name that their user gave. */
-		return json_object_get(entry->metadata, "inside") && has_dns_alias(entry, s->ref);
+		return json_object_get(entry->heddle_metadata, "inside") &&
+		       has_dns_alias(entry, s->ref);
 	case BY_DERIVED_NAME:
 		derived = cache_entry_derive_name(entry);
 		return derived && strcmp(derived, s->ref) == 0;
@@ -215,7 +216,7 @@ static struct match find_match(const struct search *s, enum match_kind kind)
 {
 	struct match match = { .kind = kind };
 	AUTO_FREE const struct cache_entry **matching = xcalloc(s->cache.count + 1, sizeof(void *));
-	bool has_rivals = false;
+	bool matches_several_containers = false;
 	int best = -1;
 	size_t n = 0;
 
@@ -223,10 +224,10 @@ static struct match find_match(const struct search *s, enum match_kind kind)
 		if (!matches_entry(s, kind, &s->cache.entries[i]))
 			continue;
 		matching[n++] = &s->cache.entries[i];
-		has_rivals |= !is_same_container(matching[0], matching[n - 1]);
+		matches_several_containers |= !is_same_container(matching[0], matching[n - 1]);
 	}
 	match.entry = matching[0];
-	for (size_t i = 0; has_rivals && i < n; i++) {
+	for (size_t i = 0; matches_several_containers && i < n; i++) {
 		const int rank = rank_entry(kind, matching[i]);
 
 		if (rank > best) {
@@ -316,19 +317,22 @@ static void select_attached(struct search *s, const struct match *match,
 {
 	const struct cache_entry *entry = match->entry, *engine_entry;
 	AUTO(cache_clear) struct cache netns_entries = { 0 };
-	const bool is_member = names_member(s, match);
-	bool may_be_member;
+	const bool shares_owners_netns = names_member(s, match);
+	bool may_be_legacy_netns_member;
 
-	found->id = xstrdup(is_member ? cache_entry_member_id(entry) : container_engine_id(entry));
+	found->id = xstrdup(shares_owners_netns ? cache_entry_member_id(entry)
+						: container_engine_id(entry));
 	add_entries_of_container(s, container_engine_id(entry), found);
 	engine_entry = find_engine_entry(&found->attachments);
-	found->name = xstrdup(container_name(engine_entry && !is_member ? engine_entry : entry));
+	found->name = xstrdup(
+		container_name(engine_entry && !shares_owners_netns ? engine_entry : entry));
 	found->engine_command = cache_entry_engine_program(engine_entry ?: entry);
 	/* Releases up to 2.4.0 attached a member under its own ID. */
-	may_be_member = !engine_entry && container_id_is_generated(found->id) && s->has_whole_cache;
-	if (s->query->purpose != CONTAINER_TO_DETACH || may_be_member)
+	may_be_legacy_netns_member = !engine_entry && container_id_is_generated(found->id) &&
+				     s->has_whole_cache;
+	if (s->query->purpose != CONTAINER_TO_DETACH || may_be_legacy_netns_member)
 		open_netns_of_entries(s, found);
-	if (may_be_member && found->netns.fd >= 0)
+	if (may_be_legacy_netns_member && found->netns.fd >= 0)
 		list_entries_in_netns(s, found->netns.fd, &netns_entries);
 	engine_entry = find_engine_entry(&netns_entries);
 	if (engine_entry) {
@@ -350,7 +354,7 @@ static void label_docker_endpoints(struct search *s)
 			struct cache_entry *entry = &s->cache.entries[i];
 
 			if (strcmp(entry->container_id, json_text(endpoint, "EndpointID")) == 0)
-				json_object_set_new(entry->metadata, "container",
+				json_object_set_new(entry->heddle_metadata, "container",
 						    json_string(s->from_engine.id));
 		}
 	}
@@ -471,17 +475,18 @@ static bool has_rival_in_engines(struct search *s, const struct match *match,
  */
 static bool is_name_of_running_container(struct search *s, const struct match *match)
 {
-	bool may_be_engines;
+	bool may_be_name_in_engine;
 
 	if (s->query->purpose == CONTAINER_TO_ATTACH)
-		may_be_engines = match->kind <= BY_NAME && !container_id_is_generated(s->ref);
+		may_be_name_in_engine = match->kind <= BY_NAME &&
+					!container_id_is_generated(s->ref);
 	else
-		may_be_engines =
+		may_be_name_in_engine =
 			s->query->purpose == CONTAINER_TO_CONNECT && match->kind == BY_NAME &&
 			container_id_is_generated(container_engine_id(match->entry)) &&
 			!cache_entry_is_docker_endpoint(match->entry) && !open_named_netns(s);
 
-	return may_be_engines && ask_engines(s) && s->from_engine.is_exact_match &&
+	return may_be_name_in_engine && ask_engines(s) && s->from_engine.is_exact_match &&
 	       s->from_engine.pid > 0;
 }
 
@@ -588,20 +593,20 @@ static int search_by_kinds(struct search *s, struct found_container *found, stru
 static int unreachable_error(const struct search *s, const struct found_container *found,
 			     struct err *e)
 {
-	const int sys = s->open_error.errnum ?: ENOENT;
+	const int errnum = s->open_error.errnum ?: ENOENT;
 
 	if (found->is_named_by_engine)
-		return err_msg(e, sys, "%s", s->open_error.msg);
-	if (netns_is_gone(-sys) && has_live_attachment(found))
+		return err_msg(e, errnum, "%s", s->open_error.msg);
+	if (netns_is_gone(-errnum) && has_live_attachment(found))
 		return err_msg(
-			e, sys,
+			e, errnum,
 			"the network namespace of container %s is no longer at %s: attach it "
 			"by one of its processes, with `heddle attach --name %s PID`",
 			s->ref, cache_entry_netns(&found->attachments.entries[0]), found->id);
-	(void)err_msg(e, sys, "container %s: %s", s->ref, s->open_error.msg);
+	(void)err_msg(e, errnum, "container %s: %s", s->ref, s->open_error.msg);
 	engine_add_silence_details(e);
 
-	return -sys;
+	return -errnum;
 }
 
 int container_find(const struct host_paths *env, const struct container_query *query,
@@ -654,7 +659,7 @@ int container_unattached_error(const struct found_container *found, const char *
 int container_find_attachments(const struct host_paths *env, const char *ref, struct cache *ret,
 			       struct err *e)
 {
-	const struct container_query query = { .ref = ref, .skips_engines = true };
+	const struct container_query query = { .ref = ref, .asks_no_engine = true };
 	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
 	const int r = container_find(env, &query, &found, e);
 
@@ -761,5 +766,5 @@ void container_prepare_attach(const struct found_container *found, struct contai
 		    strcmp(cache_entry_netns(entry), ret->netns_path) == 0)
 			engine_entry = entry;
 	}
-	ret->is_netns_from_engine = found->is_named_by_engine || engine_entry;
+	ret->is_netns_path_from_engine = found->is_named_by_engine || engine_entry;
 }

@@ -40,8 +40,8 @@ enum container_purpose {
 struct container_query {
 	const char *ref;
 	enum container_purpose purpose;
-	bool skips_engines; /* for a caller within an engine's own call, or with a container's lock */
-	bool skips_cache;   /* for a user who cannot read it */
+	bool asks_no_engine; /* for a caller within an engine's own call, or with a container's lock */
+	bool skips_result_cache; /* for a user who cannot read it */
 	const struct cache
 		*uncached_attachments; /* attachments whose results were deleted; may be NULL */
 };

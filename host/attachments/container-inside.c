@@ -43,7 +43,7 @@ struct inside_view {
 	struct nl *nl;
 	struct link_list links;
 	const struct link *link; /* the attachment's interface in @links; NULL: not there */
-	bool needs_interface;
+	bool needs_interface_repair;
 };
 
 static void inside_view_clear(struct inside_view *v)
@@ -87,8 +87,8 @@ static bool open_inside_view(const struct cache_entry *entry, struct inside_view
 		if (strcmp(link->name, v->ifname) == 0 ||
 		    owner_tag_matches(&v->owner, link->alias, strlen(link->alias)))
 			v->link = link;
-	v->needs_interface = (!v->link && !has_host_veth(&v->owner)) ||
-			     attach_record_is_unfinished(v->owner.tag);
+	v->needs_interface_repair = (!v->link && !has_host_veth(&v->owner)) ||
+				    attach_record_is_unfinished(v->owner.tag);
 
 	return true;
 }
@@ -97,7 +97,7 @@ static bool needs_interface(const struct cache_entry *entry)
 {
 	AUTO(inside_view_clear) struct inside_view v;
 
-	return open_inside_view(entry, &v) && v.needs_interface;
+	return open_inside_view(entry, &v) && v.needs_interface_repair;
 }
 
 /* ---- IPv6 ------------------------------------------------------------------ */
@@ -105,7 +105,7 @@ static bool needs_interface(const struct cache_entry *entry)
 static bool has_ipv6_address(const struct inside_view *v)
 {
 	for (size_t i = 0; i < v->result.n_ips; i++)
-		if (v->result.ips[i].iface == v->iface_index &&
+		if (v->result.ips[i].iface_index == v->iface_index &&
 		    v->result.ips[i].address.addr.family == AF_INET6)
 			return true;
 
@@ -120,7 +120,7 @@ static int is_ipv6_disabled(void *data, struct err *)
 {
 	const struct inside_view *v = data;
 
-	if (v->link && !v->needs_interface)
+	if (v->link && !v->needs_interface_repair)
 		return sysctl_equals("1", "net/ipv6/conf/%s/disable_ipv6", v->link->name);
 
 	return sysctl_equals("1", "net/ipv6/conf/default/disable_ipv6") &&
@@ -230,7 +230,7 @@ static bool has_userspace_stack(const struct inside_view *v)
 	for (size_t i = 0; i < v->result.n_ips; i++) {
 		const struct ip_addr *ip = &v->result.ips[i].address.addr;
 
-		if (v->result.ips[i].iface != v->iface_index ||
+		if (v->result.ips[i].iface_index != v->iface_index ||
 		    route_is_local_address(v->nl, ip, NULL) > 0)
 			continue;
 		if (has_gvisor_process(v->netns) ||
@@ -244,7 +244,7 @@ static bool has_userspace_stack(const struct inside_view *v)
 
 static bool is_sandbox(const struct inside_view *v)
 {
-	return v->link && !v->needs_interface &&
+	return v->link && !v->needs_interface_repair &&
 	       (is_redirected_to_guest(v) || has_userspace_stack(v));
 }
 
@@ -278,7 +278,7 @@ void inside_read_state(const struct cache_entry *entry, struct inside_state *ret
 	*ret = (struct inside_state){ 0 };
 	if (!open_inside_view(entry, &v))
 		return;
-	ret->needs_interface = v.needs_interface;
+	ret->needs_interface_repair = v.needs_interface_repair;
 	ret->is_sandboxed_runtime = is_sandbox(&v);
 	if (ret->is_sandboxed_runtime)
 		return;
@@ -286,7 +286,7 @@ void inside_read_state(const struct cache_entry *entry, struct inside_state *ret
 			   netns_run_inside(v.netns, is_ipv6_disabled, &v, NULL) > 0;
 	ret->lacks_default_route = lacks_default_route(&v, ret->is_ipv6_off);
 	/* sbr adds default routes that are in no result. */
-	if (!ret->lacks_default_route && !conflist_find_plugin(entry->conf, "sbr"))
+	if (!ret->lacks_default_route && !conflist_find_plugin(entry->add_conflist, "sbr"))
 		return;
 	snprintf(ret->tunnel_ifname, sizeof(ret->tunnel_ifname), "%s", iface_find_tunnel(&v.links));
 	ret->has_net_admin = !*ret->tunnel_ifname && has_net_admin_process(v.netns);
@@ -341,8 +341,8 @@ static int repair_host_side(const struct host_paths *env, const struct cache_ent
 }
 
 static int repair_both_sides(const struct host_paths *env, const struct cache_entry *entry,
-			     enum repair_mode mode, bool reopens, json_t *differences,
-			     struct err *e)
+			     enum repair_mode mode, bool may_reopen_kill_switch,
+			     json_t *differences, struct err *e)
 {
 	struct host_paths call_env = *env;
 	struct inside_state state;
@@ -351,9 +351,9 @@ static int repair_both_sides(const struct host_paths *env, const struct cache_en
 
 	cache_entry_init_owner(entry, &owner);
 	inside_read_state(entry, &state);
-	if (!reopens || state.is_sandboxed_runtime)
+	if (!may_reopen_kill_switch || state.is_sandboxed_runtime)
 		inside_keep_closed(&state, &call_env.plugin_env);
-	if (!state.needs_interface || mode == REPAIR_DRY_RUN)
+	if (!state.needs_interface_repair || mode == REPAIR_DRY_RUN)
 		return plugin_chain_run_repair(&call_env, entry, mode, differences, e);
 	attach_record_set_unfinished(owner.tag, true);
 	r = plugin_chain_run_repair(&call_env, entry, mode, differences, e);

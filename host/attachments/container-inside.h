@@ -39,7 +39,7 @@ struct inside_state {
 	 * The interface is missing, or a repair has recreated it and then failed (attach-record.h).
 	 * One that the container has renamed is not missing.
 	 */
-	bool needs_interface;
+	bool needs_interface_repair;
 	bool is_sandboxed_runtime; /* the members below are then unset */
 	bool is_ipv6_off;	   /* although the attachment has an IPv6 address */
 	bool lacks_default_route;  /* one of its result */

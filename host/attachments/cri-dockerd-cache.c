@@ -50,7 +50,7 @@ static bool had_veth_peer(const struct cache_entry *entry, int netns)
 
 	owner_init_attachment_tags(&owner, entry->network, entry->container_id, entry->ifname);
 
-	return attach_record_read(owner.tag, &record) && *record.host_mac &&
+	return attach_record_read(owner.tag, &record) && *record.host_veth_mac &&
 	       record.netns_identity.inode &&
 	       netns_identity_matches(&record.netns_identity, netns) > 0;
 }

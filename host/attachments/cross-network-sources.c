@@ -25,8 +25,9 @@
 struct attachment {
 	struct owner owner;
 	struct ip_addr address[2]; /* IPv4, IPv6 */
-	struct ip_addr source[2];  /* their SNAT addresses; unset: that of the outgoing interface */
-	bool is_masqueraded[2];	   /* false unless @is_unrestricted */
+	struct ip_addr
+		snat_source[2]; /* their SNAT addresses; unset: that of the outgoing interface */
+	bool is_masqueraded[2]; /* false unless @is_unrestricted */
 	uint8_t mac[6];
 	char bridge[IFNAMSIZ]; /* "": it has none */
 	/* still attached, to a network that has no list and is not internal */
@@ -75,7 +76,8 @@ static int read_attachment(const struct sync *s, const struct docker_endpoint *e
 	    mac_parse(endpoint->mac, ret->mac) < 0)
 		return r;
 	snprintf(ret->bridge, sizeof(ret->bridge), "%s", net->bridge_or_parent);
-	owner_init_attachment_tags(&ret->owner, endpoint->network, endpoint->id, endpoint->ifname);
+	owner_init_attachment_tags(&ret->owner, endpoint->network, endpoint->id,
+				   endpoint->ifname_at_add);
 	firewall = conflist_get_firewall(net->conflist);
 	if (firewall.is_internal || firewall.egress.drops_unlisted ||
 	    firewall.ingress.drops_unlisted)
@@ -88,7 +90,7 @@ static int read_attachment(const struct sync *s, const struct docker_endpoint *e
 	for (size_t i = 0; ret->is_unrestricted && r >= 0 && i < ARRAY_SIZE(ret->address); i++) {
 		if (!ip_is_set(&ret->address[i]))
 			continue;
-		r = find_masquerade(s->nft, &ret->address[i], ret->bridge, &ret->source[i], e);
+		r = find_masquerade(s->nft, &ret->address[i], ret->bridge, &ret->snat_source[i], e);
 		ret->is_masqueraded[i] = r > 0;
 	}
 
@@ -106,7 +108,7 @@ static void list_elements(const struct attachment *from, const struct attachment
 
 	for (size_t i = 0; i < ARRAY_SIZE(from->address); i++) {
 		const struct ip_net host = ip_host_net(&from->address[i]);
-		struct masq m = { .ifname = via->bridge,
+		struct masq m = { .host_route_ifname = via->bridge,
 				  .addrs = &host,
 				  .n_addrs = 1,
 				  .has_mac = true,
@@ -116,7 +118,7 @@ static void list_elements(const struct attachment *from, const struct attachment
 		if (!ip_is_set(&host.addr))
 			continue;
 		memcpy(m.mac, via->mac, sizeof(m.mac));
-		m.snat_source[i] = from->source[i];
+		m.snat_source[i] = from->snat_source[i];
 		masq_list_floating_elements(wanted, &m, false);
 		masq_list_floating_elements(possible, &m, true);
 	}
@@ -175,7 +177,8 @@ static int add_elements(const struct sync *s, struct owned_elements *wanted, str
 /* Read all attachments, and make the elements agree.  Return: how many have changed, or a negative errno. */
 static int sync_elements(const struct sync *s, struct err *e)
 {
-	AUTO(owned_elements_clear) struct owned_elements wanted = { .is_mostly_present = true };
+	AUTO(owned_elements_clear)
+	struct owned_elements wanted = { .expects_keys_in_kernel = true };
 	AUTO(owned_elements_clear) struct owned_elements surplus = { 0 };
 	const struct element_filter own_filter = { .match = is_tag_of_container, .data = s };
 	const struct attachment *own = &s->attachments[0];
@@ -231,7 +234,7 @@ int cross_network_sources_sync(const struct host_paths *env, struct store_snapsh
 
 	if (!endpoint)
 		return 0;
-	sandbox_load_endpoints(endpoint->sandbox, &all);
+	sandbox_load_endpoints(endpoint->sandbox_key, &all);
 	s.endpoints = xcalloc(all.count + 1, sizeof(const struct docker_endpoint *));
 	s.attachments = xcalloc(all.count + 1, sizeof(*s.attachments));
 	s.endpoints[s.n_endpoints++] = endpoint;
@@ -293,10 +296,11 @@ int cross_network_sources_remove(const struct docker_endpoint *endpoint, const c
 	size_t n = 0;
 	int r;
 
-	sandbox_load_endpoints(endpoint->sandbox, &all);
+	sandbox_load_endpoints(endpoint->sandbox_key, &all);
 	if (all.count < 2 || mac_parse(endpoint->mac, mac) < 0)
 		return 0;
-	owner_init_attachment_tags(&owner, endpoint->network, endpoint->id, endpoint->ifname);
+	owner_init_attachment_tags(&owner, endpoint->network, endpoint->id,
+				   endpoint->ifname_at_add);
 	r = nl_open(NETLINK_NETFILTER, &nft, e);
 	if (r == 0)
 		r = owned_elements_find(nft, sets, any, &found, e);

@@ -18,7 +18,7 @@ void endpoint_spec_clear(struct endpoint_spec *spec)
 	free(spec->ifname);
 	free(spec->mac);
 	strlist_clear(&spec->aliases);
-	strlist_clear(&spec->link_aliases);
+	strlist_clear(&spec->docker_link_aliases);
 	free(spec->dns_servers);
 	*spec = (struct endpoint_spec){ 0 };
 }
@@ -89,7 +89,7 @@ static int parse_endpoint_option_value(struct endpoint_spec *spec, const char *k
 			return invalid_value_error(e, "not NAME:ALIAS with two valid DNS names",
 						   value);
 		if (alias)
-			strlist_add_csv(&spec->link_aliases, value);
+			strlist_add_csv(&spec->docker_link_aliases, value);
 		return 0;
 	}
 	if (strcmp(key, "name") == 0) {

@@ -23,11 +23,12 @@ struct err;
 
 struct endpoint_spec {
 	char *network;
-	char *ifname;		     /* NULL: the next that is free */
-	char *mac;		     /* NULL: any */
-	struct ip_addr ip4, ip6;     /* unset: any */
-	struct strlist aliases;	     /* additional DNS names on the network */
-	struct strlist link_aliases; /* NAME:ALIAS of other containers, visible only to this one */
+	char *ifname;		 /* NULL: the next that is free */
+	char *mac;		 /* NULL: any */
+	struct ip_addr ip4, ip6; /* unset: any */
+	struct strlist aliases;	 /* additional DNS names on the network */
+	struct strlist
+		docker_link_aliases; /* NAME:ALIAS of other containers, visible only to this one */
 	char *dns_servers; /* precede the network's, with commas between them; NULL: none */
 };
 

@@ -11,25 +11,25 @@
 
 bool cache_entry_has_dns(const struct cache_entry *entry)
 {
-	return json_object_get(conflist_find_plugin(entry->conf, "bridge"), "names") ||
-	       conflist_find_plugin(entry->conf, "dnsname");
+	return json_object_get(conflist_find_plugin(entry->add_conflist, "bridge"), "names") ||
+	       conflist_find_plugin(entry->add_conflist, "dnsname");
 }
 
 /* Only heddle's plugins remove the entry, and only its networks are sure to run them. */
 static bool can_register(const struct cache_entry *entry)
 {
-	return entry->result && json_object_get(entry->conf, "heddle") &&
-	       (conflist_find_plugin(entry->conf, "macvlan") ||
-		conflist_get_firewall(entry->conf).exists);
+	return entry->result && json_object_get(entry->add_conflist, "heddle") &&
+	       (conflist_find_plugin(entry->add_conflist, "macvlan") ||
+		conflist_get_firewall(entry->add_conflist).has_firewall_config);
 }
 
 static bool is_internal(const struct store *store, const struct cache_entry *entry)
 {
 	const struct network *net = store_network_by_name(store, entry->network);
 	const struct firewall_conf firewall =
-		conflist_get_firewall(net ? net->conflist : entry->conf);
+		conflist_get_firewall(net ? net->conflist : entry->add_conflist);
 
-	if (firewall.exists)
+	if (firewall.has_firewall_config)
 		return firewall.is_internal;
 	return json_array_size(json_object_get(entry->result, "routes")) == 0;
 }
@@ -41,10 +41,11 @@ static int register_attachment(const struct cache_entry *entry, struct err *e)
 	struct owner owner;
 	/* A macvlan has no interface on the host. */
 	const struct zone_entry line = {
-		.key = owner.tag,
-		.host_ifname = conflist_find_plugin(entry->conf, "macvlan") ? "lo"
-									    : owner.host_ifname,
-		.query_ifname = "-",
+		.owner_tag_key = owner.tag,
+		.host_ifname = conflist_find_plugin(entry->add_conflist, "macvlan")
+				       ? "lo"
+				       : owner.host_ifname,
+		.query_arrival_ifname = "-",
 		.container_id = entry->container_id,
 		.names = (const char *[]){ NULL },
 	};

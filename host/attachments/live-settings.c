@@ -73,7 +73,7 @@ static const struct live_part {
 	const char
 		*fixed_keys; /* keys that keep the value of the ADD, as word_in_list() takes them */
 	bool can_be_added;
-} parts[] = {
+} live_chained_plugins[] = {
 	/* Docker's driver sets routedSources for its own endpoints. */
 	{ "firewall",
 	  " type capabilities backend firewalldZone iptablesAdminChainName markBit routedSources "
@@ -157,7 +157,7 @@ static bool is_heddle_conflist(const json_t *conf)
 
 /* ---- other conflists, and held networks ---------------------------------------- */
 
-static void copy_shared_settings(json_t *to, const json_t *from, bool is_held)
+static void copy_shared_settings(json_t *to, const json_t *from, bool keeps_pre_upgrade_settings)
 {
 	static const char *const keys[] = { "internal", "ingressPolicy", "unpublished", "fastpath",
 					    "iccExcept" };
@@ -168,7 +168,7 @@ static void copy_shared_settings(json_t *to, const json_t *from, bool is_held)
 		json_t *value = json_object_get(from, keys[i]);
 
 		/* This one loosens by adding an element, which even a held network's repair does. */
-		if (is_held && strcmp(keys[i], "unpublished") == 0 &&
+		if (keeps_pre_upgrade_settings && strcmp(keys[i], "unpublished") == 0 &&
 		    strcmp(json_text(from, keys[i]), "open") == 0)
 			continue;
 		if (value)
@@ -179,20 +179,21 @@ static void copy_shared_settings(json_t *to, const json_t *from, bool is_held)
 }
 
 json_t *live_settings_merge(const struct cache_entry *entry, const struct network *net,
-			    json_t *current, bool is_held)
+			    json_t *current, bool keeps_pre_upgrade_settings)
 {
-	json_t *conf = json_deep_copy(entry->conf);
+	json_t *conf = json_deep_copy(entry->add_conflist);
 	json_t *plugin = live_settings_get_interface_plugin(conf);
 	const bool can_follow = live_settings_can_follow(conf, current);
 
-	if (can_follow && !is_held && is_heddle_conflist(current)) {
+	if (can_follow && !keeps_pre_upgrade_settings && is_heddle_conflist(current)) {
 		replace_live_keys(plugin, live_settings_get_interface_plugin(current),
 				  fixed_interface_keys);
-		for (size_t i = 0; i < ARRAY_SIZE(parts); i++)
-			follow_part(conf, current, &parts[i]);
+		for (size_t i = 0; i < ARRAY_SIZE(live_chained_plugins); i++)
+			follow_part(conf, current, &live_chained_plugins[i]);
 	} else if (can_follow) {
 		copy_shared_settings(conflist_find_plugin(conf, "firewall"),
-				     conflist_find_plugin(current, "firewall"), is_held);
+				     conflist_find_plugin(current, "firewall"),
+				     keeps_pre_upgrade_settings);
 	}
 	if (json_object_get(plugin, "forceAddress") &&
 	    (!can_follow || !net || !has_current_gateways(entry, net)))
@@ -210,7 +211,7 @@ bool live_settings_share_firewall(json_t *conf, json_t *other)
 	const struct firewall_conf firewall = conflist_get_firewall(conf);
 	const struct firewall_conf other_firewall = conflist_get_firewall(other);
 
-	return firewall.exists && other_firewall.exists &&
+	return firewall.has_firewall_config && other_firewall.has_firewall_config &&
 	       strcmp(json_text(a, "type"), "bridge") == 0 &&
 	       live_settings_can_follow(conf, other) && has_same_json_value(a, b, "vlan") &&
 	       !firewall.uses_iptables && !other_firewall.uses_iptables;
@@ -220,7 +221,7 @@ bool live_settings_tighten(json_t *conf, const json_t *other, bool is_lan_bridge
 {
 	const struct firewall_conf a = conflist_get_firewall(conf);
 	const struct firewall_conf b = conflist_get_firewall(other);
-	const bool is_closed = a.closes_unpublished || b.closes_unpublished;
+	const bool is_closed = a.closes_unpublished_ports || b.closes_unpublished_ports;
 	json_t *firewall = conflist_find_plugin(conf, "firewall");
 	const json_t *other_firewall = conflist_find_plugin(other, "firewall");
 
@@ -257,20 +258,22 @@ static bool is_only_part(const json_t *conf, const char *type)
 }
 
 char *live_settings_list_prunable(const struct cache_entry *entry, const json_t *merged,
-				  const json_t *current, bool is_shared)
+				  const json_t *current, bool is_bridge_shared)
 {
 	const bool is_heddle = is_heddle_conflist(current);
-	const bool firewall = is_only_part(merged, "firewall") &&
-			      conflist_get_firewall(current).exists;
+	const bool can_prune_firewall = is_only_part(merged, "firewall") &&
+					conflist_get_firewall(current).has_firewall_config;
 	/* A rebuilt entry has lost the limits that the engine asked for. */
-	const bool bandwidth =
+	const bool can_prune_bandwidth =
 		is_heddle && is_only_part(merged, "bandwidth") &&
 		(!cache_entry_is_rebuilt(entry) ||
-		 json_object_get(conflist_find_plugin(entry->conf, "bandwidth"), "ingressRate") ||
-		 json_object_get(conflist_find_plugin(entry->conf, "bandwidth"), "egressRate"));
+		 json_object_get(conflist_find_plugin(entry->add_conflist, "bandwidth"),
+				 "ingressRate") ||
+		 json_object_get(conflist_find_plugin(entry->add_conflist, "bandwidth"),
+				 "egressRate"));
 
-	return xasprintf(" %s%s%s%s%s", firewall ? "firewall " : "",
-			 is_shared ? "shared-bridge " : "", is_heddle ? "masquerade " : "",
+	return xasprintf(" %s%s%s%s%s", can_prune_firewall ? "firewall " : "",
+			 is_bridge_shared ? "shared-bridge " : "", is_heddle ? "masquerade " : "",
 			 is_heddle && is_only_part(merged, "portmap") ? "portmap " : "",
-			 bandwidth ? "bandwidth " : "");
+			 can_prune_bandwidth ? "bandwidth " : "");
 }

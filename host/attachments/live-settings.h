@@ -30,12 +30,12 @@ bool live_settings_can_follow(json_t *cached, json_t *current);
  * live_settings_merge() - the config by which an attachment is checked and repaired
  * @net: the network of that name, for its gateways; NULL if this host has no file for it
  * @current: the conflist to follow, NULL: none
- * @is_held: take only the shared keys, and none that opens ports (applied-config.h)
+ * @keeps_pre_upgrade_settings: take only the shared keys, and none that opens ports (applied-config.h)
  *
  * Return: a conflist, owned by the caller; NULL if @entry has none.
  */
 json_t *live_settings_merge(const struct cache_entry *entry, const struct network *net,
-			    json_t *current, bool is_held);
+			    json_t *current, bool keeps_pre_upgrade_settings);
 
 /* Whether two conflists, each of which may be NULL, have a firewall for the same bridge and VLAN. */
 bool live_settings_share_firewall(json_t *conf, json_t *other);
@@ -51,11 +51,11 @@ bool live_settings_tighten(json_t *conf, const json_t *other, bool is_lan_bridge
 /**
  * live_settings_list_prunable() - the value of HEDDLE_PRUNE (lib/cni/plugin-env.h)
  * @merged: the result of live_settings_merge() with @current
- * @is_shared: live_settings_tighten() was applied for the other networks of the bridge
+ * @is_bridge_shared: live_settings_tighten() was applied for the other networks of the bridge
  *
  * Return: owned by the caller.
  */
 char *live_settings_list_prunable(const struct cache_entry *entry, const json_t *merged,
-				  const json_t *current, bool is_shared);
+				  const json_t *current, bool is_bridge_shared);
 
 #endif

@@ -71,7 +71,8 @@ static bool has_interface(const struct cache *entries, const char *ifname)
 }
 
 int netns_attachments_load_others(const struct host_paths *env, int netns, struct nl *container_nl,
-				  const struct cache *own, struct cache *ret, struct err *e)
+				  const struct cache *own_id_entries, struct cache *ret,
+				  struct err *e)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	AUTO(nl_closep) struct nl *host_nl = NULL;
@@ -83,14 +84,14 @@ int netns_attachments_load_others(const struct host_paths *env, int netns, struc
 		const struct link *link = &links.list[i];
 		struct link host_end;
 
-		has_others = !has_interface(own, link->name) &&
+		has_others = !has_interface(own_id_entries, link->name) &&
 			     (has_owner_tag(link) || (find_host_end(&host_nl, link, &host_end) &&
 						      has_owner_tag(&host_end)));
 	}
 	if (has_others)
 		r = cache_load_attachments(env, NULL, NULL, &all, e);
 	for (size_t i = 0; i < all.count; i++)
-		if (!cache_has_attachment(own, &all.entries[i]) &&
+		if (!cache_has_attachment(own_id_entries, &all.entries[i]) &&
 		    cache_entry_is_in_netns(&all.entries[i], netns))
 			cache_add_copy(ret, &all.entries[i]);
 

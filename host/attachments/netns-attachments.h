@@ -25,12 +25,13 @@ bool netns_attachments_load_by_tags(const struct host_paths *env, int netns, str
 /**
  * netns_attachments_load_others() - load what heddle's plugins have attached under other container IDs
  * @container_nl:	an rtnetlink socket in @netns
- * @own:	the entries of the caller's container ID
+ * @own_id_entries:	the entries of the caller's container ID
  * @ret:	empty at first; owned by the caller, cache_clear()
  *
  * Return: 0 or a negative errno.
  */
 int netns_attachments_load_others(const struct host_paths *env, int netns, struct nl *container_nl,
-				  const struct cache *own, struct cache *ret, struct err *e);
+				  const struct cache *own_id_entries, struct cache *ret,
+				  struct err *e);
 
 #endif

@@ -208,12 +208,13 @@ static int chain_run_cni_del(const struct chain_call *call, struct err *e)
 	int first_error = 0;
 
 	for (size_t i = call->conf->n_plugins;
-	     i-- > 0 && (first_error == 0 || call->attachment->continues_on_error);) {
-		struct err step = { 0 };
-		int r = chain_run_plugin(call, i, NULL, NULL, &step);
-		bool refused = i >= call->n_added && r != -EINTR && r != -ETIMEDOUT;
+	     i-- > 0 && (first_error == 0 || call->attachment->del_continues_on_error);) {
+		struct err step_error = { 0 };
+		int r = chain_run_plugin(call, i, NULL, NULL, &step_error);
+		bool is_error_ignorable = i >= call->n_added && r != -EINTR && r != -ETIMEDOUT;
 
-		first_error = err_keep_first(first_error, e, refused ? 0 : r, &step);
+		first_error =
+			err_keep_first(first_error, e, is_error_ignorable ? 0 : r, &step_error);
 	}
 
 	return first_error;
@@ -249,7 +250,7 @@ static struct cache_entry make_cache_entry(const char *network, const struct cha
 		.ifname = (char *)(uintptr_t)a->ifname,
 		.netns_path = (char *)(uintptr_t)a->netns_path,
 		.capability_args = a->capability_args,
-		.metadata = a->metadata,
+		.heddle_metadata = a->heddle_metadata,
 	};
 }
 
@@ -260,7 +261,7 @@ static int write_cache_entry(const struct chain_call *call, json_t *conf, struct
 
 	if (!args)
 		return err_msg(e, EINVAL, "CNI_ARGS %s: not UTF-8", call->args);
-	entry.conf = conf;
+	entry.add_conflist = conf;
 	entry.cni_args = json_array_size(args) > 0 ? args : NULL;
 	entry.result = call->input.prev_result;
 
@@ -387,10 +388,10 @@ static int load_cached_attachment(const struct host_paths *env, const struct net
 	if (r < 0)
 		return r;
 	state->is_cached = r > 0;
-	if (a->conf)
-		doc = a->conf;
-	else if (state->entry.conf)
-		doc = state->entry.conf;
+	if (a->conflist_override)
+		doc = a->conflist_override;
+	else if (state->entry.add_conflist)
+		doc = state->entry.add_conflist;
 	else if (net)
 		doc = net->conflist;
 	else
@@ -493,19 +494,21 @@ int plugin_chain_run_check(const struct host_paths *env, const struct network *n
 
 /* ---- GC and STATUS ------------------------------------------------------- */
 
-int plugin_chain_run_gc(const struct host_paths *env, const struct network *net, json_t *valid,
-			bool is_heddle, struct err *e)
+int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
+			json_t *valid_attachments, bool has_only_heddle_plugins, struct err *e)
 {
-	const bool is_ours = net->origin == NETWORK_OURS || net->origin == NETWORK_BUILTIN;
+	const bool is_heddle_conflist = net->origin == NETWORK_OURS ||
+					net->origin == NETWORK_BUILTIN;
 	AUTO(conflist_clear) struct conflist conf = { 0 };
-	struct chain_call call = {
-		.env = env, .conf = &conf, .command = CNI_GC, .input.valid_attachments = valid
-	};
+	struct chain_call call = { .env = env,
+				   .conf = &conf,
+				   .command = CNI_GC,
+				   .input.valid_attachments = valid_attachments };
 	int r = conflist_parse(net->conflist, &conf, e);
 
 	/* "disableGC" in a file of ours is for engines, which do not know all attachments. */
-	if (r == 0 && !is_heddle &&
-	    (!conf.allowed_versions[CNI_1_1_0] || (conf.disable_gc && !is_ours)))
+	if (r == 0 && !has_only_heddle_plugins &&
+	    (!conf.allowed_versions[CNI_1_1_0] || (conf.disable_gc && !is_heddle_conflist)))
 		return 0;
 	conf.allowed_versions[CNI_1_1_0] = true;
 	if (r == 0)
@@ -515,10 +518,10 @@ int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
 
 	/* Run GC of every plugin, even if one fails. */
 	for (size_t i = 0; call.version >= CNI_1_1_0 && i < conf.n_plugins; i++) {
-		struct err step = { 0 };
-		int next = chain_run_plugin(&call, i, NULL, NULL, &step);
+		struct err step_error = { 0 };
+		int next = chain_run_plugin(&call, i, NULL, NULL, &step_error);
 
-		r = err_keep_first(r, e, next, &step);
+		r = err_keep_first(r, e, next, &step_error);
 	}
 
 	if (r < 0)
@@ -613,16 +616,17 @@ int plugin_chain_run_repair(const struct host_paths *env, const struct cache_ent
 				   .input.capability_args = entry->capability_args };
 	int r;
 
-	if (!entry->conf || !entry->result)
+	if (!entry->add_conflist || !entry->result)
 		return err_msg(e, ENOENT, "network %s: no result of %s is cached", entry->network,
 			       entry->ifname);
-	r = conflist_parse(entry->conf, &conf, e);
+	r = conflist_parse(entry->add_conflist, &conf, e);
 	/* Continue after a failure, so that ports and isolation are restored in any case. */
 	for (size_t i = 0; i < conf.n_plugins; i++) {
-		struct err next = { 0 };
+		struct err step_error = { 0 };
 
-		r = err_keep_first(r, e, chain_repair_plugin(&call, entry, i, mode, ret, &next),
-				   &next);
+		r = err_keep_first(r, e,
+				   chain_repair_plugin(&call, entry, i, mode, ret, &step_error),
+				   &step_error);
 	}
 
 	if (r < 0)

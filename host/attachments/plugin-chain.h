@@ -105,13 +105,13 @@ char *cni_args_from_json(const json_t *args);
 struct chain_attachment {
 	const char *network; /* its name, where no struct network is given */
 	const char *container_id, *ifname;
-	const char *netns_path;	 /* path; NULL or "" for a DEL of one that is gone */
-	const char *cni_args;	 /* CNI_ARGS, NULL: none */
-	json_t *capability_args; /* {"ips": [...], "mac": ..., "portMappings": [...]}, borrowed;
+	const char *netns_path;	     /* path; NULL or "" for a DEL of one that is gone */
+	const char *cni_args;	     /* CNI_ARGS, NULL: none */
+	json_t *capability_args;     /* {"ips": [...], "mac": ..., "portMappings": [...]}, borrowed;
 				    NULL: none */
-	json_t *conf;		 /* replaces the cached conflist, borrowed; NULL: none */
-	json_t *metadata;	 /* kept in the cache, borrowed; NULL: nothing */
-	bool continues_on_error; /* DEL of all plugins, also after one has failed */
+	json_t *conflist_override;   /* replaces the cached conflist, borrowed; NULL: none */
+	json_t *heddle_metadata;     /* kept in the cache, borrowed; NULL: nothing */
+	bool del_continues_on_error; /* DEL of all plugins, also after one has failed */
 };
 
 /* The names and the namespace of @entry, from which the result borrows. */
@@ -143,12 +143,12 @@ int plugin_chain_run_check(const struct host_paths *env, const struct network *n
 
 /**
  * plugin_chain_run_gc() - run GC of the plugins, and do not change the cache
- * @valid:	the live attachments of the network: [{"containerID": ID, "ifname": NAME}, ...]
- * @is_heddle:	all plugins are heddle's.  Their GC runs with any version of the config, and
+ * @valid_attachments:	the live attachments of the network: [{"containerID": ID, "ifname": NAME}, ...]
+ * @has_only_heddle_plugins:	all plugins are heddle's.  Their GC runs with any version of the config, and
  *		also with "disableGC", which is for engines that do not know all attachments
  */
-int plugin_chain_run_gc(const struct host_paths *env, const struct network *net, json_t *valid,
-			bool is_heddle, struct err *e);
+int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
+			json_t *valid_attachments, bool has_only_heddle_plugins, struct err *e);
 
 /* Return: 0 if ADD would work; the error of a plugin, such as CNI_E_UNAVAILABLE. */
 int plugin_chain_run_status(const struct host_paths *env, const struct network *net, struct err *e);

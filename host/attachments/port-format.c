@@ -25,7 +25,7 @@ static uint64_t get_port_number(const struct jnode *mapping, const char *key)
 struct port_range {
 	char host[IP_STRLEN + 4]; /* "127.0.0.1:", "[::1]:", or "" for every address */
 	char proto[9];
-	uint64_t host_port, port, count; /* n 0: none */
+	uint64_t host_port, container_port, count; /* n 0: none */
 };
 
 static bool parse_port_mapping(const struct jnode *mapping, struct port_range *ret)
@@ -37,7 +37,7 @@ static bool parse_port_mapping(const struct jnode *mapping, struct port_range *r
 
 	*ret = (struct port_range){
 		.host_port = get_port_number(mapping, "hostPort"),
-		.port = get_port_number(mapping, "containerPort"),
+		.container_port = get_port_number(mapping, "containerPort"),
 		.count = 1,
 	};
 	if (jn_get(mapping, "protocol", &node) && json_string_length(node.json) > 0)
@@ -48,14 +48,14 @@ static bool parse_port_mapping(const struct jnode *mapping, struct port_range *r
 		snprintf(ret->host, sizeof(ret->host),
 			 ip.family == AF_INET6 ? "[%s]:" : "%s:", ip_str(&ip, text));
 
-	return ret->host_port != 0 && ret->port != 0;
+	return ret->host_port != 0 && ret->container_port != 0;
 }
 
 static bool extends_port_range(const struct port_range *range, const struct port_range *next)
 {
 	return range->count > 0 && next->host_port == range->host_port + range->count &&
-	       next->port == range->port + range->count && strcmp(range->host, next->host) == 0 &&
-	       strcmp(range->proto, next->proto) == 0;
+	       next->container_port == range->container_port + range->count &&
+	       strcmp(range->host, next->host) == 0 && strcmp(range->proto, next->proto) == 0;
 }
 
 /* "8080", or "8080-8089".  Return: @buf. */
@@ -77,7 +77,7 @@ static int append_port_range_string(const struct port_range *range, json_t *text
 		return 0;
 	snprintf(text, sizeof(text), "%s%s->%s/%s", range->host,
 		 format_port_range(range->host_port, range->count, host),
-		 format_port_range(range->port, range->count, container), range->proto);
+		 format_port_range(range->container_port, range->count, container), range->proto);
 
 	return json_array_append_new(texts, json_string(text));
 }

@@ -114,7 +114,7 @@ void port_spec_append_mapping(const struct port_spec *spec, uint16_t host_port, 
 
 	if (ip_is_set(&spec->host_ip))
 		(void)json_object_set_new(entry, "hostIP", json_string(ip_str(&spec->host_ip, ip)));
-	if (spec->is_direct)
+	if (spec->skips_dnat)
 		(void)json_object_set_new(entry, "direct", json_true());
 	(void)json_array_append_new(list, entry);
 }

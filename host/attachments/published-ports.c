@@ -354,7 +354,7 @@ static bool note_conflicting_listener(const struct publish_port *port, const str
 	struct port_search *s = data;
 	char process[SOCKET_OWNER_STRLEN];
 
-	if (l->proxy_pid || l->is_loopback || *s->conflict.msg ||
+	if (l->engine_proxy_pid || l->is_loopback || *s->conflict.msg ||
 	    is_port_reservation_socket(s->ports, port->host_port, l->inode))
 		return false;
 	/* Earlier releases accept such a mapping, so only portmap warns of it. */

@@ -47,7 +47,7 @@ struct port_spec {
 	uint16_t last_host_port; /* the end of the range to choose from, or of the ports */
 	uint16_t container_port, last_container_port; /* in the container */
 	uint8_t proto;				      /* IPPROTO_TCP, _UDP or _SCTP */
-	bool is_direct; /* as in struct publish_port; never set by port_spec_parse() */
+	bool skips_dnat; /* as in struct publish_port; never set by port_spec_parse() */
 };
 
 /* Return: 0; -EINVAL naming the text and the error. */

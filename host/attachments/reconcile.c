@@ -47,14 +47,14 @@
 
 struct reconcile_pass {
 	struct store_snapshot networks;
-	json_t *bridges; /* by network: describe_bridge() of the last attachment, if that is in order */
+	json_t *checked_bridges; /* by network: describe_bridge() of the last attachment, if that is in order */
 };
 
 struct reconcile_pass *reconcile_pass_create(void)
 {
 	struct reconcile_pass *pass = xcalloc(1, sizeof(*pass));
 
-	pass->bridges = json_object();
+	pass->checked_bridges = json_object();
 
 	return pass;
 }
@@ -64,7 +64,7 @@ void reconcile_pass_freep(struct reconcile_pass **pass)
 	if (!*pass)
 		return;
 	store_snapshot_clear(&(*pass)->networks);
-	json_decref((*pass)->bridges);
+	json_decref((*pass)->checked_bridges);
 	free(*pass);
 }
 
@@ -73,20 +73,20 @@ void reconcile_report_init(struct reconcile_report *report, enum repair_mode mod
 	*report = (struct reconcile_report){ .mode = mode,
 					     .scope = mode == REPAIR_OURS ? REPAIR_SCOPE_AUTOMATIC
 									  : REPAIR_SCOPE_PLAIN,
-					     .changed_by_owner = json_array(),
+					     .left_unrepaired = json_array(),
 					     .needs_restart = json_array(),
 					     .repaired = json_array(),
 					     .failed = json_array(),
-					     .pass_cache = reconcile_pass_create() };
+					     .repair_run_cache = reconcile_pass_create() };
 }
 
 void reconcile_report_clear(struct reconcile_report *report)
 {
 	json_decref(report->repaired);
 	json_decref(report->failed);
-	json_decref(report->changed_by_owner);
+	json_decref(report->left_unrepaired);
 	json_decref(report->needs_restart);
-	reconcile_pass_freep(&report->pass_cache);
+	reconcile_pass_freep(&report->repair_run_cache);
 }
 
 json_t *reconcile_make_report_row(const char *network, const char *container, const char *id,
@@ -182,7 +182,7 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 	int r = 0;
 
 	cache_entry_init_owner(entry, &owner);
-	call_env.plugin_env.caller_saw_record = attach_record_exists(owner.tag);
+	call_env.plugin_env.caller_saw_attach_record = attach_record_exists(owner.tag);
 	if (origin == ORIGIN_OTHER || !reconcile_can_repair_attachment(entry))
 		return 0;
 	for (int i = 0; i < CONFIG_TRIES; i++) {
@@ -195,16 +195,16 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 		if (r < 0 || json_equal(config.conf, used_conf))
 			break;
 		bridge = describe_bridge(&config);
-		call_env.plugin_env.bridge_checked =
-			json_equal(bridge, json_object_get(pass->bridges, entry->network));
+		call_env.plugin_env.bridge_lists_just_checked =
+			json_equal(bridge, json_object_get(pass->checked_bridges, entry->network));
 		json_decref(used_conf);
-		merged.conf = used_conf = MOVE_PTR(config.conf);
+		merged.add_conflist = used_conf = MOVE_PTR(config.conf);
 		call_env.plugin_env.parts_to_prune = config.prunable_parts;
 		r = inside_run_repair(&call_env, &merged, mode, scope, differences, e);
 		if (r < 0 || (mode == REPAIR_DRY_RUN && json_array_size(differences) > n_found))
-			(void)json_object_del(pass->bridges, entry->network);
+			(void)json_object_del(pass->checked_bridges, entry->network);
 		else
-			(void)json_object_set(pass->bridges, entry->network, bridge);
+			(void)json_object_set(pass->checked_bridges, entry->network, bridge);
 		if (r < 0 || mode == REPAIR_DRY_RUN || json_array_size(differences) == n_found)
 			break;
 	}
@@ -274,7 +274,8 @@ int reconcile_cached_attachments(const struct host_paths *env, const struct cach
 		AUTO_JSON json_t *differences = json_array();
 		struct err why = { 0 };
 		const int outcome = reconcile_attachment(env, entry, report->mode, report->scope,
-							 report->pass_cache, differences, &why);
+							 report->repair_run_cache, differences,
+							 &why);
 
 		report->n_checked += outcome != 0;
 		/* For the watcher it is no failure that a container has just ended. */
@@ -283,10 +284,10 @@ int reconcile_cached_attachments(const struct host_paths *env, const struct cach
 		     (!is_being_detached(entry) && reconcile_can_repair_attachment(entry))))
 			r = reconcile_add_report_row(report->failed, entry, why.msg, e);
 		if (outcome > 0 && report->scope == REPAIR_SCOPE_PLAIN)
-			r = add_row_if_closed(report->changed_by_owner, entry, e);
+			r = add_row_if_closed(report->left_unrepaired, entry, e);
 		if (outcome == 0 && report->scope == REPAIR_SCOPE_PLAIN &&
 		    cache_entry_has_unreachable_netns(entry))
-			r = reconcile_add_report_row(report->changed_by_owner, entry,
+			r = reconcile_add_report_row(report->left_unrepaired, entry,
 						     RECONCILE_UNREACHABLE, e);
 		for (size_t k = 0; k < json_array_size(differences) && r == 0; k++)
 			r = add_repaired_row(report->repaired, entry,
@@ -445,12 +446,11 @@ static void reconcile_fastpath(const struct host_paths *env, struct reconcile_re
 	struct err why = { 0 };
 	const int r = fastpath_repair_host(env, &req, &why);
 
-	if (r < 0 || (*req.first_change && report->mode != REPAIR_OURS))
-		(void)json_array_append_new(r < 0 ? report->failed : report->repaired,
-					    reconcile_make_report_row("this host", "fastpath", "",
-								      "state",
-								      r < 0 ? why.msg
-									    : req.first_change));
+	if (r < 0 || (*req.first_difference_text && report->mode != REPAIR_OURS))
+		(void)json_array_append_new(
+			r < 0 ? report->failed : report->repaired,
+			reconcile_make_report_row("this host", "fastpath", "", "state",
+						  r < 0 ? why.msg : req.first_difference_text));
 }
 
 /* Docker containers that netd attached up to release 2.0.0-3 are in a separate cache. */
@@ -458,27 +458,29 @@ static int reconcile_adopted_containers(const struct host_paths *env,
 					struct reconcile_report *report, struct err *e)
 {
 	AUTO(cache_clear) struct cache all = { 0 };
-	struct host_paths adopted = *env;
+	struct host_paths netd_era_paths = *env;
 	int r;
 
-	adopted.cache_dir = ADOPTED_CACHE_DIR;
-	r = cache_load_attachments(&adopted, NULL, NULL, &all, e);
+	netd_era_paths.cache_dir = ADOPTED_CACHE_DIR;
+	r = cache_load_attachments(&netd_era_paths, NULL, NULL, &all, e);
 	for (size_t i = 0; r >= 0 && i < all.count; i++)
-		r = reconcile_container(&adopted, all.entries[i].container_id, report, e);
+		r = reconcile_container(&netd_era_paths, all.entries[i].container_id, report, e);
 
 	return r < 0 ? r : 0;
 }
 
 int reconcile_host(const struct host_paths *env, struct reconcile_report *report, struct err *e)
 {
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	int r = reconcile_adopted_containers(env, report, e);
 
 	remove_damaged_rules(report);
 	reconcile_localnet_guard(report);
 	reconcile_fastpath(env, report);
 	if (report->mode == REPAIR_ALL)
-		r = err_keep_first(r, e, podman_mirror_sync_networks(env, &next), &next);
+		r = err_keep_first(r, e, podman_mirror_sync_networks(env, &step_error),
+				   &step_error);
 
-	return err_keep_first(r, e, reconcile_network_devices(env, report, &next), &next);
+	return err_keep_first(r, e, reconcile_network_devices(env, report, &step_error),
+			      &step_error);
 }

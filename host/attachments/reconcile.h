@@ -32,12 +32,12 @@ struct reconcile_report {
 	enum repair_mode mode;
 	enum repair_scope scope;
 	json_t *repaired,
-		*failed;	  /* arrays of {"network", "container", "id", "interface", "why"} */
-	json_t *changed_by_owner; /* likewise: what the container's owner has changed */
+		*failed;	 /* arrays of {"network", "container", "id", "interface", "why"} */
+	json_t *left_unrepaired; /* likewise: what the container's owner has changed */
 	/* likewise: containers that get a changed setting only by a restart */
 	json_t *needs_restart;
 	size_t n_checked; /* attachments */
-	struct reconcile_pass *pass_cache;
+	struct reconcile_pass *repair_run_cache;
 };
 
 /* The scope is automatic for REPAIR_OURS, and plain otherwise; the caller may change it. */

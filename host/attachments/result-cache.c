@@ -57,7 +57,7 @@ static json_t *find_name_arg(const struct cache_entry *entry)
 
 const char *cache_entry_container_name(const struct cache_entry *entry)
 {
-	const char *name = json_text(entry->metadata, "name");
+	const char *name = json_text(entry->heddle_metadata, "name");
 
 	if (!*name)
 		name = json_string_value(json_array_get(find_name_arg(entry), 1));
@@ -71,7 +71,7 @@ const char *cache_entry_container_name(const struct cache_entry *entry)
  */
 static void set_docker_name_arg(struct cache_entry *entry)
 {
-	const char *name = json_text(entry->metadata, "name");
+	const char *name = json_text(entry->heddle_metadata, "name");
 	json_t *pair = find_name_arg(entry);
 
 	if (!*name || !*cache_entry_docker_id(entry))
@@ -110,12 +110,12 @@ void cache_entry_init_owner(const struct cache_entry *entry, struct owner *ret)
 
 bool cache_entry_is_docker_endpoint(const struct cache_entry *entry)
 {
-	return json_object_get(entry->metadata, "container");
+	return json_object_get(entry->heddle_metadata, "container");
 }
 
 const char *cache_entry_docker_id(const struct cache_entry *entry)
 {
-	return json_text(entry->metadata, "container");
+	return json_text(entry->heddle_metadata, "container");
 }
 
 const char *container_engine_id(const struct cache_entry *entry)
@@ -143,7 +143,7 @@ bool cache_entry_omits_default_route(const struct cache_entry *entry, uint8_t fa
 	size_t i;
 
 	/* Results before CNI 0.3.0 have no "ips", and their routes elsewhere. */
-	if (!entry || entry->metadata || !json_object_get(entry->result, "ips"))
+	if (!entry || entry->heddle_metadata || !json_object_get(entry->result, "ips"))
 		return false;
 	json_array_foreach(json_object_get(entry->result, "routes"), i, route)
 		if (ip_net_parse(json_text(route, "dst"), &dst) == 0 && dst.len == 0 &&
@@ -161,12 +161,12 @@ static bool has_port_mappings_capability(const json_t *plugin)
 
 json_t *cache_entry_port_mappings(const struct cache_entry *entry)
 {
-	const json_t *plugins = json_object_get(entry->conf, "plugins"), *plugin;
+	const json_t *plugins = json_object_get(entry->add_conflist, "plugins"), *plugin;
 	/*
 	 * Without a config it is unknown whether the network publishes ports; assume that it does.
 	 */
-	bool publishes = json_object_size(entry->conf) == 0 ||
-			 has_port_mappings_capability(entry->conf);
+	bool publishes = json_object_size(entry->add_conflist) == 0 ||
+			 has_port_mappings_capability(entry->add_conflist);
 	size_t i;
 
 	json_array_foreach(plugins, i, plugin)
@@ -181,11 +181,11 @@ void cache_entry_clear(struct cache_entry *entry)
 	free(entry->container_id);
 	free(entry->ifname);
 	free(entry->netns_path);
-	json_decref(entry->conf);
+	json_decref(entry->add_conflist);
 	json_decref(entry->cni_args);
 	json_decref(entry->capability_args);
 	json_decref(entry->result);
-	json_decref(entry->metadata);
+	json_decref(entry->heddle_metadata);
 	memset(entry, 0, sizeof(*entry));
 }
 
@@ -209,7 +209,7 @@ const char *cache_entry_netns(const struct cache_entry *entry)
 
 bool cache_entry_may_match_netns(const struct cache_entry *entry, int netns)
 {
-	const json_t *inode = json_object_get(entry->metadata, "netns");
+	const json_t *inode = json_object_get(entry->heddle_metadata, "netns");
 	struct stat st;
 
 	return !json_is_integer(inode) || fstat(netns, &st) < 0 ||
@@ -218,49 +218,50 @@ bool cache_entry_may_match_netns(const struct cache_entry *entry, int netns)
 
 const char *cache_entry_container_ifname(const struct cache_entry *entry)
 {
-	const char *inside = json_string_value(json_object_get(entry->metadata, "inside"));
+	const char *inside = json_string_value(json_object_get(entry->heddle_metadata, "inside"));
 
 	return inside && *inside ? inside : entry->ifname;
 }
 
 bool cache_entry_has_ports_reserved(const struct cache_entry *entry)
 {
-	return json_is_true(json_object_get(entry->metadata, "reserved"));
+	return json_is_true(json_object_get(entry->heddle_metadata, "reserved"));
 }
 
 void cache_entry_set_ports_reserved(struct cache_entry *entry)
 {
-	json_object_set_new(entry->metadata, "reserved", json_true());
+	json_object_set_new(entry->heddle_metadata, "reserved", json_true());
 }
 
 struct host_paths cache_entry_with_docker_env(const struct host_paths *env,
 					      const struct cache_entry *entry)
 {
-	const json_t *metadata = entry->metadata;
+	const json_t *metadata = entry->heddle_metadata;
 	struct host_paths copy = *env;
 
-	copy.plugin_env.container_ifname = json_string_value(json_object_get(metadata, "inside"));
+	copy.plugin_env.ifname_given_by_dockerd =
+		json_string_value(json_object_get(metadata, "inside"));
 	copy.plugin_env.engine_container_id =
 		json_string_value(json_object_get(metadata, "container"));
-	copy.plugin_env.ports_reserved = cache_entry_has_ports_reserved(entry);
+	copy.plugin_env.ports_reserved_by_dockerd = cache_entry_has_ports_reserved(entry);
 
 	return copy;
 }
 
 bool cache_entry_is_engine_owned(const struct cache_entry *entry)
 {
-	return entry->result &&
-	       (!entry->metadata || json_is_true(json_object_get(entry->metadata, "engine")));
+	return entry->result && (!entry->heddle_metadata ||
+				 json_is_true(json_object_get(entry->heddle_metadata, "engine")));
 }
 
 bool cache_entry_is_uncached(const struct cache_entry *entry)
 {
-	return entry->mtime == 0 && !entry->conf && !entry->result;
+	return entry->mtime == 0 && !entry->add_conflist && !entry->result;
 }
 
 const char *cache_entry_member_id(const struct cache_entry *entry)
 {
-	return json_string_value(json_object_get(entry->metadata, "member"));
+	return json_string_value(json_object_get(entry->heddle_metadata, "member"));
 }
 
 const char *cache_entry_engine_program(const struct cache_entry *entry)
@@ -269,7 +270,7 @@ const char *cache_entry_engine_program(const struct cache_entry *entry)
 	const char *file = strrchr(cache_entry_netns(entry), '/');
 
 	for (size_t i = 0; i < ARRAY_SIZE(programs); i++)
-		if (strcmp(json_text(entry->metadata, "program"), programs[i]) == 0)
+		if (strcmp(json_text(entry->heddle_metadata, "program"), programs[i]) == 0)
 			return programs[i];
 	if (cache_entry_is_docker_endpoint(entry))
 		return "docker";
@@ -282,24 +283,24 @@ const char *cache_entry_engine_program(const struct cache_entry *entry)
 
 uid_t cache_entry_owner_uid(const struct cache_entry *entry)
 {
-	return (uid_t)json_integer_value(json_object_get(entry->metadata, "user"));
+	return (uid_t)json_integer_value(json_object_get(entry->heddle_metadata, "user"));
 }
 
 int cache_entry_nsid(const struct cache_entry *entry)
 {
-	return (int)json_integer_value(json_object_get(entry->metadata, "number"));
+	return (int)json_integer_value(json_object_get(entry->heddle_metadata, "number"));
 }
 
 time_t cache_entry_attach_time(const struct cache_entry *entry)
 {
-	const json_t *attached = json_object_get(entry->metadata, "attached");
+	const json_t *attached = json_object_get(entry->heddle_metadata, "attached");
 
 	return json_is_integer(attached) ? (time_t)json_integer_value(attached) : entry->mtime;
 }
 
 bool cache_entry_is_rebuilt(const struct cache_entry *entry)
 {
-	const json_t *attached = json_object_get(entry->metadata, "attached");
+	const json_t *attached = json_object_get(entry->heddle_metadata, "attached");
 
 	return json_is_integer(attached) && json_integer_value(attached) == 0;
 }
@@ -346,11 +347,11 @@ void cache_add_copy(struct cache *c, const struct cache_entry *entry)
 		.container_id = xstrdup(entry->container_id),
 		.ifname = xstrdup(entry->ifname),
 		.netns_path = xstrdup(entry->netns_path),
-		.conf = json_incref(entry->conf),
+		.add_conflist = json_incref(entry->add_conflist),
 		.cni_args = json_incref(entry->cni_args),
 		.capability_args = json_incref(entry->capability_args),
 		.result = json_incref(entry->result),
-		.metadata = json_incref(entry->metadata),
+		.heddle_metadata = json_incref(entry->heddle_metadata),
 		.mtime = entry->mtime,
 	};
 }
@@ -414,8 +415,10 @@ static int cache_read_json(int dir, const char *name, json_t **ret, time_t *ret_
  */
 static void refresh_rootless_netns_path(struct cache_entry *entry)
 {
-	const ino_t inode = (ino_t)json_integer_value(json_object_get(entry->metadata, "netns"));
-	const json_int_t cookie = json_integer_value(json_object_get(entry->metadata, "cookie"));
+	const ino_t inode =
+		(ino_t)json_integer_value(json_object_get(entry->heddle_metadata, "netns"));
+	const json_int_t cookie =
+		json_integer_value(json_object_get(entry->heddle_metadata, "cookie"));
 	const char *path = netns_path_find(inode, (uint64_t)cookie);
 	json_t *iface;
 	size_t i;
@@ -455,13 +458,13 @@ static int cache_read_entry(int dir, const char *name, json_t *decoded_configs,
 	entry.cni_args = get_json_member_of_type(doc, "cniArgs", JSON_ARRAY);
 	entry.capability_args = get_json_member_of_type(doc, "capabilityArgs", JSON_OBJECT);
 	entry.result = get_json_member_of_type(doc, "result", JSON_OBJECT);
-	entry.metadata = get_json_member_of_type(doc, "heddle", JSON_OBJECT);
+	entry.heddle_metadata = get_json_member_of_type(doc, "heddle", JSON_OBJECT);
 	config = json_string_value(json_object_get(doc, "config"));
-	entry.conf = config ? json_incref(json_object_get(decoded_configs, config)) : NULL;
-	if (config && !entry.conf && base64_decode(config, &bytes, &len) == 0 &&
-	    jn_parse(bytes, len, &entry.conf, NULL) == 0) {
-		config_keys_normalize(entry.conf);
-		(void)json_object_set(decoded_configs, config, entry.conf);
+	entry.add_conflist = config ? json_incref(json_object_get(decoded_configs, config)) : NULL;
+	if (config && !entry.add_conflist && base64_decode(config, &bytes, &len) == 0 &&
+	    jn_parse(bytes, len, &entry.add_conflist, NULL) == 0) {
+		config_keys_normalize(entry.add_conflist);
+		(void)json_object_set(decoded_configs, config, entry.add_conflist);
 	}
 
 	own_name = cache_file_name(&entry);
@@ -655,7 +658,7 @@ int cache_load_attachment(const struct host_paths *env, const char *network, con
 			  const char *ifname, struct cache_entry *ret, struct err *e)
 {
 	AUTO(cache_clear) struct cache pods = { 0 };
-	int failed, r = cache_load_file(env, network, container, ifname, ret, e);
+	int cri_dockerd_result, r = cache_load_file(env, network, container, ifname, ret, e);
 
 	if (r > 0 && (!cache_entry_matches_filter(ret, network, container) ||
 		      strcmp(ret->ifname, ifname) != 0)) {
@@ -664,7 +667,7 @@ int cache_load_attachment(const struct host_paths *env, const char *network, con
 	}
 	if (r < 0 || (r > 0 && !cache_entry_is_rebuilt(ret)))
 		return r;
-	failed = add_cri_dockerd_entries(env, network, container, SIZE_MAX, &pods, e);
+	cri_dockerd_result = add_cri_dockerd_entries(env, network, container, SIZE_MAX, &pods, e);
 	for (size_t i = 0; i < pods.count; i++) {
 		if (strcmp(pods.entries[i].ifname, ifname) != 0)
 			continue;
@@ -675,7 +678,7 @@ int cache_load_attachment(const struct host_paths *env, const char *network, con
 		return 1;
 	}
 
-	return r > 0 ? r : failed;
+	return r > 0 ? r : cri_dockerd_result;
 }
 
 int cache_check_name_collision(const struct host_paths *env, const char *network,
@@ -795,7 +798,7 @@ int cache_try_lock_container(const struct host_paths *env, int *fd, const char *
 int cache_write_attachment(const struct host_paths *env, const struct cache_entry *entry,
 			   struct err *e)
 {
-	AUTO_FREE char *conf = json_dumps(entry->conf, JSON_COMPACT);
+	AUTO_FREE char *conf = json_dumps(entry->add_conflist, JSON_COMPACT);
 	AUTO_FREE char *config = conf ? base64_encode(conf, strlen(conf)) : NULL;
 	AUTO_FREE char *name = cache_file_name(entry);
 	const char *netns = entry->netns_path && *entry->netns_path ? entry->netns_path : NULL;
@@ -814,7 +817,7 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 			"containerId", entry->container_id, "config", config, "ifName",
 			entry->ifname, "networkName", entry->network, "netns", netns, "cniArgs",
 			entry->cni_args, "capabilityArgs", entry->capability_args, "result",
-			entry->result, "heddle", entry->metadata);
+			entry->result, "heddle", entry->heddle_metadata);
 	if (!doc)
 		return err_msg(e, EINVAL, "cannot cache the attachment %s: a string is not UTF-8",
 			       name);

@@ -32,11 +32,11 @@ struct owner;
 struct cache_entry {
 	char *network, *container_id, *ifname;
 	char *netns_path;	 /* path, "" if unknown */
-	json_t *conf;		 /* the ADD's conflist, shared between entries; NULL: unreadable */
+	json_t *add_conflist;	 /* the ADD's conflist, shared between entries; NULL: unreadable */
 	json_t *cni_args;	 /* [[key, value], ...], NULL: none */
 	json_t *capability_args; /* NULL: none */
 	json_t *result;		 /* as the last plugin gave it */
-	json_t *metadata;	 /* heddle's metadata, NULL: written by an engine */
+	json_t *heddle_metadata; /* heddle's metadata, NULL: written by an engine */
 	time_t mtime;		 /* mtime of its file */
 };
 
@@ -115,7 +115,7 @@ struct host_paths cache_entry_with_docker_env(const struct host_paths *env,
 
 /*
  * Whether dockerd has bound the container's published ports, so that their listeners are no conflict.
- * It is "reserved" in heddle's metadata, and reaches the plugins as plugin_env.ports_reserved.
+ * It is "reserved" in heddle's metadata, and reaches the plugins as plugin_env.ports_reserved_by_dockerd.
  */
 bool cache_entry_has_ports_reserved(const struct cache_entry *entry);
 void cache_entry_set_ports_reserved(struct cache_entry *entry);
@@ -154,8 +154,9 @@ int cache_entry_nsid(const struct cache_entry *entry);
  * Return: owned by the caller, or NULL.
  */
 json_t *cache_make_metadata(const char *name, int netns, struct err *e);
-/* The same, without entering the namespace if the kernel tells its cookie by @socket, which was made there. */
-json_t *cache_make_metadata_by_socket(const char *name, int netns, int socket, struct err *e);
+/* The same, without entering the namespace if the kernel tells its cookie by @socket_in_netns, which was made there. */
+json_t *cache_make_metadata_by_socket(const char *name, int netns, int socket_in_netns,
+				      struct err *e);
 
 /*
  * When it was attached; 0: unknown.  For an engine's entry this is the file's mtime.  heddle's

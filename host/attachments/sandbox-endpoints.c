@@ -38,7 +38,7 @@ bool sandbox_is_gone(const char *path)
 static void add_if_in_sandbox(const char *path, struct docker_endpoint *endpoint,
 			      struct docker_endpoint_list *list)
 {
-	if (endpoint && strcmp(endpoint->sandbox, path) == 0)
+	if (endpoint && strcmp(endpoint->sandbox_key, path) == 0)
 		docker_endpoint_list_add(list, endpoint);
 	else
 		docker_endpoint_freep(&endpoint);

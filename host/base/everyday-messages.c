@@ -24,8 +24,8 @@
  */
 static const struct rewording {
 	const char *pattern; /* a POSIX extended regular expression */
-	const char *cause, *step;
-	bool is_step_for_scripts;
+	const char *cause, *next_step;
+	bool prints_step_without_tty;
 } rewordings[] = {
 	{ "^heddle: warning: Docker created network " NAME ", and docker network inspect",
 	  "this change is lost when Docker recreates {1}",
@@ -155,8 +155,8 @@ bool everyday_message_find(const char *message, struct everyday_message *ret)
 		if (!matches)
 			continue;
 		ret->cause = fill_placeholders(row->cause, message, groups);
-		ret->next_step = fill_placeholders(row->step, message, groups);
-		ret->is_step_for_scripts = row->is_step_for_scripts;
+		ret->next_step = fill_placeholders(row->next_step, message, groups);
+		ret->prints_step_without_tty = row->prints_step_without_tty;
 		return true;
 	}
 

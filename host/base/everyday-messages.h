@@ -12,7 +12,7 @@
 
 struct everyday_message {
 	char *cause, *next_step; /* owned */
-	bool is_step_for_scripts; /* the original text misleads, so @next_step follows it in a pipe too */
+	bool prints_step_without_tty; /* the original text misleads, so @next_step follows it in a pipe too */
 };
 
 /**

@@ -183,15 +183,15 @@ void message_print(const char *prefix, const char *text, const char *details)
 	AUTO(everyday_message_clear) struct everyday_message reworded = { 0 };
 	AUTO_FREE char *lead = xasprintf("%s: ", prefix);
 	AUTO_FREE char *whole = xasprintf("%s%s%s%s", lead, text, *details ? "; " : "", details);
-	const bool is_everyday = everyday_message_find(whole, &reworded);
+	const bool is_reworded = everyday_message_find(whole, &reworded);
 
 	if (is_layout_disabled || !isatty(STDERR_FILENO)) {
 		escape_print_line(stderr, "%s%s", lead, text);
 		if (*details)
 			escape_print_line(stderr, "%s%s", lead, details);
-		if (reworded.is_step_for_scripts)
+		if (reworded.prints_step_without_tty)
 			escape_print_line(stderr, "%s%s", lead, reworded.next_step);
-	} else if (is_everyday) {
+	} else if (is_reworded) {
 		print_split(lead, reworded.cause);
 		print_next_step(reworded.next_step);
 	} else {

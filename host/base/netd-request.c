@@ -32,7 +32,7 @@ int netd_request_send(const struct host_paths *env, const char *method, json_t *
 	return netd_call(netd, method, owned, timeout_ms, ret, e);
 }
 
-int netd_list_rows(const struct host_paths *env, const char *method, const char *member,
+int netd_list_rows(const struct host_paths *env, const char *method, const char *array_key,
 		   json_t *(*row_of)(const json_t *item), json_t **ret, struct err *e)
 {
 	AUTO_JSON json_t *response = NULL;
@@ -43,7 +43,7 @@ int netd_list_rows(const struct host_paths *env, const char *method, const char 
 
 	if (r < 0)
 		return r;
-	json_array_foreach(json_object_get(response, member), i, item) {
+	json_array_foreach(json_object_get(response, array_key), i, item) {
 		(void)json_array_append_new(rows, row_of(item));
 	}
 	*ret = MOVE_PTR(rows);

@@ -21,13 +21,13 @@ int netd_request_send(const struct host_paths *env, const char *method, json_t *
 
 /**
  * netd_list_rows() - call a list method and convert the result into table rows
- * @member: the key of the array in the response
+ * @array_key: the key of the array in the response
  * @row_of: returns a new row for an item
  * @ret: owned by the caller
  *
  * Return: as netd_request_send().
  */
-int netd_list_rows(const struct host_paths *env, const char *method, const char *member,
+int netd_list_rows(const struct host_paths *env, const char *method, const char *array_key,
 		   json_t *(*row_of)(const json_t *item), json_t **ret, struct err *e);
 
 #define NETD_REQUEST_MS 10000 /* timeout of requests that involve no other node */

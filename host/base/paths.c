@@ -146,7 +146,7 @@ void host_paths_init(struct host_paths *ret)
 
 	*ret = (struct host_paths){
 		.conf_dir = getenv_or("NETCONFPATH", DEFAULT_CNI_CONF_DIR),
-		.podman_dir = default_podman_dir(),
+		.podman_network_dir = default_podman_dir(),
 		.is_default_podman_dir = true,
 		.state_dir = DEFAULT_HEDDLE_STATE_DIR,
 		.cache_dir = DEFAULT_CNI_CACHE_DIR,

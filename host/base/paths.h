@@ -20,9 +20,9 @@
 
 /* Paths and global options. All strings are borrowed. */
 struct host_paths {
-	const char *conf_dir;	/* networks: --cni-conf-dir */
-	const char *podman_dir; /* Podman's own networks: --podman-conf-dir; NULL: none */
-	/* podman_dir is the default, which Podman's files may override */
+	const char *conf_dir;		/* networks: --cni-conf-dir */
+	const char *podman_network_dir; /* Podman's own networks: --podman-conf-dir; NULL: none */
+	/* podman_network_dir is the default, which Podman's files may override */
 	bool is_default_podman_dir;
 	const char *state_dir;	     /* ours: --state-dir */
 	const char *cache_dir;	     /* libcni's cache; only results/ is used */

@@ -57,7 +57,7 @@ static void read_upstream_rules(struct nl *nft, struct upstream_rules *ret)
 		(void)iptables_list_table(v6 ? AF_INET6 : AF_INET, "filter", &ret->filter[v6],
 					  NULL);
 		ret->has_nft_ports |= nft_get_chain(nft, &chain, &state, NULL) > 0 &&
-				      state.n_rules > 0;
+				      state.n_rules_and_jumps > 0;
 	}
 }
 
@@ -99,7 +99,7 @@ static bool has_elements_from_repair(const struct host_paths *env,
 				     const struct upstream_rules *rules,
 				     const struct inventory_endpoint *ep)
 {
-	const json_t *plugins = json_object_get(ep->cache_entry->conf, "plugins"), *plugin;
+	const json_t *plugins = json_object_get(ep->cache_entry->add_conflist, "plugins"), *plugin;
 	size_t i;
 
 	if (json_array_size(ep->ports) > 0) {
@@ -115,7 +115,7 @@ static bool has_elements_from_repair(const struct host_paths *env,
 			return true;
 
 	/* A config of one plugin has no chained ones. */
-	return ep->cache_entry->conf && !plugins;
+	return ep->cache_entry->add_conflist && !plugins;
 }
 
 /* ---- one attachment -------------------------------------------------------- */
@@ -124,8 +124,8 @@ static void record_chained_add(const struct cache_entry *entry, const struct own
 {
 	AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
 	const struct cni_request rq = { .container_id = entry->container_id,
-					.orig_ifname = entry->ifname,
-					.netns = cache_entry_netns(entry),
+					.ifname_at_add = entry->ifname,
+					.netns_path = cache_entry_netns(entry),
 					.netns_fd = netns,
 					.owner = *owner };
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
@@ -139,7 +139,8 @@ static int remove_elements_and_rules(struct nl *nft, const struct upstream_rules
 				     struct inventory_endpoint *ep, const struct owner *owner,
 				     struct err *e)
 {
-	const struct gc gc = { .network = ep->network, .only_container = ep->container_id };
+	const struct gc gc = { .network = ep->network,
+			       .only_garbage_container_id = ep->container_id };
 	int r = owned_elements_release(nft, &ep->nft_elements, element_filter_by_owner(owner), e);
 
 	if (r >= 0 && has_commented_rule(rules->filter, "", ep))
@@ -171,7 +172,7 @@ static int reconcile_endpoint(const struct host_paths *env, struct nl *nft,
 	if (!dry_run) {
 		r = remove_elements_and_rules(nft, rules, ep, &owner, e);
 		if (r < 0)
-			return err_wrap(e, r, "remove heddle's rules for %s", ep->name);
+			return err_wrap(e, r, "remove heddle's rules for %s", ep->display_name);
 	}
 	return 1;
 }

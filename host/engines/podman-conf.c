@@ -34,14 +34,14 @@ static int compare_drop_ins(const void *a, const void *b)
 }
 
 /* Adds the system's drop-in files.  Podman 6 reads four directories; earlier versions, fewer. */
-static void add_drop_ins(glob_t *files, const char *root)
+static void add_drop_ins(glob_t *files, const char *root_dir_prefix)
 {
 	const size_t first = files->gl_pathc;
 	AUTO_FREE char *pattern =
 		xasprintf("/{usr/share,etc}/containers/containers{,.%s}.conf.d/*.conf",
-			  !*root && host_is_rootless() ? "rootless" : "rootful");
+			  !*root_dir_prefix && host_is_rootless() ? "rootless" : "rootful");
 
-	add_files(files, root, pattern);
+	add_files(files, root_dir_prefix, pattern);
 	if (files->gl_pathc > first)
 		qsort(files->gl_pathv + first, files->gl_pathc - first, sizeof(char *),
 		      compare_drop_ins);
@@ -57,19 +57,19 @@ char *podman_conf_format_user_path(const char *name)
 	return xasprintf("%s/.config/containers/%s", getenv("HOME") ?: "", name);
 }
 
-void podman_conf_list_files(const char *root, glob_t *ret)
+void podman_conf_list_files(const char *root_dir_prefix, glob_t *ret)
 {
-	const char *only_file = *root ? NULL : getenv("CONTAINERS_CONF");
-	const char *override_file = *root ? NULL : getenv("CONTAINERS_CONF_OVERRIDE");
+	const char *only_file = *root_dir_prefix ? NULL : getenv("CONTAINERS_CONF");
+	const char *override_file = *root_dir_prefix ? NULL : getenv("CONTAINERS_CONF_OVERRIDE");
 	AUTO_FREE char *user_file = podman_conf_format_user_path("containers.conf");
 
 	if (only_file && *only_file) {
 		add_files(ret, only_file, "");
 	} else {
-		add_files(ret, root, "/usr/share/containers/containers.conf");
-		add_files(ret, root, "/etc/containers/containers.conf");
-		add_drop_ins(ret, root);
-		if (!*root) {
+		add_files(ret, root_dir_prefix, "/usr/share/containers/containers.conf");
+		add_files(ret, root_dir_prefix, "/etc/containers/containers.conf");
+		add_drop_ins(ret, root_dir_prefix);
+		if (!*root_dir_prefix) {
 			add_files(ret, user_file, "");
 			add_files(ret, user_file, ".d/*.conf");
 		}

@@ -15,10 +15,10 @@ char *podman_conf_format_user_path(const char *name);
 
 /**
  * podman_conf_list_files() - this user's containers.conf and its drop-ins, in the order in which Podman reads them
- * @root:	"" or the directory that /etc is in
+ * @root_dir_prefix:	"" or the directory that /etc is in
  * @ret:	zeroed at first; free it with globfree()
  */
-void podman_conf_list_files(const char *root, glob_t *ret);
+void podman_conf_list_files(const char *root_dir_prefix, glob_t *ret);
 
 /* Return: as it is written, owned by the caller; NULL if the TOML file @path is unreadable or lacks @key. */
 char *podman_conf_read_value(const char *path, const struct toml_key *key);

@@ -189,11 +189,11 @@ bool podman_network_dir_update(struct host_paths *env, enum podman_backend backe
 	AUTO_FREE char *dir = env->is_default_podman_dir ? find_configured_dir(backend) : NULL;
 
 	if (!dir || *dir != '/' || strlen(dir) >= sizeof(path) ||
-	    is_same_dir(dir, env->podman_dir) || is_same_dir(dir, env->conf_dir) ||
+	    is_same_dir(dir, env->podman_network_dir) || is_same_dir(dir, env->conf_dir) ||
 	    is_same_dir(dir, DEFAULT_CNI_CONF_DIR))
 		return false;
 	snprintf(path, sizeof(path), "%s", dir);
-	env->podman_dir = path;
+	env->podman_network_dir = path;
 	env->is_default_podman_dir = false;
 
 	return true;

@@ -75,38 +75,40 @@ static int remove_tagged_resources(struct inventory_endpoint *ep, struct err *e)
 						.owner = &owner };
 	const json_t *resource;
 	struct link link;
-	struct err next;
-	bool is_unused;
+	struct err step_error;
+	bool may_release_leases;
 	int r, n_released;
 	size_t i;
 
 	/* With a truncated tag, only the key is known. */
-	memcpy(owner.tag, ep->owner_key, OWNER_KEY_LEN);
-	attach_record_remove(ep->owner_key);
+	memcpy(owner.tag, ep->owner_tag_key, OWNER_KEY_LEN);
+	attach_record_remove(ep->owner_tag_key);
 	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)
 		return r;
-	json_array_foreach(ep->resources, i, resource)
+	json_array_foreach(ep->host_resources, i, resource)
 		if (strcmp(json_text(resource, "kind"), "interface") == 0 &&
 		    link_get(route_nl, json_text(resource, "name"), &link, NULL) == 0 &&
 		    owner_tag_matches(&owner, link.alias, strlen(link.alias)))
-			r = err_keep_first(r, e, link_del_async(route_nl, link.index, &next),
-					   &next);
+			r = err_keep_first(r, e, link_del_async(route_nl, link.index, &step_error),
+					   &step_error);
 	if (ep->nft_elements.count > 0) {
-		n_released = nl_open(NETLINK_NETFILTER, &nft, &next);
+		n_released = nl_open(NETLINK_NETFILTER, &nft, &step_error);
 		if (n_released == 0)
 			n_released = owned_elements_release(nft, &ep->nft_elements,
-							    element_filter_by_owner(&owner), &next);
-		r = err_keep_first(r, e, n_released < 0 ? n_released : 0, &next);
+							    element_filter_by_owner(&owner),
+							    &step_error);
+		r = err_keep_first(r, e, n_released < 0 ? n_released : 0, &step_error);
 	}
-	is_unused = r >= 0;
+	may_release_leases = r >= 0;
 	if (*ep->container_id && *ep->ifname) {
 		owner_init_attachment_tags(&owner, ep->network, ep->container_id, ep->ifname);
-		r = err_keep_first(r, e, tuning_backup_remove(&backup, &next), &next);
+		r = err_keep_first(r, e, tuning_backup_remove(&backup, &step_error), &step_error);
 	}
-	json_array_foreach(ep->resources, i, resource)
-		if (is_unused && strcmp(json_text(resource, "kind"), "lease") == 0)
-			r = err_keep_first(r, e, release_stale_lease(ep, resource, &next), &next);
+	json_array_foreach(ep->host_resources, i, resource)
+		if (may_release_leases && strcmp(json_text(resource, "kind"), "lease") == 0)
+			r = err_keep_first(r, e, release_stale_lease(ep, resource, &step_error),
+					   &step_error);
 
 	return r;
 }
@@ -152,12 +154,12 @@ static int remove_dead_attachment(struct gc_context *c, struct inventory_endpoin
 
 	if (*ep->container_id)
 		r = cache_try_lock_container(c->env, &container_lock_fd, ep->container_id, e);
-	if (r <= 0 || !lock_attachment(ep->owner_key, &attachment_lock) ||
+	if (r <= 0 || !lock_attachment(ep->owner_tag_key, &attachment_lock) ||
 	    !inventory_confirm_endpoint_gone(c->env, c->inventory, ep))
 		return r < 0 ? r : 0;
-	call_env.plugin_env.caller_holds_lock = true;
+	call_env.plugin_env.caller_locked_attachment = true;
 	if (*ep->container_id && *ep->ifname &&
-	    ((ep->cache_entry && ep->cache_entry->conf) ||
+	    ((ep->cache_entry && ep->cache_entry->add_conflist) ||
 	     (net && net->conflist && (ep->cache_entry || net->origin != NETWORK_FOREIGN)))) {
 		r = plugin_chain_run_del(&call_env, net, &a, e);
 	} else {
@@ -175,15 +177,15 @@ static int remove_dead_attachments(struct gc_context *c,
 				   struct inventory_endpoint *const *endpoints, size_t n,
 				   struct err *e)
 {
-	struct err next;
+	struct err step_error;
 	int r = 0, removed;
 
 	for (size_t i = 0; i < n; i++) {
 		if (endpoints[i]->state != INVENTORY_GONE)
 			continue;
-		removed = remove_dead_attachment(c, endpoints[i], &next);
-		endpoints[i]->is_removed = removed > 0;
-		r = err_keep_first(r, e, removed < 0 ? removed : 0, &next);
+		removed = remove_dead_attachment(c, endpoints[i], &step_error);
+		endpoints[i]->is_removed_by_gc = removed > 0;
+		r = err_keep_first(r, e, removed < 0 ? removed : 0, &step_error);
 		if (c->progress)
 			progress_bar_step(c->progress);
 	}
@@ -213,14 +215,14 @@ static void remove_dead_attach_records(const struct attachment_inventory *inv)
 static int prune_shared_nft_state(struct err *e)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
-	struct err next;
+	struct err step_error;
 	int r = nl_open(NETLINK_NETFILTER, &nl, e);
 
 	if (r < 0)
 		return r;
 	r = forward_policy_prune_unused(nl, e);
-	r = err_keep_first(r, e, allow_bridge_prune(nl, &next), &next);
-	r = err_keep_first(r, e, port_conditions_prune_chains(nl, NULL, &next), &next);
+	r = err_keep_first(r, e, allow_bridge_prune(nl, &step_error), &step_error);
+	r = err_keep_first(r, e, port_conditions_prune_chains(nl, NULL, &step_error), &step_error);
 
 	return r < 0 ? r : 0;
 }
@@ -236,10 +238,10 @@ static bool is_heddle_plugin_type(const struct host_paths *env, const char *type
 
 /*
  * Whether a network's plugins may create objects without an owner tag.  Networks of other engines
- * are left to those engines.  @is_heddle: set if all plugins are heddle's
+ * are left to those engines.  @all_plugins_are_heddle: set if all plugins are heddle's
  */
 static bool needs_plugin_gc(const struct host_paths *env, const struct network *net,
-			    bool *is_heddle)
+			    bool *all_plugins_are_heddle)
 {
 	static const char tagging_plugins[] =
 		" bridge ptp macvlan portmap firewall tuning bandwidth sbr "
@@ -248,23 +250,26 @@ static bool needs_plugin_gc(const struct host_paths *env, const struct network *
 	const json_t *plugin;
 	size_t i;
 
-	*is_heddle = true;
+	*all_plugins_are_heddle = true;
 	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin) {
 		const char *type = json_text(plugin, "type");
 		const char *ipam = json_text(json_object_get(plugin, "ipam"), "type");
 
-		*is_heddle = *is_heddle && is_heddle_plugin_type(env, type);
+		*all_plugins_are_heddle = *all_plugins_are_heddle &&
+					  is_heddle_plugin_type(env, type);
 		is_tagged = is_tagged && word_in_list(tagging_plugins, type) &&
 			    (!*ipam || (word_in_list(" host-local static ", ipam) &&
 					is_heddle_plugin_type(env, ipam)));
 	}
 
-	return net->conflist && net->origin != NETWORK_FOREIGN && !(*is_heddle && is_tagged);
+	return net->conflist && net->origin != NETWORK_FOREIGN &&
+	       !(*all_plugins_are_heddle && is_tagged);
 }
 
 /* Runs CNI GC for @net; the valid attachments are those in @inv that are not gone. */
-static int run_plugin_gc(const struct host_paths *env, const struct network *net, bool is_heddle,
-			 const struct attachment_inventory *inv, struct err *e)
+static int run_plugin_gc(const struct host_paths *env, const struct network *net,
+			 bool all_plugins_are_heddle, const struct attachment_inventory *inv,
+			 struct err *e)
 {
 	AUTO_JSON json_t *valid = json_array();
 	size_t n, i;
@@ -283,7 +288,7 @@ static int run_plugin_gc(const struct host_paths *env, const struct network *net
 				       "network %s: the name of an attachment is not UTF-8",
 				       net->name);
 
-	return plugin_chain_run_gc(env, net, valid, is_heddle, e);
+	return plugin_chain_run_gc(env, net, valid, all_plugins_are_heddle, e);
 }
 
 /* ---- entry points ---------------------------------------------------------- */
@@ -305,8 +310,8 @@ int gc_pause_cni_adds(const struct host_paths *env, struct add_pause *p, struct 
 		p->containers_lock = cache_lock_all_containers(env, e);
 		if (p->containers_lock < 0)
 			return p->containers_lock;
-		p->adds_lock = lock_acquire(CNI_GC_LOCK, 1);
-		if (p->adds_lock != -ETIMEDOUT)
+		p->cni_gc_lock = lock_acquire(CNI_GC_LOCK, 1);
+		if (p->cni_gc_lock != -ETIMEDOUT)
 			return 0;
 		gc_resume_cni_adds(p);
 		(void)poll(NULL, 0, ADDS_POLL_MS);
@@ -317,7 +322,7 @@ int gc_pause_cni_adds(const struct host_paths *env, struct add_pause *p, struct 
 
 void gc_resume_cni_adds(struct add_pause *p)
 {
-	cleanup_fd(&p->adds_lock);
+	cleanup_fd(&p->cni_gc_lock);
 	cleanup_fd(&p->containers_lock);
 	*p = ADD_PAUSE_NONE;
 }
@@ -337,17 +342,17 @@ int gc_all_networks(struct gc_context *c, struct err *e)
 	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
 	AUTO(gc_resume_cni_adds) struct add_pause pause = ADD_PAUSE_NONE;
 	int64_t start_ms, resume_ms = 0; /* ms */
-	bool is_heddle;
-	struct err next;
+	bool all_plugins_are_heddle;
+	struct err step_error;
 	int r = remove_dead_attachments(c, c->inventory->endpoints, c->inventory->n_endpoints, e);
 
 	remove_dead_attach_records(c->inventory);
-	r = err_keep_first(r, e, prune_shared_nft_state(&next), &next);
+	r = err_keep_first(r, e, prune_shared_nft_state(&step_error), &step_error);
 	for (size_t i = 0; i < c->store->n_networks; i++) {
 		const struct network *net = &c->store->networks[i];
 		int list_result = 0;
 
-		if (!needs_plugin_gc(c->env, net, &is_heddle) ||
+		if (!needs_plugin_gc(c->env, net, &all_plugins_are_heddle) ||
 		    (c->only_heddle_networks && net->origin != NETWORK_OURS &&
 		     net->origin != NETWORK_BUILTIN))
 			continue;
@@ -356,16 +361,19 @@ int gc_all_networks(struct gc_context *c, struct err *e)
 			inventory_clear_attachments(&inv);
 		}
 		if (pause.containers_lock < 0) {
-			list_result = gc_pause_cni_adds(c->env, &pause, &next);
+			list_result = gc_pause_cni_adds(c->env, &pause, &step_error);
 			start_ms = clock_ms();
 			if (list_result == 0)
-				list_result =
-					inventory_load_attachments(c->env, c->store, &inv, &next);
+				list_result = inventory_load_attachments(c->env, c->store, &inv,
+									 &step_error);
 			resume_ms = clock_ms() + 2 * (clock_ms() - start_ms);
 		}
 		if (list_result < 0)
-			return err_keep_first(r, e, list_result, &next);
-		r = err_keep_first(r, e, run_plugin_gc(c->env, net, is_heddle, &inv, &next), &next);
+			return err_keep_first(r, e, list_result, &step_error);
+		r = err_keep_first(r, e,
+				   run_plugin_gc(c->env, net, all_plugins_are_heddle, &inv,
+						 &step_error),
+				   &step_error);
 	}
 
 	return r;
@@ -373,14 +381,14 @@ int gc_all_networks(struct gc_context *c, struct err *e)
 
 int gc_remove_dead_attachments(struct gc_context *c, const struct network *net, struct err *e)
 {
-	struct err next;
+	struct err step_error;
 	size_t n;
 	struct inventory_endpoint *const *endpoints =
 		inventory_network_endpoints(c->inventory, net->name, &n);
 	int r = remove_dead_attachments(c, endpoints, n, e);
 
 	if (n > 0)
-		r = err_keep_first(r, e, prune_shared_nft_state(&next), &next);
+		r = err_keep_first(r, e, prune_shared_nft_state(&step_error), &step_error);
 
 	return r;
 }
@@ -389,21 +397,21 @@ int gc_one_network(struct gc_context *c, const struct network *net, struct add_p
 		   struct err *e)
 {
 	AUTO(inventory_clear_attachments) struct attachment_inventory current = { 0 };
-	bool is_heddle;
-	struct err next;
+	bool all_plugins_are_heddle;
+	struct err step_error;
 	int r = gc_remove_dead_attachments(c, net, e), result;
 
-	if (!needs_plugin_gc(c->env, net, &is_heddle))
+	if (!needs_plugin_gc(c->env, net, &all_plugins_are_heddle))
 		return r;
 
 	/* An engine may have started a container since the caller made its list. */
-	pause->adds_lock = lock_acquire(CNI_GC_LOCK, REMOVE_ADDS_WAIT_MS);
-	if (pause->adds_lock == -ETIMEDOUT)
-		result = report_cni_adds_in_progress(REMOVE_ADDS_WAIT_MS, &next);
+	pause->cni_gc_lock = lock_acquire(CNI_GC_LOCK, REMOVE_ADDS_WAIT_MS);
+	if (pause->cni_gc_lock == -ETIMEDOUT)
+		result = report_cni_adds_in_progress(REMOVE_ADDS_WAIT_MS, &step_error);
 	else
-		result = inventory_load_network(c->env, c->store, net->name, &current, &next);
+		result = inventory_load_network(c->env, c->store, net->name, &current, &step_error);
 	if (result == 0)
-		result = run_plugin_gc(c->env, net, is_heddle, &current, &next);
+		result = run_plugin_gc(c->env, net, all_plugins_are_heddle, &current, &step_error);
 
-	return err_keep_first(r, e, result, &next);
+	return err_keep_first(r, e, result, &step_error);
 }

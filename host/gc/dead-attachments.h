@@ -35,7 +35,7 @@ struct gc_context {
 
 /* While these locks are held, no attachment is added by heddle's commands or by its plugins. */
 struct add_pause {
-	int containers_lock, adds_lock;
+	int containers_lock, cni_gc_lock;
 };
 
 #define ADD_PAUSE_NONE ((struct add_pause){ -1, -1 })
@@ -51,7 +51,7 @@ void gc_resume_cni_adds(struct add_pause *p);
 size_t gc_count_dead_attachments(const struct gc_context *c);
 
 /*
- * Collects garbage on all networks, and sets @is_removed of each attachment that it removes.
+ * Collects garbage on all networks, and sets @is_removed_by_gc of each attachment that it removes.
  * Continues after a failure, and reports the first.  Return: 0 or a negative errno.
  */
 int gc_all_networks(struct gc_context *c, struct err *e);

@@ -72,7 +72,7 @@ static int refuse_if_active_endpoints(const struct attachment_inventory *invento
 	for (size_t i = 0; i < n; i++)
 		if (endpoints[i]->state == INVENTORY_ALIVE)
 			text_append(alive, sizeof(alive), ", ", "name:\"%s\" id:\"%.12s\"",
-				    endpoints[i]->name, endpoints[i]->id);
+				    endpoints[i]->display_name, endpoints[i]->id);
 	if (*alive)
 		return err_msg(e, EBUSY, "network %s has active endpoints (%s)", net->name, alive);
 

@@ -134,7 +134,7 @@ static const struct network *find_network_by_source_ip(const struct store *store
 	for (size_t i = 0; i < store->n_networks; i++) {
 		const struct network *net = &store->networks[i];
 
-		if (net->origin == NETWORK_FOREIGN || net->has_adopted_bridge || !net->driver ||
+		if (net->origin == NETWORK_FOREIGN || net->has_preexisting_bridge || !net->driver ||
 		    !network_is_bridge(net))
 			continue;
 		for (size_t k = 0; k < net->n_subnets; k++)
@@ -271,21 +271,22 @@ static int remove_stale_firewall_rule(const struct host_paths *env, const json_t
 				      struct err *e)
 {
 	const struct gc gc = { .network = json_text(item, "network"),
-			       .only_container = json_text(item, "container") };
+			       .only_garbage_container_id = json_text(item, "container") };
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	const char *kind = json_text(item, "kind");
 	char helper[PATH_MAX];
-	struct err next;
+	struct err step_error;
 	int r;
 
 	if (strcmp(kind, RULE) == 0) {
 		r = iptables_run_op(masq_iptables, FIREWALL_GC, &gc, e);
-		r = err_keep_first(r, e, iptables_run_op(dnat_iptables, FIREWALL_GC, &gc, &next),
-				   &next);
+		r = err_keep_first(r, e,
+				   iptables_run_op(dnat_iptables, FIREWALL_GC, &gc, &step_error),
+				   &step_error);
 		r = err_keep_first(r, e,
 				   iptables_run_op(forward_policy_iptables, FIREWALL_GC, &gc,
-						   &next),
-				   &next);
+						   &step_error),
+				   &step_error);
 		return r < 0 ? r : 1;
 	}
 	if (strcmp(kind, SOURCE) != 0)
@@ -347,7 +348,7 @@ static int has_pods_with_policy(const struct host_paths *env, struct err *e)
 	int r = cache_load_attachments(env, NULL, NULL, &c, e);
 
 	for (size_t i = 0; r == 0 && i < c.count; i++)
-		r = conflist_find_plugin(c.entries[i].conf, "policy") &&
+		r = conflist_find_plugin(c.entries[i].add_conflist, "policy") &&
 		    cache_entry_check_liveness(&c.entries[i], NULL, NULL) != LIVENESS_DEAD;
 
 	return r;
@@ -392,25 +393,27 @@ static int find_orphaned_bridges(const struct host_paths *env, const struct stor
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < links.count; i++) {
-		bool used = strcmp(links.list[i].kind, "bridge") != 0 ||
-			    !is_heddle_ifname(links.list[i].name) ||
-			    strcmp(links.list[i].name, "hb-bridge") == 0 || /* predefined */
-			    strncmp(links.list[i].alias, NETD_ALIAS, strlen(NETD_ALIAS)) == 0;
+		bool is_not_orphaned =
+			strcmp(links.list[i].kind, "bridge") != 0 ||
+			!is_heddle_ifname(links.list[i].name) ||
+			strcmp(links.list[i].name, "hb-bridge") == 0 || /* predefined */
+			strncmp(links.list[i].alias, NETD_ALIAS, strlen(NETD_ALIAS)) == 0;
 		AUTO_FREE char *why = NULL;
 		struct bridge_users users;
 
-		for (size_t k = 0; k < store->n_networks && !used; k++)
-			used = store->networks[k].bridge_or_parent &&
-			       strcmp(store->networks[k].bridge_or_parent, links.list[i].name) == 0;
-		used = used || draft_is_host_bridge(env, links.list[i].name);
-		if (!used && bridge_is_in_use(&links, &links.list[i], true, &users))
+		for (size_t k = 0; k < store->n_networks && !is_not_orphaned; k++)
+			is_not_orphaned = store->networks[k].bridge_or_parent &&
+					  strcmp(store->networks[k].bridge_or_parent,
+						 links.list[i].name) == 0;
+		is_not_orphaned = is_not_orphaned || draft_is_host_bridge(env, links.list[i].name);
+		if (!is_not_orphaned && bridge_is_in_use(&links, &links.list[i], true, &users))
 			why = users.n_ports > 0
 				      ? xstrdup("its network is gone, but it has ports: containers "
 						"still use it")
 				      : xasprintf("its network is gone, but the interface %s is "
 						  "stacked on it",
 						  users.upper_ifname);
-		if (!used)
+		if (!is_not_orphaned)
 			(void)json_array_append_new(why ? kept : stale,
 						    json_pack("{s:s, s:s, s:s*}", "kind", "bridge",
 							      "name", links.list[i].name, "why",
@@ -493,28 +496,29 @@ int gc_remove_stale_host_state(const struct host_paths *env, json_t *stale, stru
 		const char *name = json_text(item, "name"), *kind = json_text(item, "kind");
 		AUTO(nl_closep) struct nl *nl = NULL;
 		struct link link;
-		struct err next;
+		struct err step_error;
 		struct bridge_users users;
 		int in_use = 0;
-		int r = remove_stale_firewall_rule(env, item, &next);
+		int r = remove_stale_firewall_rule(env, item, &step_error);
 
 		if (r == 0 && strcmp(kind, "resolv.conf") == 0) {
-			r = resolv_file_remove(name, &next);
+			r = resolv_file_remove(name, &step_error);
 		} else if (r == 0 && strcmp(kind, "table") == 0) {
-			r = remove_network_policy_tables(&next);
+			r = remove_network_policy_tables(&step_error);
 		} else if (r == 0 && strcmp(kind, "interface") == 0) {
-			r = host_access_remove_device(name, &next);
+			r = host_access_remove_device(name, &step_error);
 		} else if (r == 0) {
-			r = nl_open(NETLINK_ROUTE, &nl, &next);
+			r = nl_open(NETLINK_ROUTE, &nl, &step_error);
 			if (r == 0)
-				r = link_get(nl, name, &link, &next);
+				r = link_get(nl, name, &link, &step_error);
 			if (r == 0)
-				r = in_use = bridge_find_users(nl, &link, true, &users, &next);
+				r = in_use =
+					bridge_find_users(nl, &link, true, &users, &step_error);
 			if (r == 0)
-				r = link_del_async(nl, link.index, &next);
+				r = link_del_async(nl, link.index, &step_error);
 		}
 		r = r == -ENODEV ? 0 : r;
-		first_error = err_keep_first(first_error, e, r < 0 ? r : 0, &next);
+		first_error = err_keep_first(first_error, e, r < 0 ? r : 0, &step_error);
 		if (r < 0 || in_use > 0)
 			(void)json_array_remove(stale, i);
 		else

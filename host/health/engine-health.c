@@ -45,7 +45,8 @@ static const json_t *get_health(const json_t *inspect)
 }
 
 /* Whether Podman runs the check of a container that is starting, judging by its log of checks. */
-static bool podman_runs_check(const json_t *inspect, json_t *history, bool has_timers, int64_t now)
+static bool podman_runs_check(const json_t *inspect, json_t *history, bool has_systemd_timers,
+			      int64_t now)
 {
 	const json_t *log = json_object_get(get_health(inspect), "Log");
 	const json_t *last = json_array_get(log, json_array_size(log) - 1);
@@ -55,11 +56,11 @@ static bool podman_runs_check(const json_t *inspect, json_t *history, bool has_t
 		json_sprintf("%s %s", json_text(json_object_get(inspect, "State"), "StartedAt"),
 			     json_text(last, "Start"));
 
-	if (!last && (!has_timers || interval <= 0))
+	if (!last && (!has_systemd_timers || interval <= 0))
 		return false;
 	/* A startup check comes first, and is not logged. */
-	if (has_timers && json_is_object(json_object_get(json_object_get(inspect, "Config"),
-							 "StartupHealthCheck")))
+	if (has_systemd_timers && json_is_object(json_object_get(json_object_get(inspect, "Config"),
+								 "StartupHealthCheck")))
 		return true;
 	if (!json_equal(progress, json_object_get(history, "progress"))) {
 		(void)json_object_set(history, "progress", progress);
@@ -71,8 +72,8 @@ static bool podman_runs_check(const json_t *inspect, json_t *history, bool has_t
 	       (last ? interval : 0) + timeout + CHECK_DELAY_MS;
 }
 
-const char *engine_health_get_status(const json_t *inspect, json_t *history, bool has_timers,
-				     int64_t now)
+const char *engine_health_get_status(const json_t *inspect, json_t *history,
+				     bool has_systemd_timers, int64_t now)
 {
 	const bool is_podman = json_object_get(inspect, "OCIRuntime");
 	const json_t *health = get_health(inspect);
@@ -85,7 +86,7 @@ const char *engine_health_get_status(const json_t *inspect, json_t *history, boo
 	if (strcmp(status, "unhealthy") == 0)
 		return "unhealthy";
 
-	if (!is_podman || podman_runs_check(inspect, history, has_timers, now))
+	if (!is_podman || podman_runs_check(inspect, history, has_systemd_timers, now))
 		return "starting";
 	return "none";
 }
@@ -112,24 +113,24 @@ static json_t *exchange_with_netd(const struct health_reporter *h, json_t *resul
 }
 
 /*
- * Make @h->history_by_id those of @netd_statuses, which is {ID: status in netd}.  Return: the IDs of
+ * Make @h->history_by_container_id those of @netd_statuses, which is {ID: status in netd}.  Return: the IDs of
  * those that are due, as a new array.
  */
 static json_t *select_due_containers(struct health_reporter *h, json_t *netd_statuses,
 				     const char *changed_id)
 {
-	AUTO_JSON json_t *before = MOVE_PTR(h->history_by_id);
+	AUTO_JSON json_t *before = MOVE_PTR(h->history_by_container_id);
 	json_t *ids = json_array(), *status;
 	const char *id;
 
-	h->history_by_id = json_object();
+	h->history_by_container_id = json_object();
 	json_object_foreach(netd_statuses, id, status) {
 		json_t *history;
 
 		if (cni_validate_id(id, "", CNI_E_CONFIG, NULL) < 0)
 			continue;
 		history = json_incref(json_object_get(before, id)) ?: json_object();
-		(void)json_object_set_new(h->history_by_id, id, history);
+		(void)json_object_set_new(h->history_by_container_id, id, history);
 		/* netd has another status if the container or netd has started again. */
 		if (!json_equal(status, json_object_get(history, "status")) ||
 		    clock_ms() >= json_integer_value(json_object_get(history, "due")) ||
@@ -160,7 +161,7 @@ static const json_t *find_container(const json_t *inspections, const char *id)
 static json_t *update_history(const struct health_reporter *h, const json_t *inspections,
 			      const char *id)
 {
-	json_t *history = json_object_get(h->history_by_id, id);
+	json_t *history = json_object_get(h->history_by_container_id, id);
 	const json_t *inspect = find_container(inspections, id);
 	const bool has_failed = !inspect && !(inspections && h->gets_other_engines_ids);
 	const bool had_failed = json_is_true(json_object_get(history, "failed"));
@@ -208,7 +209,7 @@ int health_reporter_run(struct health_reporter *h, const char *changed_id)
 	}
 	if (json_object_size(results) > 0)
 		json_decref(exchange_with_netd(h, results));
-	json_object_foreach(h->history_by_id, id, item)
+	json_object_foreach(h->history_by_container_id, id, item)
 		wait_ms =
 			MIN(wait_ms, json_integer_value(json_object_get(item, "due")) - clock_ms());
 

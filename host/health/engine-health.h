@@ -28,15 +28,15 @@ struct host_paths;
  * engine_health_get_status() - the status of one container
  * @inspect: its entry in the output of `docker inspect` or `podman inspect`; NULL: unreadable
  * @history: an object, at first empty, that the caller keeps for this container
- * @has_timers: whether systemd runs, whose timers start Podman's checks
+ * @has_systemd_timers: whether systemd runs, whose timers start Podman's checks
  * @now: ms of clock_ms()
  *
  * Podman shows a check that nothing runs as "starting" forever.  That is "none" here.
  *
  * Return: a static string.
  */
-const char *engine_health_get_status(const json_t *inspect, json_t *history, bool has_timers,
-				     int64_t now);
+const char *engine_health_get_status(const json_t *inspect, json_t *history,
+				     bool has_systemd_timers, int64_t now);
 
 /* Whether systemd is this host's service manager: @has_timers above. */
 bool engine_health_has_timers(void);
@@ -55,7 +55,7 @@ struct health_reporter {
 	 * response is not inspected again.  Otherwise that counts as a failure.
 	 */
 	bool gets_other_engines_ids;
-	json_t *history_by_id; /* {ID: history}; NULL at first, and the caller releases it */
+	json_t *history_by_container_id; /* {ID: history}; NULL at first, and the caller releases it */
 };
 
 /**

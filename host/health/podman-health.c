@@ -48,14 +48,14 @@ static void run_reporter(const struct host_paths *env, pid_t parent)
 
 	(void)file_watch_open(&files, NULL);
 	while (getppid() == parent) {
-		struct pollfd wait = { .fd = files.fd, .events = POLLIN };
+		struct pollfd wait = { .fd = files.epoll_fd, .events = POLLIN };
 
 		(void)file_watch_add(&files, results, IN_CLOSE_WRITE | IN_MOVED_TO);
 		(void)poll(&wait, 1, health_reporter_run(&reporter, NULL));
 		(void)file_watch_drain(&files);
 	}
 	file_watch_close(&files);
-	json_decref(reporter.history_by_id);
+	json_decref(reporter.history_by_container_id);
 }
 
 /* Return: the child's ID, or 0. */

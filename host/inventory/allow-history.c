@@ -58,7 +58,7 @@ static int compare_flows(const struct allow_log_entry *a, const struct allow_log
 	int r = a->kind - b->kind;
 
 	if (r == 0)
-		r = ip_cmp(&a->address, &b->address);
+		r = ip_cmp(&a->container_ip, &b->container_ip);
 	if (r == 0)
 		r = ip_cmp(&a->peer, &b->peer);
 	if (r == 0)
@@ -77,7 +77,7 @@ static int compare_events(const void *one, const void *other)
 	if (r == 0)
 		r = strcmp(a->container.name, b->container.name);
 	if (r == 0)
-		r = strcmp(a->name, b->name);
+		r = strcmp(a->dns_name, b->dns_name);
 
 	return r;
 }
@@ -85,7 +85,8 @@ static int compare_events(const void *one, const void *other)
 /* The rules change to audit mode a moment after the log has noted that. */
 static bool is_current(const struct reader *reader, const struct allow_log_entry *event)
 {
-	return !event->is_why_probe && event->last_us >= reader->log.header.mode_since_us &&
+	return !event->is_why_probe &&
+	       event->last_seen_us >= reader->log.header.list_mode_since_us &&
 	       (event->verdict != ALLOW_LOG_REFUSED ||
 		reader->unlisted_verdict == ALLOW_LOG_REFUSED);
 }
@@ -102,13 +103,13 @@ static int read_log(struct reader *reader, struct err *e)
 		return 0;
 	if (r < 0)
 		return err_sys(e, -r, "read its log in %s", allow_log_dir());
-	if (h->source.nflog_group && (is_synced || !h->source.heartbeat_us))
-		reader->complete_since_us = h->source.bound_since_us;
+	if (h->logger_state.nflog_group && (is_synced || !h->logger_state.heartbeat_us))
+		reader->complete_since_us = h->logger_state.gapless_since_us;
 	/* The sets fill the gaps of a dead logger. */
 	for (enum allow_log_loss_kind kind = 0; kind < ALLOW_LOSS_NO_LOGGER; kind++) {
 		AUTO_FREE char *text = allow_log_describe_loss(&reader->log, kind);
 
-		if (h->losses[kind].count > 0 && h->losses[kind].last_us >= h->mode_since_us &&
+		if (h->losses[kind].count > 0 && h->losses[kind].last_us >= h->list_mode_since_us &&
 		    h->losses[kind].last_us >= allow_log_oldest())
 			strlist_add(&reader->history->gap_descriptions, text);
 	}
@@ -122,8 +123,8 @@ static bool has_lookup(const struct allow_log_entries *events, const struct look
 {
 	for (size_t i = 0; i < events->count; i++)
 		if (events->items[i].kind == ALLOW_LOG_LOOKUP &&
-		    ip_equal(&events->items[i].address, &record->client) &&
-		    strcmp(events->items[i].name, record->name) == 0)
+		    ip_equal(&events->items[i].container_ip, &record->client) &&
+		    strcmp(events->items[i].dns_name, record->name) == 0)
 			return true;
 
 	return false;
@@ -132,20 +133,21 @@ static bool has_lookup(const struct allow_log_entries *events, const struct look
 static void add_unlogged_lookup(struct reader *reader, const struct lookup_record *record)
 {
 	struct allow_log_entry event = {
-		.last_us = record->time_s * US_PER_S,
+		.last_seen_us = record->time_s * US_PER_S,
 		.kind = ALLOW_LOG_LOOKUP,
-		.address = record->client,
-		.verdict = record->is_unlisted ? reader->unlisted_verdict : ALLOW_LOG_ALLOWED,
+		.container_ip = record->client,
+		.verdict = record->is_not_on_allow_list ? reader->unlisted_verdict
+							: ALLOW_LOG_ALLOWED,
 		.has_dns_answer = record->n_addresses > 0,
-		.n_addresses = record->n_addresses,
+		.n_answer_ips = record->n_addresses,
 	};
 
-	if ((reader->log.fd >= 0 && event.last_us > reader->log.header.created_us) ||
+	if ((reader->log.fd >= 0 && event.last_seen_us > reader->log.header.created_us) ||
 	    has_lookup(&reader->history->events, record))
 		return;
 	snprintf(event.container.name, sizeof(event.container.name), "%s", record->container);
-	snprintf(event.name, sizeof(event.name), "%s", record->name);
-	memcpy(event.addresses, record->addresses, sizeof(event.addresses));
+	snprintf(event.dns_name, sizeof(event.dns_name), "%s", record->name);
+	memcpy(event.answer_ips, record->addresses, sizeof(event.answer_ips));
 	append_event(reader, &event);
 }
 
@@ -159,8 +161,9 @@ static bool has_refusal(const struct reader *reader, const struct allow_log_entr
 		const struct allow_log_entry *other = &reader->history->events.items[i];
 
 		if (compare_flows(other, event) == 0 &&
-		    (is_current(reader, other) || other->last_us >= reader->complete_since_us ||
-		     other->last_us > event->last_us - 2 * US_PER_S))
+		    (is_current(reader, other) ||
+		     other->last_seen_us >= reader->complete_since_us ||
+		     other->last_seen_us > event->last_seen_us - 2 * US_PER_S))
 			return true;
 	}
 
@@ -175,26 +178,27 @@ static int add_unlogged_refusal(const struct nft_elem *elem, void *data)
 	const bool is_egress = reader->direction == ALLOW_EGRESS;
 	struct allow_log_entry event = {
 		/* Up to a second too early. */
-		.last_us = allow_log_now() -
-			   (ALLOW_REFUSED_TIMEOUT_S - (int64_t)elem->expires_s) * US_PER_S,
+		.last_seen_us = allow_log_now() -
+				(ALLOW_REFUSED_TIMEOUT_S - (int64_t)elem->expires_in_s) * US_PER_S,
 		.kind = is_egress ? ALLOW_LOG_EGRESS : ALLOW_LOG_INGRESS,
-		.address.family = reader->family,
+		.container_ip.family = reader->family,
 		.peer.family = reader->family,
 		.verdict = reader->unlisted_verdict,
 		.protocol = *rest,
 		.port = reader->has_port ? (uint16_t)(rest[4] << 8 | rest[5]) : 0,
 	};
 
-	if (event.last_us >= reader->complete_since_us)
+	if (event.last_seen_us >= reader->complete_since_us)
 		return 0;
 	reader->n_elements++;
-	event.last_us += US_PER_S;
-	memcpy(is_egress ? event.address.bytes : event.peer.bytes, elem->key.bytes, size);
-	memcpy(is_egress ? event.peer.bytes : event.address.bytes, elem->key.bytes + size, size);
+	event.last_seen_us += US_PER_S;
+	memcpy(is_egress ? event.container_ip.bytes : event.peer.bytes, elem->key.bytes, size);
+	memcpy(is_egress ? event.peer.bytes : event.container_ip.bytes, elem->key.bytes + size,
+	       size);
 	if (has_refusal(reader, &event))
 		return 0;
 	if (is_egress)
-		snprintf(event.name, sizeof(event.name), "%s",
+		snprintf(event.dns_name, sizeof(event.dns_name), "%s",
 			 lookup_log_find_name(reader->lookups, reader->n_lookups, &event.peer)
 				 ?: "");
 	append_event(reader, &event);
@@ -241,7 +245,7 @@ static const char *find_present_holder(const struct reader *reader,
 	for (size_t i = 0; i < n; i++)
 		for (size_t k = 0; k < endpoints[i]->n_ips; k++)
 			if (ip_equal(&endpoints[i]->ips[k].addr, ip))
-				return endpoints[i]->name;
+				return endpoints[i]->display_name;
 	for (size_t i = 0; i < reader->n_lookups; i++)
 		if (ip_equal(&reader->lookups[i].client, ip))
 			return reader->lookups[i].container;
@@ -283,7 +287,8 @@ int allow_history_read(struct nl *nft, const struct network *net,
 
 		if (!*event.container.name)
 			snprintf(event.container.name, sizeof(event.container.name), "%s",
-				 find_present_holder(&reader, inventory, &event.address, address));
+				 find_present_holder(&reader, inventory, &event.container_ip,
+						     address));
 		if (is_current(&reader, &event))
 			ret->events.items[kept++] = event;
 	}

@@ -196,20 +196,20 @@ static bool has_led_to(const struct report *report, const struct allow_log_entry
 {
 	return is_same_container(lookup, connection) &&
 	       (allow_log_has_address(lookup, &connection->peer) ||
-		has_had_address(report, lookup->name, &connection->peer));
+		has_had_address(report, lookup->dns_name, &connection->peer));
 }
 
 /* Return: the name by which the container knew the peer, if it is fit for a list; or NULL. */
 static const char *find_peer_name(const struct report *report, const struct allow_log_entry *event)
 {
 	const struct allow_log_entry *lookup = NULL;
-	const char *name = event->name;
+	const char *name = event->dns_name;
 	struct allow_entry entry;
 
 	while (!*name && event->kind == ALLOW_LOG_EGRESS &&
 	       next_event(report, ALLOW_LOG_LOOKUP, &lookup))
 		if (has_led_to(report, lookup, event))
-			name = lookup->name;
+			name = lookup->dns_name;
 
 	return parse_plain_name(name, &entry) ? name : NULL;
 }
@@ -303,7 +303,7 @@ static void suggest_ports_of_connections(struct report *report,
 		if (!has_led_to(report, lookup, event))
 			continue;
 		f = make_flow(report, event);
-		flow_entry = allow_suggest_entry(&f, lookup->name);
+		flow_entry = allow_suggest_entry(&f, lookup->dns_name);
 		if (!flow_entry.protocol ||
 		    (allow_list_resolves_all(&report->list) &&
 		     (flow_entry.kind != ALLOW_NAME || allow_list_permits(&report->list, &f))))
@@ -318,8 +318,8 @@ static void suggest_ports_of_connections(struct report *report,
 static void suggest_ports_of_list(struct report *report, const struct allow_log_entry *lookup,
 				  struct allow_entry *entry)
 {
-	for (size_t i = 0; i < lookup->n_addresses; i++) {
-		struct allow_flow f = { .peer = lookup->addresses[i] };
+	for (size_t i = 0; i < lookup->n_answer_ips; i++) {
+		struct allow_flow f = { .peer = lookup->answer_ips[i] };
 
 		allow_flow_locate(report->route_nl, &f, false);
 		for (size_t k = 0; k < report->list.count; k++) {
@@ -345,14 +345,14 @@ static bool is_needed(const struct report *report, const struct allow_log_entry 
 {
 	struct ip_addr ip;
 
-	if (dns_parse_reverse_name(lookup->name, &ip))
+	if (dns_parse_reverse_name(lookup->dns_name, &ip))
 		return false;
 	if (lookup->verdict != ALLOW_LOG_REFUSED)
 		return lookup->has_dns_answer;
 	for (const struct allow_log_entry *event = NULL;
 	     next_event(report, ALLOW_LOG_LOOKUP, &event);)
 		if (event->verdict == ALLOW_LOG_AUDITED && !event->has_dns_answer &&
-		    strcmp(event->name, lookup->name) == 0)
+		    strcmp(event->dns_name, lookup->dns_name) == 0)
 			return false;
 
 	return !search_twins_match(&report->search_domains, &report->history.events, lookup);
@@ -364,15 +364,15 @@ static void add_lookup(struct report *report, const struct allow_log_entry *look
 						   report->n_by_connections };
 	struct allow_entry entry;
 
-	if (!parse_plain_name(lookup->name, &entry) ||
-	    has_name(&by_connections, lookup->name, NULL) || !is_needed(report, lookup))
+	if (!parse_plain_name(lookup->dns_name, &entry) ||
+	    has_name(&by_connections, lookup->dns_name, NULL) || !is_needed(report, lookup))
 		return;
 	suggest_ports_of_connections(report, lookup, &entry);
 	if (allow_list_resolves_all(&report->list) || lookup->verdict == ALLOW_LOG_ALLOWED)
 		return;
 	if (!entry.protocol)
 		suggest_ports_of_list(report, lookup, &entry);
-	add_row(report, lookup, lookup->name, &entry, false);
+	add_row(report, lookup, lookup->dns_name, &entry, false);
 }
 
 /* Last, so that a name gets all ports only if no container has shown one. */
@@ -402,7 +402,7 @@ static void add_direction(struct report *report, enum allow_direction direction,
 	allow_list_clear(&report->suggested);
 	allow_conf_get_list(report->net->conflist, direction, &report->list);
 	allow_conf_get_list(report->net->conflist, direction, &report->suggested);
-	if (!report->list.is_set)
+	if (!report->list.restricts_traffic)
 		return;
 	for (const struct allow_log_entry *event = NULL; next_event(report, kind, &event);)
 		add_connection(report, event);
@@ -458,7 +458,7 @@ json_t *allow_refusals_format_lists(const struct network *net)
 		AUTO_FREE char *text = NULL;
 
 		allow_conf_get_list(net->conflist, directions[i], &list);
-		if (!list.is_set)
+		if (!list.restricts_traffic)
 			continue;
 		text = allow_list_format(&list);
 		json_object_set_new(lists, directions[i] == ALLOW_EGRESS ? "Egress" : "Ingress",
@@ -501,7 +501,7 @@ static bool is_event_of(const struct inventory_endpoint *ep, const struct allow_
 	if (*event->container.host_ifname && *ep->host_ifname)
 		return strcmp(event->container.host_ifname, ep->host_ifname) == 0;
 	for (size_t i = 0; i < ep->n_ips; i++)
-		if (ip_equal(&ep->ips[i].addr, &event->address))
+		if (ip_equal(&ep->ips[i].addr, &event->container_ip))
 			return true;
 
 	return false;
@@ -519,15 +519,15 @@ bool allow_refusals_find_expired(const struct network *net, const struct invento
 		return false;
 	for (const struct allow_log_entry *event = NULL;
 	     next_event(&report, ALLOW_LOG_LOOKUP, &event);)
-		if (is_event_of(client, event) && strcmp(event->name, name) == 0 &&
-		    event->last_us > looked_up_us)
-			looked_up_us = event->last_us;
+		if (is_event_of(client, event) && strcmp(event->dns_name, name) == 0 &&
+		    event->last_seen_us > looked_up_us)
+			looked_up_us = event->last_seen_us;
 	for (const struct allow_log_entry *event = NULL;
 	     next_event(&report, ALLOW_LOG_EGRESS, &event);) {
 		struct allow_flow f;
 
 		if (!is_event_of(client, event) || event->verdict != ALLOW_LOG_REFUSED ||
-		    event->last_us < looked_up_us || event->protocol != flow->protocol ||
+		    event->last_seen_us < looked_up_us || event->protocol != flow->protocol ||
 		    (flow->port && event->port != flow->port) ||
 		    !has_had_address(&report, name, &event->peer))
 			continue;

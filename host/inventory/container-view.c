@@ -47,7 +47,8 @@ static enum view_access get_list_access(const char *list, enum allow_direction d
 {
 	AUTO(allow_list_clear) struct allow_list parsed = { 0 };
 
-	if (!list || allow_list_parse(list, direction, &parsed, NULL) < 0 || !parsed.is_set)
+	if (!list || allow_list_parse(list, direction, &parsed, NULL) < 0 ||
+	    !parsed.restricts_traffic)
 		return VIEW_OPEN;
 
 	return parsed.count > 0 ? VIEW_LISTED : VIEW_CLOSED;
@@ -68,9 +69,9 @@ struct view_network_access view_get_network_access(const struct network *net)
 	access.masquerades = has_options && o.masquerade && !network_is_macvlan(net);
 	if (net->internal && !foreign_bridge_has_router(net)) {
 		access.egress = access.ingress = VIEW_CLOSED;
-	} else if (has_options && !o.allow_audit) {
-		access.egress = get_list_access(o.allow_egress, ALLOW_EGRESS);
-		access.ingress = get_list_access(o.allow_ingress, ALLOW_INGRESS);
+	} else if (has_options && !o.allow_lists_audit_only) {
+		access.egress = get_list_access(o.egress_allow_list, ALLOW_EGRESS);
+		access.ingress = get_list_access(o.ingress_allow_list, ALLOW_INGRESS);
 	}
 	/* A list that was written into the conflist by hand. */
 	if (access.egress == VIEW_OPEN &&
@@ -132,7 +133,8 @@ static bool has_ipv4_port(const struct inventory_endpoint *ep)
 static json_t *format_outside_ports(const struct inventory_endpoint *ep)
 {
 	const json_t *portmap =
-		ep->cache_entry ? conflist_find_plugin(ep->cache_entry->conf, "portmap") : NULL;
+		ep->cache_entry ? conflist_find_plugin(ep->cache_entry->add_conflist, "portmap")
+				: NULL;
 	AUTO_JSON json_t *outside = json_array();
 	json_t *port;
 	size_t i;
@@ -159,8 +161,8 @@ static bool has_unused_gateway(const struct inventory_endpoint *ep, uint8_t fami
 	struct ip_addr gateway;
 	size_t i;
 
-	if (!ep->cache_entry ||
-	    (!ep->engine_container_id && !conflist_get_firewall(ep->cache_entry->conf).is_internal))
+	if (!ep->cache_entry || (!ep->engine_container_id &&
+				 !conflist_get_firewall(ep->cache_entry->add_conflist).is_internal))
 		return false;
 	json_array_foreach(json_object_get(ep->cache_entry->result, "ips"), i, ip)
 		if (ip_parse(json_text(ip, "gateway"), &gateway) == 0 && gateway.family == family)
@@ -178,16 +180,16 @@ static void read_endpoint(const struct store *store, struct view_attachment *a)
 	if (net)
 		conf = net->conflist;
 	else if (ep->cache_entry)
-		conf = ep->cache_entry->conf;
+		conf = ep->cache_entry->add_conflist;
 	else
 		conf = NULL;
 	a->network = xstrdup(ep->network);
 	a->has_dns = ep->cache_entry && cache_entry_has_dns(ep->cache_entry);
 	a->can_publish_ports = conflist_find_plugin(conf, "portmap");
 	a->ports = port_mappings_format(carries_ports(ep) ? ep->ports : NULL);
-	a->outside_ports = format_outside_ports(ep);
+	a->ports_lost_if_closed = format_outside_ports(ep);
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++)
-		a->can_provide_route[f] = has_unused_gateway(ep, families[f]);
+		a->can_provide_default_route[f] = has_unused_gateway(ep, families[f]);
 	if (net)
 		apply_network_settings(a, net);
 }
@@ -218,8 +220,9 @@ static void read_docker_network(const char *name, const json_t *endpoint, struct
 	(void)engine_inspect_network(ENGINE_DOCKER, json_text(endpoint, "NetworkID"), &network);
 	a->network = xstrdup(name);
 	set_internal(a, json_is_true(json_object_get(network, "Internal")));
-	a->can_provide_route[VIEW_IPV4] |= *json_text(endpoint, "IPAddress") != '\0';
-	a->can_provide_route[VIEW_IPV6] |= *json_text(endpoint, "GlobalIPv6Address") != '\0';
+	a->can_provide_default_route[VIEW_IPV4] |= *json_text(endpoint, "IPAddress") != '\0';
+	a->can_provide_default_route[VIEW_IPV6] |= *json_text(endpoint, "GlobalIPv6Address") !=
+						   '\0';
 }
 
 /* dockerd publishes on the network with the default route.  It has a binding for each family. */
@@ -245,7 +248,8 @@ static void ask_dockerd(const char *id, struct container_view *view)
 	const char *name;
 
 	for (size_t i = 0; i < view->n_attachments; i++) {
-		has_foreign |= !view->attachments[i].endpoint && !view->attachments[i].is_tunnel;
+		has_foreign |= !view->attachments[i].endpoint &&
+			       !view->attachments[i].is_container_made_tunnel;
 		has_ports |= json_array_size(view->attachments[i].ports) > 0;
 	}
 	if (!has_foreign || engine_inspect_docker_container(id, &container) != ENGINE_ANSWERED)
@@ -277,8 +281,8 @@ static void add_link(const struct store *store, const struct inventory_endpoint 
 		return;
 	}
 	/* A veth, macvlan, ipvlan or VLAN has its other end or its parent in another namespace. */
-	a->is_tunnel = *link->kind && link->peer_netns_id < 0;
-	a->can_publish_ports = !a->is_tunnel && strcmp(link->kind, "veth") == 0;
+	a->is_container_made_tunnel = *link->kind && link->peer_netns_id < 0;
+	a->can_publish_ports = !a->is_container_made_tunnel && strcmp(link->kind, "veth") == 0;
 	a->ports = json_array();
 }
 
@@ -300,7 +304,7 @@ static void read_routes(struct nl *nl, const struct route_list *routes, struct c
 
 		view->has_default_route[f] |= route->dst.len <= 1;
 		if (a && route->dst.len == 0)
-			a->can_provide_route[f] = true;
+			a->can_provide_default_route[f] = true;
 	}
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
 		const struct ip_addr outside = view_get_outside_ip(families[f]);
@@ -348,12 +352,12 @@ bool container_view_load(const struct store *store, const struct attachment_inve
 		ask_dockerd(ep->engine_container_id, ret);
 	for (struct view_attachment *a = ret->attachments;
 	     a < ret->attachments + ret->n_attachments; a++) {
-		a->label = a->network ? xasprintf("network %s", a->network)
-				      : xasprintf("interface %s", a->ifname);
+		a->display_name = a->network ? xasprintf("network %s", a->network)
+					     : xasprintf("interface %s", a->ifname);
 		/* Without a default route, an unknown network is presumably internal. */
-		if (!a->network && !a->is_tunnel)
-			set_internal(a, !a->can_provide_route[VIEW_IPV4] &&
-						!a->can_provide_route[VIEW_IPV6]);
+		if (!a->network && !a->is_container_made_tunnel)
+			set_internal(a, !a->can_provide_default_route[VIEW_IPV4] &&
+						!a->can_provide_default_route[VIEW_IPV6]);
 		if (!a->network)
 			a->network = xstrdup("");
 		if (!ret->dns_attachment && a->has_dns)
@@ -367,9 +371,9 @@ void container_view_clear(struct container_view *view)
 {
 	for (size_t i = 0; i < view->n_attachments; i++) {
 		free(view->attachments[i].network);
-		free(view->attachments[i].label);
+		free(view->attachments[i].display_name);
 		json_decref(view->attachments[i].ports);
-		json_decref(view->attachments[i].outside_ports);
+		json_decref(view->attachments[i].ports_lost_if_closed);
 	}
 	free(view->attachments);
 	*view = (struct container_view){ 0 };
@@ -381,11 +385,12 @@ bool container_view_has_outbound(const struct container_view *view, enum view_fa
 {
 	const struct view_attachment *route = view->egress_attachment[family];
 
-	for (size_t i = 0; route && route->is_tunnel && i < view->n_attachments; i++)
-		if (!view->attachments[i].is_tunnel && view->attachments[i].egress != VIEW_CLOSED)
+	for (size_t i = 0; route && route->is_container_made_tunnel && i < view->n_attachments; i++)
+		if (!view->attachments[i].is_container_made_tunnel &&
+		    view->attachments[i].egress != VIEW_CLOSED)
 			return true;
 
-	return route && !route->is_tunnel && route->egress != VIEW_CLOSED;
+	return route && !route->is_container_made_tunnel && route->egress != VIEW_CLOSED;
 }
 
 const struct view_attachment *container_view_find_next_route(const struct container_view *view,
@@ -395,7 +400,8 @@ const struct view_attachment *container_view_find_next_route(const struct contai
 
 	for (const struct view_attachment *a = view->attachments;
 	     a < view->attachments + view->n_attachments; a++) {
-		if (a->is_internal || a->is_tunnel || !a->can_provide_route[family])
+		if (a->is_internal || a->is_container_made_tunnel ||
+		    !a->can_provide_default_route[family])
 			continue;
 		if (a->egress == VIEW_CLOSED)
 			return NULL;
@@ -429,7 +435,7 @@ container_view_find_list_bypass(const struct container_view *view,
 
 	for (const struct view_attachment *a = view->attachments;
 	     a < view->attachments + view->n_attachments; a++) {
-		if (a->is_internal || a->is_tunnel)
+		if (a->is_internal || a->is_container_made_tunnel)
 			continue;
 		if (a->egress == VIEW_OPEN)
 			open = open ?: a;

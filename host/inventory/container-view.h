@@ -46,20 +46,20 @@ enum view_family { VIEW_IPV4, VIEW_IPV6, VIEW_FAMILIES };
 
 struct view_attachment {
 	const struct inventory_endpoint
-		*endpoint; /* NULL: another driver's, or the container's own */
-	char *network;	   /* owned; "" if no engine tells */
-	char *label;	   /* owned, for messages: "network web", or else "interface eth1" */
+		*endpoint;  /* NULL: another driver's, or the container's own */
+	char *network;	    /* owned; "" if no engine tells */
+	char *display_name; /* owned, for messages: "network web", or else "interface eth1" */
 	char ifname[IFNAMSIZ];
 	int ifindex;
 	char mac[MAC_STRLEN];
-	bool is_tunnel; /* the container has made it, as a VPN client does */
+	bool is_container_made_tunnel; /* the container has made it, as a VPN client does */
 	bool is_internal, has_dns, masquerades;
 	enum view_access egress, ingress;
 	/* What it would provide if no other attachment did, as after a restart. */
-	bool can_provide_route[VIEW_FAMILIES], can_publish_ports;
+	bool can_provide_default_route[VIEW_FAMILIES], can_publish_ports;
 	json_t *ports; /* owned; those that it carries now, as port_mappings_format() has them */
 	/* Owned; those of @ports that closing heddle's network takes away.  NULL for other drivers. */
-	json_t *outside_ports;
+	json_t *ports_lost_if_closed;
 };
 
 /* The pointers to attachments point into @attachments; NULL: none carries that. */

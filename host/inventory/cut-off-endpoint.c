@@ -11,6 +11,6 @@ bool inventory_is_endpoint_cut_off(struct nl *route_nl, const struct inventory_e
 	struct link port;
 
 	return ep->state == INVENTORY_ALIVE && ep->origin != ORIGIN_OTHER && ep->cache_entry &&
-	       *ep->host_ifname && conflist_find_plugin(ep->cache_entry->conf, "overlay") &&
+	       *ep->host_ifname && conflist_find_plugin(ep->cache_entry->add_conflist, "overlay") &&
 	       link_find(route_nl, ep->host_ifname, &port, NULL) > 0 && !port.master;
 }

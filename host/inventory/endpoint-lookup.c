@@ -21,11 +21,11 @@ static int compare_endpoint_names(const void *a, const void *b)
 	if (r == 0)
 		r = strcmp(x->network, y->network);
 	if (r == 0)
-		r = natural_cmp(x->name, y->name);
+		r = natural_cmp(x->display_name, y->display_name);
 	if (r == 0)
 		r = natural_cmp(x->ifname, y->ifname);
 
-	return r != 0 ? r : strcmp(x->owner_key, y->owner_key);
+	return r != 0 ? r : strcmp(x->owner_tag_key, y->owner_tag_key);
 }
 
 void inventory_sort_endpoints(struct attachment_inventory *inv)
@@ -83,7 +83,7 @@ json_t *inventory_find_duplicate_macs(const struct attachment_inventory *inv, co
 		if (!json_object_get(by_mac, endpoints[i]->mac))
 			json_object_set_new(by_mac, endpoints[i]->mac, json_array());
 		json_array_append_new(json_object_get(by_mac, endpoints[i]->mac),
-				      json_string(endpoints[i]->name));
+				      json_string(endpoints[i]->display_name));
 	}
 	json_object_foreach_safe(by_mac, next, mac, names)
 		if (json_array_size(names) < 2)
@@ -132,7 +132,7 @@ int inventory_check_ids_known(const struct attachment_inventory *inv, const char
 				e, EBUSY,
 				"cannot list the attachments of %s for GC: one is in use, but only "
 				"its owner tag %s is known",
-				network, endpoints[i]->owner_key);
+				network, endpoints[i]->owner_tag_key);
 
 	return 0;
 }

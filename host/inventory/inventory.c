@@ -61,7 +61,7 @@ static void set_endpoint_names(struct inventory_endpoint *ep, const struct owner
 	replace_string(&ep->network, network);
 	replace_string(&ep->container_id, container_id);
 	replace_string(&ep->ifname, ifname);
-	replace_string(&ep->name, container_id);
+	replace_string(&ep->display_name, container_id);
 	for (size_t i = 0; i < INVENTORY_ID_LEN; i++)
 		ep->id[i] = digits[owner->hash[i / 2] >> (i % 2 ? 0 : 4) & 15];
 	ep->id[INVENTORY_ID_LEN] = '\0';
@@ -73,7 +73,7 @@ void inventory_expand_truncated_names(struct inventory_endpoint *ep, const char 
 	struct owner owner;
 
 	owner_init_attachment_tags(&owner, network, container_id, ifname);
-	if (owner_tag_matches(&owner, ep->owner_key, OWNER_KEY_LEN))
+	if (owner_tag_matches(&owner, ep->owner_tag_key, OWNER_KEY_LEN))
 		set_endpoint_names(ep, &owner, network, container_id, ifname);
 }
 
@@ -91,8 +91,8 @@ static struct ip_net *endpoint_add_ip(struct inventory_endpoint *ep, const struc
 static int endpoint_add_resource(struct inventory_endpoint *ep, const char *kind, const char *name,
 				 const char *where, struct err *e)
 {
-	if (json_array_append_new(ep->resources, json_pack("{s:s, s:s, s:s*}", "kind", kind, "name",
-							   name, "where", where)) < 0)
+	if (json_array_append_new(ep->host_resources, json_pack("{s:s, s:s, s:s*}", "kind", kind,
+								"name", name, "where", where)) < 0)
 		return err_msg(e, EINVAL, "%s %s%s%s: the name is not UTF-8", kind, name,
 			       where ? " of " : "", where ? where : "");
 
@@ -120,15 +120,15 @@ static struct inventory_endpoint *get_endpoint_by_key(struct attachment_inventor
 	if (found)
 		return *found;
 	ep = xcalloc(1, sizeof(*ep));
-	memcpy(ep->owner_key, key, OWNER_KEY_LEN);
+	memcpy(ep->owner_tag_key, key, OWNER_KEY_LEN);
 	/* The key ends with the first half of the same hash. */
-	snprintf(ep->id, sizeof(ep->id), "%s", ep->owner_key + OWNER_NET_LEN + 1);
+	snprintf(ep->id, sizeof(ep->id), "%s", ep->owner_tag_key + OWNER_NET_LEN + 1);
 	ep->network = xstrdup("");
 	ep->container_id = xstrdup("");
 	ep->ifname = xstrdup("");
-	ep->name = xstrdup("");
+	ep->display_name = xstrdup("");
 	ep->netns_path = xstrdup("");
-	ep->resources = json_array();
+	ep->host_resources = json_array();
 	(void)xcheck_alloc(tsearch(ep, &inv->by_key, compare_endpoint_keys));
 	inv->endpoints = array_grow(inv->endpoints, inv->n_endpoints, &inv->capacity,
 				    sizeof(struct inventory_endpoint *));
@@ -180,7 +180,7 @@ static struct inventory_endpoint *get_endpoint_by_owner_tag(struct attachment_in
 	const char *network, *container_id, *ifname;
 	struct owner owner;
 
-	if (*ep->container_id || *ep->name)
+	if (*ep->container_id || *ep->display_name)
 		return ep;
 	snprintf(description, sizeof(description), "%s", names_in_owner_tag(tag));
 	network = strsep(&rest, " ");
@@ -196,7 +196,7 @@ static struct inventory_endpoint *get_endpoint_by_owner_tag(struct attachment_in
 	 * after a 64-digit container ID, so guess the interface name and verify it by the hash.
 	 */
 	owner_init_network(&owner, network);
-	if (!owner_tag_matches_network(&owner, ep->owner_key, OWNER_KEY_LEN))
+	if (!owner_tag_matches_network(&owner, ep->owner_tag_key, OWNER_KEY_LEN))
 		return ep;
 	for (unsigned int i = 0; container_id && i < 8; i++) {
 		snprintf(guess, sizeof(guess), "eth%u", i);
@@ -208,7 +208,7 @@ static struct inventory_endpoint *get_endpoint_by_owner_tag(struct attachment_in
 	}
 	replace_string(&ep->network, network);
 	if (container_id)
-		replace_string(&ep->name, container_id);
+		replace_string(&ep->display_name, container_id);
 
 	return ep;
 }
@@ -222,12 +222,12 @@ void inventory_clear_attachments(struct attachment_inventory *inv)
 		free(ep->network);
 		free(ep->container_id);
 		free(ep->ifname);
-		free(ep->name);
+		free(ep->display_name);
 		free(ep->netns_path);
 		free(ep->ips);
 		owned_elements_clear(&ep->nft_elements);
 		json_decref(ep->ports);
-		json_decref(ep->resources);
+		json_decref(ep->host_resources);
 		free(ep);
 	}
 	free(inv->endpoints);
@@ -267,7 +267,7 @@ static int load_cached_results(const struct host_paths *env, struct attachment_i
 
 		replace_string(&ep->netns_path, cache_entry_netns(entry));
 		if (name)
-			replace_string(&ep->name, name);
+			replace_string(&ep->display_name, name);
 		ep->engine_container_id = *text ? text : NULL;
 		ep->container_ifname = cache_entry_container_ifname(entry);
 		ep->cache_entry = entry;
@@ -278,7 +278,7 @@ static int load_cached_results(const struct host_paths *env, struct attachment_i
 			if (is_endpoint_interface(&res, (int)i, ep) && res.ifaces[i].mac)
 				snprintf(ep->mac, sizeof(ep->mac), "%s", res.ifaces[i].mac);
 		for (size_t i = 0; i < res.n_ips; i++)
-			if (is_endpoint_interface(&res, res.ips[i].iface, ep))
+			if (is_endpoint_interface(&res, res.ips[i].iface_index, ep))
 				endpoint_add_ip(ep, &res.ips[i].address);
 		r = endpoint_add_resource(ep, "result", file, NULL, e);
 	}
@@ -297,7 +297,7 @@ struct lease_scan {
 	const struct store *store;
 	const char *data_dir, *network;
 	const struct network *net; /* NULL: the store has no network of that name */
-	struct lease_host host;
+	struct lease_host host_ids;
 };
 
 /* Opens a directory.  Leaves @ret unchanged, and succeeds, if it does not exist. */
@@ -343,18 +343,18 @@ static int load_lease(const struct lease_scan *scan, int dir, const char *name,
 		return err_sys(e, errno, "read lease %s of %s", name, scan->network);
 	len = (int)fgetxattr(fd, LEASE_STAMP_XATTR, stamp, sizeof(stamp));
 	if (len == strlen(RESERVATION_STAMP) && memcmp(stamp, RESERVATION_STAMP, (size_t)len) == 0)
-		ep->has_reservation = true;
+		ep->has_reservation_lease = true;
 	else if (len != LEASE_STAMP_LEN) /* not a boot stamp */
-		ep->has_foreign_lease = true;
-	else if (lease_stamp_is_stale(&scan->host, stamp, (size_t)len))
-		ep->has_stale_lease = true;
+		ep->has_unstamped_lease = true;
+	else if (lease_stamp_is_stale(&scan->host_ids, stamp, (size_t)len))
+		ep->has_earlier_boot_lease = true;
 	age = time(NULL) - st.st_mtime;
 	ep->has_lease_under_60s |= age < YOUNG_S;
-	ep->is_just_added |= age < FRESH_S;
+	ep->has_lease_under_10s |= age < FRESH_S;
 	r = endpoint_add_resource(ep, "lease", name, scan->data_dir, e);
 	if (r == 0)
-		(void)json_object_set_new(json_array_get(ep->resources,
-							 json_array_size(ep->resources) - 1),
+		(void)json_object_set_new(json_array_get(ep->host_resources,
+							 json_array_size(ep->host_resources) - 1),
 					  "made", json_integer(stat_mtime_ns(&st)));
 
 	return r;
@@ -408,8 +408,8 @@ static int load_all_leases(const struct host_paths *env, const struct store *s,
 	for (size_t i = 0; i < s->n_networks; i++)
 		add_ipam_data_dirs(dirs, s->networks[i].conflist);
 	for (size_t i = 0; i < inv->cache.count; i++)
-		add_ipam_data_dirs(dirs, inv->cache.entries[i].conf);
-	lease_read_host_ids(&scan.host);
+		add_ipam_data_dirs(dirs, inv->cache.entries[i].add_conflist);
+	lease_read_host_ids(&scan.host_ids);
 	json_object_foreach(dirs, path, value) {
 		AUTO_DIR DIR *dir = NULL;
 
@@ -445,7 +445,7 @@ static void add_legacy_docker_endpoint(struct attachment_inventory *inv,
 	const struct ip_net *const ips[] = { &record->ipv4, &record->ipv6 };
 	char id[PREALLOC_ID_LEN];
 
-	if (!record->is_adopted || !*record->network ||
+	if (!record->is_adopted_from_netd || !*record->network ||
 	    (inv->only_network && strcmp(record->network, inv->only_network) != 0))
 		return;
 	for (size_t i = 0; i < ARRAY_SIZE(ips); i++) {
@@ -458,10 +458,11 @@ static void add_legacy_docker_endpoint(struct attachment_inventory *inv,
 					     PREALLOC_IFNAME);
 		endpoint_add_ip(ep, ips[i]);
 		ep->is_legacy_docker = true;
-		ep->engine_container_id =
-			*record->adopted.container_id ? record->adopted.container_id : NULL;
-		if (*record->adopted.name)
-			replace_string(&ep->name, record->adopted.name);
+		ep->engine_container_id = *record->netd_attachment.container_id
+						  ? record->netd_attachment.container_id
+						  : NULL;
+		if (*record->netd_attachment.name)
+			replace_string(&ep->display_name, record->netd_attachment.name);
 	}
 }
 
@@ -589,9 +590,9 @@ static int load_rootless_ports(struct attachment_inventory *inv, struct nl *nl, 
 			struct inventory_endpoint *ep = inv->endpoints[k];
 
 			if (ep->cache_entry && !ep->ports &&
-			    strncmp(found.list[i].tag, ep->owner_key, OWNER_KEY_LEN) == 0)
+			    strncmp(found.list[i].tag, ep->owner_tag_key, OWNER_KEY_LEN) == 0)
 				ep->ports = json_incref(
-					json_object_get(ep->cache_entry->metadata, "ports"));
+					json_object_get(ep->cache_entry->heddle_metadata, "ports"));
 		}
 
 	return r;
@@ -750,10 +751,11 @@ static void expand_names_from_attach_record(struct inventory_endpoint *ep, const
 {
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
 
-	if (*ep->container_id || !attach_record_read(ep->owner_key, &record))
+	if (*ep->container_id || !attach_record_read(ep->owner_tag_key, &record))
 		return;
 	inventory_expand_truncated_names(ep, network, record.container_id, record.ifname);
-	ep->is_just_added |= time(NULL) - attach_record_mtime(ep->owner_key) / 1000000000 < FRESH_S;
+	ep->has_lease_under_10s |=
+		time(NULL) - attach_record_mtime(ep->owner_tag_key) / 1000000000 < FRESH_S;
 }
 
 enum netns_evidence { EVIDENCE_NONE, EVIDENCE_THIS_NETNS, EVIDENCE_OTHER_NETNS };
@@ -765,9 +767,9 @@ static enum netns_evidence check_docker_sandbox(const struct inventory_endpoint 
 	AUTO_FD int sandbox = -1;
 
 	if (!record || strcmp(record->network, ep->network) != 0 ||
-	    strcmp(record->ifname, ep->ifname) != 0)
+	    strcmp(record->ifname_at_add, ep->ifname) != 0)
 		return EVIDENCE_NONE;
-	sandbox = netns_open(record->sandbox, NULL);
+	sandbox = netns_open(record->sandbox_key, NULL);
 	if (sandbox < 0)
 		return EVIDENCE_NONE;
 
@@ -784,7 +786,7 @@ static enum netns_evidence find_netns_evidence(const struct veth_end *end, int n
 
 	if (end->is_peer)
 		return EVIDENCE_THIS_NETNS;
-	if (attach_record_read(end->endpoint->owner_key, &record) &&
+	if (attach_record_read(end->endpoint->owner_tag_key, &record) &&
 	    record.netns_identity.inode != 0) {
 		if (netns_identity_matches(&record.netns_identity, netns) == 1)
 			return EVIDENCE_THIS_NETNS;
@@ -810,7 +812,7 @@ static int fill_endpoint_from_link(const struct veth_end *end, int netns, struct
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
 	snprintf(network, sizeof(network), "%s", ep->network);
-	inventory_expand_truncated_names(ep, network, ep->name, link.name);
+	inventory_expand_truncated_names(ep, network, ep->display_name, link.name);
 	expand_names_from_attach_record(ep, network);
 	evidence = find_netns_evidence(end, netns);
 	if (evidence == EVIDENCE_OTHER_NETNS)

@@ -50,7 +50,7 @@ struct store;
 enum inventory_state { INVENTORY_ALIVE, INVENTORY_RESERVED, INVENTORY_UNKNOWN, INVENTORY_GONE };
 
 struct inventory_endpoint {
-	char owner_key[OWNER_KEY_LEN + 1]; /* owner key of network, container and interface */
+	char owner_tag_key[OWNER_KEY_LEN + 1]; /* owner key of network, container and interface */
 	char id[INVENTORY_ID_LEN +
 		1];    /* SHA-256 of the same; 32 digits if only a truncated tag is left */
 	char *network; /* "" if the owner tag is truncated within the name */
@@ -62,8 +62,8 @@ struct inventory_endpoint {
 	/* the interface's name in the container, NULL: not known.  Borrowed */
 	const char *container_ifname;
 	char container_ifname_buf[IFNAMSIZ]; /* holds @container_ifname if no result is cached */
-	char *name;	  /* for display: the container's name, else its ID or a prefix of it */
-	char *netns_path; /* path, "" if it is not known */
+	char *display_name; /* for display: the container's name, else its ID or a prefix of it */
+	char *netns_path;   /* path, "" if it is not known */
 	/* without a cached result: more than a tag in it points to @netns_path */
 	bool is_netns_verified;
 	char mac[MAC_STRLEN];
@@ -72,17 +72,17 @@ struct inventory_endpoint {
 	size_t n_ips;
 	json_t *ports;			       /* portMappings, NULL: none */
 	const struct cache_entry *cache_entry; /* in the list's cache, NULL: no result is cached */
-	json_t *resources; /* [{"kind": "lease", "name": "10.1.0.5", "where": DATADIR}, ...] */
+	json_t *host_resources; /* [{"kind": "lease", "name": "10.1.0.5", "where": DATADIR}, ...] */
 	struct owned_elements nft_elements; /* its elements in heddle's nftables sets */
-	bool has_foreign_lease;		    /* it has a lease without heddle's stamp */
+	bool has_unstamped_lease;	    /* it has a lease without heddle's stamp */
 	bool has_lease_under_60s;	    /* it has a lease less than a minute old */
-	bool is_just_added;		    /* it has a lease less than ten seconds old */
-	bool has_stale_lease;		    /* it has a lease from an earlier boot */
-	bool has_reservation;		    /* it has a lease that is a reservation */
+	bool has_lease_under_10s;	    /* it has a lease less than ten seconds old */
+	bool has_earlier_boot_lease;	    /* it has a lease from an earlier boot */
+	bool has_reservation_lease;	    /* it has a lease that is a reservation */
 	bool has_owner_tagged_link;	    /* an interface has its owner tag */
 	bool is_legacy_docker;	/* a Docker endpoint that an earlier release's netd created */
 	bool from_earlier_boot; /* it is gone, and was made before this boot */
-	bool is_removed;	/* garbage collection has removed it */
+	bool is_removed_by_gc;	/* garbage collection has removed it */
 	enum attachment_origin origin;
 	enum inventory_state state;
 	char state_reason[256]; /* for display: the reason for the state */

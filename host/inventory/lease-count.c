@@ -46,8 +46,8 @@ static void count_range_set_capacity(const struct range_set *set, struct leases_
 		n = range_set_size(&part);
 		c->available = n > LEASES_MANY - c->available ? LEASES_MANY : c->available + n;
 		/* Gateways and excluded addresses count as in use. */
-		for (size_t i = 0; i < set->n_reserved; i++)
-			c->in_use += ip_net_contains(&c->subnet, &set->reserved[i]);
+		for (size_t i = 0; i < set->n_gateways_and_excluded; i++)
+			c->in_use += ip_net_contains(&c->subnet, &set->gateways_and_excluded[i]);
 	}
 	free(part.ranges);
 }
@@ -118,7 +118,7 @@ static struct cni_request make_cni_status_request(const struct network *net, jso
 	return (struct cni_request){
 		.command = CNI_STATUS,
 		.container_id = "",
-		.netns = "",
+		.netns_path = "",
 		.ifname = "",
 		.args = "",
 		.cni_path = "",

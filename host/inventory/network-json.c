@@ -90,7 +90,7 @@ json_t *network_json_ls_row(const struct network *net)
 	return json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:b, s:b, s:b, s:o, s:s, s:b, s:o}", "ID",
 			 net->id, "Name", net->name, "Driver", net->driver, "Scope",
 			 network_scope_str(net->scope), "Subnets", subnets, "CreatedAt",
-			 network_json_format_time(net->created), "IPv4", net->ipv4, "IPv6",
+			 network_json_format_time(net->created_rfc3339), "IPv4", net->ipv4, "IPv6",
 			 net->ipv6, "Internal", is_internal(net), "Labels",
 			 network_pairs_to_json(&net->labels), "Origin",
 			 network_origin_name(net->origin), "Encrypted",
@@ -120,11 +120,12 @@ static json_t *network_ipam_json(const struct network *net)
 	/* Unset values are included: templates read the same keys of every subnet. */
 	for (i = 0; i < net->n_subnets; i++) {
 		const struct network_subnet *s = &net->subnets[i];
-		bool has_range = ip_is_set(&s->range.addr), has_gateway = ip_is_set(&s->gateway);
+		bool has_range = ip_is_set(&s->ip_range_cidr.addr),
+		     has_gateway = ip_is_set(&s->gateway);
 		json_t *subnet =
 			json_pack("{s:o, s:o, s:o, s:o}", "Subnet", ip_net_json(&s->subnet),
 				  has_range ? "IPRange" : ".IPRange",
-				  has_range ? ip_net_json(&s->range) : json_string(""),
+				  has_range ? ip_net_json(&s->ip_range_cidr) : json_string(""),
 				  has_gateway ? "Gateway" : ".Gateway",
 				  has_gateway ? ip_json(&s->gateway) : json_string(""),
 				  s->n_aux > 0 ? "AuxiliaryAddresses" : ".AuxiliaryAddresses",
@@ -181,7 +182,8 @@ static json_t *network_containers_json(const struct network *net,
 	for (size_t i = 0; i < n; i++) {
 		const struct inventory_endpoint *ep = endpoints[i];
 		char endpoint_key[sizeof("ep-") + INVENTORY_ID_LEN];
-		const char *key = *ep->container_id ? inventory_get_engine_id(ep) : ep->name;
+		const char *key = *ep->container_id ? inventory_get_engine_id(ep)
+						    : ep->display_name;
 		json_t *endpoint;
 
 		if (ep->state == INVENTORY_GONE)
@@ -189,7 +191,7 @@ static json_t *network_containers_json(const struct network *net,
 		snprintf(endpoint_key, sizeof(endpoint_key), "ep-%s", ep->id);
 		if (json_object_get(containers, key))
 			key = endpoint_key;
-		endpoint = json_pack("{s:s, s:s, s:s, s:o, s:o, s:o*}", "Name", ep->name,
+		endpoint = json_pack("{s:s, s:s, s:s, s:o, s:o, s:o*}", "Name", ep->display_name,
 				     "EndpointID", ep->id, "MacAddress", ep->mac, "IPv4Address",
 				     first_address_json(ep, AF_INET), "IPv6Address",
 				     first_address_json(ep, AF_INET6), "DNSNames",
@@ -210,9 +212,9 @@ json_t *network_json_inspect(const struct network *net,
 	AUTO_JSON json_t *doc = json_pack(
 		"{s:s, s:s, s:s, s:s, s:s, s:b, s:b, s:o, s:b, s:b, s:b, s:{s:s}, s:b, s:o, s:o, "
 		"s:o}",
-		"Name", net->name, "Id", net->id, "Created", string_or_empty(net->created), "Scope",
-		network_scope_str(net->scope), "Driver", net->driver, "EnableIPv4", net->ipv4,
-		"EnableIPv6", net->ipv6, "IPAM", network_ipam_json(net), "Internal",
+		"Name", net->name, "Id", net->id, "Created", string_or_empty(net->created_rfc3339),
+		"Scope", network_scope_str(net->scope), "Driver", net->driver, "EnableIPv4",
+		net->ipv4, "EnableIPv6", net->ipv6, "IPAM", network_ipam_json(net), "Internal",
 		is_internal(net), "Attachable", net->attachable, "Ingress", false, "ConfigFrom",
 		"Network", string_or_empty(net->config_from), "ConfigOnly", net->config_only,
 		"Options", network_pairs_to_json(&net->options), "Labels",
@@ -266,16 +268,16 @@ static json_t *attach_time_json(const struct inventory_endpoint *ep)
 json_t *ps_format_attachment_row(struct nl *route_nl, const struct inventory_endpoint *ep)
 {
 	/* A generated ID is not shown again as the name. */
-	const bool is_named = strcmp(ep->name, ep->container_id) != 0 ||
-			      strlen(ep->name) <= NAME_MAX_LEN;
+	const bool is_named = strcmp(ep->display_name, ep->container_id) != 0 ||
+			      strlen(ep->display_name) <= NAME_MAX_LEN;
 	const char *status = inventory_is_endpoint_cut_off(route_nl, ep)
 				     ? "disconnected"
 				     : inventory_state_str(ep->state);
 	AUTO_FREE char *derived = cache_entry_derive_name(ep->cache_entry);
 	AUTO_JSON json_t *addresses = json_array();
 	char text[IP_NET_STRLEN];
-	const char *id = *ep->container_id ? ep->container_id : ep->name;
-	const char *name = is_named ? ep->name : "";
+	const char *id = *ep->container_id ? ep->container_id : ep->display_name;
+	const char *name = is_named ? ep->display_name : "";
 
 	for (size_t i = 0; i < ep->n_ips; i++)
 		(void)json_array_append_new(addresses, json_string(ip_net_str(&ep->ips[i], text)));

@@ -35,7 +35,7 @@ static bool has_new_lease(const struct inventory_endpoint *ep)
 	struct stat st;
 	size_t i;
 
-	json_array_foreach(ep->resources, i, resource) {
+	json_array_foreach(ep->host_resources, i, resource) {
 		AUTO_FREE char *path = NULL;
 		char content[LEASE_TEXT_MAX + 1];
 		struct lease_text text;
@@ -62,12 +62,12 @@ bool inventory_confirm_endpoint_gone(const struct host_paths *env,
 				     const struct inventory_endpoint *ep)
 {
 	const struct liveness_query q = { .scope = LIVENESS_ONE_NETNS,
-					  .tag = ep->owner_key,
-					  .has_old_boot_id = ep->has_stale_lease };
+					  .owner_tag = ep->owner_tag_key,
+					  .has_old_boot_id = ep->has_earlier_boot_lease };
 	AUTO(cache_entry_clear) struct cache_entry current = { 0 };
 	int r = 0;
 
-	if (inventory_has_newer_cni_add(inv, ep->owner_key) || has_new_lease(ep))
+	if (inventory_has_newer_cni_add(inv, ep->owner_tag_key) || has_new_lease(ep))
 		return false;
 	if (*ep->container_id != '\0' && *ep->ifname != '\0')
 		r = cache_load_attachment(env, ep->network, ep->container_id, ep->ifname, &current,
@@ -76,7 +76,7 @@ bool inventory_confirm_endpoint_gone(const struct host_paths *env,
 		return r == 0 && !ep->cache_entry && liveness_check(&q, NULL) == LIVENESS_DEAD;
 
 	return strcmp(cache_entry_netns(&current), cache_entry_netns(ep->cache_entry)) == 0 &&
-	       json_equal_or_both_null(current.metadata, ep->cache_entry->metadata) &&
+	       json_equal_or_both_null(current.heddle_metadata, ep->cache_entry->heddle_metadata) &&
 	       json_equal_or_both_null(current.result, ep->cache_entry->result) &&
 	       cache_entry_check_liveness(&current, &q, NULL) == LIVENESS_DEAD;
 }

@@ -62,7 +62,7 @@ static bool has_looked_up(const struct allow_log_entries *events, const char *co
 {
 	for (size_t i = 0; i < events->count; i++)
 		if (events->items[i].kind == ALLOW_LOG_LOOKUP &&
-		    strcmp(events->items[i].name, name) == 0 &&
+		    strcmp(events->items[i].dns_name, name) == 0 &&
 		    strcmp(events->items[i].container.name, container) == 0)
 			return true;
 
@@ -77,8 +77,8 @@ static bool has_looked_up(const struct allow_log_entries *events, const char *co
 bool search_twins_match(const struct search_twins *t, const struct allow_log_entries *events,
 			const struct allow_log_entry *lookup)
 {
-	for (const char *dot = strchr(lookup->name, '.'); dot; dot = strchr(dot + 1, '.')) {
-		AUTO_FREE char *stem = xstrndup(lookup->name, (size_t)(dot - lookup->name));
+	for (const char *dot = strchr(lookup->dns_name, '.'); dot; dot = strchr(dot + 1, '.')) {
+		AUTO_FREE char *stem = xstrndup(lookup->dns_name, (size_t)(dot - lookup->dns_name));
 		const bool is_host_domain = strlist_has(&t->search_domains, dot + 1);
 		size_t cursor = 0;
 

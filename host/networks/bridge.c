@@ -55,20 +55,20 @@ static int remove_main_table_ip_rules(struct nl *nl, const struct network *net, 
 }
 
 /* For a bridge without ports that is kept for a stacked interface. */
-static int remove_gateway_addresses(struct nl *nl, const struct network *net, int bridge,
+static int remove_gateway_addresses(struct nl *nl, const struct network *net, int bridge_ifindex,
 				    struct err *e)
 {
 	const struct driver_options o = driver_options_get(net);
 	int r = 0;
 
-	if (!o.bridge_has_gateway || o.vlan > 0)
+	if (!o.bridge_holds_gateway_ip || o.vlan > 0)
 		return 0;
 	for (size_t i = 0; r == 0 && i < net->n_subnets; i++) {
 		const struct ip_net gateway = { net->subnets[i].gateway,
 						net->subnets[i].subnet.len };
 
 		if (ip_is_set(&gateway.addr))
-			r = bridge_unset_gateway(nl, bridge, &gateway, e);
+			r = bridge_unset_gateway(nl, bridge_ifindex, &gateway, e);
 	}
 
 	if (r < 0)
@@ -167,7 +167,7 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 	r = allow_bridge_remove(net->name, net->bridge_or_parent, e);
 	if (r < 0)
 		return r;
-	if (!net->has_adopted_bridge) {
+	if (!net->has_preexisting_bridge) {
 		r = delete_bridge(nl, net, users, e);
 		if (r < 0)
 			return r;
@@ -204,8 +204,8 @@ int bridge_remove(const struct network *net, struct bridge_users *users, struct 
 static bool needs_own_bridge(const struct network *net, struct driver_options *o)
 {
 	return net->origin == NETWORK_OURS && net->scope == NETWORK_LOCAL && !net->config_only &&
-	       !net->has_adopted_bridge && net->bridge_or_parent && network_is_bridge(net) &&
-	       driver_options_parse(net, o, NULL) == 0 && o->bridge_has_gateway;
+	       !net->has_preexisting_bridge && net->bridge_or_parent && network_is_bridge(net) &&
+	       driver_options_parse(net, o, NULL) == 0 && o->bridge_holds_gateway_ip;
 }
 
 /* Adds the gateway address of each subnet to @gateway_link. */

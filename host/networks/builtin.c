@@ -57,7 +57,8 @@ bool builtin_is_bridge_network(const char *ref)
 	return strcmp(ref, builtins[0].name) == 0 || strncmp(ref, id, strlen(ref)) == 0;
 }
 
-struct ip_net builtin_choose_bridge_subnet(const struct network *others, size_t n, bool is_used)
+struct ip_net builtin_choose_bridge_subnet(const struct network *others, size_t n,
+					   bool avoid_overlaps)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(subnet_pools_clear) struct pools host = { 0 };
@@ -75,7 +76,7 @@ struct ip_net builtin_choose_bridge_subnet(const struct network *others, size_t 
 			    ip_net_contains(&candidate, &bridge_addrs.list[k].net.addr))
 				subnet = candidate;
 		}
-	if (ip_is_set(&subnet.addr) || !is_used || subnet_pools_init(&host, NULL) < 0)
+	if (ip_is_set(&subnet.addr) || !avoid_overlaps || subnet_pools_init(&host, NULL) < 0)
 		n = 0;
 	for (size_t i = 0; !ip_is_set(&subnet.addr) && i < ARRAY_SIZE(builtin_subnets); i++) {
 		(void)ip_net_parse(builtin_subnets[i], &subnet);
@@ -97,7 +98,7 @@ int builtin_network_build(size_t i, const struct ip_net *subnet, const char *lea
 	struct network net = {
 		.name = xstrdup(builtins[i].name),
 		.driver = xstrdup(builtins[i].driver),
-		.created = xstrdup(CREATED),
+		.created_rfc3339 = xstrdup(CREATED),
 		.origin = NETWORK_BUILTIN,
 	};
 	int r = 0;

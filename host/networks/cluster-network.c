@@ -118,7 +118,7 @@ void cluster_mark_subnets_in_use(const struct host_paths *env, struct pools *poo
 	if (netd_request_send(env, "subnet.list", json_object(), LIST_MS, &response, NULL) < 0)
 		return;
 	json_array_foreach(json_object_get(response, "subnets"), i, subnet) {
-		struct pools_use use = { .on_link = true };
+		struct pools_use use = { .must_not_overlap = true };
 
 		if (ip_net_parse(json_string_value(subnet) ?: "", &use.net) == 0)
 			subnet_pools_mark_used(pools, &use);

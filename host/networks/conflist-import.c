@@ -44,20 +44,20 @@ static enum network_origin detect_conflist_origin(const struct jnode *doc,
 						  const struct jnode *plugin, const char *file,
 						  const char *name)
 {
-	const char *base = strrchr(file, '/');
+	const char *last_slash = strrchr(file, '/');
 	char want[NETWORK_NAME_MAX + sizeof(".conflist")];
-	struct jnode args, mark;
+	struct jnode args, marker_key;
 
-	if (jn_get(doc, "nerdctlID", &mark))
+	if (jn_get(doc, "nerdctlID", &marker_key))
 		return NETWORK_NERDCTL;
-	if (jn_get(doc, "args", &args) &&
-	    (jn_get(&args, "podman_labels", &mark) || jn_get(&args, "podman_options", &mark)))
+	if (jn_get(doc, "args", &args) && (jn_get(&args, "podman_labels", &marker_key) ||
+					   jn_get(&args, "podman_options", &marker_key)))
 		return NETWORK_PODMAN;
 	if (strncmp(get_json_string(plugin, "bridge"), "cni-podman", 10) == 0)
 		return NETWORK_PODMAN;
 	snprintf(want, sizeof(want), "%s.conflist", name);
 
-	if (strcmp(base ? base + 1 : file, want) == 0 &&
+	if (strcmp(last_slash ? last_slash + 1 : file, want) == 0 &&
 	    strcmp(get_json_string(doc, "cniVersion"), "0.4.0") == 0 &&
 	    strstr(get_json_string(plugin, "type"), "vlan"))
 		return NETWORK_PODMAN;
@@ -229,7 +229,7 @@ static void merge_edited_subnets(struct network *net, const struct network *impo
 		if (ip_is_set(&edited->gateway))
 			s->gateway = edited->gateway;
 		/* An --ip-range that is the whole subnet is read back as no range. */
-		if (ip_range_is_set(edited) || s->range.len != s->subnet.len)
+		if (ip_range_is_set(edited) || s->ip_range_cidr.len != s->subnet.len)
 			ip_range_copy(s, edited);
 	}
 }

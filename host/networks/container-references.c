@@ -178,7 +178,7 @@ static json_t *list_podman_references(void)
 static int check_podman_references(struct references *refs, const struct network *net,
 				   struct err *e)
 {
-	const struct network_pairs *joined = &refs->store->podman_aliases;
+	const struct network_pairs *joined = &refs->store->heddle_name_by_podman_name;
 	int r;
 
 	if (!refs->podman_by_network)

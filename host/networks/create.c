@@ -118,7 +118,7 @@ static int validate_create_flags(struct network_request *request, struct err *e)
 
 	if (r < 0)
 		return r;
-	if (request->ingress)
+	if (request->wants_swarm_ingress)
 		return err_msg(e, ENOTSUP,
 			       "an ingress network belongs to a swarm: publish ports with -p");
 	if (request->ipam_driver && strcmp(request->ipam_driver, "default") != 0 &&
@@ -160,7 +160,7 @@ static int validate_create_flags(struct network_request *request, struct err *e)
 
 	clock_gettime(CLOCK_REALTIME, &now);
 	network_id(request->net.name, request->net.id);
-	request->net.created = network_time_str(&now);
+	request->net.created_rfc3339 = network_time_str(&now);
 
 	return 0;
 }
@@ -264,19 +264,20 @@ static int check_host_subnet_overlap(const struct network_request *request,
 {
 	char subnet[IP_NET_STRLEN], other[IP_NET_STRLEN], ifname[IF_NAMESIZE];
 
-	if (request->net.has_adopted_bridge || network_is_macvlan(&request->net))
+	if (request->net.has_preexisting_bridge || network_is_macvlan(&request->net))
 		return 0;
 	for (size_t i = 0; i < request->net.n_subnets; i++) {
 		const struct ip_net *s = &request->net.subnets[i].subnet;
-		const struct pools_use *lan =
-			request->force ? NULL : subnet_pools_find_lan_overlap(pools, s);
+		const struct pools_use *lan = request->skips_host_address_checks
+						      ? NULL
+						      : subnet_pools_find_lan_overlap(pools, s);
 		const struct pools_use *use = subnet_pools_find_host_overlap(pools, s);
 
 		if (ip_is_unspecified(&s->addr))
 			continue;
 		if (lan)
 			return lan_overlap_error(s, lan, pools, e);
-		if (use && !request->owns_existing_bridge)
+		if (use && !request->deletes_existing_bridge)
 			notice_warn("subnet %s overlaps %s, which this host routes through %s",
 				    ip_net_str(s, subnet), ip_net_str(&use->net, other),
 				    format_ifname(use, ifname));
@@ -391,7 +392,8 @@ static bool is_external_bridge(const char *bridge, const struct store *s)
 {
 	for (size_t i = 0; i < s->n_networks; i++)
 		if (s->networks[i].bridge_or_parent && network_is_bridge(&s->networks[i]) &&
-		    !s->networks[i].has_adopted_bridge && s->networks[i].origin == NETWORK_OURS &&
+		    !s->networks[i].has_preexisting_bridge &&
+		    s->networks[i].origin == NETWORK_OURS &&
 		    strcmp(s->networks[i].bridge_or_parent, bridge) == 0)
 			return false;
 
@@ -426,8 +428,8 @@ static int inspect_host_interfaces(struct network_request *request, const struct
 		r = bridge_find(nl, o.bridge, &link, e);
 		/* An existing bridge that the user named is not removed with the network. */
 		if (r >= 0)
-			net->has_adopted_bridge = r > 0 && !request->owns_existing_bridge &&
-						  is_external_bridge(o.bridge, s);
+			net->has_preexisting_bridge = r > 0 && !request->deletes_existing_bridge &&
+						      is_external_bridge(o.bridge, s);
 	}
 
 	return r < 0 ? r : 0;
@@ -443,7 +445,7 @@ static int check_adopted_bridge_addresses(const struct network *net, struct err 
 	struct link link;
 	int r = driver_options_parse(net, &o, e);
 
-	if (r < 0 || !net->has_adopted_bridge || !o.bridge_has_gateway)
+	if (r < 0 || !net->has_preexisting_bridge || !o.bridge_holds_gateway_ip)
 		return r;
 	r = nl_open(NETLINK_ROUTE, &nl, e);
 	if (r < 0)
@@ -487,7 +489,7 @@ static int allocate_subnet(void *ctx, size_t i, struct err *e)
 {
 	const struct subnet_allocator *allocator = ctx;
 	struct ip_net *subnet = &allocator->net->subnets[i].subnet;
-	struct pools_use use = { .on_link = true };
+	struct pools_use use = { .must_not_overlap = true };
 	int r = subnet_pools_pick(allocator->pools, subnet->addr.family, subnet->len, &use.net, e);
 
 	if (r < 0)
@@ -516,7 +518,7 @@ static void mark_subnets_used(struct pools *p, const struct network *list, size_
 
 		for (size_t k = 0; !net->config_only && k < net->n_subnets; k++) {
 			const struct pools_use use = { .net = net->subnets[k].subnet,
-						       .on_link = true };
+						       .must_not_overlap = true };
 
 			subnet_pools_mark_used(p, &use);
 		}
@@ -561,7 +563,7 @@ static void load_subnet_reservations(const struct host_paths *env, struct pools 
 	struct stat st;
 
 	while (dir && (d = readdir(dir))) {
-		struct pools_use use = { .on_link = true };
+		struct pools_use use = { .must_not_overlap = true };
 		char text[IP_NET_STRLEN] = "";
 
 		if (readlinkat(dirfd(dir), d->d_name, text, sizeof(text) - 1) <= 0 ||
@@ -578,7 +580,7 @@ static void load_subnet_reservations(const struct host_paths *env, struct pools 
 static int check_new_network_overlap(const struct network_request *request, const struct store *s,
 				     struct err *e)
 {
-	if (request->is_in_use)
+	if (request->already_has_containers)
 		return 0;
 	return network_check_overlap(&request->net, s, e);
 }
@@ -594,7 +596,7 @@ static int complete_subnets(const struct host_paths *env, struct network_request
 		return r;
 	/* Subnets of all networks count as used, including those of other tools. */
 	mark_subnets_used(&pools, s->networks, s->n_networks);
-	mark_subnets_used(&pools, s->podman_native, s->n_podman_native);
+	mark_subnets_used(&pools, s->netavark_networks, s->n_netavark_networks);
 	load_subnet_reservations(env, &pools);
 	if (request->may_span_cluster)
 		cluster_mark_subnets_in_use(env, &pools);
@@ -605,7 +607,7 @@ static int complete_subnets(const struct host_paths *env, struct network_request
 		r = network_allocate_subnets(&request->net, &pools, e);
 	if (r == 0 && network_is_macvlan(&request->net))
 		r = warn_if_gateway_is_local(&request->net, e);
-	else if (r == 0 && !request->force)
+	else if (r == 0 && !request->skips_host_address_checks)
 		r = check_adopted_bridge_addresses(&request->net, e);
 
 	return r;
@@ -615,20 +617,21 @@ int network_complete_added_subnet(const struct host_paths *env, struct network *
 				  const struct store *s, bool force, struct err *e)
 {
 	struct network_subnet *added = &net->subnets[net->n_subnets - 1];
-	const bool is_any = added->subnet.len == 0 && !ip_is_set(&added->gateway) &&
-			    !ip_is_set(&added->range.addr) && added->n_aux == 0;
-	AUTO(network_request_clear) struct network_request request = { .force = force };
+	const bool is_unspecified = added->subnet.len == 0 && !ip_is_set(&added->gateway) &&
+				    !ip_is_set(&added->ip_range_cidr.addr) && added->n_aux == 0;
+	AUTO(network_request_clear)
+	struct network_request request = { .skips_host_address_checks = force };
 	struct network_subnet completed;
 	int r = 0;
 
-	if (!is_any)
+	if (!is_unspecified)
 		r = network_check_config(net, e);
 	/* A network with only the added subnet, and without the bridge, which @s has already. */
 	network_copy(net, &request.net);
 	for (size_t i = 0; i + 1 < request.net.n_subnets; i++)
 		network_subnet_clear(&request.net.subnets[i]);
 	request.net.subnets[0] = request.net.subnets[request.net.n_subnets - 1];
-	request.net.n_subnets = is_any ? 0 : 1;
+	request.net.n_subnets = is_unspecified ? 0 : 1;
 	request.net.ipv4 = false;
 	request.net.ipv6 = true;
 	free(MOVE_PTR(request.net.bridge_or_parent));
@@ -685,13 +688,13 @@ static int complete_settings(struct network_request *request, struct store *s, s
 		return r;
 	drop_disabled_family_subnets(net);
 	if (request->dns_by_default && !network_is_macvlan(net))
-		net->has_dns = driver_options_get(net).bridge_has_gateway;
+		net->has_dns = driver_options_get(net).bridge_holds_gateway_ip;
 	if (request->dns_by_default && net->config_from)
 		drop_unusable_dns_servers(net);
 	driver_options_derive_flags(net, NULL);
 	/* Running containers may depend on queries that bypass the listed interfaces. */
-	if (request->is_in_use)
-		net->binds_dns_to_tunnel = false;
+	if (request->already_has_containers)
+		net->binds_dns_to_egress_ifaces = false;
 	r = network_check_driver_config(net, e);
 	if (r < 0)
 		return r;
@@ -728,13 +731,13 @@ static int complete_local_network(const struct host_paths *env, struct network_r
 		r = network_check_host_access(s, NULL, &request->net, e);
 	if (r < 0)
 		return r;
-	tunnel_warn_about_dns_servers(&request->net, request->net.binds_dns_to_tunnel);
+	tunnel_warn_about_dns_servers(&request->net, request->net.binds_dns_to_egress_ifaces);
 	router_conflict_warn(&request->net);
 	foreign_bridge_warn_about_bypass(&request->net);
 	foreign_bridge_warn_about_mtu(&request->net);
 	warn_if_mtu_is_below_ipv6(&request->net);
 	/* Docker's range is known only after it has created its entry. */
-	if (request->docker_id)
+	if (request->docker_network_id)
 		network_warn_about_host_access(NULL, &request->net);
 
 	return network_check_ipam_ranges(&request->net, e);
@@ -757,7 +760,7 @@ static int create_cluster_network(const struct host_paths *env, struct network_r
 		r = network_validate(&request->net, e);
 	if (r < 0)
 		return r;
-	tunnel_warn_about_dns_servers(&request->net, request->net.binds_dns_to_tunnel);
+	tunnel_warn_about_dns_servers(&request->net, request->net.binds_dns_to_egress_ifaces);
 	warn_if_mtu_is_below_ipv6(&request->net);
 
 	return cluster_network_create(env, &request->net, e);
@@ -776,8 +779,8 @@ int network_create_and_save(const struct host_paths *env, struct network_request
 	if (!request->net.config_only && is_cluster_network(env, &request->net))
 		return create_cluster_network(env, request, e);
 	/* Not for an adopted network: an upgrade must not open its ports to more clients. */
-	request->net.relay_defaults_to_lenient = request->creator == CREATOR_DOCKER &&
-						 !request->is_in_use;
+	request->net.port_relay_lenient_default = request->creator == CREATOR_DOCKER &&
+						  !request->already_has_containers;
 	lock = store_lock(env, e);
 	if (lock < 0)
 		return lock;
@@ -787,7 +790,7 @@ int network_create_and_save(const struct host_paths *env, struct network_request
 	r = complete_local_network(env, request, &s, e);
 	if (r < 0)
 		return r;
-	ownership_set_network_creator(&request->net, request->creator, request->docker_id);
+	ownership_set_network_creator(&request->net, request->creator, request->docker_network_id);
 	r = store_add_network(env, &request->net, e);
 	if (r < 0)
 		return r;
@@ -808,7 +811,7 @@ int network_prepare_for_engine(const struct host_paths *env, struct network_requ
 
 	if (r < 0)
 		return r;
-	request->force = true;
+	request->skips_host_address_checks = true;
 	/* A user who cannot write to the directory continues without the lock. */
 	lock = store_lock(env, e);
 	if (lock < 0 && lock != -EACCES && lock != -EPERM && lock != -EROFS)

@@ -37,15 +37,16 @@ static char *format_docker_id_path(const struct host_paths *env, const char *id,
 }
 
 int docker_ids_map_to_network(const struct host_paths *env, const char *id, const char *name,
-			      bool maps_ports, struct err *e)
+			      bool heddle_publishes_ports, struct err *e)
 {
-	AUTO_FREE char *target = xasprintf("%s%s", name, maps_ports ? PORTS_SUFFIX : "");
+	AUTO_FREE char *target =
+		xasprintf("%s%s", name, heddle_publishes_ports ? PORTS_SUFFIX : "");
 	AUTO_FREE char *path = format_docker_id_path(env, id, ""),
 		       *dir = format_docker_id_path(env, "", "");
-	AUTO_FREE char *next = format_docker_id_path(env, id, ".next");
+	AUTO_FREE char *temp_link = format_docker_id_path(env, id, ".next");
 
-	if (file_make_dirs(dir, 0755) < 0 || (unlink(next) < 0 && errno != ENOENT) ||
-	    symlink(target, next) < 0 || rename(next, path) < 0)
+	if (file_make_dirs(dir, 0755) < 0 || (unlink(temp_link) < 0 && errno != ENOENT) ||
+	    symlink(target, temp_link) < 0 || rename(temp_link, path) < 0)
 		return err_sys(e, errno, "write %s", path);
 
 	return 0;
@@ -73,7 +74,8 @@ static bool is_recent_symlink(const char *path)
 	return lstat(path, &st) == 0 && labs(time(NULL) - st.st_mtime) <= NAME_TIMEOUT_S;
 }
 
-char *docker_ids_resolve_network(const struct host_paths *env, const char *id, bool *maps_ports)
+char *docker_ids_resolve_network(const struct host_paths *env, const char *id,
+				 bool *heddle_publishes_ports)
 {
 	AUTO_FREE char *path = format_docker_id_path(env, id, "");
 	char name[PATH_MAX];
@@ -81,8 +83,8 @@ char *docker_ids_resolve_network(const struct host_paths *env, const char *id, b
 	for (;;) {
 		const bool publishes_ports = read_id_symlink(path, name);
 
-		if (maps_ports)
-			*maps_ports = publishes_ports;
+		if (heddle_publishes_ports)
+			*heddle_publishes_ports = publishes_ports;
 		if (strcmp(name, DOCKER_IDS_NAMELESS) != 0)
 			return *name ? xstrdup(name) : NULL;
 		if (!is_recent_symlink(path))
@@ -119,10 +121,11 @@ int docker_ids_rename_network(const struct host_paths *env, const char *from, co
 
 	for (const struct dirent *file; r == 0 && dir && (file = readdir(dir));) {
 		AUTO_FREE char *link = format_docker_id_path(env, file->d_name, "");
-		const bool maps_ports = read_id_symlink(link, target);
+		const bool heddle_publishes_ports = read_id_symlink(link, target);
 
 		if (strcmp(target, from) == 0)
-			r = docker_ids_map_to_network(env, file->d_name, to, maps_ports, e);
+			r = docker_ids_map_to_network(env, file->d_name, to, heddle_publishes_ports,
+						      e);
 	}
 
 	return r;

@@ -21,14 +21,15 @@ struct err;
 
 /* Return: 0, or a negative errno. */
 int docker_ids_map_to_network(const struct host_paths *env, const char *id, const char *name,
-			      bool maps_ports, struct err *e);
+			      bool heddle_publishes_ports, struct err *e);
 
 /*
  * Resolve a Docker ID. For a new network, waits for its name until the entry is ten seconds old.
- * @maps_ports: receives whether heddle publishes the ports; may be NULL
+ * @heddle_publishes_ports: receives whether heddle publishes the ports; may be NULL
  * Return: the name, owned by the caller, or NULL.
  */
-char *docker_ids_resolve_network(const struct host_paths *env, const char *id, bool *maps_ports);
+char *docker_ids_resolve_network(const struct host_paths *env, const char *id,
+				 bool *heddle_publishes_ports);
 
 /* Like docker_ids_resolve_network(), but returns NULL instead of waiting for a name. */
 char *docker_ids_resolve_nowait(const struct host_paths *env, const char *id);

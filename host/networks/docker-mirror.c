@@ -39,7 +39,7 @@ struct sync_pass {
 	const struct host_paths *env;
 	int lock;
 	json_t *docker_networks;
-	bool has_swarm;
+	bool has_swarm_plugin;
 	struct store store;
 	struct references refs;
 };
@@ -136,7 +136,7 @@ static int docker_sync_open(struct sync_pass *p, const struct host_paths *env, s
 	p->lock = lock_docker_networks(env);
 	if (engine_list_networks(ENGINE_DOCKER, &p->docker_networks) != ENGINE_ANSWERED)
 		return 0;
-	p->has_swarm = has_swarm_plugin();
+	p->has_swarm_plugin = has_swarm_plugin();
 	r = store_load_skip_bridge_subnet(env, &p->store, e);
 
 	return r < 0 ? r : 1;
@@ -153,7 +153,7 @@ bool docker_mirror_is_possible(const struct network *net)
 
 static bool is_config_only_mirror(const struct sync_pass *p, const struct network *net)
 {
-	return p->has_swarm && net->scope == NETWORK_SWARM;
+	return p->has_swarm_plugin && net->scope == NETWORK_SWARM;
 }
 
 static char *format_docker_network_name(const struct sync_pass *p, const struct network *net)
@@ -458,14 +458,14 @@ static void follow_ports_option(const struct sync_pass *p, const json_t *entry,
 	AUTO_FREE char *mapped_name = NULL;
 	struct driver_options o;
 	struct err e = { 0 };
-	bool maps_ports = false;
+	bool heddle_publishes_ports = false;
 
 	if (json_is_true(json_object_get(entry, "ConfigOnly")) ||
 	    strcmp(json_text(json_object_get(entry, "Options"), "ports"), "heddle") != 0 ||
 	    driver_options_parse(net, &o, NULL) < 0 || o.heddle_publishes_ports)
 		return;
-	mapped_name = docker_ids_resolve_network(p->env, id, &maps_ports);
-	if (mapped_name && maps_ports &&
+	mapped_name = docker_ids_resolve_network(p->env, id, &heddle_publishes_ports);
+	if (mapped_name && heddle_publishes_ports &&
 	    docker_ids_map_to_network(p->env, id, mapped_name, false, &e) < 0)
 		warn_once("cannot apply the option ports of network %s: %s", net->name, e.msg);
 }

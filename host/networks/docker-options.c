@@ -22,13 +22,13 @@ static int check_entry_option(const struct network *net, const char *key, const 
 			      struct err *e)
 {
 	struct network_pair pair = { (char *)(uintptr_t)key, (char *)(uintptr_t)value };
-	const struct network entry = { .driver = (char *)(uintptr_t) "heddle",
-				       .options = { &pair, 1 } };
+	const struct network docker_network = { .driver = (char *)(uintptr_t) "heddle",
+						.options = { &pair, 1 } };
 	struct driver_options wanted, actual;
 	const char *state = NULL;
 	int r;
 
-	r = driver_options_parse(&entry, &wanted, e);
+	r = driver_options_parse(&docker_network, &wanted, e);
 	if (r < 0)
 		return r;
 	r = driver_options_parse(net, &actual, e);

@@ -42,7 +42,7 @@ static bool find_router(const struct network *net, bool must_answer)
 	    driver_options_parse(net, &o, NULL) < 0 || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    lan_bridge_find(nl, net->bridge_or_parent, &bridge, NULL) <= 0)
 		return false;
-	for (size_t i = 0; !o.bridge_has_gateway && i < net->n_subnets; i++) {
+	for (size_t i = 0; !o.bridge_holds_gateway_ip && i < net->n_subnets; i++) {
 		struct ip_addr gateway = net->subnets[i].gateway;
 		struct dad_probe probe = {
 			.ifindex = bridge.index, .mac = bridge.mac, .addrs = &gateway, .n_addrs = 1
@@ -111,7 +111,7 @@ void foreign_bridge_warn_about_mtu(const struct network *net)
 	const struct driver_options o = driver_options_get(net);
 	struct link bridge;
 
-	if (net->has_adopted_bridge && o.mtu && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+	if (net->has_preexisting_bridge && o.mtu && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
 	    link_find(nl, net->bridge_or_parent, &bridge, NULL) > 0 && o.mtu < bridge.mtu)
 		notice_warn("while network %s has containers, the kernel may lower the MTU of the "
 			    "host's bridge %s from %u to %u; to avoid that, run `heddle network "

@@ -27,7 +27,7 @@ struct host_access network_get_host_access(const struct network *net)
 	const struct jnode key = jn_root(json_object_get(plugin, HOST_ACCESS_KEY));
 	struct host_access a = { .network = net->name,
 				 .lease_dir = network_get_lease_dir(net),
-				 .allows_forwarding = json_is_true(
+				 .allows_forwarded_traffic = json_is_true(
 					 json_object_get(plugin, HOST_ACCESS_FORWARD_KEY)) };
 
 	if (key.json && host_access_parse_key(&key, &a, NULL) == 0)
@@ -54,8 +54,8 @@ static int check_unused_by_networks(const struct store *s, const struct network 
 			role = "leased to a container";
 		else if (is_other && ip_equal(&other_access.addrs[ip->family == AF_INET6], ip))
 			role = "the host access address";
-		else if (is_other && ip_is_set(&subnet->range.addr) &&
-			 ip_net_contains(&subnet->range, ip))
+		else if (is_other && ip_is_set(&subnet->ip_range_cidr.addr) &&
+			 ip_net_contains(&subnet->ip_range_cidr, ip))
 			role = "in the ip-range";
 		if (role)
 			return err_msg(e, EADDRINUSE,
@@ -180,7 +180,7 @@ bool network_can_docker_allocate(const struct network *net, const struct ip_addr
 	const struct network_subnet *s = ip_is_set(ip) ? network_find_subnet(net, ip) : NULL;
 
 	return net->allocates_from_top && s && !network_subnet_is_aux_address(s, ip) &&
-	       (!ip_is_set(&s->range.addr) || ip_net_contains(&s->range, ip));
+	       (!ip_is_set(&s->ip_range_cidr.addr) || ip_net_contains(&s->ip_range_cidr, ip));
 }
 
 void network_warn_about_host_access(const struct network *old, const struct network *net)
@@ -223,8 +223,9 @@ int network_check_host_access(const struct store *s, const struct network *old,
 struct ip_addr network_suggest_host_access(const struct store *s, const struct network *net,
 					   const struct network_subnet *subnet)
 {
-	const struct ip_net *range = ip_is_set(&subnet->range.addr) && !net->allocates_from_top
-					     ? &subnet->range
+	const struct ip_net *range = ip_is_set(&subnet->ip_range_cidr.addr) &&
+						     !net->allocates_from_top
+					     ? &subnet->ip_range_cidr
 					     : &subnet->subnet;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct ip_addr ip = ip_net_last(range);
@@ -232,8 +233,8 @@ struct ip_addr network_suggest_host_access(const struct store *s, const struct n
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return (struct ip_addr){ 0 };
 	for (int i = 0; i < SUGGESTION_TRIES && ip_net_contains(range, &ip); i++) {
-		if (ip_is_set(&subnet->range.addr) && network_can_docker_allocate(net, &ip))
-			ip = ip_net_first(&subnet->range);
+		if (ip_is_set(&subnet->ip_range_cidr.addr) && network_can_docker_allocate(net, &ip))
+			ip = ip_net_first(&subnet->ip_range_cidr);
 		else if (!network_subnet_is_reserved(subnet, &ip) &&
 			 !network_can_docker_allocate(net, &ip) &&
 			 check_unused_by_networks(s, net, &ip, NULL) == 0 &&

@@ -141,9 +141,10 @@ static int parse_driver_options(const struct jnode *node, void *data, struct err
 	if (r == 0)
 		r = get_bool_option(&options, "dns", &net->has_dns, e);
 	if (r == 0)
-		r = get_bool_option(&options, "adopted", &net->has_adopted_bridge, e);
+		r = get_bool_option(&options, "adopted", &net->has_preexisting_bridge, e);
 	if (r == 0)
-		r = get_bool_option(&options, "routes_published", &net->routes_only_published, e);
+		r = get_bool_option(&options, "routes_published", &net->routed_closes_unpublished,
+				    e);
 	for (size_t i = 0; r == 0 && i < options.count; i++) {
 		const char *key = options.items[i].key, *value = options.items[i].value;
 		size_t k = 0;
@@ -226,8 +227,8 @@ int netavark_parse_settings(json_t *doc, struct network *ret, struct err *e)
 		return jn_error(&root, e, "a network needs a name");
 	net.driver =
 		xstrdup(netavark_uses_heddle_driver(doc) ? "bridge" : json_text(doc, "driver"));
-	net.binds_dns_to_tunnel = *json_text(json_object_get(doc, "ipam_options"), "dns_bound") !=
-				  '\0';
+	net.binds_dns_to_egress_ifaces =
+		*json_text(json_object_get(doc, "ipam_options"), "dns_bound") != '\0';
 	copy_podman_network_id(doc, &net);
 	*ret = net;
 	net = (struct network){ 0 };
@@ -406,7 +407,8 @@ void netavark_update_network_json(const struct network *net, json_t *doc)
 
 	for (size_t i = 0; i < net->n_subnets; i++) {
 		const struct network_subnet *s = &net->subnets[i];
-		const struct ip_addr first = ip_net_first(&s->range), last = ip_net_last(&s->range);
+		const struct ip_addr first = ip_net_first(&s->ip_range_cidr),
+				     last = ip_net_last(&s->ip_range_cidr);
 		json_t *range = json_object_get(json_array_get(given, i), "lease_range");
 		json_t *item = json_object();
 
@@ -415,7 +417,7 @@ void netavark_update_network_json(const struct network *net, json_t *doc)
 		ip_json_set(item, "gateway", &s->gateway);
 		if (range) /* keep the user's range unchanged */
 			json_object_set(item, "lease_range", range);
-		else if (ip_is_set(&s->range.addr))
+		else if (ip_is_set(&s->ip_range_cidr.addr))
 			json_object_set_new(item, "lease_range",
 					    json_pack("{s:o, s:o}", "start_ip", ip_json(&first),
 						      "end_ip", ip_json(&last)));
@@ -427,8 +429,8 @@ void netavark_update_network_json(const struct network *net, json_t *doc)
 		json_object_set_new(doc, "network_interface", json_string(net->bridge_or_parent));
 	json_object_set_new(doc, "ipam_options",
 			    json_pack("{s:s, s:s*}", "driver", "none", "dns_bound",
-				      net->binds_dns_to_tunnel ? "true" : NULL));
+				      net->binds_dns_to_egress_ifaces ? "true" : NULL));
 	set_option_if_true(doc, "dns", net->has_dns);
-	set_option_if_true(doc, "adopted", net->has_adopted_bridge);
-	set_option_if_true(doc, "routes_published", net->routes_only_published);
+	set_option_if_true(doc, "adopted", net->has_preexisting_bridge);
+	set_option_if_true(doc, "routes_published", net->routed_closes_unpublished);
 }

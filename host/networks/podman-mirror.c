@@ -44,7 +44,8 @@ static bool is_netavark_driver_installed(const struct host_paths *env)
 {
 	static const char *const dirs[] = NETAVARK_PLUGIN_DIRS;
 
-	for (size_t i = 0; env->podman_dir && !host_is_rootless() && i < ARRAY_SIZE(dirs); i++) {
+	for (size_t i = 0; env->podman_network_dir && !host_is_rootless() && i < ARRAY_SIZE(dirs);
+	     i++) {
 		AUTO_FREE char *driver = xasprintf("%s/heddle", dirs[i]);
 
 		if (access(driver, X_OK) == 0)
@@ -128,10 +129,10 @@ static json_t *format_podman_mirror_json(const struct network *net, const char *
 	network_id(name, id);
 	json_object_set_new(options, "network", json_string(net->name));
 	doc = json_pack("{s:s, s:s, s:s, s:s, s:b, s:o, s:o}", "name", name, "id", id, "driver",
-			NETAVARK_DRIVER, "created", net->created, "dns_enabled", false, "options",
-			options, "labels", network_pairs_to_json(&net->labels));
+			NETAVARK_DRIVER, "created", net->created_rfc3339, "dns_enabled", false,
+			"options", options, "labels", network_pairs_to_json(&net->labels));
 	/* These options don't apply to mirrors. */
-	mirror.has_dns = mirror.has_adopted_bridge = mirror.binds_dns_to_tunnel = false;
+	mirror.has_dns = mirror.has_preexisting_bridge = mirror.binds_dns_to_egress_ifaces = false;
 	if (doc)
 		netavark_update_network_json(&mirror, doc);
 
@@ -143,14 +144,14 @@ static void write_podman_mirror(const struct host_paths *env, const struct netwo
 				const char *name)
 {
 	AUTO_JSON json_t *wanted = format_podman_mirror_json(net, name),
-			 *existing = load_podman_network(env->podman_dir, name);
+			 *existing = load_podman_network(env->podman_network_dir, name);
 
 	/* `podman network update` owns this list. */
 	(void)json_object_set(wanted, "network_dns_servers",
 			      json_object_get(existing, "network_dns_servers"));
 	if (wanted && strcmp(name, DEFAULT_NETWORK) != 0 &&
 	    (!existing || (is_podman_mirror(existing) && !json_equal(existing, wanted))))
-		save_podman_network(env->podman_dir, name, wanted, existing);
+		save_podman_network(env->podman_network_dir, name, wanted, existing);
 }
 
 void podman_mirror_add_network(const struct host_paths *env, const struct network *net)
@@ -167,12 +168,12 @@ void podman_mirror_remove_network(const struct host_paths *env, const char *name
 	AUTO_JSON json_t *doc = NULL;
 	const char *target_network;
 
-	if (!env->podman_dir)
+	if (!env->podman_network_dir)
 		return;
-	doc = load_podman_network(env->podman_dir, name);
+	doc = load_podman_network(env->podman_network_dir, name);
 	target_network = doc ? netavark_get_joined_network(doc) : NULL;
 	if (target_network && strcmp(target_network, name) == 0)
-		delete_podman_network(env->podman_dir, name);
+		delete_podman_network(env->podman_network_dir, name);
 }
 
 /* The network may have been removed on another host. */
@@ -184,9 +185,9 @@ static void delete_stale_podman_mirror(const struct host_paths *env, const struc
 	if (store_network_by_name_or_alias(s, target_network) ||
 	    store_may_have_unreadable(s, target_network))
 		return;
-	doc = load_podman_network(env->podman_dir, name);
+	doc = load_podman_network(env->podman_network_dir, name);
 	if (is_podman_mirror(doc))
-		delete_podman_network(env->podman_dir, name);
+		delete_podman_network(env->podman_network_dir, name);
 }
 
 /* ---- networks that Podman created -------------------------------------------------- */
@@ -233,7 +234,7 @@ static int release_unreferenced_network(struct references *refs, const struct ne
 /* Return: the backup of the network @name if Podman has removed its file, owned by the caller; or NULL. */
 static json_t *load_removed_network(const struct host_paths *env, const char *dir, const char *name)
 {
-	AUTO_FREE char *original = xasprintf("%s/%s.json", env->podman_dir, name);
+	AUTO_FREE char *original = xasprintf("%s/%s.json", env->podman_network_dir, name);
 
 	if (access(original, F_OK) == 0)
 		return NULL;
@@ -261,7 +262,7 @@ static void restore_network_if_referenced(struct references *refs, const char *d
 	/* The removal of a network after the engines were asked brings another pass. */
 	if (r == 0 || r == -ENODATA)
 		return;
-	save_podman_network(env->podman_dir, name, copy, false);
+	save_podman_network(env->podman_network_dir, name, copy, false);
 	notice_warn("restored network %s, which Podman had removed: %s; `heddle network rm %s` "
 		    "removes it for all engines",
 		    name, why.msg, name);
@@ -315,9 +316,9 @@ int podman_mirror_sync_networks(const struct host_paths *env, struct err *e)
 	if (r < 0)
 		return r;
 	visit_backups(&refs, restore_network_if_referenced);
-	for (size_t i = 0; i < s.podman_aliases.count; i++)
-		delete_stale_podman_mirror(env, &s, s.podman_aliases.items[i].key,
-					   s.podman_aliases.items[i].value);
+	for (size_t i = 0; i < s.heddle_name_by_podman_name.count; i++)
+		delete_stale_podman_mirror(env, &s, s.heddle_name_by_podman_name.items[i].key,
+					   s.heddle_name_by_podman_name.items[i].value);
 	for (size_t i = 0; i < s.n_networks; i++)
 		if (ownership_get_network_creator(&s.networks[i]) == CREATOR_PODMAN)
 			update_podman_network_backup(env, &s.networks[i]);
@@ -330,7 +331,7 @@ int podman_mirror_sync_networks(const struct host_paths *env, struct err *e)
 /* Whether the name of @net means another network to Podman. */
 static bool is_name_taken(const struct host_paths *env, const struct network *net)
 {
-	AUTO_JSON json_t *doc = load_podman_network(env->podman_dir, net->name);
+	AUTO_JSON json_t *doc = load_podman_network(env->podman_network_dir, net->name);
 
 	if (!doc)
 		return false;
@@ -355,15 +356,15 @@ static void report_obstacles(const struct host_paths *env)
 
 static void run_podman_mirror_sync_loop(const struct host_paths *env)
 {
-	AUTO_FD int reporter_lock = -1;
+	AUTO_FD int obstacle_reporter_lock = -1;
 	struct pollfd changes = { .events = POLLIN };
 	struct file_watch files;
 	struct err e;
 
 	if (file_watch_open(&files, &e) < 0)
 		notice_warn("%s", e.msg);
-	changes.fd = files.fd;
-	(void)lock_acquire_shared(&reporter_lock, OBSTACLE_PODMAN_LOCK, OBSTACLE_LOCK_MS);
+	changes.fd = files.epoll_fd;
+	(void)lock_acquire_shared(&obstacle_reporter_lock, OBSTACLE_PODMAN_LOCK, OBSTACLE_LOCK_MS);
 	for (;;) {
 		/* Watch first, because a file may change during the sync. */
 		store_watch_conf_dirs(env, &files);
@@ -388,7 +389,7 @@ void podman_mirror_start_watch(const struct host_paths *env)
 	if (pid != 0)
 		return;
 	(void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-	if (getppid() == parent && file_make_dirs(env->podman_dir, 0755) == 0)
+	if (getppid() == parent && file_make_dirs(env->podman_network_dir, 0755) == 0)
 		run_podman_mirror_sync_loop(env);
 	_exit(0);
 }

@@ -60,7 +60,7 @@ int store_snapshot_refresh(const struct host_paths *env, const char *name,
 			   struct store_snapshot *snap, struct err *e)
 {
 	const struct timespec dir_ctimes[] = { get_change_time(env->conf_dir),
-					       get_change_time(env->podman_dir) };
+					       get_change_time(env->podman_network_dir) };
 	const struct network *net = store_network_by_name(&snap->store, name);
 
 	if (net && memcmp(dir_ctimes, snap->dir_ctimes, sizeof(dir_ctimes)) == 0 &&

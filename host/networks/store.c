@@ -91,7 +91,7 @@ static int open_store_lock(const struct host_paths *env, struct err *e)
 /* @lock_fd: the lock file, which this takes over; or an errno, which it returns */
 static int take_store_lock(const struct host_paths *env, int lock_fd, struct err *e)
 {
-	AUTO_FREE char *templates = NULL;
+	AUTO_FREE char *config_only_dir = NULL;
 	AUTO_FD int fd = lock_fd;
 	int r;
 
@@ -106,8 +106,8 @@ static int take_store_lock(const struct host_paths *env, int lock_fd, struct err
 	if (r < 0)
 		return err_sys(e, -r, "lock %s/" LOCK_NAME, env->conf_dir);
 	remove_temp_files(env->conf_dir);
-	templates = xasprintf("%s/networks", env->state_dir);
-	remove_temp_files(templates);
+	config_only_dir = xasprintf("%s/networks", env->state_dir);
+	remove_temp_files(config_only_dir);
 
 	return MOVE_FD(fd);
 }
@@ -309,7 +309,7 @@ void store_fsync_conf_dir(const struct host_paths *env)
 struct store_load {
 	const struct host_paths *env;
 	void (*warn)(const char *text);
-	bool skips_bridge_subnet;
+	bool skips_bridge_overlap_check;
 	struct store store;
 };
 
@@ -318,15 +318,15 @@ void store_clear(struct store *s)
 	for (size_t i = 0; i < s->n_networks; i++)
 		network_clear(&s->networks[i]);
 	free(s->networks);
-	for (size_t i = 0; i < s->n_podman_native; i++)
-		network_clear(&s->podman_native[i]);
-	free(s->podman_native);
+	for (size_t i = 0; i < s->n_netavark_networks; i++)
+		network_clear(&s->netavark_networks[i]);
+	free(s->netavark_networks);
 	for (size_t i = 0; i < s->n_skipped_files; i++) {
 		free(s->skipped_files[i].name);
 		free(s->skipped_files[i].why);
 	}
 	free(s->skipped_files);
-	network_pairs_clear(&s->podman_aliases);
+	network_pairs_clear(&s->heddle_name_by_podman_name);
 	*s = (struct store){ 0 };
 }
 
@@ -429,8 +429,8 @@ static int read_network_file(const struct store_load *load, const char *path, bo
 		return r;
 	if (*file.compat_warning && !config_only)
 		store_warn(load, "%s: %s", path, file.compat_warning);
-	if (!ret->created)
-		ret->created = network_time_str(&st.st_mtim);
+	if (!ret->created_rfc3339)
+		ret->created_rfc3339 = network_time_str(&st.st_mtim);
 	record_file_version(ret, &st);
 
 	return 0;
@@ -524,8 +524,8 @@ static int read_podman_network(struct store_load *load, const char *path, struct
 	if (!netavark_uses_heddle_driver(doc)) {
 		r = netavark_parse_settings(doc, &net, e);
 		if (r == 0)
-			append_network(&load->store.podman_native, &load->store.n_podman_native,
-				       &net);
+			append_network(&load->store.netavark_networks,
+				       &load->store.n_netavark_networks, &net);
 		return r;
 	}
 	target_network = netavark_get_joined_network(doc);
@@ -533,14 +533,15 @@ static int read_podman_network(struct store_load *load, const char *path, struct
 		const char *name = json_string_value(json_object_get(doc, "name"));
 
 		if (name)
-			network_pairs_set(&load->store.podman_aliases, name, target_network);
+			network_pairs_set(&load->store.heddle_name_by_podman_name, name,
+					  target_network);
 		return 0;
 	}
 	r = netavark_parse_network(doc, lease_dir, &net, e);
 	if (r < 0)
 		return r;
 	net.conflist_path = xstrdup(path);
-	net.created = network_time_str(&st.st_mtim);
+	net.created_rfc3339 = network_time_str(&st.st_mtim);
 	record_file_version(&net, &st);
 
 	if (!warn_if_name_taken(load, &net, path))
@@ -634,9 +635,9 @@ static int load_nerdctl_namespace(struct store_load *load, const char *path, str
 static int load_builtin_networks(struct store_load *load, struct err *e)
 {
 	AUTO_FREE char *lease_dir = store_get_lease_dir(load->env);
-	const struct ip_net subnet = builtin_choose_bridge_subnet(load->store.networks,
-								  load->store.n_networks,
-								  !load->skips_bridge_subnet);
+	const struct ip_net subnet =
+		builtin_choose_bridge_subnet(load->store.networks, load->store.n_networks,
+					     !load->skips_bridge_overlap_check);
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < BUILTIN_COUNT; i++) {
@@ -652,8 +653,8 @@ static int load_builtin_networks(struct store_load *load, struct err *e)
 
 static int load_all_networks(struct store_load *load, struct store *ret, struct err *e)
 {
-	AUTO_FREE char *templates = xasprintf("%s/networks", load->env->state_dir);
-	const char *conf_dir = load->env->conf_dir, *podman_dir = load->env->podman_dir;
+	AUTO_FREE char *config_only_dir = xasprintf("%s/networks", load->env->state_dir);
+	const char *conf_dir = load->env->conf_dir, *podman_dir = load->env->podman_network_dir;
 	struct err why = { 0 };
 	int r = for_each_file(load, conf_dir, is_config_file, load_conflist_file, e);
 
@@ -668,7 +669,7 @@ static int load_all_networks(struct store_load *load, struct store *ret, struct 
 			r = err_keep_first(0, e, r, &why);
 	}
 	if (r == 0)
-		r = for_each_file(load, templates, is_json_file, load_config_only_network, e);
+		r = for_each_file(load, config_only_dir, is_json_file, load_config_only_network, e);
 	if (r == 0)
 		r = load_builtin_networks(load, e);
 	if (r < 0) {
@@ -693,7 +694,7 @@ int store_load(const struct host_paths *env, void (*warn_fn)(const char *text), 
 
 int store_load_skip_bridge_subnet(const struct host_paths *env, struct store *ret, struct err *e)
 {
-	struct store_load load = { .env = env, .skips_bridge_subnet = true };
+	struct store_load load = { .env = env, .skips_bridge_overlap_check = true };
 
 	return load_all_networks(&load, ret, e);
 }
@@ -722,8 +723,8 @@ void store_watch_conf_dirs(const struct host_paths *env, struct file_watch *file
 
 	(void)file_make_dirs(env->conf_dir, 0755);
 	(void)file_watch_add(files, env->conf_dir, mask);
-	if (env->podman_dir)
-		(void)file_watch_add(files, env->podman_dir, mask);
+	if (env->podman_network_dir)
+		(void)file_watch_add(files, env->podman_network_dir, mask);
 }
 
 static bool has_config_symlink(const char *path)
@@ -744,7 +745,7 @@ static bool has_config_symlink(const char *path)
 
 bool store_has_symlinks(const struct host_paths *env)
 {
-	return has_config_symlink(env->conf_dir) || has_config_symlink(env->podman_dir);
+	return has_config_symlink(env->conf_dir) || has_config_symlink(env->podman_network_dir);
 }
 
 bool store_has_changed(struct file_watch *files)

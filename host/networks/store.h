@@ -45,9 +45,10 @@ bool builtin_is_bridge_network(const char *ref);
 
 /*
  * Choose the subnet of "bridge", avoiding the @n networks @others and the host's LANs. While
- * hb-bridge exists, its address decides. Without @is_used, no overlap is checked.
+ * hb-bridge exists, its address decides. Without @avoid_overlaps, no overlap is checked.
  */
-struct ip_net builtin_choose_bridge_subnet(const struct network *others, size_t n, bool is_used);
+struct ip_net builtin_choose_bridge_subnet(const struct network *others, size_t n,
+					   bool avoid_overlaps);
 
 /**
  * builtin_network_build() - build a predefined network
@@ -72,13 +73,13 @@ struct store {
 	struct network *networks; /* in natural name order, including the predefined ones */
 	size_t n_networks;
 	/* Of Podman's own drivers: unusable, but their subnets are taken. */
-	struct network *podman_native;
-	size_t n_podman_native;
+	struct network *netavark_networks;
+	size_t n_netavark_networks;
 	struct store_skipped_file
 		*skipped_files; /* collected only if there is no warn() callback */
 	size_t n_skipped_files;
 	struct network_pairs
-		podman_aliases; /* Podman network name -> the heddle network that it joins */
+		heddle_name_by_podman_name; /* Podman network name -> the heddle network that it joins */
 };
 
 /**

@@ -50,7 +50,7 @@ static const struct route *find_route_in_table(const struct route_list *routes, 
 /* Whether @rule selects its table for all packets from one of @net's IPv4 subnets. */
 static bool is_rule_for_network(const struct rule *rule, const struct network *net)
 {
-	if (!rule->is_src_only || rule->src.addr.family != AF_INET)
+	if (!rule->matches_only_src || rule->src.addr.family != AF_INET)
 		return false;
 	for (size_t i = 0; i < net->n_subnets; i++)
 		if (rule->src.len <= net->subnets[i].subnet.len &&
@@ -118,14 +118,15 @@ enum tunnel_dns tunnel_locate_dns_servers(struct nl *route_nl, const struct netw
 		if (ip_parse(json_string_value(json_array_get(servers, i)) ?: "", &ret->peer) < 0)
 			return TUNNEL_DNS_ROUTED;
 		allow_flow_locate(route_nl, ret, false);
-		if (allow_list_has_device(&list, ret->device) &&
-		    !tunnel_find_fault(route_nl, ret->device))
+		if (allow_list_has_device(&list, ret->peer_side_ifname) &&
+		    !tunnel_find_fault(route_nl, ret->peer_side_ifname))
 			return TUNNEL_DNS_ROUTED;
 		if (is_source_routed(route_nl, net, &list, ret))
 			return TUNNEL_DNS_ROUTED;
 	}
-	if (!*ret->device)
-		strcpy(ret->device, ret->peer_location == ALLOW_PLACE_HOST ? "lo" : "no interface");
+	if (!*ret->peer_side_ifname)
+		strcpy(ret->peer_side_ifname,
+		       ret->peer_location == ALLOW_PLACE_HOST ? "lo" : "no interface");
 	for (const struct allow_entry *entry = list.entries; entry < list.entries + list.count;
 	     entry++)
 		if (entry->kind == ALLOW_DEV && tunnel_find_fault(route_nl, entry->name))
@@ -143,8 +144,9 @@ void tunnel_choose_dns_device(const struct network *net, const struct ip_addr *s
 	struct allow_flow flow = { .peer = *server };
 
 	*ret = '\0';
-	if (!net->binds_dns_to_tunnel || options.allow_audit || !options.allow_egress ||
-	    allow_list_parse(options.allow_egress, ALLOW_EGRESS, &list, NULL) < 0 ||
+	if (!net->binds_dns_to_egress_ifaces || options.allow_lists_audit_only ||
+	    !options.egress_allow_list ||
+	    allow_list_parse(options.egress_allow_list, ALLOW_EGRESS, &list, NULL) < 0 ||
 	    nl_open(NETLINK_ROUTE, &route_nl, NULL) < 0)
 		return;
 	allow_flow_locate(route_nl, &flow, false);
@@ -154,27 +156,27 @@ void tunnel_choose_dns_device(const struct network *net, const struct ip_addr *s
 		if (entry->kind != ALLOW_DEV)
 			continue;
 		if (!*ret || tunnel_find_fault(route_nl, ret) ||
-		    strcmp(entry->name, flow.device) == 0)
+		    strcmp(entry->name, flow.peer_side_ifname) == 0)
 			snprintf(ret, IFNAMSIZ, "%.*s", IFNAMSIZ - 1, entry->name);
 	}
 }
 
-void tunnel_warn_about_dns_servers(const struct network *net, bool is_bound)
+void tunnel_warn_about_dns_servers(const struct network *net, bool binds_dns_to_tunnel)
 {
 	AUTO(network_clear) struct network copy = { 0 };
 	AUTO(nl_closep) struct nl *route_nl = NULL;
 	struct allow_flow server;
 	char text[IP_STRLEN];
 
-	if (!is_bound || net->internal)
+	if (!binds_dns_to_tunnel || net->internal)
 		return;
 	network_copy(net, &copy);
-	copy.binds_dns_to_tunnel = true;
+	copy.binds_dns_to_egress_ifaces = true;
 	if (network_build_conflist(&copy, NULL, NULL) == 0 && allow_conf_binds_dns(copy.conflist) &&
 	    nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0 &&
 	    tunnel_locate_dns_servers(route_nl, &copy, &server) == TUNNEL_DNS_OUTSIDE)
 		notice_warn("the DNS queries of network %s leave only by its tunnel, but this host "
 			    "routes its DNS server %s by %s, so names may not resolve: choose a "
 			    "server behind the tunnel with `heddle network update --dns-servers`",
-			    net->name, ip_str(&server.peer, text), server.device);
+			    net->name, ip_str(&server.peer, text), server.peer_side_ifname);
 }

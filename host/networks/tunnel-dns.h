@@ -38,9 +38,9 @@ void tunnel_choose_dns_device(const struct network *net, const struct ip_addr *s
 			      char ret[IFNAMSIZ]);
 
 /*
- * Warn if @net's servers are outside its tunnel.  Needs no conflist.  @is_bound: its
- * binds_dns_to_tunnel, once saved
+ * Warn if @net's servers are outside its tunnel.  Needs no conflist.  @binds_dns_to_tunnel: its
+ * binds_dns_to_egress_ifaces, once saved
  */
-void tunnel_warn_about_dns_servers(const struct network *net, bool is_bound);
+void tunnel_warn_about_dns_servers(const struct network *net, bool binds_dns_to_tunnel);
 
 #endif

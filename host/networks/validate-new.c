@@ -102,8 +102,8 @@ int network_check_overlap(const struct network *net, const struct store *s, stru
 	for (size_t i = 0; r == 0 && i < s->n_networks; i++)
 		if (!s->networks[i].config_only)
 			r = check_network_conflict(net, &s->networks[i], e);
-	for (size_t i = 0; r == 0 && i < s->n_podman_native; i++)
-		r = check_network_conflict(net, &s->podman_native[i], e);
+	for (size_t i = 0; r == 0 && i < s->n_netavark_networks; i++)
+		r = check_network_conflict(net, &s->netavark_networks[i], e);
 
 	return r;
 }

@@ -44,7 +44,7 @@ static bool is_rootless_container_id(const char *id)
  */
 bool cache_rebuild_is_needed(const struct inventory_endpoint *ep)
 {
-	return ep->has_owner_tagged_link && !ep->cache_entry && !ep->is_just_added &&
+	return ep->has_owner_tagged_link && !ep->cache_entry && !ep->has_lease_under_10s &&
 	       *ep->container_id && *ep->ifname && ep->is_netns_verified &&
 	       !is_rootless_container_id(ep->container_id);
 }
@@ -56,8 +56,8 @@ bool cache_rebuild_is_behind_multus(const struct attachment_inventory *inv,
 		const struct cache_entry *entry = &inv->cache.entries[i];
 
 		if (strcmp(entry->container_id, ep->container_id) == 0 &&
-		    (conflist_find_plugin(entry->conf, "multus") ||
-		     conflist_find_plugin(entry->conf, "multus-shim")))
+		    (conflist_find_plugin(entry->add_conflist, "multus") ||
+		     conflist_find_plugin(entry->add_conflist, "multus-shim")))
 			return true;
 	}
 
@@ -68,9 +68,9 @@ bool cache_rebuild_is_behind_multus(const struct attachment_inventory *inv,
 
 /* The records of one attachment that are kept in /run.  All members are borrowed. */
 struct surviving_records {
-	const struct docker_endpoint *docker; /* NULL: it is not Docker's endpoint */
-	const struct zone_entry *names;	      /* NULL: it has no DNS names */
-	const char *netns;		      /* the path of its namespace */
+	const struct docker_endpoint *docker_record; /* NULL: it is not Docker's endpoint */
+	const struct zone_entry *zone_entry;	     /* NULL: it has no DNS names */
+	const char *netns;			     /* the path of its namespace */
 };
 
 /* Return: owned by the caller; NULL if @ep is not an endpoint of a Docker container. */
@@ -79,7 +79,7 @@ static struct docker_endpoint *load_docker_record(const struct inventory_endpoin
 	AUTO(docker_endpoint_freep)
 	struct docker_endpoint *record = docker_endpoint_load(ep->container_id);
 
-	if (record && *record->sandbox && strcmp(record->ifname, ep->ifname) == 0)
+	if (record && *record->sandbox_key && strcmp(record->ifname_at_add, ep->ifname) == 0)
 		return MOVE_PTR(record);
 	return NULL;
 }
@@ -98,7 +98,8 @@ static const struct zone_entry *find_dns_names(const struct inventory_endpoint *
 	for (size_t i = 0; i < ep->n_ips; i++)
 		for (size_t cursor = 0;
 		     (entry = zone_find_entry(zone, NAMES_IP, &ep->ips[i].addr, &cursor));)
-			if (entry->key && strncmp(entry->key, ep->owner_key, OWNER_KEY_LEN) == 0 &&
+			if (entry->owner_tag_key &&
+			    strncmp(entry->owner_tag_key, ep->owner_tag_key, OWNER_KEY_LEN) == 0 &&
 			    entry->names[0])
 				return entry;
 
@@ -211,7 +212,7 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 	r = route_list_all(container_nl, 0, &routes, e);
 	for (size_t i = 0; i < ep->n_ips; i++) {
 		const struct cni_ip ip = {
-			.iface = iface_index,
+			.iface_index = iface_index,
 			.address = ep->ips[i],
 			.gateway = find_gateway(&ep->ips[i], net, host_nl, &owner, &routes),
 		};
@@ -225,7 +226,7 @@ static int read_cni_result_from_kernel(const struct inventory_endpoint *ep,
 	for (size_t i = 0; i < routes.count; i++)
 		if (routes.list[i].ifindex == link.index && ip_is_set(&routes.list[i].gw) &&
 		    routes.list[i].table == RT_TABLE_MAIN &&
-		    (!records->docker || is_dns_route(&routes.list[i])))
+		    (!records->docker_record || is_dns_route(&routes.list[i])))
 			cni_result_add_route(res, &(struct cni_route){ .dst = routes.list[i].dst,
 								       .gw = routes.list[i].gw,
 								       .scope = -1 });
@@ -251,14 +252,14 @@ static bool has_pod_ports(const struct inventory_endpoint *ep)
 
 /* A repair registers the cached aliases again, so without them it would remove the DNS names. */
 static json_t *make_capability_args(const struct inventory_endpoint *ep,
-				    const struct zone_entry *names, bool is_reserved)
+				    const struct zone_entry *names, bool ports_reserved_by_dockerd)
 {
 	json_t *args = json_object(), *mapping;
 	size_t i;
 
 	if (json_array_size(ep->ports) > 0)
 		json_object_set_new(args, "portMappings", json_deep_copy(ep->ports));
-	if (is_reserved)
+	if (ports_reserved_by_dockerd)
 		json_array_foreach(json_object_get(args, "portMappings"), i, mapping)
 			json_object_set_new(mapping, "reserved", json_true());
 	if (has_pod_ports(ep))
@@ -289,14 +290,14 @@ static void add_renamed_ifname(json_t *metadata, const struct inventory_endpoint
 static void add_docker_metadata(struct cache_entry *entry, const struct inventory_endpoint *ep,
 				const struct surviving_records *records)
 {
-	const struct zone_entry *names = records->names;
-	json_t *metadata = entry->metadata;
+	const struct zone_entry *names = records->zone_entry;
+	json_t *metadata = entry->heddle_metadata;
 
 	json_object_set_new(metadata, "engine", json_true());
 	json_object_set_new(metadata, "container", json_string(names ? names->container_id : ""));
 	if (names)
 		json_object_set_new(metadata, "name", json_string(names->names[0]));
-	if (ep->ports && records->docker->port_allocator == DOCKER_PORTS_BY_DOCKERD)
+	if (ep->ports && records->docker_record->port_allocator == DOCKER_PORTS_BY_DOCKERD)
 		cache_entry_set_ports_reserved(entry);
 }
 
@@ -310,9 +311,9 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 {
 	AUTO(docker_endpoint_freep) struct docker_endpoint *docker = load_docker_record(ep);
 	const struct surviving_records records = {
-		.docker = docker,
-		.names = find_dns_names(ep, zone),
-		.netns = docker ? docker->sandbox : ep->netns_path,
+		.docker_record = docker,
+		.zone_entry = find_dns_names(ep, zone),
+		.netns = docker ? docker->sandbox_key : ep->netns_path,
 	};
 	AUTO(cni_result_clear) struct cni_result res = { 0 };
 	AUTO(cache_entry_clear) struct cache_entry existing = { 0 };
@@ -338,20 +339,20 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 	if (r < 0)
 		return r == -ENOENT || r == -ENODEV ? 0 : r;
 
-	entry.metadata = cache_make_metadata(ep->name, netns, e);
-	if (!entry.metadata)
+	entry.heddle_metadata = cache_make_metadata(ep->display_name, netns, e);
+	if (!entry.heddle_metadata)
 		return -EINVAL;
-	json_object_set_new(entry.metadata, "attached", json_integer(0)); /* not known */
-	add_renamed_ifname(entry.metadata, ep);
+	json_object_set_new(entry.heddle_metadata, "attached", json_integer(0)); /* not known */
+	add_renamed_ifname(entry.heddle_metadata, ep);
 	if (docker)
 		add_docker_metadata(&entry, ep, &records);
 	entry.network = xstrdup(ep->network);
 	entry.container_id = xstrdup(ep->container_id);
 	entry.ifname = xstrdup(ep->ifname);
 	entry.netns_path = xstrdup(records.netns);
-	entry.conf = json_incref(net->conflist);
+	entry.add_conflist = json_incref(net->conflist);
 	entry.capability_args =
-		make_capability_args(ep, records.names,
+		make_capability_args(ep, records.zone_entry,
 				     docker && docker->port_allocator == DOCKER_PORTS_BY_DOCKERD);
 	if (!dry_run) {
 		r = cache_write_attachment(env, &entry, e);
@@ -371,7 +372,7 @@ static bool is_rebuilt_result_obsolete(const struct cache_entry *entry)
 
 	return cache_entry_is_rebuilt(entry) &&
 	       cache_entry_check_liveness(entry, NULL, &l) != LIVENESS_UNKNOWN &&
-	       (l.netns_state == LIVENESS_NETNS_OTHER || l.has_interface) &&
+	       (l.netns_state == LIVENESS_NETNS_OTHER || l.has_tagged_interface) &&
 	       l.netns_state != LIVENESS_NETNS_SAME && l.netns_state != LIVENESS_NETNS_UNPROVEN;
 }
 
@@ -455,7 +456,8 @@ static struct cache list_uncached_attachments(struct attachment_inventory *inv, 
 		struct inventory_endpoint *ep = inv->endpoints[i];
 
 		/* A full ID on the command line can complete a truncated owner tag. */
-		if (*ep->container_id == '\0' && strncmp(ref, ep->name, strlen(ep->name)) == 0)
+		if (*ep->container_id == '\0' &&
+		    strncmp(ref, ep->display_name, strlen(ep->display_name)) == 0)
 			inventory_expand_truncated_names(ep, ep->network, ref, ep->ifname);
 		if (ep->cache_entry || ep->state == INVENTORY_RESERVED)
 			continue;
@@ -464,10 +466,10 @@ static struct cache list_uncached_attachments(struct attachment_inventory *inv, 
 			.container_id = xstrdup(ep->container_id),
 			.ifname = xstrdup(ep->ifname),
 			.netns_path = xstrdup(ep->netns_path),
-			.metadata = json_pack("{s:s, s:s*}", "name", ep->name, "container",
-					      ep->engine_container_id),
+			.heddle_metadata = json_pack("{s:s, s:s*}", "name", ep->display_name,
+						     "container", ep->engine_container_id),
 		};
-		add_renamed_ifname(uncached.entries[uncached.count++].metadata, ep);
+		add_renamed_ifname(uncached.entries[uncached.count++].heddle_metadata, ep);
 	}
 
 	return uncached;

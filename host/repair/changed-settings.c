@@ -58,7 +58,7 @@ static void settings_run_clear(struct settings_run *run)
 static void add_link_row(const struct settings_run *run, const struct cache_entry *entry,
 			 bool is_harmful, char *text)
 {
-	json_t *rows = run->is_foreign_bridge ? run->report->changed_by_owner
+	json_t *rows = run->is_foreign_bridge ? run->report->left_unrepaired
 					      : run->report->repaired;
 
 	if (entry)
@@ -276,7 +276,7 @@ static void reconcile_network(struct settings_run *run, const struct network *ne
 	run->net = net;
 	run->mtu = (uint32_t)network_mtu_of_conflist(net->conflist) ?: ETH_DATA_LEN;
 	run->is_foreign_bridge = !bridge_origin_is_heddle(&(struct bridge_evidence){
-		.link = &run->bridge, .predates_network = net->has_adopted_bridge });
+		.link = &run->bridge, .predates_network = net->has_preexisting_bridge });
 	run->may_restore = !run->is_foreign_bridge && run->report->mode != REPAIR_DRY_RUN;
 	if (reconcile_bridge(run, &why) < 0)
 		reconcile_add_network_row(run->report->failed, net, "bridge", why.msg);

@@ -77,8 +77,8 @@ enum docker_name_state docker_names_get_state(const struct host_paths *env,
 
 	if (!*cache_entry_docker_id(entry))
 		record = docker_endpoint_load(id);
-	if (!record || record->is_adopted || !dockerd_process_has_path(record->sandbox) ||
-	    !dockerd_is_running())
+	if (!record || record->is_adopted_from_netd ||
+	    !dockerd_process_has_path(record->sandbox_key) || !dockerd_is_running())
 		return DOCKER_NAME_OK;
 	if (docker_names_is_awaited(id))
 		return is_overdue(id) ? DOCKER_NAME_OVERDUE : DOCKER_NAME_OK;
@@ -99,13 +99,13 @@ static int repair_name(const struct host_paths *env, const struct cache_entry *e
 		return reconcile_add_report_row(report->repaired, entry, reason, e);
 	if (dockerd_request(PLUGIN_SOCKET, "POST", DOCKER_NAMES_METHOD, request, DRIVER_TIMEOUT_MS,
 			    &response) < 0)
-		return reconcile_add_report_row(report->changed_by_owner, entry,
+		return reconcile_add_report_row(report->left_unrepaired, entry,
 						"its Docker container's name is unknown, and "
 						"heddle-docker does not respond: start it",
 						e);
 	if (reload_unnamed_entry(env, entry, &current))
 		return reconcile_add_report_row(
-			report->changed_by_owner, entry,
+			report->left_unrepaired, entry,
 			"it has no name, because dockerd lists no container "
 			"for it: restart the container, which interrupts its traffic",
 			e);

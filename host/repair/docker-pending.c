@@ -32,12 +32,12 @@ json_t *docker_pending_list_starts(size_t *n_busy)
 	AUTO_DIR DIR *dir = opendir(SANDBOX_DIR);
 	json_t *states = json_array();
 	const struct dirent *entry;
-	size_t busy = 0;
+	size_t n_still_joining = 0;
 
 	while (dir && (entry = readdir(dir))) {
 		AUTO_FREE char *file = xasprintf(SANDBOX_DIR "/%s", entry->d_name);
 		AUTO_JSON json_t *state = NULL;
-		AUTO_JSON json_t *later = NULL;
+		AUTO_JSON json_t *reread_state = NULL;
 
 		if (!strchr(entry->d_name, '.'))
 			state = json_load_file(file, 0, NULL);
@@ -45,27 +45,28 @@ json_t *docker_pending_list_starts(size_t *n_busy)
 			continue;
 		/* The Join may have ended between the first reading and the test. */
 		if (!has_awaited_endpoint(state))
-			later = json_load_file(file, 0, NULL);
-		if (json_equal(state, later))
+			reread_state = json_load_file(file, 0, NULL);
+		if (json_equal(state, reread_state))
 			json_array_append(states, state);
 		else
-			busy++;
+			n_still_joining++;
 	}
 	if (n_busy)
-		*n_busy = busy;
+		*n_busy = n_still_joining;
 
 	return states;
 }
 
 bool docker_pending_may_need_teardown(const struct docker_endpoint *record)
 {
-	const char *sandbox = *record->adopted.netns ? record->adopted.netns : record->sandbox;
+	const char *sandbox = *record->netd_attachment.netns ? record->netd_attachment.netns
+							     : record->sandbox_key;
 
 	/* Leave clears the sandbox, and keeps the name. */
 	if (!*sandbox)
-		return *record->ifname && !record->is_adopted;
+		return *record->ifname_at_add && !record->is_adopted_from_netd;
 
-	return sandbox_is_gone(sandbox) || if_nametoindex(record->ifname) > 0;
+	return sandbox_is_gone(sandbox) || if_nametoindex(record->ifname_at_add) > 0;
 }
 
 bool docker_pending_is_listed(const json_t *network, const char *id)

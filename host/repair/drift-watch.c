@@ -61,9 +61,9 @@ struct drift_watch {
 	bool filters_changed; /* rules or qdiscs that the fast path depends on have changed */
 	char drifted_links[NAMES_MAX][IFNAMSIZ];
 	size_t n_drifted_links;
-	char lost_port_ids[NAMES_MAX]
-			  [ID_SIZE]; /* ID prefixes of containers that lost a published port */
-	size_t n_lost_port_ids;
+	char lost_port_container_ids
+		[NAMES_MAX][ID_SIZE]; /* ID prefixes of containers that lost a published port */
+	size_t n_lost_port_containers;
 	struct strlist
 		drifted_lists; /* "allow_HASH_" of the networks that lost a part of their lists */
 	/* Deleted or flushed, and not yet given to nft_deletion_is_harmless(). */
@@ -107,7 +107,7 @@ void drift_watch_reset(struct drift_watch *watch)
 {
 	watch->affects_all = watch->affects_host = watch->filters_changed = false;
 	strlist_clear(&watch->drifted_lists);
-	watch->n_drifted_links = watch->n_lost_port_ids = 0;
+	watch->n_drifted_links = watch->n_lost_port_containers = 0;
 	memset(watch->drifted_links, 0, sizeof(watch->drifted_links));
 }
 
@@ -453,11 +453,11 @@ static int handle_deleted_set_element(const struct nft_elem *elem, void *data)
 		return 0;
 
 	/* The names in the owner tag are "network id ifname". */
-	if (watch->n_lost_port_ids == NAMES_MAX)
+	if (watch->n_lost_port_containers == NAMES_MAX)
 		watch->affects_all = true;
 	else
-		snprintf(watch->lost_port_ids[watch->n_lost_port_ids++], ID_SIZE, "%.*s",
-			 (int)strcspn(id + 1, " "), id + 1);
+		snprintf(watch->lost_port_container_ids[watch->n_lost_port_containers++], ID_SIZE,
+			 "%.*s", (int)strcspn(id + 1, " "), id + 1);
 
 	return 0;
 }
@@ -491,7 +491,7 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 	const size_t header = sizeof(*message);
 	uint16_t type = NFNL_MSG_TYPE(nlh->nlmsg_type);
 	const char *table, *chain;
-	bool is_ours, is_filter, is_shared;
+	bool is_ours, is_filter, is_forward_or_input;
 
 	if (NFNL_SUBSYS_ID(nlh->nlmsg_type) != NFNL_SUBSYS_NFTABLES ||
 	    mnl_nlmsg_get_payload_len(nlh) < header)
@@ -505,7 +505,7 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 					: NFTA_CHAIN_NAME);
 	is_ours = strcmp(table, ruleset_inet.table->name) == 0;
 	is_filter = strcmp(table, "filter") == 0;
-	is_shared = strcmp(chain, "FORWARD") == 0 || strcmp(chain, "INPUT") == 0;
+	is_forward_or_input = strcmp(chain, "FORWARD") == 0 || strcmp(chain, "INPUT") == 0;
 	switch (type) {
 	case NFT_MSG_DELSETELEM:
 		if (is_ours)
@@ -515,11 +515,11 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 		/* firewalld has started or reloaded, and forgotten the sources of its zones. */
 		watch->affects_all |= (strcmp(table, firewalld_forward_chain.table->name) == 0 &&
 				       strcmp(chain, firewalld_forward_chain.name) == 0) ||
-				      (is_filter && is_shared);
+				      (is_filter && is_forward_or_input);
 		break;
 	case NFT_MSG_NEWRULE:
 		/* Our rule may have to move behind the new one (lib/firewall/coexist/firewall-coexist.h). */
-		watch->affects_all |= is_filter && is_shared;
+		watch->affects_all |= is_filter && is_forward_or_input;
 		break;
 	case NFT_MSG_DELTABLE:
 		watch->affects_all |= is_ours;
@@ -535,7 +535,7 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 			record_deleted_object(watch, chain, message->nfgen_family == NFPROTO_INET);
 		/* Other CNI plugins create their CNI-* chains with iptables. */
 		watch->affects_all |= (is_filter || strcmp(table, "nat") == 0) &&
-				      (is_shared || strncmp(chain, "CNI-", 4) == 0);
+				      (is_forward_or_input || strncmp(chain, "CNI-", 4) == 0);
 		break;
 	default:
 		break;
@@ -552,18 +552,18 @@ void drift_watch_get_fds(const struct drift_watch *watch, struct pollfd ret[DRIF
 
 bool drift_watch_read_events(struct drift_watch *watch)
 {
-	const int changes = nl_drain_events(watch->rtnl_events, handle_rtnetlink_event, watch);
+	const int rtnl_result = nl_drain_events(watch->rtnl_events, handle_rtnetlink_event, watch);
 
-	if (nl_drain_events(watch->nft_events, handle_nftables_event, watch) < 0 || changes < 0)
+	if (nl_drain_events(watch->nft_events, handle_nftables_event, watch) < 0 || rtnl_result < 0)
 		watch->affects_all = true;
 	classify_shared_deletions(watch);
-	if (watch->subnets_changed || changes < 0)
+	if (watch->subnets_changed || rtnl_result < 0)
 		update_watched_subnets(watch);
 	watch->filters_changed = watch->filters_changed && fastpath_is_in_use();
 
 	return watch->affects_all || watch->affects_host || watch->filters_changed ||
 	       watch->drifted_lists.count > 0 || watch->n_drifted_links > 0 ||
-	       watch->n_lost_port_ids > 0;
+	       watch->n_lost_port_containers > 0;
 }
 
 void drift_watch_closep(struct drift_watch **watch)
@@ -635,11 +635,11 @@ bool drift_affects_attachment(const struct drift_watch *watch, const struct cach
 	    is_link_affected_by_drift(watch, shared.host_ifname) ||
 	    are_lists_affected(watch, entry->network))
 		return true;
-	for (i = 0; publishes && i < watch->n_lost_port_ids; i++)
-		if (strncmp(watch->lost_port_ids[i], entry->container_id,
-			    strlen(watch->lost_port_ids[i])) == 0)
+	for (i = 0; publishes && i < watch->n_lost_port_containers; i++)
+		if (strncmp(watch->lost_port_container_ids[i], entry->container_id,
+			    strlen(watch->lost_port_container_ids[i])) == 0)
 			return true;
-	json_array_foreach(json_object_get(entry->conf, "plugins"), i, plugin) {
+	json_array_foreach(json_object_get(entry->add_conflist, "plugins"), i, plugin) {
 		const char *master = json_string_value(json_object_get(plugin, "master"));
 
 		if ((master && is_link_affected_by_drift(watch, master)) ||

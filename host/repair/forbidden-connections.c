@@ -76,7 +76,7 @@ static bool is_to_closed_port(const struct policy *p, const struct connection *c
 {
 	const char *routed = c->server.addr.family == AF_INET ? "routedV4" : "routedV6";
 
-	return !c->is_dnat && p->firewall.closes_unpublished &&
+	return !c->is_dnat && p->firewall.closes_unpublished_ports &&
 	       !json_is_true(json_object_get(p->plugin, routed)) && !p->firewall.ingress.is_set;
 }
 
@@ -238,7 +238,7 @@ static struct connection_end classify_end(const struct connection_search *s,
 		if (!is_container_of(s, other, ip))
 			continue;
 		firewall = conflist_get_firewall(other->conflist);
-		if (!firewall.exists)
+		if (!firewall.has_firewall_config)
 			continue;
 		end.isolation = firewall.isolation;
 		end.is_strict = firewall.strict_isolation;
@@ -314,7 +314,7 @@ int forbidden_connections_cut(const struct store *s, const struct network *net, 
 	AUTO(nl_closep) struct nl *route_nl = NULL, *ct = NULL;
 	int r;
 
-	if (!search.policy.firewall.exists || conntrack_is_empty())
+	if (!search.policy.firewall.has_firewall_config || conntrack_is_empty())
 		return 0;
 	r = nl_open(NETLINK_ROUTE, &route_nl, e);
 	if (r < 0)

@@ -24,7 +24,7 @@ int enforced_lists_init(struct enforced_lists *l, const struct network *net, str
 		return 0;
 	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
 		allow_conf_get_list(net->conflist, d, &l->by_direction[d]);
-	if (!l->by_direction[ALLOW_EGRESS].is_set &&
+	if (!l->by_direction[ALLOW_EGRESS].restricts_traffic &&
 	    !allow_list_has_kind(&l->by_direction[ALLOW_INGRESS], ALLOW_DEV))
 		return 0;
 	l->bridge_index = net->bridge_or_parent ? (int)if_nametoindex(net->bridge_or_parent) : 0;
@@ -35,14 +35,14 @@ int enforced_lists_init(struct enforced_lists *l, const struct network *net, str
 	if (r < 0)
 		return r;
 
-	return address_record_read(net->name, &l->addresses, e);
+	return address_record_read(net->name, &l->resolved_addresses, e);
 }
 
 void enforced_lists_clear(struct enforced_lists *l)
 {
 	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
 		allow_list_clear(&l->by_direction[d]);
-	address_record_clear(&l->addresses);
+	address_record_clear(&l->resolved_addresses);
 	nl_closep(&l->route_nl);
 	nl_closep(&l->nft);
 }
@@ -80,7 +80,7 @@ static void find_device_for_client(const struct enforced_lists *l, const struct 
 	mnl_attr_put(req, RTA_DST, ip_size(client->family), f->peer.bytes);
 	mnl_attr_put(req, RTA_SRC, ip_size(client->family), client->bytes);
 	mnl_attr_put_u32(req, RTA_IIF, (uint32_t)l->bridge_index);
-	(void)nl_query(l->route_nl, parse_device, f->device, NULL);
+	(void)nl_query(l->route_nl, parse_device, f->peer_side_ifname, NULL);
 }
 
 bool enforced_lists_forbid_egress(const struct enforced_lists *l, const struct ip_addr *client,
@@ -88,7 +88,7 @@ bool enforced_lists_forbid_egress(const struct enforced_lists *l, const struct i
 {
 	const struct allow_list *list = &l->by_direction[ALLOW_EGRESS];
 
-	if (!list->is_set || is_dns_query(&flow))
+	if (!list->restricts_traffic || is_dns_query(&flow))
 		return false;
 	allow_flow_locate(l->route_nl, &flow, is_dnat);
 	if (l->bridge_index && flow.peer_location != ALLOW_PLACE_HOST &&
@@ -96,7 +96,7 @@ bool enforced_lists_forbid_egress(const struct enforced_lists *l, const struct i
 		find_device_for_client(l, client, &flow);
 
 	return !allow_list_permits(list, &flow) &&
-	       !allow_list_find_recorded_name(list, &l->addresses, &flow) &&
+	       !allow_list_find_recorded_name(list, &l->resolved_addresses, &flow) &&
 	       !allow_list_permits_by_name(l->nft, l->network, list, &flow);
 }
 

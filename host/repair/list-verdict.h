@@ -13,7 +13,7 @@ struct network;
 struct enforced_lists {
 	const char *network;
 	struct allow_list by_direction[2]; /* by enum allow_direction; not set in audit mode */
-	struct address_record addresses;
+	struct address_record resolved_addresses;
 	int bridge_index;	   /* its index; 0: missing */
 	struct nl *route_nl, *nft; /* of its own, because the caller is in the middle of a dump */
 };

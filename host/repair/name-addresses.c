@@ -96,7 +96,7 @@ static void renew_audited_connections(struct name_sync *s)
 		(void)allow_log_read_table(&log, ALLOW_LOG_EGRESS, &events);
 	for (size_t i = 0; i < events.count; i++) {
 		const struct allow_log_entry *event = &events.items[i];
-		const int64_t age_s = (allow_log_now() - event->last_us) / US_PER_S;
+		const int64_t age_s = (allow_log_now() - event->last_seen_us) / US_PER_S;
 
 		if (event->kind == ALLOW_LOG_EGRESS && event->verdict == ALLOW_LOG_AUDITED &&
 		    !event->is_why_probe && age_s >= 0 && age_s < ALLOW_NAME_SET_TIMEOUT_S)

@@ -30,9 +30,9 @@
 /* An attachment with a link that is to change. */
 struct mtu_change {
 	const struct cache_entry *entry;
-	struct link port, ifb;		/* on the host; index 0: none */
-	int inside_index, parent_index; /* the second is a macvlan's, on the host */
-	uint32_t inside_mtu;
+	struct link port, ifb;		     /* on the host; index 0: none */
+	int container_ifindex, parent_index; /* the second is a macvlan's, on the host */
+	uint32_t container_mtu;
 	bool has_failed;
 };
 
@@ -70,7 +70,7 @@ static bool is_configured_mtu(const struct mtu_plan *p, const struct cache_entry
 			return true;
 
 	return mtu == p->wanted_mtu ||
-	       (entry && mtu == (network_mtu_of_conflist(entry->conf) ?: p->default_mtu));
+	       (entry && mtu == (network_mtu_of_conflist(entry->add_conflist) ?: p->default_mtu));
 }
 
 /* A link that has just been deleted is no error. */
@@ -102,26 +102,27 @@ static bool find_attachment_links(const struct mtu_plan *p, struct mtu_change *c
 	AUTO(nl_closep) struct nl *nl = NULL;
 	char ifb[IFNAMSIZ];
 	struct owner owner;
-	struct link inside;
+	struct link container_link;
 
 	cache_entry_init_owner(entry, &owner);
 	ifb_format_name(&owner, ifb);
 	if (!reconcile_can_repair_attachment(entry) || open_container_netlink(entry, &nl, NULL) < 0)
 		return false;
 	if (p->is_macvlan) {
-		if (link_get(nl, cache_entry_container_ifname(entry), &inside, NULL) < 0 ||
-		    !owner_tag_matches(&owner, inside.alias, strlen(inside.alias)) ||
-		    inside.peer_netns_id < 0)
+		if (link_get(nl, cache_entry_container_ifname(entry), &container_link, NULL) < 0 ||
+		    !owner_tag_matches(&owner, container_link.alias,
+				       strlen(container_link.alias)) ||
+		    container_link.peer_netns_id < 0)
 			return false;
-		c->parent_index = inside.iflink;
+		c->parent_index = container_link.iflink;
 	} else if (link_get(p->host_nl, owner.host_ifname, &c->port, NULL) < 0 ||
-		   link_get_by_index(nl, c->port.iflink, &inside, NULL) < 0 ||
-		   inside.iflink != c->port.index) {
+		   link_get_by_index(nl, c->port.iflink, &container_link, NULL) < 0 ||
+		   container_link.iflink != c->port.index) {
 		return false;
 	}
 	(void)link_find(p->host_nl, ifb, &c->ifb, NULL);
-	c->inside_index = inside.index;
-	c->inside_mtu = inside.mtu;
+	c->container_ifindex = container_link.index;
+	c->container_mtu = container_link.mtu;
 
 	return true;
 }
@@ -154,29 +155,28 @@ static void set_fallback_mtu(struct mtu_plan *p, uint32_t mtu)
 static int plan_attachment(struct mtu_plan *p, const struct cache_entry *entry, struct err *e)
 {
 	struct mtu_change c = { .entry = entry };
-	const json_t *plugin = live_settings_get_interface_plugin(entry->conf);
+	const json_t *plugin = live_settings_get_interface_plugin(entry->add_conflist);
 	AUTO_FREE char *text = NULL;
 	struct link parent;
 
-	if (!live_settings_can_follow(entry->conf, p->net->conflist) ||
-	    json_object_get(conflist_find_plugin(entry->conf, "tuning"), "mtu") ||
+	if (!live_settings_can_follow(entry->add_conflist, p->net->conflist) ||
+	    json_object_get(conflist_find_plugin(entry->add_conflist, "tuning"), "mtu") ||
 	    json_is_true(json_object_get(plugin, "pinned")) || !find_attachment_links(p, &c) ||
 	    (p->is_macvlan && link_get_by_index(p->host_nl, c.parent_index, &parent, NULL) < 0))
 		return 0;
 	if (p->is_macvlan)
 		set_fallback_mtu(p, parent.mtu);
-	if (c.inside_mtu == p->wanted_mtu && !must_change_port(p, &c.port))
+	if (c.container_mtu == p->wanted_mtu && !must_change_port(p, &c.port))
 		return 0;
 	/* A port of another program's bridge keeps the largest MTU that it was ever given. */
-	if (!is_configured_mtu(p, entry, c.inside_mtu) ||
-	    (c.port.index && (!p->is_foreign_bridge || c.port.mtu < c.inside_mtu) &&
+	if (!is_configured_mtu(p, entry, c.container_mtu) ||
+	    (c.port.index && (!p->is_foreign_bridge || c.port.mtu < c.container_mtu) &&
 	     !is_configured_mtu(p, entry, c.port.mtu))) {
 		text = xasprintf("its MTU of %u was set by hand, and the network now has %u",
-				 c.inside_mtu, p->wanted_mtu);
+				 c.container_mtu, p->wanted_mtu);
 		/* That is news only when the network's MTU changes. */
 		if (json_array_size(p->former_mtus) > 1)
-			return reconcile_add_report_row(p->report->changed_by_owner, entry, text,
-							e);
+			return reconcile_add_report_row(p->report->left_unrepaired, entry, text, e);
 		return 0;
 	}
 	if (p->wanted_mtu < IPV6_MIN_MTU && has_ipv6_address(entry)) {
@@ -197,9 +197,9 @@ static int set_container_ends(struct mtu_plan *p, struct err *e)
 		AUTO(nl_closep) struct nl *nl = NULL;
 		struct err why = { 0 };
 
-		c->has_failed = c->inside_mtu != p->wanted_mtu &&
+		c->has_failed = c->container_mtu != p->wanted_mtu &&
 				(open_container_netlink(c->entry, &nl, &why) < 0 ||
-				 set_link_mtu(nl, c->inside_index, p->wanted_mtu, &why) < 0);
+				 set_link_mtu(nl, c->container_ifindex, p->wanted_mtu, &why) < 0);
 		if (c->has_failed && reconcile_can_repair_attachment(c->entry))
 			r = reconcile_add_report_row(p->report->failed, c->entry, why.msg, e);
 	}
@@ -242,10 +242,11 @@ static int report_changed_containers(const struct mtu_plan *p, struct err *e)
 
 	for (const struct mtu_change *c = p->changes; r == 0 && c < p->changes + p->n_changes;
 	     c++) {
-		AUTO_FREE char *text =
-			xasprintf("its MTU is %u, but its network now has %u",
-				  c->inside_mtu != p->wanted_mtu ? c->inside_mtu : c->port.mtu,
-				  p->wanted_mtu);
+		AUTO_FREE char *text = xasprintf("its MTU is %u, but its network now has %u",
+						 c->container_mtu != p->wanted_mtu
+							 ? c->container_mtu
+							 : c->port.mtu,
+						 p->wanted_mtu);
 
 		if (!c->has_failed)
 			r = reconcile_add_report_row(p->report->repaired, c->entry, text, e);
@@ -297,7 +298,7 @@ static int set_vlan_gateway_mtu(const struct mtu_plan *p, uint32_t bridge_mtu, s
 static bool may_set_bridge_mtu(const struct network *net)
 {
 	struct bridge_evidence bridge = { .name = net->bridge_or_parent,
-					  .predates_network = net->has_adopted_bridge };
+					  .predates_network = net->has_preexisting_bridge };
 	struct driver_options o;
 
 	if (driver_options_parse(net, &o, NULL) < 0)
@@ -331,7 +332,7 @@ static int choose_bridge_mtu(const struct mtu_plan *p, const struct link *bridge
 	uint32_t mtu = p->wanted_mtu;
 	bool has_ports = false;
 	char name[IFNAMSIZ];
-	struct owner network;
+	struct owner network_owner;
 	int r;
 
 	if (p->is_foreign_bridge || (bridge->mtu == p->wanted_mtu && p->n_changes == 0) ||
@@ -340,13 +341,13 @@ static int choose_bridge_mtu(const struct mtu_plan *p, const struct link *bridge
 	r = link_list_all(p->host_nl, &all, e);
 	if (r < 0)
 		return r;
-	owner_init_attachment_tags(&network, p->net->name, "", "");
+	owner_init_attachment_tags(&network_owner, p->net->name, "", "");
 	(void)link_find(p->host_nl, network_gateway_ifname(p->net, name), &gateway, NULL);
 	for (const struct link *port = all.list; port < all.list + all.count; port++) {
 		if (port->master != bridge->index || port->index == gateway.iflink)
 			continue;
 		has_ports = true;
-		if (port->group != network.link_group && port->mtu < mtu)
+		if (port->group != network_owner.link_group && port->mtu < mtu)
 			mtu = port->mtu;
 	}
 

@@ -49,7 +49,7 @@ struct network_run {
 	const struct store *store;
 	const struct network *net;
 	struct cache attachments;
-	struct applied_config record;
+	struct applied_config applied_config;
 	/* borrowed; the conflist that was in effect, NULL: there were no containers */
 	json_t *former_conf;
 	time_t start_time;
@@ -59,7 +59,7 @@ struct network_run {
 static void network_run_clear(struct network_run *run)
 {
 	cache_clear(&run->attachments);
-	applied_config_clear(&run->record);
+	applied_config_clear(&run->applied_config);
 }
 
 /* Predefined networks and templates have no file that could change. */
@@ -73,7 +73,7 @@ static bool differs_from_add(const struct network *net, const struct cache_entry
 {
 	AUTO_JSON json_t *merged = live_settings_merge(entry, net, net->conflist, false);
 
-	return merged && !json_equal(merged, entry->conf);
+	return merged && !json_equal(merged, entry->add_conflist);
 }
 
 bool network_has_unapplied_edit(const struct host_paths *env, const struct network *net,
@@ -117,10 +117,10 @@ static bool is_network_held(const struct network_run *run)
 {
 	const struct cache *c = &run->attachments;
 
-	if (run->record.exists)
-		return applied_config_is_held(&run->record, run->net, NULL);
+	if (run->applied_config.has_record_file)
+		return applied_config_is_held(&run->applied_config, run->net, NULL);
 	for (const struct cache_entry *entry = c->entries; entry < c->entries + c->count; entry++)
-		if (applied_config_is_held(&run->record, run->net, entry) &&
+		if (applied_config_is_held(&run->applied_config, run->net, entry) &&
 		    is_running_attachment(entry))
 			return true;
 
@@ -134,16 +134,16 @@ static json_t *find_former_conflist(const struct network_run *run)
 	const struct cache_entry *oldest = NULL;
 
 	for (const struct cache_entry *entry = c->entries; entry < c->entries + c->count; entry++)
-		if (entry->conf && attachment_find_recorded_origin(entry) != ORIGIN_OTHER &&
+		if (entry->add_conflist && attachment_find_recorded_origin(entry) != ORIGIN_OTHER &&
 		    (!oldest || cache_entry_attach_time(entry) < cache_entry_attach_time(oldest)))
 			oldest = entry;
 	if (!oldest)
 		return NULL;
 
-	if (run->record.conf && !run->record.is_held_by_upgrade &&
-	    cache_entry_attach_time(oldest) <= run->record.applied_time)
-		return run->record.conf;
-	return oldest->conf;
+	if (run->applied_config.conf && !run->applied_config.is_held_by_upgrade &&
+	    cache_entry_attach_time(oldest) <= run->applied_config.applied_time)
+		return run->applied_config.conf;
+	return oldest->add_conflist;
 }
 
 /* Return: an object with a key for each attachment whose ADD had other restrictions than the file. */
@@ -156,12 +156,13 @@ static json_t *list_attachments_with_other_restrictions(const struct network_run
 		AUTO_JSON json_t *merged = NULL;
 		AUTO_FREE char *key = NULL;
 
-		if (!entry->conf || attachment_find_recorded_origin(entry) == ORIGIN_OTHER ||
-		    !forbidden_connections_may_differ(entry->conf, run->net->conflist))
+		if (!entry->add_conflist ||
+		    attachment_find_recorded_origin(entry) == ORIGIN_OTHER ||
+		    !forbidden_connections_may_differ(entry->add_conflist, run->net->conflist))
 			continue;
 		merged = live_settings_merge(entry, run->net, run->net->conflist, false);
 		key = xasprintf("%s %s", entry->container_id, entry->ifname);
-		if (merged && forbidden_connections_may_differ(entry->conf, merged))
+		if (merged && forbidden_connections_may_differ(entry->add_conflist, merged))
 			(void)json_object_set_new(keys, key, json_true());
 	}
 
@@ -171,13 +172,14 @@ static json_t *list_attachments_with_other_restrictions(const struct network_run
 /* An ADD installs the file's restrictions for the whole bridge, also if no repair has seen that file. */
 static bool must_recheck_connections(const struct network_run *run)
 {
-	const struct applied_config *record = &run->record;
+	const struct applied_config *record = &run->applied_config;
 	const bool is_applied = record->conf && !record->is_held_by_upgrade;
 	AUTO_JSON json_t *differing = NULL;
 	const json_t *value;
 	const char *key;
 
-	if (record->must_recheck_conns || (run->conn_recheck && run->conn_recheck->is_requested) ||
+	if (record->must_recheck_conns ||
+	    (run->conn_recheck && run->conn_recheck->is_recheck_forced) ||
 	    (is_applied && forbidden_connections_may_differ(record->conf, run->net->conflist)))
 		return true;
 	if (is_applied && !record->rechecked_attachments)
@@ -204,32 +206,32 @@ static int write_record(const struct network_run *run, const struct applied_conf
  */
 static int record_intent(struct network_run *run, bool must_recheck, struct err *e)
 {
-	struct applied_config *record = &run->record;
+	struct applied_config *record = &run->applied_config;
 	AUTO_JSON json_t *mtu = json_integer(network_mtu_of_conflist(run->net->conflist));
-	bool has_mtu = false, was_noted;
+	bool has_mtu = false, is_recheck_recorded;
 	const json_t *value;
 	size_t i;
 
 	if (record->is_held_by_upgrade)
 		applied_config_clear(record);
-	was_noted = record->must_recheck_conns == must_recheck;
+	is_recheck_recorded = record->must_recheck_conns == must_recheck;
 	record->must_recheck_conns = must_recheck;
-	record->n_ended_conns = 0;
-	json_array_foreach(record->accepted_mtus, i, value)
+	record->n_conns_ended_by_watcher = 0;
+	json_array_foreach(record->possible_attachment_mtus, i, value)
 		has_mtu |= json_equal(value, mtu);
 	if (has_mtu) {
-		if (was_noted)
+		if (is_recheck_recorded)
 			return 0;
 		return write_record(run, record, e);
 	}
-	if (!record->accepted_mtus)
-		record->accepted_mtus = json_array();
-	if (json_array_size(record->accepted_mtus) == 0 && run->former_conf &&
+	if (!record->possible_attachment_mtus)
+		record->possible_attachment_mtus = json_array();
+	if (json_array_size(record->possible_attachment_mtus) == 0 && run->former_conf &&
 	    network_mtu_of_conflist(run->former_conf) != json_integer_value(mtu))
-		(void)json_array_append_new(record->accepted_mtus,
+		(void)json_array_append_new(record->possible_attachment_mtus,
 					    json_integer(
 						    network_mtu_of_conflist(run->former_conf)));
-	(void)json_array_append(record->accepted_mtus, mtu);
+	(void)json_array_append(record->possible_attachment_mtus, mtu);
 
 	return write_record(run, record, e);
 }
@@ -239,13 +241,15 @@ static int record_file(const struct network_run *run, bool is_held, json_t *rech
 		       struct err *e)
 {
 	AUTO_JSON json_t *mtus = json_pack("[I]", network_mtu_of_conflist(run->net->conflist));
-	const struct applied_config record = { .is_held_by_upgrade = is_held,
-					       .conf = run->net->conflist,
-					       .accepted_mtus = mtus,
-					       .applied_time = run->start_time,
-					       .must_recheck_conns = run->record.must_recheck_conns,
-					       .rechecked_attachments = rechecked,
-					       .n_ended_conns = run->record.n_ended_conns };
+	const struct applied_config record = {
+		.is_held_by_upgrade = is_held,
+		.conf = run->net->conflist,
+		.possible_attachment_mtus = mtus,
+		.applied_time = run->start_time,
+		.must_recheck_conns = run->applied_config.must_recheck_conns,
+		.rechecked_attachments = rechecked,
+		.n_conns_ended_by_watcher = run->applied_config.n_conns_ended_by_watcher
+	};
 
 	return write_record(run, &record, e);
 }
@@ -280,7 +284,8 @@ static int repair_listed_attachment(const struct network_run *run, const struct 
 	/* The container's other networks may still want the relay that this one has given up. */
 	if (r == 0 && run->report->mode != REPAIR_DRY_RUN && has_relay_changed(run) &&
 	    json_array_size(cache_entry_port_mappings(&entry)) > 0)
-		container_republish_ports(run->env, entry.container_id, run->report->pass_cache);
+		container_republish_ports(run->env, entry.container_id,
+					  run->report->repair_run_cache);
 
 	return r;
 }
@@ -295,12 +300,12 @@ static bool has_ipam_routes(json_t *conf)
 /* Return: why only a new attachment gets all of @conf; NULL if @entry has it all. */
 static const char *find_restart_reason(const struct cache_entry *entry, json_t *conf)
 {
-	const json_t *plugin = live_settings_get_interface_plugin(entry->conf);
-	const bool had_routes = has_ipam_routes(entry->conf);
-	const bool was_internal = conflist_get_firewall(entry->conf).is_internal;
+	const json_t *plugin = live_settings_get_interface_plugin(entry->add_conflist);
+	const bool had_routes = has_ipam_routes(entry->add_conflist);
+	const bool was_internal = conflist_get_firewall(entry->add_conflist).is_internal;
 	const bool is_internal = conflist_get_firewall(conf).is_internal;
 
-	if (!live_settings_can_follow(entry->conf, conf))
+	if (!live_settings_can_follow(entry->add_conflist, conf))
 		return "it is attached to the network's former interface";
 	if ((was_internal && !is_internal) || (!had_routes && has_ipam_routes(conf)))
 		return "it has no default route, because it was started while the network was "
@@ -314,7 +319,7 @@ static const char *find_restart_reason(const struct cache_entry *entry, json_t *
 		return "it still has its default route, which an internal network does not give";
 
 	if (json_is_true(json_object_get(plugin, "pinned")) &&
-	    network_mtu_of_conflist(entry->conf) != network_mtu_of_conflist(conf))
+	    network_mtu_of_conflist(entry->add_conflist) != network_mtu_of_conflist(conf))
 		return "the MTU of a pinned macvlan cannot be changed";
 	return NULL;
 }
@@ -327,7 +332,7 @@ static int repair_late_attachments(struct network_run *run, struct err *e)
 
 	for (size_t i = 0; r == 0 && i < c->count; i++)
 		if (cache_entry_attach_time(&c->entries[i]) >=
-			    run->record.applied_time - RECENT_S &&
+			    run->applied_config.applied_time - RECENT_S &&
 		    differs_from_add(run->net, &c->entries[i]))
 			r = repair_listed_attachment(run, &c->entries[i], e);
 
@@ -359,7 +364,7 @@ static int repair_network_attachments(struct network_run *run, struct err *e)
 
 static bool has_gained_restriction(const struct cache_entry *entry, json_t *conf)
 {
-	const struct firewall_conf before = conflist_get_firewall(entry->conf);
+	const struct firewall_conf before = conflist_get_firewall(entry->add_conflist);
 	const struct firewall_conf after = conflist_get_firewall(conf);
 
 	return (after.egress.is_enforced_allow_list && !before.egress.is_enforced_allow_list) ||
@@ -424,10 +429,10 @@ static int remove_unused_lists(const struct network *net, struct err *e)
 /* Removes the chain of a former icc-except, once all containers have the rules that replace it. */
 static int remove_unused_icc_chain(const struct network_run *run, struct err *e)
 {
-	const bool had_option = conflist_get_firewall(run->former_conf).icc_except ||
-				(run->conn_recheck && run->conn_recheck->changes_icc_except);
+	const bool had_icc_except = conflist_get_firewall(run->former_conf).icc_except ||
+				    (run->conn_recheck && run->conn_recheck->changes_icc_except);
 
-	if (!had_option || conflist_get_firewall(run->net->conflist).icc_except ||
+	if (!had_icc_except || conflist_get_firewall(run->net->conflist).icc_except ||
 	    !run->net->bridge_or_parent || run->report->mode == REPAIR_DRY_RUN ||
 	    has_failed_attachment(run) || draft_network_is_shadowed(run->env, run->net))
 		return 0;
@@ -489,8 +494,8 @@ static int recheck_connections(struct network_run *run, enum repair_attachments 
 		n = forbidden_connections_cut(run->store, run->net, e);
 	if (n < 0)
 		return n;
-	run->record.must_recheck_conns = has_failed_attachment(run);
-	run->record.n_ended_conns = when == ATTACHMENTS_IF_CHANGED ? n : 0;
+	run->applied_config.must_recheck_conns = has_failed_attachment(run);
+	run->applied_config.n_conns_ended_by_watcher = when == ATTACHMENTS_IF_CHANGED ? n : 0;
 	text = xasprintf("ended %d that the settings forbid", n);
 	if (run->conn_recheck)
 		run->conn_recheck->n_ended_conns = n;
@@ -502,21 +507,22 @@ static int recheck_connections(struct network_run *run, enum repair_attachments 
 
 static int apply_network_file(struct network_run *run, enum repair_attachments when, struct err *e)
 {
-	const bool is_changed = run->record.is_held_by_upgrade ||
-				!json_equal(run->record.conf, run->net->conflist);
+	const bool is_changed = run->applied_config.is_held_by_upgrade ||
+				!json_equal(run->applied_config.conf, run->net->conflist);
 	const bool must_recheck = must_recheck_connections(run);
 	AUTO_JSON json_t *former = json_incref(find_former_conflist(run));
 	AUTO_JSON json_t *rechecked = NULL;
 	/* A held attachment may have what an edit added that has been undone since. */
-	const bool was_held = run->record.is_held_by_upgrade;
+	const bool was_held = run->applied_config.is_held_by_upgrade;
 	/* Without a record, nothing is known about the bridge of an empty network. */
-	const bool knows_mtus = former || run->record.exists;
-	struct err next = { 0 };
+	const bool knows_mtus = former || run->applied_config.has_record_file;
+	struct err step_error = { 0 };
 	int r = 0;
 
 	run->former_conf = former;
 	if (run->conn_recheck && !is_changed)
-		run->conn_recheck->n_ended_by_watcher = run->record.n_ended_conns;
+		run->conn_recheck->n_ended_by_repair_watch =
+			run->applied_config.n_conns_ended_by_watcher;
 	if (is_changed && former && !json_equal(former, run->net->conflist))
 		r = applied_config_validate(run->env, run->net, e);
 	if (r < 0)
@@ -550,10 +556,11 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 	if (r == 0)
 		r = remove_unused_icc_chain(run, e);
 	r = err_keep_first(r < 0 ? r : 0, e,
-			   network_mtu_reconcile(run->net, &run->attachments,
-						 knows_mtus ? run->record.accepted_mtus : NULL,
-						 run->report, &next),
-			   &next);
+			   network_mtu_reconcile(
+				   run->net, &run->attachments,
+				   knows_mtus ? run->applied_config.possible_attachment_mtus : NULL,
+				   run->report, &step_error),
+			   &step_error);
 
 	if (r == 0 && (is_changed || must_recheck))
 		r = record_file(run, false, rechecked, e);
@@ -598,7 +605,7 @@ static int open_network_run(struct network_run *run, struct store_snapshot *netw
 	run->net = store_network_by_name(run->store, name);
 	if (r < 0 || !has_conflist_file(run->net))
 		return r;
-	applied_config_read(run->env, name, &run->record);
+	applied_config_read(run->env, name, &run->applied_config);
 
 	return cache_load_attachments(run->env, name, NULL, &run->attachments, e);
 }
@@ -610,8 +617,8 @@ json_t *network_list_held_changes(const struct host_paths *env, const struct net
 
 	if (!has_conflist_file(net))
 		return NULL;
-	applied_config_read(env, net->name, &run.record);
-	if (!run.record.exists || run.record.is_held_by_upgrade)
+	applied_config_read(env, net->name, &run.applied_config);
+	if (!run.applied_config.has_record_file || run.applied_config.is_held_by_upgrade)
 		(void)cache_load_attachments(env, net->name, NULL, &run.attachments, NULL);
 	if (!is_network_held(&run))
 		return NULL;
@@ -637,7 +644,7 @@ static void mark_rows_as_edit(json_t *rows, const char *network)
 /* Whether the file is not recorded as applied, and differs from what was in effect. */
 static bool is_file_edited(const struct network_run *run)
 {
-	const json_t *former = run->record.conf ?: find_former_conflist(run);
+	const json_t *former = run->applied_config.conf ?: find_former_conflist(run);
 
 	return former && !json_equal(former, run->net->conflist);
 }
@@ -651,7 +658,7 @@ static int reconcile_one_network(const struct host_paths *env, struct store_snap
 	struct network_run run = { .env = env, .report = report, .conn_recheck = conn_recheck };
 	AUTO_FREE char *lock_name = xasprintf("network %s", name);
 	AUTO_FD int lock = -1;
-	bool marks_rows;
+	bool marks_rows_as_edit;
 	int r;
 
 	if (report->mode != REPAIR_DRY_RUN)
@@ -666,9 +673,9 @@ static int reconcile_one_network(const struct host_paths *env, struct store_snap
 			return 0;
 		return record_hold(&run, e);
 	}
-	marks_rows = when == ATTACHMENTS_IF_CHANGED && is_file_edited(&run);
+	marks_rows_as_edit = when == ATTACHMENTS_IF_CHANGED && is_file_edited(&run);
 	r = apply_network_file(&run, when, e);
-	if (marks_rows)
+	if (marks_rows_as_edit)
 		mark_rows_as_edit(report->repaired, name);
 
 	return r;

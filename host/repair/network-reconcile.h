@@ -36,11 +36,11 @@ int network_reconcile(const struct host_paths *env, const char *name,
 		      struct reconcile_report *report, struct err *e);
 
 struct connection_recheck {
-	bool is_requested;	 /* recheck the open connections, even if the file is unchanged */
+	bool is_recheck_forced;	 /* recheck the open connections, even if the file is unchanged */
 	bool changes_icc_except; /* the update sets or removes that option */
 	/* Results */
-	int n_ended_conns;	/* connections */
-	int n_ended_by_watcher; /* if that has applied the file first */
+	int n_ended_conns;	     /* connections */
+	int n_ended_by_repair_watch; /* if that has applied the file first */
 };
 
 /*

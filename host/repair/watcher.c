@@ -75,16 +75,16 @@ struct watcher {
 	int64_t enqueue_due_ms; /* when to queue the recorded drift; WORK_NEVER: there is none */
 	bool cache_failed;	/* the cache could not be read, which has been reported */
 	bool needs_host_repair; /* queue KEY_HOST after the containers that are due */
-	bool has_made_bridges;
+	bool first_host_repair_done;
 	/* ADDs that had no cached result when drift was seen, and when to poll the cache again. */
 	struct attach_record_keys uncached_adds;
 	int64_t cache_poll_due_ms;
-	struct file_watch files;  /* the config directories */
-	int64_t file_scan_due_ms; /* when to look for changed files */
+	struct file_watch conf_dir_watch; /* the config directories */
+	int64_t file_scan_due_ms;	  /* when to look for changed files */
 	bool files_changed;
 	/* when to save the addresses of listed names, and check the logger */
 	int64_t name_sync_due_ms;
-	pid_t health_reporter;
+	pid_t health_reporter_pid;
 	struct work_queue queue;
 	struct worker workers[N_WORKERS];
 	size_t n_workers;
@@ -189,10 +189,10 @@ static void finish_repair_job(struct watcher *w, struct work_item *item, const j
 	size_t i;
 
 	/* After a boot all bridges are missing; don't report their creation as a repair. */
-	for (i = json_array_size(repaired); is_host && !w->has_made_bridges && i-- > 0;)
+	for (i = json_array_size(repaired); is_host && !w->first_host_repair_done && i-- > 0;)
 		if (strcmp(json_text(json_array_get(repaired, i), "container"), "bridge") == 0)
 			(void)json_array_remove(repaired, i);
-	w->has_made_bridges |= is_host;
+	w->first_host_repair_done |= is_host;
 	log_repairs(repaired);
 	if (log_events.is_new_failure)
 		reconcile_print_report_rows(stderr, "heddle: cannot repair", failed);
@@ -399,10 +399,10 @@ static void enqueue_changed_networks(struct watcher *w)
 	const int64_t now = clock_ms();
 	bool has_lists = false, has_update = false;
 
-	store_watch_conf_dirs(w->env, &w->files);
+	store_watch_conf_dirs(w->env, &w->conf_dir_watch);
 	if (store_load_skip_bridge_subnet(w->env, &s, NULL) == 0) {
 		health_reporter_run_for_podman(w->env, store_has_service_network(&s),
-					       &w->health_reporter);
+					       &w->health_reporter_pid);
 		applied_config_remove_stale(w->env, &s);
 	}
 	for (size_t i = 0; i < s.n_networks; i++) {
@@ -503,7 +503,7 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 	for (size_t i = 0; i < w->n_workers; i++)
 		fds[DRIFT_WATCH_N_FDS + i] =
 			(struct pollfd){ .fd = w->workers[i].exit_pipe, .events = POLLIN };
-	*files = (struct pollfd){ .fd = w->files.fd, .events = POLLIN };
+	*files = (struct pollfd){ .fd = w->conf_dir_watch.epoll_fd, .events = POLLIN };
 	if (poll(fds, DRIFT_WATCH_N_FDS + w->n_workers + 1, poll_timeout_ms(w)) < 0 &&
 	    errno != EINTR)
 		return err_sys(e, errno, "wait for the kernel's notifications");
@@ -513,7 +513,7 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 			reap_repair_worker(w, i);
 	if (drift_watch_read_events(w->drift) && w->enqueue_due_ms == WORK_NEVER)
 		w->enqueue_due_ms = clock_ms() + DEBOUNCE_MS;
-	if (files->revents && store_has_changed(&w->files) && !w->files_changed) {
+	if (files->revents && store_has_changed(&w->conf_dir_watch) && !w->files_changed) {
 		w->files_changed = true;
 		w->file_scan_due_ms = clock_ms() + DEBOUNCE_MS;
 	}
@@ -531,7 +531,7 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 static void repair_watcher_clear(struct watcher *w)
 {
 	drift_watch_closep(&w->drift);
-	file_watch_close(&w->files);
+	file_watch_close(&w->conf_dir_watch);
 	attach_record_keys_clear(&w->uncached_adds);
 	work_queue_clear(&w->queue);
 }
@@ -542,13 +542,13 @@ int repair_watcher_run(const struct host_paths *env, struct err *e)
 	struct watcher w = { .env = env,
 			     .enqueue_due_ms = clock_ms(),
 			     .cache_poll_due_ms = WORK_NEVER,
-			     .files = FILE_WATCH_CLOSED,
+			     .conf_dir_watch = FILE_WATCH_CLOSED,
 			     .file_scan_due_ms = clock_ms() };
 	int r;
 
 	forward_guard_start_process(env);
 	podman_mirror_start_watch(env);
-	r = file_watch_open(&w.files, e);
+	r = file_watch_open(&w.conf_dir_watch, e);
 	if (r == 0)
 		r = drift_watch_open(&w.drift, e);
 	setvbuf(stdout, NULL, _IOLBF, 0);

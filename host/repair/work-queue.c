@@ -109,7 +109,7 @@ struct work_item *work_queue_take_due_item(struct work_queue *q, int64_t now)
 }
 
 /* Counts a repeated repair for the rate limit.  Return: whether the limit starts to apply now. */
-static bool count_repair_for_rate_limit(struct work_item *item, uint64_t repair, int64_t now)
+static bool count_repair_for_rate_limit(struct work_item *item, uint64_t repair_hash, int64_t now)
 {
 	bool is_repeated = false;
 	int64_t hold_ms = 0;
@@ -119,7 +119,7 @@ static bool count_repair_for_rate_limit(struct work_item *item, uint64_t repair,
 		item->n_repeated_repairs = 0;
 	}
 	for (size_t i = 0; i < WORK_RECENT; i++)
-		is_repeated |= item->recent_repair_hashes[i] == repair;
+		is_repeated |= item->recent_repair_hashes[i] == repair_hash;
 	if (is_repeated) {
 		item->n_repeated_repairs++;
 		for (unsigned int i = WORK_REPEATS_FREE;
@@ -127,8 +127,8 @@ static bool count_repair_for_rate_limit(struct work_item *item, uint64_t repair,
 			hold_ms = hold_ms ? 2 * hold_ms : WORK_HOLD_FIRST_MS;
 	} else {
 		memmove(item->recent_repair_hashes + 1, item->recent_repair_hashes,
-			sizeof(item->recent_repair_hashes) - sizeof(repair));
-		item->recent_repair_hashes[0] = repair;
+			sizeof(item->recent_repair_hashes) - sizeof(repair_hash));
+		item->recent_repair_hashes[0] = repair_hash;
 	}
 	item->not_before_ms = now + (hold_ms < WORK_HOLD_LAST_MS ? hold_ms : WORK_HOLD_LAST_MS);
 	item->history_expires_at = item->not_before_ms + WORK_CALM_MS;

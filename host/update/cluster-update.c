@@ -33,7 +33,7 @@ static int check_addresses_can_change(const struct network *old, const struct up
 int update_save_cluster_network(const struct host_paths *env, const struct store *s,
 				const struct network *old, struct update_job *job, struct err *e)
 {
-	struct network *net = &job->net;
+	struct network *net = &job->new_net;
 	int r = network_update_apply(old, &job->request, net, e);
 
 	if (r < 0)

@@ -24,7 +24,7 @@ struct loss {
 	json_t *ports;
 	bool is_by_allow_list; /* an empty ingress list closes @ports, and not --internal */
 	/* What takes over at a restart; NULL: nothing. */
-	const struct view_attachment *next_route, *next_ports;
+	const struct view_attachment *route_after_restart, *ports_after_restart;
 };
 
 static void loss_clear(struct loss *loss)
@@ -53,8 +53,8 @@ static void find_loss(struct container_view *view, const struct network *net, st
 	for (enum view_family f = 0; f < VIEW_FAMILIES; f++) {
 		if (had_outbound[f] && !container_view_has_outbound(view, f)) {
 			ret->outbound[f] = true;
-			ret->next_route = ret->next_route
-						  ?: container_view_find_next_route(view, f);
+			ret->route_after_restart =
+				ret->route_after_restart ?: container_view_find_next_route(view, f);
 		} else if (was_masqueraded[f] && !view->egress_attachment[f]->masquerades) {
 			ret->outbound[f] = ret->needs_router = true;
 		} else {
@@ -65,16 +65,16 @@ static void find_loss(struct container_view *view, const struct network *net, st
 	ret->is_by_allow_list = !net->internal;
 	for (size_t i = 0; i < view->n_attachments; i++)
 		if (was_reachable[i] && view->attachments[i].ingress == VIEW_CLOSED)
-			json_array_extend(ret->ports, view->attachments[i].outside_ports);
+			json_array_extend(ret->ports, view->attachments[i].ports_lost_if_closed);
 	if (json_array_size(ret->ports) > 0)
-		ret->next_ports = container_view_find_next_ports(view);
+		ret->ports_after_restart = container_view_find_next_ports(view);
 }
 
 static void append_clause(char why[WHY_SIZE], const char *what, const struct view_attachment *next)
 {
 	text_append(why, WHY_SIZE, ", and ", "%s%s (a restart %s%s)", *why ? "" : "it loses ", what,
 		    next ? "restores that, through " : "does not restore that",
-		    next ? next->label : "");
+		    next ? next->display_name : "");
 }
 
 static char *describe_loss(const struct loss *loss)
@@ -89,30 +89,30 @@ static char *describe_loss(const struct loss *loss)
 					  ? ", unless the LAN routes its subnet to this host"
 					  : "");
 
-		append_clause(why, what, loss->next_route);
+		append_clause(why, what, loss->route_after_restart);
 	}
 	if (json_array_size(loss->ports) > 0) {
 		AUTO_FREE char *ports = view_format_ports(loss->ports);
 		AUTO_FREE char *what = xasprintf("its published %s", ports);
 
-		if (loss->is_by_allow_list && !loss->next_ports)
+		if (loss->is_by_allow_list && !loss->ports_after_restart)
 			text_append(why, WHY_SIZE, ", and ",
 				    "only this host can reach %s (to undo that, set "
 				    "--allow-ingress to a list of clients, or to all)",
 				    what);
 		else
-			append_clause(why, what, loss->next_ports);
+			append_clause(why, what, loss->ports_after_restart);
 	}
 
 	return xstrdup(why);
 }
 
 static int add_row(const struct cache_entry *entry, const struct loss *loss, json_t *rows,
-		   json_t *restart, struct err *e)
+		   json_t *restart_rows, struct err *e)
 {
 	AUTO_FREE char *why = describe_loss(loss);
-	const bool is_restored = (!loses_outbound(loss) || loss->next_route) &&
-				 (json_array_size(loss->ports) == 0 || loss->next_ports);
+	const bool is_restored = (!loses_outbound(loss) || loss->route_after_restart) &&
+				 (json_array_size(loss->ports) == 0 || loss->ports_after_restart);
 	const int r = reconcile_add_report_row(rows, entry, why, e);
 
 	if (r < 0)
@@ -121,8 +121,8 @@ static int add_row(const struct cache_entry *entry, const struct loss *loss, jso
 			       json_pack("{s:b, s:O, s:b}", "outbound", loses_outbound(loss),
 					 "ports", loss->ports, "restartRestores", is_restored));
 
-	if (loss->next_route || loss->next_ports)
-		return reconcile_add_report_row(restart, entry, why, e);
+	if (loss->route_after_restart || loss->ports_after_restart)
+		return reconcile_add_report_row(restart_rows, entry, why, e);
 	return 0;
 }
 
@@ -138,7 +138,8 @@ static bool can_cut_off(const struct network *old, const struct network *net)
 }
 
 int update_list_cut_off(const struct host_paths *env, const struct store *s,
-			const struct network *net, json_t *rows, json_t *restart, struct err *e)
+			const struct network *net, json_t *rows, json_t *restart_rows,
+			struct err *e)
 {
 	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
 	const struct network *old = store_network_by_name(s, net->name);
@@ -168,7 +169,7 @@ int update_list_cut_off(const struct host_paths *env, const struct store *s,
 			continue;
 		find_loss(&view, net, &loss);
 		if (loses_outbound(&loss) || json_array_size(loss.ports) > 0)
-			r = add_row(endpoints[i]->cache_entry, &loss, rows, restart, e);
+			r = add_row(endpoints[i]->cache_entry, &loss, rows, restart_rows, e);
 	}
 
 	return r;

@@ -21,11 +21,12 @@ struct store;
  * @net: with the new settings; the result is the same whether or not they have been applied
  * @rows: an array; gets a row of reconcile_add_report_row() for each such container, with the further
  *        keys "outbound" (it loses that), "ports" (those that it loses) and "restartRestores"
- * @restart: an array; gets the rows of containers to which a restart restores anything
+ * @restart_rows: an array; gets the rows of containers to which a restart restores anything
  *
  * Return: 0, or as inventory_load_attachments().
  */
 int update_list_cut_off(const struct host_paths *env, const struct store *s,
-			const struct network *net, json_t *rows, json_t *restart, struct err *e);
+			const struct network *net, json_t *rows, json_t *restart_rows,
+			struct err *e);
 
 #endif

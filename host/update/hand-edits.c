@@ -16,7 +16,7 @@
 static bool is_named(const struct update_job *job, const struct conflist_mismatch *m)
 {
 	return m->update_class != UPDATE_REFUSED &&
-	       network_update_names(&job->request, &job->net, m->kind, m->name);
+	       network_update_names(&job->request, &job->new_net, m->kind, m->name);
 }
 
 /* A value that no option can express, such as a hand-written ACL, is left out. */
@@ -25,14 +25,15 @@ static void set_actual_value(struct network *net, const struct conflist_mismatch
 	const struct network_pair *pair;
 
 	if (m->kind == CHANGE_INTERNAL)
-		net->internal = strcmp(m->actual, "true") == 0;
+		net->internal = strcmp(m->plugins_value, "true") == 0;
 	if (m->kind != CHANGE_OPTION ||
-	    (m->actual && driver_options_check_applied(net, m->name, m->actual, NULL) == -EINVAL))
+	    (m->plugins_value &&
+	     driver_options_check_applied(net, m->name, m->plugins_value, NULL) == -EINVAL))
 		return;
 	while ((pair = driver_option_find(net, m->name)))
 		network_pairs_remove(&net->options, pair->key);
-	if (m->actual)
-		network_pairs_add(&net->options, m->name, m->actual);
+	if (m->plugins_value)
+		network_pairs_add(&net->options, m->name, m->plugins_value);
 }
 
 static bool is_fixed_option(const struct network *net, enum network_change_kind kind,
@@ -47,7 +48,7 @@ static bool is_fixed_option(const struct network *net, enum network_change_kind 
 static bool changes_fixed_option(const struct update_job *job)
 {
 	for (size_t i = 0; i < job->changes.count; i++)
-		if (is_fixed_option(&job->net, job->changes.items[i].kind,
+		if (is_fixed_option(&job->new_net, job->changes.items[i].kind,
 				    job->changes.items[i].name))
 			return true;
 
@@ -60,8 +61,8 @@ static bool states_fixed_option(const struct network *net, const struct conflist
 	AUTO(network_clear) struct network actual = { 0 };
 	const struct network_pair *pair;
 
-	if (!is_fixed_option(net, m->kind, m->name) || !m->actual ||
-	    driver_options_check_applied(net, m->name, m->actual, NULL) < 0)
+	if (!is_fixed_option(net, m->kind, m->name) || !m->plugins_value ||
+	    driver_options_check_applied(net, m->name, m->plugins_value, NULL) < 0)
 		return false;
 	/* One of the option's other names may take precedence, as gateway_mode_ipv4 does. */
 	network_copy(net, &actual);
@@ -74,10 +75,10 @@ static bool states_fixed_option(const struct network *net, const struct conflist
 }
 
 void update_adopt_fixed_options(const struct network *old, const struct update_job *job,
-				struct network *ret, struct network_changes *adopted)
+				struct network *ret, struct network_changes *accepted_hand_edits)
 {
 	AUTO(conflist_mismatches_clear) struct conflist_mismatches list = { 0 };
-	const struct network_pairs *wanted = &job->net.options;
+	const struct network_pairs *wanted = &job->new_net.options;
 	const struct network_pair *pair;
 
 	network_copy(old, ret);
@@ -86,16 +87,17 @@ void update_adopt_fixed_options(const struct network *old, const struct update_j
 	if (old->origin == NETWORK_OURS)
 		conflist_find_mismatches(old->conflist, old, &list);
 	for (const struct conflist_mismatch *m = list.items; m < list.items + list.count; m++) {
-		if (!states_fixed_option(&job->net, m))
+		if (!states_fixed_option(&job->new_net, m))
 			continue;
 		while ((pair = driver_option_find(ret, m->name)))
 			network_pairs_remove(&ret->options, pair->key);
 		for (pair = wanted->items; pair < wanted->items + wanted->count; pair++)
 			if (driver_option_is_alias(ret, pair->key, m->name))
 				network_pairs_add(&ret->options, pair->key, pair->value);
-		network_changes_add_missing(adopted, ret,
-					    &(struct network_change){ m->kind, m->name, m->declared,
-								      m->actual, UPDATE_LIVE });
+		network_changes_add_missing(accepted_hand_edits, ret,
+					    &(struct network_change){
+						    m->kind, m->name, m->metadata_value,
+						    m->plugins_value, UPDATE_LIVE });
 	}
 }
 
@@ -110,8 +112,8 @@ int update_patch_conflist(json_t *doc, const struct network *old, struct update_
 	if (changes_fixed_option(job))
 		json_object_set_new(json_object_get(doc, "heddle"), "options",
 				    network_pairs_to_json(&old->options));
-	conflist_find_mismatches(doc, &job->net, &before);
-	r = conflist_patch(doc, old, &job->net, e);
+	conflist_find_mismatches(doc, &job->new_net, &before);
+	r = conflist_patch(doc, old, &job->new_net, e);
 	if (r < 0)
 		return r;
 	for (const struct conflist_mismatch *m = before.items; m < before.items + before.count;
@@ -119,15 +121,15 @@ int update_patch_conflist(json_t *doc, const struct network *old, struct update_
 		if (!is_named(job, m))
 			continue;
 		set_actual_value(&job->effective_old_net, m);
-		network_changes_add_missing(&job->changes, &job->net,
-					    &(struct network_change){ m->kind, m->name, m->actual,
-								      m->declared,
-								      m->update_class });
+		network_changes_add_missing(&job->changes, &job->new_net,
+					    &(struct network_change){
+						    m->kind, m->name, m->plugins_value,
+						    m->metadata_value, m->update_class });
 	}
-	conflist_find_mismatches(doc, &job->net, &remaining);
+	conflist_find_mismatches(doc, &job->new_net, &remaining);
 	for (size_t i = 0; i < remaining.count; i++)
 		if (is_named(job, &remaining.items[i]))
-			conflist_resolve_mismatch(doc, &job->net, &remaining, i);
+			conflist_resolve_mismatch(doc, &job->new_net, &remaining, i);
 
 	return 0;
 }
@@ -144,5 +146,5 @@ void update_warn_about_hand_edits(const json_t *doc, const struct network *net, 
 			notice_warn(
 				"%s: %s; containers get the latter until you run `heddle network "
 				"update %s %s`",
-				file, m->description, m->update_flags, net->name);
+				file, m->description, m->update_command_options, net->name);
 }

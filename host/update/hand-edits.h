@@ -17,13 +17,13 @@ struct update_job;
 
 /**
  * update_adopt_fixed_options() - accept a fixed option whose requested value the plugins already have
- * @ret: @old with those options of @job->net; free with network_clear()
- * @adopted: gets a change for each
+ * @ret: @old with those options of @job->new_net; free with network_clear()
+ * @accepted_hand_edits: gets a change for each
  *
  * An update that starts from @ret writes them to the object "heddle", and leaves the plugins alone.
  */
 void update_adopt_fixed_options(const struct network *old, const struct update_job *job,
-				struct network *ret, struct network_changes *adopted);
+				struct network *ret, struct network_changes *accepted_hand_edits);
 
 /**
  * update_patch_conflist() - carry an update into the conflist of @old

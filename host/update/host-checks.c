@@ -79,7 +79,7 @@ static int check_bridge_mtu(const struct store *s, const struct network *net, ui
 
 	if (r < 0)
 		return r;
-	if (net->has_adopted_bridge) {
+	if (net->has_preexisting_bridge) {
 		if (bridge && bridge->mtu != mtu)
 			return foreign_mtu_error(net, mtu, "bridge", bridge, e);
 		return 0;
@@ -246,25 +246,25 @@ static bool starts_enforcing_list(const struct network *old, const struct networ
 	const struct firewall_conf old_firewall = conflist_get_firewall(old->conflist);
 	const struct driver_options o = driver_options_get(new);
 
-	return !o.allow_audit &&
-	       ((o.allow_egress && !old_firewall.egress.is_enforced_allow_list) ||
-		(o.allow_ingress && !old_firewall.ingress.is_enforced_allow_list));
+	return !o.allow_lists_audit_only &&
+	       ((o.egress_allow_list && !old_firewall.egress.is_enforced_allow_list) ||
+		(o.ingress_allow_list && !old_firewall.ingress.is_enforced_allow_list));
 }
 
 /* heddle replaces an outdated entry of Docker only if it is an unused mirror (docker-mirror.h). */
 static int check_entry_replaceable(struct references *refs, const struct network *net,
-				   const json_t *entry, struct err *e)
+				   const json_t *docker_network, struct err *e)
 {
 	struct err why = { 0 };
 
-	if (!json_object_get(json_object_get(entry, "Labels"), DOCKER_MIRROR_LABEL))
+	if (!json_object_get(json_object_get(docker_network, "Labels"), DOCKER_MIRROR_LABEL))
 		return err_msg(
 			e, EBUSY,
 			"cannot open network %s: Docker's network %s was created as internal, "
 			"so Docker would give its containers no DNS, route or ports; remove "
 			"it, and create it again without that setting",
-			net->name, json_text(entry, "Name"));
-	if (references_check_docker_network(refs, entry, &why) < 0)
+			net->name, json_text(docker_network, "Name"));
+	if (references_check_docker_network(refs, docker_network, &why) < 0)
 		return err_msg(
 			e, EBUSY,
 			"cannot open network %s: Docker lists it as internal, and that entry "
@@ -279,15 +279,15 @@ int update_check_docker(const struct host_paths *env, const struct store *s,
 			const struct network *old, const struct network *new, struct err *e)
 {
 	AUTO(references_clear) struct references refs = { .env = env, .store = s };
-	AUTO_JSON json_t *entries = NULL;
+	AUTO_JSON json_t *docker_networks = NULL;
 	enum engine_reply reply;
-	const json_t *entry;
+	const json_t *docker_network;
 	size_t i;
 	int r = 0;
 
 	if (!old->internal || new->internal || !docker_ids_has_network(env, old->name))
 		return 0;
-	reply = engine_list_networks(ENGINE_DOCKER, &entries);
+	reply = engine_list_networks(ENGINE_DOCKER, &docker_networks);
 	if (reply == ENGINE_ABSENT) {
 		notice_warn("Docker is not running: if it lists network %s as internal, its "
 			    "containers on it must be created again",
@@ -300,12 +300,13 @@ int update_check_docker(const struct host_paths *env, const struct store *s,
 			"cannot open network %s: Docker does not answer, so its entry cannot "
 			"be checked; try again",
 			old->name);
-	json_array_foreach(entries, i, entry) {
-		AUTO_FREE char *name = docker_ids_resolve_nowait(env, json_text(entry, "Id"));
+	json_array_foreach(docker_networks, i, docker_network) {
+		AUTO_FREE char *name =
+			docker_ids_resolve_nowait(env, json_text(docker_network, "Id"));
 
 		if (r == 0 && name && strcmp(name, old->name) == 0 &&
-		    json_is_true(json_object_get(entry, "Internal")))
-			r = check_entry_replaceable(&refs, old, entry, e);
+		    json_is_true(json_object_get(docker_network, "Internal")))
+			r = check_entry_replaceable(&refs, old, docker_network, e);
 	}
 
 	return r;

@@ -20,7 +20,7 @@ struct update_job {
 	bool dry_run; /* validate, and change nothing */
 	bool force;   /* allow a subnet that overlaps the host's LAN */
 	/* Results */
-	struct network net; /* with the new settings */
+	struct network new_net; /* with the new settings */
 	/* Of a local network: the old settings, but those that were named as the plugins had them. */
 	struct network effective_old_net;
 	struct network_changes changes;

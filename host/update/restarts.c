@@ -42,7 +42,7 @@ static bool has_excluded_address(const struct cache_entry *entry, const struct n
 /* The cached config stays that of the ADD. */
 static bool was_started_internal(const struct cache_entry *entry)
 {
-	return conflist_get_firewall(entry->conf).is_internal;
+	return conflist_get_firewall(entry->add_conflist).is_internal;
 }
 
 /* Return: why @entry does not follow @change; NULL if it does, or if that is irrelevant. */

@@ -75,7 +75,7 @@ static int parse_acl_option(const char *word, unsigned int line, struct users_ac
 int users_acl_parse_next_line(char **text, struct users_acl_line *ret, struct err *e)
 {
 	static const char blanks[] = " \t\r";
-	unsigned int n = ret->number;
+	unsigned int n = ret->line_number;
 	char *line;
 
 	while ((line = strsep(text, "\n"))) {
@@ -84,8 +84,8 @@ int users_acl_parse_next_line(char **text, struct users_acl_line *ret, struct er
 		n++;
 		if (!subject || *subject == '#')
 			continue;
-		*ret = (struct users_acl_line){ .number = n,
-						.subject = subject,
+		*ret = (struct users_acl_line){ .line_number = n,
+						.user_or_group = subject,
 						.network = strtok_r(NULL, blanks, &rest),
 						.grant.max_interfaces =
 							USERS_ACL_DEFAULT_INTERFACES };
@@ -127,7 +127,7 @@ int users_acl_find_grant(const char *text, const struct users_acl_user *user, co
 
 	while ((r = users_acl_parse_next_line(&rest, &line, &why)) != 0) {
 		if (!line.network || strcmp(line.network, network) != 0 ||
-		    !acl_subject_matches(line.subject, user))
+		    !acl_subject_matches(line.user_or_group, user))
 			continue;
 		if (r < 0 && e)
 			*e = why;

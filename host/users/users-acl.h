@@ -38,8 +38,8 @@ struct users_acl_grant {
 
 /* A parsed line; its strings point into the file's text. */
 struct users_acl_line {
-	unsigned int number;
-	const char *subject, *network;
+	unsigned int line_number;
+	const char *user_or_group, *network;
 	struct users_acl_grant grant;
 };
 
@@ -49,7 +49,7 @@ struct users_acl_line {
  * @ret: zeroed at first, then as the previous call left it
  *
  * Return: 1; 0 at the end; -EINVAL for an invalid value or an unknown option, perhaps of a later
- * release. @ret->subject and @ret->network are then still set if the line has them.
+ * release. @ret->user_or_group and @ret->network are then still set if the line has them.
  */
 int users_acl_parse_next_line(char **text, struct users_acl_line *ret, struct err *e);
 

@@ -43,7 +43,7 @@ const struct network *find_network_by_ip(const struct why *w, const struct ip_ad
 	return NULL;
 }
 
-bool host_has_link_for_ip(const char *kind, const struct ip_addr *ip, bool exact)
+bool host_has_link_for_ip(const char *kind, const struct ip_addr *ip, bool must_own_address)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
@@ -53,8 +53,8 @@ bool host_has_link_for_ip(const char *kind, const struct ip_addr *ip, bool exact
 		(void)addr_list_all(nl, 0, &all, NULL);
 
 	for (size_t i = 0; i < all.count; i++)
-		if ((exact ? ip_equal(&all.list[i].net.addr, ip)
-			   : ip_net_contains(&all.list[i].net, ip)) &&
+		if ((must_own_address ? ip_equal(&all.list[i].net.addr, ip)
+				      : ip_net_contains(&all.list[i].net, ip)) &&
 		    link_get_by_index(nl, all.list[i].ifindex, &link, NULL) == 0 &&
 		    strcmp(link.kind, kind) == 0)
 			return true;
@@ -122,7 +122,7 @@ bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct 
 	ret->is_container = ret->netns >= 0;
 	ret->pid = c ? c->pid : 0;
 	if (ep)
-		name = ep->name;
+		name = ep->display_name;
 	else if (c)
 		name = c->name;
 	else

@@ -59,11 +59,12 @@ static const struct network *find_list_owner(const struct why *w, enum allow_dir
 
 	for (size_t i = 0; i < w->store.n_networks; i++) {
 		allow_object_name(w->store.networks[i].name, "", prefix);
-		if (strncmp(w->packet.drop.chain, prefix, strlen(prefix)) == 0)
+		if (strncmp(w->probe_packet.drop.chain, prefix, strlen(prefix)) == 0)
 			return &w->store.networks[i];
 	}
 
-	return find_network_by_ip(w, direction == ALLOW_EGRESS ? &w->packet.src : &w->dnat_ip);
+	return find_network_by_ip(w,
+				  direction == ALLOW_EGRESS ? &w->probe_packet.src : &w->dnat_ip);
 }
 
 /* @f has been refused, so no set has its address. */
@@ -156,12 +157,13 @@ static bool blame_list_for_unknown_client(struct why *w, const struct network *n
 void note_ingress_list(struct why *w)
 {
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
-	const struct network *net = w->from_outside ? find_network_by_ip(w, &w->dnat_ip) : NULL;
+	const struct network *net = w->is_client_outside ? find_network_by_ip(w, &w->dnat_ip)
+							 : NULL;
 
-	if (!net || !w->outside_client.is_ip_guessed || !w->is_published_port)
+	if (!net || !w->outside_client.is_client_ip_guessed || !w->is_published_port)
 		return;
 	allow_conf_get_list(net->conflist, ALLOW_INGRESS, &list);
-	if (list.is_set && !conflist_get_firewall(net->conflist).is_audit)
+	if (list.restricts_traffic && !conflist_get_firewall(net->conflist).is_audit)
 		(void)why_blame(w, CAUSE_LIST_DEPENDS_ON_CLIENT, net->name);
 }
 
@@ -196,13 +198,13 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 	char text[ALLOW_ENTRY_STRLEN];
 
 	allow_conf_get_list(net->conflist, direction, &list);
-	if (!list.is_set || !network_pairs_get(&net->options, option)) {
+	if (!list.restricts_traffic || !network_pairs_get(&net->options, option)) {
 		const char *peer = is_simulated_client(w, &f->peer) ? "CLIENT"
 								    : cause_arg_ip(&f->peer);
 
 		return why_blame(w, CAUSE_NOT_ON_ACL,
 				 direction == ALLOW_EGRESS ? "egress" : "ingress", net->name, peer,
-				 cause_arg_int(list.is_set ? f->port : w->dnat_port),
+				 cause_arg_int(list.restricts_traffic ? f->port : w->dnat_port),
 				 net->conflist_path ?: "its config");
 	}
 	if (direction == ALLOW_INGRESS && is_simulated_client(w, &f->peer))
@@ -218,7 +220,7 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 	    ((!name && blame_expiry(w, net, &list, f)) || diagnose_tunnel_flow(w, net, &list, f) ||
 	     (name && offer_lan_name(w, net, f, name))))
 		return true;
-	if (!exception && f->port == DNS_PORT && w->probe_label)
+	if (!exception && f->port == DNS_PORT && w->probe_name_in_messages)
 		return why_blame(w, CAUSE_DNS_SERVER_NOT_ON_LIST, net->name, cause_arg_ip(&f->peer),
 				 allow_entry_format(&entry, text));
 
@@ -228,21 +230,21 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 
 bool diagnose_allow_list_rule(struct why *w)
 {
-	const char *chain = w->packet.drop.chain, *suffix = strrchr(chain, '_');
-	const bool is_ingress = is_service_client_rule(&w->packet.drop) ||
+	const char *chain = w->probe_packet.drop.chain, *suffix = strrchr(chain, '_');
+	const bool is_ingress = is_service_client_rule(&w->probe_packet.drop) ||
 				(suffix ? strcmp(suffix, "_in") == 0 : *chain == 'i');
 	const enum allow_direction direction = is_ingress ? ALLOW_INGRESS : ALLOW_EGRESS;
 	/* The probe may be a query to the client's name server, before the target has an address. */
-	struct allow_flow f = { .peer = is_ingress ? w->packet.src : w->packet.dst,
-				.protocol = w->packet.proto,
-				.port = w->packet.dport };
+	struct allow_flow f = { .peer = is_ingress ? w->probe_packet.src : w->probe_packet.dst,
+				.protocol = w->probe_packet.proto,
+				.port = w->probe_packet.dport };
 	AUTO(nl_closep) struct nl *route_nl = NULL;
 	const struct network *net;
 
-	if (!is_allow_list_rule(&w->packet.drop))
+	if (!is_allow_list_rule(&w->probe_packet.drop))
 		return false;
 	if (strcmp(chain, "allow_prerouting") == 0)
-		return why_blame(w, CAUSE_ALLOW_LIST_SOURCE, cause_arg_ip(&w->packet.src));
+		return why_blame(w, CAUSE_ALLOW_LIST_SOURCE, cause_arg_ip(&w->probe_packet.src));
 	net = find_list_owner(w, direction);
 	if (!net)
 		return false;
@@ -254,7 +256,7 @@ bool diagnose_allow_list_rule(struct why *w)
 	}
 
 	(void)blame_list(w, net, direction, &f,
-			 !is_ingress && w->is_from_dns ? w->target_host : NULL);
+			 !is_ingress && w->is_target_ip_from_dns ? w->target_host : NULL);
 	if (!is_ingress)
 		note_list_bypass(w);
 

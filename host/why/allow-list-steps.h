@@ -27,7 +27,7 @@ json_t *why_explain_list_refusal(const struct host_paths *env, const char *netwo
 				 const struct allow_log_entry *event);
 
 /* Each returns whether it has found the cause. */
-bool diagnose_allow_list_rule(struct why *w); /* of w->packet.drop */
+bool diagnose_allow_list_rule(struct why *w); /* of w->probe_packet.drop */
 bool diagnose_unlisted_name(struct why *w);   /* w->target_host does not resolve */
 bool diagnose_full_name_entry(struct why *w); /* likewise */
 bool diagnose_expired_address(

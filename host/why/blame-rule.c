@@ -70,7 +70,7 @@ char *format_rule_text(const struct trace_drop *d)
 
 bool is_simulated_client(const struct why *w, const struct ip_addr *ip)
 {
-	return w->outside_client.is_ip_guessed && ip_equal(ip, &w->outside_client.target_ip);
+	return w->outside_client.is_client_ip_guessed && ip_equal(ip, &w->outside_client.client_ip);
 }
 
 bool is_on_host_subnet(const struct ip_addr *ip, struct ip_net *ret)
@@ -104,7 +104,7 @@ static const char *format_address(const struct why *w, const struct ip_addr *ip,
 
 struct trace_headers get_request_at_rule(const struct why *w, const struct trace_drop *d)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	struct trace_headers request = {
 		.src = p->src, .dst = p->dst, .proto = p->proto, .dport = p->dport
 	};
@@ -119,8 +119,8 @@ struct trace_headers get_request_at_rule(const struct why *w, const struct trace
 		request.dport = w->dnat_port;
 	}
 	/* The target's own firewall sees it after this host's SNAT. */
-	if (d->netns_index > 0 && d->netns_index < p->n_namespaces &&
-	    !netns_same(p->namespaces[d->netns_index], w->host_netns) &&
+	if (d->probe_path_netns_index > 0 && d->probe_path_netns_index < p->n_traced_netns &&
+	    !netns_same(p->traced_netns[d->probe_path_netns_index], w->host_netns) &&
 	    ip_is_set(&p->post_nat_src))
 		request.src = p->post_nat_src;
 
@@ -130,7 +130,7 @@ struct trace_headers get_request_at_rule(const struct why *w, const struct trace
 /* Whether the chain of @rule sees a packet before conntrack does. */
 static bool is_before_conntrack(const struct why *w, const struct suggested_rule *rule)
 {
-	const struct trace_drop *d = rule->chain;
+	const struct trace_drop *d = rule->traced_drop;
 	AUTO_FREE char *rules = NULL;
 	const char *hook;
 	char priority[16];
@@ -138,7 +138,7 @@ static bool is_before_conntrack(const struct why *w, const struct suggested_rule
 	if (d->family == NFPROTO_NETDEV || d->family == NFPROTO_BRIDGE ||
 	    strcmp(d->table, "raw") == 0)
 		return true;
-	if (w->is_unprivileged || rule->exec_prefix || is_iptables_chain(d))
+	if (w->is_caller_unprivileged || rule->exec_prefix || is_iptables_chain(d))
 		return false;
 	rules = list_rules_of_chain(d, "--numeric-priority");
 	if (!rules)
@@ -152,7 +152,7 @@ static bool is_before_conntrack(const struct why *w, const struct suggested_rule
 /* Accepts the dropped reply by its headers, for a chain that cannot tell its connection. */
 static char *suggest_stateless_reply_rule(const struct why *w, struct suggested_rule rule)
 {
-	const struct trace_headers *reply = &rule.chain->headers;
+	const struct trace_headers *reply = &rule.traced_drop->headers;
 	char from[IP_STRLEN], to[IP_NET_STRLEN];
 
 	rule.saddr = ip_str(&reply->src, from);
@@ -166,7 +166,7 @@ static char *suggest_stateless_reply_rule(const struct why *w, struct suggested_
 
 char *suggest_connection_rule(const struct why *w, struct suggested_rule rule, bool with_replies)
 {
-	const struct trace_drop *d = rule.chain;
+	const struct trace_drop *d = rule.traced_drop;
 	const struct trace_headers request = get_request_at_rule(w, d);
 	char from[IP_NET_STRLEN], to[IP_STRLEN];
 	struct suggested_rule replies;
@@ -191,16 +191,17 @@ char *suggest_connection_rule(const struct why *w, struct suggested_rule rule, b
 	return d->is_reply ? rule_format_command(&replies) : rule_format_commands(&replies, &rule);
 }
 
-bool diagnose_dropped_pmtu_icmp(struct why *w, unsigned int bytes)
+bool diagnose_dropped_pmtu_icmp(struct why *w, unsigned int max_arriving_bytes)
 {
-	const struct trace_drop *d = &w->packet.drop;
-	const struct suggested_rule rule = { .chain = d,
+	const struct trace_drop *d = &w->probe_packet.drop;
+	const struct suggested_rule rule = { .traced_drop = d,
 					     .family = w->target_ip.family,
 					     .proto = IPPROTO_ICMP,
 					     .is_pmtu_error = true };
 	AUTO_FREE char *fix = rule_format_command(&rule);
 
-	return why_blame(w, CAUSE_ICMP_DROPPED, fix, cause_arg_int(bytes), d->chain, d->table);
+	return why_blame(w, CAUSE_ICMP_DROPPED, fix, cause_arg_int(max_arriving_bytes), d->chain,
+			 d->table);
 }
 
 /* ---- NAT and notrack rules ------------------------------------------------- */
@@ -238,17 +239,17 @@ static const struct trace_drop *find_rule_matched_by_probe(const struct packet *
 /* A command that exempts this connection, or that of any client, from the NAT rule @d. */
 static char *suggest_nat_exemption(const struct why *w, const struct trace_drop *d, bool any_client)
 {
-	struct suggested_rule rule = { .chain = d, .has_return_verdict = true };
+	struct suggested_rule rule = { .traced_drop = d, .has_return_verdict = true };
 
 	if (any_client)
-		rule.saddr = w->packet.dst.family == AF_INET ? "0.0.0.0/0" : "::/0";
+		rule.saddr = w->probe_packet.dst.family == AF_INET ? "0.0.0.0/0" : "::/0";
 
 	return suggest_connection_rule(w, rule, false);
 }
 
 bool diagnose_snat(struct why *w)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	const struct trace_drop *d = find_rule_matched_by_probe(p, "snat", "masquerade");
 	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, false) : NULL;
 
@@ -258,7 +259,7 @@ bool diagnose_snat(struct why *w)
 
 bool diagnose_dnat(struct why *w, enum cause cause)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	const struct trace_drop *d = !ip_is_set(&p->post_nat_dst) ||
 						     ip_equal(&p->post_nat_dst, &p->dst)
 					     ? NULL
@@ -271,7 +272,7 @@ bool diagnose_dnat(struct why *w, enum cause cause)
 
 bool diagnose_hijacked_port(struct why *w, const char *container, bool any_client)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	const struct trace_drop *d = find_rule_matched_by_probe(p, "dnat", "redirect");
 	AUTO_FREE char *fix = d ? suggest_nat_exemption(w, d, any_client) : NULL;
 
@@ -295,10 +296,10 @@ static bool is_source_blocklist_rule(const struct why *w, const char *rule)
 
 void note_source_blocklist(struct why *w)
 {
-	for (size_t i = 0;
-	     w->from_outside && w->outside_client.is_ip_guessed && i < w->packet.n_foreign_chains;
+	for (size_t i = 0; w->is_client_outside && w->outside_client.is_client_ip_guessed &&
+			   i < w->probe_packet.n_foreign_chains;
 	     i++) {
-		const struct trace_drop *d = &w->packet.foreign_chains[i];
+		const struct trace_drop *d = &w->probe_packet.foreign_chains[i];
 		AUTO_FREE char *rules = NULL;
 		char *rest;
 
@@ -312,7 +313,7 @@ void note_source_blocklist(struct why *w)
 					xstrndup(line + strspn(line, "\t "), RULE_SHOWN);
 
 				(void)why_blame(w, CAUSE_DEPENDS_ON_CLIENT, d->chain, d->table,
-						rule, cause_arg_ip(&w->outside_client.target_ip));
+						rule, cause_arg_ip(&w->outside_client.client_ip));
 				return;
 			}
 	}
@@ -321,8 +322,9 @@ void note_source_blocklist(struct why *w)
 bool diagnose_notrack(struct why *w, bool any_client)
 {
 	const struct trace_drop *d =
-		w->is_published_port ? find_rule_matched_by_probe(&w->packet, "notrack", "notrack")
-				     : NULL;
+		w->is_published_port
+			? find_rule_matched_by_probe(&w->probe_packet, "notrack", "notrack")
+			: NULL;
 	AUTO_FREE char *fix = NULL;
 
 	if (!d)

@@ -18,8 +18,8 @@ static bool find_broadcast_filter(uint16_t port, char ret_chain[FORWARD_FILTER_S
 	const struct relay_client client = {
 		.proto = IPPROTO_UDP,
 		.dst = { .family = AF_INET, .bytes = { 255, 255, 255, 255 } },
-		.port = port,
-		.is_external = true,
+		.published_port = port,
+		.is_from_outside_host = true,
 	};
 	AUTO(nl_closep) struct nl *nft = NULL, *route_nl = NULL;
 	struct relay_target target;
@@ -38,7 +38,7 @@ void note_filtered_broadcasts(struct why *w)
 {
 	char chain[FORWARD_FILTER_STRLEN];
 
-	if (w->outcome != WHY_CONNECTS || !w->from_outside || !w->is_target_this_host ||
+	if (w->outcome != WHY_CONNECTS || !w->is_client_outside || !w->is_target_this_host ||
 	    w->proto != IPPROTO_UDP || w->target_ip.family != AF_INET ||
 	    !find_broadcast_filter(w->target_port, chain))
 		return;

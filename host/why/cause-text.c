@@ -53,13 +53,13 @@ const char *netns_exec_prefix(const struct why *w, const struct why_end_point *p
 
 	if (!point->is_container)
 		return "";
-	if (!w->is_unprivileged && isalnum((unsigned char)*point->netns_name) &&
+	if (!w->is_caller_unprivileged && isalnum((unsigned char)*point->netns_name) &&
 	    shell_word_is_plain(point->netns_name))
 		snprintf(text, sizeof(text), "ip netns exec %s ", point->netns_name);
 	else /* The owner of a rootless container has all capabilities in its user namespace. */
 		snprintf(text, sizeof(text), "nsenter --target %d --net %s",
 			 proc_list_netns_pids(point->netns, &pids) > 0 ? pids[0] : 0,
-			 w->is_unprivileged ? "--user --preserve-credentials " : "");
+			 w->is_caller_unprivileged ? "--user --preserve-credentials " : "");
 
 	return text;
 }
@@ -84,7 +84,7 @@ static const char *expand_placeholder(const char *key, size_t len, const struct 
 	};
 
 	snprintf(port, sizeof(port), "%d", w ? w->target_port : 0);
-	snprintf(vxlan, sizeof(vxlan), "%d", w ? w->packet.vxlan_port : 0);
+	snprintf(vxlan, sizeof(vxlan), "%d", w ? w->probe_packet.vxlan_port : 0);
 	if (len == 1 && *key >= '1' && *key <= '9')
 		return args[*key - '0'];
 	for (size_t i = 0; i < ARRAY_SIZE(placeholders); i++)
@@ -104,10 +104,10 @@ char *cause_expand_text(const char *text, bool is_fix, const struct why *w,
 
 	for (const char *at = text; *at;) {
 		const size_t len = *at == '{' ? strcspn(at + 1, "}") : 0;
-		const bool is_marked = len == 2 && at[1] == '=';
-		const char *value =
-			len > 0 ? expand_placeholder(at + 1 + is_marked, len - is_marked, w, args)
-				: NULL;
+		const bool is_verbatim = len == 2 && at[1] == '=';
+		const char *value = len > 0 ? expand_placeholder(at + 1 + is_verbatim,
+								 len - is_verbatim, w, args)
+					    : NULL;
 
 		if (w && (strncmp(at, "{in-client} ", 12) == 0 ||
 			  strncmp(at, "{in-server} ", 12) == 0)) {
@@ -117,7 +117,7 @@ char *cause_expand_text(const char *text, bool is_fix, const struct why *w,
 		}
 		if (!value)
 			fputc(*at, out);
-		else if (is_fix && !is_marked && strcmp(text, "{1}") != 0)
+		else if (is_fix && !is_verbatim && strcmp(text, "{1}") != 0)
 			fix_write_value(out, text, at, len + 2, value);
 		else
 			fputs(value, out);

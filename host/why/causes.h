@@ -48,7 +48,7 @@ extern const struct cause_row {
  * Expands the message of @cause, or its suggested fix. @w: NULL when called by doctor. @args: the
  * values of {1} … {9}, from index 1. Return: owned by the caller.
  */
-char *cause_format_message(enum cause cause, bool fix, const struct why *w,
+char *cause_format_message(enum cause cause, bool wants_fix_text, const struct why *w,
 			   const char *const args[]);
 /* Likewise for the fix.  @kind: that of the fix; becomes FIX_ADVICE if a sentence replaces it, as for Compose. */
 char *cause_format_fix(enum cause cause, const struct why *w, const char *const args[],

@@ -32,7 +32,7 @@ static struct {
 	json_t *documents;    /* own the texts of the items */
 	int64_t load_time_ns; /* of the struct attachment_inventory that it was loaded with */
 	json_t *networks[N_ENGINES];
-	bool has_cluster;
+	bool has_remote_containers;
 } inventory;
 
 void inventory_clear_containers(void)
@@ -112,7 +112,7 @@ static void add_port_bindings(struct inventory_container *c, json_t *bindings, b
 				.host_port = (uint16_t)atoi(json_text(binding, "HostPort")),
 				.container_port = (uint16_t)atoi(key),
 				.proto = IPPROTO_SCTP,
-				.is_active = active,
+				.is_published_now = active,
 			};
 
 			if (strstr(key, "/udp"))
@@ -254,9 +254,9 @@ static void add_container_from_endpoint(const struct inventory_endpoint *ep)
 	if (c && strcmp(c->status, "restarting") == 0)
 		return;
 	if (!c || !c->is_running)
-		c = get_local_container(ep->name);
+		c = get_local_container(ep->display_name);
 	if (!c || !c->is_running)
-		c = add_container(ep->name, inventory_get_engine_id(ep),
+		c = add_container(ep->display_name, inventory_get_engine_id(ep),
 				  inventory_get_connect_program(ep));
 	if (!*c->netns_path && ep->netns_path)
 		c->netns_path = retain_string(ep->netns_path);
@@ -287,7 +287,7 @@ static void load_container_inventory(const struct why *w)
 	if (inventory.documents && inventory.load_time_ns == w->inventory.load_time_ns)
 		return;
 	start_empty_inventory(w);
-	if (!w->is_unprivileged) {
+	if (!w->is_caller_unprivileged) {
 		(void)load_engine_containers(ENGINE_DOCKER, ENGINE_ALL);
 		(void)load_engine_containers(ENGINE_PODMAN, ENGINE_ALL);
 	}
@@ -370,7 +370,7 @@ const json_t *inventory_get_engine_network(const char *engine, const char *name)
 }
 
 static void add_remote_container(const struct why *w, const char *network, const json_t *endpoints,
-				 bool dead)
+				 bool is_node_dead)
 {
 	const json_t *endpoint;
 	size_t i;
@@ -387,7 +387,7 @@ static void add_remote_container(const struct why *w, const char *network, const
 			continue;
 		c = add_container(name, json_text(endpoint, "container"), "heddle");
 		c->remote_node = json_text(endpoint, "node");
-		c->node_is_dead = dead;
+		c->node_is_dead = is_node_dead;
 		add_container_network(c, network, names);
 		(void)json_array_extend(c->addresses, ips);
 	}
@@ -396,7 +396,8 @@ static void add_remote_container(const struct why *w, const char *network, const
 void inventory_add_remote_containers(const struct why *w)
 {
 	load_container_inventory(w);
-	for (size_t i = 0; i < w->store.n_networks && !inventory.has_cluster && !w->is_unprivileged;
+	for (size_t i = 0; i < w->store.n_networks && !inventory.has_remote_containers &&
+			   !w->is_caller_unprivileged;
 	     i++) {
 		const struct network *net = &w->store.networks[i];
 		json_t *answer = NULL;
@@ -410,7 +411,7 @@ void inventory_add_remote_containers(const struct why *w)
 		add_remote_container(w, net->name, json_object_get(answer, "endpoints"), false);
 		add_remote_container(w, net->name, json_object_get(answer, "unreachable"), true);
 	}
-	inventory.has_cluster = true;
+	inventory.has_remote_containers = true;
 }
 
 /* ---- look-up ------------------------------------------------------------------------------------------ */
@@ -598,13 +599,14 @@ inventory_get_network(const struct why *w, const struct inventory_container *c, 
 
 	if (is_docker && strcmp(name, "bridge") == 0)
 		return (struct inventory_network){ .has_dns = false };
-	if (is_docker && !w->is_unprivileged)
+	if (is_docker && !w->is_caller_unprivileged)
 		(void)engine_inspect_network(ENGINE_DOCKER, name, &inspected);
 	if (inspected && strncmp(json_text(inspected, "Driver"), "heddle", strlen("heddle")) != 0)
 		return (struct inventory_network){
 			.internal = json_is_true(json_object_get(inspected, "Internal")),
 			.has_dns = true,
-			.is_on_lan = is_macvlan_or_ipvlan(json_text(inspected, "Driver")),
+			.is_macvlan_or_ipvlan =
+				is_macvlan_or_ipvlan(json_text(inspected, "Driver")),
 		};
 	if (store_find_network(&w->store, name, &net, NULL) == 0)
 		return (struct inventory_network){ true, net->internal, net->has_dns,
@@ -615,7 +617,7 @@ inventory_get_network(const struct why *w, const struct inventory_container *c, 
 	return (struct inventory_network){
 		.internal = json_is_true(json_object_get(inspected, "internal")),
 		.has_dns = !json_is_false(json_object_get(inspected, "dns_enabled")),
-		.is_on_lan = is_macvlan_or_ipvlan(json_text(inspected, "driver")),
+		.is_macvlan_or_ipvlan = is_macvlan_or_ipvlan(json_text(inspected, "driver")),
 	};
 }
 

@@ -5,7 +5,7 @@
  * heddle's own records (host/inventory/inventory.h) have only running containers on heddle's
  * networks.  The inventory adds what Docker and Podman report: stopped containers, those on an
  * engine's own networks, Compose services, and requested ports.  It is loaded on first use, because
- * asking Podman is slow.  For an ordinary user's question (why.is_unprivileged) no engine is asked.
+ * asking Podman is slow.  For an ordinary user's question (why.is_caller_unprivileged) no engine is asked.
  *
  * All results are borrowed, and valid until a question with another struct attachment_inventory is asked.
  */
@@ -27,7 +27,7 @@ struct inventory_port {
 	struct ip_addr host_ip; /* unset: all addresses */
 	uint16_t host_port, container_port;
 	uint8_t proto;
-	bool is_active; /* in effect now; otherwise only requested */
+	bool is_published_now; /* in effect now; otherwise only requested */
 };
 
 /* No text is NULL; one that is not known is "". */
@@ -116,7 +116,7 @@ const char *inventory_first_network(const struct inventory_container *c);
 struct inventory_network {
 	bool is_heddle_network; /* containers of all engines can join it */
 	bool internal, has_dns;
-	bool is_on_lan; /* macvlan or ipvlan, which publish no ports */
+	bool is_macvlan_or_ipvlan; /* macvlan or ipvlan, which publish no ports */
 };
 
 /* The settings of @name, which is one of the networks of @c. */

@@ -61,7 +61,8 @@ find_container_publishing_port(const struct why *w, const struct inventory_port 
 
 	while ((c = inventory_next_container(w, &cursor)))
 		for (size_t i = 0; i < c->n_ports; i++)
-			if (c->ports[i].is_active && c->ports[i].host_port == port->host_port &&
+			if (c->ports[i].is_published_now &&
+			    c->ports[i].host_port == port->host_port &&
 			    c->ports[i].proto == port->proto)
 				return c;
 
@@ -369,8 +370,9 @@ void note_http_proxy(struct why *w)
 	AUTO_FREE pid_t *pids = NULL;
 	size_t len = 0;
 
-	if (*w->cause || !w->is_from_dns || !w->client.is_container || !w->server.is_container ||
-	    w->proto != IPPROTO_TCP || proc_list_netns_pids(w->client.netns, &pids) == 0)
+	if (*w->cause || !w->is_target_ip_from_dns || !w->client.is_container ||
+	    !w->server.is_container || w->proto != IPPROTO_TCP ||
+	    proc_list_netns_pids(w->client.netns, &pids) == 0)
 		return;
 	path = xasprintf("/proc/%d/environ", w->client.pid ?: pids[0]);
 	env = why_read_file(path, &len);
@@ -439,7 +441,7 @@ static bool diagnose_address_on_other_network(struct why *w,
 	       why_blame(w, CAUSE_ADDRESS_ON_OTHER_NETWORK, ep->network, shared);
 }
 
-bool diagnose_network_isolation(struct why *w, const char *owner, const char *chain)
+bool diagnose_network_isolation(struct why *w, const char *chain_owner, const char *chain)
 {
 	const struct inventory_container *client = why_get_client_container(w);
 	const struct inventory_container *server =
@@ -462,9 +464,9 @@ bool diagnose_network_isolation(struct why *w, const char *owner, const char *ch
 		kind = FIX_ADVICE;
 	}
 
-	return why_blame_as(w, kind, owner ? CAUSE_ENGINE_KEEPS_APART : CAUSE_NETWORKS_APART, fix,
-			    inventory_first_network(client), inventory_first_network(server), owner,
-			    chain);
+	return why_blame_as(w, kind, chain_owner ? CAUSE_ENGINE_KEEPS_APART : CAUSE_NETWORKS_APART,
+			    fix, inventory_first_network(client), inventory_first_network(server),
+			    chain_owner, chain);
 }
 
 /* The name by which the client reaches the namespace of @owner.  A pod's infra container has the pod's. */
@@ -479,7 +481,7 @@ static const char *get_name_of_owner(const struct why *w, const struct inventory
 		return owner->compose_service;
 	while ((ep = next_container_attachment(w, owner->id, &cursor)))
 		if (ep->cache_entry && cache_entry_is_engine_owned(ep->cache_entry))
-			return ep->name;
+			return ep->display_name;
 
 	return owner->name;
 }

@@ -102,14 +102,14 @@ static char *filter_nsswitch(char *text)
 /* ---- resolving inside the client ------------------------------------------- */
 
 /*
- * Mounts a private /etc with the client's files. @has_root: also hide the host's daemons in /run.
+ * Mounts a private /etc with the client's files. @has_container_rootfs: also hide the host's daemons in /run.
  */
 static int mount_private_etc(char *const texts[], const char *const names[], size_t n,
-			     bool has_root)
+			     bool has_container_rootfs)
 {
 	if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_SLAVE | MS_REC, NULL) < 0 ||
 	    mount("tmpfs", "/etc", "tmpfs", 0, NULL) < 0 ||
-	    (has_root && mount("tmpfs", "/run", "tmpfs", 0, NULL) < 0))
+	    (has_container_rootfs && mount("tmpfs", "/run", "tmpfs", 0, NULL) < 0))
 		return -errno;
 	for (size_t i = 0; i < n; i++) {
 		AUTO_FREE char *path = xasprintf("/etc/%s", names[i]);
@@ -226,24 +226,24 @@ bool dns_is_unknown_to_host(const char *name)
 static void probe_dns_server(const struct why *w, const struct ip_addr *server, struct why *ret)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
-	int container = -1;
+	int container_netns = -1;
 
 	*ret = *w;
 	ret->target_ip = ret->dnat_ip = *server;
 	ret->target_port = ret->dnat_port = 53;
 	ret->proto = IPPROTO_UDP;
-	ret->probe_label = "DNS queries";
+	ret->probe_name_in_messages = "DNS queries";
 	if (ip_is_loopback(server))
 		ret->server = w->client;
 	else if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
 		 route_is_local_address(nl, server, NULL) > 0)
 		ret->server = (struct why_end_point){ .name = "this host", .netns = w->host_netns };
 	else if (find_container_by_ip(w, server, &ret->server))
-		container = ret->server.netns;
+		container_netns = ret->server.netns;
 	else
 		(void)ip_str(server, ret->server.name);
 	(void)diagnose_with_probe(ret);
-	cleanup_fd(&container);
+	cleanup_fd(&container_netns);
 	ret->server.netns = -1;
 }
 
@@ -257,8 +257,8 @@ static bool diagnose_blocked_dns(struct why *w, const struct ip_addr *server,
 	struct why query;
 
 	probe_dns_server(w, server, &query);
-	w->packet = query.packet;
-	if (query.packet.drop.found)
+	w->probe_packet = query.probe_packet;
+	if (query.probe_packet.drop.found)
 		return why_blame_as(w, query.fix_kind, CAUSE_OF_AGENT, query.fix, query.cause);
 	if (is_container_name && diagnose_dnat(w, CAUSE_NAME_LED_AWAY))
 		return true;
@@ -274,7 +274,7 @@ bool diagnose_dns_target(struct why *w)
 	static const char name[] = "localhost"; /* needs no upstream server (RFC 6761) */
 	char address[IP_STRLEN];
 
-	if (w->proto != IPPROTO_UDP || w->target_port != 53 || w->from_outside)
+	if (w->proto != IPPROTO_UDP || w->target_port != 53 || w->is_client_outside)
 		return false;
 	allow_logger_mark_probe(name, true);
 	allow_logger_mark_probe(ip_str(&w->target_ip, address), true);
@@ -283,7 +283,7 @@ bool diagnose_dns_target(struct why *w)
 	allow_logger_mark_probe(address, false);
 	allow_logger_mark_probe(name, false);
 	if (!w->has_unanswered_dns_query) {
-		w->packet.reply = PACKET_DELIVERED;
+		w->probe_packet.reply = PACKET_DELIVERED;
 		w->outcome = WHY_CONNECTS;
 		return true;
 	}
@@ -532,7 +532,7 @@ static bool diagnose_unresolved_name(struct why *w, const struct resolver_result
 		return true;
 	if (!c && !why_service_exists(w, w->target_host)) {
 		for (size_t i = 0; i < w->inventory.n_endpoints; i++)
-			if (strcmp(w->inventory.endpoints[i]->name, w->target_host) == 0 &&
+			if (strcmp(w->inventory.endpoints[i]->display_name, w->target_host) == 0 &&
 			    w->inventory.endpoints[i]->n_ips > 0)
 				return why_blame(w, CAUSE_NAME_OF_OWN_LINK,
 						 cause_arg_ip(inventory_get_ip(
@@ -625,7 +625,7 @@ bool diagnose_shadowed_name(struct why *w)
 
 	if (w->is_from_hosts_file && w->client.is_container)
 		return explain_podman_host_name(w) || explain_etc_hosts_shadowing(w);
-	if (!w->is_from_dns || !w->client.is_container || w->is_service ||
+	if (!w->is_target_ip_from_dns || !w->client.is_container || w->is_target_service ||
 	    strchr(w->target_host, '.'))
 		return false;
 	if (w->server.netns >= 0)
@@ -695,8 +695,8 @@ bool why_find_host_address(const struct why *w, uint8_t family, struct ip_addr *
 /* For ":8080": in the family of the client's address, if one is given; else IPv4 first. */
 static bool choose_host_address(struct why *w)
 {
-	if (ip_is_set(&w->outside_client.target_ip))
-		return why_find_host_address(w, w->outside_client.target_ip.family,
+	if (ip_is_set(&w->outside_client.client_ip))
+		return why_find_host_address(w, w->outside_client.client_ip.family,
 					     &w->target_ip) ||
 		       why_find_host_address(w, AF_INET, &w->target_ip);
 
@@ -738,8 +738,8 @@ static bool resolve_target(struct why *w)
 	memcpy(w->other_target_ips, result.ips + 1, sizeof(*result.ips) * w->n_other_target_ips);
 	why_print_verbose(w, "%s is %s", w->target_host, cause_arg_ip(&w->target_ip));
 	w->is_from_hosts_file = ip_is_set(&result.hosts_file_ip);
-	w->is_from_dns = !w->is_from_hosts_file;
-	if (w->verbose && w->is_from_dns)
+	w->is_target_ip_from_dns = !w->is_from_hosts_file;
+	if (w->verbose && w->is_target_ip_from_dns)
 		print_wildcard_aliases(w);
 	if (ip_is_unspecified(&w->target_ip))
 		return why_blame(w, CAUSE_NAME_BLOCKED,
@@ -750,10 +750,10 @@ static bool resolve_target(struct why *w)
 
 bool diagnose_name_resolution(struct why *w)
 {
-	bool has_ended;
+	bool is_diagnosed;
 
-	if (w->from_outside && *w->target_host && ip_parse(w->target_host, &w->target_ip) < 0 &&
-	    diagnose_name_for_external_client(w))
+	if (w->is_client_outside && *w->target_host &&
+	    ip_parse(w->target_host, &w->target_ip) < 0 && diagnose_name_for_external_client(w))
 		return true;
 	if (ip_parse(w->target_host, &w->target_ip) == 0)
 		return false;
@@ -762,8 +762,8 @@ bool diagnose_name_resolution(struct why *w)
 	if (diagnose_expired_address(w))
 		return true;
 	allow_logger_mark_probe(w->target_host, true);
-	has_ended = resolve_target(w);
+	is_diagnosed = resolve_target(w);
 	allow_logger_mark_probe(w->target_host, false);
 
-	return has_ended;
+	return is_diagnosed;
 }

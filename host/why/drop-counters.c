@@ -58,15 +58,15 @@ static void read_drop_counters(struct drop_counters *ret)
 /* @text: the dropping rule after the name of its @chain; NULL for the chain's policy. */
 static bool blame_legacy_chain(struct why *w, const char *chain, const char *text)
 {
-	const struct trace_drop drop = rule_make_filter_chain(w->packet.dst.family, chain);
-	const struct suggested_rule rule = { .chain = &drop, .tool = RULE_TOOL_LEGACY };
+	const struct trace_drop drop = rule_make_filter_chain(w->probe_packet.dst.family, chain);
+	const struct suggested_rule rule = { .traced_drop = &drop, .tool = RULE_TOOL_LEGACY };
 	/* A counter does not show whether the request or the reply was dropped. */
 	AUTO_FREE char *fix = suggest_connection_rule(w, rule, true);
 
 	if (!text)
 		return why_blame(w, CAUSE_LEGACY_POLICY, fix, chain);
 
-	return why_blame(w, CAUSE_LEGACY_RULE, fix, chain, w->is_unprivileged ? "" : text);
+	return why_blame(w, CAUSE_LEGACY_RULE, fix, chain, w->is_caller_unprivileged ? "" : text);
 }
 
 /* Finds a dropping rule or policy of iptables-legacy whose counter has changed. */
@@ -124,16 +124,16 @@ bool reprobe_with_drop_counters(struct why *w)
 	size_t cursor = 0;
 
 	/* The host's end of the client's interface; "lo", which has no rules, if there is none. */
-	snprintf(w->packet.traced_ifnames[0], IFNAMSIZ, "lo");
+	snprintf(w->probe_packet.l2_traced_ifnames[0], IFNAMSIZ, "lo");
 	while ((ep = next_container_attachment(w, w->client.name, &cursor)) &&
 	       (nl || netns_nl_open(w->client.netns, NETLINK_ROUTE, &nl, NULL) == 0))
 		if (link_get(nl, inventory_get_ifname(ep), &link, NULL) == 0 && link.iflink > 0 &&
-		    if_indextoname((unsigned int)link.iflink, w->packet.traced_ifnames[0]))
+		    if_indextoname((unsigned int)link.iflink, w->probe_packet.l2_traced_ifnames[0]))
 			break;
-	snprintf(w->packet.traced_ifnames[1], IFNAMSIZ, "%s", w->packet.oifname);
-	w->packet.timeout_ms = AGAIN_MS;
+	snprintf(w->probe_packet.l2_traced_ifnames[1], IFNAMSIZ, "%s", w->probe_packet.oifname);
+	w->probe_packet.timeout_ms = AGAIN_MS;
 	read_drop_counters(&before);
-	if (why_send_probe(&w->packet, NULL) < 0)
+	if (why_send_probe(&w->probe_packet, NULL) < 0)
 		return false;
 	read_drop_counters(&after);
 	w->rp_filtered = after.rp_filtered > before.rp_filtered;
@@ -145,13 +145,14 @@ bool reprobe_with_drop_counters(struct why *w)
 /* Reverse path filtering drops packets whose return route uses another interface. */
 bool diagnose_rp_filter(struct why *w)
 {
-	const char *device = *w->packet.reply_iifname ? w->packet.reply_iifname : w->packet.oifname;
+	const char *device = *w->probe_packet.reply_iifname ? w->probe_packet.reply_iifname
+							    : w->probe_packet.oifname;
 	const struct inventory_endpoint *ep;
 	const struct network *net;
 	char ingress[IFNAMSIZ];
 	size_t cursor = 0;
 
-	if (!w->rp_filtered || w->packet.dst.family != AF_INET)
+	if (!w->rp_filtered || w->probe_packet.dst.family != AF_INET)
 		return false;
 	if (!*device && if_indextoname((unsigned int)w->outside_client.in_ifindex, ingress))
 		device = ingress;

@@ -67,7 +67,7 @@ static bool diagnose_icc_off(struct why *w)
 /* The chain of the option block-routed-except has the name of an ACL. */
 static bool diagnose_closed_routed_subnet(struct why *w)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	char buf[IFNAMSIZ];
 
 	if (*p->drop.chain != ACL_ROUTED || !is_allow_list_rule(&p->drop))
@@ -84,7 +84,7 @@ static bool diagnose_closed_routed_subnet(struct why *w)
 
 static bool blame_heddle_rule(struct why *w, const char *verb, const char *traffic)
 {
-	const struct trace_drop *d = &w->packet.drop;
+	const struct trace_drop *d = &w->probe_packet.drop;
 
 	if (diagnose_diverted_source(w) || diagnose_closed_routed_subnet(w) ||
 	    diagnose_allow_list_rule(w) || diagnose_host_access_filter(w) ||
@@ -93,7 +93,7 @@ static bool blame_heddle_rule(struct why *w, const char *verb, const char *traff
 	    diagnose_port_on_internal_network(w) || diagnose_network_isolation(w, NULL, NULL) ||
 	    diagnose_icc_off(w))
 		return true;
-	if (w->from_outside && w->server.is_container && !w->is_published_port)
+	if (w->is_client_outside && w->server.is_container && !w->is_published_port)
 		return why_blame(w, CAUSE_NOT_FROM_OUTSIDE);
 
 	return why_blame(w, CAUSE_RULE_OF_HEDDLE, verb, traffic, d->table, d->chain);
@@ -102,7 +102,7 @@ static bool blame_heddle_rule(struct why *w, const char *verb, const char *traff
 /* kube-proxy rejects packets for a Service without endpoints, and names it in the rule's comment. */
 static bool is_service_without_endpoints(struct why *w)
 {
-	const struct trace_drop *d = &w->packet.drop;
+	const struct trace_drop *d = &w->probe_packet.drop;
 	const char *const argv[] = { d->family == NFPROTO_IPV6 ? "ip6tables" : "iptables", "-w",
 				     "-S", d->chain, NULL };
 	AUTO_FREE char *to = xasprintf(" -d %s/", cause_arg_ip(&w->target_ip));
@@ -110,7 +110,7 @@ static bool is_service_without_endpoints(struct why *w)
 	AUTO_FREE char *rules = NULL;
 	char *rest, namespace[64], name[64];
 
-	if (!w->is_unprivileged && strncmp(d->chain, "KUBE-", 5) == 0)
+	if (!w->is_caller_unprivileged && strncmp(d->chain, "KUBE-", 5) == 0)
 		rules = why_run_command(argv);
 	rest = rules;
 	for (const char *line; (line = strsep(&rest, "\n"));) {
@@ -145,12 +145,12 @@ static const char *get_isolating_engine(const struct why *w, const struct trace_
 /* The chain's comment names its NetworkPolicies: "ingress of shop: clients, nothing". */
 static bool blame_network_policy(struct why *w, const char *verb, const char *traffic)
 {
-	const struct trace_drop *d = &w->packet.drop;
+	const struct trace_drop *d = &w->probe_packet.drop;
 	AUTO_FREE char *rules = NULL;
 	char text[300] = "";
 	const char *comment;
 
-	if (!w->is_unprivileged)
+	if (!w->is_caller_unprivileged)
 		rules = list_rules_of_chain(d, "--stateless");
 	if (rules) {
 		comment = strstr(rules, "comment \"");
@@ -173,13 +173,13 @@ static bool blame_docker_table(struct why *w, const char *verb, const char *traf
 
 	if (shared)
 		return why_blame(w, CAUSE_ICC_OFF, shared);
-	return why_blame(w, CAUSE_RULE_OF_DOCKER_TABLE, verb, traffic, w->packet.drop.chain);
+	return why_blame(w, CAUSE_RULE_OF_DOCKER_TABLE, verb, traffic, w->probe_packet.drop.chain);
 }
 
 /* The policy of iptables' FORWARD on a host with Docker.  Return: whether that has dropped the probe. */
 static bool diagnose_docker_policy(struct why *w, const char *traffic, const char *fix)
 {
-	const struct trace_drop *d = &w->packet.drop;
+	const struct trace_drop *d = &w->probe_packet.drop;
 	const bool is_heddles = next_container_attachment(w, w->client.name, &(size_t){ 0 }) ||
 				next_container_attachment(w, w->server.name, &(size_t){ 0 });
 
@@ -199,8 +199,8 @@ static bool diagnose_docker_policy(struct why *w, const char *traffic, const cha
 
 static bool blame_ufw(struct why *w, const char *verb)
 {
-	const struct trace_drop *d = &w->packet.drop;
-	const struct suggested_rule rule = { .chain = d, .tool = RULE_TOOL_UFW };
+	const struct trace_drop *d = &w->probe_packet.drop;
+	const struct suggested_rule rule = { .traced_drop = d, .tool = RULE_TOOL_UFW };
 	const struct trace_headers request = get_request_at_rule(w, d);
 	AUTO_FREE char *fix = suggest_connection_rule(w, rule, false);
 
@@ -227,7 +227,7 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 		{ "f2b-", "fail2ban", "Remove the ban: fail2ban-client unban ADDRESS" },
 		{ "LIBVIRT_", "libvirt", NULL },
 	};
-	const struct trace_drop *d = &w->packet.drop;
+	const struct trace_drop *d = &w->probe_packet.drop;
 	const char *engine = get_isolating_engine(w, d);
 
 	if (is_service_without_endpoints(w) ||
@@ -278,13 +278,13 @@ static bool requires_whole_mark(const char *rule, uint32_t mark)
 /* Reports a rule of the dropping chain that would have passed the probe without heddle's bit. */
 static bool diagnose_whole_mark(struct why *w)
 {
-	const struct trace_drop *d = &w->packet.drop;
+	const struct trace_drop *d = &w->probe_packet.drop;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	AUTO_FREE char *rules = NULL;
 	char *rest, other_bits[16], mask[16];
 	uint32_t bit;
 
-	if (w->is_unprivileged || !d->mark || is_heddle_table(d->table) ||
+	if (w->is_caller_unprivileged || !d->mark || is_heddle_table(d->table) ||
 	    netns_nl_open(w->host_netns, NETLINK_NETFILTER, &nl, NULL) < 0 ||
 	    ruleset_get_mark(nl, 0, &bit, NULL) < 0 || !(d->mark & bit))
 		return false;
@@ -314,25 +314,25 @@ static bool is_unconditional(const char *rule)
 
 bool diagnose_dropping_rule(struct why *w)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	const struct trace_drop *d = &p->drop;
-	const char *traffic = w->probe_label, *verb;
+	const char *traffic = w->probe_name_in_messages, *verb;
 	const struct why_end_point *container = NULL;
 	AUTO_FREE char *text = NULL, *chain_listing = NULL, *fix = NULL;
-	struct suggested_rule rule = { .chain = d };
+	struct suggested_rule rule = { .traced_drop = d };
 
 	if (!traffic)
 		traffic = d->is_reply ? "the reply" : "the packet";
-	if (w->client.is_container && d->netns_index == 0)
+	if (w->client.is_container && d->probe_path_netns_index == 0)
 		container = &w->client;
-	else if (w->server.is_container && d->netns_index > 0 &&
-		 netns_same(p->namespaces[d->netns_index], w->server.netns))
+	else if (w->server.is_container && d->probe_path_netns_index > 0 &&
+		 netns_same(p->traced_netns[d->probe_path_netns_index], w->server.netns))
 		container = &w->server;
-	if (d->in_tunnel || is_dropped_by_vxlan_filter(d))
+	if (d->is_inside_vxlan || is_dropped_by_vxlan_filter(d))
 		return diagnose_dropped_vxlan(w);
 	if (container)
 		rule.exec_prefix = netns_exec_prefix(w, container);
-	else if (!w->is_unprivileged)
+	else if (!w->is_caller_unprivileged)
 		text = format_rule_text(d);
 	fix = suggest_connection_rule(w, rule,
 				      d->by_chain_policy || (text && is_unconditional(text)));
@@ -340,7 +340,7 @@ bool diagnose_dropping_rule(struct why *w)
 		return why_blame(w, CAUSE_RULE_INSIDE, fix, container->name,
 				 d->is_reply ? "the reply" : "the packet", d->chain, d->table,
 				 d->by_chain_policy ? " (default policy)" : "");
-	if (!w->is_unprivileged && w->is_service)
+	if (!w->is_caller_unprivileged && w->is_target_service)
 		chain_listing = list_rules_of_chain(d, "--stateless");
 	/* ICMP errors are rate-limited, so the rule's text counts too. */
 	verb = p->reply == PACKET_ICMP_ERROR || p->reply == PACKET_REFUSED ||
@@ -351,7 +351,7 @@ bool diagnose_dropping_rule(struct why *w)
 	if (diagnose_host_firewall(w, verb, traffic, text, chain_listing) ||
 	    diagnose_whole_mark(w) || blame_program_owning_rule(w, verb, traffic, fix))
 		return true;
-	w->is_rule_for_some_targets = text && strstr(text, " daddr ");
+	w->blamed_rule_matches_daddr = text && strstr(text, " daddr ");
 
 	return why_blame(w, CAUSE_RULE, fix,
 			 d->by_chain_policy ? "the default policy of a chain"

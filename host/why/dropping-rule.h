@@ -7,7 +7,7 @@
 
 struct why;
 
-/* Reports the rule or chain policy in w->packet.drop as the cause. */
+/* Reports the rule or chain policy in w->probe_packet.drop as the cause. */
 bool diagnose_dropping_rule(struct why *w);
 
 #endif

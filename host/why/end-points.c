@@ -32,7 +32,8 @@ const struct inventory_endpoint *next_container_attachment(const struct why *w, 
 		const struct inventory_endpoint *ep = w->inventory.endpoints[(*cursor)++];
 
 		if (ep->state == INVENTORY_ALIVE &&
-		    (strcmp(ep->name, name) == 0 || strcmp(inventory_get_engine_id(ep), name) == 0))
+		    (strcmp(ep->display_name, name) == 0 ||
+		     strcmp(inventory_get_engine_id(ep), name) == 0))
 			return ep;
 	}
 

@@ -47,7 +47,7 @@ static void insert_network(struct store *s, const char *name, const json_t *doc)
 		.name = xstrdup(name),
 		.origin = NETWORK_FOREIGN,
 		.driver = xstrdup(get_either_text(doc, "Driver", "driver")),
-		.created = xstrdup(get_either_text(doc, "Created", "created")),
+		.created_rfc3339 = xstrdup(get_either_text(doc, "Created", "created")),
 		.internal = json_is_true(get_either(doc, "Internal", "internal")),
 		.bridge_or_parent = *link ? xstrdup(link) : NULL,
 	};
@@ -110,7 +110,7 @@ static json_t *format_port_mappings(const struct inventory_container *c)
 				  p->container_port, "protocol", portmappings_proto_name(p->proto),
 				  "hostIP", ip_is_set(&p->host_ip) ? ip_str(&p->host_ip, ip) : "");
 
-		if (p->is_active &&
+		if (p->is_published_now &&
 		    !json_equal(mapping, json_array_get(mappings, json_array_size(mappings) - 1)))
 			(void)json_array_append(mappings, mapping);
 	}
@@ -144,7 +144,7 @@ static struct inventory_endpoint *append_attachment(struct attachment_inventory 
 	ep->network = xstrdup(net->name);
 	ep->container_id = xstrdup(c->id);
 	ep->ifname = xstrdup("");
-	ep->name = xstrdup(c->name);
+	ep->display_name = xstrdup(c->name);
 	ep->netns_path = xstrdup(c->netns_path);
 	ep->origin = ORIGIN_OTHER;
 	ep->state = INVENTORY_ALIVE;

@@ -34,7 +34,7 @@ static const struct inventory_port *find_queried_mapping(const struct why *w,
 	const struct inventory_port *found = NULL;
 
 	for (size_t i = 0; i < c->n_ports; i++) {
-		if (!c->ports[i].is_active || c->ports[i].proto != w->proto)
+		if (!c->ports[i].is_published_now || c->ports[i].proto != w->proto)
 			continue;
 		if (!w->target_port || c->ports[i].container_port == w->target_port)
 			return &c->ports[i];
@@ -65,7 +65,7 @@ bool diagnose_name_for_external_client(struct why *w)
 			(void)ip_str(&mapping->host_ip, w->target_host);
 		return false;
 	}
-	if (!inventory_find_container_address(c, w->outside_client.target_ip.family ?: AF_INET,
+	if (!inventory_find_container_address(c, w->outside_client.client_ip.family ?: AF_INET,
 					      &ip))
 		return why_blame(w, CAUSE_NAME_OUTSIDE);
 	(void)ip_str(&ip, w->target_host);
@@ -77,8 +77,8 @@ static int pick_client_address(void *data, struct err *)
 {
 	struct why *w = data;
 
-	if (!ip_is_set(&w->outside_client.target_ip))
-		w->outside_client.target_ip = pick_lan_neighbour_ip(&w->target_ip);
+	if (!ip_is_set(&w->outside_client.client_ip))
+		w->outside_client.client_ip = pick_lan_neighbour_ip(&w->target_ip);
 
 	return 0;
 }
@@ -93,9 +93,9 @@ static bool aim_at_macvlan(struct why *w)
 	if (netns < 0 || !find_link_with_address(netns, &w->target_ip, &link) ||
 	    strcmp(link.kind, "macvlan") != 0)
 		return false;
-	w->outside_client.bypasses_host = true;
+	w->outside_client.targets_macvlan_directly = true;
 	w->outside_client.in_ifindex = link.iflink;
-	w->outside_client.reply_ifindex = link.index;
+	w->outside_client.expected_reply_ifindex = link.index;
 	memcpy(w->outside_client.target_mac, link.mac, MAC_LEN);
 	(void)netns_run_inside(netns, pick_client_address, w, NULL);
 
@@ -127,7 +127,7 @@ static bool has_wide_route(struct nl *nl, int index, const struct ip_addr *to, u
  */
 static int find_ingress_interface(const struct why *w)
 {
-	const struct ip_addr *client = &w->outside_client.target_ip;
+	const struct ip_addr *client = &w->outside_client.client_ip;
 	AUTO(addr_list_clear) struct addr_list host_addrs = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct route return_route;
@@ -161,20 +161,20 @@ bool open_simulated_client(struct why *w)
 	struct link host_link;
 	int r;
 
-	if (ip_is_set(&w->outside_client.target_ip) &&
-	    w->outside_client.target_ip.family != w->target_ip.family)
+	if (ip_is_set(&w->outside_client.client_ip) &&
+	    w->outside_client.client_ip.family != w->target_ip.family)
 		return why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->target_ip.family));
 	if (find_link_with_address(w->host_netns, &w->target_ip, &host_link) ||
 	    !aim_at_macvlan(w)) {
 		(void)pick_client_address(w, NULL);
 		if (!ip_is_loopback(&w->target_ip) &&
-		    diagnose_lan_overlap(w, &w->outside_client.target_ip))
+		    diagnose_lan_overlap(w, &w->outside_client.client_ip))
 			return true;
-		w->outside_client.in_ifindex = w->outside_client.reply_ifindex =
+		w->outside_client.in_ifindex = w->outside_client.expected_reply_ifindex =
 			find_ingress_interface(w);
 	}
-	r = simulated_host_create(w, &w->outside_client.target_ip, &e);
-	if (r == -ENETUNREACH && !w->outside_client.is_ip_guessed)
+	r = simulated_host_create(w, &w->outside_client.client_ip, &e);
+	if (r == -ENETUNREACH && !w->outside_client.is_client_ip_guessed)
 		return why_blame(w, CAUSE_NO_ROUTE_TO_CLIENT);
 	if (r < 0)
 		return why_set_cause_unknown(w, e.msg);
@@ -192,19 +192,22 @@ static bool is_full_tunnel(struct nl *nl, int index, const struct ip_addr *to)
 
 bool diagnose_asymmetric_reply(struct why *w)
 {
-	const struct packet *p = &w->packet;
-	const int netns = w->outside_client.bypasses_host ? w->server.netns : w->host_netns;
-	const char *router = w->outside_client.bypasses_host ? w->server.name : "this host";
+	const struct packet *p = &w->probe_packet;
+	const int netns = w->outside_client.targets_macvlan_directly ? w->server.netns
+								     : w->host_netns;
+	const char *router = w->outside_client.targets_macvlan_directly ? w->server.name
+									: "this host";
 	/* A reply that is forged where it is routed lacks the mark of the server's socket, which may route it. */
-	const bool may_lack_mark = p->forges_reply && p->n_namespaces < PACKET_NAMESPACES;
+	const bool may_lack_mark = p->simulates_udp_reply && p->n_traced_netns < PACKET_NAMESPACES;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link in, out;
 
-	if (!p->is_sender_simulated || !p->reply_ifindex || !w->outside_client.reply_ifindex ||
-	    p->reply_ifindex == w->outside_client.reply_ifindex ||
+	if (!p->is_sender_simulated || !p->reply_out_ifindex ||
+	    !w->outside_client.expected_reply_ifindex ||
+	    p->reply_out_ifindex == w->outside_client.expected_reply_ifindex ||
 	    netns_nl_open(netns, NETLINK_ROUTE, &nl, NULL) < 0 ||
-	    link_get_by_index(nl, w->outside_client.reply_ifindex, &in, NULL) < 0 ||
-	    link_get_by_index(nl, p->reply_ifindex, &out, NULL) < 0)
+	    link_get_by_index(nl, w->outside_client.expected_reply_ifindex, &in, NULL) < 0 ||
+	    link_get_by_index(nl, p->reply_out_ifindex, &out, NULL) < 0)
 		return false;
 	if (!may_lack_mark && is_full_tunnel(nl, out.index, &p->src))
 		return why_blame(w, CAUSE_REPLY_INTO_TUNNEL, in.name, out.name, router);

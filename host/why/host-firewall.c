@@ -18,12 +18,13 @@ bool is_strict_rpfilter_rule(const char *rules)
 static bool diagnose_firewalld_setting(struct why *w, const char *verb, const char *traffic,
 				       const char *rule)
 {
-	const char *chain = w->packet.drop.chain;
+	const char *chain = w->probe_packet.drop.chain;
 
 	if (fnmatch("filter_*_dnat", chain, 0) == 0)
 		return why_blame(w, CAUSE_FIREWALLD_STRICT_PORTS);
 	if (strcmp(chain, "filter_PREROUTING") == 0 || (rule && strstr(rule, "fib saddr "))) {
-		if (strcmp(chain, "filter_FORWARD") == 0 && w->is_service && w->is_published_port)
+		if (strcmp(chain, "filter_FORWARD") == 0 && w->is_target_service &&
+		    w->is_published_port)
 			return why_blame(w, CAUSE_FIREWALLD_STRICT_FORWARD);
 		return why_blame(w, CAUSE_FIREWALLD_RPFILTER, traffic, chain);
 	}
@@ -43,14 +44,14 @@ static bool diagnose_firewalld_setting(struct why *w, const char *verb, const ch
 bool diagnose_host_firewall(struct why *w, const char *verb, const char *traffic, const char *rule,
 			    const char *chain_listing)
 {
-	const struct trace_drop *d = &w->packet.drop;
+	const struct trace_drop *d = &w->probe_packet.drop;
 	/* A filter may also accept the valid packets, and leave the others to the end of its chain. */
-	const bool is_end = d->by_chain_policy || (rule && strcmp(rule, "drop") == 0);
+	const bool is_drop_at_chain_end = d->by_chain_policy || (rule && strcmp(rule, "drop") == 0);
 
 	if (strcmp(d->table, "firewalld") == 0)
 		return diagnose_firewalld_setting(w, verb, traffic, rule);
 
-	return w->is_service && w->is_published_port && !is_heddle_table(d->table) &&
-	       is_strict_rpfilter_rule(is_end ? chain_listing : rule) &&
+	return w->is_target_service && w->is_published_port && !is_heddle_table(d->table) &&
+	       is_strict_rpfilter_rule(is_drop_at_chain_end ? chain_listing : rule) &&
 	       why_blame(w, CAUSE_RPFILTER, d->chain, d->table, traffic);
 }

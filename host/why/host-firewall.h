@@ -11,7 +11,7 @@ struct why;
 bool is_strict_rpfilter_rule(const char *rules);
 
 /*
- * Reports w->packet.drop if a reverse path filter has stopped a service's port, or if it is a rule of
+ * Reports w->probe_packet.drop if a reverse path filter has stopped a service's port, or if it is a rule of
  * firewalld that no zone can change.  @verb, @traffic: for the message.  @rule and @chain_listing: the
  * listings of that rule and its chain; NULL: unknown.
  */

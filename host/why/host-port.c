@@ -129,46 +129,46 @@ void note_port_conflict(struct why *w)
 }
 
 /*
- * @c runs and requests the port, but no rule translates it.  @is_bound: a socket of the host has it
+ * @c runs and requests the port, but no rule translates it.  @has_host_socket: a socket of the host has it
  */
 static bool explain_port_without_dnat(struct why *w, const struct inventory_container *c,
-				      const struct inventory_port *port, bool is_bound)
+				      const struct inventory_port *port, bool has_host_socket)
 {
 	struct ip_addr ip;
 
 	if (port->proto != w->proto)
-		return !is_bound &&
+		return !has_host_socket &&
 		       why_blame(w, CAUSE_PORT_OTHER_PROTO, portmappings_proto_name(port->proto),
 				 cause_arg_int(port->container_port), c->name);
 	if (!matches_queried_port(w, port))
-		return !is_bound &&
+		return !has_host_socket &&
 		       why_blame(w, CAUSE_PORT_OTHER_ADDRESS, cause_arg_ip(&port->host_ip),
 				 cause_arg_int(port->container_port), c->name);
 	if (strcmp(c->network_mode, "host") == 0)
-		return !is_bound && port->container_port != w->target_port &&
+		return !has_host_socket && port->container_port != w->target_port &&
 		       why_blame(w, CAUSE_PORT_HOST_MODE, c->name,
 				 cause_arg_int(port->container_port));
 	if (inventory_all_networks_internal(w, c))
 		return why_blame(w, CAUSE_PORT_INTERNAL, c->name, c->engine,
 				 inventory_first_network(c));
 	if (json_object_size(c->aliases_by_network) == 1 &&
-	    inventory_get_network(w, c, inventory_first_network(c)).is_on_lan)
+	    inventory_get_network(w, c, inventory_first_network(c)).is_macvlan_or_ipvlan)
 		return why_blame(w, CAUSE_PORT_ON_MACVLAN, c->name, inventory_first_network(c));
-	if (!port->is_active)
-		return !is_bound && why_blame(w, CAUSE_PORT_IGNORED, c->name, c->engine);
+	if (!port->is_published_now)
+		return !has_host_socket && why_blame(w, CAUSE_PORT_IGNORED, c->name, c->engine);
 	if (host_is_rootless() || !inventory_find_container_address(c, w->target_ip.family, &ip))
 		return false;
 	/* Podman only reserves the port by its socket, whereas docker-proxy relays. */
 	if (strcmp(c->engine, "podman") == 0 && w->target_ip.family == AF_INET)
-		return !w->packet.drop.found && w->packet.reply != PACKET_UNSENT &&
+		return !w->probe_packet.drop.found && w->probe_packet.reply != PACKET_UNSENT &&
 		       why_blame(w, CAUSE_PODMAN_PORT_LOST, c->name);
-	if (is_bound && w->proto == IPPROTO_TCP && strcmp(c->engine, "docker") == 0)
+	if (has_host_socket && w->proto == IPPROTO_TCP && strcmp(c->engine, "docker") == 0)
 		set_dnat_target(w, ip, port->container_port);
 
 	return false;
 }
 
-static bool explain_running_port_publisher(struct why *w, bool is_bound)
+static bool explain_running_port_publisher(struct why *w, bool has_host_socket)
 {
 	const struct inventory_port *port;
 	const struct inventory_container *c;
@@ -177,7 +177,7 @@ static bool explain_running_port_publisher(struct why *w, bool is_bound)
 	while (!w->is_published_port && (c = inventory_next_container(w, &cursor))) {
 		if (c->is_running) {
 			port = find_container_port_mapping(w, c);
-			if (port && explain_port_without_dnat(w, c, port, is_bound))
+			if (port && explain_port_without_dnat(w, c, port, has_host_socket))
 				return true;
 		}
 	}
@@ -188,30 +188,32 @@ static bool explain_running_port_publisher(struct why *w, bool is_bound)
 /* Nothing has the port, and no container requests it. */
 static bool explain_unpublished_port(struct why *w)
 {
-	const struct inventory_container *listener = find_listening_container(w), *c;
+	const struct inventory_container *listening_container = find_listening_container(w), *c;
 	size_t cursor = 0;
 
 	if (diagnose_restricted_service_port(w))
 		return true;
 	if (w->client.is_container) {
-		if (listener)
-			return why_blame(w, CAUSE_HOST_NO_PROGRAM_BUT, listener->name);
+		if (listening_container)
+			return why_blame(w, CAUSE_HOST_NO_PROGRAM_BUT, listening_container->name);
 		return why_blame(w, CAUSE_HOST_NO_PROGRAM);
 	}
 	while ((c = inventory_next_container(w, &cursor)))
 		for (size_t i = 0; i < c->n_ports; i++)
-			if (c->ports[i].is_active && c->ports[i].container_port == w->target_port &&
-			    c->ports[i].proto == w->proto && (!listener || listener == c)) {
+			if (c->ports[i].is_published_now &&
+			    c->ports[i].container_port == w->target_port &&
+			    c->ports[i].proto == w->proto &&
+			    (!listening_container || listening_container == c)) {
 				const char *host_port = cause_arg_int(c->ports[i].host_port);
 
-				if (listener)
+				if (listening_container)
 					return why_blame(w, CAUSE_PORT_ELSEWHERE, c->name,
 							 host_port);
 				return why_blame(w, CAUSE_PORT_SWAPPED, c->name, host_port);
 			}
 
-	if (listener)
-		return why_blame(w, CAUSE_PORT_NOT_PUBLISHED_BY, listener->name,
+	if (listening_container)
+		return why_blame(w, CAUSE_PORT_NOT_PUBLISHED_BY, listening_container->name,
 				 w->proto == IPPROTO_UDP ? "/udp" : "");
 	if (!host_is_rootless())
 		return why_blame(w, CAUSE_PORT_UNPUBLISHED);
@@ -252,18 +254,19 @@ static bool is_diverted_by_foreign_dnat(struct why *w, const struct inventory_en
 	AUTO_FD int netns = netns_open(ep->netns_path, NULL);
 
 	return netns >= 0 && !(w->server.netns >= 0 && netns_same(netns, w->server.netns)) &&
-	       diagnose_hijacked_port(w, ep->name, false);
+	       diagnose_hijacked_port(w, ep->display_name, false);
 }
 
 /* Whether rules translate the port, whoever wrote them; the packet does not leave this host. */
 static bool is_host_port_dnatted(struct why *w)
 {
 	why_prepare_probe(w);
-	w->packet.keep_on_host = true;
+	w->probe_packet.keep_on_host = true;
 
-	return why_send_probe(&w->packet, NULL) == 0 && ip_is_set(&w->packet.post_nat_dst) &&
-	       (!ip_equal(&w->packet.post_nat_dst, &w->target_ip) ||
-		w->packet.post_nat_dport != w->target_port);
+	return why_send_probe(&w->probe_packet, NULL) == 0 &&
+	       ip_is_set(&w->probe_packet.post_nat_dst) &&
+	       (!ip_equal(&w->probe_packet.post_nat_dst, &w->target_ip) ||
+		w->probe_packet.post_nat_dport != w->target_port);
 }
 
 static bool has_ipv6_address(const struct inventory_endpoint *ep)
@@ -288,7 +291,7 @@ bool diagnose_host_port(struct why *w)
 	w->server.netns = fcntl(w->host_netns, F_DUPFD_CLOEXEC, 3);
 	w->is_target_this_host = true;
 	if (is_host_port_dnatted(w)) {
-		set_dnat_target(w, w->packet.post_nat_dst, w->packet.post_nat_dport);
+		set_dnat_target(w, w->probe_packet.post_nat_dst, w->probe_packet.post_nat_dport);
 		return ep && is_diverted_by_foreign_dnat(w, ep);
 	}
 	if (why_is_heddle_dns_target(w))
@@ -302,13 +305,13 @@ bool diagnose_host_port(struct why *w)
 	/* These clients are reset before docker-proxy sees them. */
 	if (ep && port.reserved_by_engine && w->target_ip.family == AF_INET6 &&
 	    !has_ipv6_address(ep))
-		return why_blame(w, CAUSE_PORT_WITHOUT_IPV6, ep->name);
+		return why_blame(w, CAUSE_PORT_WITHOUT_IPV6, ep->display_name);
 	/* An engine reserves a published port by a socket, which accepts what no rule translates. */
 	if (why_find_listeners(w->host_netns, w->proto, w->target_port, &w->target_ip, &p, NULL) ==
 		    0 &&
 	    p.has_match) {
 		if (ep)
-			return diagnose_incomplete_attachment(w, ep->name);
+			return diagnose_incomplete_attachment(w, ep->display_name);
 		return explain_running_port_publisher(w, true);
 	}
 	if (!has_mapping)
@@ -319,7 +322,7 @@ bool diagnose_host_port(struct why *w)
 			return false; /* diagnose_with_probe() explains the missing DNAT */
 		}
 	if (ep && w->target_ip.family == AF_INET6)
-		return why_blame(w, CAUSE_PORT_WITHOUT_IPV6, ep->name);
+		return why_blame(w, CAUSE_PORT_WITHOUT_IPV6, ep->display_name);
 
 	return explain_closed_host_port(w, &p);
 }

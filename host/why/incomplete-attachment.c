@@ -84,9 +84,9 @@ void attachment_gaps_find(const struct host_paths *env, const struct store *stor
 	*ret = (struct attachment_gaps){ .cause = CAUSE_PART_MISSING };
 	inside_read_state(entry, &ret->container_state);
 	inside_keep_closed(&ret->container_state, &call_env.plugin_env);
-	ret->reopening_text = inside_describe_reopening(&ret->container_state);
+	ret->repair_reopens_text = inside_describe_reopening(&ret->container_state);
 	ret->missing_part = find_first_difference(&call_env, store, entry);
-	if (ret->missing_part && !ret->container_state.needs_interface) {
+	if (ret->missing_part && !ret->container_state.needs_interface_repair) {
 		call_env.plugin_env.skips_container_side = true;
 		on_host = find_first_difference(&call_env, store, entry);
 		if (on_host) {
@@ -96,7 +96,7 @@ void attachment_gaps_find(const struct host_paths *env, const struct store *stor
 			ret->cause = CAUSE_INSIDE_CHANGED;
 		}
 	}
-	ret->reopening_clause =
+	ret->repair_reopens_clause =
 		ret->cause == CAUSE_INSIDE_CHANGED
 			? why_format_reopening_caution(env, container_engine_id(entry))
 			: xstrdup("");
@@ -105,6 +105,6 @@ void attachment_gaps_find(const struct host_paths *env, const struct store *stor
 void attachment_gaps_clear(struct attachment_gaps *gaps)
 {
 	free(gaps->missing_part);
-	free(gaps->reopening_text);
-	free(gaps->reopening_clause);
+	free(gaps->repair_reopens_text);
+	free(gaps->repair_reopens_clause);
 }

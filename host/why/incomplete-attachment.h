@@ -20,8 +20,8 @@ struct attachment_gaps {
 	 */
 	enum cause cause;
 	struct inside_state container_state;
-	char *reopening_text;	/* inside_describe_reopening(); owned */
-	char *reopening_clause; /* the same as a clause to append to a message, or ""; owned */
+	char *repair_reopens_text;   /* inside_describe_reopening(); owned */
+	char *repair_reopens_clause; /* the same as a clause to append to a message, or ""; owned */
 };
 
 /* Runs CHECK, and changes nothing.  @ret: attachment_gaps_clear() frees it. */

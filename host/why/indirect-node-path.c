@@ -51,14 +51,14 @@ static bool is_wireguard_port_blocked(uint8_t family, uint16_t port, bool is_rep
 			      .fixed_sport = port,
 			      .proto = IPPROTO_UDP,
 			      .timeout_ms = TRACE_WAIT_MS,
-			      .namespaces = { w.host_netns },
-			      .n_namespaces = 1 };
+			      .traced_netns = { w.host_netns },
+			      .n_traced_netns = 1 };
 	struct packet in = { .dport = port,
 			     .fixed_sport = DISCARD_PORT,
 			     .proto = IPPROTO_UDP,
 			     .timeout_ms = TRACE_WAIT_MS,
-			     .n_namespaces = 2,
-			     .is_target_local = true };
+			     .n_traced_netns = 2,
+			     .is_target_in_last_netns = true };
 	int r;
 
 	if (w.host_netns < 0 || simulated_host_create(&w, &out.dst, NULL) < 0)
@@ -71,8 +71,8 @@ static bool is_wireguard_port_blocked(uint8_t family, uint16_t port, bool is_rep
 		return false;
 	if (is_dropped_by_foreign_rule(&out, ret))
 		return true;
-	in.namespaces[0] = w.outside_client.netns;
-	in.namespaces[1] = w.host_netns;
+	in.traced_netns[0] = w.outside_client.netns;
+	in.traced_netns[1] = w.host_netns;
 	in.dst = out.src;
 
 	return why_send_probe(&in, NULL) == 0 && is_dropped_by_foreign_rule(&in, ret);
@@ -189,7 +189,7 @@ static bool diagnose_blocked_wireguard(struct path_view *v, bool is_reply,
 	const json_t *self = json_object_get(v->paths, "self");
 	const char *const port = cause_arg_int(tunnel_port(self));
 	const struct trace_drop *d = &v->firewall_probes[is_reply].drop;
-	struct suggested_rule rule = { .chain = d, .proto = IPPROTO_UDP };
+	struct suggested_rule rule = { .traced_drop = d, .proto = IPPROTO_UDP };
 	AUTO_FREE char *fix = NULL;
 
 	if (!v->firewall_probes[is_reply].was_probed)
@@ -201,8 +201,8 @@ static bool diagnose_blocked_wireguard(struct path_view *v, bool is_reply,
 	v->firewall_probes[is_reply].was_probed = true;
 	if (!v->firewall_probes[is_reply].is_dropped)
 		return false;
-	rule.is_local_source = d->local_origin;
-	if (d->local_origin)
+	rule.is_local_source = d->is_locally_generated;
+	if (d->is_locally_generated)
 		rule.sport = (uint16_t)tunnel_port(self);
 	else
 		rule.dport = (uint16_t)tunnel_port(self);
@@ -210,7 +210,7 @@ static bool diagnose_blocked_wireguard(struct path_view *v, bool is_reply,
 
 	return why_blame(ret, CAUSE_PATH_RULE, fix, d->chain, nft_family_name(d->family), d->table,
 			 d->by_chain_policy ? ", by its policy," : "",
-			 d->local_origin ? "from" : "to", port, affected_hosts);
+			 d->is_locally_generated ? "from" : "to", port, affected_hosts);
 }
 
 /* Both hosts are behind NAT. Port forwarding on one router is enough, whatever the other does. */

@@ -17,10 +17,10 @@
 bool diagnose_ipv6_relay(struct why *w, struct ip_addr *ret_ip, uint16_t *ret_port)
 {
 	const struct relay_client client = { .proto = w->proto,
-					     .src = w->packet.src,
+					     .src = w->probe_packet.src,
 					     .dst = w->target_ip,
-					     .port = w->target_port,
-					     .is_external =
+					     .published_port = w->target_port,
+					     .is_from_outside_host =
 						     !netns_same(w->client.netns, w->host_netns) };
 	AUTO(nl_closep) struct nl *nft = NULL, *route_nl = NULL;
 	char chain[FORWARD_FILTER_STRLEN];
@@ -37,7 +37,7 @@ bool diagnose_ipv6_relay(struct why *w, struct ip_addr *ret_ip, uint16_t *ret_po
 					&target);
 	if (r == -EPERM)
 		return why_blame(w, CAUSE_RELAY_FILTERED,
-				 w->is_unprivileged ? "the host's firewall" : chain);
+				 w->is_caller_unprivileged ? "the host's firewall" : chain);
 	if (r < 0 || target.ip.family != AF_INET)
 		return false;
 	if (!helper_is_running(PUBLISH_RELAYS))

@@ -9,7 +9,7 @@
 struct ip_addr;
 struct why;
 
-/* After w->packet to this host was not translated.  @ret_ip: where it is relayed to; unset: it is not */
+/* After w->probe_packet to this host was not translated.  @ret_ip: where it is relayed to; unset: it is not */
 bool diagnose_ipv6_relay(struct why *w, struct ip_addr *ret_ip, uint16_t *ret_port);
 
 #endif

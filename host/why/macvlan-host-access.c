@@ -111,7 +111,7 @@ bool diagnose_host_access_forwarding(struct why *w, const struct link *link)
 
 	return ip_is_set(&ip) &&
 	       (diagnose_withdrawal(w, net) ||
-		(!network_get_host_access(net).allows_forwarding &&
+		(!network_get_host_access(net).allows_forwarded_traffic &&
 		 why_blame(w, CAUSE_HOST_ACCESS_NOT_FORWARDED, net->name, w->server.name)));
 }
 
@@ -122,7 +122,7 @@ bool diagnose_host_access_port(struct why *w, const struct link *link)
 
 	/* The relay serves a port of the other family without forwarding. */
 	return net && ip_equal(&ip, &w->target_ip) && w->dnat_ip.family == ip.family &&
-	       !network_get_host_access(net).allows_forwarding &&
+	       !network_get_host_access(net).allows_forwarded_traffic &&
 	       why_blame(w, CAUSE_HOST_ACCESS_NO_PORTS, net->name);
 }
 
@@ -133,12 +133,13 @@ bool diagnose_host_access_filter(struct why *w)
 
 	for (const struct network *net = s->networks; net < s->networks + s->n_networks; net++) {
 		host_access_format_ifname(net->name, chain);
-		if (strcmp(strcat(chain, "-forward"), w->packet.drop.chain) != 0)
+		if (strcmp(strcat(chain, "-forward"), w->probe_packet.drop.chain) != 0)
 			continue;
-		if (network_get_host_access(net).allows_forwarding || !w->client.is_container)
+		if (network_get_host_access(net).allows_forwarded_traffic ||
+		    !w->client.is_container)
 			return why_blame(w, CAUSE_HOST_ACCESS_DROPS, net->name);
 		return why_blame(w, CAUSE_HOST_ACCESS_NOT_FORWARDED, net->name,
-				 cause_arg_ip(&w->packet.post_nat_dst));
+				 cause_arg_ip(&w->probe_packet.post_nat_dst));
 	}
 
 	return false;

@@ -21,7 +21,7 @@ bool diagnose_host_access_forwarding(struct why *w, const struct link *link);
 /* The client's macvlan @link leads to a port that is published at the host access address. */
 bool diagnose_host_access_port(struct why *w, const struct link *link);
 
-/* w->packet.drop is in the forward chain of a host access device. */
+/* w->probe_packet.drop is in the forward chain of a host access device. */
 bool diagnose_host_access_filter(struct why *w);
 
 #endif

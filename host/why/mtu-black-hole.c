@@ -18,14 +18,14 @@
 /* Whether a SYN padded to @bytes gets a reply. */
 static bool probe_size_passes(struct why *w, unsigned int bytes)
 {
-	struct packet p = w->packet;
+	struct packet p = w->probe_packet;
 	bool passes;
 
 	p.payload_len = bytes - (w->target_ip.family == AF_INET ? HEADERS4 : HEADERS6);
-	p.timeout_ms = LARGE_MS + 4 * (unsigned int)w->packet.reply_ms;
+	p.timeout_ms = LARGE_MS + 4 * (unsigned int)w->probe_packet.reply_rtt_ms;
 	passes = why_send_probe(&p, NULL) == 0 && p.reply != PACKET_SILENT;
 	if (p.drop.found)
-		w->packet.drop = p.drop;
+		w->probe_packet.drop = p.drop;
 
 	return passes;
 }
@@ -33,21 +33,25 @@ static bool probe_size_passes(struct why *w, unsigned int bytes)
 bool diagnose_mtu_black_hole(struct why *w)
 {
 	/* MTUs of PPPoE, VXLAN, WireGuard, OpenVPN, IPsec and others, down to IPv6's minimum. */
-	static const unsigned int common[] = { 1492, 1450, 1420, 1400, 1380, 1360, 1320, 1280 };
-	const unsigned int mtu = w->packet.mtu < 1500 ? w->packet.mtu : 1500;
+	static const unsigned int common_mtus[] = {
+		1492, 1450, 1420, 1400, 1380, 1360, 1320, 1280
+	};
+	const unsigned int mtu =
+		w->probe_packet.sender_route_mtu < 1500 ? w->probe_packet.sender_route_mtu : 1500;
 	size_t i = 0;
 
-	if (w->proto != IPPROTO_TCP || w->server.netns >= 0 || w->from_outside || mtu <= 1280 ||
-	    probe_size_passes(w, mtu))
+	if (w->proto != IPPROTO_TCP || w->server.netns >= 0 || w->is_client_outside ||
+	    mtu <= 1280 || probe_size_passes(w, mtu))
 		return false;
-	while (i < ARRAY_SIZE(common) && (common[i] >= mtu || !probe_size_passes(w, common[i])))
+	while (i < ARRAY_SIZE(common_mtus) &&
+	       (common_mtus[i] >= mtu || !probe_size_passes(w, common_mtus[i])))
 		i++;
 	/* A firewall on the way may drop every SYN with data. */
-	if (i == ARRAY_SIZE(common))
+	if (i == ARRAY_SIZE(common_mtus))
 		return false;
 
-	if (w->packet.drop.found)
-		return diagnose_dropped_pmtu_icmp(w, common[i]);
-	return diagnose_remote_target(w, common[i]) ||
-	       why_blame(w, CAUSE_LARGE_PACKETS, cause_arg_int(common[i]));
+	if (w->probe_packet.drop.found)
+		return diagnose_dropped_pmtu_icmp(w, common_mtus[i]);
+	return diagnose_remote_target(w, common_mtus[i]) ||
+	       why_blame(w, CAUSE_LARGE_PACKETS, cause_arg_int(common_mtus[i]));
 }

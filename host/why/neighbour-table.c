@@ -67,10 +67,12 @@ bool diagnose_wrong_neighbour_mac(struct why *w)
 		return false;
 	for (size_t i = 0; i < w->inventory.n_endpoints; i++)
 		if (strcasecmp(w->inventory.endpoints[i]->mac, lookup.mac) == 0)
-			return why_blame(w, CAUSE_ADDRESS_TWICE, w->inventory.endpoints[i]->name);
+			return why_blame(w, CAUSE_ADDRESS_TWICE,
+					 w->inventory.endpoints[i]->display_name);
 
 	/* A wrong MAC address can still work, if the bridge floods the frame. */
-	return w->packet.reply != PACKET_ACCEPTED && w->packet.reply != PACKET_DELIVERED &&
+	return w->probe_packet.reply != PACKET_ACCEPTED &&
+	       w->probe_packet.reply != PACKET_DELIVERED &&
 	       why_blame(w, CAUSE_WRONG_MAC, lookup.mac, lookup.device);
 }
 
@@ -91,7 +93,7 @@ static int has_ip6_input_chain(void *, struct err *e)
 static bool is_target_unresolved(const struct why *w)
 {
 	struct neighbour_lookup lookup = { .ip = cause_arg_ip(&w->target_ip) };
-	struct packet retry = w->packet;
+	struct packet retry = w->probe_packet;
 
 	retry.timeout_ms = TRACE_WAIT_MS;
 	(void)netns_run_inside(w->client.netns, read_neighbour_entry, &lookup, NULL);
@@ -105,7 +107,7 @@ static bool is_target_unresolved(const struct why *w)
 static bool blame_dropped_discovery(struct why *w, const struct inventory_endpoint *server)
 {
 	const struct trace_drop input = rule_make_filter_chain(AF_INET6, "INPUT");
-	struct suggested_rule rule = { .chain = &input,
+	struct suggested_rule rule = { .traced_drop = &input,
 				       .exec_prefix = netns_exec_prefix(w, &w->server),
 				       .family = AF_INET6,
 				       .proto = IPPROTO_ICMP };

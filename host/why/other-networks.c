@@ -25,7 +25,7 @@ char *why_format_restart_command(const struct inventory_endpoint *ep)
 	AUTO_FREE char *id = xstrndup(ep->container_id, CONTAINER_SHORT_ID);
 
 	if (ep->engine_container_id)
-		return fix_format("docker restart {1}", ep->name);
+		return fix_format("docker restart {1}", ep->display_name);
 	/* In a pod of Podman the name is the pod's, and only the ID is the container's. */
 	if (is_podman_endpoint(ep))
 		return fix_format("podman restart {1}", id);
@@ -55,18 +55,18 @@ bool diagnose_route_on_internal_network(struct why *w)
 	AUTO(container_view_clear) struct container_view view = { 0 };
 	const struct inventory_endpoint *ep = load_view(w, &w->client, &view);
 	const enum view_family f = view_family_of(w->target_ip.family);
-	const struct view_attachment *route = view.egress_attachment[f], *next;
+	const struct view_attachment *egress = view.egress_attachment[f], *fallback;
 	AUTO_FREE char *restart = NULL;
 
-	if (!ep || !route || !route->endpoint || !route->is_internal)
+	if (!ep || !egress || !egress->endpoint || !egress->is_internal)
 		return false;
-	next = container_view_find_next_route(&view, f);
-	if (!next)
+	fallback = container_view_find_next_route(&view, f);
+	if (!fallback)
 		return false;
 	restart = why_format_restart_command(ep);
 
-	return why_blame_as(w, get_restart_kind(ep), CAUSE_ROUTE_ON_INTERNAL, restart, ep->name,
-			    route->network, next->label);
+	return why_blame_as(w, get_restart_kind(ep), CAUSE_ROUTE_ON_INTERNAL, restart,
+			    ep->display_name, egress->network, fallback->display_name);
 }
 
 bool diagnose_port_on_internal_network(struct why *w)
@@ -74,21 +74,23 @@ bool diagnose_port_on_internal_network(struct why *w)
 	AUTO(container_view_clear) struct container_view view = { 0 };
 	const struct inventory_endpoint *ep =
 		w->is_published_port ? find_attachment_by_ip(w, &w->dnat_ip) : NULL;
-	const struct view_attachment *next;
+	const struct view_attachment *fallback;
 
 	if (!ep || !container_view_load(&w->store, &w->inventory, ep, &view))
 		return false;
-	next = container_view_find_next_ports(&view);
-	if (!next)
+	fallback = container_view_find_next_ports(&view);
+	if (!fallback)
 		return false;
 	for (const struct view_attachment *a = view.attachments;
 	     a < view.attachments + view.n_attachments; a++)
-		if (a->endpoint == ep && a->is_internal && json_array_size(a->outside_ports) > 0) {
+		if (a->endpoint == ep && a->is_internal &&
+		    json_array_size(a->ports_lost_if_closed) > 0) {
 			AUTO_FREE char *restart = why_format_restart_command(ep);
-			AUTO_FREE char *ports = view_format_ports(a->outside_ports);
+			AUTO_FREE char *ports = view_format_ports(a->ports_lost_if_closed);
 
 			return why_blame_as(w, get_restart_kind(ep), CAUSE_PORTS_ON_INTERNAL,
-					    restart, ep->name, a->network, next->label, ports);
+					    restart, ep->display_name, a->network,
+					    fallback->display_name, ports);
 		}
 
 	return false;
@@ -97,13 +99,13 @@ bool diagnose_port_on_internal_network(struct why *w)
 void note_list_bypass(struct why *w)
 {
 	AUTO(container_view_clear) struct container_view view = { 0 };
-	const struct view_attachment *open, *listed;
+	const struct view_attachment *unfiltered, *with_egress_list;
 
 	if (load_view(w, &w->client, &view)) {
-		open = container_view_find_list_bypass(&view, &listed);
-		if (open)
+		unfiltered = container_view_find_list_bypass(&view, &with_egress_list);
+		if (unfiltered)
 			text_append(w->cause, sizeof(w->cause), "; ",
 				    "%s can bypass the list through %s, which enforces none",
-				    w->client.name, open->label);
+				    w->client.name, unfiltered->display_name);
 	}
 }

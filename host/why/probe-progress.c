@@ -13,23 +13,23 @@
 
 static void describe_probe_progress(const struct why *w, char *text, size_t size)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	size_t last = 0;
 
-	for (size_t i = 0; i < p->n_namespaces; i++)
+	for (size_t i = 0; i < p->n_traced_netns; i++)
 		if (p->seen_in_netns[i])
 			last = i;
 	if (!p->seen_in_netns[last])
 		text_append(text, size, "", "the packet was not seen leaving %s", w->client.name);
-	else if (w->server.netns >= 0 && netns_same(p->namespaces[last], w->server.netns))
+	else if (w->server.netns >= 0 && netns_same(p->traced_netns[last], w->server.netns))
 		text_append(text, size, "", "the packet reaches %s", w->server.name);
 	else if (*p->oifname)
 		text_append(text, size, "", "the packet was last seen leaving this host via %s",
 			    p->oifname);
 	else
 		text_append(text, size, "", "the packet was last seen in %s",
-			    netns_same(p->namespaces[last], w->host_netns) ? "this host"
-									   : w->client.name);
+			    netns_same(p->traced_netns[last], w->host_netns) ? "this host"
+									     : w->client.name);
 	if (p->reply == PACKET_REFUSED)
 		text_append(text, size, "", ", and a TCP reset comes back");
 	else if (p->reply == PACKET_ICMP_ERROR)

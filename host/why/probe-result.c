@@ -75,7 +75,7 @@ static bool blame_missing_default_route(struct why *w)
 
 static bool diagnose_probe_send_error(struct why *w)
 {
-	const int error = w->packet.send_errno;
+	const int error = w->probe_packet.send_errno;
 	bool is_attached = false, has_family = false, may_have_route = false;
 	const char *routeless_network = NULL;
 	const struct inventory_endpoint *ep;
@@ -126,7 +126,7 @@ static bool diagnose_probe_send_error(struct why *w)
 static bool is_attachment_on_path(const struct why *w, const struct inventory_endpoint *ep)
 {
 	for (size_t i = 0; i < ep->n_ips; i++)
-		if (ip_net_contains(&ep->ips[i], &w->packet.src) ||
+		if (ip_net_contains(&ep->ips[i], &w->probe_packet.src) ||
 		    ip_net_contains(&ep->ips[i], &w->dnat_ip))
 			return true;
 
@@ -175,10 +175,10 @@ static bool blame_missing_part(struct why *w, const char *container, bool on_pat
 		attachment_gaps_find(w->env, &w->store, &c.entries[i], &gaps);
 		if (gaps.missing_part)
 			return why_blame(w, gaps.cause, container, gaps.missing_part, network,
-					 gaps.reopening_clause);
+					 gaps.repair_reopens_clause);
 		if (is_closed_for_probe(w, &gaps.container_state))
-			return why_blame(w, CAUSE_CONTAINER_CLOSED, container, gaps.reopening_text,
-					 network);
+			return why_blame(w, CAUSE_CONTAINER_CLOSED, container,
+					 gaps.repair_reopens_text, network);
 	}
 
 	return false;
@@ -192,7 +192,7 @@ bool diagnose_incomplete_attachment(struct why *w, const char *container)
 /* Whether a datagram has left for another machine, whose silence proves nothing. */
 static bool is_unanswered_datagram(const struct why *w)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 
 	return w->proto == IPPROTO_UDP && w->server.netns < 0 && p->reply == PACKET_SILENT &&
 	       !p->drop.found && (*p->oifname || !why_probe_was_seen_in(p, w->host_netns));
@@ -203,7 +203,7 @@ static bool has_bypassed_host(struct why *w)
 {
 	struct link link;
 
-	return !why_probe_was_seen_in(&w->packet, w->host_netns) &&
+	return !why_probe_was_seen_in(&w->probe_packet, w->host_netns) &&
 	       find_client_egress_link(w, &link) && link.flags & IFF_RUNNING &&
 	       (strcmp(link.kind, "macvlan") == 0 || strcmp(link.kind, "ipvlan") == 0);
 }
@@ -211,11 +211,11 @@ static bool has_bypassed_host(struct why *w)
 /* Checks both containers for missing state, such as flushed rules or a veth outside its bridge. */
 static bool diagnose_incomplete_endpoints(struct why *w)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 
 	/* It was forwarded and masqueraded, and no reply has come in: whatever is missing did not stop it. */
-	if (w->server.netns < 0 && !w->is_service && !p->is_tunneled && *p->oifname &&
-	    !*p->reply_iifname && !ip_equal(&p->post_nat_src, &p->src))
+	if (w->server.netns < 0 && !w->is_target_service && !p->is_vxlan_encapsulated &&
+	    *p->oifname && !*p->reply_iifname && !ip_equal(&p->post_nat_src, &p->src))
 		return false;
 	if (is_unanswered_datagram(w) && has_bypassed_host(w))
 		return false;
@@ -267,7 +267,7 @@ static bool explain_unanswered_arp(struct why *w)
 /* The engine writes the masquerade rules of its own networks. */
 static bool explain_not_masqueraded(struct why *w, bool host_gets_reply)
 {
-	const char *from = cause_arg_ip(&w->packet.src);
+	const char *from = cause_arg_ip(&w->probe_packet.src);
 	const char *engine = next_container_attachment(w, w->client.name, &(size_t){ 0 })
 				     ? "heddle"
 				     : why_get_container_engine(w, &w->client);
@@ -284,8 +284,8 @@ static bool diagnose_forwarding_disabled(struct why *w)
 {
 	const bool v6 = w->target_ip.family == AF_INET6;
 
-	return w->server.netns < 0 && w->client.is_container && !*w->packet.oifname &&
-	       why_probe_was_seen_in(&w->packet, w->host_netns) &&
+	return w->server.netns < 0 && w->client.is_container && !*w->probe_packet.oifname &&
+	       why_probe_was_seen_in(&w->probe_packet, w->host_netns) &&
 	       sysctl_equals("0", v6 ? "net/ipv6/conf/all/forwarding" : "net/ipv4/ip_forward") &&
 	       why_blame(w, CAUSE_FORWARDS_NOTHING,
 			 v6 ? "net.ipv6.conf.all.forwarding" : "net.ipv4.ip_forward");
@@ -294,7 +294,7 @@ static bool diagnose_forwarding_disabled(struct why *w)
 /* The reply arrived, but this host routed it via another interface than the client's. */
 static bool diagnose_misrouted_reply(struct why *w)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	int index;
 
@@ -315,11 +315,11 @@ static enum host_trial send_probe_from_host(const struct why *w, struct packet *
 				.dport = w->target_port,
 				.proto = w->proto,
 				.timeout_ms = ANSWER_MS,
-				.namespaces = { w->host_netns },
-				.n_namespaces = 1 };
+				.traced_netns = { w->host_netns },
+				.n_traced_netns = 1 };
 	/* No reply proves nothing for UDP, and an ordinary user may not send as root. */
-	if (!w->client.is_container || w->proto != IPPROTO_TCP || w->keep_on_host ||
-	    w->is_unprivileged || why_send_probe(ret, NULL) < 0 || !*ret->oifname ||
+	if (!w->client.is_container || w->proto != IPPROTO_TCP || w->keeps_probes_on_host ||
+	    w->is_caller_unprivileged || why_send_probe(ret, NULL) < 0 || !*ret->oifname ||
 	    ret->drop.found)
 		return HOST_NOT_TRIED;
 
@@ -331,7 +331,7 @@ static enum host_trial send_probe_from_host(const struct why *w, struct packet *
 /* Whether the probe's target is another machine, to which this host has routed it. */
 static bool has_left_host(const struct why *w)
 {
-	return w->server.netns < 0 && (!w->client.is_container || *w->packet.oifname);
+	return w->server.netns < 0 && (!w->client.is_container || *w->probe_packet.oifname);
 }
 
 /* The target is on-link, but does not answer ARP or neighbour discovery. */
@@ -345,7 +345,7 @@ static bool diagnose_absent_machine(struct why *w)
 		job.ifindex = route_find_connected_link(nl, &w->target_ip, NULL);
 
 	/* A more specific route may hide the interface that has the machine. */
-	return job.ifindex > 0 && !w->is_service && !w->is_target_this_host &&
+	return job.ifindex > 0 && !w->is_target_service && !w->is_target_this_host &&
 	       link_get_by_index(nl, job.ifindex, &link, NULL) == 0 && !(link.flags & IFF_NOARP) &&
 	       dad_probe_run(&job, NULL) == 0 &&
 	       (diagnose_wrong_egress(w) || explain_unanswered_arp(w));
@@ -354,7 +354,7 @@ static bool diagnose_absent_machine(struct why *w)
 /* Compares a probe that got no reply from another machine with one from this host itself. */
 static bool diagnose_loss_beyond_host(struct why *w)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct packet host_probe;
 	const enum host_trial trial = send_probe_from_host(w, &host_probe);
@@ -379,8 +379,8 @@ static bool diagnose_loss_beyond_host(struct why *w)
 static bool explain_silent_machine(struct why *w)
 {
 	return w->proto == IPPROTO_TCP &&
-	       why_blame(w, CAUSE_MACHINE_SILENT, *w->packet.oifname ? ", via " : "",
-			 w->packet.oifname);
+	       why_blame(w, CAUSE_MACHINE_SILENT, *w->probe_packet.oifname ? ", via " : "",
+			 w->probe_packet.oifname);
 }
 
 /* Another program's DNAT, unless it publishes a local container's port. */
@@ -393,7 +393,8 @@ static bool diagnose_foreign_dnat(struct why *w)
 /* A drop that shows only in counters, or in the netdev and bridge families. */
 static bool diagnose_untraced_drop(struct why *w)
 {
-	return reprobe_with_drop_counters(w) || (w->packet.drop.found && diagnose_dropping_rule(w));
+	return reprobe_with_drop_counters(w) ||
+	       (w->probe_packet.drop.found && diagnose_dropping_rule(w));
 }
 
 static bool diagnose_target_on_other_node(struct why *w)
@@ -417,7 +418,7 @@ static bool is_time_exceeded(const struct packet *p)
 
 static bool explain_icmp_error(struct why *w)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	const char *sender = cause_arg_ip(&p->icmp.sender);
 
 	if (is_time_exceeded(p))
@@ -437,8 +438,8 @@ static bool diagnose_untracked_port(struct why *w)
 /* A TCP reset from a server that is known to listen has another cause. */
 static bool diagnose_closed_port(struct why *w)
 {
-	return (w->server.netns < 0 || w->packet.reply == PACKET_ICMP_ERROR) &&
-	       why_blame(w, w->is_service ? CAUSE_TASKS_REFUSE : CAUSE_MACHINE_REFUSES,
+	return (w->server.netns < 0 || w->probe_packet.reply == PACKET_ICMP_ERROR) &&
+	       why_blame(w, w->is_target_service ? CAUSE_TASKS_REFUSE : CAUSE_MACHINE_REFUSES,
 			 cause_arg_int(w->dnat_port));
 }
 
@@ -496,7 +497,7 @@ static const struct explanation {
 
 static unsigned int find_symptoms(const struct why *w)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	const uint8_t no_port = p->dst.family == AF_INET ? ICMP_PORT_UNREACH
 							 : ICMP6_DST_UNREACH_NOPORT;
 	AUTO(nl_closep) struct nl *nl = NULL;
@@ -526,7 +527,7 @@ static bool report_unanswered_datagram(struct why *w, bool has_suspicion)
 {
 	AUTO_FREE char *cause = xstrdup(w->cause), *fix = xstrdup(w->fix);
 	const enum fix_kind kind = w->fix_kind;
-	const char *out = w->packet.oifname;
+	const char *out = w->probe_packet.oifname;
 
 	(void)why_blame(w, CAUSE_UDP_UNANSWERED, *out ? "this host" : w->client.name,
 			*out ? " via " : "", out,
@@ -563,22 +564,22 @@ static bool explain_failed_probe(struct why *w)
 /* Probes the connection up to the first socket, which may be the relay's.  Return: true. */
 static bool diagnose_leg(struct why *w)
 {
-	struct packet *p = &w->packet;
+	struct packet *p = &w->probe_packet;
 	struct err e;
 
 	why_prepare_probe(w);
-	p->forges_reply = w->proto == IPPROTO_UDP && p->is_target_local;
+	p->simulates_udp_reply = w->proto == IPPROTO_UDP && p->is_target_in_last_netns;
 	p->trace_error = why_send_probe(p, &e);
 	if (p->trace_error < 0)
 		return why_set_cause_unknown(w, e.msg);
 	if (p->reply != PACKET_ACCEPTED && p->reply != PACKET_DELIVERED)
 		return explain_failed_probe(w);
 	if (diagnose_wrong_neighbour_mac(w) || diagnose_asymmetric_reply(w) ||
-	    (!w->keep_on_host && diagnose_mtu_black_hole(w)))
+	    (!w->keeps_probes_on_host && diagnose_mtu_black_hole(w)))
 		return true;
 	(void)diagnose_udp_reply_source(w); /* only a note: the server may choose its source */
 	note_ingress_list(w);
-	if (!w->outside_client.bypasses_host)
+	if (!w->outside_client.targets_macvlan_directly)
 		note_source_blocklist(w);
 	note_asymmetric_routing(w);
 	w->outcome = WHY_CONNECTS;

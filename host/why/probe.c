@@ -73,8 +73,8 @@
 
 struct probe_session {
 	struct packet *packet;
-	struct trace_packet traced;
-	int port_fd, raw_fd, icmp_fd;
+	struct trace_packet trace_match;
+	int sport_holder_fd, raw_fd, icmp_fd;
 	struct {
 		struct nl *nl;		   /* owns the table */
 		struct mnl_socket *events; /* of the traced packet */
@@ -141,7 +141,7 @@ static void add_trace_chain(struct nft_batch *b, const struct probe_session *run
 			    const struct nft_chain *chain)
 {
 	nft_add_chain(b, chain, NULL);
-	trace_add_nftrace_rules(b, chain, &run->traced);
+	trace_add_nftrace_rules(b, chain, &run->trace_match);
 }
 
 /* Traces the probe in the netdev and bridge families, which the inet hooks do not cover. */
@@ -155,7 +155,7 @@ static void add_l2_trace_chains(struct nft_batch *b, const struct probe_session 
 			&(struct nft_chain){ &bridge, "in", "filter", NF_BR_PRE_ROUTING, -500 });
 	nft_add_owned_table(b, &netdev);
 	for (size_t i = 0; i < PACKET_DEVICES; i++) {
-		const char *device = run->packet->traced_ifnames[i];
+		const char *device = run->packet->l2_traced_ifnames[i];
 
 		if (*device)
 			add_trace_chain(b, run,
@@ -169,7 +169,7 @@ static void add_probe_containment_rules(struct nft_batch *b, const struct nft_ch
 					const struct probe_session *run)
 {
 	const bool v4 = run->packet->dst.family == AF_INET, tcp = run->packet->proto == IPPROTO_TCP;
-	const uint32_t seq = ntohl(run->traced.seq), port = ntohs(run->traced.sport);
+	const uint32_t seq = ntohl(run->trace_match.seq), port = ntohs(run->trace_match.sport);
 	const int proto = run->packet->proto;
 
 	if (run->packet->keep_on_host)
@@ -203,10 +203,10 @@ static int start_trace_in_netns(struct probe_session *run, size_t i, struct err 
 	};
 	struct packet *p = run->packet;
 	struct nft_batch b;
-	int r = netns_nl_open(p->namespaces[i], NETLINK_NETFILTER, &run->watches[i].nl, e);
+	int r = netns_nl_open(p->traced_netns[i], NETLINK_NETFILTER, &run->watches[i].nl, e);
 
 	if (r == 0)
-		r = netns_run_inside(p->namespaces[i], subscribe_trace_events,
+		r = netns_run_inside(p->traced_netns[i], subscribe_trace_events,
 				     &run->watches[i].events, e);
 	if (r < 0)
 		return r;
@@ -215,22 +215,22 @@ static int start_trace_in_netns(struct probe_session *run, size_t i, struct err 
 	for (size_t c = 0; c < 2; c++) {
 		add_trace_chain(&b, run, &chains[c]);
 		if (i == run->host_ns)
-			trace_add_tunnel_rules(&b, &chains[c], &run->traced);
+			trace_add_tunnel_rules(&b, &chains[c], &run->trace_match);
 	}
-	if (*p->traced_ifnames[0] && i == run->host_ns)
+	if (*p->l2_traced_ifnames[0] && i == run->host_ns)
 		add_l2_trace_chains(&b, run);
 	nft_add_chain(&b, &chains[2], NULL);
 	if (i == run->host_ns)
 		add_probe_containment_rules(&b, &chains[2], run);
-	if (p->proto == IPPROTO_UDP && p->is_target_local && i == run->target_ns) {
+	if (p->proto == IPPROTO_UDP && p->is_target_in_last_netns && i == run->target_ns) {
 		nft_add_chain(&b, &chains[3], NULL);
 		/* Trace events show only the packet's mark. */
-		if (p->forges_reply)
+		if (p->simulates_udp_reply)
 			nft_add_rule(&b, &chains[3], NULL,
 				     "meta l4proto %d th sport %d meta mark set ct mark", p->proto,
-				     ntohs(run->traced.sport));
+				     ntohs(run->trace_match.sport));
 		nft_add_rule(&b, &chains[3], NULL, "meta l4proto %d th sport %d drop", p->proto,
-			     ntohs(run->traced.sport));
+			     ntohs(run->trace_match.sport));
 	}
 
 	return nft_explain_missing_feature(run->watches[i].nl, FEATURE_TABLE_OWNER,
@@ -249,7 +249,7 @@ static void record_traced_headers(struct probe_session *run, const struct nftnl_
 	const size_t size = ip_size(p->dst.family), offset = size == 4 ? 12 : 8;
 	struct ip_addr from = { .family = p->dst.family }, to = from;
 
-	if (!ip || !th || len < offset + 2 * size || th_len < 8 || view->in_tunnel)
+	if (!ip || !th || len < offset + 2 * size || th_len < 8 || view->is_inside_vxlan)
 		return;
 	memcpy(from.bytes, ip + offset, size);
 	memcpy(to.bytes, ip + offset + size, size);
@@ -268,14 +268,14 @@ static void record_traced_headers(struct probe_session *run, const struct nftnl_
 					     p->reply_iifname);
 		if (nftnl_trace_get_u32(t, NFTNL_TRACE_FAMILY) != NFPROTO_BRIDGE &&
 		    nftnl_trace_is_set(t, NFTNL_TRACE_OIF)) {
-			p->reply_ifindex = (int)nftnl_trace_get_u32(t, NFTNL_TRACE_OIF);
-			(void)if_indextoname((unsigned int)p->reply_ifindex, p->reply_oifname);
+			p->reply_out_ifindex = (int)nftnl_trace_get_u32(t, NFTNL_TRACE_OIF);
+			(void)if_indextoname((unsigned int)p->reply_out_ifindex, p->reply_oifname);
 		}
 	}
 	/* The rest applies only to the probe. A UDP reply is recognized by its swapped ports. */
 	if (p->proto == IPPROTO_TCP
-		    ? memcmp(th + 4, &run->traced.seq, 4) != 0
-		    : memcmp(th + 2, &run->traced.sport, 2) == 0 && memcmp(th, th + 2, 2) != 0)
+		    ? memcmp(th + 4, &run->trace_match.seq, 4) != 0
+		    : memcmp(th + 2, &run->trace_match.sport, 2) == 0 && memcmp(th, th + 2, 2) != 0)
 		return;
 	p->post_nat_src = from;
 	p->post_nat_dst = to;
@@ -305,12 +305,12 @@ static int handle_trace_event(const struct nlmsghdr *nlh, void *data)
 	struct trace_drop drop;
 
 	if (t && nftnl_trace_nlmsg_parse(nlh, t) == 0 &&
-	    trace_matches_probe(t, &run->traced, view)) {
-		const bool dropped = trace_parse_drop_event(t, &run->traced, view, &drop);
+	    trace_matches_probe(t, &run->trace_match, view)) {
+		const bool dropped = trace_parse_drop_event(t, &run->trace_match, view, &drop);
 		/* An earlier probe's table is deleted with a delay, and may match this port. */
 		const bool is_own_table = is_why_table(drop.table);
 
-		p->is_tunneled |= drop.in_tunnel && drop.local_origin;
+		p->is_vxlan_encapsulated |= drop.is_inside_vxlan && drop.is_locally_generated;
 		p->seen_in_netns[run->current_ns] |= !drop.is_reply;
 		if (run->current_ns == run->target_ns && is_own_table &&
 		    strcmp(drop.chain, "in") == 0 && drop.headers.sport == p->sport)
@@ -324,7 +324,7 @@ static int handle_trace_event(const struct nlmsghdr *nlh, void *data)
 			    p->n_matched_rules < PACKET_MATCHED_RULES)
 				p->matched_rules[p->n_matched_rules++] = drop;
 		}
-		drop.netns_index = run->current_ns;
+		drop.probe_path_netns_index = run->current_ns;
 		if (dropped && is_own_table)
 			run->contained_reply = run->traced_reply ? run->traced_reply
 								 : PACKET_DELIVERED;
@@ -349,7 +349,7 @@ static int open_probe_sockets(void *data, struct err *e)
 	const int checksum = tcp ? 16 : 6;   /* offset in the header */
 	struct sockaddr_storage addr;
 	socklen_t len;
-	int r = why_find_source_address(&p->dst, p->dport, &p->src, &p->mtu);
+	int r = why_find_source_address(&p->dst, p->dport, &p->src, &p->sender_route_mtu);
 
 	if (r < 0) {
 		p->reply = PACKET_UNSENT;
@@ -359,23 +359,25 @@ static int open_probe_sockets(void *data, struct err *e)
 	if (ip_is_set(&p->fixed_src))
 		p->src = p->fixed_src;
 	len = ip_to_sockaddr(&p->src, 0, &addr);
-	run->port_fd = socket(p->dst.family, (tcp ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC, 0);
-	if (run->port_fd < 0 ||
-	    (!p->fixed_sport && (bind(run->port_fd, (struct sockaddr *)&addr, len) < 0 ||
-				 getsockname(run->port_fd, (struct sockaddr *)&addr, &len) < 0))) {
+	run->sport_holder_fd =
+		socket(p->dst.family, (tcp ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC, 0);
+	if (run->sport_holder_fd < 0 ||
+	    (!p->fixed_sport &&
+	     (bind(run->sport_holder_fd, (struct sockaddr *)&addr, len) < 0 ||
+	      getsockname(run->sport_holder_fd, (struct sockaddr *)&addr, &len) < 0))) {
 		p->reply = PACKET_UNSENT;
 		p->send_errno = errno;
 		if (errno != EADDRINUSE)
 			return err_sys(e, errno, "hold a port");
 		return 1;
 	}
-	run->traced.sport = p->fixed_sport ? htons(p->fixed_sport)
-					   : ((struct sockaddr_in *)&addr)->sin_port;
-	p->sport = ntohs(run->traced.sport);
+	run->trace_match.sport = p->fixed_sport ? htons(p->fixed_sport)
+						: ((struct sockaddr_in *)&addr)->sin_port;
+	p->sport = ntohs(run->trace_match.sport);
 	/* A closed port would answer the forged reply with an ICMP error to the server. */
-	if (p->fixed_sport && p->forges_reply) {
+	if (p->fixed_sport && p->simulates_udp_reply) {
 		len = ip_to_sockaddr(&p->src, p->fixed_sport, &addr);
-		(void)!bind(run->port_fd, (struct sockaddr *)&addr, len);
+		(void)!bind(run->sport_holder_fd, (struct sockaddr *)&addr, len);
 	}
 	run->raw_fd = socket(p->dst.family, SOCK_RAW | SOCK_CLOEXEC, p->proto);
 	run->icmp_fd =
@@ -402,14 +404,14 @@ static void send_raw_probe_packet(struct probe_session *run, bool reset)
 	/* The first 12 bytes are IPv4's pseudo-header, for the checksum. */
 	uint8_t buf[12 + HEADER + MSS + 100] = { [9] = p->proto }, *segment = buf + 12;
 	const size_t len = (tcp ? HEADER : sizeof(struct udphdr)) + (reset ? 0 : p->payload_len);
-	const struct tcphdr syn = { .source = run->traced.sport,
+	const struct tcphdr syn = { .source = run->trace_match.sport,
 				    .dest = htons(p->dport),
-				    .seq = htonl(ntohl(run->traced.seq) + reset),
+				    .seq = htonl(ntohl(run->trace_match.seq) + reset),
 				    .doff = HEADER / 4,
 				    .syn = !reset,
 				    .rst = reset,
 				    .window = htons(64240) };
-	const struct udphdr datagram = { .source = run->traced.sport,
+	const struct udphdr datagram = { .source = run->trace_match.sport,
 					 .dest = htons(p->dport),
 					 .len = htons((uint16_t)len) };
 	struct sockaddr_storage to;
@@ -448,7 +450,7 @@ static void receive_probe_reply(struct probe_session *run)
 
 	if (n < (ssize_t)(offset + sizeof(struct udphdr)) ||
 	    memcmp(buf + offset, &target_port, 2) != 0 ||
-	    memcmp(buf + offset + 2, &run->traced.sport, 2) != 0)
+	    memcmp(buf + offset + 2, &run->trace_match.sport, 2) != 0)
 		return;
 	if (run->packet->proto == IPPROTO_UDP)
 		run->packet->reply = PACKET_ACCEPTED;
@@ -468,7 +470,7 @@ static void receive_icmp_error(struct probe_session *run)
 	const size_t offset = v4 && n > 0 ? (size_t)(buf[0] & 15) * 4 : 0;
 	const size_t th = offset + 8 + (v4 ? 20 : 40);
 
-	if (n < (ssize_t)(th + 4) || memcmp(buf + th, &run->traced.sport, 2) != 0 ||
+	if (n < (ssize_t)(th + 4) || memcmp(buf + th, &run->trace_match.sport, 2) != 0 ||
 	    (v4 ? buf[offset] != ICMP_DEST_UNREACH && buf[offset] != ICMP_TIME_EXCEEDED
 		: buf[offset] >= 128))
 		return;
@@ -484,7 +486,7 @@ static void read_probe_sockets(struct probe_session *run, const struct pollfd *f
 	uint8_t buf[16384];
 	ssize_t n;
 
-	for (run->current_ns = 0; run->current_ns < p->n_namespaces; run->current_ns++) {
+	for (run->current_ns = 0; run->current_ns < p->n_traced_netns; run->current_ns++) {
 		if (fds[run->current_ns].revents & POLLIN) {
 			n = mnl_socket_recvfrom(run->watches[run->current_ns].events, buf,
 						sizeof(buf));
@@ -492,14 +494,14 @@ static void read_probe_sockets(struct probe_session *run, const struct pollfd *f
 				(void)mnl_cb_run(buf, (size_t)n, 0, 0, handle_trace_event, run);
 		}
 	}
-	if (p->reply == PACKET_SILENT && fds[p->n_namespaces].revents & POLLIN)
+	if (p->reply == PACKET_SILENT && fds[p->n_traced_netns].revents & POLLIN)
 		receive_probe_reply(run);
-	if (p->reply == PACKET_SILENT && fds[p->n_namespaces + 1].revents & POLLIN)
+	if (p->reply == PACKET_SILENT && fds[p->n_traced_netns + 1].revents & POLLIN)
 		receive_icmp_error(run);
 	if (p->reply == PACKET_SILENT)
 		p->reply = run->contained_reply;
-	if (p->reply != PACKET_SILENT && p->reply_ms == 0)
-		p->reply_ms = monotonic_ms() - run->sent_ms;
+	if (p->reply != PACKET_SILENT && p->reply_rtt_ms == 0)
+		p->reply_rtt_ms = monotonic_ms() - run->sent_ms;
 }
 
 /* Milliseconds still to wait: the trace event of a reject rule arrives after its reply. */
@@ -520,17 +522,17 @@ static void wait_for_probe_result(struct probe_session *run)
 	struct pollfd fds[PACKET_NAMESPACES + 2];
 	double deadline_ms = run->sent_ms + p->timeout_ms, remaining_ms, end_ms;
 
-	for (size_t i = 0; i < p->n_namespaces; i++)
+	for (size_t i = 0; i < p->n_traced_netns; i++)
 		fds[i] = (struct pollfd){ mnl_socket_get_fd(run->watches[i].events), POLLIN, 0 };
-	fds[p->n_namespaces] = (struct pollfd){ run->raw_fd, POLLIN, 0 };
-	fds[p->n_namespaces + 1] = (struct pollfd){ run->icmp_fd, POLLIN, 0 };
+	fds[p->n_traced_netns] = (struct pollfd){ run->raw_fd, POLLIN, 0 };
+	fds[p->n_traced_netns + 1] = (struct pollfd){ run->icmp_fd, POLLIN, 0 };
 	for (int late_reads = 0; late_reads < LATE_READS; late_reads += remaining_ms <= 0) {
 		/* The raw sockets also receive other programs' packets. */
 		if (p->reply != PACKET_SILENT || late_reads > 0)
-			fds[p->n_namespaces].fd = fds[p->n_namespaces + 1].fd = -1;
+			fds[p->n_traced_netns].fd = fds[p->n_traced_netns + 1].fd = -1;
 		remaining_ms = deadline_ms - monotonic_ms();
-		if (poll(fds, p->n_namespaces + 2, remaining_ms > 0 ? (int)remaining_ms + 1 : 0) <=
-		    0)
+		if (poll(fds, p->n_traced_netns + 2,
+			 remaining_ms > 0 ? (int)remaining_ms + 1 : 0) <= 0)
 			return;
 		read_probe_sockets(run, fds);
 		end_ms = monotonic_ms() + remaining_wait_ms(p);
@@ -544,7 +546,7 @@ static void trace_forged_reply(struct probe_session *run)
 	struct packet *p = run->packet;
 
 	if (!ip_is_set(&run->arrival.dst) ||
-	    forged_reply_send(p->namespaces[run->target_ns], &run->arrival, run->ct_mark) < 0)
+	    forged_reply_send(p->traced_netns[run->target_ns], &run->arrival, run->ct_mark) < 0)
 		return;
 	p->reply = run->contained_reply = PACKET_SILENT;
 	run->sent_ms = monotonic_ms();
@@ -557,35 +559,37 @@ int why_send_probe(struct packet *p, struct err *e)
 {
 	struct probe_session run = {
 		.packet = p,
-		.traced = { .family = p->dst.family, .proto = p->proto, .dport = htons(p->dport) },
-		.port_fd = -1,
+		.trace_match = { .family = p->dst.family,
+				 .proto = p->proto,
+				 .dport = htons(p->dport) },
+		.sport_holder_fd = -1,
 		.raw_fd = -1,
 		.icmp_fd = -1,
-		.host_ns = p->n_namespaces > 1 && !p->starts_on_host,
-		.target_ns = p->ends_at_sender ? 0 : (unsigned int)p->n_namespaces - 1,
+		.host_ns = p->n_traced_netns > 1 && !p->starts_on_host,
+		.target_ns = p->is_target_in_sender_netns ? 0 : (unsigned int)p->n_traced_netns - 1,
 	};
-	const int *const fds[] = { &run.port_fd, &run.raw_fd, &run.icmp_fd };
+	const int *const fds[] = { &run.sport_holder_fd, &run.raw_fd, &run.icmp_fd };
 	int r;
 
-	p->vxlan_port = run.traced.tunnel_port = find_vxlan_port(p->namespaces[run.host_ns]);
+	p->vxlan_port = run.trace_match.vxlan_port = find_vxlan_port(p->traced_netns[run.host_ns]);
 	p->reply = PACKET_SILENT;
-	p->drop.found = p->is_tunneled = p->has_arrived = false;
+	p->drop.found = p->is_vxlan_encapsulated = p->datagram_reached_target = false;
 	p->n_matched_rules = p->n_foreign_chains = 0;
 	memset(p->seen_in_netns, 0, sizeof(p->seen_in_netns));
 	p->oifname[0] = p->reply_iifname[0] = p->reply_oifname[0] = '\0';
-	p->reply_ifindex = 0;
-	p->reply_ms = 0;
+	p->reply_out_ifindex = 0;
+	p->reply_rtt_ms = 0;
 	p->post_nat_src = p->post_nat_dst = (struct ip_addr){ 0 };
-	if (getrandom(&run.traced.seq, sizeof(run.traced.seq), 0) < 0)
+	if (getrandom(&run.trace_match.seq, sizeof(run.trace_match.seq), 0) < 0)
 		return err_sys(e, errno, "generate the probe's sequence number");
-	run.traced.seq = htonl(PROBE_SEQ_MARK | (run.traced.seq & ~PROBE_SEQ_MASK));
+	run.trace_match.seq = htonl(PROBE_SEQ_MARK | (run.trace_match.seq & ~PROBE_SEQ_MASK));
 	r = trace_generate_table_name(run.table, e);
 	if (r == 0)
-		r = netns_run_inside(p->namespaces[0], open_probe_sockets, &run, e);
-	for (size_t i = 0; r == 0 && i < p->n_namespaces; i++)
+		r = netns_run_inside(p->traced_netns[0], open_probe_sockets, &run, e);
+	for (size_t i = 0; r == 0 && i < p->n_traced_netns; i++)
 		r = start_trace_in_netns(&run, i, e);
 	if (r == 0 && p->on_trace_ready)
-		p->on_trace_ready(p->ctx, &run.traced);
+		p->on_trace_ready(p->ctx, &run.trace_match);
 	if (r == 0) {
 		AUTO_FREE char *port = xasprintf(ALLOW_LOG_PROBE_PORT, p->sport);
 
@@ -593,14 +597,14 @@ int why_send_probe(struct packet *p, struct err *e)
 		send_raw_probe_packet(&run, false);
 		if (p->reply != PACKET_UNSENT || p->send_errno == EPERM)
 			wait_for_probe_result(&run);
-		p->has_arrived = p->reply == PACKET_DELIVERED;
-		if (p->forges_reply && p->has_arrived)
+		p->datagram_reached_target = p->reply == PACKET_DELIVERED;
+		if (p->simulates_udp_reply && p->datagram_reached_target)
 			trace_forged_reply(&run);
 		if (p->is_sender_simulated && p->reply == PACKET_ACCEPTED)
 			send_raw_probe_packet(&run, true);
 		allow_logger_mark_probe(port, false);
 	}
-	for (size_t i = 0; i < p->n_namespaces; i++) {
+	for (size_t i = 0; i < p->n_traced_netns; i++) {
 		if (run.watches[i].events)
 			mnl_socket_close(run.watches[i].events);
 		async_close_netlink(run.watches[i].nl);
@@ -770,12 +774,13 @@ int simulated_host_create(struct why *w, const struct ip_addr *ip, struct err *e
 	r = link_get(host_nl, name, &link, e);
 	if (r < 0)
 		return r;
-	w->outside_client.veth_index = link.index;
+	w->outside_client.host_veth_ifindex = link.index;
 	w->outside_client.netns = MOVE_FD(netns);
 	/* A veth drops packets until both ends are up. */
 	r = configure_simulated_host(simulated_nl, ip,
-				     w->outside_client.bypasses_host ? w->outside_client.target_mac
-								     : link.mac,
+				     w->outside_client.targets_macvlan_directly
+					     ? w->outside_client.target_mac
+					     : link.mac,
 				     &peer, e);
 	if (r < 0)
 		return r;
@@ -794,11 +799,11 @@ void simulated_host_destroy(struct why *w)
 	AUTO(nl_closep) struct nl *host_nl = NULL;
 
 	/* Its route would divert the next probe. */
-	if (w->outside_client.veth_index && nl_open(NETLINK_ROUTE, &host_nl, NULL) == 0)
-		(void)link_del_async(host_nl, w->outside_client.veth_index, NULL);
+	if (w->outside_client.host_veth_ifindex && nl_open(NETLINK_ROUTE, &host_nl, NULL) == 0)
+		(void)link_del_async(host_nl, w->outside_client.host_veth_ifindex, NULL);
 	if (w->outside_client.netns > 0)
 		close(w->outside_client.netns);
-	w->outside_client.veth_index = w->outside_client.netns = 0;
+	w->outside_client.host_veth_ifindex = w->outside_client.netns = 0;
 }
 
 bool why_is_relayed(const struct why *w)
@@ -815,7 +820,7 @@ struct why why_get_last_leg(const struct why *w)
 		return leg;
 	leg.client = (struct why_end_point){ .name = "this host", .netns = w->host_netns };
 	leg.outside_client = (typeof(leg.outside_client)){ 0 };
-	leg.from_outside = leg.is_published_port = leg.is_target_this_host = false;
+	leg.is_client_outside = leg.is_published_port = leg.is_target_this_host = false;
 	leg.target_ip = w->dnat_ip;
 	leg.target_port = w->dnat_port;
 
@@ -824,8 +829,8 @@ struct why why_get_last_leg(const struct why *w)
 
 bool why_probe_was_seen_in(const struct packet *p, int netns)
 {
-	for (size_t i = 0; netns >= 0 && i < p->n_namespaces; i++)
-		if (p->seen_in_netns[i] && netns_same(p->namespaces[i], netns))
+	for (size_t i = 0; netns >= 0 && i < p->n_traced_netns; i++)
+		if (p->seen_in_netns[i] && netns_same(p->traced_netns[i], netns))
 			return true;
 
 	return false;
@@ -835,28 +840,28 @@ void why_prepare_probe(struct why *w)
 {
 	const int server = why_is_relayed(w) ? w->host_netns : w->server.netns;
 	const struct ip_addr simulated_sender = simulated_host_ip(w->target_ip.family);
-	struct packet *p = &w->packet;
+	struct packet *p = &w->probe_packet;
 
 	*p = (struct packet){
 		.dst = w->target_ip,
 		.dport = w->target_port,
 		/* The load balancer hashes the source port: stay with one task. */
-		.fixed_sport = w->is_service ? p->sport : 0,
+		.fixed_sport = w->is_target_service ? p->sport : 0,
 		.proto = w->proto,
 		.timeout_ms = w->target_ip.family == AF_INET6 ? ANSWER6_MS : ANSWER_MS,
-		.is_sender_simulated = w->from_outside &&
-				       !ip_equal(&w->outside_client.target_ip, &simulated_sender),
-		.is_target_local = server >= 0,
-		.ends_at_sender = server >= 0 && netns_same(server, w->client.netns),
+		.is_sender_simulated = w->is_client_outside &&
+				       !ip_equal(&w->outside_client.client_ip, &simulated_sender),
+		.is_target_in_last_netns = server >= 0,
+		.is_target_in_sender_netns = server >= 0 && netns_same(server, w->client.netns),
 		.starts_on_host = netns_same(w->client.netns, w->host_netns),
-		.keep_on_host = w->keep_on_host
+		.keep_on_host = w->keeps_probes_on_host
 	};
-	p->namespaces[p->n_namespaces++] = w->client.netns;
+	p->traced_netns[p->n_traced_netns++] = w->client.netns;
 	/* Where the probe bypasses this host, the server's namespace takes its place. */
-	if (!p->starts_on_host && !w->outside_client.bypasses_host)
-		p->namespaces[p->n_namespaces++] = w->host_netns;
-	if (server >= 0 && !netns_same(server, w->host_netns) && !p->ends_at_sender)
-		p->namespaces[p->n_namespaces++] = server;
+	if (!p->starts_on_host && !w->outside_client.targets_macvlan_directly)
+		p->traced_netns[p->n_traced_netns++] = w->host_netns;
+	if (server >= 0 && !netns_same(server, w->host_netns) && !p->is_target_in_sender_netns)
+		p->traced_netns[p->n_traced_netns++] = server;
 }
 
 void why_release_namespaces(struct why *w)

@@ -47,16 +47,16 @@ struct packet {
 	size_t payload_len;	  /* payload bytes */
 	unsigned int timeout_ms;  /* timeout for the reply */
 	/* The network namespaces to trace it in: the sender's, this host's, the target's. */
-	int namespaces[PACKET_NAMESPACES];
-	size_t n_namespaces;
-	bool is_target_local;	  /* the target is in the last namespace */
-	bool ends_at_sender;	  /* with @is_target_local: it is in the first one instead */
+	int traced_netns[PACKET_NAMESPACES];
+	size_t n_traced_netns;
+	bool is_target_in_last_netns; /* the target is in the last namespace */
+	bool is_target_in_sender_netns; /* with @is_target_in_last_netns: it is in the first one instead */
 	bool starts_on_host;	  /* the first namespace is this host's, although another follows */
-	bool forges_reply;	  /* answer a datagram that arrives, and trace that reply too */
+	bool simulates_udp_reply; /* answer a datagram that arrives, and trace that reply too */
 	bool keep_on_host;	  /* drop the probe before it leaves this host */
 	bool is_sender_simulated; /* simulated sender: drop the reply before it leaves this host */
 	/* Host interfaces whose netdev and bridge rules are traced too; "": none. */
-	char traced_ifnames[PACKET_DEVICES][IFNAMSIZ];
+	char l2_traced_ifnames[PACKET_DEVICES][IFNAMSIZ];
 	/* Called once tracing is set up, before the probe is sent; may be NULL. */
 	void (*on_trace_ready)(void *ctx, const struct trace_packet *p);
 	void *ctx;
@@ -64,11 +64,11 @@ struct packet {
 	int trace_error; /* set by diagnose_with_probe(): negative errno of why_send_probe() */
 	/* Output of why_send_probe(). */
 	enum packet_reply reply;
-	bool has_arrived; /* the datagram reached its target, even if the forged reply was lost */
+	bool datagram_reached_target; /* the datagram reached its target, even if the forged reply was lost */
 	int send_errno;
 	struct ip_addr src;
 	uint16_t sport;
-	unsigned int mtu; /* of the sender's route */
+	unsigned int sender_route_mtu; /* of the sender's route */
 	struct {
 		uint8_t type, code;
 		struct ip_addr sender;
@@ -85,12 +85,12 @@ struct packet {
 	struct ip_addr post_nat_src, post_nat_dst;
 	uint16_t post_nat_dport;      /* destination port */
 	uint16_t vxlan_port;	      /* this host's VXLAN port */
-	bool is_tunneled;	      /* this host encapsulated it in VXLAN */
+	bool is_vxlan_encapsulated;   /* this host encapsulated it in VXLAN */
 	char oifname[IFNAMSIZ];	      /* egress interface; "": it did not leave */
 	char reply_iifname[IFNAMSIZ]; /* ingress interface of the reply; "": no reply */
 	char reply_oifname[IFNAMSIZ]; /* egress interface of the reply; "": none */
-	int reply_ifindex;	      /* the same, as an index */
-	double reply_ms;
+	int reply_out_ifindex;	      /* the same, as an index */
+	double reply_rtt_ms;
 };
 
 /* Whether heddle-ports accepts the connection on this host, and opens another to the container. */
@@ -101,7 +101,7 @@ struct why why_get_last_leg(const struct why *w);
 bool why_probe_was_seen_in(const struct packet *p, int netns);
 
 /*
- * Initializes w->packet as the client would send it, traced in the client, the host and the server.
+ * Initializes w->probe_packet as the client would send it, traced in the client, the host and the server.
  */
 void why_prepare_probe(struct why *w);
 /*

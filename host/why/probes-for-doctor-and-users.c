@@ -32,13 +32,13 @@ static int init_container_probe(const struct host_paths *env, const struct store
 	*ret = (struct why){ .env = env,
 			     .store = *store,
 			     .inventory = *inventory,
-			     .client_arg = from->name,
+			     .client_arg = from->display_name,
 			     .target_port = TRIAL_PORT,
 			     .dnat_port = TRIAL_PORT,
 			     .proto = IPPROTO_TCP,
 			     .client = { .netns = -1, .is_container = true },
 			     .server = { .name = "the outside", .netns = -1 } };
-	snprintf(ret->client.name, sizeof(ret->client.name), "%s", from->name);
+	snprintf(ret->client.name, sizeof(ret->client.name), "%s", from->display_name);
 	ret->host_netns = netns_open_self(e);
 	if (ret->host_netns >= 0)
 		ret->client.netns = netns_open(from->netns_path, e);
@@ -61,11 +61,12 @@ int why_probe_egress(const struct host_paths *env, const struct store *store,
 	if (r < 0)
 		return r;
 	if (!inventory_find_ip(from, to->peer.family))
-		return err_msg(e, EAFNOSUPPORT, "%s has no address of that IP family", from->name);
+		return err_msg(e, EAFNOSUPPORT, "%s has no address of that IP family",
+			       from->display_name);
 	ret->target_ip = ret->dnat_ip = to->peer;
 	ret->target_port = ret->dnat_port = to->port;
 	ret->proto = to->protocol;
-	ret->keep_on_host = true;
+	ret->keeps_probes_on_host = true;
 	/* Without a default route, a simulated external host provides one. */
 	if (why_find_source_address(&ret->target_ip, TRIAL_PORT, &host_ip, NULL) < 0) {
 		r = simulated_host_create(ret, &ret->target_ip, e);
@@ -112,25 +113,25 @@ int why_probe_forwards_from_lan(const struct host_paths *env, const struct store
 			 .proto = IPPROTO_TCP,
 			 .client.netns = -1,
 			 .server.netns = -1,
-			 .from_outside = true,
-			 .keep_on_host = true };
+			 .is_client_outside = true,
+			 .keeps_probes_on_host = true };
 	struct ip_addr host_ip;
 	int r = w.host_netns = netns_open_self(e);
 
 	if (r < 0)
 		return r;
-	w.outside_client.target_ip = why_find_host_address(&w, to->family, &host_ip) &&
+	w.outside_client.client_ip = why_find_host_address(&w, to->family, &host_ip) &&
 						     !find_network_by_ip(&w, &host_ip)
 					     ? pick_lan_neighbour_ip(&host_ip)
 					     : simulated_host_ip(to->family);
-	r = simulated_host_create(&w, &w.outside_client.target_ip, e);
+	r = simulated_host_create(&w, &w.outside_client.client_ip, e);
 	if (r < 0)
 		return r;
 	w.client.netns = fcntl(w.outside_client.netns, F_DUPFD_CLOEXEC, 3);
 	why_prepare_probe(&w);
-	r = why_send_probe(&w.packet, e);
+	r = why_send_probe(&w.probe_packet, e);
 
-	return r < 0 ? r : w.packet.reply == PACKET_DELIVERED && *w.packet.oifname;
+	return r < 0 ? r : w.probe_packet.reply == PACKET_DELIVERED && *w.probe_packet.oifname;
 }
 
 int why_probe_user_connection(const struct host_paths *env, const struct store *store,
@@ -145,14 +146,14 @@ int why_probe_user_connection(const struct host_paths *env, const struct store *
 	if (r < 0)
 		return r;
 	inventory_clear_containers(); /* it may have another user's containers */
-	ret->is_unprivileged = true;
+	ret->is_caller_unprivileged = true;
 	ret->target_arg = saved_query.target_arg;
 	ret->target_ip = ret->dnat_ip = saved_query.target_ip;
 	ret->target_port = ret->dnat_port = saved_query.target_port;
 	ret->proto = saved_query.proto;
 	snprintf(ret->target_host, sizeof(ret->target_host), "%s", saved_query.target_host);
 	snprintf(ret->server.name, sizeof(ret->server.name), "%.127s",
-		 to ? to->name : saved_query.target_host);
+		 to ? to->display_name : saved_query.target_host);
 	ret->server.is_container = to;
 	if (to)
 		ret->server.netns = netns_open(to->netns_path, NULL);

@@ -18,12 +18,13 @@
 /* Whether @fqdn, which matches @net, means it.  Only the host's server takes "-" for "_". */
 static bool means_network(const struct why *w, const char *fqdn, const struct network *net)
 {
-	bool has_rival = w->client.is_container;
+	bool needs_exact_match = w->client.is_container;
 
 	for (size_t i = 0; i < w->store.n_networks; i++)
-		has_rival |= host_names_is_rival(fqdn, net->name, w->store.networks[i].name);
+		needs_exact_match |=
+			host_names_is_rival(fqdn, net->name, w->store.networks[i].name);
 
-	return !has_rival || host_names_is_exact(fqdn, net->name);
+	return !needs_exact_match || host_names_is_exact(fqdn, net->name);
 }
 
 /* Return: the network with the longest name that fits, or NULL.  @name: what precedes it */
@@ -49,32 +50,32 @@ static const struct network *split_name(const struct why *w, const char *fqdn,
 int qualified_name_query_server(int netns, const char *name)
 {
 	struct ip_addr server;
-	int code;
+	int rcode;
 
 	/* Without the interface, the query would leave this host. */
 	if (if_nametoindex(HOST_NAMES_LINK) == 0)
 		return -ETIMEDOUT;
 	(void)ip_parse(HOST_NAMES_ADDRESS, &server);
-	code = why_query_dns_port(netns, &server, HOST_NAMES_PORT, name, AF_INET);
+	rcode = why_query_dns_port(netns, &server, HOST_NAMES_PORT, name, AF_INET);
 
-	if (code != DNS_NXDOMAIN)
-		return code;
+	if (rcode != DNS_NXDOMAIN)
+		return rcode;
 	return why_query_dns_port(netns, &server, HOST_NAMES_PORT, name, AF_INET6);
 }
 
 static bool explain_on_host(struct why *w, const char *name, const struct network *net)
 {
 	const struct inventory_container *c;
-	int code;
+	int rcode;
 
 	if (!net)
 		return why_blame(w, CAUSE_NAME_WITHOUT_NETWORK);
-	code = qualified_name_query_server(w->host_netns, w->target_host);
-	if (code == DNS_OK)
+	rcode = qualified_name_query_server(w->host_netns, w->target_host);
+	if (rcode == DNS_OK)
 		return why_blame(w, CAUSE_NAME_HOST_NAMES_NOT_ASKED);
 	if (!net->has_dns)
 		return why_blame(w, CAUSE_NAME_NETWORK_HAS_NONE, net->name);
-	if (code == -ETIMEDOUT)
+	if (rcode == -ETIMEDOUT)
 		return why_blame(w, CAUSE_NAME_HOST_NAMES_OFF);
 	c = inventory_find_container(w, name, NULL);
 

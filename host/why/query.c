@@ -95,7 +95,7 @@ static bool find_client(const struct why *w, struct found_container *ret)
 
 	if (r == -EACCES) {
 		found_container_clear(ret);
-		query.skips_cache = true;
+		query.skips_result_cache = true;
 		r = container_find(w->env, &query, ret, NULL);
 	}
 
@@ -162,13 +162,13 @@ static int open_query_client(struct why *w, struct err *e)
 	}
 	if (is_ip && find_container_by_ip(w, &ip, &w->client))
 		return 0;
-	w->from_outside = is_ip || strcmp(w->client_arg, "outside") == 0;
+	w->is_client_outside = is_ip || strcmp(w->client_arg, "outside") == 0;
 	snprintf(w->client.name, sizeof(w->client.name), "%s",
 		 strcmp(w->client_arg, "outside") == 0 ? "a machine outside" : w->client_arg);
-	w->outside_client.target_ip = is_ip ? ip : (struct ip_addr){ 0 };
-	w->outside_client.is_ip_guessed = !is_ip;
+	w->outside_client.client_ip = is_ip ? ip : (struct ip_addr){ 0 };
+	w->outside_client.is_client_ip_guessed = !is_ip;
 
-	if (w->from_outside)
+	if (w->is_client_outside)
 		return 0;
 	return open_client_container_netns(w, e);
 }

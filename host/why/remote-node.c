@@ -145,7 +145,7 @@ void note_indirect_path(struct why *w)
 	struct tunnel_host host;
 	struct why path;
 
-	if (w->server.netns >= 0 || w->is_service || !find_target_node(w, &host) ||
+	if (w->server.netns >= 0 || w->is_target_service || !find_target_node(w, &host) ||
 	    !diagnose_path_to_node(w, host.node, false, &path))
 		return;
 	memcpy(w->cause, path.cause, sizeof(w->cause));
@@ -217,14 +217,14 @@ bool is_dropped_by_vxlan_filter(const struct trace_drop *d)
 
 static bool diagnose_vxlan_filter(struct why *w)
 {
-	const struct trace_drop *d = &w->packet.drop;
+	const struct trace_drop *d = &w->probe_packet.drop;
 	AUTO_JSON json_t *check = NULL;
 	AUTO_FREE char *interfaces_text = NULL;
 	struct tunnel_host host;
 
-	if (!d->in_tunnel || !find_target_node(w, &host)) {
-		const struct inventory_container *c = d->in_tunnel ? find_target_on_dead_node(w)
-								   : NULL;
+	if (!d->is_inside_vxlan || !find_target_node(w, &host)) {
+		const struct inventory_container *c =
+			d->is_inside_vxlan ? find_target_on_dead_node(w) : NULL;
 
 		return (c && diagnose_path_fault(w, c->remote_node)) ||
 		       why_blame(w, CAUSE_VXLAN_FILTER_OTHER, d->chain);
@@ -237,7 +237,7 @@ static bool diagnose_vxlan_filter(struct why *w)
 			": that node's packets arrive on %s, and the route to it leaves by %s",
 			json_text(check, "in"), json_text(check, "out"));
 
-	return why_blame(w, CAUSE_VXLAN_FILTER, d->local_origin ? "to" : "from", host.node,
+	return why_blame(w, CAUSE_VXLAN_FILTER, d->is_locally_generated ? "to" : "from", host.node,
 			 cause_arg_ip(&host.ip), interfaces_text ?: "");
 }
 
@@ -247,21 +247,23 @@ static bool diagnose_vxlan_filter(struct why *w)
 static char *suggest_tunnel_rule(const struct trace_drop *d, const struct ip_addr *peer,
 				 uint16_t port, uint16_t last_port)
 {
-	const struct suggested_rule rule = { .chain = d,
-					     .family = peer->family,
-					     .is_local_source = d->local_origin,
-					     .saddr = d->local_origin ? NULL : cause_arg_ip(peer),
-					     .daddr = d->local_origin ? cause_arg_ip(peer) : NULL,
-					     .proto = IPPROTO_UDP,
-					     .dport = port,
-					     .last_dport = last_port };
+	const struct suggested_rule rule = {
+		.traced_drop = d,
+		.family = peer->family,
+		.is_local_source = d->is_locally_generated,
+		.saddr = d->is_locally_generated ? NULL : cause_arg_ip(peer),
+		.daddr = d->is_locally_generated ? cause_arg_ip(peer) : NULL,
+		.proto = IPPROTO_UDP,
+		.dport = port,
+		.last_dport = last_port
+	};
 
 	return rule_format_command(&rule);
 }
 
 bool diagnose_dropped_vxlan(struct why *w)
 {
-	const struct trace_drop *d = &w->packet.drop;
+	const struct trace_drop *d = &w->probe_packet.drop;
 	AUTO_FREE char *fix = NULL;
 	struct tunnel_host host;
 
@@ -270,16 +272,16 @@ bool diagnose_dropped_vxlan(struct why *w)
 	if (!find_target_node(w, &host))
 		return why_blame(w, CAUSE_TUNNEL_DROPPED, "nft list ruleset", "", "", "", d->chain,
 				 d->table);
-	fix = suggest_tunnel_rule(d, &host.ip, w->packet.vxlan_port, 0);
+	fix = suggest_tunnel_rule(d, &host.ip, w->probe_packet.vxlan_port, 0);
 
-	return why_blame(w, CAUSE_TUNNEL_DROPPED, fix, d->local_origin ? " to " : " from ",
+	return why_blame(w, CAUSE_TUNNEL_DROPPED, fix, d->is_locally_generated ? " to " : " from ",
 			 host.node, d->by_chain_policy ? " (default policy)" : "", d->chain,
 			 d->table);
 }
 
 static char *suggest_remote_rule(const struct why *w, const struct trace_drop *d)
 {
-	const struct suggested_rule rule = { .chain = d, .exec_prefix = "" };
+	const struct suggested_rule rule = { .traced_drop = d, .exec_prefix = "" };
 
 	return suggest_connection_rule(w, rule, d->by_chain_policy);
 }
@@ -296,8 +298,8 @@ static bool parse_remote_drop_report(const json_t *report, struct trace_drop *re
 	*ret = (struct trace_drop){ .found = true,
 				    .by_chain_policy = policy,
 				    .is_reply = is_reply,
-				    .in_tunnel = tunnel,
-				    .local_origin = local_origin };
+				    .is_inside_vxlan = tunnel,
+				    .is_locally_generated = local_origin };
 	snprintf(ret->table, sizeof(ret->table), "%s", table);
 	snprintf(ret->chain, sizeof(ret->chain), "%s", chain);
 	while (ret->family < NFPROTO_NUMPROTO && strcmp(nft_family_name(ret->family), family) != 0)
@@ -329,8 +331,8 @@ static bool is_port_dropped_by_rule(const struct why *w, const struct tunnel_hos
 			    .dport = port,
 			    .proto = IPPROTO_UDP,
 			    .timeout_ms = TRACE_WAIT_MS,
-			    .namespaces = { w->host_netns },
-			    .n_namespaces = 1,
+			    .traced_netns = { w->host_netns },
+			    .n_traced_netns = 1,
 			    .keep_on_host = true };
 	bool dropped = why_send_probe(&p, NULL) == 0 && is_dropped_by_foreign_rule(&p, ret);
 
@@ -339,9 +341,9 @@ static bool is_port_dropped_by_rule(const struct why *w, const struct tunnel_hos
 				     .dport = port,
 				     .proto = IPPROTO_UDP,
 				     .timeout_ms = TRACE_WAIT_MS,
-				     .namespaces = { peer.outside_client.netns, w->host_netns },
-				     .n_namespaces = 2,
-				     .is_target_local = true,
+				     .traced_netns = { peer.outside_client.netns, w->host_netns },
+				     .n_traced_netns = 2,
+				     .is_target_in_last_netns = true,
 				     .is_sender_simulated = true };
 		dropped = why_send_probe(&p, NULL) == 0 && is_dropped_by_foreign_rule(&p, ret);
 	}
@@ -369,8 +371,8 @@ static bool explain_local_wireguard_loss(struct why *w, const struct tunnel_host
 	fix = suggest_tunnel_rule(&d, peer, first, first + 1);
 
 	return why_blame(w, CAUSE_WIREGUARD_DROPPED, fix, host->network,
-			 d.local_origin ? "to" : "from", host->node, cause_arg_int(first), d.chain,
-			 d.table, d.by_chain_policy ? " (default policy)" : "");
+			 d.is_locally_generated ? "to" : "from", host->node, cause_arg_int(first),
+			 d.chain, d.table, d.by_chain_policy ? " (default policy)" : "");
 }
 
 /* ---- hosts that do not answer ------------------------------------------------------------------------- */
@@ -461,7 +463,7 @@ static bool explain_loss_without_netd(struct why *w, const struct tunnel_host *h
 {
 	AUTO_FREE char *text = NULL;
 
-	if (!w->packet.is_tunneled && is_fdb_entry_missing(w, host))
+	if (!w->probe_packet.is_vxlan_encapsulated && is_fdb_entry_missing(w, host))
 		return why_blame(w, CAUSE_ENTRY_WITHOUT_NETD, host->network);
 	text = xasprintf("cannot tell why: %s gets no reply on the network %s, and netd, which "
 			 "knows the other hosts, does not answer",
@@ -539,16 +541,16 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 
 	if (parse_remote_drop_report(response, &d)) {
 		AUTO_FREE char *packets =
-			xasprintf("the tunnel's packets, udp port %u", w->packet.vxlan_port);
+			xasprintf("the tunnel's packets, udp port %u", w->probe_packet.vxlan_port);
 		const char *traffic = d.is_reply ? "the reply" : "the packet";
 
 		if (is_dropped_by_vxlan_filter(&d))
 			return why_blame(w, CAUSE_VXLAN_FILTER_THERE, host->node);
-		fix = d.in_tunnel
-			      ? suggest_tunnel_rule(&d, &host->local_ip, w->packet.vxlan_port, 0)
-			      : suggest_remote_rule(w, &d);
+		fix = d.is_inside_vxlan ? suggest_tunnel_rule(&d, &host->local_ip,
+							      w->probe_packet.vxlan_port, 0)
+					: suggest_remote_rule(w, &d);
 		return why_blame(w, CAUSE_DROPPED_THERE, fix, host->node,
-				 d.in_tunnel ? packets : traffic, d.chain, d.table,
+				 d.is_inside_vxlan ? packets : traffic, d.chain, d.table,
 				 d.by_chain_policy ? " (default policy)" : "");
 	}
 	if (explain_local_wireguard_loss(w, host))
@@ -556,7 +558,7 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 	if (!*last_stage || strcmp(last_stage, "nowhere") == 0) {
 		if (diagnose_network_path_fault(w, host))
 			return true;
-		if (!w->packet.is_tunneled)
+		if (!w->probe_packet.is_vxlan_encapsulated)
 			return report_probe_progress(w);
 		return diagnose_checksum_offload(w, host) || blame_underlay(w, host);
 	}
@@ -564,7 +566,7 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 		return diagnose_checksum_offload(w, host) ||
 		       why_blame(w, CAUSE_TUNNEL_LOST_THERE, host->node, ip);
 	if (strcmp(last_stage, "delivered") == 0 && w->proto == IPPROTO_UDP) {
-		w->packet.reply = PACKET_DELIVERED;
+		w->probe_packet.reply = PACKET_DELIVERED;
 		w->outcome = WHY_CONNECTS;
 		return true;
 	}
@@ -593,11 +595,11 @@ static bool is_running_but_unreachable(const struct why *w, const char *name)
 static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *host)
 {
 	struct packet p = { .dst = host->ip,
-			    .dport = w->packet.vxlan_port,
+			    .dport = w->probe_packet.vxlan_port,
 			    .proto = IPPROTO_TCP,
 			    .timeout_ms = NODE_TIMEOUT_MS,
-			    .namespaces = { w->host_netns },
-			    .n_namespaces = 1 };
+			    .traced_netns = { w->host_netns },
+			    .n_traced_netns = 1 };
 	const char *const ip = cause_arg_ip(&host->ip);
 
 	if (explain_local_wireguard_loss(w, host) || diagnose_network_path_fault(w, host))
@@ -641,7 +643,7 @@ static bool diagnose_unassigned_address(struct why *w, const struct tunnel_host 
 	return why_blame(w, CAUSE_NOT_ON_NETWORK, host->network, ip);
 }
 
-bool diagnose_remote_target(struct why *w, unsigned int bytes)
+bool diagnose_remote_target(struct why *w, unsigned int max_arriving_bytes)
 {
 	struct tunnel_host host;
 	struct remote_trace_call watch = { .why = w, .host = &host };
@@ -650,26 +652,27 @@ bool diagnose_remote_target(struct why *w, unsigned int bytes)
 
 	if (!find_target_node(w, &host)) {
 		if (host.is_netd_down)
-			return !w->is_unprivileged && explain_loss_without_netd(w, &host);
+			return !w->is_caller_unprivileged && explain_loss_without_netd(w, &host);
 		return host.is_address_unused && diagnose_unassigned_address(w, &host);
 	}
-	if (bytes == 0 && !w->packet.is_tunneled && is_fdb_entry_missing(w, &host))
+	if (max_arriving_bytes == 0 && !w->probe_packet.is_vxlan_encapsulated &&
+	    is_fdb_entry_missing(w, &host))
 		return why_blame(w, CAUSE_TUNNEL_ENTRY, host.node, cause_arg_ip(&host.ip));
 	if (diagnose_path_to_node(w, host.node, true, &path))
 		return why_blame_as(w, path.fix_kind, CAUSE_NO_PATH, path.fix, host.node,
 				    path.cause);
-	if (bytes > 0)
-		return why_blame(w, CAUSE_TUNNEL_LARGE, cause_arg_int(bytes), host.network,
-				 host.node, cause_arg_ip(&host.ip));
+	if (max_arriving_bytes > 0)
+		return why_blame(w, CAUSE_TUNNEL_LARGE, cause_arg_int(max_arriving_bytes),
+				 host.network, host.node, cause_arg_ip(&host.ip));
 
 	/* The first packet.watch starts the remote trace; the second fetches its result. */
-	w->packet.timeout_ms = TRACE_WAIT_MS;
-	w->packet.on_trace_ready = start_remote_trace;
-	w->packet.ctx = &watch;
-	if (why_send_probe(&w->packet, NULL) == 0 && watch.response)
+	w->probe_packet.timeout_ms = TRACE_WAIT_MS;
+	w->probe_packet.on_trace_ready = start_remote_trace;
+	w->probe_packet.ctx = &watch;
+	if (why_send_probe(&w->probe_packet, NULL) == 0 && watch.response)
 		(void)netd_request_send(w->env, "packet.watch", json_incref(watch.request),
 					NETD_REQUEST_MS, &report, NULL);
-	w->packet.on_trace_ready = NULL;
+	w->probe_packet.on_trace_ready = NULL;
 	json_decref(watch.request);
 	json_decref(watch.response);
 

@@ -19,7 +19,7 @@ bool diagnose_silent_remote_task(struct why *w)
 	const json_t *task, *ip;
 	size_t i, k;
 
-	if (!w->is_service || !service || !is_heddle_ifname(w->packet.oifname))
+	if (!w->is_target_service || !service || !is_heddle_ifname(w->probe_packet.oifname))
 		return false;
 	(void)netd_request_send(w->env, "service.inspect", json_pack("{s:s}", "name", service + 1),
 				NETD_REQUEST_MS, &details, NULL);

@@ -51,7 +51,7 @@ static bool find_link_on_target_subnet(const struct why *w, bool down, struct li
 		    all.list[i].net.addr.family != w->target_ip.family ||
 		    link_get_by_index(nl, all.list[i].ifindex, &link, NULL) < 0 ||
 		    down == !!(link.flags & IFF_UP) ||
-		    (found_on_subnet && strcmp(link.name, w->packet.oifname) != 0))
+		    (found_on_subnet && strcmp(link.name, w->probe_packet.oifname) != 0))
 			continue;
 		*ret = link;
 		found_on_subnet = is_on_subnet;
@@ -93,10 +93,11 @@ bool diagnose_wrong_egress(struct why *w)
 {
 	struct link link;
 
-	return *w->packet.oifname && !(w->is_service && is_heddle_ifname(w->packet.oifname)) &&
+	return *w->probe_packet.oifname &&
+	       !(w->is_target_service && is_heddle_ifname(w->probe_packet.oifname)) &&
 	       find_link_on_target_subnet(w, false, &link) &&
-	       strcmp(link.name, w->packet.oifname) != 0 &&
-	       why_blame(w, CAUSE_ASTRAY, link.name, w->packet.oifname);
+	       strcmp(link.name, w->probe_packet.oifname) != 0 &&
+	       why_blame(w, CAUSE_ASTRAY, link.name, w->probe_packet.oifname);
 }
 
 static bool diagnose_ipsec_block(struct why *w)
@@ -110,8 +111,9 @@ static bool diagnose_ipsec_block(struct why *w)
 	for (rest = result.output; rest && (line = strsep(&rest, "\n"));)
 		if (sscanf(line, "src %49s dst %49s", from, to) != 2 &&
 		    strstr(line, " action block") && ip_net_parse(from, &source) == 0 &&
-		    ip_net_parse(to, &target) == 0 && ip_net_contains(&source, &w->packet.src) &&
-		    ip_net_contains(&target, &w->packet.dst))
+		    ip_net_parse(to, &target) == 0 &&
+		    ip_net_contains(&source, &w->probe_packet.src) &&
+		    ip_net_contains(&target, &w->probe_packet.dst))
 			return why_blame(w, CAUSE_IPSEC);
 
 	return false;
@@ -136,7 +138,7 @@ bool diagnose_forwarding_route(struct why *w)
 {
 	const char *family = w->target_ip.family == AF_INET6 ? "ipv6" : "ipv4";
 	const char *const option = w->target_ip.family == AF_INET6 ? "-6" : "-4";
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	char device[IFNAMSIZ];
 	int index, r;
@@ -192,7 +194,7 @@ static bool blame_route_past_bridge(struct why *w, struct nl *nl, const struct i
 	const struct network *net = ep ? store_network_by_name(&w->store, ep->network) : NULL;
 	const struct network_subnet *subnet =
 		net && net->bridge_or_parent ? network_find_subnet(net, ip) : NULL;
-	char buf[IFNAMSIZ], other[IFNAMSIZ], prefix[IP_NET_STRLEN];
+	char buf[IFNAMSIZ], other_ifname[IFNAMSIZ], prefix[IP_NET_STRLEN];
 	struct route found;
 	struct link bridge;
 	struct rule rule;
@@ -205,7 +207,7 @@ static bool blame_route_past_bridge(struct why *w, struct nl *nl, const struct i
 		return false;
 	found = find_matching_route(nl, NULL, ip);
 	actual_oif = traced_oif ?: found.ifindex;
-	if (actual_oif == bridge.index || !if_indextoname((unsigned int)actual_oif, other))
+	if (actual_oif == bridge.index || !if_indextoname((unsigned int)actual_oif, other_ifname))
 		return false;
 	has_route = route_exists(nl,
 				 &(struct route){ .dst = subnet->subnet, .ifindex = bridge.index },
@@ -216,35 +218,36 @@ static bool blame_route_past_bridge(struct why *w, struct nl *nl, const struct i
 		if (!network_is_bridge(net))
 			return false;
 		if (!has_route)
-			return why_blame(w, CAUSE_SUBNET_TWICE, other, net->name, prefix,
-					 bridge.name, cause_arg_ip(&subnet->gateway), ep->name);
+			return why_blame(w, CAUSE_SUBNET_TWICE, other_ifname, net->name, prefix,
+					 bridge.name, cause_arg_ip(&subnet->gateway),
+					 ep->display_name);
 	}
 	/* This host has no route to some networks on purpose. */
-	if (!has_route && (!traced_oif || w->packet.drop.found))
+	if (!has_route && (!traced_oif || w->probe_packet.drop.found))
 		return false;
 	if (!has_route || (found.ifindex == actual_oif && found.table == RT_TABLE_MAIN))
-		return why_blame(w, CAUSE_ROUTE_PAST, other, bridge.name, cause_arg_ip(ip),
-				 ep->name);
+		return why_blame(w, CAUSE_ROUTE_PAST, other_ifname, bridge.name, cause_arg_ip(ip),
+				 ep->display_name);
 	if (network_is_bridge(net) && ep->origin != ORIGIN_OTHER &&
 	    fib_rule_find_diverting(nl, bridge.index, &(struct ip_net){ *ip, subnet->subnet.len },
 				    &rule, NULL) > 0)
-		return why_blame(w, CAUSE_SUBNET_RULE_FIRST, other, net->name,
-				 cause_arg_int(rule.priority), ep->name);
+		return why_blame(w, CAUSE_SUBNET_RULE_FIRST, other_ifname, net->name,
+				 cause_arg_int(rule.priority), ep->display_name);
 
-	return why_blame(w, CAUSE_SUBNET_TAKEN, other, net->name, prefix, ep->name,
+	return why_blame(w, CAUSE_SUBNET_TAKEN, other_ifname, net->name, prefix, ep->display_name,
 			 ip->family == AF_INET6 ? "-6" : "-4");
 }
 
 /* The interface to which this host has routed the probe for the server; 0 if the trace does not show it. */
 static int find_traced_egress(const struct why *w, struct nl *nl)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	struct link link;
 
 	/* The output hook shows the interface from before DNAT, and the bridge family shows a port. */
 	if (!*p->oifname || !ip_equal(&p->post_nat_dst, &w->dnat_ip) ||
-	    (p->drop.found && p->drop.local_origin) || link_get(nl, p->oifname, &link, NULL) < 0 ||
-	    link.flags & IFF_LOOPBACK)
+	    (p->drop.found && p->drop.is_locally_generated) ||
+	    link_get(nl, p->oifname, &link, NULL) < 0 || link.flags & IFF_LOOPBACK)
 		return 0;
 
 	return link.master ?: link.index;
@@ -257,18 +260,18 @@ static bool is_target_on_client_network(const struct why *w)
 
 	return net && !w->is_published_port && w->client.is_container &&
 	       !netns_same(w->server.netns, w->host_netns) &&
-	       network_find_subnet(net, &w->packet.src);
+	       network_find_subnet(net, &w->probe_packet.src);
 }
 
 bool diagnose_route_conflict(struct why *w)
 {
-	const struct packet *p = &w->packet;
+	const struct packet *p = &w->probe_packet;
 	AUTO(nl_closep) struct nl *nl = NULL;
 
 	if ((!p->starts_on_host && !why_probe_was_seen_in(p, w->host_netns)) ||
 	    is_target_on_client_network(w) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return false;
-	if ((p->ends_at_sender || !why_probe_was_seen_in(p, w->server.netns)) &&
+	if ((p->is_target_in_sender_netns || !why_probe_was_seen_in(p, w->server.netns)) &&
 	    blame_route_past_bridge(w, nl, &w->dnat_ip, find_traced_egress(w, nl)))
 		return true;
 
@@ -278,18 +281,19 @@ bool diagnose_route_conflict(struct why *w)
 
 bool diagnose_diverted_source(struct why *w)
 {
-	const struct ip_addr *source = w->packet.drop.is_reply ? &w->dnat_ip : &w->packet.src;
+	const struct ip_addr *source = w->probe_packet.drop.is_reply ? &w->dnat_ip
+								     : &w->probe_packet.src;
 	const struct inventory_endpoint *ep = find_attachment_by_ip(w, source);
 	const struct network *net = ep ? store_network_by_name(&w->store, ep->network) : NULL;
 	const struct network_subnet *subnet =
 		net && net->bridge_or_parent ? network_find_subnet(net, source) : NULL;
-	char buf[IFNAMSIZ], other[IFNAMSIZ] = "no interface";
+	char buf[IFNAMSIZ], other_ifname[IFNAMSIZ] = "no interface";
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct link bridge;
 	struct rule rule;
 	int index;
 
-	if (!subnet || strcmp(w->packet.drop.chain, "allow_prerouting") != 0 ||
+	if (!subnet || strcmp(w->probe_packet.drop.chain, "allow_prerouting") != 0 ||
 	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    link_get(nl, network_gateway_ifname(net, buf), &bridge, NULL) < 0)
 		return false;
@@ -297,14 +301,14 @@ bool diagnose_diverted_source(struct why *w)
 	if (index == bridge.index)
 		return false;
 	if (index > 0)
-		(void)if_indextoname((unsigned int)index, other);
+		(void)if_indextoname((unsigned int)index, other_ifname);
 	if (fib_rule_find_diverting(nl, bridge.index,
 				    &(struct ip_net){ *source, subnet->subnet.len }, &rule,
 				    NULL) > 0)
-		return why_blame(w, CAUSE_SOURCE_DIVERTED, ep->name, other, net->name,
-				 cause_arg_int(rule.priority));
+		return why_blame(w, CAUSE_SOURCE_DIVERTED, ep->display_name, other_ifname,
+				 net->name, cause_arg_int(rule.priority));
 
-	return why_blame(w, CAUSE_SOURCE_ROUTED_PAST, ep->name, other, net->name,
+	return why_blame(w, CAUSE_SOURCE_ROUTED_PAST, ep->display_name, other_ifname, net->name,
 			 cause_arg_ip(source), bridge.name);
 }
 
@@ -321,7 +325,8 @@ bool diagnose_missing_dnat(struct why *w)
 	    sysctl_equals("0", "net/ipv4/conf/%s/route_localnet", network_gateway_ifname(net, buf)))
 		return why_blame(w, CAUSE_PORT_NOT_AT_LOOPBACK, network_gateway_ifname(net, buf));
 
-	return ip_equal(&w->packet.post_nat_dst, &w->target_ip) && why_blame(w, CAUSE_PORT_NOT_LED);
+	return ip_equal(&w->probe_packet.post_nat_dst, &w->target_ip) &&
+	       why_blame(w, CAUSE_PORT_NOT_LED);
 }
 
 struct source_lookup {
@@ -352,14 +357,14 @@ bool find_client_egress_link(const struct why *w, struct link *ret)
 bool diagnose_udp_reply_source(struct why *w)
 {
 	struct ip_addr source_ip;
-	struct source_lookup lookup = { &w->packet.src, &source_ip };
+	struct source_lookup lookup = { &w->probe_packet.src, &source_ip };
 	struct port_listeners p;
 
 	return w->proto == IPPROTO_UDP && w->server.is_container && !w->is_published_port &&
 	       !ip_is_loopback(&w->target_ip) &&
 	       why_find_listeners(w->server.netns, w->proto, w->target_port, &w->target_ip, &p,
 				  NULL) == 0 &&
-	       !p.has_exact_match &&
+	       !p.is_bound_to_exact_address &&
 	       netns_run_inside(w->server.netns, lookup_source_address, &lookup, NULL) > 0 &&
 	       !ip_equal(&source_ip, &w->target_ip) &&
 	       why_blame(w, CAUSE_ANSWERS_ELSEWHERE, cause_arg_ip(&source_ip));
@@ -421,8 +426,8 @@ void note_asymmetric_routing(struct why *w)
 	/*
 	 * Remote clients arrive on the interface that has the address, if it has a default route.
 	 */
-	if (!w->from_outside || w->outside_client.bypasses_host ||
-	    (w->proto == IPPROTO_UDP && !w->packet.forges_reply) ||
+	if (!w->is_client_outside || w->outside_client.targets_macvlan_directly ||
+	    (w->proto == IPPROTO_UDP && !w->probe_packet.simulates_udp_reply) ||
 	    !find_link_on_target_subnet(w, false, &link) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    route_each_on_link(nl, link.index, match_default_route, &w->target_ip.family, NULL) !=
 		    -EEXIST)
@@ -432,17 +437,18 @@ void note_asymmetric_routing(struct why *w)
 	};
 	(void)ip_next(&remote.outside_client
 			       .target_ip); /* simulated_host_ip() itself gets a route of its own */
-	if (simulated_host_create(&remote, &remote.outside_client.target_ip, NULL) == 0) {
+	if (simulated_host_create(&remote, &remote.outside_client.client_ip, NULL) == 0) {
 		remote.client.netns = remote.outside_client.netns;
 		why_prepare_probe(&remote);
-		remote.packet.forges_reply = w->packet.forges_reply;
-		(void)why_send_probe(&remote.packet, NULL);
-		if (*remote.packet.reply_oifname &&
-		    strcmp(remote.packet.reply_oifname, link.name) != 0)
+		remote.probe_packet.simulates_udp_reply = w->probe_packet.simulates_udp_reply;
+		(void)why_send_probe(&remote.probe_packet, NULL);
+		if (*remote.probe_packet.reply_oifname &&
+		    strcmp(remote.probe_packet.reply_oifname, link.name) != 0)
 			(void)why_blame(w, CAUSE_FAR_ASTRAY, link.name,
-					remote.packet.reply_oifname);
-		else if (remote.packet.reply == PACKET_SILENT && !remote.packet.drop.found &&
-			 route_lookup_input(nl, link.index, &remote.outside_client.target_ip,
+					remote.probe_packet.reply_oifname);
+		else if (remote.probe_packet.reply == PACKET_SILENT &&
+			 !remote.probe_packet.drop.found &&
+			 route_lookup_input(nl, link.index, &remote.outside_client.client_ip,
 					    &w->dnat_ip, NULL) == -EXDEV)
 			(void)why_blame(w, CAUSE_FAR_FILTERED, link.name);
 	}

@@ -61,7 +61,7 @@ static void write_interface(FILE *out, const char *keyword, const char *name)
 
 static void write_iptables_command(FILE *out, const struct suggested_rule *rule)
 {
-	const struct trace_drop *d = rule->chain;
+	const struct trace_drop *d = rule->traced_drop;
 
 	fputs(d->family == NFPROTO_IPV4 ? "iptables" : "ip6tables", out);
 	if (rule->tool == RULE_TOOL_LEGACY)
@@ -101,7 +101,7 @@ static void write_iptables_command(FILE *out, const struct suggested_rule *rule)
 
 static void write_nft_command(FILE *out, const struct suggested_rule *rule)
 {
-	const struct trace_drop *d = rule->chain;
+	const struct trace_drop *d = rule->traced_drop;
 	const char *ip = rule->family == AF_INET ? "ip" : "ip6";
 
 	fprintf(out, "nft %s rule %s %s %s",
@@ -142,7 +142,7 @@ static void write_nft_command(FILE *out, const struct suggested_rule *rule)
 
 static void write_ufw_command(FILE *out, const struct suggested_rule *rule)
 {
-	const char *chain = rule->chain->chain;
+	const char *chain = rule->traced_drop->chain;
 
 	fputs(strcasestr(chain, "forward") ? "ufw route" : "ufw", out);
 	/* ufw appends by default, which would be behind the administrator's own rule. */
@@ -162,9 +162,9 @@ char *rule_format_command(const struct suggested_rule *rule)
 	fputs(rule->exec_prefix ?: "", out);
 	if (rule->tool == RULE_TOOL_UFW)
 		write_ufw_command(out, rule);
-	else if (!rule_has_safe_names(rule->chain))
+	else if (!rule_has_safe_names(rule->traced_drop))
 		fputs(FIX_UNSAFE_CHAIN, out);
-	else if (rule->tool == RULE_TOOL_LEGACY || is_iptables_chain(rule->chain))
+	else if (rule->tool == RULE_TOOL_LEGACY || is_iptables_chain(rule->traced_drop))
 		write_iptables_command(out, rule);
 	else
 		write_nft_command(out, rule);

@@ -21,7 +21,7 @@ enum rule_tool {
 };
 
 struct suggested_rule {
-	const struct trace_drop *chain;
+	const struct trace_drop *traced_drop;
 	enum rule_tool tool;
 	const char *exec_prefix; /* from netns_exec_prefix(); "": another node; NULL: this host */
 	/* nft puts the rule directly before the drop, so that earlier rules still apply. */

@@ -192,7 +192,7 @@ bool diagnose_service_vip(struct why *w)
 			json_object_get(json_array_get(json_object_get(service, "ports"), 0),
 					"targetPort"));
 	snprintf(w->server.name, sizeof(w->server.name), "service %s", json_text(service, "name"));
-	w->is_service = true;
+	w->is_target_service = true;
 	network = json_text(service, "network");
 	if (lacks_query_family(w, service))
 		return why_blame(w, CAUSE_SERVICE_NO_FAMILY, json_text(service, "name"), network,
@@ -210,16 +210,17 @@ void why_select_service_task(struct why *w)
 	const struct inventory_endpoint *ep;
 
 	why_prepare_probe(w);
-	w->packet.keep_on_host = true;
-	if (w->target_port && why_send_probe(&w->packet, NULL) == 0 &&
-	    ip_is_set(&w->packet.post_nat_dst) && !ip_equal(&w->packet.post_nat_dst, &w->target_ip))
-		w->dnat_ip = w->packet.post_nat_dst;
+	w->probe_packet.keep_on_host = true;
+	if (w->target_port && why_send_probe(&w->probe_packet, NULL) == 0 &&
+	    ip_is_set(&w->probe_packet.post_nat_dst) &&
+	    !ip_equal(&w->probe_packet.post_nat_dst, &w->target_ip))
+		w->dnat_ip = w->probe_packet.post_nat_dst;
 	why_print_verbose(w, "%s: following the task at %s", w->server.name,
 			  cause_arg_ip(&w->dnat_ip));
 	ep = find_attachment_by_ip(w, &w->dnat_ip);
 	if (!ep)
 		return;
-	snprintf(w->server.name, sizeof(w->server.name), "%s", ep->name);
+	snprintf(w->server.name, sizeof(w->server.name), "%s", ep->display_name);
 	if (ep->netns_path)
 		w->server.netns = netns_open(ep->netns_path, NULL);
 	else

@@ -43,9 +43,9 @@ bool diagnose_target_address(struct why *w)
 	struct link lo;
 	size_t cursor = 0;
 
-	if (w->from_outside && open_simulated_client(w))
+	if (w->is_client_outside && open_simulated_client(w))
 		return true;
-	if (w->is_service) {
+	if (w->is_target_service) {
 		why_select_service_task(w);
 		return false;
 	}

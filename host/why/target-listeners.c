@@ -52,7 +52,7 @@ static int match_listening_socket(const struct nlmsghdr *nlh, void *data)
 			ports->is_queue_full = (!ports->has_match || ports->is_queue_full) &&
 					       m->idiag_rqueue > m->idiag_wqueue && s->is_tcp;
 		ports->has_match |= matches_address;
-		ports->has_exact_match |= ip_equal(&ip, s->address);
+		ports->is_bound_to_exact_address |= ip_equal(&ip, s->address);
 		if (ip_is_loopback(&ip) && ports->loopback_ip.family != AF_INET)
 			ports->loopback_ip = ip;
 		ports->is_on_other_address |= !matches_address && !ip_is_loopback(&ip);
@@ -150,7 +150,7 @@ static bool diagnose_stale_address(struct why *w)
 	struct port_listeners p;
 	struct ip_addr literal_ip;
 
-	if (!server || w->is_published_port || w->is_service ||
+	if (!server || w->is_published_port || w->is_target_service ||
 	    ip_parse(w->target_host, &literal_ip) < 0)
 		return false;
 	for (size_t i = 0; i < w->inventory.n_endpoints; i++) {
@@ -159,13 +159,13 @@ static bool diagnose_stale_address(struct why *w)
 
 		if (ep->state == INVENTORY_ALIVE && ep->netns_path &&
 		    strcmp(ep->network, server->network) == 0 &&
-		    strcmp(ep->name, w->client.name) != 0) {
+		    strcmp(ep->display_name, w->client.name) != 0) {
 			fd = netns_open(ep->netns_path, NULL);
 			if (fd >= 0 &&
 			    why_find_listeners(fd, w->proto, w->target_port, &literal_ip, &p,
 					       NULL) == 0 &&
 			    p.has_match)
-				return why_blame(w, CAUSE_NEXT_DOOR, ep->name);
+				return why_blame(w, CAUSE_NEXT_DOOR, ep->display_name);
 		}
 	}
 
@@ -216,10 +216,10 @@ static bool explain_localhost_target(struct why *w)
 
 	if (c)
 		return why_blame(w, CAUSE_LOCALHOST_MEANS, port, c->name, c->name);
-	if (w->client.is_container && !w->is_unprivileged &&
+	if (w->client.is_container && !w->is_caller_unprivileged &&
 	    why_find_listeners(w->host_netns, w->proto, w->target_port, &w->target_ip, &p, NULL) ==
 		    0 &&
-	    p.has_match && !p.has_exact_match) {
+	    p.has_match && !p.is_bound_to_exact_address) {
 		const bool is_podman = strcmp(why_get_container_engine(w, &w->client), "podman") ==
 				       0;
 
@@ -259,8 +259,9 @@ static bool probe_server_with_syn(const struct why *w)
 
 	why_prepare_probe(&leg);
 
-	return why_send_probe(&leg.packet, NULL) == 0 && leg.packet.reply == PACKET_ACCEPTED &&
-	       why_probe_was_seen_in(&leg.packet, w->server.netns);
+	return why_send_probe(&leg.probe_packet, NULL) == 0 &&
+	       leg.probe_packet.reply == PACKET_ACCEPTED &&
+	       why_probe_was_seen_in(&leg.probe_packet, w->server.netns);
 }
 
 /* @p: the server's listeners, of which none has the port and address */
@@ -299,7 +300,7 @@ static bool explain_missing_listener(struct why *w, const struct port_listeners 
 				 portmappings_proto_name(other_proto));
 	if (p->n_other_ports == 0 && diagnose_stale_address(w))
 		return true;
-	if (p->n_other_ports > 0 && w->server.is_container && !w->is_service)
+	if (p->n_other_ports > 0 && w->server.is_container && !w->is_target_service)
 		return explain_other_port(w, other_ports, p->other_ports[0]);
 
 	return why_blame(w, CAUSE_NO_PROGRAM, prefix, cause_arg_int(w->dnat_port),

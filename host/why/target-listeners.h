@@ -14,12 +14,12 @@ struct inventory_container;
 struct why;
 
 struct port_listeners {
-	bool has_match;		    /* a listener matches the port and address */
-	bool has_exact_match;	    /* it is bound to exactly that address */
-	bool is_queue_full;	    /* its accept queue is full */
-	struct ip_addr loopback_ip; /* of a listener on this port; unset: none */
-	bool is_on_other_address;   /* the port has a listener on another address */
-	uint16_t other_ports[8];    /* other ports at this address */
+	bool has_match;			/* a listener matches the port and address */
+	bool is_bound_to_exact_address; /* it is bound to exactly that address */
+	bool is_queue_full;		/* its accept queue is full */
+	struct ip_addr loopback_ip;	/* of a listener on this port; unset: none */
+	bool is_on_other_address;	/* the port has a listener on another address */
+	uint16_t other_ports[8];	/* other ports at this address */
 	size_t n_other_ports;
 };
 

@@ -55,12 +55,12 @@ bool diagnose_full_tcp_handshake(struct why *w)
 {
 	struct handshake h = { .why = w };
 	/* The machine outside is simulated, and receives no replies. */
-	const int netns = w->from_outside ? w->host_netns : w->client.netns;
+	const int netns = w->is_client_outside ? w->host_netns : w->client.netns;
 	char address[IP_STRLEN];
 	int r;
 
 	/* This host cannot stand in for a client whose packets bypass it. */
-	if (w->proto != IPPROTO_TCP || w->outside_client.bypasses_host)
+	if (w->proto != IPPROTO_TCP || w->outside_client.targets_macvlan_directly)
 		return false;
 	allow_logger_mark_probe(ip_str(&w->target_ip, address), true);
 	r = netns_run_inside(netns, tcp_connect_and_await_close, &h, NULL);

@@ -50,11 +50,11 @@ bool diagnose_tunnel_flow(struct why *w, const struct network *net, const struct
 		       why_blame(w, CAUSE_TUNNEL_NOT_HOST, net->name, devices,
 				 cause_arg_ip(&f->peer));
 	/* It takes the tunnel, so only its port is missing. */
-	if (allow_list_has_device(list, f->device)) {
+	if (allow_list_has_device(list, f->peer_side_ifname)) {
 		struct allow_entry entry = allow_suggest_entry(f, NULL);
 
 		entry.kind = ALLOW_DEV;
-		memcpy(entry.name, f->device, sizeof(f->device));
+		memcpy(entry.name, f->peer_side_ifname, sizeof(f->peer_side_ifname));
 		return why_blame(w, CAUSE_NOT_ON_ALLOW_LIST, OPTION_ALLOW_EGRESS, net->name,
 				 allow_entry_format(&entry, text));
 	}
@@ -64,7 +64,7 @@ bool diagnose_tunnel_flow(struct why *w, const struct network *net, const struct
 
 	return allow_list_relies_on_devices(list) &&
 	       why_blame(w, CAUSE_TUNNEL_NOT_ROUTED, net->name, devices, cause_arg_ip(&f->peer),
-			 *f->device ? f->device : "no interface");
+			 *f->peer_side_ifname ? f->peer_side_ifname : "no interface");
 }
 
 /* The queries fail if no server is behind a tunnel that is up. */
@@ -82,7 +82,7 @@ static bool blame_bound_servers(struct why *w, struct nl *route_nl, const struct
 	devices = allow_list_format_devices(&list);
 
 	return why_blame(w, CAUSE_TUNNEL_DNS_NOT_ROUTED, net->name, devices, cause_arg_ip(&f.peer),
-			 f.device);
+			 f.peer_side_ifname);
 }
 
 bool diagnose_tunnel_dns(struct why *w)

@@ -67,12 +67,12 @@ char *cause_format_fix(enum cause cause, const struct why *w, const char *const 
 	return xstrdup(fix);
 }
 
-char *cause_format_message(enum cause cause, bool fix, const struct why *w,
+char *cause_format_message(enum cause cause, bool wants_fix_text, const struct why *w,
 			   const char *const args[])
 {
 	enum fix_kind kind = causes[cause].kind;
 
-	if (fix)
+	if (wants_fix_text)
 		return cause_format_fix(cause, w, args, &kind);
 	return cause_expand_text(causes[cause].message, false, w, args);
 }
@@ -81,17 +81,17 @@ bool why_set_cause(struct why *w, enum cause cause, enum fix_kind kind, const ch
 {
 	AUTO_FREE char *sentence = cause_format_message(cause, false, w, args);
 	AUTO_FREE char *fix = cause_format_fix(cause, w, args, &kind);
-	const char *other, *safe;
+	const char *unrepairable_name, *safe;
 
 	if (causes[cause].check)
 		w->doctor_check = causes[cause].check;
 	snprintf(w->cause, sizeof(w->cause), "%s", sentence);
 	if (fix_kind_is_repair(kind)) {
-		other = find_unrepairable_container(w);
-		if (other) {
+		unrepairable_name = find_unrepairable_container(w);
+		if (unrepairable_name) {
 			free(fix);
 			fix = fix_format("Restart {1} with its engine: " ORIGIN_OTHER_REASON ".",
-					 other);
+					 unrepairable_name);
 			kind = FIX_ADVICE;
 		}
 	}
@@ -157,8 +157,9 @@ json_t *verdict_to_json(const struct why *w)
 	AUTO_FREE char *sentence = NULL, *detail = NULL;
 	json_t *answer = json_object();
 
-	detail = w->packet.reply == PACKET_DELIVERED ? xstrdup("up to the program")
-						     : xasprintf("in %.1f ms", w->packet.reply_ms);
+	detail = w->probe_packet.reply == PACKET_DELIVERED
+			 ? xstrdup("up to the program")
+			 : xasprintf("in %.1f ms", w->probe_packet.reply_rtt_ms);
 	sentence = w->outcome != WHY_CONNECTS
 			   ? xasprintf("%s.", w->cause)
 			   : xasprintf("It connects: %s → %s (%s), %s.", w->client.name,

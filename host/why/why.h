@@ -95,15 +95,15 @@ struct why {
 	char target_host[256];		     /* of the target: a name or an address */
 	int host_netns;			     /* this host's namespace */
 	struct why_end_point client, server;
-	bool from_outside;
+	bool is_client_outside;
 	struct {
-		struct ip_addr target_ip; /* its address; unset: choose one */
-		bool is_ip_guessed;	  /* no address was given */
-		int netns, veth_index;	  /* its namespace and host-side veth; 0: none */
-		int in_ifindex;		  /* ingress ifindex; 0: that of the route to it */
-		int reply_ifindex;	  /* by which a reply must leave; 0: any */
+		struct ip_addr client_ip;  /* the simulated client's address; unset: choose one */
+		bool is_client_ip_guessed; /* no address was given */
+		int netns, host_veth_ifindex; /* its namespace and host-side veth; 0: none */
+		int in_ifindex;		      /* ingress ifindex; 0: that of the route to it */
+		int expected_reply_ifindex;   /* by which a reply must leave; 0: any */
 		/* The target is on a macvlan of the ingress interface, and has this MAC address. */
-		bool bypasses_host;
+		bool targets_macvlan_directly;
 		uint8_t target_mac[MAC_LEN];
 		uint16_t
 			container_port; /* the query has named it in place of its published port; 0: no */
@@ -116,17 +116,17 @@ struct why {
 	uint8_t proto;
 	struct ip_addr dnat_ip; /* the destination after DNAT */
 	uint16_t dnat_port;
-	bool is_service;
-	bool is_from_dns;	  /* the address came from a DNS server */
-	bool is_from_hosts_file;  /* the address came from the client's /etc/hosts */
-	bool is_target_this_host; /* the destination is an address of this host */
-	bool has_listener;	  /* the target port has a listener */
-	bool is_published_port;	  /* the destination is a published port */
+	bool is_target_service;
+	bool is_target_ip_from_dns; /* the address came from a DNS server */
+	bool is_from_hosts_file;    /* the address came from the client's /etc/hosts */
+	bool is_target_this_host;   /* the destination is an address of this host */
+	bool has_listener;	    /* the target port has a listener */
+	bool is_published_port;	    /* the destination is a published port */
 
-	struct packet packet;
+	struct packet probe_packet;
 	bool has_unanswered_dns_query; /* the target is port 53, and has not answered a DNS query */
 	bool rp_filtered;	       /* rp_filter dropped the repeated probe */
-	const char *probe_label;       /* what messages call the probe; NULL: "the packet" */
+	const char *probe_name_in_messages; /* what messages call the probe; NULL: "the packet" */
 	enum why_outcome outcome;
 	/*
 	 * The doctor check that the cause belongs to; NULL: none; WHY_OWN_ROUTE: the client's own
@@ -135,10 +135,10 @@ struct why {
 	const char *doctor_check;
 	char cause[1024], fix[1024];
 	enum fix_kind fix_kind;
-	bool is_rule_for_some_targets; /* the cause is an administrator's rule that matches the destination */
+	bool blamed_rule_matches_daddr; /* the cause is an administrator's rule that matches the destination */
 	bool verbose;
-	bool keep_on_host;    /* drop probes before they leave this host */
-	bool is_unprivileged; /* the caller is: hide this host's rules, and ask no engine */
+	bool keeps_probes_on_host;   /* drop probes before they leave this host */
+	bool is_caller_unprivileged; /* the caller is: hide this host's rules, and ask no engine */
 };
 
 /* Ends the diagnosis with a cause: why_blame(w, CAUSE_…, arguments …). Return: true. */

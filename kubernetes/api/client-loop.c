@@ -63,10 +63,10 @@ static void unwatch_curl_socket(struct api_socket *s)
 	free(s);
 }
 
-static int watch_curl_socket(CURL *, curl_socket_t fd, int what, void *ctx, void *of_socket)
+static int watch_curl_socket(CURL *, curl_socket_t fd, int what, void *ctx, void *socket_data)
 {
 	struct api *a = ctx;
-	struct api_socket *s = of_socket;
+	struct api_socket *s = socket_data;
 	int events = ((what & CURL_POLL_IN) ? EV_READ : 0) |
 		     ((what & CURL_POLL_OUT) ? EV_WRITE : 0);
 
@@ -119,7 +119,7 @@ static bool is_in_no_proxy_range(const char *url)
 	return false;
 }
 
-int api_client_new(struct ev_loop *loop, const struct api_server *where, struct api **ret,
+int api_client_new(struct ev_loop *loop, const struct api_server *server, struct api **ret,
 		   struct err *e)
 {
 	struct api *a;
@@ -128,10 +128,10 @@ int api_client_new(struct ev_loop *loop, const struct api_server *where, struct 
 		return err_msg(e, ENOSYS, "cannot initialize libcurl");
 	a = xcalloc(1, sizeof(*a));
 	a->loop = loop;
-	a->url = xstrdup(where->url);
+	a->url = xstrdup(server->url);
 	a->skips_proxy = is_in_no_proxy_range(a->url);
-	a->token_file = where->token_file ? xstrdup(where->token_file) : NULL;
-	a->ca_file = where->ca_file ? xstrdup(where->ca_file) : NULL;
+	a->token_file = server->token_file ? xstrdup(server->token_file) : NULL;
+	a->ca_file = server->ca_file ? xstrdup(server->ca_file) : NULL;
 	a->multi = xcheck_alloc(curl_multi_init());
 	ev_timer_init(&a->timer, on_curl_timeout, 0., 0.);
 	a->timer.data = a;

@@ -2,7 +2,7 @@
 /*
  * http-client - client of the Kubernetes API server: requests, and list-and-watch
  *
- *	static const struct api_watch_handlers pods = { .put = on_pod_updated,
+ *	static const struct api_watch_handlers pods = { .updated = on_pod_updated,
  *							.deleted = on_pod_deleted,
  *							.synced = on_pods_synced };
  *
@@ -49,11 +49,11 @@ struct api_server {
 
 /**
  * api_client_new() - create a client; sends nothing yet
- * @where: copied
+ * @server: copied
  *
  * Return: 0; -ENOSYS if libcurl cannot be initialized.
  */
-int api_client_new(struct ev_loop *loop, const struct api_server *where, struct api **ret,
+int api_client_new(struct ev_loop *loop, const struct api_server *server, struct api **ret,
 		   struct err *e);
 /* Cancel all requests and watches without calling their callbacks. @a may be NULL. */
 void api_client_free(struct api *a);
@@ -93,7 +93,7 @@ void api_cancel_request(struct api_transfer *t);
 
 struct api_watch_handlers {
 	/* @object: borrowed and read-only; keep it with json_incref(). */
-	void (*put)(void *ctx, json_t *object);
+	void (*updated)(void *ctx, json_t *object);
 	/* @namespace: the namespace; "" for cluster-scoped kinds. */
 	void (*deleted)(void *ctx, const char *namespace, const char *name);
 	/* The object exists, but its latest version cannot be parsed. May be NULL. */

@@ -42,15 +42,15 @@ static size_t scan_json_value(struct json_stream *stream, const char *text, size
 /* Return: whether @c is whitespace or punctuation between values in the current state. */
 static bool skip_json_delimiter(struct json_stream *stream, char c)
 {
-	const bool lists = stream->state == JSON_STREAM_VALUE && stream->list_key &&
-			   strcmp(stream->key, stream->list_key) == 0;
+	const bool is_list_value = stream->state == JSON_STREAM_VALUE && stream->list_key &&
+				   strcmp(stream->key, stream->list_key) == 0;
 
 	if ((stream->state == JSON_STREAM_BEGIN && c == '{') ||
 	    (stream->state == JSON_STREAM_LIST && c == ']'))
 		stream->state = JSON_STREAM_KEY;
 	else if (stream->state == JSON_STREAM_KEY && c == '}')
 		stream->state = JSON_STREAM_END;
-	else if (lists && c == '[')
+	else if (is_list_value && c == '[')
 		stream->state = JSON_STREAM_LIST;
 	else
 		return c == ' ' || c == '\t' || c == '\r' || c == '\n' || c == ',' || c == ':';

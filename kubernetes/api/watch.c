@@ -60,13 +60,13 @@ struct reflector {
 	struct api_transfer *watch;
 	struct api_transfer *version_check; /* the version check in flight, or NULL */
 	uint64_t checked_version;	    /* @applied_version when it was sent */
-	bool is_outdated;		    /* the store is from before a restore */
+	bool predates_etcd_restore;	    /* the store is from before a restore */
 	double watch_started_at;	    /* when the watch started */
 	bool got_event;			    /* the watch has delivered an event */
 	bool failing;			    /* the last request failed */
-	struct log_ratelimit log, parse_log;
+	struct log_ratelimit log_ratelimit, parse_log_ratelimit;
 	struct err list_error; /* error of the last list; empty: none */
-	ev_timer backoff, idle_timer, stall_timer;
+	ev_timer backoff, awaited_change_timer, stall_timer;
 	double backoff_s;
 };
 
@@ -157,11 +157,11 @@ static void notify_watched_object_updated(struct reflector *reflector, json_t *o
 	if (!record_object_version(reflector, object))
 		return;
 	if (!why) {
-		reflector->handlers->put(reflector->ctx, object);
+		reflector->handlers->updated(reflector->ctx, object);
 		return;
 	}
-	log_ratelimited(&reflector->parse_log, LOG_ERROR, LOG_AREA, "%s: cannot parse %s/%s: %s",
-			reflector->path, namespace, name, why);
+	log_ratelimited(&reflector->parse_log_ratelimit, LOG_ERROR, LOG_AREA,
+			"%s: cannot parse %s/%s: %s", reflector->path, namespace, name, why);
 	if (reflector->handlers->unreadable)
 		reflector->handlers->unreadable(reflector->ctx, namespace, name);
 }
@@ -193,9 +193,9 @@ static void set_resource_version(struct reflector *reflector, const char *versio
 
 static bool is_list_older(const json_t *list, uint64_t version)
 {
-	const char *own = get_resource_version(list);
+	const char *list_version = get_resource_version(list);
 
-	return *own && parse_resource_version(own) < version;
+	return *list_version && parse_resource_version(list_version) < version;
 }
 
 static struct reflector *find_reflector(const struct api *a, const char *path)
@@ -215,7 +215,7 @@ bool api_watch_has_caught_up(const struct api *a, const char *path, const json_t
 	size_t i;
 
 	if (reflector &&
-	    (reflector->is_outdated ||
+	    (reflector->predates_etcd_restore ||
 	     (reflector->version_check && is_list_older(list, reflector->applied_version))))
 		return false;
 	json_array_foreach(json_object_get(list, "items"), i, object)
@@ -236,7 +236,7 @@ static void relist_after_restore(struct reflector *reflector)
 
 	json_object_foreach(reflector->known_versions, key, version)
 		json_string_set(version, "");
-	reflector->is_outdated = true;
+	reflector->predates_etcd_restore = true;
 	if (!reflector->version)
 		return;
 	if (reflector->watch)
@@ -253,7 +253,7 @@ static void on_version_check_response(void *ctx, int r, json_t *list, const stru
 	reflector->version_check = NULL;
 	/* A watch that has failed too has logged that, and its next attempt has a new check. */
 	if (r < 0 && reflector->watch) {
-		log_ratelimited(&reflector->log, LOG_WARNING, LOG_AREA, "%s", e->msg);
+		log_ratelimited(&reflector->log_ratelimit, LOG_WARNING, LOG_AREA, "%s", e->msg);
 		timer_restart(reflector->api->loop, &reflector->stall_timer, BACKOFF_MAX_S);
 	}
 	if (r < 0 || !is_list_older(list, reflector->checked_version))
@@ -352,7 +352,7 @@ static void on_api_list_json_field(void *ctx, const char *key, char *text, size_
 	if (*api_object_name(piece))
 		notify_watched_object_updated(reflector, piece, why.text);
 	else
-		log_ratelimited(&reflector->parse_log, LOG_ERROR, LOG_AREA,
+		log_ratelimited(&reflector->parse_log_ratelimit, LOG_ERROR, LOG_AREA,
 				"%s: cannot parse an object: %s", reflector->path, why.text);
 }
 
@@ -399,7 +399,7 @@ static void on_api_list_response(void *ctx, const struct api_response *response)
 		 */
 		if (r != -EAGAIN || !reflector->continue_token)
 			force_watch_relist(reflector);
-		log_ratelimited(&reflector->log, LOG_WARNING, LOG_AREA, "list %s: %s",
+		log_ratelimited(&reflector->log_ratelimit, LOG_WARNING, LOG_AREA, "list %s: %s",
 				reflector->path, e.msg);
 		reflector->list_error = e;
 		reflector->failing = true;
@@ -413,7 +413,7 @@ static void on_api_list_response(void *ctx, const struct api_response *response)
 				notify_watched_object_deleted(reflector, key);
 		json_decref(reflector->listed_versions);
 		reflector->listed_versions = NULL;
-		reflector->is_outdated = false;
+		reflector->predates_etcd_restore = false;
 		if (reflector->handlers->synced)
 			reflector->handlers->synced(reflector->ctx);
 		send_watch_request(reflector);
@@ -485,7 +485,7 @@ static size_t on_watch_stream_data(void *ctx, char *text, size_t len)
 		at = (size_t)(end - text) + 1;
 		if (apply_watch_event(reflector, line, (size_t)(end - line))) {
 			reflector->got_event = true;
-			ev_timer_stop(reflector->api->loop, &reflector->idle_timer);
+			ev_timer_stop(reflector->api->loop, &reflector->awaited_change_timer);
 			continue;
 		}
 		/* Relist. */
@@ -517,8 +517,8 @@ static void on_watch_closed(void *ctx, const struct api_response *response)
 	}
 	if (api_parse_response(reflector->api, response, &rest, &e) != -EAGAIN)
 		force_watch_relist(reflector);
-	log_ratelimited(&reflector->log, LOG_WARNING, LOG_AREA, "watch %s: %s", reflector->path,
-			e.msg);
+	log_ratelimited(&reflector->log_ratelimit, LOG_WARNING, LOG_AREA, "watch %s: %s",
+			reflector->path, e.msg);
 	reflector->failing = true;
 	retry_watch_with_backoff(reflector);
 }
@@ -608,8 +608,8 @@ void api_watch_expedite_retry(struct api *a, const char *path)
 
 	if (!reflector)
 		return;
-	if (reflector->watch && !ev_is_active(&reflector->idle_timer))
-		timer_restart(a->loop, &reflector->idle_timer, SILENCE_S);
+	if (reflector->watch && !ev_is_active(&reflector->awaited_change_timer))
+		timer_restart(a->loop, &reflector->awaited_change_timer, SILENCE_S);
 	if (ev_is_active(&reflector->backoff) && api_retry_after_s(a) == 0 &&
 	    ev_timer_remaining(a->loop, &reflector->backoff) > BACKOFF_MIN_S)
 		timer_restart(a->loop, &reflector->backoff, BACKOFF_MIN_S);
@@ -626,10 +626,10 @@ void api_list_and_watch(struct api *a, const char *path, const struct api_watch_
 	reflector->handlers = handlers;
 	reflector->ctx = ctx;
 	ev_timer_init(&reflector->backoff, on_watch_backoff_timer, 0., 0.);
-	ev_timer_init(&reflector->idle_timer, reopen_silent_watch, 0., 0.);
+	ev_timer_init(&reflector->awaited_change_timer, reopen_silent_watch, 0., 0.);
 	ev_timer_init(&reflector->stall_timer, reopen_silent_watch, 0., 0.);
-	reflector->backoff.data = reflector->idle_timer.data = reflector->stall_timer.data =
-		reflector;
+	reflector->backoff.data = reflector->awaited_change_timer.data =
+		reflector->stall_timer.data = reflector;
 	reflector->next = a->watches;
 	a->watches = reflector;
 	start_list_or_watch(reflector);
@@ -651,7 +651,7 @@ void api_free_watches(struct api *a)
 
 		a->watches = reflector->next;
 		ev_timer_stop(a->loop, &reflector->backoff);
-		ev_timer_stop(a->loop, &reflector->idle_timer);
+		ev_timer_stop(a->loop, &reflector->awaited_change_timer);
 		ev_timer_stop(a->loop, &reflector->stall_timer);
 		force_watch_relist(reflector);
 		json_decref(reflector->known_versions);

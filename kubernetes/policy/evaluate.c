@@ -73,7 +73,7 @@ static bool rule_allows_connection(const struct policy *p, const struct policy_r
 static const struct policy_pod *find_unreadable_end(const struct connection_ends *ends)
 {
 	for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++)
-		if (ends->pods[direction] && ends->pods[direction]->facts.unreadable)
+		if (ends->pods[direction] && ends->pods[direction]->facts.is_unparsable)
 			return ends->pods[direction];
 
 	return NULL;
@@ -121,7 +121,7 @@ static bool policies_deny_in_direction(const struct policy *p, enum policy_direc
 				       .policy_names = names,
 				       .n_policies = n,
 				       .over_limit_policy = limited,
-				       .unreadable_pod = find_unreadable_end(ends) };
+				       .unparsable_pod = find_unreadable_end(ends) };
 
 	return true;
 }

@@ -21,7 +21,7 @@ struct policy_denial {
 	/* What may keep a rule from allowing the connection; NULL: nothing. */
 	const struct network_policy
 		*over_limit_policy;		 /* the first of the policies with a skipped rule */
-	const struct policy_pod *unreadable_pod; /* an end whose pod cannot be parsed */
+	const struct policy_pod *unparsable_pod; /* an end whose pod cannot be parsed */
 };
 
 /* Covers the pods of all nodes. Return: true if the connection is denied; @ret then says why. */

@@ -124,11 +124,11 @@ static char *format_denial_advice(const struct policy_denial *d)
 			? namespace_limits_describe_skipped(d->over_limit_policy, d->direction)
 			: NULL;
 
-	if (d->unreadable_pod)
+	if (d->unparsable_pod)
 		return xasprintf(
 			"heddle cannot parse the pod %s/%s, so no rule that depends on its "
 			"labels applies. Recreate the pod; the agent's log has the error.",
-			d->unreadable_pod->namespace, d->unreadable_pod->name);
+			d->unparsable_pod->namespace, d->unparsable_pod->name);
 	if (skipped)
 		return xasprintf("%s. If that rule would allow the connection, shorten or delete "
 				 "NetworkPolicies in namespace %s.",

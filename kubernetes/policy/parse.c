@@ -310,7 +310,7 @@ static int parse_policy_spec(const struct jnode *n, struct policy_sets *sets,
 {
 	static const char *const keys[] = { [POLICY_IN] = "ingress", [POLICY_OUT] = "egress" };
 	struct jnode spec, pods;
-	struct err next;
+	struct err step_error;
 	int r;
 
 	if (!jn_get(n, "spec", &spec) || !jn_get(&spec, "podSelector", &pods))
@@ -324,7 +324,7 @@ static int parse_policy_spec(const struct jnode *n, struct policy_sets *sets,
 
 		if (!p->isolates[direction] || !jn_get(&spec, keys[direction], &rules))
 			continue;
-		r = err_keep_first(r, e, jn_array(&rules, &next), &next);
+		r = err_keep_first(r, e, jn_array(&rules, &step_error), &step_error);
 		p->n_rules[direction] = jn_count(&rules);
 		p->rules[direction] = xcalloc(jn_count(&rules), sizeof(struct policy_spec_rule));
 		for (size_t i = 0; i < jn_count(&rules); i++) {
@@ -332,11 +332,11 @@ static int parse_policy_spec(const struct jnode *n, struct policy_sets *sets,
 			struct policy_spec_rule *rule = &p->rules[direction][i];
 			int rule_result = parse_policy_rule(&item, (enum policy_direction)direction,
 							    p->namespace, sets, &rule->allow_rules,
-							    &next);
+							    &step_error);
 
 			if (rule->allow_rules.count > 0)
 				rule->json = xcheck_alloc(json_dumps(item.json, JSON_COMPACT));
-			r = err_keep_first(r, e, rule_result, &next);
+			r = err_keep_first(r, e, rule_result, &step_error);
 		}
 	}
 
@@ -496,7 +496,7 @@ int pod_policy_fields_parse(const struct jnode *n, const char *node, struct pod_
 	r = jn_get_str(&spec, "nodeName", &node_name, e);
 	if (r == 0)
 		r = jn_get_bool(&spec, "hostNetwork", &host_network, e);
-	f.local = strcmp(node_name, node) == 0;
+	f.is_on_this_node = strcmp(node_name, node) == 0;
 	f.subject_to_policy = !host_network;
 	if (r == 0)
 		r = jn_get_str(&metadata, "uid", &uid, e);
@@ -529,8 +529,9 @@ static bool have_same_named_ports(const struct pod_facts *a, const struct pod_fa
 
 bool pod_policy_fields_equal(const struct pod_facts *a, const struct pod_facts *b)
 {
-	return a->local == b->local && a->subject_to_policy == b->subject_to_policy &&
-	       a->unreadable == b->unreadable && ip_equal(&a->ips[0], &b->ips[0]) &&
+	return a->is_on_this_node == b->is_on_this_node &&
+	       a->subject_to_policy == b->subject_to_policy &&
+	       a->is_unparsable == b->is_unparsable && ip_equal(&a->ips[0], &b->ips[0]) &&
 	       ip_equal(&a->ips[1], &b->ips[1]) && have_same_named_ports(a, b) &&
 	       (a->labels == b->labels || json_equal(a->labels, b->labels));
 }

@@ -94,9 +94,9 @@ struct pod_facts {
 	struct pod_port *ports; /* owned */
 	size_t n_ports;
 	struct ip_addr ips[2];	/* IPv4, IPv6; unset: none yet */
-	bool local;		/* scheduled to this node */
+	bool is_on_this_node;	/* scheduled to this node */
 	bool subject_to_policy; /* not hostNetwork, and not terminated */
-	bool unreadable;	/* its latest version cannot be parsed: no labels, no ports */
+	bool is_unparsable;	/* its latest version cannot be parsed: no labels, no ports */
 };
 
 /* @node: name of this node.  Return: 0; -EINVAL with the path. */

@@ -32,14 +32,14 @@ static struct policy_chain *get_or_create_policy_chain(struct policy *p, const c
 
 	/* The number is a hash of the name, so it survives a restart. Collisions probe linearly. */
 	for (c = p->chain_list; c;) {
-		const bool taken = c->number == number + NUMBER_MIN;
+		const bool taken = c->skb_priority_id == number + NUMBER_MIN;
 
 		number = (number + taken) % NUMBERS;
 		c = taken ? p->chain_list : c->next;
 	}
 	c = xcalloc(1, sizeof(*c));
 	snprintf(c->name, sizeof(c->name), "%s", name);
-	c->number = number + NUMBER_MIN;
+	c->skb_priority_id = number + NUMBER_MIN;
 	c->next = p->chain_list;
 	p->chain_list = c;
 
@@ -53,7 +53,7 @@ void policy_mark_chain_installed(struct policy *p, const char *name, uint32_t us
 	if ((*name != 'i' && *name != 'e') || strlen(name) != CHAIN_LEN)
 		return;
 	c = get_or_create_policy_chain(p, name);
-	c->installed = true;
+	c->exists_in_kernel = true;
 	c->dumped_use_count = use_count;
 }
 
@@ -63,7 +63,7 @@ enum policy_effect policy_get_effect_on_pod(const struct network_policy *np,
 {
 	if (!np->isolates[direction] || strcmp(np->namespace, pod->namespace) != 0)
 		return POLICY_IGNORES;
-	if (pod->facts.unreadable && np->pod_selector.n_terms > 0)
+	if (pod->facts.is_unparsable && np->pod_selector.n_terms > 0)
 		return POLICY_ISOLATES;
 
 	if (label_selector_matches(&np->pod_selector, pod->facts.labels))
@@ -124,7 +124,7 @@ static struct policy_chain *select_policy_chain_for_pod(struct policy *p,
 	/* The pod runs, or is about to run, in its own network namespace. */
 	const bool runs = pod->ifaces || (pod->state == POLICY_POD_KNOWN &&
 					  pod->facts.subject_to_policy && !pod->attached_by_plugin);
-	const bool reported = pod->state != POLICY_POD_NEW;
+	const bool is_known_from_api = pod->state != POLICY_POD_NEW;
 	AUTO_FREE char *text = NULL, *hashed = NULL;
 	struct policy_chain *c;
 	char name[IFNAMSIZ];
@@ -132,17 +132,17 @@ static struct policy_chain *select_policy_chain_for_pod(struct policy *p,
 	FILE *f, *hash_input;
 	int n = 0;
 
-	if (!pod->facts.local || !runs)
+	if (!pod->facts.is_on_this_node || !runs)
 		return NULL;
 	/* The name is a hash of everything that the rules and the comment depend on. */
 	hash_input = xcheck_alloc(open_memstream(&hashed, &hashed_len));
 	f = xcheck_alloc(open_memstream(&text, &len));
 	fprintf(f, "%s of %s:", direction == POLICY_IN ? "ingress" : "egress", pod->namespace);
-	if (!reported) /* any policy might select it */
+	if (!is_known_from_api) /* any policy might select it */
 		n = fprintf(f, " pods that the API server has not told of");
-	else if (pod->facts.unreadable)
+	else if (pod->facts.is_unparsable)
 		fputs(" a pod that cannot be parsed;", f);
-	for (struct network_policy *np = p->policies; reported && np; np = np->next) {
+	for (struct network_policy *np = p->policies; is_known_from_api && np; np = np->next) {
 		const enum policy_effect effect = policy_get_effect_on_pod(np, pod, direction);
 
 		if (effect != POLICY_IGNORES)
@@ -162,7 +162,7 @@ static struct policy_chain *select_policy_chain_for_pod(struct policy *p,
 		return c;
 	c->description = MOVE_PTR(text);
 	c->direction = direction;
-	if (reported)
+	if (is_known_from_api)
 		collect_chain_rules(p, pod, c);
 
 	return c;
@@ -175,7 +175,7 @@ bool policy_set_selects_pod(const struct policy *p, const struct policy_set *s,
 {
 	const json_t *labels = json_object_get(p->namespace_labels, pod->namespace);
 
-	if (pod->facts.unreadable)
+	if (pod->facts.is_unparsable)
 		return false;
 	if (s->namespace ? strcmp(s->namespace, pod->namespace) != 0
 			 : !labels || !label_selector_matches(&s->namespace_selector, labels))
@@ -195,7 +195,7 @@ static void add_pod_ips_to_policy_set(struct policy *p, struct policy_pod *pod,
 {
 	if (pod->state != POLICY_POD_KNOWN || !pod->facts.subject_to_policy)
 		return;
-	p->n_evaluations += s->kind == POLICY_PODS;
+	p->n_selector_evaluations += s->kind == POLICY_PODS;
 	if (s->kind == POLICY_PODS && !policy_set_selects_pod(p, s, pod))
 		return;
 	for (const struct policy_iface *iface = pod->ifaces; iface; iface = iface->next) {
@@ -206,8 +206,8 @@ static void add_pod_ips_to_policy_set(struct policy *p, struct policy_pod *pod,
 				continue;
 			nft_value_append_ip(&ip, &iface->ips[v6]);
 			if (s->kind == POLICY_PODS)
-				element_list_ref_desired(&p->elements, &pod->elements, s->id + v6,
-							 &ip, NULL);
+				element_list_ref_desired(&p->elements, &pod->elements,
+							 s->first_map_id + v6, &ip, NULL);
 			for (size_t i = 0; s->kind == POLICY_NAMED && i < pod->facts.n_ports; i++) {
 				const struct pod_port *port = &pod->facts.ports[i];
 				struct nft_value key = ip;
@@ -216,8 +216,8 @@ static void add_pod_ips_to_policy_set(struct policy *p, struct policy_pod *pod,
 					continue;
 				nft_value_append_proto(&key, port->proto);
 				nft_value_append_port(&key, port->number);
-				element_list_ref_desired(&p->elements, &pod->elements, s->id + v6,
-							 &key, NULL);
+				element_list_ref_desired(&p->elements, &pod->elements,
+							 s->first_map_id + v6, &key, NULL);
 			}
 		}
 	}
@@ -227,25 +227,26 @@ static void add_pod_ips_to_policy_set(struct policy *p, struct policy_pod *pod,
 static void add_pod_verdict_map_elements(struct policy *p, struct policy_pod *pod,
 					 const struct policy_iface *iface)
 {
-	static const enum policy_map of_ip[] = { POLICY_MAP_IN, POLICY_MAP_OUT };
+	static const enum policy_map ip_verdict_maps[] = { POLICY_MAP_IN, POLICY_MAP_OUT };
 	struct element_list *own = &pod->elements;
-	struct nft_value port = { 0 };
+	struct nft_value veth_key = { 0 };
 
-	nft_value_append_ifname(&port, iface->host_veth);
+	nft_value_append_ifname(&veth_key, iface->host_veth);
 	if (*iface->host_veth)
-		element_list_ref_desired(&p->elements, own, POLICY_MAP_PORT, &port, NULL);
+		element_list_ref_desired(&p->elements, own, POLICY_MAP_PORT, &veth_key, NULL);
 	for (uint32_t v6 = 0; v6 < 2; v6++) {
-		struct nft_value self = { 0 }, port_ip = port;
+		struct nft_value to_itself_key = { 0 }, veth_ip_key = veth_key;
 
 		if (!ip_is_set(&iface->ips[v6]))
 			continue;
-		nft_value_append_ip(&self, &iface->ips[v6]);
-		nft_value_append_ip(&self, &iface->ips[v6]);
-		nft_value_append_ip(&port_ip, &iface->ips[v6]);
-		element_list_ref_desired(&p->elements, own, POLICY_MAP_SELF + v6, &self, NULL);
+		nft_value_append_ip(&to_itself_key, &iface->ips[v6]);
+		nft_value_append_ip(&to_itself_key, &iface->ips[v6]);
+		nft_value_append_ip(&veth_ip_key, &iface->ips[v6]);
+		element_list_ref_desired(&p->elements, own, POLICY_MAP_SELF + v6, &to_itself_key,
+					 NULL);
 		if (*iface->host_veth)
 			element_list_ref_desired(&p->elements, own, POLICY_MAP_PORT_IP + v6,
-						 &port_ip, NULL);
+						 &veth_ip_key, NULL);
 	}
 	for (uint32_t direction = POLICY_IN; direction <= POLICY_OUT; direction++) {
 		const struct policy_chain *c = pod->chains[direction];
@@ -254,19 +255,20 @@ static void add_pod_verdict_map_elements(struct policy *p, struct policy_pod *po
 		if (!c)
 			continue;
 		nft_value_append_ifname(&chain, c->name);
-		nft_value_append_number(&number, c->number);
+		nft_value_append_number(&number, c->skb_priority_id);
 		for (uint32_t v6 = 0; v6 < 2; v6++) {
 			struct nft_value ip = { 0 };
 
 			nft_value_append_ip(&ip, &iface->ips[v6]);
 			if (ip_is_set(&iface->ips[v6]))
-				element_list_ref_desired(&p->elements, own, of_ip[direction] + v6,
-							 &ip, &chain);
+				element_list_ref_desired(&p->elements, own,
+							 ip_verdict_maps[direction] + v6, &ip,
+							 &chain);
 		}
 		if (!*iface->host_veth)
 			continue;
-		element_list_ref_desired(&p->elements, own, POLICY_MAP_NUMBER + direction, &port,
-					 &number);
+		element_list_ref_desired(&p->elements, own, POLICY_MAP_NUMBER + direction,
+					 &veth_key, &number);
 		element_list_ref_desired(&p->elements, own, POLICY_MAP_CHAIN + direction, &number,
 					 &chain);
 	}
@@ -275,15 +277,16 @@ static void add_pod_verdict_map_elements(struct policy *p, struct policy_pod *po
 /* The old elements are released last, so that unchanged ones stay in the kernel. */
 static void recompute_pod_nft_elements(struct policy *p, struct policy_pod *pod)
 {
-	const bool guarded = pod->chains[POLICY_IN] || pod->chains[POLICY_OUT];
+	const bool is_isolated = pod->chains[POLICY_IN] || pod->chains[POLICY_OUT];
 	struct element_list before = pod->elements;
 	const struct policy_set *s;
 
 	pod->elements = (struct element_list){ .count = 0 };
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		if (s->used && holds_pod_addresses(s))
+		if (s->is_used_by_chain && holds_pod_addresses(s))
 			add_pod_ips_to_policy_set(p, pod, s);
-	for (const struct policy_iface *iface = pod->ifaces; guarded && iface; iface = iface->next)
+	for (const struct policy_iface *iface = pod->ifaces; is_isolated && iface;
+	     iface = iface->next)
 		add_pod_verdict_map_elements(p, pod, iface);
 	element_list_unref_all(&p->elements, &before);
 }
@@ -300,10 +303,10 @@ static void recompute_pod_nft_elements(struct policy *p, struct policy_pod *pod)
 static bool fill_policy_set(struct policy *p, struct policy_set *s, int64_t *budget)
 {
 	const uint32_t before = p->elements.n_desired;
-	const bool was_used = s->used;
+	const bool was_used = s->is_used_by_chain;
 	int64_t matches = 0;
 
-	s->used = true;
+	s->is_used_by_chain = true;
 	*budget -= was_used ? 0 : SET_COST;
 	if (!holds_pod_addresses(s))
 		return policy_set_add_static_elements(s, &p->elements, budget);
@@ -380,7 +383,7 @@ static void drop_elements_of_unused_sets(struct policy *p, struct element_list *
 	for (size_t i = 0; i < l->count; i++) {
 		const struct policy_set *s = policy_sets_find_by_map(&p->sets, l->list[i]->map_id);
 
-		if (s && !s->used)
+		if (s && !s->is_used_by_chain)
 			elements_unref_desired(&p->elements, l->list[i]);
 		else
 			l->list[n++] = l->list[i];
@@ -391,35 +394,35 @@ static void drop_elements_of_unused_sets(struct policy *p, struct element_list *
 /* Mark the chains that local pods have or wait for, and empty the sets that none of them needs. */
 static void update_used_chains_and_sets(struct policy *p)
 {
-	bool had_pods = false;
+	bool emptied_pod_set = false;
 	struct policy_set *s;
 
 	for (struct policy_chain *c = p->chain_list; c; c = c->next)
-		c->used = false;
+		c->is_needed_by_pod = false;
 	for (const struct policy_pod *pod = p->pods; pod; pod = pod->next) {
 		for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++) {
 			if (pod->chains[direction])
-				pod->chains[direction]->used = true;
+				pod->chains[direction]->is_needed_by_pod = true;
 			if (pod->desired_chains[direction])
-				pod->desired_chains[direction]->used = true;
+				pod->desired_chains[direction]->is_needed_by_pod = true;
 		}
 	}
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
 		s->gc_marked = false;
 	for (struct policy_chain *c = p->chain_list; c; c = c->next) {
-		if (c->used)
+		if (c->is_needed_by_pod)
 			mark_sets_referenced_by_rules(&c->allow_rules);
 		else
 			c->n_prepared_rules = 0;
 	}
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));) {
-		if (!s->used || s->gc_marked)
+		if (!s->is_used_by_chain || s->gc_marked)
 			continue;
-		s->used = false;
+		s->is_used_by_chain = false;
 		element_list_unref_all(&p->elements, &s->elements);
-		had_pods |= holds_pod_addresses(s);
+		emptied_pod_set |= holds_pod_addresses(s);
 	}
-	for (struct policy_pod *pod = p->pods; had_pods && pod; pod = pod->next)
+	for (struct policy_pod *pod = p->pods; emptied_pod_set && pod; pod = pod->next)
 		drop_elements_of_unused_sets(p, &pod->elements);
 }
 
@@ -441,7 +444,8 @@ static void prepare_namespace_chains(struct policy *p, const char *namespace)
 	int64_t budget = namespace ? STEP_BUDGET : INT64_MAX;
 
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next)
-		if (pod->facts.local && (!namespace || strcmp(pod->namespace, namespace) == 0) &&
+		if (pod->facts.is_on_this_node &&
+		    (!namespace || strcmp(pod->namespace, namespace) == 0) &&
 		    switch_to_prepared_chains(p, pod, &budget))
 			recompute_pod_nft_elements(p, pod);
 	update_used_chains_and_sets(p);
@@ -493,7 +497,7 @@ void policy_free_unused_chains_sets(struct policy *p)
 	while (*at) {
 		struct policy_chain *c = *at;
 
-		if (c->used || c->installed) {
+		if (c->is_needed_by_pod || c->exists_in_kernel) {
 			at = &c->next;
 			continue;
 		}
@@ -503,7 +507,7 @@ void policy_free_unused_chains_sets(struct policy *p)
 		free(c);
 	}
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		s->gc_marked = s->used || s->installed_mask;
+		s->gc_marked = s->is_used_by_chain || s->nft_sets_in_kernel_mask;
 	for (const struct network_policy *np = p->policies; np; np = np->next)
 		for (int direction = POLICY_IN; direction <= POLICY_OUT; direction++)
 			for (size_t i = 0; i < np->n_rules[direction]; i++)
@@ -645,7 +649,7 @@ void policy_mark_pod_unreadable(struct policy *p, const char *namespace, const c
 	}
 	json_decref(MOVE_PTR(pod->facts.labels));
 	pod->facts.n_ports = 0;
-	pod->facts.unreadable = true;
+	pod->facts.is_unparsable = true;
 	refresh_pod_rules(p, pod);
 }
 
@@ -667,12 +671,12 @@ static int add_or_update_pod(struct policy *p, const char *namespace, const char
 		return 0;
 	}
 	/* The plugin may have attached the pod while we still knew it as unscheduled. */
-	if (pod && !pod->facts.local && f.local &&
+	if (pod && !pod->facts.is_on_this_node && f.is_on_this_node &&
 	    find_pod_by_state_and_uid(p, namespace, name, POLICY_POD_NEW, f.uid, f.static_pod_uid))
 		pod = NULL;
 	if (other && !pod)
 		mark_pod_deleted(p, other);
-	if (!pod && f.local)
+	if (!pod && f.is_on_this_node)
 		pod = find_pod_by_state_and_uid(p, namespace, name, POLICY_POD_NEW, f.uid,
 						f.static_pod_uid);
 	if (!pod)
@@ -709,7 +713,7 @@ struct policy_pod *policy_find_pod_by_iface(const struct policy *p, const char *
 {
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next)
 		for (const struct policy_iface *iface = pod->ifaces; iface; iface = iface->next)
-			if (pod->facts.local && strcmp(iface->attachment_id, id) == 0 &&
+			if (pod->facts.is_on_this_node && strcmp(iface->attachment_id, id) == 0 &&
 			    strcmp(pod->namespace, namespace) == 0)
 				return pod;
 
@@ -729,8 +733,8 @@ void policy_record_pod_bridge_port(struct policy *p, const struct ip_addr *ip, c
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next) {
 		struct policy_iface *iface = pod->ifaces;
 
-		if (!pod->facts.local || pod->attached_by_plugin || !iface || *iface->host_veth ||
-		    !ip_equal(&iface->ips[ip->family == AF_INET6], ip))
+		if (!pod->facts.is_on_this_node || pod->attached_by_plugin || !iface ||
+		    *iface->host_veth || !ip_equal(&iface->ips[ip->family == AF_INET6], ip))
 			continue;
 		snprintf(iface->host_veth, sizeof(iface->host_veth), "%s", port);
 		free(iface->attachment_id);
@@ -743,20 +747,20 @@ void policy_record_pod_bridge_port(struct policy *p, const struct ip_addr *ip, c
 static void evict_previous_address_owners(struct policy *p, const struct policy_iface *added)
 {
 	for (struct policy_pod *pod = p->pods, *next; pod; pod = next) {
-		bool had = false;
+		bool had_address = false;
 
 		next = pod->next;
-		for (struct policy_iface *iface = pod->ifaces; pod->facts.local && iface;
+		for (struct policy_iface *iface = pod->ifaces; pod->facts.is_on_this_node && iface;
 		     iface = iface->next) {
 			for (int v6 = 0; iface != added && v6 < 2; v6++) {
 				if (!ip_is_set(&added->ips[v6]) ||
 				    !ip_equal(&iface->ips[v6], &added->ips[v6]))
 					continue;
 				iface->ips[v6] = (struct ip_addr){ .family = 0 };
-				had = true;
+				had_address = true;
 			}
 		}
-		if (!had)
+		if (!had_address)
 			continue;
 		if (!pod->attached_by_plugin)
 			remove_pod_ifaces(pod, NULL);
@@ -767,22 +771,22 @@ static void evict_previous_address_owners(struct policy *p, const struct policy_
 
 void policy_attach_pod(struct policy *p, const struct policy_attachment *a)
 {
-	struct policy_pod *pod = policy_find_pod_by_iface(p, a->namespace, a->id);
+	struct policy_pod *pod = policy_find_pod_by_iface(p, a->namespace, a->iface_id);
 	struct policy_iface *iface;
 
 	if (!pod)
-		pod = find_pod_by_state_and_uid(p, a->namespace, a->name, POLICY_POD_KNOWN, a->uid,
-						NULL);
-	if (!pod || !pod->facts.local)
-		pod = find_pod_by_state_and_uid(p, a->namespace, a->name, POLICY_POD_NEW, a->uid,
-						NULL);
+		pod = find_pod_by_state_and_uid(p, a->namespace, a->pod_name, POLICY_POD_KNOWN,
+						a->uid, NULL);
+	if (!pod || !pod->facts.is_on_this_node)
+		pod = find_pod_by_state_and_uid(p, a->namespace, a->pod_name, POLICY_POD_NEW,
+						a->uid, NULL);
 	if (!pod) {
-		pod = create_pod_record(p, a->namespace, a->name);
-		pod->facts.local = true;
+		pod = create_pod_record(p, a->namespace, a->pod_name);
+		pod->facts.is_on_this_node = true;
 		pod->facts.uid = a->uid ? xstrdup(a->uid) : NULL;
 	}
-	remove_pod_ifaces(pod, pod->attached_by_plugin ? a->id : NULL);
-	iface = add_pod_iface(pod, a->id, a->ips);
+	remove_pod_ifaces(pod, pod->attached_by_plugin ? a->iface_id : NULL);
+	iface = add_pod_iface(pod, a->iface_id, a->ips);
 	snprintf(iface->host_veth, sizeof(iface->host_veth), "%s",
 		 a->host_veth ? a->host_veth : "");
 	pod->attached_by_plugin = true;
@@ -888,7 +892,7 @@ void policy_finish_initial_sync(struct policy *p)
 		     pod->attached_by_plugin && iface; iface = iface->next)
 			evict_previous_address_owners(p, iface);
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next)
-		pod->policies_known = pod->state == POLICY_POD_KNOWN;
+		pod->has_earlier_policies = pod->state == POLICY_POD_KNOWN;
 	p->initial_list_done = true;
 	reapply_namespace_policies(p, NULL);
 	elements_mark_desired_complete(&p->elements);
@@ -922,10 +926,10 @@ void policy_model_free(struct policy *p)
 		network_policy_free(np);
 	}
 	for (struct policy_chain *c = p->chain_list; c; c = c->next)
-		c->used = c->installed = false;
+		c->is_needed_by_pod = c->exists_in_kernel = false;
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));) {
-		s->used = false;
-		s->installed_mask = 0;
+		s->is_used_by_chain = false;
+		s->nft_sets_in_kernel_mask = 0;
 	}
 	policy_free_unused_chains_sets(p);
 	free(p->sets.list);

@@ -48,15 +48,15 @@ struct policy_chain {
 	struct policy_chain *next;
 	char name[IFNAMSIZ]; /* hash of everything its rules depend on */
 	char *description;   /* "ingress of NS: POLICY, …"; NULL: left by a previous process */
-	uint32_t number;     /* unique among chains; see ruleset.h */
+	uint32_t skb_priority_id; /* unique among chains; see ruleset.h */
 	enum policy_direction direction;
 	struct policy_rules allow_rules;
 	size_t n_prepared_rules;   /* this many rules have their sets filled, and can be written */
-	size_t n_written_rules;	   /* this many are in the kernel, if @installed */
+	size_t n_written_rules;	   /* this many are in the kernel, if @exists_in_kernel */
 	uint32_t dumped_use_count; /* its use count in the last dump, without the jumps from maps */
-	bool used;		   /* some pod has it, or waits for it */
-	bool installed;		   /* it exists in the kernel */
-	bool was_written;	   /* this process has written it */
+	bool is_needed_by_pod;	   /* some pod has it, or waits for it */
+	bool exists_in_kernel;	   /* it exists in the kernel */
+	bool written_by_this_process; /* this process has written it */
 };
 
 /* An interface of a pod. */
@@ -82,7 +82,7 @@ struct policy_pod {
 	struct pod_facts facts;
 	struct policy_iface *ifaces;
 	bool attached_by_plugin; /* attached by the plugin: ignore the API's addresses, which may be stale */
-	bool policies_known;	   /* the policies that predate the pod are known */
+	bool has_earlier_policies; /* the policies that predate the pod are known */
 	bool br_netfilter_checked; /* br_netfilter is enabled on its bridges, if any (ruleset.h) */
 	bool bridge_port_searched; /* policy_find_bridge_ports() has tried to find its bridge port */
 	struct policy_chain *chains[2]; /* by direction; NULL: not isolated */
@@ -101,9 +101,9 @@ struct policy {
 	struct policy_sets sets;
 	struct policy_chain *chain_list;
 	struct nft_element_table elements;
-	bool in_sync;		   /* the kernel's tables are believed to be in sync */
-	bool has_written_elements; /* elements have been written to the kernel */
-	uint64_t n_evaluations;	   /* number of selector evaluations, for tests */
+	bool kernel_tables_in_sync;	 /* the kernel's tables are believed to be in sync */
+	bool has_written_elements;	 /* elements have been written to the kernel */
+	uint64_t n_selector_evaluations; /* number of selector evaluations, for tests */
 };
 
 struct policy *policy_model_new(const char *node);
@@ -163,8 +163,8 @@ bool policy_set_selects_pod(const struct policy *p, const struct policy_set *s,
 
 /* A pod's interface as the plugin reports it. All strings are borrowed. */
 struct policy_attachment {
-	const char *id; /* unique per interface; differs between sandboxes of one pod */
-	const char *namespace, *name;
+	const char *iface_id; /* unique per interface; differs between sandboxes of one pod */
+	const char *namespace, *pod_name;
 	const char *uid;       /* pod UID from the container runtime; NULL: unknown */
 	const char *host_veth; /* host end of the veth; NULL: none */
 	struct ip_addr ips[2]; /* IPv4, IPv6; unset: none */

@@ -191,7 +191,7 @@ static void put_policy_chain_rules(struct nft_batch *b, const struct policy_chai
 static int record_installed_nft_chain(const char *name, const struct nft_chain_state *state,
 				      void *data)
 {
-	policy_mark_chain_installed(data, name, state->n_rules);
+	policy_mark_chain_installed(data, name, state->n_rules_and_jumps);
 
 	return 0;
 }
@@ -221,9 +221,9 @@ static int dump_policy_tables(struct policy *p, struct nl *nl, struct err *e)
 	int r;
 
 	for (struct policy_chain *c = p->chain_list; c; c = c->next)
-		c->installed = false;
+		c->exists_in_kernel = false;
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		s->installed_mask = 0;
+		s->nft_sets_in_kernel_mask = 0;
 	r = nft_each_chain(nl, &policy_table, record_installed_nft_chain, p, e);
 	if (r == 0)
 		r = nft_each_set(nl, &policy_table, record_installed_nft_set, p, e);
@@ -236,10 +236,11 @@ static int dump_policy_tables(struct policy *p, struct nl *nl, struct err *e)
 	for (uint32_t map = 0; r == 0 && map < POLICY_MAPS; map++)
 		r = elements_read_kernel_set(&p->elements, map, nl, policy_maps[map], e);
 	for (size_t i = 0; r == 0 && (s = policy_sets_next(&p->sets, &i));)
-		for (uint32_t k = 0;
-		     r == 0 && s->definition_text && s->installed_mask && k < s->n_nft_sets; k++)
-			r = elements_read_kernel_set(&p->elements, s->id + k, nl, &s->nft_sets[k],
-						     e);
+		for (uint32_t k = 0; r == 0 && s->definition_text && s->nft_sets_in_kernel_mask &&
+				     k < s->n_nft_sets;
+		     k++)
+			r = elements_read_kernel_set(&p->elements, s->first_map_id + k, nl,
+						     &s->nft_sets[k], e);
 
 	return r;
 }
@@ -284,21 +285,21 @@ int policy_nft_diff_with_kernel(struct policy *p, struct nl *nl, struct err *e)
 
 	/* A chain with the wrong number of rules is rewritten. */
 	for (struct policy_chain *c = p->chain_list; c; c = c->next) {
-		if (!c->used)
+		if (!c->is_needed_by_pod)
 			continue;
-		if (!c->was_written)
+		if (!c->written_by_this_process)
 			c->n_written_rules = c->n_prepared_rules;
-		if (c->installed)
+		if (c->exists_in_kernel)
 			r = check_chain_rule_count(c, nl, e);
 		else
 			r = 0;
 		if (r < 0)
 			return r;
-		c->installed = r > 0;
-		differences += !c->installed && c->was_written;
+		c->exists_in_kernel = r > 0;
+		differences += !c->exists_in_kernel && c->written_by_this_process;
 	}
 	differences += (int)elements_end_nft_reconcile(&p->elements);
-	p->in_sync = true;
+	p->kernel_tables_in_sync = true;
 
 	return differences;
 }
@@ -311,8 +312,8 @@ static void put_missing_nft_sets(struct nft_batch *b, const struct policy *p)
 	const struct policy_set *s;
 
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		for (uint32_t k = 0; s->used && k < s->n_nft_sets; k++)
-			if (!(s->installed_mask & 1 << k))
+		for (uint32_t k = 0; s->is_used_by_chain && k < s->n_nft_sets; k++)
+			if (!(s->nft_sets_in_kernel_mask & 1 << k))
 				nft_add_set(b, &s->nft_sets[k]);
 }
 
@@ -324,7 +325,7 @@ static void put_nft_element_change(struct nft_batch *b, const struct policy *p,
 		const struct policy_set *s = policy_sets_find_by_map(&p->sets, map);
 
 		/* An unused set is deleted whole. Emptying an interval set takes quadratic time. */
-		if (!s || s->used)
+		if (!s || s->is_used_by_chain)
 			element_put_nft_delete(b, policy_sets_get_nft_set(&p->sets, map), list[i]);
 	}
 	for (size_t i = 0; i < n; i++)
@@ -336,7 +337,7 @@ static void put_prepared_chain_rules(struct nft_batch *b, const struct policy_ch
 {
 	const struct nft_chain chain = { .table = &policy_table, .name = c->name };
 
-	if (!c->installed || c->n_written_rules > c->n_prepared_rules) {
+	if (!c->exists_in_kernel || c->n_written_rules > c->n_prepared_rules) {
 		nft_ensure_chain(b, &chain, c->description);
 		nft_flush_chain(b, &chain);
 		put_policy_chain_rules(b, c, 0);
@@ -350,12 +351,12 @@ static void delete_unused_chains_and_sets(struct nft_batch *b, const struct poli
 	const struct policy_set *s;
 
 	for (const struct policy_chain *c = p->chain_list; c; c = c->next)
-		if (!c->used && c->installed)
+		if (!c->is_needed_by_pod && c->exists_in_kernel)
 			nft_del_chain(b, &(struct nft_chain){ .table = &policy_table,
 							      .name = c->name });
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		for (uint32_t k = 0; !s->used && k < s->n_nft_sets; k++)
-			if (s->installed_mask & 1 << k)
+		for (uint32_t k = 0; !s->is_used_by_chain && k < s->n_nft_sets; k++)
+			if (s->nft_sets_in_kernel_mask & 1 << k)
 				nft_del_set(b, &s->nft_sets[k]);
 }
 
@@ -392,12 +393,13 @@ static int commit_policy_changes(struct policy *p, struct element **list, size_t
 		if (r < 0)
 			return r;
 		for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-			s->installed_mask = s->used ? 3 : s->installed_mask;
+			s->nft_sets_in_kernel_mask =
+				s->is_used_by_chain ? 3 : s->nft_sets_in_kernel_mask;
 	}
 	nft_begin_batch(&b, nl, 0);
 	put_missing_nft_sets(&b, p);
 	for (const struct policy_chain *c = p->chain_list; c; c = c->next)
-		if (c->used)
+		if (c->is_needed_by_pod)
 			put_prepared_chain_rules(&b, c);
 	put_nft_element_change(&b, p, list, n);
 	delete_unused_chains_and_sets(&b, p);
@@ -422,15 +424,15 @@ int policy_nft_commit(struct policy *p, struct nl *nl, struct err *e)
 		(r < 0 ? elements_requeue_for_nft_sync : elements_mark_committed)(&p->elements,
 										  list[i]);
 	if (r < 0) {
-		p->in_sync = false;
+		p->kernel_tables_in_sync = false;
 		return r;
 	}
 	for (struct policy_chain *c = p->chain_list; c; c = c->next) {
-		c->installed = c->was_written = c->used;
+		c->exists_in_kernel = c->written_by_this_process = c->is_needed_by_pod;
 		c->n_written_rules = c->n_prepared_rules;
 	}
 	for (size_t i = 0; (s = policy_sets_next(&p->sets, &i));)
-		s->installed_mask = s->used ? 3 : 0;
+		s->nft_sets_in_kernel_mask = s->is_used_by_chain ? 3 : 0;
 	policy_free_unused_chains_sets(p);
 	p->has_written_elements |= n > 0;
 
@@ -463,15 +465,16 @@ int policy_find_bridge_ports(struct policy *p, struct nl *nl, struct err *e)
 	static const struct nft_set *const sets[] = { &ruleset_admitted4, &ruleset_masq4,
 						      &ruleset_admitted6, &ruleset_masq6 };
 	struct port_search search = { .policy = p };
-	bool any = false;
+	bool needs_port_search = false;
 	int r = 0;
 
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next) {
-		any = any || (pod->facts.local && pod->ifaces && !pod->attached_by_plugin &&
-			      !pod->bridge_port_searched);
+		needs_port_search = needs_port_search ||
+				    (pod->facts.is_on_this_node && pod->ifaces &&
+				     !pod->attached_by_plugin && !pod->bridge_port_searched);
 		pod->bridge_port_searched = true;
 	}
-	for (size_t i = 0; any && r == 0 && i < ARRAY_SIZE(sets); i++) {
+	for (size_t i = 0; needs_port_search && r == 0 && i < ARRAY_SIZE(sets); i++) {
 		search.family = i < 2 ? AF_INET : AF_INET6;
 		r = -EINTR;
 		for (int k = 0; k < DUMP_TRIES && r == -EINTR; k++)
@@ -521,7 +524,7 @@ int policy_enable_br_netfilter(struct policy *p, struct nl *nl, struct err *e)
 	for (struct policy_pod *pod = p->pods; pod; pod = pod->next) {
 		bool found = true;
 
-		if (pod->br_netfilter_checked || !pod->facts.local)
+		if (pod->br_netfilter_checked || !pod->facts.is_on_this_node)
 			continue;
 		for (const struct policy_iface *iface = pod->ifaces; iface; iface = iface->next) {
 			int index = find_pod_bridge(iface, nl, e);

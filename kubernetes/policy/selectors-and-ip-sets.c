@@ -471,7 +471,7 @@ static struct policy_set *insert_policy_set(struct policy_sets *all, const struc
 	all->first_free = at + 1;
 	s->n_entries = count_policy_set_entries(s);
 	hash_table_add(&all->by_name, &s->by_name, hash_table_fnv1a(s->name, strlen(s->name)));
-	s->id = POLICY_SETS + 2 * (uint32_t)at;
+	s->first_map_id = POLICY_SETS + 2 * (uint32_t)at;
 	s->n_nft_sets = s->kind == POLICY_PORTS ? 1 : 2;
 	for (uint32_t i = 0; i < 2; i++) {
 		s->nft_sets[i] = (struct nft_set){ .table = &policy_table,
@@ -502,7 +502,7 @@ static void clear_policy_set_definition(struct policy_set *s)
 
 void policy_sets_free_one(struct policy_sets *all, struct policy_set *s)
 {
-	const size_t at = (s->id - POLICY_SETS) / 2;
+	const size_t at = (s->first_map_id - POLICY_SETS) / 2;
 
 	hash_table_remove(&all->by_name, &s->by_name);
 	all->list[at] = NULL;
@@ -546,7 +546,7 @@ struct policy_set *policy_sets_get_or_create(struct policy_sets *all, struct pol
 	}
 	/* Replace the placeholder for a set that a previous process left in the kernel. */
 	if (s) {
-		definition->installed_mask = s->installed_mask;
+		definition->nft_sets_in_kernel_mask = s->nft_sets_in_kernel_mask;
 		policy_sets_free_one(all, s);
 	}
 
@@ -571,7 +571,7 @@ void policy_sets_mark_installed(struct policy_sets *all, const char *name)
 	s = find_policy_set_by_name(all, leftover.name);
 	if (!s)
 		s = insert_policy_set(all, &leftover);
-	s->installed_mask |= v6 ? 2 : 1;
+	s->nft_sets_in_kernel_mask |= v6 ? 2 : 1;
 }
 
 struct policy_set *policy_sets_find_by_map(const struct policy_sets *all, uint32_t map)
@@ -610,7 +610,7 @@ bool policy_set_add_static_elements(struct policy_set *s, struct nft_element_tab
 	for (size_t i = s->elements.count; i < n; i++) {
 		const struct ip_range *block = s->kind == POLICY_PORTS ? NULL
 								       : &s->ip_blocks.list[i];
-		const uint32_t map = s->id + (block && block->from.family == AF_INET6);
+		const uint32_t map = s->first_map_id + (block && block->from.family == AF_INET6);
 		struct nft_value key = { 0 };
 
 		append_nft_interval_bound(&key, s, i, false);

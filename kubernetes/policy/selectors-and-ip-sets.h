@@ -125,15 +125,15 @@ struct policy_set {
 	size_t n_named_ports;
 
 	struct hash_node by_name;
-	char *definition_text;	    /* the definition as text; hashed for the name */
-	char name[POLICY_SET_NAME]; /* without the family suffix */
-	size_t n_entries;	    /* size of the definition (namespace-limits.h) */
-	uint64_t limit_count_epoch; /* for namespace-limits.c: the last count that had it */
-	bool used;		    /* a chain of this node refers to it */
-	bool gc_marked;		    /* for pod-policy-model.c's mark and sweep */
-	uint8_t installed_mask;	    /* bit i: nft_sets[i] exists in the kernel */
-	uint32_t id;		    /* map ID of its IPv4 elements; IPv6 has the next */
-	uint32_t n_nft_sets;	    /* 2: IPv4 and IPv6; 1: ports, which have no family */
+	char *definition_text;		 /* the definition as text; hashed for the name */
+	char name[POLICY_SET_NAME];	 /* without the family suffix */
+	size_t n_entries;		 /* size of the definition (namespace-limits.h) */
+	uint64_t limit_count_epoch;	 /* for namespace-limits.c: the last count that had it */
+	bool is_used_by_chain;		 /* a chain of this node refers to it */
+	bool gc_marked;			 /* for pod-policy-model.c's mark and sweep */
+	uint8_t nft_sets_in_kernel_mask; /* bit i: nft_sets[i] exists in the kernel */
+	uint32_t first_map_id;		 /* map ID of its IPv4 elements; IPv6 has the next */
+	uint32_t n_nft_sets;		 /* 2: IPv4 and IPv6; 1: ports, which have no family */
 	struct nft_set nft_sets[2];
 	char nft_names[2][POLICY_SET_NAME];
 	struct element_list elements; /* of POLICY_BLOCKS and POLICY_PORTS */

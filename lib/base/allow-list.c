@@ -129,7 +129,7 @@ static const char *parse_where(const char *text, struct allow_entry *ret)
 	}
 	if (strncmp(text, ALLOW_LAN_PREFIX, strlen(ALLOW_LAN_PREFIX)) == 0) {
 		ret->kind = ALLOW_NAME;
-		ret->is_lan_name = true;
+		ret->allows_lan_addrs_of_name = true;
 		return parse_lan_name(text + strlen(ALLOW_LAN_PREFIX), ret);
 	}
 	if (strpbrk(text, "/:") || ip_parse(text, &ip) == 0) {
@@ -261,7 +261,7 @@ static const char *format_where(const struct allow_entry *entry, bool before_por
 		snprintf(buf, ALLOW_ENTRY_STRLEN, "dev=%s", entry->name);
 	else if (entry->kind == ALLOW_NAME)
 		snprintf(buf, ALLOW_ENTRY_STRLEN, "%s%s",
-			 entry->is_lan_name ? ALLOW_LAN_PREFIX : "", entry->name);
+			 entry->allows_lan_addrs_of_name ? ALLOW_LAN_PREFIX : "", entry->name);
 	else if (entry->kind != ALLOW_CIDR && entry->kind != ALLOW_EXCEPT)
 		snprintf(buf, ALLOW_ENTRY_STRLEN, "%s", keywords[entry->kind]);
 	else if (net->len < ip_bits(net->addr.family))
@@ -305,7 +305,8 @@ static size_t find_entry(const struct allow_list *list, const struct allow_entry
 	for (size_t i = 0; i < list->count; i++) {
 		const struct allow_entry *a = &list->entries[i];
 
-		if (a->kind == b->kind && a->is_lan_name == b->is_lan_name &&
+		if (a->kind == b->kind &&
+		    a->allows_lan_addrs_of_name == b->allows_lan_addrs_of_name &&
 		    a->protocol == b->protocol && a->first_port == b->first_port &&
 		    a->last_port == b->last_port && a->cidr.len == b->cidr.len &&
 		    ip_equal(&a->cidr.addr, &b->cidr.addr) && strcmp(a->name, b->name) == 0)
@@ -330,7 +331,7 @@ static size_t count_lan_names(const struct allow_list *list)
 	size_t n = 0;
 
 	for (size_t i = 0; i < list->count; i++)
-		n += list->entries[i].is_lan_name;
+		n += list->entries[i].allows_lan_addrs_of_name;
 
 	return n;
 }
@@ -351,11 +352,12 @@ int allow_list_add(struct allow_list *list, const struct allow_entry *entry, str
 	if (entry->kind == ALLOW_NAME && count_entries(list, ALLOW_NAME) == ALLOW_MAX_NAMES)
 		return err_cni(e, CNI_E_CONFIG, "the list has more than %d names: use %s",
 			       ALLOW_MAX_NAMES,
-			       entry->is_lan_name ? "CIDRs in place of lan= names" : "wildcards");
+			       entry->allows_lan_addrs_of_name ? "CIDRs in place of lan= names"
+							       : "wildcards");
 	list->entries =
 		array_grow(list->entries, list->count, &list->capacity, sizeof(*list->entries));
 	list->entries[list->count++] = *entry;
-	list->is_set = true;
+	list->restricts_traffic = true;
 
 	return 0;
 }
@@ -431,7 +433,7 @@ int allow_list_parse(const char *text, enum allow_direction direction, struct al
 			if (n > 0 || *at)
 				return err_cni(e, CNI_E_CONFIG,
 					       "%s cannot be combined with other entries", word);
-			list.is_set = strcmp(word, "none") == 0;
+			list.restricts_traffic = strcmp(word, "none") == 0;
 			continue;
 		}
 		r = allow_entry_parse(word, direction, &entry, e);
@@ -452,7 +454,7 @@ char *allow_list_format(const struct allow_list *list)
 	char *text, *end;
 
 	if (list->count == 0)
-		return xstrdup(list->is_set ? "none" : "all");
+		return xstrdup(list->restricts_traffic ? "none" : "all");
 	end = text = xcalloc(list->count, ALLOW_ENTRY_STRLEN);
 	for (size_t i = 0; i < list->count; i++) {
 		if (i > 0)
@@ -473,7 +475,7 @@ static const char *get_keyword_key(enum allow_direction direction)
 json_t *allow_list_to_json(const struct allow_list *list, enum allow_direction direction)
 {
 	const char *key = get_keyword_key(direction);
-	json_t *rules = list->is_set ? json_pack("[{s:s}]", key, OWN_NETWORK) : NULL;
+	json_t *rules = list->restricts_traffic ? json_pack("[{s:s}]", key, OWN_NETWORK) : NULL;
 
 	for (size_t i = 0; i < list->count; i++) {
 		const struct allow_entry *entry = &list->entries[i];
@@ -579,7 +581,7 @@ static int add_json_rule(struct allow_list *list, const json_t *rules, size_t i,
 int allow_list_from_json(const json_t *rules, enum allow_direction direction,
 			 struct allow_list *ret, struct err *e)
 {
-	AUTO(allow_list_clear) struct allow_list list = { .is_set = rules != NULL };
+	AUTO(allow_list_clear) struct allow_list list = { .restricts_traffic = rules != NULL };
 
 	if (rules && !json_is_array(rules))
 		return err_cni(e, CNI_E_CONFIG, "the list is not an array of rules");
@@ -601,7 +603,7 @@ int allow_list_from_json(const json_t *rules, enum allow_direction direction,
 
 bool allow_list_resolves_all(const struct allow_list *list)
 {
-	return !list->is_set || allow_list_has_kind(list, ALLOW_DNS) ||
+	return !list->restricts_traffic || allow_list_has_kind(list, ALLOW_DNS) ||
 	       allow_list_has_kind(list, ALLOW_INTERNET);
 }
 
@@ -744,7 +746,8 @@ const char *allow_name_set(const char *network, const struct allow_entry *entry,
 {
 	char text[ALLOW_ENTRY_STRLEN], hash[HASH_STRLEN], suffix[24];
 
-	snprintf(suffix, sizeof(suffix), "%s_%s_%c", entry->is_lan_name ? "lname" : "name",
+	snprintf(suffix, sizeof(suffix), "%s_%s_%c",
+		 entry->allows_lan_addrs_of_name ? "lname" : "name",
 		 format_hash(allow_entry_format(entry, text), hash), family == AF_INET ? '4' : '6');
 
 	return allow_object_name(network, suffix, buf);

@@ -34,7 +34,7 @@ struct err;
 #define ALLOW_NAME_MAX	   253 /* RFC 1035 */
 #define ALLOW_ENTRY_STRLEN 280 /* any entry as text, and its NUL */
 
-#define ALLOW_LAN_PREFIX "lan=" /* of a name with is_lan_name */
+#define ALLOW_LAN_PREFIX "lan=" /* of a name with allows_lan_addrs_of_name */
 
 enum allow_direction { ALLOW_EGRESS, ALLOW_INGRESS };
 
@@ -57,12 +57,12 @@ struct allow_entry {
 	char name[ALLOW_NAME_MAX + 1];
 	uint8_t protocol; /* IPPROTO_TCP, _UDP, _SCTP or _ICMP (of either family); 0: all */
 	uint16_t first_port, last_port; /* 0, 0: all */
-	bool is_lan_name; /* ALLOW_NAME: it allows the name's "lan" addresses, not its "internet" ones */
+	bool allows_lan_addrs_of_name; /* ALLOW_NAME: it allows the name's "lan" addresses, not its "internet" ones */
 };
 
 /* A zeroed struct is "all". */
 struct allow_list {
-	bool is_set; /* false: "all" */
+	bool restricts_traffic; /* false: "all" */
 	struct allow_entry *entries;
 	size_t count, capacity;
 };

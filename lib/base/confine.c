@@ -67,7 +67,7 @@ int confine_process(const struct confinement *c, struct err *e)
 	/* Otherwise the first syslog() would try to open /etc/localtime. */
 	tzset();
 	syscall_filter_open_log(c->name);
-	if (!c->watches_paths && (!enter_empty_root() || !become_nobody()))
+	if (!c->keeps_uid_and_root_dir && (!enter_empty_root() || !become_nobody()))
 		return err_sys(e, errno, "drop the privileges of %s", c->name);
 	r = confine_drop_capabilities(c->kept_capabilities);
 	if (r < 0)

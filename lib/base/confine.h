@@ -26,7 +26,7 @@ struct confinement {
 	uint32_t kept_capabilities;  /* to keep: 1U << CAP_… */
 	unsigned int syscall_groups; /* enum syscall_group */
 	/* Keep the UID and the root directory, for stat() and inotify on the host's paths. */
-	bool watches_paths;
+	bool keeps_uid_and_root_dir;
 };
 
 /*

@@ -179,16 +179,16 @@ void err_detail(struct err *e, const char *fmt, ...)
 	va_end(ap);
 }
 
-int err_keep_first(int first, struct err *e, int r, const struct err *next)
+int err_keep_first(int first, struct err *e, int r, const struct err *step_error)
 {
 	if (r >= 0)
 		return first;
 	if (first >= 0) {
 		if (e)
-			*e = *next;
+			*e = *step_error;
 		return r;
 	}
-	err_detail(e, "%s", next->msg);
+	err_detail(e, "%s", step_error->msg);
 
 	return first;
 }

@@ -92,13 +92,13 @@ void err_detail(struct err *e, const char *fmt, ...) __attribute__((format(print
  * @first:	the error kept so far, 0 for none
  * @e:		where the kept error was reported, may be NULL
  * @r:		the next step's return value
- * @next:	the next step's error
+ * @step_error:	the next step's error
  *
  * For work that continues after failures (DEL, GC): the first failure is kept as
  * it is, later ones are added to its details.
  *
  * Return: @first if it is negative, else @r.
  */
-int err_keep_first(int first, struct err *e, int r, const struct err *next);
+int err_keep_first(int first, struct err *e, int r, const struct err *step_error);
 
 #endif

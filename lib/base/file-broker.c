@@ -156,7 +156,7 @@ static _Noreturn void run_broker(const struct file_broker *b, int channel)
 	closelog();
 	openlog(b->name, LOG_PID, LOG_DAEMON);
 	channel = confine_close_other_fds(channel);
-	if (channel < 0 || confine_drop_capabilities(b->capabilities) < 0)
+	if (channel < 0 || confine_drop_capabilities(b->kept_capabilities) < 0)
 		_exit(1);
 	send_response(channel, 0, -1);
 	for (;;) {

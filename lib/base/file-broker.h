@@ -38,7 +38,7 @@ struct file_rule {
 struct file_broker {
 	const char *name;	       /* of the process; a literal of up to 15 characters */
 	const struct file_rule *rules; /* ends with a NULL path */
-	uint32_t capabilities;	       /* to keep: 1U << CAP_… */
+	uint32_t kept_capabilities;    /* to keep: 1U << CAP_… */
 	/* For file_broker_spawn(), or NULL.  Runs in a child; execs, or returns a negative errno. */
 	int (*exec)(const int fds[FILE_BROKER_FDS_MAX]);
 };

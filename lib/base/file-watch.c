@@ -27,7 +27,7 @@
 
 struct watched_path {
 	char *path;
-	int descriptor;
+	int inotify_wd;
 };
 
 struct polled_path {
@@ -119,7 +119,8 @@ bool file_watch_poll_now(struct file_watch *w)
 
 static int add_to_epoll(const struct file_watch *w, int fd)
 {
-	return epoll_ctl(w->fd, EPOLL_CTL_ADD, fd, &(struct epoll_event){ .events = EPOLLIN });
+	return epoll_ctl(w->epoll_fd, EPOLL_CTL_ADD, fd,
+			 &(struct epoll_event){ .events = EPOLLIN });
 }
 
 static void open_inotify(struct file_watch *w)
@@ -141,12 +142,12 @@ static struct watched_path *find_watched_path(const struct file_watch *w, const 
 /* End the watch of @watched, unless another path leads to the same file. */
 static void remove_inotify_watch(struct file_watch *w, struct watched_path *watched)
 {
-	const int descriptor = watched->descriptor;
+	const int descriptor = watched->inotify_wd;
 
 	free(watched->path);
 	*watched = w->watched[--w->n_watched];
 	for (size_t i = 0; i < w->n_watched; i++)
-		if (w->watched[i].descriptor == descriptor)
+		if (w->watched[i].inotify_wd == descriptor)
 			return;
 	(void)inotify_rm_watch(w->inotify_fd, descriptor);
 }
@@ -156,7 +157,7 @@ static void record_inotify_watch(struct file_watch *w, const char *path, int des
 {
 	struct watched_path *former = find_watched_path(w, path);
 
-	if (former && former->descriptor == descriptor)
+	if (former && former->inotify_wd == descriptor)
 		return;
 	if (former)
 		remove_inotify_watch(w, former);
@@ -196,10 +197,10 @@ static void return_to_inotify(struct file_watch *w)
 int file_watch_open(struct file_watch *w, struct err *e)
 {
 	*w = (struct file_watch)FILE_WATCH_CLOSED;
-	w->fd = epoll_create1(EPOLL_CLOEXEC);
-	if (w->fd >= 0)
+	w->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+	if (w->epoll_fd >= 0)
 		w->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
-	if (w->fd < 0 || w->timer_fd < 0 || add_to_epoll(w, w->timer_fd) < 0) {
+	if (w->epoll_fd < 0 || w->timer_fd < 0 || add_to_epoll(w, w->timer_fd) < 0) {
 		const int r = err_sys(e, errno, "prepare to watch files");
 
 		file_watch_close(w);
@@ -212,7 +213,7 @@ int file_watch_open(struct file_watch *w, struct err *e)
 
 void file_watch_close(struct file_watch *w)
 {
-	cleanup_fd(&w->fd);
+	cleanup_fd(&w->epoll_fd);
 	cleanup_fd(&w->inotify_fd);
 	cleanup_fd(&w->timer_fd);
 	while (w->n_watched > 0)

@@ -17,7 +17,7 @@
 struct err;
 
 struct file_watch {
-	int fd; /* an epoll set of the next two; if it is readable, call file_watch_next_event() */
+	int epoll_fd; /* an epoll set of the next two; if it is readable, call file_watch_next_event() */
 	int inotify_fd, timer_fd;
 	struct watched_path *watched;
 	size_t n_watched;
@@ -31,7 +31,7 @@ struct file_watch {
 
 #define FILE_WATCH_CLOSED                                                                          \
 	{                                                                                          \
-		.fd = -1, .inotify_fd = -1, .timer_fd = -1                                         \
+		.epoll_fd = -1, .inotify_fd = -1, .timer_fd = -1                                   \
 	}
 
 /*

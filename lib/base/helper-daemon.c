@@ -261,7 +261,7 @@ void helper_daemonize(void)
 	enter_private_mount_namespace();
 }
 
-int helper_fork_daemon(int *ready, struct err *e)
+int helper_fork_daemon(int *start_report_fd, struct err *e)
 {
 	AUTO_FD int parent_end = -1, child_end = -1;
 	char failure[512] = "";
@@ -277,7 +277,7 @@ int helper_fork_daemon(int *ready, struct err *e)
 		return err_sys(e, errno, "start a child");
 	if (child == 0) {
 		helper_daemonize();
-		*ready = MOVE_FD(child_end);
+		*start_report_fd = MOVE_FD(child_end);
 		return 1;
 	}
 	close(MOVE_FD(child_end));
@@ -289,10 +289,10 @@ int helper_fork_daemon(int *ready, struct err *e)
 	return 0;
 }
 
-void helper_report_start(int *ready, const char *failure)
+void helper_report_start(int *start_report_fd, const char *failure)
 {
 	const char *text = failure ?: "";
-	AUTO_FD int fd = MOVE_FD(*ready);
+	AUTO_FD int fd = MOVE_FD(*start_report_fd);
 
 	if (failure)
 		syslog(LOG_ERR, "%s", failure);

@@ -67,17 +67,17 @@ void helper_daemonize(void);
 
 /**
  * helper_fork_daemon() - fork a daemonized child, and wait until it calls helper_report_start()
- * @ready: in the child, the descriptor for that call; no other process may keep it
+ * @start_report_fd: in the child, the descriptor for that call; no other process may keep it
  *
  * Return: 1 in the child.  In the parent 0 if the child is ready, or a negative errno with its reason.
  */
-int helper_fork_daemon(int *ready, struct err *e);
+int helper_fork_daemon(int *start_report_fd, struct err *e);
 
 /*
  * Tell the waiting parent that the daemon serves, or the reason for its @failure, which is also logged.
- * @ready: is closed and set to -1; -1 if no parent waits
+ * @start_report_fd: is closed and set to -1; -1 if no parent waits
  */
-void helper_report_start(int *ready, const char *failure);
+void helper_report_start(int *start_report_fd, const char *failure);
 
 /* Return: a socket for sd_notify(3) messages, which still works after confinement; -1 without systemd. */
 int helper_sd_connect(void);

@@ -85,11 +85,12 @@ static const char *count_regex_atoms(struct regex_size *size, size_t atoms)
 }
 
 /* Count a quantifier.  Go's lazy "a*?" is accepted, since it matches the same strings. */
-static const char *count_regex_quantifier(struct regex_size *size, size_t times, bool may_follow)
+static const char *count_regex_quantifier(struct regex_size *size, size_t times,
+					  bool may_follow_quantifier)
 {
 	const char *why;
 
-	if (size->after_quantifier && !may_follow)
+	if (size->after_quantifier && !may_follow_quantifier)
 		return two_repetitions;
 	why = count_regex_atoms(size, size->last_atoms * (times - 1));
 	size->after_quantifier = true;

@@ -86,8 +86,8 @@ static char *format_attach_record(const struct cni_request *rq, const struct cni
 	const struct netns_identity id = get_netns_identity(rq);
 	/* These flags tell the release of the ADD, so any other rewrite keeps them. */
 	AUTO(attach_record_clear)
-	struct attach_record add = { .repair_follows_config = rq->command == CNI_ADD,
-				     .relays_6to4 = rq->command == CNI_ADD };
+	struct attach_record add = { .add_release_follows_config = rq->command == CNI_ADD,
+				     .add_release_relays_ipv6 = rq->command == CNI_ADD };
 	AUTO_JSON json_t *ips = json_array(), *doc = NULL;
 	char text[IP_STRLEN];
 
@@ -97,14 +97,15 @@ static char *format_attach_record(const struct cni_request *rq, const struct cni
 		(void)json_array_append_new(ips,
 					    json_string(ip_str(&res->ips[i].address.addr, text)));
 	doc = json_pack("{s:i, s:s, s:s, s:s, s:I, s:I, s:s*, s:O}", "version", RECORD_VERSION,
-			"container", rq->container_id, "ifname", rq->orig_ifname, "netns",
-			rq->netns, "inode", (json_int_t)id.inode, "cookie", (json_int_t)id.cookie,
-			"hostMac", attach_record_find_host_mac(rq->owner.tag, res), "ips", ips);
+			"container", rq->container_id, "ifname", rq->ifname_at_add, "netns",
+			rq->netns_path, "inode", (json_int_t)id.inode, "cookie",
+			(json_int_t)id.cookie, "hostMac",
+			attach_record_find_host_mac(rq->owner.tag, res), "ips", ips);
 	if (doc && is_chained)
 		(void)json_object_set_new(doc, "chained", json_true());
-	if (doc && add.repair_follows_config)
+	if (doc && add.add_release_follows_config)
 		(void)json_object_set_new(doc, "follows", json_true());
-	if (doc && add.relays_6to4)
+	if (doc && add.add_release_relays_ipv6)
 		(void)json_object_set_new(doc, "relays6to4", json_true());
 	if (doc && plugins)
 		(void)json_object_set(doc, "plugins", plugins);
@@ -142,7 +143,7 @@ void attach_record_write_chained(const struct cni_request *rq, const struct cni_
 	AUTO_JSON json_t *plugins = NULL;
 
 	if (attach_record_find_host_mac(rq->owner.tag, res) ||
-	    (attach_record_read(rq->owner.tag, &record) && !record.is_chained))
+	    (attach_record_read(rq->owner.tag, &record) && !record.is_by_chained_plugin))
 		return;
 	/* Another project's DEL may have left the record of an earlier namespace behind. */
 	if (record.chained_plugin_types &&
@@ -172,7 +173,7 @@ bool attach_record_relays_6to4(const char *key)
 {
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
 
-	return attach_record_read(key, &record) && record.relays_6to4;
+	return attach_record_read(key, &record) && record.add_release_relays_ipv6;
 }
 
 void attach_record_remove(const char *key)
@@ -237,13 +238,13 @@ bool attach_record_read(const char *key, struct attach_record *ret)
 		.netns_identity.cookie =
 			(uint64_t)json_integer_value(json_object_get(doc, "cookie")),
 		.ips = xcalloc(json_array_size(ips) + 1, sizeof(*ret->ips)),
-		.is_chained = json_is_true(json_object_get(doc, "chained")),
-		.repair_follows_config = json_is_true(json_object_get(doc, "follows")),
-		.relays_6to4 = json_is_true(json_object_get(doc, "relays6to4")),
+		.is_by_chained_plugin = json_is_true(json_object_get(doc, "chained")),
+		.add_release_follows_config = json_is_true(json_object_get(doc, "follows")),
+		.add_release_relays_ipv6 = json_is_true(json_object_get(doc, "relays6to4")),
 		.chained_plugin_types = json_incref(json_object_get(doc, "plugins")),
 	};
-	memcpy(ret->key, key, OWNER_KEY_LEN);
-	snprintf(ret->host_mac, sizeof(ret->host_mac), "%s", json_text(doc, "hostMac"));
+	memcpy(ret->owner_key, key, OWNER_KEY_LEN);
+	snprintf(ret->host_veth_mac, sizeof(ret->host_veth_mac), "%s", json_text(doc, "hostMac"));
 	json_array_foreach(ips, i, ip)
 		if (ip_parse(json_string_value(ip) ?: "", &ret->ips[ret->n_ips]) == 0)
 			ret->n_ips++;
@@ -263,10 +264,10 @@ void attach_record_clear(struct attach_record *record)
 
 bool attach_record_has_result(const struct attach_record *record, const struct cni_result *res)
 {
-	const char *mac = attach_record_find_host_mac(record->key, res);
+	const char *mac = attach_record_find_host_mac(record->owner_key, res);
 
-	if (mac && *record->host_mac)
-		return strcasecmp(mac, record->host_mac) == 0;
+	if (mac && *record->host_veth_mac)
+		return strcasecmp(mac, record->host_veth_mac) == 0;
 	for (size_t i = 0; i < res->n_ips; i++)
 		for (size_t k = 0; k < record->n_ips; k++)
 			if (ip_equal(&res->ips[i].address.addr, &record->ips[k]))

@@ -37,17 +37,17 @@ struct netns_identity {
 int netns_identity_matches(const struct netns_identity *id, int fd);
 
 struct attach_record {
-	char key[OWNER_KEY_LEN + 1];
+	char owner_key[OWNER_KEY_LEN + 1];
 	char *container_id, *ifname;
 	char *netns; /* path, as the runtime gave it */
 	struct netns_identity
-		netns_identity;	   /* not known if the ADD was into the host's namespace */
-	char host_mac[MAC_STRLEN]; /* of the veth's host end, new at each ADD; "": none */
+		netns_identity;		/* not known if the ADD was into the host's namespace */
+	char host_veth_mac[MAC_STRLEN]; /* of the veth's host end, new at each ADD; "": none */
 	struct ip_addr *ips;
 	size_t n_ips;
-	bool is_chained; /* written by a chained plugin: the interface is another project's */
-	bool repair_follows_config; /* the ADD was by 2.1.0 or later, whose repair follows an edited config */
-	bool relays_6to4; /* the ADD was by 2.2.0 or later, which opens more ports (dnat.h) */
+	bool is_by_chained_plugin; /* written by a chained plugin: the interface is another project's */
+	bool add_release_follows_config; /* the ADD was by 2.1.0 or later, whose repair follows an edited config */
+	bool add_release_relays_ipv6; /* the ADD was by 2.2.0 or later, which opens more ports (dnat.h) */
 	json_t *chained_plugin_types; /* the types of the chained plugins that wrote it; NULL: not known */
 };
 
@@ -67,7 +67,7 @@ bool attach_record_has_plugin(const struct attach_record *record, const char *ty
 /* @key: a tag of owner-tag.h, here and below. */
 void attach_record_remove(const char *key);
 
-/* The record's @relays_6to4; false if there is none. */
+/* The record's @add_release_relays_ipv6; false if there is none. */
 bool attach_record_relays_6to4(const char *key);
 
 /* Works for a user who cannot read the record. */

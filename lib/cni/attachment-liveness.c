@@ -109,7 +109,7 @@ static int find_host_veth(struct probe *p)
 		r = link_find(p->host_nl, p->owner.host_ifname, &link, NULL);
 	if (r > 0 && !is_veth_being_removed(p->host_nl, &link)) {
 		p->host_veth = link;
-		p->verdict.has_interface = true;
+		p->verdict.has_tagged_interface = true;
 	}
 
 	return r < 0 ? r : 0;
@@ -148,7 +148,8 @@ static bool link_matches_result(const struct probe *p, struct nl *container_nl,
 static int find_attachment_interface(struct probe *p, int fd)
 {
 	const struct liveness_query *q = p->query;
-	const char *host_mac = q->result ? attach_record_find_host_mac(q->tag, q->result) : NULL;
+	const char *host_mac = q->result ? attach_record_find_host_mac(q->owner_tag, q->result)
+					 : NULL;
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	AUTO(nl_closep) struct nl *container_nl = NULL;
 	int id, r;
@@ -171,11 +172,12 @@ static int find_attachment_interface(struct probe *p, int fd)
 		return r;
 	for (const struct link *link = all.list; link < all.list + all.count; link++) {
 		if (has_own_owner_tag(p, link)) {
-			p->verdict.has_interface = true;
+			p->verdict.has_tagged_interface = true;
 			return 1;
 		}
-		if (q->result && q->ifname && strcmp(link->name, q->ifname) == 0 &&
-		    !has_any_owner_tag(link) && link_matches_result(p, container_nl, link))
+		if (q->result && q->container_ifname &&
+		    strcmp(link->name, q->container_ifname) == 0 && !has_any_owner_tag(link) &&
+		    link_matches_result(p, container_nl, link))
 			r = 1;
 	}
 
@@ -184,7 +186,7 @@ static int find_attachment_interface(struct probe *p, int fd)
 
 static enum liveness_netns report_netns_error(struct probe *p, int r)
 {
-	set_liveness_reason(p, "its namespace %s: %s", p->query->netns, strerror(-r));
+	set_liveness_reason(p, "its namespace %s: %s", p->query->netns_path, strerror(-r));
 
 	return LIVENESS_NETNS_UNPROVEN;
 }
@@ -196,7 +198,7 @@ static enum liveness_netns set_netns_replaced_reason(struct probe *p, const char
 	else
 		set_liveness_reason(p,
 				    "its namespace is gone, and %s now refers to a different one",
-				    p->query->netns);
+				    p->query->netns_path);
 
 	return LIVENESS_NETNS_OTHER;
 }
@@ -206,7 +208,7 @@ static enum liveness_netns identify_attachment_netns(struct probe *p, int fd)
 {
 	const struct liveness_query *q = p->query;
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
-	const bool has_record = attach_record_read(q->tag, &record);
+	const bool has_record = attach_record_read(q->owner_tag, &record);
 	int matches_record = 0, r;
 
 	if (record.netns_identity.inode)
@@ -217,7 +219,7 @@ static enum liveness_netns identify_attachment_netns(struct probe *p, int fd)
 	    !attach_record_has_result(&record, q->result))
 		return set_netns_replaced_reason(
 			p, "it was attached again after this result was cached");
-	if (q->netns_identity && !q->is_rebuilt_result)
+	if (q->netns_identity && !q->is_result_unknown_to_runtime)
 		return LIVENESS_NETNS_SAME;
 	r = find_attachment_interface(p, fd);
 	if (matches_record || r > 0)
@@ -226,13 +228,13 @@ static enum liveness_netns identify_attachment_netns(struct probe *p, int fd)
 		return report_netns_error(p, r);
 	if (p->host_veth.index || record.netns_identity.inode)
 		return set_netns_replaced_reason(p, NULL);
-	if (q->is_rebuilt_result)
+	if (q->is_result_unknown_to_runtime)
 		return set_netns_replaced_reason(p, "it was detached");
 	if (q->predates_boot_time && !has_record)
 		return set_netns_replaced_reason(p, EARLIER_BOOT);
 	set_liveness_reason(
 		p, "its interface is missing, and %s may now refer to a different namespace",
-		q->netns);
+		q->netns_path);
 
 	return LIVENESS_NETNS_UNPROVEN;
 }
@@ -240,14 +242,14 @@ static enum liveness_netns identify_attachment_netns(struct probe *p, int fd)
 static enum liveness_netns check_liveness_by_netns(struct probe *p)
 {
 	const struct liveness_query *q = p->query;
-	AUTO_FD int fd = netns_open(q->netns, NULL);
+	AUTO_FD int fd = netns_open(q->netns_path, NULL);
 	struct stat st;
 	int r;
 
 	if (fd < 0 && !netns_is_gone(fd))
 		return report_netns_error(p, fd);
 	if (fd < 0) {
-		set_liveness_reason(p, "its namespace %s is gone", q->netns);
+		set_liveness_reason(p, "its namespace %s is gone", q->netns_path);
 		return LIVENESS_NETNS_GONE;
 	}
 	if (q->has_old_boot_id)
@@ -266,7 +268,7 @@ static enum liveness_netns check_liveness_by_netns(struct probe *p)
 	if (q->may_use_host_netns)
 		return LIVENESS_NETNS_SAME;
 	set_liveness_reason(p, "its namespace path %s now refers to the host's namespace",
-			    q->netns);
+			    q->netns_path);
 
 	return LIVENESS_NETNS_OTHER;
 }
@@ -277,13 +279,14 @@ static enum liveness_netns check_liveness_by_netns(struct probe *p)
  */
 static enum liveness_netns check_liveness_by_netns_path(struct probe *p)
 {
-	if (access(p->query->netns, F_OK) < 0 && errno != EACCES) {
-		set_liveness_reason(p, "its namespace %s is gone", p->query->netns);
+	if (access(p->query->netns_path, F_OK) < 0 && errno != EACCES) {
+		set_liveness_reason(p, "its namespace %s is gone", p->query->netns_path);
 		return LIVENESS_NETNS_GONE;
 	}
 	set_liveness_reason(p, "no ADD is recorded for it");
 
-	return attach_record_exists(p->query->tag) ? LIVENESS_NETNS_SAME : LIVENESS_NETNS_UNPROVEN;
+	return attach_record_exists(p->query->owner_tag) ? LIVENESS_NETNS_SAME
+							 : LIVENESS_NETNS_UNPROVEN;
 }
 
 /* ---- all other namespaces ------------------------------------------------------------------ */
@@ -311,7 +314,7 @@ static bool is_another_attachment(const struct probe *p, const struct link *link
 	const struct liveness_query *q = p->query;
 
 	return has_any_owner_tag(link) &&
-	       (q->tag ||
+	       (q->owner_tag ||
 		(q->container_id && !tag_may_match_container(link->alias, q->container_id)));
 }
 
@@ -338,7 +341,7 @@ static int link_may_be_attachment(struct probe *p, struct nl *container_nl, int 
 static int find_attachment_by_address(struct probe *p, struct nl *container_nl)
 {
 	AUTO(addr_list_clear) struct addr_list all = { 0 };
-	struct liveness_scan *scan = p->query->scan;
+	struct liveness_scan *scan = p->query->shared_netns_scan;
 	int r = addr_list_all(container_nl, 0, &all, NULL);
 
 	for (size_t i = 0; r >= 0 && i < all.count; i++) {
@@ -367,14 +370,14 @@ static int find_attachment_in_netns(int fd, const char *, void *data, struct err
 	const struct liveness_query *q = p->query;
 	int r;
 
-	if (p->verdict.has_interface ||
+	if (p->verdict.has_tagged_interface ||
 	    (q->skipped_netns_fd > 0 && netns_same(fd, q->skipped_netns_fd)))
 		return 0;
 	r = netns_nl_open(fd, NETLINK_ROUTE, &container_nl, NULL);
-	if (r == 0 && q->tag && !q->scan)
+	if (r == 0 && q->owner_tag && !q->shared_netns_scan)
 		r = link_list_all(container_nl, &all, NULL);
 	for (size_t i = 0; i < all.count; i++)
-		p->verdict.has_interface |= has_own_owner_tag(p, &all.list[i]);
+		p->verdict.has_tagged_interface |= has_own_owner_tag(p, &all.list[i]);
 
 	if (r == 0 && q->ip)
 		return find_attachment_by_address(p, container_nl);
@@ -395,7 +398,7 @@ static int visit_all_netns(struct probe *p)
 
 static int find_attachment_in_any_netns(struct probe *p)
 {
-	struct liveness_scan *scan = p->query->scan;
+	struct liveness_scan *scan = p->query->shared_netns_scan;
 
 	if (!scan)
 		return visit_all_netns(p);
@@ -452,44 +455,45 @@ static enum liveness_state decide_liveness(struct probe *p)
 	struct liveness *verdict = &p->verdict;
 	int r = 0;
 
-	if (q->scan && q->scan->has_tagged_link) {
-		verdict->has_interface = true;
+	if (q->shared_netns_scan && q->shared_netns_scan->has_tagged_link) {
+		verdict->has_tagged_interface = true;
 		return return_liveness_with_reason(p, LIVENESS_ALIVE, "its interface exists");
 	}
-	if (q->tag && !is_attachment_tag(q->tag, p->owner.host_ifname))
+	if (q->owner_tag && !is_attachment_tag(q->owner_tag, p->owner.host_ifname))
 		return return_liveness_with_reason(p, LIVENESS_UNKNOWN,
 						   "its owner tag names no container");
-	if (q->tag)
-		memcpy(p->owner.tag, q->tag, OWNER_KEY_LEN);
-	if (q->tag && !q->scan && find_host_veth(p) < 0)
+	if (q->owner_tag)
+		memcpy(p->owner.tag, q->owner_tag, OWNER_KEY_LEN);
+	if (q->owner_tag && !q->shared_netns_scan && find_host_veth(p) < 0)
 		return return_liveness_with_reason(p, LIVENESS_UNKNOWN,
 						   "the host's interfaces cannot be read");
-	if (q->tag && q->netns) {
+	if (q->owner_tag && q->netns_path) {
 		if (q->scope == LIVENESS_HOST_ONLY)
 			verdict->netns_state = check_liveness_by_netns_path(p);
 		else
 			verdict->netns_state = check_liveness_by_netns(p);
 	}
 	if (verdict->netns_state == LIVENESS_NETNS_SAME) {
-		set_liveness_reason(p, "its namespace %s exists", q->netns);
+		set_liveness_reason(p, "its namespace %s exists", q->netns_path);
 		return LIVENESS_ALIVE;
 	}
 	/* An unprivileged user cannot scan namespaces, but can see the host-side veth. */
-	if (q->scan && q->netns && verdict->netns_state == LIVENESS_NETNS_UNPROVEN &&
-	    find_host_veth(p) == 0 && verdict->has_interface)
+	if (q->shared_netns_scan && q->netns_path &&
+	    verdict->netns_state == LIVENESS_NETNS_UNPROVEN && find_host_veth(p) == 0 &&
+	    verdict->has_tagged_interface)
 		return return_liveness_with_reason(p, LIVENESS_ALIVE, "its interface exists");
-	if (!verdict->has_interface && q->scope == LIVENESS_ALL_NETNS)
+	if (!verdict->has_tagged_interface && q->scope == LIVENESS_ALL_NETNS)
 		r = find_attachment_in_any_netns(p);
 
 	/* If there is a path, keep the reason why it is not the attachment's namespace. */
-	if (verdict->has_interface && q->netns)
+	if (verdict->has_tagged_interface && q->netns_path)
 		return LIVENESS_ALIVE;
-	if (verdict->has_interface)
+	if (verdict->has_tagged_interface)
 		return return_liveness_with_reason(p, LIVENESS_ALIVE, "its interface exists");
-	if (q->netns && verdict->netns_state == LIVENESS_NETNS_UNPROVEN)
+	if (q->netns_path && verdict->netns_state == LIVENESS_NETNS_UNPROVEN)
 		return LIVENESS_UNKNOWN;
 	if (q->has_old_boot_id) {
-		if (q->netns)
+		if (q->netns_path)
 			return LIVENESS_DEAD;
 		return return_liveness_with_reason(p, LIVENESS_DEAD, EARLIER_BOOT);
 	}
@@ -499,12 +503,12 @@ static enum liveness_state decide_liveness(struct probe *p)
 		return return_liveness_with_reason(p, LIVENESS_UNKNOWN,
 						   "not all namespaces can be searched");
 	/* If the result shows one of our veth pairs, an interface without a tag is not its own. */
-	if (p->has_address && !(q->result && attach_record_find_host_mac(q->tag, q->result)))
+	if (p->has_address && !(q->result && attach_record_find_host_mac(q->owner_tag, q->result)))
 		return return_liveness_with_reason(
 			p, LIVENESS_UNKNOWN,
 			"an interface created by a third-party plugin has its address");
 
-	if (q->netns)
+	if (q->netns_path)
 		return LIVENESS_DEAD;
 	return return_liveness_with_reason(
 		p, LIVENESS_DEAD, "no result is cached for it, and no interface has its owner tag");
@@ -524,11 +528,11 @@ enum liveness_state liveness_check(const struct liveness_query *q, struct livene
 void liveness_remove_dead_record(const char *key, enum liveness_scope scope)
 {
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
-	struct liveness_query q = { .scope = scope, .tag = key, .may_use_host_netns = true };
+	struct liveness_query q = { .scope = scope, .owner_tag = key, .may_use_host_netns = true };
 
 	if (!attach_record_read(key, &record))
 		return;
-	q.netns = record.netns;
+	q.netns_path = record.netns;
 	if (liveness_check(&q, NULL) == LIVENESS_DEAD)
 		attach_record_remove(key);
 }

@@ -50,18 +50,18 @@ void liveness_scan_clear(struct liveness_scan *scan);
 /* What the caller knows; all borrowed, and NULL or false if it is not known. */
 struct liveness_query {
 	enum liveness_scope scope;
-	const char *tag;	  /* the attachment's tag */
-	const char *container_id; /* instead of @tag, for rules of iptables */
+	const char *owner_tag;	  /* the attachment's tag */
+	const char *container_id; /* instead of @owner_tag, for rules of iptables */
 	const struct ip_addr *ip; /* one of its addresses: third-party plugins set no tags */
 	int skipped_netns_fd; /* a starting container's, which is not searched; 0 or less: none */
-	struct liveness_scan *scan;
+	struct liveness_scan *shared_netns_scan;
 
 	/* From a cached result, or from the request of a REPAIR. */
-	const char *netns;  /* path */
-	const char *ifname; /* in that namespace */
+	const char *netns_path;	      /* path */
+	const char *container_ifname; /* in that namespace */
 	const struct cni_result *result;
 	const struct netns_identity *netns_identity;
-	bool is_rebuilt_result; /* its runtime does not know of this result, so DEL does not remove it */
+	bool is_result_unknown_to_runtime; /* its runtime does not know of this result, so DEL does not remove it */
 	bool may_use_host_netns; /* the container may use the host's own namespace */
 	bool has_old_boot_id;	 /* by a boot ID */
 	bool predates_boot_time; /* by the wall clock, which may have changed: weakest evidence */
@@ -80,8 +80,8 @@ enum liveness_netns {
 struct liveness {
 	enum liveness_state state;
 	enum liveness_netns netns_state;
-	bool has_interface; /* one with its tag exists */
-	char reason[256];   /* for people: "its namespace /run/netns/web is gone" */
+	bool has_tagged_interface; /* one with its tag exists */
+	char reason[256];	   /* for people: "its namespace /run/netns/web is gone" */
 };
 
 /* Changes nothing.  @ret: the details, may be NULL. */

@@ -71,7 +71,8 @@ int attachment_open_netlink(const struct cni_request *rq, struct nl **host_nl,
 	r = link_get(*container_nl, rq->ifname, &link, e);
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
-	(void)err_cni(e, CNI_E_ENV, "CNI_IFNAME: %s exists already in %s", rq->ifname, rq->netns);
+	(void)err_cni(e, CNI_E_ENV, "CNI_IFNAME: %s exists already in %s", rq->ifname,
+		      rq->netns_path);
 
 	return -EEXIST;
 }
@@ -91,10 +92,10 @@ int attachment_open_nft(const struct cni_request *rq, struct nl **own, struct nl
 {
 	int r = 0;
 
-	if (!rq->nft)
+	if (!rq->callers_nft)
 		r = nl_open(NETLINK_NETFILTER, own, e);
 	if (r == 0)
-		*ret = rq->nft ? rq->nft : *own;
+		*ret = rq->callers_nft ? rq->callers_nft : *own;
 
 	return r;
 }
@@ -229,5 +230,5 @@ bool attachment_is_kubernetes_pod(const struct cni_request *rq)
 	 * a pod that is named like its namespace, but Podman mounts its network namespaces.
 	 */
 	return !name || strcmp(name, namespace) != 0 || strstr(rq->args, "K8S_POD_UID=") ||
-	       fnmatch("/proc/[0-9]*/ns/net", rq->netns, FNM_PATHNAME) == 0;
+	       fnmatch("/proc/[0-9]*/ns/net", rq->netns_path, FNM_PATHNAME) == 0;
 }

@@ -19,19 +19,20 @@ static bool is_transient_daemon_error(int r)
 }
 
 /* If the file cannot be created (read-only /run), STATUS fails during the next restart. */
-void daemon_status_mark_answered(const char *socket)
+void daemon_status_mark_answered(const char *daemon_socket_path)
 {
-	AUTO_FREE char *file = xasprintf("%s.answered", socket);
+	AUTO_FREE char *file = xasprintf("%s.answered", daemon_socket_path);
 
 	(void)mknod(file, S_IFREG | 0644, 0);
 }
 
-int daemon_status_result(const char *socket, int r, const struct err *why, struct err *e)
+int daemon_status_result(const char *daemon_socket_path, int r, const struct err *why,
+			 struct err *e)
 {
-	AUTO_FREE char *file = xasprintf("%s.answered", socket);
+	AUTO_FREE char *file = xasprintf("%s.answered", daemon_socket_path);
 
 	if (r >= 0) {
-		daemon_status_mark_answered(socket);
+		daemon_status_mark_answered(daemon_socket_path);
 		return 0;
 	}
 	if (is_transient_daemon_error(r) && access(file, F_OK) == 0)

@@ -322,8 +322,8 @@ int exec_delegate(const struct cni_request *rq, const char *path, const char *na
 		.name = name,
 		.command = command,
 		.container_id = rq->container_id,
-		.netns = rq->netns,
-		.ifname = rq->orig_ifname ?: rq->ifname,
+		.netns = rq->netns_path,
+		.ifname = rq->ifname_at_add ?: rq->ifname,
 		.args = rq->args,
 		.cni_path = rq->cni_path,
 		.env = plugin_env_get(),
@@ -331,7 +331,7 @@ int exec_delegate(const struct cni_request *rq, const char *path, const char *na
 		.config_len = rq->conf_len,
 	};
 
-	exec.env.caller_holds_lock = true;
+	exec.env.caller_locked_attachment = true;
 	exec.env.strict_check = cni_check_is_strict(rq);
 
 	return exec_plugin(&exec, ret, ret_len, e);

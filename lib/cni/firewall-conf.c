@@ -32,15 +32,15 @@ struct firewall_conf firewall_conf_parse(const json_t *firewall)
 	const json_t *hairpin = json_object_get(firewall, "hairpin");
 	const json_t *fastpath = json_object_get(firewall, "fastpath");
 	struct firewall_conf c = {
-		.exists = firewall != NULL,
+		.has_firewall_config = firewall != NULL,
 		.block_routed_except = json_object_get(firewall, "blockRoutedExcept"),
 		.is_audit = has_word(firewall, "allowMode", "audit"),
-		.binds_dns_to_tunnel = json_is_true(json_object_get(firewall, "bindDNS")),
+		.binds_dns_to_egress_ifaces = json_is_true(json_object_get(firewall, "bindDNS")),
 		.is_internal = json_is_true(internal),
-		.has_internal_false = json_is_false(internal),
+		.is_explicitly_not_internal = json_is_false(internal),
 		.strict_isolation = json_is_true(json_object_get(firewall, "strict")),
 		.has_hairpin_key = hairpin != NULL,
-		.opens_unpublished = has_word(firewall, "unpublished", "open"),
+		.opens_unpublished_ports = has_word(firewall, "unpublished", "open"),
 		.wants_fastpath = fastpath && !json_is_false(fastpath),
 		.forces_fastpath = fastpath && !json_is_boolean(fastpath),
 		.uses_iptables = has_word(firewall, "backend", "iptables"),
@@ -57,9 +57,9 @@ struct firewall_conf firewall_conf_parse(const json_t *firewall)
 	if (c.isolation == FIREWALL_ISOLATED)
 		c.icc_except = json_object_get(firewall, "iccExcept");
 	c.blocks_hairpin = c.isolation == FIREWALL_ISOLATED && !json_is_true(hairpin);
-	c.closes_unpublished = c.isolation == FIREWALL_OPEN
-				       ? has_word(firewall, "unpublished", "closed")
-				       : !c.opens_unpublished;
+	c.closes_unpublished_ports = c.isolation == FIREWALL_OPEN
+					     ? has_word(firewall, "unpublished", "closed")
+					     : !c.opens_unpublished_ports;
 
 	return c;
 }

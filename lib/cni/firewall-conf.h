@@ -42,24 +42,24 @@ enum firewall_isolation {
 };
 
 struct firewall_conf {
-	bool exists; /* the config has a firewall; otherwise all members are 0 */
+	bool has_firewall_config; /* the config has a firewall; otherwise all members are 0 */
 	struct firewall_list egress, ingress;
 	const json_t *block_routed_except; /* "blockRoutedExcept", borrowed; NULL without the key */
 	bool has_allow_list;		   /* in either direction */
 	bool is_audit;			   /* "allowMode", even without a list */
-	bool binds_dns_to_tunnel; /* "bindDNS", which takes effect only with a list of devices */
+	bool binds_dns_to_egress_ifaces; /* "bindDNS", which takes effect only with a list of devices */
 	bool is_internal;
-	bool has_internal_false; /* "internal" is false, not just absent */
+	bool is_explicitly_not_internal; /* "internal" is false, not just absent */
 	enum firewall_isolation isolation;
 	/* The addresses that are exempt from FIREWALL_ISOLATED, or NULL. */
 	const json_t *icc_except;
 	bool strict_isolation;
-	bool has_hairpin_key;	 /* of any type */
-	bool blocks_hairpin;	 /* containers cannot reach each other's published ports */
-	bool closes_unpublished; /* to other hosts, by the key or by default */
-	bool opens_unpublished;	 /* by the key */
-	bool wants_fastpath;	 /* "fastpath" is anything but false */
-	bool forces_fastpath;	 /* and not true either, as "force" */
+	bool has_hairpin_key;	       /* of any type */
+	bool blocks_hairpin;	       /* containers cannot reach each other's published ports */
+	bool closes_unpublished_ports; /* to other hosts, by the key or by default */
+	bool opens_unpublished_ports;  /* by the key */
+	bool wants_fastpath;	       /* "fastpath" is anything but false */
+	bool forces_fastpath;	       /* and not true either, as "force" */
 	bool uses_iptables;
 	const char *firewalld_zone; /* "" without the key */
 };

@@ -10,11 +10,11 @@
 static bool is_running(const struct attach_record *record)
 {
 	/* Without a veth pair, only our tag on an interface shows a namespace that has no path. */
-	const bool needs_search = !*record->host_mac && !record->is_chained;
+	const bool needs_search = !*record->host_veth_mac && !record->is_by_chained_plugin;
 	const struct liveness_query q = {
 		.scope = needs_search ? LIVENESS_ALL_NETNS : LIVENESS_ONE_NETNS,
-		.tag = record->key,
-		.netns = record->netns,
+		.owner_tag = record->owner_key,
+		.netns_path = record->netns,
 	};
 	struct liveness answer;
 
@@ -33,8 +33,9 @@ json_t *gc_complete_valid_list(const struct cni_request *rq)
 	AUTO(attach_record_keys_clear) struct attach_record_keys keys = { 0 };
 	AUTO_JSON json_t *list = json_array();
 
-	for (size_t i = 0; i < rq->n_gc_valid; i++)
-		append_attachment(list, rq->gc_valid[i].container_id, rq->gc_valid[i].ifname);
+	for (size_t i = 0; i < rq->n_valid_attachments; i++)
+		append_attachment(list, rq->valid_attachments[i].container_id,
+				  rq->valid_attachments[i].ifname);
 	attach_record_list(rq->network, &keys);
 	for (size_t i = 0; i < keys.count; i++) {
 		AUTO(attach_record_clear) struct attach_record record = { 0 };
@@ -45,5 +46,5 @@ json_t *gc_complete_valid_list(const struct cni_request *rq)
 			append_attachment(list, record.container_id, record.ifname);
 	}
 
-	return json_array_size(list) > rq->n_gc_valid ? MOVE_PTR(list) : NULL;
+	return json_array_size(list) > rq->n_valid_attachments ? MOVE_PTR(list) : NULL;
 }

@@ -51,8 +51,8 @@ bool gc_is_garbage_id(const struct gc *gc, const char *network, const char *cont
 {
 	if (strcmp(network, gc->network) != 0)
 		return false;
-	if (gc->only_container)
-		return strcmp(container_id, gc->only_container) == 0;
+	if (gc->only_garbage_container_id)
+		return strcmp(container_id, gc->only_garbage_container_id) == 0;
 	for (size_t i = 0; i < gc->n_valid; i++)
 		if (strcmp(gc->valid_attachments[i].container_id, container_id) == 0)
 			return false;

@@ -55,7 +55,8 @@ static void find_config_of_bridge(const char *dir, struct leftover_bridge *b)
 		json_array_foreach(json_object_get(conf, "plugins"), i, plugin)
 			uses = uses || plugin_uses_bridge(plugin, b->name);
 		if (uses)
-			snprintf(b->conflist, sizeof(b->conflist), "%s", file->d_name);
+			snprintf(b->config_file_name, sizeof(b->config_file_name), "%s",
+				 file->d_name);
 	}
 }
 
@@ -88,7 +89,7 @@ static bool find_overlapping_bridge(struct nl *nl, const char *name, const json_
 	for (size_t i = 0; i < all.count; i++) {
 		if (!overlaps_network(&all.list[i].net, network))
 			continue;
-		*ret = (struct leftover_bridge){ .has_ports = ports > 0 };
+		*ret = (struct leftover_bridge){ .has_bridge_ports = ports > 0 };
 		snprintf(ret->name, sizeof(ret->name), "%s", name);
 		(void)ip_net_str(&all.list[i].net, ret->address);
 		return true;

@@ -32,9 +32,9 @@ static inline const char *kubernetes_node_advise_netd_upgrade(void)
 /* A bridge of an earlier pod network. */
 struct leftover_bridge {
 	char name[IFNAMSIZ];
-	char address[IP_NET_STRLEN]; /* the one that overlaps the pods' network */
-	char conflist[NAME_MAX + 1]; /* a config file that names it; "": none */
-	bool has_ports;
+	char address[IP_NET_STRLEN];	     /* the one that overlaps the pods' network */
+	char config_file_name[NAME_MAX + 1]; /* a config file that names it; "": none */
+	bool has_bridge_ports;
 };
 
 /**

@@ -28,10 +28,10 @@
 
 struct netd {
 	int fd;
-	json_int_t id; /* of the last request */
+	json_int_t last_request_id; /* of the last request */
 	struct sockaddr_un addr;
-	const char *server; /* for errors */
-	char *line;	    /* the partial response read so far */
+	const char *server_name; /* for errors */
+	char *line;		 /* the partial response read so far */
 	size_t len, capacity;
 };
 
@@ -48,11 +48,11 @@ const char *netd_socket(const char *path)
 int netd_connect(const char *path, struct netd **ret, struct err *e)
 {
 	AUTO(netd_closep) struct netd *n = xcalloc(1, sizeof(*n));
-	int sys;
+	int errnum;
 
 	n->addr.sun_family = AF_UNIX;
 	n->fd = -1;
-	n->server = "netd";
+	n->server_name = "netd";
 	path = netd_socket(path);
 	if (snprintf(n->addr.sun_path, sizeof(n->addr.sun_path), "%s", path) >=
 	    (int)sizeof(n->addr.sun_path))
@@ -63,17 +63,17 @@ int netd_connect(const char *path, struct netd **ret, struct err *e)
 	if (connect(n->fd, (struct sockaddr *)&n->addr, sizeof(n->addr)) < 0) {
 		const char *advice = "start it: systemctl start heddle-netd";
 
-		sys = errno;
-		if (sys == EACCES)
+		errnum = errno;
+		if (errnum == EACCES)
 			advice = "only root and members of the group heddle "
 				 "(control-group in netd.conf) have access";
 		else if (kubernetes_node_has_daemonset())
 			advice = "heddle's pod has to run on this node";
 		(void)err_cni(e, CNI_E_AGAIN, PHRASE_NETD_UNREACHABLE "%s: %s; %s", path,
-			      strerror(sys), advice);
+			      strerror(errnum), advice);
 		if (e)
-			e->errnum = sys;
-		return -sys;
+			e->errnum = errnum;
+		return -errnum;
 	}
 	*ret = MOVE_PTR(n);
 
@@ -109,7 +109,7 @@ void netd_closep(struct netd **n)
 
 void netd_set_server_name(struct netd *n, const char *name)
 {
-	n->server = name;
+	n->server_name = name;
 }
 
 const char *netd_connected_path(const struct netd *n)
@@ -119,16 +119,16 @@ const char *netd_connected_path(const struct netd *n)
 
 /* ---- line-based I/O -------------------------------------------------------- */
 
-static int report_netd_connection_lost(const struct netd *n, int sys, struct err *e)
+static int report_netd_connection_lost(const struct netd *n, int errnum, struct err *e)
 {
-	(void)err_cni(e, CNI_E_AGAIN, "%s" PHRASE_SERVER_AT "%s: %s", n->server,
+	(void)err_cni(e, CNI_E_AGAIN, "%s" PHRASE_SERVER_AT "%s: %s", n->server_name,
 		      netd_connected_path(n),
-		      sys == ETIMEDOUT ? "timed out waiting for a response"
-				       : PHRASE_CONNECTION_CLOSED);
+		      errnum == ETIMEDOUT ? "timed out waiting for a response"
+					  : PHRASE_CONNECTION_CLOSED);
 	if (e)
-		e->errnum = sys;
+		e->errnum = errnum;
 
-	return -sys;
+	return -errnum;
 }
 
 /* Return: 0, or -ETIMEDOUT. */
@@ -166,7 +166,7 @@ static int read_netd_response(struct netd *n, int64_t deadline, json_t **ret, st
 			if (capacity > RESPONSE_MAX)
 				return err_msg(e, EFBIG,
 					       "%s at %s sent a response larger than %u MiB",
-					       n->server, netd_connected_path(n),
+					       n->server_name, netd_connected_path(n),
 					       RESPONSE_MAX >> 20);
 			n->line = xreallocarray(n->line, capacity, 1);
 			n->capacity = capacity;
@@ -184,7 +184,7 @@ static int read_netd_response(struct netd *n, int64_t deadline, json_t **ret, st
 	memmove(n->line, end + 1, n->len);
 
 	if (r < 0)
-		return err_wrap(e, -EPROTO, "response from %s at %s", n->server,
+		return err_wrap(e, -EPROTO, "response from %s at %s", n->server_name,
 				netd_connected_path(n));
 	return 0;
 }
@@ -196,9 +196,9 @@ int netd_send_request(struct netd *n, const char *method, const json_t *params, 
 {
 	const int64_t deadline = clock_ms() + timeout_ms;
 	/* jansson modifies reference counts, so const must be cast away. */
-	AUTO_JSON json_t *request = json_pack("{s:I, s:s, s:O*}", "id", (json_int_t)++n->id,
-					      "method", method, "params",
-					      (json_t *)(uintptr_t)params);
+	AUTO_JSON json_t *request = json_pack("{s:I, s:s, s:O*}", "id",
+					      (json_int_t)++n->last_request_id, "method", method,
+					      "params", (json_t *)(uintptr_t)params);
 	AUTO_FREE char *line = json_dumps(request, JSON_COMPACT);
 	size_t len = strlen(line) + 1, done = 0;
 
@@ -235,7 +235,7 @@ int netd_receive_response(struct netd *n, int timeout_ms, json_t **ret, struct e
 		 * A response without an id is a connection-level error, so it applies to this call.
 		 */
 		id = json_object_get(response, "id");
-		if (json_is_integer(id) && json_integer_value(id) != n->id)
+		if (json_is_integer(id) && json_integer_value(id) != n->last_request_id)
 			continue;
 		result = json_object_get(response, "result");
 		if (result) {
@@ -247,7 +247,7 @@ int netd_receive_response(struct netd *n, int timeout_ms, json_t **ret, struct e
 		if (r == -EPROTO)
 			return err_msg(e, EPROTO,
 				       "%s at %s answered with neither a result nor an error",
-				       n->server, netd_connected_path(n));
+				       n->server_name, netd_connected_path(n));
 		return r;
 	}
 }

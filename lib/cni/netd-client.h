@@ -95,11 +95,11 @@ int netd_call_idempotent(const char *path, const char *method, const json_t *par
  */
 
 /* For an ADD that the daemon has served.  Nomad calls STATUS before DEL, but not before its first ADD. */
-void daemon_status_mark_answered(const char *socket);
+void daemon_status_mark_answered(const char *daemon_socket_path);
 
 /**
  * daemon_status_result() - derive the result of CNI STATUS from a query to a daemon
- * @socket: path of the daemon's socket
+ * @daemon_socket_path: path of the daemon's socket
  * @r: 0 if the daemon reported that it is ready; otherwise the query's negative errno
  * @why: the error for @r
  *
@@ -108,6 +108,7 @@ void daemon_status_mark_answered(const char *socket);
  * Return: 0, also for a transient error if the daemon has responded since boot; otherwise @r, with
  * @why copied to @e.  A missing code or CNI_E_AGAIN becomes CNI_E_UNAVAILABLE.
  */
-int daemon_status_result(const char *socket, int r, const struct err *why, struct err *e);
+int daemon_status_result(const char *daemon_socket_path, int r, const struct err *why,
+			 struct err *e);
 
 #endif

@@ -79,13 +79,14 @@ int netd_join_read_token(char *arg, char ret[NETD_JOIN_TOKEN_SIZE], struct err *
 }
 
 /* A join over TCP can succeed even though UDP is blocked. */
-static int wait_for_peer_path(const char *socket, struct err *e)
+static int wait_for_peer_path(const char *netd_socket_path, struct err *e)
 {
 	const int64_t deadline_ms = clock_ms() + WAIT_MS;
 
 	for (;;) {
 		AUTO_JSON json_t *paths = NULL;
-		int r = netd_call_idempotent(socket, "path.list", NULL, CALL_MS, &paths, e);
+		int r = netd_call_idempotent(netd_socket_path, "path.list", NULL, CALL_MS, &paths,
+					     e);
 
 		if (r < 0 || !json_object_get(paths, "alone"))
 			return r;
@@ -97,13 +98,13 @@ static int wait_for_peer_path(const char *socket, struct err *e)
 }
 
 /* netd writes a network's conflist before it answers the next request. */
-static int wait_for_definitions(const char *socket, struct err *e)
+static int wait_for_definitions(const char *netd_socket_path, struct err *e)
 {
 	const int64_t deadline_ms = clock_ms() + WAIT_MS;
 
 	for (;;) {
 		AUTO_JSON json_t *status = NULL;
-		int r = netd_call_idempotent(socket, "status", NULL, CALL_MS, &status, e);
+		int r = netd_call_idempotent(netd_socket_path, "status", NULL, CALL_MS, &status, e);
 
 		/* A netd before 2.1.0 does not report it. */
 		if (r < 0 ||
@@ -122,7 +123,7 @@ static int wait_for_definitions(const char *socket, struct err *e)
 }
 
 /* Wait until netd has probed the members.  Return: 1 with a dead path's cause in @e, or 0. */
-static int warn_of_path_fault(const char *socket, struct err *e)
+static int warn_of_path_fault(const char *netd_socket_path, struct err *e)
 {
 	const int64_t deadline_ms = clock_ms() + PATH_MS;
 	AUTO_JSON json_t *list = NULL;
@@ -133,12 +134,13 @@ static int warn_of_path_fault(const char *socket, struct err *e)
 		AUTO_JSON json_t *check = NULL;
 
 		/* An earlier netd has no such method. */
-		(void)netd_call_idempotent(socket, "path.check", NULL, CALL_MS, &check, NULL);
+		(void)netd_call_idempotent(netd_socket_path, "path.check", NULL, CALL_MS, &check,
+					   NULL);
 		if (!json_is_true(json_object_get(check, "pending")))
 			break;
 		nanosleep(&poll_interval, NULL);
 	}
-	(void)netd_call_idempotent(socket, "node.list", NULL, CALL_MS, &list, NULL);
+	(void)netd_call_idempotent(netd_socket_path, "node.list", NULL, CALL_MS, &list, NULL);
 	json_array_foreach(json_object_get(list, "nodes"), i, node) {
 		if (!json_object_get(node, "fault"))
 			continue;
@@ -149,8 +151,8 @@ static int warn_of_path_fault(const char *socket, struct err *e)
 	return 0;
 }
 
-int netd_join_cluster(const char *socket, const char *token, json_t *addresses, const char *name,
-		      struct err *e)
+int netd_join_cluster(const char *netd_socket_path, const char *token, json_t *addresses,
+		      const char *name, struct err *e)
 {
 	AUTO_JSON json_t *params = json_pack("{s:s, s:O}", "token", token, "addresses", addresses);
 	AUTO(netd_closep) struct netd *netd = NULL;
@@ -160,30 +162,30 @@ int netd_join_cluster(const char *socket, const char *token, json_t *addresses, 
 		return err_msg(e, EINVAL, "join: the token is not UTF-8: copy it again");
 	if (name && json_object_set_new(params, "name", json_string(name)) < 0)
 		return err_msg(e, EINVAL, "join: the name is not UTF-8");
-	r = netd_connect(socket, &netd, e);
+	r = netd_connect(netd_socket_path, &netd, e);
 	if (r < 0)
 		return r;
 	r = netd_call(netd, "cluster.join", params, CALL_MS, NULL, e);
 	if (r < 0)
 		return r;
-	r = wait_for_peer_path(socket, e);
+	r = wait_for_peer_path(netd_socket_path, e);
 	if (r < 0)
 		return r;
-	r = wait_for_definitions(socket, e);
+	r = wait_for_definitions(netd_socket_path, e);
 	if (r < 0)
 		return r;
 
-	return warn_of_path_fault(socket, e) ?: r;
+	return warn_of_path_fault(netd_socket_path, e) ?: r;
 }
 
-char *netd_join_get_key_advice(const char *socket)
+char *netd_join_get_key_advice(const char *netd_socket_path)
 {
 	const char *holder = NULL, *self = NULL;
 	AUTO_JSON json_t *list = NULL;
 	size_t i, holders = 0;
 	const json_t *node;
 
-	if (netd_call_idempotent(socket, "node.list", NULL, CALL_MS, &list, NULL) < 0)
+	if (netd_call_idempotent(netd_socket_path, "node.list", NULL, CALL_MS, &list, NULL) < 0)
 		return NULL;
 	json_array_foreach(json_object_get(list, "nodes"), i, node) {
 		if (json_is_true(json_object_get(node, "self")))

@@ -18,7 +18,7 @@ int netd_join_read_token(char *arg, char ret[NETD_JOIN_TOKEN_SIZE], struct err *
 
 /**
  * netd_join_cluster() - make a running netd join, and wait until the node can be used
- * @socket:	as for netd_connect()
+ * @netd_socket_path:	as for netd_connect()
  * @addresses:	of members, as "ADDRESS" or "ADDRESS:PORT"; borrowed
  * @name:	for this node; NULL: the one that netd is configured with
  *
@@ -28,13 +28,13 @@ int netd_join_read_token(char *arg, char ret[NETD_JOIN_TOKEN_SIZE], struct err *
  * the networks have not arrived, with a warning in @e;
  * -EAGAIN if it has no path, with the ports to open in @e; errnos of netd_call().
  */
-int netd_join_cluster(const char *socket, const char *token, json_t *addresses, const char *name,
-		      struct err *e);
+int netd_join_cluster(const char *netd_socket_path, const char *token, json_t *addresses,
+		      const char *name, struct err *e);
 
 /*
  * If only one node holds the cluster key, which would be lost with its disk, return advice on
  * copying it to this node, owned by the caller.  Otherwise return NULL.
  */
-char *netd_join_get_key_advice(const char *socket);
+char *netd_join_get_key_advice(const char *netd_socket_path);
 
 #endif

@@ -16,16 +16,16 @@ static const struct plugin_variable {
 	bool is_string; /* otherwise a flag */
 } variables[] = {
 	{ "HEDDLE_STRICT_CHECK", offsetof(struct plugin_env, strict_check), false },
-	{ "HEDDLE_HAS_TURN", offsetof(struct plugin_env, caller_holds_lock), false },
-	{ "HEDDLE_WAS_RECORDED", offsetof(struct plugin_env, caller_saw_record), false },
+	{ "HEDDLE_HAS_TURN", offsetof(struct plugin_env, caller_locked_attachment), false },
+	{ "HEDDLE_WAS_RECORDED", offsetof(struct plugin_env, caller_saw_attach_record), false },
 	{ "HEDDLE_KEEP_INSIDE", offsetof(struct plugin_env, skips_container_side), false },
 	{ "HEDDLE_KEEP_IPV6_OFF", offsetof(struct plugin_env, keep_ipv6_off), false },
 	{ "HEDDLE_NO_DEFAULT_ROUTE", offsetof(struct plugin_env, skips_default_route), false },
-	{ "HEDDLE_BARE", offsetof(struct plugin_env, skips_ip_config), false },
+	{ "HEDDLE_BARE", offsetof(struct plugin_env, dockerd_configures_ips), false },
 	{ "HEDDLE_PORTS_ONLY", offsetof(struct plugin_env, repairs_only_ports), false },
-	{ "HEDDLE_PORTS_RESERVED", offsetof(struct plugin_env, ports_reserved), false },
-	{ "HEDDLE_BRIDGE_CHECKED", offsetof(struct plugin_env, bridge_checked), false },
-	{ "HEDDLE_INSIDE", offsetof(struct plugin_env, container_ifname), true },
+	{ "HEDDLE_PORTS_RESERVED", offsetof(struct plugin_env, ports_reserved_by_dockerd), false },
+	{ "HEDDLE_BRIDGE_CHECKED", offsetof(struct plugin_env, bridge_lists_just_checked), false },
+	{ "HEDDLE_INSIDE", offsetof(struct plugin_env, ifname_given_by_dockerd), true },
 	{ "HEDDLE_ENGINE_ID", offsetof(struct plugin_env, engine_container_id), true },
 	{ "HEDDLE_PRUNE", offsetof(struct plugin_env, parts_to_prune), true },
 };

@@ -24,13 +24,13 @@ struct plugin_env {
 	bool strict_check;
 
 	/* HEDDLE_HAS_TURN: the caller, a plugin or gc, already holds the attachment's lock. */
-	bool caller_holds_lock;
+	bool caller_locked_attachment;
 
 	/*
 	 * HEDDLE_WAS_RECORDED: the caller of REPAIR has seen the attachment's record.  If the record
 	 * is gone once the plugin has the lock, a DEL has run in between, however long ago.
 	 */
-	bool caller_saw_record;
+	bool caller_saw_attach_record;
 
 	/*
 	 * What CHECK and REPAIR leave to the container's owner (host/attachments/container-inside.h).
@@ -43,7 +43,7 @@ struct plugin_env {
 	bool skips_container_side, keep_ipv6_off, skips_default_route;
 
 	/* HEDDLE_BARE: ADD sets no addresses or routes on the interface, because dockerd does. */
-	bool skips_ip_config;
+	bool dockerd_configures_ips;
 
 	/* HEDDLE_PORTS_ONLY: REPAIR of an interface plugin runs only its built-in portmap. */
 	bool repairs_only_ports;
@@ -52,16 +52,16 @@ struct plugin_env {
 	 * HEDDLE_PORTS_RESERVED: the listeners on the published ports are dockerd's reservations.
 	 * Callers take it from the cached result's "reserved", by cache_entry_has_ports_reserved().
 	 */
-	bool ports_reserved;
+	bool ports_reserved_by_dockerd;
 
 	/*
 	 * HEDDLE_BRIDGE_CHECKED: the caller has just checked or repaired another attachment with the same
 	 * bridge and allow-lists, so the bridge's ports need not be listed again.
 	 */
-	bool bridge_checked;
+	bool bridge_lists_just_checked;
 
 	/* HEDDLE_INSIDE: the name that dockerd has given the interface.  CNI_IFNAME stays the key. */
-	const char *container_ifname;
+	const char *ifname_given_by_dockerd;
 
 	/* HEDDLE_ENGINE_ID: Docker's ID of the container.  CNI_CONTAINERID is the endpoint's. */
 	const char *engine_container_id;

@@ -19,11 +19,12 @@
 #define REGISTRY_DIR "pods"
 
 /* Open the registry directory; create it if @make is set.  Return: a descriptor or an errno. */
-static int open_pod_registry_dir(const char *socket, bool make, struct err *e)
+static int open_pod_registry_dir(const char *agent_socket_path, bool make, struct err *e)
 {
-	const char *slash = strrchr(socket, '/');
-	AUTO_FREE char *path =
-		xasprintf("%.*s" REGISTRY_DIR, slash ? (int)(slash - socket) + 1 : 0, socket);
+	const char *slash = strrchr(agent_socket_path, '/');
+	AUTO_FREE char *path = xasprintf("%.*s" REGISTRY_DIR,
+					 slash ? (int)(slash - agent_socket_path) + 1 : 0,
+					 agent_socket_path);
 	int fd;
 
 	if (make && mkdir(path, 0700) < 0 && errno != EEXIST)
@@ -35,10 +36,11 @@ static int open_pod_registry_dir(const char *socket, bool make, struct err *e)
 	return fd;
 }
 
-int pod_registry_write(const char *socket, const char *id, const json_t *pod, struct err *e)
+int pod_registry_write(const char *agent_socket_path, const char *id, const json_t *pod,
+		       struct err *e)
 {
 	AUTO_FREE char *temp = xasprintf(".%s", id);
-	AUTO_FD int dir = open_pod_registry_dir(socket, true, e);
+	AUTO_FD int dir = open_pod_registry_dir(agent_socket_path, true, e);
 	int r;
 
 	if (dir < 0)
@@ -58,9 +60,9 @@ static json_t *read_pod_registry_file(int dir, const char *id)
 	return fd < 0 ? NULL : json_loadfd(fd, 0, NULL);
 }
 
-int pod_registry_remove(const char *socket, const char *id, json_t **ret, struct err *e)
+int pod_registry_remove(const char *agent_socket_path, const char *id, json_t **ret, struct err *e)
 {
-	AUTO_FD int dir = open_pod_registry_dir(socket, false, e);
+	AUTO_FD int dir = open_pod_registry_dir(agent_socket_path, false, e);
 
 	*ret = NULL;
 	if (dir < 0)
@@ -72,10 +74,11 @@ int pod_registry_remove(const char *socket, const char *id, json_t **ret, struct
 	return err_sys(e, errno, "remove the file of pod interface %s", id);
 }
 
-int pod_registry_each(const char *socket, int (*fn)(const char *id, const json_t *pod, void *data),
-		      void *data, struct err *e)
+int pod_registry_each(const char *agent_socket_path,
+		      int (*fn)(const char *id, const json_t *pod, void *data), void *data,
+		      struct err *e)
 {
-	int dir = open_pod_registry_dir(socket, false, e), r = 0;
+	int dir = open_pod_registry_dir(agent_socket_path, false, e), r = 0;
 	const struct dirent *entry;
 	DIR *list;
 

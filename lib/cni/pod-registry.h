@@ -23,7 +23,8 @@ struct err;
  *
  * Return: 0 or a negative errno.
  */
-int pod_registry_write(const char *socket, const char *id, const json_t *pod, struct err *e);
+int pod_registry_write(const char *agent_socket_path, const char *id, const json_t *pod,
+		       struct err *e);
 
 /**
  * pod_registry_remove() - unregister a pod interface
@@ -31,7 +32,7 @@ int pod_registry_write(const char *socket, const char *id, const json_t *pod, st
  *
  * Return: 0 or a negative errno.
  */
-int pod_registry_remove(const char *socket, const char *id, json_t **ret, struct err *e);
+int pod_registry_remove(const char *agent_socket_path, const char *id, json_t **ret, struct err *e);
 
 /**
  * pod_registry_each() - iterate over the registered pod interfaces
@@ -40,8 +41,9 @@ int pod_registry_remove(const char *socket, const char *id, json_t **ret, struct
  * Files that are not valid JSON are skipped.  Return: 0, also if the directory is missing; or an
  * errno.
  */
-int pod_registry_each(const char *socket, int (*fn)(const char *id, const json_t *pod, void *data),
-		      void *data, struct err *e);
+int pod_registry_each(const char *agent_socket_path,
+		      int (*fn)(const char *id, const json_t *pod, void *data), void *data,
+		      struct err *e);
 
 /*
  * ---- the agent's socket, through which the policy plugin reports pods ------

@@ -54,12 +54,12 @@ static int has_foreign_interface(const struct cni_request *rq, bool is_recorded,
 	return is_recorded || owner_tag_to_ifname(link.alias, strlen(link.alias), name);
 }
 
-int repair_check_preconditions(const struct cni_request *rq, bool may_record, struct err *e)
+int repair_check_preconditions(const struct cni_request *rq, bool may_write_record, struct err *e)
 {
 	const struct liveness_query q = { .scope = LIVENESS_ONE_NETNS,
-					  .tag = rq->owner.tag,
-					  .netns = rq->netns,
-					  .ifname = rq->ifname,
+					  .owner_tag = rq->owner.tag,
+					  .netns_path = rq->netns_path,
+					  .container_ifname = rq->ifname,
 					  .result = rq->prev_result,
 					  .may_use_host_netns = true };
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
@@ -68,7 +68,7 @@ int repair_check_preconditions(const struct cni_request *rq, bool may_record, st
 	int r;
 
 	if (del_marker_exists(rq->owner.host_ifname) ||
-	    (plugin_env_get().caller_saw_record && !attach_record_exists(rq->owner.tag)))
+	    (plugin_env_get().caller_saw_attach_record && !attach_record_exists(rq->owner.tag)))
 		return err_cni(e, CNI_E_AGAIN, "%s is being detached", rq->container_id);
 	if (rq->netns_fd < 0)
 		return 0;
@@ -76,14 +76,14 @@ int repair_check_preconditions(const struct cni_request *rq, bool may_record, st
 	if (l.netns_state == LIVENESS_NETNS_OTHER)
 		return err_msg(e, ESTALE, "container %s is not repaired: %s", rq->container_id,
 			       l.reason);
-	r = has_foreign_interface(rq, is_recorded && !record.is_chained, e);
+	r = has_foreign_interface(rq, is_recorded && !record.is_by_chained_plugin, e);
 	if (r > 0)
 		return err_msg(
 			e, EEXIST,
 			"%s in container %s is not the interface of this attachment: remove or "
 			"rename it, or restart the container",
 			rq->ifname, rq->container_id);
-	if (r == 0 && may_record && !record.netns_identity.inode && l.has_interface &&
+	if (r == 0 && may_write_record && !record.netns_identity.inode && l.has_tagged_interface &&
 	    l.netns_state == LIVENESS_NETNS_SAME)
 		attach_record_write(rq, rq->prev_result);
 

@@ -167,7 +167,7 @@ int cni_get_requested_mac(const struct cni_request *rq, uint8_t ret[6], bool *re
 
 static const struct jnode *config_root_node(const struct cni_request *rq)
 {
-	return rq->root_conf ? rq->root_conf : &rq->conf;
+	return rq->enclosing_plugin_conf ? rq->enclosing_plugin_conf : &rq->conf;
 }
 
 bool cni_get_runtime_config(const struct cni_request *rq, const char *key, struct jnode *parent,
@@ -192,9 +192,9 @@ bool cni_get_config_arg(const struct cni_request *rq, const char *key, struct jn
 bool cni_is_valid_attachment(const struct cni_request *rq, const char *container_id,
 			     const char *ifname)
 {
-	for (size_t i = 0; i < rq->n_gc_valid; i++) {
-		if (strcmp(rq->gc_valid[i].container_id, container_id) == 0 &&
-		    strcmp(rq->gc_valid[i].ifname, ifname) == 0)
+	for (size_t i = 0; i < rq->n_valid_attachments; i++) {
+		if (strcmp(rq->valid_attachments[i].container_id, container_id) == 0 &&
+		    strcmp(rq->valid_attachments[i].ifname, ifname) == 0)
 			return true;
 	}
 

@@ -248,13 +248,13 @@ static int read_interface_index(const struct jnode *n, void *data, struct err *e
 static int cni_result_read_ip(const struct jnode *n, struct cni_result *res, struct err *e)
 {
 	static const struct jn_key keys[] = {
-		{ "interface", JN_CALL, offsetof(struct cni_ip, iface),
+		{ "interface", JN_CALL, offsetof(struct cni_ip, iface_index),
 		  .parse = read_interface_index },
 		{ "address", JN_IP_NET, offsetof(struct cni_ip, address) },
 		{ "gateway", JN_IP, offsetof(struct cni_ip, gateway) },
 		{ 0 },
 	};
-	struct cni_ip ip = { .iface = -1 };
+	struct cni_ip ip = { .iface_index = -1 };
 	int r;
 
 	r = jn_read_object_keys(n, keys, &ip, e);
@@ -263,8 +263,8 @@ static int cni_result_read_ip(const struct jnode *n, struct cni_result *res, str
 	if (!ip_is_set(&ip.address.addr))
 		return jn_error(n, e, "an entry of ips must have an address");
 	/* An IPAM result has no interface list, so its index cannot be judged. */
-	if (res->n_ifaces > 0 && (size_t)ip.iface >= res->n_ifaces)
-		ip.iface = -1;
+	if (res->n_ifaces > 0 && (size_t)ip.iface_index >= res->n_ifaces)
+		ip.iface_index = -1;
 	drop_gateway_of_other_family(&ip.gateway, &ip.address);
 	cni_result_add_ip(res, &ip);
 
@@ -377,7 +377,7 @@ int cni_dns_from_json(const struct jnode *n, struct cni_dns *ret, struct err *e)
 static int parse_legacy_ip_config(const struct jnode *n, const char *key, uint8_t family,
 				  struct cni_result *res, struct err *e)
 {
-	struct cni_ip ip = { .iface = -1 };
+	struct cni_ip ip = { .iface_index = -1 };
 	struct jnode ip_config, value;
 	int r;
 
@@ -546,8 +546,8 @@ static void write_ifaces_ips_and_routes(json_t *obj, const struct cni_result *re
 
 		if (version < CNI_1_0_0)
 			(void)json_object_set_new(item, "version", json_string(family));
-		if (ip->iface >= 0)
-			(void)json_object_set_new(item, "interface", json_integer(ip->iface));
+		if (ip->iface_index >= 0)
+			(void)json_object_set_new(item, "interface", json_integer(ip->iface_index));
 		ip_net_json_set(item, "address", &ip->address);
 		ip_json_set(item, "gateway", &ip->gateway);
 		(void)json_array_append_new(ips, item);

@@ -47,7 +47,7 @@ struct cni_iface {
 };
 
 struct cni_ip {
-	int iface;		/* index into the interfaces, -1: not set */
+	int iface_index;	/* index into the interfaces, -1: not set */
 	struct ip_net address;	/* the container's, with its subnet's length */
 	struct ip_addr gateway; /* unset: none */
 };
@@ -75,7 +75,7 @@ struct cni_result {
 	struct cni_route *routes;
 	size_t n_ifaces, n_ips, n_routes;
 	struct cni_dns dns;
-	bool had_stale_lease; /* host-local: the attachment had an address in a namespace that is gone */
+	bool had_lease_in_dead_netns; /* host-local: the attachment had an address in a namespace that is gone */
 	bool ips_never_leased; /* host-local: no neighbour on the bridge has cached the addresses */
 };
 

@@ -133,16 +133,17 @@ static enum dockerd_state ask_systemd(void)
 	};
 	AUTO(subprocess_result_clear) struct subprocess_result units = { 0 };
 	struct err e = { 0 };
-	char *socket = NULL;
+	char *socket_unit_state = NULL;
 
 	if (subprocess_run(argv, "", &units, &e) == 0 && units.status == 0)
-		socket = strstr(units.output, "\n\n");
-	if (!socket)
+		socket_unit_state = strstr(units.output, "\n\n");
+	if (!socket_unit_state)
 		return dockerd_is_running() ? DOCKERD_ACCEPTING : DOCKERD_DOWN;
-	socket[1] = '\0';
-	socket += 2;
+	socket_unit_state[1] = '\0';
+	socket_unit_state += 2;
 	/* Without that unit, a connection starts nothing. */
-	if (!strstr(socket, "SubState=listening\n") && !strstr(socket, "SubState=running\n"))
+	if (!strstr(socket_unit_state, "SubState=listening\n") &&
+	    !strstr(socket_unit_state, "SubState=running\n"))
 		return DOCKERD_ACCEPTING;
 
 	return parse_service_state(units.output);

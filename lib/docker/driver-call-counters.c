@@ -31,7 +31,7 @@ void docker_counters_add(const struct docker_counters *more)
 	c = read_docker_counters_file(fd);
 	c.calls += more->calls;
 	c.refused_calls += more->refused_calls;
-	c.pool_requests += more->pool_requests;
+	c.ipam_pool_requests += more->ipam_pool_requests;
 	c.late_responses += more->late_responses;
 	(void)file_write(fd, (const char *)&c, sizeof(c));
 }

@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 struct docker_counters {
-	uint64_t calls, refused_calls, pool_requests;
+	uint64_t calls, refused_calls, ipam_pool_requests;
 	uint64_t late_responses; /* responses sent after dockerd's timeout */
 };
 

@@ -65,10 +65,11 @@ static void parse_default_ip_ports(const json_t *list, struct docker_endpoint *e
 	const json_t *item;
 	size_t i;
 
-	ep->default_ip_ports = xcalloc(json_array_size(list) + 1, sizeof(*ep->default_ip_ports));
+	ep->ports_on_default_host_ip =
+		xcalloc(json_array_size(list) + 1, sizeof(*ep->ports_on_default_host_ip));
 	json_array_foreach(list, i, item)
 		if (json_is_integer(item))
-			ep->default_ip_ports[ep->n_default_ip_ports++] =
+			ep->ports_on_default_host_ip[ep->n_ports_on_default_host_ip++] =
 				(uint16_t)json_integer_value(item);
 }
 
@@ -81,25 +82,25 @@ struct docker_endpoint *docker_endpoint_from_json(const json_t *doc)
 	ep = xmalloc(sizeof(*ep));
 	*ep = (struct docker_endpoint){
 		.id = json_text(doc, "id"),
-		.network_id = json_text(doc, "NetworkID"),
+		.docker_network_id = json_text(doc, "NetworkID"),
 		.network = json_text(doc, "network"),
 		.mac = json_text(doc, "mac"),
-		.needs_announcement = get_flag(doc, "announce"),
-		.ifname = json_text(doc, "ifname"),
+		.needs_container_garp = get_flag(doc, "announce"),
+		.ifname_at_add = json_text(doc, "ifname"),
 		.gateway_state = parse_gateway(json_object_get(doc, "gateway")),
-		.has_dns = get_flag(doc, "names"),
+		.network_has_dns = get_flag(doc, "names"),
 		.dns_route_prefix_len = (int)json_integer_value(json_object_get(doc, "way")),
-		.in_cluster = get_flag(doc, "shared"),
-		.sandbox = json_text(doc, "sandbox"),
-		.sets_default_route = get_flag(doc, "routes"),
-		.lists_exposed_ports = get_flag(doc, "lists"),
+		.is_on_cluster_network = get_flag(doc, "shared"),
+		.sandbox_key = json_text(doc, "sandbox"),
+		.heddle_sets_default_route = get_flag(doc, "routes"),
+		.has_spare_for_exposed_ports = get_flag(doc, "lists"),
 		.port_allocator = parse_port_allocator(json_text(doc, "publish")),
 		.port_mappings = json_incref(json_object_get(doc, "ports")),
-		.has_host_binding = json_object_get(doc, "bound"),
-		.is_adopted = get_flag(doc, "old"),
-		.adopted = { .container_id = json_text(doc, "container"),
-			     .name = json_text(doc, "name"),
-			     .netns = json_text(doc, "netns") },
+		.ports_need_default_host_ip = json_object_get(doc, "bound"),
+		.is_adopted_from_netd = get_flag(doc, "old"),
+		.netd_attachment = { .container_id = json_text(doc, "container"),
+				     .name = json_text(doc, "name"),
+				     .netns = json_text(doc, "netns") },
 		.source_json = json_incref((json_t *)(uintptr_t)doc),
 	};
 	(void)ip_net_parse(json_text(doc, "ipv4"), &ep->ipv4);
@@ -151,13 +152,13 @@ static void put_ports(json_t *doc, const struct docker_endpoint *ep)
 	const bool has_default_ip = ip_is_set(&ep->default_host_ip);
 	json_t *ports = json_array();
 
-	for (size_t i = 0; i < ep->n_default_ip_ports; i++)
-		json_array_append_new(ports, json_integer(ep->default_ip_ports[i]));
-	put_flag(doc, "lists", ep->lists_exposed_ports);
+	for (size_t i = 0; i < ep->n_ports_on_default_host_ip; i++)
+		json_array_append_new(ports, json_integer(ep->ports_on_default_host_ip[i]));
+	put_flag(doc, "lists", ep->has_spare_for_exposed_ports);
 	if (ep->port_allocator != DOCKER_PORTS_UNKNOWN)
 		put_text(doc, "publish", allocator_names[ep->port_allocator]);
 	put_if(doc, "ports", ep->port_mappings, json_incref(ep->port_mappings));
-	put_if(doc, "bound", ep->has_host_binding, format_ip(&ep->host_binding_ip));
+	put_if(doc, "bound", ep->ports_need_default_host_ip, format_ip(&ep->host_binding_ip));
 	put_if(doc, "bind", has_default_ip, format_ip(&ep->default_host_ip));
 	put_if(doc, "unbound", has_default_ip, ports);
 }
@@ -165,30 +166,31 @@ static void put_ports(json_t *doc, const struct docker_endpoint *ep)
 json_t *docker_endpoint_to_json(const struct docker_endpoint *ep)
 {
 	json_t *doc = json_copy(ep->source_json);
-	const bool has_joined = *ep->ifname;
-	const bool has_scope = has_joined || ep->is_adopted || json_object_get(doc, "shared");
+	const bool has_joined = *ep->ifname_at_add;
+	const bool has_scope = has_joined || ep->is_adopted_from_netd ||
+			       json_object_get(doc, "shared");
 
 	json_object_set_new(doc, "id", json_string(ep->id));
-	json_object_set_new(doc, "NetworkID", json_string(ep->network_id));
+	json_object_set_new(doc, "NetworkID", json_string(ep->docker_network_id));
 	json_object_set_new(doc, "network", json_string(ep->network));
 	json_object_set_new(doc, "mac", json_string(ep->mac));
 	json_object_set_new(doc, "ipv4", format_address(&ep->ipv4));
 	json_object_set_new(doc, "ipv6", format_address(&ep->ipv6));
-	put_flag(doc, "announce", ep->needs_announcement);
+	put_flag(doc, "announce", ep->needs_container_garp);
 	put_if(doc, "gateways", ep->has_gateway_list, ip_list_json(ep->gateways, ep->n_gateways));
-	put_text(doc, "sandbox", ep->sandbox);
+	put_text(doc, "sandbox", ep->sandbox_key);
 	put_if(doc, "way", has_joined, json_integer(ep->dns_route_prefix_len));
-	put_text(doc, "ifname", ep->ifname);
+	put_text(doc, "ifname", ep->ifname_at_add);
 	put_if(doc, "gateway", ep->gateway_state != DOCKER_GATEWAY_UNKNOWN,
 	       json_boolean(ep->gateway_state == DOCKER_GATEWAY_RETURNED));
-	put_if(doc, "names", has_joined, json_boolean(ep->has_dns));
-	put_if(doc, "shared", has_scope, json_boolean(ep->in_cluster));
-	put_flag(doc, "routes", ep->sets_default_route);
+	put_if(doc, "names", has_joined, json_boolean(ep->network_has_dns));
+	put_if(doc, "shared", has_scope, json_boolean(ep->is_on_cluster_network));
+	put_flag(doc, "routes", ep->heddle_sets_default_route);
 	put_ports(doc, ep);
-	put_flag(doc, "old", ep->is_adopted);
-	put_text(doc, "container", ep->adopted.container_id);
-	put_text(doc, "name", ep->adopted.name);
-	put_text(doc, "netns", ep->adopted.netns);
+	put_flag(doc, "old", ep->is_adopted_from_netd);
+	put_text(doc, "container", ep->netd_attachment.container_id);
+	put_text(doc, "name", ep->netd_attachment.name);
+	put_text(doc, "netns", ep->netd_attachment.netns);
 
 	return doc;
 }
@@ -207,7 +209,7 @@ void docker_endpoint_freep(struct docker_endpoint **ep)
 	if (!*ep)
 		return;
 	free((*ep)->gateways);
-	free((*ep)->default_ip_ports);
+	free((*ep)->ports_on_default_host_ip);
 	json_decref((*ep)->port_mappings);
 	json_decref((*ep)->source_json);
 	free(MOVE_PTR(*ep));
@@ -215,13 +217,13 @@ void docker_endpoint_freep(struct docker_endpoint **ep)
 
 void docker_endpoint_clear_join(struct docker_endpoint *ep)
 {
-	ep->sandbox = "";
-	ep->sets_default_route = ep->lists_exposed_ports = ep->has_host_binding = ep->is_adopted =
-		false;
+	ep->sandbox_key = "";
+	ep->heddle_sets_default_route = ep->has_spare_for_exposed_ports =
+		ep->ports_need_default_host_ip = ep->is_adopted_from_netd = false;
 	ep->port_allocator = DOCKER_PORTS_NONE;
 	json_decref(MOVE_PTR(ep->port_mappings));
 	ep->host_binding_ip = ep->default_host_ip = (struct ip_addr){ 0 };
-	ep->n_default_ip_ports = 0;
+	ep->n_ports_on_default_host_ip = 0;
 }
 
 const struct ip_net *docker_endpoint_get_address(const struct docker_endpoint *ep)
@@ -241,7 +243,7 @@ struct ip_addr docker_endpoint_find_gateway(const struct docker_endpoint *ep, ui
 bool docker_endpoint_uses_gwbridge(const struct docker_endpoint *ep, bool is_internal)
 {
 	return !is_internal && ep->gateway_state == DOCKER_GATEWAY_WITHHELD &&
-	       !ep->sets_default_route;
+	       !ep->heddle_sets_default_route;
 }
 
 void docker_endpoint_list_add(struct docker_endpoint_list *list, struct docker_endpoint *ep)

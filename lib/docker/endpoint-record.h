@@ -49,44 +49,44 @@ enum docker_port_allocator {
  */
 struct docker_endpoint {
 	/* ---- set by CreateEndpoint ---- */
-	const char *id;		  /* Docker's endpoint ID; the attachment's container ID */
-	const char *network_id;	  /* Docker's */
-	const char *network;	  /* heddle's name of the network */
-	const char *mac;	  /* as text */
-	struct ip_net ipv4, ipv6; /* with the subnet's prefix length; unset: none */
-	bool needs_announcement;  /* neighbours learn the MAC only from inside the container */
+	const char *id;		       /* Docker's endpoint ID; the attachment's container ID */
+	const char *docker_network_id; /* Docker's */
+	const char *network;	       /* heddle's name of the network */
+	const char *mac;	       /* as text */
+	struct ip_net ipv4, ipv6;      /* with the subnet's prefix length; unset: none */
+	bool needs_container_garp;     /* neighbours learn the MAC only from inside the container */
 
 	/* ---- set by Join, and kept by Leave ---- */
-	const char *ifname;	  /* at the ADD; dockerd renames the interface afterwards */
-	struct ip_addr *gateways; /* of its default routes; at most one per family */
+	const char *ifname_at_add; /* at the ADD; dockerd renames the interface afterwards */
+	struct ip_addr *gateways;  /* of its default routes; at most one per family */
 	size_t n_gateways;
 	bool has_gateway_list; /* false, unlike an empty list: an earlier release attached it */
 	enum docker_gateway gateway_state;
-	bool has_dns;		  /* the network has DNS names */
+	bool network_has_dns;	  /* the network has DNS names */
 	int dns_route_prefix_len; /* IPv4 prefix length of its route to heddle-names; 0: no route */
-	bool in_cluster;	  /* the network spans hosts */
+	bool is_on_cluster_network; /* the network spans hosts */
 
 	/* ---- set by Join, and cleared by Leave ---- */
-	const char *sandbox;	  /* Docker's SandboxKey: the path of the container's namespace */
-	bool sets_default_route;  /* heddle sets the container's default route, not dockerd */
-	bool lists_exposed_ports; /* the container has the spare only to list its exposed ports */
+	const char *sandbox_key; /* Docker's SandboxKey: the path of the container's namespace */
+	bool heddle_sets_default_route; /* heddle sets the container's default route, not dockerd */
+	bool has_spare_for_exposed_ports; /* the container has the spare only to list its exposed ports */
 	enum docker_port_allocator port_allocator;
 
 	/* With DOCKER_PORTS_BY_HEDDLE: */
 	json_t *port_mappings; /* the container's, as CNI's "portMappings"; NULL: none yet */
-	bool has_host_binding; /* heddle allocates them because of a default host address */
+	bool ports_need_default_host_ip; /* heddle allocates them because of a default host address */
 	struct ip_addr host_binding_ip; /* then this network's default host address; unset: all */
 
 	/* With DOCKER_PORTS_BY_DOCKERD: */
-	struct ip_addr default_host_ip; /* the network's; unset: none */
-	uint16_t *default_ip_ports;	/* the container's ports to which it applies */
-	size_t n_default_ip_ports;
+	struct ip_addr default_host_ip;	    /* the network's; unset: none */
+	uint16_t *ports_on_default_host_ip; /* the container's ports to which it applies */
+	size_t n_ports_on_default_host_ip;
 
 	/* ---- set when the driver takes over an endpoint that netd attached, without a Join ---- */
-	bool is_adopted; /* cleared by Leave */
+	bool is_adopted_from_netd; /* cleared by Leave */
 	struct {
 		const char *container_id, *name, *netns; /* "" until dockerd has listed them */
-	} adopted;
+	} netd_attachment;
 
 	json_t *source_json; /* private: what was parsed */
 };

@@ -103,11 +103,11 @@ static int apply_settings(const struct host_access *a, const struct link *dev, s
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && (s = get_setting(a, i)).name; i++)
-		if (dev->has_ipv6 || strcmp(s.family, "ipv4") == 0)
+		if (dev->has_inet6_dev || strcmp(s.family, "ipv4") == 0)
 			r = sysctl_set_required(s.value, e, "net/%s/conf/%s/%s", s.family,
 						dev->name, s.name);
 	/* With 0 it stands in for the filter after a ruleset flush.  IPv6 has only the global setting. */
-	if (r == 0 && a->allows_forwarding)
+	if (r == 0 && a->allows_forwarded_traffic)
 		r = sysctl_set_required("1", e, FORWARDING, dev->name);
 	else if (r == 0)
 		(void)sysctl_set("0", NULL, FORWARDING, dev->name);
@@ -121,11 +121,11 @@ static int check_settings(const struct host_access *a, const struct link *dev, s
 	int r = 0;
 
 	for (size_t i = 0; (s = get_setting(a, i)).name; i++)
-		if ((dev->has_ipv6 || strcmp(s.family, "ipv4") == 0) &&
+		if ((dev->has_inet6_dev || strcmp(s.family, "ipv4") == 0) &&
 		    !sysctl_equals(s.value, "net/%s/conf/%s/%s", s.family, dev->name, s.name))
 			r = cni_check_report_mismatch(e, "%s" PHRASE_OF_HOST_ACCESS "%s is not %s",
 						      s.name, dev->name, s.value);
-	if (a->allows_forwarding && sysctl_equals("0", FORWARDING, dev->name))
+	if (a->allows_forwarded_traffic && sysctl_equals("0", FORWARDING, dev->name))
 		r = cni_check_report_mismatch(e, "the host access device %s" PHRASE_NOT_FORWARDING,
 					      dev->name);
 
@@ -163,7 +163,7 @@ static int create_macvlan(struct nl *nl, const char *name, const struct link *pa
 			  const uint8_t *mac, struct link *ret, struct err *e)
 {
 	const struct link_macvlan wanted = { .name = name,
-					     .master = parent->index,
+					     .parent_ifindex = parent->index,
 					     .netns = -1,
 					     .mode = MACVLAN_MODE_BRIDGE,
 					     .mac = mac };
@@ -329,9 +329,10 @@ static int probe_addresses(struct nl *nl, const struct link *dev, const struct l
 {
 	AUTO(link_list_clear) struct link_list own_links = { 0 };
 	struct ip_net nets[2];
-	struct addr_conflict_search s = {
-		.ifindex = dev->index, .mac = dev->mac, .nets = nets, .own_links = &own_links
-	};
+	struct addr_conflict_search s = { .ifindex = dev->index,
+					  .mac = dev->mac,
+					  .nets = nets,
+					  .ignored_responders = &own_links };
 	char text[IP_STRLEN], holder[MAC_STRLEN];
 	int r;
 

@@ -33,10 +33,10 @@ struct nl;
 
 struct host_access {
 	const char *network;
-	struct ip_addr addrs[2]; /* IPv4, IPv6; unset: none */
-	uint32_t mtu;		 /* 0: the parent's */
-	const char *lease_dir;	 /* host-local's dataDir; NULL: leases are not compared */
-	bool allows_forwarding;	 /* for published ports and bridge containers (filter.h) */
+	struct ip_addr addrs[2];       /* IPv4, IPv6; unset: none */
+	uint32_t mtu;		       /* 0: the parent's */
+	const char *lease_dir;	       /* host-local's dataDir; NULL: leases are not compared */
+	bool allows_forwarded_traffic; /* for published ports and bridge containers (filter.h) */
 };
 
 static inline bool host_access_is_enabled(const struct host_access *a)

@@ -29,13 +29,13 @@ enum { CHAIN_IN, CHAIN_FORWARD, CHAIN_NAT, N_CHAINS };
 
 struct filter {
 	struct nl *nft;
-	const char *ifname;
+	const char *access_ifname;
 	const struct host_access *access;
-	uint32_t mark;
+	uint32_t accept_mark;
 	struct link_list links; /* the host's, if Docker's bridges count */
 	char names[N_CHAINS][32], comment[NFT_COMMENT_SIZE];
 	struct nft_chain chains[N_CHAINS];
-	struct nft_chain_lookup live[N_CHAINS];
+	struct nft_chain_lookup kernel_chains[N_CHAINS];
 };
 
 static void close_filter(struct filter *f)
@@ -56,7 +56,7 @@ static int read_forwarded_sources(struct filter *f, bool with_bridges, struct er
 	const size_t len = strlen(f->comment);
 	AUTO(nl_closep) struct nl *route_nl = NULL;
 	uint32_t hash = 0;
-	int r = ruleset_get_mark(f->nft, 0, &f->mark, e);
+	int r = ruleset_get_mark(f->nft, 0, &f->accept_mark, e);
 
 	if (r == 0 && with_bridges) {
 		r = nl_open(NETLINK_ROUTE, &route_nl, e);
@@ -67,7 +67,8 @@ static int read_forwarded_sources(struct filter *f, bool with_bridges, struct er
 		if (is_docker_bridge(link))
 			hash ^= hash_table_fnv1a(link->name, strlen(link->name));
 	snprintf(f->comment + len, sizeof(f->comment) - len,
-		 with_bridges ? " forwards 0x%x, bridges %08x" : " forwards 0x%x", f->mark, hash);
+		 with_bridges ? " forwards 0x%x, bridges %08x" : " forwards 0x%x", f->accept_mark,
+		 hash);
 
 	return r;
 }
@@ -85,28 +86,29 @@ static int open_filter(struct filter *f, bool with_bridges, struct err *e)
 		if (ip_is_set(&f->access->addrs[i]))
 			len += (size_t)snprintf(f->comment + len, sizeof(f->comment) - len, " %s",
 						ip_str(&f->access->addrs[i], text));
-	if (r == 0 && f->access->allows_forwarding)
+	if (r == 0 && f->access->allows_forwarded_traffic)
 		r = read_forwarded_sources(f, with_bridges, e);
 	f->chains[CHAIN_IN] = (struct nft_chain){ table, f->names[CHAIN_IN], "filter",
 						  NF_INET_PRE_ROUTING, PRIORITY_RAW };
 	f->chains[CHAIN_FORWARD] =
 		(struct nft_chain){ table, f->names[CHAIN_FORWARD], "filter", NF_INET_FORWARD,
-				    f->access->allows_forwarding ? PRIORITY_MARKED : PRIORITY_RAW };
+				    f->access->allows_forwarded_traffic ? PRIORITY_MARKED
+									: PRIORITY_RAW };
 	f->chains[CHAIN_NAT] = (struct nft_chain){ table, f->names[CHAIN_NAT], "nat",
 						   NF_INET_POST_ROUTING, PRIORITY_SNAT };
 	for (size_t i = 0; i < N_CHAINS; i++) {
-		snprintf(f->names[i], sizeof(f->names[i]), "%s-%s", f->ifname, suffixes[i]);
-		f->live[i].chain = &f->chains[i];
+		snprintf(f->names[i], sizeof(f->names[i]), "%s-%s", f->access_ifname, suffixes[i]);
+		f->kernel_chains[i].chain = &f->chains[i];
 	}
 
 	if (r < 0)
 		return r;
-	return nft_get_chains(f->nft, f->live, N_CHAINS, e);
+	return nft_get_chains(f->nft, f->kernel_chains, N_CHAINS, e);
 }
 
 static size_t count_wanted_chains(const struct filter *f)
 {
-	return f->access->allows_forwarding ? N_CHAINS : CHAIN_NAT;
+	return f->access->allows_forwarded_traffic ? N_CHAINS : CHAIN_NAT;
 }
 
 static const char *const families[] = { "ip", "ip6" };
@@ -120,26 +122,26 @@ static void add_forwarding_rules(struct nft_batch *b, const struct filter *f)
 	char text[IP_STRLEN];
 
 	nft_add_rule(b, forward, "to a published port", "iifname %s ct status dnat accept",
-		     f->ifname);
+		     f->access_ifname);
 	nft_add_rule(b, forward, "to a published port: replies",
-		     "oifname %s ct status dnat ct direction reply accept", f->ifname);
+		     "oifname %s ct status dnat ct direction reply accept", f->access_ifname);
 	nft_add_rule(b, forward, "from a bridge container: replies",
-		     "iifname %s ct status snat ct direction reply accept", f->ifname);
+		     "iifname %s ct status snat ct direction reply accept", f->access_ifname);
 	nft_add_rule(b, forward, "from a bridge container", "oifname %s meta mark & %u != 0 accept",
-		     f->ifname, f->mark);
+		     f->access_ifname, f->accept_mark);
 	for (size_t i = 0; i < ARRAY_SIZE(bridges); i++)
 		nft_add_rule(b, forward, "from an engine's own bridge",
-			     "oifname %s iifname %s accept", f->ifname, bridges[i]);
+			     "oifname %s iifname %s accept", f->access_ifname, bridges[i]);
 	for (const struct link *link = f->links.list; link < f->links.list + f->links.count; link++)
 		if (is_docker_bridge(link))
 			nft_add_rule(b, forward, "from an engine's own bridge",
-				     "oifname %s iifname %s accept", f->ifname, link->name);
+				     "oifname %s iifname %s accept", f->access_ifname, link->name);
 	for (size_t i = 0; i < 2; i++)
 		if (ip_is_set(&f->access->addrs[i]))
 			nft_add_rule(b, &f->chains[CHAIN_NAT],
 				     "replies can reach only this address",
 				     "oifname %s iif != 0 meta nfproto ipv%c snat %s to %s",
-				     f->ifname, "46"[i], families[i],
+				     f->access_ifname, "46"[i], families[i],
 				     ip_str(&f->access->addrs[i], text));
 }
 
@@ -160,18 +162,20 @@ static void add_rules(struct nft_batch *b, const struct filter *f)
 		if (ip_is_set(&f->access->addrs[i]))
 			nft_add_rule(b, in, "host access is only for the network's containers",
 				     "%s daddr %s iifname != %s iifname != lo drop", families[i],
-				     ip_str(&f->access->addrs[i], text), f->ifname);
-	nft_add_rule(b, in, "another interface", "iifname != %s accept", f->ifname);
+				     ip_str(&f->access->addrs[i], text), f->access_ifname);
+	nft_add_rule(b, in, "another interface", "iifname != %s accept", f->access_ifname);
 	nft_add_rules(b, in, sources, 0);
 	for (size_t i = 0; i < 2; i++)
 		if (ip_is_set(&f->access->addrs[i]))
 			nft_add_rule(b, in, "from a container", "%s daddr %s accept", families[i],
 				     ip_str(&f->access->addrs[i], text));
 	nft_add_rule(b, in, "not for the host access address", "drop");
-	if (f->access->allows_forwarding)
+	if (f->access->allows_forwarded_traffic)
 		add_forwarding_rules(b, f);
-	nft_add_rule(b, forward, "not forwarded by host access", "iifname %s drop", f->ifname);
-	nft_add_rule(b, forward, "not forwarded by host access", "oifname %s drop", f->ifname);
+	nft_add_rule(b, forward, "not forwarded by host access", "iifname %s drop",
+		     f->access_ifname);
+	nft_add_rule(b, forward, "not forwarded by host access", "oifname %s drop",
+		     f->access_ifname);
 }
 
 /*
@@ -188,9 +192,10 @@ static const char *find_outdated_chain(const struct filter *f)
 	add_rules(&count, f);
 	/* Unless the wanted comment names the bridges, a live one may go on with them. */
 	for (size_t i = 0; i < count_wanted_chains(f); i++)
-		if (!f->live[i].found || f->live[i].state.n_rules < uses[i].count ||
-		    strncmp(f->live[i].state.comment, f->comment, len) != 0 ||
-		    !strchr(",", f->live[i].state.comment[len]))
+		if (!f->kernel_chains[i].found ||
+		    f->kernel_chains[i].state.n_rules_and_jumps < uses[i].count ||
+		    strncmp(f->kernel_chains[i].state.comment, f->comment, len) != 0 ||
+		    !strchr(",", f->kernel_chains[i].state.comment[len]))
 			return f->names[i];
 
 	return NULL;
@@ -199,13 +204,13 @@ static const char *find_outdated_chain(const struct filter *f)
 static void delete_chains(struct nft_batch *b, const struct filter *f)
 {
 	for (size_t i = 0; i < N_CHAINS; i++)
-		if (f->live[i].found)
+		if (f->kernel_chains[i].found)
 			nft_del_chain(b, &f->chains[i]);
 }
 
 int host_access_filter_ensure(const char *ifname, const struct host_access *a, struct err *e)
 {
-	AUTO(close_filter) struct filter f = { .ifname = ifname, .access = a };
+	AUTO(close_filter) struct filter f = { .access_ifname = ifname, .access = a };
 	struct nft_batch b;
 	int r = open_filter(&f, true, e);
 
@@ -227,7 +232,7 @@ int host_access_filter_ensure(const char *ifname, const struct host_access *a, s
 int host_access_filter_check(const char *ifname, const struct host_access *a, bool with_bridges,
 			     struct err *e)
 {
-	AUTO(close_filter) struct filter f = { .ifname = ifname, .access = a };
+	AUTO(close_filter) struct filter f = { .access_ifname = ifname, .access = a };
 	const int r = open_filter(&f, with_bridges, e);
 	const char *chain = r < 0 ? NULL : find_outdated_chain(&f);
 
@@ -242,13 +247,14 @@ int host_access_filter_check(const char *ifname, const struct host_access *a, bo
 int host_access_filter_remove(const char *ifname, struct err *e)
 {
 	AUTO(close_filter)
-	struct filter f = { .ifname = ifname, .access = &(struct host_access){ 0 } };
+	struct filter f = { .access_ifname = ifname, .access = &(struct host_access){ 0 } };
 	struct nft_batch b;
 	int r;
 
 	/* Other macvlan networks need neither nftables nor, for their removal, privileges. */
 	if (open_filter(&f, false, NULL) < 0 ||
-	    (!f.live[CHAIN_IN].found && !f.live[CHAIN_FORWARD].found && !f.live[CHAIN_NAT].found))
+	    (!f.kernel_chains[CHAIN_IN].found && !f.kernel_chains[CHAIN_FORWARD].found &&
+	     !f.kernel_chains[CHAIN_NAT].found))
 		return 0;
 	nft_begin_batch(&b, f.nft, 0);
 	delete_chains(&b, &f);

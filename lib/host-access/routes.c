@@ -148,9 +148,10 @@ static bool is_garbage(const struct cni_request *rq, const struct route *route)
 
 	if (rq->command != CNI_GC)
 		return route->priority == get_metric(&rq->owner);
-	for (size_t i = 0; i < rq->n_gc_valid; i++) {
-		owner_init_attachment_tags(&owner, rq->network, rq->gc_valid[i].container_id,
-					   rq->gc_valid[i].ifname);
+	for (size_t i = 0; i < rq->n_valid_attachments; i++) {
+		owner_init_attachment_tags(&owner, rq->network,
+					   rq->valid_attachments[i].container_id,
+					   rq->valid_attachments[i].ifname);
 		if (route->priority == get_metric(&owner))
 			return false;
 	}

@@ -86,9 +86,10 @@ static int detect_proxy_arp(const struct dad_probe *found, const struct ip_net *
 int addr_conflict_probe(struct addr_conflict_search *s, struct err *e)
 {
 	AUTO_FREE struct ip_addr *addrs = xcalloc(s->n_nets + 1, sizeof(*addrs));
-	struct dad_probe p = {
-		.ifindex = s->ifindex, .mac = s->mac, .addrs = addrs, .own_links = s->own_links
-	};
+	struct dad_probe p = { .ifindex = s->ifindex,
+			       .mac = s->mac,
+			       .addrs = addrs,
+			       .ignored_responders = s->ignored_responders };
 	uint8_t proxy[MAC_LEN];
 	int r;
 

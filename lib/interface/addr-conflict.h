@@ -26,9 +26,9 @@ struct addr_conflict_search {
 	const uint8_t *mac;	   /* its MAC address */
 	const struct ip_net *nets; /* the addresses, each with its subnet's length */
 	size_t n_nets;
-	const struct link_list *own_links; /* as in struct dad_probe */
-	const struct ip_net *conflict;	   /* out: the conflicting entry of @nets */
-	uint8_t holder_mac[6];		   /* out: MAC of the host that uses it */
+	const struct link_list *ignored_responders; /* as in struct dad_probe */
+	const struct ip_net *conflict;		    /* out: the conflicting entry of @nets */
+	uint8_t holder_mac[6];			    /* out: MAC of the host that uses it */
 };
 
 /**

@@ -136,8 +136,8 @@ static bool is_ignored_sender(const struct dad_probe *p, const uint8_t *sender_m
 {
 	if (p->only_from_mac)
 		return memcmp(sender_mac, p->only_from_mac, ETH_ALEN) != 0;
-	for (size_t i = 0; p->own_links && i < p->own_links->count; i++)
-		if (memcmp(sender_mac, p->own_links->list[i].mac, ETH_ALEN) == 0)
+	for (size_t i = 0; p->ignored_responders && i < p->ignored_responders->count; i++)
+		if (memcmp(sender_mac, p->ignored_responders->list[i].mac, ETH_ALEN) == 0)
 			return true;
 
 	return memcmp(sender_mac, p->mac, ETH_ALEN) == 0 ||

@@ -201,14 +201,15 @@ int default_route_order_insert(struct nl *container_nl, int netns_fd, const stru
 	AUTO(fib_rule_list_clear) struct rule_list rules = { 0 };
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	int r = route_list_all(container_nl, added->dst.addr.family, &routes, e), preferred;
-	bool is_shared = false, has_older = false;
+	bool has_other_interface = false, has_older = false;
 
 	for (const struct route *route = routes.list; route < routes.list + routes.count; route++) {
-		is_shared |= route->ifindex > LOOPBACK_INDEX && route->ifindex != added->ifindex;
+		has_other_interface |= route->ifindex > LOOPBACK_INDEX &&
+				       route->ifindex != added->ifindex;
 		has_older |= is_older_default_route(route, added);
 	}
 	if (r < 0 || !has_older || (added->table && added->table != RT_TABLE_MAIN))
-		return r < 0 ? r : is_shared;
+		return r < 0 ? r : has_other_interface;
 	r = demote_older_default_routes(container_nl, &routes, added, e);
 	if (r < 0)
 		return r;

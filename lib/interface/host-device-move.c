@@ -184,13 +184,14 @@ static int restore_device_names(struct nl *host_nl, struct filter filter, struct
 	int r = link_list_all(host_nl, &links, e);
 
 	for (const struct link *link = links.list; link < links.list + links.count; link++) {
-		struct err next = { 0 };
+		struct err step_error = { 0 };
 		char name[IFNAMSIZ];
 
 		if (!host_device_matches_filter(&filter, link))
 			continue;
 		(void)parse_original_ifname(link->alias, name);
-		r = err_keep_first(r, e, restore_device_name(host_nl, link, name, &next), &next);
+		r = err_keep_first(r, e, restore_device_name(host_nl, link, name, &step_error),
+				   &step_error);
 	}
 
 	return r;
@@ -201,33 +202,35 @@ static int restore_device_names(struct nl *host_nl, struct filter filter, struct
 int hostdev_move_back_to_host(struct nl *host_nl, const struct cni_request *rq, struct err *e)
 {
 	const struct filter filter = { .rq = rq };
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	struct device_search s;
 	int r = init_host_device_search(&s, host_nl, filter, e);
 
 	if (r < 0)
 		return r;
 	if (rq->netns_fd >= 0)
-		r = move_devices_to_host(rq->netns_fd, rq->netns, &s, e);
+		r = move_devices_to_host(rq->netns_fd, rq->netns_path, &s, e);
 	close(s.host_netns_fd);
 
-	return err_keep_first(r, e, restore_device_names(host_nl, filter, &next), &next);
+	return err_keep_first(r, e, restore_device_names(host_nl, filter, &step_error),
+			      &step_error);
 }
 
 int hostdev_gc(struct nl *host_nl, const struct cni_request *rq, struct err *e)
 {
 	AUTO(gc_clear_valid_attachments) struct gc gc = { 0 };
 	const struct filter filter = { .rq = rq, .gc = &gc };
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	struct device_search s;
 	int r;
 
-	gc_init_valid_attachments(&gc, rq->network, rq->gc_valid, rq->n_gc_valid);
+	gc_init_valid_attachments(&gc, rq->network, rq->valid_attachments, rq->n_valid_attachments);
 	r = init_host_device_search(&s, host_nl, filter, e);
 	if (r < 0)
 		return r;
 	r = netns_each(move_devices_to_host, &s, e);
 	close(s.host_netns_fd);
 
-	return err_keep_first(r, e, restore_device_names(host_nl, filter, &next), &next);
+	return err_keep_first(r, e, restore_device_names(host_nl, filter, &step_error),
+			      &step_error);
 }

@@ -33,9 +33,9 @@ struct iface_conf {
 	const struct cni_result *res; /* addresses with .iface equal to @result_index, all routes */
 	int result_index;	      /* its index in res->ifaces */
 	bool dad;		      /* IPv6 duplicate address detection; nothing waits for it */
-	bool no_link_local;	      /* no link-local address unless it has IPv6 */
-	bool host_is_router;	      /* the host is the IPv6 router: ignore RAs */
-	bool subnet_via_gateway;      /* route even the own subnet via the gateway */
+	bool no_link_local_if_ipv4_only; /* no link-local address unless it has IPv6 */
+	bool host_is_router;		 /* the host is the IPv6 router: ignore RAs */
+	bool subnet_via_gateway;	 /* route even the own subnet via the gateway */
 };
 
 /**

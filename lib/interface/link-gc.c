@@ -45,16 +45,17 @@ static bool link_belongs_to_network(const struct link *link, const struct owner 
 int link_gc(const struct cni_request *rq, const char *prefix, const char *kind, struct err *e)
 {
 	/* The owner tags of the valid attachments. */
-	AUTO_FREE struct owner *valid = xcalloc(rq->n_gc_valid + 1, sizeof(*valid));
+	AUTO_FREE struct owner *valid = xcalloc(rq->n_valid_attachments + 1, sizeof(*valid));
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
 	uint32_t group = 0;
 	bool found = false;
 	int r;
 
-	for (size_t i = 0; i < rq->n_gc_valid; i++)
-		owner_init_attachment_tags(&valid[i], rq->network, rq->gc_valid[i].container_id,
-					   rq->gc_valid[i].ifname);
+	for (size_t i = 0; i < rq->n_valid_attachments; i++)
+		owner_init_attachment_tags(&valid[i], rq->network,
+					   rq->valid_attachments[i].container_id,
+					   rq->valid_attachments[i].ifname);
 	r = choose_link_group_for_delete(&group, e);
 	if (r < 0)
 		return r;
@@ -70,10 +71,10 @@ int link_gc(const struct cni_request *rq, const char *prefix, const char *kind, 
 		if (strncmp(link->name, prefix, PREFIX_LEN) != 0 || strcmp(link->kind, kind) != 0 ||
 		    !link_belongs_to_network(link, &rq->owner))
 			continue;
-		while (i < rq->n_gc_valid &&
+		while (i < rq->n_valid_attachments &&
 		       strcmp(link->name + PREFIX_LEN, valid[i].host_ifname + PREFIX_LEN) != 0)
 			i++;
-		if (i < rq->n_gc_valid)
+		if (i < rq->n_valid_attachments)
 			continue;
 		link_put_group(nl, link->index, group);
 		found = true;

@@ -74,10 +74,10 @@ void link_tuning_to_json(const struct tune *t, json_t *obj)
 
 /* ---- an interface -------------------------------------------------------- */
 
-struct tune link_tuning_from_link(const struct link *link, unsigned int set)
+struct tune link_tuning_from_link(const struct link *link, unsigned int valid_mask)
 {
 	struct tune t = {
-		.valid_mask = set,
+		.valid_mask = valid_mask,
 		.promisc = link->flags & IFF_PROMISC,
 		.allmulti = link->flags & IFF_ALLMULTI,
 		.mtu = link->mtu,

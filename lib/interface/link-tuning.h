@@ -47,8 +47,8 @@ int link_tuning_from_json(const struct jnode *obj, struct tune *t, struct err *e
 /* The inverse of link_tuning_from_json(): add the settings of @t to @obj. */
 void link_tuning_to_json(const struct tune *t, json_t *obj);
 
-/* The values of @link for the settings in @set. */
-struct tune link_tuning_from_link(const struct link *link, unsigned int set);
+/* The values of @link for the settings in @valid_mask. */
+struct tune link_tuning_from_link(const struct link *link, unsigned int valid_mask);
 
 /* The settings of @want that differ from @have. */
 unsigned int link_tuning_diff(const struct tune *want, const struct tune *have);

@@ -44,8 +44,8 @@ int loopback_add_to_result(struct nl *container_nl, const char *netns, struct cn
 	(void)cni_result_add_iface(res, "lo", "00:00:00:00:00:00", netns);
 	r = addr_list_all(container_nl, lo.index, &addrs, e);
 	for (size_t i = 0; i < addrs.count; i++)
-		cni_result_add_ip(res,
-				  &(struct cni_ip){ .iface = 0, .address = addrs.list[i].net });
+		cni_result_add_ip(res, &(struct cni_ip){ .iface_index = 0,
+							 .address = addrs.list[i].net });
 
 	return r;
 }

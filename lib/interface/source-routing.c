@@ -17,9 +17,9 @@ static void route_list_append(struct route_list *routes, const struct route *rou
 
 void source_routing_plan_clear(struct source_routing_plan *plan)
 {
-	free(plan->added.list);
-	free(plan->removed.list);
-	free(plan->source_hint_routes.list);
+	free(plan->source_table_routes.list);
+	free(plan->main_table_removals.list);
+	free(plan->main_prefsrc_routes.list);
 	*plan = (struct source_routing_plan){ 0 };
 }
 
@@ -36,7 +36,7 @@ struct rule source_routing_build_rule(const struct source_routing_source *source
 
 static bool is_host_source_rule(const struct rule *rule)
 {
-	return rule->is_src_only && rule->src.len == ip_bits(rule->src.addr.family);
+	return rule->matches_only_src && rule->src.len == ip_bits(rule->src.addr.family);
 }
 
 bool source_routing_is_own_rule(const struct rule *rule)
@@ -132,7 +132,7 @@ static void source_routing_copy_routes(const struct srcroute *s,
 
 		if (!route_applies_to_source(s, &copy, source) ||
 		    ip_is_set(&copy.gw) != by_gateway ||
-		    (copy.dst.len == 0 && source->has_fixed_gateway))
+		    (copy.dst.len == 0 && source->overrides_iface_gateway))
 			continue;
 		copy.table = source->table;
 		copy.protocol = RULE_PROTOCOL;
@@ -153,7 +153,7 @@ static bool is_subnet_route(const struct route *route, const struct source_routi
  */
 static bool route_stays_in_main_table(const struct srcroute *s, const struct route *route)
 {
-	if (!s->source_hints || ip_is_set(&route->gw))
+	if (!s->keeps_prefsrc_in_main || ip_is_set(&route->gw))
 		return false;
 	for (size_t i = 0; i < s->n_sources; i++) {
 		if (is_subnet_route(route, &s->sources[i]))
@@ -223,15 +223,16 @@ void source_routing_plan_tables(const struct srcroute *s, struct source_routing_
 		const struct route route = build_default_route(s, source);
 
 		/* A route via a gateway must come after the route to that gateway. */
-		source_routing_copy_routes(s, source, false, &ret->added);
-		source_routing_copy_routes(s, source, true, &ret->added);
-		if (ip_is_set(&source->gateway) && !has_default_route(&ret->added, &route))
-			route_list_append(&ret->added, &route);
+		source_routing_copy_routes(s, source, false, &ret->source_table_routes);
+		source_routing_copy_routes(s, source, true, &ret->source_table_routes);
+		if (ip_is_set(&source->gateway) &&
+		    !has_default_route(&ret->source_table_routes, &route))
+			route_list_append(&ret->source_table_routes, &route);
 	}
-	plan_main_table_removals(s, false, &ret->removed);
-	plan_main_table_removals(s, true, &ret->removed);
-	if (s->source_hints)
-		plan_prefsrc_routes(s, &ret->source_hint_routes);
+	plan_main_table_removals(s, false, &ret->main_table_removals);
+	plan_main_table_removals(s, true, &ret->main_table_removals);
+	if (s->keeps_prefsrc_in_main)
+		plan_prefsrc_routes(s, &ret->main_prefsrc_routes);
 }
 
 void source_routing_plan_given_table(const struct srcroute *s, struct source_routing_plan *ret)
@@ -239,8 +240,9 @@ void source_routing_plan_given_table(const struct srcroute *s, struct source_rou
 	for (size_t i = 0; i < s->n_sources; i++) {
 		const struct route route = build_default_route(s, &s->sources[i]);
 
-		if (s->sources[i].has_fixed_gateway && !has_default_route(s->routes, &route) &&
-		    !has_default_route(&ret->added, &route))
-			route_list_append(&ret->added, &route);
+		if (s->sources[i].overrides_iface_gateway &&
+		    !has_default_route(s->routes, &route) &&
+		    !has_default_route(&ret->source_table_routes, &route))
+			route_list_append(&ret->source_table_routes, &route);
 	}
 }

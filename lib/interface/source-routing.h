@@ -29,9 +29,9 @@
 /* An address of the interface. */
 struct source_routing_source {
 	struct ip_net net;
-	struct ip_addr gateway; /* of the default route, unset: the interface's */
-	bool has_fixed_gateway; /* that gateway replaces the interface's */
-	uint32_t table;		/* 0: none chosen yet */
+	struct ip_addr gateway;	      /* of the default route, unset: the interface's */
+	bool overrides_iface_gateway; /* that gateway replaces the interface's */
+	uint32_t table;		      /* 0: none chosen yet */
 };
 
 /* The current and the desired state; all borrowed. */
@@ -41,20 +41,20 @@ struct srcroute {
 	int ifindex; /* the interface */
 	struct source_routing_source *sources;
 	size_t n_sources;
-	bool source_hints;
+	bool keeps_prefsrc_in_main;
 };
 
 /* Choose a table without routes and rules for each source that has none. */
 void source_routing_choose_tables(struct srcroute *s);
 
 /*
- * The steps, in order; rules are added after @added.  Within a list, a route via a gateway comes
+ * The steps, in order; rules are added after @source_table_routes.  Within a list, a route via a gateway comes
  * after the route to that gateway.
  */
 struct source_routing_plan {
-	struct route_list added;	      /* to the tables */
-	struct route_list removed;	      /* from the main table */
-	struct route_list source_hint_routes; /* added to the main table */
+	struct route_list source_table_routes; /* to the tables */
+	struct route_list main_table_removals; /* from the main table */
+	struct route_list main_prefsrc_routes; /* added to the main table */
 };
 
 void source_routing_plan_clear(struct source_routing_plan *plan);

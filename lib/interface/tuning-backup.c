@@ -297,7 +297,7 @@ static int tuning_backup_is_garbage(int dir, const char *name, const struct gc *
 int tuning_backup_gc(const char *path, const struct gc *gc, struct err *e)
 {
 	AUTO_FD int fd = tuning_backup_open_dir(path, e);
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	struct dirent *entry;
 	int first = 0, r;
 	DIR *dir;
@@ -309,12 +309,12 @@ int tuning_backup_gc(const char *path, const struct gc *gc, struct err *e)
 		return err_sys(e, errno, "list %s", path);
 	MOVE_FD(fd);
 	while ((entry = readdir(dir))) {
-		r = tuning_backup_is_garbage(dirfd(dir), entry->d_name, gc, &next);
+		r = tuning_backup_is_garbage(dirfd(dir), entry->d_name, gc, &step_error);
 		if (r > 0)
-			r = tuning_backup_remove_file(dirfd(dir), entry->d_name, &next);
+			r = tuning_backup_remove_file(dirfd(dir), entry->d_name, &step_error);
 		if (r < 0)
-			(void)err_wrap(&next, r, "%s", path);
-		first = err_keep_first(first, e, r < 0 ? r : 0, &next);
+			(void)err_wrap(&step_error, r, "%s", path);
+		first = err_keep_first(first, e, r < 0 ? r : 0, &step_error);
 	}
 	closedir(dir);
 

@@ -89,16 +89,16 @@ static int recreate_veth_pair(struct nl *host_nl, struct nl *container_nl,
 
 /* Restore the name of the container's end; it must be down to be renamed. */
 static int restore_container_ifname(struct nl *container_nl, const struct cni_request *rq,
-				    const struct link *port, struct err *e)
+				    const struct link *host_end, struct err *e)
 {
 	struct link container_end;
 	int r = link_get(container_nl, rq->ifname, &container_end, NULL);
 
-	if (r == 0 && container_end.index == port->iflink)
+	if (r == 0 && container_end.index == host_end->iflink)
 		return 0;
 	if (r == -ENODEV &&
-	    link_get_by_index(container_nl, port->iflink, &container_end, NULL) == 0 &&
-	    container_end.iflink == port->index && strcmp(container_end.kind, "veth") == 0) {
+	    link_get_by_index(container_nl, host_end->iflink, &container_end, NULL) == 0 &&
+	    container_end.iflink == host_end->index && strcmp(container_end.kind, "veth") == 0) {
 		link_put_flags(container_nl, container_end.index, 0, IFF_UP);
 		link_put_name(container_nl, container_end.index, rq->ifname);
 		return nl_commit(container_nl, e);
@@ -106,18 +106,18 @@ static int restore_container_ifname(struct nl *container_nl, const struct cni_re
 
 	return err_msg(e, EEXIST,
 		       "%s on the host and %s in the container are not peers of one veth pair",
-		       port->name, rq->ifname);
+		       host_end->name, rq->ifname);
 }
 
 int veth_repair(struct nl *host_nl, struct nl *container_nl, const struct cni_request *rq,
 		uint32_t mtu, int master, struct link *ret, struct err *e)
 {
 	const char *name = rq->owner.host_ifname;
-	int r = link_get(host_nl, name, ret, e), joined = r == -ENODEV;
-	const bool keep_inside = plugin_env_get().skips_container_side;
+	int r = link_get(host_nl, name, ret, e), is_new_bridge_port = r == -ENODEV;
+	const bool skips_container_side = plugin_env_get().skips_container_side;
 
 	/* A new pair would stay without addresses.  The caller sees that it is gone, and retries. */
-	if (r == -ENODEV && keep_inside)
+	if (r == -ENODEV && skips_container_side)
 		return r;
 	if (r == -ENODEV) {
 		r = recreate_veth_pair(host_nl, container_nl, rq, mtu, master, e);
@@ -126,18 +126,18 @@ int veth_repair(struct nl *host_nl, struct nl *container_nl, const struct cni_re
 	}
 	if (r < 0)
 		return r;
-	if (!keep_inside) {
+	if (!skips_container_side) {
 		r = restore_container_ifname(container_nl, rq, ret, e);
 		if (r < 0)
 			return r;
 	}
 	if (ret->master != master) {
 		link_put_master(host_nl, ret->index, master);
-		joined = 1;
+		is_new_bridge_port = 1;
 	}
 	if (!(ret->flags & IFF_UP))
 		link_put_flags(host_nl, ret->index, IFF_UP, IFF_UP);
 	r = nl_commit(host_nl, e);
 
-	return r < 0 ? r : joined;
+	return r < 0 ? r : is_new_bridge_port;
 }

@@ -39,7 +39,7 @@ int vlan_create_subinterface(struct nl *nl, const char *name, const struct link 
 {
 	const struct link_child vlan = { .kind = "vlan",
 					 .name = name,
-					 .master = trunk->index,
+					 .parent_ifindex = trunk->index,
 					 .netns = -1,
 					 .vid_mode_or_table = (uint32_t)id };
 	struct link link;

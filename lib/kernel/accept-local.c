@@ -18,9 +18,10 @@ bool sysctl_accepts_local(const char *ifname)
 int sysctl_accept_local(const char *ifname, struct err *e)
 {
 	const char *filter = relaxed_rp_filter_value();
-	struct err next;
+	struct err step_error;
 	int r = host_setting_set(SETTING_ACCEPT_LOCAL, ifname, "1", e);
 
-	return err_keep_first(r, e, host_setting_set(SETTING_RP_FILTER, ifname, filter, &next),
-			      &next);
+	return err_keep_first(r, e,
+			      host_setting_set(SETTING_RP_FILTER, ifname, filter, &step_error),
+			      &step_error);
 }

@@ -96,7 +96,7 @@ void addr_put_del(struct nl *nl, int index, const struct ip_net *net)
 
 struct addr_walk_state {
 	struct key_set *seen; /* a retried dump repeats addresses */
-	int index;
+	int ifindex;
 	int (*fn)(const struct addr *addr, void *data);
 	void *data;
 };
@@ -122,7 +122,7 @@ static int parse_addr_message(const struct nlmsghdr *nlh, void *data)
 
 	if (nlh->nlmsg_type != RTM_NEWADDR || mnl_nlmsg_get_payload_len(nlh) < sizeof(*ifa) ||
 	    (ifa->ifa_family != AF_INET && ifa->ifa_family != AF_INET6) ||
-	    (walk->index && (int)ifa->ifa_index != walk->index))
+	    (walk->ifindex && (int)ifa->ifa_index != walk->ifindex))
 		return 0;
 
 	found = (struct addr){ .ifindex = (int)ifa->ifa_index,
@@ -152,7 +152,7 @@ int addr_each(struct nl *nl, int index, int (*fn)(const struct addr *addr, void 
 	      struct err *e)
 {
 	AUTO(key_set_clear) struct key_set seen = { 0 };
-	struct addr_walk_state walk = { .seen = &seen, .index = index, .fn = fn, .data = data };
+	struct addr_walk_state walk = { .seen = &seen, .ifindex = index, .fn = fn, .data = data };
 	struct nlmsghdr *req = nl_put(nl, RTM_GETADDR, NLM_F_DUMP, "list the addresses");
 	struct ifaddrmsg *ifa = mnl_nlmsg_put_extra_header(req, sizeof(*ifa));
 
@@ -214,7 +214,7 @@ int addr_ensure(struct nl *nl, int index, struct addr_wanted *wanted, size_t n, 
 			if (addr->net.len != w->net.len || !ip_equal(&addr->net.addr, &w->net.addr))
 				continue;
 			/* The scope cannot be changed in place: delete and re-add the address. */
-			w->present = addr_is_anycast(addr) == w->is_anycast;
+			w->present = addr_is_anycast(addr) == w->never_chosen_as_source;
 			must_delete = !w->present;
 		}
 		if (must_delete) {
@@ -225,7 +225,7 @@ int addr_ensure(struct nl *nl, int index, struct addr_wanted *wanted, size_t n, 
 	for (size_t i = 0; i < n; i++) {
 		if (wanted[i].present)
 			continue;
-		if (wanted[i].is_anycast)
+		if (wanted[i].never_chosen_as_source)
 			addr_put_add_anycast(nl, index, &wanted[i].net, flags, protocol);
 		else
 			addr_put_add_with_proto(nl, index, &wanted[i].net, flags, protocol);

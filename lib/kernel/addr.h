@@ -57,8 +57,8 @@ void addr_put_del(struct nl *nl, int index, const struct ip_net *net);
 /* An address that an interface should have. */
 struct addr_wanted {
 	struct ip_net net;
-	bool is_anycast; /* see addr_put_add_anycast() */
-	bool present;	 /* used internally by addr_ensure() */
+	bool never_chosen_as_source; /* see addr_put_add_anycast() */
+	bool present;		     /* used internally by addr_ensure() */
 };
 
 /**

@@ -58,8 +58,8 @@ struct async_child {
 	char stack[16384 - 256] __attribute__((aligned(16)));
 	pid_t live_pid; /* its PID; the kernel clears it on exit */
 	pid_t parent;
-	int socket, held_fd;		  /* -1: none */
-	char message[LINGER_MESSAGE_MAX]; /* for @socket */
+	int netlink_fd, held_fd;	  /* -1: none */
+	char message[LINGER_MESSAGE_MAX]; /* for @netlink_fd */
 	struct async_child *next;
 };
 
@@ -101,8 +101,8 @@ static int async_child_main(void *data)
 {
 	const struct async_child *c = data;
 	const struct nlmsghdr *nlh = (const struct nlmsghdr *)c->message;
-	const int low = c->socket < c->held_fd ? c->socket : c->held_fd;
-	const int high = c->socket < c->held_fd ? c->held_fd : c->socket;
+	const int low = c->netlink_fd < c->held_fd ? c->netlink_fd : c->held_fd;
+	const int high = c->netlink_fd < c->held_fd ? c->held_fd : c->netlink_fd;
 
 	/*
 	 * Start a new session, and close everything but the sockets.  Without close_range() (before
@@ -115,8 +115,8 @@ static int async_child_main(void *data)
 	if (high > low + 1)
 		(void)syscall(SYS_close_range, low + 1, high - 1, 0);
 	(void)syscall(SYS_close_range, high + 1, ~0U, 0);
-	if (c->socket >= 0)
-		(void)syscall(SYS_sendto, c->socket, nlh, nlh->nlmsg_len, 0, NULL, 0);
+	if (c->netlink_fd >= 0)
+		(void)syscall(SYS_sendto, c->netlink_fd, nlh, nlh->nlmsg_len, 0, NULL, 0);
 	if (c->held_fd >= 0) {
 		wait_for_parent_exit(c->parent);
 		(void)syscall(SYS_membarrier, MEMBARRIER_CMD_GLOBAL, 0, 0);
@@ -127,10 +127,10 @@ static int async_child_main(void *data)
 }
 
 /*
- * @message: sent on @socket; NULL and -1 for none.  @held_fd: descriptor to close last, or -1.
+ * @message: sent on @netlink_fd; NULL and -1 for none.  @held_fd: descriptor to close last, or -1.
  *   Return: the child's PID or an errno.
  */
-static pid_t clone_async_child(int socket, const struct nlmsghdr *message, int held_fd)
+static pid_t clone_async_child(int netlink_fd, const struct nlmsghdr *message, int held_fd)
 {
 	struct async_child *c = alloc_child_slot();
 	int flags;
@@ -139,7 +139,7 @@ static pid_t clone_async_child(int socket, const struct nlmsghdr *message, int h
 
 	if (message)
 		memcpy(c->message, message, message->nlmsg_len);
-	c->socket = socket;
+	c->netlink_fd = netlink_fd;
 	c->held_fd = held_fd;
 	c->parent = held_fd < 0 ? 0 : getpid();
 
@@ -163,9 +163,9 @@ static pid_t clone_async_child(int socket, const struct nlmsghdr *message, int h
  */
 static int fd_to_hold = -1, fd_held = -1;
 
-pid_t async_netlink_send(int socket, const struct nlmsghdr *message)
+pid_t async_netlink_send(int netlink_fd, const struct nlmsghdr *message)
 {
-	pid_t pid = clone_async_child(socket, message, fd_to_hold);
+	pid_t pid = clone_async_child(netlink_fd, message, fd_to_hold);
 
 	if (pid > 0 && fd_to_hold >= 0) {
 		fd_held = fd_to_hold;

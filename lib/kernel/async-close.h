@@ -47,14 +47,14 @@ int run_in_child(int (*job)(const void *data), const void *data);
 
 /**
  * async_netlink_send() - send a slow netlink request from a child
- * @socket: receives the reply, possibly while the child is still blocked
+ * @netlink_fd: receives the reply, possibly while the child is still blocked
  * @message: up to LINGER_MESSAGE_MAX bytes, copied
  *
  * The child shares this process's memory, which costs a tenth of a fork.
  *
  * Return: the child's PID, or a negative errno; the caller should then send @message itself.
  */
-pid_t async_netlink_send(int socket, const struct nlmsghdr *message);
+pid_t async_netlink_send(int netlink_fd, const struct nlmsghdr *message);
 
 /**
  * async_close_netlink() - close a netfilter socket without blocking

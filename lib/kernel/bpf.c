@@ -81,7 +81,8 @@ static int create_sockmap(const int sockets[], size_t n)
 	return MOVE_FD(map);
 }
 
-static int load_program(const char *name, const struct bpf_insn select[], size_t n_select, int map)
+static int load_program(const char *name, const struct bpf_insn socket_select_insns[],
+			size_t n_select, int map)
 {
 	const struct bpf_insn assign[] = {
 		INSN_STORE(3, -4),
@@ -100,7 +101,7 @@ static int load_program(const char *name, const struct bpf_insn select[], size_t
 	union bpf_attr attr;
 
 	program[0] = INSN_MOVE(6, 1);
-	memcpy(&program[1], select, n_select * sizeof(*select));
+	memcpy(&program[1], socket_select_insns, n_select * sizeof(*socket_select_insns));
 	memcpy(&program[1 + n_select], assign, sizeof(assign));
 	program[pass_index] = INSN_SET(0, SK_PASS);
 	program[pass_index + 1] = INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
@@ -119,14 +120,14 @@ static int load_program(const char *name, const struct bpf_insn select[], size_t
 	return call_bpf(BPF_PROG_LOAD, &attr);
 }
 
-int sk_lookup_load(const char *name, const struct bpf_insn select[], size_t n_instructions,
-		   const int sockets[], size_t n_sockets)
+int sk_lookup_load(const char *name, const struct bpf_insn socket_select_insns[],
+		   size_t n_instructions, const int sockets[], size_t n_sockets)
 {
 	AUTO_FD int map = create_sockmap(sockets, n_sockets);
 
 	if (map < 0)
 		return map;
-	return load_program(name, select, n_instructions, map);
+	return load_program(name, socket_select_insns, n_instructions, map);
 }
 
 int sk_lookup_link(int program)

@@ -51,13 +51,13 @@
 /**
  * sk_lookup_load() - load a program that chooses one of @sockets
  * @name:	for bpftool; 15 characters at most
- * @select:	sets R3 to an index of @sockets, or jumps to INSN_PASS
+ * @socket_select_insns:	sets R3 to an index of @sockets, or jumps to INSN_PASS
  * @sockets:	listening TCP sockets or unconnected UDP sockets; negative: none
  *
  * Return: the program's descriptor.
  */
-int sk_lookup_load(const char *name, const struct bpf_insn select[], size_t n_instructions,
-		   const int sockets[], size_t n_sockets);
+int sk_lookup_load(const char *name, const struct bpf_insn socket_select_insns[],
+		   size_t n_instructions, const int sockets[], size_t n_sockets);
 
 /* Attach a program to the thread's network namespace.  Return: the link's descriptor. */
 int sk_lookup_link(int program);

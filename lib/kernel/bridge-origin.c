@@ -62,10 +62,11 @@ bool bridge_origin_is_heddle(const struct bridge_evidence *evidence)
 	if (!link)
 		return is_heddle_ifname(evidence->name);
 	if (is_heddle_ifname(link->name))
-		return evidence->accepts_weak_evidence || link->no_linklocal_learn || *link->alias;
+		return evidence->ignores_dad_and_ll_learn || link->no_linklocal_learn ||
+		       *link->alias;
 	if (!link->no_linklocal_learn)
 		return false;
-	if (evidence->accepts_weak_evidence)
+	if (evidence->ignores_dad_and_ll_learn)
 		return !host_setting_is_recorded(SETTING_BRIDGE_ACCEPT_RA, link->name);
 
 	return !has_dad(link->name) && access(format_record_path(link, path), F_OK) < 0;

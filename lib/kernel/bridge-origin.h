@@ -19,7 +19,7 @@ struct bridge_evidence {
 	const char *name;      /* to decide without the bridge's settings */
 	bool predates_network; /* it existed before its network, which settles the question */
 	bool is_claimed_by_heddle; /* heddle was told to create it, or has accepted it as its own before */
-	bool accepts_weak_evidence; /* "no" would fail an ADD, so ignore DAD, and who set no_linklocal_learn */
+	bool ignores_dad_and_ll_learn; /* "no" would fail an ADD, so ignore DAD, and who set no_linklocal_learn */
 };
 
 /* Whether heddle created the bridge.  A sysctl or record that cannot be read does not count against that. */

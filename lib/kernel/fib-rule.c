@@ -104,15 +104,15 @@ static void parse_fib_rule_attr(const struct nlattr *attr, struct rule *rule)
 		break;
 	case FRA_FWMARK:
 		rule->mark = nl_attr_u32(attr);
-		rule->is_src_only = false;
+		rule->matches_only_src = false;
 		break;
 	case FRA_FWMASK:
 		rule->mark_mask = nl_attr_u32(attr);
-		rule->is_src_only = false;
+		rule->matches_only_src = false;
 		break;
 	case FRA_IIFNAME:
 		nl_attr_str(attr, rule->iifname, sizeof(rule->iifname));
-		rule->is_src_only = false;
+		rule->matches_only_src = false;
 		break;
 	case FRA_GOTO:
 		rule->goto_priority = nl_attr_u32(attr);
@@ -122,13 +122,13 @@ static void parse_fib_rule_attr(const struct nlattr *attr, struct rule *rule)
 	/* The kernel sends -1 for no suppression. */
 	case FRA_SUPPRESS_PREFIXLEN:
 		rule->suppress_wider_routes = nl_attr_u32(attr) == get_suppressed_length(rule);
-		rule->is_src_only &= nl_attr_u32(attr) == UINT32_MAX;
+		rule->matches_only_src &= nl_attr_u32(attr) == UINT32_MAX;
 		break;
 	case FRA_SUPPRESS_IFGROUP:
-		rule->is_src_only &= nl_attr_u32(attr) == UINT32_MAX;
+		rule->matches_only_src &= nl_attr_u32(attr) == UINT32_MAX;
 		break;
 	default:
-		rule->is_src_only = false;
+		rule->matches_only_src = false;
 		break;
 	}
 }
@@ -149,8 +149,8 @@ static int parse_fib_rule_message(const struct nlmsghdr *nlh, void *data)
 		.table = frh->table,
 		.nop = frh->action == FR_ACT_NOP,
 		.inverted = frh->flags & FIB_RULE_INVERT,
-		.is_src_only = frh->action == FR_ACT_TO_TBL && frh->dst_len == 0 && frh->tos == 0 &&
-			       !(frh->flags & FIB_RULE_INVERT),
+		.matches_only_src = frh->action == FR_ACT_TO_TBL && frh->dst_len == 0 &&
+				    frh->tos == 0 && !(frh->flags & FIB_RULE_INVERT),
 	};
 	mnl_attr_for_each(attr, nlh, sizeof(*frh))
 		parse_fib_rule_attr(attr, &rule);
@@ -294,7 +294,7 @@ int fib_rule_find_diverting(struct nl *nl, int index, const struct ip_net *subne
 	for (const struct rule *rule = l.list; r == 0 && rule < l.list + l.count; rule++) {
 		if (rule->src.addr.family != subnet_addr->addr.family)
 			continue;
-		if (rule->table == RT_TABLE_MAIN && rule->is_src_only && rule->src.len == 0)
+		if (rule->table == RT_TABLE_MAIN && rule->matches_only_src && rule->src.len == 0)
 			break;
 		if (rule->table == RT_TABLE_MAIN || rule->table == RT_TABLE_LOCAL ||
 		    rule->table == RT_TABLE_UNSPEC || (rule->mark && !rule->inverted))

@@ -320,12 +320,12 @@ static int restore_host_setting(struct ledger *l, enum host_setting id, const ch
 	int r = 0;
 
 	for (size_t i = 0; i < l->count; i++) {
-		struct err next;
+		struct err step_error;
 		int done = 0;
 
 		if (l->list[i].netns == l->netns)
-			done = restore_recorded_sysctl(&l->list[i], id, only_ifname, &next);
-		r = err_keep_first(r, e, done < 0 ? done : 0, &next);
+			done = restore_recorded_sysctl(&l->list[i], id, only_ifname, &step_error);
+		r = err_keep_first(r, e, done < 0 ? done : 0, &step_error);
 		if (done <= 0)
 			l->list[kept++] = l->list[i];
 	}
@@ -359,7 +359,7 @@ int host_settings_restore_link(const char *ifname, struct err *e)
 {
 	AUTO(sysctl_ledger_close) struct ledger l = { .fd = -1 };
 	int r = sysctl_ledger_open(&l, false);
-	struct err next;
+	struct err step_error;
 
 	if (r < 0)
 		return report_sysctl_ledger_error(r, e);
@@ -367,8 +367,8 @@ int host_settings_restore_link(const char *ifname, struct err *e)
 		if (settings[id].restore_when == RESTORE_WITH_NETWORK)
 			r = err_keep_first(r, e,
 					   restore_host_setting(&l, (enum host_setting)id, ifname,
-								&next),
-					   &next);
+								&step_error),
+					   &step_error);
 	sysctl_ledger_save(&l);
 
 	return r;

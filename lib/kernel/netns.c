@@ -449,11 +449,11 @@ static int netns_visit_mounts(struct netns_walk *w, struct err *e)
 		return err_sys(e, errno, "open /proc/thread-self/mountinfo");
 	while (getline(&line, &size, mounts) >= 0) {
 		const char *path = parse_netns_mountinfo_line(line, &inode);
-		struct err next = { 0 };
+		struct err step_error = { 0 };
 
 		if (path)
-			r = err_keep_first(r, e, netns_visit_if_unseen(w, inode, path, &next),
-					   &next);
+			r = err_keep_first(r, e, netns_visit_if_unseen(w, inode, path, &step_error),
+					   &step_error);
 	}
 	if (ferror(mounts) && r >= 0)
 		r = err_sys(e, EIO, "read /proc/thread-self/mountinfo");
@@ -470,7 +470,7 @@ static int netns_visit_processes(struct netns_walk *w, struct err *e)
 	if (!proc)
 		return err_sys(e, errno, "list the processes");
 	for (pid_t pid; (pid = proc_next_pid(proc));) {
-		struct err next = { 0 };
+		struct err step_error = { 0 };
 		char path[64], target[64];
 		unsigned long inode;
 		ssize_t len;
@@ -479,8 +479,8 @@ static int netns_visit_processes(struct netns_walk *w, struct err *e)
 		len = readlink(path, target, sizeof(target) - 1);
 		target[len < 0 ? 0 : len] = '\0';
 		if (sscanf(target, "net:[%lu]", &inode) == 1)
-			r = err_keep_first(r, e, netns_visit_if_unseen(w, inode, path, &next),
-					   &next);
+			r = err_keep_first(r, e, netns_visit_if_unseen(w, inode, path, &step_error),
+					   &step_error);
 	}
 
 	return r;
@@ -489,7 +489,7 @@ static int netns_visit_processes(struct netns_walk *w, struct err *e)
 static int netns_walk(struct netns_walk *w, bool processes, struct err *e)
 {
 	AUTO_FD int self = netns_open_self(e);
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	struct stat st;
 	int r;
 
@@ -500,7 +500,7 @@ static int netns_walk(struct netns_walk *w, bool processes, struct err *e)
 	netns_add_seen(&w->seen, st.st_ino);
 	r = netns_visit_mounts(w, e);
 	if (processes)
-		r = err_keep_first(r, e, netns_visit_processes(w, &next), &next);
+		r = err_keep_first(r, e, netns_visit_processes(w, &step_error), &step_error);
 	free(w->seen.list);
 
 	return r;

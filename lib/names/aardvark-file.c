@@ -20,12 +20,12 @@ static void translate_aardvark_line(FILE *f, char *line, bool internal)
 	const char *names[MAX_ITEMS + 1] = { NULL };
 	struct ip_addr addrs[MAX_ITEMS];
 	/* Netavark removes the line with the container; lo always exists. */
-	struct zone_entry entry = { .key = "-",
+	struct zone_entry entry = { .owner_tag_key = "-",
 				    .host_ifname = "lo",
-				    .query_ifname = "-",
+				    .query_arrival_ifname = "-",
 				    .addrs = addrs,
 				    .names = names,
-				    .internal = internal };
+				    .blocks_query_forwarding = internal };
 	char *lists[3], *item;
 	size_t n_names = 0;
 

@@ -24,7 +24,7 @@
 
 struct slot {
 	uint32_t magic;
-	uint32_t expires_s;
+	uint32_t expires_at_s;
 	uint8_t family;
 	uint8_t address[16];
 	char name[ALLOW_NAME_MAX + 2];
@@ -79,7 +79,7 @@ static bool is_same_pair(const struct slot *a, const struct slot *b)
 
 static uint32_t get_expiry(const struct slot *slot)
 {
-	return slot->magic == SLOT_MAGIC ? slot->expires_s : 0;
+	return slot->magic == SLOT_MAGIC ? slot->expires_at_s : 0;
 }
 
 static size_t choose_slot(const struct slot bucket[BUCKET_SLOTS], const struct slot *slot)
@@ -96,26 +96,26 @@ static size_t choose_slot(const struct slot bucket[BUCKET_SLOTS], const struct s
 	return first;
 }
 
-void address_record_add(int fd, const char *name, bool is_entry, const struct ip_addr *ip,
-			int64_t expires_s)
+void address_record_add(int fd, const char *name, bool is_allow_list_entry,
+			const struct ip_addr *ip, int64_t expires_at_s)
 {
 	const enum address_source entry_source = *name == '*' ? ADDRESS_OF_WILDCARD
 							      : ADDRESS_OF_ENTRY;
-	const enum address_source source = is_entry ? entry_source : ADDRESS_OF_LOOKUP;
+	const enum address_source source = is_allow_list_entry ? entry_source : ADDRESS_OF_LOOKUP;
 	const uint32_t hash = hash_table_fnv1a(name, strlen(name)) ^
 			      hash_table_fnv1a(ip->bytes, ip_size(ip->family));
 	struct slot bucket[BUCKET_SLOTS] = { 0 };
-	struct slot slot = { SLOT_MAGIC, (uint32_t)expires_s, ip->family };
+	struct slot slot = { SLOT_MAGIC, (uint32_t)expires_at_s, ip->family };
 	off_t offset = (off_t)(((size_t)source * BUCKETS + hash % BUCKETS) * sizeof(bucket));
 	size_t i;
 
-	if (allow_get_scope(ip) == ALLOW_SCOPE_SPECIAL || (!is_entry && *name == '*') ||
+	if (allow_get_scope(ip) == ALLOW_SCOPE_SPECIAL || (!is_allow_list_entry && *name == '*') ||
 	    pread(fd, bucket, sizeof(bucket), offset) < 0)
 		return;
 	memcpy(slot.address, ip->bytes, ip_size(ip->family));
 	snprintf(slot.name, sizeof(slot.name), "%s", name);
 	i = choose_slot(bucket, &slot);
-	if (is_same_pair(&bucket[i], &slot) && bucket[i].expires_s >= slot.expires_s)
+	if (is_same_pair(&bucket[i], &slot) && bucket[i].expires_at_s >= slot.expires_at_s)
 		return;
 	offset += (off_t)(i * sizeof(slot));
 	if (lseek(fd, offset, SEEK_SET) == offset)
@@ -126,10 +126,10 @@ void address_record_add(int fd, const char *name, bool is_entry, const struct ip
 
 /* heddle-names parses packets, so what it has written is not trusted. */
 static void append_pair(struct address_record *record, size_t *capacity, const char *name,
-			const struct ip_addr *ip, int64_t expires_s)
+			const struct ip_addr *ip, int64_t expires_at_s)
 {
 	const int64_t latest = address_record_now() + ALLOW_NAME_SET_TIMEOUT_S;
-	struct named_address pair = { expires_s < latest ? expires_s : latest, *ip };
+	struct named_address pair = { expires_at_s < latest ? expires_at_s : latest, *ip };
 	struct allow_entry entry;
 
 	if (allow_get_scope(ip) == ALLOW_SCOPE_SPECIAL ||
@@ -158,7 +158,7 @@ static int read_slots(int fd, struct address_record *record, size_t *capacity)
 			    (s->family != AF_INET && s->family != AF_INET6))
 				continue;
 			memcpy(ip.bytes, s->address, ip_size(ip.family));
-			append_pair(record, capacity, s->name, &ip, s->expires_s);
+			append_pair(record, capacity, s->name, &ip, s->expires_at_s);
 		}
 	}
 
@@ -172,7 +172,7 @@ static int compare_pairs(const void *one, const void *other)
 
 	if (order != 0)
 		return order;
-	return (a->expires_s < b->expires_s) - (a->expires_s > b->expires_s);
+	return (a->expires_at_s < b->expires_at_s) - (a->expires_at_s > b->expires_at_s);
 }
 
 int address_record_read(const char *network, struct address_record *ret, struct err *e)

@@ -33,7 +33,7 @@ enum address_source {
 };
 
 struct named_address {
-	int64_t expires_s; /* by address_record_now(); an expired pair still names its address */
+	int64_t expires_at_s; /* by address_record_now(); an expired pair still names its address */
 	struct ip_addr ip;
 	char name[ALLOW_NAME_MAX + 1];
 };
@@ -55,11 +55,11 @@ void address_record_remove(const char *network);
 int address_record_open(const char *network);
 
 /*
- * Store that @name has @ip until @expires_s, unless a later time is stored or no set takes @ip.
- * @is_entry: @name is that of an entry of the list.  A failure loses the pair, and is not reported.
+ * Store that @name has @ip until @expires_at_s, unless a later time is stored or no set takes @ip.
+ * @is_allow_list_entry: @name is that of an entry of the list.  A failure loses the pair, and is not reported.
  */
-void address_record_add(int fd, const char *name, bool is_entry, const struct ip_addr *ip,
-			int64_t expires_s);
+void address_record_add(int fd, const char *name, bool is_allow_list_entry,
+			const struct ip_addr *ip, int64_t expires_at_s);
 
 /**
  * address_record_read() - all valid pairs of a network

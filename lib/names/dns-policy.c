@@ -25,8 +25,10 @@ void dns_policy_text_clear(struct dns_policy_text *text)
 
 static struct firewall_conf get_firewall_config(const struct cni_request *rq)
 {
-	return firewall_conf_parse(
-		json_object_get(rq->root_conf ? rq->root_conf->json : rq->conf.json, "firewall"));
+	return firewall_conf_parse(json_object_get(rq->enclosing_plugin_conf
+							   ? rq->enclosing_plugin_conf->json
+							   : rq->conf.json,
+						   "firewall"));
 }
 
 static int read_servers(const struct cni_request *rq, char **ret, struct err *e)
@@ -74,20 +76,20 @@ int dns_policy_fill_zone_entry(const struct cni_request *rq, struct zone_entry *
 
 	if (r < 0)
 		return r;
-	entry->upstream_servers = entry->internal ? NULL : text->upstream_servers;
+	entry->upstream_servers = entry->blocks_query_forwarding ? NULL : text->upstream_servers;
 	if (!firewall.egress.governs_dns)
 		return 0;
 	r = allow_list_from_json(firewall.egress.rules, ALLOW_EGRESS, &list, e);
 	if (r < 0)
 		return r;
 	/* Docker 25 and earlier forward on an internal network, so a list must still block that. */
-	if (entry->internal) {
+	if (entry->blocks_query_forwarding) {
 		if (!is_audited && !allow_list_resolves_all(&list))
 			entry->allow_list_mode = ZONE_LIST_ENFORCED;
 		return 0;
 	}
 	if (entry->upstream_servers && !is_audited && allow_list_has_only_devices(&list) &&
-	    firewall.binds_dns_to_tunnel)
+	    firewall.binds_dns_to_egress_ifaces)
 		entry->upstream_ifnames = text->upstream_ifnames = allow_list_format_devices(&list);
 	entry->allowed_names = text->allowed_names = format_listed_names(&list);
 	if (allow_list_resolves_all(&list))
@@ -95,7 +97,7 @@ int dns_policy_fill_zone_entry(const struct cni_request *rq, struct zone_entry *
 									    : ZONE_LIST_NONE;
 	else
 		entry->allow_list_mode = is_audited ? ZONE_LIST_AUDITED : ZONE_LIST_ENFORCED;
-	entry->internal = entry->allow_list_mode == ZONE_LIST_ENFORCED;
+	entry->blocks_query_forwarding = entry->allow_list_mode == ZONE_LIST_ENFORCED;
 
 	return 0;
 }
@@ -110,7 +112,8 @@ bool dns_policy_is_configured(const struct cni_request *rq)
 
 bool dns_policy_equal(const struct zone_entry *a, const struct zone_entry *b)
 {
-	return a->internal == b->internal && a->allow_list_mode == b->allow_list_mode &&
+	return a->blocks_query_forwarding == b->blocks_query_forwarding &&
+	       a->allow_list_mode == b->allow_list_mode &&
 	       strcmp(a->upstream_servers ?: "", b->upstream_servers ?: "") == 0 &&
 	       strcmp(a->upstream_ifnames ?: "", b->upstream_ifnames ?: "") == 0 &&
 	       strcmp(a->allowed_names ?: "", b->allowed_names ?: "") == 0;
@@ -155,5 +158,5 @@ bool dns_policy_is_listed(const struct zone_entry *entry, const char *name)
 
 bool dns_policy_can_forward(const struct zone_entry *entry, const char *name)
 {
-	return !entry->internal || dns_policy_is_listed(entry, name);
+	return !entry->blocks_query_forwarding || dns_policy_is_listed(entry, name);
 }

@@ -73,7 +73,7 @@ static void parse_edns_record(const uint8_t *packet, size_t len, size_t at, stru
 			q->edns_version = packet[at + 5];
 			q->dnssec_ok = packet[at + 6] & FLAG_DO;
 			if (dns_get16(packet + at + 2) > DNS_UDP_SIZE)
-				q->max_response = dns_get16(packet + at + 2);
+				q->max_udp_response_len = dns_get16(packet + at + 2);
 			return;
 		}
 		at += RECORD_FIXED + dns_get16(packet + at + 8);
@@ -82,7 +82,7 @@ static void parse_edns_record(const uint8_t *packet, size_t len, size_t at, stru
 
 int dns_parse_query(const uint8_t *packet, size_t len, struct dns_query *ret)
 {
-	struct dns_query q = { .max_response = DNS_UDP_SIZE };
+	struct dns_query q = { .max_udp_response_len = DNS_UDP_SIZE };
 	size_t at;
 
 	if (len < DNS_HEADER || packet[2] & FLAG_QR)

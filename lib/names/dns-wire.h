@@ -42,7 +42,7 @@ struct dns_query {
 	bool has_edns;	     /* the response then has an OPT record, too */
 	bool dnssec_ok;
 	uint8_t edns_version;
-	size_t max_response; /* the client's maximum UDP response size */
+	size_t max_udp_response_len; /* the client's maximum UDP response size */
 };
 
 /**

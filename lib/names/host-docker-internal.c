@@ -41,11 +41,12 @@ static struct ip_addr get_route_source_address(const struct ip_addr *to)
 
 void host_address_fill_zone_entry(const struct cni_request *rq, struct zone_entry *entry)
 {
-	if ((entry->internal && entry->allow_list_mode == ZONE_LIST_NONE) ||
+	if ((entry->blocks_query_forwarding && entry->allow_list_mode == ZONE_LIST_NONE) ||
 	    attachment_is_kubernetes_pod(rq) || is_rootless(rq))
 		return;
 	for (size_t i = 0; i < entry->n_addrs; i++) {
-		struct ip_addr *host = &entry->host_addrs[entry->addrs[i].family == AF_INET6];
+		struct ip_addr *host =
+			&entry->host_docker_internal_ips[entry->addrs[i].family == AF_INET6];
 
 		if (!ip_is_set(host))
 			*host = get_route_source_address(&entry->addrs[i]);

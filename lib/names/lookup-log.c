@@ -87,7 +87,7 @@ static bool is_valid_slot(const struct slot *slot)
 	if (slot->magic != SLOT_MAGIC || !memchr(record->name, 0, sizeof(record->name)) ||
 	    !memchr(record->container, 0, sizeof(record->container)) ||
 	    !is_valid_address(&record->client) || record->n_addresses > LOOKUP_LOG_ADDRESSES ||
-	    *(const uint8_t *)&record->is_unlisted > 1)
+	    *(const uint8_t *)&record->is_not_on_allow_list > 1)
 		return false;
 	for (const char *c = record->container; *c; c++)
 		if (*c <= ' ' || *c > '~')

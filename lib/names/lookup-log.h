@@ -24,11 +24,11 @@ struct err;
 #define LOOKUP_LOG_ADDRESSES 16 /* per record */
 
 struct lookup_record {
-	int64_t time_s;	       /* of the last lookup, in seconds since 1970 */
-	struct ip_addr client; /* the container's first address on the network */
-	char container[72];    /* its name, or its short ID */
-	char name[256];	       /* valid as an entry of a list, and not a wildcard */
-	bool is_unlisted;      /* the list refused the name, or would have without audit mode */
+	int64_t time_s;		   /* of the last lookup, in seconds since 1970 */
+	struct ip_addr client;	   /* the container's first address on the network */
+	char container[72];	   /* its name, or its short ID */
+	char name[256];		   /* valid as an entry of a list, and not a wildcard */
+	bool is_not_on_allow_list; /* the list refused the name, or would have without audit mode */
 	uint8_t n_addresses;
 	struct ip_addr addresses[LOOKUP_LOG_ADDRESSES]; /* of the responses, the latest first */
 };

@@ -21,7 +21,7 @@ struct container_view {
 	struct nl *nl;
 	struct route_list routes;
 	int ifindex;		      /* of the attachment's interface */
-	struct ip_addr common_server; /* the server's address */
+	struct ip_addr shared_dns_ip; /* the server's address */
 };
 
 bool is_per_network_dns_address(const struct ip_addr *ip)
@@ -54,7 +54,7 @@ static int read_container_routes(const struct block_request *rq, struct containe
 		return r;
 	view->ifindex = link.index;
 	(void)ip_parse(rq->family == AF_INET ? NAMES_ADDRESS : NAMES_ADDRESS6,
-		       &view->common_server);
+		       &view->shared_dns_ip);
 
 	return route_list_all(view->nl, (uint8_t)rq->family, &view->routes, e);
 }
@@ -90,7 +90,7 @@ static bool other_link_needs_common_dns(const struct container_view *view)
 		const struct route *route = &view->routes.list[i];
 
 		if (route->ifindex != view->ifindex &&
-		    ip_equal(&route->dst.addr, &view->common_server) &&
+		    ip_equal(&route->dst.addr, &view->shared_dns_ip) &&
 		    !has_per_network_dns_route(view, route->ifindex))
 			return true;
 	}
@@ -100,7 +100,7 @@ static bool other_link_needs_common_dns(const struct container_view *view)
 
 static struct ip_addr choose_dns_address(const struct container_view *view, const char *network)
 {
-	struct ip_addr ip = view->common_server;
+	struct ip_addr ip = view->shared_dns_ip;
 	struct owner owner;
 
 	owner_init_network(&owner, network);
@@ -118,7 +118,7 @@ static struct ip_addr choose_dns_address(const struct container_view *view, cons
 static int ensure_dns_route(const struct container_view *view, const struct ip_addr *server,
 			    struct err *e)
 {
-	const struct route *to_common = find_host_route(view, &view->common_server, true);
+	const struct route *to_common = find_host_route(view, &view->shared_dns_ip, true);
 	struct route route = { .dst = ip_host_net(server), .ifindex = view->ifindex, .scope = -1 };
 
 	if (!to_common)
@@ -142,7 +142,7 @@ int per_network_dns_assign(const struct block_request *rq, struct block_servers 
 		return r;
 	ret->count = 0;
 	if (!other_link_needs_common_dns(&view))
-		ret->list[ret->count++] = view.common_server;
+		ret->list[ret->count++] = view.shared_dns_ip;
 	for (int i = 0; i < BLOCK_LIBC_SERVERS; i++)
 		ret->list[ret->count++] = server;
 

@@ -36,9 +36,9 @@ struct registration {
 	const struct cni_request *rq;
 	const struct cni_result *res; /* the attachment */
 	const char *domain;
-	char *name;	    /* owned, container_name_for_dns(); NULL: none */
-	char *link_aliases; /* owned, HEDDLE_LINKS; NULL: none */
-	char id[CONTAINER_SHORT_ID + 1];
+	char *name;		/* owned, container_name_for_dns(); NULL: none */
+	char *docker_links_arg; /* owned, HEDDLE_LINKS; NULL: none */
+	char short_container_id[CONTAINER_SHORT_ID + 1];
 	struct zone_entry entry; /* its lists are owned */
 	struct dns_policy_text policy;
 	size_t n_names;
@@ -48,9 +48,9 @@ struct registration {
 static void dns_registration_clear(struct registration *reg)
 {
 	free(reg->name);
-	free(reg->link_aliases);
+	free(reg->docker_links_arg);
 	dns_policy_text_clear(&reg->policy);
-	free((void *)reg->entry.link_aliases);
+	free((void *)reg->entry.docker_link_aliases);
 	free(reg->entry.addrs);
 	free((void *)reg->entry.names);
 }
@@ -89,12 +89,12 @@ static int parse_link_aliases(struct registration *reg, struct err *e)
 	size_t n = 0;
 	char *rest, *item;
 
-	reg->link_aliases = cni_arg(reg->rq->args, "HEDDLE_LINKS");
-	if (!reg->link_aliases)
+	reg->docker_links_arg = cni_arg(reg->rq->args, "HEDDLE_LINKS");
+	if (!reg->docker_links_arg)
 		return 0;
-	reg->entry.link_aliases =
-		xcalloc(strlen(reg->link_aliases) + 3, sizeof(*reg->entry.link_aliases));
-	rest = reg->link_aliases;
+	reg->entry.docker_link_aliases =
+		xcalloc(strlen(reg->docker_links_arg) + 3, sizeof(*reg->entry.docker_link_aliases));
+	rest = reg->docker_links_arg;
 	while ((item = strsep(&rest, ","))) {
 		char *alias = strrchr(item, ':');
 
@@ -103,8 +103,8 @@ static int parse_link_aliases(struct registration *reg, struct err *e)
 		*alias++ = '\0';
 		if (!dns_name_is_valid(item) || !dns_name_is_valid(alias))
 			return report_invalid_link_alias(item, e);
-		reg->entry.link_aliases[n++] = item;
-		reg->entry.link_aliases[n++] = alias;
+		reg->entry.docker_link_aliases[n++] = item;
+		reg->entry.docker_link_aliases[n++] = alias;
 	}
 
 	return 0;
@@ -114,7 +114,7 @@ static int parse_link_aliases(struct registration *reg, struct err *e)
 
 static int find_host_interfaces(struct registration *reg, struct err *e)
 {
-	reg->entry.query_ifname = attachment_host_ifname(reg->res);
+	reg->entry.query_arrival_ifname = attachment_host_ifname(reg->res);
 	reg->entry.host_ifname = attachment_find_host_veth(reg->rq, reg->res);
 	if (reg->entry.host_ifname)
 		return 0;
@@ -131,11 +131,12 @@ static int find_host_interfaces(struct registration *reg, struct err *e)
  */
 static bool is_internal_network(const struct cni_request *rq, const struct cni_result *res)
 {
-	const json_t *plugin = rq->root_conf ? rq->root_conf->json : rq->conf.json;
+	const json_t *plugin = rq->enclosing_plugin_conf ? rq->enclosing_plugin_conf->json
+							 : rq->conf.json;
 	const struct firewall_conf firewall =
 		firewall_conf_parse(json_object_get(plugin, "firewall"));
 
-	return firewall.is_internal || (!firewall.has_internal_false && res->n_routes == 0);
+	return firewall.is_internal || (!firewall.is_explicitly_not_internal && res->n_routes == 0);
 }
 
 /* @reg: cleared by the caller, also after an error */
@@ -164,8 +165,8 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 	r = parse_link_aliases(reg, e);
 	if (r < 0)
 		return r;
-	reg->entry.key = rq->owner.tag;
-	reg->entry.internal = is_internal_network(rq, res);
+	reg->entry.owner_tag_key = rq->owner.tag;
+	reg->entry.blocks_query_forwarding = is_internal_network(rq, res);
 	r = dns_policy_fill_zone_entry(rq, &reg->entry, &reg->policy, e);
 	if (r < 0)
 		return r;
@@ -196,9 +197,9 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 					text);
 		add_unique_dns_name(reg, text);
 	}
-	snprintf(reg->id, sizeof(reg->id), "%s",
+	snprintf(reg->short_container_id, sizeof(reg->short_container_id), "%s",
 		 container_id_strip_namespace(reg->entry.container_id));
-	add_dns_name_if_valid(reg, reg->id);
+	add_dns_name_if_valid(reg, reg->short_container_id);
 
 	return 0;
 }
@@ -223,7 +224,7 @@ static int add_dns_server_route(const struct registration *reg, struct nl *host_
 	int r;
 
 	/* A Docker container has this route from dockerd, and in its cached result. */
-	if (plugin_env_get().skips_ip_config || plugin_env_get().container_ifname)
+	if (plugin_env_get().dockerd_configures_ips || plugin_env_get().ifname_given_by_dockerd)
 		return 0;
 	/* Via the first gateway of the server's family, if that gateway is this host. */
 	while (i < reg->res->n_ips && reg->res->ips[i].gateway.family != reg->family)
@@ -270,11 +271,11 @@ static bool is_own_zone_entry(const char *key, const void *data)
 
 int dns_unregister(const struct cni_request *rq, struct err *e)
 {
-	bool was_last = false;
+	bool no_zones_left = false;
 	int r = zone_remove_entries(zone_dir(), rq->network, is_own_zone_entry, &rq->owner,
-				    &was_last, e);
+				    &no_zones_left, e);
 
-	if (r < 0 || !was_last)
+	if (r < 0 || !no_zones_left)
 		return r;
 	return dns_server_release(e);
 }
@@ -302,7 +303,7 @@ static int apply_dns_registration(const struct registration *reg,
 	}
 	/* After an ADD, the Docker driver does this. */
 	if (r == 0 && reg->rq->command == CNI_REPAIR)
-		r = docker_dns_guard_sync(reg->rq->netns, NULL, e);
+		r = docker_dns_guard_sync(reg->rq->netns_path, NULL, e);
 	if (r < 0)
 		return r;
 	r = dns_server_ensure(reg->family, host, e);
@@ -343,7 +344,7 @@ static int set_result_nameservers(const struct registration *reg, char ***list, 
 	char text[IP_STRLEN];
 	int r;
 
-	if (!strstr(reg->rq->netns, "/netns/netns-")) {
+	if (!strstr(reg->rq->netns_path, "/netns/netns-")) {
 		prepend_to_dns_list(list, dns_server_address(reg), BLOCK_LIBC_SERVERS);
 		return 0;
 	}
@@ -388,12 +389,13 @@ int dns_register(const struct cni_request *rq, const char *domain, struct cni_re
  */
 static bool has_wrong_device(const struct registration *reg, const struct zone_entry *entry)
 {
-	bool is_known = ifb_is_name(entry->query_ifname);
+	bool is_known = ifb_is_name(entry->query_arrival_ifname);
 
 	for (size_t i = 0; i < reg->res->n_ifaces; i++)
-		is_known |= strcmp(reg->res->ifaces[i].name, entry->query_ifname) == 0;
+		is_known |= strcmp(reg->res->ifaces[i].name, entry->query_arrival_ifname) == 0;
 
-	return is_known && strcmp(entry->query_ifname, reg->entry.query_ifname) != 0;
+	return is_known &&
+	       strcmp(entry->query_arrival_ifname, reg->entry.query_arrival_ifname) != 0;
 }
 
 int dns_registration_check(const struct cni_request *rq, const char *domain, struct err *e)
@@ -406,7 +408,8 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 	if (r < 0)
 		return r;
 	if (zone_read_entry(zone_dir(), rq->network, rq->owner.tag, &zone, NULL) == 0)
-		while (i < zone.n_entries && !is_own_zone_entry(zone.entries[i].key, &rq->owner))
+		while (i < zone.n_entries &&
+		       !is_own_zone_entry(zone.entries[i].owner_tag_key, &rq->owner))
 			i++;
 	if (i == zone.n_entries)
 		mismatch =
@@ -416,15 +419,16 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 	else if (has_wrong_device(&reg, &zone.entries[i]))
 		mismatch = cni_check_report_mismatch(
 			e, "the DNS queries of %s/%s arrive on %s, but the zone file %s/%s says %s",
-			rq->container_id, rq->ifname, reg.entry.query_ifname, zone_dir(),
-			rq->network, zone.entries[i].query_ifname);
-	else if (zone.entries[i].internal != reg.entry.internal &&
+			rq->container_id, rq->ifname, reg.entry.query_arrival_ifname, zone_dir(),
+			rq->network, zone.entries[i].query_arrival_ifname);
+	else if (zone.entries[i].blocks_query_forwarding != reg.entry.blocks_query_forwarding &&
 		 zone.entries[i].allow_list_mode == reg.entry.allow_list_mode)
 		mismatch = cni_check_report_mismatch(
 			e,
 			"%s/%s is %s an internal network, but the zone file %s/%s says otherwise",
-			rq->container_id, rq->ifname, reg.entry.internal ? "on" : "not on",
-			zone_dir(), rq->network);
+			rq->container_id, rq->ifname,
+			reg.entry.blocks_query_forwarding ? "on" : "not on", zone_dir(),
+			rq->network);
 	else if (!dns_policy_equal(&zone.entries[i], &reg.entry))
 		mismatch =
 			cni_check_report_mismatch(e,
@@ -433,7 +437,7 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 						  rq->container_id, rq->ifname, zone_dir(),
 						  rq->network);
 	else
-		mismatch = docker_dns_guard_check(rq->netns, e);
+		mismatch = docker_dns_guard_check(rq->netns_path, e);
 	if (mismatch < 0 && mismatch != -ESTALE)
 		return mismatch;
 	r = dns_server_check(reg.family, e);
@@ -477,13 +481,13 @@ static struct zone_entry *find_outdated_nameless_entry(const struct cni_request 
 	const struct firewall_conf firewall =
 		firewall_conf_parse(json_object_get(rq->conf.json, "firewall"));
 
-	if (!firewall.exists ||
+	if (!firewall.has_firewall_config ||
 	    zone_read_entry(zone_dir(), rq->network, rq->owner.tag, zone, NULL) < 0)
 		return NULL;
 	for (struct zone_entry *entry = zone->entries; entry < zone->entries + zone->n_entries;
 	     entry++)
-		if (entry->n_addrs == 0 && is_own_zone_entry(entry->key, &rq->owner) &&
-		    entry->internal != firewall.is_internal)
+		if (entry->n_addrs == 0 && is_own_zone_entry(entry->owner_tag_key, &rq->owner) &&
+		    entry->blocks_query_forwarding != firewall.is_internal)
 			return entry;
 
 	return NULL;
@@ -508,7 +512,7 @@ int dns_nameless_entry_repair(const struct cni_request *rq, struct err *e)
 
 	if (!entry)
 		return 0;
-	entry->internal = !entry->internal;
+	entry->blocks_query_forwarding = !entry->blocks_query_forwarding;
 
 	return zone_put_entry(zone_dir(), rq->network, zone.domain, entry, e);
 }
@@ -521,13 +525,14 @@ static bool is_stale_zone_entry(const char *key, const void *data)
 int dns_registration_gc(const struct cni_request *rq, struct err *e)
 {
 	AUTO(gc_clear_valid_attachments) struct gc gc = { 0 };
-	bool was_last = false;
+	bool no_zones_left = false;
 	int r;
 
-	gc_init_valid_attachments(&gc, rq->network, rq->gc_valid, rq->n_gc_valid);
-	r = zone_remove_entries(zone_dir(), rq->network, is_stale_zone_entry, &gc, &was_last, e);
+	gc_init_valid_attachments(&gc, rq->network, rq->valid_attachments, rq->n_valid_attachments);
+	r = zone_remove_entries(zone_dir(), rq->network, is_stale_zone_entry, &gc, &no_zones_left,
+				e);
 
-	if (r < 0 || !was_last)
+	if (r < 0 || !no_zones_left)
 		return r;
 	return dns_server_release(e);
 }

@@ -46,7 +46,7 @@ static const struct zone_entry *find_client_zone_entry(const struct dns_zone_vie
 		size_t cursor = 0;
 
 		while ((entry = zone_find_entry(&view->zones[i], NAMES_IP, &client->ip, &cursor)))
-			if (strcmp(entry->query_ifname, client->device) == 0 &&
+			if (strcmp(entry->query_arrival_ifname, client->query_ifname) == 0 &&
 			    is_container_alive(view, entry))
 				return entry;
 	}
@@ -86,9 +86,10 @@ static bool is_container_draining(const struct dns_zone *zone, const struct zone
 	const struct zone_entry *mark;
 	size_t cursor = 0;
 
-	while (zone->has_draining && entry->n_addrs > 0 &&
+	while (zone->ever_had_draining_entry && entry->n_addrs > 0 &&
 	       (mark = zone_find_entry(zone, NAMES_IP, &entry->addrs[0], &cursor)))
-		if (mark->draining && (!mark->names[0] || zone_entry_has_name(mark, name)))
+		if (mark->is_stopping_or_unhealthy &&
+		    (!mark->names[0] || zone_entry_has_name(mark, name)))
 			return true;
 
 	return false;
@@ -108,7 +109,7 @@ static size_t collect_addresses_for_name(struct lookup *lookup, const struct dns
 	size_t cursor = 0, n = 0;
 
 	while ((entry = zone_find_entry(zone, NAMES_NAME, name, &cursor))) {
-		if (entry->is_service != filter.services || entry->draining ||
+		if (entry->is_service != filter.services || entry->is_stopping_or_unhealthy ||
 		    !is_container_alive(lookup->view, entry))
 			continue;
 		lookup->name_exists = true;
@@ -218,7 +219,8 @@ static const char *resolve_link_alias(struct lookup *lookup)
 
 		while ((entry = zone_find_entry(zone, NAMES_CONTAINER, lookup->client->container_id,
 						&cursor)))
-			for (const char **link = entry->link_aliases; link && *link; link += 2)
+			for (const char **link = entry->docker_link_aliases; link && *link;
+			     link += 2)
 				if (matches_link_alias(lookup->query->name, link[1],
 						       zone->domain)) {
 					lookup->is_exact = strcmp(lookup->query->name, link[1]) ==
@@ -240,7 +242,7 @@ static bool is_name_of_host(const char *name)
 
 bool responder_has_wildcard(const struct dns_zone_view *view)
 {
-	if (view->wildcards == DNS_WILDCARDS_OFF)
+	if (view->wildcard_mode == DNS_WILDCARDS_OFF)
 		return false;
 	for (size_t i = 0; i < view->n_zones; i++)
 		if (view->zones[i].has_wildcard)
@@ -285,7 +287,8 @@ static void collect_wildcard_addresses(struct lookup *lookup, const char *alias)
 
 		if (is_client_on_network(lookup, zone))
 			collect_container_addresses(lookup, zone, alias);
-		if (lookup->name_exists && lookup->view->wildcards == DNS_WILDCARDS_FIRST_NETWORK)
+		if (lookup->name_exists &&
+		    lookup->view->wildcard_mode == DNS_WILDCARDS_FIRST_NETWORK)
 			return;
 	}
 }
@@ -327,7 +330,7 @@ static enum dns_action respond_to_reverse_query(const struct lookup *lookup,
 		if (!is_client_on_network(lookup, zone))
 			continue;
 		while ((entry = zone_find_entry(zone, NAMES_IP, ip, &cursor))) {
-			if (!entry->names[0] || entry->draining ||
+			if (!entry->names[0] || entry->is_stopping_or_unhealthy ||
 			    !is_container_alive(lookup->view, entry))
 				continue;
 			snprintf(name, sizeof(name), "%s%s%s",
@@ -361,7 +364,7 @@ static bool zone_has_lost_name(const struct dns_zone *zone, const char *name)
 	size_t cursor = 0;
 
 	while ((entry = zone_find_entry(zone, NAMES_NAME, name, &cursor)))
-		if (entry->draining && entry->n_addrs == 0)
+		if (entry->is_stopping_or_unhealthy && entry->n_addrs == 0)
 			return true;
 
 	return false;
@@ -371,7 +374,7 @@ bool dns_query_is_for_lost_container(const struct dns_query *q, const struct dns
 {
 	char derived[sizeof(DERIVED_NAME_MARK) + DNS_NAME_SIZE];
 
-	if (!zone->has_draining || !dns_query_is_single_label(q))
+	if (!zone->ever_had_draining_entry || !dns_query_is_single_label(q))
 		return false;
 	snprintf(derived, sizeof(derived), DERIVED_NAME_MARK "%s", q->name);
 
@@ -395,9 +398,10 @@ static bool find_route(const struct lookup *lookup, struct dns_route *route)
 			if (!is_container_alive(lookup->view, entry))
 				continue;
 			can_forward |= dns_policy_can_forward(entry, lookup->query->name);
-			if (route && route->n_entries < ARRAY_SIZE(route->entries) &&
+			if (route &&
+			    route->n_policy_attachments < ARRAY_SIZE(route->policy_attachments) &&
 			    (entry->upstream_servers || entry->allow_list_mode != ZONE_LIST_NONE))
-				route->entries[route->n_entries++] =
+				route->policy_attachments[route->n_policy_attachments++] =
 					(struct dns_route_entry){ lookup->view->zones[i].name,
 								  entry };
 		}
@@ -440,7 +444,8 @@ static size_t next_dns_answer_rotation(const struct lookup *lookup)
 
 static bool zone_entry_has_host_address(const struct zone_entry *entry)
 {
-	return ip_is_set(&entry->host_addrs[0]) || ip_is_set(&entry->host_addrs[1]);
+	return ip_is_set(&entry->host_docker_internal_ips[0]) ||
+	       ip_is_set(&entry->host_docker_internal_ips[1]);
 }
 
 /* Return: an attachment of the client that has the host's addresses, or NULL. */
@@ -475,11 +480,12 @@ static enum dns_action respond_to_host_name(struct lookup *lookup, struct dns_re
 	if (!entry)
 		return DNS_FORWARD;
 	for (size_t i = 0; lookup->query->class == DNS_IN && i < ARRAY_SIZE(types); i++)
-		if (ip_is_set(&entry->host_addrs[i]) &&
+		if (ip_is_set(&entry->host_docker_internal_ips[i]) &&
 		    (lookup->query->type == types[i] || lookup->query->type == DNS_ANY))
-			(void)dns_response_add_ip(resp, &entry->host_addrs[i]);
+			(void)dns_response_add_ip(resp, &entry->host_docker_internal_ips[i]);
 	/* If upstream has the name without AAAA, its A record must not get our IPv6 address beside it. */
-	lookup->fallback = lookup->query->type == DNS_AAAA && ip_is_set(&entry->host_addrs[0])
+	lookup->fallback = lookup->query->type == DNS_AAAA &&
+					   ip_is_set(&entry->host_docker_internal_ips[0])
 				   ? DNS_FALLBACK_ON_FAILURE
 				   : DNS_FALLBACK_ON_NODATA;
 
@@ -573,7 +579,7 @@ size_t dns_respond_to_host(const struct dns_zone_view *view, bool by_tcp, const 
 	if (r < 0)
 		return respond_to_invalid_query(r, packet, len, ret);
 	r = host_names_is_in_domain(q.name) ? DNS_OK : DNS_REFUSED;
-	dns_response_begin(&resp, ret, by_tcp ? DNS_SIZE : q.max_response, packet, &q,
+	dns_response_begin(&resp, ret, by_tcp ? DNS_SIZE : q.max_udp_response_len, packet, &q,
 			   q.edns_version > 0 ? DNS_BADVERS : r);
 	if (r == DNS_OK && q.edns_version == 0) {
 		lookup_name_for_host(&lookup);
@@ -607,7 +613,7 @@ enum dns_action dns_respond_and_route(const struct dns_zone_view *view,
 	struct ip_addr ip;
 	int r = dns_parse_query(packet, len, &q);
 
-	route->n_entries = 0;
+	route->n_policy_attachments = 0;
 	if (r == -EBADMSG)
 		return DNS_DROP;
 	lookup.client = find_client_zone_entry(view, client);
@@ -618,8 +624,8 @@ enum dns_action dns_respond_and_route(const struct dns_zone_view *view,
 		return DNS_RESPOND;
 	}
 	lookup.query = &q;
-	dns_response_begin(&resp, ret, client->by_tcp ? DNS_SIZE : q.max_response, packet, &q,
-			   q.edns_version > 0 ? DNS_BADVERS : DNS_OK);
+	dns_response_begin(&resp, ret, client->by_tcp ? DNS_SIZE : q.max_udp_response_len, packet,
+			   &q, q.edns_version > 0 ? DNS_BADVERS : DNS_OK);
 	if (q.edns_version > 0) {
 		*ret_len = dns_response_finish(&resp);
 		return DNS_RESPOND;
@@ -632,7 +638,7 @@ enum dns_action dns_respond_and_route(const struct dns_zone_view *view,
 		resp.packet[3] |= DNS_NXDOMAIN;
 		kind = DNS_RESPOND;
 	}
-	route->fallback = lookup.fallback;
+	route->use_local_answer_on = lookup.fallback;
 	if (kind != DNS_FORWARD)
 		*ret_len = dns_response_finish(&resp);
 

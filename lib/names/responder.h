@@ -52,12 +52,12 @@ struct dns_zone_view {
 	 * NULL: addresses are not rotated.
 	 */
 	unsigned int *round_robin_counters;
-	enum dns_wildcards wildcards;
+	enum dns_wildcards wildcard_mode;
 };
 
 struct dns_client {
 	struct ip_addr ip;
-	const char *device;
+	const char *query_ifname;
 	bool by_tcp; /* the response is not limited to the UDP size */
 };
 
@@ -91,9 +91,9 @@ struct dns_route {
 	struct dns_route_entry {
 		const char *network; /* borrowed from the view, as is @entry */
 		const struct zone_entry *entry;
-	} entries[DNS_ROUTE_ENTRIES];
-	size_t n_entries;
-	enum dns_fallback fallback;
+	} policy_attachments[DNS_ROUTE_ENTRIES];
+	size_t n_policy_attachments;
+	enum dns_fallback use_local_answer_on;
 };
 
 /*

@@ -89,7 +89,7 @@ static int ensure_dns_server(const struct dns_server_host *host, int family, str
 		return r;
 	rules = select_dns_ruleset(has_sk_lookup);
 	r = ruleset_probe_installed(host->nft, rules, &state, e);
-	if (r < 0 || state.installed)
+	if (r < 0 || state.is_complete_and_usable)
 		return r;
 	return ruleset_ensure(host->nft, rules, e);
 }

@@ -184,9 +184,9 @@ struct zone_change {
 /* A remote container's line has no key and no device. */
 static bool is_remote_container_line(const char *line)
 {
-	const char *link = strncmp(line, "- ", 2) == 0 ? line + 2 : "";
+	const char *host_ifname = strncmp(line, "- ", 2) == 0 ? line + 2 : "";
 
-	return strncmp(link + strcspn(link, " "), " - ", 3) == 0;
+	return strncmp(host_ifname + strcspn(host_ifname, " "), " - ", 3) == 0;
 }
 
 /* The temporary file's name starts with a dot, so that it is not taken for a zone. */
@@ -227,7 +227,7 @@ static int edit_zone_in_place(const char *path, char *text, const struct zone_ch
 
 	zone_edit_begin(&edit, text);
 	/* Fast path: a new attachment has no line to replace. */
-	if (c->entry && !memmem(text, strlen(text), c->entry->key, OWNER_KEY_LEN))
+	if (c->entry && !memmem(text, strlen(text), c->entry->owner_tag_key, OWNER_KEY_LEN))
 		line += strlen(line);
 	for (; *line; line = end + 1) {
 		end = *line == '\n' ? line + strspn(line, "\n") - 1 : strchr(line, '\n');
@@ -305,7 +305,7 @@ static int apply_zone_change_locked(const char *dir, const char *path, const str
 }
 
 static int apply_zone_change(const char *dir, const char *network, const struct zone_change *c,
-			     bool *ret_last, struct err *e)
+			     bool *ret_no_zones_left, struct err *e)
 {
 	AUTO_FD int lock = -1;
 	char path[PATH_MAX];
@@ -327,8 +327,8 @@ static int apply_zone_change(const char *dir, const char *network, const struct 
 		r = apply_zone_change_locked(dir, path, c);
 	if (r < 0)
 		return err_sys(e, -r, "write %s", path);
-	if (ret_last)
-		*ret_last = zone_dir_is_empty(dir);
+	if (ret_no_zones_left)
+		*ret_no_zones_left = zone_dir_is_empty(dir);
 
 	return 0;
 }
@@ -344,18 +344,18 @@ int zone_put_entry(const char *dir, const char *network, const char *domain,
 	const struct zone_change c = { .domain = domain,
 				       .entry = entry,
 				       .should_remove = has_attachment_key,
-				       .data = entry->key };
+				       .data = entry->owner_tag_key };
 
 	return apply_zone_change(dir, network, &c, NULL, e);
 }
 
 int zone_remove_entries(const char *dir, const char *network,
 			bool (*should_remove)(const char *key, const void *data), const void *data,
-			bool *ret_last, struct err *e)
+			bool *ret_no_zones_left, struct err *e)
 {
 	const struct zone_change c = { .should_remove = should_remove, .data = data };
 
-	return apply_zone_change(dir, network, &c, ret_last, e);
+	return apply_zone_change(dir, network, &c, ret_no_zones_left, e);
 }
 
 static int compare_zone_line_keys(const void *a, const void *b)

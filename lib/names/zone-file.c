@@ -65,9 +65,9 @@ void zone_dir_set_owner(void)
 	if (fd >= 0 && fstat(fd, &parent) < 0)
 		parent.st_uid = 0;
 	for (size_t i = 0; i < ARRAY_SIZE(names) && fd >= 0; i++) {
-		AUTO_FD int last = fd;
+		AUTO_FD int parent_fd = fd;
 
-		fd = openat(last, names[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+		fd = openat(parent_fd, names[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
 		if (fd < 0 || fchown(fd, parent.st_uid, 0) < 0 || fchmod(fd, 0770) < 0)
 			break;
 	}
@@ -219,7 +219,8 @@ static void parse_link_aliases(char *list, struct dns_zone *zone, struct zone_en
 {
 	/* Two pointers per item, and an item has at least three characters. */
 	const char **links =
-		track_zone_allocation(zone, xcalloc(strlen(list) + 3, sizeof(*ret->link_aliases)));
+		track_zone_allocation(zone,
+				      xcalloc(strlen(list) + 3, sizeof(*ret->docker_link_aliases)));
 	size_t n = 0;
 	char *item;
 
@@ -234,7 +235,7 @@ static void parse_link_aliases(char *list, struct dns_zone *zone, struct zone_en
 		links[n++] = item;
 		links[n++] = alias;
 	}
-	ret->link_aliases = links;
+	ret->docker_link_aliases = links;
 }
 
 static void parse_host_addresses(char *list, struct zone_entry *ret)
@@ -243,7 +244,7 @@ static void parse_host_addresses(char *list, struct zone_entry *ret)
 
 	for (const char *item; (item = strsep(&list, ","));)
 		if (ip_parse(item, &ip) == 0)
-			ret->host_addrs[ip.family == AF_INET6] = ip;
+			ret->host_docker_internal_ips[ip.family == AF_INET6] = ip;
 }
 
 static void parse_named_field(char *field, struct zone_entry *ret)
@@ -274,9 +275,9 @@ static bool parse_zone_line(char *line, struct dns_zone *zone, struct list_pool 
 			return false;
 	}
 	*ret = (struct zone_entry){
-		.key = field[0],
+		.owner_tag_key = field[0],
 		.host_ifname = field[1],
-		.query_ifname = field[2],
+		.query_arrival_ifname = field[2],
 		.container_id = field[3],
 		.addrs = pool->addrs,
 		.names = pool->names,
@@ -295,13 +296,13 @@ static bool parse_zone_line(char *line, struct dns_zone *zone, struct list_pool 
 	if (links && *links)
 		parse_link_aliases(links, zone, ret);
 	flag = strsep(&line, " ");
-	ret->internal = flag && strcmp(flag, INTERNAL) == 0;
+	ret->blocks_query_forwarding = flag && strcmp(flag, INTERNAL) == 0;
 	ret->is_service = flag && strcmp(flag, SERVICE) == 0;
-	ret->draining = flag && strcmp(flag, DRAINING) == 0;
-	zone->has_draining |= ret->draining;
+	ret->is_stopping_or_unhealthy = flag && strcmp(flag, DRAINING) == 0;
+	zone->ever_had_draining_entry |= ret->is_stopping_or_unhealthy;
 	while ((item = strsep(&line, " ")))
 		parse_named_field(item, ret);
-	zone->has_allowed_names |= ret->allowed_names != NULL;
+	zone->has_allow_list_names |= ret->allowed_names != NULL;
 
 	return true;
 }
@@ -321,12 +322,12 @@ static void apply_zone_tombstone(struct dns_zone *zone, size_t offset, const cha
 
 	if (!entry || strcmp(entry->container_id, container) != 0)
 		return;
-	entry->key = entry->host_ifname = entry->query_ifname = "-";
+	entry->owner_tag_key = entry->host_ifname = entry->query_arrival_ifname = "-";
 	entry->container_id = "";
 	entry->n_addrs = 0;
 	entry->names[0] = NULL;
-	entry->link_aliases = NULL;
-	entry->is_service = entry->draining = false;
+	entry->docker_link_aliases = NULL;
+	entry->is_service = entry->is_stopping_or_unhealthy = false;
 }
 
 /* Add the entries of @text, which @zone owns. @from: its offset in the file */
@@ -576,16 +577,16 @@ void zone_print_entry(FILE *f, const struct zone_entry *entry)
 	const char *flag;
 	char text[IP_STRLEN];
 
-	if (entry->internal)
+	if (entry->blocks_query_forwarding)
 		flag = INTERNAL;
 	else if (entry->is_service)
 		flag = SERVICE;
-	else if (entry->draining)
+	else if (entry->is_stopping_or_unhealthy)
 		flag = DRAINING;
 	else
 		flag = NULL;
-	fprintf(f, "%.*s %s %s %s ", OWNER_KEY_LEN, entry->key, entry->host_ifname,
-		entry->query_ifname, entry->container_id);
+	fprintf(f, "%.*s %s %s %s ", OWNER_KEY_LEN, entry->owner_tag_key, entry->host_ifname,
+		entry->query_arrival_ifname, entry->container_id);
 	for (size_t i = 0; i < entry->n_addrs; i++)
 		fprintf(f, "%s%s", i ? "," : "", ip_str(&entry->addrs[i], text));
 	fputs(entry->n_addrs ? " " : "- ", f);
@@ -594,21 +595,23 @@ void zone_print_entry(FILE *f, const struct zone_entry *entry)
 		print_lowercase(f, entry->names[i]);
 	}
 	fputs(entry->names[0] ? "" : "-", f);
-	for (size_t i = 0; entry->link_aliases && entry->link_aliases[i]; i++) {
+	for (size_t i = 0; entry->docker_link_aliases && entry->docker_link_aliases[i]; i++) {
 		if (i == 0)
 			fputs(" ", f);
 		else
 			fputs(i % 2 ? ":" : ",", f);
-		print_lowercase(f, entry->link_aliases[i]);
+		print_lowercase(f, entry->docker_link_aliases[i]);
 	}
-	if (flag || ip_is_set(&entry->host_addrs[0]) || ip_is_set(&entry->host_addrs[1]) ||
-	    entry->upstream_servers || entry->allow_list_mode != ZONE_LIST_NONE)
-		fprintf(f, "%s %s", entry->link_aliases && entry->link_aliases[0] ? "" : " -",
+	if (flag || ip_is_set(&entry->host_docker_internal_ips[0]) ||
+	    ip_is_set(&entry->host_docker_internal_ips[1]) || entry->upstream_servers ||
+	    entry->allow_list_mode != ZONE_LIST_NONE)
+		fprintf(f, "%s %s",
+			entry->docker_link_aliases && entry->docker_link_aliases[0] ? "" : " -",
 			flag ?: "-");
-	for (size_t i = 0, n = 0; i < ARRAY_SIZE(entry->host_addrs); i++)
-		if (ip_is_set(&entry->host_addrs[i]))
+	for (size_t i = 0, n = 0; i < ARRAY_SIZE(entry->host_docker_internal_ips); i++)
+		if (ip_is_set(&entry->host_docker_internal_ips[i]))
 			fprintf(f, "%s%s", n++ ? "," : " " HOST,
-				ip_str(&entry->host_addrs[i], text));
+				ip_str(&entry->host_docker_internal_ips[i], text));
 	if (entry->upstream_servers)
 		fprintf(f, " " SERVERS "%s", entry->upstream_servers);
 	if (entry->upstream_servers && entry->upstream_ifnames)

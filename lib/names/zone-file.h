@@ -71,14 +71,14 @@ enum zone_list {
 };
 
 struct zone_entry {
-	const char *key, *host_ifname, *query_ifname, *container_id;
+	const char *owner_tag_key, *host_ifname, *query_arrival_ifname, *container_id;
 	struct ip_addr *addrs; /* n_addrs of them */
 	uint32_t n_addrs;
-	uint32_t line_offset;	   /* offset of its line in the file that was read */
-	const char **names;	   /* lower case, NULL-terminated */
-	const char **link_aliases; /* name, alias, name, …, NULL; or NULL */
-	struct ip_addr
-		host_addrs[2]; /* host.docker.internal, IPv4 and IPv6; unset: no such address */
+	uint32_t line_offset;		  /* offset of its line in the file that was read */
+	const char **names;		  /* lower case, NULL-terminated */
+	const char **docker_link_aliases; /* name, alias, name, …, NULL; or NULL */
+	struct ip_addr host_docker_internal_ips
+		[2]; /* host.docker.internal, IPv4 and IPv6; unset: no such address */
 	const char *
 		upstream_servers; /* upstream servers, with commas between them; NULL: the host's */
 	const char *
@@ -86,9 +86,9 @@ struct zone_entry {
 	const char
 		*allowed_names; /* the list's names, as entries with commas between them; or NULL */
 	enum zone_list allow_list_mode;
-	bool internal;	 /* no query is forwarded, except for @allowed_names */
-	bool is_service; /* the name resolves only to these addresses */
-	bool draining;	 /* the container with these addresses is stopping or unhealthy */
+	bool blocks_query_forwarding; /* no query is forwarded, except for @allowed_names */
+	bool is_service;	      /* the name resolves only to these addresses */
+	bool is_stopping_or_unhealthy; /* the container with these addresses is stopping or unhealthy */
 };
 
 struct dns_zone {
@@ -101,12 +101,12 @@ struct dns_zone {
 	size_t n_buckets; /* a power of two */
 	struct names_key *keys;
 	size_t n_keys;
-	bool has_draining;	/* some entry is or was draining */
-	bool has_allowed_names; /* some entry has or had @allowed_names */
-	bool has_wildcard;	/* some entry has or had a wildcard alias that answers */
-	ino_t ino;		/* of the file */
-	size_t bytes_read;	/* bytes of the file read so far */
-	void **allocations;	/* allocations that hold the entries' strings and lists */
+	bool ever_had_draining_entry; /* some entry is or was draining */
+	bool has_allow_list_names;    /* some entry has or had @allowed_names */
+	bool has_wildcard;	      /* some entry has or had a wildcard alias that answers */
+	ino_t ino;		      /* of the file */
+	size_t bytes_read;	      /* bytes of the file read so far */
+	void **allocations;	      /* allocations that hold the entries' strings and lists */
 	size_t n_allocations;
 };
 
@@ -189,7 +189,7 @@ int zone_put_entry(const char *dir, const char *network, const char *domain,
 /**
  * zone_remove_entries() - remove attachments from a network's zone file
  * @should_remove: whether to remove the attachment with @key
- * @ret_last: set if no zone file is left; may be NULL
+ * @ret_no_zones_left: set if no zone file is left; may be NULL
  *
  * The file is deleted with the last local container.
  *
@@ -197,7 +197,7 @@ int zone_put_entry(const char *dir, const char *network, const char *domain,
  */
 int zone_remove_entries(const char *dir, const char *network,
 			bool (*should_remove)(const char *key, const void *data), const void *data,
-			bool *ret_last, struct err *e);
+			bool *ret_no_zones_left, struct err *e);
 
 /* Format lines for zone_write(): first the domain ("" for none), then the containers. */
 void zone_print_header(FILE *f, const char *domain);

@@ -60,8 +60,8 @@ int allow_option_edit(const char *key, const char *value, const char *entries, b
 		return r;
 	if (edit.count == 0)
 		return err_msg(e, EINVAL, "none and all are not entries: use --%s %s", key,
-			       edit.is_set ? "none" : "all");
-	if (!list.is_set)
+			       edit.restricts_traffic ? "none" : "all");
+	if (!list.restricts_traffic)
 		return err_msg(
 			e, EINVAL,
 			"the network has no %s list, so it allows everything: start one with "
@@ -97,12 +97,12 @@ bool allow_option_has_lan_names(const char *value)
 
 static const char *find_bridge_obstacle(const struct network *net, const struct driver_options *o)
 {
-	if (net->has_adopted_bridge)
+	if (net->has_preexisting_bridge)
 		return "heddle did not create its bridge, which may have other ports; omit the "
 		       "bridge's name";
 	if (o->vlan)
 		return "the networks of several VLANs share one bridge; omit the option vlan";
-	if (!o->bridge_has_gateway)
+	if (!o->bridge_holds_gateway_ip)
 		return "its bridge has no address, so this host does not route its traffic";
 
 	return NULL;
@@ -143,11 +143,11 @@ int allow_options_validate(const struct network *net, const struct driver_option
 	const char *why;
 	int r;
 
-	if (!o->allow_egress && !o->allow_ingress)
+	if (!o->egress_allow_list && !o->ingress_allow_list)
 		return 0;
-	r = parse_value(OPTION_ALLOW_EGRESS, o->allow_egress, &egress, e);
+	r = parse_value(OPTION_ALLOW_EGRESS, o->egress_allow_list, &egress, e);
 	if (r == 0)
-		r = parse_value(OPTION_ALLOW_INGRESS, o->allow_ingress, &ingress, e);
+		r = parse_value(OPTION_ALLOW_INGRESS, o->ingress_allow_list, &ingress, e);
 	if (r < 0)
 		return r;
 	why = find_bridge_obstacle(net, o) ?: find_egress_obstacle(net, o, &egress);
@@ -179,18 +179,20 @@ static const char *get_conf_key(enum allow_direction direction)
 void allow_options_to_conf(const struct network *net, const struct driver_options *o,
 			   json_t *firewall)
 {
-	if (net->binds_dns_to_tunnel)
+	if (net->binds_dns_to_egress_ifaces)
 		json_object_set_new(firewall, "bindDNS", json_true());
 	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++) {
 		AUTO(allow_list_clear) struct allow_list list = { 0 };
-		const char *value = d == ALLOW_EGRESS ? o->allow_egress : o->allow_ingress;
+		const char *value = d == ALLOW_EGRESS ? o->egress_allow_list
+						      : o->ingress_allow_list;
 
 		if (!value)
 			continue;
 		/* driver_options_parse() has validated it. */
-		list.is_set = allow_list_parse(value, d, &list, NULL) < 0 || list.is_set;
+		list.restricts_traffic = allow_list_parse(value, d, &list, NULL) < 0 ||
+					 list.restricts_traffic;
 		json_object_set_new(firewall, get_conf_key(d), allow_list_to_json(&list, d));
-		if (o->allow_audit)
+		if (o->allow_lists_audit_only)
 			json_object_set_new(firewall, "allowMode", json_string("audit"));
 	}
 }
@@ -210,7 +212,7 @@ bool allow_conf_binds_dns(const json_t *conf)
 
 	allow_conf_get_list(conf, ALLOW_EGRESS, &egress);
 
-	return firewall.binds_dns_to_tunnel && allow_list_has_only_devices(&egress) &&
+	return firewall.binds_dns_to_egress_ifaces && allow_list_has_only_devices(&egress) &&
 	       !firewall.is_audit && json_array_size(allow_conf_get_dns_servers(conf)) > 0;
 }
 

@@ -68,7 +68,7 @@ static int parse_subnets_json(const struct jnode *node, void *data, struct err *
 {
 	static const struct jn_key keys[] = {
 		{ "subnet", JN_IP_NET, offsetof(struct network_subnet, subnet) },
-		{ "ipRange", JN_IP_NET, offsetof(struct network_subnet, range) },
+		{ "ipRange", JN_IP_NET, offsetof(struct network_subnet, ip_range_cidr) },
 		{ "gateway", JN_IP, offsetof(struct network_subnet, gateway) },
 		{ 0 },
 	};
@@ -85,7 +85,7 @@ static int parse_subnets_json(const struct jnode *node, void *data, struct err *
 		if (!ip_is_set(&given.subnet.addr))
 			return jn_error(&item, e, "a subnet is missing");
 		s = network_add_subnet(data, &given.subnet);
-		ip_range_set_block(s, given.range);
+		ip_range_set_block(s, given.ip_range_cidr);
 		s->gateway = given.gateway;
 		if (jn_get(&item, "auxAddresses", &aux))
 			r = parse_aux_addresses(&aux, s, e);
@@ -125,7 +125,7 @@ int network_metadata_parse(const struct jnode *metadata, struct network *net, st
 	static const struct jn_key keys[] = {
 		{ "driver", JN_CALL, offsetof(struct network, driver), .parse = copy_json_string },
 		{ "scope", JN_CALL, .parse = parse_network_scope },
-		{ "created", JN_CALL, offsetof(struct network, created),
+		{ "created", JN_CALL, offsetof(struct network, created_rfc3339),
 		  .parse = copy_json_string },
 		{ "ipv4", JN_BOOL, offsetof(struct network, ipv4) },
 		{ "ipv6", JN_BOOL, offsetof(struct network, ipv6) },
@@ -134,12 +134,12 @@ int network_metadata_parse(const struct jnode *metadata, struct network *net, st
 		{ "configOnly", JN_BOOL, offsetof(struct network, config_only) },
 		{ "configFrom", JN_CALL, offsetof(struct network, config_from),
 		  .parse = copy_json_string },
-		{ "adopted", JN_BOOL, offsetof(struct network, has_adopted_bridge) },
+		{ "adopted", JN_BOOL, offsetof(struct network, has_preexisting_bridge) },
 		{ "dns", JN_BOOL, offsetof(struct network, has_dns) },
-		{ "routesPublished", JN_BOOL, offsetof(struct network, routes_only_published) },
+		{ "routesPublished", JN_BOOL, offsetof(struct network, routed_closes_unpublished) },
 		{ "fromTop", JN_BOOL, offsetof(struct network, allocates_from_top) },
-		{ "relayLenient", JN_BOOL, offsetof(struct network, relay_defaults_to_lenient) },
-		{ "dnsBound", JN_BOOL, offsetof(struct network, binds_dns_to_tunnel) },
+		{ "relayLenient", JN_BOOL, offsetof(struct network, port_relay_lenient_default) },
+		{ "dnsBound", JN_BOOL, offsetof(struct network, binds_dns_to_egress_ifaces) },
 		{ "subnets", JN_CALL, .parse = parse_subnets_json },
 		{ "options", JN_CALL, offsetof(struct network, options),
 		  .parse = network_pairs_from_json },
@@ -194,7 +194,7 @@ static json_t *subnets_to_json(const struct network *net)
 
 		json_array_append_new(list, obj);
 		ip_net_json_set(obj, "subnet", &s->subnet);
-		ip_net_json_set(obj, "ipRange", &s->range);
+		ip_net_json_set(obj, "ipRange", &s->ip_range_cidr);
 		ip_json_set(obj, "gateway", &s->gateway);
 		if (json_object_set_new(obj, "auxAddresses", aux) < 0)
 			return NULL;
@@ -210,12 +210,13 @@ json_t *network_metadata_to_json(const struct network *net)
 			 "version", VERSION, "driver", net->driver, "scope",
 			 network_scope_str(net->scope), "ipv4", net->ipv4, "ipv6", net->ipv6,
 			 "internal", net->internal, "attachable", net->attachable, "configOnly",
-			 net->config_only, "adopted", net->has_adopted_bridge, "subnets",
+			 net->config_only, "adopted", net->has_preexisting_bridge, "subnets",
 			 subnets_to_json(net), "options", network_pairs_to_json(&net->options),
-			 "labels", network_pairs_to_json(&net->labels), "created", net->created,
-			 "configFrom", net->config_from, "dns", net->has_dns ? json_true() : NULL,
-			 "routesPublished", net->routes_only_published ? json_true() : NULL,
-			 "fromTop", net->allocates_from_top ? json_true() : NULL, "relayLenient",
-			 net->relay_defaults_to_lenient ? json_true() : NULL, "dnsBound",
-			 net->binds_dns_to_tunnel ? json_true() : NULL);
+			 "labels", network_pairs_to_json(&net->labels), "created",
+			 net->created_rfc3339, "configFrom", net->config_from, "dns",
+			 net->has_dns ? json_true() : NULL, "routesPublished",
+			 net->routed_closes_unpublished ? json_true() : NULL, "fromTop",
+			 net->allocates_from_top ? json_true() : NULL, "relayLenient",
+			 net->port_relay_lenient_default ? json_true() : NULL, "dnsBound",
+			 net->binds_dns_to_egress_ifaces ? json_true() : NULL);
 }

@@ -35,9 +35,9 @@ struct mismatch_rule {
 		const struct conflist_side *side); /* must hold for both sides; may be NULL */
 	/* the values from the strictest to the loosest, for word_in_list() */
 	const char *strictness_order;
-	bool (*is_looser)(const char *key, const char *actual, const char *declared);
-	bool must_be_named; /* to count as looser: otherwise the edit only replaces a default */
-	bool is_link; /* running containers cannot follow, and heddle may have chosen the value */
+	bool (*is_looser)(const char *key, const char *plugins_value, const char *metadata_value);
+	bool looser_only_if_explicit; /* to count as looser: otherwise the edit only replaces a default */
+	bool selects_host_link; /* running containers cannot follow, and heddle may have chosen the value */
 };
 
 /* ---- keys ------------------------------------------------------------------ */
@@ -202,7 +202,7 @@ static char *read_allow_list(const struct conflist_side *side, const char *key)
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 
 	allow_conf_get_list(side->conf, get_direction(key), &list);
-	if (list.is_set)
+	if (list.restricts_traffic)
 		return allow_list_format(&list);
 
 	return json_is_array(get_key(side, key)) ? xstrdup(PLAIN_ACL) : NULL;
@@ -234,27 +234,28 @@ static bool has_no_empty_unpublished(const struct conflist_side *side)
 
 /* ---- which value is looser ---------------------------------------------------- */
 
-static bool has_higher_rate(const char *, const char *actual, const char *declared)
+static bool has_higher_rate(const char *, const char *plugins_value, const char *metadata_value)
 {
-	return declared && (!actual || strtod(actual, NULL) > strtod(declared, NULL));
+	return metadata_value &&
+	       (!plugins_value || strtod(plugins_value, NULL) > strtod(metadata_value, NULL));
 }
 
-static bool has_other_address(const char *, const char *actual, const char *declared)
+static bool has_other_address(const char *, const char *plugins_value, const char *metadata_value)
 {
 	struct ip_addr ip;
 
-	return declared && ip_parse(declared, &ip) == 0 && !ip_is_unspecified(&ip) &&
-	       (!actual || ip_parse(actual, &ip) < 0 || !ip_is_loopback(&ip));
+	return metadata_value && ip_parse(metadata_value, &ip) == 0 && !ip_is_unspecified(&ip) &&
+	       (!plugins_value || ip_parse(plugins_value, &ip) < 0 || !ip_is_loopback(&ip));
 }
 
-static bool has_other_exemption(const char *, const char *actual, const char *declared)
+static bool has_other_exemption(const char *, const char *plugins_value, const char *metadata_value)
 {
 	AUTO(strlist_clear) struct strlist actual_list = { 0 }, declared_list = { 0 };
 
-	if (!declared || !actual)
-		return declared;
-	strlist_add_csv(&actual_list, actual);
-	strlist_add_csv(&declared_list, declared);
+	if (!metadata_value || !plugins_value)
+		return metadata_value;
+	strlist_add_csv(&actual_list, plugins_value);
+	strlist_add_csv(&declared_list, metadata_value);
 	for (size_t i = 0; i < actual_list.count; i++)
 		if (*actual_list.items[i] && !strlist_has(&declared_list, actual_list.items[i]))
 			return true;
@@ -262,9 +263,10 @@ static bool has_other_exemption(const char *, const char *actual, const char *de
 	return false;
 }
 
-static bool exempts_other_container(const char *key, const char *actual, const char *declared)
+static bool exempts_other_container(const char *key, const char *plugins_value,
+				    const char *metadata_value)
 {
-	return actual && has_other_exemption(key, actual, declared ?: "");
+	return plugins_value && has_other_exemption(key, plugins_value, metadata_value ?: "");
 }
 
 /* Whether the entry @wide matches all that @narrow does.  Keywords are compared only by name. */
@@ -274,7 +276,8 @@ static bool entry_covers(const struct allow_entry *wide, const struct allow_entr
 	    (wide->first_port &&
 	     (narrow->first_port < wide->first_port || narrow->last_port > wide->last_port)))
 		return false;
-	if (wide->kind != narrow->kind || wide->is_lan_name != narrow->is_lan_name)
+	if (wide->kind != narrow->kind ||
+	    wide->allows_lan_addrs_of_name != narrow->allows_lan_addrs_of_name)
 		return wide->kind == ALLOW_ANY &&
 		       (narrow->kind == ALLOW_CIDR || narrow->kind == ALLOW_DEV);
 	if (wide->kind == ALLOW_CIDR || wide->kind == ALLOW_EXCEPT)
@@ -302,27 +305,29 @@ static bool list_covers(const struct allow_list *wide, const struct allow_list *
 }
 
 /* A plain ACL in place of a list counts as looser, because it cannot be compared. */
-static bool allows_more(const char *key, const char *actual, const char *declared)
+static bool allows_more(const char *key, const char *plugins_value, const char *metadata_value)
 {
 	AUTO(allow_list_clear) struct allow_list actual_list = { 0 }, declared_list = { 0 };
 
-	if (!declared || allow_list_parse(declared, get_direction(key), &declared_list, NULL) < 0)
+	if (!metadata_value ||
+	    allow_list_parse(metadata_value, get_direction(key), &declared_list, NULL) < 0)
 		return false;
-	if (!actual || strcmp(actual, PLAIN_ACL) == 0 ||
-	    allow_list_parse(actual, get_direction(key), &actual_list, NULL) < 0)
+	if (!plugins_value || strcmp(plugins_value, PLAIN_ACL) == 0 ||
+	    allow_list_parse(plugins_value, get_direction(key), &actual_list, NULL) < 0)
 		return true;
 
 	return !list_covers(&declared_list, &actual_list, false) ||
 	       (actual_list.count > 0 && !list_covers(&actual_list, &declared_list, true));
 }
 
-static bool is_looser(const struct mismatch_rule *rule, const char *actual, const char *declared)
+static bool is_looser(const struct mismatch_rule *rule, const char *plugins_value,
+		      const char *metadata_value)
 {
 	if (rule->is_looser)
-		return rule->is_looser(rule->keys[0], actual, declared);
+		return rule->is_looser(rule->keys[0], plugins_value, metadata_value);
 
-	return rule->strictness_order && word_in_list(rule->strictness_order, actual) &&
-	       word_in_list(strstr(rule->strictness_order, declared) ?: "", actual);
+	return rule->strictness_order && word_in_list(rule->strictness_order, plugins_value) &&
+	       word_in_list(strstr(rule->strictness_order, metadata_value) ?: "", plugins_value);
 }
 
 /* ---- the settings ------------------------------------------------------------- */
@@ -335,9 +340,9 @@ static const struct mismatch_rule rules[] = {
 	  .strictness_order = " false true " },
 	{ DRIVER_OPTION_ICC_EXCEPT, { "firewall.iccExcept" }, read_addresses, .is_looser = exempts_other_container },
 	{ "isolate", { "firewall.ingressPolicy", "firewall.strict" }, read_isolate, has_icc,
-	  .strictness_order = " strict true false ", .must_be_named = true },
+	  .strictness_order = " strict true false ", .looser_only_if_explicit = true },
 	{ "gateway_mode", { "firewall.unpublished" }, read_gateway_mode, has_no_empty_unpublished,
-	  .strictness_order = " nat nat-unprotected ", .must_be_named = true },
+	  .strictness_order = " nat nat-unprotected ", .looser_only_if_explicit = true },
 	{ "ip-masq", { "ipMasq", "ipMasqSubnet" }, read_bool, is_not_internal,
 	  .strictness_order = " false true " },
 	{ "outbound_addr4", { "ipMasqSourceV4" } },
@@ -345,7 +350,7 @@ static const struct mismatch_rule rules[] = {
 	{ "mtu", { "mtu" } },
 	{ "host_binding_ipv4", { "portmap.hostIP" }, .is_looser = has_other_address },
 	{ "relay", { "portmap.relay", "portmap.relayLenient" }, read_relay,
-	  .strictness_order = " off auto lenient force ", .must_be_named = true },
+	  .strictness_order = " off auto lenient force ", .looser_only_if_explicit = true },
 	{ "dns-servers", { "dnsServers" }, read_dns_servers },
 	{ "host-access", { "hostAccess" }, read_addresses },
 	{ "host-access-forward", { "hostAccessForward" }, read_bool,
@@ -361,10 +366,10 @@ static const struct mismatch_rule rules[] = {
 	  .strictness_order = " enforce audit " },
 	{ DRIVER_OPTION_BLOCK_ROUTED, { "firewall.blockRoutedExcept" }, read_routed_exemptions,
 	  .is_looser = has_other_exemption },
-	{ "com.docker.network.bridge.name", { "bridge" }, .is_link = true },
-	{ "vlan", { "vlan" }, .is_link = true },
-	{ "parent", { "master" }, .is_link = true },
-	{ "macvlan_mode", { "mode" }, .is_link = true },
+	{ "com.docker.network.bridge.name", { "bridge" }, .selects_host_link = true },
+	{ "vlan", { "vlan" }, .selects_host_link = true },
+	{ "parent", { "master" }, .selects_host_link = true },
+	{ "macvlan_mode", { "mode" }, .selects_host_link = true },
 };
 /* clang-format on */
 
@@ -374,10 +379,10 @@ void conflist_mismatches_clear(struct conflist_mismatches *list)
 {
 	for (struct conflist_mismatch *m = list->items; m < list->items + list->count; m++) {
 		free(m->name);
-		free(m->declared);
-		free(m->actual);
+		free(m->metadata_value);
+		free(m->plugins_value);
 		free(m->description);
-		free(m->update_flags);
+		free(m->update_command_options);
 	}
 	free(list->items);
 	json_decref(list->generated_conflist);
@@ -415,32 +420,33 @@ static void compare_setting(const struct mismatch_rule *rule, const struct netwo
 {
 	struct driver_option_info option = { .update_class = UPDATE_LIVE };
 	const struct network_pair *pair = NULL;
-	AUTO_FREE char *declared = (rule->read ?: read_value)(generated, rule->keys[0]);
-	AUTO_FREE char *actual = (rule->read ?: read_value)(file, rule->keys[0]);
+	AUTO_FREE char *metadata_value = (rule->read ?: read_value)(generated, rule->keys[0]);
+	AUTO_FREE char *plugins_value = (rule->read ?: read_value)(file, rule->keys[0]);
 	struct conflist_mismatch m = { .rule = rule };
 
-	if (strcmp(declared ?: "", actual ?: "") == 0 ||
+	if (strcmp(metadata_value ?: "", plugins_value ?: "") == 0 ||
 	    (rule->is_relevant && !(rule->is_relevant(file) && rule->is_relevant(generated))) ||
 	    (rule->option && driver_option_describe(net, rule->option, &option, NULL) < 0))
 		return;
 	pair = rule->option ? driver_option_find(net, rule->option) : NULL;
-	if (rule->is_link && !pair)
+	if (rule->selects_host_link && !pair)
 		return;
 	m.kind = rule->option ? CHANGE_OPTION : CHANGE_INTERNAL;
 	if (rule->option)
 		m.name = xstrdup(pair ? pair->key : rule->option);
 	m.description = xasprintf("%s is %s in the object heddle, but %s by the key %s in plugins",
-				  rule->option ?: "internal", declared ?: "unset",
-				  actual ?: "unset", rule->keys[0]);
-	m.update_flags = format_flags(net, rule->option, pair);
+				  rule->option ?: "internal", metadata_value ?: "unset",
+				  plugins_value ?: "unset", rule->keys[0]);
+	m.update_command_options = format_flags(net, rule->option, pair);
 	/* Containers follow the firewall's keys even where the option itself cannot be changed. */
-	if (rule->is_link)
+	if (rule->selects_host_link)
 		m.update_class = UPDATE_REFUSED;
 	else
 		m.update_class = option.update_class ?: UPDATE_LIVE;
-	m.actual_is_looser = (pair || !rule->must_be_named) && is_looser(rule, actual, declared);
-	m.declared = MOVE_PTR(declared);
-	m.actual = MOVE_PTR(actual);
+	m.plugins_are_looser = (pair || !rule->looser_only_if_explicit) &&
+			       is_looser(rule, plugins_value, metadata_value);
+	m.metadata_value = MOVE_PTR(metadata_value);
+	m.plugins_value = MOVE_PTR(plugins_value);
 	append_mismatch(list, &m);
 }
 
@@ -486,11 +492,11 @@ static void compare_aux_address(const struct network_aux *aux, const struct conf
 	if (!range || is_excluded(range, &aux->addr))
 		return;
 	m.name = xstrdup(aux->name);
-	m.declared = xstrdup(ip_str(&aux->addr, text));
+	m.metadata_value = xstrdup(ip_str(&aux->addr, text));
 	m.description = xasprintf("%s is an auxiliary address in the object heddle, but the key "
 				  "exclude in plugins lacks it",
 				  text);
-	m.update_flags = format_pair_flag("--aux-address", aux->name, text);
+	m.update_command_options = format_pair_flag("--aux-address", aux->name, text);
 	append_mismatch(list, &m);
 }
 
@@ -553,7 +559,7 @@ void conflist_resolve_mismatch(json_t *doc, const struct network *net,
 	const struct conflist_mismatch *m = &list->items[i];
 
 	if (m->kind == CHANGE_AUX_ADDRESS) {
-		exclude_address(&file, m->declared);
+		exclude_address(&file, m->metadata_value);
 		return;
 	}
 	for (size_t k = 0; k < ARRAY_SIZE(m->rule->keys) && m->rule->keys[k]; k++)

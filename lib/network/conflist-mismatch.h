@@ -19,11 +19,12 @@ struct mismatch_rule;
 struct conflist_mismatch {
 	enum network_change_kind kind; /* CHANGE_INTERNAL, CHANGE_OPTION or CHANGE_AUX_ADDRESS */
 	char *name;		       /* as in struct network_change */
-	char *declared, *actual;       /* the value by "heddle" and by "plugins"; NULL: not set */
-	char *description;  /* "internal is true in the object heddle, but false in …" */
-	char *update_flags; /* with which `heddle network update` applies @declared */
+	char *metadata_value,
+		*plugins_value; /* the value by "heddle" and by "plugins"; NULL: not set */
+	char *description;	/* "internal is true in the object heddle, but false in …" */
+	char *update_command_options; /* with which `heddle network update` applies @metadata_value */
 	enum update_class update_class; /* UPDATE_REFUSED: no update can apply it */
-	bool actual_is_looser;		/* "plugins" permits traffic that "heddle" forbids */
+	bool plugins_are_looser;	/* "plugins" permits traffic that "heddle" forbids */
 	const struct mismatch_rule *rule;
 };
 

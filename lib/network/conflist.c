@@ -224,16 +224,17 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 {
 	json_t *plugin = json_pack("{s:s, s:s, s:b, s:b, s:s, s:b, s:{s:b, s:b}, s:o}", "type",
 				   "bridge", "bridge", net->bridge_or_parent, "isGateway",
-				   o->bridge_has_gateway, "ipMasq", o->masquerade, "ipMasqBackend",
-				   "heddle", "hairpinMode", true, "capabilities", "ips", true,
-				   "mac", true, "ipam", format_ipam_config(net, lease_dir));
+				   o->bridge_holds_gateway_ip, "ipMasq", o->masquerade,
+				   "ipMasqBackend", "heddle", "hairpinMode", true, "capabilities",
+				   "ips", true, "mac", true, "ipam",
+				   format_ipam_config(net, lease_dir));
 	const char *policy = "isolated", *unpublished = o->unpublished_reachable ? "open" : NULL;
 
 	if (!plugin)
 		return NULL;
 	set_json_int_if_nonzero(plugin, "mtu", o->mtu);
 	set_json_int_if_nonzero(plugin, "vlan", o->vlan);
-	if (o->masquerade && o->bridge_has_gateway && !net->internal)
+	if (o->masquerade && o->bridge_holds_gateway_ip && !net->internal)
 		json_object_set_new(plugin, "ipMasqSubnet", json_true());
 	ip_json_set(plugin, "ipMasqSourceV4", &o->snat_ip4);
 	ip_json_set(plugin, "ipMasqSourceV6", &o->snat_ip6);
@@ -253,7 +254,7 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 	if (o->vlan)
 		json_object_set_new(plugin, "preserveDefaultVlan", json_false());
 	if (o->icc)
-		policy = o->isolate ? "same-bridge" : "open";
+		policy = o->isolate_from_other_networks ? "same-bridge" : "open";
 	/* The other policies already block unpublished ports. */
 	if (!o->unpublished_reachable && strcmp(policy, "open") == 0)
 		unpublished = "closed";
@@ -268,7 +269,7 @@ static json_t *format_bridge_plugin(const struct network *net, const struct driv
 	if (o->block_routed_except)
 		json_object_set_new(json_object_get(plugin, "firewall"), "blockRoutedExcept",
 				    format_routed_exemptions(net, o->block_routed_except));
-	if (net->relay_defaults_to_lenient && !o->port_relay)
+	if (net->port_relay_lenient_default && !o->port_relay)
 		json_object_set_new(json_object_get(plugin, "portmap"), "relayLenient",
 				    json_true());
 
@@ -333,8 +334,8 @@ static json_t *format_overlay_plugin(const struct network *net, const struct dri
 				   net->name, "capabilities", "ips", true, "mac", true, "aliases",
 				   true);
 	json_t *firewall = json_pack("{s:s, s:o*}", "ingressPolicy",
-				     o->isolate ? "same-bridge" : "open", "internal",
-				     net->internal ? json_true() : NULL);
+				     o->isolate_from_other_networks ? "same-bridge" : "open",
+				     "internal", net->internal ? json_true() : NULL);
 
 	add_builtin_chained_plugins(plugin, net, o, firewall);
 	if (net->bridge_or_parent)

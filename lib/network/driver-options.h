@@ -58,30 +58,30 @@ struct driver_options {
 	struct ip_addr snat_ip4, snat_ip6;  /* SNAT addresses; unset: the egress interface's */
 	bool icc;			    /* inter-container communication within the network */
 	struct ip_addr icc_except[2];	    /* icc-except.h: IPv4, IPv6; unset: none */
-	bool isolate;			    /* block traffic from other networks */
-	bool strict_isolation;		    /* also isolate from networks that don't set @isolate */
-	bool masquerade;		    /* masquerade outbound traffic */
-	bool routed4, routed6;		    /* route this family without NAT, published ports too */
-	bool bridge_has_gateway;	    /* the bridge holds the gateway address */
-	bool keeps_link_local;		    /* keep link-local addresses even without IPv6 */
-	bool unpublished_reachable;	    /* unpublished ports are reachable from outside */
-	bool block_unpublished_tcp;	    /* on an overlay, also without masquerading */
+	bool isolate_from_other_networks;   /* block traffic from other networks */
+	bool strict_isolation; /* also isolate from networks that don't set @isolate_from_other_networks */
+	bool masquerade;	      /* masquerade outbound traffic */
+	bool routed4, routed6;	      /* route this family without NAT, published ports too */
+	bool bridge_holds_gateway_ip; /* the bridge holds the gateway address */
+	bool keeps_link_local;	      /* keep link-local addresses even without IPv6 */
+	bool unpublished_reachable;   /* unpublished ports are reachable from outside */
+	bool block_unpublished_tcp;   /* on an overlay, also without masquerading */
 	const char *
 		block_routed_except; /* subnets with commas between them, or "none"; NULL: not given */
 	uint32_t vni;		     /* overlay VNI; 0: not given */
 	bool multicast;		     /* the overlay forwards multicast between hosts */
 	bool antispoof;		     /* anti-spoofing on an overlay */
 	bool encrypted;		     /* encrypt overlay traffic between hosts */
-	const char *allow_egress, *allow_ingress; /* allow-options.h; NULL: no list */
-	bool allow_audit;
+	const char *egress_allow_list, *ingress_allow_list; /* allow-options.h; NULL: no list */
+	bool allow_lists_audit_only;
 	struct ip_addr host_access_addrs[2]; /* the host's on a macvlan: IPv4, IPv6; unset: none */
 	bool host_access_forward;
 	/* Options of the Docker network driver. */
-	const char *cluster_network; /* the heddle network to join; NULL: not given */
-	bool is_swarm_scope;	     /* scope=swarm */
-	bool internal;		     /* com.docker.network.internal */
-	bool heddle_publishes_ports; /* heddle, not dockerd, publishes the ports */
-	enum list_exposed list_exposed;
+	const char *linked_network_name; /* the heddle network to join; NULL: not given */
+	bool is_swarm_scope;		 /* scope=swarm */
+	bool internal;			 /* com.docker.network.internal */
+	bool heddle_publishes_ports;	 /* heddle, not dockerd, publishes the ports */
+	enum list_exposed list_exposed_ports;
 };
 
 /**
@@ -107,8 +107,8 @@ struct driver_option_info {
 	bool is_list;		      /* the value has entries, separated by commas */
 	const char *empty_list_value; /* the value of a list without entries; NULL: it is removed */
 	/* What all members need for a cluster network, as an enum member_feature; 0: nothing. */
-	uint32_t required_feature; /* to have the option under this name */
-	uint32_t update_feature;   /* to add, change or remove it, if older releases cannot */
+	uint32_t node_feature_to_set;	 /* to have the option under this name */
+	uint32_t node_feature_to_update; /* to add, change or remove it, if older releases cannot */
 };
 
 /* Look up @key for the driver of @net.  Return: 0; -EINVAL, with a hint, for an unknown option. */
@@ -157,7 +157,7 @@ int driver_options_apply_families(struct network *net, bool ipv4_given, bool ipv
 int driver_options_normalize(struct network *net, struct err *e);
 
 /**
- * driver_options_derive_flags() - set routes_only_published and binds_dns_to_tunnel from options
+ * driver_options_derive_flags() - set routed_closes_unpublished and binds_dns_to_egress_ifaces from options
  * @old: the network before an update; NULL for a new one
  *
  * A network of an earlier release lacks these flags, and keeps its behaviour.  So an update sets a

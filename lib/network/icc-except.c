@@ -21,7 +21,7 @@ static const char *find_network_obstacle(const struct network *net, const struct
 {
 	if (o->icc)
 		return "all its containers reach each other; set icc=false, or remove icc-except";
-	if (net->has_adopted_bridge)
+	if (net->has_preexisting_bridge)
 		return "heddle did not create its bridge; omit the bridge's name";
 	if (o->vlan)
 		return "the networks of several VLANs share one bridge; omit the option vlan";

@@ -22,7 +22,7 @@ static bool fills_block(const struct network_subnet *s, const struct ip_net *blo
 void ip_range_clear(struct network_subnet *s)
 {
 	s->range_first = s->range_last = (struct ip_addr){ 0 };
-	s->range = (struct ip_net){ 0 };
+	s->ip_range_cidr = (struct ip_net){ 0 };
 }
 
 void ip_range_set_block(struct network_subnet *s, struct ip_net block)
@@ -32,7 +32,7 @@ void ip_range_set_block(struct network_subnet *s, struct ip_net block)
 		return;
 	s->range_first = ip_net_first(&block);
 	s->range_last = ip_net_last(&block);
-	s->range = block;
+	s->ip_range_cidr = block;
 }
 
 void ip_range_set_bounds(struct network_subnet *s, struct ip_addr first, struct ip_addr last)
@@ -44,7 +44,7 @@ void ip_range_set_bounds(struct network_subnet *s, struct ip_addr first, struct 
 	block.addr = ip_net_first(&block);
 	s->range_first = first;
 	s->range_last = last;
-	s->range = fills_block(s, &block) ? block : (struct ip_net){ 0 };
+	s->ip_range_cidr = fills_block(s, &block) ? block : (struct ip_net){ 0 };
 	if (fills_block(s, &s->subnet))
 		ip_range_clear(s);
 }
@@ -59,7 +59,7 @@ void ip_range_narrow(struct network_subnet *s, struct ip_addr first, struct ip_a
 		s->range_first = first;
 	if (ip_range_contains(s, &last))
 		s->range_last = last;
-	if (!ip_is_set(&s->range.addr) && fills_block(s, &s->subnet))
+	if (!ip_is_set(&s->ip_range_cidr.addr) && fills_block(s, &s->subnet))
 		ip_range_clear(s);
 }
 
@@ -67,7 +67,7 @@ void ip_range_copy(struct network_subnet *to, const struct network_subnet *from)
 {
 	to->range_first = from->range_first;
 	to->range_last = from->range_last;
-	to->range = from->range;
+	to->ip_range_cidr = from->ip_range_cidr;
 }
 
 bool ip_range_is_set(const struct network_subnet *s)
@@ -105,12 +105,13 @@ static const char *format_bounds(const struct network_subnet *s, char buf[IP_RAN
 
 const char *ip_range_format(const struct network_subnet *s, char buf[IP_RANGE_STRLEN])
 {
-	return fills_block(s, &s->range) ? ip_net_str(&s->range, buf) : format_bounds(s, buf);
+	return fills_block(s, &s->ip_range_cidr) ? ip_net_str(&s->ip_range_cidr, buf)
+						 : format_bounds(s, buf);
 }
 
 const char *ip_range_format_exact(const struct network_subnet *s, char buf[IP_RANGE_STRLEN])
 {
-	if (!ip_equal(&s->range_first, &s->range.addr))
+	if (!ip_equal(&s->range_first, &s->ip_range_cidr.addr))
 		return format_bounds(s, buf);
 
 	return ip_range_format(s, buf);

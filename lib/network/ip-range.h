@@ -31,7 +31,7 @@ void ip_range_set_bounds(struct network_subnet *s, struct ip_addr first, struct 
 
 /*
  * Limit the range of @s to @first..@last; a bound that is unset or outside the range is ignored.
- * @s->range stays, because Docker identifies its pool by it.
+ * @s->ip_range_cidr stays, because Docker identifies its pool by it.
  */
 void ip_range_narrow(struct network_subnet *s, struct ip_addr first, struct ip_addr last);
 

@@ -76,7 +76,8 @@ static int parse_ip_range_flag(struct network *net, const char *text, struct err
 	if (ip_range_is_set(s))
 		return err_cni(e, CNI_E_CONFIG,
 			       "cannot configure multiple ranges (%s, %s) on the same subnet (%s)",
-			       text, ip_net_str(&s->range, first), ip_net_str(&s->subnet, subnet));
+			       text, ip_net_str(&s->ip_range_cidr, first),
+			       ip_net_str(&s->subnet, subnet));
 	ip_range_set_block(s, range);
 
 	return 0;

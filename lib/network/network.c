@@ -28,7 +28,7 @@ void network_clear(struct network *net)
 	network_pairs_clear(&net->labels);
 	free(net->name);
 	free(net->driver);
-	free(net->created);
+	free(net->created_rfc3339);
 	free(net->config_from);
 	free(net->bridge_or_parent);
 	free(net->conflist_path);
@@ -56,7 +56,7 @@ void network_copy(const struct network *net, struct network *ret)
 	*ret = *net;
 	ret->name = copy_optional_text(net->name);
 	ret->driver = copy_optional_text(net->driver);
-	ret->created = copy_optional_text(net->created);
+	ret->created_rfc3339 = copy_optional_text(net->created_rfc3339);
 	ret->config_from = copy_optional_text(net->config_from);
 	ret->bridge_or_parent = copy_optional_text(net->bridge_or_parent);
 	ret->options = copy_pairs(&net->options);

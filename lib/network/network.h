@@ -55,8 +55,8 @@ struct network_subnet {
 	struct ip_net subnet;
 	/* The range, which only the functions of ip-range.h set. */
 	struct ip_addr range_first, range_last; /* unset: the whole subnet */
-	struct ip_net range;	/* the CIDR block that engines know it by; family 0: none */
-	struct ip_addr gateway; /* unset: none (internal), or not chosen yet */
+	struct ip_net ip_range_cidr; /* the CIDR block that engines know it by; family 0: none */
+	struct ip_addr gateway;	     /* unset: none (internal), or not chosen yet */
 	struct network_aux *aux;
 	size_t n_aux;
 };
@@ -67,15 +67,15 @@ struct network {
 	enum network_origin origin;
 	char *driver; /* "bridge", "macvlan", "overlay", "host", "null", or a plugin's type */
 	enum network_scope scope;
-	char *created; /* RFC 3339 with nanoseconds, UTC */
+	char *created_rfc3339; /* RFC 3339 with nanoseconds, UTC */
 	bool ipv4, ipv6, internal, attachable, config_only;
-	bool has_dns;		    /* containers resolve each other by name */
-	bool has_adopted_bridge;    /* the bridge existed before and is never deleted */
-	bool routes_only_published; /* routed mode opens only published ports; false: all */
-	bool allocates_from_top;    /* allocate downwards, as Docker's IPAM allocates upwards */
-	bool relay_defaults_to_lenient; /* the default of the option relay is portmap's "relayLenient" */
-	bool binds_dns_to_tunnel;	/* see allow_options_can_bind_dns() */
-	char *config_from;		/* NULL: none */
+	bool has_dns;			/* containers resolve each other by name */
+	bool has_preexisting_bridge;	/* the bridge existed before and is never deleted */
+	bool routed_closes_unpublished; /* routed mode opens only published ports; false: all */
+	bool allocates_from_top;	/* allocate downwards, as Docker's IPAM allocates upwards */
+	bool port_relay_lenient_default; /* the default of the option relay is portmap's "relayLenient" */
+	bool binds_dns_to_egress_ifaces; /* see allow_options_can_bind_dns() */
+	char *config_from;		 /* NULL: none */
 	struct network_subnet *subnets;
 	size_t n_subnets;
 	struct network_pairs options, labels;
@@ -123,7 +123,7 @@ bool network_is_overlay(const struct network *net);
 /* Whether containers get their addresses by DHCP: an IPv4 macvlan network without a subnet. */
 bool network_has_dhcp(const struct network *net);
 
-/* Format @t for network.created. Return: owned by the caller. */
+/* Format @t for network.created_rfc3339. Return: owned by the caller. */
 char *network_time_str(const struct timespec *t);
 
 /* Scope names are "local", "global" and "swarm". The parser returns 0 or -EINVAL. */

@@ -20,7 +20,8 @@ static bool is_address_reserved(const struct network_subnet *s, const struct ip_
 /* The gateway is the lowest free address of --ip-range or, without a range, of the subnet. */
 static int choose_subnet_gateway(struct network_subnet *s, struct err *e)
 {
-	const struct ip_net *pool = ip_is_set(&s->range.addr) ? &s->range : &s->subnet;
+	const struct ip_net *pool = ip_is_set(&s->ip_range_cidr.addr) ? &s->ip_range_cidr
+								      : &s->subnet;
 	struct ip_addr ip = ip_net_first(pool);
 	char text[IP_NET_STRLEN];
 

@@ -238,7 +238,7 @@ static int apply_addresses(struct network *net, const struct network_update *u, 
 			to->gateway = from->gateway;
 		if (ip_range_is_set(from) && !ip_range_is_same(from, to)) {
 			ip_range_copy(to, from);
-			if (ip_net_same(&to->range, &to->subnet))
+			if (ip_net_same(&to->ip_range_cidr, &to->subnet))
 				ip_range_clear(to);
 		}
 		for (size_t k = 0; k < from->n_aux; k++)

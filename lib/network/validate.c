@@ -71,23 +71,23 @@ static struct ip_net clear_host_bits(const struct ip_net *net)
 static void validate_ip_range(const struct network_subnet *s, struct error_list *errors)
 {
 	char range[IP_NET_STRLEN], other[IP_NET_STRLEN];
-	struct ip_net want = clear_host_bits(&s->range);
+	struct ip_net want = clear_host_bits(&s->ip_range_cidr);
 
-	ip_net_str(&s->range, range);
+	ip_net_str(&s->ip_range_cidr, range);
 	ip_net_str(&s->subnet, other);
-	if (s->range.addr.family != s->subnet.addr.family) {
+	if (s->ip_range_cidr.addr.family != s->subnet.addr.family) {
 		add_error(errors, "invalid ip-range %s: parent subnet is an %s block", range,
 			  ip_family_name(s->subnet.addr.family));
 		return;
 	}
-	if (s->range.len < s->subnet.len)
+	if (s->ip_range_cidr.len < s->subnet.len)
 		add_error(errors,
 			  "invalid ip-range %s: CIDR block is bigger than its parent subnet %s",
 			  range, other);
-	if (!ip_net_overlaps(&s->subnet, &s->range))
+	if (!ip_net_overlaps(&s->subnet, &s->ip_range_cidr))
 		add_error(errors, "invalid ip-range %s: parent subnet %s doesn't contain ip-range",
 			  range, other);
-	if (ip_net_has_host_bits(&s->range))
+	if (ip_net_has_host_bits(&s->ip_range_cidr))
 		add_error(errors, "invalid ip-range %s: it should be %s", range,
 			  ip_net_str(&want, other));
 }
@@ -145,7 +145,7 @@ static void validate_subnet(const struct network_subnet *s, struct error_list *e
 			  ip_net_str(&net, want));
 	if (why)
 		add_error(errors, "invalid subnet %s: %s", subnet, why);
-	if (ip_is_set(&s->range.addr))
+	if (ip_is_set(&s->ip_range_cidr.addr))
 		validate_ip_range(s, errors);
 	if (ip_is_set(&s->gateway))
 		validate_address_in_subnet(s, &s->gateway, "gateway", ip_str(&s->gateway, gateway),
@@ -273,8 +273,8 @@ bool network_can_share_subnet(const struct network *net, const struct network_su
 			      const struct network_subnet *other)
 {
 	return network_is_macvlan(net) && ip_net_same(&s->subnet, &other->subnet) &&
-	       ip_is_set(&s->range.addr) && ip_is_set(&other->range.addr) &&
-	       !ip_net_overlaps(&s->range, &other->range);
+	       ip_is_set(&s->ip_range_cidr.addr) && ip_is_set(&other->ip_range_cidr.addr) &&
+	       !ip_net_overlaps(&s->ip_range_cidr, &other->ip_range_cidr);
 }
 
 /* ---- the whole network ----------------------------------------------------- */

@@ -38,7 +38,7 @@ int main(int argc, char **argv)
 	struct bpf_object *object;
 	char seconds[16] = "432000";
 	struct err e = { 0 };
-	uint32_t ms;
+	uint32_t ct_established_timeout_ms;
 
 	if (argc == 1)
 		return helper_print_version("heddle-fastpath");
@@ -53,12 +53,14 @@ int main(int argc, char **argv)
 	}
 	(void)sysctl_get(seconds, sizeof(seconds),
 			 "net/netfilter/nf_conntrack_tcp_timeout_established");
-	ms = (uint32_t)MIN(strtoul(seconds, NULL, 10), INT32_MAX / 1000) * 1000;
+	ct_established_timeout_ms =
+		(uint32_t)MIN(strtoul(seconds, NULL, 10), INT32_MAX / 1000) * 1000;
 	object = bpf_object__open_mem(object_start, (uintptr_t)object_end - (uintptr_t)object_start,
 				      NULL);
 	if (object)
 		r = bpf_map__set_initial_value(bpf_object__find_map_by_name(object, ".rodata.conf"),
-					       &ms, sizeof(ms));
+					       &ct_established_timeout_ms,
+					       sizeof(ct_established_timeout_ms));
 	else
 		r = -errno;
 	if (r >= 0)

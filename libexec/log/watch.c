@@ -26,7 +26,7 @@
 static uint32_t bind_free_group(struct watch *w)
 {
 	const uint32_t hash = hash_table_fnv1a(w->network, strlen(w->network)) % GROUPS;
-	uint32_t group = w->log.header.source.nflog_group;
+	uint32_t group = w->log.header.logger_state.nflog_group;
 
 	if (group >= FIRST_GROUP && group < FIRST_GROUP + GROUPS) {
 		w->nflog_fd = nflog_bind((uint16_t)group);
@@ -46,7 +46,7 @@ static uint32_t bind_free_group(struct watch *w)
 
 void watch_start(struct watch *w, bool has_nflog)
 {
-	struct allow_log_source *source = &w->log.header.source;
+	struct allow_log_source *source = &w->log.header.logger_state;
 	const int64_t now = allow_log_now();
 	uint32_t group = 0;
 
@@ -61,7 +61,7 @@ void watch_start(struct watch *w, bool has_nflog)
 	if (source->heartbeat_us && source->nflog_group)
 		allow_log_add_loss(&w->log, ALLOW_LOSS_NO_LOGGER, 1, source->heartbeat_us, now);
 	if (source->heartbeat_us || source->nflog_group != group)
-		source->bound_since_us = now;
+		source->gapless_since_us = now;
 	source->nflog_group = group;
 	source->heartbeat_us = now;
 	allow_log_save_source(&w->log);
@@ -69,7 +69,7 @@ void watch_start(struct watch *w, bool has_nflog)
 
 void watch_stop(struct watch *w)
 {
-	w->log.header.source.heartbeat_us = 0;
+	w->log.header.logger_state.heartbeat_us = 0;
 	allow_log_save_source(&w->log);
 	allow_log_close(&w->log);
 	cleanup_fd(&w->nflog_fd);
@@ -112,7 +112,7 @@ static int collect_original_dst(const struct nft_elem *elem, void *data)
 				    .address.family = c->family,
 				    .client_port = (uint16_t)(first[size] << 8 | first[size + 1]),
 				    .port = (uint16_t)(second[size] << 8 | second[size + 1]),
-				    .expires_s = elem->expires_s };
+				    .expires_s = elem->expires_in_s };
 
 	memcpy(dst.client.bytes, first, size);
 	memcpy(dst.address.bytes, second, size);
@@ -159,13 +159,13 @@ static void find_container(const struct context *c, struct allow_log_entry *even
 	size_t cursor = 0;
 
 	while (c->zone.n_entries > 0 &&
-	       (entry = zone_find_entry(&c->zone, NAMES_IP, &event->address, &cursor)))
-		if (!entry->is_service && !entry->draining &&
-		    strcmp(entry->query_ifname, "-") != 0) {
+	       (entry = zone_find_entry(&c->zone, NAMES_IP, &event->container_ip, &cursor)))
+		if (!entry->is_service && !entry->is_stopping_or_unhealthy &&
+		    strcmp(entry->query_arrival_ifname, "-") != 0) {
 			event->container = allow_log_container_of_zone(entry);
 			return;
 		}
-	(void)allow_log_find_holder(&c->watch->log, &event->address, &event->container);
+	(void)allow_log_find_holder(&c->watch->log, &event->container_ip, &event->container);
 }
 
 /* The container's last lookup that gave the peer.  One that was repeated since counts from its first. */
@@ -175,15 +175,16 @@ static void find_name(const struct context *c, struct allow_log_entry *event)
 
 	for (size_t i = 0; i < c->lookups.count; i++) {
 		const struct allow_log_entry *lookup = &c->lookups.items[i];
-		const int64_t time_us = lookup->last_us <= event->last_us ? lookup->last_us
-									  : lookup->first_us;
+		const int64_t time_us = lookup->last_seen_us <= event->last_seen_us
+						? lookup->last_seen_us
+						: lookup->first_seen_us;
 
-		if (time_us > latest_us && time_us <= event->last_us &&
+		if (time_us > latest_us && time_us <= event->last_seen_us &&
 		    (event->is_why_probe || !lookup->is_why_probe) &&
 		    strcmp(lookup->container.host_ifname, event->container.host_ifname) == 0 &&
 		    allow_log_has_address(lookup, &event->peer)) {
 			latest_us = time_us;
-			memcpy(event->name, lookup->name, sizeof(event->name));
+			memcpy(event->dns_name, lookup->dns_name, sizeof(event->dns_name));
 		}
 	}
 }
@@ -196,10 +197,10 @@ static void log_packet(struct context *c, const struct nflog_packet *packet, con
 	/* A local sender's timestamp is of another clock. */
 	const bool has_time = packet->time_us <= now && packet->time_us > now - 3600 * US_PER_S;
 	struct allow_log_entry event = {
-		.last_us = has_time ? packet->time_us : now,
+		.last_seen_us = has_time ? packet->time_us : now,
 		.kind = is_ingress ? ALLOW_LOG_INGRESS : ALLOW_LOG_EGRESS,
 		.verdict = flags[1] == ALLOW_PREFIX_AUDIT ? ALLOW_LOG_AUDITED : ALLOW_LOG_REFUSED,
-		.address = is_ingress ? packet->destination : packet->source,
+		.container_ip = is_ingress ? packet->destination : packet->source,
 		.peer = is_ingress ? packet->source : packet->destination,
 		.protocol = packet->protocol,
 		.port = packet->destination_port,
@@ -207,13 +208,13 @@ static void log_packet(struct context *c, const struct nflog_packet *packet, con
 	char port[sizeof(ALLOW_LOG_PROBE_PORT) + 5];
 
 	snprintf(port, sizeof(port), ALLOW_LOG_PROBE_PORT, packet->source_port);
-	event.is_why_probe = allow_log_is_probe(&c->watch->log, port, event.last_us);
+	event.is_why_probe = allow_log_is_probe(&c->watch->log, port, event.last_seen_us);
 	if (flags[2] == ALLOW_PREFIX_DNAT && event.port) {
 		const struct original_dst *original = find_original_dst(c, packet);
 
 		if (!original) {
-			allow_log_add_loss(&c->watch->log, ALLOW_LOSS_FLOOD, 1, event.last_us,
-					   event.last_us);
+			allow_log_add_loss(&c->watch->log, ALLOW_LOSS_FLOOD, 1, event.last_seen_us,
+					   event.last_seen_us);
 			return;
 		}
 		event.port = original->port;

@@ -19,9 +19,9 @@ struct parser;
 struct watch {
 	char network[256];
 	struct allow_log log;
-	int nflog_fd;		     /* -1: the kernel has no NFLOG, or no group was free */
-	uint32_t logged_nflog_drops; /* of @nflog_fd, that the log has */
-	int64_t requested_ms;	     /* by clock_ms(), as is the next */
+	int nflog_fd;			/* -1: the kernel has no NFLOG, or no group was free */
+	uint32_t logged_nflog_drops;	/* of @nflog_fd, that the log has */
+	int64_t last_plugin_request_ms; /* by clock_ms(), as is the next */
 	int64_t paused_until_ms;
 };
 

@@ -109,7 +109,7 @@ int aardvark_watch_config_dir(struct aardvark *a, struct ev_loop *loop, struct e
 	r = file_watch_open(&a->dir_watch, e);
 	if (r < 0)
 		return r;
-	ev_io_init(&a->dir_io, on_aardvark_dir_change, a->dir_watch.fd, EV_READ);
+	ev_io_init(&a->dir_io, on_aardvark_dir_change, a->dir_watch.epoll_fd, EV_READ);
 	ev_init(&a->retry_timer, on_aardvark_retry_timer);
 	a->dir_io.data = a->retry_timer.data = a;
 	ev_set_priority(&a->dir_io, EV_MAXPRI);

@@ -12,7 +12,7 @@
 #define RESERVE	     32 /* descriptors */
 #define RESERVE_PART 4	/* at most 1/4 of a small limit */
 
-static rlim_t reserve_first = INT_MAX;
+static rlim_t first_reserved_fd = INT_MAX;
 
 void fd_reserve_init(void)
 {
@@ -21,15 +21,15 @@ void fd_reserve_init(void)
 	open_file_limit_raise(RLIM_INFINITY);
 	if (getrlimit(RLIMIT_NOFILE, &limit) < 0)
 		return;
-	reserve_first = limit.rlim_cur / RESERVE_PART < RESERVE
-				? limit.rlim_cur - limit.rlim_cur / RESERVE_PART
-				: limit.rlim_cur - RESERVE;
+	first_reserved_fd = limit.rlim_cur / RESERVE_PART < RESERVE
+				    ? limit.rlim_cur - limit.rlim_cur / RESERVE_PART
+				    : limit.rlim_cur - RESERVE;
 }
 
 /* A new descriptor gets the lowest free number, so all below it are in use. */
 int fd_reserve_reject_reserved_fd(int fd)
 {
-	if (fd < 0 || (rlim_t)fd < reserve_first)
+	if (fd < 0 || (rlim_t)fd < first_reserved_fd)
 		return fd;
 	close(fd);
 	errno = EMFILE;

@@ -54,9 +54,9 @@ struct listed_query {
 static struct lookup_record make_lookup_record(const struct zone_entry *entry, const char *name)
 {
 	struct lookup_record record = { .time_s = time(NULL),
-					.is_unlisted = entry->allow_list_mode !=
-							       ZONE_LIST_RESOLVES_ALL &&
-						       !dns_policy_is_listed(entry, name) };
+					.is_not_on_allow_list =
+						entry->allow_list_mode != ZONE_LIST_RESOLVES_ALL &&
+						!dns_policy_is_listed(entry, name) };
 
 	if (entry->n_addrs > 0)
 		record.client = entry->addrs[0];
@@ -80,16 +80,16 @@ static struct allow_log_entry make_log_event(const struct zone_entry *entry,
 					     const struct lookup_record *record,
 					     const uint8_t *query)
 {
-	struct allow_log_entry event = { .last_us = allow_log_now(),
+	struct allow_log_entry event = { .last_seen_us = allow_log_now(),
 					 .kind = ALLOW_LOG_LOOKUP,
-					 .address = record->client,
+					 .container_ip = record->client,
 					 .container = allow_log_container_of_zone(entry) };
 
-	if (record->is_unlisted)
+	if (record->is_not_on_allow_list)
 		event.verdict = entry->allow_list_mode == ZONE_LIST_AUDITED ? ALLOW_LOG_AUDITED
 									    : ALLOW_LOG_REFUSED;
-	snprintf(event.name, sizeof(event.name), "%s", record->name);
-	restore_unusual_bytes(event.name, query);
+	snprintf(event.dns_name, sizeof(event.dns_name), "%s", record->name);
+	restore_unusual_bytes(event.dns_name, query);
 
 	return event;
 }
@@ -111,14 +111,14 @@ static void log_response(struct pending_record *p, const uint8_t *response, size
 	event->has_dns_answer = len >= DNS_HEADER && dns_rcode(response) == DNS_OK &&
 				dns_get16(response + 6) > 0;
 	for (size_t i = 0; i < answer->n_addresses && i < ALLOW_LOG_ADDRESSES; i++)
-		event->addresses[event->n_addresses++] = answer->addresses[i];
+		event->answer_ips[event->n_answer_ips++] = answer->addresses[i];
 	log_event(p->network, event);
 }
 
 void forwarder_log_refusal(const struct dns_route *route, const uint8_t *query)
 {
-	for (const struct dns_route_entry *attachment = route->entries;
-	     attachment < route->entries + route->n_entries; attachment++) {
+	for (const struct dns_route_entry *attachment = route->policy_attachments;
+	     attachment < route->policy_attachments + route->n_policy_attachments; attachment++) {
 		const struct lookup_record record =
 			make_lookup_record(attachment->entry, route->name);
 		const struct allow_log_entry event =
@@ -177,7 +177,7 @@ static void free_listed_query(struct listed_query *q)
 
 static void finish_listed_query(struct listed_query *q, const uint8_t *response, size_t len)
 {
-	q->rq.done(response, len, q->rq.data);
+	q->rq.on_response(response, len, q->rq.data);
 	free_listed_query(q);
 }
 
@@ -275,8 +275,8 @@ static void on_upstream_response(const uint8_t *response, size_t len, void *data
 
 static bool is_client_address(const struct dns_route *route, const struct ip_addr *ip)
 {
-	for (const struct dns_route_entry *attachment = route->entries;
-	     attachment < route->entries + route->n_entries; attachment++)
+	for (const struct dns_route_entry *attachment = route->policy_attachments;
+	     attachment < route->policy_attachments + route->n_policy_attachments; attachment++)
 		for (size_t i = 0; i < attachment->entry->n_addrs; i++)
 			if (ip_equal(&attachment->entry->addrs[i], ip))
 				return true;
@@ -294,8 +294,8 @@ static bool find_network_servers(const struct dns_route *route, struct resolv *r
 	struct dns_servers servers = { .count = 0 };
 	bool found = false;
 
-	for (const struct dns_route_entry *attachment = route->entries;
-	     attachment < route->entries + route->n_entries; attachment++) {
+	for (const struct dns_route_entry *attachment = route->policy_attachments;
+	     attachment < route->policy_attachments + route->n_policy_attachments; attachment++) {
 		if (!attachment->entry->upstream_servers ||
 		    !dns_policy_can_forward(attachment->entry, route->name))
 			continue;
@@ -335,8 +335,8 @@ static void bind_servers(const struct dns_route *route, bool are_host_servers,
 	const union resolv_address *servers = rq->servers->servers;
 
 	memset(rq->bind_ifnames, 0, sizeof(rq->bind_ifnames));
-	for (const struct dns_route_entry *attachment = route->entries;
-	     attachment < route->entries + route->n_entries; attachment++) {
+	for (const struct dns_route_entry *attachment = route->policy_attachments;
+	     attachment < route->policy_attachments + route->n_policy_attachments; attachment++) {
 		if (!attachment->entry->upstream_ifnames || !attachment->entry->upstream_servers ||
 		    !dns_policy_can_forward(attachment->entry, route->name))
 			continue;
@@ -377,8 +377,8 @@ static struct listed_query *create_listed_query(struct forwarder *f, const struc
 {
 	struct listed_query *q = NULL;
 
-	for (const struct dns_route_entry *attachment = route->entries;
-	     attachment < route->entries + route->n_entries; attachment++) {
+	for (const struct dns_route_entry *attachment = route->policy_attachments;
+	     attachment < route->policy_attachments + route->n_policy_attachments; attachment++) {
 		if (attachment->entry->allow_list_mode == ZONE_LIST_NONE)
 			continue;
 		if (!q)
@@ -403,14 +403,14 @@ bool forwarder_start_query(struct forwarder *f, const struct dns_route *route,
 	struct resolv network_servers = { .n_servers = 0 };
 
 	upstream.servers = &network_servers;
-	upstream.fallback_on = route->fallback;
+	upstream.use_local_answer_on = route->use_local_answer_on;
 	if (!find_network_servers(route, &network_servers)) {
 		resolv_conf_reload_if_changed(f->resolv_file, &f->host_servers);
 		upstream.servers = &f->host_servers;
 	}
 	bind_servers(route, upstream.servers != &network_servers, &upstream);
 	if (q) {
-		upstream.done = on_upstream_response;
+		upstream.on_response = on_upstream_response;
 		upstream.data = q;
 	}
 	if (upstream_start_query(f->loop, &upstream))

@@ -28,7 +28,7 @@ struct forwarder {
 /**
  * forwarder_start_query() - as upstream_start_query()
  * @route: from dns_respond_and_route(); not used after the call
- * @rq: its servers, devices and fallback_on are ignored
+ * @rq: its servers, devices and use_local_answer_on are ignored
  *
  * Return: false if the query could not be started; its callback is then not called.
  */

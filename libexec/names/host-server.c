@@ -104,7 +104,7 @@ static int set_up_link(struct host_server *s, struct err *e)
 			       "cannot create the interface " HOST_NAMES_LINK
 			       ": another program's has that name; rename it");
 	s->ifindex = link.index;
-	if (link.has_ipv6)
+	if (link.has_inet6_dev)
 		link_put_no_link_local(s->nl, s->ifindex);
 	put_site_address(s);
 	link_put_flags(s->nl, s->ifindex, IFF_UP, IFF_UP);

@@ -130,13 +130,13 @@ bool supervisor_is_binary_replaced(void);
 /**
  * supervisor_run() - start the server, and restart it whenever it dies
  * @server: PID of a child that is already the server; 0: none yet
- * @ready: of helper_fork_daemon(); only the first server keeps it
+ * @ready_fd: of helper_fork_daemon(); only the first server keeps it
  *
  * Returns in each new server. The supervisor itself exits when a server exits with 0.
  *
  * Return: the supervisor's PID.
  */
-pid_t supervisor_run(struct sockets *s, pid_t server, int *ready);
+pid_t supervisor_run(struct sockets *s, pid_t server, int *ready_fd);
 
 /*
  * Execute the binary as a supervisor without a server.  @fds: those of struct sockets.
@@ -177,7 +177,7 @@ struct dns_zones {
 	ev_timer reload_timer;	       /* reloads all files */
 	bool has_reload_failed;	       /* the last reload failed for some file */
 	void (*on_change)(void *data); /* called before any later query; or NULL */
-	void *data;
+	void *on_change_data;
 	struct link_cache link_cache;
 	struct aardvark aardvark;
 	unsigned int round_robin_counters[ANSWER_ROTATIONS]; /* see struct dns_zone_view */
@@ -220,8 +220,8 @@ struct tcp_client;
 /* A listening UDP socket. */
 struct udp_port {
 	ev_io io;
-	int raw_fd;	 /* responds from port 53 when io is bound to another; -1: none */
-	uint16_t number; /* the port that io is bound to */
+	int raw_fd;	     /* responds from port 53 when io is bound to another; -1: none */
+	uint16_t bound_port; /* the port that io is bound to */
 };
 
 struct udp {

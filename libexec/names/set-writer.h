@@ -46,6 +46,6 @@ int set_writer_send(int writer, const struct set_request *rq);
  * -ENFILE if a set is full; -ENOENT if one is missing; -EINVAL for a refused request; or another
  * negative errno.  The other sets are written even so.
  */
-int set_writer_receive(int response);
+int set_writer_receive(int response_fd);
 
 #endif

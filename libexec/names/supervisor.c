@@ -55,12 +55,12 @@ bool supervisor_is_binary_replaced(void)
 	       is_same_file_version(&current, &before);
 }
 
-/* @process: see SUPERVISOR_OPTION. Returns only on failure. */
-static void reexec_server_binary(struct sockets *s, pid_t process)
+/* @server_or_neg_supervisor_pid: see SUPERVISOR_OPTION. Returns only on failure. */
+static void reexec_server_binary(struct sockets *s, pid_t server_or_neg_supervisor_pid)
 {
 	char number[16];
 
-	snprintf(number, sizeof(number), "%d", process);
+	snprintf(number, sizeof(number), "%d", server_or_neg_supervisor_pid);
 	if (*binary_path && sockets_export_for_exec(s) == 0)
 		execl(binary_path, binary_path, SUPERVISOR_OPTION, number, NULL);
 	syslog(LOG_WARNING, "run %s: %m", binary_path);
@@ -100,7 +100,7 @@ static bool wait_for_server_exit(pid_t server)
 	return WIFEXITED(status) && WEXITSTATUS(status) == EXIT_RESTART;
 }
 
-pid_t supervisor_run(struct sockets *s, pid_t server, int *ready)
+pid_t supervisor_run(struct sockets *s, pid_t server, int *ready_fd)
 {
 	bool is_first = server == 0, wants_restart = false;
 	unsigned int backoff_ms = BACKOFF_MS;
@@ -116,8 +116,8 @@ pid_t supervisor_run(struct sockets *s, pid_t server, int *ready)
 		if (server == 0)
 			return supervisor;
 		is_first = false;
-		if (*ready >= 0)
-			close(MOVE_FD(*ready));
+		if (*ready_fd >= 0)
+			close(MOVE_FD(*ready_fd));
 		if (wants_restart && server > 0 && stat(binary_path, &current) == 0 &&
 		    !is_same_file_version(&current, &binary_at_start))
 			reexec_server_binary(s, server);

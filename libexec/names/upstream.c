@@ -38,7 +38,7 @@ struct upstream_query {
 	struct attempt attempts[DNS_SERVERS_MAX];
 	size_t n_attempts;
 	ev_timer next_server_timer, timeout;
-	uint16_t client_id;
+	uint16_t client_query_id;
 	bool has_short_timeout;
 	int failure_rcode; /* of the response if no server gives a usable one */
 	uint8_t frame[];   /* the query, with the ID that servers see */
@@ -122,9 +122,10 @@ static bool needs_fallback(const struct upstream_request *rq, const uint8_t *res
 	if (rq->fallback_len == 0)
 		return false;
 	if (dns_rcode(response) == DNS_OK)
-		return rq->fallback_on == DNS_FALLBACK_ON_NODATA && dns_is_nodata(response);
+		return rq->use_local_answer_on == DNS_FALLBACK_ON_NODATA && dns_is_nodata(response);
 
-	return dns_rcode(response) == DNS_NXDOMAIN || rq->fallback_on != DNS_FALLBACK_ON_NXDOMAIN;
+	return dns_rcode(response) == DNS_NXDOMAIN ||
+	       rq->use_local_answer_on != DNS_FALLBACK_ON_NXDOMAIN;
 }
 
 static void finish_upstream_query(struct upstream_query *q, uint8_t *response, size_t len)
@@ -135,8 +136,8 @@ static void finish_upstream_query(struct upstream_query *q, uint8_t *response, s
 		response = q->frame + FRAME_PREFIX + q->rq.len;
 		len = q->rq.fallback_len;
 	}
-	dns_put16(response, q->client_id);
-	q->rq.done(response, len, q->rq.data);
+	dns_put16(response, q->client_query_id);
+	q->rq.on_response(response, len, q->rq.data);
 	for (size_t i = 0; i < q->n_attempts; i++) {
 		close_upstream_socket(&q->attempts[i]);
 		free(q->attempts[i].response);
@@ -195,13 +196,13 @@ static struct ip_addr find_source(const union resolv_address *server, const char
 void upstream_choose_device(const union resolv_address *server, const char *devices,
 			    char ret[IFNAMSIZ])
 {
-	struct ip_addr routed;
-	bool is_up = false;
+	struct ip_addr unbound_source;
+	bool has_usable_device = false;
 
 	snprintf(ret, IFNAMSIZ, "%.*s", (int)strcspn(devices, ","), devices);
 	if (!strchr(devices, ','))
 		return;
-	routed = find_source(server, "");
+	unbound_source = find_source(server, "");
 	for (const char *at = devices; *at; at += *at == ',') {
 		const size_t len = strcspn(at, ",");
 		char name[IFNAMSIZ];
@@ -210,10 +211,11 @@ void upstream_choose_device(const union resolv_address *server, const char *devi
 		snprintf(name, sizeof(name), "%.*s", (int)len, at);
 		at += len;
 		source = find_source(server, name);
-		if (len == 0 || !ip_is_set(&source) || (is_up && !ip_equal(&source, &routed)))
+		if (len == 0 || !ip_is_set(&source) ||
+		    (has_usable_device && !ip_equal(&source, &unbound_source)))
 			continue;
 		memcpy(ret, name, IFNAMSIZ);
-		is_up = true;
+		has_usable_device = true;
 	}
 }
 
@@ -370,10 +372,10 @@ struct upstream_query *upstream_start_query(struct ev_loop *loop, const struct u
 	q->rq = *rq;
 	q->rq.servers = &q->servers;
 	q->rq.packet = q->frame + FRAME_PREFIX;
-	q->client_id = dns_get16(rq->packet);
+	q->client_query_id = dns_get16(rq->packet);
 	q->has_short_timeout =
 		dns_query_is_single_label(&question) ||
-		(rq->fallback_len > 0 && rq->fallback_on != DNS_FALLBACK_ON_NXDOMAIN);
+		(rq->fallback_len > 0 && rq->use_local_answer_on != DNS_FALLBACK_ON_NXDOMAIN);
 	q->failure_rcode = q->has_short_timeout ? DNS_NXDOMAIN : DNS_SERVFAIL;
 	dns_put16(q->frame, rq->len);
 	memcpy(q->frame + FRAME_PREFIX, rq->packet, rq->len);

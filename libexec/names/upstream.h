@@ -35,16 +35,17 @@ struct upstream_request {
 	bool by_tcp;
 	const uint8_t *packet; /* copied; dns_parse_query() accepts it */
 	size_t len;
-	const uint8_t *fallback_response; /* copied; the response in the cases of @fallback_on */
-	size_t fallback_len;		  /* 0: none */
-	enum dns_fallback fallback_on;
+	const uint8_t
+		*fallback_response; /* copied; the response in the cases of @use_local_answer_on */
+	size_t fallback_len;	    /* 0: none */
+	enum dns_fallback use_local_answer_on;
 	/*
 	 * Called once, from the event loop; the query is freed afterwards.  @response has the ID of
 	 * the client's query and is valid during the call.  If no server gave a usable response, it
 	 * is the last server's error code or SERVFAIL after ten seconds; for a single-label name
 	 * (dns_query_is_single_label()) it is NXDOMAIN after two.
 	 */
-	void (*done)(const uint8_t *response, size_t len, void *data);
+	void (*on_response)(const uint8_t *response, size_t len, void *data);
 	void *data;
 };
 

@@ -183,7 +183,7 @@ static void on_zone_reload_timer(struct ev_loop *, ev_timer *timer, int)
 	(void)zones_reload_files(zones);
 	zones->has_reload_failed = ev_is_active(timer);
 	if (zones->on_change)
-		zones->on_change(zones->data);
+		zones->on_change(zones->on_change_data);
 }
 
 void zones_delete_files(const struct dns_zones *zones)
@@ -210,7 +210,7 @@ static void on_zone_dir_change(struct ev_loop *, ev_io *io, int)
 			load_dns_zone(zones, change->name);
 	}
 	if (zones->on_change)
-		zones->on_change(zones->data);
+		zones->on_change(zones->on_change_data);
 }
 
 /* Without inotify, a container that has just started must not wait for the next regular poll. */
@@ -240,7 +240,7 @@ int zones_load_and_watch(struct dns_zones *zones, struct ev_loop *loop, struct e
 	r = open_link_cache(&zones->link_cache, loop, e);
 	if (r < 0)
 		return r;
-	ev_io_init(&zones->dir_io, on_zone_dir_change, zones->dir_watch.fd, EV_READ);
+	ev_io_init(&zones->dir_io, on_zone_dir_change, zones->dir_watch.epoll_fd, EV_READ);
 	ev_check_init(&zones->dir_poll, poll_zone_dir_before_queries);
 	zones->dir_io.data = zones->dir_poll.data = zones;
 	ev_set_priority(&zones->dir_io, EV_MAXPRI);
@@ -265,7 +265,7 @@ bool zones_have_live_container(struct dns_zones *zones)
 		return true;
 	for (size_t i = 0; i < zones->count; i++)
 		for (size_t k = 0; k < zones->items[i].n_entries; k++)
-			if (strcmp(zones->items[i].entries[k].query_ifname, "-") != 0 &&
+			if (strcmp(zones->items[i].entries[k].query_arrival_ifname, "-") != 0 &&
 			    is_container_alive(&zones->items[i].entries[k], zones))
 				return true;
 
@@ -275,7 +275,7 @@ bool zones_have_live_container(struct dns_zones *zones)
 bool zones_have_listed_names(const struct dns_zones *zones)
 {
 	for (size_t i = 0; i < zones->count; i++)
-		if (zones->items[i].has_allowed_names)
+		if (zones->items[i].has_allow_list_names)
 			return true;
 
 	return false;
@@ -311,9 +311,9 @@ static const char *find_ingress_device(struct dns_zones *zones, const struct ip_
 		size_t cursor = 0;
 
 		while ((entry = zone_find_entry(&zones->items[i], NAMES_IP, client, &cursor)))
-			if (strcmp(entry->query_ifname, "-") != 0 &&
+			if (strcmp(entry->query_arrival_ifname, "-") != 0 &&
 			    is_container_alive(entry, zones))
-				return entry->query_ifname;
+				return entry->query_arrival_ifname;
 	}
 
 	return NULL;
@@ -324,7 +324,8 @@ enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_
 				       uint8_t *ret, size_t *ret_len, struct dns_route *route)
 {
 	const struct dns_client from = { .ip = *client_ip,
-					 .device = find_ingress_device(zones, client_ip, ifindex),
+					 .query_ifname =
+						 find_ingress_device(zones, client_ip, ifindex),
 					 .by_tcp = by_tcp };
 	const size_t n = append_podman_networks(zones);
 	const struct dns_zone_view view = { .zones = zones->items,
@@ -334,7 +335,7 @@ enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_
 					    .round_robin_counters = zones->round_robin_counters };
 	enum dns_action action;
 
-	if (!from.device)
+	if (!from.query_ifname)
 		return DNS_DROP;
 	action = dns_respond_and_route(&view, &from, packet, len, ret, ret_len, route);
 	if (action == DNS_RESPOND)

@@ -37,11 +37,11 @@ static int common_client_group(const union address *a, const union address *b)
 
 struct flow *flow_find_over_limit(const struct flows *flows, const struct flow_id *id)
 {
-	const size_t per_address = flows->max_outside_flows / 4 < 512 ? flows->max_outside_flows / 4
-								      : 512;
-	const size_t per_prefix = flows->max_outside_flows / 2 < 2048 ? flows->max_outside_flows / 2
-								      : 2048;
-	const size_t max[N_GROUPS] = { per_address, per_prefix, flows->max_outside_flows };
+	const size_t per_address =
+		flows->max_flows_per_side / 4 < 512 ? flows->max_flows_per_side / 4 : 512;
+	const size_t per_prefix =
+		flows->max_flows_per_side / 2 < 2048 ? flows->max_flows_per_side / 2 : 2048;
+	const size_t max[N_GROUPS] = { per_address, per_prefix, flows->max_flows_per_side };
 	struct flow *oldest[N_GROUPS] = { 0 };
 	size_t n[N_GROUPS] = { 0 };
 

@@ -72,7 +72,7 @@ int worker_request_from_parent(struct worker *w, enum message_kind kind, struct 
 	r = m.error;
 	if (r < 0)
 		return r;
-	id->container = m.id.container;
+	id->container_addr = m.id.container_addr;
 
 	return kind == MESSAGE_CONNECT ? m.fds[0] : 0;
 }

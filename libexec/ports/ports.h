@@ -58,16 +58,16 @@ static inline socklen_t address_size(const union address *a)
 /* One TCP connection, or the datagrams between one client port and one host address and port. */
 struct flow_id {
 	union address client, original_dst;
-	union address container; /* the container */
-	int32_t ifindex;	 /* ingress interface; 0: unknown */
+	union address container_addr; /* the container */
+	int32_t ingress_ifindex;      /* ingress interface; 0: unknown */
 	uint8_t proto;
-	uint8_t from_outside, ipv4_fallback; /* 0 or 1, see struct relay_client */
+	uint8_t from_outside, retries_container_over_ipv4; /* 0 or 1, see struct relay_client */
 };
 
 /* Two releases exchange these at an upgrade: a change of the layout needs new numbers. */
 enum message_kind {
 	MESSAGE_READY = 0x100, /* the worker has dropped its privileges */
-	MESSAGE_LOOKUP,	       /* the response has @id.container, or @error */
+	MESSAGE_LOOKUP,	       /* the response has @id.container_addr, or @error */
 	MESSAGE_CONNECT,       /* the same, and a socket that connects there */
 	MESSAGE_LISTENER,      /* handed over: its socket */
 	MESSAGE_FLOW,	    /* handed over: the sockets of the client (TCP) and of the container */
@@ -90,7 +90,7 @@ int channel_receive_message(int channel, struct message *ret);
 void message_close_fds(struct message *m);
 
 /*
- * Send a request to the parent, and set @id->container.  Return: a socket for MESSAGE_CONNECT, else
+ * Send a request to the parent, and set @id->container_addr.  Return: a socket for MESSAGE_CONNECT, else
  * 0; -EPIPE if the worker is about to hand over; or an errno of relay_find_container_target() or
  * connect().
  */
@@ -133,12 +133,12 @@ struct rules {
 	} * published_links; /* host interfaces towards containers with published ports */
 	size_t n_published_links;
 	enum forward_filter forward_filter;
-	bool had_bridge_hooks; /* br_netfilter's hooks existed when the chains were created */
-	struct steering steering;
+	bool had_br_netfilter_hooks; /* br_netfilter's hooks existed when the chains were created */
+	struct steering sk_lookup_steering;
 	bool relays_localhost;	  /* the set `detour` is filled */
 	bool always_needs_tproxy; /* for a reason that lasts as long as this program */
-	bool has_source_guard; /* outside clients get the relay's source address, and nobody else */
-	bool uses_tproxy;      /* as of the last relay_rules_ensure_chains() */
+	bool has_relay_source_chain; /* outside clients get the relay's source address, and nobody else */
+	bool uses_tproxy;	     /* as of the last relay_rules_ensure_chains() */
 };
 
 /* Return: true if a live container has a published port, or if the sets cannot be read. */
@@ -169,16 +169,16 @@ struct generations {
 struct relay_parent {
 	struct rules rules;
 	struct nl *rtnl;
-	int lock_fds[2];   /* PUBLISH_RELAYS_CURRENT, PUBLISH_RELAYS; -1: not held */
-	bool lacks_setuid; /* cannot change the worker's UID, and asks to be replaced */
+	int lock_fds[2];	       /* PUBLISH_RELAYS_CURRENT, PUBLISH_RELAYS; -1: not held */
+	bool cannot_change_worker_uid; /* cannot change the worker's UID, and asks to be replaced */
 	int worker_channel;
-	int nft_monitor;     /* nftables notifications */
-	int sync_listener;   /* see port-relay-sync.h; negative: none */
-	bool rules_changed;  /* since the last scan for forward rules */
-	bool chains_changed; /* in heddle's table, since the relay's were last ensured */
+	int nft_monitor;	       /* nftables notifications */
+	int plugin_sync_listen_fd;     /* see port-relay-sync.h; negative: none */
+	bool rules_changed_since_scan; /* since the last scan for forward rules */
+	bool own_chains_changed;       /* in heddle's table, since the relay's were last ensured */
 	ev_tstamp filter_scanned_at;
 	struct generations *generations;
-	ev_io request_io, sysctl_io, nft_io, address_io, sync_listener_io;
+	ev_io request_io, sysctl_io, nft_io, address_io, plugin_sync_io;
 	ev_timer reconcile_timer, scan_timer;
 	/*
 	 * Resolved at startup: once the caller's mount namespace is gone, the link /proc/self/exe
@@ -191,10 +191,10 @@ struct relay_parent {
 int parent_acquire_locks(struct relay_parent *parent, int wait_ms);
 void parent_release_locks(struct relay_parent *parent);
 /*
- * Fork the worker, which takes over @s, and wait until it is ready.  @private_fd: closed in the
+ * Fork the worker, which takes over @s, and wait until it is ready.  @parent_only_fd: closed in the
  * worker, or -1.  Return: 0 or a negative errno.
  */
-int parent_start_worker(struct relay_parent *parent, struct sockets *s, int private_fd,
+int parent_start_worker(struct relay_parent *parent, struct sockets *s, int parent_only_fd,
 			struct err *e);
 /*
  * Run the event loop.  Exits with 0 when no port is published any more, and with 1 if the worker
@@ -214,7 +214,7 @@ struct flow {
 /* The flows of one protocol, the most recently active first. */
 struct flows {
 	TAILQ_HEAD(flow_list, flow) list;
-	size_t max_outside_flows; /* limit for all outside clients together */
+	size_t max_flows_per_side; /* for all outside clients; UDP: also for the host's */
 };
 
 struct worker {
@@ -246,7 +246,7 @@ struct flow *flow_find_over_limit(const struct flows *flows, const struct flow_i
 
 /* ---- tcp.c, udp.c -------------------------------------------------------------------------- */
 
-void tcp_relay_accept_client(struct worker *w, int listener, bool outside);
+void tcp_relay_accept_client(struct worker *w, int listener_index, bool outside);
 /*
  * Start relaying a connection, and take over its descriptors.  @container: -1 if not connected yet
  */
@@ -262,7 +262,7 @@ void tcp_relay_expire_streams(struct worker *w);
 bool tcp_relay_recheck_streams(struct worker *w, unsigned int generation);
 
 void udp_relay_forward_datagram(struct worker *w, int listener, bool outside);
-void udp_relay_adopt_flow(struct worker *w, const struct flow_id *id, int container);
+void udp_relay_adopt_flow(struct worker *w, const struct flow_id *id, int container_fd);
 void udp_relay_hand_over_flows(struct worker *w);
 void udp_relay_expire_flows(struct worker *w);
 

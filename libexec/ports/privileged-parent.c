@@ -47,7 +47,7 @@ int parent_acquire_locks(struct relay_parent *parent, int wait_ms)
 {
 	int r = 0;
 
-	if (!parent->lacks_setuid)
+	if (!parent->cannot_change_worker_uid)
 		r = parent->lock_fds[0] = lock_acquire(PUBLISH_RELAYS_CURRENT, wait_ms);
 	/* A plugin takes this lock briefly to test whether a relay is running. */
 	if (r >= 0)
@@ -64,7 +64,7 @@ int parent_acquire_locks(struct relay_parent *parent, int wait_ms)
 static void record_forward_filter_scan(struct relay_parent *parent,
 				       enum forward_filter was_filtered)
 {
-	parent->rules_changed = false;
+	parent->rules_changed_since_scan = false;
 	parent->filter_scanned_at = ev_now(EV_DEFAULT);
 	parent->generations->ruleset += parent->rules.forward_filter != was_filtered;
 }
@@ -99,10 +99,10 @@ static void note_ruleset_change(const struct nlmsghdr *nlh, void *data)
 
 	if (type == NFT_MSG_NEWGEN)
 		return;
-	parent->rules_changed |= !is_element;
+	parent->rules_changed_since_scan |= !is_element;
 	if (is_about_own_table(nlh)) {
-		parent->chains_changed |= !is_element;
-		steering_note_event(&parent->rules.steering, nlh);
+		parent->own_chains_changed |= !is_element;
+		steering_note_event(&parent->rules.sk_lookup_steering, nlh);
 	}
 }
 
@@ -112,13 +112,13 @@ static void follow_published_ports(struct relay_parent *parent)
 	struct err e;
 
 	/* A flush notifies of its rules before its sets, so the copy of those may be behind. */
-	parent->rules.steering.sets_stale |= parent->chains_changed &&
-					     parent->rules.steering.n_relayed_ports > 0;
-	steering_refresh(&parent->rules.steering, parent->rules.nft, parent->rtnl);
-	if (parent->rules.steering.n_relayed_ports == 0 ||
-	    !(parent->chains_changed || relay_rules_lag_behind_ports(&parent->rules)))
+	parent->rules.sk_lookup_steering.sets_stale |=
+		parent->own_chains_changed && parent->rules.sk_lookup_steering.n_relayed_ports > 0;
+	steering_refresh(&parent->rules.sk_lookup_steering, parent->rules.nft, parent->rtnl);
+	if (parent->rules.sk_lookup_steering.n_relayed_ports == 0 ||
+	    !(parent->own_chains_changed || relay_rules_lag_behind_ports(&parent->rules)))
 		return;
-	parent->chains_changed = false;
+	parent->own_chains_changed = false;
 	if (relay_rules_ensure_chains(&parent->rules, &e) < 0)
 		syslog(LOG_WARNING, "%s", e.msg);
 }
@@ -129,12 +129,12 @@ static void read_nftables_events(struct relay_parent *parent)
 
 	parent->generations->ruleset += r != 0;
 	if (r < 0) {
-		parent->rules_changed = parent->chains_changed = true;
-		steering_note_event(&parent->rules.steering, NULL);
+		parent->rules_changed_since_scan = parent->own_chains_changed = true;
+		steering_note_event(&parent->rules.sk_lookup_steering, NULL);
 	}
 	if (r != 0)
 		follow_published_ports(parent);
-	if (parent->rules_changed && !ev_is_active(&parent->scan_timer)) {
+	if (parent->rules_changed_since_scan && !ev_is_active(&parent->scan_timer)) {
 		ev_timer_set(&parent->scan_timer, SCAN_DELAY_S, 0);
 		ev_timer_start(EV_DEFAULT, &parent->scan_timer);
 	}
@@ -162,7 +162,7 @@ static void on_filter_scan_timer(struct ev_loop *, ev_timer *timer, int)
 {
 	struct relay_parent *parent = timer->data;
 
-	if (parent->rules_changed)
+	if (parent->rules_changed_since_scan)
 		scan_forward_filter(parent);
 }
 
@@ -173,14 +173,14 @@ static bool is_ip_sockaddr(const union address *a)
 	return a->any.sa_family == AF_INET || a->any.sa_family == AF_INET6;
 }
 
-/* Set @id->container; for MESSAGE_RECHECK, only test it.  Return: 0 or a negative errno. */
+/* Set @id->container_addr; for MESSAGE_RECHECK, only test it.  Return: 0 or a negative errno. */
 static int find_flow_container_address(struct relay_parent *parent, uint32_t kind,
 				       struct flow_id *id)
 {
 	struct relay_client c = { .proto = id->proto,
-				  .is_external = id->from_outside,
-				  .ifindex = id->ifindex,
-				  .ipv4_fallback = id->ipv4_fallback };
+				  .is_from_outside_host = id->from_outside,
+				  .ingress_ifindex = id->ingress_ifindex,
+				  .retries_container_over_ipv4 = id->retries_container_over_ipv4 };
 	struct relay_target target;
 	int r;
 
@@ -188,21 +188,21 @@ static int find_flow_container_address(struct relay_parent *parent, uint32_t kin
 	    (id->proto != IPPROTO_TCP && id->proto != IPPROTO_UDP))
 		return -EINVAL;
 	c.src = ip_from_sockaddr(&id->client, NULL);
-	c.dst = ip_from_sockaddr(&id->original_dst, &c.port);
+	c.dst = ip_from_sockaddr(&id->original_dst, &c.published_port);
 	/* A rule that was committed before this client arrived must apply to it. */
-	if (c.is_external) {
+	if (c.is_from_outside_host) {
 		read_nftables_events(parent);
-		if (parent->rules_changed ||
+		if (parent->rules_changed_since_scan ||
 		    ev_now(EV_DEFAULT) - parent->filter_scanned_at > LEGACY_S)
 			scan_forward_filter(parent);
 		/* Without the chain relay_source, the container would take it for the host. */
-		if (!parent->rules.has_source_guard)
+		if (!parent->rules.has_relay_source_chain)
 			return -EAGAIN;
 	}
 	if (kind == MESSAGE_RECHECK) {
-		if (!is_ip_sockaddr(&id->container))
+		if (!is_ip_sockaddr(&id->container_addr))
 			return -EINVAL;
-		target.ip = ip_from_sockaddr(&id->container, &target.port);
+		target.ip = ip_from_sockaddr(&id->container_addr, &target.port);
 
 		return relay_check_connection(parent->rules.nft, parent->rtnl, &c,
 					      parent->rules.forward_filter, &target);
@@ -211,9 +211,9 @@ static int find_flow_container_address(struct relay_parent *parent, uint32_t kin
 					parent->rules.forward_filter, &target);
 	if (r < 0)
 		return r;
-	id->container = (union address){ .ip6 = { target.ip.family, htons(target.port) } };
-	memcpy(target.ip.family == AF_INET ? (void *)&id->container.ip4.sin_addr
-					   : (void *)&id->container.ip6.sin6_addr,
+	id->container_addr = (union address){ .ip6 = { target.ip.family, htons(target.port) } };
+	memcpy(target.ip.family == AF_INET ? (void *)&id->container_addr.ip4.sin_addr
+					   : (void *)&id->container_addr.ip6.sin6_addr,
 	       target.ip.bytes, ip_size(target.ip.family));
 
 	return 0;
@@ -225,12 +225,12 @@ static int connect_to_container(const struct flow_id *id)
 	const int type = id->proto == IPPROTO_TCP ? SOCK_STREAM : SOCK_DGRAM;
 	const int priority = RULESET_RELAY_FROM_OUTSIDE;
 	AUTO_FD int fd =
-		socket(id->container.any.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+		socket(id->container_addr.any.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
 	if (fd < 0 ||
 	    (id->from_outside &&
 	     setsockopt(fd, SOL_SOCKET, SO_PRIORITY, &priority, sizeof(priority)) < 0) ||
-	    (connect(fd, &id->container.any, address_size(&id->container)) < 0 &&
+	    (connect(fd, &id->container_addr.any, address_size(&id->container_addr)) < 0 &&
 	     errno != EINPROGRESS))
 		return -errno;
 
@@ -304,8 +304,9 @@ static void reconcile_port_relay(struct relay_parent *parent)
 	 * A bridge may have been created anew under its name.  With skip_notify_on_dev_down, an
 	 * interface that goes down loses its local routes without a notification.
 	 */
-	parent->rules.steering.internal_links_stale = parent->rules.steering.routes_stale = true;
-	steering_refresh(&parent->rules.steering, parent->rules.nft, parent->rtnl);
+	parent->rules.sk_lookup_steering.internal_net_bridges_stale =
+		parent->rules.sk_lookup_steering.routes_stale = true;
+	steering_refresh(&parent->rules.sk_lookup_steering, parent->rules.nft, parent->rtnl);
 	if (relay_rules_reconcile(&parent->rules, &e) < 0)
 		syslog(LOG_WARNING, "%s", e.msg);
 	record_forward_filter_scan(parent, was_filtered);
@@ -358,7 +359,7 @@ static void on_route_localnet_change(struct ev_loop *, ev_io *io, int)
 
 /* ---- the process --------------------------------------------------------------------------- */
 
-int parent_start_worker(struct relay_parent *parent, struct sockets *s, int private_fd,
+int parent_start_worker(struct relay_parent *parent, struct sockets *s, int parent_only_fd,
 			struct err *e)
 {
 	struct message ready;
@@ -380,12 +381,12 @@ int parent_start_worker(struct relay_parent *parent, struct sockets *s, int priv
 		closelog();
 		file_watch_close(&parent->rules.localnet_watch);
 		close(parent->nft_monitor);
-		if (parent->sync_listener >= 0)
-			close(parent->sync_listener);
-		steering_close(&parent->rules.steering);
+		if (parent->plugin_sync_listen_fd >= 0)
+			close(parent->plugin_sync_listen_fd);
+		steering_close(&parent->rules.sk_lookup_steering);
 		close(pair[0]);
-		if (private_fd >= 0)
-			close(private_fd);
+		if (parent_only_fd >= 0)
+			close(parent_only_fd);
 		worker_run_relay_loop(s, pair[1], parent->generations);
 	}
 	(void)prctl(PR_SET_NAME, "ports-keeper");
@@ -436,12 +437,12 @@ void parent_run_event_loop(struct relay_parent *parent)
 	(void)waitpid(-1, NULL, WNOHANG);
 	start_read_watcher(parent, &parent->request_io, on_worker_request, parent->worker_channel);
 	start_read_watcher(parent, &parent->sysctl_io, on_route_localnet_change,
-			   parent->rules.localnet_watch.fd);
+			   parent->rules.localnet_watch.epoll_fd);
 	start_read_watcher(parent, &parent->nft_io, on_nftables_event, parent->nft_monitor);
 	start_read_watcher(parent, &parent->address_io, on_address_change,
-			   parent->rules.steering.route_events_fd);
-	start_read_watcher(parent, &parent->sync_listener_io, on_plugin_waiting,
-			   parent->sync_listener);
+			   parent->rules.sk_lookup_steering.route_events_fd);
+	start_read_watcher(parent, &parent->plugin_sync_io, on_plugin_waiting,
+			   parent->plugin_sync_listen_fd);
 	ev_timer_init(&parent->scan_timer, on_filter_scan_timer, SCAN_DELAY_S, 0);
 	ev_timer_init(&parent->reconcile_timer, on_port_relay_reconcile_timer, RECONCILE_S,
 		      RECONCILE_S);

@@ -43,7 +43,8 @@ static struct published_link *find_link_by_name(struct published_link *links, si
 
 static int record_published_port_owner(const struct nft_elem *elem, void *data)
 {
-	const struct liveness_query query = { .scope = LIVENESS_HOST_ONLY, .tag = elem->comment };
+	const struct liveness_query query = { .scope = LIVENESS_HOST_ONLY,
+					      .owner_tag = elem->comment };
 	struct published_links *found = data;
 	const char *name = (const char *)elem->key.bytes + elem->key.len - IFNAMSIZ;
 
@@ -172,7 +173,7 @@ void relay_rescan_forward_filter(struct rules *rules)
 			       : "",
 		       found > 0 ? chain : e.msg, found > 0 ? " can drop forwarded packets" : "");
 	rules->forward_filter = kind;
-	steering_set_forward_filter(&rules->steering, kind);
+	steering_set_forward_filter(&rules->sk_lookup_steering, kind);
 	toggle_nft_flag_set(rules, &ruleset_filtered6, kind == FORWARD_FILTER_IPV6);
 	toggle_nft_flag_set(rules, &ruleset_filtered, kind != FORWARD_FILTER_NONE);
 }
@@ -198,14 +199,14 @@ static bool has_br_netfilter_hooks(void)
 static int ensure_tproxy_chains(struct rules *rules, struct err *e)
 {
 	/* The chain `relay_bridged` has to be newer than those hooks, see ruleset-relay.c. */
-	const bool renew = !rules->had_bridge_hooks && has_br_netfilter_hooks();
+	const bool renew = !rules->had_br_netfilter_hooks && has_br_netfilter_hooks();
 	int result;
 
 	if (renew)
 		result = ruleset_rebuild(rules->nft, &ruleset_relay, e);
 	else
 		result = ruleset_ensure(rules->nft, &ruleset_relay, e);
-	rules->had_bridge_hooks |= renew && result == 0;
+	rules->had_br_netfilter_hooks |= renew && result == 0;
 
 	return result;
 }
@@ -229,8 +230,9 @@ static void delete_relay_chains(struct rules *rules, size_t n)
 static bool needs_tproxy(const struct rules *rules)
 {
 	return rules->always_needs_tproxy || rules->relays_localhost ||
-	       rules->steering.n_datagram_ports > 0 || rules->steering.n_single_address_ports > 0 ||
-	       rules->steering.map_error < 0;
+	       rules->sk_lookup_steering.n_tproxy_only_udp_ports > 0 ||
+	       rules->sk_lookup_steering.n_single_address_ports > 0 ||
+	       rules->sk_lookup_steering.bpf_map_error < 0;
 }
 
 bool relay_rules_lag_behind_ports(const struct rules *rules)
@@ -243,17 +245,19 @@ int relay_rules_ensure_chains(struct rules *rules, struct err *e)
 	int result;
 
 	/* `forward` guards the relay's source addresses only if it is of this layout. */
-	rules->has_source_guard = ruleset_check(rules->nft, &ruleset_inet, NULL) == 0 &&
-				  ruleset_ensure(rules->nft, &ruleset_relay_source, NULL) == 0;
+	rules->has_relay_source_chain = ruleset_check(rules->nft, &ruleset_inet, NULL) == 0 &&
+					ruleset_ensure(rules->nft, &ruleset_relay_source, NULL) ==
+						0;
 	rules->uses_tproxy = needs_tproxy(rules);
-	if (!rules->uses_tproxy && rules->has_source_guard && steering_attach(&rules->steering)) {
+	if (!rules->uses_tproxy && rules->has_relay_source_chain &&
+	    steering_attach(&rules->sk_lookup_steering)) {
 		delete_relay_chains(rules, ruleset_relay.n_chains - ruleset_relay_source.n_chains);
 		return 0;
 	}
 	result = ensure_tproxy_chains(rules, e);
-	rules->has_source_guard |= result == 0;
-	if (result == 0 || !rules->has_source_guard)
-		steering_detach(&rules->steering);
+	rules->has_relay_source_chain |= result == 0;
+	if (result == 0 || !rules->has_relay_source_chain)
+		steering_detach(&rules->sk_lookup_steering);
 
 	return result;
 }
@@ -281,6 +285,6 @@ void relay_rules_remove(struct rules *rules)
 	nft_flush_set(&b, &ruleset_filtered);
 	nft_flush_set(&b, &ruleset_filtered6);
 	(void)nft_commit(&b, NULL);
-	steering_detach(&rules->steering);
+	steering_detach(&rules->sk_lookup_steering);
 	delete_relay_chains(rules, ruleset_relay.n_chains);
 }

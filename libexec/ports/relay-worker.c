@@ -22,10 +22,10 @@ static void set_flow_limits(struct worker *w)
 	struct rlimit files = { .rlim_cur = 1024 };
 
 	(void)getrlimit(RLIMIT_NOFILE, &files);
-	w->tcp_flows.max_outside_flows = files.rlim_cur / 4 < MAX_TCP ? (size_t)files.rlim_cur / 4
-								      : MAX_TCP;
-	w->udp_flows.max_outside_flows = files.rlim_cur / 8 < MAX_UDP ? (size_t)files.rlim_cur / 8
-								      : MAX_UDP;
+	w->tcp_flows.max_flows_per_side = files.rlim_cur / 4 < MAX_TCP ? (size_t)files.rlim_cur / 4
+								       : MAX_TCP;
+	w->udp_flows.max_flows_per_side = files.rlim_cur / 8 < MAX_UDP ? (size_t)files.rlim_cur / 8
+								       : MAX_UDP;
 }
 
 /* ---- the channel --------------------------------------------------------------------------- */

@@ -36,7 +36,7 @@ enum { FROM_HOST = 1, FROM_LINK_LOCAL = 2, FROM_OUTSIDE = 4 };
 struct map_key {
 	uint32_t bits;
 	uint8_t address[16];
-	uint32_t index;
+	uint32_t ifindex;
 };
 #define KEY_BITS 160
 
@@ -68,7 +68,7 @@ static int load_steering_program(const struct steering *s, const int listeners[2
 		INSN_SET(2, KEY_BITS),
 		INSN_STORE(2, AT(bits)),
 		READ_INGRESS_INDEX(9),
-		INSN_STORE(9, AT(index)),
+		INSN_STORE(9, AT(ifindex)),
 		COPY_ADDRESS(local_ip6),
 		INSN_LOOKUP(s->addresses_map, KEY),
 		INSN_IF_ABSENT(INSN_PASS),
@@ -87,7 +87,7 @@ static int load_steering_program(const struct steering *s, const int listeners[2
 		INSN_IF_EQUAL(7, 0, INSN_PASS),
 
 		INSN_STORE(9, KEY),
-		INSN_LOOKUP(s->internal_links_map, KEY),
+		INSN_LOOKUP(s->internal_net_bridges_map, KEY),
 		INSN_SET(3, 0),
 		INSN_IF_EQUAL(8, FROM_HOST, 2),
 		INSN_IF_PRESENT(INSN_PASS),
@@ -101,8 +101,8 @@ static int load_steering_program(const struct steering *s, const int listeners[2
 
 static void put_entry(struct steering *s, int map, const void *key, uint32_t value)
 {
-	if (s->program_fd >= 0 && s->map_error == 0)
-		s->map_error = bpf_map_put(map, key, value);
+	if (s->program_fd >= 0 && s->bpf_map_error == 0)
+		s->bpf_map_error = bpf_map_put(map, key, value);
 }
 
 static int compare_keys(const void *a, const void *b)
@@ -151,10 +151,10 @@ static const struct nft_set *const port_sets[N_SETS] = {
 #define IN(set) (1 << (set))
 
 /* Return: the kinds of clients that the relay takes at a TCP port which is in @sets. */
-static uint32_t select_clients(uint8_t sets, enum forward_filter filtered)
+static uint32_t select_clients(uint8_t sets, enum forward_filter forward_filter)
 {
-	const bool unfiltered = filtered == FORWARD_FILTER_NONE || sets & IN(FORCED6) ||
-				(sets & IN(LENIENT6) && filtered != FORWARD_FILTER_IPV6);
+	const bool unfiltered = forward_filter == FORWARD_FILTER_NONE || sets & IN(FORCED6) ||
+				(sets & IN(LENIENT6) && forward_filter != FORWARD_FILTER_IPV6);
 	const uint32_t local = (sets & (IN(RELAY6) | IN(NEAR6))) ? FROM_HOST : 0;
 
 	if (!(sets & IN(OUTSIDE6)) || !unfiltered)
@@ -166,13 +166,15 @@ static uint32_t select_clients(uint8_t sets, enum forward_filter filtered)
 static void set_port_sets(struct steering *s, bool udp, uint32_t port, uint8_t sets)
 {
 	const uint8_t before = s->set_bits_by_port[udp][port];
-	const uint8_t datagram = udp ? IN(RELAY6) | IN(NEAR6) | IN(OUTSIDE4) | IN(OUTSIDE6) : 0;
+	const uint8_t udp_tproxy_sets = udp ? IN(RELAY6) | IN(NEAR6) | IN(OUTSIDE4) | IN(OUTSIDE6)
+					    : 0;
 
 	if (sets == before)
 		return;
 	s->set_bits_by_port[udp][port] = sets;
 	s->n_relayed_ports += (size_t)(!!(sets & ~IN(PORT6)) - !!(before & ~IN(PORT6)));
-	s->n_datagram_ports += (size_t)(!!(sets & datagram) - !!(before & datagram));
+	s->n_tproxy_only_udp_ports +=
+		(size_t)(!!(sets & udp_tproxy_sets) - !!(before & udp_tproxy_sets));
 	if (!udp &&
 	    select_clients(sets, s->forward_filter) != select_clients(before, s->forward_filter))
 		put_entry(s, s->ports_map, &port, select_clients(sets, s->forward_filter));
@@ -246,15 +248,15 @@ static int read_port_sets(struct steering *s, struct nl *nft)
 	return count_one_address_ports(s, nft);
 }
 
-void steering_set_forward_filter(struct steering *s, enum forward_filter filtered)
+void steering_set_forward_filter(struct steering *s, enum forward_filter forward_filter)
 {
-	if (filtered == s->forward_filter)
+	if (forward_filter == s->forward_filter)
 		return;
-	s->forward_filter = filtered;
+	s->forward_filter = forward_filter;
 	for (uint32_t port = 0; port <= UINT16_MAX; port++)
 		if (s->set_bits_by_port[false][port] & IN(OUTSIDE6))
 			put_entry(s, s->ports_map, &port,
-				  select_clients(s->set_bits_by_port[false][port], filtered));
+				  select_clients(s->set_bits_by_port[false][port], forward_filter));
 }
 
 void steering_note_event(struct steering *s, const struct nlmsghdr *nlh)
@@ -265,14 +267,14 @@ void steering_note_event(struct steering *s, const struct nlmsghdr *nlh)
 
 	/* These delete elements without a notification for each. */
 	if (type == NFT_MSG_DELTABLE || type == NFT_MSG_DELSET)
-		s->sets_stale = s->internal_links_stale = true;
+		s->sets_stale = s->internal_net_bridges_stale = true;
 	if (type != NFT_MSG_NEWSETELEM && type != NFT_MSG_DELSETELEM)
 		return;
 	mnl_attr_for_each(attr, nlh, sizeof(struct nfgenmsg)) {
 		if (mnl_attr_get_type(attr) != NFTA_SET_ELEM_LIST_SET)
 			continue;
-		s->internal_links_stale |= strcmp(mnl_attr_get_str(attr), ruleset_internal.name) ==
-					   0;
+		s->internal_net_bridges_stale |=
+			strcmp(mnl_attr_get_str(attr), ruleset_internal.name) == 0;
 		s->sets_stale |= strcmp(mnl_attr_get_str(attr), ruleset_hostrelay6.name) == 0;
 		for (int i = 0; i < N_SETS; i++)
 			if (strcmp(mnl_attr_get_str(attr), port_sets[i]->name) == 0)
@@ -304,8 +306,9 @@ static int read_internal_links(struct steering *s, struct nl *nft)
 		free(links.list);
 		return r;
 	}
-	replace_keys(s, s->internal_links_map, &s->internal_links, links);
-	s->lacks_internal_bridge = has_key(&s->internal_links, &(struct map_key){ .bits = 0 });
+	replace_keys(s, s->internal_net_bridges_map, &s->internal_net_bridges, links);
+	s->awaits_internal_net_bridge =
+		has_key(&s->internal_net_bridges, &(struct map_key){ .bits = 0 });
 
 	return 0;
 }
@@ -315,18 +318,18 @@ static int read_internal_links(struct steering *s, struct nl *nft)
 static int append_local_route(const struct route *route, void *data)
 {
 	struct map_key key = { .bits = route->dst.len };
-	struct ip_addr names;
+	struct ip_addr dns_server_ip;
 
 	/* Port 53 of heddle-names is not a port of the host. */
-	if (ip_parse(NAMES_ADDRESS6, &names) == 0 &&
-	    memcmp(names.bytes, route->dst.addr.bytes, 8) == 0)
+	if (ip_parse(NAMES_ADDRESS6, &dns_server_ip) == 0 &&
+	    memcmp(dns_server_ip.bytes, route->dst.addr.bytes, 8) == 0)
 		return 0;
 	memcpy(key.address, route->dst.addr.bytes, sizeof(key.address));
 	if (key.bits == 128 && IN6_IS_ADDR_LINKLOCAL((const struct in6_addr *)key.address)) {
 		key.bits = KEY_BITS;
-		key.index = LOOPBACK_INDEX;
+		key.ifindex = LOOPBACK_INDEX;
 		append_key(data, &key);
-		key.index = (uint32_t)route->ifindex;
+		key.ifindex = (uint32_t)route->ifindex;
 	}
 	append_key(data, &key);
 
@@ -374,15 +377,15 @@ void steering_refresh(struct steering *s, struct nl *nft, struct nl *route_nl)
 		return;
 	if (nl_drain_events(s->route_events_fd, NULL, NULL) != 0 || s->routes_stale)
 		s->routes_stale = read_local_routes(s, route_nl) < 0;
-	if (s->internal_links_stale || s->lacks_internal_bridge)
-		s->internal_links_stale = read_internal_links(s, nft) < 0;
+	if (s->internal_net_bridges_stale || s->awaits_internal_net_bridge)
+		s->internal_net_bridges_stale = read_internal_links(s, nft) < 0;
 }
 
 void steering_init(struct steering *s)
 {
-	s->program_fd = s->bpf_link = s->ports_map = s->addresses_map = s->internal_links_map =
-		s->route_events_fd = -1;
-	s->sets_stale = s->internal_links_stale = s->routes_stale = true;
+	s->program_fd = s->bpf_link = s->ports_map = s->addresses_map =
+		s->internal_net_bridges_map = s->route_events_fd = -1;
+	s->sets_stale = s->internal_net_bridges_stale = s->routes_stale = true;
 }
 
 int steering_load(struct steering *s, int local_listener, int outside_listener)
@@ -393,7 +396,7 @@ int steering_load(struct steering *s, int local_listener, int outside_listener)
 
 	r = s->ports_map = bpf_map_open(BPF_MAP_TYPE_HASH, sizeof(uint32_t), 1 << 16);
 	if (r >= 0)
-		r = s->internal_links_map =
+		r = s->internal_net_bridges_map =
 			bpf_map_open(BPF_MAP_TYPE_HASH, sizeof(uint32_t), MAX_INTERNAL);
 	if (r >= 0)
 		r = s->addresses_map =
@@ -421,8 +424,12 @@ static void close_descriptor(int *fd)
 
 void steering_close(struct steering *s)
 {
-	int *const all[] = { &s->bpf_link,	&s->program_fd,		&s->ports_map,
-			     &s->addresses_map, &s->internal_links_map, &s->route_events_fd };
+	int *const all[] = { &s->bpf_link,
+			     &s->program_fd,
+			     &s->ports_map,
+			     &s->addresses_map,
+			     &s->internal_net_bridges_map,
+			     &s->route_events_fd };
 
 	for (size_t i = 0; i < ARRAY_SIZE(all); i++)
 		close_descriptor(all[i]);
@@ -430,8 +437,8 @@ void steering_close(struct steering *s)
 
 bool steering_attach(struct steering *s)
 {
-	if (s->program_fd < 0 || s->map_error < 0 || s->sets_stale || s->internal_links_stale ||
-	    s->routes_stale)
+	if (s->program_fd < 0 || s->bpf_map_error < 0 || s->sets_stale ||
+	    s->internal_net_bridges_stale || s->routes_stale)
 		return false;
 	if (s->bpf_link < 0)
 		s->bpf_link = sk_lookup_link(s->program_fd);

@@ -29,16 +29,16 @@ struct map_keys {
 
 struct steering {
 	/* Descriptors; -1: none.  Without the program, only the copy of the sets is kept. */
-	int program_fd, bpf_link, ports_map, addresses_map, internal_links_map;
+	int program_fd, bpf_link, ports_map, addresses_map, internal_net_bridges_map;
 	int route_events_fd; /* readable when steering_refresh() should run */
-	struct map_keys local_routes, internal_links;
+	struct map_keys local_routes, internal_net_bridges;
 	enum forward_filter forward_filter;
-	bool sets_stale, internal_links_stale, routes_stale;
-	bool lacks_internal_bridge;    /* an internal network's bridge does not exist yet */
-	int map_error;		       /* of a map update; the program must not be used then */
-	size_t n_relayed_ports;	       /* elements of the relay's sets */
-	size_t n_datagram_ports;       /* of these, those that only tproxy can serve */
-	size_t n_single_address_ports; /* and those of one IPv6 address, which need tproxy too */
+	bool sets_stale, internal_net_bridges_stale, routes_stale;
+	bool awaits_internal_net_bridge; /* an internal network's bridge does not exist yet */
+	int bpf_map_error;		 /* of a map update; the program must not be used then */
+	size_t n_relayed_ports;		 /* elements of the relay's sets */
+	size_t n_tproxy_only_udp_ports;	 /* of these, those that only tproxy can serve */
+	size_t n_single_address_ports;	 /* and those of one IPv6 address, which need tproxy too */
 	uint8_t set_bits_by_port
 		[2][1 << 16]; /* for TCP and UDP, by port: a bit for each set that has it */
 };
@@ -56,7 +56,7 @@ void steering_close(struct steering *s);
 void steering_note_event(struct steering *s, const struct nlmsghdr *nlh);
 /* Read what the notifications have left open, and the host's addresses if they have changed. */
 void steering_refresh(struct steering *s, struct nl *nft, struct nl *route_nl);
-void steering_set_forward_filter(struct steering *s, enum forward_filter filtered);
+void steering_set_forward_filter(struct steering *s, enum forward_filter forward_filter);
 
 /* Attach the program if it is loaded and its maps are complete.  Return: whether it is attached. */
 bool steering_attach(struct steering *s);

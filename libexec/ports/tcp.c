@@ -204,9 +204,10 @@ static void on_tcp_stream_writable(struct ev_loop *loop, ev_io *io, int)
 	 * The server may listen only on 0.0.0.0.  The client's connect() has succeeded, so it will
 	 * not fall back to IPv4 itself.
 	 */
-	if (error && !s->flow.id.ipv4_fallback && s->flow.id.container.any.sa_family == AF_INET6) {
+	if (error && !s->flow.id.retries_container_over_ipv4 &&
+	    s->flow.id.container_addr.any.sa_family == AF_INET6) {
 		close_tcp_stream_side(side, false);
-		s->flow.id.ipv4_fallback = true;
+		s->flow.id.retries_container_over_ipv4 = true;
 		connect_stream_to_container(s);
 	} else if (error || (peer->reset && peer->eof)) {
 		close_tcp_stream(s, true);
@@ -286,17 +287,17 @@ static bool was_redirected(int fd, const union address *local)
 		!IN6_ARE_ADDR_EQUAL(&original.sin6_addr, &local->ip6.sin6_addr));
 }
 
-void tcp_relay_accept_client(struct worker *w, int listener, bool outside)
+void tcp_relay_accept_client(struct worker *w, int listener_index, bool outside)
 {
 	struct flow_id id = { .proto = IPPROTO_TCP, .from_outside = outside };
 	socklen_t client_size = sizeof(union address), dst_size = sizeof(union address);
-	const int fd = accept4(w->sockets.listeners[listener], &id.client.any, &client_size,
+	const int fd = accept4(w->sockets.listeners[listener_index], &id.client.any, &client_size,
 			       SOCK_NONBLOCK | SOCK_CLOEXEC);
 	struct flow *excess;
 
 	if (fd < 0) {
 		if (errno == EMFILE || errno == ENFILE)
-			ev_io_stop(w->loop, &w->listeners[listener]);
+			ev_io_stop(w->loop, &w->listeners[listener_index]);
 		return;
 	}
 	excess = outside ? flow_find_over_limit(&w->tcp_flows, &id) : NULL;
@@ -313,7 +314,7 @@ void tcp_relay_accept_client(struct worker *w, int listener, bool outside)
 	if (excess)
 		close_tcp_stream((struct stream *)excess, true);
 	if (id.client.any.sa_family == AF_INET6)
-		id.ifindex = (int32_t)id.client.ip6.sin6_scope_id;
+		id.ingress_ifindex = (int32_t)id.client.ip6.sin6_scope_id;
 	tcp_relay_adopt_connection(w, &id, fd, -1);
 }
 

@@ -24,7 +24,7 @@ struct udp_flow {
 	int fd;
 	ev_io readable;
 	struct in_addr source;	 /* of IPv4 replies; never a broadcast address */
-	unsigned int generation; /* of the ruleset in which @flow.id.container was found */
+	unsigned int generation; /* of the ruleset in which @flow.id.container_addr was found */
 	void *first_datagram;	 /* sent over IPv6 and not answered yet; owned, or NULL */
 	size_t first_len;
 };
@@ -58,7 +58,8 @@ static bool revalidate_udp_flow(struct udp_flow *f)
 	if (f->generation == generation)
 		return true;
 	r = worker_request_from_parent(f->flow.worker, MESSAGE_LOOKUP, &id);
-	if (r == -EPIPE || (r == 0 && is_same_address(&id.container, &f->flow.id.container))) {
+	if (r == -EPIPE ||
+	    (r == 0 && is_same_address(&id.container_addr, &f->flow.id.container_addr))) {
 		f->generation = generation;
 		return true;
 	}
@@ -104,8 +105,8 @@ static void retry_udp_flow_over_ipv4(struct udp_flow *f)
 	struct flow_id id = f->flow.id;
 	int fd;
 
-	id.ipv4_fallback = true;
-	if (id.container.any.sa_family != AF_INET6)
+	id.retries_container_over_ipv4 = true;
+	if (id.container_addr.any.sa_family != AF_INET6)
 		return;
 	fd = worker_request_from_parent(w, MESSAGE_CONNECT, &id);
 	if (fd < 0)
@@ -126,7 +127,7 @@ static void on_container_udp_reply(struct ev_loop *, ev_io *io, int)
 	 * After the IPv4 fallback there is nothing left to try: the next datagram starts a new
 	 * flow.
 	 */
-	if (n < 0 && errno == ECONNREFUSED && f->flow.id.ipv4_fallback)
+	if (n < 0 && errno == ECONNREFUSED && f->flow.id.retries_container_over_ipv4)
 		close_udp_flow(f);
 	else if (n < 0 && errno == ECONNREFUSED)
 		retry_udp_flow_over_ipv4(f);
@@ -174,9 +175,9 @@ static struct udp_flow *add_udp_flow(struct worker *w, const struct flow_id *id,
 	return f;
 }
 
-void udp_relay_adopt_flow(struct worker *w, const struct flow_id *id, int container)
+void udp_relay_adopt_flow(struct worker *w, const struct flow_id *id, int container_fd)
 {
-	(void)add_udp_flow(w, id, container, w->generations->ruleset - 1);
+	(void)add_udp_flow(w, id, container_fd, w->generations->ruleset - 1);
 }
 
 /* Open a flow for the @len bytes in the worker's buffer.  Return: NULL if the client is refused. */
@@ -192,7 +193,7 @@ static struct udp_flow *open_udp_flow(struct worker *w, struct flow_id *id, size
 	if (excess)
 		close_udp_flow((struct udp_flow *)excess);
 	f = add_udp_flow(w, id, fd, generation);
-	if (id->container.any.sa_family == AF_INET6 && len > 0 && len <= KEPT_BYTES) {
+	if (id->container_addr.any.sa_family == AF_INET6 && len > 0 && len <= KEPT_BYTES) {
 		f->first_datagram = xmemdup(w->buffer, len);
 		f->first_len = len;
 	}
@@ -213,10 +214,10 @@ static void parse_cmsgs(struct msghdr *msg, struct flow_id *id)
 			       v4 ? sizeof(id->original_dst.ip4) : sizeof(id->original_dst.ip6));
 		} else if (v4 && c->cmsg_type == IP_PKTINFO) {
 			memcpy(&info4, CMSG_DATA(c), sizeof(info4));
-			id->ifindex = info4.ipi_ifindex;
+			id->ingress_ifindex = info4.ipi_ifindex;
 		} else if (!v4 && c->cmsg_type == IPV6_PKTINFO) {
 			memcpy(&info6, CMSG_DATA(c), sizeof(info6));
-			id->ifindex = (int32_t)info6.ipi6_ifindex;
+			id->ingress_ifindex = (int32_t)info6.ipi6_ifindex;
 		}
 	}
 }
@@ -226,7 +227,8 @@ static struct udp_flow *find_udp_flow(struct worker *w, const struct flow_id *id
 	for (struct flow *f = TAILQ_FIRST(&w->udp_flows.list); f; f = TAILQ_NEXT(f, list))
 		if (is_same_address(&f->id.client, &id->client) &&
 		    is_same_address(&f->id.original_dst, &id->original_dst) &&
-		    f->id.from_outside == id->from_outside && f->id.ifindex == id->ifindex)
+		    f->id.from_outside == id->from_outside &&
+		    f->id.ingress_ifindex == id->ingress_ifindex)
 			return (struct udp_flow *)f;
 
 	return NULL;

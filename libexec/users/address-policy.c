@@ -88,7 +88,8 @@ static bool is_allocatable_address(const struct network_subnet *s, const struct 
 		if (ip_equal(&s->aux[i].addr, ip))
 			return false;
 
-	return ip_net_contains(ip_is_set(&s->range.addr) ? &s->range : &s->subnet, ip) &&
+	return ip_net_contains(ip_is_set(&s->ip_range_cidr.addr) ? &s->ip_range_cidr : &s->subnet,
+			       ip) &&
 	       !ip_equal(&s->gateway, ip) && !ip_net_is_network(&s->subnet, ip) &&
 	       !ip_net_is_broadcast(&s->subnet, ip);
 }
@@ -109,7 +110,7 @@ static bool may_request_address(const struct address_rules *rules, const struct 
 	char *rest = all, *line;
 
 	for (size_t i = 0; i < USERS_ACL_MAX_ADDRESSES; i++)
-		if (ip_net_contains(&rules->grant->allowed_addresses[i], ip))
+		if (ip_net_contains(&rules->acl_grant->allowed_addresses[i], ip))
 			return true;
 	while ((line = strsep(&rest, "\n")))
 		if (strcmp(line, record) == 0)

@@ -19,7 +19,7 @@ struct address_rules {
 	uid_t uid;
 	const char *container_id; /* its ID in cache_entry */
 	const struct network *net;
-	const struct users_acl_grant *grant;
+	const struct users_acl_grant *acl_grant;
 };
 
 /**

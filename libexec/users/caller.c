@@ -33,14 +33,14 @@ void caller_clear(struct caller *c)
 	*c = (struct caller){ 0 };
 }
 
-static int load_user_groups(struct caller *c, gid_t first, struct err *e)
+static int load_user_groups(struct caller *c, gid_t primary_gid, struct err *e)
 {
 	int capacity = 64, n;
 
 	do {
 		c->groups = xreallocarray(c->groups, (size_t)capacity, sizeof(*c->groups));
 		n = capacity;
-		if (getgrouplist(c->name, first, c->groups, &n) >= 0) {
+		if (getgrouplist(c->name, primary_gid, c->groups, &n) >= 0) {
 			c->n_groups = n;
 			return 0;
 		}
@@ -111,19 +111,20 @@ void caller_get_dns_label(const struct caller *c, char ret[64])
  */
 static bool user_owns_netns(const struct caller *c, int netns)
 {
-	int user = ioctl(netns, NS_GET_USERNS);
+	int userns_fd = ioctl(netns, NS_GET_USERNS);
 	bool owns = false;
 
-	while (user >= 0 && !owns) {
-		int parent = ioctl(user, NS_GET_PARENT);
+	while (userns_fd >= 0 && !owns) {
+		int parent = ioctl(userns_fd, NS_GET_PARENT);
 		uid_t owner;
 
-		owns = parent >= 0 && ioctl(user, NS_GET_OWNER_UID, &owner) == 0 && owner == c->uid;
-		close(user);
-		user = parent;
+		owns = parent >= 0 && ioctl(userns_fd, NS_GET_OWNER_UID, &owner) == 0 &&
+		       owner == c->uid;
+		close(userns_fd);
+		userns_fd = parent;
 	}
-	if (user >= 0)
-		close(user);
+	if (userns_fd >= 0)
+		close(userns_fd);
 
 	return owns;
 }

@@ -70,7 +70,7 @@ static struct forward *port_forward_list_add(struct forward_list *all, const str
 
 	*forward = *source;
 	forward->publish.owner = &forward->owner;
-	forward->publish.ifname = forward->gateway_ifname;
+	forward->publish.host_route_ifname = forward->gateway_ifname;
 	forward->publish.ports = forward->ports;
 	forward->publish.n_ports = 0;
 	all->items = array_grow(all->items, all->count, &all->capacity, sizeof(struct forward *));
@@ -88,8 +88,8 @@ static void read_container_addresses(const struct cache_entry *entry, struct for
 		 attachment_host_ifname(&res));
 	for (size_t i = res.n_ips; i-- > 0;)
 		*(res.ips[i].address.addr.family == AF_INET
-			  ? &ret->publish.ip4
-			  : &ret->publish.ip6) = res.ips[i].address.addr;
+			  ? &ret->publish.container_ip4
+			  : &ret->publish.container_ip6) = res.ips[i].address.addr;
 }
 
 static int load_requested_port_forwards(const struct host_paths *env, struct forward_list *ret,
@@ -103,7 +103,8 @@ static int load_requested_port_forwards(const struct host_paths *env, struct for
 	port_forward_list_clear(ret);
 	for (size_t i = 0; i < cache.count; i++) {
 		const struct cache_entry *entry = &cache.entries[i];
-		const struct jnode ports = jn_root(json_object_get(entry->metadata, "ports"));
+		const struct jnode ports =
+			jn_root(json_object_get(entry->heddle_metadata, "ports"));
 		const struct ip_addr any_address = { 0 };
 		struct forward forward = { .uid = cache_entry_owner_uid(entry) }, *added;
 		AUTO_FREE struct publish_port *list = NULL;
@@ -175,8 +176,8 @@ static bool port_forward_list_contains(const struct forward *forward,
 		size_t same = 0;
 
 		if (strcmp(forward->owner.tag, other->owner.tag) != 0 ||
-		    !ip_equal(&forward->publish.ip4, &other->publish.ip4) ||
-		    !ip_equal(&forward->publish.ip6, &other->publish.ip6) ||
+		    !ip_equal(&forward->publish.container_ip4, &other->publish.container_ip4) ||
+		    !ip_equal(&forward->publish.container_ip6, &other->publish.container_ip6) ||
 		    forward->publish.n_ports != other->publish.n_ports)
 			continue;
 		while (same < forward->publish.n_ports &&

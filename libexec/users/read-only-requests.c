@@ -197,10 +197,10 @@ static bool container_has_name(const struct user_containers *containers,
 {
 	const size_t len = strlen(name);
 
-	return strcmp(endpoint->name, name) == 0 ||
+	return strcmp(endpoint->display_name, name) == 0 ||
 	       strcmp(unprefixed_container_id(containers, endpoint), name) == 0 ||
-	       (strncmp(endpoint->name, name, len) == 0 &&
-		strcmp(endpoint->name + len, containers->domain) == 0);
+	       (strncmp(endpoint->display_name, name, len) == 0 &&
+		strcmp(endpoint->display_name + len, containers->domain) == 0);
 }
 
 /* Find a running container. @beside: if not NULL, prefer a network that this container is on. */
@@ -240,15 +240,15 @@ static bool resolve_container_name(const struct user_containers *containers,
 		lower[len] = (char)tolower((unsigned char)name[len]);
 	lower[len] = '\0';
 	for (size_t i = 0; i < containers->own.n_endpoints; i++) {
-		AUTO(zone_clear) struct dns_zone net = { 0 };
+		AUTO(zone_clear) struct dns_zone zone = { 0 };
 		const struct zone_entry *entry;
 		size_t cursor = 0;
 
 		if (strcmp(containers->own.endpoints[i]->container_id, from->container_id) != 0 ||
-		    zone_read(zone_dir(), containers->own.endpoints[i]->network, &net, NULL) < 0)
+		    zone_read(zone_dir(), containers->own.endpoints[i]->network, &zone, NULL) < 0)
 			continue;
-		while ((entry = zone_find_entry(&net, NAMES_NAME, lower, &cursor)))
-			if (entry->n_addrs > 0 && !entry->draining) {
+		while ((entry = zone_find_entry(&zone, NAMES_NAME, lower, &cursor)))
+			if (entry->n_addrs > 0 && !entry->is_stopping_or_unhealthy) {
 				*ret = entry->addrs[0];
 				return true;
 			}
@@ -286,7 +286,7 @@ int diagnose_user_connection(const struct host_paths *env, const struct caller *
 	AUTO(user_containers_clear) struct user_containers containers = { 0 };
 	AUTO_FD int lock = lock_user_requests(c->uid, e);
 	const struct inventory_endpoint *from, *to;
-	struct why w = { .env = env, .target_arg = rq->target, .client_arg = rq->id };
+	struct why w = { .env = env, .target_arg = rq->target, .client_arg = rq->container_id };
 	int r = lock;
 
 	if (r < 0)
@@ -300,7 +300,7 @@ int diagnose_user_connection(const struct host_paths *env, const struct caller *
 	r = load_user_containers(env, &store, c, NULL, &containers, e);
 	if (r < 0)
 		return r;
-	from = find_user_container(&containers, rq->id, NULL);
+	from = find_user_container(&containers, rq->container_id, NULL);
 	if (!from && containers.own.n_endpoints == 0) {
 		r = authorize_user_for_any_network(c, &store, e);
 		if (r < 0)
@@ -308,7 +308,7 @@ int diagnose_user_connection(const struct host_paths *env, const struct caller *
 	}
 	if (!from)
 		return err_msg(e, ENOENT, "%s has no container %s on a network of this host",
-			       c->name, rq->id);
+			       c->name, rq->container_id);
 	if (ip_parse(w.target_host, &w.target_ip) == 0) {
 		to = ip_is_loopback(&w.target_ip)
 			     ? from
@@ -324,7 +324,7 @@ int diagnose_user_connection(const struct host_paths *env, const struct caller *
 				e, EINVAL,
 				"no container on the networks of %s has the name %s: for any other "
 				"target, give its IP address",
-				from->name, w.target_host);
+				from->display_name, w.target_host);
 	}
 	r = why_probe_user_connection(env, &store, &containers.own, from, to, &w, &w, e);
 	refer_fix_to_administrator(&w);

@@ -105,8 +105,8 @@ int user_request_validate(const struct request *rq, struct err *e)
 	    strnlen(rq->mac, sizeof(rq->mac)) == sizeof(rq->mac) ||
 	    strnlen(rq->ifname, sizeof(rq->ifname)) == sizeof(rq->ifname))
 		return err_cni(e, CNI_E_CONFIG, "invalid method, mac or interface");
-	if (*rq->id || needs[rq->method].id)
-		r = validate_identifier(rq->id, sizeof(rq->id), "id", e);
+	if (*rq->container_id || needs[rq->method].id)
+		r = validate_identifier(rq->container_id, sizeof(rq->container_id), "id", e);
 	if (r == 0 && (*rq->network || needs[rq->method].network))
 		r = validate_identifier(rq->network, sizeof(rq->network), "network", e);
 	if (r == 0 && *rq->name)
@@ -173,7 +173,7 @@ static int parse_bounded_string(const struct jnode *n, char *ret, size_t size, s
 	}
 
 REQUEST_READ_TEXT(network)
-REQUEST_READ_TEXT(id)
+REQUEST_READ_TEXT(container_id)
 REQUEST_READ_TEXT(name)
 REQUEST_READ_TEXT(ifname)
 REQUEST_READ_TEXT(mac)

@@ -48,12 +48,12 @@ enum request_method {
 
 struct request {
 	enum request_method method;
-	char network[NETWORK_NAME_MAX + 1];   /* "": all, for detach and containers */
-	char id[REQUEST_ID_SIZE + 1];	      /* container ID, chosen by the user */
-	char name[REQUEST_NAME_SIZE + 1];     /* of the container, "": none */
-	char ifname[IFNAMSIZ];		      /* "": the next free name */
-	char mac[18];			      /* "": the derived address */
-	char target[REQUEST_TARGET_SIZE + 1]; /* for why, such as "db:5432" */
+	char network[NETWORK_NAME_MAX + 1];	/* "": all, for detach and containers */
+	char container_id[REQUEST_ID_SIZE + 1]; /* container ID, chosen by the user */
+	char name[REQUEST_NAME_SIZE + 1];	/* of the container, "": none */
+	char ifname[IFNAMSIZ];			/* "": the next free name */
+	char mac[18];				/* "": the derived address */
+	char target[REQUEST_TARGET_SIZE + 1];	/* for why, such as "db:5432" */
 	struct ip_addr ips[REQUEST_LIST_SIZE];
 	char aliases[REQUEST_LIST_SIZE][REQUEST_NAME_SIZE + 1];
 	struct publish_port ports[REQUEST_PORTS]; /* the user's proxy will listen on these */

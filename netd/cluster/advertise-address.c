@@ -76,7 +76,7 @@ static bool is_listen_address(const struct cluster *c, const struct ip_addr *ip)
 /* While the node is up, its address must keep the family that the other nodes use. */
 static bool can_advertise_address(const struct cluster *c, const struct ip_addr *ip)
 {
-	if (c->gossip && ip->family != c->addr.ip.family)
+	if (c->gossip && ip->family != c->advertised_addr.ip.family)
 		return false;
 	/* While the host's address is changing, the kernel may pick an overlay's address. */
 	if (c->underlay && underlay_is_overlay_address(c->underlay, ip))
@@ -97,7 +97,7 @@ static bool is_lasting_address(const struct cluster *c, const struct ip_addr *ip
 
 static bool has_fixed_address(const struct cluster *c)
 {
-	return c->daemon->self.has_tunnel || ip_is_set(&c->daemon->config.advertise);
+	return c->daemon->self.has_cluster_tunnel || ip_is_set(&c->daemon->config.advertise_ip);
 }
 
 static int find_ifindex(const struct cluster *c, const struct ip_addr *ip)
@@ -141,10 +141,11 @@ void cluster_save_advertise_address(struct cluster *c)
 	struct ip_addr last;
 
 	if (load_address(c, key_moved, &last) || load_address(c, key_address, &last))
-		c->has_changed_address |= !ip_equal(&last, &c->addr.ip);
-	if (!c->clone_check.has_moved)
-		save_address(c, key_address, &c->addr.ip);
-	save_address(c, key_moved, c->clone_check.has_moved ? &c->addr.ip : NULL);
+		c->has_changed_address |= !ip_equal(&last, &c->advertised_addr.ip);
+	if (!c->clone_check.started_at_new_address)
+		save_address(c, key_address, &c->advertised_addr.ip);
+	save_address(c, key_moved,
+		     c->clone_check.started_at_new_address ? &c->advertised_addr.ip : NULL);
 }
 
 bool cluster_has_changed_address(const struct cluster *c)
@@ -222,8 +223,8 @@ static bool may_start_without_address(const struct cluster *c, const struct ip_a
 
 static int select_advertise_address(const struct cluster *c, struct ip_addr *ret, struct err *e)
 {
-	const struct ip_addr *configured = &c->daemon->config.advertise;
-	struct ip_addr previous = c->addr.ip;
+	const struct ip_addr *configured = &c->daemon->config.advertise_ip;
+	struct ip_addr previous = c->advertised_addr.ip;
 	char text[IP_STRLEN];
 
 	if (ip_is_set(configured)) {
@@ -258,7 +259,7 @@ static int select_advertise_address(const struct cluster *c, struct ip_addr *ret
 
 static void set_gossip_source(struct cluster *c, const struct ip_addr *ip)
 {
-	c->source_ip = *ip;
+	c->gossip_source_ip = *ip;
 	streams_set_source_address(c->streams, ip);
 }
 
@@ -270,7 +271,7 @@ void cluster_close_sockets(struct cluster *c)
 
 int cluster_pick_address(struct cluster *c, struct err *e)
 {
-	const bool tunnel = c->daemon->self.has_tunnel;
+	const bool tunnel = c->daemon->self.has_cluster_tunnel;
 	struct node_addr addr = { .port = c->daemon->config.listen.list[0].port };
 	int r;
 
@@ -286,7 +287,7 @@ int cluster_pick_address(struct cluster *c, struct err *e)
 	if (r < 0)
 		return r;
 	preauth_set_tunnel_flag(c->preauth, tunnel);
-	c->addr = addr;
+	c->advertised_addr = addr;
 	set_gossip_source(c, &addr.ip);
 
 	return 0;
@@ -306,7 +307,7 @@ int cluster_keep_advertised_address(struct cluster *c, const struct ip_addr *sav
 	    !find_source_towards(c, members, n, 0, last.family, &source) &&
 	    !guess_address(c, last.family, &source))
 		return set_no_address_error(last.family, e);
-	c->addr.ip = last;
+	c->advertised_addr.ip = last;
 	set_gossip_source(c, &source);
 
 	return 0;
@@ -316,16 +317,16 @@ struct ip_addr cluster_underlay_address(const struct cluster *c)
 {
 	struct ip_addr ip;
 
-	if (c->daemon->self.has_tunnel && c->underlay &&
+	if (c->daemon->self.has_cluster_tunnel && c->underlay &&
 	    underlay_default_source_address(c->underlay, 0, &ip))
 		return ip;
-	return c->source_ip;
+	return c->gossip_source_ip;
 }
 
 void cluster_update_underlay_members(struct cluster *c)
 {
 	const struct members *t =
-		c->gossip && !c->daemon->self.has_tunnel ? gossip_members(c->gossip) : NULL;
+		c->gossip && !c->daemon->self.has_cluster_tunnel ? gossip_members(c->gossip) : NULL;
 	AUTO_FREE struct underlay_member *members = NULL;
 	const struct ip_addr none = { 0 };
 	size_t n = 0;
@@ -338,7 +339,8 @@ void cluster_update_underlay_members(struct cluster *c)
 		const struct member *m = members_at(t, i);
 		const struct profile *p = m->profile;
 
-		if (p && m->state != MEMBER_LEFT && p->addr.ip.family == c->addr.ip.family &&
+		if (p && m->state != MEMBER_LEFT &&
+		    p->addr.ip.family == c->advertised_addr.ip.family &&
 		    !node_id_equal(&p->id, gossip_node_id(c->gossip)))
 			members[n++] = (struct underlay_member){
 				p->addr.ip, m->state == MEMBER_DEAD ||
@@ -346,7 +348,7 @@ void cluster_update_underlay_members(struct cluster *c)
 						    cluster_find_held_back_interface(c, &p->id)
 			};
 	}
-	underlay_set_members(c->underlay, t ? &c->addr.ip : &none, members, n);
+	underlay_set_members(c->underlay, t ? &c->advertised_addr.ip : &none, members, n);
 }
 
 /* ---- moving ---------------------------------------------------------------- */
@@ -355,11 +357,11 @@ static void log_address_kept(const struct cluster *c, const char *why)
 {
 	char text[ADDRESS_STRLEN];
 
-	log_warning("cannot replace this node's address %s: %s", format_ip_and_port(&c->addr, text),
-		    why);
+	log_warning("cannot replace this node's address %s: %s",
+		    format_ip_and_port(&c->advertised_addr, text), why);
 }
 
-/* Publish and store @c->addr, which the caller has changed. */
+/* Publish and store @c->advertised_addr, which the caller has changed. */
 static void announce_address(struct cluster *c)
 {
 	const struct node_addr was = gossip_self(c->gossip)->addr;
@@ -367,20 +369,20 @@ static void announce_address(struct cluster *c)
 	char old[ADDRESS_STRLEN], new[ADDRESS_STRLEN];
 
 	/* Only a name can be refused, and this one is in use. */
-	(void)gossip_set_name_and_address(c->gossip, self->name, self->certificate, &c->addr,
-					  cluster_now_ms(c), NULL);
+	(void)gossip_set_name_and_address(c->gossip, self->name, self->certificate,
+					  &c->advertised_addr, cluster_now_ms(c), NULL);
 	cluster_save_advertise_address(c);
 	cluster_start_address_search(c);
 	cluster_update_underlay_members(c);
 	/* Gossip goes to the members' old addresses, and they may have moved too. */
 	c->must_contact_seeds = true;
-	log_info("this node's address is %s now; it was %s", format_ip_and_port(&c->addr, new),
-		 format_ip_and_port(&was, old));
+	log_info("this node's address is %s now; it was %s",
+		 format_ip_and_port(&c->advertised_addr, new), format_ip_and_port(&was, old));
 }
 
 static void move_to_address(struct cluster *c, const struct ip_addr *ip)
 {
-	c->addr.ip = *ip;
+	c->advertised_addr.ip = *ip;
 	set_gossip_source(c, ip);
 	announce_address(c);
 	/* The data plane takes its source address in such a callback. */
@@ -391,12 +393,12 @@ static void move_to_address(struct cluster *c, const struct ip_addr *ip)
 /* Select the address again, on a node that needs no answer: it is alone, or has no choice. */
 static void reselect_advertise_address(struct cluster *c)
 {
-	const struct node_addr was = c->addr;
+	const struct node_addr was = c->advertised_addr;
 	struct err e = { 0 };
 
 	if (cluster_pick_address(c, &e) < 0) {
 		log_address_kept(c, e.msg);
-	} else if (!node_addr_equal(&was, &c->addr)) {
+	} else if (!node_addr_equal(&was, &c->advertised_addr)) {
 		announce_address(c);
 		if (c->underlay)
 			underlay_force_change_callbacks(c->underlay);
@@ -406,23 +408,25 @@ static void reselect_advertise_address(struct cluster *c)
 /* Whether @ip is public, while the advertised address is private. */
 static bool leaves_private_address(const struct cluster *c, const struct ip_addr *ip)
 {
-	return underlay_is_public_address(ip) && !underlay_is_public_address(&c->addr.ip);
+	return underlay_is_public_address(ip) &&
+	       !underlay_is_public_address(&c->advertised_addr.ip);
 }
 
 /* The same, if the advertised address was on another interface. */
 static bool leaves_private_network(const struct cluster *c, const struct ip_addr *ip)
 {
-	return leaves_private_address(c, ip) && find_ifindex(c, ip) != c->address_search.ifindex;
+	return leaves_private_address(c, ip) &&
+	       find_ifindex(c, ip) != c->advertise_addr_search.advertised_ifindex;
 }
 
 void cluster_adopt_first_join_address(struct cluster *c, const struct ip_addr *local_ip)
 {
 	if (has_fixed_address(c) || members_alive_count(gossip_members(c->gossip)) > 1 ||
-	    ip_equal(local_ip, &c->addr.ip) || ip_is_loopback(local_ip) ||
+	    ip_equal(local_ip, &c->advertised_addr.ip) || ip_is_loopback(local_ip) ||
 	    !can_advertise_address(c, local_ip))
 		return;
-	if (!c->address_search.is_confirmed || !is_lasting_address(c, &c->addr.ip) ||
-	    !leaves_private_network(c, local_ip))
+	if (!c->advertise_addr_search.is_advertised_ip_answered ||
+	    !is_lasting_address(c, &c->advertised_addr.ip) || !leaves_private_network(c, local_ip))
 		move_to_address(c, local_ip);
 }
 
@@ -430,7 +434,7 @@ void cluster_adopt_first_join_address(struct cluster *c, const struct ip_addr *l
 
 static bool is_home_address(const struct cluster *c, const struct ip_addr *ip)
 {
-	const struct address_search *s = &c->address_search;
+	const struct address_search *s = &c->advertise_addr_search;
 
 	return ip_equal(ip, &s->home_ip) ||
 	       (s->home_ifindex && find_ifindex(c, ip) == s->home_ifindex);
@@ -443,7 +447,7 @@ static bool is_source_towards_member(const struct cluster *c, const struct probe
 
 	for (size_t i = 0; i < targets->n_members; i++)
 		if (sockets_find_stable_source(&targets->list[i], &ip) == 0 &&
-		    ip_equal(&ip, &c->addr.ip))
+		    ip_equal(&ip, &c->advertised_addr.ip))
 			return true;
 
 	return false;
@@ -452,8 +456,8 @@ static bool is_source_towards_member(const struct cluster *c, const struct probe
 /* Return the address to try in place of the advertised one; unset: none is needed, or none exists. */
 static struct ip_addr find_candidate(const struct cluster *c, const struct probe_targets *targets)
 {
-	const struct address_search *s = &c->address_search;
-	const struct ip_addr *own = &c->addr.ip, none = { 0 };
+	const struct address_search *s = &c->advertise_addr_search;
+	const struct ip_addr *own = &c->advertised_addr.ip, none = { 0 };
 	struct ip_addr ip;
 
 	if (!can_advertise_address(c, own)) {
@@ -463,7 +467,8 @@ static struct ip_addr find_candidate(const struct cluster *c, const struct probe
 			return ip;
 		return none;
 	}
-	if ((s->is_confirmed && !ip_is_set(&s->home_ip) && !is_expiring_address(c, own)) ||
+	if ((s->is_advertised_ip_answered && !ip_is_set(&s->home_ip) &&
+	     !is_expiring_address(c, own)) ||
 	    !find_source_towards(c, targets->list, targets->n_members, s->peer_cursor, own->family,
 				 &ip) ||
 	    ip_equal(&ip, own) || is_expiring_address(c, &ip))
@@ -471,7 +476,8 @@ static struct ip_addr find_candidate(const struct cluster *c, const struct probe
 	if (is_expiring_address(c, own))
 		return ip;
 
-	if ((!s->is_confirmed || is_home_address(c, &ip)) && !is_source_towards_member(c, targets))
+	if ((!s->is_advertised_ip_answered || is_home_address(c, &ip)) &&
+	    !is_source_towards_member(c, targets))
 		return ip;
 	return none;
 }
@@ -479,31 +485,32 @@ static struct ip_addr find_candidate(const struct cluster *c, const struct probe
 /* Log that the host has lost the advertised address or has it again, once for each change. */
 static void log_search_state(struct cluster *c, bool present)
 {
-	struct address_search *s = &c->address_search;
-	const unsigned int was = s->state;
+	struct address_search *s = &c->advertise_addr_search;
+	const unsigned int was = s->logged_state;
 	char own[IP_STRLEN], other[IP_STRLEN];
 	struct err e = { 0 };
 
 	if (present)
-		s->state = ADDRESS_PRESENT;
+		s->logged_state = ADDRESS_PRESENT;
 	else if (ip_is_set(&s->candidate_ip))
-		s->state = ADDRESS_LOST;
+		s->logged_state = ADDRESS_LOST;
 	else
-		s->state = ADDRESS_LOST_NO_CANDIDATE;
-	if (s->state == was)
+		s->logged_state = ADDRESS_LOST_NO_CANDIDATE;
+	if (s->logged_state == was)
 		return;
-	if (s->state == ADDRESS_PRESENT) {
-		log_info("this host has this node's address %s again", ip_str(&c->addr.ip, own));
-	} else if (s->state == ADDRESS_LOST) {
+	if (s->logged_state == ADDRESS_PRESENT) {
+		log_info("this host has this node's address %s again",
+			 ip_str(&c->advertised_addr.ip, own));
+	} else if (s->logged_state == ADDRESS_LOST) {
 		log_warning("this host no longer has this node's address %s: trying %s, which "
 			    "replaces it once a member %s",
-			    ip_str(&c->addr.ip, own), ip_str(&s->candidate_ip, other),
+			    ip_str(&c->advertised_addr.ip, own), ip_str(&s->candidate_ip, other),
 			    leaves_private_address(c, &s->candidate_ip)
 				    ? "with a public address answers there. To move without "
 				      "one, set advertise in netd.conf"
 				    : "answers there");
 	} else {
-		(void)set_no_address_error(c->addr.ip.family, &e);
+		(void)set_no_address_error(c->advertised_addr.ip.family, &e);
 		log_address_kept(c, e.msg);
 	}
 }
@@ -511,21 +518,21 @@ static void log_search_state(struct cluster *c, bool present)
 /* Choose the candidate, send the probes that are needed, and schedule the next round. */
 static void run_probe_round(struct cluster *c, const struct probe_targets *targets, ms_t now)
 {
-	struct address_search *s = &c->address_search;
-	const bool present = can_advertise_address(c, &c->addr.ip);
+	struct address_search *s = &c->advertise_addr_search;
+	const bool present = can_advertise_address(c, &c->advertised_addr.ip);
 
-	s->ifindex = find_ifindex(c, &c->addr.ip) ?: s->ifindex;
+	s->advertised_ifindex = find_ifindex(c, &c->advertised_addr.ip) ?: s->advertised_ifindex;
 	s->candidate_ip = find_candidate(c, targets);
-	set_gossip_source(c,
-			  present || !ip_is_set(&s->candidate_ip) ? &c->addr.ip : &s->candidate_ip);
+	set_gossip_source(c, present || !ip_is_set(&s->candidate_ip) ? &c->advertised_addr.ip
+								     : &s->candidate_ip);
 	log_search_state(c, present);
-	if (present && !s->is_confirmed)
-		cluster_send_probes(c, targets, &c->addr.ip, now);
+	if (present && !s->is_advertised_ip_answered)
+		cluster_send_probes(c, targets, &c->advertised_addr.ip, now);
 	if (ip_is_set(&s->candidate_ip))
 		cluster_send_probes(c, targets, &s->candidate_ip, now);
 	if (now - s->candidate_answered_at > 2 * ROUND_MS)
 		s->peer_cursor++;
-	if (!present || !s->is_confirmed || ip_is_set(&s->candidate_ip) ||
+	if (!present || !s->is_advertised_ip_answered || ip_is_set(&s->candidate_ip) ||
 	    (ip_is_set(&s->home_ip) && now - s->underlay_changed_at < HOME_WAIT_MS))
 		s->next_round_at = now + ROUND_MS;
 }
@@ -534,9 +541,9 @@ void cluster_run_address_search(struct cluster *c, ms_t now)
 {
 	struct probe_targets targets;
 
-	if (now < c->address_search.next_round_at)
+	if (now < c->advertise_addr_search.next_round_at)
 		return;
-	c->address_search.next_round_at = MS_NEVER;
+	c->advertise_addr_search.next_round_at = MS_NEVER;
 	if (has_fixed_address(c))
 		return;
 	targets = cluster_list_probe_targets(c);
@@ -549,14 +556,17 @@ void cluster_run_address_search(struct cluster *c, ms_t now)
 
 void cluster_start_address_search(struct cluster *c)
 {
-	c->address_search = (struct address_search){ .ifindex = find_ifindex(c, &c->addr.ip),
-						     .next_round_at = cluster_now_ms(c) };
+	c->advertise_addr_search =
+		(struct address_search){ .advertised_ifindex =
+						 find_ifindex(c, &c->advertised_addr.ip),
+					 .next_round_at = cluster_now_ms(c) };
 }
 
 void cluster_resume_address_search(struct cluster *c)
 {
-	if (c->address_search.next_round_at == MS_NEVER && !c->address_search.is_confirmed)
-		c->address_search.next_round_at = cluster_now_ms(c);
+	if (c->advertise_addr_search.next_round_at == MS_NEVER &&
+	    !c->advertise_addr_search.is_advertised_ip_answered)
+		c->advertise_addr_search.next_round_at = cluster_now_ms(c);
 }
 
 /*
@@ -565,11 +575,11 @@ void cluster_resume_address_search(struct cluster *c)
  */
 static bool record_candidate_answer(struct address_search *s, ms_t now)
 {
-	if (!s->move_at || now - s->candidate_answered_at > 2 * ROUND_MS)
-		s->move_at = now + PATIENCE_MS + randombytes_uniform(PATIENCE_MS);
+	if (!s->adopt_candidate_at || now - s->candidate_answered_at > 2 * ROUND_MS)
+		s->adopt_candidate_at = now + PATIENCE_MS + randombytes_uniform(PATIENCE_MS);
 	s->candidate_answered_at = now;
 
-	return now >= s->move_at;
+	return now >= s->adopt_candidate_at;
 }
 
 /* Whether @answer, which arrived at the candidate, is a reason to move there. */
@@ -583,22 +593,23 @@ static bool should_move(struct cluster *c, const struct member_answer *answer, m
 	 * A seed's answer reconnects a cluster that was renumbered as a whole.  But a seed may also
 	 * be the public address of a member whose containers are reached at a private one.
 	 */
-	if (!is_lasting_address(c, &c->addr.ip))
+	if (!is_lasting_address(c, &c->advertised_addr.ip))
 		return answer->member || !leaves_private_network(c, &answer->local);
 	if (!answer->member)
 		return false;
 	if (is_home_address(c, &answer->local))
 		return true;
 
-	return !c->address_search.is_confirmed && record_candidate_answer(&c->address_search, now);
+	return !c->advertise_addr_search.is_advertised_ip_answered &&
+	       record_candidate_answer(&c->advertise_addr_search, now);
 }
 
 void cluster_handle_member_answer(struct cluster *c, const struct member_answer *answer, ms_t now)
 {
-	struct address_search *s = &c->address_search, was;
+	struct address_search *s = &c->advertise_addr_search, was;
 
-	if (ip_equal(&answer->local, &c->addr.ip)) {
-		s->is_confirmed |= answer->member != NULL;
+	if (ip_equal(&answer->local, &c->advertised_addr.ip)) {
+		s->is_advertised_ip_answered |= answer->member != NULL;
 		return;
 	}
 	if (!ip_equal(&answer->local, &s->candidate_ip) || ip_is_loopback(&answer->local) ||
@@ -607,14 +618,15 @@ void cluster_handle_member_answer(struct cluster *c, const struct member_answer 
 	if (is_home_address(c, &answer->local)) {
 		s->home_ip = (struct ip_addr){ 0 };
 		s->home_ifindex = 0;
-	} else if (!ip_is_set(&s->home_ip) && find_ifindex(c, &answer->local) != s->ifindex &&
-		   !is_expiring_address(c, &c->addr.ip)) {
-		s->home_ip = c->addr.ip;
-		s->home_ifindex = s->ifindex;
+	} else if (!ip_is_set(&s->home_ip) &&
+		   find_ifindex(c, &answer->local) != s->advertised_ifindex &&
+		   !is_expiring_address(c, &c->advertised_addr.ip)) {
+		s->home_ip = c->advertised_addr.ip;
+		s->home_ifindex = s->advertised_ifindex;
 	}
 	was = *s;
 	move_to_address(c, &answer->local);
-	s->is_confirmed = answer->member != NULL;
+	s->is_advertised_ip_answered = answer->member != NULL;
 	s->home_ip = was.home_ip;
 	s->home_ifindex = was.home_ifindex;
 }
@@ -628,13 +640,14 @@ static void readvertise_on_underlay_change(void *ctx)
 
 	tunnel_on_underlay_change(c->tunnel);
 	if (!c->gossip) {
-		if (c->retry_at != MS_NEVER)
-			c->retry_at = now;
+		if (c->start_retry_at != MS_NEVER)
+			c->start_retry_at = now;
 	} else if (has_fixed_address(c)) {
 		reselect_advertise_address(c);
 	} else {
-		c->address_search.peer_cursor = 0;
-		c->address_search.next_round_at = c->address_search.underlay_changed_at = now;
+		c->advertise_addr_search.peer_cursor = 0;
+		c->advertise_addr_search.next_round_at =
+			c->advertise_addr_search.underlay_changed_at = now;
 		cluster_run_address_search(c, now);
 	}
 	if (c->gossip)

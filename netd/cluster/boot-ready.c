@@ -31,16 +31,16 @@
 
 void boot_ready_start_waiting(struct cluster *c)
 {
-	c->readiness = (struct boot_readiness){ .started_at = cluster_now_ms(c),
-						.link_reply_at = MS_NEVER,
-						.member_reply_at = MS_NEVER,
-						.check_at = cluster_now_ms(c) };
+	c->boot_readiness = (struct boot_readiness){ .started_at = cluster_now_ms(c),
+						     .neighbour_reply_at = MS_NEVER,
+						     .member_reply_at = MS_NEVER,
+						     .check_at = cluster_now_ms(c) };
 }
 
 static void declare_boot_ready(struct cluster *c)
 {
-	c->readiness.done = true;
-	c->readiness.check_at = MS_NEVER;
+	c->boot_readiness.is_ready = true;
+	c->boot_readiness.check_at = MS_NEVER;
 	for (size_t i = 0; c->gossip && i < c->n_subscribers; i++)
 		if (c->subscribers[i].boot_ready)
 			c->subscribers[i].boot_ready(c->subscribers[i].ctx);
@@ -59,16 +59,16 @@ void boot_ready_on_gossip_start(struct cluster *c, enum blocks_start how)
 /* Whether this node has caught up with the members that it can reach. */
 static bool has_caught_up_with_members(struct cluster *c, ms_t now)
 {
-	struct boot_readiness *readiness = &c->readiness;
+	struct boot_readiness *readiness = &c->boot_readiness;
 
-	if (!blocks_has_recovery_reply(c->blocks))
+	if (!blocks_has_recovery_reply(c->block_allocator))
 		return false;
 	if (readiness->member_reply_at == MS_NEVER)
 		readiness->member_reply_at = now;
 
 	return now - readiness->member_reply_at >= CONVERGE_WAIT_MS ||
 	       (definitions_are_synced(c->definitions) &&
-		(blocks_recovery_is_done(c->blocks) ||
+		(blocks_recovery_is_done(c->block_allocator) ||
 		 now - readiness->member_reply_at >= MEMBER_WAIT_MS));
 }
 
@@ -76,21 +76,22 @@ static bool has_caught_up_with_members(struct cluster *c, ms_t now)
 static bool continue_alone_after_timeout(struct cluster *c, ms_t now)
 {
 	const struct ip_addr local_ip = cluster_underlay_address(c);
-	struct boot_readiness *readiness = &c->readiness;
+	struct boot_readiness *readiness = &c->boot_readiness;
 
-	if (blocks_has_recovery_reply(c->blocks))
+	if (blocks_has_recovery_reply(c->block_allocator))
 		return false;
-	if (readiness->link_reply_at == MS_NEVER && link_has_live_neighbour(&local_ip))
-		readiness->link_reply_at = now;
-	if (readiness->link_reply_at != MS_NEVER ? now - readiness->link_reply_at < MEMBER_WAIT_MS
-						 : now - readiness->started_at < LINK_WAIT_MS)
+	if (readiness->neighbour_reply_at == MS_NEVER && link_has_live_neighbour(&local_ip))
+		readiness->neighbour_reply_at = now;
+	if (readiness->neighbour_reply_at != MS_NEVER
+		    ? now - readiness->neighbour_reply_at < MEMBER_WAIT_MS
+		    : now - readiness->started_at < LINK_WAIT_MS)
 		return false;
 	log_warning("no other node answers%s: this node continues alone, with the address ranges "
 		    "that it already owns",
-		    readiness->link_reply_at == MS_NEVER
+		    readiness->neighbour_reply_at == MS_NEVER
 			    ? ", and no machine on this host's link answers either"
 			    : "");
-	(void)blocks_trust_stored_ledger(c->blocks, now);
+	(void)blocks_trust_stored_ledger(c->block_allocator, now);
 
 	return true;
 }
@@ -98,9 +99,9 @@ static bool continue_alone_after_timeout(struct cluster *c, ms_t now)
 void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
 {
 	bool is_ready;
-	struct boot_readiness *readiness = &c->readiness;
+	struct boot_readiness *readiness = &c->boot_readiness;
 
-	if (readiness->done || now < readiness->check_at)
+	if (readiness->is_ready || now < readiness->check_at)
 		return;
 	readiness->check_at = now + POLL_MS;
 	/*
@@ -119,7 +120,7 @@ void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
 
 void cluster_call_when_boot_ready(struct cluster *c, void (*fn)(void))
 {
-	if (c->readiness.done)
+	if (c->boot_readiness.is_ready)
 		fn();
 	else
 		c->on_boot_ready = fn;
@@ -127,7 +128,7 @@ void cluster_call_when_boot_ready(struct cluster *c, void (*fn)(void))
 
 bool cluster_is_boot_ready(const struct cluster *c)
 {
-	return c->readiness.done;
+	return c->boot_readiness.is_ready;
 }
 
 /* ---- why this node cannot allocate addresses ------------------------------- */
@@ -140,7 +141,7 @@ static void list_unresponsive_members(const struct cluster *c, const char *separ
 
 	*buf = '\0';
 	for (uint32_t i = 0; i < members_slot_count(members); i++)
-		if (blocks_awaits_reply_from(c->blocks, members_at(members, i)))
+		if (blocks_awaits_reply_from(c->block_allocator, members_at(members, i)))
 			text_append(buf, size, separator, "%s",
 				    members_at(members, i)->profile->name);
 }
@@ -152,16 +153,17 @@ const char *cluster_why_cannot_allocate_ips(struct cluster *c)
 	if (cluster_is_locked_out(c))
 		return "this node was forgotten, and a key rotation has locked it out of its "
 		       "cluster: run heddle cluster leave --force, and join again with a new token";
-	if (!c->gossip || (c->readiness.done && blocks_can_alloc_address(c->blocks)))
+	if (!c->gossip ||
+	    (c->boot_readiness.is_ready && blocks_can_alloc_address(c->block_allocator)))
 		return NULL;
-	if (!c->readiness.done && c->readiness.link_reply_at == MS_NEVER &&
-	    !blocks_has_recovery_reply(c->blocks)) {
+	if (!c->boot_readiness.is_ready && c->boot_readiness.neighbour_reply_at == MS_NEVER &&
+	    !blocks_has_recovery_reply(c->block_allocator)) {
 		snprintf(c->reason_buf, sizeof(c->reason_buf),
 			 "this host has just booted, and no machine on its link answers: check its "
 			 "cable and switch port (ip neigh); containers start when another node "
 			 "answers, or %d s after netd started",
 			 LINK_WAIT_MS / 1000);
-	} else if (!c->readiness.done) {
+	} else if (!c->boot_readiness.is_ready) {
 		snprintf(c->reason_buf, sizeof(c->reason_buf),
 			 "this host has just booted, and is catching up with the other nodes: "
 			 "containers start in a moment (heddle node ls)");

@@ -37,10 +37,10 @@ static void on_clone_check_done(void *ctx, int r, const struct join_handshake_re
 	check->state = r < 0 && e->errnum == EADDRINUSE ? CLONE_FOUND : CLONE_NONE;
 	if (check->state == CLONE_FOUND) {
 		check->first_found_at = check->first_found_at ? check->first_found_at : now;
-		check->found_at = now;
+		check->last_found_at = now;
 	}
-	if (!c->gossip && c->retry_at != MS_NEVER)
-		c->retry_at = now;
+	if (!c->gossip && c->start_retry_at != MS_NEVER)
+		c->start_retry_at = now;
 }
 
 static int set_cloned_host_error(const struct cluster *c, const struct ip_addr *old_ip,
@@ -52,7 +52,7 @@ static int set_cloned_host_error(const struct cluster *c, const struct ip_addr *
 		       "another host runs with this node's key: the one at %s was there first, and "
 		       "this one, at %s, has a copy of its disk. Join this host as a new node, "
 		       "after removing /var/lib/heddle/netd",
-		       ip_str(old_ip, original_text), ip_str(&c->source_ip, own_text));
+		       ip_str(old_ip, original_text), ip_str(&c->gossip_source_ip, own_text));
 }
 
 int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,
@@ -60,16 +60,16 @@ int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,
 {
 	struct clone_check *check = &c->clone_check;
 	ms_t now = cluster_now_ms(c);
-	bool in_hold_down = check->found_at &&
-			    check->found_at - check->first_found_at > MOVE_GRACE_MS &&
-			    now - check->found_at < HOLD_DOWN_MS;
+	bool in_hold_down = check->last_found_at &&
+			    check->last_found_at - check->first_found_at > MOVE_GRACE_MS &&
+			    now - check->last_found_at < HOLD_DOWN_MS;
 
 	if (check->state == CLONE_CHECKING && now >= check->deadline)
 		check->state = join_refusal_errno(c->handshaker) == EADDRINUSE ? CLONE_FOUND
 									       : CLONE_NONE;
 	if (check->state == CLONE_NONE && !in_hold_down) {
 		join_handshake_cancel(c->handshaker);
-		*check = (struct clone_check){ .has_moved = true };
+		*check = (struct clone_check){ .started_at_new_address = true };
 		return 0;
 	}
 	if (check->state != CLONE_CHECKING && check->state != CLONE_UNKNOWN) {
@@ -78,12 +78,12 @@ int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,
 	}
 	if (check->state == CLONE_UNKNOWN &&
 	    join_request_gossip_keys(c->handshaker, &c->daemon->self.keyring, members, n,
-				     &c->source_ip, on_clone_check_done, e) == 0) {
+				     &c->gossip_source_ip, on_clone_check_done, e) == 0) {
 		check->state = CLONE_CHECKING;
 		check->deadline = now + CHECK_TIMEOUT_MS;
 	}
 
-	if (check->found_at)
+	if (check->last_found_at)
 		return set_cloned_host_error(c, old_ip, e);
 	return err_msg(e, EAGAIN,
 		       "this host's address has changed: asking the other nodes "
@@ -92,7 +92,7 @@ int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,
 
 const struct ip_addr *cluster_clone_original_address(const struct cluster *c)
 {
-	return c->clone_check.found_at ? &c->clone_check.old_address : NULL;
+	return c->clone_check.last_found_at ? &c->clone_check.old_address : NULL;
 }
 
 /* ---- on other members ------------------------------------------------------ */
@@ -102,7 +102,7 @@ void cluster_report_clone(struct cluster *c, const char *name, const struct node
 {
 	ms_t now = cluster_now_ms(c);
 	struct clone_report *slot = &c->clone_reports[0];
-	char original_text[IP_STRLEN], other[IP_STRLEN];
+	char original_text[IP_STRLEN], clone_text[IP_STRLEN];
 
 	for (size_t i = 0; i < CLUSTER_CLONES; i++) {
 		struct clone_report *report = &c->clone_reports[i];
@@ -120,7 +120,7 @@ void cluster_report_clone(struct cluster *c, const char *name, const struct node
 			"another host, at %s, runs with the key of node %s at %s, which was there "
 			"first and stays a member: the other host has a copy of the node's disk, "
 			"unless the node has just moved there",
-			ip_str(&clone->ip, other), name, ip_str(&original->ip, original_text));
+			ip_str(&clone->ip, clone_text), name, ip_str(&original->ip, original_text));
 	*slot = (struct clone_report){ .reported_at = now,
 				       .original_ip = original->ip,
 				       .clone_ip = clone->ip };
@@ -144,18 +144,17 @@ bool cluster_has_member_at_address(const struct cluster *c, const struct ip_addr
 json_t *cluster_cloned_nodes_json(const struct cluster *c)
 {
 	json_t *list = json_array();
-	char original_text[IP_STRLEN], other[IP_STRLEN];
+	char original_text[IP_STRLEN], clone_text[IP_STRLEN];
 
 	for (size_t i = 0; i < CLUSTER_CLONES; i++) {
 		const struct clone_report *report = &c->clone_reports[i];
 
 		if (report->reported_at && cluster_now_ms(c) - report->reported_at <= REPORT_MS &&
 		    !cluster_has_member_at_address(c, &report->clone_ip))
-			json_array_append_new(list,
-					      json_pack("{s:s, s:s, s:s}", "name", report->name,
-							"address",
-							ip_str(&report->original_ip, original_text),
-							"copy", ip_str(&report->clone_ip, other)));
+			json_array_append_new(
+				list, json_pack("{s:s, s:s, s:s}", "name", report->name, "address",
+						ip_str(&report->original_ip, original_text), "copy",
+						ip_str(&report->clone_ip, clone_text)));
 	}
 
 	return list;

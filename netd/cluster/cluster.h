@@ -50,17 +50,17 @@ enum cluster_phase {
  */
 struct cluster_subscriber {
 	/*
-	 * The gossip core has started: the modules below exist until down().  Rejoin the networks
+	 * The gossip core has started: the modules below exist until on_gossip_stopping().  Rejoin the networks
 	 * that are still in use here (rows_join_network()).
 	 */
-	void (*up)(void *ctx);
+	void (*on_gossip_started)(void *ctx);
 	/*
 	 * The gossip core is about to stop.  @left: this node has left the cluster, so remove all
 	 * its networks; otherwise keep them.
 	 */
-	void (*down)(void *ctx, bool left);
+	void (*on_gossip_stopping)(void *ctx, bool left);
 	/*
-	 * Called with or after up(), once this node has caught up with the changes made while it
+	 * Called with or after on_gossip_started(), once this node has caught up with the changes made while it
 	 * was off, or has found no member reachable.  Containers may start from now on.
 	 */
 	void (*boot_ready)(void *ctx);
@@ -74,7 +74,7 @@ struct cluster_subscriber {
 	/* Return: 0, or a negative errno if leaving should require --force. */
 	int (*may_leave)(void *ctx, struct err *e);
 	/* Called before this node leaves, while it is still up: publish what other nodes need. */
-	void (*leaving)(void *ctx);
+	void (*before_leave)(void *ctx);
 	void *ctx;
 };
 
@@ -96,7 +96,7 @@ static inline bool cluster_event_is_progress(const struct event *ev)
 struct cluster *cluster_new(struct daemon *d);
 void cluster_free(struct cluster *c); /* accepts NULL */
 
-/* Call before cluster_start().  Callbacks run in subscription order, down() in reverse order. */
+/* Call before cluster_start().  Callbacks run in subscription order, on_gossip_stopping() in reverse order. */
 void cluster_subscribe_to_events(struct cluster *c, const struct cluster_subscriber *subscriber);
 /*
  * Set the receiver of desired-state changes, before cluster_start().  It is called inside the
@@ -106,7 +106,7 @@ void cluster_set_desired_fdb_callback(struct cluster *c, struct desired_fdb_call
 
 /*
  * Set the receiver of the interfaces that are admitted for members, before cluster_start().  It
- * borrows the whole list after each change, and first before any subscriber's up().
+ * borrows the whole list after each change, and first before any subscriber's on_gossip_started().
  */
 void cluster_set_member_paths_callback(struct cluster *c,
 				       void (*fn)(void *ctx, const struct admitted_path *,
@@ -202,7 +202,7 @@ struct desired_fdb *cluster_desired_fdb(const struct cluster *c);
 /* Whether the operator has drained this node (node.drain), which forbids new containers. */
 bool cluster_is_draining(const struct cluster *c);
 
-/* This node's advertised address, which is also its VTEP. The IP is unset before up(). */
+/* This node's advertised address, which is also its VTEP. The IP is unset before on_gossip_started(). */
 const struct node_addr *cluster_advertised_addr(const struct cluster *c);
 
 #endif

@@ -30,7 +30,7 @@
 
 static const uint8_t advert_record_key[] = { 'c', 'a', 'r', 'd' };
 static const char key_admitter[] = "met"; /* store key of struct saved_advert */
-static const struct network_id cluster_network;
+static const struct network_id cluster_wide_network_id;
 
 /* Stored form of the member that admitted this node. */
 struct saved_advert {
@@ -90,7 +90,7 @@ void cluster_save_admitter_advert(struct cluster *c, const struct node_id *id,
 	 * It accepted TCP at that address, but may know neither the address nor that it is
 	 * reachable.
 	 */
-	advert_add_endpoint(&completed, &(struct node_addr){ *ip, advert->port });
+	advert_add_endpoint(&completed, &(struct node_addr){ *ip, advert->wg_port });
 	completed.is_publicly_reachable = true;
 	cluster_apply_endpoint_advert(c, id, &completed);
 	memcpy(saved.id, id->bytes, sizeof(saved.id));
@@ -113,8 +113,9 @@ static size_t append_tcp_endpoints(const struct endpoint_advert *advert, uint16_
 size_t cluster_append_member_endpoints(const struct cluster *c, const struct member *m,
 				       struct node_addr *list, size_t n, size_t max)
 {
-	const struct row *row = rows_find(c->rows, &cluster_network, &m->profile->id, ROW_SERVICE,
-					  advert_record_key, sizeof(advert_record_key));
+	const struct row *row = rows_find(c->rows, &cluster_wide_network_id, &m->profile->id,
+					  ROW_SERVICE, advert_record_key,
+					  sizeof(advert_record_key));
 	struct endpoint_advert advert;
 
 	if (row && parse_endpoint_advert_row(row, &advert))
@@ -130,7 +131,7 @@ size_t cluster_append_admitter_addrs(const struct cluster *c, struct node_addr *
 
 	if (!load_admitter_advert(c, &id, &advert))
 		return n;
-	return append_tcp_endpoints(&advert, c->addr.port, list, n, max);
+	return append_tcp_endpoints(&advert, c->advertised_addr.port, list, n, max);
 }
 
 /* ---- this node's advert ---------------------------------------------------- */
@@ -138,16 +139,16 @@ size_t cluster_append_admitter_addrs(const struct cluster *c, struct node_addr *
 static void publish_own_endpoint_advert(struct cluster *c)
 {
 	uint8_t value[ADVERT_MAX];
-	struct row_content text = { .kind = ROW_SERVICE,
-				    .key = advert_record_key,
-				    .key_len = sizeof(advert_record_key),
-				    .value = value };
+	struct row_content content = { .kind = ROW_SERVICE,
+				       .key = advert_record_key,
+				       .key_len = sizeof(advert_record_key),
+				       .value = value };
 	struct err e = { 0 };
 	struct endpoint_advert advert;
 
 	tunnel_build_own_advert(c->tunnel, &advert);
-	text.value_len = (uint16_t)advert_serialize(&advert, value);
-	if (rows_put_own(c->rows, &cluster_network, &text, cluster_now_ms(c), &e) < 0)
+	content.value_len = (uint16_t)advert_serialize(&advert, value);
+	if (rows_put_own(c->rows, &cluster_wide_network_id, &content, cluster_now_ms(c), &e) < 0)
 		log_warning("cannot publish this node's tunnel endpoints: %s", e.msg);
 }
 
@@ -155,7 +156,7 @@ static void republish_own_tunnel_advert(void *ctx)
 {
 	struct cluster *c = ctx;
 
-	if (c->gossip && c->daemon->self.has_tunnel)
+	if (c->gossip && c->daemon->self.has_cluster_tunnel)
 		publish_own_endpoint_advert(c);
 }
 
@@ -177,7 +178,8 @@ static size_t list_node_tcp_endpoints(void *ctx, const struct node_id *id, struc
 		n = cluster_append_member_endpoints(c, members_at(members, slot), list, 0, max - 1);
 	if (n > 0 && load_admitter_advert(c, &admitter_id, &advert) &&
 	    node_id_equal(&admitter_id, id) && advert.n_addrs > 0)
-		list[n++] = (struct node_addr){ advert.addrs[advert.n_addrs - 1].ip, c->addr.port };
+		list[n++] = (struct node_addr){ advert.addrs[advert.n_addrs - 1].ip,
+						c->advertised_addr.port };
 
 	if (n > 0)
 		return n;
@@ -208,13 +210,13 @@ void cluster_create_tunnel(struct cluster *c)
 {
 	const struct tunnel_conf conf = { .self = &c->daemon->self,
 					  .underlay = c->underlay,
-					  .port = c->daemon->config.wireguard_port,
-					  .extra_advertised_ip = c->daemon->config.advertise,
-					  .may_relay = c->daemon->config.relay,
+					  .wg_port = c->daemon->config.wireguard_port,
+					  .extra_advertised_ip = c->daemon->config.advertise_ip,
+					  .may_relay = c->daemon->config.may_relay_tunnel,
 					  .request_port_mapping =
-						  c->daemon->config.request_port_mapping,
+						  c->daemon->config.maps_wg_port_on_router,
 					  .tcp_port = c->daemon->config.listen.list[0].port,
-					  .advert_changed = republish_own_tunnel_advert,
+					  .on_advert_change = republish_own_tunnel_advert,
 					  .list_tcp_endpoints = list_node_tcp_endpoints,
 					  .nonmember_replied = on_nonmember_reply,
 					  .ctx = c };
@@ -225,11 +227,11 @@ void cluster_create_tunnel(struct cluster *c)
 void cluster_start_advert_gossip(struct cluster *c)
 {
 	const struct members *members = gossip_members(c->gossip);
-	const struct row *own = rows_find(c->rows, &cluster_network, gossip_node_id(c->gossip),
-					  ROW_SERVICE, advert_record_key,
+	const struct row *own = rows_find(c->rows, &cluster_wide_network_id,
+					  gossip_node_id(c->gossip), ROW_SERVICE, advert_record_key,
 					  sizeof(advert_record_key));
 	AUTO_FREE struct owned_row *rows = NULL;
-	struct node_addr addr = { .port = c->addr.port };
+	struct node_addr addr = { .port = c->advertised_addr.port };
 	struct node_id id;
 	struct endpoint_advert advert;
 	bool has_admitter;
@@ -239,7 +241,7 @@ void cluster_start_advert_gossip(struct cluster *c)
 	has_admitter = load_admitter_advert(c, &id, &advert);
 	if (has_admitter)
 		tunnel_set_peer(c->tunnel, &id, &advert);
-	rows = rows_list_in_network(c->rows, &cluster_network, ROWS_ALL);
+	rows = rows_list_in_network(c->rows, &cluster_wide_network_id, ROWS_ALL);
 	for (const struct owned_row *o = rows; o->row; o++)
 		apply_peer_endpoint_advert(c, o->owner, o->row);
 	publish_own_endpoint_advert(c);
@@ -259,9 +261,10 @@ static bool is_member_or_joining(const void *ctx, const struct node_id *id)
 	struct node_id newcomer_id;
 
 	for (size_t i = 0; !wanted && i < CLUSTER_NEWCOMERS; i++) {
-		node_id_of_key(c->newcomers[i].key, &newcomer_id);
-		wanted = c->newcomers[i].reserved_until != 0 &&
-			 cluster_now_ms(c) < c->newcomers[i].reserved_until + NEWCOMER_MS &&
+		node_id_of_key(c->joiner_name_reservations[i].key, &newcomer_id);
+		wanted = c->joiner_name_reservations[i].name_reserved_until != 0 &&
+			 cluster_now_ms(c) <
+				 c->joiner_name_reservations[i].name_reserved_until + NEWCOMER_MS &&
 			 node_id_equal(&newcomer_id, id);
 	}
 
@@ -271,7 +274,7 @@ static bool is_member_or_joining(const void *ctx, const struct node_id *id)
 void cluster_prune_tunnel_peers(struct cluster *c)
 {
 	/* Keep the admitting member as a peer until it has responded. */
-	if (c->daemon->self.has_tunnel && members_count(gossip_members(c->gossip)) > 1)
+	if (c->daemon->self.has_cluster_tunnel && members_count(gossip_members(c->gossip)) > 1)
 		tunnel_prune_peers(c->tunnel, is_member_or_joining, c);
 }
 
@@ -279,7 +282,7 @@ void cluster_sync_tunnel_on_event(struct cluster *c, const struct event *ev)
 {
 	const struct row_event *change = ev->payload;
 
-	if (!c->daemon->self.has_tunnel || !c->gossip ||
+	if (!c->daemon->self.has_cluster_tunnel || !c->gossip ||
 	    node_id_equal(&ev->node, gossip_node_id(c->gossip)))
 		return;
 	switch (ev->kind) {

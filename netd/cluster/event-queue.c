@@ -29,7 +29,7 @@ struct queued_event {
 		struct definition definition;
 		struct block_event block;
 		struct dataplane_ack_event dataplane_ack;
-		struct endpoint_count_request count;
+		struct endpoint_count_request count_request;
 		struct trace_report trace_report;
 	} payload;
 	_Alignas(max_align_t) uint8_t copies[]; /* the profile, then the row or the body */

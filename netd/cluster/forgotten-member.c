@@ -43,7 +43,7 @@ static uint32_t find_readmitted_generation(const struct cluster *c, const struct
 		const uint32_t generation = get_le32(d.body + NODE_ID_LEN);
 
 		if (generation > latest && memcmp(d.body, id->bytes, NODE_ID_LEN) == 0 &&
-		    identity_verify(c->daemon->self.cluster_key, SIGN_READMISSION, d.body,
+		    identity_verify(c->daemon->self.cluster_public_key, SIGN_READMISSION, d.body,
 				    READMISSION_SIGNED_LEN, d.body + READMISSION_SIGNED_LEN))
 			latest = generation;
 	}
@@ -53,7 +53,7 @@ static uint32_t find_readmitted_generation(const struct cluster *c, const struct
 
 bool cluster_node_is_forgotten(const struct cluster *c, const struct node_id *id)
 {
-	const struct ledger *l = blocks_get_grant_ledger(c->blocks);
+	const struct ledger *l = blocks_get_grant_ledger(c->block_allocator);
 
 	return ledger_is_forgotten(l, id, 0, true) &&
 	       ledger_is_forgotten(l, id, find_readmitted_generation(c, id), true);
@@ -61,7 +61,7 @@ bool cluster_node_is_forgotten(const struct cluster *c, const struct node_id *id
 
 bool cluster_is_forgetting_member(const struct cluster *c, const struct member *m)
 {
-	return m->profile && ledger_is_forgotten(blocks_get_grant_ledger(c->blocks),
+	return m->profile && ledger_is_forgotten(blocks_get_grant_ledger(c->block_allocator),
 						 &m->profile->id, m->generation, false);
 }
 
@@ -86,7 +86,7 @@ int cluster_readmit_member(struct cluster *c, const struct member *m, struct err
 		return 0;
 	memcpy(body, p->id.bytes, NODE_ID_LEN);
 	put_le32(body + NODE_ID_LEN, m->generation);
-	identity_sign(&c->daemon->self.cluster_identity, SIGN_READMISSION, body,
+	identity_sign(&c->daemon->self.cluster_ca_keypair, SIGN_READMISSION, body,
 		      READMISSION_SIGNED_LEN, body + READMISSION_SIGNED_LEN);
 	r = definitions_add(c->definitions, DEFINITION_READMISSION, NULL, body, sizeof(body), &id,
 			    cluster_now_ms(c), e);
@@ -126,7 +126,8 @@ bool cluster_is_locked_out(const struct cluster *c)
 	const ms_t now = cluster_now_ms(c);
 	bool lacks_key = false;
 
-	if (!c->gossip || c->keys_refused_at == 0 || members_count(gossip_members(c->gossip)) == 1)
+	if (!c->gossip || c->refused_as_forgotten_at == 0 ||
+	    members_count(gossip_members(c->gossip)) == 1)
 		return false;
 	if (c->last_message_at <= c->lockout_loaded_at)
 		return true;
@@ -134,7 +135,7 @@ bool cluster_is_locked_out(const struct cluster *c)
 		return false;
 	for (unsigned int i = 0; i < ring->version.n_keys; i++)
 		lacks_key |= !ring->has_key[i];
-	if (!lacks_key && c->last_message_at > c->keys_refused_at)
+	if (!lacks_key && c->last_message_at > c->refused_as_forgotten_at)
 		return false;
 
 	return now - c->last_message_at >= SILENCE_MS || !has_live_full_member(c);
@@ -146,7 +147,8 @@ void cluster_load_lockout(struct cluster *c)
 
 	c->is_lockout_stored = store_get(c->daemon->store, STORE_CLUSTER, key_locked_out,
 					 sizeof(key_locked_out), &value, NULL, NULL) == 0;
-	c->lockout_loaded_at = c->keys_refused_at = c->is_lockout_stored ? c->last_message_at : 0;
+	c->lockout_loaded_at = c->refused_as_forgotten_at =
+		c->is_lockout_stored ? c->last_message_at : 0;
 }
 
 static void save_lockout_if_changed(struct cluster *c)

@@ -50,7 +50,8 @@ static bool verify_node_certificate(void *ctx, const uint8_t key[NODE_KEY_LEN], 
 {
 	const struct cluster *c = ctx;
 
-	return certificate_verify_membership(c->daemon->self.cluster_key, key, name, certificate);
+	return certificate_verify_membership(c->daemon->self.cluster_public_key, key, name,
+					     certificate);
 }
 
 static int persist_gossip_record(void *ctx, const struct record *record, enum durability how,
@@ -77,7 +78,7 @@ static bool is_reply_to_current_datagram(const struct cluster *c, const struct n
 	return c->replying_to.path && node_addr_equal(&c->replying_to.path->from, to);
 }
 
-/* Send a reply from the request's destination address, anything else from @c->source_ip. */
+/* Send a reply from the request's destination address, anything else from @c->gossip_source_ip. */
 static const struct ip_addr *select_source_address(const struct cluster *c,
 						   const struct node_addr *to)
 {
@@ -86,7 +87,7 @@ static const struct ip_addr *select_source_address(const struct cluster *c,
 	if (is_reply_to_current_datagram(c, to))
 		return &c->replying_to.path->local;
 
-	return c->source_ip.family == to->ip.family ? &c->source_ip : &any;
+	return c->gossip_source_ip.family == to->ip.family ? &c->gossip_source_ip : &any;
 }
 
 static void send_first_hello(struct cluster *c, const struct node_addr *to)
@@ -114,7 +115,7 @@ static void queue_message_until_hello(struct cluster *c, const struct peer *to,
 
 	c->counters.queued++;
 	if (c->send_queue_len >= CLUSTER_QUEUED) {
-		c->counters.queued_dropped++;
+		c->counters.dropped_awaiting_hello++;
 		return;
 	}
 	message = xmalloc(sizeof(*message) + len);
@@ -136,7 +137,7 @@ void cluster_expire_queued_messages(struct cluster *c, ms_t until)
 		c->send_queue = message->next;
 		free(message);
 		c->send_queue_len--;
-		c->counters.queued_dropped++;
+		c->counters.dropped_awaiting_hello++;
 	}
 	if (!c->send_queue)
 		c->send_queue_end = &c->send_queue;
@@ -158,8 +159,8 @@ static void send_gossip_datagram(void *ctx, const struct peer *to, const uint8_t
 		return;
 	}
 	if (is_reply_to_current_datagram(c, &to->addr) &&
-	    !channel_charge_reply_allowance(c->replying_to.allowance, (size_t)r)) {
-		c->counters.over_allowance++;
+	    !channel_charge_reply_allowance(c->replying_to.amplification_allowance, (size_t)r)) {
+		c->counters.over_amplification_limit++;
 		return;
 	}
 	(void)sockets_send_datagram(c->sockets, &to->addr, select_source_address(c, &to->addr),
@@ -301,7 +302,7 @@ static void check_member_source_address(struct cluster *c, const struct node_id 
 static void handle_received_gossip_frame(struct cluster *c, const struct packet_addrs *path,
 					 struct channel_input *in, bool stream, ms_t now)
 {
-	const struct origin o = { .from = { .id = in->from, .addr = path->from },
+	const struct origin o = { .sender = { .id = in->from, .addr = path->from },
 				  .is_stream = stream };
 
 	cluster_track_unknown_key_frames(c, in->verdict, now);
@@ -317,7 +318,8 @@ static void handle_received_gossip_frame(struct cluster *c, const struct packet_
 	cluster_note_path_message(c, &in->from, now);
 	if (!stream)
 		c->replying_to =
-			(struct reply_context){ .path = path, .allowance = &in->reply_allowance };
+			(struct reply_context){ .path = path,
+						.amplification_allowance = &in->reply_allowance };
 	gossip_receive(c->gossip, &o, in->plain, in->len, now);
 	c->replying_to.path = NULL;
 	c->last_message_at = now;
@@ -332,13 +334,13 @@ static void on_gossip_datagram(void *ctx, const struct packet_addrs *path, const
 	struct channel_input in;
 
 	if (!c->gossip) {
-		c->counters.not_up++;
+		c->counters.received_without_cluster++;
 		return;
 	}
 	channel_decrypt_message(&c->channel, &path->from, data, len, now, c->plaintext_buf, &in);
 	/* Do not reply: that would move this node's session to an address that it only tries. */
 	if (channel_is_probe_answer(&c->channel, &in, &path->local, &path->from, now)) {
-		cluster_note_path_answer(c, &in.claimed_id, path, now);
+		cluster_note_path_answer(c, &in.unverified_sender_id, path, now);
 		if (cluster_read_member_answer(c, &in, path, &answer)) {
 			cluster_handle_member_answer(c, &answer, now);
 			cluster_admit_member_path(c, &answer, now);

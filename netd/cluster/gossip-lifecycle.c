@@ -80,7 +80,7 @@ static void free_gossip(struct cluster *c)
 	endpoint_counts_free(c->endpoint_counts);
 	dataplane_ack_free(c->dataplane_acks);
 	definitions_free(c->definitions);
-	blocks_free(c->blocks);
+	blocks_free(c->block_allocator);
 	rows_free(c->rows);
 	gossip_free(c->gossip);
 	c->desired_fdb = NULL;
@@ -88,13 +88,13 @@ static void free_gossip(struct cluster *c)
 	c->endpoint_counts = NULL;
 	c->remote_trace = NULL;
 	c->definitions = NULL;
-	c->blocks = NULL;
+	c->block_allocator = NULL;
 	c->rows = NULL;
 	c->gossip = NULL;
 }
 
-/* Join through the configured seeds; with @with_admitter also through the addresses of the join. */
-static void join_through_seeds(struct cluster *c, bool with_admitter)
+/* Join through the configured seeds; with @includes_join_addrs also through the addresses of the join. */
+static void join_through_seeds(struct cluster *c, bool includes_join_addrs)
 {
 	const struct config_addrs *seeds = &c->daemon->config.seeds;
 	const struct config_addrs *join_addrs = &c->daemon->self.join_addrs;
@@ -102,7 +102,8 @@ static void join_through_seeds(struct cluster *c, bool with_admitter)
 
 	memcpy(all, seeds->list, seeds->count * sizeof(*all));
 	memcpy(all + seeds->count, join_addrs->list, join_addrs->count * sizeof(*all));
-	gossip_join_cluster(c->gossip, all, seeds->count + (with_admitter ? join_addrs->count : 0),
+	gossip_join_cluster(c->gossip, all,
+			    seeds->count + (includes_join_addrs ? join_addrs->count : 0),
 			    cluster_now_ms(c));
 }
 
@@ -110,37 +111,37 @@ void cluster_contact_seeds(struct cluster *c)
 {
 	if (c->phase != CLUSTER_UP)
 		return;
-	if (c->daemon->self.has_tunnel)
+	if (c->daemon->self.has_cluster_tunnel)
 		cluster_rekey_from_seeds(c);
 	else
 		join_through_seeds(c, members_count(gossip_members(c->gossip)) == 1);
 }
 
-static void start_gossip(struct cluster *c, enum blocks_start how)
+static void start_gossip(struct cluster *c, enum blocks_start start_mode)
 {
 	ms_t now = cluster_now_ms(c);
 
 	gossip_start(c->gossip, now);
 	rows_start_replication(c->rows, now);
-	blocks_start_module(c->blocks, how, now);
+	blocks_start_module(c->block_allocator, start_mode, now);
 	c->phase = CLUSTER_UP;
-	c->retry_error.msg[0] = '\0';
-	c->clocks = clocks_take_snapshot();
+	c->start_or_join_error.msg[0] = '\0';
+	c->clock_snapshot = clocks_take_snapshot();
 	c->maintenance_at = now;
 	c->started_at_s = now / 1000;
 	c->last_message_at = now;
-	c->unknown_keys_since = MS_NEVER;
+	c->undecryptable_since = MS_NEVER;
 	cluster_apply_stored_keyring(c);
 	cluster_start_address_search(c);
 	cluster_update_underlay_members(c);
 	for (size_t i = 0; i < c->n_subscribers; i++)
-		if (c->subscribers[i].up)
-			c->subscribers[i].up(c->subscribers[i].ctx);
-	if (blocks_recovery_is_done(c->blocks))
+		if (c->subscribers[i].on_gossip_started)
+			c->subscribers[i].on_gossip_started(c->subscribers[i].ctx);
+	if (blocks_recovery_is_done(c->block_allocator))
 		cluster_write_ready_marker(c);
-	boot_ready_on_gossip_start(c, how);
+	boot_ready_on_gossip_start(c, start_mode);
 	/* With a tunnel, peers are found by their adverts rather than by seed addresses. */
-	if (c->daemon->self.has_tunnel)
+	if (c->daemon->self.has_cluster_tunnel)
 		cluster_start_advert_gossip(c);
 	else
 		join_through_seeds(c, true);
@@ -151,33 +152,33 @@ static int create_gossip(struct cluster *c, struct err *e)
 {
 	const struct node_state *self = &c->daemon->self;
 	struct env env = { .ops = &cluster_env, .ctx = c };
-	struct gossip_self own = { .addr = c->addr,
-				   .generation = self->generation,
+	struct gossip_self own = { .addr = c->advertised_addr,
+				   .generation = self->start_generation,
 				   .software_version = version_parse(heddle_version),
 				   .features = cluster_local_features(),
-				   .is_drained = c->draining,
+				   .is_drained = c->is_node_drained,
 				   .is_admitter = self->is_admitter };
 	int r;
 
 	cluster_renew_boot_id(c);
-	memcpy(own.key, self->identity.key, sizeof(own.key));
+	memcpy(own.key, self->identity.public_key, sizeof(own.key));
 	memcpy(own.name, self->name, sizeof(own.name));
 	memcpy(own.certificate, self->certificate, sizeof(own.certificate));
 	c->gossip = gossip_new(&env, NULL, &own);
 	c->rows = rows_new(c->gossip);
-	c->blocks = blocks_new(c->gossip);
+	c->block_allocator = blocks_new(c->gossip);
 	c->definitions = definitions_new(c->gossip);
 	c->dataplane_acks = dataplane_ack_new(c->gossip, c->rows);
 	c->endpoint_counts = endpoint_counts_new(c->gossip);
 	c->remote_trace = remote_trace_new(c->gossip);
 	c->desired_fdb = desired_fdb_new(&self->identity.id, c->desired_fdb_callback);
-	blocks_set_space_lister(c->blocks,
+	blocks_set_space_lister(c->block_allocator,
 				(struct blocks_space_lister){ cluster_list_used_spaces, c });
-	definitions_set_cluster_key(c->definitions, self->cluster_key);
+	definitions_set_cluster_key(c->definitions, self->cluster_public_key);
 	r = gossip_attach_module(c->gossip, &rows_ops, c->rows, e);
 	if (r < 0)
 		return r;
-	r = gossip_attach_module(c->gossip, &blocks_ops, c->blocks, e);
+	r = gossip_attach_module(c->gossip, &blocks_ops, c->block_allocator, e);
 	if (r < 0)
 		return r;
 	r = gossip_attach_module(c->gossip, &definitions_ops, c->definitions, e);
@@ -199,12 +200,13 @@ static int create_gossip(struct cluster *c, struct err *e)
 /*
  * Decide on the address of a node that would not pick its stored one, @old_ip, if it were alone.
  * If the host has another address, run clone detection against @old_ip first, then against the
- * stored members.  @last: the stored generation.
+ * stored members.  @stored_generation: the stored generation.
  */
-static int handle_changed_address(struct cluster *c, const struct ip_addr *old_ip, uint32_t last,
-				  struct err *e)
+static int handle_changed_address(struct cluster *c, const struct ip_addr *old_ip,
+				  uint32_t stored_generation, struct err *e)
 {
-	struct node_addr list[ADMIT_ADDRS_MAX] = { { .ip = *old_ip, .port = c->addr.port } };
+	struct node_addr list[ADMIT_ADDRS_MAX] = { { .ip = *old_ip,
+						     .port = c->advertised_addr.port } };
 	size_t n = 1;
 	int r = create_gossip(c, e);
 
@@ -223,8 +225,9 @@ static int handle_changed_address(struct cluster *c, const struct ip_addr *old_i
 	cluster_drop_queued_events(c);
 	if (r == 0)
 		r = cluster_keep_advertised_address(c, old_ip, list + 1, n - 1, e);
-	if (r < 0 || ip_equal(old_ip, &c->source_ip) ||
-	    !(c->clone_check.has_moved || cluster_disk_may_be_cloned(c, last)))
+	if (r < 0 || ip_equal(old_ip, &c->gossip_source_ip) ||
+	    !(c->clone_check.started_at_new_address ||
+	      cluster_disk_may_be_cloned(c, stored_generation)))
 		return r;
 	c->clone_check.old_address = *old_ip;
 
@@ -235,17 +238,18 @@ int cluster_start_gossip(struct cluster *c, struct err *e)
 {
 	struct node_state *self = &c->daemon->self;
 	const time_t wall = time(NULL);
-	const uint32_t last = self->generation;
-	uint32_t next = wall > GENERATION_EPOCH ? (uint32_t)(wall - GENERATION_EPOCH) : 0;
+	const uint32_t stored_generation = self->start_generation;
+	uint32_t min_generation = wall > GENERATION_EPOCH ? (uint32_t)(wall - GENERATION_EPOCH) : 0;
 	char text[ADDRESS_STRLEN];
 	int r = cluster_listen_and_pick_address(c, e);
-	enum blocks_start how;
+	enum blocks_start start_mode;
 	struct ip_addr old_ip;
 
 	if (r < 0)
 		return r;
-	if (cluster_load_advertise_address(c, &old_ip) && !ip_equal(&old_ip, &c->addr.ip)) {
-		r = handle_changed_address(c, &old_ip, last, e);
+	if (cluster_load_advertise_address(c, &old_ip) &&
+	    !ip_equal(&old_ip, &c->advertised_addr.ip)) {
+		r = handle_changed_address(c, &old_ip, stored_generation, e);
 		if (r < 0)
 			return r;
 	}
@@ -254,8 +258,10 @@ int cluster_start_gossip(struct cluster *c, struct err *e)
 	 * The generation must exceed that of all earlier starts, even if the disk was restored from
 	 * a backup, so derive it from the wall clock.
 	 */
-	next = c->duplicate_generation >= next ? c->duplicate_generation + 1 : next;
-	r = node_state_bump_generation(c->daemon->store, self, next, e);
+	min_generation = c->same_key_node_generation >= min_generation
+				 ? c->same_key_node_generation + 1
+				 : min_generation;
+	r = node_state_bump_generation(c->daemon->store, self, min_generation, e);
 	if (r == 0)
 		r = create_gossip(c, e);
 	if (r < 0) {
@@ -264,48 +270,49 @@ int cluster_start_gossip(struct cluster *c, struct err *e)
 		return r;
 	}
 	log_info("starting as node %s at %s (generation %u)", self->name,
-		 format_ip_and_port(&c->addr, text), self->generation);
-	how = cluster_choose_start_mode(c, last);
+		 format_ip_and_port(&c->advertised_addr, text), self->start_generation);
+	start_mode = cluster_choose_start_mode(c, stored_generation);
 	/* After a restore, the marker may name the generation that begins now. */
 	cluster_clear_ready_marker(c);
-	start_gossip(c, how);
+	start_gossip(c, start_mode);
 
 	return 0;
 }
 
 /* ---- stopping -------------------------------------------------------------- */
 
-void cluster_stop_gossip(struct cluster *c, bool left)
+void cluster_stop_gossip(struct cluster *c, bool has_left_cluster)
 {
 	if (!c->gossip)
 		return;
 	for (size_t i = c->n_subscribers; i-- > 0;)
-		if (c->subscribers[i].down)
-			c->subscribers[i].down(c->subscribers[i].ctx, left);
+		if (c->subscribers[i].on_gossip_stopping)
+			c->subscribers[i].on_gossip_stopping(c->subscribers[i].ctx,
+							     has_left_cluster);
 	cluster_fail_forget_calls(c);
 	preauth_close_all_conns(c->preauth);
 	streams_close_all(c->streams);
-	if (!left)
+	if (!has_left_cluster)
 		rows_flush_to_disk(c->rows);
 	free_gossip(c);
 	cluster_drop_queued_events(c);
 	cluster_expire_queued_messages(c, MS_NEVER);
 	cluster_clear_paths(c);
 	c->phase = CLUSTER_NONE;
-	c->maintenance_at = c->rekey_at = c->unknown_keys_since = MS_NEVER;
-	c->is_new_identity = false;
+	c->maintenance_at = c->rekey_at = c->undecryptable_since = MS_NEVER;
+	c->identity_created_this_run = false;
 }
 
 /* Reset what describes the old cluster, so that it does not carry over into the next one. */
 static void clear_membership_state(struct cluster *c)
 {
 	memset(c->forgotten_nodes, 0, sizeof(c->forgotten_nodes));
-	memset(c->newcomers, 0, sizeof(c->newcomers));
+	memset(c->joiner_name_reservations, 0, sizeof(c->joiner_name_reservations));
 	memset(c->clone_reports, 0, sizeof(c->clone_reports));
 	memset(c->misbehaving, 0, sizeof(c->misbehaving));
 	c->clone_check = (struct clone_check){ .state = CLONE_UNKNOWN };
-	c->duplicate_key_retries = 0;
-	c->draining = false;
+	c->duplicate_node_key_retries = 0;
+	c->is_node_drained = false;
 }
 
 void cluster_erase_membership(struct cluster *c)
@@ -322,10 +329,10 @@ void cluster_erase_membership(struct cluster *c)
 					 "the cluster");
 		if (!c->must_erase_membership)
 			log_error("%s", e.msg);
-		c->retry_at = cluster_now_ms(c) + RETRY_MIN_MS;
+		c->start_retry_at = cluster_now_ms(c) + RETRY_MIN_MS;
 	}
 	c->must_erase_membership = r < 0;
-	c->retry_error = e;
+	c->start_or_join_error = e;
 	cluster_complete_leave_call(c, r < 0 ? &e : NULL);
 }
 
@@ -351,10 +358,10 @@ static ms_t retry_backoff_ms(unsigned int times)
 
 void cluster_schedule_start_retry(struct cluster *c, const struct err *why)
 {
-	c->retry_error = *why;
-	(void)err_wrap(&c->retry_error, -EAGAIN,
+	c->start_or_join_error = *why;
+	(void)err_wrap(&c->start_or_join_error, -EAGAIN,
 		       "this node is not in its cluster yet, and will retry");
-	c->retry_at = cluster_now_ms(c) + retry_backoff_ms(c->retries++);
+	c->start_retry_at = cluster_now_ms(c) + retry_backoff_ms(c->n_start_retries++);
 }
 
 void cluster_restart_on_duplicate_key(struct cluster *c)
@@ -364,7 +371,7 @@ void cluster_restart_on_duplicate_key(struct cluster *c)
 		    "the two hosts");
 	c->counters.restarts++;
 	cluster_stop_gossip(c, false);
-	(void)err_msg(&c->retry_error, EAGAIN,
+	(void)err_msg(&c->start_or_join_error, EAGAIN,
 		      "another host runs with this node's key: a copy of its disk is in use there");
-	c->retry_at = cluster_now_ms(c) + retry_backoff_ms(c->duplicate_key_retries++);
+	c->start_retry_at = cluster_now_ms(c) + retry_backoff_ms(c->duplicate_node_key_retries++);
 }

@@ -42,7 +42,7 @@ struct initiator {
 	ms_t name_deadline; /* a round in which the name was taken repeats until then, by clock_ms() */
 	struct node_addr addrs[ADMIT_ADDRS_MAX];
 	size_t n_addrs;
-	struct ip_addr from;
+	struct ip_addr source_ip;
 	join_handshake_done *done;
 
 	/* Retries: a round tries each of @addrs. */
@@ -81,10 +81,11 @@ static struct handshake_self join_responder_identity(const struct node_state *se
 	return (struct handshake_self){ .identity = &self->identity,
 					.name = self->name,
 					.certificate = self->certificate,
-					.cluster_key = self->cluster_key,
-					.cluster_identity =
-						self->is_admitter ? &self->cluster_identity : NULL,
-					.has_tunnel = self->has_tunnel };
+					.cluster_public_key = self->cluster_public_key,
+					.cluster_identity = self->is_admitter
+								    ? &self->cluster_ca_keypair
+								    : NULL,
+					.has_cluster_tunnel = self->has_cluster_tunnel };
 }
 
 static void join_responder_free(struct responder *responder)
@@ -227,7 +228,7 @@ static void join_responder_on_closed(void *ctx, struct conn *, int error)
 	struct responder *responder = ctx;
 
 	if (error == EBUSY)
-		responder->handshaker->counters.busy++;
+		responder->handshaker->counters.evicted_for_overload++;
 	else
 		responder->handshaker->counters.unfinished++;
 	join_responder_free(responder);
@@ -260,14 +261,14 @@ static struct handshake_self join_initiator_identity(const struct join_handshake
 {
 	const struct initiator *request = &handshaker->request;
 	const uint8_t *cluster_key = request->with_token ? request->token.cluster_key
-							 : handshaker->self->cluster_key;
+							 : handshaker->self->cluster_public_key;
 
 	return (struct handshake_self){
 		.identity = &handshaker->self->identity,
 		.name = request->name,
 		.certificate = request->with_token ? NULL : handshaker->self->certificate,
-		.cluster_key = cluster_key,
-		.has_tunnel = request->result.has_tunnel,
+		.cluster_public_key = cluster_key,
+		.has_cluster_tunnel = request->result.has_cluster_tunnel,
 	};
 }
 
@@ -311,7 +312,7 @@ static void join_initiator_fail_address(struct join_handshaker *handshaker, int 
 		request->is_refusal = answered;
 	}
 	request->name_taken |= request->handshake.refusal == REFUSED_NAME;
-	request->result.forgotten |= request->handshake.refusal == REFUSED_FORGOTTEN;
+	request->result.refused_as_forgotten |= request->handshake.refusal == REFUSED_FORGOTTEN;
 	handshake_wipe(&request->handshake);
 	if (request->conn)
 		conn_close(request->conn);
@@ -346,9 +347,9 @@ static void join_initiator_on_connected(void *ctx, struct conn *conn)
 	struct err e = { 0 };
 	int r = refuse_join_through_nat(conn, &e);
 
-	request->result.has_tunnel = conn_peer_cluster_has_tunnel(conn);
+	request->result.has_cluster_tunnel = conn_peer_cluster_has_tunnel(conn);
 	/* Check for WireGuard before the member admits this node. */
-	if (r == 0 && request->with_token && request->result.has_tunnel)
+	if (r == 0 && request->with_token && request->result.has_cluster_tunnel)
 		r = tunnel_check_wireguard_support(&e);
 	self = join_initiator_identity(handshaker);
 	if (r < 0) {
@@ -384,9 +385,9 @@ static int join_initiator_handle_credentials(struct join_handshaker *handshaker,
 	const struct handshake_self self = join_initiator_identity(handshaker);
 	int r;
 
-	memcpy(result->cluster_key, self.cluster_key, NODE_KEY_LEN);
+	memcpy(result->cluster_key, self.cluster_public_key, NODE_KEY_LEN);
 	result->member_addr = *conn_peer_address(conn);
-	result->local = conn_local_address(conn);
+	result->local_ip = conn_local_address(conn);
 	r = handshake_finish(&request->handshake, &self, msg, len, result->certificate,
 			     &result->keyring, e);
 	if (r < 0)
@@ -404,7 +405,7 @@ static int join_initiator_handle_advert(struct initiator *request, const uint8_t
 	struct join_handshake_result *result = &request->result;
 
 	if (handshake_read_advert(&request->handshake, msg, len, &result->member_id,
-				  &result->advert) < 0)
+				  &result->member_tunnel_advert) < 0)
 		return err_msg(e, EBADMSG, "the member sent no valid tunnel endpoints");
 
 	return 0;
@@ -512,7 +513,7 @@ static void join_initiator_try_next_address(struct ev_loop *loop, struct ev_time
 	}
 	ev_timer_set(&request->retry_timer, 0, 0);
 	request->conn = conn_start_connect(loop, &request->addrs[request->next_addr++],
-					   &request->from, handshaker->port, &initiator_role,
+					   &request->source_ip, handshaker->port, &initiator_role,
 					   handshaker);
 	if (!request->conn)
 		join_initiator_fail_address(handshaker, err_sys(&e, EHOSTUNREACH, "connect"), false,
@@ -542,11 +543,11 @@ static void join_initiator_set_seed_addrs(struct initiator *request, const struc
 
 int join_request_admission(struct join_handshaker *handshaker, const struct token *token,
 			   const char *name, ms_t name_retry_ms, const struct node_addr *addrs,
-			   size_t n, const struct ip_addr *from, join_handshake_done *done,
+			   size_t n, const struct ip_addr *source_ip, join_handshake_done *done,
 			   struct err *e)
 {
 	struct initiator request = {
-		.with_token = true, .token = *token, .from = *from, .done = done
+		.with_token = true, .token = *token, .source_ip = *source_ip, .done = done
 	};
 	int r;
 
@@ -561,10 +562,13 @@ int join_request_admission(struct join_handshaker *handshaker, const struct toke
 }
 
 int join_request_gossip_keys(struct join_handshaker *handshaker, const struct keyring *ring,
-			     const struct node_addr *addrs, size_t n, const struct ip_addr *from,
-			     join_handshake_done *done, struct err *e)
+			     const struct node_addr *addrs, size_t n,
+			     const struct ip_addr *source_ip, join_handshake_done *done,
+			     struct err *e)
 {
-	struct initiator request = { .result.keyring = *ring, .from = *from, .done = done };
+	struct initiator request = { .result.keyring = *ring,
+				     .source_ip = *source_ip,
+				     .done = done };
 	int r;
 
 	assert(n > 0);

@@ -37,11 +37,11 @@ struct join_handshake_result {
 	uint8_t certificate[NODE_SIG_LEN];
 	struct keyring keyring;
 	struct node_addr member_addr; /* the member that responded */
-	struct ip_addr local;	      /* the local address of that connection */
-	bool has_tunnel;	      /* the cluster has a tunnel; only then are the next two set */
+	struct ip_addr local_ip;      /* the local address of that connection */
+	bool has_cluster_tunnel;      /* the cluster has a tunnel; only then are the next two set */
 	struct node_id member_id;
-	struct endpoint_advert advert; /* of that member */
-	bool forgotten; /* also set on failure: a member refused this node as forgotten */
+	struct endpoint_advert member_tunnel_advert; /* of that member */
+	bool refused_as_forgotten; /* also set on failure: a member refused this node as forgotten */
 };
 
 struct join_handshake_ops {
@@ -84,18 +84,19 @@ void join_handshake_accept(struct join_handshaker *handshaker, struct conn *conn
  * @name:	the node name to request
  * @name_retry_ms: for how long to retry while a member refuses @name as taken; 0: do not retry
  * @ring:	the current keyring; older versions are rejected
- * @from:	source address; unset: the kernel chooses
+ * @source_ip:	source address; unset: the kernel chooses
  * @done:	called once, from the loop
  *
  * Return: 0, or -EAGAIN: a request is already pending.
  */
 int join_request_admission(struct join_handshaker *handshaker, const struct token *token,
 			   const char *name, ms_t name_retry_ms, const struct node_addr *addrs,
-			   size_t n, const struct ip_addr *from, join_handshake_done *done,
+			   size_t n, const struct ip_addr *source_ip, join_handshake_done *done,
 			   struct err *e);
 int join_request_gossip_keys(struct join_handshaker *handshaker, const struct keyring *ring,
-			     const struct node_addr *addrs, size_t n, const struct ip_addr *from,
-			     join_handshake_done *done, struct err *e);
+			     const struct node_addr *addrs, size_t n,
+			     const struct ip_addr *source_ip, join_handshake_done *done,
+			     struct err *e);
 bool join_handshake_is_pending(const struct join_handshaker *handshaker);
 /* Return the errno of the first refusal so far; 0 if there was none or no request is pending. */
 int join_refusal_errno(const struct join_handshaker *handshaker);
@@ -107,7 +108,7 @@ struct join_counters {
 	uint64_t admitted; /* with a token */
 	uint64_t rekeyed;
 	uint64_t refused[REFUSED_ELSEWHERE + 1]; /* by enum handshake_refusal */
-	uint64_t busy;				 /* evicted because too many were pending */
+	uint64_t evicted_for_overload;		 /* evicted because too many were pending */
 	uint64_t unfinished;
 };
 

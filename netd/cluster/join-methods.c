@@ -26,7 +26,7 @@
 /* Return: whether @call was refused, because another caller is waiting for a join. */
 static bool refuse_if_joining(const struct cluster *c, struct control_call *call)
 {
-	if (!c->calls.join)
+	if (!c->deferred_calls.join)
 		return false;
 	control_reply_error_msg(call, CNI_E_AGAIN, "this node is already joining a cluster");
 
@@ -38,7 +38,7 @@ static void handle_cluster_init(void *ctx, struct control_call *call, const stru
 	struct cluster *c = ctx;
 	const char *name = c->daemon->config.name;
 	uint8_t key[CLUSTER_KEY_LEN];
-	bool given = false, tunnel = false;
+	bool has_key_param = false, uses_tunnel = false;
 	struct err e = { 0 };
 	int r;
 
@@ -46,14 +46,14 @@ static void handle_cluster_init(void *ctx, struct control_call *call, const stru
 		return;
 	r = jn_get_str(params, "name", &name, &e);
 	if (r == 0)
-		r = cluster_parse_key_param(params, "key", key, &given, &e);
+		r = cluster_parse_key_param(params, "key", key, &has_key_param, &e);
 	if (r == 0)
-		r = jn_get_bool(params, "tunnel", &tunnel, &e);
-	if (r == 0 && tunnel)
+		r = jn_get_bool(params, "tunnel", &uses_tunnel, &e);
+	if (r == 0 && uses_tunnel)
 		r = tunnel_check_wireguard_support(&e);
 	if (r == 0)
 		r = node_state_create_cluster(c->daemon->store, &c->daemon->self, name,
-					      given ? key : NULL, tunnel, &e);
+					      has_key_param ? key : NULL, uses_tunnel, &e);
 	sodium_memzero(key, sizeof(key));
 	if (r < 0) {
 		control_reply_error(call, &e);
@@ -118,7 +118,7 @@ static void handle_cluster_join(void *ctx, struct control_call *call, const stru
 	sodium_memzero(&token, sizeof(token));
 	/* Cancel a join resumed from before this start, which may have had a wrong address. */
 	join_handshake_cancel(c->handshaker);
-	c->retry_error.msg[0] = '\0';
+	c->start_or_join_error.msg[0] = '\0';
 	cluster_defer_join_reply(c, call);
 	cluster_start_join(c);
 }
@@ -193,7 +193,7 @@ static bool has_other_member(const struct cluster *c)
 
 static const char *explain_kept_ranges(const struct cluster *c)
 {
-	if (!blocks_recovery_is_done(c->blocks))
+	if (!blocks_recovery_is_done(c->block_allocator))
 		return "the other members have not confirmed them since netd started";
 
 	if (members_alive_count(gossip_members(c->gossip)) == 1)
@@ -243,13 +243,13 @@ static void handle_cluster_leave(void *ctx, struct control_call *call, const str
 		return;
 	}
 	for (size_t i = 0; i < c->n_subscribers; i++)
-		if (c->subscribers[i].leaving)
-			c->subscribers[i].leaving(c->subscribers[i].ctx);
-	n_donated = blocks_donate_all_ranges(c->blocks, cluster_now_ms(c));
+		if (c->subscribers[i].before_leave)
+			c->subscribers[i].before_leave(c->subscribers[i].ctx);
+	n_donated = blocks_donate_all_ranges(c->block_allocator, cluster_now_ms(c));
 	log_info("leaving: %d ranges of addresses passed to other nodes", n_donated);
-	c->calls.leave_warning = describe_kept_ranges(c);
-	if (c->calls.leave_warning)
-		log_warning("%s", c->calls.leave_warning);
+	c->deferred_calls.leave_warning = describe_kept_ranges(c);
+	if (c->deferred_calls.leave_warning)
+		log_warning("%s", c->deferred_calls.leave_warning);
 	gossip_leave_cluster(c->gossip, cluster_now_ms(c));
 	c->phase = CLUSTER_LEAVING;
 	cluster_defer_leave_reply(c, call);

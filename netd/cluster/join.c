@@ -50,17 +50,17 @@ static void on_cluster_join_result(void *ctx, int r, const struct join_handshake
 	if (r >= 0)
 		r = node_state_complete_join(c->daemon->store, &c->daemon->self, get_join_name(c),
 					     result->cluster_key, result->certificate,
-					     &result->keyring, result->has_tunnel, &e);
+					     &result->keyring, result->has_cluster_tunnel, &e);
 	if (r < 0) {
 		fail_cluster_join(c, &e);
 		return;
 	}
 	log_info("admitted as %s by %s", c->daemon->self.name,
 		 format_ip_and_port(&result->member_addr, admitter_text));
-	if (result->has_tunnel)
-		cluster_save_admitter_advert(c, &result->member_id, &result->advert,
+	if (result->has_cluster_tunnel)
+		cluster_save_admitter_advert(c, &result->member_id, &result->member_tunnel_advert,
 					     &result->member_addr.ip);
-	c->is_new_identity = true;
+	c->identity_created_this_run = true;
 	r = cluster_start_gossip(c, &e);
 	if (r < 0) {
 		log_error("cannot start this node's cluster membership: %s", e.msg);
@@ -87,7 +87,7 @@ void cluster_start_join(struct cluster *c)
 	struct token token;
 	int r;
 
-	c->retry_at = MS_NEVER;
+	c->start_retry_at = MS_NEVER;
 	r = token_parse(self->join_token, (uint64_t)time(NULL), &token, &e);
 
 	if (r == 0)
@@ -95,7 +95,7 @@ void cluster_start_join(struct cluster *c)
 	if (r == 0)
 		r = join_request_admission(c->handshaker, &token, get_join_name(c),
 					   get_name_retry_ms(c), self->join_addrs.list,
-					   self->join_addrs.count, &c->addr.ip,
+					   self->join_addrs.count, &c->advertised_addr.ip,
 					   on_cluster_join_result, &e);
 	if (r < 0) {
 		fail_cluster_join(c, &e);
@@ -126,9 +126,9 @@ static bool is_node_name_taken(const struct cluster *c, const struct handshake *
 			return true;
 	}
 	for (unsigned int i = 0; i < CLUSTER_NEWCOMERS; i++) {
-		const struct newcomer *newcomer = &c->newcomers[i];
+		const struct newcomer *newcomer = &c->joiner_name_reservations[i];
 
-		if (newcomer->reserved_until > now &&
+		if (newcomer->name_reserved_until > now &&
 		    is_node_name_conflict(h, newcomer->key, newcomer->name))
 			return true;
 	}
@@ -140,8 +140,8 @@ static bool is_node_name_taken(const struct cluster *c, const struct handshake *
 void cluster_end_name_reservation(struct cluster *c, const struct profile *p)
 {
 	for (unsigned int i = 0; i < CLUSTER_NEWCOMERS; i++)
-		if (memcmp(c->newcomers[i].key, p->key, NODE_KEY_LEN) == 0)
-			c->newcomers[i].reserved_until = 0;
+		if (memcmp(c->joiner_name_reservations[i].key, p->key, NODE_KEY_LEN) == 0)
+			c->joiner_name_reservations[i].name_reserved_until = 0;
 }
 
 static int check_node_admission_policy(void *ctx, const struct handshake *h,
@@ -172,8 +172,8 @@ static int check_node_admission_policy(void *ctx, const struct handshake *h,
 	 * keys, and the refusal tells it why.  A node whose address has just changed retries.  With
 	 * a tunnel a node's address is fixed, wherever it connects from.
 	 */
-	if (h->mode == HANDSHAKE_REKEY && !c->daemon->self.has_tunnel && m->state == MEMBER_ALIVE &&
-	    !ip_equal(&m->profile->addr.ip, &addr->ip)) {
+	if (h->mode == HANDSHAKE_REKEY && !c->daemon->self.has_cluster_tunnel &&
+	    m->state == MEMBER_ALIVE && !ip_equal(&m->profile->addr.ip, &addr->ip)) {
 		cluster_report_clone(c, h->peer_name, &m->profile->addr, addr);
 		return REFUSED_ELSEWHERE;
 	}
@@ -182,8 +182,8 @@ static int check_node_admission_policy(void *ctx, const struct handshake *h,
 	if (h->mode == HANDSHAKE_JOIN && is_node_name_taken(c, h))
 		return REFUSED_NAME;
 	/* A joining node connects from the address that it will advertise. */
-	if (h->mode == HANDSHAKE_JOIN && !c->daemon->self.has_tunnel &&
-	    addr->ip.family != c->addr.ip.family)
+	if (h->mode == HANDSHAKE_JOIN && !c->daemon->self.has_cluster_tunnel &&
+	    addr->ip.family != c->advertised_addr.ip.family)
 		return REFUSED_FAMILY;
 
 	return 0;
@@ -203,10 +203,10 @@ static void on_node_admitted(void *ctx, const struct handshake *h, const struct 
 	}
 	log_info("admitted node %s at %s", h->peer_name, format_ip_and_port(addr, text));
 	cluster_adopt_first_join_address(c, local_ip);
-	newcomer = &c->newcomers[c->next_newcomer++ % CLUSTER_NEWCOMERS];
+	newcomer = &c->joiner_name_reservations[c->next_newcomer++ % CLUSTER_NEWCOMERS];
 	memcpy(newcomer->key, h->peer_key, sizeof(newcomer->key));
 	memcpy(newcomer->name, h->peer_name, sizeof(newcomer->name));
-	newcomer->reserved_until = cluster_now_ms(c) + NAME_RESERVATION_MS;
+	newcomer->name_reserved_until = cluster_now_ms(c) + NAME_RESERVATION_MS;
 }
 
 static void get_own_endpoint_advert(void *ctx, struct endpoint_advert *ret)

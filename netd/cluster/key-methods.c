@@ -141,7 +141,7 @@ static void handle_export_sealed_cluster_key(void *ctx, struct control_call *cal
 		return;
 	}
 	randombytes_buf(random, sizeof(random));
-	crypto_sign_ed25519_sk_to_seed(seed, c->daemon->self.cluster_identity.secret);
+	crypto_sign_ed25519_sk_to_seed(seed, c->daemon->self.cluster_ca_keypair.secret);
 	if (identity_encrypt_secret(to, random, seed, sizeof(seed), sealed) < 0)
 		control_reply_error_msg(
 			call, CNI_E_CONFIG,
@@ -160,7 +160,7 @@ static bool seed_matches_cluster_key(const struct cluster *c, const uint8_t seed
 	bool ours;
 
 	identity_init(&cluster, seed);
-	ours = memcmp(cluster.key, c->daemon->self.cluster_key, NODE_KEY_LEN) == 0;
+	ours = memcmp(cluster.public_key, c->daemon->self.cluster_public_key, NODE_KEY_LEN) == 0;
 	identity_wipe(&cluster);
 
 	return ours;

@@ -61,7 +61,8 @@ static void apply_keyring_version(struct cluster *c, const struct definition *d)
 	int r;
 
 	if (d->kind != DEFINITION_KEY_ORDER ||
-	    keyring_version_parse(d->body, d->body_len, c->daemon->self.cluster_key, &version) != 0)
+	    keyring_version_parse(d->body, d->body_len, c->daemon->self.cluster_public_key,
+				  &version) != 0)
 		return;
 	ring = c->daemon->self.keyring;
 	r = keyring_apply_version(&ring, &version);
@@ -71,7 +72,7 @@ static void apply_keyring_version(struct cluster *c, const struct definition *d)
 		install_keyring(c, &ring);
 	}
 	if (r > 0) {
-		c->rekey_from = d->author;
+		c->rekey_source_node = d->author;
 		schedule_rekey(c, randombytes_uniform(REKEY_JITTER_MS));
 	}
 	sodium_memzero(&ring, sizeof(ring));
@@ -127,7 +128,7 @@ static size_t append_member_addresses(const struct cluster *c, const struct memb
 		return n;
 	list[n++] = m->profile->addr;
 
-	if (!c->daemon->self.has_tunnel)
+	if (!c->daemon->self.has_cluster_tunnel)
 		return n;
 	return cluster_append_member_endpoints(c, m, list, n, ADMIT_ADDRS_MAX);
 }
@@ -159,17 +160,17 @@ static size_t list_rekey_addresses(const struct cluster *c, struct node_addr lis
 {
 	const struct config_addrs *seeds = &c->daemon->config.seeds;
 	const struct members *members = gossip_members(c->gossip);
-	uint32_t best = members_find(members, &c->rekey_from);
+	uint32_t best = members_find(members, &c->rekey_source_node);
 	size_t n = 0;
 
 	if (best != MEMBER_NONE && best != 0)
 		n = append_member_addresses(c, members_at(members, best), list, n);
-	if (!c->daemon->self.has_tunnel)
+	if (!c->daemon->self.has_cluster_tunnel)
 		n = append_members_in_state(c, false, list, n);
 	for (size_t i = 0; i < seeds->count && n < ADMIT_ADDRS_MAX; i++)
-		if (!node_addr_equal(&seeds->list[i], &c->addr))
+		if (!node_addr_equal(&seeds->list[i], &c->advertised_addr))
 			list[n++] = seeds->list[i];
-	if (c->daemon->self.has_tunnel) {
+	if (c->daemon->self.has_cluster_tunnel) {
 		n = cluster_append_admitter_addrs(c, list, n, ADMIT_ADDRS_MAX);
 		n = append_members_in_state(c, false, list, n);
 	}
@@ -199,8 +200,8 @@ static void on_rekey_done(void *ctx, int r, const struct join_handshake_result *
 		return;
 	if (r < 0) {
 		log_warning("cannot fetch the current keys: %s", e->msg);
-		if (result->forgotten)
-			c->keys_refused_at = cluster_now_ms(c);
+		if (result->refused_as_forgotten)
+			c->refused_as_forgotten_at = cluster_now_ms(c);
 		/*
 		 * Restart with a higher generation, so that the other process detects the conflict
 		 * too.
@@ -210,13 +211,13 @@ static void on_rekey_done(void *ctx, int r, const struct join_handshake_result *
 			schedule_rekey(c, REKEY_RETRY_MS);
 		return;
 	}
-	if (result->has_tunnel)
-		cluster_apply_endpoint_advert(c, &result->member_id, &result->advert);
+	if (result->has_cluster_tunnel)
+		cluster_apply_endpoint_advert(c, &result->member_id, &result->member_tunnel_advert);
 	log_info("fetched the current keys with this node's certificate: keyring version %llu",
 		 (unsigned long long)result->keyring.version.number);
 	merge_keyring(c, &result->keyring);
-	c->keys_refused_at = 0;
-	c->unknown_keys_since = MS_NEVER;
+	c->refused_as_forgotten_at = 0;
+	c->undecryptable_since = MS_NEVER;
 	if (count_missing_keyring_keys(&c->daemon->self.keyring) > 0)
 		schedule_rekey(c, REKEY_AGAIN_MS);
 }
@@ -231,7 +232,8 @@ static void request_missing_gossip_keys(struct cluster *c)
 	if (n == 0)
 		return;
 	if (join_request_gossip_keys(c->handshaker, &c->daemon->self.keyring, list, n,
-				     c->daemon->self.has_tunnel ? &any : &c->source_ip,
+				     c->daemon->self.has_cluster_tunnel ? &any
+									: &c->gossip_source_ip,
 				     on_rekey_done, &e) < 0)
 		log_debug("%s", e.msg);
 }
@@ -261,14 +263,14 @@ void cluster_track_unknown_key_frames(struct cluster *c, enum channel_verdict ve
 {
 	switch (verdict) {
 	case WIRE_KEY:
-		if (c->unknown_keys_since == MS_NEVER)
-			c->unknown_keys_since = now;
+		if (c->undecryptable_since == MS_NEVER)
+			c->undecryptable_since = now;
 		break;
 	case WIRE_MESSAGE:
 	case WIRE_KNOWN:
 	case WIRE_HELLO:
 	case WIRE_STRANGER:
-		c->unknown_keys_since = MS_NEVER;
+		c->undecryptable_since = MS_NEVER;
 		break;
 	default:
 		break;
@@ -277,10 +279,11 @@ void cluster_track_unknown_key_frames(struct cluster *c, enum channel_verdict ve
 
 ms_t cluster_rekey_deadline(const struct cluster *c)
 {
-	ms_t unknown = c->unknown_keys_since == MS_NEVER ? MS_NEVER
-							 : c->unknown_keys_since + UNKNOWN_KEYS_MS;
+	ms_t unknown_keys_deadline = c->undecryptable_since == MS_NEVER
+					     ? MS_NEVER
+					     : c->undecryptable_since + UNKNOWN_KEYS_MS;
 
-	return unknown < c->rekey_at ? unknown : c->rekey_at;
+	return unknown_keys_deadline < c->rekey_at ? unknown_keys_deadline : c->rekey_at;
 }
 
 void cluster_rekey_if_due(struct cluster *c, ms_t now)
@@ -292,8 +295,8 @@ void cluster_rekey_if_due(struct cluster *c, ms_t now)
 			    "this node seems to have missed a rotation",
 			    UNKNOWN_KEYS_MS / 1000);
 	c->rekey_at = MS_NEVER;
-	if (c->unknown_keys_since != MS_NEVER)
-		c->unknown_keys_since = now;
+	if (c->undecryptable_since != MS_NEVER)
+		c->undecryptable_since = now;
 	request_missing_gossip_keys(c);
 }
 
@@ -351,7 +354,7 @@ int cluster_keyring_add_key(struct cluster *c, struct err *e)
 		return r;
 	do {
 		randombytes_buf(key, sizeof(key));
-		r = keyring_version_add_key(&ring.version, &c->daemon->self.cluster_identity, key,
+		r = keyring_version_add_key(&ring.version, &c->daemon->self.cluster_ca_keypair, key,
 					    &version, e);
 	} while (r == -EEXIST);
 	if (r == 0)
@@ -362,7 +365,7 @@ int cluster_keyring_add_key(struct cluster *c, struct err *e)
 	return r;
 }
 
-static int apply_key_rotation_step(struct cluster *c, unsigned int which,
+static int apply_key_rotation_step(struct cluster *c, unsigned int key_index,
 				   int (*step)(const struct keyring_version *last,
 					       const struct identity *cluster, uint32_t id,
 					       struct keyring_version *ret, struct err *e),
@@ -370,8 +373,8 @@ static int apply_key_rotation_step(struct cluster *c, unsigned int which,
 {
 	struct keyring ring = c->daemon->self.keyring;
 	struct keyring_version version;
-	int r = step(&ring.version, &c->daemon->self.cluster_identity,
-		     get_le32(ring.version.key_hashes[which]), &version, e);
+	int r = step(&ring.version, &c->daemon->self.cluster_ca_keypair,
+		     get_le32(ring.version.key_hashes[key_index]), &version, e);
 
 	if (r == 0)
 		r = issue_keyring_version(c, &ring, &version, NULL, e);

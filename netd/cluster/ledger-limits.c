@@ -16,7 +16,7 @@ _Static_assert(SPACES_MAX < LEDGER_SPACES, "room for the spaces that nodes creat
 
 int ledger_limits_check_room(const struct cluster *c, size_t n, struct err *e)
 {
-	const size_t total = blocks_get_grant_ledger(c->blocks)->n_spaces + n;
+	const size_t total = blocks_get_grant_ledger(c->block_allocator)->n_spaces + n;
 
 	if (total <= SPACES_OLD_RELEASES)
 		return 0;
@@ -35,7 +35,7 @@ int ledger_limits_check_room(const struct cluster *c, size_t n, struct err *e)
 
 json_t *ledger_limits_json(const struct cluster *c)
 {
-	const struct ledger *l = blocks_get_grant_ledger(c->blocks);
+	const struct ledger *l = blocks_get_grant_ledger(c->block_allocator);
 	AUTO_JSON json_t *old = cluster_list_members_lacking(c, FEATURE_LARGE_LEDGER);
 	const bool has_old = json_array_size(old) > 0;
 

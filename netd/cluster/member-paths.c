@@ -70,7 +70,7 @@ struct member_links {
 	struct ip_addr local, remote; /* the pair for which @links are admitted; unset: unknown */
 	struct underlay_hop *hops;    /* the route to @addr */
 	size_t n_hops;
-	ms_t routed_at; /* when the route's interfaces last changed */
+	ms_t route_changed_at; /* when the route's interfaces last changed */
 	ms_t probed_at, next_probe_at;
 	unsigned int n_probes; /* since the route changed or was admitted */
 };
@@ -209,7 +209,7 @@ static const struct underlay_hop *find_closed_hop(const struct cluster *c,
 /* Whether the member's interfaces are admitted for this node's and its current address. */
 static bool has_current_pair(const struct cluster *c, const struct member_links *m)
 {
-	return m->n_links > 0 && ip_equal(&m->local, &c->addr.ip) &&
+	return m->n_links > 0 && ip_equal(&m->local, &c->advertised_addr.ip) &&
 	       ip_equal(&m->remote, &m->addr.ip);
 }
 
@@ -220,7 +220,7 @@ static bool has_current_pair(const struct cluster *c, const struct member_links 
 static bool admit_link(struct cluster *c, struct member_links *m, int ifindex)
 {
 	const char *ifname = underlay_get_ifname(c->underlay, ifindex);
-	struct answered_link link = { .node_ip = c->addr.ip }, *links;
+	struct answered_link link = { .node_ip = c->advertised_addr.ip }, *links;
 	size_t n = 0;
 
 	if (!ifname)
@@ -252,7 +252,7 @@ static void record_answer(struct cluster *c, struct member_links *m, int ifindex
 	if (!has_current_pair(c, m))
 		m->n_links = 0;
 	for (size_t i = 0; i < m->n_hops; i++)
-		changed |= admit_link(c, m, m->hops[i].index);
+		changed |= admit_link(c, m, m->hops[i].ifindex);
 	/* A first answer closes all other interfaces, so it must open the route's. */
 	if (m->n_links == 0) {
 		m->n_links = n_before;
@@ -269,10 +269,10 @@ static void record_answer(struct cluster *c, struct member_links *m, int ifindex
 		if (name)
 			memcpy(link->ifname, name, IFNAMSIZ);
 	}
-	m->local = c->addr.ip;
+	m->local = c->advertised_addr.ip;
 	m->remote = m->addr.ip;
 	save_links(c, m);
-	c->admitted_links.changed = true;
+	c->member_reply_interfaces.changed = true;
 }
 
 struct path_list {
@@ -294,11 +294,11 @@ void cluster_publish_member_paths(struct cluster *c)
 	const struct config *config = &c->daemon->config;
 	struct path_list all = { 0 };
 
-	if (!c->admitted_links.changed || !c->admitted_links.publish)
+	if (!c->member_reply_interfaces.changed || !c->member_reply_interfaces.publish)
 		return;
-	c->admitted_links.changed = false;
-	for (const struct member_links *m = c->admitted_links.slots;
-	     m < c->admitted_links.slots + c->admitted_links.count; m++) {
+	c->member_reply_interfaces.changed = false;
+	for (const struct member_links *m = c->member_reply_interfaces.slots;
+	     m < c->member_reply_interfaces.slots + c->member_reply_interfaces.count; m++) {
 		if (m->n_links > 0)
 			append_path(&all, m, "");
 		for (size_t i = 0; i < m->n_links; i++) {
@@ -308,15 +308,15 @@ void cluster_publish_member_paths(struct cluster *c)
 		for (size_t i = 0; node_id_is_set(&m->id) && i < config->n_trusted_interfaces; i++)
 			append_path(&all, m, config->trusted_interfaces[i]);
 	}
-	c->admitted_links.publish(c->admitted_links.ctx, all.list, all.count);
+	c->member_reply_interfaces.publish(c->member_reply_interfaces.ctx, all.list, all.count);
 	free(all.list);
 }
 
 void cluster_set_member_paths_callback(
 	struct cluster *c, void (*fn)(void *ctx, const struct admitted_path *, size_t n), void *ctx)
 {
-	c->admitted_links.publish = fn;
-	c->admitted_links.ctx = ctx;
+	c->member_reply_interfaces.publish = fn;
+	c->member_reply_interfaces.ctx = ctx;
 }
 
 /* ---- traffic that is held back --------------------------------------------- */
@@ -326,8 +326,9 @@ static struct member_links *find_member_links(const struct cluster *c, const str
 {
 	const uint32_t slot = members_find(gossip_members(c->gossip), id);
 
-	if (slot < c->admitted_links.count && node_id_equal(&c->admitted_links.slots[slot].id, id))
-		return &c->admitted_links.slots[slot];
+	if (slot < c->member_reply_interfaces.count &&
+	    node_id_equal(&c->member_reply_interfaces.slots[slot].id, id))
+		return &c->member_reply_interfaces.slots[slot];
 	return NULL;
 }
 
@@ -379,25 +380,25 @@ static bool needs_answer(const struct cluster *c, const struct member_links *m)
 static void schedule_probe(struct cluster *c, struct member_links *m, ms_t at)
 {
 	m->next_probe_at = at < m->next_probe_at ? at : m->next_probe_at;
-	c->admitted_links.probe_at = at < c->admitted_links.probe_at ? at
-								     : c->admitted_links.probe_at;
+	c->member_reply_interfaces.probe_at =
+		at < c->member_reply_interfaces.probe_at ? at : c->member_reply_interfaces.probe_at;
 }
 
 /* Look up the route to the member, and probe it at once if it takes new interfaces. */
 static void refresh_route(struct cluster *c, struct member_links *m, ms_t now)
 {
 	struct underlay_hop hops[HOPS_MAX];
-	const size_t n =
-		underlay_list_next_hops(c->underlay, &c->addr.ip, &m->addr.ip, HOPS_MAX, hops);
+	const size_t n = underlay_list_next_hops(c->underlay, &c->advertised_addr.ip, &m->addr.ip,
+						 HOPS_MAX, hops);
 	bool same = n == m->n_hops;
 
 	for (size_t i = 0; same && i < n; i++)
-		same = hops[i].index == m->hops[i].index;
+		same = hops[i].ifindex == m->hops[i].ifindex;
 	free(m->hops);
 	m->hops = memcpy(xcalloc(n + 1, sizeof(*hops)), hops, n * sizeof(*hops));
 	m->n_hops = n;
 	if (!same) {
-		m->routed_at = now;
+		m->route_changed_at = now;
 		m->n_probes = 0;
 	}
 	if (!same || (m->next_probe_at == MS_NEVER && needs_answer(c, m)))
@@ -408,17 +409,18 @@ static void probe_member(struct cluster *c, struct member_links *m, ms_t now)
 {
 	const struct members *members = gossip_members(c->gossip);
 	const uint32_t slot = members_find(members, &m->id);
-	const unsigned int most = slot != MEMBER_NONE &&
-						  members_at(members, slot)->state == MEMBER_DEAD
-					  ? DOUBLINGS_DEAD
-					  : DOUBLINGS;
+	const unsigned int max_doublings =
+		slot != MEMBER_NONE && members_at(members, slot)->state == MEMBER_DEAD
+			? DOUBLINGS_DEAD
+			: DOUBLINGS;
 
-	cluster_send_probe(c, &m->addr, &c->addr.ip, now);
+	cluster_send_probe(c, &m->addr, &c->advertised_addr.ip, now);
 	m->probed_at = now;
 	m->next_probe_at = MS_NEVER;
 	if (!needs_answer(c, m))
 		return;
-	m->next_probe_at = now + (FIRST_RETRY_MS << (m->n_probes < most ? m->n_probes : most));
+	m->next_probe_at = now + (FIRST_RETRY_MS
+				  << (m->n_probes < max_doublings ? m->n_probes : max_doublings));
 	m->n_probes++;
 }
 
@@ -427,17 +429,17 @@ void cluster_probe_member_paths(struct cluster *c, ms_t now)
 	unsigned int sent = 0;
 	ms_t next = MS_NEVER;
 
-	if (now < c->admitted_links.probe_at)
+	if (now < c->member_reply_interfaces.probe_at)
 		return;
-	for (struct member_links *m = c->admitted_links.slots;
-	     m < c->admitted_links.slots + c->admitted_links.count; m++) {
+	for (struct member_links *m = c->member_reply_interfaces.slots;
+	     m < c->member_reply_interfaces.slots + c->member_reply_interfaces.count; m++) {
 		if (!node_id_is_set(&m->id))
 			continue;
 		if (m->next_probe_at <= now && sent++ < PROBES_PER_ROUND)
 			probe_member(c, m, now);
 		next = m->next_probe_at < next ? m->next_probe_at : next;
 	}
-	c->admitted_links.probe_at = next > now ? next : now + ROUND_MS;
+	c->member_reply_interfaces.probe_at = next > now ? next : now + ROUND_MS;
 }
 
 void cluster_admit_member_path(struct cluster *c, const struct member_answer *answer, ms_t now)
@@ -446,14 +448,15 @@ void cluster_admit_member_path(struct cluster *c, const struct member_answer *an
 						: NULL;
 	bool is_hop = false;
 
-	if (!m || !ip_equal(&answer->local, &c->addr.ip) || !ip_equal(&answer->remote, &m->addr.ip))
+	if (!m || !ip_equal(&answer->local, &c->advertised_addr.ip) ||
+	    !ip_equal(&answer->remote, &m->addr.ip))
 		return;
 	refresh_route(c, m, now);
 	for (size_t i = 0; i < m->n_hops; i++)
-		is_hop |= m->hops[i].index == answer->ifindex;
+		is_hop |= m->hops[i].ifindex == answer->ifindex;
 	/* The probe may have left by the previous route, and then says nothing about this one. */
-	if (!is_hop && now - m->routed_at < SETTLE_MS) {
-		schedule_probe(c, m, m->routed_at + SETTLE_MS);
+	if (!is_hop && now - m->route_changed_at < SETTLE_MS) {
+		schedule_probe(c, m, m->route_changed_at + SETTLE_MS);
 		return;
 	}
 	record_answer(c, m, answer->ifindex);
@@ -469,7 +472,7 @@ void cluster_check_arrival_path(struct cluster *c, const struct node_id *id,
 	struct member_links *m = find_member_links(c, id);
 	const char *ifname;
 
-	if (!m || !ip_equal(&path->local, &c->addr.ip))
+	if (!m || !ip_equal(&path->local, &c->advertised_addr.ip))
 		return;
 	ifname = underlay_get_ifname(c->underlay, path->ifindex);
 	if (needs_answer(c, m) || (ifname && !is_admitted(c, m, ifname)))
@@ -487,11 +490,11 @@ static void clear_member_links(struct member_links *m)
 
 void cluster_free_member_paths(struct cluster *c)
 {
-	for (size_t i = 0; i < c->admitted_links.count; i++)
-		clear_member_links(&c->admitted_links.slots[i]);
-	free(c->admitted_links.slots);
-	c->admitted_links.slots = NULL;
-	c->admitted_links.count = c->admitted_links.capacity = 0;
+	for (size_t i = 0; i < c->member_reply_interfaces.count; i++)
+		clear_member_links(&c->member_reply_interfaces.slots[i]);
+	free(c->member_reply_interfaces.slots);
+	c->member_reply_interfaces.slots = NULL;
+	c->member_reply_interfaces.count = c->member_reply_interfaces.capacity = 0;
 }
 
 /* Return the profile of the member in @slot, or NULL if no VXLAN is exchanged with one there. */
@@ -511,7 +514,7 @@ static const struct profile *find_peer_profile(const struct cluster *c, uint32_t
 static void sync_slot(struct cluster *c, uint32_t slot, ms_t now)
 {
 	const struct profile *p = find_peer_profile(c, slot);
-	struct member_links *m = &c->admitted_links.slots[slot];
+	struct member_links *m = &c->member_reply_interfaces.slots[slot];
 
 	if (node_id_is_set(&m->id) && !(p && node_id_equal(&p->id, &m->id))) {
 		m->n_links = 0;
@@ -519,7 +522,7 @@ static void sync_slot(struct cluster *c, uint32_t slot, ms_t now)
 		if (!find_peer_profile(c, members_find(gossip_members(c->gossip), &m->id)))
 			save_links(c, m);
 		clear_member_links(m);
-		c->admitted_links.changed = true;
+		c->member_reply_interfaces.changed = true;
 	}
 	if (!p)
 		return;
@@ -533,25 +536,27 @@ static void sync_slot(struct cluster *c, uint32_t slot, ms_t now)
 	m->addr = p->addr;
 	m->n_hops = 0;
 	refresh_route(c, m, now);
-	c->admitted_links.changed = true;
+	c->member_reply_interfaces.changed = true;
 }
 
 void cluster_sync_member_paths(struct cluster *c)
 {
-	if (!c->gossip || c->daemon->self.has_tunnel) {
+	if (!c->gossip || c->daemon->self.has_cluster_tunnel) {
 		cluster_free_member_paths(c);
-		c->admitted_links.changed = true;
+		c->member_reply_interfaces.changed = true;
 	} else {
-		c->admitted_links.changed |= c->admitted_links.count == 0;
-		while (c->admitted_links.count < members_slot_count(gossip_members(c->gossip))) {
-			c->admitted_links.slots = array_grow(c->admitted_links.slots,
-							     c->admitted_links.count,
-							     &c->admitted_links.capacity,
-							     sizeof(*c->admitted_links.slots));
-			c->admitted_links.slots[c->admitted_links.count++] =
+		c->member_reply_interfaces.changed |= c->member_reply_interfaces.count == 0;
+		while (c->member_reply_interfaces.count <
+		       members_slot_count(gossip_members(c->gossip))) {
+			c->member_reply_interfaces.slots =
+				array_grow(c->member_reply_interfaces.slots,
+					   c->member_reply_interfaces.count,
+					   &c->member_reply_interfaces.capacity,
+					   sizeof(*c->member_reply_interfaces.slots));
+			c->member_reply_interfaces.slots[c->member_reply_interfaces.count++] =
 				(struct member_links){ 0 };
 		}
-		for (uint32_t i = 0; i < c->admitted_links.count; i++)
+		for (uint32_t i = 0; i < c->member_reply_interfaces.count; i++)
 			sync_slot(c, i, cluster_now_ms(c));
 	}
 	cluster_publish_member_paths(c);
@@ -561,15 +566,15 @@ bool cluster_refresh_member_paths(struct cluster *c)
 {
 	bool is_held_back = false;
 
-	for (struct member_links *m = c->admitted_links.slots;
-	     m < c->admitted_links.slots + c->admitted_links.count; m++) {
+	for (struct member_links *m = c->member_reply_interfaces.slots;
+	     m < c->member_reply_interfaces.slots + c->member_reply_interfaces.count; m++) {
 		if (!node_id_is_set(&m->id))
 			continue;
 		refresh_route(c, m, cluster_now_ms(c));
 		is_held_back |= find_held_back_hop(c, m) != NULL;
 	}
 	/* Interfaces may have other names or addresses now. */
-	c->admitted_links.changed = true;
+	c->member_reply_interfaces.changed = true;
 
 	return is_held_back;
 }

@@ -22,10 +22,10 @@
 struct probe_targets cluster_list_probe_targets(const struct cluster *c)
 {
 	const struct config_addrs *seeds = &c->daemon->config.seeds,
-				  *joined = &c->daemon->self.join_addrs;
+				  *join_addrs = &c->daemon->self.join_addrs;
 	const struct members *members = gossip_members(c->gossip);
 	struct probe_targets targets = { .list = xcalloc(members_count(members) + seeds->count +
-								 joined->count,
+								 join_addrs->count,
 							 sizeof(*targets.list)) };
 
 	for (uint32_t i = 0; i < members_slot_count(members); i++) {
@@ -38,8 +38,8 @@ struct probe_targets cluster_list_probe_targets(const struct cluster *c)
 	targets.n_members = targets.count;
 	for (size_t i = 0; i < seeds->count; i++)
 		targets.list[targets.count++] = seeds->list[i];
-	for (size_t i = 0; i < joined->count; i++)
-		targets.list[targets.count++] = joined->list[i];
+	for (size_t i = 0; i < join_addrs->count; i++)
+		targets.list[targets.count++] = join_addrs->list[i];
 
 	return targets;
 }
@@ -69,7 +69,7 @@ bool cluster_read_member_answer(const struct cluster *c, const struct channel_in
 				const struct packet_addrs *path, struct member_answer *ret)
 {
 	const struct members *members = gossip_members(c->gossip);
-	const uint32_t slot = members_find(members, &in->claimed_id);
+	const uint32_t slot = members_find(members, &in->unverified_sender_id);
 	const struct member *m = slot == MEMBER_NONE ? NULL : members_at(members, slot);
 
 	if (c->underlay &&

@@ -57,15 +57,16 @@ count_matching_members(const struct members *members, const char *name_or_id,
 
 /* A reinstalled host has the same name as its previous node; their states tell them apart. */
 static unsigned int count_members_by_name(const struct members *members, const char *name_or_id,
-					  bool lost, const struct member **ret)
+					  bool prefer_dead, const struct member **ret)
 {
 	unsigned int all = count_matching_members(members, name_or_id, member_matches_name_or_id,
 						  MEMBER_ALIVE, MEMBER_LEFT, ret);
 	const struct member *match;
 
-	if (all > 1 && count_matching_members(members, name_or_id, member_matches_name_or_id,
-					      lost ? MEMBER_DEAD : MEMBER_ALIVE,
-					      lost ? MEMBER_DEAD : MEMBER_SUSPECT, &match) == 1) {
+	if (all > 1 &&
+	    count_matching_members(members, name_or_id, member_matches_name_or_id,
+				   prefer_dead ? MEMBER_DEAD : MEMBER_ALIVE,
+				   prefer_dead ? MEMBER_DEAD : MEMBER_SUSPECT, &match) == 1) {
 		*ret = match;
 		return 1;
 	}
@@ -73,8 +74,8 @@ static unsigned int count_members_by_name(const struct members *members, const c
 	return all;
 }
 
-int cluster_find_node_from_params(const struct cluster *c, const struct jnode *params, bool lost,
-				  const struct member **ret, struct err *e)
+int cluster_find_node_from_params(const struct cluster *c, const struct jnode *params,
+				  bool prefer_dead, const struct member **ret, struct err *e)
 {
 	const struct members *members = gossip_members(c->gossip);
 	const char *name_or_id = NULL;
@@ -85,7 +86,7 @@ int cluster_find_node_from_params(const struct cluster *c, const struct jnode *p
 		return r;
 	if (!name_or_id)
 		return err_cni(e, CNI_E_CONFIG, "node: give the name or ID of a node");
-	n = count_members_by_name(members, name_or_id, lost, ret);
+	n = count_members_by_name(members, name_or_id, prefer_dead, ret);
 	if (n == 0)
 		n = count_matching_members(members, name_or_id, member_matches_id_prefix,
 					   MEMBER_ALIVE, MEMBER_LEFT, ret);

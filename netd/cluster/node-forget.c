@@ -212,7 +212,7 @@ static void accept_forget_request(struct cluster *c, struct control_call *call,
 
 	if (request->only_check)
 		control_reply(call, json_pack("{s:b}", "allowed", true));
-	else if (blocks_forget_node(c->blocks, &request->id, cluster_now_ms(c), &e) < 0)
+	else if (blocks_forget_node(c->block_allocator, &request->id, cluster_now_ms(c), &e) < 0)
 		control_reply_error(call, &e);
 	else
 		cluster_defer_forget_reply(c, call, &request->id);
@@ -361,7 +361,7 @@ void cluster_handle_node_forget(void *ctx, struct control_call *call, const stru
 	struct forget_request request = { .force = false };
 	const struct member *m;
 	struct err e = { 0 };
-	bool dry_run = false, under_way;
+	bool dry_run = false, is_already_forgotten;
 
 	if (cluster_require_up(c, &e) < 0 ||
 	    cluster_find_node_from_params(c, params, true, &m, &e) < 0 ||
@@ -382,13 +382,13 @@ void cluster_handle_node_forget(void *ctx, struct control_call *call, const stru
 	}
 	request.id = m->profile->id;
 	/* The command is idempotent: repeating it waits for the other nodes again. */
-	under_way = ledger_is_forgotten(blocks_get_grant_ledger(c->blocks), &request.id,
-					m->generation, false);
+	is_already_forgotten = ledger_is_forgotten(blocks_get_grant_ledger(c->block_allocator),
+						   &request.id, m->generation, false);
 	if (check_node_not_alive(c, &request, m, &e) < 0 ||
-	    (!under_way && check_cluster_key_survives(c, &request, m, &e) < 0) ||
+	    (!is_already_forgotten && check_cluster_key_survives(c, &request, m, &e) < 0) ||
 	    check_node_would_leave(m, &e) < 0)
 		control_reply_error(call, &e);
-	else if (!request.force && !under_way && m->state == MEMBER_DEAD &&
+	else if (!request.force && !is_already_forgotten && m->state == MEMBER_DEAD &&
 		 node_owns_addresses(c, &request.id))
 		probe_node_before_forget(c, call, &request, m);
 	else

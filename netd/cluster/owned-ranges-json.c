@@ -122,7 +122,7 @@ const char *cluster_node_name(const struct cluster *c, const struct node_id *id,
 
 json_t *cluster_owned_ranges_json(const struct cluster *c, const struct node_id *owner)
 {
-	const struct ledger *l = blocks_get_grant_ledger(c->blocks);
+	const struct ledger *l = blocks_get_grant_ledger(c->block_allocator);
 	char node[NODE_ID_TEXT + NODE_NAME_MAX];
 	json_t *list = json_array();
 	struct space_list spaces = { 0 };

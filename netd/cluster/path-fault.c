@@ -58,8 +58,8 @@ struct member_path {
 struct route_view {
 	struct route first_hop;
 	char ifname[IFNAMSIZ]; /* of the first next hop; "": there is no route */
-	int wanted_index;      /* input: an interface to look for among the next hops */
-	bool has_wanted;
+	int wanted_ifindex;    /* input: an interface to look for among the next hops */
+	bool has_wanted_ifindex;
 	char text[ROUTE_TEXT];
 };
 
@@ -69,17 +69,17 @@ static int note_next_hop(const struct route *hop, void *data)
 
 	if (!v->first_hop.ifindex)
 		v->first_hop = *hop;
-	v->has_wanted |= hop->ifindex == v->wanted_index;
+	v->has_wanted_ifindex |= hop->ifindex == v->wanted_ifindex;
 
 	return 0;
 }
 
 /* Look up the route that VXLAN takes to the member, and write it as `ip route` does. */
 static struct route_view look_up_route(const struct cluster *c, struct nl *nl,
-				       const struct member_path *p, int wanted_index)
+				       const struct member_path *p, int wanted_ifindex)
 {
 	const bool is_local = underlay_find_ifindex(c->underlay, &p->local) > 0;
-	struct route_view v = { .wanted_index = wanted_index };
+	struct route_view v = { .wanted_ifindex = wanted_ifindex };
 	const struct route *hop = &v.first_hop;
 	char ip[IP_STRLEN];
 
@@ -133,12 +133,13 @@ static bool does_any_member_answer_by(const struct cluster *c, const char *ifnam
 /* Describe the loss of this node's address.  @route_clause: says how the member is routed now. */
 static char *describe_lost_address(const struct cluster *c, const char *route_clause)
 {
-	const char *ifname = c->member_paths.own_ifname;
+	const char *ifname = c->member_paths.node_address_ifname;
 	char own[IP_STRLEN];
 
 	return xasprintf("%s, and this host no longer has this node's address %s%s%s: restore that "
 			 "address",
-			 route_clause, ip_str(&c->addr.ip, own), *ifname ? " on " : "", ifname);
+			 route_clause, ip_str(&c->advertised_addr.ip, own), *ifname ? " on " : "",
+			 ifname);
 }
 
 /* Describe a member that runs, but does not answer at its advertised address. */
@@ -163,7 +164,8 @@ static char *describe_one_way_path(const struct member_path *p, const struct pro
 static char *describe_silence(const struct cluster *c, struct nl *nl, const struct member_path *p,
 			      const struct profile *peer)
 {
-	const char *usual_ifname = *p->out_ifname ? p->out_ifname : c->member_paths.own_ifname;
+	const char *usual_ifname = *p->out_ifname ? p->out_ifname
+						  : c->member_paths.node_address_ifname;
 	const char *failure = describe_link_failure(nl, usual_ifname);
 	const struct route_view route = look_up_route(c, nl, p, (int)if_nametoindex(usual_ifname));
 	const bool is_heard = p->received_before_probe &&
@@ -180,7 +182,7 @@ static char *describe_silence(const struct cluster *c, struct nl *nl, const stru
 		*route.ifname ? xasprintf("the route to node %s (%s) is \"%s\"", peer->name, ip,
 					  route.text)
 			      : xasprintf("this host has no route to node %s (%s)", peer->name, ip);
-	if (failure && (route.has_wanted || !does_any_member_answer_by(c, route.ifname)))
+	if (failure && (route.has_wanted_ifindex || !does_any_member_answer_by(c, route.ifname)))
 		return xasprintf("%s, and the cluster's interface %s %s: bring it up", route_clause,
 				 usual_ifname, failure);
 	if (!underlay_find_ifindex(c->underlay, &p->local))
@@ -191,7 +193,7 @@ static char *describe_silence(const struct cluster *c, struct nl *nl, const stru
 		return xasprintf("%s: add one%s%s%s", route_clause, *usual_ifname ? " by " : "",
 				 usual_ifname, unless_down);
 	/* Without an earlier answer, a specific route by another interface may be intended. */
-	if (!route.has_wanted && *usual_ifname &&
+	if (!route.has_wanted_ifindex && *usual_ifname &&
 	    (*p->out_ifname || route.first_hop.dst.len == 0) &&
 	    !does_any_member_answer_by(c, route.ifname))
 		return xasprintf("%s, and no member answers by %s: restore the route by the "
@@ -231,7 +233,7 @@ static char *describe_held_back_path(const struct cluster *c, struct nl *nl,
 static char *describe_fault(const struct cluster *c, struct nl *nl, const struct member_path *p,
 			    const struct profile *peer)
 {
-	const struct address_search *s = &c->address_search;
+	const struct address_search *s = &c->advertise_addr_search;
 	char remote_text[IP_STRLEN], local_text[IP_STRLEN];
 
 	(void)ip_str(&p->remote, remote_text);
@@ -243,7 +245,7 @@ static char *describe_fault(const struct cluster *c, struct nl *nl, const struct
 			"or IPv6 (advertise in netd.conf)",
 			peer->name, remote_text, ip_str(&p->local, local_text));
 	/* This node is about to move to an address that members answer. */
-	if (s->move_at && cluster_now_ms(c) - s->candidate_answered_at < SILENT_RETRY_MS)
+	if (s->adopt_candidate_at && cluster_now_ms(c) - s->candidate_answered_at < SILENT_RETRY_MS)
 		return NULL;
 	if (p->n_unanswered >= SILENT_AFTER) {
 		char *cause = describe_silence(c, nl, p, peer);
@@ -287,7 +289,7 @@ static void update_fault(const struct cluster *c, struct nl *nl, struct member_p
 static bool has_path(const struct cluster *c, const struct member *m)
 {
 	return m->profile && m->state != MEMBER_LEFT && c->underlay &&
-	       !c->daemon->self.has_tunnel &&
+	       !c->daemon->self.has_cluster_tunnel &&
 	       !node_id_equal(&m->profile->id, gossip_node_id(c->gossip));
 }
 
@@ -295,7 +297,7 @@ static bool is_record_of(const struct cluster *c, const struct member_path *p,
 			 const struct profile *peer)
 {
 	return node_id_equal(&p->id, &peer->id) && ip_equal(&p->remote, &peer->addr.ip) &&
-	       ip_equal(&p->local, &c->addr.ip);
+	       ip_equal(&p->local, &c->advertised_addr.ip);
 }
 
 /* Return the record of the member in @slot, which starts anew with other addresses; or NULL. */
@@ -316,7 +318,7 @@ static struct member_path *get_path(struct cluster *c, uint32_t slot)
 	if (!is_record_of(c, p, m->profile)) {
 		free(p->fault);
 		*p = (struct member_path){ .id = m->profile->id,
-					   .local = c->addr.ip,
+					   .local = c->advertised_addr.ip,
 					   .remote = m->profile->addr.ip,
 					   .needs_check = true };
 		all->next_round_at = cluster_now_ms(c);
@@ -426,7 +428,7 @@ static void probe_other_addresses(struct cluster *c, ms_t now)
 	const struct probe_targets others = { .list = all.list + all.n_members,
 					      .count = all.count - all.n_members };
 
-	cluster_send_probes(c, &others, &c->addr.ip, now);
+	cluster_send_probes(c, &others, &c->advertised_addr.ip, now);
 	free(all.list);
 }
 
@@ -453,13 +455,14 @@ void cluster_run_path_checks(struct cluster *c, ms_t now)
 	bool has_new_silent = false;
 	unsigned int sent = 0;
 	ms_t next = MS_NEVER;
-	int own;
+	int own_ifindex;
 
 	if (now < c->member_paths.next_round_at)
 		return;
-	own = c->underlay ? underlay_find_ifindex(c->underlay, &c->addr.ip) : 0;
-	if (own)
-		(void)if_indextoname((unsigned int)own, c->member_paths.own_ifname);
+	own_ifindex = c->underlay ? underlay_find_ifindex(c->underlay, &c->advertised_addr.ip) : 0;
+	if (own_ifindex)
+		(void)if_indextoname((unsigned int)own_ifindex,
+				     c->member_paths.node_address_ifname);
 	for (uint32_t i = 0; i < slots; i++) {
 		const uint32_t slot = (first + i) % slots;
 		struct member_path *p = get_path(c, slot);
@@ -507,7 +510,8 @@ void cluster_note_path_answer(struct cluster *c, const struct node_id *id,
 		return;
 	route = look_up_route(c, nl, p, path->ifindex);
 	memcpy(p->out_ifname, route.ifname, sizeof(p->out_ifname));
-	if (route.has_wanted || !if_indextoname((unsigned int)path->ifindex, p->other_in_ifname))
+	if (route.has_wanted_ifindex ||
+	    !if_indextoname((unsigned int)path->ifindex, p->other_in_ifname))
 		*p->other_in_ifname = '\0';
 	p->n_unanswered = 0;
 	p->received_at = p->received_before_probe = 0;

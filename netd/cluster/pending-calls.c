@@ -10,22 +10,22 @@ static void on_join_call_cancelled(void *ctx, struct control_call *)
 {
 	struct cluster *c = ctx;
 
-	c->calls.join = NULL;
+	c->deferred_calls.join = NULL;
 }
 
 void cluster_defer_join_reply(struct cluster *c, struct control_call *call)
 {
-	c->calls.join = call;
+	c->deferred_calls.join = call;
 	control_set_cancel_callback(call, on_join_call_cancelled, c);
 }
 
 bool cluster_complete_join_call(struct cluster *c, const struct err *failure)
 {
-	struct control_call *call = c->calls.join;
+	struct control_call *call = c->deferred_calls.join;
 
 	if (!call)
 		return false;
-	c->calls.join = NULL;
+	c->deferred_calls.join = NULL;
 	control_set_cancel_callback(call, NULL, NULL);
 	if (failure)
 		control_reply_error(call, failure);
@@ -39,24 +39,24 @@ static void on_leave_call_cancelled(void *ctx, struct control_call *)
 {
 	struct cluster *c = ctx;
 
-	c->calls.leave = NULL;
+	c->deferred_calls.leave = NULL;
 }
 
 void cluster_defer_leave_reply(struct cluster *c, struct control_call *call)
 {
-	c->calls.leave = call;
+	c->deferred_calls.leave = call;
 	control_set_cancel_callback(call, on_leave_call_cancelled, c);
 }
 
 void cluster_complete_leave_call(struct cluster *c, const struct err *failure)
 {
-	struct control_call *call = c->calls.leave;
-	AUTO_FREE char *warning = c->calls.leave_warning;
+	struct control_call *call = c->deferred_calls.leave;
+	AUTO_FREE char *warning = c->deferred_calls.leave_warning;
 
-	c->calls.leave_warning = NULL;
+	c->deferred_calls.leave_warning = NULL;
 	if (!call)
 		return;
-	c->calls.leave = NULL;
+	c->deferred_calls.leave = NULL;
 	control_set_cancel_callback(call, NULL, NULL);
 	if (failure)
 		control_reply_error(call, failure);

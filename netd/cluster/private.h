@@ -87,7 +87,7 @@ struct nonmember_session {
 struct newcomer {
 	uint8_t key[NODE_KEY_LEN];
 	char name[NODE_NAME_MAX + 1];
-	ms_t reserved_until;
+	ms_t name_reserved_until;
 };
 
 struct queued_event; /* event-queue.c */
@@ -95,7 +95,7 @@ struct queued_event; /* event-queue.c */
 /* The datagram that is being handled, and the anti-amplification limit for replies to it. */
 struct reply_context {
 	const struct packet_addrs *path; /* NULL: none */
-	struct channel_allowance *allowance;
+	struct channel_allowance *amplification_allowance;
 };
 
 /* Offsets between clocks.  They are constant unless the machine is suspended or cloned. */
@@ -105,13 +105,14 @@ struct clocks {
 };
 
 struct cluster_counters {
-	uint64_t not_up;	 /* datagrams received while this node was in no cluster */
-	uint64_t no_key;	 /* messages dropped for lack of a key */
-	uint64_t queued;	 /* messages queued for a hello exchange */
-	uint64_t queued_dropped; /* of those, dropped because no hello arrived */
-	uint64_t over_allowance; /* replies that exceeded the anti-amplification limit */
-	uint64_t wrong_source;	 /* members' datagrams from an unadvertised address */
-	uint64_t restarts;	 /* gossip restarts because another process has this node's key */
+	uint64_t
+		received_without_cluster; /* datagrams received while this node was in no cluster */
+	uint64_t no_key;		  /* messages dropped for lack of a key */
+	uint64_t queued;		  /* messages queued for a hello exchange */
+	uint64_t dropped_awaiting_hello;  /* of those, dropped because no hello arrived */
+	uint64_t over_amplification_limit; /* replies that exceeded the anti-amplification limit */
+	uint64_t wrong_source;		   /* members' datagrams from an unadvertised address */
+	uint64_t restarts; /* gossip restarts because another process has this node's key */
 };
 
 /* Control calls that wait for a join or leave to finish. */
@@ -129,9 +130,10 @@ struct forget_call {
 struct clone_check {
 	enum { CLONE_UNKNOWN, CLONE_CHECKING, CLONE_FOUND, CLONE_NONE } state;
 	struct ip_addr old_address;
-	ms_t deadline;		       /* timeout of CLONE_CHECKING */
-	ms_t first_found_at, found_at; /* when the original was first and last detected; 0: never */
-	bool has_moved;		       /* this process came up at the new address */
+	ms_t deadline; /* timeout of CLONE_CHECKING */
+	ms_t first_found_at,
+		last_found_at;	     /* when the original was first and last detected; 0: never */
+	bool started_at_new_address; /* this process came up at the new address */
 };
 
 /* A clone that requested keys with the identity of a member, or of this node. */
@@ -148,10 +150,11 @@ struct forgotten_node {
 	char name[NODE_NAME_MAX + 1];
 	struct node_addr addr;
 	bool is_admitter;
-	struct node_addr endpoints[ADVERT_ADDRS]; /* with a tunnel: its last underlay endpoints */
-	size_t n_endpoints;
+	struct node_addr
+		underlay_endpoints[ADVERT_ADDRS]; /* with a tunnel: its last underlay endpoints */
+	size_t n_underlay_endpoints;
 	ms_t first_reply_at, last_reply_at; /* its first and last reply; 0: none */
-	bool logged;			    /* the split brain was logged */
+	bool split_brain_was_logged;	    /* the split brain was logged */
 };
 
 /* An answer to a probe, on a path that works in both directions; see member-probe.c. */
@@ -167,13 +170,13 @@ struct address_search {
 		ADDRESS_PRESENT,
 		ADDRESS_LOST,
 		ADDRESS_LOST_NO_CANDIDATE
-	} state;		     /* as last logged */
-	bool is_confirmed;	     /* a member has answered at the advertised address */
-	int ifindex;		     /* the interface that last had that address; 0: unknown */
-	struct ip_addr candidate_ip; /* the address on trial; unset: none */
-	uint32_t peer_cursor;	     /* selects the peer whose route gives the candidate */
+	} logged_state;			/* as last logged */
+	bool is_advertised_ip_answered; /* a member has answered at the advertised address */
+	int advertised_ifindex;		/* the interface that last had that address; 0: unknown */
+	struct ip_addr candidate_ip;	/* the address on trial; unset: none */
+	uint32_t peer_cursor;		/* selects the peer whose route gives the candidate */
 	ms_t candidate_answered_at;
-	ms_t move_at; /* from when the candidate's answers outweigh a silent address */
+	ms_t adopt_candidate_at; /* from when the candidate's answers outweigh a silent address */
 	struct ip_addr
 		home_ip; /* the address on the interface that the node had to leave; or unset */
 	int home_ifindex;
@@ -185,9 +188,9 @@ struct address_search {
 struct member_paths {
 	struct member_path *list; /* by slot of the member table */
 	size_t count, capacity;
-	uint32_t cursor;	   /* the slot at which the next round starts */
-	char own_ifname[IFNAMSIZ]; /* the interface that last had this node's address */
-	ms_t next_round_at;	   /* the next round; MS_NEVER: no path is in doubt */
+	uint32_t cursor;		    /* the slot at which the next round starts */
+	char node_address_ifname[IFNAMSIZ]; /* the interface that last had this node's address */
+	ms_t next_round_at;		    /* the next round; MS_NEVER: no path is in doubt */
 };
 
 /* The interfaces on which members have answered; see member-paths.c. */
@@ -209,10 +212,10 @@ struct misbehaving_node {
 };
 
 struct boot_readiness {
-	bool done;
-	ms_t started_at;      /* when the gossip core, or else netd, started */
-	ms_t link_reply_at;   /* first reply from any host on the link; MS_NEVER: none yet */
-	ms_t member_reply_at; /* first reply from a member; MS_NEVER: none yet */
+	bool is_ready;
+	ms_t started_at;	 /* when the gossip core, or else netd, started */
+	ms_t neighbour_reply_at; /* first reply from any host on the link; MS_NEVER: none yet */
+	ms_t member_reply_at;	 /* first reply from a member; MS_NEVER: none yet */
 	ms_t check_at;
 };
 
@@ -221,10 +224,10 @@ struct cluster {
 	struct underlay *underlay; /* NULL: address changes are ignored */
 	enum cluster_phase phase;
 	bool started;
-	struct node_addr addr;
+	struct node_addr advertised_addr;
 	bool has_changed_address; /* see cluster_has_changed_address() */
 	struct ip_addr
-		source_ip; /* of gossip: that of @addr, or a candidate while the host lacks it */
+		gossip_source_ip; /* of gossip: that of @advertised_addr, or a candidate while the host lacks it */
 	struct ev_timer timer;
 	struct ev_prepare prepare;
 	ms_t timer_due_at; /* when @timer fires */
@@ -239,7 +242,7 @@ struct cluster {
 
 	struct gossip *gossip;
 	struct rows *rows;
-	struct blocks *blocks;
+	struct blocks *block_allocator;
 	struct definitions *definitions;
 	struct dataplane_acks *dataplane_acks;
 	struct endpoint_counts *endpoint_counts;
@@ -254,29 +257,29 @@ struct cluster {
 	struct queued_message *send_queue, **send_queue_end;
 	unsigned int send_queue_len;
 	struct nonmember_session nonmembers[CLUSTER_NONMEMBERS];
-	struct newcomer newcomers[CLUSTER_NEWCOMERS];
+	struct newcomer joiner_name_reservations[CLUSTER_NEWCOMERS];
 	unsigned int next_newcomer;
 	struct reply_context replying_to;
-	struct clocks clocks;
+	struct clocks clock_snapshot;
 	struct ev_io uevents;
 
-	ms_t maintenance_at;	   /* MS_NEVER unless up */
-	ms_t rekey_at;		   /* when to request missing keys; MS_NEVER: none are missing */
-	ms_t unknown_keys_since;   /* since when all frames have had unknown keys; or MS_NEVER */
-	ms_t keys_refused_at;	   /* when a member last refused this node as forgotten; 0: never */
-	ms_t lockout_loaded_at;	   /* when gossip started with a stored lockout; 0: it did not */
-	struct node_id rekey_from; /* a node that should have the missing keys; unset: any */
-	ms_t retry_at;		   /* when to retry a failed start or join; MS_NEVER: no retry */
-	struct err retry_error;	   /* empty: no error */
-	unsigned int retries;
+	ms_t maintenance_at;	      /* MS_NEVER unless up */
+	ms_t rekey_at;		      /* when to request missing keys; MS_NEVER: none are missing */
+	ms_t undecryptable_since;     /* since when all frames have had unknown keys; or MS_NEVER */
+	ms_t refused_as_forgotten_at; /* when a member last refused this node as forgotten; 0: never */
+	ms_t lockout_loaded_at;	      /* when gossip started with a stored lockout; 0: it did not */
+	struct node_id rekey_source_node; /* a node that should have the missing keys; unset: any */
+	ms_t start_retry_at; /* when to retry a failed start or join; MS_NEVER: no retry */
+	struct err start_or_join_error; /* empty: no error */
+	unsigned int n_start_retries;
 	bool is_lockout_stored;
 	uint64_t started_at_s; /* when the gossip core started, by its clock */
 	ms_t last_message_at;  /* when the last message from another member arrived */
-	ms_t left_at;	      /* when this process last left a cluster or was forgotten; 0: never */
-	bool is_new_identity; /* this process created the identity */
-	bool draining;
+	ms_t left_at; /* when this process last left a cluster or was forgotten; 0: never */
+	bool identity_created_this_run; /* this process created the identity */
+	bool is_node_drained;
 	/* Set by events, and handled after all events have been dispatched. */
-	bool self_is_forgotten, own_key_is_duplicated, members_changed, spaces_changed,
+	bool self_is_forgotten, own_key_is_duplicated, members_changed, used_address_spaces_changed,
 		must_contact_seeds;
 	bool must_erase_membership; /* this node has left, but the store still has its membership */
 	struct forgotten_node forgotten_nodes[CLUSTER_FORGOTTEN];
@@ -286,17 +289,18 @@ struct cluster {
 	struct misbehaving_node misbehaving[CLUSTER_MISBEHAVING];
 	/* definitions over quota, as of the last cluster_run_maintenance() */
 	uint64_t definitions_over_quota;
-	uint32_t duplicate_generation; /* generation of the other process with this node's key */
-	unsigned int duplicate_key_retries;
+	uint32_t
+		same_key_node_generation; /* generation of the other process with this node's key */
+	unsigned int duplicate_node_key_retries;
 
-	struct address_search address_search;
-	struct admitted_links admitted_links;
-	struct boot_readiness readiness;
+	struct address_search advertise_addr_search;
+	struct admitted_links member_reply_interfaces;
+	struct boot_readiness boot_readiness;
 	struct member_paths member_paths;
 	void (*on_boot_ready)(void); /* NULL: none */
 	char reason_buf[512];	     /* buffer of cluster_why_cannot_allocate_ips() */
 
-	struct cluster_calls calls;
+	struct cluster_calls deferred_calls;
 	struct forget_call forget_calls[CLUSTER_FORGETS];
 	struct cluster_counters counters;
 	uint8_t plaintext_buf[DATAGRAM_MAX];
@@ -355,7 +359,7 @@ enum blocks_start cluster_choose_start_mode(const struct cluster *c, uint32_t la
  * or may be a clone; errnos of the store.
  */
 int cluster_start_gossip(struct cluster *c, struct err *e);
-void cluster_stop_gossip(struct cluster *c, bool left);
+void cluster_stop_gossip(struct cluster *c, bool has_left_cluster);
 
 /* Stop permanently and erase the membership, because this node has left or was forgotten. */
 void cluster_end_membership(struct cluster *c);
@@ -440,7 +444,7 @@ void cluster_drop_queued_events(struct cluster *c);
 /* ---- advertise-address.c --------------------------------------------------------------- */
 
 /*
- * Set @c->addr as for a node without members.  The sockets must be open.  Return: 0; -EADDRNOTAVAIL:
+ * Set @c->advertised_addr as for a node without members.  The sockets must be open.  Return: 0; -EADDRNOTAVAIL:
  * no usable address; others.
  */
 int cluster_pick_address(struct cluster *c, struct err *e);
@@ -449,7 +453,7 @@ int cluster_pick_address(struct cluster *c, struct err *e);
  * @saved:	the result of cluster_load_advertise_address()
  * @members:	the addresses of @n stored members; borrowed for the call
  *
- * Sets @c->addr to the address that the members know, and @c->source_ip to one that the host has.
+ * Sets @c->advertised_addr to the address that the members know, and @c->gossip_source_ip to one that the host has.
  *
  * Return: 0; -EADDRNOTAVAIL: the host has no address of the cluster's family.
  */
@@ -633,10 +637,10 @@ void cluster_fail_forget_calls(struct cluster *c);
 int cluster_require_up(const struct cluster *c, struct err *e);
 /*
  * Resolve the "node" parameter: a name, an ID, or a unique ID prefix.  If several nodes share the
- * name, choose the live one, or with @lost the dead one.  Return: 0 or -EINVAL.
+ * name, choose the live one, or with @prefer_dead the dead one.  Return: 0 or -EINVAL.
  */
-int cluster_find_node_from_params(const struct cluster *c, const struct jnode *params, bool lost,
-				  const struct member **ret, struct err *e);
+int cluster_find_node_from_params(const struct cluster *c, const struct jnode *params,
+				  bool prefer_dead, const struct member **ret, struct err *e);
 
 #define CLUSTER_KEY_LEN 32 /* of an Ed25519 public key or seed */
 

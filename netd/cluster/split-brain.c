@@ -39,10 +39,10 @@ static void parse_underlay_endpoints(const json_t *list, struct forgotten_node *
 	size_t i;
 
 	json_array_foreach(list, i, entry)
-		if (ret->n_endpoints < ADVERT_ADDRS && json_is_string(entry) &&
+		if (ret->n_underlay_endpoints < ADVERT_ADDRS && json_is_string(entry) &&
 		    config_parse_addr(json_string_value(entry),
-				      &ret->endpoints[ret->n_endpoints]) == 0)
-			ret->n_endpoints++;
+				      &ret->underlay_endpoints[ret->n_underlay_endpoints]) == 0)
+			ret->n_underlay_endpoints++;
 }
 
 static void save_forgotten_nodes(const struct cluster *c)
@@ -58,10 +58,10 @@ static void save_forgotten_nodes(const struct cluster *c)
 		if (!node->forgotten_at_s)
 			continue;
 		endpoints = json_array();
-		for (size_t k = 0; k < node->n_endpoints; k++)
+		for (size_t k = 0; k < node->n_underlay_endpoints; k++)
 			json_array_append_new(endpoints,
-					      json_string(format_ip_and_port(&node->endpoints[k],
-									     address)));
+					      json_string(format_ip_and_port(
+						      &node->underlay_endpoints[k], address)));
 		json_array_append_new(list,
 				      json_pack("{s:s, s:s, s:s, s:b, s:I, s:o}", "id",
 						node_id_text(&node->id, id), "name", node->name,
@@ -127,11 +127,13 @@ void split_brain_track_forgotten_node(struct cluster *c, const struct profile *p
 				       .is_admitter = p->is_admitter,
 				       .forgotten_at_s = (int64_t)time(NULL) };
 	snprintf(new.name, sizeof(new.name), "%s", p->name);
-	new.n_endpoints = tunnel_candidate_endpoints(c->tunnel, &p->id, new.endpoints);
+	new.n_underlay_endpoints =
+		tunnel_candidate_endpoints(c->tunnel, &p->id, new.underlay_endpoints);
 	/* The event is repeated after a restart, when the node's advert is no longer known. */
-	if (new.n_endpoints == 0 && node_id_equal(&slot->id, &p->id)) {
-		new.n_endpoints = slot->n_endpoints;
-		memcpy(new.endpoints, slot->endpoints, sizeof(new.endpoints));
+	if (new.n_underlay_endpoints == 0 && node_id_equal(&slot->id, &p->id)) {
+		new.n_underlay_endpoints = slot->n_underlay_endpoints;
+		memcpy(new.underlay_endpoints, slot->underlay_endpoints,
+		       sizeof(new.underlay_endpoints));
 	}
 	*slot = new;
 	save_forgotten_nodes(c);
@@ -158,16 +160,16 @@ static void probe_forgotten_nodes(struct ev_loop *loop, struct ev_timer *timer, 
 		}
 		if (cluster_now_ms(c) - node->last_reply_at > REPLY_TIMEOUT_MS)
 			node->first_reply_at = node->last_reply_at = 0;
-		if (forgotten_node_is_running(node) && !node->logged)
+		if (forgotten_node_is_running(node) && !node->split_brain_was_logged)
 			log_error("node %s at %s was forgotten, but is still running (split "
 				  "brain): two halves of the cluster assign the same addresses to "
 				  "containers; heddle doctor says which half must yield",
 				  node->name, format_ip_and_port(&node->addr, address));
-		node->logged |= forgotten_node_is_running(node);
+		node->split_brain_was_logged |= forgotten_node_is_running(node);
 		any = true;
-		if (c->daemon->self.has_tunnel)
-			tunnel_probe_nonmember(c->tunnel, &node->id, node->endpoints,
-					       node->n_endpoints);
+		if (c->daemon->self.has_cluster_tunnel)
+			tunnel_probe_nonmember(c->tunnel, &node->id, node->underlay_endpoints,
+					       node->n_underlay_endpoints);
 		else
 			cluster_probe_nonmember(c, &node->id, &node->addr);
 	}

@@ -71,7 +71,7 @@ void cluster_write_ready_marker(const struct cluster *c)
 	if (!f)
 		return;
 	fprintf(f, "%s %u\n", node_id_text(&c->daemon->self.identity.id, id),
-		c->daemon->self.generation);
+		c->daemon->self.start_generation);
 	fclose(f);
 }
 
@@ -93,8 +93,8 @@ static bool node_had_peers(const struct cluster *c)
 
 bool cluster_disk_may_be_cloned(const struct cluster *c, uint32_t last_generation)
 {
-	return !c->is_new_identity && !c->daemon->config.start_alone && node_had_peers(c) &&
-	       !ready_marker_is_valid(c, last_generation);
+	return !c->identity_created_this_run && !c->daemon->config.allocates_without_peers &&
+	       node_had_peers(c) && !ready_marker_is_valid(c, last_generation);
 }
 
 void cluster_record_had_peers(struct cluster *c)
@@ -110,13 +110,14 @@ void cluster_record_had_peers(struct cluster *c)
 
 enum blocks_start cluster_choose_start_mode(const struct cluster *c, uint32_t last_generation)
 {
-	if (c->is_new_identity ||
+	if (c->identity_created_this_run ||
 	    (last_generation > 0 && ready_marker_is_valid(c, last_generation)))
 		return BLOCKS_SAME_BOOT;
 
-	if (c->daemon->config.start_alone)
+	if (c->daemon->config.allocates_without_peers)
 		log_warning("started with --alone: this node may assign addresses that other nodes "
 			    "already use");
 
-	return node_had_peers(c) && !c->daemon->config.start_alone ? BLOCKS_REBOOT : BLOCKS_ALONE;
+	return node_had_peers(c) && !c->daemon->config.allocates_without_peers ? BLOCKS_REBOOT
+									       : BLOCKS_ALONE;
 }

@@ -23,7 +23,7 @@ static void handle_join_token_create(void *ctx, struct control_call *call,
 				     const struct jnode *params)
 {
 	const struct cluster *c = ctx;
-	struct stored_token stored = { .created = (uint64_t)time(NULL) };
+	struct stored_token stored = { .created_at_s = (uint64_t)time(NULL) };
 	uint64_t ttl = TTL_DEFAULT_S;
 	char text[TOKEN_TEXT_LEN + 1], id[TOKENS_ID_TEXT];
 	struct err e = { 0 };
@@ -35,16 +35,17 @@ static void handle_join_token_create(void *ctx, struct control_call *call,
 		return;
 	}
 	randombytes_buf(stored.id, sizeof(stored.id));
-	stored.expires = (uint32_t)(stored.created + ttl);
+	stored.expires_at_s = (uint32_t)(stored.created_at_s + ttl);
 	if (token_store_add(c->daemon->store, &stored, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
 	}
-	token_issue_for_join(&c->daemon->self.cluster_identity, stored.id, stored.expires, &token);
+	token_issue_for_join(&c->daemon->self.cluster_ca_keypair, stored.id, stored.expires_at_s,
+			     &token);
 	token_format(&token, text);
 	control_reply(call, json_pack("{s:s, s:s, s:I}", "token", text, "id",
 				      token_id_format(token.id, id), "expires",
-				      (json_int_t)token.expires));
+				      (json_int_t)token.expires_at_s));
 	sodium_memzero(text, sizeof(text));
 	sodium_memzero(&token, sizeof(token));
 }
@@ -82,12 +83,12 @@ static void handle_join_token_list(void *ctx, struct control_call *call, const s
 						      cluster_node_name(c, &def.author, node)));
 		}
 	for (size_t i = 0; i < n; i++) {
-		if (tokens[i].expires <= now_s)
+		if (tokens[i].expires_at_s <= now_s)
 			continue;
 		token = json_pack("{s:s, s:I, s:I, s:s, s:b}", "id",
 				  token_id_format(tokens[i].id, text), "made",
-				  (json_int_t)tokens[i].created, "expires",
-				  (json_int_t)tokens[i].expires, "by", c->daemon->self.name,
+				  (json_int_t)tokens[i].created_at_s, "expires",
+				  (json_int_t)tokens[i].expires_at_s, "by", c->daemon->self.name,
 				  "revoked", 0);
 		(void)json_object_update(token, json_object_get(revoked, text));
 		(void)json_object_del(revoked, text);
@@ -114,7 +115,7 @@ static int lookup_token_to_revoke(const struct cluster *c, const char *text,
 			       text, 2 * TOKEN_ID_LEN);
 	r = token_store_find(c->daemon->store, ret->id, now_s, ret, e);
 	if (r == -ENOENT)
-		ret->expires = (uint32_t)(now_s + TTL_MAX_S);
+		ret->expires_at_s = (uint32_t)(now_s + TTL_MAX_S);
 
 	return r == -ENOENT ? 0 : r;
 }
@@ -135,7 +136,7 @@ static int build_token_revocation(const struct cluster *c, const struct jnode *p
 		if (r < 0)
 			return r;
 		memcpy(stored.id, token.id, TOKEN_ID_LEN);
-		stored.expires = token.expires;
+		stored.expires_at_s = token.expires_at_s;
 		sodium_memzero(&token, sizeof(token));
 	} else {
 		r = lookup_token_to_revoke(c, id ? id : "", &stored, e);
@@ -143,7 +144,7 @@ static int build_token_revocation(const struct cluster *c, const struct jnode *p
 			return r;
 	}
 	memcpy(ret, stored.id, TOKEN_ID_LEN);
-	put_le32(ret + TOKEN_ID_LEN, stored.expires);
+	put_le32(ret + TOKEN_ID_LEN, stored.expires_at_s);
 
 	return 0;
 }

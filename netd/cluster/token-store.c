@@ -54,8 +54,8 @@ static bool parse_stored_token(const void *key, size_t key_len, const void *valu
 	if (key_len != KEY_LEN || memcmp(key, PREFIX, PREFIX_LEN) != 0 || len != VALUE_LEN)
 		return false;
 	memcpy(ret->id, (const uint8_t *)key + PREFIX_LEN, TOKEN_ID_LEN);
-	ret->created = get_le64(bytes);
-	ret->expires = get_le32(bytes + 8);
+	ret->created_at_s = get_le64(bytes);
+	ret->expires_at_s = get_le32(bytes + 8);
 
 	return true;
 }
@@ -106,7 +106,7 @@ int token_store_add(struct store *s, const struct stored_token *stored, struct e
 	int r = token_store_list(s, &all, &n, e);
 
 	for (size_t i = 0; r == 0 && i < n; i++) {
-		if (all[i].expires > stored->created)
+		if (all[i].expires_at_s > stored->created_at_s)
 			continue;
 		token_store_build_key(all[i].id, key);
 		r = store_put(s, STORE_CLUSTER, key, sizeof(key), NULL, 0, STORE_LAZY, e);
@@ -114,8 +114,8 @@ int token_store_add(struct store *s, const struct stored_token *stored, struct e
 	if (r < 0)
 		return r;
 	token_store_build_key(stored->id, key);
-	put_le64(value, stored->created);
-	put_le32(value + 8, stored->expires);
+	put_le64(value, stored->created_at_s);
+	put_le32(value + 8, stored->expires_at_s);
 
 	return store_put(s, STORE_CLUSTER, key, sizeof(key), value, sizeof(value), STORE_DURABLE,
 			 e);
@@ -134,7 +134,8 @@ int token_store_find(struct store *s, const uint8_t id[TOKEN_ID_LEN], uint64_t n
 	r = store_get(s, STORE_CLUSTER, key, sizeof(key), &value, &len, e);
 	if (r < 0)
 		return r;
-	if (!parse_stored_token(key, sizeof(key), value, len, &stored) || stored.expires <= now_s)
+	if (!parse_stored_token(key, sizeof(key), value, len, &stored) ||
+	    stored.expires_at_s <= now_s)
 		return -ENOENT;
 	*ret = stored;
 

@@ -19,8 +19,8 @@ struct store;
 
 struct stored_token {
 	uint8_t id[TOKEN_ID_LEN];
-	uint64_t created; /* seconds since 1970 */
-	uint32_t expires;
+	uint64_t created_at_s; /* seconds since 1970 */
+	uint32_t expires_at_s;
 };
 
 /* Store a new token, and remove expired ones.  Return: 0, or an errno of the store. */

@@ -34,7 +34,7 @@ static json_t *endpoint_advert_to_json(const struct endpoint_advert *advert)
 						      format_ip_and_port(&advert->addrs[i], text)));
 
 	return json_pack("{s:o, s:o, s:i, s:b}", "own", own, "seen", reflexive, "port",
-			 advert->port, "public", advert->is_publicly_reachable);
+			 advert->wg_port, "public", advert->is_publicly_reachable);
 }
 
 static json_t *tunnel_path_to_json(const struct cluster *c, const struct member *m)
@@ -62,11 +62,12 @@ static json_t *tunnel_path_to_json(const struct cluster *c, const struct member 
 /* Sends an empty datagram to an address of the tunnel that no node has.  Return: whether a rule drops it. */
 static bool probe_tunnel_output_filter(const struct cluster *c)
 {
-	struct node_addr nobody = c->addr;
+	struct node_addr nobody = c->advertised_addr;
 
 	nobody.ip.bytes[14] ^= 1; /* in the node's ID */
 
-	return sockets_send_datagram(c->sockets, &nobody, &c->addr.ip, NULL, 0) == -EPERM;
+	return sockets_send_datagram(c->sockets, &nobody, &c->advertised_addr.ip, NULL, 0) ==
+	       -EPERM;
 }
 
 /*
@@ -81,23 +82,23 @@ static json_t *unanswered_join_hint(const struct cluster *c)
 	if (join_addrs->count == 0 || members_count(gossip_members(c->gossip)) > 1)
 		return NULL;
 	(void)ip_str(&join_addrs->list[0].ip, address);
-	if (!c->daemon->self.has_tunnel)
+	if (!c->daemon->self.has_cluster_tunnel)
 		return json_sprintf(
 			"this node was admitted to the cluster at %s, but no node has answered it "
 			"since: open UDP port %u on the machine with that address, and on this one",
-			address, c->addr.port);
+			address, c->advertised_addr.port);
 	if (probe_tunnel_output_filter(c))
 		return json_sprintf(
 			"this node was admitted to the cluster at %s, but this host's firewall "
 			"drops its outgoing packets: accept UDP and TCP port %u, and VXLAN, on the "
 			"interface " TUNNEL_ALL " in the chain OUTPUT",
-			address, c->addr.port);
+			address, c->advertised_addr.port);
 	if (tunnel_count_paths(c->tunnel).direct + tunnel_count_paths(c->tunnel).tcp > 0)
 		return json_sprintf("this node was admitted to the cluster at %s, but no node has "
 				    "answered it inside the tunnel since: open UDP and TCP port %u "
 				    "on the interface " TUNNEL_ALL " on the machine with that "
 				    "address, and on this one",
-				    address, c->addr.port);
+				    address, c->advertised_addr.port);
 
 	return json_sprintf("this node was admitted to the cluster at %s, but no node has answered "
 			    "it since: open UDP port %u and TCP port %u on the machine with that "
@@ -108,7 +109,7 @@ static json_t *unanswered_join_hint(const struct cluster *c)
 static void handle_peer_path_list(void *ctx, struct control_call *call, const struct jnode *)
 {
 	const struct cluster *c = ctx;
-	const struct ip_addr *advertise = &c->daemon->config.advertise;
+	const struct ip_addr *advertise = &c->daemon->config.advertise_ip;
 	json_t *nodes, *self;
 	char ip[IP_STRLEN];
 	struct err e = { 0 };
@@ -119,8 +120,9 @@ static void handle_peer_path_list(void *ctx, struct control_call *call, const st
 		return;
 	}
 	nodes = json_array();
-	for (uint32_t i = 0;
-	     c->daemon->self.has_tunnel && i < members_slot_count(gossip_members(c->gossip)); i++) {
+	for (uint32_t i = 0; c->daemon->self.has_cluster_tunnel &&
+			     i < members_slot_count(gossip_members(c->gossip));
+	     i++) {
 		const struct member *m = members_at(gossip_members(c->gossip), i);
 
 		if (m->profile && !node_id_equal(&m->profile->id, gossip_node_id(c->gossip)))

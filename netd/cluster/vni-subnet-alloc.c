@@ -101,14 +101,14 @@ int cluster_create_vni_subnet_pools(struct cluster *c, struct daemon *d, struct 
 	struct space_def v6 = { .n_pools = 1 };
 	int r;
 
-	if (!d->self.is_founder)
+	if (!d->self.must_create_id_spaces)
 		return 0;
 	for (size_t i = 0; i < v4.n_pools; i++)
 		v4.pools[i] = (struct subnet_pool){ d->config.pools[i].net,
 						    d->config.pools[i].subnet_prefix_len };
-	v6.pools[0] =
-		(struct subnet_pool){ subnet_pools_ula_prefix(d->self.cluster_key, NODE_KEY_LEN),
-				      SUBNET6_LEN };
+	v6.pools[0] = (struct subnet_pool){
+		subnet_pools_ula_prefix(d->self.cluster_public_key, NODE_KEY_LEN), SUBNET6_LEN
+	};
 	r = create_allocation_space(c, VNI, &vni, e);
 	if (r >= 0)
 		r = create_allocation_space(c, SUBNETS, &v4, e);
@@ -301,15 +301,16 @@ const struct member *cluster_find_range_owner(const struct cluster *c, const str
 static int explain_allocation_error(struct cluster *c, const struct space_def *s, int r,
 				    const char *what, struct err *e)
 {
-	const struct member *left = r == -EAGAIN ? cluster_find_range_owner(c, &s->id, MEMBER_LEFT)
-						 : NULL;
+	const struct member *departed_owner =
+		r == -EAGAIN ? cluster_find_range_owner(c, &s->id, MEMBER_LEFT) : NULL;
 	char id[NODE_ID_TEXT];
 
-	if (left)
+	if (departed_owner)
 		return err_cni(e, CNI_E_AGAIN,
 			       "no live node has answered with free %s, and node %s has left the "
 			       "cluster without handing over its share: run heddle node forget %s",
-			       what, left->profile->name, node_id_text(&left->profile->id, id));
+			       what, departed_owner->profile->name,
+			       node_id_text(&departed_owner->profile->id, id));
 	if (r == -EAGAIN && members_count(gossip_members(cluster_gossip(c))) == 1)
 		return err_cni(e, CNI_E_CONFIG,
 			       "all %s of the cluster's pools are in use, or were a minute ago: "
@@ -392,17 +393,17 @@ int cluster_alloc_subnet(struct cluster *c, uint8_t family, uint8_t len, struct 
 {
 	struct space_def s;
 	uint64_t number = 0;
-	uint8_t largest = UINT8_MAX;
+	uint8_t min_prefix_len = UINT8_MAX;
 	int r = load_allocation_space(c, subnet_space_name(family), &s, e);
 
 	for (size_t i = 0; r == 0 && i < s.n_pools; i++)
-		if (s.pools[i].size < largest)
-			largest = s.pools[i].size;
-	if (r == 0 && len > 0 && len < largest)
+		if (s.pools[i].size < min_prefix_len)
+			min_prefix_len = s.pools[i].size;
+	if (r == 0 && len > 0 && len < min_prefix_len)
 		return err_cni(e, CNI_E_CONFIG,
 			       "the cluster's pools are divided into /%u subnets, and /%u is "
 			       "larger: specify a subnet",
-			       largest, len);
+			       min_prefix_len, len);
 	if (r < 0)
 		return r;
 	r = blocks_alloc_address(cluster_block_allocator(c), &s.id, &number, cluster_now_ms(c), e);

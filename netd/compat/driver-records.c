@@ -72,7 +72,7 @@ void driver_records_warn_of_missing_driver(const struct daemon *d)
 {
 	AUTO_JSON json_t *records = NULL;
 
-	if (d->config.docker_socket && access(SYSTEMD_BOOTED_DIR, F_OK) < 0 &&
+	if (d->config.extra_driver_socket_path && access(SYSTEMD_BOOTED_DIR, F_OK) < 0 &&
 	    access(PLUGIN_SOCKET, F_OK) < 0 && read_records(d, &records, NULL) == 0 &&
 	    json_object_size(json_object_get(records, "networks")) > 0)
 		log_warning(

@@ -45,7 +45,7 @@ struct client {
 	struct buffer in, out;
 	struct control_call *calls;
 	size_t n_calls;
-	struct control_watch *watches;
+	struct control_watch *close_watchers;
 	bool broken; /* to be closed */
 };
 
@@ -55,7 +55,7 @@ struct control_call {
 	const char *method;
 	json_t *request;
 	struct jnode root, params;
-	void (*cancelled)(void *ctx, struct control_call *call);
+	void (*on_cancel)(void *ctx, struct control_call *call);
 	void *ctx;
 };
 
@@ -231,17 +231,17 @@ void control_reply_error_msg(struct control_call *call, int code, const char *fm
 void control_set_cancel_callback(struct control_call *call,
 				 void (*fn)(void *ctx, struct control_call *call), void *ctx)
 {
-	call->cancelled = fn;
+	call->on_cancel = fn;
 	call->ctx = ctx;
 }
 
 void control_watch(struct control_call *call, struct control_watch *w)
 {
-	w->next = call->client->watches;
-	w->pprev = &call->client->watches;
+	w->next = call->client->close_watchers;
+	w->pprev = &call->client->close_watchers;
 	if (w->next)
 		w->next->pprev = &w->next;
-	call->client->watches = w;
+	call->client->close_watchers = w;
 }
 
 void control_unwatch(struct control_watch *w)
@@ -425,18 +425,18 @@ static void control_close_client(struct client *cl)
 		   &cl->io); /* also drops the event of schedule_client_close() */
 	while (cl->calls) {
 		struct control_call *call = cl->calls;
-		void (*cancelled)(void *, struct control_call *) = call->cancelled;
+		void (*cancelled)(void *, struct control_call *) = call->on_cancel;
 
-		call->cancelled = NULL;
+		call->on_cancel = NULL;
 		if (cancelled)
 			cancelled(call->ctx, call);
 		free_control_call(call);
 	}
-	while (cl->watches) {
-		struct control_watch *w = cl->watches;
+	while (cl->close_watchers) {
+		struct control_watch *w = cl->close_watchers;
 
 		control_unwatch(w);
-		w->closed(w);
+		w->on_client_closed(w);
 	}
 	close(cl->io.fd);
 	*cl->pprev = cl->next;

@@ -92,8 +92,8 @@ void control_set_cancel_callback(struct control_call *call,
  * reservation.  The caller provides the storage.
  */
 struct control_watch {
-	void (*closed)(struct control_watch *w); /* called after @w has been unlinked */
-	struct control_watch *next, **pprev;	 /* private; @pprev is NULL if not linked */
+	void (*on_client_closed)(struct control_watch *w); /* called after @w has been unlinked */
+	struct control_watch *next, **pprev; /* private; @pprev is NULL if not linked */
 };
 
 void control_watch(struct control_call *call, struct control_watch *w);

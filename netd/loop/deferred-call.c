@@ -36,7 +36,7 @@ void deferred_list_abort_all(struct deferred_list *list)
 	(void)err_cni(&e, CNI_E_AGAIN, "netd is shutting down");
 	for (struct deferred_op *op = list->first; op; op = list->first) {
 		deferred_op_cancel(op);
-		op->done(op, -EAGAIN, &e);
+		op->on_complete(op, -EAGAIN, &e);
 	}
 	if (list->loop)
 		ev_timer_stop(list->loop, &list->timer);
@@ -81,7 +81,7 @@ static bool try_deferred_op(struct deferred_op *op)
 	if (r == -EAGAIN && clock_ms() < op->deadline_ms)
 		return false;
 	deferred_op_cancel(op);
-	op->done(op, r, &e);
+	op->on_complete(op, r, &e);
 
 	return true;
 }
@@ -173,7 +173,7 @@ static void cancel_deferred_call(void *ctx, struct control_call *)
 
 void deferred_call_start(struct deferred_list *list, struct deferred_call *c, int ms)
 {
-	c->op.done = complete_deferred_call;
+	c->op.on_complete = complete_deferred_call;
 	control_set_cancel_callback(c->call, cancel_deferred_call, c);
 	deferred_op_start(list, &c->op, ms);
 }

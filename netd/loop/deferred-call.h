@@ -33,7 +33,7 @@ struct deferred_op {
 	 * Called once with the result of step().  -EAGAIN means a timeout, and @e is from the last
 	 * attempt.  @op has been unlinked and may be freed.
 	 */
-	void (*done)(struct deferred_op *op, int r, const struct err *e);
+	void (*on_complete)(struct deferred_op *op, int r, const struct err *e);
 	/*
 	 * An opaque key for what is awaited, or NULL not to queue.  Operations with the same key
 	 * succeed in FIFO order.
@@ -50,13 +50,13 @@ void deferred_list_init(struct deferred_list *list, struct ev_loop *loop);
 /* Complete all operations as if they had timed out. */
 void deferred_list_abort_all(struct deferred_list *list);
 
-/* Try @op now, or queue it, with a timeout of @ms.  done() may be called before this returns. */
+/* Try @op now, or queue it, with a timeout of @ms.  on_complete() may be called before this returns. */
 void deferred_op_start(struct deferred_list *list, struct deferred_op *op, int ms);
 
 /* Reset the timeout to @ms from now.  Call it from step(). */
 void deferred_reset_timeout(struct deferred_op *op, int ms);
 
-/* Cancel @op without calling done().  Does nothing if it is not linked. */
+/* Cancel @op without calling on_complete().  Does nothing if it is not linked. */
 void deferred_op_cancel(struct deferred_op *op);
 
 /* A deferred control call.  It must be the first member of the caller's allocated struct. */

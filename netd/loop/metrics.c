@@ -14,7 +14,7 @@
 struct metrics_source {
 	struct metrics_source *next;
 	const struct metric *table;
-	const void *base;
+	const void *values_struct;
 	void (*fn)(void *ctx, struct metrics_page *page);
 	void *ctx;
 };
@@ -57,9 +57,10 @@ static void add_metrics_source(struct metrics *m, const struct metrics_source *s
 	m->last = &copy->next;
 }
 
-void metrics_register(struct metrics *m, const struct metric *table, const void *base)
+void metrics_register(struct metrics *m, const struct metric *table, const void *values_struct)
 {
-	add_metrics_source(m, &(struct metrics_source){ .table = table, .base = base });
+	add_metrics_source(m, &(struct metrics_source){ .table = table,
+							.values_struct = values_struct });
 }
 
 void metrics_register_collector(struct metrics *m, void (*fn)(void *ctx, struct metrics_page *page),
@@ -94,9 +95,9 @@ void metrics_write_sample(struct metrics_page *page, const char *name, double va
 	fprintf(page->out, " %.16g\n", value);
 }
 
-static double metrics_read_value(const struct metric *row, const void *base)
+static double metrics_read_value(const struct metric *row, const void *values_struct)
 {
-	const void *at = (const char *)base + row->offset;
+	const void *at = (const char *)values_struct + row->offset;
 
 	switch (row->value_type) {
 	case METRIC_U64:
@@ -127,7 +128,7 @@ char *metrics_render(struct metrics *m, size_t *ret_len)
 					metrics_write_header(&page, row->name, row->type,
 							     row->help);
 				metrics_write_sample(&page, row->name,
-						     metrics_read_value(row, source->base),
+						     metrics_read_value(row, source->values_struct),
 						     row->labels ? "%s" : NULL, row->labels);
 			}
 		} else {

@@ -48,8 +48,8 @@ struct metric {
 struct metrics *metrics_new(void);
 void metrics_free(struct metrics *m);
 
-/* @table ends with a row without a name.  It and @base must outlive @m. */
-void metrics_register(struct metrics *m, const struct metric *table, const void *base);
+/* @table ends with a row without a name.  It and @values_struct must outlive @m. */
+void metrics_register(struct metrics *m, const struct metric *table, const void *values_struct);
 
 /* Register a collector, which writes with metrics_write_header() and metrics_write_sample() at each scrape. */
 void metrics_register_collector(struct metrics *m, void (*fn)(void *ctx, struct metrics_page *page),

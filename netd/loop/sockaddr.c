@@ -18,18 +18,18 @@ bool node_addr_from_sockaddr(const struct sockaddr_storage *s, struct node_addr 
 
 void pktinfo_set_source(struct msghdr *h, const struct ip_addr *from)
 {
-	const bool v6 = from->family == AF_INET6;
+	const bool is_ipv6 = from->family == AF_INET6;
 	struct cmsghdr *c = h->msg_control;
-	struct in_pktinfo v4 = { 0 };
-	struct in6_pktinfo six = { 0 };
-	size_t len = v6 ? sizeof(six) : sizeof(v4);
+	struct in_pktinfo pktinfo4 = { 0 };
+	struct in6_pktinfo pktinfo6 = { 0 };
+	size_t len = is_ipv6 ? sizeof(pktinfo6) : sizeof(pktinfo4);
 
-	memcpy(&v4.ipi_spec_dst, from->bytes, sizeof(v4.ipi_spec_dst));
-	memcpy(&six.ipi6_addr, from->bytes, sizeof(six.ipi6_addr));
-	c->cmsg_level = v6 ? IPPROTO_IPV6 : IPPROTO_IP;
-	c->cmsg_type = v6 ? IPV6_PKTINFO : IP_PKTINFO;
+	memcpy(&pktinfo4.ipi_spec_dst, from->bytes, sizeof(pktinfo4.ipi_spec_dst));
+	memcpy(&pktinfo6.ipi6_addr, from->bytes, sizeof(pktinfo6.ipi6_addr));
+	c->cmsg_level = is_ipv6 ? IPPROTO_IPV6 : IPPROTO_IP;
+	c->cmsg_type = is_ipv6 ? IPV6_PKTINFO : IP_PKTINFO;
 	c->cmsg_len = CMSG_LEN(len);
-	memcpy(CMSG_DATA(c), v6 ? (const void *)&six : (const void *)&v4, len);
+	memcpy(CMSG_DATA(c), is_ipv6 ? (const void *)&pktinfo6 : (const void *)&pktinfo4, len);
 	h->msg_controllen = CMSG_SPACE(len);
 }
 

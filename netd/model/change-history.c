@@ -19,12 +19,12 @@
 /* ---- the version vector ---------------------------------------------------- */
 
 /* Return: the author whose last change has the lowest revision. */
-static const char *find_oldest_author(json_t *includes, json_int_t *ret_revision)
+static const char *find_oldest_author(json_t *version_vector, json_int_t *ret_revision)
 {
 	const char *oldest = NULL, *key;
 	json_t *value;
 
-	json_object_foreach(includes, key, value) {
+	json_object_foreach(version_vector, key, value) {
 		if (oldest && json_integer_value(value) >= *ret_revision)
 			continue;
 		oldest = key;
@@ -36,19 +36,19 @@ static const char *find_oldest_author(json_t *includes, json_int_t *ret_revision
 
 void change_set_revision(json_t *body, uint32_t revision, const struct node_id *author)
 {
-	AUTO_JSON json_t *includes = json_incref(json_object_get(body, INCLUDES));
+	AUTO_JSON json_t *version_vector = json_incref(json_object_get(body, INCLUDES));
 	char key[2 * INCLUDES_ID + 1];
 	json_int_t oldest;
 
-	if (!json_is_object(includes)) {
-		json_decref(includes);
-		includes = json_object();
+	if (!json_is_object(version_vector)) {
+		json_decref(version_vector);
+		version_vector = json_object();
 	}
 	sodium_bin2hex(key, sizeof(key), author->bytes, INCLUDES_ID);
-	json_object_set_new(includes, key, json_integer(revision));
-	while (json_object_size(includes) > INCLUDES_MAX)
-		(void)json_object_del(includes, find_oldest_author(includes, &oldest));
-	json_object_set(body, INCLUDES, includes);
+	json_object_set_new(version_vector, key, json_integer(revision));
+	while (json_object_size(version_vector) > INCLUDES_MAX)
+		(void)json_object_del(version_vector, find_oldest_author(version_vector, &oldest));
+	json_object_set(body, INCLUDES, version_vector);
 	json_object_set_new(body, "revision", json_integer(revision));
 }
 
@@ -57,16 +57,16 @@ uint32_t change_get_included_revision(const struct definition *def, const struct
 	AUTO_JSON json_t *doc = NULL;
 	char key[2 * INCLUDES_ID + 1];
 	json_int_t revision = 0;
-	json_t *includes;
+	json_t *version_vector;
 
 	if (jn_parse((const char *)def->body, def->body_len, &doc, NULL) < 0)
 		return 0;
-	includes = json_object_get(doc, INCLUDES);
+	version_vector = json_object_get(doc, INCLUDES);
 	sodium_bin2hex(key, sizeof(key), author->bytes, INCLUDES_ID);
-	if (json_object_get(includes, key))
-		revision = json_integer_value(json_object_get(includes, key));
-	else if (json_object_size(includes) >= INCLUDES_MAX)
-		(void)find_oldest_author(includes, &revision);
+	if (json_object_get(version_vector, key))
+		revision = json_integer_value(json_object_get(version_vector, key));
+	else if (json_object_size(version_vector) >= INCLUDES_MAX)
+		(void)find_oldest_author(version_vector, &revision);
 
 	return revision > 0 && revision <= UINT32_MAX ? (uint32_t)revision : 0;
 }
@@ -99,16 +99,16 @@ bool change_merge(json_t *before, json_t *after, json_t *current)
 
 /* ---- lost changes ---------------------------------------------------------- */
 
-/* Queue the change @id to be reapplied.  @base: an entry of @h->recent_changes */
+/* Queue the change @id to be reapplied.  @ancestor_entry: an entry of @h->recent_changes */
 static void queue_lost_change(struct change_history *h, const struct definition_id *id,
-			      const json_t *base, json_t *after)
+			      const json_t *ancestor_entry, json_t *after)
 {
 	struct lost_change *lost = xcalloc(1, sizeof(*lost)), **at = &h->lost_changes;
 
 	while (*at)
 		at = &(*at)->next;
 	lost->id = *id;
-	lost->before = json_incref(json_object_get(base, "before"));
+	lost->before = json_incref(json_object_get(ancestor_entry, "before"));
 	lost->after = json_incref(after);
 	*at = lost;
 }
@@ -135,7 +135,7 @@ void lost_change_free(struct lost_change *lost)
 void change_history_init(struct change_history *h, const struct definition *def)
 {
 	*h = (struct change_history){ .revision = 1,
-				      .updated_at = def->created,
+				      .updated_at = def->created_unix_s,
 				      .changed_by = def->author,
 				      .recent_changes = json_array() };
 }
@@ -214,8 +214,8 @@ bool change_history_is_superseded_by(const struct change_history *h, const struc
 {
 	if (revision != h->revision)
 		return revision > h->revision;
-	if (def->created != h->updated_at)
-		return def->created < h->updated_at;
+	if (def->created_unix_s != h->updated_at)
+		return def->created_unix_s < h->updated_at;
 
 	return memcmp(def->id.bytes, h->change_id.bytes, DEFINITION_ID_LEN) < 0;
 }
@@ -253,19 +253,20 @@ bool change_history_advance(struct change_history *h, const struct definition *d
 	const bool can_merge = n > 0 &&
 			       is_own_change(json_array_get(h->recent_changes, 0), h->revision);
 	/* The oldest overwritten change started from the common ancestor. */
-	AUTO_JSON json_t *base = n > 0 ? json_incref(json_array_get(h->recent_changes, n - 1))
-				       : NULL;
+	AUTO_JSON json_t *ancestor_entry =
+		n > 0 ? json_incref(json_array_get(h->recent_changes, n - 1)) : NULL;
 
 	if (must_merge && can_merge)
-		queue_lost_change(h, &h->change_id, base, current);
+		queue_lost_change(h, &h->change_id, ancestor_entry, current);
 	for (size_t i = 0; i < n; i++)
 		json_array_remove(h->recent_changes, 0);
 	h->revision = revision;
-	h->updated_at = def->created;
+	h->updated_at = def->created_unix_s;
 	h->change_id = def->id;
 	h->changed_by = def->author;
 	if (is_remote && change_get_included_revision(def, &def->author) == revision)
-		record_change(h, false, base ? json_object_get(base, "before") : current);
+		record_change(h, false,
+			      ancestor_entry ? json_object_get(ancestor_entry, "before") : current);
 	json_decref(current);
 
 	return can_merge || !must_merge;

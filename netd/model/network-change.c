@@ -83,9 +83,9 @@ int network_edit_parse(const struct definition *def, struct network_edit *ret, s
 }
 
 char *network_edit_serialize(const struct network_edit *edit, const struct node_id *author,
-			     const struct definition *before)
+			     const struct definition *previous_change)
 {
-	AUTO_JSON json_t *previous = before ? parse_body(before) : NULL;
+	AUTO_JSON json_t *previous = previous_change ? parse_body(previous_change) : NULL;
 	AUTO_JSON json_t *body = json_pack("{s:i, s:o, s:O*}", "version", NETWORK_CHANGE_VERSION,
 					   "network",
 					   json_hex_string(edit->network.bytes, NETWORK_ID_LEN),
@@ -355,8 +355,8 @@ static const char *find_changed_option(const struct network *old, const struct n
 		struct driver_option_info option;
 
 		if (driver_option_describe(net, pair->key, &option, NULL) == 0 &&
-		    ((!before && (option.required_feature & features)) ||
-		     (is_updated && (option.update_feature & features))))
+		    ((!before && (option.node_feature_to_set & features)) ||
+		     (is_updated && (option.node_feature_to_update & features))))
 			return pair->key;
 	}
 
@@ -373,7 +373,7 @@ static const char *find_removed_option(const struct network *old, const struct n
 
 		if (!network_pairs_get(&net->options, key) &&
 		    driver_option_describe(old, key, &option, NULL) == 0 &&
-		    (option.update_feature & features))
+		    (option.node_feature_to_update & features))
 			return key;
 	}
 

@@ -32,12 +32,12 @@ int network_edit_parse(const struct definition *def, struct network_edit *ret, s
 /**
  * network_edit_serialize() - the body of a change
  * @author:		its author
- * @before:	the change with the present settings; NULL: none
+ * @previous_change:	the change with the present settings; NULL: none
  *
  * Return: text, the caller's to free.
  */
 char *network_edit_serialize(const struct network_edit *edit, const struct node_id *author,
-			     const struct definition *before);
+			     const struct definition *previous_change);
 
 /* Return: new SETTINGS, from the object "heddle" of a conflist, or from a network's definition. */
 json_t *network_settings_from_metadata(const json_t *metadata);

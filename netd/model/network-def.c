@@ -90,10 +90,10 @@ struct span subnet_alloc_range(const struct network_subnet *s)
 	struct span all = { 0, subnet_address_count(s) - 1 };
 	struct ip_addr first, last;
 
-	if (!ip_is_set(&s->range.addr))
+	if (!ip_is_set(&s->ip_range_cidr.addr))
 		return all;
-	first = ip_net_first(&s->range);
-	last = ip_net_last(&s->range);
+	first = ip_net_first(&s->ip_range_cidr);
+	last = ip_net_last(&s->ip_range_cidr);
 	if (subnet_offset_of_ip(s, &first) > all.last)
 		return all;
 	all.first = subnet_offset_of_ip(s, &first);
@@ -125,16 +125,16 @@ int network_def_check_ip_ranges(const struct network_def *d, struct err *e)
 		const struct ip_addr last = subnet_ip_at_offset(s, subnet_address_count(s) - 1);
 		struct ip_addr first;
 
-		if (!ip_is_set(&s->range.addr))
+		if (!ip_is_set(&s->ip_range_cidr.addr))
 			continue;
-		first = ip_net_first(&s->range);
+		first = ip_net_first(&s->ip_range_cidr);
 		if (subnet_offset_of_ip(s, &first) >= NETWORK_DEF_ADDRESSES)
 			return err_cni(e, CNI_E_CONFIG,
 				       "network %s: --ip-range %s is ignored, because an overlay "
 				       "uses only the first 2^62 addresses of a subnet. Containers "
 				       "get addresses between %s and %s: to restrict them, create "
 				       "the network with a range in that part",
-				       d->net.name, ip_net_str(&s->range, range),
+				       d->net.name, ip_net_str(&s->ip_range_cidr, range),
 				       ip_str(&s->subnet.addr, from), ip_str(&last, to));
 	}
 
@@ -306,7 +306,7 @@ int network_def_parse_create_request(const struct jnode *params, struct network_
 	if (r < 0)
 		return r;
 	d.vni = d.options.vni;
-	d.net.binds_dns_to_tunnel = allow_options_can_bind_dns(&d.net);
+	d.net.binds_dns_to_egress_ifaces = allow_options_can_bind_dns(&d.net);
 	*ret = d;
 	d = (struct network_def){ 0 };
 
@@ -337,7 +337,7 @@ static int parse_vni_and_address_spaces(const struct jnode *n, struct network_de
 int network_def_parse(const struct definition *def, struct network_def *ret, struct err *e)
 {
 	AUTO(network_def_clear) struct network_def d = { 0 };
-	const struct timespec created = { .tv_sec = (time_t)def->created };
+	const struct timespec created = { .tv_sec = (time_t)def->created_unix_s };
 	AUTO_JSON json_t *doc = NULL;
 	struct jnode root;
 	int r = jn_parse((const char *)def->body, def->body_len, &doc, e);
@@ -355,8 +355,8 @@ int network_def_parse(const struct definition *def, struct network_def *ret, str
 		r = network_def_validate(&d, e);
 	if (r < 0)
 		return err_wrap(e, r, "definition of %s", def->name);
-	free(d.net.created);
-	d.net.created = network_time_str(&created);
+	free(d.net.created_rfc3339);
+	d.net.created_rfc3339 = network_time_str(&created);
 	*ret = d;
 	d = (struct network_def){ 0 };
 

@@ -102,13 +102,13 @@ static int service_port_read_host_ip(const struct jnode *n, void *data, struct e
 	if (r < 0)
 		return r;
 	if (ip_parse(text, &ip) == 0)
-		p->host_net = ip_host_net(&ip);
-	else if (ip_net_parse(text, &p->host_net) < 0 || ip_net_has_host_bits(&p->host_net))
+		p->bind_cidr = ip_host_net(&ip);
+	else if (ip_net_parse(text, &p->bind_cidr) < 0 || ip_net_has_host_bits(&p->bind_cidr))
 		return jn_error(n, e, "\"%.64s\" is neither an address nor a network's CIDR", text);
-	if (ip_is_unspecified(&p->host_net.addr) &&
-	    p->host_net.len == 8 * ip_size(p->host_net.addr.family))
-		p->host_net.len = 0;
-	if (p->host_net.addr.family == AF_INET6 && ip_is_loopback(&p->host_net.addr))
+	if (ip_is_unspecified(&p->bind_cidr.addr) &&
+	    p->bind_cidr.len == 8 * ip_size(p->bind_cidr.addr.family))
+		p->bind_cidr.len = 0;
+	if (p->bind_cidr.addr.family == AF_INET6 && ip_is_loopback(&p->bind_cidr.addr))
 		return jn_error(n, e, "the kernel cannot forward from ::1: use 127.0.0.1");
 
 	return 0;
@@ -117,12 +117,12 @@ static int service_port_read_host_ip(const struct jnode *n, void *data, struct e
 /* Return: the value of "hostIP"; NULL if the port is not restricted. */
 static json_t *host_ip_json(const struct service_port *p)
 {
-	if (!ip_is_set(&p->host_net.addr))
+	if (!ip_is_set(&p->bind_cidr.addr))
 		return NULL;
 
-	if (p->host_net.len == 8 * ip_size(p->host_net.addr.family))
-		return ip_json(&p->host_net.addr);
-	return ip_net_json(&p->host_net);
+	if (p->bind_cidr.len == 8 * ip_size(p->bind_cidr.addr.family))
+		return ip_json(&p->bind_cidr.addr);
+	return ip_net_json(&p->bind_cidr);
 }
 
 struct service_port_numbers {
@@ -151,8 +151,8 @@ static int service_port_read(const struct jnode *n, struct service_port *ret, st
 	if (numbers.target == 0)
 		return jn_error(n, e, "targetPort is missing");
 	*ret = numbers.port;
-	ret->published = (uint16_t)numbers.published;
-	ret->target = (uint16_t)numbers.target;
+	ret->published_port = (uint16_t)numbers.published;
+	ret->target_port = (uint16_t)numbers.target;
 
 	return 0;
 }
@@ -160,7 +160,7 @@ static int service_port_read(const struct jnode *n, struct service_port *ret, st
 bool service_publishes_port(const struct service_settings *s, uint8_t proto, uint16_t port)
 {
 	for (size_t i = 0; i < s->n_ports; i++)
-		if (s->ports[i].proto == proto && s->ports[i].published == port)
+		if (s->ports[i].proto == proto && s->ports[i].published_port == port)
 			return true;
 
 	return false;
@@ -170,17 +170,17 @@ bool service_publishes_port(const struct service_settings *s, uint8_t proto, uin
 static int add_port(struct service_settings *s, const struct service_port *p,
 		    const struct jnode *item, struct err *e)
 {
-	for (size_t i = 0; p->published && i < s->n_ports; i++) {
+	for (size_t i = 0; p->published_port && i < s->n_ports; i++) {
 		struct service_port *old = &s->ports[i];
 
-		if (old->proto != p->proto || old->published != p->published)
+		if (old->proto != p->proto || old->published_port != p->published_port)
 			continue;
-		if (old->target != p->target || old->host_mode != p->host_mode ||
-		    !ip_net_same(&old->host_net, &p->host_net))
+		if (old->target_port != p->target_port || old->host_mode != p->host_mode ||
+		    !ip_net_same(&old->bind_cidr, &p->bind_cidr))
 			return jn_error(item, e,
 					"port %u/%s is published twice, with different target "
 					"ports, modes or addresses",
-					p->published, portmappings_proto_name(p->proto));
+					p->published_port, portmappings_proto_name(p->proto));
 		old->is_auto_assigned = old->is_auto_assigned && p->is_auto_assigned;
 		return 0;
 	}
@@ -234,7 +234,7 @@ static int service_settings_read_engine_health(const struct jnode *n, void *data
 
 enum service_check service_get_check(const struct service_settings *s)
 {
-	if (service_health_is_enabled(&s->health))
+	if (service_health_is_enabled(&s->health_check))
 		return SERVICE_CHECK_OWN;
 
 	if (s->engine_health == SERVICE_ENGINE_HEALTH_ON)
@@ -249,7 +249,7 @@ int service_settings_read(const struct jnode *n, struct service_settings *s, str
 		{ "affinity", JN_BOOL, offsetof(struct service_settings, session_affinity) },
 		{ "preferLocal", JN_BOOL, offsetof(struct service_settings, prefer_local) },
 		{ "labels", JN_CALL, .parse = service_settings_read_labels },
-		{ "health", JN_CALL, offsetof(struct service_settings, health),
+		{ "health", JN_CALL, offsetof(struct service_settings, health_check),
 		  .parse = service_health_read_config },
 		{ "engineHealth", JN_CALL, .parse = service_settings_read_engine_health },
 		{ 0 },
@@ -269,7 +269,7 @@ json_t *service_settings_json(const struct service_settings *s)
 		json_array_append_new(ports,
 				      json_pack("{s:s, s:i, s:i, s:s, s:o*, s:o*}", "protocol",
 						portmappings_proto_name(p->proto), "publishedPort",
-						p->published, "targetPort", p->target,
+						p->published_port, "targetPort", p->target_port,
 						"publishMode", p->host_mode ? "host" : "ingress",
 						"chosen", p->is_auto_assigned ? json_true() : NULL,
 						"hostIP", host_ip_json(p)));
@@ -280,7 +280,8 @@ json_t *service_settings_json(const struct service_settings *s)
 	return json_pack("{s:o, s:o*, s:b, s:o, s:o, s:o*}", "ports", ports, "preferLocal",
 			 s->prefer_local ? json_true() : NULL, "affinity", s->session_affinity,
 			 "labels", network_pairs_to_json(&s->labels), "health",
-			 service_health_config_json(&s->health), "engineHealth", engine_health);
+			 service_health_config_json(&s->health_check), "engineHealth",
+			 engine_health);
 }
 
 const char *service_endpoint_mode_name(bool dnsrr)
@@ -307,7 +308,7 @@ int service_read_endpoint_mode(const struct jnode *n, bool *ret_dnsrr, struct er
 /* Add the version and the settings to @body and serialize it.  Takes ownership of @body. */
 static char *serialize_with_service_settings(json_t *body, const struct service_settings *s)
 {
-	AUTO_JSON json_t *owned = body, *restricted = json_array();
+	AUTO_JSON json_t *owned = body, *host_ip_ports = json_array();
 	json_t *ports;
 
 	json_object_set_new(owned, "version", json_integer(SERVICE_DEF_VERSION));
@@ -319,11 +320,11 @@ static char *serialize_with_service_settings(json_t *body, const struct service_
 	for (size_t i = json_array_size(ports); i-- > 0;) {
 		if (!json_object_get(json_array_get(ports, i), "hostIP"))
 			continue;
-		json_array_insert(restricted, 0, json_array_get(ports, i));
+		json_array_insert(host_ip_ports, 0, json_array_get(ports, i));
 		json_array_remove(ports, i);
 	}
-	if (json_array_size(restricted) > 0)
-		json_object_set(owned, RESTRICTED_PORTS, restricted);
+	if (json_array_size(host_ip_ports) > 0)
+		json_object_set(owned, RESTRICTED_PORTS, host_ip_ports);
 
 	return json_dumps(owned, JSON_COMPACT);
 }
@@ -336,8 +337,8 @@ char *service_def_serialize(const struct service_def *d)
 		if (json_array_append_new(vips,
 					  json_pack("{s:o, s:o}", "address",
 						    ip_json(&d->vips[i].ip), "return",
-						    json_hex_string(d->vips[i].reservation.bytes,
-								    d->vips[i].reservation.len))) <
+						    json_hex_string(d->vips[i].return_grant.bytes,
+								    d->vips[i].return_grant.len))) <
 		    0)
 			return NULL;
 
@@ -371,7 +372,8 @@ char *service_edit_serialize(const struct service_change *c, const struct node_i
 	AUTO_JSON json_t *body = copy_mutable_service_fields(before);
 
 	change_set_revision(body, c->revision, author);
-	json_object_set_new(body, "service", json_hex_string(c->service.bytes, DEFINITION_ID_LEN));
+	json_object_set_new(body, "service",
+			    json_hex_string(c->service_id.bytes, DEFINITION_ID_LEN));
 
 	return serialize_with_service_settings(MOVE_PTR(body), &c->settings);
 }
@@ -395,13 +397,13 @@ static int service_def_read_vips(const struct jnode *n, struct service_def *d, s
 		r = jn_ip(&ip, &v->ip, e);
 		if (r < 0)
 			return r;
-		r = network_def_parse_hex_field(&item, "return", v->reservation.bytes,
-						sizeof(v->reservation.bytes), &len, e);
+		r = network_def_parse_hex_field(&item, "return", v->return_grant.bytes,
+						sizeof(v->return_grant.bytes), &len, e);
 		if (r < 0)
 			return r;
 		if (i > 0 && d->vips[0].ip.family == v->ip.family)
 			return jn_error(&item, e, "two VIPs have the same address family");
-		v->reservation.len = (uint16_t)len;
+		v->return_grant.len = (uint16_t)len;
 		d->n_vips++;
 	}
 
@@ -423,9 +425,9 @@ static int read_restricted_ports(const struct jnode *root, struct service_settin
 		struct service_port p;
 
 		r = service_port_read(&item, &p, e);
-		if (r == 0 && !ip_is_set(&p.host_net.addr))
+		if (r == 0 && !ip_is_set(&p.bind_cidr.addr))
 			r = jn_error(&item, e, "hostIP is missing");
-		if (r == 0 && !service_publishes_port(s, p.proto, p.published))
+		if (r == 0 && !service_publishes_port(s, p.proto, p.published_port))
 			s->ports[s->n_ports++] = p;
 	}
 
@@ -459,7 +461,7 @@ static int parse_version_and_settings(const struct definition *def, json_t **ret
 		return r;
 	/* Unlike a request, a definition must have every published port assigned. */
 	for (size_t i = 0; i < s->n_ports; i++)
-		if (s->ports[i].published == 0)
+		if (s->ports[i].published_port == 0)
 			return jn_error(&root, e, "ports[%zu] has no publishedPort", i);
 
 	return 0;
@@ -507,7 +509,7 @@ int service_edit_parse(const struct definition *def, struct service_change *ret,
 	if (r == 0)
 		r = jn_get_uint(&root, "revision", 2, UINT32_MAX, &revision, e);
 	if (r == 0)
-		r = network_def_parse_hex_field(&root, "service", c.service.bytes,
+		r = network_def_parse_hex_field(&root, "service", c.service_id.bytes,
 						DEFINITION_ID_LEN, NULL, e);
 	if (r == 0 && revision == 0)
 		r = err_cni(e, CNI_E_CONFIG, "it has no revision");

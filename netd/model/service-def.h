@@ -40,12 +40,12 @@ struct jnode;
 #define SERVICE_VIPS  2	 /* one of each family */
 
 struct service_port {
-	uint8_t proto;		/* IPPROTO_TCP, _UDP or _SCTP */
-	uint16_t published;	/* on the hosts; 0 in a request: netd chooses it */
-	uint16_t target;	/* in the tasks' containers */
-	bool host_mode;		/* published only on hosts that run a task */
-	bool is_auto_assigned;	/* assigned by netd, which may reassign it */
-	struct ip_net host_net; /* only at the hosts' addresses in this network; unset: at all */
+	uint8_t proto;		 /* IPPROTO_TCP, _UDP or _SCTP */
+	uint16_t published_port; /* on the hosts; 0 in a request: netd chooses it */
+	uint16_t target_port;	 /* in the tasks' containers */
+	bool host_mode;		 /* published only on hosts that run a task */
+	bool is_auto_assigned;	 /* assigned by netd, which may reassign it */
+	struct ip_net bind_cidr; /* only at the hosts' addresses in this network; unset: at all */
 };
 
 /* Whether the engines' health checks count while the service has none of its own. */
@@ -61,13 +61,13 @@ struct service_settings {
 	bool session_affinity; /* session affinity: a client sticks to one task */
 	bool prefer_local;     /* a node uses its own tasks if it has any */
 	struct network_pairs labels;
-	struct service_health health;
+	struct service_health health_check;
 	enum service_engine_health engine_health;
 };
 
 struct service_vip {
 	struct ip_addr ip;
-	struct block_reservation reservation; /* releases the reserved VIP to the network */
+	struct block_reservation return_grant; /* releases the reserved VIP to the network */
 };
 
 struct service_def {
@@ -79,7 +79,7 @@ struct service_def {
 };
 
 struct service_change {
-	struct definition_id service;
+	struct definition_id service_id;
 	uint32_t revision; /* from 2: the service's own definition is revision 1 */
 	struct service_settings settings;
 };

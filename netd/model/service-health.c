@@ -80,7 +80,7 @@ static int service_health_read_host(const struct jnode *n, void *data, struct er
 {
 	struct service_health *h = data;
 
-	return read_printable_ascii(n, h->host, sizeof(h->host), e);
+	return read_printable_ascii(n, h->http_host_header, sizeof(h->http_host_header), e);
 }
 
 int service_health_read_config(const struct jnode *n, void *health, struct err *e)
@@ -130,10 +130,10 @@ json_t *service_health_config_json(const struct service_health *h)
 		return json_pack("{s:s}", "type", health_types[SERVICE_HEALTH_NONE]);
 
 	return json_pack("{s:s, s:I, s:s, s:s, s:I, s:I, s:I, s:I}", "type", health_types[h->type],
-			 "port", (json_int_t)h->port, "path", h->path, "host", h->host, "interval",
-			 (json_int_t)h->interval_ms, "timeout", (json_int_t)h->timeout_ms,
-			 "startPeriod", (json_int_t)h->start_period_ms, "retries",
-			 (json_int_t)h->retries);
+			 "port", (json_int_t)h->port, "path", h->path, "host", h->http_host_header,
+			 "interval", (json_int_t)h->interval_ms, "timeout",
+			 (json_int_t)h->timeout_ms, "startPeriod", (json_int_t)h->start_period_ms,
+			 "retries", (json_int_t)h->retries);
 }
 
 /* ---- results ----------------------------------------------------------------- */

@@ -44,7 +44,7 @@ struct service_health {
 	enum service_health_type type;
 	uint32_t port;
 	char path[SERVICE_HEALTH_PATH];
-	char host[SERVICE_HEALTH_HOST]; /* Host header; "": the container's address */
+	char http_host_header[SERVICE_HEALTH_HOST]; /* Host header; "": the container's address */
 	/* Times are in ms. */
 	uint32_t interval_ms;	  /* between two checks */
 	uint32_t timeout_ms;	  /* of a check */

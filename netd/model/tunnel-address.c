@@ -22,11 +22,11 @@ struct ip_addr tunnel_address_of_node(const struct node_id *id)
 	return ip;
 }
 
-struct ip_addr tunnel_source_address(const struct node_id *id, unsigned int slot)
+struct ip_addr tunnel_source_address(const struct node_id *id, unsigned int wg_interface_slot)
 {
 	struct ip_addr ip = tunnel_address_of_node(id);
 
-	ip.bytes[sizeof(ip.bytes) - 1] |= (uint8_t)(slot + 1);
+	ip.bytes[sizeof(ip.bytes) - 1] |= (uint8_t)(wg_interface_slot + 1);
 
 	return ip;
 }

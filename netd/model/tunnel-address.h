@@ -27,8 +27,8 @@
 #define TUNNEL_DEVICE_PREFIX "heddle-wg"
 
 struct ip_addr tunnel_address_of_node(const struct node_id *id);
-/* A node's source address on interface @slot, 0 or 1. */
-struct ip_addr tunnel_source_address(const struct node_id *id, unsigned int slot);
+/* A node's source address on interface @wg_interface_slot, 0 or 1. */
+struct ip_addr tunnel_source_address(const struct node_id *id, unsigned int wg_interface_slot);
 /* Map any of a node's tunnel addresses to its destination address. */
 struct ip_addr tunnel_destination_address(const struct ip_addr *ip);
 /* Whether @ip is a destination address rather than a source address. */

@@ -32,7 +32,7 @@ struct file {
 struct zone_writer {
 	struct ev_loop *loop;
 	const char *dir;
-	struct zone_writer_owner owner;
+	struct zone_writer_owner callbacks;
 	struct ev_timer cooldown_timer, rewrite_timer;
 	struct file *files; /* written by netd */
 	bool has_scanned;   /* for files of a previous netd process */
@@ -65,12 +65,12 @@ static struct file *track_zone_file(struct zone_writer *writer, const char *name
 
 static bool is_netd_zone_file(const struct zone_writer *writer, const char *name)
 {
-	AUTO(zone_clear) struct dns_zone net = { 0 };
+	AUTO(zone_clear) struct dns_zone zone = { 0 };
 
-	if (*name == '.' || zone_read(writer->dir, name, &net, NULL) < 0)
+	if (*name == '.' || zone_read(writer->dir, name, &zone, NULL) < 0)
 		return false;
-	for (size_t i = 0; i < net.n_entries; i++)
-		if (strcmp(net.entries[i].key, "-") == 0)
+	for (size_t i = 0; i < zone.n_entries; i++)
+		if (strcmp(zone.entries[i].owner_tag_key, "-") == 0)
 			return true;
 
 	return false;
@@ -169,7 +169,7 @@ static void write_pending_zone_files(struct zone_writer *writer)
 	}
 	for (struct file *file = writer->files; file; file = file->next)
 		file->wanted = false;
-	if (writer->owner.write(writer->owner.ctx, all))
+	if (writer->callbacks.write(writer->callbacks.ctx, all))
 		remove_stale_zone_files(writer);
 	cooldown = PAUSE_FACTOR * (thread_cpu_seconds() - cpu_start);
 	if (writer->lock_was_busy && cooldown < BUSY_S)
@@ -212,7 +212,7 @@ struct zone_writer *zone_writer_new(struct ev_loop *loop, const char *dir,
 
 	writer->loop = loop;
 	writer->dir = dir;
-	writer->owner = *owner;
+	writer->callbacks = *owner;
 	ev_timer_init(&writer->cooldown_timer, on_zone_write_cooldown_end, 0, 0);
 	ev_timer_init(&writer->rewrite_timer, on_zone_rewrite_timer, REWRITE_S, REWRITE_S);
 	writer->cooldown_timer.data = writer->rewrite_timer.data = writer;

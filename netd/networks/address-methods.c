@@ -22,7 +22,7 @@ struct address_call {
 	const char *network; /* borrowed from the request */
 	struct ip_net subnet;
 	struct ip_addr ip; /* unset: allocate any free one */
-	struct network_id id;
+	struct network_id network_id;
 	bool has_logged_wait; /* for other members */
 };
 
@@ -59,7 +59,7 @@ static int preallocate_address(struct address_call *call, struct cluster_network
 		r = network_err_ipv6_mtu(n, e);
 	if (r < 0)
 		return r;
-	call->id = n->id;
+	call->network_id = n->id;
 	network_stop_idle_timer(n);
 	requested[call->ip.family == AF_INET6] = call->ip;
 	r = network_start_forwarding(n, requested, e);
@@ -121,7 +121,7 @@ static void reply_with_allocated_ip(struct deferred_call *c, int r, const struct
 static void free_ip_preallocate_call(struct deferred_call *c)
 {
 	const struct address_call *call = (struct address_call *)c;
-	struct cluster_network *n = networks_find_by_id(call->nets, &call->id);
+	struct cluster_network *n = networks_find_by_id(call->nets, &call->network_id);
 
 	if (n)
 		network_start_idle_timer(n);

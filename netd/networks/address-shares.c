@@ -75,10 +75,10 @@ static void share_space(struct share_scan *scan, const char *space_name,
 /* Whether the allocator knows all of this node's addresses in @n.  An old disk may lack some. */
 static bool has_all_addresses_marked(const struct cluster_network *n)
 {
-	if (n->awaits_ranges || !cluster_is_boot_ready(n->nets->cluster))
+	if (n->restore_awaits_ranges || !cluster_is_boot_ready(n->nets->cluster))
 		return false;
 
-	return n->n_unknown_ports == 0 ||
+	return n->n_unknown_bridge_ports == 0 ||
 	       rows_own_are_recovered(cluster_gossip_rows(n->nets->cluster), &n->id);
 }
 
@@ -86,7 +86,7 @@ static void share_network(struct share_scan *scan, const struct cluster_network 
 {
 	char space_name[sizeof("network ") + DEFINITION_NAME_MAX];
 
-	if (n->removed || n->def.net.scope != NETWORK_SWARM)
+	if (n->is_removed_from_cluster || n->def.net.scope != NETWORK_SWARM)
 		return;
 	(void)snprintf(space_name, sizeof(space_name), "network %s", n->def.net.name);
 	if (!has_all_addresses_marked(n)) {
@@ -95,13 +95,15 @@ static void share_network(struct share_scan *scan, const struct cluster_network 
 	}
 	for (size_t i = 0; i < n->def.net.n_subnets; i++) {
 		const struct network_subnet *subnet = &n->def.net.subnets[i];
-		struct span inner = { 0 }; /* in a small subnet it stays so, and no share fits */
+		struct span range_without_edges = {
+			0
+		}; /* in a small subnet it stays so, and no share fits */
 
-		(void)subnet_get_inner_range(subnet, &inner);
+		(void)subnet_get_inner_range(subnet, &range_without_edges);
 		(void)blocks_set_allocation_bounds(cluster_block_allocator(n->nets->cluster),
 						   &n->def.address_spaces[i],
 						   subnet_alloc_range(subnet), NULL);
-		share_space(scan, space_name, &n->def.address_spaces[i], inner);
+		share_space(scan, space_name, &n->def.address_spaces[i], range_without_edges);
 	}
 }
 

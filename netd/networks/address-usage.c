@@ -38,8 +38,8 @@ static void collect_used_addresses(const struct cluster_network *n, const struct
 		add_ip(used, s, &last);
 	for (size_t i = 0; i < s->n_aux; i++)
 		add_ip(used, s, &s->aux[i].addr);
-	for (size_t i = 0; i < n->n_used_ips; i++)
-		add_ip(used, s, &n->used_ips[i]);
+	for (size_t i = 0; i < n->n_locally_used_ips; i++)
+		add_ip(used, s, &n->locally_used_ips[i]);
 	for (const struct owned_row *item = rows; item->row; item++) {
 		if (!endpoint_decode_row(item->row, &info))
 			continue;
@@ -60,7 +60,8 @@ static void add_quarantined(struct address_usage *u, uint64_t count, ms_t ms_lef
 {
 	u->quarantined += count;
 	if (count > 0)
-		u->quarantine_s = MAX(u->quarantine_s, (uint32_t)((ms_left + 999) / 1000));
+		u->quarantine_left_s =
+			MAX(u->quarantine_left_s, (uint32_t)((ms_left + 999) / 1000));
 }
 
 struct address_usage address_usage_count(const struct cluster_network *n, size_t i)
@@ -68,7 +69,7 @@ struct address_usage address_usage_count(const struct cluster_network *n, size_t
 	const struct cluster *c = n->nets->cluster;
 	const struct network_subnet *s = &n->def.net.subnets[i];
 	const struct range_map *map = get_range_map(n, i);
-	const int64_t remote_ms = n->remote_quarantine_until[i] - clock_ms();
+	const int64_t remote_quarantine_ms = n->remote_quarantine_until[i] - clock_ms();
 	const struct span bounds = subnet_alloc_range(s);
 	AUTO(pool_clear) struct pool used = { 0 };
 	struct address_usage u = { 0 };
@@ -81,7 +82,7 @@ struct address_usage address_usage_count(const struct cluster_network *n, size_t
 		const struct span part = { MAX(range->first, bounds.first),
 					   MIN(range->last, bounds.last) };
 		uint64_t unused, quarantined = 0;
-		ms_t ms_left = (ms_t)MAX(remote_ms, 0);
+		ms_t ms_left = (ms_t)MAX(remote_quarantine_ms, 0);
 
 		/* A VIP is owned by a key that is no member's. */
 		u.in_use += !owner && range->first == range->last;
@@ -93,7 +94,7 @@ struct address_usage address_usage_count(const struct cluster_network *n, size_t
 			quarantined = blocks_count_quarantined(cluster_block_allocator(c),
 							       &n->def.address_spaces[i], part,
 							       cluster_now_ms(c), &ms_left);
-		else if (remote_ms > 0)
+		else if (remote_quarantine_ms > 0)
 			quarantined = unused;
 		quarantined = MIN(quarantined, unused);
 		add_quarantined(&u, quarantined, ms_left);
@@ -125,23 +126,26 @@ const struct member *address_usage_find_dead_owner(const struct cluster_network 
 static void add_absent_owners(const struct cluster_network *n, size_t i, json_t *usage)
 {
 	const struct grant_id *space = &n->def.address_spaces[i];
-	const struct member *left = cluster_find_range_owner(n->nets->cluster, space, MEMBER_LEFT);
+	const struct member *departed_owner =
+		cluster_find_range_owner(n->nets->cluster, space, MEMBER_LEFT);
 	const struct member *dead = cluster_find_range_owner(n->nets->cluster, space, MEMBER_DEAD);
-	const struct member *refuser =
-		address_usage_find_dead_owner(n, &n->def.net.subnets[i], &n->refused_ip[i]);
+	const struct member *refused_ip_owner =
+		address_usage_find_dead_owner(n, &n->def.net.subnets[i],
+					      &n->last_refused_fixed_ip[i]);
 	char id[NODE_ID_TEXT], ip[IP_STRLEN];
 
-	if (left) {
-		json_object_set_new(usage, "leftOwner", json_string(left->profile->name));
+	if (departed_owner) {
+		json_object_set_new(usage, "leftOwner", json_string(departed_owner->profile->name));
 		json_object_set_new(usage, "leftOwnerId",
-				    json_string(node_id_text(&left->profile->id, id)));
+				    json_string(node_id_text(&departed_owner->profile->id, id)));
 	}
 	if (dead)
 		json_object_set_new(usage, "deadOwner", json_string(dead->profile->name));
-	if (refuser)
+	if (refused_ip_owner)
 		json_object_set_new(usage, "refused",
-				    json_pack("{s:s, s:s}", "ip", ip_str(&n->refused_ip[i], ip),
-					      "owner", refuser->profile->name));
+				    json_pack("{s:s, s:s}", "ip",
+					      ip_str(&n->last_refused_fixed_ip[i], ip), "owner",
+					      refused_ip_owner->profile->name));
 }
 
 json_t *address_usage_json(const struct cluster_network *n)
@@ -158,7 +162,7 @@ json_t *address_usage_json(const struct cluster_network *n)
 					  (json_int_t)u.in_use, "available",
 					  (json_int_t)u.available, "quarantined",
 					  (json_int_t)u.quarantined, "quarantineSeconds",
-					  (int)u.quarantine_s);
+					  (int)u.quarantine_left_s);
 
 		add_absent_owners(n, i, usage);
 		json_array_append_new(list, usage);
@@ -184,7 +188,8 @@ int address_usage_check_capacity(const struct cluster_network *n, struct err *e)
 				"each host takes one: create the network with a larger subnet or "
 				"range",
 				n->def.net.name,
-				ip_net_str(ip_is_set(&s->range.addr) ? &s->range : &s->subnet,
+				ip_net_str(ip_is_set(&s->ip_range_cidr.addr) ? &s->ip_range_cidr
+									     : &s->subnet,
 					   text));
 	}
 

@@ -125,10 +125,10 @@ void avoided_prefixes_publish(struct networks *nets)
 	AUTO_FREE struct owned_row *rows = NULL;
 	struct prefix_scan s = { 0 };
 
-	nets->prefix_scan_at_ms = clock_ms() + AVOIDED_PREFIXES_DELAY_MS;
+	nets->avoided_prefixes_due_ms = clock_ms() + AVOIDED_PREFIXES_DELAY_MS;
 	if (!rows_own_are_recovered(all, &cluster_wide) || !scan_local_prefixes(nets, &s))
 		return;
-	nets->prefix_scan_at_ms = clock_ms() + SCAN_MS;
+	nets->avoided_prefixes_due_ms = clock_ms() + SCAN_MS;
 	rows = rows_list_in_network(all, &cluster_wide, ROWS_ALL);
 	for (const struct owned_row *item = rows; item->row; item++)
 		if (is_prefix_row(item->row) && cluster_is_local_node(nets->cluster, item->owner) &&

@@ -34,7 +34,7 @@ struct report_key {
 };
 
 struct report {
-	struct definition_id change;
+	struct definition_id change_id;
 	uint8_t state;
 	char merge_error[256]; /* the row has no NUL */
 };
@@ -67,13 +67,14 @@ static bool find_report(const struct cluster_network *n, const struct node_id *n
 
 static bool needs_report(const struct cluster_network *n)
 {
-	return !n->removed && (n->history.revision > 1 || !network_is_supported(n));
+	return !n->is_removed_from_cluster &&
+	       (n->change_history.revision > 1 || !network_is_supported(n));
 }
 
 static void publish_report(const struct cluster_network *n)
 {
 	const struct report_key key = make_report_key(&n->id);
-	struct report report = { .change = n->history.change_id }, published;
+	struct report report = { .change_id = n->change_history.change_id }, published;
 	struct row_content content = { .kind = ROW_SERVICE,
 				       .key = (const uint8_t *)&key,
 				       .key_len = sizeof(key),
@@ -83,7 +84,7 @@ static void publish_report(const struct cluster_network *n)
 
 	if (!network_is_supported(n))
 		report.state = REPORT_UNSUPPORTED;
-	else if (n->containers_need_update)
+	else if (n->containers_lack_settings)
 		report.state = REPORT_UNREPAIRED;
 	else
 		report.state = REPORT_APPLIED;
@@ -119,9 +120,9 @@ static void withdraw_stale_reports(struct networks *nets)
 
 void change_reports_mark_repaired(struct cluster_network *n)
 {
-	if (!n->containers_need_update)
+	if (!n->containers_lack_settings)
 		return;
-	n->containers_need_update = false;
+	n->containers_lack_settings = false;
 	n->nets->change_reports_dirty = true;
 	network_save_history(n);
 }
@@ -132,25 +133,25 @@ static bool may_have_containers(const struct cluster_network *n)
 	const struct network *net = &n->def.net;
 
 	if (net->scope == NETWORK_SWARM)
-		return n->n_endpoints > 0;
+		return n->n_local_endpoints > 0;
 
-	return n->owns_name && (!network_is_bridge(net) || !net->bridge_or_parent ||
-				if_nametoindex(net->bridge_or_parent) != 0);
+	return n->is_name_winner && (!network_is_bridge(net) || !net->bridge_or_parent ||
+				     if_nametoindex(net->bridge_or_parent) != 0);
 }
 
 void change_reports_publish(struct networks *nets)
 {
 	for (struct cluster_network *n = nets->networks; n; n = n->next)
-		if (n->containers_need_update && !n->removed &&
+		if (n->containers_lack_settings && !n->is_removed_from_cluster &&
 		    (n->def.net.scope == NETWORK_SWARM || nets->change_reports_dirty) &&
 		    !may_have_containers(n))
 			change_reports_mark_repaired(n);
 	if (!nets->is_cluster_up || !nets->change_reports_dirty ||
-	    !conflists_are_synced(nets->conflists) ||
+	    !conflists_are_synced(nets->conflist_writer) ||
 	    !rows_own_are_recovered(cluster_gossip_rows(nets->cluster), &cluster_wide))
 		return;
 	nets->change_reports_dirty = false;
-	nets->call_retry_due = true;
+	nets->deferred_call_retry_due = true;
 	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
 		if (!needs_report(n))
 			continue;
@@ -169,9 +170,10 @@ void change_reports_publish(struct networks *nets)
 static const char *why_pending(const struct cluster_network *n, const struct member *m)
 {
 	struct report report;
-	const bool is_current = find_report(n, &m->profile->id, &report) &&
-				definition_id_equal(&report.change, &n->history.change_id);
-	const bool is_changed = n->history.revision > 1;
+	const bool is_current =
+		find_report(n, &m->profile->id, &report) &&
+		definition_id_equal(&report.change_id, &n->change_history.change_id);
+	const bool is_changed = n->change_history.revision > 1;
 
 	if (!(m->profile->features & FEATURE_NETWORK_CHANGES))
 		return is_changed || n->old_releases_reject_option ? "old" : NULL;
@@ -190,7 +192,7 @@ json_t *network_pending_nodes_json(const struct cluster_network *n)
 	json_t *list = json_array();
 	const struct members *members;
 
-	if (!n->nets->is_cluster_up || n->removed)
+	if (!n->nets->is_cluster_up || n->is_removed_from_cluster)
 		return list;
 	members = gossip_members(cluster_gossip(n->nets->cluster));
 	for (uint32_t i = 0; i < members_slot_count(members); i++) {
@@ -214,14 +216,15 @@ json_t *network_dropped_changes_json(const struct cluster_network *n)
 	const struct members *members;
 	struct report report;
 
-	if (!n->nets->is_cluster_up || n->removed || n->history.revision == 1)
+	if (!n->nets->is_cluster_up || n->is_removed_from_cluster ||
+	    n->change_history.revision == 1)
 		return list;
 	members = gossip_members(cluster_gossip(n->nets->cluster));
 	for (uint32_t i = 0; i < members_slot_count(members); i++) {
 		const struct profile *p = members_at(members, i)->profile;
 
 		if (p && find_report(n, &p->id, &report) && report.merge_error[0] &&
-		    definition_id_equal(&report.change, &n->history.change_id))
+		    definition_id_equal(&report.change_id, &n->change_history.change_id))
 			json_array_append_new(list, json_pack("{s:s, s:o}", "node", p->name, "why",
 							      json_string(report.merge_error)
 								      ?: json_string("")));

@@ -52,7 +52,7 @@ struct conflists {
 	json_t *own_files;     /* {FILE: conflist}: written by this process, or found correct */
 	json_t *local_subnets; /* as conflists_get_local_subnets() */
 	json_t *taken_names;   /* {NAME: true}, as conflists_is_name_taken() */
-	bool local_changed;
+	bool local_subnets_changed;
 	bool failed;
 	struct log_ratelimit ratelimit;
 	struct conflist_counters counters;
@@ -203,7 +203,7 @@ static void scan_other_conflists(struct conflists *c, int dir, const json_t *syn
 	if (!d)
 		return;
 	closedir(d);
-	c->local_changed |= !json_equal(c->local_subnets, local);
+	c->local_subnets_changed |= !json_equal(c->local_subnets, local);
 	json_decref(c->local_subnets);
 	c->local_subnets = MOVE_PTR(local);
 }
@@ -247,7 +247,7 @@ void conflists_sync_to_disk(struct conflists *c)
 		json_object_foreach(wanted, name, doc)
 			reconcile_conflist(c, dir, name, doc, synced);
 		scan_other_conflists(c, dir, synced);
-		c->counters.names_taken = json_object_size(c->taken_names);
+		c->counters.local_name_conflicts = json_object_size(c->taken_names);
 		/*
 		 * After a failure keep the old entries, so that the retry still counts as a
 		 * restore.
@@ -291,7 +291,7 @@ int conflist_writer_new(struct ev_loop *loop, const char *dir, json_t *(*wanted)
 	c->taken_names = json_object();
 	ev_init(&c->timer, on_conflist_sync_timer);
 	c->timer.data = c;
-	ev_io_init(&c->io, on_conf_dir_change, c->files.fd, EV_READ);
+	ev_io_init(&c->io, on_conf_dir_change, c->files.epoll_fd, EV_READ);
 	c->io.data = c;
 	ev_io_start(loop, &c->io);
 	*ret = MOVE_PTR(c);
@@ -320,16 +320,16 @@ json_t *conflists_get_local_subnets(const struct conflists *c)
 
 bool conflists_take_local_change(struct conflists *c)
 {
-	const bool changed = c->local_changed;
+	const bool changed = c->local_subnets_changed;
 
-	c->local_changed = false;
+	c->local_subnets_changed = false;
 
 	return changed;
 }
 
 bool conflists_is_name_taken(const struct conflists *c, const char *name)
 {
-	return c->counters.names_taken > 0 && json_object_get(c->taken_names, name);
+	return c->counters.local_name_conflicts > 0 && json_object_get(c->taken_names, name);
 }
 
 bool conflists_are_synced(const struct conflists *c)

@@ -28,8 +28,8 @@ static bool release_dead_endpoints(struct networks *nets, const struct cluster_n
 
 	for (struct endpoint *ep = nets->endpoints, *next; ep; ep = next) {
 		next = ep->next;
-		if (!ep->port_missing || (only && ep->network != only) ||
-		    clock_ms() - ep->port_missing_since < ms || !endpoint_is_dead(ep))
+		if (!ep->bridge_port_is_missing || (only && ep->network != only) ||
+		    clock_ms() - ep->bridge_port_missing_since < ms || !endpoint_is_dead(ep))
 			continue;
 		log_info("network %s: container %.12s ended without being detached: its addresses "
 			 "are free again",
@@ -62,7 +62,7 @@ static void on_dead_endpoint_scan_timer(struct ev_loop *loop, struct ev_timer *t
 
 	if (nets->is_cluster_up)
 		(void)release_dead_endpoints(nets, NULL, VANISHED_MS);
-	for (ep = nets->endpoints; ep && !ep->port_missing; ep = ep->next)
+	for (ep = nets->endpoints; ep && !ep->bridge_port_is_missing; ep = ep->next)
 		;
 	if (!ep)
 		ev_timer_stop(loop, timer);
@@ -81,7 +81,7 @@ void endpoints_on_port_change(void *ctx, const struct owner *owner, bool gone)
 	struct endpoint *ep = endpoints_find_by_key(nets, owner->tag);
 
 	/* A port that merely leaves its bridge is also reported as gone, so verify it. */
-	if (ep && ep->committed && ep->port_missing != gone &&
+	if (ep && ep->add_is_committed && ep->bridge_port_is_missing != gone &&
 	    endpoint_port_is_missing(ep) == gone && nets->is_cluster_up)
 		endpoint_set_port_missing(ep, gone);
 }

@@ -58,14 +58,14 @@ static void print_draining_dns_record(struct zone_output *out, const struct endp
 	out->has_draining = true;
 	memcpy(ips, info->ips, sizeof(ips));
 	snprintf(container, sizeof(container), "%s@draining", info->container_or_endpoint_id);
-	zone_print_entry(out->file, &(struct zone_entry){ .key = "-",
+	zone_print_entry(out->file, &(struct zone_entry){ .owner_tag_key = "-",
 							  .host_ifname = out->bridge,
-							  .query_ifname = "-",
+							  .query_arrival_ifname = "-",
 							  .container_id = container,
 							  .addrs = ips,
 							  .n_addrs = (uint32_t)info->n_ips,
 							  .names = names,
-							  .draining = true });
+							  .is_stopping_or_unhealthy = true });
 }
 
 /*
@@ -76,10 +76,11 @@ static size_t list_avoiding_services(const struct zone_output *out,
 				     const struct endpoint_info *info, bool is_unreachable,
 				     const char *ret[ENDPOINT_NAMES + 1])
 {
-	const struct networks_watcher *w = &out->network->nets->watcher;
+	const struct networks_watcher *w = &out->network->nets->service_callbacks;
 	size_t n = 0;
 
-	for (size_t i = 0; (info->health || is_unreachable) && i < info->n_names; i++) {
+	for (size_t i = 0; (info->health_bits_per_name || is_unreachable) && i < info->n_names;
+	     i++) {
 		enum endpoint_health health = endpoint_health(info, info->names[i]);
 
 		if (((health == ENDPOINT_STARTING || health == ENDPOINT_UNHEALTHY) &&
@@ -99,7 +100,8 @@ enum host_reach { HOST_REACHABLE, HOST_UNREACHABLE, HOST_LOST };
 static void print_endpoint_dns_records(struct zone_output *out, const struct endpoint_info *info,
 				       struct zone_entry entry, enum host_reach reach)
 {
-	const char *list[ENDPOINT_NAMES + 2] = { NULL }, *avoiding[ENDPOINT_NAMES + 1] = { NULL };
+	const char *list[ENDPOINT_NAMES + 2] = { NULL },
+					  *services_avoiding_task[ENDPOINT_NAMES + 1] = { NULL };
 	char short_id[ENDPOINT_SHORT_ID + 1];
 	struct ip_addr ips[ENDPOINT_IPS];
 	size_t n = 0;
@@ -112,15 +114,16 @@ static void print_endpoint_dns_records(struct zone_output *out, const struct end
 	memcpy(ips, info->ips, sizeof(ips));
 	entry.addrs = ips;
 	entry.n_addrs = reach == HOST_LOST ? 0 : info->n_ips;
-	entry.draining = reach == HOST_LOST;
+	entry.is_stopping_or_unhealthy = reach == HOST_LOST;
 	entry.names = list;
 	zone_print_entry(out->file, &entry);
 	if (reach == HOST_LOST)
 		return;
 	if (info->draining)
 		print_draining_dns_record(out, info, (const char *[]){ NULL });
-	else if (list_avoiding_services(out, info, reach == HOST_UNREACHABLE, avoiding) > 0)
-		print_draining_dns_record(out, info, avoiding);
+	else if (list_avoiding_services(out, info, reach == HOST_UNREACHABLE,
+					services_avoiding_task) > 0)
+		print_draining_dns_record(out, info, services_avoiding_task);
 }
 
 /* Only the plugin knows such a network's policy; until it has written its line, nothing leaves. */
@@ -136,13 +139,14 @@ static bool has_forward_policy(const struct network *net)
  */
 static void print_local_endpoint_dns(struct zone_output *out, const struct endpoint *ep)
 {
-	const struct zone_entry entry = { .key = endpoint_is_legacy_docker(ep) ? "-"
-									       : ep->owner.tag,
-					  .host_ifname = ep->owner.host_ifname,
-					  .query_ifname = out->bridge,
-					  .container_id = endpoints_get_id(ep),
-					  .internal = out->network->def.net.internal ||
-						      has_forward_policy(&out->network->def.net) };
+	const struct zone_entry entry = {
+		.owner_tag_key = endpoint_is_legacy_docker(ep) ? "-" : ep->owner.tag,
+		.host_ifname = ep->owner.host_ifname,
+		.query_arrival_ifname = out->bridge,
+		.container_id = endpoints_get_id(ep),
+		.blocks_query_forwarding = out->network->def.net.internal ||
+					   has_forward_policy(&out->network->def.net)
+	};
 
 	print_endpoint_dns_records(out, &ep->info, entry, HOST_REACHABLE);
 }
@@ -160,9 +164,9 @@ static void print_remote_endpoint_dns(struct zone_output *out, const struct node
 {
 	const struct networks *nets = out->network->nets;
 	char node[NODE_ID_TEXT + NODE_NAME_MAX], container[AT_NODE_SIZE];
-	const struct zone_entry entry = { .key = "-",
+	const struct zone_entry entry = { .owner_tag_key = "-",
 					  .host_ifname = out->bridge,
-					  .query_ifname = "-",
+					  .query_arrival_ifname = "-",
 					  .container_id = container };
 	struct endpoint_info info;
 
@@ -196,9 +200,9 @@ static void print_service_dns_record(void *ctx, const char *name, const struct i
 		return;
 	memcpy(addrs, ips, n * sizeof(*ips));
 	snprintf(container, sizeof(container), "%s@service", name);
-	zone_print_entry(out->file, &(struct zone_entry){ .key = "-",
+	zone_print_entry(out->file, &(struct zone_entry){ .owner_tag_key = "-",
 							  .host_ifname = out->bridge,
-							  .query_ifname = "-",
+							  .query_arrival_ifname = "-",
 							  .container_id = container,
 							  .addrs = addrs,
 							  .n_addrs = (uint32_t)n,
@@ -214,7 +218,7 @@ struct zone_updates {
 	size_t count;
 	struct names_line {
 		char *text; /* owned */
-		bool gone;
+		bool is_removal;
 	} lines[MAX_ZONE_UPDATES];
 };
 
@@ -228,7 +232,7 @@ void zones_clear_pending_updates(struct cluster_network *n)
 
 /* Queue the line of one container: the local @ep, or @row of @owner. */
 static void queue_zone_update(struct cluster_network *n, const struct endpoint *ep,
-			      const struct node_id *owner, const struct row *row, bool gone)
+			      const struct node_id *owner, const struct row *row, bool is_removal)
 {
 	struct zone_output out = { .network = n };
 	AUTO_FREE char *line = NULL;
@@ -253,20 +257,21 @@ static void queue_zone_update(struct cluster_network *n, const struct endpoint *
 	updates = n->zone_updates;
 	/* A row that is ignored has an empty line, but its previous version may be in the file. */
 	if (!out.has_draining && *line && updates->count < MAX_ZONE_UPDATES)
-		updates->lines[updates->count++] = (struct names_line){ MOVE_PTR(line), gone };
+		updates->lines[updates->count++] =
+			(struct names_line){ MOVE_PTR(line), is_removal };
 	else
 		n->zone_dirty |= out.has_draining || *line != '\0' || row;
 	zone_writer_mark_dirty(n->nets->zone_writer, false);
 }
 
-void zones_update_local_endpoint(const struct endpoint *ep, bool gone)
+void zones_update_local_endpoint(const struct endpoint *ep, bool is_removal)
 {
 	if (ep->network->def.net.has_dns)
-		queue_zone_update(ep->network, ep, NULL, NULL, gone);
+		queue_zone_update(ep->network, ep, NULL, NULL, is_removal);
 }
 
 void zones_update_remote_endpoint(struct cluster_network *n, const struct node_id *owner,
-				  const struct row *row, bool gone)
+				  const struct row *row, bool is_removal)
 {
 	if (!n->def.net.has_dns)
 		return;
@@ -274,7 +279,7 @@ void zones_update_remote_endpoint(struct cluster_network *n, const struct node_i
 	if (!rows_row_is_current(cluster_gossip_rows(n->nets->cluster), &n->id, owner, NULL))
 		zones_mark_dirty(n);
 	else
-		queue_zone_update(n, NULL, owner, row, gone);
+		queue_zone_update(n, NULL, owner, row, is_removal);
 }
 
 /* Return: false if the whole file has to be written. */
@@ -285,7 +290,7 @@ static bool write_zone_updates(struct cluster_network *n, const char *file)
 
 	while (updates && updates->count > 0 && r == 0) {
 		r = zone_writer_update_line(n->nets->zone_writer, file, updates->lines[0].text,
-					    updates->lines[0].gone);
+					    updates->lines[0].is_removal);
 		if (r < 0)
 			break;
 		free(updates->lines[0].text);
@@ -328,8 +333,8 @@ static const struct network_id cluster_wide;
 /* The user suffix of a name, such as ".alice.users"; NULL if it is not a rootless name. */
 static const char *rootless_dns_name_suffix(const char *name)
 {
-	const size_t len = strlen(name), end = strlen(ROOTLESS_DOMAIN);
-	const char *dot = len > end ? name + len - end : name;
+	const size_t len = strlen(name), domain_len = strlen(ROOTLESS_DOMAIN);
+	const char *dot = len > domain_len ? name + len - domain_len : name;
 
 	if (strcasecmp(dot, ROOTLESS_DOMAIN) != 0)
 		return NULL;
@@ -446,7 +451,7 @@ static int set_dns_name_taken_error(const struct cluster_network *n, const struc
 int rootless_dns_names_check_free(const struct cluster_network *n, const struct endpoint_info *info,
 				  struct err *e)
 {
-	const struct rows *all = cluster_gossip_rows(n->nets->cluster);
+	const struct rows *gossip_rows = cluster_gossip_rows(n->nets->cluster);
 	AUTO_FREE struct owned_row *endpoint_rows = NULL;
 	AUTO_FREE struct owned_row *cluster_rows = NULL;
 	const struct node_id *self = gossip_node_id(cluster_gossip(n->nets->cluster));
@@ -460,12 +465,12 @@ int rootless_dns_names_check_free(const struct cluster_network *n, const struct 
 	if (!has_rootless_name || !n->def.net.has_dns)
 		return 0;
 	/* A node that has just joined the network does not know its containers yet. */
-	if (!rows_initial_sync_is_done(all, &n->id))
+	if (!rows_initial_sync_is_done(gossip_rows, &n->id))
 		return err_msg(
 			e, EAGAIN,
 			"network %s: this node has not received the list of its containers yet",
 			n->def.net.name);
-	endpoint_rows = rows_list_in_network(all, &n->id, ROWS_ALL);
+	endpoint_rows = rows_list_in_network(gossip_rows, &n->id, ROWS_ALL);
 	for (const struct owned_row *item = endpoint_rows; item->row; item++) {
 		if (node_id_equal(item->owner, self) || !endpoint_decode_row(item->row, &other))
 			continue;
@@ -475,7 +480,7 @@ int rootless_dns_names_check_free(const struct cluster_network *n, const struct 
 				return set_dns_name_taken_error(n, item->owner, name, e);
 		}
 	}
-	cluster_rows = rows_list_in_network(all, &cluster_wide, ROWS_ALL);
+	cluster_rows = rows_list_in_network(gossip_rows, &cluster_wide, ROWS_ALL);
 	for (const struct owned_row *item = cluster_rows; item->row; item++) {
 		if (node_id_equal(item->owner, self) ||
 		    !parse_dns_name_reservation(item->row, &reservation) ||
@@ -497,9 +502,9 @@ static bool needs_zone_file(const struct cluster_network *n)
 {
 	const struct endpoint *ep = n->nets->endpoints;
 
-	if (!n->def.net.has_dns || n->n_endpoints == 0)
+	if (!n->def.net.has_dns || n->n_local_endpoints == 0)
 		return false;
-	while (ep && !(ep->network == n && ep->committed))
+	while (ep && !(ep->network == n && ep->add_is_committed))
 		ep = ep->next;
 
 	return ep;
@@ -530,21 +535,21 @@ static int write_zone_file(struct cluster_network *n, const char *file)
 	plane_bridge_name(&n->id, out.bridge);
 	zone_print_header(out.file, NETWORK_DOMAIN);
 	for (const struct endpoint *ep = n->nets->endpoints; ep; ep = ep->next)
-		if (ep->network == n && ep->committed && !ep->address_lost)
+		if (ep->network == n && ep->add_is_committed && !ep->ip_taken_by_other_node)
 			print_local_endpoint_dns(&out, ep);
 	rows = rows_list_in_network(cluster_gossip_rows(n->nets->cluster), &n->id, ROWS_ALL);
 	for (const struct owned_row *item = rows; item->row; item++)
 		print_remote_endpoint_dns(&out, item->owner, item->row);
-	if (n->nets->watcher.for_each_vip)
-		n->nets->watcher.for_each_vip(n->nets->watcher.ctx, &n->id,
-					      print_service_dns_record, &out);
+	if (n->nets->service_callbacks.for_each_vip)
+		n->nets->service_callbacks.for_each_vip(n->nets->service_callbacks.ctx, &n->id,
+							print_service_dns_record, &out);
 	fclose(out.file);
 	n->zone_has_draining = out.has_draining;
 
 	return zone_writer_write_file(n->nets->zone_writer, file, xcheck_alloc(content));
 }
 
-static bool write_dirty_zones(void *ctx, bool all)
+static bool write_dirty_zones(void *ctx, bool rewrites_all)
 {
 	struct networks *nets = ctx;
 	char file[NETWORK_NAME_MAX + 16];
@@ -552,14 +557,14 @@ static bool write_dirty_zones(void *ctx, bool all)
 	/* Keep the existing zone files while this node rejoins its cluster. */
 	if (!nets->is_cluster_up)
 		return cluster_phase(nets->cluster) == CLUSTER_NONE;
-	if (all)
+	if (rewrites_all)
 		expire_dns_name_reservations(nets);
 	for (struct cluster_network *n = nets->networks; n; n = n->next) {
 		if (!needs_zone_file(n))
 			continue;
 		format_zone_file_name(n, file);
 		zone_writer_keep_file(nets->zone_writer, file);
-		if (!all && !n->zone_dirty && write_zone_updates(n, file))
+		if (!rewrites_all && !n->zone_dirty && write_zone_updates(n, file))
 			continue;
 		zones_clear_pending_updates(n);
 		n->zone_dirty = write_zone_file(n, file) < 0;

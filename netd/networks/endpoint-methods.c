@@ -132,13 +132,13 @@ struct reserve_call {
 	struct deferred_call deferred;
 	struct networks *nets;
 	/* Borrowed from the request, which lasts as long as the call. */
-	const char *network, *conflist_name, *container, *ifname, *netns, *name;
-	bool anonymous; /* @container is another ID at each start */
+	const char *network, *conflist_name, *container, *ifname, *netns, *container_name;
+	bool has_new_id_per_start; /* @container is another ID at each start */
 	struct endpoint_info info;
 	bool has_mac;
 	struct ip_addr requested_ips[2]; /* IPv4, IPv6; unset: any free one */
 
-	struct network_id id;
+	struct network_id network_id;
 	struct ip_addr allocated_ips[NETWORK_DEF_SUBNETS]; /* by subnet */
 	struct endpoint *endpoint;
 };
@@ -185,8 +185,8 @@ static int parse_endpoint_reserve_params(const struct jnode *params, struct rese
 		{ "container", JN_STR, offsetof(struct reserve_call, container) },
 		{ "ifname", JN_STR, offsetof(struct reserve_call, ifname) },
 		{ "netns", JN_STR, offsetof(struct reserve_call, netns) },
-		{ "name", JN_STR, offsetof(struct reserve_call, name) },
-		{ "anonymous", JN_BOOL, offsetof(struct reserve_call, anonymous) },
+		{ "name", JN_STR, offsetof(struct reserve_call, container_name) },
+		{ "anonymous", JN_BOOL, offsetof(struct reserve_call, has_new_id_per_start) },
 		{ "ips", JN_CALL, .parse = parse_requested_ips },
 		{ "mac", JN_CALL, .parse = parse_requested_mac },
 		{ 0 },
@@ -323,15 +323,16 @@ static int try_reserve_endpoint(struct deferred_op *op, struct err *e)
 	if (!call->nets->is_cluster_up)
 		return networks_err_left_cluster(e);
 	n = networks_find_by_name_or_id(call->nets, call->network);
-	if (!n || n->removed)
+	if (!n || n->is_removed_from_cluster)
 		return err_cni(e, CNI_E_CONFIG, "network %s not found", call->network);
 	if (n->def.net.scope != NETWORK_SWARM)
 		return err_cni(e, CNI_E_CONFIG, "network %s has the driver %s, not overlay",
 			       call->network, n->def.net.driver);
-	call->id = n->id;
+	call->network_id = n->id;
 	network_stop_idle_timer(n);
-	r = node_drain_check_admission(call->nets, call->anonymous ? NULL : call->container,
-				       call->name, e);
+	r = node_drain_check_admission(call->nets,
+				       call->has_new_id_per_start ? NULL : call->container,
+				       call->container_name, e);
 	if (r >= 0)
 		r = networks_check_attach_allowed(n, call->network, e);
 	if (r >= 0)
@@ -396,12 +397,12 @@ static json_t *endpoint_lease_json(const struct endpoint *ep)
 static void on_plugin_disconnect(struct control_watch *w)
 {
 	struct endpoint *ep =
-		(struct endpoint *)((char *)w - offsetof(struct endpoint, plugin_watch));
+		(struct endpoint *)((char *)w - offsetof(struct endpoint, plugin_disconnect_watch));
 
 	log_warning("container %.12s: the plugin disconnected before completing ADD; releasing its "
 		    "addresses",
 		    ep->container_id);
-	ep->nets->counters.abandoned++;
+	ep->nets->counters.adds_abandoned++;
 	endpoints_release(ep);
 }
 
@@ -410,20 +411,20 @@ static void reply_to_endpoint_reserve(struct deferred_call *c, int r, const stru
 	const struct reserve_call *call = (struct reserve_call *)c;
 
 	if (r < 0) {
-		call->nets->counters.refused++;
+		call->nets->counters.adds_refused++;
 		control_reply_error(c->call, e);
 		return;
 	}
-	call->nets->counters.reserved++;
-	call->endpoint->plugin_watch.closed = on_plugin_disconnect;
-	control_watch(c->call, &call->endpoint->plugin_watch);
+	call->nets->counters.adds_reserved++;
+	call->endpoint->plugin_disconnect_watch.on_client_closed = on_plugin_disconnect;
+	control_watch(c->call, &call->endpoint->plugin_disconnect_watch);
 	control_reply(c->call, endpoint_lease_json(call->endpoint));
 }
 
 static void free_endpoint_reserve_call(struct deferred_call *c)
 {
 	struct reserve_call *call = (struct reserve_call *)c;
-	struct cluster_network *n = networks_find_by_id(call->nets, &call->id);
+	struct cluster_network *n = networks_find_by_id(call->nets, &call->network_id);
 
 	for (size_t i = 0; n && i < ARRAY_SIZE(call->allocated_ips); i++)
 		if (ip_is_set(&call->allocated_ips[i]))
@@ -457,7 +458,7 @@ static void handle_endpoint_reserve(void *ctx, struct control_call *call,
 	/* Requests for any free address wait for the same range transfer, so they share a queue. */
 	n = networks_find_by_name_or_id(nets, reserve->network);
 	if (n && !ip_is_set(&reserve->requested_ips[0]) && !ip_is_set(&reserve->requested_ips[1]))
-		reserve->deferred.op.queue_key = &n->used_ips;
+		reserve->deferred.op.queue_key = &n->locally_used_ips;
 	deferred_call_start(&nets->deferred_ops, &reserve->deferred, RESERVE_MS);
 }
 
@@ -565,9 +566,9 @@ static void handle_endpoint_release(void *ctx, struct control_call *call,
 		return;
 	ep = endpoints_find_by_key(nets, owner.tag);
 	if (ep) {
-		nets->counters.released++;
+		nets->counters.endpoints_released++;
 		endpoints_release(ep);
-	} else if (nets->n_unknown_ports > 0) {
+	} else if (nets->n_unknown_bridge_ports > 0) {
 		endpoints_count_unknown_ports(nets, false);
 	}
 	control_reply(call, NULL);
@@ -590,7 +591,7 @@ static void handle_endpoint_check(void *ctx, struct control_call *call, const st
 		control_reply_error(call, &e);
 		return;
 	}
-	if (ep->address_lost) {
+	if (ep->ip_taken_by_other_node) {
 		control_reply_error_msg(
 			call, CNI_E_CHECK,
 			"the container's address now belongs to another node: restart the "
@@ -691,7 +692,7 @@ static void handle_endpoint_gc(void *ctx, struct control_call *call, const struc
 	for (struct endpoint *ep = nets->endpoints, *next; ep; ep = next) {
 		next = ep->next;
 		/* A plugin is still adding an uncommitted endpoint. */
-		if (!ep->committed || strcmp(ep->conflist_name, name) != 0 ||
+		if (!ep->add_is_committed || strcmp(ep->conflist_name, name) != 0 ||
 		    is_in_valid_attachments(ep, &valid))
 			continue;
 		endpoints_release(ep);
@@ -736,7 +737,7 @@ static void handle_endpoint_status(void *ctx, struct control_call *call, const s
 		return;
 	}
 	n = networks_find_by_name_or_id(nets, text);
-	if (!n || n->removed)
+	if (!n || n->is_removed_from_cluster)
 		control_reply_error_msg(call, CNI_E_UNAVAILABLE, "network %s not found", text);
 	else if (network_check_usable(n, text, &e) < 0)
 		control_reply_error_msg(call, CNI_E_UNAVAILABLE, "%s", e.msg);
@@ -769,12 +770,12 @@ static const char *resolve_container_id(const struct networks *nets, const char 
 	const struct endpoint *found = NULL;
 
 	for (const struct endpoint *ep = nets->endpoints; ep; ep = ep->next)
-		if (ep->committed && endpoint_matches_name_or_id(ep, ref))
+		if (ep->add_is_committed && endpoint_matches_name_or_id(ep, ref))
 			return ep->container_id;
 	for (const struct endpoint *ep = nets->endpoints; ep; ep = ep->next) {
 		const char *id = endpoints_get_id(ep);
 
-		if (!ep->committed || !container_id_has_prefix(id, ref))
+		if (!ep->add_is_committed || !container_id_has_prefix(id, ref))
 			continue;
 		if (found && strcmp(found->container_id, ep->container_id) != 0) {
 			(void)err_cni(e, CNI_E_CONFIG, "container ID prefix %.80s is ambiguous",
@@ -795,7 +796,7 @@ static int drain_container_endpoints(struct drain_call *call, const struct jnode
 				     struct err *e)
 {
 	const char *ref = "", *network = "", *id;
-	bool on = true, starting = false;
+	bool should_drain = true, is_new_process = false;
 	int r;
 
 	r = jn_get_str(params, "container", &ref, e);
@@ -804,10 +805,10 @@ static int drain_container_endpoints(struct drain_call *call, const struct jnode
 	r = jn_get_str(params, "network", &network, e);
 	if (r < 0)
 		return r;
-	r = jn_get_bool(params, "on", &on, e);
+	r = jn_get_bool(params, "on", &should_drain, e);
 	if (r < 0)
 		return r;
-	r = jn_get_bool(params, "starting", &starting, e);
+	r = jn_get_bool(params, "starting", &is_new_process, e);
 	if (r < 0)
 		return r;
 	id = resolve_container_id(call->nets, ref, e);
@@ -818,7 +819,7 @@ static int drain_container_endpoints(struct drain_call *call, const struct jnode
 		    strcmp(ep->container_id, id) != 0 ||
 		    (*network && strcmp(ep->network->def.net.name, network) != 0))
 			continue;
-		r = endpoints_drain(ep, on, starting, e);
+		r = endpoints_drain(ep, should_drain, is_new_process, e);
 		if (r < 0)
 			return r;
 		json_array_append_new(call->endpoints, endpoint_drain_json(ep));

@@ -115,7 +115,7 @@ static bool restore_endpoint_from_row(struct cluster_network *n, const struct ro
 	log_warning("network %s: container %.12s runs and was missing on this node's disk: "
 		    "restored from other nodes",
 		    n->def.net.name, info.container_or_endpoint_id);
-	n->nets->counters.restored++;
+	n->nets->counters.endpoints_from_peer_rows++;
 
 	return true;
 }
@@ -176,12 +176,12 @@ void endpoints_restore_from_peers(struct cluster_network *n, bool wait_for_range
 
 	network_recover_node_addresses(n);
 	rows = rows_list_in_network(cluster_gossip_rows(n->nets->cluster), &n->id, ROWS_ALL);
-	n->awaits_ranges = false;
+	n->restore_awaits_ranges = false;
 	for (const struct owned_row *item = rows; wait_for_ranges && item->row; item++)
-		n->awaits_ranges |= node_id_equal(item->owner, self) &&
-				    row_content(item->row).kind == ROW_ENDPOINT &&
-				    row_awaits_address_range(n, item->row);
-	if (n->awaits_ranges)
+		n->restore_awaits_ranges |= node_id_equal(item->owner, self) &&
+					    row_content(item->row).kind == ROW_ENDPOINT &&
+					    row_awaits_address_range(n, item->row);
+	if (n->restore_awaits_ranges)
 		return;
 	own_rows = copy_own_endpoint_rows(rows, self);
 	for (struct row **at = own_rows; *at; at++) {
@@ -192,9 +192,9 @@ void endpoints_restore_from_peers(struct cluster_network *n, bool wait_for_range
 		if ((row->key_len == OWNER_KEY_LEN && endpoints_find_by_key(n->nets, row->bytes)) ||
 		    !restore_endpoint_from_row(n, row)) {
 			networks_withdraw_own_gossip_row(n->nets, &n->id, row);
-			n->nets->counters.withdrawn++;
+			n->nets->counters.endpoints_gone_at_start++;
 		}
 	}
-	if (n->n_unknown_ports > 0)
+	if (n->n_unknown_bridge_ports > 0)
 		endpoints_count_unknown_ports(n->nets, true);
 }

@@ -55,10 +55,10 @@ void engine_health_publish(struct endpoint *ep, enum endpoint_health health)
 	struct err e = { 0 };
 
 	engine_health_set(ep->network, &updated, health);
-	if (updated.health != ep->info.health) {
+	if (updated.health_bits_per_name != ep->info.health_bits_per_name) {
 		log_info("container %.12s: the status of its engine's health check is now %s",
 			 endpoints_get_id(ep), status_names[health]);
-		if (endpoints_set_health(ep, updated.health, &e) < 0)
+		if (endpoints_set_health(ep, updated.health_bits_per_name, &e) < 0)
 			log_warning("container %.12s: %s", endpoints_get_id(ep), e.msg);
 	}
 	engine_health_renew(ep);
@@ -70,9 +70,9 @@ static void on_expiry_timer(struct ev_loop *loop, ev_timer *timer, int)
 	bool has_results = false;
 
 	for (struct endpoint *ep = nets->endpoints; ep; ep = ep->next) {
-		if (ep->info.health && clock_ms() >= ep->health_expires_ms)
+		if (ep->info.health_bits_per_name && clock_ms() >= ep->health_expires_ms)
 			engine_health_publish(ep, ENDPOINT_UNCHECKED);
-		has_results |= ep->info.health != 0;
+		has_results |= ep->info.health_bits_per_name != 0;
 	}
 	if (!has_results)
 		ev_timer_stop(loop, timer);
@@ -94,7 +94,7 @@ static void handle_endpoint_health(void *ctx, struct control_call *call, const s
 	if (r == 0 && has_results)
 		r = jn_object(&results, &e);
 	if (r == 0 && strcmp(engine, "podman") == 0)
-		nets->podman_watched_until = clock_ms() + WATCHER_LIFETIME_MS;
+		nets->podman_health_reports_until = clock_ms() + WATCHER_LIFETIME_MS;
 	for (struct endpoint *ep = nets->endpoints; r >= 0 && ep; ep = ep->next) {
 		const char *name = find_checked_name(ep->network, &ep->info);
 		const char *id = endpoints_get_id(ep);

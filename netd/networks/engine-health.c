@@ -30,13 +30,14 @@ const char *guess_engine(const struct endpoint_info *info)
 
 void engine_health_await_report(const struct cluster_network *n, struct endpoint_info *info)
 {
-	if (clock_ms() < n->nets->podman_watched_until && strcmp(guess_engine(info), "podman") == 0)
+	if (clock_ms() < n->nets->podman_health_reports_until &&
+	    strcmp(guess_engine(info), "podman") == 0)
 		engine_health_set(n, info, ENDPOINT_STARTING);
 }
 
 void engine_health_renew(struct endpoint *ep)
 {
 	ep->health_expires_ms = clock_ms() + RESULT_LIFETIME_MS;
-	if (ep->info.health && !ev_is_active(&ep->nets->health_timer))
+	if (ep->info.health_bits_per_name && !ev_is_active(&ep->nets->health_timer))
 		ev_timer_again(ep->nets->daemon->loop, &ep->nets->health_timer);
 }

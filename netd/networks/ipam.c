@@ -89,7 +89,7 @@ static int set_ip_owned_elsewhere_error(struct cluster_network *n, const struct 
 	if (!owner)
 		return err_cni(e, CNI_E_CONFIG, "%s: it is in use in network %s", ip_str(ip, text),
 			       n->def.net.name);
-	n->refused_ip[s - n->def.net.subnets] = *ip;
+	n->last_refused_fixed_ip[s - n->def.net.subnets] = *ip;
 	if (address_usage_find_dead_owner(n, s, ip)) {
 		(void)err_cni(
 			e, CNI_E_CONFIG,
@@ -156,7 +156,7 @@ static int set_address_in_use_error(struct cluster_network *n, const struct ip_a
 	struct endpoint_info info;
 
 	/* This node's own rows may not be published yet. */
-	if (ip_equal(ip, &n->node_ips[network_def_find_subnet(&n->def, ip)]))
+	if (ip_equal(ip, &n->own_node_ips[network_def_find_subnet(&n->def, ip)]))
 		return set_node_has_address_error(n, ip, self, e);
 	if (local) {
 		set_container_has_address_error(n, ip, self, &local->info, e);
@@ -179,17 +179,18 @@ static int set_address_in_use_error(struct cluster_network *n, const struct ip_a
 /* distributed-ipam.h tracks them too, but does not distinguish used from quarantined addresses. */
 static struct ip_addr *find_used_address(const struct cluster_network *n, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < n->n_used_ips; i++)
-		if (ip_equal(&n->used_ips[i], ip))
-			return &n->used_ips[i];
+	for (size_t i = 0; i < n->n_locally_used_ips; i++)
+		if (ip_equal(&n->locally_used_ips[i], ip))
+			return &n->locally_used_ips[i];
 
 	return NULL;
 }
 
 static void add_used_address(struct cluster_network *n, const struct ip_addr *ip)
 {
-	n->used_ips = xreallocarray(n->used_ips, n->n_used_ips + 1, sizeof(*n->used_ips));
-	n->used_ips[n->n_used_ips++] = *ip;
+	n->locally_used_ips = xreallocarray(n->locally_used_ips, n->n_locally_used_ips + 1,
+					    sizeof(*n->locally_used_ips));
+	n->locally_used_ips[n->n_locally_used_ips++] = *ip;
 }
 
 static void remove_used_address(struct cluster_network *n, const struct ip_addr *ip)
@@ -197,7 +198,7 @@ static void remove_used_address(struct cluster_network *n, const struct ip_addr 
 	struct ip_addr *found = find_used_address(n, ip);
 
 	if (found)
-		*found = n->used_ips[--n->n_used_ips];
+		*found = n->locally_used_ips[--n->n_locally_used_ips];
 }
 
 /* ---- denied requests -------------------------------------------------------- */
@@ -281,7 +282,7 @@ static int set_pool_exhausted_error(struct cluster_network *n, const struct netw
 			    "; other nodes hold %" PRIu64
 			    " released addresses in quarantine, which "
 			    "return within %u s: try again then",
-			    u.quarantined, u.quarantine_s);
+			    u.quarantined, u.quarantine_left_s);
 	/* The host may have joined again with the same name. */
 	if (left)
 		text_append(why, sizeof(why), "",
@@ -412,13 +413,13 @@ int ipam_alloc_address(struct cluster_network *n, size_t i, struct ip_addr *ip, 
 	if (cluster_phase(n->nets->cluster) == CLUSTER_LEAVING)
 		return networks_err_left_cluster(e);
 	/* Containers missing on this node's disk may have any address, until its rows are back. */
-	if (n->awaits_ranges ||
-	    (n->n_unknown_ports > 0 &&
+	if (n->restore_awaits_ranges ||
+	    (n->n_unknown_bridge_ports > 0 &&
 	     !rows_own_are_recovered(cluster_gossip_rows(n->nets->cluster), &n->id))) {
 		(void)err_cni(e, CNI_E_AGAIN,
 			      "network %s: %u running containers are missing on this node's disk: "
 			      "asking other nodes for their addresses",
-			      n->def.net.name, n->n_unknown_ports);
+			      n->def.net.name, n->n_unknown_bridge_ports);
 		return -EAGAIN;
 	}
 	if (ip_is_set(ip))
@@ -467,17 +468,18 @@ int ipam_alloc_node_address(struct cluster_network *n, size_t i, const struct ip
 	const struct network_subnet *s = &n->def.net.subnets[i];
 	const struct span bounds = subnet_alloc_range(s);
 	struct ip_addr ip = { 0 };
-	struct span inner;
+	struct span range_without_edges;
 	int r;
 
 	(void)blocks_set_allocation_bounds(cluster_block_allocator(n->nets->cluster),
 					   subnet_address_space(n, s), bounds, NULL);
-	if (!subnet_get_inner_range(s, &inner) || !choose_node_address(n, s, inner, avoid, &ip))
+	if (!subnet_get_inner_range(s, &range_without_edges) ||
+	    !choose_node_address(n, s, range_without_edges, avoid, &ip))
 		(void)choose_node_address(n, s, bounds, avoid, &ip);
 	/* If this node has no free address, @ip is still unset, and this requests a range. */
 	r = ipam_alloc_address(n, i, &ip, e);
 	if (r == 0)
-		n->node_ips[i] = ip;
+		n->own_node_ips[i] = ip;
 
 	return r;
 }

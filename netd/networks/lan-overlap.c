@@ -36,13 +36,13 @@ static bool parse_gossiped_lan_subnet(const struct row *row, struct underlay_lan
 {
 	const uint8_t family = row->key_len == 1 + ip_size(AF_INET) ? AF_INET : AF_INET6;
 	struct underlay_lan lan = { .net = { .addr.family = family, .len = row->bytes[0] },
-				    .ip.family = family };
+				    .host_or_gateway_ip.family = family };
 
 	if (row->kind != ROW_SERVICE || row->key_len != 1 + ip_size(family) ||
 	    lan.net.len > ip_bits(family) || row->value_len != ip_size(family))
 		return false;
 	memcpy(lan.net.addr.bytes, row->bytes + 1, ip_size(family));
-	memcpy(lan.ip.bytes, row->bytes + row->key_len, ip_size(family));
+	memcpy(lan.host_or_gateway_ip.bytes, row->bytes + row->key_len, ip_size(family));
 	*ret = lan;
 
 	return true;
@@ -51,7 +51,7 @@ static bool parse_gossiped_lan_subnet(const struct row *row, struct underlay_lan
 static bool is_local_network(const struct underlay_lan *lan)
 {
 	return lan->net.len + 1u < ip_bits(lan->net.addr.family) &&
-	       ip_equal(&lan->ip, &lan->net.addr);
+	       ip_equal(&lan->host_or_gateway_ip, &lan->net.addr);
 }
 
 /* ---- this host's LANs ------------------------------------------------------ */
@@ -71,9 +71,9 @@ static bool has_subnet(const struct underlay_lan *list, size_t n, const struct i
  */
 static size_t list_own_lans(const struct networks *nets, struct underlay_lan **ret)
 {
-	json_t *files = conflists_get_local_subnets(nets->conflists), *name;
+	json_t *local_subnets = conflists_get_local_subnets(nets->conflist_writer), *name;
 	struct underlay_lan *list =
-		xcalloc(LANS_MAX + BRIDGES_MAX + json_object_size(files), sizeof(*list));
+		xcalloc(LANS_MAX + BRIDGES_MAX + json_object_size(local_subnets), sizeof(*list));
 	size_t n = nets->underlay ? underlay_list_lan_subnets(nets->underlay, LANS_MAX, list) : 0;
 	struct underlay_lan bridges[BRIDGES_MAX];
 	const size_t n_bridges =
@@ -83,13 +83,14 @@ static size_t list_own_lans(const struct networks *nets, struct underlay_lan **r
 	const char *text;
 
 	for (size_t i = 0; i < n_bridges; i++) {
-		bridges[i].ip = bridges[i].net.addr;
+		bridges[i].host_or_gateway_ip = bridges[i].net.addr;
 		if (!has_subnet(list, n, &bridges[i].net))
 			list[n++] = bridges[i];
 	}
-	json_object_foreach(files, text, name)
+	json_object_foreach(local_subnets, text, name)
 		if (ip_net_parse(text, &subnet) == 0 && !has_subnet(list, n, &subnet))
-			list[n++] = (struct underlay_lan){ .net = subnet, .ip = subnet.addr };
+			list[n++] = (struct underlay_lan){ .net = subnet,
+							   .host_or_gateway_ip = subnet.addr };
 	*ret = list;
 
 	return n;
@@ -97,32 +98,32 @@ static size_t list_own_lans(const struct networks *nets, struct underlay_lan **r
 
 void lans_publish_local_subnets(struct networks *nets)
 {
-	struct rows *all = cluster_gossip_rows(nets->cluster);
+	struct rows *gossip_rows = cluster_gossip_rows(nets->cluster);
 	AUTO_FREE struct owned_row *rows = NULL;
 	AUTO_FREE struct underlay_lan *lans = NULL;
 	struct underlay_lan lan;
 	struct err e = { 0 };
 	size_t n;
 
-	if (!nets->underlay || !rows_own_are_recovered(all, &cluster_wide))
+	if (!nets->underlay || !rows_own_are_recovered(gossip_rows, &cluster_wide))
 		return;
 	n = list_own_lans(nets, &lans);
 	n = n < ROWS_MAX ? n : ROWS_MAX;
 	for (size_t i = 0; i < n; i++) {
-		const uint8_t len = ip_size(lans[i].ip.family);
+		const uint8_t len = ip_size(lans[i].host_or_gateway_ip.family);
 		uint8_t key[1 + sizeof(lans[i].net.addr.bytes)] = { lans[i].net.len };
 		const struct row_content content = { .kind = ROW_SERVICE,
 						     .key = key,
 						     .key_len = (uint8_t)(1 + len),
-						     .value = lans[i].ip.bytes,
+						     .value = lans[i].host_or_gateway_ip.bytes,
 						     .value_len = len };
 
 		memcpy(key + 1, lans[i].net.addr.bytes, len);
-		if (rows_put_own(all, &cluster_wide, &content, cluster_now_ms(nets->cluster), &e) <
-		    0)
+		if (rows_put_own(gossip_rows, &cluster_wide, &content,
+				 cluster_now_ms(nets->cluster), &e) < 0)
 			log_warning("this node's LANs: %s", e.msg);
 	}
-	rows = rows_list_in_network(all, &cluster_wide, ROWS_ALL);
+	rows = rows_list_in_network(gossip_rows, &cluster_wide, ROWS_ALL);
 	for (const struct owned_row *item = rows; item->row; item++) {
 		if (!cluster_is_local_node(nets->cluster, item->owner) ||
 		    !parse_gossiped_lan_subnet(item->row, &lan))
@@ -145,8 +146,9 @@ static enum lan_overlap classify_lan_overlap(const struct cluster_network *n,
 	/* Only overlays: other networks may be on a host's LAN on purpose. */
 	for (size_t i = 0; n->def.net.scope == NETWORK_SWARM && i < n->def.net.n_subnets; i++) {
 		const struct ip_net *s = &n->def.net.subnets[i].subnet;
-		const bool cuts_off = is_local_network(lan) ? ip_net_overlaps(s, &lan->net)
-							    : ip_net_contains(s, &lan->ip);
+		const bool cuts_off = is_local_network(lan)
+					      ? ip_net_overlaps(s, &lan->net)
+					      : ip_net_contains(s, &lan->host_or_gateway_ip);
 		enum lan_overlap overlap;
 
 		if (cuts_off)
@@ -168,9 +170,9 @@ static int err_local_overlap(const struct cluster_network *n, const struct ip_ne
 			     const struct underlay_lan *own, struct err *e)
 {
 	char lan[IP_NET_STRLEN], text[IP_NET_STRLEN];
-	const char *name =
-		json_string_value(json_object_get(conflists_get_local_subnets(n->nets->conflists),
-						  ip_net_str(&own->net, lan)));
+	const char *name = json_string_value(
+		json_object_get(conflists_get_local_subnets(n->nets->conflist_writer),
+				ip_net_str(&own->net, lan)));
 
 	ip_net_str(subnet, text);
 	if (is_local_network(own))
@@ -234,7 +236,7 @@ bool lans_overlap_subnet(const struct networks *nets, const struct ip_net *subne
 json_t *lans_overlaps_json(const struct cluster_network *n)
 {
 	AUTO_FREE struct owned_row *rows = NULL;
-	char text[IP_NET_STRLEN], hidden[IP_NET_STRLEN];
+	char text[IP_NET_STRLEN], lan_text[IP_NET_STRLEN];
 	const struct ip_net *subnet;
 	json_t *list = json_array();
 	struct underlay_lan lan;
@@ -252,7 +254,7 @@ json_t *lans_overlaps_json(const struct cluster_network *n)
 			(void)json_array_append_new(
 				list, json_pack("{s:s, s:s, s:s, s:b, s:o*}", "node",
 						member->profile->name, "lan",
-						ip_net_str(&lan.net, hidden), "subnet",
+						ip_net_str(&lan.net, lan_text), "subnet",
 						ip_net_str(subnet, text), "refuses",
 						overlap == LAN_CUT_OFF, "local",
 						is_local_network(&lan) ? json_true() : NULL));

@@ -62,7 +62,8 @@ struct cluster_network *networks_find_by_name_or_id(const struct networks *nets,
 	struct cluster_network *n = nets->networks;
 	struct network_id id;
 
-	while (n && !(n->owns_name && !n->removed && strcmp(n->def.net.name, name) == 0))
+	while (n && !(n->is_name_winner && !n->is_removed_from_cluster &&
+		      strcmp(n->def.net.name, name) == 0))
 		n = n->next;
 
 	return !n && parse_network_id(name, &id) ? networks_find_by_id(nets, &id) : n;
@@ -114,7 +115,7 @@ struct cluster_network *networks_find_swarm_scoped(const struct networks *nets, 
 		return NULL;
 	}
 	n = networks_find_by_name_or_id(nets, name);
-	if (n && !n->removed && n->def.net.scope == NETWORK_SWARM)
+	if (n && !n->is_removed_from_cluster && n->def.net.scope == NETWORK_SWARM)
 		return n;
 	(void)err_cni(e, CNI_E_CONFIG,
 		      "network %s not found in the cluster: heddle network create --scope swarm %s",
@@ -232,7 +233,7 @@ bool network_next_service(const struct cluster_network *n, const struct ip_addr 
 /* ---- members and containers ---------------------------------------------------------- */
 
 int networks_find_dead_tunnel(const struct networks *nets, const struct node_id *node,
-			      const struct network_id *network, bool by_port)
+			      const struct network_id *network, bool via_published_port)
 {
 	const uint8_t dead = unreachable_get_dead_types(&nets->unreachable_nodes, node);
 	const struct cluster_network *n = dead ? networks_find_by_id(nets, network) : NULL;
@@ -241,7 +242,7 @@ int networks_find_dead_tunnel(const struct networks *nets, const struct node_id 
 	if (!n)
 		return -1;
 	type = network_get_tunnel_type(n);
-	if (by_port && type == TUNNEL_TYPE_ENCRYPTED) {
+	if (via_published_port && type == TUNNEL_TYPE_ENCRYPTED) {
 		hop = port_encryption_has_switched(nets, node) ? TUNNEL_TYPE_PORTS
 							       : TUNNEL_TYPE_VXLAN;
 		/* The hop to an earlier release may have no verdict of its own. */
@@ -355,9 +356,9 @@ void endpoints_count_unknown_ports(struct networks *nets, bool log_each)
 	struct err e = { 0 };
 	char name[IFNAMSIZ];
 
-	nets->n_unknown_ports = 0;
+	nets->n_unknown_bridge_ports = 0;
 	for (n = nets->networks; n; n = n->next)
-		n->n_unknown_ports = 0;
+		n->n_unknown_bridge_ports = 0;
 	if (nl_open(NETLINK_ROUTE, &nl, &e) < 0 || link_list_all(nl, &ports, &e) < 0)
 		log_warning("cannot scan the bridge ports for unknown containers: %s", e.msg);
 	for (size_t i = 0; i < ports.count; i++) {
@@ -373,8 +374,8 @@ void endpoints_count_unknown_ports(struct networks *nets, bool log_each)
 		n = networks_find_by_bridge(nets, port->master);
 		if (!n)
 			continue;
-		n->n_unknown_ports++;
-		nets->n_unknown_ports++;
+		n->n_unknown_bridge_ports++;
+		nets->n_unknown_bridge_ports++;
 		if (log_each)
 			log_error("network %s: no node has a record of the container on interface "
 				  "%s (%s), so it cannot reach other nodes: restart it",
@@ -410,12 +411,12 @@ void endpoint_mark_dirty(struct endpoint *ep)
 
 void networks_set_watcher(struct networks *nets, const struct networks_watcher *w)
 {
-	nets->watcher = w ? *w : (struct networks_watcher){ 0 };
+	nets->service_callbacks = w ? *w : (struct networks_watcher){ 0 };
 }
 
 void notify_watcher_network_changed(const struct cluster_network *n)
 {
-	const struct networks_watcher *w = &n->nets->watcher;
+	const struct networks_watcher *w = &n->nets->service_callbacks;
 
 	if (w->on_local_state)
 		w->on_local_state(w->ctx, &n->id);
@@ -423,7 +424,7 @@ void notify_watcher_network_changed(const struct cluster_network *n)
 
 void notify_watcher_endpoint_changed(const struct endpoint *ep, bool gone)
 {
-	const struct networks_watcher *w = &ep->nets->watcher;
+	const struct networks_watcher *w = &ep->nets->service_callbacks;
 
 	if (w->on_endpoint)
 		w->on_endpoint(w->ctx, &ep->network->id, (const uint8_t *)ep->owner.tag, &ep->info,
@@ -432,7 +433,7 @@ void notify_watcher_endpoint_changed(const struct endpoint *ep, bool gone)
 
 enum service_check service_get_health_check(const struct cluster_network *n, const char *name)
 {
-	const struct networks_watcher *w = &n->nets->watcher;
+	const struct networks_watcher *w = &n->nets->service_callbacks;
 
 	if (!w->get_health_check)
 		return SERVICE_CHECK_NONE;

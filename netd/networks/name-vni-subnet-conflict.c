@@ -70,15 +70,15 @@ static void update_network_conflict(struct cluster_network *n, enum conflict kin
 	struct cluster_network *old_winner = n->conflict_winner[kind], *winner = NULL;
 	char text[CONFLICT_TEXT], id[NETWORK_ID_TEXT], other[NETWORK_ID_TEXT];
 
-	for (struct cluster_network *rival = n->nets->networks; !n->removed && rival;
-	     rival = rival->next)
-		if (rival != n && !rival->removed && network_is_older(rival, n) &&
+	for (struct cluster_network *rival = n->nets->networks;
+	     !n->is_removed_from_cluster && rival; rival = rival->next)
+		if (rival != n && !rival->is_removed_from_cluster && network_is_older(rival, n) &&
 		    (!winner || network_is_older(rival, winner)) &&
 		    conflict_between_networks(kind, &n->def, &rival->def, text))
 			winner = rival;
 	n->conflict_winner[kind] = winner;
 	n->nets->conflict_counts[kind] += (winner != NULL) - (old_winner != NULL);
-	if (old_winner && !winner && !n->removed)
+	if (old_winner && !winner && !n->is_removed_from_cluster)
 		log_info("network %s: its %s is unique again", n->def.net.name,
 			 conflict_kind_name(kind));
 	if (old_winner || !winner)
@@ -89,7 +89,7 @@ static void update_network_conflict(struct cluster_network *n, enum conflict kin
 		    "here keep running, new ones are refused; run heddle network rm %s after they "
 		    "have ended",
 		    n->def.net.name, id, text, winner->def.net.name,
-		    network_id_text(&winner->id, other), n->n_endpoints, id);
+		    network_id_text(&winner->id, other), n->n_local_endpoints, id);
 }
 
 void network_conflicts_recompute(struct cluster_network *n)
@@ -127,7 +127,7 @@ static const struct cluster_network *find_same_name_network_in_use(const struct 
 {
 	const struct cluster_network *rival = n->nets->networks;
 
-	while (rival && (rival == n || rival->n_endpoints == 0 ||
+	while (rival && (rival == n || rival->n_local_endpoints == 0 ||
 			 strcmp(rival->def.net.name, n->def.net.name) != 0))
 		rival = rival->next;
 
@@ -142,13 +142,13 @@ int network_check_supported(const struct cluster_network *n, struct err *e)
 	return err_cni(e, CNI_E_CONFIG,
 		       "network %s has settings of a newer release, and takes no new containers on "
 		       "this node (%s): upgrade heddle here, and restart netd",
-		       n->def.net.name, n->unsupported_error.msg);
+		       n->def.net.name, n->newer_settings_error.msg);
 }
 
 int network_check_conflicts(const struct cluster_network *n, const char *ref, struct err *e)
 {
 	const struct cluster_network *other = find_same_name_network_in_use(n);
-	char id[NETWORK_ID_TEXT], lost[NETWORK_ID_TEXT];
+	char id[NETWORK_ID_TEXT], loser_id[NETWORK_ID_TEXT];
 
 	for (int kind = 0; kind < CONFLICTS; kind++)
 		if (n->conflict_winner[kind])
@@ -158,8 +158,8 @@ int network_check_conflicts(const struct cluster_network *n, const char *ref, st
 			       "network %s: name conflict: the name belongs to %s, but this node "
 			       "still has %u containers in the losing network %s: stop them, and "
 			       "the name will refer to %s here too",
-			       n->def.net.name, network_id_text(&n->id, id), other->n_endpoints,
-			       network_id_text(&other->id, lost), id);
+			       n->def.net.name, network_id_text(&n->id, id),
+			       other->n_local_endpoints, network_id_text(&other->id, loser_id), id);
 
 	return network_check_supported(n, e);
 }

@@ -75,13 +75,13 @@ static int replace_network_def(struct cluster_network *n, json_t *settings, stru
 static void apply_settings(struct cluster_network *n, json_t *settings)
 {
 	json_incref(settings);
-	json_decref(n->settings);
-	n->settings = settings;
-	n->unsupported_error = (struct err){ 0 };
-	if (replace_network_def(n, settings, &n->unsupported_error) < 0)
+	json_decref(n->newest_settings);
+	n->newest_settings = settings;
+	n->newer_settings_error = (struct err){ 0 };
+	if (replace_network_def(n, settings, &n->newer_settings_error) < 0)
 		log_warning("network %s keeps its previous settings on this node, and takes no new "
 			    "containers: %s",
-			    n->def.net.name, n->unsupported_error.msg);
+			    n->def.net.name, n->newer_settings_error.msg);
 	n->nets->conflists_dirty = n->nets->change_reports_dirty = true;
 	network_mark_dirty(n);
 	zones_mark_dirty(n);
@@ -94,9 +94,10 @@ void network_save_history(const struct cluster_network *n)
 {
 	const struct history_key key = { KEY_PREFIX, n->id };
 	AUTO_JSON json_t *doc = json_pack("{s:o, s:O, s:O*, s:s*, s:b}", "history",
-					  change_history_to_json(&n->history), "settings",
-					  n->settings, "applied", n->applied_settings, "dropped",
-					  n->merge_error, "unrepaired", n->containers_need_update);
+					  change_history_to_json(&n->change_history), "settings",
+					  n->newest_settings, "applied", n->applied_settings,
+					  "dropped", n->merge_error, "unrepaired",
+					  n->containers_lack_settings);
 	AUTO_FREE char *text = json_dumps(doc, JSON_COMPACT);
 	struct store *store = n->nets->daemon->store;
 
@@ -109,7 +110,7 @@ void network_save_history(const struct cluster_network *n)
 static void load_history(struct cluster_network *n)
 {
 	const struct history_key key = { KEY_PREFIX, n->id };
-	const char *dropped;
+	const char *merge_error;
 	AUTO_JSON json_t *doc = NULL;
 	AUTO_FREE void *text = NULL;
 	size_t len;
@@ -118,14 +119,14 @@ static void load_history(struct cluster_network *n)
 		    0 ||
 	    jn_parse(text, len, &doc, NULL) < 0 ||
 	    !json_is_object(json_object_get(doc, "settings")) ||
-	    change_history_from_json(&n->history, json_object_get(doc, "history")) < 0)
+	    change_history_from_json(&n->change_history, json_object_get(doc, "history")) < 0)
 		return;
 	if (json_object_get(doc, "applied"))
 		(void)replace_network_def(n, json_object_get(doc, "applied"), NULL);
 	apply_settings(n, json_object_get(doc, "settings"));
-	n->containers_need_update = json_is_true(json_object_get(doc, "unrepaired"));
-	dropped = json_string_value(json_object_get(doc, "dropped"));
-	n->merge_error = dropped ? xstrdup(dropped) : NULL;
+	n->containers_lack_settings = json_is_true(json_object_get(doc, "unrepaired"));
+	merge_error = json_string_value(json_object_get(doc, "dropped"));
+	n->merge_error = merge_error ? xstrdup(merge_error) : NULL;
 }
 
 /* ---- changes of any node --------------------------------------------------- */
@@ -146,11 +147,11 @@ static void accept_change(struct cluster_network *n, const struct definition *de
 	char author[NODE_ID_TEXT + NODE_NAME_MAX];
 
 	free(MOVE_PTR(n->merge_error));
-	if (!change_history_advance(&n->history, def, edit->revision, local_node_id(n->nets),
-				    json_incref(n->settings)))
+	if (!change_history_advance(&n->change_history, def, edit->revision, local_node_id(n->nets),
+				    json_incref(n->newest_settings)))
 		record_dropped_change(n, "netd had no record of it after a restart");
 	apply_settings(n, edit->settings);
-	n->containers_need_update = true;
+	n->containers_lack_settings = true;
 	log_info("network %s has revision %u, by node %s", n->def.net.name, edit->revision,
 		 cluster_node_name(n->nets->cluster, &def->author, author));
 }
@@ -171,11 +172,12 @@ static void receive_change(struct networks *nets, const struct definition *def,
 	n = only && !network_id_equal(only, &edit.network)
 		    ? NULL
 		    : networks_find_by_id(nets, &edit.network);
-	if (!n || n->removed || !change_history_is_superseded_by(&n->history, def, edit.revision))
+	if (!n || n->is_removed_from_cluster ||
+	    !change_history_is_superseded_by(&n->change_history, def, edit.revision))
 		return;
 	accept_change(n, def, &edit);
 	/* Until the merge is done, the stored history is the one from which a restart redoes it. */
-	if (n->history.lost_changes)
+	if (n->change_history.lost_changes)
 		nets->has_pending_merges = true;
 	else
 		network_save_history(n);
@@ -233,12 +235,12 @@ void network_changes_remove(struct networks *nets, const struct network_id *id, 
 
 int network_publish_change(struct cluster_network *n, json_t *settings, bool dry_run, struct err *e)
 {
-	const struct network_edit edit = { n->id, n->history.revision + 1, settings };
+	const struct network_edit edit = { n->id, n->change_history.revision + 1, settings };
 	struct definitions *defs = cluster_definitions(n->nets->cluster);
-	const struct definition_id previous = n->history.change_id;
+	const struct definition_id previous = n->change_history.change_id;
 	const ms_t now = cluster_now_ms(n->nets->cluster);
 	AUTO(network_def_clear) struct network_def def = { 0 };
-	AUTO_JSON json_t *before = json_incref(n->settings);
+	AUTO_JSON json_t *before = json_incref(n->newest_settings);
 	AUTO_FREE char *body = NULL;
 	struct definition_id id;
 	struct definition change;
@@ -265,7 +267,7 @@ int network_publish_change(struct cluster_network *n, json_t *settings, bool dry
 	if (r < 0 || !definitions_find_by_id(defs, &id, &change))
 		return r;
 	accept_change(n, &change, &edit);
-	change_history_record_own(&n->history, MOVE_PTR(before));
+	change_history_record_own(&n->change_history, MOVE_PTR(before));
 	network_save_history(n);
 	/* If this fails, the previous change stays stored until the network is removed. */
 	if (edit.revision > 2)
@@ -278,12 +280,13 @@ static void reapply_lost_change(struct cluster_network *n, const struct lost_cha
 {
 	AUTO_JSON json_t *replaced = json_array();
 	AUTO_JSON json_t *merged = network_settings_merge(&n->def.net, lost->before, lost->after,
-							  n->settings, replaced);
+							  n->newest_settings, replaced);
 	const json_t *key;
 	struct err e = { 0 };
 	size_t i;
 
-	if (!json_equal(merged, n->settings) && network_publish_change(n, merged, false, &e) < 0) {
+	if (!json_equal(merged, n->newest_settings) &&
+	    network_publish_change(n, merged, false, &e) < 0) {
 		record_dropped_change(n, e.msg);
 	} else {
 		log_info("network %s was changed on two nodes at the same moment: it has both "
@@ -306,8 +309,8 @@ void network_changes_merge_lost(struct networks *nets)
 		return;
 	nets->has_pending_merges = false;
 	for (struct cluster_network *n = nets->networks; n; n = n->next)
-		while ((lost = change_history_dequeue_lost(&n->history))) {
-			if (!n->removed)
+		while ((lost = change_history_dequeue_lost(&n->change_history))) {
+			if (!n->is_removed_from_cluster)
 				reapply_lost_change(n, lost);
 			lost_change_free(lost);
 		}

@@ -180,11 +180,11 @@ void network_free_state(struct cluster_network *n)
 		ev_timer_stop(nets->daemon->loop, &n->idle_timer);
 		ev_timer_stop(nets->daemon->loop, &n->retry_timer);
 		network_def_clear(&n->def);
-		change_history_clear(&n->history);
-		json_decref(n->settings);
+		change_history_clear(&n->change_history);
+		json_decref(n->newest_settings);
 		json_decref(n->applied_settings);
 		free(n->merge_error);
-		free(n->used_ips);
+		free(n->locally_used_ips);
 		zones_clear_pending_updates(n);
 		free(n);
 		return;
@@ -204,21 +204,21 @@ create_network_from_definition(struct networks *nets, const struct definition *d
 	AUTO_FREE char *new_option = NULL;
 
 	/* A network with a later release's options still has its name, subnets and VNI. */
-	if (network_def_parse(def, &n->def, &n->unsupported_error) < 0 &&
+	if (network_def_parse(def, &n->def, &n->newer_settings_error) < 0 &&
 	    network_def_parse_known_options(def, &n->def, e) < 0) {
 		free(n);
 		return NULL;
 	}
-	change_history_init(&n->history, def);
-	n->settings = network_settings_from_definition(def);
-	n->applied_settings = network_is_supported(n) ? json_incref(n->settings) : NULL;
+	change_history_init(&n->change_history, def);
+	n->newest_settings = network_settings_from_definition(def);
+	n->applied_settings = network_is_supported(n) ? json_incref(n->newest_settings) : NULL;
 	new_option = network_find_feature_use(NULL, &n->def.net, UINT32_MAX);
 	n->old_releases_reject_option = !n->applied_settings || new_option;
 	n->nets = nets;
 	n->id = definition_network(&def->id);
 	n->author = def->author;
-	n->created_at = def->created;
-	n->owns_name = def->holds_name;
+	n->created_at = def->created_unix_s;
+	n->is_name_winner = def->holds_name;
 	n->is_always_joined = config_stays_in_network(&nets->daemon->config, n->def.net.name);
 	ev_timer_init(&n->idle_timer, on_network_idle_timer, IDLE_S, 0);
 	ev_timer_init(&n->retry_timer, on_network_retry_timer, 0, 0);
@@ -237,9 +237,9 @@ void networks_on_name_owner_change(struct networks *nets, const struct definitio
 	const struct network_id id = definition_network(&def->id);
 	struct cluster_network *n = networks_find_by_id(nets, &id);
 
-	if (!n || n->owns_name == def->holds_name)
+	if (!n || n->is_name_winner == def->holds_name)
 		return;
-	n->owns_name = def->holds_name;
+	n->is_name_winner = def->holds_name;
 	nets->conflists_dirty = true;
 	zone_writer_mark_dirty(nets->zone_writer, true);
 	if (n->is_always_joined)
@@ -284,9 +284,9 @@ void networks_remove_definition(struct networks *nets, const struct definition *
 	const struct network_id id = definition_network(&def->id);
 	struct cluster_network *n = networks_find_by_id(nets, &id);
 
-	if (!n || n->removed)
+	if (!n || n->is_removed_from_cluster)
 		return;
-	n->removed = true;
+	n->is_removed_from_cluster = true;
 	nets->conflists_dirty = true;
 	zone_writer_mark_dirty(nets->zone_writer, true);
 	network_conflicts_recompute(n);
@@ -295,10 +295,10 @@ void networks_remove_definition(struct networks *nets, const struct definition *
 	if (n->def.vni > 0)
 		cluster_release_vni(nets->cluster, n->def.vni);
 	notify_watcher_network_changed(n);
-	if (n->n_endpoints > 0)
+	if (n->n_local_endpoints > 0)
 		log_warning("network %s was removed, but stays on this node until its %u "
 			    "containers are gone",
-			    n->def.net.name, n->n_endpoints);
+			    n->def.net.name, n->n_local_endpoints);
 	else
 		log_info("network %s was removed", n->def.net.name);
 	network_mark_dirty(n);
@@ -369,8 +369,8 @@ static int persist_node_addresses(struct cluster_network *n, struct err *e)
 
 	for (size_t i = 0; i < n->def.net.n_subnets; i++)
 		json_array_set_new(doc, i,
-				   json_string(ip_is_set(&n->node_ips[i])
-						       ? ip_str(&n->node_ips[i], text)
+				   json_string(ip_is_set(&n->own_node_ips[i])
+						       ? ip_str(&n->own_node_ips[i], text)
 						       : ""));
 	r = store_network_addresses(n, doc, STORE_DURABLE, e);
 	/* The addresses stay allocated and no caller comes back, so let the store retry. */
@@ -441,8 +441,8 @@ void network_release_preallocated_ip(struct cluster_network *n, const struct ip_
 
 /* ---- this node's own addresses ------------------------------------------------- */
 
-int network_alloc_node_addresses(struct cluster_network *n, const struct ip_addr *requested,
-				 struct err *e)
+int network_alloc_node_addresses(struct cluster_network *n,
+				 const struct ip_addr *container_fixed_ips, struct err *e)
 {
 	bool has_allocated = false;
 	int r = 0;
@@ -450,9 +450,12 @@ int network_alloc_node_addresses(struct cluster_network *n, const struct ip_addr
 	for (size_t i = 0; r == 0 && i < n->def.net.n_subnets; i++) {
 		const bool is_ipv6 = n->def.net.subnets[i].subnet.addr.family == AF_INET6;
 
-		if (ip_is_set(&n->node_ips[i]))
+		if (ip_is_set(&n->own_node_ips[i]))
 			continue;
-		r = ipam_alloc_node_address(n, i, requested ? &requested[is_ipv6] : NULL, e);
+		r = ipam_alloc_node_address(n, i,
+					    container_fixed_ips ? &container_fixed_ips[is_ipv6]
+								: NULL,
+					    e);
 		has_allocated |= r == 0;
 	}
 
@@ -477,7 +480,7 @@ bool network_awaits_boot_ready(const struct cluster_network *n)
 
 void network_replace_lost_address(struct cluster_network *n, size_t i, const struct block_event *ev)
 {
-	const struct ip_addr lost = n->node_ips[i];
+	const struct ip_addr lost = n->own_node_ips[i];
 	char text[IP_STRLEN];
 	uint64_t offset;
 
@@ -491,7 +494,7 @@ void network_replace_lost_address(struct cluster_network *n, size_t i, const str
 		    "new one",
 		    n->def.net.name, ip_str(&lost, text));
 	ipam_release_address(n, &lost);
-	n->node_ips[i] = (struct ip_addr){ 0 };
+	n->own_node_ips[i] = (struct ip_addr){ 0 };
 	network_mark_dirty(n);
 }
 
@@ -501,9 +504,9 @@ void network_release_all_addresses(struct cluster_network *n)
 	struct ip_addr preallocated;
 
 	for (size_t i = 0; i < n->def.net.n_subnets; i++) {
-		if (ip_is_set(&n->node_ips[i]))
-			ipam_release_address(n, &n->node_ips[i]);
-		n->node_ips[i] = (struct ip_addr){ 0 };
+		if (ip_is_set(&n->own_node_ips[i]))
+			ipam_release_address(n, &n->own_node_ips[i]);
+		n->own_node_ips[i] = (struct ip_addr){ 0 };
 	}
 	for (size_t at = 0; next_preallocated_address(n, doc, &at, &preallocated);)
 		ipam_release_address(n, &preallocated);
@@ -526,27 +529,27 @@ static void on_network_idle_timer(struct ev_loop *, struct ev_timer *t, int)
 	struct cluster_network *n = t->data;
 
 	/* Containers that netd has no record of exit unnoticed, so count them again. */
-	if (n->n_unknown_ports > 0)
+	if (n->n_unknown_bridge_ports > 0)
 		endpoints_count_unknown_ports(n->nets, false);
-	if (n->n_unknown_ports > 0)
+	if (n->n_unknown_bridge_ports > 0)
 		network_start_idle_timer(n);
-	n->is_idle = n->n_unknown_ports == 0;
+	n->idle_timer_has_expired = n->n_unknown_bridge_ports == 0;
 	network_mark_dirty(n);
 }
 
 void network_stop_idle_timer(struct cluster_network *n)
 {
-	n->is_idle = false;
+	n->idle_timer_has_expired = false;
 	ev_timer_stop(n->nets->daemon->loop, &n->idle_timer);
 }
 
 void network_start_idle_timer(struct cluster_network *n)
 {
-	if (n->n_endpoints + n->n_subscriptions > 0)
+	if (n->n_local_endpoints + n->n_gossip_subscriptions > 0)
 		return;
-	n->is_idle = false;
+	n->idle_timer_has_expired = false;
 	timer_restart(n->nets->daemon->loop, &n->idle_timer, IDLE_S);
-	if (n->removed)
+	if (n->is_removed_from_cluster)
 		network_mark_dirty(n);
 }
 
@@ -567,9 +570,9 @@ void network_recover_node_addresses(struct cluster_network *n)
 	for (size_t i = 0; i < info.n_ips; i++) {
 		int index = network_def_find_subnet(&n->def, &info.ips[i]);
 
-		if (index >= 0 && !ip_is_set(&n->node_ips[index]) &&
+		if (index >= 0 && !ip_is_set(&n->own_node_ips[index]) &&
 		    ipam_mark_address_used(n, &info.ips[i], &e) == 0)
-			n->node_ips[index] = info.ips[i];
+			n->own_node_ips[index] = info.ips[i];
 	}
 	if (persist_node_addresses(n, &e) < 0)
 		log_warning("network %s: this node's own address: %s", n->def.net.name, e.msg);
@@ -591,8 +594,9 @@ static int load_stored_network(void *ctx, const void *key, size_t key_len, const
 	if (jn_parse(value, len, &stored, NULL) < 0)
 		return -EBADMSG;
 	for (size_t i = 0; i < n->def.net.n_subnets; i++)
-		(void)ip_parse(json_string_value(json_array_get(stored, i)) ?: "", &n->node_ips[i]);
-	n->was_served = true;
+		(void)ip_parse(json_string_value(json_array_get(stored, i)) ?: "",
+			       &n->own_node_ips[i]);
+	n->was_served_before_restart = true;
 
 	return 0;
 }
@@ -620,14 +624,14 @@ static void adopt_network(struct cluster_network *n)
 {
 	struct err e = { 0 };
 
-	n->was_served = true;
+	n->was_served_before_restart = true;
 	/* An address that now belongs to another node is replaced. */
 	for (size_t i = 0; i < n->def.net.n_subnets; i++) {
-		if (!ip_is_set(&n->node_ips[i]) ||
-		    ipam_mark_address_used(n, &n->node_ips[i], &e) == 0)
+		if (!ip_is_set(&n->own_node_ips[i]) ||
+		    ipam_mark_address_used(n, &n->own_node_ips[i], &e) == 0)
 			continue;
 		log_warning("network %s: this node's own address: %s", n->def.net.name, e.msg);
-		n->node_ips[i] = (struct ip_addr){ 0 };
+		n->own_node_ips[i] = (struct ip_addr){ 0 };
 	}
 	restore_preallocated_addresses(n);
 	network_start_idle_timer(n);
@@ -642,7 +646,8 @@ int networks_adopt_after_restart(struct networks *nets, struct err *e)
 		return err_wrap(e, r, "read this node's stored networks");
 	/* The disk may be older than the last process. */
 	for (struct cluster_network *n = nets->networks; n; n = n->next)
-		if (n->was_served || (n->state == NETWORK_KNOWN && network_bridge_exists(n)))
+		if (n->was_served_before_restart ||
+		    (n->state == NETWORK_KNOWN && network_bridge_exists(n)))
 			adopt_network(n);
 
 	return 0;
@@ -664,9 +669,9 @@ void networks_add_remote_definition(struct networks *nets, const struct definiti
 
 void networks_leave_stale_subscriptions(struct networks *nets)
 {
-	static const struct network_id cluster;
+	static const struct network_id cluster_wide;
 	AUTO_FREE struct owned_row *rows =
-		rows_list_in_network(cluster_gossip_rows(nets->cluster), &cluster, ROWS_LIVE);
+		rows_list_in_network(cluster_gossip_rows(nets->cluster), &cluster_wide, ROWS_LIVE);
 	const struct cluster_network *n;
 	struct network_id id;
 
@@ -700,12 +705,12 @@ bool networks_local_state(const struct networks *nets, const struct network_id *
 	const struct cluster_network *n = nets->is_cluster_up ? networks_find_by_id(nets, id)
 							      : NULL;
 
-	if (!n || n->removed || !n->applied_settings)
+	if (!n || n->is_removed_from_cluster || !n->applied_settings)
 		return false;
 	*ret = (struct networks_local_state){ .name = n->def.net.name,
 					      .internal = n->def.net.internal,
 					      .encrypted = network_has_wireguard(n),
-					      .allow_ingress =
+					      .ingress_allow_list =
 						      get_enforced_ingress_list(&n->def.net) };
 	if (n->state == NETWORK_SERVED)
 		plane_bridge_name(&n->id, ret->bridge);
@@ -714,7 +719,7 @@ bool networks_local_state(const struct networks *nets, const struct network_id *
 	for (size_t i = 0; i < n->def.net.n_subnets; i++) {
 		const struct ip_net *net = &n->def.net.subnets[i].subnet;
 
-		ret->node_ips[net->addr.family == AF_INET6] = n->node_ips[i];
+		ret->node_ips[net->addr.family == AF_INET6] = n->own_node_ips[i];
 		ret->subnets[net->addr.family == AF_INET6] = *net;
 	}
 
@@ -726,12 +731,12 @@ int networks_subscribe_to_gossip(struct networks *nets, const struct network_id 
 	struct cluster_network *n = nets->is_cluster_up ? networks_find_by_id(nets, id) : NULL;
 	int r;
 
-	if (!n || n->removed)
+	if (!n || n->is_removed_from_cluster)
 		return err_cni(e, CNI_E_CONFIG, "the network was removed from the cluster");
 	r = networks_join_network_gossip(n, e);
 	if (r < 0)
 		return r;
-	n->n_subscriptions++;
+	n->n_gossip_subscriptions++;
 	network_stop_idle_timer(n);
 
 	return 0;
@@ -741,8 +746,8 @@ void networks_unsubscribe_from_gossip(struct networks *nets, const struct networ
 {
 	struct cluster_network *n = networks_find_by_id(nets, id);
 
-	if (!n || n->n_subscriptions == 0)
+	if (!n || n->n_gossip_subscriptions == 0)
 		return;
-	n->n_subscriptions--;
+	n->n_gossip_subscriptions--;
 	network_start_idle_timer(n);
 }

@@ -83,7 +83,7 @@ struct networks_local_state {
 	bool internal;
 	bool encrypted; /* by WireGuard of its own, rather than by the cluster's tunnel */
 	/* its allow-ingress list, if that is enforced; borrowed like @name */
-	const char *allow_ingress;
+	const char *ingress_allow_list;
 };
 
 /* Return: false if the cluster has no such network. */
@@ -165,13 +165,13 @@ enum tunnel_type {
 /**
  * networks_find_dead_tunnel() - get the tunnel to a member's containers if even small probes fail
  * on it
- * @by_port:	the tunnel of ports that are published on all hosts, instead of that of
+ * @via_published_port:	the tunnel of ports that are published on all hosts, instead of that of
  *		@network itself
  *
  * The verdict survives a restart of netd.  Return: an enum tunnel_type; -1 if there is none.
  */
 int networks_find_dead_tunnel(const struct networks *nets, const struct node_id *node,
-			      const struct network_id *network, bool by_port);
+			      const struct network_id *network, bool via_published_port);
 
 /*
  * Name a tunnel to @node with its UDP port, route and interface, for messages.  The caller frees

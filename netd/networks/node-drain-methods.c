@@ -34,16 +34,16 @@ static void reply_to_node_drain(struct deferred_call *c, int r, const struct err
 {
 	const struct node_drain_call *call = (struct node_drain_call *)c;
 	json_t *endpoints = json_array();
-	bool programmed = r == 0;
+	bool peers_are_programmed = r == 0;
 
-	for (size_t i = 0; programmed && i < call->n_waits; i++)
-		programmed = !acks_are_skipped(call->nets, &call->waits[i]);
+	for (size_t i = 0; peers_are_programmed && i < call->n_waits; i++)
+		peers_are_programmed = !acks_are_skipped(call->nets, &call->waits[i]);
 	for (const struct endpoint *ep = call->nets->endpoints; ep; ep = ep->next)
 		if (endpoint_is_published(ep))
 			(void)json_array_append_new(endpoints, endpoint_drain_json(ep));
 	control_reply(c->call, json_pack("{s:b, s:b, s:o}", "draining",
 					 cluster_is_draining(call->nets->cluster), "programmed",
-					 programmed, "endpoints", endpoints));
+					 peers_are_programmed, "endpoints", endpoints));
 }
 
 static void free_node_drain_call(struct deferred_call *c)
@@ -75,7 +75,7 @@ static void handle_node_drain(void *ctx, struct control_call *call, const struct
 		.nets = nets,
 	};
 	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
-		if (n->n_endpoints == 0)
+		if (n->n_local_endpoints == 0)
 			continue;
 		drain->waits =
 			xreallocarray(drain->waits, drain->n_waits + 1, sizeof(*drain->waits));
@@ -102,13 +102,13 @@ static void handle_endpoint_hold(void *ctx, struct control_call *call, const str
 		control_reply_error(call, &e);
 		return;
 	}
-	if (!nets->drain_holds)
-		nets->drain_holds = json_object();
-	(void)json_object_set_new(nets->drain_holds, name,
+	if (!nets->starts_drained_until_ms)
+		nets->starts_drained_until_ms = json_object();
+	(void)json_object_set_new(nets->starts_drained_until_ms, name,
 				  json_integer(clock_ms() + 1000 * (int64_t)seconds));
-	json_object_foreach_safe(nets->drain_holds, next, key, until)
+	json_object_foreach_safe(nets->starts_drained_until_ms, next, key, until)
 		if (json_integer_value(until) <= clock_ms())
-			(void)json_object_del(nets->drain_holds, key);
+			(void)json_object_del(nets->starts_drained_until_ms, key);
 	control_reply(call, NULL);
 }
 

@@ -55,7 +55,7 @@ static const struct network_id cluster_wide;
 /* Return: the DEFINITION_ID_LEN bytes that identify the newest change, or else the network. */
 static const uint8_t *get_revision_id(const struct cluster_network *n)
 {
-	return n->history.revision > 1 ? n->history.change_id.bytes : n->id.bytes;
+	return n->change_history.revision > 1 ? n->change_history.change_id.bytes : n->id.bytes;
 }
 
 static const struct row *find_row(const struct networks *nets, const struct node_id *node)
@@ -86,7 +86,7 @@ static const struct check_result *find_result(const struct row *row,
 static void refresh_check(struct cluster_network *n)
 {
 	struct networks *nets = n->nets;
-	const bool is_name_taken = conflists_is_name_taken(nets->conflists, n->def.net.name);
+	const bool is_name_taken = conflists_is_name_taken(nets->conflist_writer, n->def.net.name);
 
 	if (memcmp(n->obstacle_check.revision.bytes, get_revision_id(n), DEFINITION_ID_LEN) != 0) {
 		n->obstacle_check =
@@ -95,30 +95,31 @@ static void refresh_check(struct cluster_network *n)
 		memcpy(n->obstacle_check.revision.bytes, get_revision_id(n), DEFINITION_ID_LEN);
 		nets->obstacles_dirty = true;
 	}
-	nets->obstacles_dirty |= n->obstacle_check.is_name_taken != is_name_taken;
-	n->obstacle_check.is_name_taken = is_name_taken;
+	nets->obstacles_dirty |= n->obstacle_check.local_network_has_name != is_name_taken;
+	n->obstacle_check.local_network_has_name = is_name_taken;
 }
 
 /*
  * Combines the findings of netd and of the watchers.  After a restart of netd, the row @published
  * stands in for a watcher until its next report.  Return: false if a watcher is still awaited.
  */
-static bool get_own_result(const struct cluster_network *n, const bool is_watched[CHECKED_ENGINES],
+static bool get_own_result(const struct cluster_network *n,
+			   const bool engine_has_watcher[CHECKED_ENGINES],
 			   const struct row *published, struct check_result *ret)
 {
 	const struct check_result *earlier = find_result(published, n);
 
 	memcpy(ret->revision, get_revision_id(n), sizeof(ret->revision));
-	ret->obstacles = n->obstacle_check.is_name_taken ? 1 << OBSTACLE_LOCAL_NAME : 0;
+	ret->obstacles = n->obstacle_check.local_network_has_name ? 1 << OBSTACLE_LOCAL_NAME : 0;
 	/* The watchers see no conflist of this revision. */
-	if (n->obstacle_check.is_name_taken || !network_is_supported(n))
+	if (n->obstacle_check.local_network_has_name || !network_is_supported(n))
 		return true;
 	for (size_t i = 0; i < CHECKED_ENGINES; i++) {
 		if (n->obstacle_check.engines[i].has_reported)
 			ret->obstacles |= n->obstacle_check.engines[i].obstacles;
-		else if (is_watched[i] && earlier)
+		else if (engine_has_watcher[i] && earlier)
 			ret->obstacles |= earlier->obstacles & engines[i].obstacles;
-		else if (is_watched[i])
+		else if (engine_has_watcher[i])
 			return false;
 	}
 
@@ -133,16 +134,17 @@ static void publish_row(struct networks *nets)
 				       .key = (const uint8_t *)ROW_KEY,
 				       .key_len = ROW_KEY_LEN,
 				       .value = (const uint8_t *)results };
-	bool is_watched[CHECKED_ENGINES];
+	bool engine_has_watcher[CHECKED_ENGINES];
 	size_t n_results = 0, n_older = 0;
 	struct err e = { 0 };
 
 	/* Testing a lock would create its file. */
 	for (size_t i = 0; i < CHECKED_ENGINES; i++)
-		is_watched[i] = access(LOCK_FILE, F_OK) == 0 && helper_is_running(engines[i].lock);
+		engine_has_watcher[i] = access(LOCK_FILE, F_OK) == 0 &&
+					helper_is_running(engines[i].lock);
 	for (const struct cluster_network *n = nets->networks; n; n = n->next) {
-		if (n->removed || !n->owns_name ||
-		    !get_own_result(n, is_watched, published, &result))
+		if (n->is_removed_from_cluster || !n->is_name_winner ||
+		    !get_own_result(n, engine_has_watcher, published, &result))
 			continue;
 		if (nets->obstacle_check_serial - n->obstacle_check.serial >= RECENT_MAX) {
 			if (result.obstacles == 0 || n_older == OLDER_MAX)
@@ -167,7 +169,7 @@ void obstacle_reports_publish(struct networks *nets)
 	if (!nets->is_cluster_up)
 		return;
 	for (struct cluster_network *n = nets->networks; n; n = n->next)
-		if (!n->removed && n->owns_name)
+		if (!n->is_removed_from_cluster && n->is_name_winner)
 			refresh_check(n);
 	if (!nets->obstacles_dirty || nets->conflists_dirty ||
 	    !rows_own_are_recovered(cluster_gossip_rows(nets->cluster), &cluster_wide))
@@ -213,7 +215,7 @@ int obstacle_reports_record(struct networks *nets, const struct jnode *params, s
 		AUTO_JSON json_t *id = json_hex_string(get_revision_id(n), DEFINITION_ID_LEN);
 		const char *obstacle = json_text(results.json, json_string_value(id));
 
-		if (*obstacle && !n->removed)
+		if (*obstacle && !n->is_removed_from_cluster)
 			record_engine_result(n, engine, obstacle_parse(obstacle));
 	}
 
@@ -226,7 +228,7 @@ bool obstacle_reports_are_complete(const struct cluster_network *n)
 {
 	const struct members *members;
 
-	if (!n->nets->is_cluster_up || n->removed)
+	if (!n->nets->is_cluster_up || n->is_removed_from_cluster)
 		return true;
 	members = gossip_members(cluster_gossip(n->nets->cluster));
 	for (uint32_t i = 0; i < members_slot_count(members); i++) {
@@ -261,7 +263,7 @@ json_t *obstacle_reports_to_json(const struct cluster_network *n)
 	json_t *list = json_array();
 	const struct members *members;
 
-	if (!n->nets->is_cluster_up || n->removed)
+	if (!n->nets->is_cluster_up || n->is_removed_from_cluster)
 		return list;
 	members = gossip_members(cluster_gossip(n->nets->cluster));
 	for (uint32_t i = 0; i < members_slot_count(members); i++) {

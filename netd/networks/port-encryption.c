@@ -78,7 +78,7 @@ static uint16_t encode_key_row(const struct networks *nets, uint8_t ret[ROW_VALU
 	for (size_t i = 0; i < n; i++) {
 		encoded[i] = (struct published_key){ .port = { (uint8_t)(keys[i].port >> 8),
 							       (uint8_t)keys[i].port },
-						     .slot = keys[i].interface_slot };
+						     .slot = keys[i].wg_device_number };
 		memcpy(encoded[i].key, keys[i].public_key, WG_KEY_LEN);
 	}
 	len = 1 + error_len + n * sizeof(*encoded);
@@ -100,14 +100,14 @@ void port_encryption_publish_keys(struct networks *nets)
 	struct err e = { 0 };
 	struct rows *rows;
 
-	if (!nets->is_cluster_up || !p->is_configured ||
-	    (p->is_wanted && !p->has_device && !*p->error.msg))
+	if (!nets->is_cluster_up || !p->need_is_known ||
+	    (p->is_needed_by_service && !p->has_mesh_vxlan && !*p->error.msg))
 		return;
 	rows = cluster_gossip_rows(nets->cluster);
 	if (!rows_own_are_recovered(rows, &cluster_wide))
 		return;
 	published = find_key_row(nets, gossip_node_id(cluster_gossip(nets->cluster)));
-	if (!p->is_wanted) {
+	if (!p->is_needed_by_service) {
 		if (published)
 			(void)rows_remove_own(rows, &cluster_wide, ROW_SERVICE, content.key,
 					      ROW_KEY_LEN, cluster_now_ms(nets->cluster), NULL);
@@ -130,7 +130,7 @@ static bool can_encrypt_ports(const struct member *m)
 size_t port_encryption_get_peer_keys(const struct networks *nets, const struct member *m,
 				     struct endpoint_tunnel ret[ENDPOINT_TUNNELS])
 {
-	const struct row *row = nets->port_encryption.has_device && can_encrypt_ports(m)
+	const struct row *row = nets->port_encryption.has_mesh_vxlan && can_encrypt_ports(m)
 					? find_key_row(nets, &m->profile->id)
 					: NULL;
 	const size_t n = row && row->value_len > 0 ? row_content(row).value[0] : 0;
@@ -142,10 +142,10 @@ size_t port_encryption_get_peer_keys(const struct networks *nets, const struct m
 	for (size_t i = 0; i < n; i++) {
 		ret[i] = (struct endpoint_tunnel){
 			.port = (uint16_t)(encoded[i].port[0] << 8 | encoded[i].port[1]),
-			.interface_slot = encoded[i].slot,
+			.wg_device_number = encoded[i].slot,
 		};
 		memcpy(ret[i].public_key, encoded[i].key, WG_KEY_LEN);
-		if (ret[i].port == 0 || ret[i].interface_slot >= ENDPOINT_TUNNELS)
+		if (ret[i].port == 0 || ret[i].wg_device_number >= ENDPOINT_TUNNELS)
 			return 0;
 	}
 
@@ -179,13 +179,15 @@ static bool has_session(const struct networks *nets, const struct member *m)
 
 static void notify_watcher_peers_changed(const struct networks *nets)
 {
-	if (nets->watcher.on_encrypted_peers)
-		nets->watcher.on_encrypted_peers(nets->watcher.ctx,
-						 nets->port_encryption.encrypted_peers,
-						 nets->port_encryption.n_peers);
+	if (nets->service_callbacks.on_encrypted_peers)
+		nets->service_callbacks.on_encrypted_peers(nets->service_callbacks.ctx,
+							   nets->port_encryption.encrypted_peers,
+							   nets->port_encryption.n_encrypted_peers);
 	/* Another tunnel now decides about these nodes' tasks. */
-	for (size_t i = 0; nets->watcher.on_reachability && i < nets->unreachable_nodes.count; i++)
-		nets->watcher.on_reachability(nets->watcher.ctx, &nets->unreachable_nodes.ids[i]);
+	for (size_t i = 0;
+	     nets->service_callbacks.on_reachability && i < nets->unreachable_nodes.count; i++)
+		nets->service_callbacks.on_reachability(nets->service_callbacks.ctx,
+							&nets->unreachable_nodes.ids[i]);
 }
 
 void port_encryption_load(struct networks *nets)
@@ -198,8 +200,8 @@ void port_encryption_load(struct networks *nets)
 			&len, NULL);
 	free(p->encrypted_peers);
 	p->encrypted_peers = ids;
-	p->n_peers = len / sizeof(*p->encrypted_peers);
-	p->is_configured = p->has_device = false;
+	p->n_encrypted_peers = len / sizeof(*p->encrypted_peers);
+	p->need_is_known = p->has_mesh_vxlan = false;
 	notify_watcher_peers_changed(nets);
 }
 
@@ -207,14 +209,14 @@ void port_encryption_load(struct networks *nets)
 static bool remove_stale_peers(struct networks *nets)
 {
 	struct port_encryption *p = &nets->port_encryption;
-	const size_t before = p->n_peers;
+	const size_t before = p->n_encrypted_peers;
 
-	p->n_peers = 0;
+	p->n_encrypted_peers = 0;
 	for (size_t i = 0; i < before; i++) {
 		const struct member *m = cluster_find_member(nets->cluster, &p->encrypted_peers[i]);
 
-		if (m && m->profile ? can_encrypt_ports(m) : !nets->resync_done)
-			p->encrypted_peers[p->n_peers++] = p->encrypted_peers[i];
+		if (m && m->profile ? can_encrypt_ports(m) : !nets->remote_rows_settled)
+			p->encrypted_peers[p->n_encrypted_peers++] = p->encrypted_peers[i];
 		else if (m && m->profile && m->state != MEMBER_LEFT)
 			log_warning(
 				"node %s was downgraded: traffic of published ports to and from "
@@ -222,7 +224,7 @@ static bool remove_stale_peers(struct networks *nets)
 				m->profile->name);
 	}
 
-	return p->n_peers < before;
+	return p->n_encrypted_peers < before;
 }
 
 void port_encryption_switch_peer(struct networks *nets, const struct node_id *id)
@@ -232,10 +234,10 @@ void port_encryption_switch_peer(struct networks *nets, const struct node_id *id
 
 	if (port_encryption_has_switched(nets, id))
 		return;
-	p->encrypted_peers =
-		xreallocarray(p->encrypted_peers, p->n_peers + 1, sizeof(*p->encrypted_peers));
-	p->encrypted_peers[p->n_peers++] = *id;
-	p->is_unsaved = true;
+	p->encrypted_peers = xreallocarray(p->encrypted_peers, p->n_encrypted_peers + 1,
+					   sizeof(*p->encrypted_peers));
+	p->encrypted_peers[p->n_encrypted_peers++] = *id;
+	p->peers_are_unsaved = true;
 	log_info("published ports of encrypted networks now use WireGuard with node %s",
 		 cluster_node_name(nets->cluster, id, name));
 }
@@ -244,13 +246,13 @@ void port_encryption_save_peers(struct networks *nets)
 {
 	struct port_encryption *p = &nets->port_encryption;
 
-	if (!p->is_unsaved)
+	if (!p->peers_are_unsaved)
 		return;
-	p->is_unsaved = false;
+	p->peers_are_unsaved = false;
 	/* A full disk must not prevent the switch, and gets the change later. */
 	(void)store_put(nets->daemon->store, STORE_CLUSTER, key_peers, sizeof(key_peers),
-			p->n_peers > 0 ? p->encrypted_peers : NULL,
-			p->n_peers * sizeof(*p->encrypted_peers), STORE_LAZY, NULL);
+			p->n_encrypted_peers > 0 ? p->encrypted_peers : NULL,
+			p->n_encrypted_peers * sizeof(*p->encrypted_peers), STORE_LAZY, NULL);
 	(void)store_flush(nets->daemon->store, NULL);
 	notify_watcher_peers_changed(nets);
 }
@@ -264,9 +266,9 @@ void port_encryption_update_peers(void *ctx)
 
 	if (!nets->is_cluster_up)
 		return;
-	p->is_unsaved |= remove_stale_peers(nets);
+	p->peers_are_unsaved |= remove_stale_peers(nets);
 	members = gossip_members(cluster_gossip(nets->cluster));
-	for (uint32_t i = 0; p->has_device && i < members_slot_count(members); i++) {
+	for (uint32_t i = 0; p->has_mesh_vxlan && i < members_slot_count(members); i++) {
 		const struct member *m = members_at(members, i);
 
 		if (!m->profile || cluster_is_local_node(nets->cluster, &m->profile->id) ||
@@ -306,7 +308,7 @@ static char *describe_fault(const struct networks *nets, const struct member *m,
 {
 	const struct row *row = find_key_row(nets, &m->profile->id);
 	const unsigned int port = nets->daemon->config.wireguard_port,
-			   vxlan = nets->daemon->config.vxlan_port;
+			   vxlan_port = nets->daemon->config.vxlan_port;
 
 	*ret_pending = false;
 	if (!can_encrypt_ports(m))
@@ -321,7 +323,7 @@ static char *describe_fault(const struct networks *nets, const struct member *m,
 		return xasprintf(
 			"this host's firewall drops outgoing IPv6 inside WireGuard: " ACCEPT_VXLAN
 			" in its output chain",
-			vxlan);
+			vxlan_port);
 	if (has_session(nets, m)) {
 		AUTO_FREE char *description =
 			networks_describe_tunnel(nets, &m->profile->id, TUNNEL_TYPE_PORTS);
@@ -330,7 +332,7 @@ static char *describe_fault(const struct networks *nets, const struct member *m,
 		return xasprintf("probes do not cross %s after its handshake: " ACCEPT_VXLAN
 				 " in both hosts' firewalls, and keep UDP ports %u and %u open. A "
 				 "bridge firewall must accept IPv6 or EtherType 0x88b5",
-				 description, vxlan, port, port + 1);
+				 description, vxlan_port, port, port + 1);
 	}
 	*ret_pending = true;
 	if (!row)
@@ -344,21 +346,22 @@ static char *describe_fault(const struct networks *nets, const struct member *m,
 }
 
 json_t *port_encryption_fault_json(const struct networks *nets, const struct member *m,
-				   bool is_lost)
+				   bool are_probes_lost)
 {
-	const bool dropped = port_encryption_has_switched(nets, &m->profile->id);
+	const bool has_switched = port_encryption_has_switched(nets, &m->profile->id);
 	AUTO_FREE char *why = NULL, *message = NULL;
 	char id[NODE_ID_TEXT];
 	bool pending;
 
-	if (dropped && !is_lost && has_session(nets, m) && !is_vxlan_output_blocked(nets, m))
+	if (has_switched && !are_probes_lost && has_session(nets, m) &&
+	    !is_vxlan_output_blocked(nets, m))
 		return NULL;
 	why = describe_fault(nets, m, &pending);
 	message = xasprintf("traffic for published ports of encrypted networks is %s between this "
 			    "host and node %s: %s",
-			    dropped ? "dropped" : "unencrypted", m->profile->name, why);
+			    has_switched ? "dropped" : "unencrypted", m->profile->name, why);
 
 	return json_pack("{s:s, s:s, s:b, s:b, s:o}", "id", node_id_text(&m->profile->id, id),
-			 "name", m->profile->name, "dropped", dropped, "pending", pending,
+			 "name", m->profile->name, "dropped", has_switched, "pending", pending,
 			 "message", escape_to_json_string(message));
 }

@@ -196,7 +196,7 @@ static enum trace_stage read_packet_trace_result(struct packet_trace *trace,
 
 /* A trace that runs on this node for a peer. */
 struct trace_slot {
-	struct node_id node;
+	struct node_id requester;
 	uint32_t trace_id;
 	struct packet_trace *trace; /* NULL: the slot is free */
 	ev_timer expiry_timer;
@@ -233,7 +233,7 @@ static struct trace_slot *find_packet_trace_slot(const struct trace_report *repo
 		if (!slot->trace)
 			empty = slot;
 		else if (slot->trace_id == report->trace_id &&
-			 node_id_equal(&slot->node, &report->peer.id))
+			 node_id_equal(&slot->requester, &report->peer.id))
 			return slot;
 	}
 
@@ -249,7 +249,7 @@ static bool start_packet_trace_for_peer(struct networks *nets, struct trace_slot
 					     .seq = report->seq,
 					     .sport = report->sport,
 					     .dport = report->dport,
-					     .tunnel_port = nets->daemon->config.vxlan_port };
+					     .vxlan_port = nets->daemon->config.vxlan_port };
 	static struct log_ratelimit ratelimit;
 	struct err e = { 0 };
 
@@ -257,7 +257,7 @@ static bool start_packet_trace_for_peer(struct networks *nets, struct trace_slot
 		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA, "watch for a packet: %s", e.msg);
 		return false;
 	}
-	slot->node = report->peer.id;
+	slot->requester = report->peer.id;
 	slot->trace_id = report->trace_id;
 	ev_timer_init(&slot->expiry_timer, expire_packet_trace, TRACE_LIFETIME_S, 0.);
 	slot->expiry_timer.data = slot;
@@ -279,9 +279,9 @@ void remote_trace_on_request(struct networks *nets, const struct trace_report *r
 	report.stage = read_packet_trace_result(slot->trace, &drop);
 	if (drop.found) {
 		report.by_chain_policy = drop.by_chain_policy;
-		report.is_reply = drop.is_reply;
-		report.in_tunnel = drop.in_tunnel;
-		report.local_origin = drop.local_origin;
+		report.dropped_packet_is_reply = drop.is_reply;
+		report.is_inside_vxlan = drop.is_inside_vxlan;
+		report.is_locally_generated = drop.is_locally_generated;
 		report.table_family = drop.family;
 		snprintf(report.table, sizeof(report.table), "%s", drop.table);
 		snprintf(report.chain, sizeof(report.chain), "%s", drop.chain);
@@ -293,7 +293,7 @@ void remote_trace_on_request(struct networks *nets, const struct trace_report *r
 
 static bool has_remote_trace_reply(const struct trace_call *call)
 {
-	const struct trace_report *report = &call->nets->trace_report;
+	const struct trace_report *report = &call->nets->last_trace_reply;
 
 	return report->trace_id == call->request.trace_id &&
 	       node_id_equal(&report->peer.id, &call->request.peer.id);
@@ -302,7 +302,7 @@ static bool has_remote_trace_reply(const struct trace_call *call)
 /* Only the last reply is kept; a call whose reply is overwritten retransmits its request. */
 void remote_trace_on_reply(struct networks *nets, const struct trace_report *report)
 {
-	nets->trace_report = *report;
+	nets->last_trace_reply = *report;
 }
 
 static int poll_remote_trace_reply(struct deferred_op *op, struct err *)
@@ -324,7 +324,7 @@ static void reply_with_packet_trace(struct deferred_call *c, int, const struct e
 {
 	static const char *const stage_names[] = { "nowhere", "tunnel", "unpacked", "delivered" };
 	const struct trace_call *call = (struct trace_call *)c;
-	const struct trace_report *report = &call->nets->trace_report;
+	const struct trace_report *report = &call->nets->last_trace_reply;
 	json_t *drop = NULL;
 
 	if (!call->nets->is_cluster_up || !has_remote_trace_reply(call)) {
@@ -336,8 +336,8 @@ static void reply_with_packet_trace(struct deferred_call *c, int, const struct e
 		drop = json_pack("{s:s, s:s, s:s, s:b, s:b, s:b, s:b}", "family",
 				 nft_family_name(report->table_family), "table", report->table,
 				 "chain", report->chain, "policy", report->by_chain_policy,
-				 "answer", report->is_reply, "tunnel", report->in_tunnel,
-				 "madeHere", report->local_origin);
+				 "answer", report->dropped_packet_is_reply, "tunnel",
+				 report->is_inside_vxlan, "madeHere", report->is_locally_generated);
 	control_reply(c->call,
 		      json_pack("{s:s, s:o*}", "seen", stage_names[report->stage], "drop", drop));
 }
@@ -366,7 +366,7 @@ static const struct member *find_live_member_by_ip(const struct networks *nets,
 static int parse_packet_trace_params(const struct networks *nets, const struct jnode *params,
 				     struct trace_report *ret, struct err *e)
 {
-	uint64_t number = 0, seq = 0, sport = 0, dport = 0;
+	uint64_t trace_id = 0, seq = 0, sport = 0, dport = 0;
 	bool ipv6 = false, udp = false;
 	struct ip_addr ip = { 0 };
 	const struct member *m;
@@ -374,7 +374,7 @@ static int parse_packet_trace_params(const struct networks *nets, const struct j
 	char text[IP_STRLEN];
 	int r;
 
-	r = jn_get_uint(params, "number", 1, UINT32_MAX, &number, e);
+	r = jn_get_uint(params, "number", 1, UINT32_MAX, &trace_id, e);
 	if (r < 0)
 		return r;
 	r = jn_get_bool(params, "ipv6", &ipv6, e);
@@ -404,7 +404,7 @@ static int parse_packet_trace_params(const struct networks *nets, const struct j
 			"host %s: no live node has this address; `heddle node ls` lists them",
 			ip_str(&ip, text));
 	*ret = (struct trace_report){ .peer = member_peer(m),
-				      .trace_id = (uint32_t)number,
+				      .trace_id = (uint32_t)trace_id,
 				      .family = ipv6 ? AF_INET6 : AF_INET,
 				      .proto = udp ? IPPROTO_UDP : IPPROTO_TCP,
 				      .seq = htonl((uint32_t)seq),
@@ -429,7 +429,7 @@ static void handle_packet_trace_request(void *ctx, struct control_call *call,
 		return;
 	}
 	/* Discard the reply to an earlier request about the same packet. */
-	nets->trace_report.trace_id = 0;
+	nets->last_trace_reply.trace_id = 0;
 	trace = xcalloc(1, sizeof(*trace));
 	*trace = (struct trace_call){ { { .step = poll_remote_trace_reply },
 					call,

@@ -71,8 +71,8 @@ struct peer_tunnel {
 	struct node_id node;
 	enum tunnel_type type;
 	struct network_id network; /* that the probes go through; unset for TUNNEL_TYPE_PORTS */
-	uint8_t mac[6];		   /* the peer's in @network */
-	uint32_t generation;	   /* of the peer's netd */
+	uint8_t peer_mac[6];	   /* the peer's in @network */
+	uint32_t peer_generation;  /* of the peer's netd */
 	int64_t started_at;	   /* ms; all times are of clock_ms() */
 	int64_t small_received_at, large_received_at;
 	int64_t plain_echo_at;	   /* see port-hop-echo.h */
@@ -81,12 +81,12 @@ struct peer_tunnel {
 	int64_t ambiguous_since;
 	uint8_t peer_flags;   /* of the node's last probe */
 	uint8_t loss_reports; /* consecutive probes without PROBE_RECEIVED_SMALL */
-	uint16_t period_s;
+	uint16_t peer_period_s;
 	uint32_t n_rounds;
 	enum tunnel_state outbound, inbound;
 	bool is_legacy_peer; /* the peer lacks FEATURE_WAY_PROBES */
 	/* a hop of published ports that has not switched, so it carries no traffic */
-	bool awaits_switch;
+	bool awaits_wireguard_switch;
 	bool is_still_listed; /* by refresh_tunnel_list() */
 };
 
@@ -98,8 +98,8 @@ struct tunnel_list {
 
 struct tunnels {
 	struct networks *nets;
-	int fd, echo_fd;
-	ev_io io, echo_io;
+	int probe_fd, echo_fd;
+	ev_io probe_io, echo_io;
 	ev_timer timer;
 	struct tunnel_list list;
 	size_t rounds;
@@ -118,7 +118,8 @@ static int64_t tunnel_probe_period_ms(const struct tunnels *t, const struct peer
 {
 	const uint16_t local_period = local_tunnel_probe_period(t, tunnel->type);
 
-	return (int64_t)1000 * (tunnel->period_s > local_period ? tunnel->period_s : local_period);
+	return (int64_t)1000 *
+	       (tunnel->peer_period_s > local_period ? tunnel->peer_period_s : local_period);
 }
 
 /* Milliseconds without a probe after which the direction counts as broken. */
@@ -155,7 +156,7 @@ static enum tunnel_state tunnel_health_from_probe_flags(uint8_t flags)
 
 static bool tunnel_is_broken(const struct peer_tunnel *tunnel)
 {
-	return !tunnel->awaits_switch &&
+	return !tunnel->awaits_wireguard_switch &&
 	       (tunnel->outbound >= TUNNEL_SMALL || tunnel->inbound >= TUNNEL_SMALL);
 }
 
@@ -205,15 +206,15 @@ static void evaluate_tunnel_health(const struct tunnels *t, struct peer_tunnel *
 {
 	const struct peer_tunnel previous = *tunnel;
 	const int64_t timeout = tunnel_probe_timeout_ms(t, tunnel);
-	const bool is_early = is_silence_ambiguous(tunnel, timeout) ||
-			      timestamp_is_within_ms(tunnel->started_at, timeout);
+	const bool is_inconclusive = is_silence_ambiguous(tunnel, timeout) ||
+				     timestamp_is_within_ms(tunnel->started_at, timeout);
 	const enum tunnel_state inbound = tunnel_health_from_probe_flags(
 					received_probe_flags(t, tunnel)),
 				outbound = tunnel_health_from_probe_flags(tunnel->peer_flags);
 
-	tunnel->inbound = inbound != TUNNEL_OK && is_early ? TUNNEL_UNKNOWN : inbound;
+	tunnel->inbound = inbound != TUNNEL_OK && is_inconclusive ? TUNNEL_UNKNOWN : inbound;
 	/* Only the peer's probes report what it received, so without them @outbound is unknown. */
-	tunnel->outbound = inbound == TUNNEL_NONE || (outbound != TUNNEL_OK && is_early)
+	tunnel->outbound = inbound == TUNNEL_NONE || (outbound != TUNNEL_OK && is_inconclusive)
 				   ? TUNNEL_UNKNOWN
 				   : outbound;
 	if ((previous.outbound != tunnel->outbound || previous.inbound != tunnel->inbound) &&
@@ -260,10 +261,11 @@ static void evaluate_all_tunnels(struct tunnels *t)
 	for (size_t i = 0, n; (n = count_node_tunnels(&t->list, i)) > 0; i += n) {
 		const struct peer_tunnel worst = merge_node_tunnels(&t->list.items[i], n);
 
-		t->n_peers += !worst.awaits_switch;
+		t->n_peers += !worst.awaits_wireguard_switch;
 		t->n_broken += tunnel_is_broken(&worst);
 		cluster_set_path_vxlan_lost(t->nets->cluster, &worst.node,
-					    !worst.awaits_switch && worst.inbound == TUNNEL_NONE);
+					    !worst.awaits_wireguard_switch &&
+						    worst.inbound == TUNNEL_NONE);
 	}
 }
 
@@ -283,7 +285,7 @@ static bool has_crossed_both_ways(const struct tunnels *t, const struct peer_tun
 /* While the results are unknown, as after a restart of either netd, the last verdict stands. */
 static bool is_peer_unreachable(const struct tunnels *t, const struct peer_tunnel *tunnel)
 {
-	if (tunnel->awaits_switch)
+	if (tunnel->awaits_wireguard_switch)
 		return false;
 	if (is_type_dead(t, tunnel))
 		return !has_crossed_both_ways(t, tunnel);
@@ -304,7 +306,7 @@ static uint8_t find_dead_types(const struct tunnels *t, const struct peer_tunnel
 	for (const struct peer_tunnel *tunnel = tunnels; tunnel < tunnels + n; tunnel++) {
 		if (is_peer_unreachable(t, tunnel))
 			dead |= (uint8_t)(1 << tunnel->type);
-		else if (!tunnel->awaits_switch)
+		else if (!tunnel->awaits_wireguard_switch)
 			has_live_type = true;
 	}
 	if (!dead || has_live_type)
@@ -328,8 +330,9 @@ static bool notify_reachability_changes(struct networks *nets, const struct unre
 		if (unreachable_get_dead_types(others, &some->ids[i]) == some->dead_tunnel_masks[i])
 			continue;
 		has_changed = true;
-		if (nets->watcher.on_reachability)
-			nets->watcher.on_reachability(nets->watcher.ctx, &some->ids[i]);
+		if (nets->service_callbacks.on_reachability)
+			nets->service_callbacks.on_reachability(nets->service_callbacks.ctx,
+								&some->ids[i]);
 	}
 
 	return has_changed;
@@ -463,16 +466,16 @@ static struct peer_tunnel *append_tunnel(struct tunnel_list *all, const struct m
 		previous->items[i].is_still_listed = true;
 	}
 	/* A restarted netd sent no probes for a while, and reports that it has received none. */
-	if (tunnel->generation != m->generation && !tunnel_is_broken(tunnel))
+	if (tunnel->peer_generation != m->generation && !tunnel_is_broken(tunnel))
 		tunnel->started_at = clock_ms();
-	tunnel->generation = m->generation;
+	tunnel->peer_generation = m->generation;
 	tunnel->is_legacy_peer = !member_probes_each_type(m);
 	tunnel->is_still_listed = false;
 	if (n && network_id_equal(&tunnel->network, &n->id))
 		return tunnel;
 	if (n)
 		tunnel->network = n->id;
-	derive_probe_mac(&tunnel->network, &tunnel->node, tunnel->mac);
+	derive_probe_mac(&tunnel->network, &tunnel->node, tunnel->peer_mac);
 
 	return tunnel;
 }
@@ -506,7 +509,7 @@ static void append_member_tunnels(const struct networks *nets, struct tunnel_lis
 			append_tunnel(all, m, encrypted, previous)->ambiguous_since = 0;
 	}
 	if (port_encryption_get_peer_keys(nets, m, keys) > 0)
-		append_tunnel(all, m, NULL, previous)->awaits_switch =
+		append_tunnel(all, m, NULL, previous)->awaits_wireguard_switch =
 			!port_encryption_has_switched(nets, &m->profile->id);
 }
 
@@ -590,15 +593,15 @@ static void send_tunnel_probes(const struct tunnels *t, struct peer_tunnel *tunn
 	if (!timestamp_is_within_ms(tunnel->large_received_at,
 				    LARGE_WANTED_AFTER * tunnel_probe_period_ms(t, tunnel)))
 		p.flags |= PROBE_WANTS_LARGE;
-	if (tunnel->awaits_switch)
+	if (tunnel->awaits_wireguard_switch)
 		p.flags |= PROBE_WANTS_REPLY;
-	memcpy(p.dst_mac, tunnel->mac, sizeof(p.dst_mac));
+	memcpy(p.dst_mac, tunnel->peer_mac, sizeof(p.dst_mac));
 	derive_probe_mac(&tunnel->network, self, p.src_mac);
-	(void)tunnel_probe_send_frame(t->fd, index, &p, 0);
+	(void)tunnel_probe_send_frame(t->probe_fd, index, &p, 0);
 	if (!is_large_probe_due(tunnel))
 		return;
 	p.flags |= PROBE_IS_LARGE;
-	(void)tunnel_probe_send_frame(t->fd, index, &p,
+	(void)tunnel_probe_send_frame(t->probe_fd, index, &p,
 				      plane_network_mtu(t->nets->plane, &tunnel->network));
 }
 
@@ -613,24 +616,24 @@ static struct peer_tunnel *find_tunnel_probe_sender(struct tunnels *t, const str
 		return NULL;
 	for (struct peer_tunnel *tunnel = t->list.items; tunnel < t->list.items + t->list.count;
 	     tunnel++) {
-		const bool follows = n && tunnel->is_legacy_peer &&
-				     tunnel->type != TUNNEL_TYPE_PORTS;
+		const bool follows_peer_network = n && tunnel->is_legacy_peer &&
+						  tunnel->type != TUNNEL_TYPE_PORTS;
 		uint8_t mac[6];
 
-		if (tunnel->type != type && !follows)
+		if (tunnel->type != type && !follows_peer_network)
 			continue;
 		if (n && !network_id_equal(&tunnel->network, id))
 			networks_node_mac(id, &tunnel->node, mac);
 		else
-			memcpy(mac, tunnel->mac, sizeof(mac));
+			memcpy(mac, tunnel->peer_mac, sizeof(mac));
 		if (memcmp(mac, p->src_mac, sizeof(mac)) != 0)
 			continue;
-		if (follows) {
+		if (follows_peer_network) {
 			t->list.n_by_type[tunnel->type]--;
 			t->list.n_by_type[type]++;
 			tunnel->type = type;
 			tunnel->network = *id;
-			memcpy(tunnel->mac, mac, sizeof(mac));
+			memcpy(tunnel->peer_mac, mac, sizeof(mac));
 		}
 		return tunnel;
 	}
@@ -652,16 +655,16 @@ static void record_tunnel_probe(struct peer_tunnel *tunnel, const struct probe *
 	else if (!(p->flags & PROBE_IS_LARGE) && tunnel->loss_reports < LOSS_REPORTS)
 		tunnel->loss_reports++;
 	tunnel->peer_flags = p->flags;
-	tunnel->period_s = p->period_s;
+	tunnel->peer_period_s = p->period_s;
 }
 
 /* Switch a waiting hop to WireGuard if it works in both directions.  Return: whether it has switched now. */
 static bool switch_working_hop(const struct tunnels *t, struct peer_tunnel *tunnel)
 {
-	if (!tunnel->awaits_switch || !has_crossed_both_ways(t, tunnel))
+	if (!tunnel->awaits_wireguard_switch || !has_crossed_both_ways(t, tunnel))
 		return false;
 	port_encryption_switch_peer(t->nets, &tunnel->node);
-	tunnel->awaits_switch = false;
+	tunnel->awaits_wireguard_switch = false;
 	tunnel->outbound = tunnel->inbound = TUNNEL_OK;
 
 	return true;
@@ -673,7 +676,7 @@ static void receive_tunnel_probes(struct ev_loop *, ev_io *io, int)
 	struct probe p;
 	int r;
 
-	while ((r = tunnel_probe_receive_frame(t->fd, &p)) >= 0) {
+	while ((r = tunnel_probe_receive_frame(t->probe_fd, &p)) >= 0) {
 		struct peer_tunnel *tunnel =
 			r > 0 && t->nets->is_cluster_up ? find_tunnel_probe_sender(t, &p) : NULL;
 
@@ -719,7 +722,7 @@ static void update_tunnel_results(struct tunnels *t)
 {
 	refresh_tunnel_list(t);
 	/* If this process was stalled, the probes of that time are still queued. */
-	receive_tunnel_probes(NULL, &t->io, 0);
+	receive_tunnel_probes(NULL, &t->probe_io, 0);
 	evaluate_all_tunnels(t);
 	if (t->nets->is_cluster_up)
 		update_unreachable_nodes(t);
@@ -749,7 +752,7 @@ static void probe_new_port_hops(struct ev_loop *loop, ev_timer *timer, int)
 	refresh_tunnel_list(t);
 	for (struct peer_tunnel *tunnel = t->list.items; tunnel < t->list.items + t->list.count;
 	     tunnel++) {
-		if (!tunnel->awaits_switch || tunnel->is_legacy_peer ||
+		if (!tunnel->awaits_wireguard_switch || tunnel->is_legacy_peer ||
 		    !timestamp_is_within_ms(tunnel->started_at, NEW_HOP_MS))
 			continue;
 		send_tunnel_probes(t, tunnel);
@@ -793,7 +796,7 @@ static json_t *node_health_json(const struct tunnels *t, const struct peer_tunne
 	json_t *types = json_array(), *json;
 
 	for (size_t i = 0; i < n; i++)
-		if (!tunnels[i].awaits_switch)
+		if (!tunnels[i].awaits_wireguard_switch)
 			(void)json_array_append_new(types, tunnel_health_json(t, &tunnels[i]));
 	json = json_pack("{s:s, s:s, s:o*, s:o*, s:o}", "id", node_id_text(&tunnels->node, id),
 			 "name", cluster_node_name(t->nets->cluster, &tunnels->node, name),
@@ -811,7 +814,7 @@ static json_t *node_health_json(const struct tunnels *t, const struct peer_tunne
 static json_t *port_faults_json(const struct tunnels *t)
 {
 	const struct members *members = gossip_members(cluster_gossip(t->nets->cluster));
-	json_t *list = t->nets->port_encryption.is_wanted ? json_array() : NULL;
+	json_t *list = t->nets->port_encryption.is_needed_by_service ? json_array() : NULL;
 
 	for (uint32_t i = 0; list && i < members_slot_count(members); i++) {
 		const struct member *m = members_at(members, i);
@@ -835,7 +838,7 @@ static json_t *port_faults_json(const struct tunnels *t)
 static void handle_tunnel_list(void *ctx, struct control_call *call, const struct jnode *)
 {
 	struct networks *nets = ctx;
-	struct tunnels *t = nets->tunnels;
+	struct tunnels *t = nets->tunnel_prober;
 	json_t *list;
 
 	if (!networks_require_cluster_up(nets, call))
@@ -844,7 +847,7 @@ static void handle_tunnel_list(void *ctx, struct control_call *call, const struc
 	update_tunnel_results(t);
 	list = json_array();
 	for (size_t i = 0, n; (n = count_node_tunnels(&t->list, i)) > 0; i += n)
-		if (!t->list.items[i].awaits_switch)
+		if (!t->list.items[i].awaits_wireguard_switch)
 			(void)json_array_append_new(list,
 						    node_health_json(t, &t->list.items[i], n));
 	control_reply(call, json_pack("{s:o, s:o*, s:o*}", "tunnels", list, "encryption",
@@ -866,23 +869,24 @@ int tunnel_probes_new(struct networks *nets, struct err *e)
 	};
 	struct tunnels *t = xcalloc(1, sizeof(*t));
 
-	nets->tunnels = t;
+	nets->tunnel_prober = t;
 	t->nets = nets;
 	load_unreachable_nodes(t);
-	t->fd = tunnel_probe_open_socket(e);
-	if (t->fd < 0)
-		t->echo_fd = t->fd;
+	t->probe_fd = tunnel_probe_open_socket(e);
+	if (t->probe_fd < 0)
+		t->echo_fd = t->probe_fd;
 	else
 		t->echo_fd = hop_echo_open_socket(e);
 	if (t->echo_fd < 0)
 		return t->echo_fd;
 	ev_io_init(&t->echo_io, receive_hop_echoes, t->echo_fd, EV_READ);
-	ev_io_init(&t->io, receive_tunnel_probes, t->fd, EV_READ);
+	ev_io_init(&t->probe_io, receive_tunnel_probes, t->probe_fd, EV_READ);
 	ev_timer_init(&t->timer, run_tunnel_probe_round, 1., ROUND_S);
 	ev_timer_init(&nets->port_encryption.probe_timer, probe_new_port_hops, 0., 0.);
-	t->io.data = t->echo_io.data = t->timer.data = nets->port_encryption.probe_timer.data = t;
+	t->probe_io.data = t->echo_io.data = t->timer.data =
+		nets->port_encryption.probe_timer.data = t;
 	ev_io_start(nets->daemon->loop, &t->echo_io);
-	ev_io_start(nets->daemon->loop, &t->io);
+	ev_io_start(nets->daemon->loop, &t->probe_io);
 	ev_timer_start(nets->daemon->loop, &t->timer);
 	control_register_methods(nets->daemon->control, methods, nets);
 	metrics_register(nets->daemon->metrics, gauges, t);
@@ -892,20 +896,20 @@ int tunnel_probes_new(struct networks *nets, struct err *e)
 
 void tunnel_probes_free(struct networks *nets)
 {
-	struct tunnels *t = nets->tunnels;
+	struct tunnels *t = nets->tunnel_prober;
 
 	if (!t)
 		return;
-	ev_io_stop(nets->daemon->loop, &t->io);
+	ev_io_stop(nets->daemon->loop, &t->probe_io);
 	ev_io_stop(nets->daemon->loop, &t->echo_io);
 	ev_timer_stop(nets->daemon->loop, &t->timer);
 	ev_timer_stop(nets->daemon->loop, &nets->port_encryption.probe_timer);
-	if (t->fd >= 0)
-		close(t->fd);
+	if (t->probe_fd >= 0)
+		close(t->probe_fd);
 	if (t->echo_fd >= 0)
 		close(t->echo_fd);
 	free(t->list.items);
 	clear_unreachable_nodes(&nets->unreachable_nodes);
 	free(t);
-	nets->tunnels = NULL;
+	nets->tunnel_prober = NULL;
 }

@@ -78,10 +78,10 @@ static int update_network(struct cluster_network *n, const struct jnode *params,
 	r = network_check_supported(n, e);
 	if (r < 0)
 		return r;
-	merged = network_settings_merge(&n->def.net, before, after, n->settings, NULL);
+	merged = network_settings_merge(&n->def.net, before, after, n->newest_settings, NULL);
 	/* A new revision ends the report of a dropped change, even with the same settings. */
 	dropped = network_dropped_changes_json(n);
-	if (json_equal(merged, n->settings) && json_array_size(dropped) == 0)
+	if (json_equal(merged, n->newest_settings) && json_array_size(dropped) == 0)
 		return 0;
 	r = check_settings_here(n, merged, force, e);
 	if (r < 0)
@@ -106,10 +106,10 @@ static void handle_network_update(void *ctx, struct control_call *call, const st
 		control_reply_error(call, &e);
 		return;
 	}
-	revision = n->history.revision;
+	revision = n->change_history.revision;
 	networks_reconcile(nets);
 	zone_writer_flush(nets->zone_writer);
-	conflists_sync_to_disk(nets->conflists);
+	conflists_sync_to_disk(nets->conflist_writer);
 	control_reply(call, json_pack("{s:I}", "revision", (json_int_t)revision));
 }
 
@@ -194,7 +194,8 @@ static void handle_network_repaired(void *ctx, struct control_call *call,
 		control_reply_error(call, &e);
 		return;
 	}
-	if (definition_id_equal(&change, &n->history.change_id) && !n->removed)
+	if (definition_id_equal(&change, &n->change_history.change_id) &&
+	    !n->is_removed_from_cluster)
 		change_reports_mark_repaired(n);
 	control_reply(call, NULL);
 }

@@ -120,8 +120,8 @@ static bool needs_wireguard(const struct networks *nets)
 	while (n && !network_is_served_with_wireguard(n))
 		n = n->next;
 
-	return n || nets->port_encryption.is_wanted || !nets->port_encryption.is_configured ||
-	       plane_has_encrypted_orphan(nets->plane);
+	return n || nets->port_encryption.is_needed_by_service ||
+	       !nets->port_encryption.need_is_known || plane_has_encrypted_orphan(nets->plane);
 }
 
 void encrypted_stop_wg_if_unused(struct networks *nets)
@@ -165,9 +165,9 @@ static size_t get_network_peer_keys(const struct networks *nets, const struct me
 							    NETWORKS_OWN_KEY_LEN)
 						: NULL;
 
-		if (row && endpoint_decode_row(row, &info) && info.n_tunnels > 0) {
-			memcpy(ret, info.tunnels, sizeof(info.tunnels));
-			return info.n_tunnels;
+		if (row && endpoint_decode_row(row, &info) && info.n_wireguard_keys > 0) {
+			memcpy(ret, info.wireguard_keys, sizeof(info.wireguard_keys));
+			return info.n_wireguard_keys;
 		}
 	}
 
@@ -189,12 +189,13 @@ static void set_wireguard_peers(struct networks *nets)
 		*node = (struct wg_node){ .id = m->profile->id,
 					  .underlay_ip = m->profile->addr.ip };
 		/* After a reboot, a node publishes its new key for ports before it joins networks. */
-		node->n_tunnels = port_encryption_get_peer_keys(nets, m, node->tunnels)
-					  ?: get_network_peer_keys(nets, m, node->tunnels);
-		n += node->n_tunnels > 0;
+		node->n_wireguard_keys =
+			port_encryption_get_peer_keys(nets, m, node->wireguard_keys)
+				?: get_network_peer_keys(nets, m, node->wireguard_keys);
+		n += node->n_wireguard_keys > 0;
 	}
 	/* This takes ownership of the list. */
-	wireguard_set_peer_nodes(nets->wireguard, nodes, n, nets->resync_done);
+	wireguard_set_peer_nodes(nets->wireguard, nodes, n, nets->remote_rows_settled);
 }
 
 void encrypted_update_wireguard_peers(struct networks *nets)
@@ -217,7 +218,7 @@ static void start_wireguard_for_ports(struct networks *nets)
 	struct port_encryption *p = &nets->port_encryption;
 	struct err e = { 0 };
 
-	if (!nets->is_cluster_up || !p->is_wanted || !p->has_device)
+	if (!nets->is_cluster_up || !p->is_needed_by_service || !p->has_mesh_vxlan)
 		return;
 	if (start_wireguard(nets, &e) >= 0)
 		e = (struct err){ 0 };
@@ -239,12 +240,12 @@ void networks_set_port_encryption(struct networks *nets, bool wanted, const char
 	struct port_encryption *p = &nets->port_encryption;
 
 	error = wanted ? error : "";
-	if (p->is_configured && p->is_wanted == wanted && p->has_device == !error &&
+	if (p->need_is_known && p->is_needed_by_service == wanted && p->has_mesh_vxlan == !error &&
 	    (!error || strcmp(error, p->error.msg) == 0))
 		return;
-	p->is_configured = nets->wg_peers_dirty = true;
-	p->is_wanted = wanted;
-	p->has_device = !error;
+	p->need_is_known = nets->wg_peers_dirty = true;
+	p->is_needed_by_service = wanted;
+	p->has_mesh_vxlan = !error;
 	(void)err_msg(&p->error, ENODEV, "%s", error ?: "");
 	start_wireguard_for_ports(nets);
 	/* At startup, this removes the unused interfaces of an earlier process. */
@@ -261,10 +262,10 @@ json_t *encrypted_wireguard_status_json(const struct networks *nets)
 	json_t *obj = wireguard_status_json(nets->wireguard);
 
 	if (obj)
-		(void)json_object_update_new(obj,
-					     json_pack("{s:I, s:I}", "dropped_out",
-						       (json_int_t)c->dropped_out, "dropped_in",
-						       (json_int_t)c->dropped_in));
+		(void)json_object_update_new(obj, json_pack("{s:I, s:I}", "dropped_out",
+							    (json_int_t)c->cleartext_tx_drops,
+							    "dropped_in",
+							    (json_int_t)c->cleartext_rx_drops));
 
 	return obj;
 }
@@ -308,10 +309,11 @@ static void on_local_keys_changed(void *ctx)
 int encrypted_init_wireguard(struct networks *nets, struct err *e)
 {
 	const struct wireguard_conf conf = { .port = nets->daemon->config.wireguard_port,
-					     .keys_changed = on_local_keys_changed,
-					     .sessions_read = port_encryption_update_peers,
-					     .is_member = is_member_tunnel_address,
-					     .duplicate_key = report_duplicate_wg_key,
+					     .on_own_keys_changed = on_local_keys_changed,
+					     .on_handshake_times_read =
+						     port_encryption_update_peers,
+					     .is_member_tunnel_ip = is_member_tunnel_address,
+					     .on_duplicate_key = report_duplicate_wg_key,
 					     .ctx = nets };
 	int r = wireguard_new(nets->daemon->loop, &conf, &nets->wireguard, e);
 	if (r < 0)

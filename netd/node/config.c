@@ -37,10 +37,10 @@ typedef int read_value(struct config *c, void *member, const char *value, struct
 struct config_key {
 	const char *name;
 	read_value *read;
-	size_t member;
+	size_t member_offset;
 	const char *default_value; /* the default; if NULL, the next function computes it */
 	void (*compute_default)(const struct config *c, char ret[VALUE_SIZE]);
-	bool reload; /* can be changed without a restart */
+	bool is_reloadable; /* can be changed without a restart */
 };
 
 static int __attribute__((format(printf, 2, 3)))
@@ -207,7 +207,7 @@ static int config_read_advertise(struct config *c, void *, const char *value, st
 	if (*value && (ip_is_unspecified(&ip) || ip_is_multicast(&ip)))
 		return set_invalid_config_value_error(
 			e, "other nodes cannot reach it: specify a unicast address of this host");
-	c->advertise = ip;
+	c->advertise_ip = ip;
 
 	return 0;
 }
@@ -275,7 +275,7 @@ static int config_read_control_group(struct config *c, void *, const char *value
 	if (*value && !group)
 		return set_invalid_config_value_error(
 			e, "there is no such group: groupadd --system %s", value);
-	c->control_gid = group ? group->gr_gid : (gid_t)-1;
+	c->control_socket_gid = group ? group->gr_gid : (gid_t)-1;
 
 	return 0;
 }
@@ -288,7 +288,7 @@ static int config_read_user(struct config *c, void *, const char *value, struct 
 		return set_invalid_config_value_error(e,
 						      "there is no such user: useradd --system %s",
 						      value);
-	c->has_user = user != NULL;
+	c->has_run_as_user = user != NULL;
 	c->uid = user ? user->pw_uid : 0;
 	c->gid = user ? user->pw_gid : 0;
 
@@ -336,8 +336,8 @@ static int config_read_metrics(struct config *c, void *, const char *value, stru
 {
 	struct node_addr local;
 
-	free(c->metrics.path);
-	c->metrics = (struct config_metrics){ 0 };
+	free(c->metrics_listen_addr.path);
+	c->metrics_listen_addr = (struct config_metrics){ 0 };
 	if (strcmp(value, "off") == 0)
 		return 0;
 	if (strncmp(value, "unix:", 5) == 0) {
@@ -348,7 +348,7 @@ static int config_read_metrics(struct config *c, void *, const char *value, stru
 				e, "the path of a socket has at most %d characters",
 				CONFIG_SOCKET_LEN - 1);
 
-		return config_read_path(c, &c->metrics.path, path, e);
+		return config_read_path(c, &c->metrics_listen_addr.path, path, e);
 	}
 	if (config_parse_addr(value, &local) < 0)
 		return set_invalid_config_value_error(
@@ -356,7 +356,7 @@ static int config_read_metrics(struct config *c, void *, const char *value, stru
 	if (!ip_is_loopback(&local.ip))
 		return set_invalid_config_value_error(
 			e, "metrics are served on a loopback address or a unix socket only");
-	c->metrics.loopback_addr = local;
+	c->metrics_listen_addr.loopback_addr = local;
 
 	return 0;
 }
@@ -364,8 +364,8 @@ static int config_read_metrics(struct config *c, void *, const char *value, stru
 static int config_read_docker_socket(struct config *c, void *member, const char *value,
 				     struct err *e)
 {
-	free(c->docker_socket);
-	c->docker_socket = NULL;
+	free(c->extra_driver_socket_path);
+	c->extra_driver_socket_path = NULL;
 	if (strcmp(value, "off") == 0)
 		return 0;
 	if (strlen(value) >= CONFIG_SOCKET_LEN)
@@ -529,12 +529,12 @@ static bool name_list_contains_network(const char *networks, const char *network
 
 bool config_stays_in_network(const struct config *c, const char *network)
 {
-	return name_list_contains_network(c->always_in_networks, network);
+	return name_list_contains_network(c->always_joined_networks, network);
 }
 
 bool config_network_is_unguarded(const struct config *c, const char *network)
 {
-	return name_list_contains_network(c->unguarded_networks, network);
+	return name_list_contains_network(c->unfiltered_routed_networks, network);
 }
 
 static int config_read_boolean(struct config *, void *member, const char *value, struct err *e)
@@ -627,29 +627,29 @@ static void default_metrics_socket(const struct config *c, char ret[VALUE_SIZE])
 static const struct config_key keys[CONFIG_KEYS] = {
 	{ KEY("name", name, name), .compute_default = default_node_name },
 	{ KEY("listen", listen, listen), .compute_default = default_listen_addrs },
-	{ KEY("advertise", advertise, advertise), "" },
-	{ KEY("seeds", seeds, seeds), "", .reload = true },
+	{ KEY("advertise", advertise, advertise_ip), "" },
+	{ KEY("seeds", seeds, seeds), "", .is_reloadable = true },
 	{ KEY("data-dir", path, data_dir), DEFAULT_HEDDLE_STATE_DIR "/" NETD_DATA_SUBDIR },
 	{ KEY("run-dir", run_dir, run_dir), HEDDLE_RUN_DIR },
-	{ KEY("control-group", control_group, control_gid), .compute_default = default_control_socket_group },
+	{ KEY("control-group", control_group, control_socket_gid), .compute_default = default_control_socket_group },
 	{ KEY("cni-conf-dir", path, cni_conf_dir), DEFAULT_CNI_CONF_DIR },
-	{ KEY("always-in", network_names, always_in_networks), "" },
-	{ KEY("unguarded", network_names, unguarded_networks), "" },
+	{ KEY("always-in", network_names, always_joined_networks), "" },
+	{ KEY("unguarded", network_names, unfiltered_routed_networks), "" },
 	{ KEY("user", user, uid), "" },
-	{ KEY("log-level", log_level, log_level), "info", .reload = true },
-	{ KEY("log-format", log_format, log_format), "text", .reload = true },
-	{ KEY("metrics", metrics, metrics), .compute_default = default_metrics_socket },
-	{ KEY("docker-socket", docker_socket, docker_socket), PLUGIN_SOCKET },
+	{ KEY("log-level", log_level, log_level), "info", .is_reloadable = true },
+	{ KEY("log-format", log_format, log_format), "text", .is_reloadable = true },
+	{ KEY("metrics", metrics, metrics_listen_addr), .compute_default = default_metrics_socket },
+	{ KEY("docker-socket", docker_socket, extra_driver_socket_path), PLUGIN_SOCKET },
 	{ KEY("vxlan-port", port, vxlan_port), "4789" },
 	{ KEY("trusted-interfaces", trusted_interfaces, trusted_interfaces), "" },
 	{ KEY("wireguard-port", port, wireguard_port), "51840" },
-	{ KEY("relay", boolean, relay), "true" },
-	{ KEY("ask-router", boolean, request_port_mapping), "true" },
+	{ KEY("relay", boolean, may_relay_tunnel), "true" },
+	{ KEY("ask-router", boolean, maps_wg_port_on_router), "true" },
 	{ KEY("vni-range", vni_range, vni_min), "65536-131071" },
-	{ KEY("default-pools", pools, pools), "10.64.0.0/10 size 24", .reload = true },
-	{ KEY("masquerade", boolean, masquerade), "true", .reload = true },
+	{ KEY("default-pools", pools, pools), "10.64.0.0/10 size 24", .is_reloadable = true },
+	{ KEY("masquerade", boolean, masquerade), "true", .is_reloadable = true },
 	{ KEY("fastpath", fastpath, fastpath), "false" },
-	{ KEY("encrypt", encrypt, encrypt_all), "asked", .reload = true },
+	{ KEY("encrypt", encrypt, encrypt_all), "asked", .is_reloadable = true },
 };
 /* clang-format on */
 
@@ -716,15 +716,15 @@ static int config_read_line(struct config *c, const char *line, size_t len,
 		return err_cni(e, CNI_E_CONFIG, "%s:%u: there is no key \"%.*s\": see netd.conf(5)",
 			       pos->file, pos->line, (int)(key_len < 80 ? key_len : 80), line);
 
-	if (c->text[i])
+	if (c->raw_values[i])
 		return err_cni(e, CNI_E_CONFIG, "%s:%u: %s: given a second time", pos->file,
 			       pos->line, keys[i].name);
 	if (value_len >= FILE_MAX || memchr(value, '\0', value_len))
 		return err_cni(e, CNI_E_CONFIG, "%s:%u: %s: the value contains a NUL byte",
 			       pos->file, pos->line, keys[i].name);
-	c->text[i] = xstrndup(value, value_len);
-	c->line[i] = pos->line;
-	comment = config_find_comment(c->text[i]);
+	c->raw_values[i] = xstrndup(value, value_len);
+	c->line_numbers[i] = pos->line;
+	comment = config_find_comment(c->raw_values[i]);
 	if (comment)
 		return err_cni(e, CNI_E_CONFIG,
 			       "%s:%u: %s: a comment needs a line of its own: move \"%s\" there",
@@ -757,7 +757,7 @@ static int config_read_lines(struct config *c, const char *file, const char *tex
 /* Parse the value of key @i, or its default if the file omits it. */
 static int parse_config_key_or_default(struct config *c, size_t i, const char *file, struct err *e)
 {
-	const bool is_given = c->text[i];
+	const bool is_given = c->raw_values[i];
 	char computed[VALUE_SIZE];
 	struct err why = { 0 };
 	int r;
@@ -765,16 +765,17 @@ static int parse_config_key_or_default(struct config *c, size_t i, const char *f
 	if (!is_given && keys[i].compute_default)
 		keys[i].compute_default(c, computed);
 	if (!is_given)
-		c->text[i] = xstrdup(keys[i].default_value ? keys[i].default_value : computed);
-	r = keys[i].read(c, (char *)c + keys[i].member, c->text[i], &why);
+		c->raw_values[i] =
+			xstrdup(keys[i].default_value ? keys[i].default_value : computed);
+	r = keys[i].read(c, (char *)c + keys[i].member_offset, c->raw_values[i], &why);
 	if (r == -EINVAL && is_given)
-		return err_cni(e, CNI_E_CONFIG, "%s:%u: %s: \"%.200s\": %s", file, c->line[i],
-			       keys[i].name, c->text[i], why.msg);
+		return err_cni(e, CNI_E_CONFIG, "%s:%u: %s: \"%.200s\": %s", file,
+			       c->line_numbers[i], keys[i].name, c->raw_values[i], why.msg);
 	if (r == -EINVAL)
 		return err_cni(e, CNI_E_CONFIG,
 			       "%s: %s is not set, and its default \"%s\" is invalid: %s; set it "
 			       "explicitly",
-			       file, keys[i].name, c->text[i], why.msg);
+			       file, keys[i].name, c->raw_values[i], why.msg);
 	if (r < 0 && e)
 		*e = why;
 
@@ -824,14 +825,14 @@ int config_load(const char *file, struct config *ret, struct err *e)
 void config_clear(struct config *c)
 {
 	for (size_t i = 0; i < CONFIG_KEYS; i++)
-		free(c->text[i]);
+		free(c->raw_values[i]);
 	free(c->data_dir);
 	free(c->run_dir);
 	free(c->cni_conf_dir);
-	free(c->always_in_networks);
-	free(c->unguarded_networks);
-	free(c->docker_socket);
-	free(c->metrics.path);
+	free(c->always_joined_networks);
+	free(c->unfiltered_routed_networks);
+	free(c->extra_driver_socket_path);
+	free(c->metrics_listen_addr.path);
 	*c = (struct config){ 0 };
 }
 
@@ -839,18 +840,18 @@ void config_reload(struct config *current, struct config *next, char *ret, size_
 {
 	ret[0] = '\0';
 	for (size_t i = 0; i < CONFIG_KEYS; i++) {
-		char *text = current->text[i];
+		char *text = current->raw_values[i];
 
-		if (strcmp(text, next->text[i]) == 0)
+		if (strcmp(text, next->raw_values[i]) == 0)
 			continue;
-		if (!keys[i].reload) {
+		if (!keys[i].is_reloadable) {
 			text_append(ret, len, ", ", "%s", keys[i].name);
 			continue;
 		}
-		(void)keys[i].read(current, (char *)current + keys[i].member, next->text[i],
-				   NULL); /* already validated */
-		current->text[i] = next->text[i];
-		next->text[i] = text;
+		(void)keys[i].read(current, (char *)current + keys[i].member_offset,
+				   next->raw_values[i], NULL); /* already validated */
+		current->raw_values[i] = next->raw_values[i];
+		next->raw_values[i] = text;
 	}
 }
 

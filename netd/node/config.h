@@ -69,7 +69,7 @@ struct config_metrics {
 struct config {
 	char name[NODE_NAME_MAX + 1]; /* default: the short host name */
 	struct config_addrs listen;   /* default: wildcard; never empty, all on one port */
-	struct ip_addr advertise;     /* unset: selected from the underlay */
+	struct ip_addr advertise_ip;  /* unset: selected from the underlay */
 	struct config_addrs seeds;    /* may be empty; resolved names come last */
 	struct config_name seed_names[CONFIG_NAMES_MAX];
 	size_t n_seed_names;
@@ -80,25 +80,25 @@ struct config {
 	char *data_dir;				    /* /var/lib/heddle/netd */
 	char *run_dir;				    /* /run/heddle */
 	char *cni_conf_dir;			    /* /etc/cni/net.d */
-	char *always_in_networks;		    /* names of networks; "" */
-	char *unguarded_networks;		    /* names of networks; "" */
-	char *docker_socket;			    /* extra driver socket; NULL: off */
-	struct config_metrics metrics;		    /* default: metrics.sock in run-dir */
+	char *always_joined_networks;		    /* names of networks; "" */
+	char *unfiltered_routed_networks;	    /* names of networks; "" */
+	char *extra_driver_socket_path;		    /* extra driver socket; NULL: off */
+	struct config_metrics metrics_listen_addr;  /* default: metrics.sock in run-dir */
 	struct config_pool pools[CONFIG_POOLS_MAX]; /* IPv4; 10.64.0.0/10 size 24 */
 	size_t n_pools;
 	enum log_level log_level;   /* info */
 	enum log_format log_format; /* text */
-	gid_t control_gid;	    /* group heddle if it exists; -1: none */
-	uid_t uid;		    /* netd changes to this user if @has_user is set */
+	gid_t control_socket_gid;   /* group heddle if it exists; -1: none */
+	uid_t uid;		    /* netd changes to this user if @has_run_as_user is set */
 	gid_t gid;
-	bool has_user;		     /* @uid and @gid are set */
+	bool has_run_as_user;	     /* @uid and @gid are set */
 	bool masquerade;	     /* default true: SNAT traffic to other networks */
 	enum fastpath_mode fastpath; /* default off: every packet traverses the firewall */
 	uint16_t vxlan_port;	     /* 4789 */
 	bool encrypt_all;	     /* encrypt every cluster network, even if not requested */
 	uint16_t wireguard_port;     /* 51840; key rotation also uses the next port */
-	bool relay;		     /* default true: relay other nodes' tunnel traffic */
-	bool request_port_mapping;   /* default true: map wireguard-port by PCP or NAT-PMP */
+	bool may_relay_tunnel;	     /* default true: relay other nodes' tunnel traffic */
+	bool maps_wg_port_on_router; /* default true: map wireguard-port by PCP or NAT-PMP */
 	uint32_t vni_min, vni_max;   /* 65536 to 131071: above Docker's, which begin at 4096 */
 
 	/* Interfaces by which all members' unencrypted VXLAN passes, without an answer there. */
@@ -109,11 +109,11 @@ struct config {
 	 * Set by --alone, not by the file: the operator confirms that this disk is not an old
 	 * backup and that the missing nodes will not return.
 	 */
-	bool start_alone;
+	bool allocates_without_peers;
 
 	/* Private to config.c: each key's unparsed value and line number (0: not in the file). */
-	char *text[CONFIG_KEYS];
-	unsigned int line[CONFIG_KEYS];
+	char *raw_values[CONFIG_KEYS];
+	unsigned int line_numbers[CONFIG_KEYS];
 };
 
 /**

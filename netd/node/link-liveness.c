@@ -18,12 +18,12 @@
 
 struct neighbours {
 	const struct ip_addr *own_ip;
-	int index; /* of the interface that has @own_ip; 0: none */
+	int own_ifindex; /* of the interface that has @own_ip; 0: none */
 	bool is_bridge;
 	struct ip_addr gateways[GATEWAYS];
 	uint16_t states[GATEWAYS]; /* NUD_* */
 	size_t n_gateways;
-	bool reachable;
+	bool has_reachable_neighbour;
 };
 
 static int record_ifindex_of_own_address(const struct addr *addr, void *data)
@@ -31,7 +31,7 @@ static int record_ifindex_of_own_address(const struct addr *addr, void *data)
 	struct neighbours *n = data;
 
 	if (ip_equal(&addr->net.addr, n->own_ip))
-		n->index = addr->ifindex;
+		n->own_ifindex = addr->ifindex;
 
 	return 0;
 }
@@ -54,7 +54,8 @@ static int record_neighbour_state(const struct nlmsghdr *nlh, void *data)
 	const struct nlattr *attr;
 	bool is_gateway = false;
 
-	if (m->ndm_ifindex != n->index || (m->ndm_family != AF_INET && m->ndm_family != AF_INET6))
+	if (m->ndm_ifindex != n->own_ifindex ||
+	    (m->ndm_family != AF_INET && m->ndm_family != AF_INET6))
 		return 0;
 	mnl_attr_for_each(attr, nlh, sizeof(*m))
 		if (mnl_attr_get_type(attr) == NDA_DST)
@@ -65,7 +66,7 @@ static int record_neighbour_state(const struct nlmsghdr *nlh, void *data)
 		n->states[i] = m->ndm_state;
 		is_gateway = true;
 	}
-	n->reachable |= m->ndm_state & NUD_REACHABLE && (is_gateway || !n->is_bridge);
+	n->has_reachable_neighbour |= m->ndm_state & NUD_REACHABLE && (is_gateway || !n->is_bridge);
 
 	return 0;
 }
@@ -74,15 +75,16 @@ static int record_neighbour_state(const struct nlmsghdr *nlh, void *data)
 static void queue_neighbour_probe(struct nl *nl, int index, const struct ip_addr *ip,
 				  uint16_t state)
 {
-	bool known = state & (NUD_STALE | NUD_DELAY);
-	struct nlmsghdr *req = nl_put(nl, RTM_NEWNEIGH, NLM_F_CREATE | (known ? NLM_F_REPLACE : 0),
+	bool has_cached_mac = state & (NUD_STALE | NUD_DELAY);
+	struct nlmsghdr *req = nl_put(nl, RTM_NEWNEIGH,
+				      NLM_F_CREATE | (has_cached_mac ? NLM_F_REPLACE : 0),
 				      "probe the gateway");
 	struct ndmsg *m = mnl_nlmsg_put_extra_header(req, sizeof(*m));
 
 	m->ndm_family = ip->family;
 	m->ndm_ifindex = index;
-	m->ndm_state = known ? NUD_PROBE : NUD_NONE;
-	m->ndm_flags = known ? 0 : NTF_USE;
+	m->ndm_state = has_cached_mac ? NUD_PROBE : NUD_NONE;
+	m->ndm_flags = has_cached_mac ? 0 : NTF_USE;
 	mnl_attr_put(req, NDA_DST, ip_size(ip->family), ip->bytes);
 }
 
@@ -92,18 +94,18 @@ static int read_neighbours(struct nl *nl, struct neighbours *n)
 	struct link link;
 	int r = addr_each(nl, 0, record_ifindex_of_own_address, n, NULL);
 
-	if (r < 0 || n->index == 0)
+	if (r < 0 || n->own_ifindex == 0)
 		return r < 0 ? r : -ENODEV;
-	r = link_get_by_index(nl, n->index, &link, NULL);
+	r = link_get_by_index(nl, n->own_ifindex, &link, NULL);
 	if (r < 0)
 		return r;
-	r = route_each_on_link(nl, n->index, collect_route_gateway, n, NULL);
+	r = route_each_on_link(nl, n->own_ifindex, collect_route_gateway, n, NULL);
 	if (r < 0)
 		return r;
 	n->is_bridge = strcmp(link.kind, "bridge") == 0;
 	req = nl_put(nl, RTM_GETNEIGH, NLM_F_DUMP, "list neighbours");
 	mnl_nlmsg_put_extra_header(req, sizeof(struct ndmsg));
-	mnl_attr_put_u32(req, NDA_IFINDEX, (uint32_t)n->index);
+	mnl_attr_put_u32(req, NDA_IFINDEX, (uint32_t)n->own_ifindex);
 
 	return nl_query(nl, record_neighbour_state, n, NULL);
 }
@@ -115,10 +117,10 @@ bool link_has_live_neighbour(const struct ip_addr *own)
 
 	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0 || read_neighbours(nl, &n) < 0)
 		return false;
-	for (size_t i = 0; !n.reachable && i < n.n_gateways; i++) {
-		queue_neighbour_probe(nl, n.index, &n.gateways[i], n.states[i]);
+	for (size_t i = 0; !n.has_reachable_neighbour && i < n.n_gateways; i++) {
+		queue_neighbour_probe(nl, n.own_ifindex, &n.gateways[i], n.states[i]);
 		(void)nl_commit(nl, NULL);
 	}
 
-	return n.reachable;
+	return n.has_reachable_neighbour;
 }

@@ -63,7 +63,7 @@ struct store_counters {
 	uint64_t commits, failures;
 	uint64_t pending;	/* pending changes */
 	uint64_t pending_bytes; /* size of their keys and values */
-	bool last_error;
+	bool last_write_failed;
 };
 
 struct store {
@@ -445,7 +445,7 @@ static void update_store_write_error(struct store *s, int rc)
 	else if (!error && s->last_error)
 		log_info("%s: the disk is writable again", s->path);
 	s->last_error = error;
-	s->counters.last_error = error != 0;
+	s->counters.last_write_failed = error != 0;
 }
 
 /* Run the timer while changes are pending, and after an error to detect recovery. */
@@ -935,7 +935,7 @@ static const struct metric metric_table[] = {
 	GAUGE_ROW("heddle_netd_store_waiting_bytes", "Bytes of changes not on the disk yet.",
 		  struct store_counters, pending_bytes),
 	GAUGE_ROW("heddle_netd_store_trouble", "1 if the last attempt to write has failed.",
-		  struct store_counters, last_error),
+		  struct store_counters, last_write_failed),
 	{ 0 },
 };
 

@@ -37,7 +37,7 @@ static unsigned int handle_metrics_request(void *ctx, const char *method, const 
 }
 
 int metrics_server_open(struct metrics *m, struct ev_loop *loop, const struct config_metrics *where,
-			gid_t group, struct metrics_server **ret, struct err *e)
+			gid_t socket_gid, struct metrics_server **ret, struct err *e)
 {
 	struct metrics_server *s;
 	char text[ADDRESS_STRLEN];
@@ -48,7 +48,7 @@ int metrics_server_open(struct metrics *m, struct ev_loop *loop, const struct co
 		return 0;
 	}
 	if (where->path) {
-		r = unix_listener_open(where->path, group, &fd, e);
+		r = unix_listener_open(where->path, socket_gid, &fd, e);
 	} else {
 		r = http_server_listen(&where->loopback_addr, &fd);
 		if (r < 0)

@@ -20,13 +20,13 @@ struct metrics_server;
  * metrics_server_open() - serve the registered metrics
  * @m:		borrowed
  * @where:	the path of a unix socket, or an address; neither: no server
- * @group:	may connect to the unix socket, like root and netd's user; (gid_t)-1: no group
+ * @socket_gid:	may connect to the unix socket, like root and netd's user; (gid_t)-1: no group
  * @ret:	for metrics_server_close(); NULL: no server
  *
  * Return: 0; -EADDRINUSE and other errnos of sockets.
  */
 int metrics_server_open(struct metrics *m, struct ev_loop *loop, const struct config_metrics *where,
-			gid_t group, struct metrics_server **ret, struct err *e);
+			gid_t socket_gid, struct metrics_server **ret, struct err *e);
 
 /* Also removes the socket's file, unless it belongs to the service manager. */
 void metrics_server_close(struct metrics_server *s);

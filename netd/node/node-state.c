@@ -63,19 +63,20 @@ static void node_state_decode_addr(const uint8_t b[ADDR_LEN], struct node_addr *
 
 static void node_state_encode(const struct node_state *self, struct stored_record *ret)
 {
-	const int flags = (self->has_identity ? HAS_IDENTITY : 0) | (self->is_member ? MEMBER : 0) |
-			  (self->is_admitter ? ADMITTER : 0) | (self->is_founder ? FOUNDER : 0) |
-			  (self->join_pending ? JOIN_PENDING : 0) | (self->has_tunnel ? TUNNEL : 0);
+	const int flags =
+		(self->has_identity ? HAS_IDENTITY : 0) | (self->is_member ? MEMBER : 0) |
+		(self->is_admitter ? ADMITTER : 0) | (self->must_create_id_spaces ? FOUNDER : 0) |
+		(self->join_pending ? JOIN_PENDING : 0) | (self->has_cluster_tunnel ? TUNNEL : 0);
 
 	*ret = (struct stored_record){ .format = FORMAT, .flags = (uint8_t)flags };
 	for (unsigned int i = 0; i < sizeof(ret->generation); i++)
-		ret->generation[i] = (uint8_t)(self->generation >> (8 * i));
+		ret->generation[i] = (uint8_t)(self->start_generation >> (8 * i));
 	/* libsodium's secret key begins with the seed. */
 	memcpy(ret->seed, self->identity.secret, sizeof(ret->seed));
 	memcpy(ret->name, self->name, sizeof(ret->name));
-	memcpy(ret->cluster_key, self->cluster_key, sizeof(ret->cluster_key));
+	memcpy(ret->cluster_key, self->cluster_public_key, sizeof(ret->cluster_key));
 	memcpy(ret->certificate, self->certificate, sizeof(ret->certificate));
-	memcpy(ret->cluster_seed, self->cluster_identity.secret, sizeof(ret->cluster_seed));
+	memcpy(ret->cluster_seed, self->cluster_ca_keypair.secret, sizeof(ret->cluster_seed));
 	if (self->is_member) {
 		const struct keyring *ring = &self->keyring;
 
@@ -127,13 +128,13 @@ static int decode_pending_join(const struct stored_record *record, struct node_s
 static int decode_cluster_membership(const struct stored_record *record, struct node_state *ret)
 {
 	memcpy(ret->name, record->name, sizeof(ret->name));
-	memcpy(ret->cluster_key, record->cluster_key, sizeof(ret->cluster_key));
+	memcpy(ret->cluster_public_key, record->cluster_key, sizeof(ret->cluster_public_key));
 	memcpy(ret->certificate, record->certificate, sizeof(ret->certificate));
 	ret->is_admitter = record->flags & ADMITTER;
-	ret->is_founder = record->flags & FOUNDER;
-	ret->has_tunnel = record->flags & TUNNEL;
+	ret->must_create_id_spaces = record->flags & FOUNDER;
+	ret->has_cluster_tunnel = record->flags & TUNNEL;
 	if (ret->is_admitter)
-		identity_init(&ret->cluster_identity, record->cluster_seed);
+		identity_init(&ret->cluster_ca_keypair, record->cluster_seed);
 	if (ret->name[NODE_NAME_MAX] || !certificate_name_is_valid(ret->name))
 		return -EIO;
 
@@ -145,7 +146,7 @@ static int node_state_decode(const struct stored_record *record, struct node_sta
 	int r = 0;
 
 	for (unsigned int i = 0; i < sizeof(record->generation); i++)
-		ret->generation |= (uint32_t)record->generation[i] << (8 * i);
+		ret->start_generation |= (uint32_t)record->generation[i] << (8 * i);
 	ret->has_identity = record->flags & HAS_IDENTITY;
 	ret->is_member = record->flags & MEMBER;
 	ret->join_pending = record->flags & JOIN_PENDING;
@@ -300,10 +301,10 @@ int node_state_create_cluster(struct store *s, struct node_state *self, const ch
 	if (r < 0)
 		return r;
 	if (seed)
-		identity_init(&next.cluster_identity, seed);
+		identity_init(&next.cluster_ca_keypair, seed);
 	else
-		generate_node_keypair(&next.cluster_identity);
-	if (identity_has_zero_seed(next.cluster_identity.key))
+		generate_node_keypair(&next.cluster_ca_keypair);
+	if (identity_has_zero_seed(next.cluster_ca_keypair.public_key))
 		return err_msg(e, EINVAL,
 			       "key: it is all zeros, so anybody could join: give 32 random bytes, "
 			       "or omit the key");
@@ -311,14 +312,15 @@ int node_state_create_cluster(struct store *s, struct node_state *self, const ch
 	if (r < 0)
 		return r;
 	ensure_node_keypair(&next);
-	generate_keyring(&next.cluster_identity, &next.keyring);
+	generate_keyring(&next.cluster_ca_keypair, &next.keyring);
 	memset(next.name, 0, sizeof(next.name));
 	memcpy(next.name, name, strlen(name));
-	memcpy(next.cluster_key, next.cluster_identity.key, sizeof(next.cluster_key));
-	certificate_sign_membership(&next.cluster_identity, next.identity.key, name,
+	memcpy(next.cluster_public_key, next.cluster_ca_keypair.public_key,
+	       sizeof(next.cluster_public_key));
+	certificate_sign_membership(&next.cluster_ca_keypair, next.identity.public_key, name,
 				    next.certificate);
-	next.is_member = next.is_admitter = next.is_founder = true;
-	next.has_tunnel = tunnel;
+	next.is_member = next.is_admitter = next.must_create_id_spaces = true;
+	next.has_cluster_tunnel = tunnel;
 	next.join_pending = false;
 
 	return persist_node_state(s, self, &next, e);
@@ -363,10 +365,10 @@ int node_state_complete_join(struct store *s, struct node_state *self, const cha
 		return r;
 	memset(next.name, 0, sizeof(next.name));
 	memcpy(next.name, name, strnlen(name, NODE_NAME_MAX));
-	memcpy(next.cluster_key, cluster_key, sizeof(next.cluster_key));
+	memcpy(next.cluster_public_key, cluster_key, sizeof(next.cluster_public_key));
 	memcpy(next.certificate, certificate, sizeof(next.certificate));
 	next.keyring = *ring;
-	next.has_tunnel = tunnel;
+	next.has_cluster_tunnel = tunnel;
 	next.is_member = true;
 	next.join_pending = false;
 
@@ -388,7 +390,7 @@ int node_state_save_cluster_key(struct store *s, struct node_state *self,
 {
 	AUTO(node_state_zero_memory) struct node_state next = *self;
 
-	identity_init(&next.cluster_identity, seed);
+	identity_init(&next.cluster_ca_keypair, seed);
 	next.is_admitter = true;
 
 	return persist_node_state(s, self, &next, e);
@@ -399,9 +401,9 @@ int node_state_bump_generation(struct store *s, struct node_state *self, uint32_
 {
 	AUTO(node_state_zero_memory) struct node_state next = *self;
 
-	next.generation++;
-	if (next.generation < at_least)
-		next.generation = at_least;
+	next.start_generation++;
+	if (next.start_generation < at_least)
+		next.start_generation = at_least;
 
 	return persist_node_state(s, self, &next, e);
 }
@@ -410,7 +412,7 @@ int node_state_clear_founder_flag(struct store *s, struct node_state *self, stru
 {
 	AUTO(node_state_zero_memory) struct node_state next = *self;
 
-	next.is_founder = false;
+	next.must_create_id_spaces = false;
 
 	return persist_node_state(s, self, &next, e);
 }

@@ -23,18 +23,18 @@ struct store;
 struct node_state {
 	struct identity identity; /* of this node; zeros: none yet */
 	bool has_identity;
-	uint32_t generation; /* of the last start; 0: never started */
-	bool is_member;	     /* the next four members are set */
+	uint32_t start_generation; /* of the last start; 0: never started */
+	bool is_member;		   /* the next four members are set */
 	char name[NODE_NAME_MAX +
 		  1]; /* in its certificate, or for the pending join; may be "" then */
-	uint8_t cluster_key[NODE_KEY_LEN];
+	uint8_t cluster_public_key[NODE_KEY_LEN];
 	uint8_t certificate[NODE_SIG_LEN];
 	struct keyring keyring;
-	bool is_admitter; /* holds the cluster's private key, in @cluster_identity */
-	struct identity cluster_identity;
-	bool has_tunnel;   /* nodes communicate through the cluster tunnel (netd/tunnel) */
-	bool is_founder;   /* has yet to create the ID spaces: node_state_clear_founder_flag() */
-	bool join_pending; /* a join with the token and addresses below is pending */
+	bool is_admitter; /* holds the cluster's private key, in @cluster_ca_keypair */
+	struct identity cluster_ca_keypair;
+	bool has_cluster_tunnel; /* nodes communicate through the cluster tunnel (netd/tunnel) */
+	bool must_create_id_spaces; /* has yet to create the ID spaces: node_state_clear_founder_flag() */
+	bool join_pending;	    /* a join with the token and addresses below is pending */
 	char join_token[TOKEN_TEXT_LEN + 1];
 	struct config_addrs join_addrs;
 };

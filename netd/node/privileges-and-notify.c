@@ -55,14 +55,15 @@ int privileges_drop(const struct config *c, struct err *e)
 	 * Keep only our own group and control-group: a member can chgrp the socket without
 	 * CAP_CHOWN.
 	 */
-	gid_t groups[] = { c->has_user ? c->gid : getegid(), c->control_gid };
+	gid_t groups[] = { c->has_run_as_user ? c->gid : getegid(), c->control_socket_gid };
 	const bool is_root = geteuid() == 0;
 	int r;
 
 	/* In a container without CAP_SETGID, keep the inherited groups. */
-	if (is_root && setgroups(c->control_gid == (gid_t)-1 ? 1 : 2, groups) < 0 && errno != EPERM)
+	if (is_root && setgroups(c->control_socket_gid == (gid_t)-1 ? 1 : 2, groups) < 0 &&
+	    errno != EPERM)
 		return err_sys(e, errno, "drop supplementary groups");
-	if (is_root && c->has_user) {
+	if (is_root && c->has_run_as_user) {
 		if (prctl(PR_SET_KEEPCAPS, 1L) < 0)
 			return err_sys(e, errno, "keep capabilities");
 		if (setresgid(c->gid, c->gid, c->gid) < 0)
@@ -84,16 +85,16 @@ void privileges_use_data_dir_owner(struct config *c)
 {
 	struct stat st;
 
-	if (c->has_user || geteuid() != 0 || stat(c->data_dir, &st) < 0 || st.st_uid == 0)
+	if (c->has_run_as_user || geteuid() != 0 || stat(c->data_dir, &st) < 0 || st.st_uid == 0)
 		return;
-	c->has_user = true;
+	c->has_run_as_user = true;
 	c->uid = st.st_uid;
 	c->gid = st.st_gid;
 }
 
 int privileges_chown_dir(const struct config *c, const char *path, struct err *e)
 {
-	if (!c->has_user || geteuid() != 0)
+	if (!c->has_run_as_user || geteuid() != 0)
 		return 0;
 	if (chown(path, c->uid, c->gid) < 0)
 		return err_sys(e, errno, "give %s to user %u", path, c->uid);

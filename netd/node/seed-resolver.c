@@ -92,7 +92,7 @@ static void apply_resolved_seeds(struct seed_resolver *resolver)
 	if (resolver->queries_are_stale || same)
 		return;
 	*seeds = updated;
-	resolver->changed(resolver->ctx);
+	resolver->on_seeds_changed(resolver->ctx);
 }
 
 static void poll_seed_dns_queries(struct ev_loop *loop, struct ev_timer *timer, int)
@@ -121,7 +121,8 @@ void seed_resolver_reload(struct seed_resolver *resolver, struct ev_loop *loop)
 void seed_resolver_start(struct seed_resolver *resolver, struct ev_loop *loop,
 			 struct config *config, void (*changed)(void *ctx), void *ctx)
 {
-	*resolver = (struct seed_resolver){ .config = config, .changed = changed, .ctx = ctx };
+	*resolver =
+		(struct seed_resolver){ .config = config, .on_seeds_changed = changed, .ctx = ctx };
 	ev_init(&resolver->timer, poll_seed_dns_queries);
 	resolver->timer.data = resolver;
 	seed_resolver_reload(resolver, loop);

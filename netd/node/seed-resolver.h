@@ -21,8 +21,8 @@ int resolve_host_name(const struct config_name *name, struct config_addrs *ret, 
 
 struct seed_resolver {
 	struct ev_timer timer;
-	struct config *config;	    /* borrowed; resolved addresses are appended to its seeds */
-	void (*changed)(void *ctx); /* called when the seeds have changed */
+	struct config *config; /* borrowed; resolved addresses are appended to its seeds */
+	void (*on_seeds_changed)(void *ctx); /* called when the seeds have changed */
 	void *ctx;
 	size_t n_queries; /* queries in progress */
 	struct config_name names[CONFIG_NAMES_MAX];

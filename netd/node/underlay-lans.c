@@ -17,7 +17,8 @@ struct underlay_lans_found {
 static void underlay_add_lan(struct underlay_lans_found *f, const struct ip_net *net,
 			     const struct ip_addr *ip, const struct underlay_link *link)
 {
-	struct underlay_lan lan = { .net = { ip_net_first(net), net->len }, .ip = *ip };
+	struct underlay_lan lan = { .net = { ip_net_first(net), net->len },
+				    .host_or_gateway_ip = *ip };
 
 	for (size_t i = 0; i < f->count; i++)
 		if (f->list[i].net.len <= lan.net.len &&
@@ -66,8 +67,8 @@ size_t underlay_list_bridge_subnets(const struct underlay *u, size_t max, struct
 	{
 		const struct underlay_link *link = underlay_find_link(&u->cache, addr->ifindex);
 
-		if (link && !link->is_overlay && addr->net.len < ip_bits(addr->net.addr.family) &&
-		    is_heddle_ifname(link->name))
+		if (link && !link->is_data_plane_device &&
+		    addr->net.len < ip_bits(addr->net.addr.family) && is_heddle_ifname(link->name))
 			underlay_add_lan(&found, &addr->net, &addr->net.addr, link);
 	}
 

@@ -21,9 +21,9 @@ struct underlay_link {
 	char name[IFNAMSIZ];
 	unsigned int flags; /* IFF_UP, IFF_LOOPBACK */
 	uint32_t mtu;
-	bool for_containers; /* made for containers by heddle, Docker or similar tools */
-	bool is_vpn;	     /* a tunnel */
-	bool is_overlay;     /* a device of the data plane */
+	bool for_containers;	   /* made for containers by heddle, Docker or similar tools */
+	bool is_vpn;		   /* a tunnel */
+	bool is_data_plane_device; /* a device of the data plane */
 };
 
 /* A growable array. */
@@ -59,10 +59,10 @@ struct underlay {
 	struct ip_addr own_ip;	   /* of underlay_set_members() */
 	struct list member_routes; /* struct member_route */
 	uint32_t own_mtu;
-	bool has_indirect_routes;
-	struct listener listeners[LISTENERS];
-	size_t n_listeners;
-	struct listener routes_listener;
+	bool has_route_bypassing_own_ip;
+	struct listener change_callbacks[LISTENERS];
+	size_t n_change_callbacks;
+	struct listener routes_callback;
 };
 
 #define EACH(type, var, list)                                                                      \

@@ -175,11 +175,11 @@ size_t underlay_list_uplinks(const struct underlay *u, size_t max, struct underl
 		EACH(struct route, route, u->cache.routes)
 		{
 			struct underlay_uplink uplink = { .router = route->gw,
-							  .index = route->ifindex };
+							  .ifindex = route->ifindex };
 			bool known = false;
 
 			for (size_t i = 0; i < n; i++)
-				known = known || ret[i].index == route->ifindex;
+				known = known || ret[i].ifindex == route->ifindex;
 			if (n < max && !known && (others || route == best) && route->dst.len == 0 &&
 			    route->table == RT_TABLE_MAIN && route->gw.family == AF_INET &&
 			    link_is_usable(underlay_find_link(&u->cache, route->ifindex)) &&
@@ -346,8 +346,8 @@ static struct underlay_link underlay_link_from_netlink(const struct link *kernel
 		.for_containers = strcmp(kernel_link->kind, "bridge") == 0 ||
 				  strcmp(kernel_link->kind, "vxlan") == 0 ||
 				  is_heddle_tunnel_ifname(kernel_link->name),
-		.is_overlay = strncmp(kernel_link->alias, PLANE_ALIAS_PREFIX,
-				      strlen(PLANE_ALIAS_PREFIX)) == 0,
+		.is_data_plane_device = strncmp(kernel_link->alias, PLANE_ALIAS_PREFIX,
+						strlen(PLANE_ALIAS_PREFIX)) == 0,
 	};
 
 	memcpy(link.name, kernel_link->name, sizeof(link.name));
@@ -476,7 +476,7 @@ size_t underlay_list_next_hops(struct underlay *u, const struct ip_addr *from,
 		bool known = false;
 
 		for (size_t i = 0; i < n; i++)
-			known = known || ret[i].index == hop->ifindex;
+			known = known || ret[i].ifindex == hop->ifindex;
 		if (!ifname || known || n == max)
 			continue;
 		ret[n] = (struct underlay_hop){ hop->dst, hop->gw, hop->ifindex, "" };
@@ -503,7 +503,7 @@ static struct member_route find_member_route(struct underlay *u, const struct ip
 		(void)cache_link(u->nl, &u->cache, hop->ifindex, NULL);
 		link = underlay_find_link(&u->cache, hop->ifindex);
 		/* An overlay's MTU derives from this result, and would lower it again and again. */
-		if (link && !link->is_overlay)
+		if (link && !link->is_data_plane_device)
 			route.mtu = min_mtu(route.mtu, min_mtu(link->mtu, hop->mtu));
 		route.ifindex = route.ifindex ?: hop->ifindex;
 		route.prefix_len = hop->dst.len;
@@ -536,11 +536,11 @@ static bool update_own_mtu(struct underlay *u)
 	struct ip_addr other;
 	uint32_t mtu = 0;
 
-	u->has_indirect_routes = false;
+	u->has_route_bypassing_own_ip = false;
 	EACH(struct member_route, member, u->member_routes)
 	{
 		mtu = min_mtu(mtu, member->mtu);
-		u->has_indirect_routes |= link && member->bypasses_own_address;
+		u->has_route_bypassing_own_ip |= link && member->bypasses_own_address;
 	}
 	/* An outage must not raise the MTU: all containers of the cluster would follow twice. */
 	if (!mtu && u->member_routes.count > 0)
@@ -585,7 +585,7 @@ void underlay_set_members(struct underlay *u, const struct ip_addr *own,
 		if (k < n_known)
 			route = old_routes[(i + k) % n_known];
 		else
-			update_member_route(u, &route, !members[i].may_be_off);
+			update_member_route(u, &route, !members[i].is_dead_or_unconfirmed);
 		underlay_cache_append(&u->member_routes, &route, sizeof(route));
 	}
 	if (!ip_is_set(own))
@@ -619,7 +619,7 @@ bool underlay_has_unconfirmed_routes(const struct underlay *u)
 
 bool underlay_has_indirect_routes(const struct underlay *u)
 {
-	return u->member_routes.count > 0 && u->has_indirect_routes;
+	return u->member_routes.count > 0 && u->has_route_bypassing_own_ip;
 }
 
 uint32_t underlay_find_path_mtu(struct underlay *u, const struct ip_addr *to, uint16_t port)
@@ -657,10 +657,10 @@ static void refresh_underlay_and_notify(struct ev_loop *, ev_timer *timer, int)
 		return;
 	}
 	(void)refresh_member_routes(u);
-	for (size_t i = 0; i < u->n_listeners; i++)
-		u->listeners[i].fn(u->listeners[i].ctx);
-	if (u->routes_listener.fn)
-		u->routes_listener.fn(u->routes_listener.ctx);
+	for (size_t i = 0; i < u->n_change_callbacks; i++)
+		u->change_callbacks[i].fn(u->change_callbacks[i].ctx);
+	if (u->routes_callback.fn)
+		u->routes_callback.fn(u->routes_callback.ctx);
 }
 
 static void on_member_routes_changed(struct ev_loop *, ev_timer *timer, int)
@@ -671,19 +671,19 @@ static void on_member_routes_changed(struct ev_loop *, ev_timer *timer, int)
 		return;
 	if (refresh_member_routes(u))
 		schedule_underlay_refresh(u);
-	if (u->routes_listener.fn)
-		u->routes_listener.fn(u->routes_listener.ctx);
+	if (u->routes_callback.fn)
+		u->routes_callback.fn(u->routes_callback.ctx);
 }
 
 void underlay_set_routes_callback(struct underlay *u, void (*fn)(void *ctx), void *ctx)
 {
-	u->routes_listener = (struct listener){ fn, ctx };
+	u->routes_callback = (struct listener){ fn, ctx };
 }
 
 void underlay_add_change_callback(struct underlay *u, void (*fn)(void *ctx), void *ctx)
 {
-	assert(u->n_listeners < LISTENERS);
-	u->listeners[u->n_listeners++] = (struct listener){ fn, ctx };
+	assert(u->n_change_callbacks < LISTENERS);
+	u->change_callbacks[u->n_change_callbacks++] = (struct listener){ fn, ctx };
 }
 
 void underlay_force_change_callbacks(struct underlay *u)
@@ -724,7 +724,8 @@ static bool link_event_is_relevant(const struct underlay *u, const struct nlmsgh
 	current = underlay_link_from_netlink(&kernel_link);
 
 	return cached->flags != current.flags || cached->mtu != current.mtu ||
-	       cached->is_overlay != current.is_overlay || strcmp(cached->name, current.name) != 0;
+	       cached->is_data_plane_device != current.is_data_plane_device ||
+	       strcmp(cached->name, current.name) != 0;
 }
 
 static bool netlink_event_is_relevant(const struct underlay *u, const struct nlmsghdr *nlh)

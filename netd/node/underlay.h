@@ -44,7 +44,7 @@ bool underlay_default_source_address(const struct underlay *u, uint8_t family, s
 /* An uplink: an interface with an IPv4 default route. */
 struct underlay_uplink {
 	struct ip_addr local_ip, router; /* this host's address, and the gateway */
-	int index;
+	int ifindex;
 };
 
 /* List up to @max uplinks, the best first.  Return: their number. */
@@ -101,7 +101,7 @@ bool underlay_has_left_subnet(const struct underlay *u, const char *ifname,
 struct underlay_hop {
 	struct ip_net dst;
 	struct ip_addr gw; /* unset: on the link */
-	int index;
+	int ifindex;
 	char ifname[IFNAMSIZ];
 };
 
@@ -122,7 +122,7 @@ uint32_t underlay_mtu(const struct underlay *u, const struct ip_addr *ip);
 
 struct underlay_member {
 	struct ip_addr ip;
-	bool may_be_off; /* it is dead, or has not answered by its present route */
+	bool is_dead_or_unconfirmed; /* it is dead, or has not answered by its present route */
 };
 
 /**
@@ -154,8 +154,8 @@ uint32_t underlay_find_path_mtu(struct underlay *u, const struct ip_addr *to, ui
 
 /* A directly connected subnet, or a single address on it. */
 struct underlay_lan {
-	struct ip_net net; /* without host bits */
-	struct ip_addr ip; /* this host's address on it, or a gateway's */
+	struct ip_net net;		   /* without host bits */
+	struct ip_addr host_or_gateway_ip; /* this host's address on it, or a gateway's */
 	char ifname[IFNAMSIZ];
 };
 

@@ -96,7 +96,7 @@ static struct path_elements list_wanted_elements(const struct plane *p)
 {
 	struct path_elements wanted = { 0 };
 
-	for (size_t i = 0; i < p->n_paths; i++) {
+	for (size_t i = 0; i < p->n_admitted_paths; i++) {
 		const struct admitted_path *path = &p->admitted_paths[i];
 		struct nft_value key;
 
@@ -165,18 +165,18 @@ void plane_set_admitted_paths(void *ctx, const struct admitted_path *paths, size
 {
 	struct plane *p = ctx;
 
-	if (p->admitted_paths && n == p->n_paths &&
+	if (p->admitted_paths && n == p->n_admitted_paths &&
 	    (n == 0 || memcmp(paths, p->admitted_paths, n * sizeof(*paths)) == 0))
 		return;
 	free(p->admitted_paths);
 	p->admitted_paths = xcalloc(n + 1, sizeof(*paths));
 	for (size_t i = 0; i < n; i++)
 		p->admitted_paths[i] = paths[i];
-	p->n_paths = n;
+	p->n_admitted_paths = n;
 	p->paths_in_sync = false;
 	if (admitted_paths_reconcile(p, NULL) >= 0)
 		return;
 	/* The reconciliation restores missing sets, and logs its errors. */
-	p->filter_dirty = true;
+	p->vxlan_filter_dirty = true;
 	plane_schedule_reconcile(p);
 }

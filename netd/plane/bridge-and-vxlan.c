@@ -45,7 +45,7 @@
 
 uint8_t plane_vtep_family(const struct plane *p, const struct plane_net *net)
 {
-	return net->conf.encrypted ? AF_INET6 : p->vtep.family;
+	return net->conf.encrypted ? AF_INET6 : p->local_vtep.family;
 }
 
 uint32_t plane_encap_overhead(uint8_t underlay_family, bool encrypted)
@@ -60,8 +60,8 @@ uint32_t plane_encap_overhead(uint8_t underlay_family, bool encrypted)
 
 uint32_t plane_compute_mtu(const struct plane *p, const struct plane_net *net)
 {
-	uint32_t link_mtu = p->underlay ? underlay_mtu(p->underlay, &p->vtep) : MTU_DEFAULT;
-	uint32_t overhead = plane_encap_overhead(p->vtep.family, net->conf.encrypted);
+	uint32_t link_mtu = p->underlay ? underlay_mtu(p->underlay, &p->local_vtep) : MTU_DEFAULT;
+	uint32_t overhead = plane_encap_overhead(p->local_vtep.family, net->conf.encrypted);
 	uint32_t max_mtu = link_mtu > overhead ? link_mtu - overhead : 0;
 
 	/* The VTEP address is temporarily on no interface: keep the previous MTU. */
@@ -346,7 +346,7 @@ static uint32_t queue_vxlan_setting_repairs(struct nl *nl, const struct device_c
 					    const struct link *link, int bridge)
 {
 	const struct ip_addr local = vxlan_local_address(link);
-	const unsigned int port = vxlan_bridge_port_flags(c);
+	const unsigned int port_flags = vxlan_bridge_port_flags(c);
 	uint32_t n = 0;
 
 	if (memcmp(link->mac, c->net->conf.node_mac, sizeof(link->mac)) != 0 && ++n)
@@ -358,8 +358,10 @@ static uint32_t queue_vxlan_setting_repairs(struct nl *nl, const struct device_c
 				   false);
 	if (link->master != bridge && ++n)
 		link_put_master(nl, link->index, bridge);
-	if ((link->master != bridge || (link->port_flags & LINK_PORT_FORWARDING) != port) && ++n)
-		link_put_bridge_port_flags(nl, c->net->vxlan, NULL, port, LINK_PORT_FORWARDING);
+	if ((link->master != bridge || (link->port_flags & LINK_PORT_FORWARDING) != port_flags) &&
+	    ++n)
+		link_put_bridge_port_flags(nl, c->net->vxlan, NULL, port_flags,
+					   LINK_PORT_FORWARDING);
 	if (!(link->flags & IFF_UP) && ++n)
 		put_link_up(nl, link);
 
@@ -471,38 +473,39 @@ static int ensure_bridge_and_vxlan(struct plane *p, struct plane_net *net, struc
 {
 	static const struct ip_addr any6 = { .family = AF_INET6 };
 	/* Encrypted: the route selects the source, which changes with the keys. */
-	struct device_conf conf = { net, net->conf.encrypted ? any6 : p->vtep, net->mtu };
-	const struct overlay_ifindexes before = net->ifindex;
+	struct device_conf conf = { net, net->conf.encrypted ? any6 : p->local_vtep, net->mtu };
+	const struct overlay_ifindexes before = net->ifindexes;
 	struct err why = { 0 };
 	uint32_t changed = 0;
 	int r;
 
 	/* Another host's underlay may leave less than the IPv6 minimum. */
 	for (size_t i = 0; i < net->conf.n_subnets; i++)
-		if (net->conf.subnets[i].net.addr.family == AF_INET6 && !net->conf.no_ipv6 &&
-		    conf.mtu < IPV6_MIN_MTU)
+		if (net->conf.subnets[i].net.addr.family == AF_INET6 &&
+		    !net->conf.mtu_too_small_for_ipv6 && conf.mtu < IPV6_MIN_MTU)
 			conf.mtu = IPV6_MIN_MTU;
 	if (network_id_is_set(&net->conf.bridge_owner_network)) {
 		conf.mtu = conf.mtu < IPV6_MIN_MTU ? IPV6_MIN_MTU : conf.mtu;
 		r = find_shared_bridge(p, net, &why);
 	} else {
-		r = ensure_bridge_or_vxlan_device(p->rtnl, &conf, 0, &net->ifindex.bridge, &changed,
-						  &why);
+		r = ensure_bridge_or_vxlan_device(p->rtnl, &conf, 0, &net->ifindexes.bridge,
+						  &changed, &why);
 	}
 	if (r >= 0)
-		r = ensure_bridge_or_vxlan_device(p->rtnl, &conf, net->ifindex.bridge ?: r,
-						  &net->ifindex.vxlan, &changed, &why);
+		r = ensure_bridge_or_vxlan_device(p->rtnl, &conf, net->ifindexes.bridge ?: r,
+						  &net->ifindexes.vxlan, &changed, &why);
 	net->devices_failed = r < 0;
 	if (r < 0) {
 		net->devices_error = why;
-		net->ifindex = before;
+		net->ifindexes = before;
 		return err_keep_first(0, e, r, &why);
 	}
-	if (net->ifindex.bridge != before.bridge || net->ifindex.vxlan != before.vxlan || changed) {
-		net->needs_blocking_dump = true;
+	if (net->ifindexes.bridge != before.bridge || net->ifindexes.vxlan != before.vxlan ||
+	    changed) {
+		net->needs_blocking_fdb_dump = true;
 		plane_mark_port_checks_due(net);
 	}
-	if (net->was_synced && changed) {
+	if (net->devices_were_synced && changed) {
 		p->counters.repaired_links += changed;
 		log_warning(
 			"network %s: repaired its bridge or VXLAN device, which had been changed",
@@ -526,7 +529,7 @@ static size_t list_usable_subnets(const struct plane_net *net,
 	for (size_t i = 0; i < net->conf.n_subnets; i++) {
 		const bool v6 = net->conf.subnets[i].net.addr.family == AF_INET6;
 
-		if (v6 && net->no_ipv6)
+		if (v6 && net->bridge_lacks_ipv6)
 			continue;
 		ret[n++] = net->conf.subnets[i];
 		has_family[v6] = true;
@@ -536,10 +539,11 @@ static size_t list_usable_subnets(const struct plane_net *net,
 }
 
 static void append_desired_address(struct addr_wanted **end, const struct ip_addr *ip, uint8_t len,
-				   bool no_source)
+				   bool is_anycast)
 {
 	if (ip_is_set(ip))
-		*(*end)++ = (struct addr_wanted){ { *ip, len }, .is_anycast = no_source };
+		*(*end)++ =
+			(struct addr_wanted){ { *ip, len }, .never_chosen_as_source = is_anycast };
 }
 
 static int ensure_bridge_addresses(struct plane *p, const struct plane_net *net,
@@ -558,8 +562,8 @@ static int ensure_bridge_addresses(struct plane *p, const struct plane_net *net,
 	if (has_ipv6)
 		append_desired_address(&end, &link_local, 64, false);
 
-	return addr_ensure(p->rtnl, net->ifindex.bridge, list, (size_t)(end - list), PLANE_PROTOCOL,
-			   e);
+	return addr_ensure(p->rtnl, net->ifindexes.bridge, list, (size_t)(end - list),
+			   PLANE_PROTOCOL, e);
 }
 
 /* ---- routes -------------------------------------------------------------------------- */
@@ -602,13 +606,13 @@ static int ensure_subnet_routes(struct plane *p, const struct plane_net *net,
 		routes.wanted[i] = (struct route){
 			.dst = { ip_net_first(&subnets[i].net), subnets[i].net.len },
 			.src = subnets[i].node_ip,
-			.ifindex = net->ifindex.bridge,
+			.ifindex = net->ifindexes.bridge,
 			.priority = subnets[i].net.addr.family == AF_INET6 ? IPV6_METRIC : 0,
 			.mtu = net->mtu,
 			.scope = -1,
 			.protocol = PLANE_PROTOCOL
 		};
-	r = route_each_on_link(p->rtnl, net->ifindex.bridge, mark_route_present_or_stale, &routes,
+	r = route_each_on_link(p->rtnl, net->ifindexes.bridge, mark_route_present_or_stale, &routes,
 			       e);
 	if (r < 0)
 		return r;
@@ -644,34 +648,35 @@ static int ensure_gateway_addrs_and_routes(struct plane *p, struct plane_net *ne
 		sysctl_set_required("0", NULL, "net/ipv6/conf/%s/disable_ipv6", net->bridge) < 0;
 	struct plane_subnet subnets[PLANE_SUBNETS];
 	bool has_family[2] = { false, false };
-	int r, addrs, routes;
-	struct err next;
+	int r, n_addr_changes, n_route_changes;
+	struct err step_error;
 	size_t n;
 
 	/* Ignore router advertisements of containers. */
 	if (!no_ipv6)
 		(void)sysctl_set("0", NULL, "net/ipv6/conf/%s/accept_ra", net->bridge);
-	net->needs_blocking_dump |= no_ipv6 != net->no_ipv6;
-	net->no_ipv6 = no_ipv6;
+	net->needs_blocking_fdb_dump |= no_ipv6 != net->bridge_lacks_ipv6;
+	net->bridge_lacks_ipv6 = no_ipv6;
 	n = list_usable_subnets(net, subnets, has_family);
-	addrs = ensure_bridge_addresses(p, net, subnets, n, has_family[1], e);
-	routes = ensure_subnet_routes(p, net, subnets, n, &next);
-	r = err_keep_first(addrs < 0 ? addrs : 0, e, routes < 0 ? routes : 0, &next);
+	n_addr_changes = ensure_bridge_addresses(p, net, subnets, n, has_family[1], e);
+	n_route_changes = ensure_subnet_routes(p, net, subnets, n, &step_error);
+	r = err_keep_first(n_addr_changes < 0 ? n_addr_changes : 0, e,
+			   n_route_changes < 0 ? n_route_changes : 0, &step_error);
 	/* Keep the host's source-based policy rules from routing past the containers. */
 	for (size_t i = 0; i < n; i++) {
 		const struct ip_net gateway = { subnets[i].gateway, subnets[i].net.len };
 
 		if (ip_is_set(&gateway.addr))
 			r = err_keep_first(r, e,
-					   main_table_rule_ensure(p->rtnl, net->ifindex.bridge,
-								  &gateway, &next),
-					   &next);
+					   main_table_rule_ensure(p->rtnl, net->ifindexes.bridge,
+								  &gateway, &step_error),
+					   &step_error);
 	}
 	if (net->endpoints || host_is_transit_router(net))
-		r = err_keep_first(r, e, plane_enable_ip_forwarding(net, &next), &next);
-	if (r < 0 || !net->was_synced || addrs + routes == 0)
+		r = err_keep_first(r, e, plane_enable_ip_forwarding(net, &step_error), &step_error);
+	if (r < 0 || !net->devices_were_synced || n_addr_changes + n_route_changes == 0)
 		return r;
-	p->counters.repaired_addrs += (uint32_t)(addrs + routes);
+	p->counters.repaired_addrs += (uint32_t)(n_addr_changes + n_route_changes);
 	log_warning("network %s: repaired the addresses or routes of %s, which had been changed",
 		    net->conf.name, net->bridge);
 
@@ -682,7 +687,7 @@ int plane_ensure_links_and_routes(struct plane *p, struct plane_net *net, struct
 {
 	int r = ensure_bridge_and_vxlan(p, net, e);
 
-	if (r == 0 && net->ifindex.bridge)
+	if (r == 0 && net->ifindexes.bridge)
 		r = ensure_gateway_addrs_and_routes(p, net, e);
 	if (r < 0)
 		return r;
@@ -690,9 +695,9 @@ int plane_ensure_links_and_routes(struct plane *p, struct plane_net *net, struct
 	 * Check all ports for a new configuration, but not after each notification about the bridge:
 	 * the kernel may send one whenever a port joins or leaves.
 	 */
-	if (!net->was_synced)
+	if (!net->devices_were_synced)
 		plane_mark_port_checks_due(net);
-	net->was_synced = true;
+	net->devices_were_synced = true;
 	net->devices_dirty = false;
 
 	return 0;
@@ -703,7 +708,7 @@ int plane_ensure_links_and_routes(struct plane *p, struct plane_net *net, struct
 uint32_t plane_find_path_mtu(const struct plane *p, const struct ip_addr *vtep, uint16_t port)
 {
 	const uint32_t mtu = p->underlay ? underlay_find_path_mtu(p->underlay, vtep, port) : 0;
-	const uint32_t overhead = plane_encap_overhead(p->vtep.family, false);
+	const uint32_t overhead = plane_encap_overhead(p->local_vtep.family, false);
 
 	return mtu > overhead ? mtu - overhead : 0;
 }
@@ -714,12 +719,12 @@ void plane_on_underlay_change(void *ctx)
 	bool changed = false;
 
 	for (struct plane_net *n = p->nets; n; n = n->next) {
-		uint32_t mtu = n->served ? plane_compute_mtu(p, n) : n->mtu;
+		uint32_t mtu = n->is_served_here ? plane_compute_mtu(p, n) : n->mtu;
 
 		if (mtu == n->mtu)
 			continue;
 		n->mtu = mtu;
-		n->was_synced = false; /* not drift */
+		n->devices_were_synced = false; /* not drift */
 		n->devices_dirty = changed = true;
 	}
 	if (changed)
@@ -728,19 +733,20 @@ void plane_on_underlay_change(void *ctx)
 
 int plane_set_vtep(struct plane *p, const struct ip_addr *vtep, struct err *e)
 {
-	struct err next;
+	struct err step_error;
 	int r = 0;
 
-	if (!ip_is_set(vtep) || ip_equal(vtep, &p->vtep))
+	if (!ip_is_set(vtep) || ip_equal(vtep, &p->local_vtep))
 		return 0;
-	p->vtep = *vtep;
+	p->local_vtep = *vtep;
 	for (struct plane_net *n = p->nets; n; n = n->next) {
-		if (!n->served)
+		if (!n->is_served_here)
 			continue;
 		n->mtu = plane_compute_mtu(p, n);
-		n->was_synced = false;
+		n->devices_were_synced = false;
 		n->devices_dirty = true;
-		r = err_keep_first(r, e, plane_ensure_links_and_routes(p, n, &next), &next);
+		r = err_keep_first(r, e, plane_ensure_links_and_routes(p, n, &step_error),
+				   &step_error);
 	}
 	plane_schedule_reconcile(p);
 

@@ -55,7 +55,7 @@ static int ensure_locked_bridge_port(struct plane *p, const struct plane_net *ne
 {
 	const char *name = ep->owner.host_ifname;
 	struct link link;
-	int r = link_find(p->rtnl, name, &link, e), is_local = 0;
+	int r = link_find(p->rtnl, name, &link, e), has_fdb_entry = 0;
 	uint32_t n = 0;
 
 	if (r < 0)
@@ -63,17 +63,17 @@ static int ensure_locked_bridge_port(struct plane *p, const struct plane_net *ne
 	if (r == 0)
 		return err_msg(e, ENODEV, "network %s: interface %s is missing", net->conf.name,
 			       name);
-	if (link.master && link.master != net->ifindex.bridge)
+	if (link.master && link.master != net->ifindexes.bridge)
 		return err_msg(e, ENODEV, "network %s: %s is attached to a bridge other than %s",
 			       net->conf.name, name, net->bridge);
 	/* The bridge was deleted, which released its ports. */
 	if (!link.master) {
 		n++;
-		link_put_master(p->rtnl, link.index, net->ifindex.bridge);
+		link_put_master(p->rtnl, link.index, net->ifindexes.bridge);
 	} else if (changed) {
-		is_local = fdb_has_static_entry(p->rtnl, link.index, ep->mac, e);
-		if (is_local < 0)
-			return is_local;
+		has_fdb_entry = fdb_has_static_entry(p->rtnl, link.index, ep->mac, e);
+		if (has_fdb_entry < 0)
+			return has_fdb_entry;
 	}
 	if (link.unsupported_port_flags & LINK_PORT_LOCKED)
 		warn_port_locking_unsupported();
@@ -83,7 +83,7 @@ static int ensure_locked_bridge_port(struct plane *p, const struct plane_net *ne
 	    ++n)
 		link_put_bridge_port_flags(p->rtnl, link.name, NULL, LINK_PORT_MANAGED,
 					   LINK_PORT_FORWARDING);
-	if (!is_local && ++n)
+	if (!has_fdb_entry && ++n)
 		fdb_put_add_static_mac(p->rtnl, link.index, ep->mac);
 	if (changed)
 		*changed += n;
@@ -119,7 +119,7 @@ static struct masq endpoint_masq_config(const struct plane_net *net,
 
 	return (struct masq){ .owner = &ep->owner,
 			      .network = net->conf.name,
-			      .ifname = net->bridge,
+			      .host_route_ifname = net->bridge,
 			      .addrs = nets,
 			      .n_addrs = ep->n_ips };
 }
@@ -138,7 +138,7 @@ static int ensure_endpoint_nft_elements(struct plane *p, const struct plane_net 
 	struct ip_net nets[PLANE_IPS];
 	const struct masq m = endpoint_masq_config(net, ep, nets);
 	uint32_t n = 0;
-	struct err next;
+	struct err step_error;
 	int r = 0, result = 0;
 
 	list_antispoof_elements(&elements, ep);
@@ -153,16 +153,16 @@ static int ensure_endpoint_nft_elements(struct plane *p, const struct plane_net 
 		r = owned_elements_acquire(p->nft, &ruleset_antispoof, &elements, &ep->owner, e);
 	if (network_is_masqueraded(net) && (r == 0 || changed)) {
 		if (changed)
-			result = masq_check(p->nft, &m, &next);
+			result = masq_check(p->nft, &m, &step_error);
 		else
 			result = -ESTALE;
 	}
 	if (result == -ESTALE && ++n)
-		result = masq_add(p->nft, &m, &next);
+		result = masq_add(p->nft, &m, &step_error);
 	if (changed)
 		*changed += n;
 
-	return err_keep_first(r, e, result, &next);
+	return err_keep_first(r, e, result, &step_error);
 }
 
 /* Release the elements that the network's settings do not require, or @all of them. */
@@ -172,7 +172,7 @@ static int release_endpoint_nft_elements(struct plane *p, const struct plane_net
 	AUTO(owned_elements_clear) struct owned_elements elements = { 0 };
 	struct ip_net nets[PLANE_IPS];
 	const struct masq m = endpoint_masq_config(net, ep, nets);
-	struct err next;
+	struct err step_error;
 	int r = 0;
 
 	list_antispoof_elements(&elements, ep);
@@ -182,7 +182,7 @@ static int release_endpoint_nft_elements(struct plane *p, const struct plane_net
 	r = r < 0 ? r : 0;
 
 	if (all || !network_is_masqueraded(net))
-		return err_keep_first(r, e, masq_del(p->nft, &m, &next), &next);
+		return err_keep_first(r, e, masq_del(p->nft, &m, &step_error), &step_error);
 	return r;
 }
 
@@ -255,7 +255,7 @@ int plane_isolate_network(const struct plane *p, const struct plane_net *net, st
 	}
 	if (network_has_syn_guard(net)) {
 		owned_elements_append(&owned, &ruleset_spanning_tcp, net->bridge, net->bridge);
-		r = owned_elements_acquire(p->nft, &ruleset_elsewhere_tcp, &owned, &owner, e);
+		r = owned_elements_acquire(p->nft, &ruleset_overlay_syn_guard, &owned, &owner, e);
 		if (r < 0)
 			return r;
 
@@ -266,7 +266,7 @@ int plane_isolate_network(const struct plane *p, const struct plane_net *net, st
 
 	if (!network_has_ingress_guard(net))
 		return 0;
-	return owned_elements_acquire(p->nft, &ruleset_elsewhere, &owned, &owner, e);
+	return owned_elements_acquire(p->nft, &ruleset_overlay_guard, &owned, &owner, e);
 }
 
 /*
@@ -279,7 +279,7 @@ int plane_release_network_isolation(const struct plane *p, const struct plane_ne
 	AUTO(owned_elements_clear)
 	struct owned_elements internal = { 0 }, bridge_pair = { 0 }, guards = { 0 };
 	struct owner owner;
-	struct err next;
+	struct err step_error;
 	int r = 0, result;
 
 	owner_init_attachment_tags(&owner, net->conf.name, "", "");
@@ -294,23 +294,26 @@ int plane_release_network_isolation(const struct plane *p, const struct plane_ne
 	if (r > 0 && !net->endpoints)
 		r = owned_elements_release(p->nft, &bridge_pair, element_filter_by_owner(&owner),
 					   e);
-	result = owned_elements_release(p->nft, &guards, element_filter_by_owner(&owner), &next);
+	result = owned_elements_release(p->nft, &guards, element_filter_by_owner(&owner),
+					&step_error);
 
-	return err_keep_first(r < 0 ? r : 0, e, result < 0 ? result : 0, &next);
+	return err_keep_first(r < 0 ? r : 0, e, result < 0 ? result : 0, &step_error);
 }
 
 int plane_ensure_nft_elements(struct plane *p, struct plane_net *net, struct err *e)
 {
 	int r = plane_isolate_network(p, net, e);
-	struct err next;
+	struct err step_error;
 
 	/* route_localnet stays enabled after the published port that needed it is gone. */
 	if (localnet_is_on(net->bridge))
-		r = err_keep_first(r, e, ruleset_ensure(p->nft, &ruleset_localnet, &next), &next);
+		r = err_keep_first(r, e, ruleset_ensure(p->nft, &ruleset_localnet, &step_error),
+				   &step_error);
 	for (struct local_endpoint *l = net->endpoints; l; l = l->next)
 		r = err_keep_first(r, e,
-				   ensure_endpoint_nft_elements(p, net, &l->conf, NULL, &next),
-				   &next);
+				   ensure_endpoint_nft_elements(p, net, &l->conf, NULL,
+								&step_error),
+				   &step_error);
 
 	return r;
 }
@@ -318,12 +321,13 @@ int plane_ensure_nft_elements(struct plane *p, struct plane_net *net, struct err
 int plane_prune_nft_elements(struct plane *p, struct plane_net *net, struct err *e)
 {
 	int r = plane_release_network_isolation(p, net, e);
-	struct err next;
+	struct err step_error;
 
 	for (struct local_endpoint *l = net->endpoints; l; l = l->next)
 		r = err_keep_first(r, e,
-				   release_endpoint_nft_elements(p, net, &l->conf, false, &next),
-				   &next);
+				   release_endpoint_nft_elements(p, net, &l->conf, false,
+								 &step_error),
+				   &step_error);
 
 	return r;
 }
@@ -332,34 +336,34 @@ int plane_prune_nft_elements(struct plane *p, struct plane_net *net, struct err 
 
 void plane_schedule_endpoint_check(struct plane *p, struct local_endpoint *l)
 {
-	l->check_scheduled = true;
+	l->check_at_next_timer = true;
 	plane_schedule_reconcile(p);
 }
 
 void plane_schedule_network_cleanup(struct plane *p, struct plane_net *net)
 {
-	net->needs_cleanup = true;
+	net->has_kernel_leftovers = true;
 	plane_schedule_reconcile(p);
 }
 
 void plane_mark_endpoint_checks_due(struct plane_net *net)
 {
 	for (struct local_endpoint *l = net->endpoints; l; l = l->next) {
-		l->check_due |= l->check_scheduled;
-		l->check_scheduled = false;
+		l->check_due_now |= l->check_at_next_timer;
+		l->check_at_next_timer = false;
 	}
 }
 
 void plane_mark_port_checks_due(struct plane_net *net)
 {
 	for (struct local_endpoint *l = net->endpoints; l; l = l->next)
-		l->port_dirty = l->check_due = true;
+		l->port_dirty = l->check_due_now = true;
 }
 
 void plane_mark_nft_checks_due(struct plane_net *net)
 {
 	for (struct local_endpoint *l = net->endpoints; l; l = l->next)
-		l->nft_dirty = l->check_due = true;
+		l->nft_dirty = l->check_due_now = true;
 }
 
 static void reconcile_local_endpoint(struct plane *p, struct plane_net *net,
@@ -370,11 +374,11 @@ static void reconcile_local_endpoint(struct plane *p, struct plane_net *net,
 	struct err e;
 	int r;
 
-	l->check_due = false;
+	l->check_due_now = false;
 	if (l->nft_dirty) {
 		r = ensure_endpoint_nft_elements(p, net, &l->conf, &changed, &e);
 		l->nft_dirty = r < 0;
-		p->counters.repaired_elements += l->nft_was_synced ? changed : 0;
+		p->counters.repaired_nft_elements += l->nft_was_synced ? changed : 0;
 		l->nft_was_synced |= r == 0;
 		if (r < 0) {
 			log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA, "%s; retrying", e.msg);
@@ -402,7 +406,7 @@ bool plane_run_endpoint_checks(struct plane *p, struct plane_net *net, size_t *b
 	struct local_endpoint *before = NULL, *last;
 
 	for (struct local_endpoint *l = net->endpoints; l; before = l, l = l->next) {
-		if (!l->check_due)
+		if (!l->check_due_now)
 			continue;
 		if (*budget > 0) {
 			--*budget;
@@ -434,7 +438,7 @@ static uint32_t hash_port_name(const char *port)
 
 static bool endpoint_is_in_network(const struct local_endpoint *l, const struct plane_net *net)
 {
-	return net ? l->net == net : l->net->served;
+	return net ? l->net == net : l->net->is_served_here;
 }
 
 struct local_endpoint *plane_find_endpoint_by_port(const struct plane *p,
@@ -486,7 +490,7 @@ void plane_send_garps(struct plane *p, struct plane_net *net)
 	for (struct local_endpoint *l = net->endpoints; l; l = l->next) {
 		for (size_t i = 0; l->needs_garp && i < l->conf.n_ips; i++)
 			p->counters.garps_sent +=
-				gratuitous_arp_send(p->garp_fd, net->ifindex.bridge,
+				gratuitous_arp_send(p->garp_fd, net->ifindexes.bridge,
 						    &l->conf.ips[i], l->conf.mac) == 0;
 		l->needs_garp = false;
 	}

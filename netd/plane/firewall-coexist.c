@@ -44,7 +44,7 @@ static void log_forward_rule_failure(struct coexist_job *job, const char *why)
 static int insert_forward_accept_rules(struct err *e)
 {
 	struct nl *nl = NULL;
-	struct err next;
+	struct err step_error;
 	uint32_t mark;
 	int r = nl_open(NETLINK_NETFILTER, &nl, e);
 
@@ -55,10 +55,11 @@ static int insert_forward_accept_rules(struct err *e)
 			r, e,
 			coexist_add_mark_rule(&(struct coexist){ nl, coexist_chains[i].family,
 								 coexist_chains[i].name, mark },
-					      &next),
-			&next);
+					      &step_error),
+			&step_error);
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(families); i++)
-		r = err_keep_first(r, e, docker_bridges_sync(nl, families[i], &next), &next);
+		r = err_keep_first(r, e, docker_bridges_sync(nl, families[i], &step_error),
+				   &step_error);
 	nl_close(nl);
 
 	return r;
@@ -107,18 +108,19 @@ static int forward_accept_rules_missing(struct coexist_job *job, struct err *e)
 static void read_iptables_child_error(struct ev_loop *, ev_io *io, int)
 {
 	struct coexist_job *job = io->data;
-	ssize_t n = read(io->fd, job->output + job->len, sizeof(job->output) - 1 - job->len);
+	ssize_t n = read(io->fd, job->output + job->output_len,
+			 sizeof(job->output) - 1 - job->output_len);
 
 	if (n > 0)
-		job->len += (size_t)n;
+		job->output_len += (size_t)n;
 	if (n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR)))
 		return;
-	ev_io_stop(job->loop, &job->io);
-	close(job->io.fd);
-	job->output[job->len] = '\0';
-	if (job->len > 0)
+	ev_io_stop(job->loop, &job->child_pipe_io);
+	close(job->child_pipe_io.fd);
+	job->output[job->output_len] = '\0';
+	if (job->output_len > 0)
 		log_forward_rule_failure(job, job->output);
-	job->len = 0;
+	job->output_len = 0;
 	if (!job->rerun)
 		return;
 	job->rerun = false;
@@ -138,8 +140,8 @@ static int fork_iptables_child(struct coexist_job *job)
 		close(pipes[0]);
 		return r;
 	}
-	ev_io_set(&job->io, pipes[0], EV_READ);
-	ev_io_start(job->loop, &job->io);
+	ev_io_set(&job->child_pipe_io, pipes[0], EV_READ);
+	ev_io_start(job->loop, &job->child_pipe_io);
 
 	return 0;
 }
@@ -149,7 +151,7 @@ void coexist_ensure_accept_rules(struct coexist_job *job)
 	struct err e = { 0 };
 	int r;
 
-	if (ev_is_active(&job->io)) {
+	if (ev_is_active(&job->child_pipe_io)) {
 		job->rerun = true;
 		return;
 	}
@@ -165,7 +167,7 @@ void coexist_ensure_accept_rules(struct coexist_job *job)
 
 int coexist_check_rules_inserted(const struct coexist_job *job, struct err *e)
 {
-	if (!ev_is_active(&job->io))
+	if (!ev_is_active(&job->child_pipe_io))
 		return 0;
 
 	return err_cni(e, CNI_E_AGAIN,
@@ -177,14 +179,14 @@ void coexist_iptables_job_init(struct coexist_job *job, struct ev_loop *loop, st
 			       uint64_t *failures)
 {
 	*job = (struct coexist_job){ .loop = loop, .nl = nl, .failures = failures };
-	ev_init(&job->io, read_iptables_child_error);
-	job->io.data = job;
+	ev_init(&job->child_pipe_io, read_iptables_child_error);
+	job->child_pipe_io.data = job;
 }
 
 void coexist_iptables_job_stop(struct coexist_job *job)
 {
-	if (!job->loop || !ev_is_active(&job->io))
+	if (!job->loop || !ev_is_active(&job->child_pipe_io))
 		return;
-	ev_io_stop(job->loop, &job->io);
-	close(job->io.fd);
+	ev_io_stop(job->loop, &job->child_pipe_io);
+	close(job->child_pipe_io.fd);
 }

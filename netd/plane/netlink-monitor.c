@@ -53,8 +53,8 @@ static const struct nlattr *find_netlink_attr(const struct nlmsghdr *nlh, size_t
 /* Whether the notification is for a change made through one of the owner's sockets. */
 static bool is_own_netlink_notification(const struct monitor_events *ev, const struct nlmsghdr *nlh)
 {
-	return nlh->nlmsg_pid &&
-	       (nlh->nlmsg_pid == ev->own_port_ids[0] || nlh->nlmsg_pid == ev->own_port_ids[1]);
+	return nlh->nlmsg_pid && (nlh->nlmsg_pid == ev->own_netlink_port_ids[0] ||
+				  nlh->nlmsg_pid == ev->own_netlink_port_ids[1]);
 }
 
 static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
@@ -79,15 +79,15 @@ static void handle_rtnetlink_event(const struct nlmsghdr *nlh, void *data)
 	case RTM_NEWADDR:
 	case RTM_DELADDR:
 		if (mnl_nlmsg_get_payload_len(nlh) >= sizeof(*ifa))
-			ev->on_address(ev->ctx, (int)ifa->ifa_index);
+			ev->on_address_or_route(ev->ctx, (int)ifa->ifa_index);
 		break;
 	case RTM_DELROUTE:
 		if (mnl_nlmsg_get_payload_len(nlh) < sizeof(struct rtmsg))
 			break;
 		attr = find_netlink_attr(nlh, sizeof(struct rtmsg), RTA_OIF);
-		ev->on_address(ev->ctx, attr && mnl_attr_get_payload_len(attr) >= 4
-						? (int)mnl_attr_get_u32(attr)
-						: 0);
+		ev->on_address_or_route(ev->ctx, attr && mnl_attr_get_payload_len(attr) >= 4
+							 ? (int)mnl_attr_get_u32(attr)
+							 : 0);
 		break;
 	case RTM_NEWRULE:
 	case RTM_DELRULE:
@@ -165,7 +165,7 @@ static int report_deleted_nft_element(const struct nft_elem *elem, void *data)
 {
 	const struct monitor_events *ev = data;
 
-	ev->on_shared_deletion(ev->ctx, elem->comment);
+	ev->on_shared_table_deletion(ev->ctx, elem->comment);
 
 	return 0;
 }
@@ -184,15 +184,15 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 	if (!is_nft_deletion(nlh->nlmsg_type))
 		return;
 	table = get_nft_string_attr(nlh, NFTA_TABLE_NAME);
-	if (ev->table && strcmp(table, ev->table) == 0)
-		ev->on_table_deletion(ev->ctx);
-	else if (!ev->on_shared_deletion || strcmp(table, ruleset_inet.table->name) != 0 ||
+	if (ev->watched_nft_table && strcmp(table, ev->watched_nft_table) == 0)
+		ev->on_deletion_in_table(ev->ctx);
+	else if (!ev->on_shared_table_deletion || strcmp(table, ruleset_inet.table->name) != 0 ||
 		 is_dynamic_nft_element_deletion(nlh))
 		return;
 	else if (NFNL_MSG_TYPE(nlh->nlmsg_type) == NFT_MSG_DELSETELEM)
 		(void)nft_parse_elem_message(nlh, report_deleted_nft_element, ev);
 	else
-		ev->on_shared_deletion(ev->ctx, NULL);
+		ev->on_shared_table_deletion(ev->ctx, NULL);
 }
 
 /* ---- the timer ---------------------------------------------------------------------------- */
@@ -202,14 +202,14 @@ static void handle_nftables_event(const struct nlmsghdr *nlh, void *data)
 #define AFTER_REFUSAL_S 0.3
 
 void monitor_schedule_reconcile(struct ev_loop *loop, struct ev_timer *timer, double last_run,
-				bool refused)
+				bool kernel_refused_change)
 {
 	double delay_s = SOON_S;
 	const double since = ev_now(loop) - last_run;
 
 	if (ev_is_active(timer))
 		return;
-	if (refused)
+	if (kernel_refused_change)
 		delay_s = AFTER_REFUSAL_S;
 	else if (since >= 0 && since < AGAIN_S)
 		delay_s = AGAIN_S;
@@ -221,9 +221,9 @@ void monitor_schedule_reconcile(struct ev_loop *loop, struct ev_timer *timer, do
 
 void monitor_drain_netlink_events(struct watch *w)
 {
-	const int changes = nl_drain_events(w->rtnl.fd, handle_rtnetlink_event, &w->events);
+	const int rtnl_result = nl_drain_events(w->rtnl.fd, handle_rtnetlink_event, &w->events);
 
-	if (nl_drain_events(w->nft.fd, handle_nftables_event, &w->events) < 0 || changes < 0)
+	if (nl_drain_events(w->nft.fd, handle_nftables_event, &w->events) < 0 || rtnl_result < 0)
 		w->events.on_overrun(w->events.ctx);
 }
 

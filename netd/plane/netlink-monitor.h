@@ -21,28 +21,28 @@ struct neigh_message;
 struct link;
 struct watch;
 
-/* Callbacks. Events for a NULL @table or a NULL optional callback are not reported. */
+/* Callbacks. Events for a NULL @watched_nft_table or a NULL optional callback are not reported. */
 struct monitor_events {
 	void (*on_link)(void *ctx, const struct link *link, bool gone);
 	/* An address or a route of this interface was removed or added. */
-	void (*on_address)(void *ctx, int index);
+	void (*on_address_or_route)(void *ctx, int index);
 	/* A policy rule was added or deleted. */
 	void (*on_rule)(void *ctx);
 	/* Another program added or deleted a route to @dst, in a table other than main.  Optional. */
 	void (*on_policy_route)(void *ctx, const struct ip_net *dst);
 	/* net.ipv4.conf.*.rp_filter was written, for one interface or for all. */
 	void (*on_rp_filter)(void *ctx);
-	/* on_table_deletion() reports deletions of objects in this nftables table; NULL: none. */
-	const char *table;
-	void (*on_table_deletion)(void *ctx);
+	/* on_deletion_in_table() reports deletions of objects in this nftables table; NULL: none. */
+	const char *watched_nft_table;
+	void (*on_deletion_in_table)(void *ctx);
 	void (*on_neigh)(void *ctx, const struct neigh_message *msg);
 	/* The iptables FORWARD chain changed. */
 	void (*on_iptables)(void *ctx);
 	/* An element with this tag, or another object (NULL), left heddle's shared tables. */
-	void (*on_shared_deletion)(void *ctx, const char *tag);
+	void (*on_shared_table_deletion)(void *ctx, const char *tag);
 	void (*on_overrun)(void *ctx);
 	/* Changes made through these sockets (nl_port_id()) are not reported; 0: none. */
-	uint32_t own_port_ids[2];
+	uint32_t own_netlink_port_ids[2];
 	void *ctx;
 };
 
@@ -53,10 +53,10 @@ void netlink_monitor_free(struct watch *w); /* accepts NULL */
 
 /*
  * Start a reconcile timer. A short delay batches notifications with a common cause; it is longer if
- * the last run (@last_run) was recent or the kernel has @refused a change.
+ * the last run (@last_run) was recent or the kernel has @kernel_refused_change a change.
  */
 void monitor_schedule_reconcile(struct ev_loop *loop, struct ev_timer *timer, double last_run,
-				bool refused);
+				bool kernel_refused_change);
 
 /* Read pending notifications now. Bulk updates cause one per entry and would overrun. */
 void monitor_drain_netlink_events(struct watch *w);

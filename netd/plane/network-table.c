@@ -49,7 +49,7 @@ struct plane_net *plane_find_served_network(const struct plane *p, const struct 
 {
 	struct plane_net *n = find_network(p, id);
 
-	return n && n->served ? n : NULL;
+	return n && n->is_served_here ? n : NULL;
 }
 
 struct plane_net *plane_find_or_create_network(struct plane *p, const struct network_id *id)
@@ -71,7 +71,7 @@ struct plane_net *plane_find_or_create_network(struct plane *p, const struct net
 bool plane_has_orphaned_network(const struct plane *p)
 {
 	for (const struct plane_net *n = p->nets; n; n = n->next)
-		if (n->is_orphaned)
+		if (n->is_unserved_with_containers)
 			return true;
 
 	return false;
@@ -80,7 +80,7 @@ bool plane_has_orphaned_network(const struct plane *p)
 bool plane_has_encrypted_orphan(const struct plane *p)
 {
 	for (const struct plane_net *n = p->nets; n; n = n->next)
-		if (n->is_orphaned && n->conf.encrypted)
+		if (n->is_unserved_with_containers && n->conf.encrypted)
 			return true;
 
 	return false;
@@ -108,7 +108,8 @@ void plane_free_unused_networks(struct plane *p)
 	while (*at) {
 		struct plane_net *n = *at;
 
-		if (n->served || n->is_orphaned || n->needs_cleanup || n->fdb.by_key.count > 0) {
+		if (n->is_served_here || n->is_unserved_with_containers ||
+		    n->has_kernel_leftovers || n->fdb.by_key.count > 0) {
 			at = &n->next;
 			continue;
 		}
@@ -211,7 +212,7 @@ void plane_end_fdb_resync(struct plane *p, const struct network_id *id)
 	if (!net)
 		return;
 	fdb_state_purge_stale(&net->fdb);
-	net->needs_blocking_dump = p->filter_dirty = true;
+	net->needs_blocking_fdb_dump = p->vxlan_filter_dirty = true;
 	p->has_unflushed_changes = true;
 }
 
@@ -244,21 +245,21 @@ static const struct metric net_metrics[] = {
 	PLANE_LABEL("plane_repaired_total", "what=\"neighbours\"", NULL, repaired_neighbours),
 	PLANE_LABEL("plane_repaired_total", "what=\"ports\"", NULL, repaired_ports),
 	PLANE_LABEL("plane_repaired_total", "what=\"filter\"", NULL, repaired_filter),
-	PLANE_LABEL("plane_repaired_total", "what=\"claims\"", NULL, repaired_elements),
-	PLANE_LABEL("plane_dropped_total", "hook=\"input\"", "VXLAN packets dropped because they were not from a member", dropped_input),
-	PLANE_LABEL("plane_dropped_total", "hook=\"forward\"", NULL, dropped_forward),
+	PLANE_LABEL("plane_repaired_total", "what=\"claims\"", NULL, repaired_nft_elements),
+	PLANE_LABEL("plane_dropped_total", "hook=\"input\"", "VXLAN packets dropped because they were not from a member", vxlan_input_drops),
+	PLANE_LABEL("plane_dropped_total", "hook=\"forward\"", NULL, vxlan_forward_drops),
 	PLANE_LABEL("encrypted_dropped_total", "direction=\"out\"",
-		    "VXLAN packets of encrypted networks dropped outside WireGuard", dropped_out),
-	PLANE_LABEL("encrypted_dropped_total", "direction=\"in\"", NULL, dropped_in),
+		    "VXLAN packets of encrypted networks dropped outside WireGuard", cleartext_tx_drops),
+	PLANE_LABEL("encrypted_dropped_total", "direction=\"in\"", NULL, cleartext_rx_drops),
 	PLANE_LABEL("relayed_bytes_total", NULL, "Bytes relayed for other nodes", relayed_bytes),
 	PLANE_COUNTER("comparisons", "Full reconciliations with the kernel", full_resyncs),
 	PLANE_COUNTER("overruns", "Times that netlink notifications were lost", overruns),
 	PLANE_COUNTER("failures", "Changes that the kernel refused", failures),
 	PLANE_COUNTER("announced", "Addresses announced to local containers", garps_sent),
 	PLANE_COUNTER("foreign", "Entries with a VTEP of the other address family", wrong_family),
-	PLANE_GAUGE("networks", "Networks that are served", networks),
+	PLANE_GAUGE("networks", "Networks that are served", n_served_networks),
 	PLANE_GAUGE("endpoints", "Containers of this node", endpoints),
-	PLANE_GAUGE("entries", "Desired forwarding entries", entries),
+	PLANE_GAUGE("entries", "Desired forwarding entries", n_desired_entries),
 	{ 0 },
 };
 /* clang-format on */
@@ -270,7 +271,7 @@ void plane_register_metrics(struct plane *p, struct metrics *m)
 
 int plane_enable_ip_forwarding(const struct plane_net *net, struct err *e)
 {
-	struct err next;
+	struct err step_error;
 	int r = 0;
 
 	for (size_t i = 0; !net->conf.internal && i < net->conf.n_subnets; i++) {
@@ -278,11 +279,11 @@ int plane_enable_ip_forwarding(const struct plane_net *net, struct err *e)
 		const bool v6 = family == AF_INET6;
 		int result;
 
-		if (net->conf.no_forwarding[v6] || (v6 && net->no_ipv6))
+		if (net->conf.skips_enabling_forwarding[v6] || (v6 && net->bridge_lacks_ipv6))
 			continue;
-		result = forwarding_enable(family, net->bridge, &next);
-		if (result != -EROFS || !net->conf.forwarding_optional)
-			r = err_keep_first(r, e, result, &next);
+		result = forwarding_enable(family, net->bridge, &step_error);
+		if (result != -EROFS || !net->conf.allows_read_only_sysctls)
+			r = err_keep_first(r, e, result, &step_error);
 	}
 
 	return r;

@@ -18,9 +18,9 @@ int packet_socket_open(uint16_t protocol, struct err *e)
 	return fd;
 }
 
-int packet_socket_send(int fd, int index, const uint8_t *frame, size_t len)
+int packet_socket_send(int fd, int ifindex, const uint8_t *frame, size_t len)
 {
-	const struct sockaddr_ll to = { .sll_family = AF_PACKET, .sll_ifindex = index };
+	const struct sockaddr_ll to = { .sll_family = AF_PACKET, .sll_ifindex = ifindex };
 	ssize_t n = sendto(fd, frame, len, 0, (const struct sockaddr *)&to, sizeof(to));
 
 	return n < 0 ? -errno : 0;

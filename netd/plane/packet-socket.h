@@ -14,7 +14,7 @@ struct err;
  */
 int packet_socket_open(uint16_t protocol, struct err *e);
 
-/* Send a frame, with its Ethernet header, on the interface @index. Return: 0 or a negative errno. */
-int packet_socket_send(int fd, int index, const uint8_t *frame, size_t len);
+/* Send a frame, with its Ethernet header, on the interface @ifindex. Return: 0 or a negative errno. */
+int packet_socket_send(int fd, int ifindex, const uint8_t *frame, size_t len);
 
 #endif

@@ -81,7 +81,7 @@ static int bring_up_network(struct plane *p, struct plane_net *net, bool existed
 	if (r < 0)
 		return r;
 	plane_update_flood_list(net);
-	net->needs_blocking_dump = p->filter_dirty = true;
+	net->needs_blocking_fdb_dump = p->vxlan_filter_dirty = true;
 	if (existed && !net->conf.fastpath) /* it may have been on before the restart */
 		(void)fastpath_unset_mode(p->nft, net->bridge, NULL);
 	plane_open_host_firewall(p);
@@ -94,21 +94,22 @@ static int start_serving_network(struct plane *p, struct plane_net *net, struct 
 	struct link before;
 	bool existed = link_find(p->rtnl, net->bridge, &before, NULL) > 0;
 	/* plane_gc_stale_networks() has skipped a network that was not served, and containers may have ended. */
-	const bool needs_cleanup = net->needs_cleanup || (existed && p->stale_gc_done);
+	const bool needs_cleanup = net->has_kernel_leftovers ||
+				   (existed && p->stale_networks_collected);
 	int r;
 
 	/* On failure, devices that existed before are kept: containers may be using them. */
-	net->needs_cleanup = false;
-	net->served = true;
+	net->has_kernel_leftovers = false;
+	net->is_served_here = true;
 	r = bring_up_network(p, net, existed, e);
 	if (r == 0) {
-		net->is_orphaned = false;
-		p->counters.networks++;
+		net->is_unserved_with_containers = false;
+		p->counters.n_served_networks++;
 		if (needs_cleanup)
 			plane_schedule_network_cleanup(p, net);
 		return 0;
 	}
-	net->served = false;
+	net->is_served_here = false;
 	/* After an error existing devices keep forwarding, behind the filter. */
 	if (!existed) {
 		(void)plane_remove_bridge_and_vxlan(p, &net->id, NULL);
@@ -149,7 +150,7 @@ int plane_configure_network(struct plane *p, const struct plane_network *net, st
 
 	if (r < 0)
 		return r;
-	if (!ip_is_set(&p->vtep))
+	if (!ip_is_set(&p->local_vtep))
 		return err_msg(e, EADDRNOTAVAIL,
 			       "network %s: this node has no address on the underlay yet", name);
 	n = plane_find_or_create_network(p, &net->id);
@@ -157,8 +158,8 @@ int plane_configure_network(struct plane *p, const struct plane_network *net, st
 	n->conf = *net;
 	n->conf.name = MOVE_PTR(name);
 	n->mtu = plane_compute_mtu(p, n);
-	n->was_synced = false;
-	if (n->served)
+	n->devices_were_synced = false;
+	if (n->is_served_here)
 		r = reconfigure_network(p, n, &old_conf, e);
 	else
 		r = start_serving_network(p, n, e);
@@ -169,7 +170,7 @@ int plane_configure_network(struct plane *p, const struct plane_network *net, st
 	}
 	free((char *)n->conf.name);
 	n->conf = old_conf;
-	n->devices_dirty = n->served;
+	n->devices_dirty = n->is_served_here;
 	p->counters.failures++;
 
 	return r;
@@ -185,43 +186,43 @@ const char *plane_get_device_error(const struct plane *p, const struct network_i
 int plane_remove_network(struct plane *p, const struct network_id *id, struct err *e)
 {
 	struct plane_net *net = plane_find_served_network(p, id);
-	struct err next;
+	struct err step_error;
 	int r = 0;
 
 	if (!net) {
 		r = plane_remove_bridge_and_vxlan(p, id, e);
 		(void)allow_bridge_prune(p->nft, NULL);
-		plane_find_or_create_network(p, id)->is_orphaned &= r < 0;
+		plane_find_or_create_network(p, id)->is_unserved_with_containers &= r < 0;
 		return r;
 	}
 	while (net->endpoints) {
 		r = err_keep_first(r, e,
 				   plane_detach_endpoint(p, id,
 							 net->endpoints->conf.owner.host_ifname,
-							 &next),
-				   &next);
+							 &step_error),
+				   &step_error);
 	}
 	for (size_t i = 0; i < net->conf.n_subnets; i++)
 		(void)main_table_rule_remove(p->rtnl, &net->conf.subnets[i].net, NULL);
-	r = err_keep_first(r, e, plane_remove_bridge_and_vxlan(p, id, &next), &next);
+	r = err_keep_first(r, e, plane_remove_bridge_and_vxlan(p, id, &step_error), &step_error);
 	(void)allow_bridge_prune(p->nft, NULL);
 	(void)localnet_release_guard(p->nft, NULL);
-	r = err_keep_first(r, e, vxlan_filter_remove_network(p, net, &next), &next);
+	r = err_keep_first(r, e, vxlan_filter_remove_network(p, net, &step_error), &step_error);
 	net->conf.internal = net->conf.blocks_unpublished = net->conf.blocks_unpublished_tcp =
 		false;
-	r = err_keep_first(r, e, plane_release_network_isolation(p, net, &next), &next);
+	r = err_keep_first(r, e, plane_release_network_isolation(p, net, &step_error), &step_error);
 	if (net->conf.fastpath)
 		(void)fastpath_unset_mode(p->nft, net->bridge, NULL);
-	net->served = false;
-	p->counters.networks--;
+	net->is_served_here = false;
+	p->counters.n_served_networks--;
 	p->has_unflushed_changes = true;
-	net->ifindex = (struct overlay_ifindexes){ 0 };
+	net->ifindexes = (struct overlay_ifindexes){ 0 };
 	plane_abort_fdb_dump(p, net);
 	/* Simulate an empty dump: the kernel has none of the network's entries now. */
 	fdb_state_begin_dump(&net->fdb, ~0u);
 	(void)fdb_state_end_dump(&net->fdb, ~0u);
 	if (r < 0) {
-		p->filter_dirty = true;
+		p->vxlan_filter_dirty = true;
 		plane_schedule_network_cleanup(p, net);
 	}
 
@@ -239,13 +240,13 @@ int plane_get_vxlan_index(const struct plane *p, const struct network_id *id)
 {
 	const struct plane_net *net = plane_find_served_network(p, id);
 
-	return net ? net->ifindex.vxlan : 0;
+	return net ? net->ifindexes.vxlan : 0;
 }
 
 const struct network_id *plane_find_network_by_bridge(const struct plane *p, int index)
 {
 	for (const struct plane_net *n = p->nets; n; n = n->next)
-		if (n->served && n->ifindex.bridge == index)
+		if (n->is_served_here && n->ifindexes.bridge == index)
 			return &n->conf.id;
 
 	return NULL;
@@ -254,7 +255,7 @@ const struct network_id *plane_find_network_by_bridge(const struct plane *p, int
 const char *plane_get_encrypted_bridge(const struct plane *p, size_t i)
 {
 	for (const struct plane_net *n = p->nets; n; n = n->next)
-		if (n->served && n->conf.encrypted &&
+		if (n->is_served_here && n->conf.encrypted &&
 		    !network_id_is_set(&n->conf.bridge_owner_network) && i-- == 0)
 			return n->bridge;
 

@@ -61,13 +61,13 @@ struct plane_network {
 	struct network_id id;
 	const char *name; /* borrowed for the call */
 	uint32_t vni;
-	uint16_t vxlan_port;	/* VXLAN UDP port */
-	uint32_t mtu;		/* upper limit; 0: derive it from the underlay */
-	bool no_ipv6;		/* if false, IPv6 subnets force a device MTU of at least 1280 */
-	uint8_t gateway_mac[6]; /* the bridge's MAC, the same on every node */
-	uint8_t node_mac[6];	/* the VXLAN device's MAC, unique to this node */
-	bool internal;		/* no routing into or out of the network */
-	bool masquerade;	/* outbound packets get the host's address */
+	uint16_t vxlan_port;	     /* VXLAN UDP port */
+	uint32_t mtu;		     /* upper limit; 0: derive it from the underlay */
+	bool mtu_too_small_for_ipv6; /* if false, IPv6 subnets force a device MTU of at least 1280 */
+	uint8_t gateway_mac[6];	     /* the bridge's MAC, the same on every node */
+	uint8_t node_mac[6];	     /* the VXLAN device's MAC, unique to this node */
+	bool internal;		     /* no routing into or out of the network */
+	bool masquerade;	     /* outbound packets get the host's address */
 	/* with @masquerade: only published ports are reachable from outside */
 	bool blocks_unpublished;
 	bool blocks_unpublished_tcp; /* otherwise: at least the unpublished TCP ports are closed */
@@ -76,8 +76,9 @@ struct plane_network {
 	bool floods_unicast;	     /* the bridge passes unknown unicast to the VXLAN device */
 	bool antispoof;		     /* anti-spoofing of MAC, ARP, NDP and source address */
 	bool encrypted; /* WireGuard: VTEPs are addresses from netd/model/tunnel-address.h */
-	bool forwarding_optional; /* read-only sysctls are no error: the plugin enables forwarding */
-	bool no_forwarding[2];	  /* IPv4, IPv6: do not enable forwarding despite a subnet */
+	bool allows_read_only_sysctls; /* read-only sysctls are no error: the plugin enables forwarding */
+	bool skips_enabling_forwarding
+		[2]; /* IPv4, IPv6: do not enable forwarding despite a subnet */
 	struct plane_subnet subnets[PLANE_SUBNETS];
 	size_t n_subnets;
 	/* If set, the network is only a VXLAN device, on this network's bridge, without subnets. */
@@ -129,9 +130,9 @@ void plane_set_admitted_paths(void *ctx, const struct admitted_path *paths, size
 
 /* Ports open on the cluster-wide tunnel: netd (UDP and TCP) and VXLAN (UDP). 0: no tunnel. */
 struct plane_ports {
-	uint16_t netd, vxlan;
-	uint16_t wireguard; /* for WireGuard packets relayed by a member */
-	bool relay;	    /* relay WireGuard packets between other members */
+	uint16_t netd_port, vxlan_port;
+	uint16_t relayed_wg_port; /* for WireGuard packets relayed by a member */
+	bool relays_for_members;  /* relay WireGuard packets between other members */
 };
 
 /*
@@ -284,25 +285,25 @@ void plane_set_callbacks(struct plane *p, struct plane_events events);
 
 struct plane_counters {
 	/* Drift caused by other programs and repaired. */
-	uint64_t repaired_links;      /* devices, and their settings */
-	uint64_t repaired_addrs;      /* addresses and routes of bridges */
-	uint64_t repaired_fdb;	      /* entries */
-	uint64_t repaired_neighbours; /* entries */
-	uint64_t repaired_ports;      /* container port locks */
-	uint64_t repaired_filter;     /* elements and chains of the filter */
-	uint64_t repaired_elements;   /* anti-spoofing and masquerading elements */
-	uint64_t full_resyncs;	      /* full reconciliations */
-	uint64_t overruns;	      /* netlink buffer overruns */
-	uint64_t failures;	      /* repairs and changes that the kernel refused */
-	uint64_t garps_sent;	      /* gratuitous ARP and neighbour advertisements */
-	uint64_t wrong_family;	      /* VTEPs skipped for their address family */
-	uint64_t dropped_input;	      /* VXLAN packets to this host that the filter dropped */
-	uint64_t dropped_forward;     /* forwarded ones; both as of the last reconciliation */
+	uint64_t repaired_links;	/* devices, and their settings */
+	uint64_t repaired_addrs;	/* addresses and routes of bridges */
+	uint64_t repaired_fdb;		/* entries */
+	uint64_t repaired_neighbours;	/* entries */
+	uint64_t repaired_ports;	/* container port locks */
+	uint64_t repaired_filter;	/* elements and chains of the filter */
+	uint64_t repaired_nft_elements; /* anti-spoofing and masquerading elements */
+	uint64_t full_resyncs;		/* full reconciliations */
+	uint64_t overruns;		/* netlink buffer overruns */
+	uint64_t failures;		/* repairs and changes that the kernel refused */
+	uint64_t garps_sent;		/* gratuitous ARP and neighbour advertisements */
+	uint64_t wrong_family;		/* VTEPs skipped for their address family */
+	uint64_t vxlan_input_drops;	/* VXLAN packets to this host that the filter dropped */
+	uint64_t vxlan_forward_drops;	/* forwarded ones; both as of the last reconciliation */
 	/* Encrypted networks' packets outside WireGuard, as of the last reconciliation. */
-	uint64_t dropped_out, dropped_in;
+	uint64_t cleartext_tx_drops, cleartext_rx_drops;
 	uint64_t relayed_bytes; /* bytes relayed for other members; likewise */
 	/* Gauges. */
-	uint32_t networks, endpoints, entries;
+	uint32_t n_served_networks, endpoints, n_desired_entries;
 };
 
 const struct plane_counters *plane_counters(const struct plane *p);

@@ -104,12 +104,12 @@ bool neigh_message_parse(const struct nlmsghdr *nlh, struct neigh_message *ret);
  */
 struct coexist_job {
 	struct ev_loop *loop;
-	struct nl *nl;	    /* nftables; borrowed */
-	uint64_t *failures; /* borrowed; NULL: not counted */
-	ev_io io;	    /* reads the child's error; active while a child runs */
-	bool rerun;	    /* another check was requested while the child ran */
+	struct nl *nl;	     /* nftables; borrowed */
+	uint64_t *failures;  /* borrowed; NULL: not counted */
+	ev_io child_pipe_io; /* reads the child's error; active while a child runs */
+	bool rerun;	     /* another check was requested while the child ran */
 	char output[512];
-	size_t len;
+	size_t output_len;
 };
 
 void coexist_iptables_job_init(struct coexist_job *job, struct ev_loop *loop, struct nl *nl,
@@ -133,9 +133,9 @@ struct local_endpoint {
 	struct plane_endpoint conf;
 	bool port_was_synced, nft_was_synced; /* was correct once: later differences are drift */
 	bool port_dirty, nft_dirty;
-	bool check_scheduled,
-		check_due; /* to be checked: at the next timer; in the next loop iterations */
-	bool needs_garp;   /* not yet announced to the other local containers */
+	bool check_at_next_timer,
+		check_due_now; /* to be checked: at the next timer; in the next loop iterations */
+	bool needs_garp;       /* not yet announced to the other local containers */
 };
 
 /* A network that is served or has desired entries. */
@@ -143,27 +143,27 @@ struct plane_net {
 	struct plane_net *next;
 	struct network_id id;
 	struct fdb_table fdb;
-	bool served;
+	bool is_served_here;
 	/* Not served, but an earlier process has left containers on it.  @conf has the filter's keys. */
-	bool is_orphaned;
+	bool is_unserved_with_containers;
 	/* Valid while it is served: */
 	struct plane_network conf; /* its name is owned */
 	char bridge[IFNAMSIZ], vxlan[IFNAMSIZ];
-	struct overlay_ifindexes ifindex;
+	struct overlay_ifindexes ifindexes;
 	struct local_endpoint *endpoints;
-	bool has_due_checks; /* some local endpoints still need a check */
+	bool has_due_endpoint_checks; /* some local endpoints still need a check */
 	uint32_t mtu;
 	bool devices_failed;	  /* the last attempt to create or repair them failed */
 	struct err devices_error; /* the reason */
-	bool no_ipv6;		  /* IPv6 cannot be enabled on its bridge */
-	bool was_synced;	  /* the devices were correct once since @conf last changed */
+	bool bridge_lacks_ipv6;	  /* IPv6 cannot be enabled on its bridge */
+	bool devices_were_synced; /* the devices were correct once since @conf last changed */
 	bool in_filter;		  /* its port, VNI and bridge were added to the filter */
 	bool vni_in_dump, bridge_in_dump; /* found by the last dump of the filter */
 	bool devices_dirty;		  /* the devices may have changed */
-	bool needs_blocking_dump;	  /* dump entries at once, before sending changes */
-	bool needs_async_dump;		  /* dump entries incrementally */
+	bool needs_blocking_fdb_dump;	  /* dump entries at once, before sending changes */
+	bool needs_async_fdb_dump;	  /* dump entries incrementally */
 	bool nft_dirty;			  /* anti-spoofing, masquerading and isolation */
-	bool needs_cleanup;		  /* see plane_schedule_network_cleanup() */
+	bool has_kernel_leftovers;	  /* see plane_schedule_network_cleanup() */
 };
 
 /* An incremental dump of FDB and neighbour entries; see reconcile.c. */
@@ -179,7 +179,7 @@ struct fdb_dump {
 struct wireguard_source {
 	struct ip_addr address; /* unset: not called yet, and an earlier process's chains stay */
 	uint16_t port;
-	bool is_written, has_failed;
+	bool are_chains_written, has_failed;
 };
 
 struct plane {
@@ -190,16 +190,20 @@ struct plane {
 	struct watch *monitor;
 	struct plane_net *nets;
 	struct hash_table endpoints_by_port, endpoints_by_mac; /* local endpoints */
-	struct ip_addr vtep;
+	struct ip_addr local_vtep;
 	/* after plane_gc_stale_networks(): unknown elements of the filter are removed */
-	bool stale_gc_done;
-	bool filter_dirty;	  /* the filter may have changed */
+	bool stale_networks_collected;
+	bool vxlan_filter_dirty;  /* the filter may have changed */
 	bool host_firewall_dirty; /* third-party chains may have changed and drop packets */
 	bool filter_was_synced;
 	struct admitted_path *admitted_paths; /* NULL before plane_set_admitted_paths() */
-	size_t n_paths;
+	size_t n_admitted_paths;
 	bool paths_in_sync; /* the kernel had @admitted_paths: later differences are drift */
-	enum { FASTPATH_UNKNOWN, FASTPATH_OFF, FASTPATH_ON } fastpath; /* last logged state */
+	enum {
+		FASTPATH_UNKNOWN,
+		FASTPATH_OFF,
+		FASTPATH_ON
+	} logged_fastpath_state;   /* last logged state */
 	bool leak_guard_installed; /* this process has installed the WireGuard leak guard */
 	bool leak_guard_failed;	   /* in plane_set_tunnel_udp_ports(): reconciliation retries */
 	struct plane_ports tunnel_ports; /* from plane_set_tunnel_udp_ports() */
@@ -214,7 +218,7 @@ struct plane {
 	struct plane_events events;
 	struct coexist_job coexist_job;
 	struct {
-		uint64_t out, in, relayed, input, forward, spoofed;
+		uint64_t cleartext_tx_drops, cleartext_rx_drops, relayed, input, forward, rpf_drops;
 	} last_chain_counters; /* the chains' counters at the last reconciliation */
 	struct plane_counters counters;
 };
@@ -288,13 +292,13 @@ void plane_open_host_firewall(struct plane *p);
 
 /* Recreate the chains and any missing sets, keeping the elements. Return: 0 or an errno. */
 int vxlan_filter_install(struct nl *nl, struct err *e);
-/* @renew: recreate existing chains, which may be from another version or for other ports. */
-int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open_ports, bool renew,
-				struct err *e);
+/* @force_rebuild: recreate existing chains, which may be from another version or for other ports. */
+int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open_ports,
+				bool force_rebuild, struct err *e);
 int filter_ensure_arp_guard(struct nl *nl, struct err *e);
 /* Create the chains of wireguard-source.c, or delete them if @port is 0.  Return: 0 or an errno. */
 int wireguard_source_ensure_chains(struct nl *nl, const struct ip_addr *from, uint16_t port,
-				   bool renew, struct err *e);
+				   bool force_rebuild, struct err *e);
 /* Restore those chains, once the filter's sets exist.  Logs a failure. */
 void wireguard_source_reconcile(struct plane *p);
 /* Read the chains' packet and byte counters. */

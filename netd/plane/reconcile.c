@@ -49,19 +49,19 @@ static void finish_fdb_dump(struct plane *p, struct plane_net *net)
 
 static int reconcile_fdb_blocking(struct plane *p, struct plane_net *net, struct err *e)
 {
-	struct fdb_dump_context context = { .table = &net->fdb, .ifindexes = &net->ifindex };
+	struct fdb_dump_context context = { .table = &net->fdb, .ifindexes = &net->ifindexes };
 	int r = 0;
 
 	plane_abort_fdb_dump(p, net);
 	fdb_state_begin_dump(&net->fdb, FDB | NEIGHBOURS);
 	for (int i = 0; r == 0 && i < FDB_DUMPS; i++) {
-		fdb_put_dump_request(p->rtnl, &net->ifindex, i);
+		fdb_put_dump_request(p->rtnl, &net->ifindexes, i);
 		r = nl_query(p->rtnl, fdb_handle_dump_reply, &context, e);
 	}
 	if (r < 0)
 		return r;
 	finish_fdb_dump(p, net);
-	net->needs_blocking_dump = net->needs_async_dump = false;
+	net->needs_blocking_fdb_dump = net->needs_async_fdb_dump = false;
 
 	return 0;
 }
@@ -83,7 +83,7 @@ void plane_abort_fdb_dump(struct plane *p, const struct plane_net *net)
 static int request_fdb_dump(struct fdb_dump *dump, int step, struct err *e)
 {
 	dump->step = step;
-	fdb_put_dump_request(dump->nl, &dump->net->ifindex, step);
+	fdb_put_dump_request(dump->nl, &dump->net->ifindexes, step);
 
 	return nl_dump_begin(dump->nl, e);
 }
@@ -93,7 +93,7 @@ static int read_fdb_dump(struct plane *p, struct err *e)
 {
 	struct fdb_dump *dump = &p->fdb_dump;
 	struct fdb_dump_context context = { .table = &dump->net->fdb,
-					    .ifindexes = &dump->net->ifindex };
+					    .ifindexes = &dump->net->ifindexes };
 	int r = nl_dump_next(dump->nl, fdb_handle_dump_reply, &context, e);
 
 	if (r != 0)
@@ -136,7 +136,7 @@ static int start_fdb_dump(struct plane *p, struct plane_net *net, struct err *e)
 	int r;
 
 	/* Clear the flag first: if it is set again during this dump, another dump is needed. */
-	net->needs_async_dump = false;
+	net->needs_async_fdb_dump = false;
 	r = nl_open(NETLINK_ROUTE, &dump->nl, e);
 	if (r < 0)
 		return r;
@@ -155,7 +155,7 @@ static void start_next_fdb_dump(struct plane *p)
 	struct err e;
 
 	for (struct plane_net *n = p->nets; n && !p->fdb_dump.nl; n = n->next) {
-		if (!n->served || !n->needs_async_dump || start_fdb_dump(p, n, &e) == 0)
+		if (!n->is_served_here || !n->needs_async_fdb_dump || start_fdb_dump(p, n, &e) == 0)
 			continue;
 		log_warning("%s", e.msg);
 		p->counters.failures++;
@@ -186,48 +186,48 @@ static bool fdb_entry_is_ready_to_send(const struct plane *p, const struct plane
 		return false;
 
 	/* The kernel rejects IPv6 neighbours on a bridge with IPv6 disabled. */
-	return !(net->no_ipv6 && entry->tuple.kind == ENTRY_NEIGHBOUR &&
+	return !(net->bridge_lacks_ipv6 && entry->tuple.kind == ENTRY_NEIGHBOUR &&
 		 entry->tuple.ip.family == AF_INET6);
 }
 
 /*
- * Send filter elements if @is_filter, otherwise FDB and neighbour entries. An error does not say
+ * Send filter elements if @is_vxlan_filter, otherwise FDB and neighbour entries. An error does not say
  * which ones were refused, so it schedules a dump.
  */
 static int send_fdb_or_filter_batch(struct plane *p, struct plane_net *net, struct fdb_entry **list,
-				    size_t n, bool is_filter, struct err *e)
+				    size_t n, bool is_vxlan_filter, struct err *e)
 {
 	struct nft_batch nft;
 	int r;
 
 	if (n == 0)
 		return 0;
-	if (is_filter)
+	if (is_vxlan_filter)
 		nft_begin_batch(&nft, p->nft, 0);
 	for (size_t i = 0; i < n; i++) {
-		if (is_filter)
+		if (is_vxlan_filter)
 			vxlan_filter_put_peer_vtep(&nft, net, &list[i]->tuple.ip,
 						   list[i]->state & ENTRY_WANTED);
 		else if (list[i]->state & ENTRY_WANTED)
-			fdb_put_replace_request(p->rtnl, &net->ifindex, &list[i]->tuple);
+			fdb_put_replace_request(p->rtnl, &net->ifindexes, &list[i]->tuple);
 		else
-			fdb_put_delete_request(p->rtnl, &net->ifindex, &list[i]->tuple);
+			fdb_put_delete_request(p->rtnl, &net->ifindexes, &list[i]->tuple);
 	}
-	if (is_filter)
+	if (is_vxlan_filter)
 		r = nft_commit(&nft, e);
 	else
 		r = nl_commit(p->rtnl, e);
 	/* The entries to be deleted were already gone. */
-	if (!is_filter && r == -ENOENT && !(list[0]->state & ENTRY_WANTED))
+	if (!is_vxlan_filter && r == -ENOENT && !(list[0]->state & ENTRY_WANTED))
 		r = 0;
-	if (r < 0 && is_filter)
-		p->filter_dirty = true;
+	if (r < 0 && is_vxlan_filter)
+		p->vxlan_filter_dirty = true;
 	else if (r < 0)
-		net->needs_blocking_dump = net->devices_dirty = true;
+		net->needs_blocking_fdb_dump = net->devices_dirty = true;
 	for (size_t i = 0; i < n; i++) {
 		struct fdb_entry *entry = list[i];
 
-		if (r < 0 && is_filter)
+		if (r < 0 && is_vxlan_filter)
 			fdb_state_requeue_entry(&net->fdb, &entry->tuple);
 		if (r < 0)
 			continue;
@@ -238,7 +238,7 @@ static int send_fdb_or_filter_batch(struct plane *p, struct plane_net *net, stru
 		if (entry->tuple.kind == ENTRY_NEIGHBOUR && entry->state & ENTRY_NEEDS_GARP &&
 		    net->endpoints)
 			p->counters.garps_sent +=
-				gratuitous_arp_send(p->garp_fd, net->ifindex.bridge,
+				gratuitous_arp_send(p->garp_fd, net->ifindexes.bridge,
 						    &entry->tuple.ip, entry->tuple.mac) == 0;
 		fdb_state_mark_installed(entry);
 	}
@@ -250,13 +250,13 @@ static int send_fdb_or_filter_batch(struct plane *p, struct plane_net *net, stru
 
 /* Work that may still be done in this loop iteration. */
 struct budget {
-	size_t entries, checks;
+	size_t entries, endpoint_checks;
 };
 
 static int flush_pending_fdb_entries(struct plane *p, struct plane_net *net, size_t *budget,
 				     struct err *e)
 {
-	struct err next;
+	struct err step_error;
 	int r = 0;
 
 	while (r == 0 && net->fdb.pending && *budget > 0) {
@@ -291,11 +291,13 @@ static int flush_pending_fdb_entries(struct plane *p, struct plane_net *net, siz
 		/* Try all three steps, even after an error: the batch is not sent again. */
 		r = send_fdb_or_filter_batch(p, net, peers, n_peers, true, e);
 		r = err_keep_first(r, e,
-				   send_fdb_or_filter_batch(p, net, puts, n_puts, false, &next),
-				   &next);
+				   send_fdb_or_filter_batch(p, net, puts, n_puts, false,
+							    &step_error),
+				   &step_error);
 		r = err_keep_first(r, e,
-				   send_fdb_or_filter_batch(p, net, dels, n_dels, false, &next),
-				   &next);
+				   send_fdb_or_filter_batch(p, net, dels, n_dels, false,
+							    &step_error),
+				   &step_error);
 		*budget -= *budget < BATCH ? *budget : BATCH;
 		monitor_drain_netlink_events(p->monitor);
 	}
@@ -307,15 +309,15 @@ static int flush_network_to_kernel(struct plane *p, struct plane_net *net, struc
 				   struct err *e)
 {
 	struct fdb_entry *entry;
-	struct err next;
+	struct err step_error;
 	int r = 0;
 
-	net->has_due_checks = false;
+	net->has_due_endpoint_checks = false;
 	/* A network that is not served sends nothing, and frees unwanted entries. */
-	while (!net->served && (entry = fdb_state_pop_pending(&net->fdb)))
+	while (!net->is_served_here && (entry = fdb_state_pop_pending(&net->fdb)))
 		if (!(entry->state & ENTRY_WANTED))
 			fdb_state_mark_deleted(&net->fdb, entry);
-	if (!net->served)
+	if (!net->is_served_here)
 		return 0;
 
 	/*
@@ -323,35 +325,38 @@ static int flush_network_to_kernel(struct plane *p, struct plane_net *net, struc
 	 */
 	if (net->devices_dirty)
 		r = plane_ensure_links_and_routes(p, net, e);
-	if (!net->devices_failed && net->needs_blocking_dump)
-		r = err_keep_first(r, e, reconcile_fdb_blocking(p, net, &next), &next);
+	if (!net->devices_failed && net->needs_blocking_fdb_dump)
+		r = err_keep_first(r, e, reconcile_fdb_blocking(p, net, &step_error), &step_error);
 	plane_send_garps(p, net);
 	if (net->devices_failed)
 		return r;
-	net->has_due_checks = plane_run_endpoint_checks(p, net, &budget->checks);
+	net->has_due_endpoint_checks = plane_run_endpoint_checks(p, net, &budget->endpoint_checks);
 
-	return err_keep_first(r, e, flush_pending_fdb_entries(p, net, &budget->entries, &next),
-			      &next);
+	return err_keep_first(r, e,
+			      flush_pending_fdb_entries(p, net, &budget->entries, &step_error),
+			      &step_error);
 }
 
 int plane_flush_to_kernel(struct plane *p, struct err *e)
 {
-	struct budget budget = { .entries = ENTRIES_PER_FLUSH, .checks = CHECKS_PER_FLUSH };
+	struct budget budget = { .entries = ENTRIES_PER_FLUSH,
+				 .endpoint_checks = CHECKS_PER_FLUSH };
 	bool has_work = false, has_checks = false;
-	struct err next;
+	struct err step_error;
 	int r = 0;
 
-	if (p->filter_dirty)
+	if (p->vxlan_filter_dirty)
 		r = vxlan_filter_reconcile(p, e);
 	for (struct plane_net *n = p->nets; n; n = n->next)
-		r = err_keep_first(r, e, flush_network_to_kernel(p, n, &budget, &next), &next);
+		r = err_keep_first(r, e, flush_network_to_kernel(p, n, &budget, &step_error),
+				   &step_error);
 	plane_free_unused_networks(p);
-	p->counters.entries = 0;
+	p->counters.n_desired_entries = 0;
 	for (const struct plane_net *n = p->nets; n; n = n->next) {
 		has_work |= n->fdb.pending != NULL;
-		has_checks |= n->served && n->has_due_checks;
+		has_checks |= n->is_served_here && n->has_due_endpoint_checks;
 		for (int kind = 0; kind < ENTRY_KINDS; kind++)
-			p->counters.entries += n->fdb.n_desired[kind];
+			p->counters.n_desired_entries += n->fdb.n_desired[kind];
 	}
 	if (r < 0) {
 		p->counters.failures++;
@@ -389,7 +394,7 @@ static void reconcile_network_isolation(struct plane *p)
 
 	for (struct plane_net *n = p->nets; n; n = n->next) {
 		plane_mark_endpoint_checks_due(n);
-		if (!n->served || !n->nft_dirty)
+		if (!n->is_served_here || !n->nft_dirty)
 			continue;
 		plane_mark_nft_checks_due(n);
 		n->nft_dirty = plane_isolate_network(p, n, &e) < 0;
@@ -409,7 +414,7 @@ static int remove_network_leftovers(struct plane *p, const struct plane_net *net
 {
 	int r = 0;
 
-	if (!net->served) {
+	if (!net->is_served_here) {
 		r = plane_remove_bridge_and_vxlan(p, &net->id, e);
 		if (r == 0)
 			r = plane_release_network_isolation(p, net, e);
@@ -425,10 +430,10 @@ static void retry_failed_network_cleanups(struct plane *p)
 	struct err e;
 
 	for (struct plane_net *n = p->nets; n; n = n->next) {
-		if (!n->needs_cleanup)
+		if (!n->has_kernel_leftovers)
 			continue;
-		n->needs_cleanup = remove_network_leftovers(p, n, &e) < 0;
-		if (!n->needs_cleanup)
+		n->has_kernel_leftovers = remove_network_leftovers(p, n, &e) < 0;
+		if (!n->has_kernel_leftovers)
 			continue;
 		log_reconcile_failure(&e);
 		p->counters.failures++;
@@ -448,7 +453,7 @@ static void update_flowtable_offload(struct plane *p)
 
 	/* An internal network has no routed connections. */
 	for (const struct plane_net *net = p->nets; net; net = net->next)
-		if (net->served && net->conf.fastpath && !net->conf.internal) {
+		if (net->is_served_here && net->conf.fastpath && !net->conf.internal) {
 			names = array_grow(names, req.n_bridges, &capacity, sizeof(*names));
 			names[req.n_bridges++] = net->bridge;
 			req.mode = net->conf.fastpath;
@@ -462,13 +467,13 @@ static void update_flowtable_offload(struct plane *p)
 		return;
 	}
 	state = r ? FASTPATH_ON : FASTPATH_OFF;
-	if (state == (int)p->fastpath)
+	if (state == (int)p->logged_fastpath_state)
 		return;
 	if (r)
 		log_info("fastpath: established connections now bypass the firewall rules");
 	else
-		log_info("fastpath: the flowtable is off: %s", req.off_reason);
-	p->fastpath = state;
+		log_info("fastpath: the flowtable is off: %s", req.flowtable_off_reason);
+	p->logged_fastpath_state = state;
 }
 
 /* Asynchronous: networks work without these rules unless another tool drops packets. */
@@ -495,7 +500,8 @@ static void reconcile_timer(struct ev_loop *, ev_timer *timer, int)
 	retry_failed_network_cleanups(p);
 	if (plane_has_orphaned_network(p) && plane_gc_orphaned_networks(p, &e) < 0)
 		log_reconcile_failure(&e);
-	if (p->host_firewall_dirty && (p->counters.networks > 0 || p->tunnel_ports.netd))
+	if (p->host_firewall_dirty &&
+	    (p->counters.n_served_networks > 0 || p->tunnel_ports.netd_port))
 		plane_open_host_firewall(p);
 	/* The rest happens before the loop sleeps. */
 	ev_idle_start(p->loop, &p->flush_idle);
@@ -504,10 +510,10 @@ static void reconcile_timer(struct ev_loop *, ev_timer *timer, int)
 static void schedule_dataplane_resync(struct plane *p)
 {
 	for (struct plane_net *n = p->nets; n; n = n->next) {
-		n->devices_dirty = n->needs_async_dump = n->nft_dirty = true;
+		n->devices_dirty = n->needs_async_fdb_dump = n->nft_dirty = true;
 		plane_mark_port_checks_due(n);
 	}
-	p->filter_dirty = p->host_firewall_dirty = true;
+	p->vxlan_filter_dirty = p->host_firewall_dirty = true;
 	p->counters.full_resyncs++;
 	plane_schedule_reconcile(p);
 }
@@ -546,7 +552,8 @@ static void keep_event_loop_awake(struct ev_loop *, ev_idle *, int)
 static struct plane_net *find_network_by_ifindex(const struct plane *p, int index)
 {
 	for (struct plane_net *n = p->nets; n; n = n->next)
-		if (n->served && (n->ifindex.bridge == index || n->ifindex.vxlan == index))
+		if (n->is_served_here &&
+		    (n->ifindexes.bridge == index || n->ifindexes.vxlan == index))
 			return n;
 
 	return NULL;
@@ -554,7 +561,7 @@ static struct plane_net *find_network_by_ifindex(const struct plane *p, int inde
 
 static bool is_network_device(const struct plane_net *n, const struct link *link)
 {
-	return link->index == n->ifindex.bridge || link->index == n->ifindex.vxlan ||
+	return link->index == n->ifindexes.bridge || link->index == n->ifindexes.vxlan ||
 	       strcmp(link->name, n->bridge) == 0 || strcmp(link->name, n->vxlan) == 0;
 }
 
@@ -585,10 +592,10 @@ static void on_link_event(void *ctx, const struct link *link, bool gone)
 	if (gone && plane_has_orphaned_network(p))
 		plane_schedule_reconcile(p);
 	for (struct plane_net *n = p->nets; n; n = n->next) {
-		if (!n->served || !is_network_device(n, link))
+		if (!n->is_served_here || !is_network_device(n, link))
 			continue;
 		/* A recreated or downed device has lost its entries, so dump them at once. */
-		n->needs_blocking_dump |= gone || !(link->flags & IFF_UP);
+		n->needs_blocking_fdb_dump |= gone || !(link->flags & IFF_UP);
 		schedule_network_device_check(p, n);
 	}
 	if (p->events.on_interface)
@@ -612,7 +619,7 @@ static void on_routing_rule_event(void *ctx)
 	struct plane *p = ctx;
 
 	for (struct plane_net *n = p->nets; n; n = n->next)
-		if (n->served)
+		if (n->is_served_here)
 			schedule_network_device_check(p, n);
 }
 
@@ -622,7 +629,7 @@ static void on_policy_route_event(void *ctx, const struct ip_net *dst)
 	struct plane *p = ctx;
 
 	for (struct plane_net *n = p->nets; n; n = n->next)
-		for (size_t i = 0; n->served && i < n->conf.n_subnets; i++)
+		for (size_t i = 0; n->is_served_here && i < n->conf.n_subnets; i++)
 			if (ip_net_overlaps(&n->conf.subnets[i].net, dst))
 				schedule_network_device_check(p, n);
 }
@@ -635,7 +642,7 @@ static struct local_endpoint *find_endpoint_with_lost_fdb(const struct plane *p,
 					   ? plane_find_endpoint_by_mac(p, NULL, msg->tuple.mac)
 					   : NULL;
 
-	return l && (msg->deleted || msg->ifindex == l->net->ifindex.vxlan) ? l : NULL;
+	return l && (msg->deleted || msg->ifindex == l->net->ifindexes.vxlan) ? l : NULL;
 }
 
 static void on_neigh_event(void *ctx, const struct neigh_message *msg)
@@ -666,7 +673,7 @@ static void on_vxlan_filter_deleted(void *ctx)
 {
 	struct plane *p = ctx;
 
-	p->filter_dirty = true;
+	p->vxlan_filter_dirty = true;
 	plane_schedule_reconcile(p);
 }
 
@@ -685,8 +692,9 @@ static void schedule_network_nft_check(struct plane *p, const char *tag)
 		struct owner owner;
 
 		/* Only internal and guarded networks have elements without a container. */
-		if (!n->served || (tag && !n->conf.internal && !n->conf.blocks_unpublished &&
-				   !n->conf.blocks_unpublished_tcp))
+		if (!n->is_served_here ||
+		    (tag && !n->conf.internal && !n->conf.blocks_unpublished &&
+		     !n->conf.blocks_unpublished_tcp))
 			continue;
 		owner_init_attachment_tags(&owner, n->conf.name, "", "");
 		if (tag && !owner_tag_matches(&owner, tag, strlen(tag)))
@@ -726,14 +734,14 @@ int plane_start_reconciler(struct plane *p, struct err *e)
 {
 	const struct monitor_events events = {
 		.on_link = on_link_event,
-		.on_address = on_address_event,
+		.on_address_or_route = on_address_event,
 		.on_rule = on_routing_rule_event,
 		.on_policy_route = on_policy_route_event,
 		.on_neigh = on_neigh_event,
-		.table = FILTER_TABLE,
-		.on_table_deletion = on_vxlan_filter_deleted,
+		.watched_nft_table = FILTER_TABLE,
+		.on_deletion_in_table = on_vxlan_filter_deleted,
 		.on_iptables = on_iptables_change,
-		.on_shared_deletion = on_nft_element_deleted,
+		.on_shared_table_deletion = on_nft_element_deleted,
 		.on_overrun = on_netlink_overrun,
 		.ctx = p,
 	};

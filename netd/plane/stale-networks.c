@@ -80,7 +80,7 @@ static void keep_network(struct plane *p, const struct network_id *id, const str
 
 	if (!vxlan)
 		return;
-	net->is_orphaned = true;
+	net->is_unserved_with_containers = true;
 	plane_bridge_name(id, net->bridge);
 	net->conf.vni = vxlan->vxlan.vni;
 	net->conf.vxlan_port = vxlan->vxlan.udp_port;
@@ -96,15 +96,15 @@ static void keep_network(struct plane *p, const struct network_id *id, const str
 static int remove_stale_overlay_devices(struct plane *p, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
-	int unknown = 0, r = link_list_all(p->rtnl, &links, e);
+	int n_unknown_bridges = 0, r = link_list_all(p->rtnl, &links, e);
 	struct network_id id;
 	char bridge[IFNAMSIZ];
-	struct err next;
+	struct err step_error;
 
-	p->stale_gc_done = r == 0;
-	for (struct plane_net *n = p->nets; p->stale_gc_done && n; n = n->next)
-		n->is_orphaned = false;
-	for (size_t i = 0; p->stale_gc_done && i < links.count; i++) {
+	p->stale_networks_collected = r == 0;
+	for (struct plane_net *n = p->nets; p->stale_networks_collected && n; n = n->next)
+		n->is_unserved_with_containers = false;
+	for (size_t i = 0; p->stale_networks_collected && i < links.count; i++) {
 		/* Handle each network once, although it has two devices. */
 		if (!plane_is_overlay_device(&links.list[i], &id) ||
 		    plane_find_served_network(p, &id) ||
@@ -116,24 +116,25 @@ static int remove_stale_overlay_devices(struct plane *p, struct err *e)
 				    "keeping it until the definition arrives from another node",
 				    bridge);
 			keep_network(p, &id, find_network_link(&links, &id, "vxlan"));
-			unknown++;
+			n_unknown_bridges++;
 			continue;
 		}
-		r = err_keep_first(r, e, remove_stale_network(p, &id, &next), &next);
+		r = err_keep_first(r, e, remove_stale_network(p, &id, &step_error), &step_error);
 	}
 
-	return r < 0 ? r : unknown;
+	return r < 0 ? r : n_unknown_bridges;
 }
 
 int plane_gc_stale_networks(struct plane *p, struct err *e)
 {
 	int r = remove_stale_overlay_devices(p, e);
-	struct err next;
+	struct err step_error;
 
 	for (const struct plane_net *n = p->nets; n; n = n->next)
-		if (n->served)
-			r = err_keep_first(r, e, plane_gc_nft_elements(p, n, &next), &next);
-	p->filter_dirty = p->has_unflushed_changes = true;
+		if (n->is_served_here)
+			r = err_keep_first(r, e, plane_gc_nft_elements(p, n, &step_error),
+					   &step_error);
+	p->vxlan_filter_dirty = p->has_unflushed_changes = true;
 
 	return r;
 }
@@ -144,11 +145,11 @@ int plane_gc_orphaned_networks(struct plane *p, struct err *e)
 	int r = link_list_all(p->rtnl, &links, e);
 
 	for (struct plane_net *n = p->nets; r == 0 && n; n = n->next) {
-		if (!n->is_orphaned || has_containers(&links, &n->id))
+		if (!n->is_unserved_with_containers || has_containers(&links, &n->id))
 			continue;
 		r = remove_stale_network(p, &n->id, e);
-		n->is_orphaned = r < 0;
-		p->filter_dirty = p->has_unflushed_changes = true;
+		n->is_unserved_with_containers = r < 0;
+		p->vxlan_filter_dirty = p->has_unflushed_changes = true;
 	}
 
 	return r;

@@ -54,7 +54,7 @@ static const struct nft_table filter_table = { .family = NFPROTO_INET, .name = F
 		.table = &filter_table, .name = #name_, .comment = (comment_), __VA_ARGS__         \
 	}
 /* A VNI is at th+96, 24 bits: after the UDP header and 32 bits of flags. */
-#define VNI_AT .raw_offset = 96, .raw_bits = 24
+#define VNI_AT .raw_th_bit_offset = 96, .raw_bits = 24
 
 FILTER_SET(networks, "networks of this node: UDP port . VNI",
 	   .key = { NFT_TYPE_PORT, NFT_TYPE_RAW_VNI }, VNI_AT);
@@ -161,7 +161,7 @@ static const struct ruleset_chain filter_chains[] = {
 	[INPUT] = { { &filter_table, "input", "filter", NF_INET_LOCAL_IN, NF_IP_PRI_RAW }, input },
 	[FORWARD] = { { &filter_table, "forward", "filter", NF_INET_FORWARD, NF_IP_PRI_RAW },
 		      forward,
-		      .sets_mark = true },
+		      .sets_accept_mark = true },
 	[RECEIVED] = { { &filter_table, "received" }, received },
 	[FORWARDED] = { { &filter_table, "forwarded" }, forwarded },
 	[POSTROUTING] = POSTROUTING_CHAIN,
@@ -204,7 +204,7 @@ static const struct ruleset_chain compat_chains[] = {
 	[INPUT] = { { &filter_table, "input", "filter", NF_INET_LOCAL_IN, NF_IP_PRI_RAW }, input },
 	[FORWARD] = { { &filter_table, "forward", "filter", NF_INET_FORWARD, NF_IP_PRI_RAW },
 		      forward,
-		      .sets_mark = true },
+		      .sets_accept_mark = true },
 	[RECEIVED] = { { &filter_table, "received" }, compat_received },
 	[FORWARDED] = { { &filter_table, "forwarded" }, compat_forwarded },
 	[POSTROUTING] = POSTROUTING_CHAIN,
@@ -265,8 +265,8 @@ static_assert(RULESET_PORT_CT_MARK == 0x08000000, "MESH_REQUEST");
 /* The largest container packet is 1,440 bytes when encrypted once, 1,400 without IPv6 header. */
 #define DOUBLE_ENCAP_LENGTH "1401-65535"
 
-int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open_ports, bool renew,
-				struct err *e)
+int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open_ports,
+				bool force_rebuild, struct err *e)
 {
 	static const struct nft_set *const leak_guard_sets[] = { &encrypted, &members6, NULL };
 	static const struct nft_rule inside[] = {
@@ -305,11 +305,12 @@ int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open_po
 		{ 0 },
 	};
 	const struct ruleset_chain all[] = {
-		{ leak_guard_chains[OUT], out + (open_ports->netd ? 0 : 1) },
-		{ leak_guard_chains[IN], in + (open_ports->netd ? 0 : 6), .sets_mark = true },
-		{ leak_guard_chains[THROUGH], through + (open_ports->relay ? 0 : 1),
-		  .sets_mark = true },
-		{ leak_guard_chains[INSIDE], inside, .sets_mark = true },
+		{ leak_guard_chains[OUT], out + (open_ports->netd_port ? 0 : 1) },
+		{ leak_guard_chains[IN], in + (open_ports->netd_port ? 0 : 6),
+		  .sets_accept_mark = true },
+		{ leak_guard_chains[THROUGH], through + (open_ports->relays_for_members ? 0 : 1),
+		  .sets_accept_mark = true },
+		{ leak_guard_chains[INSIDE], inside, .sets_accept_mark = true },
 	};
 	const struct ruleset rs = { &filter_table, FILTER_TABLE_COMMENT, leak_guard_sets, all,
 				    CHAINS };
@@ -320,12 +321,15 @@ int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open_po
 		 "ip6 daddr %s ip6 length " DOUBLE_ENCAP_LENGTH " drop", net);
 	snprintf(relay_rule, sizeof(relay_rule),
 		 FROM_TUNNEL TO_TUNNEL "ip6 daddr %s meta l4proto udp counter " ACCEPT, net);
-	snprintf(ports[0], sizeof(ports[0]), FROM_TUNNEL "udp dport %d " ACCEPT, open_ports->netd);
-	snprintf(ports[1], sizeof(ports[1]), FROM_TUNNEL "tcp dport %d " ACCEPT, open_ports->netd);
-	snprintf(ports[2], sizeof(ports[2]), FROM_TUNNEL "udp dport %d " ACCEPT, open_ports->vxlan);
+	snprintf(ports[0], sizeof(ports[0]), FROM_TUNNEL "udp dport %d " ACCEPT,
+		 open_ports->netd_port);
+	snprintf(ports[1], sizeof(ports[1]), FROM_TUNNEL "tcp dport %d " ACCEPT,
+		 open_ports->netd_port);
+	snprintf(ports[2], sizeof(ports[2]), FROM_TUNNEL "udp dport %d " ACCEPT,
+		 open_ports->vxlan_port);
 	snprintf(ports[3], sizeof(ports[3]), FROM_TUNNEL "udp dport %d " ACCEPT,
-		 open_ports->wireguard);
-	if (!renew)
+		 open_ports->relayed_wg_port);
+	if (!force_rebuild)
 		r = ruleset_is_installed(nl, &rs, e);
 	if (r == 0)
 		r = ruleset_rebuild(nl, &rs, e);
@@ -421,19 +425,19 @@ void vxlan_filter_put_peer_vtep(struct nft_batch *b, const struct plane_net *net
 
 int plane_set_tunnel_udp_ports(struct plane *p, const struct plane_ports *open_ports, struct err *e)
 {
-	const bool same = p->tunnel_ports.netd == open_ports->netd &&
-			  p->tunnel_ports.vxlan == open_ports->vxlan &&
-			  p->tunnel_ports.wireguard == open_ports->wireguard &&
-			  p->tunnel_ports.relay == open_ports->relay;
+	const bool same = p->tunnel_ports.netd_port == open_ports->netd_port &&
+			  p->tunnel_ports.vxlan_port == open_ports->vxlan_port &&
+			  p->tunnel_ports.relayed_wg_port == open_ports->relayed_wg_port &&
+			  p->tunnel_ports.relays_for_members == open_ports->relays_for_members;
 	int r;
 
-	if (same && (p->leak_guard_installed || !open_ports->netd))
+	if (same && (p->leak_guard_installed || !open_ports->netd_port))
 		return 0;
 	p->tunnel_ports = *open_ports;
 	r = filter_ensure_wg_leak_guard(p->nft, open_ports, true, e);
 	p->leak_guard_installed = r == 0;
 	p->leak_guard_failed = r < 0;
-	p->filter_dirty |= r < 0;
+	p->vxlan_filter_dirty |= r < 0;
 	/* The tunnel needs the accept rules even before there is a network. */
 	p->host_firewall_dirty = true;
 	plane_schedule_reconcile(p);
@@ -495,7 +499,7 @@ int vxlan_filter_remove_network(struct plane *p, struct plane_net *net, struct e
 	}
 	r = nft_commit(&b, e);
 	net->in_filter = false;
-	p->filter_dirty = p->filter_dirty || r == -ENOENT;
+	p->vxlan_filter_dirty = p->vxlan_filter_dirty || r == -ENOENT;
 
 	return r == -ENOENT ? 0 : r;
 }
@@ -537,7 +541,7 @@ static bool match_filter_element_to_network(struct plane_net *net, const struct 
 	member = nft_build_key(set, &tuple.ip, net->conf.vni);
 	if (!nft_value_equal(key, &member))
 		return false;
-	if (net->served)
+	if (net->is_served_here)
 		fdb_state_mark_seen_in_dump(&net->fdb, &tuple, ENTRY_IN_VXLAN, true);
 
 	return true;
@@ -548,11 +552,12 @@ static int mark_filter_element_if_stale(const struct nft_elem *elem, void *data)
 	struct filter_dump *dump = data;
 
 	for (struct plane_net *n = dump->plane->nets; n; n = n->next)
-		if (n->served && match_filter_element_to_network(n, dump->set, &elem->key))
+		if (n->is_served_here && match_filter_element_to_network(n, dump->set, &elem->key))
 			return 0;
 	/* Second, because a served network may have the same VNI. */
 	for (struct plane_net *n = dump->plane->nets; n; n = n->next)
-		if (n->is_orphaned && match_filter_element_to_network(n, dump->set, &elem->key))
+		if (n->is_unserved_with_containers &&
+		    match_filter_element_to_network(n, dump->set, &elem->key))
 			return 0;
 	dump->orphans =
 		array_grow(dump->orphans, dump->n_orphans, &dump->capacity, sizeof(*dump->orphans));
@@ -608,9 +613,11 @@ static int repair_vxlan_filter_elements(const struct filter_dump *dump, uint32_t
 		const struct nft_value port = make_port_vni_nft_key(n),
 				       bridge = make_bridge_pair_nft_key(n);
 
-		if (!(n->served || n->is_orphaned) || (n->vni_in_dump && n->bridge_in_dump))
+		if (!(n->is_served_here || n->is_unserved_with_containers) ||
+		    (n->vni_in_dump && n->bridge_in_dump))
 			continue;
-		while (n->served && !n->vni_in_dump && (peer = fdb_state_next_entry(&n->fdb, peer)))
+		while (n->is_served_here && !n->vni_in_dump &&
+		       (peer = fdb_state_next_entry(&n->fdb, peer)))
 			if (peer_is_missing_from_filter(peer))
 				vxlan_filter_put_peer_vtep(&b, n, &peer->tuple.ip, true);
 		if (!n->vni_in_dump)
@@ -618,13 +625,14 @@ static int repair_vxlan_filter_elements(const struct filter_dump *dump, uint32_t
 		if (!n->bridge_in_dump)
 			nft_add_elem(&b, &bridges, &bridge, NULL, NULL);
 		*drifted += n->in_filter;
-		n->in_filter = n->served;
+		n->in_filter = n->is_served_here;
 	}
-	for (size_t i = 0; p->stale_gc_done && i < dump->n_orphans; i++)
+	for (size_t i = 0; p->stale_networks_collected && i < dump->n_orphans; i++)
 		nft_del_elem(&b, dump->orphans[i].set, &dump->orphans[i].key);
 	r = nft_commit(&b, e);
 	for (struct plane_net *n = p->nets; r == 0 && n; n = n->next)
-		while (n->served && !n->vni_in_dump && (peer = fdb_state_next_entry(&n->fdb, peer)))
+		while (n->is_served_here && !n->vni_in_dump &&
+		       (peer = fdb_state_next_entry(&n->fdb, peer)))
 			if (peer_is_missing_from_filter(peer))
 				fdb_state_mark_installed(peer);
 
@@ -679,7 +687,7 @@ static int ensure_vxlan_filter_chains(struct plane *p, uint32_t *drifted, struct
 	if (r != 0)
 		return r < 0 ? r : 0;
 	p->last_chain_counters.input = p->last_chain_counters.forward =
-		p->last_chain_counters.spoofed = 0;
+		p->last_chain_counters.rpf_drops = 0;
 	++*drifted;
 
 	return vxlan_filter_install(p->nft, e);
@@ -694,7 +702,7 @@ static int repair_vxlan_filter(struct plane *p, struct err *e)
 	int r = ensure_vxlan_filter_chains(p, &drifted, e);
 
 	/* A kernel may have no tables for bridges: containers find other nodes after a while. */
-	if (p->counters.networks > 0 && filter_ensure_arp_guard(p->nft, &why) < 0)
+	if (p->counters.n_served_networks > 0 && filter_ensure_arp_guard(p->nft, &why) < 0)
 		log_ratelimited(
 			&ratelimit, LOG_WARNING, LOG_AREA,
 			"cannot install the ARP guard, so containers on other nodes may briefly "
@@ -708,7 +716,7 @@ static int repair_vxlan_filter(struct plane *p, struct err *e)
 		r = dump_vxlan_filter_sets(&dump, e);
 	}
 	for (struct plane_net *n = p->nets; r == 0 && n; n = n->next)
-		if (n->served)
+		if (n->is_served_here)
 			drifted += fdb_state_end_dump(&n->fdb, ENTRY_BIT(ENTRY_PEER));
 	if (r == 0)
 		r = repair_vxlan_filter_elements(&dump, &drifted, e);
@@ -726,12 +734,12 @@ static int repair_vxlan_filter(struct plane *p, struct err *e)
 /* Without the VXLAN filter any host can inject frames, so it does not wait for the leak guard. */
 int vxlan_filter_reconcile(struct plane *p, struct err *e)
 {
-	struct err next;
+	struct err step_error;
 	int r = repair_leak_guard(p, e);
 
-	r = err_keep_first(r, e, repair_vxlan_filter(p, &next), &next);
+	r = err_keep_first(r, e, repair_vxlan_filter(p, &step_error), &step_error);
 	wireguard_source_reconcile(p);
-	p->filter_dirty = r < 0;
+	p->vxlan_filter_dirty = r < 0;
 
 	return r;
 }
@@ -752,16 +760,18 @@ void plane_read_drop_counters(struct plane *p)
 		uint64_t *total, *before;
 		bool bytes;
 	} all[] = {
-		{ &leak_guard_chains[OUT], &p->counters.dropped_out, &p->last_chain_counters.out },
-		{ &leak_guard_chains[INSIDE], &p->counters.dropped_in, &p->last_chain_counters.in },
+		{ &leak_guard_chains[OUT], &p->counters.cleartext_tx_drops,
+		  &p->last_chain_counters.cleartext_tx_drops },
+		{ &leak_guard_chains[INSIDE], &p->counters.cleartext_rx_drops,
+		  &p->last_chain_counters.cleartext_rx_drops },
 		{ &leak_guard_chains[THROUGH], &p->counters.relayed_bytes,
 		  &p->last_chain_counters.relayed, true },
-		{ &filter_chains[RECEIVED].chain, &p->counters.dropped_input,
+		{ &filter_chains[RECEIVED].chain, &p->counters.vxlan_input_drops,
 		  &p->last_chain_counters.input },
-		{ &filter_chains[FORWARDED].chain, &p->counters.dropped_forward,
+		{ &filter_chains[FORWARDED].chain, &p->counters.vxlan_forward_drops,
 		  &p->last_chain_counters.forward },
-		{ &compat_chains[PREROUTING].chain, &p->counters.dropped_input,
-		  &p->last_chain_counters.spoofed },
+		{ &compat_chains[PREROUTING].chain, &p->counters.vxlan_input_drops,
+		  &p->last_chain_counters.rpf_drops },
 	};
 	const size_t n = ARRAY_SIZE(all) - (active_ruleset == &compat_ruleset ? 0 : 1);
 	struct nft_count count;

@@ -49,7 +49,7 @@ int tunnel_probe_open_socket(struct err *e)
 	return packet_socket_open(PROBE_TYPE, e);
 }
 
-int tunnel_probe_send_frame(int fd, int vxlan, const struct probe *p, size_t len)
+int tunnel_probe_send_frame(int fd, int vxlan_ifindex, const struct probe *p, size_t len)
 {
 	uint8_t frame[PROBE_FRAME_MAX];
 
@@ -60,7 +60,7 @@ int tunnel_probe_send_frame(int fd, int vxlan, const struct probe *p, size_t len
 		len = sizeof(frame);
 	build_tunnel_probe_frame(p, len, frame);
 
-	return packet_socket_send(fd, vxlan, frame, len);
+	return packet_socket_send(fd, vxlan_ifindex, frame, len);
 }
 
 /* A large probe is truncated: only its header is read. */

@@ -46,7 +46,7 @@ struct probe {
 /* Open a socket on all interfaces. Return: a descriptor, or -EPERM without CAP_NET_RAW. */
 int tunnel_probe_open_socket(struct err *e);
 /* Send a probe on a VXLAN device. @len excludes the Ethernet header. Return: 0 or an errno. */
-int tunnel_probe_send_frame(int fd, int vxlan, const struct probe *p, size_t len);
+int tunnel_probe_send_frame(int fd, int vxlan_ifindex, const struct probe *p, size_t len);
 /* Return: 1 for a probe; 0 for any other frame; -EAGAIN if no frame is queued. */
 int tunnel_probe_receive_frame(int fd, struct probe *ret);
 

@@ -30,7 +30,7 @@
 static const struct nft_table table = { .family = NFPROTO_INET, .name = FILTER_TABLE };
 
 int wireguard_source_ensure_chains(struct nl *nl, const struct ip_addr *from, uint16_t port,
-				   bool renew, struct err *e)
+				   bool force_rebuild, struct err *e)
 {
 	static const struct nft_set *const none[] = { NULL };
 	const bool v4 = from->family == AF_INET;
@@ -58,7 +58,7 @@ int wireguard_source_ensure_chains(struct nl *nl, const struct ip_addr *from, ui
 	snprintf(set, sizeof(set), "%s %s saddr set %s", match, v4 ? "ip" : "ip6",
 		 ip_str(from, ip));
 
-	if (renew)
+	if (force_rebuild)
 		return ruleset_rebuild(nl, &rs, e);
 	return ruleset_ensure(nl, &rs, e);
 }
@@ -70,21 +70,23 @@ void wireguard_source_reconcile(struct plane *p)
 	struct err e;
 	int r;
 
-	if (!ip_is_set(&s->address) || (s->is_written && !s->port))
+	if (!ip_is_set(&s->address) || (s->are_chains_written && !s->port))
 		return;
-	r = wireguard_source_ensure_chains(p->nft, &s->address, s->port, !s->is_written, &e);
+	r = wireguard_source_ensure_chains(p->nft, &s->address, s->port, !s->are_chains_written,
+					   &e);
 	if (r < 0 && !s->has_failed)
 		log_warning("cannot make WireGuard send from this node's address: %s; make that "
 			    "address the preferred source of the routes to the members",
 			    e.msg);
-	s->is_written = r >= 0;
+	s->are_chains_written = r >= 0;
 	s->has_failed = r < 0;
 }
 
 void plane_set_wireguard_source(struct plane *p, uint16_t port)
 {
-	if (port == p->wireguard_source.port && ip_equal(&p->vtep, &p->wireguard_source.address))
+	if (port == p->wireguard_source.port &&
+	    ip_equal(&p->local_vtep, &p->wireguard_source.address))
 		return;
-	p->wireguard_source = (struct wireguard_source){ .address = p->vtep, .port = port };
+	p->wireguard_source = (struct wireguard_source){ .address = p->local_vtep, .port = port };
 	wireguard_source_reconcile(p);
 }

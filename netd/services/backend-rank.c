@@ -4,19 +4,20 @@
 
 static uint8_t compute_rank(const struct rank_task *t, bool is_tunnel_dead)
 {
-	if (t->starting || t->dead)
+	if (t->health_is_starting || t->node_is_dead)
 		return LB_RANK_NONE;
 
-	return (uint8_t)(4 * t->failing + 2 * (t->suspect || is_tunnel_dead) + t->draining);
+	return (uint8_t)(4 * t->health_is_failing + 2 * (t->node_is_suspect || is_tunnel_dead) +
+			 t->draining);
 }
 
 void backend_rank_compute(const struct rank_task *t, struct lb_task *ret)
 {
-	ret->rank = compute_rank(t, t->vip_tunnel_dead);
-	ret->port_rank = compute_rank(t, t->port_tunnel_dead);
-	if (ret->rank == LB_RANK_NONE || t->failing)
+	ret->vip_rank = compute_rank(t, t->vip_tunnel_dead);
+	ret->published_port_rank = compute_rank(t, t->port_tunnel_dead);
+	if (ret->vip_rank == LB_RANK_NONE || t->health_is_failing)
 		ret->kept_flows = LB_KEEPS_TCP;
-	else if (t->suspect || t->vip_tunnel_dead || t->port_tunnel_dead)
+	else if (t->node_is_suspect || t->vip_tunnel_dead || t->port_tunnel_dead)
 		ret->kept_flows = LB_KEEPS_ANSWERED;
 	else
 		ret->kept_flows = LB_KEEPS_ALL;
@@ -26,10 +27,10 @@ void backend_rank_compute(const struct rank_task *t, struct lb_task *ret)
 
 bool backend_holddown_set_suspected(struct holddown *holddown, bool suspected)
 {
-	const bool is_readmitted = holddown->excluded && !suspected;
+	const bool is_readmitted = holddown->tasks_are_excluded && !suspected;
 
 	holddown->suspected = suspected;
-	holddown->excluded = holddown->excluded && suspected;
+	holddown->tasks_are_excluded = holddown->tasks_are_excluded && suspected;
 	if (is_readmitted && holddown->false_alarms < HOLDDOWN_MAX_DOUBLINGS)
 		holddown->false_alarms++;
 
@@ -45,7 +46,7 @@ uint32_t backend_holddown_ms(const struct holddown *holddown)
 
 bool backend_holddown_expire(struct holddown *holddown)
 {
-	holddown->excluded = holddown->suspected;
+	holddown->tasks_are_excluded = holddown->suspected;
 
-	return holddown->excluded;
+	return holddown->tasks_are_excluded;
 }

@@ -20,9 +20,10 @@
 #include "netd/plane/services/load-balancer.h"
 
 struct rank_task {
-	bool starting, failing; /* health check state; neither: healthy, or unchecked */
+	bool health_is_starting,
+		health_is_failing; /* health check state; neither: healthy, or unchecked */
 	bool draining;
-	bool suspect, dead;			/* state of its node */
+	bool node_is_suspect, node_is_dead;	/* state of its node */
 	bool vip_tunnel_dead, port_tunnel_dead; /* probes to its node fail on that tunnel */
 };
 
@@ -50,8 +51,8 @@ void backend_rank_compute(const struct rank_task *t, struct lb_task *ret);
 /* One node's hold-down state.  All zeros: it was never suspected. */
 struct holddown {
 	bool suspected;
-	bool excluded;	      /* its tasks get no new connections, if there are others */
-	uint8_t false_alarms; /* times it was excluded and proved to be alive */
+	bool tasks_are_excluded; /* its tasks get no new connections, if there are others */
+	uint8_t false_alarms;	 /* times it was excluded and proved to be alive */
 };
 
 /**

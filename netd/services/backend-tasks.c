@@ -186,7 +186,7 @@ void services_mark_restricted_dirty(struct services *svcs)
 {
 	for (struct service *s = svcs->services; s; s = s->next)
 		for (size_t i = 0; i < s->settings.n_ports; i++)
-			if (ip_is_set(&s->settings.ports[i].host_net.addr))
+			if (ip_is_set(&s->settings.ports[i].bind_cidr.addr))
 				service_mark_dirty(s);
 }
 
@@ -363,7 +363,7 @@ static bool is_node_held_down(const struct services *svcs, const struct node_id 
 {
 	const struct suspect_node *suspect = find_suspect_node(svcs, node);
 
-	return suspect && suspect->holddown.excluded;
+	return suspect && suspect->holddown.tasks_are_excluded;
 }
 
 void holddowns_clear(struct services *svcs)
@@ -420,25 +420,25 @@ static void count_encrypting_service(struct service *s, bool encrypts)
 	s->needs_wireguard = encrypts;
 }
 
-int task_find_dead_tunnel(const struct task *t, bool by_port)
+int task_find_dead_tunnel(const struct task *t, bool via_published_port)
 {
 	const struct service *s = t->service;
 
 	return networks_find_dead_tunnel(s->svcs->nets, &t->node, &s->def.network,
-					 by_port && service_has_mesh_port(s));
+					 via_published_port && service_has_mesh_port(s));
 }
 
 static struct lb_task make_ranked_backend(const struct task *t)
 {
 	const struct cluster *c = t->service->svcs->cluster;
 	const struct rank_task rank = {
-		.starting = !task_is_healthy(t) && t->health != ENDPOINT_UNHEALTHY,
-		.failing = !task_is_healthy(t) && t->health == ENDPOINT_UNHEALTHY,
+		.health_is_starting = !task_is_healthy(t) && t->health != ENDPOINT_UNHEALTHY,
+		.health_is_failing = !task_is_healthy(t) && t->health == ENDPOINT_UNHEALTHY,
 		.draining = t->draining,
-		.suspect = is_node_held_down(t->service->svcs, &t->node),
+		.node_is_suspect = is_node_held_down(t->service->svcs, &t->node),
 		.vip_tunnel_dead = task_find_dead_tunnel(t, false) >= 0,
 		.port_tunnel_dead = task_find_dead_tunnel(t, true) >= 0,
-		.dead = !task_node_is_live(t),
+		.node_is_dead = !task_node_is_live(t),
 	};
 	struct lb_task ret = { .node = t->node };
 
@@ -480,7 +480,7 @@ static int send_service_to_load_balancer(struct service *s,
 				      .mtu = local->mtu,
 				      .internal = local->internal,
 				      .encrypted = local->encrypted,
-				      .allow_ingress = local->allow_ingress,
+				      .ingress_allow_list = local->ingress_allow_list,
 				      .session_affinity = s->settings.session_affinity,
 				      .prefer_local = s->settings.prefer_local,
 				      .ports = ports };
@@ -495,10 +495,10 @@ static int send_service_to_load_balancer(struct service *s,
 	for (size_t i = 0; i < s->settings.n_ports; i++) {
 		const struct service_port *p = &s->settings.ports[i];
 
-		if (service_find_by_published_port(s->svcs, p->proto, p->published) == s)
-			ports[desired.n_ports++] = (struct lb_port){ p->published, p->target,
-								     p->proto, p->host_mode,
-								     p->host_net };
+		if (service_find_by_published_port(s->svcs, p->proto, p->published_port) == s)
+			ports[desired.n_ports++] = (struct lb_port){ p->published_port,
+								     p->target_port, p->proto,
+								     p->host_mode, p->bind_cidr };
 	}
 	memcpy(desired.bridge, local->bridge, sizeof(desired.bridge));
 	memcpy(desired.subnets, local->subnets, sizeof(desired.subnets));
@@ -539,7 +539,7 @@ static bool sync_service_to_load_balancer(struct service *s)
 	 * Programming it now would refuse connections only because its tasks are not known yet.
 	 * After a restart the kernel still has all tasks, and would lose those on other nodes.
 	 */
-	if ((s->n_tasks == 0 || !svcs->initial_sync_done) &&
+	if ((s->n_tasks == 0 || !svcs->lb_has_all_services) &&
 	    !rows_initial_sync_is_done(cluster_gossip_rows(svcs->cluster), &s->def.network))
 		return false;
 	svcs->n_lb_updates++;
@@ -566,14 +566,14 @@ void services_flush_dirty_to_lb(struct services *svcs)
 		deferred = s;
 	}
 	svcs->dirty_list = deferred;
-	if (deferred || svcs->initial_sync_done)
+	if (deferred || svcs->lb_has_all_services)
 		return;
-	svcs->initial_sync_done = true;
-	for (size_t i = 0; i < svcs->n_stale_ids; i++)
-		if (!service_find_by_id(svcs, &svcs->stale_service_ids[i]))
-			lb_remove_service(svcs->lb, &svcs->stale_service_ids[i]);
-	free(svcs->stale_service_ids);
-	svcs->stale_service_ids = NULL;
-	svcs->n_stale_ids = 0;
+	svcs->lb_has_all_services = true;
+	for (size_t i = 0; i < svcs->n_former_service_ids; i++)
+		if (!service_find_by_id(svcs, &svcs->former_cluster_service_ids[i]))
+			lb_remove_service(svcs->lb, &svcs->former_cluster_service_ids[i]);
+	free(svcs->former_cluster_service_ids);
+	svcs->former_cluster_service_ids = NULL;
+	svcs->n_former_service_ids = 0;
 	lb_end_startup_resync(svcs->lb);
 }

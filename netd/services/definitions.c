@@ -37,7 +37,7 @@ static int choose_free_published_port(const struct services *svcs, const char *n
 				      struct err *e)
 {
 	const uint32_t n = PORTS_LAST - PORTS_FIRST + 1;
-	const uint32_t first = hash_table_fnv1a(name, strlen(name)) % n + p->target;
+	const uint32_t first = hash_table_fnv1a(name, strlen(name)) % n + p->target_port;
 
 	for (uint32_t i = 0; i < n; i++) {
 		const uint16_t port = (uint16_t)(PORTS_FIRST + (first + i) % n);
@@ -45,7 +45,7 @@ static int choose_free_published_port(const struct services *svcs, const char *n
 		if (service_publishes_port(s, p->proto, port) ||
 		    service_find_by_published_port(svcs, p->proto, port))
 			continue;
-		p->published = port;
+		p->published_port = port;
 		p->is_auto_assigned = true;
 		return 0;
 	}
@@ -64,15 +64,17 @@ int service_assign_ports(const struct services *svcs, const struct service *serv
 	for (size_t i = 0; r == 0 && i < s->n_ports; i++) {
 		struct service_port *p = &s->ports[i];
 		const struct service *owner =
-			p->published ? service_find_by_published_port(svcs, p->proto, p->published)
-				     : NULL;
+			p->published_port
+				? service_find_by_published_port(svcs, p->proto, p->published_port)
+				: NULL;
 		const bool taken = owner && owner != service;
 
 		if (taken && !p->is_auto_assigned)
 			return err_cni(e, CNI_E_CONFIG,
 				       "port '%u' is already in use by service '%s' (%.12s)",
-				       p->published, owner->name, service_id_str(&owner->id, id));
-		if (taken || p->published == 0)
+				       p->published_port, owner->name,
+				       service_id_str(&owner->id, id));
+		if (taken || p->published_port == 0)
 			r = choose_free_published_port(svcs, name, s, p, e);
 	}
 
@@ -95,8 +97,8 @@ static void apply_service_edit(struct services *svcs, const struct definition *d
 		log_warning("ignoring an invalid service change: %s", e.msg);
 		return;
 	}
-	s = service_find_by_id(svcs, &c.service);
-	svcs->has_change_before_service |= !s;
+	s = service_find_by_id(svcs, &c.service_id);
+	svcs->saw_edit_of_unknown_service |= !s;
 	if (s && change_history_is_superseded_by(&s->history, def, c.revision)) {
 		if (!change_history_advance(&s->history, def, c.revision, local_node_id(s),
 					    service_settings_json(&s->settings)))
@@ -104,8 +106,8 @@ static void apply_service_edit(struct services *svcs, const struct definition *d
 				    "this node's change is lost: repeat it",
 				    s->name);
 		/* The author's release knows no health checks, so keep the original one. */
-		if (c.settings.health.type == SERVICE_HEALTH_UNSET)
-			c.settings.health = s->def.settings.health;
+		if (c.settings.health_check.type == SERVICE_HEALTH_UNSET)
+			c.settings.health_check = s->def.settings.health_check;
 		before = s->settings;
 		s->settings = c.settings;
 		c.settings = before;
@@ -126,7 +128,7 @@ static int publish_service_edit(struct service *s, const struct service_settings
 				struct err *e)
 {
 	/* The caller keeps ownership of the settings. */
-	const struct service_change c = { .service = s->id,
+	const struct service_change c = { .service_id = s->id,
 					  .revision = s->history.revision + 1,
 					  .settings = *settings };
 	struct definitions *defs = cluster_definitions(s->svcs->cluster);
@@ -218,7 +220,7 @@ static void reassign_lost_published_ports(struct service *s)
 		const struct service_port *p = &s->settings.ports[i];
 
 		lost |= p->is_auto_assigned &&
-			service_find_by_published_port(s->svcs, p->proto, p->published) != s;
+			service_find_by_published_port(s->svcs, p->proto, p->published_port) != s;
 	}
 	if (!lost || !node_id_equal(&s->history.changed_by, local_node_id(s)))
 		return;
@@ -277,13 +279,13 @@ static void add_service_from_definition(struct services *svcs, const struct defi
 		return;
 	}
 	s->settings = s->def.settings;
-	s->def.settings = (struct service_settings){ .health = s->settings.health };
+	s->def.settings = (struct service_settings){ .health_check = s->settings.health_check };
 	s->svcs = svcs;
 	s->id = def->id;
 	memcpy(s->name, def->name, sizeof(s->name));
 	s->author = def->author;
-	s->created_at = def->created;
-	s->owns_name = def->holds_name;
+	s->created_at = def->created_unix_s;
+	s->is_name_winner = def->holds_name;
 	change_history_init(&s->history, def);
 	s->needs_task_reload = true;
 	s->next = svcs->services;
@@ -296,7 +298,7 @@ static void add_service_from_definition(struct services *svcs, const struct defi
 	log_info("service %s is defined", s->name);
 	service_claim_ports(s, s->settings.n_ports);
 	networks_mark_dns_names_dirty(svcs->nets, &s->def.network);
-	if (svcs->has_change_before_service)
+	if (svcs->saw_edit_of_unknown_service)
 		apply_all_service_edits(svcs);
 }
 
@@ -354,12 +356,12 @@ void services_on_name_conflict(struct services *svcs, const struct definition *d
 							    : NULL;
 	char id[DEFINITION_ID_TEXT];
 
-	if (!s || s->owns_name == def->holds_name)
+	if (!s || s->is_name_winner == def->holds_name)
 		return;
 	if (!def->holds_name)
 		log_warning("service %s (%.12s) has lost its name to an older service", s->name,
 			    service_id_str(&s->id, id));
-	s->owns_name = def->holds_name;
+	s->is_name_winner = def->holds_name;
 	service_mark_dirty(s);
 }
 

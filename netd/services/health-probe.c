@@ -49,15 +49,16 @@ static void finish_probe_with_http_status(struct health_probe *probe)
 {
 	char why[32];
 
-	snprintf(why, sizeof(why), "HTTP status %d", probe->status);
-	finish_health_probe(probe, probe->status >= 200 && probe->status <= 399 ? NULL : why);
+	snprintf(why, sizeof(why), "HTTP status %d", probe->http_status);
+	finish_health_probe(probe,
+			    probe->http_status >= 200 && probe->http_status <= 399 ? NULL : why);
 }
 
 static void on_health_probe_timeout(struct ev_loop *, ev_timer *t, int)
 {
 	struct health_probe *probe = t->data;
 
-	if (probe->status > 0)
+	if (probe->http_status > 0)
 		finish_probe_with_http_status(probe);
 	else
 		finish_health_probe(probe, "the check timed out");
@@ -72,9 +73,10 @@ static void send_http_request(struct health_probe *probe)
 	int len = snprintf(text, sizeof(text),
 			   "GET %s HTTP/1.1\r\nHost: %s%s%s\r\nUser-Agent: heddle-health\r\n"
 			   "Accept: */*\r\nConnection: close\r\n\r\n",
-			   probe->config->path, v6 && !*probe->config->host ? "[" : "",
-			   *probe->config->host ? probe->config->host : ip_str(&probe->ip, ip),
-			   v6 && !*probe->config->host ? "]" : "");
+			   probe->config->path, v6 && !*probe->config->http_host_header ? "[" : "",
+			   *probe->config->http_host_header ? probe->config->http_host_header
+							    : ip_str(&probe->ip, ip),
+			   v6 && !*probe->config->http_host_header ? "]" : "");
 
 	/* The send buffer is empty, so the whole request fits. */
 	if (send(probe->fd, text, (size_t)len, MSG_NOSIGNAL) != len) {
@@ -90,24 +92,26 @@ static void read_http_response(struct health_probe *probe)
 {
 	char text[4096];
 	ssize_t n = recv(probe->fd, text, sizeof(text), 0);
-	size_t len = n > 0 ? (size_t)n : 0, space_left = sizeof(probe->response) - probe->len;
+	size_t len = n > 0 ? (size_t)n : 0,
+	       space_left = sizeof(probe->response) - probe->response_len;
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
-	if (len > 0 && probe->status <= 0) {
+	if (len > 0 && probe->http_status <= 0) {
 		space_left = len < space_left ? len : space_left;
-		memcpy(probe->response + probe->len, text, space_left);
-		probe->len += space_left;
-		probe->status = health_probe_parse_http_status(probe->response, probe->len);
+		memcpy(probe->response + probe->response_len, text, space_left);
+		probe->response_len += space_left;
+		probe->http_status =
+			health_probe_parse_http_status(probe->response, probe->response_len);
 	}
-	if (probe->status == -EBADMSG) {
+	if (probe->http_status == -EBADMSG) {
 		finish_health_probe(probe, "the response is not HTTP");
 		return;
 	}
 	probe->bytes_read += len;
 	if (len > 0 && probe->bytes_read < HEALTH_PROBE_READ_MAX)
 		return;
-	if (probe->status > 0)
+	if (probe->http_status > 0)
 		finish_probe_with_http_status(probe);
 	else
 		finish_health_probe(probe, "connection closed without a response");
@@ -137,7 +141,7 @@ static void on_health_probe_io(struct ev_loop *, ev_io *io, int events)
 
 int health_probe_start(struct health_probe *probe, struct ev_loop *loop,
 		       const struct service_health *config, const struct ip_addr *ip,
-		       const char *device)
+		       const char *bind_ifname)
 {
 	AUTO_FD int fd =
 		socket(ip->family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_TCP);
@@ -150,7 +154,8 @@ int health_probe_start(struct health_probe *probe, struct ev_loop *loop,
 		.done = probe->done, .loop = loop, .config = config, .ip = *ip
 	};
 	/* Without the privilege to bind to a device, the routing table decides. */
-	(void)setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, device, (socklen_t)strlen(device));
+	(void)setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, bind_ifname,
+			 (socklen_t)strlen(bind_ifname));
 	if (connect(fd, (struct sockaddr *)&to, node_addr_to_sockaddr(&target, &to)) < 0 &&
 	    errno != EINPROGRESS)
 		return -errno;

@@ -30,21 +30,21 @@ struct health_probe {
 	const struct service_health *config; /* borrowed until done() */
 	struct ip_addr ip;
 	char response[16]; /* start of the status line */
-	size_t len, bytes_read;
-	int status; /* 0: not known yet */
+	size_t response_len, bytes_read;
+	int http_status; /* 0: not known yet */
 };
 
 /**
  * health_probe_start() - start a probe
  * @probe: the caller's storage, with done() set
- * @device: the network's bridge, as another network may use the same addresses
+ * @bind_ifname: the network's bridge, as another network may use the same addresses
  *
  * Return: 0, and done() is called exactly once, after this returns; or a negative errno, and done()
  * is not called.
  */
 int health_probe_start(struct health_probe *probe, struct ev_loop *loop,
 		       const struct service_health *config, const struct ip_addr *ip,
-		       const char *device);
+		       const char *bind_ifname);
 
 /* Abort a running probe without calling done(). */
 void health_probe_cancel(struct health_probe *probe);

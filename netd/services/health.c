@@ -30,7 +30,7 @@ struct health {
 
 static const struct service_health *get_health_check_settings(const struct health *h)
 {
-	return &h->task->service->settings.health;
+	return &h->task->service->settings.health_check;
 }
 
 /* ---- health state ---------------------------------------------------------- */
@@ -77,7 +77,7 @@ static void set_initial_task_health(struct task *t)
 	if (t->health == ENDPOINT_UNCHECKED)
 		publish_task_health(t,
 				    t->service->history.revision == 1 &&
-						    t->service->svcs->initial_sync_done
+						    t->service->svcs->lb_has_all_services
 					    ? ENDPOINT_STARTING
 					    : ENDPOINT_HEALTHY,
 				    NULL);
@@ -99,8 +99,8 @@ static void record_health_probe_result(struct health *h, const char *why)
 {
 	struct services *svcs = h->task->service->svcs;
 
-	svcs->checks++;
-	svcs->checks_failed += why != NULL;
+	svcs->n_health_checks++;
+	svcs->n_health_checks_failed += why != NULL;
 	publish_task_health(h->task,
 			    service_health_next_state(get_health_check_settings(h), &h->history,
 						      h->task->health, !why, clock_ms()),
@@ -130,14 +130,14 @@ static bool start_task_health_probe(struct health *h)
 
 static void start_queued_health_probes(struct services *svcs)
 {
-	while (svcs->probe_queue && svcs->n_probes < MAX_RUNNING_PROBES) {
+	while (svcs->probe_queue && svcs->n_running_health_probes < MAX_RUNNING_PROBES) {
 		struct health *h = svcs->probe_queue;
 
 		svcs->probe_queue = h->next;
 		h->is_queued = false;
 		ev_timer_stop(svcs->daemon->loop, &h->timer); /* see wake_probe_queue() */
 		h->is_running = start_task_health_probe(h);
-		svcs->n_probes += h->is_running;
+		svcs->n_running_health_probes += h->is_running;
 	}
 }
 
@@ -146,7 +146,7 @@ static void wake_probe_queue(struct services *svcs)
 {
 	struct health *h = svcs->probe_queue;
 
-	if (!h || svcs->n_probes >= MAX_RUNNING_PROBES)
+	if (!h || svcs->n_running_health_probes >= MAX_RUNNING_PROBES)
 		return;
 	ev_timer_stop(svcs->daemon->loop, &h->timer);
 	ev_timer_set(&h->timer, 0., 0.);
@@ -159,7 +159,7 @@ static void on_health_probe_done(struct health_probe *probe, const char *why)
 	struct services *svcs = h->task->service->svcs;
 
 	h->is_running = false;
-	svcs->n_probes--;
+	svcs->n_running_health_probes--;
 	record_health_probe_result(h, why);
 	start_queued_health_probes(svcs);
 }
@@ -216,7 +216,7 @@ void health_stop_task_checks(struct task *t)
 		*at = h->next;
 	if (h->is_running) {
 		health_probe_cancel(&h->probe);
-		svcs->n_probes--;
+		svcs->n_running_health_probes--;
 	}
 	ev_timer_stop(svcs->daemon->loop, &h->timer);
 	free(h);
@@ -226,7 +226,7 @@ void health_stop_task_checks(struct task *t)
 void health_sync_service_checks(const struct service *s)
 {
 	const struct node_id *self = gossip_node_id(cluster_gossip(s->svcs->cluster));
-	bool is_on = service_health_is_enabled(&s->settings.health);
+	bool is_on = service_health_is_enabled(&s->settings.health_check);
 
 	for (struct task *t = s->tasks; t; t = t->next) {
 		if (!is_on)

@@ -70,7 +70,7 @@ struct service *service_find_by_name_or_id(const struct services *svcs, const ch
 	char id[DEFINITION_ID_TEXT];
 
 	for (struct service *s = svcs->services; s; s = s->next)
-		if (s->owns_name && strcmp(s->name, ref) == 0)
+		if (s->is_name_winner && strcmp(s->name, ref) == 0)
 			return s;
 	for (struct service *s = svcs->services; *ref && s; s = s->next) {
 		if (strncmp(service_id_str(&s->id, id), ref, strlen(ref)) != 0)
@@ -169,7 +169,9 @@ void service_claim_ports(struct service *s, size_t n)
 		const struct service_port *p = &s->settings.ports[s->n_claims];
 		struct port_claim *c = &s->port_claims[s->n_claims];
 
-		*c = (struct port_claim){ .service = s, .proto = p->proto, .port = p->published };
+		*c = (struct port_claim){ .service = s,
+					  .proto = p->proto,
+					  .port = p->published_port };
 		hash_table_add(&s->svcs->claims_by_port, &c->by_port, hash_port(c->proto, c->port));
 		mark_port_claimants_dirty(s->svcs, c->proto, c->port);
 	}

@@ -27,9 +27,10 @@ static json_t *service_task_to_json(const struct task *t)
 	const struct endpoint_info *local_info = NULL;
 	struct endpoint_info info = { .n_names = 0 };
 	const struct row *row;
-	const int by_port = task_find_dead_tunnel(t, true);
-	const int dead_tunnel = by_port >= 0 ? by_port : task_find_dead_tunnel(t, false);
-	AUTO_FREE char *path = NULL;
+	const int dead_port_tunnel = task_find_dead_tunnel(t, true);
+	const int dead_tunnel = dead_port_tunnel >= 0 ? dead_port_tunnel
+						      : task_find_dead_tunnel(t, false);
+	AUTO_FREE char *tunnel_description = NULL;
 
 	/* A local container has no row yet right after netd has started. */
 	if (cluster_is_local_node(c, &t->node))
@@ -42,15 +43,15 @@ static json_t *service_task_to_json(const struct task *t)
 	else if (row)
 		(void)endpoint_decode_row(row, &info);
 	if (dead_tunnel >= 0)
-		path = networks_describe_tunnel(t->service->svcs->nets, &t->node,
-						(enum tunnel_type)dead_tunnel);
+		tunnel_description = networks_describe_tunnel(t->service->svcs->nets, &t->node,
+							      (enum tunnel_type)dead_tunnel);
 
 	return json_pack("{s:s, s:s, s:s, s:s, s:o, s:b, s:s*, s:b, s:s*}", "container",
 			 endpoint_get_id(&info), "name", info.names[0], "ifname", info.ifname,
 			 "node", cluster_find_member(c, &t->node)->profile->name, "ips",
 			 ip_list_json(t->ips, NETWORK_DEF_SUBNETS), "draining", t->draining,
 			 "health", task_health_status_name(t), "unreachable", dead_tunnel >= 0,
-			 "path", path);
+			 "path", tunnel_description);
 }
 
 /* Describe the service's name and ports that another service, container or process has. */
@@ -58,17 +59,17 @@ static json_t *service_conflicts_to_json(const struct service *s)
 {
 	json_t *list = json_array();
 
-	if (!s->owns_name)
+	if (!s->is_name_winner)
 		json_array_append_new(list,
 				      json_sprintf("an older service has the name %s", s->name));
 	for (size_t i = 0; i < s->settings.n_ports; i++) {
 		const struct service_port *p = &s->settings.ports[i];
 		const struct service *owner =
-			service_find_by_published_port(s->svcs, p->proto, p->published);
+			service_find_by_published_port(s->svcs, p->proto, p->published_port);
 
 		if (owner != s)
 			json_array_append_new(list, json_sprintf("the older service %s has port %u",
-								 owner->name, p->published));
+								 owner->name, p->published_port));
 	}
 	port_conflicts_describe(s, list);
 
@@ -78,7 +79,8 @@ static json_t *service_conflicts_to_json(const struct service *s)
 /* @with_tasks: include the list of tasks */
 static json_t *service_to_json(const struct service *s, bool with_tasks)
 {
-	const char *limit = service_has_mesh_port(s) ? lb_get_mesh_limit(s->svcs->lb) : NULL;
+	const char *mesh_limitation = service_has_mesh_port(s) ? lb_get_mesh_limit(s->svcs->lb)
+							       : NULL;
 	AUTO_JSON json_t *obj = service_settings_json(&s->settings);
 	AUTO_JSON json_t *tasks = json_array(), *lost = json_array();
 	AUTO_FREE const struct task **sorted = NULL;
@@ -127,7 +129,8 @@ static json_t *service_to_json(const struct service *s, bool with_tasks)
 	    json_object_set_new(obj, "lost", json_integer((json_int_t)json_array_size(lost))) < 0 ||
 	    json_object_set_new(obj, "encryptedPorts",
 				json_boolean(service_has_encrypted_port(s))) < 0 ||
-	    (limit && json_object_set_new(obj, "meshLimit", json_string(limit)) < 0) ||
+	    (mesh_limitation &&
+	     json_object_set_new(obj, "meshLimit", json_string(mesh_limitation)) < 0) ||
 	    (with_tasks && (json_object_set(obj, "tasks", tasks) < 0 ||
 			    json_object_set(obj, "lostTasks", lost) < 0)))
 		return NULL;
@@ -280,7 +283,7 @@ struct create_call {
 	struct vip_allocation vip_alloc;
 	char name[DEFINITION_NAME_MAX + 1];
 	struct service_def def;
-	bool stored;
+	bool is_definition_added;
 };
 
 static int check_service_name_unused(const struct create_call *call, struct err *e)
@@ -299,8 +302,9 @@ static int check_service_name_unused(const struct create_call *call, struct err 
 static bool has_restricted_port(const struct service_settings *s, const struct service_port *p)
 {
 	for (size_t i = 0; i < s->n_ports; i++)
-		if (s->ports[i].proto == p->proto && s->ports[i].published == p->published &&
-		    ip_net_same(&s->ports[i].host_net, &p->host_net))
+		if (s->ports[i].proto == p->proto &&
+		    s->ports[i].published_port == p->published_port &&
+		    ip_net_same(&s->ports[i].bind_cidr, &p->bind_cidr))
 			return true;
 
 	return false;
@@ -314,7 +318,7 @@ static int check_members_support(const struct services *svcs, const struct servi
 		return cluster_require_feature(svcs->cluster, FEATURE_SERVICE_OPTIONS,
 					       "--prefer-local", e);
 	for (size_t i = 0; i < s->n_ports; i++)
-		if (ip_is_set(&s->ports[i].host_net.addr) &&
+		if (ip_is_set(&s->ports[i].bind_cidr.addr) &&
 		    !(before && has_restricted_port(before, &s->ports[i])))
 			return cluster_require_feature(svcs->cluster, FEATURE_SERVICE_OPTIONS,
 						       "a port at one address or CIDR", e);
@@ -471,7 +475,7 @@ static void finish_service_create_call(struct deferred_call *c, int r, const str
 		control_reply_error(c->call, &why);
 		return;
 	}
-	call->stored = true;
+	call->is_definition_added = true;
 	s = service_find_by_id(call->svcs, &id);
 	control_reply(c->call, s ? created_service_to_json(s) : NULL);
 }
@@ -480,7 +484,7 @@ static void free_service_create_call(struct deferred_call *c)
 {
 	struct create_call *call = (struct create_call *)c;
 
-	networks_finish_vip_alloc(call->svcs->nets, &call->vip_alloc, call->stored);
+	networks_finish_vip_alloc(call->svcs->nets, &call->vip_alloc, call->is_definition_added);
 	service_def_clear(&call->def);
 	free(call);
 }
@@ -571,7 +575,7 @@ static void remove_service_edits(struct services *svcs, const struct definition_
 		if (service_edit_parse(&d, &c, NULL) < 0)
 			continue;
 		/* A removal may reorder the table, so restart the iteration. */
-		if (definition_id_equal(&c.service, service_id) &&
+		if (definition_id_equal(&c.service_id, service_id) &&
 		    definitions_remove(defs, &d.id, cluster_now_ms(svcs->cluster), NULL) == 0)
 			cursor = 0;
 		service_edit_clear(&c);

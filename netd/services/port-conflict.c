@@ -38,8 +38,8 @@ static bool is_port_conflict_row(const struct row *row, const uint8_t key[CONFLI
 static void make_port_conflict_key(const struct service_port *p, uint8_t ret[CONFLICT_KEY_LEN])
 {
 	ret[0] = p->proto;
-	ret[1] = (uint8_t)(p->published >> 8);
-	ret[2] = (uint8_t)p->published;
+	ret[1] = (uint8_t)(p->published_port >> 8);
+	ret[2] = (uint8_t)p->published_port;
 }
 
 /* ---- this node's conflicts ------------------------------------------------- */
@@ -55,9 +55,10 @@ static size_t scan_port_conflicts(const struct services *svcs,
 		     i++) {
 			const struct service_port *p = &s->settings.ports[i];
 
-			if (service_find_by_published_port(svcs, p->proto, p->published) != s ||
-			    lb_find_host_port_owner(svcs->lb, p->proto, p->published, ret[n].holder,
-						    NULL) <= 0)
+			if (service_find_by_published_port(svcs, p->proto, p->published_port) !=
+				    s ||
+			    lb_find_host_port_owner(svcs->lb, p->proto, p->published_port,
+						    ret[n].holder, NULL) <= 0)
 				continue;
 			make_port_conflict_key(p, ret[n++].key);
 		}
@@ -119,9 +120,9 @@ static void on_port_conflict_timer(struct ev_loop *, struct ev_timer *t, int)
 
 void port_conflicts_start_scan(struct services *svcs)
 {
-	ev_timer_init(&svcs->conflict_timer, on_port_conflict_timer, 1, SCAN_INTERVAL_S);
-	svcs->conflict_timer.data = svcs;
-	ev_timer_start(svcs->daemon->loop, &svcs->conflict_timer);
+	ev_timer_init(&svcs->port_conflict_scan_timer, on_port_conflict_timer, 1, SCAN_INTERVAL_S);
+	svcs->port_conflict_scan_timer.data = svcs;
+	ev_timer_start(svcs->daemon->loop, &svcs->port_conflict_scan_timer);
 }
 
 /* ---- all nodes' conflicts -------------------------------------------------- */
@@ -143,12 +144,13 @@ void port_conflicts_describe(const struct service *s, json_t *list)
 
 			make_port_conflict_key(p, key);
 			if (!is_port_conflict_row(item->row, key) ||
-			    service_find_by_published_port(s->svcs, p->proto, p->published) != s)
+			    service_find_by_published_port(s->svcs, p->proto, p->published_port) !=
+				    s)
 				continue;
 			/* The entry is skipped if it is not UTF-8. */
 			(void)json_array_append_new(
 				list, json_sprintf("node %s: port %u is taken by %.*s",
-						   member->profile->name, p->published,
+						   member->profile->name, p->published_port,
 						   (int)item->row->value_len,
 						   item->row->bytes + item->row->key_len));
 		}

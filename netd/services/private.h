@@ -80,7 +80,7 @@ struct service {
 	char name[DEFINITION_NAME_MAX + 1];
 	struct node_id author;
 	uint64_t created_at; /* seconds since the epoch */
-	bool owns_name;	     /* no older service has its name */
+	bool is_name_winner; /* no older service has its name */
 	struct service_def def;
 	struct service_settings settings; /* of the latest change */
 	struct change_history history;
@@ -103,23 +103,24 @@ struct services {
 	struct networks *nets;
 	struct load_balancer *lb;
 	bool is_cluster_up;
-	bool initial_sync_done; /* the load balancer has received all services since the start */
-	struct definition_id *stale_service_ids; /* programmed when this node lost its cluster */
-	size_t n_stale_ids;
+	bool lb_has_all_services; /* the load balancer has received all services since the start */
+	struct definition_id
+		*former_cluster_service_ids; /* programmed when this node lost its cluster */
+	size_t n_former_service_ids;
 	struct service *services, *dirty_list;
 	uint32_t n_services, n_tasks;
 	uint32_t n_needing_wireguard; /* services whose ports need WireGuard */
 	struct hash_table by_name, by_id, tasks_by_row, claims_by_port, holddowns;
-	bool has_change_before_service; /* a change arrived before its service */
-	bool has_conflicts;		/* services_resolve_conflicts() has work */
+	bool saw_edit_of_unknown_service; /* a change arrived before its service */
+	bool has_conflicts;		  /* services_resolve_conflicts() has work */
 	struct deferred_list deferred_ops;
-	bool retry_calls;
-	struct ev_timer conflict_timer;
-	struct health *probe_queue; /* tasks that wait for a probe slot */
-	uint32_t n_probes;	    /* running probes */
-	uint32_t n_unhealthy;	    /* tasks, on all nodes */
-	uint64_t n_lb_updates;	    /* times a service was sent to the load balancer */
-	uint64_t checks, checks_failed;
+	bool deferred_retry_due;
+	struct ev_timer port_conflict_scan_timer;
+	struct health *probe_queue;	  /* tasks that wait for a probe slot */
+	uint32_t n_running_health_probes; /* running probes */
+	uint32_t n_unhealthy;		  /* tasks, on all nodes */
+	uint64_t n_lb_updates;		  /* times a service was sent to the load balancer */
+	uint64_t n_health_checks, n_health_checks_failed;
 };
 
 /* ---- lookup.c ------------------------------------------------------------------ */
@@ -211,7 +212,7 @@ bool service_has_mesh_port(const struct service *s);
 /* Whether the routing mesh carries a port of the service into a network with WireGuard of its own. */
 bool service_has_encrypted_port(const struct service *s);
 /* As networks_find_dead_tunnel(), for this task. */
-int task_find_dead_tunnel(const struct task *t, bool by_port);
+int task_find_dead_tunnel(const struct task *t, bool via_published_port);
 /* Send all dirty services to the load balancer. */
 void services_flush_dirty_to_lb(struct services *svcs);
 /* Remove a service from the load balancer, as it was deleted or this node leaves the cluster. */

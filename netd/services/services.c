@@ -105,7 +105,7 @@ static void services_on_cluster_event(void *ctx, const struct event *ev)
 	default:
 		break;
 	}
-	svcs->retry_calls |= cluster_event_is_progress(ev);
+	svcs->deferred_retry_due |= cluster_event_is_progress(ev);
 }
 
 static void on_local_endpoint_changed(void *ctx, const struct network_id *id, const uint8_t *key,
@@ -219,7 +219,7 @@ static void flush_load_balancer(void *ctx)
 	if (svcs->services && lb_update_path_mtus(svcs->lb))
 		for (struct service *s = svcs->services; s; s = s->next)
 			service_mark_dirty(s);
-	has_work = svcs->dirty_list || !svcs->initial_sync_done;
+	has_work = svcs->dirty_list || !svcs->lb_has_all_services;
 	services_flush_dirty_to_lb(svcs);
 	lb_set_mesh_encryption(svcs->lb, svcs->n_needing_wireguard > 0);
 	if (has_work && lb_flush_to_kernel(svcs->lb, &e) < 0)
@@ -234,9 +234,9 @@ static void resolve_services_after_events(void *ctx)
 
 	if (svcs->is_cluster_up && svcs->has_conflicts)
 		services_resolve_conflicts(svcs);
-	if (!svcs->retry_calls)
+	if (!svcs->deferred_retry_due)
 		return;
-	svcs->retry_calls = false;
+	svcs->deferred_retry_due = false;
 	deferred_retry_all_calls(&svcs->deferred_ops);
 }
 
@@ -250,7 +250,7 @@ static void load_services_on_cluster_up(void *ctx)
 	const size_t n_peers = lb_list_mesh_peers(svcs->lb, &peers);
 
 	svcs->is_cluster_up = true;
-	svcs->initial_sync_done = false;
+	svcs->lb_has_all_services = false;
 	svcs->n_needing_wireguard = 0;
 	/* Remove the members of a previous cluster: every cluster's mesh has the same VNI. */
 	for (size_t i = 0; i < n_peers; i++)
@@ -273,14 +273,15 @@ static void unload_services_on_cluster_down(void *ctx, bool left)
 
 	svcs->is_cluster_up = false;
 	deferred_retry_all_calls(&svcs->deferred_ops);
-	svcs->stale_service_ids = xreallocarray(svcs->stale_service_ids,
-						svcs->n_stale_ids + svcs->n_services + 1,
-						sizeof(*svcs->stale_service_ids));
+	svcs->former_cluster_service_ids =
+		xreallocarray(svcs->former_cluster_service_ids,
+			      svcs->n_former_service_ids + svcs->n_services + 1,
+			      sizeof(*svcs->former_cluster_service_ids));
 	for (struct service *s = svcs->services; s; s = s->next) {
 		if (left)
 			service_remove_from_lb(s);
 		else if (s->is_in_lb)
-			svcs->stale_service_ids[svcs->n_stale_ids++] = s->id;
+			svcs->former_cluster_service_ids[svcs->n_former_service_ids++] = s->id;
 	}
 	services_free_all_services(svcs);
 }
@@ -334,10 +335,10 @@ struct services *services_manager_new(struct daemon *d, struct cluster *c, struc
 			    "services that were set up in the kernel, or changed", struct services,
 			    n_lb_updates),
 		COUNTER_ROW("heddle_netd_service_checks_total", "checks of this node's tasks",
-			    struct services, checks),
+			    struct services, n_health_checks),
 		COUNTER_ROW("heddle_netd_service_checks_failed_total",
 			    "checks of this node's tasks that got no answer", struct services,
-			    checks_failed),
+			    n_health_checks_failed),
 		{ 0 },
 	};
 	struct services *svcs = xcalloc(1, sizeof(*svcs));
@@ -347,12 +348,13 @@ struct services *services_manager_new(struct daemon *d, struct cluster *c, struc
 	metrics_register(d->metrics, metrics, svcs);
 	status_register_section(d->status, "services", services_status_json, svcs);
 	services_register_rpc_methods(svcs);
-	cluster_subscribe_to_events(c, &(struct cluster_subscriber){
-					       .up = load_services_on_cluster_up,
-					       .down = unload_services_on_cluster_down,
-					       .event = services_on_cluster_event,
-					       .before_sleep = resolve_services_after_events,
-					       .ctx = svcs });
+	cluster_subscribe_to_events(c,
+				    &(struct cluster_subscriber){
+					    .on_gossip_started = load_services_on_cluster_up,
+					    .on_gossip_stopping = unload_services_on_cluster_down,
+					    .event = services_on_cluster_event,
+					    .before_sleep = resolve_services_after_events,
+					    .ctx = svcs });
 	networks_set_watcher(nets, &(struct networks_watcher){
 					   .on_endpoint = on_local_endpoint_changed,
 					   .on_local_state = on_network_joined_or_left,
@@ -374,9 +376,9 @@ void services_manager_free(struct services *svcs)
 	if (!svcs)
 		return;
 	networks_set_watcher(svcs->nets, NULL);
-	ev_timer_stop(svcs->daemon->loop, &svcs->conflict_timer);
+	ev_timer_stop(svcs->daemon->loop, &svcs->port_conflict_scan_timer);
 	deferred_list_abort_all(&svcs->deferred_ops);
 	services_free_all_services(svcs);
-	free(svcs->stale_service_ids);
+	free(svcs->former_cluster_service_ids);
 	free(svcs);
 }

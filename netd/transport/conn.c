@@ -44,14 +44,14 @@ struct conn {
 	void *ctx;
 	struct node_addr peer;
 	struct node_addr reflexive_addr; /* the client's address, as the server sees it */
-	struct ip_addr local;
+	struct ip_addr local_ip;
 	struct bytes in, out;
 	uint32_t max_message_len;
 	uint16_t port; /* the port that this node listens on */
 	uint8_t kind;  /* requested by the client */
-	bool accepted, connected, open;
-	bool has_tunnel; /* the server's cluster has a tunnel */
-	bool finishing;	 /* close once the send queue is empty */
+	bool is_server_side, connected, preamble_received;
+	bool has_cluster_tunnel; /* the server's cluster has a tunnel */
+	bool finishing;		 /* close once the send queue is empty */
 	bool in_callback, close_pending;
 	struct conn **
 		preauth_slot; /* from conn_mark_unauthenticated(); NULL: no authentication is pending */
@@ -147,7 +147,7 @@ static int conn_flush_output(struct conn *c)
 	if (n < 0)
 		return errno == EAGAIN || errno == EINTR ? 0 : errno;
 	buffer_consume(&c->out, (size_t)n);
-	if (c->open && n > 0)
+	if (c->preamble_received && n > 0)
 		conn_reset_timeout(c, c->role->idle_s);
 
 	return 0;
@@ -169,7 +169,7 @@ int conn_send_with_limit(struct conn *c, const uint8_t *msg, size_t len, size_t 
 	uint8_t head[LENGTH_LEN];
 	bool idle = c->out.len == 0;
 
-	if (!c->open || c->close_pending || c->finishing)
+	if (!c->preamble_received || c->close_pending || c->finishing)
 		return -ENOTCONN;
 	if (c->out.len + LENGTH_LEN + len > limit)
 		return -ENOBUFS;
@@ -208,7 +208,7 @@ void conn_flush_and_close(struct conn *c)
 /* Parse the preamble.  Return: 0; -EAGAIN: incomplete; -EPROTO: another protocol. */
 static int conn_handle_preamble(struct conn *c)
 {
-	const size_t len = c->accepted ? CLIENT_PREAMBLE_LEN : SERVER_PREAMBLE_LEN;
+	const size_t len = c->is_server_side ? CLIENT_PREAMBLE_LEN : SERVER_PREAMBLE_LEN;
 	const uint8_t *b = c->in.data;
 	uint8_t reply[SERVER_PREAMBLE_LEN] = { 0 };
 
@@ -216,14 +216,14 @@ static int conn_handle_preamble(struct conn *c)
 		return -EAGAIN;
 	if (memcmp(b, magic, sizeof(magic)) != 0)
 		return -EPROTO;
-	if (c->accepted) {
+	if (c->is_server_side) {
 		c->peer.port = get_le16(b + 6);
 		if (c->peer.port == 0)
 			return -EPROTO;
 		c->kind = b[4];
 		memcpy(reply, magic, sizeof(magic));
 		reply[4] = c->reflexive_addr.ip.family == AF_INET ? 4 : 6;
-		reply[5] = c->role->has_tunnel;
+		reply[5] = c->role->has_cluster_tunnel;
 		put_le16(reply + 6, c->reflexive_addr.port);
 		memcpy(reply + 8, c->reflexive_addr.ip.bytes, ip_size(c->reflexive_addr.ip.family));
 		conn_append_output(c, reply, sizeof(reply));
@@ -232,10 +232,10 @@ static int conn_handle_preamble(struct conn *c)
 			(struct node_addr){ .port = get_le16(b + 6),
 					    .ip.family = b[4] == 4 ? AF_INET : AF_INET6 };
 		memcpy(c->reflexive_addr.ip.bytes, b + 8, ip_size(c->reflexive_addr.ip.family));
-		c->has_tunnel = b[5] == 1;
+		c->has_cluster_tunnel = b[5] == 1;
 	}
 	buffer_consume(&c->in, len);
-	c->open = true;
+	c->preamble_received = true;
 	conn_reset_timeout(c, c->role->idle_s);
 	c->role->ops->opened(c->ctx, c);
 
@@ -273,8 +273,8 @@ static int conn_read_input(struct conn *c)
 	ssize_t n;
 	int r = 0;
 
-	if (!c->open)
-		want = c->accepted ? CLIENT_PREAMBLE_LEN : SERVER_PREAMBLE_LEN;
+	if (!c->preamble_received)
+		want = c->is_server_side ? CLIENT_PREAMBLE_LEN : SERVER_PREAMBLE_LEN;
 	want -= c->in.len;
 	want = want < READ_MAX ? want : READ_MAX;
 	buffer_reserve(&c->in, want);
@@ -285,7 +285,7 @@ static int conn_read_input(struct conn *c)
 		return errno == EAGAIN || errno == EINTR ? 0 : errno;
 	c->in.len += (size_t)n;
 	while (r == 0 && !c->close_pending && !c->finishing) {
-		if (c->open)
+		if (c->preamble_received)
 			r = conn_deliver_message(c);
 		else
 			r = conn_handle_preamble(c);
@@ -309,7 +309,7 @@ static int conn_finish_connect(struct conn *c)
 		return error;
 	if (getsockname(c->io.fd, (struct sockaddr *)&s, &len) == 0 &&
 	    node_addr_from_sockaddr(&s, &local_addr))
-		c->local = local_addr.ip;
+		c->local_ip = local_addr.ip;
 	c->connected = true;
 
 	return 0;
@@ -406,8 +406,8 @@ struct conn *conn_accept(struct ev_loop *loop, int fd, const struct packet_addrs
 
 	c->peer.ip = path->from.ip;
 	c->reflexive_addr = path->from;
-	c->local = path->local;
-	c->accepted = c->connected = true;
+	c->local_ip = path->local;
+	c->is_server_side = c->connected = true;
 	conn_update_io_watcher(c);
 
 	return c;
@@ -415,7 +415,7 @@ struct conn *conn_accept(struct ev_loop *loop, int fd, const struct packet_addrs
 
 void conn_set_role(struct conn *c, const struct conn_role *role, void *ctx)
 {
-	assert(c->accepted);
+	assert(c->is_server_side);
 	c->role = role;
 	c->ctx = ctx;
 	c->max_message_len = role->max_message_len;
@@ -455,7 +455,7 @@ enum conn_kind conn_kind(const struct conn *c)
 
 bool conn_is_open(const struct conn *c)
 {
-	return c->open && !c->close_pending && !c->finishing;
+	return c->preamble_received && !c->close_pending && !c->finishing;
 }
 
 const struct node_addr *conn_peer_address(const struct conn *c)
@@ -470,10 +470,10 @@ const struct node_addr *conn_reflexive_address(const struct conn *c)
 
 bool conn_peer_cluster_has_tunnel(const struct conn *c)
 {
-	return c->has_tunnel;
+	return c->has_cluster_tunnel;
 }
 
 struct ip_addr conn_local_address(const struct conn *c)
 {
-	return c->local;
+	return c->local_ip;
 }

@@ -57,7 +57,7 @@ struct conn_role {
 	enum conn_kind kind;	  /* sent by the client */
 	uint32_t max_message_len; /* maximum length of a received message */
 	unsigned int idle_s;	  /* idle timeout once open; partial messages do not reset it */
-	bool has_tunnel;	  /* server only: this node's cluster has a tunnel */
+	bool has_cluster_tunnel;  /* server only: this node's cluster has a tunnel */
 	const struct conn_ops *ops;
 };
 

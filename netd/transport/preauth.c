@@ -16,14 +16,14 @@
 struct preauth_slot {
 	struct preauth_pool *pool;
 	struct conn *conn; /* NULL: free */
-	struct ip_addr from;
+	struct ip_addr source_prefix;
 };
 
 struct preauth_pool {
 	struct ev_loop *loop;
 	const struct preauth_ops *ops;
 	void *ctx;
-	bool has_tunnel;
+	bool has_cluster_tunnel;
 	struct preauth_slot slots[PREAUTH_SLOTS];
 	struct preauth_counters counters;
 };
@@ -39,7 +39,7 @@ static void preauth_on_conn_closed(void *ctx, struct conn *, int error)
 {
 	const struct preauth_slot *p = ctx;
 
-	p->pool->counters.silent += error != EBUSY;
+	p->pool->counters.silent_or_invalid += error != EBUSY;
 }
 
 static const struct conn_ops preauth_conn_ops = {
@@ -50,7 +50,7 @@ static const struct conn_ops preauth_conn_ops = {
 /* Initial roles.  They need no message callback: the role changes before any message is read. */
 static const struct conn_role preauth_role = { .idle_s = 1, .ops = &preauth_conn_ops };
 static const struct conn_role preauth_tunnel_role = { .idle_s = 1,
-						      .has_tunnel = true,
+						      .has_cluster_tunnel = true,
 						      .ops = &preauth_conn_ops };
 
 /* Return whichever of @p and @best has been idle longer.  @best may be NULL. */
@@ -68,8 +68,8 @@ static void evict_unauthenticated_conn(struct preauth_pool *pool, struct preauth
 	char text[IP_STRLEN];
 
 	pool->counters.evicted++;
-	pool->counters.evicted_at = clock_ms();
-	pool->counters.evicted_for = *from;
+	pool->counters.last_eviction_ms = clock_ms();
+	pool->counters.last_evicting_client_ip = *from;
 	log_ratelimited(
 		&ratelimit, LOG_WARNING, LOG_AREA,
 		"all %d slots for unauthenticated connections are in use, so the longest-idle "
@@ -96,24 +96,24 @@ void preauth_accept_conn(struct preauth_pool *pool, int fd, const struct packet_
 			break;
 		}
 		idlest = pick_longer_idle_conn(slot, idlest);
-		if (ip_equal(&slot->from, &from))
+		if (ip_equal(&slot->source_prefix, &from))
 			idlest_of_source = pick_longer_idle_conn(slot, idlest_of_source);
 	}
 	if (!p) {
 		p = idlest_of_source ? idlest_of_source : idlest;
 		evict_unauthenticated_conn(pool, p, &path->from.ip);
 	}
-	p->from = from;
+	p->source_prefix = from;
 	conn_mark_unauthenticated(conn_accept(pool->loop, fd, path,
-					      pool->has_tunnel ? &preauth_tunnel_role
-							       : &preauth_role,
+					      pool->has_cluster_tunnel ? &preauth_tunnel_role
+								       : &preauth_role,
 					      p),
 				  &p->conn);
 }
 
 void preauth_set_tunnel_flag(struct preauth_pool *pool, bool tunnel)
 {
-	pool->has_tunnel = tunnel;
+	pool->has_cluster_tunnel = tunnel;
 }
 
 struct preauth_pool *preauth_pool_new(struct ev_loop *loop, const struct preauth_ops *ops,

@@ -41,10 +41,10 @@ void preauth_set_tunnel_flag(struct preauth_pool *pool, bool tunnel);
 void preauth_accept_conn(struct preauth_pool *pool, int fd, const struct packet_addrs *path);
 
 struct preauth_counters {
-	uint64_t silent;  /* sent nothing, or invalid data */
+	uint64_t silent_or_invalid; /* sent nothing, or invalid data */
 	uint64_t evicted; /* evicted; below, the last time (clock_ms()) and for which client */
-	int64_t evicted_at;
-	struct ip_addr evicted_for;
+	int64_t last_eviction_ms;
+	struct ip_addr last_evicting_client_ip;
 };
 
 const struct preauth_counters *preauth_counters(const struct preauth_pool *pool);

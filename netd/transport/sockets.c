@@ -360,7 +360,7 @@ static const struct pair *select_send_socket(const struct sockets *socks,
 static int count_send_failure(struct sockets *socks, int error)
 {
 	if (error == EAGAIN || error == ENOBUFS)
-		socks->counters.send_full++;
+		socks->counters.send_buffer_full++;
 	else
 		socks->counters.send_failed++;
 

@@ -71,11 +71,11 @@ int sockets_find_stable_source(const struct node_addr *to, struct ip_addr *ret);
 struct sockets_counters {
 	uint64_t datagrams_in, datagrams_out;
 	uint64_t bytes_in, bytes_out;
-	uint64_t oversized;	 /* longer than DATAGRAM_MAX: dropped unread */
-	uint64_t empty;		 /* of length 0 */
-	uint64_t kernel_dropped; /* the receive buffer was full */
-	uint64_t send_full;	 /* dropped because the send buffer was full */
-	uint64_t send_failed;	 /* no route, no such local address, … */
+	uint64_t oversized;	   /* longer than DATAGRAM_MAX: dropped unread */
+	uint64_t empty;		   /* of length 0 */
+	uint64_t kernel_dropped;   /* the receive buffer was full */
+	uint64_t send_buffer_full; /* dropped because the send buffer was full */
+	uint64_t send_failed;	   /* no route, no such local address, … */
 	uint64_t accepted;
 };
 

@@ -22,11 +22,11 @@ struct stream_message {
 struct stream {
 	struct streams *pool;
 	struct stream *next, **pprev;
-	struct conn *conn;    /* NULL: about to be freed */
-	struct peer peer;     /* ID unset: not known yet */
-	bool unauthenticated; /* inbound and unauthenticated: not counted as open */
-	bool authenticated;   /* an authentic frame has arrived */
-	bool hello_sent;      /* a first hello was sent and has no reply yet */
+	struct conn *conn;	  /* NULL: about to be freed */
+	struct peer peer;	  /* ID unset: not known yet */
+	bool holds_preauth_slot;  /* inbound and unauthenticated: not counted as open */
+	bool got_authentic_frame; /* an authentic frame has arrived */
+	bool awaits_hello_reply;  /* a first hello was sent and has no reply yet */
 	struct stream_message *queue, **queue_end;
 	size_t queued_bytes;
 	int64_t last_used_ms; /* time of the last message, in ms */
@@ -49,13 +49,13 @@ static void free_stream(struct stream *s)
 	*s->pprev = s->next;
 	if (s->next)
 		s->next->pprev = s->pprev;
-	s->pool->counters.open -= !s->unauthenticated;
+	s->pool->counters.open -= !s->holds_preauth_slot;
 	while (s->queue) {
 		struct stream_message *message = s->queue;
 
 		s->queue = message->next;
 		free(message);
-		s->pool->counters.dropped++;
+		s->pool->counters.dropped_messages++;
 	}
 	s->queue_end = &s->queue;
 	s->queued_bytes = 0;
@@ -73,7 +73,7 @@ static bool evict_idle_stream_if_full(struct streams *pool)
 	if (pool->counters.open < STREAMS_MAX)
 		return true;
 	for (struct stream *s = pool->list; s; s = s->next)
-		if (!s->unauthenticated && !s->queue &&
+		if (!s->holds_preauth_slot && !s->queue &&
 		    (!idlest || s->last_used_ms < idlest->last_used_ms))
 			idlest = s;
 	if (!idlest || clock_ms() - idlest->last_used_ms < EVICTABLE_MS)
@@ -84,12 +84,12 @@ static bool evict_idle_stream_if_full(struct streams *pool)
 	return true;
 }
 
-static struct stream *new_stream(struct streams *pool, bool unauthenticated)
+static struct stream *new_stream(struct streams *pool, bool holds_preauth_slot)
 {
 	struct stream *s = xcalloc(1, sizeof(*s));
 
 	s->pool = pool;
-	s->unauthenticated = unauthenticated;
+	s->holds_preauth_slot = holds_preauth_slot;
 	s->last_used_ms = clock_ms();
 	s->queue_end = &s->queue;
 	s->next = pool->list;
@@ -97,7 +97,7 @@ static struct stream *new_stream(struct streams *pool, bool unauthenticated)
 		s->next->pprev = &s->next;
 	s->pprev = &pool->list;
 	pool->list = s;
-	pool->counters.open += !unauthenticated;
+	pool->counters.open += !holds_preauth_slot;
 
 	return s;
 }
@@ -142,17 +142,17 @@ static void stream_send_first_hello(struct stream *s)
 	uint8_t hello[FRAME_MIN];
 	int r = 0;
 
-	if (!s->hello_sent)
+	if (!s->awaits_hello_reply)
 		r = s->pool->ops->build_first_hello(s->pool->ctx, hello);
 	if (r <= 0)
 		return;
-	s->hello_sent = true;
+	s->awaits_hello_reply = true;
 	conn_send(s->conn, hello, (size_t)r);
 }
 
 static void stream_flush_send_queue(struct stream *s)
 {
-	while (s->queue && s->authenticated && conn_is_open(s->conn)) {
+	while (s->queue && s->got_authentic_frame && conn_is_open(s->conn)) {
 		struct stream_message *message = s->queue;
 		int r = stream_send_one_message(s, message->plain, message->len);
 
@@ -161,8 +161,8 @@ static void stream_flush_send_queue(struct stream *s)
 			return;
 		}
 		if (r < 0)
-			s->pool->counters.dropped++;
-		s->hello_sent = false;
+			s->pool->counters.dropped_messages++;
+		s->awaits_hello_reply = false;
 		s->queue = message->next;
 		if (!s->queue)
 			s->queue_end = &s->queue;
@@ -216,7 +216,7 @@ static void stream_on_closed(void *ctx, struct conn *c, int error)
 	if (!conn_is_open(c))
 		s->pool->counters.connect_failed++;
 	else if (error != 0 && error != ETIMEDOUT && error != EBUSY)
-		s->pool->counters.broken++;
+		s->pool->counters.closed_on_error++;
 	free_stream(s);
 }
 
@@ -251,8 +251,8 @@ void streams_send_to_peer(struct streams *pool, const struct peer *to, const uin
 		s = s->next;
 	if (!s) {
 		if (!evict_idle_stream_if_full(pool)) {
-			pool->counters.refused++;
-			pool->counters.dropped++;
+			pool->counters.refused_at_limit++;
+			pool->counters.dropped_messages++;
 			return;
 		}
 		s = new_stream(pool, false);
@@ -261,7 +261,7 @@ void streams_send_to_peer(struct streams *pool, const struct peer *to, const uin
 					     &role_connected, s);
 		if (!s->conn) {
 			pool->counters.connect_failed++;
-			pool->counters.dropped++;
+			pool->counters.dropped_messages++;
 			free_stream(s);
 			return;
 		}
@@ -269,7 +269,7 @@ void streams_send_to_peer(struct streams *pool, const struct peer *to, const uin
 	if (stream_enqueue_message(s, plain, len))
 		stream_flush_send_queue(s);
 	else
-		pool->counters.dropped++;
+		pool->counters.dropped_messages++;
 }
 
 void streams_flush_peer(struct streams *pool, const struct node_id *id,
@@ -297,13 +297,13 @@ void stream_mark_authenticated(struct stream *s, const struct node_id *id)
 		s->peer.id = *id;
 		conn_set_max_message_size(s->conn, FRAME_MAX);
 		/* At the limit it keeps the deadline of an unauthenticated connection. */
-		if (s->unauthenticated && evict_idle_stream_if_full(s->pool)) {
-			s->unauthenticated = false;
+		if (s->holds_preauth_slot && evict_idle_stream_if_full(s->pool)) {
+			s->holds_preauth_slot = false;
 			s->pool->counters.open++;
 			conn_mark_authenticated(s->conn);
 		}
 	}
-	s->authenticated = true;
+	s->got_authentic_frame = true;
 	stream_flush_send_queue(s);
 }
 

@@ -67,10 +67,10 @@ void stream_send_reply(struct stream *s, const uint8_t *frame, size_t len);
 struct streams_counters {
 	uint32_t open; /* a gauge */
 	uint64_t connected, connect_failed, accepted;
-	uint64_t refused; /* over STREAMS_MAX */
+	uint64_t refused_at_limit; /* over STREAMS_MAX */
 	uint64_t bytes_in, bytes_out;
-	uint64_t dropped; /* messages that could not be sent */
-	uint64_t broken;  /* oversized message or socket error */
+	uint64_t dropped_messages; /* messages that could not be sent */
+	uint64_t closed_on_error;  /* oversized message or socket error */
 };
 
 const struct streams_counters *streams_counters(const struct streams *pool);

@@ -56,7 +56,7 @@ static void rearm_tunnel_timer(struct cluster_tunnel *t)
 {
 	ms_t now = monotonic_ms(), at = path_table_next_deadline(t->paths);
 
-	at = t->check_at < at ? t->check_at : at;
+	at = t->next_reconcile_at < at ? t->next_reconcile_at : at;
 	ev_now_update(t->loop);
 	ev_timer_stop(t->loop, &t->timer);
 	ev_timer_set(&t->timer, at > now ? (double)(at - now) / 1000 : 0, 0);
@@ -90,7 +90,7 @@ static struct wg_change build_desired_wg_peer(const struct cluster_tunnel *t,
 			       .n_ips = 2,
 			       .allowed_prefix = tunnel_prefix_via_relay(&peer->id) };
 
-	memcpy(c.key, peer->advert.public_key, sizeof(c.key));
+	memcpy(c.public_key, peer->advert.public_key, sizeof(c.public_key));
 
 	return c;
 }
@@ -120,15 +120,15 @@ static void send_path_probe(struct cluster_tunnel *t, enum path_probe_form form,
 	int r = path_probe_build_request(&t->prober, form, id, endpoint, monotonic_ms(), frame);
 
 	if (r > 0)
-		path_probe_socket_send(t->probe_socket, endpoint, &from, uplink ? uplink->index : 0,
-				       frame, (size_t)r);
+		path_probe_socket_send(t->probe_socket, endpoint, &from,
+				       uplink ? uplink->ifindex : 0, frame, (size_t)r);
 }
 
 static void probe_peer_endpoint(void *ctx, const struct node_id *id,
 				const struct node_addr *endpoint)
 {
 	const struct tunnel_peer *peer = find_tunnel_peer(ctx, id);
-	const bool mimic = peer && peer->advert.supports_all_probe_forms &&
+	const bool mimic = peer && peer->advert.supports_post_2_0_probes &&
 			   !ip_is_loopback(&endpoint->ip);
 
 	send_path_probe(ctx, mimic ? PATH_PROBE_MIMIC : PATH_PROBE_PLAIN, id, endpoint, NULL);
@@ -298,7 +298,7 @@ static void handle_reflexive_endpoint(struct cluster_tunnel *t, const struct tun
 		return;
 	/* Releases up to 2.0 have no reachability test; being seen at a local address has to do. */
 	if (underlay_mtu(t->conf.underlay, &endpoint->ip) != 0) {
-		if (peer && !peer->advert.supports_all_probe_forms)
+		if (peer && !peer->advert.supports_post_2_0_probes)
 			confirm_public_reachability(t, peer);
 	} else if (t->conf.request_port_mapping && !t->is_publicly_reachable &&
 		   underlay_list_uplinks(t->conf.underlay, 1, &uplink) > 0) {
@@ -320,7 +320,8 @@ static void send_path_probe_reply(struct cluster_tunnel *t, const struct path_pr
 	uint8_t answer[PATH_PROBE_MAX];
 	int r = path_probe_build_reply(&t->prober, probe, to, answer);
 
-	while (probe->form == PATH_PROBE_NAT_TEST && (from.port == 0 || from.port == t->conf.port))
+	while (probe->form == PATH_PROBE_NAT_TEST &&
+	       (from.port == 0 || from.port == t->conf.wg_port))
 		from.port = (uint16_t)(FIRST_DYNAMIC_PORT +
 				       randombytes_uniform(UINT16_MAX - FIRST_DYNAMIC_PORT));
 	if (r > 0)
@@ -334,15 +335,15 @@ static void send_path_probe_reply(struct cluster_tunnel *t, const struct path_pr
 /* Reverify a path's MTU, which may shrink when an uplink or a relay's own path changes. */
 static void reverify_path_mtu(struct cluster_tunnel *t, struct tunnel_peer *peer)
 {
-	if (monotonic_ms() < peer->full_mtu_until)
+	if (monotonic_ms() < peer->mtu_reverify_at)
 		return;
-	peer->full_mtu_until = monotonic_ms() + MTU_PROBE_INTERVAL_MS;
+	peer->mtu_reverify_at = monotonic_ms() + MTU_PROBE_INTERVAL_MS;
 	if (peer->missed_mtu_probes++ < MTU_PROBE_TRIES) {
 		send_path_probe(t, PATH_PROBE_MTU, &peer->id, &peer->full_mtu_endpoint, NULL);
 		return;
 	}
 	peer->full_mtu_endpoint = (struct node_addr){ 0 };
-	peer->mtu_probes = MTU_PROBE_TRIES;
+	peer->n_probes_while_low_mtu = MTU_PROBE_TRIES;
 }
 
 static enum path_quality probe_path_quality(struct cluster_tunnel *t, struct tunnel_peer *peer,
@@ -350,19 +351,19 @@ static enum path_quality probe_path_quality(struct cluster_tunnel *t, struct tun
 					    const struct node_addr *from,
 					    const struct ip_addr *local_ip)
 {
-	const bool can_probe_mtu = peer && peer->advert.supports_all_probe_forms &&
+	const bool can_probe_mtu = peer && peer->advert.supports_post_2_0_probes &&
 				   !ip_is_loopback(&from->ip);
 
 	if (can_probe_mtu && probe->form == PATH_PROBE_MTU) {
 		peer->full_mtu_endpoint = *from;
-		peer->full_mtu_until = monotonic_ms() + MTU_VALID_MS;
+		peer->mtu_reverify_at = monotonic_ms() + MTU_VALID_MS;
 		peer->missed_mtu_probes = 0;
 	}
 	if (can_probe_mtu && node_addr_equal(&peer->full_mtu_endpoint, from))
 		reverify_path_mtu(t, peer);
 	if (can_probe_mtu && !node_addr_equal(&peer->full_mtu_endpoint, from)) {
 		send_path_probe(t, PATH_PROBE_MTU, &peer->id, from, NULL);
-		peer->mtu_probes++;
+		peer->n_probes_while_low_mtu++;
 		return PATH_LOW_MTU;
 	}
 
@@ -384,9 +385,9 @@ static void set_peer_mtu_limit(struct cluster_tunnel *t, struct tunnel_peer *pee
 static void update_peer_route_mtu(struct cluster_tunnel *t, struct tunnel_peer *peer)
 {
 	if (!path_has_low_mtu(t->paths, &peer->id)) {
-		peer->mtu_probes = 0;
+		peer->n_probes_while_low_mtu = 0;
 		set_peer_mtu_limit(t, peer, LIMIT_OFF);
-	} else if (peer->mtu_probes > MTU_PROBE_TRIES) {
+	} else if (peer->n_probes_while_low_mtu > MTU_PROBE_TRIES) {
 		set_peer_mtu_limit(t, peer, LIMIT_ON);
 	}
 }
@@ -398,9 +399,9 @@ static void update_peer_route_mtu(struct cluster_tunnel *t, struct tunnel_peer *
 
 static struct uplink_route *find_uplink_route(struct tunnel_peer *peer, const struct ip_addr *to)
 {
-	for (size_t i = 0; i < peer->n_routes; i++)
-		if (ip_equal(&peer->routes[i].to, to))
-			return &peer->routes[i];
+	for (size_t i = 0; i < peer->n_uplink_routes; i++)
+		if (ip_equal(&peer->uplink_routes[i].to, to))
+			return &peer->uplink_routes[i];
 
 	return NULL;
 }
@@ -409,13 +410,13 @@ static void remove_uplink_route(struct cluster_tunnel *t, struct tunnel_peer *pe
 				struct uplink_route *route)
 {
 	(void)tunnel_route_via_uplink(t->nl, &route->to, &route->uplink, false, NULL);
-	*route = peer->routes[--peer->n_routes];
+	*route = peer->uplink_routes[--peer->n_uplink_routes];
 }
 
 static void remove_all_uplink_routes(struct cluster_tunnel *t, struct tunnel_peer *peer)
 {
-	while (peer->n_routes > 0)
-		remove_uplink_route(t, peer, &peer->routes[0]);
+	while (peer->n_uplink_routes > 0)
+		remove_uplink_route(t, peer, &peer->uplink_routes[0]);
 }
 
 /* Route a peer through the uplink on which its reply arrived, at the local address @local_ip. */
@@ -434,22 +435,23 @@ static void route_via_reply_uplink(struct cluster_tunnel *t, struct tunnel_peer 
 	if (ip_equal(local_ip, &uplinks[0].local_ip)) {
 		if (route) {
 			remove_uplink_route(t, peer, route);
-			peer->failback_until = monotonic_ms() + FAILBACK_HOLD_MS;
+			peer->no_uplink_route_until = monotonic_ms() + FAILBACK_HOLD_MS;
 		}
 		return;
 	}
 	/* The reply to a keepalive that left just before the failback must not undo it. */
-	if (monotonic_ms() < peer->failback_until)
+	if (monotonic_ms() < peer->no_uplink_route_until)
 		return;
 	/* The first uplink to deliver a reply keeps the route. */
-	if (route || peer->n_routes == ARRAY_SIZE(peer->routes))
+	if (route || peer->n_uplink_routes == ARRAY_SIZE(peer->uplink_routes))
 		return;
 	for (size_t i = 1; i < count; i++)
 		if (ip_equal(local_ip, &uplinks[i].local_ip) &&
 		    source_address_for_destination(&(struct node_addr){ *from, 0 }, &source) == 0 &&
 		    !ip_equal(&source, local_ip) &&
 		    tunnel_route_via_uplink(t->nl, from, &uplinks[i], true, NULL) == 0) {
-			peer->routes[peer->n_routes++] = (struct uplink_route){ *from, uplinks[i] };
+			peer->uplink_routes[peer->n_uplink_routes++] =
+				(struct uplink_route){ *from, uplinks[i] };
 			return;
 		}
 }
@@ -460,7 +462,7 @@ static bool is_default_uplink_dead(const struct cluster_tunnel *t)
 	for (size_t i = 0; i < t->n_peers; i++) {
 		const enum path_state state = path_state(t->paths, &t->peers[i].id, NULL);
 
-		if (t->peers[i].n_routes == 0 && (state == PATH_DIRECT || state == PATH_TCP))
+		if (t->peers[i].n_uplink_routes == 0 && (state == PATH_DIRECT || state == PATH_TCP))
 			return false;
 	}
 
@@ -486,7 +488,7 @@ static void probe_other_uplinks(struct cluster_tunnel *t)
 				send_path_probe(t, PATH_PROBE_PLAIN, &peer->id, endpoint,
 						&uplinks[0]);
 			for (size_t uplink = 1; dead && uplink < count; uplink++)
-				if (endpoint->ip.family == AF_INET && peer->n_routes == 0)
+				if (endpoint->ip.family == AF_INET && peer->n_uplink_routes == 0)
 					send_path_probe(t, PATH_PROBE_PLAIN, &peer->id, endpoint,
 							&uplinks[uplink]);
 		}
@@ -517,7 +519,7 @@ static void handle_path_probe_reply(struct cluster_tunnel *t, const struct path_
 		update_peer_route_mtu(t, peer);
 	}
 	handle_reflexive_endpoint(t, peer, &probe->reflexive);
-	if (peer && peer->advert.supports_all_probe_forms && !tunnel_contains_address(&from->ip) &&
+	if (peer && peer->advert.supports_post_2_0_probes && !tunnel_contains_address(&from->ip) &&
 	    !ip_is_loopback(&from->ip))
 		test_public_reachability(t, peer, from);
 }
@@ -548,13 +550,14 @@ static void on_path_probe_received(void *ctx, const struct node_addr *from,
 static int ensure_tunnel_interface(struct cluster_tunnel *t, struct err *e)
 {
 	struct tunnel_interface want = { .self = t->conf.self->identity.id,
-					 .port = t->conf.port,
+					 .port = t->conf.wg_port,
 					 .is_relay = tunnel_can_act_as_relay(t),
-					 .relay_off = !t->conf.may_relay,
-					 .keeps_blackhole_routes = t->probe_socket != NULL,
-					 .may_recreate = t->failing_since &&
-							 monotonic_ms() - t->failing_since >
-								 UNRESPONSIVE_MS };
+					 .is_relay_disabled_by_conf = !t->conf.may_relay,
+					 .keep_blackholes_on_error = t->probe_socket != NULL,
+					 .recreate_if_unreadable =
+						 t->interface_failing_since &&
+						 monotonic_ms() - t->interface_failing_since >
+							 UNRESPONSIVE_MS };
 	static struct log_ratelimit ratelimit;
 	struct err why;
 	int index, r;
@@ -569,9 +572,9 @@ static int ensure_tunnel_interface(struct cluster_tunnel *t, struct err *e)
 	if (r > 0)
 		t->wg_read_at = 0;
 	if (r >= 0)
-		t->failing_since = 0;
-	else if (!t->failing_since)
-		t->failing_since = monotonic_ms();
+		t->interface_failing_since = 0;
+	else if (!t->interface_failing_since)
+		t->interface_failing_since = monotonic_ms();
 	if (r >= 0 && wg_routing_ensure(&t->routing, t->loop, t->nl, &why) < 0)
 		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA,
 				"%s; a VPN of this host may capture the tunnel's packets", why.msg);
@@ -583,10 +586,11 @@ static bool wg_peer_matches_desired(const struct wg_peer *p, const struct wg_cha
 {
 	size_t found = 0;
 
-	for (size_t i = 0; p && i < p->n_ips; i++)
-		found += ip_equal(&p->ips[i], &c->ips[0]) || ip_equal(&p->ips[i], &c->ips[1]);
+	for (size_t i = 0; p && i < p->n_allowed_ips; i++)
+		found += ip_equal(&p->allowed_ips[i], &c->ips[0]) ||
+			 ip_equal(&p->allowed_ips[i], &c->ips[1]);
 
-	return p && !p->has_more_ips && p->n_ips == 2 && found == 2 &&
+	return p && !p->is_ip_list_truncated && p->n_allowed_ips == 2 && found == 2 &&
 	       ip_net_same(&p->allowed_prefix, &c->allowed_prefix);
 }
 
@@ -618,11 +622,12 @@ static void remove_unknown_wg_peers(struct cluster_tunnel *t)
 		bool known = false;
 
 		for (size_t k = 0; k < t->n_peers; k++)
-			known = known || memcmp(t->peers[k].advert.public_key,
-						t->wg_state.peers[i].key, ADVERT_KEY_LEN) == 0;
+			known = known ||
+				memcmp(t->peers[k].advert.public_key,
+				       t->wg_state.peers[i].public_key, ADVERT_KEY_LEN) == 0;
 		if (known)
 			continue;
-		memcpy(c.key, t->wg_state.peers[i].key, sizeof(c.key));
+		memcpy(c.public_key, t->wg_state.peers[i].public_key, sizeof(c.public_key));
 		apply_wg_peer_changes(t, &c, 1);
 	}
 }
@@ -634,7 +639,7 @@ static void on_tunnel_maintenance_timer(struct ev_loop *, struct ev_timer *timer
 	struct err e;
 	int r;
 
-	if (t->check_at <= monotonic_ms()) {
+	if (t->next_reconcile_at <= monotonic_ms()) {
 		r = ensure_tunnel_interface(t, &e);
 		if (r < 0)
 			log_ratelimited(&ratelimit, LOG_ERROR, LOG_AREA, "%s", e.msg);
@@ -647,12 +652,14 @@ static void on_tunnel_maintenance_timer(struct ev_loop *, struct ev_timer *timer
 		probe_other_uplinks(t);
 		if (monotonic_ms() - t->started_at > UNKNOWN_PEER_GRACE_MS)
 			remove_unknown_wg_peers(t);
-		t->check_at = monotonic_ms() +
-			      (path_table_awaits_handshake(t->paths) ? FAST_CHECK_MS : CHECK_MS);
+		t->next_reconcile_at =
+			monotonic_ms() +
+			(path_table_awaits_handshake(t->paths) ? FAST_CHECK_MS : CHECK_MS);
 	}
 	path_table_run_timers(t->paths, monotonic_ms());
-	if (path_table_awaits_handshake(t->paths) && t->check_at > monotonic_ms() + FAST_CHECK_MS)
-		t->check_at = monotonic_ms() + FAST_CHECK_MS;
+	if (path_table_awaits_handshake(t->paths) &&
+	    t->next_reconcile_at > monotonic_ms() + FAST_CHECK_MS)
+		t->next_reconcile_at = monotonic_ms() + FAST_CHECK_MS;
 	rearm_tunnel_timer(t);
 }
 
@@ -678,7 +685,7 @@ void tunnel_set_peer(struct cluster_tunnel *t, const struct node_id *id,
 	if (!t->nl)
 		return;
 	/* Run the next check now, so that WireGuard has the peer before a path is found. */
-	t->check_at = monotonic_ms();
+	t->next_reconcile_at = monotonic_ms();
 	path_table_set_peer(t->paths, id, advert, monotonic_ms());
 	rearm_tunnel_timer(t);
 }
@@ -690,7 +697,7 @@ void tunnel_remove_peer(struct cluster_tunnel *t, const struct node_id *id)
 
 	if (!peer)
 		return;
-	memcpy(c.key, peer->advert.public_key, sizeof(c.key));
+	memcpy(c.public_key, peer->advert.public_key, sizeof(c.public_key));
 	if (t->nl) {
 		remove_all_uplink_routes(t, peer);
 		set_peer_mtu_limit(t, peer, LIMIT_OFF);
@@ -755,7 +762,7 @@ void tunnel_on_underlay_change(struct cluster_tunnel *t)
 	if (!t->nl)
 		return;
 	tunnel_build_own_advert(t, &current);
-	if (advert_equal(&current, &t->advert))
+	if (advert_equal(&current, &t->published_advert))
 		return;
 	pcp_stop(&t->port_mapping);
 	for (size_t i = 0; i < t->n_peers; i++)
@@ -794,8 +801,8 @@ struct cluster_tunnel *cluster_tunnel_new(struct ev_loop *loop, const struct tun
 
 	t->loop = loop;
 	t->conf = *conf;
-	t->routing.has_relays = true;
-	pcp_init(&t->port_mapping, loop, conf->port, on_nat_port_mapping_changed, t);
+	t->routing.routes_relayed_prefix = true;
+	pcp_init(&t->port_mapping, loop, conf->wg_port, on_nat_port_mapping_changed, t);
 	ev_timer_init(&t->timer, on_tunnel_maintenance_timer, 0, 0);
 	t->timer.data = t;
 
@@ -842,18 +849,18 @@ static int open_tunnel_resources(struct cluster_tunnel *t, struct err *e)
 	if (r == 0)
 		r = ensure_tunnel_interface(t, e);
 	if (r >= 0)
-		r = path_probe_socket_open(t->loop, t->conf.port, on_path_probe_received, t,
+		r = path_probe_socket_open(t->loop, t->conf.wg_port, on_path_probe_received, t,
 					   &t->probe_socket, e);
 	if (r < 0)
 		return r;
 	/* Remove the uplink routes of a previous process, whose reasons are unknown. */
 	tunnel_clear_uplink_routes(t->nl);
 	t->paths = path_table_new(self, &path_callbacks, t);
-	t->tcp_fallback =
-		tcp_fallback_new(t->loop, t->conf.port, t->conf.tcp_port, &fallback_callbacks, t);
+	t->tcp_fallback = tcp_fallback_new(t->loop, t->conf.wg_port, t->conf.tcp_port,
+					   &fallback_callbacks, t);
 	t->prober = (struct path_prober){ .id = *self, .keyring = &t->conf.self->keyring };
 	tunnel_renew_boot_id(t);
-	tunnel_build_own_advert(t, &t->advert);
+	tunnel_build_own_advert(t, &t->published_advert);
 
 	return 0;
 }
@@ -871,8 +878,8 @@ int cluster_tunnel_start(struct cluster_tunnel *t, struct err *e)
 		close_tunnel_resources(t);
 		return r;
 	}
-	log_info("the tunnel to other nodes is " TUNNEL_ALL ", UDP port %u", t->conf.port);
-	t->started_at = t->check_at = monotonic_ms();
+	log_info("the tunnel to other nodes is " TUNNEL_ALL ", UDP port %u", t->conf.wg_port);
+	t->started_at = t->next_reconcile_at = monotonic_ms();
 	rearm_tunnel_timer(t);
 
 	return 0;
@@ -888,6 +895,6 @@ void cluster_tunnel_destroy(struct cluster_tunnel *t)
 	close_tunnel_resources(t);
 	t->n_peers = 0;
 	t->reflexive.count = 0;
-	t->is_publicly_reachable = t->accepted_tcp = false;
+	t->is_publicly_reachable = t->has_accepted_underlay_tcp = false;
 	t->next_nat_test_at = t->n_nat_tests = 0;
 }

@@ -32,13 +32,13 @@ struct underlay;
 struct tunnel_conf {
 	const struct node_state *self; /* borrowed: identity and frame keys, which may change */
 	struct underlay *underlay;     /* NULL: advertise no local addresses */
-	uint16_t port;		       /* WireGuard's UDP port */
+	uint16_t wg_port;	       /* WireGuard's UDP port */
 	uint16_t tcp_port;	       /* the TCP port that this node listens on */
 	struct ip_addr extra_advertised_ip; /* an extra address to advertise; may be unset */
 	bool may_relay;		   /* relay other nodes' traffic, if this host is suitable */
 	bool request_port_mapping; /* request a port mapping by PCP or NAT-PMP */
 	/* This node's advert has changed: publish it.  Called from the loop. */
-	void (*advert_changed)(void *ctx);
+	void (*on_advert_change)(void *ctx);
 	/* List a node's TCP endpoints on the underlay.  Return: their number, at most @max. */
 	size_t (*list_tcp_endpoints)(void *ctx, const struct node_id *id, struct node_addr *list,
 				     size_t max);

@@ -49,7 +49,7 @@ size_t advert_serialize(const struct endpoint_advert *advert, uint8_t ret[ADVERT
 	memset(ret, 0, ADVERT_MAX);
 	ret[0] = FORMAT;
 	ret[AT_OWN] = (uint8_t)advert->n_local_addrs;
-	put_le16(ret + AT_PORT, advert->port);
+	put_le16(ret + AT_PORT, advert->wg_port);
 	memcpy(ret + AT_KEY, advert->public_key, ADVERT_KEY_LEN);
 	ret[AT_COUNT] = (uint8_t)advert->n_addrs;
 	for (size_t i = 0; i < advert->n_addrs; i++, to += ADVERT_ADDR_LEN)
@@ -58,7 +58,7 @@ size_t advert_serialize(const struct endpoint_advert *advert, uint8_t ret[ADVERT
 		*to++ = RELAYS;
 	else
 		*to++ = advert->is_publicly_reachable ? OPEN : 0;
-	*to++ = advert->supports_all_probe_forms;
+	*to++ = advert->supports_post_2_0_probes;
 
 	return (size_t)(to - ret);
 }
@@ -75,15 +75,15 @@ int advert_parse(const uint8_t *bytes, size_t len, struct endpoint_advert *ret)
 {
 	const uint8_t *const end = bytes + len;
 	struct endpoint_advert advert = { .n_addrs = 0 };
-	uint8_t last[2] = { 0 };
+	uint8_t flag_bytes[2] = { 0 };
 	struct node_addr endpoint;
 
 	if (len < AT_ADDRS || bytes[0] != FORMAT || bytes[AT_COUNT] > ADVERT_ADDRS ||
 	    len < AT_ADDRS + (size_t)bytes[AT_COUNT] * ADVERT_ADDR_LEN)
 		return -EBADMSG;
-	advert.port = get_le16(bytes + AT_PORT);
+	advert.wg_port = get_le16(bytes + AT_PORT);
 	memcpy(advert.public_key, bytes + AT_KEY, ADVERT_KEY_LEN);
-	if (advert.port == 0 || sodium_is_zero(advert.public_key, ADVERT_KEY_LEN))
+	if (advert.wg_port == 0 || sodium_is_zero(advert.public_key, ADVERT_KEY_LEN))
 		return -EBADMSG;
 	for (size_t i = 0; i < bytes[AT_COUNT]; i++) {
 		if (advert_decode_endpoint(bytes + AT_ADDRS + i * ADVERT_ADDR_LEN, &endpoint) &&
@@ -92,10 +92,10 @@ int advert_parse(const uint8_t *bytes, size_t len, struct endpoint_advert *ret)
 		advert.n_local_addrs = i < bytes[AT_OWN] ? advert.n_addrs : advert.n_local_addrs;
 	}
 	bytes += AT_ADDRS + (size_t)bytes[AT_COUNT] * ADVERT_ADDR_LEN;
-	memcpy(last, bytes, end - bytes < 2 ? (size_t)(end - bytes) : 2);
-	advert.is_relay = last[0] == RELAYS;
-	advert.is_publicly_reachable = last[0] == RELAYS || last[0] == OPEN;
-	advert.supports_all_probe_forms = last[1] == 1;
+	memcpy(flag_bytes, bytes, end - bytes < 2 ? (size_t)(end - bytes) : 2);
+	advert.is_relay = flag_bytes[0] == RELAYS;
+	advert.is_publicly_reachable = flag_bytes[0] == RELAYS || flag_bytes[0] == OPEN;
+	advert.supports_post_2_0_probes = flag_bytes[1] == 1;
 	*ret = advert;
 
 	return 0;

@@ -42,12 +42,12 @@
 
 struct endpoint_advert {
 	uint8_t public_key[ADVERT_KEY_LEN]; /* WireGuard public key */
-	uint16_t port;
+	uint16_t wg_port;
 	struct node_addr addrs[ADVERT_ADDRS];
 	size_t n_addrs, n_local_addrs; /* the first @n_local_addrs addresses are local */
 	bool is_publicly_reachable,
 		is_relay; /* accepts unsolicited packets; if so, whether it also relays */
-	bool supports_all_probe_forms; /* supports all forms of probes */
+	bool supports_post_2_0_probes; /* supports all forms of probes */
 };
 
 /*

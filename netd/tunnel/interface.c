@@ -62,7 +62,7 @@ static int ensure_tunnel_routes(struct nl *nl, const struct tunnel_interface *wa
 			       .mtu = ROUTE_MTU,
 			       .scope = -1,
 			       .protocol = PROTOCOL,
-			       .exclusive = true };
+			       .fails_if_exists = true };
 	int r = route_ensure(nl, &route, e);
 
 	route.mtu = 0;
@@ -71,11 +71,11 @@ static int ensure_tunnel_routes(struct nl *nl, const struct tunnel_interface *wa
 		route.src = tunnel_relayed_address(&want->relays[i], &want->self);
 		r = route_ensure(nl, &route, e);
 	}
-	if (r < 0 || !(want->is_relay || want->relay_off))
+	if (r < 0 || !(want->is_relay || want->is_relay_disabled_by_conf))
 		return r;
 	route.dst = tunnel_prefix_via_relay(&want->self);
 	route.src = (struct ip_addr){ 0 };
-	if (want->relay_off) {
+	if (want->is_relay_disabled_by_conf) {
 		r = stop_relaying(nl, &route, e);
 	} else {
 		r = route_ensure(nl, &route, e);
@@ -104,7 +104,7 @@ static int interface_matches_key_and_port(const struct tunnel_interface *want, s
 	if (r < 0)
 		return r;
 	derive_wg_public_key(want->private_key, key);
-	r = s.port == want->port && memcmp(s.key, key, sizeof(key)) == 0;
+	r = s.port == want->port && memcmp(s.public_key, key, sizeof(key)) == 0;
 	wg_state_clear(&s);
 
 	return r;
@@ -173,7 +173,7 @@ int tunnel_interface_ensure(struct nl *nl, const struct tunnel_interface *want, 
 
 	if (r > 0) {
 		r = interface_matches_key_and_port(want, e);
-		if (r == 0 || (r < 0 && want->may_recreate)) {
+		if (r == 0 || (r < 0 && want->recreate_if_unreadable)) {
 			(void)link_del_async(nl, link.index, NULL);
 			r = 0;
 		}
@@ -198,7 +198,7 @@ int tunnel_interface_ensure(struct nl *nl, const struct tunnel_interface *want, 
 	if (r == 0)
 		r = ensure_tunnel_addrs_and_routes(nl, want, link.index, e);
 	if (r < 0) {
-		if (created && want->keeps_blackhole_routes)
+		if (created && want->keep_blackholes_on_error)
 			delete_tunnel_link(nl);
 		else if (created)
 			tunnel_interface_delete(nl);
@@ -219,7 +219,7 @@ int tunnel_limit_peer_mtu(struct nl *nl, const struct node_id *self, const struc
 			       .mtu = LOW_MTU,
 			       .scope = -1,
 			       .protocol = PROTOCOL,
-			       .exclusive = true };
+			       .fails_if_exists = true };
 	struct link link;
 	int r = link_get(nl, TUNNEL_ALL, &link, e);
 
@@ -239,11 +239,11 @@ int tunnel_route_via_uplink(struct nl *nl, const struct ip_addr *to,
 {
 	const struct route route = { .dst = ip_host_net(to),
 				     .gw = uplink->router,
-				     .ifindex = uplink->index,
+				     .ifindex = uplink->ifindex,
 				     .priority = METRIC_UPLINK,
 				     .scope = -1,
 				     .protocol = PROTOCOL,
-				     .exclusive = true };
+				     .fails_if_exists = true };
 
 	if (on)
 		return route_ensure(nl, &route, e);
@@ -264,12 +264,12 @@ static int queue_uplink_route_delete(const struct route *route, void *nl)
 /* Dump the routes on a second socket, because deletions are queued on @nl meanwhile. */
 void tunnel_clear_uplink_routes(struct nl *nl)
 {
-	struct nl *list;
+	struct nl *dump_nl;
 
-	if (nl_open(NETLINK_ROUTE, &list, NULL) < 0)
+	if (nl_open(NETLINK_ROUTE, &dump_nl, NULL) < 0)
 		return;
-	(void)route_each(list, 0, queue_uplink_route_delete, nl, NULL);
-	nl_close(list);
+	(void)route_each(dump_nl, 0, queue_uplink_route_delete, nl, NULL);
+	nl_close(dump_nl);
 	(void)nl_commit(nl, NULL);
 }
 

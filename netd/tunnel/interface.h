@@ -28,10 +28,10 @@ struct tunnel_interface {
 	struct node_id self;
 	struct node_id relays[TUNNEL_RELAYS];
 	size_t n_relays;
-	bool is_relay;	   /* this node is a relay, too */
-	bool relay_off;	   /* relaying is disabled: undo what a previous process set up for it */
-	bool may_recreate; /* recreate it if its state cannot be read */
-	bool keeps_blackhole_routes; /* keep the blackhole routes even if it cannot be recreated */
+	bool is_relay;			/* this node is a relay, too */
+	bool is_relay_disabled_by_conf; /* relaying is disabled: undo what a previous process set up for it */
+	bool recreate_if_unreadable;   /* recreate it if its state cannot be read */
+	bool keep_blackholes_on_error; /* keep the blackhole routes even if it cannot be recreated */
 	uint8_t private_key[ADVERT_KEY_LEN];
 	uint16_t port;
 };

@@ -13,20 +13,20 @@
  */
 bool tunnel_can_act_as_relay(const struct cluster_tunnel *t)
 {
-	bool relays = t->accepted_tcp;
+	bool is_suitable_relay = t->has_accepted_underlay_tcp;
 
-	for (size_t i = 0; !relays && t->conf.underlay && i < t->reflexive.count; i++)
-		relays = underlay_mtu(t->conf.underlay, &t->reflexive.addrs[i].ip) != 0;
+	for (size_t i = 0; !is_suitable_relay && t->conf.underlay && i < t->reflexive.count; i++)
+		is_suitable_relay = underlay_mtu(t->conf.underlay, &t->reflexive.addrs[i].ip) != 0;
 
-	return relays && t->is_publicly_reachable && t->conf.may_relay;
+	return is_suitable_relay && t->is_publicly_reachable && t->conf.may_relay;
 }
 
 void tunnel_build_own_advert(const struct cluster_tunnel *t, struct endpoint_advert *ret)
 {
-	struct endpoint_advert advert = { .port = t->conf.port,
+	struct endpoint_advert advert = { .wg_port = t->conf.wg_port,
 					  .is_publicly_reachable = t->is_publicly_reachable,
 					  .is_relay = tunnel_can_act_as_relay(t),
-					  .supports_all_probe_forms = true };
+					  .supports_post_2_0_probes = true };
 	struct ip_addr own[OWN_ADDRS];
 	uint8_t secret[ADVERT_KEY_LEN];
 	size_t n = t->conf.underlay ? underlay_list_addresses(t->conf.underlay, OWN_ADDRS, own) : 0;
@@ -35,11 +35,11 @@ void tunnel_build_own_advert(const struct cluster_tunnel *t, struct endpoint_adv
 	derive_wg_public_key(secret, advert.public_key);
 	sodium_memzero(secret, sizeof(secret));
 	for (size_t i = 0; i < n; i++)
-		advert_add_endpoint(&advert, &(struct node_addr){ own[i], advert.port });
+		advert_add_endpoint(&advert, &(struct node_addr){ own[i], advert.wg_port });
 	advert.n_local_addrs = advert.n_addrs;
 	if (ip_is_set(&t->conf.extra_advertised_ip))
 		advert_add_endpoint(&advert, &(struct node_addr){ t->conf.extra_advertised_ip,
-								  advert.port });
+								  advert.wg_port });
 	if (ip_is_set(&t->port_mapping.external_endpoint.ip))
 		advert_add_endpoint(&advert, &t->port_mapping.external_endpoint);
 	for (size_t i = 0; i < t->reflexive.count; i++)
@@ -52,28 +52,28 @@ void tunnel_publish_advert_if_changed(struct cluster_tunnel *t)
 	struct endpoint_advert current;
 
 	tunnel_build_own_advert(t, &current);
-	if (advert_equal(&current, &t->advert))
+	if (advert_equal(&current, &t->published_advert))
 		return;
-	t->advert = current;
-	t->conf.advert_changed(t->conf.ctx);
+	t->published_advert = current;
+	t->conf.on_advert_change(t->conf.ctx);
 }
 
 void tunnel_load_reachability_flags(struct cluster_tunnel *t, const struct endpoint_advert *advert)
 {
-	bool same = advert->n_local_addrs == t->advert.n_local_addrs;
+	bool same = advert->n_local_addrs == t->published_advert.n_local_addrs;
 
 	for (size_t i = 0; same && i < advert->n_local_addrs; i++)
-		same = node_addr_equal(&advert->addrs[i], &t->advert.addrs[i]);
+		same = node_addr_equal(&advert->addrs[i], &t->published_advert.addrs[i]);
 	t->is_publicly_reachable = same && advert->is_publicly_reachable;
-	t->accepted_tcp = same && advert->is_relay;
-	tunnel_build_own_advert(t, &t->advert);
+	t->has_accepted_underlay_tcp = same && advert->is_relay;
+	tunnel_build_own_advert(t, &t->published_advert);
 }
 
 void tunnel_record_inbound_tcp(struct cluster_tunnel *t)
 {
-	if (t->accepted_tcp)
+	if (t->has_accepted_underlay_tcp)
 		return;
-	t->accepted_tcp = true;
+	t->has_accepted_underlay_tcp = true;
 	if (t->nl)
 		tunnel_publish_advert_if_changed(t);
 }

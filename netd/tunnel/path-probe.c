@@ -212,7 +212,7 @@ int path_probe_parse(const struct path_prober *self, const uint8_t *bytes, size_
 
 struct path_probe_socket {
 	struct ev_loop *loop;
-	path_probe_received_fn *received;
+	path_probe_received_fn *on_receive;
 	void *ctx;
 	uint16_t port;
 	struct ev_io v4, v6; /* fd -1: not open */
@@ -226,11 +226,11 @@ struct path_probe_socket {
 /* Raw IPv4 sockets see packets from the IP header on, raw IPv6 sockets from the UDP header on. */
 static int attach_probe_bpf_filter(int fd, uint8_t family, uint16_t port)
 {
-	const struct sock_filter skip =
+	const struct sock_filter load_udp_offset =
 		family == AF_INET ? (struct sock_filter)BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 0)
 				  : (struct sock_filter)BPF_STMT(BPF_LDX | BPF_W | BPF_IMM, 0);
 	struct sock_filter code[] = {
-		skip,
+		load_udp_offset,
 		BPF_STMT(BPF_LD | BPF_H | BPF_IND, 2),
 		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, port, 0, 6),
 		BPF_STMT(BPF_LD | BPF_W | BPF_IND, UDP_LEN + 4),
@@ -264,19 +264,20 @@ static bool receive_one_path_probe(struct path_probe_socket *s, int fd)
 	ssize_t len = recvmsg(fd, &h, MSG_DONTWAIT);
 	struct ip_addr local_ip = { 0 };
 	struct node_addr endpoint;
-	size_t skip;
+	size_t ip_header_len;
 
 	if (len < 0)
 		return errno == EINTR;
-	skip = fd == s->v4.fd && len > 0 ? 4 * (size_t)(data[0] & 15) : 0;
-	if ((fd == s->v4.fd && skip < IP4_MIN_HEADER) || (size_t)len < skip + UDP_LEN ||
-	    h.msg_flags & MSG_TRUNC || !node_addr_from_sockaddr(&from, &endpoint))
+	ip_header_len = fd == s->v4.fd && len > 0 ? 4 * (size_t)(data[0] & 15) : 0;
+	if ((fd == s->v4.fd && ip_header_len < IP4_MIN_HEADER) ||
+	    (size_t)len < ip_header_len + UDP_LEN || h.msg_flags & MSG_TRUNC ||
+	    !node_addr_from_sockaddr(&from, &endpoint))
 		return true;
-	endpoint.port = (uint16_t)(data[skip] << 8 | data[skip + 1]);
+	endpoint.port = (uint16_t)(data[ip_header_len] << 8 | data[ip_header_len + 1]);
 	for (struct cmsghdr *c = CMSG_FIRSTHDR(&h); c; c = CMSG_NXTHDR(&h, c))
 		(void)pktinfo_get_destination(c, &local_ip);
-	s->received(s->ctx, &endpoint, &local_ip, data + skip + UDP_LEN,
-		    (size_t)len - skip - UDP_LEN);
+	s->on_receive(s->ctx, &endpoint, &local_ip, data + ip_header_len + UDP_LEN,
+		      (size_t)len - ip_header_len - UDP_LEN);
 
 	return true;
 }
@@ -308,7 +309,7 @@ static uint16_t udp4_checksum(const struct ip_addr *from, const struct ip_addr *
 }
 
 void path_probe_socket_send(struct path_probe_socket *s, const struct node_addr *to,
-			    const struct node_addr *from, int index, const uint8_t *frame,
+			    const struct node_addr *from, int ifindex, const uint8_t *frame,
 			    size_t len)
 {
 	_Alignas(struct cmsghdr) uint8_t control[CONTROL_ROOM] = { 0 };
@@ -338,7 +339,7 @@ void path_probe_socket_send(struct path_probe_socket *s, const struct node_addr 
 	if (v4)
 		memcpy(CMSG_DATA((struct cmsghdr *)control) +
 			       offsetof(struct in_pktinfo, ipi_ifindex),
-		       &index, sizeof(index));
+		       &ifindex, sizeof(ifindex));
 	(void)sendmsg(v4 ? s->v4.fd : s->v6.fd, &h, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
@@ -369,14 +370,14 @@ static int open_raw_udp_socket(uint8_t family, uint16_t port)
 	return MOVE_FD(fd);
 }
 
-int path_probe_socket_open(struct ev_loop *loop, uint16_t port, path_probe_received_fn *received,
+int path_probe_socket_open(struct ev_loop *loop, uint16_t port, path_probe_received_fn *on_receive,
 			   void *ctx, struct path_probe_socket **ret, struct err *e)
 {
 	struct path_probe_socket *s = xcalloc(1, sizeof(*s));
 	int v4, v6;
 
 	*s = (struct path_probe_socket){
-		.loop = loop, .received = received, .ctx = ctx, .port = port
+		.loop = loop, .on_receive = on_receive, .ctx = ctx, .port = port
 	};
 	v4 = open_raw_udp_socket(AF_INET, port);
 	v6 = open_raw_udp_socket(AF_INET6, port);

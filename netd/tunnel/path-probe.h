@@ -111,16 +111,16 @@ typedef void path_probe_received_fn(void *ctx, const struct node_addr *from,
  *
  * Return: 0, or the errno of a socket call.  Without IPv6 in the kernel, only IPv4 is used.
  */
-int path_probe_socket_open(struct ev_loop *loop, uint16_t port, path_probe_received_fn *received,
+int path_probe_socket_open(struct ev_loop *loop, uint16_t port, path_probe_received_fn *on_receive,
 			   void *ctx, struct path_probe_socket **ret, struct err *e);
 void path_probe_socket_close(struct path_probe_socket *s); /* accepts NULL */
 
 /*
  * Send a probe, ignoring errors.  @from: the source; if its address is unset the kernel chooses,
- * and if its port is 0 WireGuard's is used.  @index: the egress interface, for IPv4 only; 0: any.
+ * and if its port is 0 WireGuard's is used.  @ifindex: the egress interface, for IPv4 only; 0: any.
  */
 void path_probe_socket_send(struct path_probe_socket *s, const struct node_addr *to,
-			    const struct node_addr *from, int index, const uint8_t *frame,
+			    const struct node_addr *from, int ifindex, const uint8_t *frame,
 			    size_t len);
 
 #endif

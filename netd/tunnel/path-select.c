@@ -40,17 +40,17 @@ static const struct {
 struct peer_path {
 	struct node_id id;
 	struct endpoint_advert advert;
-	struct node_addr learned[LEARNED_ADDRS]; /* the newest first */
-	size_t n_learned;
+	struct node_addr learned_endpoints[LEARNED_ADDRS]; /* the newest first */
+	size_t n_learned_endpoints;
 	struct node_addr endpoint;	   /* the current endpoint; unset: none has replied yet */
-	bool confirmed;			   /* @endpoint replies; otherwise discovery is running */
+	bool is_endpoint_confirmed;	   /* @endpoint replies; otherwise discovery is running */
 	enum path_quality quality;	   /* of @endpoint */
 	struct node_addr low_mtu_endpoint; /* another endpoint, which dropped large packets */
 	bool has_used_tcp;		   /* it has been reached by TCP before */
 	unsigned int rounds;		   /* discovery rounds so far */
 	unsigned int triggered_probes;	   /* probes sent in return for the peer's in this round */
 	ms_t next_probe_at;		   /* when the next probe is due */
-	ms_t upgrade_at; /* when to search for a better path; MS_NEVER: not needed */
+	ms_t better_path_search_at; /* when to search for a better path; MS_NEVER: not needed */
 	/* since when a reply from @endpoint is outstanding; MS_NEVER: none is */
 	ms_t unanswered_since;
 	bool has_session;
@@ -139,7 +139,7 @@ static int current_path_rank(const struct peer_path *path)
 /* Whether the peer has no path, or only one that drops large packets. */
 static bool lacks_usable_path(const struct peer_path *path)
 {
-	return !path->confirmed || path->quality == PATH_LOW_MTU;
+	return !path->is_endpoint_confirmed || path->quality == PATH_LOW_MTU;
 }
 
 /* Whether @endpoint goes through a relay that is itself reached through a relay. */
@@ -163,21 +163,22 @@ static void remember_source_endpoint(struct peer_path *path, const struct node_a
 
 	if (rank_candidate_endpoint(path, from) >= RANK_TCP)
 		return;
-	while (i < path->n_learned && !node_addr_equal(&path->learned[i], from))
+	while (i < path->n_learned_endpoints && !node_addr_equal(&path->learned_endpoints[i], from))
 		i++;
-	if (i == path->n_learned && path->n_learned < LEARNED_ADDRS)
-		path->n_learned++;
+	if (i == path->n_learned_endpoints && path->n_learned_endpoints < LEARNED_ADDRS)
+		path->n_learned_endpoints++;
 	if (i == LEARNED_ADDRS)
 		i--;
-	memmove(path->learned + 1, path->learned, i * sizeof(*path->learned));
-	path->learned[0] = *from;
+	memmove(path->learned_endpoints + 1, path->learned_endpoints,
+		i * sizeof(*path->learned_endpoints));
+	path->learned_endpoints[0] = *from;
 }
 
 /* ---- discovery ------------------------------------------------------------- */
 
 static void restart_path_discovery(struct peer_path *path, ms_t now)
 {
-	path->confirmed = false;
+	path->is_endpoint_confirmed = false;
 	path->rounds = 0;
 	path->next_probe_at = now;
 	path->unanswered_since = MS_NEVER;
@@ -200,11 +201,11 @@ static void probe_all_candidate_endpoints(const struct path_table *paths, struct
 
 	for (size_t i = 0; i < path->advert.n_addrs; i++)
 		paths->ops->send_probe(paths->ctx, &path->id, &path->advert.addrs[i]);
-	for (size_t i = 0; i < path->n_learned; i++)
-		if (!advert_has_endpoint(&path->advert, &path->learned[i]))
-			paths->ops->send_probe(paths->ctx, &path->id, &path->learned[i]);
+	for (size_t i = 0; i < path->n_learned_endpoints; i++)
+		if (!advert_has_endpoint(&path->advert, &path->learned_endpoints[i]))
+			paths->ops->send_probe(paths->ctx, &path->id, &path->learned_endpoints[i]);
 	/* The TCP connection may still be open. */
-	if (!path->confirmed && path_is_tcp(path))
+	if (!path->is_endpoint_confirmed && path_is_tcp(path))
 		paths->ops->send_probe(paths->ctx, &path->id, &path->endpoint);
 	/*
 	 * Use only relays with a direct path, or two nodes that relay for each other would loop
@@ -214,9 +215,9 @@ static void probe_all_candidate_endpoints(const struct path_table *paths, struct
 	     lacks_usable_path(path) && path->rounds >= DIRECT_ROUNDS && i < paths->n_peers; i++) {
 		const struct peer_path *relay = &paths->peers[i];
 		const struct node_addr endpoint = { tunnel_relayed_address(&relay->id, &path->id),
-						    path->advert.port };
+						    path->advert.wg_port };
 
-		if (relay != path && relay->advert.is_relay && relay->confirmed &&
+		if (relay != path && relay->advert.is_relay && relay->is_endpoint_confirmed &&
 		    relay->has_session && !path_is_relayed(relay))
 			paths->ops->send_probe(paths->ctx, &path->id, &endpoint);
 	}
@@ -224,7 +225,8 @@ static void probe_all_candidate_endpoints(const struct path_table *paths, struct
 	 * A relay that is itself relayed adds a third layer of encapsulation, which exceeds the
 	 * MTU: dial it by TCP.
 	 */
-	for (size_t i = 0; path->confirmed && path->quality == PATH_LOW_MTU && i < paths->n_peers;
+	for (size_t i = 0;
+	     path->is_endpoint_confirmed && path->quality == PATH_LOW_MTU && i < paths->n_peers;
 	     i++)
 		if (paths->peers[i].advert.is_relay && path_is_relayed(&paths->peers[i]))
 			paths->ops->dial_tcp(paths->ctx, &paths->peers[i].id);
@@ -241,7 +243,7 @@ static void probe_all_candidate_endpoints(const struct path_table *paths, struct
  */
 static ms_t path_discovery_interval(const struct path_table *paths, const struct peer_path *path)
 {
-	const bool eager = path->confirmed
+	const bool eager = path->is_endpoint_confirmed
 				   ? path_is_tcp(path)
 				   : path->advert.is_publicly_reachable && !has_usable_relay(paths);
 
@@ -293,11 +295,11 @@ void path_table_on_probe(struct path_table *paths, const struct node_id *id,
 		return;
 	remember_source_endpoint(path, from);
 	/* The peer is up, and its NAT has just been opened for a probe from here. */
-	if (!path->confirmed && path->triggered_probes < TRIGGERED_PROBES) {
+	if (!path->is_endpoint_confirmed && path->triggered_probes < TRIGGERED_PROBES) {
 		path->triggered_probes++;
 		paths->ops->send_probe(paths->ctx, id, from);
 	}
-	if (!path->confirmed && path->rounds >= discovery_backoff[0].rounds)
+	if (!path->is_endpoint_confirmed && path->rounds >= discovery_backoff[0].rounds)
 		restart_path_discovery(path, now);
 }
 
@@ -305,14 +307,14 @@ void path_table_on_probe_reply(struct path_table *paths, const struct node_id *i
 			       const struct node_addr *from, enum path_quality quality, ms_t now)
 {
 	struct peer_path *path = find_peer_path(paths, id);
-	const bool was_confirmed = path && path->confirmed;
+	const bool was_confirmed = path && path->is_endpoint_confirmed;
 	bool same;
 	const ms_t scaled_ms = paths->n_peers * KEEPALIVE_PER_PEER_MS;
 
 	if (!path)
 		return;
 	/* This reply was in flight when discovery restarted: still probe the better endpoints. */
-	if (!path->confirmed && path->rounds == 0)
+	if (!path->is_endpoint_confirmed && path->rounds == 0)
 		probe_all_candidate_endpoints(paths, path);
 	if (quality == PATH_LOW_MTU)
 		path->low_mtu_endpoint = *from;
@@ -324,15 +326,15 @@ void path_table_on_probe_reply(struct path_table *paths, const struct node_id *i
 		return;
 	path->unanswered_since = MS_NEVER;
 	path->next_probe_at = now + (scaled_ms > KEEPALIVE_MS ? scaled_ms : KEEPALIVE_MS);
-	path->confirmed = true;
+	path->is_endpoint_confirmed = true;
 	path->has_used_tcp = path->has_used_tcp || ip_is_loopback(&from->ip);
 	same = was_confirmed && node_addr_equal(&path->endpoint, from);
 	if (same && path->quality == quality)
 		return;
 	path->endpoint = *from;
 	path->quality = quality;
-	path->upgrade_at = current_path_rank(path) >= RANK_VPN ? now + discovery_backoff[0].backoff
-							       : MS_NEVER;
+	path->better_path_search_at =
+		current_path_rank(path) >= RANK_VPN ? now + discovery_backoff[0].backoff : MS_NEVER;
 	if (same)
 		return;
 	if (path->has_session) {
@@ -356,7 +358,7 @@ void path_table_on_wg_state(struct path_table *paths, const struct node_id *id, 
 		return;
 	if (has_session)
 		path->handshake_at = MS_NEVER;
-	else if (path->confirmed && path->handshake_at == MS_NEVER)
+	else if (path->is_endpoint_confirmed && path->handshake_at == MS_NEVER)
 		path->handshake_at =
 			now + (path->handshake_backoff = is_handshake_initiator(paths, path)
 								 ? INITIATOR_TIMEOUT_MS
@@ -374,8 +376,8 @@ void path_table_on_wg_state(struct path_table *paths, const struct node_id *id, 
 		rank = rank_candidate_endpoint(path, endpoint);
 	/* A late packet on the old path has made WireGuard roam back. */
 	if (path_is_doubly_relayed(paths, path, endpoint) ||
-	    (path->confirmed && rank >= RANK_TCP && rank > current_path_rank(path))) {
-		if (path->confirmed)
+	    (path->is_endpoint_confirmed && rank >= RANK_TCP && rank > current_path_rank(path))) {
+		if (path->is_endpoint_confirmed)
 			paths->ops->set_endpoint(paths->ctx, id, &path->endpoint,
 						 PATH_SWITCH_ENDPOINT);
 		return;
@@ -383,9 +385,10 @@ void path_table_on_wg_state(struct path_table *paths, const struct node_id *id, 
 	remember_source_endpoint(path, endpoint);
 	path->endpoint = *endpoint;
 	path->quality = PATH_GOOD; /* until a probe shows otherwise */
-	path->upgrade_at = rank_candidate_endpoint(path, endpoint) >= RANK_TCP ? now : MS_NEVER;
+	path->better_path_search_at =
+		rank_candidate_endpoint(path, endpoint) >= RANK_TCP ? now : MS_NEVER;
 	path->unanswered_since = MS_NEVER;
-	if (path->confirmed)
+	if (path->is_endpoint_confirmed)
 		path->next_probe_at = now;
 }
 
@@ -403,17 +406,17 @@ void path_table_run_timers(struct path_table *paths, ms_t now)
 	for (size_t i = 0; i < paths->n_peers; i++) {
 		struct peer_path *path = &paths->peers[i];
 
-		if (path->next_probe_at <= now && path->confirmed)
+		if (path->next_probe_at <= now && path->is_endpoint_confirmed)
 			send_path_keepalive(paths, path, now);
-		if (path->next_probe_at <= now && !path->confirmed) {
+		if (path->next_probe_at <= now && !path->is_endpoint_confirmed) {
 			probe_all_candidate_endpoints(paths, path);
 			path->next_probe_at = now + path_discovery_interval(paths, path);
 		}
-		if (path->upgrade_at <= now && path->confirmed) {
+		if (path->better_path_search_at <= now && path->is_endpoint_confirmed) {
 			probe_all_candidate_endpoints(paths, path);
-			path->upgrade_at = now + path_discovery_interval(paths, path);
+			path->better_path_search_at = now + path_discovery_interval(paths, path);
 		}
-		if (path->handshake_at <= now && path->confirmed)
+		if (path->handshake_at <= now && path->is_endpoint_confirmed)
 			start_wg_handshake(paths, path, now);
 	}
 }
@@ -426,8 +429,11 @@ ms_t path_table_next_deadline(const struct path_table *paths)
 		const struct peer_path *path = &paths->peers[i];
 
 		at = path->next_probe_at < at ? path->next_probe_at : at;
-		at = path->confirmed && path->handshake_at < at ? path->handshake_at : at;
-		at = path->confirmed && path->upgrade_at < at ? path->upgrade_at : at;
+		at = path->is_endpoint_confirmed && path->handshake_at < at ? path->handshake_at
+									    : at;
+		at = path->is_endpoint_confirmed && path->better_path_search_at < at
+			     ? path->better_path_search_at
+			     : at;
 	}
 
 	return at;
@@ -465,13 +471,13 @@ void path_table_set_peer(struct path_table *paths, const struct node_id *id,
 		path = &paths->peers[paths->n_peers++];
 		*path = (struct peer_path){ .id = *id,
 					    .handshake_at = MS_NEVER,
-					    .upgrade_at = MS_NEVER };
+					    .better_path_search_at = MS_NEVER };
 	}
 	path->advert = *advert;
-	if (path->confirmed && current_path_rank(path) >= RANK_VPN) {
-		path->upgrade_at = now;
+	if (path->is_endpoint_confirmed && current_path_rank(path) >= RANK_VPN) {
+		path->better_path_search_at = now;
 		path->rounds = 0;
-	} else if (!path->confirmed || !advert_has_endpoint(advert, &path->endpoint)) {
+	} else if (!path->is_endpoint_confirmed || !advert_has_endpoint(advert, &path->endpoint)) {
 		restart_path_discovery(path, now);
 	}
 }
@@ -494,7 +500,7 @@ enum path_state path_state(const struct path_table *paths, const struct node_id 
 	if (ret)
 		*ret = path->endpoint;
 
-	if (!path->confirmed)
+	if (!path->is_endpoint_confirmed)
 		return PATH_LOST;
 
 	if (path_is_tcp(path))
@@ -530,13 +536,13 @@ bool path_has_low_mtu(const struct path_table *paths, const struct node_id *id)
 {
 	const struct peer_path *path = find_peer_path(paths, id);
 
-	return path && path->confirmed && path->quality == PATH_LOW_MTU;
+	return path && path->is_endpoint_confirmed && path->quality == PATH_LOW_MTU;
 }
 
 bool path_table_awaits_handshake(const struct path_table *paths)
 {
 	for (size_t i = 0; i < paths->n_peers; i++)
-		if (paths->peers[i].confirmed && !paths->peers[i].has_session)
+		if (paths->peers[i].is_endpoint_confirmed && !paths->peers[i].has_session)
 			return true;
 
 	return false;

@@ -56,8 +56,8 @@ size_t pcp_build_request(const struct pcp_mapping *m, uint8_t ret[PCP_MESSAGE_MA
 	}
 	if (m->is_natpmp) {
 		ret[1] = PMP_UDP;
-		write_be16(ret + 4, m->port);
-		write_be16(ret + 6, m->port);
+		write_be16(ret + 4, m->internal_port);
+		write_be16(ret + 6, m->internal_port);
 		write_be16(ret + 10, LIFETIME_S);
 		return 12;
 	}
@@ -68,8 +68,8 @@ size_t pcp_build_request(const struct pcp_mapping *m, uint8_t ret[PCP_MESSAGE_MA
 	memcpy(ret + 20, m->local_ip.bytes, 4);
 	memcpy(ret + 24, m->nonce, sizeof(m->nonce));
 	ret[36] = IPPROTO_UDP;
-	write_be16(ret + 40, m->port);
-	write_be16(ret + 42, m->port);
+	write_be16(ret + 40, m->internal_port);
+	write_be16(ret + 42, m->internal_port);
 	memcpy(ret + 44, v4_mapped_prefix, sizeof(v4_mapped_prefix));
 
 	return 60;
@@ -102,7 +102,7 @@ static bool parse_natpmp_response(struct pcp_mapping *m, const uint8_t *msg, siz
 		return true;
 	}
 	if (result != 0 || msg[1] != (RESPONSE + PMP_UDP) || len < 16 ||
-	    read_be16(msg + 8) != m->port)
+	    read_be16(msg + 8) != m->internal_port)
 		return false;
 	*ret = read_be32(msg + 12);
 
@@ -123,8 +123,8 @@ bool pcp_parse_response(struct pcp_mapping *m, const uint8_t *msg, size_t len, u
 	if (msg[0] == PMP)
 		return parse_natpmp_response(m, msg, len, ret);
 	if (msg[0] != PCP || msg[1] != (RESPONSE + PCP_MAP) || msg[3] != 0 || len < 60 ||
-	    memcmp(msg + 24, m->nonce, sizeof(m->nonce)) != 0 || read_be16(msg + 40) != m->port ||
-	    memcmp(msg + 44, v4_mapped_prefix, 12) != 0)
+	    memcmp(msg + 24, m->nonce, sizeof(m->nonce)) != 0 ||
+	    read_be16(msg + 40) != m->internal_port || memcmp(msg + 44, v4_mapped_prefix, 12) != 0)
 		return false;
 	memcpy(outside.bytes, msg + 56, 4);
 	*ret = read_be32(msg + 4);
@@ -169,7 +169,7 @@ static void on_pcp_response(struct ev_loop *, struct ev_io *io, int)
 	timer_restart(m->loop, &m->timer, MIN(MAX(seconds / 2., RENEW_MIN_S), RENEW_MAX_S));
 	timer_restart(m->loop, &m->expiry_timer, seconds);
 	if (!node_addr_equal(&before, &m->external_endpoint))
-		m->changed(m->ctx);
+		m->on_endpoint_change(m->ctx);
 }
 
 static void on_port_mapping_expired(struct ev_loop *, struct ev_timer *timer, int)
@@ -177,7 +177,7 @@ static void on_port_mapping_expired(struct ev_loop *, struct ev_timer *timer, in
 	struct pcp_mapping *m = timer->data;
 
 	m->external_endpoint = (struct node_addr){ 0 };
-	m->changed(m->ctx);
+	m->on_endpoint_change(m->ctx);
 }
 
 static bool is_pcp_announcement(const uint8_t *msg, ssize_t len)
@@ -217,8 +217,8 @@ static void listen_for_pcp_announcements(struct pcp_mapping *m)
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
 	    bind(fd, (const struct sockaddr *)&addr, sizeof(addr)) < 0)
 		return;
-	ev_io_set(&m->announcements, MOVE_FD(fd), EV_READ);
-	ev_io_start(m->loop, &m->announcements);
+	ev_io_set(&m->announcement_io, MOVE_FD(fd), EV_READ);
+	ev_io_start(m->loop, &m->announcement_io);
 }
 
 /* Derive a separate nonce for each router, so that no router learns another's. */
@@ -234,12 +234,14 @@ static void derive_pcp_nonce(struct pcp_mapping *m, const uint8_t secret[PCP_SEC
 void pcp_init(struct pcp_mapping *m, struct ev_loop *loop, uint16_t port,
 	      void (*changed)(void *ctx), void *ctx)
 {
-	*m = (struct pcp_mapping){ .loop = loop, .port = port, .changed = changed, .ctx = ctx };
+	*m = (struct pcp_mapping){
+		.loop = loop, .internal_port = port, .on_endpoint_change = changed, .ctx = ctx
+	};
 	ev_io_init(&m->io, on_pcp_response, -1, EV_READ);
 	ev_init(&m->timer, on_pcp_request_timer);
-	ev_io_init(&m->announcements, on_pcp_announcement, -1, EV_READ);
+	ev_io_init(&m->announcement_io, on_pcp_announcement, -1, EV_READ);
 	ev_init(&m->expiry_timer, on_port_mapping_expired);
-	m->io.data = m->announcements.data = m->timer.data = m->expiry_timer.data = m;
+	m->io.data = m->announcement_io.data = m->timer.data = m->expiry_timer.data = m;
 }
 
 void pcp_request_mapping(struct pcp_mapping *m, const struct ip_addr *router,
@@ -273,9 +275,9 @@ void pcp_stop(struct pcp_mapping *m)
 	ev_io_stop(m->loop, &m->io);
 	ev_timer_stop(m->loop, &m->timer);
 	ev_timer_stop(m->loop, &m->expiry_timer);
-	ev_io_stop(m->loop, &m->announcements);
-	if (m->announcements.fd >= 0)
-		close(m->announcements.fd);
+	ev_io_stop(m->loop, &m->announcement_io);
+	if (m->announcement_io.fd >= 0)
+		close(m->announcement_io.fd);
 	close(m->io.fd);
-	pcp_init(m, m->loop, m->port, m->changed, m->ctx);
+	pcp_init(m, m->loop, m->internal_port, m->on_endpoint_change, m->ctx);
 }

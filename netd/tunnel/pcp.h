@@ -25,14 +25,14 @@
 
 struct pcp_mapping {
 	struct ev_loop *loop;
-	void (*changed)(void *ctx); /* called when @external_endpoint changes */
+	void (*on_endpoint_change)(void *ctx); /* called when @external_endpoint changes */
 	void *ctx;
-	struct ev_io io;	    /* fd -1: not started */
-	struct ev_io announcements; /* fd -1: their port is not available */
+	struct ev_io io;	      /* fd -1: not started */
+	struct ev_io announcement_io; /* fd -1: their port is not available */
 	struct ev_timer timer, expiry_timer;
 	struct ip_addr server;	 /* the router's internal address */
 	struct ip_addr local_ip; /* this host's address towards the router */
-	uint16_t port;
+	uint16_t internal_port;
 	uint8_t nonce[12];
 	bool is_natpmp;			    /* the router supports only NAT-PMP */
 	unsigned int n_unanswered;	    /* requests since the last response */

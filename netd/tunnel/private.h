@@ -24,14 +24,14 @@ struct uplink_route {
 struct tunnel_peer {
 	struct node_id id;
 	struct endpoint_advert advert;
-	struct node_addr full_mtu_endpoint; /* the endpoint that last replied to an MTU probe */
-	ms_t full_mtu_until;		    /* when to verify that endpoint again */
-	unsigned int missed_mtu_probes;	    /* MTU probes to it without a reply since then */
-	unsigned int mtu_probes;	    /* MTU probes sent while the path has had a low MTU */
-	struct uplink_route routes[ADVERT_ADDRS];
-	size_t n_routes;
-	ms_t failback_until;	  /* no uplink route is added before then */
-	enum mtu_limit mtu_limit; /* whether its route has the low MTU */
+	struct node_addr full_mtu_endpoint;  /* the endpoint that last replied to an MTU probe */
+	ms_t mtu_reverify_at;		     /* when to verify that endpoint again */
+	unsigned int missed_mtu_probes;	     /* MTU probes to it without a reply since then */
+	unsigned int n_probes_while_low_mtu; /* MTU probes sent while the path has had a low MTU */
+	struct uplink_route uplink_routes[ADVERT_ADDRS];
+	size_t n_uplink_routes;
+	ms_t no_uplink_route_until; /* no uplink route is added before then */
+	enum mtu_limit mtu_limit;   /* whether its route has the low MTU */
 };
 
 struct cluster_tunnel {
@@ -45,26 +45,26 @@ struct cluster_tunnel {
 	struct path_table *paths;
 	struct tunnel_peer *peers;
 	size_t n_peers, capacity;
-	struct endpoint_advert advert; /* as last published */
+	struct endpoint_advert published_advert; /* as last published */
 	struct reflexive_endpoints reflexive;
 	bool is_publicly_reachable; /* this node accepts unsolicited packets */
 	struct node_id
 		reachability_confirmed_by; /* the node that last confirmed @is_publicly_reachable */
-	bool accepted_tcp;		   /* a node has connected over the underlay */
+	bool has_accepted_underlay_tcp;	   /* a node has connected over the underlay */
 	unsigned int n_nat_tests;	   /* reachability tests since the last confirmation */
 	struct node_id last_nat_test_peer; /* the target of the last test */
 	ms_t next_nat_test_at;		   /* when the next test is due */
 	struct wg_routing routing;
 	struct wg_state wg_state; /* as of @wg_read_at */
-	ms_t wg_read_at, check_at, started_at;
-	ms_t failing_since; /* since when the interface has been failing; 0: it works */
+	ms_t wg_read_at, next_reconcile_at, started_at;
+	ms_t interface_failing_since; /* since when the interface has been failing; 0: it works */
 	struct ev_timer timer;
 };
 
 /* Whether this node should relay for others. */
 bool tunnel_can_act_as_relay(const struct cluster_tunnel *t);
 
-/* Rebuild @t->advert, and call @t->conf.advert_changed if it differs. */
+/* Rebuild @t->published_advert, and call @t->conf.on_advert_change if it differs. */
 void tunnel_publish_advert_if_changed(struct cluster_tunnel *t);
 
 #endif

@@ -21,15 +21,15 @@ struct fallback_conn {
 	struct tcp_fallback *fallback;
 	struct conn *conn; /* NULL: free slot */
 	struct ev_io udp;  /* fd -1: the connection is not open yet */
-	struct ev_timer timer;
-	struct node_id id;	   /* the node that was dialled, or that has replied */
-	struct node_addr endpoint; /* the loopback endpoint */
+	struct ev_timer auth_timer;
+	struct node_id peer_id;		    /* the node that was dialled, or that has replied */
+	struct node_addr loopback_endpoint; /* the loopback endpoint */
 	bool outbound, authenticated;
 };
 
 struct tcp_fallback {
 	struct ev_loop *loop;
-	uint16_t wireguard_port, tcp_port;
+	uint16_t wireguard_port, own_tcp_listen_port;
 	const struct tcp_fallback_ops *ops;
 	void *ctx;
 	struct fallback_conn conns[TCP_FALLBACK_CONNS];
@@ -57,7 +57,7 @@ enum tcp_fallback_message_kind tcp_fallback_message_kind(const uint8_t *msg, siz
 static void fallback_conn_release(struct fallback_conn *fc)
 {
 	ev_io_stop(fc->fallback->loop, &fc->udp);
-	ev_timer_stop(fc->fallback->loop, &fc->timer);
+	ev_timer_stop(fc->fallback->loop, &fc->auth_timer);
 	if (fc->udp.fd >= 0)
 		close(fc->udp.fd);
 	fc->conn = NULL;
@@ -72,7 +72,7 @@ static void fallback_conn_close(struct fallback_conn *fc)
 static void on_fallback_conn_closed(void *ctx, struct conn *, int)
 {
 	struct fallback_conn *fc = ctx;
-	const struct node_id id = fc->id;
+	const struct node_id id = fc->peer_id;
 	const bool authenticated = fc->authenticated;
 
 	fallback_conn_release(fc);
@@ -136,7 +136,7 @@ static int open_loopback_socket_to_wg(const struct tcp_fallback *fallback, struc
 
 static bool start_loopback_udp_forwarding(struct fallback_conn *fc)
 {
-	const int fd = open_loopback_socket_to_wg(fc->fallback, &fc->endpoint);
+	const int fd = open_loopback_socket_to_wg(fc->fallback, &fc->loopback_endpoint);
 
 	if (fd < 0)
 		return false;
@@ -155,11 +155,11 @@ static void on_fallback_conn_connected(void *ctx, struct conn *)
 		struct fallback_conn *other = &fallback->conns[i];
 
 		if (other != fc && other->conn && other->outbound &&
-		    node_id_equal(&other->id, &fc->id))
+		    node_id_equal(&other->peer_id, &fc->peer_id))
 			fallback_conn_close(other);
 	}
 	if (start_loopback_udp_forwarding(fc))
-		fallback->ops->opened(fallback->ctx, &fc->id, &fc->endpoint);
+		fallback->ops->opened(fallback->ctx, &fc->peer_id, &fc->loopback_endpoint);
 	else
 		fallback_conn_close(fc);
 }
@@ -187,8 +187,8 @@ static struct fallback_conn *alloc_fallback_conn_slot(struct tcp_fallback *fallb
 			continue;
 		*fc = (struct fallback_conn){ .fallback = fallback };
 		ev_io_init(&fc->udp, forward_wireguard_to_tcp, -1, EV_READ);
-		ev_timer_init(&fc->timer, on_fallback_auth_timeout, AUTH_TIMEOUT_S, 0);
-		fc->udp.data = fc->timer.data = fc;
+		ev_timer_init(&fc->auth_timer, on_fallback_auth_timeout, AUTH_TIMEOUT_S, 0);
+		fc->udp.data = fc->auth_timer.data = fc;
 		return fc;
 	}
 
@@ -204,22 +204,22 @@ void tcp_fallback_connect(struct tcp_fallback *fallback, const struct node_id *i
 
 	for (size_t i = 0; i < TCP_FALLBACK_CONNS; i++) {
 		fc = &fallback->conns[i];
-		if (!fc->conn || !node_id_equal(&fc->id, id))
+		if (!fc->conn || !node_id_equal(&fc->peer_id, id))
 			continue;
 		exists = true;
 		if (fc->udp.fd >= 0)
-			fallback->ops->opened(fallback->ctx, id, &fc->endpoint);
+			fallback->ops->opened(fallback->ctx, id, &fc->loopback_endpoint);
 	}
 	for (size_t i = 0; i < n && !exists; i++) {
 		fc = alloc_fallback_conn_slot(fallback);
 		if (!fc)
 			return;
-		fc->id = *id;
+		fc->peer_id = *id;
 		fc->outbound = true;
-		fc->conn = conn_start_connect(fallback->loop, &addrs[i], &any, fallback->tcp_port,
-					      &fallback_role, fc);
+		fc->conn = conn_start_connect(fallback->loop, &addrs[i], &any,
+					      fallback->own_tcp_listen_port, &fallback_role, fc);
 		if (fc->conn)
-			ev_timer_start(fallback->loop, &fc->timer);
+			ev_timer_start(fallback->loop, &fc->auth_timer);
 	}
 }
 
@@ -243,7 +243,7 @@ find_fallback_conn_by_udp_addr(const struct tcp_fallback *fallback,
 {
 	for (size_t i = 0; i < TCP_FALLBACK_CONNS; i++)
 		if (fallback->conns[i].conn && fallback->conns[i].udp.fd >= 0 &&
-		    node_addr_equal(&fallback->conns[i].endpoint, endpoint))
+		    node_addr_equal(&fallback->conns[i].loopback_endpoint, endpoint))
 			return &fallback->conns[i];
 
 	return NULL;
@@ -263,12 +263,12 @@ bool tcp_fallback_authenticate(struct tcp_fallback *fallback, const struct node_
 	const struct fallback_conn *found = find_fallback_conn_by_udp_addr(fallback, endpoint);
 	struct fallback_conn *fc = found ? &fallback->conns[found - fallback->conns] : NULL;
 
-	if (!fc || ((fc->outbound || fc->authenticated) && !node_id_equal(&fc->id, id)))
+	if (!fc || ((fc->outbound || fc->authenticated) && !node_id_equal(&fc->peer_id, id)))
 		return false;
 	if (!fc->authenticated) {
-		fc->id = *id;
+		fc->peer_id = *id;
 		fc->authenticated = true;
-		ev_timer_stop(fallback->loop, &fc->timer);
+		ev_timer_stop(fallback->loop, &fc->auth_timer);
 		conn_mark_authenticated(fc->conn);
 	}
 
@@ -277,14 +277,14 @@ bool tcp_fallback_authenticate(struct tcp_fallback *fallback, const struct node_
 
 /* ---- lifecycle ------------------------------------------------------------- */
 
-struct tcp_fallback *tcp_fallback_new(struct ev_loop *loop, uint16_t wireguard, uint16_t port,
+struct tcp_fallback *tcp_fallback_new(struct ev_loop *loop, uint16_t wireguard_port, uint16_t port,
 				      const struct tcp_fallback_ops *ops, void *ctx)
 {
 	struct tcp_fallback *fallback = xcalloc(1, sizeof(*fallback));
 
 	fallback->loop = loop;
-	fallback->wireguard_port = wireguard;
-	fallback->tcp_port = port;
+	fallback->wireguard_port = wireguard_port;
+	fallback->own_tcp_listen_port = port;
 	fallback->ops = ops;
 	fallback->ctx = ctx;
 

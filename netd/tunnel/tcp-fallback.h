@@ -34,11 +34,11 @@ struct tcp_fallback_ops {
 
 /**
  * tcp_fallback_new() - create the TCP fallback, with no connections
- * @wireguard:	WireGuard's UDP port
+ * @wireguard_port:	WireGuard's UDP port
  * @port:	the TCP port that this node listens on
  * @ops:	borrowed; the callbacks may call this module
  */
-struct tcp_fallback *tcp_fallback_new(struct ev_loop *loop, uint16_t wireguard, uint16_t port,
+struct tcp_fallback *tcp_fallback_new(struct ev_loop *loop, uint16_t wireguard_port, uint16_t port,
 				      const struct tcp_fallback_ops *ops, void *ctx);
 void tcp_fallback_free(struct tcp_fallback *fallback); /* accepts NULL */
 

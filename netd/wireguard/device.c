@@ -25,17 +25,17 @@
 
 static int compare_peer_keys(const void *a, const void *b)
 {
-	return memcmp(((const struct wg_peer *)a)->key, ((const struct wg_peer *)b)->key,
-		      WG_KEY_LEN);
+	return memcmp(((const struct wg_peer *)a)->public_key,
+		      ((const struct wg_peer *)b)->public_key, WG_KEY_LEN);
 }
 
 const struct wg_peer *wg_find_peer(const struct wg_state *s, const uint8_t key[WG_KEY_LEN])
 {
-	struct wg_peer probe = { .n_ips = 0 };
+	struct wg_peer probe = { .n_allowed_ips = 0 };
 
 	if (s->n_peers == 0)
 		return NULL;
-	memcpy(probe.key, key, WG_KEY_LEN);
+	memcpy(probe.public_key, key, WG_KEY_LEN);
 
 	return bsearch(&probe, s->peers, s->n_peers, sizeof(probe), compare_peer_keys);
 }
@@ -72,9 +72,10 @@ static void sort_and_merge_wg_peers(struct wg_state *s)
 		if (p->tx_bytes > to->tx_bytes)
 			to->tx_bytes = p->tx_bytes;
 		to->keepalive_s |= p->keepalive_s;
-		to->has_more_ips |= p->has_more_ips;
-		for (size_t k = 0; k < p->n_ips; k++)
-			wg_peer_add_allowed_ip(to, &p->ips[k], ip_bits(p->ips[k].family));
+		to->is_ip_list_truncated |= p->is_ip_list_truncated;
+		for (size_t k = 0; k < p->n_allowed_ips; k++)
+			wg_peer_add_allowed_ip(to, &p->allowed_ips[k],
+					       ip_bits(p->allowed_ips[k].family));
 		if (p->allowed_prefix.len)
 			wg_peer_add_allowed_ip(to, &p->allowed_prefix.addr, p->allowed_prefix.len);
 	}
@@ -122,7 +123,8 @@ int wg_create_interface(struct nl *route_nl, const char *name, struct err *e)
 	return r;
 }
 
-int wg_bring_up_interface(struct nl *nl, int index, uint16_t port, const char *who, struct err *e)
+int wg_bring_up_interface(struct nl *nl, int index, uint16_t port, const char *port_usage_text,
+			  struct err *e)
 {
 	int r;
 
@@ -133,7 +135,7 @@ int wg_bring_up_interface(struct nl *nl, int index, uint16_t port, const char *w
 		return err_msg(e, EADDRINUSE,
 			       "UDP port %u, which %s, is in use: set wireguard-port in "
 			       "netd.conf",
-			       port, who);
+			       port, port_usage_text);
 	return r;
 }
 
@@ -191,7 +193,7 @@ void wg_set_blackhole_route(struct nl *nl, struct ip_net net, bool on)
 					 .priority = METRIC_BLACKHOLE,
 					 .protocol = PROTOCOL,
 					 .blackhole = true,
-					 .exclusive = true };
+					 .fails_if_exists = true };
 
 	if (on)
 		route_put_add(nl, &blackhole);

@@ -32,20 +32,20 @@ struct err;
 struct nl;
 
 struct wg_peer {
-	uint8_t key[WG_KEY_LEN];
+	uint8_t public_key[WG_KEY_LEN];
 	struct node_addr endpoint;   /* its endpoint; unset: unknown */
 	uint16_t keepalive_s;	     /* seconds; 0: off */
 	int64_t last_handshake;	     /* last handshake: seconds since 1970, 0: none */
 	uint64_t rx_bytes, tx_bytes; /* bytes */
-	struct ip_addr ips[WG_IPS];
-	size_t n_ips;
-	struct ip_net allowed_prefix; /* one allowed prefix besides @ips; length 0: none */
-	bool has_more_ips;	      /* it has further allowed IPs that did not fit */
+	struct ip_addr allowed_ips[WG_IPS];
+	size_t n_allowed_ips;
+	struct ip_net allowed_prefix; /* one allowed prefix besides @allowed_ips; length 0: none */
+	bool is_ip_list_truncated;    /* it has further allowed IPs that did not fit */
 };
 
 /* A snapshot of an interface's state.  Free it with wg_state_clear(). */
 struct wg_state {
-	uint8_t key[WG_KEY_LEN]; /* public; zeros: none */
+	uint8_t public_key[WG_KEY_LEN]; /* public; zeros: none */
 	uint16_t port;
 	struct wg_peer *peers; /* sorted by key */
 	size_t n_peers;
@@ -53,7 +53,7 @@ struct wg_state {
 
 /* A change to one peer. */
 struct wg_change {
-	uint8_t key[WG_KEY_LEN];
+	uint8_t public_key[WG_KEY_LEN];
 	bool remove;		    /* if set, the other fields are ignored */
 	bool recreate;		    /* remove the peer first, which drops its session */
 	struct node_addr endpoint;  /* the endpoint; unset: unchanged */
@@ -85,10 +85,11 @@ int wg_set_private_key_and_port(const char *name, const uint8_t secret[WG_KEY_LE
 				struct err *e);
 
 /*
- * Bring the interface up, and commit what is queued on @nl.  @who: a phrase for the error message,
+ * Bring the interface up, and commit what is queued on @nl.  @port_usage_text: a phrase for the error message,
  * such as "encrypted networks need".  Return: 0; -EADDRINUSE; other errnos.
  */
-int wg_bring_up_interface(struct nl *nl, int index, uint16_t port, const char *who, struct err *e);
+int wg_bring_up_interface(struct nl *nl, int index, uint16_t port, const char *port_usage_text,
+			  struct err *e);
 
 /* Apply @n changes in order.  After a failure, the later ones may not have been applied. */
 int wg_change(const char *name, const struct wg_change *changes, size_t n, struct err *e);

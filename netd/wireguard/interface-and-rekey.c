@@ -42,9 +42,9 @@
 struct wg_interface {
 	char name[IFNAMSIZ];
 	uint8_t slot;
-	int index;	    /* 0: it does not exist */
-	int64_t created_at; /* creation time, in seconds since 1970 */
-	uint32_t epoch;	    /* of wireguard_start() */
+	int index;		  /* 0: it does not exist */
+	int64_t created_at;	  /* creation time, in seconds since 1970 */
+	uint32_t frame_key_epoch; /* of wireguard_start() */
 	uint32_t mtu;
 	struct wg_state state; /* as of the last load_wg_interfaces() */
 };
@@ -55,12 +55,12 @@ struct wireguard {
 	struct nl *nl;
 	bool is_started;
 	struct node_id self;
-	uint32_t mtu, epoch; /* of wireguard_start() */
+	uint32_t mtu, frame_key_epoch; /* of wireguard_start() */
 	struct wg_interface interfaces[TUNNEL_SLOTS];
 	struct wg_routing routing;
 	struct wg_node *nodes;
 	size_t n_nodes;
-	bool has_all_nodes;
+	bool is_node_list_complete;
 	uint64_t old_rx_bytes; /* bytes received on the old interface */
 	int64_t old_used_at;   /* when it last received or was needed, by clock_ms() */
 	int64_t nodes_set_at;  /* by clock_ms() */
@@ -68,8 +68,9 @@ struct wireguard {
 	uint32_t n_peers, n_without_session; /* nodes, and those without a session */
 	uint64_t key_changes, failures;
 	struct err last_error; /* of the last check; empty: it succeeded */
-	uint8_t published_keys[TUNNEL_SLOTS]
-			      [WG_KEY_LEN]; /* public keys, as of the last conf.keys_changed() */
+	uint8_t published_keys
+		[TUNNEL_SLOTS]
+		[WG_KEY_LEN]; /* public keys, as of the last conf.on_own_keys_changed() */
 };
 
 /* ---- one interface -------------------------------------------------------------------------- */
@@ -111,8 +112,9 @@ static int load_wg_interface(struct wireguard *w, struct wg_interface *iface, st
 	iface->index = link.index;
 	iface->mtu = link.mtu;
 	if (sscanf(link.alias, "heddle wireguard %" SCNd64 " %" SCNx32, &iface->created_at,
-		   &iface->epoch) != 2 ||
-	    !(link.flags & IFF_UP) || !state.port || sodium_is_zero(state.key, sizeof(state.key)))
+		   &iface->frame_key_epoch) != 2 ||
+	    !(link.flags & IFF_UP) || !state.port ||
+	    sodium_is_zero(state.public_key, sizeof(state.public_key)))
 		delete_wg_interface(w, iface);
 
 	return 0;
@@ -122,16 +124,16 @@ static int load_wg_interface(struct wireguard *w, struct wg_interface *iface, st
 static int repair_wg_interface(struct wireguard *w, struct wg_interface *iface, struct err *e)
 {
 	const struct ip_addr source = tunnel_source_address(&w->self, iface->slot),
-			     main = tunnel_address_of_node(&w->self);
+			     tunnel_ip = tunnel_address_of_node(&w->self);
 	/* The address that other nodes send to must not be chosen as a source. */
 	struct addr_wanted wanted[] = {
 		{ .net = ip_host_net(&source) },
-		{ .net = ip_host_net(&main), .is_anycast = true },
+		{ .net = ip_host_net(&tunnel_ip), .never_chosen_as_source = true },
 	};
-	const bool mtu = iface->mtu != w->mtu;
+	const bool has_wrong_mtu = iface->mtu != w->mtu;
 	int r;
 
-	if (mtu)
+	if (has_wrong_mtu)
 		link_put_mtu(w->nl, iface->index, w->mtu);
 	r = nl_commit(w->nl, e);
 	if (r < 0)
@@ -145,7 +147,7 @@ static int repair_wg_interface(struct wireguard *w, struct wg_interface *iface, 
 		return err_wrap(e, -EINVAL,
 				"encrypted networks need IPv6 in the kernel, for addresses "
 				"inside the tunnel");
-	return r + mtu;
+	return r + has_wrong_mtu;
 }
 
 /* Configure a new interface.  The alias is set last, and marks the setup as complete. */
@@ -162,7 +164,7 @@ static int configure_wg_interface(struct wireguard *w, struct wg_interface *ifac
 	iface->index = link.index;
 	iface->mtu = link.mtu;
 	snprintf(alias, sizeof(alias), "heddle wireguard %" PRId64 " %" PRIx32, (int64_t)time(NULL),
-		 w->epoch);
+		 w->frame_key_epoch);
 
 	randombytes_buf(secret, sizeof(secret));
 	/* Clamp the key.  Source: RFC 7748, section 5. */
@@ -215,7 +217,7 @@ static int route_prefix_via_wg_interface(struct wireguard *w, const struct wg_in
 				     .priority = METRIC + iface->slot,
 				     .scope = -1,
 				     .protocol = PROTOCOL,
-				     .exclusive = true };
+				     .fails_if_exists = true };
 
 	return route_ensure(w->nl, &route, e);
 }
@@ -235,11 +237,11 @@ static int queue_host_route_delete(const struct route *route, void *nl)
  */
 static int delete_host_routes(struct wireguard *w, const struct wg_interface *iface, struct err *e)
 {
-	AUTO(nl_closep) struct nl *list = NULL;
-	int r = nl_open(NETLINK_ROUTE, &list, e);
+	AUTO(nl_closep) struct nl *dump_nl = NULL;
+	int r = nl_open(NETLINK_ROUTE, &dump_nl, e);
 
 	if (r == 0)
-		r = route_each_on_link(list, iface->index, queue_host_route_delete, w->nl, e);
+		r = route_each_on_link(dump_nl, iface->index, queue_host_route_delete, w->nl, e);
 
 	if (r < 0)
 		return r;
@@ -286,11 +288,12 @@ static void ensure_policy_routing(struct wireguard *w)
 {
 	static struct log_ratelimit ratelimit;
 	const struct wg_interface *new = retiring_wg_interface(w) ? newest_wg_interface(w) : NULL;
-	struct err e, next;
+	struct err e, step_error;
 	int r = wg_routing_mark_interface(&w->routing, w->nl, new ? new->index : 0,
 					  new ? new->name : NULL, &e);
 
-	r = err_keep_first(r, &e, wg_routing_ensure(&w->routing, w->loop, w->nl, &next), &next);
+	r = err_keep_first(r, &e, wg_routing_ensure(&w->routing, w->loop, w->nl, &step_error),
+			   &step_error);
 	if (r < 0)
 		log_ratelimited(&ratelimit, LOG_WARNING, LOG_AREA,
 				"encrypted networks: %s; a VPN or a reverse path filter of this "
@@ -319,13 +322,13 @@ static int repair_wg_interfaces(struct wireguard *w, struct err *e)
 	int r = 0, repairs = 0;
 
 	for (size_t i = 0; i < TUNNEL_SLOTS; i++) {
-		struct err next;
-		int each = 0;
+		struct err step_error;
+		int iface_repairs = 0;
 
 		if (w->interfaces[i].index)
-			each = repair_wg_interface(w, &w->interfaces[i], &next);
-		repairs += each > 0 ? each : 0;
-		r = err_keep_first(r, e, each, &next);
+			iface_repairs = repair_wg_interface(w, &w->interfaces[i], &step_error);
+		repairs += iface_repairs > 0 ? iface_repairs : 0;
+		r = err_keep_first(r, e, iface_repairs, &step_error);
 	}
 
 	return r < 0 ? r : repairs;
@@ -338,26 +341,27 @@ static bool peer_is_cluster_member(const struct wireguard *w, const struct wg_pe
 {
 	struct ip_addr tunnel_ip;
 
-	if (!p || p->n_ips == 0)
+	if (!p || p->n_allowed_ips == 0)
 		return false;
-	tunnel_ip = tunnel_destination_address(&p->ips[0]);
+	tunnel_ip = tunnel_destination_address(&p->allowed_ips[0]);
 
-	return w->conf.is_member(w->conf.ctx, &tunnel_ip);
+	return w->conf.is_member_tunnel_ip(w->conf.ctx, &tunnel_ip);
 }
 
 static int wireguard_set_peers(struct wireguard *w, struct wg_interface *iface, struct err *e)
 {
 	struct wg_change *changes = NULL;
-	const size_t all = wg_diff_peers(&iface->state, w->nodes, w->n_nodes, time(NULL), &changes);
+	const size_t n_changes =
+		wg_diff_peers(&iface->state, w->nodes, w->n_nodes, time(NULL), &changes);
 	size_t n = 0;
 	int r;
 
 	for (size_t k = 0; k < w->n_nodes; k++)
 		if (w->nodes[k].has_duplicate_key)
-			w->conf.duplicate_key(w->conf.ctx, &w->nodes[k].id);
-	for (size_t k = 0; k < all; k++)
-		if (w->has_all_nodes || !changes[k].remove ||
-		    !peer_is_cluster_member(w, wg_find_peer(&iface->state, changes[k].key)))
+			w->conf.on_duplicate_key(w->conf.ctx, &w->nodes[k].id);
+	for (size_t k = 0; k < n_changes; k++)
+		if (w->is_node_list_complete || !changes[k].remove ||
+		    !peer_is_cluster_member(w, wg_find_peer(&iface->state, changes[k].public_key)))
 			changes[n++] = changes[k];
 	r = wg_change(iface->name, changes, n, e);
 	free(changes);
@@ -384,7 +388,8 @@ static bool is_key_rotation_due(const struct wireguard *w, const struct wg_inter
 {
 	int64_t age = time(NULL) - iface->created_at;
 
-	return age >= KEY_LIFETIME_S || age < -KEY_LIFETIME_S || iface->epoch != w->epoch;
+	return age >= KEY_LIFETIME_S || age < -KEY_LIFETIME_S ||
+	       iface->frame_key_epoch != w->frame_key_epoch;
 }
 
 /*
@@ -398,13 +403,13 @@ static bool can_move_node(const struct wg_interface *old, const struct wg_interf
 	const struct ip_addr tunnel_ip = tunnel_address_of_node(&node->id);
 	const struct wg_peer *p = wg_find_active_peer(&newest->state, node);
 	const struct wg_peer *newest_on_old =
-		wg_find_peer(&old->state, node->tunnels[0].public_key);
+		wg_find_peer(&old->state, node->wireguard_keys[0].public_key);
 
 	/* A handshake may be more recent than the last update of the allowed IPs. */
 	if (!p || !p->last_handshake || !wg_peer_allows_ip(p, &tunnel_ip))
 		return false;
 
-	return p == wg_find_peer(&newest->state, node->tunnels[0].public_key) ||
+	return p == wg_find_peer(&newest->state, node->wireguard_keys[0].public_key) ||
 	       !wg_has_session(newest_on_old);
 }
 
@@ -415,12 +420,13 @@ static bool is_old_wg_key_in_use(const struct wireguard *w, const struct wg_inte
 	static struct log_ratelimit ratelimit;
 
 	for (size_t i = 0; i < w->n_nodes; i++) {
-		const struct ip_addr inside = tunnel_address_of_node(&w->nodes[i].id);
+		const struct ip_addr tunnel_ip = tunnel_address_of_node(&w->nodes[i].id);
 		const struct wg_peer *on_old = wg_find_active_peer(&old->state, &w->nodes[i]);
 		char text[IP_STRLEN];
 
 		/* The session of a copied key belongs to the node that holds the key. */
-		if (w->nodes[i].has_duplicate_key && on_old && !wg_peer_allows_ip(on_old, &inside))
+		if (w->nodes[i].has_duplicate_key && on_old &&
+		    !wg_peer_allows_ip(on_old, &tunnel_ip))
 			continue;
 		if ((wg_has_session(wg_find_active_peer(&newest->state, &w->nodes[i])) &&
 		     can_move_node(old, newest, &w->nodes[i])) ||
@@ -494,7 +500,7 @@ static int start_key_rotation(struct wireguard *w, const struct wg_interface *ol
 
 static int ensure_wg_interface(struct wireguard *w, struct err *e)
 {
-	const bool was_there = newest_wg_interface(w) != NULL;
+	const bool had_interface = newest_wg_interface(w) != NULL;
 	int r = load_wg_interfaces(w, e);
 
 	if (r < 0)
@@ -509,7 +515,7 @@ static int ensure_wg_interface(struct wireguard *w, struct err *e)
 	r = create_first_wg_interface(w, e);
 	if (r < 0)
 		return r;
-	if (was_there)
+	if (had_interface)
 		log_warning("the interface of encrypted networks was deleted: recreated it with a "
 			    "new key");
 
@@ -519,23 +525,24 @@ static int ensure_wg_interface(struct wireguard *w, struct err *e)
 static int sync_wg_interfaces_and_peers(struct wireguard *w, struct err *e)
 {
 	struct wg_interface *old;
-	struct err next;
+	struct err step_error;
 	int r = ensure_wg_interface(w, e);
 
 	if (!newest_wg_interface(w))
 		return r;
 	for (size_t i = 0; i < TUNNEL_SLOTS; i++)
 		if (w->interfaces[i].index)
-			r = err_keep_first(r, e, wireguard_set_peers(w, &w->interfaces[i], &next),
-					   &next);
+			r = err_keep_first(r, e,
+					   wireguard_set_peers(w, &w->interfaces[i], &step_error),
+					   &step_error);
 	old = retiring_wg_interface(w);
 	ensure_policy_routing(w);
 	wg_set_blackhole_route(w->nl, tunnel_direct_prefix(), true);
 	/* Nodes without a handshake on the new interface are routed through the old one. */
 	r = err_keep_first(r, e,
 			   route_prefix_via_wg_interface(w, old ? old : newest_wg_interface(w),
-							 tunnel_direct_prefix(), &next),
-			   &next);
+							 tunnel_direct_prefix(), &step_error),
+			   &step_error);
 	if (r < 0)
 		return r;
 	if (old)
@@ -544,7 +551,7 @@ static int sync_wg_interfaces_and_peers(struct wireguard *w, struct err *e)
 		r = start_key_rotation(w, newest_wg_interface(w), e);
 	wireguard_count_peers(w);
 	for (size_t i = 0; r == 0 && i < w->n_nodes; i++)
-		w->nodes[i].has_moved = false;
+		w->nodes[i].underlay_ip_changed = false;
 
 	return r;
 }
@@ -561,13 +568,13 @@ static void publish_wg_keys_if_changed(struct wireguard *w)
 	if (memcmp(keys, w->published_keys, sizeof(keys)) == 0)
 		return;
 	memcpy(w->published_keys, keys, sizeof(keys));
-	w->conf.keys_changed(w->conf.ctx);
+	w->conf.on_own_keys_changed(w->conf.ctx);
 }
 
 void wireguard_reconcile(struct wireguard *w)
 {
 	static struct log_ratelimit ratelimit;
-	bool changing;
+	bool awaits_handshake;
 	struct err e;
 
 	if (!w->is_started)
@@ -579,14 +586,15 @@ void wireguard_reconcile(struct wireguard *w)
 		log_ratelimited(&ratelimit, LOG_ERROR, LOG_AREA, "encrypted networks: %s", e.msg);
 	}
 	publish_wg_keys_if_changed(w);
-	if (w->conf.sessions_read)
-		w->conf.sessions_read(w->conf.ctx);
+	if (w->conf.on_handshake_times_read)
+		w->conf.on_handshake_times_read(w->conf.ctx);
 	/* Poll faster while a node is new or rotates its key: the next step depends on a handshake. */
-	changing = retiring_wg_interface(w) ||
-		   (w->n_without_session > 0 && clock_ms() - w->nodes_set_at < HANDSHAKE_MS);
+	awaits_handshake =
+		retiring_wg_interface(w) ||
+		(w->n_without_session > 0 && clock_ms() - w->nodes_set_at < HANDSHAKE_MS);
 	for (size_t i = 0; i < w->n_nodes; i++)
-		changing |= w->nodes[i].n_tunnels > 1;
-	w->timer.repeat = changing ? FAST_CHECK_S : CHECK_S;
+		awaits_handshake |= w->nodes[i].n_wireguard_keys > 1;
+	w->timer.repeat = awaits_handshake ? FAST_CHECK_S : CHECK_S;
 	ev_timer_again(w->loop, &w->timer);
 }
 
@@ -646,14 +654,14 @@ void wireguard_free(struct wireguard *w)
 	free(w);
 }
 
-int wireguard_start(struct wireguard *w, const struct node_id *self, uint32_t mtu, uint32_t epoch,
-		    struct err *e)
+int wireguard_start(struct wireguard *w, const struct node_id *self, uint32_t mtu,
+		    uint32_t frame_key_epoch, struct err *e)
 {
 	int r = 0;
 
 	w->self = *self;
 	w->mtu = mtu;
-	w->epoch = epoch;
+	w->frame_key_epoch = frame_key_epoch;
 	if (!w->is_started)
 		r = load_wg_interfaces(w, e);
 	if (r == 0)
@@ -714,8 +722,8 @@ size_t wireguard_get_public_keys(const struct wireguard *w,
 		if (!iface->index)
 			continue;
 		ret[n] = (struct endpoint_tunnel){ .port = iface->state.port,
-						   .interface_slot = iface->slot };
-		memcpy(ret[n++].public_key, iface->state.key, WG_KEY_LEN);
+						   .wg_device_number = iface->slot };
+		memcpy(ret[n++].public_key, iface->state.public_key, WG_KEY_LEN);
 	}
 
 	return n;
@@ -725,17 +733,17 @@ void wireguard_set_peer_nodes(struct wireguard *w, struct wg_node *nodes, size_t
 {
 	/* Switch to a node's new address immediately, without waiting for WireGuard to roam. */
 	for (size_t i = 0; i < n; i++) {
-		nodes[i].has_moved = true;
+		nodes[i].underlay_ip_changed = true;
 		for (size_t k = 0; k < w->n_nodes; k++)
 			if (node_id_equal(&w->nodes[k].id, &nodes[i].id))
-				nodes[i].has_moved =
-					w->nodes[k].has_moved ||
+				nodes[i].underlay_ip_changed =
+					w->nodes[k].underlay_ip_changed ||
 					!ip_equal(&w->nodes[k].underlay_ip, &nodes[i].underlay_ip);
 	}
 	free(w->nodes);
 	w->nodes = nodes;
 	w->n_nodes = n;
-	w->has_all_nodes = complete;
+	w->is_node_list_complete = complete;
 	w->nodes_set_at = clock_ms();
 	wireguard_reconcile(w);
 }

@@ -34,13 +34,13 @@ struct wireguard;
 struct wireguard_conf {
 	uint16_t port; /* UDP; key rotation alternates with the next port */
 	/* This node's keys have changed: advertise them.  Called from the loop. */
-	void (*keys_changed)(void *ctx);
+	void (*on_own_keys_changed)(void *ctx);
 	/* The sessions have been read again, for wireguard_handshake_age().  May be NULL. */
-	void (*sessions_read)(void *ctx);
+	void (*on_handshake_times_read)(void *ctx);
 	/* Whether @tunnel_ip is the tunnel address of a cluster member. */
-	bool (*is_member)(void *ctx, const struct ip_addr *tunnel_ip);
+	bool (*is_member_tunnel_ip)(void *ctx, const struct ip_addr *tunnel_ip);
 	/* Node @id advertises another node's key as its own. */
-	void (*duplicate_key)(void *ctx, const struct node_id *id);
+	void (*on_duplicate_key)(void *ctx, const struct node_id *id);
 	void *ctx;
 };
 
@@ -54,15 +54,15 @@ void wireguard_free(struct wireguard *w);
  * wireguard_start() - ensure that the interface exists
  * @self:	this node
  * @mtu:	the interface's MTU
- * @epoch:	identifies the cluster's frame key; a change rotates this node's key
+ * @frame_key_epoch:	identifies the cluster's frame key; a change rotates this node's key
  *
  * Call it again when an argument has changed.
  *
  * Return: 0; -EINVAL: WireGuard is not available, and @e says what is missing; -EADDRINUSE: the
  * port is in use; other errnos of the kernel.
  */
-int wireguard_start(struct wireguard *w, const struct node_id *self, uint32_t mtu, uint32_t epoch,
-		    struct err *e);
+int wireguard_start(struct wireguard *w, const struct node_id *self, uint32_t mtu,
+		    uint32_t frame_key_epoch, struct err *e);
 
 /* Delete the interfaces and routes, because this node is no longer in any encrypted network. */
 void wireguard_teardown(struct wireguard *w);

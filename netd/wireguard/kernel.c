@@ -40,9 +40,9 @@ static int wg_genl_request(struct nl_msg *msg, nl_recvmsg_msg_cb_t on_reply, voi
 			   const char *what, const char *name, struct err *e)
 {
 	struct nl_sock *sock = xcheck_alloc(nl_socket_alloc());
-	int sys = EIO, r;
+	int kernel_errno = EIO, r;
 
-	nl_socket_modify_err_cb(sock, NL_CB_CUSTOM, save_netlink_errno, &sys);
+	nl_socket_modify_err_cb(sock, NL_CB_CUSTOM, save_netlink_errno, &kernel_errno);
 	nl_socket_modify_cb(sock, NL_CB_VALID, NL_CB_CUSTOM, on_reply, data);
 	r = genl_connect(sock);
 	if (r == 0) {
@@ -58,7 +58,7 @@ static int wg_genl_request(struct nl_msg *msg, nl_recvmsg_msg_cb_t on_reply, voi
 	nl_socket_free(sock);
 
 	if (r < 0)
-		return err_sys(e, sys, "%s %s", what, name);
+		return err_sys(e, kernel_errno, "%s %s", what, name);
 	return 0;
 }
 
@@ -91,7 +91,7 @@ static void put_wg_peer_attr(struct nl_msg *msg, const struct wg_change *c, bool
 	struct sockaddr_storage endpoint;
 	const socklen_t len = ip_to_sockaddr(&c->endpoint.ip, c->endpoint.port, &endpoint);
 
-	nla_put(msg, WGPEER_A_PUBLIC_KEY, WG_KEY_LEN, c->key);
+	nla_put(msg, WGPEER_A_PUBLIC_KEY, WG_KEY_LEN, c->public_key);
 	if (remove) {
 		nla_put_u32(msg, WGPEER_A_FLAGS, WGPEER_F_REMOVE_ME);
 	} else {
@@ -185,7 +185,7 @@ static int parse_wg_device_message(struct nl_msg *msg, void *data)
 
 	if (genlmsg_parse(nlmsg_hdr(msg), 0, tb, WGDEVICE_A_MAX, NULL) < 0)
 		return NL_SKIP;
-	READ(s->key, tb[WGDEVICE_A_PUBLIC_KEY]);
+	READ(s->public_key, tb[WGDEVICE_A_PUBLIC_KEY]);
 	READ(s->port, tb[WGDEVICE_A_LISTEN_PORT]);
 	if (tb[WGDEVICE_A_PEERS])
 		nla_for_each_nested(peer, tb[WGDEVICE_A_PEERS], left)

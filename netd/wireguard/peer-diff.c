@@ -14,8 +14,8 @@
 /* Index of the key that packets for @node go to. */
 static size_t active_wg_key_index(const struct wg_state *s, const struct wg_node *node)
 {
-	for (size_t i = 0; i < node->n_tunnels; i++) {
-		const struct wg_peer *p = wg_find_peer(s, node->tunnels[i].public_key);
+	for (size_t i = 0; i < node->n_wireguard_keys; i++) {
+		const struct wg_peer *p = wg_find_peer(s, node->wireguard_keys[i].public_key);
 
 		if (p && p->last_handshake)
 			return i;
@@ -26,18 +26,18 @@ static size_t active_wg_key_index(const struct wg_state *s, const struct wg_node
 
 const struct wg_peer *wg_find_active_peer(const struct wg_state *s, const struct wg_node *node)
 {
-	return wg_find_peer(s, node->tunnels[active_wg_key_index(s, node)].public_key);
+	return wg_find_peer(s, node->wireguard_keys[active_wg_key_index(s, node)].public_key);
 }
 
 /* Whether @p has allowed IPs that do not belong to the node. */
 static bool peer_has_foreign_allowed_ips(const struct wg_peer *p, const struct wg_change *desired)
 {
-	for (size_t i = 0; i < p->n_ips; i++)
-		if (!ip_equal(&p->ips[i], &desired->ips[0]) &&
-		    !ip_equal(&p->ips[i], &desired->ips[1]))
+	for (size_t i = 0; i < p->n_allowed_ips; i++)
+		if (!ip_equal(&p->allowed_ips[i], &desired->ips[0]) &&
+		    !ip_equal(&p->allowed_ips[i], &desired->ips[1]))
 			return true;
 
-	return p->has_more_ips || p->allowed_prefix.len;
+	return p->is_ip_list_truncated || p->allowed_prefix.len;
 }
 
 /*
@@ -91,9 +91,9 @@ static void resolve_duplicate_wg_key_owners(struct peers_diff_state *diff, struc
 {
 	for (size_t i = 0; i < n; i++) {
 		nodes[i].has_duplicate_key = false;
-		for (size_t k = 0; k < nodes[i].n_tunnels; k++) {
+		for (size_t k = 0; k < nodes[i].n_wireguard_keys; k++) {
 			const struct wg_peer *p =
-				wg_find_peer(diff->state, nodes[i].tunnels[k].public_key);
+				wg_find_peer(diff->state, nodes[i].wireguard_keys[k].public_key);
 			struct wg_node **holder = p ? &diff->key_owners[p - diff->state->peers]
 						    : NULL;
 			struct wg_node *loser = &nodes[i];
@@ -114,22 +114,23 @@ static void resolve_duplicate_wg_key_owners(struct peers_diff_state *diff, struc
 static void diff_one_wg_peer(struct peers_diff_state *diff, const struct wg_node *node, size_t i,
 			     size_t active)
 {
-	const struct endpoint_tunnel *t = &node->tunnels[i];
+	const struct endpoint_tunnel *t = &node->wireguard_keys[i];
 	const struct wg_peer *p = wg_find_peer(diff->state, t->public_key);
 	struct wg_change c = {
 		.endpoint = { node->underlay_ip, t->port },
 		/* The newest key needs a handshake before it can become active. */
 		.keepalive_s = i == active || i == 0 ? WG_KEEPALIVE_S : 0,
-		.ips = { tunnel_source_address(&node->id, t->interface_slot),
+		.ips = { tunnel_source_address(&node->id, t->wg_device_number),
 			 tunnel_address_of_node(&node->id) },
 		.n_ips = i == active ? 2 : 1,
 	};
 
 	if (p && diff->key_owners[p - diff->state->peers] != node)
 		return;
-	memcpy(c.key, t->public_key, sizeof(c.key));
+	memcpy(c.public_key, t->public_key, sizeof(c.public_key));
 	if (wg_peer_needs_update(p,
-				 node->has_moved || (p && diff->now - p->last_handshake > SILENT_S),
+				 node->underlay_ip_changed ||
+					 (p && diff->now - p->last_handshake > SILENT_S),
 				 &c))
 		diff->changes[diff->n_changes++] = c;
 }
@@ -147,7 +148,7 @@ size_t wg_diff_peers(const struct wg_state *s, struct wg_node *nodes, size_t n, 
 
 		/* The active key goes first, so that it takes over the node's address. */
 		diff_one_wg_peer(&diff, &nodes[i], active, active);
-		for (size_t k = 0; k < nodes[i].n_tunnels; k++)
+		for (size_t k = 0; k < nodes[i].n_wireguard_keys; k++)
 			if (k != active)
 				diff_one_wg_peer(&diff, &nodes[i], k, active);
 	}
@@ -156,7 +157,7 @@ size_t wg_diff_peers(const struct wg_state *s, struct wg_node *nodes, size_t n, 
 
 		if (diff.key_owners[i])
 			continue;
-		memcpy(c.key, s->peers[i].key, sizeof(c.key));
+		memcpy(c.public_key, s->peers[i].public_key, sizeof(c.public_key));
 		diff.changes[diff.n_changes++] = c;
 	}
 	free(diff.key_owners);

@@ -27,10 +27,10 @@
 struct wg_node {
 	struct node_id id;
 	struct ip_addr underlay_ip; /* on the underlay */
-	bool has_moved;		    /* its address has just changed */
+	bool underlay_ip_changed;   /* its address has just changed */
 	bool has_duplicate_key;	    /* output: it advertises another node's key */
-	struct endpoint_tunnel tunnels[ENDPOINT_TUNNELS]; /* the newest first */
-	size_t n_tunnels;				  /* at least 1 */
+	struct endpoint_tunnel wireguard_keys[ENDPOINT_TUNNELS]; /* the newest first */
+	size_t n_wireguard_keys;				 /* at least 1 */
 };
 
 /* Return the peer that gets, or should get, the packets for @node; NULL if it is not configured. */

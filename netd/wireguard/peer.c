@@ -13,16 +13,16 @@ struct wg_peer *wg_state_append_peer(struct wg_state *s, const uint8_t key[WG_KE
 	if ((s->n_peers & (s->n_peers - 1)) == 0)
 		s->peers = xreallocarray(s->peers, s->n_peers ? 2 * s->n_peers : 1, sizeof(*p));
 	p = &s->peers[s->n_peers++];
-	*p = (struct wg_peer){ .n_ips = 0 };
-	memcpy(p->key, key, WG_KEY_LEN);
+	*p = (struct wg_peer){ .n_allowed_ips = 0 };
+	memcpy(p->public_key, key, WG_KEY_LEN);
 
 	return p;
 }
 
 bool wg_peer_allows_ip(const struct wg_peer *p, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < p->n_ips; i++)
-		if (ip_equal(&p->ips[i], ip))
+	for (size_t i = 0; i < p->n_allowed_ips; i++)
+		if (ip_equal(&p->allowed_ips[i], ip))
 			return true;
 
 	return false;
@@ -37,8 +37,8 @@ void wg_peer_add_allowed_ip(struct wg_peer *p, const struct ip_addr *ip, unsigne
 		return;
 	if (len != ip_bits(ip->family) && len > 0 && !p->allowed_prefix.len)
 		p->allowed_prefix = net;
-	else if (p->n_ips == WG_IPS || len != ip_bits(ip->family))
-		p->has_more_ips = true;
+	else if (p->n_allowed_ips == WG_IPS || len != ip_bits(ip->family))
+		p->is_ip_list_truncated = true;
 	else
-		p->ips[p->n_ips++] = *ip;
+		p->allowed_ips[p->n_allowed_ips++] = *ip;
 }

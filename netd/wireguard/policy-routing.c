@@ -32,7 +32,7 @@ static uint32_t find_first_foreign_priority(const struct rule_list *l)
 	uint32_t first = 0;
 
 	for (const struct rule *rule = l->list; rule < l->list + l->count; rule++) {
-		const bool is_for_all = rule->is_src_only && rule->src.len == 0;
+		const bool is_for_all = rule->matches_only_src && rule->src.len == 0;
 
 		if (rule->src.addr.family != AF_INET6 || rule->protocol == RULE_PROTOCOL ||
 		    rule->protocol == RULE_PROTOCOL_SERVICES)
@@ -51,18 +51,18 @@ static uint32_t find_first_foreign_priority(const struct rule_list *l)
 static void list_desired_rules(const struct wg_routing *routing, const struct rule_list *current,
 			       struct rule_list *ret)
 {
-	const uint32_t foreign = find_first_foreign_priority(current);
+	const uint32_t first_foreign_priority = find_first_foreign_priority(current);
 	struct rule rule = { .src.addr.family = AF_INET6,
 			     .dst = tunnel_relayed_prefix(),
 			     .table = RT_TABLE_MAIN,
 			     .suppress_wider_routes = true,
-			     .priority = (foreign ?: MAIN_PRIORITY) - 1,
+			     .priority = (first_foreign_priority ?: MAIN_PRIORITY) - 1,
 			     .protocol = RULE_PROTOCOL };
 
-	if (foreign && routing->has_relays)
+	if (first_foreign_priority && routing->routes_relayed_prefix)
 		fib_rule_list_add(ret, &rule);
 	rule.dst = tunnel_direct_prefix();
-	if (foreign)
+	if (first_foreign_priority)
 		fib_rule_list_add(ret, &rule);
 	if (routing->marked_ifindex)
 		fib_rule_list_add(ret,
@@ -155,7 +155,7 @@ static const struct nft_rule unmark[] = {
 	}
 
 /* Ensure the chains for the interface @name, or remove them if it is NULL. */
-static int set_mark_chains(const char *name, bool renew, struct err *e)
+static int set_mark_chains(const char *name, bool must_rebuild, struct err *e)
 {
 	static const struct nft_set *const none[] = { NULL };
 	AUTO_FREE char *expr = xasprintf("iifname %s " SOURCE_MARK_ADD, name ?: "");
@@ -175,7 +175,7 @@ static int set_mark_chains(const char *name, bool renew, struct err *e)
 	if (!name)
 		return ruleset_remove_chains(nft, &rs, e);
 
-	if (renew)
+	if (must_rebuild)
 		return ruleset_rebuild(nft, &rs, e);
 	return ruleset_ensure(nft, &rs, e);
 }

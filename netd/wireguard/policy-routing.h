@@ -26,11 +26,11 @@ struct nl;
 
 /* All zeros is the stopped state. */
 struct wg_routing {
-	struct ev_loop *loop; /* NULL: @rule_events is not running */
-	ev_io rule_events;    /* notifications of IPv6 rules */
-	bool has_relays;      /* the prefix of relayed addresses is in use too */
-	bool marks_in_sync;   /* the kernel's marks are those for @marked_ifindex */
-	int marked_ifindex;   /* index of the interface whose packets are marked; 0: none */
+	struct ev_loop *loop;	    /* NULL: @rule_events is not running */
+	ev_io rule_events;	    /* notifications of IPv6 rules */
+	bool routes_relayed_prefix; /* the prefix of relayed addresses is in use too */
+	bool marks_in_sync;	    /* the kernel's marks are those for @marked_ifindex */
+	int marked_ifindex;	    /* index of the interface whose packets are marked; 0: none */
 };
 
 /* Ensure the rules, and follow other programs' rules from now on.  Return: 0 or an errno. */

@@ -245,12 +245,12 @@ static int uapi_change_peers(const char *name, const struct wg_change *changes, 
 	fputs("set=1\n", f);
 	for (const struct wg_change *c = changes; c < changes + n; c++) {
 		if (c->remove || c->recreate) {
-			uapi_print_hex_key(f, "public_key", c->key);
+			uapi_print_hex_key(f, "public_key", c->public_key);
 			fputs("remove=true\n", f);
 		}
 		if (c->remove)
 			continue;
-		uapi_print_hex_key(f, "public_key", c->key);
+		uapi_print_hex_key(f, "public_key", c->public_key);
 		if (ip_is_set(&c->endpoint.ip))
 			fprintf(f,
 				c->endpoint.ip.family == AF_INET ? "endpoint=%s:%u\n"
@@ -325,7 +325,7 @@ static int uapi_parse_field(const char *field, char *value, struct wg_state *s)
 		return error > -4096 && error < 4096 ? -abs((int)error) : -EIO;
 	}
 	if (strcmp(field, "private_key") == 0)
-		return public_key_from_hex_private(value, s->key);
+		return public_key_from_hex_private(value, s->public_key);
 	if (strcmp(field, "listen_port") == 0) {
 		s->port = (uint16_t)strtoul(value, NULL, 10);
 	} else if (strcmp(field, "public_key") == 0) {

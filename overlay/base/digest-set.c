@@ -97,8 +97,8 @@ void digest_set_reserve(struct digest_set *set, uint32_t handle)
 /* XOR is its own inverse, so this both adds and removes a digest. */
 static void xor_digest_into_root(struct digest_set *set, uint64_t digest)
 {
-	set->buckets[digest_bucket(digest)] ^= digest;
-	set->root ^= digest;
+	set->bucket_xors[digest_bucket(digest)] ^= digest;
+	set->xor_of_all ^= digest;
 }
 
 void digest_set_add(struct digest_set *set, uint32_t handle, uint64_t digest)

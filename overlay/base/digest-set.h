@@ -23,7 +23,7 @@ struct digest_set {
 	uint32_t *handles_by_digest; /* hash table of digests: handle + 1; 0 is empty */
 	uint32_t n_handles;	     /* upper bound of the handles */
 	uint32_t cap, n_hash_slots;
-	uint64_t buckets[DIGEST_BUCKETS], root;
+	uint64_t bucket_xors[DIGEST_BUCKETS], xor_of_all;
 };
 
 void digest_set_clear(struct digest_set *set);

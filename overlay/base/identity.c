@@ -15,8 +15,8 @@ static_assert(SEAL_OVERHEAD == crypto_box_SEALBYTES, "of crypto_box_seal()");
 
 void identity_init(struct identity *ret, const uint8_t seed[IDENTITY_SEED_LEN])
 {
-	crypto_sign_seed_keypair(ret->key, ret->secret, seed);
-	node_id_of_key(ret->key, &ret->id);
+	crypto_sign_seed_keypair(ret->public_key, ret->secret, seed);
+	node_id_of_key(ret->public_key, &ret->id);
 }
 
 void identity_wipe(struct identity *identity)
@@ -31,7 +31,7 @@ bool identity_has_zero_seed(const uint8_t key[NODE_KEY_LEN])
 
 	identity_init(&known, zeros);
 
-	return memcmp(known.key, key, NODE_KEY_LEN) == 0;
+	return memcmp(known.public_key, key, NODE_KEY_LEN) == 0;
 }
 
 /* ---- signatures ---------------------------------------------------------- */
@@ -71,22 +71,23 @@ bool identity_verify(const uint8_t key[NODE_KEY_LEN], enum sign_purpose purpose,
 int identity_encrypt_secret(const uint8_t to[NODE_KEY_LEN], const uint8_t seed[32],
 			    const void *plain, size_t len, uint8_t *sealed)
 {
-	uint8_t box[crypto_box_PUBLICKEYBYTES], nonce[crypto_box_NONCEBYTES];
+	uint8_t x25519_public_key[crypto_box_PUBLICKEYBYTES], nonce[crypto_box_NONCEBYTES];
 	uint8_t ephemeral_key[crypto_box_PUBLICKEYBYTES], secret[crypto_box_SECRETKEYBYTES];
 	int r;
 	crypto_generichash_state state;
 
 	assert(len <= SEAL_MAX);
-	if (crypto_sign_ed25519_pk_to_curve25519(box, to) != 0)
+	if (crypto_sign_ed25519_pk_to_curve25519(x25519_public_key, to) != 0)
 		return -EKEYREJECTED;
 
 	crypto_box_seed_keypair(ephemeral_key, secret, seed);
 	/* As crypto_box_seal(), but with the caller's random bytes. */
 	crypto_generichash_init(&state, NULL, 0, crypto_box_NONCEBYTES);
 	crypto_generichash_update(&state, ephemeral_key, crypto_box_PUBLICKEYBYTES);
-	crypto_generichash_update(&state, box, crypto_box_PUBLICKEYBYTES);
+	crypto_generichash_update(&state, x25519_public_key, crypto_box_PUBLICKEYBYTES);
 	crypto_generichash_final(&state, nonce, crypto_box_NONCEBYTES);
-	r = crypto_box_easy(sealed + sizeof(ephemeral_key), plain, len, nonce, box, secret);
+	r = crypto_box_easy(sealed + sizeof(ephemeral_key), plain, len, nonce, x25519_public_key,
+			    secret);
 	sodium_memzero(secret, sizeof(secret));
 	if (r != 0)
 		return -EKEYREJECTED;
@@ -98,7 +99,7 @@ int identity_encrypt_secret(const uint8_t to[NODE_KEY_LEN], const uint8_t seed[3
 int identity_decrypt_secret(const struct identity *identity, const uint8_t *sealed, size_t len,
 			    void *plain)
 {
-	uint8_t box[crypto_box_PUBLICKEYBYTES], secret[crypto_box_SECRETKEYBYTES];
+	uint8_t x25519_public_key[crypto_box_PUBLICKEYBYTES], secret[crypto_box_SECRETKEYBYTES];
 	uint8_t text[SEAL_MAX];
 	int r = -EBADMSG;
 
@@ -106,8 +107,8 @@ int identity_decrypt_secret(const struct identity *identity, const uint8_t *seal
 		return r;
 
 	crypto_sign_ed25519_sk_to_curve25519(secret, identity->secret);
-	if (crypto_sign_ed25519_pk_to_curve25519(box, identity->key) == 0 &&
-	    crypto_box_seal_open(text, sealed, len, box, secret) == 0) {
+	if (crypto_sign_ed25519_pk_to_curve25519(x25519_public_key, identity->public_key) == 0 &&
+	    crypto_box_seal_open(text, sealed, len, x25519_public_key, secret) == 0) {
 		memcpy(plain, text, len - SEAL_OVERHEAD);
 		r = 0;
 	}

@@ -37,8 +37,8 @@ enum sign_purpose {
 };
 
 struct identity {
-	struct node_id id;	   /* of @key */
-	uint8_t key[NODE_KEY_LEN]; /* Ed25519 public key */
+	struct node_id id;		  /* of @public_key */
+	uint8_t public_key[NODE_KEY_LEN]; /* Ed25519 public key */
 	uint8_t secret[IDENTITY_SECRET_LEN];
 };
 

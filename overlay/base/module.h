@@ -23,17 +23,17 @@
 struct gossip;
 struct event;
 
-/* The sender of a message; the frame has authenticated @from.id. */
+/* The sender of a message; the frame has authenticated @sender.id. */
 struct origin {
-	struct peer from; /* the address is the packet's source, not the profile's */
-	bool is_stream;	  /* received over a stream: the reply may have any size */
+	struct peer sender; /* the address is the packet's source, not the profile's */
+	bool is_stream;	    /* received over a stream: the reply may have any size */
 };
 
 struct module_ops {
 	const char *name;
 
-	/* Handle a TLV whose kind is in first_kind..last_kind. */
-	uint8_t first_kind, last_kind;
+	/* Handle a TLV whose kind is in first_tlv_kind..last_tlv_kind. */
+	uint8_t first_tlv_kind, last_tlv_kind;
 	void (*receive)(void *self, const struct origin *o, const struct tlv *tlv, ms_t now);
 
 	/* Run all work that is due; return when tick() must be called next. */
@@ -44,7 +44,7 @@ struct module_ops {
 	 * This process was stalled for @late ms and could not receive messages: extend the timeouts
 	 * of other members by that time.
 	 */
-	void (*stalled)(void *self, ms_t late);
+	void (*on_process_stall)(void *self, ms_t late);
 
 	/*
 	 * A digest of the state that this module shares with @peer, piggybacked on every ping and
@@ -57,7 +57,7 @@ struct module_ops {
 	void (*on_member_event)(void *self, const struct event *ev, ms_t now);
 
 	/* Load a record that an earlier process stored; called before gossip_start(). */
-	uint16_t first_record, last_record;
+	uint16_t first_record_kind, last_record_kind;
 	void (*restore)(void *self, const struct record *record);
 };
 

@@ -32,7 +32,7 @@ int get_or_create_address_space(struct blocks *b, const struct grant_id *id, str
 	b->spaces = xreallocarray(b->spaces, b->n_spaces + 1, sizeof(*b->spaces));
 	*ret = &b->spaces[b->n_spaces++];
 	**ret = (struct space){ .id = *id,
-				.bounds.last = range_map_last(map),
+				.allocation_bounds.last = range_map_last(map),
 				.pool.quarantine_ms = POOL_QUARANTINE_MS };
 
 	return 0;

@@ -44,9 +44,9 @@ static void blocks_receive_tlv(void *self, const struct origin *o, const struct 
 			break;
 		r = grant_parse(gossip_env(b->gossip), tlv->body, tlv->len, &grant);
 		if (r == 0)
-			(void)blocks_apply_grant(b, grant, node_id_short(&o->from.id), now);
+			(void)blocks_apply_grant(b, grant, node_id_short(&o->sender.id), now);
 		else if (r == -EKEYREJECTED)
-			gossip_counters(b->gossip)->forged++;
+			gossip_counters(b->gossip)->bad_signature++;
 		else
 			gossip_counters(b->gossip)->bad_tlv++;
 		break;
@@ -65,7 +65,7 @@ static void blocks_receive_tlv(void *self, const struct origin *o, const struct 
 	case TLV_COMPARE:
 	case TLV_HAVE:
 	case TLV_WANT:
-		set_sync_receive(&b->sync, o, tlv, now);
+		set_sync_receive(&b->ledger_sync, o, tlv, now);
 		break;
 	default:
 		gossip_counters(b->gossip)->unknown_tlv++;
@@ -89,11 +89,12 @@ static ms_t blocks_next_deadline(const void *self)
 	const struct blocks *b = self;
 	ms_t first = takeover_deadline(b);
 
-	if (!b->is_recovered && b->recovery_deadline < first)
-		first = b->recovery_deadline;
+	if (!b->is_ledger_recovered && b->recovery_retry_at < first)
+		first = b->recovery_retry_at;
 	for (uint32_t i = 0; i < b->n_spaces; i++)
-		if (b->spaces[i].request.active && b->spaces[i].request.deadline < first)
-			first = b->spaces[i].request.deadline;
+		if (b->spaces[i].range_request.active &&
+		    b->spaces[i].range_request.deadline < first)
+			first = b->spaces[i].range_request.deadline;
 
 	return b->started ? first : MS_NEVER;
 }
@@ -102,7 +103,7 @@ static uint64_t blocks_ledger_digest(void *self, const struct node_id *)
 {
 	const struct blocks *b = self;
 
-	return b->sync.digests->root;
+	return b->ledger_sync.digests->xor_of_all;
 }
 
 static void blocks_on_peer_digest(void *self, const struct origin *o, bool equal, ms_t now)
@@ -113,7 +114,7 @@ static void blocks_on_peer_digest(void *self, const struct origin *o, bool equal
 		b->ledger_has_matched_peer = true;
 		b->has_unreplicated_share = false;
 	}
-	set_sync_on_peer_digest(&b->sync, o, equal, now);
+	set_sync_on_peer_digest(&b->ledger_sync, o, equal, now);
 }
 
 static void blocks_on_member_event(void *self, const struct event *ev, ms_t now)
@@ -121,7 +122,7 @@ static void blocks_on_member_event(void *self, const struct event *ev, ms_t now)
 	struct blocks *b = self;
 
 	if (ev->kind == EVENT_MEMBER_JOINED)
-		set_sync_on_member_joined(&b->sync, &ev->node, now);
+		set_sync_on_member_joined(&b->ledger_sync, &ev->node, now);
 }
 
 static void blocks_restore_record(void *self, const struct record *record)
@@ -136,16 +137,16 @@ static void blocks_restore_record(void *self, const struct record *record)
 
 const struct module_ops blocks_ops = {
 	.name = "blocks",
-	.first_kind = TLV_GRANT,
-	.last_kind = TLV_WANT,
+	.first_tlv_kind = TLV_GRANT,
+	.last_tlv_kind = TLV_WANT,
 	.receive = blocks_receive_tlv,
 	.tick = blocks_run_timers,
 	.deadline = blocks_next_deadline,
 	.digest = blocks_ledger_digest,
 	.on_peer_digest = blocks_on_peer_digest,
 	.on_member_event = blocks_on_member_event,
-	.first_record = RECORD_GRANT,
-	.last_record = RECORD_FORGET_ACK,
+	.first_record_kind = RECORD_GRANT,
+	.last_record_kind = RECORD_FORGET_ACK,
 	.restore = blocks_restore_record,
 };
 
@@ -165,7 +166,7 @@ struct blocks *blocks_new(struct gossip *gossip)
 
 	b->gossip = gossip;
 	ledger_init(&b->ledger, gossip);
-	ledger_sync_init(&b->sync, &b->ledger);
+	ledger_sync_init(&b->ledger_sync, &b->ledger);
 	for (enum broadcast_class c = BROADCAST_FORGET; c <= BROADCAST_BLOCK; c++)
 		broadcast_set_source(gossip_broadcast_queue(gossip), c,
 				     (struct broadcast_source){ .render = blocks_encode_broadcast,
@@ -182,11 +183,11 @@ void blocks_free(struct blocks *b)
 		pool_clear(&b->spaces[i].pool);
 	free(b->spaces);
 	free(b->recovery_acks.senders.ids);
-	free(b->members_owed_evidence.ids);
+	free(b->evidence_mismatch_members.ids);
 	free(b->recovery_grants);
 	takeover_clear(b);
-	set_sync_clear(&b->sync);
-	digest_set_clear(&b->reply_cache);
+	set_sync_clear(&b->ledger_sync);
+	digest_set_clear(&b->range_reply_cache);
 	ledger_clear(&b->ledger);
 	free(b);
 }
@@ -200,7 +201,7 @@ static bool is_member_forgotten_cb(void *ctx, const struct node_id *id, uint32_t
 
 static void rebuild_reply_cache(struct blocks *b)
 {
-	digest_set_clear(&b->reply_cache);
+	digest_set_clear(&b->range_reply_cache);
 	for (uint32_t i = 0; i < b->ledger.n_entries; i++)
 		range_request_cache_reply(b, i);
 }
@@ -221,26 +222,26 @@ void blocks_start_module(struct blocks *b, enum blocks_start how, ms_t now)
 	(void)ledger_restore_finish(&b->ledger);
 	rebuild_reply_cache(b);
 	b->started = true;
-	b->is_recovered = how != BLOCKS_REBOOT;
-	if (!b->is_recovered)
+	b->is_ledger_recovered = how != BLOCKS_REBOOT;
+	if (!b->is_ledger_recovered)
 		recovery_start_ledger_check(b, now);
 	takeover_resume_all(b, now);
 }
 
 bool blocks_recovery_is_done(const struct blocks *b)
 {
-	return b->is_recovered;
+	return b->is_ledger_recovered;
 }
 
 bool blocks_can_alloc_address(const struct blocks *b)
 {
-	return b->is_recovered ||
+	return b->is_ledger_recovered ||
 	       (!b->recovery_request_refused && members_alive_count(gossip_members(b->gossip)) > 1);
 }
 
 bool blocks_has_recovery_reply(const struct blocks *b)
 {
-	return b->is_recovered || b->first_reply_at != MS_NEVER;
+	return b->is_ledger_recovered || b->first_recovery_reply_at != MS_NEVER;
 }
 
 const struct ledger *blocks_get_grant_ledger(const struct blocks *b)
@@ -257,7 +258,7 @@ int blocks_create_address_space(struct blocks *b, uint64_t count, struct grant_i
 	struct grant_body body = { .count = count,
 				   .grantee = *gossip_node_id(b->gossip),
 				   .grantee_generation = gossip_own_generation(b->gossip),
-				   .sequence = b->ledger.own_sequence + 1 };
+				   .signer_sequence = b->ledger.highest_own_grant_seq + 1 };
 	struct grant_id id;
 	struct grant *grant;
 	int r;
@@ -280,7 +281,7 @@ int blocks_set_allocation_bounds(struct blocks *b, const struct grant_id *space,
 	int r = get_or_create_address_space(b, space, &s, e);
 
 	if (r == 0)
-		s->bounds = bounds;
+		s->allocation_bounds = bounds;
 
 	return r;
 }
@@ -288,7 +289,7 @@ int blocks_set_allocation_bounds(struct blocks *b, const struct grant_id *space,
 int blocks_alloc_address(struct blocks *b, const struct grant_id *space, uint64_t *ret, ms_t now,
 			 struct err *e)
 {
-	uint64_t number;
+	uint64_t address_offset;
 	struct space *s;
 	int r;
 
@@ -296,16 +297,16 @@ int blocks_alloc_address(struct blocks *b, const struct grant_id *space, uint64_
 	if (r < 0)
 		return r;
 	pool_expire_quarantine(&s->pool, now);
-	if (find_lowest_free(b, s, now, &number)) {
-		r = pool_alloc_address(&s->pool, number, now);
+	if (find_lowest_free(b, s, now, &address_offset)) {
+		r = pool_alloc_address(&s->pool, address_offset, now);
 		if (r < 0)
 			return err_sys(e, -r, "cannot allocate an address");
-		*ret = number;
+		*ret = address_offset;
 		range_request_prefetch(b, s, now);
 		return 0;
 	}
 	/* During recovery, back off between range requests. */
-	if (!b->is_recovered && !s->request.active && now < s->request.deadline)
+	if (!b->is_ledger_recovered && !s->range_request.active && now < s->range_request.deadline)
 		return err_msg(e, EBUSY,
 			       "cannot allocate an address: %u members have not answered since the "
 			       "reboot, and no other member has granted addresses",
@@ -328,14 +329,14 @@ int blocks_alloc_quarantined(struct blocks *b, const struct grant_id *space, uin
 			     struct err *e)
 {
 	struct span own;
-	uint64_t number;
+	uint64_t address_offset;
 	struct space *s;
 	int r = get_or_create_address_space(b, space, &s, e);
 
 	for (uint32_t i = 0; r == 0 && next_usable_range(b, s, &i, &own); i++)
-		if (pool_oldest_quarantined(&s->pool, own, &number)) {
-			*ret = number;
-			return pool_mark_address_used(&s->pool, number);
+		if (pool_oldest_quarantined(&s->pool, own, &address_offset)) {
+			*ret = address_offset;
+			return pool_mark_address_used(&s->pool, address_offset);
 		}
 
 	if (r < 0)
@@ -363,8 +364,8 @@ uint64_t blocks_count_quarantined(struct blocks *b, const struct grant_id *space
 	return n;
 }
 
-int blocks_alloc_exact_address(struct blocks *b, const struct grant_id *space, uint64_t number,
-			       ms_t now, struct err *e)
+int blocks_alloc_exact_address(struct blocks *b, const struct grant_id *space,
+			       uint64_t address_offset, ms_t now, struct err *e)
 {
 	const struct owned_range *owned;
 	struct space *s;
@@ -373,13 +374,13 @@ int blocks_alloc_exact_address(struct blocks *b, const struct grant_id *space, u
 	r = get_or_create_address_space(b, space, &s, e);
 	if (r < 0)
 		return r;
-	owned = range_map_lookup(ledger_get_range_map(&b->ledger, space), number);
+	owned = range_map_lookup(ledger_get_range_map(&b->ledger, space), address_offset);
 	if (!owned)
 		return err_sys(e, ERANGE, "the address is not in the subnet");
 	if (owned->frozen_by_conflict)
 		return err_sys(e, EADDRNOTAVAIL, "two nodes claim the address");
 	if (!node_id_equal(range_owner(owned), gossip_node_id(b->gossip))) {
-		range_request_start(b, s, &number, now);
+		range_request_start(b, s, &address_offset, now);
 		return err_sys(e, EAGAIN,
 			       "the address is being requested from the node that owns it");
 	}
@@ -388,7 +389,7 @@ int blocks_alloc_exact_address(struct blocks *b, const struct grant_id *space, u
 			       "cannot allocate the address: %u members have not answered since "
 			       "the reboot",
 			       blocks_pending_recovery_replies(b));
-	r = pool_alloc_address(&s->pool, number, now);
+	r = pool_alloc_address(&s->pool, address_offset, now);
 
 	if (r == -EBUSY)
 		return err_sys(e, EADDRINUSE,
@@ -396,8 +397,8 @@ int blocks_alloc_exact_address(struct blocks *b, const struct grant_id *space, u
 	return r;
 }
 
-int blocks_mark_address_used(struct blocks *b, const struct grant_id *space, uint64_t number,
-			     struct err *e)
+int blocks_mark_address_used(struct blocks *b, const struct grant_id *space,
+			     uint64_t address_offset, struct err *e)
 {
 	const struct owned_range *owned;
 	struct space *s;
@@ -405,14 +406,14 @@ int blocks_mark_address_used(struct blocks *b, const struct grant_id *space, uin
 
 	if (r < 0)
 		return r;
-	owned = range_map_lookup(ledger_get_range_map(&b->ledger, space), number);
+	owned = range_map_lookup(ledger_get_range_map(&b->ledger, space), address_offset);
 	if (!owned || !node_id_equal(range_owner(owned), gossip_node_id(b->gossip)))
 		return err_sys(e, EPERM, "the address no longer belongs to this node");
 
-	return pool_mark_address_used(&s->pool, number);
+	return pool_mark_address_used(&s->pool, address_offset);
 }
 
-int blocks_release_address(struct blocks *b, const struct grant_id *space, uint64_t number,
+int blocks_release_address(struct blocks *b, const struct grant_id *space, uint64_t address_offset,
 			   ms_t now)
 {
 	struct space *s;
@@ -420,7 +421,7 @@ int blocks_release_address(struct blocks *b, const struct grant_id *space, uint6
 
 	if (r < 0)
 		return r;
-	return pool_quarantine_address(&s->pool, number, now);
+	return pool_quarantine_address(&s->pool, address_offset, now);
 }
 
 /* ---- operator commands ----------------------------------------------------- */
@@ -460,7 +461,7 @@ int blocks_unfreeze_own_ranges(struct blocks *b, const struct grant_id *space, m
 
 	if (!map)
 		return err_sys(e, ENOENT, "unknown address space");
-	if (!b->is_recovered)
+	if (!b->is_ledger_recovered)
 		return err_msg(e, EBUSY,
 			       "cannot settle addresses until the other members have confirmed "
 			       "which ones this node owns");

@@ -158,18 +158,18 @@ uint64_t blocks_count_quarantined(struct blocks *b, const struct grant_id *space
 				  struct span within, ms_t now, ms_t *ret_ms);
 
 /*
- * Allocate the address @number.  Return: as blocks_alloc_address(); -EADDRINUSE if it is in use or
+ * Allocate the address @address_offset.  Return: as blocks_alloc_address(); -EADDRINUSE if it is in use or
  * quarantined here; -EADDRNOTAVAIL if it is frozen.
  */
-int blocks_alloc_exact_address(struct blocks *b, const struct grant_id *space, uint64_t number,
-			       ms_t now, struct err *e);
+int blocks_alloc_exact_address(struct blocks *b, const struct grant_id *space,
+			       uint64_t address_offset, ms_t now, struct err *e);
 
 /* Mark an address allocated by a previous process.  Return: -EPERM if another node owns it. */
-int blocks_mark_address_used(struct blocks *b, const struct grant_id *space, uint64_t number,
-			     struct err *e);
+int blocks_mark_address_used(struct blocks *b, const struct grant_id *space,
+			     uint64_t address_offset, struct err *e);
 
 /* Release an address into quarantine.  Return: 0, or -ENOENT. */
-int blocks_release_address(struct blocks *b, const struct grant_id *space, uint64_t number,
+int blocks_release_address(struct blocks *b, const struct grant_id *space, uint64_t address_offset,
 			   ms_t now);
 
 /* A pre-signed grant that returns a reserved address to the node that reserved it. */
@@ -182,7 +182,7 @@ struct block_reservation {
 
 /**
  * blocks_reserve_vip() - withhold an address from allocation cluster-wide (for a service VIP)
- * @number: allocated on this node, which gives up ownership of it
+ * @address_offset: allocated on this node, which gives up ownership of it
  * @seed: random; persist it until @ret is persisted
  * @ret: replicate it to all members: it is the only way to get the address back
  *
@@ -191,7 +191,7 @@ struct block_reservation {
  * Return: 0; -EPERM if this node does not own the address or is still recovering; or the error from
  * store().
  */
-int blocks_reserve_vip(struct blocks *b, const struct grant_id *space, uint64_t number,
+int blocks_reserve_vip(struct blocks *b, const struct grant_id *space, uint64_t address_offset,
 		       const uint8_t seed[RESERVE_SEED_LEN], struct block_reservation *ret,
 		       ms_t now, struct err *e);
 
@@ -203,7 +203,7 @@ int blocks_reserve_vip(struct blocks *b, const struct grant_id *space, uint64_t 
  * Return: 0, or -ENOENT if the address is not reserved with this seed.
  */
 int blocks_recover_reservation(const struct blocks *b, const struct grant_id *space,
-			       uint64_t number, const uint8_t seed[RESERVE_SEED_LEN],
+			       uint64_t address_offset, const uint8_t seed[RESERVE_SEED_LEN],
 			       struct block_reservation *ret);
 
 /**

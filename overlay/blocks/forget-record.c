@@ -26,7 +26,7 @@ static void forget_compute_record_id(struct forget *f)
 	node_id_of_key(f->issuer_key, &f->issuer);
 	crypto_generichash_init(&hash, NULL, 0, GRANT_ID_LEN);
 	crypto_generichash_update(&hash, prefix, sizeof(prefix));
-	crypto_generichash_update(&hash, f->subject.bytes, NODE_ID_LEN);
+	crypto_generichash_update(&hash, f->forgotten_node.bytes, NODE_ID_LEN);
 	crypto_generichash_update(&hash, numbers, sizeof(numbers));
 	crypto_generichash_update(&hash, f->issuer_key, NODE_KEY_LEN);
 	crypto_generichash_final(&hash, f->id.bytes, GRANT_ID_LEN);
@@ -44,7 +44,7 @@ void forget_sign_record(const struct env *env, struct forget *ret)
 			   .signed_kind = SIGNED_FORGET };
 
 	/* Both buffers have room for the largest message, as asserted above. */
-	memcpy(m.subject, ret->subject.bytes, sizeof(m.subject));
+	memcpy(m.subject, ret->forgotten_node.bytes, sizeof(m.subject));
 	memcpy(m.issuer, ret->issuer_key, sizeof(m.issuer));
 	(void)pb_encode(&inner, block_Forget_fields, &m);
 	s.forget.size = (pb_size_t)inner.bytes_written;
@@ -74,7 +74,7 @@ int forget_parse_record(const struct env *env, const uint8_t *bytes, size_t len,
 				.issuer_generation = m.issuer_generation,
 				.state = (enum forget_state)m.state,
 				.len = (uint16_t)len };
-	memcpy(ret->subject.bytes, m.subject, sizeof(ret->subject.bytes));
+	memcpy(ret->forgotten_node.bytes, m.subject, sizeof(ret->forgotten_node.bytes));
 	memcpy(ret->issuer_key, m.issuer, sizeof(ret->issuer_key));
 	memcpy(ret->bytes, bytes, len);
 	forget_compute_record_id(ret);

@@ -21,7 +21,7 @@ enum forget_state {
 
 struct forget {
 	struct grant_id id; /* hash of subject, generation, issuer and attempt */
-	struct node_id subject;
+	struct node_id forgotten_node;
 	uint32_t subject_generation; /* the subject's latest; later ones are not affected */
 	uint8_t issuer_key[NODE_KEY_LEN];
 	struct node_id issuer;
@@ -42,7 +42,8 @@ int forget_parse_record(const struct env *env, const uint8_t *bytes, size_t len,
 /* True if different issuers forget the same member. */
 static inline bool forget_conflicts(const struct forget *a, const struct forget *b)
 {
-	return node_id_equal(&a->subject, &b->subject) && !node_id_equal(&a->issuer, &b->issuer);
+	return node_id_equal(&a->forgotten_node, &b->forgotten_node) &&
+	       !node_id_equal(&a->issuer, &b->issuer);
 }
 
 #endif

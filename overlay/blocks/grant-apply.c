@@ -14,29 +14,29 @@ static void evict_lost_addresses(struct blocks *b, struct space *s, ms_t now)
 {
 	const struct range_map *map = ledger_get_range_map(&b->ledger, &s->id);
 	const struct pool_entry *entry;
-	uint64_t nonce = 0;
+	uint64_t address = 0;
 
-	while ((entry = pool_next_taken_address(&s->pool, nonce)) != NULL) {
+	while ((entry = pool_next_taken_address(&s->pool, address)) != NULL) {
 		struct block_event payload = { .space = s->id,
 					       .range = { entry->address, entry->address } };
 
-		nonce = entry->address;
-		if (!node_id_equal(range_owner(range_map_lookup(map, nonce)),
+		address = entry->address;
+		if (!node_id_equal(range_owner(range_map_lookup(map, address)),
 				   gossip_node_id(b->gossip)) &&
-		    pool_remove_address(&s->pool, nonce))
+		    pool_remove_address(&s->pool, address))
 			blocks_emit_event(b, EVENT_BLOCK_LOST, NULL, &payload, now);
-		if (nonce++ == UINT64_MAX)
+		if (address++ == UINT64_MAX)
 			return;
 	}
 }
 
-int blocks_apply_grant(struct blocks *b, struct grant *grant, uint64_t from, ms_t now)
+int blocks_apply_grant(struct blocks *b, struct grant *grant, uint64_t sender_short_id, ms_t now)
 {
 	const struct node_id *self = gossip_node_id(b->gossip);
 	bool to_self = node_id_equal(&grant->body.grantee, self),
 	     by_self = node_id_equal(&grant->signer_id, self);
-	bool is_lost_own_grant = by_self && from != 0 &&
-				 grant->body.sequence > b->ledger.own_sequence;
+	bool is_lost_own_grant = by_self && sender_short_id != 0 &&
+				 grant->body.signer_sequence > b->ledger.highest_own_grant_seq;
 	struct block_event payload = { .space = grant->body.space,
 				       .range = { grant->body.first, grant_last(grant) } };
 	uint32_t handle = DIGEST_SET_NONE;
@@ -49,7 +49,8 @@ int blocks_apply_grant(struct blocks *b, struct grant *grant, uint64_t from, ms_
 	if (r < 0)
 		return r;
 	/* A new node fetches the whole ledger, which the other members have already. */
-	if (from == 0 || broadcast_queue_length(gossip_broadcast_queue(b->gossip)) < BROADCAST_BULK)
+	if (sender_short_id == 0 ||
+	    broadcast_queue_length(gossip_broadcast_queue(b->gossip)) < BROADCAST_BULK)
 		blocks_gossip_ledger_entry(b, handle, now);
 	range_request_cache_reply(b, handle);
 	if (is_lost_own_grant) {
@@ -72,8 +73,8 @@ int blocks_apply_grant(struct blocks *b, struct grant *grant, uint64_t from, ms_
 }
 
 int blocks_transfer_range(struct blocks *b, const struct grant *parent, struct span range,
-			  const struct node_id *to, uint32_t generation, uint64_t request,
-			  bool unfreezes, ms_t now, uint32_t *handle)
+			  const struct node_id *to, uint32_t grantee_generation,
+			  uint64_t request_id, bool resolves_conflict, ms_t now, uint32_t *handle)
 {
 	const struct grant_body body = { .space = parent->body.space,
 					 .parent = parent->id,
@@ -81,10 +82,10 @@ int blocks_transfer_range(struct blocks *b, const struct grant *parent, struct s
 					 .count = range.last - range.first + 1,
 					 .depth = parent->body.depth + 1,
 					 .grantee = *to,
-					 .grantee_generation = generation,
-					 .request_id = request,
-					 .sequence = b->ledger.own_sequence + 1,
-					 .resolves_conflict = unfreezes };
+					 .grantee_generation = grantee_generation,
+					 .request_id = request_id,
+					 .signer_sequence = b->ledger.highest_own_grant_seq + 1,
+					 .resolves_conflict = resolves_conflict };
 	struct grant *grant = grant_create(gossip_env(b->gossip), blocks_own_public_key(b), &body);
 	int r = blocks_apply_grant(b, grant, 0, now);
 

@@ -32,7 +32,7 @@ static struct evidence select_evidence(const struct ledger *l, const struct node
 		const struct forget *f = l->entries[l->forget_handles[i]].forget;
 
 		if (f->state == FORGET_COMPLETE || ledger_forget_is_pending(l, f))
-			id_set_add(&nodes, &f->subject);
+			id_set_add(&nodes, &f->forgotten_node);
 	}
 	/* A parent's handle is lower than its child's. */
 	for (uint32_t i = l->n_entries; i-- > 0;) {

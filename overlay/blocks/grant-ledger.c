@@ -94,7 +94,7 @@ static const struct forget *find_completed_forget(const struct ledger *l, const 
 		const struct forget *f = l->entries[l->forget_handles[i]].forget;
 
 		if (f->state == FORGET_COMPLETE && f->subject_generation >= generation &&
-		    node_id_equal(&f->subject, id) &&
+		    node_id_equal(&f->forgotten_node, id) &&
 		    (!best || f->subject_generation < best->subject_generation ||
 		     (f->subject_generation == best->subject_generation &&
 		      node_id_cmp(&f->issuer, &best->issuer) < 0)))
@@ -125,7 +125,7 @@ bool ledger_is_valid_successor(const struct ledger *l, const struct grant *grant
 
 			if (seen[i] || f->state != FORGET_COMPLETE ||
 			    f->subject_generation < generation ||
-			    !node_id_equal(&f->subject, &owner))
+			    !node_id_equal(&f->forgotten_node, &owner))
 				continue;
 			seen[i] = true;
 			found[n++] = l->forget_handles[i];
@@ -174,7 +174,7 @@ static bool is_valid_successor_cb(void *ctx, const struct grant *grant,
 
 struct successor_check ledger_successor_check(const struct ledger *l)
 {
-	return (struct successor_check){ .may_succeed = is_valid_successor_cb,
+	return (struct successor_check){ .is_valid_successor = is_valid_successor_cb,
 					 .ctx = (void *)(uintptr_t)l };
 }
 
@@ -254,8 +254,8 @@ static int insert_grant_entry(struct ledger *l, struct grant *grant, const enum 
 	if (!how || *how == STORE_DURABLE)
 		l->n_durable = l->n_entries;
 	if (node_id_equal(&grant->signer_id, gossip_node_id(l->gossip)) &&
-	    grant->body.sequence > l->own_sequence)
-		l->own_sequence = grant->body.sequence;
+	    grant->body.signer_sequence > l->highest_own_grant_seq)
+		l->highest_own_grant_seq = grant->body.signer_sequence;
 	if (ret)
 		*ret = handle;
 
@@ -332,22 +332,23 @@ bool ledger_forget_is_pending(const struct ledger *l, const struct forget *f)
 }
 
 bool ledger_is_forgotten(const struct ledger *l, const struct node_id *id, uint32_t generation,
-			 bool complete)
+			 bool committed_only)
 {
 	for (uint32_t i = 0; i < l->n_forgets; i++) {
 		const struct forget *f = l->entries[l->forget_handles[i]].forget;
 
-		if (f->subject_generation >= generation && node_id_equal(&f->subject, id) &&
-		    (f->state == FORGET_COMPLETE || (!complete && ledger_forget_is_pending(l, f))))
+		if (f->subject_generation >= generation && node_id_equal(&f->forgotten_node, id) &&
+		    (f->state == FORGET_COMPLETE ||
+		     (!committed_only && ledger_forget_is_pending(l, f))))
 			return true;
 	}
 
 	return false;
 }
 
-bool ledger_issuer_is_forgotten(const struct ledger *l, const struct forget *f, bool complete)
+bool ledger_issuer_is_forgotten(const struct ledger *l, const struct forget *f, bool committed_only)
 {
-	return ledger_is_forgotten(l, &f->issuer, f->issuer_generation, complete);
+	return ledger_is_forgotten(l, &f->issuer, f->issuer_generation, committed_only);
 }
 
 /* Rebuilds the ledger from copies of the other entries. */
@@ -356,7 +357,8 @@ int ledger_drop_forget(struct ledger *l, uint32_t handle)
 	const struct record gone = { .kind = RECORD_FORGET,
 				     .key = l->entries[handle].forget->id.bytes,
 				     .key_len = GRANT_ID_LEN };
-	struct ledger next = { .gossip = l->gossip, .own_sequence = l->own_sequence };
+	struct ledger next = { .gossip = l->gossip,
+			       .highest_own_grant_seq = l->highest_own_grant_seq };
 	/* This also writes all lazy records, so every copy is durable. */
 	int r = ledger_persist_record(l, &gone, STORE_DURABLE);
 	uint32_t at;

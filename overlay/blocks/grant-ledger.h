@@ -36,8 +36,8 @@ struct ledger {
 	uint32_t *forget_handles;	/* handles of the forget entries */
 	struct grant **restored_grants; /* grants loaded from disk, not yet sorted */
 	uint32_t n_spaces, cap_spaces, n_entries, cap_entries, n_forgets, n_restored, cap_restored;
-	uint32_t n_durable;    /* the grants with lower handles are known to be on disk */
-	uint64_t own_sequence; /* highest sequence number this node has signed */
+	uint32_t n_durable;		/* the grants with lower handles are known to be on disk */
+	uint64_t highest_own_grant_seq; /* highest sequence number this node has signed */
 };
 
 void ledger_init(struct ledger *l, struct gossip *gossip);
@@ -110,12 +110,13 @@ struct successor_check ledger_successor_check(const struct ledger *l);
 /* Whether a forget is still collecting acks and its issuer can still commit it. */
 bool ledger_forget_is_pending(const struct ledger *l, const struct forget *f);
 
-/* Whether a committed forget covers this generation; unless @complete, pending ones count too. */
+/* Whether a committed forget covers this generation; unless @committed_only, pending ones count too. */
 bool ledger_is_forgotten(const struct ledger *l, const struct node_id *id, uint32_t generation,
-			 bool complete);
+			 bool committed_only);
 
 /* Whether the issuer of @f has itself been forgotten; its successor then takes its place. */
-bool ledger_issuer_is_forgotten(const struct ledger *l, const struct forget *f, bool complete);
+bool ledger_issuer_is_forgotten(const struct ledger *l, const struct forget *f,
+				bool committed_only);
 
 /* An entry as a message TLV. */
 struct tlv ledger_entry_as_tlv(const struct ledger_entry *entry);

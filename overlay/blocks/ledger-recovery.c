@@ -30,8 +30,8 @@ static bool stored_ledger_is_trusted(const struct blocks *b)
 {
 	const struct members *members = gossip_members(b->gossip);
 
-	for (uint32_t i = 0; i < b->members_owed_evidence.count; i++) {
-		const uint32_t slot = members_find(members, &b->members_owed_evidence.ids[i]);
+	for (uint32_t i = 0; i < b->evidence_mismatch_members.count; i++) {
+		const uint32_t slot = members_find(members, &b->evidence_mismatch_members.ids[i]);
 
 		if (slot != MEMBER_NONE &&
 		    member_must_reply_to_recovery(b, members_at(members, slot)))
@@ -40,7 +40,7 @@ static bool stored_ledger_is_trusted(const struct blocks *b)
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
 		const struct forget *f = b->ledger.entries[b->ledger.forget_handles[i]].forget;
 
-		if (node_id_equal(&f->subject, gossip_node_id(b->gossip)) &&
+		if (node_id_equal(&f->forgotten_node, gossip_node_id(b->gossip)) &&
 		    ledger_forget_is_pending(&b->ledger, f))
 			return false;
 	}
@@ -64,7 +64,7 @@ static void send_recovery_requests(struct blocks *b)
 		/* Until the first reply, query dead members too: any may come back first. */
 		if (!member_must_reply_to_recovery(b, m) ||
 		    id_set_has(&b->recovery_acks.senders, &m->profile->id) ||
-		    (m->state == MEMBER_DEAD && b->first_reply_at != MS_NEVER))
+		    (m->state == MEMBER_DEAD && b->first_recovery_reply_at != MS_NEVER))
 			continue;
 		to = member_peer(m);
 		if (tlv_put_protobuf(&w, TLV_RECOVERY_REQUEST, block_RecoveryRequest_fields,
@@ -79,8 +79,8 @@ static void finish_ledger_recovery(struct blocks *b, ms_t now)
 {
 	if (ledger_persist_grants(&b->ledger) < 0)
 		return;
-	b->members_owed_evidence.count = 0;
-	b->is_recovered = true;
+	b->evidence_mismatch_members.count = 0;
+	b->is_ledger_recovered = true;
 	b->disk_is_stale = false;
 	blocks_emit_event(b, EVENT_BLOCKS_READY, NULL, NULL, now);
 	takeover_on_recovery_done(b, now);
@@ -90,13 +90,13 @@ void recovery_run_timers(struct blocks *b, ms_t now)
 {
 	uint32_t pending;
 
-	if (b->is_recovered || now < b->recovery_deadline)
+	if (b->is_ledger_recovered || now < b->recovery_retry_at)
 		return;
-	b->recovery_deadline = now + RETRY_INTERVAL_MS;
+	b->recovery_retry_at = now + RETRY_INTERVAL_MS;
 	(void)ack_set_reset_if_stale(b, &b->recovery_acks);
 	if (blocks_pending_recovery_replies(b) == 0 ||
-	    (b->first_reply_at != MS_NEVER && now - b->first_reply_at >= GRACE_PERIOD_MS &&
-	     stored_ledger_is_trusted(b))) {
+	    (b->first_recovery_reply_at != MS_NEVER &&
+	     now - b->first_recovery_reply_at >= GRACE_PERIOD_MS && stored_ledger_is_trusted(b))) {
 		finish_ledger_recovery(b, now);
 		return;
 	}
@@ -111,10 +111,11 @@ void recovery_run_timers(struct blocks *b, ms_t now)
 
 bool blocks_trust_stored_ledger(struct blocks *b, ms_t now)
 {
-	if (!b->is_recovered && b->first_reply_at == MS_NEVER && stored_ledger_is_trusted(b))
+	if (!b->is_ledger_recovered && b->first_recovery_reply_at == MS_NEVER &&
+	    stored_ledger_is_trusted(b))
 		finish_ledger_recovery(b, now);
 
-	return b->is_recovered;
+	return b->is_ledger_recovered;
 }
 
 /* ---- responder ------------------------------------------------------------- */
@@ -124,31 +125,31 @@ static void handle_recovery_request(struct blocks *b, const struct origin *o, ui
 	block_RecoveryReply reply = { .nonce = nonce, .view_hash = membership_view_hash(b) };
 	uint32_t pending;
 
-	reply.roots.size = (pb_size_t)gossip_write_short_digests(b->gossip, &o->from.id, nonce,
+	reply.roots.size = (pb_size_t)gossip_write_short_digests(b->gossip, &o->sender.id, nonce,
 								 reply.roots.bytes,
 								 sizeof(reply.roots.bytes));
 	reply.members = count_required_members(b, &b->recovery_acks.senders, &pending);
-	evidence_send_reply(&b->ledger, &o->from, &o->from.id, TLV_RECOVERY_REPLY,
+	evidence_send_reply(&b->ledger, &o->sender, &o->sender.id, TLV_RECOVERY_REPLY,
 			    block_RecoveryReply_fields, &reply, &reply.evidence);
 }
 
 static void handle_recovery_reply(struct blocks *b, const struct origin *o,
 				  const block_RecoveryReply *m, ms_t now)
 {
-	if (b->is_recovered || m->nonce != b->recovery_nonce)
+	if (b->is_ledger_recovered || m->nonce != b->recovery_nonce)
 		return;
-	if (b->first_reply_at == MS_NEVER)
-		b->first_reply_at = now;
+	if (b->first_recovery_reply_at == MS_NEVER)
+		b->first_recovery_reply_at = now;
 	/* Start anti-entropy now: the next ping may be seconds away, and containers are waiting. */
 	gossip_compare_short_digests(b->gossip, o, m->nonce, m->roots.bytes, m->roots.size, now);
 	if (m->members > b->max_members_reported)
 		b->max_members_reported = m->members;
 	if (!evidence_is_complete(&b->ledger, gossip_node_id(b->gossip), m->evidence)) {
-		id_set_add(&b->members_owed_evidence, &o->from.id);
+		id_set_add(&b->evidence_mismatch_members, &o->sender.id);
 		return;
 	}
-	id_set_remove(&b->members_owed_evidence, &o->from.id);
-	if (ack_set_add(b, &b->recovery_acks, &o->from.id, m->view_hash) &&
+	id_set_remove(&b->evidence_mismatch_members, &o->sender.id);
+	if (ack_set_add(b, &b->recovery_acks, &o->sender.id, m->view_hash) &&
 	    blocks_pending_recovery_replies(b) == 0)
 		finish_ledger_recovery(b, now);
 }

@@ -37,7 +37,7 @@ static bool grant_body_from_protobuf(const block_Grant *m, struct grant_body *re
 		.depth = m->depth,
 		.grantee_generation = m->generation,
 		.request_id = m->request,
-		.sequence = m->sequence,
+		.signer_sequence = m->sequence,
 		.resolves_conflict = m->settles,
 	};
 	memcpy(ret->space.bytes, m->space.bytes, m->space.size);
@@ -83,7 +83,7 @@ struct grant *grant_create(const struct env *env, const uint8_t key[NODE_KEY_LEN
 		.depth = body->depth,
 		.generation = body->grantee_generation,
 		.request = body->request_id,
-		.sequence = body->sequence,
+		.sequence = body->signer_sequence,
 		.settles = body->resolves_conflict,
 		.signed_kind = SIGNED_GRANT,
 	};

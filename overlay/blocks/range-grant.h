@@ -30,7 +30,7 @@ struct grant_body {
 	struct node_id grantee;
 	uint32_t grantee_generation; /* of @grantee when it got the range */
 	uint64_t request_id;	     /* request id, which makes retries idempotent */
-	uint64_t sequence;	     /* per-signer counter, from 1 */
+	uint64_t signer_sequence;    /* per-signer counter, from 1 */
 	bool resolves_conflict;	     /* unfreezes a conflicting range; @grantee is the signer */
 	uint8_t nonce[GRANT_ID_LEN]; /* root grant only: random */
 };
@@ -40,10 +40,10 @@ struct grant {
 	struct grant_id id;
 	struct grant_body body; /* in a root grant, body.space is set to @id */
 	uint8_t signer_key[NODE_KEY_LEN];
-	struct node_id signer_id;    /* the signer's id */
-	bool has_successor_in_chain; /* this grant or an ancestor was signed by a successor */
-	uint16_t len;		     /* of @bytes */
-	uint8_t bytes[];	     /* the signed bytes, as sent and stored */
+	struct node_id signer_id;	/* the signer's id */
+	bool is_inherited_by_successor; /* this grant or an ancestor was signed by a successor */
+	uint16_t len;			/* of @bytes */
+	uint8_t bytes[];		/* the signed bytes, as sent and stored */
 };
 
 static inline bool grant_id_equal(const struct grant_id *a, const struct grant_id *b)

@@ -5,21 +5,21 @@
 #include "overlay/members/gossip-core.h"
 
 /*
- * Pick the upper half of the largest free range, capped at @most addresses.  Inherited ranges are a
+ * Pick the upper half of the largest free range, capped at @max_addresses addresses.  Inherited ranges are a
  * last resort.  A single-address range is donated too, except for a prefetch.
  */
 static bool pick_range_to_donate(const struct blocks *b, const struct space *s, bool prefetch,
-				 uint64_t most, ms_t now, struct span *ret)
+				 uint64_t max_addresses, ms_t now, struct span *ret)
 {
 	struct span best;
 
-	if (!find_largest_free(b, s, s->bounds, now, &best) ||
+	if (!find_largest_free(b, s, s->allocation_bounds, now, &best) ||
 	    (prefetch && best.first == best.last))
 		return false;
 	ret->first = best.first + (best.last - best.first + 1) / 2;
 	ret->last = best.last;
-	if (most != 0 && ret->last - ret->first >= most)
-		ret->first = ret->last - most + 1;
+	if (max_addresses != 0 && ret->last - ret->first >= max_addresses)
+		ret->first = ret->last - max_addresses + 1;
 
 	return true;
 }
@@ -28,9 +28,9 @@ static bool pick_range_to_donate(const struct blocks *b, const struct space *s, 
 static int evaluate_range_request(struct blocks *b, struct space *s, const block_RangeRequest *m,
 				  ms_t now, struct span *ret)
 {
-	uint64_t owned, left;
+	uint64_t owned, n_free;
 
-	if (!b->is_recovered)
+	if (!b->is_ledger_recovered)
 		return block_Refusal_NOT_READY;
 	if (m->exact) {
 		const struct owned_range *range =
@@ -48,8 +48,8 @@ static int evaluate_range_request(struct blocks *b, struct space *s, const block
 		*ret = (struct span){ m->address, m->address };
 		return -1;
 	}
-	left = count_free_addresses(b, s, &owned);
-	if (m->prefetch && left < (s->bounds.last - s->bounds.first) / 8)
+	n_free = count_free_addresses(b, s, &owned);
+	if (m->prefetch && n_free < (s->allocation_bounds.last - s->allocation_bounds.first) / 8)
 		return block_Refusal_SCARCE;
 
 	if (pick_range_to_donate(b, s, m->prefetch, m->most, now, ret))
@@ -61,7 +61,7 @@ static void handle_range_request(struct blocks *b, struct space *s, const struct
 				 const block_RangeRequest *m, ms_t now)
 {
 	bool fits;
-	const struct ledger_entry *grant = find_grant_for_request(b, &o->from.id, m->request);
+	const struct ledger_entry *grant = find_grant_for_request(b, &o->sender.id, m->request);
 	const struct range_map *map = ledger_get_range_map(&b->ledger, &s->id);
 	block_RangeRefusal refuse = { .request = m->request };
 	uint8_t buf[DATAGRAM_PAYLOAD];
@@ -75,8 +75,8 @@ static void handle_range_request(struct blocks *b, struct space *s, const struct
 		refuse.why = why < 0 ? block_Refusal_NOT_READY : (block_Refusal)why;
 		/* blocks_transfer_range() persists the grant before it is sent. */
 		if (why < 0 && blocks_transfer_range(b, range_map_lookup(map, range.first)->grant,
-						     range, &o->from.id, m->generation, m->request,
-						     false, now, &handle) >= 0)
+						     range, &o->sender.id, m->generation,
+						     m->request, false, now, &handle) >= 0)
 			grant = &b->ledger.entries[handle];
 	}
 	if (grant)
@@ -84,7 +84,7 @@ static void handle_range_request(struct blocks *b, struct space *s, const struct
 	else
 		fits = tlv_put_protobuf(&w, TLV_RANGE_REFUSAL, block_RangeRefusal_fields, &refuse);
 	if (fits)
-		gossip_send_datagram(b->gossip, &o->from, &w, 0);
+		gossip_send_datagram(b->gossip, &o->sender, &w, 0);
 }
 
 void range_request_receive(struct blocks *b, const struct origin *o, const struct tlv *tlv,
@@ -100,11 +100,11 @@ void range_request_receive(struct blocks *b, const struct origin *o, const struc
 	if (tlv->kind == TLV_RANGE_REFUSAL &&
 	    tlv_decode_protobuf(tlv, block_RangeRefusal_fields, &m.refuse)) {
 		for (uint32_t i = 0; i < b->n_spaces; i++) {
-			const struct range_request *request = &b->spaces[i].request;
+			const struct range_request *request = &b->spaces[i].range_request;
 
 			if (request->active && request->id == m.refuse.request &&
 			    node_id_equal(&request->tried_owners[request->n_tried - 1],
-					  &o->from.id))
+					  &o->sender.id))
 				request_range_from_next_owner(b, &b->spaces[i], now);
 		}
 	} else if (tlv->kind == TLV_RANGE_REQUEST &&

@@ -145,7 +145,7 @@ enum share_result share_give_if_needed(struct blocks *b, const struct share_offe
 	if (!map || !has_own_range(b, map))
 		return SHARE_NOT_NEEDED;
 	space = blocks_get_address_space(b, &offer->space);
-	if (has_other_holder(b, map, space->bounds, offer->is_for_drain))
+	if (has_other_holder(b, map, space->allocation_bounds, offer->is_for_drain))
 		return SHARE_NOT_NEEDED;
 	if (!offer->is_for_drain && has_had_share(b, map, NULL))
 		return SHARE_NOT_NEEDED;
@@ -156,7 +156,7 @@ enum share_result share_give_if_needed(struct blocks *b, const struct share_offe
 	if (!taker)
 		return SHARE_NO_TAKER;
 	/* An old disk that was trusted while no member answered may lack an earlier share. */
-	if (!b->is_recovered || !b->ledger_has_matched_peer)
+	if (!b->is_ledger_recovered || !b->ledger_has_matched_peer)
 		return SHARE_NOT_READY;
 	pool_expire_quarantine(&space->pool, now);
 	if (!choose_range(b, space, offer->shareable_range, now, &range))

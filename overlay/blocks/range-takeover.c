@@ -31,7 +31,7 @@
 static struct forget_ack *find_own_forget_ack(const struct blocks *b, const struct forget *f)
 {
 	for (uint32_t i = 0; i < b->n_forget_acks; i++) {
-		if (node_id_equal(&b->forget_acks[i].subject, &f->subject))
+		if (node_id_equal(&b->forget_acks[i].subject, &f->forgotten_node))
 			return &b->forget_acks[i];
 	}
 
@@ -52,7 +52,7 @@ void takeover_restore_ack(struct blocks *b, const struct record *record)
 	if (record->key_len != NODE_ID_LEN || record->len != GRANT_ID_LEN)
 		return;
 	memcpy(ack.subject.bytes, record->key, NODE_ID_LEN);
-	memcpy(ack.forget.bytes, record->value, GRANT_ID_LEN);
+	memcpy(ack.forget_id.bytes, record->value, GRANT_ID_LEN);
 	append_own_forget_ack(b, &ack);
 }
 
@@ -85,12 +85,12 @@ static bool forget_is_in_cycle(const struct blocks *b, const struct forget *f)
 			const struct forget *other =
 				forget_record_at(b, b->ledger.forget_handles[i]);
 
-			if (id_set_has(&ancestors, &other->subject) &&
+			if (id_set_has(&ancestors, &other->forgotten_node) &&
 			    ledger_forget_is_pending(&b->ledger, other))
 				id_set_add(&ancestors, &other->issuer);
 		}
 	} while (ancestors.count > before);
-	cycle = id_set_has(&ancestors, &f->subject);
+	cycle = id_set_has(&ancestors, &f->forgotten_node);
 	free(ancestors.ids);
 
 	return cycle;
@@ -113,7 +113,7 @@ static bool forget_is_superseded(const struct blocks *b, const struct grant_id *
 		return other->subject_generation > f->subject_generation;
 
 	return !ledger_forget_is_pending(&b->ledger, f) ||
-	       (node_id_cmp(&f->issuer, &f->subject) < 0 && forget_is_in_cycle(b, f));
+	       (node_id_cmp(&f->issuer, &f->forgotten_node) < 0 && forget_is_in_cycle(b, f));
 }
 
 /* The highest generation of a member seen in the member table or the ledger. */
@@ -130,7 +130,7 @@ static int last_known_generation(const struct blocks *b, const struct node_id *i
 
 		if (entry->forget && node_id_equal(&entry->forget->issuer, id))
 			generation = entry->forget->issuer_generation;
-		else if (entry->forget && node_id_equal(&entry->forget->subject, id))
+		else if (entry->forget && node_id_equal(&entry->forget->forgotten_node, id))
 			generation = entry->forget->subject_generation;
 		else if (entry->grant && node_id_equal(&entry->grant->body.grantee, id))
 			generation = entry->grant->body.grantee_generation;
@@ -149,7 +149,7 @@ static bool forget_subject_has_restarted(const struct blocks *b, const struct fo
 {
 	uint32_t last = 0;
 
-	(void)last_known_generation(b, &f->subject, &last);
+	(void)last_known_generation(b, &f->forgotten_node, &last);
 
 	return last > f->subject_generation;
 }
@@ -160,7 +160,7 @@ static bool forget_subject_has_restarted(const struct blocks *b, const struct fo
 static bool forget_subject_is_alive(const struct blocks *b, const struct forget *f)
 {
 	const struct members *members = gossip_members(b->gossip);
-	uint32_t slot = members_find(members, &f->subject);
+	uint32_t slot = members_find(members, &f->forgotten_node);
 
 	return slot != MEMBER_NONE && members_at(members, slot)->state <= MEMBER_SUSPECT &&
 	       members_at(members, slot)->generation <= f->subject_generation;
@@ -184,10 +184,10 @@ static bool query_forget_witnesses(struct blocks *b, struct forget *f)
 		if (!m->profile || m->state > MEMBER_SUSPECT ||
 		    node_id_equal(&m->profile->id, gossip_node_id(b->gossip)) ||
 		    node_id_equal(&m->profile->id, &f->issuer) ||
-		    node_id_equal(&m->profile->id, &f->subject))
+		    node_id_equal(&m->profile->id, &f->forgotten_node))
 			continue;
 		to = member_peer(m);
-		set_sync_request_entries(&b->sync, &to, &digest, 1);
+		set_sync_request_entries(&b->ledger_sync, &to, &digest, 1);
 		n_queried++;
 	}
 
@@ -203,7 +203,7 @@ static bool generation_is_in_future(const struct blocks *b, uint32_t generation,
 
 static bool forget_subject_is_unknown(const struct blocks *b, const struct forget *f)
 {
-	return members_find(gossip_members(b->gossip), &f->subject) == MEMBER_NONE;
+	return members_find(gossip_members(b->gossip), &f->forgotten_node) == MEMBER_NONE;
 }
 
 /*
@@ -235,12 +235,14 @@ static bool forget_is_acceptable(struct blocks *b, const struct peer *sender, st
 	}
 	if (generation_is_in_future(b, f->subject_generation, now) &&
 	    !forget_subject_is_unknown(b, f) &&
-	    (last_known_generation(b, &f->subject, &last) < 0 || f->subject_generation > last))
+	    (last_known_generation(b, &f->forgotten_node, &last) < 0 ||
+	     f->subject_generation > last))
 		return false;
 
-	return f->state != FORGET_COMPLETE || !b->is_recovered ||
-	       !node_id_equal(from, &f->issuer) || (ack && grant_id_equal(&ack->forget, &f->id)) ||
-	       !forget_subject_is_alive(b, f) || !query_forget_witnesses(b, f);
+	return f->state != FORGET_COMPLETE || !b->is_ledger_recovered ||
+	       !node_id_equal(from, &f->issuer) ||
+	       (ack && grant_id_equal(&ack->forget_id, &f->id)) || !forget_subject_is_alive(b, f) ||
+	       !query_forget_witnesses(b, f);
 }
 
 /* ---- acking ---------------------------------------------------------------- */
@@ -264,15 +266,15 @@ static bool has_conflicting_forget(const struct blocks *b, const struct forget *
 static bool try_persist_forget_ack(struct blocks *b, const struct forget *f)
 {
 	struct forget_ack *ack = find_own_forget_ack(b, f);
-	struct forget_ack new = { .subject = f->subject, .forget = f->id };
+	struct forget_ack new = { .subject = f->forgotten_node, .forget_id = f->id };
 	const struct env *env = gossip_env(b->gossip);
 	const struct record record = { .kind = RECORD_FORGET_ACK,
-				       .key = f->subject.bytes,
+				       .key = f->forgotten_node.bytes,
 				       .key_len = NODE_ID_LEN,
 				       .value = f->id.bytes,
 				       .len = GRANT_ID_LEN };
 
-	if (ack && grant_id_equal(&ack->forget, &f->id))
+	if (ack && grant_id_equal(&ack->forget_id, &f->id))
 		return true;
 	if (forget_subject_has_restarted(b, f) || has_conflicting_forget(b, f) ||
 	    !recovery_all_replied(b))
@@ -351,7 +353,7 @@ static bool member_must_ack_takeover(const struct blocks *b, const struct forget
 {
 	return m->profile && m->state != MEMBER_LEFT &&
 	       !node_id_equal(&m->profile->id, gossip_node_id(b->gossip)) &&
-	       !node_id_equal(&m->profile->id, &f->subject) &&
+	       !node_id_equal(&m->profile->id, &f->forgotten_node) &&
 	       !ledger_is_forgotten(&b->ledger, &m->profile->id, m->generation, false);
 }
 
@@ -421,14 +423,14 @@ static int claim_inherited_ranges(struct blocks *b, ms_t now)
 	size_t n;
 	int r = 0;
 
-	if (b->digest_at_last_claim == b->ledger.digests.root || !has_issued_forget(b))
+	if (b->digest_at_last_claim == b->ledger.digests.xor_of_all || !has_issued_forget(b))
 		return 0;
 	n = blocks_list_used_spaces(b, &spaces);
 	for (size_t i = 0; r == 0 && i < n; i++)
 		r = claim_inherited_ranges_of_space(b, spaces[i], now);
 	free(spaces);
 	if (r == 0)
-		b->digest_at_last_claim = b->ledger.digests.root;
+		b->digest_at_last_claim = b->ledger.digests.xor_of_all;
 
 	return r;
 }
@@ -436,13 +438,13 @@ static int claim_inherited_ranges(struct blocks *b, ms_t now)
 void blocks_on_space_used(struct blocks *b, ms_t now)
 {
 	b->digest_at_last_claim = 0;
-	if (b->is_recovered)
+	if (b->is_ledger_recovered)
 		(void)claim_inherited_ranges(b, now);
 }
 
 void takeover_on_grant(struct blocks *b, const struct grant *grant, ms_t now)
 {
-	if (b->is_recovered &&
+	if (b->is_ledger_recovered &&
 	    ledger_is_current_successor(&b->ledger, grant, gossip_node_id(b->gossip)))
 		(void)claim_inherited_ranges(b, now);
 }
@@ -455,7 +457,7 @@ static void apply_completed_forget(struct blocks *b, const struct forget *f, ms_
 {
 	struct forget copy = *f;
 	const struct node_id *self = gossip_node_id(b->gossip);
-	bool about_self = node_id_equal(&copy.subject, self);
+	bool about_self = node_id_equal(&copy.forgotten_node, self);
 
 	/* This node was forgotten while down: members may have acked other issuers since. */
 	for (uint32_t i = b->n_takeovers; about_self && i-- > 0;) {
@@ -467,16 +469,16 @@ static void apply_completed_forget(struct blocks *b, const struct forget *f, ms_
 	}
 
 	/* This also covers being the successor of a forgotten issuer. */
-	if (b->is_recovered && claim_inherited_ranges(b, now) == 0 &&
+	if (b->is_ledger_recovered && claim_inherited_ranges(b, now) == 0 &&
 	    node_id_equal(&copy.issuer, self))
-		blocks_emit_event(b, EVENT_FORGET_DONE, &copy.subject, NULL, now);
+		blocks_emit_event(b, EVENT_FORGET_DONE, &copy.forgotten_node, NULL, now);
 	if (!about_self) {
-		members_forget(gossip_members(b->gossip), &copy.subject, copy.subject_generation,
-			       now);
+		members_forget(gossip_members(b->gossip), &copy.forgotten_node,
+			       copy.subject_generation, now);
 	} else if (copy.subject_generation >= gossip_own_generation(b->gossip)) {
-		b->is_recovered = false;
+		b->is_ledger_recovered = false;
 		b->n_recovery_grants = 0;
-		b->recovery_deadline = MS_NEVER;
+		b->recovery_retry_at = MS_NEVER;
 		blocks_emit_event(b, EVENT_FORGOTTEN, &copy.issuer, NULL, now);
 	}
 }
@@ -518,7 +520,7 @@ static const struct profile *find_competing_forget_issuer(const struct blocks *b
 {
 	const struct members *members = gossip_members(b->gossip);
 	const struct forget_ack *ack = find_own_forget_ack(b, f);
-	const struct forget *other = ack ? find_forget_record(b, &ack->forget) : NULL;
+	const struct forget *other = ack ? find_forget_record(b, &ack->forget_id) : NULL;
 
 	uint32_t slot = other ? members_find(members, &other->issuer) : MEMBER_NONE;
 
@@ -531,7 +533,7 @@ static const struct profile *find_competing_forget_issuer(const struct blocks *b
 
 int blocks_forget_node(struct blocks *b, const struct node_id *id, ms_t now, struct err *e)
 {
-	struct forget f = { .subject = *id,
+	struct forget f = { .forgotten_node = *id,
 			    .issuer_generation = gossip_own_generation(b->gossip),
 			    .state = FORGET_ISSUED };
 	const struct forget *known;
@@ -600,7 +602,7 @@ bool takeover_on_contact(struct blocks *b, const struct node_id *id, uint32_t ge
 		 * A subject that runs in the forgotten generation proves that one real, and its
 		 * successor may use its addresses.  A takeover in progress withdraws itself.
 		 */
-		if (entry->subject_was_never_seen && node_id_equal(&f->subject, id) &&
+		if (entry->subject_was_never_seen && node_id_equal(&f->forgotten_node, id) &&
 		    f->subject_generation > generation &&
 		    generation_is_in_future(b, f->subject_generation, now) &&
 		    (f->state != FORGET_ISSUED ||
@@ -618,7 +620,7 @@ void takeover_resume_all(struct blocks *b, ms_t now)
 	/* The profile of a forgotten member stays on disk, so it is in the table until now. */
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
 		struct ledger_entry *entry = &b->ledger.entries[b->ledger.forget_handles[i]];
-		const uint32_t slot = members_find(members, &entry->forget->subject);
+		const uint32_t slot = members_find(members, &entry->forget->forgotten_node);
 
 		entry->subject_was_never_seen = slot == MEMBER_NONE ||
 						members_at(members, slot)->generation <
@@ -672,7 +674,8 @@ void takeover_tick(struct blocks *b, ms_t now)
 		f = forget_record_at(b, takeover->forget_handle);
 		/* The subject is back, or another issuer has won. */
 		if (forget_subject_has_restarted(b, f) || loses_takeover_tie_break(b, f) ||
-		    ledger_is_forgotten(&b->ledger, &f->subject, f->subject_generation, true)) {
+		    ledger_is_forgotten(&b->ledger, &f->forgotten_node, f->subject_generation,
+					true)) {
 			if (set_forget_state(b, takeover->forget_handle, FORGET_WITHDRAWN, now) ==
 			    0)
 				remove_pending_takeover(b, takeover);
@@ -734,11 +737,11 @@ static void handle_forget_record(struct blocks *b, const struct origin *o, const
 	int r = forget_parse_record(gossip_env(b->gossip), tlv->body, tlv->len, &f);
 
 	if (r < 0) {
-		gossip_counters(b->gossip)->forged += r == -EKEYREJECTED;
+		gossip_counters(b->gossip)->bad_signature += r == -EKEYREJECTED;
 		gossip_counters(b->gossip)->bad_tlv += r != -EKEYREJECTED;
 		return;
 	}
-	if (!forget_is_acceptable(b, &o->from, &f, now))
+	if (!forget_is_acceptable(b, &o->sender, &f, now))
 		return;
 	r = ledger_add_forget(&b->ledger, &f, STORE_DURABLE, &handle);
 	if (r == 0) {
@@ -753,7 +756,7 @@ static void handle_forget_record(struct blocks *b, const struct origin *o, const
 	if (r == 0 && node_id_equal(&f.issuer, self))
 		resume_or_withdraw_own_forget(b, handle, now);
 	if ((r < 0 && r != -EEXIST) || forget_record_at(b, handle)->state != FORGET_ISSUED ||
-	    node_id_equal(&f.issuer, self) || node_id_equal(&f.subject, self))
+	    node_id_equal(&f.issuer, self) || node_id_equal(&f.forgotten_node, self))
 		return;
 
 	/* Forgets on a stream are the proofs for an ack; acking them would loop. */
@@ -783,7 +786,7 @@ void takeover_receive_tlv(struct blocks *b, const struct origin *o, const struct
 	if (ack.members > takeover->max_members_reported)
 		takeover->max_members_reported = ack.members;
 	if (!evidence_is_complete(&b->ledger, NULL, ack.evidence))
-		set_sync_on_peer_digest(&b->sync, o, false, now);
-	else if (ack_set_add(b, &takeover->acks, &o->from.id, ack.view_hash))
+		set_sync_on_peer_digest(&b->ledger_sync, o, false, now);
+	else if (ack_set_add(b, &takeover->acks, &o->sender.id, ack.view_hash))
 		try_commit_takeover(b, takeover, now);
 }

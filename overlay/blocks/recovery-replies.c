@@ -75,7 +75,7 @@ bool recovery_all_replied(struct blocks *b)
 {
 	const struct members *members = gossip_members(b->gossip);
 
-	if (b->is_recovered)
+	if (b->is_ledger_recovered)
 		return true;
 	(void)ack_set_reset_if_stale(b, &b->recovery_acks);
 	for (uint32_t i = 0; i < members_slot_count(members); i++) {
@@ -92,7 +92,7 @@ bool recovery_all_replied(struct blocks *b)
 
 bool blocks_awaits_reply_from(const struct blocks *b, const struct member *m)
 {
-	return !b->is_recovered && member_must_reply_to_recovery(b, m) &&
+	return !b->is_ledger_recovered && member_must_reply_to_recovery(b, m) &&
 	       !id_set_has(&b->recovery_acks.senders, &m->profile->id);
 }
 
@@ -100,7 +100,7 @@ uint32_t blocks_pending_recovery_replies(const struct blocks *b)
 {
 	uint32_t n_members, pending;
 
-	if (b->is_recovered)
+	if (b->is_ledger_recovered)
 		return 0;
 	n_members = count_required_members(b, &b->recovery_acks.senders, &pending);
 	if (b->max_members_reported > n_members)
@@ -118,15 +118,15 @@ uint32_t blocks_pending_recovery_replies(const struct blocks *b)
 
 void recovery_start_ledger_check(struct blocks *b, ms_t now)
 {
-	b->is_recovered = false;
-	b->first_reply_at = MS_NEVER;
+	b->is_ledger_recovered = false;
+	b->first_recovery_reply_at = MS_NEVER;
 	b->recovery_nonce = gossip_random(b->gossip, UINT32_MAX) + 1;
-	b->recovery_deadline = now;
+	b->recovery_retry_at = now;
 }
 
 void recovery_mark_disk_stale(struct blocks *b, ms_t now)
 {
 	b->disk_is_stale = true;
-	if (b->is_recovered)
+	if (b->is_ledger_recovered)
 		recovery_start_ledger_check(b, now);
 }

@@ -35,9 +35,9 @@ static struct grant *sign_return_grant(const struct blocks *b, struct identity *
 					 .depth = escrow_grant->body.depth + 1,
 					 .grantee = *gossip_node_id(b->gossip),
 					 .grantee_generation = gossip_own_generation(b->gossip),
-					 .sequence = 1 };
+					 .signer_sequence = 1 };
 
-	return grant_create(&env, escrow->key, &body);
+	return grant_create(&env, escrow->public_key, &body);
 }
 
 static void save_return_grant(const struct grant *return_grant, struct block_reservation *ret)
@@ -47,7 +47,7 @@ static void save_return_grant(const struct grant *return_grant, struct block_res
 }
 
 static int transfer_address_to_escrow(struct blocks *b, const struct owned_range *owned,
-				      uint64_t number, const uint8_t seed[RESERVE_SEED_LEN],
+				      uint64_t address_offset, const uint8_t seed[RESERVE_SEED_LEN],
 				      struct block_reservation *ret, ms_t now)
 {
 	struct grant *return_grant = NULL;
@@ -56,8 +56,8 @@ static int transfer_address_to_escrow(struct blocks *b, const struct owned_range
 	int r;
 
 	identity_init(&escrow, seed);
-	r = blocks_transfer_range(b, owned->grant, (struct span){ number, number }, &escrow.id, 0,
-				  0, false, now, &handle);
+	r = blocks_transfer_range(b, owned->grant, (struct span){ address_offset, address_offset },
+				  &escrow.id, 0, 0, false, now, &handle);
 	if (r >= 0) {
 		return_grant = sign_return_grant(b, &escrow, b->ledger.entries[handle].grant);
 		save_return_grant(return_grant, ret);
@@ -70,11 +70,11 @@ static int transfer_address_to_escrow(struct blocks *b, const struct owned_range
 }
 
 int blocks_recover_reservation(const struct blocks *b, const struct grant_id *space,
-			       uint64_t number, const uint8_t seed[RESERVE_SEED_LEN],
+			       uint64_t address_offset, const uint8_t seed[RESERVE_SEED_LEN],
 			       struct block_reservation *ret)
 {
 	const struct range_map *map = ledger_get_range_map(&b->ledger, space);
-	const struct owned_range *owned = map ? range_map_lookup(map, number) : NULL;
+	const struct owned_range *owned = map ? range_map_lookup(map, address_offset) : NULL;
 	struct grant *return_grant = NULL;
 	struct identity escrow;
 	int r = -ENOENT;
@@ -91,12 +91,12 @@ int blocks_recover_reservation(const struct blocks *b, const struct grant_id *sp
 	return r;
 }
 
-int blocks_reserve_vip(struct blocks *b, const struct grant_id *space, uint64_t number,
+int blocks_reserve_vip(struct blocks *b, const struct grant_id *space, uint64_t address_offset,
 		       const uint8_t seed[RESERVE_SEED_LEN], struct block_reservation *ret,
 		       ms_t now, struct err *e)
 {
 	const struct range_map *map = ledger_get_range_map(&b->ledger, space);
-	const struct owned_range *owned = map ? range_map_lookup(map, number) : NULL;
+	const struct owned_range *owned = map ? range_map_lookup(map, address_offset) : NULL;
 	struct space *s = blocks_get_address_space(b, space);
 	int r;
 
@@ -106,10 +106,10 @@ int blocks_reserve_vip(struct blocks *b, const struct grant_id *space, uint64_t 
 		return err_sys(e, EPERM,
 			       "cannot reserve the address: this node is not its confirmed owner");
 	/* Remove it from the pool first, so that the transfer raises no EVENT_BLOCK_LOST. */
-	(void)pool_remove_address(&s->pool, number);
-	r = transfer_address_to_escrow(b, owned, number, seed, ret, now);
+	(void)pool_remove_address(&s->pool, address_offset);
+	r = transfer_address_to_escrow(b, owned, address_offset, seed, ret, now);
 	if (r < 0) {
-		(void)pool_mark_address_used(&s->pool, number);
+		(void)pool_mark_address_used(&s->pool, address_offset);
 		return err_sys(e, -r, "cannot reserve the address");
 	}
 

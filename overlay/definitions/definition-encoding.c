@@ -114,9 +114,9 @@ static void hash_with_prefix(const uint8_t *prefix, size_t prefix_len, const uin
 
 int signer_proof_verify(const struct env *env, const struct proof *p)
 {
-	if (!env->ops->verify(env->ctx, p->key, p->digest, sizeof(p->digest), p->signature))
+	if (!env->ops->verify(env->ctx, p->signer_key, p->digest, sizeof(p->digest), p->signature))
 		return -EKEYREJECTED;
-	if (!env->ops->is_admitted(env->ctx, p->key, p->name, p->certificate))
+	if (!env->ops->is_admitted(env->ctx, p->signer_key, p->signer_name, p->certificate))
 		return -EPERM;
 
 	return 0;
@@ -131,8 +131,8 @@ static void encode_definition_signer(const struct gossip_self *self, definition_
 
 static void decode_definition_signer(const definition_Member *m, struct proof *ret)
 {
-	memcpy(ret->key, m->key, sizeof(ret->key));
-	memcpy(ret->name, m->name, sizeof(ret->name));
+	memcpy(ret->signer_key, m->key, sizeof(ret->signer_key));
+	memcpy(ret->signer_name, m->name, sizeof(ret->signer_name));
 	memcpy(ret->certificate, m->admission, sizeof(ret->certificate));
 }
 
@@ -147,10 +147,10 @@ static struct signed_definition *alloc_definition(const definition_Definition *m
 	memcpy(d->bytes, bytes, len);
 	memcpy(d->bytes + len, m->body.bytes, m->body.size);
 	d->len = (uint16_t)len;
-	d->expires = m->kind == DEFINITION_REVOKED ? get_le32(m->body.bytes + TOKEN_ID_LEN)
-						   : DEFINITION_NEVER;
+	d->expires_at_s = m->kind == DEFINITION_REVOKED ? get_le32(m->body.bytes + TOKEN_ID_LEN)
+							: DEFINITION_NEVER;
 	d->def = (struct definition){ .kind = (uint8_t)m->kind,
-				      .created = m->created,
+				      .created_unix_s = m->created,
 				      .body_len = m->body.size,
 				      .body = d->bytes + len };
 	memcpy(d->def.name, m->name, sizeof(d->def.name));
@@ -168,7 +168,7 @@ struct signed_definition *definition_sign(const struct env *env, const struct go
 	uint8_t bytes[DEFINITION_SIGNED_MAX], digest[DEFINITION_DIGEST_LEN];
 	pb_ostream_t outer = pb_ostream_from_buffer(bytes, sizeof(bytes));
 	definition_Definition m = { .kind = def->kind,
-				    .created = def->created,
+				    .created = def->created_unix_s,
 				    .has_author = true };
 
 	encode_definition_signer(self, &m.author);
@@ -223,9 +223,10 @@ static struct removal *alloc_definition_removal(const definition_Removal *m, con
 
 	memcpy(removal->bytes, bytes, len);
 	removal->len = (uint16_t)len;
-	removal->expires = m->time == 0 || m->time > DEFINITION_NEVER - DEFINITIONS_TOMBSTONE_TTL_S
-				   ? DEFINITION_NEVER
-				   : m->time + DEFINITIONS_TOMBSTONE_TTL_S;
+	removal->expires_at_s =
+		m->time == 0 || m->time > DEFINITION_NEVER - DEFINITIONS_TOMBSTONE_TTL_S
+			? DEFINITION_NEVER
+			: m->time + DEFINITIONS_TOMBSTONE_TTL_S;
 	memcpy(removal->id.bytes, m->definition, sizeof(removal->id.bytes));
 	node_id_of_key(m->remover.key, &removal->remover);
 

@@ -21,7 +21,7 @@ struct gossip_self;
 /* A definition with its signed encoding; immutable. */
 struct signed_definition {
 	struct definition def; /* @def.removed and @def.holds_name are set by the table */
-	uint64_t expires;      /* seconds since 1970, or DEFINITION_NEVER */
+	uint64_t expires_at_s; /* seconds since 1970, or DEFINITION_NEVER */
 	uint16_t len;	       /* of the signed bytes */
 	uint8_t bytes[];       /* the signed bytes, as sent and stored; then the body */
 };
@@ -30,15 +30,15 @@ struct signed_definition {
 struct removal {
 	struct definition_id id; /* of the removed definition */
 	struct node_id remover;
-	uint64_t expires;
+	uint64_t expires_at_s;
 	uint16_t len;
 	uint8_t bytes[]; /* the signed bytes */
 };
 
 /* The signer and its signature. */
 struct proof {
-	uint8_t key[NODE_KEY_LEN];
-	char name[NODE_NAME_MAX + 1];
+	uint8_t signer_key[NODE_KEY_LEN];
+	char signer_name[NODE_NAME_MAX + 1];
 	uint8_t certificate[NODE_SIG_LEN];
 	uint8_t digest[DEFINITION_DIGEST_LEN];
 	uint8_t signature[NODE_SIG_LEN];

@@ -93,7 +93,7 @@ static void insert_definition_tombstone(struct definitions *d, uint32_t handle,
 {
 	d->entries[handle] = (struct definitions_entry){ .tombstone = removal };
 	digest_set_add(&d->digests, handle, tombstone_digest(&removal->id));
-	d->counters.removed++;
+	d->counters.tombstones++;
 }
 
 static void free_definition_slot(struct definitions *d, uint32_t handle)
@@ -144,8 +144,8 @@ static void delete_stored_definition(struct definitions *d, enum record_kind kin
 /* The older one wins.  If its author's clock was wrong, all nodes still choose the same one. */
 static bool definition_wins_name_conflict(const struct definition *a, const struct definition *b)
 {
-	if (a->created != b->created)
-		return a->created < b->created;
+	if (a->created_unix_s != b->created_unix_s)
+		return a->created_unix_s < b->created_unix_s;
 
 	return memcmp(a->id.bytes, b->id.bytes, sizeof(a->id.bytes)) < 0;
 }
@@ -279,7 +279,7 @@ static void purge_definition_or_tombstone(struct definitions *d,
 	delete_stored_definition(d, RECORD_REMOVAL, &removed->id);
 	digest_set_remove(&d->digests, handle);
 	d->entries[handle].tombstone = NULL;
-	d->counters.removed--;
+	d->counters.tombstones--;
 	free_definition_slot(d, handle);
 	free(removed);
 }
@@ -299,12 +299,12 @@ int definitions_cmp_keyring_version(const struct definitions *d, const struct de
 	struct keyring_version before, after;
 	int r;
 
-	if (!d->has_cluster_key)
+	if (!d->has_cluster_public_key)
 		return -EKEYREJECTED;
-	r = keyring_version_parse(def->body, def->body_len, d->cluster_key, &after);
+	r = keyring_version_parse(def->body, def->body_len, d->cluster_public_key, &after);
 	if (r == 0 && handle != DIGEST_SET_NONE)
 		r = keyring_version_parse(d->entries[handle].live_definition->def.body,
-					  KEYRING_VERSION_LEN, d->cluster_key, &before);
+					  KEYRING_VERSION_LEN, d->cluster_public_key, &before);
 	if (r == 0)
 		*ret = handle == DIGEST_SET_NONE ? 1 : keyring_version_cmp(&after, &before);
 
@@ -315,8 +315,8 @@ int definitions_cmp_keyring_version(const struct definitions *d, const struct de
 
 uint64_t definitions_wall_clock(const struct definitions *d, ms_t now)
 {
-	if (d->wall_clock_s && now > d->wall_clock_at)
-		return d->wall_clock_s + (now - d->wall_clock_at) / 1000;
+	if (d->wall_clock_s && now > d->wall_clock_read_at_ms)
+		return d->wall_clock_s + (now - d->wall_clock_read_at_ms) / 1000;
 	return d->wall_clock_s;
 }
 
@@ -349,7 +349,7 @@ int definitions_check_insert(const struct definitions *d, const struct signed_de
 	    definitions_is_removed(d, &incoming->def.id))
 		return -EALREADY;
 
-	return definition_entry_has_expired(d, incoming->expires, now) ? -ETIME : 0;
+	return definition_entry_has_expired(d, incoming->expires_at_s, now) ? -ETIME : 0;
 }
 
 int definitions_check_removal(const struct definitions *d, const struct removal *removal, ms_t now)
@@ -357,7 +357,7 @@ int definitions_check_removal(const struct definitions *d, const struct removal 
 	if (definitions_is_removed(d, &removal->id))
 		return -EEXIST;
 
-	return definition_entry_has_expired(d, removal->expires, now) ? -ETIME : 0;
+	return definition_entry_has_expired(d, removal->expires_at_s, now) ? -ETIME : 0;
 }
 
 static uint32_t insert_definition(struct definitions *d, struct signed_definition *incoming,
@@ -373,8 +373,8 @@ static uint32_t insert_definition(struct definitions *d, struct signed_definitio
 	d->counters.live++;
 	d->live_bytes += incoming->len;
 	resolve_name_conflict(d, handle, name_holder);
-	if (incoming->def.created > d->latest_created)
-		d->latest_created = incoming->def.created;
+	if (incoming->def.created_unix_s > d->latest_created)
+		d->latest_created = incoming->def.created_unix_s;
 	if (old_keyring != DIGEST_SET_NONE)
 		remove_live_definition(d, source, old_keyring, NULL);
 	if (!source->is_from_disk) {
@@ -413,7 +413,7 @@ static bool definition_quota_allows(const struct definitions *d, struct signer_q
 	size_t n = 0;
 
 	if (quota->is_for_tombstones
-		    ? d->counters.removed < most
+		    ? d->counters.tombstones < most
 		    : d->counters.live < most && d->live_bytes + len <= DEFINITIONS_BYTES)
 		return true;
 	for (uint32_t i = 0; i < d->n_entries; i++) {
@@ -445,7 +445,7 @@ static int make_room_in_signer_quota(struct definitions *d, struct signer_quota 
 {
 	if (!source->is_from_disk && !definition_quota_allows(d, quota, len, NULL)) {
 		d->counters.over_limit++;
-		if (source->is_own)
+		if (source->is_created_here)
 			return -EDQUOT;
 		d->counters.over_quota_signer = *quota->signer;
 		if (!definition_quota_allows(d, quota, len, id))
@@ -464,9 +464,9 @@ static int make_room_in_signer_quota(struct definitions *d, struct signer_quota 
 static int enforce_definition_quota(struct definitions *d, const struct signed_definition *incoming,
 				    const struct definitions_source *source)
 {
-	const bool final = definition_is_irremovable(incoming->def.kind);
-	struct signer_quota live = { &incoming->def.author, false, source->is_own && !final ? 1 : 2,
-				     0 };
+	const bool is_irremovable = definition_is_irremovable(incoming->def.kind);
+	struct signer_quota live = { &incoming->def.author, false,
+				     source->is_created_here && !is_irremovable ? 1 : 2, 0 };
 	struct signer_quota removals = { &incoming->def.author, true, 1, 0 };
 
 	if (incoming->def.kind == DEFINITION_KEY_ORDER) {
@@ -474,7 +474,8 @@ static int enforce_definition_quota(struct definitions *d, const struct signed_d
 		return 0;
 	}
 	/* A node must have the tombstone quota to remove what it defines. */
-	if (source->is_own && !final && !definition_quota_allows(d, &removals, 0, NULL))
+	if (source->is_created_here && !is_irremovable &&
+	    !definition_quota_allows(d, &removals, 0, NULL))
 		return -EDQUOT;
 
 	return make_room_in_signer_quota(d, &live, incoming->len, &incoming->def.id, source);
@@ -489,7 +490,8 @@ int definitions_insert(struct definitions *d, struct signed_definition *incoming
 		r = enforce_definition_quota(d, incoming, source);
 	if (r == 0 && !source->is_from_disk)
 		r = persist_definition_record(d, RECORD_DEFINITION, &incoming->def.id,
-					      incoming->bytes, incoming->len, source->is_own);
+					      incoming->bytes, incoming->len,
+					      source->is_created_here);
 	if (r < 0) {
 		free(incoming);
 		return r;
@@ -514,7 +516,7 @@ int definitions_insert_removal(struct definitions *d, struct removal *removal,
 		r = make_room_in_signer_quota(d, &quota, 0, &removal->id, source);
 	if (r == 0 && !source->is_from_disk)
 		r = persist_definition_record(d, RECORD_REMOVAL, &removal->id, removal->bytes,
-					      removal->len, source->is_own);
+					      removal->len, source->is_created_here);
 	if (r < 0) {
 		free(removal);
 		return r;
@@ -539,9 +541,9 @@ void definitions_expire(struct definitions *d, ms_t now)
 		const struct definitions_entry *entry = &d->entries[i];
 
 		if ((entry->live_definition &&
-		     definition_entry_has_expired(d, entry->live_definition->expires, now)) ||
+		     definition_entry_has_expired(d, entry->live_definition->expires_at_s, now)) ||
 		    (entry->tombstone &&
-		     definition_entry_has_expired(d, entry->tombstone->expires, now)))
+		     definition_entry_has_expired(d, entry->tombstone->expires_at_s, now)))
 			purge_definition_or_tombstone(d, &source, i);
 	}
 }

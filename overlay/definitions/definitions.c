@@ -88,14 +88,14 @@ static void definitions_restore_record(void *self, const struct record *record)
 
 const struct module_ops definitions_ops = {
 	.name = "definitions",
-	.first_kind = TLV_DEFINITION,
-	.last_kind = TLV_DEFINITION_WANT,
+	.first_tlv_kind = TLV_DEFINITION,
+	.last_tlv_kind = TLV_DEFINITION_WANT,
 	.receive = definitions_receive_cb,
 	.digest = definitions_root_hash_cb,
 	.on_peer_digest = definitions_on_peer_digest,
 	.on_member_event = definitions_on_member_event,
-	.first_record = RECORD_DEFINITION,
-	.last_record = RECORD_REMOVAL,
+	.first_record_kind = RECORD_DEFINITION,
+	.last_record_kind = RECORD_REMOVAL,
 	.restore = definitions_restore_record,
 };
 
@@ -126,14 +126,14 @@ bool definitions_are_synced(const struct definitions *d)
 
 void definitions_set_cluster_key(struct definitions *d, const uint8_t key[NODE_KEY_LEN])
 {
-	memcpy(d->cluster_key, key, sizeof(d->cluster_key));
-	d->has_cluster_key = true;
+	memcpy(d->cluster_public_key, key, sizeof(d->cluster_public_key));
+	d->has_cluster_public_key = true;
 }
 
 void definitions_set_clock(struct definitions *d, uint64_t now_s, ms_t now)
 {
 	d->wall_clock_s = now_s;
-	d->wall_clock_at = now;
+	d->wall_clock_read_at_ms = now;
 	definitions_expire(d, now);
 }
 
@@ -172,11 +172,12 @@ static int check_definition_conflict(const struct definitions *d, const struct d
 int definitions_add(struct definitions *d, uint8_t kind, const char *name, const uint8_t *body,
 		    size_t len, struct definition_id *ret, ms_t now, struct err *e)
 {
-	const struct definitions_source source = { .is_own = true, .now = now };
+	const struct definitions_source source = { .is_created_here = true, .now = now };
 	const uint64_t wall = definitions_wall_clock(d, now);
 	/* Never earlier than a known definition, so that a slow clock does not win names. */
 	struct definition def = { .kind = kind,
-				  .created = wall > d->latest_created ? wall : d->latest_created,
+				  .created_unix_s = wall > d->latest_created ? wall
+									     : d->latest_created,
 				  .body = body };
 	const char *text = name ? name : "";
 	int r = definition_validate(kind, text, len, e);
@@ -227,7 +228,7 @@ static uint64_t get_removal_time(const struct definitions *d, ms_t now)
 int definitions_remove(struct definitions *d, const struct definition_id *id, ms_t now,
 		       struct err *e)
 {
-	const struct definitions_source source = { .is_own = true, .now = now };
+	const struct definitions_source source = { .is_created_here = true, .now = now };
 	uint32_t handle = definitions_find_live_handle(d, id);
 	struct removal *removal;
 	int r;
@@ -304,7 +305,7 @@ bool definitions_next_of_kind(const struct definitions *d, uint8_t kind, uint32_
 
 uint64_t definitions_root_hash(const struct definitions *d)
 {
-	return d->digests.root;
+	return d->digests.xor_of_all;
 }
 
 const struct definitions_counters *definitions_counters(const struct definitions *d)

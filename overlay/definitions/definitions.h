@@ -65,7 +65,7 @@ struct definition {
 	uint8_t kind;			    /* enum definition_kind */
 	char name[DEFINITION_NAME_MAX + 1]; /* "" if the kind has none */
 	struct node_id author;
-	uint64_t created; /* seconds since 1970, by its author's clock */
+	uint64_t created_unix_s; /* seconds since 1970, by its author's clock */
 	uint16_t body_len;
 	const uint8_t *body;
 	bool removed;	 /* only in EVENT_UNDEFINED */
@@ -145,9 +145,9 @@ uint64_t definitions_root_hash(const struct definitions *d);
 
 struct definitions_counters {
 	uint32_t live;			  /* current */
-	uint32_t removed;		  /* tombstones currently stored */
+	uint32_t tombstones;		  /* tombstones currently stored */
 	uint64_t duplicates;		  /* received again */
-	uint64_t not_admitted;		  /* the author or remover was never admitted */
+	uint64_t signer_not_admitted;	  /* the author or remover was never admitted */
 	uint64_t expired;		  /* received after they had expired */
 	uint64_t over_limit;		  /* rejected because of a limit */
 	uint64_t store_failures;	  /* store() failed */

@@ -65,13 +65,13 @@ void definitions_gossip_init(struct definitions *d)
 }
 
 /* Definitions are few and urgent, so the author sends them to many members at once. */
-void definitions_gossip_entry(struct definitions *d, uint32_t handle, bool first, ms_t now)
+void definitions_gossip_entry(struct definitions *d, uint32_t handle, bool is_author, ms_t now)
 {
-	uint32_t all = members_alive_count(gossip_members(d->gossip));
-	unsigned int limit = RETRANSMIT_MULT * (unsigned int)ceil(log10(all + 1.0));
+	uint32_t n_alive = members_alive_count(gossip_members(d->gossip));
+	unsigned int limit = RETRANSMIT_MULT * (unsigned int)ceil(log10(n_alive + 1.0));
 	unsigned int fanout = gossip_settings(d->gossip)->gossip_fanout;
 
-	if (first) {
+	if (is_author) {
 		fanout = BROADCAST_FANOUT;
 		limit += BROADCAST_FANOUT;
 	}
@@ -135,8 +135,8 @@ static void handle_definition_or_removal(struct definitions *d, const struct ori
 	else
 		r = verify_and_insert_removal(d, tlv, now, &handle);
 	c->bad_tlv += r == -EBADMSG;
-	c->forged += r == -EKEYREJECTED;
-	d->counters.not_admitted += r == -EPERM;
+	c->bad_signature += r == -EKEYREJECTED;
+	d->counters.signer_not_admitted += r == -EPERM;
 	d->counters.duplicates += r == -EEXIST || r == -EALREADY;
 	d->counters.expired += r == -ETIME;
 	if (r == 0 && !in_bulk)
@@ -176,7 +176,7 @@ static void handle_definition_announcement(struct definitions *d, const struct o
 	    definitions_is_removed(d, &id) || throttle_definition_request(d, digest, now))
 		return;
 	d->counters.requested++;
-	set_sync_request_entries(&d->sync, &o->from, &digest, 1);
+	set_sync_request_entries(&d->sync, &o->sender, &digest, 1);
 }
 
 void definitions_receive_tlv(struct definitions *d, const struct origin *o, const struct tlv *tlv,

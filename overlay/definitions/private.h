@@ -26,10 +26,10 @@ struct definitions {
 	struct set_sync sync;
 	size_t live_bytes;	 /* of live ones */
 	uint64_t latest_created; /* the latest creation time seen */
-	uint64_t wall_clock_s;	 /* seconds since 1970 at @wall_clock_at; 0: unknown */
-	ms_t wall_clock_at;
-	bool has_cluster_key;
-	uint8_t cluster_key[NODE_KEY_LEN];
+	uint64_t wall_clock_s;	 /* seconds since 1970 at @wall_clock_read_at_ms; 0: unknown */
+	ms_t wall_clock_read_at_ms;
+	bool has_cluster_public_key;
+	uint8_t cluster_public_key[NODE_KEY_LEN];
 	struct {
 		uint64_t digest;
 		ms_t sent_at;
@@ -42,8 +42,8 @@ struct definitions {
 
 /* The origin of a new entry. */
 struct definitions_source {
-	bool is_from_disk; /* from this node's disk: not reported or sent */
-	bool is_own;	   /* created here: must be on the disk first */
+	bool is_from_disk;    /* from this node's disk: not reported or sent */
+	bool is_created_here; /* created here: must be on the disk first */
 	ms_t now;
 };
 
@@ -95,7 +95,7 @@ void definitions_table_clear(struct definitions *d);
 /* ---- gossip.c --------------------------------------------------- */
 
 void definitions_gossip_init(struct definitions *d);
-void definitions_gossip_entry(struct definitions *d, uint32_t handle, bool first, ms_t now);
+void definitions_gossip_entry(struct definitions *d, uint32_t handle, bool is_author, ms_t now);
 void definitions_receive_tlv(struct definitions *d, const struct origin *o, const struct tlv *tlv,
 			     ms_t now);
 

@@ -7,9 +7,10 @@
 
 #include "overlay/members/broadcast-queue.h"
 
-#define BROADCAST_SEND_LIMIT	32 /* maximum transmissions of an item by one node */
-#define BROADCAST_URGENT_FACTOR 8  /* rate limit of urgent flushes, in multiples of gossip_rate */
-#define BROADCAST_TTL_MS	(10 * 1000) /* items older than this are dropped */
+#define BROADCAST_SEND_LIMIT 32 /* maximum transmissions of an item by one node */
+#define BROADCAST_URGENT_FACTOR                                                                    \
+	8 /* rate limit of urgent flushes, in multiples of gossip_bytes_per_s */
+#define BROADCAST_TTL_MS (10 * 1000) /* items older than this are dropped */
 
 struct broadcast_item {
 	uint32_t key;
@@ -27,7 +28,7 @@ struct broadcast_lane {
 	uint8_t class;
 	uint8_t fanout; /* of the next flush, if it is to a whole scope */
 	uint32_t count;
-	ms_t flush_stamp;	 /* @next_flush_at of the queue at its latest flush */
+	ms_t flushed_until;	 /* @next_flush_at of the queue at its latest flush */
 	uint32_t nonempty_lists; /* bit i: head_by_send_count[i] is not empty */
 	uint32_t head_by_send_count[BROADCAST_SEND_LIMIT]; /* lists by number of sends */
 };
@@ -39,12 +40,12 @@ struct broadcast_queue {
 	struct broadcast_lane *lanes;
 	struct broadcast_item *items;
 	uint32_t *hash_buckets;
-	uint32_t cap, first_free, n_items, hash_len;
+	uint32_t cap, first_free, n_items, n_hash_buckets;
 	uint16_t n_lanes;
 	int64_t tokens; /* bytes; negative after a datagram that exceeded the balance */
 	ms_t tokens_filled_at, pruned_at, next_flush_at;
 	/* A separate token bucket for urgent items, which go to a whole small scope at once. */
-	ms_t urgent_due, urgent_filled_at;
+	ms_t urgent_flush_at, urgent_filled_at;
 	int64_t urgent_tokens;
 };
 

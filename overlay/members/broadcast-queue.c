@@ -21,7 +21,7 @@ static uint32_t hash_broadcast_key(const struct broadcast_queue *queue, uint16_t
 {
 	uint64_t h = ((uint64_t)lane << 32 | key) * 0x9e3779b97f4a7c15U;
 
-	return (uint32_t)(h >> 32) & (queue->hash_len - 1);
+	return (uint32_t)(h >> 32) & (queue->n_hash_buckets - 1);
 }
 
 static uint32_t find_queued_broadcast(const struct broadcast_queue *queue, uint16_t lane,
@@ -29,7 +29,7 @@ static uint32_t find_queued_broadcast(const struct broadcast_queue *queue, uint1
 {
 	uint32_t i;
 
-	if (queue->hash_len == 0)
+	if (queue->n_hash_buckets == 0)
 		return NONE;
 	for (i = queue->hash_buckets[hash_broadcast_key(queue, lane, key)]; i != NONE;
 	     i = queue->items[i].hash_next)
@@ -126,8 +126,8 @@ static void grow_broadcast_pool(struct broadcast_queue *queue)
 	for (uint32_t i = queue->cap; i < cap; i++)
 		queue->items[i] = (struct broadcast_item){ .next = i + 1 < cap ? i + 1 : NONE };
 	queue->first_free = queue->cap;
-	queue->cap = queue->hash_len = cap;
-	for (uint32_t i = 0; i < queue->hash_len; i++)
+	queue->cap = queue->n_hash_buckets = cap;
+	for (uint32_t i = 0; i < queue->n_hash_buckets; i++)
 		queue->hash_buckets[i] = NONE;
 	for (uint32_t i = 0; i < queue->cap; i++) {
 		struct broadcast_item *item = &queue->items[i];
@@ -167,7 +167,7 @@ struct broadcast_queue *broadcast_queue_new(struct gossip *gossip)
 
 	queue->gossip = gossip;
 	queue->first_free = NONE;
-	queue->tokens = gossip_settings(gossip)->gossip_rate;
+	queue->tokens = gossip_settings(gossip)->gossip_bytes_per_s;
 	return queue;
 }
 
@@ -200,7 +200,7 @@ static ms_t next_gossip_flush_time(const struct broadcast_queue *queue, ms_t now
 {
 	const struct settings *settings = gossip_settings(queue->gossip);
 
-	if (!settings->gossip_on_tick)
+	if (!settings->gossips_only_on_tick)
 		return now + settings->gossip_interval;
 	return queue->next_flush_at +
 	       (now - queue->next_flush_at) / settings->gossip_interval *
@@ -214,7 +214,7 @@ static bool broadcast_lane_is_urgent(const struct broadcast_queue *queue,
 {
 	const struct settings *settings = gossip_settings(queue->gossip);
 
-	return !settings->gossip_on_tick && lane->fanout > settings->gossip_fanout;
+	return !settings->gossips_only_on_tick && lane->fanout > settings->gossip_fanout;
 }
 
 void broadcast_enqueue(struct broadcast_queue *queue, uint16_t scope, enum broadcast_class class,
@@ -224,7 +224,7 @@ void broadcast_enqueue(struct broadcast_queue *queue, uint16_t scope, enum broad
 	unsigned int left;
 	uint32_t i;
 
-	if (queue->n_items == 0 && gossip_settings(queue->gossip)->gossip_on_tick &&
+	if (queue->n_items == 0 && gossip_settings(queue->gossip)->gossips_only_on_tick &&
 	    queue->next_flush_at <= now)
 		queue->next_flush_at = next_gossip_flush_time(queue, now);
 	i = find_queued_broadcast(queue, lane, key);
@@ -242,7 +242,7 @@ void broadcast_enqueue(struct broadcast_queue *queue, uint16_t scope, enum broad
 	if (fanout > queue->lanes[lane].fanout)
 		queue->lanes[lane].fanout = (uint8_t)fanout;
 	if (broadcast_lane_is_urgent(queue, &queue->lanes[lane]))
-		queue->urgent_due = now;
+		queue->urgent_flush_at = now;
 	link_broadcast_into_lane(queue, i);
 }
 
@@ -293,16 +293,16 @@ static bool fill_datagram_from_list(struct broadcast_queue *queue,
 	return true;
 }
 
-/* @lists: add only items with fewer sends than this. */
+/* @send_count_limit: add only items with fewer sends than this. */
 static void fill_datagram_from_lane(struct broadcast_queue *queue, struct broadcast_lane *lane,
-				    unsigned int lists, struct tlv_writer *w)
+				    unsigned int send_count_limit, struct tlv_writer *w)
 {
 	struct tlv_writer part = *w;
 	uint32_t sent = NONE, next;
 
 	if (lane->class == BROADCAST_MEMBER && part.cap > part.len + DATAGRAM_PAYLOAD / 2)
 		part.cap = part.len + DATAGRAM_PAYLOAD / 2;
-	for (unsigned int n = 0; n < lists; n++)
+	for (unsigned int n = 0; n < send_count_limit; n++)
 		if (lane->nonempty_lists >> n & 1 &&
 		    !fill_datagram_from_list(queue, lane, n, &part, &sent))
 			break;
@@ -320,13 +320,13 @@ static void fill_datagram_from_lane(struct broadcast_queue *queue, struct broadc
 }
 
 static void fill_datagram_from_scope(struct broadcast_queue *queue, uint16_t scope,
-				     unsigned int lists, struct tlv_writer *w)
+				     unsigned int send_count_limit, struct tlv_writer *w)
 {
 	for (unsigned int class = 0; class < BROADCAST_CLASSES; class ++) {
 		uint16_t lane = find_broadcast_lane(queue, scope, class);
 
 		if (lane < queue->n_lanes && queue->lanes[lane].count > 0)
-			fill_datagram_from_lane(queue, &queue->lanes[lane], lists, w);
+			fill_datagram_from_lane(queue, &queue->lanes[lane], send_count_limit, w);
 	}
 }
 
@@ -364,10 +364,11 @@ static unsigned int consume_gossip_fanout(struct broadcast_queue *queue, uint16_
 }
 
 /*
- * @fresh:	send only items that were added since the last flush of the scope.  The i-th
+ * @only_new_items:	send only items that were added since the last flush of the scope.  The i-th
  *		datagram then contains items with up to i sends.
  */
-static void gossip_to_scope(struct broadcast_queue *queue, uint16_t scope, bool fresh, ms_t now)
+static void gossip_to_scope(struct broadcast_queue *queue, uint16_t scope, bool only_new_items,
+			    ms_t now)
 {
 	struct broadcast_targets *targets = &queue->targets[scope];
 	struct peer to[BROADCAST_FANOUT];
@@ -380,7 +381,7 @@ static void gossip_to_scope(struct broadcast_queue *queue, uint16_t scope, bool 
 		uint8_t buf[DATAGRAM_PAYLOAD];
 		struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
 
-		if (fresh)
+		if (only_new_items)
 			fill_datagram_from_scope(queue, scope, (unsigned int)i + 1, &w);
 		else
 			broadcast_piggyback(queue, scope, &w);
@@ -395,7 +396,7 @@ static void mark_gossip_scope_flushed(struct broadcast_queue *queue, uint16_t sc
 {
 	for (uint16_t i = 0; i < queue->n_lanes; i++)
 		if (queue->lanes[i].scope == scope)
-			queue->lanes[i].flush_stamp = queue->next_flush_at;
+			queue->lanes[i].flushed_until = queue->next_flush_at;
 }
 
 /* Add @rate tokens (bytes) per second, up to a burst of one second. */
@@ -415,9 +416,9 @@ static void refill_token_bucket(int64_t *tokens, ms_t *filled_at, int64_t rate, 
  */
 static void flush_urgent_broadcasts(struct broadcast_queue *queue, ms_t now)
 {
-	int64_t rate = gossip_settings(queue->gossip)->gossip_rate, tokens = queue->tokens;
+	int64_t rate = gossip_settings(queue->gossip)->gossip_bytes_per_s, tokens = queue->tokens;
 
-	queue->urgent_due = MS_NEVER;
+	queue->urgent_flush_at = MS_NEVER;
 	refill_token_bucket(&queue->urgent_tokens, &queue->urgent_filled_at,
 			    BROADCAST_URGENT_FACTOR * rate, now);
 	for (uint16_t i = 0; i < queue->n_lanes && queue->urgent_tokens > 0; i++) {
@@ -434,12 +435,12 @@ void broadcast_tick(void *self, ms_t now)
 {
 	struct broadcast_queue *queue = self;
 
-	if (queue->n_items > 0 && now < queue->next_flush_at && now >= queue->urgent_due)
+	if (queue->n_items > 0 && now < queue->next_flush_at && now >= queue->urgent_flush_at)
 		flush_urgent_broadcasts(queue, now);
 	if (queue->n_items == 0 || now < queue->next_flush_at)
 		return;
 	refill_token_bucket(&queue->tokens, &queue->tokens_filled_at,
-			    gossip_settings(queue->gossip)->gossip_rate, now);
+			    gossip_settings(queue->gossip)->gossip_bytes_per_s, now);
 	queue->next_flush_at = next_gossip_flush_time(queue, now);
 	if (queue->tokens <= 0)
 		return;
@@ -457,7 +458,7 @@ void broadcast_tick(void *self, ms_t now)
 	/* Lanes of one scope are sent together. */
 	for (uint16_t i = 0; i < queue->n_lanes; i++)
 		if (queue->lanes[i].count > 0 &&
-		    queue->lanes[i].flush_stamp != queue->next_flush_at) {
+		    queue->lanes[i].flushed_until != queue->next_flush_at) {
 			mark_gossip_scope_flushed(queue, queue->lanes[i].scope);
 			gossip_to_scope(queue, queue->lanes[i].scope, false, now);
 		}
@@ -470,7 +471,8 @@ ms_t broadcast_deadline(const void *self)
 	if (queue->n_items == 0)
 		return MS_NEVER;
 
-	return queue->urgent_due < queue->next_flush_at ? queue->urgent_due : queue->next_flush_at;
+	return queue->urgent_flush_at < queue->next_flush_at ? queue->urgent_flush_at
+							     : queue->next_flush_at;
 }
 
 void broadcast_start_flush_timer(struct broadcast_queue *queue, ms_t now)
@@ -479,9 +481,9 @@ void broadcast_start_flush_timer(struct broadcast_queue *queue, ms_t now)
 
 	queue->tokens_filled_at = queue->pruned_at = queue->urgent_filled_at = now;
 	queue->next_flush_at = now;
-	queue->urgent_tokens = BROADCAST_URGENT_FACTOR * (int64_t)settings->gossip_rate;
-	queue->urgent_due = MS_NEVER;
-	if (settings->gossip_on_tick)
+	queue->urgent_tokens = BROADCAST_URGENT_FACTOR * (int64_t)settings->gossip_bytes_per_s;
+	queue->urgent_flush_at = MS_NEVER;
+	if (settings->gossips_only_on_tick)
 		queue->next_flush_at +=
 			gossip_random(queue->gossip, (uint32_t)settings->gossip_interval);
 }

@@ -21,7 +21,7 @@ static const struct profile *sign_own_member_profile(struct gossip *gossip)
 {
 	struct profile fields = { .addr = gossip->self.addr,
 				  .generation = gossip->self.generation,
-				  .version = gossip->profile_version,
+				  .profile_version = gossip->profile_version,
 				  .software_version = gossip->self.software_version,
 				  .features = gossip->self.features,
 				  .is_drained = gossip->self.is_drained,
@@ -38,7 +38,7 @@ static const struct profile *sign_own_member_profile(struct gossip *gossip)
 
 static const struct module_ops broadcast_ops = {
 	.name = "spread",
-	.first_kind = TLV_KINDS, /* none */
+	.first_tlv_kind = TLV_KINDS, /* none */
 	.tick = broadcast_tick,
 	.deadline = broadcast_deadline,
 };
@@ -101,8 +101,8 @@ void gossip_restore_record(struct gossip *gossip, const struct record *record)
 	for (unsigned int i = 0; i < gossip->n_modules; i++) {
 		const struct module_ops *ops = gossip->modules[i].ops;
 
-		if (ops->restore && record->kind >= ops->first_record &&
-		    record->kind <= ops->last_record)
+		if (ops->restore && record->kind >= ops->first_record_kind &&
+		    record->kind <= ops->last_record_kind)
 			ops->restore(gossip->modules[i].self, record);
 	}
 }
@@ -189,15 +189,15 @@ static void detect_process_stall(struct gossip *gossip, ms_t now)
 {
 	ms_t due;
 
-	if (gossip->settings.stall_grace && gossip->started) {
+	if (gossip->settings.stalls_extend_timeouts && gossip->started) {
 		due = gossip_next_deadline(gossip);
 		if (due < gossip->now)
 			due = gossip->now;
 		if (due != MS_NEVER && now > due && now - due > STALL_MIN_MS)
 			for (unsigned int i = 0; i < gossip->n_modules; i++)
-				if (gossip->modules[i].ops->stalled)
-					gossip->modules[i].ops->stalled(gossip->modules[i].self,
-									now - due);
+				if (gossip->modules[i].ops->on_process_stall)
+					gossip->modules[i].ops->on_process_stall(
+						gossip->modules[i].self, now - due);
 	}
 	gossip->now = now;
 }
@@ -208,7 +208,8 @@ static void dispatch_tlv(struct gossip *gossip, const struct origin *o, const st
 	for (unsigned int i = 0; i < gossip->n_modules; i++) {
 		const struct module_ops *ops = gossip->modules[i].ops;
 
-		if (ops->receive && tlv->kind >= ops->first_kind && tlv->kind <= ops->last_kind) {
+		if (ops->receive && tlv->kind >= ops->first_tlv_kind &&
+		    tlv->kind <= ops->last_tlv_kind) {
 			ops->receive(gossip->modules[i].self, o, tlv, now);
 			return;
 		}

@@ -124,7 +124,7 @@ void gossip_compare_digests(struct gossip *gossip, const struct origin *o, const
 size_t gossip_write_short_digests(struct gossip *gossip, const struct node_id *to, uint32_t salt,
 				  uint8_t *buf, size_t cap);
 void gossip_compare_short_digests(struct gossip *gossip, const struct origin *o, uint32_t salt,
-				  const uint8_t *roots, size_t len, ms_t now);
+				  const uint8_t *short_digests, size_t len, ms_t now);
 
 /* Report an event to every module, then to env. */
 void gossip_emit_event(struct gossip *gossip, const struct event *ev, ms_t now);
@@ -135,7 +135,7 @@ struct gossip_counters {
 	uint64_t bad_tlv;	 /* a TLV that its module cannot read */
 	uint64_t unknown_tlv;	 /* skipped: of an unknown kind */
 	uint64_t unknown_member; /* a claim about an id without a profile here */
-	uint64_t forged;	 /* an invalid signature or certificate */
+	uint64_t bad_signature;	 /* an invalid signature or certificate */
 };
 
 struct gossip_counters *gossip_counters(struct gossip *gossip);

@@ -38,7 +38,7 @@ struct profile *member_profile_sign(const struct env *env, const struct profile 
 	member_Profile m = {
 		.port = fields->addr.port,
 		.generation = fields->generation,
-		.version = fields->version,
+		.version = fields->profile_version,
 		.protocol = PROTOCOL_VERSION,
 		.drained = fields->is_drained,
 		.admitter = fields->is_admitter,
@@ -70,7 +70,7 @@ struct profile *member_profile_sign(const struct env *env, const struct profile 
 	node_id_of_key(p->key, &p->id);
 	p->addr = fields->addr;
 	p->generation = fields->generation;
-	p->version = fields->version;
+	p->profile_version = fields->profile_version;
 	p->protocol_version = PROTOCOL_VERSION;
 	p->is_drained = fields->is_drained;
 	p->is_admitter = fields->is_admitter;
@@ -108,7 +108,7 @@ static int member_profile_from_protobuf(struct profile *p, const member_Profile 
 	memcpy(p->name, m->name, sizeof(p->name));
 	p->addr.port = (uint16_t)m->port;
 	p->generation = m->generation;
-	p->version = m->version;
+	p->profile_version = m->version;
 	p->protocol_version = m->protocol;
 	p->is_drained = m->drained;
 	p->is_admitter = m->admitter;

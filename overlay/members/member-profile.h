@@ -21,7 +21,7 @@ struct profile {
 	uint8_t key[NODE_KEY_LEN];
 	struct node_addr addr;
 	uint32_t generation;
-	uint32_t version;
+	uint32_t profile_version;
 	uint32_t protocol_version;
 	uint32_t refs; /* references, counted by the code that shares it */
 	struct version software_version;
@@ -68,7 +68,8 @@ static inline int member_profile_cmp(const struct profile *a, const struct profi
 {
 	if (a->generation != b->generation)
 		return a->generation < b->generation ? -1 : 1;
-	return a->version < b->version ? -1 : a->version > b->version;
+	return a->profile_version < b->profile_version ? -1
+						       : a->profile_version > b->profile_version;
 }
 
 #endif

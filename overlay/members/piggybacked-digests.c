@@ -43,7 +43,7 @@ void gossip_compare_digests(struct gossip *gossip, const struct origin *o, const
 			module->ops->on_peer_digest(module->self, o,
 						    get_le64(digests + at + 1) ==
 							    module->ops->digest(module->self,
-										&o->from.id),
+										&o->sender.id),
 						    now);
 		at += 1 + n;
 	}
@@ -70,7 +70,7 @@ size_t gossip_write_short_digests(struct gossip *gossip, const struct node_id *t
 }
 
 void gossip_compare_short_digests(struct gossip *gossip, const struct origin *o, uint32_t salt,
-				  const uint8_t *roots, size_t len, ms_t now)
+				  const uint8_t *short_digests, size_t len, ms_t now)
 {
 	size_t at = 0;
 
@@ -80,8 +80,9 @@ void gossip_compare_short_digests(struct gossip *gossip, const struct origin *o,
 		if (!module->ops->digest)
 			continue;
 		module->ops->on_peer_digest(module->self, o,
-					    get_le32(roots + at) ==
-						    module_short_digest(module, &o->from.id, salt),
+					    get_le32(short_digests + at) ==
+						    module_short_digest(module, &o->sender.id,
+									salt),
 					    now);
 		at += SHORT_DIGEST_LEN;
 	}

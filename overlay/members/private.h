@@ -19,9 +19,9 @@ struct members {
 	struct gossip *gossip;
 	struct member *slots;
 	uint32_t n_slots, cap, first_free_slot;
-	uint32_t count;	  /* in the table */
-	uint32_t n_alive; /* alive or suspect */
-	uint32_t n_dead;  /* dead, not left */
+	uint32_t count;		     /* in the table */
+	uint32_t n_alive_or_suspect; /* alive or suspect */
+	uint32_t n_dead;	     /* dead, not left */
 	uint32_t *slots_by_id,
 		n_hash_slots; /* hash of ids: slot + 1, 0 is empty; n_hash_slots is a power of two */
 	uint32_t *probe_order,
@@ -31,14 +31,14 @@ struct members {
 	struct members_forgotten forgotten_filter;
 	uint64_t bucket_digests[MEMBER_BUCKETS]; /* xor of the hashes of the members in a range */
 	uint64_t root_digest;			 /* xor of the buckets */
-	bool leaving;
-	bool lacks_profiles;	   /* a claim needed an unknown profile: push/pull requests it */
-	uint32_t n_refutations;	   /* refutations by this node; affects local health */
-	uint32_t n_refuted_deaths; /* number of dead members that have refuted their death */
-	ms_t death_refuted_at;	   /* when the last of them did; 0: none */
+	bool is_self_leaving;
+	bool has_claim_without_profile; /* a claim needed an unknown profile: push/pull requests it */
+	uint32_t n_refutations;		/* refutations by this node; affects local health */
+	uint32_t n_refuted_deaths;	/* number of dead members that have refuted their death */
+	ms_t death_refuted_at;		/* when the last of them did; 0: none */
 	uint32_t next_suspect_to_probe; /* a suspect to probe next; MEMBER_SELF: none */
-	uint32_t peer_knowledge_cap;
-	uint8_t *peer_knowledge; /* per slot: what the push/pull peer knows */
+	uint32_t sync_peer_knowledge_cap;
+	uint8_t *sync_peer_knowledge; /* per slot: what the push/pull peer knows */
 };
 
 /* A decoded claim about a member. */
@@ -48,7 +48,7 @@ struct member_claim {
 	uint64_t reporter;
 	const uint8_t *profile; /* signed bytes, NULL: none */
 	size_t profile_len;
-	bool is_from_subject; /* the member itself has sent it */
+	bool is_sent_by_member_itself; /* the member itself has sent it */
 };
 
 struct members *members_new(struct gossip *gossip);
@@ -75,11 +75,11 @@ void members_add_self(struct members *members, const struct profile *p);
 /**
  * members_merge_claim() - merge a claim into the member table
  * @c: validated, except for its profile
- * @spread: whether to gossip a change; false for claims from push/pull
+ * @should_gossip: whether to gossip a change; false for claims from push/pull
  *
  * Return: whether it changed the table.
  */
-bool members_merge_claim(struct members *members, const struct member_claim *c, bool spread,
+bool members_merge_claim(struct members *members, const struct member_claim *c, bool should_gossip,
 			 ms_t now);
 
 /* Suspect the member at @index, because it failed this node's probe. */

@@ -71,8 +71,8 @@ struct push_pull {
 	ms_t backoff_ms;
 	ms_t differs_since; /* 0: the last roots were equal */
 	uint8_t n_matches;  /* number of successive equal roots */
-	int64_t tokens;
-	ms_t filled_at;
+	int64_t reply_token_bytes;
+	ms_t tokens_refilled_at;
 	uint8_t lookup_ranges[MEMBER_BUCKETS / 8]; /* bitmap of the ranges to request */
 	struct peer lookup_peer;
 	ms_t lookup_at; /* when to request them; MS_NEVER: there are none */
@@ -127,7 +127,7 @@ static void message_batch_flush(struct message_batch *batch)
 {
 	if (batch->writer.len == 0)
 		return;
-	batch->sync->tokens -= (int64_t)batch->writer.len;
+	batch->sync->reply_token_bytes -= (int64_t)batch->writer.len;
 	gossip_send_stream(batch->sync->gossip, batch->to, &batch->writer);
 	batch->writer.len = 0;
 }
@@ -165,13 +165,14 @@ static void append_member_sample(struct message_batch *batch)
 
 static bool reply_rate_limit_allows(struct push_pull *sync, ms_t now)
 {
-	ms_t passed = now - sync->filled_at;
+	ms_t passed = now - sync->tokens_refilled_at;
 
-	sync->tokens += passed > 10000 ? REPLY_BURST : (int64_t)passed * REPLY_RATE / 1000;
-	if (sync->tokens > REPLY_BURST)
-		sync->tokens = REPLY_BURST;
-	sync->filled_at = now;
-	return sync->tokens > 0;
+	sync->reply_token_bytes += passed > 10000 ? REPLY_BURST
+						  : (int64_t)passed * REPLY_RATE / 1000;
+	if (sync->reply_token_bytes > REPLY_BURST)
+		sync->reply_token_bytes = REPLY_BURST;
+	sync->tokens_refilled_at = now;
+	return sync->reply_token_bytes > 0;
 }
 
 /* ---- requests ------------------------------------------------------------------- */
@@ -180,15 +181,16 @@ static void send_member_sync_request(struct push_pull *sync, const struct peer *
 {
 	unsigned int ranges = digest_bucket_count(members_count(sync->members), RANGE_MEMBERS);
 	member_Sync m = { .profiles = sync->wants_profiles || sync->settling ||
-				      sync->members->lacks_profiles };
+				      sync->members->has_claim_without_profile };
 	struct members *members = sync->members;
 	struct message_batch batch;
 
-	if (members->peer_knowledge_cap < members->cap) {
-		members->peer_knowledge = xreallocarray(members->peer_knowledge, members->cap, 1);
-		members->peer_knowledge_cap = members->cap;
+	if (members->sync_peer_knowledge_cap < members->cap) {
+		members->sync_peer_knowledge =
+			xreallocarray(members->sync_peer_knowledge, members->cap, 1);
+		members->sync_peer_knowledge_cap = members->cap;
 	}
-	memset(members->peer_knowledge, NOT_IN_REPLY, members->peer_knowledge_cap);
+	memset(members->sync_peer_knowledge, NOT_IN_REPLY, members->sync_peer_knowledge_cap);
 
 	sync->in_progress = true;
 	sync->requested_at = now;
@@ -265,7 +267,7 @@ static void handle_join_request(struct push_pull *sync, const struct origin *o,
 				const struct tlv *tlv, ms_t now)
 {
 	member_Join m = member_Join_init_zero;
-	struct member_claim claim = { .id = o->from.id, .is_from_subject = true };
+	struct member_claim claim = { .id = o->sender.id, .is_sent_by_member_itself = true };
 	member_Welcome welcome;
 	struct message_batch batch;
 
@@ -276,12 +278,12 @@ static void handle_join_request(struct push_pull *sync, const struct origin *o,
 	claim.profile = m.profile.bytes;
 	claim.profile_len = m.profile.size;
 	(void)members_merge_claim(sync->members, &claim, true, now);
-	if (members_find(sync->members, &o->from.id) == MEMBER_NONE ||
+	if (members_find(sync->members, &o->sender.id) == MEMBER_NONE ||
 	    !reply_rate_limit_allows(sync, now))
 		return; /* the node will retry */
 
 	welcome = (member_Welcome){ .nonce = m.nonce };
-	message_batch_init(&batch, sync, &o->from);
+	message_batch_init(&batch, sync, &o->sender);
 	if (members_count(sync->members) > WHOLE_TABLE)
 		append_member_sample(&batch);
 	else
@@ -310,7 +312,7 @@ static void handle_member_sync_request(struct push_pull *sync, const struct orig
 	ranges = m.buckets.size / 4;
 	reply.nonce = m.nonce;
 	reply.busy = !reply_rate_limit_allows(sync, now);
-	message_batch_init(&batch, sync, &o->from);
+	message_batch_init(&batch, sync, &o->sender);
 	if (reply.busy) {
 		append_member_sample(&batch);
 	} else {
@@ -333,7 +335,7 @@ static void handle_member_sync_request(struct push_pull *sync, const struct orig
 
 static bool is_from_sync_peer(const struct push_pull *sync, const struct origin *o)
 {
-	return sync->in_progress && node_id_equal(&o->from.id, &sync->peer_id);
+	return sync->in_progress && node_id_equal(&o->sender.id, &sync->peer_id);
 }
 
 /* Return: PEER_LACKS if the local state or profile differs, so that it is pushed to the peer. */
@@ -359,7 +361,7 @@ static void handle_member_sync_claim(struct push_pull *sync, const struct origin
 
 	if (!members_decode_claim(members, tlv, &buf, &c))
 		return;
-	c.is_from_subject = node_id_equal(&c.id, &o->from.id);
+	c.is_sent_by_member_itself = node_id_equal(&c.id, &o->sender.id);
 	/*
 	 * After a partition each half considers the other half dead.  A node that has just started
 	 * accepts the claim.
@@ -369,8 +371,9 @@ static void handle_member_sync_claim(struct push_pull *sync, const struct origin
 	sync->changed |= members_merge_claim(members, &c, false, now);
 	members_refute_dead(members, o, &c);
 	slot = members_find(members, &c.id);
-	if (is_from_sync_peer(sync, o) && slot != MEMBER_NONE && slot < members->peer_knowledge_cap)
-		members->peer_knowledge[slot] =
+	if (is_from_sync_peer(sync, o) && slot != MEMBER_NONE &&
+	    slot < members->sync_peer_knowledge_cap)
+		members->sync_peer_knowledge[slot] =
 			(uint8_t)compare_claim_with_member(&members->slots[slot], &c);
 }
 
@@ -391,7 +394,7 @@ static void handle_member_sync_reply(struct push_pull *sync, const struct origin
 	for (pb_size_t i = 0; i < m.differ.size; i++)
 		differs |= m.differ.bytes[i] != 0;
 	if (differs && m.differ.size == (sync->n_ranges + 7U) / 8) {
-		const struct peer *to = &o->from;
+		const struct peer *to = &o->sender;
 		const struct members *members = sync->members;
 		struct message_batch batch;
 
@@ -400,13 +403,15 @@ static void handle_member_sync_reply(struct push_pull *sync, const struct origin
 		 * the request.
 		 */
 		message_batch_init(&batch, sync, to);
-		for (uint32_t i = 0; i < members->n_slots && i < members->peer_knowledge_cap; i++)
-			if (members->slots[i].profile && members->peer_knowledge[i] != PEER_HAS &&
+		for (uint32_t i = 0; i < members->n_slots && i < members->sync_peer_knowledge_cap;
+		     i++)
+			if (members->slots[i].profile &&
+			    members->sync_peer_knowledge[i] != PEER_HAS &&
 			    bit_is_set(m.differ.bytes,
 				       id_range_index(&members->slots[i].profile->id,
 						      sync->n_ranges)))
 				message_batch_append_claim(&batch, i,
-							   members->peer_knowledge[i] ==
+							   members->sync_peer_knowledge[i] ==
 									   NOT_IN_REPLY ||
 								   sync->wants_profiles);
 		message_batch_flush(&batch);
@@ -414,7 +419,7 @@ static void handle_member_sync_reply(struct push_pull *sync, const struct origin
 	/* If no claim differed, profiles may differ: request them next time. */
 	sync->wants_profiles = differs && !sync->changed && !sync->wants_profiles;
 	if (sync->changed)
-		sync->members->lacks_profiles = false;
+		sync->members->has_claim_without_profile = false;
 	if (!differs && !m.busy)
 		sync->settling = false;
 	update_push_pull_backoff(sync, sync->changed || m.busy, now);
@@ -475,8 +480,8 @@ void push_pull_on_peer_root(struct push_pull *sync, const struct origin *o, uint
 	if (sync->in_progress || (sync->joining && sync->is_first_join) || now < sync->next_sync_at)
 		return;
 	if (now - sync->differs_since >= GOSSIP_SETTLE_MS || sync->settling ||
-	    sender_is_marked_dead(sync, &o->from.id))
-		send_member_sync_request(sync, &o->from, now);
+	    sender_is_marked_dead(sync, &o->sender.id))
+		send_member_sync_request(sync, &o->sender, now);
 }
 
 static void push_pull_tick(void *self, ms_t now)
@@ -517,8 +522,8 @@ static ms_t push_pull_deadline(const void *self)
 
 const struct module_ops push_pull_ops = {
 	.name = "member-sync",
-	.first_kind = TLV_JOIN,
-	.last_kind = TLV_SYNC_CLAIM,
+	.first_tlv_kind = TLV_JOIN,
+	.last_tlv_kind = TLV_SYNC_CLAIM,
 	.receive = push_pull_receive,
 	.tick = push_pull_tick,
 	.deadline = push_pull_deadline,
@@ -531,7 +536,7 @@ struct push_pull *push_pull_new(struct gossip *gossip, struct members *members)
 	sync->gossip = gossip;
 	sync->members = members;
 	sync->backoff_ms = BACKOFF_MIN_MS;
-	sync->tokens = REPLY_BURST;
+	sync->reply_token_bytes = REPLY_BURST;
 	sync->lookup_at = MS_NEVER;
 	return sync;
 }
@@ -544,7 +549,7 @@ void push_pull_free(struct push_pull *sync)
 /* If members were restored from disk, sync with them at once. */
 void push_pull_start(struct push_pull *sync, ms_t now)
 {
-	sync->filled_at = now;
+	sync->tokens_refilled_at = now;
 	if (members_count(sync->members) < 2)
 		return;
 	sync->settling = true;

@@ -63,7 +63,7 @@ static uint32_t hash_digest_range(const struct digest_set *set, unsigned int ran
 	uint64_t h = 0;
 
 	for (unsigned int i = 0; i < each; i++)
-		h ^= set->buckets[range * each + i];
+		h ^= set->bucket_xors[range * each + i];
 
 	return (uint32_t)h;
 }
@@ -100,21 +100,21 @@ static void start_set_sync_exchange(struct set_sync *s, const struct peer *peer,
 void set_sync_on_peer_digest(struct set_sync *s, const struct origin *o, bool equal, ms_t now)
 {
 	if (equal) {
-		s->synced_once = true;
+		s->has_matched_a_peer = true;
 		s->differs_since = 0;
 		return;
 	}
 	if (s->differs_since == 0)
 		s->differs_since = now;
 	/* Repair it unless gossip may still do so; never wait right after startup or a join. */
-	if (!s->synced_once || now < s->eager_repair_until ||
+	if (!s->has_matched_a_peer || now < s->eager_repair_until ||
 	    now - s->differs_since >= GOSSIP_SETTLE_MS)
-		start_set_sync_exchange(s, &o->from, now);
+		start_set_sync_exchange(s, &o->sender, now);
 }
 
 bool set_sync_is_converged(const struct set_sync *s)
 {
-	return s->synced_once && s->differs_since == 0;
+	return s->has_matched_a_peer && s->differs_since == 0;
 }
 
 /* A member that was partitioned pings this node rarely, so do not wait for its next digest. */
@@ -154,7 +154,7 @@ static void handle_set_sync_compare(struct set_sync *s, const struct origin *o,
 				    const set_Compare *m)
 {
 	const struct digest_set *all = s->digests;
-	struct have_batch h = { .sync = s, .to = &o->from, .message.nonce = m->nonce };
+	struct have_batch h = { .sync = s, .to = &o->sender, .message.nonce = m->nonce };
 	unsigned int ranges = m->ranges.size / 4;
 
 	if (m->ranges.size % 4 != 0 || !digest_is_valid_bucket_count(ranges)) {
@@ -238,7 +238,7 @@ static void handle_set_sync_have(struct set_sync *s, const struct origin *o, con
 {
 	struct push_filter filter = { .sync = s, .have = m, .n_ranges = s->n_ranges };
 
-	if (!s->in_progress || m->nonce != s->nonce || !node_id_equal(&o->from.id, &s->peer_id))
+	if (!s->in_progress || m->nonce != s->nonce || !node_id_equal(&o->sender.id, &s->peer_id))
 		return;
 	if (s->n_peer_has_bits == 0) {
 		/* The bits cover the present entries; later ones are always sent. */
@@ -265,11 +265,11 @@ static void handle_set_sync_have(struct set_sync *s, const struct origin *o, con
 		return;
 	/* The peer has nothing that this node lacks, so this node is up to date. */
 	if (s->n_wanted == 0) {
-		s->synced_once = true;
+		s->has_matched_a_peer = true;
 		s->differs_since = 0;
 	}
-	send_matching_set_entries(s, &o->from, peer_lacks_set_entry, &filter);
-	set_sync_request_entries(s, &o->from, s->wanted_digests, s->n_wanted);
+	send_matching_set_entries(s, &o->sender, peer_lacks_set_entry, &filter);
+	set_sync_request_entries(s, &o->sender, s->wanted_digests, s->n_wanted);
 }
 
 /* ---- replying to Want ------------------------------------------------------ */
@@ -292,7 +292,7 @@ static void handle_set_sync_want(struct set_sync *s, const struct origin *o, con
 		n += handles[n] != DIGEST_SET_NONE;
 	}
 	qsort(handles, n, sizeof(handles[0]), cmp_set_entry_handles);
-	stream_batch_init(&batch, s->gossip, &o->from);
+	stream_batch_init(&batch, s->gossip, &o->sender);
 	for (uint32_t i = 0; i < n; i++) {
 		const struct tlv tlv = s->ops->get_tlv(s->table, handles[i]);
 

@@ -38,7 +38,7 @@ struct set_sync {
 	ms_t requested_at;
 	ms_t next_sync_at;	  /* earliest time of the next exchange */
 	ms_t differs_since;	  /* 0: the last root was equal */
-	bool synced_once;	  /* the table has matched a peer's since startup */
+	bool has_matched_a_peer;  /* the table has matched a peer's since startup */
 	ms_t eager_repair_until;  /* until then, divergence is repaired immediately */
 	uint8_t *peer_has_bitmap; /* bitmap by handle: the peer has the entry */
 	uint64_t *wanted_digests; /* digests that only the peer has */

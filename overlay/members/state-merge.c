@@ -34,7 +34,7 @@ static void gossip_member_state(struct members *members, uint32_t key, ms_t now)
 {
 	unsigned int digits = 1;
 
-	for (uint32_t n = members->n_alive; n >= 10; n /= 10)
+	for (uint32_t n = members->n_alive_or_suspect; n >= 10; n /= 10)
 		digits++;
 	enqueue_member_broadcast(members, key,
 				 gossip_settings(members->gossip)->retransmit_mult * digits, now);
@@ -57,11 +57,11 @@ static struct member_version get_member_version(const struct member *m)
 }
 
 static void emit_member_event(struct members *members, enum event_kind kind, uint32_t slot,
-			      uint64_t from, ms_t now)
+			      uint64_t reporter, ms_t now)
 {
 	struct event ev = { .kind = (uint16_t)kind,
 			    .node = members->slots[slot].profile->id,
-			    .reporter = from,
+			    .reporter = reporter,
 			    .profile = members->slots[slot].profile };
 
 	gossip_emit_event(members->gossip, &ev, now);
@@ -85,15 +85,15 @@ static void cancel_suspicion(struct members *members, uint32_t slot)
 static bool confirm_suspicion(struct members *members, uint32_t slot, const struct member_claim *c,
 			      ms_t now)
 {
-	struct member_version own = get_member_version(&members->slots[slot]);
+	struct member_version stored_version = get_member_version(&members->slots[slot]);
 	uint16_t at = members->slots[slot].suspicion_slot_plus_one;
 
-	if (at == 0 || member_version_cmp(&c->version, &own) != 0 ||
+	if (at == 0 || member_version_cmp(&c->version, &stored_version) != 0 ||
 	    !suspicion_confirm(&members->suspicions, at - 1U, c->reporter))
 		return false;
 	/* Sent less often than the first one: a member that misses it only waits longer. */
 	enqueue_member_broadcast(members, KEY_CLAIM(slot),
-				 gossip_settings(members->gossip)->confirm_sends, now);
+				 gossip_settings(members->gossip)->suspicion_confirm_sends, now);
 	return true;
 }
 
@@ -102,13 +102,13 @@ static bool confirm_suspicion(struct members *members, uint32_t slot, const stru
 static void adjust_member_state_counts(struct members *members, uint8_t state, uint32_t n)
 {
 	if (state <= MEMBER_SUSPECT)
-		members->n_alive += n;
+		members->n_alive_or_suspect += n;
 	else if (state == MEMBER_DEAD)
 		members->n_dead += n;
 }
 
 static void set_member_state(struct members *members, uint32_t slot,
-			     const struct member_version *to, uint64_t from, ms_t now)
+			     const struct member_version *to, uint64_t reporter, ms_t now)
 {
 	struct member *m = &members->slots[slot];
 
@@ -128,10 +128,10 @@ static void set_member_state(struct members *members, uint32_t slot,
 	/* Without a free slot this node waits until another member declares the suspect dead. */
 	if (to->state == MEMBER_SUSPECT && members->suspicions.count < UINT16_MAX)
 		m->suspicion_slot_plus_one =
-			(uint16_t)(1 + suspicion_begin(&members->suspicions, slot, from,
-						       from == node_id_short(gossip_node_id(
-								       members->gossip)),
-						       members->n_alive,
+			(uint16_t)(1 + suspicion_begin(&members->suspicions, slot, reporter,
+						       reporter == node_id_short(gossip_node_id(
+									   members->gossip)),
+						       members->n_alive_or_suspect,
 						       gossip_settings(members->gossip), now));
 }
 
@@ -141,7 +141,7 @@ static void set_member_state(struct members *members, uint32_t slot,
  */
 static void emit_member_state_events(struct members *members, uint32_t slot,
 				     const struct member_version *old, bool new_profile,
-				     uint64_t from, ms_t now)
+				     uint64_t reporter, ms_t now)
 {
 	const struct member *m = &members->slots[slot];
 	static const enum event_kind kinds[] = {
@@ -152,12 +152,12 @@ static void emit_member_state_events(struct members *members, uint32_t slot,
 	bool changed = m->state != old->state, was_alive = old->state <= MEMBER_SUSPECT;
 
 	if (!was_alive && m->state <= MEMBER_SUSPECT)
-		emit_member_event(members, EVENT_MEMBER_JOINED, slot, from, now);
+		emit_member_event(members, EVENT_MEMBER_JOINED, slot, reporter, now);
 	else if (was_alive && (new_profile || old->generation != m->generation ||
 			       (changed && m->state == MEMBER_ALIVE)))
-		emit_member_event(members, EVENT_MEMBER_CHANGED, slot, from, now);
+		emit_member_event(members, EVENT_MEMBER_CHANGED, slot, reporter, now);
 	if (changed && m->state != MEMBER_ALIVE)
-		emit_member_event(members, kinds[m->state], slot, from, now);
+		emit_member_event(members, kinds[m->state], slot, reporter, now);
 }
 
 /* ---- profiles ----------------------------------------------------------------- */
@@ -186,7 +186,7 @@ static const struct profile *verify_claim_profile(struct members *members,
 	if (!p) {
 		r = member_profile_parse(env, c->profile, c->profile_len, &new);
 		if (r < 0) {
-			count->forged += r == -EKEYREJECTED;
+			count->bad_signature += r == -EKEYREJECTED;
 			count->bad_tlv += r != -EKEYREJECTED;
 			return NULL;
 		}
@@ -259,14 +259,14 @@ static uint32_t add_member_from_claim(struct members *members, const struct memb
 	uint32_t slot;
 
 	if (!c->profile) {
-		members->lacks_profiles = true;
+		members->has_claim_without_profile = true;
 		gossip_counters(members->gossip)->unknown_member++;
 		return MEMBER_NONE;
 	}
 	p = verify_claim_profile(members, c);
 	if (!p)
 		return MEMBER_NONE;
-	if (c->is_from_subject && c->version.state <= MEMBER_SUSPECT &&
+	if (c->is_sent_by_member_itself && c->version.state <= MEMBER_SUSPECT &&
 	    members->forgotten_filter.on_contact)
 		members->forgotten_filter.on_contact(members->forgotten_filter.ctx, &p->id,
 						     p->generation, now);
@@ -317,7 +317,7 @@ static bool refute_claim_about_self(struct members *members, const struct member
 			gossip_emit_event(members->gossip, &ev, now);
 		return false;
 	}
-	if (members->leaving || member_version_cmp(&c->version, &own) <= 0)
+	if (members->is_self_leaving || member_version_cmp(&c->version, &own) <= 0)
 		return false;
 	/* Peers reject the highest incarnation number, so only a new generation can refute this. */
 	if (c->version.incarnation + 1 == UINT32_MAX) {
@@ -347,7 +347,7 @@ void members_add_self(struct members *members, const struct profile *p)
 	(void)members_insert(members, p);
 	members->slots[MEMBER_SELF].generation = p->generation;
 	members->slots[MEMBER_SELF].state = MEMBER_ALIVE;
-	members->n_alive = 1;
+	members->n_alive_or_suspect = 1;
 	members_toggle_in_root_hash(members, MEMBER_SELF);
 }
 
@@ -369,7 +369,7 @@ void members_mark_self_left(struct members *members, ms_t now)
 	struct member_version left = get_member_version(&members->slots[MEMBER_SELF]);
 
 	left.state = MEMBER_LEFT;
-	members->leaving = true;
+	members->is_self_leaving = true;
 	members_toggle_in_root_hash(members, MEMBER_SELF);
 	set_member_state(members, MEMBER_SELF, &left, 0, now);
 	members_toggle_in_root_hash(members, MEMBER_SELF);
@@ -390,7 +390,7 @@ static struct member_version clamp_to_signed_generation(struct members *members,
 	if (claimed->generation == m->profile->generation)
 		return *claimed;
 	if (claimed->generation > m->profile->generation) {
-		members->lacks_profiles = true;
+		members->has_claim_without_profile = true;
 		gossip_counters(members->gossip)->unknown_member++;
 	}
 	return (struct member_version){ .generation = m->profile->generation };
@@ -399,13 +399,13 @@ static struct member_version clamp_to_signed_generation(struct members *members,
 /* The common case: the claim has no new profile and no higher version. */
 static bool member_claim_is_redundant(const struct member *m, const struct member_claim *c)
 {
-	struct member_version own = get_member_version(m);
+	struct member_version stored_version = get_member_version(m);
 
 	return (!c->profile || claim_has_same_profile(m->profile, c)) &&
-	       member_version_cmp(&c->version, &own) <= 0;
+	       member_version_cmp(&c->version, &stored_version) <= 0;
 }
 
-bool members_merge_claim(struct members *members, const struct member_claim *c, bool spread,
+bool members_merge_claim(struct members *members, const struct member_claim *c, bool should_gossip,
 			 ms_t now)
 {
 	uint32_t slot = members_find(members, &c->id);
@@ -441,12 +441,13 @@ bool members_merge_claim(struct members *members, const struct member_claim *c, 
 		 * Probe this suspect next, so that it refutes or is confirmed soon.  Only a random
 		 * sample of members does so, to avoid flooding a slow suspect with pings.
 		 */
-		if (settings->verifiers &&
-		    gossip_random(members->gossip, members->n_alive) < settings->verifiers)
+		if (settings->n_suspect_verifiers &&
+		    gossip_random(members->gossip, members->n_alive_or_suspect) <
+			    settings->n_suspect_verifiers)
 			members->next_suspect_to_probe = slot;
 	}
 
-	if (spread)
+	if (should_gossip)
 		gossip_member_state(members,
 				    added || new_profile ? KEY_PROFILE(slot) : KEY_CLAIM(slot),
 				    now);
@@ -553,9 +554,9 @@ void members_refute_dead(struct members *members, const struct origin *o,
 	    members_encode_claim(members, MEMBER_SELF, TLV_CLAIM, true, &w) <= 0)
 		return;
 	if (o->is_stream)
-		gossip_send_stream(members->gossip, &o->from, &w);
+		gossip_send_stream(members->gossip, &o->sender, &w);
 	else
-		gossip_send_datagram(members->gossip, &o->from, &w, 0);
+		gossip_send_datagram(members->gossip, &o->sender, &w, 0);
 }
 
 void members_downgrade_dead_to_suspect(const struct members *members, const struct origin *o,
@@ -567,7 +568,7 @@ void members_downgrade_dead_to_suspect(const struct members *members, const stru
 	    members->slots[slot].state > MEMBER_SUSPECT)
 		return;
 	c->version.state = MEMBER_SUSPECT;
-	c->reporter = node_id_short(&o->from.id);
+	c->reporter = node_id_short(&o->sender.id);
 }
 
 /* The sender does not matter for the table, because the subject can refute a false claim. */
@@ -577,24 +578,25 @@ static void receive_member_claim(void *self, const struct origin *o, const struc
 	struct members *members = self;
 	member_Claim buf;
 	struct member_claim c;
-	bool partition_may_heal, had_time;
+	bool partition_may_heal, had_time_to_refute;
 	uint32_t slot;
 
 	if (!members_decode_claim(members, tlv, &buf, &c))
 		return;
-	c.is_from_subject = node_id_equal(&c.id, &o->from.id);
+	c.is_sent_by_member_itself = node_id_equal(&c.id, &o->sender.id);
 	/*
 	 * A partition may be healing now, and the other side may still be gossiping that the
 	 * members on this side are dead.
 	 */
-	partition_may_heal = members->n_dead > members->n_alive / 8 ||
+	partition_may_heal = members->n_dead > members->n_alive_or_suspect / 8 ||
 			     (members->death_refuted_at != 0 &&
 			      now - members->death_refuted_at < HEAL_PERIOD_MS);
 	/* A member that has been suspect here for so long had time to refute. */
 	slot = members_find(members, &c.id);
-	had_time = slot != MEMBER_NONE && members->slots[slot].state == MEMBER_SUSPECT &&
-		   (uint32_t)(now / 1000) - members->slots[slot].state_since_s >= REFUTE_S;
-	if (partition_may_heal && !had_time)
+	had_time_to_refute = slot != MEMBER_NONE && members->slots[slot].state == MEMBER_SUSPECT &&
+			     (uint32_t)(now / 1000) - members->slots[slot].state_since_s >=
+				     REFUTE_S;
+	if (partition_may_heal && !had_time_to_refute)
 		members_downgrade_dead_to_suspect(members, o, &c);
 	(void)members_merge_claim(members, &c, true, now);
 	members_refute_dead(members, o, &c);
@@ -627,11 +629,11 @@ static ms_t next_suspicion_deadline(const void *self)
 	return members->suspicions.count ? members->suspicions.next_deadline : MS_NEVER;
 }
 
-static void extend_suspicions_after_stall(void *self, ms_t late)
+static void extend_suspicions_after_stall(void *self, ms_t stall_ms)
 {
 	struct members *members = self;
 
-	suspicion_extend_deadlines(&members->suspicions, late);
+	suspicion_extend_deadlines(&members->suspicions, stall_ms);
 }
 
 /* Members from the disk count as alive until a probe fails, unless they have left. */
@@ -652,14 +654,14 @@ static void restore_member_record(void *self, const struct record *record)
 
 const struct module_ops members_ops = {
 	.name = "members",
-	.first_kind = TLV_CLAIM,
-	.last_kind = TLV_CLAIM,
+	.first_tlv_kind = TLV_CLAIM,
+	.last_tlv_kind = TLV_CLAIM,
 	.receive = receive_member_claim,
 	.tick = run_suspicion_timers,
 	.deadline = next_suspicion_deadline,
-	.stalled = extend_suspicions_after_stall,
-	.first_record = RECORD_MEMBER,
-	.last_record = RECORD_LEFT,
+	.on_process_stall = extend_suspicions_after_stall,
+	.first_record_kind = RECORD_MEMBER,
+	.last_record_kind = RECORD_LEFT,
 	.restore = restore_member_record,
 };
 

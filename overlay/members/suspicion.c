@@ -36,12 +36,14 @@ static void recompute_suspicion_deadline(struct suspicions *table)
 		lower_suspicion_deadline(table, &table->items[i]);
 }
 
-int suspicion_begin(struct suspicions *table, uint32_t member, uint64_t reporter, bool is_own,
-		    uint32_t n, const struct settings *settings, ms_t now)
+int suspicion_begin(struct suspicions *table, uint32_t member, uint64_t reporter,
+		    bool is_raised_by_this_node, uint32_t n_members,
+		    const struct settings *settings, ms_t now)
 {
 	/* Smaller clusters use the time for ten members. */
-	double nodes = n > 10 ? log10(n) : 1;
-	ms_t least = (ms_t)(settings->suspicion_mult * nodes * (double)settings->probe_interval);
+	double log10_members = n_members > 10 ? log10(n_members) : 1;
+	ms_t least =
+		(ms_t)(settings->suspicion_mult * log10_members * (double)settings->probe_interval);
 	struct suspicion *s;
 
 	if (table->count == table->cap) {
@@ -60,11 +62,13 @@ int suspicion_begin(struct suspicions *table, uint32_t member, uint64_t reporter
 	 * The suspect and this node cannot confirm.  With too few others there is no need to
 	 * wait.
 	 */
-	if (settings->dynamic_suspicion && n >= settings->confirmations + 2) {
-		s->max_confirmations = (uint8_t)settings->confirmations;
+	if (settings->confirmations_cut_timeout &&
+	    n_members >= settings->suspicion_confirmations + 2) {
+		s->max_confirmations = (uint8_t)settings->suspicion_confirmations;
 		s->max_timeout = s->min_timeout * settings->suspicion_max_mult;
 	}
-	s->resend_at = is_own && settings->resend_suspicion ? now + s->min_timeout : MS_NEVER;
+	s->resend_at = is_raised_by_this_node && settings->resend_suspicion ? now + s->min_timeout
+									    : MS_NEVER;
 	if (table->count++ == 0)
 		table->next_deadline = MS_NEVER;
 	s->expires_at = compute_suspicion_expiry(s);
@@ -121,13 +125,13 @@ int suspicion_next_resend(struct suspicions *table, ms_t now)
 	return -1;
 }
 
-void suspicion_extend_deadlines(struct suspicions *table, ms_t late)
+void suspicion_extend_deadlines(struct suspicions *table, ms_t stall_ms)
 {
 	for (uint32_t i = 0; i < table->count; i++) {
-		table->items[i].started_at += late;
-		table->items[i].expires_at += late;
+		table->items[i].started_at += stall_ms;
+		table->items[i].expires_at += stall_ms;
 		if (table->items[i].resend_at != MS_NEVER)
-			table->items[i].resend_at += late;
+			table->items[i].resend_at += stall_ms;
 	}
 	recompute_suspicion_deadline(table);
 }

@@ -46,13 +46,14 @@ struct suspicions {
 
 /**
  * suspicion_begin() - suspect a member
- * @n:		number of members that are alive or suspect
- * @is_own:	this node started it and repeats it
+ * @n_members:		number of members that are alive or suspect
+ * @is_raised_by_this_node:	this node started it and repeats it
  *
  * Return: its slot.
  */
-int suspicion_begin(struct suspicions *table, uint32_t member, uint64_t reporter, bool is_own,
-		    uint32_t n, const struct settings *settings, ms_t now);
+int suspicion_begin(struct suspicions *table, uint32_t member, uint64_t reporter,
+		    bool is_raised_by_this_node, uint32_t n_members,
+		    const struct settings *settings, ms_t now);
 
 /**
  * suspicion_confirm() - add another member that suspects the same one
@@ -70,7 +71,7 @@ int suspicion_next_expired(struct suspicions *table, ms_t now);
 /* A slot whose suspicion must be repeated now, or -1; sets the time of the next repetition. */
 int suspicion_next_resend(struct suspicions *table, ms_t now);
 
-/* Extend all deadlines after this process was stalled for @late ms. */
-void suspicion_extend_deadlines(struct suspicions *table, ms_t late);
+/* Extend all deadlines after this process was stalled for @stall_ms ms. */
+void suspicion_extend_deadlines(struct suspicions *table, ms_t stall_ms);
 
 #endif

@@ -54,7 +54,7 @@ struct round {
 	uint8_t nacks_requested; /* relays that were asked for a nack */
 	uint8_t nacks;
 	uint32_t nonce; /* the nonce that the ack must echo */
-	uint32_t member;
+	uint32_t target_slot;
 	ms_t started_at, timeout_ms,
 		ends_at; /* direct ack within @timeout_ms, any ack until @ends_at */
 };
@@ -73,12 +73,12 @@ struct relay {
 struct prober {
 	struct gossip *gossip;
 	struct members *members;
-	struct push_pull *sync;
+	struct push_pull *push_pull;
 	struct round round;
 	struct relay relays[RELAYS];
-	unsigned int health;	   /* 0: healthy; at most health_max */
-	uint32_t n_refutations;	   /* members->n_refutations at the last update of health */
-	uint32_t n_refuted_deaths; /* members->n_refuted_deaths at the last event */
+	unsigned int local_health_penalty; /* 0: healthy; at most local_health_max */
+	uint32_t n_refutations;		   /* members->n_refutations at the last update of health */
+	uint32_t n_refuted_deaths;	   /* members->n_refuted_deaths at the last event */
 	ms_t next_round_at, next_dead_ping_at;
 };
 
@@ -86,19 +86,20 @@ struct prober {
 
 static void adjust_local_health(struct prober *p, int delta)
 {
-	int most = (int)gossip_settings(p->gossip)->health_max;
-	int h = (int)p->health + delta;
+	int most = (int)gossip_settings(p->gossip)->local_health_max;
+	int h = (int)p->local_health_penalty + delta;
 
 	if (h < 0)
 		h = 0;
 	else if (h > most)
 		h = most;
-	p->health = (unsigned int)h;
+	p->local_health_penalty = (unsigned int)h;
 }
 
 static ms_t scale_by_local_health(const struct prober *p, ms_t time)
 {
-	return gossip_settings(p->gossip)->local_health ? time * (p->health + 1) : time;
+	return gossip_settings(p->gossip)->uses_local_health ? time * (p->local_health_penalty + 1)
+							     : time;
 }
 
 /* ---- messages ------------------------------------------------------------------ */
@@ -179,16 +180,16 @@ static uint32_t random_ping_nonce(struct prober *p)
 
 static struct peer current_probe_target(const struct prober *p)
 {
-	return member_peer(members_at(p->members, p->round.member));
+	return member_peer(members_at(p->members, p->round.target_slot));
 }
 
 static void start_probe_round(struct prober *p, ms_t now)
 {
 	const struct settings *settings = gossip_settings(p->gossip);
 
-	p->round = (struct round){ .member = members_next_probe_target(p->members) };
+	p->round = (struct round){ .target_slot = members_next_probe_target(p->members) };
 	p->next_round_at = now + scale_by_local_health(p, settings->probe_interval);
-	if (p->round.member == MEMBER_NONE)
+	if (p->round.target_slot == MEMBER_NONE)
 		return;
 
 	p->round.active = true;
@@ -214,8 +215,8 @@ static void advance_probe_round(struct prober *p, ms_t now)
 	if (!round->active)
 		return;
 	/* Meanwhile the member may have been forgotten, or declared dead by others. */
-	if (!members_at(p->members, round->member)->profile ||
-	    members_at(p->members, round->member)->state > MEMBER_SUSPECT) {
+	if (!members_at(p->members, round->target_slot)->profile ||
+	    members_at(p->members, round->target_slot)->state > MEMBER_SUSPECT) {
 		round->active = false;
 		return;
 	}
@@ -236,15 +237,18 @@ static void advance_probe_round(struct prober *p, ms_t now)
 			const struct peer *to = &others[i];
 			uint8_t buf[DATAGRAM_PAYLOAD];
 			struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
-			member_PingReq m = { .nonce = p->round.nonce,
-					     .nack = gossip_settings(p->gossip)->local_health };
+			member_PingReq m = {
+				.nonce = p->round.nonce,
+				.nack = gossip_settings(p->gossip)->uses_local_health
+			};
 
-			memcpy(m.target, members_at(p->members, p->round.member)->profile->id.bytes,
+			memcpy(m.target,
+			       members_at(p->members, p->round.target_slot)->profile->id.bytes,
 			       NODE_ID_LEN);
 			(void)tlv_put_protobuf(&w, TLV_PING_REQ, member_PingReq_fields, &m);
 			gossip_send_datagram(p->gossip, to, &w, 0);
 		}
-		p->round.nacks_requested = settings->local_health ? (uint8_t)n : 0;
+		p->round.nacks_requested = settings->uses_local_health ? (uint8_t)n : 0;
 		p->round.sent_indirect = true;
 		send_ping(p, &target, p->round.nonce, true);
 	}
@@ -257,7 +261,7 @@ static void advance_probe_round(struct prober *p, ms_t now)
 		adjust_local_health(p, round->nacks_requested
 					       ? round->nacks_requested - round->nacks
 					       : 1);
-		members_mark_suspect(p->members, round->member, now);
+		members_mark_suspect(p->members, round->target_slot, now);
 	}
 }
 
@@ -318,7 +322,7 @@ static void handle_ping_req(struct prober *p, const struct origin *o, const stru
 				 .owes_nack = m.nack,
 				 .nonce = random_ping_nonce(p),
 				 .request_nonce = m.nonce,
-				 .requester = o->from,
+				 .requester = o->sender,
 				 .target = member_peer(members_at(p->members, slot)),
 				 .started_at = now,
 				 .timeout_ms = gossip_settings(p->gossip)->probe_timeout * 8 / 10 };
@@ -330,7 +334,7 @@ static void handle_ping_req(struct prober *p, const struct origin *o, const stru
 static void compare_piggybacked_digests(struct prober *p, const struct origin *o,
 					const member_Ping *m, ms_t now)
 {
-	push_pull_on_peer_root(p->sync, o, m->root, now);
+	push_pull_on_peer_root(p->push_pull, o, m->root, now);
 	gossip_compare_digests(p->gossip, o, m->greeting.bytes, m->greeting.size, now);
 	gossip_compare_short_digests(p->gossip, o, m->nonce, m->roots.bytes, m->roots.size, now);
 }
@@ -339,24 +343,24 @@ static void handle_ping(struct prober *p, const struct origin *o, const struct t
 {
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
-	uint32_t slot = members_find(p->members, &o->from.id);
+	uint32_t slot = members_find(p->members, &o->sender.id);
 	member_Ping m = member_Ping_init_zero;
 
 	if (!tlv_decode_protobuf(tlv, member_Ping_fields, &m)) {
 		gossip_counters(p->gossip)->bad_tlv++;
 		return;
 	}
-	encode_ping_or_ack(p, &w, TLV_ACK, &o->from.id, m.nonce);
+	encode_ping_or_ack(p, &w, TLV_ACK, &o->sender.id, m.nonce);
 	/* A ping from another address may come from a clone of the member's disk: tell it. */
 	if (slot != MEMBER_NONE &&
-	    !ip_equal(&members_at(p->members, slot)->profile->addr.ip, &o->from.addr.ip))
+	    !ip_equal(&members_at(p->members, slot)->profile->addr.ip, &o->sender.addr.ip))
 		(void)members_encode_claim(p->members, slot, TLV_CLAIM, true, &w);
 	if (gossip_settings(p->gossip)->suspicion_in_ack)
-		append_suspect_or_dead_claim(p, &w, &o->from.id);
+		append_suspect_or_dead_claim(p, &w, &o->sender.id);
 	if (o->is_stream)
-		gossip_send_stream(p->gossip, &o->from, &w);
+		gossip_send_stream(p->gossip, &o->sender, &w);
 	else
-		gossip_send_datagram(p->gossip, &o->from, &w, 0);
+		gossip_send_datagram(p->gossip, &o->sender, &w, 0);
 	compare_piggybacked_digests(p, o, &m, now);
 }
 
@@ -476,25 +480,25 @@ static ms_t probe_next_swim_deadline(const void *self)
 	return at;
 }
 
-static void extend_probes_after_stall(void *self, ms_t late)
+static void extend_probes_after_stall(void *self, ms_t stall_ms)
 {
 	struct prober *p = self;
 
-	p->round.started_at += late;
-	p->round.ends_at += late;
-	p->next_round_at += late;
+	p->round.started_at += stall_ms;
+	p->round.ends_at += stall_ms;
+	p->next_round_at += stall_ms;
 	for (struct relay *relay = p->relays; relay < p->relays + RELAYS; relay++)
-		relay->started_at += late;
+		relay->started_at += stall_ms;
 }
 
 const struct module_ops probe_ops = {
 	.name = "probe",
-	.first_kind = TLV_PING,
-	.last_kind = TLV_NACK,
+	.first_tlv_kind = TLV_PING,
+	.last_tlv_kind = TLV_NACK,
 	.receive = probe_receive_tlv,
 	.tick = probe_run_swim_timers,
 	.deadline = probe_next_swim_deadline,
-	.stalled = extend_probes_after_stall,
+	.on_process_stall = extend_probes_after_stall,
 	.on_member_event = probe_on_member_event,
 };
 
@@ -505,7 +509,7 @@ struct prober *probe_new_failure_detector(struct gossip *gossip, struct members 
 
 	p->gossip = gossip;
 	p->members = members;
-	p->sync = sync;
+	p->push_pull = sync;
 	return p;
 }
 

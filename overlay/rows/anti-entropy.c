@@ -164,7 +164,7 @@ static void compare_shared_networks(struct rows *rows, const struct peer *to, bo
 {
 	struct message_batch batch;
 
-	rows->counters.compared++;
+	rows->counters.comparisons_started++;
 	rows->sync.use_stream = by_stream;
 	message_batch_init(&batch, rows, to);
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++) {
@@ -250,9 +250,11 @@ static bool decode_id_range(uint32_t depth, const uint8_t *prefix, struct id_ran
 static void reply_for_differing_range(struct message_batch *batch, const struct row_network *net,
 				      const struct id_range *part, bool peer_range_is_empty)
 {
-	uint32_t own = row_owners_range_end(net, part) - row_owners_range_begin(net, part);
+	uint32_t n_local_owners =
+		row_owners_range_end(net, part) - row_owners_range_begin(net, part);
 
-	if (peer_range_is_empty || own <= HEADS_THRESHOLD || part->depth == ID_RANGE_DEPTH)
+	if (peer_range_is_empty || n_local_owners <= HEADS_THRESHOLD ||
+	    part->depth == ID_RANGE_DEPTH)
 		append_table_heads_in_range(batch, net, part);
 	else
 		append_id_range_hashes(batch, net, part);
@@ -273,11 +275,11 @@ static void handle_row_compare_request(struct rows *rows, const struct origin *o
 		gossip_counters(rows->gossip)->bad_tlv++;
 		return;
 	}
-	net = find_shared_network(rows, m.network.bytes, m.network.size, &o->from.id);
+	net = find_shared_network(rows, m.network.bytes, m.network.size, &o->sender.id);
 	if (!net)
 		return;
 
-	message_batch_init(&batch, rows, &o->from);
+	message_batch_init(&batch, rows, &o->sender);
 	if (hash_child_id_ranges(net, &range, hashes) && m.hashes.size == 0) {
 		append_table_heads_in_range(&batch, net, &range);
 	} else {
@@ -334,14 +336,14 @@ void anti_entropy_pull_table(struct rows *rows, const struct row_network *net,
 
 void anti_entropy_announce_and_pull(struct rows *rows, const struct row_network *net,
 				    const struct peer *to, const struct gossiped_change *presence,
-				    bool again, ms_t now)
+				    bool is_retry, ms_t now)
 {
 	struct row_owner *o = row_owner_find(net, &to->id);
 	struct message_batch batch;
 
 	if (!o)
 		return;
-	o->pulled_at = again ? 0 : now;
+	o->pulled_at = is_retry ? 0 : now;
 	message_batch_init(&batch, rows, to);
 	if (presence)
 		(void)tlv_put(&batch.writer, TLV_ROW, presence->bytes, presence->len);
@@ -363,11 +365,11 @@ void anti_entropy_compare_network(struct rows *rows, const struct row_network *n
 
 static void run_scheduled_row_pull(struct rows *rows, struct scheduled_pull *pull, ms_t now)
 {
-	const struct row_network *net = &rows->networks[pull->scope];
+	const struct row_network *net = &rows->networks[pull->gossip_scope];
 	struct row_owner *o = net->joined ? row_owner_find(net, &pull->owner) : NULL;
 
 	pull->active = false;
-	if (!o || table_version(&o->table) >= pull->version ||
+	if (!o || table_version(&o->table) >= pull->wanted_version ||
 	    (!pull->is_retry && !row_pull_retry_is_due(o, now)))
 		return;
 	rows->sync.use_stream = pull->is_retry;
@@ -440,7 +442,7 @@ static bool pull_row_table_if_behind(struct message_batch *batch, struct row_net
 	if (head_is_from_own_generation(rows, entry)) {
 		if (rows_supersede_own_table(rows, net, entry->version, now))
 			return true;
-		rows->counters.duplicate_self++;
+		rows->counters.own_heads_by_other_node++;
 		return false;
 	}
 	if (row_pull_retry_is_due(o, now)) {
@@ -448,16 +450,16 @@ static bool pull_row_table_if_behind(struct message_batch *batch, struct row_net
 		append_row_pull_request(batch, net, &o->table, row_Reach_DELTA);
 		if (!rows->sync.use_stream) {
 			/* Request the table again if the pull or its answer is lost. */
-			schedule_row_table_pull(batch->rows,
-						&(struct scheduled_pull){
-							.active = true,
-							.is_retry = true,
-							.scope = network_gossip_scope(batch->rows,
-										      net),
-							.owner = entry->id,
-							.version = entry->version,
-							.from = *batch->to,
-							.due_at = now + REPLY_TIMEOUT_MS });
+			schedule_row_table_pull(
+				batch->rows,
+				&(struct scheduled_pull){
+					.active = true,
+					.is_retry = true,
+					.gossip_scope = network_gossip_scope(batch->rows, net),
+					.owner = entry->id,
+					.wanted_version = entry->version,
+					.from = *batch->to,
+					.due_at = now + REPLY_TIMEOUT_MS });
 		}
 	}
 
@@ -483,34 +485,38 @@ static void handle_row_table_heads(struct rows *rows, const struct origin *o, co
 	struct id_range range;
 	struct row_network *net;
 	struct message_batch batch;
-	uint32_t own;
+	uint32_t local_index;
 
 	if (!tlv_decode_protobuf(tlv, row_Heads_fields, &m) ||
 	    !decode_id_range(m.depth, m.prefix, &range) || !table_heads_are_valid(&m, &range)) {
 		gossip_counters(rows->gossip)->bad_tlv++;
 		return;
 	}
-	net = find_shared_network(rows, m.network.bytes, m.network.size, &o->from.id);
+	net = find_shared_network(rows, m.network.bytes, m.network.size, &o->sender.id);
 	if (!net)
 		return;
 
-	message_batch_init(&batch, rows, &o->from);
+	message_batch_init(&batch, rows, &o->sender);
 	init_table_heads_message(&newer, net, &range);
 	newer.some = true;
-	own = row_owners_range_begin(net, &range);
+	local_index = row_owners_range_begin(net, &range);
 	for (uint32_t i = 0; i < m.entries.size / ENTRY_LEN; i++) {
 		struct head_entry entry = decode_row_table_head(&m, i);
 
-		for (; own < net->n_owners && node_id_cmp(&net->owners[own].id, &entry.id) < 0;
-		     own++)
+		for (; local_index < net->n_owners &&
+		       node_id_cmp(&net->owners[local_index].id, &entry.id) < 0;
+		     local_index++)
 			if (!m.some)
-				append_newer_table_head(&batch, &newer, net->owners[own].owner);
+				append_newer_table_head(&batch, &newer,
+							net->owners[local_index].owner);
 		if (pull_row_table_if_behind(&batch, net, &entry, now))
 			append_newer_table_head(&batch, &newer, row_owner_find(net, &entry.id));
-		own += own < net->n_owners && node_id_equal(&net->owners[own].id, &entry.id);
+		local_index += local_index < net->n_owners &&
+			       node_id_equal(&net->owners[local_index].id, &entry.id);
 	}
-	for (uint32_t end = row_owners_range_end(net, &range); own < end && !m.some; own++)
-		append_newer_table_head(&batch, &newer, net->owners[own].owner);
+	for (uint32_t end = row_owners_range_end(net, &range); local_index < end && !m.some;
+	     local_index++)
+		append_newer_table_head(&batch, &newer, net->owners[local_index].owner);
 	if (newer.entries.size > 0)
 		message_batch_append(&batch, TLV_ROW_HEADS, row_Heads_fields, &newer);
 	message_batch_flush(&batch);
@@ -533,14 +539,14 @@ static void reset_anti_entropy_backoff(struct rows *rows, ms_t now)
 static bool reply_rate_limit_allows(struct rows *rows, ms_t now)
 {
 	struct row_sync *s = &rows->sync;
-	ms_t passed = now - s->tokens_filled_at;
+	ms_t passed = now - s->reply_budget_filled_at;
 
-	s->tokens += passed > 10000 ? REPLY_BURST : (int64_t)passed * REPLY_RATE / 1000;
-	if (s->tokens > REPLY_BURST)
-		s->tokens = REPLY_BURST;
-	s->tokens_filled_at = now;
+	s->reply_budget_bytes += passed > 10000 ? REPLY_BURST : (int64_t)passed * REPLY_RATE / 1000;
+	if (s->reply_budget_bytes > REPLY_BURST)
+		s->reply_budget_bytes = REPLY_BURST;
+	s->reply_budget_filled_at = now;
 
-	return s->tokens > 0;
+	return s->reply_budget_bytes > 0;
 }
 
 static bool last_row_change_is_removal(const struct row_table *t)
@@ -569,10 +575,11 @@ static void send_row_table(struct rows *rows, const struct row_network *net, con
 	struct tlv_writer w;
 
 	if (node_id_equal(&t->owner, gossip_node_id(rows->gossip)))
-		recovery = net->own_rows_are_checked ? row_Recovery_FINISHED : row_Recovery_RUNNING;
+		recovery = net->recovery_end_is_handled ? row_Recovery_FINISHED
+							: row_Recovery_RUNNING;
 	transfer_encode_row_table(t, choose_row_transfer_mode(t, pull), pull->version, recovery,
 				  &w);
-	rows->sync.tokens -= (int64_t)w.len;
+	rows->sync.reply_budget_bytes -= (int64_t)w.len;
 	send_row_sync_message(rows, to, &w);
 	free(w.buf);
 }
@@ -602,22 +609,22 @@ static void handle_row_pull_request(struct rows *rows, const struct origin *o,
 		gossip_counters(rows->gossip)->bad_tlv++;
 		return;
 	}
-	net = find_shared_network(rows, m.network.bytes, m.network.size, &o->from.id);
+	net = find_shared_network(rows, m.network.bytes, m.network.size, &o->sender.id);
 	if (!net)
 		return;
 	memcpy(id.bytes, m.owner, NODE_ID_LEN);
 	owner = row_owner_find(net, &id);
 	if (!owner || !owner->table.head || table_version(&owner->table) < m.version ||
-	    (node_id_equal(&id, &o->from.id) && table_version(&owner->table) == m.version)) {
-		if (node_id_equal(&id, &o->from.id))
-			send_up_to_date_reply(rows, net, &o->from);
+	    (node_id_equal(&id, &o->sender.id) && table_version(&owner->table) == m.version)) {
+		if (node_id_equal(&id, &o->sender.id))
+			send_up_to_date_reply(rows, net, &o->sender);
 		return;
 	}
 	if (!reply_rate_limit_allows(rows, now)) {
 		rows->counters.rate_limited++;
 		return;
 	}
-	send_row_table(rows, net, &o->from, &owner->table, &m);
+	send_row_table(rows, net, &o->sender, &owner->table, &m);
 	reset_anti_entropy_backoff(rows, now);
 }
 
@@ -651,14 +658,14 @@ static bool merge_received_row_table(struct rows *rows, struct row_network *net,
 static void finish_row_table_transfer(struct rows *rows, const struct origin *origin, ms_t now)
 {
 	struct row_transfer *t = &rows->sync.incoming.table;
-	struct row_network *net = &rows->networks[rows->sync.incoming.scope];
+	struct row_network *net = &rows->networks[rows->sync.incoming.gossip_scope];
 	const struct head *head = &t->head->head;
 	struct row_owner *o = row_owner_get_or_create(rows, net, &head->owner);
 	const uint8_t *key = rows_member_public_key(rows, &head->owner);
 	const bool is_from_owner = o && network_id_equal(&head->network, &net->id) &&
-				   node_id_equal(&head->owner, &origin->from.id);
+				   node_id_equal(&head->owner, &origin->sender.id);
 	const uint64_t version = head->version;
-	bool own = node_id_equal(&head->owner, gossip_node_id(rows->gossip));
+	bool is_own_table = node_id_equal(&head->owner, gossip_node_id(rows->gossip));
 
 	/* This node may have left the network since the table's first TLV arrived. */
 	if (!o || !key || !network_id_equal(&head->network, &net->id))
@@ -667,28 +674,28 @@ static void finish_row_table_transfer(struct rows *rows, const struct origin *or
 				table_head_digest(&o->table)))
 		rows->counters.stale++;
 	else if (!row_head_verify(gossip_env(rows->gossip), t->head, key))
-		gossip_counters(rows->gossip)->forged++;
-	else if (own && head->version >> 32 >= gossip_own_generation(rows->gossip)) {
-		rows->counters.duplicate_self++;
+		gossip_counters(rows->gossip)->bad_signature++;
+	else if (is_own_table && head->version >> 32 >= gossip_own_generation(rows->gossip)) {
+		rows->counters.own_heads_by_other_node++;
 		rows_report_reused_generation(rows, head->version, now);
 	} else if (merge_received_row_table(rows, net, o, t)) {
-		rows->counters.replaced++;
+		rows->counters.tables_replaced++;
 		reset_anti_entropy_backoff(rows, now);
 		o->pulled_at = 0;
-		if (own && !net->is_recovering_own_rows)
+		if (is_own_table && !net->is_recovering_own_rows)
 			rows_emit_recovered_event(rows, net, now);
 	} else {
-		rows->counters.mismatch++;
+		rows->counters.root_mismatches++;
 		if (t->pull_mode < row_Reach_WHOLE)
-			send_row_pull_request(rows, net, o, &origin->from,
+			send_row_pull_request(rows, net, o, &origin->sender,
 					      (row_Reach)(t->pull_mode + 1), now);
-		own = false;
+		is_own_table = false;
 	}
 	if (is_from_owner)
 		stale_rows_on_owner_reply(rows, net, o, version, t->recovery_state);
 	discard_incoming_row_table(rows);
-	if (own)
-		rows_on_recovery_reply(rows, net, &origin->from.id);
+	if (is_own_table)
+		rows_on_recovery_reply(rows, net, &origin->sender.id);
 }
 
 static void handle_row_table_header(struct rows *rows, const struct origin *o,
@@ -703,9 +710,9 @@ static void handle_row_table_header(struct rows *rows, const struct origin *o,
 		gossip_counters(rows->gossip)->bad_tlv++;
 		return;
 	}
-	net = find_shared_network(rows, m.network.bytes, m.network.size, &o->from.id);
+	net = find_shared_network(rows, m.network.bytes, m.network.size, &o->sender.id);
 	if (net && !m.has_head)
-		rows_on_recovery_reply(rows, net, &o->from.id);
+		rows_on_recovery_reply(rows, net, &o->sender.id);
 	if (!net || !m.has_head)
 		return;
 	if (!transfer_begin_row_table(&in->table, &m) ||
@@ -715,8 +722,8 @@ static void handle_row_table_header(struct rows *rows, const struct origin *o,
 		return;
 	}
 	in->active = true;
-	in->from = o->from.id;
-	in->scope = network_gossip_scope(rows, net);
+	in->from = o->sender.id;
+	in->gossip_scope = network_gossip_scope(rows, net);
 	if (transfer_is_complete(&in->table))
 		finish_row_table_transfer(rows, o, now);
 }
@@ -726,7 +733,7 @@ static void handle_transferred_row(struct rows *rows, const struct origin *o, co
 {
 	struct row_incoming *in = &rows->sync.incoming;
 
-	if (!in->active || !node_id_equal(&in->from, &o->from.id))
+	if (!in->active || !node_id_equal(&in->from, &o->sender.id))
 		return; /* its table was rejected */
 	if (!transfer_add_row(&in->table, tlv)) {
 		gossip_counters(rows->gossip)->bad_tlv++;
@@ -759,9 +766,9 @@ void anti_entropy_receive(struct rows *rows, const struct origin *o, const struc
 /* Both ends of a ping notice a difference; the node with the lower id starts first. */
 static ms_t row_compare_delay_ms(const struct rows *rows, const struct node_id *peer)
 {
-	bool first = node_id_cmp(gossip_node_id(rows->gossip), peer) < 0;
+	bool has_lower_id = node_id_cmp(gossip_node_id(rows->gossip), peer) < 0;
 
-	return first ? GOSSIP_SETTLE_MS : GOSSIP_SETTLE_MS + GOSSIP_SETTLE_MS / 2;
+	return has_lower_id ? GOSSIP_SETTLE_MS : GOSSIP_SETTLE_MS + GOSSIP_SETTLE_MS / 2;
 }
 
 static ms_t earliest_row_divergence(ms_t since, const struct divergence *d)
@@ -781,10 +788,10 @@ static ms_t track_peer_row_divergence(struct rows *rows, const struct node_id *p
 		if (!net->joined)
 			continue;
 		if (rows_is_network_member(rows, net, peer)) {
-			struct divergence *d = &net->divergence;
+			struct divergence *d = &net->divergence_check;
 
 			/* One match proves little: that peer may lack the same rows. */
-			d->check_at =
+			d->idle_compare_at =
 				now + IDLE_CHECK_MS + gossip_random(rows->gossip, IDLE_CHECK_MS);
 			if (!equal) {
 				d->n_matches = 0;
@@ -793,9 +800,10 @@ static ms_t track_peer_row_divergence(struct rows *rows, const struct node_id *p
 				   ++d->n_matches >= MATCHES_TO_CONVERGE) {
 				d->since = 0;
 			}
-			shared_since = earliest_row_divergence(shared_since, &net->divergence);
+			shared_since =
+				earliest_row_divergence(shared_since, &net->divergence_check);
 		}
-		any_since = earliest_row_divergence(any_since, &net->divergence);
+		any_since = earliest_row_divergence(any_since, &net->divergence_check);
 	}
 	rows->sync.differs_since = any_since;
 
@@ -804,7 +812,7 @@ static ms_t track_peer_row_divergence(struct rows *rows, const struct node_id *p
 
 void anti_entropy_on_peer_digest(struct rows *rows, const struct origin *o, bool equal, ms_t now)
 {
-	ms_t since = track_peer_row_divergence(rows, &o->from.id, equal, now);
+	ms_t since = track_peer_row_divergence(rows, &o->sender.id, equal, now);
 	struct row_sync *s = &rows->sync;
 
 	if (s->differs_since == 0) {
@@ -813,17 +821,19 @@ void anti_entropy_on_peer_digest(struct rows *rows, const struct origin *o, bool
 	}
 	if (equal || now < s->next_compare_at)
 		return;
-	if (now <= s->eager_repair_until || now - since >= row_compare_delay_ms(rows, &o->from.id))
-		start_row_comparison(rows, &o->from, now);
+	if (now <= s->eager_repair_until ||
+	    now - since >= row_compare_delay_ms(rows, &o->sender.id))
+		start_row_comparison(rows, &o->sender, now);
 }
 
 void anti_entropy_check_idle_network(struct rows *rows, struct row_network *net, ms_t now)
 {
 	struct peer any;
 
-	if (!net->joined || net == rows->networks || now < net->divergence.check_at)
+	if (!net->joined || net == rows->networks || now < net->divergence_check.idle_compare_at)
 		return;
-	net->divergence.check_at = now + IDLE_CHECK_MS + gossip_random(rows->gossip, IDLE_CHECK_MS);
+	net->divergence_check.idle_compare_at =
+		now + IDLE_CHECK_MS + gossip_random(rows->gossip, IDLE_CHECK_MS);
 	if (rows_pick_members(rows, network_gossip_scope(rows, net), 1, &any, now) == 1)
 		anti_entropy_compare_network(rows, net, &any, NULL);
 }
@@ -837,8 +847,8 @@ void anti_entropy_trigger(struct rows *rows, ms_t now)
 void anti_entropy_start(struct rows *rows, ms_t now)
 {
 	anti_entropy_trigger(rows, now);
-	rows->sync.tokens_filled_at = now;
-	rows->sync.tokens = REPLY_BURST;
+	rows->sync.reply_budget_filled_at = now;
+	rows->sync.reply_budget_bytes = REPLY_BURST;
 }
 
 void anti_entropy_clear(struct rows *rows)

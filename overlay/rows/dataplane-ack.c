@@ -213,7 +213,7 @@ static void receive_dataplane_acks(void *self, const struct origin *o, const str
 		struct network_id network;
 
 		memcpy(network.bytes, m.entries.bytes + i, NETWORK_ID_LEN);
-		handle_dataplane_ack(acks, &o->from.id, &network,
+		handle_dataplane_ack(acks, &o->sender.id, &network,
 				     get_le64(m.entries.bytes + i + NETWORK_ID_LEN), now);
 	}
 }
@@ -248,8 +248,8 @@ static void drop_departed_member_acks(void *self, const struct event *ev, ms_t)
 
 const struct module_ops dataplane_ack_ops = {
 	.name = "programmed",
-	.first_kind = TLV_DATAPLANE_ACK,
-	.last_kind = TLV_DATAPLANE_ACK,
+	.first_tlv_kind = TLV_DATAPLANE_ACK,
+	.last_tlv_kind = TLV_DATAPLANE_ACK,
 	.receive = receive_dataplane_acks,
 	.tick = flush_pending_dataplane_acks,
 	.deadline = next_dataplane_ack_flush,

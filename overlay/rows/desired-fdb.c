@@ -421,13 +421,14 @@ void desired_fdb_remove_owner(struct desired_fdb *fdb, const struct network_id *
 			      const struct node_id *owner)
 {
 	struct vtep_node *vtep = find_vtep_node(fdb, owner);
-	bool all = !network_id_is_set(network);
+	bool is_cluster_network = !network_id_is_set(network);
 
 	if (!vtep)
 		return;
 	remove_node_fdb_candidates(fdb, vtep,
-				   &(struct candidate_filter){ .network = all ? NULL : network,
-							       .presence = all });
+				   &(struct candidate_filter){
+					   .network = is_cluster_network ? NULL : network,
+					   .presence = is_cluster_network });
 	reevaluate_dirty_fdb_slots(fdb);
 }
 

@@ -191,10 +191,10 @@ static void receive_endpoint_count_message(void *self, const struct origin *o,
 		gossip_counters(c->gossip)->bad_tlv++;
 		return;
 	}
-	if (members_find(gossip_members(c->gossip), &o->from.id) == MEMBER_NONE)
+	if (members_find(gossip_members(c->gossip), &o->sender.id) == MEMBER_NONE)
 		return;
 	if (tlv->kind == TLV_COUNT_REQUEST) {
-		const struct peer *from = &o->from;
+		const struct peer *from = &o->sender;
 		struct endpoint_count_request request = { .from = *from,
 							  .request_id = m.request_id };
 
@@ -205,7 +205,7 @@ static void receive_endpoint_count_message(void *self, const struct origin *o,
 						   .payload = &request },
 				  now);
 	} else {
-		handle_endpoint_count_reply(c, &o->from.id, &m, now);
+		handle_endpoint_count_reply(c, &o->sender.id, &m, now);
 	}
 }
 
@@ -232,8 +232,8 @@ static void zero_departed_member_count(void *self, const struct event *ev, ms_t)
 
 const struct module_ops endpoint_counts_ops = {
 	.name = "counts",
-	.first_kind = TLV_COUNT_REQUEST,
-	.last_kind = TLV_COUNT_REPLY,
+	.first_tlv_kind = TLV_COUNT_REQUEST,
+	.last_tlv_kind = TLV_COUNT_REPLY,
 	.receive = receive_endpoint_count_message,
 	.tick = retry_endpoint_count_requests,
 	.deadline = next_endpoint_count_retry,

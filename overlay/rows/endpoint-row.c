@@ -40,7 +40,7 @@ enum endpoint_health endpoint_health(const struct endpoint_info *info, const cha
 	size_t i = find_endpoint_name_index(info, name);
 
 	if (i < info->n_names)
-		return info->health >> i * HEALTH_BITS & HEALTH_MASK;
+		return info->health_bits_per_name >> i * HEALTH_BITS & HEALTH_MASK;
 	return ENDPOINT_UNCHECKED;
 }
 
@@ -50,8 +50,8 @@ void endpoint_set_health(struct endpoint_info *info, const char *name, enum endp
 
 	if (i == info->n_names)
 		return;
-	info->health &= ~(HEALTH_MASK << i * HEALTH_BITS);
-	info->health |= (uint32_t)health << i * HEALTH_BITS;
+	info->health_bits_per_name &= ~(HEALTH_MASK << i * HEALTH_BITS);
+	info->health_bits_per_name |= (uint32_t)health << i * HEALTH_BITS;
 }
 
 /* ---- encoding -------------------------------------------------------------- */
@@ -60,13 +60,13 @@ static bool decode_wireguard_tunnels(const endpoint_Endpoint *m, struct endpoint
 {
 	for (pb_size_t i = 0; i < m->tunnel_count; i++) {
 		const endpoint_Tunnel *from = &m->tunnel[i];
-		struct endpoint_tunnel *to = &info->tunnels[info->n_tunnels++];
+		struct endpoint_tunnel *to = &info->wireguard_keys[info->n_wireguard_keys++];
 
 		if (from->port == 0 || from->port > UINT16_MAX || from->slot >= ENDPOINT_TUNNELS)
 			return false;
 		memcpy(to->public_key, from->key, sizeof(to->public_key));
 		to->port = (uint16_t)from->port;
-		to->interface_slot = (uint8_t)from->slot;
+		to->wg_device_number = (uint8_t)from->slot;
 	}
 
 	return true;
@@ -104,13 +104,13 @@ size_t endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[ROW_VAL
 	m.mtu = info->mtu;
 	m.probes = info->sends_tunnel_probes;
 	m.draining = info->draining;
-	m.health = info->health;
-	for (size_t i = 0; i < info->n_tunnels; i++) {
+	m.health = info->health_bits_per_name;
+	for (size_t i = 0; i < info->n_wireguard_keys; i++) {
 		endpoint_Tunnel *to = &m.tunnel[m.tunnel_count++];
 
-		memcpy(to->key, info->tunnels[i].public_key, sizeof(to->key));
-		to->port = info->tunnels[i].port;
-		to->slot = info->tunnels[i].interface_slot;
+		memcpy(to->key, info->wireguard_keys[i].public_key, sizeof(to->key));
+		to->port = info->wireguard_keys[i].port;
+		to->slot = info->wireguard_keys[i].wg_device_number;
 	}
 	len = encode_endpoint_protobuf(&m, ret);
 	if (len > 0)
@@ -170,7 +170,7 @@ bool endpoint_decode_row(const struct row *row, struct endpoint_info *ret)
 	info.mtu = m.mtu;
 	info.sends_tunnel_probes = m.probes;
 	info.draining = m.draining;
-	info.health = m.health;
+	info.health_bits_per_name = m.health;
 	*ret = info;
 
 	return true;

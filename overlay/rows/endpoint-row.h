@@ -21,9 +21,9 @@
 
 /* A WireGuard interface of a node. */
 struct endpoint_tunnel {
-	uint8_t public_key[32]; /* public */
-	uint16_t port;		/* UDP */
-	uint8_t interface_slot; /* 0 or 1, the number of the interface */
+	uint8_t public_key[32];	  /* public */
+	uint16_t port;		  /* UDP */
+	uint8_t wg_device_number; /* 0 or 1, the number of the interface */
 };
 
 /* The result of a container's health check as a backend of the service with one of its names. */
@@ -44,16 +44,16 @@ struct endpoint_info {
 	char ifname[ENDPOINT_IFNAME];
 	char names[ENDPOINT_NAMES][ENDPOINT_NAME_MAX + 1]; /* the container's own first */
 	size_t n_names;
-	uint32_t mtu;		  /* 0: not specified */
-	bool sends_tunnel_probes; /* the owner sends probes through its tunnels */
-	bool draining;		  /* gets no new connections as a service backend */
-	uint32_t health;	  /* endpoint_health() */
+	uint32_t mtu;		       /* 0: not specified */
+	bool sends_tunnel_probes;      /* the owner sends probes through its tunnels */
+	bool draining;		       /* gets no new connections as a service backend */
+	uint32_t health_bits_per_name; /* endpoint_health() */
 	/*
 	 * Only for a node's own address in an encrypted network.  During key rotation the new one
 	 * is first.
 	 */
-	struct endpoint_tunnel tunnels[ENDPOINT_TUNNELS];
-	size_t n_tunnels;
+	struct endpoint_tunnel wireguard_keys[ENDPOINT_TUNNELS];
+	size_t n_wireguard_keys;
 };
 
 /* The ID by which users and the engine know the container.  Return: a pointer into @info. */

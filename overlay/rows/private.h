@@ -28,17 +28,17 @@ struct row_transfer {
 struct row_incoming {
 	bool active;
 	struct node_id from;
-	uint16_t scope;
+	uint16_t gossip_scope;
 	struct row_transfer table;
 };
 
-/* A pull that is sent at @due_at, unless the table has reached @version by then. */
+/* A pull that is sent at @due_at, unless the table has reached @wanted_version by then. */
 struct scheduled_pull {
 	bool active;
 	bool is_retry; /* a retry after a lost datagram: use a stream */
-	uint16_t scope;
+	uint16_t gossip_scope;
 	struct node_id owner;
-	uint64_t version;
+	uint64_t wanted_version;
 	struct peer from;
 	ms_t due_at;
 };
@@ -55,9 +55,9 @@ struct pending_compare {
  * nodes outside the network are ignored.
  */
 struct divergence {
-	ms_t since;	   /* start of the divergence; 0: converged */
-	uint8_t n_matches; /* consecutive matching digests */
-	ms_t check_at;	   /* start a comparison if no digest arrives by then */
+	ms_t since;	      /* start of the divergence; 0: converged */
+	uint8_t n_matches;    /* consecutive matching digests */
+	ms_t idle_compare_at; /* start a comparison if no digest arrives by then */
 };
 
 struct row_sync {
@@ -68,8 +68,8 @@ struct row_sync {
 	ms_t differs_since;	 /* start of the oldest divergence; 0: none */
 	ms_t eager_repair_until; /* until then, divergence is repaired immediately */
 	ms_t next_compare_at, backoff_ms;
-	int64_t tokens;
-	ms_t tokens_filled_at;
+	int64_t reply_budget_bytes;
+	ms_t reply_budget_filled_at;
 };
 
 struct initial_sync {
@@ -107,10 +107,10 @@ struct row_network {
 	struct network_id id;
 	bool joined;
 	bool is_recovering_own_rows; /* own rows are requested from other members */
-	bool own_rows_are_checked;  /* the gossip core's host has handled the end of the recovery */
-	uint8_t recovery_replies;   /* replies to that request, including repeated ones */
-	uint64_t presence_key_hash; /* key hash of this network's presence row */
-	struct owner_slot *owners;  /* sorted by id; cluster network: only members with rows */
+	bool recovery_end_is_handled; /* the gossip core's host has handled the end of the recovery */
+	uint8_t recovery_replies;     /* replies to that request, including repeated ones */
+	uint64_t presence_key_hash;   /* key hash of this network's presence row */
+	struct owner_slot *owners;    /* sorted by id; cluster network: only members with rows */
 	uint32_t n_owners, cap;
 	uint64_t root_digest;		/* xor of the owners' digests */
 	uint64_t last_changed_key_hash; /* of the row that this process changed last */
@@ -119,7 +119,7 @@ struct row_network {
 		[RECOVERY_REPLIES]; /* the distinct senders of recovery replies */
 	uint8_t n_responders;
 	struct initial_sync initial_sync;
-	struct divergence divergence;
+	struct divergence divergence_check;
 	struct deferred_change *deferred_changes, **deferred_changes_end;
 };
 
@@ -128,7 +128,7 @@ struct gossiped_change {
 	uint8_t *bytes;	      /* NULL: free */
 	uint32_t prev_serial; /* serial number of the same owner's previous change */
 	uint16_t len;
-	uint16_t scope;
+	uint16_t network_slot;
 	uint64_t version;
 };
 
@@ -146,12 +146,12 @@ struct rows {
 	uint32_t next_change_serial;  /* serial number */
 	uint32_t own_change_sequence; /* of the latest change by this process */
 	struct row_sync sync;
-	struct absences absences;
+	struct absences recently_dead_members;
 	struct restored_table
 		*restored_tables; /* restored from disk, for networks not joined yet */
 	struct rows_counters counters;
 	ms_t now;		   /* time of the current call, for events */
-	ms_t store_at;		   /* when changed tables are stored; MS_NEVER: there are none */
+	ms_t persist_tables_at;	   /* when changed tables are stored; MS_NEVER: there are none */
 	ms_t wait_for_peers_until; /* without live members, own-row recovery waits until then */
 	bool started;
 };
@@ -242,12 +242,12 @@ const struct gossiped_change *rows_find_own_change(struct rows *rows, struct row
  * transfer_encode_row_table() - encode a table
  * @t:		must have a head
  * @mode:	row.proto Reach: the rows to include
- * @version:	rows that are not newer are left out, except with WHOLE
- * @recovery:	row.proto Recovery
+ * @since_version:	rows that are not newer are left out, except with WHOLE
+ * @recovery_state:	row.proto Recovery
  * @ret:	free() its buffer
  */
-void transfer_encode_row_table(const struct row_table *t, uint32_t mode, uint64_t version,
-			       uint32_t recovery, struct tlv_writer *ret);
+void transfer_encode_row_table(const struct row_table *t, uint32_t mode, uint64_t since_version,
+			       uint32_t recovery_state, struct tlv_writer *ret);
 
 /*
  * Decode a table, either incrementally (head, then each row) or at once.  Return: false if it is
@@ -264,10 +264,10 @@ static inline bool transfer_is_complete(const struct row_transfer *t)
 }
 
 /*
- * Merge the received rows with the surviving rows of @base; the result points to rows of both.
+ * Merge the received rows with the surviving rows of @local_table; the result points to rows of both.
  * Return: an array of *@ret rows, for free().
  */
-struct row **transfer_merge_rows(const struct row_transfer *t, const struct row_table *base,
+struct row **transfer_merge_rows(const struct row_transfer *t, const struct row_table *local_table,
 				 uint32_t *ret);
 
 /* ---- anti-entropy.c ------------------------------------------------------------------ */
@@ -293,11 +293,11 @@ void anti_entropy_pull_table(struct rows *rows, const struct row_network *net,
  * anti_entropy_announce_and_pull() - pull a member's rows in a network that this node just joined
  * @presence: this node's presence row, sent first because members only reply to nodes in the
  *   network; NULL if they have it
- * @again: this is a retry, so other members may now supply the table
+ * @is_retry: this is a retry, so other members may now supply the table
  */
 void anti_entropy_announce_and_pull(struct rows *rows, const struct row_network *net,
 				    const struct peer *to, const struct gossiped_change *presence,
-				    bool again, ms_t now);
+				    bool is_retry, ms_t now);
 
 /* Compare all tables of a network with one member, after sending @presence if it is not NULL. */
 void anti_entropy_compare_network(struct rows *rows, const struct row_network *net,

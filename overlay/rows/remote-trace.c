@@ -30,9 +30,9 @@ static void send_trace_message(const struct remote_trace_module *module,
 		.to_port = ntohs(report->dport),
 		.seen = report->stage,
 		.policy = report->by_chain_policy,
-		.answer = report->is_reply,
-		.tunnel = report->in_tunnel,
-		.made_here = report->local_origin,
+		.answer = report->dropped_packet_is_reply,
+		.tunnel = report->is_inside_vxlan,
+		.made_here = report->is_locally_generated,
 		.family = report->table_family,
 	};
 
@@ -68,10 +68,10 @@ static void receive_trace_message(void *self, const struct origin *o, const stru
 		return;
 	}
 	/* Accept requests and replies only from members. */
-	if (members_find(gossip_members(module->gossip), &o->from.id) == MEMBER_NONE)
+	if (members_find(gossip_members(module->gossip), &o->sender.id) == MEMBER_NONE)
 		return;
 	report = (struct trace_report){
-		.peer = o->from,
+		.peer = o->sender,
 		.trace_id = m.trace_id,
 		.family = m.ipv6 ? AF_INET6 : AF_INET,
 		.proto = (uint8_t)m.protocol,
@@ -80,9 +80,9 @@ static void receive_trace_message(void *self, const struct origin *o, const stru
 		.dport = htons((uint16_t)m.to_port),
 		.stage = m.seen,
 		.by_chain_policy = m.policy,
-		.is_reply = m.answer,
-		.in_tunnel = m.tunnel,
-		.local_origin = m.made_here,
+		.dropped_packet_is_reply = m.answer,
+		.is_inside_vxlan = m.tunnel,
+		.is_locally_generated = m.made_here,
 		.table_family = (uint8_t)m.family,
 	};
 	snprintf(report.table, sizeof(report.table), "%s", m.table);
@@ -91,15 +91,15 @@ static void receive_trace_message(void *self, const struct origin *o, const stru
 			  &(struct event){ .kind = tlv->kind == TLV_TRACE_REQUEST
 							   ? EVENT_TRACE_REQUEST
 							   : EVENT_TRACE_REPLY,
-					   .node = o->from.id,
+					   .node = o->sender.id,
 					   .payload = &report },
 			  now);
 }
 
 const struct module_ops remote_trace_ops = {
 	.name = "sightings",
-	.first_kind = TLV_TRACE_REQUEST,
-	.last_kind = TLV_TRACE_REPLY,
+	.first_tlv_kind = TLV_TRACE_REQUEST,
+	.last_tlv_kind = TLV_TRACE_REPLY,
 	.receive = receive_trace_message,
 };
 

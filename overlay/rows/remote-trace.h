@@ -35,7 +35,8 @@ struct trace_report {
 
 	enum trace_stage stage;
 	/* The rule that dropped it: table and chain are "" if none did. */
-	bool by_chain_policy, is_reply, in_tunnel, local_origin; /* as in struct trace_drop */
+	bool by_chain_policy, dropped_packet_is_reply, is_inside_vxlan,
+		is_locally_generated; /* as in struct trace_drop */
 	uint8_t table_family;
 	char table[64], chain[64];
 };

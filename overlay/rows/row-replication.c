@@ -36,7 +36,7 @@ static void drop_gossiped_row_change(struct rows *rows, uint32_t key)
 
 	if (!c->bytes)
 		return;
-	broadcast_cancel(gossip_broadcast_queue(rows->gossip), c->scope, BROADCAST_ROW, key);
+	broadcast_cancel(gossip_broadcast_queue(rows->gossip), c->network_slot, BROADCAST_ROW, key);
 	free(c->bytes);
 	c->bytes = NULL;
 }
@@ -59,8 +59,8 @@ static uint32_t count_network_members(struct rows *rows, const struct row_networ
 static void gossip_row_change(struct rows *rows, const struct row_network *net, struct row_owner *o,
 			      const struct head *head, const uint8_t *bytes, size_t len, ms_t now)
 {
-	uint32_t serial = rows->next_change_serial++, all = count_network_members(rows, net);
-	unsigned int limit = RETRANSMIT_MULT * (unsigned int)ceil(log10(all + 1.0));
+	uint32_t serial = rows->next_change_serial++, n_members = count_network_members(rows, net);
+	unsigned int limit = RETRANSMIT_MULT * (unsigned int)ceil(log10(n_members + 1.0));
 	unsigned int fanout = gossip_settings(rows->gossip)->gossip_fanout;
 	struct gossiped_change *c = &rows->change_ring[serial % GOSSIP_RING_SIZE];
 	const struct gossiped_change *old;
@@ -73,17 +73,17 @@ static void gossip_row_change(struct rows *rows, const struct row_network *net, 
 	drop_gossiped_row_change(rows, serial % GOSSIP_RING_SIZE);
 	c->bytes = xmemdup(bytes, len);
 	c->len = (uint16_t)len;
-	c->scope = (uint16_t)(net - rows->networks);
+	c->network_slot = (uint16_t)(net - rows->networks);
 	c->version = head->version;
 	c->prev_serial = o->last_change_serial;
 	o->last_change_serial = serial;
 
 	/* In a small network the owner sends to everyone; receivers still gossip, to cover loss. */
-	if (is_local_node(rows, &head->owner) && all <= BROADCAST_FANOUT + 1) {
+	if (is_local_node(rows, &head->owner) && n_members <= BROADCAST_FANOUT + 1) {
 		fanout = BROADCAST_FANOUT;
-		limit += all;
+		limit += n_members;
 	}
-	broadcast_enqueue(gossip_broadcast_queue(rows->gossip), c->scope, BROADCAST_ROW,
+	broadcast_enqueue(gossip_broadcast_queue(rows->gossip), c->network_slot, BROADCAST_ROW,
 			  serial % GOSSIP_RING_SIZE, limit, fanout, now);
 }
 
@@ -95,7 +95,7 @@ const struct gossiped_change *rows_find_own_change(struct rows *rows, struct row
 
 	for (uint32_t at = o ? o->last_change_serial : 0;
 	     (c = gossiped_row_change_by_serial(rows, at)) != NULL; at = c->prev_serial)
-		if (c->bytes && c->scope == net - rows->networks && c->version == version)
+		if (c->bytes && c->network_slot == net - rows->networks && c->version == version)
 			return c;
 
 	return NULL;
@@ -130,7 +130,7 @@ static void apply_remote_row_change(struct rows *rows, struct row_network *net, 
 	rows->counters.out_of_order += v == TABLE_PENDING;
 	rows->counters.over_limit += v == TABLE_FULL;
 	if (v == TABLE_PENDING || v == TABLE_FULL)
-		anti_entropy_schedule_gap_pull(rows, net, &head, &from->from, now);
+		anti_entropy_schedule_gap_pull(rows, net, &head, &from->sender, now);
 }
 
 /*
@@ -143,7 +143,7 @@ static struct row_change *verify_row_change(struct rows *rows, const row_Change 
 	struct row_change *c;
 
 	if (!key || !row_head_verify(gossip_env(rows->gossip), head, key)) {
-		gossip_counters(rows->gossip)->forged++;
+		gossip_counters(rows->gossip)->bad_signature++;
 		return NULL;
 	}
 	c = xmalloc(sizeof(*c));
@@ -445,7 +445,8 @@ static void rows_run_timers(void *self, ms_t now)
 		return;
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++) {
 		/* The host has handled the events of the previous tick by now. */
-		rows->networks[i].own_rows_are_checked = !rows->networks[i].is_recovering_own_rows;
+		rows->networks[i].recovery_end_is_handled =
+			!rows->networks[i].is_recovering_own_rows;
 		own_row_recovery_tick(rows, &rows->networks[i], now);
 		initial_sync_tick(rows, &rows->networks[i], now);
 		anti_entropy_check_idle_network(rows, &rows->networks[i], now);
@@ -460,10 +461,10 @@ static ms_t rows_next_deadline(const void *self)
 	const struct rows *rows = self;
 	ms_t first = anti_entropy_deadline(rows);
 
-	if (rows->store_at < first)
-		first = rows->store_at;
-	if (rows->absences.next_tick_at < first)
-		first = rows->absences.next_tick_at;
+	if (rows->persist_tables_at < first)
+		first = rows->persist_tables_at;
+	if (rows->recently_dead_members.next_tick_at < first)
+		first = rows->recently_dead_members.next_tick_at;
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++) {
 		const struct row_network *net = &rows->networks[i];
 
@@ -471,13 +472,13 @@ static ms_t rows_next_deadline(const void *self)
 			continue;
 		if (net->is_recovering_own_rows && net->recovery_retry_at < first)
 			first = net->recovery_retry_at;
-		if (i > 0 && !net->is_recovering_own_rows && !net->own_rows_are_checked &&
+		if (i > 0 && !net->is_recovering_own_rows && !net->recovery_end_is_handled &&
 		    rows->now < first)
 			first = rows->now;
 		if (net->initial_sync.retry_at < first)
 			first = net->initial_sync.retry_at;
-		if (i > 0 && net->divergence.check_at < first)
-			first = net->divergence.check_at;
+		if (i > 0 && net->divergence_check.idle_compare_at < first)
+			first = net->divergence_check.idle_compare_at;
 	}
 
 	return rows->started ? first : MS_NEVER;
@@ -522,16 +523,16 @@ static void rows_restore_record(void *self, const struct record *record)
 
 const struct module_ops rows_ops = {
 	.name = "rows",
-	.first_kind = TLV_ROW,
-	.last_kind = TLV_ROW_ITEM,
+	.first_tlv_kind = TLV_ROW,
+	.last_tlv_kind = TLV_ROW_ITEM,
 	.receive = rows_receive_tlv,
 	.tick = rows_run_timers,
 	.deadline = rows_next_deadline,
 	.digest = root_hash_for_peer,
 	.on_peer_digest = rows_on_peer_digest,
 	.on_member_event = rows_on_member_event,
-	.first_record = RECORD_ROW,
-	.last_record = RECORD_ABSENCE,
+	.first_record_kind = RECORD_ROW,
+	.last_record_kind = RECORD_ABSENCE,
 	.restore = rows_restore_record,
 };
 
@@ -541,7 +542,7 @@ struct rows *rows_new(struct gossip *gossip)
 
 	rows->gossip = gossip;
 	rows->next_change_serial = 1;
-	rows->store_at = MS_NEVER;
+	rows->persist_tables_at = MS_NEVER;
 	rows->networks[0].joined = true;
 	rows->networks[0].initial_sync.retry_at = MS_NEVER;
 	rows->networks[0].is_recovering_own_rows = gossip_own_generation(gossip) > 1;
@@ -562,7 +563,7 @@ void rows_free(struct rows *rows)
 		return;
 	anti_entropy_clear(rows);
 	row_store_clear(rows);
-	free(rows->absences.items);
+	free(rows->recently_dead_members.items);
 	for (uint32_t i = 0; i < GOSSIP_RING_SIZE; i++)
 		free(rows->change_ring[i].bytes);
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++)
@@ -594,12 +595,12 @@ static struct row_network *find_free_network_slot(struct rows *rows)
 /* Add all members whose presence row names the network. */
 static void add_network_members(struct rows *rows, struct row_network *net)
 {
-	const struct row_network *all = &rows->networks[0];
+	const struct row_network *cluster_net = &rows->networks[0];
 
 	(void)row_owner_insert(net, gossip_node_id(rows->gossip));
-	for (uint32_t i = 0; i < all->n_owners; i++)
-		if (row_table_find(&all->owners[i].owner->table, net->presence_key_hash))
-			(void)row_owner_insert(net, &all->owners[i].id);
+	for (uint32_t i = 0; i < cluster_net->n_owners; i++)
+		if (row_table_find(&cluster_net->owners[i].owner->table, net->presence_key_hash))
+			(void)row_owner_insert(net, &cluster_net->owners[i].id);
 }
 
 static struct row_content presence_row_content(const struct network_id *network)
@@ -653,7 +654,7 @@ int rows_join_network(struct rows *rows, const struct network_id *network, ms_t 
 				     .joined = true,
 				     .presence_key_hash = row_key_hash(ROW_PRESENCE, network->bytes,
 								       NETWORK_ID_LEN) };
-	net->divergence.check_at = now + RECOVERY_TIMEOUT_MS;
+	net->divergence_check.idle_compare_at = now + RECOVERY_TIMEOUT_MS;
 	start_own_row_recovery(rows, net, now);
 	add_network_members(rows, net);
 	row_store_load_network(rows, net);
@@ -677,7 +678,7 @@ void rows_leave_network(struct rows *rows, const struct network_id *network, ms_
 		return;
 	if (net) {
 		for (uint32_t i = 0; i < GOSSIP_RING_SIZE; i++)
-			if (rows->change_ring[i].scope == net - rows->networks)
+			if (rows->change_ring[i].network_slot == net - rows->networks)
 				drop_gossiped_row_change(rows, i);
 		while (net->n_owners > 0)
 			row_owner_remove(rows, net, &net->owners[0].id);

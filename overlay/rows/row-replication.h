@@ -154,19 +154,20 @@ uint32_t rows_member_count(const struct rows *rows, const struct network_id *net
 uint64_t rows_network_root_hash(const struct rows *rows, const struct network_id *network);
 
 struct rows_counters {
-	uint64_t applied;	 /* changes that were added to the base */
-	uint64_t out_of_order;	 /* changes that arrived out of order */
-	uint64_t stale;		 /* duplicate or stale changes */
-	uint64_t replaced;	 /* tables that were replaced as a whole */
-	uint64_t pulls;		 /* sent */
-	uint64_t mismatch;	 /* tables that did not match the signed root: requested again */
-	uint64_t not_in_network; /* for a network that this node, or the owner, is not in */
-	uint64_t over_limit;	 /* rejected because of a limit */
-	uint64_t rate_limited;	 /* pulls dropped by the rate limit */
-	uint64_t compared;	 /* comparisons that this node started */
-	uint64_t sync_messages;	 /* sent for comparisons and repairs */
-	uint64_t sync_bytes;	 /* their size, with frames */
-	uint64_t duplicate_self; /* heads of this node's generation that another node made */
+	uint64_t applied;	  /* changes that were added to the base */
+	uint64_t out_of_order;	  /* changes that arrived out of order */
+	uint64_t stale;		  /* duplicate or stale changes */
+	uint64_t tables_replaced; /* tables that were replaced as a whole */
+	uint64_t pulls;		  /* sent */
+	uint64_t root_mismatches; /* tables that did not match the signed root: requested again */
+	uint64_t not_in_network;  /* for a network that this node, or the owner, is not in */
+	uint64_t over_limit;	  /* rejected because of a limit */
+	uint64_t rate_limited;	  /* pulls dropped by the rate limit */
+	uint64_t comparisons_started; /* comparisons that this node started */
+	uint64_t sync_messages;	      /* sent for comparisons and repairs */
+	uint64_t sync_bytes;	      /* their size, with frames */
+	uint64_t
+		own_heads_by_other_node; /* heads of this node's generation that another node made */
 };
 
 const struct rows_counters *rows_counters(const struct rows *rows);

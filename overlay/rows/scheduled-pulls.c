@@ -16,7 +16,8 @@ void schedule_row_table_pull(struct rows *rows, const struct scheduled_pull *new
 
 		if (!pull->active)
 			free_slot = pull;
-		else if (pull->scope == new->scope && node_id_equal(&pull->owner, &new->owner))
+		else if (pull->gossip_scope == new->gossip_scope &&
+			 node_id_equal(&pull->owner, &new->owner))
 			return;
 	}
 	if (free_slot)
@@ -26,13 +27,13 @@ void schedule_row_table_pull(struct rows *rows, const struct scheduled_pull *new
 void anti_entropy_schedule_gap_pull(struct rows *rows, const struct row_network *net,
 				    const struct head *head, const struct peer *from, ms_t now)
 {
-	schedule_row_table_pull(rows,
-				&(struct scheduled_pull){ .active = true,
-							  .scope = network_gossip_scope(rows, net),
-							  .owner = head->owner,
-							  .version = head->version,
-							  .from = *from,
-							  .due_at = now + GAP_WAIT_MS });
+	schedule_row_table_pull(rows, &(struct scheduled_pull){
+					      .active = true,
+					      .gossip_scope = network_gossip_scope(rows, net),
+					      .owner = head->owner,
+					      .wanted_version = head->version,
+					      .from = *from,
+					      .due_at = now + GAP_WAIT_MS });
 }
 
 void anti_entropy_schedule_first_pull(struct rows *rows, const struct row_network *net,
@@ -46,9 +47,9 @@ void anti_entropy_schedule_first_pull(struct rows *rows, const struct row_networ
 	/* Any version will do.  Add jitter, because many members learn of @owner at once. */
 	schedule_row_table_pull(rows, &(struct scheduled_pull){
 					      .active = true,
-					      .scope = network_gossip_scope(rows, net),
+					      .gossip_scope = network_gossip_scope(rows, net),
 					      .owner = *owner,
-					      .version = 1,
+					      .wanted_version = 1,
 					      .from = member_peer(members_at(members, slot)),
 					      .due_at = now + GAP_WAIT_MS / 2 +
 							gossip_random(rows->gossip, GAP_WAIT_MS) });

@@ -67,7 +67,7 @@ static size_t absence_lower_bound(const struct absences *all, const struct node_
 
 static struct absence *find_absence(const struct rows *rows, const struct node_id *id)
 {
-	const struct absences *all = &rows->absences;
+	const struct absences *all = &rows->recently_dead_members;
 	const size_t i = absence_lower_bound(all, id);
 
 	return i < all->count && node_id_equal(&all->items[i].id, id) ? &all->items[i] : NULL;
@@ -75,7 +75,7 @@ static struct absence *find_absence(const struct rows *rows, const struct node_i
 
 static struct absence *put_absence(struct rows *rows, const struct node_id *id, uint32_t generation)
 {
-	struct absences *all = &rows->absences;
+	struct absences *all = &rows->recently_dead_members;
 	const size_t i = absence_lower_bound(all, id);
 
 	if (!find_absence(rows, id)) {
@@ -110,7 +110,7 @@ static void set_absence_stored(struct rows *rows, struct absence *a, bool is_sto
 
 static void remove_absence(struct rows *rows, struct absence *a)
 {
-	struct absences *all = &rows->absences;
+	struct absences *all = &rows->recently_dead_members;
 
 	set_absence_stored(rows, a, false);
 	all->count--;
@@ -162,11 +162,13 @@ bool rows_row_is_current(const struct rows *rows, const struct network_id *netwo
 
 bool rows_await_confirmation(const struct rows *rows)
 {
-	for (size_t k = 0; k < rows->absences.count; k++)
+	for (size_t k = 0; k < rows->recently_dead_members.count; k++)
 		for (unsigned int i = 1;
-		     rows->absences.items[k].pull_at != MS_NEVER && i <= ROWS_NETWORKS; i++)
-			if (is_table_unconfirmed(row_owner_find(&rows->networks[i],
-								&rows->absences.items[k].id)))
+		     rows->recently_dead_members.items[k].pull_at != MS_NEVER && i <= ROWS_NETWORKS;
+		     i++)
+			if (is_table_unconfirmed(
+				    row_owner_find(&rows->networks[i],
+						   &rows->recently_dead_members.items[k].id)))
 				return true;
 
 	return false;
@@ -221,7 +223,7 @@ void stale_rows_on_owner_reply(struct rows *rows, struct row_network *net, struc
 
 static void start_pulling(struct rows *rows, struct absence *a, ms_t now)
 {
-	a->pull_at = rows->absences.next_tick_at = now;
+	a->pull_at = rows->recently_dead_members.next_tick_at = now;
 	a->pull_wait = PULL_FIRST_MS;
 	a->expires_at = now + EXPIRY_MS;
 }
@@ -242,7 +244,7 @@ static unsigned int pull_unconfirmed_tables(struct rows *rows, struct absence *a
 	a->pull_at = now + a->pull_wait;
 	a->pull_wait = 2 * a->pull_wait < PULL_LAST_MS ? 2 * a->pull_wait : PULL_LAST_MS;
 	/* The confirmed tables must reach the disk first. */
-	if (pulls == 0 && !a->is_restored && rows->store_at == MS_NEVER)
+	if (pulls == 0 && !a->is_restored && rows->persist_tables_at == MS_NEVER)
 		set_absence_stored(rows, a, false);
 
 	return pulls;
@@ -251,7 +253,7 @@ static unsigned int pull_unconfirmed_tables(struct rows *rows, struct absence *a
 /* An absence outlasts its confirmations, as other nodes may still supply an old table. */
 void stale_rows_tick(struct rows *rows, ms_t now)
 {
-	struct absences *all = &rows->absences;
+	struct absences *all = &rows->recently_dead_members;
 	unsigned int pulls = 0;
 
 	if (now < all->next_tick_at)
@@ -328,9 +330,9 @@ void stale_rows_restore(struct rows *rows, const struct record *record)
 
 void stale_rows_start(struct rows *rows, ms_t now)
 {
-	rows->absences.next_tick_at = MS_NEVER;
-	for (size_t k = rows->absences.count; k-- > 0;) {
-		struct absence *a = &rows->absences.items[k];
+	rows->recently_dead_members.next_tick_at = MS_NEVER;
+	for (size_t k = rows->recently_dead_members.count; k-- > 0;) {
+		struct absence *a = &rows->recently_dead_members.items[k];
 
 		/* An earlier release, which ignores these records, may have seen the member leave. */
 		if (!rows_member_public_key(rows, &a->id) ||

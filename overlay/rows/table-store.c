@@ -63,15 +63,15 @@ static void persist_row_table(struct rows *rows, struct row_owner *o, enum durab
 void row_store_mark_dirty(struct rows *rows, struct row_owner *o)
 {
 	o->is_unsaved = true;
-	if (rows->store_at == MS_NEVER)
-		rows->store_at = rows->now + STORE_LAZY_MS;
+	if (rows->persist_tables_at == MS_NEVER)
+		rows->persist_tables_at = rows->now + STORE_LAZY_MS;
 }
 
 void rows_flush_to_disk(struct rows *rows)
 {
 	struct row_owner *last = NULL;
 
-	rows->store_at = MS_NEVER;
+	rows->persist_tables_at = MS_NEVER;
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++)
 		for (uint32_t k = 0; k < rows->networks[i].n_owners; k++) {
 			struct row_owner *o = rows->networks[i].owners[k].owner;
@@ -88,7 +88,7 @@ void rows_flush_to_disk(struct rows *rows)
 
 void row_store_tick(struct rows *rows, ms_t now)
 {
-	if (now >= rows->store_at)
+	if (now >= rows->persist_tables_at)
 		rows_flush_to_disk(rows);
 }
 

@@ -23,13 +23,13 @@ _Static_assert(TABLE_BYTES + 8 * TABLE_ROWS + row_Table_size + 2 * TLV_HEADER < 
 
 /* ---- writing --------------------------------------------------------------- */
 
-static bool transfer_includes_row(const struct row *row, uint32_t mode, uint64_t version)
+static bool transfer_includes_row(const struct row *row, uint32_t mode, uint64_t since_version)
 {
-	return mode == row_Reach_WHOLE || row->version > version;
+	return mode == row_Reach_WHOLE || row->version > since_version;
 }
 
 static void encode_row_table_header(struct tlv_writer *w, const struct row_table *t, uint32_t mode,
-				    uint64_t version, uint32_t recovery)
+				    uint64_t since_version, uint32_t recovery_state)
 {
 	row_Table m = row_Table_init_zero;
 
@@ -37,9 +37,9 @@ static void encode_row_table_header(struct tlv_writer *w, const struct row_table
 	m.has_head = true;
 	row_head_encode(t->head, &m.head);
 	m.reach = (row_Reach)mode;
-	m.recovery = (row_Recovery)recovery;
+	m.recovery = (row_Recovery)recovery_state;
 	for (uint32_t i = 0; i < t->n_rows; i++) {
-		if (transfer_includes_row(t->rows[i], mode, version)) {
+		if (transfer_includes_row(t->rows[i], mode, since_version)) {
 			m.rows++;
 		} else if (mode == row_Reach_LIST) {
 			put_le32(m.kept.bytes + m.kept.size,
@@ -50,15 +50,15 @@ static void encode_row_table_header(struct tlv_writer *w, const struct row_table
 	(void)tlv_put_protobuf(w, TLV_ROW_TABLE, row_Table_fields, &m);
 }
 
-void transfer_encode_row_table(const struct row_table *t, uint32_t mode, uint64_t version,
-			       uint32_t recovery, struct tlv_writer *ret)
+void transfer_encode_row_table(const struct row_table *t, uint32_t mode, uint64_t since_version,
+			       uint32_t recovery_state, struct tlv_writer *ret)
 {
 	size_t cap = t->n_bytes + 8 * (size_t)t->n_rows + row_Table_size + TLV_HEADER;
 	struct tlv_writer w = { .buf = xmalloc(cap), .cap = cap };
 
-	encode_row_table_header(&w, t, mode, version, recovery);
+	encode_row_table_header(&w, t, mode, since_version, recovery_state);
 	for (uint32_t i = 0; i < t->n_rows; i++)
-		if (transfer_includes_row(t->rows[i], mode, version)) {
+		if (transfer_includes_row(t->rows[i], mode, since_version)) {
 			const struct row *row = t->rows[i];
 			row_Row m;
 
@@ -163,22 +163,23 @@ static bool sender_still_has_row(const struct row_transfer *t, const struct row 
 	       get_le32(t->unchanged_key_hashes + (size_t)KEPT_LEN * low) == key_hash;
 }
 
-struct row **transfer_merge_rows(const struct row_transfer *t, const struct row_table *base,
+struct row **transfer_merge_rows(const struct row_transfer *t, const struct row_table *local_table,
 				 uint32_t *ret)
 {
-	struct row **rows = xcalloc(t->n_rows + base->n_rows, sizeof(struct row *));
+	struct row **rows = xcalloc(t->n_rows + local_table->n_rows, sizeof(struct row *));
 	uint32_t i = 0, j = 0, n = 0;
 
-	while (i < t->n_rows || j < base->n_rows) {
+	while (i < t->n_rows || j < local_table->n_rows) {
 		uint64_t a = i < t->n_rows ? t->rows[i]->leaf.key_hash : UINT64_MAX;
-		uint64_t b = j < base->n_rows ? base->rows[j]->leaf.key_hash : UINT64_MAX;
+		uint64_t b = j < local_table->n_rows ? local_table->rows[j]->leaf.key_hash
+						     : UINT64_MAX;
 
 		if (i < t->n_rows && a <= b) {
 			rows[n++] = t->rows[i++];
-			j += j < base->n_rows && a == b;
+			j += j < local_table->n_rows && a == b;
 		} else {
-			if (sender_still_has_row(t, base->rows[j]))
-				rows[n++] = base->rows[j];
+			if (sender_still_has_row(t, local_table->rows[j]))
+				rows[n++] = local_table->rows[j];
 			j++;
 		}
 	}

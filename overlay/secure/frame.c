@@ -56,7 +56,7 @@ static void xor_siv_keystream(const uint8_t key[FRAME_KEY_LEN], const uint8_t ta
 
 static bool frame_is_siv(const struct frame_head *h)
 {
-	return h->siv && h->kind == FRAME_DATA;
+	return h->uses_synthetic_iv && h->kind == FRAME_DATA;
 }
 
 size_t frame_encrypt(const struct frame_head *h, const uint8_t key[FRAME_KEY_LEN],
@@ -69,7 +69,7 @@ size_t frame_encrypt(const struct frame_head *h, const uint8_t key[FRAME_KEY_LEN
 	ad.head[AT_VERSION] = h->version;
 	ad.head[AT_KIND] = h->kind;
 	ad.head[AT_PAD] = (uint8_t)(text_len - len);
-	ad.head[AT_SIV] = h->siv;
+	ad.head[AT_SIV] = h->uses_synthetic_iv;
 	put_le32(ad.head + AT_KEY_ID, h->key_id);
 	memcpy(ad.head + AT_BOOT, h->boot_id.bytes, BOOT_ID_LEN);
 	put_le64(ad.head + AT_COUNTER, h->counter);
@@ -104,8 +104,8 @@ int frame_parse_header(const uint8_t *frame, size_t len, uint8_t version, struct
 		return -EBADMSG;
 	h.version = frame[AT_VERSION];
 	h.kind = frame[AT_KIND];
-	h.pad = frame[AT_PAD];
-	h.siv = frame[AT_SIV] == 1;
+	h.pad_len = frame[AT_PAD];
+	h.uses_synthetic_iv = frame[AT_SIV] == 1;
 	h.key_id = get_le32(frame + AT_KEY_ID);
 	memcpy(h.boot_id.bytes, frame + AT_BOOT, BOOT_ID_LEN);
 	h.counter = get_le64(frame + AT_COUNTER);
@@ -140,10 +140,10 @@ int frame_decrypt(const struct frame_head *h, const uint8_t key[FRAME_KEY_LEN],
 		authentic = crypto_aead_xchacha20poly1305_ietf_decrypt(
 				    plain, NULL, NULL, frame + FRAME_HEAD_LEN, len - FRAME_HEAD_LEN,
 				    (const uint8_t *)&ad, sizeof(ad), frame + AT_BOOT, key) == 0;
-	if (!authentic || h->pad > PAD_MAX || h->pad > text_len) {
+	if (!authentic || h->pad_len > PAD_MAX || h->pad_len > text_len) {
 		sodium_memzero(plain, text_len);
 		return -EBADMSG;
 	}
 
-	return (int)(text_len - h->pad);
+	return (int)(text_len - h->pad_len);
 }

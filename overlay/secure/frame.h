@@ -54,8 +54,8 @@ enum frame_kind {
 struct frame_head {
 	uint8_t version;
 	uint8_t kind; /* enum frame_kind; a newer version may send others */
-	uint8_t pad;
-	bool siv;
+	uint8_t pad_len;
+	bool uses_synthetic_iv;
 	uint32_t key_id;
 	struct boot_id boot_id;
 	uint64_t counter;

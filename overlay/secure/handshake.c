@@ -98,9 +98,9 @@ static void init_handshake_state(struct handshake *h, bool initiator,
 
 	memset(h, 0, sizeof(*h));
 	h->is_initiator = initiator;
-	memcpy(h->cluster_key, self->cluster_key, NODE_KEY_LEN);
+	memcpy(h->cluster_public_key, self->cluster_public_key, NODE_KEY_LEN);
 	memcpy(h->transcript, protocol, sizeof(protocol));
-	hash_into_transcript(h, self->cluster_key, NODE_KEY_LEN);
+	hash_into_transcript(h, self->cluster_public_key, NODE_KEY_LEN);
 }
 
 /* Create a key pair for this handshake; the secret key stays in @h. */
@@ -174,7 +174,7 @@ static int decrypt_handshake_message(struct handshake *h, enum handshake_message
 
 /* The signed data: all messages so far, the side, the receiver and the signer. */
 struct handshake_statement {
-	uint8_t side;
+	uint8_t signer_is_initiator;
 	uint8_t transcript[32];
 	uint8_t receiver_key[NODE_KEY_LEN];
 	uint8_t signer[AT_SIGNATURE];
@@ -183,10 +183,10 @@ struct handshake_statement {
 static void sign_identity_proof(const struct handshake *h, const struct handshake_self *self,
 				const uint8_t transcript[32], uint8_t ret[PROOF_LEN])
 {
-	struct handshake_statement signed_data = { .side = h->is_initiator };
+	struct handshake_statement signed_data = { .signer_is_initiator = h->is_initiator };
 
 	memset(ret, 0, PROOF_LEN);
-	memcpy(ret, self->identity->key, NODE_KEY_LEN);
+	memcpy(ret, self->identity->public_key, NODE_KEY_LEN);
 	memcpy(ret + AT_NAME, self->name, strlen(self->name));
 	if (self->certificate)
 		memcpy(ret + AT_ADMISSION, self->certificate, NODE_SIG_LEN);
@@ -202,7 +202,7 @@ static int verify_identity_proof(struct handshake *h, const uint8_t proof[PROOF_
 				 const uint8_t transcript[32], const uint8_t own_key[NODE_KEY_LEN],
 				 bool needs_certificate)
 {
-	struct handshake_statement signed_data = { .side = !h->is_initiator };
+	struct handshake_statement signed_data = { .signer_is_initiator = !h->is_initiator };
 	char name[NODE_NAME_MAX + 1];
 
 	memcpy(signed_data.transcript, transcript, sizeof(signed_data.transcript));
@@ -213,8 +213,8 @@ static int verify_identity_proof(struct handshake *h, const uint8_t proof[PROOF_
 	if (!certificate_name_is_valid(name) ||
 	    !identity_verify(proof, SIGN_HANDSHAKE, &signed_data, sizeof(signed_data),
 			     proof + AT_SIGNATURE) ||
-	    (needs_certificate &&
-	     !certificate_verify_membership(h->cluster_key, proof, name, proof + AT_ADMISSION)))
+	    (needs_certificate && !certificate_verify_membership(h->cluster_public_key, proof, name,
+								 proof + AT_ADMISSION)))
 		return -EKEYREJECTED;
 
 	memcpy(h->peer_key, proof, NODE_KEY_LEN);
@@ -260,10 +260,10 @@ void handshake_start(struct handshake *h, const struct handshake_self *self,
 	memset(out, 0, HANDSHAKE_INITIATION_LEN);
 	out[AT_VERSION] = HANDSHAKE_VERSION;
 	out[AT_MODE] = h->mode;
-	out[AT_TUNNEL] = self->has_tunnel;
+	out[AT_TUNNEL] = self->has_cluster_tunnel;
 	if (token) {
 		memcpy(out + AT_TOKEN_ID, token->id, TOKEN_ID_LEN);
-		put_le32(out + AT_EXPIRES, token->expires);
+		put_le32(out + AT_EXPIRES, token->expires_at_s);
 		memcpy(h->psk, token->secret, TOKEN_SECRET_LEN);
 	}
 	generate_ephemeral_key(h, seed, out + AT_EPHEMERAL);
@@ -282,7 +282,7 @@ static int parse_initiation(struct handshake *h, const struct handshake_self *se
 			       "handshake: the peer's protocol version %u is incompatible with "
 			       "version %d: upgrade the older side",
 			       msg[AT_VERSION], HANDSHAKE_VERSION);
-	if (self->has_tunnel && !msg[AT_TUNNEL])
+	if (self->has_cluster_tunnel && !msg[AT_TUNNEL])
 		return err_sys(e, EPROTONOSUPPORT,
 			       "handshake: this cluster has a tunnel, which the peer's release "
 			       "does not support: upgrade the peer");
@@ -359,13 +359,13 @@ static int check_message_length(struct handshake *h, enum handshake_message mess
 				("a member with this node's key is alive at another address: "
 				 "one is a copy of the other's disk; stop one of them"),
 		};
-		int sys = why == REFUSED_ELSEWHERE ? EADDRINUSE : ECONNREFUSED;
-		bool known = why < sizeof(text) / sizeof(text[0]) && text[why];
+		int errnum = why == REFUSED_ELSEWHERE ? EADDRINUSE : ECONNREFUSED;
+		bool is_known_refusal = why < sizeof(text) / sizeof(text[0]) && text[why];
 
 		h->refusal = why;
 
-		return err_msg(e, sys, "the other side refused (unverified): %s",
-			       known ? text[why] : "an unknown reason");
+		return err_msg(e, errnum, "the other side refused (unverified): %s",
+			       is_known_refusal ? text[why] : "an unknown reason");
 	}
 	if (len != want)
 		return err_sys(e, EBADMSG, "handshake: message %u has %zu bytes, not %zu", message,
@@ -443,7 +443,7 @@ static int verify_initiator_proof(struct handshake *h, const struct handshake_se
 
 		return err_sys(e, EKEYREJECTED, "handshake: %s", why);
 	}
-	if (verify_identity_proof(h, proof, signed_data, self->identity->key,
+	if (verify_identity_proof(h, proof, signed_data, self->identity->public_key,
 				  h->mode == HANDSHAKE_REKEY) < 0)
 		return err_sys(e, EKEYREJECTED, "handshake: cannot verify the node's identity");
 
@@ -481,7 +481,7 @@ void handshake_send_credentials(struct handshake *h, const struct handshake_self
 	}
 	encrypt_handshake_message(h, MESSAGE_CREDENTIALS, credentials, CREDENTIALS_LEN, out);
 	sodium_memzero(credentials, sizeof(credentials));
-	advance_state(h, self->has_tunnel);
+	advance_state(h, self->has_cluster_tunnel);
 }
 
 static int install_received_frame_keys(const uint8_t credentials[CREDENTIALS_LEN],
@@ -517,14 +517,14 @@ static int verify_and_install_credentials(const struct handshake *h,
 	struct keyring_version version;
 	int r;
 
-	if (!certificate_verify_membership(h->cluster_key, self->identity->key, self->name,
-					   credentials))
+	if (!certificate_verify_membership(h->cluster_public_key, self->identity->public_key,
+					   self->name, credentials))
 		return err_sys(
 			e, EKEYREJECTED,
 			"handshake: the membership certificate of %s is not signed by the cluster",
 			self->name);
-	if (keyring_version_parse(credentials + AT_KEYRING, KEYRING_VERSION_LEN, h->cluster_key,
-				  &version) < 0)
+	if (keyring_version_parse(credentials + AT_KEYRING, KEYRING_VERSION_LEN,
+				  h->cluster_public_key, &version) < 0)
 		return err_sys(e, EKEYREJECTED,
 			       "handshake: the keyring version is not signed by the cluster");
 	r = install_received_frame_keys(credentials, &version, ring, e);
@@ -561,7 +561,7 @@ int handshake_finish(struct handshake *h, const struct handshake_self *self, con
 	if (r == 0)
 		r = verify_and_install_credentials(h, self, credentials, certificate, ring, e);
 	sodium_memzero(credentials, sizeof(credentials));
-	advance_state(h, r >= 0 && self->has_tunnel);
+	advance_state(h, r >= 0 && self->has_cluster_tunnel);
 
 	return r;
 }

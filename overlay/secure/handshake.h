@@ -103,9 +103,9 @@ struct handshake_self {
 	const struct identity *identity;
 	const char *name;			 /* valid (certificate.h) */
 	const uint8_t *certificate;		 /* NODE_SIG_LEN bytes; NULL before joining */
-	const uint8_t *cluster_key;		 /* NODE_KEY_LEN bytes */
+	const uint8_t *cluster_public_key;	 /* NODE_KEY_LEN bytes */
 	const struct identity *cluster_identity; /* of an admitter, else NULL */
-	bool has_tunnel; /* the cluster has a tunnel: the extensions follow */
+	bool has_cluster_tunnel; /* the cluster has a tunnel: the extensions follow */
 };
 
 /* One handshake, on either side.  Always end it with handshake_wipe(). */
@@ -118,7 +118,7 @@ struct handshake {
 	uint8_t secret[32]; /* of the ephemeral key, then the shared secret */
 	uint8_t psk[TOKEN_SECRET_LEN];
 	uint8_t token_id[TOKEN_ID_LEN]; /* responder: of a join */
-	uint8_t cluster_key[NODE_KEY_LEN];
+	uint8_t cluster_public_key[NODE_KEY_LEN];
 	uint8_t peer_key[NODE_KEY_LEN];	   /* after its proof */
 	char peer_name[NODE_NAME_MAX + 1]; /* after its proof */
 	uint8_t peer_certificate[NODE_SIG_LEN];

@@ -56,9 +56,9 @@ static void token_derive_secret(const struct identity *cluster, const uint8_t id
 void token_issue_for_join(const struct identity *cluster, const uint8_t id[TOKEN_ID_LEN],
 			  uint32_t expires, struct token *ret)
 {
-	struct token t = { .expires = expires };
+	struct token t = { .expires_at_s = expires };
 
-	memcpy(t.cluster_key, cluster->key, NODE_KEY_LEN);
+	memcpy(t.cluster_key, cluster->public_key, NODE_KEY_LEN);
 	memcpy(t.id, id, TOKEN_ID_LEN);
 	token_derive_secret(cluster, id, expires, t.secret);
 	*ret = t;
@@ -71,7 +71,7 @@ void token_format(const struct token *t, char ret[TOKEN_TEXT_LEN + 1])
 
 	memcpy(bytes, t->cluster_key, NODE_KEY_LEN);
 	memcpy(bytes + AT_ID, t->id, TOKEN_ID_LEN);
-	put_le32(bytes + AT_EXPIRES, t->expires);
+	put_le32(bytes + AT_EXPIRES, t->expires_at_s);
 	memcpy(bytes + AT_SECRET, t->secret, TOKEN_SECRET_LEN);
 	token_checksum(bytes, bytes + AT_CHECKSUM);
 	memcpy(ret, TOKEN_PREFIX, PREFIX_LEN);
@@ -178,7 +178,7 @@ static int token_decode(const char *text, size_t len, uint64_t now_s, uint8_t by
 
 	memcpy(ret->cluster_key, bytes, NODE_KEY_LEN);
 	memcpy(ret->id, bytes + AT_ID, TOKEN_ID_LEN);
-	ret->expires = get_le32(bytes + AT_EXPIRES);
+	ret->expires_at_s = get_le32(bytes + AT_EXPIRES);
 	memcpy(ret->secret, bytes + AT_SECRET, TOKEN_SECRET_LEN);
 
 	return 0;

@@ -29,7 +29,7 @@ struct err;
 struct token {
 	uint8_t cluster_key[NODE_KEY_LEN];
 	uint8_t id[TOKEN_ID_LEN];
-	uint32_t expires; /* seconds since 1970 */
+	uint32_t expires_at_s; /* seconds since 1970 */
 	uint8_t secret[TOKEN_SECRET_LEN];
 };
 

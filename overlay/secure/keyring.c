@@ -58,24 +58,26 @@ static void encode_keyring_body(const struct keyring_version *version, uint8_t r
 	memcpy(ret + AT_HASHES, version->key_hashes, (size_t)version->n_keys * KEY_HASH_LEN);
 }
 
-static void sign_keyring_version(struct keyring_version *version, const struct identity *cluster)
+static void sign_keyring_version(struct keyring_version *version,
+				 const struct identity *cluster_identity)
 {
 	uint8_t signed_data[AT_SIGNATURE];
 
 	encode_keyring_body(version, signed_data);
-	identity_sign(cluster, SIGN_KEYRING_VERSION, signed_data, sizeof(signed_data),
+	identity_sign(cluster_identity, SIGN_KEYRING_VERSION, signed_data, sizeof(signed_data),
 		      version->signature);
 }
 
-void keyring_version_init(struct keyring_version *ret, const struct identity *cluster,
+void keyring_version_init(struct keyring_version *ret, const struct identity *cluster_identity,
 			  const uint8_t key[FRAME_KEY_LEN])
 {
 	*ret = (struct keyring_version){ .number = 1, .n_keys = 1 };
 	hash_frame_key(key, ret->key_hashes[0]);
-	sign_keyring_version(ret, cluster);
+	sign_keyring_version(ret, cluster_identity);
 }
 
-int keyring_version_add_key(const struct keyring_version *last, const struct identity *cluster,
+int keyring_version_add_key(const struct keyring_version *last,
+			    const struct identity *cluster_identity,
 			    const uint8_t key[FRAME_KEY_LEN], struct keyring_version *ret,
 			    struct err *e)
 {
@@ -92,14 +94,15 @@ int keyring_version_add_key(const struct keyring_version *last, const struct ide
 
 	next.number++;
 	hash_frame_key(key, next.key_hashes[next.n_keys++]);
-	sign_keyring_version(&next, cluster);
+	sign_keyring_version(&next, cluster_identity);
 	*ret = next;
 
 	return 0;
 }
 
-int keyring_version_set_primary(const struct keyring_version *last, const struct identity *cluster,
-				uint32_t id, struct keyring_version *ret, struct err *e)
+int keyring_version_set_primary(const struct keyring_version *last,
+				const struct identity *cluster_identity, uint32_t id,
+				struct keyring_version *ret, struct err *e)
 {
 	struct keyring_version next = *last;
 	int i = find_frame_key_by_id(last, id);
@@ -110,14 +113,15 @@ int keyring_version_set_primary(const struct keyring_version *last, const struct
 
 	next.number++;
 	next.primary_index = (uint8_t)i;
-	sign_keyring_version(&next, cluster);
+	sign_keyring_version(&next, cluster_identity);
 	*ret = next;
 
 	return 0;
 }
 
-int keyring_version_remove_key(const struct keyring_version *last, const struct identity *cluster,
-			       uint32_t id, struct keyring_version *ret, struct err *e)
+int keyring_version_remove_key(const struct keyring_version *last,
+			       const struct identity *cluster_identity, uint32_t id,
+			       struct keyring_version *ret, struct err *e)
 {
 	struct keyring_version next = *last;
 	int i = find_frame_key_by_id(last, id);
@@ -135,7 +139,7 @@ int keyring_version_remove_key(const struct keyring_version *last, const struct 
 		(size_t)(next.n_keys - i) * KEY_HASH_LEN);
 	sodium_memzero(next.key_hashes[next.n_keys], KEY_HASH_LEN);
 	next.primary_index = (uint8_t)(last->primary_index - (last->primary_index > i));
-	sign_keyring_version(&next, cluster);
+	sign_keyring_version(&next, cluster_identity);
 	*ret = next;
 
 	return 0;

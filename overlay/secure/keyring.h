@@ -48,13 +48,13 @@ struct keyring {
 /* ---- keyring versions ------------------------------------------------------ */
 
 /* Create the first keyring version of a new cluster, with one key. */
-void keyring_version_init(struct keyring_version *ret, const struct identity *cluster,
+void keyring_version_init(struct keyring_version *ret, const struct identity *cluster_identity,
 			  const uint8_t key[FRAME_KEY_LEN]);
 
 /**
  * keyring_version_add_key(), keyring_version_set_primary(), keyring_version_remove_key() - sign the next keyring version
  * @last:	the newest version
- * @cluster:	the cluster's identity, to sign
+ * @cluster_identity:	the cluster's identity, to sign
  * @key, @id:	the key; its id, as frames carry it
  * @ret:	may be @last
  *
@@ -64,13 +64,16 @@ void keyring_version_init(struct keyring_version *ret, const struct identity *cl
  *   -ENOENT	use, remove: unknown key
  *   -EBUSY	remove: this key encrypts: use another one first
  */
-int keyring_version_add_key(const struct keyring_version *last, const struct identity *cluster,
+int keyring_version_add_key(const struct keyring_version *last,
+			    const struct identity *cluster_identity,
 			    const uint8_t key[FRAME_KEY_LEN], struct keyring_version *ret,
 			    struct err *e);
-int keyring_version_set_primary(const struct keyring_version *last, const struct identity *cluster,
-				uint32_t id, struct keyring_version *ret, struct err *e);
-int keyring_version_remove_key(const struct keyring_version *last, const struct identity *cluster,
-			       uint32_t id, struct keyring_version *ret, struct err *e);
+int keyring_version_set_primary(const struct keyring_version *last,
+				const struct identity *cluster_identity, uint32_t id,
+				struct keyring_version *ret, struct err *e);
+int keyring_version_remove_key(const struct keyring_version *last,
+			       const struct identity *cluster_identity, uint32_t id,
+			       struct keyring_version *ret, struct err *e);
 
 void keyring_version_encode(const struct keyring_version *version,
 			    uint8_t ret[KEYRING_VERSION_LEN]);

@@ -33,7 +33,7 @@ void channel_init(struct wire *w, const struct node_id *id, const uint8_t seed[W
 		.keyring = ring,
 		.sessions = sessions,
 		.hello_bucket = { .millitokens = WIRE_HELLOS * 1000 },
-		.blind_hello_bucket = { .millitokens = WIRE_HELLOS_BLIND * 1000 },
+		.undecryptable_hello_bucket = { .millitokens = WIRE_HELLOS_BLIND * 1000 },
 	};
 	memcpy(w->self.boot_id.bytes, seed, BOOT_ID_LEN);
 	memcpy(w->cookie_jar.seed, seed + BOOT_ID_LEN, COOKIE_SEED_LEN);
@@ -50,9 +50,10 @@ static int wire_encrypt_frame(struct wire *w, enum frame_kind kind, bool siv,
 			      const struct frame_end *to, const uint8_t *plain, size_t len,
 			      uint8_t *out)
 {
-	struct frame_head h = {
-		.version = w->version, .kind = (uint8_t)kind, .siv = siv, .boot_id = w->self.boot_id
-	};
+	struct frame_head h = { .version = w->version,
+				.kind = (uint8_t)kind,
+				.uses_synthetic_iv = siv,
+				.boot_id = w->self.boot_id };
 	const uint8_t *key = keyring_get_primary_key(w->keyring, &h.key_id);
 
 	if (!key)
@@ -113,14 +114,14 @@ static bool token_bucket_take(struct wire_bucket *b, uint32_t rate, ms_t now)
 	return true;
 }
 
-static void send_rate_limited_hello(struct wire *w, const struct hello *h, bool blind, ms_t now,
-				    struct channel_input *in)
+static void send_rate_limited_hello(struct wire *w, const struct hello *h,
+				    bool is_for_undecryptable, ms_t now, struct channel_input *in)
 {
 	bool allowed;
 	int r;
 
-	if (blind)
-		allowed = token_bucket_take(&w->blind_hello_bucket, WIRE_HELLOS_BLIND, now);
+	if (is_for_undecryptable)
+		allowed = token_bucket_take(&w->undecryptable_hello_bucket, WIRE_HELLOS_BLIND, now);
 	else
 		allowed = token_bucket_take(&w->hello_bucket, WIRE_HELLOS, now);
 	if (!allowed) {
@@ -186,7 +187,7 @@ static bool verify_cookie_and_add_session(struct wire *w, const struct frame_hea
 	i = sessions_establish(w->sessions, end, h->counter, from, (uint32_t)(now / 1000),
 			       COOKIE_LIFE / 1000 + 1);
 	if (i != SESSION_NONE)
-		w->sessions->slots[i].supports_siv = h->siv;
+		w->sessions->slots[i].supports_siv = h->uses_synthetic_iv;
 
 	return i != SESSION_NONE;
 }
@@ -231,7 +232,7 @@ static enum channel_verdict wire_receive_hello(struct wire *w, const struct fram
 
 	if (verify_cookie_and_add_session(w, h, &end, &hello, from, now))
 		in->from = end.id;
-	in->claimed_id = end.id;
+	in->unverified_sender_id = end.id;
 	memcpy(in->echoed_cookie, hello.echo, COOKIE_LEN);
 	reply_to_hello(w, &end, &hello, from, now, in);
 

@@ -65,10 +65,10 @@ struct channel_input {
 	size_t len;		 /* of @plain */
 	bool is_source_verified; /* WIRE_MESSAGE: its source address has returned a cookie */
 	struct channel_allowance reply_allowance;
-	uint8_t hello[FRAME_MIN];	   /* a hello to send to the source address */
-	size_t hello_len;		   /* its length; 0: none */
-	struct node_id claimed_id;	   /* WIRE_HELLO: the sender, by its own word */
-	uint8_t echoed_cookie[COOKIE_LEN]; /* WIRE_HELLO: the cookie that it returned */
+	uint8_t hello[FRAME_MIN];	     /* a hello to send to the source address */
+	size_t hello_len;		     /* its length; 0: none */
+	struct node_id unverified_sender_id; /* WIRE_HELLO: the sender, by its own word */
+	uint8_t echoed_cookie[COOKIE_LEN];   /* WIRE_HELLO: the cookie that it returned */
 };
 
 /* A token bucket that limits a rate. */
@@ -84,7 +84,7 @@ struct wire {
 	struct cookie_jar cookie_jar;
 	struct keyring *keyring;   /* borrowed */
 	struct sessions *sessions; /* borrowed */
-	struct wire_bucket hello_bucket, blind_hello_bucket;
+	struct wire_bucket hello_bucket, undecryptable_hello_bucket;
 	uint64_t verdict_counts[WIRE_VERDICTS]; /* datagrams received, by verdict */
 	uint64_t hellos_ratelimited;		/* hellos not sent because the bucket was empty */
 };

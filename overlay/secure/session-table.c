@@ -136,7 +136,7 @@ uint32_t sessions_change_counter(const struct sessions *s, const struct node_id 
 {
 	uint32_t i = sessions_find_by_node_id(s, id);
 
-	return i == SESSION_NONE ? s->removal_stamp : s->slots[i].change_stamp;
+	return i == SESSION_NONE ? s->counter_at_last_removal : s->slots[i].change_stamp;
 }
 
 bool sessions_address_matches(const struct sessions *s, uint32_t session,
@@ -242,7 +242,7 @@ void sessions_remove(struct sessions *s, const struct node_id *id)
 	if (i == SESSION_NONE)
 		return;
 	remove_session(s, i);
-	s->removal_stamp = ++s->change_counter;
+	s->counter_at_last_removal = ++s->change_counter;
 }
 
 /* ---- anti-replay window ---------------------------------------------------- */

@@ -46,9 +46,9 @@ struct sessions {
 	struct session_window *replay_windows;
 	uint32_t *hash_heads[2]; /* hash tables by boot and by id */
 	uint32_t n_slots, n_used;
-	uint32_t first_free;	 /* chain of unused sessions by hash_next[0] */
-	uint32_t change_counter; /* counts sessions established or removed */
-	uint32_t removal_stamp;	 /* @change_counter when a session was last removed */
+	uint32_t first_free;		  /* chain of unused sessions by hash_next[0] */
+	uint32_t change_counter;	  /* counts sessions established or removed */
+	uint32_t counter_at_last_removal; /* @change_counter when a session was last removed */
 	uint16_t n_windows;
 	uint16_t next_window; /* the next one to reassign */
 	uint8_t hash_key[16]; /* of the hash tables */

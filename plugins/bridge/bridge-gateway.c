@@ -142,7 +142,7 @@ static bool is_forwarding_enabled(const struct link *gateway, uint8_t family)
 }
 
 int bridge_gateway_set_up(struct nl *host_nl, const struct bridge_gateway *g,
-			  const struct link *bridge, const struct cni_result *res, bool repair,
+			  const struct link *bridge, const struct cni_result *res, bool is_repair,
 			  struct link *ret, struct err *e)
 {
 	AUTO_FREE struct ip_net *gateways = NULL;
@@ -159,14 +159,14 @@ int bridge_gateway_set_up(struct nl *host_nl, const struct bridge_gateway *g,
 	for (size_t i = 0; i < res->n_ips; i++)
 		gateways[i] = (struct ip_net){ res->ips[i].gateway, res->ips[i].address.len };
 	if (r == 0)
-		r = assign_gateway_addresses(host_nl, ret, gateways, res->n_ips, g->force_address,
-					     e);
+		r = assign_gateway_addresses(host_nl, ret, gateways, res->n_ips,
+					     g->replaces_other_addresses, e);
 	/* On an empty bridge that heddle named, a conflicting address is from an earlier config. */
 	if (r == -EEXIST && is_heddle_ifname(bridge->name) &&
 	    bridge_count_ports(host_nl, bridge->index, &ports, NULL) == 0 && ports == 0)
 		r = assign_gateway_addresses(host_nl, ret, gateways, res->n_ips, true, e);
 	for (size_t i = 0; r == 0 && !g->is_internal && i < res->n_ips; i++)
-		if (repair || !is_forwarding_enabled(ret, gateways[i].addr.family))
+		if (is_repair || !is_forwarding_enabled(ret, gateways[i].addr.family))
 			r = forwarding_enable(gateways[i].addr.family, ret->name, e);
 
 	if (r < 0)
@@ -250,7 +250,7 @@ int bridge_gateway_check(struct nl *host_nl, const struct bridge_gateway *g,
 		const struct cni_ip *ip = &prev->ips[i];
 		const struct ip_net address = { ip->gateway, ip->address.len };
 
-		if (ip->iface != iface - prev->ifaces || !ip_is_set(&ip->gateway))
+		if (ip->iface_index != iface - prev->ifaces || !ip_is_set(&ip->gateway))
 			continue;
 		CNI_CHECK_STEP(r, bridge_check_gateway(host_nl, &gateway, &address, e));
 		if (!g->is_internal)

@@ -16,7 +16,7 @@ struct link;
 struct nl;
 
 struct bridge_gateway {
-	bool is_gateway, is_default_gateway, force_address;
+	bool is_gateway, is_default_gateway, replaces_other_addresses;
 	uint32_t vlan;	  /* of the containers, 0: none */
 	bool is_internal; /* nothing is routed into or out of the network */
 };
@@ -38,12 +38,12 @@ int bridge_gateway_reclaim_addresses(struct nl *host_nl, const struct bridge_gat
 
 /*
  * Assign the gateway addresses of @res to the host and enable forwarding.
- * @repair: assume nothing about what an earlier ADD has done.
+ * @is_repair: assume nothing about what an earlier ADD has done.
  * Return: 0, even if the host is not the gateway; -EEXIST with CNI_E_CONFIG naming a conflicting
  * address; or another errno.
  */
 int bridge_gateway_set_up(struct nl *host_nl, const struct bridge_gateway *g,
-			  const struct link *bridge, const struct cni_result *res, bool repair,
+			  const struct link *bridge, const struct cni_result *res, bool is_repair,
 			  struct link *ret, struct err *e);
 
 /* The container's own address if possible, since a foreign route may take only a part of the subnet. */

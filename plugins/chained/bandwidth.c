@@ -141,7 +141,7 @@ static int find_host_veth(const struct cni_request *rq, struct nl *host_nl, stru
 			  struct err *e)
 {
 	AUTO(nl_closep) struct nl *container_nl = NULL;
-	struct link inner = { 0 }, port;
+	struct link container_veth = { 0 }, host_veth;
 	bool is_own_veth;
 	int r;
 
@@ -152,19 +152,20 @@ static int find_host_veth(const struct cni_request *rq, struct nl *host_nl, stru
 		return 1;
 	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 	if (r == 0)
-		r = link_get(container_nl, rq->ifname, &inner, e);
-	if (r < 0 || strcmp(inner.kind, "veth") != 0)
+		r = link_get(container_nl, rq->ifname, &container_veth, e);
+	if (r < 0 || strcmp(container_veth.kind, "veth") != 0)
 		return r;
-	r = link_get_by_index(host_nl, inner.iflink, &port, e);
+	r = link_get_by_index(host_nl, container_veth.iflink, &host_veth, e);
 	if (r < 0)
 		return r == -ENODEV ? 0 : r;
-	is_own_veth = strcmp(port.name, rq->owner.host_ifname) == 0;
+	is_own_veth = strcmp(host_veth.name, rq->owner.host_ifname) == 0;
 	for (size_t i = 0; rq->prev_result && i < rq->prev_result->n_ifaces; i++)
 		is_own_veth |= !rq->prev_result->ifaces[i].sandbox &&
-			       strcmp(rq->prev_result->ifaces[i].name, port.name) == 0;
-	if (!is_own_veth || strcmp(port.kind, "veth") != 0 || port.iflink != inner.index)
+			       strcmp(rq->prev_result->ifaces[i].name, host_veth.name) == 0;
+	if (!is_own_veth || strcmp(host_veth.kind, "veth") != 0 ||
+	    host_veth.iflink != container_veth.index)
 		return 0;
-	*ret = port;
+	*ret = host_veth;
 
 	return 1;
 }
@@ -211,7 +212,7 @@ struct bandwidth_call {
 	const struct cni_request *rq;
 	struct bandwidth_conf conf;
 	struct nl *host_nl;
-	struct link port, ifb;
+	struct link host_veth, ifb;
 	bool has_clsact; /* the port already has a clsact qdisc, which is kept */
 };
 
@@ -222,31 +223,31 @@ static int check_qdisc_conflicts(struct bandwidth_call *call, struct err *e)
 	struct tc_redirect redirect;
 
 	if (r == 0)
-		r = find_host_veth(call->rq, call->host_nl, &call->port, e);
+		r = find_host_veth(call->rq, call->host_nl, &call->host_veth, e);
 	if (r < 0)
 		return r;
 	if (r == 0)
 		return err_cni(e, CNI_E_CONFIG,
 			       "prevResult: none of its host interfaces is the veth peer "
 			       "of %s in %s; bandwidth can limit only veth pairs",
-			       call->rq->ifname, call->rq->netns);
+			       call->rq->ifname, call->rq->netns_path);
 
 	if (call->conf.ingress.rate)
-		r = tc_get_tbf(call->host_nl, call->port.index, &tbf, e);
+		r = tc_get_tbf(call->host_nl, call->host_veth.index, &tbf, e);
 	else
 		r = 0;
 	if (r == 0 && call->conf.egress.rate)
-		r = tc_get_ingress(call->host_nl, call->port.index, e);
+		r = tc_get_ingress(call->host_nl, call->host_veth.index, e);
 	if (r == TC_CLSACT) {
 		call->has_clsact = true;
-		r = tc_get_redirect(call->host_nl, call->port.index, &redirect, e);
+		r = tc_get_redirect(call->host_nl, call->host_veth.index, &redirect, e);
 		r = r > 0 && redirect.target_ifindex < 0 ? 0 : r;
 	}
 	if (r > 0)
 		return err_sys(
 			e, EEXIST,
 			"limit the rate of %s: it already has a conflicting queueing discipline",
-			call->port.name);
+			call->host_veth.name);
 
 	return r;
 }
@@ -255,21 +256,22 @@ static int check_qdisc_conflicts(struct bandwidth_call *call, struct err *e)
 static void warn_if_burst_below_mtu(const struct bandwidth_call *call, const struct limit *l,
 				    const char *name)
 {
-	if (l->rate && rate_limit_to_tbf(l).burst < call->port.mtu + ETH_HLEN)
+	if (l->rate && rate_limit_to_tbf(l).burst < call->host_veth.mtu + ETH_HLEN)
 		fprintf(stderr,
 			"bandwidth: %sBurst: %" PRIu64
 			" bits is less than the largest packet of %s; packets of more than %" PRIu64
 			" bytes will be dropped\n",
-			name, l->burst, call->port.name, l->burst / 8);
+			name, l->burst, call->host_veth.name, l->burst / 8);
 }
 
 /* Roll back a failed ADD; the port had none of these qdiscs before. */
 static void roll_back_bandwidth_limits(struct bandwidth_call *call)
 {
 	if (call->conf.egress.rate)
-		(void)bandwidth_remove_redirect(call->host_nl, call->port.index, &call->ifb, NULL);
+		(void)bandwidth_remove_redirect(call->host_nl, call->host_veth.index, &call->ifb,
+						NULL);
 	if (call->conf.ingress.rate)
-		(void)bandwidth_remove_tbf(call->host_nl, call->port.index, NULL);
+		(void)bandwidth_remove_tbf(call->host_nl, call->host_veth.index, NULL);
 	if (call->ifb.index)
 		(void)link_del_async(call->host_nl, call->ifb.index, NULL);
 }
@@ -278,7 +280,7 @@ static void roll_back_bandwidth_limits(struct bandwidth_call *call)
 static int create_ifb(struct bandwidth_call *call, struct err *e)
 {
 	struct link old;
-	int r = ifb_add(call->host_nl, &call->rq->owner, call->port.mtu, &call->ifb, e);
+	int r = ifb_add(call->host_nl, &call->rq->owner, call->host_veth.mtu, &call->ifb, e);
 
 	if (r != -EEXIST || ifb_find(call->host_nl, call->rq, &old, NULL) <= 0)
 		return r;
@@ -286,7 +288,7 @@ static int create_ifb(struct bandwidth_call *call, struct err *e)
 
 	if (r < 0)
 		return r;
-	return ifb_add(call->host_nl, &call->rq->owner, call->port.mtu, &call->ifb, e);
+	return ifb_add(call->host_nl, &call->rq->owner, call->host_veth.mtu, &call->ifb, e);
 }
 
 static int install_bandwidth_limits(struct bandwidth_call *call, struct cni_result *res,
@@ -304,19 +306,20 @@ static int install_bandwidth_limits(struct bandwidth_call *call, struct cni_resu
 	ingress = rate_limit_to_tbf(&call->conf.ingress);
 	egress = rate_limit_to_tbf(&call->conf.egress);
 	if (call->conf.ingress.rate)
-		tc_put_tbf(call->host_nl, call->port.index, &ingress);
+		tc_put_tbf(call->host_nl, call->host_veth.index, &ingress);
 	if (call->conf.egress.rate) {
 		tc_put_tbf(call->host_nl, call->ifb.index, &egress);
 		if (!call->has_clsact)
-			tc_put_ingress(call->host_nl, call->port.index);
+			tc_put_ingress(call->host_nl, call->host_veth.index);
 	}
 	r = nl_commit(call->host_nl, e);
 	if (r == 0 && call->conf.egress.rate) {
-		tc_put_redirect(call->host_nl, call->port.index, call->has_clsact, call->ifb.index);
+		tc_put_redirect(call->host_nl, call->host_veth.index, call->has_clsact,
+				call->ifb.index);
 		r = nl_commit(call->host_nl, e);
 	}
 	if (r < 0) {
-		r = err_wrap(e, r, "limit %s", call->port.name);
+		r = err_wrap(e, r, "limit %s", call->host_veth.name);
 		roll_back_bandwidth_limits(call);
 		return r;
 	}
@@ -362,30 +365,30 @@ static int remove_veth_qdiscs(const struct cni_request *rq, struct nl *host_nl,
 			      const struct link *ifb, struct err *e)
 {
 	struct bandwidth_conf conf;
-	struct link port;
+	struct link host_veth;
 	int r = 0;
 
 	if (rq->netns_fd >= 0)
-		r = find_host_veth(rq, host_nl, &port, e);
+		r = find_host_veth(rq, host_nl, &host_veth, e);
 	if (r <= 0)
 		return r == -ENODEV ? 0 : r;
-	r = bandwidth_remove_redirect(host_nl, port.index, ifb, e);
+	r = bandwidth_remove_redirect(host_nl, host_veth.index, ifb, e);
 	if (rq->command == CNI_REPAIR && bandwidth_conf_read(rq, &conf, NULL) == 0 &&
-	    !conf.ingress.rate && !has_own_tbf(host_nl, port.index))
+	    !conf.ingress.rate && !has_own_tbf(host_nl, host_veth.index))
 		return r;
 
 	if (r < 0)
 		return r;
-	return bandwidth_remove_tbf(host_nl, port.index, e);
+	return bandwidth_remove_tbf(host_nl, host_veth.index, e);
 }
 
 static int bandwidth_del(const struct cni_request *rq, struct err *e)
 {
 	AUTO(nl_closep) struct nl *host_nl = NULL;
 	struct bandwidth_conf conf;
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	struct link ifb = { 0 };
-	int first, r;
+	int first_error, r;
 
 	r = nl_open(NETLINK_ROUTE, &host_nl, e);
 	if (r == 0)
@@ -396,13 +399,13 @@ static int bandwidth_del(const struct cni_request *rq, struct err *e)
 	if (r == 0 && rq->command != CNI_REPAIR && bandwidth_conf_read(rq, &conf, NULL) == 0 &&
 	    has_no_bandwidth_limits(&conf))
 		return 0;
-	first = remove_veth_qdiscs(rq, host_nl, &ifb, e);
+	first_error = remove_veth_qdiscs(rq, host_nl, &ifb, e);
 	if (ifb.index)
-		r = link_del_async(host_nl, ifb.index, &next);
+		r = link_del_async(host_nl, ifb.index, &step_error);
 	else
 		r = 0;
 
-	return err_keep_first(first, e, r, &next);
+	return err_keep_first(first_error, e, r, &step_error);
 }
 
 /* ---- CHECK --------------------------------------------------------------- */
@@ -454,13 +457,13 @@ static int bandwidth_check_egress(struct bandwidth_call *c, struct err *e)
 	else
 		r = cni_check_report_mismatch(e, "egressRate: %s is down", ifb.name);
 	CNI_CHECK_STEP(r, bandwidth_check_tbf(c, &ifb, &c->conf.egress, "egress", e));
-	found = tc_get_redirect(c->host_nl, c->port.index, &redirect, &step);
+	found = tc_get_redirect(c->host_nl, c->host_veth.index, &redirect, &step);
 	if (found < 0)
 		CNI_CHECK_STEP(r, cni_check_merge_error(e, found, &step));
 	else if (found == 0 || redirect.target_ifindex != ifb.index)
 		CNI_CHECK_STEP(r, cni_check_report_mismatch(
 					  e, "egressRate: packets from %s are not redirected to %s",
-					  c->port.name, ifb.name));
+					  c->host_veth.name, ifb.name));
 
 	return r;
 }
@@ -470,7 +473,7 @@ static int check_redirect_target(struct bandwidth_call *c, struct err *e)
 {
 	struct tc_redirect redirect;
 	struct link ifb;
-	int r = tc_get_redirect(c->host_nl, c->port.index, &redirect, e);
+	int r = tc_get_redirect(c->host_nl, c->host_veth.index, &redirect, e);
 
 	if (r <= 0)
 		return r;
@@ -482,7 +485,7 @@ static int check_redirect_target(struct bandwidth_call *c, struct err *e)
 	return cni_check_report_mismatch(e,
 					 "egressRate: packets from %s are redirected to an ifb "
 					 "device that is missing or down",
-					 c->port.name);
+					 c->host_veth.name);
 }
 
 /* Reports the limits that are in effect, but no longer in the config. */
@@ -491,10 +494,10 @@ static int check_surplus_limits(struct bandwidth_call *c, struct err *e)
 	struct link ifb;
 	int r = 0;
 
-	if (!c->conf.ingress.rate && has_own_tbf(c->host_nl, c->port.index))
+	if (!c->conf.ingress.rate && has_own_tbf(c->host_nl, c->host_veth.index))
 		r = cni_check_report_mismatch(
 			e, "ingressRate: %s has a limit that is no longer in the config",
-			c->port.name);
+			c->host_veth.name);
 	if (!c->conf.egress.rate && ifb_find(c->host_nl, c->rq, &ifb, NULL) > 0)
 		r = cni_check_report_mismatch(
 			e, "egressRate: %s has a limit that is no longer in the config", ifb.name);
@@ -504,7 +507,7 @@ static int check_surplus_limits(struct bandwidth_call *c, struct err *e)
 
 static int check_bandwidth_limits(struct bandwidth_call *c, struct err *e)
 {
-	int r = find_host_veth(c->rq, c->host_nl, &c->port, e);
+	int r = find_host_veth(c->rq, c->host_nl, &c->host_veth, e);
 
 	/* The interface plugin reports a missing veth. */
 	if (r <= 0 && has_no_bandwidth_limits(&c->conf))
@@ -527,7 +530,8 @@ static int check_bandwidth_limits(struct bandwidth_call *c, struct err *e)
 	else
 		r = 0;
 	if (c->conf.ingress.rate)
-		CNI_CHECK_STEP(r, bandwidth_check_tbf(c, &c->port, &c->conf.ingress, "ingress", e));
+		CNI_CHECK_STEP(r, bandwidth_check_tbf(c, &c->host_veth, &c->conf.ingress, "ingress",
+						      e));
 	if (c->conf.egress.rate)
 		CNI_CHECK_STEP(r, bandwidth_check_egress(c, e));
 

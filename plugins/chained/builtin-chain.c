@@ -63,7 +63,7 @@ static int find_configured_chained_plugins(const struct cni_request *rq, struct 
 		}
 		*part = (struct part){ .plugin = plugins[i], .rq = *rq };
 		part->rq.conf = conf;
-		part->rq.root_conf = &rq->conf;
+		part->rq.enclosing_plugin_conf = &rq->conf;
 	}
 	/* Docker's driver publishes ports while dockerd is still configuring the container. */
 	if (rq->command == CNI_REPAIR && plugin_env_get().repairs_only_ports)
@@ -110,9 +110,10 @@ static int count_owned_nft_elements(struct nl *nft, struct cni_request *rq,
 	owned_elements_append_value(&owned, &ruleset_pinned, &port, NULL);
 	owned_elements_append_value(&owned, &ruleset_guarded, &port, NULL);
 	r = owned_elements_match(nft, &owned, element_filter_by_owner(owner), e);
-	rq->lacks_antispoof = r >= 0 && owned.list[owned.count - 1].ownership == OWNERSHIP_NONE;
+	rq->port_has_no_antispoof_rules = r >= 0 &&
+					  owned.list[owned.count - 1].ownership == OWNERSHIP_NONE;
 
-	return r > 0 && !rq->lacks_antispoof ? r - 1 : r;
+	return r > 0 && !rq->port_has_no_antispoof_rules ? r - 1 : r;
 }
 
 /* An egress limit shows up as an ifb in prevResult.  An ingress limit vanishes with the veth. */
@@ -164,18 +165,18 @@ static int run_chained_del_in_reverse(struct parts *p, const struct cni_result *
 	r = enable_former_chained_plugins(p, nft, prev, e);
 	for (size_t i = N_PARTS; i-- > 0;) {
 		struct part *part = &p->list[i];
-		struct err next = { 0 };
+		struct err step_error = { 0 };
 		int result;
 
 		part->rq.prev_result = prev;
-		part->rq.nft = nft;
+		part->rq.callers_nft = nft;
 		part->rq.address_still_in_use = keeps_address;
 		if (part->plugin)
-			result = part->plugin->del(&part->rq, &next);
+			result = part->plugin->del(&part->rq, &step_error);
 		else
 			result = 0;
 		keeps_address |= result < 0 && i != TUNING && i != BANDWIDTH;
-		r = err_keep_first(r, e, result, &next);
+		r = err_keep_first(r, e, result, &step_error);
 	}
 
 	return r;
@@ -230,7 +231,7 @@ int builtin_chain_restrict_early(const struct cni_request *rq, const struct cni_
 	struct parts p;
 	const int r = find_configured_chained_plugins(rq, &p, e);
 
-	if (r < 0 || !p.list[FIREWALL].plugin || !*rq->has_foreign_bridge)
+	if (r < 0 || !p.list[FIREWALL].plugin || !*rq->bridge_not_made_by_heddle)
 		return r;
 	p.list[FIREWALL].rq.prev_result = res;
 	has_early_restrictions = true;
@@ -276,7 +277,7 @@ static int install_nat_and_forward_rules(struct parts *p, const struct cni_resul
 		if (r < 0)
 			return r;
 	}
-	p->masq.ifname = attachment_host_ifname(res);
+	p->masq.host_route_ifname = attachment_host_ifname(res);
 	masq_set_mac(&p->masq, res, p->list[MAIN_PLUGIN].rq.ifname);
 	batch.masq = p->masq.n_addrs > 0 ? &p->masq : NULL;
 	batch.publish = portmap_get_mappings(ports);
@@ -315,12 +316,12 @@ static int builtin_chain_add(const struct cni_request *rq, struct cni_result *re
 
 	if (r < 0)
 		return r;
-	p.list[MAIN_PLUGIN].rq.has_foreign_bridge = &has_foreign_bridge;
-	p.list[FIREWALL].rq.has_foreign_bridge = &has_foreign_bridge;
+	p.list[MAIN_PLUGIN].rq.bridge_not_made_by_heddle = &has_foreign_bridge;
+	p.list[FIREWALL].rq.bridge_not_made_by_heddle = &has_foreign_bridge;
 	if (p.list[PORTMAP].plugin || p.list[FIREWALL].plugin) {
 		(void)nl_open(NETLINK_NETFILTER, &nft, NULL);
-		p.list[MAIN_PLUGIN].rq.deferred_masq = &p.masq;
-		p.list[MAIN_PLUGIN].rq.nft = nft;
+		p.list[MAIN_PLUGIN].rq.masq_for_caller_to_add = &p.masq;
+		p.list[MAIN_PLUGIN].rq.callers_nft = nft;
 	}
 	r = plugins[MAIN_PLUGIN]->add(&p.list[MAIN_PLUGIN].rq, res, e);
 	if (r < 0) {
@@ -370,11 +371,11 @@ static int builtin_chain_check(const struct cni_request *rq, struct err *e)
 /* Return: whether @part had to be repaired.  @r keeps the first error. */
 static bool repair_part(const struct part *part, int *r, struct err *e)
 {
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 
 	if (!part->plugin || cni_run_check(part->plugin, &part->rq, NULL) >= 0)
 		return false;
-	*r = err_keep_first(*r, e, part->plugin->repair(&part->rq, &next), &next);
+	*r = err_keep_first(*r, e, part->plugin->repair(&part->rq, &step_error), &step_error);
 
 	return true;
 }
@@ -402,10 +403,11 @@ static int builtin_chain_gc(const struct cni_request *rq, struct err *e)
 
 	for (size_t i = 0; i < N_PARTS; i++) {
 		const struct part *part = &p.list[i];
-		struct err next = { 0 };
+		struct err step_error = { 0 };
 
 		if (part->plugin)
-			r = err_keep_first(r, e, part->plugin->gc(&part->rq, &next), &next);
+			r = err_keep_first(r, e, part->plugin->gc(&part->rq, &step_error),
+					   &step_error);
 	}
 
 	return r;

@@ -100,9 +100,9 @@ static int firewall_read_icc_except(const struct jnode *n, void *data, struct er
 		r = jn_ip(&item, &ip, e);
 		if (r < 0)
 			return r;
-		if (ip_is_set(&policy->icc_except[ip.family == AF_INET6]))
+		if (ip_is_set(&policy->icc_exempt_ips[ip.family == AF_INET6]))
 			return jn_error(n, e, "must have at most one address of each family");
-		policy->icc_except[ip.family == AF_INET6] = ip;
+		policy->icc_exempt_ips[ip.family == AF_INET6] = ip;
 		policy->spoofchk = true;
 	}
 
@@ -152,13 +152,13 @@ static int parse_firewall_acls(const struct cni_request *rq, struct forward_poli
 	struct jnode list;
 	int r = allow_lists_parse(&rq->conf, rq->network, &lists, e);
 
-	if (r == 0 && allow_lists_have_keywords(&lists) && !rq->root_conf)
+	if (r == 0 && allow_lists_have_keywords(&lists) && !rq->enclosing_plugin_conf)
 		return report_keywords_unsupported(e);
-	if (r == 0 && !lists.ingress.is_set && jn_get(&rq->conf, "ingress", &list))
-		r = acl_parse(&list, rq->network, ACL_INGRESS, &conf->ingress, e);
+	if (r == 0 && !lists.ingress.restricts_traffic && jn_get(&rq->conf, "ingress", &list))
+		r = acl_parse(&list, rq->network, ACL_INGRESS, &conf->ingress_acl, e);
 	if (r == 0 && jn_get(&rq->conf, "blockRoutedExcept", &list))
-		r = acl_parse(&list, rq->network, ACL_ROUTED, &conf->block_routed_except, e);
-	conf->egress = lists.plain_egress_acl;
+		r = acl_parse(&list, rq->network, ACL_ROUTED, &conf->routed_exempt_acl, e);
+	conf->egress_acl = lists.plain_egress_acl;
 	lists.plain_egress_acl = (struct acl){ 0 };
 
 	return r;
@@ -170,8 +170,8 @@ static int firewall_conf_read(const struct cni_request *rq, struct forward_polic
 	struct forward_policy conf = { .admin_chain = "CNI-ADMIN", .firewalld_zone = "" };
 	int r = jn_read_object_keys(&rq->conf, conf_keys, &conf, e);
 
-	conf.has_zone_key = *conf.firewalld_zone != '\0';
-	if (!conf.has_zone_key)
+	conf.config_names_zone = *conf.firewalld_zone != '\0';
+	if (!conf.config_names_zone)
 		conf.firewalld_zone = "trusted";
 	if (r == 0)
 		r = parse_firewall_acls(rq, &conf, e);
@@ -188,7 +188,7 @@ static int firewall_conf_read(const struct cni_request *rq, struct forward_polic
 /* Whether the attachment's packets of @family carry our fwmark. */
 static bool has_accept_fwmark(const struct forward_policy *policy, uint8_t family)
 {
-	return forward_policy_uses_nftables(policy) && *policy->ifname &&
+	return forward_policy_uses_nftables(policy) && *policy->host_route_ifname &&
 	       forward_policy_has_family(policy, family);
 }
 
@@ -211,11 +211,11 @@ static struct fastpath_request describe_fastpath(const struct cni_request *rq,
 	const bool has_loader = mode && sibling_program_path(FASTPATH_LOADER, loader, NULL) == 0;
 
 	return (struct fastpath_request){
-		.bridges = &policy->ifname,
+		.bridges = &policy->host_route_ifname,
 		.n_bridges = 1,
 		.mode = mode,
-		.has_acls = acl_is_set(&policy->ingress) || acl_is_set(&policy->egress),
-		.new_port = policy->port,
+		.has_acls = acl_is_set(&policy->ingress_acl) || acl_is_set(&policy->egress_acl),
+		.new_bridge_port = policy->bridge_port_ifname,
 		.loader_path = has_loader ? loader : NULL,
 		.cni_path = rq->cni_path,
 	};
@@ -232,11 +232,11 @@ static int configure_fastpath(struct nl *nft, const struct cni_request *rq,
 	struct fastpath_request req = describe_fastpath(rq, policy, loader);
 	int r;
 
-	if (!*policy->ifname)
+	if (!*policy->host_route_ifname)
 		return 0;
 	if (!policy->has_fastpath_key) {
 		if (rq->command == CNI_ADD &&
-		    fastpath_table_get_mode(nft, policy->ifname, NULL) <= 0)
+		    fastpath_table_get_mode(nft, policy->host_route_ifname, NULL) <= 0)
 			return 0;
 		if (rq->command != CNI_ADD && fastpath_check(nft, &req, NULL) == 0)
 			return 0;
@@ -258,7 +258,7 @@ static int check_fastpath(struct nl *nft, const struct cni_request *rq,
 	char loader[PATH_MAX];
 	const struct fastpath_request req = describe_fastpath(rq, policy, loader);
 
-	if (*policy->ifname && cni_check_is_strict(rq))
+	if (*policy->host_route_ifname && cni_check_is_strict(rq))
 		return fastpath_check(nft, &req, e);
 	return 0;
 }
@@ -273,7 +273,7 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
 	if (r < 0)
 		return r;
 	forward_policy_init(ret, rq);
-	if (!*ret->port && has_keyword_list(rq))
+	if (!*ret->bridge_port_ifname && has_keyword_list(rq))
 		return report_keywords_unsupported(e);
 	r = forward_policy_choose_backend(nft, ret, e);
 	if (r < 0)
@@ -347,8 +347,9 @@ static int firewall_add(const struct cni_request *rq, struct cni_result *, struc
  */
 static bool may_need_port(const struct cni_request *rq)
 {
-	return !rq->root_conf ||
-	       strcmp(json_text(json_object_get(rq->root_conf->json, "ipam"), "type"), "dhcp") == 0;
+	return !rq->enclosing_plugin_conf ||
+	       strcmp(json_text(json_object_get(rq->enclosing_plugin_conf->json, "ipam"), "type"),
+		      "dhcp") == 0;
 }
 
 static int firewall_del(const struct cni_request *rq, struct err *e)
@@ -378,14 +379,15 @@ static int check_third_party_chains(struct nl *nft, const struct forward_policy 
 {
 	static const char *const chains[] = { "FORWARD", "INPUT" };
 	struct coexist c = { .nl = nft };
-	struct err next;
+	struct err step_error;
 	int r = ruleset_get_mark(nft, policy->accept_mark, &c.mark, e);
 
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(families) * ARRAY_SIZE(chains); i++) {
 		c.family = families[i / ARRAY_SIZE(chains)];
 		c.chain = chains[i % ARRAY_SIZE(chains)];
 		if (has_accept_fwmark(policy, c.family))
-			r = err_keep_first(r, e, coexist_check_mark_rule(&c, &next), &next);
+			r = err_keep_first(r, e, coexist_check_mark_rule(&c, &step_error),
+					   &step_error);
 	}
 
 	return r;
@@ -395,7 +397,7 @@ static int firewall_check(const struct cni_request *rq, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nft = NULL;
 	AUTO(forward_policy_free_fields) struct forward_policy policy = { 0 };
-	struct err next;
+	struct err step_error;
 	int r, other;
 
 	r = firewall_conf_read(rq, &policy, e);
@@ -417,14 +419,14 @@ static int firewall_check(const struct cni_request *rq, struct err *e)
 	/* Missing rules cut a container off only where the host's own firewall drops its packets. */
 	if (cni_check_is_strict(rq))
 		r = forward_policy_check(nft, &policy, e);
-	else if (policy.backend == FORWARD_BACKEND_IPTABLES && *policy.ifname)
+	else if (policy.backend == FORWARD_BACKEND_IPTABLES && *policy.host_route_ifname)
 		r = iptables_run_op(forward_policy_iptables, FIREWALL_CHECK, &policy, e);
 	else
 		r = 0;
-	r = err_keep_first(r, e, check_fastpath(nft, rq, &policy, &next), &next);
-	other = check_third_party_chains(nft, &policy, &next);
+	r = err_keep_first(r, e, check_fastpath(nft, rq, &policy, &step_error), &step_error);
+	other = check_third_party_chains(nft, &policy, &step_error);
 
-	return err_keep_first(r, e, other, &next);
+	return err_keep_first(r, e, other, &step_error);
 }
 
 static int firewall_gc(const struct cni_request *rq, struct err *e)
@@ -439,7 +441,7 @@ static int firewall_gc(const struct cni_request *rq, struct err *e)
 	r = nl_open(NETLINK_NETFILTER, &nft, e);
 	if (r < 0)
 		return r;
-	gc_init_valid_attachments(&gc, rq->network, rq->gc_valid, rq->n_gc_valid);
+	gc_init_valid_attachments(&gc, rq->network, rq->valid_attachments, rq->n_valid_attachments);
 	gc.firewalld_zone = conf.firewalld_zone;
 	r = forward_policy_gc(nft, conf.backend, &gc, e);
 	if (r >= 0 && conf.fastpath) {

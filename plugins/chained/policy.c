@@ -33,17 +33,17 @@
 #define END_MS	 2000 /* DEL need not wait long: the address is not reused at once */
 
 struct policy_conf {
-	const char *socket;
+	const char *agent_socket_path;
 };
 
 static int policy_conf_read(const struct cni_request *rq, struct policy_conf *ret, struct err *e)
 {
 	static const struct jn_key keys[] = {
-		{ "socket", JN_STR, offsetof(struct policy_conf, socket) },
+		{ "socket", JN_STR, offsetof(struct policy_conf, agent_socket_path) },
 		{ 0 },
 	};
 
-	*ret = (struct policy_conf){ .socket = POLICY_SOCKET };
+	*ret = (struct policy_conf){ .agent_socket_path = POLICY_SOCKET };
 
 	return jn_read_object_keys(&rq->conf, keys, ret, e);
 }
@@ -52,7 +52,7 @@ static int policy_conf_read(const struct cni_request *rq, struct policy_conf *re
 static int connect_to_policy_agent(const struct policy_conf *conf, int start_ms, struct netd **ret,
 				   struct err *e)
 {
-	int r = netd_connect_retry(conf->socket, start_ms, ret, NULL);
+	int r = netd_connect_retry(conf->agent_socket_path, start_ms, ret, NULL);
 
 	if (r == 0) {
 		netd_set_server_name(*ret, "the NetworkPolicy agent");
@@ -61,7 +61,7 @@ static int connect_to_policy_agent(const struct policy_conf *conf, int start_ms,
 	(void)err_cni(e, CNI_E_AGAIN,
 		      "the NetworkPolicy agent does not answer at %s: %s; heddle's pod has to run "
 		      "on this node",
-		      conf->socket, strerror(-r));
+		      conf->agent_socket_path, strerror(-r));
 
 	return r;
 }
@@ -115,7 +115,7 @@ static int send_pod_start_to_agent(const struct cni_request *rq, const struct po
 	int r = connect_to_policy_agent(conf, start_ms, &agent, e);
 
 	if (r == 0)
-		r = pod_registry_write(conf->socket, rq->owner.host_ifname, pod, e);
+		r = pod_registry_write(conf->agent_socket_path, rq->owner.host_ifname, pod, e);
 	if (r == 0)
 		r = netd_send_request(agent, POLICY_START, pod, WAIT_MS, e);
 	if (r == 0)
@@ -161,7 +161,7 @@ static int enforce_pod_policies(const struct cni_request *rq, const struct cni_r
 			r = netd_receive_response(agent, WAIT_MS, NULL, e);
 	}
 	if (r == 0)
-		daemon_status_mark_answered(conf.socket);
+		daemon_status_mark_answered(conf.agent_socket_path);
 
 	if (r < 0)
 		return err_wrap(e, r, "enforce the pod's NetworkPolicies");
@@ -172,13 +172,14 @@ static int enforce_pod_policies(const struct cni_request *rq, const struct cni_r
  * Remove the pod's file and notify the agent; one that is down will notice the file is gone.
  * @fallback: what to send if there is no file, or NULL
  */
-static int unregister_pod(const char *socket, const char *id, const json_t *fallback, struct err *e)
+static int unregister_pod(const char *agent_socket_path, const char *id, const json_t *fallback,
+			  struct err *e)
 {
 	AUTO(netd_closep) struct netd *agent = NULL;
 	AUTO_JSON json_t *pod = NULL;
-	int r = pod_registry_remove(socket, id, &pod, e);
+	int r = pod_registry_remove(agent_socket_path, id, &pod, e);
 
-	if ((pod || fallback) && netd_connect(socket, &agent, NULL) == 0)
+	if ((pod || fallback) && netd_connect(agent_socket_path, &agent, NULL) == 0)
 		(void)netd_call(agent, POLICY_END, pod ? pod : fallback, END_MS, NULL, NULL);
 
 	return r;
@@ -205,7 +206,7 @@ static int policy_del(const struct cni_request *rq, struct err *e)
 	clear_pending_policy_request();
 	(void)policy_conf_read(rq, &conf, NULL);
 
-	return unregister_pod(conf.socket, rq->owner.host_ifname, pod, e);
+	return unregister_pod(conf.agent_socket_path, rq->owner.host_ifname, pod, e);
 }
 
 void policy_cancel_early_add(const struct cni_request *rq)
@@ -234,7 +235,7 @@ static int policy_check(const struct cni_request *rq, struct err *e)
 
 struct policy_gc {
 	const struct cni_request *rq;
-	const char *socket;
+	const char *agent_socket_path;
 };
 
 static int unregister_pod_if_stale(const char *id, const json_t *pod, void *data)
@@ -248,7 +249,7 @@ static int unregister_pod_if_stale(const char *id, const json_t *pod, void *data
 	    cni_is_valid_attachment(gc->rq, container, ifname))
 		return 0;
 
-	return unregister_pod(gc->socket, id, NULL, NULL);
+	return unregister_pod(gc->agent_socket_path, id, NULL, NULL);
 }
 
 static int policy_gc(const struct cni_request *rq, struct err *e)
@@ -257,9 +258,9 @@ static int policy_gc(const struct cni_request *rq, struct err *e)
 	struct policy_gc gc = { .rq = rq };
 
 	(void)policy_conf_read(rq, &conf, NULL);
-	gc.socket = conf.socket;
+	gc.agent_socket_path = conf.agent_socket_path;
 
-	return pod_registry_each(conf.socket, unregister_pod_if_stale, &gc, e);
+	return pod_registry_each(conf.agent_socket_path, unregister_pod_if_stale, &gc, e);
 }
 
 /* The agent restarts with its pod, which is not an error here: see netd-client.h. */
@@ -273,8 +274,8 @@ static int policy_status(const struct cni_request *rq, struct err *e)
 	if (r < 0)
 		return r;
 
-	return daemon_status_result(conf.socket, connect_to_policy_agent(&conf, 0, &agent, &why),
-				    &why, e);
+	return daemon_status_result(conf.agent_socket_path,
+				    connect_to_policy_agent(&conf, 0, &agent, &why), &why, e);
 }
 
 const struct cni_plugin policy_plugin = {

@@ -281,20 +281,20 @@ static int write_sysctls(void *data, struct err *e)
 static int restore_sysctls(void *data, struct err *e)
 {
 	struct tuning_add *a = data;
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	int first = 0;
 
 	for (size_t i = 0; i < a->backup.n_sysctls; i++) {
 		const struct backup_sysctl *s = &a->backup.sysctls[i];
 		AUTO_FREE char *current = NULL;
-		int r = netsysctl_read(s->path, &current, &next);
+		int r = netsysctl_read(s->path, &current, &step_error);
 
 		if (r == 0 && s->old_value &&
 		    (a->force || netsysctl_values_equal(current, s->new_value)))
-			r = netsysctl_write(s->path, s->old_value, &next);
+			r = netsysctl_write(s->path, s->old_value, &step_error);
 		/* Per-interface sysctls vanish with their interface. */
 		if (r < 0 && r != -ENOENT && s->old_value)
-			first = err_keep_first(first, e, r, &next);
+			first = err_keep_first(first, e, r, &step_error);
 	}
 
 	return first;
@@ -302,7 +302,7 @@ static int restore_sysctls(void *data, struct err *e)
 
 static int tuning_restore_from_backup(struct tuning_add *a, struct err *e)
 {
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	int r = 0;
 
 	if (a->backup.link_settings.valid_mask) {
@@ -320,8 +320,9 @@ static int tuning_restore_from_backup(struct tuning_add *a, struct err *e)
 	if (a->backup.n_sysctls == 0)
 		return r;
 
-	return err_keep_first(r, e, netns_run_inside(a->rq->netns_fd, restore_sysctls, a, &next),
-			      &next);
+	return err_keep_first(r, e,
+			      netns_run_inside(a->rq->netns_fd, restore_sysctls, a, &step_error),
+			      &step_error);
 }
 
 /* ---- ADD ----------------------------------------------------------------- */
@@ -487,7 +488,8 @@ static int tuning_del(const struct cni_request *rq, struct err *e)
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
 	if (r > 0 && rq->netns_fd >= 0 && tuning_restore_from_backup(&a, &why) < 0)
-		escape_print_line(stderr, "tuning: %s in %s: %s", rq->ifname, rq->netns, why.msg);
+		escape_print_line(stderr, "tuning: %s in %s: %s", rq->ifname, rq->netns_path,
+				  why.msg);
 	tuning_plan_clear(&a);
 
 	return tuning_backup_remove(&location, e);
@@ -580,7 +582,7 @@ static int tuning_gc(const struct cni_request *rq, struct err *e)
 {
 	AUTO(gc_clear_valid_attachments) struct gc gc = { 0 };
 
-	gc_init_valid_attachments(&gc, rq->network, rq->gc_valid, rq->n_gc_valid);
+	gc_init_valid_attachments(&gc, rq->network, rq->valid_attachments, rq->n_valid_attachments);
 
 	return tuning_backup_gc(tuning_data_dir(rq), &gc, e);
 }

@@ -35,9 +35,9 @@ static void init_masquerade(const struct plugin_call *call, struct masq *masq,
 	masq->covers_floating_ips =
 		call->conf->masq_floating_ips ||
 		json_is_true(json_object_get(call->rq->conf.json, "ipMasqSubnet"));
-	if (call->conf->routed4)
+	if (call->conf->skips_masq4)
 		masq_exclude_family(masq, AF_INET);
-	if (call->conf->routed6)
+	if (call->conf->skips_masq6)
 		masq_exclude_family(masq, AF_INET6);
 }
 
@@ -53,7 +53,7 @@ static int prepare_masquerade(struct plugin_call *call, struct err *e)
 	if (r < 0)
 		return r;
 	init_masquerade(call, &call->masq, *gateway_ifname ? gateway_ifname : NULL);
-	call->masq.matches_link_group = strcmp(gateway_ifname, call->rq->owner.host_ifname) == 0;
+	call->masq.network_is_link_group = strcmp(gateway_ifname, call->rq->owner.host_ifname) == 0;
 
 	return 0;
 }
@@ -62,11 +62,12 @@ int iface_plugin_add_masquerade(struct plugin_call *call, struct err *e)
 {
 	int r;
 
-	if (!call->conf->ip_masq || call->new_result->n_ips == 0)
+	if (!call->conf->ip_masq || call->add_result->n_ips == 0)
 		return 0;
-	if (call->rq->deferred_masq) {
-		init_masquerade(call, call->rq->deferred_masq, NULL);
-		call->rq->deferred_masq->matches_link_group = call->plugin->routed;
+	if (call->rq->masq_for_caller_to_add) {
+		init_masquerade(call, call->rq->masq_for_caller_to_add, NULL);
+		call->rq->masq_for_caller_to_add->network_is_link_group =
+			call->plugin->is_point_to_point;
 		return 0;
 	}
 	r = prepare_masquerade(call, e);
@@ -82,8 +83,8 @@ static int handle_surplus_masquerade(const struct plugin_call *call,
 {
 	AUTO(masq_clear) struct masq all;
 
-	masq_init(&all, call->rq, call->masq.backend, call->masq.ifname, call->result);
-	all.matches_link_group = call->masq.matches_link_group;
+	masq_init(&all, call->rq, call->masq.backend, call->masq.host_route_ifname, call->result);
+	all.network_is_link_group = call->masq.network_is_link_group;
 
 	return handle(call->nft, &all, call->conf->ip_masq ? &call->masq : NULL, e);
 }
@@ -131,9 +132,9 @@ static int delete_masquerade(struct plugin_call *call, struct err *e)
 {
 	int r = 0;
 
-	if (!call->new_result)
+	if (!call->add_result)
 		r = prepare_masquerade(call, e);
-	if (r < 0 || (call->new_result && call->masq.n_addrs == 0))
+	if (r < 0 || (call->add_result && call->masq.n_addrs == 0))
 		return r;
 	return masq_del(call->nft, &call->masq, e);
 }
@@ -141,10 +142,12 @@ static int delete_masquerade(struct plugin_call *call, struct err *e)
 static int delete_antispoof_rules(struct plugin_call *call, struct err *e)
 {
 	const struct owner *o = &call->rq->owner;
-	const struct macspoof spoof = { .owner = o, .port = o->host_ifname, .mac = call->mac };
+	const struct macspoof spoof = { .owner = o,
+					.port = o->host_ifname,
+					.mac = call->container_mac };
 
 	/* Only when rolling back an ADD: afterwards the firewall part owns these entries. */
-	if (call->new_result)
+	if (call->add_result)
 		(void)owned_elements_delete_matching(call->nft, antispoof_sets,
 						     element_filter_by_owner(o), NULL);
 
@@ -172,75 +175,79 @@ static int delete_ifb_of_update(struct nl *host_nl, const struct cni_request *rq
 /* Delete the interface, whichever plugin created it: the config's type may have changed. */
 static int delete_attachment_link(struct plugin_call *call, struct err *e)
 {
-	const char *kind = call->plugin->kind ?: "veth";
+	const char *kind = call->plugin->container_link_kind ?: "veth";
 	AUTO(nl_closep) struct nl *host_nl = NULL;
 	struct link link = { 0 };
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	int r, found;
 
-	if (call->new_result && !call->plugin->kind) {
-		if (!call->userspace_driver)
-			veth_rollback(call->host_nl, &call->rq->owner, call->host_mac);
+	if (call->add_result && !call->plugin->container_link_kind) {
+		if (!call->has_userspace_driver)
+			veth_rollback(call->host_nl, &call->rq->owner, call->host_veth_mac);
 		return 0;
 	}
-	if (call->new_result)
+	if (call->add_result)
 		return container_link_delete(call, kind, e);
 	r = nl_open(NETLINK_ROUTE, &host_nl, e);
 	if (r < 0)
 		return r;
 	r = delete_ifb_of_update(host_nl, call->rq, e);
-	found = link_find(host_nl, call->rq->owner.host_ifname, &link, &next);
+	found = link_find(host_nl, call->rq->owner.host_ifname, &link, &step_error);
 	if (found < 0)
-		return err_keep_first(r, e, found, &next);
+		return err_keep_first(r, e, found, &step_error);
 	if (found > 0 && *link.alias)
-		return err_keep_first(r, e, link_del_async(host_nl, link.index, &next), &next);
+		return err_keep_first(r, e, link_del_async(host_nl, link.index, &step_error),
+				      &step_error);
 	/* A pinned macvlan must go too, or the container could still send from its address. */
-	r = err_keep_first(r, e, macvlan_relay_delete(call->rq, &next), &next);
+	r = err_keep_first(r, e, macvlan_relay_delete(call->rq, &step_error), &step_error);
 
-	return err_keep_first(r, e, container_link_delete(call, kind, &next), &next);
+	return err_keep_first(r, e, container_link_delete(call, kind, &step_error), &step_error);
 }
 
 static int delete_attachment_host_state(struct plugin_call *call, struct err *e)
 {
-	bool rules = call->new_result ? call->nft != NULL : iface_plugin_may_have_host_state(call);
+	bool may_have_nft_rules = call->add_result ? call->nft != NULL
+						   : iface_plugin_may_have_host_state(call);
 	int r = 0;
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 
-	if (!call->new_result)
+	if (!call->add_result)
 		r = dns_unregister(call->rq, e);
-	if (rules && !call->new_result) {
-		const int opened = iface_plugin_open_nft(call, &next);
+	if (may_have_nft_rules && !call->add_result) {
+		const int opened = iface_plugin_open_nft(call, &step_error);
 
-		r = err_keep_first(r, e, opened, &next);
-		rules = opened >= 0;
-		if (rules)
+		r = err_keep_first(r, e, opened, &step_error);
+		may_have_nft_rules = opened >= 0;
+		if (may_have_nft_rules)
 			async_close_prepare(call->nft);
 	}
-	if (rules)
-		r = err_keep_first(r, e, delete_masquerade(call, &next), &next);
-	r = err_keep_first(r, e, delete_attachment_link(call, &next), &next);
+	if (may_have_nft_rules)
+		r = err_keep_first(r, e, delete_masquerade(call, &step_error), &step_error);
+	r = err_keep_first(r, e, delete_attachment_link(call, &step_error), &step_error);
 
-	if (rules && !call->rq->lacks_antispoof)
-		return err_keep_first(r, e, delete_antispoof_rules(call, &next), &next);
+	if (may_have_nft_rules && !call->rq->port_has_no_antispoof_rules)
+		return err_keep_first(r, e, delete_antispoof_rules(call, &step_error), &step_error);
 	return r;
 }
 
 static int gc_attachment_host_state(struct plugin_call *call, struct err *e)
 {
 	AUTO(gc_clear_valid_attachments) struct gc gc = { 0 };
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	int r = link_gc(call->rq, OWNER_LINK_PREFIX, "veth", e),
-	    opened = iface_plugin_open_nft(call, &next);
+	    opened = iface_plugin_open_nft(call, &step_error);
 
-	r = err_keep_first(r, e, opened, &next);
-	gc_init_valid_attachments(&gc, call->rq->network, call->rq->gc_valid, call->rq->n_gc_valid);
+	r = err_keep_first(r, e, opened, &step_error);
+	gc_init_valid_attachments(&gc, call->rq->network, call->rq->valid_attachments,
+				  call->rq->n_valid_attachments);
 	if (opened == 0) {
-		r = err_keep_first(r, e, masq_gc(call->nft, call->conf->masq_backend, &gc, &next),
-				   &next);
-		r = err_keep_first(r, e, macspoof_gc(call->nft, &gc, &next), &next);
+		r = err_keep_first(r, e,
+				   masq_gc(call->nft, call->conf->masq_backend, &gc, &step_error),
+				   &step_error);
+		r = err_keep_first(r, e, macspoof_gc(call->nft, &gc, &step_error), &step_error);
 	}
 
-	return err_keep_first(r, e, dns_registration_gc(call->rq, &next), &next);
+	return err_keep_first(r, e, dns_registration_gc(call->rq, &step_error), &step_error);
 }
 
 const struct iface_plugin_host_ops iface_plugin_host_ops = { builtin_chain_main,

@@ -18,7 +18,7 @@
  * Parse the config's lists into @lists, and fill in @ret for applying or checking them.
  * Return: 1 if @ret is ready for use, 0 if there is nothing to do, or a negative errno.
  */
-static int prepare(struct plugin_call *call, bool is_routed, struct allow_lists *lists,
+static int prepare(struct plugin_call *call, bool bridge_has_gateway, struct allow_lists *lists,
 		   struct allow_bridge *ret, struct err *e)
 {
 	const bool is_add = call->rq->command == CNI_ADD;
@@ -38,9 +38,10 @@ static int prepare(struct plugin_call *call, bool is_routed, struct allow_lists 
 				      .nft = call->nft,
 				      .link = &call->bridge,
 				      .lists = lists,
-				      .has_gateway = is_routed,
+				      .has_gateway = bridge_has_gateway,
 				      .is_add = is_add,
-				      .already_checked = !is_add && plugin_env_get().bridge_checked,
+				      .checked_for_other_container =
+					      !is_add && plugin_env_get().bridge_lists_just_checked,
 				      .prunes_surplus = is_add || plugin_env_prunes("firewall") };
 
 	return 1;
@@ -81,16 +82,16 @@ static bool read_logging(struct allow_lists *lists)
 
 	if (!allow_lists_have_keywords(lists) || allow_log_open(lists->network, &log) < 0)
 		return false;
-	lists->nflog_group = (uint16_t)log.header.source.nflog_group;
+	lists->nflog_group = (uint16_t)log.header.logger_state.nflog_group;
 
 	return allow_logger_is_dead(&log);
 }
 
-int bridge_lists_apply(struct plugin_call *call, bool is_routed, struct err *e)
+int bridge_lists_apply(struct plugin_call *call, bool bridge_has_gateway, struct err *e)
 {
 	AUTO(allow_lists_clear) struct allow_lists lists = { 0 };
 	struct allow_bridge bridge;
-	int r = prepare(call, is_routed, &lists, &bridge, e);
+	int r = prepare(call, bridge_has_gateway, &lists, &bridge, e);
 
 	if (r > 0 && allow_lists_have_keywords(&lists))
 		start_logging(call, &lists);
@@ -110,7 +111,7 @@ int bridge_lists_seal_port(struct plugin_call *call, struct err *e)
 	return allow_bridge_seal_port(call->rq->owner.host_ifname, e);
 }
 
-int bridge_lists_check(struct plugin_call *call, bool is_routed, struct err *e)
+int bridge_lists_check(struct plugin_call *call, bool bridge_has_gateway, struct err *e)
 {
 	AUTO(allow_lists_clear) struct allow_lists lists = { 0 };
 	const char *port = call->rq->owner.host_ifname;
@@ -121,7 +122,7 @@ int bridge_lists_check(struct plugin_call *call, bool is_routed, struct err *e)
 
 	if (!cni_check_is_strict(call->rq))
 		return 0;
-	r = prepare(call, is_routed, &lists, &bridge, &step);
+	r = prepare(call, bridge_has_gateway, &lists, &bridge, &step);
 	has_dead_logger = r > 0 && read_logging(&lists);
 	if (r > 0)
 		r = allow_bridge_check(&bridge, &step);

@@ -16,9 +16,9 @@ struct plugin_call;
 /*
  * Apply the config's lists to @call->bridge, if that is set; for ADD and REPAIR.  ADD must call it
  * before the port joins the bridge.
- * @is_routed: the bridge itself has the containers' gateway address
+ * @bridge_has_gateway: the bridge itself has the containers' gateway address
  */
-int bridge_lists_apply(struct plugin_call *call, bool is_routed, struct err *e);
+int bridge_lists_apply(struct plugin_call *call, bool bridge_has_gateway, struct err *e);
 
 /*
  * Make the port's own IP stack discard packets, if bridge_lists_apply() has made the bridge fail
@@ -30,6 +30,6 @@ int bridge_lists_seal_port(struct plugin_call *call, struct err *e);
  * CHECK the bridge's lists, the port's seal and the logger, if the CHECK is strict.
  * Return: 0, -ESTALE with the differences, or another errno.
  */
-int bridge_lists_check(struct plugin_call *call, bool is_routed, struct err *e);
+int bridge_lists_check(struct plugin_call *call, bool bridge_has_gateway, struct err *e);
 
 #endif

@@ -113,7 +113,7 @@ int container_link_create_by_netlink(struct plugin_call *call, struct err *e)
 	const struct link_child child = {
 		.kind = conf->kind,
 		.name = call->rq->owner.host_ifname,
-		.master = conf->master.index,
+		.parent_ifindex = conf->master.index,
 		.netns = on_host ? call->rq->netns_fd : -1,
 		.mtu = conf->common.mtu,
 		.group = call->rq->owner.link_group,
@@ -210,7 +210,7 @@ int container_link_repair(struct plugin_call *call, struct err *e)
 	r = container_link_find_master(call, e);
 	if (r == 0)
 		r = container_link_create(call, e);
-	if (r == 0 && conf->on_lan)
+	if (r == 0 && conf->has_non_ipam_neighbours)
 		r = lan_disable_ra_if_ipv4_only(call->rq, call->result, e);
 	if (r < 0)
 		(void)container_link_delete(call, conf->kind, NULL);
@@ -224,14 +224,14 @@ int container_link_repair(struct plugin_call *call, struct err *e)
 static void add_interface_to_result(struct plugin_call *call)
 {
 	const struct link *link = &((const struct container_link *)call->priv)->link;
-	struct cni_result others = { .ifaces = call->new_result->ifaces,
-				     .n_ifaces = call->new_result->n_ifaces };
+	struct cni_result others = { .ifaces = call->add_result->ifaces,
+				     .n_ifaces = call->add_result->n_ifaces };
 
 	cni_result_clear(&others);
-	call->new_result->ifaces = NULL;
-	call->new_result->n_ifaces = 0;
-	(void)attachment_add_to_result(call->new_result, call->rq->ifname,
-				       link->has_mac ? link->mac : NULL, call->rq->netns);
+	call->add_result->ifaces = NULL;
+	call->add_result->n_ifaces = 0;
+	(void)attachment_add_to_result(call->add_result, call->rq->ifname,
+				       link->has_mac ? link->mac : NULL, call->rq->netns_path);
 }
 
 /*
@@ -244,16 +244,16 @@ int container_link_run_ipam(struct plugin_call *call, struct err *e)
 	int r = 0;
 
 	if (ipam_configured(call->rq)) {
-		if (conf->on_lan)
+		if (conf->has_non_ipam_neighbours)
 			r = lan_allocate_unused_addresses(call, e);
 		else
-			r = ipam_add(call->rq, call->new_result, 0, e);
-	} else if (call->new_result->n_ips == 0 && conf->needs_address) {
+			r = ipam_add(call->rq, call->add_result, 0, e);
+	} else if (call->add_result->n_ips == 0 && conf->needs_address) {
 		r = err_cni(e, CNI_E_CONFIG,
 			    "ipam: a %s needs an address: configure an IPAM plugin", conf->kind);
 	}
-	for (size_t i = 0; i < call->new_result->n_ips; i++)
-		call->new_result->ips[i].iface = 0;
+	for (size_t i = 0; i < call->add_result->n_ips; i++)
+		call->add_result->ips[i].iface_index = 0;
 	if (r < 0)
 		return r;
 	add_interface_to_result(call);
@@ -263,7 +263,7 @@ int container_link_run_ipam(struct plugin_call *call, struct err *e)
 			return r;
 	}
 
-	return attachment_set_dns(call->rq, call->new_result, e);
+	return attachment_set_dns(call->rq, call->add_result, e);
 }
 
 /*
@@ -274,7 +274,7 @@ int container_link_announce_addresses(struct plugin_call *call, struct err *)
 {
 	const struct link *link = &((const struct container_link *)call->priv)->link;
 
-	if (call->new_result->n_ips > 0 && link->has_mac)
+	if (call->add_result->n_ips > 0 && link->has_mac)
 		(void)iface_announce_addresses(call->container_nl, link->index, link->mac, NULL);
 
 	return 0;
@@ -333,7 +333,7 @@ int container_link_delete(struct plugin_call *call, const char *kind, struct err
 	r = netns_run_inside(call->rq->netns_fd, delete_owned_link, &d, e);
 	if (r < 0 || !d.is_host_device)
 		return r;
-	call->userspace_driver = true;
+	call->has_userspace_driver = true;
 	r = nl_open(NETLINK_ROUTE, &host_nl, e);
 
 	if (r < 0)
@@ -346,7 +346,7 @@ int container_link_delete(struct plugin_call *call, const char *kind, struct err
 struct link_gc_state {
 	struct gc gc;
 	const char *kind;
-	int host_fd;
+	int host_netns_fd;
 };
 
 /*
@@ -381,7 +381,7 @@ static int gc_links_in_netns(int fd, const char *path, void *data, struct err *e
 
 	r = netns_nl_open(fd, NETLINK_ROUTE, &nl, e);
 	if (r >= 0)
-		r = netns_get_nsid(nl, state->host_fd, &host_id, e);
+		r = netns_get_nsid(nl, state->host_netns_fd, &host_id, e);
 	if (r < 0)
 		return err_wrap(e, r, "%s", path);
 	r = link_list_all(nl, &all, e);
@@ -402,14 +402,14 @@ static int gc_links_in_netns(int fd, const char *path, void *data, struct err *e
 int container_link_gc(struct plugin_call *call, struct err *e)
 {
 	AUTO_FD int self = netns_open_self(e);
-	struct link_gc_state state = { .host_fd = self,
+	struct link_gc_state state = { .host_netns_fd = self,
 				       .kind = ((struct container_link *)call->priv)->kind };
 	int r;
 
 	if (self < 0)
 		return self;
-	gc_init_valid_attachments(&state.gc, call->rq->network, call->rq->gc_valid,
-				  call->rq->n_gc_valid);
+	gc_init_valid_attachments(&state.gc, call->rq->network, call->rq->valid_attachments,
+				  call->rq->n_valid_attachments);
 	r = netns_each(gc_links_in_netns, &state, e);
 	gc_clear_valid_attachments(&state.gc);
 

@@ -15,18 +15,18 @@
 /* The first member of each such plugin's own struct. */
 struct container_link {
 	struct iface_plugin_conf common;
-	const char *kind;		/* IFLA_INFO_KIND */
-	plugin_step_fn *create;		/* creates it in the container, as owner.host_ifname */
-	bool has_master;		/* it is stacked on a parent interface */
-	bool needs_address;		/* an interface without one is useless */
-	bool on_lan;			/* its LAN has hosts and routers unknown to IPAM */
-	bool probe_via_master;		/* probe for address conflicts through the master */
-	bool master_in_container;	/* the key linkInContainer */
-	const char *master_name;	/* the key master; NULL: the default route's interface */
-	const char *mode_or_vlan_label; /* what @mode_or_vlan means, for messages; NULL: unused */
-	uint32_t mode_or_vlan;		/* see struct link_child */
-	plugin_step_fn *after_ipam;	/* optional; runs after IPAM, before addresses are set */
-	struct link master, link;	/* link: the interface itself */
+	const char *kind;		  /* IFLA_INFO_KIND */
+	plugin_step_fn *create;		  /* creates it in the container, as owner.host_ifname */
+	bool has_master;		  /* it is stacked on a parent interface */
+	bool needs_address;		  /* an interface without one is useless */
+	bool has_non_ipam_neighbours;	  /* its LAN has hosts and routers unknown to IPAM */
+	bool probes_conflicts_via_master; /* probe for address conflicts through the master */
+	bool master_in_container;	  /* the key linkInContainer */
+	const char *master_name;	  /* the key master; NULL: the default route's interface */
+	const char *mode_or_vlan_label;	  /* what @mode_or_vlan means, for messages; NULL: unused */
+	uint32_t mode_or_vlan;		  /* see struct link_child */
+	plugin_step_fn *after_ipam;	  /* optional; runs after IPAM, before addresses are set */
+	struct link master, link;	  /* link: the interface itself */
 };
 
 /* The standard steps of such a plugin. */

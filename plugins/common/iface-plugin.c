@@ -39,17 +39,17 @@ static void init_cni_call_context(struct plugin_call *call, const struct cni_req
 	*call = (struct plugin_call){
 		.plugin = plugin,
 		.rq = rq,
-		.new_result = res,
+		.add_result = res,
 		.result = res ?: rq->prev_result,
 		.priv = xcalloc(1, plugin->priv_size),
 		.ipam_needs_link = ipam_needs_interface(rq),
-		.iface_conf = { .rq = rq, .res = res, .result_index = plugin->result_index }
+		.iface_conf = { .rq = rq, .res = res, .result_index = plugin->result_iface_index }
 	};
 	if (plugin->defaults)
 		memcpy(call->priv, plugin->defaults, plugin->priv_size);
 	call->conf = call->priv;
-	if (iface && mac_parse(iface->mac, call->prev_mac) == 0)
-		call->mac = call->prev_mac;
+	if (iface && mac_parse(iface->mac, call->prev_result_mac) == 0)
+		call->container_mac = call->prev_result_mac;
 }
 
 static int read_plugin_conf(struct plugin_call *call, struct err *e)
@@ -92,7 +92,7 @@ static int read_conf_and_open_netlink(struct plugin_call *call, struct err *e)
 {
 	int r = read_plugin_conf(call, e);
 
-	if (r < 0 || call->userspace_driver)
+	if (r < 0 || call->has_userspace_driver)
 		return r;
 	return attachment_open_netlink(call->rq, &call->host_nl, &call->container_nl, e);
 }
@@ -103,9 +103,9 @@ static void close_cni_call_context(struct plugin_call *call)
 	nl_close(call->container_nl);
 	/* CHECK deletes nothing, so closing the socket does not block. */
 	if (call->rq->command == CNI_CHECK)
-		nl_close(call->own_nft);
+		nl_close(call->nft_to_close);
 	else
-		async_close_netlink(call->own_nft);
+		async_close_netlink(call->nft_to_close);
 	masq_clear(&call->masq);
 	if (plugin->clear)
 		plugin->clear(call);
@@ -116,7 +116,7 @@ int iface_plugin_open_nft(struct plugin_call *call, struct err *e)
 {
 	if (call->nft)
 		return 0;
-	return attachment_open_nft(call->rq, &call->own_nft, &call->nft, e);
+	return attachment_open_nft(call->rq, &call->nft_to_close, &call->nft, e);
 }
 
 /* ---- steps that plugins share ---------------------------------------------- */
@@ -127,22 +127,22 @@ int iface_plugin_run_ipam(struct plugin_call *call, struct err *e)
 	int r;
 
 	rq.is_new_bridge = !call->bridge.index || call->bridge.never_had_carrier;
-	if (rq.has_foreign_bridge && *rq.has_foreign_bridge)
-		rq.foreign_bridge = call->bridge.name;
-	r = ipam_add(&rq, call->new_result, plugin->result_index, e);
+	if (rq.bridge_not_made_by_heddle && *rq.bridge_not_made_by_heddle)
+		rq.non_heddle_bridge_name = call->bridge.name;
+	r = ipam_add(&rq, call->add_result, plugin->result_iface_index, e);
 	if (r == 0 && plugin->amend_result)
 		r = plugin->amend_result(call, e);
 
 	if (r < 0)
 		return r;
-	return attachment_set_dns(call->rq, call->new_result, e);
+	return attachment_set_dns(call->rq, call->add_result, e);
 }
 
 int iface_plugin_configure_link(struct plugin_call *call, struct err *e)
 {
-	if (call->userspace_driver)
+	if (call->has_userspace_driver)
 		return 0;
-	return iface_configure(call->container_nl, &call->iface_conf, &call->ifindex, e);
+	return iface_configure(call->container_nl, &call->iface_conf, &call->container_ifindex, e);
 }
 
 int iface_plugin_check_link(struct plugin_call *call, struct err *e)
@@ -151,7 +151,7 @@ int iface_plugin_check_link(struct plugin_call *call, struct err *e)
 
 	if (plugin_env_get().skips_container_side)
 		return 0;
-	if (!call->userspace_driver)
+	if (!call->has_userspace_driver)
 		r = iface_check_against_result(call->container_nl, call->rq, e);
 	if (call->iface_conf.subnet_via_gateway)
 		CNI_CHECK_STEP(r, iface_check_by_gateway(call->container_nl, call->rq, e));
@@ -166,21 +166,23 @@ int iface_plugin_repair_link(struct plugin_call *call, struct err *e)
 	/* An address from DHCP is not put back if its lease has expired. */
 	if (call->ipam_needs_link)
 		r = ipam_repair(call->rq, e);
-	if (r < 0 || call->userspace_driver || plugin_env_get().skips_container_side)
+	if (r < 0 || call->has_userspace_driver || plugin_env_get().skips_container_side)
 		return r;
-	return iface_repair_from_result(call->container_nl, &call->iface_conf, &call->ifindex, e);
+	return iface_repair_from_result(call->container_nl, &call->iface_conf,
+					&call->container_ifindex, e);
 }
 
 int iface_plugin_announce_addresses(struct plugin_call *call, struct err *e)
 {
 	int r;
 
-	if (!call->ifindex)
+	if (!call->container_ifindex)
 		return 0;
 	r = link_wait_up_by_name(call->host_nl, call->rq->owner.host_ifname, &call->host_veth, e);
-	if (r < 0 || call->result->n_ips == 0 || !call->mac)
+	if (r < 0 || call->result->n_ips == 0 || !call->container_mac)
 		return r;
-	return iface_announce_addresses(call->container_nl, call->ifindex, call->mac, e);
+	return iface_announce_addresses(call->container_nl, call->container_ifindex,
+					call->container_mac, e);
 }
 
 /* ---- teardown -------------------------------------------------------------- */
@@ -221,40 +223,41 @@ static int delegate_to_bridge_plugin(const struct cni_request *rq, struct err *e
 
 static int delete_container_link(struct plugin_call *call, struct err *e)
 {
-	if (call->new_result && !plugin->kind)
+	if (call->add_result && !plugin->container_link_kind)
 		return 0;
-	return container_link_delete(call, plugin->kind ?: "veth", e);
+	return container_link_delete(call, plugin->container_link_kind ?: "veth", e);
 }
 
 /*
- * Remove the attachment's interface and rules, for DEL or a failed ADD, and if @leased also release
+ * Remove the attachment's interface and rules, for DEL or a failed ADD, and if @release_leases also release
  * its addresses.  They go last, when no interface or rule uses them.  DHCP is the exception: it
  * needs the interface to send its release.
  */
-static int tear_down_attachment(struct plugin_call *call, bool leased, struct err *e)
+static int tear_down_attachment(struct plugin_call *call, bool release_leases, struct err *e)
 {
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	int r = 0;
 
-	leased = leased && !call->rq->address_still_in_use;
-	if (leased && call->ipam_needs_link)
+	release_leases = release_leases && !call->rq->address_still_in_use;
+	if (release_leases && call->ipam_needs_link)
 		r = ipam_del(call->rq, e);
 	if (plugin->host_ops)
-		r = err_keep_first(r, e, plugin->host_ops->del(call, &next), &next);
+		r = err_keep_first(r, e, plugin->host_ops->del(call, &step_error), &step_error);
 	else
-		r = err_keep_first(r, e, delete_container_link(call, &next), &next);
+		r = err_keep_first(r, e, delete_container_link(call, &step_error), &step_error);
 	call->address_still_in_use = r < 0 || call->rq->address_still_in_use;
-	if (plugin->release)
-		r = err_keep_first(r, e, plugin->release(call, &next), &next);
+	if (plugin->clean_up_on_del)
+		r = err_keep_first(r, e, plugin->clean_up_on_del(call, &step_error), &step_error);
 
 	/* On EEXIST a host device is back under another name, and no longer has the address. */
-	if ((r < 0 && r != -EEXIST) || !leased)
+	if ((r < 0 && r != -EEXIST) || !release_leases)
 		return r;
 	if (!call->ipam_needs_link)
-		r = err_keep_first(r, e, ipam_del(call->rq, &next), &next);
+		r = err_keep_first(r, e, ipam_del(call->rq, &step_error), &step_error);
 	/* Only for DEL: the config may have had another IPAM at ADD. */
-	if (!call->new_result && !plugin->may_use_prev_addresses)
-		r = err_keep_first(r, e, ipam_del_former_leases(call->rq, &next), &next);
+	if (!call->add_result && !plugin->may_use_prev_result_ips)
+		r = err_keep_first(r, e, ipam_del_former_leases(call->rq, &step_error),
+				   &step_error);
 
 	return r;
 }
@@ -266,8 +269,8 @@ static int tear_down_attachment(struct plugin_call *call, bool leased, struct er
 
 struct peer_search {
 	struct nl *host_nl;
-	struct link port;
-	bool found;
+	struct link old_host_veth;
+	bool peer_netns_is_alive;
 };
 
 #define PF_EXITING 0x4 /* in the flags of /proc/PID/stat */
@@ -302,8 +305,8 @@ static int find_peer_netns(int fd, const char *path, void *data, struct err *e)
 	struct peer_search *s = data;
 	int id, r = netns_get_nsid(s->host_nl, fd, &id, e);
 
-	s->found |= r == 0 && id >= 0 && id == s->port.peer_netns_id &&
-		    !is_netns_of_exiting_process(path);
+	s->peer_netns_is_alive |= r == 0 && id >= 0 && id == s->old_host_veth.peer_netns_id &&
+				  !is_netns_of_exiting_process(path);
 
 	return r;
 }
@@ -324,14 +327,15 @@ static void wait_for_old_veth_removal(const struct plugin_call *call)
 	int64_t deadline;
 
 	if (!call->host_nl || !plugin->host_ops ||
-	    link_find(call->host_nl, name, &s.port, NULL) <= 0 || strcmp(s.port.kind, "veth") != 0)
+	    link_find(call->host_nl, name, &s.old_host_veth, NULL) <= 0 ||
+	    strcmp(s.old_host_veth.kind, "veth") != 0)
 		return;
 	/* An error concerns one namespace, and the search goes on. */
 	(void)netns_each_incl_processes(find_peer_netns, &s, NULL);
-	if (s.found)
+	if (s.peer_netns_is_alive)
 		return;
 	deadline = clock_ms() + TEARDOWN_WAIT_MS;
-	while (link_find(call->host_nl, name, &s.port, NULL) > 0 && clock_ms() < deadline)
+	while (link_find(call->host_nl, name, &s.old_host_veth, NULL) > 0 && clock_ms() < deadline)
 		(void)poll(NULL, 0, TEARDOWN_POLL_MS);
 }
 
@@ -350,12 +354,12 @@ static int run_cni_add_steps(const struct cni_request *rq, struct cni_result *re
 		if (r < 0)
 			return r;
 	}
-	r = link_random_macs(call.host_mac, call.conf->has_mac ? NULL : call.conf->mac, e);
+	r = link_random_macs(call.host_veth_mac, call.conf->has_mac ? NULL : call.conf->mac, e);
 	if (r < 0)
 		return r;
-	call.mac = call.conf->mac;
+	call.container_mac = call.conf->mac;
 	wait_for_old_veth_removal(&call);
-	if (call.ipam_needs_link || plugin->kind)
+	if (call.ipam_needs_link || plugin->container_link_kind)
 		r = 0;
 	else
 		r = iface_plugin_run_ipam(&call, e);
@@ -366,7 +370,7 @@ static int run_cni_add_steps(const struct cni_request *rq, struct cni_result *re
 	 * Roll back the failed step too: it may have taken effect if the kernel's reply was lost.
 	 */
 	if (r < 0)
-		(void)tear_down_attachment(&call, call.new_result->n_ips > 0, NULL);
+		(void)tear_down_attachment(&call, call.add_result->n_ips > 0, NULL);
 
 	return r < 0 ? r : 0;
 }
@@ -442,7 +446,7 @@ static int iface_plugin_check(const struct cni_request *rq, struct err *e)
 static int iface_plugin_repair(const struct cni_request *rq, struct err *e)
 {
 	AUTO(close_cni_call_context) struct plugin_call call;
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	struct link link;
 	int r;
 
@@ -460,17 +464,18 @@ static int iface_plugin_repair(const struct cni_request *rq, struct err *e)
 		return r;
 	for (size_t i = 0; i < ARRAY_SIZE(plugin->steps); i++)
 		if (plugin->steps[i].repair)
-			r = err_keep_first(r, e, plugin->steps[i].repair(&call, &next), &next);
+			r = err_keep_first(r, e, plugin->steps[i].repair(&call, &step_error),
+					   &step_error);
 
 	if (call.ipam_needs_link)
-		return err_keep_first(r, e, ipam_repair(rq, &next), &next);
+		return err_keep_first(r, e, ipam_repair(rq, &step_error), &step_error);
 	return r;
 }
 
 static int iface_plugin_gc(const struct cni_request *rq, struct err *e)
 {
 	AUTO(close_cni_call_context) struct plugin_call call;
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	int r, host_result;
 
 	init_del_or_gc_context(&call, rq);
@@ -480,10 +485,10 @@ static int iface_plugin_gc(const struct cni_request *rq, struct err *e)
 		host_result = delegate_to_bridge_plugin(rq, e);
 	r = host_result < 0 ? host_result : 0;
 	if (plugin->gc)
-		r = err_keep_first(r, e, plugin->gc(&call, &next), &next);
+		r = err_keep_first(r, e, plugin->gc(&call, &step_error), &step_error);
 
 	if (host_result <= 0)
-		return err_keep_first(r, e, ipam_gc(rq, &next), &next);
+		return err_keep_first(r, e, ipam_gc(rq, &step_error), &step_error);
 	return r;
 }
 

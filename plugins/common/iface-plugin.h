@@ -22,7 +22,7 @@
 /* Config common to all interface plugins; the first member of each plugin's own struct. */
 struct iface_plugin_conf {
 	bool ip_masq;
-	bool routed4, routed6;	       /* not masqueraded */
+	bool skips_masq4, skips_masq6; /* not masqueraded */
 	bool masq_floating_ips;	       /* floating addresses too (masquerade.h) */
 	struct ip_addr masq_source[2]; /* IPv4, IPv6 */
 	enum masq_backend masq_backend;
@@ -35,23 +35,23 @@ struct iface_plugin_conf {
 struct plugin_call {
 	const struct iface_plugin *plugin;
 	const struct cni_request *rq;
-	struct cni_result *new_result;	 /* ADD's result; NULL for other commands */
-	const struct cni_result *result; /* @new_result, or else prevResult; NULL: unknown */
+	struct cni_result *add_result;	 /* ADD's result; NULL for other commands */
+	const struct cni_result *result; /* @add_result, or else prevResult; NULL: unknown */
 	struct iface_plugin_conf *conf;
-	void *priv;	    /* the plugin's struct, which starts with @conf */
-	const uint8_t *mac; /* the container's; NULL: unknown */
-	uint8_t prev_mac[MAC_LEN], host_mac[MAC_LEN];
-	bool ipam_needs_link;  /* IPAM uses the interface, as a DHCP client does */
-	bool userspace_driver; /* the device has a userspace driver: no link is changed */
+	void *priv;		      /* the plugin's struct, which starts with @conf */
+	const uint8_t *container_mac; /* the container's; NULL: unknown */
+	uint8_t prev_result_mac[MAC_LEN], host_veth_mac[MAC_LEN];
+	bool ipam_needs_link;	   /* IPAM uses the interface, as a DHCP client does */
+	bool has_userspace_driver; /* the device has a userspace driver: no link is changed */
 	struct nl *host_nl, *container_nl;
-	struct nl *own_nft, *nft;     /* from iface_plugin_open_nft() */
-	struct link bridge;	      /* index 0: there is none */
-	struct link host_veth;	      /* the host-side veth */
-	struct iface_conf iface_conf; /* the settings of the container's interface */
-	int ifindex;		      /* its ifindex in the container */
+	struct nl *nft_to_close, *nft; /* from iface_plugin_open_nft() */
+	struct link bridge;	       /* index 0: there is none */
+	struct link host_veth;	       /* the host-side veth */
+	struct iface_conf iface_conf;  /* the settings of the container's interface */
+	int container_ifindex;	       /* its ifindex in the container */
 	struct masq masq;
 	bool disables_port_ip_stack; /* see bridge-lists.h */
-	bool address_still_in_use; /* for release(): the interface, a rule or a name may still have it */
+	bool address_still_in_use; /* for clean_up_on_del(): the interface, a rule or a name may still have it */
 };
 
 typedef int plugin_step_fn(struct plugin_call *call, struct err *e);
@@ -71,18 +71,18 @@ struct iface_plugin {
 	const char *name;
 	const struct iface_plugin_host_ops *host_ops; /* NULL: the interface is container-only */
 	const struct jn_key *conf_keys;
-	size_t priv_size;	      /* of the plugin's own struct */
-	const void *defaults;	      /* its default values */
-	const char *kind;	      /* link kind of a container-only interface; NULL: veth */
-	int result_index;	      /* index of the container's interface in the result */
-	bool may_use_prev_addresses;  /* addresses may come from another plugin in the chain */
-	bool routed;		      /* containers share no link, see masquerade.h */
-	plugin_step_fn *read_conf;    /* finishes parsing the config; also called by STATUS */
-	plugin_step_fn *prepare;      /* optional; ADD: lookups and checks before any change */
-	plugin_step_fn *amend_result; /* optional; ADD: amends IPAM's result */
-	plugin_step_fn *release;      /* optional; DEL: plugin-specific cleanup */
-	plugin_step_fn *status;	      /* optional; STATUS */
-	plugin_step_fn *gc;	      /* optional; GC: plugin-specific cleanup */
+	size_t priv_size;		 /* of the plugin's own struct */
+	const void *defaults;		 /* its default values */
+	const char *container_link_kind; /* link kind of a container-only interface; NULL: veth */
+	int result_iface_index;		 /* index of the container's interface in the result */
+	bool may_use_prev_result_ips;	 /* addresses may come from another plugin in the chain */
+	bool is_point_to_point;		 /* containers share no link, see masquerade.h */
+	plugin_step_fn *read_conf;	 /* finishes parsing the config; also called by STATUS */
+	plugin_step_fn *prepare;	 /* optional; ADD: lookups and checks before any change */
+	plugin_step_fn *amend_result;	 /* optional; ADD: amends IPAM's result */
+	plugin_step_fn *clean_up_on_del; /* optional; DEL: plugin-specific cleanup */
+	plugin_step_fn *status;		 /* optional; STATUS */
+	plugin_step_fn *gc;		 /* optional; GC: plugin-specific cleanup */
 	void (*clear)(struct plugin_call *call); /* optional; frees what @priv holds */
 	struct plugin_step steps[12];
 };

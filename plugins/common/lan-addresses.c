@@ -44,7 +44,7 @@ int lan_disable_ra_if_ipv4_only(const struct cni_request *rq, const struct cni_r
 static int probe_address_conflict(const struct plugin_call *call, struct err *e)
 {
 	const struct container_link *conf = call->priv;
-	AUTO_FD int self = -1;
+	AUTO_FD int host_netns = -1;
 	struct addr_conflict_link probe_link = {
 		.host_nl = conf->master_in_container ? call->container_nl : call->host_nl,
 		.master = &conf->master,
@@ -55,26 +55,26 @@ static int probe_address_conflict(const struct plugin_call *call, struct err *e)
 	};
 	int r;
 
-	if (conf->probe_via_master) {
-		self = netns_open_self(e);
-		if (self < 0)
-			return self;
+	if (conf->probes_conflicts_via_master) {
+		host_netns = netns_open_self(e);
+		if (host_netns < 0)
+			return host_netns;
 	}
-	r = lan_disable_ra_if_ipv4_only(call->rq, call->new_result, e);
+	r = lan_disable_ra_if_ipv4_only(call->rq, call->add_result, e);
 	if (r < 0)
 		return r;
 	link_put_flags(call->container_nl, conf->link.index, IFF_UP, IFF_UP);
 	r = nl_commit(call->container_nl, e);
-	if (conf->probe_via_master) {
+	if (conf->probes_conflicts_via_master) {
 		probe_link.container_nl = probe_link.host_nl;
-		probe_link.netns_fd = conf->master_in_container ? call->rq->netns_fd : self;
+		probe_link.netns_fd = conf->master_in_container ? call->rq->netns_fd : host_netns;
 		probe_link.ifindex = conf->master.index;
 		probe_link.mac = conf->master.mac;
 	}
 
 	if (r < 0)
 		return r;
-	return addr_conflict_check(&probe_link, call->new_result, e);
+	return addr_conflict_check(&probe_link, call->add_result, e);
 }
 
 /*
@@ -86,7 +86,7 @@ static int wait_until_address_free(const struct plugin_call *call, struct err *e
 {
 	static const struct timespec pause = { .tv_nsec = 20000000 };
 	const int64_t deadline_ms =
-		clock_ms() + (call->new_result->had_stale_lease ? OLD_NETNS_WAIT_MS : 0);
+		clock_ms() + (call->add_result->had_lease_in_dead_netns ? OLD_NETNS_WAIT_MS : 0);
 	int r;
 
 	while ((r = probe_address_conflict(call, e)) == -EADDRINUSE && clock_ms() < deadline_ms)
@@ -104,7 +104,7 @@ int lan_replace_conflicting_addresses(struct plugin_call *call, struct err *e)
 	struct ip_addr first = { 0 };
 
 	for (int i = 0;; i++) {
-		const struct ip_addr current = call->new_result->ips[0].address.addr;
+		const struct ip_addr current = call->add_result->ips[0].address.addr;
 		int r = wait_until_address_free(call, e);
 
 		if (r == 0)
@@ -113,8 +113,8 @@ int lan_replace_conflicting_addresses(struct plugin_call *call, struct err *e)
 		if (r != -EADDRINUSE || i == CONFLICT_RETRIES || ip_equal(&current, &first))
 			return r;
 		first = i == 0 ? current : first;
-		cni_result_clear(call->new_result);
-		r = ipam_add(call->rq, call->new_result, 0, e);
+		cni_result_clear(call->add_result);
+		r = ipam_add(call->rq, call->add_result, 0, e);
 		if (r < 0)
 			return r;
 	}
@@ -122,7 +122,7 @@ int lan_replace_conflicting_addresses(struct plugin_call *call, struct err *e)
 
 int lan_allocate_unused_addresses(struct plugin_call *call, struct err *e)
 {
-	int r = ipam_add(call->rq, call->new_result, 0, e);
+	int r = ipam_add(call->rq, call->add_result, 0, e);
 
 	if (r < 0 || ipam_needs_interface(call->rq))
 		return r;

@@ -93,12 +93,12 @@ static void add_antispoof_rules(struct nft_batch *b, const struct nft_chain *cha
 	char ip6_texts[RELAY_ADDRESSES + 1][IP_STRLEN],
 		ip6_set[(RELAY_ADDRESSES + 1) * (IP_STRLEN + 3)] = "";
 	char mac[MAC_STRLEN], text[IP_STRLEN];
-	const struct ip_addr local = ip_link_local_from_mac(relay->mac);
+	const struct ip_addr link_local = ip_link_local_from_mac(relay->mac);
 	const int out_ifindex = relay->macvlan.ifindex;
 	size_t n = 0;
 
 	(void)mac_str(relay->mac, mac);
-	(void)ip_str(&local, ip6_texts[n++]);
+	(void)ip_str(&link_local, ip6_texts[n++]);
 	nft_add_rule(b, chain, "forged source MAC", "ether saddr != %s drop", mac);
 	nft_add_rules(b, chain, relay_vlans, 0);
 	for (size_t i = 0; i < relay->n_addrs; i++) {
@@ -201,14 +201,14 @@ static int delete_ingress_chain(struct nl *nft, const char *device, struct err *
 	return r == -ENOENT ? 0 : r;
 }
 
-static int delete_macvlan_relay_chains(struct nl *nft, const char *pair, const char *outer,
-				       struct err *e)
+static int delete_macvlan_relay_chains(struct nl *nft, const char *host_veth,
+				       const char *host_macvlan, struct err *e)
 {
-	int r = delete_ingress_chain(nft, pair, e);
+	int r = delete_ingress_chain(nft, host_veth, e);
 
 	if (r < 0)
 		return r;
-	return delete_ingress_chain(nft, outer, e);
+	return delete_ingress_chain(nft, host_macvlan, e);
 }
 
 struct orphaned_chains {
@@ -295,26 +295,27 @@ static int isolate_from_host_stack(const char *ifname, struct err *e)
 
 static int look_up_macvlan_relay_links(const struct cni_request *rq, const uint8_t *mac,
 				       const struct cni_result *res, struct relay *ret,
-				       struct ip_addr addrs[RELAY_ADDRESSES], char outer[IFNAMSIZ],
-				       struct err *e)
+				       struct ip_addr addrs[RELAY_ADDRESSES],
+				       char host_macvlan[IFNAMSIZ], struct err *e)
 {
 	const size_t n = res ? res->n_ips : 0;
 
-	format_relay_link_name(rq, PAIR_OUTER, outer);
+	format_relay_link_name(rq, PAIR_OUTER, host_macvlan);
 	if (n > RELAY_ADDRESSES)
 		return err_msg(e, E2BIG, "more than %d addresses", RELAY_ADDRESSES);
 	for (size_t i = 0; i < n; i++)
 		addrs[i] = res->ips[i].address.addr;
 	*ret = (struct relay){
 		.veth = { rq->owner.host_ifname, (int)if_nametoindex(rq->owner.host_ifname) },
-		.macvlan = { outer, (int)if_nametoindex(outer) },
+		.macvlan = { host_macvlan, (int)if_nametoindex(host_macvlan) },
 		.mac = mac,
 		.addrs = addrs,
 		.n_addrs = n,
 	};
 
 	if (!ret->veth.ifindex || !ret->macvlan.ifindex)
-		return err_msg(e, ENODEV, "%s or %s is gone from the host", ret->veth.name, outer);
+		return err_msg(e, ENODEV, "%s or %s is gone from the host", ret->veth.name,
+			       host_macvlan);
 	return 0;
 }
 
@@ -323,9 +324,9 @@ int macvlan_relay_enable_forwarding(const struct cni_request *rq, const uint8_t 
 {
 	AUTO(async_close_netlinkp) struct nl *nft = NULL;
 	struct ip_addr addrs[RELAY_ADDRESSES];
-	char outer[IFNAMSIZ];
+	char host_macvlan[IFNAMSIZ];
 	struct relay relay;
-	int r = look_up_macvlan_relay_links(rq, mac, res, &relay, addrs, outer, e);
+	int r = look_up_macvlan_relay_links(rq, mac, res, &relay, addrs, host_macvlan, e);
 
 	if (r == 0)
 		r = nl_open(NETLINK_NETFILTER, &nft, e);
@@ -358,33 +359,33 @@ static int bring_up_relay_macvlan(struct nl *host_nl, const char *name, const st
 int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wanted, struct err *e)
 {
 	struct container_link *conf = call->priv;
-	AUTO_FD int self = netns_open_self(e);
-	char outer[IFNAMSIZ], inner[IFNAMSIZ];
+	AUTO_FD int host_netns = netns_open_self(e);
+	char host_macvlan[IFNAMSIZ], container_veth_name[IFNAMSIZ];
 	struct link_macvlan macvlan = *wanted;
 	const struct link_veth veth = {
 		.name = call->rq->owner.host_ifname,
-		.peer_name = inner,
-		.peer_netns = self,
+		.peer_name = container_veth_name,
+		.peer_netns = host_netns,
 		.mac = wanted->mac,
 		.peer_mac = wanted->mac,
 		.mtu = wanted->mtu ? wanted->mtu : conf->master.mtu,
 		.group = call->rq->owner.link_group,
 	};
-	struct link end;
+	struct link container_end;
 	int r;
 
-	if (self < 0)
-		return self;
-	format_relay_link_name(call->rq, PAIR_OUTER, outer);
-	format_relay_link_name(call->rq, PAIR_INNER, inner);
-	macvlan.name = outer;
+	if (host_netns < 0)
+		return host_netns;
+	format_relay_link_name(call->rq, PAIR_OUTER, host_macvlan);
+	format_relay_link_name(call->rq, PAIR_INNER, container_veth_name);
+	macvlan.name = host_macvlan;
 	macvlan.netns = -1;
 	link_put_macvlan(call->host_nl, &macvlan);
 	link_put_veth(call->host_nl, &veth);
 	r = nl_commit(call->host_nl, e);
 	if (r < 0)
 		return r;
-	r = isolate_from_host_stack(outer, e);
+	r = isolate_from_host_stack(host_macvlan, e);
 	if (r < 0)
 		return r;
 	r = isolate_from_host_stack(veth.name, e);
@@ -393,22 +394,22 @@ int macvlan_relay_create(struct plugin_call *call, const struct link_macvlan *wa
 	r = macvlan_relay_enable_forwarding(call->rq, wanted->mac, NULL, e);
 	if (r < 0)
 		return r;
-	r = link_get(call->host_nl, inner, &end, e);
+	r = link_get(call->host_nl, container_veth_name, &container_end, e);
 	if (r < 0)
 		return r;
 	/* Move the veth in only now that the filter is in place. */
-	link_put_move_to_netns(call->host_nl, end.index, call->rq->netns_fd,
+	link_put_move_to_netns(call->host_nl, container_end.index, call->rq->netns_fd,
 			       call->rq->owner.host_ifname);
 	r = nl_commit(call->host_nl, e);
 	if (r < 0)
 		return r;
-	r = bring_up_relay_macvlan(call->host_nl, outer, &conf->master, e);
+	r = bring_up_relay_macvlan(call->host_nl, host_macvlan, &conf->master, e);
 	if (r < 0)
 		return r;
-	conf->probe_via_master = true;
+	conf->probes_conflicts_via_master = true;
 	conf->master_in_container = false;
 
-	return link_get(call->host_nl, outer, &conf->master, e);
+	return link_get(call->host_nl, host_macvlan, &conf->master, e);
 }
 
 /* ---- DEL, GC, CHECK -------------------------------------------------------- */
@@ -417,21 +418,21 @@ int macvlan_relay_delete(const struct cni_request *rq, struct err *e)
 {
 	AUTO(nl_closep) struct nl *host_nl = NULL;
 	AUTO(async_close_netlinkp) struct nl *nft = NULL;
-	struct link outer = { 0 }, pair = { 0 };
+	struct link host_macvlan = { 0 }, host_veth = { 0 };
 	char name[IFNAMSIZ];
 	int r = nl_open(NETLINK_ROUTE, &host_nl, e);
 
 	format_relay_link_name(rq, PAIR_OUTER, name);
 	if (r < 0)
 		return r;
-	r = link_find(host_nl, name, &outer, e);
+	r = link_find(host_nl, name, &host_macvlan, e);
 	if (r < 0)
 		return r;
-	r = link_find(host_nl, rq->owner.host_ifname, &pair, e);
+	r = link_find(host_nl, rq->owner.host_ifname, &host_veth, e);
 	if (r < 0)
 		return r;
 	/* The macvlan vanishes with its parent, and the veth pair with the container. */
-	if (!outer.index && !pair.index)
+	if (!host_macvlan.index && !host_veth.index)
 		return 0;
 	r = nl_open(NETLINK_NETFILTER, &nft, e);
 	if (r < 0)
@@ -439,10 +440,10 @@ int macvlan_relay_delete(const struct cni_request *rq, struct err *e)
 	r = delete_macvlan_relay_chains(nft, rq->owner.host_ifname, name, e);
 	if (r < 0)
 		return r;
-	if (pair.index)
-		r = link_del_async(host_nl, pair.index, e);
-	if (outer.index && (r >= 0 || r == -ENODEV))
-		r = link_del_async(host_nl, outer.index, e);
+	if (host_veth.index)
+		r = link_del_async(host_nl, host_veth.index, e);
+	if (host_macvlan.index && (r >= 0 || r == -ENODEV))
+		r = link_del_async(host_nl, host_macvlan.index, e);
 
 	return r == -ENODEV ? 0 : r;
 }
@@ -467,7 +468,7 @@ int macvlan_relay_check(const struct cni_request *rq, const uint8_t *mac, uint32
 	AUTO(nl_closep) struct nl *nft = NULL;
 	AUTO(nl_closep) struct nl *host_nl = NULL;
 	struct ip_addr addrs[RELAY_ADDRESSES];
-	char outer[IFNAMSIZ];
+	char host_macvlan[IFNAMSIZ];
 	struct relay relay;
 	struct link link;
 	int r = nl_open(NETLINK_ROUTE, &host_nl, e);
@@ -477,16 +478,17 @@ int macvlan_relay_check(const struct cni_request *rq, const uint8_t *mac, uint32
 	r = nl_open(NETLINK_NETFILTER, &nft, e);
 	if (r < 0)
 		return r;
-	if (look_up_macvlan_relay_links(rq, mac, rq->prev_result, &relay, addrs, outer, NULL) < 0 ||
-	    link_get(host_nl, outer, &link, NULL) < 0)
+	if (look_up_macvlan_relay_links(rq, mac, rq->prev_result, &relay, addrs, host_macvlan,
+					NULL) < 0 ||
+	    link_get(host_nl, host_macvlan, &link, NULL) < 0)
 		return cni_check_report_mismatch(e, "the macvlan %s is missing " PHRASE_ON_HOST,
-						 outer);
+						 host_macvlan);
 	if (!(link.flags & IFF_UP) || !(link.flags & IFF_ALLMULTI) || link.macvlan_mode != mode ||
 	    memcmp(link.mac, mac, MAC_LEN) != 0)
 		return cni_check_report_mismatch(e,
 						 "%s " PHRASE_ON_HOST
 						 " is down, or has another mode or MAC address",
-						 outer);
+						 host_macvlan);
 
 	return check_macvlan_relay_chains(nft, &relay, e);
 }

@@ -39,13 +39,13 @@ struct dhcp_packet {
 struct dhcp_transaction {
 	const struct dhcp_client *client;
 	int fd;
-	int broadcast_fd; /* receives broadcast NAKs; -1: @fd does */
-	bool raw;	  /* a packet socket, which can only broadcast */
+	int broadcast_fd;	 /* receives broadcast NAKs; -1: @fd does */
+	bool uses_packet_socket; /* a packet socket, which can only broadcast */
 	int ifindex;
 	struct dhcp_client_message request;
 	struct sockaddr_in dst;
 	struct ip_addr server;	    /* chosen, or that of the lease; unset: none yet */
-	struct ip_addr address;	    /* the only one that is of use; unset: any */
+	struct ip_addr required_ip; /* the only one that is of use; unset: any */
 	struct ip_addr other_offer; /* the last other one that was offered */
 };
 
@@ -103,7 +103,7 @@ static int open_packet_socket(struct dhcp_transaction *t, struct err *e)
 					   .sll_protocol = htons(ETH_P_IP),
 					   .sll_ifindex = t->ifindex };
 
-	t->raw = true;
+	t->uses_packet_socket = true;
 	t->fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (t->fd >= 0)
 		(void)setsockopt(t->fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter));
@@ -150,7 +150,7 @@ static int send_dhcp_message(const struct dhcp_transaction *t, struct err *e)
 	size_t len = dhcp_encode_message(&t->request, p.msg);
 	ssize_t n;
 
-	if (t->raw) {
+	if (t->uses_packet_socket) {
 		memset(broadcast.sll_addr, 0xff, MAC_LEN);
 		/* A checksum of 0 means none: RFC 768. */
 		p.udp = (struct udphdr){ .source = htons(CLIENT_PORT),
@@ -179,18 +179,18 @@ static int send_dhcp_message(const struct dhcp_transaction *t, struct err *e)
 
 /* Return: as dhcp_decode_reply(). */
 static int receive_dhcp_reply(const struct dhcp_transaction *t, int fd, struct dhcp_lease *ret,
-			      char why[256])
+			      char refusal_reason[256])
 {
 	struct dhcp_packet p;
 	const size_t header_len = sizeof(p) - sizeof(p.msg);
-	ssize_t n = recv(fd, t->raw ? (void *)&p : p.msg, t->raw ? sizeof(p) : sizeof(p.msg),
-			 MSG_DONTWAIT);
+	ssize_t n = recv(fd, t->uses_packet_socket ? (void *)&p : p.msg,
+			 t->uses_packet_socket ? sizeof(p) : sizeof(p.msg), MSG_DONTWAIT);
 	size_t ip_len;
 
-	if (!t->raw) {
+	if (!t->uses_packet_socket) {
 		if (n <= 0)
 			return 0;
-		return dhcp_decode_reply(p.msg, (size_t)n, &t->request, ret, why);
+		return dhcp_decode_reply(p.msg, (size_t)n, &t->request, ret, refusal_reason);
 	}
 	/* The UDP checksum is not verified: it may be incomplete if the server is on this host. */
 	if (n < (ssize_t)header_len || p.ip.ihl != 5 || p.ip.protocol != IPPROTO_UDP ||
@@ -200,7 +200,7 @@ static int receive_dhcp_reply(const struct dhcp_transaction *t, int fd, struct d
 	if (ip_len < header_len || ip_len > (size_t)n)
 		return 0;
 
-	return dhcp_decode_reply(p.msg, ip_len - header_len, &t->request, ret, why);
+	return dhcp_decode_reply(p.msg, ip_len - header_len, &t->request, ret, refusal_reason);
 }
 
 /* ---- exchanges ----------------------------------------------------------- */
@@ -208,7 +208,8 @@ static int receive_dhcp_reply(const struct dhcp_transaction *t, int fd, struct d
 /* Wait up to @ms.  Return: whether the request was cancelled. */
 static bool wait_for_dhcp_cancel(const struct dhcp_client *c, int64_t ms)
 {
-	struct pollfd fds[] = { { .fd = c->cancel_fd, .events = POLLIN }, { .fd = c->caller_fd } };
+	struct pollfd fds[] = { { .fd = c->cancel_fd, .events = POLLIN },
+				{ .fd = c->plugin_conn_fd } };
 
 	return poll(fds, ARRAY_SIZE(fds), (int)MAX(ms, 0)) > 0;
 }
@@ -235,12 +236,12 @@ int dhcp_client_report_other_address(const struct ip_addr *offered, struct err *
 static bool is_final_reply(const struct dhcp_transaction *t, int type,
 			   const struct dhcp_lease *reply)
 {
-	const bool is_of_use = !ip_is_set(&t->address) ||
-			       ip_equal(&reply->address.addr, &t->address);
+	const bool has_acceptable_ip = !ip_is_set(&t->required_ip) ||
+				       ip_equal(&reply->address.addr, &t->required_ip);
 
 	if (t->request.type == DHCP_DISCOVER)
-		return type == DHCP_OFFER && is_of_use;
-	if (type == DHCP_ACK && is_of_use)
+		return type == DHCP_OFFER && has_acceptable_ip;
+	if (type == DHCP_ACK && has_acceptable_ip)
 		return true;
 
 	return (type == DHCP_ACK || type == DHCP_NAK) &&
@@ -252,16 +253,17 @@ static bool is_final_reply(const struct dhcp_transaction *t, int type,
  * Return: the reply's type, 0 if @deadline_ms has passed, or an errno.
  */
 static int send_dhcp_and_await_reply(struct dhcp_transaction *t, int64_t deadline_ms,
-				     struct dhcp_lease *ret, char why[256], struct err *e)
+				     struct dhcp_lease *ret, char refusal_reason[256],
+				     struct err *e)
 {
-	const int64_t max_backoff = MIN(t->client->max_backoff_ms, t->client->timeout_ms);
+	const int64_t max_backoff = MIN(t->client->max_backoff_ms, t->client->attempt_timeout_ms);
 	int64_t backoff = FIRST_RESEND, next = 0;
 
 	for (int64_t now = dhcp_now_ms(); now < deadline_ms; now = dhcp_now_ms()) {
 		struct pollfd fds[] = { { .fd = t->fd, .events = POLLIN },
 					{ .fd = t->broadcast_fd, .events = POLLIN },
 					{ .fd = t->client->cancel_fd, .events = POLLIN },
-					{ .fd = t->client->caller_fd } };
+					{ .fd = t->client->plugin_conn_fd } };
 		int r;
 
 		if (now >= next) {
@@ -276,11 +278,12 @@ static int send_dhcp_and_await_reply(struct dhcp_transaction *t, int64_t deadlin
 			continue;
 		if (fds[2].revents || fds[3].revents)
 			return dhcp_client_report_cancelled(t->client, e);
-		r = receive_dhcp_reply(t, fds[0].revents ? t->fd : t->broadcast_fd, ret, why);
+		r = receive_dhcp_reply(t, fds[0].revents ? t->fd : t->broadcast_fd, ret,
+				       refusal_reason);
 		if (is_final_reply(t, r, ret))
 			return r;
-		if (r == DHCP_OFFER && ip_is_set(&t->address) &&
-		    !ip_equal(&ret->address.addr, &t->address))
+		if (r == DHCP_OFFER && ip_is_set(&t->required_ip) &&
+		    !ip_equal(&ret->address.addr, &t->required_ip))
 			t->other_offer = ret->address.addr;
 	}
 
@@ -290,7 +293,7 @@ static int send_dhcp_and_await_reply(struct dhcp_transaction *t, int64_t deadlin
 static void start_dhcp_transaction(struct dhcp_transaction *t, enum dhcp_type type)
 {
 	t->request.type = type;
-	t->request.broadcast = t->client->broadcast;
+	t->request.broadcast = t->client->sets_broadcast_flag;
 	t->request.encoded_options = t->client->encoded_options;
 	t->request.encoded_options_len = t->client->encoded_options_len;
 	t->request.requested_options = t->client->requested_options;
@@ -336,23 +339,24 @@ static int decline_address_if_taken(struct dhcp_transaction *t, const struct dhc
  * response, or an errno.
  */
 static int dhcp_discover_and_request(struct dhcp_transaction *t, int64_t deadline_ms,
-				     struct dhcp_lease *ret, char why[256], struct err *e)
+				     struct dhcp_lease *ret, char refusal_reason[256],
+				     struct err *e)
 {
 	int64_t begin;
 	int r;
 
 	start_dhcp_transaction(t, DHCP_DISCOVER);
-	t->request.requested_ip = t->address;
+	t->request.requested_ip = t->required_ip;
 	t->request.server = (struct ip_addr){ 0 };
-	r = send_dhcp_and_await_reply(t, deadline_ms, ret, why, e);
+	r = send_dhcp_and_await_reply(t, deadline_ms, ret, refusal_reason, e);
 	if (r != DHCP_OFFER)
 		return r;
 	t->request.type = DHCP_REQUEST;
 	t->request.requested_ip = ret->address.addr;
 	t->request.server = t->server = ret->server;
 	begin = dhcp_now_ms();
-	r = send_dhcp_and_await_reply(t, MIN(deadline_ms, begin + t->client->timeout_ms), ret, why,
-				      e);
+	r = send_dhcp_and_await_reply(t, MIN(deadline_ms, begin + t->client->attempt_timeout_ms),
+				      ret, refusal_reason, e);
 	ret->start_ms = begin;
 
 	return r;
@@ -363,14 +367,14 @@ int dhcp_client_acquire(const struct dhcp_client *c, const struct ip_addr *wante
 {
 	AUTO(close_dhcp_sockets)
 	struct dhcp_transaction t = {
-		.client = c, .fd = -1, .broadcast_fd = -1, .address = *wanted
+		.client = c, .fd = -1, .broadcast_fd = -1, .required_ip = *wanted
 	};
 	const int64_t deadline_ms = dhcp_now_ms() + timeout;
 	struct ip_addr declined = { 0 };
 	struct err conflict = { 0 };
 	int64_t backoff = FIRST_RESEND;
 	struct dhcp_lease lease = { 0 };
-	char why[256] = "";
+	char refusal_reason[256] = "";
 	int r;
 
 	r = bring_up_dhcp_interface(&t, e);
@@ -380,12 +384,12 @@ int dhcp_client_acquire(const struct dhcp_client *c, const struct ip_addr *wante
 	if (r < 0)
 		return r;
 	do {
-		r = dhcp_discover_and_request(&t, deadline_ms, &lease, why, e);
+		r = dhcp_discover_and_request(&t, deadline_ms, &lease, refusal_reason, e);
 		if (r == DHCP_NAK) {
 			/* Back off: a server may keep NAKing its own offer. */
 			if (wait_for_dhcp_cancel(c, MIN(backoff, deadline_ms - dhcp_now_ms())))
 				return dhcp_client_report_cancelled(c, e);
-			backoff = MIN(2 * backoff, c->timeout_ms);
+			backoff = MIN(2 * backoff, c->attempt_timeout_ms);
 		}
 		if (r != DHCP_ACK)
 			continue;
@@ -409,7 +413,7 @@ int dhcp_client_acquire(const struct dhcp_client *c, const struct ip_addr *wante
 		return dhcp_client_report_other_address(&t.other_offer, e);
 
 	return err_msg(e, ETIMEDOUT, "no DHCP server answered on %s within %d ms%s%s", c->ifname,
-		       timeout, *why ? ", but one refused: " : "", why);
+		       timeout, *refusal_reason ? ", but one refused: " : "", refusal_reason);
 }
 
 /*
@@ -426,7 +430,7 @@ static int open_dhcp_renewal_sockets(struct dhcp_transaction *t, const struct dh
 		return r;
 	memcpy(&ciaddr, lease->address.addr.bytes, 4);
 	memcpy(&server, lease->server.bytes, 4);
-	t->request.ciaddr = t->address = lease->address.addr;
+	t->request.ciaddr = t->required_ip = lease->address.addr;
 	t->server = lease->server;
 	if (rebind)
 		return open_packet_socket(t, e);
@@ -455,14 +459,15 @@ int dhcp_client_renew(const struct dhcp_client *c, struct dhcp_lease *lease, boo
 	AUTO(close_dhcp_sockets)
 	struct dhcp_transaction t = { .client = c, .fd = -1, .broadcast_fd = -1 };
 	struct dhcp_lease next = { 0 };
-	char why[256] = "";
+	char refusal_reason[256] = "";
 	int r = open_dhcp_renewal_sockets(&t, lease, rebind, e);
 
 	if (r < 0)
 		return r;
 	start_dhcp_transaction(&t, DHCP_REQUEST);
 	t.request.broadcast = false;
-	r = send_dhcp_and_await_reply(&t, MIN(deadline_ms, begin + c->timeout_ms), &next, why, e);
+	r = send_dhcp_and_await_reply(&t, MIN(deadline_ms, begin + c->attempt_timeout_ms), &next,
+				      refusal_reason, e);
 	if (r == DHCP_ACK && ip_equal(&next.address.addr, &lease->address.addr)) {
 		*lease = next;
 		lease->start_ms = begin;
@@ -470,7 +475,7 @@ int dhcp_client_renew(const struct dhcp_client *c, struct dhcp_lease *lease, boo
 	}
 	if (r > 0)
 		return err_msg(e, EADDRNOTAVAIL, "the DHCP server revoked the address%s%s",
-			       *why ? ": " : "", why);
+			       *refusal_reason ? ": " : "", refusal_reason);
 
 	if (r < 0)
 		return r;

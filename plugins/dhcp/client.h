@@ -4,7 +4,7 @@
  *
  * All run in the namespace of the interface, and hold no descriptor of it afterwards: a namespace is
  * gone when its container is.  Acquiring and renewing return -ECANCELED as soon as @cancel_fd is
- * readable or the peer of @caller_fd has closed it.
+ * readable or the peer of @plugin_conn_fd has closed it.
  *
  * Source: RFC 2131, section 4.4.
  */
@@ -21,10 +21,10 @@ struct dhcp_client {
 	size_t encoded_options_len;
 	const uint8_t *requested_options;
 	size_t n_requested_options;
-	bool broadcast;
-	int timeout_ms;		  /* ms for one attempt */
-	int max_backoff_ms;	  /* maximum retransmission backoff, ms */
-	int cancel_fd, caller_fd; /* borrowed; -1: none */
+	bool sets_broadcast_flag;
+	int attempt_timeout_ms;	       /* ms for one attempt */
+	int max_backoff_ms;	       /* maximum retransmission backoff, ms */
+	int cancel_fd, plugin_conn_fd; /* borrowed; -1: none */
 };
 
 /* Milliseconds of CLOCK_BOOTTIME, since a lease also ages while the host is suspended. */

@@ -20,9 +20,9 @@
 #define ERRNO_MAX 4095
 
 struct exchange {
-	const struct ip_addr *wanted; /* NULL: renew */
-	int timeout_ms;		      /* of acquiring */
-	bool rebind;		      /* of renewing, as is @deadline_ms */
+	const struct ip_addr *requested_ip; /* NULL: renew */
+	int timeout_ms;			    /* of acquiring */
+	bool rebind;			    /* of renewing, as is @deadline_ms */
 	int64_t deadline_ms;
 };
 
@@ -47,13 +47,13 @@ static _Noreturn void run_child(struct dhcp_client c, const struct exchange *exc
 
 	(void)prctl(PR_SET_NAME, client_confinement.name);
 	c.cancel_fd = confine_close_other_fds(channel);
-	c.caller_fd = -1;
+	c.plugin_conn_fd = -1;
 	if (c.cancel_fd < 0)
 		_exit(1);
 	result.status = confine_process(&client_confinement, &e);
-	if (result.status == 0 && exchange->wanted)
-		result.status = dhcp_client_acquire(&c, exchange->wanted, exchange->timeout_ms,
-						    &result.lease, &e);
+	if (result.status == 0 && exchange->requested_ip)
+		result.status = dhcp_client_acquire(&c, exchange->requested_ip,
+						    exchange->timeout_ms, &result.lease, &e);
 	else if (result.status == 0)
 		result.status = dhcp_client_renew(&c, &result.lease, exchange->rebind,
 						  exchange->deadline_ms, &e);
@@ -91,7 +91,7 @@ static int receive_result(const struct dhcp_client *c, int channel, struct dhcp_
 {
 	struct pollfd fds[] = { { .fd = channel, .events = POLLIN },
 				{ .fd = c->cancel_fd, .events = POLLIN },
-				{ .fd = c->caller_fd } };
+				{ .fd = c->plugin_conn_fd } };
 	struct exchange_result result;
 
 	if (TEMP_FAILURE_RETRY(poll(fds, ARRAY_SIZE(fds), -1)) < 0)
@@ -142,7 +142,7 @@ static int run_exchange(const struct dhcp_client *c, const struct exchange *exch
 int dhcp_confined_acquire(const struct dhcp_client *c, const struct ip_addr *wanted, int timeout,
 			  struct dhcp_lease *ret, struct err *e)
 {
-	const struct exchange exchange = { .wanted = wanted, .timeout_ms = timeout };
+	const struct exchange exchange = { .requested_ip = wanted, .timeout_ms = timeout };
 	struct dhcp_lease lease = { 0 };
 	const int r = run_exchange(c, &exchange, &lease, e);
 

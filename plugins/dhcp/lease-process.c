@@ -36,7 +36,7 @@ struct lease_process {
 	json_t *doc; /* that @request points into */
 	const char *file;
 	struct dhcp_client client;
-	uint8_t encoded_options[DHCP_ENCODED_OPTIONS_MAX], options[64];
+	uint8_t encoded_options[DHCP_ENCODED_OPTIONS_MAX], requested_option_codes[64];
 	struct dhcp_lease lease;
 	int64_t renew_at, rebind_at, expires_at; /* dhcp_now_ms(), or NEVER */
 	int64_t attempted_at;			 /* when the last attempt began */
@@ -75,8 +75,8 @@ static int build_dhcp_options(struct lease_process *proc, struct err *e)
 	int r;
 
 	json_array_foreach(proc->request.requested_options, i, item)
-		if (proc->client.n_requested_options < sizeof(proc->options))
-			proc->options[proc->client.n_requested_options++] =
+		if (proc->client.n_requested_options < sizeof(proc->requested_option_codes))
+			proc->requested_option_codes[proc->client.n_requested_options++] =
 				(uint8_t)json_integer_value(item);
 	json_array_foreach(proc->request.options_to_send, i, item) {
 		const json_t *value = json_array_get(item, 1);
@@ -95,7 +95,7 @@ static int build_dhcp_options(struct lease_process *proc, struct err *e)
 		return 0;
 
 	/* As upstream, the client ID is a zero byte followed by the attachment's names. */
-	r = snprintf(id + 1, sizeof(id) - 1, "%s/%s/%s", proc->request.container,
+	r = snprintf(id + 1, sizeof(id) - 1, "%s/%s/%s", proc->request.container_id,
 		     proc->request.network, proc->request.ifname);
 	/* A truncated ID could be equal to another one. */
 	if (r >= (int)sizeof(id) - 1)
@@ -170,7 +170,7 @@ static int acquire_initial_lease(void *data, struct err *e)
 
 	(void)ip_parse(proc->request.previous_address, &previous);
 	r = dhcp_confined_acquire(&proc->client, &previous,
-				  ip_is_set(&previous) ? MIN(proc->settings->timeout_ms,
+				  ip_is_set(&previous) ? MIN(proc->settings->attempt_timeout_ms,
 							     proc->settings->add_timeout_ms)
 						       : proc->settings->add_timeout_ms,
 				  &lease, e);
@@ -221,7 +221,8 @@ static int reacquire_lost_lease(void *data, struct err *e)
 	r = dhcp_address_remove(proc->request.ifname, &address, e);
 	if (r < 0)
 		return r;
-	r = dhcp_confined_acquire(&proc->client, &address, proc->settings->timeout_ms, &next, e);
+	r = dhcp_confined_acquire(&proc->client, &address, proc->settings->attempt_timeout_ms,
+				  &next, e);
 	if (r < 0)
 		return r;
 	if (!ip_equal(&next.address.addr, &address)) {
@@ -276,7 +277,7 @@ static int run_in_container_netns(struct lease_process *proc, int (*fn)(void *k,
 static int send_lease_result(const struct lease_process *proc, int conn, struct err *e)
 {
 	const struct dhcp_lease *l = &proc->lease;
-	const struct cni_ip ip = { .iface = -1, .address = l->address, .gateway = l->router };
+	const struct cni_ip ip = { .iface_index = -1, .address = l->address, .gateway = l->router };
 	struct cni_result res = { 0 };
 	AUTO_JSON json_t *answer = json_object();
 	json_t *result = NULL;
@@ -363,7 +364,7 @@ static void log_lease_error(const struct lease_process *proc, const struct err *
 	if (ip_is_set(&proc->lease.address.addr))
 		ip_str(&proc->lease.address.addr, text);
 	fprintf(stderr, "dhcp: %s %s of %s: %s\n", proc->request.ifname, text,
-		proc->request.container, e->msg);
+		proc->request.container_id, e->msg);
 }
 
 /* Sleep until dhcp_now_ms() reaches @when.  Return: the signal that interrupted it, or 0. */
@@ -421,8 +422,8 @@ static int64_t next_dhcp_attempt_time(const struct lease_process *proc, int r)
 
 	if (proc->loss_reason.msg[0]) {
 		if (r == -ETIMEDOUT || r == -EADDRNOTAVAIL)
-			return now +
-			       MIN(proc->settings->timeout_ms, proc->settings->max_backoff_ms);
+			return now + MIN(proc->settings->attempt_timeout_ms,
+					 proc->settings->max_backoff_ms);
 		return now + RETRY_MS;
 	}
 	if (r == 0 || proc->renew_at > now)
@@ -496,11 +497,11 @@ int dhcp_lease_process_run(const struct dhcp_options *o, json_t *doc, int conn, 
 	proc.client = (struct dhcp_client){
 		.ifname = proc.request.ifname,
 		.encoded_options = proc.encoded_options,
-		.requested_options = proc.options,
-		.broadcast = o->broadcast,
-		.timeout_ms = o->timeout_ms,
+		.requested_options = proc.requested_option_codes,
+		.sets_broadcast_flag = o->sets_broadcast_flag,
+		.attempt_timeout_ms = o->attempt_timeout_ms,
 		.max_backoff_ms = o->max_backoff_ms,
-		.caller_fd = conn,
+		.plugin_conn_fd = conn,
 	};
 	if (r == 0)
 		r = open_signal_and_timer_fds(&proc, &e);
@@ -522,7 +523,7 @@ int dhcp_lease_process_run(const struct dhcp_options *o, json_t *doc, int conn, 
 	}
 	if (conn >= 0)
 		close(conn);
-	proc.client.caller_fd = -1;
+	proc.client.plugin_conn_fd = -1;
 
 	return run_dhcp_renewal_loop(&proc);
 }

@@ -17,10 +17,10 @@
 #define DHCP_RESEND_TIMEOUT_MS 208000 /* upstream's default */
 
 struct dhcp_options {
-	const char *netns_path_prefix;	/* prepended to netns paths */
-	int timeout_ms, max_backoff_ms; /* ms, as in struct dhcp_client */
-	int add_timeout_ms;		/* ms for all attempts of an ADD */
-	bool broadcast;
+	const char *netns_path_prefix;		/* prepended to netns paths */
+	int attempt_timeout_ms, max_backoff_ms; /* ms, as in struct dhcp_client */
+	int add_timeout_ms;			/* ms for all attempts of an ADD */
+	bool sets_broadcast_flag;
 };
 
 /**

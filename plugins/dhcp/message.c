@@ -12,7 +12,7 @@
 
 struct dhcp_header {
 	uint8_t op, htype, hlen, hops;
-	uint32_t id;
+	uint32_t xid;
 	uint16_t secs, flags;
 	uint8_t ciaddr[4], yiaddr[4], siaddr[4], giaddr[4];
 	uint8_t mac[16];
@@ -50,7 +50,7 @@ size_t dhcp_encode_message(const struct dhcp_client_message *request, uint8_t bu
 		.op = 1,
 		.htype = 1,
 		.hlen = MAC_LEN,
-		.id = htonl(request->xid),
+		.xid = htonl(request->xid),
 		.flags = request->broadcast ? htons(0x8000) : 0,
 		.cookie = htonl(DHCP_COOKIE),
 	};
@@ -248,7 +248,7 @@ int dhcp_decode_reply(const uint8_t *msg, size_t len, const struct dhcp_client_m
 	uint32_t host_mask;
 	size_t n;
 
-	if (len < sizeof(*h) || h->op != 2 || h->id != htonl(request->xid) ||
+	if (len < sizeof(*h) || h->op != 2 || h->xid != htonl(request->xid) ||
 	    h->cookie != htonl(DHCP_COOKIE) || memcmp(h->mac, request->mac, MAC_LEN) != 0 ||
 	    get_dhcp_option(msg, len, DHCP_O_TYPE, &type, 1) != 1)
 		return 0;

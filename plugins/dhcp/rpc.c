@@ -15,7 +15,7 @@
 json_t *dhcp_rpc_encode_request(const struct dhcp_rpc_request *call)
 {
 	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:O*, s:O*, s:O*}", "verb",
-			 call->verb, "network", call->network, "container", call->container,
+			 call->verb, "network", call->network, "container", call->container_id,
 			 "ifname", call->ifname, "netns", call->netns, "address",
 			 call->previous_address, "priority", (json_int_t)call->route_metric,
 			 "options", call->requested_options, "provide", call->options_to_send,
@@ -39,7 +39,7 @@ int dhcp_rpc_decode_request(json_t *doc, struct dhcp_rpc_request *ret, struct er
 	static const struct jn_key keys[] = {
 		{ "verb", JN_STR, offsetof(struct dhcp_rpc_request, verb) },
 		{ "network", JN_STR, offsetof(struct dhcp_rpc_request, network) },
-		{ "container", JN_STR, offsetof(struct dhcp_rpc_request, container) },
+		{ "container", JN_STR, offsetof(struct dhcp_rpc_request, container_id) },
 		{ "ifname", JN_STR, offsetof(struct dhcp_rpc_request, ifname) },
 		{ "netns", JN_STR, offsetof(struct dhcp_rpc_request, netns) },
 		{ "address", JN_STR, offsetof(struct dhcp_rpc_request, previous_address) },
@@ -64,10 +64,10 @@ int dhcp_rpc_decode_request(json_t *doc, struct dhcp_rpc_request *ret, struct er
 }
 
 /* Neither name can contain a colon, so the file name is unique. */
-void dhcp_lease_file_path(const char *socket, const char *container, const char *ifname,
+void dhcp_lease_file_path(const char *daemon_socket_path, const char *container, const char *ifname,
 			  char ret[PATH_MAX])
 {
-	snprintf(ret, PATH_MAX, "%s.leases/%.250s:%.16s", socket, container, ifname);
+	snprintf(ret, PATH_MAX, "%s.leases/%.250s:%.16s", daemon_socket_path, container, ifname);
 }
 
 int dhcp_rpc_send(int fd, const json_t *doc, struct err *e)

@@ -19,13 +19,13 @@
 struct err;
 
 struct dhcp_rpc_request {
-	const char *verb;				  /* as CNI_COMMAND */
-	const char *network, *container, *ifname, *netns; /* "" if not applicable */
-	const char *previous_address;			  /* previous address, or "" */
-	uint32_t route_metric;				  /* route metric, 0: unset */
-	json_t *requested_options;			  /* codes of the requested options */
-	json_t *options_to_send;			  /* to send: [[CODE, STRING]...] */
-	json_t *valid_attachments;			  /* GC: [[CONTAINER, IFNAME]...] */
+	const char *verb;				     /* as CNI_COMMAND */
+	const char *network, *container_id, *ifname, *netns; /* "" if not applicable */
+	const char *previous_address;			     /* previous address, or "" */
+	uint32_t route_metric;				     /* route metric, 0: unset */
+	json_t *requested_options;			     /* codes of the requested options */
+	json_t *options_to_send;			     /* to send: [[CODE, STRING]...] */
+	json_t *valid_attachments;			     /* GC: [[CONTAINER, IFNAME]...] */
 };
 
 /* Return: a new object, or NULL if a string is not valid UTF-8. */
@@ -38,7 +38,7 @@ int dhcp_rpc_send(int fd, const json_t *doc, struct err *e);
 int dhcp_rpc_receive(int fd, json_t **ret, struct err *e);
 
 /* The path of an attachment's lease file, next to the daemon's socket. */
-void dhcp_lease_file_path(const char *socket, const char *container, const char *ifname,
+void dhcp_lease_file_path(const char *daemon_socket_path, const char *container, const char *ifname,
 			  char ret[PATH_MAX]);
 
 /* Run the daemon with the arguments that follow "daemon".  Return: an exit status. */

@@ -135,7 +135,7 @@ int dhcp_address_restore(const char *ifname, json_t *snapshot, struct err *e)
 	const bool no_prefix_route = json_is_true(json_object_get(snapshot, "noPrefixRoute"));
 	AUTO(nl_closep) struct nl *nl = NULL;
 	const int index = open_rtnetlink_for_link(ifname, &nl, e);
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 	const json_t *item;
 	struct ip_net net;
 	size_t i;
@@ -152,7 +152,8 @@ int dhcp_address_restore(const char *ifname, json_t *snapshot, struct err *e)
 		return r;
 	r = 0;
 	json_array_foreach(json_object_get(snapshot, "routes"), i, item)
-		r = err_keep_first(r, e, restore_route_from_json(nl, index, item, &next), &next);
+		r = err_keep_first(r, e, restore_route_from_json(nl, index, item, &step_error),
+				   &step_error);
 
 	return r;
 }

@@ -18,10 +18,12 @@ static void check_entry(const struct dns_zone *net, const struct zone_entry *ent
 {
 	size_t at = 0;
 
-	MUST(entry->internal == internal && !entry->is_service && !entry->draining);
-	MUST(strcmp(entry->query_ifname, "-") == 0 &&
-	     !(entry->link_aliases && entry->link_aliases[0]));
-	MUST(!ip_is_set(&entry->host_addrs[0]) && !ip_is_set(&entry->host_addrs[1]));
+	MUST(entry->blocks_query_forwarding == internal && !entry->is_service &&
+	     !entry->is_stopping_or_unhealthy);
+	MUST(strcmp(entry->query_arrival_ifname, "-") == 0 &&
+	     !(entry->docker_link_aliases && entry->docker_link_aliases[0]));
+	MUST(!ip_is_set(&entry->host_docker_internal_ips[0]) &&
+	     !ip_is_set(&entry->host_docker_internal_ips[1]));
 	MUST(*entry->container_id &&
 	     zone_find_entry(net, NAMES_CONTAINER, entry->container_id, &at));
 	for (size_t i = 0; entry->names[i]; i++) {

@@ -18,7 +18,7 @@ static void must_match(const struct filters *f)
 {
 	char id[] = "6033271e116b086350dbec792cf1ec6ddc9fcb63665bf28dfe85169be4a3ebcf";
 	char name[] = "lan", driver[] = "bridge", created[] = "2026-11-22T08:00:00.5Z";
-	struct network net = { .name = name, .driver = driver, .created = created };
+	struct network net = { .name = name, .driver = driver, .created_rfc3339 = created };
 
 	snprintf(net.id, sizeof(net.id), "%s", id);
 	(void)filters_match_network(f, &net, true);

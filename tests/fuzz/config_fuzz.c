@@ -89,9 +89,9 @@ static int check(const struct cni_request *rq, struct err *e)
 static int gc(const struct cni_request *rq, struct err *e)
 {
 	(void)e;
-	for (size_t i = 0; i < rq->n_gc_valid; i++)
-		MUST(cni_is_valid_attachment(rq, rq->gc_valid[i].container_id,
-					     rq->gc_valid[i].ifname));
+	for (size_t i = 0; i < rq->n_valid_attachments; i++)
+		MUST(cni_is_valid_attachment(rq, rq->valid_attachments[i].container_id,
+					     rq->valid_attachments[i].ifname));
 
 	return 0;
 }

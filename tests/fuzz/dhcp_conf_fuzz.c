@@ -20,13 +20,13 @@ static void parse_as_daemon(json_t *doc)
 	struct err e = { 0 };
 
 	k.client.encoded_options = k.encoded_options;
-	k.client.requested_options = k.options;
+	k.client.requested_options = k.requested_option_codes;
 	if (dhcp_rpc_decode_request(doc, &k.request, &e) < 0 || build_dhcp_options(&k, &e) < 0) {
 		MUST(*e.msg);
 		return;
 	}
 	MUST(k.client.encoded_options_len <= sizeof(k.encoded_options) &&
-	     k.client.n_requested_options <= sizeof(k.options));
+	     k.client.n_requested_options <= sizeof(k.requested_option_codes));
 }
 
 static void fuzz_request(const struct dhcp_conf *conf)
@@ -34,21 +34,21 @@ static void fuzz_request(const struct dhcp_conf *conf)
 	const struct dhcp_rpc_request call = {
 		.verb = "ADD",
 		.network = "lan",
-		.container = "web",
+		.container_id = "web",
 		.ifname = "eth0",
 		.netns = "/run/netns/web",
 		.previous_address = "",
-		.route_metric = conf->priority,
-		.requested_options = conf->options,
-		.options_to_send = conf->provide,
+		.route_metric = conf->route_metric,
+		.requested_options = conf->requested_options,
+		.options_to_send = conf->options_to_send,
 	};
 	AUTO_JSON json_t *doc = dhcp_rpc_encode_request(&call);
 	struct dhcp_rpc_request again;
 
 	MUST(doc && dhcp_rpc_decode_request(doc, &again, NULL) == 0);
-	MUST(again.route_metric == conf->priority &&
-	     json_equal(again.requested_options, conf->options) &&
-	     json_equal(again.options_to_send, conf->provide));
+	MUST(again.route_metric == conf->route_metric &&
+	     json_equal(again.requested_options, conf->requested_options) &&
+	     json_equal(again.options_to_send, conf->options_to_send));
 	parse_as_daemon(doc);
 }
 
@@ -64,10 +64,10 @@ static void fuzz_config(json_t *doc, const char *args)
 		MUST(*e.msg);
 		return;
 	}
-	MUST(*conf.socket);
-	json_array_foreach(conf.options, i, item)
+	MUST(*conf.daemon_socket_path);
+	json_array_foreach(conf.requested_options, i, item)
 		MUST(json_integer_value(item) >= 1 && json_integer_value(item) <= 254);
-	json_array_foreach(conf.provide, i, item)
+	json_array_foreach(conf.options_to_send, i, item)
 		MUST(json_string_length(json_array_get(item, 1)) > 0);
 	fuzz_request(&conf);
 }

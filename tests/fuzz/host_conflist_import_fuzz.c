@@ -49,7 +49,7 @@ static bool is_normalised(const struct network *net)
 		const struct network_subnet *s = &net->subnets[i];
 
 		if (ip_net_has_host_bits(&s->subnet) ||
-		    (ip_is_set(&s->range.addr) && ip_net_has_host_bits(&s->range)))
+		    (ip_is_set(&s->ip_range_cidr.addr) && ip_net_has_host_bits(&s->ip_range_cidr)))
 			return false;
 		for (size_t k = 0; k < i; k++)
 			if (ip_net_same(&s->subnet, &net->subnets[k].subnet))

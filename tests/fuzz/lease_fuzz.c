@@ -64,7 +64,7 @@ static void must_keep_other_lease(void)
 	AUTO_FD int fd = openat(dir, "10.1.0.3", O_RDONLY | O_CLOEXEC);
 
 	MUST(fd >= 0 && read(fd, text, sizeof(text)) == (ssize_t)theirs.len &&
-	     memcmp(text, theirs.text, theirs.len) == 0);
+	     memcmp(text, theirs.lease_file_text, theirs.len) == 0);
 }
 
 /* ---- parsers --------------------------------------------------------------- */
@@ -86,7 +86,7 @@ static void read_content(const uint8_t *data, size_t size)
 	MUST(strlen(lease.container_id) <= size);
 	MUST(!lease.ifname || strlen(lease.ifname) <= size);
 	MUST((match == LEASE_OWN) <= (lease.owner_hash == mine.owner_hash));
-	MUST((match == LEASE_OLD) <= (lease.owner_hash == mine.legacy_owner_hash));
+	MUST((match == LEASE_OLD) <= (lease.owner_hash == mine.id_only_owner_hash));
 }
 
 static void read_stamp(const uint8_t *data, size_t size)
@@ -133,7 +133,7 @@ static void make_list(const uint8_t *content, size_t size)
 	size_t n;
 
 	put("10.1.0.2", content, size);
-	put("10.1.0.3", theirs.text, theirs.len);
+	put("10.1.0.3", theirs.lease_file_text, theirs.len);
 	put("last_reserved_ip.0", content, size);
 	s = open_leases();
 	MUST(lease_remove_stale(&s, NULL) == 0);

@@ -28,17 +28,17 @@ static void fuzz_query(const struct dns_zone *net, const uint8_t *data, size_t s
 {
 	static uint8_t answer[DNS_SIZE];
 	const struct dns_client asker = { .ip = { AF_INET, { 10, 0, 0, 2 } },
-					  .device = "br0",
+					  .query_ifname = "br0",
 					  .by_tcp = by_tcp };
 	const struct dns_zone_view view = { .zones = net, .n_zones = 1, .is_alive = is_alive };
-	struct dns_query q = { .max_response = DNS_UDP_SIZE };
+	struct dns_query q = { .max_udp_response_len = DNS_UDP_SIZE };
 	size_t len = 0;
 
 	if (dns_respond(&view, &asker, data, size, answer, &len) != DNS_RESPOND)
 		return;
 	(void)dns_parse_query(data, size, &q);
 	MUST(len >= DNS_HEADER && memcmp(answer, data, 2) == 0 && answer[2] & 0x80);
-	MUST(len <= (by_tcp ? DNS_SIZE : q.max_response));
+	MUST(len <= (by_tcp ? DNS_SIZE : q.max_udp_response_len));
 }
 
 static void fuzz_zone_file(const uint8_t *data, size_t size)

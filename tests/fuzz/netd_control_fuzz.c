@@ -63,7 +63,7 @@ static void method_watch(void *ctx, struct control_call *call, const struct jnod
 	(void)params;
 	MUST(w);
 	held++;
-	w->closed = on_closed;
+	w->on_client_closed = on_closed;
 	control_watch(call, w);
 	control_reply(call, NULL);
 }

@@ -43,7 +43,7 @@ static struct definition define(const char *text, size_t len)
 		.name = "net",
 		.body = (const uint8_t *)text,
 		.body_len = (uint16_t)len,
-		.created = 1767225600,
+		.created_unix_s = 1767225600,
 	};
 }
 

@@ -38,7 +38,7 @@ static void read_advert(const uint8_t *data, size_t size)
 
 	if (advert_parse(data, size, &c) < 0)
 		return;
-	MUST(c.n_addrs <= ADVERT_ADDRS && c.n_local_addrs <= c.n_addrs && c.port);
+	MUST(c.n_addrs <= ADVERT_ADDRS && c.n_local_addrs <= c.n_addrs && c.wg_port);
 	MUST(advert_parse(text, advert_serialize(&c, text), &again) == 0 &&
 	     advert_equal(&c, &again));
 }

@@ -6,7 +6,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct pcp_mapping m = { .port = 51840 };
+	struct pcp_mapping m = { .internal_port = 51840 };
 	uint8_t msg[PCP_MESSAGE_MAX];
 	uint32_t seconds;
 

@@ -25,7 +25,7 @@ static void check_settings(const struct service_settings *s)
 {
 	MUST(s->n_ports <= SERVICE_PORTS);
 	for (size_t i = 0; i < s->n_ports; i++)
-		MUST(s->ports[i].published && s->ports[i].target && s->ports[i].proto);
+		MUST(s->ports[i].published_port && s->ports[i].target_port && s->ports[i].proto);
 }
 
 static void as_service(const char *data, size_t size)

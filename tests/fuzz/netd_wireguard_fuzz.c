@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	text[size] = '\0';
 	MUST(wg_uapi_parse(text, &s) <= 0);
 	for (size_t i = 0; i < s.n_peers; i++)
-		MUST(s.peers[i].n_ips <= WG_IPS);
+		MUST(s.peers[i].n_allowed_ips <= WG_IPS);
 	wg_state_clear(&s);
 	free(text);
 

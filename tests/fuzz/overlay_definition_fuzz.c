@@ -146,10 +146,10 @@ static struct gossip *make_gossip(uint8_t key, struct rows **rows)
 static struct origin origin_of(bool stream)
 {
 	static const uint8_t key[NODE_KEY_LEN] = { 2 };
-	struct origin o = { .from.addr = { { AF_INET, { 192, 0, 2, 2 } }, 7946 },
+	struct origin o = { .sender.addr = { { AF_INET, { 192, 0, 2, 2 } }, 7946 },
 			    .is_stream = stream };
 
-	node_id_of_key(key, &o.from.id);
+	node_id_of_key(key, &o.sender.id);
 
 	return o;
 }
@@ -193,7 +193,7 @@ static void start(struct node *n, ms_t now)
 	n->definitions = definitions_new(n->gossip);
 	n->programmed = dataplane_ack_new(n->gossip, n->rows);
 	MUST(n->definitions && n->programmed);
-	definitions_set_cluster_key(n->definitions, cluster.key);
+	definitions_set_cluster_key(n->definitions, cluster.public_key);
 	MUST(gossip_attach_module(n->gossip, &definitions_ops, n->definitions, NULL) == 0);
 	MUST(gossip_attach_module(n->gossip, &dataplane_ack_ops, n->programmed, NULL) == 0);
 	for (unsigned int i = 0; i < n_kept; i++)
@@ -231,7 +231,7 @@ static void must_have_one_winner(const struct definitions *d, const struct signe
 		    strcmp(other->def.name, of->def.name) != 0)
 			continue;
 		winners += definitions_get_by_handle(d, i).holds_name;
-		MUST(winner.created <= other->def.created);
+		MUST(winner.created_unix_s <= other->def.created_unix_s);
 	}
 	MUST(winners == 1);
 }
@@ -256,7 +256,8 @@ static void check_invariants(const struct definitions *d)
 		if (e->live_definition && definition_has_name(e->live_definition->def.kind))
 			must_have_one_winner(d, e->live_definition);
 	}
-	MUST(live == d->counters.live && removed == d->counters.removed && bytes == d->live_bytes);
+	MUST(live == d->counters.live && removed == d->counters.tombstones &&
+	     bytes == d->live_bytes);
 	MUST(root == definitions_root_hash(d) && orders <= 1);
 }
 
@@ -290,7 +291,7 @@ static void acknowledge(struct node *n, const uint8_t *data, size_t len, ms_t no
 	struct peer alive;
 
 	send_tlv(n, TLV_DATAPLANE_ACK, false, data, len, now);
-	dataplane_ack_send(n->programmed, &network, &o.from.id, len, now);
+	dataplane_ack_send(n->programmed, &network, &o.sender.id, len, now);
 	MUST(!dataplane_ack_received_from_all(n->programmed, &network, next) ||
 	     rows_list_live_peers(n->rows, &network, 1, &alive) == 0);
 }

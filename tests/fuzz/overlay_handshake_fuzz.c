@@ -32,19 +32,19 @@ static void set_up(void)
 	identity_init(&cluster, seed[0]);
 	identity_init(&member, seed[1]);
 	identity_init(&joiner, seed[2]);
-	certificate_sign_membership(&cluster, member.key, "member", admissions[0]);
-	certificate_sign_membership(&cluster, joiner.key, "joiner", admissions[1]);
+	certificate_sign_membership(&cluster, member.public_key, "member", admissions[0]);
+	certificate_sign_membership(&cluster, joiner.public_key, "joiner", admissions[1]);
 	keyring_version_init(&order, &cluster, seed[0]);
 	MUST(keyring_apply_version(&ring, &order) == 1 && keyring_install_key(&ring, seed[0]) == 0);
 	admitter = (struct handshake_self){ .identity = &member,
 					    .name = "member",
 					    .certificate = admissions[0],
-					    .cluster_key = cluster.key,
+					    .cluster_public_key = cluster.public_key,
 					    .cluster_identity = &cluster };
 	node = (struct handshake_self){ .identity = &joiner,
 					.name = "joiner",
 					.certificate = admissions[1],
-					.cluster_key = cluster.key };
+					.cluster_public_key = cluster.public_key };
 }
 
 struct spoiler {
@@ -94,7 +94,7 @@ static bool run(const struct token *token, const struct spoiler *s, bool *change
 	len = pass(s, 3, in, HANDSHAKE_INITIATOR_PROOF_LEN, changed);
 	if (handshake_verify_initiator(&theirs, &admitter, in, len, NULL) < 0)
 		return false;
-	MUST(memcmp(theirs.peer_key, joiner.key, NODE_KEY_LEN) == 0);
+	MUST(memcmp(theirs.peer_key, joiner.public_key, NODE_KEY_LEN) == 0);
 	handshake_send_credentials(&theirs, &admitter, &ring, out);
 	len = pass(s, 4, out, HANDSHAKE_CREDENTIALS_LEN, changed);
 

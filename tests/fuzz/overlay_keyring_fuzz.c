@@ -37,14 +37,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	MUST(sodium_init() >= 0);
 	identity_init(&cluster, seed);
-	MUST(keyring_version_parse(data, size, cluster.key, &o) < 0);
+	MUST(keyring_version_parse(data, size, cluster.public_key, &o) < 0);
 	for (; size >= STATEMENT_LEN; data += STATEMENT_LEN, size -= STATEMENT_LEN) {
 		uint8_t bytes[KEYRING_VERSION_LEN], again[KEYRING_VERSION_LEN];
 
 		memcpy(bytes, data, STATEMENT_LEN);
 		identity_sign(&cluster, SIGN_KEYRING_VERSION, bytes, STATEMENT_LEN,
 			      bytes + STATEMENT_LEN);
-		if (keyring_version_parse(bytes, sizeof(bytes), cluster.key, &o) < 0)
+		if (keyring_version_parse(bytes, sizeof(bytes), cluster.public_key, &o) < 0)
 			continue;
 		keyring_version_encode(&o, again);
 		MUST(memcmp(again, bytes, sizeof(bytes)) == 0);

@@ -83,7 +83,7 @@ static void check_counts(const struct members *t)
 		MUST((t->slots[i].suspicion_slot_plus_one != 0) ==
 		     (t->slots[i].state == MEMBER_SUSPECT));
 	}
-	MUST(count == t->count && alive == t->n_alive && dead == t->n_dead);
+	MUST(count == t->count && alive == t->n_alive_or_suspect && dead == t->n_dead);
 	MUST(suspicions == t->suspicions.count);
 	MUST(t->slots[MEMBER_SELF].state == MEMBER_ALIVE);
 }
@@ -122,8 +122,8 @@ static struct gossip *make_gossip(void)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct gossip *gossip = make_gossip();
-	struct origin o = { .from.addr = { .ip = { .family = AF_INET, .bytes = { 10, 0, 0, 2 } },
-					   .port = 1 } };
+	struct origin o = { .sender.addr = { .ip = { .family = AF_INET, .bytes = { 10, 0, 0, 2 } },
+					     .port = 1 } };
 	ms_t now = 0;
 
 	while (size >= 3) {
@@ -131,7 +131,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 		if (len > size - 3)
 			len = size - 3;
-		o.from.id.bytes[0] = data[2] & 3;
+		o.sender.id.bytes[0] = data[2] & 3;
 		o.is_stream = data[2] & 4;
 		now += (ms_t)(data[2] >> 3) * 400;
 		gossip_run_timers(gossip, now);

@@ -113,13 +113,13 @@ static void check_invariants(const struct rows *r)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct origin o = { .from.addr = { { AF_INET, { 192, 0, 2, 2 } }, 7946 } };
+	struct origin o = { .sender.addr = { { AF_INET, { 192, 0, 2, 2 } }, 7946 } };
 	struct rows *rows, *of_member;
 	ms_t now = 1000;
 	struct gossip *gossip = make_gossip(1, &rows, now);
 	struct gossip *member = make_gossip(2, &of_member, now);
 
-	o.from.id = *gossip_node_id(member);
+	o.sender.id = *gossip_node_id(member);
 	MUST(rows_join_network(rows, &network, now, NULL) == 0);
 	introduce_member(gossip, member, of_member, &o, now);
 	MUST(rows_member_count(rows, &network) == 2);

@@ -31,8 +31,8 @@ static void read_text(const char *text)
 	}
 	token_format(&t, again);
 	MUST(strstr(text, again));
-	MUST(t.expires > 0);
-	MUST(token_parse(text, t.expires, &untouched, NULL) < 0);
+	MUST(t.expires_at_s > 0);
+	MUST(token_parse(text, t.expires_at_s, &untouched, NULL) < 0);
 }
 
 static void write_and_read(const uint8_t *data, size_t size)

@@ -30,9 +30,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		MUST(*e.msg);
 		return 0;
 	}
-	if (*rq.id || rq.method == REQUEST_ATTACH || rq.method == REQUEST_DETACH ||
+	if (*rq.container_id || rq.method == REQUEST_ATTACH || rq.method == REQUEST_DETACH ||
 	    rq.method == REQUEST_WHY)
-		must_be_safe_name(rq.id, REQUEST_ID_SIZE);
+		must_be_safe_name(rq.container_id, REQUEST_ID_SIZE);
 	if (*rq.name)
 		must_be_safe_name(rq.name, REQUEST_NAME_SIZE);
 	if (*rq.network || rq.method == REQUEST_ATTACH || rq.method == REQUEST_NETWORK)

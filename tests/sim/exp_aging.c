@@ -127,7 +127,7 @@ static void attach_modules(struct sim *s, struct sim_node *n)
 	    gossip_attach_module(n->gossip, &definitions_ops, h->definitions, NULL) < 0)
 		abort();
 	blocks_set_space_lister(h->blocks, (struct blocks_space_lister){ list_used_spaces, h });
-	definitions_set_cluster_key(h->definitions, world_of(s)->cluster.key);
+	definitions_set_cluster_key(h->definitions, world_of(s)->cluster.public_key);
 	definitions_set_clock(h->definitions, wall_clock(s, n->index), sim_clock(n));
 }
 
@@ -159,8 +159,8 @@ static bool all_agree(struct sim *s)
 		    members_alive_count(gossip_members(s->nodes[w->up[i]].gossip)) != w->n_up ||
 		    definitions_root_hash(h->definitions) !=
 			    definitions_root_hash(first->definitions) ||
-		    blocks_get_grant_ledger(h->blocks)->digests.root !=
-			    blocks_get_grant_ledger(first->blocks)->digests.root)
+		    blocks_get_grant_ledger(h->blocks)->digests.xor_of_all !=
+			    blocks_get_grant_ledger(first->blocks)->digests.xor_of_all)
 			return false;
 	}
 

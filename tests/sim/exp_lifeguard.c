@@ -62,8 +62,8 @@ static struct settings settings_at(unsigned int point)
 
 	if (point == SHIPPING)
 		return settings_default;
-	set.local_health = point == PROBE || point == LIFEGUARD;
-	set.dynamic_suspicion = point == SUSPICION || point == LIFEGUARD;
+	set.uses_local_health = point == PROBE || point == LIFEGUARD;
+	set.confirmations_cut_timeout = point == SUSPICION || point == LIFEGUARD;
 	set.buddy_system = point == BUDDY || point == LIFEGUARD;
 	return set;
 }

@@ -88,7 +88,7 @@ static void attach_modules(struct sim *s, struct sim_node *n)
 
 	if (!d || gossip_attach_module(n->gossip, &definitions_ops, d, NULL) < 0)
 		abort();
-	definitions_set_cluster_key(d, w->cluster.key);
+	definitions_set_cluster_key(d, w->cluster.public_key);
 	definitions_set_clock(d, wall(s, n->index), sim_clock(n));
 	w->definitions[n->index] = d;
 }

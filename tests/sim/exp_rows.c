@@ -27,7 +27,7 @@ static uint64_t compared(struct rows_world *w, const struct sim *s)
 	uint64_t n = 0;
 
 	for (uint32_t i = 0; i < s->n_nodes; i++)
-		n += rows_counters(w->rows[i])->compared;
+		n += rows_counters(w->rows[i])->comparisons_started;
 
 	return n;
 }

@@ -94,8 +94,8 @@ static void live_and_go(struct sim *s, struct scenario *story, uint32_t owner, u
 
 static void tell(struct sim *s, uint32_t node, uint32_t owner, const struct message_of_owner *m)
 {
-	const struct origin o = { .from = { .id = s->nodes[2 + owner].id,
-					    .addr = s->nodes[2 + owner].self.addr } };
+	const struct origin o = { .sender = { .id = s->nodes[2 + owner].id,
+					      .addr = s->nodes[2 + owner].self.addr } };
 
 	gossip_receive(s->nodes[node].gossip, &o, m->bytes, m->len, sim_clock(&s->nodes[node]));
 	node_schedule_tick(&s->nodes[node]);
@@ -142,7 +142,7 @@ static bool two_equal(struct sim *s)
 static void exchange_digests(struct sim *s, uint32_t to, uint32_t from)
 {
 	struct sim_node *n = &s->nodes[to], *other = &s->nodes[from];
-	const struct origin o = { .from = { .id = other->id, .addr = other->self.addr } };
+	const struct origin o = { .sender = { .id = other->id, .addr = other->self.addr } };
 	uint8_t greeting[64];
 	size_t len = gossip_write_digests(other->gossip, &n->id, greeting, sizeof(greeting));
 
@@ -279,7 +279,7 @@ static double verify_seconds(void)
 	identity_sign(&owner, SIGN_GOSSIP, head, sizeof(head), sig);
 	cpu = cpu_seconds();
 	for (unsigned int i = 0; i < OWNERS; i++)
-		if (!identity_verify(owner.key, SIGN_GOSSIP, head, sizeof(head), sig))
+		if (!identity_verify(owner.public_key, SIGN_GOSSIP, head, sizeof(head), sig))
 			abort();
 
 	return cpu_seconds() - cpu;

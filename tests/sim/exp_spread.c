@@ -77,8 +77,8 @@ static void receive(void *self, const struct origin *o, const struct tlv *p, ms_
 
 static const struct module_ops rumour_ops = {
 	.name = "rumour",
-	.first_kind = PART_RUMOUR,
-	.last_kind = PART_RUMOUR,
+	.first_tlv_kind = PART_RUMOUR,
+	.last_tlv_kind = PART_RUMOUR,
 	.receive = receive,
 };
 

@@ -116,7 +116,7 @@ static int check_counters(struct run *r, struct sim *s)
 	for (uint32_t i = 0; i < NODES; i++) {
 		const struct gossip_counters *c = gossip_counters(s->nodes[i].gossip);
 
-		if (c->bad_message || c->bad_tlv || c->forged || c->unknown_tlv)
+		if (c->bad_message || c->bad_tlv || c->bad_signature || c->unknown_tlv)
 			return run_fail(r, s, "node %u refused what an honest node sent", i);
 	}
 	return 0;

@@ -17,10 +17,10 @@ static inline struct settings settings_of_memberlist(void)
 	struct settings set = settings_swim;
 
 	set.suspicion_mult = 4;
-	set.local_health = true;
-	set.dynamic_suspicion = true;
+	set.uses_local_health = true;
+	set.confirmations_cut_timeout = true;
 	set.buddy_system = true;
-	set.confirm_sends = 16; /* as often as the first suspicion, among 1,000 */
+	set.suspicion_confirm_sends = 16; /* as often as the first suspicion, among 1,000 */
 	return set;
 }
 

@@ -241,8 +241,8 @@ static void wait_in_socket(struct sim_node *n, struct message *m)
 static void deliver_to_gossip(struct sim_node *n, struct message *m)
 {
 	struct sim *s = n->sim;
-	struct origin o = { .from = { .id = s->nodes[m->from].id,
-				      .addr = s->nodes[m->from].self.addr },
+	struct origin o = { .sender = { .id = s->nodes[m->from].id,
+					.addr = s->nodes[m->from].self.addr },
 			    .is_stream = m->stream };
 
 	if (m->stream) {

@@ -160,9 +160,9 @@ static inline void deliver_all(void)
 	for (unsigned int i = 0; i < n_wire; i++) {
 		struct letter l = wire[i];
 		struct node *to = &nodes[l.to], *from = &nodes[l.from];
-		struct origin o = { .is_stream = l.stream, .from.addr = from->self.addr };
+		struct origin o = { .is_stream = l.stream, .sender.addr = from->self.addr };
 
-		node_id_of_key(from->self.key, &o.from.id);
+		node_id_of_key(from->self.key, &o.sender.id);
 		if (to->gossip && !to->drops_input)
 			gossip_receive(to->gossip, &o, l.plain, l.len, now);
 		free(l.plain);

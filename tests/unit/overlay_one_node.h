@@ -166,7 +166,9 @@ static inline struct profile *profile_of(struct world *w, const struct person *p
 					 uint32_t generation, uint32_t version)
 {
 	struct env env = { .ops = &world_ops, .ctx = w };
-	struct profile of = { .addr = p->addr, .generation = generation, .version = version };
+	struct profile of = { .addr = p->addr,
+			      .generation = generation,
+			      .profile_version = version };
 	uint8_t admission[NODE_SIG_LEN];
 	const uint8_t *own = w->key;
 	struct profile *made;
@@ -214,7 +216,7 @@ static inline void world_free(struct world *w)
 static inline void world_deliver(struct world *w, const struct person *from, uint8_t kind,
 				 const pb_msgdesc_t *fields, const void *message)
 {
-	struct origin o = { .from = { .id = from->id, .addr = from->addr } };
+	struct origin o = { .sender = { .id = from->id, .addr = from->addr } };
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer out = { .buf = buf, .cap = sizeof(buf) };
 

@@ -54,9 +54,10 @@ static inline bool packets_in_set(const struct policy *p, const struct policy_se
 		nft_value_append_port(&key, packet->port);
 	}
 	if (s->kind == POLICY_PODS || s->kind == POLICY_NAMED)
-		return elements_find_desired(&p->elements, s->id + v6, &key);
+		return elements_find_desired(&p->elements, s->first_map_id + v6, &key);
 	for (size_t i = 0; i < s->elements.count; i++)
-		if ((s->kind == POLICY_PORTS || s->elements.list[i]->map_id == s->id + v6) &&
+		if ((s->kind == POLICY_PORTS ||
+		     s->elements.list[i]->map_id == s->first_map_id + v6) &&
 		    packets_in_range(s->elements.list[i], &key, s->nft_sets[v6].key))
 			return true;
 

@@ -105,20 +105,20 @@ static json_t *format_adopted_conflist(const struct network *net,
 				    json_pack("{s:s, s:o}", "type", "static", "addresses",
 					      format_cni_ips(net, record, NULL)));
 
-	return json_pack("{s:s, s:s, s:[o]}", "cniVersion", "1.0.0", "name", record->network_id,
-			 "plugins", plugin);
+	return json_pack("{s:s, s:s, s:[o]}", "cniVersion", "1.0.0", "name",
+			 record->docker_network_id, "plugins", plugin);
 }
 
 static json_t *format_adopted_cni_result(const struct network *net,
 					 const struct docker_endpoint *record,
-					 const struct owner *owner, const char *inside)
+					 const struct owner *owner, const char *container_ifname)
 {
 	AUTO_JSON json_t *index = json_integer(2);
 
 	return json_pack("{s:s, s:[{s:s}, {s:s}, {s:s, s:s, s:s}], s:o}", "cniVersion", "1.0.0",
 			 "interfaces", "name", net->bridge_or_parent, "name", owner->host_ifname,
-			 "name", inside, "mac", record->mac, "sandbox", record->adopted.netns,
-			 "ips", format_cni_ips(net, record, index));
+			 "name", container_ifname, "mac", record->mac, "sandbox",
+			 record->netd_attachment.netns, "ips", format_cni_ips(net, record, index));
 }
 
 /* @ports: netd's record of the ports that it published, or NULL */
@@ -127,8 +127,8 @@ static int cache_adopted_cni_result(const struct driver *d, const struct network
 				    const struct owner *owner, struct err *e)
 {
 	const struct host_paths env = get_adopted_cache_paths(d);
-	const char *id = record->id, *name = record->adopted.name;
-	const char *sandbox = record->adopted.netns;
+	const char *id = record->id, *name = record->netd_attachment.name;
+	const char *sandbox = record->netd_attachment.netns;
 	struct mac_search inside = { .mac = record->mac };
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 	AUTO_FD int netns = netns_open(sandbox, e);
@@ -148,19 +148,19 @@ static int cache_adopted_cni_result(const struct driver *d, const struct network
 		return err_msg(e, ENODEV, "its container has no interface with the MAC address %s",
 			       inside.mac);
 	entry = (struct cache_entry){
-		.network = xstrdup(record->network_id),
+		.network = xstrdup(record->docker_network_id),
 		.container_id = xstrdup(id),
 		.ifname = xstrdup(OWNER_IFNAME),
 		.netns_path = xstrdup(sandbox),
-		.conf = format_adopted_conflist(net, record),
+		.add_conflist = format_adopted_conflist(net, record),
 		.capability_args =
 			json_pack("{s:O*}", "portMappings", json_object_get(ports, "ports")),
 		.result = format_adopted_cni_result(net, record, owner, inside.ifname),
-		.metadata = cache_make_metadata(*name ? name : id, netns, e),
+		.heddle_metadata = cache_make_metadata(*name ? name : id, netns, e),
 	};
-	if (!entry.metadata)
+	if (!entry.heddle_metadata)
 		return -EIO;
-	json_object_set_new(entry.metadata, "inside", json_string(inside.ifname));
+	json_object_set_new(entry.heddle_metadata, "inside", json_string(inside.ifname));
 
 	r = cache_write_attachment(&env, &entry, e);
 	if (r < 0)
@@ -176,34 +176,36 @@ static int cache_adopted_cni_result(const struct driver *d, const struct network
 /* ---- the driver's record -------------------------------------------------------- */
 
 /*
- * @records, @entry: as for adopt_endpoint(); the record borrows from them.  `heddle ps` takes the
+ * @netd_records, @network_inspect: as for adopt_endpoint(); the record borrows from them.  `heddle ps` takes the
  * container's ID and name from it.
  */
 static struct docker_endpoint *convert_netd_record(const struct network *net, const char *id,
-						   const json_t *records, const json_t *entry)
+						   const json_t *netd_records,
+						   const json_t *network_inspect)
 {
-	const json_t *old = json_object_get(json_object_get(records, "endpoints"), id), *container;
-	const json_t *network =
-		json_object_get(json_object_get(records, "networks"), json_text(old, "network"));
+	const json_t *old = json_object_get(json_object_get(netd_records, "endpoints"), id),
+		     *container;
+	const json_t *network = json_object_get(json_object_get(netd_records, "networks"),
+						json_text(old, "network"));
 	const bool has_gateway = json_is_true(json_object_get(old, "portless")) ||
 				 json_is_true(json_object_get(network, "ports"));
 	struct docker_endpoint *record = docker_endpoint_new();
 	const char *key;
 
 	record->id = id;
-	record->network_id = json_text(old, "network");
+	record->docker_network_id = json_text(old, "network");
 	record->network = net->name;
 	record->mac = json_text(old, "mac");
 	(void)ip_net_parse(json_text(old, "ipv4"), &record->ipv4);
 	(void)ip_net_parse(json_text(old, "ipv6"), &record->ipv6);
 	record->gateway_state = has_gateway ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
-	record->in_cluster = net->scope == NETWORK_SWARM;
-	record->is_adopted = true;
-	json_object_foreach(json_object_get(entry, "Containers"), key, container)
+	record->is_on_cluster_network = net->scope == NETWORK_SWARM;
+	record->is_adopted_from_netd = true;
+	json_object_foreach(json_object_get(network_inspect, "Containers"), key, container)
 		if (strcmp(json_text(container, "EndpointID"), id) == 0) {
-			record->adopted.container_id = key;
-			record->adopted.name = json_text(container, "Name");
-			record->adopted.netns = json_text(container, "SandboxKey");
+			record->netd_attachment.container_id = key;
+			record->netd_attachment.name = json_text(container, "Name");
+			record->netd_attachment.netns = json_text(container, "SandboxKey");
 		}
 
 	return record;
@@ -216,34 +218,35 @@ static bool is_endpoint_adopted(const struct driver *d, const struct docker_endp
 	struct docker_endpoint *saved = docker_endpoint_load(record->id);
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
-	return saved && *saved->adopted.name &&
-	       cache_load_attachment(&env, record->network_id, record->id, OWNER_IFNAME, &entry,
-				     NULL) > 0;
+	return saved && *saved->netd_attachment.name &&
+	       cache_load_attachment(&env, record->docker_network_id, record->id, OWNER_IFNAME,
+				     &entry, NULL) > 0;
 }
 
 int adopt_endpoint(const struct driver *d, const struct network *net, const char *id,
-		   const json_t *records, const json_t *entry, struct err *e)
+		   const json_t *netd_records, const json_t *network_inspect, struct err *e)
 {
-	const json_t *ports = json_object_get(records, "ports");
+	const json_t *ports = json_object_get(netd_records, "ports");
 	AUTO(docker_endpoint_freep)
-	struct docker_endpoint *record = convert_netd_record(net, id, records, entry);
+	struct docker_endpoint *record =
+		convert_netd_record(net, id, netd_records, network_inspect);
 	AUTO_FD int lock = cache_lock_container(d->env, id, e); /* excludes its Leave */
 	struct err why = { 0 };
 	struct owner owner;
 	int r = lock;
 
-	owner_init_attachment_tags(&owner, record->network_id, id, OWNER_IFNAME);
+	owner_init_attachment_tags(&owner, record->docker_network_id, id, OWNER_IFNAME);
 	if (r < 0 || if_nametoindex(owner.host_ifname) == 0 || is_endpoint_adopted(d, record))
 		return r < 0 ? r : 0;
 	r = docker_endpoint_save(record, e);
 	/* Addresses on a cluster network are still allocated in netd, and need no reservation. */
-	if (!record->in_cluster)
+	if (!record->is_on_cluster_network)
 		r = err_keep_first(r, e, driver_reserve_addresses(net, record, &why), &why);
 	/*
 	 * A netd that has not been restarted yet reports no ports.  A later pass completes the
 	 * endpoint.
 	 */
-	if (ports && *record->adopted.netns)
+	if (ports && *record->netd_attachment.netns)
 		r = err_keep_first(r, e,
 				   cache_adopted_cni_result(d, net, record,
 							    json_object_get(ports, id), &owner,
@@ -257,17 +260,17 @@ int adopt_detach_endpoint(const struct driver *d, const struct docker_endpoint *
 			  struct err *e)
 {
 	const struct host_paths env = get_adopted_cache_paths(d);
-	const char *id = record->network_id;
+	const char *id = record->docker_network_id;
 	/* For an endpoint without a cached result. */
 	AUTO_JSON json_t *conf = json_pack("{s:s, s:s, s:[{s:s, s:{}, s:{}}]}", "cniVersion",
 					   "1.0.0", "name", id, "plugins", "type",
-					   record->in_cluster ? "overlay" : "bridge", "portmap",
-					   "firewall");
+					   record->is_on_cluster_network ? "overlay" : "bridge",
+					   "portmap", "firewall");
 	const struct network old = { .name = (char *)(uintptr_t)id, .conflist = conf };
 	const struct chain_attachment a = { .network = id,
 					    .container_id = record->id,
 					    .ifname = OWNER_IFNAME,
-					    .continues_on_error = true };
+					    .del_continues_on_error = true };
 	AUTO_FD int lock = cache_lock_container(&env, a.container_id, e); /* excludes a repair */
 
 	if (lock < 0)

@@ -34,7 +34,7 @@ static bool was_created_by_docker_id(const struct driver *d, const struct networ
 
 	return net->origin == NETWORK_OURS && net->scope == NETWORK_LOCAL &&
 	       ownership_get_network_creator(net) == CREATOR_UNKNOWN &&
-	       strptime(net->created, "%Y-%m-%dT%H:%M:%S", &created) &&
+	       strptime(net->created_rfc3339, "%Y-%m-%dT%H:%M:%S", &created) &&
 	       docker_ids_get_time(d->env, id) + 1 >= timegm(&created);
 }
 
@@ -88,12 +88,12 @@ static int complete_adopted_network(const struct driver *d, struct network *net,
 				    const json_t *entry, struct err *e)
 {
 	const json_t *ipam = json_object_get(entry, "IPAM"), *value;
-	AUTO_FREE char *leases = store_get_lease_dir(d->env);
+	AUTO_FREE char *lease_dir = store_get_lease_dir(d->env);
 	AUTO_JSON json_t *stored = json_incref(net->conflist), *before = NULL;
 	json_t *stored_ipam = network_get_ipam_config(net), *ipam_before;
 	const char *key;
 	size_t i;
-	int r = network_build_conflist(net, leases, e);
+	int r = network_build_conflist(net, lease_dir, e);
 
 	if (r < 0)
 		return r;
@@ -104,7 +104,7 @@ static int complete_adopted_network(const struct driver *d, struct network *net,
 	json_object_foreach(json_object_get(entry, "Labels"), key, value)
 		network_pairs_set(&net->labels, key, json_string_value(value) ?: "");
 	net->allocates_from_top = strcmp(json_text(ipam, "Driver"), "default") == 0;
-	r = network_build_conflist(net, leases, e);
+	r = network_build_conflist(net, lease_dir, e);
 	if (r < 0)
 		return r;
 	apply_json_diff(stored, before, net->conflist);

@@ -143,8 +143,9 @@ static void describe_legacy_network(const json_t *records, const json_t *record,
 	request->net.ipv4 = json_object_get(record, "ipv4");
 	request->net.ipv6 = json_object_get(record, "ipv6");
 	request->net.internal = json_is_true(json_object_get(record, "internal"));
-	request->dns_by_default = request->force = request->is_in_use = true;
-	request->owns_existing_bridge = !json_is_true(json_object_get(record, "adopted"));
+	request->dns_by_default = request->skips_host_address_checks =
+		request->already_has_containers = true;
+	request->deletes_existing_bridge = !json_is_true(json_object_get(record, "adopted"));
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++)
 		if (json_object_get(record, families[i]))
 			add_adopted_subnet(records, families[i],
@@ -165,10 +166,10 @@ static void describe_legacy_network(const json_t *records, const json_t *record,
 static const struct network *find_adopted_network(const struct driver *d, const struct store *s,
 						  const char *id, const json_t *record)
 {
-	AUTO_FREE char *linked = docker_ids_resolve_nowait(d->env, id);
+	AUTO_FREE char *mapped_network_name = docker_ids_resolve_nowait(d->env, id);
 
-	if (linked || *json_text(record, "shared"))
-		return store_network_by_name(s, linked ?: json_text(record, "shared"));
+	if (mapped_network_name || *json_text(record, "shared"))
+		return store_network_by_name(s, mapped_network_name ?: json_text(record, "shared"));
 	for (size_t i = 0; i < s->n_networks; i++)
 		if (strcmp(ownership_get_docker_id(&s->networks[i]), id) == 0)
 			return &s->networks[i];
@@ -190,7 +191,7 @@ static int create_adopted_network(const struct driver *d, const struct store *s,
 				    ? xstrdup(name)
 				    : xasprintf("docker-%.12s", id);
 	request->creator = CREATOR_DOCKER;
-	request->docker_id = id;
+	request->docker_network_id = id;
 	describe_legacy_network(records, json_object_get(json_object_get(records, "networks"), id),
 				entry, request);
 	r = network_create_and_save(d->env, request, e);
@@ -214,9 +215,10 @@ static int adopt_network(const struct driver *d, const char *id, const json_t *r
 			 const json_t *entry, struct err *e)
 {
 	const json_t *record = json_object_get(json_object_get(records, "networks"), id), *endpoint;
-	const char *shared = json_text(record, "shared"), *endpoint_id;
-	AUTO_FREE char *linked = docker_ids_resolve_nowait(d->env, id);
-	AUTO(network_request_clear) struct network_request request = { .force = false };
+	const char *cluster_network_name = json_text(record, "shared"), *endpoint_id;
+	AUTO_FREE char *mapped_network_name = docker_ids_resolve_nowait(d->env, id);
+	AUTO(network_request_clear)
+	struct network_request request = { .skips_host_address_checks = false };
 	AUTO(store_clear) struct store s = { 0 };
 	const struct network *net;
 	int r = store_load_skip_bridge_subnet(d->env, &s, e);
@@ -224,10 +226,10 @@ static int adopt_network(const struct driver *d, const char *id, const json_t *r
 	if (r < 0)
 		return r;
 	/* Docker has removed it since. */
-	if (!linked && json_is_true(json_object_get(entry, WAS_LINKED)))
+	if (!mapped_network_name && json_is_true(json_object_get(entry, WAS_LINKED)))
 		return 0;
 	net = find_adopted_network(d, &s, id, record);
-	if (!net && !linked && !*shared) {
+	if (!net && !mapped_network_name && !*cluster_network_name) {
 		r = create_adopted_network(d, &s, id, records, entry, &request, e);
 		if (r < 0)
 			return r;
@@ -237,11 +239,12 @@ static int adopt_network(const struct driver *d, const char *id, const json_t *r
 		if (net && strcmp(json_text(endpoint, "network"), id) == 0 &&
 		    adopt_endpoint(d, net, endpoint_id, records, entry, e) < 0)
 			log_adoption_failure("endpoint", endpoint_id, e);
-	if (linked)
+	if (mapped_network_name)
 		return 0;
 
-	return docker_ids_map_to_network(d->env, id, net ? net->name : shared,
-					 *shared && json_is_true(json_object_get(record, "ports")),
+	return docker_ids_map_to_network(d->env, id, net ? net->name : cluster_network_name,
+					 *cluster_network_name &&
+						 json_is_true(json_object_get(record, "ports")),
 					 e);
 }
 
@@ -283,19 +286,20 @@ static int lock_adoption(const struct driver *d, struct err *e)
 /*
  * @entries: {ID: dockerd's description}, fetched beforehand, as dockerd may be waiting for the
  *   lock's holder
- * @wanted: the ID in dockerd's request; NULL if @entries has all networks that exist
+ * @requested_network_id: the ID in dockerd's request; NULL if @entries has all networks that exist
  *
  * netd's records outlive their networks.  So without dockerd's list, only the first pass takes over
  * all of them.
  */
 static void adopt_netd_docker_records(const struct driver *d, const json_t *records,
-				      const json_t *entries, const char *wanted)
+				      const json_t *entries, const char *requested_network_id)
 {
 	struct err e = { 0 };
 	AUTO_FD int lock = lock_adoption(d, &e);
-	AUTO_FREE char *adopted_number = docker_ids_resolve_nowait(d->env, DOCKER_IDS_ADOPTED);
-	const bool is_first = !adopted_number ||
-			      strcmp(adopted_number, json_text(records, "number")) != 0;
+	AUTO_FREE char *last_records_number = docker_ids_resolve_nowait(d->env, DOCKER_IDS_ADOPTED);
+	const bool is_first_takeover = !last_records_number ||
+				       strcmp(last_records_number, json_text(records, "number")) !=
+					       0;
 	const json_t *record;
 	const char *id;
 
@@ -306,12 +310,15 @@ static void adopt_netd_docker_records(const struct driver *d, const json_t *reco
 	}
 	json_object_foreach(json_object_get(records, "networks"), id, record) {
 		const json_t *entry = json_object_get(entries, id);
-		const bool exists = wanted ? is_first || strcmp(id, wanted) == 0 : entry != NULL;
+		const bool exists = requested_network_id
+					    ? is_first_takeover ||
+						      strcmp(id, requested_network_id) == 0
+					    : entry != NULL;
 
 		if (exists && adopt_network(d, id, records, entry, &e) < 0)
 			log_adoption_failure("network", id, &e);
 	}
-	if (!is_first)
+	if (!is_first_takeover)
 		return;
 	map_pool_ids_to_subnets(d, records);
 	(void)docker_ids_map_to_network(d->env, DOCKER_IDS_ADOPTED, json_text(records, "number"),
@@ -343,11 +350,11 @@ static int fetch_netd_docker_records(const struct driver *d, json_t **ret)
 static json_t *inspect_docker_network(const struct driver *d, const char *id, const json_t *records)
 {
 	AUTO_FREE char *api_path = xasprintf("/networks/%s", id),
-		       *linked = docker_ids_resolve_nowait(d->env, id);
+		       *mapped_network_name = docker_ids_resolve_nowait(d->env, id);
 	json_t *entry = dockerd_get_json(d->dockerd_socket, api_path), *container;
 	const char *key;
 
-	json_object_set_new(entry, WAS_LINKED, json_boolean(linked));
+	json_object_set_new(entry, WAS_LINKED, json_boolean(mapped_network_name));
 	json_object_foreach(json_object_get(entry, "Containers"), key, container) {
 		AUTO_FREE char *inspect = xasprintf("/containers/%s/json", key);
 		AUTO_JSON json_t *details = NULL;

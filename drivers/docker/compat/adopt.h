@@ -49,13 +49,13 @@ void adopt_complete_network_configs(const struct driver *d, const json_t *entrie
 
 /**
  * adopt_endpoint() - hold the addresses of a container that netd attached, and make it repairable
- * @records:	the answer of docker.records
- * @entry:	dockerd's description of the network, with its containers and their "SandboxKey"; may be NULL
+ * @netd_records:	the answer of docker.records
+ * @network_inspect:	dockerd's description of the network, with its containers and their "SandboxKey"; may be NULL
  *
  * Return: 0, also if the container has ended; a negative errno.
  */
 int adopt_endpoint(const struct driver *d, const struct network *net, const char *id,
-		   const json_t *records, const json_t *entry, struct err *e);
+		   const json_t *netd_records, const json_t *network_inspect, struct err *e);
 
 /* Remove an adopted endpoint by the owner tags that netd gave it. */
 int adopt_detach_endpoint(const struct driver *d, const struct docker_endpoint *record,

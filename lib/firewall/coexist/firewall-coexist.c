@@ -186,12 +186,12 @@ static void record_mark_rule(struct coexist_view *view, const char *chain)
 {
 	view->n_mark_rules = strcmp(view->mark_rule_chain, chain) == 0 ? view->n_mark_rules + 1 : 1;
 	snprintf(view->mark_rule_chain, sizeof(view->mark_rule_chain), "%s", chain);
-	view->has_mark_rule = view->rule_in_place = true;
+	view->has_mark_rule = view->is_mark_rule_in_place = true;
 }
 
 static void set_mark_rule_position(struct coexist_view *view, const char *chain, size_t position)
 {
-	snprintf(view->chain, sizeof(view->chain), "%s", chain);
+	snprintf(view->wanted_chain, sizeof(view->wanted_chain), "%s", chain);
 	view->wanted_position = position;
 }
 
@@ -268,7 +268,7 @@ static int find_chain_default_verdict(struct chain_walk *w, const char *chain, i
 		}
 		if (verdict != END_OPEN)
 			break;
-		view->rule_in_place = false;
+		view->is_mark_rule_in_place = false;
 		position++;
 	}
 	if (verdict == END_OPEN)
@@ -294,14 +294,14 @@ int coexist_find_default_drop(struct nl *nl, const struct nft_chain *chain, uint
 
 	if (r <= 0)
 		state.policy = NF_ACCEPT;
-	else if (state.n_rules > 0)
+	else if (state.n_rules_and_jumps > 0)
 		r = find_chain_default_verdict(&w, chain->name, 0);
 	else
 		r = END_OPEN;
 	if (r < 0)
 		return r;
 	w.view.drops_by_default = r == END_DROP || (r == END_OPEN && state.policy == NF_DROP);
-	if (!*w.view.chain)
+	if (!*w.view.wanted_chain)
 		set_mark_rule_position(&w.view, chain->name, 1);
 	*ret = w.view;
 
@@ -326,7 +326,7 @@ static bool is_mark_rule_missing(const struct coexist_view *view)
 /* Containers would bypass conditional rules that were appended after ours. */
 static bool is_mark_rule_misplaced(const struct coexist_view *view)
 {
-	return view->has_mark_rule && !view->rule_in_place;
+	return view->has_mark_rule && !view->is_mark_rule_in_place;
 }
 
 /* ---- inserting the mark rule ----------------------------------------------- */
@@ -343,8 +343,8 @@ static int rewrite_mark_rule(const struct coexist *c, const struct coexist_view 
 	for (size_t i = 0; i < view->n_mark_rules; i++)
 		fprintf(f, "-D %s " RULE "\n", view->mark_rule_chain, c->mark, c->mark);
 	if (insert)
-		fprintf(f, "-I %s %zu " RULE "\n", view->chain, view->wanted_position, c->mark,
-			c->mark);
+		fprintf(f, "-I %s %zu " RULE "\n", view->wanted_chain, view->wanted_position,
+			c->mark, c->mark);
 	fputs("COMMIT\n", f);
 	fclose(f);
 
@@ -369,7 +369,8 @@ static int insert_and_verify_mark_rule(const struct coexist *c, const struct coe
 	r = inspect_filter_chain(c, &after, e);
 	if (r < 0 || !is_mark_rule_missing(&after))
 		return r;
-	snprintf(inserted.mark_rule_chain, sizeof(inserted.mark_rule_chain), "%s", view->chain);
+	snprintf(inserted.mark_rule_chain, sizeof(inserted.mark_rule_chain), "%s",
+		 view->wanted_chain);
 	(void)rewrite_mark_rule(c, &inserted, false, NULL);
 
 	return err_cni(

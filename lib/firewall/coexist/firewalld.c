@@ -96,19 +96,19 @@ static int run_firewalld_helper(const char *verb, const char *zone, const struct
 	return firewalld_status_to_error(&result, e);
 }
 
-int firewalld_add_sources(const char *name, const struct ip_addr *addrs, size_t n, struct err *e)
+int firewalld_add_sources(const char *zone, const struct ip_addr *addrs, size_t n, struct err *e)
 {
-	return run_firewalld_helper("add", name, addrs, n, e);
+	return run_firewalld_helper("add", zone, addrs, n, e);
 }
 
-int firewalld_remove_sources(const char *name, const struct ip_addr *addrs, size_t n, struct err *e)
+int firewalld_remove_sources(const char *zone, const struct ip_addr *addrs, size_t n, struct err *e)
 {
-	return run_firewalld_helper("remove", name, addrs, n, e);
+	return run_firewalld_helper("remove", zone, addrs, n, e);
 }
 
-int firewalld_check_sources(const char *name, const struct ip_addr *addrs, size_t n, struct err *e)
+int firewalld_check_sources(const char *zone, const struct ip_addr *addrs, size_t n, struct err *e)
 {
-	return run_firewalld_helper("query", name, addrs, n, e);
+	return run_firewalld_helper("query", zone, addrs, n, e);
 }
 
 int firewalld_probe(struct nl *nl, const char *zone, struct err *e)

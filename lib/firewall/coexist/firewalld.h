@@ -36,17 +36,17 @@ int firewalld_has_rules(struct nl *nl, struct err *e);
 bool firewalld_bus_allowed(void);
 
 /*
- * Add, remove or check @n addresses as sources of the zone @name.  Without addresses, firewalld_check_sources()
+ * Add, remove or check @n addresses as sources of the zone @zone.  Without addresses, firewalld_check_sources()
  * tests whether firewalld is running.
  *
  * Return: 1; 0 if firewalld is not running; -ENOENT if heddle-firewalld is missing; -EAGAIN if the
  * bus or firewalld times out; -EIO with firewalld's message; from firewalld_check_sources(), -ESTALE with
  * CNI_E_CHECK for a missing source.
  */
-int firewalld_add_sources(const char *name, const struct ip_addr *addrs, size_t n, struct err *e);
-int firewalld_remove_sources(const char *name, const struct ip_addr *addrs, size_t n,
+int firewalld_add_sources(const char *zone, const struct ip_addr *addrs, size_t n, struct err *e);
+int firewalld_remove_sources(const char *zone, const struct ip_addr *addrs, size_t n,
 			     struct err *e);
-int firewalld_check_sources(const char *name, const struct ip_addr *addrs, size_t n, struct err *e);
+int firewalld_check_sources(const char *zone, const struct ip_addr *addrs, size_t n, struct err *e);
 
 /*
  * Find out whether firewalld filters this network namespace, and can be asked to add sources to @zone.

@@ -29,7 +29,8 @@
 struct own_chain {
 	struct foreign_rule location; /* family, table and chain */
 	uint32_t n_surplus;	      /* rules beyond the number in its comment */
-	bool is_base, is_list;	      /* the latter: a regular chain of one allow-list or ACL */
+	bool is_base,
+		is_allow_or_acl_chain; /* the latter: a regular chain of one allow-list or ACL */
 	struct listed_rule {
 		struct foreign_rule rule;
 		bool has_comment, returns;
@@ -66,21 +67,23 @@ static void append_own_chain(struct own_chains *chains, const struct nftnl_chain
 {
 	const char *table = nftnl_chain_get_str(c, NFTNL_CHAIN_TABLE);
 	const uint32_t use = nftnl_chain_get_u32(c, NFTNL_CHAIN_USE);
-	uint32_t len = 0, recorded;
+	uint32_t len = 0, recorded_use_count;
 	const char *udata = nftnl_chain_get_data(c, NFTNL_CHAIN_USERDATA, &len);
 	struct own_chain own = { .location.family =
 					 (uint8_t)nftnl_chain_get_u32(c, NFTNL_CHAIN_FAMILY) };
 
-	recorded = ruleset_parse_use_count(get_comment(udata, len));
+	recorded_use_count = ruleset_parse_use_count(get_comment(udata, len));
 	own.is_base = nftnl_chain_is_set(c, NFTNL_CHAIN_HOOKNUM);
-	own.is_list = !recorded && !own.is_base &&
-		      is_list_chain(nftnl_chain_get_str(c, NFTNL_CHAIN_NAME));
-	if (!is_permanent_host_table(table) || (!recorded && !own.is_base && !own.is_list))
+	own.is_allow_or_acl_chain = !recorded_use_count && !own.is_base &&
+				    is_list_chain(nftnl_chain_get_str(c, NFTNL_CHAIN_NAME));
+	if (!is_permanent_host_table(table) ||
+	    (!recorded_use_count && !own.is_base && !own.is_allow_or_acl_chain))
 		return;
 	snprintf(own.location.table, sizeof(own.location.table), "%s", table);
 	snprintf(own.location.chain, sizeof(own.location.chain), "%s",
 		 nftnl_chain_get_str(c, NFTNL_CHAIN_NAME));
-	own.n_surplus = recorded && use > recorded ? use - recorded : 0;
+	own.n_surplus = recorded_use_count && use > recorded_use_count ? use - recorded_use_count
+								       : 0;
 	chains->list =
 		array_grow(chains->list, chains->count, &chains->capacity, sizeof(*chains->list));
 	chains->list[chains->count++] = own;
@@ -194,17 +197,19 @@ static int parse_rule(const struct nlmsghdr *nlh, void *data)
  */
 static bool is_foreign(const struct own_chain *c, const struct listed_rule *listed)
 {
-	bool is_later = c->is_base;
-	size_t explained = 0;
+	bool may_be_added_later = c->is_base;
+	size_t n_likelier_foreign = 0;
 
 	for (const struct listed_rule *other = c->rules; other < c->rules + c->n_rules; other++) {
 		if (other > listed && other->rule.handle < listed->rule.handle)
 			return true;
-		explained += !other->has_comment || other->rule.handle > listed->rule.handle;
-		is_later |= other->rule.handle + c->n_rules <= listed->rule.handle;
+		n_likelier_foreign += !other->has_comment ||
+				      other->rule.handle > listed->rule.handle;
+		may_be_added_later |= other->rule.handle + c->n_rules <= listed->rule.handle;
 	}
 
-	return !listed->has_comment || (is_later && (c->is_list || explained < c->n_surplus));
+	return !listed->has_comment || (may_be_added_later && (c->is_allow_or_acl_chain ||
+							       n_likelier_foreign < c->n_surplus));
 }
 
 static int list_rules(struct nl *nft, struct own_chain *c, struct err *e)
@@ -253,10 +258,10 @@ static int search_chain(struct nl *nft, struct own_chain *c, struct foreign_rule
 			struct err *e)
 {
 	/* An egress list refuses what returns from its inner chains. */
-	bool precedes_own_rule = c->is_list && fnmatch("allow_*", c->location.chain, 0) == 0 &&
-				 !strstr(c->location.chain, "_drop_") &&
-				 !strstr(c->location.chain, "_out") &&
-				 !strstr(c->location.chain, "_second_");
+	bool precedes_own_rule =
+		c->is_allow_or_acl_chain && fnmatch("allow_*", c->location.chain, 0) == 0 &&
+		!strstr(c->location.chain, "_drop_") && !strstr(c->location.chain, "_out") &&
+		!strstr(c->location.chain, "_second_");
 	const int r = list_rules(nft, c, e);
 
 	for (size_t i = c->n_rules; r >= 0 && i-- > 0;) {

@@ -82,7 +82,7 @@ struct search {
 	struct chain *chains; /* that the forward hook reaches; grows during the search */
 	size_t n_chains, capacity;
 	enum forward_filter kind;
-	uint32_t mark;
+	uint32_t accept_mark;
 	struct chain current;
 	bool saw_mark_rule; /* the rule for heddle's mark has been seen in the current chain */
 };
@@ -153,7 +153,7 @@ static void parse_nft_cmp_expr(const struct nftnl_expr *expr, struct effect *eff
 	if (nftnl_expr_get_u32(expr, NFTNL_EXPR_CMP_OP) != NFT_CMP_EQ || !value)
 		return;
 	if (effect->loaded_meta == NFT_META_MARK && len == sizeof(uint32_t))
-		effect->tests_mark = memcmp(value, &effect->search->mark, len) == 0;
+		effect->tests_mark = memcmp(value, &effect->search->accept_mark, len) == 0;
 	else if (effect->loaded_meta == NFT_META_NFPROTO && len == 1 && !effect->is_masked)
 		effect->only_ipv4 |= *(const uint8_t *)value == NFPROTO_IPV4;
 	/* Without the NUL it is a prefix. */
@@ -173,7 +173,7 @@ static void parse_xt_mark_match(const struct nftnl_expr *expr, struct effect *ef
 	if (strcmp(nftnl_expr_get_str(expr, NFTNL_EXPR_MT_NAME), "mark") != 0 || len < sizeof(info))
 		return;
 	memcpy(&info, data, sizeof(info));
-	effect->tests_mark = info.mark == effect->search->mark && info.mask == info.mark &&
+	effect->tests_mark = info.mark == effect->search->accept_mark && info.mask == info.mark &&
 			     !info.invert;
 }
 
@@ -262,7 +262,7 @@ static int find_nft_forward_drop(struct nl *nft, enum forward_filter kind,
 				 char ret[FORWARD_FILTER_STRLEN], struct err *e)
 {
 	AUTO(drop_search_clear) struct search s = { .kind = kind };
-	int r = ruleset_get_mark(nft, 0, &s.mark, e);
+	int r = ruleset_get_mark(nft, 0, &s.accept_mark, e);
 
 	if (r < 0)
 		return r;

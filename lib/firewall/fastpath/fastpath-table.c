@@ -109,7 +109,7 @@ void fastpath_table_clear(struct fastpath_table *t)
 {
 	free(t->bridges.list);
 	free(t->forced_bridges.list);
-	free(t->devices.list);
+	free(t->flowtable_devices.list);
 }
 
 static int collect_bridge_name(const struct nft_elem *elem, void *data)
@@ -127,10 +127,10 @@ static void parse_forward_chain(const struct nft_chain_state *chain, struct fast
 	const bool has_tcp = !strstr(chain->comment, COMMENT_NO_TCP);
 	const char *hash = strrchr(chain->comment, ' ');
 
-	t->flowtable = has_tcp ? FLOWTABLE_ON : FLOWTABLE_WITHOUT_TCP;
-	t->only_forced = strstr(chain->comment, COMMENT_FORCED) != NULL;
+	t->flowtable_mode = has_tcp ? FLOWTABLE_ON : FLOWTABLE_WITHOUT_TCP;
+	t->flowtable_only_if_forced = strstr(chain->comment, COMMENT_FORCED) != NULL;
 	if (strncmp(chain->comment, COMMENT_START ",", strlen(COMMENT_START ",")) == 0 &&
-	    chain->n_rules >= ARRAY_SIZE(rules) - 1 + !has_tcp)
+	    chain->n_rules_and_jumps >= ARRAY_SIZE(rules) - 1 + !has_tcp)
 		t->devices_hash = (uint32_t)strtoul(hash, NULL, 16);
 }
 
@@ -176,12 +176,12 @@ bool fastpath_table_matches(const struct fastpath_table *actual,
 	if (!ifname_lists_equal(&actual->bridges, &wanted->bridges) ||
 	    !ifname_lists_equal(&actual->forced_bridges, &wanted->forced_bridges) ||
 	    actual->kernel_lacks_flowtables != wanted->kernel_lacks_flowtables ||
-	    actual->flowtable != wanted->flowtable)
+	    actual->flowtable_mode != wanted->flowtable_mode)
 		return false;
 
-	return wanted->flowtable == FLOWTABLE_OFF ||
-	       (actual->only_forced == wanted->only_forced &&
-		actual->devices_hash == ifname_list_hash(&wanted->devices));
+	return wanted->flowtable_mode == FLOWTABLE_OFF ||
+	       (actual->flowtable_only_if_forced == wanted->flowtable_only_if_forced &&
+		actual->devices_hash == ifname_list_hash(&wanted->flowtable_devices));
 }
 
 static void put_set(struct nft_batch *b, const struct nft_set *set, const struct ifname_list *names)
@@ -193,20 +193,20 @@ static void put_set(struct nft_batch *b, const struct nft_set *set, const struct
 
 static void put_flowtable(struct nft_batch *b, const struct fastpath_table *t)
 {
-	AUTO_FREE const char **names = xcalloc(t->devices.count, sizeof(*names));
-	const bool has_tcp = t->flowtable == FLOWTABLE_ON;
+	AUTO_FREE const char **names = xcalloc(t->flowtable_devices.count, sizeof(*names));
+	const bool has_tcp = t->flowtable_mode == FLOWTABLE_ON;
 	char comment[NFT_COMMENT_SIZE];
 
-	for (size_t i = 0; i < t->devices.count; i++)
-		names[i] = t->devices.list[i];
+	for (size_t i = 0; i < t->flowtable_devices.count; i++)
+		names[i] = t->flowtable_devices.list[i];
 	snprintf(comment, sizeof(comment), COMMENT_START "%s%s, for %zu interfaces: %08x",
-		 t->only_forced ? COMMENT_FORCED : "", has_tcp ? "" : COMMENT_NO_TCP,
-		 t->devices.count, ifname_list_hash(&t->devices));
-	nft_add_flowtable(b, &table, FLOWTABLE, names, t->devices.count);
+		 t->flowtable_only_if_forced ? COMMENT_FORCED : "", has_tcp ? "" : COMMENT_NO_TCP,
+		 t->flowtable_devices.count, ifname_list_hash(&t->flowtable_devices));
+	nft_add_flowtable(b, &table, FLOWTABLE, names, t->flowtable_devices.count);
 	nft_add_chain(b, &forward, comment);
 	if (!has_tcp)
 		nft_add_rules(b, &forward, without_tcp, 0);
-	nft_add_rules(b, &forward, t->only_forced ? forced_rules : rules, 0);
+	nft_add_rules(b, &forward, t->flowtable_only_if_forced ? forced_rules : rules, 0);
 }
 
 int fastpath_table_replace(struct nl *nft, uint32_t genid, const struct fastpath_table *t,
@@ -224,7 +224,7 @@ int fastpath_table_replace(struct nl *nft, uint32_t genid, const struct fastpath
 		put_set(&b, &forced, &t->forced_bridges);
 		if (t->kernel_lacks_flowtables)
 			nft_add_chain(&b, &unsupported, "this kernel has no flowtables");
-		if (t->flowtable != FLOWTABLE_OFF)
+		if (t->flowtable_mode != FLOWTABLE_OFF)
 			put_flowtable(&b, t);
 	}
 

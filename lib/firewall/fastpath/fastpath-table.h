@@ -36,11 +36,12 @@ bool ifname_list_contains(const struct ifname_list *names, const char *name);
 
 struct fastpath_table {
 	struct ifname_list bridges, forced_bridges;
-	enum fastpath_flowtable flowtable;
-	bool only_forced; /* the flowtable is only for the networks in @forced_bridges */
+	enum fastpath_flowtable flowtable_mode;
+	bool flowtable_only_if_forced; /* the flowtable is only for the networks in @forced_bridges */
 	bool kernel_lacks_flowtables; /* this kernel has none */
-	struct ifname_list devices;   /* of the flowtable; not filled by fastpath_table_read() */
-	uint32_t devices_hash; /* filled by it instead; 0 if the rules are not this release's */
+	struct ifname_list
+		flowtable_devices; /* of the flowtable; not filled by fastpath_table_read() */
+	uint32_t devices_hash;	   /* filled by it instead; 0 if the rules are not this release's */
 };
 
 void fastpath_table_clear(struct fastpath_table *t);

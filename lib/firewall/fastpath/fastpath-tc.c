@@ -420,9 +420,9 @@ static struct filters get_link_filters(const struct tc_sync *sync, const struct 
 
 static void record_change(struct tc_sync *sync, const struct link *l, const char *what)
 {
-	if (!*sync->rq->first_change)
-		snprintf(sync->rq->first_change, sizeof(sync->rq->first_change), "%s %s", l->name,
-			 what);
+	if (!*sync->rq->first_difference_text)
+		snprintf(sync->rq->first_difference_text, sizeof(sync->rq->first_difference_text),
+			 "%s %s", l->name, what);
 }
 
 static void record_attachment(struct tc_sync *sync, const struct link *l, const struct filters *old)
@@ -489,7 +489,7 @@ static struct fastpath_tc_bridge *find_requested_bridge(const struct tc_sync *sy
 static void reconcile_bridge(struct tc_sync *sync, const struct link *bridge)
 {
 	struct fastpath_tc_bridge *want = find_requested_bridge(sync, bridge->index);
-	const bool attaches = want && want->can_attach && sync->rq->loader_path;
+	const bool attaches = want && want->may_get_new_tc_filters && sync->rq->loader_path;
 	const struct filters f = get_link_filters(sync, bridge);
 	const enum fastpath_programs old_programs = classify_programs(&f, sync->build);
 	bool is_active = want && old_programs == PROGRAMS_CURRENT;
@@ -545,10 +545,11 @@ static enum uplink_vote get_uplink_vote(const struct tc_sync *sync, const struct
 	if (!bridge || !bridge->has_programs)
 		return UPLINK_UNUSED;
 	/* Redirected packets would skip the VXLAN device's qdiscs and filters, such as a rate limit. */
-	if (!bridge->bypasses_uplink || has_qdisc(&sync->qdiscs, vxlan->index, ~0u))
+	if (!bridge->may_bypass_uplink_rules || has_qdisc(&sync->qdiscs, vxlan->index, ~0u))
 		return UPLINK_DETACH;
 
-	return bridge->can_attach && sync->rq->loader_path ? UPLINK_ATTACH : UPLINK_KEEP;
+	return bridge->may_get_new_tc_filters && sync->rq->loader_path ? UPLINK_ATTACH
+								       : UPLINK_KEEP;
 }
 
 static void reconcile_uplinks(struct tc_sync *sync)

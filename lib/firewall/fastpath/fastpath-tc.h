@@ -53,9 +53,9 @@ bool fastpath_tc_has_any_clsact(struct nl *route_nl);
 /* A bridge that is to have the programs. */
 struct fastpath_tc_bridge {
 	const struct link *link;
-	bool can_attach;      /* otherwise it keeps current programs, but gets no new filters */
-	bool bypasses_uplink; /* its packets may bypass the uplink's input and output rules */
-	bool has_programs;    /* out: it holds the programs */
+	bool may_get_new_tc_filters; /* otherwise it keeps current programs, but gets no new filters */
+	bool may_bypass_uplink_rules; /* its packets may bypass the uplink's input and output rules */
+	bool has_programs;	      /* out: it holds the programs */
 };
 
 struct fastpath_tc_request {
@@ -65,7 +65,7 @@ struct fastpath_tc_request {
 	/* Only this port is compared, unless a bridge's programs change.  NULL: all ports. */
 	const char *only_port;
 	bool dry_run;
-	char first_change[96]; /* out: the first difference, or "" */
+	char first_difference_text[96]; /* out: the first difference, or "" */
 };
 
 /**

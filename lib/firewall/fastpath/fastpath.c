@@ -117,7 +117,7 @@ static void derive_modes_and_devices(struct fastpath_state *state,
 			ifname_list_add(&state->wanted.forced_bridges, l->name);
 		if (!l->master && l->flags & IFF_UP && l->type == ARPHRD_ETHER &&
 		    strcmp(l->name, RULESET_MESH) != 0)
-			ifname_list_add(&state->wanted.devices, l->name);
+			ifname_list_add(&state->wanted.flowtable_devices, l->name);
 	}
 }
 
@@ -132,19 +132,21 @@ static void derive_flowtable(struct fastpath_state *state, struct fastpath_reque
 
 	req->kernel_lacks_flowtables |= state->actual.kernel_lacks_flowtables;
 	t->kernel_lacks_flowtables = req->kernel_lacks_flowtables && t->bridges.count > 0;
-	t->only_forced = state->filters.kinds & FILTERS_FLOWTABLE;
-	if (t->only_forced)
-		snprintf(req->off_reason, sizeof(req->off_reason),
+	t->flowtable_only_if_forced = state->filters.kinds & FILTERS_FLOWTABLE;
+	if (t->flowtable_only_if_forced)
+		snprintf(req->flowtable_off_reason, sizeof(req->flowtable_off_reason),
 			 "%s may need to see every packet", state->filters.chain_name);
 	else if (req->kernel_lacks_flowtables)
-		snprintf(req->off_reason, sizeof(req->off_reason), "this kernel has no flowtables");
+		snprintf(req->flowtable_off_reason, sizeof(req->flowtable_off_reason),
+			 "this kernel has no flowtables");
 	if (req->kernel_lacks_flowtables || state->filters.kinds & FILTER_OWN)
 		return;
-	users = t->only_forced ? &t->forced_bridges : &t->bridges;
-	for (size_t i = 0; i < users->count && t->flowtable == FLOWTABLE_OFF; i++)
-		if (ifname_list_contains(&t->devices, users->list[i]))
-			t->flowtable = is_sysctl_on(IGNORE_INVALID_RST) ? FLOWTABLE_ON
-									: FLOWTABLE_WITHOUT_TCP;
+	users = t->flowtable_only_if_forced ? &t->forced_bridges : &t->bridges;
+	for (size_t i = 0; i < users->count && t->flowtable_mode == FLOWTABLE_OFF; i++)
+		if (ifname_list_contains(&t->flowtable_devices, users->list[i]))
+			t->flowtable_mode = is_sysctl_on(IGNORE_INVALID_RST)
+						    ? FLOWTABLE_ON
+						    : FLOWTABLE_WITHOUT_TCP;
 }
 
 /* Return: 1, 0 if there is nothing to do, or a negative errno. */
@@ -153,7 +155,7 @@ static int read_fastpath_state(struct nl *nft, struct fastpath_request *req, enu
 {
 	int r = fastpath_table_read(nft, &state->actual, e);
 
-	if (r < 0 || (op != RECONCILE_ALL && state->actual.flowtable == FLOWTABLE_OFF))
+	if (r < 0 || (op != RECONCILE_ALL && state->actual.flowtable_mode == FLOWTABLE_OFF))
 		return r;
 	r = nl_open(NETLINK_ROUTE, &state->rtnl, e);
 	if (r < 0)
@@ -185,7 +187,7 @@ static int reconcile_programs(const struct fastpath_state *state, struct fastpat
 		xcalloc(state->wanted.bridges.count + 1, sizeof(*list));
 	struct fastpath_tc_request rq = { .bridges = list,
 					  .loader_path = req->loader_path,
-					  .only_port = req->new_port,
+					  .only_port = req->new_bridge_port,
 					  .dry_run = req->dry_run };
 	char plugin[PATH_MAX];
 	int r;
@@ -206,8 +208,9 @@ static int reconcile_programs(const struct fastpath_state *state, struct fastpat
 			};
 	}
 	r = fastpath_tc_reconcile(state->rtnl, &state->links, &rq, e);
-	if (!*req->first_change)
-		memcpy(req->first_change, rq.first_change, sizeof(req->first_change));
+	if (!*req->first_difference_text)
+		memcpy(req->first_difference_text, rq.first_difference_text,
+		       sizeof(req->first_difference_text));
 	for (size_t i = 0; i < rq.n_bridges && !req->dry_run; i++)
 		if (list[i].has_programs && is_tracked(list[i].link) &&
 		    get_mode(&state->wanted, list[i].link->name) == FASTPATH_FORCED)
@@ -222,10 +225,10 @@ static int reconcile_table(struct nl *nft, uint32_t genid, const struct fastpath
 	const bool differs = !fastpath_table_matches(&state->actual, &state->wanted);
 	int r = 0;
 
-	if (differs && !*req->first_change)
-		snprintf(req->first_change, sizeof(req->first_change), "%s",
-			 state->wanted.flowtable == FLOWTABLE_OFF &&
-					 state->actual.flowtable != FLOWTABLE_OFF
+	if (differs && !*req->first_difference_text)
+		snprintf(req->first_difference_text, sizeof(req->first_difference_text), "%s",
+			 state->wanted.flowtable_mode == FLOWTABLE_OFF &&
+					 state->actual.flowtable_mode != FLOWTABLE_OFF
 				 ? "the flowtable is on, and must be off"
 				 : "the table " FASTPATH_TABLE " is outdated");
 	if (req->dry_run)
@@ -233,7 +236,7 @@ static int reconcile_table(struct nl *nft, uint32_t genid, const struct fastpath
 	if (differs || op != RECONCILE_ALL)
 		r = fastpath_table_replace(nft, genid, &state->wanted, e);
 	/* Only now is it known that the kernel has flowtables, and so that the sysctl is of use. */
-	if (r == 0 && state->wanted.flowtable == FLOWTABLE_WITHOUT_TCP &&
+	if (r == 0 && state->wanted.flowtable_mode == FLOWTABLE_WITHOUT_TCP &&
 	    state->wanted.forced_bridges.count > 0 &&
 	    host_setting_set(SETTING_TCP_IGNORE_INVALID_RST, NULL, "1", NULL) == 0 &&
 	    is_sysctl_on(IGNORE_INVALID_RST))
@@ -250,7 +253,7 @@ static int try_reconcile(struct nl *nft, struct fastpath_request *req, enum oper
 	uint32_t genid;
 	int r;
 
-	snprintf(req->off_reason, sizeof(req->off_reason), "no network has it");
+	snprintf(req->flowtable_off_reason, sizeof(req->flowtable_off_reason), "no network has it");
 	r = nft_get_genid(nft, &genid, e);
 	if (r < 0)
 		return r;
@@ -266,21 +269,22 @@ static int try_reconcile(struct nl *nft, struct fastpath_request *req, enum oper
 			return r;
 	}
 
-	return op == PAUSE_FLOWTABLE ? 1 : (int)state.wanted.flowtable;
+	return op == PAUSE_FLOWTABLE ? 1 : (int)state.wanted.flowtable_mode;
 }
 
 static int reconcile_with_retries(struct nl *nft, struct fastpath_request *req, enum operation op,
 				  struct err *e)
 {
-	int r = -ERESTART, tries = 0, missing = 0;
+	int r = -ERESTART, tries = 0, n_unsupported_errors = 0;
 
-	while (nft_should_retry(&r, &tries, e) || missing) {
+	while (nft_should_retry(&r, &tries, e) || n_unsupported_errors) {
 		r = try_reconcile(nft, req, op, e);
 		/* An interface that was deleted since it was listed gives ENOENT, too. */
-		missing = (r == -ENOENT || r == -EOPNOTSUPP) && !req->kernel_lacks_flowtables
-				  ? missing + 1
-				  : 0;
-		req->kernel_lacks_flowtables |= missing > 2;
+		n_unsupported_errors = (r == -ENOENT || r == -EOPNOTSUPP) &&
+						       !req->kernel_lacks_flowtables
+					       ? n_unsupported_errors + 1
+					       : 0;
+		req->kernel_lacks_flowtables |= n_unsupported_errors > 2;
 	}
 
 	return r;
@@ -359,8 +363,8 @@ static int check_programs(const struct fastpath_request *req, struct err *e)
 	if (programs == PROGRAMS_OUTDATED)
 		return err_cni(e, CNI_E_CHECK, "%s has the BPF programs of another build of heddle",
 			       link.name);
-	if (req->new_port && *req->new_port &&
-	    link_find(route_nl, req->new_port, &link, NULL) > 0 &&
+	if (req->new_bridge_port && *req->new_bridge_port &&
+	    link_find(route_nl, req->new_bridge_port, &link, NULL) > 0 &&
 	    fastpath_tc_port_lacks_programs(route_nl, &link) &&
 	    (req->mode == FASTPATH_FORCED ||
 	     !fastpath_tc_has_conflicting_plugin(req->cni_path, plugin)))

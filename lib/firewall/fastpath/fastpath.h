@@ -35,13 +35,13 @@ struct fastpath_request {
 	enum fastpath_mode mode;
 	bool has_acls; /* they are about to get ACLs */
 	/* The new port of an ADD: the other ports are taken to be in order.  NULL: all are compared. */
-	const char *new_port;
+	const char *new_bridge_port;
 	const char *loader_path; /* the path of heddle-fastpath; NULL: programs are only detached */
 	const char *cni_path;	 /* the runtime's plugin directories, or NULL */
 	bool dry_run;
-	bool kernel_lacks_flowtables; /* out: the kernel has none */
-	char off_reason[192];	      /* out: why the flowtable is off */
-	char first_change[96];	      /* out: the first difference that was found, or "" */
+	bool kernel_lacks_flowtables;	/* out: the kernel has none */
+	char flowtable_off_reason[192]; /* out: why the flowtable is off */
+	char first_difference_text[96]; /* out: the first difference that was found, or "" */
 };
 
 /**
@@ -74,7 +74,7 @@ int fastpath_flush_flowtable(struct nl *nft, struct err *e);
 int fastpath_pause_flowtable(struct nl *nft, struct err *e);
 
 /*
- * Compare the mode and the programs of bridges[0] and @req->new_port with the kernel.  Other tools' rules
+ * Compare the mode and the programs of bridges[0] and @req->new_bridge_port with the kernel.  Other tools' rules
  * are not an attachment's fault, and are left to fastpath_reconcile().
  * Return: 0, -ESTALE with CNI_E_CHECK, or another errno.
  */

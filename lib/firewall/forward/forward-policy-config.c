@@ -23,47 +23,52 @@ void forward_policy_init(struct forward_policy *policy, const struct cni_request
 	const struct cni_result *prev = rq->prev_result;
 
 	policy->owner = &rq->owner;
-	policy->prunes_surplus = rq->command != CNI_ADD && plugin_env_prunes("firewall");
-	policy->keep_surplus = rq->command == CNI_REPAIR && !policy->prunes_surplus;
+	policy->prunes_unwanted_elements = rq->command != CNI_ADD && plugin_env_prunes("firewall");
+	policy->keeps_unwanted_elements = rq->command == CNI_REPAIR &&
+					  !policy->prunes_unwanted_elements;
 	policy->network = rq->network;
-	policy->has_own_bridge = rq->has_foreign_bridge && !*rq->has_foreign_bridge;
+	policy->heddle_created_bridge = rq->bridge_not_made_by_heddle &&
+					!*rq->bridge_not_made_by_heddle;
 	policy->container_id = rq->container_id;
 	owner_init_attachment_tags(&policy->network_owner, rq->network, "", "");
-	policy->ifname = prev ? attachment_host_ifname(prev) : "";
+	policy->host_route_ifname = prev ? attachment_host_ifname(prev) : "";
 	policy->bridge = prev ? attachment_nth_host_ifname(prev, 0) : "";
-	policy->port = *policy->ifname ? attachment_nth_host_ifname(prev, 1) : "";
+	policy->bridge_port_ifname =
+		*policy->host_route_ifname ? attachment_nth_host_ifname(prev, 1) : "";
 	/* The MAC of its interface in the result. */
 	for (size_t i = 0; prev && i < prev->n_ifaces; i++) {
 		const struct cni_iface *iface = &prev->ifaces[i];
 
 		if (iface->sandbox && iface->mac && strcmp(iface->name, rq->ifname) == 0)
-			policy->has_mac = mac_parse(iface->mac, policy->mac) == 0;
+			policy->has_container_mac = mac_parse(iface->mac, policy->container_mac) ==
+						    0;
 	}
-	policy->addrs = xcalloc(prev ? prev->n_ips : 0, sizeof(*policy->addrs));
+	policy->container_addrs = xcalloc(prev ? prev->n_ips : 0, sizeof(*policy->container_addrs));
 	policy->prefix_lens = xcalloc(prev ? prev->n_ips : 0, sizeof(*policy->prefix_lens));
-	policy->n_addrs = 0;
+	policy->n_container_addrs = 0;
 	/* An address may belong to another interface of the result. */
 	for (size_t i = 0; prev && i < prev->n_ips; i++) {
-		const int iface_index = prev->ips[i].iface;
+		const int iface_index = prev->ips[i].iface_index;
 
 		if (iface_index < 0 || (size_t)iface_index >= prev->n_ifaces ||
 		    strcmp(prev->ifaces[iface_index].name, rq->ifname) == 0) {
-			policy->prefix_lens[policy->n_addrs] = prev->ips[i].address.len;
-			policy->addrs[policy->n_addrs++] = prev->ips[i].address.addr;
+			policy->prefix_lens[policy->n_container_addrs] = prev->ips[i].address.len;
+			policy->container_addrs[policy->n_container_addrs++] =
+				prev->ips[i].address.addr;
 		}
 	}
 }
 
 void forward_policy_free_fields(struct forward_policy *policy)
 {
-	acl_clear(&policy->ingress);
-	acl_clear(&policy->egress);
-	acl_clear(&policy->block_routed_except);
-	free(policy->addrs);
+	acl_clear(&policy->ingress_acl);
+	acl_clear(&policy->egress_acl);
+	acl_clear(&policy->routed_exempt_acl);
+	free(policy->container_addrs);
 	free(policy->prefix_lens);
-	policy->addrs = NULL;
+	policy->container_addrs = NULL;
 	policy->prefix_lens = NULL;
-	policy->n_addrs = 0;
+	policy->n_container_addrs = 0;
 }
 
 int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, struct err *e)
@@ -98,25 +103,27 @@ void forward_policy_skip_needless_sources(struct forward_policy *policy)
 	AUTO_FREE char *reason = NULL;
 	char helper[PATH_MAX];
 
-	if (policy->backend != FORWARD_BACKEND_FIREWALLD || policy->has_zone_key ||
-	    !*policy->ifname || policy->n_addrs == 0 ||
+	if (policy->backend != FORWARD_BACKEND_FIREWALLD || policy->config_names_zone ||
+	    !*policy->host_route_ifname || policy->n_container_addrs == 0 ||
 	    sibling_program_path(FIREWALLD_HELPER, helper, NULL) < 0)
 		return;
 	config = firewalld_zones_read(helper);
-	reason = firewalld_zones_find_source_reason(config, policy->ifname, policy->addrs,
-						    policy->n_addrs);
+	reason = firewalld_zones_find_source_reason(config, policy->host_route_ifname,
+						    policy->container_addrs,
+						    policy->n_container_addrs);
 	/* In a VLAN, packets between neighbours arrive on the bridge instead of the gateway. */
-	if (!reason && strcmp(policy->bridge, policy->ifname) != 0)
-		reason = firewalld_zones_find_source_reason(config, policy->bridge, policy->addrs,
-							    policy->n_addrs);
+	if (!reason && strcmp(policy->bridge, policy->host_route_ifname) != 0)
+		reason = firewalld_zones_find_source_reason(config, policy->bridge,
+							    policy->container_addrs,
+							    policy->n_container_addrs);
 	if (!reason)
 		policy->backend = FORWARD_BACKEND_NFTABLES;
 }
 
 bool forward_policy_has_family(const struct forward_policy *policy, uint8_t family)
 {
-	for (size_t i = 0; i < policy->n_addrs; i++)
-		if (policy->addrs[i].family == family)
+	for (size_t i = 0; i < policy->n_container_addrs; i++)
+		if (policy->container_addrs[i].family == family)
 			return true;
 
 	return false;
@@ -124,18 +131,20 @@ bool forward_policy_has_family(const struct forward_policy *policy, uint8_t fami
 
 bool forward_policy_has_icc_except(const struct forward_policy *policy)
 {
-	if (!ip_is_set(&policy->icc_except[0]) && !ip_is_set(&policy->icc_except[1]))
+	if (!ip_is_set(&policy->icc_exempt_ips[0]) && !ip_is_set(&policy->icc_exempt_ips[1]))
 		return false;
 
 	return policy->ingress_policy == INGRESS_ISOLATED &&
 	       policy->backend != FORWARD_BACKEND_IPTABLES && !policy->on_lan_bridge &&
-	       strcmp(policy->ifname, policy->bridge) == 0 && ifname_is_plain(policy->bridge);
+	       strcmp(policy->host_route_ifname, policy->bridge) == 0 &&
+	       ifname_is_plain(policy->bridge);
 }
 
 bool forward_policy_is_icc_exempt(const struct forward_policy *policy)
 {
-	for (const struct ip_addr *ip = policy->addrs; ip < policy->addrs + policy->n_addrs; ip++)
-		if (ip_equal(ip, &policy->icc_except[ip->family == AF_INET6]))
+	for (const struct ip_addr *ip = policy->container_addrs;
+	     ip < policy->container_addrs + policy->n_container_addrs; ip++)
+		if (ip_equal(ip, &policy->icc_exempt_ips[ip->family == AF_INET6]))
 			return forward_policy_has_icc_except(policy);
 
 	return false;
@@ -147,7 +156,7 @@ int forward_policy_validate_config(const struct forward_policy *policy, struct e
 		return err_cni(
 			e, CNI_E_FIELD,
 			"internal: not supported with backend iptables: omit the key backend");
-	if (acl_is_set(&policy->block_routed_except) && policy->backend == FORWARD_BACKEND_IPTABLES)
+	if (acl_is_set(&policy->routed_exempt_acl) && policy->backend == FORWARD_BACKEND_IPTABLES)
 		return err_cni(e, CNI_E_FIELD,
 			       "blockRoutedExcept: not supported with backend iptables: omit the "
 			       "key backend");

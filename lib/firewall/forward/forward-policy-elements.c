@@ -18,7 +18,7 @@
 
 bool forward_policy_has_acls(const struct forward_policy *policy)
 {
-	return acl_is_set(&policy->ingress) || acl_is_set(&policy->egress);
+	return acl_is_set(&policy->ingress_acl) || acl_is_set(&policy->egress_acl);
 }
 
 static bool has_hairpin(const struct forward_policy *policy)
@@ -29,7 +29,7 @@ static bool has_hairpin(const struct forward_policy *policy)
 
 static bool may_route_sources(const struct forward_policy *policy)
 {
-	return policy->accepts_routed_sources && policy->has_mac &&
+	return policy->accepts_routed_sources && policy->has_container_mac &&
 	       policy->backend != FORWARD_BACKEND_IPTABLES &&
 	       policy->ingress_policy != INGRESS_ISOLATED && !policy->internal &&
 	       !policy->spoofchk && !forward_policy_has_acls(policy);
@@ -42,21 +42,21 @@ static bool bridge_belongs_in_set(const struct forward_policy *policy, const str
  * no LAN, so its containers are spared these interval elements, which are slow to add.
  */
 static void list_lan_elements(struct owned_elements *ret, const struct forward_policy *policy,
-			      bool all_keys)
+			      bool all_possible_keys)
 {
-	if (is_heddle_ifname(policy->ifname) ||
-	    (!all_keys && (policy->backend == FORWARD_BACKEND_IPTABLES ||
-			   !bridge_belongs_in_set(policy, &ruleset_shut_own))))
+	if (is_heddle_ifname(policy->host_route_ifname) ||
+	    (!all_possible_keys && (policy->backend == FORWARD_BACKEND_IPTABLES ||
+				    !bridge_belongs_in_set(policy, &ruleset_shut_own))))
 		return;
-	for (size_t i = 0; i < policy->n_addrs; i++) {
-		const struct ip_net subnet = { policy->addrs[i], policy->prefix_lens[i] };
+	for (size_t i = 0; i < policy->n_container_addrs; i++) {
+		const struct ip_net subnet = { policy->container_addrs[i], policy->prefix_lens[i] };
 		const struct ip_addr ends[] = { ip_net_first(&subnet), ip_net_last(&subnet) };
 		struct nft_value key = { 0 };
 
 		for (size_t k = 0; k < ARRAY_SIZE(ends); k++) {
 			nft_value_append_ip(&key, &ends[k]);
 			nft_value_append_ip(&key, &subnet.addr);
-			nft_value_append_ifname(&key, policy->ifname);
+			nft_value_append_ifname(&key, policy->host_route_ifname);
 		}
 		owned_elements_append_value(ret,
 					    subnet.addr.family == AF_INET ? &ruleset_lan4
@@ -66,76 +66,84 @@ static void list_lan_elements(struct owned_elements *ret, const struct forward_p
 }
 
 void forward_list_address_elements(struct owned_elements *ret, const struct forward_policy *policy,
-				   bool all_keys)
+				   bool all_possible_keys)
 {
 	/* Neighbours also reach the container at its IPv6 link-local address. */
-	const struct ip_addr link_local = ip_link_local_from_mac(policy->mac);
+	const struct ip_addr link_local = ip_link_local_from_mac(policy->container_mac);
 	/*
 	 * Where br_netfilter is on, packets between neighbours in a VLAN enter and leave by the bridge,
 	 * routed packets by the VLAN's gateway.
 	 */
-	const char *const ifnames[] = { policy->ifname, policy->bridge };
-	const size_t n_ifnames = strcmp(policy->bridge, policy->ifname) != 0 ? 2 : 1;
+	const char *const ifnames[] = { policy->host_route_ifname, policy->bridge };
+	const size_t n_ifnames = strcmp(policy->bridge, policy->host_route_ifname) != 0 ? 2 : 1;
 
-	for (size_t i = 0; i < (policy->n_addrs + policy->has_mac) * n_ifnames; i++) {
-		const bool is_assigned = i / n_ifnames < policy->n_addrs;
-		const struct ip_addr *ip = is_assigned ? &policy->addrs[i / n_ifnames]
+	for (size_t i = 0; i < (policy->n_container_addrs + policy->has_container_mac) * n_ifnames;
+	     i++) {
+		const bool is_assigned = i / n_ifnames < policy->n_container_addrs;
+		const struct ip_addr *ip = is_assigned ? &policy->container_addrs[i / n_ifnames]
 						       : &link_local;
 		const char *host_ifname = ifnames[i % n_ifnames];
 		const bool v4 = ip->family == AF_INET;
 
 		/* With the iptables backend, its chains accept the traffic instead. */
-		if (is_assigned && (all_keys || policy->backend != FORWARD_BACKEND_IPTABLES))
+		if (is_assigned &&
+		    (all_possible_keys || policy->backend != FORWARD_BACKEND_IPTABLES))
 			owned_elements_append(ret, v4 ? &ruleset_admitted4 : &ruleset_admitted6, ip,
 					      host_ifname);
-		if (all_keys || acl_is_set(&policy->ingress)) {
+		if (all_possible_keys || acl_is_set(&policy->ingress_acl)) {
 			owned_elements_append(ret, v4 ? &ruleset_listed4 : &ruleset_listed6, ip,
 					      host_ifname);
 			owned_elements_append(ret, v4 ? &ruleset_ingress4 : &ruleset_ingress6, ip,
-					      host_ifname, policy->ingress.name);
+					      host_ifname, policy->ingress_acl.name);
 		}
-		if (all_keys || acl_is_set(&policy->egress))
+		if (all_possible_keys || acl_is_set(&policy->egress_acl))
 			owned_elements_append(ret, v4 ? &ruleset_egress4 : &ruleset_egress6, ip,
-					      host_ifname, policy->egress.name);
+					      host_ifname, policy->egress_acl.name);
 	}
-	if (policy->has_mac && (all_keys || acl_is_set(&policy->egress)))
-		owned_elements_append(ret, &ruleset_floating_egress, policy->mac, policy->ifname,
-				      policy->egress.name);
-	list_lan_elements(ret, policy, all_keys);
+	if (policy->has_container_mac && (all_possible_keys || acl_is_set(&policy->egress_acl)))
+		owned_elements_append(ret, &ruleset_floating_egress, policy->container_mac,
+				      policy->host_route_ifname, policy->egress_acl.name);
+	list_lan_elements(ret, policy, all_possible_keys);
 }
 
 void forward_list_router_element(struct owned_elements *ret, const struct forward_policy *policy,
-				 bool all_keys)
+				 bool all_possible_keys)
 {
-	if (all_keys ? policy->has_mac : may_route_sources(policy))
-		owned_elements_append(ret, &ruleset_routers, policy->mac, policy->ifname);
+	if (all_possible_keys ? policy->has_container_mac : may_route_sources(policy))
+		owned_elements_append(ret, &ruleset_routers, policy->container_mac,
+				      policy->host_route_ifname);
 }
 
 void forward_list_bridge_port_elements(struct owned_elements *ret,
-				       const struct forward_policy *policy, bool all_keys)
+				       const struct forward_policy *policy, bool all_possible_keys)
 {
-	const struct antispoof spoof = { policy->port, policy->mac, policy->addrs,
-					 policy->n_addrs };
+	const struct antispoof spoof = { policy->bridge_port_ifname, policy->container_mac,
+					 policy->container_addrs, policy->n_container_addrs };
 
-	if (*policy->port && (all_keys || policy->spoofchk))
+	if (*policy->bridge_port_ifname && (all_possible_keys || policy->spoofchk))
 		antispoof_list_elements(ret, &spoof);
-	if (*policy->port && (all_keys || (policy->backend != FORWARD_BACKEND_IPTABLES &&
-					   policy->ingress_policy == INGRESS_ISOLATED &&
-					   !forward_policy_is_icc_exempt(policy))))
-		owned_elements_append(ret, &ruleset_isolated_ports, policy->port);
-	if (*policy->port && policy->has_mac && (all_keys || has_hairpin(policy)))
-		owned_elements_append(ret, &ruleset_hairpin_ports, policy->port, policy->mac);
+	if (*policy->bridge_port_ifname &&
+	    (all_possible_keys ||
+	     (policy->backend != FORWARD_BACKEND_IPTABLES &&
+	      policy->ingress_policy == INGRESS_ISOLATED && !forward_policy_is_icc_exempt(policy))))
+		owned_elements_append(ret, &ruleset_isolated_ports, policy->bridge_port_ifname);
+	if (*policy->bridge_port_ifname && policy->has_container_mac &&
+	    (all_possible_keys || has_hairpin(policy)))
+		owned_elements_append(ret, &ruleset_hairpin_ports, policy->bridge_port_ifname,
+				      policy->container_mac);
 }
 
 void forward_list_firewalld_elements(struct owned_elements *ret,
-				     const struct forward_policy *policy, bool all_keys)
+				     const struct forward_policy *policy, bool all_possible_keys)
 {
-	for (size_t i = 0;
-	     (all_keys || policy->backend == FORWARD_BACKEND_FIREWALLD) && i < policy->n_addrs; i++)
+	for (size_t i = 0; (all_possible_keys || policy->backend == FORWARD_BACKEND_FIREWALLD) &&
+			   i < policy->n_container_addrs;
+	     i++)
 		owned_elements_append(ret,
-				      policy->addrs[i].family == AF_INET ? &ruleset_zoned4
-									 : &ruleset_zoned6,
-				      &policy->addrs[i]);
+				      policy->container_addrs[i].family == AF_INET
+					      ? &ruleset_zoned4
+					      : &ruleset_zoned6,
+				      &policy->container_addrs[i]);
 }
 
 /* ---- elements that the attachments of a bridge share ----------------------- */
@@ -185,8 +193,8 @@ static bool bridge_belongs_in_set(const struct forward_policy *policy, const str
 		{ &ruleset_reached, !open && policy->unpublished_ports == UNPUBLISHED_OPEN },
 		{ &ruleset_closed, closed },
 		{ &ruleset_isolated_hairpin, has_hairpin(policy) },
-		{ &ruleset_routed_blocked, acl_is_set(&policy->block_routed_except) },
-		{ forward_get_routed_acl_map(policy), acl_is_set(&policy->block_routed_except) },
+		{ &ruleset_routed_blocked, acl_is_set(&policy->routed_exempt_acl) },
+		{ forward_get_routed_acl_map(policy), acl_is_set(&policy->routed_exempt_acl) },
 		{ &ruleset_lan_bridges, lan_isolation_applies(policy) },
 		{ &ruleset_lan_with_internal, !is_bridge_wide && policy->internal },
 		{ &ruleset_lan_with_isolated, !is_bridge_wide && isolated },
@@ -202,8 +210,8 @@ static bool bridge_belongs_in_set(const struct forward_policy *policy, const str
 void forward_append_bridge_element(struct owned_elements *ret, const struct nft_set *set,
 				   const struct forward_policy *policy)
 {
-	owned_elements_append(ret, set, policy->ifname, policy->ifname,
-			      policy->block_routed_except.name);
+	owned_elements_append(ret, set, policy->host_route_ifname, policy->host_route_ifname,
+			      policy->routed_exempt_acl.name);
 }
 
 /* Whether other containers may still depend on @set: see lan_isolation_remove_bridge_wide(). */
@@ -216,12 +224,12 @@ static bool is_left_to_lan_isolation(const struct forward_policy *policy, const 
 void forward_list_bridge_elements(struct owned_elements *ret, const struct forward_policy *policy,
 				  bool wanted)
 {
-	ret->shared_owner = &policy->network_owner;
+	ret->shared_owner_for_appends = &policy->network_owner;
 	for (size_t i = 0;
 	     !(wanted && policy->backend == FORWARD_BACKEND_IPTABLES) && forward_shared_sets[i];
 	     i++)
 		if (bridge_belongs_in_set(policy, forward_shared_sets[i]) == wanted &&
 		    !is_left_to_lan_isolation(policy, forward_shared_sets[i]))
 			forward_append_bridge_element(ret, forward_shared_sets[i], policy);
-	ret->shared_owner = NULL;
+	ret->shared_owner_for_appends = NULL;
 }

@@ -21,22 +21,22 @@ bool forward_policy_has_acls(const struct forward_policy *policy);
 
 /*
  * Append the elements keyed by address and host interface, which identify a container's packets.
- * @all_keys: every key that the attachment may have had, not only those of its current config.
+ * @all_possible_keys: every key that the attachment may have had, not only those of its current config.
  */
 void forward_list_address_elements(struct owned_elements *ret, const struct forward_policy *policy,
-				   bool all_keys);
+				   bool all_possible_keys);
 
 /* Append the element for routed sources.  Containers of a bridge with the same MAC share one. */
 void forward_list_router_element(struct owned_elements *ret, const struct forward_policy *policy,
-				 bool all_keys);
+				 bool all_possible_keys);
 
 /* Append the elements keyed by the attachment's bridge port. */
 void forward_list_bridge_port_elements(struct owned_elements *ret,
-				       const struct forward_policy *policy, bool all_keys);
+				       const struct forward_policy *policy, bool all_possible_keys);
 
 /* Append the elements that record which of its addresses are sources of a firewalld zone. */
 void forward_list_firewalld_elements(struct owned_elements *ret,
-				     const struct forward_policy *policy, bool all_keys);
+				     const struct forward_policy *policy, bool all_possible_keys);
 
 /* The map that leads to the bridge's ACL of routed subnets. */
 const struct nft_set *forward_get_routed_acl_map(const struct forward_policy *policy);

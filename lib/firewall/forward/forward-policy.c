@@ -105,7 +105,7 @@ static int find_obsolete_bridge_elements(struct nl *nl, const struct forward_pol
 
 	forward_list_bridge_elements(ret, policy, false);
 	n = owned_elements_match(nl, ret, any_network_filter, e);
-	if (n <= 0 || (policy->prunes_surplus && plugin_env_prunes("shared-bridge")))
+	if (n <= 0 || (policy->prunes_unwanted_elements && plugin_env_prunes("shared-bridge")))
 		return n;
 	r = owned_elements_find(nl, admitted, others_filter, &foreign, e);
 	for (size_t i = 0; r == 0 && i < foreign.count; i++)
@@ -121,7 +121,7 @@ static int remove_obsolete_bridge_elements(struct nl *nl, const struct forward_p
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r = 0;
 
-	if (!policy->keep_surplus)
+	if (!policy->keeps_unwanted_elements)
 		r = find_obsolete_bridge_elements(nl, policy, &owned, e);
 	if (r > 0)
 		r = owned_elements_release(nl, &owned, any_network_filter, e);
@@ -164,15 +164,15 @@ static int try_replace_routed_acl(struct nl *nl, const struct forward_policy *po
 }
 
 /*
- * Install the chain of block_routed_except, and point the bridge's element to it.  A REPAIR with the
+ * Install the chain of routed_exempt_acl, and point the bridge's element to it.  A REPAIR with the
  * config of an earlier ADD leaves the bridge's ACL, like its other settings.
  */
 static int install_routed_acl(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
-	int r = acl_install_chain(nl, &policy->block_routed_except, &policy->network_owner, e),
+	int r = acl_install_chain(nl, &policy->routed_exempt_acl, &policy->network_owner, e),
 	    tries = 0;
 
-	if (r < 0 || !acl_is_set(&policy->block_routed_except) || policy->keep_surplus)
+	if (r < 0 || !acl_is_set(&policy->routed_exempt_acl) || policy->keeps_unwanted_elements)
 		return r;
 	r = -ERESTART;
 	while (nft_should_retry(&r, &tries, e))
@@ -199,10 +199,11 @@ static void list_surplus_elements(struct owned_elements *ret, const struct forwa
 	forward_list_router_element(&wanted, policy, false);
 	forward_list_bridge_port_elements(&wanted, policy, false);
 	/* No update turns anti-spoofing off, and netd has elements for an overlay's ports. */
-	if (*policy->port)
-		antispoof_list_elements(&wanted,
-					&(struct antispoof){ policy->port, policy->mac,
-							     policy->addrs, policy->n_addrs });
+	if (*policy->bridge_port_ifname)
+		antispoof_list_elements(&wanted, &(struct antispoof){ policy->bridge_port_ifname,
+								      policy->container_mac,
+								      policy->container_addrs,
+								      policy->n_container_addrs });
 	surplus_elements_subtract(ret, &wanted);
 }
 
@@ -210,7 +211,7 @@ static int check_surplus_elements(struct nl *nl, const struct forward_policy *po
 {
 	AUTO(owned_elements_clear) struct owned_elements own = { 0 }, shared = { 0 };
 	int r = find_obsolete_bridge_elements(nl, policy, &shared, e);
-	struct err next;
+	struct err step_error;
 
 	if (r > 0)
 		r = surplus_elements_check(nl, &shared, any_network_filter, e);
@@ -218,8 +219,9 @@ static int check_surplus_elements(struct nl *nl, const struct forward_policy *po
 
 	return err_keep_first(r, e,
 			      surplus_elements_check(nl, &own,
-						     element_filter_by_owner(policy->owner), &next),
-			      &next);
+						     element_filter_by_owner(policy->owner),
+						     &step_error),
+			      &step_error);
 }
 
 /* Delete the elements that the config no longer wants, and ACL chains that lose their last jump. */
@@ -363,13 +365,13 @@ static int enable_br_netfilter_for_acls(const struct forward_policy *policy, str
 	AUTO(nl_closep) struct nl *nl = NULL;
 	int r;
 
-	if (!forward_policy_has_acls(policy) || !*policy->port)
+	if (!forward_policy_has_acls(policy) || !*policy->bridge_port_ifname)
 		return 0;
 	if (access("/proc/sys/net/bridge", F_OK) < 0)
 		return err_cni(e, CNI_E_CONFIG,
 			       "%s: filtering between containers of one bridge "
 			       "needs " KERNEL_OPTION_LOAD_BR_NETFILTER,
-			       acl_is_set(&policy->ingress) ? "ingress" : "egress");
+			       acl_is_set(&policy->ingress_acl) ? "ingress" : "egress");
 	r = nl_open(NETLINK_ROUTE, &nl, e);
 
 	if (r < 0)
@@ -407,7 +409,7 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 	struct ruleset rs = ruleset_inet;
 	int r = 0;
 
-	rs.mark = policy->accept_mark;
+	rs.accept_mark = policy->accept_mark;
 	forward_list_bridge_port_elements(&port, policy, false);
 	forward_list_address_elements(&own, policy, false);
 	forward_list_bridge_elements(&own, policy, true);
@@ -430,7 +432,7 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 		r = list_router_element_if_free(nl, policy, &own, e);
 	if (r >= 0)
 		r = owned_elements_acquire(nl, &rs, &own, policy->owner, e);
-	if (r >= 0 && !policy->prunes_surplus && !policy->keep_surplus)
+	if (r >= 0 && !policy->prunes_unwanted_elements && !policy->keeps_unwanted_elements)
 		r = owned_elements_prune(nl, &own, own_sets, policy->owner, e);
 	if (r < 0)
 		return r;
@@ -439,7 +441,8 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 	r = owned_elements_acquire(nl, &ruleset_inet, &zone_sources, policy->owner, e);
 	if (r < 0)
 		return r;
-	r = firewalld_add_sources(policy->firewalld_zone, policy->addrs, policy->n_addrs, e);
+	r = firewalld_add_sources(policy->firewalld_zone, policy->container_addrs,
+				  policy->n_container_addrs, e);
 	if (r < 0)
 		return r;
 
@@ -472,18 +475,18 @@ static int validate_forward_policy(const struct forward_policy *policy, struct e
 		key = "ingressPolicy";
 	else if (policy->internal)
 		key = "internal";
-	else if (acl_is_set(&policy->ingress))
+	else if (acl_is_set(&policy->ingress_acl))
 		key = "ingress";
-	else if (acl_is_set(&policy->egress))
+	else if (acl_is_set(&policy->egress_acl))
 		key = "egress";
 	else
 		key = NULL;
-	if (!*policy->ifname && key)
+	if (!*policy->host_route_ifname && key)
 		return err_cni(e, CNI_E_CONFIG,
 			       "%s: needs a bridge on the host, but prevResult.interfaces[0] is "
 			       "not a host interface",
 			       key);
-	if (policy->spoofchk && (!*policy->port || !policy->has_mac))
+	if (policy->spoofchk && (!*policy->bridge_port_ifname || !policy->has_container_mac))
 		return err_cni(e, CNI_E_CONFIG,
 			       "spoofchk: needs the container's bridge port, as "
 			       "prevResult.interfaces[1], and its MAC in prevResult.interfaces");
@@ -498,15 +501,15 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
 	const bool nftables = forward_policy_uses_nftables(policy);
 	int r = validate_forward_policy(policy, e);
 
-	if (r < 0 || !*policy->ifname)
+	if (r < 0 || !*policy->host_route_ifname)
 		return r;
 	if (nftables)
 		r = enable_br_netfilter_for_acls(policy, e);
 	for (int try = 0; nftables && (try == 0 ? r == 0 : r == -ENOENT && try < ACL_TRIES);
 	     try++) {
-		r = acl_install_chain(nl, &policy->ingress, &policy->network_owner, e);
+		r = acl_install_chain(nl, &policy->ingress_acl, &policy->network_owner, e);
 		if (r == 0)
-			r = acl_install_chain(nl, &policy->egress, &policy->network_owner, e);
+			r = acl_install_chain(nl, &policy->egress_acl, &policy->network_owner, e);
 		if (r == 0)
 			r = install_routed_acl(nl, policy, e);
 		if (r == 0)
@@ -514,18 +517,19 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
 	}
 	if (r == 0 && policy->backend == FORWARD_BACKEND_IPTABLES)
 		r = iptables_run_op(forward_policy_iptables, FIREWALL_ADD, policy, e);
-	if (r == 0 && !policy->prunes_surplus && !policy->keep_surplus)
+	if (r == 0 && !policy->prunes_unwanted_elements && !policy->keeps_unwanted_elements)
 		r = lan_isolation_prune(nl, policy, e);
 	if (r == 0)
 		r = lan_isolation_remove_bridge_wide(nl, policy, e);
 	if (r == 0 && nftables)
 		r = remove_obsolete_bridge_elements(nl, policy, e);
-	if (r == 0 && nftables && policy->prunes_surplus)
+	if (r == 0 && nftables && policy->prunes_unwanted_elements)
 		r = remove_surplus_elements(nl, policy, e);
 	if (r == 0 && nftables)
 		r = for_each_address_family(nl, policy, docker_bridges_sync, e);
 	/* A failed REPAIR must not lift the restrictions of a running container. */
-	if (r < 0 && nftables && !policy->prunes_surplus && !policy->keep_surplus)
+	if (r < 0 && nftables && !policy->prunes_unwanted_elements &&
+	    !policy->keeps_unwanted_elements)
 		(void)delete_forward_elements(nl, policy, NULL);
 
 	if (r < 0)
@@ -591,7 +595,7 @@ static int delete_forward_elements(struct nl *nl, const void *subject, struct er
 	int n_deleted, n_acls = 0, r = 0;
 	bool had_acl = false;
 
-	if (*policy->ifname) {
+	if (*policy->host_route_ifname) {
 		forward_list_firewalld_elements(&owned, policy, true);
 		forward_list_address_elements(&owned, policy, true);
 		forward_list_router_element(&owned, policy, true);
@@ -620,8 +624,8 @@ static int delete_forward_elements(struct nl *nl, const void *subject, struct er
 	if (r < 0)
 		return r;
 
-	for (const struct acl *acl = &policy->ingress; acl;
-	     acl = acl == &policy->ingress ? &policy->egress : NULL) {
+	for (const struct acl *acl = &policy->ingress_acl; acl;
+	     acl = acl == &policy->ingress_acl ? &policy->egress_acl : NULL) {
 		if (acl_is_set(acl))
 			r = shared_chain_release(nl, acl->name, e);
 		else
@@ -639,8 +643,8 @@ static int delete_forward_elements(struct nl *nl, const void *subject, struct er
 			return n_acls;
 	}
 
-	if (*policy->ifname ? policy->n_addrs > 0 : n_deleted > 0)
-		r = release_unused_bridges(nl, *policy->ifname ? policy : NULL,
+	if (*policy->host_route_ifname ? policy->n_container_addrs > 0 : n_deleted > 0)
+		r = release_unused_bridges(nl, *policy->host_route_ifname ? policy : NULL,
 					   &policy->network_owner, e);
 
 	return r < 0 ? r : n_deleted + n_acls + r;
@@ -675,7 +679,7 @@ static const struct firewall_ops forward_ops = {
 	.nftables = { [FIREWALL_DEL] = delete_forward_elements,
 		      [FIREWALL_GC] = gc_forward_elements },
 	.iptables = forward_policy_iptables,
-	.has_chains = forward_policy_has_iptables_chain,
+	.has_iptables_chains = forward_policy_has_iptables_chain,
 };
 
 int forward_policy_del(struct nl *nl, const struct forward_policy *policy, struct err *e)
@@ -698,8 +702,8 @@ static int check_zone_sources(struct nl *nl, const struct ruleset *rs,
 			      const struct forward_policy *policy, struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements zone_sources = { 0 };
-	const int r =
-		firewalld_check_sources(policy->firewalld_zone, policy->addrs, policy->n_addrs, e);
+	const int r = firewalld_check_sources(policy->firewalld_zone, policy->container_addrs,
+					      policy->n_container_addrs, e);
 
 	if (r == 0)
 		return err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD_STOPPED);
@@ -714,10 +718,10 @@ static int check_forward_elements(struct nl *nl, const struct forward_policy *po
 {
 	AUTO(owned_elements_clear) struct owned_elements own = { 0 }, port = { 0 };
 	struct ruleset rs = ruleset_inet;
-	struct err next;
+	struct err step_error;
 	int r;
 
-	rs.mark = policy->accept_mark;
+	rs.accept_mark = policy->accept_mark;
 	forward_list_address_elements(&own, policy, false);
 	forward_list_bridge_elements(&own, policy, true);
 	forward_list_bridge_port_elements(&port, policy, false);
@@ -727,9 +731,9 @@ static int check_forward_elements(struct nl *nl, const struct forward_policy *po
 	if (port.count > 0)
 		r = err_keep_first(r, e,
 				   owned_elements_check(nl, &ruleset_bridge, &port, policy->owner,
-							&next),
-				   &next);
-	r = err_keep_first(r, e, lan_isolation_check(nl, policy, &next), &next);
+							&step_error),
+				   &step_error);
+	r = err_keep_first(r, e, lan_isolation_check(nl, policy, &step_error), &step_error);
 	if (r == 0 && forward_policy_has_icc_except(policy))
 		r = icc_chain_check(nl, policy->bridge, e);
 	if (r == 0 && policy->backend == FORWARD_BACKEND_FIREWALLD)
@@ -745,7 +749,7 @@ static int check_br_netfilter(const struct forward_policy *policy, struct err *e
 	struct link bridge;
 	int r;
 
-	if (!forward_policy_has_acls(policy) || !*policy->port)
+	if (!forward_policy_has_acls(policy) || !*policy->bridge_port_ifname)
 		return 0;
 	r = nl_open(NETLINK_ROUTE, &nl, e);
 	if (r < 0)
@@ -766,28 +770,33 @@ static int check_br_netfilter(const struct forward_policy *policy, struct err *e
 int forward_policy_check(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
 	const bool nftables = forward_policy_uses_nftables(policy);
-	struct err next;
+	struct err step_error;
 	int r = 0;
 
-	if (!*policy->ifname)
+	if (!*policy->host_route_ifname)
 		return 0;
 	if (nftables)
 		r = check_forward_elements(nl, policy, e);
-	if (nftables && policy->prunes_surplus)
-		r = err_keep_first(r, e, check_surplus_elements(nl, policy, &next), &next);
-	r = err_keep_first(r, e, check_br_netfilter(policy, &next), &next);
-	r = err_keep_first(r, e, acl_check_chain(nl, &policy->ingress, &next), &next);
-	r = err_keep_first(r, e, acl_check_chain(nl, &policy->egress, &next), &next);
-	r = err_keep_first(r, e, acl_check_chain(nl, &policy->block_routed_except, &next), &next);
+	if (nftables && policy->prunes_unwanted_elements)
+		r = err_keep_first(r, e, check_surplus_elements(nl, policy, &step_error),
+				   &step_error);
+	r = err_keep_first(r, e, check_br_netfilter(policy, &step_error), &step_error);
+	r = err_keep_first(r, e, acl_check_chain(nl, &policy->ingress_acl, &step_error),
+			   &step_error);
+	r = err_keep_first(r, e, acl_check_chain(nl, &policy->egress_acl, &step_error),
+			   &step_error);
+	r = err_keep_first(r, e, acl_check_chain(nl, &policy->routed_exempt_acl, &step_error),
+			   &step_error);
 	if (policy->backend == FORWARD_BACKEND_IPTABLES)
 		r = err_keep_first(r, e,
 				   iptables_run_op(forward_policy_iptables, FIREWALL_CHECK, policy,
-						   &next),
-				   &next);
+						   &step_error),
+				   &step_error);
 	if (nftables)
 		r = err_keep_first(r, e,
-				   for_each_address_family(nl, policy, docker_bridges_check, &next),
-				   &next);
+				   for_each_address_family(nl, policy, docker_bridges_check,
+							   &step_error),
+				   &step_error);
 
 	if (r < 0)
 		return err_wrap(e, r, PHRASE_FORWARD_RULES);
@@ -813,10 +822,11 @@ static bool fits_one_nft_transaction(const struct firewall_batch *batch)
 	return (!batch->masq || batch->masq->backend != MASQ_IPTABLES) &&
 	       (!p || (!p->uses_iptables && !port_conditions_are_set(p->conditions4) &&
 		       !port_conditions_are_set(p->conditions6))) &&
-	       (!policy || (*policy->ifname && policy->backend == FORWARD_BACKEND_NFTABLES &&
-			    policy->ingress_policy != INGRESS_ISOLATED && !policy->spoofchk &&
-			    !policy->on_lan_bridge && !forward_policy_has_acls(policy) &&
-			    !acl_is_set(&policy->block_routed_except)));
+	       (!policy ||
+		(*policy->host_route_ifname && policy->backend == FORWARD_BACKEND_NFTABLES &&
+		 policy->ingress_policy != INGRESS_ISOLATED && !policy->spoofchk &&
+		 !policy->on_lan_bridge && !forward_policy_has_acls(policy) &&
+		 !acl_is_set(&policy->routed_exempt_acl)));
 }
 
 int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *batch,
@@ -847,7 +857,7 @@ int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *
 		forward_list_address_elements(&owned, batch->forward, false);
 		forward_list_router_element(&owned, batch->forward, false);
 		forward_list_bridge_elements(&owned, batch->forward, true);
-		rs.mark = batch->forward->accept_mark;
+		rs.accept_mark = batch->forward->accept_mark;
 		owner = batch->forward->owner;
 	}
 	r = owned_elements_acquire(nl, &rs, &owned, owner, e);

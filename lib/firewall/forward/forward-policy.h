@@ -12,12 +12,12 @@
  *  - isolated: in addition, none between the containers of this bridge
  *
  * With hairpin, the containers of an isolated bridge still reach each other's published ports.
- * With icc_except, they also reach one exempt container, and it reaches them (icc-chain.h).
+ * With icc_exempt_ips, they also reach one exempt container, and it reaches them (icc-chain.h).
  *
  * With accepts_routed_sources, a container may forward packets of a subnet behind it, as a VPN server does.
  * They are accepted if this host routes their source back through the same bridge, and so are the
  * replies.  They are not masqueraded.  An internal or isolated bridge, spoofchk and ACLs turn it off.
- * Connections into such subnets are left to the host's firewall.  With the ACL block_routed_except, the bridge
+ * Connections into such subnets are left to the host's firewall.  With the ACL routed_exempt_acl, the bridge
  * drops all new ones from other interfaces, unless they are for a container or for a destination in it.
  *
  * With strict_isolation, either policy also separates the bridge from the containers of open bridges.  An
@@ -76,31 +76,31 @@ struct forward_policy {
 	bool hairpin;
 	bool accepts_routed_sources;
 	bool spoofchk;
-	struct ip_addr icc_except[2]; /* of the exempt container: IPv4, IPv6; unset: none */
-	bool prunes_surplus; /* elements that the config no longer wants are differences (plugin-env.h) */
-	bool keep_surplus;     /* a REPAIR without @prunes_surplus, which removes nothing */
+	struct ip_addr icc_exempt_ips[2]; /* of the exempt container: IPv4, IPv6; unset: none */
+	bool prunes_unwanted_elements; /* elements that the config no longer wants are differences (plugin-env.h) */
+	bool keeps_unwanted_elements; /* a REPAIR without @prunes_unwanted_elements, which removes nothing */
 	bool has_fastpath_key; /* the config has the key */
 	enum fastpath_mode fastpath;
 	uint32_t accept_mark;	    /* of accepted packets, 0: the host's current one */
 	const char *firewalld_zone; /* of firewalld */
-	bool has_zone_key;	    /* the config names @firewalld_zone */
-	struct acl ingress, egress, block_routed_except;
+	bool config_names_zone;	    /* the config names @firewalld_zone */
+	struct acl ingress_acl, egress_acl, routed_exempt_acl;
 	const struct owner *owner;
 	const char *network;
 	struct owner network_owner;
 	const char *container_id;
-	const char *admin_chain; /* the administrator's iptables chain */
-	const char *ifname;	 /* host interface that routes to it; "" if there is none */
-	const char *bridge;	 /* its bridge: @ifname, unless the gateway is in a VLAN */
-	const char *port;	 /* its port of that bridge, "" if there is none */
-	bool has_own_bridge;	 /* heddle is known to have created it */
-	bool on_lan_bridge;	 /* see lan_isolation_detect() */
-	bool may_set_port_down;	 /* a DEL after which nothing uses @port */
-	bool has_mac;
-	uint8_t mac[6]; /* the container's */
-	struct ip_addr *addrs;
-	uint8_t *prefix_lens; /* of @addrs */
-	size_t n_addrs;
+	const char *admin_chain;       /* the administrator's iptables chain */
+	const char *host_route_ifname; /* host interface that routes to it; "" if there is none */
+	const char *bridge; /* its bridge: @host_route_ifname, unless the gateway is in a VLAN */
+	const char *bridge_port_ifname; /* its port of that bridge, "" if there is none */
+	bool heddle_created_bridge;	/* heddle is known to have created it */
+	bool on_lan_bridge;		/* see lan_isolation_detect() */
+	bool may_set_port_down;		/* a DEL after which nothing uses @bridge_port_ifname */
+	bool has_container_mac;
+	uint8_t container_mac[6]; /* the container's */
+	struct ip_addr *container_addrs;
+	uint8_t *prefix_lens; /* of @container_addrs */
+	size_t n_container_addrs;
 };
 
 /**
@@ -161,7 +161,7 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
 
 /**
  * forward_policy_del() - undo forward_policy_add()
- * @policy: the attachment; without @policy->ifname its elements are searched by owner
+ * @policy: the attachment; without @policy->host_route_ifname its elements are searched by owner
  *
  * nftables and firewalld's sources are always searched.  So is iptables if it is the backend, or if
  * nothing was found and it has our chains: the backend may have changed since ADD.

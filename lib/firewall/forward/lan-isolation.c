@@ -91,11 +91,11 @@ int lan_isolation_detect(struct nl *nl, struct forward_policy *policy, struct er
 {
 	int kind;
 
-	if (policy->has_own_bridge || !*policy->port || !policy->has_mac ||
-	    policy->backend == FORWARD_BACKEND_IPTABLES ||
-	    (!is_restricted(policy) && !acl_is_set(&policy->block_routed_except)))
+	if (policy->heddle_created_bridge || !*policy->bridge_port_ifname ||
+	    !policy->has_container_mac || policy->backend == FORWARD_BACKEND_IPTABLES ||
+	    (!is_restricted(policy) && !acl_is_set(&policy->routed_exempt_acl)))
 		return 0;
-	kind = classify_bridge(nl, policy->bridge, policy->ifname, e);
+	kind = classify_bridge(nl, policy->bridge, policy->host_route_ifname, e);
 	if (kind < 0)
 		return kind;
 	if (kind == NEW_LAN_BRIDGE && is_restricted(policy))
@@ -115,64 +115,66 @@ static void list_restriction_elements(struct owned_elements *ret,
 				      const struct forward_policy *policy,
 				      const struct restriction *sets)
 {
-	const struct ip_addr link_local = ip_link_local_from_mac(policy->mac);
+	const struct ip_addr link_local = ip_link_local_from_mac(policy->container_mac);
 
-	owned_elements_append(ret, sets->macs, policy->mac, policy->ifname);
-	owned_elements_append(ret, sets->addresses6, &link_local, policy->ifname);
-	for (size_t i = 0; i < policy->n_addrs; i++) {
-		const struct ip_addr *ip = &policy->addrs[i];
+	owned_elements_append(ret, sets->macs, policy->container_mac, policy->host_route_ifname);
+	owned_elements_append(ret, sets->addresses6, &link_local, policy->host_route_ifname);
+	for (size_t i = 0; i < policy->n_container_addrs; i++) {
+		const struct ip_addr *ip = &policy->container_addrs[i];
 
 		owned_elements_append(ret,
 				      ip->family == AF_INET ? sets->addresses4 : sets->addresses6,
-				      ip, policy->ifname);
+				      ip, policy->host_route_ifname);
 	}
 }
 
 /* Routing daemons use a link-local next hop for IPv6.  Containers with the same MAC share its element. */
 static void list_next_hop_element(struct owned_elements *ret, const struct forward_policy *policy)
 {
-	const struct ip_addr link_local = ip_link_local_from_mac(policy->mac);
+	const struct ip_addr link_local = ip_link_local_from_mac(policy->container_mac);
 
-	ret->shared_owner = policy->owner;
-	owned_elements_append(ret, &ruleset_lan_next_hops6, &link_local, policy->ifname);
-	ret->shared_owner = NULL;
+	ret->shared_owner_for_appends = policy->owner;
+	owned_elements_append(ret, &ruleset_lan_next_hops6, &link_local, policy->host_route_ifname);
+	ret->shared_owner_for_appends = NULL;
 }
 
 static void list_inet_elements(struct owned_elements *ret, const struct forward_policy *policy,
-			       bool all_keys)
+			       bool keys_of_any_config)
 {
-	if (all_keys || (policy->on_lan_bridge && acl_is_set(&policy->block_routed_except)))
+	if (keys_of_any_config || (policy->on_lan_bridge && acl_is_set(&policy->routed_exempt_acl)))
 		list_next_hop_element(ret, policy);
-	if (!all_keys && !lan_isolation_applies(policy))
+	if (!keys_of_any_config && !lan_isolation_applies(policy))
 		return;
 	/* Another container may have the same MAC.  That is refused only if it would lift a restriction. */
-	ret->shared_owner = policy->owner;
-	owned_elements_append(ret, &ruleset_lan_members, policy->mac, policy->ifname);
-	ret->shared_owner = NULL;
-	if (all_keys || policy->internal)
+	ret->shared_owner_for_appends = policy->owner;
+	owned_elements_append(ret, &ruleset_lan_members, policy->container_mac,
+			      policy->host_route_ifname);
+	ret->shared_owner_for_appends = NULL;
+	if (keys_of_any_config || policy->internal)
 		list_restriction_elements(ret, policy, &internal);
-	if (all_keys || policy->ingress_policy == INGRESS_ISOLATED)
+	if (keys_of_any_config || policy->ingress_policy == INGRESS_ISOLATED)
 		list_restriction_elements(ret, policy, &isolated);
 }
 
 static void list_port_elements(struct owned_elements *ret, const struct forward_policy *policy,
-			       bool all_keys)
+			       bool keys_of_any_config)
 {
-	if (!all_keys && !lan_isolation_applies(policy))
+	if (!keys_of_any_config && !lan_isolation_applies(policy))
 		return;
-	owned_elements_append(ret, &ruleset_lan_ports, policy->port);
-	owned_elements_append(ret, &ruleset_lan_macs, policy->port, policy->mac);
-	if (all_keys || policy->internal)
-		owned_elements_append(ret, &ruleset_lan_internal_ports, policy->port);
+	owned_elements_append(ret, &ruleset_lan_ports, policy->bridge_port_ifname);
+	owned_elements_append(ret, &ruleset_lan_macs, policy->bridge_port_ifname,
+			      policy->container_mac);
+	if (keys_of_any_config || policy->internal)
+		owned_elements_append(ret, &ruleset_lan_internal_ports, policy->bridge_port_ifname);
 }
 
 void lan_isolation_list_elements(struct owned_elements *ret, const struct forward_policy *policy,
-				 bool all_keys)
+				 bool keys_of_any_config)
 {
-	if (!*policy->port || !policy->has_mac)
+	if (!*policy->bridge_port_ifname || !policy->has_container_mac)
 		return;
-	list_inet_elements(ret, policy, all_keys);
-	list_port_elements(ret, policy, all_keys);
+	list_inet_elements(ret, policy, keys_of_any_config);
+	list_port_elements(ret, policy, keys_of_any_config);
 }
 
 static bool is_heddle_tag(const char *tag, size_t len, const void *)
@@ -285,7 +287,7 @@ static int try_upgrade_chains(struct nl *nl, struct err *e)
 		return r;
 
 	/* A saved ruleset of layout 29 may have added its jumps to current chains. */
-	view.installed = false;
+	view.is_complete_and_usable = false;
 	nft_begin_batch(&b, nl, genid);
 	ruleset_build(&b, &ruleset_lan_inet, &view);
 	nft_del_chain(&b, &old_chain);
@@ -317,13 +319,14 @@ int lan_isolation_add(struct nl *nl, const struct forward_policy *policy, struct
 		return r;
 	list_inet_elements(&inet, policy, false);
 	list_port_elements(&ports, policy, false);
-	inet.shared_owner = &policy->network_owner;
+	inet.shared_owner_for_appends = &policy->network_owner;
 	if (is_restricted(policy))
-		owned_elements_append(&inet, &ruleset_lan_bridges, policy->ifname, policy->ifname);
+		owned_elements_append(&inet, &ruleset_lan_bridges, policy->host_route_ifname,
+				      policy->host_route_ifname);
 	if (policy->internal)
-		owned_elements_append(&inet, internal.bridges, policy->ifname);
+		owned_elements_append(&inet, internal.bridges, policy->host_route_ifname);
 	if (policy->ingress_policy == INGRESS_ISOLATED)
-		owned_elements_append(&inet, isolated.bridges, policy->ifname);
+		owned_elements_append(&inet, isolated.bridges, policy->host_route_ifname);
 	/* The bridge's chains come first, since they remove the tags that the others set. */
 	r = owned_elements_acquire(nl, get_bridge_ruleset(policy), &ports, policy->owner, e);
 
@@ -402,12 +405,12 @@ int lan_isolation_remove_bridge_wide(struct nl *nl, const struct forward_policy 
 				     struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements bridge_wide = { 0 };
-	const char *bridge = policy->ifname;
+	const char *bridge = policy->host_route_ifname;
 	int r;
 
 	if (!policy->on_lan_bridge)
 		return 0;
-	if (acl_is_set(&policy->block_routed_except))
+	if (acl_is_set(&policy->routed_exempt_acl))
 		owned_elements_append(&bridge_wide, &ruleset_routed_exempt, bridge, bridge, "");
 	if (is_restricted(policy)) {
 		r = find_unconverted_container(nl, bridge, e);

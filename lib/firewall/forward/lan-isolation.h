@@ -41,9 +41,9 @@ int lan_isolation_detect(struct nl *nl, struct forward_policy *policy, struct er
 /* Whether the policy puts its bridge into lan_bridges, and has elements of its own there. */
 bool lan_isolation_applies(const struct forward_policy *policy);
 
-/* Append the attachment's elements of both tables.  @all_keys: every key that it may have had. */
+/* Append the attachment's elements of both tables.  @keys_of_any_config: every key that it may have had. */
 void lan_isolation_list_elements(struct owned_elements *ret, const struct forward_policy *policy,
-				 bool all_keys);
+				 bool keys_of_any_config);
 
 /* Install the chains and the attachment's elements, or CHECK them; the errors of owned-nft-elements.h. */
 int lan_isolation_add(struct nl *nl, const struct forward_policy *policy, struct err *e);

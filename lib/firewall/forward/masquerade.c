@@ -28,7 +28,7 @@ void masq_init(struct masq *m, const struct cni_request *rq, enum masq_backend b
 			    .owner = &rq->owner,
 			    .network = rq->network,
 			    .container_id = rq->container_id,
-			    .ifname = ifname,
+			    .host_route_ifname = ifname,
 			    .is_repair = rq->command == CNI_REPAIR,
 			    .addrs = addrs,
 			    .n_addrs = n_addrs };
@@ -73,27 +73,29 @@ static const struct nft_set *const sets[] = { RULESET_BOTH_FAMILIES(masq),
 
 /*
  * Append the elements for the attachment's assigned addresses.
- * @all_keys: every key that the attachment may have, whatever its config is now
+ * @all_possible_keys: every key that the attachment may have, whatever its config is now
  */
 static void list_assigned_address_elements(struct owned_elements *ret, const struct masq *m,
-					   bool all_keys)
+					   bool all_possible_keys)
 {
 	for (size_t i = 0; i < m->n_addrs; i++) {
 		const struct ip_addr *ip = &m->addrs[i].addr;
 		const bool ipv4 = ip->family == AF_INET;
 		const struct ip_addr *source = &m->snat_source[!ipv4];
 
-		owned_elements_append(ret, ipv4 ? &ruleset_masq4 : &ruleset_masq6, ip, m->ifname);
+		owned_elements_append(ret, ipv4 ? &ruleset_masq4 : &ruleset_masq6, ip,
+				      m->host_route_ifname);
 		/*
 		 * Traffic within a bridge is exempt by its name, within a routed network by group.
 		 */
-		if (m->matches_link_group)
+		if (m->network_is_link_group)
 			owned_elements_append(ret, ipv4 ? &ruleset_routed4 : &ruleset_routed6, ip,
 					      m->owner->link_group);
 		/* A release ignores the data. */
-		if (all_keys || ip_is_set(source))
+		if (all_possible_keys || ip_is_set(source))
 			owned_elements_append(ret, ipv4 ? &ruleset_snat4 : &ruleset_snat6, ip,
-					      m->ifname, all_keys ? ip : source);
+					      m->host_route_ifname,
+					      all_possible_keys ? ip : source);
 	}
 }
 
@@ -107,10 +109,11 @@ static bool address_repeats_subnet(const struct masq *m, size_t i)
 	return false;
 }
 
-void masq_list_floating_elements(struct owned_elements *ret, const struct masq *m, bool all_keys)
+void masq_list_floating_elements(struct owned_elements *ret, const struct masq *m,
+				 bool all_possible_keys)
 {
-	for (size_t i = 0; (all_keys || m->covers_floating_ips) && m->has_mac && i < m->n_addrs;
-	     i++) {
+	for (size_t i = 0;
+	     (all_possible_keys || m->covers_floating_ips) && m->has_mac && i < m->n_addrs; i++) {
 		const struct ip_addr ends[] = { ip_net_first(&m->addrs[i]),
 						ip_net_last(&m->addrs[i]) };
 		const bool ipv4 = ends[0].family == AF_INET;
@@ -122,13 +125,13 @@ void masq_list_floating_elements(struct owned_elements *ret, const struct masq *
 		for (size_t k = 0; k < ARRAY_SIZE(ends); k++) {
 			nft_value_append_ip(&key, &ends[k]);
 			nft_value_append_mac(&key, m->mac);
-			nft_value_append_ifname(&key, m->ifname);
+			nft_value_append_ifname(&key, m->host_route_ifname);
 		}
 		owned_elements_append_value(ret, ipv4 ? &ruleset_floating4 : &ruleset_floating6,
 					    &key, NULL);
-		if (!all_keys && !ip_is_set(source))
+		if (!all_possible_keys && !ip_is_set(source))
 			continue;
-		nft_value_append_ip(&data, all_keys ? &ends[0] : source);
+		nft_value_append_ip(&data, all_possible_keys ? &ends[0] : source);
 		owned_elements_append_value(ret,
 					    ipv4 ? &ruleset_floating_snat4
 						 : &ruleset_floating_snat6,
@@ -181,7 +184,7 @@ static int delete_masq_elements(struct nl *nl, const void *subject, struct err *
 	bool found = false;
 	int r, n_floating;
 
-	if (m->n_addrs == 0 || !m->ifname)
+	if (m->n_addrs == 0 || !m->host_route_ifname)
 		return owned_elements_delete_matching(nl, sets, element_filter_by_owner(m->owner),
 						      e);
 	list_assigned_address_elements(&owned, m, true);
@@ -239,42 +242,43 @@ static int check_masq_elements(struct nl *nl, const void *subject, struct err *e
 	return check_floating_masq_elements(nl, m, e);
 }
 
-static void list_surplus_masq_elements(struct owned_elements *ret, const struct masq *all,
-				       const struct masq *wanted)
+static void list_surplus_masq_elements(struct owned_elements *ret,
+				       const struct masq *with_all_addrs, const struct masq *wanted)
 {
 	AUTO(owned_elements_clear) struct owned_elements keep = { 0 };
 
-	if (!all->ifname)
+	if (!with_all_addrs->host_route_ifname)
 		return;
-	list_assigned_address_elements(ret, all, true);
-	masq_list_floating_elements(ret, all, true);
+	list_assigned_address_elements(ret, with_all_addrs, true);
+	masq_list_floating_elements(ret, with_all_addrs, true);
 	if (wanted)
 		masq_list_elements(&keep, wanted);
 	surplus_elements_subtract(ret, &keep);
 }
 
-int masq_check_surplus(struct nl *nl, const struct masq *all, const struct masq *wanted,
+int masq_check_surplus(struct nl *nl, const struct masq *with_all_addrs, const struct masq *wanted,
 		       struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r;
 
-	list_surplus_masq_elements(&owned, all, wanted);
-	r = surplus_elements_check(nl, &owned, element_filter_by_owner(all->owner), e);
+	list_surplus_masq_elements(&owned, with_all_addrs, wanted);
+	r = surplus_elements_check(nl, &owned, element_filter_by_owner(with_all_addrs->owner), e);
 
 	if (r < 0)
 		return err_wrap(e, r, "masquerade (ipMasq)");
 	return 0;
 }
 
-int masq_remove_surplus(struct nl *nl, const struct masq *all, const struct masq *wanted,
+int masq_remove_surplus(struct nl *nl, const struct masq *with_all_addrs, const struct masq *wanted,
 			struct err *e)
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 
-	list_surplus_masq_elements(&owned, all, wanted);
+	list_surplus_masq_elements(&owned, with_all_addrs, wanted);
 
-	return surplus_elements_remove(nl, &owned, element_filter_by_owner(all->owner), e);
+	return surplus_elements_remove(nl, &owned, element_filter_by_owner(with_all_addrs->owner),
+				       e);
 }
 
 static int gc_masq_elements(struct nl *nl, const void *gc, struct err *e)
@@ -368,7 +372,7 @@ static int delete_masq_rules(const struct iptables_edit *edit, struct err *)
 
 	iptables_chain_name(chain, "", m->network, m->container_id);
 	for (int emit = 0; emit <= (shared ? 1 : 0); emit++)
-		for (const char *at = edit->dump; iptables_next_line(&at, &line);) {
+		for (const char *at = edit->iptables_save_text; iptables_next_line(&at, &line);) {
 			bool is_own_rule = m->n_addrs == 0;
 
 			for (size_t i = 0; i < m->n_addrs; i++)
@@ -383,7 +387,7 @@ static int delete_masq_rules(const struct iptables_edit *edit, struct err *)
 		}
 	if (!shared)
 		iptables_chains_add(&c, chain);
-	iptables_put_delete_chains(edit->restore_script, edit->dump, &c);
+	iptables_put_delete_chains(edit->restore_script, edit->iptables_save_text, &c);
 
 	return 0;
 }
@@ -398,14 +402,14 @@ static int check_masq_rules(const struct iptables_edit *edit, struct err *e)
 		const struct ip_addr *ip = &m->addrs[i].addr;
 
 		if (ip->family == edit->family &&
-		    !iptables_has_rule(edit->dump, "POSTROUTING", chain,
+		    !iptables_has_rule(edit->iptables_save_text, "POSTROUTING", chain,
 				       format_source_match(ip, source_match)))
 			return err_cni(e, CNI_E_CHECK,
 				       "iptables: no rule in POSTROUTING of table nat sends %s to "
 				       "chain %s",
 				       ip_str(ip, text), chain);
 	}
-	if (!iptables_has_rule(edit->dump, chain,
+	if (!iptables_has_rule(edit->iptables_save_text, chain,
 			       ip_is_set(&m->snat_source[edit->family == AF_INET6]) ? "SNAT"
 										    : "MASQUERADE",
 			       ""))
@@ -425,14 +429,14 @@ static int gc_masq_rules(const struct iptables_edit *edit, struct err *)
 	AUTO(iptables_chains_clear) struct iptables_chains c = { 0 };
 	struct iptables_line line;
 
-	for (const char *at = edit->dump; iptables_next_line(&at, &line);) {
+	for (const char *at = edit->iptables_save_text; iptables_next_line(&at, &line);) {
 		if (!line.is_rule || !iptables_parse_comment(&line, "", network, id) ||
 		    !gc_is_garbage_id(edit->subject, network, id))
 			continue;
 		iptables_chain_name(chain, "", network, id);
 		iptables_chains_add(&c, chain);
 	}
-	iptables_put_delete_chains(edit->restore_script, edit->dump, &c);
+	iptables_put_delete_chains(edit->restore_script, edit->iptables_save_text, &c);
 
 	return 0;
 }
@@ -479,7 +483,7 @@ static const struct firewall_ops masq_ops = {
 	.nftables = { add_masq_elements, delete_masq_elements, check_masq_elements,
 		      gc_masq_elements },
 	.iptables = masq_iptables,
-	.has_chains = has_iptables_masq_chains,
+	.has_iptables_chains = has_iptables_masq_chains,
 };
 
 int masq_add(struct nl *nl, const struct masq *m, struct err *e)

@@ -41,9 +41,9 @@ struct masq {
 	const struct owner *owner;
 	const char *network;
 	const char *container_id;
-	const char *ifname;	    /* host interface that routes to it, usually its bridge */
-	bool matches_link_group;    /* its network is all interfaces of the owner's group */
-	const struct ip_net *addrs; /* its addresses, with their subnet's length */
+	const char *host_route_ifname; /* host interface that routes to it, usually its bridge */
+	bool network_is_link_group;    /* its network is all interfaces of the owner's group */
+	const struct ip_net *addrs;    /* its addresses, with their subnet's length */
 	size_t n_addrs;
 	struct ip_addr snat_source[2]; /* SNAT address for IPv4 and IPv6; unset: the interface's */
 	bool covers_floating_ips;      /* floating addresses too; needs @mac, and nftables */
@@ -54,7 +54,7 @@ struct masq {
 
 /**
  * masq_init() - describe the attachment of a request
- * @m: filled in, with @m->matches_link_group false; masq_clear() frees it
+ * @m: filled in, with @m->network_is_link_group false; masq_clear() frees it
  * @rq: borrowed
  * @backend: from its config
  * @ifname: the container's host interface, borrowed; NULL if unknown
@@ -85,7 +85,7 @@ int masq_add(struct nl *nl, const struct masq *m, struct err *e);
 /**
  * masq_del() - undo masq_add()
  * @nl:		as above
- * @m:		the attachment; without addresses, or without @m->ifname, they are
+ * @m:		the attachment; without addresses, or without @m->host_route_ifname, they are
  *		searched by owner.  @m->backend adds iptables to the search, while
  *		nftables is always looked at
  *
@@ -97,10 +97,11 @@ int masq_del(struct nl *nl, const struct masq *m, struct err *e);
 void masq_list_elements(struct owned_elements *ret, const struct masq *m);
 
 /*
- * Append only those of floating addresses.  @all_keys: every key that it may have, whatever its
+ * Append only those of floating addresses.  @all_possible_keys: every key that it may have, whatever its
  * config is now
  */
-void masq_list_floating_elements(struct owned_elements *ret, const struct masq *m, bool all_keys);
+void masq_list_floating_elements(struct owned_elements *ret, const struct masq *m,
+				 bool all_possible_keys);
 
 /*
  * Delete the floating elements of an earlier ADD with another MAC.  Call it after
@@ -121,12 +122,12 @@ int masq_check(struct nl *nl, const struct masq *m, struct err *e);
 
 /*
  * Check for, or delete, the attachment's nftables elements that @wanted does not have.
- * @all: the attachment with all its addresses; @wanted: NULL if it is not masqueraded
+ * @with_all_addrs: the attachment with all its addresses; @wanted: NULL if it is not masqueraded
  * Return: as surplus_elements_check() and surplus_elements_remove().
  */
-int masq_check_surplus(struct nl *nl, const struct masq *all, const struct masq *wanted,
+int masq_check_surplus(struct nl *nl, const struct masq *with_all_addrs, const struct masq *wanted,
 		       struct err *e);
-int masq_remove_surplus(struct nl *nl, const struct masq *all, const struct masq *wanted,
+int masq_remove_surplus(struct nl *nl, const struct masq *with_all_addrs, const struct masq *wanted,
 			struct err *e);
 
 /* Remove garbage elements of @gc's network.  Return: 0 or a negative errno. */

@@ -33,28 +33,28 @@
 struct guard_rules {
 	uint8_t family;
 	struct nft_table table;
-	struct nft_set closed, bridges, sources;
+	struct nft_set blocked_ifaces, bridges, already_forwarding;
 	struct nft_chain forward;
 };
 
 #define RULES(i, family_, nfproto)                                                                 \
 	{                                                                                          \
 		.family = family_, .table = { nfproto, TRANSIT_TABLE },                            \
-		.closed = { .table = &rules[i].table,                                              \
-			    .name = "closed",                                                      \
-			    .comment = "interfaces of the host that lead to no container",         \
-			    .key = { NFT_TYPE_IFNAME },                                            \
-			    .timeout_s = ELEMENT_TIMEOUT_S },                                      \
+		.blocked_ifaces = { .table = &rules[i].table,                                      \
+				    .name = "closed",                                              \
+				    .comment = "interfaces of the host that lead to no container", \
+				    .key = { NFT_TYPE_IFNAME },                                    \
+				    .timeout_s = ELEMENT_TIMEOUT_S },                              \
 		.bridges = { .table = &rules[i].table,                                             \
 			     .name = "bridges",                                                    \
 			     .comment = "bridge . itself",                                         \
 			     .key = { NFT_TYPE_IFNAME, NFT_TYPE_IFNAME },                          \
 			     .timeout_s = ELEMENT_TIMEOUT_S },                                     \
-		.sources = { .table = &rules[i].table,                                             \
-			     .name = "sources",                                                    \
-			     .comment = "interfaces that forwarded before heddle did",             \
-			     .key = { NFT_TYPE_IFNAME },                                           \
-			     .timeout_s = ELEMENT_TIMEOUT_S },                                     \
+		.already_forwarding = { .table = &rules[i].table,                                  \
+					.name = "sources",                                         \
+					.comment = "interfaces that forwarded before heddle did",  \
+					.key = { NFT_TYPE_IFNAME },                                \
+					.timeout_s = ELEMENT_TIMEOUT_S },                          \
 		.forward = { .table = &rules[i].table,                                             \
 			     .name = "forward",                                                    \
 			     .type = "filter",                                                     \
@@ -69,8 +69,8 @@ static const struct guard_rules rules[] = {
 
 struct guarded_link {
 	char name[IFNAMSIZ];
-	bool is_bridge, was_seen_before; /* by the previous sync, too */
-	bool is_source; /* it forwarded before: only packets that leave by it are dropped */
+	bool is_bridge, was_in_previous_sync; /* by the previous sync, too */
+	bool forwarded_before_heddle; /* it forwarded before: only packets that leave by it are dropped */
 };
 
 struct guarded_links {
@@ -125,21 +125,21 @@ static int list_links_to_guard(struct nl *route_nl, const struct guard_rules *ob
 
 	for (const struct link *link = links.list; link < links.list + links.count; link++) {
 		struct guarded_link *new;
-		bool is_side_effect;
+		bool forwards_due_to_heddle;
 
 		if (link->master || !(link->flags & IFF_UP) || link->flags & IFF_LOOPBACK ||
 		    is_heddle_ifname(link->name))
 			continue;
-		is_side_effect = forwarding_is_side_effect(objects->family, link->name);
-		if (!is_side_effect && !is_source(objects->family, link))
+		forwards_due_to_heddle = forwarding_is_side_effect(objects->family, link->name);
+		if (!forwards_due_to_heddle && !is_source(objects->family, link))
 			continue;
 		ret->list = array_grow(ret->list, ret->count, &ret->capacity, sizeof(*ret->list));
 		new = &ret->list[ret->count++];
 		memset(new, 0, sizeof(*new));
 		memcpy(new->name, link->name, IFNAMSIZ);
 		new->is_bridge = strcmp(link->kind, "bridge") == 0;
-		new->is_source = !is_side_effect;
-		new->was_seen_before = find_link_by_name(previous, link->name) != NULL;
+		new->forwarded_before_heddle = !forwards_due_to_heddle;
+		new->was_in_previous_sync = find_link_by_name(previous, link->name) != NULL;
 	}
 
 	return r;
@@ -152,12 +152,13 @@ static bool have_guarded_links_changed(const struct guarded_links *current,
 	for (size_t i = 0; i < current->count; i++) {
 		const struct guarded_link *old = find_link_by_name(previous, current->list[i].name);
 
-		if (current->list[i].was_seen_before != (old && old->was_seen_before) ||
-		    (old && old->is_source != current->list[i].is_source))
+		if (current->list[i].was_in_previous_sync != (old && old->was_in_previous_sync) ||
+		    (old &&
+		     old->forwarded_before_heddle != current->list[i].forwarded_before_heddle))
 			return true;
 	}
 	for (size_t i = 0; i < previous->count; i++)
-		if (previous->list[i].was_seen_before &&
+		if (previous->list[i].was_in_previous_sync &&
 		    !find_link_by_name(current, previous->list[i].name))
 			return true;
 
@@ -179,9 +180,9 @@ static void put_transit_filter_table(struct nft_batch *b, const struct guard_rul
 {
 	nft_add_table(b, &objects->table,
 		      "this host forwards for containers alone: see docs/nftables.md");
-	nft_add_set(b, &objects->closed);
+	nft_add_set(b, &objects->blocked_ifaces);
 	nft_add_set(b, &objects->bridges);
-	nft_add_set(b, &objects->sources);
+	nft_add_set(b, &objects->already_forwarding);
 	nft_add_chain(b, &objects->forward, NULL);
 	nft_add_rules(b, &objects->forward, forward_rules, mark);
 }
@@ -219,17 +220,17 @@ static int refresh_transit_filter_sets(struct transit_filter *filter,
 	if (!is_installed)
 		put_transit_filter_table(&b, objects, mark);
 	put_counter_reset(filter, &b, objects, packets, mark);
-	nft_flush_set(&b, &objects->closed);
+	nft_flush_set(&b, &objects->blocked_ifaces);
 	nft_flush_set(&b, &objects->bridges);
-	nft_flush_set(&b, &objects->sources);
+	nft_flush_set(&b, &objects->already_forwarding);
 	for (size_t i = 0; i < current->count; i++) {
 		const struct guarded_link *link = &current->list[i];
 
-		if (link->was_seen_before)
-			nft_add_elem_fields(&b, &objects->closed, NULL, link->name);
-		if (link->was_seen_before && link->is_source)
-			nft_add_elem_fields(&b, &objects->sources, NULL, link->name);
-		if (link->was_seen_before && link->is_bridge)
+		if (link->was_in_previous_sync)
+			nft_add_elem_fields(&b, &objects->blocked_ifaces, NULL, link->name);
+		if (link->was_in_previous_sync && link->forwarded_before_heddle)
+			nft_add_elem_fields(&b, &objects->already_forwarding, NULL, link->name);
+		if (link->was_in_previous_sync && link->is_bridge)
 			nft_add_elem_fields(&b, &objects->bridges, NULL, link->name, link->name);
 	}
 
@@ -250,9 +251,9 @@ static bool is_transit_filter_current(const struct transit_filter *filter, size_
 	if (filter->links_changed[i] || clock_ms() - filter->renewed_at_ms[i] >= RENEW_MS)
 		return false;
 	for (size_t k = 0; k < closed->count; k++)
-		if (!closed->list[k].was_seen_before ||
+		if (!closed->list[k].was_in_previous_sync ||
 		    forwarding_is_side_effect(rules[i].family, closed->list[k].name) ==
-			    closed->list[k].is_source)
+			    closed->list[k].forwarded_before_heddle)
 			return false;
 
 	return true;
@@ -268,7 +269,8 @@ static int sync_transit_filter_family(struct transit_filter *filter, size_t i, s
 	int r = nft_get_chain(filter->nft, &rules[i].forward, &state, e);
 	const bool exists = r > 0;
 	/* Fewer rules: the chain was flushed, or is from an earlier release. */
-	const bool is_installed = exists && state.n_rules >= ARRAY_SIZE(forward_rules) - 1;
+	const bool is_installed = exists &&
+				  state.n_rules_and_jumps >= ARRAY_SIZE(forward_rules) - 1;
 	struct nft_batch b;
 
 	if (is_installed && wanted && is_transit_filter_current(filter, i))
@@ -297,7 +299,7 @@ static int sync_transit_filter_family(struct transit_filter *filter, size_t i, s
 
 int transit_filter_sync(struct transit_filter *filter, struct err *e)
 {
-	struct err next;
+	struct err step_error;
 	int r = 0;
 
 	/* Any notification counts as a change, also a lost one. */
@@ -305,7 +307,8 @@ int transit_filter_sync(struct transit_filter *filter, struct err *e)
 		for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
 			filter->links_changed[i] = true;
 	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
-		r = err_keep_first(r, e, sync_transit_filter_family(filter, i, &next), &next);
+		r = err_keep_first(r, e, sync_transit_filter_family(filter, i, &step_error),
+				   &step_error);
 
 	return r;
 }

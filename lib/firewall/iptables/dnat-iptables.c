@@ -40,12 +40,12 @@
 struct dnat_family {
 	const struct publish *publish;
 	uint8_t family;
-	const struct ip_addr *ip; /* the container's, may be unset */
-	const char *dump;	  /* borrowed */
+	const struct ip_addr *ip;	/* the container's, may be unset */
+	const char *iptables_save_text; /* borrowed */
 	/* Upstream's name, and one whose hash includes the interface name. */
 	char chains[2][IPTABLES_CHAIN_SIZE];
 	const char *chain; /* ADD: the one to use */
-	char mark[16];
+	char masq_mark[16];
 };
 
 static struct dnat_family init_dnat_family(const struct publish *p, uint8_t family,
@@ -53,14 +53,14 @@ static struct dnat_family init_dnat_family(const struct publish *p, uint8_t fami
 {
 	struct dnat_family dnat = { .publish = p,
 				    .family = family,
-				    .ip = family == AF_INET ? &p->ip4 : &p->ip6,
-				    .dump = dump };
+				    .ip = family == AF_INET ? &p->container_ip4 : &p->container_ip6,
+				    .iptables_save_text = dump };
 	char id[512];
 
 	snprintf(id, sizeof(id), "%s%s", p->container_id, p->container_ifname);
 	iptables_chain_name(dnat.chains[0], "DN-", p->network, p->container_id);
 	iptables_chain_name(dnat.chains[1], "DN-", p->network, id);
-	snprintf(dnat.mark, sizeof(dnat.mark), "0x%x", 1u << p->masq_mark_bit);
+	snprintf(dnat.masq_mark, sizeof(dnat.masq_mark), "0x%x", 1u << p->masq_mark_bit);
 
 	return dnat;
 }
@@ -69,7 +69,9 @@ static bool has_ports_in_family(const void *subject, uint8_t family)
 {
 	const struct publish *p = subject;
 
-	for (size_t i = 0; ip_is_set(family == AF_INET ? &p->ip4 : &p->ip6) && i < p->n_ports; i++)
+	for (size_t i = 0;
+	     ip_is_set(family == AF_INET ? &p->container_ip4 : &p->container_ip6) && i < p->n_ports;
+	     i++)
 		if (p->ports[i].host_ip.family == family)
 			return true;
 
@@ -216,7 +218,7 @@ static int check_port_conflicts(const struct dnat_family *dnat, FILE *script, st
 	const char *holder = ""; /* the last chain examined */
 	bool is_other_container = false, precedes = false;
 
-	index_dnat_rules(dnat->dump, &rules);
+	index_dnat_rules(dnat->iptables_save_text, &rules);
 	for (size_t i = 0; i < dnat->publish->n_ports; i++) {
 		const struct publish_port *port = &dnat->publish->ports[i];
 		const struct iptables_line *rule;
@@ -229,7 +231,8 @@ static int check_port_conflicts(const struct dnat_family *dnat, FILE *script, st
 
 		while (port->host_ip.family == dnat->family &&
 		       (rule = next_dnat_rule_for_port(&rules, port, &next))) {
-			const char *at = strcmp(holder, rule->chain) == 0 ? "" : dnat->dump;
+			const char *at =
+				strcmp(holder, rule->chain) == 0 ? "" : dnat->iptables_save_text;
 
 			is_other_container = is_other_container && !*at;
 			holder = rule->chain;
@@ -247,7 +250,7 @@ static int check_port_conflicts(const struct dnat_family *dnat, FILE *script, st
 				precedes = true;
 				continue;
 			}
-			if (find_chain_dnat_address(dnat->dump, holder, NULL, &ip) &&
+			if (find_chain_dnat_address(dnat->iptables_save_text, holder, NULL, &ip) &&
 			    liveness_check(&holder_query, NULL) == LIVENESS_DEAD) {
 				iptables_chains_add(&dead_chains, holder);
 				continue;
@@ -261,7 +264,7 @@ static int check_port_conflicts(const struct dnat_family *dnat, FILE *script, st
 			return -EEXIST;
 		}
 	}
-	iptables_put_delete_chains(script, dnat->dump, &dead_chains);
+	iptables_put_delete_chains(script, dnat->iptables_save_text, &dead_chains);
 
 	return precedes;
 }
@@ -294,10 +297,10 @@ static bool is_shared_dnat_rule_missing(const struct dnat_family *dnat,
 
 	if (row->masquerades && (!dnat->publish->hairpin_snat || dnat->publish->set_mark_chain))
 		return false;
-	for (const char *at = dnat->dump; iptables_next_line(&at, &line);)
+	for (const char *at = dnat->iptables_save_text; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, row->chain, row->target) &&
 		    (!row->mark_flag ||
-		     iptables_option_has_value(&line, row->mark_flag, dnat->mark)))
+		     iptables_option_has_value(&line, row->mark_flag, dnat->masq_mark)))
 			return false;
 
 	return true;
@@ -310,7 +313,7 @@ static void write_shared_dnat_chains(FILE *script, const struct dnat_family *dna
 	const bool masquerades = dnat->publish->hairpin_snat && !dnat->publish->set_mark_chain;
 
 	for (size_t i = 0; i < (masquerades ? ARRAY_SIZE(chains) : 1); i++)
-		if (!iptables_has_chain(dnat->dump, chains[i]))
+		if (!iptables_has_chain(dnat->iptables_save_text, chains[i]))
 			fprintf(script, "-N %s\n", chains[i]);
 	for (const struct shared_rule *row = shared; row < shared + ARRAY_SIZE(shared); row++) {
 		const char *flag = row->mark_flag ? row->mark_flag : "";
@@ -320,10 +323,10 @@ static void write_shared_dnat_chains(FILE *script, const struct dnat_family *dna
 		fprintf(script, "-%c %s %s", row->insert_first ? 'I' : 'A', row->chain,
 			row->matches);
 		if (strcmp(flag, MATCH_MARK) == 0)
-			fprintf(script, "%s%s/%s", flag, dnat->mark, dnat->mark);
+			fprintf(script, "%s%s/%s", flag, dnat->masq_mark, dnat->masq_mark);
 		fprintf(script, " -j %s", row->target);
 		if (strcmp(flag, WRITE_MARK) == 0)
-			fprintf(script, "%s%s/%s", flag, dnat->mark, dnat->mark);
+			fprintf(script, "%s%s/%s", flag, dnat->masq_mark, dnat->masq_mark);
 		fprintf(script, "\n");
 	}
 }
@@ -368,13 +371,13 @@ static bool jump_should_precede_siblings(const struct dnat_family *dnat)
 	struct iptables_line line;
 	struct ip_addr ip;
 
-	for (const char *at = dnat->dump;
+	for (const char *at = dnat->iptables_save_text;
 	     dnat->publish->netns_fd > 0 && iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, DNAT, NULL) &&
 		    strcmp(line.target, dnat->chain) != 0 &&
 		    iptables_parse_comment(&line, "dnat ", network, id) &&
 		    strcmp(id, dnat->publish->container_id) == 0 &&
-		    find_chain_dnat_address(dnat->dump, line.target, NULL, &ip) &&
+		    find_chain_dnat_address(dnat->iptables_save_text, line.target, NULL, &ip) &&
 		    address_is_more_reachable(dnat->publish->netns_fd, dnat->ip, &ip, NULL) > 0)
 			return true;
 
@@ -433,18 +436,19 @@ static void write_multiport_jumps(FILE *script, const struct dnat_family *dnat, 
 
 static int add_dnat_rules(const struct iptables_edit *edit, struct err *e)
 {
-	struct dnat_family dnat = init_dnat_family(edit->subject, edit->family, edit->dump);
+	struct dnat_family dnat =
+		init_dnat_family(edit->subject, edit->family, edit->iptables_save_text);
 	struct iptables_line line;
 	struct ip_addr other;
 	int r = check_port_conflicts(&dnat, edit->restore_script, e);
 
 	if (r < 0)
 		return r;
-	dnat.chain =
-		dnat.chains[find_chain_dnat_address(edit->dump, dnat.chains[0], dnat.ip, &other)];
+	dnat.chain = dnat.chains[find_chain_dnat_address(edit->iptables_save_text, dnat.chains[0],
+							 dnat.ip, &other)];
 	write_shared_dnat_chains(edit->restore_script, &dnat);
 	/* Delete jumps left by an ADD without DEL. */
-	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
+	for (const char *at = edit->iptables_save_text; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, NULL, dnat.chain))
 			iptables_put_delete_rule(edit->restore_script, &line);
 	fprintf(edit->restore_script, ":%s - [0:0]\n", dnat.chain);
@@ -463,18 +467,19 @@ static bool is_attachment_chain(const char *chain, const struct dnat_family *dna
 
 	return (strcmp(chain, dnat->chains[0]) == 0 || strcmp(chain, dnat->chains[1]) == 0) &&
 	       (!ip_is_set(dnat->ip) ||
-		!find_chain_dnat_address(dnat->dump, chain, dnat->ip, &other));
+		!find_chain_dnat_address(dnat->iptables_save_text, chain, dnat->ip, &other));
 }
 
 static int delete_dnat_rules(const struct iptables_edit *edit, struct err *)
 {
-	const struct dnat_family dnat = init_dnat_family(edit->subject, edit->family, edit->dump);
+	const struct dnat_family dnat =
+		init_dnat_family(edit->subject, edit->family, edit->iptables_save_text);
 	AUTO(iptables_chains_clear) struct iptables_chains c = { 0 };
 
 	for (int i = 0; i < 2; i++)
 		if (is_attachment_chain(dnat.chains[i], &dnat))
 			iptables_chains_add(&c, dnat.chains[i]);
-	iptables_put_delete_chains(edit->restore_script, edit->dump, &c);
+	iptables_put_delete_chains(edit->restore_script, edit->iptables_save_text, &c);
 
 	return 0;
 }
@@ -510,7 +515,8 @@ static bool has_dnat_rule_for_port(const struct dnat_family *dnat, const struct 
 
 static int check_dnat_rules(const struct iptables_edit *edit, struct err *e)
 {
-	const struct dnat_family dnat = init_dnat_family(edit->subject, edit->family, edit->dump);
+	const struct dnat_family dnat =
+		init_dnat_family(edit->subject, edit->family, edit->iptables_save_text);
 	AUTO(dnat_rules_clear) struct dnat_rules rules = { 0 };
 	struct iptables_line line;
 	bool has_jump = false;
@@ -520,13 +526,13 @@ static int check_dnat_rules(const struct iptables_edit *edit, struct err *e)
 			return err_cni(e, CNI_E_CHECK,
 				       "iptables: no rule in %s of table nat jumps to %s",
 				       shared[i].chain, shared[i].target);
-	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
+	for (const char *at = edit->iptables_save_text; iptables_next_line(&at, &line);)
 		has_jump |= iptables_rule_matches(&line, DNAT, NULL) &&
 			    is_attachment_chain(line.target, &dnat);
 	if (!has_jump)
 		return err_cni(e, CNI_E_CHECK, "iptables: no rule in " DNAT " jumps to chain %s",
 			       dnat.chains[0]);
-	index_dnat_rules(edit->dump, &rules);
+	index_dnat_rules(edit->iptables_save_text, &rules);
 	for (size_t i = 0; i < dnat.publish->n_ports; i++) {
 		const struct publish_port *port = &dnat.publish->ports[i];
 
@@ -547,12 +553,12 @@ static int gc_dnat_rules(const struct iptables_edit *edit, struct err *)
 	AUTO(iptables_chains_clear) struct iptables_chains c = { 0 };
 	struct iptables_line line;
 
-	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
+	for (const char *at = edit->iptables_save_text; iptables_next_line(&at, &line);)
 		if (line.is_rule && strncmp(line.target, "CNI-DN-", 7) == 0 &&
 		    iptables_parse_comment(&line, "dnat ", network, id) &&
 		    gc_is_garbage_id(edit->subject, network, id))
 			iptables_chains_add(&c, line.target);
-	iptables_put_delete_chains(edit->restore_script, edit->dump, &c);
+	iptables_put_delete_chains(edit->restore_script, edit->iptables_save_text, &c);
 
 	return 0;
 }

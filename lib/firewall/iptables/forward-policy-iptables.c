@@ -99,8 +99,8 @@ static void append_isolation_rules(struct forward_rules *rules, const struct for
 	append_iptables_forward_rule(rules, STAGE2, "RETURN", false, OURS_POLICY);
 	for (size_t i = 0;
 	     i < ARRAY_SIZE(bridge_rules) - (policy->ingress_policy != INGRESS_ISOLATED); i++) {
-		snprintf(match, sizeof(match), bridge_rules[i].format, policy->ifname,
-			 policy->ifname);
+		snprintf(match, sizeof(match), bridge_rules[i].format, policy->host_route_ifname,
+			 policy->host_route_ifname);
 		snprintf(text, sizeof(text), "%s" OURS_POLICY, match + (*match == ' '));
 		strcpy(append_iptables_forward_rule(rules, bridge_rules[i].chain,
 						    bridge_rules[i].target, true, text)
@@ -119,8 +119,8 @@ static void list_expected_forward_rules(struct forward_rules *rules,
 	append_iptables_forward_rule(rules, "FORWARD", FORWARD, true, OURS);
 	append_iptables_forward_rule(rules, FORWARD, policy->admin_chain, true, OURS_ADMIN);
 	iptables_format_comment(comment, policy->network, policy->container_id);
-	for (size_t i = 0; i < 2 * policy->n_addrs; i++) {
-		const struct ip_net host = ip_host_net(&policy->addrs[i / 2]);
+	for (size_t i = 0; i < 2 * policy->n_container_addrs; i++) {
+		const struct ip_net host = ip_host_net(&policy->container_addrs[i / 2]);
 		const char direction = i % 2 ? 's' : 'd';
 		struct forward_rule *rule;
 
@@ -144,8 +144,8 @@ static bool rule_has_container_address(const struct iptables_line *line,
 {
 	char net[IP_NET_STRLEN], match[IP_NET_STRLEN + 8];
 
-	for (size_t i = 0; i < 2 * policy->n_addrs; i++) {
-		const struct ip_net host = ip_host_net(&policy->addrs[i / 2]);
+	for (size_t i = 0; i < 2 * policy->n_container_addrs; i++) {
+		const struct ip_net host = ip_host_net(&policy->container_addrs[i / 2]);
 
 		snprintf(match, sizeof(match), " -%c %s ", i % 2 ? 's' : 'd',
 			 ip_net_str(&host, net));
@@ -166,7 +166,7 @@ static bool rule_belongs_to_attachment(const struct iptables_line *line,
 
 	return iptables_parse_comment(line, "", network, id) &&
 	       strcmp(network, policy->network) == 0 && strcmp(id, policy->container_id) == 0 &&
-	       (policy->n_addrs == 0 || rule_has_container_address(line, policy));
+	       (policy->n_container_addrs == 0 || rule_has_container_address(line, policy));
 }
 
 /* A rule left by another container that had this address and exited without DEL. */
@@ -204,8 +204,8 @@ static bool is_obsolete_isolation_rule(const struct iptables_line *line,
 	AUTO(forward_rules_clear) struct forward_rules expected = { 0 };
 	char in[IFNAMSIZ + 8], out[IFNAMSIZ + 8];
 
-	snprintf(in, sizeof(in), " -i %s ", policy->ifname);
-	snprintf(out, sizeof(out), " -o %s ", policy->ifname);
+	snprintf(in, sizeof(in), " -i %s ", policy->host_route_ifname);
+	snprintf(out, sizeof(out), " -o %s ", policy->host_route_ifname);
 	if (!line->is_rule ||
 	    (strcmp(line->chain, STAGE1) != 0 && strcmp(line->chain, STAGE2) != 0) ||
 	    (!iptables_line_contains(line, in) && !iptables_line_contains(line, out)))
@@ -222,7 +222,7 @@ static bool is_obsolete_isolation_rule(const struct iptables_line *line,
 /* Containers of another network or program on the bridge may rely on its isolation rules. */
 static bool is_only_network_on_bridge(const struct forward_policy *policy)
 {
-	const int bridge = (int)if_nametoindex(policy->ifname);
+	const int bridge = (int)if_nametoindex(policy->host_route_ifname);
 	AUTO(link_list_clear) struct link_list l = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
 
@@ -231,7 +231,7 @@ static bool is_only_network_on_bridge(const struct forward_policy *policy)
 	for (const struct link *link = l.list; link < l.list + l.count; link++)
 		if (link->master == bridge && strcmp(link->kind, "veth") == 0 &&
 		    link->group != policy->owner->link_group &&
-		    strcmp(link->name, policy->port) != 0)
+		    strcmp(link->name, policy->bridge_port_ifname) != 0)
 			return false;
 
 	return true;
@@ -246,22 +246,22 @@ static int add_forward_rules(const struct iptables_edit *edit, struct err *e)
 	const char *const chains[] = { FORWARD, policy->admin_chain, STAGE1, STAGE2 };
 	AUTO(forward_rules_clear) struct forward_rules rules = { 0 };
 	struct iptables_line line;
-	int r = cni_validate_ifname(policy->ifname, "prevResult.interfaces[0].name", e);
+	int r = cni_validate_ifname(policy->host_route_ifname, "prevResult.interfaces[0].name", e);
 
 	if (r < 0)
 		return r;
-	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
+	for (const char *at = edit->iptables_save_text; iptables_next_line(&at, &line);)
 		if (is_stale_accept_rule(&line, policy) ||
 		    (is_obsolete_isolation_rule(&line, policy) &&
 		     is_only_network_on_bridge(policy)))
 			iptables_put_delete_rule(edit->restore_script, &line);
 	for (size_t i = 0; i < (policy->ingress_policy == INGRESS_OPEN ? 2 : ARRAY_SIZE(chains));
 	     i++)
-		if (!iptables_has_chain(edit->dump, chains[i]))
+		if (!iptables_has_chain(edit->iptables_save_text, chains[i]))
 			fprintf(edit->restore_script, ":%s - [0:0]\n", chains[i]);
 	list_expected_forward_rules(&rules, policy, edit->family);
 	for (const struct forward_rule *rule = rules.list; rule < rules.list + rules.count; rule++)
-		if (!dump_has_forward_rule(edit->dump, policy, rule))
+		if (!dump_has_forward_rule(edit->iptables_save_text, policy, rule))
 			fprintf(edit->restore_script, "-%c %s %s -j %s\n",
 				rule->insert_first ? 'I' : 'A', rule->chain, rule->text,
 				rule->target);
@@ -273,7 +273,7 @@ static int delete_forward_rules(const struct iptables_edit *edit, struct err *)
 {
 	struct iptables_line line;
 
-	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
+	for (const char *at = edit->iptables_save_text; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, FORWARD, "ACCEPT") &&
 		    rule_belongs_to_attachment(&line, edit->subject))
 			iptables_put_delete_rule(edit->restore_script, &line);
@@ -286,7 +286,7 @@ static int gc_forward_rules(const struct iptables_edit *edit, struct err *)
 	char network[IPTABLES_COMMENT_SIZE], id[IPTABLES_COMMENT_SIZE];
 	struct iptables_line line;
 
-	for (const char *at = edit->dump; iptables_next_line(&at, &line);)
+	for (const char *at = edit->iptables_save_text; iptables_next_line(&at, &line);)
 		if (iptables_rule_matches(&line, FORWARD, "ACCEPT") &&
 		    iptables_parse_comment(&line, "", network, id) &&
 		    gc_is_garbage_id(edit->subject, network, id))
@@ -308,8 +308,9 @@ static int check_forward_rules(const struct iptables_edit *edit, struct err *e)
 
 	list_expected_forward_rules(&rules, edit->subject, edit->family);
 	for (const struct forward_rule *rule = rules.list; rule < rules.list + rules.count; rule++)
-		if ((cni_check_is_strict(NULL) || is_needed_to_forward(edit->dump, rule)) &&
-		    !dump_has_forward_rule(edit->dump, edit->subject, rule))
+		if ((cni_check_is_strict(NULL) ||
+		     is_needed_to_forward(edit->iptables_save_text, rule)) &&
+		    !dump_has_forward_rule(edit->iptables_save_text, edit->subject, rule))
 			return err_cni(e, CNI_E_CHECK,
 				       "iptables: chain %s of table filter has no rule `%s -j %s`",
 				       rule->chain, rule->text, rule->target);
@@ -324,7 +325,7 @@ static bool attachment_has_family(const void *subject, uint8_t family)
 
 static bool attachment_may_have_family(const void *subject, uint8_t family)
 {
-	return ((const struct forward_policy *)subject)->n_addrs == 0 ||
+	return ((const struct forward_policy *)subject)->n_container_addrs == 0 ||
 	       forward_policy_has_family(subject, family);
 }
 

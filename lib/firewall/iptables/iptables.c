@@ -312,7 +312,7 @@ static int run_iptables_op_for_family(const void *data, uint8_t family, struct e
 		if (r < 0)
 			return r;
 	}
-	edit.dump = dump;
+	edit.iptables_save_text = dump;
 	edit.restore_script = xcheck_alloc(open_memstream(&script, &size));
 	fprintf(edit.restore_script, "*%s\n", v->table);
 	start = ftell(edit.restore_script);
@@ -357,14 +357,14 @@ int iptables_cleanup_each_family(int (*fn)(const void *subject, uint8_t family, 
 				 const void *subject, struct err *e)
 {
 	const int n = access("/proc/net/if_inet6", F_OK) == 0 ? 2 : 1;
-	struct err next;
+	struct err step_error;
 	int r = 0;
 
 	for (int i = 0; i < n; i++) {
-		const int result = fn(subject, i == 0 ? AF_INET : AF_INET6, &next);
+		const int result = fn(subject, i == 0 ? AF_INET : AF_INET6, &step_error);
 
 		if (result != -ENOENT)
-			r = err_keep_first(r, e, result, &next);
+			r = err_keep_first(r, e, result, &step_error);
 	}
 
 	return r;

@@ -132,7 +132,7 @@ enum firewall_verb { FIREWALL_ADD, FIREWALL_DEL, FIREWALL_CHECK, FIREWALL_GC, FI
 struct iptables_edit {
 	const void *subject; /* a struct masq, publish or forward_policy; for GC a struct gc */
 	uint8_t family;
-	const char *dump;
+	const char *iptables_save_text;
 	FILE *restore_script; /* passed to iptables-restore unless it stays empty */
 };
 
@@ -180,7 +180,7 @@ struct firewall_ops {
 	int (*nftables[FIREWALL_VERBS])(struct nl *nl, const void *subject, struct err *e);
 	const struct iptables_verb *iptables;
 	/* DEL and GC: whether iptables-nft has chains left by an ADD with another config. */
-	bool (*has_chains)(struct nl *nl, enum firewall_verb verb, const void *subject);
+	bool (*has_iptables_chains)(struct nl *nl, enum firewall_verb verb, const void *subject);
 };
 
 /**
@@ -193,7 +193,7 @@ struct firewall_ops {
  * Return: 0; for DEL and GC the number of elements removed, plus one if iptables ran; or an errno.
  */
 int firewall_dispatch_to_backend(struct nl *nl, const struct firewall_ops *ops,
-				 enum firewall_verb verb, bool iptables, const void *subject,
+				 enum firewall_verb verb, bool uses_iptables, const void *subject,
 				 struct err *e);
 
 /*

@@ -61,5 +61,5 @@ int allow_bridge_is_cut_off(const char *network, const char *bridge)
 	if (r > 0)
 		r = nft_get_chain(nft, &allow_frames_chain.chain, &state, NULL);
 
-	return r < 0 ? r : r == 0 || state.n_rules == 0;
+	return r < 0 ? r : r == 0 || state.n_rules_and_jumps == 0;
 }

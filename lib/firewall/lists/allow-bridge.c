@@ -94,11 +94,11 @@ static void list_bridge_elements(struct desired *d, const struct allow_lists *l,
 	owned_elements_append(&d->elements, &allow_bridges, bridge);
 	if (allow_lists_have_keywords(l))
 		owned_elements_append(&d->elements, &allow_exclusive, bridge);
-	if (l->egress.is_set && !l->audit)
+	if (l->egress.restricts_traffic && !l->audit)
 		owned_elements_append(&d->elements, &allow_own_sources, bridge);
-	if (l->ingress.is_set && !l->audit)
+	if (l->ingress.restricts_traffic && !l->audit)
 		owned_elements_append(&d->elements, &allow_no_relay, bridge);
-	append_jump(d, l->egress.is_set ? &allow_out : &allow_unknown, ALLOW_CHAIN_OUT);
+	append_jump(d, l->egress.restricts_traffic ? &allow_out : &allow_unknown, ALLOW_CHAIN_OUT);
 	append_jump(d, &allow_host, ALLOW_CHAIN_HOST);
 	append_jump(d, &allow_in, ALLOW_CHAIN_IN);
 	append_jump(d, &allow_second_in, ALLOW_CHAIN_SECOND_IN);
@@ -148,7 +148,7 @@ static const char *find_obstacle(const struct allow_bridge *request,
 	const struct bridge_evidence bridge = { .link = request->link,
 						.is_claimed_by_heddle =
 							has_prefix(request->link->alias),
-						.accepts_weak_evidence = true };
+						.ignores_dad_and_ll_learn = true };
 
 	if (!request->has_gateway)
 		return "it is not the containers' gateway, or has VLANs";
@@ -298,10 +298,10 @@ static int are_sets_current(struct nl *nft, const struct allow_rules *rules,
 
 		if (!strlist_has(&actual->sets, set->name))
 			return 0;
-		if (!set->boxes)
+		if (!set->interval_acl)
 			continue;
 		r = nft_dump_elems(nft, &set->set, count_element, &n, e);
-		if (r < 0 || n != acl_count_boxes(set->boxes, &set->set))
+		if (r < 0 || n != acl_count_boxes(set->interval_acl, &set->set))
 			return r < 0 ? r : 0;
 	}
 
@@ -336,8 +336,8 @@ static int are_chains_current(struct nl *nft, const struct allow_rules *rules, b
 	allow_rules_put(&b, rules);
 	r = nft_get_chains(nft, lookups, n, e);
 	for (size_t i = 0; r == 0 && i < n; i++)
-		if (!lookups[i].found || lookups[i].state.n_rules < uses[i].count ||
-		    (exactly && lookups[i].state.n_rules > uses[i].count))
+		if (!lookups[i].found || lookups[i].state.n_rules_and_jumps < uses[i].count ||
+		    (exactly && lookups[i].state.n_rules_and_jumps > uses[i].count))
 			return 0;
 
 	return r < 0 ? r : 1;
@@ -346,10 +346,10 @@ static int are_chains_current(struct nl *nft, const struct allow_rules *rules, b
 static bool wants_ruleset(const struct desired *d, enum shared_ruleset id)
 {
 	for (size_t i = 0; i < d->elements.count; i++)
-		if (d->elements.list[i].set == allow_ruleset_users[id])
+		if (d->elements.list[i].set == allow_ruleset_enabling_sets[id])
 			return true;
 
-	return !allow_ruleset_users[id];
+	return !allow_ruleset_enabling_sets[id];
 }
 
 /* Return: 1 if nftables has exactly the desired state, 0, or a negative errno. */
@@ -361,7 +361,7 @@ static int is_current(struct nl *nft, const struct desired *d, const struct actu
 	if (!d->rules.lists)
 		return actual->chains.count + actual->sets.count + actual->elements.count == 0;
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
-		if (wants_ruleset(d, id) && !actual->rulesets[id].installed)
+		if (wants_ruleset(d, id) && !actual->rulesets[id].is_complete_and_usable)
 			return 0;
 	if (actual->elements.count != d->elements.count ||
 	    (d->fails_closed && !actual->has_mark_rule))
@@ -429,7 +429,7 @@ static bool keeps_set(const struct allow_rules *rules, const char *name)
 {
 	for (size_t i = 0; i < rules->n_sets; i++)
 		if (strcmp(rules->sets[i].name, name) == 0)
-			return !rules->sets[i].boxes;
+			return !rules->sets[i].interval_acl;
 
 	return false;
 }
@@ -469,10 +469,10 @@ static void put_additions(struct nft_batch *b, const struct desired *d, const st
 		for (size_t i = 0; allow_container_link_sets[i]; i++)
 			nft_add_set(b, allow_container_link_sets[i]);
 	for (const struct allow_set *set = rules->sets; set < rules->sets + rules->n_sets; set++) {
-		if (set->boxes || !strlist_has(&actual->sets, set->name))
+		if (set->interval_acl || !strlist_has(&actual->sets, set->name))
 			nft_add_set(b, &set->set);
-		if (set->boxes)
-			acl_put_boxes(b, set->boxes, &set->set, NULL);
+		if (set->interval_acl)
+			acl_put_boxes(b, set->interval_acl, &set->set, NULL);
 	}
 	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++) {
 		const struct nft_chain chain = allow_rules_get_chain(rules, id);
@@ -496,7 +496,7 @@ static void put_recorded_addresses(struct nft_batch *b, const struct allow_rules
 	bool is_read = false;
 
 	for (const struct allow_set *set = rules->sets; set < rules->sets + rules->n_sets; set++) {
-		if (!set->name_entry || strlist_has(&actual->sets, set->name))
+		if (!set->dns_name_entry || strlist_has(&actual->sets, set->name))
 			continue;
 		if (!is_read && address_record_read(rules->lists->network, &record, NULL) < 0)
 			return;
@@ -529,8 +529,8 @@ static int find_unused_hooks(struct nl *nft, const struct desired *d, const stru
 
 		if (wants_ruleset(d, id) || !actual->rulesets[id].chain_exists[0])
 			continue;
-		r = nft_dump_elems_complete(nft, allow_ruleset_users[id], note_other_user, &other,
-					    e);
+		r = nft_dump_elems_complete(nft, allow_ruleset_enabling_sets[id], note_other_user,
+					    &other, e);
 		if (r < 0)
 			return r;
 		ret[id] = !other.exists;
@@ -555,10 +555,10 @@ static void put_shared_deletions(struct nft_batch *b, const struct actual *actua
 }
 
 /* Return: 1 if nftables differed from @d, 0, -ERESTART or -EINTR to retry, or another errno. */
-static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, bool refills,
-			 struct err *e)
+static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run,
+			 bool refills_name_sets, struct err *e)
 {
-	const struct nft_set *const recheck_map = allow_ruleset_users[SHARED_POSTROUTING];
+	const struct nft_set *const recheck_map = allow_ruleset_enabling_sets[SHARED_POSTROUTING];
 	AUTO(actual_clear) struct actual actual = { .comment = d->comment };
 	bool is_unused[N_RULESETS] = { false };
 	struct nft_batch b;
@@ -591,7 +591,7 @@ static int try_reconcile(struct nl *nft, const struct desired *d, bool dry_run, 
 		put_additions(&b, d, &actual);
 	else if (!actual.has_other_networks)
 		put_shared_deletions(&b, &actual);
-	if (refills)
+	if (refills_name_sets)
 		put_recorded_addresses(&b, &d->rules, &actual);
 	r = nft_commit(&b, e);
 
@@ -623,7 +623,7 @@ static bool is_still_installed(struct nl *nft, struct desired *d)
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++)
 		if (wants_ruleset(d, id) &&
 		    (ruleset_probe_installed(nft, &allow_rulesets[id], &state, NULL) < 0 ||
-		     !state.installed))
+		     !state.is_complete_and_usable))
 			return false;
 
 	return owned_elements_match(nft, &d->elements, own_filter, NULL) ==
@@ -642,7 +642,7 @@ static int desired_init(struct desired *d, const struct allow_bridge *request, s
 	if (!has_lists(request->lists))
 		return 0;
 	owner_init_network(&owner, request->lists->network);
-	d->is_installed = request->already_checked &&
+	d->is_installed = request->checked_for_other_container &&
 			  desired_build(d, request, owner.link_group, &others, NULL) == 0 &&
 			  d->rules.lists && is_still_installed(request->nft, d);
 	if (d->is_installed)
@@ -930,7 +930,7 @@ bool allow_bridge_is_shared_object_unused(struct nl *nft, const char *name)
 	if (strncmp(name, PREFIX, strlen(PREFIX)) != 0 || has_prefix(name))
 		return false;
 	for (enum shared_ruleset id = 0; id < N_RULESETS; id++) {
-		const struct nft_set *users = allow_ruleset_users[id];
+		const struct nft_set *users = allow_ruleset_enabling_sets[id];
 
 		if (users && strcmp(name, allow_rulesets[id].chains->chain.name) == 0)
 			return nft_dump_elems_complete(nft, users, count_element, &n_users, NULL) >=

@@ -39,7 +39,7 @@ struct allow_bridge {
 	bool is_add;	  /* a container is about to join */
 	bool prunes_surplus; /* remove or replace what @lists no longer asks for; always with @is_add */
 	/* These lists have just been checked for another container: only test that they still exist. */
-	bool already_checked;
+	bool checked_for_other_container;
 };
 
 /* Whether allow_bridge_apply() may have work, judged without a request to the kernel. */

@@ -38,7 +38,7 @@
 /* The header is one page, so it can be rewritten while the file system is full. */
 #define HEADER_SIZE	4096
 #define HOLDER_SIZE	offsetof(struct allow_log_entry, verdict)
-#define CONNECTION_SIZE offsetof(struct allow_log_entry, addresses)
+#define CONNECTION_SIZE offsetof(struct allow_log_entry, answer_ips)
 #define LOOKUP_SIZE	sizeof(struct allow_log_entry)
 #define CONNECTIONS_AT	(HEADER_SIZE + ALLOW_LOG_HOLDERS * HOLDER_SIZE)
 #define LOOKUPS_AT	(CONNECTIONS_AT + ALLOW_LOG_CONNECTIONS * CONNECTION_SIZE)
@@ -111,9 +111,9 @@ int allow_log_reload(struct allow_log *log)
 		return -errno;
 	if (st.st_nlink == 0)
 		return -ENOENT;
-	if (header.magic != MAGIC || header.source.nflog_group > UINT16_MAX)
+	if (header.magic != MAGIC || header.logger_state.nflog_group > UINT16_MAX)
 		return -EBADMSG;
-	header.source.bridge[sizeof(header.source.bridge) - 1] = '\0';
+	header.logger_state.bridge[sizeof(header.logger_state.bridge) - 1] = '\0';
 	log->header = header;
 
 	return 0;
@@ -188,14 +188,14 @@ static enum eviction_rank get_eviction_rank(const char *network)
 {
 	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
 
-	if (allow_log_open(network, &log) < 0 || log.header.mode == ALLOW_LOG_NO_LIST)
+	if (allow_log_open(network, &log) < 0 || log.header.list_mode == ALLOW_LOG_NO_LIST)
 		return RANK_NO_LIST;
 
-	return if_nametoindex(log.header.source.bridge) ? RANK_EXISTING : RANK_NO_BRIDGE;
+	return if_nametoindex(log.header.logger_state.bridge) ? RANK_EXISTING : RANK_NO_BRIDGE;
 }
 
 /* At the limit, delete the oldest log of the lowest rank.  Return: whether there is room for another. */
-static bool make_room_for_log(const struct strlist *in_use)
+static bool make_room_for_log(const struct strlist *logs_in_use)
 {
 	AUTO(strlist_clear) struct strlist networks = { 0 };
 	enum eviction_rank lowest = RANK_EXISTING;
@@ -209,7 +209,7 @@ static bool make_room_for_log(const struct strlist *in_use)
 		const int64_t modified_us = get_modified_us(networks.items[i]);
 		const enum eviction_rank rank = get_eviction_rank(networks.items[i]);
 
-		if (strlist_has(in_use, networks.items[i]))
+		if (strlist_has(logs_in_use, networks.items[i]))
 			continue;
 		if (rank < lowest || (rank == lowest && modified_us < oldest_us)) {
 			lowest = rank;
@@ -223,7 +223,7 @@ static bool make_room_for_log(const struct strlist *in_use)
 	return oldest;
 }
 
-int allow_log_create(const char *network, const struct strlist *in_use, struct allow_log *ret)
+int allow_log_create(const char *network, const struct strlist *logs_in_use, struct allow_log *ret)
 {
 	const struct allow_log_header header = { .magic = MAGIC, .created_us = allow_log_now() };
 	AUTO_FREE char *path = format_path(network);
@@ -232,7 +232,7 @@ int allow_log_create(const char *network, const struct strlist *in_use, struct a
 
 	if (r != -ENOENT && r != -EBADMSG)
 		return r;
-	if (r == -ENOENT && !make_room_for_log(in_use))
+	if (r == -ENOENT && !make_room_for_log(logs_in_use))
 		return -EDQUOT;
 	r = file_replace(AT_FDCWD, &(struct file_new){ path, temp, &header, sizeof(header), 0600 });
 
@@ -243,22 +243,23 @@ int allow_log_create(const char *network, const struct strlist *in_use, struct a
 
 void allow_log_save_source(struct allow_log *log)
 {
-	save_member(log, &log->header.source, sizeof(log->header.source));
+	save_member(log, &log->header.logger_state, sizeof(log->header.logger_state));
 }
 
 void allow_log_set_mode(struct allow_log *log, enum allow_log_mode mode)
 {
 	struct allow_log_header *h = &log->header;
 
-	if (h->mode == mode)
+	if (h->list_mode == mode)
 		return;
 	/* The first mode of a new file may have been in effect under an earlier release. */
-	if (h->mode == ALLOW_LOG_NO_LIST ? h->mode_since_us != 0 : mode != ALLOW_LOG_ENFORCE) {
-		h->mode_since_us = allow_log_now();
-		save_member(log, &h->mode_since_us, sizeof(h->mode_since_us));
+	if (h->list_mode == ALLOW_LOG_NO_LIST ? h->list_mode_since_us != 0
+					      : mode != ALLOW_LOG_ENFORCE) {
+		h->list_mode_since_us = allow_log_now();
+		save_member(log, &h->list_mode_since_us, sizeof(h->list_mode_since_us));
 	}
-	h->mode = mode;
-	save_member(log, &h->mode, sizeof(h->mode));
+	h->list_mode = mode;
+	save_member(log, &h->list_mode, sizeof(h->list_mode));
 }
 
 void allow_log_add_loss(struct allow_log *log, enum allow_log_loss_kind kind, int64_t count,
@@ -296,7 +297,7 @@ char *allow_log_describe_loss(const struct allow_log *log, enum allow_log_loss_k
 void allow_log_mark_probe(struct allow_log *log, const char *target, bool begins)
 {
 	const size_t slot = 2 * (size_t)getpid() + (strchr(target, ' ') != NULL);
-	struct allow_log_probe *probe = &log->header.probes[slot % ALLOW_LOG_PROBES];
+	struct allow_log_probe *probe = &log->header.why_probes[slot % ALLOW_LOG_PROBES];
 	const int64_t now = allow_log_now();
 
 	if (begins)
@@ -309,7 +310,7 @@ void allow_log_mark_probe(struct allow_log *log, const char *target, bool begins
 bool allow_log_is_probe(const struct allow_log *log, const char *target, int64_t time_us)
 {
 	for (size_t i = 0; i < ALLOW_LOG_PROBES; i++) {
-		const struct allow_log_probe *probe = &log->header.probes[i];
+		const struct allow_log_probe *probe = &log->header.why_probes[i];
 		size_t len = strnlen(probe->target, sizeof(probe->target));
 
 		len -= len > 0 && probe->target[len - 1] == '.';
@@ -383,12 +384,12 @@ static int read_bucket(const struct allow_log *log, const struct allow_log_entry
 		       struct slots *ret)
 {
 	const struct table *table = &tables[entry->kind];
-	uint32_t hash = hash_table_fnv1a(&entry->address, sizeof(entry->address));
+	uint32_t hash = hash_table_fnv1a(&entry->container_ip, sizeof(entry->container_ip));
 
 	if (entry->kind != ALLOW_LOG_HOLDER)
 		hash += hash_table_fnv1a(entry->container.host_ifname,
 					 strlen(entry->container.host_ifname)) +
-			hash_table_fnv1a(entry->name, strlen(entry->name)) +
+			hash_table_fnv1a(entry->dns_name, strlen(entry->dns_name)) +
 			3 * hash_table_fnv1a(&entry->peer, sizeof(entry->peer)) +
 			5 * hash_table_fnv1a(&entry->port, sizeof(entry->port));
 	hash ^= hash >> 16;
@@ -413,13 +414,13 @@ static bool get_slot(const struct slots *s, size_t i, struct allow_log_entry *re
 {
 	const size_t size = s->table->slot_size;
 
-	memcpy(ret, s->bytes + i * size, offsetof(struct allow_log_entry, first_us));
+	memcpy(ret, s->bytes + i * size, offsetof(struct allow_log_entry, first_seen_us));
 	if (ret->count == 0)
 		return false;
 	*ret = (struct allow_log_entry){ 0 };
 	memcpy(ret, s->bytes + i * size, size);
 
-	return !ret->name[sizeof(ret->name) - 1] &&
+	return !ret->dns_name[sizeof(ret->dns_name) - 1] &&
 	       !ret->container.host_ifname[sizeof(ret->container.host_ifname) - 1] &&
 	       !ret->container.id[sizeof(ret->container.id) - 1] &&
 	       !ret->container.name[sizeof(ret->container.name) - 1];
@@ -429,11 +430,11 @@ static bool is_valid(const struct allow_log_entry *entry, const struct table *ta
 {
 	if (entry->checksum != compute_checksum(entry, table) || entry->kind > ALLOW_LOG_LOOKUP ||
 	    tables[entry->kind].offset != table->offset || entry->verdict > ALLOW_LOG_AUDITED ||
-	    entry->n_addresses > ALLOW_LOG_ADDRESSES || !is_address(&entry->address) ||
-	    entry->first_us < 0 || entry->last_us < allow_log_oldest())
+	    entry->n_answer_ips > ALLOW_LOG_ADDRESSES || !is_address(&entry->container_ip) ||
+	    entry->first_seen_us < 0 || entry->last_seen_us < allow_log_oldest())
 		return false;
-	for (size_t i = 0; i < entry->n_addresses; i++)
-		if (!is_address(&entry->addresses[i]))
+	for (size_t i = 0; i < entry->n_answer_ips; i++)
+		if (!is_address(&entry->answer_ips[i]))
 			return false;
 
 	return entry->kind == ALLOW_LOG_HOLDER || entry->kind == ALLOW_LOG_LOOKUP ||
@@ -458,8 +459,8 @@ static bool put_slot(const struct allow_log *log, const struct slots *s, size_t 
 
 bool allow_log_has_address(const struct allow_log_entry *lookup, const struct ip_addr *ip)
 {
-	for (size_t i = 0; i < lookup->n_addresses; i++)
-		if (ip_equal(&lookup->addresses[i], ip))
+	for (size_t i = 0; i < lookup->n_answer_ips; i++)
+		if (ip_equal(&lookup->answer_ips[i], ip))
 			return true;
 
 	return false;
@@ -470,20 +471,21 @@ static bool is_repeat(const struct allow_log_entry *a, const struct allow_log_en
 	return a->kind == b->kind && a->verdict == b->verdict &&
 	       a->is_why_probe == b->is_why_probe && a->protocol == b->protocol &&
 	       a->port == b->port && ip_equal(&a->peer, &b->peer) &&
-	       ip_equal(&a->address, &b->address) && strcmp(a->name, b->name) == 0 &&
+	       ip_equal(&a->container_ip, &b->container_ip) &&
+	       strcmp(a->dns_name, b->dns_name) == 0 &&
 	       is_same_container(&a->container, &b->container);
 }
 
 static void merge_earlier(struct allow_log_entry *entry, const struct allow_log_entry *old)
 {
 	entry->count = old->count + (old->count < UINT32_MAX);
-	entry->first_us = old->first_us;
+	entry->first_seen_us = old->first_seen_us;
 	entry->has_dns_answer |= old->has_dns_answer;
 	if (!has_name(&entry->container))
 		entry->container = old->container;
-	for (size_t i = 0; i < old->n_addresses && entry->n_addresses < ALLOW_LOG_ADDRESSES; i++)
-		if (!allow_log_has_address(entry, &old->addresses[i]))
-			entry->addresses[entry->n_addresses++] = old->addresses[i];
+	for (size_t i = 0; i < old->n_answer_ips && entry->n_answer_ips < ALLOW_LOG_ADDRESSES; i++)
+		if (!allow_log_has_address(entry, &old->answer_ips[i]))
+			entry->answer_ips[entry->n_answer_ips++] = old->answer_ips[i];
 }
 
 /* Return: the slot for @entry, which gets what its earlier entry had.  An eviction is counted. */
@@ -496,7 +498,7 @@ static size_t choose_slot(struct allow_log *log, const struct slots *bucket,
 
 	for (size_t i = 0; i < bucket->count; i++) {
 		const bool is_used = get_slot(bucket, i, &old);
-		const int64_t last_us = is_used ? old.last_us : INT64_MIN;
+		const int64_t last_us = is_used ? old.last_seen_us : INT64_MIN;
 
 		if (is_used && is_repeat(&old, entry) && is_valid(&old, bucket->table)) {
 			merge_earlier(entry, &old);
@@ -511,7 +513,7 @@ static size_t choose_slot(struct allow_log *log, const struct slots *bucket,
 		allow_log_add_loss(log,
 				   entry->kind == ALLOW_LOG_LOOKUP ? ALLOW_LOSS_LOOKUPS
 								   : ALLOW_LOSS_CONNECTIONS,
-				   1, old.first_us, old.last_us);
+				   1, old.first_seen_us, old.last_seen_us);
 
 	return oldest;
 }
@@ -523,16 +525,17 @@ void allow_log_add(struct allow_log *log, const struct allow_log_entry *event)
 	char peer[IP_STRLEN];
 
 	entry.count = 1;
-	entry.first_us = entry.last_us;
+	entry.first_seen_us = entry.last_seen_us;
 	if (entry.kind != ALLOW_LOG_HOLDER)
 		entry.is_why_probe |= allow_log_is_probe(log,
 							 entry.kind == ALLOW_LOG_LOOKUP
-								 ? entry.name
+								 ? entry.dns_name
 								 : ip_str(&entry.peer, peer),
-							 entry.last_us);
+							 entry.last_seen_us);
 	if (read_bucket(log, &entry, &bucket) < 0 ||
 	    !put_slot(log, &bucket, choose_slot(log, &bucket, &entry), &entry))
-		allow_log_add_loss(log, ALLOW_LOSS_NO_SPACE, 1, entry.last_us, entry.last_us);
+		allow_log_add_loss(log, ALLOW_LOSS_NO_SPACE, 1, entry.last_seen_us,
+				   entry.last_seen_us);
 }
 
 void allow_log_name_holder(const char *network, const struct allow_log_container *container)
@@ -582,13 +585,13 @@ static int compare_times(const void *one, const void *other)
 {
 	const struct allow_log_entry *a = one, *b = other;
 
-	return (a->last_us > b->last_us) - (a->last_us < b->last_us);
+	return (a->last_seen_us > b->last_seen_us) - (a->last_seen_us < b->last_seen_us);
 }
 
 int allow_log_read(const struct allow_log *log, struct allow_log_entries *ret, struct err *e)
 {
-	AUTO(allow_log_entries_clear) struct allow_log_entries holders = { 0 };
-	int r = allow_log_read_table(log, ALLOW_LOG_HOLDER, &holders);
+	AUTO(allow_log_entries_clear) struct allow_log_entries ip_holders = { 0 };
+	int r = allow_log_read_table(log, ALLOW_LOG_HOLDER, &ip_holders);
 
 	if (r == 0)
 		r = allow_log_read_table(log, ALLOW_LOG_EGRESS, ret);
@@ -599,9 +602,9 @@ int allow_log_read(const struct allow_log *log, struct allow_log_entries *ret, s
 	for (size_t i = 0; i < ret->count; i++) {
 		struct allow_log_container *c = &ret->items[i].container;
 
-		for (size_t k = 0; !has_name(c) && k < holders.count; k++)
-			if (strcmp(holders.items[k].container.host_ifname, c->host_ifname) == 0)
-				*c = holders.items[k].container;
+		for (size_t k = 0; !has_name(c) && k < ip_holders.count; k++)
+			if (strcmp(ip_holders.items[k].container.host_ifname, c->host_ifname) == 0)
+				*c = ip_holders.items[k].container;
 	}
 	if (ret->count > 0)
 		qsort(ret->items, ret->count, sizeof(*ret->items), compare_times);
@@ -612,16 +615,16 @@ int allow_log_read(const struct allow_log *log, struct allow_log_entries *ret, s
 bool allow_log_find_holder(const struct allow_log *log, const struct ip_addr *address,
 			   struct allow_log_container *ret)
 {
-	struct allow_log_entry entry = { .kind = ALLOW_LOG_HOLDER, .address = *address };
+	struct allow_log_entry entry = { .kind = ALLOW_LOG_HOLDER, .container_ip = *address };
 	AUTO(slots_clear) struct slots bucket = { 0 };
 	int64_t latest_us = 0;
 
 	if (read_bucket(log, &entry, &bucket) < 0)
 		return false;
 	for (size_t i = 0; i < bucket.count; i++)
-		if (get_valid_slot(&bucket, i, &entry) && ip_equal(&entry.address, address) &&
-		    entry.last_us > latest_us) {
-			latest_us = entry.last_us;
+		if (get_valid_slot(&bucket, i, &entry) && ip_equal(&entry.container_ip, address) &&
+		    entry.last_seen_us > latest_us) {
+			latest_us = entry.last_seen_us;
 			*ret = entry.container;
 		}
 
@@ -671,7 +674,7 @@ static bool erase_old_entries(const struct allow_log *log)
 		for (size_t i = 0; i < s.count; i++) {
 			if (!get_slot(&s, i, &entry))
 				continue;
-			if (entry.last_us < limit_us)
+			if (entry.last_seen_us < limit_us)
 				(void)put_slot(log, &s, i, &(struct allow_log_entry){ 0 });
 			else
 				has_events |= table_kinds[k] != ALLOW_LOG_HOLDER;
@@ -705,7 +708,8 @@ void allow_log_prune(void)
 
 		if (is_old ||
 		    (allow_log_open(networks.items[i], &log) == 0 && !erase_old_entries(&log) &&
-		     log.header.mode == ALLOW_LOG_NO_LIST && log.header.mode_since_us != 0))
+		     log.header.list_mode == ALLOW_LOG_NO_LIST &&
+		     log.header.list_mode_since_us != 0))
 			remove_log(networks.items[i]);
 	}
 }

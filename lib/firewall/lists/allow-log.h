@@ -52,25 +52,25 @@ struct allow_log_container {
 
 struct allow_log_entry {
 	uint32_t checksum, count;
-	int64_t first_us, last_us;
-	uint8_t kind;		/* enum allow_log_kind */
-	struct ip_addr address; /* the container's */
+	int64_t first_seen_us, last_seen_us;
+	uint8_t kind;		     /* enum allow_log_kind */
+	struct ip_addr container_ip; /* the container's */
 	struct allow_log_container container;
 
 	/* A holder ends here. */
 	uint8_t verdict;	/* enum allow_log_verdict */
 	uint8_t is_why_probe;	/* `heddle why` caused it */
 	uint8_t has_dns_answer; /* a lookup: some response had an answer */
-	uint8_t n_addresses;
+	uint8_t n_answer_ips;
 	uint16_t port; /* as the client dialled it; 0: the protocol has none */
 	uint8_t protocol;
 	struct ip_addr
-		peer;	/* egress: the address that the container dialled; ingress: the client */
-	char name[256]; /* as looked up, with any bytes; "": @peer has none */
+		peer; /* egress: the address that the container dialled; ingress: the client */
+	char dns_name[256]; /* as looked up, with any bytes; "": @peer has none */
 
 	/* A connection ends here. */
 	struct ip_addr
-		addresses[ALLOW_LOG_ADDRESSES]; /* of a lookup's responses, the latest first */
+		answer_ips[ALLOW_LOG_ADDRESSES]; /* of a lookup's responses, the latest first */
 };
 
 enum allow_log_mode { ALLOW_LOG_NO_LIST, ALLOW_LOG_ENFORCE, ALLOW_LOG_AUDIT };
@@ -86,26 +86,26 @@ enum allow_log_loss_kind {
 
 struct allow_log_header {
 	uint32_t magic;
-	uint32_t mode;	       /* enum allow_log_mode */
-	int64_t mode_since_us; /* the present list or audit began; 0: before the file was created */
+	uint32_t list_mode;	    /* enum allow_log_mode */
+	int64_t list_mode_since_us; /* the present list or audit began; 0: before the file was created */
 	int64_t created_us;
 	/* heddle-log writes these. */
 	struct allow_log_source {
 		char bridge[16];
 		/* Since when no logger has died or lacked a group; INT64_MAX: the rules may lack it. */
-		int64_t bound_since_us;
+		int64_t gapless_since_us;
 		/* it last said that it watches the network; 0: it has stopped */
 		int64_t heartbeat_us;
 		uint32_t nflog_group; /* of NFLOG; 0: none, so no connection is logged */
 		uint32_t unused;
-	} source;
+	} logger_state;
 	struct allow_log_loss {
 		int64_t count, first_us, last_us;
 	} losses[ALLOW_LOSS_KINDS];
 	struct allow_log_probe {
 		int64_t from_us, until_us;
 		char target[256];
-	} probes[ALLOW_LOG_PROBES];
+	} why_probes[ALLOW_LOG_PROBES];
 };
 
 /* An open log. */
@@ -146,11 +146,11 @@ int allow_log_reload(struct allow_log *log);
 
 /**
  * allow_log_create() - open a network's log, or create it
- * @in_use: the networks whose logs must not make room for it
+ * @logs_in_use: the networks whose logs must not make room for it
  *
  * Return: 0; -EDQUOT if ALLOW_LOG_FILES logs are in use; or another negative errno.
  */
-int allow_log_create(const char *network, const struct strlist *in_use, struct allow_log *ret);
+int allow_log_create(const char *network, const struct strlist *logs_in_use, struct allow_log *ret);
 
 /* Append the networks that have a log to @ret. */
 void allow_log_list_networks(struct strlist *ret);
@@ -161,10 +161,10 @@ void allow_log_prune(void);
 /* Delete @network's log unless it has something to show. */
 void allow_log_remove_if_empty(const char *network);
 
-/* Store @log->header.source. */
+/* Store @log->header.logger_state. */
 void allow_log_save_source(struct allow_log *log);
 
-/* A new list or a new audit restarts mode_since_us.  Does nothing if @mode is the present one. */
+/* A new list or a new audit restarts list_mode_since_us.  Does nothing if @mode is the present one. */
 void allow_log_set_mode(struct allow_log *log, enum allow_log_mode mode);
 
 void allow_log_add_loss(struct allow_log *log, enum allow_log_loss_kind kind, int64_t count,
@@ -188,7 +188,7 @@ struct allow_log_container allow_log_make_container(const char *host_ifname, con
 struct allow_log_container allow_log_container_of_zone(const struct zone_entry *entry);
 
 /*
- * Add an event at @event->last_us, or count it as a repeat.  The members up to first_us are
+ * Add an event at @event->last_seen_us, or count it as a repeat.  The members up to first_seen_us are
  * ignored, and is_why_probe is also set if its name or peer is marked.  A failure is counted as a loss.
  */
 void allow_log_add(struct allow_log *log, const struct allow_log_entry *event);

@@ -131,7 +131,7 @@ bool allow_logger_is_dead(const struct allow_log *log)
 {
 	AUTO_FD int fd = -EAGAIN;
 
-	if (log->header.source.heartbeat_us)
+	if (log->header.logger_state.heartbeat_us)
 		fd = connect_to_logger();
 	return fd == -ECONNREFUSED || fd == -ENOENT;
 }
@@ -139,17 +139,18 @@ bool allow_logger_is_dead(const struct allow_log *log)
 void allow_logger_mark_probe(const char *target, bool begins)
 {
 	AUTO(strlist_clear) struct strlist networks = { 0 };
-	bool responds = true;
+	bool logger_responds = true;
 
 	allow_log_list_networks(&networks);
 	for (size_t i = 0; i < networks.count; i++) {
 		AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
 
-		if (allow_log_open(networks.items[i], &log) < 0 || !log.header.source.heartbeat_us)
+		if (allow_log_open(networks.items[i], &log) < 0 ||
+		    !log.header.logger_state.heartbeat_us)
 			continue;
 		/* The logger must see the probe before the next one replaces its mark. */
-		if (!begins && responds)
-			responds = allow_logger_sync(networks.items[i]);
+		if (!begins && logger_responds)
+			logger_responds = allow_logger_sync(networks.items[i]);
 		allow_log_mark_probe(&log, target, begins);
 	}
 }
@@ -158,14 +159,15 @@ uint16_t allow_logger_get_group(const char *network)
 {
 	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
 
-	return allow_log_open(network, &log) < 0 ? 0 : (uint16_t)log.header.source.nflog_group;
+	return allow_log_open(network, &log) < 0 ? 0
+						 : (uint16_t)log.header.logger_state.nflog_group;
 }
 
 void allow_logger_set_mode(const char *network, enum allow_log_mode mode)
 {
 	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
 
-	if (allow_log_open(network, &log) < 0 || log.header.mode == mode)
+	if (allow_log_open(network, &log) < 0 || log.header.list_mode == mode)
 		return;
 	(void)sync_log(network, CHANGE_MS);
 	if (allow_log_reload(&log) == 0)

@@ -46,15 +46,15 @@ void allow_flow_locate(struct nl *route_nl, struct allow_flow *f, bool is_dnat)
 	struct link link = { .index = 0 };
 	int index;
 
-	*f->device = '\0';
-	f->is_container_network = false;
+	*f->peer_side_ifname = '\0';
+	f->is_peer_on_container_net = false;
 	if (is_dnat || route_is_local_address(route_nl, &f->peer, NULL) > 0) {
 		f->peer_location = ALLOW_PLACE_HOST;
 		return;
 	}
 	index = route_lookup_oif(route_nl, NULL, &f->peer, NULL);
 	if (index > 0 && link_get_by_index(route_nl, index, &link, NULL) == 0)
-		memcpy(f->device, link.name, sizeof(f->device));
+		memcpy(f->peer_side_ifname, link.name, sizeof(f->peer_side_ifname));
 	if (scope == ALLOW_SCOPE_SPECIAL)
 		f->peer_location = ALLOW_PLACE_NONE;
 	else if (scope == ALLOW_SCOPE_PRIVATE ||
@@ -63,8 +63,8 @@ void allow_flow_locate(struct nl *route_nl, struct allow_flow *f, bool is_dnat)
 		f->peer_location = ALLOW_PLACE_LAN;
 	else
 		f->peer_location = ALLOW_PLACE_INTERNET;
-	f->is_container_network = f->peer_location == ALLOW_PLACE_LAN &&
-				  is_container_network(&link, &f->peer);
+	f->is_peer_on_container_net = f->peer_location == ALLOW_PLACE_LAN &&
+				      is_container_network(&link, &f->peer);
 }
 
 void allow_flow_locate_client(struct nl *route_nl, const struct allow_list *list,
@@ -77,7 +77,7 @@ void allow_flow_locate_client(struct nl *route_nl, const struct allow_list *list
 		return;
 	index = route_lookup_oif(route_nl, orig_dst, &f->peer, NULL);
 	if (index > 0 && link_get_by_index(route_nl, index, &link, NULL) == 0)
-		memcpy(f->device, link.name, sizeof(f->device));
+		memcpy(f->peer_side_ifname, link.name, sizeof(f->peer_side_ifname));
 }
 
 static bool matches_peer(const struct allow_entry *entry, const struct allow_flow *f)
@@ -95,7 +95,7 @@ static bool matches_peer(const struct allow_entry *entry, const struct allow_flo
 	case ALLOW_HOST:
 		return f->peer_location == ALLOW_PLACE_HOST;
 	case ALLOW_DEV:
-		return strcmp(entry->name, f->device) == 0;
+		return strcmp(entry->name, f->peer_side_ifname) == 0;
 	default:
 		return false;
 	}
@@ -131,13 +131,15 @@ const struct allow_entry *allow_list_find_exception(const struct allow_list *lis
 
 bool allow_list_permits(const struct allow_list *list, const struct allow_flow *f)
 {
-	return !list->is_set || (!allow_list_find_exception(list, f) && find_match(list, f, false));
+	return !list->restricts_traffic ||
+	       (!allow_list_find_exception(list, f) && find_match(list, f, false));
 }
 
 bool allow_name_could_permit(const struct allow_entry *entry, const struct allow_flow *f)
 {
-	return entry->kind == ALLOW_NAME && !f->is_container_network &&
-	       f->peer_location == (entry->is_lan_name ? ALLOW_PLACE_LAN : ALLOW_PLACE_INTERNET) &&
+	return entry->kind == ALLOW_NAME && !f->is_peer_on_container_net &&
+	       f->peer_location ==
+		       (entry->allows_lan_addrs_of_name ? ALLOW_PLACE_LAN : ALLOW_PLACE_INTERNET) &&
 	       allow_entry_matches_port(entry, f->protocol, f->port);
 }
 
@@ -183,7 +185,7 @@ struct allow_entry allow_suggest_entry(const struct allow_flow *f, const char *n
 		entry = (struct allow_entry){ .kind = ALLOW_HOST };
 	else if (f->peer_location == ALLOW_PLACE_INTERNET && name &&
 		 allow_entry_parse(name, ALLOW_EGRESS, &named, NULL) == 0 &&
-		 named.kind == ALLOW_NAME && !named.is_lan_name)
+		 named.kind == ALLOW_NAME && !named.allows_lan_addrs_of_name)
 		entry = named;
 	if (f->protocol == IPPROTO_TCP || f->protocol == IPPROTO_UDP ||
 	    f->protocol == IPPROTO_SCTP) {
@@ -201,10 +203,10 @@ struct allow_entry allow_suggest_client_entry(const struct allow_list *list,
 {
 	struct allow_entry entry = allow_suggest_entry(f, NULL);
 
-	if (allow_list_has_device(list, f->device)) {
+	if (allow_list_has_device(list, f->peer_side_ifname)) {
 		entry.kind = ALLOW_DEV;
 		entry.cidr = (struct ip_net){ 0 };
-		memcpy(entry.name, f->device, sizeof(f->device));
+		memcpy(entry.name, f->peer_side_ifname, sizeof(f->peer_side_ifname));
 	}
 
 	return entry;

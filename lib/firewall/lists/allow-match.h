@@ -25,10 +25,10 @@ struct allow_flow {
 		peer; /* egress: the address that the container dialled; ingress: the client */
 	uint8_t protocol;
 	uint16_t port; /* as dialled */
-	/* From allow_flow_locate().  Ingress has only @device, from allow_flow_locate_client(). */
+	/* From allow_flow_locate().  Ingress has only @peer_side_ifname, from allow_flow_locate_client(). */
 	enum allow_place peer_location;
-	char device[IFNAMSIZ];	   /* by which it leaves or arrives; "": none */
-	bool is_container_network; /* a part of ALLOW_PLACE_LAN that lan= names do not open */
+	char peer_side_ifname[IFNAMSIZ]; /* by which it leaves or arrives; "": none */
+	bool is_peer_on_container_net;	 /* a part of ALLOW_PLACE_LAN that lan= names do not open */
 	/* Egress to a published port: the destination after DNAT; unset if it is not known. */
 	struct ip_addr dnat_ip;
 	uint16_t dnat_port;
@@ -38,7 +38,7 @@ struct allow_flow {
 void allow_flow_locate(struct nl *route_nl, struct allow_flow *f, bool is_dnat);
 
 /*
- * Set @f->device for the ingress @list, if that has dev= entries.  Neither conntrack nor the log has the
+ * Set @f->peer_side_ifname for the ingress @list, if that has dev= entries.  Neither conntrack nor the log has the
  * input interface, so this takes that of the route back to the client.
  * @orig_dst: the address of this host that the client has connected to, or NULL.
  */

@@ -173,7 +173,7 @@ void allow_init_name_set(struct allow_set *ret, const char *network,
 					    .timeout_s = ALLOW_NAME_SET_TIMEOUT_S,
 					    .max_elems = ALLOW_NAME_SET_SIZE,
 					    .filled_by_netlink = true },
-				   .name_entry = entry };
+				   .dns_name_entry = entry };
 	allow_name_set(network, entry, family, ret->name);
 }
 
@@ -189,7 +189,7 @@ static struct allow_set *append_set(struct allow_rules *rules, struct nft_set se
 }
 
 static void append_box_set(struct allow_rules *rules, enum allow_direction direction,
-			   uint8_t family, const struct acl *boxes)
+			   uint8_t family, const struct acl *interval_acl)
 {
 	struct allow_set *s = append_set(
 		rules, (struct nft_set){
@@ -199,13 +199,13 @@ static void append_box_set(struct allow_rules *rules, enum allow_direction direc
 
 	format_set_name(rules->lists->network, direction == ALLOW_EGRESS ? "out_" : "in_",
 			rules->rules_hash, family, s->name);
-	s->boxes = boxes;
+	s->interval_acl = interval_acl;
 }
 
 static void append_list_sets(struct allow_rules *rules, enum allow_direction direction,
 			     uint8_t family)
 {
-	append_box_set(rules, direction, family, &rules->boxes[direction]);
+	append_box_set(rules, direction, family, &rules->interval_acls[direction]);
 	for (int has_port = 0; has_port < 2; has_port++)
 		allow_init_refused_set(&rules->sets[rules->n_sets++], rules->lists->network,
 				       direction, family, has_port);
@@ -273,21 +273,21 @@ static bool needs_chain(const struct allow_lists *l, enum allow_chain_id id)
 {
 	switch (id) {
 	case ALLOW_CHAIN_OUT:
-		return l->egress.is_set || acl_is_set(&l->plain_egress_acl);
+		return l->egress.restricts_traffic || acl_is_set(&l->plain_egress_acl);
 	case ALLOW_CHAIN_IN:
 	case ALLOW_CHAIN_REFUSE_IN:
-		return l->ingress.is_set;
+		return l->ingress.restricts_traffic;
 	case ALLOW_CHAIN_SECOND_IN:
 	case ALLOW_CHAIN_DROP_IN:
-		return l->ingress.is_set && !l->audit;
+		return l->ingress.restricts_traffic && !l->audit;
 	case ALLOW_CHAIN_RECHECK_OUT:
 	case ALLOW_CHAIN_RECHECK_HOST:
 	case ALLOW_CHAIN_DROP_OUT:
-		return l->egress.is_set && !l->audit;
+		return l->egress.restricts_traffic && !l->audit;
 	case ALLOW_CHAIN_HOST:
 	case ALLOW_CHAIN_PUBLISHED:
 	case ALLOW_CHAIN_REFUSE_OUT:
-		return l->egress.is_set;
+		return l->egress.restricts_traffic;
 	default:
 		return needs_scope(&l->egress);
 	}
@@ -308,17 +308,17 @@ void allow_rules_init(struct allow_rules *ret, const struct allow_lists *lists, 
 	if (allow_list_has_lan_names(&lists->egress))
 		ret->engine_bridge_match = format_engine_bridge_match(links);
 	compute_version(ret);
-	compute_boxes(&ret->boxes[ALLOW_EGRESS], &lists->egress, ALLOW_EGRESS);
-	compute_boxes(&ret->boxes[ALLOW_INGRESS], &lists->ingress, ALLOW_INGRESS);
+	compute_boxes(&ret->interval_acls[ALLOW_EGRESS], &lists->egress, ALLOW_EGRESS);
+	compute_boxes(&ret->interval_acls[ALLOW_INGRESS], &lists->ingress, ALLOW_INGRESS);
 	for (enum allow_chain_id id = 0; id < ALLOW_CHAINS; id++)
 		if (needs_chain(lists, id))
 			allow_object_name(lists->network, names[id], ret->chains[id]);
 	for (size_t i = 0; i < ARRAY_SIZE(families); i++) {
 		if (acl_is_set(&lists->plain_egress_acl))
 			append_box_set(ret, ALLOW_EGRESS, families[i], &lists->plain_egress_acl);
-		if (lists->egress.is_set)
+		if (lists->egress.restricts_traffic)
 			append_list_sets(ret, ALLOW_EGRESS, families[i]);
-		if (lists->ingress.is_set)
+		if (lists->ingress.restricts_traffic)
 			append_list_sets(ret, ALLOW_INGRESS, families[i]);
 		if (needs_scope(&lists->egress))
 			append_scope_sets(ret, families[i]);
@@ -332,8 +332,8 @@ void allow_rules_clear(struct allow_rules *rules)
 {
 	free(rules->sets);
 	free(rules->engine_bridge_match);
-	acl_clear(&rules->boxes[ALLOW_EGRESS]);
-	acl_clear(&rules->boxes[ALLOW_INGRESS]);
+	acl_clear(&rules->interval_acls[ALLOW_EGRESS]);
+	acl_clear(&rules->interval_acls[ALLOW_INGRESS]);
 	*rules = (struct allow_rules){ 0 };
 }
 
@@ -445,13 +445,13 @@ static void put_entries(const struct writer *w, enum allow_kind kind)
 
 static void put_box_lookups(const struct writer *w, const char *verdict)
 {
-	const struct acl *boxes = w->direction == ALLOW_EGRESS &&
-						  acl_is_set(&w->rules->lists->plain_egress_acl)
-					  ? &w->rules->lists->plain_egress_acl
-					  : &w->rules->boxes[w->direction];
+	const struct acl *interval_acl =
+		w->direction == ALLOW_EGRESS && acl_is_set(&w->rules->lists->plain_egress_acl)
+			? &w->rules->lists->plain_egress_acl
+			: &w->rules->interval_acls[w->direction];
 
 	for (const struct allow_set *s = w->rules->sets; s < w->rules->sets + w->rules->n_sets; s++)
-		if (s->boxes == boxes && acl_count_boxes(boxes, &s->set) > 0)
+		if (s->interval_acl == interval_acl && acl_count_boxes(interval_acl, &s->set) > 0)
 			RULE(w, "on the list", "%s %s . meta l4proto . th dport @%s %s",
 			     s->set.key[0] == NFT_TYPE_IPV4 ? "ip" : "ip6",
 			     w->direction == ALLOW_EGRESS ? "daddr" : "saddr", s->name, verdict);
@@ -467,7 +467,7 @@ static void put_egress_addresses(const struct writer *w)
 	     w->rules->chains[ALLOW_CHAIN_PUBLISHED]);
 	RULE(w, "not on the list", "ct status dnat %s", w->refuse_verdict);
 	put_box_lookups(w, "accept");
-	if (!acl_is_set(&w->rules->boxes[ALLOW_EGRESS]))
+	if (!acl_is_set(&w->rules->interval_acls[ALLOW_EGRESS]))
 		put_entries(w, ALLOW_CIDR);
 }
 
@@ -571,7 +571,7 @@ static void put_names(const struct writer *w, bool is_lan)
 
 	for (const struct allow_entry *entry = list->entries; entry < list->entries + list->count;
 	     entry++)
-		if (entry->kind == ALLOW_NAME && entry->is_lan_name == is_lan)
+		if (entry->kind == ALLOW_NAME && entry->allows_lan_addrs_of_name == is_lan)
 			put_entry(w, entry);
 }
 
@@ -619,7 +619,7 @@ static void put_mesh_client_rules(const struct writer *w, const struct allow_lis
 static void put_in_chain(struct writer *w)
 {
 	const struct allow_list *list = &w->rules->lists->ingress;
-	const bool has_boxes = acl_is_set(&w->rules->boxes[ALLOW_INGRESS]);
+	const bool has_interval_acl = acl_is_set(&w->rules->interval_acls[ALLOW_INGRESS]);
 
 	w->is_translated = true;
 	RULE(w, "its own network", "iifname \"%s\" return", w->rules->bridge);
@@ -635,7 +635,7 @@ static void put_in_chain(struct writer *w)
 		for (const struct allow_entry *entry = list->entries;
 		     entry < list->entries + list->count; entry++)
 			if (entry->kind != ALLOW_EXCEPT && (entry->first_port != 0) == has_port &&
-			    !(has_boxes && is_box(entry, ALLOW_INGRESS)))
+			    !(has_interval_acl && is_box(entry, ALLOW_INGRESS)))
 				put_entry(w, entry);
 	}
 	RULE(w, "not on the list", "%s", w->refuse_verdict);

@@ -59,7 +59,7 @@ void allow_lists_clear(struct allow_lists *l);
 
 static inline bool allow_lists_have_keywords(const struct allow_lists *l)
 {
-	return l->egress.is_set || l->ingress.is_set;
+	return l->egress.restricts_traffic || l->ingress.restricts_traffic;
 }
 
 /* In each direction, the chains of the rechecks follow the one that refuses. */
@@ -94,8 +94,9 @@ extern const struct nft_set *const allow_container_link_sets[];
 struct allow_set {
 	struct nft_set set;
 	char name[ALLOW_OBJECT_STRLEN];
-	const struct acl *boxes; /* its elements, of its family; NULL: they are added later */
-	const struct allow_entry *name_entry; /* the name whose addresses it has; or NULL */
+	const struct acl
+		*interval_acl; /* its elements, of its family; NULL: they are added later */
+	const struct allow_entry *dns_name_entry; /* the name whose addresses it has; or NULL */
 };
 
 /* The set of allow_name_set().  @entry is borrowed. */
@@ -128,7 +129,8 @@ struct allow_rules {
 	char chains[ALLOW_CHAINS][ALLOW_OBJECT_STRLEN]; /* "": not needed */
 	struct allow_set *sets;
 	size_t n_sets;
-	struct acl boxes[2]; /* by enum allow_direction; not set if there would be too many */
+	struct acl
+		interval_acls[2]; /* by enum allow_direction; not set if there would be too many */
 };
 
 /* @lists and @bridge are borrowed.  @links: the names of this host's interfaces */

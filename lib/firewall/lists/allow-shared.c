@@ -163,7 +163,7 @@ const struct ruleset allow_rulesets[N_RULESETS] = {
 	{ &ruleset_inet_table, RULESET_INET_COMMENT, postrouting_sets, &postrouting_chain, 1 },
 };
 
-const struct nft_set *const allow_ruleset_users[N_RULESETS] = {
+const struct nft_set *const allow_ruleset_enabling_sets[N_RULESETS] = {
 	[SHARED_PREROUTING] = &allow_own_sources,
 	[SHARED_BEFORE_FORWARD] = &allow_unknown,
 	[SHARED_POSTROUTING] = &allow_second_in,

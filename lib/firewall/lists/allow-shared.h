@@ -40,6 +40,6 @@ enum shared_ruleset {
 
 extern const struct ruleset allow_rulesets[N_RULESETS];
 /* Every packet pays for a hook, so a ruleset with a set here exists only while that has elements. */
-extern const struct nft_set *const allow_ruleset_users[N_RULESETS];
+extern const struct nft_set *const allow_ruleset_enabling_sets[N_RULESETS];
 
 #endif

@@ -40,7 +40,8 @@ static uint8_t get_family(const struct allow_set *set)
 static int collect_element(const struct nft_elem *elem, void *data)
 {
 	struct elements *elements = data;
-	struct element element = { .ip.family = elements->family, .remaining_s = elem->expires_s };
+	struct element element = { .ip.family = elements->family,
+				   .remaining_s = elem->expires_in_s };
 
 	memcpy(element.ip.bytes, elem->key.bytes, ip_size(elements->family));
 	elements->items =
@@ -83,23 +84,24 @@ static void put_missing(struct nft_batch *b, const struct allow_set *set,
 		const struct element *old;
 		struct nft_value key;
 
-		if (address->expires_s <= now || address->ip.family != get_family(set) ||
+		if (address->expires_at_s <= now || address->ip.family != get_family(set) ||
 		    (last_ip && ip_equal(last_ip, &address->ip)) ||
-		    !allow_entry_matches_name(set->name_entry, address->name) ||
-		    !allow_name_set_takes(set->name_entry->is_lan_name, &address->ip))
+		    !allow_entry_matches_name(set->dns_name_entry, address->name) ||
+		    !allow_name_set_takes(set->dns_name_entry->allows_lan_addrs_of_name,
+					  &address->ip))
 			continue;
 		last_ip = &address->ip;
 		old = present->count ? bsearch(last_ip, present->items, present->count,
 					       sizeof(*old), compare_elements)
 				     : NULL;
-		if (old && old->remaining_s + RENEW_GAIN_S >= address->expires_s - now)
+		if (old && old->remaining_s + RENEW_GAIN_S >= address->expires_at_s - now)
 			continue;
 		if (!old && n++ >= ALLOW_NAME_SET_SIZE)
 			continue;
 		key = nft_build_key(&set->set, last_ip);
 		if (old)
 			nft_del_elem(b, &set->set, &key);
-		nft_add_expiring_elem(b, &set->set, &key, (uint32_t)(address->expires_s - now));
+		nft_add_expiring_elem(b, &set->set, &key, (uint32_t)(address->expires_at_s - now));
 	}
 }
 
@@ -116,7 +118,7 @@ static int save_set(struct nl *nft, const struct allow_set *set, int fd, struct 
 	const int r = read_elements(nft, set, &present, e);
 
 	for (size_t i = 0; r == 0 && i < present.count; i++)
-		address_record_add(fd, set->name_entry->name, true, &present.items[i].ip,
+		address_record_add(fd, set->dns_name_entry->name, true, &present.items[i].ip,
 				   now + present.items[i].remaining_s);
 
 	return r;

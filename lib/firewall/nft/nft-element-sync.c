@@ -136,7 +136,7 @@ struct element *elements_dequeue_for_nft_sync(struct nft_element_table *t)
 static void queue_or_free_nft_element(struct nft_element_table *t, struct element *elem)
 {
 	if (elem->state & ELEMENT_QUEUED ||
-	    (elem->state & ELEMENT_INHERITED && !t->desired_complete))
+	    (elem->state & ELEMENT_INHERITED && !t->is_desired_state_complete))
 		return;
 	if (nft_element_needs_add(elem) || nft_element_needs_delete(elem)) {
 		elements_requeue_for_nft_sync(t, elem);
@@ -240,7 +240,7 @@ void element_list_unref_all(struct nft_element_table *t, struct element_list *l)
 
 void elements_mark_desired_complete(struct nft_element_table *t)
 {
-	t->desired_complete = true;
+	t->is_desired_state_complete = true;
 	for_each_tracked_nft_element(t, queue_or_free_nft_element);
 }
 

@@ -60,7 +60,7 @@ struct element {
 struct nft_element_table {
 	struct hash_table by_key;
 	struct element *queue, **queue_tail;
-	bool desired_complete;
+	bool is_desired_state_complete;
 	uint32_t n_desired;  /* number of desired elements */
 	uint32_t n_enqueued; /* total number of enqueue operations */
 };

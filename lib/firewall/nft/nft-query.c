@@ -74,7 +74,7 @@ static void parse_chain_message(const struct nlmsghdr *nlh, struct nft_chain_sta
 			break;
 		case NFTA_CHAIN_USE:
 			if (mnl_attr_get_payload_len(attr) >= sizeof(uint32_t))
-				state->n_rules = ntohl(mnl_attr_get_u32(attr));
+				state->n_rules_and_jumps = ntohl(mnl_attr_get_u32(attr));
 			break;
 		case NFTA_CHAIN_POLICY:
 			if (mnl_attr_get_payload_len(attr) >= sizeof(uint32_t))
@@ -401,7 +401,7 @@ static void parse_nft_element_attr(const struct nlattr *nest, struct nft_elem *r
 			read_comment_udata(attr, NFTNL_UDATA_SET_ELEM_COMMENT, ret->comment);
 			break;
 		case NFTA_SET_ELEM_EXPIRATION:
-			ret->expires_s = (uint32_t)(be64toh(mnl_attr_get_u64(attr)) / 1000);
+			ret->expires_in_s = (uint32_t)(be64toh(mnl_attr_get_u64(attr)) / 1000);
 			break;
 		default:
 			break;

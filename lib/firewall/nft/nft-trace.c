@@ -80,9 +80,9 @@ void trace_add_tunnel_rules(struct nft_batch *b, const struct nft_chain *chain,
 	const uint32_t probe_value = tcp ? ntohl(p->seq) : sport << 16 | dport;
 	const uint32_t reply_value = tcp ? ntohl(p->seq) + 1 : dport << 16 | sport;
 
-	nft_add_rule(b, chain, NULL, "udp dport %d @th,%d,32 %u" TRACED, p->tunnel_port,
+	nft_add_rule(b, chain, NULL, "udp dport %d @th,%d,32 %u" TRACED, p->vxlan_port,
 		     inner + (tcp ? 8 * TRACE_SEQ : 0), probe_value);
-	nft_add_rule(b, chain, NULL, "udp dport %d @th,%d,32 %u" TRACED, p->tunnel_port,
+	nft_add_rule(b, chain, NULL, "udp dport %d @th,%d,32 %u" TRACED, p->vxlan_port,
 		     inner + (tcp ? 8 * TRACE_ACK : 0), reply_value);
 }
 
@@ -111,7 +111,7 @@ int trace_subscribe_nft_events(struct mnl_socket **ret, struct err *e)
 static bool headers_match_probe(const struct trace_packet *p, const uint8_t *ip, const uint8_t *th)
 {
 	const uint8_t proto = ip[0] >> 4 == 4 ? ip[9] : ip[6];
-	const uint16_t tunnel_port = htons(p->tunnel_port);
+	const uint16_t tunnel_port = htons(p->vxlan_port);
 	const uint32_t ack = expected_ack_number(p);
 
 	if (proto == IPPROTO_ICMP || proto == IPPROTO_ICMPV6 ||
@@ -199,15 +199,16 @@ bool trace_parse_drop_event(const struct nftnl_trace *t, const struct trace_pack
 	const bool by_policy = type == NFT_TRACETYPE_POLICY;
 	const char *table = nftnl_trace_get_str(t, NFTNL_TRACE_TABLE);
 	const char *chain = nftnl_trace_get_str(t, NFTNL_TRACE_CHAIN);
-	const uint16_t tunnel_port = htons(p->tunnel_port);
+	const uint16_t tunnel_port = htons(p->vxlan_port);
 	const struct trace_headers *headers = find_headers(t, v);
 	uint32_t len;
 	const uint8_t *th = nftnl_trace_get_data(t, NFTNL_TRACE_TRANSPORT_HEADER, &len);
 
 	if (th && len >= 8) {
-		v->in_tunnel = p->dport != tunnel_port && memcmp(th + 2, &tunnel_port, 2) == 0;
+		v->is_inside_vxlan = p->dport != tunnel_port &&
+				     memcmp(th + 2, &tunnel_port, 2) == 0;
 		v->is_reply = is_reply_header(p, th, len);
-		v->local_origin = !nftnl_trace_is_set(t, NFTNL_TRACE_IIF);
+		v->is_locally_generated = !nftnl_trace_is_set(t, NFTNL_TRACE_IIF);
 	}
 
 	*ret = (struct trace_drop){
@@ -215,8 +216,8 @@ bool trace_parse_drop_event(const struct nftnl_trace *t, const struct trace_pack
 							  : NFTNL_TRACE_VERDICT) == NF_DROP,
 		.by_chain_policy = by_policy,
 		.is_reply = v->is_reply,
-		.in_tunnel = v->in_tunnel,
-		.local_origin = v->local_origin,
+		.is_inside_vxlan = v->is_inside_vxlan,
+		.is_locally_generated = v->is_locally_generated,
 		.family = (uint8_t)nftnl_trace_get_u32(t, NFTNL_TRACE_FAMILY),
 		.handle = nftnl_trace_is_set(t, NFTNL_TRACE_RULE_HANDLE)
 				  ? nftnl_trace_get_u64(t, NFTNL_TRACE_RULE_HANDLE)

@@ -35,7 +35,7 @@ struct trace_packet {
 	uint8_t family, proto; /* AF_INET, IPPROTO_TCP */
 	uint32_t seq;	       /* of TCP; this and the ports in network order */
 	uint16_t sport, dport;
-	uint16_t tunnel_port; /* VXLAN's, in host order */
+	uint16_t vxlan_port; /* VXLAN's, in host order */
 };
 
 /* A traced packet as it entered a base chain, and so after the NAT of earlier chains. */
@@ -49,9 +49,9 @@ struct trace_headers {
 struct trace_drop {
 	bool found, by_chain_policy; /* by_chain_policy: the chain's policy applied, not a rule */
 	bool is_reply;		     /* the packet was the reply */
-	bool in_tunnel;		     /* it was encapsulated in VXLAN */
-	bool local_origin;	     /* it originated on this host */
-	unsigned int netns_index;    /* set by the caller: which namespace */
+	bool is_inside_vxlan;	     /* it was encapsulated in VXLAN */
+	bool is_locally_generated;   /* it originated on this host */
+	unsigned int probe_path_netns_index; /* set by the caller: which namespace */
 	uint8_t family;
 	char table[64], chain[64];
 	uint64_t handle;
@@ -77,7 +77,7 @@ int trace_subscribe_nft_events(struct mnl_socket **ret, struct err *e);
  * zero.
  */
 struct trace_view {
-	bool is_reply, in_tunnel, local_origin;	 /* as in struct trace_drop */
+	bool is_reply, is_inside_vxlan, is_locally_generated; /* as in struct trace_drop */
 	uint32_t trace_ids[TRACE_IDS];		 /* the kernel's trace IDs for the probe */
 	struct trace_headers headers[TRACE_IDS]; /* for each of them */
 	unsigned int n_ids_seen;

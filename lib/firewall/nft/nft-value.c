@@ -276,15 +276,15 @@ struct nft_typeof {
 	size_t n_attrs;
 };
 
-static struct nft_typeof field_to_typeof_expr(enum nft_type type, bool beside_raw)
+static struct nft_typeof field_to_typeof_expr(enum nft_type type, bool key_has_raw_field)
 {
 	switch (type) {
 	case NFT_TYPE_IPV4: /* ip saddr, ip daddr */
-		return (struct nft_typeof){ EXPR_PAYLOAD, { 12, beside_raw ? 11 : 12 }, 2 };
+		return (struct nft_typeof){ EXPR_PAYLOAD, { 12, key_has_raw_field ? 11 : 12 }, 2 };
 	case NFT_TYPE_IPV6:
-		return (struct nft_typeof){ EXPR_PAYLOAD, { 13, beside_raw ? 8 : 9 }, 2 };
+		return (struct nft_typeof){ EXPR_PAYLOAD, { 13, key_has_raw_field ? 8 : 9 }, 2 };
 	case NFT_TYPE_PORT: /* udp dport, th dport */
-		return (struct nft_typeof){ EXPR_PAYLOAD, { beside_raw ? 6 : 11, 2 }, 2 };
+		return (struct nft_typeof){ EXPR_PAYLOAD, { key_has_raw_field ? 6 : 11, 2 }, 2 };
 	case NFT_TYPE_MAC: /* ether saddr */
 		return (struct nft_typeof){ EXPR_PAYLOAD, { 17, 2 }, 2 };
 	case NFT_TYPE_IFNAME:
@@ -333,9 +333,10 @@ static uint8_t *put_fields_typeof(uint8_t *to, uint8_t type, const struct nft_se
 	for (; n < NFT_FIELDS && types[n] != NFT_TYPE_NONE; n++)
 		list[n] = field_to_typeof_expr(types[n], set->raw_bits);
 	if (set->raw_bits)
-		list[1] = (struct nft_typeof){
-			EXPR_PAYLOAD, { 0, 0, BASE_TRANSPORT, set->raw_offset, set->raw_bits }, 5
-		};
+		list[1] = (struct nft_typeof){ EXPR_PAYLOAD,
+					       { 0, 0, BASE_TRANSPORT, set->raw_th_bit_offset,
+						 set->raw_bits },
+					       5 };
 
 	if (n == 0)
 		return to;

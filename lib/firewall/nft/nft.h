@@ -94,7 +94,7 @@ struct nft_set {
 	 * of the transport header.  The first field is the input interface, the source address or
 	 * the destination port.
 	 */
-	uint8_t raw_offset, raw_bits;
+	uint8_t raw_th_bit_offset, raw_bits;
 	uint32_t max_elems;	/* with @timeout_s: the most elements; 0: 65,535 */
 	bool filled_by_netlink; /* with @timeout_s: rules only renew its elements */
 };
@@ -308,7 +308,7 @@ int nft_get_genid(struct nl *nl, uint32_t *ret, struct err *e);
 /* The kernel's state of a chain. */
 struct nft_chain_state {
 	char comment[NFT_COMMENT_SIZE]; /* "" if it has none */
-	uint32_t n_rules;		/* and jumps to it */
+	uint32_t n_rules_and_jumps;	/* and jumps to it */
 	uint32_t policy;		/* NF_ACCEPT or NF_DROP, of a base chain */
 };
 
@@ -376,7 +376,7 @@ struct nft_elem {
 	struct nft_value key;
 	struct nft_value data;		/* of a map */
 	char comment[NFT_COMMENT_SIZE]; /* "" if it has none */
-	uint32_t expires_s;		/* the time that it has left, in a set with a timeout */
+	uint32_t expires_in_s;		/* the time that it has left, in a set with a timeout */
 };
 
 /* Return: 1, 0 if there is no such element, set or table, or a negative errno. */

@@ -255,7 +255,8 @@ static int queue_stale_conntrack_delete(const struct nlmsghdr *nlh, void *data)
 	bool is_to_container;
 
 	conntrack_parse_entry(nlh, &entry);
-	container_ip = entry.orig.dst.family == AF_INET ? &s->publish->ip4 : &s->publish->ip6;
+	container_ip = entry.orig.dst.family == AF_INET ? &s->publish->container_ip4
+							: &s->publish->container_ip6;
 	is_to_container = entry.status & IPS_DST_NAT && ip_equal(&entry.reply.src, container_ip);
 	if (entry.orig_attr && entry.orig.proto != IPPROTO_TCP &&
 	    tuple_matches_published_port(s->publish, &entry.orig) &&

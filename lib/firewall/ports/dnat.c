@@ -28,8 +28,8 @@ static const struct family {
 	const struct nft_set *published; /* every container that has ports */
 	const struct nft_set *keep_source;
 	const struct nft_set *masq_all;
-	const struct nft_set *direct, *forwarded;
-	const struct nft_set *wildcard_reserved, *host_ip_reserved;
+	const struct nft_set *routed_open_ports, *engine_forwarded_ports;
+	const struct nft_set *wildcard_engine_reserved, *host_ip_engine_reserved;
 	const struct nft_set *wildcard_pod, *host_ip_pod;
 } families[] = {
 	{ &ruleset_port4, &ruleset_hostport4, &ruleset_gate4, &ruleset_hostgate4,
@@ -120,8 +120,8 @@ bool dnat_is_6to4_port(const struct publish *p, size_t i)
 	struct publish_port key = *port;
 	const struct publish_port *ipv4_port;
 
-	if (port->host_ip.family != AF_INET6 || port->proto == IPPROTO_SCTP || ip_is_set(&p->ip6) ||
-	    !ip_is_set(&p->ip4))
+	if (port->host_ip.family != AF_INET6 || port->proto == IPPROTO_SCTP ||
+	    ip_is_set(&p->container_ip6) || !ip_is_set(&p->container_ip4))
 		return false;
 	if (!ip_is_unspecified(&port->host_ip))
 		return true;
@@ -139,7 +139,8 @@ static void list_6to4_mapping_elements(struct owned_elements *ret, const struct 
 
 		if (dnat_is_6to4_port(p, i))
 			owned_elements_append(ret, &ruleset_port64, &port->host_ip, port->proto,
-					      port->host_port, &p->ip4, port->container_port);
+					      port->host_port, &p->container_ip4,
+					      port->container_port);
 	}
 }
 
@@ -166,9 +167,12 @@ static void list_direct_port_elements(struct owned_elements *ret, const struct f
 		const struct publish_port *port = &p->ports[i];
 
 		if (port->host_ip.family == ip->family &&
-		    (is_routed ? !ip_is_loopback(&port->host_ip) : port->skips_dnat))
-			owned_elements_append(ret, is_routed ? f->direct : f->forwarded, ip,
-					      port->proto, port->container_port);
+		    (is_routed ? !ip_is_loopback(&port->host_ip)
+			       : port->engine_forwards_without_dnat))
+			owned_elements_append(ret,
+					      is_routed ? f->routed_open_ports
+							: f->engine_forwarded_ports,
+					      ip, port->proto, port->container_port);
 	}
 	if (ret->count == n)
 		return;
@@ -212,11 +216,12 @@ static bool list_one_address_relay_elements(struct owned_elements *ret, const st
 static void list_relay_elements(struct owned_elements *ret, const struct publish *p,
 				enum publish_relay relay, bool with_6to4)
 {
-	const struct nft_set *ipv6_set = ip_is_set(&p->ip6) ? &ruleset_near6 : &ruleset_relay6;
+	const struct nft_set *ipv6_set = ip_is_set(&p->container_ip6) ? &ruleset_near6
+								      : &ruleset_relay6;
 	const struct publish_port *last = NULL; /* 127.0.0.1 and 127.0.0.2 share an element */
 	bool any_outside;
 
-	ret->shared_owner = p->owner;
+	ret->shared_owner_for_appends = p->owner;
 	any_outside = with_6to4 && list_one_address_relay_elements(ret, p, relay);
 	for (size_t i = 0; i < p->n_ports; i++) {
 		const struct publish_port *port = &p->ports[i];
@@ -226,7 +231,7 @@ static void list_relay_elements(struct owned_elements *ret, const struct publish
 						     ip_is_unspecified(&port->host_ip)
 					: relay >= PUBLISH_RELAY_IP6;
 
-		if (port->proto == IPPROTO_SCTP || (v4 && !ip_is_set(&p->ip4)) ||
+		if (port->proto == IPPROTO_SCTP || (v4 && !ip_is_set(&p->container_ip4)) ||
 		    !(ip_is_unspecified(&port->host_ip) || ip_is_loopback(&port->host_ip)) ||
 		    (last && last->proto == port->proto && last->host_port == port->host_port &&
 		     last->host_ip.family == port->host_ip.family))
@@ -244,19 +249,19 @@ static void list_relay_elements(struct owned_elements *ret, const struct publish
 		any_outside |= outside;
 		last = port;
 	}
-	if (any_outside && ip_is_set(&p->ip4))
-		owned_elements_append(ret, &ruleset_relayable4, &p->ip4);
-	if (any_outside && ip_is_set(&p->ip6))
-		owned_elements_append(ret, &ruleset_relayable6, &p->ip6);
-	ret->shared_owner = NULL;
+	if (any_outside && ip_is_set(&p->container_ip4))
+		owned_elements_append(ret, &ruleset_relayable4, &p->container_ip4);
+	if (any_outside && ip_is_set(&p->container_ip6))
+		owned_elements_append(ret, &ruleset_relayable6, &p->container_ip6);
+	ret->shared_owner_for_appends = NULL;
 }
 
 /*
  * Also in a family in which the container has no address: that is where DNAT leaves clients.
- * @all_keys: unmarked ports too, as the arguments of a DEL may lack the marks.
+ * @all_possible_keys: unmarked ports too, as the arguments of a DEL may lack the marks.
  */
 static void list_reserved_port_elements(struct owned_elements *ret, const struct publish *p,
-					bool all_keys)
+					bool all_possible_keys)
 {
 	uint16_t last[ARRAY_SIZE(families)] = { 0 }; /* the ports are sorted */
 
@@ -265,17 +270,18 @@ static void list_reserved_port_elements(struct owned_elements *ret, const struct
 		const size_t family_index = port->host_ip.family == AF_INET6;
 		const bool is_wildcard = ip_is_unspecified(&port->host_ip);
 
-		if (!(all_keys || port->reserved_by_engine) || port->proto != IPPROTO_TCP)
+		if (!(all_possible_keys || port->reserved_by_engine) || port->proto != IPPROTO_TCP)
 			continue;
 		if (!is_wildcard)
-			owned_elements_append(ret, families[family_index].host_ip_reserved,
+			owned_elements_append(ret, families[family_index].host_ip_engine_reserved,
 					      &port->host_ip, port->host_port);
 		for (size_t k = 0; k < ARRAY_SIZE(families); k++) {
 			if (last[k] == port->host_port ||
-			    !(all_keys || port->reserved_on_wildcard[k] ||
+			    !(all_possible_keys || port->engine_reserves_wildcard[k] ||
 			      (is_wildcard && k == family_index)))
 				continue;
-			owned_elements_append(ret, families[k].wildcard_reserved, port->host_port);
+			owned_elements_append(ret, families[k].wildcard_engine_reserved,
+					      port->host_port);
 			last[k] = port->host_port;
 		}
 	}
@@ -284,12 +290,12 @@ static void list_reserved_port_elements(struct owned_elements *ret, const struct
 /* The keys of the mappings, as a pod's.  Another network of the pod may own these elements. */
 static void list_pod_port_elements(struct owned_elements *ret, const struct publish *p)
 {
-	ret->shared_owner = p->owner;
+	ret->shared_owner_for_appends = p->owner;
 	for (size_t i = 0; i < p->n_ports; i++) {
 		const struct publish_port *port = &p->ports[i];
 		const bool is6 = port->host_ip.family == AF_INET6;
 
-		if (!ip_is_set(is6 ? &p->ip6 : &p->ip4))
+		if (!ip_is_set(is6 ? &p->container_ip6 : &p->container_ip4))
 			continue;
 		if (ip_is_unspecified(&port->host_ip))
 			owned_elements_append(ret, families[is6].wildcard_pod, port->proto,
@@ -298,30 +304,33 @@ static void list_pod_port_elements(struct owned_elements *ret, const struct publ
 			owned_elements_append(ret, families[is6].host_ip_pod, &port->host_ip,
 					      port->proto, port->host_port);
 	}
-	ret->shared_owner = NULL;
+	ret->shared_owner_for_appends = NULL;
 }
 
-/* @all_keys: every key that the attachment may have had, not only those of its current config. */
-static void list_dnat_elements(struct owned_elements *ret, const struct publish *p, bool all_keys)
+/* @all_possible_keys: every key that the attachment may have had, not only those of its current config. */
+static void list_dnat_elements(struct owned_elements *ret, const struct publish *p,
+			       bool all_possible_keys)
 {
-	ret->netns_fd = p->netns_fd;
+	ret->added_container_netns_fd = p->netns_fd;
 	for (const struct family *f = families; f < families + ARRAY_SIZE(families); f++) {
-		const struct ip_addr *ip = f == families ? &p->ip4 : &p->ip6;
+		const struct ip_addr *ip = f == families ? &p->container_ip4 : &p->container_ip6;
 		const size_t before = ret->count;
 
 		if (!ip_is_set(ip))
 			continue;
 		list_port_mapping_elements(ret, f, p, ip);
-		if (ip->family == AF_INET && (all_keys || (p->relay_mode && p->relays_6to4)))
+		if (ip->family == AF_INET &&
+		    (all_possible_keys || (p->relay_mode && p->relays_ipv6_to_ipv4)))
 			list_6to4_mapping_elements(ret, p);
-		if (ret->count == before && !all_keys)
+		if (ret->count == before && !all_possible_keys)
 			continue;
-		owned_elements_append(ret, f->published, ip, p->ifname);
-		if (all_keys || !p->hairpin_snat)
-			owned_elements_append(ret, f->keep_source, ip, p->ifname);
-		if (all_keys || (p->hairpin_snat && p->masq_all))
-			owned_elements_append(ret, f->masq_all, ip, p->ifname);
-		if (all_keys || (ip->family == AF_INET ? p->direct_routing4 : p->direct_routing6))
+		owned_elements_append(ret, f->published, ip, p->host_route_ifname);
+		if (all_possible_keys || !p->hairpin_snat)
+			owned_elements_append(ret, f->keep_source, ip, p->host_route_ifname);
+		if (all_possible_keys || (p->hairpin_snat && p->masq_all))
+			owned_elements_append(ret, f->masq_all, ip, p->host_route_ifname);
+		if (all_possible_keys ||
+		    (ip->family == AF_INET ? p->direct_routing4 : p->direct_routing6))
 			list_direct_port_elements(ret, f, p, ip, true);
 		list_direct_port_elements(ret, f, p, ip, false);
 	}
@@ -331,7 +340,7 @@ static void list_desired_dnat_elements(struct owned_elements *ret, const struct 
 {
 	list_dnat_elements(ret, p, false);
 	if (p->relay_mode && ret->count > 0)
-		list_relay_elements(ret, p, p->relay_mode, p->relays_6to4);
+		list_relay_elements(ret, p, p->relay_mode, p->relays_ipv6_to_ipv4);
 	list_reserved_port_elements(ret, p, false);
 	if (p->has_pod_ports)
 		list_pod_port_elements(ret, p);
@@ -531,7 +540,7 @@ static void set_published_port_counts(struct owned_elements *owned)
 		ports += element_is_port_mapping(element) || is_port_conditions_element(element);
 		if (element->set != &ruleset_published4 && element->set != &ruleset_published6)
 			continue;
-		element->n_dependents = ports;
+		element->n_dependent_elements = ports;
 		ports = 0;
 	}
 }
@@ -551,7 +560,7 @@ static bool were_all_ports_found(const struct owned_elements *found)
 		const struct owned_element *element = &found->list[i];
 
 		if (element->ownership == OWNERSHIP_OURS) {
-			n_added += element->n_dependents;
+			n_added += element->n_dependent_elements;
 			n += element->data.len > 0;
 		}
 	}
@@ -704,7 +713,7 @@ static int check_port_mappings(struct nl *nl, const void *subject, struct err *e
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 }, all = { 0 };
 	const struct publish *p = subject;
-	struct err next;
+	struct err step_error;
 	int r;
 
 	list_desired_dnat_elements(&owned, p);
@@ -718,8 +727,9 @@ static int check_port_mappings(struct nl *nl, const void *subject, struct err *e
 		r = owned_elements_check(nl, &ruleset_publish, &owned, p->owner, e);
 		r = err_keep_first(r, e,
 				   for_each_conditions_chain(nl, &owned, p,
-							     port_conditions_check_chain, &next),
-				   &next);
+							     port_conditions_check_chain,
+							     &step_error),
+				   &step_error);
 	}
 
 	return r;
@@ -799,7 +809,7 @@ static const struct firewall_ops dnat_ops = {
 	.nftables = { add_port_mappings, delete_port_mappings, check_port_mappings,
 		      gc_port_mappings },
 	.iptables = dnat_iptables,
-	.has_chains = dnat_has_iptables_chain,
+	.has_iptables_chains = dnat_has_iptables_chain,
 };
 
 int dnat_add_ports(struct nl *nl, const struct publish *p, struct err *e)

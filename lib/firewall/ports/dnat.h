@@ -52,10 +52,10 @@ struct publish_port {
 	uint16_t host_port, container_port; /* on the host, in the container; neither is 0 */
 	struct ip_addr host_ip;		    /* 0.0.0.0 or ::: every one of that family */
 	bool reserved_by_engine; /* the engine's proxy listens on it, and serves no client */
-	bool reserved_on_wildcard
+	bool engine_reserves_wildcard
 		[2];	  /* that proxy has every IPv4, every IPv6 address, whatever @host_ip is */
 	bool is_pod_port; /* the container is a pod, even if CNI_ARGS do not say so */
-	bool skips_dnat;  /* the engine forwards it to the container's own address, without DNAT */
+	bool engine_forwards_without_dnat; /* the engine forwards it to the container's own address, without DNAT */
 };
 
 /* Extra iptables arguments for the rule that jumps to the container's chain. */
@@ -70,9 +70,10 @@ struct publish {
 	bool is_repair;	    /* by a repair: the ports have worked before */
 	const struct owner *owner;
 	const char *container_id;
-	const char *ifname;	 /* host interface that routes to the container, or "" */
-	int netns_fd;		 /* the container's network namespace; 0 or less: not known */
-	struct ip_addr ip4, ip6; /* the container's; unset: none of that family */
+	const char *host_route_ifname; /* host interface that routes to the container, or "" */
+	int netns_fd;		       /* the container's network namespace; 0 or less: not known */
+	struct ip_addr container_ip4,
+		container_ip6;		  /* the container's; unset: none of that family */
 	const struct publish_port *ports; /* sorted by protocol, port and address; unique */
 	size_t n_ports;
 	bool hairpin_snat; /* hairpin NAT, and SNAT of clients at 127.0.0.1 */
@@ -83,7 +84,7 @@ struct publish {
 		*conditions6; /* conditions for clients; only with nftables */
 	bool has_pod_ports;   /* a pod's ports, which need ruleset_pod_ports; only with nftables */
 	enum publish_relay relay_mode;
-	bool relays_6to4; /* @relay_mode also serves the ports for which dnat_is_6to4_port() is true */
+	bool relays_ipv6_to_ipv4; /* @relay_mode also serves the ports for which dnat_is_6to4_port() is true */
 	/* only with iptables */
 	const char *network;
 	const char *container_ifname;	  /* interface in the container */

@@ -40,7 +40,7 @@ struct socket_owner {
 struct socket_owners {
 	struct socket_owner *list; /* sorted by inode */
 	size_t count, capacity;
-	bool lacks_conmon; /* root has a conmon whose sockets this process may not list */
+	bool has_unreadable_conmon; /* root has a conmon whose sockets this process may not list */
 };
 
 /* Processes that hold ports for engines, and the option that identifies their container. */
@@ -132,7 +132,7 @@ static void list_port_proxy_sockets(pid_t extra_pid, struct socket_owners *ret)
 	for (pid_t pid; (pid = proc_next_pid(proc));)
 		if (pid != extra_pid && find_port_proxy_type(pid) >= 0 &&
 		    !list_process_sockets(ret, pid))
-			ret->lacks_conmon |= is_root_conmon(pid);
+			ret->has_unreadable_conmon |= is_root_conmon(pid);
 	if (ret->count > 0)
 		qsort(ret->list, ret->count, sizeof(*ret->list), compare_socket_inodes);
 }
@@ -315,7 +315,7 @@ struct listener_search {
 	void *data;
 	struct socket_owners *owners;
 	pid_t engine_pid;
-	bool has_owners;
+	bool has_listed_socket_owners;
 	uint8_t reported_ports[65536 / 8]; /* bitmap of the ports of @proto that are done */
 };
 
@@ -365,7 +365,8 @@ static bool is_name_server_socket(const struct ip_addr *bound_ip)
  */
 static bool is_port_in_use(const struct listener_search *s, const struct listener *l)
 {
-	return !l->is_only_bound || l->proxy_pid || (l->uid == 0 && s->owners->lacks_conmon);
+	return !l->is_bound_not_listening || l->engine_proxy_pid ||
+	       (l->uid == 0 && s->owners->has_unreadable_conmon);
 }
 
 static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
@@ -395,15 +396,16 @@ static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 		if (!port_mapping_shadows_socket(s, port, nlh, &bound_ip) || *reported & bit)
 			continue;
 		/* Scan /proc only when the first listener is found, which is rare. */
-		if (!s->has_owners) {
+		if (!s->has_listed_socket_owners) {
 			s->engine_pid = find_container_engine_pid();
 			list_port_proxy_sockets(s->engine_pid, s->owners);
 		}
-		s->has_owners = true;
-		l.is_only_bound = s->proto == IPPROTO_TCP && msg->idiag_state != TCP_LISTEN;
-		l.proxy_pid = find_socket_owner(s->owners, msg->idiag_inode);
-		if ((!l.proxy_pid || l.proxy_pid != s->engine_pid) && is_port_in_use(s, &l) &&
-		    s->fn(port, &l, s->data))
+		s->has_listed_socket_owners = true;
+		l.is_bound_not_listening = s->proto == IPPROTO_TCP &&
+					   msg->idiag_state != TCP_LISTEN;
+		l.engine_proxy_pid = find_socket_owner(s->owners, msg->idiag_inode);
+		if ((!l.engine_proxy_pid || l.engine_proxy_pid != s->engine_pid) &&
+		    is_port_in_use(s, &l) && s->fn(port, &l, s->data))
 			*reported |= bit;
 	}
 
@@ -427,7 +429,7 @@ int for_each_shadowed_listener(const struct publish *p, listener_fn *fn, void *d
 	int r;
 
 	/* dockerd has bound these ports for this container, so the listeners are its own. */
-	if (p->container_id && plugin_env_get().ports_reserved)
+	if (p->container_id && plugin_env_get().ports_reserved_by_dockerd)
 		return 0;
 	r = nl_open(NETLINK_SOCK_DIAG, &nl, e);
 	if (r < 0)

@@ -69,8 +69,8 @@ int address_is_more_reachable(int netns_fd, const struct ip_addr *ip, const stru
 
 static const struct sibling_sets {
 	const struct nft_set *port_map, *conditions, *standby_map;
-	uint8_t host_family, family; /* of the host's address, and of the container's */
-	bool is_wildcard;	     /* the port's key has no host address */
+	uint8_t host_family, container_family; /* of the host's address, and of the container's */
+	bool is_wildcard;		       /* the port's key has no host address */
 } maps[] = {
 	{ &ruleset_port4, &ruleset_gate4, &ruleset_spare4, AF_INET, AF_INET, true },
 	{ &ruleset_hostport4, &ruleset_hostgate4, &ruleset_spare4, AF_INET, AF_INET, false },
@@ -135,20 +135,20 @@ static void append_sibling_port(struct sibling_ports *ports, const struct siblin
 
 static void append_port_to_nft_key(struct nft_value *v, const uint8_t *number)
 {
-	uint16_t net;
+	uint16_t port_be;
 
-	memcpy(&net, number, sizeof(net));
-	nft_value_append_port(v, ntohs(net));
+	memcpy(&port_be, number, sizeof(port_be));
+	nft_value_append_port(v, ntohs(port_be));
 }
 
 /* Derive the standby element and the address from the port's element. */
 static void port_to_standby_element(struct sibling_port *port)
 {
-	const size_t size = ip_size(port->sets->family);
+	const size_t size = ip_size(port->sets->container_family);
 	const uint8_t *key = port->key.bytes;
 	struct ip_addr host = { .family = port->sets->host_family };
 
-	port->ip.family = port->sets->family;
+	port->ip.family = port->sets->container_family;
 	memcpy(port->ip.bytes, port->data.bytes, size);
 	if (!port->sets->is_wildcard) {
 		memcpy(host.bytes, key, ip_size(host.family));
@@ -174,7 +174,7 @@ static void standby_element_to_port(struct sibling_port *port, const struct nft_
 		port->sets = find_sets_for_port_map(&ruleset_port64);
 	else
 		port->sets = &maps[(size == 4 ? 0 : 2) + !ip_is_unspecified(&host)];
-	port->ip.family = port->sets->family;
+	port->ip.family = port->sets->container_family;
 	memcpy(port->ip.bytes, key + size + 8, ip_size(port->ip.family));
 	port->key = port->data = (struct nft_value){ .len = 0 };
 	if (!port->sets->is_wildcard)
@@ -213,8 +213,9 @@ static int rank_sibling_address(const struct publish *p, const struct ip_addr *i
 	if (ip_equal(ip, &a->ip))
 		return 0;
 	a->ranks_lower = address_is_more_reachable(p->netns_fd,
-						   ip->family == AF_INET ? &p->ip4 : &p->ip6, ip,
-						   e);
+						   ip->family == AF_INET ? &p->container_ip4
+									 : &p->container_ip6,
+						   ip, e);
 	if (a->ranks_lower < 0)
 		return a->ranks_lower;
 	a->is_assigned = address_is_more_reachable(p->netns_fd, ip, &none, e);

@@ -27,9 +27,10 @@ static int nft_set_has_key(struct nl *nft, const struct nft_set *set, struct nft
 static int is_port_in_relay_set(struct nl *nft, const struct nft_set *relay_set,
 				const struct relay_client *c, const struct nft_elem *port)
 {
-	const struct nft_value key = relay_set->key[0] == NFT_TYPE_IPV6
-					     ? nft_build_key(relay_set, &c->dst, c->proto, c->port)
-					     : nft_build_key(relay_set, c->proto, c->port);
+	const struct nft_value key =
+		relay_set->key[0] == NFT_TYPE_IPV6
+			? nft_build_key(relay_set, &c->dst, c->proto, c->published_port)
+			: nft_build_key(relay_set, c->proto, c->published_port);
 	struct nft_elem elem;
 	int r = nft_get_elem(nft, relay_set, &key, &elem, NULL);
 
@@ -45,8 +46,9 @@ static int lookup_port_in_dnat_map(struct nl *nft, const struct nft_set *ports,
 				   const struct nft_set *conditions, const struct ip_addr *host_ip,
 				   const struct relay_client *c, struct nft_elem *ret)
 {
-	const struct nft_value key = host_ip ? nft_build_key(ports, host_ip, c->proto, c->port)
-					     : nft_build_key(ports, c->proto, c->port);
+	const struct nft_value key =
+		host_ip ? nft_build_key(ports, host_ip, c->proto, c->published_port)
+			: nft_build_key(ports, c->proto, c->published_port);
 	int r = nft_get_elem(nft, ports, &key, ret, NULL);
 
 	if (r <= 0)
@@ -62,7 +64,8 @@ static int lookup_port_in_dnat_map(struct nl *nft, const struct nft_set *ports,
 static int lookup_6to4_port(struct nl *nft, const struct ip_addr *host_ip,
 			    const struct relay_client *c, struct nft_elem *ret)
 {
-	const struct nft_value key = nft_build_key(&ruleset_port64, host_ip, c->proto, c->port);
+	const struct nft_value key =
+		nft_build_key(&ruleset_port64, host_ip, c->proto, c->published_port);
 
 	return nft_get_elem(nft, &ruleset_port64, &key, ret, NULL);
 }
@@ -70,7 +73,7 @@ static int lookup_6to4_port(struct nl *nft, const struct ip_addr *host_ip,
 /* A port's element of one of the maps. */
 struct published_port {
 	struct nft_elem elem;
-	bool is_one_address_6to4; /* the sets hostoutside6, hostforced6 and hostlenient6 apply */
+	bool is_host_ip_v6_to_v4; /* the sets hostoutside6, hostforced6 and hostlenient6 apply */
 };
 
 /* In the order of the chain `ports`.  Return: as lookup_port_in_dnat_map(). */
@@ -84,20 +87,20 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 					v4 ? &ruleset_hostgate4 : &ruleset_hostgate6, &c->dst, c,
 					ret);
 
-	found->is_one_address_6to4 = false;
+	found->is_host_ip_v6_to_v4 = false;
 	if (r == 0 && !v4) {
 		r = lookup_6to4_port(nft, &c->dst, c, ret);
 		if (r > 0) {
-			found->is_one_address_6to4 = true;
-			return !c->ipv4_fallback;
+			found->is_host_ip_v6_to_v4 = true;
+			return !c->retries_container_over_ipv4;
 		}
 	}
 	if (r == 0)
 		r = lookup_port_in_dnat_map(nft, v4 ? &ruleset_port4 : &ruleset_port6,
 					    v4 ? &ruleset_gate4 : &ruleset_gate6, NULL, c, ret);
-	if (r < 0 || (r > 0 && !c->ipv4_fallback))
+	if (r < 0 || (r > 0 && !c->retries_container_over_ipv4))
 		return r;
-	if (v4 || (r == 0 && c->ipv4_fallback))
+	if (v4 || (r == 0 && c->retries_container_over_ipv4))
 		return 0;
 
 	/* 0.0.0.0 and :: can have the same port published for two containers. */
@@ -114,7 +117,7 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 	if (r <= 0)
 		return r;
 
-	if (c->ipv4_fallback)
+	if (c->retries_container_over_ipv4)
 		return attach_record_is_of_same_container(port6.comment, ret->comment);
 	return is_port_in_relay_set(nft, &ruleset_relay6, c, ret);
 }
@@ -172,8 +175,10 @@ static int check_relay_client_origin(struct nl *nft, char iifname[IFNAMSIZ], con
 /* An ingress list names clients, which the container cannot tell apart behind the relay. */
 static int check_relay_destination(struct nl *nft, const struct ip_addr *ip, const char *oifname)
 {
-	const struct nft_set *listed = ip->family == AF_INET ? &ruleset_listed4 : &ruleset_listed6;
-	int r = nft_set_has_key(nft, listed, nft_build_key(listed, ip, oifname));
+	const struct nft_set *with_ingress_list = ip->family == AF_INET ? &ruleset_listed4
+									: &ruleset_listed6;
+	int r = nft_set_has_key(nft, with_ingress_list,
+				nft_build_key(with_ingress_list, ip, oifname));
 
 	if (r == 0)
 		r = allow_bridge_filters_clients(nft, oifname);
@@ -213,7 +218,7 @@ static int check_network_policies(struct nl *nft, struct nl *route_nl, const str
 	r = check_relay_destination(nft, ip, oifname);
 	if (r < 0)
 		return r;
-	r = get_interface_name(route_nl, c->ifindex, &c->src, iifname);
+	r = get_interface_name(route_nl, c->ingress_ifindex, &c->src, iifname);
 	if (r < 0)
 		return r;
 	if (*iifname) {
@@ -234,7 +239,7 @@ static int check_external_relay_client(struct nl *nft, struct nl *route_nl,
 	const bool v4 = c->dst.family == AF_INET;
 	const struct nft_set *relayable = ip->family == AF_INET ? &ruleset_relayable4
 								: &ruleset_relayable6;
-	const bool is_one_address = found->is_one_address_6to4;
+	const bool is_one_address = found->is_host_ip_v6_to_v4;
 	const struct nft_set *outside6 = is_one_address ? &ruleset_hostoutside6 : &ruleset_outside6;
 	const struct nft_set *forced6 = is_one_address ? &ruleset_hostforced6 : &ruleset_forced6;
 	const struct nft_set *lenient6 = is_one_address ? &ruleset_hostlenient6 : &ruleset_lenient6;
@@ -281,7 +286,7 @@ int relay_find_container_target(struct nl *nft, struct nl *route_nl, const struc
 	if (r <= 0)
 		return r < 0 ? r : -ENOENT;
 	target = parse_port_target(&port.elem);
-	if (c->is_external)
+	if (c->is_from_outside_host)
 		r = check_external_relay_client(nft, route_nl, c, &port, &target.ip, filter_kind);
 	else
 		r = 0;

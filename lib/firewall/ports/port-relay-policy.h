@@ -23,10 +23,10 @@ struct nl;
 struct relay_client {
 	uint8_t proto;
 	struct ip_addr src, dst; /* its address (unset: any behind a router), and its target */
-	uint16_t port;		 /* the published one */
-	bool is_external;
-	int ifindex;	    /* the interface that it came in by; 0: that of the route to it */
-	bool ipv4_fallback; /* the container has refused it over IPv6: look for its IPv4 address */
+	uint16_t published_port; /* the published one */
+	bool is_from_outside_host;
+	int ingress_ifindex; /* the interface that it came in by; 0: that of the route to it */
+	bool retries_container_over_ipv4; /* the container has refused it over IPv6: look for its IPv4 address */
 };
 
 struct relay_target {

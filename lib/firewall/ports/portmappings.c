@@ -28,7 +28,8 @@ struct portmappings_entry {
 	uint32_t host_port, container_port, range;
 	struct ip_addr host_ip;
 	uint8_t proto;
-	bool reserved, reserved_all4, reserved_all6, after_services, direct;
+	bool reserved_by_engine, reserved_on_wildcard4, reserved_on_wildcard6, is_pod_port,
+		skips_dnat;
 };
 
 static int parse_port_mapping_protocol(const struct jnode *n, void *data, struct err *e)
@@ -75,11 +76,13 @@ static int parse_port_mapping(const struct jnode *n, const struct ip_addr *defau
 		{ "range", JN_U32, offsetof(struct portmappings_entry, range), 1, PORTS_MAX },
 		{ "protocol", JN_CALL, 0, .parse = parse_port_mapping_protocol },
 		{ "hostIP", JN_CALL, 0, .parse = parse_mapping_host_ip },
-		{ "reserved", JN_BOOL, offsetof(struct portmappings_entry, reserved) },
-		{ "reservedAllIPv4", JN_BOOL, offsetof(struct portmappings_entry, reserved_all4) },
-		{ "reservedAllIPv6", JN_BOOL, offsetof(struct portmappings_entry, reserved_all6) },
-		{ "afterServices", JN_BOOL, offsetof(struct portmappings_entry, after_services) },
-		{ "direct", JN_BOOL, offsetof(struct portmappings_entry, direct) },
+		{ "reserved", JN_BOOL, offsetof(struct portmappings_entry, reserved_by_engine) },
+		{ "reservedAllIPv4", JN_BOOL,
+		  offsetof(struct portmappings_entry, reserved_on_wildcard4) },
+		{ "reservedAllIPv6", JN_BOOL,
+		  offsetof(struct portmappings_entry, reserved_on_wildcard6) },
+		{ "afterServices", JN_BOOL, offsetof(struct portmappings_entry, is_pod_port) },
+		{ "direct", JN_BOOL, offsetof(struct portmappings_entry, skips_dnat) },
 		{ 0 },
 	};
 	struct portmappings_entry entry = { .proto = IPPROTO_TCP,
@@ -117,10 +120,11 @@ static void append_port_mapping_per_family(struct portmappings_list *list,
 		.host_port = (uint16_t)(entry->host_port + i),
 		.container_port = (uint16_t)(entry->container_port + i),
 		.host_ip = entry->host_ip,
-		.reserved_by_engine = entry->reserved,
-		.is_pod_port = entry->after_services,
-		.skips_dnat = entry->direct,
-		.reserved_on_wildcard = { entry->reserved_all4, entry->reserved_all6 },
+		.reserved_by_engine = entry->reserved_by_engine,
+		.is_pod_port = entry->is_pod_port,
+		.engine_forwards_without_dnat = entry->skips_dnat,
+		.engine_reserves_wildcard = { entry->reserved_on_wildcard4,
+					      entry->reserved_on_wildcard6 },
 	};
 
 	if (!ip_is_set(&port.host_ip)) {

@@ -12,7 +12,7 @@
 #include "lib/firewall/nft/table-names.h"
 
 static const struct nft_table table = { .family = NFPROTO_INET, .name = ROOTLESS_TABLE };
-static const struct nft_table frames = { .family = NFPROTO_NETDEV, .name = ROOTLESS_TABLE };
+static const struct nft_table netdev_table = { .family = NFPROTO_NETDEV, .name = ROOTLESS_TABLE };
 
 #define PORT_MAP(symbol_, name_, ip_, ...)                                                         \
 	static const struct nft_set symbol_ = {                                                    \
@@ -90,7 +90,7 @@ static const struct ruleset ports = {
 
 static void put_container_ports(struct nft_batch *b, const struct publish *p)
 {
-	const struct ip_addr *const ips[] = { &p->ip4, &p->ip6 };
+	const struct ip_addr *const ips[] = { &p->container_ip4, &p->container_ip6 };
 	const char *tag = p->owner->tag;
 	bool has_ports[2] = { false, false };
 
@@ -111,7 +111,8 @@ static void put_container_ports(struct nft_batch *b, const struct publish *p)
 	}
 	for (int v6 = 0; v6 < 2; v6++)
 		if (has_ports[v6])
-			nft_add_elem_fields(b, v6 ? &led6 : &led4, tag, ips[v6], p->ifname);
+			nft_add_elem_fields(b, v6 ? &led6 : &led4, tag, ips[v6],
+					    p->host_route_ifname);
 }
 
 /* The whole table is recreated in one transaction, since ports rarely change. */
@@ -151,11 +152,11 @@ int rootless_l2_filter_write(struct nl *nl, const char (*names)[IFNAMSIZ], size_
 	struct nft_batch b;
 
 	nft_begin_batch(&b, nl, 0);
-	nft_add_owned_table(&b, &frames);
-	nft_del_table(&b, &frames);
-	nft_add_owned_table(&b, &frames);
+	nft_add_owned_table(&b, &netdev_table);
+	nft_del_table(&b, &netdev_table);
+	nft_add_owned_table(&b, &netdev_table);
 	for (size_t i = 0; i < n; i++) {
-		const struct nft_chain chain = { &frames,	    names[i],	    "filter",
+		const struct nft_chain chain = { &netdev_table,	    names[i],	    "filter",
 						 NF_NETDEV_INGRESS, PRIORITY_FIRST, names[i] };
 
 		if (if_nametoindex(names[i]) == 0)

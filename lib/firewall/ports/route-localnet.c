@@ -83,7 +83,7 @@ int localnet_find_unguarded(struct nl *nft, char ret[IFNAMSIZ], struct err *e)
 
 		if (r < 0)
 			return r;
-		if (r == 0 || state.n_rules == 0)
+		if (r == 0 || state.n_rules_and_jumps == 0)
 			return localnet_find_enabled_link(ret, e);
 	}
 

@@ -92,7 +92,8 @@ size_t shadowed_services_find_ports(struct nl *nft, const struct publish *p,
 	for (size_t i = 0; has_ports && i < ARRAY_SIZE(port_maps); i++) {
 		search.map = &port_maps[i];
 		set.name = search.map->name;
-		if (ip_is_set(search.map->family == AF_INET ? &p->ip4 : &p->ip6))
+		if (ip_is_set(search.map->family == AF_INET ? &p->container_ip4
+							    : &p->container_ip6))
 			(void)nft_dump_elems(nft, &set, collect_shadowing_ports, &search, NULL);
 	}
 	*ret = search.found;

@@ -18,7 +18,7 @@ int ifname_ruleset_is_complete(struct nl *nft, const struct ruleset *rs,
 		if (r < 0)
 			return r;
 		exists[i] = r > 0;
-		complete = complete && exists[i] && state.n_rules > 0;
+		complete = complete && exists[i] && state.n_rules_and_jumps > 0;
 	}
 
 	return complete;

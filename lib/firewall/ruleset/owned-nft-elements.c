@@ -30,9 +30,9 @@ void owned_elements_append_value(struct owned_elements *owned, const struct nft_
 				 const struct nft_value *key, const struct nft_value *data)
 {
 	owned->list = array_grow(owned->list, owned->count, &owned->capacity, sizeof(*owned->list));
-	owned->list[owned->count] = (struct owned_element){ .set = set,
-							    .shared_owner = owned->shared_owner,
-							    .key = *key };
+	owned->list[owned->count] = (struct owned_element){
+		.set = set, .shared_owner = owned->shared_owner_for_appends, .key = *key
+	};
 	if (data)
 		owned->list[owned->count].data = *data;
 	owned->count++;
@@ -200,8 +200,8 @@ static int resolve_nft_key_owner(struct nl *nl, struct owned_elements *owned,
 {
 	const struct nft_elem *elem = &lookup->elem;
 	const size_t len = lookup->found ? strlen(elem->comment) : 0;
-	struct liveness_query holder = { .tag = elem->comment,
-					 .skipped_netns_fd = owned->netns_fd };
+	struct liveness_query holder = { .owner_tag = elem->comment,
+					 .skipped_netns_fd = owned->added_container_netns_fd };
 	struct owner dead = { .link_group = 0 };
 	struct ip_addr ip;
 	int r;
@@ -211,7 +211,7 @@ static int resolve_nft_key_owner(struct nl *nl, struct owned_elements *owned,
 		return 0;
 	if (owner_tag_matches(owner, elem->comment, len)) {
 		if (!nft_value_equal(&element->data, &elem->data) ||
-		    element->n_dependents != owner_tag_count(elem->comment)) {
+		    element->n_dependent_elements != owner_tag_count(elem->comment)) {
 			owned_elements_append_value(old, element->set, &element->key, NULL);
 			old->list[old->count - 1].owner = owner;
 			element->ownership = OWNERSHIP_NONE;
@@ -281,7 +281,7 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 			return r;
 	}
 
-	nft_begin_batch(&b, nl, view.installed ? 0 : genid);
+	nft_begin_batch(&b, nl, view.is_complete_and_usable ? 0 : genid);
 	ruleset_build(&b, rs, &view);
 	for (size_t i = 0; i < owned->count; i++) {
 		const struct owned_element *element = &owned->list[i];
@@ -291,10 +291,10 @@ static int try_add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 
 		if (element->ownership == OWNERSHIP_OURS)
 			continue;
-		owner_tag_with_count(tag_owner, element->n_dependents, counted_tag);
+		owner_tag_with_count(tag_owner, element->n_dependent_elements, counted_tag);
 		nft_add_elem(&b, element->set, &element->key,
 			     element->data.len ? &element->data : NULL,
-			     element->n_dependents ? counted_tag : tag_owner->tag);
+			     element->n_dependent_elements ? counted_tag : tag_owner->tag);
 		flush |= ruleset_set_invalidates_cache(element->set);
 	}
 	/* Established connections must pass the rules again, since they may now be forbidden or marked. */
@@ -311,7 +311,8 @@ static int add_owned_nft_elements(struct nl *nl, const struct ruleset *rs,
 				  struct owned_elements *owned, const struct owner *owner,
 				  struct err *e)
 {
-	const bool skip_lookup = owned->count > MAX_KEYS_LOOKED_UP && !owned->is_mostly_present;
+	const bool skip_lookup = owned->count > MAX_KEYS_LOOKED_UP &&
+				 !owned->expects_keys_in_kernel;
 	int r = 0;
 
 	/* Creating the table is bound to a generation, so keep it out of a long transaction. */
@@ -347,7 +348,7 @@ static int restore_shared_elements(struct nl *nl, const struct ruleset *rs,
 
 	for (const struct owned_element *element = owned->list;
 	     element < owned->list + owned->count; element++) {
-		shared.shared_owner = element->shared_owner;
+		shared.shared_owner_for_appends = element->shared_owner;
 		if (element->shared_owner && element->ownership == OWNERSHIP_OURS)
 			owned_elements_append_value(&shared, element->set, &element->key,
 						    &element->data);
@@ -398,7 +399,8 @@ static int lookup_matching_nft_elements(struct nl *nl, struct owned_element *lis
 
 			element->ownership = matches ? OWNERSHIP_OURS : OWNERSHIP_NONE;
 			if (matches)
-				element->n_dependents = owner_tag_count(lookup[k].elem.comment);
+				element->n_dependent_elements =
+					owner_tag_count(lookup[k].elem.comment);
 			found += matches;
 		}
 	}
@@ -491,7 +493,7 @@ static int collect_matching_nft_element(const struct nft_elem *elem, void *data)
 		return 0;
 	owned_elements_append_value(s->found, s->set, &elem->key, &elem->data);
 	element = &s->found->list[s->found->count - 1];
-	element->n_dependents = owner_tag_count(elem->comment);
+	element->n_dependent_elements = owner_tag_count(elem->comment);
 	memcpy(element->tag, elem->comment, sizeof(element->tag));
 
 	return 0;
@@ -600,7 +602,7 @@ static bool is_ruleset_outdated(struct nl *nl, const struct ruleset *rs)
 	struct ruleset_state view;
 	bool has_rules = false;
 
-	if (ruleset_probe_installed(nl, rs, &view, NULL) < 0 || view.installed)
+	if (ruleset_probe_installed(nl, rs, &view, NULL) < 0 || view.is_complete_and_usable)
 		return false;
 	for (size_t i = 0; i < rs->n_chains; i++) {
 		struct nft_chain_state state;
@@ -608,7 +610,7 @@ static bool is_ruleset_outdated(struct nl *nl, const struct ruleset *rs)
 		if (!rs->chains[i].chain.type ||
 		    nft_get_chain(nl, &rs->chains[i].chain, &state, NULL) <= 0)
 			continue;
-		if (state.n_rules == 0)
+		if (state.n_rules_and_jumps == 0)
 			return false;
 		has_rules = true;
 	}
@@ -621,7 +623,7 @@ int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_e
 {
 	struct nft_lookup lookup[NFT_MAX_LOOKUPS];
 	char key[NFT_KEY_STRLEN];
-	struct err next;
+	struct err step_error;
 	int r, n;
 
 	/* Such a table works, but its sets may differ from this release's. */
@@ -630,9 +632,9 @@ int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_e
 	r = ruleset_check(nl, rs, e);
 	for (size_t i = 0; i < owned->count; i += NFT_MAX_LOOKUPS) {
 		n = lookup_nft_key_batch(nl, owned->list + i, owned->count - i, lookup, NULL,
-					 &next);
+					 &step_error);
 		if (n < 0)
-			return err_keep_first(r, e, n, &next);
+			return err_keep_first(r, e, n, &step_error);
 		for (int k = 0; k < n; k++) {
 			const struct owned_element *element = &owned->list[i + (size_t)k];
 			const struct nft_elem *elem = &lookup[k].elem;
@@ -640,7 +642,7 @@ int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_e
 
 			nft_key_str(element->set, &element->key, key);
 			if (!lookup[k].found)
-				result = err_cni(&next, CNI_E_CHECK,
+				result = err_cni(&step_error, CNI_E_CHECK,
 						 "%s is missing in " PHRASE_NFT_SET
 						 "%s of table %s %s",
 						 key, element->set->name,
@@ -648,14 +650,14 @@ int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_e
 						 element->set->table->name);
 			else if (!element->shared_owner &&
 				 !owner_tag_matches(owner, elem->comment, strlen(elem->comment)))
-				result = err_cni(&next, CNI_E_CHECK,
+				result = err_cni(&step_error, CNI_E_CHECK,
 						 "%s in " PHRASE_NFT_SET "%s belongs to %s", key,
 						 element->set->name, describe_element_owner(elem));
 			else if (!nft_value_equal(&element->data, &elem->data))
-				result = err_cni(&next, CNI_E_CHECK,
+				result = err_cni(&step_error, CNI_E_CHECK,
 						 "%s in " PHRASE_NFT_MAP "%s has the wrong value",
 						 key, element->set->name);
-			r = err_keep_first(r, e, result, &next);
+			r = err_keep_first(r, e, result, &step_error);
 		}
 	}
 

@@ -56,19 +56,19 @@ struct owned_element {
 	const struct owner
 		*owner; /* for owned_elements_acquire(), in place of its @owner; or NULL */
 	struct nft_value key;
-	struct nft_value data;	   /* of a map */
-	unsigned int n_dependents; /* in its tag (owner-tag.h): set by ADD, read by DEL */
-	char tag[OWNER_TAG_SIZE];  /* set by owned_elements_find() */
-	enum ownership ownership;  /* as of the last lookup */
+	struct nft_value data;		   /* of a map */
+	unsigned int n_dependent_elements; /* in its tag (owner-tag.h): set by ADD, read by DEL */
+	char tag[OWNER_TAG_SIZE];	   /* set by owned_elements_find() */
+	enum ownership ownership;	   /* as of the last lookup */
 };
 
 struct owned_elements {
 	struct owned_element *list;
 	size_t count, capacity;
-	const struct owner *shared_owner; /* for the elements that are appended next */
-	bool is_mostly_present;		  /* look a long list up too, before it is added */
-	uint32_t match_genid; /* generation of the last owned_elements_match(); 0: none */
-	int netns_fd;	      /* of the container that is being added; 0 or less: unknown */
+	const struct owner *shared_owner_for_appends; /* for the elements that are appended next */
+	bool expects_keys_in_kernel;  /* look a long list up too, before it is added */
+	uint32_t match_genid;	      /* generation of the last owned_elements_match(); 0: none */
+	int added_container_netns_fd; /* of the container that is being added; 0 or less: unknown */
 };
 
 /* @data: NULL for a set. */

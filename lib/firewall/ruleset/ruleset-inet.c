@@ -616,12 +616,12 @@ static const struct ruleset_chain inet_chains[] = {
 	{ HOOK(output, "nat", LOCAL_OUT, PRIORITY_DSTNAT) },
 	{ CHAIN(prerouting_dns) },
 	{ CHAIN(ports) },
-	{ HOOK(forward, "filter", FORWARD, NF_IP_PRI_FILTER - 10), .sets_mark = true },
-	{ CHAIN(known), .sets_mark = true },
+	{ HOOK(forward, "filter", FORWARD, NF_IP_PRI_FILTER - 10), .sets_accept_mark = true },
+	{ CHAIN(known), .sets_accept_mark = true },
 	{ CHAIN(other_traffic) },
 	{ CHAIN(segments) },
-	{ CHAIN(invalid_local), .sets_mark = true },
-	{ CHAIN(unpublished), .sets_mark = true },
+	{ CHAIN(invalid_local), .sets_accept_mark = true },
+	{ CHAIN(unpublished), .sets_accept_mark = true },
 	{ CHAIN(internal) },
 	{ CHAIN(strict) },
 	{ HOOK(guard, "filter", LOCAL_IN, NF_IP_PRI_RAW) },
@@ -644,7 +644,7 @@ static const struct ruleset_chain elsewhere_chain = { HOOK(elsewhere, "nat", POS
 static const struct ruleset_chain elsewhere_tcp_chain = { HOOK(elsewhere_tcp, "filter", FORWARD,
 							       NF_IP_PRI_FILTER - 9) };
 static const struct ruleset_chain input_chain = {
-	HOOK(input, "filter", LOCAL_IN, NF_IP_PRI_FILTER - 10), .sets_mark = true
+	HOOK(input, "filter", LOCAL_IN, NF_IP_PRI_FILTER - 10), .sets_accept_mark = true
 };
 
 #define COMMENT RULESET_INET_COMMENT
@@ -707,7 +707,7 @@ const struct ruleset ruleset_input = {
 	.n_chains = 1,
 };
 
-const struct ruleset ruleset_elsewhere = {
+const struct ruleset ruleset_overlay_guard = {
 	.table = &ruleset_inet_table,
 	.comment = COMMENT,
 	.sets = ruleset_inet_sets,
@@ -715,7 +715,7 @@ const struct ruleset ruleset_elsewhere = {
 	.n_chains = 1,
 };
 
-const struct ruleset ruleset_elsewhere_tcp = {
+const struct ruleset ruleset_overlay_syn_guard = {
 	.table = &ruleset_inet_table,
 	.comment = COMMENT,
 	.sets = ruleset_inet_sets,

@@ -279,13 +279,13 @@ const struct nft_set ruleset_pinned_nd_mac = { &ruleset_bridge_table,
 					       "pinned_nd_mac",
 					       "pinned bridge port . MAC that it may tell of",
 					       { NFT_TYPE_IFNAME, NFT_TYPE_RAW_MAC },
-					       .raw_offset = 208,
+					       .raw_th_bit_offset = 208,
 					       .raw_bits = 48 };
 const struct nft_set ruleset_pinned_nd = { &ruleset_bridge_table,
 					   "pinned_nd",
 					   "pinned bridge port . address that it may tell of",
 					   { NFT_TYPE_IFNAME, NFT_TYPE_RAW_IPV6 },
-					   .raw_offset = 64,
+					   .raw_th_bit_offset = 64,
 					   .raw_bits = 128 };
 SET(isolated_ports, "bridge ports that do not see each other", NFT_TYPE_IFNAME);
 SET(hairpin_ports, "isolated port . MAC that neighbours reach at published ports", NFT_TYPE_IFNAME,

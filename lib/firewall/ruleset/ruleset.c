@@ -32,9 +32,9 @@ static void count_chain_uses(const struct ruleset *rs, struct nft_use ret[RULESE
 
 uint32_t ruleset_parse_use_count(const char *comment)
 {
-	unsigned int layout, compatible, n;
+	unsigned int layout, oldest_compatible_layout, n;
 
-	return sscanf(comment, LAYOUT_COMMENT, &layout, &compatible, &n) == 3 ? n : 0;
+	return sscanf(comment, LAYOUT_COMMENT, &layout, &oldest_compatible_layout, &n) == 3 ? n : 0;
 }
 
 /* The mark that a config has requested, 0 if none has. */
@@ -63,36 +63,37 @@ static int check_chain_layout(const struct ruleset *rs, size_t i,
 			      struct err *e)
 {
 	const struct ruleset_chain *c = &rs->chains[i];
-	unsigned int layout = 0, compatible = 0, n_rules = 0;
+	unsigned int layout = 0, oldest_compatible_layout = 0, n_rules = 0;
 	struct nft_use uses[RULESET_CHAINS];
 	int n_read;
 
 	state->chain_exists[i] = lookup->found;
 	if (!lookup->found) {
-		state->installed = false;
+		state->is_complete_and_usable = false;
 		return 0;
 	}
 	/* A chain without such a comment counts as layout 0, older than any. */
-	n_read = sscanf(lookup->state.comment, LAYOUT_COMMENT, &layout, &compatible, &n_rules);
+	n_read = sscanf(lookup->state.comment, LAYOUT_COMMENT, &layout, &oldest_compatible_layout,
+			&n_rules);
 	if (n_read < 2)
-		layout = compatible = 0;
+		layout = oldest_compatible_layout = 0;
 	/* Earlier releases did not record the number of rules. */
 	if (n_read == 2 && layout == RULESET_LAYOUT) {
 		count_chain_uses(rs, uses);
 		n_rules = uses[i].count;
 	}
 	/* To change the mark, the administrator deletes only the base chain. */
-	if (c->sets_mark && c->chain.type)
-		state->mark = parse_mark_from_comment(lookup->state.comment);
-	if (compatible > RULESET_LAYOUT)
+	if (c->sets_accept_mark && c->chain.type)
+		state->configured_accept_mark = parse_mark_from_comment(lookup->state.comment);
+	if (oldest_compatible_layout > RULESET_LAYOUT)
 		return err_cni(e, CNI_E_INTERNAL,
 			       "nftables table %s %s has layout %u, which a program of layout %u "
 			       "cannot use: install the newer heddle's plugins everywhere",
 			       nft_family_name(rs->table->family), rs->table->name, layout,
 			       RULESET_LAYOUT);
-	if (layout < RULESET_LAYOUT || lookup->state.n_rules == 0 ||
-	    lookup->state.n_rules < n_rules)
-		state->installed = false;
+	if (layout < RULESET_LAYOUT || lookup->state.n_rules_and_jumps == 0 ||
+	    lookup->state.n_rules_and_jumps < n_rules)
+		state->is_complete_and_usable = false;
 
 	return 0;
 }
@@ -100,7 +101,7 @@ static int check_chain_layout(const struct ruleset *rs, size_t i,
 int ruleset_probe_installed(struct nl *nl, const struct ruleset *rs, struct ruleset_state *ret,
 			    struct err *e)
 {
-	struct ruleset_state state = { .installed = true };
+	struct ruleset_state state = { .is_complete_and_usable = true };
 	struct nft_chain_lookup lookups[RULESET_CHAINS];
 	int r;
 
@@ -111,11 +112,11 @@ int ruleset_probe_installed(struct nl *nl, const struct ruleset *rs, struct rule
 	for (size_t i = 0; r == 0 && i < rs->n_chains; i++)
 		r = check_chain_layout(rs, i, &lookups[i], &state, e);
 	if (r == 0)
-		r = check_fwmark_conflict(state.mark, rs->mark, e);
+		r = check_fwmark_conflict(state.configured_accept_mark, rs->accept_mark, e);
 	if (r < 0)
 		return r;
-	if (rs->mark && !state.mark)
-		state.installed = false;
+	if (rs->accept_mark && !state.configured_accept_mark)
+		state.is_complete_and_usable = false;
 	*ret = state;
 
 	return 0;
@@ -146,10 +147,11 @@ int ruleset_get_mark(struct nl *nl, uint32_t wanted, uint32_t *ret, struct err *
 
 void ruleset_build(struct nft_batch *b, const struct ruleset *rs, const struct ruleset_state *state)
 {
-	const uint32_t mark = state->mark ? state->mark : rs->mark;
+	const uint32_t mark = state->configured_accept_mark ? state->configured_accept_mark
+							    : rs->accept_mark;
 	struct nft_use uses[RULESET_CHAINS];
 
-	if (state->installed)
+	if (state->is_complete_and_usable)
 		return;
 	nft_add_table(b, rs->table, rs->comment);
 	for (size_t i = 0; rs->sets[i]; i++)
@@ -169,7 +171,7 @@ void ruleset_build(struct nft_batch *b, const struct ruleset *rs, const struct r
 		int len = snprintf(comment, sizeof(comment), LAYOUT_COMMENT, RULESET_LAYOUT,
 				   RULESET_COMPATIBLE, uses[i - 1].count);
 
-		if (c->sets_mark && mark)
+		if (c->sets_accept_mark && mark)
 			snprintf(comment + len, sizeof(comment) - (size_t)len, MARK_COMMENT "%x",
 				 mark);
 		nft_add_chain(b, &c->chain, comment);
@@ -183,7 +185,7 @@ int ruleset_check(struct nl *nl, const struct ruleset *rs, struct err *e)
 	int r;
 
 	r = ruleset_probe_installed(nl, rs, &state, e);
-	if (r < 0 || state.installed)
+	if (r < 0 || state.is_complete_and_usable)
 		return r;
 
 	return err_cni(e, CNI_E_CHECK,
@@ -208,7 +210,7 @@ void ruleset_write(struct nft_batch *b, const struct ruleset *rs)
 static bool ruleset_sets_mark(const struct ruleset *rs)
 {
 	for (size_t i = 0; i < rs->n_chains; i++)
-		if (rs->chains[i].sets_mark)
+		if (rs->chains[i].sets_accept_mark)
 			return true;
 
 	return false;
@@ -227,8 +229,9 @@ static int probe_ruleset_with_host_mark(struct nl *nl, const struct ruleset *rs,
 		r = ruleset_probe_installed(nl, rs, ret, e);
 	if (r < 0)
 		return r;
-	ret->installed = ret->installed && ret->mark == mark;
-	ret->mark = mark;
+	ret->is_complete_and_usable = ret->is_complete_and_usable &&
+				      ret->configured_accept_mark == mark;
+	ret->configured_accept_mark = mark;
 
 	return 0;
 }
@@ -238,10 +241,11 @@ int ruleset_is_installed(struct nl *nl, const struct ruleset *rs, struct err *e)
 	struct ruleset_state state;
 	int r = probe_ruleset_with_host_mark(nl, rs, &state, e);
 
-	return r < 0 ? r : state.installed;
+	return r < 0 ? r : state.is_complete_and_usable;
 }
 
-static int try_install_ruleset(struct nl *nl, const struct ruleset *rs, bool renew, struct err *e)
+static int try_install_ruleset(struct nl *nl, const struct ruleset *rs, bool forces_rebuild,
+			       struct err *e)
 {
 	struct ruleset_state state = { 0 };
 	struct nft_batch b;
@@ -249,14 +253,14 @@ static int try_install_ruleset(struct nl *nl, const struct ruleset *rs, bool ren
 	int r = nft_get_genid(nl, &genid, e);
 
 	if (r == 0) {
-		if (renew)
+		if (forces_rebuild)
 			r = probe_ruleset_with_host_mark(nl, rs, &state, e);
 		else
 			r = ruleset_probe_installed(nl, rs, &state, e);
 	}
 	if (r < 0)
 		return r;
-	state.installed = state.installed && !renew;
+	state.is_complete_and_usable = state.is_complete_and_usable && !forces_rebuild;
 	nft_begin_batch(&b, nl, genid);
 	ruleset_build(&b, rs, &state);
 

@@ -35,7 +35,7 @@ struct nft_rule;
 struct ruleset_chain {
 	struct nft_chain chain;
 	const struct nft_rule *rules; /* the rules, as nft writes them (nft-rule.h) */
-	bool sets_mark;		      /* they set $mark */
+	bool sets_accept_mark;	      /* they set $mark */
 };
 
 struct ruleset {
@@ -44,7 +44,7 @@ struct ruleset {
 	const struct nft_set *const *sets;  /* ended by NULL */
 	const struct ruleset_chain *chains; /* a chain precedes those that it jumps to */
 	size_t n_chains;
-	uint32_t mark;			     /* for the chains to set; 0: keep the current one */
+	uint32_t accept_mark;		     /* for the chains to set; 0: keep the current one */
 	const struct nft_chain *admin_chain; /* the administrator's chain, created empty; or NULL */
 };
 
@@ -119,9 +119,9 @@ extern const struct ruleset ruleset_reset;
 /* An optional chain of `inet heddle`: marks packets that containers may send to the host itself. */
 extern const struct ruleset ruleset_input;
 /* An optional chain of `inet heddle`: protects containers on other hosts (ruleset_spanning). */
-extern const struct ruleset ruleset_elsewhere;
+extern const struct ruleset ruleset_overlay_guard;
 /* The same for TCP only, without connection state (ruleset_spanning_tcp). */
-extern const struct ruleset ruleset_elsewhere_tcp;
+extern const struct ruleset ruleset_overlay_syn_guard;
 /* Optional chains of both tables, for networks on a LAN bridge (lan-isolation.h). */
 extern const struct ruleset ruleset_lan_inet, ruleset_lan_bridge;
 /* ruleset_lan_bridge, and the chain that tests and removes the tags for "internal" and "isolated". */
@@ -304,9 +304,9 @@ uint32_t ruleset_parse_use_count(const char *comment);
 
 /* The state of a table in the kernel. */
 struct ruleset_state {
-	bool installed; /* installed, complete and of a usable layout */
+	bool is_complete_and_usable; /* installed, complete and of a usable layout */
 	bool chain_exists[RULESET_CHAINS];
-	uint32_t mark; /* requested by a config, 0: none */
+	uint32_t configured_accept_mark; /* requested by a config, 0: none */
 };
 
 /**
@@ -399,11 +399,11 @@ struct shared_chain {
  * shared_chain_add() - create the chain, or restore its rules
  * @nl: open NETLINK_NETFILTER socket
  * @c: the chain; the table is created too
- * @network: its owner
+ * @network_owner: its owner
  *
  * Return: 0; -EAGAIN with CNI_E_AGAIN; or another errno.
  */
-int shared_chain_add(struct nl *nl, const struct shared_chain *c, const struct owner *network,
+int shared_chain_add(struct nl *nl, const struct shared_chain *c, const struct owner *network_owner,
 		     struct err *e);
 
 /* Return: 0; -ESTALE with CNI_E_CHECK if it is missing or lacks rules; or another errno. */
@@ -413,10 +413,10 @@ int shared_chain_check(struct nl *nl, const struct shared_chain *c, struct err *
 int shared_chain_release(struct nl *nl, const char *name, struct err *e);
 
 /*
- * Delete the unused chains of @network (any owner in it; NULL: all networks) whose names begin with
- * a letter of @kinds.  Return: their number, or an errno.
+ * Delete the unused chains of @network_owner (any owner in it; NULL: all networks) whose names begin with
+ * a letter of @name_initials.  Return: their number, or an errno.
  */
-int shared_chain_prune(struct nl *nl, const struct owner *network, const char *kinds,
+int shared_chain_prune(struct nl *nl, const struct owner *network_owner, const char *name_initials,
 		       struct err *e);
 
 #endif

@@ -19,7 +19,7 @@
 
 struct chain_usage {
 	bool exists;
-	uint32_t n_rules, n_users;
+	uint32_t n_rules, n_jumps;
 };
 
 /* Whether the chain exists and was not flushed. */
@@ -39,7 +39,7 @@ static bool chain_has_all_rules(const struct shared_chain *c, const struct chain
 static int read_chain_usage(struct nl *nl, const struct nft_chain *chain, struct chain_usage *ret,
 			    struct err *e)
 {
-	struct nft_chain_state state = { .n_rules = 0 };
+	struct nft_chain_state state = { .n_rules_and_jumps = 0 };
 	int r = nft_get_chain(nl, chain, &state, e), n_rules;
 
 	*ret = (struct chain_usage){ .exists = r > 0 };
@@ -49,7 +49,7 @@ static int read_chain_usage(struct nl *nl, const struct nft_chain *chain, struct
 	if (n_rules < 0)
 		return n_rules;
 	ret->n_rules = (uint32_t)n_rules;
-	ret->n_users = state.n_rules - ret->n_rules;
+	ret->n_jumps = state.n_rules_and_jumps - ret->n_rules;
 
 	return 0;
 }
@@ -58,7 +58,7 @@ static int read_chain_usage(struct nl *nl, const struct nft_chain *chain, struct
 
 /* A flushed chain gets its rules back. */
 static int try_add_shared_chain(struct nl *nl, const struct shared_chain *c,
-				const struct owner *network, struct err *e)
+				const struct owner *network_owner, struct err *e)
 {
 	struct ruleset_state table;
 	struct nft_batch b;
@@ -85,22 +85,22 @@ static int try_add_shared_chain(struct nl *nl, const struct shared_chain *c,
 	} else {
 		for (size_t i = 0; i < c->n_sets; i++)
 			nft_add_set(&b, &c->sets[i]);
-		nft_add_chain(&b, &c->chain, network->tag);
+		nft_add_chain(&b, &c->chain, network_owner->tag);
 	}
 	c->put_rules(&b, c);
 	if (!usage.exists && c->put_elems)
-		c->put_elems(&b, c, network->tag);
+		c->put_elems(&b, c, network_owner->tag);
 
 	return nft_commit(&b, e);
 }
 
-int shared_chain_add(struct nl *nl, const struct shared_chain *c, const struct owner *network,
+int shared_chain_add(struct nl *nl, const struct shared_chain *c, const struct owner *network_owner,
 		     struct err *e)
 {
 	int r = -ERESTART, tries = 0;
 
 	while (nft_should_retry(&r, &tries, e))
-		r = try_add_shared_chain(nl, c, network, e);
+		r = try_add_shared_chain(nl, c, network_owner, e);
 
 	return r;
 }
@@ -138,7 +138,7 @@ static int try_delete_unused_chain(struct nl *nl, const char *name, struct err *
 	r = read_chain_usage(nl, &chain, &usage, e);
 	if (r < 0)
 		return r;
-	if (!usage.exists || usage.n_users > 0)
+	if (!usage.exists || usage.n_jumps > 0)
 		return 0;
 	nft_begin_batch(&b, nl, genid);
 	nft_del_chain(&b, &chain);
@@ -165,8 +165,8 @@ int shared_chain_release(struct nl *nl, const char *name, struct err *e)
 }
 
 struct shared_chain_search {
-	const struct owner *network;
-	const char *kinds;
+	const struct owner *network_owner;
+	const char *name_initials;
 	char (*names)[IFNAMSIZ];
 	size_t count, capacity;
 };
@@ -175,11 +175,11 @@ static int collect_shared_chain(const char *name, const struct nft_chain_state *
 {
 	struct shared_chain_search *s = data;
 
-	if (!strchr(s->kinds, *name) ||
+	if (!strchr(s->name_initials, *name) ||
 	    strlen(name) !=
 		    (*name == SHARED_CHAIN_CONDITIONS ? SHARED_CHAIN_LEN - 1 : SHARED_CHAIN_LEN) ||
-	    (s->network &&
-	     !owner_tag_matches_network(s->network, state->comment, strlen(state->comment))))
+	    (s->network_owner &&
+	     !owner_tag_matches_network(s->network_owner, state->comment, strlen(state->comment))))
 		return 0;
 	s->names = array_grow(s->names, s->count, &s->capacity, sizeof(*s->names));
 	snprintf(s->names[s->count++], IFNAMSIZ, "%s", name);
@@ -187,9 +187,11 @@ static int collect_shared_chain(const char *name, const struct nft_chain_state *
 	return 0;
 }
 
-int shared_chain_prune(struct nl *nl, const struct owner *network, const char *kinds, struct err *e)
+int shared_chain_prune(struct nl *nl, const struct owner *network_owner, const char *name_initials,
+		       struct err *e)
 {
-	struct shared_chain_search s = { .network = network, .kinds = kinds };
+	struct shared_chain_search s = { .network_owner = network_owner,
+					 .name_initials = name_initials };
 	uint32_t genid;
 	int r, n = 0;
 

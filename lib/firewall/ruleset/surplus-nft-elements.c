@@ -35,7 +35,7 @@ int surplus_elements_check(struct nl *nl, struct owned_elements *unwanted,
 {
 	int r = owned_elements_match(nl, unwanted, filter, e);
 	char key[NFT_KEY_STRLEN];
-	struct err next;
+	struct err step_error;
 
 	if (r <= 0)
 		return r;
@@ -44,12 +44,12 @@ int surplus_elements_check(struct nl *nl, struct owned_elements *unwanted,
 	     element < unwanted->list + unwanted->count; element++)
 		if (element->ownership == OWNERSHIP_OURS)
 			r = err_keep_first(r, e,
-					   err_cni(&next, CNI_E_CHECK,
+					   err_cni(&step_error, CNI_E_CHECK,
 						   "%s is in " PHRASE_NFT_SET
 						   "%s, but no longer in the config",
 						   nft_key_str(element->set, &element->key, key),
 						   element->set->name),
-					   &next);
+					   &step_error);
 
 	return r;
 }

@@ -87,7 +87,7 @@ static const struct ruleset ruleset = { &table, LB_TABLE_COMMENT, sets, chains,
 
 static const char *format_chain_name(const struct lb_port *port, char buf[IFNAMSIZ])
 {
-	snprintf(buf, IFNAMSIZ, CHAIN_PREFIX "%u-%u", port->proto, port->published);
+	snprintf(buf, IFNAMSIZ, CHAIN_PREFIX "%u-%u", port->proto, port->published_port);
 
 	return buf;
 }
@@ -96,33 +96,33 @@ static const char *format_chain_name(const struct lb_port *port, char buf[IFNAMS
 
 static bool has_same_filter(const struct kernel_service *a, const struct kernel_service *b)
 {
-	if (!a->allow_ingress || strcmp(a->allow_ingress, b->allow_ingress) != 0 ||
+	if (!a->ingress_allow_list || strcmp(a->ingress_allow_list, b->ingress_allow_list) != 0 ||
 	    a->n_ports != b->n_ports || strcmp(a->bridge, b->bridge) != 0)
 		return false;
 	for (size_t i = 0; i < a->n_ports; i++)
 		if (a->ports[i].proto != b->ports[i].proto ||
-		    a->ports[i].published != b->ports[i].published)
+		    a->ports[i].published_port != b->ports[i].published_port)
 			return false;
 
 	return true;
 }
 
 void lb_add_desired_client_filter(struct load_balancer *lb, const struct kernel_service *current,
-				  struct kernel_service *next, const char *clients)
+				  struct kernel_service *next, const char *ingress_list)
 {
 	char name[IFNAMSIZ];
 
-	if (!clients || next->n_ports == 0)
+	if (!ingress_list || next->n_ports == 0)
 		return;
-	next->allow_ingress = xstrdup(clients);
+	next->ingress_allow_list = xstrdup(ingress_list);
 	next->has_client_chains = current->has_client_chains && has_same_filter(current, next);
-	lb->client_chains_dirty |= !next->has_client_chains;
-	lb->needs_flush |= lb->client_chains_dirty;
+	lb->client_filters_dirty |= !next->has_client_chains;
+	lb->needs_kernel_commit |= lb->client_filters_dirty;
 	for (const struct lb_port *p = next->ports; p < next->ports + next->n_ports; p++) {
 		lb_add_desired_nft_element(&lb->elements, &next->elements, MAP_CLIENTS, p->proto,
-					   p->published, format_chain_name(p, name));
+					   p->published_port, format_chain_name(p, name));
 		lb_add_desired_nft_element(&lb->elements, &next->elements, MAP_LISTED, p->proto,
-					   p->published);
+					   p->published_port);
 	}
 }
 
@@ -149,19 +149,19 @@ static void put_port_rules(struct nft_batch *batch, const struct nft_chain *chai
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 
 	/* The list was validated with the network's options; a failure leaves it empty. */
-	(void)allow_list_parse(s->allow_ingress, ALLOW_INGRESS, &list, NULL);
+	(void)allow_list_parse(s->ingress_allow_list, ALLOW_INGRESS, &list, NULL);
 	if (s->bridge[0])
 		nft_add_rule(batch, chain, "the network's own containers", "iifname %s accept",
 			     s->bridge);
 	for (const struct allow_entry *entry = list.entries; entry < list.entries + list.count;
 	     entry++)
 		if (entry->kind == ALLOW_EXCEPT &&
-		    allow_entry_matches_port(entry, port->proto, port->published))
+		    allow_entry_matches_port(entry, port->proto, port->published_port))
 			put_entry_rule(batch, chain, entry, reject);
 	for (const struct allow_entry *entry = list.entries; entry < list.entries + list.count;
 	     entry++)
 		if (entry->kind != ALLOW_EXCEPT &&
-		    allow_entry_matches_port(entry, port->proto, port->published))
+		    allow_entry_matches_port(entry, port->proto, port->published_port))
 			put_entry_rule(batch, chain, entry, "accept");
 	nft_add_rule(batch, chain, "not in the list", "%s", reject);
 }
@@ -209,7 +209,7 @@ int lb_reconcile_client_filters(struct load_balancer *lb, bool all, struct err *
 	while (r == 0 && (n = hash_table_iterate(&lb->services, n))) {
 		struct kernel_service *s = HASH_ENTRY(struct kernel_service, node, n);
 
-		if (!s->allow_ingress || (s->has_client_chains && !all))
+		if (!s->ingress_allow_list || (s->has_client_chains && !all))
 			continue;
 		if (!has_base)
 			r = ensure_base_chains(lb->nft, e);
@@ -218,7 +218,7 @@ int lb_reconcile_client_filters(struct load_balancer *lb, bool all, struct err *
 			r = ensure_port_chain(lb->nft, s, &s->ports[i], e);
 		s->has_client_chains = r == 0;
 	}
-	lb->client_chains_dirty = r < 0;
+	lb->client_filters_dirty = r < 0;
 
 	return r;
 }
@@ -258,7 +258,7 @@ int lb_prune_client_filters(struct load_balancer *lb, struct err *e)
 	while ((n = hash_table_iterate(&lb->services, n))) {
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
-		for (i = 0; s->allow_ingress && i < s->n_ports; i++)
+		for (i = 0; s->ingress_allow_list && i < s->n_ports; i++)
 			json_object_set_new(used, format_chain_name(&s->ports[i], name),
 					    json_true());
 	}

@@ -90,8 +90,8 @@ static bool should_delete_conntrack_flow(const struct load_balancer *lb,
 
 static void clear_stale_backends(struct hash_table *backends)
 {
-	for (struct hash_node *n = hash_table_iterate(backends, NULL), *next; n; n = next) {
-		next = hash_table_iterate(backends, n);
+	for (struct hash_node *n = hash_table_iterate(backends, NULL), *desired; n; n = desired) {
+		desired = hash_table_iterate(backends, n);
 		free(HASH_ENTRY(struct stale_backend, node, n));
 	}
 	hash_table_clear(backends);
@@ -228,56 +228,62 @@ static int compare_retention_by_ip(const void *a, const void *b)
 }
 
 /* A task that gets new connections of both the VIP and the ports keeps all its existing ones. */
-void lb_collect_backend_addresses(struct kernel_service *next, const struct lb_service *s)
+void lb_collect_backend_addresses(struct kernel_service *desired, const struct lb_service *s)
 {
-	uint8_t lowest = LB_RANK_NONE, for_ports = LB_RANK_NONE;
+	uint8_t best_vip_rank = LB_RANK_NONE, best_port_rank = LB_RANK_NONE;
 	size_t n = 0;
 
-	next->n_tasks = 0;
-	next->tasks = xcalloc(2 * s->n_tasks, sizeof(*next->tasks));
+	desired->n_tasks = 0;
+	desired->tasks = xcalloc(2 * s->n_tasks, sizeof(*desired->tasks));
 	for (size_t i = 0; i < s->n_tasks; i++) {
-		lowest = s->tasks[i].rank < lowest ? s->tasks[i].rank : lowest;
-		for_ports = s->tasks[i].port_rank < for_ports ? s->tasks[i].port_rank : for_ports;
+		best_vip_rank = s->tasks[i].vip_rank < best_vip_rank ? s->tasks[i].vip_rank
+								     : best_vip_rank;
+		best_port_rank = s->tasks[i].published_port_rank < best_port_rank
+					 ? s->tasks[i].published_port_rank
+					 : best_port_rank;
 	}
 	for (size_t i = 0; i < s->n_tasks; i++) {
 		const struct lb_task *t = &s->tasks[i];
-		const bool used = t->rank == lowest && t->port_rank == for_ports &&
-				  lowest != LB_RANK_NONE;
+		const bool gets_new_connections = t->vip_rank == best_vip_rank &&
+						  t->published_port_rank == best_port_rank &&
+						  best_vip_rank != LB_RANK_NONE;
 
 		for (int v6 = 0; v6 < 2; v6++)
 			if (ip_is_set(&t->ips[v6]))
-				next->tasks[n++] = (struct backend_retention){
-					t->ips[v6], used ? LB_KEEPS_ALL : t->kept_flows
+				desired->tasks[n++] = (struct backend_retention){
+					t->ips[v6],
+					gets_new_connections ? LB_KEEPS_ALL : t->kept_flows
 				};
 	}
 	/* If two tasks have the same address, the one that keeps more connections wins. */
-	qsort(next->tasks, n, sizeof(*next->tasks), compare_retention_by_ip);
+	qsort(desired->tasks, n, sizeof(*desired->tasks), compare_retention_by_ip);
 	for (size_t i = 0; i < n; i++)
-		if (next->n_tasks == 0 ||
-		    !ip_equal(&next->tasks[next->n_tasks - 1].ip, &next->tasks[i].ip))
-			next->tasks[next->n_tasks++] = next->tasks[i];
+		if (desired->n_tasks == 0 ||
+		    !ip_equal(&desired->tasks[desired->n_tasks - 1].ip, &desired->tasks[i].ip))
+			desired->tasks[desired->n_tasks++] = desired->tasks[i];
 }
 
 /* Which connections @backend keeps now. A removed task may still run on an unreachable host. */
-static enum lb_keeps get_backend_flow_retention(const struct kernel_service *next,
+static enum lb_keeps get_backend_flow_retention(const struct kernel_service *desired,
 						const struct backend_retention *backend)
 {
 	const struct backend_retention *found =
-		next->n_tasks ? bsearch(backend, next->tasks, next->n_tasks, sizeof(*backend),
-					compare_backend_addresses)
-			      : NULL;
+		desired->n_tasks ? bsearch(backend, desired->tasks, desired->n_tasks,
+					   sizeof(*backend), compare_backend_addresses)
+				 : NULL;
 
 	return found ? found->kept_flows : LB_KEEPS_TCP;
 }
 
-static bool has_port_mapping(const struct kernel_service *next, const struct lb_port *was)
+static bool has_port_mapping(const struct kernel_service *desired, const struct lb_port *old_port)
 {
-	for (size_t i = 0; i < next->n_ports; i++) {
-		const struct lb_port *p = &next->ports[i];
+	for (size_t i = 0; i < desired->n_ports; i++) {
+		const struct lb_port *p = &desired->ports[i];
 
-		if (p->published == was->published && p->proto == was->proto &&
-		    p->target == was->target &&
-		    (!ip_is_set(&p->host_net.addr) || ip_net_same(&p->host_net, &was->host_net)))
+		if (p->published_port == old_port->published_port && p->proto == old_port->proto &&
+		    p->target_port == old_port->target_port &&
+		    (!ip_is_set(&p->bind_cidr.addr) ||
+		     ip_net_same(&p->bind_cidr, &old_port->bind_cidr)))
 			return true;
 	}
 
@@ -286,16 +292,16 @@ static bool has_port_mapping(const struct kernel_service *next, const struct lb_
 
 static void flush_removed_backend_flows(struct load_balancer *lb,
 					const struct kernel_service *current,
-					const struct kernel_service *next)
+					const struct kernel_service *desired)
 {
 	bool lost_port = false;
 
 	/* If a port mapping was removed or changed, its flows are stale for every task. */
 	for (size_t i = 0; i < current->n_ports; i++)
-		lost_port = lost_port || !has_port_mapping(next, &current->ports[i]);
+		lost_port = lost_port || !has_port_mapping(desired, &current->ports[i]);
 	for (size_t i = 0; i < current->n_tasks; i++) {
 		const struct backend_retention *backend = &current->tasks[i];
-		const enum lb_keeps keeps = get_backend_flow_retention(next, backend);
+		const enum lb_keeps keeps = get_backend_flow_retention(desired, backend);
 
 		if (lost_port)
 			queue_backend_conntrack_flush(lb, NULL, &backend->ip, LB_KEEPS_TCP);
@@ -312,14 +318,14 @@ static void flush_removed_backend_flows(struct load_balancer *lb,
 /* The kernel's slots hold the earlier process's tasks. @port: NULL for the VIP */
 static void flush_inherited_backend_flows(struct load_balancer *lb, int v6,
 					  const struct lb_port *port,
-					  const struct kernel_service *next)
+					  const struct kernel_service *desired)
 {
-	const struct ip_addr *vip = &next->vip_addrs[v6];
+	const struct ip_addr *vip = &desired->vip_addrs[v6];
 	uint8_t data[ELEMENT_DATA];
 
 	for (uint32_t slot = 0; slot < LB_TASKS; slot++) {
 		const struct nft_value key =
-			port ? LB_KEY(MAP_PORT_TASK + v6, port->proto, port->published, slot)
+			port ? LB_KEY(MAP_PORT_TASK + v6, port->proto, port->published_port, slot)
 			     : LB_KEY(MAP_TASK + v6, vip, slot);
 		struct backend_retention task = { .ip.family = v6 ? AF_INET6 : AF_INET };
 		enum lb_keeps keeps;
@@ -328,22 +334,22 @@ static void flush_inherited_backend_flows(struct load_balancer *lb, int v6,
 					      &key, data))
 			return;
 		memcpy(task.ip.bytes, data, ip_size(task.ip.family));
-		keeps = get_backend_flow_retention(next, &task);
+		keeps = get_backend_flow_retention(desired, &task);
 		if (keeps > LB_KEEPS_ALL)
 			queue_backend_conntrack_flush(lb, port ? NULL : vip, &task.ip, keeps);
 	}
 }
 
 void lb_queue_conntrack_flushes(struct load_balancer *lb, const struct kernel_service *current,
-				const struct kernel_service *next)
+				const struct kernel_service *desired)
 {
-	flush_removed_backend_flows(lb, current, next);
+	flush_removed_backend_flows(lb, current, desired);
 	for (int v6 = 0; v6 < 2; v6++) {
-		const struct ip_addr *vip = &next->vip_addrs[v6];
+		const struct ip_addr *vip = &desired->vip_addrs[v6];
 
 		if (ip_is_set(vip) && !ip_equal(vip, &current->vip_addrs[v6]))
-			flush_inherited_backend_flows(lb, v6, NULL, next);
-		for (size_t i = 0; current->n_ports == 0 && i < next->n_ports; i++)
-			flush_inherited_backend_flows(lb, v6, &next->ports[i], next);
+			flush_inherited_backend_flows(lb, v6, NULL, desired);
+		for (size_t i = 0; current->n_ports == 0 && i < desired->n_ports; i++)
+			flush_inherited_backend_flows(lb, v6, &desired->ports[i], desired);
 	}
 }

@@ -21,18 +21,18 @@
 struct service_build {
 	struct load_balancer *lb;
 	const struct lb_service *service;
-	struct kernel_service next;
+	struct kernel_service desired;
 };
 
 /* ---- tasks of a family ------------------------------------------------------------------- */
 
 #define WANT(w, ...)                                                                               \
-	lb_add_desired_nft_element(&(w)->lb->elements, &(w)->next.elements, __VA_ARGS__)
+	lb_add_desired_nft_element(&(w)->lb->elements, &(w)->desired.elements, __VA_ARGS__)
 
 /* Whether the task can serve @port, or the VIP if @port is NULL, in family @v6. */
 static bool backend_is_eligible(const struct lb_task *task, const struct lb_port *port, int v6)
 {
-	if (port && ip_is_set(&port->host_net.addr) && task->node_predates_restricted_ports)
+	if (port && ip_is_set(&port->bind_cidr.addr) && task->node_predates_restricted_ports)
 		return false;
 
 	return ip_is_set(&task->ips[v6]) && (task->local || !port || !port->host_mode);
@@ -40,7 +40,7 @@ static bool backend_is_eligible(const struct lb_task *task, const struct lb_port
 
 static uint8_t get_backend_rank(const struct lb_task *task, const struct lb_port *port)
 {
-	return port ? task->port_rank : task->rank;
+	return port ? task->published_port_rank : task->vip_rank;
 }
 
 /* Give each task of the lowest rank a slot. @selector gets the selector chain. Return: count. */
@@ -67,7 +67,7 @@ static uint32_t add_backend_map_slots(struct service_build *build, const struct 
 		    (only_local && !s->tasks[i].local))
 			continue;
 		if (port)
-			WANT(build, MAP_PORT_TASK + v6, port->proto, port->published, n++, ip);
+			WANT(build, MAP_PORT_TASK + v6, port->proto, port->published_port, n++, ip);
 		else
 			WANT(build, MAP_TASK + v6, &s->vips[v6], n++, ip);
 		/* Hairpin: a local task may be selected for its own connection. */
@@ -99,11 +99,11 @@ static void add_vip_nft_elements(struct service_build *build, int v6)
 	if (ip_is_set(node_ip))
 		WANT(build, MAP_OWN + v6, vip, node_ip);
 	/* WireGuard fragments its own packets. */
-	if (!build->service->encrypted && build->lb->path_mtu > TCP6_HEADERS &&
-	    build->lb->path_mtu < build->service->mtu)
+	if (!build->service->encrypted && build->lb->min_path_mtu_of_nodes > TCP6_HEADERS &&
+	    build->lb->min_path_mtu_of_nodes < build->service->mtu)
 		WANT(build, MAP_MSS + v6, vip,
-		     build->lb->path_mtu - (v6 ? TCP6_HEADERS : TCP4_HEADERS));
-	lb_add_desired_vip(build->lb, &build->next.vip_elements, build->service->bridge, vip);
+		     build->lb->min_path_mtu_of_nodes - (v6 ? TCP6_HEADERS : TCP4_HEADERS));
+	lb_add_desired_vip(build->lb, &build->desired.vip_elements, build->service->bridge, vip);
 }
 
 static void add_restricted_port(struct kernel_service *s, const struct lb_port *port,
@@ -123,17 +123,17 @@ static void add_published_port_nft_elements(struct service_build *build, const s
 	bool has_tasks = port->host_mode;
 	char selector[IFNAMSIZ];
 
-	if (ip_is_set(&port->host_net.addr) && (port->host_net.addr.family == AF_INET6) != v6)
+	if (ip_is_set(&port->bind_cidr.addr) && (port->bind_cidr.addr.family == AF_INET6) != v6)
 		return;
-	WANT(build, MAP_TARGET, port->proto, port->published, port->target);
+	WANT(build, MAP_TARGET, port->proto, port->published_port, port->target_port);
 	for (size_t i = 0; i < build->service->n_tasks; i++)
-		has_tasks = has_tasks || build->service->tasks[i].rank != LB_RANK_NONE;
+		has_tasks = has_tasks || build->service->tasks[i].vip_rank != LB_RANK_NONE;
 	if (add_backend_map_slots(build, port, v6, selector) == 0 && has_tasks)
 		return;
-	if (ip_is_set(&port->host_net.addr))
-		add_restricted_port(&build->next, port, selector);
+	if (ip_is_set(&port->bind_cidr.addr))
+		add_restricted_port(&build->desired, port, selector);
 	else
-		WANT(build, MAP_PORT + v6, port->proto, port->published, selector);
+		WANT(build, MAP_PORT + v6, port->proto, port->published_port, selector);
 }
 
 static void add_low_mtu_task(struct kernel_service *s, const struct ip_addr *ip, uint32_t path_mtu)
@@ -160,24 +160,24 @@ static bool has_same_low_mtu_tasks(const struct kernel_service *a, const struct 
  * get no new connections are included. If a container has taken over an address from a dead node,
  * the live one must win, so it is added last.
  */
-static void add_remote_backend_fwmarks(struct service_build *build, int family, bool alive)
+static void add_remote_backend_fwmarks(struct service_build *build, int v6, bool alive)
 {
 	for (size_t i = 0; i < build->service->n_tasks; i++) {
 		const struct lb_task *task = &build->service->tasks[i];
 		uint32_t path_mtu;
 
-		if (task->local || !ip_is_set(&task->ips[family]) ||
-		    (task->rank != LB_RANK_NONE) != alive)
+		if (task->local || !ip_is_set(&task->ips[v6]) ||
+		    (task->vip_rank != LB_RANK_NONE) != alive)
 			continue;
 		path_mtu = lb_get_path_mtu(build->lb, &task->node);
 		if (path_mtu)
-			add_low_mtu_task(&build->next, &task->ips[family], path_mtu);
+			add_low_mtu_task(&build->desired, &task->ips[v6], path_mtu);
 		if (build->service->encrypted)
-			WANT(build, MAP_ENCRYPTED + family, &task->ips[family]);
-		if (family == 0 && build->service->mtu > TCP4_HEADERS)
+			WANT(build, MAP_ENCRYPTED + v6, &task->ips[v6]);
+		if (v6 == 0 && build->service->mtu > TCP4_HEADERS)
 			WANT(build, MAP_MSS, &task->ips[0],
 			     lb_limit_to_path_mtu(build->service->mtu, path_mtu, 0) - TCP4_HEADERS);
-		WANT(build, MAP_AWAY + family, &task->ips[family],
+		WANT(build, MAP_AWAY + v6, &task->ips[v6],
 		     mesh_get_node_fwmark(build->lb, &task->node, &task->vtep));
 	}
 }
@@ -204,7 +204,7 @@ static void release_service_nft_elements(struct load_balancer *lb, struct kernel
 	free(current->low_mtu_tasks);
 	free(current->ports);
 	free(current->restricted_ports);
-	free(current->allow_ingress);
+	free(current->ingress_allow_list);
 }
 
 /* A service with DNS round robin has no VIP.  @v6: 0: IPv4; 1: IPv6 */
@@ -221,8 +221,8 @@ static bool service_has_ip_family(const struct lb_service *s, int v6)
 static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_service *current,
 					const struct lb_service *s, struct err *e)
 {
-	struct service_build build = { .lb = lb, .service = s, .next = { .id = current->id } };
-	struct kernel_service *next = &build.next;
+	struct service_build build = { .lb = lb, .service = s, .desired = { .id = current->id } };
+	struct kernel_service *next = &build.desired;
 	bool uses_mesh = false;
 	int r = 0;
 
@@ -235,7 +235,7 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 	memcpy(next->bridge, s->bridge, sizeof(next->bridge));
 	memcpy(next->subnets, s->subnets, sizeof(next->subnets));
 	next->mtu = s->mtu;
-	next->encrypted = s->n_ports > 0 && s->encrypted;
+	next->has_encrypted_ports = s->n_ports > 0 && s->encrypted;
 	if (s->n_ports > 0)
 		r = routing_mesh_ref(lb);
 	if (r < 0) {
@@ -243,7 +243,7 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 		return err_sys(e, -r, "balance service %s", s->name);
 	}
 	/* First, because elements are sent in this order. */
-	lb_add_desired_client_filter(lb, current, next, s->allow_ingress);
+	lb_add_desired_client_filter(lb, current, next, s->ingress_allow_list);
 	/* Internal networks have no default route, so their clients are masqueraded. */
 	if (s->internal && s->n_ports > 0 && s->bridge[0])
 		WANT(&build, MAP_INTERNAL, s->bridge);
@@ -270,7 +270,7 @@ static int rebuild_service_nft_elements(struct load_balancer *lb, struct kernel_
 	    (s->encrypted && strcmp(next->bridge, current->bridge) != 0) ||
 	    memcmp(next->publishes_family, current->publishes_family,
 		   sizeof(next->publishes_family)) != 0)
-		lb->mesh.is_dirty = lb->needs_flush = true;
+		lb->mesh.is_dirty = lb->needs_kernel_commit = true;
 	release_service_nft_elements(lb, current);
 	next->node = current->node;
 	*current = *next;
@@ -282,7 +282,7 @@ static void withdraw_service_from_kernel(struct load_balancer *lb, struct kernel
 {
 	lb_queue_conntrack_flushes(lb, current, &(struct kernel_service){ .n_tasks = 0 });
 	if (current->n_ports > 0)
-		lb->mesh.is_dirty = lb->needs_flush = true;
+		lb->mesh.is_dirty = lb->needs_kernel_commit = true;
 	release_service_nft_elements(lb, current);
 }
 
@@ -360,7 +360,7 @@ void lb_end_startup_resync(struct load_balancer *lb)
 {
 	elements_mark_desired_complete(&lb->elements);
 	elements_mark_desired_complete(&lb->vips);
-	lb->mesh.is_dirty = lb->needs_flush = true;
+	lb->mesh.is_dirty = lb->needs_kernel_commit = true;
 	/* The earlier process may have exited before it flushed them. */
 	lb_queue_pre_dnat_flow_flush(lb);
 }

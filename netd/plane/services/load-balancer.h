@@ -39,11 +39,11 @@ struct plane;
 
 /* A published port: open on every host (routing mesh), or only on hosts with a task. */
 struct lb_port {
-	uint16_t published, target;
+	uint16_t published_port, target_port;
 	uint8_t proto; /* IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
 	bool host_mode;
 	struct ip_net
-		host_net; /* restricted to the host's addresses in this network; unset: at all */
+		bind_cidr; /* restricted to the host's addresses in this network; unset: at all */
 };
 
 #define LB_RANK_NONE UINT8_MAX
@@ -62,8 +62,8 @@ struct lb_task {
 	bool local;			     /* on this node */
 	bool no_default_route;		     /* it is local, and has no default route to reply by */
 	bool node_predates_restricted_ports; /* its node does not know them, and may have no routing mesh */
-	uint8_t rank;	   /* the lowest rank gets new connections; LB_RANK_NONE never does */
-	uint8_t port_rank; /* the same for published ports; LB_RANK_NONE only together with @rank */
+	uint8_t vip_rank; /* the lowest rank gets new connections; LB_RANK_NONE never does */
+	uint8_t published_port_rank; /* the same for published ports; LB_RANK_NONE only together with @vip_rank */
 	enum lb_keeps kept_flows;
 };
 
@@ -80,7 +80,8 @@ struct lb_service {
 	bool internal;	       /* the network is internal */
 	bool encrypted;	       /* the network uses WireGuard of its own */
 	bool session_affinity; /* hash only the client's address */
-	const char *allow_ingress; /* the allow-ingress list that restricts @ports; NULL: none */
+	const char
+		*ingress_allow_list; /* the allow-ingress list that restricts @ports; NULL: none */
 	bool prefer_local; /* of the tasks with the lowest rank, use this node's if it has any */
 	const struct lb_port *ports;
 	size_t n_ports;

@@ -40,7 +40,7 @@ static bool exempt_port_with_host_listener(const struct publish_port *port,
 	struct listener_scan *scan = data;
 
 	/* A socket that is only bound may be a client's, and Podman's DNAT precedes the service's anyway. */
-	if (l->is_only_bound || is_unprivileged_listener(l))
+	if (l->is_bound_not_listening || is_unprivileged_listener(l))
 		return false;
 	lb_add_desired_nft_element(&scan->lb->elements, &scan->host_listeners,
 				   l->is_loopback ? MAP_TAKEN_LOCAL : MAP_TAKEN, port->proto,
@@ -65,7 +65,7 @@ static size_t list_published_ports(const struct load_balancer *lb, struct publis
 				*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
 				(*ret)[n++] = (struct publish_port){
 					.proto = s->ports[k].proto,
-					.host_port = s->ports[k].published,
+					.host_port = s->ports[k].published_port,
 					.host_ip.family = v6 ? AF_INET6 : AF_INET,
 				};
 			}
@@ -106,9 +106,10 @@ static bool describe_listening_process(const struct publish_port *, const struct
 	/* A loopback listener leaves the port to the service on all external addresses. */
 	if (l->is_loopback || is_unprivileged_listener(l))
 		return false;
-	if (l->proxy_pid)
-		(void)port_proxy_describe_container(l->proxy_pid, "", text);
-	snprintf(ret, LB_HOLDER_STRLEN, "%s", l->proxy_pid ? text : "a program of this host");
+	if (l->engine_proxy_pid)
+		(void)port_proxy_describe_container(l->engine_proxy_pid, "", text);
+	snprintf(ret, LB_HOLDER_STRLEN, "%s",
+		 l->engine_proxy_pid ? text : "a program of this host");
 
 	return true;
 }

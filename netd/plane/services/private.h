@@ -109,8 +109,8 @@ void lb_add_desired_nft_element(struct nft_element_table *t, struct element_list
 
 /* Create the table or its missing parts, keeping elements. Return: 1 if created, 0 or an errno. */
 int lb_ensure_vip_chains(struct nl *nl, struct err *e);
-/* Likewise for the chains of published ports.  @local_only: for lb_get_mesh_limit() */
-int lb_ensure_routing_mesh_chains(struct nl *nl, bool local_only, struct err *e);
+/* Likewise for the chains of published ports.  @omits_addr_rewrites: for lb_get_mesh_limit() */
+int lb_ensure_routing_mesh_chains(struct nl *nl, bool omits_addr_rewrites, struct err *e);
 /* Create or delete the chain that clamps the MSS of connections to VIPs. Return: 0 or an errno. */
 int lb_set_segments_chain(struct nl *nl, bool wanted, struct err *e);
 /* Create the netdev egress chains of the mesh's devices that exist. Return: 0 or an errno. */
@@ -122,9 +122,9 @@ int lb_remove_routing_mesh_chains(struct nl *nl, struct err *e);
 
 /* A chain that selects one of a fixed number of tasks by a hash. */
 struct selector_chain {
-	uint16_t n_tasks;      /* 0: connections are refused */
-	bool session_affinity; /* hash only the client's address */
-	bool is_for_port;      /* for a published port, not a VIP */
+	uint16_t n_tasks;	    /* 0: connections are refused */
+	bool session_affinity;	    /* hash only the client's address */
+	bool is_for_published_port; /* for a published port, not a VIP */
 };
 
 /* The name identifies the rules: if a version changes the rules, it must change the name. */
@@ -180,13 +180,13 @@ struct mesh_node {
 struct mesh {
 	struct hash_table nodes; /* by id */
 	struct node_id self;
-	uint16_t vxlan_port; /* VXLAN port; 0 before lb_set_local_mesh_node() */
-	uint32_t n_services; /* services with published ports */
-	bool in_dataplane;   /* the data plane has the mesh network */
-	bool uses_family[2]; /* IPv4, IPv6: used by a published port */
+	uint16_t vxlan_port;		/* VXLAN port; 0 before lb_set_local_mesh_node() */
+	uint32_t n_publishing_services; /* services with published ports */
+	bool is_mesh_network_in_plane;	/* the data plane has the mesh network */
+	bool uses_family[2];		/* IPv4, IPv6: used by a published port */
 	bool is_dirty;
 	bool kernel_support_checked;
-	struct err unsupported_error;	 /* of lb_get_mesh_limit(); empty: none */
+	struct err kernel_support_error; /* of lb_get_mesh_limit(); empty: none */
 	bool wants_encryption;		 /* the mesh needs its VXLAN device for WireGuard */
 	bool has_encrypted_vxlan;	 /* the data plane has that device */
 	struct err encryption_error;	 /* of the last attempt to set it up; empty: none */
@@ -226,14 +226,14 @@ struct kernel_service {
 	struct ip_addr vip_addrs[2];
 	struct ip_net subnets[2];
 	uint32_t mtu;		  /* as in struct lb_service */
-	bool encrypted;		  /* likewise */
+	bool has_encrypted_ports; /* likewise */
 	bool publishes_family[2]; /* IPv4, IPv6: it has ports, and a VIP or a task of that family */
 	struct backend_retention *tasks; /* all, of both families, sorted */
 	size_t n_tasks;
 	struct low_mtu_task *low_mtu_tasks;
 	size_t n_low_mtu_tasks;
-	char *allow_ingress;	/* as in struct lb_service; NULL also without ports */
-	bool has_client_chains; /* this process has written them for @allow_ingress */
+	char *ingress_allow_list; /* as in struct lb_service; NULL also without ports */
+	bool has_client_chains;	  /* this process has written them for @ingress_allow_list */
 };
 
 struct load_balancer {
@@ -243,7 +243,7 @@ struct load_balancer {
 	struct watch *monitor;
 	struct hash_table services;
 	struct mesh mesh;
-	uint32_t path_mtu;		    /* the smallest of all nodes; 0: no limit is known */
+	uint32_t min_path_mtu_of_nodes;	    /* the smallest of all nodes; 0: no limit is known */
 	int64_t path_mtu_poll_at;	    /* ms, of clock.h */
 	struct element_list host_listeners; /* ports with a local listener */
 	struct nft_element_table elements;  /* of lb_maps */
@@ -252,15 +252,15 @@ struct load_balancer {
 	struct selector_chains selector_chains;
 	struct conntrack_flush ct_flush;
 	bool elements_dirty, vips_dirty;
-	bool client_chains_dirty; /* a service lacks its client chains */
-	bool needs_flush;	  /* by the caller: flush before the loop sleeps */
-	bool was_synced;	  /* the table was installed once: later differences are drift */
-	bool awaits_retry;	  /* the kernel refused a change: wait for the retry timer */
-	uint32_t n_failures;	  /* consecutive failures; @last_error has the last error */
+	bool client_filters_dirty; /* a service lacks its client chains */
+	bool needs_kernel_commit;  /* by the caller: flush before the loop sleeps */
+	bool was_table_installed;  /* the table was installed once: later differences are drift */
+	bool awaits_retry;	   /* the kernel refused a change: wait for the retry timer */
+	uint32_t n_failures;	   /* consecutive failures; @last_error has the last error */
 	char last_error[LB_ERROR_STRLEN];
 	ev_prepare prepare;
 	ev_timer reconcile_timer, resync_timer;
-	ev_timer listener_timer; /* runs while any service publishes a port */
+	ev_timer host_listener_scan_timer; /* runs while any service publishes a port */
 	ev_tstamp reconciled_at;
 	struct lb_counters counters;
 };
@@ -298,11 +298,11 @@ const char *mesh_device_error(const struct load_balancer *lb);
 void routing_mesh_free(struct load_balancer *lb);
 
 /*
- * Add the elements that restrict the ports of @next to @clients, if any.  @current: its previous
+ * Add the elements that restrict the ports of @next to @ingress_list, if any.  @current: its previous
  * state
  */
 void lb_add_desired_client_filter(struct load_balancer *lb, const struct kernel_service *current,
-				  struct kernel_service *next, const char *clients);
+				  struct kernel_service *next, const char *ingress_list);
 /* Write the chains that those elements need; with @all, also repair those written earlier. */
 int lb_reconcile_client_filters(struct load_balancer *lb, bool all, struct err *e);
 /* Delete the chains that no service needs.  The kernel's elements must be up to date. */
@@ -317,10 +317,10 @@ void lb_rebind_restricted_ports(struct load_balancer *lb);
 int lb_scan_host_listeners(struct load_balancer *lb, struct err *e);
 
 /* Collect the addresses of a service's tasks, and which connections each keeps. */
-void lb_collect_backend_addresses(struct kernel_service *next, const struct lb_service *s);
-/* Queue a conntrack flush for connections that tasks had in @current and do not keep in @next. */
+void lb_collect_backend_addresses(struct kernel_service *desired, const struct lb_service *s);
+/* Queue a conntrack flush for connections that tasks had in @current and do not keep in @desired. */
 void lb_queue_conntrack_flushes(struct load_balancer *lb, const struct kernel_service *current,
-				const struct kernel_service *next);
+				const struct kernel_service *desired);
 
 /* Queue a flush of flows to a VIP or published port that began before DNAT was in place. */
 void lb_queue_pre_dnat_flow_flush(struct load_balancer *lb);

@@ -157,7 +157,7 @@ static int diff_lb_table_with_kernel(struct load_balancer *lb, struct err *e)
 
 	if (created < 0)
 		return created;
-	r = lb_set_segments_chain(lb->nft, lb->path_mtu > 0, e);
+	r = lb_set_segments_chain(lb->nft, lb->min_path_mtu_of_nodes > 0, e);
 	if (r < 0)
 		return r;
 	if (created)
@@ -171,7 +171,7 @@ static int diff_lb_table_with_kernel(struct load_balancer *lb, struct err *e)
 	drifted =
 		elements_end_nft_reconcile(&lb->elements) + (uint32_t)created + (uint32_t)repaired;
 	lb->elements_dirty = false;
-	if (lb->was_synced && drifted) {
+	if (lb->was_table_installed && drifted) {
 		lb->counters.repaired_elements += drifted;
 		log_warning(
 			"repaired the nftables table of services, which was missing or changed");
@@ -281,7 +281,7 @@ static int add_or_delete_vip_in_kernel(struct load_balancer *lb, const struct el
 				     .priority = VIP_METRIC,
 				     .protocol = LB_PROTOCOL,
 				     .local = true,
-				     .exclusive = true };
+				     .fails_if_exists = true };
 	int r;
 
 	if (index && el->map_id == VIP_ROUTE && add)
@@ -309,14 +309,14 @@ static int apply_pending_vips(struct load_balancer *lb, struct err *e)
 
 	while (lb->vips.queue && lb->vips.queue != refused) {
 		struct element *el = elements_dequeue_for_nft_sync(&lb->vips);
-		struct err next;
-		int result = add_or_delete_vip_in_kernel(lb, el, &next);
+		struct err step_error;
+		int result = add_or_delete_vip_in_kernel(lb, el, &step_error);
 
 		if (result == 0) {
 			elements_mark_committed(&lb->vips, el);
 			continue;
 		}
-		r = err_keep_first(r, e, result, &next);
+		r = err_keep_first(r, e, result, &step_error);
 		elements_requeue_for_nft_sync(&lb->vips, el);
 		refused = refused ? refused : el;
 	}
@@ -374,7 +374,7 @@ static int diff_kernel_vips(struct load_balancer *lb, struct err *e)
 		return r;
 	drifted = elements_end_nft_reconcile(&lb->vips);
 	lb->vips_dirty = false;
-	if (lb->was_synced)
+	if (lb->was_table_installed)
 		lb->counters.repaired_addresses += drifted;
 
 	return 0;
@@ -413,23 +413,25 @@ static bool lb_has_services(const struct load_balancer *lb)
 /* Run every step, so that a persistent error in one does not block the others. */
 static int reconcile_load_balancer(struct load_balancer *lb, struct err *e)
 {
-	const bool check_clients = lb->elements_dirty;
-	struct err next;
+	const bool verify_client_filters = lb->elements_dirty;
+	struct err step_error;
 	int r = 0;
 
-	lb->needs_flush = false;
+	lb->needs_kernel_commit = false;
 	if (lb->elements_dirty && lb_has_services(lb))
 		r = diff_lb_table_with_kernel(lb, e);
-	if (check_clients || lb->client_chains_dirty)
-		r = err_keep_first(r, e, lb_reconcile_client_filters(lb, check_clients, &next),
-				   &next);
+	if (verify_client_filters || lb->client_filters_dirty)
+		r = err_keep_first(r, e,
+				   lb_reconcile_client_filters(lb, verify_client_filters,
+							       &step_error),
+				   &step_error);
 	if (lb->mesh.is_dirty)
-		r = err_keep_first(r, e, routing_mesh_reconcile(lb, &next), &next);
-	r = err_keep_first(r, e, send_pending_lb_elements(lb, &next), &next);
+		r = err_keep_first(r, e, routing_mesh_reconcile(lb, &step_error), &step_error);
+	r = err_keep_first(r, e, send_pending_lb_elements(lb, &step_error), &step_error);
 	if (lb->vips_dirty)
-		r = err_keep_first(r, e, diff_kernel_vips(lb, &next), &next);
+		r = err_keep_first(r, e, diff_kernel_vips(lb, &step_error), &step_error);
 
-	return err_keep_first(r, e, apply_pending_vips(lb, &next), &next);
+	return err_keep_first(r, e, apply_pending_vips(lb, &step_error), &step_error);
 }
 
 int lb_flush_to_kernel(struct load_balancer *lb, struct err *e)
@@ -439,8 +441,8 @@ int lb_flush_to_kernel(struct load_balancer *lb, struct err *e)
 
 	lb->counters.services = lb->services.count;
 	lb->counters.elements = lb->elements.n_desired;
-	if (lb->mesh.n_services > 0)
-		ev_timer_start(lb->loop, &lb->listener_timer);
+	if (lb->mesh.n_publishing_services > 0)
+		ev_timer_start(lb->loop, &lb->host_listener_scan_timer);
 	/* Flush conntrack only when the maps are current, or flows would return to old tasks. */
 	if (!lb->elements.queue)
 		lb_start_conntrack_flush(lb);
@@ -455,7 +457,7 @@ int lb_flush_to_kernel(struct load_balancer *lb, struct err *e)
 		return r;
 	}
 	/* Without services there is no table, and creating it for the first one is not drift. */
-	lb->was_synced = lb_has_services(lb);
+	lb->was_table_installed = lb_has_services(lb);
 
 	return 0;
 }
@@ -478,7 +480,7 @@ static void flush_lb_before_poll(struct ev_loop *, ev_prepare *w, int)
 {
 	struct load_balancer *lb = w->data;
 
-	if (!lb->awaits_retry && (lb->elements.queue || lb->vips.queue || lb->needs_flush))
+	if (!lb->awaits_retry && (lb->elements.queue || lb->vips.queue || lb->needs_kernel_commit))
 		flush_lb_and_log_error(lb);
 }
 
@@ -503,7 +505,7 @@ static void on_full_lb_reconcile_timer(struct ev_loop *, ev_timer *timer, int)
 	struct load_balancer *lb = timer->data;
 	struct err e;
 
-	if (lb->elements.desired_complete && !lb->elements.queue &&
+	if (lb->elements.is_desired_state_complete && !lb->elements.queue &&
 	    (prune_unused_backend_chains(lb, &e) < 0 || lb_prune_client_filters(lb, &e) < 0))
 		log_debug("%s", e.msg);
 	schedule_full_lb_reconcile(lb);
@@ -516,7 +518,7 @@ static void on_host_listener_scan_timer(struct ev_loop *loop, ev_timer *timer, i
 
 	(void)lb_scan_host_listeners(lb, NULL);
 	lb_rebind_restricted_ports(lb);
-	if (lb->mesh.n_services == 0)
+	if (lb->mesh.n_publishing_services == 0)
 		ev_timer_stop(loop, timer);
 }
 
@@ -535,7 +537,7 @@ static void on_address_event(void *ctx, int)
 {
 	struct load_balancer *lb = ctx;
 
-	if (lb->vips.n_desired == 0 && !lb->mesh.in_dataplane)
+	if (lb->vips.n_desired == 0 && !lb->mesh.is_mesh_network_in_plane)
 		return;
 	lb->vips_dirty = lb->mesh.is_dirty = true;
 	schedule_lb_reconcile(lb);
@@ -546,7 +548,7 @@ static void on_routing_change(void *ctx)
 {
 	struct load_balancer *lb = ctx;
 
-	if (!lb->mesh.in_dataplane)
+	if (!lb->mesh.is_mesh_network_in_plane)
 		return;
 	lb->mesh.is_dirty = true;
 	schedule_lb_reconcile(lb);
@@ -575,13 +577,13 @@ int lb_start_reconciler(struct load_balancer *lb, struct err *e)
 {
 	const struct monitor_events events = {
 		.on_link = on_link_event,
-		.on_address = on_address_event,
+		.on_address_or_route = on_address_event,
 		.on_rule = on_routing_change,
 		.on_rp_filter = on_routing_change,
-		.table = LB_TABLE,
-		.on_table_deletion = on_lb_nft_table_deleted,
+		.watched_nft_table = LB_TABLE,
+		.on_deletion_in_table = on_lb_nft_table_deleted,
 		.on_overrun = on_netlink_overrun,
-		.own_port_ids = { nl_port_id(lb->nft), nl_port_id(lb->rtnl) },
+		.own_netlink_port_ids = { nl_port_id(lb->nft), nl_port_id(lb->rtnl) },
 		.ctx = lb,
 	};
 	int r = netlink_monitor_new(lb->loop, &events, &lb->monitor, e);
@@ -590,9 +592,10 @@ int lb_start_reconciler(struct load_balancer *lb, struct err *e)
 		return r;
 	ev_timer_init(&lb->reconcile_timer, reconcile_timer, 0., 0.);
 	ev_timer_init(&lb->resync_timer, on_full_lb_reconcile_timer, FULL_S, FULL_S);
-	ev_timer_init(&lb->listener_timer, on_host_listener_scan_timer, LISTENERS_S, LISTENERS_S);
+	ev_timer_init(&lb->host_listener_scan_timer, on_host_listener_scan_timer, LISTENERS_S,
+		      LISTENERS_S);
 	ev_prepare_init(&lb->prepare, flush_lb_before_poll);
-	lb->reconcile_timer.data = lb->resync_timer.data = lb->listener_timer.data =
+	lb->reconcile_timer.data = lb->resync_timer.data = lb->host_listener_scan_timer.data =
 		lb->prepare.data = lb;
 	ev_timer_start(lb->loop, &lb->resync_timer);
 	ev_prepare_start(lb->loop, &lb->prepare);
@@ -606,7 +609,7 @@ void lb_stop_reconciler(struct load_balancer *lb)
 		return;
 	ev_timer_stop(lb->loop, &lb->reconcile_timer);
 	ev_timer_stop(lb->loop, &lb->resync_timer);
-	ev_timer_stop(lb->loop, &lb->listener_timer);
+	ev_timer_stop(lb->loop, &lb->host_listener_scan_timer);
 	ev_prepare_stop(lb->loop, &lb->prepare);
 	netlink_monitor_free(lb->monitor);
 }

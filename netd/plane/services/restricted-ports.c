@@ -15,7 +15,7 @@ static void add_element(struct load_balancer *lb, struct element_list *l,
 			const struct restricted_port *p, const struct ip_addr *ip)
 {
 	lb_add_desired_nft_element(&lb->elements, l, MAP_PORT_AT + (ip->family == AF_INET6), ip,
-				   p->port.proto, p->port.published, p->chain);
+				   p->port.proto, p->port.published_port, p->chain);
 }
 
 void lb_bind_restricted_ports(struct load_balancer *lb, struct kernel_service *s)
@@ -25,7 +25,7 @@ void lb_bind_restricted_ports(struct load_balancer *lb, struct kernel_service *s
 
 	for (size_t i = 0; i < s->n_restricted; i++) {
 		const struct restricted_port *p = &s->restricted_ports[i];
-		const struct ip_net *host_net = &p->port.host_net;
+		const struct ip_net *host_net = &p->port.bind_cidr;
 
 		/* The rule checks that the address is local, so a floating one works at once. */
 		if (host_net->len == 8 * ip_size(host_net->addr.family)) {

@@ -234,7 +234,7 @@ int lb_set_mesh_peer(struct load_balancer *lb, const struct node_id *id, const s
 	n->id = *id;
 	n->vtep = *vtep;
 	hash_table_add(&lb->mesh.nodes, &n->node, hash_table_fnv1a(id->bytes, sizeof(id->bytes)));
-	if (lb->mesh.n_services > 0 && activate_mesh_node(lb, n) < 0)
+	if (lb->mesh.n_publishing_services > 0 && activate_mesh_node(lb, n) < 0)
 		return err_sys(e, ENOSPC, "publish ports with another node");
 
 	return 1;
@@ -266,7 +266,7 @@ int routing_mesh_ref(struct load_balancer *lb)
 {
 	int r = 0;
 
-	if (lb->mesh.n_services++ > 0)
+	if (lb->mesh.n_publishing_services++ > 0)
 		return 0;
 	for (struct mesh_node *n = NULL; r == 0 && (n = next_mesh_node(&lb->mesh, n));)
 		r = activate_mesh_node(lb, n);
@@ -276,7 +276,7 @@ int routing_mesh_ref(struct load_balancer *lb)
 
 void routing_mesh_unref(struct load_balancer *lb)
 {
-	if (--lb->mesh.n_services > 0)
+	if (--lb->mesh.n_publishing_services > 0)
 		return;
 	for (struct mesh_node *n = NULL; (n = next_mesh_node(&lb->mesh, n));)
 		deactivate_mesh_node(lb, n);
@@ -328,10 +328,10 @@ bool lb_update_path_mtus(struct load_balancer *lb)
 			smallest = n->path_mtu;
 	}
 	/* The node with the smallest one may have left. */
-	has_changed |= smallest != lb->path_mtu;
-	lb->path_mtu = smallest;
+	has_changed |= smallest != lb->min_path_mtu_of_nodes;
+	lb->min_path_mtu_of_nodes = smallest;
 	if (has_changed)
-		lb->elements_dirty = lb->mesh.is_dirty = lb->needs_flush = true;
+		lb->elements_dirty = lb->mesh.is_dirty = lb->needs_kernel_commit = true;
 
 	return has_changed;
 }
@@ -373,7 +373,8 @@ static int configure_mesh_network(struct load_balancer *lb, struct err *e)
 				     .vni = MESH_VNI,
 				     .vxlan_port = m->vxlan_port,
 				     .floods_unicast = true,
-				     .no_forwarding = { !m->uses_family[0], !m->uses_family[1] },
+				     .skips_enabling_forwarding = { !m->uses_family[0],
+								    !m->uses_family[1] },
 				     .n_subnets = 2 };
 	int r;
 
@@ -430,8 +431,9 @@ static void update_encrypted_bridges(struct load_balancer *lb)
 	const char *name;
 
 	lb->mesh.encrypted_bridges = (struct element_list){ .count = 0 };
-	for (size_t i = 0;
-	     lb->mesh.n_services > 0 && (name = plane_get_encrypted_bridge(lb->plane, i)); i++)
+	for (size_t i = 0; lb->mesh.n_publishing_services > 0 &&
+			   (name = plane_get_encrypted_bridge(lb->plane, i));
+	     i++)
 		lb_add_desired_nft_element(&lb->elements, &lb->mesh.encrypted_bridges,
 					   MAP_ENCRYPTED_BRIDGE, name);
 	element_list_unref_all(&lb->elements, &before);
@@ -442,7 +444,7 @@ void lb_set_mesh_encryption(struct load_balancer *lb, bool on)
 	if (on == lb->mesh.wants_encryption)
 		return;
 	lb->mesh.wants_encryption = on;
-	lb->mesh.is_dirty = lb->needs_flush = true;
+	lb->mesh.is_dirty = lb->needs_kernel_commit = true;
 	for (const struct mesh_node *n = NULL; !on && (n = next_mesh_node(&lb->mesh, n));)
 		update_encrypted_fdb_entries(lb, n, false);
 }
@@ -485,11 +487,11 @@ static bool is_mesh_ip_rule(const struct rule *rule, int v6)
 	       (rule->table == MESH_TABLE || rule->nop || strcmp(rule->iifname, MESH_BRIDGE) == 0);
 }
 
-/* List the rules for one service's subnet, which precede @by_node. */
+/* List the rules for one service's subnet, which precede @node_mark_rule. */
 static void list_subnet_ip_rules(const struct ip_net *subnet, bool has_encrypted_replies,
-				 const struct rule *by_node, struct rule_list *ret)
+				 const struct rule *node_mark_rule, struct rule_list *ret)
 {
-	struct rule rule = *by_node;
+	struct rule rule = *node_mark_rule;
 
 	rule.priority -= rule.priority > 0;
 	rule.protocol = RULE_PROTOCOL;
@@ -501,7 +503,7 @@ static void list_subnet_ip_rules(const struct ip_net *subnet, bool has_encrypted
 	rule.mark = rule.mark_mask = SOURCE_MARK;
 	strcpy(rule.iifname, "lo");
 	fib_rule_list_add(ret, &rule);
-	rule.src = by_node->src;
+	rule.src = node_mark_rule->src;
 	rule.dst = *subnet;
 	fib_rule_list_add(ret, &rule);
 }
@@ -533,8 +535,8 @@ static void list_desired_ip_rules(const struct load_balancer *lb, int v6,
 
 		if (s->n_ports > 0 && ip_is_set(&s->subnets[v6].addr))
 			list_subnet_ip_rules(&s->subnets[v6],
-					     lb->mesh.has_encrypted_vxlan && s->encrypted &&
-						     *s->bridge,
+					     lb->mesh.has_encrypted_vxlan &&
+						     s->has_encrypted_ports && *s->bridge,
 					     &rule, ret);
 	}
 	if (v6 == 1)
@@ -565,7 +567,7 @@ static int ensure_mesh_ip_rules(struct load_balancer *lb, int v6, const struct r
 	for (const struct rule *existing = installed->list;
 	     existing < installed->list + installed->count; existing++)
 		if (is_mesh_ip_rule(existing, v6) && !fib_rule_list_has(&wanted, existing) &&
-		    (existing->protocol == LB_PROTOCOL || lb->elements.desired_complete))
+		    (existing->protocol == LB_PROTOCOL || lb->elements.is_desired_state_complete))
 			fib_rule_put_del(lb->rtnl, existing);
 
 	return nl_commit(lb->rtnl, e);
@@ -625,11 +627,12 @@ static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge,
 			       .ifindex = bridge,
 			       .table = table,
 			       .priority = MESH_METRIC,
-			       .mtu = lb_limit_to_path_mtu(mtu, lb->path_mtu, ROUTE_MTU_FLOOR),
+			       .mtu = lb_limit_to_path_mtu(mtu, lb->min_path_mtu_of_nodes,
+							   ROUTE_MTU_FLOOR),
 			       .scope = -1,
 			       .protocol = LB_PROTOCOL,
 			       .onlink = true,
-			       .exclusive = true };
+			       .fails_if_exists = true };
 	const struct hash_node *n = NULL;
 
 	add_desired_mesh_route(ret, route);
@@ -640,7 +643,7 @@ static void list_desired_mesh_routes(const struct load_balancer *lb, int bridge,
 			continue;
 		route.dst = s->subnets[v6];
 		route.mtu = s->mtu > 0 && s->mtu < mtu ? s->mtu : mtu;
-		if (route.mtu < mtu || lb->path_mtu)
+		if (route.mtu < mtu || lb->min_path_mtu_of_nodes)
 			add_desired_mesh_route(ret, route);
 		list_low_mtu_routes(s, &route, ret);
 	}
@@ -706,13 +709,14 @@ static int ensure_mesh_routing(struct load_balancer *lb, int bridge, struct err 
 {
 	const bool ipv6 = sysctl_equals("0", "net/ipv6/conf/" MESH_BRIDGE "/disable_ipv6");
 	AUTO(fib_rule_list_clear) struct rule_list rules = { 0 };
-	struct err next;
+	struct err step_error;
 	int r = fib_rule_list_all(lb->rtnl, &rules, e);
 
 	for (int v6 = 0; r == 0 && v6 < 1 + ipv6; v6++)
 		r = ensure_mesh_ip_rules(lb, v6, &rules, e);
 
-	return err_keep_first(r, e, ensure_mesh_routes(lb, bridge, 1 + ipv6, &next), &next);
+	return err_keep_first(r, e, ensure_mesh_routes(lb, bridge, 1 + ipv6, &step_error),
+			      &step_error);
 }
 
 /* ---- settings ------------------------------------------------------------------------------- */
@@ -720,10 +724,10 @@ static int ensure_mesh_routing(struct load_balancer *lb, int bridge, struct err 
 /* Packets from the mesh or from a task may have a local source address (ruleset.c). */
 static int enable_accept_local_sysctls(const char *bridge, struct err *e)
 {
-	struct err next;
+	struct err step_error;
 	int r = sysctl_set_required("1", e, "net/ipv4/conf/%s/route_localnet", bridge);
 
-	return err_keep_first(r, e, sysctl_accept_local(bridge, &next), &next);
+	return err_keep_first(r, e, sysctl_accept_local(bridge, &step_error), &step_error);
 }
 
 /* Task bridges keep these sysctls after the mesh and its chains are removed. */
@@ -731,7 +735,7 @@ static int mesh_ensure_sysctls(struct load_balancer *lb, struct err *e)
 {
 	const struct hash_node *n = NULL;
 	int r = ruleset_ensure(lb->nft, &ruleset_localnet, e);
-	struct err next;
+	struct err step_error;
 
 	if (r < 0)
 		return r;
@@ -740,8 +744,9 @@ static int mesh_ensure_sysctls(struct load_balancer *lb, struct err *e)
 		const struct kernel_service *s = HASH_ENTRY(const struct kernel_service, node, n);
 
 		if (s->n_ports > 0 && if_nametoindex(s->bridge))
-			r = err_keep_first(r, e, enable_accept_local_sysctls(s->bridge, &next),
-					   &next);
+			r = err_keep_first(r, e,
+					   enable_accept_local_sysctls(s->bridge, &step_error),
+					   &step_error);
 	}
 
 	return r;
@@ -770,12 +775,12 @@ const char *lb_get_mesh_limit(struct load_balancer *lb)
 
 		lb->mesh.kernel_support_checked = r == 0 || r == -ENOSYS;
 		if (r == -ENOSYS) {
-			lb->mesh.unsupported_error = e;
+			lb->mesh.kernel_support_error = e;
 			log_warning("%s", e.msg);
 		}
 	}
 
-	return *lb->mesh.unsupported_error.msg ? lb->mesh.unsupported_error.msg : NULL;
+	return *lb->mesh.kernel_support_error.msg ? lb->mesh.kernel_support_error.msg : NULL;
 }
 
 const char *mesh_device_error(const struct load_balancer *lb)
@@ -786,37 +791,39 @@ const char *mesh_device_error(const struct load_balancer *lb)
 /* Published ports reach local tasks even if the path to other nodes cannot be set up. */
 static int ensure_routing_mesh(struct load_balancer *lb, struct err *e)
 {
-	const bool changed = update_mesh_ip_families(lb), local_only = lb_get_mesh_limit(lb);
+	const bool changed = update_mesh_ip_families(lb), only_local_tasks = lb_get_mesh_limit(lb);
 	int r = 0, bridge, created;
-	struct err next;
+	struct err step_error;
 
-	if (!lb->mesh.in_dataplane || changed)
+	if (!lb->mesh.is_mesh_network_in_plane || changed)
 		r = configure_mesh_network(lb, e);
-	lb->mesh.in_dataplane = r == 0;
+	lb->mesh.is_mesh_network_in_plane = r == 0;
 	/* Without this device the ports still work, so its error is only reported. */
-	if (lb->mesh.in_dataplane && set_encrypted_device(lb, lb->mesh.wants_encryption, &next) < 0)
-		lb->mesh.encryption_error = next;
+	if (lb->mesh.is_mesh_network_in_plane &&
+	    set_encrypted_device(lb, lb->mesh.wants_encryption, &step_error) < 0)
+		lb->mesh.encryption_error = step_error;
 	else
 		lb->mesh.encryption_error = (struct err){ 0 };
 	/* The data plane may have begun a resync, and needs the entries again. */
 	for (const struct mesh_node *n = NULL; (n = next_mesh_node(&lb->mesh, n));)
 		if (n->ct_zone)
 			update_peer_fdb_entries(lb, n, true);
-	bridge = find_mesh_bridge_ifindex(lb, &next);
-	r = err_keep_first(r, e, bridge < 0 ? bridge : 0, &next);
+	bridge = find_mesh_bridge_ifindex(lb, &step_error);
+	r = err_keep_first(r, e, bridge < 0 ? bridge : 0, &step_error);
 	/* If the bridge is missing, the data plane recreates it, and we get a link event. */
-	if (lb->mesh.in_dataplane && bridge > 0) {
+	if (lb->mesh.is_mesh_network_in_plane && bridge > 0) {
 		r = ensure_mesh_routing(lb, bridge, e);
-		r = err_keep_first(r, e, mesh_ensure_sysctls(lb, &next), &next);
-		if (!local_only)
-			r = err_keep_first(r, e, lb_ensure_egress_chains(lb->nft, &next), &next);
+		r = err_keep_first(r, e, mesh_ensure_sysctls(lb, &step_error), &step_error);
+		if (!only_local_tasks)
+			r = err_keep_first(r, e, lb_ensure_egress_chains(lb->nft, &step_error),
+					   &step_error);
 	}
-	created = lb_ensure_routing_mesh_chains(lb->nft, local_only, &next);
+	created = lb_ensure_routing_mesh_chains(lb->nft, only_local_tasks, &step_error);
 	if (created > 0)
 		lb_queue_pre_dnat_flow_flush(lb);
-	r = err_keep_first(r, e, created, &next);
+	r = err_keep_first(r, e, created, &step_error);
 
-	return err_keep_first(r, e, lb_scan_host_listeners(lb, &next), &next);
+	return err_keep_first(r, e, lb_scan_host_listeners(lb, &step_error), &step_error);
 }
 
 static int remove_routing_mesh(struct load_balancer *lb, struct err *e)
@@ -837,7 +844,7 @@ static int remove_routing_mesh(struct load_balancer *lb, struct err *e)
 	/* The data plane retries a failed removal. */
 	(void)set_encrypted_device(lb, false, NULL);
 	r = plane_remove_network(lb->plane, &mesh_id, e);
-	lb->mesh.in_dataplane = r < 0;
+	lb->mesh.is_mesh_network_in_plane = r < 0;
 
 	return r;
 }
@@ -853,13 +860,13 @@ int routing_mesh_reconcile(struct load_balancer *lb, struct err *e)
 	int r = 0;
 
 	update_encrypted_bridges(lb);
-	if (lb->mesh.n_services > 0 && lb->mesh.vxlan_port)
+	if (lb->mesh.n_publishing_services > 0 && lb->mesh.vxlan_port)
 		r = ensure_routing_mesh(lb, e);
-	else if (lb->mesh.in_dataplane && lb->elements.desired_complete)
+	else if (lb->mesh.is_mesh_network_in_plane && lb->elements.is_desired_state_complete)
 		r = remove_routing_mesh(lb, e);
 	else
 		mesh_remove_damaged_rules(lb);
-	if (r == 0 && lb->mesh.in_dataplane && lb->elements.desired_complete) {
+	if (r == 0 && lb->mesh.is_mesh_network_in_plane && lb->elements.is_desired_state_complete) {
 		plane_end_fdb_resync(lb->plane, &mesh_id);
 		plane_end_fdb_resync(lb->plane, &encrypted_mesh_id);
 	}
@@ -878,7 +885,7 @@ int lb_set_local_mesh_node(struct load_balancer *lb, const struct node_id *id, u
 		lb->mesh.wants_encryption = if_nametoindex(vxlan) != 0;
 	lb->mesh.self = *id;
 	lb->mesh.vxlan_port = port;
-	lb->mesh.is_dirty = lb->needs_flush = true;
+	lb->mesh.is_dirty = lb->needs_kernel_commit = true;
 
 	/* Connections of the earlier process need the devices until lb_end_startup_resync(). */
 	if (!if_nametoindex(MESH_BRIDGE))

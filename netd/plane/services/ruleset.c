@@ -63,9 +63,9 @@ MAPS(set_routeless, "routeless", "local tasks without a default route",
 MAPS(set_encrypted, "encrypted", "remote tasks on encrypted networks",
      IP4, NFT_TYPE_NONE, IP6, NFT_TYPE_NONE);
 /* clang-format on */
-MAP(set_taken, "taken", "published by a service, but a program of this host has it", TYPES(PORT),
-    NFT_TYPE_NONE);
-MAP(set_taken_local, "taken_local", "the same, but its program listens at 127.0.0.0/8 alone",
+MAP(set_host_bound, "taken", "published by a service, but a program of this host has it",
+    TYPES(PORT), NFT_TYPE_NONE);
+MAP(set_loopback_bound, "taken_local", "the same, but its program listens at 127.0.0.0/8 alone",
     TYPES(PORT), NFT_TYPE_NONE);
 MAP(set_internal, "internal", "bridges whose containers have no way to their clients",
     TYPES(NFT_TYPE_IFNAME), NFT_TYPE_NONE);
@@ -75,7 +75,7 @@ MAPS(map_mss, "mss", "remote task or VIP : TCP segment size that fits", IP4, NFT
      NFT_TYPE_RAW_MSS);
 MAP(map_target, "port_target", "published port : port of the tasks", TYPES(PORT), NFT_TYPE_PORT);
 MAP(map_zone, "zone", "MAC of a node : zone of its connections", NFT_TYPE_MAC, NFT_TYPE_RAW_ZONE);
-MAP(map_back, "back", "zone : mark of the node", NFT_TYPE_RAW_ZONE, NFT_TYPE_MARK);
+MAP(map_zone_mark, "back", "zone : mark of the node", NFT_TYPE_RAW_ZONE, NFT_TYPE_MARK);
 
 static const struct nft_set map_node = {
 	.table = &netdev_table,
@@ -89,9 +89,9 @@ static const struct nft_set map_node = {
 #define INET_MAPS                                                                                  \
 	BOTH(map_vip), BOTH(map_task), BOTH(map_own), BOTH(set_self), BOTH(map_port),              \
 		BOTH(map_port_at), BOTH(map_behind), BOTH(map_away), BOTH(set_peer),               \
-		BOTH(set_routeless), BOTH(set_encrypted), &set_taken, &set_taken_local,            \
+		BOTH(set_routeless), BOTH(set_encrypted), &set_host_bound, &set_loopback_bound,    \
 		&set_internal, &set_encrypted_bridges, BOTH(map_mss), &map_target, &map_zone,      \
-		&map_back
+		&map_zone_mark
 
 static const struct nft_set *const inet_maps[] = { INET_MAPS, NULL };
 static const struct nft_set *const netdev_maps[] = { &map_node, NULL };
@@ -157,7 +157,7 @@ static const struct nft_rule postrouting[] = {
  * br_netfilter it does not; the packet then has no input interface here, and the task sees the
  * client's address.
  */
-static const struct nft_rule back[] = {
+static const struct nft_rule vip_snat[] = {
 	{ "asked by this host", "meta nfproto ipv4 snat ip to ip saddr map @own4" },
 	{ "asked by this host", "meta nfproto ipv6 snat ip6 to ip6 saddr map @own6" },
 	{ "asked by a neighbour", FROM_BRIDGE TO_OWN4 },
@@ -227,13 +227,13 @@ static_assert((MESH_MARK | MESH_MARK_NODE_MASK) == 0x04000fff, "BY_MESH");
  * If the path MTU to a node is too small, the VXLAN device turns the packet into an ICMP error.  That
  * keeps the packet's conntrack entry, so DNAT sends it to the task instead of the client.
  */
-static const struct nft_rule vip_segments[] = {
+static const struct nft_rule vip_mss_clamp[] = {
 	{ "segments that fit the path", "tcp flags syn " CLAMP "ct original ip daddr map @mss4" },
 	{ "segments that fit the path", "tcp flags syn " CLAMP "ct original ip6 daddr map @mss6" },
 	{ 0 },
 };
 
-static const struct nft_rule mesh_arrive[] = {
+static const struct nft_rule mesh_raw_prerouting[] = {
 	/* Clients at 127.0.0.1 need route_localnet. */
 	{ "127.0.0.0/8 from outside", "ip daddr 127.0.0.0/8 iifname != lo drop" },
 	{ "from a client of another node",
@@ -285,7 +285,7 @@ static const struct nft_rule mesh_unmark[] = {
 	{ 0 },
 };
 
-static const struct nft_rule mesh_way[] = {
+static const struct nft_rule mesh_select_route[] = {
 	{ "from the mesh", FROM_MESH "jump mesh-unmark" },
 	TO_TASK_ELSEWHERE,
 	/* Another node can define a network whose subnet contains any address of this host. */
@@ -320,7 +320,7 @@ static const struct nft_rule mesh_way[] = {
 			"ip6 saddr " HOST_ALIAS6 " ip6 saddr set ct original ip6 saddr"            \
 	}
 
-static const struct nft_rule mesh_home[] = {
+static const struct nft_rule mesh_restore_source[] = {
 	FROM_HOME,
 	/* In POSTROUTING, which the SYNs of this host's programs pass too. */
 	{ "segments that fit", TO_MESH "tcp flags syn " CLAMP "rt mtu" },
@@ -328,7 +328,7 @@ static const struct nft_rule mesh_home[] = {
 };
 
 /* Other programs' rules in mangle may have saved the packet mark over our conntrack mark. */
-static const struct nft_rule mesh_remark[] = {
+static const struct nft_rule mesh_restore_ct_mark[] = {
 	{ "a reply by the mesh", FROM_MESH REPLY_BY_MESH "ct mark set ct mark | 0x08000000" },
 	{ "not to the mesh", "oifname != " MESH_BRIDGE " accept" },
 	{ "saved by another program", "ct mark & 0xf5fff000 == 0x04000000 ct mark set 0" },
@@ -344,7 +344,7 @@ static const struct nft_rule mesh_remark[] = {
  * Sets the node's mark again, as another program may have replaced it.  That must follow SNAT, because
  * Tailscale and others masquerade by a bit that they add in FORWARD.
  */
-static const struct nft_rule mesh_abroad[] = {
+static const struct nft_rule mesh_after_snat[] = {
 	{ "not to the mesh", "oifname != " MESH_BRIDGE " accept" },
 	TO_TASK_ELSEWHERE,
 	{ "to a client of another node", TO_CLIENT_ELSEWHERE },
@@ -357,7 +357,7 @@ static const struct nft_rule mesh_abroad[] = {
 };
 
 /* Third-party chains accept the mark (lib/firewall/coexist/firewall-coexist.h). */
-static const struct nft_rule mesh_onward[] = {
+static const struct nft_rule mesh_forward[] = {
 	{ "from the task", ASYMMETRIC_REPLY "ip saddr set ct reply ip saddr" },
 	{ "from the task", ASYMMETRIC_REPLY "ip6 saddr set ct reply ip6 saddr" },
 	FROM_HOME,
@@ -372,12 +372,12 @@ static const struct nft_rule mesh_onward[] = {
 };
 
 /* The kernel reroutes each packet after DNAT, between these two chains. */
-static const struct nft_rule mesh_by_port_out[] = {
+static const struct nft_rule mesh_mark_output[] = {
 	{ "to a task, for now by the mesh", TO_TASK BY_MESH },
 	{ 0 },
 };
 
-static const struct nft_rule mesh_way_out[] = {
+static const struct nft_rule mesh_select_route_out[] = {
 	{ "maybe to a task of this node", TO_TASK "meta mark set 0" },
 	TO_TASK_ELSEWHERE,
 	/* A policy rule may route the host's own source address elsewhere. */
@@ -428,7 +428,7 @@ static const struct nft_rule mesh_ports_out[] = {
  * An internal network has no default route, so its containers can reply only to this host. That
  * remains true of those that are running when the network is opened.
  */
-static const struct nft_rule mesh_source[] = {
+static const struct nft_rule mesh_snat[] = {
 	{ "into an internal network", BY_PORT "oifname @internal masquerade" },
 	{ "into an internal network, by another node", FROM_MESH "oifname @internal masquerade" },
 	{ "to a task without a default route", BY_PORT "ip daddr @routeless4 masquerade" },
@@ -488,25 +488,27 @@ static const struct ruleset_chain chains[] = {
 	{ HOOK("prerouting", "nat", PRE_ROUTING, PRIORITY_DNAT), prerouting },
 	{ HOOK("output", "nat", LOCAL_OUT, PRIORITY_DNAT), output },
 	{ HOOK("postrouting", "nat", POST_ROUTING, PRIORITY_SNAT), postrouting },
-	{ { &table, "back" }, back },
+	{ { &table, "back" }, vip_snat },
 };
 
 static const struct ruleset_chain mesh_chains[] = {
-	{ HOOK("mesh-arrive", "filter", PRE_ROUTING, NF_IP_PRI_RAW), mesh_arrive },
+	{ HOOK("mesh-arrive", "filter", PRE_ROUTING, NF_IP_PRI_RAW), mesh_raw_prerouting },
 	{ HOOK("mesh-mark", "filter", PRE_ROUTING, SOURCE_MARK_BEFORE_MANGLE), mesh_mark },
 	{ HOOK("mesh-mark-again", "filter", PRE_ROUTING, SOURCE_MARK_AFTER_MANGLE),
 	  mesh_mark_again },
 	{ HOOK("mesh-ports", "nat", PRE_ROUTING, PRIORITY_PORTS), mesh_ports },
 	{ HOOK("mesh-ports-out", "nat", LOCAL_OUT, PRIORITY_PORTS), mesh_ports_out },
-	{ HOOK("mesh-way", "filter", PRE_ROUTING, SOURCE_MARK_AFTER_FILTERS), mesh_way },
+	{ HOOK("mesh-way", "filter", PRE_ROUTING, SOURCE_MARK_AFTER_FILTERS), mesh_select_route },
 	{ { &table, "mesh-unmark" }, mesh_unmark },
-	{ HOOK("mesh-by-port-out", "filter", LOCAL_OUT, PRIORITY_AFTER_MANGLE), mesh_by_port_out },
-	{ HOOK("mesh-way-out", "route", LOCAL_OUT, PRIORITY_WAY), mesh_way_out },
-	{ HOOK("mesh-onward", "filter", FORWARD, NF_IP_PRI_RAW), mesh_onward, .sets_mark = true },
-	{ HOOK("mesh-home", "filter", POST_ROUTING, NF_IP_PRI_RAW), mesh_home },
-	{ HOOK("mesh-remark", "filter", POST_ROUTING, PRIORITY_AFTER_MANGLE), mesh_remark },
-	{ HOOK("mesh-source", "nat", POST_ROUTING, PRIORITY_SNAT), mesh_source },
-	{ HOOK("mesh-abroad", "filter", POST_ROUTING, PRIORITY_AFTER_SNAT), mesh_abroad },
+	{ HOOK("mesh-by-port-out", "filter", LOCAL_OUT, PRIORITY_AFTER_MANGLE), mesh_mark_output },
+	{ HOOK("mesh-way-out", "route", LOCAL_OUT, PRIORITY_WAY), mesh_select_route_out },
+	{ HOOK("mesh-onward", "filter", FORWARD, NF_IP_PRI_RAW), mesh_forward,
+	  .sets_accept_mark = true },
+	{ HOOK("mesh-home", "filter", POST_ROUTING, NF_IP_PRI_RAW), mesh_restore_source },
+	{ HOOK("mesh-remark", "filter", POST_ROUTING, PRIORITY_AFTER_MANGLE),
+	  mesh_restore_ct_mark },
+	{ HOOK("mesh-source", "nat", POST_ROUTING, PRIORITY_SNAT), mesh_snat },
+	{ HOOK("mesh-abroad", "filter", POST_ROUTING, PRIORITY_AFTER_SNAT), mesh_after_snat },
 };
 
 #define EGRESS(name, device_)                                                                      \
@@ -561,7 +563,7 @@ int lb_ensure_vip_chains(struct nl *nl, struct err *e)
 int lb_set_segments_chain(struct nl *nl, bool wanted, struct err *e)
 {
 	static const struct ruleset_chain chain[] = {
-		{ HOOK("vip-segments", "filter", PRE_ROUTING, PRIORITY_WAY), vip_segments },
+		{ HOOK("vip-segments", "filter", PRE_ROUTING, PRIORITY_WAY), vip_mss_clamp },
 	};
 	static const struct ruleset rs = RULESET(table, LB_TABLE_COMMENT, inet_maps, chain);
 
@@ -586,14 +588,14 @@ static struct nft_rule *omit_payload_writes(const struct nft_rule *rules)
 	return kept;
 }
 
-int lb_ensure_routing_mesh_chains(struct nl *nl, bool local_only, struct err *e)
+int lb_ensure_routing_mesh_chains(struct nl *nl, bool omits_addr_rewrites, struct err *e)
 {
 	struct ruleset_chain reduced[ARRAY_SIZE(mesh_chains)];
 	struct nft_rule *rules[ARRAY_SIZE(mesh_chains)];
 	const struct ruleset local = RULESET(table, LB_TABLE_COMMENT, inet_maps, reduced);
 	int r;
 
-	if (!local_only)
+	if (!omits_addr_rewrites)
 		return ensure_nft_ruleset(nl, &mesh, e);
 	for (size_t i = 0; i < ARRAY_SIZE(reduced); i++) {
 		reduced[i] = mesh_chains[i];
@@ -636,8 +638,8 @@ const char *lb_backend_chain_name(const struct selector_chain *c, char buf[IFNAM
 	if (c->n_tasks == 0)
 		snprintf(buf, IFNAMSIZ, "refuse");
 	else
-		snprintf(buf, IFNAMSIZ, "%s%u", names[c->is_for_port][c->session_affinity],
-			 c->n_tasks);
+		snprintf(buf, IFNAMSIZ, "%s%u",
+			 names[c->is_for_published_port][c->session_affinity], c->n_tasks);
 
 	return buf;
 }
@@ -647,7 +649,7 @@ static bool parse_backend_chain_name(const char *name, struct selector_chain *re
 	struct selector_chain c = {
 		.n_tasks = (uint16_t)strtoul(name + strcspn(name, "0123456789"), NULL, 10),
 		.session_affinity = strstr(name, "-client") != NULL,
-		.is_for_port = strncmp(name, "port", 4) == 0,
+		.is_for_published_port = strncmp(name, "port", 4) == 0,
 	};
 	char buf[IFNAMSIZ];
 
@@ -658,7 +660,7 @@ static bool parse_backend_chain_name(const char *name, struct selector_chain *re
 	return true;
 }
 
-static const struct nft_rule by_port[] = {
+static const struct nft_rule mark_published_port[] = {
 	{ "through a published port", "ct mark set ct mark | 0x08000000" },
 	/*
 	 * Local packets need a route after DNAT, and the host may have none to the task's network.
@@ -683,12 +685,12 @@ static void put_backend_selection_rules(struct nft_batch *b, const char *name)
 
 	(void)parse_backend_chain_name(name, &c);
 	port = c.session_affinity ? "" : " . th sport";
-	if (c.is_for_port && c.n_tasks > 0)
-		nft_add_rules(b, &chain, by_port, 0);
+	if (c.is_for_published_port && c.n_tasks > 0)
+		nft_add_rules(b, &chain, mark_published_port, 0);
 	for (int version = 4; c.n_tasks > 0 && version <= 6; version += 2) {
 		const char *ip = version == 4 ? "ip" : "ip6";
 
-		if (c.is_for_port)
+		if (c.is_for_published_port)
 			nft_add_rule(b, &chain, "to a task",
 				     "meta nfproto ipv%d dnat %s to meta l4proto . th dport . "
 				     "jhash %s saddr%s mod %u map @port_task%d : "

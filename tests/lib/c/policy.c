@@ -91,7 +91,7 @@ static void report(struct follow *to, json_t *object)
 	if (json_object_get(to->told, key) == object)
 		return;
 	json_object_set(to->told, key, object);
-	to->handlers->put(to->ctx, object);
+	to->handlers->updated(to->ctx, object);
 }
 
 static void report_gone(struct follow *to, const char *key)

@@ -29,7 +29,7 @@ static struct network sample_network(void)
 		.name = name,
 		.driver = bridge,
 		.scope = NETWORK_LOCAL,
-		.created = created,
+		.created_rfc3339 = created,
 		.labels = { labels, ARRAY_SIZE(labels) },
 	};
 

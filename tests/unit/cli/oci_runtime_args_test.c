@@ -48,7 +48,7 @@ static void a_runtimes_kill_and_start_are_recognized(void **state)
 				 cases[i].id != NULL);
 		if (!cases[i].id)
 			continue;
-		assert_string_equal(k.id, cases[i].id);
+		assert_string_equal(k.container_id, cases[i].id);
 		assert_int_equal(k.signal, signal);
 		assert_int_equal(k.command_index, cases[i].globals);
 	}

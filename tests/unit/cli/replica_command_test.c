@@ -154,7 +154,7 @@ static void the_replica_list_is_split_into_running_and_exited(void **state)
 	(void)state;
 	assert_command(json_incref(lists.running), "front hello.1 hello.5 hello.10");
 	assert_command(json_incref(lists.stopped), "hello.2");
-	assert_command(json_incref(lists.off_network), "hello.5");
+	assert_command(json_incref(lists.running_off_service_net), "hello.5");
 }
 
 static void a_pull_has_the_image_and_the_registry_options_of_run(void **state)

@@ -23,7 +23,10 @@
 #define ID_2 "fedcba9876543210fedc"
 
 static const struct table_column columns[] = {
-	{ .heading = "NETWORK ID", .field = "ID", .max_width = TABLE_ID_LEN, .hide_order = 1 },
+	{ .heading = "NETWORK ID",
+	  .field = "ID",
+	  .max_width = TABLE_ID_LEN,
+	  .hide_order_if_narrow = 1 },
 	{ .heading = "NAME", .field = "Name" },
 	{ .heading = "STATUS", .field = "Status", .red_value = "gone" },
 	{ .heading = "LABELS", .field = "Labels", .is_hidden = true },

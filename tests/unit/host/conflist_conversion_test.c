@@ -51,7 +51,7 @@ static struct network sample_network(void)
 	ip_range_set_block(s, net_of("192.168.1.128/25"));
 	s->gateway = ip_of("192.168.1.1");
 	network_add_aux_address(s, "nas", &nas);
-	net.created = strdup("2026-11-22T08:00:00.000000001Z");
+	net.created_rfc3339 = strdup("2026-11-22T08:00:00.000000001Z");
 	net.ipv4 = net.attachable = true;
 	network_id(net.name, net.id);
 
@@ -150,7 +150,7 @@ static void a_written_network_is_read_back(void **state)
 
 	(void)state;
 	net.scope = NETWORK_GLOBAL;
-	net.ipv6 = net.has_adopted_bridge = true;
+	net.ipv6 = net.has_preexisting_bridge = true;
 	net.config_from = strdup("template");
 	assert_non_null(network_add_subnet(&net, &v6));
 	network_pairs_set(&net.labels, "team", "looms");
@@ -164,22 +164,22 @@ static void a_written_network_is_read_back(void **state)
 	assert_string_equal(back.name, net.name);
 	assert_string_equal(back.id, net.id);
 	assert_string_equal(back.driver, "bridge");
-	assert_string_equal(back.created, net.created);
+	assert_string_equal(back.created_rfc3339, net.created_rfc3339);
 	assert_string_equal(back.config_from, "template");
 	assert_string_equal(back.bridge_or_parent, "hb-6033271e116b");
 	assert_string_equal(back.conflist_path, "/d/zz-heddle-lows.conflist");
 	assert_int_equal(back.scope, NETWORK_GLOBAL);
-	assert_true(back.ipv4 && back.ipv6 && back.attachable && back.has_adopted_bridge);
+	assert_true(back.ipv4 && back.ipv6 && back.attachable && back.has_preexisting_bridge);
 	assert_false(back.internal || back.config_only);
 	assert_int_equal(back.n_subnets, 2);
 	assert_net(&back.subnets[0].subnet, "192.168.1.0/24");
-	assert_net(&back.subnets[0].range, "192.168.1.128/25");
+	assert_net(&back.subnets[0].ip_range_cidr, "192.168.1.128/25");
 	assert_ip(&back.subnets[0].gateway, "192.168.1.1");
 	assert_int_equal(back.subnets[0].n_aux, 1);
 	assert_string_equal(back.subnets[0].aux[0].name, "nas");
 	assert_ip(&back.subnets[0].aux[0].addr, "192.168.1.5");
 	assert_net(&back.subnets[1].subnet, "fd00:1::/64");
-	assert_net(&back.subnets[1].range, "");
+	assert_net(&back.subnets[1].ip_range_cidr, "");
 	assert_false(ip_is_set(&back.subnets[1].gateway));
 	assert_string_equal(network_pairs_get(&back.labels, "team"), "looms");
 	assert_string_equal(network_pairs_get(&back.options, "mtu"), "1400");
@@ -291,7 +291,7 @@ static void a_template_has_no_plugins(void **state)
 	assert_null(json_object_get(net.conflist, "plugins"));
 	assert_int_equal(network_from_conflist(net.conflist, "/d/lows.json", &back, &err), 0);
 	assert_true(back.config_only);
-	assert_net(&back.subnets[0].range, "192.168.1.128/25");
+	assert_net(&back.subnets[0].ip_range_cidr, "192.168.1.128/25");
 	network_clear(&net);
 }
 
@@ -327,14 +327,14 @@ static void a_podman_network_is_detected_by_labels_and_bridge_name(void **state)
 	assert_string_equal(net.bridge_or_parent, "cni-podman3");
 	assert_true(net.ipv4 && net.ipv6);
 	assert_false(net.internal || net.attachable);
-	assert_net(&net.subnets[0].range, "10.89.0.128/25");
+	assert_net(&net.subnets[0].ip_range_cidr, "10.89.0.128/25");
 	assert_ip(&net.subnets[0].gateway, "10.89.0.1");
 	assert_net(&net.subnets[1].subnet, "fd00::/64");
 	assert_string_equal(network_pairs_get(&net.labels, "a"), "b");
 	assert_string_equal(network_pairs_get(&net.options, "isolate"), "true");
 	assert_string_equal(network_pairs_get(&net.options, "com.docker.network.driver.mtu"),
 			    "1400");
-	assert_null(net.created);
+	assert_null(net.created_rfc3339);
 }
 
 static void a_bridge_without_gateway_and_routes_is_internal(void **state)
@@ -381,7 +381,7 @@ static void several_ranges_of_nerdctl_are_read_as_one_subnet(void **state)
 	assert_int_equal(net.origin, NETWORK_NERDCTL);
 	assert_int_equal(net.n_subnets, 1);
 	assert_net(&net.subnets[0].subnet, "10.4.1.0/24");
-	assert_net(&net.subnets[0].range, "");
+	assert_net(&net.subnets[0].ip_range_cidr, "");
 	assert_string_equal(network_pairs_get(&net.labels, "x"), "y");
 }
 

@@ -72,7 +72,7 @@ static int create_reporter(void **)
 
 static int free_reporter(void **)
 {
-	json_decref(reporter.history_by_id);
+	json_decref(reporter.history_by_container_id);
 	json_decref(in_netd);
 	json_decref(inspected);
 

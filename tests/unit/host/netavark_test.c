@@ -72,10 +72,10 @@ static void a_podman_network_is_converted(void **state)
 	assert_string_equal(net.bridge_or_parent, "hb-5f0c5a1be2d4");
 	assert_int_equal(net.origin, NETWORK_PODMAN);
 	assert_true(net.ipv4 && net.ipv6 && net.has_dns);
-	assert_false(net.internal || net.has_adopted_bridge);
+	assert_false(net.internal || net.has_preexisting_bridge);
 	assert_int_equal(net.n_subnets, 2);
-	assert_true(ip_net_same(&net.subnets[0].range, &range));
-	assert_false(ip_is_set(&net.subnets[1].range.addr));
+	assert_true(ip_net_same(&net.subnets[0].ip_range_cidr, &range));
+	assert_false(ip_is_set(&net.subnets[1].ip_range_cidr.addr));
 	assert_string_equal(network_pairs_get(&net.options, "isolate"), "strict");
 	assert_null(network_pairs_get(&net.options, "dns"));
 	assert_string_equal(network_pairs_get(&net.labels, "team"), "weavers");

@@ -33,7 +33,7 @@ static void a_time_is_shown_as_go_shows_it(void **state)
 		const struct network net = {
 			.name = name,
 			.driver = driver,
-			.created = created,
+			.created_rfc3339 = created,
 		};
 		AUTO_JSON json_t *row = network_json_ls_row(&net);
 

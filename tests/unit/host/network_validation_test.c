@@ -46,10 +46,10 @@ static void ranges_and_gateways_are_assigned_to_their_subnet_in_any_order(void *
 	assert_int_equal(network_parse_ipam_flags(&ipam, &net, &err), 0);
 
 	assert_int_equal(net.n_subnets, 2);
-	assert_int_equal(net.subnets[0].range.len, 25);
+	assert_int_equal(net.subnets[0].ip_range_cidr.len, 25);
 	assert_int_equal(net.subnets[0].gateway.bytes[3], 9);
 	assert_string_equal(net.subnets[0].aux[0].name, "nas");
-	assert_int_equal(net.subnets[1].range.len, 120);
+	assert_int_equal(net.subnets[1].ip_range_cidr.len, 120);
 	assert_int_equal(net.subnets[1].gateway.family, AF_INET6);
 	assert_int_equal(net.subnets[1].n_aux, 0);
 }

@@ -86,7 +86,7 @@ static int lab_setup(void **state)
 		.netns_path = "/run/netns/c1",
 		.cni_args = "IgnoreUnknown=1;K=V",
 		.capability_args = json_pack("{s:s}", "mac", "02:00:00:00:00:01"),
-		.metadata = json_pack("{s:s}", "name", "c1"),
+		.heddle_metadata = json_pack("{s:s}", "name", "c1"),
 	};
 	lab->net.name = strdup("n");
 	set_conf(lab, TEXT("\"cniVersion\":\"1.0.0\""));
@@ -105,7 +105,7 @@ static int lab_teardown(void **state)
 	snprintf(command, sizeof(command), "rm -r %s", lab->dir);
 	assert_int_equal(system(command), 0);
 	json_decref(lab->attachment.capability_args);
-	json_decref(lab->attachment.metadata);
+	json_decref(lab->attachment.heddle_metadata);
 	json_decref(lab->net.conflist);
 	free(lab->net.name);
 	free(lab);
@@ -209,8 +209,8 @@ static void an_attachment_is_cached(void **state)
 	attach(lab);
 	assert_int_equal(cache_load_attachments(&lab->env, "n", "c1", &c, NULL), 0);
 	assert_int_equal(c.count, 1);
-	assert_true(json_equal(c.entries[0].conf, lab->net.conflist));
-	assert_true(json_equal(c.entries[0].metadata, lab->attachment.metadata));
+	assert_true(json_equal(c.entries[0].add_conflist, lab->net.conflist));
+	assert_true(json_equal(c.entries[0].heddle_metadata, lab->attachment.heddle_metadata));
 	assert_true(json_equal(c.entries[0].capability_args, lab->attachment.capability_args));
 	assert_string_equal(mac_of(c.entries[0].result), "02:00:00:00:00:0b");
 	assert_int_equal(json_array_size(c.entries[0].cni_args), 2);

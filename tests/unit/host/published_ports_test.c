@@ -38,7 +38,7 @@ static void publish(const struct lab *lab, const char *host_ip, int port, int co
 		.container_id = strdup("c"),
 		.ifname = strdup("eth0"),
 		.netns_path = strdup(""),
-		.conf = json_object(),
+		.add_conflist = json_object(),
 		.result = json_object(),
 		.capability_args = json_pack("{s:o}", "portMappings", mappings),
 	};

@@ -43,11 +43,11 @@ static struct cache_entry make_entry(const char *network, const char *container,
 		.container_id = strdup(container),
 		.ifname = strdup(ifname),
 		.netns_path = strdup("/run/netns/one"),
-		.conf = json_pack("{s:s, s:s}", "cniVersion", "1.0.0", "name", network),
+		.add_conflist = json_pack("{s:s, s:s}", "cniVersion", "1.0.0", "name", network),
 		.cni_args = json_pack("[[s, s]]", "IgnoreUnknown", "1"),
 		.capability_args = json_pack("{s:s}", "mac", "02:00:00:00:00:01"),
 		.result = json_pack("{s:s}", "cniVersion", "1.0.0"),
-		.metadata = json_pack("{s:s}", "name", "one"),
+		.heddle_metadata = json_pack("{s:s}", "name", "one"),
 	};
 }
 
@@ -131,11 +131,11 @@ static void a_written_entry_is_read_back(void **state)
 	assert_string_equal(c.entries[0].container_id, "c-1");
 	assert_string_equal(c.entries[0].ifname, "eth0");
 	assert_string_equal(c.entries[0].netns_path, "/run/netns/one");
-	assert_true(json_equal(c.entries[0].conf, entry.conf));
+	assert_true(json_equal(c.entries[0].add_conflist, entry.add_conflist));
 	assert_true(json_equal(c.entries[0].cni_args, entry.cni_args));
 	assert_true(json_equal(c.entries[0].capability_args, entry.capability_args));
 	assert_true(json_equal(c.entries[0].result, entry.result));
-	assert_true(json_equal(c.entries[0].metadata, entry.metadata));
+	assert_true(json_equal(c.entries[0].heddle_metadata, entry.heddle_metadata));
 }
 
 static void the_file_format_matches_libcni(void **state)
@@ -169,8 +169,8 @@ static void an_entry_written_by_an_engine_is_read(void **state)
 	assert_int_equal(cache_load_attachments(&lab->env, "podman", NULL, &c, NULL), 0);
 	assert_int_equal(c.count, 1);
 	assert_string_equal(c.entries[0].netns_path, "/run/netns/x");
-	assert_true(json_is_object(c.entries[0].conf));
-	assert_null(c.entries[0].metadata);
+	assert_true(json_is_object(c.entries[0].add_conflist));
+	assert_null(c.entries[0].heddle_metadata);
 	assert_null(c.entries[0].capability_args);
 }
 
@@ -223,11 +223,12 @@ static void a_second_write_replaces_the_first(void **state)
 	AUTO(cache_entry_clear) struct cache_entry entry = make_entry("n", "c", "eth0");
 
 	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
-	json_object_set_new(entry.metadata, "name", json_string("two"));
+	json_object_set_new(entry.heddle_metadata, "name", json_string("two"));
 	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
 	assert_int_equal(cache_load_attachments(&lab->env, NULL, NULL, &c, NULL), 0);
 	assert_int_equal(c.count, 1);
-	assert_string_equal(json_string_value(json_object_get(c.entries[0].metadata, "name")),
+	assert_string_equal(json_string_value(
+				    json_object_get(c.entries[0].heddle_metadata, "name")),
 			    "two");
 }
 
@@ -289,8 +290,8 @@ static void ports_count_only_for_networks_that_publish_them(void **state)
 
 		for (char *quote = conf; (quote = strchr(quote, '\''));)
 			*quote = '"';
-		entry.conf = json_loads(conf, 0, NULL);
-		assert_non_null(entry.conf);
+		entry.add_conflist = json_loads(conf, 0, NULL);
+		assert_non_null(entry.add_conflist);
 		entry.capability_args = json_pack("{s:[{s:i}]}", "portMappings", "hostPort", 8080);
 		assert_int_equal(json_array_size(cache_entry_port_mappings(&entry)), i < 2);
 	}

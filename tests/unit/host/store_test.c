@@ -124,7 +124,7 @@ static struct network make(const char *name)
 {
 	struct network net = { .name = strdup(name),
 			       .driver = strdup("bridge"),
-			       .created = strdup("2026-11-22T08:00:00.000000001Z") };
+			       .created_rfc3339 = strdup("2026-11-22T08:00:00.000000001Z") };
 
 	assert_int_equal(network_build_conflist(&net, NULL, &err), 0);
 
@@ -358,7 +358,7 @@ static void a_network_without_a_creation_time_has_the_time_of_its_file(void **st
 	assert_int_equal(utimensat(AT_FDCWD, path_of("a.conflist"), times, 0), 0);
 	s = load();
 	assert_int_equal(store_find_network(&s, "a", &net, &err), 0);
-	assert_string_equal(net->created, "2001-09-09T01:46:40.000000042Z");
+	assert_string_equal(net->created_rfc3339, "2001-09-09T01:46:40.000000042Z");
 }
 
 static void podmans_networks_are_read_where_heddle_serves_them(void **state)
@@ -369,7 +369,7 @@ static void podmans_networks_are_read_where_heddle_serves_them(void **state)
 	(void)state;
 	snprintf(podman, sizeof(podman), "%s/podman", lab.top);
 	assert_int_equal(mkdir(podman, 0755), 0);
-	lab.env.podman_dir = podman;
+	lab.env.podman_network_dir = podman;
 	put("../podman/looms.json", "{\"name\":\"looms\",\"driver\":\"heddle\","
 				    "\"subnets\":[{\"subnet\":\"10.44.0.0/24\"}]}");
 	put("../podman/second.json", "{\"name\":\"second\",\"driver\":\"heddle\","
@@ -381,9 +381,9 @@ static void podmans_networks_are_read_where_heddle_serves_them(void **state)
 	s = load();
 	assert_string_equal(network_names(&s), "bridge host looms none");
 	assert_non_null(s.networks[2].conflist);
-	assert_non_null(s.networks[2].created);
-	assert_int_equal(s.n_podman_native, 1);
-	assert_string_equal(s.podman_native[0].name, "theirs");
+	assert_non_null(s.networks[2].created_rfc3339);
+	assert_int_equal(s.n_netavark_networks, 1);
+	assert_string_equal(s.netavark_networks[0].name, "theirs");
 	assert_int_equal(lab.warnings, 1);
 	assert_non_null(strstr(lab.warning, "broken.json: not used"));
 	assert_int_equal(store_remove_network(&s.networks[2], &err), 0);
@@ -453,7 +453,7 @@ static void a_snapshot_follows_edits_of_podmans_networks(void **state)
 	(void)state;
 	snprintf(podman, sizeof(podman), "%s/podman", lab.top);
 	assert_int_equal(mkdir(podman, 0755), 0);
-	lab.env.podman_dir = podman;
+	lab.env.podman_network_dir = podman;
 	put("../podman/looms.json", "{\"name\":\"looms\",\"driver\":\"heddle\","
 				    "\"subnets\":[{\"subnet\":\"10.44.0.0/24\"}]}");
 	assert_non_null(refresh(&snap, "looms", "looms"));

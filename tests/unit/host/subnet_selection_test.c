@@ -23,7 +23,9 @@ static struct err err;
 
 static void mark_used(struct pools *p, const char *text, bool on_link, int index)
 {
-	const struct pools_use u = { .net = net_of(text), .on_link = on_link, .ifindex = index };
+	const struct pools_use u = { .net = net_of(text),
+				     .must_not_overlap = on_link,
+				     .ifindex = index };
 
 	subnet_pools_mark_used(p, &u);
 }

@@ -80,7 +80,7 @@ static struct cni_request *request(struct fixture *f, const char *type, const ch
 	f->err = (struct err){ 0 };
 	f->rq = (struct cni_request){
 		.container_id = "a",
-		.netns = "/run/netns/x",
+		.netns_path = "/run/netns/x",
 		.netns_fd = -1,
 		.ifname = "eth0",
 		.args = "",

@@ -85,7 +85,7 @@ static struct cni_request *request(struct fixture *f, const char *id, const char
 	f->err = (struct err){ 0 };
 	f->rq = (struct cni_request){
 		.container_id = id,
-		.netns = "",
+		.netns_path = "",
 		.netns_fd = -1,
 		.ifname = "eth0",
 		.args = "",
@@ -239,7 +239,7 @@ static void add_returns_an_address_per_set_with_routes_and_dns(void **state)
 		     "'routes':[{'dst':'0.0.0.0/0'},{'dst':'10.9.0.0/16','gw':'10.1.0.9',"
 		     "'mtu':1300,'priority':7}]}}",
 		     "10.1.0.1/24 fd00::2/64");
-	assert_int_equal(f->res.ips[0].iface, -1);
+	assert_int_equal(f->res.ips[0].iface_index, -1);
 	assert_int_equal(f->res.ips[0].gateway.bytes[3], 254);
 	assert_int_equal(f->res.ips[1].gateway.bytes[15], 1);
 	assert_int_equal(f->res.n_routes, 2);
@@ -578,13 +578,13 @@ static void check_skips_addresses_of_other_interfaces(void **state)
 {
 	struct fixture *f = *state;
 	struct cni_result prev = { 0 };
-	struct cni_ip other = { .iface = 1 };
+	struct cni_ip other = { .iface_index = 1 };
 
 	assert_added(f, "a", DUAL, "10.1.0.2/24 fd00::2/64");
 	cni_result_copy(&f->res, &prev);
 	assert_int_equal(cni_result_add_iface(&prev, "eth0", NULL, NULL), 0);
 	assert_int_equal(cni_result_add_iface(&prev, "tun0", NULL, NULL), 1);
-	prev.ips[0].iface = 0;
+	prev.ips[0].iface_index = 0;
 	assert_int_equal(ip_net_parse("192.0.2.1/32", &other.address), 0);
 	cni_result_add_ip(&prev, &other);
 	assert_int_equal(check(f, "a", &prev), 0);
@@ -615,8 +615,8 @@ static void gc_removes_the_leases_without_a_valid_attachment(void **state)
 	assert_true(is_leased(f, "10.1.0.22"));
 
 	rq->has_gc_list = true;
-	rq->gc_valid = valid;
-	rq->n_gc_valid = ARRAY_SIZE(valid);
+	rq->valid_attachments = valid;
+	rq->n_valid_attachments = ARRAY_SIZE(valid);
 	assert_int_equal(host_local_plugin.gc(rq, &f->err), 0);
 	assert_true(is_leased(f, "10.1.0.2"));
 	assert_true(is_leased(f, "fd00::2"));
@@ -627,7 +627,7 @@ static void gc_removes_the_leases_without_a_valid_attachment(void **state)
 	assert_false(is_leased(f, "10.1.0.22"));
 	assert_false(is_leased(f, "10.1.0.23"));
 
-	rq->n_gc_valid = 0;
+	rq->n_valid_attachments = 0;
 	assert_int_equal(host_local_plugin.gc(rq, &f->err), 0);
 	assert_false(is_leased(f, "10.1.0.2"));
 	assert_false(is_leased(f, "10.1.0.21"));

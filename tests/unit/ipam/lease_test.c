@@ -204,7 +204,7 @@ static void the_lease_format_matches_upstream(void **state)
 	snprintf(path, sizeof(path), "%s/10.1.0.2", f->dir);
 	len = getxattr(path, LEASE_STAMP_XATTR, stamp, sizeof(stamp));
 	if (len >= 0)
-		assert_true((size_t)len == lease_format_boot_stamp(&s.host, want) &&
+		assert_true((size_t)len == lease_format_boot_stamp(&s.host_ids, want) &&
 			    memcmp(stamp, want, (size_t)len) == 0);
 	lease_store_close(&s);
 	assert_false(exists(f, ".heddle-new"));

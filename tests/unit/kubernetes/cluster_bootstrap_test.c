@@ -54,13 +54,13 @@ static void check(const struct situation *s, const char *me)
 					  .secret_public_key_hex = s->bad_key ? "" : "K",
 					  .other_node_is_ready = s->others_ready,
 					  .secret_wait_expired = s->stalled,
-					  .has_network = s->has_network };
+					  .has_pod_network = s->has_network };
 	struct plan p = bootstrap_plan_next_step(&v);
 
 	if (p.step != s->step)
 		fail_msg("step %d, not %d: %s, %s", p.step, s->step, s->cluster,
 			 s->secret ? s->secret : "no Secret");
-	assert_string_equal(p.name, s->name ? s->name : "");
+	assert_string_equal(p.member_name, s->name ? s->name : "");
 }
 
 static void next_step_of_a_non_member(void **state)

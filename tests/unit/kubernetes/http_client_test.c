@@ -107,9 +107,10 @@ static void on_list_complete(void *ctx)
 		ev_break(l->loop, EVBREAK_ALL);
 }
 
-static const struct api_watch_handlers follower = {
-	.put = on_put, .deleted = on_delete, .unreadable = on_unreadable, .synced = on_list_complete
-};
+static const struct api_watch_handlers follower = { .updated = on_put,
+						    .deleted = on_delete,
+						    .unreadable = on_unreadable,
+						    .synced = on_list_complete };
 
 static void on_late(struct ev_loop *loop, ev_timer *t, int events)
 {

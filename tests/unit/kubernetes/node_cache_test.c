@@ -51,7 +51,7 @@ static bool put_node(struct nodes *n, const char *name, const char *address, con
 
 static const char *address(const struct nodes *n, const char *member)
 {
-	return json_string_value(json_object_get(n->addresses, member));
+	return json_string_value(json_object_get(n->address_by_member, member));
 }
 
 /* Members that joined with an earlier release are "a-b" for the Node a.b. */

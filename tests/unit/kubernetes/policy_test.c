@@ -193,7 +193,7 @@ static void attach_pod(struct policy *p, const char *id, const char *name, const
 		       const char *ip)
 {
 	struct policy_attachment a = {
-		.id = id, .namespace = "shop", .name = name, .uid = uid, .host_veth = id
+		.iface_id = id, .namespace = "shop", .pod_name = name, .uid = uid, .host_veth = id
 	};
 
 	assert_int_equal(ip_parse(ip, &a.ips[0]), 0);
@@ -568,10 +568,10 @@ static void a_pod_updates_the_sets_that_select_it(void **state)
 	policy_test_fill(p);
 	policy_finish_initial_sync(p);
 	flush_changes(p);
-	selected = p->n_evaluations;
+	selected = p->n_selector_evaluations;
 	put_pod(p, "shop", "new", "10.9.0.1", "n2", "'app': 'a7'");
 	assert_int_equal(flush_changes(p), 1);
-	assert_int_equal(p->n_evaluations - selected, 100);
+	assert_int_equal(p->n_selector_evaluations - selected, 100);
 	policy_remove_kube_object(p, POLICY_POD, "shop", "new");
 	assert_int_equal(flush_changes(p), 1);
 	policy_model_free(p);
@@ -588,7 +588,7 @@ static void a_changed_policy_compares_each_pod_once(void **state)
 	policy_test_fill(p);
 	policy_finish_initial_sync(p);
 	flush_changes(p);
-	selected = p->n_evaluations;
+	selected = p->n_selector_evaluations;
 	begin = clock();
 	put_object(p, POLICY_POLICY,
 		   "{'metadata': {'namespace': 'shop', 'name': 'np1'}, 'spec': {"
@@ -599,7 +599,7 @@ static void a_changed_policy_compares_each_pod_once(void **state)
 	print_message("a changed policy among %d, with %d pods: %.1f ms of CPU time\n", POLICIES,
 		      PODS, (double)(clock() - begin) * 1000 / CLOCKS_PER_SEC);
 	/* The new selector with each pod, and the policy's one local pod with each selector. */
-	assert_int_equal(p->n_evaluations - selected, PODS + 101);
+	assert_int_equal(p->n_selector_evaluations - selected, PODS + 101);
 	policy_model_free(p);
 }
 

@@ -342,7 +342,7 @@ static void check_responses(struct history *h)
 
 static void history_start(struct history *h, struct ev_loop *loop, unsigned int seed)
 {
-	static const struct api_watch_handlers f = { .put = on_put,
+	static const struct api_watch_handlers f = { .updated = on_put,
 						     .deleted = on_delete,
 						     .synced = on_list_complete };
 	struct sockaddr_in at = { .sin_family = AF_INET,

@@ -55,7 +55,7 @@ static void lists_have_one_canonical_text_that_survives_json(void **)
 		text = allow_list_format(&list);
 		assert_string_equal(text, cases[i].canonical);
 		rules = allow_list_to_json(&list, cases[i].direction);
-		assert_int_equal(allow_json_has_keywords(rules), list.is_set);
+		assert_int_equal(allow_json_has_keywords(rules), list.restricts_traffic);
 		assert_int_equal(allow_list_from_json(rules, cases[i].direction, &again, NULL), 0);
 		text_again = allow_list_format(&again);
 		assert_string_equal(text_again, text);

@@ -276,7 +276,7 @@ static void an_index_may_point_to_interfaces_that_are_not_listed(void **state)
 		result_of("{'ips': [{'address': '10.1.0.5/24', 'interface': 3}]}", CNI_0_3_1);
 
 	(void)state;
-	assert_int_equal(res.ips[0].iface, 3);
+	assert_int_equal(res.ips[0].iface_index, 3);
 	cni_result_clear(&res);
 }
 
@@ -292,7 +292,7 @@ static void an_index_out_of_range_and_a_gateway_of_the_other_family_are_ignored(
 	(void)state;
 	assert_int_equal(res.n_ips, 3);
 	for (size_t i = 0; i < res.n_ips; i++) {
-		assert_int_equal(res.ips[i].iface, -1);
+		assert_int_equal(res.ips[i].iface_index, -1);
 		assert_false(ip_is_set(&res.ips[i].gateway));
 	}
 	assert_false(ip_is_set(&res.routes[0].gw));
@@ -360,7 +360,7 @@ static void the_error_gives_the_path_of_an_invalid_value(void **state)
 
 static void elements_are_counted_from_0_and_strings_are_copied(void **state)
 {
-	const struct cni_ip ip = { .iface = -1 };
+	const struct cni_ip ip = { .iface_index = -1 };
 	struct cni_result res = { 0 };
 	char name[] = "eth0";
 

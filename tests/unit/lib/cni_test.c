@@ -35,7 +35,7 @@ static void log_request(const char *verb, const struct cni_request *rq)
 	fprintf(stderr,
 		"%s network=%s id=%s ifname=%s netns=%s fd=%d version=%s args=%s prev=%zu "
 		"tag=%.19s\n",
-		verb, rq->network, rq->container_id, rq->ifname, rq->netns, rq->netns_fd >= 0,
+		verb, rq->network, rq->container_id, rq->ifname, rq->netns_path, rq->netns_fd >= 0,
 		cni_version_str(rq->version), rq->args,
 		rq->prev_result ? rq->prev_result->n_ips : 0, rq->owner.tag);
 }
@@ -70,11 +70,11 @@ static int log_mac(const struct cni_request *rq, struct err *e)
 
 static int add(const struct cni_request *rq, struct cni_result *res, struct err *e)
 {
-	struct cni_ip ip = { .iface = -1 };
+	struct cni_ip ip = { .iface_index = -1 };
 	int r;
 
 	log_request("add", rq);
-	(void)cni_result_add_iface(res, rq->ifname, NULL, rq->netns);
+	(void)cni_result_add_iface(res, rq->ifname, NULL, rq->netns_path);
 	r = fail_as_configured(rq, e);
 	if (r == 0)
 		r = log_mac(rq, e);
@@ -104,9 +104,9 @@ static int gc(const struct cni_request *rq, struct err *e)
 {
 	(void)e;
 	log_request("gc", rq);
-	for (size_t i = 0; i < rq->n_gc_valid; i++)
-		fprintf(stderr, "valid %s %s\n", rq->gc_valid[i].container_id,
-			rq->gc_valid[i].ifname);
+	for (size_t i = 0; i < rq->n_valid_attachments; i++)
+		fprintf(stderr, "valid %s %s\n", rq->valid_attachments[i].container_id,
+			rq->valid_attachments[i].ifname);
 	fprintf(stderr, "eth7 of c is%s valid\n",
 		cni_is_valid_attachment(rq, "c", "eth7") ? "" : " not");
 

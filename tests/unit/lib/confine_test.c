@@ -101,7 +101,7 @@ static void make_refused_calls(void)
 	const struct confinement c = { "test",
 				       .syscall_groups = SYSCALLS_IPV4 | SYSCALLS_FORK |
 							 SYSCALLS_SYSLOG,
-				       .watches_paths = true };
+				       .keeps_uid_and_root_dir = true };
 	const struct sockaddr_un new_file = { AF_UNIX, "/dev/new" };
 	const pid_t parent = getppid();
 	int fd;

@@ -105,12 +105,12 @@ static void check_features(const char *driver, const char *key)
 	assert_int_equal(driver_option_describe(&net, key, &option, NULL), 0);
 	while (i < ARRAY_SIZE(released) && !word_in_list(released[i].names, key))
 		i++;
-	if (i == ARRAY_SIZE(released) && option.required_feature <= NEWEST_RELEASED_FEATURE)
+	if (i == ARRAY_SIZE(released) && option.node_feature_to_set <= NEWEST_RELEASED_FEATURE)
 		fail_msg("%s is new: its row needs a new bit as .feature or .alias_feature", key);
-	if (i < ARRAY_SIZE(released) && option.required_feature != released[i].feature)
+	if (i < ARRAY_SIZE(released) && option.node_feature_to_set != released[i].feature)
 		fail_msg("%s was released with the feature %#x", key, released[i].feature);
 	if (option.update_class != UPDATE_REFUSED && word_in_list(released_as_fixed, option.name) &&
-	    option.update_feature <= NEWEST_RELEASED_FEATURE)
+	    option.node_feature_to_update <= NEWEST_RELEASED_FEATURE)
 		fail_msg("older releases cannot update %s: its row needs a new bit as "
 			 ".update_feature",
 			 key);

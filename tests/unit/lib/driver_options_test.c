@@ -47,7 +47,8 @@ static void defaults_match_dockers(void **state)
 	struct driver_options o = parse_option("bridge", NULL, NULL);
 
 	(void)state;
-	assert_true(o.icc && o.isolate && o.masquerade && o.bridge_has_gateway);
+	assert_true(o.icc && o.isolate_from_other_networks && o.masquerade &&
+		    o.bridge_holds_gateway_ip);
 	assert_null(o.bridge);
 	assert_int_equal(o.mtu, 0);
 	assert_int_equal(o.vlan, 0);
@@ -67,12 +68,12 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 		assert_false(parse_option("bridge", masq[i], "0").masquerade);
 	}
 	assert_int_equal(parse_option("macvlan", "mtu", "9000").mtu, 9000);
-	assert_false(parse_option("bridge", "isolate", "False").isolate);
+	assert_false(parse_option("bridge", "isolate", "False").isolate_from_other_networks);
 	assert_int_equal(parse_option("bridge", "vlan", "42").vlan, 42);
 	assert_true(parse_option("bridge", "link_local", "true").keeps_link_local);
 	assert_false(parse_option("overlay", NULL, NULL).keeps_link_local);
 	assert_false(parse_option("bridge", "com.docker.network.bridge.inhibit_ipv4", "true")
-			     .bridge_has_gateway);
+			     .bridge_holds_gateway_ip);
 	assert_string_equal(parse_option("bridge", "com.docker.network.bridge.name", "b0").bridge,
 			    "b0");
 	assert_string_equal(parse_option("macvlan", "parent", "eth7").parent, "eth7");
@@ -105,7 +106,7 @@ static void each_option_is_accepted_under_all_its_aliases(void **state)
 	assert_false(parse_option("overlay", "encrypted", "false").encrypted);
 	assert_false(parse_option("overlay", NULL, NULL).encrypted);
 	assert_true(parse_option("bridge", "com.docker.network.bridge.gateway_mode_ipv4", "nat")
-			    .bridge_has_gateway);
+			    .bridge_holds_gateway_ip);
 }
 
 static void an_invalid_option_is_refused_with_dockers_message(void **state)
@@ -206,11 +207,11 @@ static void dockerds_driver_has_options_of_its_own(void **state)
 	(void)state;
 	assert_true(parse_option("heddle", "ports", "heddle").heddle_publishes_ports);
 	assert_false(parse_option("heddle", "ports", "docker").heddle_publishes_ports);
-	assert_int_equal(parse_option("bridge", "list_exposed", "true").list_exposed,
+	assert_int_equal(parse_option("bridge", "list_exposed", "true").list_exposed_ports,
 			 LIST_EXPOSED_TRUE);
-	assert_int_equal(parse_option("overlay", "list_exposed", "false").list_exposed,
+	assert_int_equal(parse_option("overlay", "list_exposed", "false").list_exposed_ports,
 			 LIST_EXPOSED_FALSE);
-	assert_int_equal(parse_option("macvlan", "list_exposed", "auto").list_exposed,
+	assert_int_equal(parse_option("macvlan", "list_exposed", "auto").list_exposed_ports,
 			 LIST_EXPOSED_AUTO);
 	assert_true(parse_option("heddle", "scope", "swarm").is_swarm_scope);
 	assert_true(parse_option("heddle", "com.docker.network.internal", "1").internal);
@@ -229,7 +230,7 @@ static void an_internal_network_is_not_masqueraded_and_may_be_isolated(void **st
 	(void)state;
 	net.internal = true;
 	assert_int_equal(driver_options_parse(&net, &o, &err), 0);
-	assert_false(o.masquerade || o.bridge_has_gateway);
+	assert_false(o.masquerade || o.bridge_holds_gateway_ip);
 }
 
 static void routed_containers_keep_their_addresses_and_open_published_ports(void **state)
@@ -257,7 +258,7 @@ static void routed_containers_keep_their_addresses_and_open_published_ports(void
 		struct driver_options o;
 
 		net.ipv6 = true;
-		net.routes_only_published = modes[i].is_new;
+		net.routed_closes_unpublished = modes[i].is_new;
 		network_pairs_set(&net.options, "com.docker.network.bridge.gateway_mode_ipv6",
 				  modes[i].ipv6);
 		assert_int_equal(driver_options_parse(&net, &o, &err), 0);
@@ -282,7 +283,7 @@ static void the_bridge_has_addresses_of_both_families_or_of_none(void **state)
 	assert_non_null(strstr(err.msg, "both"));
 	network_pairs_set(&net.options, "com.docker.network.bridge.gateway_mode_ipv6", "isolated");
 	assert_int_equal(driver_options_parse(&net, &o, &err), 0);
-	assert_false(o.bridge_has_gateway);
+	assert_false(o.bridge_holds_gateway_ip);
 }
 
 static void a_new_network_does_not_store_options_that_ask_for_nothing(void **state)

@@ -78,7 +78,7 @@ static void members_of_a_joined_endpoint(void **)
 	const struct ip_addr gateway6 = docker_endpoint_find_gateway(ep, AF_INET6);
 
 	assert_string_equal(ep->network, "net");
-	assert_memory_equal(ep->ifname + 2, ep->id, 12);
+	assert_memory_equal(ep->ifname_at_add + 2, ep->id, 12);
 	assert_net_text(docker_endpoint_get_address(ep), "10.7.1.2/24");
 	assert_net_text(&ep->ipv6, "fd00:7::2/64");
 	assert_int_equal(ep->n_gateways, 2);
@@ -86,10 +86,11 @@ static void members_of_a_joined_endpoint(void **)
 	assert_int_equal(ep->gateway_state, DOCKER_GATEWAY_RETURNED);
 	assert_int_equal(ep->dns_route_prefix_len, 32);
 	assert_int_equal(ep->port_allocator, DOCKER_PORTS_NONE);
-	assert_true(ep->has_dns && *ep->sandbox);
-	assert_false(ep->in_cluster || ep->sets_default_route || ep->needs_announcement);
+	assert_true(ep->network_has_dns && *ep->sandbox_key);
+	assert_false(ep->is_on_cluster_network || ep->heddle_sets_default_route ||
+		     ep->needs_container_garp);
 
-	assert_true(macvlan->needs_announcement && macvlan->sets_default_route);
+	assert_true(macvlan->needs_container_garp && macvlan->heddle_sets_default_route);
 	assert_int_equal(docker_endpoint_find_gateway(macvlan, AF_INET6).family, 0);
 }
 
@@ -102,16 +103,16 @@ static void members_of_published_ports(void **)
 
 	assert_int_equal(reserved->port_allocator, DOCKER_PORTS_BY_DOCKERD);
 	assert_ip_text(&reserved->default_host_ip, "127.0.0.1");
-	assert_int_equal(reserved->n_default_ip_ports, 1);
-	assert_int_equal(reserved->default_ip_ports[0], 80);
-	assert_false(reserved->has_host_binding || reserved->lists_exposed_ports);
+	assert_int_equal(reserved->n_ports_on_default_host_ip, 1);
+	assert_int_equal(reserved->ports_on_default_host_ip[0], 80);
+	assert_false(reserved->ports_need_default_host_ip || reserved->has_spare_for_exposed_ports);
 
 	assert_int_equal(first->port_allocator, DOCKER_PORTS_BY_HEDDLE);
 	assert_ip_text(&first->host_binding_ip, "127.0.0.1");
 	assert_json(second->port_mappings,
 		    "[{'hostPort': 8082, 'containerPort': 80, 'protocol': 'tcp'}]");
-	assert_true(second->has_host_binding && !ip_is_set(&second->host_binding_ip));
-	assert_true(listed->lists_exposed_ports);
+	assert_true(second->ports_need_default_host_ip && !ip_is_set(&second->host_binding_ip));
+	assert_true(listed->has_spare_for_exposed_ports);
 }
 
 static void an_absent_key_differs_from_false_and_from_empty(void **)
@@ -127,8 +128,8 @@ static void an_absent_key_differs_from_false_and_from_empty(void **)
 	assert_false(docker_endpoint_uses_gwbridge(reserved, false));
 	assert_false(docker_endpoint_uses_gwbridge(adopted, false));
 	assert_int_equal(adopted->gateway_state, DOCKER_GATEWAY_UNKNOWN);
-	assert_true(adopted->is_adopted);
-	assert_string_equal(adopted->adopted.name, "c1");
+	assert_true(adopted->is_adopted_from_netd);
+	assert_string_equal(adopted->netd_attachment.name, "c1");
 
 	assert_false(published->has_gateway_list);
 	assert_true(no_gateways->has_gateway_list);
@@ -182,7 +183,7 @@ static void malformed_members_count_as_not_set(void **)
 	assert_false(ip_is_set(&docker_endpoint_get_address(ep)->addr));
 	assert_int_equal(ep->gateway_state, DOCKER_GATEWAY_UNKNOWN);
 	assert_int_equal(ep->n_gateways, 1);
-	assert_int_equal(ep->n_default_ip_ports, 0);
+	assert_int_equal(ep->n_ports_on_default_host_ip, 0);
 	assert_int_equal(ep->dns_route_prefix_len, 0);
 	assert_null(docker_endpoint_from_json(json_object_get(doc, "gateways")));
 	assert_null(docker_endpoint_from_json(NULL));

@@ -160,16 +160,16 @@ static void a_new_error_clears_the_previous_details(void **state)
 
 static void a_second_error_becomes_a_detail_of_the_first(void **state)
 {
-	struct err e = { 0 }, next = { 0 };
+	struct err e = { 0 }, step_error = { 0 };
 	int r = 0;
 
 	(void)state;
-	assert_int_equal(err_keep_first(r, &e, 0, &next), 0);
-	r = err_keep_first(r, &e, err_sys(&next, ENOENT, "one"), &next);
+	assert_int_equal(err_keep_first(r, &e, 0, &step_error), 0);
+	r = err_keep_first(r, &e, err_sys(&step_error, ENOENT, "one"), &step_error);
 	assert_int_equal(r, -ENOENT);
-	r = err_keep_first(r, &e, 0, &next);
-	r = err_keep_first(r, &e, err_cni(&next, CNI_E_CONFIG, "two"), &next);
-	r = err_keep_first(r, &e, err_sys(&next, EIO, "three"), &next);
+	r = err_keep_first(r, &e, 0, &step_error);
+	r = err_keep_first(r, &e, err_cni(&step_error, CNI_E_CONFIG, "two"), &step_error);
+	r = err_keep_first(r, &e, err_sys(&step_error, EIO, "three"), &step_error);
 	assert_int_equal(r, -ENOENT);
 	assert_string_equal(e.msg, "one: No such file or directory");
 	assert_string_equal(e.details, "two; three: Input/output error");
@@ -177,11 +177,12 @@ static void a_second_error_becomes_a_detail_of_the_first(void **state)
 
 static void the_first_error_code_is_returned_without_a_struct_err(void **state)
 {
-	struct err next = { 0 };
+	struct err step_error = { 0 };
 
 	(void)state;
-	assert_int_equal(err_keep_first(0, NULL, err_sys(&next, EIO, "one"), &next), -EIO);
-	assert_int_equal(err_keep_first(-ENOENT, NULL, -EIO, &next), -ENOENT);
+	assert_int_equal(err_keep_first(0, NULL, err_sys(&step_error, EIO, "one"), &step_error),
+			 -EIO);
+	assert_int_equal(err_keep_first(-ENOENT, NULL, -EIO, &step_error), -ENOENT);
 	assert_int_equal(err_wrap(NULL, -EPERM, "context"), -EPERM);
 	err_detail(NULL, "nobody");
 }

@@ -111,7 +111,7 @@ static void a_process_left_behind_is_not_waited_for(void **state)
 static void a_delegate_gets_the_original_ifname(void **state)
 {
 	struct lab *lab = *state;
-	const struct cni_request rq = { .ifname = "eth1", .orig_ifname = "hd0", .conf_text = "" };
+	const struct cni_request rq = { .ifname = "eth1", .ifname_at_add = "hd0", .conf_text = "" };
 	AUTO_FREE char *text = NULL;
 	size_t len;
 
@@ -130,7 +130,8 @@ static void heddles_variables_replace_inherited_ones(void **state)
 
 	install_plugin(lab,
 		       "printf %s \"$HEDDLE_STRICT_CHECK,$HEDDLE_INSIDE,${HEDDLE_BARE-unset}\"\n");
-	lab->exec.env = (struct plugin_env){ .strict_check = true, .container_ifname = "eth1" };
+	lab->exec.env =
+		(struct plugin_env){ .strict_check = true, .ifname_given_by_dockerd = "eth1" };
 	assert_int_equal(setenv("HEDDLE_BARE", "1", 1), 0);
 	assert_int_equal(exec_plugin(&lab->exec, &text, &len, &lab->err), 0);
 	assert_int_equal(unsetenv("HEDDLE_BARE"), 0);

@@ -33,7 +33,8 @@ static void overwrite(const char *path, const char *text)
 /* Wait for the descriptor, as a caller does.  Return: whether there was an event. */
 static bool wake_up(struct file_watch *w)
 {
-	assert_int_equal(poll(&(struct pollfd){ .fd = w->fd, .events = POLLIN }, 1, WAIT_MS), 1);
+	assert_int_equal(poll(&(struct pollfd){ .fd = w->epoll_fd, .events = POLLIN }, 1, WAIT_MS),
+			 1);
 
 	return file_watch_drain(w);
 }

@@ -54,21 +54,21 @@ static void assert_predicates(const json_t *conf, const char *label, const char 
 	const struct firewall_conf c = conflist_get_firewall(conf);
 	char text[TEXT_SIZE] = "";
 
-	add_if(text, !c.exists, "absent");
+	add_if(text, !c.has_firewall_config, "absent");
 	add_list(text, "egress", &c.egress);
 	add_list(text, "ingress", &c.ingress);
 	add_if(text, c.has_allow_list, "has-allow-list");
 	add_if(text, c.is_audit, "audit");
-	add_if(text, c.binds_dns_to_tunnel, "binds-dns");
+	add_if(text, c.binds_dns_to_egress_ifaces, "binds-dns");
 	add_if(text, c.is_internal, "internal");
-	add_if(text, c.has_internal_false, "external");
+	add_if(text, c.is_explicitly_not_internal, "external");
 	add_if(text, c.isolation == FIREWALL_SAME_BRIDGE, "same-bridge");
 	add_if(text, c.isolation == FIREWALL_ISOLATED, "isolated");
 	add_if(text, c.strict_isolation, "strict");
 	add_if(text, c.has_hairpin_key, "hairpin-key");
 	add_if(text, c.blocks_hairpin, "blocks-hairpin");
-	add_if(text, c.closes_unpublished, "closes");
-	add_if(text, c.opens_unpublished, "opens");
+	add_if(text, c.closes_unpublished_ports, "closes");
+	add_if(text, c.opens_unpublished_ports, "opens");
 	add_if(text, c.wants_fastpath, "fastpath");
 	add_if(text, c.forces_fastpath, "forced");
 	add_if(text, c.uses_iptables, "iptables");

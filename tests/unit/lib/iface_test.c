@@ -77,7 +77,7 @@ static int teardown(void **state)
 
 static void add_ip(struct cni_result *res, int iface, const char *address, const char *gateway)
 {
-	struct cni_ip ip = { .iface = iface };
+	struct cni_ip ip = { .iface_index = iface };
 
 	assert_int_equal(ip_net_parse(address, &ip.address), 0);
 	if (gateway)
@@ -125,7 +125,7 @@ static int configure(const char *name, const struct cni_result *res, int iface, 
 
 static int check(const char *name, const struct cni_result *res, struct err *e)
 {
-	const struct cni_request rq = { .ifname = name, .netns = "netns", .prev_result = res };
+	const struct cni_request rq = { .ifname = name, .netns_path = "netns", .prev_result = res };
 
 	if (e)
 		*e = (struct err){ 0 };
@@ -467,7 +467,7 @@ static void an_interface_that_is_gone_or_not_in_the_result_is_a_difference(void 
 {
 	struct cni_result res = both_families();
 	const struct cni_request rq = { .ifname = "eth0",
-					.netns = "other netns",
+					.netns_path = "other netns",
 					.prev_result = &res };
 	struct err e;
 

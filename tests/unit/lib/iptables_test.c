@@ -127,7 +127,7 @@ static void attach(struct attachment *a, const char *id, const char *ip4, const 
 		.owner = &a->owner,
 		.network = NETWORK,
 		.container_id = id,
-		.ifname = "cni0",
+		.host_route_ifname = "cni0",
 		.addrs = a->addrs,
 		.n_addrs = 2,
 	};

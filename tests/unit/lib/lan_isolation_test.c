@@ -49,14 +49,14 @@ static void attach_and_detach(struct nl *nl, const char *set)
 		.owner = &owner,
 		.network = "lan",
 		.container_id = "tv",
-		.ifname = "lan0",
+		.host_route_ifname = "lan0",
 		.bridge = "lan0",
-		.port = "port0",
-		.has_mac = true,
-		.mac = { 2, 0, 0, 0, 0, 1 },
-		.addrs = &address,
+		.bridge_port_ifname = "port0",
+		.has_container_mac = true,
+		.container_mac = { 2, 0, 0, 0, 0, 1 },
+		.container_addrs = &address,
 		.prefix_lens = (uint8_t[]){ 24 },
-		.n_addrs = 1,
+		.n_container_addrs = 1,
 	};
 	char count[128];
 

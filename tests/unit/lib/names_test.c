@@ -104,7 +104,7 @@ static void build_query(struct lab *lab, const char *name, uint16_t type, uint16
 static enum dns_action send_query(struct lab *lab, const char *from, const char *device,
 				  const char *name, uint16_t type)
 {
-	struct dns_client asker = { .device = device };
+	struct dns_client asker = { .query_ifname = device };
 
 	assert_int_equal(ip_parse(from, &asker.ip), 0);
 	build_query(lab, name, type, 0);
@@ -305,10 +305,10 @@ static void a_wildcard_alias_answers_what_no_other_name_does(void **state)
 	}
 	assert_int_equal(send_query(lab, app, "br0", "_acme-challenge.example.com", txt),
 			 DNS_FORWARD_WITH_FALLBACK);
-	lab->view.wildcards = DNS_WILDCARDS_FIRST_NETWORK;
+	lab->view.wildcard_mode = DNS_WILDCARDS_FIRST_NETWORK;
 	assert_int_equal(send_query(lab, app, "br0", "a.test", DNS_A), DNS_RESPOND);
 	assert_string_equal(format_records(lab), "10.0.0.3");
-	lab->view.wildcards = DNS_WILDCARDS_OFF;
+	lab->view.wildcard_mode = DNS_WILDCARDS_OFF;
 	assert_int_equal(send_query(lab, app, "br0", "a.test", DNS_A), DNS_FORWARD);
 }
 
@@ -394,7 +394,8 @@ static void the_addresses_of_a_shared_name_are_rotated(void **state)
 /* 100 addresses need 1,600 bytes. */
 static void an_oversized_udp_response_is_truncated(void **state)
 {
-	static const struct dns_client by_udp = { .ip = { AF_INET, { 10 } }, .device = "br0" };
+	static const struct dns_client by_udp = { .ip = { AF_INET, { 10 } },
+						  .query_ifname = "br0" };
 	struct dns_client by_tcp = by_udp;
 	struct lab *lab = *state;
 	struct dns_zone net;
@@ -433,7 +434,7 @@ static void an_oversized_udp_response_is_truncated(void **state)
 static void an_invalid_query_gets_an_error_or_no_response(void **state)
 {
 	static const struct dns_client asker = { .ip = { AF_INET, { 10, 0, 0, 2 } },
-						 .device = "br0" };
+						 .query_ifname = "br0" };
 	static const struct {
 		size_t at;
 		uint8_t byte;
@@ -467,7 +468,7 @@ static void an_invalid_query_gets_an_error_or_no_response(void **state)
 static void a_later_edns_version_is_refused_and_the_cd_bit_is_kept(void **state)
 {
 	static const struct dns_client asker = { .ip = { AF_INET, { 10, 0, 0, 2 } },
-						 .device = "br0" };
+						 .query_ifname = "br0" };
 	struct lab *lab = *state;
 	const uint8_t *opt;
 
@@ -488,7 +489,7 @@ static void a_later_edns_version_is_refused_and_the_cd_bit_is_kept(void **state)
 static void every_response_to_edns_has_opt_with_the_do_bit_of_the_query(void **state)
 {
 	static const struct dns_client asker = { .ip = { AF_INET, { 10, 0, 0, 2 } },
-						 .device = "br0" };
+						 .query_ifname = "br0" };
 	static const int codes[] = { DNS_OK, DNS_NOTIMP, DNS_FORMERR };
 	struct lab *lab = *state;
 
@@ -566,7 +567,7 @@ static void a_file_is_updated_atomically_and_removed_with_its_last_name(void **s
 	snprintf(names, sizeof(names), "%s/names", dir);
 	assert_int_equal(zone_remove_entries(names, "blue", is_key, KEY("a"), NULL, NULL), 0);
 	assert_int_equal(zone_put_entry(names, "blue", "d.e", &entry, NULL), 0);
-	entry.key = KEY("b");
+	entry.owner_tag_key = KEY("b");
 	assert_int_equal(zone_put_entry(names, "blue", "d.e", &entry, NULL), 0);
 	ip.bytes[3] = 9;
 	assert_int_equal(zone_put_entry(names, "blue", "d.e", &entry, NULL), 0);
@@ -636,9 +637,9 @@ static void a_service_of_24_letters_gets_its_new_address(void **state)
 	char dir[] = "/tmp/names_test.XXXXXX";
 	struct ip_addr ip = { AF_INET, { 10, 77, 0, 5 } };
 	const char *list[] = { "a-service-of-24-letters-", NULL };
-	const struct zone_entry e = { .key = "-",
+	const struct zone_entry e = { .owner_tag_key = "-",
 				      .host_ifname = "br-123456789012",
-				      .query_ifname = "-",
+				      .query_arrival_ifname = "-",
 				      .container_id = "a-service-of-24-letters-@service",
 				      .addrs = &ip,
 				      .n_addrs = 1,
@@ -679,9 +680,9 @@ static void a_new_attachment_appends_a_line_that_is_read_incrementally(void **st
 	assert_non_null(mkdtemp(dir));
 	assert_int_equal(zone_put_entry(dir, "blue", "", &entry, NULL), 0);
 	assert_int_equal(zone_read(dir, "blue", &net, NULL), 0);
-	assert_string_equal(net.entries[0].link_aliases[0], "db");
-	assert_string_equal(net.entries[0].link_aliases[3], "x");
-	assert_null(net.entries[0].link_aliases[4]);
+	assert_string_equal(net.entries[0].docker_link_aliases[0], "db");
+	assert_string_equal(net.entries[0].docker_link_aliases[3], "x");
+	assert_null(net.entries[0].docker_link_aliases[4]);
 	for (int i = 0; i < 100; i++) {
 		snprintf(key + 3, 17, "%016d", i);
 		key[19] = ':';

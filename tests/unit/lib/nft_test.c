@@ -431,7 +431,7 @@ static void an_element_and_a_chain_are_read_with_their_contents(void **state)
 	assert_string_equal(elem.comment, "owner");
 	assert_int_equal(nft_get_chain(nl, &prerouting, &chain, &lab_err), 1);
 	assert_string_equal(chain.comment, "a chain");
-	assert_int_equal(chain.n_rules, 1);
+	assert_int_equal(chain.n_rules_and_jumps, 1);
 }
 
 static void a_stale_generation_is_refused_and_changes_nothing(void **state)

@@ -51,7 +51,7 @@ static void attach(struct attachment *a, int i)
 		.owner = &a->owner,
 		.network = NETWORK,
 		.container_id = a->id,
-		.ifname = "cni0",
+		.host_route_ifname = "cni0",
 		.addrs = a->addrs,
 		.n_addrs = 2,
 	};
@@ -195,7 +195,7 @@ static void two_networks_may_use_one_subnet_on_two_bridges(void **state)
 	attach(&a, 0);
 	attach(&b, 1);
 	b.masq.addrs = a.addrs;
-	b.masq.ifname = "cni1";
+	b.masq.host_route_ifname = "cni1";
 	make_link(&a.owner);
 	assert_done(masq_add(nl, &a.masq, &lab_err));
 	assert_done(masq_add(nl, &b.masq, &lab_err));

@@ -99,7 +99,7 @@ static void has_route(struct fixture *f, struct route r)
 
 static void has_rule(struct fixture *f, const char *src, uint32_t table)
 {
-	const struct rule rule = { .src = net(src), .table = table, .is_src_only = true };
+	const struct rule rule = { .src = net(src), .table = table, .matches_only_src = true };
 
 	f->rules.list = reallocarray(f->rules.list, f->rules.count + 1, sizeof(rule));
 	f->rules.list[f->rules.count++] = rule;
@@ -176,14 +176,14 @@ static void plain_rules_are_identified_by_their_protocol(void **state)
 {
 	struct rule rule = { .src = net("10.1.0.5/32"),
 			     .protocol = RULE_PROTOCOL,
-			     .is_src_only = true };
+			     .matches_only_src = true };
 
 	(void)state;
 	assert_true(source_routing_is_own_rule(&rule));
 	assert_false(source_routing_is_upstream_rule(&rule));
-	rule.is_src_only = false;
+	rule.matches_only_src = false;
 	assert_false(source_routing_is_own_rule(&rule));
-	rule.is_src_only = true;
+	rule.matches_only_src = true;
 	rule.src.len = 24;
 	assert_false(source_routing_is_own_rule(&rule));
 	rule.src.len = 32;
@@ -193,7 +193,7 @@ static void plain_rules_are_identified_by_their_protocol(void **state)
 	rule.protocol = RTPROT_UNSPEC;
 	assert_false(source_routing_is_own_rule(&rule));
 	assert_true(source_routing_is_upstream_rule(&rule));
-	rule.is_src_only = false;
+	rule.matches_only_src = false;
 	assert_false(source_routing_is_upstream_rule(&rule));
 }
 
@@ -211,14 +211,15 @@ static void the_interfaces_routes_move_to_its_table(void **state)
 	has_route(f, other);
 	has_source(f, "10.1.0.5/24", "10.1.0.1");
 	fill(f);
-	assert_routes(&f->plan.added, "10.1.0.0/24 src 10.1.0.5 table 100, 10.7.0.0/16 table 100, "
-				      "0.0.0.0/0 via 10.1.0.1 table 100");
-	assert_routes(&f->plan.removed,
+	assert_routes(&f->plan.source_table_routes,
+		      "10.1.0.0/24 src 10.1.0.5 table 100, 10.7.0.0/16 table 100, "
+		      "0.0.0.0/0 via 10.1.0.1 table 100");
+	assert_routes(&f->plan.main_table_removals,
 		      "10.1.0.0/24 src 10.1.0.5 table 254, 10.7.0.0/16 table 254, "
 		      "0.0.0.0/0 via 10.1.0.1 table 254");
-	assert_routes(&f->plan.source_hint_routes, "");
-	assert_int_equal(f->plan.added.list[0].protocol, RULE_PROTOCOL);
-	assert_int_equal(f->plan.removed.list[0].protocol, RTPROT_KERNEL);
+	assert_routes(&f->plan.main_prefsrc_routes, "");
+	assert_int_equal(f->plan.source_table_routes.list[0].protocol, RULE_PROTOCOL);
+	assert_int_equal(f->plan.main_table_removals.list[0].protocol, RTPROT_KERNEL);
 }
 
 static void a_result_gateway_adds_a_missing_default_route(void **state)
@@ -228,8 +229,8 @@ static void a_result_gateway_adds_a_missing_default_route(void **state)
 	has_route(f, route("10.1.0.0/24", "", "10.1.0.5"));
 	has_source(f, "10.1.0.5/24", "10.1.0.1");
 	fill(f);
-	assert_routes(&f->plan.added, "10.1.0.0/24 src 10.1.0.5 table 100, "
-				      "0.0.0.0/0 via 10.1.0.1 table 100");
+	assert_routes(&f->plan.source_table_routes, "10.1.0.0/24 src 10.1.0.5 table 100, "
+						    "0.0.0.0/0 via 10.1.0.1 table 100");
 }
 
 static void an_existing_default_route_wins_over_the_results_gateway(void **state)
@@ -241,8 +242,8 @@ static void an_existing_default_route_wins_over_the_results_gateway(void **state
 	has_route(f, own);
 	has_source(f, "10.1.0.5/24", "10.1.0.1");
 	fill(f);
-	assert_routes(&f->plan.added, "0.0.0.0/0 via 10.1.0.254 table 100");
-	assert_int_equal(f->plan.added.list[0].mtu, 1300);
+	assert_routes(&f->plan.source_table_routes, "0.0.0.0/0 via 10.1.0.254 table 100");
+	assert_int_equal(f->plan.source_table_routes.list[0].mtu, 1300);
 }
 
 static void a_fixed_gateway_replaces_the_gateway_of_the_default_route(void **state)
@@ -250,10 +251,10 @@ static void a_fixed_gateway_replaces_the_gateway_of_the_default_route(void **sta
 	struct fixture *f = *state;
 
 	has_route(f, route("0.0.0.0/0", "10.1.0.254", ""));
-	has_source(f, "10.1.0.5/24", "10.1.0.2")->has_fixed_gateway = true;
+	has_source(f, "10.1.0.5/24", "10.1.0.2")->overrides_iface_gateway = true;
 	fill(f);
-	assert_routes(&f->plan.added, "0.0.0.0/0 via 10.1.0.2 table 100");
-	assert_routes(&f->plan.removed, "0.0.0.0/0 via 10.1.0.254 table 254");
+	assert_routes(&f->plan.source_table_routes, "0.0.0.0/0 via 10.1.0.2 table 100");
+	assert_routes(&f->plan.main_table_removals, "0.0.0.0/0 via 10.1.0.254 table 254");
 }
 
 static void each_address_has_a_table_with_its_own_routes(void **state)
@@ -269,12 +270,12 @@ static void each_address_has_a_table_with_its_own_routes(void **state)
 	has_source(f, "10.2.0.5/24", "");
 	has_source(f, "fd00::5/64", "fd00::1");
 	fill(f);
-	assert_routes(&f->plan.added,
+	assert_routes(&f->plan.source_table_routes,
 		      "10.1.0.0/24 src 10.1.0.5 table 100, 10.2.0.0/24 src 10.2.0.5 table 101, "
 		      "10.9.0.0/16 via 10.2.0.1 table 101, fd00::/64 table 102, "
 		      "::/0 via fd00::1 table 102");
 	/* The link-local route applies to all addresses. */
-	assert_routes(&f->plan.removed,
+	assert_routes(&f->plan.main_table_removals,
 		      "10.1.0.0/24 src 10.1.0.5 table 254, 10.2.0.0/24 src 10.2.0.5 table 254, "
 		      "fd00::/64 table 254, 10.9.0.0/16 via 10.2.0.1 table 254");
 }
@@ -286,8 +287,8 @@ static void a_route_that_matches_no_address_is_not_moved(void **state)
 	has_route(f, route("10.9.0.0/16", "192.0.2.1", ""));
 	has_source(f, "10.1.0.5/24", "");
 	fill(f);
-	assert_routes(&f->plan.added, "");
-	assert_routes(&f->plan.removed, "");
+	assert_routes(&f->plan.source_table_routes, "");
+	assert_routes(&f->plan.main_table_removals, "");
 }
 
 static void hints_stay_on_the_link_and_have_a_source(void **state)
@@ -302,10 +303,11 @@ static void hints_stay_on_the_link_and_have_a_source(void **state)
 	has_source(f, "10.1.0.6/24", "");
 	has_source(f, "10.4.0.5/32", "");
 	has_source(f, "fd00::5/64", "");
-	f->work.source_hints = true;
+	f->work.keeps_prefsrc_in_main = true;
 	fill(f);
-	assert_routes(&f->plan.removed, "fd00::/64 table 254, 0.0.0.0/0 via 10.1.0.1 table 254");
-	assert_routes(&f->plan.source_hint_routes, "fd00::/64 src fd00::5 table 254");
+	assert_routes(&f->plan.main_table_removals,
+		      "fd00::/64 table 254, 0.0.0.0/0 via 10.1.0.1 table 254");
+	assert_routes(&f->plan.main_prefsrc_routes, "fd00::/64 src fd00::5 table 254");
 	assert_true(source_routing_has_prefsrc_route(&f->routes, ETH, &f->sources[1]));
 	assert_false(source_routing_has_prefsrc_route(&f->routes, ETH, &f->sources[3]));
 }
@@ -318,15 +320,15 @@ static void a_table_that_the_config_names_gets_fixed_gateways_only(void **state)
 	v6.table = 50;
 	has_route(f, v6);
 	has_route(f, route("10.1.0.0/24", "", "10.1.0.5"));
-	has_source(f, "10.1.0.5/24", "10.1.0.1")->has_fixed_gateway = true;
-	has_source(f, "10.1.0.6/24", "10.1.0.1")->has_fixed_gateway = true;
-	has_source(f, "fd00::5/64", "fd00::2")->has_fixed_gateway = true;
+	has_source(f, "10.1.0.5/24", "10.1.0.1")->overrides_iface_gateway = true;
+	has_source(f, "10.1.0.6/24", "10.1.0.1")->overrides_iface_gateway = true;
+	has_source(f, "fd00::5/64", "fd00::2")->overrides_iface_gateway = true;
 	has_source(f, "10.2.0.5/24", "10.2.0.1");
 	for (size_t i = 0; i < 4; i++)
 		f->sources[i].table = 50;
 	source_routing_plan_given_table(&f->work, &f->plan);
-	assert_routes(&f->plan.added, "0.0.0.0/0 via 10.1.0.1 table 50");
-	assert_routes(&f->plan.removed, "");
+	assert_routes(&f->plan.source_table_routes, "0.0.0.0/0 via 10.1.0.1 table 50");
+	assert_routes(&f->plan.main_table_removals, "");
 }
 
 #define test(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

@@ -46,7 +46,7 @@ static void both_methods_are_read(void **state)
 	assert_int_equal(user_request_parse(attach, strlen(attach), &rq, NULL), 0);
 	assert_int_equal(rq.method, REQUEST_ATTACH);
 	assert_string_equal(rq.network, "web");
-	assert_string_equal(rq.id, "4f0c");
+	assert_string_equal(rq.container_id, "4f0c");
 	assert_string_equal(rq.name, "db");
 	assert_string_equal(rq.ifname, "net1");
 	assert_int_equal(user_request_parse(detach, strlen(detach), &rq, NULL), 0);
@@ -191,7 +191,7 @@ static void a_user_cannot_choose_a_bare_short_id(void **state)
 
 			if (user_request_parse(text, strlen(text), &rq, NULL) < 0)
 				continue;
-			id = xasprintf(CNI_USER_ID "%s", 1000U, rq.id);
+			id = xasprintf(CNI_USER_ID "%s", 1000U, rq.container_id);
 			assert_string_equal(container_id_strip_namespace(id), id);
 			n_accepted++;
 		}

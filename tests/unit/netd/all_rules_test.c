@@ -43,9 +43,9 @@
 static void make_host(struct nl *nl)
 {
 	static const struct ruleset *const all[] = { &ruleset_publish,	&ruleset_names,
-						     &ruleset_input,	&ruleset_elsewhere,
+						     &ruleset_input,	&ruleset_overlay_guard,
 						     &ruleset_relay,	&ruleset_reset,
-						     &ruleset_bridge,	&ruleset_elsewhere_tcp,
+						     &ruleset_bridge,	&ruleset_overlay_syn_guard,
 						     &ruleset_lan_inet, &ruleset_lan_bridge_tags,
 						     &ruleset_pod_ports };
 
@@ -164,9 +164,9 @@ static void make_users(struct nl *nl)
 	};
 	struct owner owner;
 	const struct publish p = { .owner = &owner,
-				   .ifname = "br0",
-				   .ip4 = { AF_INET, { 10, 1, 0, 5 } },
-				   .ip6 = { AF_INET6, { 0xfd, [15] = 5 } },
+				   .host_route_ifname = "br0",
+				   .container_ip4 = { AF_INET, { 10, 1, 0, 5 } },
+				   .container_ip6 = { AF_INET6, { 0xfd, [15] = 5 } },
 				   .ports = ports,
 				   .n_ports = ARRAY_SIZE(ports) };
 

@@ -19,7 +19,7 @@ static uint8_t rank_of(struct rank_task t)
 
 	backend_rank_compute(&t, &ret);
 
-	return ret.rank;
+	return ret.vip_rank;
 }
 
 static enum lb_keeps kept_connections(struct rank_task t)
@@ -40,12 +40,12 @@ static void tasks_are_tried_in_rank_order(void **state)
 	const struct rank_task in_order[] = {
 		TASK(.draining = false),
 		TASK(.draining = true),
-		TASK(.suspect = true),
-		TASK(.suspect = true, .draining = true),
-		TASK(.failing = true),
-		TASK(.failing = true, .draining = true),
-		TASK(.failing = true, .suspect = true),
-		TASK(.dead = true),
+		TASK(.node_is_suspect = true),
+		TASK(.node_is_suspect = true, .draining = true),
+		TASK(.health_is_failing = true),
+		TASK(.health_is_failing = true, .draining = true),
+		TASK(.health_is_failing = true, .node_is_suspect = true),
+		TASK(.node_is_dead = true),
 	};
 
 	(void)state;
@@ -56,18 +56,20 @@ static void tasks_are_tried_in_rank_order(void **state)
 static void dead_nodes_and_starting_tasks_get_no_connections(void **state)
 {
 	(void)state;
-	assert_int_equal(rank_of(TASK(.dead = true)), LB_RANK_NONE);
-	assert_int_equal(rank_of(TASK(.starting = true)), LB_RANK_NONE);
-	assert_int_equal(rank_of(TASK(.dead = true, .failing = true)), LB_RANK_NONE);
+	assert_int_equal(rank_of(TASK(.node_is_dead = true)), LB_RANK_NONE);
+	assert_int_equal(rank_of(TASK(.health_is_starting = true)), LB_RANK_NONE);
+	assert_int_equal(rank_of(TASK(.node_is_dead = true, .health_is_failing = true)),
+			 LB_RANK_NONE);
 }
 
 static void kept_connections_depend_on_the_task_state(void **state)
 {
 	(void)state;
 	assert_int_equal(kept_connections(TASK(.draining = true)), LB_KEEPS_ALL);
-	assert_int_equal(kept_connections(TASK(.suspect = true)), LB_KEEPS_ANSWERED);
-	assert_int_equal(kept_connections(TASK(.dead = true)), LB_KEEPS_TCP);
-	assert_int_equal(kept_connections(TASK(.failing = true, .suspect = true)), LB_KEEPS_TCP);
+	assert_int_equal(kept_connections(TASK(.node_is_suspect = true)), LB_KEEPS_ANSWERED);
+	assert_int_equal(kept_connections(TASK(.node_is_dead = true)), LB_KEEPS_TCP);
+	assert_int_equal(kept_connections(TASK(.health_is_failing = true, .node_is_suspect = true)),
+			 LB_KEEPS_TCP);
 }
 
 /* ---- suspect hold-down ----------------------------------------------------- */
@@ -78,7 +80,7 @@ static void a_suspicion_that_is_refuted_at_once_changes_nothing(void **state)
 
 	(void)state;
 	assert_false(backend_holddown_set_suspected(&d, true));
-	assert_false(d.excluded);
+	assert_false(d.tasks_are_excluded);
 	assert_false(backend_holddown_set_suspected(&d, false));
 	assert_false(backend_holddown_expire(&d));
 	assert_int_equal(d.false_alarms, 0);
@@ -91,9 +93,9 @@ static void a_suspect_is_excluded_after_a_delay_and_restored_immediately(void **
 	(void)state;
 	(void)backend_holddown_set_suspected(&d, true);
 	assert_int_equal(backend_holddown_ms(&d), HOLDDOWN_FIRST_MS);
-	assert_true(backend_holddown_expire(&d) && d.excluded);
+	assert_true(backend_holddown_expire(&d) && d.tasks_are_excluded);
 	assert_true(backend_holddown_set_suspected(&d, false));
-	assert_false(d.excluded);
+	assert_false(d.tasks_are_excluded);
 	assert_int_equal(backend_holddown_ms(&d), HOLDDOWN_RESET_MS);
 }
 

@@ -243,7 +243,7 @@ static void an_unpublished_keyring_version_is_rolled_back(void **state)
 	assert_int_equal(store_open(NULL, dir, &d->store, &e), 0);
 	assert_int_equal(node_state_create_cluster(d->store, &d->self, "a", NULL, false, &e), 0);
 	assert_int_equal(gossip_attach_module(w->gossip, &definitions_ops, c.definitions, &e), 0);
-	definitions_set_cluster_key(c.definitions, d->self.cluster_key);
+	definitions_set_cluster_key(c.definitions, d->self.cluster_public_key);
 
 	w->store = store_no_definition;
 	assert_int_equal(cluster_keyring_add_key(&c, &e), -ENOSPC);
@@ -291,7 +291,9 @@ static void leaving_clears_the_drain_flag_and_old_reports(void **state)
 {
 	char dir[] = "/tmp/heddle-leave-XXXXXX";
 	struct daemon *d = calloc(1, sizeof(*d));
-	struct cluster c = { .daemon = d, .draining = true, .duplicate_key_retries = 1 };
+	struct cluster c = { .daemon = d,
+			     .is_node_drained = true,
+			     .duplicate_node_key_retries = 1 };
 	struct err e;
 
 	(void)state;
@@ -306,7 +308,7 @@ static void leaving_clears_the_drain_flag_and_old_reports(void **state)
 	cluster_end_membership(&c);
 	assert_false(cluster_is_draining(&c));
 	assert_null(c.misbehaving[0].offence);
-	assert_int_equal(c.duplicate_key_retries, 0);
+	assert_int_equal(c.duplicate_node_key_retries, 0);
 
 	cluster_tunnel_free(c.tunnel);
 	ev_loop_destroy(d->loop);
@@ -328,13 +330,13 @@ static void rekeys_do_not_displace_a_name_reservation(void **state)
 
 	(void)state;
 	assert_non_null(d);
-	d->self.has_tunnel = true;
+	d->self.has_cluster_tunnel = true;
 	cluster_admit_ops.admitted(&c, &first, &at, &at.ip);
 	for (int i = 1; i < CLUSTER_NEWCOMERS; i++)
 		cluster_admit_ops.admitted(&c, &rekey, &at, &at.ip);
 	cluster_admit_ops.admitted(&c, &second, &at, &at.ip);
-	assert_string_equal(c.newcomers[0].name, "first");
-	assert_string_equal(c.newcomers[1].name, "second");
+	assert_string_equal(c.joiner_name_reservations[0].name, "first");
+	assert_string_equal(c.joiner_name_reservations[1].name, "second");
 
 	world_free(w);
 	free(d);

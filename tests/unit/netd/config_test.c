@@ -41,16 +41,16 @@ static void an_empty_file_is_all_defaults(void **state)
 	(void)state;
 	assert_true(c.listen.count >= 1);
 	assert_int_equal(c.listen.list[0].port, CONFIG_PORT);
-	assert_false(ip_is_set(&c.advertise));
+	assert_false(ip_is_set(&c.advertise_ip));
 	assert_int_equal(c.seeds.count, 0);
 	assert_string_equal(c.data_dir, "/var/lib/heddle/netd");
 	assert_string_equal(c.cni_conf_dir, "/etc/cni/net.d");
 	assert_string_equal(config_control_socket_path(&c, path), "/run/heddle/netd.sock");
-	assert_string_equal(c.metrics.path, "/run/heddle/metrics.sock");
+	assert_string_equal(c.metrics_listen_addr.path, "/run/heddle/metrics.sock");
 	assert_false(config_stays_in_network(&c, "pods") ||
 		     config_network_is_unguarded(&c, "pods"));
-	assert_false(c.has_user);
-	assert_string_equal(c.docker_socket, "/run/docker/plugins/heddle.sock");
+	assert_false(c.has_run_as_user);
+	assert_string_equal(c.extra_driver_socket_path, "/run/docker/plugins/heddle.sock");
 	assert_int_equal(c.log_level, LOG_INFO);
 	assert_int_equal(c.vxlan_port, 4789);
 	assert_int_equal(c.vni_min, 65536);
@@ -58,7 +58,7 @@ static void an_empty_file_is_all_defaults(void **state)
 	assert_int_equal(c.n_pools, 1);
 	assert_true(c.masquerade);
 	assert_false(c.fastpath);
-	assert_true(c.relay);
+	assert_true(c.may_relay_tunnel);
 	config_clear(&c);
 }
 
@@ -93,25 +93,25 @@ static void every_key_is_read(void **state)
 	assert_int_equal(c.listen.count, 2);
 	assert_int_equal(c.listen.list[1].port, 99);
 	assert_int_equal(c.listen.list[1].ip.family, AF_INET6);
-	assert_int_equal(c.advertise.bytes[3], 9);
+	assert_int_equal(c.advertise_ip.bytes[3], 9);
 	assert_int_equal(c.seeds.count, 3);
 	assert_int_equal(c.seeds.list[1].port, 5);
 	assert_int_equal(c.n_seed_names, 1);
 	assert_string_equal(c.seed_names[0].host, "kiln.example.org");
 	assert_int_equal(c.seed_names[0].port, 7);
 	assert_string_equal(c.data_dir, "/a b/c");
-	assert_int_equal(c.control_gid, (gid_t)-1);
+	assert_int_equal(c.control_socket_gid, (gid_t)-1);
 	assert_true(config_stays_in_network(&c, "pods") && config_stays_in_network(&c, "web"));
 	assert_false(config_stays_in_network(&c, "we") || config_stays_in_network(&c, "pods, web"));
 	assert_true(config_network_is_unguarded(&c, "pods") &&
 		    !config_network_is_unguarded(&c, "web"));
-	assert_true(c.has_user);
+	assert_true(c.has_run_as_user);
 	assert_int_equal(c.uid, 0);
 	assert_int_equal(c.log_level, LOG_DEBUG);
 	assert_int_equal(c.log_format, LOG_JSON);
-	assert_null(c.metrics.path);
-	assert_int_equal(c.metrics.loopback_addr.port, 9000);
-	assert_string_equal(c.docker_socket, "/d.sock");
+	assert_null(c.metrics_listen_addr.path);
+	assert_int_equal(c.metrics_listen_addr.loopback_addr.port, 9000);
+	assert_string_equal(c.extra_driver_socket_path, "/d.sock");
 	assert_int_equal(c.n_trusted_interfaces, 2);
 	assert_string_equal(c.trusted_interfaces[1], "br-lan");
 	assert_int_equal(c.vni_min, 7);
@@ -119,7 +119,7 @@ static void every_key_is_read(void **state)
 	assert_int_equal(c.pools[1].subnet_prefix_len, 26);
 	assert_false(c.masquerade);
 	assert_true(c.fastpath);
-	assert_false(c.relay);
+	assert_false(c.may_relay_tunnel);
 	config_clear(&c);
 }
 

@@ -208,10 +208,10 @@ static void a_file_of_a_local_network_is_not_changed(void **state)
 	d->n_names = 1;
 	conflists_sync_to_disk(d->files);
 	assert_false(is_ours(d, "warp"));
-	assert_int_equal(conflists_counters(d->files)->names_taken, 1);
+	assert_int_equal(conflists_counters(d->files)->local_name_conflicts, 1);
 	drop(d, "warp");
 	run_loop_until(d, is_ours, "warp");
-	assert_int_equal(conflists_counters(d->files)->names_taken, 0);
+	assert_int_equal(conflists_counters(d->files)->local_name_conflicts, 0);
 }
 
 static void files_of_an_earlier_netd_are_deleted(void **state)

@@ -80,7 +80,7 @@ static void method_watch(void *ctx, struct control_call *call, const struct jnod
 	struct lab *lab = ctx;
 
 	(void)params;
-	lab->watch.closed = on_closed;
+	lab->watch.on_client_closed = on_closed;
 	control_watch(call, &lab->watch);
 	control_reply(call, NULL);
 }

@@ -64,7 +64,7 @@ static void on_done(struct deferred_op *w, int r, const struct err *e)
 
 static struct work work_of(int answers, int then)
 {
-	return (struct work){ .op = { .step = step, .done = on_done },
+	return (struct work){ .op = { .step = step, .on_complete = on_done },
 			      .answers = answers,
 			      .then = then };
 }

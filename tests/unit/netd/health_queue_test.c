@@ -31,7 +31,7 @@ static void cancelled_probes_make_room_for_queued_ones(void **)
 		h->probe.loop = d.loop;
 		h->probe.fd = -1;
 		h->is_running = true;
-		svcs.n_probes++;
+		svcs.n_running_health_probes++;
 	}
 	ev_run(d.loop, EVRUN_ONCE);
 	assert_non_null(svcs.probe_queue);

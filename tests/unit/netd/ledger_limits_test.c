@@ -22,9 +22,9 @@ static int check_room(uint32_t n, struct err *e)
 {
 	int r;
 
-	cluster.blocks->ledger.n_spaces = n;
+	cluster.block_allocator->ledger.n_spaces = n;
 	r = ledger_limits_check_room(&cluster, 2, e);
-	cluster.blocks->ledger.n_spaces = 0;
+	cluster.block_allocator->ledger.n_spaces = 0;
 
 	return r;
 }
@@ -40,7 +40,7 @@ static void the_limit_depends_on_the_oldest_member(void **)
 	memcpy(self.key, me.key, sizeof(self.key));
 	gossip_free(w->gossip);
 	cluster.gossip = w->gossip = gossip_new(&env, NULL, &self);
-	cluster.blocks = blocks_new(w->gossip);
+	cluster.block_allocator = blocks_new(w->gossip);
 
 	assert_int_equal(check_room(255998, &e), 0);
 	assert_int_equal(check_room(255999, &e), -EINVAL);
@@ -54,7 +54,7 @@ static void the_limit_depends_on_the_oldest_member(void **)
 
 	world_claim(w, &old, &old.id, (struct member_version){ 1, 0, MEMBER_LEFT }, NULL);
 	assert_int_equal(check_room(4095, &e), 0);
-	blocks_free(cluster.blocks);
+	blocks_free(cluster.block_allocator);
 	world_free(w);
 }
 

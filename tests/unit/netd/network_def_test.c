@@ -103,7 +103,7 @@ static void assign_netd_fields(struct network_def *d)
 static struct network_def round_trip(const struct network_def *d)
 {
 	AUTO_FREE char *text = network_def_serialize(d);
-	struct definition of = { .kind = DEFINITION_NETWORK, .created = 1795345000 };
+	struct definition of = { .kind = DEFINITION_NETWORK, .created_unix_s = 1795345000 };
 	struct network_def back = { 0 };
 
 	assert_non_null(text);
@@ -139,7 +139,7 @@ static void another_node_reads_the_same_definition(void **state)
 	assert_string_equal(back.net.name, "warp");
 	assert_string_equal(back.net.driver, "overlay");
 	assert_int_equal(back.net.scope, NETWORK_SWARM);
-	assert_string_equal(back.net.created, "2026-11-22T10:56:40.000000000Z");
+	assert_string_equal(back.net.created_rfc3339, "2026-11-22T10:56:40.000000000Z");
 	assert_true(back.net.internal && back.net.attachable && back.net.ipv4 && back.net.ipv6);
 	assert_int_equal(back.vni, 77);
 	assert_int_equal(back.options.mtu, 1400);
@@ -200,7 +200,7 @@ static void an_address_is_converted_to_an_offset_and_back(void **state)
 {
 	const struct network_subnet v4 = {
 		.subnet = net_of("10.1.0.0/24"),
-		.range = net_of("10.1.0.128/25"),
+		.ip_range_cidr = net_of("10.1.0.128/25"),
 		.gateway = ip_of("10.1.0.1"),
 	};
 	const struct network_subnet v6 = { .subnet = net_of("fd01::/64") };
@@ -232,7 +232,7 @@ static void only_assignable_addresses_belong_to_a_network(void **state)
 					       "fd01::",    "fd01::1",	 "fd02::2",   "::1" };
 	struct network_subnet subnets[] = {
 		{ .subnet = net_of("126.0.0.0/7"),
-		  .range = net_of("126.0.1.0/24"),
+		  .ip_range_cidr = net_of("126.0.1.0/24"),
 		  .gateway = ip_of("126.0.0.1") },
 		{ .subnet = net_of("fd01::/64"), .gateway = ip_of("fd01::1") },
 	};

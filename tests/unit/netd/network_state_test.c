@@ -18,7 +18,7 @@ static void a_failed_write_is_repeated(void **)
 	static struct networks nets = { .daemon = &d };
 	static struct cluster_network n = { .nets = &nets,
 					    .def.net.n_subnets = 1,
-					    .node_ips = { { AF_INET, { 10, 1, 0, 2 } } } };
+					    .own_node_ips = { { AF_INET, { 10, 1, 0, 2 } } } };
 	char dir[] = "/tmp/heddle-address-XXXXXX";
 	AUTO_JSON json_t *stored = NULL;
 	struct rlimit before;

@@ -88,15 +88,15 @@ static void assert_node_states_equal(const struct node_state *a, const struct no
 {
 	assert_member_equal(a, b, identity);
 	assert_member_equal(a, b, has_identity);
-	assert_member_equal(a, b, generation);
+	assert_member_equal(a, b, start_generation);
 	assert_member_equal(a, b, is_member);
 	assert_member_equal(a, b, name);
-	assert_member_equal(a, b, cluster_key);
+	assert_member_equal(a, b, cluster_public_key);
 	assert_member_equal(a, b, certificate);
 	assert_member_equal(a, b, is_admitter);
-	assert_member_equal(a, b, cluster_identity);
-	assert_member_equal(a, b, has_tunnel);
-	assert_member_equal(a, b, is_founder);
+	assert_member_equal(a, b, cluster_ca_keypair);
+	assert_member_equal(a, b, has_cluster_tunnel);
+	assert_member_equal(a, b, must_create_id_spaces);
 	assert_member_equal(a, b, join_pending);
 	assert_member_equal(a, b, join_token);
 	assert_member_equal(a, b, join_addrs.count);
@@ -110,7 +110,7 @@ static void a_new_store_has_no_identity_and_no_cluster(void **state)
 	assert_false(lab->self.has_identity);
 	assert_false(lab->self.is_member);
 	assert_false(lab->self.join_pending);
-	assert_int_equal(lab->self.generation, 0);
+	assert_int_equal(lab->self.start_generation, 0);
 }
 
 static void the_founder_of_a_cluster_is_its_first_member(void **state)
@@ -125,11 +125,14 @@ static void the_founder_of_a_cluster_is_its_first_member(void **state)
 	before = lab->self;
 	restart(lab);
 	assert_node_states_equal(&lab->self, &before);
-	assert_true(lab->self.is_member && lab->self.is_admitter && lab->self.is_founder);
+	assert_true(lab->self.is_member && lab->self.is_admitter &&
+		    lab->self.must_create_id_spaces);
 	assert_string_equal(lab->self.name, "kiln-1");
-	assert_true(certificate_verify_membership(lab->self.cluster_key, lab->self.identity.key,
-						  "kiln-1", lab->self.certificate));
-	assert_memory_equal(lab->self.cluster_key, lab->self.cluster_identity.key, NODE_KEY_LEN);
+	assert_true(certificate_verify_membership(lab->self.cluster_public_key,
+						  lab->self.identity.public_key, "kiln-1",
+						  lab->self.certificate));
+	assert_memory_equal(lab->self.cluster_public_key, lab->self.cluster_ca_keypair.public_key,
+			    NODE_KEY_LEN);
 	assert_non_null(keyring_get_primary_key(&lab->self.keyring, &id));
 	assert_int_equal(lab->self.keyring.version.number, 1);
 
@@ -139,7 +142,7 @@ static void the_founder_of_a_cluster_is_its_first_member(void **state)
 	assert_string_equal(lab->self.name, "kiln-1");
 	assert_int_equal(node_state_clear_founder_flag(lab->store, &lab->self, &err), 0);
 	restart(lab);
-	assert_false(lab->self.is_founder);
+	assert_false(lab->self.must_create_id_spaces);
 }
 
 static void name_and_key_are_validated_before_anything_is_created(void **state)
@@ -163,10 +166,11 @@ static void complete_join(struct lab *lab, struct node_state *by)
 {
 	uint8_t admission[NODE_SIG_LEN];
 
-	certificate_sign_membership(&by->cluster_identity, lab->self.identity.key, "kiln-9",
-				    admission);
-	assert_int_equal(node_state_complete_join(lab->store, &lab->self, "kiln-9", by->cluster_key,
-						  admission, &by->keyring, false, &err),
+	certificate_sign_membership(&by->cluster_ca_keypair, lab->self.identity.public_key,
+				    "kiln-9", admission);
+	assert_int_equal(node_state_complete_join(lab->store, &lab->self, "kiln-9",
+						  by->cluster_public_key, admission, &by->keyring,
+						  false, &err),
 			 0);
 }
 
@@ -239,12 +243,12 @@ static void a_new_admitter_stores_the_key_of_the_cluster(void **state)
 			 0);
 	complete_join(lab, &by);
 	assert_int_equal(node_state_save_cluster_key(lab->store, &lab->self,
-						     by.cluster_identity.secret, &err),
+						     by.cluster_ca_keypair.secret, &err),
 			 0);
 	restart(lab);
 	assert_true(lab->self.is_admitter);
-	assert_memory_equal(&lab->self.cluster_identity, &by.cluster_identity,
-			    sizeof(by.cluster_identity));
+	assert_memory_equal(&lab->self.cluster_ca_keypair, &by.cluster_ca_keypair,
+			    sizeof(by.cluster_ca_keypair));
 	remove_other(lab);
 }
 
@@ -255,11 +259,11 @@ static void generations_only_increase(void **state)
 	assert_int_equal(node_state_bump_generation(lab->store, &lab->self, 0, &err), 0);
 	assert_int_equal(node_state_bump_generation(lab->store, &lab->self, 0, &err), 0);
 	restart(lab);
-	assert_int_equal(lab->self.generation, 2);
+	assert_int_equal(lab->self.start_generation, 2);
 	assert_int_equal(node_state_bump_generation(lab->store, &lab->self, 1000000, &err), 0);
 	assert_int_equal(node_state_bump_generation(lab->store, &lab->self, 5, &err), 0);
 	restart(lab);
-	assert_int_equal(lab->self.generation, 1000001);
+	assert_int_equal(lab->self.start_generation, 1000001);
 }
 
 static void a_restart_does_not_change_the_keyring(void **state)
@@ -274,7 +278,7 @@ static void a_restart_does_not_change_the_keyring(void **state)
 			 0);
 	randombytes_buf(key, sizeof(key));
 	assert_int_equal(keyring_version_add_key(&lab->self.keyring.version,
-						 &lab->self.cluster_identity, key, &next, &err),
+						 &lab->self.cluster_ca_keypair, key, &next, &err),
 			 0);
 	ring = lab->self.keyring;
 	assert_int_equal(keyring_apply_version(&ring, &next),

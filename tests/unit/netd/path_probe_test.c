@@ -24,7 +24,7 @@ static struct node_addr hello_at(const char *ip, uint16_t port)
 
 static struct endpoint_advert advert_with(size_t n, const struct node_addr *addrs)
 {
-	struct endpoint_advert c = { .port = 51840, .public_key = { 7 } };
+	struct endpoint_advert c = { .wg_port = 51840, .public_key = { 7 } };
 
 	for (size_t i = 0; i < n; i++)
 		advert_add_endpoint(&c, &addrs[i]);
@@ -57,12 +57,12 @@ static void an_advertisement_round_trips(void **state)
 	assert_true(advert_equal(&c, &got));
 	assert_int_equal(advert_parse(text, len - 3, &got), -EBADMSG);
 	/* An earlier release omits the relay flag and the supported hello types. */
-	c.is_relay = c.supports_all_probe_forms = true;
+	c.is_relay = c.supports_post_2_0_probes = true;
 	assert_int_equal(advert_serialize(&c, text), len);
 	assert_int_equal(advert_parse(text, len, &got), 0);
-	assert_true(got.is_relay && got.supports_all_probe_forms);
+	assert_true(got.is_relay && got.supports_post_2_0_probes);
 	assert_int_equal(advert_parse(text, len - 1, &got), 0);
-	assert_true(got.is_relay && !got.supports_all_probe_forms);
+	assert_true(got.is_relay && !got.supports_post_2_0_probes);
 	assert_int_equal(advert_parse(text, len - 2, &got), 0);
 	assert_false(got.is_relay);
 }

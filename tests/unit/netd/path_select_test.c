@@ -290,7 +290,7 @@ static void receive(struct internet *net, const struct packet *p)
 static struct endpoint_advert advert_of(const struct host *h)
 {
 	struct endpoint_advert c = {
-		.port = PORT, .public_key = { 1 }, .n_local_addrs = 1, .is_relay = !h->router
+		.wg_port = PORT, .public_key = { 1 }, .n_local_addrs = 1, .is_relay = !h->router
 	};
 	struct node_addr at = at_port(&h->ip, PORT);
 
@@ -557,7 +557,7 @@ static struct path_table *blocked_start(struct blocked *b)
 	assert_non_null(w);
 	for (uint8_t i = 1; i < 4; i++) {
 		const struct node_addr at = { ip_of("203.0.113.11"), (uint16_t)(PORT - 1 + i) };
-		struct endpoint_advert c = { .port = PORT,
+		struct endpoint_advert c = { .wg_port = PORT,
 					     .public_key = { 1 },
 					     .n_local_addrs = 1 };
 

@@ -17,7 +17,7 @@
 
 static struct pcp_mapping mapping_made(void)
 {
-	struct pcp_mapping m = { .port = 51840, .local_ip = ip_of("192.168.1.10") };
+	struct pcp_mapping m = { .internal_port = 51840, .local_ip = ip_of("192.168.1.10") };
 
 	memcpy(m.nonce, "twelve bytes", sizeof(m.nonce));
 

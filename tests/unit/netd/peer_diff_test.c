@@ -23,13 +23,13 @@ static struct wg_node node_with(uint8_t key, uint8_t older)
 {
 	struct wg_node n = { .id = id,
 			     .underlay_ip = ip_of("10.0.0.2"),
-			     .n_tunnels = older ? 2 : 1 };
+			     .n_wireguard_keys = older ? 2 : 1 };
 
-	memset(n.tunnels[0].public_key, key, WG_KEY_LEN);
-	memset(n.tunnels[1].public_key, older, WG_KEY_LEN);
-	n.tunnels[0].port = 51840;
-	n.tunnels[0].interface_slot = older ? 1 : 0;
-	n.tunnels[1].port = 51841;
+	memset(n.wireguard_keys[0].public_key, key, WG_KEY_LEN);
+	memset(n.wireguard_keys[1].public_key, older, WG_KEY_LEN);
+	n.wireguard_keys[0].port = 51840;
+	n.wireguard_keys[0].wg_device_number = older ? 1 : 0;
+	n.wireguard_keys[1].port = 51841;
 
 	return n;
 }
@@ -38,20 +38,20 @@ static struct wg_node node_with(uint8_t key, uint8_t older)
 static void apply(struct wg_state *s, const struct wg_change *v, int n)
 {
 	for (int i = 0; i < n; i++) {
-		struct wg_peer *p = (struct wg_peer *)wg_find_peer(s, v[i].key);
+		struct wg_peer *p = (struct wg_peer *)wg_find_peer(s, v[i].public_key);
 
 		assert_false(v[i].remove);
 		if (!p)
-			p = wg_state_append_peer(s, v[i].key);
+			p = wg_state_append_peer(s, v[i].public_key);
 		assert_non_null(p);
 		if (ip_is_set(&v[i].endpoint.ip))
 			p->endpoint = v[i].endpoint;
 		p->keepalive_s = (uint16_t)v[i].keepalive_s;
 		for (size_t k = 0; k < v[i].n_ips; k++) {
 			for (size_t o = 0; o < s->n_peers; o++)
-				if (s->peers[o].n_ips == 2 &&
-				    ip_equal(&s->peers[o].ips[1], &v[i].ips[k]))
-					s->peers[o].n_ips = 1;
+				if (s->peers[o].n_allowed_ips == 2 &&
+				    ip_equal(&s->peers[o].allowed_ips[1], &v[i].ips[k]))
+					s->peers[o].n_allowed_ips = 1;
 			wg_peer_add_allowed_ip(p, &v[i].ips[k], 128);
 		}
 	}
@@ -82,21 +82,21 @@ static void a_new_key_takes_over_after_its_handshake(void **state)
 	(void)state;
 	step(&s, &one);
 	assert_int_equal(s.n_peers, 1);
-	assert_int_equal(s.peers[0].n_ips, 2);
+	assert_int_equal(s.peers[0].n_allowed_ips, 2);
 	assert_int_equal(s.peers[0].keepalive_s, WG_KEEPALIVE_S);
 	s.peers[0].last_handshake = NOW;
 
 	step(&s, &both);
 	assert_int_equal(s.n_peers, 2);
 	assert_ptr_equal(wg_find_active_peer(&s, &both), &s.peers[0]);
-	assert_true(ip_equal(&s.peers[0].ips[1], &main));
-	assert_int_equal(s.peers[1].n_ips, 1);
+	assert_true(ip_equal(&s.peers[0].allowed_ips[1], &main));
+	assert_int_equal(s.peers[1].n_allowed_ips, 1);
 
 	s.peers[1].last_handshake = NOW;
 	step(&s, &both);
 	assert_ptr_equal(wg_find_active_peer(&s, &both), &s.peers[1]);
-	assert_true(ip_equal(&s.peers[1].ips[1], &main));
-	assert_int_equal(s.peers[0].n_ips, 1);
+	assert_true(ip_equal(&s.peers[1].allowed_ips[1], &main));
+	assert_int_equal(s.peers[0].n_allowed_ips, 1);
 	assert_int_equal(s.peers[0].keepalive_s, 0);
 	wg_state_clear(&s);
 }
@@ -111,7 +111,7 @@ static void a_node_without_rows_is_no_peer(void **state)
 	step(&s, &n);
 	assert_int_equal(compare(&s, NULL, &v), 1);
 	assert_true(v[0].remove);
-	assert_memory_equal(v[0].key, n.tunnels[0].public_key, WG_KEY_LEN);
+	assert_memory_equal(v[0].public_key, n.wireguard_keys[0].public_key, WG_KEY_LEN);
 	free(v);
 	wg_state_clear(&s);
 }
@@ -145,10 +145,10 @@ static void a_silent_peers_endpoint_is_reset_to_its_nodes_address(void **state)
 	s.peers[0].last_handshake = NOW - 1;
 	assert_int_equal(compare(&s, &n, &v), 0);
 	free(v);
-	n.has_moved = true;
+	n.underlay_ip_changed = true;
 	assert_int_equal(compare(&s, &n, &v), 1);
 	free(v);
-	n.has_moved = false;
+	n.underlay_ip_changed = false;
 	s.peers[0].last_handshake = NOW - WG_SESSION_S;
 	assert_int_equal(compare(&s, &n, &v), 1);
 	assert_true(ip_equal(&v[0].endpoint.ip, &n.underlay_ip));
@@ -216,9 +216,9 @@ static void the_wireguard_go_response_is_parsed(void **state)
 	assert_int_equal(s.peers[0].rx_bytes, 5);
 	assert_int_equal(s.peers[0].tx_bytes, 6);
 	assert_int_equal(s.peers[0].keepalive_s, 25);
-	assert_int_equal(s.peers[0].n_ips, 1);
+	assert_int_equal(s.peers[0].n_allowed_ips, 1);
 	assert_int_equal(s.peers[0].allowed_prefix.len, 8);
-	assert_true(s.peers[0].has_more_ips);
+	assert_true(s.peers[0].is_ip_list_truncated);
 	assert_int_equal(wg_uapi_parse(refused, &s), -EADDRINUSE);
 	assert_int_equal(wg_uapi_parse(damaged, &s), -EBADMSG);
 	wg_state_clear(&s);

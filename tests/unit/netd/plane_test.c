@@ -18,7 +18,9 @@
 
 static void a_failed_tunnel_filter_is_installed_later(void **state)
 {
-	static const struct plane_ports ports = { .netd = 4794, .vxlan = 4789, .wireguard = 51820 };
+	static const struct plane_ports ports = { .netd_port = 4794,
+						  .vxlan_port = 4789,
+						  .relayed_wg_port = 51820 };
 	AUTO_FD int null = -1;
 	AUTO_FD int saved = -1;
 	struct ev_loop *loop;
@@ -46,7 +48,9 @@ static void a_failed_tunnel_filter_is_installed_later(void **state)
 
 static void a_failing_tunnel_filter_does_not_block_the_vxlan_filter(void **state)
 {
-	static const struct plane_ports ports = { .netd = 4794, .vxlan = 4789, .wireguard = 51820 };
+	static const struct plane_ports ports = { .netd_port = 4794,
+						  .vxlan_port = 4789,
+						  .relayed_wg_port = 51820 };
 	static const struct plane_network net = { .id = { "web" },
 						  .name = "web",
 						  .vni = 77,
@@ -70,7 +74,7 @@ static void a_failing_tunnel_filter_does_not_block_the_vxlan_filter(void **state
 		"nft 'delete table inet " FILTER_TABLE "; table inet " FILTER_TABLE
 		" { chain encrypted_received { }; chain own { jump encrypted_received; }; }' 2>&1",
 		"");
-	p->filter_dirty = true;
+	p->vxlan_filter_dirty = true;
 	assert_int_equal(plane_flush_to_kernel(p, &lab_err), -EBUSY);
 	lab_expect("nft list chain inet " FILTER_TABLE " received | grep -c drop", "1\n");
 	lab_expect("nft list set inet " FILTER_TABLE " networks | grep -c 4789", "1\n");
@@ -133,14 +137,14 @@ static void clear_scan(struct load_balancer *b)
 
 static void a_failed_scan_keeps_the_ports_of_listeners(void **state)
 {
-	struct lb_port port = { .published = 8080, .proto = IPPROTO_TCP };
+	struct lb_port port = { .published_port = 8080, .proto = IPPROTO_TCP };
 	struct kernel_service s = { .ports = &port, .n_ports = 1 };
 	struct load_balancer b = { 0 };
 	struct rlimit before;
 	int fd, r;
 
 	(void)lab_nl(state);
-	fd = listen_on(port.published);
+	fd = listen_on(port.published_port);
 	hash_table_add(&b.services, &s.node, 1);
 	assert_done(lb_scan_host_listeners(&b, &lab_err));
 	assert_int_equal(b.host_listeners.count, 1);
@@ -165,9 +169,9 @@ static void a_listener_is_found_among_many_published_ports(void **state)
 
 	(void)lab_nl(state);
 	for (size_t i = 0; i < s.n_ports; i++)
-		ports[i] = (struct lb_port){ .published = (uint16_t)(10000 + i),
+		ports[i] = (struct lb_port){ .published_port = (uint16_t)(10000 + i),
 					     .proto = IPPROTO_TCP };
-	fd = listen_on(ports[s.n_ports - 1].published);
+	fd = listen_on(ports[s.n_ports - 1].published_port);
 	hash_table_add(&b.services, &s.node, 1);
 	assert_done(lb_scan_host_listeners(&b, &lab_err));
 	assert_int_equal(b.host_listeners.count, 1);

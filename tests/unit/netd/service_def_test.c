@@ -59,7 +59,7 @@ static void another_node_reads_the_same_service(void **state)
 	assert_memory_equal(&back.vips[1], &d.vips[1], sizeof(d.vips[1]));
 	assert_int_equal(back.settings.n_ports, 2);
 	assert_true(back.settings.session_affinity && back.settings.ports[1].host_mode);
-	assert_int_equal(back.settings.ports[0].published, 8080);
+	assert_int_equal(back.settings.ports[0].published_port, 8080);
 	assert_int_equal(back.settings.ports[1].proto, IPPROTO_UDP);
 	assert_string_equal(network_pairs_get(&back.settings.labels, "a"), "b");
 }
@@ -71,16 +71,16 @@ static void another_node_reads_the_same_change(void **state)
 	struct definition of;
 
 	(void)state;
-	memset(c.service.bytes, 9, sizeof(c.service.bytes));
+	memset(c.service_id.bytes, 9, sizeof(c.service_id.bytes));
 	c.settings.ports[0] = (struct service_port){ IPPROTO_TCP, 8080, 80, false };
 	text = service_edit_serialize(&c, &(struct node_id){ { 1 } }, NULL);
 	assert_non_null(text);
 	of = defined("", text);
 	if (service_edit_parse(&of, &back, &err) < 0)
 		fail_msg("%s", err.msg);
-	assert_true(definition_id_equal(&back.service, &c.service));
+	assert_true(definition_id_equal(&back.service_id, &c.service_id));
 	assert_int_equal(back.revision, 7);
-	assert_int_equal(back.settings.ports[0].target, 80);
+	assert_int_equal(back.settings.ports[0].target_port, 80);
 	service_edit_clear(&back);
 }
 

@@ -55,7 +55,9 @@ static int teardown(void **state)
 
 static struct stored_token token_of(uint8_t id, uint64_t made, uint32_t expires)
 {
-	return (struct stored_token){ .id = { id, 0xfe }, .created = made, .expires = expires };
+	return (struct stored_token){ .id = { id, 0xfe },
+				      .created_at_s = made,
+				      .expires_at_s = expires };
 }
 
 static void note(uint8_t id, uint64_t made, uint32_t expires)
@@ -74,7 +76,7 @@ static unsigned int sum_token_ids(uint64_t now_s)
 
 	assert_int_equal(token_store_list(store, &notes, &n, NULL), 0);
 	for (size_t i = 0; i < n; i++)
-		if (notes[i].expires > now_s)
+		if (notes[i].expires_at_s > now_s)
 			sum += notes[i].id[0];
 	free(notes);
 
@@ -99,7 +101,7 @@ static void tokens_are_stored_until_they_expire(void **state)
 	open_store();
 	assert_int_equal(token_store_find(store, want.id, 199, &got, NULL), 0);
 	assert_memory_equal(got.id, want.id, sizeof(got.id));
-	assert_true(got.created == 100 && got.expires == 200);
+	assert_true(got.created_at_s == 100 && got.expires_at_s == 200);
 	assert_int_equal(token_store_find(store, want.id, 200, &got, NULL), -ENOENT);
 }
 

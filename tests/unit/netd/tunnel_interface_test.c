@@ -43,7 +43,7 @@ static void failed_recreation_keeps_the_blackhole_routes(void **state)
 	assert_true(tunnel_interface_ensure(nl, &want, &index, &lab_err) < 0);
 	assert_int_equal(count_blackhole_routes(), 0);
 
-	want.keeps_blackhole_routes = true;
+	want.keep_blackholes_on_error = true;
 	assert_true(tunnel_interface_ensure(nl, &want, &index, &lab_err) < 0);
 	assert_int_equal(count_blackhole_routes(), 2);
 

@@ -176,7 +176,7 @@ static void a_member_that_may_be_off_lowers_no_mtu(void **)
 	underlay_set_members(u, &own, members + 1, 1);
 	assert_int_equal(underlay_mtu(u, &own), 1500);
 	underlay_set_members(u, &own, members, 1);
-	members[1].may_be_off = true;
+	members[1].is_dead_or_unconfirmed = true;
 	underlay_set_members(u, &own, members, 2);
 	assert_int_equal(underlay_mtu(u, &own), 1500);
 

@@ -151,7 +151,7 @@ static void the_rate_of_changes_for_a_small_scope_is_limited(void **state)
 	}
 	/* One second of burst plus one elapsed second, in datagrams of more than 100 bytes. */
 	assert_true(sent > 4);
-	assert_true(sent <= 2 * BROADCAST_URGENT_FACTOR * set.gossip_rate / 100 + 4);
+	assert_true(sent <= 2 * BROADCAST_URGENT_FACTOR * set.gossip_bytes_per_s / 100 + 4);
 	world_free(w);
 }
 
@@ -239,8 +239,8 @@ static void the_byte_rate_is_limited_and_old_items_are_dropped(void **state)
 		w->n_sent = 0;
 	}
 	/* The burst is one second's budget, and the last datagram may exceed the remainder. */
-	assert_true(bytes <= 11 * set.gossip_rate + DATAGRAM_MAX);
-	assert_true(bytes > 9 * set.gossip_rate);
+	assert_true(bytes <= 11 * set.gossip_bytes_per_s + DATAGRAM_MAX);
+	assert_true(bytes > 9 * set.gossip_bytes_per_s);
 	assert_true(broadcast_queue_length(gossip_broadcast_queue(w->gossip)) > 0);
 	world_advance(w, begin + BROADCAST_TTL_MS + BROADCAST_TTL_MS / 4 + 1000);
 	assert_int_equal(broadcast_queue_length(gossip_broadcast_queue(w->gossip)), 0);

@@ -120,7 +120,7 @@ static void the_owner_does_not_wait_for_a_dead_member(void **state)
 /* Inject a TLV with arbitrary content from node 1. */
 static void inject_ack(const uint8_t *entries, pb_size_t len)
 {
-	struct origin o = { .from = { .id = id_of(1), .addr = nodes[1].self.addr } };
+	struct origin o = { .sender = { .id = id_of(1), .addr = nodes[1].self.addr } };
 	row_Programmed m = { .entries.size = len };
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };

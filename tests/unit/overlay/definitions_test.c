@@ -155,7 +155,7 @@ static struct signed_definition *defined_by(const struct person *p, const struct
 static struct signed_definition *network_of(const struct person *p, const char *name,
 					    uint64_t created)
 {
-	struct definition of = { .kind = DEFINITION_NETWORK, .created = created };
+	struct definition of = { .kind = DEFINITION_NETWORK, .created_unix_s = created };
 	struct gossip_self self = self_of(p);
 
 	(void)snprintf(of.name, sizeof(of.name), "%s", name);
@@ -166,9 +166,10 @@ static struct signed_definition *network_of(const struct person *p, const char *
 static struct signed_definition *revoked_by(const struct person *p, uint8_t token, uint32_t expires)
 {
 	uint8_t body[DEFINITION_REVOKED_LEN] = { token };
-	const struct definition of = {
-		.kind = DEFINITION_REVOKED, .created = 1, .body = body, .body_len = sizeof(body)
-	};
+	const struct definition of = { .kind = DEFINITION_REVOKED,
+				       .created_unix_s = 1,
+				       .body = body,
+				       .body_len = sizeof(body) };
 	struct gossip_self self = self_of(p);
 
 	put_le32(body + TOKEN_ID_LEN, expires);
@@ -195,7 +196,7 @@ static struct removal *removed_by(const struct person *p, const struct definitio
 static void receive(uint8_t kind, const uint8_t *bytes, size_t len)
 {
 	static uint8_t buf[WORLD_ROOM];
-	struct origin o = { .from = { .id = people[0].id, .addr = people[0].addr },
+	struct origin o = { .sender = { .id = people[0].id, .addr = people[0].addr },
 			    .is_stream = true };
 	struct tlv_writer out = { .buf = buf, .cap = sizeof(buf) };
 
@@ -448,10 +449,10 @@ static void a_new_definition_is_never_older_than_a_known_one(void **state)
 	receive_definition(known);
 	definitions_set_clock(d, 10, world->now);
 	id = add("web");
-	assert_true(definitions_find_by_id(d, &id, &of) && of.created == 5000);
+	assert_true(definitions_find_by_id(d, &id, &of) && of.created_unix_s == 5000);
 	definitions_set_clock(d, 6000, world->now);
 	id = add("dns");
-	assert_true(definitions_find_by_id(d, &id, &of) && of.created == 6000);
+	assert_true(definitions_find_by_id(d, &id, &of) && of.created_unix_s == 6000);
 	free(known);
 }
 
@@ -554,7 +555,7 @@ static void changed_bytes_are_refused(void **state)
 {
 	struct definition of = { .kind = DEFINITION_NETWORK,
 				 .name = "web",
-				 .created = 7,
+				 .created_unix_s = 7,
 				 .body = (const uint8_t *)"body",
 				 .body_len = 4 };
 	struct gossip_self self = self_of(&people[0]);
@@ -576,7 +577,7 @@ static void changed_bytes_are_refused(void **state)
 		receive(TLV_REMOVAL, gone->bytes, i);
 	}
 	assert_true(definitions_root_hash(d) == 0 && n_kept == 0);
-	assert_true(gossip_counters(world->gossip)->forged +
+	assert_true(gossip_counters(world->gossip)->bad_signature +
 			    gossip_counters(world->gossip)->bad_tlv ==
 		    2U * (good->len + gone->len));
 	receive_definition(good);
@@ -610,7 +611,7 @@ static void author_has_to_be_admitted(void **state)
 	bad = defined_by(&people[0], &self, &of);
 	receive_definition(bad);
 	assert_false(is_live(&bad->def.id));
-	assert_int_equal(definitions_counters(d)->not_admitted, 1);
+	assert_int_equal(definitions_counters(d)->signer_not_admitted, 1);
 	free(bad);
 }
 
@@ -653,7 +654,7 @@ static void a_removal_of_a_similar_id_removes_no_other_definition(void **state)
 	receive_definition(second);
 	assert_true(is_live(&first->def.id) && is_live(&second->def.id));
 	assert_false(is_live(&like_first));
-	assert_int_equal(definitions_counters(d)->removed, 2);
+	assert_int_equal(definitions_counters(d)->tombstones, 2);
 	free(first);
 	free(second);
 	free(of_first);
@@ -716,7 +717,7 @@ static void the_highest_keyring_version_is_kept(void **state)
 			 0);
 	keyring_version_init(&forged, &other, seed_of(5));
 	assert_int_equal(add_keyring_version(&first), -EKEYREJECTED); /* no cluster key yet */
-	definitions_set_cluster_key(d, cluster.key);
+	definitions_set_cluster_key(d, cluster.public_key);
 	assert_int_equal(add_keyring_version(&forged), -EKEYREJECTED);
 	assert_int_equal(add_keyring_version(&second), 0);
 	assert_int_equal(add_keyring_version(&second), -EEXIST);
@@ -729,7 +730,7 @@ static void the_highest_keyring_version_is_kept(void **state)
 	assert_int_equal(keyring_version_numbers(), 2);
 	receive_definition(latest);
 	assert_int_equal(keyring_version_numbers(), 3);
-	assert_int_equal(gossip_counters(world->gossip)->forged, 1);
+	assert_int_equal(gossip_counters(world->gossip)->bad_signature, 1);
 	assert_int_equal(definitions_remove(d, &latest->def.id, world->now, NULL), -EPERM);
 	free(bad);
 	free(later);
@@ -748,7 +749,7 @@ static void a_keyring_version_from_two_members_is_stored_once(void **state)
 	a = keyring_version_of(&people[0], &first);
 	b = keyring_version_of(&people[1], &first);
 	for (int i = 0; i < 2; i++) {
-		definitions_set_cluster_key(d, cluster.key);
+		definitions_set_cluster_key(d, cluster.public_key);
 		receive_definition(i ? a : b);
 		receive_definition(i ? b : a);
 		assert_int_equal(keyring_version_numbers(), 1);
@@ -782,7 +783,7 @@ static void excessive_revocations_by_one_member_do_not_displace_others(void **st
 		close_world();
 		open_world();
 		world->store = NULL;
-		definitions_set_cluster_key(d, cluster.key);
+		definitions_set_cluster_key(d, cluster.public_key);
 		for (unsigned int i = 0; i < MORE; i++) {
 			receive_definition(all[round ? MORE - 1 - i : i]);
 			world->n_events = 0;
@@ -817,7 +818,7 @@ static void a_keyring_version_cannot_be_removed(void **state)
 	of = keyring_version_of(&people[0], &first);
 	gone = removed_by(&people[1], &of->def.id, 1);
 	for (int i = 0; i < 2; i++) {
-		definitions_set_cluster_key(d, cluster.key);
+		definitions_set_cluster_key(d, cluster.public_key);
 		if (i)
 			receive_removal(gone);
 		receive_definition(of);
@@ -825,7 +826,7 @@ static void a_keyring_version_cannot_be_removed(void **state)
 		assert_int_equal(keyring_version_numbers(), 1);
 		root[i] = definitions_root_hash(d);
 		definitions_set_clock(d, 1 + DEFINITIONS_TOMBSTONE_TTL_S, world->now);
-		assert_int_equal(definitions_counters(d)->removed, 0);
+		assert_int_equal(definitions_counters(d)->tombstones, 0);
 		assert_true(find_stored(RECORD_DEFINITION, of->def.id.bytes)->len > 0);
 		close_world();
 		n_kept = 0;
@@ -929,9 +930,9 @@ static void a_removal_by_a_clock_that_is_behind_never_expires(void **state)
 	definitions_set_clock(d, later - 3600, world->now);
 	id = add("dns");
 	assert_int_equal(definitions_remove(d, &id, world->now, NULL), 0);
-	assert_int_equal(definitions_counters(d)->removed, 3);
+	assert_int_equal(definitions_counters(d)->tombstones, 3);
 	definitions_set_clock(d, 2 * later, world->now);
-	assert_int_equal(definitions_counters(d)->removed, 2);
+	assert_int_equal(definitions_counters(d)->tombstones, 2);
 	free(newer);
 }
 
@@ -946,9 +947,9 @@ static void removal_is_remembered_for_long_enough(void **state)
 	world->now += 1000 * 60; /* the clock advances automatically */
 	assert_int_equal(definitions_remove(d, &id, world->now, NULL), 0);
 	definitions_set_clock(d, TODAY_S + 59 + DEFINITIONS_TOMBSTONE_TTL_S, world->now);
-	assert_int_equal(definitions_counters(d)->removed, 1);
+	assert_int_equal(definitions_counters(d)->tombstones, 1);
 	definitions_set_clock(d, TODAY_S + 60 + DEFINITIONS_TOMBSTONE_TTL_S, world->now);
-	assert_int_equal(definitions_counters(d)->removed, 0);
+	assert_int_equal(definitions_counters(d)->tombstones, 0);
 	assert_true(definitions_root_hash(d) == 0);
 	for (unsigned int i = 0; i < n_kept; i++)
 		assert_int_equal(disk[i].len, 0);

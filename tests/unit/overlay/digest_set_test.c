@@ -37,8 +37,8 @@ static void assert_matches_list(const struct digest_set *m, const uint64_t *plai
 			assert_int_equal(digest_set_find(m, plain[i]), i);
 	}
 	for (unsigned int i = 0; i < DIGEST_BUCKETS; i++)
-		ranges ^= m->buckets[i];
-	assert_true(m->root == root && ranges == root);
+		ranges ^= m->bucket_xors[i];
+	assert_true(m->xor_of_all == root && ranges == root);
 }
 
 static void only_the_digests_in_the_set_are_found(void **state)

@@ -130,16 +130,16 @@ static void each_name_has_a_health_of_its_own(void **state)
 		for (size_t i = 0; i < said.n_names; i++) {
 			size_t len = strlen(said.names[i]);
 
-			said.health = 0;
+			said.health_bits_per_name = 0;
 			if (len < ENDPOINT_NAME_MAX &&
 			    endpoint_encode_row(&said, value) < ROW_VALUE_MAX)
 				memcpy(said.names[i] + len, "x", 2);
 		}
-	said.health = UINT32_MAX;
+	said.health_bits_per_name = UINT32_MAX;
 	row = row_of(&said);
 	assert_true(endpoint_decode_row(row, &t));
 	free(row);
-	assert_int_equal(t.health, 0);
+	assert_int_equal(t.health_bits_per_name, 0);
 }
 
 static void an_endpoint_that_is_too_large_for_a_row_is_refused(void **state)
@@ -157,7 +157,9 @@ static void an_endpoint_that_is_too_large_for_a_row_is_refused(void **state)
 
 static void the_engine_id_yields_to_names_and_health(void **state)
 {
-	struct endpoint_info said = { .container_or_endpoint_id = "e1", .n_names = 7, .health = 2 },
+	struct endpoint_info said = { .container_or_endpoint_id = "e1",
+				      .n_names = 7,
+				      .health_bits_per_name = 2 },
 			     t;
 	struct row *row;
 
@@ -170,7 +172,7 @@ static void the_engine_id_yields_to_names_and_health(void **state)
 	free(row);
 	assert_string_equal(endpoint_get_id(&t), "e1");
 	assert_int_equal(t.n_names, 7);
-	assert_int_equal(t.health, 2);
+	assert_int_equal(t.health_bits_per_name, 2);
 }
 
 static void an_invalid_engine_id_is_ignored(void **state)

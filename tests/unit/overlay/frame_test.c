@@ -100,7 +100,7 @@ static void a_siv_frame_has_the_documented_layout(void **state)
 	struct frame_head h = head;
 
 	(void)state;
-	h.siv = true;
+	h.uses_synthetic_iv = true;
 	assert_int_equal(frame_encrypt(&h, seed_of(1), &to, (const uint8_t *)"ping", 4, frame),
 			 FRAME_MIN);
 	assert_int_equal(frame[3], 1);
@@ -124,7 +124,7 @@ static void plaintext_of_any_length_round_trips(void **state)
 	for (size_t i = 0; i <= 2 * sizeof(plain) + 1; i++) {
 		size_t len = i / 2, size;
 
-		h.siv = i % 2;
+		h.uses_synthetic_iv = i % 2;
 		size = frame_encrypt(&h, seed_of(1), &to, plain, len, frame);
 		assert_int_equal(size, frame_size(len));
 		assert_true(size >= FRAME_MIN && size <= len + FRAME_OVERHEAD + FRAME_MIN);
@@ -142,7 +142,7 @@ static void no_byte_of_a_frame_can_be_changed(void **state)
 	for (int siv = 0; siv < 2; siv++) {
 		size_t size;
 
-		h.siv = siv;
+		h.uses_synthetic_iv = siv;
 		size = frame_encrypt(&h, seed_of(1), &to, (const uint8_t *)"0123456789", 10, frame);
 		for (size_t i = 0; i < size * 8; i++) {
 			frame[i / 8] ^= (uint8_t)(1 << i % 8);
@@ -229,7 +229,7 @@ static void the_time_to_seal_and_open_a_frame_is_printed(void **state)
 	struct frame_head h = head;
 
 	(void)state;
-	h.siv = true;
+	h.uses_synthetic_iv = true;
 	for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
 		size_t len = sizes[i] - FRAME_HEAD_LEN - FRAME_TAG_LEN;
 		double begin = microseconds(), sealed;

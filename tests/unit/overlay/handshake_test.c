@@ -53,12 +53,13 @@ static void make_party(struct lab *l, struct party *p, uint8_t n, const char *na
 	p->identity = identity_of(n);
 	p->self.identity = &p->identity;
 	p->self.name = name;
-	p->self.cluster_key = l->cluster.key;
+	p->self.cluster_public_key = l->cluster.public_key;
 }
 
 static void make_member(struct lab *l, struct party *p)
 {
-	certificate_sign_membership(&l->cluster, p->identity.key, p->self.name, p->admission);
+	certificate_sign_membership(&l->cluster, p->identity.public_key, p->self.name,
+				    p->admission);
 	p->self.certificate = p->admission;
 	keyring_apply_version(&p->ring, &l->order);
 	keyring_install_key(&p->ring, seed_of(100));
@@ -128,15 +129,17 @@ static void a_token_gets_a_node_its_certificate_and_the_keys(void **state)
 	start(l, &l->joiner, &l->token);
 	assert_int_equal(answer(l, &l->admitter), 0);
 	assert_int_equal(prove(l, &l->joiner), 0);
-	assert_memory_equal(l->joiner.handshake.peer_key, l->admitter.identity.key, NODE_KEY_LEN);
+	assert_memory_equal(l->joiner.handshake.peer_key, l->admitter.identity.public_key,
+			    NODE_KEY_LEN);
 	assert_int_equal(check(l, &l->admitter), 0);
-	assert_memory_equal(l->admitter.handshake.peer_key, l->joiner.identity.key, NODE_KEY_LEN);
+	assert_memory_equal(l->admitter.handshake.peer_key, l->joiner.identity.public_key,
+			    NODE_KEY_LEN);
 	assert_string_equal(l->admitter.handshake.peer_name, "web-1");
 	handshake_send_credentials(&l->admitter.handshake, &l->admitter.self, &l->admitter.ring,
 				   l->m4);
 	assert_int_equal(finish(l, &l->joiner), 0);
-	assert_true(certificate_verify_membership(l->cluster.key, l->joiner.identity.key, "web-1",
-						  l->got));
+	assert_true(certificate_verify_membership(l->cluster.public_key,
+						  l->joiner.identity.public_key, "web-1", l->got));
 	assert_non_null(keyring_get_primary_key(&l->joiner.ring, &id));
 	assert_int_equal(id, key_id(seed_of(100)));
 }
@@ -196,7 +199,7 @@ static void the_joiner_notices_that_the_responder_lacks_a_key(void **state)
 /* Run steps 1 to 4 between nodes that know that the cluster has a tunnel. */
 static void join_with_tunnel(struct lab *l)
 {
-	l->joiner.self.has_tunnel = l->admitter.self.has_tunnel = true;
+	l->joiner.self.has_cluster_tunnel = l->admitter.self.has_cluster_tunnel = true;
 	start(l, &l->joiner, &l->token);
 	assert_int_equal(answer(l, &l->admitter), 0);
 	assert_int_equal(prove(l, &l->joiner), 0);
@@ -276,7 +279,7 @@ static void a_release_without_tunnels_is_refused(void **state)
 {
 	struct lab *l = *state;
 
-	l->admitter.self.has_tunnel = true;
+	l->admitter.self.has_cluster_tunnel = true;
 	start(l, &l->joiner, &l->token);
 	assert_int_equal(answer(l, &l->admitter), -EPROTONOSUPPORT);
 	assert_error(l, "this cluster has a tunnel");
@@ -430,7 +433,7 @@ static void an_expired_token_with_a_changed_expiry_is_refused(void **state)
 	struct token t;
 
 	token_issue_for_join(&l->cluster, l->token.id, NOW - 1, &t);
-	t.expires = EXPIRES;
+	t.expires_at_s = EXPIRES;
 	start(l, &l->joiner, &t);
 	assert_int_equal(answer(l, &l->admitter), 0);
 	assert_int_equal(prove(l, &l->joiner), -EKEYREJECTED);
@@ -558,7 +561,7 @@ static void a_non_member_gets_no_keys(void **state)
 	assert_int_equal(check(l, &l->admitter), -EKEYREJECTED);
 	/* and of another cluster. */
 	l->joiner.self.name = "web-1";
-	l->joiner.self.cluster_key = l->mallory.identity.key;
+	l->joiner.self.cluster_public_key = l->mallory.identity.public_key;
 	start(l, &l->joiner, NULL);
 	assert_int_equal(answer(l, &l->admitter), 0);
 	assert_int_equal(prove(l, &l->joiner), -EKEYREJECTED);

@@ -44,7 +44,7 @@ static void ed25519_matches_rfc_8032(void **state)
 
 		from_hex(cases[i].seed, seed, sizeof(seed));
 		identity_init(&id, seed);
-		assert_hex_equal(id.key, sizeof(id.key), cases[i].key);
+		assert_hex_equal(id.public_key, sizeof(id.public_key), cases[i].key);
 		crypto_sign_detached(sig, NULL, msg, len, id.secret);
 		assert_hex_equal(sig, sizeof(sig), cases[i].sig);
 	}
@@ -61,7 +61,7 @@ static void ed25519ph_matches_rfc_8032(void **state)
 	from_hex("833fe62409237b9d62ec77587520911e9a759cec1d19755b7da901b96dca3d42", seed,
 		 sizeof(seed));
 	identity_init(&id, seed);
-	assert_hex_equal(id.key, sizeof(id.key),
+	assert_hex_equal(id.public_key, sizeof(id.public_key),
 			 "ec172b93ad5e563bf4932c70e1245034c35467ef2efd4d64ebf819683467e2bf");
 	crypto_sign_init(&ph);
 	crypto_sign_update(&ph, (const uint8_t *)"abc", 3);
@@ -128,14 +128,15 @@ static void a_signature_binds_key_message_and_purpose(void **state)
 
 	(void)state;
 	identity_sign(&one, SIGN_GOSSIP, "row", 3, sig);
-	assert_true(identity_verify(one.key, SIGN_GOSSIP, "row", 3, sig));
-	assert_false(identity_verify(other.key, SIGN_GOSSIP, "row", 3, sig));
-	assert_false(identity_verify(one.key, SIGN_GOSSIP, "ro", 2, sig));
+	assert_true(identity_verify(one.public_key, SIGN_GOSSIP, "row", 3, sig));
+	assert_false(identity_verify(other.public_key, SIGN_GOSSIP, "row", 3, sig));
+	assert_false(identity_verify(one.public_key, SIGN_GOSSIP, "ro", 2, sig));
 	for (int purpose = SIGN_ADMISSION; purpose <= SIGN_HANDSHAKE; purpose++)
-		assert_false(identity_verify(one.key, (enum sign_purpose)purpose, "row", 3, sig));
+		assert_false(
+			identity_verify(one.public_key, (enum sign_purpose)purpose, "row", 3, sig));
 	for (size_t i = 0; i < sizeof(sig); i++) {
 		sig[i] ^= 0x10;
-		assert_false(identity_verify(one.key, SIGN_GOSSIP, "row", 3, sig));
+		assert_false(identity_verify(one.public_key, SIGN_GOSSIP, "row", 3, sig));
 		sig[i] ^= 0x10;
 	}
 }
@@ -153,7 +154,7 @@ static void a_plain_ed25519_signature_is_refused(void **state)
 	msg[15] = SIGN_GOSSIP;
 	memcpy(msg + 16, "row", 3);
 	crypto_sign_detached(sig, NULL, msg, sizeof(msg), one.secret);
-	assert_false(identity_verify(one.key, SIGN_GOSSIP, "row", 3, sig));
+	assert_false(identity_verify(one.public_key, SIGN_GOSSIP, "row", 3, sig));
 }
 
 static void a_wiped_identity_has_no_secret(void **state)
@@ -173,7 +174,8 @@ static void only_the_receiver_can_open_a_sealed_message(void **state)
 	uint8_t sealed[5 + SEAL_OVERHEAD], plain[] = "-----";
 
 	(void)state;
-	assert_int_equal(identity_encrypt_secret(one.key, seed_of(9), "hello", 5, sealed), 0);
+	assert_int_equal(identity_encrypt_secret(one.public_key, seed_of(9), "hello", 5, sealed),
+			 0);
 	assert_int_equal(identity_decrypt_secret(&other, sealed, sizeof(sealed), plain), -EBADMSG);
 	assert_memory_equal(plain, "-----", 5);
 	assert_int_equal(identity_decrypt_secret(&one, sealed, sizeof(sealed), plain), 0);
@@ -186,7 +188,8 @@ static void a_damaged_or_truncated_sealed_message_is_refused(void **state)
 	uint8_t sealed[5 + SEAL_OVERHEAD], plain[5];
 
 	(void)state;
-	assert_int_equal(identity_encrypt_secret(one.key, seed_of(9), "hello", 5, sealed), 0);
+	assert_int_equal(identity_encrypt_secret(one.public_key, seed_of(9), "hello", 5, sealed),
+			 0);
 	for (size_t len = 0; len < sizeof(sealed); len++)
 		assert_int_equal(identity_decrypt_secret(&one, sealed, len, plain), -EBADMSG);
 	for (size_t i = 0; i < sizeof(sealed); i++) {
@@ -204,9 +207,10 @@ static void sealed_messages_are_compatible_with_libsodium(void **state)
 	uint8_t box[32], secret[32], sealed[5 + SEAL_OVERHEAD], plain[5];
 
 	(void)state;
-	assert_int_equal(crypto_sign_ed25519_pk_to_curve25519(box, one.key), 0);
+	assert_int_equal(crypto_sign_ed25519_pk_to_curve25519(box, one.public_key), 0);
 	assert_int_equal(crypto_sign_ed25519_sk_to_curve25519(secret, one.secret), 0);
-	assert_int_equal(identity_encrypt_secret(one.key, seed_of(9), "hello", 5, sealed), 0);
+	assert_int_equal(identity_encrypt_secret(one.public_key, seed_of(9), "hello", 5, sealed),
+			 0);
 	assert_int_equal(crypto_box_seal_open(plain, sealed, sizeof(sealed), box, secret), 0);
 	assert_memory_equal(plain, "hello", 5);
 	assert_int_equal(crypto_box_seal(sealed, (const uint8_t *)"again", 5, box), 0);
@@ -240,12 +244,17 @@ static void a_certificate_binds_cluster_key_and_name(void **state)
 	uint8_t admission[NODE_SIG_LEN];
 
 	(void)state;
-	certificate_sign_membership(&cluster, node.key, "web-1", admission);
-	assert_true(certificate_verify_membership(cluster.key, node.key, "web-1", admission));
-	assert_false(certificate_verify_membership(rogue.key, node.key, "web-1", admission));
-	assert_false(certificate_verify_membership(cluster.key, rogue.key, "web-1", admission));
-	assert_false(certificate_verify_membership(cluster.key, node.key, "web-2", admission));
-	assert_false(certificate_verify_membership(cluster.key, node.key, "web-", admission));
+	certificate_sign_membership(&cluster, node.public_key, "web-1", admission);
+	assert_true(certificate_verify_membership(cluster.public_key, node.public_key, "web-1",
+						  admission));
+	assert_false(certificate_verify_membership(rogue.public_key, node.public_key, "web-1",
+						   admission));
+	assert_false(certificate_verify_membership(cluster.public_key, rogue.public_key, "web-1",
+						   admission));
+	assert_false(certificate_verify_membership(cluster.public_key, node.public_key, "web-2",
+						   admission));
+	assert_false(certificate_verify_membership(cluster.public_key, node.public_key, "web-",
+						   admission));
 }
 
 /* A certificate's signature is not valid for any other statement signed by the cluster key. */
@@ -255,13 +264,15 @@ static void a_certificate_is_not_valid_for_another_purpose(void **state)
 	uint8_t admission[NODE_SIG_LEN], said[NODE_KEY_LEN + 5];
 
 	(void)state;
-	certificate_sign_membership(&cluster, node.key, "web-1", admission);
-	memcpy(said, node.key, NODE_KEY_LEN);
+	certificate_sign_membership(&cluster, node.public_key, "web-1", admission);
+	memcpy(said, node.public_key, NODE_KEY_LEN);
 	memcpy(said + NODE_KEY_LEN, "web-1", 5);
-	assert_true(identity_verify(cluster.key, SIGN_ADMISSION, said, sizeof(said), admission));
-	assert_false(identity_verify(cluster.key, SIGN_GOSSIP, said, sizeof(said), admission));
+	assert_true(
+		identity_verify(cluster.public_key, SIGN_ADMISSION, said, sizeof(said), admission));
 	assert_false(
-		identity_verify(cluster.key, SIGN_KEYRING_VERSION, said, sizeof(said), admission));
+		identity_verify(cluster.public_key, SIGN_GOSSIP, said, sizeof(said), admission));
+	assert_false(identity_verify(cluster.public_key, SIGN_KEYRING_VERSION, said, sizeof(said),
+				     admission));
 }
 
 static void names_are_dns_labels(void **state)

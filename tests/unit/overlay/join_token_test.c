@@ -56,7 +56,7 @@ static void a_token_round_trips(void **state)
 /* Computed independently from the layout in token.h. */
 static void the_text_of_a_token_has_the_documented_layout(void **state)
 {
-	struct token t = { .expires = 0x04030201 };
+	struct token t = { .expires_at_s = 0x04030201 };
 
 	(void)state;
 	for (uint8_t i = 0; i < NODE_KEY_LEN; i++)
@@ -109,13 +109,13 @@ static void the_error_for_an_invalid_token_names_the_reason(void **state)
 	strcpy(odd, good);
 	odd[TOKEN_TEXT_LEN - 1] = 'z';
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct token got = { .expires = 7 };
+		struct token got = { .expires_at_s = 7 };
 		struct err e;
 
 		assert_int_equal(token_parse(cases[i].text, cases[i].now, &got, &e),
 				 cases[i].result);
 		assert_non_null(strstr(e.msg, cases[i].says));
-		assert_int_equal(got.expires, 7);
+		assert_int_equal(got.expires_at_s, 7);
 	}
 }
 

@@ -93,7 +93,7 @@ static int read_version(const struct keyring_version *o, struct keyring_version 
 
 	keyring_version_encode(o, bytes);
 
-	return keyring_version_parse(bytes, sizeof(bytes), cluster.key, ret);
+	return keyring_version_parse(bytes, sizeof(bytes), cluster.public_key, ret);
 }
 
 /* ---- keyring versions ------------------------------------------------------ */
@@ -206,12 +206,14 @@ static void no_bit_of_a_keyring_version_can_be_changed(void **state)
 	keyring_version_encode(&o, bytes);
 	for (size_t i = 0; i < sizeof(bytes) * 8; i++) {
 		bytes[i / 8] ^= (uint8_t)(1 << i % 8);
-		assert_true(keyring_version_parse(bytes, sizeof(bytes), cluster.key, &got) < 0);
+		assert_true(keyring_version_parse(bytes, sizeof(bytes), cluster.public_key, &got) <
+			    0);
 		bytes[i / 8] ^= (uint8_t)(1 << i % 8);
 	}
 	for (size_t len = 0; len < sizeof(bytes); len++)
-		assert_int_equal(keyring_version_parse(bytes, len, cluster.key, &got), -EBADMSG);
-	assert_int_equal(keyring_version_parse(bytes, sizeof(bytes), cluster.key, &got), 0);
+		assert_int_equal(keyring_version_parse(bytes, len, cluster.public_key, &got),
+				 -EBADMSG);
+	assert_int_equal(keyring_version_parse(bytes, sizeof(bytes), cluster.public_key, &got), 0);
 }
 
 /* Correctly signed, but with content that a keyring cannot apply. */
@@ -237,7 +239,8 @@ static void an_invalid_keyring_version_with_a_valid_signature_is_refused(void **
 		memset(b + 16, 0x55, KEY_HASH_LEN);
 		memset(b + 32, cases[i].twice ? 0x55 : 0, KEY_HASH_LEN);
 		identity_sign(&cluster, SIGN_KEYRING_VERSION, b, 80, b + 80);
-		assert_int_equal(keyring_version_parse(b, sizeof(b), cluster.key, &got), -EBADMSG);
+		assert_int_equal(keyring_version_parse(b, sizeof(b), cluster.public_key, &got),
+				 -EBADMSG);
 	}
 }
 

@@ -31,7 +31,7 @@ static void a_profile_round_trips(void **state)
 	assert_true(node_addr_equal(&read->addr, &p.addr));
 	assert_string_equal(read->name, "node-3");
 	assert_int_equal(read->generation, 9);
-	assert_int_equal(read->version, 4);
+	assert_int_equal(read->profile_version, 4);
 	assert_false(version_is_known(&read->software_version));
 	assert_int_equal(member_profile_cmp(made, read), 0);
 	assert_memory_equal(made->bytes, read->bytes, made->len);
@@ -244,7 +244,7 @@ static void tlvs_of_a_newer_version_are_skipped(void **state)
 	static const uint8_t message[] = { 200, 0, 1, 'x', 201, 0, 0 };
 	struct world *w = world_new(NULL);
 	struct person p = person_of(1);
-	struct origin o = { .from = { .id = p.id, .addr = p.addr } };
+	struct origin o = { .sender = { .id = p.id, .addr = p.addr } };
 
 	(void)state;
 	gossip_receive(w->gossip, &o, message, sizeof(message), w->now);

@@ -121,7 +121,7 @@ static void a_forged_profile_is_counted_and_ignored(void **state)
 	made->bytes[made->len - 1] ^= 1; /* of the signature */
 	world_claim(w, &p, &p.id, alive(1, 0), made);
 	assert_int_equal(world_state(w, &p), -1);
-	assert_int_equal(gossip_counters(w->gossip)->forged, 1);
+	assert_int_equal(gossip_counters(w->gossip)->bad_signature, 1);
 	member_profile_free(made);
 	world_free(w);
 }

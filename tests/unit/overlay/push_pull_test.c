@@ -12,7 +12,7 @@
 
 static struct origin stream_from(const struct person *p)
 {
-	return (struct origin){ .from = { .id = p->id, .addr = p->addr }, .is_stream = true };
+	return (struct origin){ .sender = { .id = p->id, .addr = p->addr }, .is_stream = true };
 }
 
 /* Like world_deliver(), but over a stream. */
@@ -307,7 +307,7 @@ static void a_change_of_address_is_sent_with_a_newer_profile(void **state)
 	assert_int_equal(member_profile_parse(&env, c.profile.bytes, c.profile.size, &told), 0);
 	assert_string_equal(told->name, "moved");
 	assert_int_equal(told->addr.port, 4242);
-	assert_int_equal(told->version, 2);
+	assert_int_equal(told->profile_version, 2);
 	assert_int_equal(told->generation, 1);
 	member_profile_free(told);
 	world_free(w);

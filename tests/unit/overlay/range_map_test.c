@@ -46,12 +46,12 @@ static bool two_inherits_from_one(void *ctx, const struct grant *title, const st
 	       node_id_equal(heir, &nodes[2].id);
 }
 
-static const struct successor_check heirs = { .may_succeed = two_inherits_from_one };
+static const struct successor_check heirs = { .is_valid_successor = two_inherits_from_one };
 
 static struct grant *make(int signer, const struct grant_body *of)
 {
 	struct env env = env_of(signer);
-	struct grant *l = grant_create(&env, nodes[signer].key, of);
+	struct grant *l = grant_create(&env, nodes[signer].public_key, of);
 
 	assert_non_null(l);
 
@@ -68,7 +68,7 @@ static struct grant *grant_range(const struct grant *parent, int from, int to, u
 						.count = count,
 						.depth = parent->body.depth + 1,
 						.grantee = nodes[to].id,
-						.sequence = ++sequence[from] });
+						.signer_sequence = ++sequence[from] });
 }
 
 static struct grant *copy(const struct grant *l)
@@ -120,7 +120,7 @@ static void assert_same_transfer(const struct grant_body *a, const struct grant_
 	assert_true(node_id_equal(&a->grantee, &b->grantee));
 	assert_int_equal(a->grantee_generation, b->grantee_generation);
 	assert_int_equal(a->request_id, b->request_id);
-	assert_int_equal(a->sequence, b->sequence);
+	assert_int_equal(a->signer_sequence, b->signer_sequence);
 	assert_int_equal(a->resolves_conflict, b->resolves_conflict);
 	assert_memory_equal(a->nonce, b->nonce, sizeof(a->nonce));
 }
@@ -272,7 +272,7 @@ static struct fork make_fork(void)
 						  .count = 64,
 						  .depth = 2,
 						  .grantee = nodes[1].id,
-						  .sequence = ++sequence[1],
+						  .signer_sequence = ++sequence[1],
 						  .resolves_conflict = true });
 
 	return f;

@@ -19,7 +19,7 @@ static struct share_offer offer;
 
 static void match_peer_ledger(void)
 {
-	const struct origin from = { .from = { .id = peers[0].id, .addr = peers[0].addr } };
+	const struct origin from = { .sender = { .id = peers[0].id, .addr = peers[0].addr } };
 
 	blocks_ops.on_peer_digest(blocks, &from, true, world->now);
 }

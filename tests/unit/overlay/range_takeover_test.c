@@ -46,7 +46,7 @@ static int tear_down(void **state)
 
 static void receive(uint8_t kind, const uint8_t *bytes, size_t len)
 {
-	const struct origin o = { .from = { .id = sender.id, .addr = sender.addr },
+	const struct origin o = { .sender = { .id = sender.id, .addr = sender.addr },
 				  .is_stream = true };
 	uint8_t buf[DATAGRAM_PAYLOAD];
 	struct tlv_writer w = { .buf = buf, .cap = sizeof(buf) };
@@ -57,7 +57,7 @@ static void receive(uint8_t kind, const uint8_t *bytes, size_t len)
 
 static void receive_forget(uint32_t generation)
 {
-	struct forget f = { .subject = lost.id,
+	struct forget f = { .forgotten_node = lost.id,
 			    .subject_generation = generation,
 			    .state = FORGET_COMPLETE };
 
@@ -72,7 +72,7 @@ static void receive_forget(uint32_t generation)
 static struct grant_id receive_grant(const struct person *to, const struct grant_id *root)
 {
 	struct grant_body body = {
-		.count = 8, .grantee = to->id, .grantee_generation = 1, .sequence = 1
+		.count = 8, .grantee = to->id, .grantee_generation = 1, .signer_sequence = 1
 	};
 	struct grant *grant;
 	struct grant_id id;

@@ -76,7 +76,7 @@ static void a_node_reports_which_rule_dropped_the_packet(void **state)
 	assert_string_equal(asked.table, "");
 
 	asked.stage = TRACE_STAGE_IN_TUNNEL;
-	asked.by_chain_policy = asked.in_tunnel = true;
+	asked.by_chain_policy = asked.is_inside_vxlan = true;
 	asked.table_family = 2;
 	snprintf(asked.table, sizeof(asked.table), "filter");
 	snprintf(asked.chain, sizeof(asked.chain), "INPUT");
@@ -85,8 +85,8 @@ static void a_node_reports_which_rule_dropped_the_packet(void **state)
 	assert_int_equal(nodes[0].heard[EVENT_TRACE_REPLY], 1);
 	assert_int_equal(heard.trace_id, 7);
 	assert_int_equal(heard.stage, TRACE_STAGE_IN_TUNNEL);
-	assert_true(heard.by_chain_policy && heard.in_tunnel && !heard.is_reply &&
-		    !heard.local_origin);
+	assert_true(heard.by_chain_policy && heard.is_inside_vxlan &&
+		    !heard.dropped_packet_is_reply && !heard.is_locally_generated);
 	assert_int_equal(heard.table_family, 2);
 	assert_string_equal(heard.table, "filter");
 	assert_string_equal(heard.chain, "INPUT");

@@ -336,7 +336,7 @@ static void a_lost_removal_is_found_with_one_response(void **state)
 	put(0, &cluster, "web", "80");
 	put(0, &cluster, "dns", "53");
 	run(1000);
-	mismatch = rows_counters(nodes[1].rows)->mismatch;
+	mismatch = rows_counters(nodes[1].rows)->root_mismatches;
 	nodes[1].drops_input = true;
 	assert_int_equal(rows_remove_own(nodes[0].rows, &cluster, ROW_SERVICE,
 					 (const uint8_t *)"web", 3, now, NULL),
@@ -346,7 +346,7 @@ static void a_lost_removal_is_found_with_one_response(void **state)
 	run(10000);
 	assert_null(seen(1, &cluster, 0, "web"));
 	assert_non_null(seen(1, &cluster, 0, "dns"));
-	assert_int_equal(rows_counters(nodes[1].rows)->mismatch, mismatch);
+	assert_int_equal(rows_counters(nodes[1].rows)->root_mismatches, mismatch);
 }
 
 static void too_large_rows_and_too_many_networks_are_refused(void **state)

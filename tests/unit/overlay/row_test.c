@@ -169,10 +169,10 @@ static void a_head_round_trips(void **state)
 	assert_true(row_head_decode(&m, &back));
 	assert_memory_equal(&back.head, &of, sizeof(of));
 	assert_int_equal(back.digest, h.digest);
-	assert_true(row_head_verify(&env, &back, owner_identity.key));
+	assert_true(row_head_verify(&env, &back, owner_identity.public_key));
 	for (size_t i = 0; i < back.bytes.len; i++) {
 		back.bytes.head[i] ^= 1;
-		assert_false(row_head_verify(&env, &back, owner_identity.key));
+		assert_false(row_head_verify(&env, &back, owner_identity.public_key));
 		back.bytes.head[i] ^= 1;
 	}
 }

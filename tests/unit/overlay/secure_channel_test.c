@@ -705,7 +705,7 @@ static void a_probe_proves_only_its_own_path(void **state)
 	d = hello_of(b);
 	arrive(l, a, &b->addr, &d);
 	assert_true(channel_is_probe_answer(&a->wire, &a->in, &tried.ip, &b->addr, l->now));
-	assert_true(node_id_equal(&a->in.claimed_id, &b->identity.id));
+	assert_true(node_id_equal(&a->in.unverified_sender_id, &b->identity.id));
 	assert_false(channel_is_probe_answer(&a->wire, &a->in, &a->addr.ip, &b->addr, l->now));
 	assert_false(channel_is_probe_answer(&a->wire, &a->in, &tried.ip, &l->host_c.addr, l->now));
 	assert_false(channel_is_probe_answer(&a->wire, &a->in, &tried.ip, &b->addr,

@@ -56,7 +56,7 @@ static void the_timeout_follows_the_formula_of_the_paper(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		set.dynamic_suspicion = cases[i].dynamic;
+		set.confirmations_cut_timeout = cases[i].dynamic;
 		assert_int_equal(end_with(&set, cases[i].n_members, cases[i].confirmations),
 				 cases[i].end);
 	}

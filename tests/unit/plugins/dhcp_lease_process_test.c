@@ -67,7 +67,7 @@ time_t time(time_t *ret)
 static pid_t start_renewal_process(const char *file, int64_t expires, time_t wall_step)
 {
 	const struct dhcp_options o = { .netns_path_prefix = "",
-					.timeout_ms = 200,
+					.attempt_timeout_ms = 200,
 					.max_backoff_ms = 200 };
 	AUTO_JSON json_t *lease = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:I}", "network", "lan",
 					    "container", "c1", "ifname", "eth0", "netns",

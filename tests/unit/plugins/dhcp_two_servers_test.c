@@ -388,7 +388,7 @@ WRAP(int, dhcp_address_restore, const char *, json_t *, struct err *)
 static void run_daemon(const char *file, int64_t ms, bool as_of_2_3_0)
 {
 	static const struct dhcp_options o = { .netns_path_prefix = "",
-					       .timeout_ms = 10000,
+					       .attempt_timeout_ms = 10000,
 					       .max_backoff_ms = 62000,
 					       .add_timeout_ms = DHCP_RESEND_TIMEOUT_MS };
 	AUTO_JSON json_t *saved = json_load_file(file, 0, NULL);

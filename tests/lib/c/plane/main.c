@@ -306,9 +306,9 @@ static int do_counters(struct driver *d, const struct args *a, struct err *e)
 	       "comparisons=%lu overruns=%lu failures=%lu announced=%lu foreign=%lu networks=%u "
 	       "endpoints=%u entries=%u\n",
 	       c->repaired_links, c->repaired_addrs, c->repaired_fdb, c->repaired_neighbours,
-	       c->repaired_ports, c->repaired_filter, c->repaired_elements, c->full_resyncs,
-	       c->overruns, c->failures, c->garps_sent, c->wrong_family, c->networks, c->endpoints,
-	       c->entries);
+	       c->repaired_ports, c->repaired_filter, c->repaired_nft_elements, c->full_resyncs,
+	       c->overruns, c->failures, c->garps_sent, c->wrong_family, c->n_served_networks,
+	       c->endpoints, c->n_desired_entries);
 
 	return 1;
 }

@@ -61,12 +61,12 @@ struct node_id node_of(const struct ip_addr *vtep)
 static int read_task(const char *text, struct lb_task *ret, struct err *e)
 {
 	const struct rank_task rank = { .draining = strstr(text, "/draining"),
-					.suspect = strstr(text, "/doubted"),
-					.failing = strstr(text, "/failing"),
-					.dead = strstr(text, "/dead") };
+					.node_is_suspect = strstr(text, "/doubted"),
+					.health_is_failing = strstr(text, "/failing"),
+					.node_is_dead = strstr(text, "/dead") };
 	char ips[2 * IP_STRLEN + 1] = "", node[IP_STRLEN] = "";
 
-	*ret = (struct lb_task){ .rank = 0 };
+	*ret = (struct lb_task){ .vip_rank = 0 };
 	backend_rank_compute(&rank, ret);
 	if (sscanf(text, "%92[^@]@%45[^/]", ips, node) != 2)
 		return err_msg(e, EINVAL, "\"%s\" is no task", text);
@@ -83,7 +83,7 @@ static int read_port(const char *text, struct lb_port *ret, struct err *e)
 	char proto[8] = "";
 
 	*ret = (struct lb_port){ .host_mode = strstr(text, "/host") != NULL };
-	if (sscanf(text, "%7[a-z]/%hu:%hu", proto, &ret->published, &ret->target) != 3)
+	if (sscanf(text, "%7[a-z]/%hu:%hu", proto, &ret->published_port, &ret->target_port) != 3)
 		return err_msg(e, EINVAL, "\"%s\" is no port", text);
 	ret->proto = strcmp(proto, "udp") == 0	  ? IPPROTO_UDP
 		     : strcmp(proto, "sctp") == 0 ? IPPROTO_SCTP

@@ -33,7 +33,7 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 
 # (a plugin of the chain, or ""; what differs, as a pattern of its path; words of docs/upstream.md)
 STAYS = [
-    ("", r"container\.sysctl\..*/(arp_notify|accept_dad|keep_addr_on_down)", "does not wait for IPv6 duplicate address detection"),
+    ("", r"container\.sysctl\..*/(arp_notify|accept_dad|keep_addr_on_down)", "without waiting for IPv6 duplicate address detection"),
     ("", r"(after\.)?host\.sysctl\.(ipv4/ip_forward|ipv6/conf/\w+/forwarding)", "forwarding is enabled with the value 2"),
     ("bridge", r"container\.sysctl\..*/accept_ra", "containers ignore router advertisements"),
     ("macvlan", r"container\.sysctl\..*/accept_ra", "does not use SLAAC"),

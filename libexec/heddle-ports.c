@@ -146,7 +146,7 @@ int main(int argc, char **argv)
 	/* A daemon must not keep the locks and pipes that the plugin has inherited. */
 	if (!foreground)
 		(void)syscall(SYS_close_range, STDERR_FILENO + 1U, ~0U, 0U);
-	parent.lock_fds[0] = parent.lock_fds[1] = -1;
+	parent.lock_fds[RELAY_LOCK_CURRENT] = parent.lock_fds[RELAY_LOCK_ALL_RELEASES] = -1;
 	openlog("heddle-ports", LOG_PID, LOG_DAEMON);
 	/* systemd restarts it with all capabilities; elsewhere the next ADD or repair does. */
 	parent.cannot_change_worker_uid = foreground && !handover_fd_text && has_old_capabilities();

@@ -374,7 +374,7 @@ static void write_docker_driver_metrics(void *, struct metrics_page *page)
 			     "Subnets that dockerd has asked for", c.ipam_pool_requests);
 	write_counter_metric(page, "heddle_netd_docker_late_total",
 			     "Requests from dockerd that were answered after its timeout",
-			     c.late_responses);
+			     c.responses_after_timeout);
 }
 
 /* Also matches through symlinks such as /var/run, and before the socket exists. */

@@ -15,8 +15,8 @@
 static bool has_recorded_source(const struct inventory_endpoint *ep)
 {
 	for (size_t i = 0; i < ep->nft_elements.count; i++)
-		if (ep->nft_elements.list[i].set == &ruleset_zoned4 ||
-		    ep->nft_elements.list[i].set == &ruleset_zoned6)
+		if (ep->nft_elements.list[i].set == &ruleset_firewalld_sources4 ||
+		    ep->nft_elements.list[i].set == &ruleset_firewalld_sources6)
 			return true;
 
 	return false;

@@ -105,7 +105,7 @@ static int send_from_client(struct why *w, const struct ip_addr *client, int in_
 	}
 	why_prepare_probe(w);
 	w->probe_packet.timeout_ms = PROBE_TIMEOUT_MS;
-	w->probe_packet.is_target_in_last_netns = true;
+	w->probe_packet.traces_target_netns = true;
 	r = why_send_probe(&w->probe_packet, e);
 
 	return r < 0 ? r : 1;

@@ -434,7 +434,7 @@ static bool check_attachments_complete(struct doctor *d, const struct network *n
 							    endpoints[i]);
 		if (signature && json_object_get(passed_signatures, signature))
 			continue;
-		env.plugin_env.bridge_lists_just_checked =
+		env.plugin_env.caller_checked_allow_lists =
 			json_equal(endpoints[i]->cache_entry->add_conflist, passed_conf);
 		r = container_check_attachment(&env, &d->store, endpoints[i]->cache_entry, &why);
 		if (r >= 0)

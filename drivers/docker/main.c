@@ -222,7 +222,7 @@ static void serve_dockerd_connection(const struct driver *d)
 		AUTO_FREE char *text = dispatch_driver_request(d, path, rq, &count);
 
 		json_decref(rq);
-		count.late_responses = clock_ms() - start >= DOCKERD_TIMEOUT_MS;
+		count.responses_after_timeout = clock_ms() - start >= DOCKERD_TIMEOUT_MS;
 		docker_counters_add(&count);
 		dprintf(d->connection_fd,
 			"HTTP/1.1 200 OK\r\nContent-Type: " CONTENT_TYPE

@@ -83,8 +83,9 @@ static int read_attachment(const struct sync *s, const struct docker_endpoint *e
 	    firewall.ingress.drops_unlisted)
 		return 0;
 	owned_elements_append(&admitted,
-			      ip->family == AF_INET ? &ruleset_admitted4 : &ruleset_admitted6, ip,
-			      ret->bridge);
+			      ip->family == AF_INET ? &ruleset_forwarded_ips4
+						    : &ruleset_forwarded_ips6,
+			      ip, ret->bridge);
 	r = owned_elements_match(s->nft, &admitted, element_filter_by_owner(&ret->owner), e);
 	ret->is_unrestricted = r > 0;
 	for (size_t i = 0; ret->is_unrestricted && r >= 0 && i < ARRAY_SIZE(ret->address); i++) {

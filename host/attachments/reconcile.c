@@ -195,7 +195,7 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 		if (r < 0 || json_equal(config.conf, used_conf))
 			break;
 		bridge = describe_bridge(&config);
-		call_env.plugin_env.bridge_lists_just_checked =
+		call_env.plugin_env.caller_checked_allow_lists =
 			json_equal(bridge, json_object_get(pass->checked_bridges, entry->network));
 		json_decref(used_conf);
 		merged.add_conflist = used_conf = MOVE_PTR(config.conf);

@@ -110,7 +110,7 @@ static bool carries_ports(const struct inventory_endpoint *ep)
 		if (set == &ruleset_port4 || set == &ruleset_port6 || set == &ruleset_hostport4 ||
 		    set == &ruleset_hostport6)
 			return true;
-		is_standby |= set == &ruleset_spare4 || set == &ruleset_spare6;
+		is_standby |= set == &ruleset_standby_port4 || set == &ruleset_standby_port6;
 	}
 
 	return !is_standby;

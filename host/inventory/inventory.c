@@ -457,7 +457,7 @@ static void add_legacy_docker_endpoint(struct attachment_inventory *inv,
 					     reservation_owner_id(&ips[i]->addr, id),
 					     PREALLOC_IFNAME);
 		endpoint_add_ip(ep, ips[i]);
-		ep->is_legacy_docker = true;
+		ep->is_old_netd_docker_endpoint = true;
 		ep->engine_container_id = *record->netd_attachment.container_id
 						  ? record->netd_attachment.container_id
 						  : NULL;

@@ -242,8 +242,8 @@ static bool has_pod_ports(const struct inventory_endpoint *ep)
 	for (size_t i = 0; i < ep->nft_elements.count; i++) {
 		const struct nft_set *set = ep->nft_elements.list[i].set;
 
-		if (set == &ruleset_pod4 || set == &ruleset_pod6 || set == &ruleset_hostpod4 ||
-		    set == &ruleset_hostpod6)
+		if (set == &ruleset_pod_port4 || set == &ruleset_pod_port6 ||
+		    set == &ruleset_pod_hostport4 || set == &ruleset_pod_hostport6)
 			return true;
 	}
 

@@ -473,8 +473,8 @@ static void handle_element_deletion(struct drift_watch *watch, const struct nlms
 	const char *set = get_string_attr(nlh, sizeof(struct nfgenmsg), NFTA_SET_ELEM_LIST_SET);
 	struct deleted_elements elems = { .watch = watch, .set = set };
 
-	elems.is_published_set = strcmp(set, ruleset_published4.name) == 0 ||
-				 strcmp(set, ruleset_published6.name) == 0;
+	elems.is_published_set = strcmp(set, ruleset_publishing_ips4.name) == 0 ||
+				 strcmp(set, ruleset_publishing_ips6.name) == 0;
 	if (strcmp(set, ruleset_established_cache.name) != 0 && !is_name_set(set))
 		(void)nft_parse_elem_message(nlh, handle_deleted_set_element, &elems);
 }

@@ -147,7 +147,8 @@ static bool is_on_lan_bridge(const struct connection_search *s, const struct net
 static bool is_container_of(const struct connection_search *s, const struct network *net,
 			    const struct ip_addr *ip)
 {
-	const struct nft_set *set = ip->family == AF_INET ? &ruleset_admitted4 : &ruleset_admitted6;
+	const struct nft_set *set = ip->family == AF_INET ? &ruleset_forwarded_ips4
+							  : &ruleset_forwarded_ips6;
 	char ifname[IFNAMSIZ];
 	struct nft_value key;
 	struct owner owner;
@@ -177,7 +178,8 @@ static bool matches_any_tag(const char *, size_t, const void *)
 static int find_container_addresses(struct nl *nft, struct connection_search *s, struct err *e)
 {
 	static const struct nft_set *const bridges[] = { &ruleset_lan_bridges, NULL };
-	static const struct nft_set *const admitted[] = { RULESET_BOTH_FAMILIES(admitted), NULL };
+	static const struct nft_set *const admitted[] = { RULESET_BOTH_FAMILIES(forwarded_ips),
+							  NULL };
 	const struct element_filter any = { .match = matches_any_tag };
 	const int r = owned_elements_find(nft, bridges, any, &s->lan_bridges, e);
 
@@ -189,7 +191,8 @@ static int find_container_addresses(struct nl *nft, struct connection_search *s,
 
 static struct ip_addr get_admitted_address(const struct owned_element *element)
 {
-	struct ip_addr ip = { .family = element->set == &ruleset_admitted4 ? AF_INET : AF_INET6 };
+	struct ip_addr ip = { .family = element->set == &ruleset_forwarded_ips4 ? AF_INET
+										: AF_INET6 };
 
 	memcpy(ip.bytes, element->key.bytes, ip_size(ip.family));
 

@@ -66,8 +66,8 @@ bool nft_deletion_is_harmless(struct nl *nft, const char *name, bool is_inet_cha
 	if (is_inet_chain && has_chain(&ruleset_inet, name))
 		return ruleset_check(nft, &ruleset_inet, NULL) == 0;
 	if (is_inet_chain && has_chain(&ruleset_localnet, name))
-		return is_set_empty(nft, &ruleset_published4) &&
-		       is_set_empty(nft, &ruleset_published6);
+		return is_set_empty(nft, &ruleset_publishing_ips4) &&
+		       is_set_empty(nft, &ruleset_publishing_ips6);
 
 	return is_released_shared_chain(nft, name) ||
 	       allow_bridge_is_shared_object_unused(nft, name);

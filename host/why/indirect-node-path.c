@@ -58,7 +58,7 @@ static bool is_wireguard_port_blocked(uint8_t family, uint16_t port, bool is_rep
 			     .proto = IPPROTO_UDP,
 			     .timeout_ms = TRACE_WAIT_MS,
 			     .n_traced_netns = 2,
-			     .is_target_in_last_netns = true };
+			     .traces_target_netns = true };
 	int r;
 
 	if (w.host_netns < 0 || simulated_host_create(&w, &out.dst, NULL) < 0)

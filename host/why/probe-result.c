@@ -568,7 +568,7 @@ static bool diagnose_leg(struct why *w)
 	struct err e;
 
 	why_prepare_probe(w);
-	p->simulates_udp_reply = w->proto == IPPROTO_UDP && p->is_target_in_last_netns;
+	p->simulates_udp_reply = w->proto == IPPROTO_UDP && p->traces_target_netns;
 	p->trace_error = why_send_probe(p, &e);
 	if (p->trace_error < 0)
 		return why_set_cause_unknown(w, e.msg);

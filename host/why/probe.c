@@ -222,7 +222,7 @@ static int start_trace_in_netns(struct probe_session *run, size_t i, struct err 
 	nft_add_chain(&b, &chains[2], NULL);
 	if (i == run->host_ns)
 		add_probe_containment_rules(&b, &chains[2], run);
-	if (p->proto == IPPROTO_UDP && p->is_target_in_last_netns && i == run->target_ns) {
+	if (p->proto == IPPROTO_UDP && p->traces_target_netns && i == run->target_ns) {
 		nft_add_chain(&b, &chains[3], NULL);
 		/* Trace events show only the packet's mark. */
 		if (p->simulates_udp_reply)
@@ -851,7 +851,7 @@ void why_prepare_probe(struct why *w)
 		.timeout_ms = w->target_ip.family == AF_INET6 ? ANSWER6_MS : ANSWER_MS,
 		.is_sender_simulated = w->is_client_outside &&
 				       !ip_equal(&w->outside_client.client_ip, &simulated_sender),
-		.is_target_in_last_netns = server >= 0,
+		.traces_target_netns = server >= 0,
 		.is_target_in_sender_netns = server >= 0 && netns_same(server, w->client.netns),
 		.starts_on_host = netns_same(w->client.netns, w->host_netns),
 		.keep_on_host = w->keeps_probes_on_host

@@ -49,8 +49,8 @@ struct packet {
 	/* The network namespaces to trace it in: the sender's, this host's, the target's. */
 	int traced_netns[PACKET_NAMESPACES];
 	size_t n_traced_netns;
-	bool is_target_in_last_netns; /* the target is in the last namespace */
-	bool is_target_in_sender_netns; /* with @is_target_in_last_netns: it is in the first one instead */
+	bool traces_target_netns;	/* the target is in the last namespace */
+	bool is_target_in_sender_netns; /* with @traces_target_netns: it is in the first one instead */
 	bool starts_on_host;	  /* the first namespace is this host's, although another follows */
 	bool simulates_udp_reply; /* answer a datagram that arrives, and trace that reply too */
 	bool keep_on_host;	  /* drop the probe before it leaves this host */

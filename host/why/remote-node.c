@@ -343,7 +343,7 @@ static bool is_port_dropped_by_rule(const struct why *w, const struct tunnel_hos
 				     .timeout_ms = TRACE_WAIT_MS,
 				     .traced_netns = { peer.outside_client.netns, w->host_netns },
 				     .n_traced_netns = 2,
-				     .is_target_in_last_netns = true,
+				     .traces_target_netns = true,
 				     .is_sender_simulated = true };
 		dropped = why_send_probe(&p, NULL) == 0 && is_dropped_by_foreign_rule(&p, ret);
 	}

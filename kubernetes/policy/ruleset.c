@@ -462,8 +462,8 @@ static int learn_port_from_owner_tag(const struct nft_elem *elem, void *data)
 
 int policy_find_bridge_ports(struct policy *p, struct nl *nl, struct err *e)
 {
-	static const struct nft_set *const sets[] = { &ruleset_admitted4, &ruleset_masq4,
-						      &ruleset_admitted6, &ruleset_masq6 };
+	static const struct nft_set *const sets[] = { &ruleset_forwarded_ips4, &ruleset_masq4,
+						      &ruleset_forwarded_ips6, &ruleset_masq6 };
 	struct port_search search = { .policy = p };
 	bool needs_port_search = false;
 	int r = 0;

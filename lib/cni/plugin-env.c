@@ -24,7 +24,7 @@ static const struct plugin_variable {
 	{ "HEDDLE_BARE", offsetof(struct plugin_env, dockerd_configures_ips), false },
 	{ "HEDDLE_PORTS_ONLY", offsetof(struct plugin_env, repairs_only_ports), false },
 	{ "HEDDLE_PORTS_RESERVED", offsetof(struct plugin_env, ports_reserved_by_dockerd), false },
-	{ "HEDDLE_BRIDGE_CHECKED", offsetof(struct plugin_env, bridge_lists_just_checked), false },
+	{ "HEDDLE_BRIDGE_CHECKED", offsetof(struct plugin_env, caller_checked_allow_lists), false },
 	{ "HEDDLE_INSIDE", offsetof(struct plugin_env, ifname_given_by_dockerd), true },
 	{ "HEDDLE_ENGINE_ID", offsetof(struct plugin_env, engine_container_id), true },
 	{ "HEDDLE_PRUNE", offsetof(struct plugin_env, parts_to_prune), true },

@@ -58,7 +58,7 @@ struct plugin_env {
 	 * HEDDLE_BRIDGE_CHECKED: the caller has just checked or repaired another attachment with the same
 	 * bridge and allow-lists, so the bridge's ports need not be listed again.
 	 */
-	bool bridge_lists_just_checked;
+	bool caller_checked_allow_lists;
 
 	/* HEDDLE_INSIDE: the name that dockerd has given the interface.  CNI_IFNAME stays the key. */
 	const char *ifname_given_by_dockerd;

@@ -32,7 +32,7 @@ void docker_counters_add(const struct docker_counters *more)
 	c.calls += more->calls;
 	c.refused_calls += more->refused_calls;
 	c.ipam_pool_requests += more->ipam_pool_requests;
-	c.late_responses += more->late_responses;
+	c.responses_after_timeout += more->responses_after_timeout;
 	(void)file_write(fd, (const char *)&c, sizeof(c));
 }
 

@@ -11,7 +11,7 @@
 
 struct docker_counters {
 	uint64_t calls, refused_calls, ipam_pool_requests;
-	uint64_t late_responses; /* responses sent after dockerd's timeout */
+	uint64_t responses_after_timeout; /* responses sent after dockerd's timeout */
 };
 
 /* Add @more to the file.  A failure only loses the count. */

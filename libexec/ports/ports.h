@@ -166,10 +166,16 @@ struct generations {
 /* In the environment of a new program: the channel to the previous worker. */
 #define HANDOVER_VARIABLE "HEDDLE_PORTS_HANDOVER"
 
+enum relay_lock {
+	RELAY_LOCK_CURRENT,	 /* PUBLISH_RELAYS_CURRENT */
+	RELAY_LOCK_ALL_RELEASES, /* PUBLISH_RELAYS */
+	RELAY_LOCKS
+};
+
 struct relay_parent {
 	struct rules rules;
 	struct nl *rtnl;
-	int lock_fds[2];	       /* PUBLISH_RELAYS_CURRENT, PUBLISH_RELAYS; -1: not held */
+	int lock_fds[RELAY_LOCKS];     /* -1: not held */
 	bool cannot_change_worker_uid; /* cannot change the worker's UID, and asks to be replaced */
 	int worker_channel;
 	int nft_monitor;	       /* nftables notifications */

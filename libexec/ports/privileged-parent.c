@@ -48,10 +48,12 @@ int parent_acquire_locks(struct relay_parent *parent, int wait_ms)
 	int r = 0;
 
 	if (!parent->cannot_change_worker_uid)
-		r = parent->lock_fds[0] = lock_acquire(PUBLISH_RELAYS_CURRENT, wait_ms);
+		r = parent->lock_fds[RELAY_LOCK_CURRENT] =
+			lock_acquire(PUBLISH_RELAYS_CURRENT, wait_ms);
 	/* A plugin takes this lock briefly to test whether a relay is running. */
 	if (r >= 0)
-		r = parent->lock_fds[1] = lock_acquire(PUBLISH_RELAYS, LOCK_MS);
+		r = parent->lock_fds[RELAY_LOCK_ALL_RELEASES] =
+			lock_acquire(PUBLISH_RELAYS, LOCK_MS);
 	if (r >= 0)
 		return 1;
 	parent_release_locks(parent);
@@ -296,7 +298,8 @@ static void reconcile_port_relay(struct relay_parent *parent)
 	if (!relay_rules_are_needed(&parent->rules))
 		exit_if_no_published_ports(parent);
 	/* Without the locks no plugin would see that this program runs. */
-	if (parent->lock_fds[1] < 0 || lock_file_was_unlinked(parent->lock_fds[1])) {
+	if (parent->lock_fds[RELAY_LOCK_ALL_RELEASES] < 0 ||
+	    lock_file_was_unlinked(parent->lock_fds[RELAY_LOCK_ALL_RELEASES])) {
 		parent_release_locks(parent);
 		(void)parent_acquire_locks(parent, LOCK_MS);
 	}

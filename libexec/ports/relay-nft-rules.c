@@ -90,10 +90,10 @@ bool relay_rules_are_needed(struct rules *rules)
 	int result = -ERESTART, tries = 0;
 
 	while (nft_should_retry(&result, &tries, NULL)) {
-		result = nft_dump_elems(rules->nft, &ruleset_published4,
+		result = nft_dump_elems(rules->nft, &ruleset_publishing_ips4,
 					record_published_port_owner, &current, NULL);
 		if (result == 0)
-			result = nft_dump_elems(rules->nft, &ruleset_published6,
+			result = nft_dump_elems(rules->nft, &ruleset_publishing_ips6,
 						record_published_port_owner, &current, NULL);
 	}
 	for (size_t i = 0; i < current.n_links; i++) {
@@ -174,8 +174,8 @@ void relay_rescan_forward_filter(struct rules *rules)
 		       found > 0 ? chain : e.msg, found > 0 ? " can drop forwarded packets" : "");
 	rules->forward_filter = kind;
 	steering_set_forward_filter(&rules->sk_lookup_steering, kind);
-	toggle_nft_flag_set(rules, &ruleset_filtered6, kind == FORWARD_FILTER_IPV6);
-	toggle_nft_flag_set(rules, &ruleset_filtered, kind != FORWARD_FILTER_NONE);
+	toggle_nft_flag_set(rules, &ruleset_admin_filtered_protos6, kind == FORWARD_FILTER_IPV6);
+	toggle_nft_flag_set(rules, &ruleset_admin_filtered_protos, kind != FORWARD_FILTER_NONE);
 }
 
 /* ---- chains -------------------------------------------------------------------------------- */
@@ -271,7 +271,7 @@ int relay_rules_reconcile(struct rules *rules, struct err *e)
 	relay_rescan_forward_filter(rules);
 	if (result == 0)
 		result = relay_rules_ensure_chains(rules, e);
-	toggle_nft_flag_set(rules, &ruleset_detour, rules->relays_localhost);
+	toggle_nft_flag_set(rules, &ruleset_loopback_relay_protos, rules->relays_localhost);
 
 	return result;
 }
@@ -281,9 +281,9 @@ void relay_rules_remove(struct rules *rules)
 	struct nft_batch b;
 
 	nft_begin_batch(&b, rules->nft, 0);
-	nft_flush_set(&b, &ruleset_detour);
-	nft_flush_set(&b, &ruleset_filtered);
-	nft_flush_set(&b, &ruleset_filtered6);
+	nft_flush_set(&b, &ruleset_loopback_relay_protos);
+	nft_flush_set(&b, &ruleset_admin_filtered_protos);
+	nft_flush_set(&b, &ruleset_admin_filtered_protos6);
 	(void)nft_commit(&b, NULL);
 	steering_detach(&rules->sk_lookup_steering);
 	delete_relay_chains(rules, ruleset_relay.n_chains);

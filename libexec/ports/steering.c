@@ -142,10 +142,14 @@ static void replace_keys(struct steering *s, int map, struct map_keys *current,
 enum { RELAY4, RELAY6, NEAR6, OUTSIDE4, OUTSIDE6, FORCED6, LENIENT6, PORT6, N_SETS };
 
 static const struct nft_set *const port_sets[N_SETS] = {
-	[RELAY4] = &ruleset_relay4,	[RELAY6] = &ruleset_relay6,
-	[NEAR6] = &ruleset_near6,	[OUTSIDE4] = &ruleset_outside4,
-	[OUTSIDE6] = &ruleset_outside6, [FORCED6] = &ruleset_forced6,
-	[LENIENT6] = &ruleset_lenient6, [PORT6] = &ruleset_port6,
+	[RELAY4] = &ruleset_relay_local4,
+	[RELAY6] = &ruleset_relay_local6,
+	[NEAR6] = &ruleset_relay_loopback_linklocal6,
+	[OUTSIDE4] = &ruleset_relay_external4,
+	[OUTSIDE6] = &ruleset_relay_external6,
+	[FORCED6] = &ruleset_relay_despite_filter6,
+	[LENIENT6] = &ruleset_relay_despite_ufw6,
+	[PORT6] = &ruleset_port6,
 };
 
 #define IN(set) (1 << (set))
@@ -217,7 +221,8 @@ static int count_element(const struct nft_elem *, void *data)
 static int count_one_address_ports(struct steering *s, struct nl *nft)
 {
 	size_t n = 0;
-	const int r = nft_dump_elems_complete(nft, &ruleset_hostrelay6, count_element, &n, NULL);
+	const int r = nft_dump_elems_complete(nft, &ruleset_hostport_relay_local6, count_element,
+					      &n, NULL);
 
 	if (r < 0)
 		return r;
@@ -274,8 +279,9 @@ void steering_note_event(struct steering *s, const struct nlmsghdr *nlh)
 		if (mnl_attr_get_type(attr) != NFTA_SET_ELEM_LIST_SET)
 			continue;
 		s->internal_net_bridges_stale |=
-			strcmp(mnl_attr_get_str(attr), ruleset_internal.name) == 0;
-		s->sets_stale |= strcmp(mnl_attr_get_str(attr), ruleset_hostrelay6.name) == 0;
+			strcmp(mnl_attr_get_str(attr), ruleset_internal_bridges.name) == 0;
+		s->sets_stale |=
+			strcmp(mnl_attr_get_str(attr), ruleset_hostport_relay_local6.name) == 0;
 		for (int i = 0; i < N_SETS; i++)
 			if (strcmp(mnl_attr_get_str(attr), port_sets[i]->name) == 0)
 				c.bit = (uint8_t)IN(i);
@@ -299,8 +305,8 @@ static int append_internal_link(const struct nft_elem *elem, void *data)
 static int read_internal_links(struct steering *s, struct nl *nft)
 {
 	struct map_keys links = { 0 };
-	const int r =
-		nft_dump_elems_complete(nft, &ruleset_internal, append_internal_link, &links, NULL);
+	const int r = nft_dump_elems_complete(nft, &ruleset_internal_bridges, append_internal_link,
+					      &links, NULL);
 
 	if (r < 0) {
 		free(links.list);

@@ -249,12 +249,14 @@ int plane_isolate_network(const struct plane *p, const struct plane_net *net, st
 
 	owner_init_attachment_tags(&owner, net->conf.name, "", "");
 	if (net->conf.internal) {
-		owned_elements_append(&owned, &ruleset_internal, net->bridge, net->bridge);
-		owned_elements_append(&owned, &ruleset_shut_own, net->bridge, net->bridge);
+		owned_elements_append(&owned, &ruleset_internal_bridges, net->bridge, net->bridge);
+		owned_elements_append(&owned, &ruleset_separated_icc_bridges, net->bridge,
+				      net->bridge);
 		return owned_elements_acquire(p->nft, &ruleset_inet, &owned, &owner, e);
 	}
 	if (network_has_syn_guard(net)) {
-		owned_elements_append(&owned, &ruleset_spanning_tcp, net->bridge, net->bridge);
+		owned_elements_append(&owned, &ruleset_multihost_published_only_tcp, net->bridge,
+				      net->bridge);
 		r = owned_elements_acquire(p->nft, &ruleset_overlay_syn_guard, &owned, &owner, e);
 		if (r < 0)
 			return r;
@@ -262,7 +264,7 @@ int plane_isolate_network(const struct plane *p, const struct plane_net *net, st
 		/* The chain `forward` marks the replies, for other firewalls that drop by default. */
 		return ruleset_ensure(p->nft, &ruleset_inet, e);
 	}
-	owned_elements_append(&owned, &ruleset_spanning, net->bridge, net->bridge);
+	owned_elements_append(&owned, &ruleset_multihost_published_only, net->bridge, net->bridge);
 
 	if (!network_has_ingress_guard(net))
 		return 0;
@@ -283,12 +285,15 @@ int plane_release_network_isolation(const struct plane *p, const struct plane_ne
 	int r = 0, result;
 
 	owner_init_attachment_tags(&owner, net->conf.name, "", "");
-	owned_elements_append(&internal, &ruleset_internal, net->bridge, net->bridge);
-	owned_elements_append(&bridge_pair, &ruleset_shut_own, net->bridge, net->bridge);
+	owned_elements_append(&internal, &ruleset_internal_bridges, net->bridge, net->bridge);
+	owned_elements_append(&bridge_pair, &ruleset_separated_icc_bridges, net->bridge,
+			      net->bridge);
 	if (!network_has_ingress_guard(net))
-		owned_elements_append(&guards, &ruleset_spanning, net->bridge, net->bridge);
+		owned_elements_append(&guards, &ruleset_multihost_published_only, net->bridge,
+				      net->bridge);
 	if (!network_has_syn_guard(net))
-		owned_elements_append(&guards, &ruleset_spanning_tcp, net->bridge, net->bridge);
+		owned_elements_append(&guards, &ruleset_multihost_published_only_tcp, net->bridge,
+				      net->bridge);
 	if (!net->conf.internal)
 		r = owned_elements_release(p->nft, &internal, element_filter_by_owner(&owner), e);
 	if (r > 0 && !net->endpoints)

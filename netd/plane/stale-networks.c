@@ -51,8 +51,10 @@ static bool has_any_owner(const char *, size_t len, const void *)
 /* Remove a network's devices, and the elements that isolate its bridge.  Its name is not known. */
 static int remove_stale_network(struct plane *p, const struct network_id *id, struct err *e)
 {
-	static const struct nft_set *const sets[] = { &ruleset_internal, &ruleset_shut_own,
-						      &ruleset_spanning, &ruleset_spanning_tcp };
+	static const struct nft_set *const sets[] = { &ruleset_internal_bridges,
+						      &ruleset_separated_icc_bridges,
+						      &ruleset_multihost_published_only,
+						      &ruleset_multihost_published_only_tcp };
 	AUTO(owned_elements_clear) struct owned_elements isolation = { 0 };
 	char bridge[IFNAMSIZ];
 	int r = plane_remove_bridge_and_vxlan(p, id, e);

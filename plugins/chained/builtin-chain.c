@@ -80,9 +80,10 @@ static int find_configured_chained_plugins(const struct cni_request *rq, struct 
 static int count_owned_nft_elements(struct nl *nft, struct cni_request *rq,
 				    const struct cni_result *prev, struct err *e)
 {
-	static const struct nft_set *const sets[] = { &ruleset_published4, &ruleset_admitted4,
-						      &ruleset_published6, &ruleset_admitted6,
-						      &ruleset_pinned,	   NULL };
+	static const struct nft_set *const sets[] = {
+		&ruleset_publishing_ips4, &ruleset_forwarded_ips4,  &ruleset_publishing_ips6,
+		&ruleset_forwarded_ips6,  &ruleset_antispoof_ports, NULL
+	};
 	const char *gateway_ifname = prev ? attachment_host_ifname(prev) : "";
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	const struct owner *owner = &rq->owner;
@@ -107,8 +108,8 @@ static int count_owned_nft_elements(struct nl *nft, struct cni_request *rq,
 					    NULL);
 	}
 	nft_value_append_ifname(&port, owner->host_ifname);
-	owned_elements_append_value(&owned, &ruleset_pinned, &port, NULL);
-	owned_elements_append_value(&owned, &ruleset_guarded, &port, NULL);
+	owned_elements_append_value(&owned, &ruleset_antispoof_ports, &port, NULL);
+	owned_elements_append_value(&owned, &ruleset_mac_checked_ports, &port, NULL);
 	r = owned_elements_match(nft, &owned, element_filter_by_owner(owner), e);
 	rq->port_has_no_antispoof_rules = r >= 0 &&
 					  owned.list[owned.count - 1].ownership == OWNERSHIP_NONE;

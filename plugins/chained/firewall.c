@@ -157,7 +157,7 @@ static int parse_firewall_acls(const struct cni_request *rq, struct forward_poli
 	if (r == 0 && !lists.ingress.restricts_traffic && jn_get(&rq->conf, "ingress", &list))
 		r = acl_parse(&list, rq->network, ACL_INGRESS, &conf->ingress_acl, e);
 	if (r == 0 && jn_get(&rq->conf, "blockRoutedExcept", &list))
-		r = acl_parse(&list, rq->network, ACL_ROUTED, &conf->routed_exempt_acl, e);
+		r = acl_parse(&list, rq->network, ACL_ROUTED, &conf->allowed_routed_dsts_acl, e);
 	conf->egress_acl = lists.plain_egress_acl;
 	lists.plain_egress_acl = (struct acl){ 0 };
 

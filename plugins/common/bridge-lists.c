@@ -41,7 +41,8 @@ static int prepare(struct plugin_call *call, bool bridge_has_gateway, struct all
 				      .has_gateway = bridge_has_gateway,
 				      .is_add = is_add,
 				      .checked_for_other_container =
-					      !is_add && plugin_env_get().bridge_lists_just_checked,
+					      !is_add &&
+					      plugin_env_get().caller_checked_allow_lists,
 				      .prunes_surplus = is_add || plugin_env_prunes("firewall") };
 
 	return 1;

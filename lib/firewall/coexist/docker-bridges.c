@@ -128,7 +128,7 @@ static int diff_docker_bridges(struct nl *nl, uint8_t family, struct docker_brid
 	struct nft_chain_state state;
 	int r, n;
 
-	ret->set = family == AF_INET ? &ruleset_foreign4 : &ruleset_foreign6;
+	ret->set = family == AF_INET ? &ruleset_docker_bridges4 : &ruleset_docker_bridges6;
 	r = list_docker_bridges(nl, family, ret, e);
 	if (r < 0 || ret->wanted.count == 0)
 		return r;

@@ -11,9 +11,9 @@
 #include "lib/firewall/ruleset/owned-nft-elements.h"
 
 const struct nft_set *const antispoof_sets[] = {
-	&ruleset_pinned,	&ruleset_pinned_mac,  &ruleset_pinned4,
-	&ruleset_pinned6,	&ruleset_pinned_own4, &ruleset_pinned_own6,
-	&ruleset_pinned_nd_mac, &ruleset_pinned_nd,   NULL
+	&ruleset_antispoof_ports,  &ruleset_antispoof_mac,     &ruleset_antispoof_ip4,
+	&ruleset_antispoof_ip6,	   &ruleset_antispoof_mac_ip4, &ruleset_antispoof_mac_ip6,
+	&ruleset_antispoof_nd_mac, &ruleset_antispoof_nd_ip,   NULL
 };
 
 /* Append the elements that permit the source @addr: port . address, and port . MAC . address. */
@@ -22,20 +22,21 @@ static void list_allowed_source_elements(struct owned_elements *ret, const struc
 {
 	bool ipv4 = addr->family == AF_INET;
 
-	owned_elements_append(ret, ipv4 ? &ruleset_pinned4 : &ruleset_pinned6, spoof->port, addr);
+	owned_elements_append(ret, ipv4 ? &ruleset_antispoof_ip4 : &ruleset_antispoof_ip6,
+			      spoof->port, addr);
 	if (!ipv4)
-		owned_elements_append(ret, &ruleset_pinned_nd, spoof->port, addr);
-	owned_elements_append(ret, ipv4 ? &ruleset_pinned_own4 : &ruleset_pinned_own6, spoof->port,
-			      spoof->mac, addr);
+		owned_elements_append(ret, &ruleset_antispoof_nd_ip, spoof->port, addr);
+	owned_elements_append(ret, ipv4 ? &ruleset_antispoof_mac_ip4 : &ruleset_antispoof_mac_ip6,
+			      spoof->port, spoof->mac, addr);
 }
 
 void antispoof_list_elements(struct owned_elements *ret, const struct antispoof *spoof)
 {
 	const struct ip_addr link_local = ip_link_local_from_mac(spoof->mac);
 
-	owned_elements_append(ret, &ruleset_pinned, spoof->port);
-	owned_elements_append(ret, &ruleset_pinned_mac, spoof->port, spoof->mac);
-	owned_elements_append(ret, &ruleset_pinned_nd_mac, spoof->port, spoof->mac);
+	owned_elements_append(ret, &ruleset_antispoof_ports, spoof->port);
+	owned_elements_append(ret, &ruleset_antispoof_mac, spoof->port, spoof->mac);
+	owned_elements_append(ret, &ruleset_antispoof_nd_mac, spoof->port, spoof->mac);
 	list_allowed_source_elements(ret, spoof, &link_local);
 	for (size_t i = 0; i < spoof->n_addrs; i++)
 		if (!ip_equal(&spoof->addrs[i], &link_local))
@@ -82,7 +83,7 @@ int antispoof_update_mac(struct nl *nft, const struct cni_request *rq, const uin
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r;
 
-	owned_elements_append(&owned, &ruleset_pinned, rq->owner.host_ifname);
+	owned_elements_append(&owned, &ruleset_antispoof_ports, rq->owner.host_ifname);
 	r = owned_elements_match(nft, &owned, element_filter_by_owner(&rq->owner), e);
 
 	if (r <= 0)
@@ -92,11 +93,12 @@ int antispoof_update_mac(struct nl *nft, const struct cni_request *rq, const uin
 
 /* ---- source MAC only (macspoofchk) ----------------------------------------- */
 
-static const struct nft_set *const spoof_sets[] = { &ruleset_guarded, &ruleset_allowed_mac, NULL };
+static const struct nft_set *const spoof_sets[] = { &ruleset_mac_checked_ports,
+						    &ruleset_allowed_mac, NULL };
 
 static void list_macspoof_elements(struct owned_elements *ret, const struct macspoof *spoof)
 {
-	owned_elements_append(ret, &ruleset_guarded, spoof->port);
+	owned_elements_append(ret, &ruleset_mac_checked_ports, spoof->port);
 	owned_elements_append(ret, &ruleset_allowed_mac, spoof->port, spoof->mac);
 }
 
@@ -123,7 +125,7 @@ static int port_has_macspoof_check(struct nl *nl, const struct macspoof *spoof, 
 {
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 
-	owned_elements_append(&owned, &ruleset_guarded, spoof->port);
+	owned_elements_append(&owned, &ruleset_mac_checked_ports, spoof->port);
 
 	return owned_elements_match(nl, &owned, element_filter_by_owner(spoof->owner), e);
 }

@@ -23,9 +23,8 @@ void forward_policy_init(struct forward_policy *policy, const struct cni_request
 	const struct cni_result *prev = rq->prev_result;
 
 	policy->owner = &rq->owner;
-	policy->prunes_unwanted_elements = rq->command != CNI_ADD && plugin_env_prunes("firewall");
-	policy->keeps_unwanted_elements = rq->command == CNI_REPAIR &&
-					  !policy->prunes_unwanted_elements;
+	policy->extra_elements_are_drift = rq->command != CNI_ADD && plugin_env_prunes("firewall");
+	policy->is_add_only_repair = rq->command == CNI_REPAIR && !policy->extra_elements_are_drift;
 	policy->network = rq->network;
 	policy->heddle_created_bridge = rq->bridge_not_made_by_heddle &&
 					!*rq->bridge_not_made_by_heddle;
@@ -63,7 +62,7 @@ void forward_policy_free_fields(struct forward_policy *policy)
 {
 	acl_clear(&policy->ingress_acl);
 	acl_clear(&policy->egress_acl);
-	acl_clear(&policy->routed_exempt_acl);
+	acl_clear(&policy->allowed_routed_dsts_acl);
 	free(policy->container_addrs);
 	free(policy->prefix_lens);
 	policy->container_addrs = NULL;
@@ -156,7 +155,8 @@ int forward_policy_validate_config(const struct forward_policy *policy, struct e
 		return err_cni(
 			e, CNI_E_FIELD,
 			"internal: not supported with backend iptables: omit the key backend");
-	if (acl_is_set(&policy->routed_exempt_acl) && policy->backend == FORWARD_BACKEND_IPTABLES)
+	if (acl_is_set(&policy->allowed_routed_dsts_acl) &&
+	    policy->backend == FORWARD_BACKEND_IPTABLES)
 		return err_cni(e, CNI_E_FIELD,
 			       "blockRoutedExcept: not supported with backend iptables: omit the "
 			       "key backend");

@@ -45,8 +45,9 @@ static void list_lan_elements(struct owned_elements *ret, const struct forward_p
 			      bool all_possible_keys)
 {
 	if (is_heddle_ifname(policy->host_route_ifname) ||
-	    (!all_possible_keys && (policy->backend == FORWARD_BACKEND_IPTABLES ||
-				    !bridge_belongs_in_set(policy, &ruleset_shut_own))))
+	    (!all_possible_keys &&
+	     (policy->backend == FORWARD_BACKEND_IPTABLES ||
+	      !bridge_belongs_in_set(policy, &ruleset_separated_icc_bridges))))
 		return;
 	for (size_t i = 0; i < policy->n_container_addrs; i++) {
 		const struct ip_net subnet = { policy->container_addrs[i], policy->prefix_lens[i] };
@@ -59,8 +60,8 @@ static void list_lan_elements(struct owned_elements *ret, const struct forward_p
 			nft_value_append_ifname(&key, policy->host_route_ifname);
 		}
 		owned_elements_append_value(ret,
-					    subnet.addr.family == AF_INET ? &ruleset_lan4
-									  : &ruleset_lan6,
+					    subnet.addr.family == AF_INET ? &ruleset_lan_reachable4
+									  : &ruleset_lan_reachable6,
 					    &key, NULL);
 	}
 }
@@ -88,20 +89,25 @@ void forward_list_address_elements(struct owned_elements *ret, const struct forw
 		/* With the iptables backend, its chains accept the traffic instead. */
 		if (is_assigned &&
 		    (all_possible_keys || policy->backend != FORWARD_BACKEND_IPTABLES))
-			owned_elements_append(ret, v4 ? &ruleset_admitted4 : &ruleset_admitted6, ip,
-					      host_ifname);
+			owned_elements_append(ret,
+					      v4 ? &ruleset_forwarded_ips4
+						 : &ruleset_forwarded_ips6,
+					      ip, host_ifname);
 		if (all_possible_keys || acl_is_set(&policy->ingress_acl)) {
-			owned_elements_append(ret, v4 ? &ruleset_listed4 : &ruleset_listed6, ip,
-					      host_ifname);
-			owned_elements_append(ret, v4 ? &ruleset_ingress4 : &ruleset_ingress6, ip,
-					      host_ifname, policy->ingress_acl.name);
+			owned_elements_append(ret,
+					      v4 ? &ruleset_has_ingress_acl4
+						 : &ruleset_has_ingress_acl6,
+					      ip, host_ifname);
+			owned_elements_append(ret,
+					      v4 ? &ruleset_ingress_acl4 : &ruleset_ingress_acl6,
+					      ip, host_ifname, policy->ingress_acl.name);
 		}
 		if (all_possible_keys || acl_is_set(&policy->egress_acl))
-			owned_elements_append(ret, v4 ? &ruleset_egress4 : &ruleset_egress6, ip,
-					      host_ifname, policy->egress_acl.name);
+			owned_elements_append(ret, v4 ? &ruleset_egress_acl4 : &ruleset_egress_acl6,
+					      ip, host_ifname, policy->egress_acl.name);
 	}
 	if (policy->has_container_mac && (all_possible_keys || acl_is_set(&policy->egress_acl)))
-		owned_elements_append(ret, &ruleset_floating_egress, policy->container_mac,
+		owned_elements_append(ret, &ruleset_floating_egress_acl, policy->container_mac,
 				      policy->host_route_ifname, policy->egress_acl.name);
 	list_lan_elements(ret, policy, all_possible_keys);
 }
@@ -110,7 +116,7 @@ void forward_list_router_element(struct owned_elements *ret, const struct forwar
 				 bool all_possible_keys)
 {
 	if (all_possible_keys ? policy->has_container_mac : may_route_sources(policy))
-		owned_elements_append(ret, &ruleset_routers, policy->container_mac,
+		owned_elements_append(ret, &ruleset_router_macs, policy->container_mac,
 				      policy->host_route_ifname);
 }
 
@@ -141,32 +147,32 @@ void forward_list_firewalld_elements(struct owned_elements *ret,
 	     i++)
 		owned_elements_append(ret,
 				      policy->container_addrs[i].family == AF_INET
-					      ? &ruleset_zoned4
-					      : &ruleset_zoned6,
+					      ? &ruleset_firewalld_sources4
+					      : &ruleset_firewalld_sources6,
 				      &policy->container_addrs[i]);
 }
 
 /* ---- elements that the attachments of a bridge share ----------------------- */
 
-const struct nft_set *const forward_shared_sets[] = { &ruleset_shut,
-						      &ruleset_shut_own,
-						      &ruleset_isolated,
-						      &ruleset_internal,
-						      &ruleset_strict,
-						      &ruleset_reached,
-						      &ruleset_closed,
-						      &ruleset_isolated_hairpin,
+const struct nft_set *const forward_shared_sets[] = { &ruleset_separated_bridges,
+						      &ruleset_separated_icc_bridges,
+						      &ruleset_no_icc_bridges,
+						      &ruleset_internal_bridges,
+						      &ruleset_strictly_separated_bridges,
+						      &ruleset_all_ports_open_bridges,
+						      &ruleset_published_only_bridges,
+						      &ruleset_no_icc_hairpin_bridges,
 						      &ruleset_routed_blocked,
-						      &ruleset_routed_exempt,
+						      &ruleset_routed_dsts_acl,
 						      &ruleset_lan_bridges,
 						      &ruleset_lan_with_internal,
 						      &ruleset_lan_with_isolated,
-						      &ruleset_lan_routed,
+						      &ruleset_lan_routed_dsts_acl,
 						      NULL };
 
 const struct nft_set *forward_get_routed_acl_map(const struct forward_policy *policy)
 {
-	return policy->on_lan_bridge ? &ruleset_lan_routed : &ruleset_routed_exempt;
+	return policy->on_lan_bridge ? &ruleset_lan_routed_dsts_acl : &ruleset_routed_dsts_acl;
 }
 
 /* Whether the policy puts its bridge into @set, which is one of forward_shared_sets. */
@@ -184,17 +190,20 @@ static bool bridge_belongs_in_set(const struct forward_policy *policy, const str
 		const struct nft_set *set;
 		bool belongs;
 	} rows[] = {
-		{ &ruleset_shut, is_bridge_wide && !open },
+		{ &ruleset_separated_bridges, is_bridge_wide && !open },
 		/* This also permits traffic between the containers of an internal network. */
-		{ &ruleset_shut_own, !isolated && (!open || policy->internal || closed) },
-		{ &ruleset_isolated, is_bridge_wide && isolated },
-		{ &ruleset_internal, is_bridge_wide && policy->internal },
-		{ &ruleset_strict, policy->strict_isolation },
-		{ &ruleset_reached, !open && policy->unpublished_ports == UNPUBLISHED_OPEN },
-		{ &ruleset_closed, closed },
-		{ &ruleset_isolated_hairpin, has_hairpin(policy) },
-		{ &ruleset_routed_blocked, acl_is_set(&policy->routed_exempt_acl) },
-		{ forward_get_routed_acl_map(policy), acl_is_set(&policy->routed_exempt_acl) },
+		{ &ruleset_separated_icc_bridges,
+		  !isolated && (!open || policy->internal || closed) },
+		{ &ruleset_no_icc_bridges, is_bridge_wide && isolated },
+		{ &ruleset_internal_bridges, is_bridge_wide && policy->internal },
+		{ &ruleset_strictly_separated_bridges, policy->strict_isolation },
+		{ &ruleset_all_ports_open_bridges,
+		  !open && policy->unpublished_ports == UNPUBLISHED_OPEN },
+		{ &ruleset_published_only_bridges, closed },
+		{ &ruleset_no_icc_hairpin_bridges, has_hairpin(policy) },
+		{ &ruleset_routed_blocked, acl_is_set(&policy->allowed_routed_dsts_acl) },
+		{ forward_get_routed_acl_map(policy),
+		  acl_is_set(&policy->allowed_routed_dsts_acl) },
 		{ &ruleset_lan_bridges, lan_isolation_applies(policy) },
 		{ &ruleset_lan_with_internal, !is_bridge_wide && policy->internal },
 		{ &ruleset_lan_with_isolated, !is_bridge_wide && isolated },
@@ -211,14 +220,15 @@ void forward_append_bridge_element(struct owned_elements *ret, const struct nft_
 				   const struct forward_policy *policy)
 {
 	owned_elements_append(ret, set, policy->host_route_ifname, policy->host_route_ifname,
-			      policy->routed_exempt_acl.name);
+			      policy->allowed_routed_dsts_acl.name);
 }
 
 /* Whether other containers may still depend on @set: see lan_isolation_remove_bridge_wide(). */
 static bool is_left_to_lan_isolation(const struct forward_policy *policy, const struct nft_set *set)
 {
 	return lan_isolation_applies(policy) &&
-	       (set == &ruleset_shut || set == &ruleset_internal || set == &ruleset_isolated);
+	       (set == &ruleset_separated_bridges || set == &ruleset_internal_bridges ||
+		set == &ruleset_no_icc_bridges);
 }
 
 void forward_list_bridge_elements(struct owned_elements *ret, const struct forward_policy *policy,

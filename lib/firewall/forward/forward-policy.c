@@ -49,12 +49,15 @@ bool forward_policy_uses_nftables(const struct forward_policy *policy)
 	       policy->spoofchk;
 }
 
-static const struct nft_set *const own_sets[] = { TWINS(admitted),  TWINS(ingress),
-						  TWINS(egress),    TWINS(listed),
-						  TWINS(lan),	    &ruleset_floating_egress,
-						  &ruleset_routers, NULL };
-static const struct nft_set *const other_sets[] = { TWINS(zoned), &ruleset_isolated_ports,
-						    &ruleset_hairpin_ports, NULL };
+static const struct nft_set *const own_sets[] = {
+	TWINS(forwarded_ips), TWINS(ingress_acl),
+	TWINS(egress_acl),    TWINS(has_ingress_acl),
+	TWINS(lan_reachable), &ruleset_floating_egress_acl,
+	&ruleset_router_macs, NULL
+};
+static const struct nft_set *const other_sets[] = { TWINS(firewalld_sources),
+						    &ruleset_isolated_ports, &ruleset_hairpin_ports,
+						    NULL };
 
 /* ---- elements that the attachments of a bridge share ----------------------- */
 
@@ -97,7 +100,7 @@ static const struct element_filter any_network_filter = { .match = tag_matches_n
 static int find_obsolete_bridge_elements(struct nl *nl, const struct forward_policy *policy,
 					 struct owned_elements *ret, struct err *e)
 {
-	static const struct nft_set *const admitted[] = { TWINS(admitted), NULL };
+	static const struct nft_set *const admitted[] = { TWINS(forwarded_ips), NULL };
 	const struct element_filter others_filter = { .match = tag_matches_other_network,
 						      .data = policy->owner };
 	AUTO(owned_elements_clear) struct owned_elements foreign = { 0 };
@@ -105,7 +108,7 @@ static int find_obsolete_bridge_elements(struct nl *nl, const struct forward_pol
 
 	forward_list_bridge_elements(ret, policy, false);
 	n = owned_elements_match(nl, ret, any_network_filter, e);
-	if (n <= 0 || (policy->prunes_unwanted_elements && plugin_env_prunes("shared-bridge")))
+	if (n <= 0 || (policy->extra_elements_are_drift && plugin_env_prunes("shared-bridge")))
 		return n;
 	r = owned_elements_find(nl, admitted, others_filter, &foreign, e);
 	for (size_t i = 0; r == 0 && i < foreign.count; i++)
@@ -121,7 +124,7 @@ static int remove_obsolete_bridge_elements(struct nl *nl, const struct forward_p
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
 	int r = 0;
 
-	if (!policy->keeps_unwanted_elements)
+	if (!policy->is_add_only_repair)
 		r = find_obsolete_bridge_elements(nl, policy, &owned, e);
 	if (r > 0)
 		r = owned_elements_release(nl, &owned, any_network_filter, e);
@@ -164,15 +167,15 @@ static int try_replace_routed_acl(struct nl *nl, const struct forward_policy *po
 }
 
 /*
- * Install the chain of routed_exempt_acl, and point the bridge's element to it.  A REPAIR with the
- * config of an earlier ADD leaves the bridge's ACL, like its other settings.
+ * Install the chain of allowed_routed_dsts_acl, and point the bridge's element to it.  A REPAIR
+ * with the config of an earlier ADD leaves the bridge's ACL, like its other settings.
  */
 static int install_routed_acl(struct nl *nl, const struct forward_policy *policy, struct err *e)
 {
-	int r = acl_install_chain(nl, &policy->routed_exempt_acl, &policy->network_owner, e),
+	int r = acl_install_chain(nl, &policy->allowed_routed_dsts_acl, &policy->network_owner, e),
 	    tries = 0;
 
-	if (r < 0 || !acl_is_set(&policy->routed_exempt_acl) || policy->keeps_unwanted_elements)
+	if (r < 0 || !acl_is_set(&policy->allowed_routed_dsts_acl) || policy->is_add_only_repair)
 		return r;
 	r = -ERESTART;
 	while (nft_should_retry(&r, &tries, e))
@@ -311,9 +314,9 @@ static int try_release_unused_bridges(struct nl *nl, const struct forward_policy
 	owned.count = u.n_unused;
 	if (owned.count == 0)
 		return 0;
-	r = nft_dump_elems(nl, &ruleset_admitted4, mark_bridge_in_use, &u, e);
+	r = nft_dump_elems(nl, &ruleset_forwarded_ips4, mark_bridge_in_use, &u, e);
 	if (r == 0)
-		r = nft_dump_elems(nl, &ruleset_admitted6, mark_bridge_in_use, &u, e);
+		r = nft_dump_elems(nl, &ruleset_forwarded_ips6, mark_bridge_in_use, &u, e);
 	if (r < 0 && r != -ECANCELED)
 		return r;
 
@@ -432,7 +435,7 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 		r = list_router_element_if_free(nl, policy, &own, e);
 	if (r >= 0)
 		r = owned_elements_acquire(nl, &rs, &own, policy->owner, e);
-	if (r >= 0 && !policy->prunes_unwanted_elements && !policy->keeps_unwanted_elements)
+	if (r >= 0 && !policy->extra_elements_are_drift && !policy->is_add_only_repair)
 		r = owned_elements_prune(nl, &own, own_sets, policy->owner, e);
 	if (r < 0)
 		return r;
@@ -517,19 +520,18 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
 	}
 	if (r == 0 && policy->backend == FORWARD_BACKEND_IPTABLES)
 		r = iptables_run_op(forward_policy_iptables, FIREWALL_ADD, policy, e);
-	if (r == 0 && !policy->prunes_unwanted_elements && !policy->keeps_unwanted_elements)
+	if (r == 0 && !policy->extra_elements_are_drift && !policy->is_add_only_repair)
 		r = lan_isolation_prune(nl, policy, e);
 	if (r == 0)
 		r = lan_isolation_remove_bridge_wide(nl, policy, e);
 	if (r == 0 && nftables)
 		r = remove_obsolete_bridge_elements(nl, policy, e);
-	if (r == 0 && nftables && policy->prunes_unwanted_elements)
+	if (r == 0 && nftables && policy->extra_elements_are_drift)
 		r = remove_surplus_elements(nl, policy, e);
 	if (r == 0 && nftables)
 		r = for_each_address_family(nl, policy, docker_bridges_sync, e);
 	/* A failed REPAIR must not lift the restrictions of a running container. */
-	if (r < 0 && nftables && !policy->prunes_unwanted_elements &&
-	    !policy->keeps_unwanted_elements)
+	if (r < 0 && nftables && !policy->extra_elements_are_drift && !policy->is_add_only_repair)
 		(void)delete_forward_elements(nl, policy, NULL);
 
 	if (r < 0)
@@ -570,9 +572,10 @@ static int release_elements_and_zone_sources(struct nl *nl, const char *zone,
 		const struct owned_element *element = &owned->list[i];
 
 		if (element->ownership != OWNERSHIP_OURS ||
-		    (element->set != &ruleset_zoned4 && element->set != &ruleset_zoned6))
+		    (element->set != &ruleset_firewalld_sources4 &&
+		     element->set != &ruleset_firewalld_sources6))
 			continue;
-		addrs[n].family = element->set == &ruleset_zoned4 ? AF_INET : AF_INET6;
+		addrs[n].family = element->set == &ruleset_firewalld_sources4 ? AF_INET : AF_INET6;
 		memcpy(addrs[n].bytes, element->key.bytes, ip_size(addrs[n].family));
 		n++;
 	}
@@ -777,7 +780,7 @@ int forward_policy_check(struct nl *nl, const struct forward_policy *policy, str
 		return 0;
 	if (nftables)
 		r = check_forward_elements(nl, policy, e);
-	if (nftables && policy->prunes_unwanted_elements)
+	if (nftables && policy->extra_elements_are_drift)
 		r = err_keep_first(r, e, check_surplus_elements(nl, policy, &step_error),
 				   &step_error);
 	r = err_keep_first(r, e, check_br_netfilter(policy, &step_error), &step_error);
@@ -785,7 +788,7 @@ int forward_policy_check(struct nl *nl, const struct forward_policy *policy, str
 			   &step_error);
 	r = err_keep_first(r, e, acl_check_chain(nl, &policy->egress_acl, &step_error),
 			   &step_error);
-	r = err_keep_first(r, e, acl_check_chain(nl, &policy->routed_exempt_acl, &step_error),
+	r = err_keep_first(r, e, acl_check_chain(nl, &policy->allowed_routed_dsts_acl, &step_error),
 			   &step_error);
 	if (policy->backend == FORWARD_BACKEND_IPTABLES)
 		r = err_keep_first(r, e,
@@ -826,7 +829,7 @@ static bool fits_one_nft_transaction(const struct firewall_batch *batch)
 		(*policy->host_route_ifname && policy->backend == FORWARD_BACKEND_NFTABLES &&
 		 policy->ingress_policy != INGRESS_ISOLATED && !policy->spoofchk &&
 		 !policy->on_lan_bridge && !forward_policy_has_acls(policy) &&
-		 !acl_is_set(&policy->routed_exempt_acl)));
+		 !acl_is_set(&policy->allowed_routed_dsts_acl)));
 }
 
 int firewall_add_in_one_transaction(struct nl *nl, const struct firewall_batch *batch,

@@ -17,7 +17,7 @@
  * With accepts_routed_sources, a container may forward packets of a subnet behind it, as a VPN server does.
  * They are accepted if this host routes their source back through the same bridge, and so are the
  * replies.  They are not masqueraded.  An internal or isolated bridge, spoofchk and ACLs turn it off.
- * Connections into such subnets are left to the host's firewall.  With the ACL routed_exempt_acl, the bridge
+ * Connections into such subnets are left to the host's firewall.  With allowed_routed_dsts_acl, the bridge
  * drops all new ones from other interfaces, unless they are for a container or for a destination in it.
  *
  * With strict_isolation, either policy also separates the bridge from the containers of open bridges.  An
@@ -77,14 +77,14 @@ struct forward_policy {
 	bool accepts_routed_sources;
 	bool spoofchk;
 	struct ip_addr icc_exempt_ips[2]; /* of the exempt container: IPv4, IPv6; unset: none */
-	bool prunes_unwanted_elements; /* elements that the config no longer wants are differences (plugin-env.h) */
-	bool keeps_unwanted_elements; /* a REPAIR without @prunes_unwanted_elements, which removes nothing */
+	bool extra_elements_are_drift; /* elements that the config no longer wants are differences (plugin-env.h) */
+	bool is_add_only_repair; /* a REPAIR without @extra_elements_are_drift, which removes nothing */
 	bool has_fastpath_key; /* the config has the key */
 	enum fastpath_mode fastpath;
 	uint32_t accept_mark;	    /* of accepted packets, 0: the host's current one */
 	const char *firewalld_zone; /* of firewalld */
 	bool config_names_zone;	    /* the config names @firewalld_zone */
-	struct acl ingress_acl, egress_acl, routed_exempt_acl;
+	struct acl ingress_acl, egress_acl, allowed_routed_dsts_acl;
 	const struct owner *owner;
 	const char *network;
 	struct owner network_owner;

@@ -27,10 +27,10 @@ static const struct restriction internal = { &ruleset_lan_internal, &ruleset_lan
 static const struct restriction isolated = { &ruleset_lan_isolated, &ruleset_lan_with_isolated,
 					     RULESET_BOTH_FAMILIES(lan_isolated) };
 
-static const struct nft_set *const admitted_sets[] = { RULESET_BOTH_FAMILIES(admitted), NULL };
+static const struct nft_set *const admitted_sets[] = { RULESET_BOTH_FAMILIES(forwarded_ips), NULL };
 
 const struct nft_set *const lan_isolation_sets[] = {
-	&ruleset_lan_next_hops6, &ruleset_lan_members,
+	&ruleset_lan_next_hops6, &ruleset_lan_restricted_macs,
 	&ruleset_lan_internal,	 RULESET_BOTH_FAMILIES(lan_internal),
 	&ruleset_lan_isolated,	 RULESET_BOTH_FAMILIES(lan_isolated),
 	&ruleset_lan_ports,	 &ruleset_lan_internal_ports,
@@ -93,7 +93,7 @@ int lan_isolation_detect(struct nl *nl, struct forward_policy *policy, struct er
 
 	if (policy->heddle_created_bridge || !*policy->bridge_port_ifname ||
 	    !policy->has_container_mac || policy->backend == FORWARD_BACKEND_IPTABLES ||
-	    (!is_restricted(policy) && !acl_is_set(&policy->routed_exempt_acl)))
+	    (!is_restricted(policy) && !acl_is_set(&policy->allowed_routed_dsts_acl)))
 		return 0;
 	kind = classify_bridge(nl, policy->bridge, policy->host_route_ifname, e);
 	if (kind < 0)
@@ -141,13 +141,14 @@ static void list_next_hop_element(struct owned_elements *ret, const struct forwa
 static void list_inet_elements(struct owned_elements *ret, const struct forward_policy *policy,
 			       bool keys_of_any_config)
 {
-	if (keys_of_any_config || (policy->on_lan_bridge && acl_is_set(&policy->routed_exempt_acl)))
+	if (keys_of_any_config ||
+	    (policy->on_lan_bridge && acl_is_set(&policy->allowed_routed_dsts_acl)))
 		list_next_hop_element(ret, policy);
 	if (!keys_of_any_config && !lan_isolation_applies(policy))
 		return;
 	/* Another container may have the same MAC.  That is refused only if it would lift a restriction. */
 	ret->shared_owner_for_appends = policy->owner;
-	owned_elements_append(ret, &ruleset_lan_members, policy->container_mac,
+	owned_elements_append(ret, &ruleset_lan_restricted_macs, policy->container_mac,
 			      policy->host_route_ifname);
 	ret->shared_owner_for_appends = NULL;
 	if (keys_of_any_config || policy->internal)
@@ -224,8 +225,8 @@ static void refill_address_sets(struct nft_batch *b, const struct restriction *s
 
 		if (mac && strcmp(get_key_ifname(mac), get_key_ifname(address)) == 0)
 			nft_add_elem(b,
-				     address->set == &ruleset_admitted4 ? sets->addresses4
-									: sets->addresses6,
+				     address->set == &ruleset_forwarded_ips4 ? sets->addresses4
+									     : sets->addresses6,
 				     &address->key, NULL, mac->tag);
 	}
 }
@@ -410,16 +411,17 @@ int lan_isolation_remove_bridge_wide(struct nl *nl, const struct forward_policy 
 
 	if (!policy->on_lan_bridge)
 		return 0;
-	if (acl_is_set(&policy->routed_exempt_acl))
-		owned_elements_append(&bridge_wide, &ruleset_routed_exempt, bridge, bridge, "");
+	if (acl_is_set(&policy->allowed_routed_dsts_acl))
+		owned_elements_append(&bridge_wide, &ruleset_routed_dsts_acl, bridge, bridge, "");
 	if (is_restricted(policy)) {
 		r = find_unconverted_container(nl, bridge, e);
 		if (r < 0)
 			return r;
 		if (r == 0) {
-			owned_elements_append(&bridge_wide, &ruleset_shut, bridge);
-			owned_elements_append(&bridge_wide, &ruleset_internal, bridge);
-			owned_elements_append(&bridge_wide, &ruleset_isolated, bridge, bridge);
+			owned_elements_append(&bridge_wide, &ruleset_separated_bridges, bridge);
+			owned_elements_append(&bridge_wide, &ruleset_internal_bridges, bridge);
+			owned_elements_append(&bridge_wide, &ruleset_no_icc_bridges, bridge,
+					      bridge);
 		}
 	}
 	r = owned_elements_release(nl, &bridge_wide, heddle_filter, e);

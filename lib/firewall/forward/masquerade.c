@@ -68,7 +68,7 @@ void masq_exclude_family(struct masq *m, uint8_t family)
 
 static const struct nft_set *const floating_sets[] = { FLOATING_SETS, NULL };
 static const struct nft_set *const sets[] = { RULESET_BOTH_FAMILIES(masq),
-					      RULESET_BOTH_FAMILIES(routed),
+					      RULESET_BOTH_FAMILIES(masq_exempt),
 					      RULESET_BOTH_FAMILIES(snat), FLOATING_SETS, NULL };
 
 /*
@@ -89,8 +89,9 @@ static void list_assigned_address_elements(struct owned_elements *ret, const str
 		 * Traffic within a bridge is exempt by its name, within a routed network by group.
 		 */
 		if (m->network_is_link_group)
-			owned_elements_append(ret, ipv4 ? &ruleset_routed4 : &ruleset_routed6, ip,
-					      m->owner->link_group);
+			owned_elements_append(ret,
+					      ipv4 ? &ruleset_masq_exempt4 : &ruleset_masq_exempt6,
+					      ip, m->owner->link_group);
 		/* A release ignores the data. */
 		if (all_possible_keys || ip_is_set(source))
 			owned_elements_append(ret, ipv4 ? &ruleset_snat4 : &ruleset_snat6, ip,

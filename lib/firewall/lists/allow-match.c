@@ -18,8 +18,8 @@
 
 static bool is_container_network(const struct link *link, const struct ip_addr *ip)
 {
-	const struct nft_set *admitted = ip->family == AF_INET ? &ruleset_admitted4
-							       : &ruleset_admitted6;
+	const struct nft_set *admitted = ip->family == AF_INET ? &ruleset_forwarded_ips4
+							       : &ruleset_forwarded_ips6;
 	AUTO(nl_closep) struct nl *nft = NULL;
 	struct nft_value key;
 	struct nft_elem elem;

@@ -29,8 +29,9 @@ static const uint8_t families[] = { AF_INET, AF_INET6 };
 
 #define LAN_BRIDGES_MAX 32 /* a rule has at most 128 expressions */
 
-const struct nft_set *const allow_container_link_sets[] = { &ruleset_shut,
-							    RULESET_BOTH_FAMILIES(foreign), NULL };
+const struct nft_set *const allow_container_link_sets[] = { &ruleset_separated_bridges,
+							    RULESET_BOTH_FAMILIES(docker_bridges),
+							    NULL };
 
 /*
  * nft cannot match the length of a name.  So the prefix is closed, which covers Docker's later

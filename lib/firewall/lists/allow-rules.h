@@ -85,7 +85,7 @@ enum allow_chain_id {
 /*
  * Interfaces that lead to containers, which lan= names do not open: those whose names have this prefix or
  * one of engine-bridges.h, and those in these sets of ruleset.h, which end with NULL.  The addresses of
- * ruleset_admitted4 and ruleset_admitted6 are closed too, on any interface.
+ * ruleset_forwarded_ips4 and ruleset_forwarded_ips6 are closed too, on any interface.
  */
 #define ALLOW_OWN_BRIDGE_PREFIX "hb-"
 extern const struct nft_set *const allow_container_link_sets[];

@@ -149,7 +149,7 @@ const struct ruleset_chain allow_frames_chain = {
 	{ &ruleset_bridge_table, "allow_input", "filter", NF_BR_LOCAL_IN, NF_BR_PRI_LAST }, frames
 };
 
-static const struct nft_set *const inet_sets[] = { INET_SETS, RULESET_BOTH_FAMILIES(admitted),
+static const struct nft_set *const inet_sets[] = { INET_SETS, RULESET_BOTH_FAMILIES(forwarded_ips),
 						   NULL };
 static const struct nft_set *const bridge_sets[] = { BRIDGE_SETS, NULL };
 static const struct nft_set *const postrouting_sets[] = { &allow_second_in, NULL };

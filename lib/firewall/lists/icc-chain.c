@@ -26,7 +26,7 @@ typedef int ruleset_operation(struct nl *nft, const struct ruleset *ruleset, str
 static int run_on_chain(ruleset_operation *operation, struct nl *nft, const char *bridge,
 			struct err *e)
 {
-	static const struct nft_set *const sets[] = { &ruleset_isolated_hairpin, NULL };
+	static const struct nft_set *const sets[] = { &ruleset_no_icc_hairpin_bridges, NULL };
 	AUTO_FREE char *name = xasprintf(CHAIN_PREFIX "%s", bridge);
 	AUTO_FREE char *other_output = xasprintf("oifname != \"%s\" accept", bridge);
 	AUTO_FREE char *other_input = xasprintf("iifname != \"%s\" accept", bridge);

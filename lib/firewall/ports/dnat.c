@@ -32,53 +32,59 @@ static const struct family {
 	const struct nft_set *wildcard_engine_reserved, *host_ip_engine_reserved;
 	const struct nft_set *wildcard_pod, *host_ip_pod;
 } families[] = {
-	{ &ruleset_port4, &ruleset_hostport4, &ruleset_gate4, &ruleset_hostgate4,
-	  &ruleset_published4, &ruleset_keepsource4, &ruleset_masqall4, &ruleset_direct4,
-	  &ruleset_forwarded4, &ruleset_reserved4, &ruleset_hostreserved4, &ruleset_pod4,
-	  &ruleset_hostpod4 },
-	{ &ruleset_port6, &ruleset_hostport6, &ruleset_gate6, &ruleset_hostgate6,
-	  &ruleset_published6, &ruleset_keepsource6, &ruleset_masqall6, &ruleset_direct6,
-	  &ruleset_forwarded6, &ruleset_reserved6, &ruleset_hostreserved6, &ruleset_pod6,
-	  &ruleset_hostpod6 },
+	{ &ruleset_port4, &ruleset_hostport4, &ruleset_port_conditions4,
+	  &ruleset_hostport_conditions4, &ruleset_publishing_ips4, &ruleset_no_hairpin_nat4,
+	  &ruleset_masq_all_clients4, &ruleset_untranslated_port4, &ruleset_engine_forwarded_port4,
+	  &ruleset_engine_proxy_port4, &ruleset_engine_proxy_hostport4, &ruleset_pod_port4,
+	  &ruleset_pod_hostport4 },
+	{ &ruleset_port6, &ruleset_hostport6, &ruleset_port_conditions6,
+	  &ruleset_hostport_conditions6, &ruleset_publishing_ips6, &ruleset_no_hairpin_nat6,
+	  &ruleset_masq_all_clients6, &ruleset_untranslated_port6, &ruleset_engine_forwarded_port6,
+	  &ruleset_engine_proxy_port6, &ruleset_engine_proxy_hostport6, &ruleset_pod_port6,
+	  &ruleset_pod_hostport6 },
 };
 
 #define TWINS RULESET_BOTH_FAMILIES
 
 /* In the order of deletion: the next pod must find its port's element in pod4 free, too. */
 static const struct nft_set *const sets[] = {
-	TWINS(pod),
-	TWINS(hostpod),
+	TWINS(pod_port),
+	TWINS(pod_hostport),
 	TWINS(port),
 	TWINS(hostport),
-	TWINS(gate),
-	TWINS(hostgate),
-	TWINS(masqall),
-	TWINS(keepsource),
-	TWINS(spare),
-	TWINS(direct),
-	TWINS(forwarded),
-	TWINS(relay),
-	&ruleset_near6,
-	TWINS(outside),
-	TWINS(forced),
-	TWINS(relayable),
-	&ruleset_lenient6,
-	&ruleset_hostrelay6,
-	&ruleset_hostoutside6,
-	&ruleset_hostforced6,
-	&ruleset_hostlenient6,
-	&ruleset_port64,
-	&ruleset_spare64,
-	TWINS(reserved),
-	TWINS(hostreserved),
+	TWINS(port_conditions),
+	TWINS(hostport_conditions),
+	TWINS(masq_all_clients),
+	TWINS(no_hairpin_nat),
+	TWINS(standby_port),
+	TWINS(untranslated_port),
+	TWINS(engine_forwarded_port),
+	TWINS(relay_local),
+	&ruleset_relay_loopback_linklocal6,
+	TWINS(relay_external),
+	TWINS(relay_despite_filter),
+	TWINS(relay_targets),
+	&ruleset_relay_despite_ufw6,
+	&ruleset_hostport_relay_local6,
+	&ruleset_hostport_relay_external6,
+	&ruleset_hostport_relay_despite_filter6,
+	&ruleset_hostport_relay_despite_ufw6,
+	&ruleset_port6_to_ipv4,
+	&ruleset_standby_port6_to_ipv4,
+	TWINS(engine_proxy_port),
+	TWINS(engine_proxy_hostport),
 	NULL,
 };
 /* Elements of these sets apply to all networks of a container; `forced` and `lenient6` do not. */
-static const struct nft_set *const shared_port_sets[] = {
-	TWINS(relay),	       &ruleset_near6, TWINS(outside), &ruleset_hostrelay6,
-	&ruleset_hostoutside6, TWINS(pod),     TWINS(hostpod), NULL
-};
-static const struct nft_set *const published[] = { TWINS(published), NULL };
+static const struct nft_set *const shared_port_sets[] = { TWINS(relay_local),
+							  &ruleset_relay_loopback_linklocal6,
+							  TWINS(relay_external),
+							  &ruleset_hostport_relay_local6,
+							  &ruleset_hostport_relay_external6,
+							  TWINS(pod_port),
+							  TWINS(pod_hostport),
+							  NULL };
+static const struct nft_set *const published[] = { TWINS(publishing_ips), NULL };
 
 static bool is_port_conditions_element(const struct owned_element *element)
 {
@@ -138,8 +144,8 @@ static void list_6to4_mapping_elements(struct owned_elements *ret, const struct 
 		const struct publish_port *port = &p->ports[i];
 
 		if (dnat_is_6to4_port(p, i))
-			owned_elements_append(ret, &ruleset_port64, &port->host_ip, port->proto,
-					      port->host_port, &p->container_ip4,
+			owned_elements_append(ret, &ruleset_port6_to_ipv4, &port->host_ip,
+					      port->proto, port->host_port, &p->container_ip4,
 					      port->container_port);
 	}
 }
@@ -192,10 +198,10 @@ static bool list_one_address_relay_elements(struct owned_elements *ret, const st
 		enum publish_relay min_level;
 		const struct nft_set *set;
 	} levels[] = {
-		{ PUBLISH_RELAY_HOST, &ruleset_hostrelay6 },
-		{ PUBLISH_RELAY_IP6, &ruleset_hostoutside6 },
-		{ PUBLISH_RELAY_LENIENT, &ruleset_hostlenient6 },
-		{ PUBLISH_RELAY_FORCED, &ruleset_hostforced6 },
+		{ PUBLISH_RELAY_HOST, &ruleset_hostport_relay_local6 },
+		{ PUBLISH_RELAY_IP6, &ruleset_hostport_relay_external6 },
+		{ PUBLISH_RELAY_LENIENT, &ruleset_hostport_relay_despite_ufw6 },
+		{ PUBLISH_RELAY_FORCED, &ruleset_hostport_relay_despite_filter6 },
 	};
 	const size_t before = ret->count;
 
@@ -216,8 +222,9 @@ static bool list_one_address_relay_elements(struct owned_elements *ret, const st
 static void list_relay_elements(struct owned_elements *ret, const struct publish *p,
 				enum publish_relay relay, bool with_6to4)
 {
-	const struct nft_set *ipv6_set = ip_is_set(&p->container_ip6) ? &ruleset_near6
-								      : &ruleset_relay6;
+	const struct nft_set *ipv6_set = ip_is_set(&p->container_ip6)
+						 ? &ruleset_relay_loopback_linklocal6
+						 : &ruleset_relay_local6;
 	const struct publish_port *last = NULL; /* 127.0.0.1 and 127.0.0.2 share an element */
 	bool any_outside;
 
@@ -236,23 +243,28 @@ static void list_relay_elements(struct owned_elements *ret, const struct publish
 		    (last && last->proto == port->proto && last->host_port == port->host_port &&
 		     last->host_ip.family == port->host_ip.family))
 			continue;
-		owned_elements_append(ret, v4 ? &ruleset_relay4 : ipv6_set, port->proto,
+		owned_elements_append(ret, v4 ? &ruleset_relay_local4 : ipv6_set, port->proto,
 				      port->host_port);
 		if (outside)
-			owned_elements_append(ret, v4 ? &ruleset_outside4 : &ruleset_outside6,
+			owned_elements_append(ret,
+					      v4 ? &ruleset_relay_external4
+						 : &ruleset_relay_external6,
 					      port->proto, port->host_port);
 		if (outside && relay == PUBLISH_RELAY_FORCED)
-			owned_elements_append(ret, v4 ? &ruleset_forced4 : &ruleset_forced6,
+			owned_elements_append(ret,
+					      v4 ? &ruleset_relay_despite_filter4
+						 : &ruleset_relay_despite_filter6,
 					      port->proto, port->host_port);
 		if (outside && !v4 && relay >= PUBLISH_RELAY_LENIENT)
-			owned_elements_append(ret, &ruleset_lenient6, port->proto, port->host_port);
+			owned_elements_append(ret, &ruleset_relay_despite_ufw6, port->proto,
+					      port->host_port);
 		any_outside |= outside;
 		last = port;
 	}
 	if (any_outside && ip_is_set(&p->container_ip4))
-		owned_elements_append(ret, &ruleset_relayable4, &p->container_ip4);
+		owned_elements_append(ret, &ruleset_relay_targets4, &p->container_ip4);
 	if (any_outside && ip_is_set(&p->container_ip6))
-		owned_elements_append(ret, &ruleset_relayable6, &p->container_ip6);
+		owned_elements_append(ret, &ruleset_relay_targets6, &p->container_ip6);
 	ret->shared_owner_for_appends = NULL;
 }
 
@@ -401,8 +413,8 @@ static bool is_shared_port_set(const struct nft_set *set)
 static int find_shared_mapping(struct nl *nl, const struct owned_element *element,
 			       struct nft_elem *ret, struct err *e)
 {
-	const bool may_map_ipv6 = element->set == &ruleset_near6 ||
-				  element->set == &ruleset_outside6;
+	const bool may_map_ipv6 = element->set == &ruleset_relay_loopback_linklocal6 ||
+				  element->set == &ruleset_relay_external6;
 	struct nft_value wildcard_key = { .len = sizeof(struct in6_addr) + element->key.len };
 	int r = 0;
 
@@ -412,17 +424,19 @@ static int find_shared_mapping(struct nl *nl, const struct owned_element *elemen
 		if (element->set == f->host_ip_pod)
 			return nft_get_elem(nl, f->host_ip_map, &element->key, ret, e);
 	}
-	if (element->set == &ruleset_hostrelay6 || element->set == &ruleset_hostoutside6)
-		return nft_get_elem(nl, &ruleset_port64, &element->key, ret, e);
+	if (element->set == &ruleset_hostport_relay_local6 ||
+	    element->set == &ruleset_hostport_relay_external6)
+		return nft_get_elem(nl, &ruleset_port6_to_ipv4, &element->key, ret, e);
 	if (may_map_ipv6)
 		r = nft_get_elem(nl, &ruleset_port6, &element->key, ret, e);
-	if (r == 0 && (element->set == &ruleset_relay6 || element->set == &ruleset_outside6)) {
+	if (r == 0 &&
+	    (element->set == &ruleset_relay_local6 || element->set == &ruleset_relay_external6)) {
 		/* The same key, after the address :: */
 		memcpy(wildcard_key.bytes + sizeof(struct in6_addr), element->key.bytes,
 		       element->key.len);
-		r = nft_get_elem(nl, &ruleset_port64, &wildcard_key, ret, e);
+		r = nft_get_elem(nl, &ruleset_port6_to_ipv4, &wildcard_key, ret, e);
 	}
-	if (r == 0 && element->set != &ruleset_near6)
+	if (r == 0 && element->set != &ruleset_relay_loopback_linklocal6)
 		r = nft_get_elem(nl, &ruleset_port4, &element->key, ret, e);
 
 	return r;
@@ -538,7 +552,8 @@ static void set_published_port_counts(struct owned_elements *owned)
 		struct owned_element *element = &owned->list[i];
 
 		ports += element_is_port_mapping(element) || is_port_conditions_element(element);
-		if (element->set != &ruleset_published4 && element->set != &ruleset_published6)
+		if (element->set != &ruleset_publishing_ips4 &&
+		    element->set != &ruleset_publishing_ips6)
 			continue;
 		element->n_dependent_elements = ports;
 		ports = 0;
@@ -772,10 +787,13 @@ int dnat_remove_surplus(struct nl *nl, const struct publish *p, struct err *e)
 
 bool dnat_has_ports_of_add(struct nl *nl, const struct publish *p)
 {
-	static const struct nft_set *const counted[] = {
-		TWINS(port),	 TWINS(hostport),  TWINS(gate), TWINS(hostgate),
-		&ruleset_port64, TWINS(published), NULL
-	};
+	static const struct nft_set *const counted[] = { TWINS(port),
+							 TWINS(hostport),
+							 TWINS(port_conditions),
+							 TWINS(hostport_conditions),
+							 &ruleset_port6_to_ipv4,
+							 TWINS(publishing_ips),
+							 NULL };
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 }, none = { 0 };
 
 	if (owned_elements_check(nl, &ruleset_publish, &none, p->owner, NULL) < 0 ||

@@ -72,11 +72,15 @@ static const struct sibling_sets {
 	uint8_t host_family, container_family; /* of the host's address, and of the container's */
 	bool is_wildcard;		       /* the port's key has no host address */
 } maps[] = {
-	{ &ruleset_port4, &ruleset_gate4, &ruleset_spare4, AF_INET, AF_INET, true },
-	{ &ruleset_hostport4, &ruleset_hostgate4, &ruleset_spare4, AF_INET, AF_INET, false },
-	{ &ruleset_port6, &ruleset_gate6, &ruleset_spare6, AF_INET6, AF_INET6, true },
-	{ &ruleset_hostport6, &ruleset_hostgate6, &ruleset_spare6, AF_INET6, AF_INET6, false },
-	{ &ruleset_port64, NULL, &ruleset_spare64, AF_INET6, AF_INET, false },
+	{ &ruleset_port4, &ruleset_port_conditions4, &ruleset_standby_port4, AF_INET, AF_INET,
+	  true },
+	{ &ruleset_hostport4, &ruleset_hostport_conditions4, &ruleset_standby_port4, AF_INET,
+	  AF_INET, false },
+	{ &ruleset_port6, &ruleset_port_conditions6, &ruleset_standby_port6, AF_INET6, AF_INET6,
+	  true },
+	{ &ruleset_hostport6, &ruleset_hostport_conditions6, &ruleset_standby_port6, AF_INET6,
+	  AF_INET6, false },
+	{ &ruleset_port6_to_ipv4, NULL, &ruleset_standby_port6_to_ipv4, AF_INET6, AF_INET, false },
 };
 
 static const struct sibling_sets *find_sets_for_port_map(const struct nft_set *port)
@@ -165,13 +169,13 @@ static void port_to_standby_element(struct sibling_port *port)
 /* Derive the port's element and the address from the standby element. */
 static void standby_element_to_port(struct sibling_port *port, const struct nft_set *standby_map)
 {
-	const size_t size = standby_map == &ruleset_spare4 ? 4 : 16;
+	const size_t size = standby_map == &ruleset_standby_port4 ? 4 : 16;
 	const uint8_t *key = port->standby_key.bytes;
 	struct ip_addr host = { .family = size == 4 ? AF_INET : AF_INET6 };
 
 	memcpy(host.bytes, key, size);
-	if (standby_map == &ruleset_spare64)
-		port->sets = find_sets_for_port_map(&ruleset_port64);
+	if (standby_map == &ruleset_standby_port6_to_ipv4)
+		port->sets = find_sets_for_port_map(&ruleset_port6_to_ipv4);
 	else
 		port->sets = &maps[(size == 4 ? 0 : 2) + !ip_is_unspecified(&host)];
 	port->ip.family = port->sets->container_family;
@@ -419,8 +423,9 @@ static int select_ports_to_promote(struct nl *nl, struct sibling_ports *ports,
 static int try_fail_over_ports(struct nl *nl, const struct publish *p, uint32_t *genid,
 			       struct err *e)
 {
-	const struct nft_set *const standby_maps[] = { &ruleset_spare4, &ruleset_spare6,
-						       &ruleset_spare64 };
+	const struct nft_set *const standby_maps[] = { &ruleset_standby_port4,
+						       &ruleset_standby_port6,
+						       &ruleset_standby_port6_to_ipv4 };
 	AUTO(sibling_ports_clear) struct sibling_ports ports = { 0 };
 	struct nft_batch b;
 	int r = 0;

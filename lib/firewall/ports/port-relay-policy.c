@@ -65,9 +65,9 @@ static int lookup_6to4_port(struct nl *nft, const struct ip_addr *host_ip,
 			    const struct relay_client *c, struct nft_elem *ret)
 {
 	const struct nft_value key =
-		nft_build_key(&ruleset_port64, host_ip, c->proto, c->published_port);
+		nft_build_key(&ruleset_port6_to_ipv4, host_ip, c->proto, c->published_port);
 
-	return nft_get_elem(nft, &ruleset_port64, &key, ret, NULL);
+	return nft_get_elem(nft, &ruleset_port6_to_ipv4, &key, ret, NULL);
 }
 
 /* A port's element of one of the maps. */
@@ -84,8 +84,9 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 	const bool v4 = c->dst.family == AF_INET;
 	struct nft_elem port6;
 	int r = lookup_port_in_dnat_map(nft, v4 ? &ruleset_hostport4 : &ruleset_hostport6,
-					v4 ? &ruleset_hostgate4 : &ruleset_hostgate6, &c->dst, c,
-					ret);
+					v4 ? &ruleset_hostport_conditions4
+					   : &ruleset_hostport_conditions6,
+					&c->dst, c, ret);
 
 	found->is_host_ip_v6_to_v4 = false;
 	if (r == 0 && !v4) {
@@ -97,7 +98,9 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 	}
 	if (r == 0)
 		r = lookup_port_in_dnat_map(nft, v4 ? &ruleset_port4 : &ruleset_port6,
-					    v4 ? &ruleset_gate4 : &ruleset_gate6, NULL, c, ret);
+					    v4 ? &ruleset_port_conditions4
+					       : &ruleset_port_conditions6,
+					    NULL, c, ret);
 	if (r < 0 || (r > 0 && !c->retries_container_over_ipv4))
 		return r;
 	if (v4 || (r == 0 && c->retries_container_over_ipv4))
@@ -109,17 +112,17 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 	} else {
 		r = lookup_6to4_port(nft, &(struct ip_addr){ .family = AF_INET6 }, c, ret);
 		if (r > 0)
-			r = is_port_in_relay_set(nft, &ruleset_relay6, c, ret);
+			r = is_port_in_relay_set(nft, &ruleset_relay_local6, c, ret);
 		if (r != 0)
 			return r;
 	}
-	r = lookup_port_in_dnat_map(nft, &ruleset_port4, &ruleset_gate4, NULL, c, ret);
+	r = lookup_port_in_dnat_map(nft, &ruleset_port4, &ruleset_port_conditions4, NULL, c, ret);
 	if (r <= 0)
 		return r;
 
 	if (c->retries_container_over_ipv4)
 		return attach_record_is_of_same_container(port6.comment, ret->comment);
-	return is_port_in_relay_set(nft, &ruleset_relay6, c, ret);
+	return is_port_in_relay_set(nft, &ruleset_relay_local6, c, ret);
 }
 
 /* ---- the policy for clients from outside --------------------------------------------------- */
@@ -142,8 +145,8 @@ static int is_lan_without_hairpin(struct nl *nft, char bridge[IFNAMSIZ])
 	if (nft_dump_elems_complete(nft, &ruleset_lan_isolated, deny_if_element_has_ifname, bridge,
 				    NULL) >= 0)
 		return 0;
-	r = nft_set_has_key(nft, &ruleset_isolated_hairpin,
-			    nft_build_key(&ruleset_isolated_hairpin, bridge));
+	r = nft_set_has_key(nft, &ruleset_no_icc_hairpin_bridges,
+			    nft_build_key(&ruleset_no_icc_hairpin_bridges, bridge));
 
 	return r < 0 ? r : !r;
 }
@@ -154,19 +157,20 @@ static int is_lan_without_hairpin(struct nl *nft, char bridge[IFNAMSIZ])
  */
 static int check_relay_client_origin(struct nl *nft, char iifname[IFNAMSIZ], const char *oifname)
 {
-	int r = nft_set_has_key(nft, &ruleset_internal, nft_build_key(&ruleset_internal, iifname));
+	int r = nft_set_has_key(nft, &ruleset_internal_bridges,
+				nft_build_key(&ruleset_internal_bridges, iifname));
 
 	if (r == 0)
-		r = nft_set_has_key(nft, &ruleset_isolated,
-				    nft_build_key(&ruleset_isolated, iifname, oifname));
+		r = nft_set_has_key(nft, &ruleset_no_icc_bridges,
+				    nft_build_key(&ruleset_no_icc_bridges, iifname, oifname));
 	if (r == 0 && strcmp(iifname, oifname) == 0)
 		r = icc_chain_exists(nft, iifname);
 	if (r == 0 && strcmp(iifname, oifname) == 0)
 		r = is_lan_without_hairpin(nft, iifname);
 	if (r == 0)
-		r = nft_dump_elems_complete(nft, &ruleset_egress4, deny_if_element_has_ifname,
+		r = nft_dump_elems_complete(nft, &ruleset_egress_acl4, deny_if_element_has_ifname,
 					    iifname, NULL) < 0 ||
-		    nft_dump_elems_complete(nft, &ruleset_egress6, deny_if_element_has_ifname,
+		    nft_dump_elems_complete(nft, &ruleset_egress_acl6, deny_if_element_has_ifname,
 					    iifname, NULL) < 0;
 
 	return r > 0 ? -EACCES : r;
@@ -175,16 +179,16 @@ static int check_relay_client_origin(struct nl *nft, char iifname[IFNAMSIZ], con
 /* An ingress list names clients, which the container cannot tell apart behind the relay. */
 static int check_relay_destination(struct nl *nft, const struct ip_addr *ip, const char *oifname)
 {
-	const struct nft_set *with_ingress_list = ip->family == AF_INET ? &ruleset_listed4
-									: &ruleset_listed6;
+	const struct nft_set *with_ingress_list = ip->family == AF_INET ? &ruleset_has_ingress_acl4
+									: &ruleset_has_ingress_acl6;
 	int r = nft_set_has_key(nft, with_ingress_list,
 				nft_build_key(with_ingress_list, ip, oifname));
 
 	if (r == 0)
 		r = allow_bridge_filters_clients(nft, oifname);
 	if (r == 0)
-		r = nft_set_has_key(nft, &ruleset_internal,
-				    nft_build_key(&ruleset_internal, oifname));
+		r = nft_set_has_key(nft, &ruleset_internal_bridges,
+				    nft_build_key(&ruleset_internal_bridges, oifname));
 	if (r == 0)
 		r = nft_dump_elems_complete(nft, &ruleset_lan_internal, deny_if_element_has_ifname,
 					    (void *)oifname, NULL) < 0;
@@ -237,14 +241,17 @@ static int check_external_relay_client(struct nl *nft, struct nl *route_nl,
 				       enum forward_filter filter_kind)
 {
 	const bool v4 = c->dst.family == AF_INET;
-	const struct nft_set *relayable = ip->family == AF_INET ? &ruleset_relayable4
-								: &ruleset_relayable6;
+	const struct nft_set *relayable = ip->family == AF_INET ? &ruleset_relay_targets4
+								: &ruleset_relay_targets6;
 	const bool is_one_address = found->is_host_ip_v6_to_v4;
-	const struct nft_set *outside6 = is_one_address ? &ruleset_hostoutside6 : &ruleset_outside6;
-	const struct nft_set *forced6 = is_one_address ? &ruleset_hostforced6 : &ruleset_forced6;
-	const struct nft_set *lenient6 = is_one_address ? &ruleset_hostlenient6 : &ruleset_lenient6;
+	const struct nft_set *outside6 = is_one_address ? &ruleset_hostport_relay_external6
+							: &ruleset_relay_external6;
+	const struct nft_set *forced6 = is_one_address ? &ruleset_hostport_relay_despite_filter6
+						       : &ruleset_relay_despite_filter6;
+	const struct nft_set *lenient6 = is_one_address ? &ruleset_hostport_relay_despite_ufw6
+							: &ruleset_relay_despite_ufw6;
 	const struct nft_elem *port = &found->elem;
-	int r = is_port_in_relay_set(nft, v4 ? &ruleset_outside4 : outside6, c, port);
+	int r = is_port_in_relay_set(nft, v4 ? &ruleset_relay_external4 : outside6, c, port);
 
 	if (r > 0)
 		r = nft_set_has_key(nft, relayable, nft_build_key(relayable, ip));
@@ -255,7 +262,7 @@ static int check_external_relay_client(struct nl *nft, struct nl *route_nl,
 		return r;
 	if (filter_kind == FORWARD_FILTER_NONE)
 		return 0;
-	r = is_port_in_relay_set(nft, v4 ? &ruleset_forced4 : forced6, c, port);
+	r = is_port_in_relay_set(nft, v4 ? &ruleset_relay_despite_filter4 : forced6, c, port);
 	if (r == 0 && !v4 && filter_kind != FORWARD_FILTER_IPV6)
 		r = is_port_in_relay_set(nft, lenient6, c, port);
 

@@ -111,10 +111,10 @@ static int try_release_localnet_guard(struct nl *nft, struct err *e)
 		r = ruleset_probe_installed(nft, &ruleset_localnet, &state, e);
 	if (r < 0 || !state.chain_exists[0])
 		return r < 0 ? r : 0;
-	r = nft_dump_elems(nft, &ruleset_published4, note_nft_set_nonempty, &has_ports, e);
+	r = nft_dump_elems(nft, &ruleset_publishing_ips4, note_nft_set_nonempty, &has_ports, e);
 	if (r < 0)
 		return r;
-	r = nft_dump_elems(nft, &ruleset_published6, note_nft_set_nonempty, &has_ports, e);
+	r = nft_dump_elems(nft, &ruleset_publishing_ips6, note_nft_set_nonempty, &has_ports, e);
 	if (r < 0)
 		return r;
 	if (has_ports)

@@ -165,7 +165,8 @@ int owned_elements_delete_dead_owner(struct nl *nl, const struct nft_set *needed
 	for (size_t i = 0; i < found.count; i++) {
 		const struct nft_set *set = found.list[i].set;
 
-		if (set == needed_set || (set != &ruleset_zoned4 && set != &ruleset_zoned6))
+		if (set == needed_set ||
+		    (set != &ruleset_firewalld_sources4 && set != &ruleset_firewalld_sources6))
 			found.list[n++] = found.list[i];
 	}
 	found.count = n;

@@ -118,9 +118,12 @@ extern const struct ruleset ruleset_relay, ruleset_relay_source;
 extern const struct ruleset ruleset_reset;
 /* An optional chain of `inet heddle`: marks packets that containers may send to the host itself. */
 extern const struct ruleset ruleset_input;
-/* An optional chain of `inet heddle`: protects containers on other hosts (ruleset_spanning). */
+/*
+ * An optional chain of `inet heddle`: protects containers on other hosts
+ * (ruleset_multihost_published_only).
+ */
 extern const struct ruleset ruleset_overlay_guard;
-/* The same for TCP only, without connection state (ruleset_spanning_tcp). */
+/* The same for TCP only, without connection state (ruleset_multihost_published_only_tcp). */
 extern const struct ruleset ruleset_overlay_syn_guard;
 /* Optional chains of both tables, for networks on a LAN bridge (lan-isolation.h). */
 extern const struct ruleset ruleset_lan_inet, ruleset_lan_bridge;
@@ -132,7 +135,7 @@ extern const struct nft_chain ruleset_admin_chain;
 /* Masqueraded: container address . its host interface. */
 extern const struct nft_set ruleset_masq4, ruleset_masq6;
 /* Exceptions, for its own network: container address . group of that network's interfaces. */
-extern const struct nft_set ruleset_routed4, ruleset_routed6;
+extern const struct nft_set ruleset_masq_exempt4, ruleset_masq_exempt6; /* nft: routed4, routed6 */
 /* Keys of masq4 and masq6 -> the source address to use instead of the outgoing interface's. */
 extern const struct nft_set ruleset_snat4, ruleset_snat6;
 /*
@@ -141,75 +144,99 @@ extern const struct nft_set ruleset_snat4, ruleset_snat6;
  */
 extern const struct nft_set ruleset_floating4, ruleset_floating6;
 extern const struct nft_set ruleset_floating_snat4, ruleset_floating_snat6;
-extern const struct nft_set ruleset_floating_egress;
+extern const struct nft_set ruleset_floating_egress_acl; /* nft: floating_egress */
 /* Wildcard port mappings: proto . port -> address . port */
 extern const struct nft_set ruleset_port4, ruleset_port6;
 /* Ports of one address of the host: host address . proto . port -> address . port */
 extern const struct nft_set ruleset_hostport4, ruleset_hostport6;
 /* Keys of the four sets above -> go to the chain with the port's conditions (port-conditions.h). */
-extern const struct nft_set ruleset_gate4, ruleset_gate6;
-extern const struct nft_set ruleset_hostgate4, ruleset_hostgate6;
+extern const struct nft_set ruleset_port_conditions4;	  /* nft: gate4 */
+extern const struct nft_set ruleset_port_conditions6;	  /* nft: gate6 */
+extern const struct nft_set ruleset_hostport_conditions4; /* nft: hostgate4 */
+extern const struct nft_set ruleset_hostport_conditions6; /* nft: hostgate6 */
 /* Keys of the port maps that belong to Kubernetes pods: only ruleset_pod_ports translates them. */
-extern const struct nft_set ruleset_pod4, ruleset_pod6;
-extern const struct nft_set ruleset_hostpod4, ruleset_hostpod6;
+extern const struct nft_set ruleset_pod_port4, ruleset_pod_port6; /* nft: pod4, pod6 */
+extern const struct nft_set ruleset_pod_hostport4;		  /* nft: hostpod4 */
+extern const struct nft_set ruleset_pod_hostport6;		  /* nft: hostpod6 */
 /* Containers with published ports: container address . its host interface. */
-extern const struct nft_set ruleset_published4, ruleset_published6;
+extern const struct nft_set ruleset_publishing_ips4; /* nft: published4 */
+extern const struct nft_set ruleset_publishing_ips6; /* nft: published6 */
 /*
  * keepsource: those without hairpin NAT.  spare: standby ports (port-failover.h).  masqall: those whose
  * clients are all masqueraded.
  */
-extern const struct nft_set ruleset_keepsource4, ruleset_keepsource6;
-extern const struct nft_set ruleset_spare4, ruleset_spare6;
-extern const struct nft_set ruleset_masqall4, ruleset_masqall6;
+extern const struct nft_set ruleset_no_hairpin_nat4;			  /* nft: keepsource4 */
+extern const struct nft_set ruleset_no_hairpin_nat6;			  /* nft: keepsource6 */
+extern const struct nft_set ruleset_standby_port4, ruleset_standby_port6; /* nft: spare4, spare6 */
+extern const struct nft_set ruleset_masq_all_clients4;			  /* nft: masqall4 */
+extern const struct nft_set ruleset_masq_all_clients6;			  /* nft: masqall6 */
 /* Ports that are open without translation, too: container address . proto . its port */
-extern const struct nft_set ruleset_direct4, ruleset_direct6;
+extern const struct nft_set ruleset_untranslated_port4; /* nft: direct4 */
+extern const struct nft_set ruleset_untranslated_port6; /* nft: direct6 */
 /* The same for an engine's forwarder, but not for its own containers: closed to packets from bridges. */
-extern const struct nft_set ruleset_forwarded4, ruleset_forwarded6;
+extern const struct nft_set ruleset_engine_forwarded_port4; /* nft: forwarded4 */
+extern const struct nft_set ruleset_engine_forwarded_port6; /* nft: forwarded6 */
 /*
  * Published ports, proto . port, that heddle-ports relays for the host's own clients: at 127.0.0.1,
  * and over IPv6 to a container without it (relay6) or with it (near6).
  */
-extern const struct nft_set ruleset_relay4, ruleset_relay6, ruleset_near6;
+extern const struct nft_set ruleset_relay_local4;	       /* nft: relay4 */
+extern const struct nft_set ruleset_relay_local6;	       /* nft: relay6 */
+extern const struct nft_set ruleset_relay_loopback_linklocal6; /* nft: near6 */
 /* Those that it relays for outside clients; of these, also while the host is `filtered`. */
-extern const struct nft_set ruleset_outside4, ruleset_outside6;
-extern const struct nft_set ruleset_forced4, ruleset_forced6;
+extern const struct nft_set ruleset_relay_external4;	   /* nft: outside4 */
+extern const struct nft_set ruleset_relay_external6;	   /* nft: outside6 */
+extern const struct nft_set ruleset_relay_despite_filter4; /* nft: forced4 */
+extern const struct nft_set ruleset_relay_despite_filter6; /* nft: forced6 */
 /* Those whose IPv6 clients it also relays while the host is `filtered`, but not `filtered6`. */
-extern const struct nft_set ruleset_lenient6;
+extern const struct nft_set ruleset_relay_despite_ufw6; /* nft: lenient6 */
 /* The same four sets for ports of one IPv6 address of the host: that address . proto . port */
-extern const struct nft_set ruleset_hostrelay6, ruleset_hostoutside6;
-extern const struct nft_set ruleset_hostforced6, ruleset_hostlenient6;
+extern const struct nft_set ruleset_hostport_relay_local6;	    /* nft: hostrelay6 */
+extern const struct nft_set ruleset_hostport_relay_external6;	    /* nft: hostoutside6 */
+extern const struct nft_set ruleset_hostport_relay_despite_filter6; /* nft: hostforced6 */
+extern const struct nft_set ruleset_hostport_relay_despite_ufw6;    /* nft: hostlenient6 */
 /*
  * IPv6 ports of containers without IPv6, unless port4 has the same mapping: host address or :: . proto .
  * port -> IPv4 address . port.  Only heddle-ports reads it.  spare64 has its standby ports.
  */
-extern const struct nft_set ruleset_port64, ruleset_spare64;
+extern const struct nft_set ruleset_port6_to_ipv4;	   /* nft: port64 */
+extern const struct nft_set ruleset_standby_port6_to_ipv4; /* nft: spare64 */
 /* Addresses of containers that it may connect outside clients to. */
-extern const struct nft_set ruleset_relayable4, ruleset_relayable6;
+extern const struct nft_set ruleset_relay_targets4; /* nft: relayable4 */
+extern const struct nft_set ruleset_relay_targets6; /* nft: relayable6 */
 /* Has TCP and UDP while an administrator's rule can drop forwarded packets (forward-drop-search.h). */
-extern const struct nft_set ruleset_filtered;
+extern const struct nft_set ruleset_admin_filtered_protos; /* nft: filtered */
 /* The same for a rule of the kind FORWARD_FILTER_IPV6. */
-extern const struct nft_set ruleset_filtered6;
+extern const struct nft_set ruleset_admin_filtered_protos6; /* nft: filtered6 */
 /* TCP ports that an engine's proxy listens on: port; host address . port */
-extern const struct nft_set ruleset_reserved4, ruleset_reserved6;
-extern const struct nft_set ruleset_hostreserved4, ruleset_hostreserved6;
+extern const struct nft_set ruleset_engine_proxy_port4;	    /* nft: reserved4 */
+extern const struct nft_set ruleset_engine_proxy_port6;	    /* nft: reserved6 */
+extern const struct nft_set ruleset_engine_proxy_hostport4; /* nft: hostreserved4 */
+extern const struct nft_set ruleset_engine_proxy_hostport6; /* nft: hostreserved6 */
 /* Protocols whose packets to 127.0.0.0/8 it relays too, because route_localnet is off. */
-extern const struct nft_set ruleset_detour;
+extern const struct nft_set ruleset_loopback_relay_protos; /* nft: detour */
 /* Containers whose traffic is forwarded: container address . its host interface. */
-extern const struct nft_set ruleset_admitted4, ruleset_admitted6;
+extern const struct nft_set ruleset_forwarded_ips4; /* nft: admitted4 */
+extern const struct nft_set ruleset_forwarded_ips6; /* nft: admitted6 */
 /* Containers that a LAN may reach across their bridge: subnet . container address . bridge. */
-extern const struct nft_set ruleset_lan4, ruleset_lan6;
+extern const struct nft_set ruleset_lan_reachable4, ruleset_lan_reachable6; /* nft: lan4, lan6 */
 /*
  * shut: bridges that are isolated from each other.  shut_own: bridge . bridge, where traffic within
  * the bridge is allowed.  isolated: bridge . bridge, where it is not.
  */
-extern const struct nft_set ruleset_shut, ruleset_shut_own, ruleset_isolated;
+extern const struct nft_set ruleset_separated_bridges;	   /* nft: shut */
+extern const struct nft_set ruleset_separated_icc_bridges; /* nft: shut_own */
+extern const struct nft_set ruleset_no_icc_bridges;	   /* nft: isolated */
 /*
  * LAN bridges that have restricted containers: bridge . bridge.  lan_routed: the same key, in place of
  * routed_exempt.
  */
-extern const struct nft_set ruleset_lan_bridges, ruleset_lan_routed;
+extern const struct nft_set ruleset_lan_bridges;
+extern const struct nft_set ruleset_lan_routed_dsts_acl; /* nft: lan_routed */
 /* These containers, MAC . host interface: all, the internal ones, and those with the policy "isolated". */
-extern const struct nft_set ruleset_lan_members, ruleset_lan_internal, ruleset_lan_isolated;
+extern const struct nft_set ruleset_lan_restricted_macs; /* nft: lan_members */
+extern const struct nft_set ruleset_lan_internal;
+extern const struct nft_set ruleset_lan_isolated;
 /* The assigned and link-local addresses of the last two kinds: container address . host interface. */
 extern const struct nft_set ruleset_lan_internal4, ruleset_lan_internal6;
 extern const struct nft_set ruleset_lan_isolated4, ruleset_lan_isolated6;
@@ -220,29 +247,32 @@ extern const struct nft_set ruleset_lan_next_hops6;
 /* In table bridge heddle: their ports, those of the internal ones, and port . MAC. */
 extern const struct nft_set ruleset_lan_ports, ruleset_lan_internal_ports, ruleset_lan_macs;
 /* Bridges of `isolated` whose containers reach each other's published ports. */
-extern const struct nft_set ruleset_isolated_hairpin;
+extern const struct nft_set ruleset_no_icc_hairpin_bridges; /* nft: isolated_hairpin */
 /* Containers that may route other sources (forward-policy.h): MAC . host interface. */
-extern const struct nft_set ruleset_routers;
+extern const struct nft_set ruleset_router_macs; /* nft: routers */
 /*
  * Bridges that block new connections to routed subnets: bridge . bridge.  The same key -> jump to the ACL of
  * the destinations that are exempt.
  */
-extern const struct nft_set ruleset_routed_blocked, ruleset_routed_exempt;
+extern const struct nft_set ruleset_routed_blocked;
+extern const struct nft_set ruleset_routed_dsts_acl; /* nft: routed_exempt */
 /* Bridges of `shut` that are also isolated from the containers of open bridges. */
-extern const struct nft_set ruleset_strict;
+extern const struct nft_set ruleset_strictly_separated_bridges; /* nft: strict */
 /* Internal bridges: only traffic within the bridge is forwarded. */
-extern const struct nft_set ruleset_internal;
+extern const struct nft_set ruleset_internal_bridges; /* nft: internal */
 /*
  * Exceptions.  reached: in `shut`, but unpublished ports are open.  closed: not in `shut`, but they
  * are blocked.
  */
-extern const struct nft_set ruleset_reached, ruleset_closed;
+extern const struct nft_set ruleset_all_ports_open_bridges; /* nft: reached */
+extern const struct nft_set ruleset_published_only_bridges; /* nft: closed */
 /* Multi-host networks, as bridge . bridge: unpublished ports on other hosts are blocked. */
-extern const struct nft_set ruleset_spanning;
+extern const struct nft_set ruleset_multihost_published_only; /* nft: spanning */
 /* Those whose replies may enter by any host: only TCP SYNs to these ports are blocked. */
-extern const struct nft_set ruleset_spanning_tcp;
+extern const struct nft_set ruleset_multihost_published_only_tcp; /* nft: spanning_tcp */
 /* Docker's bridges (firewall-coexist.h). */
-extern const struct nft_set ruleset_foreign4, ruleset_foreign6;
+extern const struct nft_set ruleset_docker_bridges4; /* nft: foreign4 */
+extern const struct nft_set ruleset_docker_bridges6; /* nft: foreign6 */
 /*
  * A cache with a timeout of ten seconds: input . output interface, between which established
  * connections pass.  With the bit 0x20000000 in the input interface, only other programs' connections
@@ -264,11 +294,14 @@ extern const struct nft_set ruleset_hairpin_ports;
  * ACLs (acl.h): container address . host interface -> jump to the ingress or egress chain.
  * listed: the containers with an ingress ACL.
  */
-extern const struct nft_set ruleset_ingress4, ruleset_ingress6;
-extern const struct nft_set ruleset_egress4, ruleset_egress6;
-extern const struct nft_set ruleset_listed4, ruleset_listed6;
+extern const struct nft_set ruleset_ingress_acl4;		      /* nft: ingress4 */
+extern const struct nft_set ruleset_ingress_acl6;		      /* nft: ingress6 */
+extern const struct nft_set ruleset_egress_acl4, ruleset_egress_acl6; /* nft: egress4, egress6 */
+extern const struct nft_set ruleset_has_ingress_acl4;		      /* nft: listed4 */
+extern const struct nft_set ruleset_has_ingress_acl6;		      /* nft: listed6 */
 /* Addresses that are a source of a zone of firewalld: DEL reads them, no rule does. */
-extern const struct nft_set ruleset_zoned4, ruleset_zoned6;
+extern const struct nft_set ruleset_firewalld_sources4; /* nft: zoned4 */
+extern const struct nft_set ruleset_firewalld_sources6; /* nft: zoned6 */
 
 /*
  * The fwmark bit of packets that are forwarded for containers, so that other tools' chains can
@@ -286,18 +319,23 @@ extern const struct nft_set ruleset_zoned4, ruleset_zoned6;
 /* Conntrack mark of connections to services' published ports, on the host that the client chose. */
 #define RULESET_PORT_CT_MARK 0x8000000u
 
-/* Conntrack mark of connections from a subnet behind a container of ruleset_routers. */
+/* Conntrack mark of connections from a subnet behind a container of ruleset_router_macs. */
 #define RULESET_ROUTED_CT_MARK 0x1000000u
 
 /* Bridge ports with a fixed source MAC; port . MAC that may pass it. */
-extern const struct nft_set ruleset_guarded, ruleset_allowed_mac;
+extern const struct nft_set ruleset_mac_checked_ports; /* nft: guarded */
+extern const struct nft_set ruleset_allowed_mac;
 /* Anti-spoofing: the ports that have it; their allowed port . MAC and port . address. */
-extern const struct nft_set ruleset_pinned, ruleset_pinned_mac;
-extern const struct nft_set ruleset_pinned4, ruleset_pinned6;
+extern const struct nft_set ruleset_antispoof_ports; /* nft: pinned */
+extern const struct nft_set ruleset_antispoof_mac;   /* nft: pinned_mac */
+extern const struct nft_set ruleset_antispoof_ip4;   /* nft: pinned4 */
+extern const struct nft_set ruleset_antispoof_ip6;   /* nft: pinned6 */
 /* port . MAC . address, which suffices for nearly every packet. */
-extern const struct nft_set ruleset_pinned_own4, ruleset_pinned_own6;
+extern const struct nft_set ruleset_antispoof_mac_ip4; /* nft: pinned_own4 */
+extern const struct nft_set ruleset_antispoof_mac_ip6; /* nft: pinned_own6 */
 /* Port . MAC, and port . IPv6 address, as neighbour discovery sends them. */
-extern const struct nft_set ruleset_pinned_nd_mac, ruleset_pinned_nd;
+extern const struct nft_set ruleset_antispoof_nd_mac; /* nft: pinned_nd_mac */
+extern const struct nft_set ruleset_antispoof_nd_ip;  /* nft: pinned_nd */
 
 /* Return: the number of rules and jumps that a chain's @comment records; 0 if it has none. */
 uint32_t ruleset_parse_use_count(const char *comment);

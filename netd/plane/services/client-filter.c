@@ -81,7 +81,8 @@ static const struct ruleset_chain chains[] = {
 	{ { &table, "clients-source", "nat", NF_INET_POST_ROUTING, 97 }, source },
 };
 
-static const struct nft_set *const sets[] = { &lb_map_clients, &lb_set_listed, NULL };
+static const struct nft_set *const sets[] = { &lb_map_allowed_clients, &lb_set_filtered_ports,
+					      NULL };
 static const struct ruleset ruleset = { &table, LB_TABLE_COMMENT, sets, chains,
 					ARRAY_SIZE(chains) };
 

@@ -79,7 +79,7 @@ enum lb_map {
 
 extern const struct nft_set *const lb_maps[LB_MAPS];
 /* These two exist only once a service has had a list of clients. */
-extern const struct nft_set lb_map_clients, lb_set_listed;
+extern const struct nft_set lb_map_allowed_clients, lb_set_filtered_ports;
 
 /* Add a desired element: its key fields, then its data fields, as for nft_build_key(). */
 void lb_add_desired_nft_element(struct nft_element_table *t, struct element_list *l,

@@ -47,16 +47,16 @@ MAPS(map_vip, "vip", "interface that clients come by . VIP : choice of a task",
      TYPES(NFT_TYPE_IFNAME, IP4), NFT_TYPE_GOTO, TYPES(NFT_TYPE_IFNAME, IP6), NFT_TYPE_GOTO);
 MAPS(map_task, "task", "VIP . slot : task",
      TYPES(IP4, NFT_TYPE_RAW_SLOT), IP4, TYPES(IP6, NFT_TYPE_RAW_SLOT), IP6);
-MAPS(map_own, "own", "VIP : this node's address in the network", IP4, IP4, IP6, IP6);
-MAPS(set_self, "self", "tasks of this node: address . the same",
+MAPS(map_vip_node_addr, "own", "VIP : this node's address in the network", IP4, IP4, IP6, IP6);
+MAPS(set_local_task, "self", "tasks of this node: address . the same",
      TYPES(IP4, IP4), NFT_TYPE_NONE, TYPES(IP6, IP6), NFT_TYPE_NONE);
 MAPS(map_port, "port", "published by a service: choice of a task",
      TYPES(PORT), NFT_TYPE_GOTO, TYPES(PORT), NFT_TYPE_GOTO);
 MAPS(map_port_at, "port_at", "published by a service at this address: choice of a task",
      TYPES(IP4, PORT), NFT_TYPE_GOTO, TYPES(IP6, PORT), NFT_TYPE_GOTO);
-MAPS(map_behind, "port_task", "published port . slot : task",
+MAPS(map_port_task, "port_task", "published port . slot : task",
      TYPES(PORT_SLOT), IP4, TYPES(PORT_SLOT), IP6);
-MAPS(map_away, "away", "task : mark of its node", IP4, NFT_TYPE_MARK, IP6, NFT_TYPE_MARK);
+MAPS(map_task_node_mark, "away", "task : mark of its node", IP4, NFT_TYPE_MARK, IP6, NFT_TYPE_MARK);
 MAPS(set_peer, "peer", "other nodes", IP4, NFT_TYPE_NONE, IP6, NFT_TYPE_NONE);
 MAPS(set_routeless, "routeless", "local tasks without a default route",
      IP4, NFT_TYPE_NONE, IP6, NFT_TYPE_NONE);
@@ -87,16 +87,16 @@ static const struct nft_set map_node = {
 
 #define BOTH(map) &map##4, &map##6
 #define INET_MAPS                                                                                  \
-	BOTH(map_vip), BOTH(map_task), BOTH(map_own), BOTH(set_self), BOTH(map_port),              \
-		BOTH(map_port_at), BOTH(map_behind), BOTH(map_away), BOTH(set_peer),               \
-		BOTH(set_routeless), BOTH(set_encrypted), &set_host_bound, &set_loopback_bound,    \
-		&set_internal, &set_encrypted_bridges, BOTH(map_mss), &map_target, &map_zone,      \
-		&map_zone_mark
+	BOTH(map_vip), BOTH(map_task), BOTH(map_vip_node_addr), BOTH(set_local_task),              \
+		BOTH(map_port), BOTH(map_port_at), BOTH(map_port_task), BOTH(map_task_node_mark),  \
+		BOTH(set_peer), BOTH(set_routeless), BOTH(set_encrypted), &set_host_bound,         \
+		&set_loopback_bound, &set_internal, &set_encrypted_bridges, BOTH(map_mss),         \
+		&map_target, &map_zone, &map_zone_mark
 
 static const struct nft_set *const inet_maps[] = { INET_MAPS, NULL };
 static const struct nft_set *const netdev_maps[] = { &map_node, NULL };
 
-const struct nft_set lb_map_clients = {
+const struct nft_set lb_map_allowed_clients = {
 	.table = &table,
 	.name = "clients",
 	.comment = "published port : its allowed clients",
@@ -104,7 +104,7 @@ const struct nft_set lb_map_clients = {
 	.data = { NFT_TYPE_GOTO },
 };
 
-const struct nft_set lb_set_listed = {
+const struct nft_set lb_set_filtered_ports = {
 	.table = &table,
 	.name = "listed",
 	.comment = "published ports that have a list of clients",
@@ -112,8 +112,8 @@ const struct nft_set lb_set_listed = {
 };
 
 /* In the order of enum lb_map. */
-const struct nft_set *const lb_maps[LB_MAPS] = { INET_MAPS, &map_node, &lb_map_clients,
-						 &lb_set_listed };
+const struct nft_set *const lb_maps[LB_MAPS] = { INET_MAPS, &map_node, &lb_map_allowed_clients,
+						 &lb_set_filtered_ports };
 
 void lb_add_desired_nft_element(struct nft_element_table *t, struct element_list *l,
 				enum lb_map map, ...)

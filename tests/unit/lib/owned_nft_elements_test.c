@@ -401,13 +401,13 @@ static void a_new_policy_flushes_learned_elements(void **state)
 
 	assert_done(ruleset_ensure(nl, &ruleset_inet, &lab_err));
 	lab_expect(ADD_PATH, "");
-	take_bridge(nl, &ruleset_isolated_hairpin);
+	take_bridge(nl, &ruleset_no_icc_hairpin_bridges);
 	assert_int_equal(lab_number(N_PATHS), 1);
-	take_bridge(nl, &ruleset_shut);
+	take_bridge(nl, &ruleset_separated_bridges);
 	assert_int_equal(lab_number(N_PATHS), 0);
 	/* For the next container the policy is unchanged. */
 	lab_expect(ADD_PATH, "");
-	take_bridge(nl, &ruleset_shut);
+	take_bridge(nl, &ruleset_separated_bridges);
 	assert_int_equal(lab_number(N_PATHS), 1);
 }
 

@@ -433,7 +433,7 @@ void note_asymmetric_routing(struct why *w)
 		    -EEXIST)
 		return;
 	remote.outside_client = (typeof(remote.outside_client)){
-		.target_ip = simulated_host_ip(w->target_ip.family), .in_ifindex = link.index
+		.client_ip = simulated_host_ip(w->target_ip.family), .in_ifindex = link.index
 	};
 	(void)ip_next(&remote.outside_client
 			       .target_ip); /* simulated_host_ip() itself gets a route of its own */

@@ -365,9 +365,9 @@ static char *choose_old_task(const struct replica_set *set)
 {
 	const size_t n_outdated = json_array_size(set->outdated_running_tasks);
 
-	return n_outdated > 0
-		       ? xstrdup(replica_name_at(set->outdated_running_tasks, n_outdated - 1))
-		       : NULL;
+	if (n_outdated == 0)
+		return NULL;
+	return xstrdup(replica_name_at(set->outdated_running_tasks, n_outdated - 1));
 }
 
 /* Replace an old task; or only add or remove one, if too few or too many are running. */

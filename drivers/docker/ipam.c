@@ -252,11 +252,11 @@ static bool overlaps_host_route(const struct ip_net *subnet)
 
 static bool subnet_has_ip_range(const struct network_subnet *subnet, const char *text)
 {
+	const struct ip_net *configured =
+		ip_is_set(&subnet->ip_range_cidr.addr) ? &subnet->ip_range_cidr : &subnet->subnet;
 	struct ip_net range;
 
-	return ip_net_parse(text, &range) == 0 &&
-	       ip_net_same(&range, ip_is_set(&subnet->ip_range_cidr.addr) ? &subnet->ip_range_cidr
-									  : &subnet->subnet);
+	return ip_net_parse(text, &range) == 0 && ip_net_same(&range, configured);
 }
 
 static int ipam_request_pool(const struct driver *d, const json_t *rq, json_t **reply,

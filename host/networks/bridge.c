@@ -38,8 +38,9 @@ const char *network_gateway_ifname(const struct network *net, char buf[IFNAMSIZ]
 {
 	uint32_t vlan = network_get_vlan_id(net);
 
-	return vlan ? bridge_vlan_gateway_name(buf, net->bridge_or_parent, vlan)
-		    : net->bridge_or_parent;
+	if (!vlan)
+		return net->bridge_or_parent;
+	return bridge_vlan_gateway_name(buf, net->bridge_or_parent, vlan);
 }
 
 /* ---- removal --------------------------------------------------------------- */

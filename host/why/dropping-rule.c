@@ -316,7 +316,7 @@ bool diagnose_dropping_rule(struct why *w)
 {
 	const struct packet *p = &w->probe_packet;
 	const struct trace_drop *d = &p->drop;
-	const char *traffic = w->probe_name_in_messages, *verb;
+	const char *traffic = w->probe_name_in_messages, *verb, *dropped_by;
 	const struct why_end_point *container = NULL;
 	AUTO_FREE char *text = NULL, *chain_listing = NULL, *fix = NULL;
 	struct suggested_rule rule = { .traced_drop = d };
@@ -352,10 +352,9 @@ bool diagnose_dropping_rule(struct why *w)
 	    diagnose_whole_mark(w) || blame_program_owning_rule(w, verb, traffic, fix))
 		return true;
 	w->blamed_rule_matches_daddr = text && strstr(text, " daddr ");
+	dropped_by = d->by_chain_policy ? "the default policy of a chain"
+					: "an administrator's rule";
 
-	return why_blame(w, CAUSE_RULE, fix,
-			 d->by_chain_policy ? "the default policy of a chain"
-					    : "an administrator's rule",
-			 verb, traffic, nft_family_name(d->family), d->table, d->chain,
-			 text ? ": " : "", text ? text : "");
+	return why_blame(w, CAUSE_RULE, fix, dropped_by, verb, traffic, nft_family_name(d->family),
+			 d->table, d->chain, text ? ": " : "", text ? text : "");
 }

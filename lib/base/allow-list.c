@@ -345,15 +345,16 @@ static int report_too_many_entries(struct err *e)
 
 int allow_list_add(struct allow_list *list, const struct allow_entry *entry, struct err *e)
 {
+	const char *alternative = entry->allows_lan_addrs_of_name ? "CIDRs in place of lan= names"
+								  : "wildcards";
+
 	if (find_entry(list, entry) < list->count)
 		return 0;
 	if (list->count == ALLOW_MAX_ENTRIES)
 		return report_too_many_entries(e);
 	if (entry->kind == ALLOW_NAME && count_entries(list, ALLOW_NAME) == ALLOW_MAX_NAMES)
 		return err_cni(e, CNI_E_CONFIG, "the list has more than %d names: use %s",
-			       ALLOW_MAX_NAMES,
-			       entry->allows_lan_addrs_of_name ? "CIDRs in place of lan= names"
-							       : "wildcards");
+			       ALLOW_MAX_NAMES, alternative);
 	list->entries =
 		array_grow(list->entries, list->count, &list->capacity, sizeof(*list->entries));
 	list->entries[list->count++] = *entry;

@@ -285,8 +285,9 @@ static enum liveness_netns check_liveness_by_netns_path(struct probe *p)
 	}
 	set_liveness_reason(p, "no ADD is recorded for it");
 
-	return attach_record_exists(p->query->owner_tag) ? LIVENESS_NETNS_SAME
-							 : LIVENESS_NETNS_UNPROVEN;
+	if (attach_record_exists(p->query->owner_tag))
+		return LIVENESS_NETNS_SAME;
+	return LIVENESS_NETNS_UNPROVEN;
 }
 
 /* ---- all other namespaces ------------------------------------------------------------------ */

@@ -25,10 +25,10 @@ void dns_policy_text_clear(struct dns_policy_text *text)
 
 static struct firewall_conf get_firewall_config(const struct cni_request *rq)
 {
-	return firewall_conf_parse(json_object_get(rq->enclosing_plugin_conf
-							   ? rq->enclosing_plugin_conf->json
-							   : rq->conf.json,
-						   "firewall"));
+	const json_t *conf = rq->enclosing_plugin_conf ? rq->enclosing_plugin_conf->json
+						       : rq->conf.json;
+
+	return firewall_conf_parse(json_object_get(conf, "firewall"));
 }
 
 static int read_servers(const struct cni_request *rq, char **ret, struct err *e)

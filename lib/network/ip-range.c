@@ -105,8 +105,9 @@ static const char *format_bounds(const struct network_subnet *s, char buf[IP_RAN
 
 const char *ip_range_format(const struct network_subnet *s, char buf[IP_RANGE_STRLEN])
 {
-	return fills_block(s, &s->ip_range_cidr) ? ip_net_str(&s->ip_range_cidr, buf)
-						 : format_bounds(s, buf);
+	if (fills_block(s, &s->ip_range_cidr))
+		return ip_net_str(&s->ip_range_cidr, buf);
+	return format_bounds(s, buf);
 }
 
 const char *ip_range_format_exact(const struct network_subnet *s, char buf[IP_RANGE_STRLEN])

@@ -78,13 +78,13 @@ struct join_handshaker {
 
 static struct handshake_self join_responder_identity(const struct node_state *self)
 {
+	const struct identity *ca_keypair = self->is_admitter ? &self->cluster_ca_keypair : NULL;
+
 	return (struct handshake_self){ .identity = &self->identity,
 					.name = self->name,
 					.certificate = self->certificate,
 					.cluster_public_key = self->cluster_public_key,
-					.cluster_identity = self->is_admitter
-								    ? &self->cluster_ca_keypair
-								    : NULL,
+					.cluster_identity = ca_keypair,
 					.has_cluster_tunnel = self->has_cluster_tunnel };
 }
 

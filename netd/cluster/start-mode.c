@@ -118,6 +118,7 @@ enum blocks_start cluster_choose_start_mode(const struct cluster *c, uint32_t la
 		log_warning("started with --alone: this node may assign addresses that other nodes "
 			    "already use");
 
-	return node_had_peers(c) && !c->daemon->config.allocates_without_peers ? BLOCKS_REBOOT
-									       : BLOCKS_ALONE;
+	if (node_had_peers(c) && !c->daemon->config.allocates_without_peers)
+		return BLOCKS_REBOOT;
+	return BLOCKS_ALONE;
 }

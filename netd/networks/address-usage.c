@@ -177,6 +177,8 @@ int address_usage_check_capacity(const struct cluster_network *n, struct err *e)
 
 	for (size_t i = 0; n->def.net.scope == NETWORK_SWARM && i < n->def.net.n_subnets; i++) {
 		const struct network_subnet *s = &n->def.net.subnets[i];
+		const struct ip_net *pool = ip_is_set(&s->ip_range_cidr.addr) ? &s->ip_range_cidr
+									      : &s->subnet;
 		const struct span all = subnet_alloc_range(s);
 		AUTO(pool_clear) struct pool used = { 0 };
 
@@ -187,10 +189,7 @@ int address_usage_check_capacity(const struct cluster_network *n, struct err *e)
 				"network %s: %s has no address left for a container, because "
 				"each host takes one: create the network with a larger subnet or "
 				"range",
-				n->def.net.name,
-				ip_net_str(ip_is_set(&s->ip_range_cidr.addr) ? &s->ip_range_cidr
-									     : &s->subnet,
-					   text));
+				n->def.net.name, ip_net_str(pool, text));
 	}
 
 	return 0;

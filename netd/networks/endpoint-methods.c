@@ -244,13 +244,14 @@ static int validate_endpoint_reservation(const struct reserve_call *call,
 static int set_mac_in_use_error(const struct cluster_network *n, const struct node_id *owner,
 				const struct endpoint_info *holder, struct err *e)
 {
+	const char *container = holder->container_or_endpoint_id[0]
+					? holder->container_or_endpoint_id
+					: "(its own)";
 	char text[MAC_STRLEN], node[NODE_ID_TEXT + NODE_NAME_MAX];
 
 	return err_cni(e, CNI_E_CONFIG,
 		       "mac %s is in use in network %s by container %.12s on node %s",
-		       mac_str(holder->mac, text), n->def.net.name,
-		       holder->container_or_endpoint_id[0] ? holder->container_or_endpoint_id
-							   : "(its own)",
+		       mac_str(holder->mac, text), n->def.net.name, container,
 		       cluster_node_name(n->nets->cluster, owner, node));
 }
 

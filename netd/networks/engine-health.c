@@ -23,9 +23,9 @@ const char *guess_engine(const struct endpoint_info *info)
 	if (*info->engine_container_id)
 		return "docker";
 
-	return strspn(info->container_or_endpoint_id, "0123456789abcdef") == PODMAN_ID_LEN
-		       ? "podman"
-		       : "";
+	if (strspn(info->container_or_endpoint_id, "0123456789abcdef") == PODMAN_ID_LEN)
+		return "podman";
+	return "";
 }
 
 void engine_health_await_report(const struct cluster_network *n, struct endpoint_info *info)

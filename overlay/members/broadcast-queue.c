@@ -471,8 +471,9 @@ ms_t broadcast_deadline(const void *self)
 	if (queue->n_items == 0)
 		return MS_NEVER;
 
-	return queue->urgent_flush_at < queue->next_flush_at ? queue->urgent_flush_at
-							     : queue->next_flush_at;
+	if (queue->urgent_flush_at < queue->next_flush_at)
+		return queue->urgent_flush_at;
+	return queue->next_flush_at;
 }
 
 void broadcast_start_flush_timer(struct broadcast_queue *queue, ms_t now)

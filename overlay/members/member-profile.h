@@ -68,8 +68,9 @@ static inline int member_profile_cmp(const struct profile *a, const struct profi
 {
 	if (a->generation != b->generation)
 		return a->generation < b->generation ? -1 : 1;
-	return a->profile_version < b->profile_version ? -1
-						       : a->profile_version > b->profile_version;
+	if (a->profile_version < b->profile_version)
+		return -1;
+	return a->profile_version > b->profile_version;
 }
 
 #endif

@@ -98,8 +98,9 @@ static void adjust_local_health(struct prober *p, int delta)
 
 static ms_t scale_by_local_health(const struct prober *p, ms_t time)
 {
-	return gossip_settings(p->gossip)->uses_local_health ? time * (p->local_health_penalty + 1)
-							     : time;
+	if (gossip_settings(p->gossip)->uses_local_health)
+		return time * (p->local_health_penalty + 1);
+	return time;
 }
 
 /* ---- messages ------------------------------------------------------------------ */

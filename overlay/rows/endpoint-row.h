@@ -59,8 +59,9 @@ struct endpoint_info {
 /* The ID by which users and the engine know the container.  Return: a pointer into @info. */
 static inline const char *endpoint_get_id(const struct endpoint_info *info)
 {
-	return *info->engine_container_id ? info->engine_container_id
-					  : info->container_or_endpoint_id;
+	if (*info->engine_container_id)
+		return info->engine_container_id;
+	return info->container_or_endpoint_id;
 }
 
 /*

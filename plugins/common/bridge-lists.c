@@ -31,9 +31,10 @@ static int prepare(struct plugin_call *call, bool bridge_has_gateway, struct all
 	if (r < 0 || !call->bridge.index || !allow_bridge_may_change(&call->bridge, lists))
 		return r;
 	r = iface_plugin_open_nft(call, e);
+	if (r < 0 && !allow_lists_have_keywords(lists) && !acl_is_set(&lists->plain_egress_acl))
+		return 0;
 	if (r < 0)
-		return allow_lists_have_keywords(lists) || acl_is_set(&lists->plain_egress_acl) ? r
-												: 0;
+		return r;
 	*ret = (struct allow_bridge){ .rtnl = call->host_nl,
 				      .nft = call->nft,
 				      .link = &call->bridge,

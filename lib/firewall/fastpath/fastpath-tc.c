@@ -548,8 +548,9 @@ static enum uplink_vote get_uplink_vote(const struct tc_sync *sync, const struct
 	if (!bridge->may_bypass_uplink_rules || has_qdisc(&sync->qdiscs, vxlan->index, ~0u))
 		return UPLINK_DETACH;
 
-	return bridge->may_get_new_tc_filters && sync->rq->loader_path ? UPLINK_ATTACH
-								       : UPLINK_KEEP;
+	if (bridge->may_get_new_tc_filters && sync->rq->loader_path)
+		return UPLINK_ATTACH;
+	return UPLINK_KEEP;
 }
 
 static void reconcile_uplinks(struct tc_sync *sync)

@@ -159,8 +159,9 @@ uint16_t allow_logger_get_group(const char *network)
 {
 	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
 
-	return allow_log_open(network, &log) < 0 ? 0
-						 : (uint16_t)log.header.logger_state.nflog_group;
+	if (allow_log_open(network, &log) < 0)
+		return 0;
+	return (uint16_t)log.header.logger_state.nflog_group;
 }
 
 void allow_logger_set_mode(const char *network, enum allow_log_mode mode)

@@ -7,6 +7,32 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 
+static json_t *list_node_notes(const json_t *node, bool is_locked_out, bool is_forgotten_but_alive)
+{
+	json_int_t no_live_peer_s = json_integer_value(json_object_get(node, "alone_s"));
+	const char *not_ready_reason = json_string_value(json_object_get(node, "why"));
+	json_t *notes = json_array();
+
+	if (is_locked_out)
+		json_array_append_new(notes, json_string("locked out"));
+	else if (is_forgotten_but_alive)
+		json_array_append_new(notes, json_string("the next key rotation locks it out"));
+	else if (json_is_true(json_object_get(node, "forgotten")))
+		json_array_append_new(notes, json_string("forgotten"));
+	if (not_ready_reason && !is_locked_out)
+		json_array_append_new(notes,
+				      json_sprintf("no new containers: %s", not_ready_reason));
+	if (no_live_peer_s > 0)
+		json_array_append_new(notes, json_sprintf("alone for %d s", (int)no_live_peer_s));
+	if (json_is_true(json_object_get(node, "drained")))
+		json_array_append_new(notes, json_string("drained"));
+	if (json_is_true(json_object_get(node, "admitter")) &&
+	    strcmp(json_text(node, "state"), "left") != 0)
+		json_array_append_new(notes, json_string("cluster's key"));
+
+	return notes;
+}
+
 /* Maps netd's keys to template field names, and adds notes for the operator. */
 static json_t *format_node_row(const json_t *node)
 {
@@ -31,31 +57,11 @@ static json_t *format_node_row(const json_t *node)
 				     { "over", "Over" },
 				     { "outside", "Address" },
 				     { "version", "Version" } };
-	json_int_t no_live_peer_s = json_integer_value(json_object_get(node, "alone_s"));
-	const char *not_ready_reason = json_string_value(json_object_get(node, "why"));
 	const bool is_locked_out = json_is_true(json_object_get(node, "locked_out"));
 	const bool is_forgotten = json_is_true(json_object_get(node, "forgotten"));
 	const bool is_forgotten_but_alive = is_forgotten &&
 					    strcmp(json_text(node, "state"), "alive") == 0;
 	AUTO_JSON json_t *row = json_object();
-	AUTO_JSON json_t *notes = json_array();
-
-	if (is_locked_out)
-		json_array_append_new(notes, json_string("locked out"));
-	else if (is_forgotten_but_alive)
-		json_array_append_new(notes, json_string("the next key rotation locks it out"));
-	else if (is_forgotten)
-		json_array_append_new(notes, json_string("forgotten"));
-	if (not_ready_reason && !is_locked_out)
-		json_array_append_new(notes,
-				      json_sprintf("no new containers: %s", not_ready_reason));
-	if (no_live_peer_s > 0)
-		json_array_append_new(notes, json_sprintf("alone for %d s", (int)no_live_peer_s));
-	if (json_is_true(json_object_get(node, "drained")))
-		json_array_append_new(notes, json_string("drained"));
-	if (json_is_true(json_object_get(node, "admitter")) &&
-	    strcmp(json_text(node, "state"), "left") != 0)
-		json_array_append_new(notes, json_string("cluster's key"));
 
 	for (size_t i = 0; i < ARRAY_SIZE(required_fields); i++)
 		if (json_object_set(row, required_fields[i].to,
@@ -69,7 +75,8 @@ static json_t *format_node_row(const json_t *node)
 		if (json_is_string(json_object_get(node, optional_text_fields[i].from)))
 			(void)json_object_set(row, optional_text_fields[i].to,
 					      json_object_get(node, optional_text_fields[i].from));
-	(void)json_object_set(row, "Notes", notes);
+	(void)json_object_set_new(row, "Notes",
+				  list_node_notes(node, is_locked_out, is_forgotten_but_alive));
 
 	return MOVE_PTR(row);
 }

@@ -505,6 +505,13 @@ static int recheck_connections(struct network_run *run, enum repair_attachments 
 	return 0;
 }
 
+static int reconcile_mtu(struct network_run *run, bool knows_mtus, struct err *e)
+{
+	json_t *mtus = knows_mtus ? run->applied_config.possible_attachment_mtus : NULL;
+
+	return network_mtu_reconcile(run->net, &run->attachments, mtus, run->report, e);
+}
+
 static int apply_network_file(struct network_run *run, enum repair_attachments when, struct err *e)
 {
 	const bool is_changed = run->applied_config.is_held_by_upgrade ||
@@ -555,11 +562,7 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 		r = remove_unused_lists(run->net, e);
 	if (r == 0)
 		r = remove_unused_icc_chain(run, e);
-	r = err_keep_first(r < 0 ? r : 0, e,
-			   network_mtu_reconcile(
-				   run->net, &run->attachments,
-				   knows_mtus ? run->applied_config.possible_attachment_mtus : NULL,
-				   run->report, &step_error),
+	r = err_keep_first(r < 0 ? r : 0, e, reconcile_mtu(run, knows_mtus, &step_error),
 			   &step_error);
 
 	if (r == 0 && (is_changed || must_recheck))

@@ -450,6 +450,13 @@ static enum liveness_state return_liveness_with_reason(struct probe *p, enum liv
 	return state;
 }
 
+static enum liveness_netns check_netns_within_scope(struct probe *p)
+{
+	if (p->query->scope == LIVENESS_HOST_ONLY)
+		return check_liveness_by_netns_path(p);
+	return check_liveness_by_netns(p);
+}
+
 static enum liveness_state decide_liveness(struct probe *p)
 {
 	const struct liveness_query *q = p->query;
@@ -468,12 +475,8 @@ static enum liveness_state decide_liveness(struct probe *p)
 	if (q->owner_tag && !q->shared_netns_scan && find_host_veth(p) < 0)
 		return return_liveness_with_reason(p, LIVENESS_UNKNOWN,
 						   "the host's interfaces cannot be read");
-	if (q->owner_tag && q->netns_path) {
-		if (q->scope == LIVENESS_HOST_ONLY)
-			verdict->netns_state = check_liveness_by_netns_path(p);
-		else
-			verdict->netns_state = check_liveness_by_netns(p);
-	}
+	if (q->owner_tag && q->netns_path)
+		verdict->netns_state = check_netns_within_scope(p);
 	if (verdict->netns_state == LIVENESS_NETNS_SAME) {
 		set_liveness_reason(p, "its namespace %s exists", q->netns_path);
 		return LIVENESS_ALIVE;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * conflist-writer - writes the cluster's networks as CNI conflists; see private.h
+ * conflist-writer - writes the cluster's networks as CNI conflists; see conflist-writer.h
  *
  * Each sync compares all files, because the directory is small and rarely changes. A change triggers
  * it, and a timer notices a deleted directory.

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* cluster-node-paths - nodes without a direct path in a cluster tunnel; see doctor.h */
+#include "cli/doctor/doctor.h"
+#include "host/why/indirect-node-path.h"
+#include "host/why/why.h"
+#include "lib/base/json.h"
+
+int doctor_check_node_paths(struct doctor *d, struct err *)
+{
+	struct path_view v;
+	const json_t *node;
+	size_t i;
+
+	if (node_paths_load(d->env, &v))
+		json_array_foreach(json_object_get(v.paths, "nodes"), i, node) {
+			struct why fault = { .env = d->env };
+
+			if (diagnose_indirect_path(&v, node, &fault))
+				doctor_add_finding(d, NULL, !node_has_no_path(node), fault.cause,
+						   fault.fix);
+		}
+	if (*json_text(v.paths, "alone"))
+		doctor_add_finding(d, NULL, false, json_text(v.paths, "alone"), "heddle node ls");
+	node_paths_clear(&v);
+
+	return 0;
+}

@@ -415,7 +415,10 @@ static int output_network_graph(const struct store *s, const struct attachment_i
 	return 0;
 }
 
-/* Prints the graph's data in the format of `network inspect`.  @engine_networks: as in struct picture */
+/*
+ * Prints the graph's data in the format of `network inspect`.  @engine_networks: as in struct
+ * picture
+ */
 static int print_graph_json(const struct store *s, const struct attachment_inventory *inventory,
 			    const json_t *engine_networks, struct err *e)
 {

@@ -11,10 +11,10 @@
  *	   |    |-- start          may be requested          end --|  |
  *	   |    |         |== first   given round robin   last ==| |  |
  *
- * start and end are the members *_requestable, first and last *_dynamic.  Without ipRange first and last are start and end.  With it they are its ends,
- * and the whole subnet outside of ipRange may be requested.  start and end are
- * moved off the network and broadcast address, because Podman names the
- * broadcast address as rangeEnd.
+ * start and end are the members *_requestable, first and last *_dynamic.  Without ipRange first and
+ * last are start and end.  With it they are its ends, and the whole subnet outside of ipRange may
+ * be requested.  start and end are moved off the network and broadcast address, because Podman
+ * names the broadcast address as rangeEnd.
  *
  * Source: the README of upstream host-local; RFC 4291 2.6.1 for the
  * lowest address of an IPv6 subnet.

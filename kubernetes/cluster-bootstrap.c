@@ -47,8 +47,9 @@ static const json_t *find_netd_member(const struct bootstrap_view *v, const char
 }
 
 /*
- * Find the first entry of another node: with @node_must_exist, a member whose Node exists; otherwise an
- * entry whose Node does not. @secret: the current or the deleted one. Return: its name, or NULL.
+ * Find the first entry of another node: with @node_must_exist, a member whose Node exists;
+ * otherwise an entry whose Node does not. @secret: the current or the deleted one. Return: its
+ * name, or NULL.
  */
 static const char *find_other_node_in_secret(const struct bootstrap_view *v, const json_t *secret,
 					     bool node_must_exist)

@@ -47,10 +47,10 @@ struct node {
 	const struct settings *settings;
 	const struct policy_agent *policy_agent; /* pods start once these are enforced */
 	struct err not_ready_reason;		 /* why pods cannot start; empty: they can */
-	struct err
-		peer_pod_route_error; /* why pods of some other node are unreachable; empty: none is */
-	struct err
-		network_unavailable_reason; /* why the Node has NetworkUnavailable; empty: it has not */
+	/* why pods of some other node are unreachable; empty: none is */
+	struct err peer_pod_route_error;
+	/* why the Node has NetworkUnavailable; empty: it has not */
+	struct err network_unavailable_reason;
 	double netd_seen_at; /* time of netd's last response; 0: netd is not needed */
 };
 

@@ -367,8 +367,8 @@ static void put_masquerade_rule(struct nft_batch *b, const struct ip_net *own,
 }
 
 /*
- * Masquerade traffic from local pods to destinations outside the cluster. Unless @nodes_changed, nothing
- * is written while the chain has the expected number of rules.
+ * Masquerade traffic from local pods to destinations outside the cluster. Unless @nodes_changed,
+ * nothing is written while the chain has the expected number of rules.
  */
 static int ensure_masquerade(struct nl *nft, const struct pod_route *desired, size_t n,
 			     bool nodes_changed, struct err *e)

@@ -65,7 +65,10 @@ int podman_supports_cni(struct err *e)
 	return strtoul(digits, NULL, 10) < BACKEND_WITHOUT_CNI;
 }
 
-/* Whether Podman uses the backend @name.  Without @reads_containers_conf, ignores all of containers.conf. */
+/*
+ * Whether Podman uses the backend @name.  Without @reads_containers_conf, ignores all of
+ * containers.conf.
+ */
 static bool podman_uses_backend(const char *name, bool reads_containers_conf)
 {
 	static const char *const argv[] = { "env",	"CONTAINERS_CONF=/dev/null",

@@ -88,7 +88,8 @@ typedef json_t *format_maker(json_t *const *args, size_t n, struct err *e);
 struct format_function {
 	const char *name, *arg_types;
 	bool is_variadic;
-	bool is_noop_in_table_heading; /* in a table's heading, it returns a string argument unchanged */
+	/* in a table's heading, it returns a string argument unchanged */
+	bool is_noop_in_table_heading;
 	format_writer *write;
 	format_maker *make;
 };

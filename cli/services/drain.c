@@ -217,8 +217,8 @@ static int count_conns_in_cached_netns(const struct host_paths *env, const char 
 }
 
 /*
- * Count in the container's namespace.  Return: 0 with n_open, has_udp_listener and datagrams set in @c;
- * -ENOENT if no namespace has the addresses; another negative errno.
+ * Count in the container's namespace.  Return: 0 with n_open, has_udp_listener and datagrams set in
+ * @c; -ENOENT if no namespace has the addresses; another negative errno.
  */
 static int count_container_connections(const struct host_paths *env, const char *container,
 				       struct connections *c, struct err *e)

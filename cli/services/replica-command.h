@@ -80,7 +80,8 @@ json_t *replica_build_command(const struct replica_service *s, const char *words
 struct replica_lists {
 	json_t *all;
 	json_t *running, *stopped;
-	json_t *running_off_service_net; /* those of @running that are not on the service's network */
+	/* those of @running that are not on the service's network */
+	json_t *running_off_service_net;
 };
 
 /**

@@ -43,7 +43,8 @@ struct replica_set {
 	char *current_directory;
 	/* From replica_engine_list(). */
 	struct replica_lists tasks;
-	json_t *up_to_date_tasks; /* the tasks, running or not, with @service's command and network */
+	/* the tasks, running or not, with @service's command and network */
+	json_t *up_to_date_tasks;
 	json_t *outdated_running_tasks; /* the other running ones */
 };
 

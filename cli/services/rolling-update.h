@@ -32,7 +32,8 @@ struct rolling_update {
 	struct task_watch new_task_watch; /* of the tasks that run @command */
 	size_t wanted_replicas;		  /* the number of tasks to end with */
 	int64_t last_check_ms;		  /* ms of clock_ms(): the last look at @new_task_watch */
-	bool was_old_task_user_drained; /* the user had drained the old task that was stopped last */
+	/* the user had drained the old task that was stopped last */
+	bool was_old_task_user_drained;
 };
 
 /*

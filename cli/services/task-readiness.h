@@ -48,7 +48,8 @@ void task_watch_clear(struct task_watch *w);
  * task_watch_check() - look at all watched tasks once
  *
  * Return: enum task_readiness of a task that has not been ready yet, with what it waits for in @e;
- * -EIO if tasks have failed, which are added to @w->failed_names; or an error from the engine or netd.
+ * -EIO if tasks have failed, which are added to @w->failed_names; or an error from the engine or
+ * netd.
  */
 int task_watch_check(struct task_watch *w, struct err *e);
 

@@ -41,8 +41,8 @@ struct driver_method {
 	const char
 		*required_key; /* required key: dockerd's retry of a call may have an empty body */
 	const char *fixed_response; /* constant JSON response of a method without @fn */
-	const char *
-		fixed_swarm_response; /* the same for the plugin heddle:swarm; NULL: use @fixed_response */
+	/* the same for the plugin heddle:swarm; NULL: use @fixed_response */
+	const char *fixed_swarm_response;
 };
 
 extern const struct driver_method network_methods[], ipam_methods[], endpoint_methods[];
@@ -67,7 +67,8 @@ int driver_poll_and_reap(struct pollfd *fds, size_t n, int timeout_ms);
 /*
  * Find a network by Docker's network ID.  Return: 0 with @store loaded and @ret borrowed from it;
  * -ENOENT.
- * @heddle_publishes_ports: set to whether heddle allocates published ports (-o ports=heddle); may be NULL
+ * @heddle_publishes_ports: set to whether heddle allocates published ports (-o ports=heddle); may
+ * be NULL
  */
 int driver_find_network(const struct driver *d, const char *id, struct store *store,
 			const struct network **ret, bool *heddle_publishes_ports, struct err *e);

@@ -17,8 +17,9 @@
 struct network;
 
 /*
- * Evaluate the option list_exposed.  @docker_id: of Docker's entry for @net.  @has_ports_heddle_option: that
- * entry has -o ports=heddle, which asks for containers without a spare, so "auto" means false.
+ * Evaluate the option list_exposed.  @docker_id: of Docker's entry for @net.
+ * @has_ports_heddle_option: that entry has -o ports=heddle, which asks for containers without a
+ * spare, so "auto" means false.
  */
 bool exposed_ports_are_listed(const struct network *net, const char *docker_id,
 			      bool has_ports_heddle_option);

@@ -36,8 +36,9 @@
  */
 struct pool {
 	struct ip_net subnet;
-	struct ip_net range;	   /* family 0: not in the ID */
-	bool is_adopted_from_netd; /* taken over from netd, whose subnets could overlap other networks' */
+	struct ip_net range; /* family 0: not in the ID */
+	/* taken over from netd, whose subnets could overlap other networks' */
+	bool is_adopted_from_netd;
 };
 
 static const struct network_subnet *find_subnet(const struct network *net, bool ipv6,

@@ -145,7 +145,8 @@ void reply_routes_remove(struct sandbox *s);
 /* ---- dns-redirect.c ------------------------------------------------------------ */
 
 /*
- * Start the container's resolver unless it is running.  @replace_old_binary: replace one from another release.
+ * Start the container's resolver unless it is running.  @replace_old_binary: replace one from
+ * another release.
  */
 int resolver_start(const struct sandbox *s, bool replace_old_binary, struct err *e);
 void resolver_stop(const struct sandbox *s);

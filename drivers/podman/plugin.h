@@ -54,8 +54,8 @@ void request_normalize_aliases(json_t *doc);
 /* ---- attach.c -------------------------------------------------------------- */
 
 /*
- * @attach_report: from container_attach().  Return: netavark's status block, owned by the caller; NULL on
- *   error.
+ * @attach_report: from container_attach().  Return: netavark's status block, owned by the caller;
+ *   NULL on error.
  */
 json_t *netavark_format_status(const json_t *attach_report);
 

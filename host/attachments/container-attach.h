@@ -36,8 +36,8 @@ struct container {
 	int nsid;		/* with @rootless_uid: the namespace's nsid, netns_assign_nsid() */
 	/* with @rootless_uid: ports for heddle-users to publish, or NULL; borrowed */
 	json_t *rootless_ports;
-	const char *
-		netns_member_id; /* the member (container-find.h) that the user has named, or NULL */
+	/* the member (container-find.h) that the user has named, or NULL */
+	const char *netns_member_id;
 	const char *engine_command; /* the command of its engine, if a user attaches it; or NULL */
 	/* its engine has given @netns_path: attachments in another one are stale */
 	bool is_netns_path_from_engine;

@@ -28,8 +28,8 @@ enum detach_engine_policy {
 struct detach_request {
 	const struct strlist *networks; /* names; NULL or empty: all */
 	const char *ifname;		/* NULL: any */
-	const char *
-		only_for_container_id; /* only those of this ID, or made for this member; NULL: any */
+	/* only those of this ID, or made for this member; NULL: any */
+	const char *only_for_container_id;
 	enum detach_engine_policy engine_owned_policy;
 	bool force;		  /* a plugin's failure is a warning, and the cached result goes */
 	bool removes_resolv_conf; /* with the last attachment; otherwise it waits for the next one */

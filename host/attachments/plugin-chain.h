@@ -143,9 +143,11 @@ int plugin_chain_run_check(const struct host_paths *env, const struct network *n
 
 /**
  * plugin_chain_run_gc() - run GC of the plugins, and do not change the cache
- * @valid_attachments:	the live attachments of the network: [{"containerID": ID, "ifname": NAME}, ...]
- * @has_only_heddle_plugins:	all plugins are heddle's.  Their GC runs with any version of the config, and
- *		also with "disableGC", which is for engines that do not know all attachments
+ * @valid_attachments:	the live attachments of the network:
+ *		[{"containerID": ID, "ifname": NAME}, ...]
+ * @has_only_heddle_plugins:	all plugins are heddle's.  Their GC runs with any version of
+ *		the config, and also with "disableGC", which is for engines that do not know
+ *		all attachments
  */
 int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
 			json_t *valid_attachments, bool has_only_heddle_plugins, struct err *e);

@@ -115,7 +115,8 @@ struct host_paths cache_entry_with_docker_env(const struct host_paths *env,
 
 /*
  * Whether dockerd has bound the container's published ports, so that their listeners are no conflict.
- * It is "reserved" in heddle's metadata, and reaches the plugins as plugin_env.ports_reserved_by_dockerd.
+ * It is "reserved" in heddle's metadata, and reaches the plugins as
+ * plugin_env.ports_reserved_by_dockerd.
  */
 bool cache_entry_has_ports_reserved(const struct cache_entry *entry);
 void cache_entry_set_ports_reserved(struct cache_entry *entry);

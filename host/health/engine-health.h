@@ -55,7 +55,8 @@ struct health_reporter {
 	 * response is not inspected again.  Otherwise that counts as a failure.
 	 */
 	bool gets_other_engines_ids;
-	json_t *history_by_container_id; /* {ID: history}; NULL at first, and the caller releases it */
+	/* {ID: history}; NULL at first, and the caller releases it */
+	json_t *history_by_container_id;
 };
 
 /**

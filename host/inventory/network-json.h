@@ -46,8 +46,8 @@ json_t *network_json_inspect(const struct network *net,
 			     const struct leases_count *counts, size_t n_counts, bool verbose);
 
 /*
- * An attachment with the fields of heddle-ps(8).  @route_nl: a NETLINK_ROUTE socket.  Return: owned by
- * the caller; NULL: a name is not UTF-8.
+ * An attachment with the fields of heddle-ps(8).  @route_nl: a NETLINK_ROUTE socket.  Return: owned
+ * by the caller; NULL: a name is not UTF-8.
  */
 json_t *ps_format_attachment_row(struct nl *route_nl, const struct inventory_endpoint *ep);
 

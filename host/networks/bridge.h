@@ -18,7 +18,10 @@ struct network;
 /* The VLAN ID of the network's bridge ports; 0: none. */
 uint32_t network_get_vlan_id(const struct network *net);
 
-/* The interface with the gateway address: the bridge, or a VLAN's own. @net->bridge_or_parent must be set. */
+/*
+ * The interface with the gateway address: the bridge, or a VLAN's own. @net->bridge_or_parent must
+ * be set.
+ */
 const char *network_gateway_ifname(const struct network *net, char buf[IFNAMSIZ]);
 
 /* ---- removal --------------------------------------------------------------- */

@@ -32,8 +32,8 @@ const char *ownership_get_network_alias(const struct network *net);
 bool ownership_has_name_or_alias(const struct network *net, const char *name);
 
 /*
- * The setters change @net->conflist only: store_add_network() or store_replace_network() saves it, and
- * network_build_conflist() discards it.  @docker_id: NULL unless @creator is CREATOR_DOCKER
+ * The setters change @net->conflist only: store_add_network() or store_replace_network() saves it,
+ * and network_build_conflist() discards it.  @docker_id: NULL unless @creator is CREATOR_DOCKER
  */
 void ownership_set_network_creator(const struct network *net, enum creator creator,
 				   const char *docker_id);

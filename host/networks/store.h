@@ -78,8 +78,8 @@ struct store {
 	struct store_skipped_file
 		*skipped_files; /* collected only if there is no warn() callback */
 	size_t n_skipped_files;
-	struct network_pairs
-		heddle_name_by_podman_name; /* Podman network name -> the heddle network that it joins */
+	/* Podman network name -> the heddle network that it joins */
+	struct network_pairs heddle_name_by_podman_name;
 };
 
 /**
@@ -193,12 +193,16 @@ int store_lock_network(const struct network *net, int *lock, struct err *e);
 int store_add_network(const struct host_paths *env, struct network *net, struct err *e);
 
 /*
- * Save a changed @net->conflist over @net->conflist_path as file_rewrite() does, under store_lock().
+ * Save a changed @net->conflist over @net->conflist_path as file_rewrite() does, under
+ * store_lock().
  * Return: 0; as store_check_replace_network(); the errno of writing.
  */
 int store_replace_network(const struct network *net, struct err *e);
 
-/* Return: 0; -EFBIG above CONF_FILE_MAX; -EROFS if @net->conflist_path is a symlink to a read-only file. */
+/*
+ * Return: 0; -EFBIG above CONF_FILE_MAX; -EROFS if @net->conflist_path is a symlink to a read-only
+ * file.
+ */
 int store_check_replace_network(const struct network *net, struct err *e);
 
 /*

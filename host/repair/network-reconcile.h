@@ -27,7 +27,7 @@
  * network_reconcile() - apply a network's file for a person, also if an upgrade has held it
  * @name: of the network; the caller must not hold store_lock() or a container's lock
  * @report: with REPAIR_OURS, only the MTU changes inside a container.  Its rows say what did not
- *	follow (failed), what was left alone (left_unchanged), and which containers need a restart
+ *	follow (failed), what was left alone (left_unrepaired), and which containers need a restart
  *
  * Return: 0, also with failed rows or without such a network; -EINVAL if the plugins refuse the file;
  * or another negative errno.

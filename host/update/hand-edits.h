@@ -28,7 +28,8 @@ void update_adopt_fixed_options(const struct network *old, const struct update_j
 /**
  * update_patch_conflist() - carry an update into the conflist of @old
  * @doc: as for conflist_patch()
- * @job: its changes gain the settings that change only in the plugins; its effective_old, a copy
+ * @job: its changes gain the settings that change only in the plugins; its effective_old_net, a
+ * copy
  *	of @old, receives the values that the plugins had
  *
  * Return: as conflist_patch().

@@ -16,7 +16,9 @@ const struct inventory_endpoint *find_attachment_by_ip(const struct why *w,
 						       const struct ip_addr *ip);
 /* The network of this host or of the cluster that has the address in a subnet; NULL: none. */
 const struct network *find_network_by_ip(const struct why *w, const struct ip_addr *ip);
-/* Whether a host interface of @kind has @ip or, unless @must_own_address, an address in its subnet. */
+/*
+ * Whether a host interface of @kind has @ip or, unless @must_own_address, an address in its subnet.
+ */
 bool host_has_link_for_ip(const char *kind, const struct ip_addr *ip, bool must_own_address);
 /* Opens the container of any engine that has @ip. Return: whether there is one. */
 bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct why_end_point *ret);

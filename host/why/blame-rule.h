@@ -11,7 +11,10 @@
 
 struct why;
 
-/* Reports a rule that drops the ICMP error of path MTU discovery. @max_arriving_bytes: the size that passes. */
+/*
+ * Reports a rule that drops the ICMP error of path MTU discovery. @max_arriving_bytes: the size
+ * that passes.
+ */
 bool diagnose_dropped_pmtu_icmp(struct why *w, unsigned int max_arriving_bytes);
 /* Report a rule that applies SNAT, DNAT or notrack to the probe. */
 bool diagnose_snat(struct why *w);

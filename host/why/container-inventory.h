@@ -5,7 +5,8 @@
  * heddle's own records (host/inventory/inventory.h) have only running containers on heddle's
  * networks.  The inventory adds what Docker and Podman report: stopped containers, those on an
  * engine's own networks, Compose services, and requested ports.  It is loaded on first use, because
- * asking Podman is slow.  For an ordinary user's question (why.is_caller_unprivileged) no engine is asked.
+ * asking Podman is slow.  For an ordinary user's question (why.is_caller_unprivileged) no engine is
+ * asked.
  *
  * All results are borrowed, and valid until a question with another struct attachment_inventory is asked.
  */

@@ -24,7 +24,10 @@ bool container_exited_cleanly(const struct inventory_container *c);
 bool diagnose_no_network(struct why *w);
 /* All networks of the client are internal. */
 bool diagnose_internal_network(struct why *w);
-/* Client and server share no network.  @chain_owner, @chain: of the rule that drops; NULL: heddle's. */
+/*
+ * Client and server share no network.  @chain_owner, @chain: of the rule that drops; NULL:
+ * heddle's.
+ */
 bool diagnose_network_isolation(struct why *w, const char *chain_owner, const char *chain);
 /* Why the client cannot resolve w->target_host, which is a name of @c. */
 bool diagnose_container_name_lookup(struct why *w, const struct inventory_container *c);

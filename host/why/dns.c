@@ -102,7 +102,8 @@ static char *filter_nsswitch(char *text)
 /* ---- resolving inside the client ------------------------------------------- */
 
 /*
- * Mounts a private /etc with the client's files. @has_container_rootfs: also hide the host's daemons in /run.
+ * Mounts a private /etc with the client's files. @has_container_rootfs: also hide the host's
+ * daemons in /run.
  */
 static int mount_private_etc(char *const texts[], const char *const names[], size_t n,
 			     bool has_container_rootfs)

@@ -12,8 +12,8 @@ bool is_strict_rpfilter_rule(const char *rules);
 
 /*
  * Reports w->probe_packet.drop if a reverse path filter has stopped a service's port, or if it is a rule of
- * firewalld that no zone can change.  @verb, @traffic: for the message.  @rule and @chain_listing: the
- * listings of that rule and its chain; NULL: unknown.
+ * firewalld that no zone can change.  @verb, @traffic: for the message.  @rule and @chain_listing:
+ * the listings of that rule and its chain; NULL: unknown.
  */
 bool diagnose_host_firewall(struct why *w, const char *verb, const char *traffic, const char *rule,
 			    const char *chain_listing);

@@ -129,7 +129,8 @@ void note_port_conflict(struct why *w)
 }
 
 /*
- * @c runs and requests the port, but no rule translates it.  @has_host_socket: a socket of the host has it
+ * @c runs and requests the port, but no rule translates it.  @has_host_socket: a socket of the host
+ * has it
  */
 static bool explain_port_without_dnat(struct why *w, const struct inventory_container *c,
 				      const struct inventory_port *port, bool has_host_socket)

@@ -64,7 +64,8 @@ struct packet {
 	int trace_error; /* set by diagnose_with_probe(): negative errno of why_send_probe() */
 	/* Output of why_send_probe(). */
 	enum packet_reply reply;
-	bool datagram_reached_target; /* the datagram reached its target, even if the forged reply was lost */
+	/* the datagram reached its target, even if the forged reply was lost */
+	bool datagram_reached_target;
 	int send_errno;
 	struct ip_addr src;
 	uint16_t sport;
@@ -101,7 +102,8 @@ struct why why_get_last_leg(const struct why *w);
 bool why_probe_was_seen_in(const struct packet *p, int netns);
 
 /*
- * Initializes w->probe_packet as the client would send it, traced in the client, the host and the server.
+ * Initializes w->probe_packet as the client would send it, traced in the client, the host and the
+ * server.
  */
 void why_prepare_probe(struct why *w);
 /*

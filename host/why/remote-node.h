@@ -9,8 +9,8 @@ struct trace_drop;
 struct why;
 
 /*
- * Diagnoses a target on another node, with netd's help. @max_arriving_bytes: the largest packet that arrives
- * there; 0 if none does.
+ * Diagnoses a target on another node, with netd's help. @max_arriving_bytes: the largest packet
+ * that arrives there; 0 if none does.
  */
 bool diagnose_remote_target(struct why *w, unsigned int max_arriving_bytes);
 /* The connection works: notes why the path to the target's node is not direct, if it is not. */
@@ -19,7 +19,10 @@ void note_indirect_path(struct why *w);
 bool diagnose_dead_node(struct why *w, const char *node);
 /* Whether @d is a rule of netd's VXLAN filter, in which no exception may be suggested. */
 bool is_dropped_by_vxlan_filter(const struct trace_drop *d);
-/* A rule of this host dropped w->probe_packet inside the tunnel to that host, or the VXLAN filter did. */
+/*
+ * A rule of this host dropped w->probe_packet inside the tunnel to that host, or the VXLAN filter
+ * did.
+ */
 bool diagnose_dropped_vxlan(struct why *w);
 
 #endif

@@ -84,7 +84,8 @@ struct policy_pod {
 	bool attached_by_plugin; /* attached by the plugin: ignore the API's addresses, which may be stale */
 	bool has_earlier_policies; /* the policies that predate the pod are known */
 	bool br_netfilter_checked; /* br_netfilter is enabled on its bridges, if any (ruleset.h) */
-	bool bridge_port_searched; /* policy_find_bridge_ports() has tried to find its bridge port */
+	/* policy_find_bridge_ports() has tried to find its bridge port */
+	bool bridge_port_searched;
 	struct policy_chain *chains[2]; /* by direction; NULL: not isolated */
 	struct policy_chain
 		*desired_chains[2]; /* differs from @chains while it is being prepared */

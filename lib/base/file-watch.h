@@ -17,7 +17,8 @@
 struct err;
 
 struct file_watch {
-	int epoll_fd; /* an epoll set of the next two; if it is readable, call file_watch_next_event() */
+	/* an epoll set of the next two; if it is readable, call file_watch_next_event() */
+	int epoll_fd;
 	int inotify_fd, timer_fd;
 	struct watched_path *watched;
 	size_t n_watched;

@@ -45,10 +45,13 @@ struct attach_record {
 	char host_veth_mac[MAC_STRLEN]; /* of the veth's host end, new at each ADD; "": none */
 	struct ip_addr *ips;
 	size_t n_ips;
-	bool is_by_chained_plugin; /* written by a chained plugin: the interface is another project's */
+	/* written by a chained plugin: the interface is another project's */
+	bool is_by_chained_plugin;
 	bool add_release_follows_config; /* the ADD was by 2.1.0 or later, whose repair follows an edited config */
-	bool add_release_relays_ipv6; /* the ADD was by 2.2.0 or later, which opens more ports (dnat.h) */
-	json_t *chained_plugin_types; /* the types of the chained plugins that wrote it; NULL: not known */
+	/* the ADD was by 2.2.0 or later, which opens more ports (dnat.h) */
+	bool add_release_relays_ipv6;
+	/* the types of the chained plugins that wrote it; NULL: not known */
+	json_t *chained_plugin_types;
 };
 
 /* Records that @rq's attachment has @res.  After a failure there is no record. */

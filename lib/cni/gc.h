@@ -22,8 +22,8 @@ struct gc {
 	struct owner owner;		   /* the network's tags */
 	char (*valid_keys)[OWNER_KEY_LEN]; /* of the valid ones, sorted */
 	const char *firewalld_zone; /* firewalld zone that may hold its addresses; NULL: none */
-	const char *
-		only_garbage_container_id; /* gc_is_garbage_id(): if set, only this container is garbage */
+	/* gc_is_garbage_id(): if set, only this container is garbage */
+	const char *only_garbage_container_id;
 };
 
 /**

@@ -35,9 +35,9 @@ struct owner {
 	 * container's ID contains its name, so only the UID is kept here.
 	 */
 	char link_alias[OWNER_TAG_SIZE];
-	uint32_t
-		link_group; /* IFLA_GROUP of the network's links: bit 30, and 30 bits of H(network) */
-	uint8_t hash[32];   /* H(network, id, ifname), untruncated */
+	/* IFLA_GROUP of the network's links: bit 30, and 30 bits of H(network) */
+	uint32_t link_group;
+	uint8_t hash[32]; /* H(network, id, ifname), untruncated */
 };
 
 /**

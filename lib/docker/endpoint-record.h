@@ -69,12 +69,14 @@ struct docker_endpoint {
 	/* ---- set by Join, and cleared by Leave ---- */
 	const char *sandbox_key; /* Docker's SandboxKey: the path of the container's namespace */
 	bool heddle_sets_default_route; /* heddle sets the container's default route, not dockerd */
-	bool has_spare_for_exposed_ports; /* the container has the spare only to list its exposed ports */
+	/* the container has the spare only to list its exposed ports */
+	bool has_spare_for_exposed_ports;
 	enum docker_port_allocator port_allocator;
 
 	/* With DOCKER_PORTS_BY_HEDDLE: */
 	json_t *port_mappings; /* the container's, as CNI's "portMappings"; NULL: none yet */
-	bool ports_need_default_host_ip; /* heddle allocates them because of a default host address */
+	/* heddle allocates them because of a default host address */
+	bool ports_need_default_host_ip;
 	struct ip_addr host_binding_ip; /* then this network's default host address; unset: all */
 
 	/* With DOCKER_PORTS_BY_DOCKERD: */

@@ -48,8 +48,8 @@ struct srcroute {
 void source_routing_choose_tables(struct srcroute *s);
 
 /*
- * The steps, in order; rules are added after @source_table_routes.  Within a list, a route via a gateway comes
- * after the route to that gateway.
+ * The steps, in order; rules are added after @source_table_routes.  Within a list, a route via a
+ * gateway comes after the route to that gateway.
  */
 struct source_routing_plan {
 	struct route_list source_table_routes; /* to the tables */

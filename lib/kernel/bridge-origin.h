@@ -18,7 +18,8 @@ struct bridge_evidence {
 	const struct link *link;
 	const char *name;      /* to decide without the bridge's settings */
 	bool predates_network; /* it existed before its network, which settles the question */
-	bool is_claimed_by_heddle; /* heddle was told to create it, or has accepted it as its own before */
+	/* heddle was told to create it, or has accepted it as its own before */
+	bool is_claimed_by_heddle;
 	bool ignores_dad_and_ll_learn; /* "no" would fail an ADD, so ignore DAD, and who set no_linklocal_learn */
 };
 

@@ -56,7 +56,8 @@ int address_record_open(const char *network);
 
 /*
  * Store that @name has @ip until @expires_at_s, unless a later time is stored or no set takes @ip.
- * @is_allow_list_entry: @name is that of an entry of the list.  A failure loses the pair, and is not reported.
+ * @is_allow_list_entry: @name is that of an entry of the list.  A failure loses the pair, and is
+ * not reported.
  */
 void address_record_add(int fd, const char *name, bool is_allow_list_entry,
 			const struct ip_addr *ip, int64_t expires_at_s);

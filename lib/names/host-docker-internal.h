@@ -12,8 +12,9 @@ struct cni_request;
 struct zone_entry;
 
 /*
- * Set @entry->host_docker_internal_ips for each family of @entry->addrs.  It stays unset on an internal network,
- * in a Kubernetes pod and in a rootless container.  Call it in the host's network namespace.
+ * Set @entry->host_docker_internal_ips for each family of @entry->addrs.  It stays unset on an
+ * internal network, in a Kubernetes pod and in a rootless container.  Call it in the host's network
+ * namespace.
  */
 void host_address_fill_zone_entry(const struct cni_request *rq, struct zone_entry *entry);
 

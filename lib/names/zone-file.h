@@ -81,14 +81,15 @@ struct zone_entry {
 		[2]; /* host.docker.internal, IPv4 and IPv6; unset: no such address */
 	const char *
 		upstream_servers; /* upstream servers, with commas between them; NULL: the host's */
-	const char *
-		upstream_ifnames; /* interfaces that lead to @upstream_servers, likewise; NULL: any */
+	/* interfaces that lead to @upstream_servers, likewise; NULL: any */
+	const char *upstream_ifnames;
 	const char
 		*allowed_names; /* the list's names, as entries with commas between them; or NULL */
 	enum zone_list allow_list_mode;
 	bool blocks_query_forwarding; /* no query is forwarded, except for @allowed_names */
 	bool is_service;	      /* the name resolves only to these addresses */
-	bool is_stopping_or_unhealthy; /* the container with these addresses is stopping or unhealthy */
+	/* the container with these addresses is stopping or unhealthy */
+	bool is_stopping_or_unhealthy;
 };
 
 struct dns_zone {

@@ -36,8 +36,10 @@ struct mismatch_rule {
 	/* the values from the strictest to the loosest, for word_in_list() */
 	const char *strictness_order;
 	bool (*is_looser)(const char *key, const char *plugins_value, const char *metadata_value);
-	bool looser_only_if_explicit; /* to count as looser: otherwise the edit only replaces a default */
-	bool selects_host_link; /* running containers cannot follow, and heddle may have chosen the value */
+	/* to count as looser: otherwise the edit only replaces a default */
+	bool looser_only_if_explicit;
+	/* running containers cannot follow, and heddle may have chosen the value */
+	bool selects_host_link;
 };
 
 /* ---- keys ------------------------------------------------------------------ */

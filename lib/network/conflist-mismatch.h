@@ -22,7 +22,8 @@ struct conflist_mismatch {
 	char *metadata_value,
 		*plugins_value; /* the value by "heddle" and by "plugins"; NULL: not set */
 	char *description;	/* "internal is true in the object heddle, but false in …" */
-	char *update_command_options; /* with which `heddle network update` applies @metadata_value */
+	/* with which `heddle network update` applies @metadata_value */
+	char *update_command_options;
 	enum update_class update_class; /* UPDATE_REFUSED: no update can apply it */
 	bool plugins_are_looser;	/* "plugins" permits traffic that "heddle" forbids */
 	const struct mismatch_rule *rule;

@@ -59,7 +59,8 @@ struct driver_options {
 	bool icc;			    /* inter-container communication within the network */
 	struct ip_addr icc_except[2];	    /* icc-except.h: IPv4, IPv6; unset: none */
 	bool isolate_from_other_networks;   /* block traffic from other networks */
-	bool strict_isolation; /* also isolate from networks that don't set @isolate_from_other_networks */
+	/* also isolate from networks that don't set @isolate_from_other_networks */
+	bool strict_isolation;
 	bool masquerade;	      /* masquerade outbound traffic */
 	bool routed4, routed6;	      /* route this family without NAT, published ports too */
 	bool bridge_holds_gateway_ip; /* the bridge holds the gateway address */
@@ -157,7 +158,8 @@ int driver_options_apply_families(struct network *net, bool ipv4_given, bool ipv
 int driver_options_normalize(struct network *net, struct err *e);
 
 /**
- * driver_options_derive_flags() - set routed_closes_unpublished and binds_dns_to_egress_ifaces from options
+ * driver_options_derive_flags() - set routed_closes_unpublished and binds_dns_to_egress_ifaces from
+ * options
  * @old: the network before an update; NULL for a new one
  *
  * A network of an earlier release lacks these flags, and keeps its behaviour.  So an update sets a

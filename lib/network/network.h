@@ -82,7 +82,9 @@ struct network {
 	char *bridge_or_parent; /* the bridge, or the parent of a macvlan; NULL: none */
 	char *conflist_path;	/* path of the conflist; NULL: not on disk */
 	json_t *conflist;	/* the conflist, or NULL */
-	/* The inode of @conflist_path and its ctime in ns, when the store read it; 0: it has not. */
+	/*
+	 * The inode of @conflist_path and its ctime in ns, when the store read it; 0: it has not.
+	 */
 	uint64_t file_inode, file_ctime_ns;
 };
 

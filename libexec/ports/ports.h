@@ -90,9 +90,9 @@ int channel_receive_message(int channel, struct message *ret);
 void message_close_fds(struct message *m);
 
 /*
- * Send a request to the parent, and set @id->container_addr.  Return: a socket for MESSAGE_CONNECT, else
- * 0; -EPIPE if the worker is about to hand over; or an errno of relay_find_container_target() or
- * connect().
+ * Send a request to the parent, and set @id->container_addr.  Return: a socket for MESSAGE_CONNECT,
+ * else 0; -EPIPE if the worker is about to hand over; or an errno of relay_find_container_target()
+ * or connect().
  */
 int worker_request_from_parent(struct worker *w, enum message_kind kind, struct flow_id *id);
 
@@ -137,8 +137,9 @@ struct rules {
 	struct steering sk_lookup_steering;
 	bool relays_localhost;	  /* the set `detour` is filled */
 	bool always_needs_tproxy; /* for a reason that lasts as long as this program */
-	bool has_relay_source_chain; /* outside clients get the relay's source address, and nobody else */
-	bool uses_tproxy;	     /* as of the last relay_rules_ensure_chains() */
+	/* outside clients get the relay's source address, and nobody else */
+	bool has_relay_source_chain;
+	bool uses_tproxy; /* as of the last relay_rules_ensure_chains() */
 };
 
 /* Return: true if a live container has a published port, or if the sets cannot be read. */

@@ -50,8 +50,8 @@ enum cluster_phase {
  */
 struct cluster_subscriber {
 	/*
-	 * The gossip core has started: the modules below exist until on_gossip_stopping().  Rejoin the networks
-	 * that are still in use here (rows_join_network()).
+	 * The gossip core has started: the modules below exist until on_gossip_stopping().  Rejoin
+	 * the networks that are still in use here (rows_join_network()).
 	 */
 	void (*on_gossip_started)(void *ctx);
 	/*
@@ -60,8 +60,9 @@ struct cluster_subscriber {
 	 */
 	void (*on_gossip_stopping)(void *ctx, bool left);
 	/*
-	 * Called with or after on_gossip_started(), once this node has caught up with the changes made while it
-	 * was off, or has found no member reachable.  Containers may start from now on.
+	 * Called with or after on_gossip_started(), once this node has caught up with the changes
+	 * made while it was off, or has found no member reachable.  Containers may start from now
+	 * on.
 	 */
 	void (*boot_ready)(void *ctx);
 	/* Any event of event.h; its pointers are borrowed for the call. */
@@ -96,7 +97,10 @@ static inline bool cluster_event_is_progress(const struct event *ev)
 struct cluster *cluster_new(struct daemon *d);
 void cluster_free(struct cluster *c); /* accepts NULL */
 
-/* Call before cluster_start().  Callbacks run in subscription order, on_gossip_stopping() in reverse order. */
+/*
+ * Call before cluster_start().  Callbacks run in subscription order, on_gossip_stopping() in
+ * reverse order.
+ */
 void cluster_subscribe_to_events(struct cluster *c, const struct cluster_subscriber *subscriber);
 /*
  * Set the receiver of desired-state changes, before cluster_start().  It is called inside the
@@ -202,7 +206,10 @@ struct desired_fdb *cluster_desired_fdb(const struct cluster *c);
 /* Whether the operator has drained this node (node.drain), which forbids new containers. */
 bool cluster_is_draining(const struct cluster *c);
 
-/* This node's advertised address, which is also its VTEP. The IP is unset before on_gossip_started(). */
+/*
+ * This node's advertised address, which is also its VTEP. The IP is unset before
+ * on_gossip_started().
+ */
 const struct node_addr *cluster_advertised_addr(const struct cluster *c);
 
 #endif

@@ -93,7 +93,10 @@ static void free_gossip(struct cluster *c)
 	c->gossip = NULL;
 }
 
-/* Join through the configured seeds; with @includes_join_addrs also through the addresses of the join. */
+/*
+ * Join through the configured seeds; with @includes_join_addrs also through the addresses of the
+ * join.
+ */
 static void join_through_seeds(struct cluster *c, bool includes_join_addrs)
 {
 	const struct config_addrs *seeds = &c->daemon->config.seeds;

@@ -41,7 +41,8 @@ struct join_handshake_result {
 	bool has_cluster_tunnel;      /* the cluster has a tunnel; only then are the next two set */
 	struct node_id member_id;
 	struct endpoint_advert member_tunnel_advert; /* of that member */
-	bool refused_as_forgotten; /* also set on failure: a member refused this node as forgotten */
+	/* also set on failure: a member refused this node as forgotten */
+	bool refused_as_forgotten;
 };
 
 struct join_handshake_ops {

@@ -226,8 +226,8 @@ struct cluster {
 	bool started;
 	struct node_addr advertised_addr;
 	bool has_changed_address; /* see cluster_has_changed_address() */
-	struct ip_addr
-		gossip_source_ip; /* of gossip: that of @advertised_addr, or a candidate while the host lacks it */
+	/* of gossip: that of @advertised_addr, or a candidate while the host lacks it */
+	struct ip_addr gossip_source_ip;
 	struct ev_timer timer;
 	struct ev_prepare prepare;
 	ms_t timer_due_at; /* when @timer fires */
@@ -263,11 +263,12 @@ struct cluster {
 	struct clocks clock_snapshot;
 	struct ev_io uevents;
 
-	ms_t maintenance_at;	      /* MS_NEVER unless up */
-	ms_t rekey_at;		      /* when to request missing keys; MS_NEVER: none are missing */
-	ms_t undecryptable_since;     /* since when all frames have had unknown keys; or MS_NEVER */
-	ms_t refused_as_forgotten_at; /* when a member last refused this node as forgotten; 0: never */
-	ms_t lockout_loaded_at;	      /* when gossip started with a stored lockout; 0: it did not */
+	ms_t maintenance_at;	  /* MS_NEVER unless up */
+	ms_t rekey_at;		  /* when to request missing keys; MS_NEVER: none are missing */
+	ms_t undecryptable_since; /* since when all frames have had unknown keys; or MS_NEVER */
+	/* when a member last refused this node as forgotten; 0: never */
+	ms_t refused_as_forgotten_at;
+	ms_t lockout_loaded_at; /* when gossip started with a stored lockout; 0: it did not */
 	struct node_id rekey_source_node; /* a node that should have the missing keys; unset: any */
 	ms_t start_retry_at; /* when to retry a failed start or join; MS_NEVER: no retry */
 	struct err start_or_join_error; /* empty: no error */
@@ -363,7 +364,9 @@ void cluster_stop_gossip(struct cluster *c, bool has_left_cluster);
 
 /* Stop permanently and erase the membership, because this node has left or was forgotten. */
 void cluster_end_membership(struct cluster *c);
-/* Its last step: erase the membership from the store.  After a failure, @c->retry_at is set. */
+/*
+ * Its last step: erase the membership from the store.  After a failure, @c->start_retry_at is set.
+ */
 void cluster_erase_membership(struct cluster *c);
 
 /*
@@ -382,8 +385,8 @@ void cluster_schedule_start_retry(struct cluster *c, const struct err *why);
  * @old_ip:	this node's address when the disk was last in use
  * @members:	the nodes to ask; borrowed for the call
  *
- * Return: 0: it is not; -EAGAIN: it is, or that is not known yet, and @e says which.  @c->retry_at
- * is set when the response arrives.
+ * Return: 0: it is not; -EAGAIN: it is, or that is not known yet, and @e says which.
+ * @c->start_retry_at is set when the response arrives.
  */
 int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,
 			 const struct node_addr *members, size_t n, struct err *e);
@@ -453,7 +456,8 @@ int cluster_pick_address(struct cluster *c, struct err *e);
  * @saved:	the result of cluster_load_advertise_address()
  * @members:	the addresses of @n stored members; borrowed for the call
  *
- * Sets @c->advertised_addr to the address that the members know, and @c->gossip_source_ip to one that the host has.
+ * Sets @c->advertised_addr to the address that the members know, and @c->gossip_source_ip to one
+ * that the host has.
  *
  * Return: 0; -EADDRNOTAVAIL: the host has no address of the cluster's family.
  */

@@ -50,7 +50,10 @@ void deferred_list_init(struct deferred_list *list, struct ev_loop *loop);
 /* Complete all operations as if they had timed out. */
 void deferred_list_abort_all(struct deferred_list *list);
 
-/* Try @op now, or queue it, with a timeout of @ms.  on_complete() may be called before this returns. */
+/*
+ * Try @op now, or queue it, with a timeout of @ms.  on_complete() may be called before this
+ * returns.
+ */
 void deferred_op_start(struct deferred_list *list, struct deferred_op *op, int ms);
 
 /* Reset the timeout to @ms from now.  Call it from step(). */

@@ -52,7 +52,10 @@ struct config_name {
 	uint16_t port;
 };
 
-/* A network created without a subnet is allocated one with prefix length @subnet_prefix_len from @net. */
+/*
+ * A network created without a subnet is allocated one with prefix length @subnet_prefix_len from
+ * @net.
+ */
 struct config_pool {
 	struct ip_net net;
 	uint8_t subnet_prefix_len; /* prefix length */

@@ -33,8 +33,9 @@ struct node_state {
 	bool is_admitter; /* holds the cluster's private key, in @cluster_ca_keypair */
 	struct identity cluster_ca_keypair;
 	bool has_cluster_tunnel; /* nodes communicate through the cluster tunnel (netd/tunnel) */
-	bool must_create_id_spaces; /* has yet to create the ID spaces: node_state_clear_founder_flag() */
-	bool join_pending;	    /* a join with the token and addresses below is pending */
+	/* has yet to create the ID spaces: node_state_clear_founder_flag() */
+	bool must_create_id_spaces;
+	bool join_pending; /* a join with the token and addresses below is pending */
 	char join_token[TOKEN_TEXT_LEN + 1];
 	struct config_addrs join_addrs;
 };

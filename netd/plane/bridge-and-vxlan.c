@@ -450,8 +450,8 @@ int plane_remove_bridge_and_vxlan(struct plane *p, const struct network_id *id, 
 }
 
 /*
- * Find the bridge of the network that @net->conf.bridge_owner_network names.  Return: its index, or an
- * errno.
+ * Find the bridge of the network that @net->conf.bridge_owner_network names.  Return: its index, or
+ * an errno.
  */
 static int find_shared_bridge(struct plane *p, const struct plane_net *net, struct err *e)
 {

@@ -32,7 +32,9 @@ struct monitor_events {
 	void (*on_policy_route)(void *ctx, const struct ip_net *dst);
 	/* net.ipv4.conf.*.rp_filter was written, for one interface or for all. */
 	void (*on_rp_filter)(void *ctx);
-	/* on_deletion_in_table() reports deletions of objects in this nftables table; NULL: none. */
+	/*
+	 * on_deletion_in_table() reports deletions of objects in this nftables table; NULL: none.
+	 */
 	const char *watched_nft_table;
 	void (*on_deletion_in_table)(void *ctx);
 	void (*on_neigh)(void *ctx, const struct neigh_message *msg);

@@ -61,13 +61,14 @@ struct plane_network {
 	struct network_id id;
 	const char *name; /* borrowed for the call */
 	uint32_t vni;
-	uint16_t vxlan_port;	     /* VXLAN UDP port */
-	uint32_t mtu;		     /* upper limit; 0: derive it from the underlay */
-	bool mtu_too_small_for_ipv6; /* if false, IPv6 subnets force a device MTU of at least 1280 */
-	uint8_t gateway_mac[6];	     /* the bridge's MAC, the same on every node */
-	uint8_t node_mac[6];	     /* the VXLAN device's MAC, unique to this node */
-	bool internal;		     /* no routing into or out of the network */
-	bool masquerade;	     /* outbound packets get the host's address */
+	uint16_t vxlan_port; /* VXLAN UDP port */
+	uint32_t mtu;	     /* upper limit; 0: derive it from the underlay */
+	/* if false, IPv6 subnets force a device MTU of at least 1280 */
+	bool mtu_too_small_for_ipv6;
+	uint8_t gateway_mac[6]; /* the bridge's MAC, the same on every node */
+	uint8_t node_mac[6];	/* the VXLAN device's MAC, unique to this node */
+	bool internal;		/* no routing into or out of the network */
+	bool masquerade;	/* outbound packets get the host's address */
 	/* with @masquerade: only published ports are reachable from outside */
 	bool blocks_unpublished;
 	bool blocks_unpublished_tcp; /* otherwise: at least the unpublished TCP ports are closed */

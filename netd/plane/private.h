@@ -292,7 +292,9 @@ void plane_open_host_firewall(struct plane *p);
 
 /* Recreate the chains and any missing sets, keeping the elements. Return: 0 or an errno. */
 int vxlan_filter_install(struct nl *nl, struct err *e);
-/* @force_rebuild: recreate existing chains, which may be from another version or for other ports. */
+/*
+ * @force_rebuild: recreate existing chains, which may be from another version or for other ports.
+ */
 int filter_ensure_wg_leak_guard(struct nl *nl, const struct plane_ports *open_ports,
 				bool force_rebuild, struct err *e);
 int filter_ensure_arp_guard(struct nl *nl, struct err *e);

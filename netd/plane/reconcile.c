@@ -191,8 +191,8 @@ static bool fdb_entry_is_ready_to_send(const struct plane *p, const struct plane
 }
 
 /*
- * Send filter elements if @is_vxlan_filter, otherwise FDB and neighbour entries. An error does not say
- * which ones were refused, so it schedules a dump.
+ * Send filter elements if @is_vxlan_filter, otherwise FDB and neighbour entries. An error does not
+ * say which ones were refused, so it schedules a dump.
  */
 static int send_fdb_or_filter_batch(struct plane *p, struct plane_net *net, struct fdb_entry **list,
 				    size_t n, bool is_vxlan_filter, struct err *e)

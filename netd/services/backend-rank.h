@@ -58,7 +58,7 @@ struct holddown {
 /**
  * backend_holddown_set_suspected() - record that the node is suspected, or has refuted the suspicion
  *
- * Return: whether @holddown->excluded has changed.
+ * Return: whether @holddown->tasks_are_excluded has changed.
  */
 bool backend_holddown_set_suspected(struct holddown *holddown, bool suspected);
 
@@ -66,7 +66,7 @@ bool backend_holddown_set_suspected(struct holddown *holddown, bool suspected);
 uint32_t backend_holddown_ms(const struct holddown *holddown);
 
 /*
- * Handle the timer's expiry.  Return: whether @holddown->excluded has changed; if not, the caller frees
+ * Handle the timer's expiry.  Return: whether @holddown->tasks_are_excluded has changed; if not, the caller frees
  * @holddown.
  */
 bool backend_holddown_expire(struct holddown *holddown);

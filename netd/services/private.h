@@ -84,7 +84,8 @@ struct service {
 	struct service_def def;
 	struct service_settings settings; /* of the latest change */
 	struct change_history history;
-	bool auto_ports_may_conflict; /* another service may have won a port that netd chose for this one */
+	/* another service may have won a port that netd chose for this one */
+	bool auto_ports_may_conflict;
 	struct port_claim port_claims[SERVICE_PORTS];
 	size_t n_claims;
 	struct task *tasks;

@@ -28,10 +28,12 @@ struct tunnel_interface {
 	struct node_id self;
 	struct node_id relays[TUNNEL_RELAYS];
 	size_t n_relays;
-	bool is_relay;			/* this node is a relay, too */
-	bool is_relay_disabled_by_conf; /* relaying is disabled: undo what a previous process set up for it */
-	bool recreate_if_unreadable;   /* recreate it if its state cannot be read */
-	bool keep_blackholes_on_error; /* keep the blackhole routes even if it cannot be recreated */
+	bool is_relay; /* this node is a relay, too */
+	/* relaying is disabled: undo what a previous process set up for it */
+	bool is_relay_disabled_by_conf;
+	bool recreate_if_unreadable; /* recreate it if its state cannot be read */
+	/* keep the blackhole routes even if it cannot be recreated */
+	bool keep_blackholes_on_error;
 	uint8_t private_key[ADVERT_KEY_LEN];
 	uint16_t port;
 };

@@ -85,8 +85,8 @@ int wg_set_private_key_and_port(const char *name, const uint8_t secret[WG_KEY_LE
 				struct err *e);
 
 /*
- * Bring the interface up, and commit what is queued on @nl.  @port_usage_text: a phrase for the error message,
- * such as "encrypted networks need".  Return: 0; -EADDRINUSE; other errnos.
+ * Bring the interface up, and commit what is queued on @nl.  @port_usage_text: a phrase for the
+ * error message, such as "encrypted networks need".  Return: 0; -EADDRINUSE; other errnos.
  */
 int wg_bring_up_interface(struct nl *nl, int index, uint16_t port, const char *port_usage_text,
 			  struct err *e);

@@ -158,8 +158,8 @@ uint64_t blocks_count_quarantined(struct blocks *b, const struct grant_id *space
 				  struct span within, ms_t now, ms_t *ret_ms);
 
 /*
- * Allocate the address @address_offset.  Return: as blocks_alloc_address(); -EADDRINUSE if it is in use or
- * quarantined here; -EADDRNOTAVAIL if it is frozen.
+ * Allocate the address @address_offset.  Return: as blocks_alloc_address(); -EADDRINUSE if it is in
+ * use or quarantined here; -EADDRNOTAVAIL if it is frozen.
  */
 int blocks_alloc_exact_address(struct blocks *b, const struct grant_id *space,
 			       uint64_t address_offset, ms_t now, struct err *e);

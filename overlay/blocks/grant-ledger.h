@@ -24,8 +24,9 @@ struct gossip;
 struct ledger_entry {
 	const struct grant *grant; /* NULL for a forget */
 	struct forget *forget;
-	uint32_t space_index;	     /* of a grant: its index in the ledger's @spaces */
-	bool subject_was_never_seen; /* a forget of a generation that was never in the member table */
+	uint32_t space_index; /* of a grant: its index in the ledger's @spaces */
+	/* a forget of a generation that was never in the member table */
+	bool subject_was_never_seen;
 };
 
 struct ledger {
@@ -110,7 +111,10 @@ struct successor_check ledger_successor_check(const struct ledger *l);
 /* Whether a forget is still collecting acks and its issuer can still commit it. */
 bool ledger_forget_is_pending(const struct ledger *l, const struct forget *f);
 
-/* Whether a committed forget covers this generation; unless @committed_only, pending ones count too. */
+/*
+ * Whether a committed forget covers this generation; unless @committed_only, pending ones count
+ * too.
+ */
 bool ledger_is_forgotten(const struct ledger *l, const struct node_id *id, uint32_t generation,
 			 bool committed_only);
 

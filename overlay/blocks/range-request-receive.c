@@ -5,8 +5,8 @@
 #include "overlay/members/gossip-core.h"
 
 /*
- * Pick the upper half of the largest free range, capped at @max_addresses addresses.  Inherited ranges are a
- * last resort.  A single-address range is donated too, except for a prefetch.
+ * Pick the upper half of the largest free range, capped at @max_addresses addresses.  Inherited
+ * ranges are a last resort.  A single-address range is donated too, except for a prefetch.
  */
 static bool pick_range_to_donate(const struct blocks *b, const struct space *s, bool prefetch,
 				 uint64_t max_addresses, ms_t now, struct span *ret)

@@ -22,8 +22,8 @@ struct members {
 	uint32_t count;		     /* in the table */
 	uint32_t n_alive_or_suspect; /* alive or suspect */
 	uint32_t n_dead;	     /* dead, not left */
-	uint32_t *slots_by_id,
-		n_hash_slots; /* hash of ids: slot + 1, 0 is empty; n_hash_slots is a power of two */
+	/* hash of ids: slot + 1, 0 is empty; n_hash_slots is a power of two */
+	uint32_t *slots_by_id, n_hash_slots;
 	uint32_t *probe_order,
 		probe_cursor; /* order of probing: all slots but this node's, shuffled */
 	uint32_t probe_order_len;
@@ -32,7 +32,8 @@ struct members {
 	uint64_t bucket_digests[MEMBER_BUCKETS]; /* xor of the hashes of the members in a range */
 	uint64_t root_digest;			 /* xor of the buckets */
 	bool is_self_leaving;
-	bool has_claim_without_profile; /* a claim needed an unknown profile: push/pull requests it */
+	/* a claim needed an unknown profile: push/pull requests it */
+	bool has_claim_without_profile;
 	uint32_t n_refutations;		/* refutations by this node; affects local health */
 	uint32_t n_refuted_deaths;	/* number of dead members that have refuted their death */
 	ms_t death_refuted_at;		/* when the last of them did; 0: none */

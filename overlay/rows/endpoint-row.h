@@ -39,7 +39,10 @@ struct endpoint_info {
 	struct ip_addr ips[ENDPOINT_IPS];
 	size_t n_ips;
 	char container_or_endpoint_id[ENDPOINT_ID_MAX + 1]; /* "": the owner's own address */
-	/* Docker's container ID, where @container_or_endpoint_id is Docker's endpoint ID; otherwise "". */
+	/*
+	 * Docker's container ID, where @container_or_endpoint_id is Docker's endpoint ID; otherwise
+	 * "".
+	 */
 	char engine_container_id[ENDPOINT_ID_MAX + 1];
 	char ifname[ENDPOINT_IFNAME];
 	char names[ENDPOINT_NAMES][ENDPOINT_NAME_MAX + 1]; /* the container's own first */

@@ -107,10 +107,11 @@ struct row_network {
 	struct network_id id;
 	bool joined;
 	bool is_recovering_own_rows; /* own rows are requested from other members */
-	bool recovery_end_is_handled; /* the gossip core's host has handled the end of the recovery */
-	uint8_t recovery_replies;     /* replies to that request, including repeated ones */
-	uint64_t presence_key_hash;   /* key hash of this network's presence row */
-	struct owner_slot *owners;    /* sorted by id; cluster network: only members with rows */
+	/* the gossip core's host has handled the end of the recovery */
+	bool recovery_end_is_handled;
+	uint8_t recovery_replies;   /* replies to that request, including repeated ones */
+	uint64_t presence_key_hash; /* key hash of this network's presence row */
+	struct owner_slot *owners;  /* sorted by id; cluster network: only members with rows */
 	uint32_t n_owners, cap;
 	uint64_t root_digest;		/* xor of the owners' digests */
 	uint64_t last_changed_key_hash; /* of the row that this process changed last */
@@ -264,7 +265,8 @@ static inline bool transfer_is_complete(const struct row_transfer *t)
 }
 
 /*
- * Merge the received rows with the surviving rows of @local_table; the result points to rows of both.
+ * Merge the received rows with the surviving rows of @local_table; the result points to rows of
+ * both.
  * Return: an array of *@ret rows, for free().
  */
 struct row **transfer_merge_rows(const struct row_transfer *t, const struct row_table *local_table,

@@ -166,8 +166,8 @@ struct rows_counters {
 	uint64_t comparisons_started; /* comparisons that this node started */
 	uint64_t sync_messages;	      /* sent for comparisons and repairs */
 	uint64_t sync_bytes;	      /* their size, with frames */
-	uint64_t
-		own_heads_by_other_node; /* heads of this node's generation that another node made */
+	/* heads of this node's generation that another node made */
+	uint64_t own_heads_by_other_node;
 };
 
 const struct rows_counters *rows_counters(const struct rows *rows);

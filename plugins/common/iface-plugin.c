@@ -229,9 +229,9 @@ static int delete_container_link(struct plugin_call *call, struct err *e)
 }
 
 /*
- * Remove the attachment's interface and rules, for DEL or a failed ADD, and if @release_leases also release
- * its addresses.  They go last, when no interface or rule uses them.  DHCP is the exception: it
- * needs the interface to send its release.
+ * Remove the attachment's interface and rules, for DEL or a failed ADD, and if @release_leases also
+ * release its addresses.  They go last, when no interface or rule uses them.  DHCP is the
+ * exception: it needs the interface to send its release.
  */
 static int tear_down_attachment(struct plugin_call *call, bool release_leases, struct err *e)
 {

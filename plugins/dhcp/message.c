@@ -31,7 +31,9 @@ static uint8_t *put_dhcp_option(uint8_t *pos, uint8_t code, const void *data, si
 	return pos + len;
 }
 
-/* Return: the client identifier among the encoded options, from its code on; NULL: there is none. */
+/*
+ * Return: the client identifier among the encoded options, from its code on; NULL: there is none.
+ */
 static const uint8_t *find_client_id_option(const struct dhcp_client_message *request)
 {
 	for (size_t pos = 0; pos < request->encoded_options_len;

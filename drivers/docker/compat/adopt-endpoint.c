@@ -176,8 +176,8 @@ static int cache_adopted_cni_result(const struct driver *d, const struct network
 /* ---- the driver's record -------------------------------------------------------- */
 
 /*
- * @netd_records, @network_inspect: as for adopt_endpoint(); the record borrows from them.  `heddle ps` takes the
- * container's ID and name from it.
+ * @netd_records, @network_inspect: as for adopt_endpoint(); the record borrows from them.  `heddle
+ * ps` takes the container's ID and name from it.
  */
 static struct docker_endpoint *convert_netd_record(const struct network *net, const char *id,
 						   const json_t *netd_records,

@@ -37,7 +37,8 @@ bool ifname_list_contains(const struct ifname_list *names, const char *name);
 struct fastpath_table {
 	struct ifname_list bridges, forced_bridges;
 	enum fastpath_flowtable flowtable_mode;
-	bool flowtable_only_if_forced; /* the flowtable is only for the networks in @forced_bridges */
+	/* the flowtable is only for the networks in @forced_bridges */
+	bool flowtable_only_if_forced;
 	bool kernel_lacks_flowtables; /* this kernel has none */
 	struct ifname_list
 		flowtable_devices; /* of the flowtable; not filled by fastpath_table_read() */

@@ -53,9 +53,11 @@ bool fastpath_tc_has_any_clsact(struct nl *route_nl);
 /* A bridge that is to have the programs. */
 struct fastpath_tc_bridge {
 	const struct link *link;
-	bool may_get_new_tc_filters; /* otherwise it keeps current programs, but gets no new filters */
-	bool may_bypass_uplink_rules; /* its packets may bypass the uplink's input and output rules */
-	bool has_programs;	      /* out: it holds the programs */
+	/* otherwise it keeps current programs, but gets no new filters */
+	bool may_get_new_tc_filters;
+	/* its packets may bypass the uplink's input and output rules */
+	bool may_bypass_uplink_rules;
+	bool has_programs; /* out: it holds the programs */
 };
 
 struct fastpath_tc_request {

@@ -21,7 +21,8 @@ bool forward_policy_has_acls(const struct forward_policy *policy);
 
 /*
  * Append the elements keyed by address and host interface, which identify a container's packets.
- * @all_possible_keys: every key that the attachment may have had, not only those of its current config.
+ * @all_possible_keys: every key that the attachment may have had, not only those of its current
+ * config.
  */
 void forward_list_address_elements(struct owned_elements *ret, const struct forward_policy *policy,
 				   bool all_possible_keys);

@@ -20,9 +20,10 @@
  * Connections into such subnets are left to the host's firewall.  With allowed_routed_dsts_acl, the bridge
  * drops all new ones from other interfaces, unless they are for a container or for a destination in it.
  *
- * With strict_isolation, either policy also separates the bridge from the containers of open bridges.  An
- * internal bridge forwards only between its own containers, whatever its policy.  A network's ACLs
- * (acl.h) limit new connections.  spoofchk drops packets with a spoofed source (antispoof.h).
+ * With strict_isolation, either policy also separates the bridge from the containers of open
+ * bridges.  An internal bridge forwards only between its own containers, whatever its policy.  A
+ * network's ACLs (acl.h) limit new connections.  spoofchk drops packets with a spoofed source
+ * (antispoof.h).
  *
  * On a bridge that has other machines, these restrictions apply to each container (lan-isolation.h).
  *
@@ -133,7 +134,7 @@ int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, 
  */
 void forward_policy_skip_needless_sources(struct forward_policy *policy);
 
-/* Whether the bridge is isolated, except for the container with an address of @policy->icc_except. */
+/* Whether the bridge is isolated, except for the container with an address of @policy->icc_exempt_ips. */
 bool forward_policy_has_icc_except(const struct forward_policy *policy);
 
 /* Whether the attachment is that container. */

@@ -41,7 +41,10 @@ int lan_isolation_detect(struct nl *nl, struct forward_policy *policy, struct er
 /* Whether the policy puts its bridge into lan_bridges, and has elements of its own there. */
 bool lan_isolation_applies(const struct forward_policy *policy);
 
-/* Append the attachment's elements of both tables.  @keys_of_any_config: every key that it may have had. */
+/*
+ * Append the attachment's elements of both tables.  @keys_of_any_config: every key that it may have
+ * had.
+ */
 void lan_isolation_list_elements(struct owned_elements *ret, const struct forward_policy *policy,
 				 bool keys_of_any_config);
 

@@ -97,8 +97,8 @@ int masq_del(struct nl *nl, const struct masq *m, struct err *e);
 void masq_list_elements(struct owned_elements *ret, const struct masq *m);
 
 /*
- * Append only those of floating addresses.  @all_possible_keys: every key that it may have, whatever its
- * config is now
+ * Append only those of floating addresses.  @all_possible_keys: every key that it may have,
+ * whatever its config is now
  */
 void masq_list_floating_elements(struct owned_elements *ret, const struct masq *m,
 				 bool all_possible_keys);

@@ -70,7 +70,8 @@ static const struct guard_rules rules[] = {
 struct guarded_link {
 	char name[IFNAMSIZ];
 	bool is_bridge, was_in_previous_sync; /* by the previous sync, too */
-	bool forwarded_before_heddle; /* it forwarded before: only packets that leave by it are dropped */
+	/* it forwarded before: only packets that leave by it are dropped */
+	bool forwarded_before_heddle;
 };
 
 struct guarded_links {

@@ -37,7 +37,8 @@ struct allow_bridge {
 	const struct allow_lists *lists;
 	bool has_gateway; /* the bridge itself has the containers' gateway address */
 	bool is_add;	  /* a container is about to join */
-	bool prunes_surplus; /* remove or replace what @lists no longer asks for; always with @is_add */
+	/* remove or replace what @lists no longer asks for; always with @is_add */
+	bool prunes_surplus;
 	/* These lists have just been checked for another container: only test that they still exist. */
 	bool checked_for_other_container;
 };

@@ -86,8 +86,9 @@ enum allow_log_loss_kind {
 
 struct allow_log_header {
 	uint32_t magic;
-	uint32_t list_mode;	    /* enum allow_log_mode */
-	int64_t list_mode_since_us; /* the present list or audit began; 0: before the file was created */
+	uint32_t list_mode; /* enum allow_log_mode */
+	/* the present list or audit began; 0: before the file was created */
+	int64_t list_mode_since_us;
 	int64_t created_us;
 	/* heddle-log writes these. */
 	struct allow_log_source {
@@ -164,7 +165,9 @@ void allow_log_remove_if_empty(const char *network);
 /* Store @log->header.logger_state. */
 void allow_log_save_source(struct allow_log *log);
 
-/* A new list or a new audit restarts list_mode_since_us.  Does nothing if @mode is the present one. */
+/*
+ * A new list or a new audit restarts list_mode_since_us.  Does nothing if @mode is the present one.
+ */
 void allow_log_set_mode(struct allow_log *log, enum allow_log_mode mode);
 
 void allow_log_add_loss(struct allow_log *log, enum allow_log_loss_kind kind, int64_t count,
@@ -188,8 +191,9 @@ struct allow_log_container allow_log_make_container(const char *host_ifname, con
 struct allow_log_container allow_log_container_of_zone(const struct zone_entry *entry);
 
 /*
- * Add an event at @event->last_seen_us, or count it as a repeat.  The members up to first_seen_us are
- * ignored, and is_why_probe is also set if its name or peer is marked.  A failure is counted as a loss.
+ * Add an event at @event->last_seen_us, or count it as a repeat.  The members up to first_seen_us
+ * are ignored, and is_why_probe is also set if its name or peer is marked.  A failure is counted as
+ * a loss.
  */
 void allow_log_add(struct allow_log *log, const struct allow_log_entry *event);
 

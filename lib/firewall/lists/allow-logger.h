@@ -29,7 +29,9 @@ struct err;
 /* Plugins of any release may send it, so it can only grow. */
 struct allow_logger_request {
 	char network[256];
-	/* Unless the mode is ALLOW_LOG_NO_LIST: watch the network, where @container has @addresses. */
+	/*
+	 * Unless the mode is ALLOW_LOG_NO_LIST: watch the network, where @container has @addresses.
+	 */
 	uint8_t mode;
 	uint8_t n_addresses;
 	char bridge[16];

@@ -25,7 +25,10 @@ struct allow_flow {
 		peer; /* egress: the address that the container dialled; ingress: the client */
 	uint8_t protocol;
 	uint16_t port; /* as dialled */
-	/* From allow_flow_locate().  Ingress has only @peer_side_ifname, from allow_flow_locate_client(). */
+	/*
+	 * From allow_flow_locate().  Ingress has only @peer_side_ifname, from
+	 * allow_flow_locate_client().
+	 */
 	enum allow_place peer_location;
 	char peer_side_ifname[IFNAMSIZ]; /* by which it leaves or arrives; "": none */
 	bool is_peer_on_container_net;	 /* a part of ALLOW_PLACE_LAN that lan= names do not open */

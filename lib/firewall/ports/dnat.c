@@ -319,7 +319,10 @@ static void list_pod_port_elements(struct owned_elements *ret, const struct publ
 	ret->shared_owner_for_appends = NULL;
 }
 
-/* @all_possible_keys: every key that the attachment may have had, not only those of its current config. */
+/*
+ * @all_possible_keys: every key that the attachment may have had, not only those of its current
+ * config.
+ */
 static void list_dnat_elements(struct owned_elements *ret, const struct publish *p,
 			       bool all_possible_keys)
 {

@@ -55,7 +55,8 @@ struct publish_port {
 	bool engine_reserves_wildcard
 		[2];	  /* that proxy has every IPv4, every IPv6 address, whatever @host_ip is */
 	bool is_pod_port; /* the container is a pod, even if CNI_ARGS do not say so */
-	bool engine_forwards_without_dnat; /* the engine forwards it to the container's own address, without DNAT */
+	/* the engine forwards it to the container's own address, without DNAT */
+	bool engine_forwards_without_dnat;
 };
 
 /* Extra iptables arguments for the rule that jumps to the container's chain. */
@@ -78,8 +79,8 @@ struct publish {
 	size_t n_ports;
 	bool hairpin_snat; /* hairpin NAT, and SNAT of clients at 127.0.0.1 */
 	bool masq_all;	   /* all clients appear with the host's address */
-	bool direct_routing4,
-		direct_routing6; /* open at the container's own address, too: its network is routed */
+	/* open at the container's own address, too: its network is routed */
+	bool direct_routing4, direct_routing6;
 	const struct port_conditions *conditions4,
 		*conditions6; /* conditions for clients; only with nftables */
 	bool has_pod_ports;   /* a pod's ports, which need ruleset_pod_ports; only with nftables */

@@ -21,12 +21,13 @@
 struct err;
 
 struct listener {
-	pid_t engine_proxy_pid; /* the port proxy that holds it for a container; 0: another process */
-	uint32_t inode;		/* of its socket */
-	uid_t uid;		/* the socket's owner */
-	bool is_loopback;	/* bound to a loopback address */
-	bool is_wildcard;	/* bound to no address and to no interface */
-	bool is_v4_mapped;	/* bound to an IPv4-mapped IPv6 address */
+	/* the port proxy that holds it for a container; 0: another process */
+	pid_t engine_proxy_pid;
+	uint32_t inode;		     /* of its socket */
+	uid_t uid;		     /* the socket's owner */
+	bool is_loopback;	     /* bound to a loopback address */
+	bool is_wildcard;	     /* bound to no address and to no interface */
+	bool is_v4_mapped;	     /* bound to an IPv4-mapped IPv6 address */
 	bool is_bound_not_listening; /* a TCP socket that does not listen */
 };
 

@@ -26,7 +26,8 @@ struct relay_client {
 	uint16_t published_port; /* the published one */
 	bool is_from_outside_host;
 	int ingress_ifindex; /* the interface that it came in by; 0: that of the route to it */
-	bool retries_container_over_ipv4; /* the container has refused it over IPv6: look for its IPv4 address */
+	/* the container has refused it over IPv6: look for its IPv4 address */
+	bool retries_container_over_ipv4;
 };
 
 struct relay_target {

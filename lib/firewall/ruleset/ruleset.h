@@ -451,8 +451,8 @@ int shared_chain_check(struct nl *nl, const struct shared_chain *c, struct err *
 int shared_chain_release(struct nl *nl, const char *name, struct err *e);
 
 /*
- * Delete the unused chains of @network_owner (any owner in it; NULL: all networks) whose names begin with
- * a letter of @name_initials.  Return: their number, or an errno.
+ * Delete the unused chains of @network_owner (any owner in it; NULL: all networks) whose names
+ * begin with a letter of @name_initials.  Return: their number, or an errno.
  */
 int shared_chain_prune(struct nl *nl, const struct owner *network_owner, const char *name_initials,
 		       struct err *e);

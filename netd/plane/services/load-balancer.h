@@ -58,12 +58,14 @@ enum lb_keeps {
 struct lb_task {
 	struct ip_addr ips[2]; /* IPv4, IPv6; unset: none */
 	struct node_id node;
-	struct ip_addr vtep;		     /* of its node */
-	bool local;			     /* on this node */
-	bool no_default_route;		     /* it is local, and has no default route to reply by */
-	bool node_predates_restricted_ports; /* its node does not know them, and may have no routing mesh */
+	struct ip_addr vtep;   /* of its node */
+	bool local;	       /* on this node */
+	bool no_default_route; /* it is local, and has no default route to reply by */
+	/* its node does not know them, and may have no routing mesh */
+	bool node_predates_restricted_ports;
 	uint8_t vip_rank; /* the lowest rank gets new connections; LB_RANK_NONE never does */
-	uint8_t published_port_rank; /* the same for published ports; LB_RANK_NONE only together with @vip_rank */
+	/* the same for published ports; LB_RANK_NONE only together with @vip_rank */
+	uint8_t published_port_rank;
 	enum lb_keeps kept_flows;
 };
 

@@ -298,8 +298,8 @@ const char *mesh_device_error(const struct load_balancer *lb);
 void routing_mesh_free(struct load_balancer *lb);
 
 /*
- * Add the elements that restrict the ports of @next to @ingress_list, if any.  @current: its previous
- * state
+ * Add the elements that restrict the ports of @next to @ingress_list, if any.  @current: its
+ * previous state
  */
 void lb_add_desired_client_filter(struct load_balancer *lb, const struct kernel_service *current,
 				  struct kernel_service *next, const char *ingress_list);
@@ -318,7 +318,9 @@ int lb_scan_host_listeners(struct load_balancer *lb, struct err *e);
 
 /* Collect the addresses of a service's tasks, and which connections each keeps. */
 void lb_collect_backend_addresses(struct kernel_service *desired, const struct lb_service *s);
-/* Queue a conntrack flush for connections that tasks had in @current and do not keep in @desired. */
+/*
+ * Queue a conntrack flush for connections that tasks had in @current and do not keep in @desired.
+ */
 void lb_queue_conntrack_flushes(struct load_balancer *lb, const struct kernel_service *current,
 				const struct kernel_service *desired);
 

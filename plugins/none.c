@@ -97,10 +97,13 @@ static int none_network_check(const struct cni_request *rq, struct err *e)
 	struct err mismatches = { 0 };
 	int r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 
-	if (r == 0)
-		r = loopback_check_is_up(container_nl, &mismatches);
-	if (r < 0 && r != -ESTALE)
+	if (r < 0)
 		return r;
+	r = loopback_check_is_up(container_nl, &mismatches);
+	if (r < 0 && r != -ESTALE) {
+		*e = mismatches;
+		return r;
+	}
 	r = link_list_all(container_nl, &all, e);
 	if (r < 0)
 		return r;

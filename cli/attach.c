@@ -106,7 +106,7 @@ static int check_resolv_conf_possible(const struct attach_request *rq,
 }
 
 struct last_step {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	struct attach_request *rq;
 	const char *id, *netns_name;
 };
@@ -120,7 +120,7 @@ static int check_format_and_write_resolv_conf(void *data, const json_t *rows, st
 
 	if (r < 0 || !step->rq->resolv.is_requested)
 		return r;
-	r = cache_load_attachments(step->env, NULL, step->id, &cached, e);
+	r = cache_load_attachments(step->host_conf, NULL, step->id, &cached, e);
 
 	if (r < 0)
 		return r;
@@ -131,10 +131,10 @@ static int check_format_and_write_resolv_conf(void *data, const json_t *rows, st
  * Loads the host's networks into the empty @store.  Looks for a moved directory of Podman's only if
  * one of @wanted is missing otherwise.
  */
-static int load_networks(const struct host_paths *env, const struct endpoint_specs *wanted,
+static int load_networks(const struct host_conf *host_conf, const struct endpoint_specs *wanted,
 			 struct store *store, struct err *e)
 {
-	struct host_paths with_podman_dir_moved = *env;
+	struct host_conf with_podman_dir_moved = *host_conf;
 	bool wants_bridge = false, is_missing = false;
 	const struct network *net;
 	int r;
@@ -143,9 +143,9 @@ static int load_networks(const struct host_paths *env, const struct endpoint_spe
 		if (builtin_is_bridge_network(wanted->items[i].network))
 			wants_bridge = true;
 	if (wants_bridge)
-		r = store_load(env, NULL, store, e);
+		r = store_load(host_conf, NULL, store, e);
 	else
-		r = store_load_skip_bridge_subnet(env, store, e);
+		r = store_load_skip_bridge_subnet(host_conf, store, e);
 	for (size_t i = 0; r == 0 && i < wanted->count; i++)
 		if (store_find_network(store, wanted->items[i].network, &net, NULL) < 0)
 			is_missing = true;
@@ -157,7 +157,7 @@ static int load_networks(const struct host_paths *env, const struct endpoint_spe
 	return store_load(&with_podman_dir_moved, NULL, store, e);
 }
 
-static int attach_container_as_root(const struct host_paths *env, struct attach_request *rq,
+static int attach_container_as_root(const struct host_conf *host_conf, struct attach_request *rq,
 				    struct err *e)
 {
 	const struct container_query query = { .ref = rq->target, .purpose = CONTAINER_TO_ATTACH };
@@ -173,8 +173,8 @@ static int attach_container_as_root(const struct host_paths *env, struct attach_
 	r = attach_options_finish(&rq->options, "bridge", &request, e);
 	if (r < 0)
 		return r;
-	r = container_find(env, &query, &found, e);
-	if (r == -ENOENT && store_load_skip_bridge_subnet(env, &store, NULL) == 0)
+	r = container_find(host_conf, &query, &found, e);
+	if (r == -ENOENT && store_load_skip_bridge_subnet(host_conf, &store, NULL) == 0)
 		return store_hint_not_a_container(&store, rq->target, e);
 	if (r < 0)
 		return r;
@@ -187,19 +187,19 @@ static int attach_container_as_root(const struct host_paths *env, struct attach_
 			return r;
 	}
 
-	r = load_networks(env, request.networks, &store, e);
+	r = load_networks(host_conf, request.networks, &store, e);
 	if (r < 0)
 		return r;
-	lock = cache_lock_container(env, c.id, e);
+	lock = cache_lock_container(host_conf, c.id, e);
 	if (lock < 0)
 		return lock;
 
-	step = (struct last_step){ env, rq, c.id, found.netns.name };
+	step = (struct last_step){ host_conf, rq, c.id, found.netns.name };
 	request.refuses_host_listener_ports = !rq->force;
 	request.caller_writes_resolv_conf = rq->resolv.is_requested;
 	request.after_attach = check_format_and_write_resolv_conf;
 	request.after_attach_data = &step;
-	r = container_attach(env, &store, &c, &request, &rows, e);
+	r = container_attach(host_conf, &store, &c, &request, &rows, e);
 	if (r < 0)
 		return r;
 	engine_advice_warn_attached(&store, &found, request.networks, rows);
@@ -309,7 +309,7 @@ static void undo_rootless_attachments(const char *id, const json_t *rows)
 }
 
 /* All or nothing, as for root. Ports are published on the first network. */
-static int attach_container_rootless(const struct host_paths *env, struct attach_request *rq,
+static int attach_container_rootless(const struct host_conf *host_conf, struct attach_request *rq,
 				     struct err *e)
 {
 	const struct container_query query = { .ref = rq->target,
@@ -335,7 +335,7 @@ static int attach_container_rootless(const struct host_paths *env, struct attach
 	r = reject_root_only_options(rq, &request, e);
 	if (r < 0)
 		return r;
-	r = container_find(env, &query, &found, e);
+	r = container_find(host_conf, &query, &found, e);
 	if (r < 0)
 		return r;
 	r = describe_container(rq, &found, &c, e);
@@ -373,7 +373,7 @@ static int attach_container_rootless(const struct host_paths *env, struct attach
 	return r;
 }
 
-int command_attach(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_attach(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	AUTO(attach_request_clear) struct attach_request rq = { 0 };
 	bool *resolv = &rq.resolv.is_requested;
@@ -410,7 +410,7 @@ int command_attach(const struct host_paths *env, struct command_line *line, stru
 	rq.target = line->argv[0];
 	rq.style.json = line->json;
 
-	if (users_daemon_is_needed(env))
-		return attach_container_rootless(env, &rq, e);
-	return attach_container_as_root(env, &rq, e);
+	if (users_daemon_is_needed(host_conf))
+		return attach_container_rootless(host_conf, &rq, e);
+	return attach_container_as_root(host_conf, &rq, e);
 }

@@ -28,16 +28,16 @@
 #define NETD_UNIT    "heddle-netd"
 
 /* Enable and start netd's unit if nothing listens on its socket.  Other failures show in the next request. */
-static int start_netd_if_stopped(const struct host_paths *env, const struct command_line *line,
+static int start_netd_if_stopped(const struct host_conf *host_conf, const struct command_line *line,
 				 struct err *e)
 {
 	static const char *const enable[] = { "systemctl", "enable", "--now", NETD_UNIT, NULL };
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	AUTO(netd_closep) struct netd *netd = NULL;
-	int r = netd_connect(env->netd_socket, &netd, NULL);
+	int r = netd_connect(host_conf->netd_socket, &netd, NULL);
 
 	if ((r != -ENOENT && r != -ECONNREFUSED) ||
-	    strcmp(netd_socket(env->netd_socket), NETD_SOCKET) != 0 ||
+	    strcmp(netd_socket(host_conf->netd_socket), NETD_SOCKET) != 0 ||
 	    access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
 		return 0;
 	if (geteuid() != 0)
@@ -65,7 +65,7 @@ static int start_netd_if_stopped(const struct host_paths *env, const struct comm
  * The IP address at which other hosts reach this node, which is @self of node.list.  In a cluster
  * with a tunnel, "ip" is the one inside it.  Return: owned by the caller; NULL if it is unknown.
  */
-static char *get_outer_ip(const struct host_paths *env, const json_t *self)
+static char *get_outer_ip(const struct host_conf *host_conf, const json_t *self)
 {
 	const char *outside = json_text(self, "outside"), *port = strrchr(outside, ':');
 	const ptrdiff_t brackets = *outside == '[';
@@ -74,7 +74,8 @@ static char *get_outer_ip(const struct host_paths *env, const json_t *self)
 
 	if (!json_object_get(self, "outside"))
 		return xstrdup(json_text(self, "ip"));
-	(void)netd_request_send(env, "path.list", json_object(), NETD_REQUEST_MS, &paths, NULL);
+	(void)netd_request_send(host_conf, "path.list", json_object(), NETD_REQUEST_MS, &paths,
+				NULL);
 	advertise = json_text(json_object_get(paths, "self"), "advertise");
 	if (*advertise)
 		return xstrdup(advertise);
@@ -84,7 +85,7 @@ static char *get_outer_ip(const struct host_paths *env, const json_t *self)
 }
 
 /* The last argument of heddle cluster join, quoted for a shell.  Return: owned by the caller. */
-static char *get_join_address(const struct host_paths *env)
+static char *get_join_address(const struct host_conf *host_conf)
 {
 	AUTO_JSON json_t *list = NULL;
 	const json_t *node, *self = NULL;
@@ -92,12 +93,13 @@ static char *get_join_address(const struct host_paths *env)
 	const char *port;
 	size_t i;
 
-	(void)netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, NULL);
+	(void)netd_request_send(host_conf, "node.list", json_object(), NETD_REQUEST_MS, &list,
+				NULL);
 	json_array_foreach(json_object_get(list, "nodes"), i, node)
 		if (json_is_true(json_object_get(node, "self")))
 			self = node;
 	port = strrchr(json_text(self, "address"), ':');
-	ip = get_outer_ip(env, self);
+	ip = get_outer_ip(host_conf, self);
 	if (!port || !ip)
 		return xstrdup("ADDRESS");
 	if (strcmp(port + 1, DEFAULT_PORT) == 0)
@@ -106,10 +108,10 @@ static char *get_join_address(const struct host_paths *env)
 	return xasprintf(strchr(ip, ':') ? "'[%s]%s'" : "%s%s", ip, port);
 }
 
-void cluster_print_join_hint(const struct host_paths *env, const json_t *response)
+void cluster_print_join_hint(const struct host_conf *host_conf, const json_t *response)
 {
 	const time_t expires = (time_t)json_integer_value(json_object_get(response, "expires"));
-	AUTO_FREE char *address = get_join_address(env);
+	AUTO_FREE char *address = get_join_address(host_conf);
 	char until[32] = "it expires";
 	struct tm tm;
 
@@ -122,7 +124,8 @@ void cluster_print_join_hint(const struct host_paths *env, const json_t *respons
 	       address, until, json_text(response, "token"));
 }
 
-static int cmd_cluster_init(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_cluster_init(const struct host_conf *host_conf, struct command_line *line,
+			    struct err *e)
 {
 	AUTO_JSON json_t *node = NULL, *token = NULL;
 	const char *name = NULL;
@@ -143,10 +146,10 @@ static int cmd_cluster_init(const struct host_paths *env, struct command_line *l
 	command_parse_args(line, options, NULL,
 			   "Create a cluster with this host as its first node, and start netd if "
 			   "it is not running. At a terminal, also show how to add hosts.");
-	r = start_netd_if_stopped(env, line, e);
+	r = start_netd_if_stopped(host_conf, line, e);
 	if (r < 0)
 		return r;
-	r = netd_request_send(env, "cluster.init",
+	r = netd_request_send(host_conf, "cluster.init",
 			      name ? json_pack("{s:s, s:b}", "name", name, "tunnel", tunnel)
 				   : json_pack("{s:b}", "tunnel", tunnel),
 			      NETD_REQUEST_MS, &node, e);
@@ -159,11 +162,11 @@ static int cmd_cluster_init(const struct host_paths *env, struct command_line *l
 	printf("Created a cluster with this host as node %s.\n", json_text(node, "name"));
 	if (!command_is_at_terminal(line))
 		puts("To add a host, get a token with heddle token create.");
-	else if (netd_request_send(env, "token.create", json_object(), NETD_REQUEST_MS, &token,
-				   &why) < 0)
+	else if (netd_request_send(host_conf, "token.create", json_object(), NETD_REQUEST_MS,
+				   &token, &why) < 0)
 		notice_warn("cannot create a join token: %s; run heddle token create", why.msg);
 	else
-		cluster_print_join_hint(env, token);
+		cluster_print_join_hint(host_conf, token);
 
 	return 0;
 }
@@ -208,7 +211,8 @@ static int resolve_member_address(const char *host_port, json_t *addresses, stru
 	return 0;
 }
 
-static int cmd_cluster_join(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_cluster_join(const struct host_conf *host_conf, struct command_line *line,
+			    struct err *e)
 {
 	const char *name = NULL;
 	const struct command_option options[] = {
@@ -242,15 +246,15 @@ static int cmd_cluster_join(const struct host_paths *env, struct command_line *l
 	r = netd_join_read_token(prompts ? from_stdin : line->argv[0], token, e);
 	if (r < 0)
 		return r;
-	r = start_netd_if_stopped(env, line, e);
+	r = start_netd_if_stopped(host_conf, line, e);
 	if (r < 0)
 		return r;
-	r = netd_join_cluster(env->netd_socket, token, addresses, name, e);
+	r = netd_join_cluster(host_conf->netd_socket, token, addresses, name, e);
 	if (r < 0)
 		return r;
 	if (r > 0)
 		notice_warn_text(e->msg);
-	r = netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &status, e);
+	r = netd_request_send(host_conf, "status", json_object(), NETD_REQUEST_MS, &status, e);
 	if (r < 0)
 		return r;
 	self = json_object_get(status, "cluster");
@@ -262,7 +266,7 @@ static int cmd_cluster_join(const struct host_paths *env, struct command_line *l
 		return 0;
 	}
 	printf("This host has joined the cluster as node %s.\n", json_text(self, "name"));
-	advice = netd_join_get_key_advice(env->netd_socket);
+	advice = netd_join_get_key_advice(host_conf->netd_socket);
 	if (advice)
 		printf("Note: %s.\n", advice);
 
@@ -271,7 +275,8 @@ static int cmd_cluster_join(const struct host_paths *env, struct command_line *l
 
 /* ---- leave ------------------------------------------------------------------ */
 
-int command_cluster_leave(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_cluster_leave(const struct host_conf *host_conf, struct command_line *line,
+			  struct err *e)
 {
 	bool force = false;
 	const struct command_option options[] = {
@@ -291,10 +296,10 @@ int command_cluster_leave(const struct host_paths *env, struct command_line *lin
 		"Leave the cluster: hand this node's addresses to the others, and remove the "
 		"cluster's networks from it.");
 	if (force)
-		(void)netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &old_status,
-					NULL);
-	r = netd_request_send(env, "leave", json_pack("{s:b}", "force", force), LEAVE_MS, &reply,
-			      e);
+		(void)netd_request_send(host_conf, "status", json_object(), NETD_REQUEST_MS,
+					&old_status, NULL);
+	r = netd_request_send(host_conf, "leave", json_pack("{s:b}", "force", force), LEAVE_MS,
+			      &reply, e);
 	if (r < 0)
 		return r;
 	if (json_object_get(reply, "warning"))

@@ -55,7 +55,7 @@ static const char *describe_key_rotation(const json_t *keys)
 	return "a new key was added (next: heddle key rotate use)";
 }
 
-static int print_nodes(const struct host_paths *env, const json_t *nodes, struct err *e)
+static int print_nodes(const struct host_conf *host_conf, const json_t *nodes, struct err *e)
 {
 	static const struct table_column columns[] = {
 		{ .heading = "NAME", .field = "Name" },
@@ -66,12 +66,12 @@ static int print_nodes(const struct host_paths *env, const json_t *nodes, struct
 		{ .heading = "TRAFFIC", .field = "Traffic" },
 		{ .heading = "NOTES", .field = "Notes" },
 	};
-	AUTO_JSON json_t *rows = cluster_format_node_rows(env, nodes);
+	AUTO_JSON json_t *rows = cluster_format_node_rows(host_conf, nodes);
 
 	return table_print(columns, ARRAY_SIZE(columns), rows, &(struct table_style){ 0 }, e);
 }
 
-static int print_status_page(const struct host_paths *env, const json_t *status,
+static int print_status_page(const struct host_conf *host_conf, const json_t *status,
 			     const json_t *nodes, const json_t *findings, struct err *e)
 {
 	const json_t *cluster = json_object_get(status, "cluster");
@@ -84,7 +84,7 @@ static int print_status_page(const struct host_paths *env, const json_t *status,
 	       json_is_true(json_object_get(cluster, "locked_out"))
 		       ? "out of date: this node is locked out"
 		       : describe_key_rotation(json_object_get(keyring, "keys")));
-	r = print_nodes(env, nodes, e);
+	r = print_nodes(host_conf, nodes, e);
 	if (r < 0)
 		return r;
 	puts(json_array_size(findings) > 0 ? "" : "\nNo problems found.");
@@ -93,7 +93,8 @@ static int print_status_page(const struct host_paths *env, const json_t *status,
 	return 0;
 }
 
-int command_cluster_status(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_cluster_status(const struct host_conf *host_conf, struct command_line *line,
+			   struct err *e)
 {
 	AUTO_JSON json_t *status = NULL, *list = NULL, *findings = NULL, *page = NULL;
 	int r;
@@ -103,17 +104,18 @@ int command_cluster_status(const struct host_paths *env, struct command_line *li
 		"Show the cluster as this node sees it: the nodes, their versions, the "
 		"paths to them, the keys, and any problems.\vThe exit status is 1 if this "
 		"host is not in a cluster, and otherwise 0, even if there are problems.");
-	r = netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, e);
+	r = netd_request_send(host_conf, "node.list", json_object(), NETD_REQUEST_MS, &list, e);
 	if (r < 0)
 		return r;
-	r = netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &status, e);
+	r = netd_request_send(host_conf, "status", json_object(), NETD_REQUEST_MS, &status, e);
 	if (r < 0)
 		return r;
-	r = doctor_run_cluster_checks(env, json_object_get(list, "nodes"), &findings, e);
+	r = doctor_run_cluster_checks(host_conf, json_object_get(list, "nodes"), &findings, e);
 	if (r < 0)
 		return r;
 	if (!line->json)
-		return print_status_page(env, status, json_object_get(list, "nodes"), findings, e);
+		return print_status_page(host_conf, status, json_object_get(list, "nodes"),
+					 findings, e);
 	page = json_pack("{s:O?, s:O?, s:O}", "cluster", json_object_get(status, "cluster"),
 			 "nodes", json_object_get(list, "nodes"), "findings", findings);
 	command_print_json(page, JSON_INDENT(4));

@@ -27,11 +27,11 @@
 #define TOKEN_ID_DIGITS 16
 
 /* Prints netd's response. Consumes @params. */
-static int print_netd_response(const struct host_paths *env, const char *method, json_t *params,
-			       struct err *e)
+static int print_netd_response(const struct host_conf *host_conf, const char *method,
+			       json_t *params, struct err *e)
 {
 	AUTO_JSON json_t *response = NULL;
-	int r = netd_request_send(env, method, params, NETD_REQUEST_MS, &response, e);
+	int r = netd_request_send(host_conf, method, params, NETD_REQUEST_MS, &response, e);
 
 	if (r == 0)
 		command_print_json(response, JSON_INDENT(4));
@@ -40,11 +40,11 @@ static int print_netd_response(const struct host_paths *env, const char *method,
 }
 
 /* Prints one string of netd's response, or all of it with --json. Consumes @params. */
-static int print_netd_response_field(const struct host_paths *env, const char *method,
+static int print_netd_response_field(const struct host_conf *host_conf, const char *method,
 				     json_t *params, const char *member, bool json, struct err *e)
 {
 	AUTO_JSON json_t *response = NULL;
-	int r = netd_request_send(env, method, params, NETD_REQUEST_MS, &response, e);
+	int r = netd_request_send(host_conf, method, params, NETD_REQUEST_MS, &response, e);
 	const char *text = json_string_value(json_object_get(response, member));
 
 	if (r < 0)
@@ -61,7 +61,7 @@ static int print_netd_response_field(const struct host_paths *env, const char *m
 
 /* ---- node ls ------------------------------------------------------------------------ */
 
-static int cmd_node_ls(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_node_ls(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	static const struct table_column columns[] = {
 		{ .heading = "ID", .field = "ID", .max_width = TABLE_ID_LEN },
@@ -93,10 +93,10 @@ static int cmd_node_ls(const struct host_paths *env, struct command_line *line, 
 	command_parse_args(line, options, NULL,
 			   "List the nodes of the cluster, as this one sees them.");
 	style.json = line->json;
-	r = netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, e);
+	r = netd_request_send(host_conf, "node.list", json_object(), NETD_REQUEST_MS, &list, e);
 	if (r < 0)
 		return r;
-	rows = cluster_format_node_rows(env, json_object_get(list, "nodes"));
+	rows = cluster_format_node_rows(host_conf, json_object_get(list, "nodes"));
 	r = table_print(columns, ARRAY_SIZE(columns), rows, &style, e);
 	/* Scripts get the note in the row. */
 	if (r == 0 && !style.json && !style.quiet && !style.format) {
@@ -109,19 +109,20 @@ static int cmd_node_ls(const struct host_paths *env, struct command_line *line, 
 
 /* ---- other node commands --------------------------------------------------- */
 
-static int cmd_node_inspect(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_node_inspect(const struct host_conf *host_conf, struct command_line *line,
+			    struct err *e)
 {
 	command_parse_args(
 		line, NULL, "NODE",
 		"Show a node by its name or ID: its address, its state, and the ranges of "
 		"addresses that it assigns.");
 
-	return print_netd_response(env, "node.inspect", json_pack("{s:s}", "node", line->argv[0]),
-				   e);
+	return print_netd_response(host_conf, "node.inspect",
+				   json_pack("{s:s}", "node", line->argv[0]), e);
 }
 
 /* All other nodes must agree, so this prints the dead ones that block the command. */
-static void warn_of_dead_voters(const struct host_paths *env, const char *node)
+static void warn_of_dead_voters(const struct host_conf *host_conf, const char *node)
 {
 	AUTO_JSON json_t *subject = NULL;
 	AUTO_JSON json_t *list = NULL;
@@ -129,10 +130,11 @@ static void warn_of_dead_voters(const struct host_paths *env, const char *node)
 	const json_t *voter;
 	size_t i;
 
-	if (netd_request_send(env, "node.forget",
+	if (netd_request_send(host_conf, "node.forget",
 			      json_pack("{s:s, s:b}", "node", node, "dry_run", true),
 			      NETD_REQUEST_MS, &subject, NULL) < 0 ||
-	    netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, NULL) < 0)
+	    netd_request_send(host_conf, "node.list", json_object(), NETD_REQUEST_MS, &list, NULL) <
+		    0)
 		return;
 	json_array_foreach(json_object_get(list, "nodes"), i, voter) {
 		const char *name = json_string_value(json_object_get(voter, "name"));
@@ -158,13 +160,14 @@ static void warn_of_dead_voters(const struct host_paths *env, const char *node)
  * is alive, netd refuses.
  * Return: 1 if confirmed, 0 if there was no prompt, -ECANCELED if declined.
  */
-static int confirm_cluster_key_loss(const struct host_paths *env, const char *node, struct err *e)
+static int confirm_cluster_key_loss(const struct host_conf *host_conf, const char *node,
+				    struct err *e)
 {
 	AUTO_JSON json_t *subject = NULL;
 	AUTO_FREE char *question = NULL;
 
 	if (!isatty(STDIN_FILENO) ||
-	    netd_request_send(env, "node.forget",
+	    netd_request_send(host_conf, "node.forget",
 			      json_pack("{s:s, s:b}", "node", node, "dry_run", true),
 			      NETD_REQUEST_MS, &subject, NULL) < 0 ||
 	    !json_is_true(json_object_get(subject, "last_key")) ||
@@ -181,14 +184,14 @@ static int confirm_cluster_key_loss(const struct host_paths *env, const char *no
 }
 
 /* Prints what forgetting @node, the result of a dry run, would do, and whether netd would refuse it. */
-static int print_forget_preview(const struct host_paths *env, const json_t *node, bool force,
+static int print_forget_preview(const struct host_conf *host_conf, const json_t *node, bool force,
 				bool without_key, struct err *e)
 {
 	const char *name = json_text(node, "name");
 	AUTO_JSON json_t *verdict = NULL;
 	const json_t *range;
 	size_t i;
-	const int r = netd_request_send(env, "node.forget",
+	const int r = netd_request_send(host_conf, "node.forget",
 					json_pack("{s:s, s:b, s:b, s:b, s:b}", "node",
 						  json_text(node, "id"), "dry_run", true, "check",
 						  true, "force", force, "without_key", without_key),
@@ -208,7 +211,7 @@ static int print_forget_preview(const struct host_paths *env, const json_t *node
 		message_print_wrapped(stdout, refusal, 2);
 	} else if (json_is_true(json_object_get(verdict, "allowed"))) {
 		puts("It would be forgotten, and its addresses would be reassigned.");
-		warn_of_dead_voters(env, name);
+		warn_of_dead_voters(host_conf, name);
 	} else {
 		puts("The running netd is too old to tell whether it would refuse.");
 	}
@@ -216,7 +219,8 @@ static int print_forget_preview(const struct host_paths *env, const json_t *node
 	return 0;
 }
 
-static int cmd_node_forget(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_node_forget(const struct host_conf *host_conf, struct command_line *line,
+			   struct err *e)
 {
 	bool dry_run = false, force = false, without_key = false;
 	AUTO_JSON json_t *response = NULL;
@@ -239,12 +243,12 @@ static int cmd_node_forget(const struct host_paths *env, struct command_line *li
 			   "Remove a permanently lost node from the cluster. Its addresses are "
 			   "reassigned once every other node has agreed.");
 	if (!dry_run && !without_key)
-		r = confirm_cluster_key_loss(env, line->argv[0], e);
+		r = confirm_cluster_key_loss(host_conf, line->argv[0], e);
 	if (r < 0)
 		return r;
 	if (!dry_run)
-		warn_of_dead_voters(env, line->argv[0]);
-	r = netd_request_send(env, "node.forget",
+		warn_of_dead_voters(host_conf, line->argv[0]);
+	r = netd_request_send(host_conf, "node.forget",
 			      json_pack("{s:s, s:b, s:b, s:b}", "node", line->argv[0], "dry_run",
 					dry_run, "force", force, "without_key",
 					without_key || r > 0),
@@ -258,7 +262,7 @@ static int cmd_node_forget(const struct host_paths *env, struct command_line *li
 	if (r < 0)
 		return r;
 	if (dry_run && command_is_at_terminal(line))
-		return print_forget_preview(env, response, force, without_key, e);
+		return print_forget_preview(host_conf, response, force, without_key, e);
 	if (dry_run) {
 		command_print_json(response, JSON_INDENT(4));
 		return 0;
@@ -271,7 +275,8 @@ static int cmd_node_forget(const struct host_paths *env, struct command_line *li
 	return 0;
 }
 
-static int cmd_node_readmit(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_node_readmit(const struct host_conf *host_conf, struct command_line *line,
+			    struct err *e)
 {
 	AUTO_JSON json_t *response = NULL;
 	int r;
@@ -281,7 +286,7 @@ static int cmd_node_readmit(const struct host_paths *env, struct command_line *l
 		"Make a forgotten node that has returned a full member again, which gets "
 		"new keys. Run this on a node that holds the cluster key, and only if you "
 		"trust the host.");
-	r = netd_request_send(env, "node.readmit", json_pack("{s:s}", "node", line->argv[0]),
+	r = netd_request_send(host_conf, "node.readmit", json_pack("{s:s}", "node", line->argv[0]),
 			      NETD_REQUEST_MS, &response, e);
 	if (r == 0)
 		command_report_at_terminal(line,
@@ -310,7 +315,8 @@ static void print_disputed_range(const char *what, const json_t *range)
 		       node);
 }
 
-static int cmd_node_settle(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_node_settle(const struct host_conf *host_conf, struct command_line *line,
+			   struct err *e)
 {
 	bool dry_run = false;
 	const struct command_option options[] = {
@@ -327,7 +333,7 @@ static int cmd_node_settle(const struct host_paths *env, struct command_line *li
 		line, options, NULL,
 		"Unfreeze addresses that both this node and another one claimed. First restart the "
 		"containers that lost their address; heddle doctor lists them on their node.");
-	r = netd_request_send(env, "node.settle", json_pack("{s:b}", "dry_run", dry_run),
+	r = netd_request_send(host_conf, "node.settle", json_pack("{s:b}", "dry_run", dry_run),
 			      NETD_REQUEST_MS, &response, e);
 	if (r == 0 && line->json)
 		command_print_json(response, JSON_INDENT(4));
@@ -370,7 +376,8 @@ static int parse_token_ttl_option(const struct command_option *o, const char *te
 	return 0;
 }
 
-static int cmd_token_create(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_token_create(const struct host_conf *host_conf, struct command_line *line,
+			    struct err *e)
 {
 	json_int_t ttl_s = 0; /* netd's default */
 	const struct command_option options[] = {
@@ -387,11 +394,11 @@ static int cmd_token_create(const struct host_paths *env, struct command_line *l
 			   "to run.  Keep the token secret: anyone who has it can join.");
 	params = ttl_s ? json_pack("{s:I}", "ttl_s", ttl_s) : json_object();
 	if (!command_is_at_terminal(line))
-		return print_netd_response_field(env, "token.create", params, "token", line->json,
-						 e);
-	r = netd_request_send(env, "token.create", params, NETD_REQUEST_MS, &response, e);
+		return print_netd_response_field(host_conf, "token.create", params, "token",
+						 line->json, e);
+	r = netd_request_send(host_conf, "token.create", params, NETD_REQUEST_MS, &response, e);
 	if (r == 0)
-		cluster_print_join_hint(env, response);
+		cluster_print_join_hint(host_conf, response);
 
 	return r;
 }
@@ -421,7 +428,7 @@ static json_t *format_token_row(const json_t *token)
 			 json_text(token, "by"), "RevokedBy", json_text(token, "revokedBy"));
 }
 
-static int cmd_token_ls(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_token_ls(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	static const struct table_column columns[] = {
 		{ .heading = "ID", .field = "ID" },
@@ -446,14 +453,15 @@ static int cmd_token_ls(const struct host_paths *env, struct command_line *line,
 		"List join tokens that have not expired: those created on this node, and "
 		"those that were revoked anywhere.");
 	style.json = line->json;
-	r = netd_list_rows(env, "token.list", "tokens", format_token_row, &rows, e);
+	r = netd_list_rows(host_conf, "token.list", "tokens", format_token_row, &rows, e);
 
 	if (r < 0)
 		return r;
 	return table_print(columns, ARRAY_SIZE(columns), rows, &style, e);
 }
 
-static int cmd_token_revoke(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_token_revoke(const struct host_conf *host_conf, struct command_line *line,
+			    struct err *e)
 {
 	int r;
 
@@ -461,7 +469,7 @@ static int cmd_token_revoke(const struct host_paths *env, struct command_line *l
 			   "Permanently revoke a join token on all nodes. token ls shows the IDs.");
 
 	/* netd reports an invalid token. */
-	r = netd_request_send(env, "token.revoke",
+	r = netd_request_send(host_conf, "token.revoke",
 			      json_pack("{s:s}",
 					strlen(line->argv[0]) == TOKEN_ID_DIGITS ? "id" : "token",
 					line->argv[0]),
@@ -485,13 +493,14 @@ static const char *describe_rotation_step(const char *step)
 	return "Removed the oldest key that was not in use.";
 }
 
-static void warn_of_nodes_without_new_key(const struct host_paths *env)
+static void warn_of_nodes_without_new_key(const struct host_conf *host_conf)
 {
 	AUTO_JSON json_t *list = NULL;
 	const json_t *node;
 	size_t i;
 
-	(void)netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS, &list, NULL);
+	(void)netd_request_send(host_conf, "node.list", json_object(), NETD_REQUEST_MS, &list,
+				NULL);
 	json_array_foreach(json_object_get(list, "nodes"), i, node)
 		if (json_is_true(json_object_get(node, "forgotten")) &&
 		    !json_is_true(json_object_get(node, "self")))
@@ -502,7 +511,8 @@ static void warn_of_nodes_without_new_key(const struct host_paths *env)
 								node));
 }
 
-static int cmd_key_rotate(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_key_rotate(const struct host_conf *host_conf, struct command_line *line,
+			  struct err *e)
 {
 	int r;
 
@@ -512,29 +522,29 @@ static int cmd_key_rotate(const struct host_paths *env, struct command_line *lin
 		"new one, use it once all nodes hold it, remove the old one.  Between use "
 		"and remove, wait as long as any node may be offline.");
 
-	r = netd_request_send(env, "key.rotate", json_pack("{s:s}", "step", line->argv[0]),
+	r = netd_request_send(host_conf, "key.rotate", json_pack("{s:s}", "step", line->argv[0]),
 			      NETD_REQUEST_MS, NULL, e);
 	if (r < 0)
 		return r;
 	command_report_at_terminal(line, "%s", describe_rotation_step(line->argv[0]));
-	warn_of_nodes_without_new_key(env);
+	warn_of_nodes_without_new_key(host_conf);
 
 	return 0;
 }
 
-static int cmd_key_seal(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_key_seal(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	command_parse_args(
 		line, NULL, "NODE",
 		"Print the cluster key, encrypted so that only the given node can read it.  After "
 		"heddle key open has imported it there, that node can also admit new nodes.");
 
-	return print_netd_response_field(env, "admitter.seal",
+	return print_netd_response_field(host_conf, "admitter.seal",
 					 json_pack("{s:s}", "node", line->argv[0]), "sealed", false,
 					 e);
 }
 
-static int cmd_key_open(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_key_open(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	int r;
 
@@ -543,8 +553,9 @@ static int cmd_key_open(const struct host_paths *env, struct command_line *line,
 		"Import the cluster key that heddle key seal printed for this node, which can "
 		"then create tokens, admit nodes and rotate keys.");
 
-	r = netd_request_send(env, "admitter.open", json_pack("{s:s}", "sealed", line->argv[0]),
-			      NETD_REQUEST_MS, NULL, e);
+	r = netd_request_send(host_conf, "admitter.open",
+			      json_pack("{s:s}", "sealed", line->argv[0]), NETD_REQUEST_MS, NULL,
+			      e);
 	if (r == 0)
 		command_report_at_terminal(line, "This node now holds the cluster key.");
 
@@ -553,13 +564,14 @@ static int cmd_key_open(const struct host_paths *env, struct command_line *line,
 
 /* ---- netd --------------------------------------------------------------------------- */
 
-static int cmd_netd_status(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_netd_status(const struct host_conf *host_conf, struct command_line *line,
+			   struct err *e)
 {
 	command_parse_args(line, NULL, NULL,
 			   "Show the state of netd: its cluster, its store, its networks and its "
 			   "repairs.");
 
-	return print_netd_response(env, "status", json_object(), e);
+	return print_netd_response(host_conf, "status", json_object(), e);
 }
 
 /* ---- command tables, in the order of the help ------------------------------ */

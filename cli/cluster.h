@@ -11,14 +11,14 @@
  * Convert the @nodes of node.list to table rows, and add the state of the tunnels.  Return: owned
  * by the caller.
  */
-json_t *cluster_format_node_rows(const struct host_paths *env, const json_t *nodes);
+json_t *cluster_format_node_rows(const struct host_conf *host_conf, const json_t *nodes);
 
 /* ---- cluster-membership.c --------------------------------------------------- */
 
 command_run command_cluster_leave;
 
 /* Print the command that joins a host through this node, and the token of token.create's @response. */
-void cluster_print_join_hint(const struct host_paths *env, const json_t *response);
+void cluster_print_join_hint(const struct host_conf *host_conf, const json_t *response);
 
 /* ---- cluster-status.c ------------------------------------------------------- */
 

@@ -13,7 +13,7 @@
 #include "lib/base/err.h"
 #include "lib/base/strlist.h"
 
-int command_detach(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_detach(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	AUTO(strlist_clear) struct strlist networks = { 0 };
 	AUTO(store_clear) struct store store = { 0 };
@@ -40,11 +40,11 @@ int command_detach(const struct host_paths *env, struct command_line *line, stru
 		"namespace, which may be gone.");
 	rq.container = line->argv[0];
 	rq.failed_attach_ifname = getenv(CONTAINER_ROLLBACK_VARIABLE);
-	if (!users_daemon_is_needed(env)) {
-		r = store_load_skip_bridge_subnet(env, &store, e);
+	if (!users_daemon_is_needed(host_conf)) {
+		r = store_load_skip_bridge_subnet(host_conf, &store, e);
 		if (r < 0)
 			return r;
-		return disconnect_container(env, &store, &rq, e);
+		return disconnect_container(host_conf, &store, &rq, e);
 	}
 
 	/* Rootless: only the user's own containers, by the name given to `heddle attach`. */

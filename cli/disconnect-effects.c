@@ -71,7 +71,7 @@ static void list_lost_dns(const struct container_view *view, const struct invent
 		strlist_add(ret, text);
 }
 
-void disconnect_list_losses(const struct host_paths *env, const struct store *store,
+void disconnect_list_losses(const struct host_conf *host_conf, const struct store *store,
 			    const struct cache *c, const struct strlist *networks,
 			    struct strlist *ret)
 {
@@ -83,7 +83,7 @@ void disconnect_list_losses(const struct host_paths *env, const struct store *st
 	for (size_t i = 0; i < c->count; i++)
 		can_lose |= json_array_size(cache_entry_port_mappings(&c->entries[i])) > 0 ||
 			    cache_entry_is_engine_owned(&c->entries[i]);
-	if (!can_lose || inventory_load_attachments(env, store, &inv, NULL) < 0)
+	if (!can_lose || inventory_load_attachments(host_conf, store, &inv, NULL) < 0)
 		return;
 	for (size_t i = 0; i < inv.n_endpoints; i++) {
 		const struct inventory_endpoint *ep = inv.endpoints[i];

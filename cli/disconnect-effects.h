@@ -4,7 +4,7 @@
 #define CLI_DISCONNECT_EFFECTS_H
 
 struct cache;
-struct host_paths;
+struct host_conf;
 struct store;
 struct strlist;
 
@@ -16,7 +16,7 @@ struct strlist;
  *
  * It may ask dockerd.
  */
-void disconnect_list_losses(const struct host_paths *env, const struct store *store,
+void disconnect_list_losses(const struct host_conf *host_conf, const struct store *store,
 			    const struct cache *c, const struct strlist *networks,
 			    struct strlist *ret);
 

@@ -21,7 +21,7 @@
 #include "lib/docker/endpoint-record.h"
 
 struct disconnection {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	const struct store *store;
 	const struct disconnect_request *request;
 	struct found_container found;
@@ -70,7 +70,8 @@ static int find_container(struct disconnection *d, struct err *e)
 					       .asks_no_engine = request->failed_attach_ifname };
 	const char *first = network_refs->count > 0 ? get_network_name(d, network_refs->items[0])
 						    : NULL;
-	const int r = container_find_with_uncached(d->env, d->store, &query, first, &d->found, e);
+	const int r =
+		container_find_with_uncached(d->host_conf, d->store, &query, first, &d->found, e);
 
 	if (r == -ENOENT)
 		return store_hint_not_a_container(d->store, query.ref, e);
@@ -203,7 +204,7 @@ static void drain_selected(const struct disconnection *d)
 
 		/* Only cluster networks have services, so an unknown network is fine. */
 		if (detach_selects_entry(&d->selection, entry) &&
-		    service_drain_on_network(d->env, entry->container_id, entry->network,
+		    service_drain_on_network(d->host_conf, entry->container_id, entry->network,
 					     d->request->drain_timeout_s, &e) < 0 &&
 		    e.cni_code != CNI_E_UNKNOWN)
 			notice_warn("%s", e.msg);
@@ -222,7 +223,7 @@ static void list_losses(struct disconnection *d)
 		if (!strlist_has(&staying, attachments->entries[i].network))
 			strlist_add(&leaving, attachments->entries[i].network);
 	if (!d->request->is_detach_command || staying.count > 0)
-		disconnect_list_losses(d->env, d->store, attachments, &leaving, &d->warnings);
+		disconnect_list_losses(d->host_conf, d->store, attachments, &leaving, &d->warnings);
 }
 
 static bool is_dead(const struct cache_entry *entry)
@@ -307,7 +308,7 @@ static bool is_only_for_dockerd(const struct disconnection *d)
 
 static int detach_locally(struct disconnection *d, struct err *e)
 {
-	int r = container_lock(d->env, &d->found, e);
+	int r = container_lock(d->host_conf, &d->found, e);
 
 	/* Another command may have been quicker. */
 	if (r == 0 && !d->dockerd_has_disconnected &&
@@ -316,16 +317,18 @@ static int detach_locally(struct disconnection *d, struct err *e)
 	if (r < 0)
 		return r;
 
-	return container_detach_selected(d->env, d->store, &d->found.attachments, &d->selection, e);
+	return container_detach_selected(d->host_conf, d->store, &d->found.attachments,
+					 &d->selection, e);
 }
 
-int disconnect_container(const struct host_paths *env, const struct store *store,
+int disconnect_container(const struct host_conf *host_conf, const struct store *store,
 			 const struct disconnect_request *request, struct err *e)
 {
 	AUTO(disconnection_clear)
-	struct disconnection d = {
-		.env = env, .store = store, .request = request, .found = FOUND_CONTAINER_NONE
-	};
+	struct disconnection d = { .host_conf = host_conf,
+				   .store = store,
+				   .request = request,
+				   .found = FOUND_CONTAINER_NONE };
 	int r = find_container(&d, e);
 
 	if (r < 0)
@@ -333,7 +336,8 @@ int disconnect_container(const struct host_paths *env, const struct store *store
 	if (request->failed_attach_ifname)
 		return detach_locally(&d, e);
 	if (is_only_for_dockerd(&d)) {
-		disconnect_list_losses(env, store, &d.found.attachments, &d.networks, &d.warnings);
+		disconnect_list_losses(host_conf, store, &d.found.attachments, &d.networks,
+				       &d.warnings);
 		r = dockerd_disconnect_container(d.found.id, d.networks.items[0], request->force,
 						 e);
 	} else {

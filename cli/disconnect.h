@@ -15,7 +15,7 @@
 #include <stdbool.h>
 
 struct err;
-struct host_paths;
+struct host_conf;
 struct store;
 struct strlist;
 
@@ -30,7 +30,7 @@ struct disconnect_request {
 };
 
 /* Return: 0; -ENOENT if there is no such container or attachment; -EPERM if it is the engine's; another errno. */
-int disconnect_container(const struct host_paths *env, const struct store *store,
+int disconnect_container(const struct host_conf *host_conf, const struct store *store,
 			 const struct disconnect_request *request, struct err *e);
 
 #endif

@@ -76,10 +76,10 @@ static void keep_other_attachments(struct attachment_inventory *inv)
 }
 
 /* @only_own: leave out the saved rules of others' networks; upstream's look the same as heddle's */
-static int find_stale_resources(const struct host_paths *env, const struct store *store,
+static int find_stale_resources(const struct host_conf *host_conf, const struct store *store,
 				bool only_own, json_t *stale, json_t *kept, struct err *e)
 {
-	const int r = gc_find_stale_host_state(env, store, stale, kept, e);
+	const int r = gc_find_stale_host_state(host_conf, store, stale, kept, e);
 
 	for (size_t i = json_array_size(stale); only_own && i-- > 0;) {
 		const struct network *net =
@@ -94,7 +94,7 @@ static int find_stale_resources(const struct host_paths *env, const struct store
 }
 
 /* Scans again with attachments paused: a container may have started since @stale was listed. */
-static int remove_stale_resources(const struct host_paths *env, bool only_own, json_t *stale,
+static int remove_stale_resources(const struct host_conf *host_conf, bool only_own, json_t *stale,
 				  json_t *kept, struct err *e)
 {
 	AUTO(gc_resume_cni_adds) struct add_pause pause = ADD_PAUSE_NONE;
@@ -105,17 +105,17 @@ static int remove_stale_resources(const struct host_paths *env, bool only_own, j
 		return 0;
 	(void)json_array_clear(stale);
 	(void)json_array_clear(kept);
-	r = gc_pause_cni_adds(env, &pause, e);
+	r = gc_pause_cni_adds(host_conf, &pause, e);
 	if (r >= 0)
-		r = store_load(env, NULL, &store, e);
+		r = store_load(host_conf, NULL, &store, e);
 	if (r >= 0)
-		r = find_stale_resources(env, &store, only_own, stale, kept, e);
+		r = find_stale_resources(host_conf, &store, only_own, stale, kept, e);
 	if (r < 0) {
 		(void)json_array_clear(stale);
 		return r;
 	}
 
-	return gc_remove_stale_host_state(env, stale, e);
+	return gc_remove_stale_host_state(host_conf, stale, e);
 }
 
 static int report_attachments(const struct attachment_inventory *inventory, bool dry_run,
@@ -155,15 +155,16 @@ static void print_gc_result(json_t *removed, json_t *kept, bool dry_run, bool js
 	}
 }
 
-int command_gc(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_gc(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	AUTO_JSON json_t *leftovers = json_array(), *removed = json_array(), *kept = json_array();
 	AUTO(progress_bar_end) struct progress progress = { 0 };
-	struct gc_context c = {
-		.env = env, .store = &store, .inventory = &inventory, .progress = &progress
-	};
+	struct gc_context c = { .host_conf = host_conf,
+				.store = &store,
+				.inventory = &inventory,
+				.progress = &progress };
 	AUTO_FD int lock = -1;
 	bool dry_run = false;
 	struct err step_error;
@@ -181,17 +182,17 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 		"leases, nftables elements, interfaces, bridges and files.  Attachments that "
 		"may be in use are kept, with the reason.");
 	if (!dry_run) {
-		lock = store_lock_for_reading(env, e);
+		lock = store_lock_for_reading(host_conf, e);
 		if (lock < 0)
 			return lock;
 	}
-	r = store_load(env, NULL, &store, e);
+	r = store_load(host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;
-	r = inventory_load_attachments(env, &store, &inventory, e);
+	r = inventory_load_attachments(host_conf, &store, &inventory, e);
 	if (r < 0)
 		return r;
-	r = find_stale_resources(env, &store, c.only_heddle_networks, leftovers, kept, e);
+	r = find_stale_resources(host_conf, &store, c.only_heddle_networks, leftovers, kept, e);
 	if (r < 0)
 		return r;
 	if (c.only_heddle_networks)
@@ -200,11 +201,11 @@ int command_gc(const struct host_paths *env, struct command_line *line, struct e
 		progress_bar_begin(&progress, "Collecting garbage", gc_count_dead_attachments(&c));
 		r = gc_all_networks(&c, e);
 		r = err_keep_first(r, e,
-				   remove_stale_resources(env, c.only_heddle_networks, leftovers,
-							  kept, &step_error),
+				   remove_stale_resources(host_conf, c.only_heddle_networks,
+							  leftovers, kept, &step_error),
 				   &step_error);
 		allow_log_prune();
-		applied_config_remove_stale(env, &store);
+		applied_config_remove_stale(host_conf, &store);
 		progress_bar_hide(&progress);
 		if (r < 0)
 			status = command_error(e);

@@ -445,7 +445,7 @@ static void clear_networks_and_attachments(struct why *w)
 	store_clear(&w->store);
 }
 
-int command_graph(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_graph(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	struct graph_request rq = { 0 };
 	bool all = false;
@@ -459,7 +459,7 @@ int command_graph(const struct host_paths *env, struct command_line *line, struc
 		  .parse = parse_output_option, .dest = &rq },
 		{ 0 },
 	};
-	AUTO(clear_networks_and_attachments) struct why w = { .env = env };
+	AUTO(clear_networks_and_attachments) struct why w = { .host_conf = host_conf };
 	AUTO_JSON json_t *added = NULL;
 	const json_t *engine_networks;
 	int r;
@@ -474,10 +474,10 @@ int command_graph(const struct host_paths *env, struct command_line *line, struc
 			       "networks.svg draws it, heddle map shows the networks in a browser, "
 			       "and heddle ps lists the containers");
 	heap_use_huge_pages();
-	r = store_load(env, NULL, &w.store, e);
+	r = store_load(host_conf, NULL, &w.store, e);
 	if (r < 0)
 		return r;
-	r = inventory_load_attachments(env, &w.store, &w.inventory, e);
+	r = inventory_load_attachments(host_conf, &w.store, &w.inventory, e);
 	if (r < 0)
 		return r;
 	if (all)

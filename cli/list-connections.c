@@ -71,16 +71,16 @@ static json_t *map_addresses_to_names(const json_t *containers)
 }
 
 /* Returns the "links" of connections_list().  A handshake that two looks find has got no answer. */
-static json_t *look_at_connections(const struct host_paths *env, const json_t *containers)
+static json_t *look_at_connections(const struct host_conf *host_conf, const json_t *containers)
 {
-	AUTO_JSON json_t *first = connections_list(env, containers, NULL, 0), *second = NULL;
+	AUTO_JSON json_t *first = connections_list(host_conf, containers, NULL, 0), *second = NULL;
 	json_t *pending = json_object_get(first, "handshakes"), *links, *value;
 	const char *key;
 
 	if (json_object_size(pending) == 0)
 		return json_incref(json_object_get(first, "links"));
 	(void)usleep(SECOND_LOOK_US);
-	second = connections_list(env, containers, NULL, 0);
+	second = connections_list(host_conf, containers, NULL, 0);
 	links = json_object_get(second, "links");
 	json_object_foreach(pending, key, value)
 		if (json_object_get(json_object_get(second, "handshakes"), key))
@@ -117,7 +117,8 @@ static json_t *format_connection_row(const char *key, const json_t *sums, const 
 			 counters[3], "Bytes", counters[2], "Status", status);
 }
 
-int command_list_connections(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_list_connections(const struct host_conf *host_conf, struct command_line *line,
+			     struct err *e)
 {
 	static const struct table_column columns[] = {
 		{ .heading = "CLIENT", .field = "Client" },
@@ -150,12 +151,12 @@ int command_list_connections(const struct host_paths *env, struct command_line *
 		"last minute.");
 	style.json = line->json;
 	if (all)
-		r = engine_networks_list_all_rows(env, NULL, &containers, e);
+		r = engine_networks_list_all_rows(host_conf, NULL, &containers, e);
 	else
-		r = ps_list_attachment_rows(env, NULL, &containers, e);
+		r = ps_list_attachment_rows(host_conf, NULL, &containers, e);
 	if (r < 0)
 		return r;
-	links = look_at_connections(env, containers);
+	links = look_at_connections(host_conf, containers);
 	names = map_addresses_to_names(containers);
 	json_object_foreach(links, key, sums)
 		(void)json_array_append_new(rows, format_connection_row(key, sums, names));

@@ -56,10 +56,11 @@ static int apply_lxc_env_option(const char *config, const char *variable, struct
 }
 
 /* `heddle attach web` and an LXC container named web would have the same ID. */
-static int check_netns_name_conflict(const struct host_paths *env, const char *name, struct err *e)
+static int check_netns_name_conflict(const struct host_conf *host_conf, const char *name,
+				     struct err *e)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
-	int r = cache_load_attachments(env, NULL, name, &c, e);
+	int r = cache_load_attachments(host_conf, NULL, name, &c, e);
 
 	for (size_t i = 0; r == 0 && i < c.count; i++) {
 		const char *netns = cache_entry_netns(&c.entries[i]);
@@ -78,7 +79,7 @@ static int check_netns_name_conflict(const struct host_paths *env, const char *n
 	return r;
 }
 
-static int lxc_hook_attach(const struct host_paths *env, const struct store *store,
+static int lxc_hook_attach(const struct host_conf *host_conf, const struct store *store,
 			   struct lxc_hook_request *rq, struct err *e)
 {
 	struct container c = { .id = rq->name, .name = rq->name };
@@ -125,14 +126,15 @@ static int lxc_hook_attach(const struct host_paths *env, const struct store *sto
 			       pid ? pid : "");
 	snprintf(netns, sizeof(netns), "/proc/%.32s/ns/net", pid);
 	c.netns_path = netns;
-	r = container_attach(env, store, &c, &request, NULL, e);
+	r = container_attach(host_conf, store, &c, &request, NULL, e);
 	if (r == 0)
-		resolv_conf_mount_in_container(env, c.id, atoi(pid), "/");
+		resolv_conf_mount_in_container(host_conf, c.id, atoi(pid), "/");
 
 	return r;
 }
 
-static int lxc_hook_run(const struct host_paths *env, struct lxc_hook_request *rq, struct err *e)
+static int lxc_hook_run(const struct host_conf *host_conf, struct lxc_hook_request *rq,
+			struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
 	const struct network *net;
@@ -143,7 +145,7 @@ static int lxc_hook_run(const struct host_paths *env, struct lxc_hook_request *r
 	r = cni_validate_id(rq->name, "the container's name", CNI_E_ENV, e);
 	if (r < 0)
 		return r;
-	r = store_load(env, NULL, &store, e);
+	r = store_load(host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;
 	if (strcmp(rq->type, "pre-start") == 0) {
@@ -153,33 +155,33 @@ static int lxc_hook_run(const struct host_paths *env, struct lxc_hook_request *r
 		for (size_t i = 0; r == 0 && i < request.networks->count; i++) {
 			r = store_find_network(&store, request.networks->items[i].network, &net, e);
 			if (r == 0)
-				r = network_precreate_bridge(env, net, e);
+				r = network_precreate_bridge(host_conf, net, e);
 			/* Record the use here: with lxc-config, this is the only hook. */
 			if (r == 0 && names_networks)
-				hook_users_record_container(env, net, rq->name);
+				hook_users_record_container(host_conf, net, rq->name);
 		}
 		return r;
 	}
 
-	lock = cache_lock_container(env, rq->name, e);
+	lock = cache_lock_container(host_conf, rq->name, e);
 	if (lock < 0)
 		return lock;
-	r = check_netns_name_conflict(env, rq->name, e);
+	r = check_netns_name_conflict(host_conf, rq->name, e);
 	if (r < 0)
 		return r;
 	if (strcmp(rq->type, "post-stop") == 0)
-		return container_detach_by_id(env, &store, rq->name, e);
+		return container_detach_by_id(host_conf, &store, rq->name, e);
 	if (strcmp(rq->type, "start-host") != 0)
 		return err_msg(e, EINVAL,
 			       "unsupported hook type %.32s: lxc-hook handles pre-start, "
 			       "start-host and post-stop",
 			       rq->type);
 	/* An earlier run may have ended without its post-stop. */
-	r = container_detach_by_id(env, &store, rq->name, e);
+	r = container_detach_by_id(host_conf, &store, rq->name, e);
 
 	if (r < 0)
 		return r;
-	return lxc_hook_attach(env, &store, rq, e);
+	return lxc_hook_attach(host_conf, &store, rq, e);
 }
 
 static int parse_ifprefix_option(const struct command_option *o, const char *text, struct err *e)
@@ -194,7 +196,7 @@ static int parse_ifprefix_option(const struct command_option *o, const char *tex
 	return 0;
 }
 
-int command_lxc_hook(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_lxc_hook(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	AUTO(attach_options_clear) struct attach_options wanted = { 0 };
 	struct lxc_hook_request rq = { .options = &wanted,
@@ -222,12 +224,12 @@ int command_lxc_hook(const struct host_paths *env, struct command_line *line, st
 				   "LXC_NAME and LXC_HOOK_TYPE are not set: this command must be "
 				   "run by LXC as a hook");
 
-	return lxc_hook_run(env, &rq, e);
+	return lxc_hook_run(host_conf, &rq, e);
 }
 
 /* ---- heddle lxc-config --------------------------------------------------------------- */
 
-static int print_pre_start_hook(const struct host_paths *env, const struct network *net,
+static int print_pre_start_hook(const struct host_conf *host_conf, const struct network *net,
 				struct err *e)
 {
 	struct install_options paths = { .root_dir = "" };
@@ -236,7 +238,7 @@ static int print_pre_start_hook(const struct host_paths *env, const struct netwo
 
 	if (r < 0)
 		return r;
-	command = install_format_hook_command(env, &paths);
+	command = install_format_hook_command(host_conf, &paths);
 	printf("# makes the bridge if it is missing\n");
 	printf("lxc.hook.version = 1\n");
 	printf("lxc.hook.pre-start = %s lxc-hook --network %s\n", command, net->name);
@@ -244,7 +246,7 @@ static int print_pre_start_hook(const struct host_paths *env, const struct netwo
 	return 0;
 }
 
-int command_lxc_config(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_lxc_config(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	AUTO(endpoint_spec_clear) struct endpoint_spec spec = { 0 };
 	const char *name = NULL;
@@ -273,21 +275,21 @@ int command_lxc_config(const struct host_paths *env, struct command_line *line, 
 		"its config. Repeating it for the same name gives the same address.");
 	if (!name)
 		command_exit_usage(line, "--name is missing: the container's name in LXC");
-	r = store_load(env, NULL, &store, e);
+	r = store_load(host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;
 	r = store_find_network(&store, line->argv[0], &net, e);
 	if (r < 0)
 		return r;
-	lock = cache_lock_container(env, name, e);
+	lock = cache_lock_container(host_conf, name, e);
 	if (lock < 0)
 		return lock;
 	if (release)
-		return ip_reservation_release(env, net, name, e);
-	r = network_precreate_bridge(env, net, e);
+		return ip_reservation_release(host_conf, net, name, e);
+	r = network_precreate_bridge(host_conf, net, e);
 	if (r < 0)
 		return r;
-	r = ip_reservation_create(env, net, name, &spec, &ips, &n, e);
+	r = ip_reservation_create(host_conf, net, name, &spec, &ips, &n, e);
 	if (r < 0)
 		return r;
 
@@ -307,5 +309,5 @@ int command_lxc_config(const struct host_paths *env, struct command_line *line, 
 			       ip_str(gateway, text));
 	}
 
-	return print_pre_start_hook(env, net, e);
+	return print_pre_start_hook(host_conf, net, e);
 }

@@ -61,17 +61,17 @@ extern const char map_page[];
 /* ---- responses ------------------------------------------------------------- */
 
 /* Returns the containers of all networks, and what is left out; NULL after printing an error. */
-static json_t *list_containers(const struct host_paths *env)
+static json_t *list_containers(const struct host_conf *host_conf)
 {
 	AUTO_JSON json_t *engine_network_rows = NULL;
 	json_t *rows = NULL;
 	struct err e;
 
-	if (ps_list_attachment_rows(env, NULL, &rows, &e) < 0) {
+	if (ps_list_attachment_rows(host_conf, NULL, &rows, &e) < 0) {
 		(void)command_error(&e);
 		return NULL;
 	}
-	engine_network_rows = engine_cache_get_rows(env);
+	engine_network_rows = engine_cache_get_rows(host_conf);
 	engine_networks_merge_rows(engine_network_rows, rows);
 
 	return json_pack("{s:o, s:O}", "containers", rows, "unseen",
@@ -79,9 +79,9 @@ static json_t *list_containers(const struct host_paths *env)
 }
 
 /* Prints the containers, and the connections in the networks that @rq names, or in all. */
-static void print_live_map_snapshot(const struct host_paths *env, const struct request *rq)
+static void print_live_map_snapshot(const struct host_conf *host_conf, const struct request *rq)
 {
-	AUTO_JSON json_t *snapshot = list_containers(env);
+	AUTO_JSON json_t *snapshot = list_containers(host_conf);
 	char host[HOST_NAME_MAX + 1] = "";
 
 	if (!snapshot)
@@ -89,31 +89,33 @@ static void print_live_map_snapshot(const struct host_paths *env, const struct r
 	(void)gethostname(host, sizeof(host));
 	(void)json_object_set_new(snapshot, "host", json_string(host));
 	(void)json_object_update_new(snapshot,
-				     connections_list(env, json_object_get(snapshot, "containers"),
+				     connections_list(host_conf,
+						      json_object_get(snapshot, "containers"),
 						      rq->args, rq->n_args));
 	command_print_json(snapshot, JSON_COMPACT);
 }
 
 /* Long poll for the next refused connection. */
-static void print_refused_connections(const struct host_paths *env, const struct request *)
+static void print_refused_connections(const struct host_conf *host_conf, const struct request *)
 {
-	AUTO_JSON json_t *snapshot = list_containers(env), *refused_connections = NULL;
+	AUTO_JSON json_t *snapshot = list_containers(host_conf), *refused_connections = NULL;
 
 	if (!snapshot)
 		return;
-	refused_connections =
-		connections_wait_refused(env, json_object_get(snapshot, "containers"), LONG_POLL_S);
+	refused_connections = connections_wait_refused(host_conf,
+						       json_object_get(snapshot, "containers"),
+						       LONG_POLL_S);
 	command_print_json(refused_connections, JSON_COMPACT);
 }
 
 /* The containers of a cluster network on all hosts, also on dead ones, in netd's words. */
-static void print_cluster_endpoints(const struct host_paths *env, const struct request *rq)
+static void print_cluster_endpoints(const struct host_conf *host_conf, const struct request *rq)
 {
 	AUTO_JSON json_t *network = NULL, *all = json_array();
 	const char *name = rq->n_args == 1 ? rq->args[0] : "";
 	struct err e;
 
-	if (netd_request_send(env, "network.inspect", json_pack("{s:s}", "name", name),
+	if (netd_request_send(host_conf, "network.inspect", json_pack("{s:s}", "name", name),
 			      NETD_REQUEST_MS, &network, &e) < 0) {
 		(void)command_error(&e);
 		return;
@@ -124,18 +126,18 @@ static void print_cluster_endpoints(const struct host_paths *env, const struct r
 }
 
 /* In a cluster with a tunnel all networks are encrypted, whatever their options say. */
-static void print_tunnel_status(const struct host_paths *env, const struct request *)
+static void print_tunnel_status(const struct host_conf *host_conf, const struct request *)
 {
 	AUTO(node_paths_clear) struct path_view paths = { 0 };
 
-	printf("{\"Tunnel\":%s}\n", node_paths_load(env, &paths) ? "true" : "false");
+	printf("{\"Tunnel\":%s}\n", node_paths_load(host_conf, &paths) ? "true" : "false");
 }
 
 static const struct http_route {
 	const char *path;
 	const char *command[2];
 	int n_args; /* required query arguments */
-	void (*print)(const struct host_paths *env,
+	void (*print)(const struct host_conf *host_conf,
 		      const struct request *rq); /* replaces @command */
 } http_routes[] = {
 	{ "/now", .print = print_live_map_snapshot },
@@ -151,16 +153,17 @@ static const struct http_route {
 };
 
 /* Executes `heddle … COMMAND --json -- WORDS`, with this run's global options. */
-static void exec_command_for_http_route(const struct host_paths *env,
+static void exec_command_for_http_route(const struct host_conf *host_conf,
 					const struct http_route *route, char **words)
 {
 	const char *const path_options[][2] = {
-		{ "--cni-conf-dir", env->conf_dir },
-		{ "--cni-plugin-path", env->is_default_plugin_path ? NULL : env->plugin_path },
-		{ "--podman-conf-dir", env->podman_network_dir },
-		{ "--state-dir", env->state_dir },
-		{ "--cache-dir", env->cache_dir },
-		{ "--netd-socket", env->netd_socket },
+		{ "--cni-conf-dir", host_conf->conf_dir },
+		{ "--cni-plugin-path",
+		  host_conf->is_default_plugin_path ? NULL : host_conf->plugin_path },
+		{ "--podman-conf-dir", host_conf->podman_network_dir },
+		{ "--state-dir", host_conf->state_dir },
+		{ "--cache-dir", host_conf->cache_dir },
+		{ "--netd-socket", host_conf->netd_socket },
 	};
 	const char *argv[MAP_ARGS] = { "heddle" };
 	size_t n = 1;
@@ -230,7 +233,7 @@ static void send_http_error(const char *status, const char *why)
 	puts(why);
 }
 
-static void dispatch_http_request(const struct host_paths *env, const struct map_key *key,
+static void dispatch_http_request(const struct host_conf *host_conf, const struct map_key *key,
 				  char *text)
 {
 	struct request rq;
@@ -248,14 +251,15 @@ static void dispatch_http_request(const struct host_paths *env, const struct map
 			continue;
 		print_http_headers("200 OK", "application/json", "");
 		if (route->print)
-			return route->print(env, &rq);
-		return exec_command_for_http_route(env, route, rq.args);
+			return route->print(host_conf, &rq);
+		return exec_command_for_http_route(host_conf, route, rq.args);
 	}
 	send_http_error("404 Not Found", "There is no such page.");
 }
 
 /* Runs in the child process. Both stdout and stderr go to the browser. */
-static void handle_http_connection(const struct host_paths *env, const struct map_key *key, int fd)
+static void handle_http_connection(const struct host_conf *host_conf, const struct map_key *key,
+				   int fd)
 {
 	char request[MAP_REQUEST + 1] = "";
 	size_t len = 0;
@@ -273,14 +277,14 @@ static void handle_http_connection(const struct host_paths *env, const struct ma
 	if (fd > STDERR_FILENO)
 		close(fd);
 	if (strstr(request, "\r\n\r\n"))
-		dispatch_http_request(env, key, request);
+		dispatch_http_request(host_conf, key, request);
 	exit(0);
 }
 
 /* ---- the command --------------------------------------------------------------- */
 
 /* Returns only on failure, with a negative errno. */
-static int run_accept_loop(const struct host_paths *env, const struct map_key *key, int fd)
+static int run_accept_loop(const struct host_conf *host_conf, const struct map_key *key, int fd)
 {
 	int children = 0;
 
@@ -297,14 +301,15 @@ static int run_accept_loop(const struct host_paths *env, const struct map_key *k
 		pid = fork();
 		if (pid == 0) {
 			close(fd);
-			handle_http_connection(env, key, client);
+			handle_http_connection(host_conf, key, client);
 		}
 		children += pid > 0;
 		close(client);
 	}
 }
 
-int command_serve_live_map(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_serve_live_map(const struct host_conf *host_conf, struct command_line *line,
+			   struct err *e)
 {
 	struct sockaddr_in addr = { .sin_family = AF_INET,
 				    .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
@@ -340,5 +345,5 @@ int command_serve_live_map(const struct host_paths *env, struct command_line *li
 		"From another machine, first: ssh -L %u:127.0.0.1:%u THIS-HOST\n",
 		port, port);
 
-	return err_sys(e, -run_accept_loop(env, &key, fd), "serve a page at 127.0.0.1");
+	return err_sys(e, -run_accept_loop(host_conf, &key, fd), "serve a page at 127.0.0.1");
 }

@@ -55,7 +55,7 @@ static int is_visible_file(const struct dirent *item)
 }
 
 /* Lists one network, or all if @network is NULL. */
-static int list_dns_names(const struct host_paths *env, const char *network, json_t *rows,
+static int list_dns_names(const struct host_conf *host_conf, const char *network, json_t *rows,
 			  struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
@@ -64,7 +64,7 @@ static int list_dns_names(const struct host_paths *env, const char *network, jso
 	int n, r = 0;
 
 	if (network) {
-		r = store_load(env, NULL, &store, e);
+		r = store_load(host_conf, NULL, &store, e);
 		if (r < 0)
 			return r;
 		r = store_find_network(&store, network, &net, e);
@@ -86,7 +86,8 @@ static int list_dns_names(const struct host_paths *env, const char *network, jso
 	return r;
 }
 
-int command_list_dns_names(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_list_dns_names(const struct host_conf *host_conf, struct command_line *line,
+			   struct err *e)
 {
 	struct table_column columns[] = {
 		{ .heading = "NETWORK", .field = "Network" },
@@ -111,7 +112,7 @@ int command_list_dns_names(const struct host_paths *env, struct command_line *li
 	command_parse_args(line, options, "[NETWORK]",
 			   "List the DNS names that containers on this host can resolve.");
 	style.json = line->json;
-	r = list_dns_names(env, line->argc > 0 ? line->argv[0] : NULL, rows, e);
+	r = list_dns_names(host_conf, line->argc > 0 ? line->argv[0] : NULL, rows, e);
 	if (r < 0)
 		return r;
 

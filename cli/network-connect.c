@@ -67,7 +67,7 @@ static int connect_through_dockerd(const struct store *store, struct found_conta
 	return r;
 }
 
-static int connect_container(const struct host_paths *env, const struct store *store,
+static int connect_container(const struct host_conf *host_conf, const struct store *store,
 			     const char *ref, struct endpoint_spec *spec, struct err *e)
 {
 	const struct container_query query = { .ref = ref, .purpose = CONTAINER_TO_CONNECT };
@@ -77,7 +77,7 @@ static int connect_container(const struct host_paths *env, const struct store *s
 	AUTO_JSON json_t *attach_results = NULL;
 	AUTO_FD int lock = -1;
 	struct container c;
-	int r = container_find(env, &query, &found, e);
+	int r = container_find(host_conf, &query, &found, e);
 
 	if (r == -ENOENT)
 		return store_hint_not_a_container(store, ref, e);
@@ -91,17 +91,18 @@ static int connect_container(const struct host_paths *env, const struct store *s
 	if (!found.netns_owner_id && container_find_docker_endpoint(&found))
 		return connect_through_dockerd(store, &found, spec, e);
 	container_prepare_attach(&found, &c);
-	lock = cache_lock_container(env, c.id, e);
+	lock = cache_lock_container(host_conf, c.id, e);
 	if (lock < 0)
 		return lock;
-	r = container_attach(env, store, &c, &request, &attach_results, e);
+	r = container_attach(host_conf, store, &c, &request, &attach_results, e);
 	if (r == 0)
 		engine_advice_warn_attached(store, &found, &networks, attach_results);
 
 	return r;
 }
 
-int command_network_connect(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_network_connect(const struct host_conf *host_conf, struct command_line *line,
+			    struct err *e)
 {
 	AUTO(endpoint_spec_clear) struct endpoint_spec spec = { 0 };
 	const char *priority = "0";
@@ -139,16 +140,16 @@ int command_network_connect(const struct host_paths *env, struct command_line *l
 	r = endpoint_spec_set_option(&spec, "name", line->argv[0], e);
 	if (r < 0)
 		return r;
-	r = store_load(env, NULL, &store, e);
+	r = store_load(host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;
 
-	return connect_container(env, &store, line->argv[1], &spec, e);
+	return connect_container(host_conf, &store, line->argv[1], &spec, e);
 }
 
 /* ---- network disconnect ------------------------------------------------------------- */
 
-int command_network_disconnect(const struct host_paths *env, struct command_line *line,
+int command_network_disconnect(const struct host_conf *host_conf, struct command_line *line,
 			       struct err *e)
 {
 	AUTO(strlist_clear) struct strlist networks = { 0 };
@@ -166,7 +167,7 @@ int command_network_disconnect(const struct host_paths *env, struct command_line
 			   "Disconnect a container from a network. CONTAINER is its name, its ID "
 			   "or an ID prefix, or its network namespace. The container and the "
 			   "namespace need not exist any more.");
-	r = store_load(env, NULL, &store, e);
+	r = store_load(host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;
 	if (store_find_network(&store, line->argv[0], &net, NULL) == 0 &&
@@ -177,5 +178,5 @@ int command_network_disconnect(const struct host_paths *env, struct command_line
 	strlist_add(&networks, line->argv[0]);
 	request.container = line->argv[1];
 
-	return disconnect_container(env, &store, &request, e);
+	return disconnect_container(host_conf, &store, &request, e);
 }

@@ -72,13 +72,13 @@ static void select_container(struct log_view *v, const char *name, const char *i
 }
 
 /* Select the container with exactly that name, or else all with that service or alias. */
-static void select_known_containers(const struct host_paths *env, const struct store *s,
+static void select_known_containers(const struct host_conf *host_conf, const struct store *s,
 				    struct log_view *v)
 {
-	struct why inventory_query = { .env = env, .store = *s };
+	struct why inventory_query = { .host_conf = host_conf, .store = *s };
 	const struct inventory_container *c, *exact;
 
-	(void)inventory_load_attachments(env, s, &inventory_query.inventory, NULL);
+	(void)inventory_load_attachments(host_conf, s, &inventory_query.inventory, NULL);
 	exact = inventory_get_container(&inventory_query, v->container);
 	if (exact && !json_object_get(exact->aliases_by_network, v->network))
 		exact = NULL;
@@ -96,14 +96,14 @@ static void select_known_containers(const struct host_paths *env, const struct s
  * Find what --container means, and warn if that is nothing.  A namespace or the start of an ID comes
  * last, because a name such as "db" may begin another container's ID.
  */
-static void resolve_container(const struct host_paths *env, const struct store *s,
+static void resolve_container(const struct host_conf *host_conf, const struct store *s,
 			      struct log_view *v)
 {
 	AUTO(allow_log_entries_clear) struct allow_log_entries lines = { 0 };
 	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
 	const struct container_query query = { .ref = v->container };
 
-	select_known_containers(env, s, v);
+	select_known_containers(host_conf, s, v);
 	if (v->ids.count > 0)
 		return;
 	if (allow_log_open(v->network, &v->log) == 0)
@@ -111,7 +111,7 @@ static void resolve_container(const struct host_paths *env, const struct store *
 	for (size_t i = 0; i < lines.count; i++)
 		if (is_of_container(v, &lines.items[i]))
 			return;
-	if (container_find(env, &query, &found, NULL) == 0 && found.id) {
+	if (container_find(host_conf, &query, &found, NULL) == 0 && found.id) {
 		select_container(v, NULL, found.netns_owner_id ?: found.id);
 		return;
 	}
@@ -353,7 +353,7 @@ static void parse_log_options(struct command_line *line, struct log_view *v)
 	v->since_us += time.tv_nsec / 1000;
 }
 
-int command_network_log(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_network_log(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	AUTO(log_view_clear) struct log_view v = { .log = ALLOW_LOG_CLOSED };
 	AUTO(store_clear) struct store s = { 0 };
@@ -366,7 +366,7 @@ int command_network_log(const struct host_paths *env, struct command_line *line,
 		return err_msg(e, EACCES,
 			       "only root can read a network's log, which has the names that "
 			       "containers look up: use sudo");
-	r = store_load(env, NULL, &s, e);
+	r = store_load(host_conf, NULL, &s, e);
 	if (r < 0)
 		return r;
 	lookup_result = store_find_network(&s, line->argv[0], &net, &lookup_error);
@@ -374,7 +374,7 @@ int command_network_log(const struct host_paths *env, struct command_line *line,
 	v.printed = json_object();
 	(void)allow_logger_sync(v.network);
 	if (v.container)
-		resolve_container(env, &s, &v);
+		resolve_container(host_conf, &s, &v);
 	r = print_new_entries(&v, e);
 	if (r == 0 && lookup_result < 0) {
 		*e = lookup_error;

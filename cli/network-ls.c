@@ -25,7 +25,7 @@
  * Marks the networks that heddle-users allows for this user. Return: whether the rows got the
  * field, which needs heddle-users.
  */
-static bool add_user_allowed_column(const struct host_paths *env, json_t *rows)
+static bool add_user_allowed_column(const struct host_conf *host_conf, json_t *rows)
 {
 	AUTO_JSON json_t *allowed = NULL;
 	const json_t *net;
@@ -33,7 +33,7 @@ static bool add_user_allowed_column(const struct host_paths *env, json_t *rows)
 	json_t *row;
 	size_t i, k;
 
-	if (!users_daemon_is_needed(env) || !users_daemon_is_available())
+	if (!users_daemon_is_needed(host_conf) || !users_daemon_is_available())
 		return false;
 	if (users_daemon_call("networks", json_object(), -1, &allowed, &e) < 0)
 		notice_warn_text(e.msg);
@@ -49,7 +49,7 @@ static bool add_user_allowed_column(const struct host_paths *env, json_t *rows)
 }
 
 /* A cluster tunnel encrypts all overlay networks.  Return: whether @rows has an overlay network. */
-static bool complete_encrypted_column(const struct host_paths *env, json_t *rows)
+static bool complete_encrypted_column(const struct host_conf *host_conf, json_t *rows)
 {
 	AUTO_JSON json_t *list = NULL;
 	bool has_overlay = false;
@@ -60,8 +60,8 @@ static bool complete_encrypted_column(const struct host_paths *env, json_t *rows
 		if (strcmp(json_text(row, "Scope"), network_scope_str(NETWORK_SWARM)) != 0)
 			continue;
 		if (!has_overlay)
-			(void)netd_request_send(env, "node.list", json_object(), NETD_REQUEST_MS,
-						&list, NULL);
+			(void)netd_request_send(host_conf, "node.list", json_object(),
+						NETD_REQUEST_MS, &list, NULL);
 		has_overlay = true;
 		/* Only with a tunnel do nodes have an outer address. */
 		if (json_object_get(json_array_get(json_object_get(list, "nodes"), 0), "outside"))
@@ -102,12 +102,12 @@ static void add_terminal_fields(const struct network *net, json_t *row)
 		json_object_set_new(row, "Origin", json_string("heddle (podman)"));
 }
 
-static int print_network_rows(const struct host_paths *env, json_t *rows,
+static int print_network_rows(const struct host_conf *host_conf, json_t *rows,
 			      const struct table_style *style, bool is_terminal_table,
 			      struct err *e)
 {
-	const bool has_overlay = complete_encrypted_column(env, rows);
-	const bool has_allowed = add_user_allowed_column(env, rows);
+	const bool has_overlay = complete_encrypted_column(host_conf, rows);
+	const bool has_allowed = add_user_allowed_column(host_conf, rows);
 	const struct table_column all[] = {
 		{ .heading = "NETWORK ID",
 		  .field = "ID",
@@ -139,7 +139,7 @@ static int print_network_rows(const struct host_paths *env, json_t *rows,
 }
 
 /* Attachments are read only for --filter dangling. */
-int command_network_ls(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_network_ls(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	AUTO(filters_clear) struct filters filters = { 0 };
 	struct table_style style = { 0 };
@@ -164,19 +164,19 @@ int command_network_ls(const struct host_paths *env, struct command_line *line, 
 	r = filters_validate_for_ls(&filters, e);
 	if (r < 0)
 		return r;
-	r = store_load(env, notice_warn_text, &s, e);
+	r = store_load(host_conf, notice_warn_text, &s, e);
 	if (r < 0)
 		return r;
 	if (filters_need_attachments(&filters)) {
 		heap_use_huge_pages();
-		r = inventory_load_attachments(env, &s, &inventory, e);
+		r = inventory_load_attachments(host_conf, &s, &inventory, e);
 		if (r < 0)
 			return r;
 	}
 	for (size_t i = 0; i < s.n_networks; i++)
 		has_cluster_network = has_cluster_network || s.networks[i].scope != NETWORK_LOCAL;
 	if (has_cluster_network)
-		cluster_network_warn_conflicts(env);
+		cluster_network_warn_conflicts(host_conf);
 
 	style.json = line->json;
 	is_terminal_table = !style.json && !style.format && isatty(STDOUT_FILENO);
@@ -193,5 +193,5 @@ int command_network_ls(const struct host_paths *env, struct command_line *line, 
 		(void)json_array_append_new(rows, row);
 	}
 
-	return print_network_rows(env, rows, &style, is_terminal_table, e);
+	return print_network_rows(host_conf, rows, &style, is_terminal_table, e);
 }

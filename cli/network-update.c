@@ -195,7 +195,7 @@ static void add_missing_restarts(json_t *rows, const json_t *more)
 }
 
 /* A setting that only the object "heddle" had was not in effect, so it can cut containers off now. */
-static int list_cut_off(const struct host_paths *env, const struct store *s,
+static int list_cut_off(const struct host_conf *host_conf, const struct store *s,
 			const struct update_job *job, json_t *rows, json_t *restart, struct err *e)
 {
 	AUTO_FREE struct network *networks = xcalloc(s->n_networks, sizeof(*networks));
@@ -211,7 +211,7 @@ static int list_cut_off(const struct host_paths *env, const struct store *s,
 	}
 	before.networks = networks;
 
-	return update_list_cut_off(env, &before, &job->new_net, rows, restart, e);
+	return update_list_cut_off(host_conf, &before, &job->new_net, rows, restart, e);
 }
 
 static bool has_list_of_any_kind(const struct network *net)
@@ -241,7 +241,7 @@ static int count_ended_connections(const struct update_job *job, const struct co
 }
 
 /* Also runs if no setting has changed: that finishes an update that was killed. */
-static int apply_saved_settings(const struct host_paths *env, const struct update_job *job,
+static int apply_saved_settings(const struct host_conf *host_conf, const struct update_job *job,
 				struct connection_recheck *conn_recheck,
 				struct reconcile_report *report, struct err *e)
 {
@@ -254,16 +254,16 @@ static int apply_saved_settings(const struct host_paths *env, const struct updat
 	conn_recheck->changes_icc_except = network_update_names(&job->request, &job->new_net,
 								CHANGE_OPTION,
 								DRIVER_OPTION_ICC_EXCEPT);
-	r = network_reconcile_update(env, job->new_net.name, conn_recheck, report, e);
+	r = network_reconcile_update(host_conf, job->new_net.name, conn_recheck, report, e);
 	if (r < 0)
 		return r;
-	r = store_load_skip_bridge_subnet(env, &s, e);
+	r = store_load_skip_bridge_subnet(host_conf, &s, e);
 	if (r < 0)
 		return r;
 	r = store_find_network(&s, job->new_net.name, &net, e);
 	if (r < 0)
 		return r;
-	if (is_draft_conf_dir(env))
+	if (is_draft_conf_dir(host_conf))
 		return 0;
 	/* Without containers, no plugin has run that would tell the log, or remove the last list. */
 	if (!has_list_of_any_kind(net))
@@ -277,12 +277,12 @@ static int apply_saved_settings(const struct host_paths *env, const struct updat
 		notice_warn("%s", why.msg);
 	if (has_change(job, CHANGE_SUBNET) && network_ensure_bridge(net, false, &why) < 0)
 		notice_warn("%s", why.msg);
-	if (podman_mirror_sync_networks(env, &why) < 0)
+	if (podman_mirror_sync_networks(host_conf, &why) < 0)
 		notice_warn("cannot update Podman's networks: %s", why.msg);
 	/* Docker's entry cannot be changed, and only these of its settings have an effect. */
 	if (has_change(job, CHANGE_SUBNET) || has_change(job, CHANGE_INTERNAL) ||
 	    has_changed_option(job, "ports"))
-		docker_mirror_add_network(env, net);
+		docker_mirror_add_network(host_conf, net);
 
 	return 0;
 }
@@ -426,7 +426,8 @@ static int find_updatable_network(const struct store *s, const char *name,
 	return check_fixed_flags(*ret, immutable_flags, e);
 }
 
-int command_network_update(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_network_update(const struct host_conf *host_conf, struct command_line *line,
+			   struct err *e)
 {
 	AUTO(reconcile_report_clear) struct reconcile_report report = { 0 };
 	AUTO(update_job_clear) struct update_job job = { 0 };
@@ -441,36 +442,36 @@ int command_network_update(const struct host_paths *env, struct command_line *li
 	int r;
 
 	parse_update_options(line, &job, &immutable_flags);
-	r = store_load(env, notice_warn_text, &s, e);
+	r = store_load(host_conf, notice_warn_text, &s, e);
 	if (r < 0)
 		return r;
 	r = find_updatable_network(&s, line->argv[0], &immutable_flags, &net, e);
 	if (r < 0)
 		return r;
-	had_pending_edit = update_has_pending_edit(env, net);
+	had_pending_edit = update_has_pending_edit(host_conf, net);
 	if (is_managed_by_netd(net))
-		r = update_save_cluster_network(env, &s, net, &job, e);
+		r = update_save_cluster_network(host_conf, &s, net, &job, e);
 	else
-		r = update_save_local_network(env, net->name, &job, e);
+		r = update_save_local_network(host_conf, net->name, &job, e);
 	if (r < 0)
 		return r;
 
 	reconcile_report_init(&report, REPAIR_OURS);
-	if (!draft_network_is_shadowed(env, net)) {
+	if (!draft_network_is_shadowed(host_conf, net)) {
 		if (job.dry_run)
-			update_list_pending_repairs(env, net, report.repaired);
+			update_list_pending_repairs(host_conf, net, report.repaired);
 		else
-			r = apply_saved_settings(env, &job, &conn_recheck, &report, e);
+			r = apply_saved_settings(host_conf, &job, &conn_recheck, &report, e);
 		if (r < 0)
 			err_detail(e, "the new settings are saved: heddle repair applies them");
 		else
-			r = update_list_restarts(env, &job.new_net, &job.changes, restart, e);
+			r = update_list_restarts(host_conf, &job.new_net, &job.changes, restart, e);
 		if (r >= 0)
-			r = list_cut_off(env, &s, &job, cut_off, restored_by_restart, e);
+			r = list_cut_off(host_conf, &s, &job, cut_off, restored_by_restart, e);
 		add_missing_restarts(restart, report.needs_restart);
 	}
 	if (is_managed_by_netd(net) && !job.dry_run)
-		pending_nodes = update_wait_for_nodes(env, net->name);
+		pending_nodes = update_wait_for_nodes(host_conf, net->name);
 	if (line->json) {
 		add_missing_restarts(restart, restored_by_restart);
 		print_json(&job, &report, restart, cut_off, pending_nodes,

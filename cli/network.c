@@ -48,7 +48,8 @@
 /* ---- network create ----------------------------------------------------------------- */
 
 /* Builds the file name, because @net->conflist_path is not set for a network that netd creates. */
-static void warn_if_default_pod_network(const struct host_paths *env, const struct network *net)
+static void warn_if_default_pod_network(const struct host_conf *host_conf,
+					const struct network *net)
 {
 	AUTO_FREE char *first = NULL;
 	const char *cri_socket_path = find_cri_runtime_socket();
@@ -56,12 +57,12 @@ static void warn_if_default_pod_network(const struct host_paths *env, const stru
 
 	snprintf(file, sizeof(file), NETWORK_FILE_NAME("%s"), net->name);
 	if (!cri_socket_path || net->config_only ||
-	    cni_find_first_config(env->conf_dir, &first, NULL) < 0 || !first ||
+	    cni_find_first_config(host_conf->conf_dir, &first, NULL) < 0 || !first ||
 	    strcmp(first, file) != 0)
 		return;
 	notice_warn("%s sorts first in %s: if the runtime at %s reads its network from there, pods "
 		    "are put on %s until you add a config file that sorts earlier",
-		    first, env->conf_dir, cri_socket_path, net->name);
+		    first, host_conf->conf_dir, cri_socket_path, net->name);
 }
 
 /* Return: the text of --help, owned by the caller.  Shell completion reads its last paragraph. */
@@ -158,7 +159,7 @@ static void parse_create_options(struct command_line *line, struct network_reque
 	request->dns_by_default = !dns_given && !no_dns;
 }
 
-static int cmd_network_create(const struct host_paths *env, struct command_line *line,
+static int cmd_network_create(const struct host_conf *host_conf, struct command_line *line,
 			      struct err *e)
 {
 	AUTO(network_request_clear)
@@ -167,21 +168,21 @@ static int cmd_network_create(const struct host_paths *env, struct command_line 
 
 	parse_create_options(line, &request, e);
 	/* A member of the group heddle creates networks through netd, and cannot write this file. */
-	if (!is_draft_conf_dir(env) && forward_guard_save_policy(env, e) < 0 &&
+	if (!is_draft_conf_dir(host_conf) && forward_guard_save_policy(host_conf, e) < 0 &&
 	    (e->errnum != EACCES || geteuid() == 0))
 		notice_warn("%s", e->msg);
-	r = network_create_and_save(env, &request, e);
+	r = network_create_and_save(host_conf, &request, e);
 	if (r < 0)
 		return r;
-	warn_if_default_pod_network(env, &request.net);
+	warn_if_default_pod_network(host_conf, &request.net);
 	overlay_warn_of_exposure(&request.net, NULL);
 	port_settings_warn_if_ignored(&request.net);
 	network_log_warn_of_audit_without_list(&request.net);
 	setting_warn_about_outbound_addresses(&request.net);
-	if (!is_draft_conf_dir(env))
-		engines_register_network(env, &request.net);
-	if (!request.net.config_only && is_cluster_network(env, &request.net))
-		obstacles_wait_and_warn(env, request.net.name);
+	if (!is_draft_conf_dir(host_conf))
+		engines_register_network(host_conf, &request.net);
+	if (!request.net.config_only && is_cluster_network(host_conf, &request.net))
+		obstacles_wait_and_warn(host_conf, request.net.name);
 	printf(line->json ? "{\"Id\":\"%s\"}\n" : "%s\n", request.net.id);
 
 	return COMMAND_OK;
@@ -190,7 +191,7 @@ static int cmd_network_create(const struct host_paths *env, struct command_line 
 /* ---- network inspect ---------------------------------------------------------------- */
 
 /* Prints the networks that were found, even if others are missing. */
-static int cmd_network_inspect(const struct host_paths *env, struct command_line *line,
+static int cmd_network_inspect(const struct host_conf *host_conf, struct command_line *line,
 			       struct err *e)
 {
 	const char *format = NULL;
@@ -212,7 +213,7 @@ static int cmd_network_inspect(const struct host_paths *env, struct command_line
 	command_parse_args(
 		line, options, "NETWORK...",
 		"Show everything about networks: addresses, options, labels, containers.");
-	r = store_load(env, notice_warn_text, &s, e);
+	r = store_load(host_conf, notice_warn_text, &s, e);
 	if (r < 0)
 		return r;
 	/* For several networks, load all attachments once. */
@@ -220,7 +221,7 @@ static int cmd_network_inspect(const struct host_paths *env, struct command_line
 		(void)store_find_network(&s, line->argv[0], &net, NULL);
 	if (net && allow_refusals_need_all_attachments(net))
 		net = NULL;
-	r = inventory_load_network(env, &s, net ? net->name : NULL, &inventory, e);
+	r = inventory_load_network(host_conf, &s, net ? net->name : NULL, &inventory, e);
 	if (r < 0)
 		return r;
 
@@ -243,7 +244,8 @@ static int cmd_network_inspect(const struct host_paths *env, struct command_line
 			continue;
 		}
 		if (net->origin == NETWORK_OURS && !net->config_only &&
-		    net->scope == NETWORK_SWARM && cluster_network_inspect(env, net, doc, &why) < 0)
+		    net->scope == NETWORK_SWARM &&
+		    cluster_network_inspect(host_conf, net, doc, &why) < 0)
 			notice_warn("containers of other nodes on network %s are not shown: %s",
 				    net->name, why.msg);
 		if (allow_refusals_add_to_inspect(net, &inventory, doc, &why) < 0)
@@ -273,7 +275,7 @@ static int remove_named_network(const struct network_remover *remover, const str
 
 	/* Members of netd's control group may remove cluster networks without file access. */
 	if (*denied->msg) {
-		r = cluster_network_remove_by_id(remover->env, name, remover->force, e);
+		r = cluster_network_remove_by_id(remover->host_conf, name, remover->force, e);
 		if (r < 0 && (e->cni_code == CNI_E_UNKNOWN || e->errnum == EACCES || r == -ENOENT ||
 			      r == -ECONNREFUSED))
 			*e = *denied;
@@ -285,7 +287,7 @@ static int remove_named_network(const struct network_remover *remover, const str
 		r = network_remover_remove(remover, net, e);
 	else if (r == -ENOENT && is_cluster_network_id(name))
 		/* A cluster network that lost a name conflict has no file on this host. */
-		r = cluster_network_remove_by_id(remover->env, name, remover->force, e);
+		r = cluster_network_remove_by_id(remover->host_conf, name, remover->force, e);
 	else if (r == -ENOENT && remover->force)
 		return 0;
 	if (r >= 0 && net)
@@ -294,7 +296,8 @@ static int remove_named_network(const struct network_remover *remover, const str
 	return r < 0 ? r : 1;
 }
 
-static int cmd_network_rm(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_network_rm(const struct host_conf *host_conf, struct command_line *line,
+			  struct err *e)
 {
 	AUTO(network_remover_close) struct network_remover remover = NETWORK_REMOVER_CLOSED;
 	AUTO_JSON json_t *removed = json_array(), *names = json_array();
@@ -311,7 +314,7 @@ static int cmd_network_rm(const struct host_paths *env, struct command_line *lin
 	command_parse_args(line, options, "NETWORK...",
 			   "Remove networks, and print their names.  Networks of other engines are "
 			   "removed too.");
-	r = network_remover_open(&remover, env, e);
+	r = network_remover_open(&remover, host_conf, e);
 	if (r == -EACCES)
 		denied = *e;
 	else if (r < 0)
@@ -330,8 +333,8 @@ static int cmd_network_rm(const struct host_paths *env, struct command_line *lin
 	}
 	network_remover_close(&remover);
 	remover = NETWORK_REMOVER_CLOSED;
-	if (!is_draft_conf_dir(env))
-		engines_unregister_networks(env, names);
+	if (!is_draft_conf_dir(host_conf))
+		engines_unregister_networks(host_conf, names);
 	if (line->json)
 		command_print_json(removed, JSON_COMPACT);
 
@@ -360,8 +363,8 @@ static void ask_engines_for_prune(const struct filters *filters, struct referenc
 	const struct store *locked = refs->store;
 
 	refs->store = &store;
-	if (store_load(refs->env, NULL, &store, NULL) == 0)
-		(void)inventory_load_attachments(refs->env, &store, &inventory, NULL);
+	if (store_load(refs->host_conf, NULL, &store, NULL) == 0)
+		(void)inventory_load_attachments(refs->host_conf, &store, &inventory, NULL);
 	for (const struct network *net = store.networks; net < store.networks + store.n_networks;
 	     net++)
 		if (filters_match_network(filters, net, false) &&
@@ -396,10 +399,12 @@ static bool can_prune_network(const struct network_remover *remover, struct refe
 	return r == 0;
 }
 
-static int cmd_network_prune(const struct host_paths *env, struct command_line *line, struct err *e)
+static int cmd_network_prune(const struct host_conf *host_conf, struct command_line *line,
+			     struct err *e)
 {
 	AUTO(network_remover_close) struct network_remover remover = NETWORK_REMOVER_CLOSED;
-	AUTO(references_clear) struct references refs = { .env = env, .store = &remover.store };
+	AUTO(references_clear)
+	struct references refs = { .host_conf = host_conf, .store = &remover.store };
 	AUTO(filters_clear) struct filters filters = { 0 };
 	bool force = false;
 	const struct command_option options[] = {
@@ -426,7 +431,7 @@ static int cmd_network_prune(const struct host_paths *env, struct command_line *
 			     "one container.\nAre you sure you want to continue? [y/N] "))
 		return COMMAND_OK;
 	ask_engines_for_prune(&filters, &refs);
-	r = network_remover_open(&remover, env, e);
+	r = network_remover_open(&remover, host_conf, e);
 	if (r < 0)
 		return r;
 
@@ -447,8 +452,8 @@ static int cmd_network_prune(const struct host_paths *env, struct command_line *
 	progress_bar_end(&progress);
 	network_remover_close(&remover);
 	remover = NETWORK_REMOVER_CLOSED;
-	if (!is_draft_conf_dir(env))
-		engines_unregister_networks(env, removed);
+	if (!is_draft_conf_dir(host_conf))
+		engines_unregister_networks(host_conf, removed);
 
 	if (line->json) { /* in the format of Docker's API */
 		command_print_json(report, JSON_INDENT(4));

@@ -174,7 +174,7 @@ static json_t *format_node_path(const json_t *node, const json_t *tunnel)
 	return json_string(json_is_null(json_object_get(node, "outside")) ? "none" : "direct");
 }
 
-json_t *cluster_format_node_rows(const struct host_paths *env, const json_t *nodes)
+json_t *cluster_format_node_rows(const struct host_conf *host_conf, const json_t *nodes)
 {
 	AUTO_JSON json_t *tunnels = NULL, *networks = NULL;
 	json_t *rows = json_array();
@@ -182,9 +182,10 @@ json_t *cluster_format_node_rows(const struct host_paths *env, const json_t *nod
 	size_t i, k;
 
 	/* Optional: an older netd doesn't have this method. */
-	(void)netd_request_send(env, "tunnel.list", json_object(), NETD_REQUEST_MS, &tunnels, NULL);
-	(void)netd_request_send(env, "network.list", json_object(), NETD_REQUEST_MS, &networks,
+	(void)netd_request_send(host_conf, "tunnel.list", json_object(), NETD_REQUEST_MS, &tunnels,
 				NULL);
+	(void)netd_request_send(host_conf, "network.list", json_object(), NETD_REQUEST_MS,
+				&networks, NULL);
 	json_array_foreach(nodes, i, node) {
 		json_t *row = format_node_row(node);
 		const json_t *tunnel =

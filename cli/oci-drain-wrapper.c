@@ -71,7 +71,8 @@ static bool get_process_netns(uint32_t pid, char ret[NETNS_NAME])
  * As service_drain_if_task(), for the pod that a process is in.  Return: 0; -ENOENT: there is no such
  * pod; as service_drain_if_task().
  */
-static int drain_pod(const struct host_paths *env, uint32_t pid, unsigned int wait_s, struct err *e)
+static int drain_pod(const struct host_conf *host_conf, uint32_t pid, unsigned int wait_s,
+		     struct err *e)
 {
 	AUTO(cache_clear) struct cache pod = { 0 };
 	char path[PATH_MAX], netns[NETNS_NAME];
@@ -79,7 +80,7 @@ static int drain_pod(const struct host_paths *env, uint32_t pid, unsigned int wa
 	int r;
 
 	snprintf(path, sizeof(path), "/proc/%u/ns/net", pid);
-	r = container_find_attachments(env, path, &pod, e);
+	r = container_find_attachments(host_conf, path, &pod, e);
 	if (r < 0)
 		return r;
 	id = pod.entries[0].container_id;
@@ -91,7 +92,7 @@ static int drain_pod(const struct host_paths *env, uint32_t pid, unsigned int wa
 	if (symlink(netns, path) < 0)
 		return err_sys(e, errno, "create %s", path);
 
-	return service_drain_if_task(env, id, wait_s, e);
+	return service_drain_if_task(host_conf, id, wait_s, e);
 }
 
 /* Return: the next pod's ID, borrowed from @dir; NULL after the last one. */
@@ -115,7 +116,7 @@ static bool has_drained_pods(void)
 }
 
 /* When a container starts, its pod gets new connections again if drain_pod() drained it. */
-static void undrain_pod(const struct host_paths *env, uint32_t pid)
+static void undrain_pod(const struct host_conf *host_conf, uint32_t pid)
 {
 	char path[PATH_MAX], netns[NETNS_NAME], pod_netns[NETNS_NAME];
 	AUTO_DIR DIR *dir = NULL;
@@ -127,7 +128,7 @@ static void undrain_pod(const struct host_paths *env, uint32_t pid)
 		if (format_drain_marker_path(id, path) < 0 || !read_netns_symlink(path, netns) ||
 		    strcmp(netns, pod_netns) != 0)
 			continue;
-		(void)service_undrain_restarted(env, id, NULL);
+		(void)service_undrain_restarted(host_conf, id, NULL);
 		(void)unlink(path);
 	}
 }
@@ -226,7 +227,7 @@ static void drain_before_kill(const char *runtime_name, const struct runtime_arg
 	AUTO_JSON json_t *docker = NULL;
 	unsigned int wait_s = RUNTIME_WAIT_S;
 	struct oci_state state;
-	struct host_paths env;
+	struct host_conf host_conf;
 	struct err e = { 0 };
 	const char *wait;
 	int r = 0;
@@ -243,12 +244,12 @@ static void drain_before_kill(const char *runtime_name, const struct runtime_arg
 		notice_warn("container %.12s: the annotation io.heddle.drain=%s is not a number "
 			    "of seconds from 0 to %d",
 			    args->container_id, wait, DRAIN_WAIT_MAX_S);
-	host_paths_init(&env);
+	host_conf_init(&host_conf);
 	if (wait_s > 0) {
 		if (oci_is_pod_container(state.annotations))
-			r = drain_pod(&env, state.pid, wait_s, &e);
+			r = drain_pod(&host_conf, state.pid, wait_s, &e);
 		else
-			r = service_drain_if_task(&env, args->container_id, wait_s, &e);
+			r = service_drain_if_task(&host_conf, args->container_id, wait_s, &e);
 	}
 	if (r == -ETIMEDOUT)
 		notice_warn("%s", e.msg);
@@ -259,14 +260,14 @@ static void undrain_before_start(const char *runtime_name, const struct runtime_
 {
 	AUTO_JSON json_t *doc = NULL;
 	struct oci_state state;
-	struct host_paths env;
+	struct host_conf host_conf;
 
 	if (has_drained_pods())
 		doc = query_runtime_state(runtime_name, args, argv);
 	if (!doc || oci_state_parse(doc, &state, NULL) < 0 || state.pid == 0)
 		return;
-	host_paths_init(&env);
-	undrain_pod(&env, state.pid);
+	host_conf_init(&host_conf);
+	undrain_pod(&host_conf, state.pid);
 }
 
 int oci_wrapper_main(const char *runtime_name, int argc, char **argv)

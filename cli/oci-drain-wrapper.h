@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct host_paths;
+struct host_conf;
 struct err;
 
 /*

@@ -46,7 +46,7 @@ static int read_json_document(int fd, const char *what, json_t **ret, struct err
 
 /* ---- the two hooks ------------------------------------------------------- */
 
-static int oci_hook_attach(const struct host_paths *env, const struct store *store,
+static int oci_hook_attach(const struct host_conf *host_conf, const struct store *store,
 			   const char *network, const struct oci_state *state, const char *name,
 			   struct attach_options *options, struct err *e)
 {
@@ -73,24 +73,24 @@ static int oci_hook_attach(const struct host_paths *env, const struct store *sto
 	c.netns_path = netns;
 	request.is_from_engine = request.is_from_hook = true;
 	/* IDs are unique, so existing attachments are from a run that missed its poststop. */
-	r = container_detach_by_id(env, store, c.id, e);
+	r = container_detach_by_id(host_conf, store, c.id, e);
 	if (r < 0)
 		return r;
-	r = container_attach(env, store, &c, &request, NULL, e);
+	r = container_attach(host_conf, store, &c, &request, NULL, e);
 	if (r < 0)
 		return r;
 
 	root = json_string_value(json_object_get(json_object_get(config, "root"), "path"));
 	if (root && state->pid != 0) {
 		root_path = xasprintf("%s/%s", *root == '/' ? "" : state->bundle, root);
-		resolv_conf_mount_in_container(env, state->id, (pid_t)state->pid, root_path);
+		resolv_conf_mount_in_container(host_conf, state->id, (pid_t)state->pid, root_path);
 	}
 
 	return 0;
 }
 
 /* @network: the default for a container without the annotation; NULL: attach nothing */
-static int oci_hook_run(const struct host_paths *env, const char *network, struct err *e)
+static int oci_hook_run(const struct host_conf *host_conf, const char *network, struct err *e)
 {
 	AUTO(attach_options_clear) struct attach_options options = { 0 };
 	AUTO(store_clear) struct store store = { 0 };
@@ -118,23 +118,23 @@ static int oci_hook_run(const struct host_paths *env, const char *network, struc
 	r = cni_validate_id(state.id, "the container's ID", CNI_E_CONFIG, e);
 	if (r < 0)
 		return state.stopped ? 0 : r;
-	r = store_load(env, NULL, &store, e);
+	r = store_load(host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;
-	lock = cache_lock_container(env, state.id, e);
+	lock = cache_lock_container(host_conf, state.id, e);
 	if (lock < 0)
 		return lock;
 	if (state.stopped)
-		r = container_detach_by_id(env, &store, state.id, e);
+		r = container_detach_by_id(host_conf, &store, state.id, e);
 	else
-		r = oci_hook_attach(env, &store, network, &state, name, &options, e);
+		r = oci_hook_attach(host_conf, &store, network, &state, name, &options, e);
 
 	if (r < 0)
 		return err_wrap(e, r, "container %s", state.id);
 	return 0;
 }
 
-int command_oci_hook(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_oci_hook(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	const char *network = NULL;
 	const struct command_option options[] = {
@@ -152,5 +152,5 @@ int command_oci_hook(const struct host_paths *env, struct command_line *line, st
 	/* A hook may be started without any environment; plugins look for iptables. */
 	(void)setenv("PATH", DEFAULT_EXEC_PATH, 0);
 
-	return oci_hook_run(env, network, e);
+	return oci_hook_run(host_conf, network, e);
 }

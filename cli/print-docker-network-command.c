@@ -66,7 +66,7 @@ static bool build_docker_inspect_argv(const char *name, json_t **ret)
 	return doc;
 }
 
-int command_docker_join(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_docker_join(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	bool run = false, swarm = false;
 	const struct command_option options[] = {
@@ -87,8 +87,8 @@ int command_docker_join(const struct host_paths *env, struct command_line *line,
 		line, options, "NETWORK",
 		"Register a cluster network with Docker if needed, and print a command that shows "
 		"it. With --swarm, print the command that creates it for swarm services.");
-	r = netd_request_send(env, "network.inspect", json_pack("{s:s}", "name", line->argv[0]),
-			      NETD_REQUEST_MS, &doc, e);
+	r = netd_request_send(host_conf, "network.inspect",
+			      json_pack("{s:s}", "name", line->argv[0]), NETD_REQUEST_MS, &doc, e);
 	if (r < 0)
 		return r;
 	name = json_text(doc, "name");
@@ -102,7 +102,7 @@ int command_docker_join(const struct host_paths *env, struct command_line *line,
 			       "Docker with docker network create -d heddle --ipam-driver heddle",
 			       name, scope);
 
-	(void)engines_sync_networks(env, NULL);
+	(void)engines_sync_networks(host_conf, NULL);
 	if (swarm || !build_docker_inspect_argv(name, &words))
 		words = build_docker_create_argv(doc, name, swarm);
 	argv = xcalloc(json_array_size(words) + 1, sizeof(*argv));

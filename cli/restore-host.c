@@ -188,7 +188,8 @@ static int restore_host_settings(const struct store *s, struct err *e)
 	return err_keep_first(r, e, check_route_localnet_off(&step_error), &step_error);
 }
 
-int command_restore_host(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_restore_host(const struct host_conf *host_conf, struct command_line *line,
+			 struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
@@ -199,10 +200,10 @@ int command_restore_host(const struct host_paths *env, struct command_line *line
 		"Undo heddle's changes to a host that has no container left: delete its networks' "
 		"bridges and its rules in iptables, restore sysctls, and turn forwarding off "
 		"unless another program has asked for it. The networks' files stay.");
-	r = store_load(env, NULL, &store, e);
+	r = store_load(host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;
-	r = inventory_load_attachments(env, &store, &inventory, e);
+	r = inventory_load_attachments(host_conf, &store, &inventory, e);
 	if (r < 0)
 		return r;
 	r = refuse_if_containers_attached(&store, &inventory, e);

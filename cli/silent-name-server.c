@@ -29,7 +29,7 @@
 
 /* Return: a running container whose queries arrive and get no answer; NULL if any gets one. */
 static const struct inventory_endpoint *
-find_unanswered_client(const struct host_paths *env, const struct store *store,
+find_unanswered_client(const struct host_conf *host_conf, const struct store *store,
 		       const struct attachment_inventory *inventory)
 {
 	AUTO(zone_clear) struct dns_zone zone = { 0 };
@@ -60,7 +60,8 @@ find_unanswered_client(const struct host_paths *env, const struct store *store,
 			return NULL;
 		tried++;
 		if (found ||
-		    why_probe_udp(env, store, inventory, ep, &server, 53, NULL, &w, NULL) < 0 ||
+		    why_probe_udp(host_conf, store, inventory, ep, &server, 53, NULL, &w, NULL) <
+			    0 ||
 		    (!w.probe_packet.datagram_reached_target &&
 		     w.probe_packet.trace_error != -ENOSYS))
 			continue;
@@ -113,7 +114,7 @@ static bool stop_server(void)
 	return false;
 }
 
-int silent_name_server_restart(const struct host_paths *env, struct reconcile_report *report,
+int silent_name_server_restart(const struct host_conf *host_conf, struct reconcile_report *report,
 			       repair_all_fn *repair_all, struct err *e)
 {
 	static const char silent[] = SERVER " was running, but did not answer its queries";
@@ -124,10 +125,11 @@ int silent_name_server_restart(const struct host_paths *env, struct reconcile_re
 	const struct inventory_endpoint *client;
 	int r;
 
-	if (!helper_is_running(NAMES_SERVER_LOCK) || store_load(env, NULL, &store, NULL) < 0 ||
-	    inventory_load_attachments(env, &store, &inventory, NULL) < 0)
+	if (!helper_is_running(NAMES_SERVER_LOCK) ||
+	    store_load(host_conf, NULL, &store, NULL) < 0 ||
+	    inventory_load_attachments(host_conf, &store, &inventory, NULL) < 0)
 		return 0;
-	client = find_unanswered_client(env, &store, &inventory);
+	client = find_unanswered_client(host_conf, &store, &inventory);
 	if (!client)
 		return 0;
 	if (report->mode == REPAIR_DRY_RUN)
@@ -140,10 +142,10 @@ int silent_name_server_restart(const struct host_paths *env, struct reconcile_re
 			e);
 	/* The plugins start the server, for any container that is left.  Only failures are reported. */
 	retry_report.repaired = retry_report.left_unrepaired = unreported;
-	r = repair_all(env, &retry_report, e);
+	r = repair_all(host_conf, &retry_report, e);
 	if (r < 0)
 		return err_wrap(e, r, "start " SERVER " again");
-	if (find_unanswered_client(env, &store, &inventory))
+	if (find_unanswered_client(host_conf, &store, &inventory))
 		return reconcile_add_report_row(
 			report->left_unrepaired, client->cache_entry,
 			"its DNS queries get no answer, even from a new " SERVER

@@ -58,7 +58,7 @@ static void run_diagnosis_steps(struct why *w)
 static void diagnose_alternate_address(const struct why *w, const struct ip_addr *ip,
 				       struct why *ret)
 {
-	*ret = (struct why){ .env = w->env,
+	*ret = (struct why){ .host_conf = w->host_conf,
 			     .store = w->store,
 			     .inventory = w->inventory,
 			     .client_arg = w->client_arg,
@@ -138,7 +138,7 @@ static void diagnose_round_robin_addresses(struct why *w)
 static void diagnose_host_port_over_ipv6(struct why *w)
 {
 	const struct why ipv4 = *w;
-	struct why ipv6 = { .env = w->env,
+	struct why ipv6 = { .host_conf = w->host_conf,
 			    .store = w->store,
 			    .inventory = w->inventory,
 			    .client_arg = w->client_arg,
@@ -272,9 +272,10 @@ static void why_free_query(struct why *w)
 	store_clear(&w->store);
 }
 
-int command_why_diagnose(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_why_diagnose(const struct host_conf *host_conf, struct command_line *line,
+			 struct err *e)
 {
-	AUTO(why_free_query) struct why w = { .env = env, .host_netns = -1 };
+	AUTO(why_free_query) struct why w = { .host_conf = host_conf, .host_netns = -1 };
 	bool verbose = false, connect = false;
 	const struct command_option options[] = {
 		{ "connect", 0, NULL,
@@ -299,7 +300,7 @@ int command_why_diagnose(const struct host_paths *env, struct command_line *line
 	w.client_arg = line->argc == 1 ? NULL : line->argv[0];
 	w.target_arg = line->argv[line->argc - 1];
 	w.verbose = verbose && !line->json;
-	if (users_daemon_is_needed(env)) {
+	if (users_daemon_is_needed(host_conf)) {
 		status = delegate_why_to_heddle_users(&w, line->json, &refusal);
 		if (status >= 0)
 			return status;

@@ -114,7 +114,7 @@ static void send_json_response(int fd, json_t *result, const struct err *error)
 
 /* ---- one request --------------------------------------------------------- */
 
-static int dispatch_user_request(const struct host_paths *env, int fd, const struct caller *c,
+static int dispatch_user_request(const struct host_conf *host_conf, int fd, const struct caller *c,
 				 json_t **ret, struct err *e)
 {
 	static struct request rq;
@@ -133,18 +133,18 @@ static int dispatch_user_request(const struct host_paths *env, int fd, const str
 		return r;
 	switch (rq.method) {
 	case REQUEST_NETWORK:
-		return show_permitted_network(env, c, &rq, ret, e);
+		return show_permitted_network(host_conf, c, &rq, ret, e);
 	case REQUEST_NETWORKS:
-		return show_permitted_networks(env, c, ret, e);
+		return show_permitted_networks(host_conf, c, ret, e);
 	case REQUEST_CONTAINERS:
-		return show_user_containers(env, c, &rq, ret, e);
+		return show_user_containers(host_conf, c, &rq, ret, e);
 	case REQUEST_WHY:
-		return diagnose_user_connection(env, c, &rq, ret, e);
+		return diagnose_user_connection(host_conf, c, &rq, ret, e);
 	case REQUEST_DETACH:
-		r = detach_user_container(env, c, &rq, e);
+		r = detach_user_container(host_conf, c, &rq, e);
 		break;
 	case REQUEST_ATTACH:
-		r = attach_user_container(env, c, &rq, netns, ret, e);
+		r = attach_user_container(host_conf, c, &rq, netns, ret, e);
 		break;
 	}
 	if (r < 0)
@@ -156,7 +156,7 @@ static int dispatch_user_request(const struct host_paths *env, int fd, const str
 	return 0;
 }
 
-static void serve_user_connection(const struct host_paths *env, int fd)
+static void serve_user_connection(const struct host_conf *host_conf, int fd)
 {
 	const struct timeval wait = { .tv_sec = REQUEST_S };
 	AUTO(caller_clear) struct caller c = { 0 };
@@ -168,7 +168,7 @@ static void serve_user_connection(const struct host_paths *env, int fd)
 	(void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait));
 	r = caller_from_socket(fd, &c, &e);
 	if (r == 0)
-		r = dispatch_user_request(env, fd, &c, &result, &e);
+		r = dispatch_user_request(host_conf, fd, &c, &result, &e);
 	if (r == 0 && !result)
 		result = json_object();
 	/* The message may quote the user's input, which must not be able to forge a log line. */
@@ -184,14 +184,14 @@ static void serve_user_connection(const struct host_paths *env, int fd)
 #define RETRY_MS 1000 /* after a failure, or while a container is locked */
 
 /* Sweep in a child process, whose exit releases everything it opened. Return: true on success. */
-static bool sweep_dead_containers(const struct host_paths *env)
+static bool sweep_dead_containers(const struct host_conf *host_conf)
 {
 	struct err e = { 0 };
 	int status = -1;
 	pid_t child = fork();
 
 	if (child == 0) {
-		int r = detach_dead_containers(env, &e);
+		int r = detach_dead_containers(host_conf, &e);
 
 		if (r < 0 && r != -EAGAIN)
 			fprintf(stderr, "heddle-users: cannot detach exited containers: %s\n",
@@ -221,7 +221,7 @@ static bool drain_nsid_events(int fd)
 /*
  * Sweep now and whenever a namespace is deleted. Returns, with an errno, only if it cannot listen.
  */
-static int watch_netns_deletions(const struct host_paths *env, struct err *e)
+static int watch_netns_deletions(const struct host_conf *host_conf, struct err *e)
 {
 	AUTO_FD int fd = nl_subscribe(NETLINK_ROUTE, 1u << (RTNLGRP_NSID - 1));
 	struct pollfd reports = { .fd = fd, .events = POLLIN };
@@ -229,7 +229,7 @@ static int watch_netns_deletions(const struct host_paths *env, struct err *e)
 	if (fd < 0)
 		return err_sys(e, -fd, "watch for deleted network namespaces");
 	for (;;) {
-		bool done = sweep_dead_containers(env);
+		bool done = sweep_dead_containers(host_conf);
 
 		while (poll(&reports, 1, done ? -1 : RETRY_MS) != 0 && !drain_nsid_events(fd))
 			;
@@ -239,7 +239,7 @@ static int watch_netns_deletions(const struct host_paths *env, struct err *e)
 /* ---- the accept loop ------------------------------------------------------- */
 
 struct heddle_users {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	int listen_fd;
 	pid_t watcher_pid;   /* watches for deleted namespaces */
 	pid_t forwarder_pid; /* forwards published ports */
@@ -335,7 +335,7 @@ static void accept_user_connection(struct heddle_users *u)
 		child = fork_worker();
 	if (child == 0) {
 		close(u->listen_fd);
-		serve_user_connection(u->env, fd);
+		serve_user_connection(u->host_conf, fd);
 		_exit(EXIT_SUCCESS);
 	}
 	if (child < 0) {
@@ -375,12 +375,12 @@ static int run_accept_loop(struct heddle_users *u, struct err *e)
 	u->watcher_pid = fork_worker();
 	if (u->watcher_pid == 0) {
 		close(u->listen_fd);
-		return watch_netns_deletions(u->env, e);
+		return watch_netns_deletions(u->host_conf, e);
 	}
 	u->forwarder_pid = fork_worker();
 	if (u->forwarder_pid == 0) {
 		close(u->listen_fd);
-		port_forward_run_reconciler(u->env);
+		port_forward_run_reconciler(u->host_conf);
 	}
 	if (u->watcher_pid < 0 || u->forwarder_pid < 0)
 		return err_sys(e, errno, "start a child");
@@ -416,16 +416,16 @@ static int get_systemd_listen_socket(int n_activated, struct err *e)
 int main(int argc, char **)
 {
 	const int n_activated = socket_activation_take_fds(NULL);
-	struct host_paths env;
-	struct heddle_users u = { .env = &env };
+	struct host_conf host_conf;
+	struct heddle_users u = { .host_conf = &host_conf };
 	struct err e = { 0 };
 	int r;
 
 	if (argc == 1 && n_activated == 0 && !helper_is_started_implicitly())
 		return helper_print_version("heddle-users");
 	stderr_escape_control_chars();
-	host_paths_init(&env);
-	(void)podman_network_dir_update(&env, PODMAN_BACKEND_CONFIGURED);
+	host_conf_init(&host_conf);
+	(void)podman_network_dir_update(&host_conf, PODMAN_BACKEND_CONFIGURED);
 	r = u.listen_fd = get_systemd_listen_socket(n_activated, &e);
 	if (r >= 0)
 		r = run_accept_loop(&u, &e);

@@ -14,7 +14,7 @@ int doctor_check_held_networks(struct doctor *d, struct err *)
 {
 	for (const struct network *net = d->store.networks;
 	     net < d->store.networks + d->store.n_networks; net++) {
-		AUTO_JSON json_t *changes = network_list_held_changes(d->env, net);
+		AUTO_JSON json_t *changes = network_list_held_changes(d->host_conf, net);
 		const json_t *first = json_array_get(changes, 0);
 
 		if (json_object_get(first, "container"))

@@ -7,7 +7,7 @@
 
 struct doctor;
 struct err;
-struct host_paths;
+struct host_conf;
 
 /**
  * doctor_run_cluster_checks() - run the checks of netd, the other nodes and the paths to them
@@ -18,7 +18,7 @@ struct host_paths;
  *
  * Return: 0 or a negative errno.
  */
-int doctor_run_cluster_checks(const struct host_paths *env, const json_t *nodes, json_t **ret,
+int doctor_run_cluster_checks(const struct host_conf *host_conf, const json_t *nodes, json_t **ret,
 			      struct err *e);
 
 /* Note the suspect ones of node.list's @nodes.  doctor itself waits for gossip's verdict. */

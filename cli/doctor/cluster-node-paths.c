@@ -11,9 +11,9 @@ int doctor_check_node_paths(struct doctor *d, struct err *)
 	const json_t *node;
 	size_t i;
 
-	if (node_paths_load(d->env, &v))
+	if (node_paths_load(d->host_conf, &v))
 		json_array_foreach(json_object_get(v.paths, "nodes"), i, node) {
-			struct why fault = { .env = d->env };
+			struct why fault = { .host_conf = d->host_conf };
 
 			if (diagnose_indirect_path(&v, node, &fault))
 				doctor_add_finding(d, NULL, !node_has_no_path(node), fault.cause,

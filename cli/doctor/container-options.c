@@ -27,7 +27,7 @@ static const struct network *find_network(const struct doctor *d, const json_t *
 	AUTO_FREE char *name = NULL;
 
 	if (*id)
-		name = docker_ids_resolve_nowait(d->env, id);
+		name = docker_ids_resolve_nowait(d->host_conf, id);
 
 	return name ? store_network_by_name(&d->store, name) : NULL;
 }

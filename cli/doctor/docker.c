@@ -36,7 +36,7 @@ static void report_missing_docker_driver(struct doctor *d, const char *network)
 {
 	char path[PATH_MAX] = "heddle-docker";
 
-	(void)plugin_find(d->env, "heddle-docker", path, NULL);
+	(void)plugin_find(d->host_conf, "heddle-docker", path, NULL);
 	if (docker_mirror_is_disabled())
 		doctor_report(d, CAUSE_DOCKER_DISABLED, network);
 	else if (access(SYSTEMD_BOOTED_DIR, F_OK) == 0)
@@ -60,7 +60,7 @@ static void check_docker_network_mirrors(struct doctor *d, const json_t *docker_
 			report_missing_docker_driver(d, json_text(entry, "Name"));
 			break;
 		}
-		name = docker_ids_resolve_network(d->env, json_text(entry, "Id"), NULL);
+		name = docker_ids_resolve_network(d->host_conf, json_text(entry, "Id"), NULL);
 		if (!name || !store_network_by_name(&d->store, name))
 			doctor_report(d, CAUSE_DOCKER_DANGLING, json_text(entry, "Name"),
 				      json_text(entry, "Id"));
@@ -70,7 +70,8 @@ static void check_docker_network_mirrors(struct doctor *d, const json_t *docker_
 static void check_obstacle(struct doctor *d, const json_t *entry)
 {
 	const struct network *net = NULL;
-	const enum obstacle obstacle = docker_mirror_find_obstacle(d->env, &d->store, entry, &net);
+	const enum obstacle obstacle =
+		docker_mirror_find_obstacle(d->host_conf, &d->store, entry, &net);
 	const char *text = obstacle_describe(obstacle), *name = json_text(entry, "Name");
 
 	if (obstacle == OBSTACLE_NONE)
@@ -111,18 +112,18 @@ static void check_docker_created_networks(struct doctor *d, const struct network
 static void check_adopted_containers(struct doctor *d)
 {
 	AUTO(cache_clear) struct cache netd_era_cache = { 0 };
-	struct host_paths env = *d->env;
+	struct host_conf host_conf = *d->host_conf;
 
-	env.cache_dir = ADOPTED_CACHE_DIR;
-	(void)cache_load_attachments(&env, NULL, NULL, &netd_era_cache, NULL);
+	host_conf.cache_dir = ADOPTED_CACHE_DIR;
+	(void)cache_load_attachments(&host_conf, NULL, NULL, &netd_era_cache, NULL);
 	for (size_t i = 0; i < netd_era_cache.count; i++) {
 		const struct cache_entry *entry = &netd_era_cache.entries[i];
 		AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
 		AUTO(attachment_gaps_clear) struct attachment_gaps gaps = { 0 };
-		AUTO_FREE char *network = docker_ids_resolve_nowait(d->env, entry->network);
+		AUTO_FREE char *network = docker_ids_resolve_nowait(d->host_conf, entry->network);
 
 		if (netns >= 0)
-			attachment_gaps_find(&env, &d->store, entry, &gaps);
+			attachment_gaps_find(&host_conf, &d->store, entry, &gaps);
 		/* Only a repair without a target reads this cache. */
 		if (gaps.missing_part)
 			doctor_report_as(d, d->current_check, CAUSE_PART_MISSING,
@@ -135,8 +136,8 @@ static void check_container_names(struct doctor *d)
 {
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		const struct cache_entry *entry = d->inventory.endpoints[i]->cache_entry;
-		const enum docker_name_state state = entry ? docker_names_get_state(d->env, entry)
-							   : DOCKER_NAME_OK;
+		const enum docker_name_state state =
+			entry ? docker_names_get_state(d->host_conf, entry) : DOCKER_NAME_OK;
 
 		if (state == DOCKER_NAME_LOST)
 			doctor_report(d, CAUSE_DOCKER_NAME_LOST, container_name(entry),

@@ -71,12 +71,12 @@ static void print_summary(const struct doctor *d)
 	putchar('\n');
 }
 
-int doctor_run_cluster_checks(const struct host_paths *env, const json_t *nodes, json_t **ret,
+int doctor_run_cluster_checks(const struct host_conf *host_conf, const json_t *nodes, json_t **ret,
 			      struct err *e)
 {
 	static const char *const names[] = { "netd", "tunnels", "paths", "versions" };
 	AUTO(doctor_clear)
-	struct doctor d = { .env = env,
+	struct doctor d = { .host_conf = host_conf,
 			    .is_cluster_status_command = true,
 			    .findings = json_array() };
 	int r = nl_open(NETLINK_ROUTE, &d.route_nl, e);
@@ -86,9 +86,9 @@ int doctor_run_cluster_checks(const struct host_paths *env, const json_t *nodes,
 	r = nl_open(NETLINK_NETFILTER, &d.nft, e);
 	if (r < 0)
 		return r;
-	r = store_load(env, NULL, &d.store, e);
+	r = store_load(host_conf, NULL, &d.store, e);
 	if (r >= 0)
-		r = inventory_load_attachments(env, &d.store, &d.inventory, e);
+		r = inventory_load_attachments(host_conf, &d.store, &d.inventory, e);
 	/* Only root can read the records of containers. */
 	if (r < 0 && r != -EACCES && r != -EPERM)
 		return r;
@@ -102,9 +102,9 @@ int doctor_run_cluster_checks(const struct host_paths *env, const json_t *nodes,
 	return 0;
 }
 
-int command_doctor(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_doctor(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
-	AUTO(doctor_clear) struct doctor d = { .env = env, .findings = json_array() };
+	AUTO(doctor_clear) struct doctor d = { .host_conf = host_conf, .findings = json_array() };
 	int r;
 
 	command_parse_args(
@@ -119,10 +119,10 @@ int command_doctor(const struct host_paths *env, struct command_line *line, stru
 	r = nl_open(NETLINK_NETFILTER, &d.nft, e);
 	if (r < 0)
 		return r;
-	r = store_load(env, NULL, &d.store, e);
+	r = store_load(host_conf, NULL, &d.store, e);
 	if (r < 0)
 		return r;
-	r = inventory_load_attachments(env, &d.store, &d.inventory, e);
+	r = inventory_load_attachments(host_conf, &d.store, &d.inventory, e);
 	if (r < 0)
 		return r;
 

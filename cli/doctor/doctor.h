@@ -16,13 +16,13 @@
 #include "host/inventory/inventory.h"
 #include "host/why/causes.h"
 
-struct host_paths;
+struct host_conf;
 struct command_line;
 struct err;
 struct nl;
 
 struct doctor {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	struct store store;
 	struct attachment_inventory inventory;
 	struct nl *route_nl, *nft; /* of the host's namespace */
@@ -79,6 +79,6 @@ bool doctor_has_only_notes(const struct doctor *d, size_t first);
 #undef CHECK
 
 /* Also declared in cli/commands.h, for cli/main.c. */
-int command_doctor(const struct host_paths *env, struct command_line *line, struct err *e);
+int command_doctor(const struct host_conf *host_conf, struct command_line *line, struct err *e);
 
 #endif

@@ -85,7 +85,8 @@ static void explain_missing_programs(struct doctor *d, const struct host_state *
 		doctor_report(d, CAUSE_FASTPATH_CONNTRACK, net->name);
 	else if (conntrack == CONNTRACK_CHECKS_RST)
 		doctor_report(d, CAUSE_FASTPATH_ACL, net->name);
-	else if (!is_forced && fastpath_tc_has_conflicting_plugin(d->env->plugin_path, plugin))
+	else if (!is_forced &&
+		 fastpath_tc_has_conflicting_plugin(d->host_conf->plugin_path, plugin))
 		doctor_report(d, CAUSE_FASTPATH_PLUGIN, net->name, plugin);
 	else if (s->loader_output)
 		doctor_report(d, CAUSE_FASTPATH_NOT_LOADED, net->name, last_line(s->loader_output));
@@ -108,7 +109,7 @@ static void report_network(struct doctor *d, const struct host_state *s, const s
 	    link_find(d->route_nl, net->bridge_or_parent, &bridge, NULL) <= 0)
 		return;
 	programs = fastpath_tc_get_programs(d->route_nl, bridge.index,
-					    fastpath_find_loader(d->env, loader));
+					    fastpath_find_loader(d->host_conf, loader));
 	flowtable = describe_flowtable(s, net->bridge_or_parent);
 	doctor_report(d, CAUSE_FASTPATH_STATE, net->name, words[programs], flowtable);
 	if (is_wanted && programs == PROGRAMS_NONE)
@@ -130,7 +131,7 @@ int doctor_check_fastpath(struct doctor *d, struct err *e)
 	for (const struct network *net = d->store.networks;
 	     net < d->store.networks + d->store.n_networks; net++)
 		report_network(d, &s, net);
-	r = fastpath_repair_host(d->env, &req, e);
+	r = fastpath_repair_host(d->host_conf, &req, e);
 	if (r == 0 && *req.first_difference_text)
 		doctor_report(d, CAUSE_FASTPATH_STALE, req.first_difference_text);
 

@@ -66,7 +66,9 @@ void doctor_report_cause(struct doctor *d, const char *check, enum cause cause,
 			 const char *const args[])
 {
 	AUTO_FREE char *text = cause_format_message(cause, false, NULL, args);
-	const struct why host = { .env = d->env, .store = d->store, .inventory = d->inventory };
+	const struct why host = { .host_conf = d->host_conf,
+				  .store = d->store,
+				  .inventory = d->inventory };
 	AUTO_FREE char *fix = compose_format_fix(cause, &host, args)
 				      ?: cause_format_message(cause, true, NULL, args);
 

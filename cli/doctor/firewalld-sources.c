@@ -43,7 +43,8 @@ int doctor_check_firewalld_sources(struct doctor *d, struct err *)
 	AUTO_JSON json_t *config = NULL;
 	char helper[PATH_MAX];
 
-	if (!firewalld_bus_allowed() || plugin_find(d->env, FIREWALLD_HELPER, helper, NULL) < 0)
+	if (!firewalld_bus_allowed() ||
+	    plugin_find(d->host_conf, FIREWALLD_HELPER, helper, NULL) < 0)
 		return 0;
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		const struct inventory_endpoint *ep = d->inventory.endpoints[i];

@@ -142,7 +142,7 @@ static int check_transit_filter(struct doctor *d, uint8_t family, struct err *e)
 	int r;
 
 	/* Only systemd has a unit that should be running. */
-	if (!forwarding_is_by_heddle(family) || !forward_guard_is_wanted(d->env) ||
+	if (!forwarding_is_by_heddle(family) || !forward_guard_is_wanted(d->host_conf) ||
 	    access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
 		return 0;
 	r = nft_get_chain(d->nft, &forward, &state, e);

@@ -50,14 +50,14 @@ static void report_config_warning(const char *text)
 		doctor_report(current_doctor, CAUSE_CONFIG_FILE, text, file);
 	else
 		doctor_report(current_doctor, CAUSE_CONFIG_DIR, text,
-			      current_doctor->env->conf_dir);
+			      current_doctor->host_conf->conf_dir);
 }
 
 /* minikube renames every *bridge* and *podman* file.  With --driver=none, that is on this host. */
 static void report_configs_disabled_by_minikube(struct doctor *d)
 {
 	static const char prefix[] = NETWORK_FILE_PREFIX, suffix[] = ".mk_disabled";
-	AUTO_DIR DIR *dir = opendir(d->env->conf_dir);
+	AUTO_DIR DIR *dir = opendir(d->host_conf->conf_dir);
 	const struct dirent *file;
 
 	while (dir && (file = readdir(dir))) {
@@ -67,7 +67,7 @@ static void report_configs_disabled_by_minikube(struct doctor *d)
 		if (strncmp(file->d_name, prefix, strlen(prefix)) != 0 || !end ||
 		    strcmp(end, suffix) != 0)
 			continue;
-		path = xasprintf("%s/%.*s", d->env->conf_dir, (int)(end - file->d_name),
+		path = xasprintf("%s/%.*s", d->host_conf->conf_dir, (int)(end - file->d_name),
 				 file->d_name);
 		if (access(path, F_OK) < 0)
 			doctor_report(d, CAUSE_CONFIG_DISABLED, path);
@@ -81,7 +81,7 @@ int doctor_check_config_dir(struct doctor *d, struct err *e)
 	report_configs_disabled_by_minikube(d);
 	current_doctor = d;
 
-	return store_load(d->env, report_config_warning, &reloaded, e);
+	return store_load(d->host_conf, report_config_warning, &reloaded, e);
 }
 
 /* ---- how engines use the configs ------------------------------------------- */
@@ -101,20 +101,20 @@ int doctor_check_pod_network(struct doctor *d, struct err *e)
 {
 	const char *cri_socket_path = find_cri_runtime_socket();
 	AUTO_FREE char *first = NULL;
-	AUTO_FREE char *agent_file = xasprintf("%s/" CNI_PODS_FILE, d->env->conf_dir);
+	AUTO_FREE char *agent_file = xasprintf("%s/" CNI_PODS_FILE, d->host_conf->conf_dir);
 	const bool has_agent = access(agent_file, F_OK) == 0 || kubernetes_node_has_daemonset();
 	int r = 0;
 
 	if (cri_socket_path || has_agent)
-		r = cni_find_first_config(d->env->conf_dir, &first, e);
+		r = cni_find_first_config(d->host_conf->conf_dir, &first, e);
 	if (has_agent && first && strcmp(first, CNI_PODS_FILE) < 0)
-		doctor_report(d, CAUSE_PODS_ON_OTHER, first, d->env->conf_dir);
+		doctor_report(d, CAUSE_PODS_ON_OTHER, first, d->host_conf->conf_dir);
 	for (size_t i = 0; cri_socket_path && r == 0 && first && i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		const char *name = net->conflist_path ? strrchr(net->conflist_path, '/') : NULL;
 
 		if (net->origin == NETWORK_OURS && name && strcmp(name + 1, first) == 0)
-			doctor_report(d, CAUSE_PODS_ON_OURS, first, d->env->conf_dir,
+			doctor_report(d, CAUSE_PODS_ON_OURS, first, d->host_conf->conf_dir,
 				      cri_socket_path, net->name);
 	}
 
@@ -165,11 +165,12 @@ int doctor_check_podman_aliases(struct doctor *d, struct err *)
 static void check_plugin_binary(struct doctor *d, const struct network *net, const char *type,
 				bool is_ipam, json_t *seen)
 {
-	const char *version = json_text(net->conflist, "cniVersion"), *dirs = d->env->plugin_path;
+	const char *version = json_text(net->conflist, "cniVersion"),
+		   *dirs = d->host_conf->plugin_path;
 	AUTO_FREE char *key = xasprintf("%d %s %s", net->origin, version, type);
 	AUTO_FREE char *first_dir = xstrndup(dirs, strcspn(dirs, ":"));
 	/* make install picks a directory that is searched first and has no foreign plugins. */
-	AUTO_FREE char *install = d->env->is_default_plugin_path
+	AUTO_FREE char *install = d->host_conf->is_default_plugin_path
 					  ? xstrdup("make install")
 					  : fix_format("make install CNIBINDIR={1}", first_dir);
 	/* Others come with the program that made the network, such as flannel or Calico. */
@@ -189,7 +190,8 @@ static void check_plugin_binary(struct doctor *d, const struct network *net, con
 			doctor_report(d, CAUSE_PLUGIN_MISSING, install, type, net->name, dirs);
 		else
 			doctor_report(d, CAUSE_PLUGIN_OF_OTHER,
-				      net->conflist_path ? net->conflist_path : d->env->conf_dir,
+				      net->conflist_path ? net->conflist_path
+							 : d->host_conf->conf_dir,
 				      type, net->name, dirs);
 		return;
 	}
@@ -199,7 +201,8 @@ static void check_plugin_binary(struct doctor *d, const struct network *net, con
 	if (is_ipam || !*version) /* engines do not check those */
 		return;
 	/* Engines skip a network if one of its plugins does not list exactly this version. */
-	if (plugin_query_cni_versions(d->env, type, path, CONFIG_VERSION_MS, versions, &e) < 0)
+	if (plugin_query_cni_versions(d->host_conf, type, path, CONFIG_VERSION_MS, versions, &e) <
+	    0)
 		doctor_report(d, CAUSE_PLUGIN_FAILS, install, path, net->name, e.msg);
 	else if (cni_version_parse(version, &v) < 0 || !versions[v])
 		doctor_report(d, CAUSE_PLUGIN_VERSION, install, path, version, net->name);
@@ -243,7 +246,8 @@ static json_t *build_status_conflist(const struct doctor *d, const struct networ
 
 	json_array_foreach(json_object_get(net->conflist, "plugins"), i, plugin)
 		if (strcmp(json_text(plugin, "type"), "overlay") != 0 &&
-		    exec_find_plugin(d->env->plugin_path, json_text(plugin, "type"), path) == 0 &&
+		    exec_find_plugin(d->host_conf->plugin_path, json_text(plugin, "type"), path) ==
+			    0 &&
 		    plugin_is_heddle(path))
 			(void)json_array_append(own_plugins, plugin);
 	(void)json_object_del(conf, "cniVersions");
@@ -320,7 +324,7 @@ int doctor_check_cni_status(struct doctor *d, struct err *)
 		status_net.conflist = conf;
 		if (json_array_size(json_object_get(conf, "plugins")) > 0 &&
 		    !is_equivalent_config_checked(net, conf, seen) &&
-		    (plugin_chain_run_status(d->env, &status_net, &why) < 0 ||
+		    (plugin_chain_run_status(d->host_conf, &status_net, &why) < 0 ||
 		     (!network_lacks_leases(d, net) &&
 		      leases_check_available(&status_net, &why) < 0)))
 			doctor_report(d, CAUSE_NO_ATTACHMENT, why.msg, net->conflist_path);
@@ -346,7 +350,7 @@ int doctor_check_stale_resources(struct doctor *d, struct err *e)
 				      cause_arg_int((long long)json_array_size(ep->host_resources)),
 				      ep->container_id, ep->ifname, ep->network, ep->state_reason);
 	}
-	r = gc_find_stale_host_state(d->env, &d->store, stale, kept, e);
+	r = gc_find_stale_host_state(d->host_conf, &d->store, stale, kept, e);
 	json_array_foreach(stale, i, resource)
 		doctor_report(d, CAUSE_LEFT_OVER, "heddle gc", json_text(resource, "kind"),
 			      json_text(resource, "name"),
@@ -473,8 +477,8 @@ static void check_run_dirs_writable(struct doctor *d)
 int doctor_check_state_dirs_writable(struct doctor *d, struct err *)
 {
 	AUTO_JSON json_t *seen = json_object();
-	AUTO_FREE char *results = xasprintf("%s/" CNI_RESULTS_SUBDIR, d->env->cache_dir);
-	AUTO_FREE char *conf_dir = xstrdup(d->env->conf_dir);
+	AUTO_FREE char *results = xasprintf("%s/" CNI_RESULTS_SUBDIR, d->host_conf->cache_dir);
+	AUTO_FREE char *conf_dir = xstrdup(d->host_conf->conf_dir);
 	int r;
 
 	check_run_dirs_writable(d);
@@ -486,8 +490,8 @@ int doctor_check_state_dirs_writable(struct doctor *d, struct err *)
 	if (!d->is_state_dir_unwritable) {
 		r = probe_directory(conf_dir);
 		if (r < 0)
-			doctor_report(d, CAUSE_CONFIG_UNWRITABLE, d->env->conf_dir, strerror(-r),
-				      conf_dir);
+			doctor_report(d, CAUSE_CONFIG_UNWRITABLE, d->host_conf->conf_dir,
+				      strerror(-r), conf_dir);
 	}
 
 	return 0;

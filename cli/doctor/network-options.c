@@ -29,7 +29,7 @@
 /* Return: the network behind Docker's entry @id; NULL if that is not heddle's. */
 static const struct network *find_linked_network(const struct doctor *d, const char *id)
 {
-	AUTO_FREE char *name = *id ? docker_ids_resolve_nowait(d->env, id) : NULL;
+	AUTO_FREE char *name = *id ? docker_ids_resolve_nowait(d->host_conf, id) : NULL;
 
 	return name ? store_network_by_name(&d->store, name) : NULL;
 }
@@ -49,7 +49,7 @@ static void check_docker_entry_options(struct doctor *d, const json_t *entry)
 		return;
 	/* The check "docker" reports an outdated entry. */
 	if (json_is_true(json_object_get(entry, "Internal")) && !net->internal &&
-	    docker_mirror_find_obstacle(d->env, &d->store, entry, &affected) == OBSTACLE_NONE)
+	    docker_mirror_find_obstacle(d->host_conf, &d->store, entry, &affected) == OBSTACLE_NONE)
 		text_append(ignored, sizeof(ignored), ", ", "--internal");
 	/* A mirror's options are heddle's own copy.  The creator's differ only after an update. */
 	if (json_object_get(json_object_get(entry, "Labels"), DOCKER_MIRROR_LABEL) ||

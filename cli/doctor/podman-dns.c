@@ -25,7 +25,9 @@ static bool has_server(const struct network *net, const char *address)
 
 int doctor_check_podman_dns(struct doctor *d, struct err *)
 {
-	const struct why host = { .env = d->env, .store = d->store, .inventory = d->inventory };
+	const struct why host = { .host_conf = d->host_conf,
+				  .store = d->store,
+				  .inventory = d->inventory };
 
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		const struct inventory_endpoint *ep = d->inventory.endpoints[i];

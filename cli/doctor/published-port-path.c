@@ -411,7 +411,7 @@ static int check_ports_of_family(struct doctor *d, const struct sample *s, uint8
 	AUTO(port_prober_clear)
 	struct prober p = { .doctor = d,
 			    .family = family,
-			    .why = { .env = d->env,
+			    .why = { .host_conf = d->host_conf,
 				     .store = d->store,
 				     .inventory = d->inventory,
 				     .host_netns = -1,

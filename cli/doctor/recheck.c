@@ -61,9 +61,9 @@ static void reload_state(struct doctor *d)
 	struct attachment_inventory inventory = { 0 };
 	struct store store = { 0 };
 
-	if (store_load(d->env, NULL, &store, NULL) < 0)
+	if (store_load(d->host_conf, NULL, &store, NULL) < 0)
 		return;
-	if (inventory_load_attachments(d->env, &store, &inventory, NULL) < 0) {
+	if (inventory_load_attachments(d->host_conf, &store, &inventory, NULL) < 0) {
 		store_clear(&store);
 		return;
 	}

@@ -60,7 +60,7 @@ static int check_routed_subnets(struct doctor *d, const struct network *net, str
 		const struct ip_net *subnet = &s.found[i].dst;
 		const struct ip_addr to = ip_net_last(subnet);
 
-		r = why_probe_forwards_from_lan(d->env, &d->store, &to, e);
+		r = why_probe_forwards_from_lan(d->host_conf, &d->store, &to, e);
 		if (r > 0)
 			doctor_report(d, CAUSE_ROUTED_SUBNET_OPEN, net->name,
 				      ip_net_str(subnet, text), cause_arg_ip(&s.found[i].gw));

@@ -85,7 +85,7 @@ int doctor_check_setting_addresses(struct doctor *d, struct err *)
 	     net < d->store.networks + d->store.n_networks; net++) {
 		check_outbound_addresses(d, net);
 		if (driver_option_find(net, "dns-servers") &&
-		    cache_has_network_entries(d->env, net->name, NULL) > 0)
+		    cache_has_network_entries(d->host_conf, net->name, NULL) > 0)
 			check_dns_servers(d, net);
 	}
 

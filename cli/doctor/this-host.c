@@ -374,7 +374,7 @@ static bool report_incomplete_attachment(struct doctor *d, const struct inventor
 {
 	AUTO(attachment_gaps_clear) struct attachment_gaps gaps;
 
-	attachment_gaps_find(d->env, &d->store, ep->cache_entry, &gaps);
+	attachment_gaps_find(d->host_conf, &d->store, ep->cache_entry, &gaps);
 	/* CHECK takes a blackhole route to the subnet's first container for a missing route. */
 	if (gaps.missing_part && strstr(gaps.missing_part, PHRASE_NO_HOST_ROUTE) &&
 	    doctor_has_error(d, (const char *const[]){ "changed-settings", NULL }))
@@ -412,14 +412,14 @@ static bool check_attachments_complete(struct doctor *d, const struct network *n
 	AUTO_JSON json_t *passed_signatures = json_object(); /* signatures that have passed CHECK */
 	AUTO(applied_config_clear) struct applied_config applied = { 0 };
 	const json_t *passed_conf = NULL; /* of the last attachment that has passed */
-	struct host_paths env = *d->env;
+	struct host_conf host_conf = *d->host_conf;
 	size_t n;
 	struct inventory_endpoint *const *endpoints =
 		inventory_network_endpoints(&d->inventory, net->name, &n);
 
 	if (n > ALWAYS_CHECKED) {
 		(void)zone_read(zone_dir(), net->name, &names, NULL);
-		applied_config_read(d->env, net->name, &applied);
+		applied_config_read(d->host_conf, net->name, &applied);
 	}
 	for (size_t i = 0; i < n; i++) {
 		AUTO_FREE char *signature = NULL;
@@ -434,9 +434,10 @@ static bool check_attachments_complete(struct doctor *d, const struct network *n
 							    endpoints[i]);
 		if (signature && json_object_get(passed_signatures, signature))
 			continue;
-		env.plugin_env.caller_checked_allow_lists =
+		host_conf.plugin_env.caller_checked_allow_lists =
 			json_equal(endpoints[i]->cache_entry->add_conflist, passed_conf);
-		r = container_check_attachment(&env, &d->store, endpoints[i]->cache_entry, &why);
+		r = container_check_attachment(&host_conf, &d->store, endpoints[i]->cache_entry,
+					       &why);
 		if (r >= 0)
 			passed_conf = endpoints[i]->cache_entry->add_conflist;
 		if (r == -ESTALE && report_incomplete_attachment(d, endpoints[i]))
@@ -611,7 +612,7 @@ static int check_network_egress(struct doctor *d, const struct network *net, uin
 		return 0;
 	while ((ep = next_attachment_with_default_route(d, net, ep, family))) {
 		AUTO(why_release_namespaces) struct why w;
-		int r = why_probe_egress(d->env, &d->store, &d->inventory, ep, &flow, &w, e);
+		int r = why_probe_egress(d->host_conf, &d->store, &d->inventory, ep, &flow, &w, e);
 
 		if (r < 0)
 			return r == -EAFNOSUPPORT ? 0 : r;
@@ -737,8 +738,8 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 
 		if (!is_bridge_network(net) || !to)
 			continue;
-		r = why_probe_udp(d->env, &d->store, &d->inventory, from, inventory_get_ip(to),
-				  HOST_PORT, to->netns_path, &w, e);
+		r = why_probe_udp(d->host_conf, &d->store, &d->inventory, from,
+				  inventory_get_ip(to), HOST_PORT, to->netns_path, &w, e);
 		if (r < 0)
 			return r;
 		if (w.probe_packet.trace_error == -ENOSYS)
@@ -774,7 +775,8 @@ static void check_own_name_resolves(struct doctor *d, const struct inventory_end
 	if (r == DNS_OK)
 		return;
 	if (r < 0 && dns_server_check(server.family, NULL) >= 0 &&
-	    why_probe_udp(d->env, &d->store, &d->inventory, ep, &server, 53, NULL, &w, NULL) == 0 &&
+	    why_probe_udp(d->host_conf, &d->store, &d->inventory, ep, &server, 53, NULL, &w,
+			  NULL) == 0 &&
 	    (w.probe_packet.drop.found || doctor_is_legacy_drop(&w)))
 		doctor_report(d, CAUSE_NAMES_DROPPED, w.fix, ep->display_name, ep->network,
 			      cause_arg_ip(&server), w.cause);

@@ -277,10 +277,10 @@ static int set_runtime(struct config_edit *edit, const char *table, const struct
 	return containerd_set_config_key(&edit->new_text, &CRI_BINARY_KEY(table), binary, e);
 }
 
-static int edit_config(const struct host_paths *env, const struct install_options *o,
+static int edit_config(const struct host_conf *host_conf, const struct install_options *o,
 		       struct config_edit *edit, struct err *e)
 {
-	AUTO_FREE char *conf_dir = xasprintf("\"%s\"", env->conf_dir);
+	AUTO_FREE char *conf_dir = xasprintf("\"%s\"", host_conf->conf_dir);
 	const struct containerd_version *v = containerd_versions;
 	int r = choose_cri_table(edit, &v, e);
 
@@ -298,13 +298,13 @@ static int edit_config(const struct host_paths *env, const struct install_option
 /* ---- verifying -------------------------------------------------------------- */
 
 /* Fails if an imported file overrides heddle's settings: imports win over config.toml. */
-static int containerd_check_not_overridden(const struct host_paths *env,
+static int containerd_check_not_overridden(const struct host_conf *host_conf,
 					   const struct install_options *o, const char *config,
 					   const char *dump, struct err *e)
 {
 	AUTO_FREE char *overriding =
-		containerd_find_overriding_import(dump, o->plugin_dir, env->conf_dir);
-	AUTO_FREE char *dirs = install_format_plugin_dirs(env, o);
+		containerd_find_overriding_import(dump, o->plugin_dir, host_conf->conf_dir);
+	AUTO_FREE char *dirs = install_format_plugin_dirs(host_conf, o);
 
 	if (!overriding)
 		return 0;
@@ -313,13 +313,13 @@ static int containerd_check_not_overridden(const struct host_paths *env,
 			e, EEXIST,
 			"it imports %s, whose settings replace those of heddle: set bin_dir = "
 			"\"%s\" and conf_dir = \"%s\" there, in the cni table of the CRI plugin",
-			overriding, o->plugin_dir, env->conf_dir);
+			overriding, o->plugin_dir, host_conf->conf_dir);
 
 	return err_msg(
 		e, EEXIST,
 		"it imports %s, whose settings replace those of heddle: set bin_dirs = %s and "
 		"conf_dir = \"%s\" there, in the cni table of the CRI plugin, and remove bin_dir",
-		overriding, dirs, env->conf_dir);
+		overriding, dirs, host_conf->conf_dir);
 }
 
 static bool is_cri_in_disabled_plugins(const char *disabled)
@@ -359,7 +359,7 @@ static int note_if_cri_disabled(const char *config, const char *dump, struct ins
 }
 
 /* Sets the plan's refusal_reason if containerd's @dump lacks one of heddle's settings. */
-static void check_effect(const struct host_paths *env, const struct install_options *o,
+static void check_effect(const struct host_conf *host_conf, const struct install_options *o,
 			 const char *dump, struct install_plan *p)
 {
 	AUTO_FREE char *dirs = containerd_get_plugin_dirs(dump);
@@ -371,7 +371,7 @@ static void check_effect(const struct host_paths *env, const struct install_opti
 		install_plan_note_unverified(
 			p, "containerd shows no settings of a disabled CRI plugin");
 	} else if (!toml_first_string_equals(dirs, o->plugin_dir) ||
-		   !toml_first_string_equals(conf_dir, env->conf_dir)) {
+		   !toml_first_string_equals(conf_dir, host_conf->conf_dir)) {
 		p->refusal_reason = xasprintf(
 			"containerd would ignore heddle's lines in " CONTAINERD_CONFIG
 			", and use the plugins in %s and the networks in %s: give the file the "
@@ -389,7 +389,7 @@ static void check_effect(const struct host_paths *env, const struct install_opti
 }
 
 /* Has containerd dump the wanted file, and records in @p what that shows.  Return: 0; -EEXIST if an import overrides it. */
-static int verify_config(const struct host_paths *env, const struct install_options *o,
+static int verify_config(const struct host_conf *host_conf, const struct install_options *o,
 			 struct config_edit *edit, struct install_plan *p, struct err *e)
 {
 	struct err failure = { 0 };
@@ -411,9 +411,9 @@ static int verify_config(const struct host_paths *env, const struct install_opti
 		install_plan_note_unverified(p, failure.msg);
 	if (r < 0)
 		return 0;
-	check_effect(env, o, edit->new_dump, p);
+	check_effect(host_conf, o, edit->new_dump, p);
 
-	return containerd_check_not_overridden(env, o, edit->new_text, edit->new_dump, e);
+	return containerd_check_not_overridden(host_conf, o, edit->new_text, edit->new_dump, e);
 }
 
 /* Warns if one of heddle's lines gets another directory, because the user may have edited that line. */
@@ -462,20 +462,20 @@ static void report_drain_effect(const struct config_edit *edit, struct install_p
 
 /* ---- the plan --------------------------------------------------------------- */
 
-static int plan_write(const struct host_paths *env, const struct install_options *o,
+static int plan_write(const struct host_conf *host_conf, const struct install_options *o,
 		      struct config_edit *edit, struct install_plan *p, struct err *e)
 {
 	int r;
 
 	if (!*o->root_dir)
 		(void)containerd_dump_config(edit->new_text, &edit->undo_dump, NULL);
-	r = edit_config(env, o, edit, e);
+	r = edit_config(host_conf, o, edit, e);
 	if (r == 0)
-		r = verify_config(env, o, edit, p, e);
+		r = verify_config(host_conf, o, edit, p, e);
 	if (r < 0 || p->refusal_reason)
 		return r;
 	warn_of_replaced_dir(edit, "bin_dir", o->plugin_dir, "--cni-plugin-path");
-	warn_of_replaced_dir(edit, "conf_dir", env->conf_dir, "--cni-conf-dir");
+	warn_of_replaced_dir(edit, "conf_dir", host_conf->conf_dir, "--cni-conf-dir");
 	if (o->drains_before_stop)
 		report_drain_effect(edit, p);
 
@@ -554,7 +554,7 @@ static int plan_undo(const struct install_options *o, struct config_edit *edit,
 	return 0;
 }
 
-int install_plan_containerd(const struct host_paths *env, const struct install_options *o,
+int install_plan_containerd(const struct host_conf *host_conf, const struct install_options *o,
 			    struct install_plan *p, struct err *e)
 {
 	AUTO(config_edit_clear) struct config_edit edit = { 0 };
@@ -567,7 +567,7 @@ int install_plan_containerd(const struct host_paths *env, const struct install_o
 	if (o->undo)
 		r = plan_undo(o, &edit, p, e);
 	else
-		r = plan_write(env, o, &edit, p, e);
+		r = plan_write(host_conf, o, &edit, p, e);
 	if (r < 0)
 		return err_wrap(e, r, "%s" CONTAINERD_CONFIG, o->root_dir);
 	/* Only the first line of a file that we created is left: delete the file. */

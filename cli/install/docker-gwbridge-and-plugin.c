@@ -188,7 +188,7 @@ static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
 				       DOCKER_GWBRIDGE, NULL };
 	AUTO_FREE char *options = NULL;
 	AUTO_JSON json_t *request = NULL;
-	struct host_paths env;
+	struct host_conf host_conf;
 	uint8_t id[5];
 	int r = 0;
 
@@ -199,9 +199,9 @@ static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
 		 id[3], id[4]);
 
 	/* An existing network keeps its options. */
-	host_paths_init(&env);
+	host_conf_init(&host_conf);
 	if (g->state == INSTALL_MISSING) {
-		r = docker_gwbridge_make_request(&env, &request, e);
+		r = docker_gwbridge_make_request(&host_conf, &request, e);
 	} else {
 		r = run_docker(inspect, &options, e);
 		if (r == 0)
@@ -214,7 +214,7 @@ static int gwbridge_create_with_ipv6(struct install_gwbridge *g, struct err *e)
 	if (!options)
 		options = gwbridge_format_options(request);
 	r = run_docker_with_args(create, options, NULL, e);
-	docker_gwbridge_release_subnet(&env, request);
+	docker_gwbridge_release_subnet(&host_conf, request);
 	if (r < 0 && g->state != INSTALL_MISSING)
 		return gwbridge_restore(options, r, e);
 	if (r == 0)
@@ -408,7 +408,7 @@ static int swarm_plugin_uninstall(struct install_swarm *s, struct err *e)
 		NULL
 	};
 	AUTO_FREE char *networks = NULL, *tasks = NULL;
-	struct host_paths env;
+	struct host_conf host_conf;
 	const char *task;
 	int r;
 
@@ -429,8 +429,8 @@ static int swarm_plugin_uninstall(struct install_swarm *s, struct err *e)
 	r = swarm_plugin_remove(s->enabled, e);
 	if (r < 0)
 		return r;
-	host_paths_init(&env);
-	(void)engines_sync_networks(&env, NULL);
+	host_conf_init(&host_conf);
+	(void)engines_sync_networks(&host_conf, NULL);
 	s->state = INSTALL_MISSING;
 
 	return 0;

@@ -301,10 +301,10 @@ static int plan_podman_netavark(const struct install_options *o, struct install_
 	return 0;
 }
 
-static int plan_podman_cni(const struct host_paths *env, const struct install_options *o,
+static int plan_podman_cni(const struct host_conf *host_conf, const struct install_options *o,
 			   struct install_plan *p, struct err *e)
 {
-	AUTO_FREE char *dirs = install_format_plugin_dirs(env, o), *networks = NULL,
+	AUTO_FREE char *dirs = install_format_plugin_dirs(host_conf, o), *networks = NULL,
 		       *content = NULL;
 	int r = 0;
 
@@ -312,16 +312,16 @@ static int plan_podman_cni(const struct host_paths *env, const struct install_op
 	 * Leave the default unset, so that each rootless Podman user keeps a directory of their
 	 * own.
 	 */
-	networks = strcmp(env->conf_dir, DEFAULT_CNI_CONF_DIR) == 0
+	networks = strcmp(host_conf->conf_dir, DEFAULT_CNI_CONF_DIR) == 0
 			   ? xstrdup("")
-			   : xasprintf("network_config_dir = \"%s\"\n", env->conf_dir);
+			   : xasprintf("network_config_dir = \"%s\"\n", host_conf->conf_dir);
 	content = xasprintf("[network]\n"
 			    "network_backend = \"cni\"\n"
 			    "cni_plugin_dirs = %s\n"
 			    "%s",
 			    dirs, networks);
 	if (!o->undo || file_exists_in_root(o, PODMAN_DROP_IN))
-		r = podman_plan_backend_change(env, o, p, e);
+		r = podman_plan_backend_change(host_conf, o, p, e);
 	if (r < 0)
 		return r;
 
@@ -384,7 +384,7 @@ static int plan_podman_runtime_wrappers(const struct install_options *o, struct 
 }
 
 /* The CNI and netavark settings share one drop-in, so --undo need not know which is in use. */
-static int plan_podman_config(const struct host_paths *env, const struct install_options *o,
+static int plan_podman_config(const struct host_conf *host_conf, const struct install_options *o,
 			      struct install_plan *p, struct err *e)
 {
 	int has_cni = !o->assumes_netavark, r = 0;
@@ -396,7 +396,7 @@ static int plan_podman_config(const struct host_paths *env, const struct install
 		return has_cni;
 	if (!o->undo || !o->drains_before_stop) {
 		if (o->undo || has_cni)
-			r = plan_podman_cni(env, o, p, e);
+			r = plan_podman_cni(host_conf, o, p, e);
 		else
 			r = plan_podman_netavark(o, p, e);
 	} else if (file_exists_in_root(o, PODMAN_DROP_IN)) {
@@ -412,14 +412,14 @@ static int plan_podman_config(const struct host_paths *env, const struct install
 
 /* ---- CRI-O ------------------------------------------------------------------------ */
 
-static int plan_crio_config(const struct host_paths *env, const struct install_options *o,
+static int plan_crio_config(const struct host_conf *host_conf, const struct install_options *o,
 			    struct install_plan *p, struct err *e)
 {
-	AUTO_FREE char *dirs = install_format_plugin_dirs(env, o);
+	AUTO_FREE char *dirs = install_format_plugin_dirs(host_conf, o);
 	AUTO_FREE char *content = xasprintf("[crio.network]\n"
 					    "network_dir = \"%s\"\n"
 					    "plugin_dirs = %s\n",
-					    env->conf_dir, dirs);
+					    host_conf->conf_dir, dirs);
 	int r = plan_toml_dropin(p, o, "/etc/crio/crio.conf.d/50-heddle.conf", content, e);
 
 	if (r == 0)
@@ -434,7 +434,7 @@ static int plan_crio_config(const struct host_paths *env, const struct install_o
 /* ---- Docker ----------------------------------------------------------------------- */
 
 /* The plugin's .spec file holds only the address, so it cannot have a checksum comment. */
-static int plan_docker_config(const struct host_paths *, const struct install_options *o,
+static int plan_docker_config(const struct host_conf *, const struct install_options *o,
 			      struct install_plan *p, struct err *e)
 {
 	AUTO_FREE char *address = xasprintf("unix://%s\n", o->driver_socket);
@@ -467,7 +467,7 @@ static int plan_docker_config(const struct host_paths *, const struct install_op
 #define DHCPCD_MARK "# heddle install: the next line is heddle's\n"
 #define DHCPCD_LINE "denyinterfaces hv????????????? hi????????????? hv-* hb-* heddle-wg*\n"
 
-static int plan_dhcpcd_config(const struct host_paths *, const struct install_options *o,
+static int plan_dhcpcd_config(const struct host_conf *, const struct install_options *o,
 			      struct install_plan *p, struct err *e)
 {
 	AUTO_FREE char *old_text = NULL, *undo_text = NULL, *new_text = NULL;
@@ -499,10 +499,10 @@ static int plan_dhcpcd_config(const struct host_paths *, const struct install_op
 
 /* ---- LXC --------------------------------------------------------------------------- */
 
-static int plan_lxc_config(const struct host_paths *env, const struct install_options *o,
+static int plan_lxc_config(const struct host_conf *host_conf, const struct install_options *o,
 			   struct install_plan *p, struct err *e)
 {
-	AUTO_FREE char *command = install_format_hook_command(env, o), *content = NULL;
+	AUTO_FREE char *command = install_format_hook_command(host_conf, o), *content = NULL;
 	int r;
 
 	content = xasprintf("lxc.net.0.type = empty\n"
@@ -526,10 +526,10 @@ static int plan_lxc_config(const struct host_paths *env, const struct install_op
 
 /* Images configure eth0 by DHCP, which would remove its address: see heddle-lxc(8). */
 static int plan_lxc_hook_profile(const char *client, const char *title,
-				 const struct host_paths *env, const struct install_options *o,
+				 const struct host_conf *host_conf, const struct install_options *o,
 				 struct install_plan *p, struct err *e)
 {
-	AUTO_FREE char *command = install_format_hook_command(env, o), *content = NULL;
+	AUTO_FREE char *command = install_format_hook_command(host_conf, o), *content = NULL;
 	int r;
 
 	if (*o->root_dir)
@@ -552,16 +552,16 @@ static int plan_lxc_hook_profile(const char *client, const char *title,
 	return r;
 }
 
-static int plan_incus_profile(const struct host_paths *env, const struct install_options *o,
+static int plan_incus_profile(const struct host_conf *host_conf, const struct install_options *o,
 			      struct install_plan *p, struct err *e)
 {
-	return plan_lxc_hook_profile("incus", "the profile heddle of Incus", env, o, p, e);
+	return plan_lxc_hook_profile("incus", "the profile heddle of Incus", host_conf, o, p, e);
 }
 
-static int plan_lxd_profile(const struct host_paths *env, const struct install_options *o,
+static int plan_lxd_profile(const struct host_conf *host_conf, const struct install_options *o,
 			    struct install_plan *p, struct err *e)
 {
-	return plan_lxc_hook_profile("lxc", "the profile heddle of LXD", env, o, p, e);
+	return plan_lxc_hook_profile("lxc", "the profile heddle of LXD", host_conf, o, p, e);
 }
 
 const struct install_engine install_engines[] = {

@@ -24,7 +24,7 @@
 #include <limits.h>
 #include <stdbool.h>
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct install_plan;
 struct toml_key;
@@ -43,7 +43,7 @@ struct install_options {
 struct install_engine {
 	const char *name;
 	/* Return: 0; -ENOTSUP if this engine cannot use us; the errno of reading its files. */
-	int (*plan)(const struct host_paths *env, const struct install_options *o,
+	int (*plan)(const struct host_conf *host_conf, const struct install_options *o,
 		    struct install_plan *p, struct err *e);
 };
 
@@ -68,7 +68,7 @@ int podman_supports_cni(struct err *e);
  * Return: 0; -EBUSY naming the running containers; -ENOTSUP if a container could not start after
  * the change; -EIO if podman ps fails; the errno of reading networks.
  */
-int podman_plan_backend_change(const struct host_paths *env, const struct install_options *o,
+int podman_plan_backend_change(const struct host_conf *host_conf, const struct install_options *o,
 			       struct install_plan *p, struct err *e);
 
 /* Return: the value that Podman's files other than @drop_in give @key, owned by the caller; or NULL. */
@@ -84,22 +84,24 @@ int install_plan_docker_runtime(const struct install_options *o, struct install_
 /* Sets @o->heddle_path to this executable's path.  Return: 0 or a negative errno. */
 int install_find_own_binary(struct install_options *o, struct err *e);
 
-/* Return: the shell command by which a hook runs heddle with the directories of @env, owned by the caller. */
-char *install_format_hook_command(const struct host_paths *env, const struct install_options *o);
+/* Return: the shell command by which a hook runs heddle with the directories of @host_conf, owned by the caller. */
+char *install_format_hook_command(const struct host_conf *host_conf,
+				  const struct install_options *o);
 
 /* The plan() of containerd. */
-int install_plan_containerd(const struct host_paths *env, const struct install_options *o,
+int install_plan_containerd(const struct host_conf *host_conf, const struct install_options *o,
 			    struct install_plan *p, struct err *e);
 
 /* The plan() of --host-names. */
-int install_plan_host_names(const struct host_paths *env, const struct install_options *o,
+int install_plan_host_names(const struct host_conf *host_conf, const struct install_options *o,
 			    struct install_plan *p, struct err *e);
 
 /* Appends to the allocated string *@text, which it replaces. */
 void append_format(char **text, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 /* The plugin path as a TOML list, with heddle's directory first.  Return: owned by the caller. */
-char *install_format_plugin_dirs(const struct host_paths *env, const struct install_options *o);
+char *install_format_plugin_dirs(const struct host_conf *host_conf,
+				 const struct install_options *o);
 
 /* Adds the note that --drain --undo keeps the network settings of @engine. */
 void install_note_network_settings_kept(struct install_plan *p, const char *engine);

@@ -173,7 +173,7 @@ static void note_host_resolver(const struct install_options *o, struct install_p
 		note_other_resolvers(p, "But /etc/resolv.conf does not lead to systemd-resolved.");
 }
 
-int install_plan_host_names(const struct host_paths *, const struct install_options *o,
+int install_plan_host_names(const struct host_conf *, const struct install_options *o,
 			    struct install_plan *p, struct err *e)
 {
 	const bool has_unit = *o->root_dir || has_systemd();

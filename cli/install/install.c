@@ -61,12 +61,13 @@ static int parse_engine_option(const struct command_option *o, const char *text,
 /* ---- heddle's own paths ---------------------------------------------------- */
 
 /* Finds the heddle binary and the first directory of the plugin path that has heddle's plugins. */
-static int find_binary_and_plugin_dir(const struct host_paths *env, struct install_options *o,
+static int find_binary_and_plugin_dir(const struct host_conf *host_conf, struct install_options *o,
 				      struct err *e)
 {
-	const char *const paths[] = { env->conf_dir, env->state_dir,   env->cache_dir,
-				      o->plugin_dir, env->plugin_path, o->heddle_path };
-	const char *dir = env->plugin_path;
+	const char *const paths[] = { host_conf->conf_dir,    host_conf->state_dir,
+				      host_conf->cache_dir,   o->plugin_dir,
+				      host_conf->plugin_path, o->heddle_path };
+	const char *dir = host_conf->plugin_path;
 	bool found = false;
 	int r;
 
@@ -85,7 +86,7 @@ static int find_binary_and_plugin_dir(const struct host_paths *env, struct insta
 		return err_msg(e, ENOENT,
 			       "no directory of %s has heddle's plugins: make install, or name the "
 			       "directory with --cni-plugin-path",
-			       env->plugin_path);
+			       host_conf->plugin_path);
 	r = install_find_own_binary(o, e);
 	if (r < 0)
 		return r;
@@ -329,7 +330,7 @@ static void check_install_options(const struct command_line *line, const struct 
 }
 
 /* Finds the paths that the engine's settings refer to. */
-static int find_install_paths(const struct host_paths *env, struct install_request *rq,
+static int find_install_paths(const struct host_conf *host_conf, struct install_request *rq,
 			      struct err *e)
 {
 	/*
@@ -341,15 +342,15 @@ static int find_install_paths(const struct host_paths *env, struct install_reque
 
 	if (rq->options.undo)
 		return 0;
-	return find_binary_and_plugin_dir(env, &rq->options, e);
+	return find_binary_and_plugin_dir(host_conf, &rq->options, e);
 }
 
-static int show_or_apply_settings(const struct host_paths *env, struct install_request *rq,
+static int show_or_apply_settings(const struct host_conf *host_conf, struct install_request *rq,
 				  struct err *e)
 {
 	AUTO(install_plan_clear) struct install_plan plan = { 0 };
-	int r = (rq->engine ? rq->engine->plan : install_plan_host_names)(env, &rq->options, &plan,
-									  e);
+	int r = (rq->engine ? rq->engine->plan : install_plan_host_names)(host_conf, &rq->options,
+									  &plan, e);
 
 	if (r != 0)
 		return r;
@@ -359,7 +360,7 @@ static int show_or_apply_settings(const struct host_paths *env, struct install_r
 	return print_install_plan(rq, &plan, e);
 }
 
-int command_install(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_install(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	struct install_request rq = { .options = { .root_dir = "",
 						   .driver_socket = PLUGIN_SOCKET } };
@@ -369,11 +370,11 @@ int command_install(const struct host_paths *env, struct command_line *line, str
 	check_install_options(line, &rq);
 	if (rq.ipv6)
 		return install_gwbridge(&rq.options, rq.json, e);
-	r = find_install_paths(env, &rq, e);
+	r = find_install_paths(host_conf, &rq, e);
 	if (r != 0)
 		return r;
 
 	if (rq.swarm)
 		return install_swarm(&rq.options, rq.json, e);
-	return show_or_apply_settings(env, &rq, e);
+	return show_or_apply_settings(host_conf, &rq, e);
 }

@@ -5,9 +5,9 @@
 
 struct command_line;
 struct err;
-struct host_paths;
+struct host_conf;
 
 /* Also declared in cli/commands.h, for cli/main.c. */
-int command_install(const struct host_paths *env, struct command_line *line, struct err *e);
+int command_install(const struct host_conf *host_conf, struct command_line *line, struct err *e);
 
 #endif

@@ -114,11 +114,11 @@ static bool is_netavark_next(void)
  *
  * @name, @ret: its name and the conflist, owned by the caller; unset if it is not a bridge network
  */
-static int convert_netavark_to_conflist(const struct host_paths *env, const char *file, char **name,
-					char **ret, struct err *e)
+static int convert_netavark_to_conflist(const struct host_conf *host_conf, const char *file,
+					char **name, char **ret, struct err *e)
 {
 	AUTO(network_clear) struct network net = { 0 };
-	AUTO_FREE char *lease_dir = store_get_lease_dir(env), *text = NULL;
+	AUTO_FREE char *lease_dir = store_get_lease_dir(host_conf), *text = NULL;
 	AUTO_JSON json_t *doc = NULL;
 	struct conf_file conf;
 	const char *driver;
@@ -154,10 +154,11 @@ static int convert_netavark_to_conflist(const struct host_paths *env, const char
 	return 0;
 }
 
-static int plan_network_conversion(const struct host_paths *env, const struct install_options *o,
-				   struct install_plan *p, struct err *e)
+static int plan_network_conversion(const struct host_conf *host_conf,
+				   const struct install_options *o, struct install_plan *p,
+				   struct err *e)
 {
-	AUTO_FREE char *pattern = xasprintf("%s/*.json", env->podman_network_dir);
+	AUTO_FREE char *pattern = xasprintf("%s/*.json", host_conf->podman_network_dir);
 	glob_t found = { 0 };
 	int r = 0;
 
@@ -166,10 +167,10 @@ static int plan_network_conversion(const struct host_paths *env, const struct in
 	for (size_t i = 0; i < found.gl_pathc && r == 0; i++) {
 		AUTO_FREE char *name = NULL, *text = NULL, *path = NULL, *before = NULL;
 
-		r = convert_netavark_to_conflist(env, found.gl_pathv[i], &name, &text, e);
+		r = convert_netavark_to_conflist(host_conf, found.gl_pathv[i], &name, &text, e);
 		if (r < 0 || !text)
 			continue;
-		path = xasprintf("%s/" NETWORK_FILE_NAME("%s"), env->conf_dir, name);
+		path = xasprintf("%s/" NETWORK_FILE_NAME("%s"), host_conf->conf_dir, name);
 		r = install_read_config_file("", path, &before, e);
 		/* An existing file with other content belongs to the user. */
 		if (r == 0 && (before ? strcmp(before, text) == 0 : !o->undo))
@@ -183,7 +184,7 @@ static int plan_network_conversion(const struct host_paths *env, const struct in
 /* ---- containers ----------------------------------------------------------- */
 
 struct migration {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	const struct install_options *options;
 	const struct install_plan *plan;
 	struct store store;
@@ -200,7 +201,7 @@ static void backend_migration_clear(struct migration *migration)
 static bool new_backend_has_network(const struct migration *migration, const char *name)
 {
 	AUTO_FREE char *path =
-		xasprintf("%s/" NETWORK_FILE_NAME("%s"), migration->env->conf_dir, name);
+		xasprintf("%s/" NETWORK_FILE_NAME("%s"), migration->host_conf->conf_dir, name);
 
 	if (strcmp(name, default_network.name) == 0 ||
 	    (!migration->options->undo && store_network_by_name(&migration->store, name)))
@@ -247,12 +248,12 @@ static int check_container_can_migrate(struct migration *migration, const json_t
 	return 0;
 }
 
-int podman_plan_backend_change(const struct host_paths *env, const struct install_options *o,
+int podman_plan_backend_change(const struct host_conf *host_conf, const struct install_options *o,
 			       struct install_plan *p, struct err *e)
 {
 	static const char *const list_all[] = { "podman", "ps", "--all", "--format", "json", NULL };
 	AUTO(backend_migration_clear)
-	struct migration migration = { .env = env, .options = o, .plan = p };
+	struct migration migration = { .host_conf = host_conf, .options = o, .plan = p };
 	AUTO_FREE char *text = NULL;
 	AUTO_JSON json_t *list = NULL;
 	const json_t *container;
@@ -260,15 +261,15 @@ int podman_plan_backend_change(const struct host_paths *env, const struct instal
 	int r;
 
 	/* Podman creates the directory when it first runs with netavark. */
-	if (*o->root_dir || !env->podman_network_dir ||
-	    (!o->undo && access(env->podman_network_dir, F_OK) < 0) ||
+	if (*o->root_dir || !host_conf->podman_network_dir ||
+	    (!o->undo && access(host_conf->podman_network_dir, F_OK) < 0) ||
 	    !podman_uses_backend(o->undo ? "cni" : "netavark", true) ||
 	    (o->undo && !is_netavark_next()))
 		return 0;
-	r = plan_network_conversion(env, o, p, e);
+	r = plan_network_conversion(host_conf, o, p, e);
 	if (r < 0)
 		return r;
-	r = store_load(env, NULL, &migration.store, e);
+	r = store_load(host_conf, NULL, &migration.store, e);
 	if (r < 0)
 		return r;
 

@@ -24,10 +24,10 @@ void append_format(char **text, const char *fmt, ...)
 }
 
 /* Returns the plugin path as a TOML list, with heddle's directory first. */
-char *install_format_plugin_dirs(const struct host_paths *env, const struct install_options *o)
+char *install_format_plugin_dirs(const struct host_conf *host_conf, const struct install_options *o)
 {
 	char *list = xasprintf("[\"%s\"", o->plugin_dir);
-	const char *dir = env->plugin_path;
+	const char *dir = host_conf->plugin_path;
 
 	while (*dir) {
 		const size_t len = strcspn(dir, ":");
@@ -59,16 +59,18 @@ static char *make_dirs_absolute(const char *dirs, const char *separator)
 	return ret;
 }
 
-char *install_format_hook_command(const struct host_paths *env, const struct install_options *o)
+char *install_format_hook_command(const struct host_conf *host_conf,
+				  const struct install_options *o)
 {
 	const struct {
 		const char *option, *separator, *value, *default_value;
 	} dirs[] = {
-		{ "--cni-conf-dir", "", env->conf_dir, DEFAULT_CNI_CONF_DIR },
-		{ "--cni-plugin-path", ":", env->plugin_path,
-		  env->is_default_plugin_path ? env->plugin_path : DEFAULT_CNI_PLUGIN_PATH },
-		{ "--state-dir", "", env->state_dir, DEFAULT_HEDDLE_STATE_DIR },
-		{ "--cache-dir", "", env->cache_dir, DEFAULT_CNI_CACHE_DIR },
+		{ "--cni-conf-dir", "", host_conf->conf_dir, DEFAULT_CNI_CONF_DIR },
+		{ "--cni-plugin-path", ":", host_conf->plugin_path,
+		  host_conf->is_default_plugin_path ? host_conf->plugin_path
+						    : DEFAULT_CNI_PLUGIN_PATH },
+		{ "--state-dir", "", host_conf->state_dir, DEFAULT_HEDDLE_STATE_DIR },
+		{ "--cache-dir", "", host_conf->cache_dir, DEFAULT_CNI_CACHE_DIR },
 	};
 	char *ret = shell_word_quote(o->heddle_path);
 

@@ -47,7 +47,7 @@ enum {
 #define CONNECTION_KEY_SIZE  (2 * IP_STRLEN + 16)
 
 struct connection_scan {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	json_t *counters, *handshakes;
 	/* {"ADDRESS PORT": true} that netd probes; NULL until it is needed */
 	json_t *health_targets;
@@ -148,7 +148,7 @@ static void add_checked_tasks(struct connection_scan *scan, const char *id, json
 	const json_t *task, *ip;
 	size_t i, k;
 
-	(void)netd_request_send(scan->env, "service.inspect", json_pack("{s:s}", "name", id),
+	(void)netd_request_send(scan->host_conf, "service.inspect", json_pack("{s:s}", "name", id),
 				NETD_REQUEST_MS, &service, NULL);
 	json_array_foreach(json_object_get(service, "tasks"), i, task)
 		json_array_foreach(json_object_get(task, "ips"), k, ip) {
@@ -168,8 +168,8 @@ static void load_checked_tasks(struct connection_scan *scan)
 
 	json_decref(scan->health_targets);
 	scan->health_targets = json_object();
-	(void)netd_request_send(scan->env, "service.list", json_object(), NETD_REQUEST_MS, &list,
-				NULL);
+	(void)netd_request_send(scan->host_conf, "service.list", json_object(), NETD_REQUEST_MS,
+				&list, NULL);
 	json_array_foreach(json_object_get(list, "services"), i, service) {
 		port = json_object_get(json_object_get(service, "health"), "port");
 		if (port)
@@ -350,12 +350,12 @@ static json_t *collect_host_addresses(void)
 	return host;
 }
 
-json_t *connections_list(const struct host_paths *env, const json_t *rows, char *const *networks,
-			 int n)
+json_t *connections_list(const struct host_conf *host_conf, const json_t *rows,
+			 char *const *networks, int n)
 {
 	AUTO_JSON json_t *seen = json_object(); /* containers on several networks */
 	AUTO(connection_scan_clear)
-	struct connection_scan scan = { .env = env,
+	struct connection_scan scan = { .host_conf = host_conf,
 					.counters = json_object(),
 					.handshakes = json_object(),
 					.host_ips = collect_host_addresses(),
@@ -458,8 +458,8 @@ bool connections_parse_tcp_reset(const uint8_t *packet, size_t len, struct refus
 }
 
 /* A list's resets are outgoing packets of this host, so the capture misses them. */
-static void add_logged_refusals(const struct host_paths *env, const char *network, int64_t since_us,
-				json_t *refusals)
+static void add_logged_refusals(const struct host_conf *host_conf, const char *network,
+				int64_t since_us, json_t *refusals)
 {
 	AUTO(allow_log_entries_clear) struct allow_log_entries entries = { 0 };
 	AUTO(allow_log_close) struct allow_log log = ALLOW_LOG_CLOSED;
@@ -483,23 +483,25 @@ static void add_logged_refusals(const struct host_paths *env, const char *networ
 		/* The first ones show the fault, and each explanation reads the networks' files. */
 		if (json_object_size(refusals) < MAX_EXPLAINED)
 			(void)json_object_set_new(refusals, key,
-						  why_explain_list_refusal(env, network, entry));
+						  why_explain_list_refusal(host_conf, network,
+									   entry));
 	}
 }
 
-static void find_logged_refusals(const struct host_paths *env, int64_t since_us, json_t *refusals)
+static void find_logged_refusals(const struct host_conf *host_conf, int64_t since_us,
+				 json_t *refusals)
 {
 	AUTO(strlist_clear) struct strlist networks = { 0 };
 
 	allow_log_list_networks(&networks);
 	for (size_t i = 0; i < networks.count; i++)
-		add_logged_refusals(env, networks.items[i], since_us, refusals);
+		add_logged_refusals(host_conf, networks.items[i], since_us, refusals);
 }
 
-json_t *connections_wait_refused(const struct host_paths *env, const json_t *rows, int seconds)
+json_t *connections_wait_refused(const struct host_conf *host_conf, const json_t *rows, int seconds)
 {
 	AUTO(connection_scan_clear)
-	struct connection_scan scan = { .env = env,
+	struct connection_scan scan = { .host_conf = host_conf,
 					.host_ips = collect_host_addresses(),
 					.container_ips = collect_container_addresses(rows, NULL, 0),
 					.is_waiting_for_refusals = true };
@@ -522,7 +524,7 @@ json_t *connections_wait_refused(const struct host_paths *env, const json_t *row
 			len = recv(fd, packet, sizeof(packet), 0);
 		if (read_logs_at != time(NULL)) {
 			read_logs_at = time(NULL);
-			find_logged_refusals(env, since_us, refusals);
+			find_logged_refusals(host_conf, since_us, refusals);
 		}
 		if (len <= 0 || !connections_parse_tcp_reset(packet, (size_t)len, &refused) ||
 		    (!json_object_get(scan.container_ips, refused.server) &&

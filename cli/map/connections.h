@@ -14,7 +14,7 @@
 
 #include "lib/base/ip.h"
 
-struct host_paths;
+struct host_conf;
 
 struct refused_connection {
 	char client[IP_STRLEN], server[IP_STRLEN];
@@ -37,15 +37,16 @@ struct refused_connection {
  *	"handshakes": {KEY: true, …}, for other keys with a SYN that has not been retransmitted yet
  *	"addresses": [ADDRESS, …] of this host
  */
-json_t *connections_list(const struct host_paths *env, const json_t *rows, char *const *networks,
-			 int n);
+json_t *connections_list(const struct host_conf *host_conf, const json_t *rows,
+			 char *const *networks, int n);
 
 /*
  * Waits up to @seconds for a refused connection from or to a container, other than heddle's own probes.
  * Return: {KEY: true}, owned by the caller; {} on timeout, or without permission to capture.  If an
  * allow-list has refused it, the value is {"Network": …, "List": "allow-egress", "cause": …, "fix": …}.
  */
-json_t *connections_wait_refused(const struct host_paths *env, const json_t *rows, int seconds);
+json_t *connections_wait_refused(const struct host_conf *host_conf, const json_t *rows,
+				 int seconds);
 
 /* Parses the IP packet of a TCP reset. Return: false if it is truncated. */
 bool connections_parse_tcp_reset(const uint8_t *packet, size_t len, struct refused_connection *ret);

@@ -94,7 +94,7 @@ static bool is_fresh(const json_t *cached, json_int_t stamp)
 }
 
 /* Asks the engines, unless another process has just done so.  The caller holds LOCK_RENEWAL. */
-static void renew_cache(const struct host_paths *env)
+static void renew_cache(const struct host_conf *host_conf)
 {
 	const json_int_t stamp = get_change_stamp();
 	AUTO_JSON json_t *cached = read_cache(), *engines = NULL;
@@ -103,7 +103,7 @@ static void renew_cache(const struct host_paths *env)
 
 	if (is_fresh(cached, stamp))
 		return;
-	engines = engine_networks_load_rows(env);
+	engines = engine_networks_load_rows(host_conf);
 	expires = seconds_since_boot() + (has_stamp(cached, stamp) ? MAX_AGE_S : SETTLE_S);
 	(void)json_object_update_new(engines,
 				     json_pack("{s:I, s:I}", "stamp", stamp, "expires", expires));
@@ -117,7 +117,7 @@ static void renew_cache(const struct host_paths *env)
  * Runs renew_cache() in a child, and returns whether that has ended within RENEWAL_WAIT_S.  If not, the
  * child goes on, so that an engine that hangs cannot hold up the response.
  */
-static bool renew_cache_in_child(const struct host_paths *env)
+static bool renew_cache_in_child(const struct host_conf *host_conf)
 {
 	AUTO_FD int exit_fd = -1;
 	int ends[2], status;
@@ -136,7 +136,7 @@ static bool renew_cache_in_child(const struct host_paths *env)
 		alarm(RENEWAL_WAIT_S); /* so that children do not pile up behind one that hangs */
 		set_lock(LOCK_RENEWAL, F_WRLCK);
 		alarm(0);
-		renew_cache(env);
+		renew_cache(host_conf);
 		_exit(0);
 	}
 	close(ends[1]);
@@ -146,18 +146,18 @@ static bool renew_cache_in_child(const struct host_paths *env)
 	       waitpid(pid, &status, 0) == pid && status == 0;
 }
 
-json_t *engine_cache_get_rows(const struct host_paths *env)
+json_t *engine_cache_get_rows(const struct host_conf *host_conf)
 {
 	json_t *cached;
 	bool is_renewed;
 
 	if (cache_fd < 0)
-		return engine_networks_load_rows(env);
+		return engine_networks_load_rows(host_conf);
 	cached = read_cache();
 	if (is_fresh(cached, get_change_stamp()))
 		return cached;
 	json_decref(cached);
-	is_renewed = renew_cache_in_child(env);
+	is_renewed = renew_cache_in_child(host_conf);
 	cached = read_cache() ?: json_pack("{s:[]}", "unseen");
 	if (!is_renewed)
 		(void)json_array_append_new(

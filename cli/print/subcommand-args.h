@@ -7,7 +7,7 @@
  * main.c has the table of commands and reads the global options.  The commands of a
  * noun are in one file, `heddle network …` in cli/network.c:
  *
- *	static int cmd_service_drain(const struct host_paths *env, struct command_line *line,
+ *	static int cmd_service_drain(const struct host_conf *host_conf, struct command_line *line,
  *				 struct err *e)
  *	{
  *		unsigned int wait_s = 60;
@@ -53,7 +53,8 @@ struct command_line {
 };
 
 /* Return: enum command_exit; or a negative errno, and @e is printed. */
-typedef int command_run(const struct host_paths *env, struct command_line *line, struct err *e);
+typedef int command_run(const struct host_conf *host_conf, struct command_line *line,
+			struct err *e);
 
 struct command {
 	const char *name;    /* one word, NULL ends a table */

@@ -200,11 +200,11 @@ static int count_conns_in_netns(int fd, const char *, void *data, struct err *e)
 }
 
 /* Fallback for a namespace without a bind mount, which only the container's processes hold. */
-static int count_conns_in_cached_netns(const struct host_paths *env, const char *container,
+static int count_conns_in_cached_netns(const struct host_conf *host_conf, const char *container,
 				       struct connections *c, struct err *e)
 {
 	AUTO(cache_clear) struct cache cache = { 0 };
-	int r = cache_load_attachments(env, NULL, container, &cache, e);
+	int r = cache_load_attachments(host_conf, NULL, container, &cache, e);
 
 	for (size_t i = 0; r == 0 && !c->is_netns_found && i < cache.count; i++) {
 		AUTO_FD int fd = cache_entry_open_netns(&cache.entries[i], NULL);
@@ -220,7 +220,7 @@ static int count_conns_in_cached_netns(const struct host_paths *env, const char 
  * Count in the container's namespace.  Return: 0 with n_open, has_udp_listener and datagrams set in
  * @c; -ENOENT if no namespace has the addresses; another negative errno.
  */
-static int count_container_connections(const struct host_paths *env, const char *container,
+static int count_container_connections(const struct host_conf *host_conf, const char *container,
 				       struct connections *c, struct err *e)
 {
 	int r;
@@ -229,7 +229,7 @@ static int count_container_connections(const struct host_paths *env, const char 
 	c->is_netns_found = c->has_udp_listener = false;
 	r = netns_each(count_conns_in_netns, c, e);
 	if (!c->is_netns_found)
-		r = count_conns_in_cached_netns(env, container, c, e);
+		r = count_conns_in_cached_netns(host_conf, container, c, e);
 	if (c->is_netns_found)
 		return 0;
 
@@ -264,18 +264,18 @@ static void sleep_ms(int ms)
 }
 
 /* @network: NULL for all networks */
-static int set_endpoint_draining(const struct host_paths *env, const char *ref, const char *network,
-				 bool on, json_t **ret, struct err *e)
+static int set_endpoint_draining(const struct host_conf *host_conf, const char *ref,
+				 const char *network, bool on, json_t **ret, struct err *e)
 {
-	return netd_request_send(env, "endpoint.drain",
+	return netd_request_send(host_conf, "endpoint.drain",
 				 json_pack("{s:s, s:s*, s:b}", "container", ref, "network", network,
 					   "on", on),
 				 NETD_REQUEST_MS, ret, e);
 }
 
-int drain_begin(const struct host_paths *env, const char *ref, json_t **ret, struct err *e)
+int drain_begin(const struct host_conf *host_conf, const char *ref, json_t **ret, struct err *e)
 {
-	return set_endpoint_draining(env, ref, NULL, true, ret, e);
+	return set_endpoint_draining(host_conf, ref, NULL, true, ret, e);
 }
 
 /* The datagram counter, and when it was last seen to change. */
@@ -321,7 +321,7 @@ static void append_client(char *list, size_t size, const json_t *endpoints,
 }
 
 /* Whether one of the container's services has no task that could take over. */
-static bool is_last_task(const struct host_paths *env, const json_t *endpoints)
+static bool is_last_task(const struct host_conf *host_conf, const json_t *endpoints)
 {
 	const json_t *endpoint;
 	json_t *name;
@@ -331,7 +331,7 @@ static bool is_last_task(const struct host_paths *env, const json_t *endpoints)
 		json_array_foreach(json_object_get(endpoint, "services"), k, name) {
 			AUTO_JSON json_t *service = NULL;
 
-			if (netd_request_send(env, "service.inspect",
+			if (netd_request_send(host_conf, "service.inspect",
 					      json_pack("{s:O}", "name", name), NETD_REQUEST_MS,
 					      &service, NULL) == 0 &&
 			    json_integer_value(json_object_get(service, "running")) == 0)
@@ -341,11 +341,11 @@ static bool is_last_task(const struct host_paths *env, const json_t *endpoints)
 	return false;
 }
 
-static int drain_timeout_error(const struct host_paths *env, const char *ref,
+static int drain_timeout_error(const struct host_conf *host_conf, const char *ref,
 			       const json_t *endpoints, const struct connections *c,
 			       unsigned int wait_s, struct err *e)
 {
-	const bool is_last = is_last_task(env, endpoints);
+	const bool is_last = is_last_task(host_conf, endpoints);
 	const char *state = is_last ? "still gets new connections, as its service has no other task"
 				    : "gets no new connections";
 	char clients[256] = "";
@@ -380,15 +380,16 @@ static const char *read_endpoints(const json_t *endpoints, struct connections *c
 	return json_string_value(json_object_get(json_array_get(endpoints, 0), "container"));
 }
 
-int drain_wait_for_endpoints(const struct host_paths *env, const char *ref, const json_t *endpoints,
-			     int64_t deadline, unsigned int wait_s, struct err *e)
+int drain_wait_for_endpoints(const struct host_conf *host_conf, const char *ref,
+			     const json_t *endpoints, int64_t deadline, unsigned int wait_s,
+			     struct err *e)
 {
 	const struct drain_limit limit = { .deadline_ms = deadline, .timeout_s = wait_s };
 
-	return drain_wait_within(env, ref, endpoints, &limit, e);
+	return drain_wait_within(host_conf, ref, endpoints, &limit, e);
 }
 
-int drain_wait_within(const struct host_paths *env, const char *ref, const json_t *endpoints,
+int drain_wait_within(const struct host_conf *host_conf, const char *ref, const json_t *endpoints,
 		      const struct drain_limit *limit, struct err *e)
 {
 	AUTO_FREE struct connections *c = xcalloc(1, sizeof(*c));
@@ -399,10 +400,11 @@ int drain_wait_within(const struct host_paths *env, const char *ref, const json_
 	if (!container)
 		return err_msg(e, EPROTO, "cannot drain %s: netd's response names no container",
 			       ref);
-	while ((r = count_container_connections(env, container, c, e)) == 0 &&
+	while ((r = count_container_connections(host_conf, container, c, e)) == 0 &&
 	       (!poll_udp_idle(c, &udp) || c->n_open > 0)) {
 		if (clock_ms() >= limit->deadline_ms)
-			return drain_timeout_error(env, ref, endpoints, c, limit->timeout_s, e);
+			return drain_timeout_error(host_conf, ref, endpoints, c, limit->timeout_s,
+						   e);
 		if (limit->check_cancelled && limit->check_cancelled(limit->ctx, e) < 0)
 			return -ECANCELED;
 		sleep_ms(POLL_MS);
@@ -411,7 +413,7 @@ int drain_wait_within(const struct host_paths *env, const char *ref, const json_
 	return r;
 }
 
-bool service_task_listens(const struct host_paths *env, json_t *task, const char *proto,
+bool service_task_listens(const struct host_conf *host_conf, json_t *task, const char *proto,
 			  uint16_t port)
 {
 	AUTO_FREE struct connections *c = xcalloc(1, sizeof(*c));
@@ -419,7 +421,7 @@ bool service_task_listens(const struct host_paths *env, json_t *task, const char
 	const char *container = read_endpoints(endpoints, c);
 	struct err e = { 0 };
 
-	if (!container || count_container_connections(env, container, c, &e) < 0)
+	if (!container || count_container_connections(host_conf, container, c, &e) < 0)
 		return false;
 	if (strcmp(proto, "udp") == 0)
 		return c->has_udp_listener;
@@ -427,9 +429,10 @@ bool service_task_listens(const struct host_paths *env, json_t *task, const char
 	return port ? c->reachable_ports[port / 8] >> port % 8 & 1 : c->has_tcp_listener;
 }
 
-int service_hold_container(const struct host_paths *env, const char *name, bool on, struct err *e)
+int service_hold_container(const struct host_conf *host_conf, const char *name, bool on,
+			   struct err *e)
 {
-	return netd_request_send(env, "endpoint.hold",
+	return netd_request_send(host_conf, "endpoint.hold",
 				 json_pack("{s:s, s:i}", "name", name, "seconds",
 					   on ? DRAIN_WAIT_MAX_S : 0),
 				 NETD_REQUEST_MS, NULL, e);
@@ -457,47 +460,47 @@ static bool is_service_task(const json_t *endpoints)
 	return false;
 }
 
-static int drain_container(const struct host_paths *env, const char *ref, const char *network,
+static int drain_container(const struct host_conf *host_conf, const char *ref, const char *network,
 			   unsigned int wait_s, bool waits_only_if_task, struct err *e)
 {
 	AUTO_JSON json_t *answer = NULL;
-	int r = set_endpoint_draining(env, ref, network, true, &answer, e);
+	int r = set_endpoint_draining(host_conf, ref, network, true, &answer, e);
 
 	if (r < 0 || wait_s == 0 ||
 	    (waits_only_if_task && !is_service_task(json_object_get(answer, "endpoints"))))
 		return r;
 	drain_wait_for_peers(answer);
 
-	return drain_wait_for_endpoints(env, ref, json_object_get(answer, "endpoints"),
+	return drain_wait_for_endpoints(host_conf, ref, json_object_get(answer, "endpoints"),
 					clock_ms() + 1000 * (int64_t)wait_s, wait_s, e);
 }
 
-int service_drain_container(const struct host_paths *env, const char *ref, unsigned int wait_s,
+int service_drain_container(const struct host_conf *host_conf, const char *ref, unsigned int wait_s,
 			    struct err *e)
 {
-	return drain_container(env, ref, NULL, wait_s, false, e);
+	return drain_container(host_conf, ref, NULL, wait_s, false, e);
 }
 
-int service_drain_on_network(const struct host_paths *env, const char *ref, const char *network,
-			     unsigned int wait_s, struct err *e)
+int service_drain_on_network(const struct host_conf *host_conf, const char *ref,
+			     const char *network, unsigned int wait_s, struct err *e)
 {
-	return drain_container(env, ref, network, wait_s, false, e);
+	return drain_container(host_conf, ref, network, wait_s, false, e);
 }
 
-int service_drain_if_task(const struct host_paths *env, const char *ref, unsigned int wait_s,
+int service_drain_if_task(const struct host_conf *host_conf, const char *ref, unsigned int wait_s,
 			  struct err *e)
 {
-	return drain_container(env, ref, NULL, wait_s, true, e);
+	return drain_container(host_conf, ref, NULL, wait_s, true, e);
 }
 
-int service_undrain_container(const struct host_paths *env, const char *ref, struct err *e)
+int service_undrain_container(const struct host_conf *host_conf, const char *ref, struct err *e)
 {
-	return set_endpoint_draining(env, ref, NULL, false, NULL, e);
+	return set_endpoint_draining(host_conf, ref, NULL, false, NULL, e);
 }
 
-int service_undrain_restarted(const struct host_paths *env, const char *ref, struct err *e)
+int service_undrain_restarted(const struct host_conf *host_conf, const char *ref, struct err *e)
 {
-	return netd_request_send(env, "endpoint.drain",
+	return netd_request_send(host_conf, "endpoint.drain",
 				 json_pack("{s:s, s:b, s:b}", "container", ref, "on", false,
 					   "starting", true),
 				 NETD_REQUEST_MS, NULL, e);

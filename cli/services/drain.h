@@ -10,7 +10,7 @@
 
 #include "lib/base/ip.h"
 
-struct host_paths;
+struct host_conf;
 struct err;
 
 /* Return: the number of UDP datagrams received, from the contents of /proc/net/snmp and snmp6. */
@@ -30,15 +30,15 @@ bool drain_parse_timeout(const char *text, unsigned int *ret);
  * Return: 0; -ENOENT if there is no such container; -ETIMEDOUT if connections are still open, and
  * it keeps draining; or an error from netd.
  */
-int service_drain_container(const struct host_paths *env, const char *ref, unsigned int wait_s,
+int service_drain_container(const struct host_conf *host_conf, const char *ref, unsigned int wait_s,
 			    struct err *e);
 
 /* As service_drain_container(), on one network.  Return: also -ENOENT if the container is not on it. */
-int service_drain_on_network(const struct host_paths *env, const char *ref, const char *network,
-			     unsigned int wait_s, struct err *e);
+int service_drain_on_network(const struct host_conf *host_conf, const char *ref,
+			     const char *network, unsigned int wait_s, struct err *e);
 
 /* As service_drain_container(), but does not wait for a container that is no service's task. */
-int service_drain_if_task(const struct host_paths *env, const char *ref, unsigned int wait_s,
+int service_drain_if_task(const struct host_conf *host_conf, const char *ref, unsigned int wait_s,
 			  struct err *e);
 
 /* After netd's @response to a drain, give the nodes that have not acknowledged it time to follow. */
@@ -52,11 +52,12 @@ void drain_wait_for_peers(const json_t *response);
  *
  * Return: as service_drain_container().
  */
-int drain_wait_for_endpoints(const struct host_paths *env, const char *ref, const json_t *endpoints,
-			     int64_t deadline, unsigned int wait_s, struct err *e);
+int drain_wait_for_endpoints(const struct host_conf *host_conf, const char *ref,
+			     const json_t *endpoints, int64_t deadline, unsigned int wait_s,
+			     struct err *e);
 
 /* Start to drain a container.  @ret: gets netd's response.  Return: 0, or netd's error. */
-int drain_begin(const struct host_paths *env, const char *ref, json_t **ret, struct err *e);
+int drain_begin(const struct host_conf *host_conf, const char *ref, json_t **ret, struct err *e);
 
 /* What ends the wait for a container's connections. */
 struct drain_limit {
@@ -67,23 +68,24 @@ struct drain_limit {
 };
 
 /* As drain_wait_for_endpoints().  Return: also -ECANCELED, with its error, if @limit->check_cancelled fails. */
-int drain_wait_within(const struct host_paths *env, const char *ref, const json_t *endpoints,
+int drain_wait_within(const struct host_conf *host_conf, const char *ref, const json_t *endpoints,
 		      const struct drain_limit *limit, struct err *e);
 
 /*
  * Whether a local @task of service.inspect listens on its address.  @proto: "tcp" or "udp"
  * @port: 0 for any; UDP ports are not told apart
  */
-bool service_task_listens(const struct host_paths *env, json_t *task, const char *proto,
+bool service_task_listens(const struct host_conf *host_conf, json_t *task, const char *proto,
 			  uint16_t port);
 
 /* While @on, a new container with this name begins as drained.  Return: 0, or netd's error. */
-int service_hold_container(const struct host_paths *env, const char *name, bool on, struct err *e);
+int service_hold_container(const struct host_conf *host_conf, const char *name, bool on,
+			   struct err *e);
 
 /* Stop draining, so that the container gets new connections again. */
-int service_undrain_container(const struct host_paths *env, const char *ref, struct err *e);
+int service_undrain_container(const struct host_conf *host_conf, const char *ref, struct err *e);
 
 /* As service_undrain_container(), but a service with a health check first waits for a new probe. */
-int service_undrain_restarted(const struct host_paths *env, const char *ref, struct err *e);
+int service_undrain_restarted(const struct host_conf *host_conf, const char *ref, struct err *e);
 
 #endif

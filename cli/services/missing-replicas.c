@@ -41,8 +41,8 @@ static json_int_t count_replicas_on_node(const json_t *service, const json_t *re
 }
 
 /* @file: ID.json in @directory; see replica-set.h */
-static void append_if_missing(const struct host_paths *env, const char *directory, const char *file,
-			      json_t *list)
+static void append_if_missing(const struct host_conf *host_conf, const char *directory,
+			      const char *file, json_t *list)
 {
 	AUTO_FREE char *path = xasprintf("%s/%s", directory, file);
 	AUTO_JSON json_t *replica_set_doc = json_load_file(path, 0, NULL), *service = NULL,
@@ -51,10 +51,11 @@ static void append_if_missing(const struct host_paths *env, const char *director
 	json_int_t running;
 
 	if (wanted <= 0 ||
-	    netd_request_send(env, "service.inspect",
+	    netd_request_send(host_conf, "service.inspect",
 			      json_pack("{s:s%}", "name", file, strcspn(file, ".")),
 			      NETD_REQUEST_MS, &service, NULL) < 0 ||
-	    netd_request_send(env, "status", json_object(), NETD_REQUEST_MS, &status, NULL) < 0)
+	    netd_request_send(host_conf, "status", json_object(), NETD_REQUEST_MS, &status, NULL) <
+		    0)
 		return;
 	running = count_replicas_on_node(service, replica_set_doc,
 					 json_text(json_object_get(status, "cluster"), "name"));
@@ -64,16 +65,16 @@ static void append_if_missing(const struct host_paths *env, const char *director
 							    running, "wanted", wanted));
 }
 
-json_t *replicas_list_missing(const struct host_paths *env)
+json_t *replicas_list_missing(const struct host_conf *host_conf)
 {
-	AUTO_FREE char *directory = xasprintf("%s/services", env->state_dir);
+	AUTO_FREE char *directory = xasprintf("%s/services", host_conf->state_dir);
 	AUTO_DIR DIR *dir = opendir(directory);
 	json_t *list = json_array();
 	const struct dirent *file;
 
 	while (dir && (file = readdir(dir)))
 		if (*file->d_name != '.')
-			append_if_missing(env, directory, file->d_name, list);
+			append_if_missing(host_conf, directory, file->d_name, list);
 
 	return list;
 }
@@ -91,9 +92,9 @@ static void print_note(const json_t *missing)
 	escape_print_line(stderr, "note: %s: %s", text, fix);
 }
 
-void replicas_note_missing(const struct host_paths *env, const json_t *rows)
+void replicas_note_missing(const struct host_conf *host_conf, const json_t *rows)
 {
-	AUTO_JSON json_t *list = replicas_list_missing(env);
+	AUTO_JSON json_t *list = replicas_list_missing(host_conf);
 	const json_t *missing, *row;
 	size_t i, k;
 

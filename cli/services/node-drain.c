@@ -22,13 +22,13 @@
 #define UNSHARED_NAMED 5 /* further ones are only counted */
 
 /* Whether the connections of the service with this name stay on this node.  Warns if they do. */
-static bool keeps_serving(const struct host_paths *env, const char *name)
+static bool keeps_serving(const struct host_conf *host_conf, const char *name)
 {
 	AUTO_JSON json_t *service = NULL;
 	const json_t *port;
 	size_t i;
 
-	if (netd_request_send(env, "service.inspect", json_pack("{s:s}", "name", name),
+	if (netd_request_send(host_conf, "service.inspect", json_pack("{s:s}", "name", name),
 			      NETD_REQUEST_MS, &service, NULL) < 0)
 		return false;
 	if (json_integer_value(json_object_get(service, "running")) == 0) {
@@ -50,7 +50,7 @@ static bool keeps_serving(const struct host_paths *env, const char *name)
 }
 
 /* Return: {container: its endpoints} for the tasks whose connections go elsewhere now. */
-static json_t *select_moving_tasks(const struct host_paths *env, const json_t *endpoints)
+static json_t *select_moving_tasks(const struct host_conf *host_conf, const json_t *endpoints)
 {
 	AUTO_JSON json_t *stays = json_object(); /* by service */
 	json_t *tasks = json_object(), *endpoint, *service;
@@ -66,7 +66,8 @@ static json_t *select_moving_tasks(const struct host_paths *env, const json_t *e
 
 			if (!json_object_get(stays, name))
 				(void)json_object_set_new(stays, name,
-							  json_boolean(keeps_serving(env, name)));
+							  json_boolean(
+								  keeps_serving(host_conf, name)));
 			moves |= json_is_false(json_object_get(stays, name));
 		}
 		if (moves && !json_object_get(tasks, id))
@@ -79,7 +80,7 @@ static json_t *select_moving_tasks(const struct host_paths *env, const json_t *e
 }
 
 /* All tasks drain at once, so they share the time limit.  Return: whether all have drained. */
-static bool wait_for_tasks(const struct host_paths *env, json_t *tasks, int64_t deadline,
+static bool wait_for_tasks(const struct host_conf *host_conf, json_t *tasks, int64_t deadline,
 			   unsigned int wait_s)
 {
 	const json_t *endpoints;
@@ -92,8 +93,8 @@ static bool wait_for_tasks(const struct host_paths *env, json_t *tasks, int64_t 
 		int r;
 
 		notice_wait_begin("the connections of %s to close", *name ? name : id);
-		r = drain_wait_for_endpoints(env, *name ? name : id, endpoints, deadline, wait_s,
-					     &e);
+		r = drain_wait_for_endpoints(host_conf, *name ? name : id, endpoints, deadline,
+					     wait_s, &e);
 		notice_wait_end();
 		/* A container that has ended has no connections. */
 		if (r == 0 || r == -ENOENT)
@@ -127,7 +128,7 @@ static void warn_of_unshared(const char *reason, json_t *spaces)
 }
 
 /* Have netd share the ranges that only this node can assign, until @deadline.  Warns of the rest. */
-static void share_ranges(const struct host_paths *env, int64_t deadline)
+static void share_ranges(const struct host_conf *host_conf, int64_t deadline)
 {
 	AUTO_JSON json_t *state = NULL;
 	bool is_replicated = false;
@@ -139,8 +140,8 @@ static void share_ranges(const struct host_paths *env, int64_t deadline)
 	notice_wait_begin("another node to take a share of this node's addresses");
 	for (;;) {
 		json_decref(MOVE_PTR(state));
-		r = netd_request_send(env, "node.share", json_object(), NETD_REQUEST_MS, &state,
-				      &e);
+		r = netd_request_send(host_conf, "node.share", json_object(), NETD_REQUEST_MS,
+				      &state, &e);
 		is_replicated = json_is_true(json_object_get(state, "replicated"));
 		if (r < 0 || clock_ms() >= deadline ||
 		    (is_replicated && json_is_false(json_object_get(state, "waiting"))))
@@ -157,7 +158,7 @@ static void share_ranges(const struct host_paths *env, int64_t deadline)
 		warn_of_unshared(reason, spaces);
 }
 
-int command_node_drain(const struct host_paths *env, struct command_line *line, struct err *e)
+int command_node_drain(const struct host_conf *host_conf, struct command_line *line, struct err *e)
 {
 	unsigned int wait_s = DRAIN_WAIT_S;
 	bool off = false, connections_closed = false;
@@ -177,8 +178,8 @@ int command_node_drain(const struct host_paths *env, struct command_line *line, 
 		"Prepare this node for maintenance: send the services' new connections to other "
 		"nodes, wait for the open ones, and refuse containers that have not run here "
 		"before. No container is stopped.");
-	r = netd_request_send(env, "node.drain", json_pack("{s:b}", "on", !off), NETD_REQUEST_MS,
-			      &response, e);
+	r = netd_request_send(host_conf, "node.drain", json_pack("{s:b}", "on", !off),
+			      NETD_REQUEST_MS, &response, e);
 	if (r == 0 && off)
 		command_report_at_terminal(
 			line, "This node accepts new connections and containers again.");
@@ -190,12 +191,12 @@ int command_node_drain(const struct host_paths *env, struct command_line *line, 
 			    kubernetes_node_advise_netd_upgrade());
 		return 0;
 	}
-	tasks = select_moving_tasks(env, json_object_get(response, "endpoints"));
+	tasks = select_moving_tasks(host_conf, json_object_get(response, "endpoints"));
 	deadline = clock_ms() + 1000 * (int64_t)wait_s;
-	share_ranges(env, deadline);
+	share_ranges(host_conf, deadline);
 	if (wait_s > 0 && json_object_size(tasks) > 0) {
 		drain_wait_for_peers(response);
-		connections_closed = wait_for_tasks(env, tasks, deadline, wait_s);
+		connections_closed = wait_for_tasks(host_conf, tasks, deadline, wait_s);
 	}
 	command_report_at_terminal(
 		line,

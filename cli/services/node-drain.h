@@ -5,9 +5,9 @@
 
 struct command_line;
 struct err;
-struct host_paths;
+struct host_conf;
 
 /* A command_run of cli/print/subcommand-args.h. */
-int command_node_drain(const struct host_paths *env, struct command_line *line, struct err *e);
+int command_node_drain(const struct host_conf *host_conf, struct command_line *line, struct err *e);
 
 #endif

@@ -14,7 +14,7 @@
 
 struct drain_limit;
 struct err;
-struct host_paths;
+struct host_conf;
 
 /**
  * replica_drain_tasks() - drain local tasks temporarily and all at once, and wait for them
@@ -24,25 +24,25 @@ struct host_paths;
  *
  * Warns of a task that does not drain.  Return: 0; -ECANCELED; or the errno of writing a marker.
  */
-int replica_drain_tasks(const struct host_paths *env, const char *service_id, const json_t *names,
-			struct drain_limit *limit, struct err *e);
+int replica_drain_tasks(const struct host_conf *host_conf, const char *service_id,
+			const json_t *names, struct drain_limit *limit, struct err *e);
 
 /* As service_drain_container(), but no later scale or update ends this drain. */
-int replica_drain_permanently(const struct host_paths *env, const char *ref, unsigned int wait_s,
-			      struct err *e);
+int replica_drain_permanently(const struct host_conf *host_conf, const char *ref,
+			      unsigned int wait_s, struct err *e);
 
 /* Whether the user has drained this task.  On a drained node, that is unknown and counts as false. */
-bool replica_drain_is_permanent(const struct host_paths *env, const char *service_id,
+bool replica_drain_is_permanent(const struct host_conf *host_conf, const char *service_id,
 				const char *name);
-bool replica_drain_is_temporary(const struct host_paths *env, const char *name);
+bool replica_drain_is_temporary(const struct host_conf *host_conf, const char *name);
 
 /* Let the container with this name start as temporarily drained.  Return: 0 or a negative errno. */
-int replica_drain_hold(const struct host_paths *env, const char *name, struct err *e);
+int replica_drain_hold(const struct host_conf *host_conf, const char *name, struct err *e);
 
 /* End the hold and a temporary drain.  Return: 0, even if the container is gone; or netd's error. */
-int replica_drain_release(const struct host_paths *env, const char *name, struct err *e);
+int replica_drain_release(const struct host_conf *host_conf, const char *name, struct err *e);
 
 /* Delete the marker, and leave the container as it is. */
-void replica_drain_unmark(const struct host_paths *env, const char *name);
+void replica_drain_unmark(const struct host_conf *host_conf, const char *name);
 
 #endif

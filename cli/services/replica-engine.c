@@ -397,8 +397,8 @@ static int remove_by_force(struct replica_set *set, json_t *names, struct err *e
 		const char *name = replica_name_at(names, i);
 		struct err ignored = { 0 };
 
-		if (replica_drain_is_temporary(set->env, name))
-			(void)replica_drain_release(set->env, name, &ignored);
+		if (replica_drain_is_temporary(set->host_conf, name))
+			(void)replica_drain_release(set->host_conf, name, &ignored);
 	}
 
 	return prune_names(set, e);
@@ -432,8 +432,8 @@ static int remove_unready_task(struct replica_set *set, struct err *e)
 		r = remove_by_force(set, names, e);
 	if (r < 0 || !name)
 		return r;
-	replica_drain_unmark(set->env, name);
-	(void)service_hold_container(set->env, name, false, &ignored);
+	replica_drain_unmark(set->host_conf, name);
+	(void)service_hold_container(set->host_conf, name, false, &ignored);
 
 	return replica_set_store_progress(set, "starting", NULL, e);
 }
@@ -447,15 +447,15 @@ static int end_temporary_drains(struct replica_set *set, struct err *e)
 	for (size_t i = 0; i < json_array_size(set->tasks.all); i++) {
 		const char *name = replica_name_at(set->tasks.all, i);
 
-		if (replica_drain_is_temporary(set->env, name) &&
-		    replica_drain_release(set->env, name, &why) < 0)
+		if (replica_drain_is_temporary(set->host_conf, name) &&
+		    replica_drain_release(set->host_conf, name, &why) < 0)
 			notice_warn("cannot undrain %s: %s", name, why.msg);
 	}
 	if (stopped)
-		(void)replica_drain_release(set->env, stopped, &why);
+		(void)replica_drain_release(set->host_conf, stopped, &why);
 	if (legacy_drained) {
-		(void)service_hold_container(set->env, legacy_drained, false, &why);
-		(void)service_undrain_container(set->env, legacy_drained, &why);
+		(void)service_hold_container(set->host_conf, legacy_drained, false, &why);
+		(void)service_undrain_container(set->host_conf, legacy_drained, &why);
 	}
 
 	return replica_set_store_progress(set, "drained", NULL, e);

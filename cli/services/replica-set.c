@@ -25,9 +25,9 @@
 #define LOCK_MS 2000
 
 /* Return: the path of the file that has a service with this name, for free(); or NULL. */
-static char *find_file_by_name(const struct host_paths *env, const char *name)
+static char *find_file_by_name(const struct host_conf *host_conf, const char *name)
 {
-	AUTO_FREE char *directory = xasprintf("%s/services", env->state_dir);
+	AUTO_FREE char *directory = xasprintf("%s/services", host_conf->state_dir);
 	AUTO_DIR DIR *dir = opendir(directory);
 	const struct dirent *file;
 
@@ -81,16 +81,17 @@ static int read_service(struct replica_set *set, struct err *e)
 	return replica_command_check(s->command, e);
 }
 
-int replica_set_open(const struct host_paths *env, const char *id, const char *name,
+int replica_set_open(const struct host_conf *host_conf, const char *id, const char *name,
 		     struct replica_set *ret, struct err *e)
 {
 	AUTO_FREE char *lock = xasprintf("service tasks %s", name);
-	AUTO_FREE char *by_id = id ? xasprintf("%s/services/%s.json", env->state_dir, id) : NULL;
+	AUTO_FREE char *by_id = id ? xasprintf("%s/services/%s.json", host_conf->state_dir, id)
+				   : NULL;
 	json_error_t json_error;
 	struct timeval now;
 
 	/* A user who may not lock has a state directory of their own, or none. */
-	*ret = (struct replica_set){ .env = env, .lock = lock_acquire(lock, LOCK_MS) };
+	*ret = (struct replica_set){ .host_conf = host_conf, .lock = lock_acquire(lock, LOCK_MS) };
 	(void)gettimeofday(&now, NULL);
 	ret->service.started_label_us = (int64_t)now.tv_sec * 1000000 + now.tv_usec;
 	if (ret->lock == -ETIMEDOUT)
@@ -100,7 +101,7 @@ int replica_set_open(const struct host_paths *env, const char *id, const char *n
 			       name);
 	ret->path = by_id && (access(by_id, F_OK) == 0 || errno != ENOENT)
 			    ? MOVE_PTR(by_id)
-			    : find_file_by_name(env, name);
+			    : find_file_by_name(host_conf, name);
 	if (!ret->path)
 		return err_msg(e, ENOENT,
 			       "this host has no command that starts a task: append one, such as "
@@ -114,7 +115,7 @@ int replica_set_open(const struct host_paths *env, const char *id, const char *n
 
 void replica_set_clear(struct replica_set *set)
 {
-	if (set->env && set->lock >= 0)
+	if (set->host_conf && set->lock >= 0)
 		close(set->lock);
 	free(set->path);
 	json_decref(set->stored_json);
@@ -122,12 +123,12 @@ void replica_set_clear(struct replica_set *set)
 	replica_lists_clear(&set->tasks);
 	json_decref(set->up_to_date_tasks);
 	json_decref(set->outdated_running_tasks);
-	*set = (struct replica_set){ .env = NULL };
+	*set = (struct replica_set){ .host_conf = NULL };
 }
 
 static int write_file(const struct replica_set *set, struct err *e)
 {
-	AUTO_FREE char *dir = xasprintf("%s/services", set->env->state_dir);
+	AUTO_FREE char *dir = xasprintf("%s/services", set->host_conf->state_dir);
 	const char *name = strrchr(set->path, '/') + 1;
 	AUTO_FREE char *temp = xasprintf(".%s.%d.tmp", name, getpid());
 	int r = file_make_dirs(dir, 0700);
@@ -182,7 +183,7 @@ int replica_set_store_command(struct replica_set *set, const char *id, struct er
 	if (!json_object_get(doc, "names"))
 		(void)json_object_set_new(doc, "names", json_array());
 	old_path = set->path;
-	set->path = xasprintf("%s/services/%s.json", set->env->state_dir, id);
+	set->path = xasprintf("%s/services/%s.json", set->host_conf->state_dir, id);
 	json_decref(set->stored_json);
 	set->stored_json = doc;
 	r = read_service(set, e);

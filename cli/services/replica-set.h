@@ -31,10 +31,10 @@
 #include "cli/services/replica-command.h"
 
 struct err;
-struct host_paths;
+struct host_conf;
 
 struct replica_set {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	char *path; /* of the stored file; NULL: not open */
 	int lock;
 	json_t *stored_json; /* its content */
@@ -57,7 +57,7 @@ struct replica_set {
  * Return: 0; -ENOENT if nothing is stored, and then replica_set_use_command() must follow; -EBUSY if
  * another command is changing these tasks; -EINVAL for a damaged file.
  */
-int replica_set_open(const struct host_paths *env, const char *id, const char *name,
+int replica_set_open(const struct host_conf *host_conf, const char *id, const char *name,
 		     struct replica_set *ret, struct err *e);
 void replica_set_clear(struct replica_set *set);
 

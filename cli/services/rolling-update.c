@@ -127,7 +127,7 @@ static int start_new_task(struct rolling_update *u, const char *name, struct err
 	if (r == 0)
 		r = replica_set_store_progress(&u->replica_set, "starting", json_string(name), e);
 	if (r == 0)
-		r = replica_drain_hold(u->replica_set.env, name, e);
+		r = replica_drain_hold(u->replica_set.host_conf, name, e);
 	if (r == 0)
 		r = replica_engine_start(&u->replica_set, name, e);
 	if (r < 0)
@@ -139,7 +139,7 @@ static int start_new_task(struct rolling_update *u, const char *name, struct err
 
 	if (r < 0)
 		return r;
-	return replica_drain_release(u->replica_set.env, name, e);
+	return replica_drain_release(u->replica_set.host_conf, name, e);
 }
 
 static int add_task(struct rolling_update *u, struct err *e)
@@ -217,9 +217,11 @@ static int stop_old_task(struct rolling_update *u, const char *name, struct err 
 	int r;
 
 	print_progress(u, name, "draining");
-	r = replica_drain_tasks(u->replica_set.env, u->new_task_watch.service_id, names, &limit, e);
-	u->was_old_task_user_drained =
-		replica_drain_is_permanent(u->replica_set.env, u->new_task_watch.service_id, name);
+	r = replica_drain_tasks(u->replica_set.host_conf, u->new_task_watch.service_id, names,
+				&limit, e);
+	u->was_old_task_user_drained = replica_drain_is_permanent(u->replica_set.host_conf,
+								  u->new_task_watch.service_id,
+								  name);
 	if (r == 0)
 		r = check_new_tasks(u, e);
 	if (r == 0)
@@ -229,9 +231,9 @@ static int stop_old_task(struct rolling_update *u, const char *name, struct err 
 		r = replica_engine_stop(&u->replica_set, names, e);
 	}
 	if (r < 0)
-		(void)replica_drain_release(u->replica_set.env, name, &ignored);
+		(void)replica_drain_release(u->replica_set.host_conf, name, &ignored);
 	else
-		replica_drain_unmark(u->replica_set.env, name);
+		replica_drain_unmark(u->replica_set.host_conf, name);
 
 	return r;
 }
@@ -284,8 +286,8 @@ static int remove_failed_tasks(struct rolling_update *u, struct err *e)
 		struct err ignored = { 0 };
 
 		/* The task gets no more connections while it stops, even if the engine restarts it. */
-		if (replica_drain_hold(u->replica_set.env, name, &ignored) == 0)
-			(void)service_drain_container(u->replica_set.env, name, 0, &ignored);
+		if (replica_drain_hold(u->replica_set.host_conf, name, &ignored) == 0)
+			(void)service_drain_container(u->replica_set.host_conf, name, 0, &ignored);
 		print_last_log_lines(u, name);
 	}
 	r = replica_engine_remove(&u->replica_set, failed, e);
@@ -306,9 +308,9 @@ static int restart_old_task(struct rolling_update *u, struct err *e)
 	if (!replica_list_has(set->tasks.stopped, name) ||
 	    json_array_size(set->tasks.running) >= u->wanted_replicas)
 		return 0;
-	r = replica_drain_hold(set->env, name, e);
+	r = replica_drain_hold(set->host_conf, name, e);
 	if (u->was_old_task_user_drained)
-		replica_drain_unmark(set->env, name);
+		replica_drain_unmark(set->host_conf, name);
 	if (r == 0)
 		r = replica_engine_run_on(&set->service, "start", name, e);
 	if (r == 0) {
@@ -317,7 +319,7 @@ static int restart_old_task(struct rolling_update *u, struct err *e)
 		(void)wait_until_ready(u, &ignored);
 		print_progress(u, name, "started again");
 	}
-	(void)replica_drain_release(set->env, name, &ignored);
+	(void)replica_drain_release(set->host_conf, name, &ignored);
 	if (r == 0)
 		r = replica_set_store_progress(set, "stopped", NULL, e);
 
@@ -423,12 +425,13 @@ static int check_fixed_name(const struct rolling_update *u, struct err *e)
 		       name);
 }
 
-int rolling_update_prepare(const struct host_paths *env, struct rolling_update *u, struct err *e)
+int rolling_update_prepare(const struct host_conf *host_conf, struct rolling_update *u,
+			   struct err *e)
 {
 	const char *name = json_text(u->service_inspect, "name"),
 		   *id = json_text(u->service_inspect, "id");
 	struct replica_set *set = &u->replica_set;
-	int r = replica_set_open(env, id, name, set, e);
+	int r = replica_set_open(host_conf, id, name, set, e);
 
 	if (r == 0 && !replica_commands_share_engine(set->service.command, u->command))
 		return err_msg(e, EINVAL,
@@ -442,8 +445,9 @@ int rolling_update_prepare(const struct host_paths *env, struct rolling_update *
 		r = replica_engine_list(set, e);
 	if (r < 0 && (r != -ENOENT || set->stored_json))
 		return r;
-	u->new_task_watch =
-		(struct task_watch){ .service = &set->service, .env = env, .service_id = id };
+	u->new_task_watch = (struct task_watch){ .service = &set->service,
+						 .host_conf = host_conf,
+						 .service_id = id };
 	u->wanted_replicas = (size_t)json_integer_value(
 		json_object_get(json_object_get(set->stored_json, "update"), "replicas"));
 	/* Stopped tasks count, so that an update can replace a version that crashes. */

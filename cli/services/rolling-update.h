@@ -41,7 +41,8 @@ struct rolling_update {
  * heddle has started no task here; -EINVAL for another engine; -EEXIST if two containers would need
  * the command's --name; or as replica_set_open().
  */
-int rolling_update_prepare(const struct host_paths *env, struct rolling_update *u, struct err *e);
+int rolling_update_prepare(const struct host_conf *host_conf, struct rolling_update *u,
+			   struct err *e);
 
 /* Return: 0, or a negative errno after the first failure; @e says which tasks are serving. */
 int rolling_update_run(struct rolling_update *u, struct err *e);

@@ -37,7 +37,7 @@ static struct task_view make_task_view(const json_t *inspect, const json_t *serv
 
 static int fetch_service(const struct task_watch *w, json_t **ret, struct err *e)
 {
-	return netd_request_send(w->env, "service.inspect",
+	return netd_request_send(w->host_conf, "service.inspect",
 				 json_pack("{s:s}", "name", w->service_id), NETD_REQUEST_MS, ret,
 				 e);
 }
@@ -75,8 +75,8 @@ void task_watch_set_predecessor(struct task_watch *w, const char *name)
 	if (inspect && fetch_service(w, &service, NULL) == 0)
 		task = make_task_view(inspect, service).task;
 	w->old_task_started_us = replica_get_start_time(inspect);
-	w->must_listen_on_any_port = task && (service_task_listens(w->env, task, "tcp", 0) ||
-					      service_task_listens(w->env, task, "udp", 0));
+	w->must_listen_on_any_port = task && (service_task_listens(w->host_conf, task, "tcp", 0) ||
+					      service_task_listens(w->host_conf, task, "udp", 0));
 }
 
 /* Put what the task waits for into @e.  Return: @state. */
@@ -90,7 +90,7 @@ static int awaits(enum task_readiness state, const char *what, struct err *e)
 static int check_ports(const struct task_watch *w, const struct task_view *v, struct err *e)
 {
 	const json_t *ports = json_object_get(v->service, "ports"), *port;
-	const struct host_paths *env = w->env;
+	const struct host_conf *host_conf = w->host_conf;
 	size_t i;
 
 	json_array_foreach(ports, i, port) {
@@ -98,14 +98,14 @@ static int check_ports(const struct task_watch *w, const struct task_view *v, st
 		const char *proto = json_text(port, "protocol");
 
 		if (strcmp(proto, "sctp") == 0 ||
-		    service_task_listens(env, v->task, proto, (uint16_t)target))
+		    service_task_listens(host_conf, v->task, proto, (uint16_t)target))
 			continue;
 		(void)err_msg(e, EAGAIN, "it does not listen on port %d/%s", target, proto);
 		return TASK_AWAITS_PORT;
 	}
 	if (json_array_size(ports) > 0 || !w->must_listen_on_any_port ||
-	    service_task_listens(env, v->task, "tcp", 0) ||
-	    service_task_listens(env, v->task, "udp", 0))
+	    service_task_listens(host_conf, v->task, "tcp", 0) ||
+	    service_task_listens(host_conf, v->task, "udp", 0))
 		return TASK_READY;
 
 	return awaits(TASK_AWAITS_PORT, "it listens on no port", e);

@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 struct err;
-struct host_paths;
+struct host_conf;
 struct replica_service;
 
 enum task_readiness {
@@ -29,7 +29,7 @@ enum task_readiness {
 /* The tasks that an update watches.  @state_by_task and @failed_names are NULL at first. */
 struct task_watch {
 	const struct replica_service *service;
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	const char *service_id;
 	bool must_listen_on_any_port; /* even if the service publishes no port */
 	int64_t old_task_started_us;  /* the label heddle.started of the task to replace, or 0 */

@@ -23,15 +23,15 @@ void changed_containers_add(struct changed_containers *changed, const char *id)
 }
 
 /* Return: the ID of the endpoint's container, as a new string; "" if it is not known. */
-static json_t *load_owner(const struct host_paths *env, const struct docker_endpoint *record)
+static json_t *load_owner(const struct host_conf *host_conf, const struct docker_endpoint *record)
 {
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
 	if (record->is_adopted_from_netd)
 		return json_string(record->netd_attachment.container_id);
 	if (*record->ifname_at_add)
-		(void)cache_load_attachment(env, record->network, record->id, record->ifname_at_add,
-					    &entry, NULL);
+		(void)cache_load_attachment(host_conf, record->network, record->id,
+					    record->ifname_at_add, &entry, NULL);
 
 	return json_string(json_text(entry.heddle_metadata, "container"));
 }
@@ -58,7 +58,7 @@ static enum changed_work get_endpoint_work(const struct docker_endpoint *record)
 /* Check the endpoint @id, unless it is known to be another container's.  @before: what @changed was */
 static enum changed_work check_endpoint(struct changed_containers *changed,
 					const struct changed_containers *before,
-					const struct host_paths *env, const char *id)
+					const struct host_conf *host_conf, const char *id)
 {
 	AUTO(docker_endpoint_freep) struct docker_endpoint *record = NULL;
 	const char *container_id = json_text(before->container_id_by_endpoint, id);
@@ -74,7 +74,7 @@ static enum changed_work check_endpoint(struct changed_containers *changed,
 		return CHANGED_WORK_DONE;
 	if (!*container_id)
 		(void)json_object_set_new(changed->container_id_by_endpoint, id,
-					  load_owner(env, record));
+					  load_owner(host_conf, record));
 	work = get_endpoint_work(record);
 	if (work == CHANGED_WORK_RUNNING)
 		changed_containers_add(changed, json_text(changed->container_id_by_endpoint, id));
@@ -83,7 +83,7 @@ static enum changed_work check_endpoint(struct changed_containers *changed,
 }
 
 enum changed_work changed_containers_check(struct changed_containers *changed,
-					   const struct host_paths *env)
+					   const struct host_conf *host_conf)
 {
 	AUTO(changed_containers_clear) struct changed_containers before = *changed;
 	AUTO_DIR DIR *dir = opendir(DOCKER_ENDPOINT_DIR);
@@ -96,7 +96,7 @@ enum changed_work changed_containers_check(struct changed_containers *changed,
 
 		if (strchr(entry->d_name, '.'))
 			continue;
-		work = check_endpoint(changed, &before, env, entry->d_name);
+		work = check_endpoint(changed, &before, host_conf, entry->d_name);
 		most_urgent = MAX(most_urgent, work);
 	}
 

@@ -11,7 +11,7 @@
 
 #include <jansson.h>
 
-struct host_paths;
+struct host_conf;
 
 /* Zeroed at first. */
 struct changed_containers {
@@ -30,7 +30,7 @@ void changed_containers_add(struct changed_containers *changed, const char *id);
 
 /* Return: the most urgent state of those containers.  Only those with a running Join stay in @changed. */
 enum changed_work changed_containers_check(struct changed_containers *changed,
-					   const struct host_paths *env);
+					   const struct host_conf *host_conf);
 
 void changed_containers_clear(struct changed_containers *changed);
 

@@ -65,7 +65,7 @@ static void free_addresses_of_earlier_boot(const struct driver *d,
 {
 	AUTO(cache_clear) struct cache cache = { 0 };
 
-	if (cache_load_attachments(d->env, record->network, NULL, &cache, NULL) < 0)
+	if (cache_load_attachments(d->host_conf, record->network, NULL, &cache, NULL) < 0)
 		return;
 	for (size_t i = 0; i < cache.count; i++) {
 		const struct cache_entry *entry = &cache.entries[i];
@@ -104,7 +104,7 @@ static bool is_dead_port_holder(const struct driver *d, const struct docker_endp
 
 	if (record->port_allocator == DOCKER_PORTS_NONE || !sandbox_is_gone(record->sandbox_key))
 		return false;
-	if (cache_load_attachment(d->env, record->network, record->id, record->ifname_at_add,
+	if (cache_load_attachment(d->host_conf, record->network, record->id, record->ifname_at_add,
 				  &entry, NULL) <= 0)
 		return false;
 

@@ -22,11 +22,11 @@
 
 struct cache_entry;
 struct docker_endpoint;
-struct host_paths;
+struct host_conf;
 struct err;
 
 struct driver {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	const char *dockerd_socket; /* path of its API socket */
 	int connection_fd;	    /* of the current request; background processes close it */
 	bool via_swarm_plugin;	    /* the request came through the plugin heddle:swarm */

@@ -65,7 +65,7 @@ static int detach_uncached_endpoint(const struct driver *d, const struct docker_
 		return 0;
 	record_container_ifname(&entry);
 
-	return container_detach(d->env, store, &entry, e);
+	return container_detach(d->host_conf, store, &entry, e);
 }
 
 static bool has_lost_cached_result(const struct driver *d, const struct docker_endpoint *record)
@@ -73,8 +73,8 @@ static bool has_lost_cached_result(const struct driver *d, const struct docker_e
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
 	return *record->sandbox_key &&
-	       cache_load_attachment(d->env, record->network, record->id, record->ifname_at_add,
-				     &entry, NULL) == 0;
+	       cache_load_attachment(d->host_conf, record->network, record->id,
+				     record->ifname_at_add, &entry, NULL) == 0;
 }
 
 /*
@@ -85,7 +85,7 @@ static int detach_endpoint(const struct driver *d, const char *id,
 			   const struct docker_endpoint *record, const struct store *store,
 			   struct err *e)
 {
-	AUTO_FD int lock = cache_lock_container(d->env, id, e);
+	AUTO_FD int lock = cache_lock_container(d->host_conf, id, e);
 
 	if (lock < 0)
 		return lock;
@@ -94,7 +94,7 @@ static int detach_endpoint(const struct driver *d, const char *id,
 
 	if (record && has_lost_cached_result(d, record))
 		return detach_uncached_endpoint(d, record, store, e);
-	return container_detach_by_id(d->env, store, id, e);
+	return container_detach_by_id(d->host_conf, store, id, e);
 }
 
 static int release_endpoint(const struct driver *d, const char *id, bool may_join_again,
@@ -108,7 +108,7 @@ static int release_endpoint(const struct driver *d, const char *id, bool may_joi
 	/* The container may need its DNS guard from the moment that DEL removes it from a zone. */
 	AUTO_FD int dns_guard_change_fd
 		__attribute__((unused)) = docker_dns_guard_begin_change(sandbox);
-	int r = store_load(d->env, NULL, &store, e);
+	int r = store_load(d->host_conf, NULL, &store, e);
 	const bool needs_placeholder = may_join_again && record &&
 				       placeholder_link_prepare(record, ifname);
 

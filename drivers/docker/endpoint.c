@@ -188,7 +188,7 @@ static bool has_gateway_without_ports(const struct join *j)
 static bool prepare_gwbridge(const struct driver *d)
 {
 	struct err e = { 0 };
-	const int r = docker_gwbridge_ensure(d->env, &e);
+	const int r = docker_gwbridge_ensure(d->host_conf, &e);
 
 	if (r < 0)
 		escape_print_line(stderr, "cannot create Docker's network " DOCKER_GWBRIDGE ": %s",
@@ -303,7 +303,7 @@ static void record_allocated_ports(const struct driver *d, struct docker_endpoin
 {
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
-	if (cache_load_attachment(d->env, record->network, record->id, record->ifname_at_add,
+	if (cache_load_attachment(d->host_conf, record->network, record->id, record->ifname_at_add,
 				  &entry, NULL) > 0)
 		record_port_mappings(record, json_incref(cache_entry_port_mappings(&entry)));
 }
@@ -389,7 +389,7 @@ static int reserve_new_addresses(const struct driver *d, const struct network *n
 		r = driver_reserve_addresses(net, record, e);
 	}
 	if (r < 0)
-		address_holder_name_in_error(d->env, e);
+		address_holder_name_in_error(d->host_conf, e);
 
 	return r;
 }
@@ -520,8 +520,8 @@ static int attach_endpoint(const struct join *j, bool allocates_ports, struct er
 				     .name = name,
 				     .netns_path = "/proc/self/ns/net" };
 	struct container_request attach_request = { .networks = &specs, .is_from_engine = true };
-	struct host_paths call_env = *j->driver->env;
-	AUTO_FD int lock = cache_lock_container(j->driver->env, c.id, e);
+	struct host_conf call_env = *j->driver->host_conf;
+	AUTO_FD int lock = cache_lock_container(j->driver->host_conf, c.id, e);
 	int r;
 
 	if (lock < 0)
@@ -720,7 +720,7 @@ static int commit_join(const struct join *j, struct err *e)
 	if (r < 0)
 		return r;
 
-	return cross_network_sources_sync(j->driver->env, NULL, j->record, e);
+	return cross_network_sources_sync(j->driver->host_conf, NULL, j->record, e);
 }
 
 static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t **reply,

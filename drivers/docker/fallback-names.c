@@ -37,7 +37,7 @@ static bool has_network(const struct driver *d, bool (*matches)(const struct net
 	AUTO(store_clear) struct store s = { 0 };
 	bool found = false;
 
-	(void)store_load_skip_bridge_subnet(d->env, &s, NULL);
+	(void)store_load_skip_bridge_subnet(d->host_conf, &s, NULL);
 	for (size_t i = 0; i < s.n_networks; i++)
 		found |= matches(&s.networks[i]);
 
@@ -56,7 +56,7 @@ static struct network *find_unnamed_network(const struct driver *d, const struct
 					    const json_t *entry)
 {
 	const char *id = json_text(entry, "Id");
-	AUTO_FREE char *name = docker_ids_resolve_nowait(d->env, id);
+	AUTO_FREE char *name = docker_ids_resolve_nowait(d->host_conf, id);
 	struct network *net = name ? store_network_by_name(s, name) : NULL;
 
 	if (!net || json_object_get(json_object_get(entry, "Options"), "network"))
@@ -71,11 +71,11 @@ static void set_aliases(const struct driver *d)
 {
 	AUTO_JSON json_t *entries = dockerd_get_json(d->dockerd_socket, "/networks");
 	AUTO(store_clear) struct store s = { 0 };
-	AUTO_FD int lock = store_lock(d->env, NULL);
+	AUTO_FD int lock = store_lock(d->host_conf, NULL);
 	const json_t *entry;
 	size_t i;
 
-	if (lock < 0 || store_load_skip_bridge_subnet(d->env, &s, NULL) < 0)
+	if (lock < 0 || store_load_skip_bridge_subnet(d->host_conf, &s, NULL) < 0)
 		return;
 	json_array_foreach(entries, i, entry) {
 		struct network *net = find_unnamed_network(d, &s, entry);
@@ -120,13 +120,13 @@ static int rename_network(const struct network_remover *remover, const struct ne
 	net.conflist = json_deep_copy(old->conflist);
 	json_object_set_new(net.conflist, "name", json_string(net.name));
 	network_id(net.name, net.id);
-	r = hook_users_rename_network(remover->env, old->name, net.name, e);
+	r = hook_users_rename_network(remover->host_conf, old->name, net.name, e);
 	if (r == 0 && !existing) {
 		ownership_set_network_alias(&net, old->name);
-		r = store_add_network(remover->env, &net, e);
+		r = store_add_network(remover->host_conf, &net, e);
 	}
 	if (r == 0)
-		r = docker_ids_rename_network(remover->env, old->name, net.name, e);
+		r = docker_ids_rename_network(remover->host_conf, old->name, net.name, e);
 	if (r == 0)
 		r = network_remover_remove(remover, old, e);
 	if (r == 0)
@@ -145,7 +145,7 @@ static int rename_unused_networks(const void *driver)
 	AUTO(network_remover_close) struct network_remover remover = NETWORK_REMOVER_CLOSED;
 	struct err e = { 0 };
 
-	if (network_remover_open(&remover, d->env, NULL) < 0)
+	if (network_remover_open(&remover, d->host_conf, NULL) < 0)
 		return 0;
 	for (size_t i = 0; i < remover.store.n_networks; i++) {
 		const struct network *net = &remover.store.networks[i];

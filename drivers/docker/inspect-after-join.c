@@ -81,7 +81,7 @@ static int update_cached_result(const struct driver *d, const struct docker_endp
 {
 	const char *id = record->id, *network = record->network;
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
-	int r = cache_load_attachment(d->env, network, id, record->ifname_at_add, &entry, e);
+	int r = cache_load_attachment(d->host_conf, network, id, record->ifname_at_add, &entry, e);
 
 	if (r <= 0)
 		return r < 0 ? r : -ENOENT;
@@ -97,7 +97,7 @@ static int update_cached_result(const struct driver *d, const struct docker_endp
 				    json_pack("{s:o}", network,
 					      filter_valid_dns_names(container->names)));
 	}
-	r = cache_write_attachment(d->env, &entry, e);
+	r = cache_write_attachment(d->host_conf, &entry, e);
 
 	return r < 0 ? r : 1;
 }
@@ -199,7 +199,7 @@ static int send_dns_names_to_netd(const struct docker_endpoint *record,
 static int publish_dns_names(const struct driver *d, const struct docker_endpoint *record,
 			     int netns, const struct container_info *container, struct err *e)
 {
-	AUTO_FD int lock = cache_lock_container(d->env, record->id, e);
+	AUTO_FD int lock = cache_lock_container(d->host_conf, record->id, e);
 	int r;
 
 	if (lock < 0)
@@ -243,7 +243,7 @@ static bool has_outdated_names(const struct driver *d, const json_t *container,
 	AUTO_JSON json_t *valid = filter_valid_dns_names(names);
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
-	if (!record || cache_load_attachment(d->env, record->network, record->id,
+	if (!record || cache_load_attachment(d->host_conf, record->network, record->id,
 					     record->ifname_at_add, &entry, NULL) <= 0)
 		return false;
 
@@ -331,7 +331,7 @@ static int64_t pause_wait(int64_t ms, int eager_pause_ms)
 static void record_configured_interface(const struct driver *d,
 					const struct docker_endpoint *record, int netns)
 {
-	AUTO_FD int lock = cache_lock_container(d->env, record->id, NULL);
+	AUTO_FD int lock = cache_lock_container(d->host_conf, record->id, NULL);
 
 	if (lock >= 0)
 		(void)update_cached_result(d, record, netns, NULL, NULL);

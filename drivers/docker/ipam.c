@@ -114,10 +114,10 @@ static int parse_pool_id(const struct driver *d, const json_t *rq, struct pool *
 			return -EINVAL;
 		return ip_net_parse(subnet, &ret->subnet);
 	}
-	subnet = docker_ids_resolve_network(d->env, id, NULL);
+	subnet = docker_ids_resolve_network(d->host_conf, id, NULL);
 	if (!subnet) {
 		adopt_networks_on_demand(d, id);
-		subnet = docker_ids_resolve_network(d->env, id, NULL);
+		subnet = docker_ids_resolve_network(d->host_conf, id, NULL);
 	}
 	if (!subnet)
 		return -ENOENT;
@@ -167,7 +167,7 @@ static int request_explicit_ipam_pool(const struct driver *d, const json_t *rq, 
 		return err_msg(e, EINVAL, "%s is not a subnet", subnet);
 	if (*range && ip_net_parse(range, &pool.range) < 0)
 		return err_msg(e, EINVAL, "invalid ip-range %s: expected ADDRESS/LENGTH", range);
-	r = store_load(d->env, NULL, &store, e);
+	r = store_load(d->host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;
 	r = refuse_overlapping_pool(&store, &pool, e);
@@ -207,7 +207,7 @@ static int choose_pool(const struct driver *d, bool ipv6, const char *size,
 	if (*size)
 		strlist_add_csv(&fresh->ipam.subnets, size);
 
-	return network_prepare_for_engine(d->env, fresh, e);
+	return network_prepare_for_engine(d->host_conf, fresh, e);
 }
 
 /*
@@ -279,7 +279,7 @@ static int ipam_request_pool(const struct driver *d, const json_t *rq, json_t **
 						   pool, reply, e);
 	if (!*name)
 		return request_explicit_ipam_pool(d, rq, reply, e);
-	r = store_load(d->env, NULL, &store, e);
+	r = store_load(d->host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;
 	r = store_find_network(&store, name, &net, e);
@@ -325,16 +325,16 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 
 	if (r < 0 || (*wanted && ip_parse(wanted, &address.addr) < 0))
 		return err_msg(e, EINVAL, "invalid pool or address");
-	r = store_load(d->env, NULL, &store, e);
+	r = store_load(d->host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;
 	address.len = pool.subnet.len;
 	net = find_pool_network(&store, &pool);
 	/* A container may start before its new network has been named and stored. */
 	if (!net && !is_gateway) {
-		docker_ids_wait_for_names(d->env);
+		docker_ids_wait_for_names(d->host_conf);
 		store_clear(&store);
-		r = store_load(d->env, NULL, &store, e);
+		r = store_load(d->host_conf, NULL, &store, e);
 		if (r < 0)
 			return r;
 		net = find_pool_network(&store, &pool);
@@ -351,7 +351,7 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 	} else if (*wanted) {
 		r = reservation_add(net, &address.addr, e);
 		if (r < 0)
-			address_holder_name_in_error(d->env, e);
+			address_holder_name_in_error(d->host_conf, e);
 	} else {
 		/*
 		 * Avoid recent addresses: `podman network reload` of a rootless container requests
@@ -376,7 +376,7 @@ static int ipam_release_address(const struct driver *d, const json_t *rq, json_t
 	struct ip_addr ip;
 
 	if (parse_pool_id(d, rq, &pool) == 0 && ip_parse(json_text(rq, "Address"), &ip) == 0 &&
-	    store_load(d->env, NULL, &store, NULL) == 0)
+	    store_load(d->host_conf, NULL, &store, NULL) == 0)
 		net = find_pool_network(&store, &pool);
 	if (net)
 		reservation_release(net, &ip);
@@ -387,7 +387,7 @@ static int ipam_release_address(const struct driver *d, const json_t *rq, json_t
 /* A pool has no state apart from its network, except the symlink of one taken over from netd. */
 static int ipam_release_pool(const struct driver *d, const json_t *rq, json_t **, struct err *)
 {
-	docker_ids_remove(d->env, json_text(rq, "PoolID"));
+	docker_ids_remove(d->host_conf, json_text(rq, "PoolID"));
 
 	return 0;
 }

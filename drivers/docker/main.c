@@ -196,7 +196,7 @@ static bool wait_for_dockerd_request(const struct driver *d)
 /* netd reads the endpoint records for docker.list and its metrics, and does not run as root. */
 static void share_records_with_netd(const struct driver *d)
 {
-	AUTO_FREE char *netd_data_dir = xasprintf("%s/" NETD_DATA_SUBDIR, d->env->state_dir);
+	AUTO_FREE char *netd_data_dir = xasprintf("%s/" NETD_DATA_SUBDIR, d->host_conf->state_dir);
 	AUTO_FD int dir = -1;
 	struct stat st;
 
@@ -319,7 +319,7 @@ static int sync_networks(struct driver *d)
 	dockerd_gate_set_interactive();
 	(void)adopt_all_docker_networks(d);
 	fallback_names_replace(d);
-	if (engines_sync_networks(d->env, &e) >= 0)
+	if (engines_sync_networks(d->host_conf, &e) >= 0)
 		return EXIT_SUCCESS;
 	escape_print_line(stderr, "heddle: %s", e.msg);
 	if (*e.details)
@@ -337,8 +337,8 @@ int main(int argc, char **argv)
 	/* heddle-docker-names was the watcher's name in releases 2.0.0-2 and 2.0.0-3. */
 	const bool has_watcher_name =
 		strcmp(program_invocation_short_name, "heddle-docker-names") == 0;
-	struct host_paths env;
-	struct driver d = { .env = &env, .dockerd_socket = DOCKERD_SOCKET };
+	struct host_conf host_conf;
+	struct driver d = { .host_conf = &host_conf, .dockerd_socket = DOCKERD_SOCKET };
 	struct pollfd fds[2];
 	int r;
 
@@ -348,8 +348,8 @@ int main(int argc, char **argv)
 		return helper_print_version(program_invocation_short_name);
 	if (argc == 3 && strcmp(arg, RESOLVER_OPTION) == 0)
 		return resolver_main(argv[2]);
-	host_paths_init(&env);
-	(void)podman_network_dir_update(&env, PODMAN_BACKEND_CONFIGURED);
+	host_conf_init(&host_conf);
+	(void)podman_network_dir_update(&host_conf, PODMAN_BACKEND_CONFIGURED);
 	(void)setenv("PATH", DEFAULT_EXEC_PATH, 0);
 	/* The plugins create interfaces in the host's own namespace (endpoint.c). */
 	(void)setenv("CNI_NETNS_OVERRIDE", "1", 1);

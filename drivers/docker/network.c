@@ -60,19 +60,20 @@ int driver_find_network(const struct driver *d, const char *id, struct store *st
 			const struct network **ret, bool *heddle_publishes_ports, struct err *e)
 {
 	bool entry_has_heddle_ports = false;
-	AUTO_FREE char *name = docker_ids_resolve_network(d->env, id, &entry_has_heddle_ports);
+	AUTO_FREE char *name =
+		docker_ids_resolve_network(d->host_conf, id, &entry_has_heddle_ports);
 	int r;
 
 	if (!name) {
 		adopt_networks_on_demand(d, id);
-		name = docker_ids_resolve_network(d->env, id, &entry_has_heddle_ports);
+		name = docker_ids_resolve_network(d->host_conf, id, &entry_has_heddle_ports);
 	}
 	if (!name)
 		return err_msg(e, ENOENT,
 			       "heddle does not know Docker's network %.12s: remove it with docker "
 			       "network rm, and create it again",
 			       id);
-	r = store_load(d->env, NULL, store, e);
+	r = store_load(d->host_conf, NULL, store, e);
 	if (r < 0)
 		return r;
 	r = store_find_network(store, name, ret, e);
@@ -258,7 +259,7 @@ static int create_local_network(const struct driver *d, const json_t *rq, const 
 	parse_create_network_request(rq, name, request);
 	add_ranges_and_labels(doc, request);
 
-	return network_create_and_save(d->env, request, e);
+	return network_create_and_save(d->host_conf, request, e);
 }
 
 /*
@@ -277,9 +278,9 @@ static void create_network_once_named(const struct driver *d, const json_t *rq, 
 	int r;
 
 	name = network_check_name(name, NULL) == 0 ? name : fallback;
-	(void)forward_guard_save_policy(d->env, NULL);
+	(void)forward_guard_save_policy(d->host_conf, NULL);
 	r = create_local_network(d, rq, doc, name, &request, &e);
-	if (r == -EEXIST && store_load(d->env, NULL, &store, NULL) == 0 &&
+	if (r == -EEXIST && store_load(d->host_conf, NULL, &store, NULL) == 0 &&
 	    store_network_by_name_or_alias(&store, name)) {
 		escape_print_line(
 			stderr,
@@ -293,8 +294,8 @@ static void create_network_once_named(const struct driver *d, const json_t *rq, 
 	if (r < 0)
 		escape_print_line(stderr, "network %s: %s", name, e.msg);
 	else
-		podman_mirror_add_network(d->env, &request.net);
-	(void)docker_ids_map_to_network(d->env, id, name, false, NULL);
+		podman_mirror_add_network(d->host_conf, &request.net);
+	(void)docker_ids_map_to_network(d->host_conf, id, name, false, NULL);
 }
 
 /* With its own IPAM, dockerd chooses subnets and gateways without asking heddle. */
@@ -380,7 +381,7 @@ static int create_cluster_network(const struct driver *d, const json_t *rq, cons
 		add_upper_half_ranges(json_object_get(rq, "IPv4Data"), &request);
 	request.net.allocates_from_top = false;
 
-	return network_create_and_save(d->env, &request, e);
+	return network_create_and_save(d->host_conf, &request, e);
 }
 
 /*
@@ -394,7 +395,7 @@ static int link_existing_network(const struct driver *d, const json_t *rq, const
 		strcmp(json_text(get_generic_options(rq), "ports"), "heddle") == 0;
 	AUTO(store_clear) struct store store = { 0 };
 	const struct network *net;
-	int r = store_load(d->env, NULL, &store, e);
+	int r = store_load(d->host_conf, NULL, &store, e);
 	const bool is_new = r == 0 && spans_hosts && !store_network_by_name(&store, name);
 
 	if (r < 0)
@@ -403,7 +404,7 @@ static int link_existing_network(const struct driver *d, const json_t *rq, const
 		r = create_cluster_network(d, rq, name, e);
 		if (r < 0)
 			return r;
-		(void)store_wait_for_network(d->env, name, &store);
+		(void)store_wait_for_network(d->host_conf, name, &store);
 	}
 	r = store_find_network(&store, name, &net, e);
 	/* A swarm repeats this call for its existing networks, whenever a host gets their first task. */
@@ -412,7 +413,7 @@ static int link_existing_network(const struct driver *d, const json_t *rq, const
 
 	if (r < 0)
 		return r;
-	return docker_ids_map_to_network(d->env, json_text(rq, "NetworkID"), net->name,
+	return docker_ids_map_to_network(d->host_conf, json_text(rq, "NetworkID"), net->name,
 					 heddle_publishes_ports, e);
 }
 
@@ -441,10 +442,10 @@ static int handle_create_network(const struct driver *d, const json_t *rq, json_
 			       "encrypt: add -o scope=swarm to span hosts");
 	/* Validate now, while an error can still be returned to dockerd. */
 	parse_create_network_request(rq, name, &request);
-	r = network_prepare_for_engine(d->env, &request, e);
+	r = network_prepare_for_engine(d->host_conf, &request, e);
 	if (r < 0)
 		return r;
-	r = docker_ids_map_to_network(d->env, id, DOCKER_IDS_NAMELESS, false, e);
+	r = docker_ids_map_to_network(d->host_conf, id, DOCKER_IDS_NAMELESS, false, e);
 	if (r < 0)
 		return r;
 	if (driver_fork_background(d)) {
@@ -464,11 +465,12 @@ static void ask_engines_for_removal(struct references *refs, const char *id, con
 	const struct store *remover_store = refs->store;
 	const struct network *net = NULL;
 
-	if (store_load(refs->env, NULL, &store, NULL) == 0)
+	if (store_load(refs->host_conf, NULL, &store, NULL) == 0)
 		net = store_network_by_name_or_alias(&store, name);
 	if (net && strcmp(ownership_get_docker_id(net), id) == 0) {
 		/* The ID stays until the lock is held, or the watcher would give Docker a new entry. */
-		const bool has_other_entry = docker_ids_has_other_id(refs->env, net->name, id);
+		const bool has_other_entry =
+			docker_ids_has_other_id(refs->host_conf, net->name, id);
 
 		refs->store = &store;
 		(void)references_check_network_unused(refs, net,
@@ -486,12 +488,13 @@ static int remove_network_if_owned(const struct driver *d, const char *id, const
 {
 	AUTO_FD __attribute__((unused)) int removal_lock = docker_ids_lock_removal(id);
 	AUTO(network_remover_close) struct network_remover remover = NETWORK_REMOVER_CLOSED;
-	AUTO(references_clear) struct references refs = { .env = d->env, .store = &remover.store };
+	AUTO(references_clear)
+	struct references refs = { .host_conf = d->host_conf, .store = &remover.store };
 	const struct network *net;
 	int r;
 
 	ask_engines_for_removal(&refs, id, name);
-	r = network_remover_open(&remover, d->env, e);
+	r = network_remover_open(&remover, d->host_conf, e);
 	if (r < 0)
 		return r;
 	/* The watcher may just have renamed a docker-ID network; that name is its alias then. */
@@ -501,7 +504,7 @@ static int remove_network_if_owned(const struct driver *d, const char *id, const
 	if (strcmp(ownership_get_docker_id(net), id) != 0)
 		return err_msg(e, EPERM, "it was not created through Docker's network %.12s", id);
 	/* Containers on this entry do not count as users, but those on another entry do. */
-	docker_ids_remove(d->env, id);
+	docker_ids_remove(d->host_conf, id);
 	r = network_remover_check(&remover, net, e);
 	if (r < 0)
 		return r;
@@ -511,7 +514,7 @@ static int remove_network_if_owned(const struct driver *d, const char *id, const
 	r = network_remover_remove(&remover, net, e);
 	if (r < 0)
 		return r;
-	podman_mirror_remove_network(d->env, net->name);
+	podman_mirror_remove_network(d->host_conf, net->name);
 
 	return 0;
 }
@@ -548,10 +551,10 @@ static void restore_docker_network(const struct driver *d, const char *name)
 		struct store store = { 0 };
 		const struct network *net;
 
-		if (store_load(d->env, NULL, &store, NULL) == 0) {
+		if (store_load(d->host_conf, NULL, &store, NULL) == 0) {
 			net = store_network_by_name(&store, name);
 			if (net)
-				docker_mirror_add_network(d->env, net);
+				docker_mirror_add_network(d->host_conf, net);
 		}
 		_exit(0);
 	}
@@ -568,12 +571,12 @@ static void restore_docker_network(const struct driver *d, const char *name)
 static int handle_delete_network(const struct driver *d, const json_t *rq, json_t **, struct err *)
 {
 	const char *id = json_text(rq, "NetworkID");
-	AUTO_FREE char *name = docker_ids_resolve_network(d->env, id, NULL);
+	AUTO_FREE char *name = docker_ids_resolve_network(d->host_conf, id, NULL);
 	const bool stays =
-		name && !docker_ids_has_keep_marker(d->env, id) &&
+		name && !docker_ids_has_keep_marker(d->host_conf, id) &&
 		run_in_child(remove_network_or_log, &(struct network_removal){ d, id, name }) != 0;
 
-	docker_ids_remove(d->env, id);
+	docker_ids_remove(d->host_conf, id);
 	if (stays)
 		restore_docker_network(d, name);
 

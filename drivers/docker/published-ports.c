@@ -197,7 +197,7 @@ static int run_portmap_repair(const struct driver *d, struct cache_entry entry, 
 {
 	AUTO_JSON json_t *conf = json_copy(entry.add_conflist), *repaired = json_array();
 	json_t *plugins = json_array(), *plugin;
-	struct host_paths call_env = *d->env;
+	struct host_conf call_env = *d->host_conf;
 	size_t i;
 
 	json_array_foreach(json_object_get(conf, "plugins"), i, plugin)
@@ -290,14 +290,14 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 	const char *id = endpoint->id;
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 	AUTO_JSON json_t *mappings = mark_reserved_ports(s, ports);
-	AUTO_FD int lock = cache_lock_container(d->env, id, e);
+	AUTO_FD int lock = cache_lock_container(d->host_conf, id, e);
 	const json_t *cached_ports;
 	int r;
 
 	if (lock < 0)
 		return lock;
-	r = cache_load_attachment(d->env, endpoint->network, id, endpoint->ifname_at_add, &entry,
-				  e);
+	r = cache_load_attachment(d->host_conf, endpoint->network, id, endpoint->ifname_at_add,
+				  &entry, e);
 	if (r <= 0)
 		return r;
 	cached_ports = json_object_get(entry.capability_args, "portMappings");
@@ -324,7 +324,7 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 	if (endpoint->port_allocator == DOCKER_PORTS_BY_DOCKERD)
 		cache_entry_set_ports_reserved(&entry);
 	/* Written first: check and doctor then report a port that could not be published. */
-	r = cache_write_attachment(d->env, &entry, e);
+	r = cache_write_attachment(d->host_conf, &entry, e);
 	if (r < 0 || !mappings)
 		return r;
 	r = run_portmap_repair(d, entry, e);

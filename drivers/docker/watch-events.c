@@ -90,7 +90,8 @@ static bool can_have_services(const struct driver *d)
 {
 	AUTO(store_clear) struct store s = { 0 };
 
-	return store_load_skip_bridge_subnet(d->env, &s, NULL) < 0 || store_has_service_network(&s);
+	return store_load_skip_bridge_subnet(d->host_conf, &s, NULL) < 0 ||
+	       store_has_service_network(&s);
 }
 
 /* When to look again for starts and teardowns that have not finished. */
@@ -147,7 +148,7 @@ static void retry_when_due(const struct driver *d, struct retry *retry)
 {
 	if (clock_ms() >= retry->check_changed_at_ms) {
 		const enum changed_work work =
-			changed_containers_check(&retry->changed_containers, d->env);
+			changed_containers_check(&retry->changed_containers, d->host_conf);
 
 		retry->check_changed_at_ms =
 			work == CHANGED_WORK_RUNNING ? clock_ms() + FIRST_PAUSE_MS : INT64_MAX;
@@ -169,7 +170,7 @@ struct network_sync {
 static void sync_networks(const struct driver *d, struct network_sync *sync)
 {
 	struct err e;
-	const int r = engines_sync_networks(d->env, &e);
+	const int r = engines_sync_networks(d->host_conf, &e);
 
 	if (r < 0)
 		escape_print_line(stderr, "%s", e.msg);
@@ -240,7 +241,7 @@ static void follow_docker_events(const struct driver *d, struct health_reporter 
 			fallback_names_replace(d);
 		}
 		/* Watch first, as a network may appear during the sync. */
-		store_watch_conf_dirs(d->env, files);
+		store_watch_conf_dirs(d->host_conf, files);
 		if (is_sync_due) {
 			sync_networks(d, &sync);
 			sandbox_restart_resolvers(d);

@@ -57,19 +57,19 @@ json_t *netavark_format_status(const json_t *attach_report)
 /* ---- the bridge ---------------------------------------------------------- */
 
 /* The lock keeps other containers from joining while the bridge is removed. */
-static int remove_unused_bridge(const struct host_paths *env, const struct network *net,
+static int remove_unused_bridge(const struct host_conf *host_conf, const struct network *net,
 				struct err *e)
 {
 	AUTO_FD int lock = -1;
-	int r = cache_has_network_entries(env, net->name, e);
+	int r = cache_has_network_entries(host_conf, net->name, e);
 	struct bridge_users users;
 
 	if (r != 0)
 		return r < 0 ? r : 0;
-	lock = cache_lock_all_containers(env, e);
+	lock = cache_lock_all_containers(host_conf, e);
 	if (lock < 0)
 		return lock;
-	r = cache_has_network_entries(env, net->name, e);
+	r = cache_has_network_entries(host_conf, net->name, e);
 
 	if (r != 0)
 		return r < 0 ? r : 0;
@@ -78,7 +78,7 @@ static int remove_unused_bridge(const struct host_paths *env, const struct netwo
 
 /* ---- setup --------------------------------------------------------------- */
 
-static int attach_container(const struct host_paths *env, const struct request *request,
+static int attach_container(const struct host_conf *host_conf, const struct request *request,
 			    const char *netns, json_t **ret, struct err *e)
 {
 	const struct container c = { .id = request->id,
@@ -92,12 +92,12 @@ static int attach_container(const struct host_paths *env, const struct request *
 		.container_is_starting = true,
 	};
 	AUTO_JSON json_t *rows = NULL;
-	AUTO_FD int lock = cache_lock_container(env, request->id, e);
+	AUTO_FD int lock = cache_lock_container(host_conf, request->id, e);
 	int r;
 
 	if (lock < 0)
 		return lock;
-	r = container_attach(env, &request->store, &c, &attach_request, &rows, e);
+	r = container_attach(host_conf, &request->store, &c, &attach_request, &rows, e);
 	if (r < 0)
 		return r;
 	*ret = netavark_format_status(json_array_get(rows, 0));
@@ -105,16 +105,16 @@ static int attach_container(const struct host_paths *env, const struct request *
 	return 0;
 }
 
-int netavark_handle_setup(const struct host_paths *env, const char *netns, json_t *doc,
+int netavark_handle_setup(const struct host_conf *host_conf, const char *netns, json_t *doc,
 			  json_t **ret, struct err *e)
 {
 	AUTO(netavark_request_clear) struct request request = { 0 };
-	int r = netavark_parse_setup_request(env, doc, &request, e);
+	int r = netavark_parse_setup_request(host_conf, doc, &request, e);
 
 	if (r == 0)
-		r = attach_container(env, &request, netns, ret, e);
+		r = attach_container(host_conf, &request, netns, ret, e);
 	if (r < 0 && request.is_podman_network && request.net)
-		(void)remove_unused_bridge(env, request.net, NULL);
+		(void)remove_unused_bridge(host_conf, request.net, NULL);
 
 	return r;
 }
@@ -122,7 +122,7 @@ int netavark_handle_setup(const struct host_paths *env, const char *netns, json_
 /* ---- teardown ------------------------------------------------------------ */
 
 /* A cached result identifies the original namespace; without one, only the path is known. */
-static int detach_container(const struct host_paths *env, const struct request *request,
+static int detach_container(const struct host_conf *host_conf, const struct request *request,
 			    const char *netns, struct err *e)
 {
 	AUTO(cache_entry_clear) struct cache_entry cached = { 0 };
@@ -133,35 +133,36 @@ static int detach_container(const struct host_paths *env, const struct request *
 		.ifname = (char *)(uintptr_t)ifname,
 		.netns_path = (char *)(uintptr_t)netns,
 	};
-	AUTO_FD int lock = cache_lock_container(env, request->id, e);
+	AUTO_FD int lock = cache_lock_container(host_conf, request->id, e);
 	int r = lock;
 
 	if (r >= 0)
-		r = cache_load_attachment(env, request->network, request->id, ifname, &cached, e);
+		r = cache_load_attachment(host_conf, request->network, request->id, ifname, &cached,
+					  e);
 	if (r < 0)
 		return r;
 	/* If both the network and the cached result are gone, there is nothing to detach. */
 	if (r > 0 || request->net)
-		r = container_detach(env, &request->store, r > 0 ? &cached : &entry, e);
-	container_republish_ports(env, request->id, NULL);
+		r = container_detach(host_conf, &request->store, r > 0 ? &cached : &entry, e);
+	container_republish_ports(host_conf, request->id, NULL);
 
 	return r;
 }
 
-int netavark_handle_teardown(const struct host_paths *env, const char *netns, json_t *doc,
+int netavark_handle_teardown(const struct host_conf *host_conf, const char *netns, json_t *doc,
 			     struct err *e)
 {
 	AUTO(netavark_request_clear) struct request request = { 0 };
 	struct err step_error = { 0 };
-	int r = netavark_parse_teardown_request(env, doc, &request, e);
+	int r = netavark_parse_teardown_request(host_conf, doc, &request, e);
 
 	if (r < 0)
 		return r;
-	r = detach_container(env, &request, netns, e);
+	r = detach_container(host_conf, &request, netns, e);
 	/* The bridge of a heddle network stays until `heddle network rm`. */
 	if (!request.is_podman_network)
 		return r;
 
-	return err_keep_first(r, e, remove_unused_bridge(env, request.net, &step_error),
+	return err_keep_first(r, e, remove_unused_bridge(host_conf, request.net, &step_error),
 			      &step_error);
 }

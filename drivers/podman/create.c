@@ -68,8 +68,8 @@ int netavark_refuse_disabled_dns(const json_t *doc, const char *name, struct err
 		       name, name);
 }
 
-static int create_network_reference(const struct host_paths *env, json_t *doc, const char *name,
-				    struct err *e)
+static int create_network_reference(const struct host_conf *host_conf, json_t *doc,
+				    const char *name, struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
 	const struct network *found;
@@ -79,7 +79,7 @@ static int create_network_reference(const struct host_paths *env, json_t *doc, c
 	r = netavark_refuse_join_settings(doc, name, e);
 	if (r < 0)
 		return r;
-	r = store_load(env, notice_warn_text, &store, e);
+	r = store_load(host_conf, notice_warn_text, &store, e);
 	if (r < 0)
 		return r;
 	r = store_find_network(&store, name, &found, e);
@@ -243,7 +243,7 @@ static void warn_about_rootless_list(const struct network *net)
 			    net->name);
 }
 
-int netavark_handle_network_create(const struct host_paths *env, json_t *doc, struct err *e)
+int netavark_handle_network_create(const struct host_conf *host_conf, json_t *doc, struct err *e)
 {
 	const bool wants_ipv6 = is_json_key_true(doc, "ipv6_enabled");
 	const char *referenced_network = netavark_get_joined_network(doc);
@@ -254,7 +254,7 @@ int netavark_handle_network_create(const struct host_paths *env, json_t *doc, st
 	int r;
 
 	if (referenced_network)
-		return create_network_reference(env, doc, referenced_network, e);
+		return create_network_reference(host_conf, doc, referenced_network, e);
 	complete_bare_isolate_option(doc);
 	r = refuse_unsupported_options(doc, e);
 	if (r < 0)
@@ -289,7 +289,7 @@ int netavark_handle_network_create(const struct host_paths *env, json_t *doc, st
 		network_pairs_set(&net->options, BRIDGE_NAME, net->bridge_or_parent);
 	given_options = network_pairs_to_json(&net->options);
 
-	r = network_prepare_for_engine(env, &request, e);
+	r = network_prepare_for_engine(host_conf, &request, e);
 	if (r == -EEXIST)
 		err_detail(e, "to use the existing network, pass -o network=NAME");
 	if (r < 0)

@@ -48,23 +48,23 @@ static int print_json_response(const json_t *doc, struct err *e)
 	return 0;
 }
 
-static int run_create_command(const struct host_paths *env, json_t *doc, struct err *e)
+static int run_create_command(const struct host_conf *host_conf, json_t *doc, struct err *e)
 {
 	int r = compat_api_apply_labels(doc, e);
 
 	if (r < 0)
 		return r;
-	if (rootless_uses_rootful_network(env, doc))
+	if (rootless_uses_rootful_network(host_conf, doc))
 		r = rootless_create_network(doc, e);
 	else
-		r = netavark_handle_network_create(env, doc, e);
+		r = netavark_handle_network_create(host_conf, doc, e);
 	if (r < 0)
 		return r;
 
 	return print_json_response(doc, e);
 }
 
-static int run_netavark_command(const struct host_paths *env, const char *command,
+static int run_netavark_command(const struct host_conf *host_conf, const char *command,
 				const char *netns, struct err *e)
 {
 	AUTO_JSON json_t *doc = NULL, *response = NULL;
@@ -89,8 +89,8 @@ static int run_netavark_command(const struct host_paths *env, const char *comman
 	if (r < 0)
 		return r;
 	if (strcmp(command, "create") == 0)
-		return run_create_command(env, doc, e);
-	uses_rootful_network = rootless_uses_rootful_network(env, doc);
+		return run_create_command(host_conf, doc, e);
+	uses_rootful_network = rootless_uses_rootful_network(host_conf, doc);
 	if (strcmp(command, "setup") != 0 && strcmp(command, "teardown") != 0)
 		return err_msg(e, EINVAL,
 			       "unknown command %s: expected create, setup, teardown or info",
@@ -100,14 +100,14 @@ static int run_netavark_command(const struct host_paths *env, const char *comman
 	if (strcmp(command, "teardown") == 0) {
 		if (uses_rootful_network)
 			return rootless_detach_container(doc, e);
-		return netavark_handle_teardown(env, netns, doc, e);
+		return netavark_handle_teardown(host_conf, netns, doc, e);
 	}
 	request_normalize_aliases(doc);
 	compat_api_drop_repeated_addresses(doc);
 	if (uses_rootful_network)
 		r = rootless_attach_container(netns, doc, &response, e);
 	else
-		r = netavark_handle_setup(env, netns, doc, &response, e);
+		r = netavark_handle_setup(host_conf, netns, doc, &response, e);
 	if (r < 0)
 		return r;
 	network = request_get_referenced_network(doc)
@@ -124,21 +124,21 @@ static int run_netavark_command(const struct host_paths *env, const char *comman
 
 int main(int argc, char **argv)
 {
-	struct host_paths env;
+	struct host_conf host_conf;
 	struct err e = { 0 };
 	char text[sizeof(e.msg) + sizeof(e.details) + 4];
 	json_t *doc;
 
-	host_paths_init(&env);
+	host_conf_init(&host_conf);
 	/* Like Podman, heddle keeps separate networks for root and for each user. */
 	if (host_is_rootless())
-		env.conf_dir = host_user_conf_dir();
-	(void)podman_network_dir_update(&env, PODMAN_BACKEND_NETAVARK);
+		host_conf.conf_dir = host_user_conf_dir();
+	(void)podman_network_dir_update(&host_conf, PODMAN_BACKEND_NETAVARK);
 	/* The plugins search it for iptables. */
 	(void)setenv("PATH", DEFAULT_EXEC_PATH, 0);
 
-	if (run_netavark_command(&env, argc > 1 ? argv[1] : NULL, argc > 2 ? argv[2] : NULL, &e) >=
-	    0)
+	if (run_netavark_command(&host_conf, argc > 1 ? argv[1] : NULL, argc > 2 ? argv[2] : NULL,
+				 &e) >= 0)
 		return EXIT_SUCCESS;
 
 	/* Podman accepts no key but "error". */

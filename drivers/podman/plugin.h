@@ -9,7 +9,7 @@
 #include "host/attachments/endpoint-spec.h"
 #include "host/networks/store.h"
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct port_spec;
 
@@ -35,15 +35,15 @@ void netavark_request_clear(struct request *request);
  * the network store is read only for -o network=NAME.  Return: 0; -EINVAL with the path of the
  * invalid value; -ENOENT if there is no such network to join.
  */
-int netavark_parse_setup_request(const struct host_paths *env, json_t *doc, struct request *ret,
-				 struct err *e);
+int netavark_parse_setup_request(const struct host_conf *host_conf, json_t *doc,
+				 struct request *ret, struct err *e);
 
 /*
  * Parse a teardown request.  Return: as netavark_parse_setup_request(), but the network to join may be gone.
  * @ret has no ports, addresses or aliases.
  */
-int netavark_parse_teardown_request(const struct host_paths *env, json_t *doc, struct request *ret,
-				    struct err *e);
+int netavark_parse_teardown_request(const struct host_conf *host_conf, json_t *doc,
+				    struct request *ret, struct err *e);
 
 /*
  * Podman turns any --hostname into an alias.  Strip a trailing dot, and drop aliases that are
@@ -63,7 +63,7 @@ json_t *netavark_format_status(const json_t *attach_report);
  * Attach a container.  Podman calls no teardown after a failed setup, so a failure leaves nothing
  * behind.  Return: 0; the errors of netavark_parse_setup_request() and container_attach().
  */
-int netavark_handle_setup(const struct host_paths *env, const char *netns, json_t *doc,
+int netavark_handle_setup(const struct host_conf *host_conf, const char *netns, json_t *doc,
 			  json_t **ret, struct err *e);
 
 /*
@@ -71,7 +71,7 @@ int netavark_handle_setup(const struct host_paths *env, const char *netns, json_
  * driver, so a bridge that outlived its containers would stay forever.  The namespace and the
  * attachment may be gone.  Return: 0, or the first error.
  */
-int netavark_handle_teardown(const struct host_paths *env, const char *netns, json_t *doc,
+int netavark_handle_teardown(const struct host_conf *host_conf, const char *netns, json_t *doc,
 			     struct err *e);
 
 /* ---- create.c -------------------------------------------------------------- */
@@ -87,7 +87,7 @@ int netavark_refuse_disabled_dns(const json_t *doc, const char *name, struct err
  * addresses, so Podman gets the IPAM driver "none".  Return: 0; -EEXIST if another network has the
  * name, a subnet or the bridge; the errors of network_prepare_for_engine().
  */
-int netavark_handle_network_create(const struct host_paths *env, json_t *doc, struct err *e);
+int netavark_handle_network_create(const struct host_conf *host_conf, json_t *doc, struct err *e);
 
 /* ---- rootless.c ------------------------------------------------------------ */
 
@@ -98,7 +98,7 @@ const char *request_get_referenced_network(const json_t *doc);
  * Whether rootless Podman refers to a network of the host.  @doc: a create, setup or teardown
  * request
  */
-bool rootless_uses_rootful_network(const struct host_paths *env, const json_t *doc);
+bool rootless_uses_rootful_network(const struct host_conf *host_conf, const json_t *doc);
 
 /* Podman stores @doc.  Its subnets are only informational, as heddle allocates the addresses. */
 int rootless_create_network(json_t *doc, struct err *e);

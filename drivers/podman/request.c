@@ -37,7 +37,7 @@ void netavark_request_clear(struct request *request)
 
 /* ---- the network --------------------------------------------------------- */
 
-static int parse_request_network(const struct host_paths *env, const struct jnode *root,
+static int parse_request_network(const struct host_conf *host_conf, const struct jnode *root,
 				 struct request *request, struct err *e)
 {
 	struct jnode network;
@@ -49,7 +49,7 @@ static int parse_request_network(const struct host_paths *env, const struct jnod
 	heddle_network_name = netavark_get_joined_network(network.json);
 	request->is_podman_network = !heddle_network_name;
 	if (request->is_podman_network) {
-		AUTO_FREE char *lease_dir = store_get_lease_dir(env);
+		AUTO_FREE char *lease_dir = store_get_lease_dir(host_conf);
 		struct network *own = xcalloc(1, sizeof(*own));
 
 		r = netavark_parse_network(network.json, lease_dir, own, e);
@@ -63,7 +63,7 @@ static int parse_request_network(const struct host_paths *env, const struct jnod
 		return 0;
 	}
 	request->network = heddle_network_name;
-	r = store_load(env, NULL, &request->store, e);
+	r = store_load(host_conf, NULL, &request->store, e);
 	if (r == 0)
 		r = store_find_network(&request->store, heddle_network_name, &request->net, e);
 	if (r == 0)
@@ -282,8 +282,8 @@ static int parse_container_id_and_name(const struct jnode *root, struct request 
 	return 0;
 }
 
-int netavark_parse_setup_request(const struct host_paths *env, json_t *doc, struct request *ret,
-				 struct err *e)
+int netavark_parse_setup_request(const struct host_conf *host_conf, json_t *doc,
+				 struct request *ret, struct err *e)
 {
 	AUTO(conflist_clear) struct conflist conf = { 0 };
 	const struct jnode root = jn_root(doc);
@@ -292,7 +292,7 @@ int netavark_parse_setup_request(const struct host_paths *env, json_t *doc, stru
 
 	if (r < 0)
 		return r;
-	r = parse_request_network(env, &root, ret, e);
+	r = parse_request_network(host_conf, &root, ret, e);
 	if (r < 0)
 		return r;
 	if (!ret->net || !ret->net->conflist)
@@ -323,15 +323,15 @@ int netavark_parse_setup_request(const struct host_paths *env, json_t *doc, stru
 	return r;
 }
 
-int netavark_parse_teardown_request(const struct host_paths *env, json_t *doc, struct request *ret,
-				    struct err *e)
+int netavark_parse_teardown_request(const struct host_conf *host_conf, json_t *doc,
+				    struct request *ret, struct err *e)
 {
 	const struct jnode root = jn_root(doc);
 	struct jnode options;
 	int r = parse_container_id_and_name(&root, ret, e);
 
 	if (r == 0)
-		r = parse_request_network(env, &root, ret, e);
+		r = parse_request_network(host_conf, &root, ret, e);
 	/* The cached result has the config with which the container was attached. */
 	if (r == -ENOENT && !ret->is_podman_network && ret->network)
 		r = 0;

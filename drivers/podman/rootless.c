@@ -29,12 +29,12 @@ const char *request_get_referenced_network(const json_t *doc)
 	return netavark_get_joined_network(network ? network : doc);
 }
 
-bool rootless_uses_rootful_network(const struct host_paths *env, const json_t *doc)
+bool rootless_uses_rootful_network(const struct host_conf *host_conf, const json_t *doc)
 {
 	AUTO(store_clear) struct store user_store = { 0 };
 	const char *name = request_get_referenced_network(doc);
 
-	return name && host_is_rootless() && store_load(env, NULL, &user_store, NULL) == 0 &&
+	return name && host_is_rootless() && store_load(host_conf, NULL, &user_store, NULL) == 0 &&
 	       !store_network_by_name(&user_store, name);
 }
 

@@ -11,7 +11,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/shared-phrases.h"
 
-void address_holder_name_in_error(const struct host_paths *env, struct err *e)
+void address_holder_name_in_error(const struct host_conf *host_conf, struct err *e)
 {
 	char *holder = e ? strstr(e->msg, PHRASE_LEASED_TO) : NULL;
 	AUTO(cache_clear) struct cache cache = { 0 };
@@ -22,7 +22,7 @@ void address_holder_name_in_error(const struct host_paths *env, struct err *e)
 		return;
 	holder += strlen(PHRASE_LEASED_TO);
 	id = xstrndup(holder, strcspn(holder, " ;"));
-	if (cache_load_attachments(env, NULL, id, &cache, NULL) < 0 || cache.count == 0 ||
+	if (cache_load_attachments(host_conf, NULL, id, &cache, NULL) < 0 || cache.count == 0 ||
 	    strcmp(container_name(cache.entries), id) == 0)
 		return;
 	end = holder + strlen(id);

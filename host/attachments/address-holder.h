@@ -8,12 +8,12 @@
 #define ATTACHMENTS_ADDRESS_HOLDER_H
 
 struct err;
-struct host_paths;
+struct host_conf;
 
 /*
  * If @e says that an address "is leased to" a container with a cached result, replace that
  * container's ID in the message by its name.  @e may be NULL.
  */
-void address_holder_name_in_error(const struct host_paths *env, struct err *e);
+void address_holder_name_in_error(const struct host_conf *host_conf, struct err *e);
 
 #endif

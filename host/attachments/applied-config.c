@@ -38,16 +38,17 @@
 /* ---- the record ------------------------------------------------------------ */
 
 /* Return: owned by the caller. */
-static char *format_record_name(const struct host_paths *env, const char *network)
+static char *format_record_name(const struct host_conf *host_conf, const char *network)
 {
 	return xasprintf("%llu-%016" PRIx64 "-%s", (unsigned long long)own_netns(),
-			 lease_hash_owner(env->conf_dir, strlen(env->conf_dir)), network);
+			 lease_hash_owner(host_conf->conf_dir, strlen(host_conf->conf_dir)),
+			 network);
 }
 
-void applied_config_read(const struct host_paths *env, const char *network,
+void applied_config_read(const struct host_conf *host_conf, const char *network,
 			 struct applied_config *ret)
 {
-	AUTO_FREE char *name = format_record_name(env, network), *text = NULL;
+	AUTO_FREE char *name = format_record_name(host_conf, network), *text = NULL;
 	AUTO_FREE char *path = xasprintf(RECORD_DIR "/%s", name);
 	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
 	AUTO_JSON json_t *doc = NULL;
@@ -79,7 +80,7 @@ void applied_config_clear(struct applied_config *record)
 	*record = (struct applied_config){ 0 };
 }
 
-int applied_config_write(const struct host_paths *env, const char *network,
+int applied_config_write(const struct host_conf *host_conf, const char *network,
 			 const struct applied_config *record, struct err *e)
 {
 	AUTO_JSON json_t *doc = json_pack("{s:i, s:b, s:I, s:O*, s:O*, s:b, s:O*, s:i}", "version",
@@ -89,7 +90,7 @@ int applied_config_write(const struct host_paths *env, const char *network,
 					  record->conf, "mustJudge", record->must_recheck_conns,
 					  "judged", record->rechecked_attachments, "ended",
 					  record->n_conns_ended_by_watcher);
-	AUTO_FREE char *name = format_record_name(env, network);
+	AUTO_FREE char *name = format_record_name(host_conf, network);
 	AUTO_FREE char *path = xasprintf(RECORD_DIR "/%s", name);
 	AUTO_FREE char *temp = xasprintf(RECORD_DIR "/.%s", name);
 	int r = file_make_dirs(RECORD_DIR, 0700);
@@ -104,9 +105,9 @@ int applied_config_write(const struct host_paths *env, const char *network,
 	return 0;
 }
 
-void applied_config_remove_stale(const struct host_paths *env, const struct store *s)
+void applied_config_remove_stale(const struct host_conf *host_conf, const struct store *s)
 {
-	AUTO_FREE char *prefix = format_record_name(env, "");
+	AUTO_FREE char *prefix = format_record_name(host_conf, "");
 	AUTO_DIR DIR *dir = opendir(RECORD_DIR);
 	const size_t len = strlen(prefix);
 	const struct dirent *file;
@@ -114,7 +115,7 @@ void applied_config_remove_stale(const struct host_paths *env, const struct stor
 	while (dir && (file = readdir(dir)))
 		if (strncmp(file->d_name, prefix, len) == 0 &&
 		    !store_network_by_name(s, file->d_name + len) &&
-		    cache_has_network_entries(env, file->d_name + len, NULL) == 0)
+		    cache_has_network_entries(host_conf, file->d_name + len, NULL) == 0)
 			(void)unlinkat(dirfd(dir), file->d_name, 0);
 }
 
@@ -138,7 +139,7 @@ bool applied_config_is_held(const struct applied_config *record, const struct ne
  * STATUS parses a config, and changes nothing.  IPAM is left out, as running containers do not follow
  * it, and a full range would hide an error in a later part.  netd has validated an overlay network.
  */
-static int run_status_of_own_plugins(const struct host_paths *env, const json_t *conf,
+static int run_status_of_own_plugins(const struct host_conf *host_conf, const json_t *conf,
 				     struct err *e)
 {
 	AUTO_JSON json_t *own_plugins = json_array();
@@ -155,7 +156,7 @@ static int run_status_of_own_plugins(const struct host_paths *env, const json_t 
 
 		(void)json_object_del(copy, "ipam");
 		(void)json_object_del(copy, "pinned"); /* it needs ipam */
-		if (strcmp(type, "overlay") != 0 && plugin_find(env, type, path, NULL) == 0 &&
+		if (strcmp(type, "overlay") != 0 && plugin_find(host_conf, type, path, NULL) == 0 &&
 		    plugin_is_heddle(path))
 			(void)json_array_append(own_plugins, copy);
 	}
@@ -163,10 +164,11 @@ static int run_status_of_own_plugins(const struct host_paths *env, const json_t 
 
 	if (json_array_size(own_plugins) == 0)
 		return 0;
-	return plugin_chain_run_status(env, &probe, e);
+	return plugin_chain_run_status(host_conf, &probe, e);
 }
 
-int applied_config_validate(const struct host_paths *env, const struct network *net, struct err *e)
+int applied_config_validate(const struct host_conf *host_conf, const struct network *net,
+			    struct err *e)
 {
 	/* A repair asks once for each container. */
 	static json_t *last_valid;
@@ -174,7 +176,7 @@ int applied_config_validate(const struct host_paths *env, const struct network *
 
 	if (json_equal(last_valid, net->conflist))
 		return 0;
-	if (run_status_of_own_plugins(env, net->conflist, &why) < 0 &&
+	if (run_status_of_own_plugins(host_conf, net->conflist, &why) < 0 &&
 	    (why.cni_code == CNI_E_CONFIG || why.cni_code == CNI_E_FIELD ||
 	     why.cni_code == CNI_E_DECODE))
 		return err_msg(e, EINVAL, "%s", why.msg);
@@ -187,7 +189,7 @@ int applied_config_validate(const struct host_paths *env, const struct network *
 /* ---- the config of one attachment -------------------------------------------- */
 
 /* Return: whether other networks have containers on @net's bridge, and @conf now covers all their settings. */
-static bool tighten_for_shared_bridge(const struct host_paths *env, const struct store *s,
+static bool tighten_for_shared_bridge(const struct host_conf *host_conf, const struct store *s,
 				      const struct network *net, json_t *conf)
 {
 	bool is_shared = false, covers_all = true;
@@ -195,7 +197,7 @@ static bool tighten_for_shared_bridge(const struct host_paths *env, const struct
 	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
 	     other++)
 		if (other != net && live_settings_share_firewall(conf, other->conflist) &&
-		    cache_has_network_entries(env, other->name, NULL) > 0) {
+		    cache_has_network_entries(host_conf, other->name, NULL) > 0) {
 			covers_all &= live_settings_tighten(conf, other->conflist,
 							    foreign_bridge_is_lan(net));
 			is_shared = true;
@@ -204,7 +206,7 @@ static bool tighten_for_shared_bridge(const struct host_paths *env, const struct
 	return is_shared && covers_all;
 }
 
-void attachment_config_load(const struct host_paths *env, const struct store *s,
+void attachment_config_load(const struct host_conf *host_conf, const struct store *s,
 			    const struct cache_entry *entry, bool ignores_hold,
 			    struct attachment_config *ret)
 {
@@ -214,12 +216,12 @@ void attachment_config_load(const struct host_paths *env, const struct store *s,
 	bool is_held, is_shared;
 
 	*ret = (struct attachment_config){ 0 };
-	applied_config_read(env, entry->network, &record);
+	applied_config_read(host_conf, entry->network, &record);
 	is_held = net && !ignores_hold && applied_config_is_held(&record, net, entry);
 	merged = live_settings_merge(entry, net, net ? net->conflist : NULL, is_held);
 	if (!net ||
 	    (!json_equal(merged, entry->add_conflist) && !json_equal(record.conf, net->conflist) &&
-	     applied_config_validate(env, net, NULL) < 0)) {
+	     applied_config_validate(host_conf, net, NULL) < 0)) {
 		/* An attachment that is younger than the record has a newer config. */
 		ret->conf =
 			live_settings_merge(entry, net,
@@ -230,7 +232,7 @@ void attachment_config_load(const struct host_paths *env, const struct store *s,
 		return;
 	}
 	if (!is_held && live_settings_can_follow(entry->add_conflist, net->conflist)) {
-		is_shared = tighten_for_shared_bridge(env, s, net, merged);
+		is_shared = tighten_for_shared_bridge(host_conf, s, net, merged);
 		ret->prunable_parts =
 			live_settings_list_prunable(entry, merged, net->conflist, is_shared);
 	}

@@ -22,7 +22,7 @@
 
 struct cache_entry;
 struct err;
-struct host_paths;
+struct host_conf;
 struct network;
 struct store;
 
@@ -46,16 +46,16 @@ struct applied_config {
 };
 
 /* @ret: empty if there is no readable record; applied_config_clear() frees it. */
-void applied_config_read(const struct host_paths *env, const char *network,
+void applied_config_read(const struct host_conf *host_conf, const char *network,
 			 struct applied_config *ret);
 void applied_config_clear(struct applied_config *record);
 
 /* Replaces the record atomically.  Return: 0 or a negative errno. */
-int applied_config_write(const struct host_paths *env, const char *network,
+int applied_config_write(const struct host_conf *host_conf, const char *network,
 			 const struct applied_config *record, struct err *e);
 
 /* Removes the records of networks that have neither a file in @s nor an attachment. */
-void applied_config_remove_stale(const struct host_paths *env, const struct store *s);
+void applied_config_remove_stale(const struct host_conf *host_conf, const struct store *s);
 
 /* Whether automatic repair must not apply @net's file to @entry. */
 bool applied_config_is_held(const struct applied_config *record, const struct network *net,
@@ -66,7 +66,8 @@ bool applied_config_is_held(const struct applied_config *record, const struct ne
  *
  * Return: 0, also if the plugins cannot be asked; or -EINVAL with the key that they refuse.
  */
-int applied_config_validate(const struct host_paths *env, const struct network *net, struct err *e);
+int applied_config_validate(const struct host_conf *host_conf, const struct network *net,
+			    struct err *e);
 
 /* The config by which one attachment is checked and repaired. */
 struct attachment_config {
@@ -79,7 +80,7 @@ struct attachment_config {
  * @ignores_hold: a person has asked for the repair
  * @ret: attachment_config_clear() frees it
  */
-void attachment_config_load(const struct host_paths *env, const struct store *s,
+void attachment_config_load(const struct host_conf *host_conf, const struct store *s,
 			    const struct cache_entry *entry, bool ignores_hold,
 			    struct attachment_config *ret);
 void attachment_config_clear(struct attachment_config *config);

@@ -87,15 +87,15 @@ const char *attachment_origin_str(enum attachment_origin origin)
 
 /* ---- the plugins that took part ---------------------------------------------- */
 
-static bool is_heddle_plugin(const struct host_paths *env, const json_t *plugin)
+static bool is_heddle_plugin(const struct host_conf *host_conf, const json_t *plugin)
 {
 	char path[PATH_MAX];
 
-	return plugin_find(env, json_text(plugin, "type"), path, NULL) == 0 &&
+	return plugin_find(host_conf, json_text(plugin, "type"), path, NULL) == 0 &&
 	       plugin_is_heddle(path);
 }
 
-bool attachment_is_heddle_interface_plugin(const struct host_paths *env, const json_t *plugin)
+bool attachment_is_heddle_interface_plugin(const struct host_conf *host_conf, const json_t *plugin)
 {
 	static const char chained[] = " bandwidth dnsname firewall policy portmap sbr tuning vrf ";
 	static const char prefix[] = "heddle-";
@@ -104,21 +104,22 @@ bool attachment_is_heddle_interface_plugin(const struct host_paths *env, const j
 	if (strncmp(type, prefix, strlen(prefix)) == 0)
 		type += strlen(prefix);
 
-	return !word_in_list(chained, type) && is_heddle_plugin(env, plugin);
+	return !word_in_list(chained, type) && is_heddle_plugin(host_conf, plugin);
 }
 
 /* Whether @plugin would run one of heddle's plugins, where the ADD ran another project's. */
-static bool is_substitute(const struct host_paths *env, const json_t *plugin,
+static bool is_substitute(const struct host_conf *host_conf, const json_t *plugin,
 			  enum attachment_origin origin, const struct attach_record *record)
 {
 	if (origin == ORIGIN_CHAINED && attach_record_has_plugin(record, json_text(plugin, "type")))
-		return attachment_is_heddle_interface_plugin(env, plugin);
+		return attachment_is_heddle_interface_plugin(host_conf, plugin);
 
-	return is_heddle_plugin(env, plugin);
+	return is_heddle_plugin(host_conf, plugin);
 }
 
-json_t *attachment_filter_conflist(const struct host_paths *env, const struct cache_entry *entry,
-				   json_t *conf, enum attachment_origin origin)
+json_t *attachment_filter_conflist(const struct host_conf *host_conf,
+				   const struct cache_entry *entry, json_t *conf,
+				   enum attachment_origin origin)
 {
 	AUTO(attach_record_clear) struct attach_record record = { 0 };
 	AUTO_JSON json_t *all = json_incref(json_object_get(conf, "plugins"));
@@ -135,7 +136,7 @@ json_t *attachment_filter_conflist(const struct host_paths *env, const struct ca
 		all = json_pack("[O]", conf);
 	kept = json_array();
 	json_array_foreach(all, i, plugin)
-		if (!is_substitute(env, plugin, origin, &record))
+		if (!is_substitute(host_conf, plugin, origin, &record))
 			(void)json_array_append(kept, plugin);
 	filtered = json_copy(conf);
 	(void)json_object_set_new(filtered, "plugins", kept);

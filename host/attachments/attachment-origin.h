@@ -23,7 +23,7 @@
 #include <stdbool.h>
 
 struct cache_entry;
-struct host_paths;
+struct host_conf;
 
 enum attachment_origin {
 	ORIGIN_HEDDLE,
@@ -45,11 +45,12 @@ enum attachment_origin attachment_find_recorded_origin(const struct cache_entry 
  *
  * Return: owned by the caller; NULL if @conf is.  Its "plugins" may be empty.
  */
-json_t *attachment_filter_conflist(const struct host_paths *env, const struct cache_entry *entry,
-				   json_t *conf, enum attachment_origin origin);
+json_t *attachment_filter_conflist(const struct host_conf *host_conf,
+				   const struct cache_entry *entry, json_t *conf,
+				   enum attachment_origin origin);
 
 /* Whether @plugin, an item of a conflist, would run one of heddle's plugins that create interfaces. */
-bool attachment_is_heddle_interface_plugin(const struct host_paths *env, const json_t *plugin);
+bool attachment_is_heddle_interface_plugin(const struct host_conf *host_conf, const json_t *plugin);
 
 /* "heddle", "chained", "other". */
 const char *attachment_origin_str(enum attachment_origin origin);

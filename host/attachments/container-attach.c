@@ -43,7 +43,7 @@
 #include "lib/network/network.h"
 #include "lib/network/rootless-antispoof.h"
 
-int container_check_attachment(const struct host_paths *env, const struct store *store,
+int container_check_attachment(const struct host_conf *host_conf, const struct store *store,
 			       const struct cache_entry *entry, struct err *e)
 {
 	const struct network *net = store_network_by_name(store, entry->network);
@@ -51,10 +51,10 @@ int container_check_attachment(const struct host_paths *env, const struct store 
 	AUTO(attachment_config_clear) struct attachment_config config;
 	AUTO_JSON json_t *conf = NULL;
 	struct chain_attachment a = chain_attachment_from_entry(entry);
-	struct host_paths call_env = cache_entry_with_docker_env(env, entry);
+	struct host_conf call_env = cache_entry_with_docker_env(host_conf, entry);
 
-	attachment_config_load(env, store, entry, false, &config);
-	conf = attachment_filter_conflist(env, entry, config.conf, origin);
+	attachment_config_load(host_conf, store, entry, false, &config);
+	conf = attachment_filter_conflist(host_conf, entry, config.conf, origin);
 	call_env.plugin_env.parts_to_prune = config.prunable_parts;
 	if (origin == ORIGIN_OTHER && json_array_size(json_object_get(conf, "plugins")) == 0)
 		return err_msg(e, ENOTSUP, "network %s: " ORIGIN_OTHER_REASON, entry->network);
@@ -389,7 +389,7 @@ static int cannot_publish_error(const struct network *net, struct err *e)
 }
 
 /* Publishes ports on the last network that can, as replies leave by its default route. */
-static int plan_published_ports(struct attach_plan *p, const struct host_paths *env,
+static int plan_published_ports(struct attach_plan *p, const struct host_conf *host_conf,
 				const struct container_request *request, struct err *e)
 {
 	struct driver_options o = { 0 };
@@ -416,7 +416,7 @@ static int plan_published_ports(struct attach_plan *p, const struct host_paths *
 		if (!ip_is_set(&p->port_specs[k].host_ip))
 			p->port_specs[k].host_ip = o.default_host_ip;
 	}
-	r = host_ports_allocate(env, p->port_specs, request->n_ports, &p->ports, e);
+	r = host_ports_allocate(host_conf, p->port_specs, request->n_ports, &p->ports, e);
 	if (r == 0 && request->refuses_host_listener_ports)
 		r = host_ports_check_listeners(&p->ports, e);
 	if (r < 0)
@@ -458,11 +458,11 @@ static bool is_stale_entry(struct attach_plan *p, const struct cache_entry *entr
 }
 
 /* Loads @p->cached, and removes what is stale.  @netns: the container's, open */
-static int load_current_entries(struct attach_plan *p, const struct host_paths *env,
+static int load_current_entries(struct attach_plan *p, const struct host_conf *host_conf,
 				const struct store *store, int netns, bool is_starting,
 				struct err *e)
 {
-	int r = cache_load_attachments(env, NULL, p->container->id, &p->cached, e);
+	int r = cache_load_attachments(host_conf, NULL, p->container->id, &p->cached, e);
 	size_t n = 0;
 
 	/* The caller has the container's lock, so no other process changes it. */
@@ -471,7 +471,7 @@ static int load_current_entries(struct attach_plan *p, const struct host_paths *
 		const bool is_stale = r == 0 && is_stale_entry(p, entry, netns, is_starting);
 
 		if (is_stale)
-			r = container_detach(env, store, entry, e);
+			r = container_detach(host_conf, store, entry, e);
 		if (is_stale && r == 0)
 			cache_entry_clear(entry);
 		else
@@ -508,7 +508,7 @@ static int make_metadata(struct attach_plan *p, const struct container_request *
 	return 0;
 }
 
-static int attach_plan_build(struct attach_plan *p, const struct host_paths *env,
+static int attach_plan_build(struct attach_plan *p, const struct host_conf *host_conf,
 			     const struct store *store, const struct container_request *request,
 			     struct err *e)
 {
@@ -525,14 +525,14 @@ static int attach_plan_build(struct attach_plan *p, const struct host_paths *env
 	r = make_metadata(p, request, netns, e);
 	if (r < 0)
 		return r;
-	r = load_current_entries(p, env, store, netns, is_starting, e);
+	r = load_current_entries(p, host_conf, store, netns, is_starting, e);
 	if (r < 0)
 		return r;
 	r = loopback_set_up_or_down(p->container_nl, true, e);
 	if (r < 0)
 		return r;
 	if (is_manual_request(p, request)) {
-		r = netns_attachments_load_others(env, netns, p->container_nl, &p->cached,
+		r = netns_attachments_load_others(host_conf, netns, p->container_nl, &p->cached,
 						  &p->other_id_entries, e);
 		if (r < 0)
 			return r;
@@ -545,7 +545,7 @@ static int attach_plan_build(struct attach_plan *p, const struct host_paths *env
 			return r;
 	}
 
-	return plan_published_ports(p, env, request, e);
+	return plan_published_ports(p, host_conf, request, e);
 }
 
 /* ---- attaching ----------------------------------------------------------- */
@@ -657,7 +657,7 @@ static void defer_signals(struct sigaction *saved, bool defer)
 
 /* What a new process must detach if this one runs out of memory.  Kept until exit. */
 static struct container_undo {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	char *id;
 	char **networks, **variables; /* @n_networks of each; a variable names the interface */
 	size_t n_networks;
@@ -666,7 +666,7 @@ static struct container_undo {
 
 static void roll_back_attach_in_subprocess(void *)
 {
-	const struct host_paths *env = undo.env;
+	const struct host_conf *host_conf = undo.host_conf;
 
 	close_range(STDERR_FILENO + 1, ~0U, 0); /* the container's lock is among them */
 	for (size_t i = 0; i < undo.n_networks; i++) {
@@ -675,12 +675,12 @@ static void roll_back_attach_in_subprocess(void *)
 		if (child == 0) {
 			dup2(open("/dev/null", O_WRONLY), STDERR_FILENO);
 			undo.environment[0] = undo.variables[i];
-			execle("/proc/self/exe", "heddle", "--cni-conf-dir", env->conf_dir,
-			       "--cni-plugin-path", env->plugin_path, "--podman-conf-dir",
-			       env->podman_network_dir, "--state-dir", env->state_dir,
-			       "--cache-dir", env->cache_dir, "--netd-socket", env->netd_socket,
-			       "detach", "--network", undo.networks[i], undo.id, NULL,
-			       undo.environment);
+			execle("/proc/self/exe", "heddle", "--cni-conf-dir", host_conf->conf_dir,
+			       "--cni-plugin-path", host_conf->plugin_path, "--podman-conf-dir",
+			       host_conf->podman_network_dir, "--state-dir", host_conf->state_dir,
+			       "--cache-dir", host_conf->cache_dir, "--netd-socket",
+			       host_conf->netd_socket, "detach", "--network", undo.networks[i],
+			       undo.id, NULL, undo.environment);
 			_exit(EXIT_FAILURE);
 		}
 		if (child > 0)
@@ -689,14 +689,14 @@ static void roll_back_attach_in_subprocess(void *)
 }
 
 /* No engine calls DEL after a failed command, so prepare a rollback for running out of memory. */
-static void prepare_rollback_without_memory(const struct host_paths *env,
+static void prepare_rollback_without_memory(const struct host_conf *host_conf,
 					    const struct attach_plan *p)
 {
 	size_t n_variables = 0;
 
 	while (environ && environ[n_variables])
 		n_variables++;
-	undo = (struct container_undo){ .env = env,
+	undo = (struct container_undo){ .host_conf = host_conf,
 					.id = xstrdup(p->container->id),
 					.networks = xcalloc(p->n_adds, sizeof(char *)),
 					.variables = xcalloc(p->n_adds, sizeof(char *)),
@@ -715,22 +715,22 @@ static void prepare_rollback_without_memory(const struct host_paths *env,
  * After an ADD with a config that an update has replaced meanwhile: that ADD has also put the former
  * allow-lists back on the bridge, for all containers.  The repair of any attachment corrects them.
  */
-static void follow_updated_network(const struct host_paths *env, const struct attach_plan *p,
+static void follow_updated_network(const struct host_conf *host_conf, const struct attach_plan *p,
 				   const struct planned_add *add)
 {
 	AUTO(reconcile_report_clear) struct reconcile_report report = { 0 };
 	AUTO(cache_clear) struct cache own = { 0 }, all = { 0 };
 	struct err e = { 0 };
-	int r = cache_load_attachments(env, add->net->name, p->container->id, &own, &e);
+	int r = cache_load_attachments(host_conf, add->net->name, p->container->id, &own, &e);
 
 	reconcile_report_init(&report, REPAIR_OURS);
 	if (r == 0)
-		r = reconcile_cached_attachments(env, &own, &report, &e);
+		r = reconcile_cached_attachments(host_conf, &own, &report, &e);
 	/* A Docker endpoint cannot be repaired before it is in its container. */
 	if (r == 0 && report.n_checked == 0)
-		r = cache_load_attachments(env, add->net->name, NULL, &all, &e);
+		r = cache_load_attachments(host_conf, add->net->name, NULL, &all, &e);
 	for (size_t i = 0; r >= 0 && report.n_checked == 0 && i < all.count; i++)
-		r = reconcile_container(env, all.entries[i].container_id, &report, &e);
+		r = reconcile_container(host_conf, all.entries[i].container_id, &report, &e);
 	if (r < 0 || json_array_size(report.failed) > 0)
 		notice_warn("network %s was updated while %s was being attached, and may have its "
 			    "former settings again (run heddle repair): %s",
@@ -738,13 +738,13 @@ static void follow_updated_network(const struct host_paths *env, const struct at
 			    r < 0 ? e.msg : json_text(json_array_get(report.failed, 0), "why"));
 }
 
-static int attach_all_networks(const struct host_paths *env, const struct attach_plan *p,
+static int attach_all_networks(const struct host_conf *host_conf, const struct attach_plan *p,
 			       const struct container_request *request, json_t *rows, struct err *e)
 {
 	size_t n_attached = 0;
 	int r = 0;
 
-	prepare_rollback_without_memory(env, p);
+	prepare_rollback_without_memory(host_conf, p);
 	while (r == 0 && n_attached < p->n_adds && !pending_signal) {
 		const struct planned_add *add = &p->adds[n_attached];
 		const struct chain_attachment a = attachment_from_plan(p, add);
@@ -753,13 +753,13 @@ static int attach_all_networks(const struct host_paths *env, const struct attach
 		notice_wait_begin("%s of network %s",
 				  network_is_overlay(add->net) ? "other hosts" : "the plugins",
 				  add->net->name);
-		r = plugin_chain_run_add(env, add->net, &a, &result, e);
+		r = plugin_chain_run_add(host_conf, add->net, &a, &result, e);
 		notice_wait_end();
 		if (r < 0)
 			break;
 		n_attached++;
 		if (store_has_file_changed(add->net))
-			follow_updated_network(env, p, add);
+			follow_updated_network(host_conf, p, add);
 		r = add_attachment_row(p->container, add, result, rows, e);
 	}
 	if (r == 0 && pending_signal)
@@ -770,7 +770,7 @@ static int attach_all_networks(const struct host_paths *env, const struct attach
 	while (r < 0 && n_attached-- > 0) {
 		const struct chain_attachment a = attachment_from_plan(p, &p->adds[n_attached]);
 
-		(void)plugin_chain_run_del(env, p->adds[n_attached].net, &a, NULL);
+		(void)plugin_chain_run_del(host_conf, p->adds[n_attached].net, &a, NULL);
 	}
 
 	return r;
@@ -787,7 +787,7 @@ static void warn_about_duplicates(const struct attach_plan *p)
 			    p->container->id);
 }
 
-int container_attach(const struct host_paths *env, const struct store *store,
+int container_attach(const struct host_conf *host_conf, const struct store *store,
 		     const struct container *c, const struct container_request *request,
 		     json_t **ret, struct err *e)
 {
@@ -795,28 +795,29 @@ int container_attach(const struct host_paths *env, const struct store *store,
 	AUTO_JSON json_t *rows = json_array();
 	struct sigaction saved[3];
 	struct err why = { 0 };
-	int r = attach_plan_build(&p, env, store, request, e);
+	int r = attach_plan_build(&p, host_conf, store, request, e);
 
 	for (size_t i = 0; r == 0 && request->is_from_hook && i < p.n_adds; i++)
-		hook_users_record_container(env, p.adds[i].net, c->name);
+		hook_users_record_container(host_conf, p.adds[i].net, c->name);
 	if (r == 0) {
 		defer_signals(saved, true);
-		r = attach_all_networks(env, &p, request, rows, e);
+		r = attach_all_networks(host_conf, &p, request, rows, e);
 		defer_signals(saved, false);
 		if (pending_signal)
 			raise(pending_signal);
 	}
 	if (r < 0) {
 		memory_set_oom_handler(NULL, NULL);
-		address_holder_name_in_error(env, e);
+		address_holder_name_in_error(host_conf, e);
 		return r;
 	}
-	if (p.n_adds + p.cached.count > 1 && external_dns_register(env, store, c->id, &why) < 0)
+	if (p.n_adds + p.cached.count > 1 &&
+	    external_dns_register(host_conf, store, c->id, &why) < 0)
 		notice_warn("%s may be unable to resolve external names: %s", c->name, why.msg);
 	if (is_manual_request(&p, request)) {
 		warn_about_duplicates(&p);
 		if (!request->caller_writes_resolv_conf && resolv_file_exists(c->netns_path) &&
-		    resolv_file_update_servers(env, c->id, &why) < 0)
+		    resolv_file_update_servers(host_conf, c->id, &why) < 0)
 			notice_warn("%s", why.msg);
 	}
 	if (ret)

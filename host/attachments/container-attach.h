@@ -15,7 +15,7 @@
 #include "host/attachments/container-detach.h"
 
 struct cache_entry;
-struct host_paths;
+struct host_conf;
 struct endpoint_specs;
 struct err;
 struct network;
@@ -73,7 +73,7 @@ struct container_request {
  * network to attach to; -EEXIST if it is attached already; -EINVAL; the error of a
  * plugin.
  */
-int container_attach(const struct host_paths *env, const struct store *store,
+int container_attach(const struct host_conf *host_conf, const struct store *store,
 		     const struct container *c, const struct container_request *request,
 		     json_t **ret, struct err *e);
 
@@ -83,7 +83,7 @@ int container_attached_twice_error(const char *name, const char *network, struct
 void container_warn_attached_twice(const char *name, const char *network);
 
 /* Compares an attachment with its cached result.  Return: as plugin_chain_run_check(). */
-int container_check_attachment(const struct host_paths *env, const struct store *store,
+int container_check_attachment(const struct host_conf *host_conf, const struct store *store,
 			       const struct cache_entry *entry, struct err *e);
 
 #endif

@@ -34,12 +34,12 @@ void container_mark_if_half_detached(const struct cache_entry *entry)
 		del_marker_write_lasting(owner.host_ifname);
 }
 
-static int run_cni_del(const struct host_paths *env, const struct store *store,
+static int run_cni_del(const struct host_conf *host_conf, const struct store *store,
 		       const struct cache_entry *entry, bool force, struct err *e)
 {
 	struct chain_attachment a = chain_attachment_from_entry(entry);
 	AUTO_FD int netns = cache_entry_open_netns(entry, NULL);
-	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
+	const struct host_conf call_env = cache_entry_with_docker_env(host_conf, entry);
 	int r;
 
 	a.del_continues_on_error = force;
@@ -52,23 +52,23 @@ static int run_cni_del(const struct host_paths *env, const struct store *store,
 		return r;
 	notice_warn("%s", e->msg);
 
-	return cache_remove_attachment(env, entry, e);
+	return cache_remove_attachment(host_conf, entry, e);
 }
 
-int container_detach(const struct host_paths *env, const struct store *store,
+int container_detach(const struct host_conf *host_conf, const struct store *store,
 		     const struct cache_entry *entry, struct err *e)
 {
-	return run_cni_del(env, store, entry, false, e);
+	return run_cni_del(host_conf, store, entry, false, e);
 }
 
-void container_republish_ports(const struct host_paths *env, const char *id,
+void container_republish_ports(const struct host_conf *host_conf, const char *id,
 			       struct reconcile_pass *pass)
 {
 	AUTO(reconcile_pass_freep) struct reconcile_pass *own_pass = NULL;
 	AUTO(cache_clear) struct cache c = { 0 };
 	AUTO_JSON json_t *differences = json_array();
 	struct err e = { 0 };
-	int first_error = cache_load_attachments(env, NULL, id, &c, &e);
+	int first_error = cache_load_attachments(host_conf, NULL, id, &c, &e);
 
 	if (!pass) {
 		own_pass = reconcile_pass_create();
@@ -78,12 +78,12 @@ void container_republish_ports(const struct host_paths *env, const char *id,
 		struct err step = { 0 };
 
 		if (json_array_size(cache_entry_port_mappings(&c.entries[i])) > 0)
-			first_error =
-				err_keep_first(first_error, &e,
-					       reconcile_attachment(env, &c.entries[i], REPAIR_OURS,
-								    REPAIR_SCOPE_AUTOMATIC, pass,
-								    differences, &step),
-					       &step);
+			first_error = err_keep_first(first_error, &e,
+						     reconcile_attachment(host_conf, &c.entries[i],
+									  REPAIR_OURS,
+									  REPAIR_SCOPE_AUTOMATIC,
+									  pass, differences, &step),
+						     &step);
 	}
 	if (first_error < 0)
 		notice_warn("ports of container %s may no longer be published (run heddle "
@@ -128,7 +128,7 @@ bool detach_selects_entry(const struct detach_request *request, const struct cac
 	return true;
 }
 
-int container_detach_selected(const struct host_paths *env, const struct store *store,
+int container_detach_selected(const struct host_conf *host_conf, const struct store *store,
 			      const struct cache *attachments, const struct detach_request *request,
 			      struct err *e)
 {
@@ -142,7 +142,7 @@ int container_detach_selected(const struct host_paths *env, const struct store *
 		struct err step = { 0 };
 
 		if (detach_selects_entry(request, entry)) {
-			const int r = run_cni_del(env, store, entry, request->force, &step);
+			const int r = run_cni_del(host_conf, store, entry, request->force, &step);
 
 			first_error = err_keep_first(first_error, e, r, &step);
 			removed = entry;
@@ -153,9 +153,9 @@ int container_detach_selected(const struct host_paths *env, const struct store *
 	if (!removed)
 		return 0;
 	for (size_t i = 0; i < remaining_ids.count; i++) {
-		container_republish_ports(env, remaining_ids.items[i], NULL);
+		container_republish_ports(host_conf, remaining_ids.items[i], NULL);
 		if (first_error == 0 &&
-		    resolv_file_update_servers(env, remaining_ids.items[i], &why) < 0)
+		    resolv_file_update_servers(host_conf, remaining_ids.items[i], &why) < 0)
 			notice_warn("%s", why.msg);
 	}
 	if (first_error == 0 && remaining_ids.count == 0 && request->removes_resolv_conf &&
@@ -165,15 +165,15 @@ int container_detach_selected(const struct host_paths *env, const struct store *
 	return first_error;
 }
 
-int container_detach_by_id(const struct host_paths *env, const struct store *store, const char *id,
-			   struct err *e)
+int container_detach_by_id(const struct host_conf *host_conf, const struct store *store,
+			   const char *id, struct err *e)
 {
 	const struct detach_request request = { .engine_owned_policy =
 							DETACH_ENGINES_THROUGH_HEDDLE };
 	AUTO(cache_clear) struct cache attachments = { 0 };
-	const int r = cache_load_attachments(env, NULL, id, &attachments, e);
+	const int r = cache_load_attachments(host_conf, NULL, id, &attachments, e);
 
 	if (r < 0)
 		return r;
-	return container_detach_selected(env, store, &attachments, &request, e);
+	return container_detach_selected(host_conf, store, &attachments, &request, e);
 }

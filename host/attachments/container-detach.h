@@ -12,7 +12,7 @@
 struct cache;
 struct cache_entry;
 struct err;
-struct host_paths;
+struct host_conf;
 struct reconcile_pass;
 struct store;
 struct strlist;
@@ -47,19 +47,19 @@ bool detach_selects_entry(const struct detach_request *request, const struct cac
  *
  * Return: 0, also if none is selected; or the first failure of a plugin, and then it can be repeated.
  */
-int container_detach_selected(const struct host_paths *env, const struct store *store,
+int container_detach_selected(const struct host_conf *host_conf, const struct store *store,
 			      const struct cache *attachments, const struct detach_request *request,
 			      struct err *e);
 
 /* For hooks and drivers: the same with DETACH_ENGINES_THROUGH_HEDDLE, for all networks of the container @id. */
-int container_detach_by_id(const struct host_paths *env, const struct store *store, const char *id,
-			   struct err *e);
+int container_detach_by_id(const struct host_conf *host_conf, const struct store *store,
+			   const char *id, struct err *e);
 
 /*
  * Runs DEL for one attachment, whose network and namespace may be gone.
  * Return: 0, or the first failure of a plugin; then it can be repeated.
  */
-int container_detach(const struct host_paths *env, const struct store *store,
+int container_detach(const struct host_conf *host_conf, const struct store *store,
 		     const struct cache_entry *entry, struct err *e);
 
 /**
@@ -70,7 +70,7 @@ int container_detach(const struct host_paths *env, const struct store *store,
  * A host port that a container publishes on two networks is forwarded through the first.  A failure
  * is only a warning, as the container is detached.
  */
-void container_republish_ports(const struct host_paths *env, const char *id,
+void container_republish_ports(const struct host_conf *host_conf, const char *id,
 			       struct reconcile_pass *pass);
 
 /*

@@ -23,7 +23,7 @@
 
 /* The state of one container_find(). */
 struct search {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	const struct container_query *query;
 	const char *ref;
 	struct cache cache; /* the entries that have been read so far */
@@ -93,7 +93,7 @@ static int load_all_entries(struct search *s, struct err *e)
 
 	cache_clear(&s->cache);
 	if (!s->query->skips_result_cache)
-		r = cache_load_attachments(s->env, NULL, NULL, &s->cache, e);
+		r = cache_load_attachments(s->host_conf, NULL, NULL, &s->cache, e);
 	for (size_t i = 0; uncached && i < uncached->count; i++)
 		cache_add_copy(&s->cache, &uncached->entries[i]);
 	s->has_whole_cache = true;
@@ -118,7 +118,7 @@ static int load_entries(struct search *s, struct err *e)
 
 	if (s->query->skips_result_cache || s->query->uncached_attachments)
 		return load_all_entries(s, e);
-	r = cache_load_attachments(s->env, NULL, s->ref, &s->cache, e);
+	r = cache_load_attachments(s->host_conf, NULL, s->ref, &s->cache, e);
 	if (r < 0)
 		return r;
 	/* Docker's endpoints, and those of a member's owner, have other IDs. */
@@ -126,7 +126,7 @@ static int load_entries(struct search *s, struct err *e)
 	    (!container_id_is_generated(s->ref) || find_engine_entry(&s->cache)))
 		return 0;
 	if (s->cache.count == 0 && strchr(s->ref, '/') && open_named_netns(s) &&
-	    netns_attachments_load_by_tags(s->env, s->netns.fd, &s->cache) &&
+	    netns_attachments_load_by_tags(s->host_conf, s->netns.fd, &s->cache) &&
 	    cache_entry_is_in_netns(&s->cache.entries[0], s->netns.fd))
 		return 0;
 
@@ -609,11 +609,13 @@ static int unreachable_error(const struct search *s, const struct found_containe
 	return -errnum;
 }
 
-int container_find(const struct host_paths *env, const struct container_query *query,
+int container_find(const struct host_conf *host_conf, const struct container_query *query,
 		   struct found_container *ret, struct err *e)
 {
 	AUTO(search_clear)
-	struct search s = { .env = env, .query = query, .ref = query->ref, .netns = TARGET_NONE };
+	struct search s = {
+		.host_conf = host_conf, .query = query, .ref = query->ref, .netns = TARGET_NONE
+	};
 	int r;
 
 	if (query->purpose == CONTAINER_TO_ATTACH) {
@@ -656,12 +658,12 @@ int container_unattached_error(const struct found_container *found, const char *
 	return err_msg(e, ENOENT, "container %s is on none of heddle's networks", ref);
 }
 
-int container_find_attachments(const struct host_paths *env, const char *ref, struct cache *ret,
-			       struct err *e)
+int container_find_attachments(const struct host_conf *host_conf, const char *ref,
+			       struct cache *ret, struct err *e)
 {
 	const struct container_query query = { .ref = ref, .asks_no_engine = true };
 	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
-	const int r = container_find(env, &query, &found, e);
+	const int r = container_find(host_conf, &query, &found, e);
 
 	if (r < 0)
 		return r;
@@ -678,7 +680,7 @@ static int compare_strings(const void *a, const void *b)
 	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-int container_lock(const struct host_paths *env, struct found_container *found, struct err *e)
+int container_lock(const struct host_conf *host_conf, struct found_container *found, struct err *e)
 {
 	AUTO(strlist_clear) struct strlist ids = { 0 };
 	AUTO(cache_clear) struct cache before = found->attachments;
@@ -693,12 +695,12 @@ int container_lock(const struct host_paths *env, struct found_container *found, 
 	found->lock_fds = xcalloc(ids.count + 1, sizeof(*found->lock_fds));
 	for (size_t i = 0; i < ids.count; i++) {
 		AUTO(cache_clear) struct cache current = { 0 };
-		int r = cache_lock_container(env, ids.items[i], e);
+		int r = cache_lock_container(host_conf, ids.items[i], e);
 
 		if (r < 0)
 			return r;
 		found->lock_fds[found->n_locks++] = r;
-		r = cache_load_attachments(env, NULL, ids.items[i], &current, e);
+		r = cache_load_attachments(host_conf, NULL, ids.items[i], &current, e);
 		if (r < 0)
 			return r;
 		add_entries(&current, found);
@@ -721,13 +723,13 @@ void container_unlock(struct found_container *found)
 	found->n_locks = 0;
 }
 
-int container_find_locked(const struct host_paths *env, const char *ref,
+int container_find_locked(const struct host_conf *host_conf, const char *ref,
 			  struct found_container *ret, struct err *e)
 {
-	int r = container_find(env, &(struct container_query){ .ref = ref }, ret, e);
+	int r = container_find(host_conf, &(struct container_query){ .ref = ref }, ret, e);
 
 	if (r == 0)
-		r = container_lock(env, ret, e);
+		r = container_lock(host_conf, ret, e);
 	if (r == 0 && ret->attachments.count == 0)
 		r = container_unattached_error(ret, ref, e);
 

@@ -76,25 +76,25 @@ void found_container_clear(struct found_container *found);
  * Return: 0; -ENOENT "No such container: X"; -ENOTUNIQ if several match; to connect or attach, as
  * netns_target_open(), and -EINVAL for a container that does not run.
  */
-int container_find(const struct host_paths *env, const struct container_query *query,
+int container_find(const struct host_conf *host_conf, const struct container_query *query,
 		   struct found_container *ret, struct err *e);
 
 /*
  * The attachments of @ref, without a question to any engine.  @ret: one or more; cache_clear() frees them.
  * Return: as container_find(); -ENOENT also if it has none.
  */
-int container_find_attachments(const struct host_paths *env, const char *ref, struct cache *ret,
-			       struct err *e);
+int container_find_attachments(const struct host_conf *host_conf, const char *ref,
+			       struct cache *ret, struct err *e);
 
 /* As container_find() and container_lock().  Return: -ENOENT also for a container without attachments. */
-int container_find_locked(const struct host_paths *env, const char *ref,
+int container_find_locked(const struct host_conf *host_conf, const char *ref,
 			  struct found_container *ret, struct err *e);
 
 /*
  * Takes cache_lock_container() for each ID among the attachments, and reads them again: none may be left.
  * Return: 0 or a negative errno.
  */
-int container_lock(const struct host_paths *env, struct found_container *found, struct err *e);
+int container_lock(const struct host_conf *host_conf, struct found_container *found, struct err *e);
 void container_unlock(struct found_container *found);
 
 /* Says why @found, which the user has called @ref, has no attachments.  Return: -ENOENT. */

@@ -330,21 +330,21 @@ char *inside_describe_reopening(const struct inside_state *state)
 
 /* ---- the repair -------------------------------------------------------------- */
 
-static int repair_host_side(const struct host_paths *env, const struct cache_entry *entry,
+static int repair_host_side(const struct host_conf *host_conf, const struct cache_entry *entry,
 			    enum repair_mode mode, json_t *differences, struct err *e)
 {
-	struct host_paths call_env = *env;
+	struct host_conf call_env = *host_conf;
 
 	call_env.plugin_env.skips_container_side = true;
 
 	return plugin_chain_run_repair(&call_env, entry, mode, differences, e);
 }
 
-static int repair_both_sides(const struct host_paths *env, const struct cache_entry *entry,
+static int repair_both_sides(const struct host_conf *host_conf, const struct cache_entry *entry,
 			     enum repair_mode mode, bool may_reopen_kill_switch,
 			     json_t *differences, struct err *e)
 {
-	struct host_paths call_env = *env;
+	struct host_conf call_env = *host_conf;
 	struct inside_state state;
 	struct owner owner;
 	int r;
@@ -362,19 +362,20 @@ static int repair_both_sides(const struct host_paths *env, const struct cache_en
 	return r;
 }
 
-int inside_run_repair(const struct host_paths *env, const struct cache_entry *entry,
+int inside_run_repair(const struct host_conf *host_conf, const struct cache_entry *entry,
 		      enum repair_mode mode, enum repair_scope scope, json_t *differences,
 		      struct err *e)
 {
 	if (scope <= REPAIR_SCOPE_UPDATE && !needs_interface(entry)) {
 		const size_t n_found = json_array_size(differences);
 		struct err why = { 0 };
-		const int r = repair_host_side(env, entry, mode, differences, &why);
+		const int r = repair_host_side(host_conf, entry, mode, differences, &why);
 
 		/* The interface may have gone meanwhile, or with a host-side part that was replaced. */
 		if ((r == 0 && json_array_size(differences) == n_found) || !needs_interface(entry))
 			return err_keep_first(0, e, r, &why);
 	}
 
-	return repair_both_sides(env, entry, mode, scope == REPAIR_SCOPE_NAMED, differences, e);
+	return repair_both_sides(host_conf, entry, mode, scope == REPAIR_SCOPE_NAMED, differences,
+				 e);
 }

@@ -67,7 +67,7 @@ void inside_keep_closed(const struct inside_state *state, struct plugin_env *env
 char *inside_describe_reopening(const struct inside_state *state);
 
 /* plugin_chain_run_repair(), limited to @scope. */
-int inside_run_repair(const struct host_paths *env, const struct cache_entry *entry,
+int inside_run_repair(const struct host_conf *host_conf, const struct cache_entry *entry,
 		      enum repair_mode mode, enum repair_scope scope, json_t *differences,
 		      struct err *e);
 

@@ -35,7 +35,7 @@ struct attachment {
 };
 
 struct sync {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	struct store_snapshot *networks;
 	struct nl *nft;
 	const struct docker_endpoint **endpoints; /* the one to sync, and then the others */
@@ -67,7 +67,7 @@ static int read_attachment(const struct sync *s, const struct docker_endpoint *e
 {
 	const struct ip_addr *ip = &docker_endpoint_get_address(endpoint)->addr;
 	AUTO(owned_elements_clear) struct owned_elements admitted = { 0 };
-	int r = store_snapshot_refresh(s->env, endpoint->network, s->networks, e);
+	int r = store_snapshot_refresh(s->host_conf, endpoint->network, s->networks, e);
 	const struct network *net = store_network_by_name(&s->networks->store, endpoint->network);
 	struct firewall_conf firewall;
 
@@ -225,12 +225,12 @@ static int sync_until_unchanged(const struct sync *s, struct err *e)
 	return nft_report_busy(e);
 }
 
-int cross_network_sources_sync(const struct host_paths *env, struct store_snapshot *networks,
+int cross_network_sources_sync(const struct host_conf *host_conf, struct store_snapshot *networks,
 			       const struct docker_endpoint *endpoint, struct err *e)
 {
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
 	AUTO(store_snapshot_clear) struct store_snapshot own_snapshot = { 0 };
-	struct sync s = { .env = env, .networks = networks ?: &own_snapshot };
+	struct sync s = { .host_conf = host_conf, .networks = networks ?: &own_snapshot };
 	int r = 0;
 
 	if (!endpoint)

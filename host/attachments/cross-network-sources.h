@@ -16,7 +16,7 @@
 
 struct docker_endpoint;
 struct err;
-struct host_paths;
+struct host_conf;
 struct store_snapshot;
 
 /**
@@ -28,7 +28,7 @@ struct store_snapshot;
  *
  * Return: 0; -EAGAIN if nftables kept changing; or another negative errno.
  */
-int cross_network_sources_sync(const struct host_paths *env, struct store_snapshot *networks,
+int cross_network_sources_sync(const struct host_conf *host_conf, struct store_snapshot *networks,
 			       const struct docker_endpoint *endpoint, struct err *e);
 
 /**

@@ -58,11 +58,11 @@ static int register_attachment(const struct cache_entry *entry, struct err *e)
 	return zone_put_entry(zone_dir(), entry->network, "", &line, e);
 }
 
-int external_dns_register(const struct host_paths *env, const struct store *store,
+int external_dns_register(const struct host_conf *host_conf, const struct store *store,
 			  const char *container, struct err *e)
 {
 	AUTO(cache_clear) struct cache cache = { 0 };
-	int r = cache_load_attachments(env, NULL, container, &cache, e);
+	int r = cache_load_attachments(host_conf, NULL, container, &cache, e);
 	bool uses_names_server = false;
 
 	for (size_t i = 0; i < cache.count; i++)

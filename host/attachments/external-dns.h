@@ -14,7 +14,7 @@
 
 struct cache_entry;
 struct err;
-struct host_paths;
+struct host_conf;
 struct store;
 
 /* Whether the attachment was made with heddle's DNS. */
@@ -24,7 +24,7 @@ bool cache_entry_has_dns(const struct cache_entry *entry);
  * @store: current settings, where it has the network.  @container: its ID; the caller holds
  * cache_lock_container().  Return: 0 or a negative errno.
  */
-int external_dns_register(const struct host_paths *env, const struct store *store,
+int external_dns_register(const struct host_conf *host_conf, const struct store *store,
 			  const char *container, struct err *e);
 
 #endif

@@ -12,12 +12,13 @@
 #include "lib/firewall/fastpath/fastpath.h"
 #include "lib/kernel/nl.h"
 
-const char *fastpath_find_loader(const struct host_paths *env, char buf[PATH_MAX])
+const char *fastpath_find_loader(const struct host_conf *host_conf, char buf[PATH_MAX])
 {
-	return exec_find_plugin(env->plugin_path, FASTPATH_LOADER, buf) == 0 ? buf : NULL;
+	return exec_find_plugin(host_conf->plugin_path, FASTPATH_LOADER, buf) == 0 ? buf : NULL;
 }
 
-int fastpath_repair_host(const struct host_paths *env, struct fastpath_request *req, struct err *e)
+int fastpath_repair_host(const struct host_conf *host_conf, struct fastpath_request *req,
+			 struct err *e)
 {
 	AUTO(nl_closep) struct nl *nft = NULL;
 	char loader[PATH_MAX];
@@ -25,8 +26,8 @@ int fastpath_repair_host(const struct host_paths *env, struct fastpath_request *
 
 	if (nl_open(NETLINK_NETFILTER, &nft, NULL) < 0)
 		return 0;
-	req->loader_path = fastpath_find_loader(env, loader);
-	req->cni_path = env->plugin_path;
+	req->loader_path = fastpath_find_loader(host_conf, loader);
+	req->cni_path = host_conf->plugin_path;
 	r = fastpath_reconcile(nft, req, e);
 	req->loader_path = NULL;
 

@@ -24,7 +24,8 @@
 
 /* ---- network-prepare ---------------------------------------------------------------- */
 
-int network_precreate_bridge(const struct host_paths *env, const struct network *net, struct err *e)
+int network_precreate_bridge(const struct host_conf *host_conf, const struct network *net,
+			     struct err *e)
 {
 	AUTO_FD int netns = -1;
 	char path[64], id[64];
@@ -46,11 +47,11 @@ int network_precreate_bridge(const struct host_paths *env, const struct network 
 	/* The plugins are other processes, so they need a path to the descriptor of this one. */
 	snprintf(path, sizeof(path), "/proc/%d/fd/%d", getpid(), netns);
 	snprintf(id, sizeof(id), "heddle-prepare-%d", getpid());
-	r = plugin_chain_run_add(env, net, &a, NULL, e);
+	r = plugin_chain_run_add(host_conf, net, &a, NULL, e);
 	if (r < 0)
 		return r;
 
-	return plugin_chain_run_del(env, net, &a, e);
+	return plugin_chain_run_del(host_conf, net, &a, e);
 }
 
 /* ---- reservation -------------------------------------------------------------------- */
@@ -69,7 +70,7 @@ static void append_ip_if_set(json_t *list, const struct ip_addr *ip)
 }
 
 /* Runs host-local with the config that the bridge plugin would give it. */
-static int reservation_run_ipam(const struct host_paths *env, const struct conflist *conf,
+static int reservation_run_ipam(const struct host_conf *host_conf, const struct conflist *conf,
 				const char *name, enum cni_command command,
 				const struct endpoint_spec *spec, struct err *e)
 {
@@ -84,13 +85,13 @@ static int reservation_run_ipam(const struct host_paths *env, const struct confl
 		.container_id = name,
 		.ifname = RESERVATION_IFNAME,
 		.netns = "/proc/self/ns/net", /* host-local ignores it */
-		.cni_path = env->plugin_path,
+		.cni_path = host_conf->plugin_path,
 		.timeout_ms = TIMEOUT_MS,
 	};
 
-	if (exec_find_plugin(env->plugin_path, IPAM, path) < 0)
+	if (exec_find_plugin(host_conf->plugin_path, IPAM, path) < 0)
 		return err_msg(e, ENOENT, "there is no plugin \"" IPAM "\" in %s",
-			       env->plugin_path);
+			       host_conf->plugin_path);
 
 	doc = conflist_build_plugin_config(conf, 0, conflist_newest_version(conf->allowed_versions),
 					   &(struct chain_input){ 0 });
@@ -150,7 +151,7 @@ static int mark_leases_as_reserved(const struct network *net, const char *name, 
 
 /* ---- reserving ----------------------------------------------------------- */
 
-static int check_can_reserve_ip(const struct host_paths *env, const struct network *net,
+static int check_can_reserve_ip(const struct host_conf *host_conf, const struct network *net,
 				const char *name, struct conflist *ret, struct err *e)
 {
 	AUTO(cache_clear) struct cache attached = { 0 };
@@ -162,7 +163,7 @@ static int check_can_reserve_ip(const struct host_paths *env, const struct netwo
 	r = cni_validate_id(name, "name", CNI_E_ENV, e);
 	if (r < 0)
 		return r;
-	r = cache_load_attachments(env, net->name, name, &attached, e);
+	r = cache_load_attachments(host_conf, net->name, name, &attached, e);
 	if (r < 0)
 		return r;
 	if (attached.count > 0)
@@ -182,31 +183,31 @@ static int check_can_reserve_ip(const struct host_paths *env, const struct netwo
 	return err_msg(e, EINVAL, "network %s does not get its addresses from " IPAM, ret->name);
 }
 
-int ip_reservation_create(const struct host_paths *env, const struct network *net, const char *name,
-			  const struct endpoint_spec *spec, struct ip_net **ret, size_t *ret_n,
-			  struct err *e)
+int ip_reservation_create(const struct host_conf *host_conf, const struct network *net,
+			  const char *name, const struct endpoint_spec *spec, struct ip_net **ret,
+			  size_t *ret_n, struct err *e)
 {
 	AUTO(conflist_clear) struct conflist conf = { 0 };
-	int r = check_can_reserve_ip(env, net, name, &conf, e);
+	int r = check_can_reserve_ip(host_conf, net, name, &conf, e);
 
 	if (r == 0)
 		r = mark_leases_as_reserved(net, name, ret, ret_n, e);
 	if (r < 0 || *ret_n > 0)
 		return r;
-	r = reservation_run_ipam(env, &conf, name, CNI_ADD, spec, e);
+	r = reservation_run_ipam(host_conf, &conf, name, CNI_ADD, spec, e);
 	if (r < 0)
 		return r;
 
 	return mark_leases_as_reserved(net, name, ret, ret_n, e);
 }
 
-int ip_reservation_release(const struct host_paths *env, const struct network *net,
+int ip_reservation_release(const struct host_conf *host_conf, const struct network *net,
 			   const char *name, struct err *e)
 {
 	AUTO(conflist_clear) struct conflist conf = { 0 };
-	int r = check_can_reserve_ip(env, net, name, &conf, e);
+	int r = check_can_reserve_ip(host_conf, net, name, &conf, e);
 
 	if (r < 0)
 		return r;
-	return reservation_run_ipam(env, &conf, name, CNI_DEL, NULL, e);
+	return reservation_run_ipam(host_conf, &conf, name, CNI_DEL, NULL, e);
 }

@@ -13,7 +13,7 @@
 
 #include "lib/base/ip.h"
 
-struct host_paths;
+struct host_conf;
 struct endpoint_spec;
 struct err;
 struct network;
@@ -26,7 +26,7 @@ struct network;
  */
 
 /* Return: 0, also if the bridge exists; the error of attaching. */
-int network_precreate_bridge(const struct host_paths *env, const struct network *net,
+int network_precreate_bridge(const struct host_conf *host_conf, const struct network *net,
 			     struct err *e);
 
 #define RESERVATION_IFNAME "eth0"
@@ -43,12 +43,12 @@ int network_precreate_bridge(const struct host_paths *env, const struct network 
  * Return: 0; -EEXIST if a container of that name is attached; -EINVAL if the
  * network has no host-local; the error of host-local.
  */
-int ip_reservation_create(const struct host_paths *env, const struct network *net, const char *name,
-			  const struct endpoint_spec *spec, struct ip_net **ret, size_t *ret_n,
-			  struct err *e);
+int ip_reservation_create(const struct host_conf *host_conf, const struct network *net,
+			  const char *name, const struct endpoint_spec *spec, struct ip_net **ret,
+			  size_t *ret_n, struct err *e);
 
 /* Releases the addresses of @name.  Return: 0, also if there are none; as ip_reservation_create(). */
-int ip_reservation_release(const struct host_paths *env, const struct network *net,
+int ip_reservation_release(const struct host_conf *host_conf, const struct network *net,
 			   const char *name, struct err *e);
 
 #endif

@@ -23,7 +23,7 @@ static bool find_host_end(struct nl **host_nl, const struct link *link, struct l
 	       ret->iflink == link->index;
 }
 
-bool netns_attachments_load_by_tags(const struct host_paths *env, int netns, struct cache *ret)
+bool netns_attachments_load_by_tags(const struct host_conf *host_conf, int netns, struct cache *ret)
 {
 	AUTO(nl_closep) struct nl *host_nl = NULL, *container_nl = NULL;
 	AUTO(link_list_clear) struct link_list links = { 0 };
@@ -50,7 +50,7 @@ bool netns_attachments_load_by_tags(const struct host_paths *env, int netns, str
 		strcpy(first_id, id);
 	}
 
-	return *first_id && cache_load_attachments(env, NULL, first_id, ret, NULL) == 0 &&
+	return *first_id && cache_load_attachments(host_conf, NULL, first_id, ret, NULL) == 0 &&
 	       ret->count > 0;
 }
 
@@ -70,9 +70,9 @@ static bool has_interface(const struct cache *entries, const char *ifname)
 	return false;
 }
 
-int netns_attachments_load_others(const struct host_paths *env, int netns, struct nl *container_nl,
-				  const struct cache *own_id_entries, struct cache *ret,
-				  struct err *e)
+int netns_attachments_load_others(const struct host_conf *host_conf, int netns,
+				  struct nl *container_nl, const struct cache *own_id_entries,
+				  struct cache *ret, struct err *e)
 {
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	AUTO(nl_closep) struct nl *host_nl = NULL;
@@ -89,7 +89,7 @@ int netns_attachments_load_others(const struct host_paths *env, int netns, struc
 						      has_owner_tag(&host_end)));
 	}
 	if (has_others)
-		r = cache_load_attachments(env, NULL, NULL, &all, e);
+		r = cache_load_attachments(host_conf, NULL, NULL, &all, e);
 	for (size_t i = 0; i < all.count; i++)
 		if (!cache_has_attachment(own_id_entries, &all.entries[i]) &&
 		    cache_entry_is_in_netns(&all.entries[i], netns))

@@ -11,7 +11,7 @@
 
 struct cache;
 struct err;
-struct host_paths;
+struct host_conf;
 struct nl;
 
 /**
@@ -20,7 +20,8 @@ struct nl;
  *
  * Return: whether @ret has entries; false if an interface's owner cannot be determined, or there are several.
  */
-bool netns_attachments_load_by_tags(const struct host_paths *env, int netns, struct cache *ret);
+bool netns_attachments_load_by_tags(const struct host_conf *host_conf, int netns,
+				    struct cache *ret);
 
 /**
  * netns_attachments_load_others() - load what heddle's plugins have attached under other container IDs
@@ -30,8 +31,8 @@ bool netns_attachments_load_by_tags(const struct host_paths *env, int netns, str
  *
  * Return: 0 or a negative errno.
  */
-int netns_attachments_load_others(const struct host_paths *env, int netns, struct nl *container_nl,
-				  const struct cache *own_id_entries, struct cache *ret,
-				  struct err *e);
+int netns_attachments_load_others(const struct host_conf *host_conf, int netns,
+				  struct nl *container_nl, const struct cache *own_id_entries,
+				  struct cache *ret, struct err *e);
 
 #endif

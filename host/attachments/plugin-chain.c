@@ -31,7 +31,7 @@
  * Return: 0; -EINVAL with CNI_E_VERSION naming a plugin that supports none; -ENOENT if a plugin is
  * missing.
  */
-static int negotiate_cni_version(const struct host_paths *env, const struct conflist *conf,
+static int negotiate_cni_version(const struct host_conf *host_conf, const struct conflist *conf,
 				 enum cni_version *ret, struct err *e)
 {
 	bool versions[CNI_N_VERSIONS];
@@ -44,14 +44,14 @@ static int negotiate_cni_version(const struct host_paths *env, const struct conf
 		const char *type = conf->plugins[i].type;
 		bool supported[CNI_N_VERSIONS] = { false };
 		char path[PATH_MAX];
-		int r = plugin_find(env, type, path, e);
+		int r = plugin_find(host_conf, type, path, e);
 
 		/* heddle's plugins support all versions. */
 		if (r == 0 && plugin_is_heddle(path))
 			continue;
 		if (r == 0)
-			r = plugin_query_cni_versions(env, type, path, PLUGIN_TIMEOUT_MS, supported,
-						      e);
+			r = plugin_query_cni_versions(host_conf, type, path, PLUGIN_TIMEOUT_MS,
+						      supported, e);
 		if (r < 0)
 			return r;
 		for (int v = 0; v < CNI_N_VERSIONS; v++)
@@ -69,7 +69,7 @@ static int negotiate_cni_version(const struct host_paths *env, const struct conf
 }
 
 /* Uses the version of @result, which may be NULL, if the config allows it; otherwise negotiates. */
-static int cni_version_for_result(const struct host_paths *env, const struct conflist *conf,
+static int cni_version_for_result(const struct host_conf *host_conf, const struct conflist *conf,
 				  const json_t *result, enum cni_version *ret, struct err *e)
 {
 	const char *text = json_string_value(json_object_get(result, "cniVersion"));
@@ -80,7 +80,7 @@ static int cni_version_for_result(const struct host_paths *env, const struct con
 		return 0;
 	}
 
-	return negotiate_cni_version(env, conf, ret, e);
+	return negotiate_cni_version(host_conf, conf, ret, e);
 }
 
 /* Convert a result to the next plugin's version.  Return: 0 or -EINVAL. */
@@ -122,7 +122,7 @@ static int convert_result_version(json_t *doc, enum cni_version version, json_t 
 
 /* One CNI command, run on a plugin chain; all borrowed. */
 struct chain_call {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	const struct conflist *conf;
 	enum cni_command command;
 	enum cni_version version;
@@ -147,8 +147,8 @@ static int chain_run_plugin(const struct chain_call *call, size_t i, char **ret,
 		.name = call->conf->plugins[i].type,
 		.command = call->command,
 		.args = call->args,
-		.cni_path = call->env->plugin_path,
-		.env = call->env->plugin_env,
+		.cni_path = call->host_conf->plugin_path,
+		.env = call->host_conf->plugin_env,
 		.config = text,
 		.config_len = strlen(text),
 		.timeout_ms = call->command == CNI_ADD ? PLUGIN_ADD_TIMEOUT_MS : PLUGIN_TIMEOUT_MS,
@@ -161,7 +161,7 @@ static int chain_run_plugin(const struct chain_call *call, size_t i, char **ret,
 		exec.ifname = call->attachment->ifname;
 		exec.netns = call->attachment->netns_path;
 	}
-	r = plugin_find(call->env, exec.name, path, e);
+	r = plugin_find(call->host_conf, exec.name, path, e);
 	if (r < 0)
 		return r;
 
@@ -234,11 +234,11 @@ static int run_plugins_in_order(const struct chain_call *call, struct err *e)
 /* ---- the cache ----------------------------------------------------------- */
 
 /* Return: 1 with the entry of @a; 0 if there is none; a negative errno. */
-static int load_cache_entry(const struct host_paths *env, const char *network,
+static int load_cache_entry(const struct host_conf *host_conf, const char *network,
 			    const struct chain_attachment *a, struct cache_entry *ret,
 			    struct err *e)
 {
-	return cache_load_attachment(env, network, a->container_id, a->ifname, ret, e);
+	return cache_load_attachment(host_conf, network, a->container_id, a->ifname, ret, e);
 }
 
 /* The cache entry of a call; strings and documents are borrowed. */
@@ -265,12 +265,12 @@ static int write_cache_entry(const struct chain_call *call, json_t *conf, struct
 	entry.cni_args = json_array_size(args) > 0 ? args : NULL;
 	entry.result = call->input.prev_result;
 
-	return cache_write_attachment(call->env, &entry, e);
+	return cache_write_attachment(call->host_conf, &entry, e);
 }
 
 /* ---- ADD ----------------------------------------------------------------- */
 
-static int chain_prepare_cni_add(const struct host_paths *env, const struct conflist *conf,
+static int chain_prepare_cni_add(const struct host_conf *host_conf, const struct conflist *conf,
 				 const struct chain_attachment *a, enum cni_version *ret,
 				 struct err *e)
 {
@@ -281,33 +281,34 @@ static int chain_prepare_cni_add(const struct host_paths *env, const struct conf
 	if (r == 0)
 		r = cni_validate_ifname(a->ifname, "interface name", e);
 	if (r == 0)
-		r = load_cache_entry(env, conf->name, a, &entry, e);
+		r = load_cache_entry(host_conf, conf->name, a, &entry, e);
 	if (r > 0)
 		return err_msg(e, EEXIST,
 			       "%s is attached to network %s with interface %s already: detach it "
 			       "first",
 			       a->container_id, conf->name, a->ifname);
 	if (r == 0)
-		r = cache_check_name_collision(env, conf->name, a->container_id, a->ifname, e);
+		r = cache_check_name_collision(host_conf, conf->name, a->container_id, a->ifname,
+					       e);
 	for (size_t i = 0; r == 0 && i < conf->n_plugins; i++) {
-		r = plugin_find(env, conf->plugins[i].type, path, e);
+		r = plugin_find(host_conf, conf->plugins[i].type, path, e);
 		/* No warning if the user chose the directories. */
-		if (r == 0 && env->is_default_plugin_path && !plugin_is_heddle(path))
+		if (r == 0 && host_conf->is_default_plugin_path && !plugin_is_heddle(path))
 			notice_warn("network %s: its plugin %s is not heddle's: running %s",
 				    conf->name, conf->plugins[i].type, path);
 	}
 
 	if (r < 0)
 		return r;
-	return negotiate_cni_version(env, conf, ret, e);
+	return negotiate_cni_version(host_conf, conf, ret, e);
 }
 
-int plugin_chain_run_add(const struct host_paths *env, const struct network *net,
+int plugin_chain_run_add(const struct host_conf *host_conf, const struct network *net,
 			 const struct chain_attachment *a, json_t **ret, struct err *e)
 {
 	AUTO(conflist_clear) struct conflist conf = { 0 };
 	struct chain_call call = {
-		.env = env,
+		.host_conf = host_conf,
 		.conf = &conf,
 		.command = CNI_ADD,
 		.attachment = a,
@@ -324,7 +325,7 @@ int plugin_chain_run_add(const struct host_paths *env, const struct network *net
 			return r;
 	}
 	if (r == 0)
-		r = chain_prepare_cni_add(env, &conf, a, &call.version, e);
+		r = chain_prepare_cni_add(host_conf, &conf, a, &call.version, e);
 	/* Cache the entry before ADD too: an entry without a result then reveals a killed ADD. */
 	if (r == 0)
 		r = write_cache_entry(&call, net->conflist, e);
@@ -338,7 +339,7 @@ int plugin_chain_run_add(const struct host_paths *env, const struct network *net
 		entry = make_cache_entry(call.conf->name, call.attachment);
 		call.command = CNI_DEL;
 		if (chain_run_cni_del(&call, NULL) == 0)
-			(void)cache_remove_attachment(call.env, &entry, NULL);
+			(void)cache_remove_attachment(call.host_conf, &entry, NULL);
 		json_decref(call.input.prev_result);
 		return err_wrap(e, r, "network %s", net->name);
 	}
@@ -378,12 +379,12 @@ static void cached_attachment_clear(struct attachment_state *state)
 	json_decref(state->prev_result);
 }
 
-static int load_cached_attachment(const struct host_paths *env, const struct network *net,
+static int load_cached_attachment(const struct host_conf *host_conf, const struct network *net,
 				  const char *network, const struct chain_attachment *a,
 				  struct attachment_state *state, struct err *e)
 {
 	json_t *doc;
-	int r = load_cache_entry(env, network, a, &state->entry, e);
+	int r = load_cache_entry(host_conf, network, a, &state->entry, e);
 
 	if (r < 0)
 		return r;
@@ -406,12 +407,12 @@ static int load_cached_attachment(const struct host_paths *env, const struct net
 	return conflist_parse(doc, &state->conf, e);
 }
 
-static void init_chain_call_from_cache(const struct host_paths *env,
+static void init_chain_call_from_cache(const struct host_conf *host_conf,
 				       const struct attachment_state *state,
 				       const struct chain_attachment *a, struct chain_call *ret)
 {
 	*ret = (struct chain_call){
-		.env = env,
+		.host_conf = host_conf,
 		.conf = &state->conf,
 		.n_added = state->conf.n_plugins,
 		.attachment = a,
@@ -434,19 +435,20 @@ static int set_prev_result(struct chain_call *call, struct attachment_state *sta
 	return r;
 }
 
-int plugin_chain_run_del(const struct host_paths *env, const struct network *net,
+int plugin_chain_run_del(const struct host_conf *host_conf, const struct network *net,
 			 const struct chain_attachment *a, struct err *e)
 {
 	const char *network = net ? net->name : a->network;
 	const struct cache_entry entry = make_cache_entry(network, a);
 	AUTO(cached_attachment_clear) struct attachment_state state = { 0 };
 	struct chain_call call;
-	int r = load_cached_attachment(env, net, network, a, &state, e);
+	int r = load_cached_attachment(host_conf, net, network, a, &state, e);
 
 	if (r == 0) {
-		init_chain_call_from_cache(env, &state, a, &call);
+		init_chain_call_from_cache(host_conf, &state, a, &call);
 		call.command = CNI_DEL;
-		r = cni_version_for_result(env, &state.conf, state.entry.result, &call.version, e);
+		r = cni_version_for_result(host_conf, &state.conf, state.entry.result,
+					   &call.version, e);
 	}
 	if (r == 0) {
 		/* Run DEL without prevResult if the cached result is unreadable. */
@@ -454,20 +456,20 @@ int plugin_chain_run_del(const struct host_paths *env, const struct network *net
 		r = chain_run_cni_del(&call, e);
 	}
 	if (r == 0)
-		r = cache_remove_attachment(env, &entry, e);
+		r = cache_remove_attachment(host_conf, &entry, e);
 
 	if (r < 0)
 		return err_wrap(e, r, "network %s", network);
 	return 0;
 }
 
-int plugin_chain_run_check(const struct host_paths *env, const struct network *net,
+int plugin_chain_run_check(const struct host_conf *host_conf, const struct network *net,
 			   const struct chain_attachment *a, struct err *e)
 {
 	const char *network = net ? net->name : a->network;
 	AUTO(cached_attachment_clear) struct attachment_state state = { 0 };
 	struct chain_call call;
-	int r = load_cached_attachment(env, net, network, a, &state, e);
+	int r = load_cached_attachment(host_conf, net, network, a, &state, e);
 
 	if (r == 0 && state.conf.disable_check)
 		return 0;
@@ -475,9 +477,10 @@ int plugin_chain_run_check(const struct host_paths *env, const struct network *n
 		r = err_msg(e, ENOENT, "%s is not attached with interface %s: no result is cached",
 			    a->container_id, a->ifname);
 	if (r == 0) {
-		init_chain_call_from_cache(env, &state, a, &call);
+		init_chain_call_from_cache(host_conf, &state, a, &call);
 		call.command = CNI_CHECK;
-		r = cni_version_for_result(env, &state.conf, state.entry.result, &call.version, e);
+		r = cni_version_for_result(host_conf, &state.conf, state.entry.result,
+					   &call.version, e);
 	}
 	if (r == 0 && call.version < CNI_0_4_0)
 		r = err_msg(e, ENOTSUP, "its cniVersion is %s, but CHECK needs 0.4.0 or later",
@@ -494,13 +497,13 @@ int plugin_chain_run_check(const struct host_paths *env, const struct network *n
 
 /* ---- GC and STATUS ------------------------------------------------------- */
 
-int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
+int plugin_chain_run_gc(const struct host_conf *host_conf, const struct network *net,
 			json_t *valid_attachments, bool has_only_heddle_plugins, struct err *e)
 {
 	const bool is_heddle_conflist = net->origin == NETWORK_OURS ||
 					net->origin == NETWORK_BUILTIN;
 	AUTO(conflist_clear) struct conflist conf = { 0 };
-	struct chain_call call = { .env = env,
+	struct chain_call call = { .host_conf = host_conf,
 				   .conf = &conf,
 				   .command = CNI_GC,
 				   .input.valid_attachments = valid_attachments };
@@ -512,7 +515,7 @@ int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
 		return 0;
 	conf.allowed_versions[CNI_1_1_0] = true;
 	if (r == 0)
-		r = negotiate_cni_version(env, &conf, &call.version, e);
+		r = negotiate_cni_version(host_conf, &conf, &call.version, e);
 	if (r < 0)
 		return err_wrap(e, r, "network %s", net->name);
 
@@ -529,14 +532,15 @@ int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
 	return 0;
 }
 
-int plugin_chain_run_status(const struct host_paths *env, const struct network *net, struct err *e)
+int plugin_chain_run_status(const struct host_conf *host_conf, const struct network *net,
+			    struct err *e)
 {
 	AUTO(conflist_clear) struct conflist conf = { 0 };
-	struct chain_call call = { .env = env, .conf = &conf, .command = CNI_STATUS };
+	struct chain_call call = { .host_conf = host_conf, .conf = &conf, .command = CNI_STATUS };
 	int r = conflist_parse(net->conflist, &conf, e);
 
 	if (r == 0 && conf.allowed_versions[CNI_1_1_0])
-		r = negotiate_cni_version(env, &conf, &call.version, e);
+		r = negotiate_cni_version(host_conf, &conf, &call.version, e);
 	if (r == 0 && call.version >= CNI_1_1_0)
 		r = run_plugins_in_order(&call, e);
 
@@ -557,7 +561,7 @@ static int chain_repair_plugin(struct chain_call *call, const struct cache_entry
 	struct err why = { 0 };
 	char path[PATH_MAX];
 	size_t len = 0;
-	int r = plugin_find(call->env, type, path, e);
+	int r = plugin_find(call->host_conf, type, path, e);
 	const bool is_ours = r == 0 && plugin_is_heddle(path);
 
 	if (r < 0 || (!is_ours && mode == REPAIR_OURS))
@@ -565,7 +569,8 @@ static int chain_repair_plugin(struct chain_call *call, const struct cache_entry
 	/* Results of the newest version have all data of the older ones. */
 	call->version = CNI_1_1_0;
 	if (!is_ours) {
-		r = cni_version_for_result(call->env, call->conf, entry->result, &call->version, e);
+		r = cni_version_for_result(call->host_conf, call->conf, entry->result,
+					   &call->version, e);
 		if (r < 0 || call->version < CNI_0_4_0 || call->conf->disable_check)
 			return r;
 	}
@@ -600,7 +605,7 @@ static int chain_repair_plugin(struct chain_call *call, const struct cache_entry
 	return r;
 }
 
-int plugin_chain_run_repair(const struct host_paths *env, const struct cache_entry *entry,
+int plugin_chain_run_repair(const struct host_conf *host_conf, const struct cache_entry *entry,
 			    enum repair_mode mode, json_t *ret, struct err *e)
 {
 	AUTO(conflist_clear) struct conflist conf = { 0 };
@@ -608,8 +613,8 @@ int plugin_chain_run_repair(const struct host_paths *env, const struct cache_ent
 	const struct chain_attachment a = { .container_id = entry->container_id,
 					    .ifname = entry->ifname,
 					    .netns_path = cache_entry_netns(entry) };
-	const struct host_paths call_env = cache_entry_with_docker_env(env, entry);
-	struct chain_call call = { .env = &call_env,
+	const struct host_conf call_env = cache_entry_with_docker_env(host_conf, entry);
+	struct chain_call call = { .host_conf = &call_env,
 				   .conf = &conf,
 				   .attachment = &a,
 				   .args = args,

@@ -21,7 +21,7 @@
 
 struct cache_entry;
 struct conflist;
-struct host_paths;
+struct host_conf;
 struct err;
 struct network;
 
@@ -32,12 +32,13 @@ struct network;
 #define PLUGIN_ADD_TIMEOUT_MS (240 * 1000)
 
 /* Return: 0 with its path, or -ENOENT naming the directories. */
-int plugin_find(const struct host_paths *env, const char *type, char ret[PATH_MAX], struct err *e);
+int plugin_find(const struct host_conf *host_conf, const char *type, char ret[PATH_MAX],
+		struct err *e);
 
 /* Whether the plugin is heddle's, of any build.  Only recent ones support REPAIR. */
 bool plugin_is_heddle(const char *path);
 /* Runs VERSION, and sets the CNI versions that the plugin supports.  Return: 0 or its error. */
-int plugin_query_cni_versions(const struct host_paths *env, const char *type, const char *path,
+int plugin_query_cni_versions(const struct host_conf *host_conf, const char *type, const char *path,
 			      int timeout_ms, bool ret[CNI_N_VERSIONS], struct err *e);
 
 /*
@@ -127,7 +128,7 @@ struct chain_attachment chain_attachment_from_entry(const struct cache_entry *en
  * Return: 0; the plugin's error, its code in e->cni; -ENOENT if a plugin is in
  * none of the directories; -EEXIST if that attachment exists.
  */
-int plugin_chain_run_add(const struct host_paths *env, const struct network *net,
+int plugin_chain_run_add(const struct host_conf *host_conf, const struct network *net,
 			 const struct chain_attachment *a, json_t **ret, struct err *e);
 
 /*
@@ -136,9 +137,9 @@ int plugin_chain_run_add(const struct host_paths *env, const struct network *net
  * finishes it.  @net may be NULL if the cache has an entry, and @a->network names it.
  * plugin_chain_run_check() returns -ENOTSUP if the network's cniVersion has no CHECK.
  */
-int plugin_chain_run_del(const struct host_paths *env, const struct network *net,
+int plugin_chain_run_del(const struct host_conf *host_conf, const struct network *net,
 			 const struct chain_attachment *a, struct err *e);
-int plugin_chain_run_check(const struct host_paths *env, const struct network *net,
+int plugin_chain_run_check(const struct host_conf *host_conf, const struct network *net,
 			   const struct chain_attachment *a, struct err *e);
 
 /**
@@ -149,11 +150,12 @@ int plugin_chain_run_check(const struct host_paths *env, const struct network *n
  *		the config, and also with "disableGC", which is for engines that do not know
  *		all attachments
  */
-int plugin_chain_run_gc(const struct host_paths *env, const struct network *net,
+int plugin_chain_run_gc(const struct host_conf *host_conf, const struct network *net,
 			json_t *valid_attachments, bool has_only_heddle_plugins, struct err *e);
 
 /* Return: 0 if ADD would work; the error of a plugin, such as CNI_E_UNAVAILABLE. */
-int plugin_chain_run_status(const struct host_paths *env, const struct network *net, struct err *e);
+int plugin_chain_run_status(const struct host_conf *host_conf, const struct network *net,
+			    struct err *e);
 
 /*
  * chain-repair - restore missing parts of an attachment
@@ -178,7 +180,7 @@ enum repair_mode {
  * Return: 0; -ENOENT if the entry has no result or no config, or a plugin is missing; the error of
  * a plugin.
  */
-int plugin_chain_run_repair(const struct host_paths *env, const struct cache_entry *entry,
+int plugin_chain_run_repair(const struct host_conf *host_conf, const struct cache_entry *entry,
 			    enum repair_mode mode, json_t *ret, struct err *e);
 
 #endif

@@ -13,16 +13,17 @@
 #include "lib/base/build-id.h"
 #include "lib/cni/exec.h"
 
-int plugin_find(const struct host_paths *env, const char *type, char ret[PATH_MAX], struct err *e)
+int plugin_find(const struct host_conf *host_conf, const char *type, char ret[PATH_MAX],
+		struct err *e)
 {
-	if (exec_find_plugin(env->plugin_path, type, ret) == 0)
+	if (exec_find_plugin(host_conf->plugin_path, type, ret) == 0)
 		return 0;
 
 	return err_msg(
 		e, ENOENT,
 		"there is no plugin \"%s\" in %s: install it there, or name another directory "
 		"with --cni-plugin-path",
-		type, env->plugin_path);
+		type, host_conf->plugin_path);
 }
 
 bool plugin_is_heddle(const char *path)
@@ -32,7 +33,7 @@ bool plugin_is_heddle(const char *path)
 	return fd >= 0 && is_heddle_binary(fd);
 }
 
-int plugin_query_cni_versions(const struct host_paths *env, const char *type, const char *path,
+int plugin_query_cni_versions(const struct host_conf *host_conf, const char *type, const char *path,
 			      int timeout_ms, bool ret[CNI_N_VERSIONS], struct err *e)
 {
 	static const char config[] = "{\"cniVersion\":\"1.1.0\"}";
@@ -44,7 +45,7 @@ int plugin_query_cni_versions(const struct host_paths *env, const char *type, co
 		.container_id = "dummy",
 		.netns = "dummy",
 		.ifname = "dummy",
-		.cni_path = env->plugin_path,
+		.cni_path = host_conf->plugin_path,
 		.config = config,
 		.config_len = sizeof(config) - 1,
 		.timeout_ms = timeout_ms,

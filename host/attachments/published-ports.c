@@ -64,10 +64,11 @@ static void publications_clear(struct publications *all)
 	free(all->list);
 }
 
-static int load_publications(const struct host_paths *env, struct publications *all, struct err *e)
+static int load_publications(const struct host_conf *host_conf, struct publications *all,
+			     struct err *e)
 {
 	const struct ip_addr any_address = { 0 };
-	const int r = cache_load_attachments(env, NULL, NULL, &all->cache, e);
+	const int r = cache_load_attachments(host_conf, NULL, NULL, &all->cache, e);
 
 	if (r < 0)
 		return r;
@@ -257,7 +258,8 @@ static int choose_host_ports(struct host_ports *p, struct publications *publishe
 }
 
 /* A choice is final once the cache, read after the port was bound, does not have it. */
-static int allocate_host_ports(const struct host_paths *env, struct host_ports *p, struct err *e)
+static int allocate_host_ports(const struct host_conf *host_conf, struct host_ports *p,
+			       struct err *e)
 {
 	struct publications none = { 0 };
 	size_t n_sockets = 0;
@@ -273,7 +275,7 @@ static int allocate_host_ports(const struct host_paths *env, struct host_ports *
 	for (int reads = 0; r > 0 && reads < CACHE_READS; reads++) {
 		AUTO(publications_clear) struct publications published = { 0 };
 
-		r = load_publications(env, &published, e);
+		r = load_publications(host_conf, &published, e);
 		if (r == 0)
 			r = choose_host_ports(p, &published, e);
 	}
@@ -284,7 +286,7 @@ static int allocate_host_ports(const struct host_paths *env, struct host_ports *
 	return r;
 }
 
-int host_ports_allocate(const struct host_paths *env, const struct port_spec *specs, size_t n,
+int host_ports_allocate(const struct host_conf *host_conf, const struct port_spec *specs, size_t n,
 			struct host_ports *ret, struct err *e)
 {
 	AUTO(host_ports_release) struct host_ports p = { 0 };
@@ -306,7 +308,7 @@ int host_ports_allocate(const struct host_paths *env, const struct port_spec *sp
 				.reserving_fd = -1,
 			};
 	}
-	r = allocate_host_ports(env, &p, e);
+	r = allocate_host_ports(host_conf, &p, e);
 	if (r < 0)
 		return r;
 	p.mappings = json_array();

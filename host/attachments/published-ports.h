@@ -9,7 +9,7 @@
 
 #include "lib/base/ip.h"
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct port_spec;
 
@@ -100,7 +100,7 @@ struct host_ports {
  * Return: 0; -EADDRINUSE if a range of the host has no free port; -EMFILE; the errno of
  * bind(), as for an address that is not the host's.
  */
-int host_ports_allocate(const struct host_paths *env, const struct port_spec *specs, size_t n,
+int host_ports_allocate(const struct host_conf *host_conf, const struct port_spec *specs, size_t n,
 			struct host_ports *ret, struct err *e);
 void host_ports_release(struct host_ports *p);
 

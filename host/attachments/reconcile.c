@@ -143,19 +143,20 @@ bool reconcile_can_repair_attachment(const struct cache_entry *entry)
 }
 
 /* @ret: attachment_config_clear() frees it.  Return: 0 or a negative errno. */
-static int load_attachment_conflist(const struct host_paths *env, const struct cache_entry *entry,
-				    enum attachment_origin origin, enum repair_scope scope,
-				    struct store_snapshot *networks, struct attachment_config *ret,
-				    struct err *e)
+static int load_attachment_conflist(const struct host_conf *host_conf,
+				    const struct cache_entry *entry, enum attachment_origin origin,
+				    enum repair_scope scope, struct store_snapshot *networks,
+				    struct attachment_config *ret, struct err *e)
 {
 	AUTO_JSON json_t *conf = NULL;
-	int r = store_snapshot_refresh(env, entry->network, networks, e);
+	int r = store_snapshot_refresh(host_conf, entry->network, networks, e);
 
 	if (r < 0)
 		return r;
-	attachment_config_load(env, &networks->store, entry, scope != REPAIR_SCOPE_AUTOMATIC, ret);
+	attachment_config_load(host_conf, &networks->store, entry, scope != REPAIR_SCOPE_AUTOMATIC,
+			       ret);
 	conf = ret->conf;
-	ret->conf = attachment_filter_conflist(env, entry, conf, origin);
+	ret->conf = attachment_filter_conflist(host_conf, entry, conf, origin);
 
 	return 0;
 }
@@ -170,14 +171,14 @@ static json_t *describe_bridge(const struct attachment_config *config)
 }
 
 /* If the config was edited during a repair, that repair may have undone the edit. */
-int reconcile_attachment(const struct host_paths *env, const struct cache_entry *entry,
+int reconcile_attachment(const struct host_conf *host_conf, const struct cache_entry *entry,
 			 enum repair_mode mode, enum repair_scope scope,
 			 struct reconcile_pass *pass, json_t *differences, struct err *e)
 {
 	const enum attachment_origin origin = attachment_find_origin(entry);
 	struct cache_entry merged = *entry;
 	AUTO_JSON json_t *used_conf = NULL;
-	struct host_paths call_env = *env;
+	struct host_conf call_env = *host_conf;
 	struct owner owner;
 	int r = 0;
 
@@ -190,8 +191,8 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 		AUTO(attachment_config_clear) struct attachment_config config = { 0 };
 		AUTO_JSON json_t *bridge = NULL;
 
-		r = load_attachment_conflist(env, entry, origin, scope, &pass->networks, &config,
-					     e);
+		r = load_attachment_conflist(host_conf, entry, origin, scope, &pass->networks,
+					     &config, e);
 		if (r < 0 || json_equal(config.conf, used_conf))
 			break;
 		bridge = describe_bridge(&config);
@@ -212,7 +213,7 @@ int reconcile_attachment(const struct host_paths *env, const struct cache_entry 
 	if (mode != REPAIR_DRY_RUN) {
 		AUTO(docker_endpoint_freep)
 		struct docker_endpoint *endpoint = docker_endpoint_load(entry->container_id);
-		const int synced = cross_network_sources_sync(env, &pass->networks, endpoint,
+		const int synced = cross_network_sources_sync(host_conf, &pass->networks, endpoint,
 							      r < 0 ? NULL : e);
 
 		r = r < 0 ? r : synced;
@@ -264,7 +265,7 @@ static int add_row_if_closed(json_t *rows, const struct cache_entry *entry, stru
 	return reconcile_add_report_row(rows, entry, text, e);
 }
 
-int reconcile_cached_attachments(const struct host_paths *env, const struct cache *c,
+int reconcile_cached_attachments(const struct host_conf *host_conf, const struct cache *c,
 				 struct reconcile_report *report, struct err *e)
 {
 	int r = 0;
@@ -273,9 +274,9 @@ int reconcile_cached_attachments(const struct host_paths *env, const struct cach
 		const struct cache_entry *entry = &c->entries[i];
 		AUTO_JSON json_t *differences = json_array();
 		struct err why = { 0 };
-		const int outcome = reconcile_attachment(env, entry, report->mode, report->scope,
-							 report->repair_run_cache, differences,
-							 &why);
+		const int outcome = reconcile_attachment(host_conf, entry, report->mode,
+							 report->scope, report->repair_run_cache,
+							 differences, &why);
 
 		report->n_checked += outcome != 0;
 		/* For the watcher it is no failure that a container has just ended. */
@@ -298,24 +299,24 @@ int reconcile_cached_attachments(const struct host_paths *env, const struct cach
 }
 
 /* The cache is read under the container's lock: the container may be detached by then. */
-int reconcile_container(const struct host_paths *env, const char *id,
+int reconcile_container(const struct host_conf *host_conf, const char *id,
 			struct reconcile_report *report, struct err *e)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
 	AUTO_FD int lock = -1;
-	int r = cache_try_lock_container(env, &lock, id, e);
+	int r = cache_try_lock_container(host_conf, &lock, id, e);
 
 	if (r <= 0)
 		return r;
-	r = cache_load_attachments(env, NULL, id, &c, e);
+	r = cache_load_attachments(host_conf, NULL, id, &c, e);
 	if (r == 0)
-		r = reconcile_cached_attachments(env, &c, report, e);
+		r = reconcile_cached_attachments(host_conf, &c, report, e);
 
 	return r < 0 ? r : 1;
 }
 
 /* Brings withdrawn host access back, with its containers' routes.  Return: 1 if so, 0, or an errno. */
-static int restore_host_access(const struct host_paths *env, const struct network *net,
+static int restore_host_access(const struct host_conf *host_conf, const struct network *net,
 			       struct reconcile_report *report, struct err *e)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
@@ -323,15 +324,15 @@ static int restore_host_access(const struct host_paths *env, const struct networ
 
 	if (r <= 0 || report->mode == REPAIR_DRY_RUN)
 		return r;
-	r = cache_load_attachments(env, net->name, NULL, &c, e);
+	r = cache_load_attachments(host_conf, net->name, NULL, &c, e);
 	for (size_t i = 0; r >= 0 && i < c.count; i++)
-		r = reconcile_container(env, c.entries[i].container_id, report, e);
+		r = reconcile_container(host_conf, c.entries[i].container_id, report, e);
 
 	return r < 0 ? r : 1;
 }
 
 /* The device outlives the network's containers, and without its filter the LAN reaches its addresses. */
-static void reconcile_host_access(const struct host_paths *env, const struct network *net,
+static void reconcile_host_access(const struct host_conf *host_conf, const struct network *net,
 				  struct reconcile_report *report)
 {
 	const struct host_access a = network_get_host_access(net);
@@ -350,7 +351,7 @@ static void reconcile_host_access(const struct host_paths *env, const struct net
 		/* A try creates and deletes a link, which wakes the watcher. */
 		if (report->mode != REPAIR_OURS ||
 		    llabs(time(NULL) - withdrawn_time) >= HOST_ACCESS_RETRY_S)
-			r = restore_host_access(env, net, report, &why);
+			r = restore_host_access(host_conf, net, report, &why);
 	} else {
 		const bool dry_run = report->mode == REPAIR_DRY_RUN;
 
@@ -367,8 +368,8 @@ static void reconcile_host_access(const struct host_paths *env, const struct net
 }
 
 /* A bridge with containers was restored by their repair, with the MAC address that they know. */
-static int reconcile_network_devices(const struct host_paths *env, struct reconcile_report *report,
-				     struct err *e)
+static int reconcile_network_devices(const struct host_conf *host_conf,
+				     struct reconcile_report *report, struct err *e)
 {
 	static const char *const reasons[] = {
 		[BRIDGE_MISSING] = "it was not there",
@@ -380,12 +381,12 @@ static int reconcile_network_devices(const struct host_paths *env, struct reconc
 	int r;
 
 	/* Taking the lock would create the directory. */
-	if (access(env->conf_dir, F_OK) < 0 || is_draft_conf_dir(env))
+	if (access(host_conf->conf_dir, F_OK) < 0 || is_draft_conf_dir(host_conf))
 		return 0;
-	lock = store_lock_for_reading(env, e);
+	lock = store_lock_for_reading(host_conf, e);
 	if (lock < 0)
 		return lock;
-	r = store_load(env, NULL, &s, e);
+	r = store_load(host_conf, NULL, &s, e);
 	for (size_t i = 0; r >= 0 && i < s.n_networks; i++) {
 		const struct network *net = &s.networks[i];
 		struct err why = { 0 };
@@ -395,7 +396,7 @@ static int reconcile_network_devices(const struct host_paths *env, struct reconc
 			reconcile_add_network_row(state < 0 ? report->failed : report->repaired,
 						  net, "bridge",
 						  state < 0 ? why.msg : reasons[state]);
-		reconcile_host_access(env, net, report);
+		reconcile_host_access(host_conf, net, report);
 	}
 
 	return r < 0 ? r : 0;
@@ -440,11 +441,11 @@ static void remove_damaged_rules(struct reconcile_report *report)
 }
 
 /* For the watcher it is no repair that the fast path follows other tools' rules. */
-static void reconcile_fastpath(const struct host_paths *env, struct reconcile_report *report)
+static void reconcile_fastpath(const struct host_conf *host_conf, struct reconcile_report *report)
 {
 	struct fastpath_request req = { .dry_run = report->mode == REPAIR_DRY_RUN };
 	struct err why = { 0 };
-	const int r = fastpath_repair_host(env, &req, &why);
+	const int r = fastpath_repair_host(host_conf, &req, &why);
 
 	if (r < 0 || (*req.first_difference_text && report->mode != REPAIR_OURS))
 		(void)json_array_append_new(
@@ -454,11 +455,11 @@ static void reconcile_fastpath(const struct host_paths *env, struct reconcile_re
 }
 
 /* Docker containers that netd attached up to release 2.0.0-3 are in a separate cache. */
-static int reconcile_adopted_containers(const struct host_paths *env,
+static int reconcile_adopted_containers(const struct host_conf *host_conf,
 					struct reconcile_report *report, struct err *e)
 {
 	AUTO(cache_clear) struct cache all = { 0 };
-	struct host_paths netd_era_paths = *env;
+	struct host_conf netd_era_paths = *host_conf;
 	int r;
 
 	netd_era_paths.cache_dir = ADOPTED_CACHE_DIR;
@@ -469,18 +470,19 @@ static int reconcile_adopted_containers(const struct host_paths *env,
 	return r < 0 ? r : 0;
 }
 
-int reconcile_host(const struct host_paths *env, struct reconcile_report *report, struct err *e)
+int reconcile_host(const struct host_conf *host_conf, struct reconcile_report *report,
+		   struct err *e)
 {
 	struct err step_error = { 0 };
-	int r = reconcile_adopted_containers(env, report, e);
+	int r = reconcile_adopted_containers(host_conf, report, e);
 
 	remove_damaged_rules(report);
 	reconcile_localnet_guard(report);
-	reconcile_fastpath(env, report);
+	reconcile_fastpath(host_conf, report);
 	if (report->mode == REPAIR_ALL)
-		r = err_keep_first(r, e, podman_mirror_sync_networks(env, &step_error),
+		r = err_keep_first(r, e, podman_mirror_sync_networks(host_conf, &step_error),
 				   &step_error);
 
-	return err_keep_first(r, e, reconcile_network_devices(env, report, &step_error),
+	return err_keep_first(r, e, reconcile_network_devices(host_conf, report, &step_error),
 			      &step_error);
 }

@@ -71,25 +71,26 @@ void reconcile_print_report_rows(FILE *out, const char *verb, const json_t *rows
  *
  * Return: 1; 0 if it was left alone; the error of plugin_chain_run_repair().
  */
-int reconcile_attachment(const struct host_paths *env, const struct cache_entry *entry,
+int reconcile_attachment(const struct host_conf *host_conf, const struct cache_entry *entry,
 			 enum repair_mode mode, enum repair_scope scope,
 			 struct reconcile_pass *pass, json_t *differences, struct err *e);
 
 /* The same for each entry of @c.  Failed repairs are rows of @report.  Return: 0 or an errno. */
-int reconcile_cached_attachments(const struct host_paths *env, const struct cache *c,
+int reconcile_cached_attachments(const struct host_conf *host_conf, const struct cache *c,
 				 struct reconcile_report *report, struct err *e);
 
 /*
  * Locks the container @id, and reconciles its attachments.
  * Return: 1; 0 if another process holds the lock; a negative errno.
  */
-int reconcile_container(const struct host_paths *env, const char *id,
+int reconcile_container(const struct host_conf *host_conf, const char *id,
 			struct reconcile_report *report, struct err *e);
 
 /*
  * Restores what belongs to no attachment: the guard of route_localnet, and bridges of networks, as
  * after a boot.  Return: 0 or a negative errno.
  */
-int reconcile_host(const struct host_paths *env, struct reconcile_report *report, struct err *e);
+int reconcile_host(const struct host_conf *host_conf, struct reconcile_report *report,
+		   struct err *e);
 
 #endif

@@ -333,10 +333,10 @@ static int replace_servers(int fd, const char *path, const struct cache *cached,
 	return 0;
 }
 
-int resolv_file_update_servers(const struct host_paths *env, const char *id, struct err *e)
+int resolv_file_update_servers(const struct host_conf *host_conf, const char *id, struct err *e)
 {
 	AUTO(cache_clear) struct cache cached = { 0 };
-	const int r = cache_load_attachments(env, NULL, id, &cached, e);
+	const int r = cache_load_attachments(host_conf, NULL, id, &cached, e);
 	char path[PATH_MAX];
 	AUTO_FD int fd = -1;
 
@@ -491,7 +491,7 @@ static int mount_generated_resolv_conf(const char *text, size_t len, pid_t pid, 
 	return r;
 }
 
-void resolv_conf_mount_in_container(const struct host_paths *env, const char *id, pid_t pid,
+void resolv_conf_mount_in_container(const struct host_conf *host_conf, const char *id, pid_t pid,
 				    const char *root)
 {
 	AUTO(cache_clear) struct cache cached = { 0 };
@@ -500,7 +500,7 @@ void resolv_conf_mount_in_container(const struct host_paths *env, const char *id
 	struct err e = { 0 };
 	size_t len;
 	FILE *f;
-	int r = cache_load_attachments(env, NULL, id, &cached, &e);
+	int r = cache_load_attachments(host_conf, NULL, id, &cached, &e);
 
 	if (r == 0) {
 		f = xcheck_alloc(open_memstream(&text, &len));

@@ -12,7 +12,7 @@
 
 struct cache;
 struct cache_entry;
-struct host_paths;
+struct host_conf;
 struct err;
 
 /*
@@ -56,7 +56,7 @@ int resolv_file_write(const char *netns, const struct resolv_file *file, const s
  * Return: 0, also if the container has no network, or no file of heddle's; -ENOENT if there is no
  * server, in which case the file stays; or another errno.
  */
-int resolv_file_update_servers(const struct host_paths *env, const char *id, struct err *e);
+int resolv_file_update_servers(const struct host_conf *host_conf, const char *id, struct err *e);
 
 /* Remove the file if it is heddle's.  Return: 0, also if there is none; or an errno. */
 int resolv_file_remove(const char *netns, struct err *e);
@@ -93,7 +93,7 @@ int open_in_container_root(int root, const char *path, int flags);
  * A file of the container that names a server stays as it is.  A failure is only a warning, as the
  * container has its networks.
  */
-void resolv_conf_mount_in_container(const struct host_paths *env, const char *id, pid_t pid,
+void resolv_conf_mount_in_container(const struct host_conf *host_conf, const char *id, pid_t pid,
 				    const char *root);
 
 /**

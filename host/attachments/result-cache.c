@@ -233,11 +233,11 @@ void cache_entry_set_ports_reserved(struct cache_entry *entry)
 	json_object_set_new(entry->heddle_metadata, "reserved", json_true());
 }
 
-struct host_paths cache_entry_with_docker_env(const struct host_paths *env,
-					      const struct cache_entry *entry)
+struct host_conf cache_entry_with_docker_env(const struct host_conf *host_conf,
+					     const struct cache_entry *entry)
 {
 	const json_t *metadata = entry->heddle_metadata;
-	struct host_paths copy = *env;
+	struct host_conf copy = *host_conf;
 
 	copy.plugin_env.ifname_given_by_dockerd =
 		json_string_value(json_object_get(metadata, "inside"));
@@ -362,9 +362,9 @@ static char *cache_file_name(const struct cache_entry *entry)
 	return xasprintf("%s-%s-%s", entry->network, entry->container_id, entry->ifname);
 }
 
-static int cache_open_dir(const struct host_paths *env, struct err *e)
+static int cache_open_dir(const struct host_conf *host_conf, struct err *e)
 {
-	AUTO_FREE char *path = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
+	AUTO_FREE char *path = xasprintf("%s/" CNI_RESULTS_SUBDIR, host_conf->cache_dir);
 	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (fd < 0)
@@ -506,9 +506,9 @@ static bool cache_entry_matches_filter(const struct cache_entry *entry, const ch
 }
 
 /* Opens cri-dockerd's results.  Return: a descriptor; -ENOENT also if this user cannot read them. */
-static int open_cri_dockerd_dir(const struct host_paths *env, struct err *e)
+static int open_cri_dockerd_dir(const struct host_conf *host_conf, struct err *e)
 {
-	AUTO_FREE char *path = xasprintf("%s/" CRI_DOCKERD_RESULTS_SUBDIR, env->cache_dir);
+	AUTO_FREE char *path = xasprintf("%s/" CRI_DOCKERD_RESULTS_SUBDIR, host_conf->cache_dir);
 	int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (fd < 0 && (errno == ENOENT || errno == ENOTDIR || errno == EACCES))
@@ -559,20 +559,20 @@ static bool accept_cri_dockerd_entry(struct cache_entry *entry)
 }
 
 /* Adds cri-dockerd's entries to @c.  They replace those that a repair has rebuilt, and no others. */
-static int add_cri_dockerd_entries(const struct host_paths *env, const char *network,
+static int add_cri_dockerd_entries(const struct host_conf *host_conf, const char *network,
 				   const char *container, size_t max, struct cache *c,
 				   struct err *e)
 {
 	AUTO(cache_clear) struct cache pods = { 0 };
 	const size_t n = c->count;
-	int r = open_cri_dockerd_dir(env, e);
+	int r = open_cri_dockerd_dir(host_conf, e);
 
 	if (r < 0)
 		return r == -ENOENT ? 0 : r;
 	r = read_matching_cache_entries(r, network, container, accept_cri_dockerd_entry, max,
 					&pods);
 	if (r < 0)
-		return err_sys(e, -r, "read %s/" CRI_DOCKERD_RESULTS_SUBDIR, env->cache_dir);
+		return err_sys(e, -r, "read %s/" CRI_DOCKERD_RESULTS_SUBDIR, host_conf->cache_dir);
 	c->entries = xreallocarray(c->entries, n + pods.count + 1, sizeof(*c->entries));
 	for (size_t i = 0; i < pods.count; i++) {
 		size_t k = 0;
@@ -592,21 +592,21 @@ static int add_cri_dockerd_entries(const struct host_paths *env, const char *net
 	return 0;
 }
 
-static int load_cache_entries_up_to(const struct host_paths *env, const char *network,
+static int load_cache_entries_up_to(const struct host_conf *host_conf, const char *network,
 				    const char *container, size_t max, struct cache *ret,
 				    struct err *e)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
-	int fd = cache_open_dir(env, e), r = 0;
+	int fd = cache_open_dir(host_conf, e), r = 0;
 
 	if (fd < 0 && fd != -ENOENT)
 		return fd;
 	if (fd >= 0)
 		r = read_matching_cache_entries(fd, network, container, NULL, max, &c);
 	if (r < 0)
-		return err_sys(e, -r, "read %s/results", env->cache_dir);
+		return err_sys(e, -r, "read %s/results", host_conf->cache_dir);
 	if (c.count < max) {
-		r = add_cri_dockerd_entries(env, network, container, max - c.count, &c, e);
+		r = add_cri_dockerd_entries(host_conf, network, container, max - c.count, &c, e);
 		if (r < 0)
 			return r;
 	}
@@ -617,25 +617,26 @@ static int load_cache_entries_up_to(const struct host_paths *env, const char *ne
 	return 0;
 }
 
-int cache_load_attachments(const struct host_paths *env, const char *network, const char *container,
-			   struct cache *ret, struct err *e)
+int cache_load_attachments(const struct host_conf *host_conf, const char *network,
+			   const char *container, struct cache *ret, struct err *e)
 {
-	return load_cache_entries_up_to(env, network, container, SIZE_MAX, ret, e);
+	return load_cache_entries_up_to(host_conf, network, container, SIZE_MAX, ret, e);
 }
 
-int cache_has_network_entries(const struct host_paths *env, const char *network, struct err *e)
+int cache_has_network_entries(const struct host_conf *host_conf, const char *network, struct err *e)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
-	int r = load_cache_entries_up_to(env, network, NULL, 1, &c, e);
+	int r = load_cache_entries_up_to(host_conf, network, NULL, 1, &c, e);
 
 	return r < 0 ? r : c.count > 0;
 }
 
 /* Reads the file named after an attachment, even if it belongs to another attachment. */
-static int cache_load_file(const struct host_paths *env, const char *network, const char *container,
-			   const char *ifname, struct cache_entry *ret, struct err *e)
+static int cache_load_file(const struct host_conf *host_conf, const char *network,
+			   const char *container, const char *ifname, struct cache_entry *ret,
+			   struct err *e)
 {
-	AUTO_FD int dir = cache_open_dir(env, e);
+	AUTO_FD int dir = cache_open_dir(host_conf, e);
 	AUTO_FREE char *name = NULL;
 	int r;
 
@@ -649,16 +650,17 @@ static int cache_load_file(const struct host_paths *env, const char *network, co
 			       strlen(container), NAME_MAX - strlen(network) - strlen(ifname) - 2);
 	r = cache_read_entry(dir, name, NULL, ret);
 	if (r < 0)
-		return err_sys(e, -r, "read %s/results/%s", env->cache_dir, name);
+		return err_sys(e, -r, "read %s/results/%s", host_conf->cache_dir, name);
 
 	return r;
 }
 
-int cache_load_attachment(const struct host_paths *env, const char *network, const char *container,
-			  const char *ifname, struct cache_entry *ret, struct err *e)
+int cache_load_attachment(const struct host_conf *host_conf, const char *network,
+			  const char *container, const char *ifname, struct cache_entry *ret,
+			  struct err *e)
 {
 	AUTO(cache_clear) struct cache pods = { 0 };
-	int cri_dockerd_result, r = cache_load_file(env, network, container, ifname, ret, e);
+	int cri_dockerd_result, r = cache_load_file(host_conf, network, container, ifname, ret, e);
 
 	if (r > 0 && (!cache_entry_matches_filter(ret, network, container) ||
 		      strcmp(ret->ifname, ifname) != 0)) {
@@ -667,7 +669,8 @@ int cache_load_attachment(const struct host_paths *env, const char *network, con
 	}
 	if (r < 0 || (r > 0 && !cache_entry_is_rebuilt(ret)))
 		return r;
-	cri_dockerd_result = add_cri_dockerd_entries(env, network, container, SIZE_MAX, &pods, e);
+	cri_dockerd_result =
+		add_cri_dockerd_entries(host_conf, network, container, SIZE_MAX, &pods, e);
 	for (size_t i = 0; i < pods.count; i++) {
 		if (strcmp(pods.entries[i].ifname, ifname) != 0)
 			continue;
@@ -681,11 +684,11 @@ int cache_load_attachment(const struct host_paths *env, const char *network, con
 	return r > 0 ? r : cri_dockerd_result;
 }
 
-int cache_check_name_collision(const struct host_paths *env, const char *network,
+int cache_check_name_collision(const struct host_conf *host_conf, const char *network,
 			       const char *container, const char *ifname, struct err *e)
 {
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
-	int r = cache_load_file(env, network, container, ifname, &entry, e);
+	int r = cache_load_file(host_conf, network, container, ifname, &entry, e);
 
 	if (r <= 0 || (cache_entry_matches_filter(&entry, network, container) &&
 		       strcmp(entry.ifname, ifname) == 0))
@@ -699,12 +702,12 @@ int cache_check_name_collision(const struct host_paths *env, const char *network
 
 /* ---- writing ------------------------------------------------------------- */
 
-static int cache_make_dirs(const struct host_paths *env, struct err *e)
+static int cache_make_dirs(const struct host_conf *host_conf, struct err *e)
 {
 	AUTO_FREE char *path = NULL;
 	int r;
 
-	path = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
+	path = xasprintf("%s/" CNI_RESULTS_SUBDIR, host_conf->cache_dir);
 	/* libcni's mode: arguments may be confidential. */
 	r = file_make_dirs(path, 0700);
 	if (r < 0)
@@ -713,16 +716,16 @@ static int cache_make_dirs(const struct host_paths *env, struct err *e)
 	return 0;
 }
 
-static int cache_open_lock(const struct host_paths *env, struct err *e)
+static int cache_open_lock(const struct host_conf *host_conf, struct err *e)
 {
 	AUTO_FREE char *path = NULL;
 	const int flags = O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW;
 	int r = 0, fd;
 
-	path = xasprintf("%s/" CNI_RESULTS_SUBDIR "/.heddle.lock", env->cache_dir);
+	path = xasprintf("%s/" CNI_RESULTS_SUBDIR "/.heddle.lock", host_conf->cache_dir);
 	fd = open(path, flags, 0600);
 	if (fd < 0 && errno == ENOENT) {
-		r = cache_make_dirs(env, NULL);
+		r = cache_make_dirs(host_conf, NULL);
 		fd = open(path, flags, 0600);
 	}
 	if (fd < 0 && (errno == EROFS || r == -EROFS))
@@ -748,9 +751,9 @@ static struct flock container_lock_range(const char *container)
 	};
 }
 
-int cache_lock_container(const struct host_paths *env, const char *container, struct err *e)
+int cache_lock_container(const struct host_conf *host_conf, const char *container, struct err *e)
 {
-	AUTO_FD int fd = cache_open_lock(env, e);
+	AUTO_FD int fd = cache_open_lock(host_conf, e);
 	int r;
 
 	if (fd < 0)
@@ -762,10 +765,10 @@ int cache_lock_container(const struct host_paths *env, const char *container, st
 	return MOVE_FD(fd);
 }
 
-int cache_lock_all_containers(const struct host_paths *env, struct err *e)
+int cache_lock_all_containers(const struct host_conf *host_conf, struct err *e)
 {
 	const struct flock everything = { .l_whence = SEEK_SET };
-	AUTO_FD int fd = cache_open_lock(env, e);
+	AUTO_FD int fd = cache_open_lock(host_conf, e);
 	int r;
 
 	if (fd < 0)
@@ -777,13 +780,13 @@ int cache_lock_all_containers(const struct host_paths *env, struct err *e)
 	return MOVE_FD(fd);
 }
 
-int cache_try_lock_container(const struct host_paths *env, int *fd, const char *container,
+int cache_try_lock_container(const struct host_conf *host_conf, int *fd, const char *container,
 			     struct err *e)
 {
 	int r;
 
 	if (*fd < 0)
-		*fd = cache_open_lock(env, e);
+		*fd = cache_open_lock(host_conf, e);
 	if (*fd < 0)
 		return *fd;
 	r = disk_lock_range(*fd, container_lock_range(container), false);
@@ -795,7 +798,7 @@ int cache_try_lock_container(const struct host_paths *env, int *fd, const char *
 	return 1;
 }
 
-int cache_write_attachment(const struct host_paths *env, const struct cache_entry *entry,
+int cache_write_attachment(const struct host_conf *host_conf, const struct cache_entry *entry,
 			   struct err *e)
 {
 	AUTO_FREE char *conf = json_dumps(entry->add_conflist, JSON_COMPACT);
@@ -804,11 +807,11 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 	const char *netns = entry->netns_path && *entry->netns_path ? entry->netns_path : NULL;
 	AUTO_JSON json_t *doc = NULL;
 	char temp[NAME_MAX + 1];
-	AUTO_FD int dir = cache_open_dir(env, NULL);
+	AUTO_FD int dir = cache_open_dir(host_conf, NULL);
 	int r;
 
 	if (dir < 0) {
-		r = cache_make_dirs(env, e);
+		r = cache_make_dirs(host_conf, e);
 		if (r < 0)
 			return r;
 	}
@@ -822,7 +825,7 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 		return err_msg(e, EINVAL, "cannot cache the attachment %s: a string is not UTF-8",
 			       name);
 	if (dir < 0)
-		dir = cache_open_dir(env, e);
+		dir = cache_open_dir(host_conf, e);
 	if (dir < 0)
 		return dir;
 	/* Readers ignore names with a dot in front. */
@@ -830,21 +833,21 @@ int cache_write_attachment(const struct host_paths *env, const struct cache_entr
 	r = json_file_save(dir, doc, JSON_COMPACT,
 			   (struct file_new){ .name = name, .temp_name = temp, .mode = 0600 });
 	if (r < 0)
-		return err_sys(e, -r, "write %s/results/%s", env->cache_dir, name);
+		return err_sys(e, -r, "write %s/results/%s", host_conf->cache_dir, name);
 
 	return 0;
 }
 
-int cache_remove_attachment(const struct host_paths *env, const struct cache_entry *entry,
+int cache_remove_attachment(const struct host_conf *host_conf, const struct cache_entry *entry,
 			    struct err *e)
 {
 	AUTO_FREE char *name = cache_file_name(entry);
-	AUTO_FD int dir = cache_open_dir(env, e);
+	AUTO_FD int dir = cache_open_dir(host_conf, e);
 
 	if (dir < 0)
 		return dir == -ENOENT ? 0 : dir;
 	if (unlinkat(dir, name, 0) < 0 && errno != ENOENT)
-		return err_sys(e, errno, "remove %s/results/%s", env->cache_dir, name);
+		return err_sys(e, errno, "remove %s/results/%s", host_conf->cache_dir, name);
 
 	return 0;
 }

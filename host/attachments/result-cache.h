@@ -25,7 +25,7 @@
 #include "lib/cni/attachment-liveness.h"
 
 struct cni_result;
-struct host_paths;
+struct host_conf;
 struct err;
 struct owner;
 
@@ -106,12 +106,12 @@ bool cache_entry_is_in_netns(const struct cache_entry *entry, int netns);
  * cache_entry_container_ifname() returns the interface's name in the container: "inside" of heddle's
  * metadata, as Docker chooses the name, or else ifname.
  *
- * cache_entry_with_docker_env() returns a copy of @env that passes Docker's choices to the plugins:
+ * cache_entry_with_docker_env() returns a copy of @host_conf that passes Docker's choices to the plugins:
  * that name; "container", Docker's ID; and cache_entry_has_ports_reserved().  The copy borrows from both arguments.
  */
 const char *cache_entry_container_ifname(const struct cache_entry *entry);
-struct host_paths cache_entry_with_docker_env(const struct host_paths *env,
-					      const struct cache_entry *entry);
+struct host_conf cache_entry_with_docker_env(const struct host_conf *host_conf,
+					     const struct cache_entry *entry);
 
 /*
  * Whether dockerd has bound the container's published ports, so that their listeners are no conflict.
@@ -206,8 +206,8 @@ struct cache {
  *
  * Return: 0, also without a directory; a negative errno.
  */
-int cache_load_attachments(const struct host_paths *env, const char *network, const char *container,
-			   struct cache *ret, struct err *e);
+int cache_load_attachments(const struct host_conf *host_conf, const char *network,
+			   const char *container, struct cache *ret, struct err *e);
 void cache_clear(struct cache *c);
 
 /* Appends a copy of @entry, which shares its JSON values.  cache_sort() restores the order. */
@@ -217,7 +217,8 @@ void cache_sort(struct cache *c);
 bool cache_has_attachment(const struct cache *c, const struct cache_entry *entry);
 
 /* Whether @network has an attachment; stops at the first.  Return: 1, 0, or a negative errno. */
-int cache_has_network_entries(const struct host_paths *env, const char *network, struct err *e);
+int cache_has_network_entries(const struct host_conf *host_conf, const char *network,
+			      struct err *e);
 
 /**
  * cache_load_attachment() - read the entry of one attachment
@@ -225,8 +226,9 @@ int cache_has_network_entries(const struct host_paths *env, const char *network,
  *
  * Opens that file alone.  Return: 1; 0 if there is none; a negative errno.
  */
-int cache_load_attachment(const struct host_paths *env, const char *network, const char *container,
-			  const char *ifname, struct cache_entry *ret, struct err *e);
+int cache_load_attachment(const struct host_conf *host_conf, const char *network,
+			  const char *container, const char *ifname, struct cache_entry *ret,
+			  struct err *e);
 
 /**
  * cache_check_name_collision() - check before ADD that no other attachment has the same file name
@@ -235,7 +237,7 @@ int cache_load_attachment(const struct host_paths *env, const char *network, con
  *
  * Return: 0; -EEXIST; another errno.
  */
-int cache_check_name_collision(const struct host_paths *env, const char *network,
+int cache_check_name_collision(const struct host_conf *host_conf, const char *network,
 			       const char *container, const char *ifname, struct err *e);
 
 /**
@@ -247,10 +249,10 @@ int cache_check_name_collision(const struct host_paths *env, const char *network
  *
  * Return: a descriptor that unlocks when it is closed, or a negative errno.
  */
-int cache_lock_container(const struct host_paths *env, const char *container, struct err *e);
+int cache_lock_container(const struct host_conf *host_conf, const char *container, struct err *e);
 
 /* As cache_lock_container(), for all containers at once. */
-int cache_lock_all_containers(const struct host_paths *env, struct err *e);
+int cache_lock_all_containers(const struct host_conf *host_conf, struct err *e);
 
 /**
  * cache_try_lock_container() - lock one more container, without waiting
@@ -258,17 +260,17 @@ int cache_lock_all_containers(const struct host_paths *env, struct err *e);
  *
  * Return: 1; 0 if another process has its lock; a negative errno.
  */
-int cache_try_lock_container(const struct host_paths *env, int *fd, const char *container,
+int cache_try_lock_container(const struct host_conf *host_conf, int *fd, const char *container,
 			     struct err *e);
 
 /*
  * Atomically writes or replaces an entry.  Entries are written by ADD, by heddle-users when ports
  * change, and by a repair that finds them missing.
  */
-int cache_write_attachment(const struct host_paths *env, const struct cache_entry *entry,
+int cache_write_attachment(const struct host_conf *host_conf, const struct cache_entry *entry,
 			   struct err *e);
 /* Return: 0, also if there is none. */
-int cache_remove_attachment(const struct host_paths *env, const struct cache_entry *entry,
+int cache_remove_attachment(const struct host_conf *host_conf, const struct cache_entry *entry,
 			    struct err *e);
 
 #endif

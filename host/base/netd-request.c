@@ -10,7 +10,7 @@
 #include "lib/base/err.h"
 #include "lib/cni/netd-client.h"
 
-int netd_request_send(const struct host_paths *env, const char *method, json_t *params,
+int netd_request_send(const struct host_conf *host_conf, const char *method, json_t *params,
 		      int timeout_ms, json_t **ret, struct err *e)
 {
 	const char *dot = strrchr(method, '.'), *verb = dot ? dot + 1 : method;
@@ -24,22 +24,23 @@ int netd_request_send(const struct host_paths *env, const char *method, json_t *
 	/* Read-only methods are safe to retry if netd restarts. */
 	if (strcmp(verb, "list") == 0 || strcmp(verb, "inspect") == 0 ||
 	    strcmp(verb, "status") == 0)
-		return netd_call_idempotent(env->netd_socket, method, owned, timeout_ms, ret, e);
-	r = netd_connect(env->netd_socket, &netd, e);
+		return netd_call_idempotent(host_conf->netd_socket, method, owned, timeout_ms, ret,
+					    e);
+	r = netd_connect(host_conf->netd_socket, &netd, e);
 	if (r < 0)
 		return r;
 
 	return netd_call(netd, method, owned, timeout_ms, ret, e);
 }
 
-int netd_list_rows(const struct host_paths *env, const char *method, const char *array_key,
+int netd_list_rows(const struct host_conf *host_conf, const char *method, const char *array_key,
 		   json_t *(*row_of)(const json_t *item), json_t **ret, struct err *e)
 {
 	AUTO_JSON json_t *response = NULL;
 	AUTO_JSON json_t *rows = json_array();
 	const json_t *item;
 	size_t i;
-	int r = netd_request_send(env, method, json_object(), NETD_REQUEST_MS, &response, e);
+	int r = netd_request_send(host_conf, method, json_object(), NETD_REQUEST_MS, &response, e);
 
 	if (r < 0)
 		return r;

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-struct host_paths;
+struct host_conf;
 struct err;
 
 /**
@@ -16,7 +16,7 @@ struct err;
  *
  * Return: 0; as netd_connect() and netd_call().
  */
-int netd_request_send(const struct host_paths *env, const char *method, json_t *params,
+int netd_request_send(const struct host_conf *host_conf, const char *method, json_t *params,
 		      int timeout_ms, json_t **ret, struct err *e);
 
 /**
@@ -27,7 +27,7 @@ int netd_request_send(const struct host_paths *env, const char *method, json_t *
  *
  * Return: as netd_request_send().
  */
-int netd_list_rows(const struct host_paths *env, const char *method, const char *array_key,
+int netd_list_rows(const struct host_conf *host_conf, const char *method, const char *array_key,
 		   json_t *(*row_of)(const json_t *item), json_t **ret, struct err *e);
 
 #define NETD_REQUEST_MS 10000 /* timeout of requests that involve no other node */

@@ -139,12 +139,12 @@ const char *host_user_conf_dir(void)
 	return getenv_or("NETCONFPATH", path);
 }
 
-void host_paths_init(struct host_paths *ret)
+void host_conf_init(struct host_conf *ret)
 {
 	const char *nearest_dir = access(DEFAULT_CNI_CACHE_DIR, F_OK) == 0 ? DEFAULT_CNI_CACHE_DIR
 									   : "/var/lib";
 
-	*ret = (struct host_paths){
+	*ret = (struct host_conf){
 		.conf_dir = getenv_or("NETCONFPATH", DEFAULT_CNI_CONF_DIR),
 		.podman_network_dir = default_podman_dir(),
 		.is_default_podman_dir = true,

@@ -19,7 +19,7 @@
 	"/usr/local/libexec/cni:/usr/libexec/cni:/usr/local/lib/cni:/usr/lib/cni:/opt/cni/bin"
 
 /* Paths and global options. All strings are borrowed. */
-struct host_paths {
+struct host_conf {
 	const char *conf_dir;		/* networks: --cni-conf-dir */
 	const char *podman_network_dir; /* Podman's own networks: --podman-conf-dir; NULL: none */
 	/* podman_network_dir is the default, which Podman's files may override */
@@ -35,7 +35,7 @@ struct host_paths {
 };
 
 /* Fill @ret from the environment and the defaults. The strings stay valid until exit. */
-void host_paths_init(struct host_paths *ret);
+void host_conf_init(struct host_conf *ret);
 
 /* Whether this process is unprivileged, or runs in rootless Podman's user namespace. */
 bool host_is_rootless(void);

@@ -95,7 +95,7 @@ static bool has_upstream_forward_rule(const struct upstream_rules *rules,
 	return false;
 }
 
-static bool has_elements_from_repair(const struct host_paths *env,
+static bool has_elements_from_repair(const struct host_conf *host_conf,
 				     const struct upstream_rules *rules,
 				     const struct inventory_endpoint *ep)
 {
@@ -111,7 +111,7 @@ static bool has_elements_from_repair(const struct host_paths *env,
 		return true;
 	}
 	json_array_foreach(plugins, i, plugin)
-		if (attachment_is_heddle_interface_plugin(env, plugin))
+		if (attachment_is_heddle_interface_plugin(host_conf, plugin))
 			return true;
 
 	/* A config of one plugin has no chained ones. */
@@ -150,7 +150,7 @@ static int remove_elements_and_rules(struct nl *nft, const struct upstream_rules
 }
 
 /* Return: 1 if its elements are misplaced, 0, or a negative errno. */
-static int reconcile_endpoint(const struct host_paths *env, struct nl *nft,
+static int reconcile_endpoint(const struct host_conf *host_conf, struct nl *nft,
 			      const struct upstream_rules *rules, struct inventory_endpoint *ep,
 			      bool dry_run, struct err *e)
 {
@@ -164,7 +164,7 @@ static int reconcile_endpoint(const struct host_paths *env, struct nl *nft,
 	/* The engine may have switched to heddle's plugins, and be restarting the container. */
 	if (lock == -ETIMEDOUT || attach_record_exists(owner.tag))
 		return 0;
-	if (!has_elements_from_repair(env, rules, ep)) {
+	if (!has_elements_from_repair(host_conf, rules, ep)) {
 		if (!dry_run && ep->state == INVENTORY_ALIVE)
 			record_chained_add(ep->cache_entry, &owner);
 		return 0;
@@ -180,10 +180,10 @@ static int reconcile_endpoint(const struct host_paths *env, struct nl *nft,
 /* ---- all attachments ------------------------------------------------------- */
 
 /* Spares most hosts the inventory.  Return: 1, 0 or a negative errno. */
-static int may_have_other_attachments(const struct host_paths *env, struct err *e)
+static int may_have_other_attachments(const struct host_conf *host_conf, struct err *e)
 {
 	AUTO(cache_clear) struct cache all = { 0 };
-	int r = cache_load_attachments(env, NULL, NULL, &all, e);
+	int r = cache_load_attachments(host_conf, NULL, NULL, &all, e);
 
 	for (size_t i = 0; r == 0 && i < all.count; i++)
 		r = attachment_find_recorded_origin(&all.entries[i]) == ORIGIN_OTHER;
@@ -191,7 +191,7 @@ static int may_have_other_attachments(const struct host_paths *env, struct err *
 	return r;
 }
 
-int misplaced_elements_remove(const struct host_paths *env, struct reconcile_report *report,
+int misplaced_elements_remove(const struct host_conf *host_conf, struct reconcile_report *report,
 			      struct err *e)
 {
 	const bool dry_run = report->mode == REPAIR_DRY_RUN;
@@ -200,14 +200,14 @@ int misplaced_elements_remove(const struct host_paths *env, struct reconcile_rep
 	AUTO(upstream_rules_clear) struct upstream_rules rules = { 0 };
 	AUTO(nl_closep) struct nl *nft = NULL;
 	bool has_found = false;
-	int r = may_have_other_attachments(env, e);
+	int r = may_have_other_attachments(host_conf, e);
 
 	if (r <= 0)
 		return r;
-	r = store_load(env, NULL, &s, e);
+	r = store_load(host_conf, NULL, &s, e);
 	if (r < 0)
 		return r;
-	r = inventory_load_attachments(env, &s, &inv, e);
+	r = inventory_load_attachments(host_conf, &s, &inv, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < inv.n_endpoints && r >= 0; i++) {
@@ -221,7 +221,7 @@ int misplaced_elements_remove(const struct host_paths *env, struct reconcile_rep
 				return r;
 			read_upstream_rules(nft, &rules);
 		}
-		r = reconcile_endpoint(env, nft, &rules, ep, dry_run, e);
+		r = reconcile_endpoint(host_conf, nft, &rules, ep, dry_run, e);
 		has_found |= r > 0;
 		if (r > 0)
 			r = reconcile_add_report_row(report->repaired, ep->cache_entry, REASON, e);

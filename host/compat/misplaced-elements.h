@@ -24,14 +24,14 @@
 #define COMPAT_MISPLACED_ELEMENTS_H
 
 struct err;
-struct host_paths;
+struct host_conf;
 struct reconcile_report;
 
 /*
  * Adds a row to @report for each attachment whose elements it removes, or in a dry run would remove.
  * Skips an attachment for which a plugin is running.  Return: 0 or a negative errno.
  */
-int misplaced_elements_remove(const struct host_paths *env, struct reconcile_report *report,
+int misplaced_elements_remove(const struct host_conf *host_conf, struct reconcile_report *report,
 			      struct err *e);
 
 #endif

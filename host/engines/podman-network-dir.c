@@ -183,18 +183,19 @@ static bool is_same_dir(const char *one, const char *other)
 	       a.st_ino == b.st_ino;
 }
 
-bool podman_network_dir_update(struct host_paths *env, enum podman_backend backend)
+bool podman_network_dir_update(struct host_conf *host_conf, enum podman_backend backend)
 {
 	static char path[PATH_MAX];
-	AUTO_FREE char *dir = env->is_default_podman_dir ? find_configured_dir(backend) : NULL;
+	AUTO_FREE char *dir = host_conf->is_default_podman_dir ? find_configured_dir(backend)
+							       : NULL;
 
 	if (!dir || *dir != '/' || strlen(dir) >= sizeof(path) ||
-	    is_same_dir(dir, env->podman_network_dir) || is_same_dir(dir, env->conf_dir) ||
-	    is_same_dir(dir, DEFAULT_CNI_CONF_DIR))
+	    is_same_dir(dir, host_conf->podman_network_dir) ||
+	    is_same_dir(dir, host_conf->conf_dir) || is_same_dir(dir, DEFAULT_CNI_CONF_DIR))
 		return false;
 	snprintf(path, sizeof(path), "%s", dir);
-	env->podman_network_dir = path;
-	env->is_default_podman_dir = false;
+	host_conf->podman_network_dir = path;
+	host_conf->is_default_podman_dir = false;
 
 	return true;
 }

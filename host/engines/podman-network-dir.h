@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-struct host_paths;
+struct host_conf;
 
 enum podman_backend {
 	PODMAN_BACKEND_CONFIGURED, /* whichever Podman's files name */
@@ -21,14 +21,14 @@ enum podman_backend {
 };
 
 /**
- * podman_network_dir_update() - set @env->podman_dir to the directory that this user's Podman uses
+ * podman_network_dir_update() - set @host_conf->podman_dir to the directory that this user's Podman uses
  *
  * A directory that the user has given stays, and so does the default if Podman's directory is also that
  * of the CNI configs: other runtimes would take the files that heddle writes for Podman for theirs.  The
  * new string is valid until exit.  Reading Podman's files takes some dozens of system calls.
  *
- * Return: whether @env has changed.
+ * Return: whether @host_conf has changed.
  */
-bool podman_network_dir_update(struct host_paths *env, enum podman_backend backend);
+bool podman_network_dir_update(struct host_conf *host_conf, enum podman_backend backend);
 
 #endif

@@ -148,14 +148,14 @@ static int remove_dead_attachment(struct gc_context *c, struct inventory_endpoin
 		.ifname = ep->ifname,
 		.netns_path = "",
 	};
-	struct host_paths call_env = *c->env;
+	struct host_conf call_env = *c->host_conf;
 	AUTO_FD int container_lock_fd = -1, attachment_lock = -1;
 	int r = 1;
 
 	if (*ep->container_id)
-		r = cache_try_lock_container(c->env, &container_lock_fd, ep->container_id, e);
+		r = cache_try_lock_container(c->host_conf, &container_lock_fd, ep->container_id, e);
 	if (r <= 0 || !lock_attachment(ep->owner_tag_key, &attachment_lock) ||
-	    !inventory_confirm_endpoint_gone(c->env, c->inventory, ep))
+	    !inventory_confirm_endpoint_gone(c->host_conf, c->inventory, ep))
 		return r < 0 ? r : 0;
 	call_env.plugin_env.caller_locked_attachment = true;
 	if (*ep->container_id && *ep->ifname &&
@@ -165,7 +165,7 @@ static int remove_dead_attachment(struct gc_context *c, struct inventory_endpoin
 	} else {
 		r = remove_tagged_resources(ep, e);
 		if (r == 0 && ep->cache_entry)
-			r = cache_remove_attachment(c->env, ep->cache_entry, e);
+			r = cache_remove_attachment(c->host_conf, ep->cache_entry, e);
 	}
 	if (r < 0 && ep->cache_entry)
 		container_mark_if_half_detached(ep->cache_entry);
@@ -229,18 +229,18 @@ static int prune_shared_nft_state(struct err *e)
 
 /* ---- attachments without a record ------------------------------------------------------ */
 
-static bool is_heddle_plugin_type(const struct host_paths *env, const char *type)
+static bool is_heddle_plugin_type(const struct host_conf *host_conf, const char *type)
 {
 	char path[PATH_MAX];
 
-	return plugin_find(env, type, path, NULL) == 0 && plugin_is_heddle(path);
+	return plugin_find(host_conf, type, path, NULL) == 0 && plugin_is_heddle(path);
 }
 
 /*
  * Whether a network's plugins may create objects without an owner tag.  Networks of other engines
  * are left to those engines.  @all_plugins_are_heddle: set if all plugins are heddle's
  */
-static bool needs_plugin_gc(const struct host_paths *env, const struct network *net,
+static bool needs_plugin_gc(const struct host_conf *host_conf, const struct network *net,
 			    bool *all_plugins_are_heddle)
 {
 	static const char tagging_plugins[] =
@@ -256,10 +256,10 @@ static bool needs_plugin_gc(const struct host_paths *env, const struct network *
 		const char *ipam = json_text(json_object_get(plugin, "ipam"), "type");
 
 		*all_plugins_are_heddle = *all_plugins_are_heddle &&
-					  is_heddle_plugin_type(env, type);
+					  is_heddle_plugin_type(host_conf, type);
 		is_tagged = is_tagged && word_in_list(tagging_plugins, type) &&
 			    (!*ipam || (word_in_list(" host-local static ", ipam) &&
-					is_heddle_plugin_type(env, ipam)));
+					is_heddle_plugin_type(host_conf, ipam)));
 	}
 
 	return net->conflist && net->origin != NETWORK_FOREIGN &&
@@ -267,7 +267,7 @@ static bool needs_plugin_gc(const struct host_paths *env, const struct network *
 }
 
 /* Runs CNI GC for @net; the valid attachments are those in @inv that are not gone. */
-static int run_plugin_gc(const struct host_paths *env, const struct network *net,
+static int run_plugin_gc(const struct host_conf *host_conf, const struct network *net,
 			 bool all_plugins_are_heddle, const struct attachment_inventory *inv,
 			 struct err *e)
 {
@@ -288,7 +288,7 @@ static int run_plugin_gc(const struct host_paths *env, const struct network *net
 				       "network %s: the name of an attachment is not UTF-8",
 				       net->name);
 
-	return plugin_chain_run_gc(env, net, valid, all_plugins_are_heddle, e);
+	return plugin_chain_run_gc(host_conf, net, valid, all_plugins_are_heddle, e);
 }
 
 /* ---- entry points ---------------------------------------------------------- */
@@ -302,12 +302,12 @@ static int report_cni_adds_in_progress(int waited_ms, struct err *e)
 }
 
 /* Neither lock is held for long while waiting for the other: an ADD may wait minutes for a DHCP server. */
-int gc_pause_cni_adds(const struct host_paths *env, struct add_pause *p, struct err *e)
+int gc_pause_cni_adds(const struct host_conf *host_conf, struct add_pause *p, struct err *e)
 {
 	const int64_t deadline = clock_ms() + ADDS_WAIT_MS;
 
 	do {
-		p->containers_lock = cache_lock_all_containers(env, e);
+		p->containers_lock = cache_lock_all_containers(host_conf, e);
 		if (p->containers_lock < 0)
 			return p->containers_lock;
 		p->cni_gc_lock = lock_acquire(CNI_GC_LOCK, 1);
@@ -352,7 +352,7 @@ int gc_all_networks(struct gc_context *c, struct err *e)
 		const struct network *net = &c->store->networks[i];
 		int list_result = 0;
 
-		if (!needs_plugin_gc(c->env, net, &all_plugins_are_heddle) ||
+		if (!needs_plugin_gc(c->host_conf, net, &all_plugins_are_heddle) ||
 		    (c->only_heddle_networks && net->origin != NETWORK_OURS &&
 		     net->origin != NETWORK_BUILTIN))
 			continue;
@@ -361,17 +361,17 @@ int gc_all_networks(struct gc_context *c, struct err *e)
 			inventory_clear_attachments(&inv);
 		}
 		if (pause.containers_lock < 0) {
-			list_result = gc_pause_cni_adds(c->env, &pause, &step_error);
+			list_result = gc_pause_cni_adds(c->host_conf, &pause, &step_error);
 			start_ms = clock_ms();
 			if (list_result == 0)
-				list_result = inventory_load_attachments(c->env, c->store, &inv,
-									 &step_error);
+				list_result = inventory_load_attachments(c->host_conf, c->store,
+									 &inv, &step_error);
 			resume_ms = clock_ms() + 2 * (clock_ms() - start_ms);
 		}
 		if (list_result < 0)
 			return err_keep_first(r, e, list_result, &step_error);
 		r = err_keep_first(r, e,
-				   run_plugin_gc(c->env, net, all_plugins_are_heddle, &inv,
+				   run_plugin_gc(c->host_conf, net, all_plugins_are_heddle, &inv,
 						 &step_error),
 				   &step_error);
 	}
@@ -401,7 +401,7 @@ int gc_one_network(struct gc_context *c, const struct network *net, struct add_p
 	struct err step_error;
 	int r = gc_remove_dead_attachments(c, net, e), result;
 
-	if (!needs_plugin_gc(c->env, net, &all_plugins_are_heddle))
+	if (!needs_plugin_gc(c->host_conf, net, &all_plugins_are_heddle))
 		return r;
 
 	/* An engine may have started a container since the caller made its list. */
@@ -409,9 +409,11 @@ int gc_one_network(struct gc_context *c, const struct network *net, struct add_p
 	if (pause->cni_gc_lock == -ETIMEDOUT)
 		result = report_cni_adds_in_progress(REMOVE_ADDS_WAIT_MS, &step_error);
 	else
-		result = inventory_load_network(c->env, c->store, net->name, &current, &step_error);
+		result = inventory_load_network(c->host_conf, c->store, net->name, &current,
+						&step_error);
 	if (result == 0)
-		result = run_plugin_gc(c->env, net, all_plugins_are_heddle, &current, &step_error);
+		result = run_plugin_gc(c->host_conf, net, all_plugins_are_heddle, &current,
+				       &step_error);
 
 	return err_keep_first(r, e, result, &step_error);
 }

@@ -18,7 +18,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct network;
 struct progress;
@@ -26,7 +26,7 @@ struct store;
 struct attachment_inventory;
 
 struct gc_context {
-	const struct host_paths *env; /* all borrowed */
+	const struct host_conf *host_conf; /* all borrowed */
 	const struct store *store;
 	const struct attachment_inventory *inventory;
 	struct progress *progress; /* of gc_count_dead_attachments(), NULL: not shown */
@@ -44,7 +44,7 @@ struct add_pause {
  * Waits for the ADDs that are running.  @p: ADD_PAUSE_NONE; gc_resume_cni_adds() releases it, also
  * after a failure.  Return: 0; -EAGAIN if ADDs keep running for 30 s; another errno.
  */
-int gc_pause_cni_adds(const struct host_paths *env, struct add_pause *p, struct err *e);
+int gc_pause_cni_adds(const struct host_conf *host_conf, struct add_pause *p, struct err *e);
 void gc_resume_cni_adds(struct add_pause *p);
 
 /* How many steps of progress gc_all_networks() takes. */

@@ -32,26 +32,26 @@
 #include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
 
-int network_remover_open(struct network_remover *remover, const struct host_paths *env,
+int network_remover_open(struct network_remover *remover, const struct host_conf *host_conf,
 			 struct err *e)
 {
 	int r;
 
-	remover->env = env;
-	remover->lock = store_lock(env, e);
+	remover->host_conf = host_conf;
+	remover->lock = store_lock(host_conf, e);
 	if (remover->lock < 0)
 		return remover->lock;
-	r = store_load(env, notice_warn_text, &remover->store, e);
+	r = store_load(host_conf, notice_warn_text, &remover->store, e);
 	if (r < 0)
 		return r;
 
-	return inventory_load_attachments(env, &remover->store, &remover->inventory, e);
+	return inventory_load_attachments(host_conf, &remover->store, &remover->inventory, e);
 }
 
 void network_remover_close(struct network_remover *remover)
 {
 	if (remover->store.n_networks > 0)
-		store_fsync_conf_dir(remover->env);
+		store_fsync_conf_dir(remover->host_conf);
 	inventory_clear_attachments(&remover->inventory);
 	store_clear(&remover->store);
 	if (remover->lock >= 0)
@@ -110,9 +110,9 @@ static int exclude_new_endpoints(const struct network_remover *remover, const st
 	AUTO(inventory_clear_attachments) struct attachment_inventory current = { 0 };
 	int r = store_lock_network(net, lock, e);
 
-	if (r < 0 || cache_has_network_entries(remover->env, net->name, NULL) == 0)
+	if (r < 0 || cache_has_network_entries(remover->host_conf, net->name, NULL) == 0)
 		return r;
-	r = inventory_load_network(remover->env, &remover->store, net->name, &current, e);
+	r = inventory_load_network(remover->host_conf, &remover->store, net->name, &current, e);
 	if (r < 0)
 		return r;
 
@@ -215,7 +215,7 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 			   struct err *e)
 {
 	AUTO(gc_resume_cni_adds) struct add_pause pause = ADD_PAUSE_NONE;
-	struct gc_context c = { .env = remover->env,
+	struct gc_context c = { .host_conf = remover->host_conf,
 				.store = &remover->store,
 				.inventory = &remover->inventory };
 	struct err why;
@@ -231,10 +231,10 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 	lookup_log_remove(net->name);
 	allow_logger_set_mode(net->name, ALLOW_LOG_NO_LIST);
 	if (net->origin == NETWORK_OURS && !net->config_only &&
-	    is_cluster_network(remover->env, net)) {
+	    is_cluster_network(remover->host_conf, net)) {
 		if (gc_remove_dead_attachments(&c, net, &why) < 0)
 			notice_warn("%s", why.msg);
-		r = cluster_network_remove(remover->env, net, remover->force, e);
+		r = cluster_network_remove(remover->host_conf, net, remover->force, e);
 		/*
 		 * A global network may exist only on this host, if it was created while netd was
 		 * not running.
@@ -243,7 +243,7 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 			return r;
 	}
 	if (net->config_only || net->origin == NETWORK_FOREIGN ||
-	    draft_network_is_shadowed(remover->env, net))
+	    draft_network_is_shadowed(remover->host_conf, net))
 		return store_remove_network(net, e);
 
 	/*
@@ -259,8 +259,8 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 	if (r < 0)
 		return r;
 	gc_resume_cni_adds(&pause);
-	podman_mirror_delete_backup(remover->env, net->name);
-	hook_users_remove_network(remover->env, net->name);
+	podman_mirror_delete_backup(remover->host_conf, net->name);
+	hook_users_remove_network(remover->host_conf, net->name);
 
 	return store_remove_network(net, e);
 }

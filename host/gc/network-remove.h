@@ -4,7 +4,7 @@
  *
  *	struct network_remover m = NETWORK_REMOVER_CLOSED;
  *
- *	network_remover_open(&m, env, e);
+ *	network_remover_open(&m, host_conf, e);
  *	for each: network_remover_remove(&m, net, e);
  *	network_remover_close(&m);
  *
@@ -17,11 +17,11 @@
 #include "host/networks/store.h"
 #include "host/inventory/inventory.h"
 
-struct host_paths;
+struct host_conf;
 struct err;
 
 struct network_remover {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	struct store store;
 	struct attachment_inventory inventory;
 	int lock;
@@ -31,7 +31,7 @@ struct network_remover {
 #define NETWORK_REMOVER_CLOSED ((struct network_remover){ .lock = -1 })
 
 /* Return: 0 or a negative errno; close it in any case. */
-int network_remover_open(struct network_remover *remover, const struct host_paths *env,
+int network_remover_open(struct network_remover *remover, const struct host_conf *host_conf,
 			 struct err *e);
 void network_remover_close(struct network_remover *remover);
 

@@ -40,7 +40,7 @@
 #define DEFAULT_ZONE "trusted"
 
 struct firewall_scan {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	const struct store *store;
 	json_t *candidates; /* candidates, whose container may be gone */
 };
@@ -149,7 +149,7 @@ static int scan_firewalld_zone(const struct firewall_scan *s, const char *zone, 
 {
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	char helper[PATH_MAX], *source, *rest;
-	int r = plugin_find(s->env, FIREWALLD_HELPER, helper, NULL);
+	int r = plugin_find(s->host_conf, FIREWALLD_HELPER, helper, NULL);
 
 	/* Without the helper, no plugin can have added a source to firewalld. */
 	if (r < 0)
@@ -228,12 +228,14 @@ static bool is_gc_candidate_in_use(const struct attachment_inventory *inv, const
 	return false;
 }
 
-static int find_stale_firewall_rules(const struct host_paths *env, const struct store *store,
+static int find_stale_firewall_rules(const struct host_conf *host_conf, const struct store *store,
 				     json_t *stale, struct err *e)
 {
 	AUTO(inventory_clear_attachments) struct attachment_inventory inventory = { 0 };
 	AUTO_JSON json_t *candidates = json_array();
-	const struct firewall_scan s = { .env = env, .store = store, .candidates = candidates };
+	const struct firewall_scan s = { .host_conf = host_conf,
+					 .store = store,
+					 .candidates = candidates };
 	json_t *item;
 	size_t i;
 	int r;
@@ -256,7 +258,7 @@ static int find_stale_firewall_rules(const struct host_paths *env, const struct 
 	 * List attachments after rules: an ADD creates the interface first, so a new rule has an
 	 * owner.
 	 */
-	r = inventory_load_attachments(env, store, &inventory, e);
+	r = inventory_load_attachments(host_conf, store, &inventory, e);
 	json_array_foreach(candidates, i, item)
 		if (r == 0 && !is_gc_candidate_in_use(&inventory, item))
 			(void)json_array_append(stale, item);
@@ -267,7 +269,7 @@ static int find_stale_firewall_rules(const struct host_paths *env, const struct 
 /*
  * Removes a restored iptables rule or firewalld source.  Return: 1; 0 for another kind; an errno.
  */
-static int remove_stale_firewall_rule(const struct host_paths *env, const json_t *item,
+static int remove_stale_firewall_rule(const struct host_conf *host_conf, const json_t *item,
 				      struct err *e)
 {
 	const struct gc gc = { .network = json_text(item, "network"),
@@ -291,7 +293,7 @@ static int remove_stale_firewall_rule(const struct host_paths *env, const json_t
 	}
 	if (strcmp(kind, SOURCE) != 0)
 		return 0;
-	r = plugin_find(env, FIREWALLD_HELPER, helper, e);
+	r = plugin_find(host_conf, FIREWALLD_HELPER, helper, e);
 	if (r == 0)
 		r = subprocess_run((const char *const[]){ helper, "remove", json_text(item, "zone"),
 							  json_text(item, "name"), NULL },
@@ -342,10 +344,10 @@ static bool is_policy_agent_running(void)
 }
 
 /* A conflist may be in a directory that heddle does not read, as with k3s.  Return: 1, 0, an errno. */
-static int has_pods_with_policy(const struct host_paths *env, struct err *e)
+static int has_pods_with_policy(const struct host_conf *host_conf, struct err *e)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
-	int r = cache_load_attachments(env, NULL, NULL, &c, e);
+	int r = cache_load_attachments(host_conf, NULL, NULL, &c, e);
 
 	for (size_t i = 0; r == 0 && i < c.count; i++)
 		r = conflist_find_plugin(c.entries[i].add_conflist, "policy") &&
@@ -380,7 +382,7 @@ static int remove_network_policy_tables(struct err *e)
 /* ---- finding --------------------------------------------------------------- */
 
 /* Finds heddle's bridges that belong to no network.  Those in use go to @kept. */
-static int find_orphaned_bridges(const struct host_paths *env, const struct store *store,
+static int find_orphaned_bridges(const struct host_conf *host_conf, const struct store *store,
 				 json_t *stale, json_t *kept, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
@@ -405,7 +407,8 @@ static int find_orphaned_bridges(const struct host_paths *env, const struct stor
 			is_not_orphaned = store->networks[k].bridge_or_parent &&
 					  strcmp(store->networks[k].bridge_or_parent,
 						 links.list[i].name) == 0;
-		is_not_orphaned = is_not_orphaned || draft_is_host_bridge(env, links.list[i].name);
+		is_not_orphaned = is_not_orphaned ||
+				  draft_is_host_bridge(host_conf, links.list[i].name);
 		if (!is_not_orphaned && bridge_is_in_use(&links, &links.list[i], true, &users))
 			why = users.n_ports > 0
 				      ? xstrdup("its network is gone, but it has ports: containers "
@@ -453,8 +456,8 @@ static int find_orphaned_host_access_devices(const struct store *store, json_t *
 	return 0;
 }
 
-int gc_find_stale_host_state(const struct host_paths *env, const struct store *store, json_t *stale,
-			     json_t *kept, struct err *e)
+int gc_find_stale_host_state(const struct host_conf *host_conf, const struct store *store,
+			     json_t *stale, json_t *kept, struct err *e)
 {
 	AUTO(strlist_clear) struct strlist stale_netns = { 0 };
 	int r = 0;
@@ -467,27 +470,27 @@ int gc_find_stale_host_state(const struct host_paths *env, const struct store *s
 	if (!policy_table_is_wanted(store) && !is_policy_agent_running())
 		r = has_network_policy_table(e);
 	if (r > 0) {
-		r = has_pods_with_policy(env, e);
+		r = has_pods_with_policy(host_conf, e);
 		if (r == 0)
 			(void)json_array_append_new(stale, json_pack("{s:s, s:s}", "kind", "table",
 								     "name", "inet heddle_policy"));
 	}
 	if (r >= 0)
-		r = find_stale_firewall_rules(env, store, stale, e);
+		r = find_stale_firewall_rules(host_conf, store, stale, e);
 	/* A device does not say which network it belongs to. */
 	if (store_may_have_unreadable(store, NULL))
 		return r < 0 ? r : 0;
-	if (r >= 0 && !is_draft_conf_dir(env))
+	if (r >= 0 && !is_draft_conf_dir(host_conf))
 		r = find_orphaned_host_access_devices(store, stale, e);
 
 	if (r < 0)
 		return r;
-	return find_orphaned_bridges(env, store, stale, kept, e);
+	return find_orphaned_bridges(host_conf, store, stale, kept, e);
 }
 
 /* ---- removing -------------------------------------------------------------------- */
 
-int gc_remove_stale_host_state(const struct host_paths *env, json_t *stale, struct err *e)
+int gc_remove_stale_host_state(const struct host_conf *host_conf, json_t *stale, struct err *e)
 {
 	int first_error = 0;
 
@@ -499,7 +502,7 @@ int gc_remove_stale_host_state(const struct host_paths *env, json_t *stale, stru
 		struct err step_error;
 		struct bridge_users users;
 		int in_use = 0;
-		int r = remove_stale_firewall_rule(env, item, &step_error);
+		int r = remove_stale_firewall_rule(host_conf, item, &step_error);
 
 		if (r == 0 && strcmp(kind, "resolv.conf") == 0) {
 			r = resolv_file_remove(name, &step_error);

@@ -25,7 +25,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct store;
 
@@ -37,15 +37,15 @@ struct store;
  *
  * Return: 0 or a negative errno.
  */
-int gc_find_stale_host_state(const struct host_paths *env, const struct store *store, json_t *stale,
-			     json_t *kept, struct err *e);
+int gc_find_stale_host_state(const struct host_conf *host_conf, const struct store *store,
+			     json_t *stale, json_t *kept, struct err *e);
 
 /*
  * Removes what gc_find_stale_host_state() found, except bridges that have gained ports.  Call both under one
  * gc_pause_cni_adds().  Continues after a failure, and reports the first.  Objects that were not
  * removed are dropped from @stale.
  */
-int gc_remove_stale_host_state(const struct host_paths *env, json_t *stale, struct err *e);
+int gc_remove_stale_host_state(const struct host_conf *host_conf, json_t *stale, struct err *e);
 
 /* Whether any network uses the `policy` plugin, chained or built into another plugin. */
 bool policy_table_is_wanted(const struct store *store);

@@ -22,7 +22,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-struct host_paths;
+struct host_conf;
 
 /**
  * engine_health_get_status() - the status of one container
@@ -71,6 +71,7 @@ int health_reporter_run(struct health_reporter *h, const char *changed_id);
  * Start or stop the child process that reports on root's Podman.  It ends with this process.
  * *@child: its ID; 0 while there is none
  */
-void health_reporter_run_for_podman(const struct host_paths *env, bool is_wanted, pid_t *child);
+void health_reporter_run_for_podman(const struct host_conf *host_conf, bool is_wanted,
+				    pid_t *child);
 
 #endif

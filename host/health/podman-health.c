@@ -37,13 +37,13 @@ static json_t *inspect_with_podman(const json_t *ids, const void *)
 }
 
 /* A new container gets no connections until it is reported, so its cached result ends the wait. */
-static void run_reporter(const struct host_paths *env, pid_t parent)
+static void run_reporter(const struct host_conf *host_conf, pid_t parent)
 {
 	struct health_reporter reporter = { .engine = "podman",
-					    .netd_socket = env->netd_socket,
+					    .netd_socket = host_conf->netd_socket,
 					    .inspect = inspect_with_podman,
 					    .gets_other_engines_ids = true };
-	AUTO_FREE char *results = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
+	AUTO_FREE char *results = xasprintf("%s/" CNI_RESULTS_SUBDIR, host_conf->cache_dir);
 	struct file_watch files;
 
 	(void)file_watch_open(&files, NULL);
@@ -59,7 +59,7 @@ static void run_reporter(const struct host_paths *env, pid_t parent)
 }
 
 /* Return: the child's ID, or 0. */
-static pid_t start_reporter(const struct host_paths *env)
+static pid_t start_reporter(const struct host_conf *host_conf)
 {
 	const pid_t parent = getpid(), pid = fork();
 
@@ -69,16 +69,16 @@ static pid_t start_reporter(const struct host_paths *env)
 		return pid < 0 ? 0 : pid;
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	(void)prctl(PR_SET_NAME, "heddle-health");
-	run_reporter(env, parent);
+	run_reporter(host_conf, parent);
 	_exit(0);
 }
 
-void health_reporter_run_for_podman(const struct host_paths *env, bool is_wanted, pid_t *child)
+void health_reporter_run_for_podman(const struct host_conf *host_conf, bool is_wanted, pid_t *child)
 {
 	if (*child && !is_wanted)
 		(void)kill(*child, SIGKILL);
 	if (*child && waitpid(*child, NULL, is_wanted ? WNOHANG : 0) != 0)
 		*child = 0;
 	if (!*child && is_wanted)
-		*child = start_reporter(env);
+		*child = start_reporter(host_conf);
 }

@@ -77,11 +77,12 @@ static enum attachment_origin find_endpoint_origin(const struct inventory_endpoi
 	return ORIGIN_HEDDLE;
 }
 
-void inventory_set_endpoint_states(struct attachment_inventory *inv, const struct host_paths *env)
+void inventory_set_endpoint_states(struct attachment_inventory *inv,
+				   const struct host_conf *host_conf)
 {
-	AUTO_FREE char *path = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
+	AUTO_FREE char *path = xasprintf("%s/" CNI_RESULTS_SUBDIR, host_conf->cache_dir);
 	AUTO_FREE char *cri_dockerd_path =
-		xasprintf("%s/" CRI_DOCKERD_RESULTS_SUBDIR, env->cache_dir);
+		xasprintf("%s/" CRI_DOCKERD_RESULTS_SUBDIR, host_conf->cache_dir);
 	AUTO(liveness_scan_clear) struct liveness_scan scan = { 0 };
 	const bool has_results_dir = access(path, X_OK) == 0 || access(cri_dockerd_path, X_OK) == 0;
 

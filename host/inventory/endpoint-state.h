@@ -4,9 +4,10 @@
 #define INVENTORY_ENDPOINT_STATE_H
 
 struct attachment_inventory;
-struct host_paths;
+struct host_conf;
 
 /* Sets the state and the origin of each endpoint.  All records must have been loaded into @inv. */
-void inventory_set_endpoint_states(struct attachment_inventory *inv, const struct host_paths *env);
+void inventory_set_endpoint_states(struct attachment_inventory *inv,
+				   const struct host_conf *host_conf);
 
 #endif

@@ -249,10 +249,10 @@ static bool is_endpoint_interface(const struct cni_result *res, int i,
 				ep->container_ifname ? ep->container_ifname : ep->ifname) == 0);
 }
 
-static int load_cached_results(const struct host_paths *env, struct attachment_inventory *inv,
+static int load_cached_results(const struct host_conf *host_conf, struct attachment_inventory *inv,
 			       struct err *e)
 {
-	int r = cache_load_attachments(env, inv->only_network, NULL, &inv->cache, e);
+	int r = cache_load_attachments(host_conf, inv->only_network, NULL, &inv->cache, e);
 
 	for (size_t k = 0; k < inv->cache.count && r == 0; k++) {
 		const struct cache_entry *entry = &inv->cache.entries[k];
@@ -392,12 +392,12 @@ static void add_ipam_data_dirs(json_t *dirs, const json_t *conf)
 	}
 }
 
-static int load_all_leases(const struct host_paths *env, const struct store *s,
+static int load_all_leases(const struct host_conf *host_conf, const struct store *s,
 			   struct attachment_inventory *inv, struct err *e)
 {
 	struct lease_scan scan = { .inventory = inv, .store = s };
 	AUTO_JSON json_t *dirs = json_object();
-	AUTO_FREE char *default_dir = xasprintf("%s/" CNI_LEASES_SUBDIR, env->cache_dir);
+	AUTO_FREE char *default_dir = xasprintf("%s/" CNI_LEASES_SUBDIR, host_conf->cache_dir);
 	const struct dirent *d;
 	const char *path;
 	json_t *value;
@@ -894,14 +894,14 @@ static int scan_all_namespaces(struct attachment_inventory *inv, struct err *e)
 
 /* ---- loading --------------------------------------------------------------- */
 
-int inventory_load_attachments(const struct host_paths *env, const struct store *s,
+int inventory_load_attachments(const struct host_conf *host_conf, const struct store *s,
 			       struct attachment_inventory *ret, struct err *e)
 {
-	return inventory_load_network(env, s, NULL, ret, e);
+	return inventory_load_network(host_conf, s, NULL, ret, e);
 }
 
-int inventory_load_network(const struct host_paths *env, const struct store *s, const char *network,
-			   struct attachment_inventory *ret, struct err *e)
+int inventory_load_network(const struct host_conf *host_conf, const struct store *s,
+			   const char *network, struct attachment_inventory *ret, struct err *e)
 {
 	AUTO(inventory_clear_attachments)
 	struct attachment_inventory inv = { .only_network = network };
@@ -912,10 +912,10 @@ int inventory_load_network(const struct host_paths *env, const struct store *s, 
 	inv.load_time_ns = (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 	if (network)
 		owner_init_network(&inv.only_network_owner, network);
-	r = load_cached_results(env, &inv, e);
+	r = load_cached_results(host_conf, &inv, e);
 	if (r < 0)
 		return r;
-	r = load_all_leases(env, s, &inv, e);
+	r = load_all_leases(host_conf, s, &inv, e);
 	if (r < 0)
 		return r;
 	r = load_ifbs_and_nft_elements(&inv, e);
@@ -927,7 +927,7 @@ int inventory_load_network(const struct host_paths *env, const struct store *s, 
 	docker_endpoint_list_load(&inv.docker_endpoints);
 	for (size_t i = 0; i < inv.docker_endpoints.count; i++)
 		add_legacy_docker_endpoint(&inv, inv.docker_endpoints.items[i]);
-	inventory_set_endpoint_states(&inv, env);
+	inventory_set_endpoint_states(&inv, host_conf);
 	inventory_sort_endpoints(&inv);
 	*ret = inv;
 	inv = (struct attachment_inventory){ 0 };

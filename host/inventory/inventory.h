@@ -40,7 +40,7 @@
 #include "lib/firewall/ruleset/owned-nft-elements.h"
 #include "lib/kernel/link.h"
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct publish_port;
 struct store;
@@ -152,13 +152,13 @@ struct attachment_inventory {
  *
  * Return: 0 or a negative errno.
  */
-int inventory_load_attachments(const struct host_paths *env, const struct store *s,
+int inventory_load_attachments(const struct host_conf *host_conf, const struct store *s,
 			       struct attachment_inventory *ret, struct err *e);
 void inventory_clear_attachments(struct attachment_inventory *inv);
 
 /* As inventory_load_attachments(), but reads only the records of @network, which is borrowed. */
-int inventory_load_network(const struct host_paths *env, const struct store *s, const char *network,
-			   struct attachment_inventory *ret, struct err *e);
+int inventory_load_network(const struct host_conf *host_conf, const struct store *s,
+			   const char *network, struct attachment_inventory *ret, struct err *e);
 
 /* Restores the order of @inv->endpoints after endpoints were appended. */
 void inventory_sort_endpoints(struct attachment_inventory *inv);
@@ -175,7 +175,7 @@ inventory_network_endpoints(const struct attachment_inventory *inv, const char *
  * Call it under the container's and the attachment's locks before removing stale state: an engine
  * may have restarted the container since @inv was loaded.
  */
-bool inventory_confirm_endpoint_gone(const struct host_paths *env,
+bool inventory_confirm_endpoint_gone(const struct host_conf *host_conf,
 				     const struct attachment_inventory *inv,
 				     const struct inventory_endpoint *ep);
 

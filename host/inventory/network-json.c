@@ -292,7 +292,7 @@ json_t *ps_format_attachment_row(struct nl *route_nl, const struct inventory_end
 			 attachment_origin_str(ep->origin));
 }
 
-int ps_list_attachment_rows(const struct host_paths *env, const char *network, json_t **ret,
+int ps_list_attachment_rows(const struct host_conf *host_conf, const char *network, json_t **ret,
 			    struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
@@ -304,7 +304,7 @@ int ps_list_attachment_rows(const struct host_paths *env, const char *network, j
 
 	if (!network)
 		heap_use_huge_pages();
-	r = store_load(env, NULL, &s, e);
+	r = store_load(host_conf, NULL, &s, e);
 	if (r < 0)
 		return r;
 	if (network) {
@@ -312,8 +312,8 @@ int ps_list_attachment_rows(const struct host_paths *env, const char *network, j
 		if (r < 0)
 			return r;
 	}
-	r = inventory_load_network(env, &s, net ? net->name : NULL, &inventory, e);
-	if (r == -EACCES && users_daemon_is_needed(env)) /* Without root: the user's own. */
+	r = inventory_load_network(host_conf, &s, net ? net->name : NULL, &inventory, e);
+	if (r == -EACCES && users_daemon_is_needed(host_conf)) /* Without root: the user's own. */
 		return users_daemon_call("containers",
 					 json_pack("{s:s}", "network", net ? net->name : ""), -1,
 					 ret, e);

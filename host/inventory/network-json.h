@@ -17,7 +17,7 @@
 
 #include "lib/network/network.h"
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct leases_count;
 struct attachment_inventory;
@@ -55,7 +55,7 @@ json_t *ps_format_attachment_row(struct nl *route_nl, const struct inventory_end
  * The rows of a network, by name or ID, or of all (NULL); without root the user's own.  Return: 0
  * or a negative errno.
  */
-int ps_list_attachment_rows(const struct host_paths *env, const char *network, json_t **ret,
+int ps_list_attachment_rows(const struct host_conf *host_conf, const char *network, json_t **ret,
 			    struct err *e);
 
 #endif

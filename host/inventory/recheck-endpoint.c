@@ -57,7 +57,7 @@ static bool has_new_lease(const struct inventory_endpoint *ep)
 	return false;
 }
 
-bool inventory_confirm_endpoint_gone(const struct host_paths *env,
+bool inventory_confirm_endpoint_gone(const struct host_conf *host_conf,
 				     const struct attachment_inventory *inv,
 				     const struct inventory_endpoint *ep)
 {
@@ -70,8 +70,8 @@ bool inventory_confirm_endpoint_gone(const struct host_paths *env,
 	if (inventory_has_newer_cni_add(inv, ep->owner_tag_key) || has_new_lease(ep))
 		return false;
 	if (*ep->container_id != '\0' && *ep->ifname != '\0')
-		r = cache_load_attachment(env, ep->network, ep->container_id, ep->ifname, &current,
-					  NULL);
+		r = cache_load_attachment(host_conf, ep->network, ep->container_id, ep->ifname,
+					  &current, NULL);
 	if (r <= 0 || !ep->cache_entry)
 		return r == 0 && !ep->cache_entry && liveness_check(&q, NULL) == LIVENESS_DEAD;
 

@@ -31,7 +31,7 @@ bool is_managed_by_netd(const struct network *net)
 	return *json_text(json_object_get(net->conflist, "heddle"), "netd");
 }
 
-bool is_cluster_network(const struct host_paths *env, const struct network *net)
+bool is_cluster_network(const struct host_conf *host_conf, const struct network *net)
 {
 	AUTO(netd_closep) struct netd *netd = NULL;
 
@@ -40,7 +40,8 @@ bool is_cluster_network(const struct host_paths *env, const struct network *net)
 		return false;
 
 	return net->scope == NETWORK_SWARM ||
-	       (net->scope == NETWORK_GLOBAL && netd_connect(env->netd_socket, &netd, NULL) == 0);
+	       (net->scope == NETWORK_GLOBAL &&
+		netd_connect(host_conf->netd_socket, &netd, NULL) == 0);
 }
 
 bool store_has_service_network(const struct store *s)
@@ -52,7 +53,8 @@ bool store_has_service_network(const struct store *s)
 	return false;
 }
 
-int cluster_network_create(const struct host_paths *env, const struct network *net, struct err *e)
+int cluster_network_create(const struct host_conf *host_conf, const struct network *net,
+			   struct err *e)
 {
 	AUTO(netd_closep) struct netd *netd = NULL;
 	AUTO_JSON json_t *params = network_metadata_to_json(net);
@@ -61,7 +63,7 @@ int cluster_network_create(const struct host_paths *env, const struct network *n
 	int r;
 
 	(void)json_object_set_new(params, "name", json_string(net->name));
-	r = netd_connect(env->netd_socket, &netd, e);
+	r = netd_connect(host_conf->netd_socket, &netd, e);
 	if (r < 0)
 		return err_wrap(e, r, "cannot create a %s scoped network when swarm is not active",
 				network_scope_str(net->scope));
@@ -76,10 +78,10 @@ int cluster_network_create(const struct host_paths *env, const struct network *n
 	return r;
 }
 
-int cluster_network_remove(const struct host_paths *env, const struct network *net, bool force,
+int cluster_network_remove(const struct host_conf *host_conf, const struct network *net, bool force,
 			   struct err *e)
 {
-	return cluster_network_remove_by_id(env, net->name, force, e);
+	return cluster_network_remove_by_id(host_conf, net->name, force, e);
 }
 
 bool is_cluster_network_id(const char *ref)
@@ -87,21 +89,21 @@ bool is_cluster_network_id(const char *ref)
 	return strlen(ref) == ID_DIGITS && strspn(ref, "0123456789abcdef") == ID_DIGITS;
 }
 
-int cluster_network_remove_by_id(const struct host_paths *env, const char *id, bool force,
+int cluster_network_remove_by_id(const struct host_conf *host_conf, const char *id, bool force,
 				 struct err *e)
 {
-	return netd_request_send(env, "network.remove",
+	return netd_request_send(host_conf, "network.remove",
 				 json_pack("{s:s, s:b}", "name", id, "force", force), TIMEOUT_MS,
 				 NULL, e);
 }
 
-void cluster_network_report_repaired(const struct host_paths *env, const struct network *net)
+void cluster_network_report_repaired(const struct host_conf *host_conf, const struct network *net)
 {
 	const json_t *metadata = json_object_get(net->conflist, "heddle");
 	json_t *change = json_object_get(metadata, "change");
 
 	if (change)
-		(void)netd_request_send(env, "network.repaired",
+		(void)netd_request_send(host_conf, "network.repaired",
 					json_pack("{s:s, s:O}", "name", json_text(metadata, "netd"),
 						  "change", change),
 					LIST_MS, NULL, NULL);
@@ -109,13 +111,14 @@ void cluster_network_report_repaired(const struct host_paths *env, const struct 
 
 /* ---- conflicts between networks -------------------------------------------- */
 
-void cluster_mark_subnets_in_use(const struct host_paths *env, struct pools *pools)
+void cluster_mark_subnets_in_use(const struct host_conf *host_conf, struct pools *pools)
 {
 	AUTO_JSON json_t *response = NULL;
 	const json_t *subnet;
 	size_t i;
 
-	if (netd_request_send(env, "subnet.list", json_object(), LIST_MS, &response, NULL) < 0)
+	if (netd_request_send(host_conf, "subnet.list", json_object(), LIST_MS, &response, NULL) <
+	    0)
 		return;
 	json_array_foreach(json_object_get(response, "subnets"), i, subnet) {
 		struct pools_use use = { .must_not_overlap = true };
@@ -125,13 +128,14 @@ void cluster_mark_subnets_in_use(const struct host_paths *env, struct pools *poo
 	}
 }
 
-void cluster_network_warn_conflicts(const struct host_paths *env)
+void cluster_network_warn_conflicts(const struct host_conf *host_conf)
 {
 	AUTO_JSON json_t *response = NULL;
 	const json_t *net, *conflict;
 	size_t i, k;
 
-	if (netd_request_send(env, "network.list", json_object(), LIST_MS, &response, NULL) < 0)
+	if (netd_request_send(host_conf, "network.list", json_object(), LIST_MS, &response, NULL) <
+	    0)
 		return;
 	json_array_foreach(json_object_get(response, "networks"), i, net) {
 		if (json_object_get(net, "unsupported"))
@@ -222,15 +226,15 @@ static void set_address_status(const json_t *counts, json_t *doc)
 				  json_pack("{s:{s:O}}", "IPAM", "Subnets", subnets));
 }
 
-int cluster_network_inspect(const struct host_paths *env, const struct network *net, json_t *doc,
-			    struct err *e)
+int cluster_network_inspect(const struct host_conf *host_conf, const struct network *net,
+			    json_t *doc, struct err *e)
 {
 	AUTO_JSON json_t *response = NULL, *peers = json_array(), *conflicts = json_array();
 	const json_t *item;
 	json_int_t n_missing;
 	size_t i;
-	int r = netd_request_send(env, "network.inspect", json_pack("{s:s}", "name", net->name),
-				  INSPECT_MS, &response, e);
+	int r = netd_request_send(host_conf, "network.inspect",
+				  json_pack("{s:s}", "name", net->name), INSPECT_MS, &response, e);
 
 	if (r < 0)
 		return r;

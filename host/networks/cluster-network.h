@@ -12,7 +12,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct network;
 struct pools;
@@ -25,7 +25,7 @@ bool is_managed_by_netd(const struct network *net);
  * Whether @net is created or removed through netd: always for swarm scope, and for global scope if netd
  * is running, unless the network was stored without netd.
  */
-bool is_cluster_network(const struct host_paths *env, const struct network *net);
+bool is_cluster_network(const struct host_conf *host_conf, const struct network *net);
 
 /* Whether @s has a network that can have services.  netd is not asked. */
 bool store_has_service_network(const struct store *s);
@@ -39,7 +39,8 @@ bool store_has_service_network(const struct store *s);
  *
  * Return: 0; -EAGAIN or another errno if netd does not answer; or netd's error.
  */
-int cluster_network_create(const struct host_paths *env, const struct network *net, struct err *e);
+int cluster_network_create(const struct host_conf *host_conf, const struct network *net,
+			   struct err *e);
 
 /**
  * cluster_network_inspect() - add the data of other nodes
@@ -49,15 +50,15 @@ int cluster_network_create(const struct host_paths *env, const struct network *n
  *
  * Return: 0; -EAGAIN or another errno if netd does not answer, with @doc unchanged; -ENOMEM.
  */
-int cluster_network_inspect(const struct host_paths *env, const struct network *net, json_t *doc,
-			    struct err *e);
+int cluster_network_inspect(const struct host_conf *host_conf, const struct network *net,
+			    json_t *doc, struct err *e);
 
 /*
  * Remove a network from all nodes; with @force even if one of its nodes is unreachable.
  *
  * Return: 0, or as cluster_network_create(); e->cni is CNI_E_UNKNOWN if netd has no such network.
  */
-int cluster_network_remove(const struct host_paths *env, const struct network *net, bool force,
+int cluster_network_remove(const struct host_conf *host_conf, const struct network *net, bool force,
 			   struct err *e);
 
 /*
@@ -66,25 +67,25 @@ int cluster_network_remove(const struct host_paths *env, const struct network *n
  */
 bool is_cluster_network_id(const char *ref);
 /* Like cluster_network_remove(), by name or cluster-wide ID. */
-int cluster_network_remove_by_id(const struct host_paths *env, const char *id, bool force,
+int cluster_network_remove_by_id(const struct host_conf *host_conf, const char *id, bool force,
 				 struct err *e);
 
 /*
  * Tell netd that this host's containers follow the conflist of @net, so that the other nodes count
  * its settings as applied here.  Does nothing unless @net is a cluster network that was updated.
  */
-void cluster_network_report_repaired(const struct host_paths *env, const struct network *net);
+void cluster_network_report_repaired(const struct host_conf *host_conf, const struct network *net);
 
 /*
  * Mark the subnets of all nodes' LANs and networks as used in @pools.  Does nothing outside a
  * cluster, or if netd does not answer.
  */
-void cluster_mark_subnets_in_use(const struct host_paths *env, struct pools *pools);
+void cluster_mark_subnets_in_use(const struct host_conf *host_conf, struct pools *pools);
 
 /*
  * Warn about networks that lost a conflict with an older network, or that this node's release
  * cannot serve; no listing shows that.
  */
-void cluster_network_warn_conflicts(const struct host_paths *env);
+void cluster_network_warn_conflicts(const struct host_conf *host_conf);
 
 #endif

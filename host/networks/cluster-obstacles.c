@@ -21,7 +21,7 @@ static const char *get_revision_id(const struct network *net)
 	return *change ? change : json_text(metadata, "netd");
 }
 
-void obstacles_report_to_netd(const struct host_paths *env, const char *engine,
+void obstacles_report_to_netd(const struct host_conf *host_conf, const char *engine,
 			      const struct store *s, const enum obstacle *obstacles)
 {
 	AUTO_JSON json_t *results = json_object();
@@ -31,7 +31,7 @@ void obstacles_report_to_netd(const struct host_paths *env, const char *engine,
 			json_object_set_new(results, get_revision_id(&s->networks[i]),
 					    json_string(obstacle_get_name(obstacles[i])));
 	if (json_object_size(results) > 0)
-		(void)netd_request_send(env, "network.checked",
+		(void)netd_request_send(host_conf, "network.checked",
 					json_pack("{s:s, s:O}", "engine", engine, "results",
 						  results),
 					REPORT_MS, NULL, NULL);
@@ -55,12 +55,12 @@ void obstacles_warn_of_other_nodes(const char *name, const json_t *response, jso
 	}
 }
 
-void obstacles_wait_and_warn(const struct host_paths *env, const char *name)
+void obstacles_wait_and_warn(const struct host_conf *host_conf, const char *name)
 {
 	AUTO_JSON json_t *response = NULL;
 
 	notice_wait_begin("the cluster's other hosts");
-	(void)netd_request_send(env, "network.wait", json_pack("{s:s}", "name", name),
+	(void)netd_request_send(host_conf, "network.wait", json_pack("{s:s}", "name", name),
 				NETD_REQUEST_MS, &response, NULL);
 	notice_wait_end();
 	obstacles_warn_of_other_nodes(name, response, NULL);

@@ -7,7 +7,7 @@
 
 #include "lib/network/obstacle.h"
 
-struct host_paths;
+struct host_conf;
 struct store;
 
 /**
@@ -17,7 +17,7 @@ struct store;
  *
  * Does nothing if @s has no cluster network.  Errors are ignored, as the watchers repeat the report.
  */
-void obstacles_report_to_netd(const struct host_paths *env, const char *engine,
+void obstacles_report_to_netd(const struct host_conf *host_conf, const char *engine,
 			      const struct store *s, const enum obstacle *obstacles);
 
 /**
@@ -28,6 +28,6 @@ void obstacles_report_to_netd(const struct host_paths *env, const char *engine,
 void obstacles_warn_of_other_nodes(const char *name, const json_t *response, json_t *nodes);
 
 /* Wait up to five seconds for the other nodes to check the new network @name, and warn as above. */
-void obstacles_wait_and_warn(const struct host_paths *env, const char *name);
+void obstacles_wait_and_warn(const struct host_conf *host_conf, const char *name);
 
 #endif

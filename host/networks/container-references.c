@@ -116,7 +116,7 @@ static int check_docker_references(struct references *refs, const struct network
 	size_t i;
 	int r = 0;
 
-	if (!docker_ids_has_network(refs->env, net->name))
+	if (!docker_ids_has_network(refs->host_conf, net->name))
 		return 0;
 	/* A stopped dockerd has its containers too. */
 	if (!refs->docker_networks &&
@@ -125,7 +125,8 @@ static int check_docker_references(struct references *refs, const struct network
 	if (!json_is_array(refs->docker_networks))
 		return check_network_unreferenced(refs->docker_networks, "", "Docker", e);
 	json_array_foreach(refs->docker_networks, i, entry) {
-		AUTO_FREE char *name = docker_ids_resolve_nowait(refs->env, json_text(entry, "Id"));
+		AUTO_FREE char *name =
+			docker_ids_resolve_nowait(refs->host_conf, json_text(entry, "Id"));
 
 		if (r == 0 && name && strcmp(name, net->name) == 0)
 			r = references_check_docker_network(refs, entry, e);
@@ -354,7 +355,7 @@ int references_check_network_unused(struct references *refs, const struct networ
 	if (r == 0)
 		r = check_lxc_references(refs, net, e);
 	if (r == 0)
-		r = hook_users_check_network_unused(refs->env, net->name, e);
+		r = hook_users_check_network_unused(refs->host_conf, net->name, e);
 	/* nerdctl reads only conflists, so it cannot use Podman's networks. */
 	if (r < 0 || net->origin != NETWORK_OURS)
 		return r;

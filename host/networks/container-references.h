@@ -13,14 +13,14 @@
 
 #include "host/networks/ownership.h"
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct network;
 struct store;
 
-/* Initialise @env and @store, which are borrowed, and zero the rest. */
+/* Initialise @host_conf and @store, which are borrowed, and zero the rest. */
 struct references {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	const struct store *store;
 	/* {engine's network name or ID: container}; JSON null: failed; NULL: not asked yet; false: may not be asked */
 	json_t *docker_by_network, *podman_by_network, *nerdctl_by_network, *lxc_by_network,

@@ -531,10 +531,10 @@ static void mark_subnets_used(struct pools *p, const struct network *list, size_
  */
 #define RESERVATION_S 10
 
-static void set_subnet_reservations(const struct host_paths *env, const struct network *net,
+static void set_subnet_reservations(const struct host_conf *host_conf, const struct network *net,
 				    bool reserve)
 {
-	AUTO_FREE char *dir = xasprintf("%s/subnets", env->state_dir);
+	AUTO_FREE char *dir = xasprintf("%s/subnets", host_conf->state_dir);
 	char text[IP_NET_STRLEN];
 
 	if (reserve)
@@ -550,14 +550,14 @@ static void set_subnet_reservations(const struct host_paths *env, const struct n
 	}
 }
 
-void network_release_subnets(const struct host_paths *env, const struct network *net)
+void network_release_subnets(const struct host_conf *host_conf, const struct network *net)
 {
-	set_subnet_reservations(env, net, false);
+	set_subnet_reservations(host_conf, net, false);
 }
 
-static void load_subnet_reservations(const struct host_paths *env, struct pools *p)
+static void load_subnet_reservations(const struct host_conf *host_conf, struct pools *p)
 {
-	AUTO_FREE char *path = xasprintf("%s/subnets", env->state_dir);
+	AUTO_FREE char *path = xasprintf("%s/subnets", host_conf->state_dir);
 	AUTO_DIR DIR *dir = opendir(path);
 	const struct dirent *d;
 	struct stat st;
@@ -586,7 +586,7 @@ static int check_new_network_overlap(const struct network_request *request, cons
 }
 
 /* Checks the given subnets against the host and its networks, and chooses the missing ones. */
-static int complete_subnets(const struct host_paths *env, struct network_request *request,
+static int complete_subnets(const struct host_conf *host_conf, struct network_request *request,
 			    const struct store *s, struct err *e)
 {
 	AUTO(subnet_pools_clear) struct pools pools = { 0 };
@@ -597,9 +597,9 @@ static int complete_subnets(const struct host_paths *env, struct network_request
 	/* Subnets of all networks count as used, including those of other tools. */
 	mark_subnets_used(&pools, s->networks, s->n_networks);
 	mark_subnets_used(&pools, s->netavark_networks, s->n_netavark_networks);
-	load_subnet_reservations(env, &pools);
+	load_subnet_reservations(host_conf, &pools);
 	if (request->may_span_cluster)
-		cluster_mark_subnets_in_use(env, &pools);
+		cluster_mark_subnets_in_use(host_conf, &pools);
 	r = check_new_network_overlap(request, s, e); /* first, or their bridges look like LANs */
 	if (r == 0)
 		r = check_host_subnet_overlap(request, &pools, e);
@@ -613,7 +613,7 @@ static int complete_subnets(const struct host_paths *env, struct network_request
 	return r;
 }
 
-int network_complete_added_subnet(const struct host_paths *env, struct network *net,
+int network_complete_added_subnet(const struct host_conf *host_conf, struct network *net,
 				  const struct store *s, bool force, struct err *e)
 {
 	struct network_subnet *added = &net->subnets[net->n_subnets - 1];
@@ -639,7 +639,7 @@ int network_complete_added_subnet(const struct host_paths *env, struct network *
 		r = inspect_host_interfaces(&request, s, e);
 	if (r < 0)
 		return r;
-	r = complete_subnets(env, &request, s, e);
+	r = complete_subnets(host_conf, &request, s, e);
 	if (r < 0)
 		return r;
 	completed = request.net.subnets[0];
@@ -703,10 +703,10 @@ static int complete_settings(struct network_request *request, struct store *s, s
 }
 
 /* Completes and validates a network that netd does not manage, and generates its conflist. */
-static int complete_local_network(const struct host_paths *env, struct network_request *request,
-				  struct store *s, struct err *e)
+static int complete_local_network(const struct host_conf *host_conf,
+				  struct network_request *request, struct store *s, struct err *e)
 {
-	AUTO_FREE char *lease_dir = store_get_lease_dir(env);
+	AUTO_FREE char *lease_dir = store_get_lease_dir(host_conf);
 	int r = complete_settings(request, s, e);
 
 	if (r < 0)
@@ -715,7 +715,7 @@ static int complete_local_network(const struct host_paths *env, struct network_r
 		return network_build_conflist(&request->net, lease_dir, e);
 	r = inspect_host_interfaces(request, s, e);
 	if (r == 0)
-		r = complete_subnets(env, request, s, e);
+		r = complete_subnets(host_conf, request, s, e);
 	if (r == 0)
 		r = network_validate(&request->net, e);
 	if (r == 0 && request->creator == CREATOR_COMMAND) {
@@ -744,11 +744,11 @@ static int complete_local_network(const struct host_paths *env, struct network_r
 }
 
 /* netd chooses the missing settings: it knows networks that have no file on this host yet. */
-static int create_cluster_network(const struct host_paths *env, struct network_request *request,
-				  struct err *e)
+static int create_cluster_network(const struct host_conf *host_conf,
+				  struct network_request *request, struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
-	int r = store_load(env, notice_warn_text, &s, e);
+	int r = store_load(host_conf, notice_warn_text, &s, e);
 
 	if (r == 0)
 		r = complete_settings(request, &s, e);
@@ -763,10 +763,10 @@ static int create_cluster_network(const struct host_paths *env, struct network_r
 	tunnel_warn_about_dns_servers(&request->net, request->net.binds_dns_to_egress_ifaces);
 	warn_if_mtu_is_below_ipv6(&request->net);
 
-	return cluster_network_create(env, &request->net, e);
+	return cluster_network_create(host_conf, &request->net, e);
 }
 
-int network_create_and_save(const struct host_paths *env, struct network_request *request,
+int network_create_and_save(const struct host_conf *host_conf, struct network_request *request,
 			    struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
@@ -776,33 +776,33 @@ int network_create_and_save(const struct host_paths *env, struct network_request
 
 	if (r < 0)
 		return r;
-	if (!request->net.config_only && is_cluster_network(env, &request->net))
-		return create_cluster_network(env, request, e);
+	if (!request->net.config_only && is_cluster_network(host_conf, &request->net))
+		return create_cluster_network(host_conf, request, e);
 	/* Not for an adopted network: an upgrade must not open its ports to more clients. */
 	request->net.port_relay_lenient_default = request->creator == CREATOR_DOCKER &&
 						  !request->already_has_containers;
-	lock = store_lock(env, e);
+	lock = store_lock(host_conf, e);
 	if (lock < 0)
 		return lock;
-	r = store_load(env, notice_warn_text, &s, e);
+	r = store_load(host_conf, notice_warn_text, &s, e);
 	if (r < 0)
 		return r;
-	r = complete_local_network(env, request, &s, e);
+	r = complete_local_network(host_conf, request, &s, e);
 	if (r < 0)
 		return r;
 	ownership_set_network_creator(&request->net, request->creator, request->docker_network_id);
-	r = store_add_network(env, &request->net, e);
+	r = store_add_network(host_conf, &request->net, e);
 	if (r < 0)
 		return r;
-	set_subnet_reservations(env, &request->net, false);
+	set_subnet_reservations(host_conf, &request->net, false);
 	/* Only a warning: the first ADD reports the same error. */
-	if (!is_draft_conf_dir(env) && network_ensure_bridge(&request->net, false, &why) < 0)
+	if (!is_draft_conf_dir(host_conf) && network_ensure_bridge(&request->net, false, &why) < 0)
 		notice_warn("%s", why.msg);
 
 	return 0;
 }
 
-int network_prepare_for_engine(const struct host_paths *env, struct network_request *request,
+int network_prepare_for_engine(const struct host_conf *host_conf, struct network_request *request,
 			       struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
@@ -813,16 +813,16 @@ int network_prepare_for_engine(const struct host_paths *env, struct network_requ
 		return r;
 	request->skips_host_address_checks = true;
 	/* A user who cannot write to the directory continues without the lock. */
-	lock = store_lock(env, e);
+	lock = store_lock(host_conf, e);
 	if (lock < 0 && lock != -EACCES && lock != -EPERM && lock != -EROFS)
 		return lock;
-	r = store_load(env, notice_warn_text, &s, e);
+	r = store_load(host_conf, notice_warn_text, &s, e);
 	if (r < 0)
 		return r;
-	r = complete_local_network(env, request, &s, e);
+	r = complete_local_network(host_conf, request, &s, e);
 	if (r < 0)
 		return r;
-	set_subnet_reservations(env, &request->net, true);
+	set_subnet_reservations(host_conf, &request->net, true);
 
 	return 0;
 }

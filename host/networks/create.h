@@ -14,7 +14,7 @@
 #include "lib/network/ipam-flags.h"
 #include "lib/network/network.h"
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct network;
 struct pools;
@@ -62,28 +62,28 @@ void network_request_clear(struct network_request *request);
  * subnet overlaps the host's LAN; -ENOSPC if no subnet is free; -EINVAL, -EPERM, -ENOENT, -ENODEV,
  * -ENOTSUP or -EADDRINUSE for an invalid option; the errno of reading or writing.
  */
-int network_create_and_save(const struct host_paths *env, struct network_request *request,
+int network_create_and_save(const struct host_conf *host_conf, struct network_request *request,
 			    struct err *e);
 
 /*
  * Validate and complete a network that the engine saves itself. Overlap with a LAN is only a
  * warning. @request->net may already have subnets. Its subnets are reserved for ten seconds.
  */
-int network_prepare_for_engine(const struct host_paths *env, struct network_request *request,
+int network_prepare_for_engine(const struct host_conf *host_conf, struct network_request *request,
 			       struct err *e);
 
 /*
  * Validate and complete the IPv6 subnet that an update has appended to @net, as for a new network.
  * @force: as in struct network_request.  Return: as network_create_and_save().
  */
-int network_complete_added_subnet(const struct host_paths *env, struct network *net,
+int network_complete_added_subnet(const struct host_conf *host_conf, struct network *net,
 				  const struct store *s, bool force, struct err *e);
 
 /* Run host-local's parser on @net->conflist, so that the plugin cannot reject the ranges later. */
 int network_check_ipam_ranges(const struct network *net, struct err *e);
 
 /* End the reservation of network_prepare_for_engine() once the subnets are routed or unwanted. */
-void network_release_subnets(const struct host_paths *env, const struct network *net);
+void network_release_subnets(const struct host_conf *host_conf, const struct network *net);
 
 /**
  * network_allocate_subnets() - choose missing subnets and gateways

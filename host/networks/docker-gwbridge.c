@@ -26,14 +26,14 @@
 
 #define BRIDGE_OPTION "com.docker.network.bridge."
 
-int docker_gwbridge_make_request(const struct host_paths *env, json_t **ret, struct err *e)
+int docker_gwbridge_make_request(const struct host_conf *host_conf, json_t **ret, struct err *e)
 {
 	AUTO(network_request_clear) struct network_request request = { .net.ipv4 = true };
 	json_t *options;
 	int r;
 
 	request.net.name = xasprintf("docker-gwbridge-%d", getpid());
-	r = network_prepare_for_engine(env, &request, e);
+	r = network_prepare_for_engine(host_conf, &request, e);
 	if (r < 0)
 		return r;
 	/*
@@ -59,12 +59,12 @@ const char *docker_gwbridge_get_subnet(const json_t *request)
 	return json_text(json_array_get(config, 0), "Subnet");
 }
 
-void docker_gwbridge_release_subnet(const struct host_paths *env, const json_t *request)
+void docker_gwbridge_release_subnet(const struct host_conf *host_conf, const json_t *request)
 {
 	struct network_subnet subnet = { 0 };
 
 	if (ip_net_parse(docker_gwbridge_get_subnet(request), &subnet.subnet) == 0)
-		network_release_subnets(env,
+		network_release_subnets(host_conf,
 					&(struct network){ .subnets = &subnet, .n_subnets = 1 });
 }
 
@@ -83,7 +83,7 @@ static bool is_gwbridge_reported_missing(void)
 }
 
 /* dockerd accepts two networks of one name if they are created at the same time. */
-static int create_gwbridge_once(const struct host_paths *env, struct err *e)
+static int create_gwbridge_once(const struct host_conf *host_conf, struct err *e)
 {
 	const int64_t deadline = clock_ms() + CREATE_MS;
 	AUTO_FD int lock = open(DOCKER_ENDPOINT_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -98,12 +98,12 @@ static int create_gwbridge_once(const struct host_paths *env, struct err *e)
 		return err_sys(e, -r, "lock " DOCKER_ENDPOINT_DIR);
 	if (has_gwbridge_device())
 		return r;
-	r = docker_gwbridge_make_request(env, &request, e);
+	r = docker_gwbridge_make_request(host_conf, &request, e);
 	if (r < 0)
 		return r;
 	r = engine_call_docker("POST", "/networks/create", request,
 			       (int)MAX(deadline - clock_ms(), 1), &why);
-	docker_gwbridge_release_subnet(env, request);
+	docker_gwbridge_release_subnet(host_conf, request);
 
 	if (r < 0 || why)
 		return err_msg(e, EIO, "dockerd: %s", why ?: "no response");
@@ -122,7 +122,7 @@ static void wait_for_other_creator(void)
 		(void)file_lock(lock, CREATE_MS);
 }
 
-int docker_gwbridge_ensure(const struct host_paths *env, struct err *e)
+int docker_gwbridge_ensure(const struct host_conf *host_conf, struct err *e)
 {
 	int r = 0;
 
@@ -131,7 +131,7 @@ int docker_gwbridge_ensure(const struct host_paths *env, struct err *e)
 		return 1;
 	}
 	if (is_gwbridge_reported_missing())
-		r = create_gwbridge_once(env, e);
+		r = create_gwbridge_once(host_conf, e);
 	else
 		wait_for_other_creator();
 

@@ -14,7 +14,7 @@
 #include <jansson.h>
 
 struct err;
-struct host_paths;
+struct host_conf;
 
 /*
  * Choose the IPv4 subnet and the options of a new docker_gwbridge.  The subnet is reserved for ten
@@ -22,13 +22,13 @@ struct host_paths;
  *
  * Return: 0; -ENOSPC if no subnet is free; the errno of reading the networks.
  */
-int docker_gwbridge_make_request(const struct host_paths *env, json_t **ret, struct err *e);
+int docker_gwbridge_make_request(const struct host_conf *host_conf, json_t **ret, struct err *e);
 
 /* The subnet in such a @request, borrowed. */
 const char *docker_gwbridge_get_subnet(const json_t *request);
 
 /* End its reservation, once dockerd has created the network or refused it. */
-void docker_gwbridge_release_subnet(const struct host_paths *env, const json_t *request);
+void docker_gwbridge_release_subnet(const struct host_conf *host_conf, const json_t *request);
 
 /*
  * Create docker_gwbridge unless Docker has it.  May be called while dockerd waits for the driver.
@@ -36,6 +36,6 @@ void docker_gwbridge_release_subnet(const struct host_paths *env, const json_t *
  * Return: 1 if its device exists and is called docker_gwbridge; 0 if the device has another name,
  * or dockerd does not serve its API yet; -EIO if dockerd refuses; as docker_gwbridge_make_request().
  */
-int docker_gwbridge_ensure(const struct host_paths *env, struct err *e);
+int docker_gwbridge_ensure(const struct host_conf *host_conf, struct err *e);
 
 #endif

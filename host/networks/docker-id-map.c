@@ -30,20 +30,21 @@
 #define POLL_MS	       2
 
 /* An ID with a slash is a pool's subnet, which has no file. */
-static char *format_docker_id_path(const struct host_paths *env, const char *id, const char *suffix)
+static char *format_docker_id_path(const struct host_conf *host_conf, const char *id,
+				   const char *suffix)
 {
-	return xasprintf("%s/" DOCKER_IDS_SUBDIR "/%s%s", env->state_dir, strchr(id, '/') ? "" : id,
-			 suffix);
+	return xasprintf("%s/" DOCKER_IDS_SUBDIR "/%s%s", host_conf->state_dir,
+			 strchr(id, '/') ? "" : id, suffix);
 }
 
-int docker_ids_map_to_network(const struct host_paths *env, const char *id, const char *name,
+int docker_ids_map_to_network(const struct host_conf *host_conf, const char *id, const char *name,
 			      bool heddle_publishes_ports, struct err *e)
 {
 	AUTO_FREE char *target =
 		xasprintf("%s%s", name, heddle_publishes_ports ? PORTS_SUFFIX : "");
-	AUTO_FREE char *path = format_docker_id_path(env, id, ""),
-		       *dir = format_docker_id_path(env, "", "");
-	AUTO_FREE char *temp_link = format_docker_id_path(env, id, ".next");
+	AUTO_FREE char *path = format_docker_id_path(host_conf, id, ""),
+		       *dir = format_docker_id_path(host_conf, "", "");
+	AUTO_FREE char *temp_link = format_docker_id_path(host_conf, id, ".next");
 
 	if (file_make_dirs(dir, 0755) < 0 || (unlink(temp_link) < 0 && errno != ENOENT) ||
 	    symlink(target, temp_link) < 0 || rename(temp_link, path) < 0)
@@ -74,10 +75,10 @@ static bool is_recent_symlink(const char *path)
 	return lstat(path, &st) == 0 && labs(time(NULL) - st.st_mtime) <= NAME_TIMEOUT_S;
 }
 
-char *docker_ids_resolve_network(const struct host_paths *env, const char *id,
+char *docker_ids_resolve_network(const struct host_conf *host_conf, const char *id,
 				 bool *heddle_publishes_ports)
 {
-	AUTO_FREE char *path = format_docker_id_path(env, id, "");
+	AUTO_FREE char *path = format_docker_id_path(host_conf, id, "");
 	char name[PATH_MAX];
 
 	for (;;) {
@@ -93,9 +94,9 @@ char *docker_ids_resolve_network(const struct host_paths *env, const char *id,
 	}
 }
 
-char *docker_ids_resolve_nowait(const struct host_paths *env, const char *id)
+char *docker_ids_resolve_nowait(const struct host_conf *host_conf, const char *id)
 {
-	AUTO_FREE char *path = format_docker_id_path(env, id, "");
+	AUTO_FREE char *path = format_docker_id_path(host_conf, id, "");
 	char name[PATH_MAX];
 
 	(void)read_id_symlink(path, name);
@@ -103,51 +104,51 @@ char *docker_ids_resolve_nowait(const struct host_paths *env, const char *id)
 	return *name && strcmp(name, DOCKER_IDS_NAMELESS) != 0 ? xstrdup(name) : NULL;
 }
 
-time_t docker_ids_get_time(const struct host_paths *env, const char *id)
+time_t docker_ids_get_time(const struct host_conf *host_conf, const char *id)
 {
-	AUTO_FREE char *path = format_docker_id_path(env, id, "");
+	AUTO_FREE char *path = format_docker_id_path(host_conf, id, "");
 	struct stat st;
 
 	return lstat(path, &st) == 0 ? st.st_mtime : 0;
 }
 
-int docker_ids_rename_network(const struct host_paths *env, const char *from, const char *to,
+int docker_ids_rename_network(const struct host_conf *host_conf, const char *from, const char *to,
 			      struct err *e)
 {
-	AUTO_FREE char *path = format_docker_id_path(env, "", "");
+	AUTO_FREE char *path = format_docker_id_path(host_conf, "", "");
 	AUTO_DIR DIR *dir = opendir(path);
 	char target[PATH_MAX];
 	int r = 0;
 
 	for (const struct dirent *file; r == 0 && dir && (file = readdir(dir));) {
-		AUTO_FREE char *link = format_docker_id_path(env, file->d_name, "");
+		AUTO_FREE char *link = format_docker_id_path(host_conf, file->d_name, "");
 		const bool heddle_publishes_ports = read_id_symlink(link, target);
 
 		if (strcmp(target, from) == 0)
-			r = docker_ids_map_to_network(env, file->d_name, to, heddle_publishes_ports,
-						      e);
+			r = docker_ids_map_to_network(host_conf, file->d_name, to,
+						      heddle_publishes_ports, e);
 	}
 
 	return r;
 }
 
-void docker_ids_wait_for_names(const struct host_paths *env)
+void docker_ids_wait_for_names(const struct host_conf *host_conf)
 {
-	AUTO_FREE char *path = format_docker_id_path(env, "", "");
+	AUTO_FREE char *path = format_docker_id_path(host_conf, "", "");
 	AUTO_DIR DIR *dir = opendir(path);
 
 	for (const struct dirent *file; dir && (file = readdir(dir));)
-		free(docker_ids_resolve_network(env, file->d_name, NULL));
+		free(docker_ids_resolve_network(host_conf, file->d_name, NULL));
 }
 
-bool docker_ids_has_other_id(const struct host_paths *env, const char *name, const char *id)
+bool docker_ids_has_other_id(const struct host_conf *host_conf, const char *name, const char *id)
 {
-	AUTO_FREE char *path = format_docker_id_path(env, "", "");
+	AUTO_FREE char *path = format_docker_id_path(host_conf, "", "");
 	AUTO_DIR DIR *dir = opendir(path);
 	char target[PATH_MAX];
 
 	for (const struct dirent *file; dir && (file = readdir(dir));) {
-		AUTO_FREE char *link = format_docker_id_path(env, file->d_name, "");
+		AUTO_FREE char *link = format_docker_id_path(host_conf, file->d_name, "");
 
 		(void)read_id_symlink(link, target);
 		if (strcmp(target, name) == 0 && strcmp(file->d_name, id) != 0)
@@ -157,9 +158,9 @@ bool docker_ids_has_other_id(const struct host_paths *env, const char *name, con
 	return false;
 }
 
-bool docker_ids_has_network(const struct host_paths *env, const char *name)
+bool docker_ids_has_network(const struct host_conf *host_conf, const char *name)
 {
-	return docker_ids_has_other_id(env, name, "");
+	return docker_ids_has_other_id(host_conf, name, "");
 }
 
 int docker_ids_lock_removal(const char *id)
@@ -169,18 +170,18 @@ int docker_ids_lock_removal(const char *id)
 	return lock_acquire(name, REMOVAL_LOCK_MS);
 }
 
-void docker_ids_remove(const struct host_paths *env, const char *id)
+void docker_ids_remove(const struct host_conf *host_conf, const char *id)
 {
-	AUTO_FREE char *path = format_docker_id_path(env, id, "");
+	AUTO_FREE char *path = format_docker_id_path(host_conf, id, "");
 
 	(void)unlink(path);
-	(void)docker_ids_set_keep_marker(env, id, false, NULL);
+	(void)docker_ids_set_keep_marker(host_conf, id, false, NULL);
 }
 
-int docker_ids_set_keep_marker(const struct host_paths *env, const char *id, bool keep,
+int docker_ids_set_keep_marker(const struct host_conf *host_conf, const char *id, bool keep,
 			       struct err *e)
 {
-	AUTO_FREE char *path = format_docker_id_path(env, id, KEEP_SUFFIX);
+	AUTO_FREE char *path = format_docker_id_path(host_conf, id, KEEP_SUFFIX);
 	AUTO_FD int marker = -1;
 	int r;
 
@@ -195,9 +196,9 @@ int docker_ids_set_keep_marker(const struct host_paths *env, const char *id, boo
 	return 0;
 }
 
-bool docker_ids_has_keep_marker(const struct host_paths *env, const char *id)
+bool docker_ids_has_keep_marker(const struct host_conf *host_conf, const char *id)
 {
-	AUTO_FREE char *path = format_docker_id_path(env, id, KEEP_SUFFIX);
+	AUTO_FREE char *path = format_docker_id_path(host_conf, id, KEEP_SUFFIX);
 
 	return access(path, F_OK) == 0;
 }

@@ -16,11 +16,11 @@
 
 #define DOCKER_IDS_NAMELESS "?" /* not a valid network name */
 
-struct host_paths;
+struct host_conf;
 struct err;
 
 /* Return: 0, or a negative errno. */
-int docker_ids_map_to_network(const struct host_paths *env, const char *id, const char *name,
+int docker_ids_map_to_network(const struct host_conf *host_conf, const char *id, const char *name,
 			      bool heddle_publishes_ports, struct err *e);
 
 /*
@@ -28,27 +28,27 @@ int docker_ids_map_to_network(const struct host_paths *env, const char *id, cons
  * @heddle_publishes_ports: receives whether heddle publishes the ports; may be NULL
  * Return: the name, owned by the caller, or NULL.
  */
-char *docker_ids_resolve_network(const struct host_paths *env, const char *id,
+char *docker_ids_resolve_network(const struct host_conf *host_conf, const char *id,
 				 bool *heddle_publishes_ports);
 
 /* Like docker_ids_resolve_network(), but returns NULL instead of waiting for a name. */
-char *docker_ids_resolve_nowait(const struct host_paths *env, const char *id);
+char *docker_ids_resolve_nowait(const struct host_conf *host_conf, const char *id);
 
 /* When the ID was recorded, in seconds since the epoch; 0 if it is unknown. */
-time_t docker_ids_get_time(const struct host_paths *env, const char *id);
+time_t docker_ids_get_time(const struct host_conf *host_conf, const char *id);
 
 /* Point all IDs of network @from to network @to. Return: 0, or a negative errno. */
-int docker_ids_rename_network(const struct host_paths *env, const char *from, const char *to,
+int docker_ids_rename_network(const struct host_conf *host_conf, const char *from, const char *to,
 			      struct err *e);
 
 /* Waits as docker_ids_resolve_network() does, for the names of all new networks. */
-void docker_ids_wait_for_names(const struct host_paths *env);
+void docker_ids_wait_for_names(const struct host_conf *host_conf);
 
 /* Whether any ID maps to @name. */
-bool docker_ids_has_network(const struct host_paths *env, const char *name);
+bool docker_ids_has_network(const struct host_conf *host_conf, const char *name);
 
 /* The same, apart from @id. */
-bool docker_ids_has_other_id(const struct host_paths *env, const char *name, const char *id);
+bool docker_ids_has_other_id(const struct host_conf *host_conf, const char *name, const char *id);
 
 /*
  * Lock the removal of Docker's network @id.  The driver holds the lock while it decides whether heddle's network stays, which
@@ -57,11 +57,11 @@ bool docker_ids_has_other_id(const struct host_paths *env, const char *name, con
 int docker_ids_lock_removal(const char *id);
 
 /* Remove all files of the ID. */
-void docker_ids_remove(const struct host_paths *env, const char *id);
+void docker_ids_remove(const struct host_conf *host_conf, const char *id);
 
 /* Write or remove ID.keep.  Return: 0, or a negative errno. */
-int docker_ids_set_keep_marker(const struct host_paths *env, const char *id, bool keep,
+int docker_ids_set_keep_marker(const struct host_conf *host_conf, const char *id, bool keep,
 			       struct err *e);
-bool docker_ids_has_keep_marker(const struct host_paths *env, const char *id);
+bool docker_ids_has_keep_marker(const struct host_conf *host_conf, const char *id);
 
 #endif

@@ -36,7 +36,7 @@
 
 /* dockerd's state for one pass, which holds the lock. */
 struct sync_pass {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	int lock;
 	json_t *docker_networks;
 	bool has_swarm_plugin;
@@ -87,12 +87,12 @@ static void docker_sync_close(struct sync_pass *p)
 }
 
 /* dockerd accepts two networks of one name if they are created at the same time. */
-static int lock_docker_networks(const struct host_paths *env)
+static int lock_docker_networks(const struct host_conf *host_conf)
 {
-	AUTO_FREE char *path = xasprintf("%s/docker.lock", env->state_dir);
+	AUTO_FREE char *path = xasprintf("%s/docker.lock", host_conf->state_dir);
 	AUTO_FD int fd = -1;
 
-	(void)file_make_dirs(env->state_dir, 0755);
+	(void)file_make_dirs(host_conf->state_dir, 0755);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0 && errno == EROFS)
 		fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -123,21 +123,22 @@ static bool has_swarm_plugin(void)
  * The store is read after the list, so the network of each listed entry is in it.
  * Return: 1; 0 if there is no dockerd to serve, or it does not answer; as store_load().
  */
-static int docker_sync_open(struct sync_pass *p, const struct host_paths *env, struct err *e)
+static int docker_sync_open(struct sync_pass *p, const struct host_conf *host_conf, struct err *e)
 {
 	int r;
 
-	*p = (struct sync_pass){ .env = env,
+	*p = (struct sync_pass){ .host_conf = host_conf,
 				 .lock = -1,
-				 .refs = { .env = env, .store = &p->store } };
-	if (host_is_rootless() || is_draft_conf_dir(env) || !engine_is_running(ENGINE_DOCKER) ||
-	    access(PLUGIN_SOCKET, F_OK) < 0 || docker_mirror_is_disabled())
+				 .refs = { .host_conf = host_conf, .store = &p->store } };
+	if (host_is_rootless() || is_draft_conf_dir(host_conf) ||
+	    !engine_is_running(ENGINE_DOCKER) || access(PLUGIN_SOCKET, F_OK) < 0 ||
+	    docker_mirror_is_disabled())
 		return 0;
-	p->lock = lock_docker_networks(env);
+	p->lock = lock_docker_networks(host_conf);
 	if (engine_list_networks(ENGINE_DOCKER, &p->docker_networks) != ENGINE_ANSWERED)
 		return 0;
 	p->has_swarm_plugin = has_swarm_plugin();
-	r = store_load_skip_bridge_subnet(env, &p->store, e);
+	r = store_load_skip_bridge_subnet(host_conf, &p->store, e);
 
 	return r < 0 ? r : 1;
 }
@@ -297,7 +298,8 @@ static bool is_unlisted_now(const struct sync_pass *p, const struct network *net
 /* Whether the entry maps to network @name, and either has that name or created the network. */
 static bool is_docker_mirror_of(const struct sync_pass *p, const json_t *entry, const char *name)
 {
-	AUTO_FREE char *mapped_name = docker_ids_resolve_nowait(p->env, json_text(entry, "Id"));
+	AUTO_FREE char *mapped_name =
+		docker_ids_resolve_nowait(p->host_conf, json_text(entry, "Id"));
 	const char *mirrored = get_mirrored_network_name(entry);
 
 	if (mirrored)
@@ -340,10 +342,10 @@ static enum obstacle find_outdated_setting(const json_t *entry, const struct net
 	return OBSTACLE_NONE;
 }
 
-enum obstacle docker_mirror_find_obstacle(const struct host_paths *env, const struct store *s,
+enum obstacle docker_mirror_find_obstacle(const struct host_conf *host_conf, const struct store *s,
 					  const json_t *entry, const struct network **ret)
 {
-	AUTO_FREE char *mapped_name = docker_ids_resolve_nowait(env, json_text(entry, "Id"));
+	AUTO_FREE char *mapped_name = docker_ids_resolve_nowait(host_conf, json_text(entry, "Id"));
 	const char *mirrored = get_mirrored_network_name(entry), *target = mirrored ?: mapped_name;
 	const struct network *net = target ? store_network_by_name_or_alias(s, target) : NULL;
 	const struct network *named = store_network_by_name(s, json_text(entry, "Name"));
@@ -377,7 +379,7 @@ static bool report_obstacles(const struct sync_pass *p)
 	json_array_foreach(p->docker_networks, i, entry) {
 		const struct network *net = NULL;
 		const enum obstacle obstacle =
-			docker_mirror_find_obstacle(p->env, &p->store, entry, &net);
+			docker_mirror_find_obstacle(p->host_conf, &p->store, entry, &net);
 
 		if (obstacle == OBSTACLE_NONE)
 			continue;
@@ -386,7 +388,7 @@ static bool report_obstacles(const struct sync_pass *p)
 			obstacles[net - p->store.networks] = obstacle;
 		has_outdated |= obstacle != OBSTACLE_DOCKER_NAME;
 	}
-	obstacles_report_to_netd(p->env, "docker", &p->store, obstacles);
+	obstacles_report_to_netd(p->host_conf, "docker", &p->store, obstacles);
 
 	return has_outdated;
 }
@@ -394,17 +396,17 @@ static bool report_obstacles(const struct sync_pass *p)
 /* ---- changes ----------------------------------------------------------------------- */
 
 /* From now on, removing the entry @id deletes the network, and removing its predecessor doesn't. */
-static void transfer_network_ownership(const struct host_paths *env, const char *name,
+static void transfer_network_ownership(const struct host_conf *host_conf, const char *name,
 				       const char *id)
 {
 	AUTO(store_clear) struct store s = { 0 };
 	const struct network *net;
 	struct err e = { 0 };
-	AUTO_FD int lock = store_lock(env, &e);
+	AUTO_FD int lock = store_lock(host_conf, &e);
 	int r = lock;
 
 	if (r >= 0)
-		r = store_load_skip_bridge_subnet(env, &s, &e);
+		r = store_load_skip_bridge_subnet(host_conf, &s, &e);
 	if (r == 0) {
 		net = store_network_by_name(&s, name);
 		if (net && ownership_get_network_creator(net) == CREATOR_DOCKER) {
@@ -427,7 +429,7 @@ static void create_docker_network(const struct sync_pass *p, const struct networ
 	else if (ownership_get_network_creator(net) == CREATOR_DOCKER &&
 		 engine_inspect_network(ENGINE_DOCKER, name, &created) == ENGINE_ANSWERED &&
 		 get_mirrored_network_name(created))
-		transfer_network_ownership(p->env, net->name, json_text(created, "Id"));
+		transfer_network_ownership(p->host_conf, net->name, json_text(created, "Id"));
 }
 
 /* Deletes Docker's entry only.  Return: whether it is gone. */
@@ -436,13 +438,13 @@ static bool delete_docker_network(const struct sync_pass *p, const json_t *entry
 	const char *id = json_text(entry, "Id");
 	AUTO_FREE char *path = xasprintf("/networks/%s", id), *why = NULL;
 	struct err e = { 0 };
-	int status = docker_ids_set_keep_marker(p->env, id, true, &e);
+	int status = docker_ids_set_keep_marker(p->host_conf, id, true, &e);
 
 	if (status == 0)
 		status = engine_call_docker("DELETE", path, NULL, ENGINE_DOCKER_TIMEOUT_MS, &why);
 	/* After a timeout dockerd may still be deleting, so the keep marker stays. */
 	if (status > 0)
-		(void)docker_ids_set_keep_marker(p->env, id, false, NULL);
+		(void)docker_ids_set_keep_marker(p->host_conf, id, false, NULL);
 	if (status != 404 && (why || *e.msg))
 		warn_once("cannot remove network %s from Docker: %s", json_text(entry, "Name"),
 			  why ?: e.msg);
@@ -464,9 +466,9 @@ static void follow_ports_option(const struct sync_pass *p, const json_t *entry,
 	    strcmp(json_text(json_object_get(entry, "Options"), "ports"), "heddle") != 0 ||
 	    driver_options_parse(net, &o, NULL) < 0 || o.heddle_publishes_ports)
 		return;
-	mapped_name = docker_ids_resolve_network(p->env, id, &heddle_publishes_ports);
+	mapped_name = docker_ids_resolve_network(p->host_conf, id, &heddle_publishes_ports);
 	if (mapped_name && heddle_publishes_ports &&
-	    docker_ids_map_to_network(p->env, id, mapped_name, false, &e) < 0)
+	    docker_ids_map_to_network(p->host_conf, id, mapped_name, false, &e) < 0)
 		warn_once("cannot apply the option ports of network %s: %s", net->name, e.msg);
 }
 
@@ -514,7 +516,7 @@ static bool delete_stale_docker_mirror(struct sync_pass *p, const json_t *entry)
 }
 
 /* In `docker network rm` dockerd hides its entry first, and the driver removes the network then. */
-static bool survives_docker_network_rm(const struct host_paths *env, const struct network *net)
+static bool survives_docker_network_rm(const struct host_conf *host_conf, const struct network *net)
 {
 	const char *id = ownership_get_docker_id(net);
 	AUTO_FD __attribute__((unused)) int removal_lock = -1;
@@ -522,7 +524,7 @@ static bool survives_docker_network_rm(const struct host_paths *env, const struc
 
 	for (int ms = 0; *id && ms < REMOVAL_MS; ms += POLL_MS) {
 		/* The driver saves a new network before it links the ID, so wait for that. */
-		AUTO_FREE char *mapped_name = docker_ids_resolve_network(env, id, NULL);
+		AUTO_FREE char *mapped_name = docker_ids_resolve_network(host_conf, id, NULL);
 
 		if (!mapped_name)
 			break;
@@ -530,7 +532,7 @@ static bool survives_docker_network_rm(const struct host_paths *env, const struc
 	}
 	if (*id)
 		removal_lock = docker_ids_lock_removal(id);
-	lock = store_lock_for_reading(env, NULL);
+	lock = store_lock_for_reading(host_conf, NULL);
 
 	return access(net->conflist_path, F_OK) == 0;
 }
@@ -546,18 +548,18 @@ static bool needs_docker_entry(const struct sync_pass *p, const struct network *
 	if (!docker_mirror_is_possible(net) || find_docker_network(p, p->docker_networks, net))
 		return false;
 	if (!*ownership_get_docker_id(net))
-		return survives_docker_network_rm(p->env, net);
+		return survives_docker_network_rm(p->host_conf, net);
 
-	return is_unlisted_now(p, net) && survives_docker_network_rm(p->env, net) &&
+	return is_unlisted_now(p, net) && survives_docker_network_rm(p->host_conf, net) &&
 	       is_unlisted_now(p, net);
 }
 
-void docker_mirror_add_network(const struct host_paths *env, const struct network *net)
+void docker_mirror_add_network(const struct host_conf *host_conf, const struct network *net)
 {
 	AUTO(docker_sync_close) struct sync_pass p = { .lock = -1 };
 	const json_t *entry;
 
-	if (!docker_mirror_is_possible(net) || docker_sync_open(&p, env, NULL) <= 0)
+	if (!docker_mirror_is_possible(net) || docker_sync_open(&p, host_conf, NULL) <= 0)
 		return;
 	entry = find_docker_network(&p, p.docker_networks, net);
 	if (!entry || delete_stale_docker_mirror(&p, entry))
@@ -568,13 +570,13 @@ void docker_mirror_add_network(const struct host_paths *env, const struct networ
 			    net->name, json_text(entry, "Name"));
 }
 
-void docker_mirror_remove_networks(const struct host_paths *env, const json_t *names)
+void docker_mirror_remove_networks(const struct host_conf *host_conf, const json_t *names)
 {
 	AUTO(docker_sync_close) struct sync_pass p = { .lock = -1 };
 	const json_t *name, *entry;
 	size_t i, k;
 
-	if (json_array_size(names) == 0 || docker_sync_open(&p, env, NULL) <= 0)
+	if (json_array_size(names) == 0 || docker_sync_open(&p, host_conf, NULL) <= 0)
 		return;
 	json_array_foreach(names, i, name) {
 		const struct network *recreated =
@@ -589,10 +591,10 @@ void docker_mirror_remove_networks(const struct host_paths *env, const json_t *n
 	}
 }
 
-int docker_mirror_sync_networks(const struct host_paths *env, struct err *e)
+int docker_mirror_sync_networks(const struct host_conf *host_conf, struct err *e)
 {
 	AUTO(docker_sync_close) struct sync_pass p = { .lock = -1 };
-	const int r = docker_sync_open(&p, env, e);
+	const int r = docker_sync_open(&p, host_conf, e);
 
 	if (r <= 0)
 		return r;

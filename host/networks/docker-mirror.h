@@ -16,7 +16,7 @@
 
 #include "lib/network/obstacle.h"
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct network;
 struct store;
@@ -25,23 +25,23 @@ struct store;
 bool docker_mirror_is_possible(const struct network *net);
 
 /* Create the entry, unless it exists.  Warns if Docker refuses.  Do not hold store_lock(). */
-void docker_mirror_add_network(const struct host_paths *env, const struct network *net);
+void docker_mirror_add_network(const struct host_conf *host_conf, const struct network *net);
 
 /* Delete the entries of removed networks.  @names: an array of strings */
-void docker_mirror_remove_networks(const struct host_paths *env, const json_t *names);
+void docker_mirror_remove_networks(const struct host_conf *host_conf, const json_t *names);
 
 /**
  * docker_mirror_find_obstacle() - whether an entry of dockerd's list is outdated, or has a cluster network's name
  * @ret: receives the affected network of @s, unless the result is OBSTACLE_NONE
  */
-enum obstacle docker_mirror_find_obstacle(const struct host_paths *env, const struct store *s,
+enum obstacle docker_mirror_find_obstacle(const struct host_conf *host_conf, const struct store *s,
 					  const json_t *entry, const struct network **ret);
 
 /*
  * Reconcile all entries, and report the remaining obstacles to netd.
  * Return: 1 if an outdated entry stays; otherwise 0, or as store_load().
  */
-int docker_mirror_sync_networks(const struct host_paths *env, struct err *e);
+int docker_mirror_sync_networks(const struct host_conf *host_conf, struct err *e);
 
 /* Whether netd.conf has "docker-socket = off": Docker is then not served on this host. */
 bool docker_mirror_is_disabled(void);

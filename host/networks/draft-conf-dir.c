@@ -55,23 +55,23 @@ static bool is_same_dir(const char *a, const char *b)
 				     x.st_ino == y.st_ino);
 }
 
-bool is_draft_conf_dir(const struct host_paths *env)
+bool is_draft_conf_dir(const struct host_conf *host_conf)
 {
 	struct host_dirs dirs;
 
 	list_host_cni_conf_dirs(&dirs);
 	for (size_t i = 0; i < ARRAY_SIZE(dirs.list); i++)
-		if (dirs.list[i] && is_same_dir(dirs.list[i], env->conf_dir))
+		if (dirs.list[i] && is_same_dir(dirs.list[i], host_conf->conf_dir))
 			return false;
 
 	return true;
 }
 
-static bool dir_has_same_name_or_bridge(const struct host_paths *env, const char *dir,
+static bool dir_has_same_name_or_bridge(const struct host_conf *host_conf, const char *dir,
 					const struct network *net)
 {
 	AUTO(store_clear) struct store s = { 0 };
-	struct host_paths dir_env = *env;
+	struct host_conf dir_env = *host_conf;
 
 	dir_env.conf_dir = dir;
 	if (store_load_skip_bridge_subnet(&dir_env, &s, NULL) < 0)
@@ -90,21 +90,22 @@ static bool dir_has_same_name_or_bridge(const struct host_paths *env, const char
 	return false;
 }
 
-bool draft_network_is_shadowed(const struct host_paths *env, const struct network *net)
+bool draft_network_is_shadowed(const struct host_conf *host_conf, const struct network *net)
 {
 	struct host_dirs dirs;
 
-	if (!is_draft_conf_dir(env))
+	if (!is_draft_conf_dir(host_conf))
 		return false;
 	list_host_cni_conf_dirs(&dirs);
 	for (size_t i = 0; i < ARRAY_SIZE(dirs.list); i++)
-		if (dirs.list[i] && dir_has_same_name_or_bridge(env, dirs.list[i], net))
+		if (dirs.list[i] && dir_has_same_name_or_bridge(host_conf, dirs.list[i], net))
 			return true;
 
 	return false;
 }
 
-bool draft_is_host_bridge(const struct host_paths *env, char *bridge)
+bool draft_is_host_bridge(const struct host_conf *host_conf, char *bridge)
 {
-	return draft_network_is_shadowed(env, &(struct network){ .bridge_or_parent = bridge });
+	return draft_network_is_shadowed(host_conf,
+					 &(struct network){ .bridge_or_parent = bridge });
 }

@@ -11,18 +11,18 @@
 
 #include <stdbool.h>
 
-struct host_paths;
+struct host_conf;
 struct network;
 
-bool is_draft_conf_dir(const struct host_paths *env);
+bool is_draft_conf_dir(const struct host_conf *host_conf);
 
 /*
  * Whether @net is a draft, and a network of the host's own directories has its name or its bridge.
  * The bridge and the leases are then that network's.  Also true if a directory cannot be read.
  */
-bool draft_network_is_shadowed(const struct host_paths *env, const struct network *net);
+bool draft_network_is_shadowed(const struct host_conf *host_conf, const struct network *net);
 
 /* The same question for a bridge that no draft names. */
-bool draft_is_host_bridge(const struct host_paths *env, char *bridge);
+bool draft_is_host_bridge(const struct host_conf *host_conf, char *bridge);
 
 #endif

@@ -7,35 +7,35 @@
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 
-void engines_register_network(const struct host_paths *env, const struct network *net)
+void engines_register_network(const struct host_conf *host_conf, const struct network *net)
 {
 	AUTO(store_clear) struct store s = { 0 };
 
 	/* netd chooses the subnets, and writes the file. */
 	if (net->scope != NETWORK_LOCAL && !net->conflist_path)
-		net = store_wait_for_network(env, net->name, &s);
+		net = store_wait_for_network(host_conf, net->name, &s);
 	if (!net)
 		return;
-	docker_mirror_add_network(env, net);
-	podman_mirror_add_network(env, net);
+	docker_mirror_add_network(host_conf, net);
+	podman_mirror_add_network(host_conf, net);
 }
 
-void engines_unregister_networks(const struct host_paths *env, const json_t *names)
+void engines_unregister_networks(const struct host_conf *host_conf, const json_t *names)
 {
 	const json_t *name;
 	size_t i;
 
-	docker_mirror_remove_networks(env, names);
+	docker_mirror_remove_networks(host_conf, names);
 	json_array_foreach(names, i, name)
-		podman_mirror_remove_network(env, json_string_value(name));
+		podman_mirror_remove_network(host_conf, json_string_value(name));
 }
 
 /* Podman first: its sync may restore a network that Docker's containers use. */
-int engines_sync_networks(const struct host_paths *env, struct err *e)
+int engines_sync_networks(const struct host_conf *host_conf, struct err *e)
 {
-	const int r = podman_mirror_sync_networks(env, e);
+	const int r = podman_mirror_sync_networks(host_conf, e);
 
 	if (r < 0)
 		return r;
-	return docker_mirror_sync_networks(env, e);
+	return docker_mirror_sync_networks(host_conf, e);
 }

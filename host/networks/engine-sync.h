@@ -11,17 +11,17 @@
 
 #include <jansson.h>
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct network;
 
 /* Register a new network with the engines. Warns if one of them rejects it. */
-void engines_register_network(const struct host_paths *env, const struct network *net);
+void engines_register_network(const struct host_conf *host_conf, const struct network *net);
 
 /* Unregister removed networks. @names: an array of strings */
-void engines_unregister_networks(const struct host_paths *env, const json_t *names);
+void engines_unregister_networks(const struct host_conf *host_conf, const json_t *names);
 
 /* Reconcile the lists of both engines with the store.  Return: as docker_mirror_sync_networks(). */
-int engines_sync_networks(const struct host_paths *env, struct err *e);
+int engines_sync_networks(const struct host_conf *host_conf, struct err *e);
 
 #endif

@@ -16,16 +16,16 @@
 #include "lib/base/memory.h"
 #include "lib/network/network.h"
 
-static char *format_hook_record_path(const struct host_paths *env, const char *network)
+static char *format_hook_record_path(const struct host_conf *host_conf, const char *network)
 {
-	return xasprintf("%s/hooked/%s", env->state_dir, network);
+	return xasprintf("%s/hooked/%s", host_conf->state_dir, network);
 }
 
-void hook_users_record_container(const struct host_paths *env, const struct network *net,
+void hook_users_record_container(const struct host_conf *host_conf, const struct network *net,
 				 const char *container)
 {
-	AUTO_FREE char *dir = format_hook_record_path(env, ""),
-		       *path = format_hook_record_path(env, net->name);
+	AUTO_FREE char *dir = format_hook_record_path(host_conf, ""),
+		       *path = format_hook_record_path(host_conf, net->name);
 
 	if (net->scope == NETWORK_SWARM)
 		return;
@@ -36,10 +36,10 @@ void hook_users_record_container(const struct host_paths *env, const struct netw
 			path, strerror(errno), net->name, container);
 }
 
-int hook_users_check_network_unused(const struct host_paths *env, const char *network,
+int hook_users_check_network_unused(const struct host_conf *host_conf, const char *network,
 				    struct err *e)
 {
-	AUTO_FREE char *path = format_hook_record_path(env, network);
+	AUTO_FREE char *path = format_hook_record_path(host_conf, network);
 	char container[NAME_MAX + 1] = "";
 
 	if (readlink(path, container, sizeof(container) - 1) > 0)
@@ -52,20 +52,20 @@ int hook_users_check_network_unused(const struct host_paths *env, const char *ne
 	return 0;
 }
 
-int hook_users_rename_network(const struct host_paths *env, const char *from, const char *to,
+int hook_users_rename_network(const struct host_conf *host_conf, const char *from, const char *to,
 			      struct err *e)
 {
-	AUTO_FREE char *old = format_hook_record_path(env, from),
-		       *path = format_hook_record_path(env, to);
+	AUTO_FREE char *old = format_hook_record_path(host_conf, from),
+		       *path = format_hook_record_path(host_conf, to);
 
 	if (rename(old, path) < 0 && errno != ENOENT)
 		return err_sys(e, errno, "rename %s", old);
 	return 0;
 }
 
-void hook_users_remove_network(const struct host_paths *env, const char *network)
+void hook_users_remove_network(const struct host_conf *host_conf, const char *network)
 {
-	AUTO_FREE char *path = format_hook_record_path(env, network);
+	AUTO_FREE char *path = format_hook_record_path(host_conf, network);
 
 	(void)unlink(path);
 }

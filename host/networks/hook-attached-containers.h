@@ -11,22 +11,22 @@
 #ifndef NETWORKS_HOOK_ATTACHED_CONTAINERS_H
 #define NETWORKS_HOOK_ATTACHED_CONTAINERS_H
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct network;
 
 /* Records nothing for a cluster's network, which no prune removes.  A failure is a warning. */
-void hook_users_record_container(const struct host_paths *env, const struct network *net,
+void hook_users_record_container(const struct host_conf *host_conf, const struct network *net,
 				 const char *container);
 
 /* Return: 0 if there is no record; else -EAGAIN, with the container's name if it is readable. */
-int hook_users_check_network_unused(const struct host_paths *env, const char *network,
+int hook_users_check_network_unused(const struct host_conf *host_conf, const char *network,
 				    struct err *e);
 
 /* Return: 0, also without a record, or a negative errno. */
-int hook_users_rename_network(const struct host_paths *env, const char *from, const char *to,
+int hook_users_rename_network(const struct host_conf *host_conf, const char *from, const char *to,
 			      struct err *e);
 
-void hook_users_remove_network(const struct host_paths *env, const char *network);
+void hook_users_remove_network(const struct host_conf *host_conf, const char *network);
 
 #endif

@@ -40,12 +40,12 @@
 #define DEFAULT_NETWORK "podman" /* built into Podman, unless a file overrides it */
 
 /* Podman warns about each network whose driver it lacks. */
-static bool is_netavark_driver_installed(const struct host_paths *env)
+static bool is_netavark_driver_installed(const struct host_conf *host_conf)
 {
 	static const char *const dirs[] = NETAVARK_PLUGIN_DIRS;
 
-	for (size_t i = 0; env->podman_network_dir && !host_is_rootless() && i < ARRAY_SIZE(dirs);
-	     i++) {
+	for (size_t i = 0;
+	     host_conf->podman_network_dir && !host_is_rootless() && i < ARRAY_SIZE(dirs); i++) {
 		AUTO_FREE char *driver = xasprintf("%s/heddle", dirs[i]);
 
 		if (access(driver, X_OK) == 0)
@@ -57,9 +57,9 @@ static bool is_netavark_driver_installed(const struct host_paths *env)
 
 /* ---- files ------------------------------------------------------------------- */
 
-static char *format_backup_dir(const struct host_paths *env)
+static char *format_backup_dir(const struct host_conf *host_conf)
 {
-	return xasprintf("%s/podman", env->state_dir);
+	return xasprintf("%s/podman", host_conf->state_dir);
 }
 
 static json_t *load_podman_network(const char *dir, const char *name)
@@ -140,44 +140,45 @@ static json_t *format_podman_mirror_json(const struct network *net, const char *
 }
 
 /* Podman's containers refer to a network by its name, so a mirror can be updated in place. */
-static void write_podman_mirror(const struct host_paths *env, const struct network *net,
+static void write_podman_mirror(const struct host_conf *host_conf, const struct network *net,
 				const char *name)
 {
 	AUTO_JSON json_t *wanted = format_podman_mirror_json(net, name),
-			 *existing = load_podman_network(env->podman_network_dir, name);
+			 *existing = load_podman_network(host_conf->podman_network_dir, name);
 
 	/* `podman network update` owns this list. */
 	(void)json_object_set(wanted, "network_dns_servers",
 			      json_object_get(existing, "network_dns_servers"));
 	if (wanted && strcmp(name, DEFAULT_NETWORK) != 0 &&
 	    (!existing || (is_podman_mirror(existing) && !json_equal(existing, wanted))))
-		save_podman_network(env->podman_network_dir, name, wanted, existing);
+		save_podman_network(host_conf->podman_network_dir, name, wanted, existing);
 }
 
-void podman_mirror_add_network(const struct host_paths *env, const struct network *net)
+void podman_mirror_add_network(const struct host_conf *host_conf, const struct network *net)
 {
-	if (!is_netavark_driver_installed(env) || net->origin != NETWORK_OURS || net->config_only)
+	if (!is_netavark_driver_installed(host_conf) || net->origin != NETWORK_OURS ||
+	    net->config_only)
 		return;
-	write_podman_mirror(env, net, net->name);
+	write_podman_mirror(host_conf, net, net->name);
 	if (*ownership_get_network_alias(net))
-		write_podman_mirror(env, net, ownership_get_network_alias(net));
+		write_podman_mirror(host_conf, net, ownership_get_network_alias(net));
 }
 
-void podman_mirror_remove_network(const struct host_paths *env, const char *name)
+void podman_mirror_remove_network(const struct host_conf *host_conf, const char *name)
 {
 	AUTO_JSON json_t *doc = NULL;
 	const char *target_network;
 
-	if (!env->podman_network_dir)
+	if (!host_conf->podman_network_dir)
 		return;
-	doc = load_podman_network(env->podman_network_dir, name);
+	doc = load_podman_network(host_conf->podman_network_dir, name);
 	target_network = doc ? netavark_get_joined_network(doc) : NULL;
 	if (target_network && strcmp(target_network, name) == 0)
-		delete_podman_network(env->podman_network_dir, name);
+		delete_podman_network(host_conf->podman_network_dir, name);
 }
 
 /* The network may have been removed on another host. */
-static void delete_stale_podman_mirror(const struct host_paths *env, const struct store *s,
+static void delete_stale_podman_mirror(const struct host_conf *host_conf, const struct store *s,
 				       const char *name, const char *target_network)
 {
 	AUTO_JSON json_t *doc = NULL;
@@ -185,23 +186,24 @@ static void delete_stale_podman_mirror(const struct host_paths *env, const struc
 	if (store_network_by_name_or_alias(s, target_network) ||
 	    store_may_have_unreadable(s, target_network))
 		return;
-	doc = load_podman_network(env->podman_network_dir, name);
+	doc = load_podman_network(host_conf->podman_network_dir, name);
 	if (is_podman_mirror(doc))
-		delete_podman_network(env->podman_network_dir, name);
+		delete_podman_network(host_conf->podman_network_dir, name);
 }
 
 /* ---- networks that Podman created -------------------------------------------------- */
 
-void podman_mirror_delete_backup(const struct host_paths *env, const char *name)
+void podman_mirror_delete_backup(const struct host_conf *host_conf, const char *name)
 {
-	AUTO_FREE char *dir = format_backup_dir(env);
+	AUTO_FREE char *dir = format_backup_dir(host_conf);
 
 	delete_podman_network(dir, name);
 }
 
-static void update_podman_network_backup(const struct host_paths *env, const struct network *net)
+static void update_podman_network_backup(const struct host_conf *host_conf,
+					 const struct network *net)
 {
-	AUTO_FREE char *dir = format_backup_dir(env);
+	AUTO_FREE char *dir = format_backup_dir(host_conf);
 	AUTO_JSON json_t *doc = json_load_file(net->conflist_path, 0, NULL),
 			 *copy = load_podman_network(dir, net->name);
 
@@ -232,9 +234,10 @@ static int release_unreferenced_network(struct references *refs, const struct ne
 }
 
 /* Return: the backup of the network @name if Podman has removed its file, owned by the caller; or NULL. */
-static json_t *load_removed_network(const struct host_paths *env, const char *dir, const char *name)
+static json_t *load_removed_network(const struct host_conf *host_conf, const char *dir,
+				    const char *name)
 {
-	AUTO_FREE char *original = xasprintf("%s/%s.json", env->podman_network_dir, name);
+	AUTO_FREE char *original = xasprintf("%s/%s.json", host_conf->podman_network_dir, name);
 
 	if (access(original, F_OK) == 0)
 		return NULL;
@@ -244,7 +247,7 @@ static json_t *load_removed_network(const struct host_paths *env, const char *di
 static void restore_network_if_referenced(struct references *refs, const char *dir,
 					  const char *name)
 {
-	const struct host_paths *env = refs->env;
+	const struct host_conf *host_conf = refs->host_conf;
 	AUTO(network_clear) struct network net = { 0 };
 	AUTO_JSON json_t *copy = NULL;
 	struct err why = { 0 };
@@ -254,7 +257,7 @@ static void restore_network_if_referenced(struct references *refs, const char *d
 	if (existing && ownership_get_network_creator(existing) == CREATOR_PODMAN)
 		return;
 	if (!existing)
-		copy = load_removed_network(env, dir, name);
+		copy = load_removed_network(host_conf, dir, name);
 	if (copy && netavark_parse_network(copy, NULL, &net, NULL) >= 0)
 		r = release_unreferenced_network(refs, &net, &why);
 	if (r == 0)
@@ -262,7 +265,7 @@ static void restore_network_if_referenced(struct references *refs, const char *d
 	/* The removal of a network after the engines were asked brings another pass. */
 	if (r == 0 || r == -ENODATA)
 		return;
-	save_podman_network(env->podman_network_dir, name, copy, false);
+	save_podman_network(host_conf->podman_network_dir, name, copy, false);
 	notice_warn("restored network %s, which Podman had removed: %s; `heddle network rm %s` "
 		    "removes it for all engines",
 		    name, why.msg, name);
@@ -271,7 +274,7 @@ static void restore_network_if_referenced(struct references *refs, const char *d
 /* Gets the engines' answers for restore_network_if_referenced(), before the store is locked. */
 static void ask_engines_if_removed(struct references *refs, const char *dir, const char *name)
 {
-	AUTO_JSON json_t *copy = load_removed_network(refs->env, dir, name);
+	AUTO_JSON json_t *copy = load_removed_network(refs->host_conf, dir, name);
 	AUTO(network_clear) struct network net = { 0 };
 
 	if (copy && netavark_parse_network(copy, NULL, &net, NULL) >= 0)
@@ -281,7 +284,7 @@ static void ask_engines_if_removed(struct references *refs, const char *dir, con
 static void visit_backups(struct references *refs,
 			  void (*visit)(struct references *refs, const char *dir, const char *name))
 {
-	AUTO_FREE char *path = format_backup_dir(refs->env);
+	AUTO_FREE char *path = format_backup_dir(refs->host_conf);
 	AUTO_DIR DIR *dir = opendir(path);
 
 	for (const struct dirent *file; dir && (file = readdir(dir));) {
@@ -298,40 +301,40 @@ static void visit_backups(struct references *refs,
 /* ---- sync ------------------------------------------------------------------ */
 
 /* Holds the lock, or a mirror could be written after its network's removal. */
-int podman_mirror_sync_networks(const struct host_paths *env, struct err *e)
+int podman_mirror_sync_networks(const struct host_conf *host_conf, struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
-	AUTO(references_clear) struct references refs = { .env = env, .store = &s };
+	AUTO(references_clear) struct references refs = { .host_conf = host_conf, .store = &s };
 	AUTO_FD int lock = -1;
 	int r;
 
-	if (!is_netavark_driver_installed(env) || is_draft_conf_dir(env))
+	if (!is_netavark_driver_installed(host_conf) || is_draft_conf_dir(host_conf))
 		return 0;
 	visit_backups(&refs, ask_engines_if_removed);
 	references_stop_asking(&refs);
-	lock = store_lock_for_reading(env, e);
+	lock = store_lock_for_reading(host_conf, e);
 	if (lock < 0)
 		return lock;
-	r = store_load_skip_bridge_subnet(env, &s, e);
+	r = store_load_skip_bridge_subnet(host_conf, &s, e);
 	if (r < 0)
 		return r;
 	visit_backups(&refs, restore_network_if_referenced);
 	for (size_t i = 0; i < s.heddle_name_by_podman_name.count; i++)
-		delete_stale_podman_mirror(env, &s, s.heddle_name_by_podman_name.items[i].key,
+		delete_stale_podman_mirror(host_conf, &s, s.heddle_name_by_podman_name.items[i].key,
 					   s.heddle_name_by_podman_name.items[i].value);
 	for (size_t i = 0; i < s.n_networks; i++)
 		if (ownership_get_network_creator(&s.networks[i]) == CREATOR_PODMAN)
-			update_podman_network_backup(env, &s.networks[i]);
+			update_podman_network_backup(host_conf, &s.networks[i]);
 		else
-			podman_mirror_add_network(env, &s.networks[i]);
+			podman_mirror_add_network(host_conf, &s.networks[i]);
 
 	return 0;
 }
 
 /* Whether the name of @net means another network to Podman. */
-static bool is_name_taken(const struct host_paths *env, const struct network *net)
+static bool is_name_taken(const struct host_conf *host_conf, const struct network *net)
 {
-	AUTO_JSON json_t *doc = load_podman_network(env->podman_network_dir, net->name);
+	AUTO_JSON json_t *doc = load_podman_network(host_conf->podman_network_dir, net->name);
 
 	if (!doc)
 		return false;
@@ -340,21 +343,21 @@ static bool is_name_taken(const struct host_paths *env, const struct network *ne
 	       strcmp(netavark_get_joined_network(doc) ?: "", net->name) != 0;
 }
 
-static void report_obstacles(const struct host_paths *env)
+static void report_obstacles(const struct host_conf *host_conf)
 {
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO_FREE enum obstacle *obstacles = NULL;
 
-	if (store_load_skip_bridge_subnet(env, &s, NULL) < 0)
+	if (store_load_skip_bridge_subnet(host_conf, &s, NULL) < 0)
 		return;
 	obstacles = xcalloc(s.n_networks, sizeof(*obstacles));
 	for (size_t i = 0; i < s.n_networks; i++)
-		if (is_managed_by_netd(&s.networks[i]) && is_name_taken(env, &s.networks[i]))
+		if (is_managed_by_netd(&s.networks[i]) && is_name_taken(host_conf, &s.networks[i]))
 			obstacles[i] = OBSTACLE_PODMAN_NAME;
-	obstacles_report_to_netd(env, "podman", &s, obstacles);
+	obstacles_report_to_netd(host_conf, "podman", &s, obstacles);
 }
 
-static void run_podman_mirror_sync_loop(const struct host_paths *env)
+static void run_podman_mirror_sync_loop(const struct host_conf *host_conf)
 {
 	AUTO_FD int obstacle_reporter_lock = -1;
 	struct pollfd changes = { .events = POLLIN };
@@ -367,21 +370,21 @@ static void run_podman_mirror_sync_loop(const struct host_paths *env)
 	(void)lock_acquire_shared(&obstacle_reporter_lock, OBSTACLE_PODMAN_LOCK, OBSTACLE_LOCK_MS);
 	for (;;) {
 		/* Watch first, because a file may change during the sync. */
-		store_watch_conf_dirs(env, &files);
-		if (podman_mirror_sync_networks(env, &e) < 0)
+		store_watch_conf_dirs(host_conf, &files);
+		if (podman_mirror_sync_networks(host_conf, &e) < 0)
 			notice_warn("cannot update Podman's networks: %s", e.msg);
-		report_obstacles(env);
+		report_obstacles(host_conf);
 		while (poll(&changes, 1, RESYNC_MS) > 0 && !store_has_changed(&files))
 			;
 	}
 }
 
-void podman_mirror_start_watch(const struct host_paths *env)
+void podman_mirror_start_watch(const struct host_conf *host_conf)
 {
 	const pid_t parent = getpid();
 	pid_t pid;
 
-	if (!is_netavark_driver_installed(env))
+	if (!is_netavark_driver_installed(host_conf))
 		return;
 	pid = fork();
 	if (pid < 0)
@@ -389,7 +392,7 @@ void podman_mirror_start_watch(const struct host_paths *env)
 	if (pid != 0)
 		return;
 	(void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-	if (getppid() == parent && file_make_dirs(env->podman_network_dir, 0755) == 0)
-		run_podman_mirror_sync_loop(env);
+	if (getppid() == parent && file_make_dirs(host_conf->podman_network_dir, 0755) == 0)
+		run_podman_mirror_sync_loop(host_conf);
 	_exit(0);
 }

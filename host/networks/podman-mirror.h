@@ -12,26 +12,26 @@
 #ifndef NETWORKS_PODMAN_MIRROR_H
 #define NETWORKS_PODMAN_MIRROR_H
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct network;
 
 /* Write the mirror, unless Podman has a network of its own by that name. */
-void podman_mirror_add_network(const struct host_paths *env, const struct network *net);
+void podman_mirror_add_network(const struct host_conf *host_conf, const struct network *net);
 
 /* Delete the mirror of a removed network. */
-void podman_mirror_remove_network(const struct host_paths *env, const char *name);
+void podman_mirror_remove_network(const struct host_conf *host_conf, const char *name);
 
 /* Delete the copy of Podman's network @name, under store_lock(), so that its removal is final. */
-void podman_mirror_delete_backup(const struct host_paths *env, const char *name);
+void podman_mirror_delete_backup(const struct host_conf *host_conf, const char *name);
 
 /* Reconcile all files.  Return: 0, or as store_lock() and store_load(). */
-int podman_mirror_sync_networks(const struct host_paths *env, struct err *e);
+int podman_mirror_sync_networks(const struct host_conf *host_conf, struct err *e);
 
 /*
  * Start a process that reconciles after each change in the two directories, and reports obstacles to
  * netd.  It ends with this one.
  */
-void podman_mirror_start_watch(const struct host_paths *env);
+void podman_mirror_start_watch(const struct host_conf *host_conf);
 
 #endif

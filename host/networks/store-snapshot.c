@@ -18,7 +18,7 @@ static struct timespec get_change_time(const char *dir)
 }
 
 /* By content: an edit in place may leave the size and the coarse timestamps as they were. */
-static bool is_file_unchanged(const struct host_paths *env, const struct network *net)
+static bool is_file_unchanged(const struct host_conf *host_conf, const struct network *net)
 {
 	AUTO(network_clear) struct network podman = { 0 };
 	AUTO_FREE char *lease_dir = NULL;
@@ -33,14 +33,14 @@ static bool is_file_unchanged(const struct host_paths *env, const struct network
 	doc = file.doc;
 	if (!netavark_uses_heddle_driver(doc))
 		return json_equal(doc, net->conflist);
-	lease_dir = store_get_lease_dir(env);
+	lease_dir = store_get_lease_dir(host_conf);
 
 	return !netavark_get_joined_network(doc) &&
 	       netavark_parse_network(doc, lease_dir, &podman, NULL) == 0 &&
 	       json_equal(podman.conflist, net->conflist);
 }
 
-static bool is_network_unchanged(const struct host_paths *env, const struct store *s,
+static bool is_network_unchanged(const struct host_conf *host_conf, const struct store *s,
 				 const struct network *net)
 {
 	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
@@ -49,27 +49,27 @@ static bool is_network_unchanged(const struct host_paths *env, const struct stor
 					 strcmp(net->bridge_or_parent, other->bridge_or_parent) ==
 						 0;
 
-		if ((other == net || shares_link) && !is_file_unchanged(env, other))
+		if ((other == net || shares_link) && !is_file_unchanged(host_conf, other))
 			return false;
 	}
 
 	return true;
 }
 
-int store_snapshot_refresh(const struct host_paths *env, const char *name,
+int store_snapshot_refresh(const struct host_conf *host_conf, const char *name,
 			   struct store_snapshot *snap, struct err *e)
 {
-	const struct timespec dir_ctimes[] = { get_change_time(env->conf_dir),
-					       get_change_time(env->podman_network_dir) };
+	const struct timespec dir_ctimes[] = { get_change_time(host_conf->conf_dir),
+					       get_change_time(host_conf->podman_network_dir) };
 	const struct network *net = store_network_by_name(&snap->store, name);
 
 	if (net && memcmp(dir_ctimes, snap->dir_ctimes, sizeof(dir_ctimes)) == 0 &&
-	    is_network_unchanged(env, &snap->store, net))
+	    is_network_unchanged(host_conf, &snap->store, net))
 		return 0;
 	store_clear(&snap->store);
 	memcpy(snap->dir_ctimes, dir_ctimes, sizeof(dir_ctimes));
 
-	return store_load_skip_bridge_subnet(env, &snap->store, e);
+	return store_load_skip_bridge_subnet(host_conf, &snap->store, e);
 }
 
 void store_snapshot_clear(struct store_snapshot *snap)

@@ -27,7 +27,7 @@ struct store_snapshot {
  *
  * Return: as store_load_skip_bridge_subnet().
  */
-int store_snapshot_refresh(const struct host_paths *env, const char *name,
+int store_snapshot_refresh(const struct host_conf *host_conf, const char *name,
 			   struct store_snapshot *snap, struct err *e);
 void store_snapshot_clear(struct store_snapshot *snap);
 

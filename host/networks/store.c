@@ -75,21 +75,21 @@ static void remove_temp_files(const char *path)
 			(void)unlinkat(dirfd(dir), d->d_name, 0);
 }
 
-static int open_store_lock(const struct host_paths *env, struct err *e)
+static int open_store_lock(const struct host_conf *host_conf, struct err *e)
 {
-	AUTO_FD int dir = open_or_create_dir(env->conf_dir, e);
+	AUTO_FD int dir = open_or_create_dir(host_conf->conf_dir, e);
 	int fd;
 
 	if (dir < 0)
 		return dir;
 	fd = openat(dir, LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
-		return err_sys(e, errno, "open %s/" LOCK_NAME, env->conf_dir);
+		return err_sys(e, errno, "open %s/" LOCK_NAME, host_conf->conf_dir);
 	return fd;
 }
 
 /* @lock_fd: the lock file, which this takes over; or an errno, which it returns */
-static int take_store_lock(const struct host_paths *env, int lock_fd, struct err *e)
+static int take_store_lock(const struct host_conf *host_conf, int lock_fd, struct err *e)
 {
 	AUTO_FREE char *config_only_dir = NULL;
 	AUTO_FD int fd = lock_fd;
@@ -102,25 +102,25 @@ static int take_store_lock(const struct host_paths *env, int lock_fd, struct err
 		return err_msg(e, EAGAIN,
 			       "another heddle process has held %s/" LOCK_NAME
 			       " for %d s: try again",
-			       env->conf_dir, LOCK_MS / 1000);
+			       host_conf->conf_dir, LOCK_MS / 1000);
 	if (r < 0)
-		return err_sys(e, -r, "lock %s/" LOCK_NAME, env->conf_dir);
-	remove_temp_files(env->conf_dir);
-	config_only_dir = xasprintf("%s/networks", env->state_dir);
+		return err_sys(e, -r, "lock %s/" LOCK_NAME, host_conf->conf_dir);
+	remove_temp_files(host_conf->conf_dir);
+	config_only_dir = xasprintf("%s/networks", host_conf->state_dir);
 	remove_temp_files(config_only_dir);
 
 	return MOVE_FD(fd);
 }
 
-int store_lock(const struct host_paths *env, struct err *e)
+int store_lock(const struct host_conf *host_conf, struct err *e)
 {
-	return take_store_lock(env, open_store_lock(env, e), e);
+	return take_store_lock(host_conf, open_store_lock(host_conf, e), e);
 }
 
-int store_lock_for_reading(const struct host_paths *env, struct err *e)
+int store_lock_for_reading(const struct host_conf *host_conf, struct err *e)
 {
-	AUTO_FREE char *path = xasprintf("%s/" LOCK_NAME, env->conf_dir);
-	int fd = open_store_lock(env, e);
+	AUTO_FREE char *path = xasprintf("%s/" LOCK_NAME, host_conf->conf_dir);
+	int fd = open_store_lock(host_conf, e);
 
 	if (fd == -EROFS) {
 		fd = disk_lock_open_read_only(path);
@@ -128,7 +128,7 @@ int store_lock_for_reading(const struct host_paths *env, struct err *e)
 			return err_sys(e, -fd, "lock %s", path);
 	}
 
-	return take_store_lock(env, fd, e);
+	return take_store_lock(host_conf, fd, e);
 }
 
 #define NETWORK_LOCK	"holders of network %s"
@@ -235,12 +235,12 @@ static int write_conflist_file(const struct network *net, const char *path, bool
 	return 0;
 }
 
-int store_add_network(const struct host_paths *env, struct network *net, struct err *e)
+int store_add_network(const struct host_conf *host_conf, struct network *net, struct err *e)
 {
 	AUTO_FREE char *path =
 		net->config_only
-			? xasprintf("%s/networks/%s.json", env->state_dir, net->name)
-			: xasprintf("%s/" NETWORK_FILE_NAME("%s"), env->conf_dir, net->name);
+			? xasprintf("%s/networks/%s.json", host_conf->state_dir, net->name)
+			: xasprintf("%s/" NETWORK_FILE_NAME("%s"), host_conf->conf_dir, net->name);
 	const int r = write_conflist_file(net, path, true, e);
 
 	if (r < 0)
@@ -296,9 +296,9 @@ int store_remove_network(const struct network *net, struct err *e)
 	return 0;
 }
 
-void store_fsync_conf_dir(const struct host_paths *env)
+void store_fsync_conf_dir(const struct host_conf *host_conf)
 {
-	AUTO_FD int fd = open(env->conf_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	AUTO_FD int fd = open(host_conf->conf_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	if (fd >= 0)
 		(void)fsync(fd);
@@ -307,7 +307,7 @@ void store_fsync_conf_dir(const struct host_paths *env)
 /* ---- loading --------------------------------------------------------------- */
 
 struct store_load {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	void (*warn)(const char *text);
 	bool skips_bridge_overlap_check;
 	struct store store;
@@ -330,9 +330,9 @@ void store_clear(struct store *s)
 	*s = (struct store){ 0 };
 }
 
-char *store_get_lease_dir(const struct host_paths *env)
+char *store_get_lease_dir(const struct host_conf *host_conf)
 {
-	return xasprintf("%s/" CNI_LEASES_SUBDIR, env->cache_dir);
+	return xasprintf("%s/" CNI_LEASES_SUBDIR, host_conf->cache_dir);
 }
 
 /* ---- the list ------------------------------------------------------------ */
@@ -489,7 +489,7 @@ static int load_network_file(struct store_load *load, const char *path, bool con
 		skip_unusable_file(load, path, name, r, &why);
 	else if (net.config_only != config_only)
 		store_warn(load, "%s: not used: a config-only network belongs in %s/networks", path,
-			   load->env->state_dir);
+			   load->host_conf->state_dir);
 	else if (!warn_if_name_taken(load, &net, path))
 		store_append_network(s, &net);
 
@@ -511,7 +511,7 @@ static int load_config_only_network(struct store_load *load, const char *path, s
 static int read_podman_network(struct store_load *load, const char *path, struct err *e)
 {
 	AUTO(network_clear) struct network net = { 0 };
-	AUTO_FREE char *lease_dir = store_get_lease_dir(load->env);
+	AUTO_FREE char *lease_dir = store_get_lease_dir(load->host_conf);
 	AUTO_JSON json_t *doc = NULL;
 	const char *target_network;
 	struct conf_file file;
@@ -634,7 +634,7 @@ static int load_nerdctl_namespace(struct store_load *load, const char *path, str
 
 static int load_builtin_networks(struct store_load *load, struct err *e)
 {
-	AUTO_FREE char *lease_dir = store_get_lease_dir(load->env);
+	AUTO_FREE char *lease_dir = store_get_lease_dir(load->host_conf);
 	const struct ip_net subnet =
 		builtin_choose_bridge_subnet(load->store.networks, load->store.n_networks,
 					     !load->skips_bridge_overlap_check);
@@ -653,8 +653,9 @@ static int load_builtin_networks(struct store_load *load, struct err *e)
 
 static int load_all_networks(struct store_load *load, struct store *ret, struct err *e)
 {
-	AUTO_FREE char *config_only_dir = xasprintf("%s/networks", load->env->state_dir);
-	const char *conf_dir = load->env->conf_dir, *podman_dir = load->env->podman_network_dir;
+	AUTO_FREE char *config_only_dir = xasprintf("%s/networks", load->host_conf->state_dir);
+	const char *conf_dir = load->host_conf->conf_dir,
+		   *podman_dir = load->host_conf->podman_network_dir;
 	struct err why = { 0 };
 	int r = for_each_file(load, conf_dir, is_config_file, load_conflist_file, e);
 
@@ -684,22 +685,23 @@ static int load_all_networks(struct store_load *load, struct store *ret, struct 
 	return 0;
 }
 
-int store_load(const struct host_paths *env, void (*warn_fn)(const char *text), struct store *ret,
-	       struct err *e)
+int store_load(const struct host_conf *host_conf, void (*warn_fn)(const char *text),
+	       struct store *ret, struct err *e)
 {
-	struct store_load load = { .env = env, .warn = warn_fn };
+	struct store_load load = { .host_conf = host_conf, .warn = warn_fn };
 
 	return load_all_networks(&load, ret, e);
 }
 
-int store_load_skip_bridge_subnet(const struct host_paths *env, struct store *ret, struct err *e)
+int store_load_skip_bridge_subnet(const struct host_conf *host_conf, struct store *ret,
+				  struct err *e)
 {
-	struct store_load load = { .env = env, .skips_bridge_overlap_check = true };
+	struct store_load load = { .host_conf = host_conf, .skips_bridge_overlap_check = true };
 
 	return load_all_networks(&load, ret, e);
 }
 
-const struct network *store_wait_for_network(const struct host_paths *env, const char *name,
+const struct network *store_wait_for_network(const struct host_conf *host_conf, const char *name,
 					     struct store *s)
 {
 	const struct timespec t = { .tv_nsec = 20000000 };
@@ -709,7 +711,7 @@ const struct network *store_wait_for_network(const struct host_paths *env, const
 		if (i > 0)
 			nanosleep(&t, NULL);
 		store_clear(s);
-		if (store_load(env, NULL, s, NULL) < 0)
+		if (store_load(host_conf, NULL, s, NULL) < 0)
 			return NULL;
 		net = store_network_by_name(s, name);
 	}
@@ -717,14 +719,14 @@ const struct network *store_wait_for_network(const struct host_paths *env, const
 	return net;
 }
 
-void store_watch_conf_dirs(const struct host_paths *env, struct file_watch *files)
+void store_watch_conf_dirs(const struct host_conf *host_conf, struct file_watch *files)
 {
 	const uint32_t mask = IN_MOVED_TO | IN_MOVED_FROM | IN_CREATE | IN_DELETE | IN_CLOSE_WRITE;
 
-	(void)file_make_dirs(env->conf_dir, 0755);
-	(void)file_watch_add(files, env->conf_dir, mask);
-	if (env->podman_network_dir)
-		(void)file_watch_add(files, env->podman_network_dir, mask);
+	(void)file_make_dirs(host_conf->conf_dir, 0755);
+	(void)file_watch_add(files, host_conf->conf_dir, mask);
+	if (host_conf->podman_network_dir)
+		(void)file_watch_add(files, host_conf->podman_network_dir, mask);
 }
 
 static bool has_config_symlink(const char *path)
@@ -743,9 +745,10 @@ static bool has_config_symlink(const char *path)
 	return false;
 }
 
-bool store_has_symlinks(const struct host_paths *env)
+bool store_has_symlinks(const struct host_conf *host_conf)
 {
-	return has_config_symlink(env->conf_dir) || has_config_symlink(env->podman_network_dir);
+	return has_config_symlink(host_conf->conf_dir) ||
+	       has_config_symlink(host_conf->podman_network_dir);
 }
 
 bool store_has_changed(struct file_watch *files)

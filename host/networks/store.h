@@ -25,7 +25,7 @@
 #include "lib/base/ip.h"
 #include "lib/network/network.h"
 
-struct host_paths;
+struct host_conf;
 struct err;
 struct file_watch;
 struct network;
@@ -93,7 +93,7 @@ struct store {
  *
  * Return: 0, or the errno of reading the directory.
  */
-int store_load(const struct host_paths *env, void (*warn)(const char *text), struct store *ret,
+int store_load(const struct host_conf *host_conf, void (*warn)(const char *text), struct store *ret,
 	       struct err *e);
 
 /*
@@ -101,7 +101,8 @@ int store_load(const struct host_paths *env, void (*warn)(const char *text), str
  * Until that has a container, its reported subnet may overlap the host's: avoiding that needs a
  * dump of all routes and addresses, which grows with every container.
  */
-int store_load_skip_bridge_subnet(const struct host_paths *env, struct store *ret, struct err *e);
+int store_load_skip_bridge_subnet(const struct host_conf *host_conf, struct store *ret,
+				  struct err *e);
 void store_clear(struct store *s);
 
 /*
@@ -131,13 +132,13 @@ struct network *store_network_by_name(const struct store *s, const char *name);
 struct network *store_network_by_name_or_alias(const struct store *s, const char *name);
 
 /* Add the config directories to @files. Repeat it if one may have been replaced. */
-void store_watch_conf_dirs(const struct host_paths *env, struct file_watch *files);
+void store_watch_conf_dirs(const struct host_conf *host_conf, struct file_watch *files);
 
 /*
  * Whether a network's file is a symlink.  Such files must be polled: the directories' watches miss
  * a change of the target, and of any symlink on the way to it.
  */
-bool store_has_symlinks(const struct host_paths *env);
+bool store_has_symlinks(const struct host_conf *host_conf);
 
 /* Whether the file of @net has been replaced or edited since the store was loaded.  One stat(). */
 bool store_has_file_changed(const struct network *net);
@@ -149,7 +150,7 @@ bool store_has_changed(struct file_watch *files);
  * Reload @s for up to 2 s until it contains @name: netd writes a cluster network's file shortly
  * after creating it. Return: as store_network_by_name().
  */
-const struct network *store_wait_for_network(const struct host_paths *env, const char *name,
+const struct network *store_wait_for_network(const struct host_conf *host_conf, const char *name,
 					     struct store *s);
 
 /**
@@ -161,9 +162,9 @@ const struct network *store_wait_for_network(const struct host_paths *env, const
  * Return: a descriptor, which close() unlocks; -EAGAIN after waiting 30 s; the errno of creating
  * the directory or the lock file.
  */
-int store_lock(const struct host_paths *env, struct err *e);
+int store_lock(const struct host_conf *host_conf, struct err *e);
 /* The same lock, for a caller that changes no network's file: the directory may be read-only. */
-int store_lock_for_reading(const struct host_paths *env, struct err *e);
+int store_lock_for_reading(const struct host_conf *host_conf, struct err *e);
 
 /**
  * store_hold_network() - keep a network from being removed while a container is attached to it
@@ -190,7 +191,7 @@ int store_lock_network(const struct network *net, int *lock, struct err *e);
  *
  * Return: 0; -EEXIST if the file exists; -EFBIG above CONF_FILE_MAX; the errno of writing.
  */
-int store_add_network(const struct host_paths *env, struct network *net, struct err *e);
+int store_add_network(const struct host_conf *host_conf, struct network *net, struct err *e);
 
 /*
  * Save a changed @net->conflist over @net->conflist_path as file_rewrite() does, under
@@ -212,9 +213,9 @@ int store_check_replace_network(const struct network *net, struct err *e);
 int store_remove_network(const struct network *net, struct err *e);
 
 /* fsync the config directory, once for any number of removals. */
-void store_fsync_conf_dir(const struct host_paths *env);
+void store_fsync_conf_dir(const struct host_conf *host_conf);
 
 /* Return: the lease directory for network_build_conflist(), owned by the caller. */
-char *store_get_lease_dir(const struct host_paths *env);
+char *store_get_lease_dir(const struct host_conf *host_conf);
 
 #endif

@@ -305,9 +305,10 @@ static void add_docker_metadata(struct cache_entry *entry, const struct inventor
  * Return: 1 with the entry; 0 if the container is busy, detached or cached by now; a negative
  * errno.
  */
-static int rebuild_cache_entry(const struct host_paths *env, const struct inventory_endpoint *ep,
-			       const struct network *net, struct dns_zone *zone, bool dry_run,
-			       struct cache_entry *ret, struct err *e)
+static int rebuild_cache_entry(const struct host_conf *host_conf,
+			       const struct inventory_endpoint *ep, const struct network *net,
+			       struct dns_zone *zone, bool dry_run, struct cache_entry *ret,
+			       struct err *e)
 {
 	AUTO(docker_endpoint_freep) struct docker_endpoint *docker = load_docker_record(ep);
 	const struct surviving_records records = {
@@ -322,11 +323,12 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 	int r;
 
 	if (!dry_run) {
-		r = cache_try_lock_container(env, &lock, ep->container_id, e);
+		r = cache_try_lock_container(host_conf, &lock, ep->container_id, e);
 		if (r <= 0)
 			return r;
 	}
-	r = cache_load_attachment(env, ep->network, ep->container_id, ep->ifname, &existing, e);
+	r = cache_load_attachment(host_conf, ep->network, ep->container_id, ep->ifname, &existing,
+				  e);
 	if (r != 0)
 		return r < 0 ? r : 0;
 	netns = netns_open(records.netns, e);
@@ -355,7 +357,7 @@ static int rebuild_cache_entry(const struct host_paths *env, const struct invent
 		make_capability_args(ep, records.zone_entry,
 				     docker && docker->port_allocator == DOCKER_PORTS_BY_DOCKERD);
 	if (!dry_run) {
-		r = cache_write_attachment(env, &entry, e);
+		r = cache_write_attachment(host_conf, &entry, e);
 		if (r < 0)
 			return r;
 	}
@@ -377,10 +379,10 @@ static bool is_rebuilt_result_obsolete(const struct cache_entry *entry)
 }
 
 /* A runtime that keeps no results does not remove the one that was written for it. */
-static int remove_obsolete_rebuilt_results(const struct host_paths *env, struct err *e)
+static int remove_obsolete_rebuilt_results(const struct host_conf *host_conf, struct err *e)
 {
 	AUTO(cache_clear) struct cache all = { 0 };
-	int r = cache_load_attachments(env, NULL, NULL, &all, e);
+	int r = cache_load_attachments(host_conf, NULL, NULL, &all, e);
 
 	for (size_t i = 0; i < all.count && r >= 0; i++) {
 		const struct cache_entry *entry = &all.entries[i];
@@ -389,19 +391,19 @@ static int remove_obsolete_rebuilt_results(const struct host_paths *env, struct 
 
 		if (!is_rebuilt_result_obsolete(entry))
 			continue;
-		r = cache_try_lock_container(env, &lock, entry->container_id, e);
+		r = cache_try_lock_container(host_conf, &lock, entry->container_id, e);
 		if (r <= 0)
 			continue;
-		r = cache_load_attachment(env, entry->network, entry->container_id, entry->ifname,
-					  &current, e);
+		r = cache_load_attachment(host_conf, entry->network, entry->container_id,
+					  entry->ifname, &current, e);
 		if (r > 0 && is_rebuilt_result_obsolete(&current))
-			r = cache_remove_attachment(env, &current, e);
+			r = cache_remove_attachment(host_conf, &current, e);
 	}
 
 	return r < 0 ? r : 0;
 }
 
-int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cache *ret,
+int cache_rebuild_results(const struct host_conf *host_conf, bool dry_run, struct cache *ret,
 			  struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
@@ -411,14 +413,14 @@ int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cac
 	int r;
 
 	if (!dry_run) {
-		r = remove_obsolete_rebuilt_results(env, e);
+		r = remove_obsolete_rebuilt_results(host_conf, e);
 		if (r < 0)
 			return r;
 	}
-	r = store_load(env, NULL, &s, e);
+	r = store_load(host_conf, NULL, &s, e);
 	if (r < 0)
 		return r;
-	r = inventory_load_attachments(env, &s, &inv, e);
+	r = inventory_load_attachments(host_conf, &s, &inv, e);
 	if (r < 0)
 		return r;
 	rebuilt.entries = xcalloc(inv.n_endpoints + 1, sizeof(*rebuilt.entries));
@@ -432,7 +434,7 @@ int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cac
 		if (!json_is_true(json_object_get(net->conflist, "disableGC")) &&
 		    cache_rebuild_is_behind_multus(&inv, inv.endpoints[i]))
 			continue;
-		r = rebuild_cache_entry(env, inv.endpoints[i], net, &zone, dry_run,
+		r = rebuild_cache_entry(host_conf, inv.endpoints[i], net, &zone, dry_run,
 					&rebuilt.entries[rebuilt.count], e);
 		rebuilt.count += r > 0;
 	}
@@ -484,21 +486,21 @@ static bool has_attachment_on(const struct cache *c, const char *network)
 	return false;
 }
 
-int container_find_with_uncached(const struct host_paths *env, const struct store *store,
+int container_find_with_uncached(const struct host_conf *host_conf, const struct store *store,
 				 const struct container_query *query, const char *network,
 				 struct found_container *ret, struct err *e)
 {
 	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
 	AUTO(cache_clear) struct cache uncached = { 0 };
 	struct container_query wider = *query;
-	const int cached_result = container_find(env, query, ret, e);
+	const int cached_result = container_find(host_conf, query, ret, e);
 	struct err why = { 0 };
 	int r;
 
 	if ((cached_result < 0 && cached_result != -ENOENT) ||
 	    (cached_result == 0 && has_attachment_on(&ret->attachments, network)))
 		return cached_result;
-	r = inventory_load_attachments(env, store, &inv, &why);
+	r = inventory_load_attachments(host_conf, store, &inv, &why);
 	if (r < 0)
 		return err_keep_first(0, e, r, &why);
 	uncached = list_uncached_attachments(&inv, query->ref);
@@ -506,7 +508,7 @@ int container_find_with_uncached(const struct host_paths *env, const struct stor
 		return cached_result;
 	found_container_clear(ret);
 	wider.uncached_attachments = &uncached;
-	r = container_find(env, &wider, ret, e);
+	r = container_find(host_conf, &wider, ret, e);
 	for (size_t i = 0; r == 0 && i < ret->attachments.count; i++)
 		if (*ret->attachments.entries[i].container_id == '\0')
 			r = err_msg(

@@ -19,7 +19,7 @@ struct attachment_inventory;
 struct cache;
 struct container_query;
 struct found_container;
-struct host_paths;
+struct host_conf;
 struct err;
 struct store;
 struct inventory_endpoint;
@@ -44,7 +44,7 @@ bool cache_rebuild_is_behind_multus(const struct attachment_inventory *inv,
  *
  * Return: 0 or a negative errno.
  */
-int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cache *ret,
+int cache_rebuild_results(const struct host_conf *host_conf, bool dry_run, struct cache *ret,
 			  struct err *e);
 
 /**
@@ -56,7 +56,7 @@ int cache_rebuild_results(const struct host_paths *env, bool dry_run, struct cac
  *
  * Return: as container_find().
  */
-int container_find_with_uncached(const struct host_paths *env, const struct store *store,
+int container_find_with_uncached(const struct host_conf *host_conf, const struct store *store,
 				 const struct container_query *query, const char *network,
 				 struct found_container *ret, struct err *e);
 

@@ -59,15 +59,15 @@ static bool is_overdue(const char *id)
 }
 
 /* Return: whether the cache has @entry's attachment now, still without a container.  @ret: gets it */
-static bool reload_unnamed_entry(const struct host_paths *env, const struct cache_entry *entry,
+static bool reload_unnamed_entry(const struct host_conf *host_conf, const struct cache_entry *entry,
 				 struct cache_entry *ret)
 {
-	return cache_load_attachment(env, entry->network, entry->container_id, entry->ifname, ret,
-				     NULL) > 0 &&
+	return cache_load_attachment(host_conf, entry->network, entry->container_id, entry->ifname,
+				     ret, NULL) > 0 &&
 	       !*cache_entry_docker_id(ret);
 }
 
-enum docker_name_state docker_names_get_state(const struct host_paths *env,
+enum docker_name_state docker_names_get_state(const struct host_conf *host_conf,
 					      const struct cache_entry *entry)
 {
 	const char *id = entry->container_id;
@@ -84,10 +84,10 @@ enum docker_name_state docker_names_get_state(const struct host_paths *env,
 		return is_overdue(id) ? DOCKER_NAME_OVERDUE : DOCKER_NAME_OK;
 
 	/* The wait may have succeeded since @entry was read. */
-	return reload_unnamed_entry(env, entry, &current) ? DOCKER_NAME_LOST : DOCKER_NAME_OK;
+	return reload_unnamed_entry(host_conf, entry, &current) ? DOCKER_NAME_LOST : DOCKER_NAME_OK;
 }
 
-static int repair_name(const struct host_paths *env, const struct cache_entry *entry,
+static int repair_name(const struct host_conf *host_conf, const struct cache_entry *entry,
 		       struct reconcile_report *report, struct err *e)
 {
 	static const char reason[] = "its Docker container's name was unknown";
@@ -103,7 +103,7 @@ static int repair_name(const struct host_paths *env, const struct cache_entry *e
 						"its Docker container's name is unknown, and "
 						"heddle-docker does not respond: start it",
 						e);
-	if (reload_unnamed_entry(env, entry, &current))
+	if (reload_unnamed_entry(host_conf, entry, &current))
 		return reconcile_add_report_row(
 			report->left_unrepaired, entry,
 			"it has no name, because dockerd lists no container "
@@ -115,17 +115,17 @@ static int repair_name(const struct host_paths *env, const struct cache_entry *e
 	return 0;
 }
 
-int docker_names_repair(const struct host_paths *env, struct reconcile_report *report,
+int docker_names_repair(const struct host_conf *host_conf, struct reconcile_report *report,
 			struct err *e)
 {
 	AUTO(cache_clear) struct cache all = { 0 };
 	int r = 0;
 
 	if (dockerd_is_running())
-		r = cache_load_attachments(env, NULL, NULL, &all, e);
+		r = cache_load_attachments(host_conf, NULL, NULL, &all, e);
 	for (size_t i = 0; i < all.count && r >= 0; i++)
-		if (docker_names_get_state(env, &all.entries[i]) == DOCKER_NAME_LOST)
-			r = repair_name(env, &all.entries[i], report, e);
+		if (docker_names_get_state(host_conf, &all.entries[i]) == DOCKER_NAME_LOST)
+			r = repair_name(host_conf, &all.entries[i], report, e);
 
 	return r < 0 ? r : 0;
 }

@@ -13,7 +13,7 @@
 
 struct cache_entry;
 struct err;
-struct host_paths;
+struct host_conf;
 struct reconcile_report;
 
 /* The driver's own method, beside dockerd's: {"EndpointID"} gets the names of its container. */
@@ -34,14 +34,14 @@ int docker_names_mark_awaited(const char *id);
 bool docker_names_is_awaited(const char *id);
 
 /* @entry: any attachment */
-enum docker_name_state docker_names_get_state(const struct host_paths *env,
+enum docker_name_state docker_names_get_state(const struct host_conf *host_conf,
 					      const struct cache_entry *entry);
 
 /*
  * Have the driver look up each lost name.  Results are rows of @report.  The caller holds no
  * container's lock.  Return: 0 or a negative errno.
  */
-int docker_names_repair(const struct host_paths *env, struct reconcile_report *report,
+int docker_names_repair(const struct host_conf *host_conf, struct reconcile_report *report,
 			struct err *e);
 
 #endif

@@ -39,7 +39,7 @@ static bool check_lacks_default_route(const struct store *store, const struct ca
 	return true;
 }
 
-void docker_route_warn_if_missing(const struct host_paths *env, const char *only_id,
+void docker_route_warn_if_missing(const struct host_conf *host_conf, const char *only_id,
 				  const json_t *repaired)
 {
 	AUTO_JSON json_t *unchecked = json_object(); /* by Docker's ID */
@@ -52,8 +52,8 @@ void docker_route_warn_if_missing(const struct host_paths *env, const char *only
 		if (*json_text(row, "engineID"))
 			json_object_set_new(unchecked, json_text(row, "engineID"), json_true());
 	if (json_object_size(unchecked) == 0 ||
-	    store_load_skip_bridge_subnet(env, &store, NULL) < 0 ||
-	    cache_load_attachments(env, NULL, only_id, &all, NULL) < 0)
+	    store_load_skip_bridge_subnet(host_conf, &store, NULL) < 0 ||
+	    cache_load_attachments(host_conf, NULL, only_id, &all, NULL) < 0)
 		return;
 	for (const struct cache_entry *entry = all.entries; entry < all.entries + all.count;
 	     entry++) {

@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-struct host_paths;
+struct host_conf;
 struct network;
 
 /* Whether @net gives its containers a default route. */
@@ -16,7 +16,7 @@ bool docker_route_is_expected(const struct network *net);
  * Warns of each Docker container in the report's rows @repaired that lacks such a route.
  * @only_id: the CNI container ID whose cached results are read; NULL: all.
  */
-void docker_route_warn_if_missing(const struct host_paths *env, const char *only_id,
+void docker_route_warn_if_missing(const struct host_conf *host_conf, const char *only_id,
 				  const json_t *repaired);
 
 #endif

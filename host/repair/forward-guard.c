@@ -28,9 +28,9 @@
 
 /* ---- the forwarding policy ------------------------------------------------- */
 
-static bool is_host_new_to_containers(const struct host_paths *env)
+static bool is_host_new_to_containers(const struct host_conf *host_conf)
 {
-	AUTO_FREE char *path = xasprintf("%s/" CNI_LEASES_SUBDIR, env->cache_dir);
+	AUTO_FREE char *path = xasprintf("%s/" CNI_LEASES_SUBDIR, host_conf->cache_dir);
 	AUTO(cache_clear) struct cache c = { 0 };
 	const struct dirent *entry;
 	bool had_leases = false;
@@ -38,7 +38,7 @@ static bool is_host_new_to_containers(const struct host_paths *env)
 
 	if (sysctl_equals("1", "net/ipv4/ip_forward") ||
 	    sysctl_equals("1", "net/ipv6/conf/all/forwarding") ||
-	    cache_load_attachments(env, NULL, NULL, &c, NULL) < 0 || c.count > 0)
+	    cache_load_attachments(host_conf, NULL, NULL, &c, NULL) < 0 || c.count > 0)
 		return false;
 
 	/* Plugins make a directory for each network, and leave it there. */
@@ -49,18 +49,18 @@ static bool is_host_new_to_containers(const struct host_paths *env)
 	return !had_leases;
 }
 
-int forward_guard_save_policy(const struct host_paths *env, struct err *e)
+int forward_guard_save_policy(const struct host_conf *host_conf, struct err *e)
 {
-	AUTO_FREE char *path = xasprintf("%s/" STATE_FILE, env->state_dir);
+	AUTO_FREE char *path = xasprintf("%s/" STATE_FILE, host_conf->state_dir);
 	AUTO_FREE char *temp = xasprintf("%s.new", path);
-	const char *text = is_host_new_to_containers(env) ? "containers\n" : "all\n";
+	const char *text = is_host_new_to_containers(host_conf) ? "containers\n" : "all\n";
 	const struct file_new f = { .name = path,
 				    .temp_name = temp,
 				    .bytes = text,
 				    .len = strlen(text),
 				    .mode = 0644,
 				    .no_replace = true };
-	int r = file_make_dirs(env->state_dir, 0755);
+	int r = file_make_dirs(host_conf->state_dir, 0755);
 
 	if (r == 0)
 		r = file_replace(AT_FDCWD, &f);
@@ -70,9 +70,9 @@ int forward_guard_save_policy(const struct host_paths *env, struct err *e)
 	return err_sys(e, -r, "write %s", path);
 }
 
-bool forward_guard_is_wanted(const struct host_paths *env)
+bool forward_guard_is_wanted(const struct host_conf *host_conf)
 {
-	AUTO_FREE char *path = xasprintf("%s/" STATE_FILE, env->state_dir);
+	AUTO_FREE char *path = xasprintf("%s/" STATE_FILE, host_conf->state_dir);
 	FILE *f = fopen(path, "re");
 	char word[16] = "";
 	struct stat st;
@@ -111,15 +111,15 @@ static void run_forward_guard(pid_t parent)
 	}
 }
 
-void forward_guard_start_process(const struct host_paths *env)
+void forward_guard_start_process(const struct host_conf *host_conf)
 {
 	const pid_t parent = getpid();
 	struct err e = { 0 };
 	pid_t pid;
 
-	if (forward_guard_save_policy(env, &e) < 0)
+	if (forward_guard_save_policy(host_conf, &e) < 0)
 		notice_warn("%s", e.msg);
-	if (!forward_guard_is_wanted(env))
+	if (!forward_guard_is_wanted(host_conf))
 		return;
 	/*
 	 * Reading the cache opened rootless containers' namespaces; the child would keep them

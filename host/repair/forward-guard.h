@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-struct host_paths;
+struct host_conf;
 struct err;
 
 /*
@@ -13,18 +13,18 @@ struct err;
  * had no container and does not forward; otherwise "all", as its administrator may rely on
  * forwarding by now.  Return: 0 or a negative errno.
  */
-int forward_guard_save_policy(const struct host_paths *env, struct err *e);
+int forward_guard_save_policy(const struct host_conf *host_conf, struct err *e);
 
 /*
  * Whether transit traffic is to be dropped while heddle alone has enabled forwarding: if that file
  * says "containers", and on a Docker host, where the policy of FORWARD drops it once dockerd runs.
  */
-bool forward_guard_is_wanted(const struct host_paths *env);
+bool forward_guard_is_wanted(const struct host_conf *host_conf);
 
 /*
  * Saves the forwarding policy, and starts the guard process if it is wanted.  The process exits
  * with its parent.  Failures are warnings.
  */
-void forward_guard_start_process(const struct host_paths *env);
+void forward_guard_start_process(const struct host_conf *host_conf);
 
 #endif

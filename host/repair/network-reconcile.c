@@ -44,7 +44,7 @@
 enum repair_attachments { ATTACHMENTS_NEVER, ATTACHMENTS_IF_CHANGED, ATTACHMENTS_ALWAYS };
 
 struct network_run {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	struct reconcile_report *report;
 	const struct store *store;
 	const struct network *net;
@@ -76,14 +76,14 @@ static bool differs_from_add(const struct network *net, const struct cache_entry
 	return merged && !json_equal(merged, entry->add_conflist);
 }
 
-bool network_has_unapplied_edit(const struct host_paths *env, const struct network *net,
+bool network_has_unapplied_edit(const struct host_conf *host_conf, const struct network *net,
 				const struct cache_entry *entry)
 {
 	AUTO(applied_config_clear) struct applied_config record = { 0 };
 
 	if (!has_conflist_file(net))
 		return false;
-	applied_config_read(env, net->name, &record);
+	applied_config_read(host_conf, net->name, &record);
 
 	if (record.must_recheck_conns)
 		return true;
@@ -93,13 +93,13 @@ bool network_has_unapplied_edit(const struct host_paths *env, const struct netwo
 	return differs_from_add(net, entry);
 }
 
-bool network_has_new_file(const struct host_paths *env, const struct network *net)
+bool network_has_new_file(const struct host_conf *host_conf, const struct network *net)
 {
 	AUTO(applied_config_clear) struct applied_config record = { 0 };
 
 	if (!has_conflist_file(net))
 		return false;
-	applied_config_read(env, net->name, &record);
+	applied_config_read(host_conf, net->name, &record);
 
 	return record.must_recheck_conns || !json_equal(record.conf, net->conflist) ||
 	       record.applied_time + RECENT_S > time(NULL);
@@ -197,7 +197,7 @@ static int write_record(const struct network_run *run, const struct applied_conf
 {
 	if (run->report->mode == REPAIR_DRY_RUN)
 		return 0;
-	return applied_config_write(run->env, run->net->name, record, e);
+	return applied_config_write(run->host_conf, run->net->name, record, e);
 }
 
 /*
@@ -271,20 +271,21 @@ static int repair_listed_attachment(const struct network_run *run, const struct 
 				    struct err *e)
 {
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
-	AUTO_FD int lock = cache_lock_container(run->env, listed->container_id, e);
+	AUTO_FD int lock = cache_lock_container(run->host_conf, listed->container_id, e);
 	int r;
 
 	if (lock < 0)
 		return lock;
-	r = cache_load_attachment(run->env, listed->network, listed->container_id, listed->ifname,
-				  &entry, e);
+	r = cache_load_attachment(run->host_conf, listed->network, listed->container_id,
+				  listed->ifname, &entry, e);
 	if (r <= 0)
 		return r;
-	r = reconcile_cached_attachments(run->env, &(struct cache){ &entry, 1 }, run->report, e);
+	r = reconcile_cached_attachments(run->host_conf, &(struct cache){ &entry, 1 }, run->report,
+					 e);
 	/* The container's other networks may still want the relay that this one has given up. */
 	if (r == 0 && run->report->mode != REPAIR_DRY_RUN && has_relay_changed(run) &&
 	    json_array_size(cache_entry_port_mappings(&entry)) > 0)
-		container_republish_ports(run->env, entry.container_id,
+		container_republish_ports(run->host_conf, entry.container_id,
 					  run->report->repair_run_cache);
 
 	return r;
@@ -350,7 +351,7 @@ static int repair_network_attachments(struct network_run *run, struct err *e)
 		return r;
 	/* An ADD that was in progress has a result now. */
 	cache_clear(c);
-	r = cache_load_attachments(run->env, run->net->name, NULL, c, e);
+	r = cache_load_attachments(run->host_conf, run->net->name, NULL, c, e);
 	for (size_t i = 0; r == 0 && i < c->count; i++) {
 		const char *reason = find_restart_reason(&c->entries[i], run->net->conflist);
 
@@ -434,7 +435,7 @@ static int remove_unused_icc_chain(const struct network_run *run, struct err *e)
 
 	if (!had_icc_except || conflist_get_firewall(run->net->conflist).icc_except ||
 	    !run->net->bridge_or_parent || run->report->mode == REPAIR_DRY_RUN ||
-	    has_failed_attachment(run) || draft_network_is_shadowed(run->env, run->net))
+	    has_failed_attachment(run) || draft_network_is_shadowed(run->host_conf, run->net))
 		return 0;
 
 	return icc_chain_remove(run->net->bridge_or_parent, e);
@@ -448,7 +449,7 @@ static int remove_outdated_host_access(const struct network_run *run, bool is_ch
 	AUTO(nl_closep) struct nl *nl = NULL;
 	int r;
 
-	if (!network_is_macvlan(run->net) || draft_network_is_shadowed(run->env, run->net))
+	if (!network_is_macvlan(run->net) || draft_network_is_shadowed(run->host_conf, run->net))
 		return 0;
 	r = nl_open(NETLINK_ROUTE, &nl, e);
 	if (r < 0)
@@ -531,7 +532,7 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 		run->conn_recheck->n_ended_by_repair_watch =
 			run->applied_config.n_conns_ended_by_watcher;
 	if (is_changed && former && !json_equal(former, run->net->conflist))
-		r = applied_config_validate(run->env, run->net, e);
+		r = applied_config_validate(run->host_conf, run->net, e);
 	if (r < 0)
 		return r;
 	if (is_changed || must_recheck) {
@@ -570,20 +571,20 @@ static int apply_network_file(struct network_run *run, enum repair_attachments w
 	if (r == 0 && run->net->scope == NETWORK_SWARM)
 		r = report_gwbridge_users(run, e);
 	if (r == 0 && run->report->mode != REPAIR_DRY_RUN && !has_failed_attachment(run))
-		cluster_network_report_repaired(run->env, run->net);
+		cluster_network_report_repaired(run->host_conf, run->net);
 
 	return r;
 }
 
 /* Return: an array of what a repair by a person would change, or fail to; owned by the caller. */
-static json_t *list_held_changes(const struct host_paths *env, const char *name)
+static json_t *list_held_changes(const struct host_conf *host_conf, const char *name)
 {
 	AUTO(reconcile_report_clear) struct reconcile_report report;
 	struct err e = { 0 };
 
 	reconcile_report_init(&report, REPAIR_DRY_RUN);
 	report.scope = REPAIR_SCOPE_UPDATE;
-	if (network_reconcile(env, name, &report, &e) < 0)
+	if (network_reconcile(host_conf, name, &report, &e) < 0)
 		(void)json_array_append_new(report.failed, json_pack("{s:s}", "why", e.msg));
 	(void)json_array_extend(report.repaired, report.failed);
 
@@ -593,7 +594,7 @@ static json_t *list_held_changes(const struct host_paths *env, const char *name)
 /* A network whose attachments all agree with its file needs no hold. */
 static int record_hold(const struct network_run *run, struct err *e)
 {
-	AUTO_JSON json_t *changes = list_held_changes(run->env, run->net->name);
+	AUTO_JSON json_t *changes = list_held_changes(run->host_conf, run->net->name);
 
 	return record_file(run, json_array_size(changes) > 0, NULL, e);
 }
@@ -601,28 +602,28 @@ static int record_hold(const struct network_run *run, struct err *e)
 static int open_network_run(struct network_run *run, struct store_snapshot *networks,
 			    const char *name, struct err *e)
 {
-	const int r = store_snapshot_refresh(run->env, name, networks, e);
+	const int r = store_snapshot_refresh(run->host_conf, name, networks, e);
 
 	run->store = &networks->store;
 	run->start_time = time(NULL);
 	run->net = store_network_by_name(run->store, name);
 	if (r < 0 || !has_conflist_file(run->net))
 		return r;
-	applied_config_read(run->env, name, &run->applied_config);
+	applied_config_read(run->host_conf, name, &run->applied_config);
 
-	return cache_load_attachments(run->env, name, NULL, &run->attachments, e);
+	return cache_load_attachments(run->host_conf, name, NULL, &run->attachments, e);
 }
 
-json_t *network_list_held_changes(const struct host_paths *env, const struct network *net)
+json_t *network_list_held_changes(const struct host_conf *host_conf, const struct network *net)
 {
-	AUTO(network_run_clear) struct network_run run = { .env = env, .net = net };
+	AUTO(network_run_clear) struct network_run run = { .host_conf = host_conf, .net = net };
 	bool differs = false;
 
 	if (!has_conflist_file(net))
 		return NULL;
-	applied_config_read(env, net->name, &run.applied_config);
+	applied_config_read(host_conf, net->name, &run.applied_config);
 	if (!run.applied_config.has_record_file || run.applied_config.is_held_by_upgrade)
-		(void)cache_load_attachments(env, net->name, NULL, &run.attachments, NULL);
+		(void)cache_load_attachments(host_conf, net->name, NULL, &run.attachments, NULL);
 	if (!is_network_held(&run))
 		return NULL;
 	/* A full /run or a failed DEL also leaves an attachment without the record of its ADD. */
@@ -631,7 +632,7 @@ json_t *network_list_held_changes(const struct host_paths *env, const struct net
 
 	if (!differs)
 		return NULL;
-	return list_held_changes(env, net->name);
+	return list_held_changes(host_conf, net->name);
 }
 
 static void mark_rows_as_edit(json_t *rows, const char *network)
@@ -652,13 +653,15 @@ static bool is_file_edited(const struct network_run *run)
 	return former && !json_equal(former, run->net->conflist);
 }
 
-static int reconcile_one_network(const struct host_paths *env, struct store_snapshot *networks,
+static int reconcile_one_network(const struct host_conf *host_conf, struct store_snapshot *networks,
 				 const char *name, enum repair_attachments when, bool ignores_hold,
 				 struct connection_recheck *conn_recheck,
 				 struct reconcile_report *report, struct err *e)
 {
 	AUTO(network_run_clear)
-	struct network_run run = { .env = env, .report = report, .conn_recheck = conn_recheck };
+	struct network_run run = { .host_conf = host_conf,
+				   .report = report,
+				   .conn_recheck = conn_recheck };
 	AUTO_FREE char *lock_name = xasprintf("network %s", name);
 	AUTO_FD int lock = -1;
 	bool marks_rows_as_edit;
@@ -684,13 +687,13 @@ static int reconcile_one_network(const struct host_paths *env, struct store_snap
 	return r;
 }
 
-int network_reconcile(const struct host_paths *env, const char *name,
+int network_reconcile(const struct host_conf *host_conf, const char *name,
 		      struct reconcile_report *report, struct err *e)
 {
-	return network_reconcile_update(env, name, NULL, report, e);
+	return network_reconcile_update(host_conf, name, NULL, report, e);
 }
 
-int network_reconcile_update(const struct host_paths *env, const char *name,
+int network_reconcile_update(const struct host_conf *host_conf, const char *name,
 			     struct connection_recheck *conn_recheck,
 			     struct reconcile_report *report, struct err *e)
 {
@@ -699,79 +702,81 @@ int network_reconcile_update(const struct host_paths *env, const char *name,
 
 	if (report->scope == REPAIR_SCOPE_AUTOMATIC)
 		report->scope = REPAIR_SCOPE_UPDATE;
-	r = reconcile_one_network(env, &networks, name, ATTACHMENTS_ALWAYS, true, conn_recheck,
-				  report, e);
+	r = reconcile_one_network(host_conf, &networks, name, ATTACHMENTS_ALWAYS, true,
+				  conn_recheck, report, e);
 	if (r < 0)
 		return err_wrap(e, r, "apply the config of network %s", name);
 
 	return 0;
 }
 
-int network_reconcile_if_changed(const struct host_paths *env, const char *name,
+int network_reconcile_if_changed(const struct host_conf *host_conf, const char *name,
 				 struct reconcile_report *report, struct err *e)
 {
 	AUTO(store_snapshot_clear) struct store_snapshot networks = { 0 };
-	const int r = reconcile_one_network(env, &networks, name, ATTACHMENTS_IF_CHANGED, false,
-					    NULL, report, e);
+	const int r = reconcile_one_network(host_conf, &networks, name, ATTACHMENTS_IF_CHANGED,
+					    false, NULL, report, e);
 
 	if (r < 0)
 		return err_wrap(e, r, "apply the config of network %s", name);
 	return 0;
 }
 
-static bool is_edit_in_progress(const struct host_paths *env, const struct network *net,
+static bool is_edit_in_progress(const struct host_conf *host_conf, const struct network *net,
 				const struct cache_entry *entry)
 {
 	struct stat st;
 
 	return has_conflist_file(net) && stat(net->conflist_path, &st) == 0 &&
-	       st.st_ctime + UPDATE_S > time(NULL) && network_has_unapplied_edit(env, net, entry);
+	       st.st_ctime + UPDATE_S > time(NULL) &&
+	       network_has_unapplied_edit(host_conf, net, entry);
 }
 
 /* An update needs the container's lock, so it cannot finish between the repair and the test for it. */
-int network_reconcile_container(const struct host_paths *env, const char *id,
+int network_reconcile_container(const struct host_conf *host_conf, const char *id,
 				struct reconcile_report *report, struct err *e)
 {
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO(cache_clear) struct cache c = { 0 };
 	AUTO_FD int lock = -1;
-	int r = cache_try_lock_container(env, &lock, id, e);
+	int r = cache_try_lock_container(host_conf, &lock, id, e);
 
 	if (r <= 0)
 		return r;
-	r = cache_load_attachments(env, NULL, id, &c, e);
+	r = cache_load_attachments(host_conf, NULL, id, &c, e);
 	if (r == 0)
-		r = reconcile_cached_attachments(env, &c, report, e);
+		r = reconcile_cached_attachments(host_conf, &c, report, e);
 	if (r < 0)
 		return r;
 	if (json_array_size(report->repaired) == 0 ||
-	    store_load_skip_bridge_subnet(env, &s, NULL) < 0)
+	    store_load_skip_bridge_subnet(host_conf, &s, NULL) < 0)
 		return 1;
 	for (const struct cache_entry *entry = c.entries; entry < c.entries + c.count; entry++)
-		if (is_edit_in_progress(env, store_network_by_name(&s, entry->network), entry))
+		if (is_edit_in_progress(host_conf, store_network_by_name(&s, entry->network),
+					entry))
 			mark_rows_as_edit(report->repaired, entry->network);
 
 	return 1;
 }
 
-int network_reconcile_finish_all(const struct host_paths *env, struct reconcile_report *report,
+int network_reconcile_finish_all(const struct host_conf *host_conf, struct reconcile_report *report,
 				 struct err *e)
 {
 	AUTO(store_snapshot_clear) struct store_snapshot networks = { 0 };
 	AUTO(store_clear) struct store s = { 0 };
-	const int r = store_load_skip_bridge_subnet(env, &s, e);
+	const int r = store_load_skip_bridge_subnet(host_conf, &s, e);
 
 	for (const struct network *net = s.networks; net < s.networks + s.n_networks; net++) {
 		struct err why = { 0 };
 
 		if (has_conflist_file(net) &&
-		    reconcile_one_network(env, &networks, net->name, ATTACHMENTS_NEVER,
+		    reconcile_one_network(host_conf, &networks, net->name, ATTACHMENTS_NEVER,
 					  report->scope != REPAIR_SCOPE_AUTOMATIC, NULL, report,
 					  &why) < 0)
 			reconcile_add_network_row(report->failed, net, "network", why.msg);
 	}
 	if (r == 0 && report->mode != REPAIR_DRY_RUN)
-		applied_config_remove_stale(env, &s);
+		applied_config_remove_stale(host_conf, &s);
 
 	return r;
 }

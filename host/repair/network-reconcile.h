@@ -32,7 +32,7 @@
  * Return: 0, also with failed rows or without such a network; -EINVAL if the plugins refuse the file;
  * or another negative errno.
  */
-int network_reconcile(const struct host_paths *env, const char *name,
+int network_reconcile(const struct host_conf *host_conf, const char *name,
 		      struct reconcile_report *report, struct err *e);
 
 struct connection_recheck {
@@ -47,7 +47,7 @@ struct connection_recheck {
  * The same for `heddle network update`.  Ended connections are counted in @conn_recheck, and get no
  * row.
  */
-int network_reconcile_update(const struct host_paths *env, const char *name,
+int network_reconcile_update(const struct host_conf *host_conf, const char *name,
 			     struct connection_recheck *conn_recheck,
 			     struct reconcile_report *report, struct err *e);
 
@@ -55,18 +55,18 @@ int network_reconcile_update(const struct host_paths *env, const char *name,
 #define ROW_FOLLOWS_EDIT "followsEdit"
 
 /* As network_reconcile(), for the watcher: a held network is left alone, and an unchanged file costs little. */
-int network_reconcile_if_changed(const struct host_paths *env, const char *name,
+int network_reconcile_if_changed(const struct host_conf *host_conf, const char *name,
 				 struct reconcile_report *report, struct err *e);
 
 /* As reconcile_container(), for the watcher, whose repair may overtake an update: it sets ROW_FOLLOWS_EDIT. */
-int network_reconcile_container(const struct host_paths *env, const char *id,
+int network_reconcile_container(const struct host_conf *host_conf, const char *id,
 				struct reconcile_report *report, struct err *e);
 
 /*
  * Steps 2 to 4 for all networks, after the caller has repaired all attachments with @report.  A
  * network's failure is a row.  Return: 0 or a negative errno.
  */
-int network_reconcile_finish_all(const struct host_paths *env, struct reconcile_report *report,
+int network_reconcile_finish_all(const struct host_conf *host_conf, struct reconcile_report *report,
 				 struct err *e);
 
 /*
@@ -74,13 +74,13 @@ int network_reconcile_finish_all(const struct host_paths *env, struct reconcile_
  * Return: rows as in struct reconcile_report, owned by the caller; NULL if it is not held, or if
  * its attachments started with the settings of its file.
  */
-json_t *network_list_held_changes(const struct host_paths *env, const struct network *net);
+json_t *network_list_held_changes(const struct host_conf *host_conf, const struct network *net);
 
 /* Whether network_reconcile_if_changed() may have work: the file is not recorded, or only just. */
-bool network_has_new_file(const struct host_paths *env, const struct network *net);
+bool network_has_new_file(const struct host_conf *host_conf, const struct network *net);
 
 /* Whether the file of @entry's network @net, which may be NULL, has changed and is not applied yet. */
-bool network_has_unapplied_edit(const struct host_paths *env, const struct network *net,
+bool network_has_unapplied_edit(const struct host_conf *host_conf, const struct network *net,
 				const struct cache_entry *entry);
 
 #endif

@@ -70,7 +70,7 @@ struct worker {
 };
 
 struct watcher {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	struct drift_watch *drift;
 	int64_t enqueue_due_ms; /* when to queue the recorded drift; WORK_NEVER: there is none */
 	bool cache_failed;	/* the cache could not be read, which has been reported */
@@ -92,11 +92,11 @@ struct watcher {
 
 /* ---- in a worker ------------------------------------------------------------------------ */
 
-static int restore_cached_cni_results(const struct host_paths *env, struct reconcile_report *report,
-				      struct err *e)
+static int restore_cached_cni_results(const struct host_conf *host_conf,
+				      struct reconcile_report *report, struct err *e)
 {
 	AUTO(cache_clear) struct cache rebuilt = { 0 };
-	int r = cache_rebuild_results(env, false, &rebuilt, e);
+	int r = cache_rebuild_results(host_conf, false, &rebuilt, e);
 
 	for (size_t i = 0; i < rebuilt.count && r == 0; i++)
 		r = reconcile_add_report_row(report->repaired, &rebuilt.entries[i], REBUILD_REASON,
@@ -106,7 +106,7 @@ static int restore_cached_cni_results(const struct host_paths *env, struct recon
 }
 
 /* Return: the exit status. */
-static int run_repair_job(const struct host_paths *env, const char *key, int output)
+static int run_repair_job(const struct host_conf *host_conf, const char *key, int output)
 {
 	AUTO(reconcile_report_clear) struct reconcile_report report;
 	AUTO_JSON json_t *doc = NULL;
@@ -116,17 +116,17 @@ static int run_repair_job(const struct host_paths *env, const char *key, int out
 
 	reconcile_report_init(&report, REPAIR_OURS);
 	if (strcmp(key, KEY_RESULTS) == 0) {
-		r = restore_cached_cni_results(env, &report, &e);
+		r = restore_cached_cni_results(host_conf, &report, &e);
 		if (r == 0)
-			r = misplaced_elements_remove(env, &report, &e);
+			r = misplaced_elements_remove(host_conf, &report, &e);
 	} else if (strcmp(key, KEY_HOST) == 0) {
-		r = reconcile_host(env, &report, &e);
+		r = reconcile_host(host_conf, &report, &e);
 	} else if (strncmp(key, KEY_NETWORK, strlen(KEY_NETWORK)) == 0) {
-		r = network_reconcile_if_changed(env, key + strlen(KEY_NETWORK), &report, &e);
+		r = network_reconcile_if_changed(host_conf, key + strlen(KEY_NETWORK), &report, &e);
 	} else {
-		r = network_reconcile_container(env, key, &report, &e);
+		r = network_reconcile_container(host_conf, key, &report, &e);
 		is_busy = r == 0;
-		docker_route_warn_if_missing(env, key, report.repaired);
+		docker_route_warn_if_missing(host_conf, key, report.repaired);
 	}
 	doc = json_pack("{s:O, s:O, s:s, s:b}", "repaired", report.repaired, "failed",
 			report.failed, "error", r < 0 ? e.msg : "", "busy", is_busy);
@@ -244,7 +244,7 @@ static int start_repair_worker(struct watcher *w, struct work_item *item)
 	r = pid < 0 ? -errno : 0;
 	if (pid == 0) {
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-		_exit(run_repair_job(w->env, item->key, output));
+		_exit(run_repair_job(w->host_conf, item->key, output));
 	}
 	close(ends[1]);
 	if (r < 0) {
@@ -368,7 +368,7 @@ static void scan_cache_for_new_containers(struct watcher *w)
 {
 	AUTO(cache_clear) struct cache all = { 0 };
 
-	(void)cache_load_attachments(w->env, NULL, NULL, &all, NULL);
+	(void)cache_load_attachments(w->host_conf, NULL, NULL, &all, NULL);
 	enqueue_newly_cached_containers(w, &all, clock_ms());
 	netns_path_close_all();
 }
@@ -383,7 +383,7 @@ static void enqueue_if_logger_is_dead(struct watcher *w, const char *network)
 
 	if (allow_log_open(network, &log) < 0 || !allow_logger_is_dead(&log))
 		return;
-	(void)cache_load_attachments(w->env, network, NULL, &all, NULL);
+	(void)cache_load_attachments(w->host_conf, network, NULL, &all, NULL);
 	for (size_t i = 0; i < all.count; i++)
 		work_queue_add(&w->queue, all.entries[i].container_id, clock_ms());
 	netns_path_close_all();
@@ -399,16 +399,16 @@ static void enqueue_changed_networks(struct watcher *w)
 	const int64_t now = clock_ms();
 	bool has_lists = false, has_update = false;
 
-	store_watch_conf_dirs(w->env, &w->conf_dir_watch);
-	if (store_load_skip_bridge_subnet(w->env, &s, NULL) == 0) {
-		health_reporter_run_for_podman(w->env, store_has_service_network(&s),
+	store_watch_conf_dirs(w->host_conf, &w->conf_dir_watch);
+	if (store_load_skip_bridge_subnet(w->host_conf, &s, NULL) == 0) {
+		health_reporter_run_for_podman(w->host_conf, store_has_service_network(&s),
 					       &w->health_reporter_pid);
-		applied_config_remove_stale(w->env, &s);
+		applied_config_remove_stale(w->host_conf, &s);
 	}
 	for (size_t i = 0; i < s.n_networks; i++) {
 		AUTO_FREE char *key = xasprintf(KEY_NETWORK "%s", s.networks[i].name);
 		const bool lists_names = name_addresses_are_listed(s.networks[i].conflist);
-		const bool is_new = network_has_new_file(w->env, &s.networks[i]);
+		const bool is_new = network_has_new_file(w->host_conf, &s.networks[i]);
 
 		if (conflist_get_firewall(s.networks[i].conflist).has_allow_list) {
 			has_lists = true;
@@ -427,7 +427,7 @@ static void enqueue_changed_networks(struct watcher *w)
 		work_queue_forget_repairs(&w->queue);
 	if (w->files_changed)
 		w->file_scan_due_ms = now + RESCAN_MS;
-	else if (store_has_symlinks(w->env))
+	else if (store_has_symlinks(w->host_conf))
 		w->file_scan_due_ms = now + POLL_FILES_MS;
 	else
 		w->file_scan_due_ms = w->name_sync_due_ms;
@@ -446,7 +446,7 @@ static void enqueue_drifted_containers(struct watcher *w)
 	const int64_t now = clock_ms();
 	struct err e = { 0 };
 
-	if (cache_load_attachments(w->env, NULL, NULL, &all, &e) < 0) {
+	if (cache_load_attachments(w->host_conf, NULL, NULL, &all, &e) < 0) {
 		if (!w->cache_failed)
 			notice_warn("%s", e.msg);
 		w->cache_failed = true;
@@ -536,18 +536,18 @@ static void repair_watcher_clear(struct watcher *w)
 	work_queue_clear(&w->queue);
 }
 
-int repair_watcher_run(const struct host_paths *env, struct err *e)
+int repair_watcher_run(const struct host_conf *host_conf, struct err *e)
 {
 	AUTO(repair_watcher_clear)
-	struct watcher w = { .env = env,
+	struct watcher w = { .host_conf = host_conf,
 			     .enqueue_due_ms = clock_ms(),
 			     .cache_poll_due_ms = WORK_NEVER,
 			     .conf_dir_watch = FILE_WATCH_CLOSED,
 			     .file_scan_due_ms = clock_ms() };
 	int r;
 
-	forward_guard_start_process(env);
-	podman_mirror_start_watch(env);
+	forward_guard_start_process(host_conf);
+	podman_mirror_start_watch(host_conf);
 	r = file_watch_open(&w.conf_dir_watch, e);
 	if (r == 0)
 		r = drift_watch_open(&w.drift, e);

@@ -9,12 +9,12 @@
 #ifndef WATCHER_H
 #define WATCHER_H
 
-struct host_paths;
+struct host_conf;
 struct err;
 
 /*
  * Reconciles everything once, then watches for ever.  Return: a negative errno if a socket fails.
  */
-int repair_watcher_run(const struct host_paths *env, struct err *e);
+int repair_watcher_run(const struct host_conf *host_conf, struct err *e);
 
 #endif

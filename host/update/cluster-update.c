@@ -30,7 +30,7 @@ static int check_addresses_can_change(const struct network *old, const struct up
 	return 0;
 }
 
-int update_save_cluster_network(const struct host_paths *env, const struct store *s,
+int update_save_cluster_network(const struct host_conf *host_conf, const struct store *s,
 				const struct network *old, struct update_job *job, struct err *e)
 {
 	struct network *net = &job->new_net;
@@ -51,15 +51,15 @@ int update_save_cluster_network(const struct host_paths *env, const struct store
 	r = network_validate(net, e);
 	if (r < 0)
 		return r;
-	r = update_check_docker(env, s, old, net, e);
+	r = update_check_docker(host_conf, s, old, net, e);
 	if (r < 0)
 		return r;
-	r = update_check_host(env, s, old, net, e);
+	r = update_check_host(host_conf, s, old, net, e);
 	if (r < 0)
 		return r;
 
 	return netd_request_send(
-		env, "network.update",
+		host_conf, "network.update",
 		json_pack("{s:s, s:o, s:o, s:b, s:b}", "name",
 			  json_text(json_object_get(old->conflist, "heddle"), "netd"), "before",
 			  network_metadata_to_json(old), "after", network_metadata_to_json(net),
@@ -79,7 +79,7 @@ const char *update_describe_pending(const char *reason)
 	return "has not confirmed them, and applies them when they reach it";
 }
 
-json_t *update_wait_for_nodes(const struct host_paths *env, const char *name)
+json_t *update_wait_for_nodes(const struct host_conf *host_conf, const char *name)
 {
 	AUTO_JSON json_t *response = NULL;
 	json_t *pending = json_array();
@@ -89,7 +89,7 @@ json_t *update_wait_for_nodes(const struct host_paths *env, const char *name)
 	int r;
 
 	notice_wait_begin("the cluster's other hosts");
-	r = netd_request_send(env, "network.wait", json_pack("{s:s}", "name", name),
+	r = netd_request_send(host_conf, "network.wait", json_pack("{s:s}", "name", name),
 			      NETD_REQUEST_MS, &response, &e);
 	notice_wait_end();
 	if (r < 0)

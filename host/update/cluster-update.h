@@ -11,7 +11,7 @@
 #include <jansson.h>
 
 struct err;
-struct host_paths;
+struct host_conf;
 struct network;
 struct store;
 struct update_job;
@@ -26,14 +26,14 @@ struct update_job;
  * Return: 0; as network_update_apply(), network_update_compare(), update_check_host() and
  * netd_request_send().
  */
-int update_save_cluster_network(const struct host_paths *env, const struct store *s,
+int update_save_cluster_network(const struct host_conf *host_conf, const struct store *s,
 				const struct network *old, struct update_job *job, struct err *e);
 
 /*
  * Wait up to five seconds for the other nodes to apply the network's settings, and warn about those
  * that have not, or have an obstacle.  Return: a new array with them, [{"node": …, "reason": …}].
  */
-json_t *update_wait_for_nodes(const struct host_paths *env, const char *name);
+json_t *update_wait_for_nodes(const struct host_conf *host_conf, const char *name);
 
 /* Explain a "reason" of netd's list "pending", in words that follow "node NAME". */
 const char *update_describe_pending(const char *reason);

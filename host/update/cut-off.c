@@ -137,7 +137,7 @@ static bool can_cut_off(const struct network *old, const struct network *net)
 	       (before.masquerades && !after.masquerades);
 }
 
-int update_list_cut_off(const struct host_paths *env, const struct store *s,
+int update_list_cut_off(const struct host_conf *host_conf, const struct store *s,
 			const struct network *net, json_t *rows, json_t *restart_rows,
 			struct err *e)
 {
@@ -150,10 +150,10 @@ int update_list_cut_off(const struct host_paths *env, const struct store *s,
 	/* Nothing changes for containers that have a router on their bridge. */
 	if (!old || !can_cut_off(old, net) || (net->internal && foreign_bridge_has_router(net)))
 		return 0;
-	r = cache_has_network_entries(env, net->name, e);
+	r = cache_has_network_entries(host_conf, net->name, e);
 	if (r <= 0)
 		return r;
-	r = inventory_load_attachments(env, s, &inv, e);
+	r = inventory_load_attachments(host_conf, s, &inv, e);
 	if (r < 0)
 		return r;
 	endpoints = inventory_network_endpoints(&inv, net->name, &n);

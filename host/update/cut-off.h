@@ -11,7 +11,7 @@
 #include <jansson.h>
 
 struct err;
-struct host_paths;
+struct host_conf;
 struct network;
 struct store;
 
@@ -25,7 +25,7 @@ struct store;
  *
  * Return: 0, or as inventory_load_attachments().
  */
-int update_list_cut_off(const struct host_paths *env, const struct store *s,
+int update_list_cut_off(const struct host_conf *host_conf, const struct store *s,
 			const struct network *net, json_t *rows, json_t *restart_rows,
 			struct err *e);
 

@@ -191,7 +191,7 @@ static bool has_icc(const struct network *net)
 }
 
 /* Except on a LAN bridge, the strictest conflist wins, so the user would wait in vain for such a change. */
-static void warn_about_stricter_networks(const struct host_paths *env, const struct store *s,
+static void warn_about_stricter_networks(const struct host_conf *host_conf, const struct store *s,
 					 const struct network *old, const struct network *new)
 {
 	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
@@ -203,7 +203,7 @@ static void warn_about_stricter_networks(const struct host_paths *env, const str
 
 		if ((stays_internal || stays_isolated) && strcmp(other->name, old->name) != 0 &&
 		    live_settings_share_firewall(old->conflist, other->conflist) &&
-		    cache_has_network_entries(env, other->name, NULL) > 0 &&
+		    cache_has_network_entries(host_conf, other->name, NULL) > 0 &&
 		    !foreign_bridge_is_lan(old))
 			notice_warn("network %s stays %s while network %s has containers on its "
 				    "bridge %s; change %s too",
@@ -215,7 +215,7 @@ static void warn_about_stricter_networks(const struct host_paths *env, const str
 /* ---- Docker ------------------------------------------------------------------ */
 
 /* docker_gwbridge is a way in and out that heddle's rules do not cover. */
-static int check_gwbridge_unused(const struct host_paths *env, const struct network *net,
+static int check_gwbridge_unused(const struct host_conf *host_conf, const struct network *net,
 				 struct err *e)
 {
 	AUTO(link_list_clear) struct link_list all = { 0 };
@@ -225,7 +225,7 @@ static int check_gwbridge_unused(const struct host_paths *env, const struct netw
 
 	if (r < 0 || !gwbridge)
 		return r;
-	r = cache_load_attachments(env, net->name, NULL, &c, e);
+	r = cache_load_attachments(host_conf, net->name, NULL, &c, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < c.count; i++)
@@ -275,17 +275,17 @@ static int check_entry_replaceable(struct references *refs, const struct network
 	return 0;
 }
 
-int update_check_docker(const struct host_paths *env, const struct store *s,
+int update_check_docker(const struct host_conf *host_conf, const struct store *s,
 			const struct network *old, const struct network *new, struct err *e)
 {
-	AUTO(references_clear) struct references refs = { .env = env, .store = s };
+	AUTO(references_clear) struct references refs = { .host_conf = host_conf, .store = s };
 	AUTO_JSON json_t *docker_networks = NULL;
 	enum engine_reply reply;
 	const json_t *docker_network;
 	size_t i;
 	int r = 0;
 
-	if (!old->internal || new->internal || !docker_ids_has_network(env, old->name))
+	if (!old->internal || new->internal || !docker_ids_has_network(host_conf, old->name))
 		return 0;
 	reply = engine_list_networks(ENGINE_DOCKER, &docker_networks);
 	if (reply == ENGINE_ABSENT) {
@@ -302,7 +302,7 @@ int update_check_docker(const struct host_paths *env, const struct store *s,
 			old->name);
 	json_array_foreach(docker_networks, i, docker_network) {
 		AUTO_FREE char *name =
-			docker_ids_resolve_nowait(env, json_text(docker_network, "Id"));
+			docker_ids_resolve_nowait(host_conf, json_text(docker_network, "Id"));
 
 		if (r == 0 && name && strcmp(name, old->name) == 0 &&
 		    json_is_true(json_object_get(docker_network, "Internal")))
@@ -312,7 +312,7 @@ int update_check_docker(const struct host_paths *env, const struct store *s,
 	return r;
 }
 
-int update_check_host(const struct host_paths *env, const struct store *s,
+int update_check_host(const struct host_conf *host_conf, const struct store *s,
 		      const struct network *old, const struct network *new, struct err *e)
 {
 	int r = check_mtu(s, old, new, e);
@@ -322,10 +322,10 @@ int update_check_host(const struct host_paths *env, const struct store *s,
 	if (r == 0)
 		r = network_check_host_access(s, old, new, e);
 	if (r == 0 && ((new->internal && !old->internal) || starts_enforcing_list(old, new)))
-		r = check_gwbridge_unused(env, old, e);
+		r = check_gwbridge_unused(host_conf, old, e);
 	if (r < 0)
 		return r;
-	warn_about_stricter_networks(env, s, old, new);
+	warn_about_stricter_networks(host_conf, s, old, new);
 	network_warn_about_host_access(old, new);
 	if (new->internal != old->internal || has_icc(new) != has_icc(old))
 		foreign_bridge_warn_about_bypass(new);

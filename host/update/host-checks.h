@@ -4,7 +4,7 @@
 #define UPDATE_HOST_CHECKS_H
 
 struct err;
-struct host_paths;
+struct host_conf;
 struct network;
 struct store;
 
@@ -15,14 +15,14 @@ struct store;
  * Return: 0; -ERANGE if the MTU does not fit an interface that heddle does not own; -EBUSY if a
  * container or another network is in the way; the errno of reading the host's state.
  */
-int update_check_host(const struct host_paths *env, const struct store *s,
+int update_check_host(const struct host_conf *host_conf, const struct store *s,
 		      const struct network *old, const struct network *new, struct err *e);
 
 /*
  * Checks that Docker's entry can follow if @old stops being internal.  It asks dockerd, so do not hold store_lock().
  * Return: 0; -EBUSY if the entry cannot be replaced; -EAGAIN if dockerd does not answer.
  */
-int update_check_docker(const struct host_paths *env, const struct store *s,
+int update_check_docker(const struct host_conf *host_conf, const struct store *s,
 			const struct network *old, const struct network *new, struct err *e);
 
 #endif

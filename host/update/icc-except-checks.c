@@ -57,7 +57,7 @@ static int check_docker_pools(const struct network *net, const json_t *entry, st
 	return 0;
 }
 
-int icc_except_check_docker(const struct host_paths *env, const struct network *old,
+int icc_except_check_docker(const struct host_conf *host_conf, const struct network *old,
 			    const struct network *new, struct err *e)
 {
 	const struct driver_options o = driver_options_get(new);
@@ -68,7 +68,7 @@ int icc_except_check_docker(const struct host_paths *env, const struct network *
 	int r = 0;
 
 	if (!exempt || json_equal(exempt, conflist_get_firewall(old->conflist).icc_except) ||
-	    !docker_ids_has_network(env, old->name))
+	    !docker_ids_has_network(host_conf, old->name))
 		return 0;
 	reply = engine_list_networks(ENGINE_DOCKER, &entries);
 	if (reply == ENGINE_ABSENT || reply == ENGINE_SILENT)
@@ -78,7 +78,7 @@ int icc_except_check_docker(const struct host_paths *env, const struct network *
 			"range of its automatic addresses is unknown; start Docker, and try again",
 			old->name);
 	json_array_foreach(entries, i, entry) {
-		AUTO_FREE char *name = docker_ids_resolve_nowait(env, json_text(entry, "Id"));
+		AUTO_FREE char *name = docker_ids_resolve_nowait(host_conf, json_text(entry, "Id"));
 
 		if (r == 0 && name && strcmp(name, old->name) == 0)
 			r = check_docker_pools(new, entry, e);

@@ -4,7 +4,7 @@
 #define UPDATE_ICC_EXCEPT_CHECKS_H
 
 struct err;
-struct host_paths;
+struct host_conf;
 struct network;
 struct network_update;
 
@@ -19,7 +19,7 @@ int icc_except_check_update(const struct network *old, const struct network *new
  * Check newly exempt addresses against Docker's own IPAM, which keeps its range through any update.  It asks
  * dockerd, so do not hold store_lock().  Return: 0; -EINVAL; -EAGAIN if dockerd does not answer.
  */
-int icc_except_check_docker(const struct host_paths *env, const struct network *old,
+int icc_except_check_docker(const struct host_conf *host_conf, const struct network *old,
 			    const struct network *new, struct err *e);
 
 #endif

@@ -13,7 +13,7 @@
 #include "lib/network/update.h"
 
 struct err;
-struct host_paths;
+struct host_conf;
 
 struct update_job {
 	struct network_update request;
@@ -41,7 +41,7 @@ int update_check_owner(const struct network *net, struct err *e);
  * network_update_compare(), network_complete_added_subnet(), network_validate() and
  * update_check_host(); the errno of writing.
  */
-int update_save_local_network(const struct host_paths *env, const char *name,
+int update_save_local_network(const struct host_conf *host_conf, const char *name,
 			      struct update_job *job, struct err *e);
 
 #endif

@@ -9,23 +9,23 @@
 #include "lib/base/json-reader.h"
 #include "lib/network/network.h"
 
-bool update_has_pending_edit(const struct host_paths *env, const struct network *net)
+bool update_has_pending_edit(const struct host_conf *host_conf, const struct network *net)
 {
-	AUTO_JSON json_t *held_changes = network_list_held_changes(env, net);
+	AUTO_JSON json_t *held_changes = network_list_held_changes(host_conf, net);
 	AUTO(cache_clear) struct cache c = { 0 };
 
 	if (held_changes)
 		return json_array_size(held_changes) > 0;
-	(void)cache_load_attachments(env, net->name, NULL, &c, NULL);
+	(void)cache_load_attachments(host_conf, net->name, NULL, &c, NULL);
 	for (size_t i = 0; i < c.count; i++)
-		if (network_has_unapplied_edit(env, net, &c.entries[i]))
+		if (network_has_unapplied_edit(host_conf, net, &c.entries[i]))
 			return true;
 
 	return false;
 }
 
 /* A failure is left to the update itself, whose new settings may fix it. */
-void update_list_pending_repairs(const struct host_paths *env, const struct network *net,
+void update_list_pending_repairs(const struct host_conf *host_conf, const struct network *net,
 				 json_t *rows)
 {
 	AUTO(reconcile_report_clear) struct reconcile_report report;
@@ -33,6 +33,6 @@ void update_list_pending_repairs(const struct host_paths *env, const struct netw
 
 	reconcile_report_init(&report, REPAIR_DRY_RUN);
 	report.scope = REPAIR_SCOPE_UPDATE;
-	(void)network_reconcile(env, net->name, &report, &ignored);
+	(void)network_reconcile(host_conf, net->name, &report, &ignored);
 	(void)json_array_extend(rows, report.repaired);
 }

@@ -11,14 +11,14 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-struct host_paths;
+struct host_conf;
 struct network;
 
 /* Whether the attachments of @net may lack an edit of its file.  Cheap, unless the network is held. */
-bool update_has_pending_edit(const struct host_paths *env, const struct network *net);
+bool update_has_pending_edit(const struct host_conf *host_conf, const struct network *net);
 
 /* Append to @rows what a repair by the present file would change, as in struct reconcile_report. */
-void update_list_pending_repairs(const struct host_paths *env, const struct network *net,
+void update_list_pending_repairs(const struct host_conf *host_conf, const struct network *net,
 				 json_t *rows);
 
 #endif

@@ -77,11 +77,11 @@ static const char *get_restart_reason(const struct cache_entry *entry, const str
 	}
 }
 
-int update_list_restarts(const struct host_paths *env, const struct network *net,
+int update_list_restarts(const struct host_conf *host_conf, const struct network *net,
 			 const struct network_changes *changes, json_t *rows, struct err *e)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
-	int r = cache_load_attachments(env, net->name, NULL, &c, e);
+	int r = cache_load_attachments(host_conf, net->name, NULL, &c, e);
 
 	for (const struct cache_entry *entry = c.entries; r == 0 && entry < c.entries + c.count;
 	     entry++) {

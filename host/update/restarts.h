@@ -6,7 +6,7 @@
 #include <jansson.h>
 
 struct err;
-struct host_paths;
+struct host_conf;
 struct network;
 struct network_changes;
 
@@ -17,7 +17,7 @@ struct network_changes;
  *
  * Return: 0, or as cache_load_attachments().
  */
-int update_list_restarts(const struct host_paths *env, const struct network *net,
+int update_list_restarts(const struct host_conf *host_conf, const struct network *net,
 			 const struct network_changes *changes, json_t *rows, struct err *e);
 
 #endif

@@ -21,10 +21,10 @@
 #define RETRY_MS      100
 #define MAX_RETRIES   300
 
-bool users_daemon_is_needed(const struct host_paths *env)
+bool users_daemon_is_needed(const struct host_conf *host_conf)
 {
-	return geteuid() != 0 && strcmp(env->cache_dir, DEFAULT_CNI_CACHE_DIR) == 0 &&
-	       access(env->cache_dir, W_OK) < 0;
+	return geteuid() != 0 && strcmp(host_conf->cache_dir, DEFAULT_CNI_CACHE_DIR) == 0 &&
+	       access(host_conf->cache_dir, W_OK) < 0;
 }
 
 bool users_daemon_is_available(void)

@@ -10,14 +10,14 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-struct host_paths;
+struct host_conf;
 struct err;
 
 /* Not in /run, because rootless Podman runs drivers with a private /run. */
 #define USERS_SOCKET "/var/lib/heddle/users.sock"
 
 /* Whether this process lacks the privileges to change the host's attachments itself. */
-bool users_daemon_is_needed(const struct host_paths *env);
+bool users_daemon_is_needed(const struct host_conf *host_conf);
 
 /* Whether the socket of heddle-users exists and is accessible. */
 bool users_daemon_is_available(void);

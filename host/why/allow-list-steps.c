@@ -263,7 +263,7 @@ bool diagnose_allow_list_rule(struct why *w)
 	return true;
 }
 
-json_t *why_explain_list_refusal(const struct host_paths *env, const char *network,
+json_t *why_explain_list_refusal(const struct host_conf *host_conf, const char *network,
 				 const struct allow_log_entry *event)
 {
 	const enum allow_direction direction = event->kind == ALLOW_LOG_EGRESS ? ALLOW_EGRESS
@@ -271,7 +271,7 @@ json_t *why_explain_list_refusal(const struct host_paths *env, const char *netwo
 	struct allow_flow f = { .peer = event->peer,
 				.protocol = event->protocol,
 				.port = event->port };
-	struct why w = { .env = env,
+	struct why w = { .host_conf = host_conf,
 			 .target_ip = event->peer,
 			 .target_port = event->port,
 			 .dnat_port = event->port };
@@ -279,13 +279,13 @@ json_t *why_explain_list_refusal(const struct host_paths *env, const char *netwo
 	const struct network *net = NULL;
 	json_t *answer = NULL;
 
-	if (store_load(env, NULL, &w.store, NULL) == 0)
+	if (store_load(host_conf, NULL, &w.store, NULL) == 0)
 		net = store_network_by_name(&w.store, network);
 	if (direction == ALLOW_EGRESS && nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0)
 		allow_flow_locate(route_nl, &f, false);
 	if (net && f.peer_location == ALLOW_PLACE_HOST &&
 	    allow_refusals_need_all_attachments(net) &&
-	    inventory_load_attachments(env, &w.store, &w.inventory, NULL) == 0)
+	    inventory_load_attachments(host_conf, &w.store, &w.inventory, NULL) == 0)
 		allow_refusals_find_dnat_target(net, &w.inventory, &f);
 	/* By address: a container chooses the names in the log. */
 	if (net && blame_list(&w, net, direction, &f, NULL)) {

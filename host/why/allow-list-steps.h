@@ -8,7 +8,7 @@
 
 struct allow_entry;
 struct allow_log_entry;
-struct host_paths;
+struct host_conf;
 struct nl;
 struct trace_drop;
 struct why;
@@ -23,7 +23,7 @@ bool is_name_entry_full(struct nl *nft, const char *network, const struct allow_
  * Explains a refused connection in the log of @network, without a probe.  Return: an object with
  * "Network", "List", and why's "cause" and "fix", owned by the caller; NULL if the network is gone.
  */
-json_t *why_explain_list_refusal(const struct host_paths *env, const char *network,
+json_t *why_explain_list_refusal(const struct host_conf *host_conf, const char *network,
 				 const struct allow_log_entry *event);
 
 /* Each returns whether it has found the cause. */

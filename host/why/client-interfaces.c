@@ -60,7 +60,7 @@ bool diagnose_client_links(struct why *w)
 
 	if (!down_ifname)
 		return false;
-	caution = why_format_reopening_caution(w->env, w->client.name);
+	caution = why_format_reopening_caution(w->host_conf, w->client.name);
 
 	return why_blame(w, CAUSE_LINK_DOWN, down_ifname, caution);
 }

@@ -9,7 +9,7 @@ struct why;
 
 /*
  * The fix of @cause as a change to compose.yaml, if it is about a container of Compose.  Of @w,
- * doctor needs only env, store and inventory.  Return: owned by the caller; NULL: the usual fix applies.
+ * doctor needs only host_conf, store and inventory.  Return: owned by the caller; NULL: the usual fix applies.
  */
 char *compose_format_fix(enum cause cause, const struct why *w, const char *const args[]);
 

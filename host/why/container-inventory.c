@@ -403,7 +403,7 @@ void inventory_add_remote_containers(const struct why *w)
 		json_t *answer = NULL;
 
 		if (net->scope != NETWORK_SWARM ||
-		    netd_request_send(w->env, "network.inspect",
+		    netd_request_send(w->host_conf, "network.inspect",
 				      json_pack("{s:s}", "name", net->name), NETD_REQUEST_MS,
 				      &answer, NULL) < 0)
 			continue;

@@ -262,14 +262,14 @@ json_t *engine_networks_add(struct why *w)
 
 /* ---- rows of ps ---------------------------------------------------------------------------------- */
 
-json_t *engine_networks_load_rows(const struct host_paths *env)
+json_t *engine_networks_load_rows(const struct host_conf *host_conf)
 {
-	struct why w = { .env = env };
+	struct why w = { .host_conf = host_conf };
 	json_t *engines, *rows = json_array();
 
 	/* A user who may not read heddle's records may still ask Docker. */
-	if (store_load(env, NULL, &w.store, NULL) == 0)
-		(void)inventory_load_attachments(env, &w.store, &w.inventory, NULL);
+	if (store_load(host_conf, NULL, &w.store, NULL) == 0)
+		(void)inventory_load_attachments(host_conf, &w.store, &w.inventory, NULL);
 	engines = engine_networks_add(&w);
 	for (size_t i = 0; i < w.inventory.n_endpoints; i++)
 		if (json_object_get(json_object_get(engines, "networks"),
@@ -311,10 +311,10 @@ void engine_networks_warn_unseen(const json_t *engines)
 		notice_warn("%s", json_string_value(sentence));
 }
 
-int engine_networks_list_all_rows(const struct host_paths *env, const char *network, json_t **ret,
-				  struct err *e)
+int engine_networks_list_all_rows(const struct host_conf *host_conf, const char *network,
+				  json_t **ret, struct err *e)
 {
-	AUTO_JSON json_t *engines = engine_networks_load_rows(env);
+	AUTO_JSON json_t *engines = engine_networks_load_rows(host_conf);
 	json_t *rows = json_object_get(engines, "rows");
 	int r = 0;
 
@@ -325,7 +325,7 @@ int engine_networks_list_all_rows(const struct host_paths *env, const char *netw
 	if (network && json_array_size(rows) > 0)
 		*ret = json_array();
 	else
-		r = ps_list_attachment_rows(env, network, ret, e);
+		r = ps_list_attachment_rows(host_conf, network, ret, e);
 	if (r >= 0)
 		engine_networks_merge_rows(engines, *ret);
 

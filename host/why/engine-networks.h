@@ -14,7 +14,7 @@
 #include <jansson.h>
 
 struct err;
-struct host_paths;
+struct host_conf;
 struct why;
 
 /**
@@ -28,7 +28,7 @@ struct why;
 json_t *engine_networks_add(struct why *w);
 
 /* Return: the result of engine_networks_add() with "rows", as `heddle ps` has them; owned by the caller. */
-json_t *engine_networks_load_rows(const struct host_paths *env);
+json_t *engine_networks_load_rows(const struct host_conf *host_conf);
 
 /* Appends the rows of @engines to @rows, and gives each row the members Engine, Project and Service. */
 void engine_networks_merge_rows(const json_t *engines, json_t *rows);
@@ -37,7 +37,7 @@ void engine_networks_merge_rows(const json_t *engines, json_t *rows);
 void engine_networks_warn_unseen(const json_t *engines);
 
 /* As ps_list_attachment_rows(), with the engines' own networks.  Warns of what is left out. */
-int engine_networks_list_all_rows(const struct host_paths *env, const char *network, json_t **ret,
-				  struct err *e);
+int engine_networks_list_all_rows(const struct host_conf *host_conf, const char *network,
+				  json_t **ret, struct err *e);
 
 #endif

@@ -18,13 +18,13 @@
 #include "lib/base/memory.h"
 
 /* Return: owned by the caller; NULL if CHECK reports no difference. */
-static char *find_first_difference(const struct host_paths *env, const struct store *store,
+static char *find_first_difference(const struct host_conf *host_conf, const struct store *store,
 				   const struct cache_entry *entry)
 {
 	struct err e = { 0 };
 	char *list = e.details;
 
-	if (container_check_attachment(env, store, entry, &e) != -ESTALE)
+	if (container_check_attachment(host_conf, store, entry, &e) != -ESTALE)
 		return NULL;
 
 	return xstrdup(*list ? strsep(&list, ";") : e.msg);
@@ -54,13 +54,13 @@ bool why_is_sandbox(const struct why *w, const char *container)
 	return false;
 }
 
-char *why_format_reopening_caution(const struct host_paths *env, const char *container)
+char *why_format_reopening_caution(const struct host_conf *host_conf, const char *container)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
 	AUTO_FREE char *reopening = NULL;
 	struct inside_state combined = { 0 };
 
-	(void)container_find_attachments(env, container, &c, NULL);
+	(void)container_find_attachments(host_conf, container, &c, NULL);
 	for (size_t i = 0; i < c.count; i++) {
 		const bool is_ipv6_off = combined.is_ipv6_off;
 		struct inside_state state;
@@ -75,10 +75,10 @@ char *why_format_reopening_caution(const struct host_paths *env, const char *con
 	return *reopening ? xasprintf("; the repair would reopen %s", reopening) : xstrdup("");
 }
 
-void attachment_gaps_find(const struct host_paths *env, const struct store *store,
+void attachment_gaps_find(const struct host_conf *host_conf, const struct store *store,
 			  const struct cache_entry *entry, struct attachment_gaps *ret)
 {
-	struct host_paths call_env = *env;
+	struct host_conf call_env = *host_conf;
 	char *on_host;
 
 	*ret = (struct attachment_gaps){ .cause = CAUSE_PART_MISSING };
@@ -98,7 +98,7 @@ void attachment_gaps_find(const struct host_paths *env, const struct store *stor
 	}
 	ret->repair_reopens_clause =
 		ret->cause == CAUSE_INSIDE_CHANGED
-			? why_format_reopening_caution(env, container_engine_id(entry))
+			? why_format_reopening_caution(host_conf, container_engine_id(entry))
 			: xstrdup("");
 }
 

@@ -7,7 +7,7 @@
 #include "host/why/causes.h"
 
 struct cache_entry;
-struct host_paths;
+struct host_conf;
 struct store;
 struct why;
 
@@ -25,7 +25,7 @@ struct attachment_gaps {
 };
 
 /* Runs CHECK, and changes nothing.  @ret: attachment_gaps_clear() frees it. */
-void attachment_gaps_find(const struct host_paths *env, const struct store *store,
+void attachment_gaps_find(const struct host_conf *host_conf, const struct store *store,
 			  const struct cache_entry *entry, struct attachment_gaps *ret);
 void attachment_gaps_clear(struct attachment_gaps *gaps);
 
@@ -42,6 +42,6 @@ bool why_is_sandbox(const struct why *w, const char *container);
  * The clause that says what `heddle repair @container` would reopen on any of its networks.
  * Return: owned by the caller; "" if there is nothing.
  */
-char *why_format_reopening_caution(const struct host_paths *env, const char *container);
+char *why_format_reopening_caution(const struct host_conf *host_conf, const char *container);
 
 #endif

@@ -85,15 +85,15 @@ static bool has_path_type(const json_t *node, const char *path)
 	return strcmp(json_text(node, "path"), path) == 0;
 }
 
-bool node_paths_load(const struct host_paths *env, struct path_view *ret)
+bool node_paths_load(const struct host_conf *host_conf, struct path_view *ret)
 {
 	const json_t *node;
 	size_t i;
 
 	*ret = (struct path_view){ .paths = NULL };
 	/* An earlier netd has no such method. */
-	if (netd_request_send(env, "path.list", json_object(), NETD_REQUEST_MS, &ret->paths, NULL) <
-	    0)
+	if (netd_request_send(host_conf, "path.list", json_object(), NETD_REQUEST_MS, &ret->paths,
+			      NULL) < 0)
 		return false;
 	json_array_foreach(json_object_get(ret->paths, "nodes"), i, node) {
 		ret->has_udp_path |= has_path_type(node, "direct");

@@ -8,7 +8,7 @@
 
 #include "lib/firewall/nft/nft-trace.h"
 
-struct host_paths;
+struct host_conf;
 struct packet;
 struct why;
 
@@ -27,7 +27,7 @@ bool is_dropped_by_foreign_rule(const struct packet *p, struct trace_drop *ret);
 /*
  * Loads netd's paths. Return: whether the cluster has a tunnel. Call node_paths_clear() in either case.
  */
-bool node_paths_load(const struct host_paths *env, struct path_view *ret);
+bool node_paths_load(const struct host_conf *host_conf, struct path_view *ret);
 void node_paths_clear(struct path_view *v);
 /* Whether no packet reaches @node by any path. */
 bool node_has_no_path(const json_t *node);

@@ -63,7 +63,7 @@ static bool can_repair_reopen_client(struct why *w)
 
 static bool blame_missing_default_route(struct why *w)
 {
-	AUTO_FREE char *caution = why_format_reopening_caution(w->env, w->client.name);
+	AUTO_FREE char *caution = why_format_reopening_caution(w->host_conf, w->client.name);
 	const char *engine = can_repair_reopen_client(w) ? ""
 							 : why_get_container_engine(w, &w->client);
 
@@ -165,14 +165,14 @@ static bool blame_missing_part(struct why *w, const char *container, bool on_pat
 {
 	AUTO(cache_clear) struct cache c = { 0 };
 
-	(void)container_find_attachments(w->env, container, &c, NULL);
+	(void)container_find_attachments(w->host_conf, container, &c, NULL);
 	for (size_t i = 0; i < c.count; i++) {
 		AUTO(attachment_gaps_clear) struct attachment_gaps gaps = { 0 };
 		const char *network = c.entries[i].network;
 
 		if (on_path_only && is_network_off_path(w, container, network))
 			continue;
-		attachment_gaps_find(w->env, &w->store, &c.entries[i], &gaps);
+		attachment_gaps_find(w->host_conf, &w->store, &c.entries[i], &gaps);
 		if (gaps.missing_part)
 			return why_blame(w, gaps.cause, container, gaps.missing_part, network,
 					 gaps.repair_reopens_clause);

@@ -24,12 +24,12 @@
 #include "lib/kernel/netns.h"
 #include "lib/network/network.h"
 
-static int init_container_probe(const struct host_paths *env, const struct store *store,
+static int init_container_probe(const struct host_conf *host_conf, const struct store *store,
 				const struct attachment_inventory *inventory,
 				const struct inventory_endpoint *from, struct why *ret,
 				struct err *e)
 {
-	*ret = (struct why){ .env = env,
+	*ret = (struct why){ .host_conf = host_conf,
 			     .store = *store,
 			     .inventory = *inventory,
 			     .client_arg = from->display_name,
@@ -50,13 +50,13 @@ static int init_container_probe(const struct host_paths *env, const struct store
 	return 0;
 }
 
-int why_probe_egress(const struct host_paths *env, const struct store *store,
+int why_probe_egress(const struct host_conf *host_conf, const struct store *store,
 		     const struct attachment_inventory *inventory,
 		     const struct inventory_endpoint *from, const struct allow_flow *to,
 		     struct why *ret, struct err *e)
 {
 	struct ip_addr host_ip;
-	int r = init_container_probe(env, store, inventory, from, ret, e);
+	int r = init_container_probe(host_conf, store, inventory, from, ret, e);
 
 	if (r < 0)
 		return r;
@@ -78,12 +78,12 @@ int why_probe_egress(const struct host_paths *env, const struct store *store,
 	return 0;
 }
 
-int why_probe_udp(const struct host_paths *env, const struct store *store,
+int why_probe_udp(const struct host_conf *host_conf, const struct store *store,
 		  const struct attachment_inventory *inventory,
 		  const struct inventory_endpoint *from, const struct ip_addr *to, uint16_t port,
 		  const char *netns, struct why *ret, struct err *e)
 {
-	int r = init_container_probe(env, store, inventory, from, ret, e);
+	int r = init_container_probe(host_conf, store, inventory, from, ret, e);
 
 	if (r < 0)
 		return r;
@@ -102,11 +102,11 @@ int why_probe_udp(const struct host_paths *env, const struct store *store,
 	return 0;
 }
 
-int why_probe_forwards_from_lan(const struct host_paths *env, const struct store *store,
+int why_probe_forwards_from_lan(const struct host_conf *host_conf, const struct store *store,
 				const struct ip_addr *to, struct err *e)
 {
 	AUTO(why_release_namespaces)
-	struct why w = { .env = env,
+	struct why w = { .host_conf = host_conf,
 			 .store = *store,
 			 .target_ip = *to,
 			 .target_port = TRIAL_PORT,
@@ -134,14 +134,14 @@ int why_probe_forwards_from_lan(const struct host_paths *env, const struct store
 	return r < 0 ? r : w.probe_packet.reply == PACKET_DELIVERED && *w.probe_packet.oifname;
 }
 
-int why_probe_user_connection(const struct host_paths *env, const struct store *store,
+int why_probe_user_connection(const struct host_conf *host_conf, const struct store *store,
 			      const struct attachment_inventory *inventory,
 			      const struct inventory_endpoint *from,
 			      const struct inventory_endpoint *to, const struct why *query,
 			      struct why *ret, struct err *e)
 {
 	const struct why saved_query = *query;
-	int r = init_container_probe(env, store, inventory, from, ret, e);
+	int r = init_container_probe(host_conf, store, inventory, from, ret, e);
 
 	if (r < 0)
 		return r;

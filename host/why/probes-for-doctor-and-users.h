@@ -8,7 +8,7 @@
 struct allow_flow;
 struct attachment_inventory;
 struct err;
-struct host_paths;
+struct host_conf;
 struct inventory_endpoint;
 struct ip_addr;
 struct store;
@@ -26,12 +26,12 @@ struct why;
  *
  * Return: 0 or a negative errno; -EAFNOSUPPORT if the container has no address of that family.
  */
-int why_probe_egress(const struct host_paths *env, const struct store *store,
+int why_probe_egress(const struct host_conf *host_conf, const struct store *store,
 		     const struct attachment_inventory *inventory,
 		     const struct inventory_endpoint *from, const struct allow_flow *to,
 		     struct why *ret, struct err *e);
 /* Traces a UDP datagram to a local socket, and its reply. @netns: the target's path; NULL: this host. */
-int why_probe_udp(const struct host_paths *env, const struct store *store,
+int why_probe_udp(const struct host_conf *host_conf, const struct store *store,
 		  const struct attachment_inventory *inventory,
 		  const struct inventory_endpoint *from, const struct ip_addr *to, uint16_t port,
 		  const char *netns, struct why *ret, struct err *e);
@@ -39,7 +39,7 @@ int why_probe_udp(const struct host_paths *env, const struct store *store,
  * Whether this host forwards a LAN client's new connection to @to.  The packet is dropped after the last rule.
  * Return: 1, 0 or a negative errno.
  */
-int why_probe_forwards_from_lan(const struct host_paths *env, const struct store *store,
+int why_probe_forwards_from_lan(const struct host_conf *host_conf, const struct store *store,
 				const struct ip_addr *to, struct err *e);
 /**
  * why_probe_user_connection() - whether a container of an ordinary user reaches a target
@@ -48,7 +48,7 @@ int why_probe_forwards_from_lan(const struct host_paths *env, const struct store
  * @query:	with ip, port, proto, target_host and target_arg
  * @ret:	as why_probe_egress(); it may be @query
  */
-int why_probe_user_connection(const struct host_paths *env, const struct store *store,
+int why_probe_user_connection(const struct host_conf *host_conf, const struct store *store,
 			      const struct attachment_inventory *inventory,
 			      const struct inventory_endpoint *from,
 			      const struct inventory_endpoint *to, const struct why *query,

@@ -91,12 +91,12 @@ int why_parse_target(struct why *w, struct err *e)
 static bool find_client(const struct why *w, struct found_container *ret)
 {
 	struct container_query query = { .ref = w->client_arg };
-	int r = container_find(w->env, &query, ret, NULL);
+	int r = container_find(w->host_conf, &query, ret, NULL);
 
 	if (r == -EACCES) {
 		found_container_clear(ret);
 		query.skips_result_cache = true;
-		r = container_find(w->env, &query, ret, NULL);
+		r = container_find(w->host_conf, &query, ret, NULL);
 	}
 
 	return r == 0;
@@ -217,10 +217,10 @@ int why_parse_query(struct why *w, struct err *e)
 	r = why_parse_target(w, e);
 	if (r < 0)
 		return r;
-	r = store_load(w->env, NULL, &w->store, e);
+	r = store_load(w->host_conf, NULL, &w->store, e);
 	if (r < 0)
 		return r;
-	r = inventory_load_attachments(w->env, &w->store, &w->inventory, e);
+	r = inventory_load_attachments(w->host_conf, &w->store, &w->inventory, e);
 	if (r < 0)
 		return r;
 	if (!w->client_arg)

@@ -99,7 +99,7 @@ static bool find_target_node(const struct why *w, struct tunnel_host *ret)
 		return false;
 	ret->bridge = net->bridge_or_parent;
 	ret->encrypted = driver_options_get(net).encrypted;
-	ret->is_netd_down = netd_request_send(w->env, "network.inspect",
+	ret->is_netd_down = netd_request_send(w->host_conf, "network.inspect",
 					      json_pack("{s:s}", "name", ret->network),
 					      NETD_REQUEST_MS, &response, NULL) < 0;
 	if (ret->is_netd_down)
@@ -129,8 +129,8 @@ static bool diagnose_path_to_node(const struct why *w, const char *host, bool on
 	const json_t *node;
 	bool found = false;
 
-	*ret = (struct why){ .env = w->env };
-	if (node_paths_load(w->env, &v)) {
+	*ret = (struct why){ .host_conf = w->host_conf };
+	if (node_paths_load(w->host_conf, &v)) {
 		node = find_json_object_by_member(json_object_get(v.paths, "nodes"), "name", host);
 		found = node && (!only_if_unreachable || node_has_no_path(node)) &&
 			diagnose_indirect_path(&v, node, ret);
@@ -163,7 +163,7 @@ static json_t *check_path(const struct why *w, const char *name)
 	for (bool start = true;; start = false) {
 		json_t *check = NULL;
 
-		(void)netd_request_send(w->env, "path.check",
+		(void)netd_request_send(w->host_conf, "path.check",
 					json_pack("{s:s, s:b}", "node", name, "start", start),
 					NETD_REQUEST_MS, &check, NULL);
 		if (!json_is_true(json_object_get(check, "pending")) || clock_ms() >= deadline_ms)
@@ -179,7 +179,8 @@ static bool diagnose_path_fault(struct why *w, const char *name)
 	const json_t *node;
 
 	json_decref(check_path(w, name));
-	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &list, NULL);
+	(void)netd_request_send(w->host_conf, "node.list", json_object(), NETD_REQUEST_MS, &list,
+				NULL);
 	node = find_json_object_by_member(json_object_get(list, "nodes"), "name", name);
 
 	return json_object_get(node, "fault") &&
@@ -316,7 +317,8 @@ static uint16_t get_wireguard_port(const struct why *w)
 	AUTO_JSON json_t *status = NULL;
 	const json_t *port;
 
-	(void)netd_request_send(w->env, "status", json_object(), NETD_REQUEST_MS, &status, NULL);
+	(void)netd_request_send(w->host_conf, "status", json_object(), NETD_REQUEST_MS, &status,
+				NULL);
 	port = json_object_get(json_object_get(status, "networks"), "wireguardPort");
 
 	return (uint16_t)(json_integer_value(port) ?: WIREGUARD_PORT);
@@ -431,8 +433,8 @@ bool diagnose_dead_node(struct why *w, const char *name)
 
 	if (diagnose_path_to_node(w, name, true, &path))
 		return why_blame_as(w, path.fix_kind, CAUSE_NO_PATH, path.fix, name, path.cause);
-	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &response,
-				NULL);
+	(void)netd_request_send(w->host_conf, "node.list", json_object(), NETD_REQUEST_MS,
+				&response, NULL);
 	node = find_json_object_by_member(json_object_get(response, "nodes"), "name", name);
 
 	return is_only_netd_silent(w, node) || diagnose_path_fault(w, name) ||
@@ -495,7 +497,7 @@ static void start_remote_trace(void *ctx, const struct trace_packet *p)
 				   "ipv6", p->family == AF_INET6, "udp", p->proto == IPPROTO_UDP,
 				   "sequence", (json_int_t)ntohl(p->seq), "fromPort",
 				   ntohs(p->sport), "toPort", ntohs(p->dport));
-	(void)netd_request_send(watch->why->env, "packet.watch", json_incref(watch->request),
+	(void)netd_request_send(watch->why->host_conf, "packet.watch", json_incref(watch->request),
 				NETD_REQUEST_MS, &watch->response, NULL);
 }
 
@@ -581,9 +583,10 @@ static bool is_running_but_unreachable(const struct why *w, const char *name)
 	AUTO_JSON json_t *nodes = NULL, *tunnels = NULL;
 	const json_t *node, *tunnel;
 
-	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &nodes, NULL);
-	(void)netd_request_send(w->env, "tunnel.list", json_object(), NETD_REQUEST_MS, &tunnels,
+	(void)netd_request_send(w->host_conf, "node.list", json_object(), NETD_REQUEST_MS, &nodes,
 				NULL);
+	(void)netd_request_send(w->host_conf, "tunnel.list", json_object(), NETD_REQUEST_MS,
+				&tunnels, NULL);
 	node = find_json_object_by_member(json_object_get(nodes, "nodes"), "name", name);
 	tunnel = find_json_object_by_member(json_object_get(tunnels, "tunnels"), "name", name);
 
@@ -625,8 +628,8 @@ static bool diagnose_unassigned_address(struct why *w, const struct tunnel_host 
 	const char *dead_node, *ip;
 	struct why path;
 
-	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &response,
-				NULL);
+	(void)netd_request_send(w->host_conf, "node.list", json_object(), NETD_REQUEST_MS,
+				&response, NULL);
 	dead_node = c ? c->remote_node
 		      : json_text(find_json_object_by_member(json_object_get(response, "nodes"),
 							     "state", "dead"),
@@ -670,7 +673,7 @@ bool diagnose_remote_target(struct why *w, unsigned int max_arriving_bytes)
 	w->probe_packet.on_trace_ready = start_remote_trace;
 	w->probe_packet.ctx = &watch;
 	if (why_send_probe(&w->probe_packet, NULL) == 0 && watch.response)
-		(void)netd_request_send(w->env, "packet.watch", json_incref(watch.request),
+		(void)netd_request_send(w->host_conf, "packet.watch", json_incref(watch.request),
 					NETD_REQUEST_MS, &report, NULL);
 	w->probe_packet.on_trace_ready = NULL;
 	json_decref(watch.request);

@@ -21,8 +21,9 @@ bool diagnose_silent_remote_task(struct why *w)
 
 	if (!w->is_target_service || !service || !is_heddle_ifname(w->probe_packet.oifname))
 		return false;
-	(void)netd_request_send(w->env, "service.inspect", json_pack("{s:s}", "name", service + 1),
-				NETD_REQUEST_MS, &details, NULL);
+	(void)netd_request_send(w->host_conf, "service.inspect",
+				json_pack("{s:s}", "name", service + 1), NETD_REQUEST_MS, &details,
+				NULL);
 	json_array_foreach(json_object_get(details, "tasks"), i, task)
 		json_array_foreach(json_object_get(task, "ips"), k, ip) {
 			const char *node = json_text(task, "node"), *path = json_text(task, "path");

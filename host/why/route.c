@@ -435,8 +435,8 @@ void note_asymmetric_routing(struct why *w)
 	remote.outside_client = (typeof(remote.outside_client)){
 		.client_ip = simulated_host_ip(w->target_ip.family), .in_ifindex = link.index
 	};
-	(void)ip_next(&remote.outside_client
-			       .target_ip); /* simulated_host_ip() itself gets a route of its own */
+	/* simulated_host_ip() itself gets a route of its own. */
+	(void)ip_next(&remote.outside_client.client_ip);
 	if (simulated_host_create(&remote, &remote.outside_client.client_ip, NULL) == 0) {
 		remote.client.netns = remote.outside_client.netns;
 		why_prepare_probe(&remote);

@@ -32,9 +32,9 @@ static json_t *list_services(const struct why *w)
 {
 	json_t *list = NULL;
 
-	if (access(w->env->netd_socket, F_OK) == 0)
-		(void)netd_request_send(w->env, "service.list", json_object(), NETD_REQUEST_MS,
-					&list, NULL);
+	if (access(w->host_conf->netd_socket, F_OK) == 0)
+		(void)netd_request_send(w->host_conf, "service.list", json_object(),
+					NETD_REQUEST_MS, &list, NULL);
 
 	return list;
 }
@@ -111,9 +111,10 @@ static json_t *query_netd_for_service(const struct why *w, const char *name)
 {
 	json_t *details = NULL;
 
-	if (access(w->env->netd_socket, F_OK) == 0)
-		(void)netd_request_send(w->env, "service.inspect", json_pack("{s:s}", "name", name),
-					NETD_REQUEST_MS, &details, NULL);
+	if (access(w->host_conf->netd_socket, F_OK) == 0)
+		(void)netd_request_send(w->host_conf, "service.inspect",
+					json_pack("{s:s}", "name", name), NETD_REQUEST_MS, &details,
+					NULL);
 
 	return details;
 }
@@ -162,7 +163,8 @@ static bool blame_dead_node(struct why *w, const json_t *service)
 	const json_t *node;
 	size_t i;
 
-	(void)netd_request_send(w->env, "node.list", json_object(), NETD_REQUEST_MS, &list, NULL);
+	(void)netd_request_send(w->host_conf, "node.list", json_object(), NETD_REQUEST_MS, &list,
+				NULL);
 	json_array_foreach(json_object_get(list, "nodes"), i, node)
 		if (strcmp(json_text(node, "state"), "dead") == 0)
 			return why_blame(w, CAUSE_TASKS_UNKNOWN, json_text(service, "name"),

@@ -88,7 +88,7 @@ struct why_end_point {
 #define WHY_MAX_ADDRESSES 8 /* addresses kept for one name */
 
 struct why {
-	const struct host_paths *env;
+	const struct host_conf *host_conf;
 	struct store store;
 	struct attachment_inventory inventory;
 	const char *client_arg, *target_arg; /* as given on the command line */

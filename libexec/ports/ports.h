@@ -61,7 +61,7 @@ struct flow_id {
 	union address container_addr; /* the container */
 	int32_t ingress_ifindex;      /* ingress interface; 0: unknown */
 	uint8_t proto;
-	uint8_t from_outside, retries_container_over_ipv4; /* 0 or 1, see struct relay_client */
+	uint8_t from_outside, container_refused_ipv6; /* 0 or 1, see struct relay_client */
 };
 
 /* Two releases exchange these at an upgrade: a change of the layout needs new numbers. */

@@ -182,7 +182,7 @@ static int find_flow_container_address(struct relay_parent *parent, uint32_t kin
 	struct relay_client c = { .proto = id->proto,
 				  .is_from_outside_host = id->from_outside,
 				  .ingress_ifindex = id->ingress_ifindex,
-				  .retries_container_over_ipv4 = id->retries_container_over_ipv4 };
+				  .container_refused_ipv6 = id->container_refused_ipv6 };
 	struct relay_target target;
 	int r;
 

@@ -204,10 +204,10 @@ static void on_tcp_stream_writable(struct ev_loop *loop, ev_io *io, int)
 	 * The server may listen only on 0.0.0.0.  The client's connect() has succeeded, so it will
 	 * not fall back to IPv4 itself.
 	 */
-	if (error && !s->flow.id.retries_container_over_ipv4 &&
+	if (error && !s->flow.id.container_refused_ipv6 &&
 	    s->flow.id.container_addr.any.sa_family == AF_INET6) {
 		close_tcp_stream_side(side, false);
-		s->flow.id.retries_container_over_ipv4 = true;
+		s->flow.id.container_refused_ipv6 = true;
 		connect_stream_to_container(s);
 	} else if (error || (peer->reset && peer->eof)) {
 		close_tcp_stream(s, true);

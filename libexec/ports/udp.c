@@ -105,7 +105,7 @@ static void retry_udp_flow_over_ipv4(struct udp_flow *f)
 	struct flow_id id = f->flow.id;
 	int fd;
 
-	id.retries_container_over_ipv4 = true;
+	id.container_refused_ipv6 = true;
 	if (id.container_addr.any.sa_family != AF_INET6)
 		return;
 	fd = worker_request_from_parent(w, MESSAGE_CONNECT, &id);
@@ -127,7 +127,7 @@ static void on_container_udp_reply(struct ev_loop *, ev_io *io, int)
 	 * After the IPv4 fallback there is nothing left to try: the next datagram starts a new
 	 * flow.
 	 */
-	if (n < 0 && errno == ECONNREFUSED && f->flow.id.retries_container_over_ipv4)
+	if (n < 0 && errno == ECONNREFUSED && f->flow.id.container_refused_ipv6)
 		close_udp_flow(f);
 	else if (n < 0 && errno == ECONNREFUSED)
 		retry_udp_flow_over_ipv4(f);

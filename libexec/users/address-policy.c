@@ -169,7 +169,7 @@ static bool is_address_in_use(const struct cache *cache, const struct ip_addr *i
 	return false;
 }
 
-bool address_reuse_recent(const struct host_paths *env, const struct address_rules *rules,
+bool address_reuse_recent(const struct host_conf *host_conf, const struct address_rules *rules,
 			  struct endpoint_spec *spec)
 {
 	AUTO_FREE char *all = list_recent_addresses(rules->uid);
@@ -177,7 +177,7 @@ bool address_reuse_recent(const struct host_paths *env, const struct address_rul
 	bool has_own_address[2] = { false, false };
 	char *rest = all, *line;
 
-	if (!*all || cache_load_attachments(env, rules->net->name, NULL, &cache, NULL) < 0)
+	if (!*all || cache_load_attachments(host_conf, rules->net->name, NULL, &cache, NULL) < 0)
 		return false;
 	/*
 	 * Prefer this container's latest address, else the latest of any of the user's containers.
@@ -198,14 +198,14 @@ bool address_reuse_recent(const struct host_paths *env, const struct address_rul
 	return ip_is_set(&spec->ip4) || ip_is_set(&spec->ip6);
 }
 
-int address_check_unused(const struct host_paths *env, const char *container,
+int address_check_unused(const struct host_conf *host_conf, const char *container,
 			 const struct endpoint_spec *spec, struct err *e)
 {
 	AUTO(cache_clear) struct cache cache = { 0 };
 	int r = 0;
 
 	if (ip_is_set(&spec->ip4) || ip_is_set(&spec->ip6))
-		r = cache_load_attachments(env, spec->network, NULL, &cache, e);
+		r = cache_load_attachments(host_conf, spec->network, NULL, &cache, e);
 	for (size_t i = 0; r == 0 && i < cache.count; i++) {
 		const struct cache_entry *entry = &cache.entries[i];
 		AUTO(cni_result_clear) struct cni_result res = { 0 };

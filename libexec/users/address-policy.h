@@ -8,7 +8,7 @@
 
 struct cache_entry;
 struct cni_result;
-struct host_paths;
+struct host_conf;
 struct endpoint_spec;
 struct err;
 struct ip_addr;
@@ -43,11 +43,11 @@ void parse_cached_result(const struct cache_entry *entry, struct cni_result *ret
  *
  * Return: 0; -EEXIST with the container's ID; or another errno.
  */
-int address_check_unused(const struct host_paths *env, const char *container,
+int address_check_unused(const struct host_conf *host_conf, const char *container,
 			 const struct endpoint_spec *spec, struct err *e);
 
 /* Set in @spec the free addresses that the user's containers had recently. Return: true if any. */
-bool address_reuse_recent(const struct host_paths *env, const struct address_rules *rules,
+bool address_reuse_recent(const struct host_conf *host_conf, const struct address_rules *rules,
 			  struct endpoint_spec *spec);
 
 /* Record the addresses of @entry for reuse; call it before the detach. Return: 0 or an errno. */

@@ -7,7 +7,7 @@
 #include <sys/types.h>
 
 struct caller;
-struct host_paths;
+struct host_conf;
 struct err;
 struct request;
 
@@ -22,7 +22,7 @@ struct request;
  * Return: 0; -EPERM if the network is forbidden or missing, or the namespace is not the caller's;
  * -EDQUOT; or as container_attach().
  */
-int attach_user_container(const struct host_paths *env, const struct caller *c,
+int attach_user_container(const struct host_conf *host_conf, const struct caller *c,
 			  const struct request *rq, int netns, json_t **ret, struct err *e);
 
 /*
@@ -33,7 +33,7 @@ int attach_user_container(const struct host_paths *env, const struct caller *c,
 int lock_user_requests(uid_t uid, struct err *e);
 
 /* Handle REQUEST_DETACH. Return: 0; -ENOENT without such a container; or as container_detach(). */
-int detach_user_container(const struct host_paths *env, const struct caller *c,
+int detach_user_container(const struct host_conf *host_conf, const struct caller *c,
 			  const struct request *rq, struct err *e);
 
 /*
@@ -42,6 +42,6 @@ int detach_user_container(const struct host_paths *env, const struct caller *c,
  *
  * Return: 0; -EAGAIN if a locked container was skipped; or the first error.
  */
-int detach_dead_containers(const struct host_paths *env, struct err *e);
+int detach_dead_containers(const struct host_conf *host_conf, struct err *e);
 
 #endif

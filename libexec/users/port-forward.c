@@ -92,11 +92,11 @@ static void read_container_addresses(const struct cache_entry *entry, struct for
 			  : &ret->publish.container_ip6) = res.ips[i].address.addr;
 }
 
-static int load_requested_port_forwards(const struct host_paths *env, struct forward_list *ret,
+static int load_requested_port_forwards(const struct host_conf *host_conf, struct forward_list *ret,
 					struct err *e)
 {
 	AUTO(cache_clear) struct cache cache = { 0 };
-	int r = cache_load_attachments(env, NULL, NULL, &cache, e);
+	int r = cache_load_attachments(host_conf, NULL, NULL, &cache, e);
 
 	if (r < 0)
 		return r;
@@ -303,9 +303,9 @@ static time_t monotonic_seconds(void)
 }
 
 /* Return: whether the cache has changed. This also catches attachments by root's commands. */
-static bool poll_cache_dir_mtime(const struct host_paths *env, struct timespec *mtime)
+static bool poll_cache_dir_mtime(const struct host_conf *host_conf, struct timespec *mtime)
 {
-	AUTO_FREE char *path = xasprintf("%s/" CNI_RESULTS_SUBDIR, env->cache_dir);
+	AUTO_FREE char *path = xasprintf("%s/" CNI_RESULTS_SUBDIR, host_conf->cache_dir);
 	const struct timespec before = *mtime;
 	struct stat st = { 0 };
 
@@ -325,7 +325,7 @@ static size_t count_containers_with_ports(const struct forward_list *all)
 	return n;
 }
 
-void port_forward_run_reconciler(const struct host_paths *env)
+void port_forward_run_reconciler(const struct host_conf *host_conf)
 {
 	struct pollfd event = { .fd = wake_fd, .events = POLLIN };
 	struct forward_state state = { 0 };
@@ -343,9 +343,9 @@ void port_forward_run_reconciler(const struct host_paths *env)
 		int timeout_ms;
 		int r = 0;
 
-		if (poll_cache_dir_mtime(env, &mtime) || !loaded) {
+		if (poll_cache_dir_mtime(host_conf, &mtime) || !loaded) {
 			state.l2_filter_written = false;
-			r = load_requested_port_forwards(env, &all, &e);
+			r = load_requested_port_forwards(host_conf, &all, &e);
 			loaded = r == 0;
 		}
 		if (r == 0)

@@ -13,7 +13,7 @@
 #ifndef USERS_PORT_FORWARD_H
 #define USERS_PORT_FORWARD_H
 
-struct host_paths;
+struct host_conf;
 struct err;
 
 /* Create the wake-up eventfd; call it before forking. Return: 0 or an errno. */
@@ -23,6 +23,6 @@ int port_forward_create_eventfd(struct err *e);
 void port_forward_wake_reconciler(void);
 
 /* Reconcile the port forwarding forever. It takes no lock, so no user's attach can block it. */
-void port_forward_run_reconciler(const struct host_paths *env) __attribute__((noreturn));
+void port_forward_run_reconciler(const struct host_conf *host_conf) __attribute__((noreturn));
 
 #endif

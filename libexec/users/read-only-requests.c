@@ -48,13 +48,13 @@ static json_t *network_to_json(const struct network *net)
 			 net->has_dns);
 }
 
-int show_permitted_network(const struct host_paths *env, const struct caller *c,
+int show_permitted_network(const struct host_conf *host_conf, const struct caller *c,
 			   const struct request *rq, json_t **ret, struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
 	struct users_acl_grant grant;
 	struct network *net;
-	int r = store_load(env, NULL, &store, e);
+	int r = store_load(host_conf, NULL, &store, e);
 
 	if (r < 0)
 		return r;
@@ -69,12 +69,12 @@ int show_permitted_network(const struct host_paths *env, const struct caller *c,
 	return 0;
 }
 
-int show_permitted_networks(const struct host_paths *env, const struct caller *c, json_t **ret,
+int show_permitted_networks(const struct host_conf *host_conf, const struct caller *c, json_t **ret,
 			    struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO_JSON json_t *list = json_array();
-	int r = store_load(env, NULL, &store, e);
+	int r = store_load(host_conf, NULL, &store, e);
 
 	if (r < 0)
 		return r;
@@ -111,12 +111,12 @@ static void user_containers_clear(struct user_containers *containers)
 	inventory_clear_attachments(&containers->all);
 }
 
-static int load_user_containers(const struct host_paths *env, const struct store *store,
+static int load_user_containers(const struct host_conf *host_conf, const struct store *store,
 				const struct caller *c, const char *network,
 				struct user_containers *ret, struct err *e)
 {
 	char user[64];
-	int r = inventory_load_network(env, store, network, &ret->all, e);
+	int r = inventory_load_network(host_conf, store, network, &ret->all, e);
 
 	if (r < 0)
 		return r;
@@ -145,7 +145,7 @@ static const char *unprefixed_container_id(const struct user_containers *contain
 	return endpoint->container_id;
 }
 
-int show_user_containers(const struct host_paths *env, const struct caller *c,
+int show_user_containers(const struct host_conf *host_conf, const struct caller *c,
 			 const struct request *rq, json_t **ret, struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
@@ -156,10 +156,11 @@ int show_user_containers(const struct host_paths *env, const struct caller *c,
 	struct network *net;
 	int r;
 
-	r = store_load(env, NULL, &store, e);
+	r = store_load(host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;
-	r = load_user_containers(env, &store, c, *rq->network ? rq->network : NULL, &containers, e);
+	r = load_user_containers(host_conf, &store, c, *rq->network ? rq->network : NULL,
+				 &containers, e);
 	if (r < 0)
 		return r;
 	if (containers.own.n_endpoints == 0) {
@@ -279,14 +280,16 @@ static void refer_fix_to_administrator(struct why *w)
 }
 
 /* One request per user at a time, because tracing the probe installs nftables rules. */
-int diagnose_user_connection(const struct host_paths *env, const struct caller *c,
+int diagnose_user_connection(const struct host_conf *host_conf, const struct caller *c,
 			     const struct request *rq, json_t **ret, struct err *e)
 {
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO(user_containers_clear) struct user_containers containers = { 0 };
 	AUTO_FD int lock = lock_user_requests(c->uid, e);
 	const struct inventory_endpoint *from, *to;
-	struct why w = { .env = env, .target_arg = rq->target, .client_arg = rq->container_id };
+	struct why w = { .host_conf = host_conf,
+			 .target_arg = rq->target,
+			 .client_arg = rq->container_id };
 	int r = lock;
 
 	if (r < 0)
@@ -294,10 +297,10 @@ int diagnose_user_connection(const struct host_paths *env, const struct caller *
 	r = why_parse_target(&w, e);
 	if (r < 0)
 		return r;
-	r = store_load(env, NULL, &store, e);
+	r = store_load(host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;
-	r = load_user_containers(env, &store, c, NULL, &containers, e);
+	r = load_user_containers(host_conf, &store, c, NULL, &containers, e);
 	if (r < 0)
 		return r;
 	from = find_user_container(&containers, rq->container_id, NULL);
@@ -326,7 +329,7 @@ int diagnose_user_connection(const struct host_paths *env, const struct caller *
 				"target, give its IP address",
 				from->display_name, w.target_host);
 	}
-	r = why_probe_user_connection(env, &store, &containers.own, from, to, &w, &w, e);
+	r = why_probe_user_connection(host_conf, &store, &containers.own, from, to, &w, &w, e);
 	refer_fix_to_administrator(&w);
 	if (r == 0)
 		*ret = verdict_to_json(&w);

@@ -6,7 +6,7 @@
 #include <jansson.h>
 
 struct caller;
-struct host_paths;
+struct host_conf;
 struct err;
 struct request;
 
@@ -14,11 +14,11 @@ struct request;
  * REQUEST_NETWORK.  @ret: {"Name", "Subnets": [{"subnet", "gateway"}]}, owned by the caller.
  * Return: 0, or as authorize_user_for_network() and network_enable_antispoof().
  */
-int show_permitted_network(const struct host_paths *env, const struct caller *c,
+int show_permitted_network(const struct host_conf *host_conf, const struct caller *c,
 			   const struct request *rq, json_t **ret, struct err *e);
 
 /* REQUEST_NETWORKS. @ret: an array of such objects, one for each permitted network. */
-int show_permitted_networks(const struct host_paths *env, const struct caller *c, json_t **ret,
+int show_permitted_networks(const struct host_conf *host_conf, const struct caller *c, json_t **ret,
 			    struct err *e);
 
 /**
@@ -27,7 +27,7 @@ int show_permitted_networks(const struct host_paths *env, const struct caller *c
  *
  * Return: 0; -EPERM if there are none and the user may not use the network; or another errno.
  */
-int show_user_containers(const struct host_paths *env, const struct caller *c,
+int show_user_containers(const struct host_conf *host_conf, const struct caller *c,
 			 const struct request *rq, json_t **ret, struct err *e);
 
 /**
@@ -39,7 +39,7 @@ int show_user_containers(const struct host_paths *env, const struct caller *c,
  *
  * Return: 0; -ENOENT if the user has no such attached container; -EINVAL for a bad target.
  */
-int diagnose_user_connection(const struct host_paths *env, const struct caller *c,
+int diagnose_user_connection(const struct host_conf *host_conf, const struct caller *c,
 			     const struct request *rq, json_t **ret, struct err *e);
 
 #endif

@@ -241,7 +241,7 @@ static int parse_request_params(const struct jnode *n, void *data, struct err *e
 {
 	static const struct jn_key keys[] = {
 		{ "network", JN_CALL, 0, .parse = request_read_network },
-		{ "id", JN_CALL, 0, .parse = request_read_id },
+		{ "id", JN_CALL, 0, .parse = request_read_container_id },
 		{ "name", JN_CALL, 0, .parse = request_read_name },
 		{ "interface", JN_CALL, 0, .parse = request_read_ifname },
 		{ "mac", JN_CALL, 0, .parse = request_read_mac },

@@ -32,15 +32,15 @@ static bool service_publishes_port(const json_t *service, const struct publish_p
 	return false;
 }
 
-int service_ports_check_request(const struct host_paths *env, const struct request *rq,
+int service_ports_check_request(const struct host_conf *host_conf, const struct request *rq,
 				struct err *e)
 {
 	AUTO_JSON json_t *list = NULL;
 	const json_t *service;
 	size_t i;
 
-	if (rq->n_ports == 0 ||
-	    netd_request_send(env, "service.list", json_object(), NETD_REQUEST_MS, &list, NULL) < 0)
+	if (rq->n_ports == 0 || netd_request_send(host_conf, "service.list", json_object(),
+						  NETD_REQUEST_MS, &list, NULL) < 0)
 		return 0;
 	json_array_foreach(json_object_get(list, "services"), i, service)
 		for (size_t k = 0; k < rq->n_ports; k++)

@@ -42,8 +42,8 @@ static void declare_boot_ready(struct cluster *c)
 	c->boot_readiness.is_ready = true;
 	c->boot_readiness.check_at = MS_NEVER;
 	for (size_t i = 0; c->gossip && i < c->n_subscribers; i++)
-		if (c->subscribers[i].boot_ready)
-			c->subscribers[i].boot_ready(c->subscribers[i].ctx);
+		if (c->subscribers[i].on_ready_for_containers)
+			c->subscribers[i].on_ready_for_containers(c->subscribers[i].ctx);
 	if (c->on_boot_ready)
 		c->on_boot_ready();
 	c->on_boot_ready = NULL;

@@ -64,7 +64,7 @@ struct cluster_subscriber {
 	 * made while it was off, or has found no member reachable.  Containers may start from now
 	 * on.
 	 */
-	void (*boot_ready)(void *ctx);
+	void (*on_ready_for_containers)(void *ctx);
 	/* Any event of event.h; its pointers are borrowed for the call. */
 	void (*event)(void *ctx, const struct event *ev);
 	/*

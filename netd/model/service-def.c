@@ -334,12 +334,11 @@ char *service_def_serialize(const struct service_def *d)
 	AUTO_JSON json_t *vips = json_array();
 
 	for (size_t i = 0; vips && i < d->n_vips; i++)
-		if (json_array_append_new(vips,
-					  json_pack("{s:o, s:o}", "address",
-						    ip_json(&d->vips[i].ip), "return",
-						    json_hex_string(d->vips[i].return_grant.bytes,
-								    d->vips[i].return_grant.len))) <
-		    0)
+		if (json_array_append_new(
+			    vips,
+			    json_pack("{s:o, s:o}", "address", ip_json(&d->vips[i].ip), "return",
+				      json_hex_string(d->vips[i].vip_release_grant.bytes,
+						      d->vips[i].vip_release_grant.len))) < 0)
 			return NULL;
 
 	return serialize_with_service_settings(
@@ -397,13 +396,13 @@ static int service_def_read_vips(const struct jnode *n, struct service_def *d, s
 		r = jn_ip(&ip, &v->ip, e);
 		if (r < 0)
 			return r;
-		r = network_def_parse_hex_field(&item, "return", v->return_grant.bytes,
-						sizeof(v->return_grant.bytes), &len, e);
+		r = network_def_parse_hex_field(&item, "return", v->vip_release_grant.bytes,
+						sizeof(v->vip_release_grant.bytes), &len, e);
 		if (r < 0)
 			return r;
 		if (i > 0 && d->vips[0].ip.family == v->ip.family)
 			return jn_error(&item, e, "two VIPs have the same address family");
-		v->return_grant.len = (uint16_t)len;
+		v->vip_release_grant.len = (uint16_t)len;
 		d->n_vips++;
 	}
 

@@ -67,7 +67,7 @@ struct service_settings {
 
 struct service_vip {
 	struct ip_addr ip;
-	struct block_reservation return_grant; /* releases the reserved VIP to the network */
+	struct block_reservation vip_release_grant; /* releases the reserved VIP to the network */
 };
 
 struct service_def {

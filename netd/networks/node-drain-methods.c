@@ -102,13 +102,13 @@ static void handle_endpoint_hold(void *ctx, struct control_call *call, const str
 		control_reply_error(call, &e);
 		return;
 	}
-	if (!nets->starts_drained_until_ms)
-		nets->starts_drained_until_ms = json_object();
-	(void)json_object_set_new(nets->starts_drained_until_ms, name,
+	if (!nets->hold_expiry_ms_by_name)
+		nets->hold_expiry_ms_by_name = json_object();
+	(void)json_object_set_new(nets->hold_expiry_ms_by_name, name,
 				  json_integer(clock_ms() + 1000 * (int64_t)seconds));
-	json_object_foreach_safe(nets->starts_drained_until_ms, next, key, until)
+	json_object_foreach_safe(nets->hold_expiry_ms_by_name, next, key, until)
 		if (json_integer_value(until) <= clock_ms())
-			(void)json_object_del(nets->starts_drained_until_ms, key);
+			(void)json_object_del(nets->hold_expiry_ms_by_name, key);
 	control_reply(call, NULL);
 }
 

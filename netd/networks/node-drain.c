@@ -145,6 +145,6 @@ int node_drain_check_admission(const struct networks *nets, const char *containe
 bool node_drain_is_held(const struct networks *nets, const struct endpoint_info *info)
 {
 	return info->n_names > 0 &&
-	       json_integer_value(json_object_get(nets->starts_drained_until_ms, info->names[0])) >
+	       json_integer_value(json_object_get(nets->hold_expiry_ms_by_name, info->names[0])) >
 		       clock_ms();
 }

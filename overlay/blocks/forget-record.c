@@ -21,7 +21,7 @@ static void forget_compute_record_id(struct forget *f)
 	crypto_generichash_state hash;
 	uint8_t numbers[8];
 
-	put_le32(numbers, f->subject_generation);
+	put_le32(numbers, f->forgotten_generation);
 	put_le32(numbers + 4, f->attempt);
 	node_id_of_key(f->issuer_key, &f->issuer);
 	crypto_generichash_init(&hash, NULL, 0, GRANT_ID_LEN);
@@ -37,7 +37,7 @@ void forget_sign_record(const struct env *env, struct forget *ret)
 	block_SignedForget s = block_SignedForget_init_zero;
 	pb_ostream_t inner = pb_ostream_from_buffer(s.forget.bytes, sizeof(s.forget.bytes));
 	pb_ostream_t outer = pb_ostream_from_buffer(ret->bytes, sizeof(ret->bytes));
-	block_Forget m = { .generation = ret->subject_generation,
+	block_Forget m = { .generation = ret->forgotten_generation,
 			   .attempt = ret->attempt,
 			   .issuer_generation = ret->issuer_generation,
 			   .state = (block_ForgetState)ret->state,
@@ -69,7 +69,7 @@ int forget_parse_record(const struct env *env, const uint8_t *bytes, size_t len,
 	if (!env->ops->verify(env->ctx, m.issuer, s.forget.bytes, s.forget.size, s.signature))
 		return -EKEYREJECTED;
 
-	*ret = (struct forget){ .subject_generation = m.generation,
+	*ret = (struct forget){ .forgotten_generation = m.generation,
 				.attempt = m.attempt,
 				.issuer_generation = m.issuer_generation,
 				.state = (enum forget_state)m.state,

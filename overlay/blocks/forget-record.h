@@ -22,7 +22,7 @@ enum forget_state {
 struct forget {
 	struct grant_id id; /* hash of subject, generation, issuer and attempt */
 	struct node_id forgotten_node;
-	uint32_t subject_generation; /* the subject's latest; later ones are not affected */
+	uint32_t forgotten_generation; /* the subject's latest; later ones are not affected */
 	uint8_t issuer_key[NODE_KEY_LEN];
 	struct node_id issuer;
 	uint32_t issuer_generation; /* not part of the id; 0 if written by an older release */

@@ -93,10 +93,10 @@ static const struct forget *find_completed_forget(const struct ledger *l, const 
 	for (uint32_t i = 0; i < l->n_forgets; i++) {
 		const struct forget *f = l->entries[l->forget_handles[i]].forget;
 
-		if (f->state == FORGET_COMPLETE && f->subject_generation >= generation &&
+		if (f->state == FORGET_COMPLETE && f->forgotten_generation >= generation &&
 		    node_id_equal(&f->forgotten_node, id) &&
-		    (!best || f->subject_generation < best->subject_generation ||
-		     (f->subject_generation == best->subject_generation &&
+		    (!best || f->forgotten_generation < best->forgotten_generation ||
+		     (f->forgotten_generation == best->forgotten_generation &&
 		      node_id_cmp(&f->issuer, &best->issuer) < 0)))
 			best = f;
 	}
@@ -124,7 +124,7 @@ bool ledger_is_valid_successor(const struct ledger *l, const struct grant *grant
 			const struct forget *f = l->entries[l->forget_handles[i]].forget;
 
 			if (seen[i] || f->state != FORGET_COMPLETE ||
-			    f->subject_generation < generation ||
+			    f->forgotten_generation < generation ||
 			    !node_id_equal(&f->forgotten_node, &owner))
 				continue;
 			seen[i] = true;
@@ -337,7 +337,8 @@ bool ledger_is_forgotten(const struct ledger *l, const struct node_id *id, uint3
 	for (uint32_t i = 0; i < l->n_forgets; i++) {
 		const struct forget *f = l->entries[l->forget_handles[i]].forget;
 
-		if (f->subject_generation >= generation && node_id_equal(&f->forgotten_node, id) &&
+		if (f->forgotten_generation >= generation &&
+		    node_id_equal(&f->forgotten_node, id) &&
 		    (f->state == FORGET_COMPLETE ||
 		     (!committed_only && ledger_forget_is_pending(l, f))))
 			return true;

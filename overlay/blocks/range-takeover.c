@@ -110,7 +110,7 @@ static bool forget_is_superseded(const struct blocks *b, const struct grant_id *
 	if (!f)
 		return false;
 	if (f->state == FORGET_COMPLETE)
-		return other->subject_generation > f->subject_generation;
+		return other->forgotten_generation > f->forgotten_generation;
 
 	return !ledger_forget_is_pending(&b->ledger, f) ||
 	       (node_id_cmp(&f->issuer, &f->forgotten_node) < 0 && forget_is_in_cycle(b, f));
@@ -131,7 +131,7 @@ static int last_known_generation(const struct blocks *b, const struct node_id *i
 		if (entry->forget && node_id_equal(&entry->forget->issuer, id))
 			generation = entry->forget->issuer_generation;
 		else if (entry->forget && node_id_equal(&entry->forget->forgotten_node, id))
-			generation = entry->forget->subject_generation;
+			generation = entry->forget->forgotten_generation;
 		else if (entry->grant && node_id_equal(&entry->grant->body.grantee, id))
 			generation = entry->grant->body.grantee_generation;
 		else
@@ -151,7 +151,7 @@ static bool forget_subject_has_restarted(const struct blocks *b, const struct fo
 
 	(void)last_known_generation(b, &f->forgotten_node, &last);
 
-	return last > f->subject_generation;
+	return last > f->forgotten_generation;
 }
 
 /* ---- validating received forgets ------------------------------------------- */
@@ -163,7 +163,7 @@ static bool forget_subject_is_alive(const struct blocks *b, const struct forget 
 	uint32_t slot = members_find(members, &f->forgotten_node);
 
 	return slot != MEMBER_NONE && members_at(members, slot)->state <= MEMBER_SUSPECT &&
-	       members_at(members, slot)->generation <= f->subject_generation;
+	       members_at(members, slot)->generation <= f->forgotten_generation;
 }
 
 /*
@@ -233,10 +233,10 @@ static bool forget_is_acceptable(struct blocks *b, const struct peer *sender, st
 		gossip_request_member(b->gossip, sender, &f->issuer, now);
 		return false;
 	}
-	if (generation_is_in_future(b, f->subject_generation, now) &&
+	if (generation_is_in_future(b, f->forgotten_generation, now) &&
 	    !forget_subject_is_unknown(b, f) &&
 	    (last_known_generation(b, &f->forgotten_node, &last) < 0 ||
-	     f->subject_generation > last))
+	     f->forgotten_generation > last))
 		return false;
 
 	return f->state != FORGET_COMPLETE || !b->is_ledger_recovered ||
@@ -304,7 +304,7 @@ static struct takeover *find_conflicting_takeover(const struct blocks *b, const 
 static void send_forget_ack(struct blocks *b, const struct forget *f)
 {
 	const struct members *members = gossip_members(b->gossip);
-	uint32_t slot = members_find(members, &f->issuer), pending;
+	uint32_t slot = members_find(members, &f->issuer), n_without_ack;
 	block_ForgetAck m = { 0 };
 	struct peer to;
 
@@ -312,7 +312,7 @@ static void send_forget_ack(struct blocks *b, const struct forget *f)
 		return;
 	to = member_peer(members_at(members, slot));
 	m.view_hash = membership_view_hash(b);
-	m.members = count_required_members(b, &b->recovery_acks.senders, &pending);
+	m.members = count_required_members(b, &b->recovery_acks.senders, &n_without_ack);
 	memcpy(m.forget, f->id.bytes, sizeof(m.forget));
 	evidence_send_reply(&b->ledger, &to, NULL, TLV_FORGET_ACK, block_ForgetAck_fields, &m,
 			    &m.evidence);
@@ -474,8 +474,8 @@ static void apply_completed_forget(struct blocks *b, const struct forget *f, ms_
 		blocks_emit_event(b, EVENT_FORGET_DONE, &copy.forgotten_node, NULL, now);
 	if (!about_self) {
 		members_forget(gossip_members(b->gossip), &copy.forgotten_node,
-			       copy.subject_generation, now);
-	} else if (copy.subject_generation >= gossip_own_generation(b->gossip)) {
+			       copy.forgotten_generation, now);
+	} else if (copy.forgotten_generation >= gossip_own_generation(b->gossip)) {
 		b->is_ledger_recovered = false;
 		b->n_recovery_grants = 0;
 		b->recovery_retry_at = MS_NEVER;
@@ -496,10 +496,10 @@ void takeover_on_recovery_done(struct blocks *b, ms_t now)
 
 static void try_commit_takeover(struct blocks *b, struct takeover *takeover, ms_t now)
 {
-	uint32_t handle = takeover->forget_handle, pending;
+	uint32_t handle = takeover->forget_handle, n_without_ack;
 
 	(void)ack_set_reset_if_stale(b, &takeover->acks);
-	if (count_required_members(b, &takeover->acks.senders, &pending) <
+	if (count_required_members(b, &takeover->acks.senders, &n_without_ack) <
 	    takeover->max_members_reported)
 		return;
 	/* The issuer needs its own ack too. */
@@ -541,7 +541,7 @@ int blocks_forget_node(struct blocks *b, const struct node_id *id, ms_t now, str
 	uint32_t handle;
 	int r;
 
-	if (last_known_generation(b, id, &f.subject_generation) < 0)
+	if (last_known_generation(b, id, &f.forgotten_generation) < 0)
 		return err_sys(e, ENOENT, "cannot forget the node: no such member");
 	if (node_id_equal(id, gossip_node_id(b->gossip)))
 		return err_sys(e, EINVAL,
@@ -603,8 +603,8 @@ bool takeover_on_contact(struct blocks *b, const struct node_id *id, uint32_t ge
 		 * successor may use its addresses.  A takeover in progress withdraws itself.
 		 */
 		if (entry->subject_was_never_seen && node_id_equal(&f->forgotten_node, id) &&
-		    f->subject_generation > generation &&
-		    generation_is_in_future(b, f->subject_generation, now) &&
+		    f->forgotten_generation > generation &&
+		    generation_is_in_future(b, f->forgotten_generation, now) &&
 		    (f->state != FORGET_ISSUED ||
 		     !node_id_equal(&f->issuer, gossip_node_id(b->gossip))))
 			any |= drop_forget_record(b, b->ledger.forget_handles[i]);
@@ -624,7 +624,7 @@ void takeover_resume_all(struct blocks *b, ms_t now)
 
 		entry->subject_was_never_seen = slot == MEMBER_NONE ||
 						members_at(members, slot)->generation <
-							entry->forget->subject_generation;
+							entry->forget->forgotten_generation;
 	}
 	for (uint32_t i = 0; i < b->ledger.n_forgets; i++) {
 		uint32_t handle = b->ledger.forget_handles[i];
@@ -663,7 +663,7 @@ static bool loses_takeover_tie_break(const struct blocks *b, const struct forget
 void takeover_tick(struct blocks *b, ms_t now)
 {
 	const struct forget *f;
-	uint32_t pending;
+	uint32_t n_without_ack;
 
 	for (uint32_t i = b->n_takeovers; i-- > 0;) {
 		struct takeover *takeover = &b->takeovers[i];
@@ -674,7 +674,7 @@ void takeover_tick(struct blocks *b, ms_t now)
 		f = forget_record_at(b, takeover->forget_handle);
 		/* The subject is back, or another issuer has won. */
 		if (forget_subject_has_restarted(b, f) || loses_takeover_tie_break(b, f) ||
-		    ledger_is_forgotten(&b->ledger, &f->forgotten_node, f->subject_generation,
+		    ledger_is_forgotten(&b->ledger, &f->forgotten_node, f->forgotten_generation,
 					true)) {
 			if (set_forget_state(b, takeover->forget_handle, FORGET_WITHDRAWN, now) ==
 			    0)
@@ -682,7 +682,7 @@ void takeover_tick(struct blocks *b, ms_t now)
 			continue;
 		}
 		if (request_missing_forget_acks(b, takeover, true) == 0 &&
-		    count_required_members(b, &takeover->acks.senders, &pending) <
+		    count_required_members(b, &takeover->acks.senders, &n_without_ack) <
 			    takeover->max_members_reported) {
 			/* A peer reported more members than we know: collect the acks again. */
 			takeover->acks.senders.count = 0;

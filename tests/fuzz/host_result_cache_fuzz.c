@@ -41,7 +41,7 @@ static void prepare_cache_dir(void)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct host_paths env = { .cache_dir = dir };
+	struct host_conf host_conf = { .cache_dir = dir };
 	struct cache c = { 0 };
 	struct err e = { 0 };
 	int fd;
@@ -50,7 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	fd = open(file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	MUST(fd >= 0 && write(fd, data, size) == (ssize_t)size);
 	close(fd);
-	if (cache_load_attachments(&env, NULL, NULL, &c, &e) < 0)
+	if (cache_load_attachments(&host_conf, NULL, NULL, &c, &e) < 0)
 		MUST(*e.msg);
 	for (size_t i = 0; i < c.count; i++) {
 		MUST(c.entries[i].network && c.entries[i].container_id && c.entries[i].ifname);

@@ -7,7 +7,7 @@
 
 struct lab {
 	char dir[64];
-	struct host_paths env;
+	struct host_conf host_conf;
 };
 
 static int lab_setup(void **state)
@@ -17,7 +17,7 @@ static int lab_setup(void **state)
 	assert_non_null(lab);
 	snprintf(lab->dir, sizeof(lab->dir), "/tmp/cache_lab.XXXXXX");
 	assert_non_null(mkdtemp(lab->dir));
-	lab->env.cache_dir = lab->dir;
+	lab->host_conf.cache_dir = lab->dir;
 	*state = lab;
 
 	return 0;

@@ -38,13 +38,13 @@
 
 #define OWNER_IFNAME "docker"
 
-static struct host_paths get_adopted_cache_paths(const struct driver *d)
+static struct host_conf get_adopted_cache_paths(const struct driver *d)
 {
-	struct host_paths env = *d->env;
+	struct host_conf host_conf = *d->host_conf;
 
-	env.cache_dir = ADOPTED_CACHE_DIR;
+	host_conf.cache_dir = ADOPTED_CACHE_DIR;
 
-	return env;
+	return host_conf;
 }
 
 /* ---- the cached result ------------------------------------------------------- */
@@ -126,7 +126,7 @@ static int cache_adopted_cni_result(const struct driver *d, const struct network
 				    const struct docker_endpoint *record, const json_t *ports,
 				    const struct owner *owner, struct err *e)
 {
-	const struct host_paths env = get_adopted_cache_paths(d);
+	const struct host_conf host_conf = get_adopted_cache_paths(d);
 	const char *id = record->id, *name = record->netd_attachment.name;
 	const char *sandbox = record->netd_attachment.netns;
 	struct mac_search inside = { .mac = record->mac };
@@ -162,12 +162,12 @@ static int cache_adopted_cni_result(const struct driver *d, const struct network
 		return -EIO;
 	json_object_set_new(entry.heddle_metadata, "inside", json_string(inside.ifname));
 
-	r = cache_write_attachment(&env, &entry, e);
+	r = cache_write_attachment(&host_conf, &entry, e);
 	if (r < 0)
 		return r;
 	/* Add what the earlier release did not set up, as the upgrade does for other containers. */
 	reconcile_report_init(&report, REPAIR_ALL);
-	r = reconcile_container(&env, id, &report, e);
+	r = reconcile_container(&host_conf, id, &report, e);
 	reconcile_print_report_rows(stderr, "cannot repair", report.failed);
 
 	return r < 0 ? r : 0;
@@ -213,14 +213,14 @@ static struct docker_endpoint *convert_netd_record(const struct network *net, co
 
 static bool is_endpoint_adopted(const struct driver *d, const struct docker_endpoint *record)
 {
-	const struct host_paths env = get_adopted_cache_paths(d);
+	const struct host_conf host_conf = get_adopted_cache_paths(d);
 	AUTO(docker_endpoint_freep)
 	struct docker_endpoint *saved = docker_endpoint_load(record->id);
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
 	return saved && *saved->netd_attachment.name &&
-	       cache_load_attachment(&env, record->docker_network_id, record->id, OWNER_IFNAME,
-				     &entry, NULL) > 0;
+	       cache_load_attachment(&host_conf, record->docker_network_id, record->id,
+				     OWNER_IFNAME, &entry, NULL) > 0;
 }
 
 int adopt_endpoint(const struct driver *d, const struct network *net, const char *id,
@@ -230,7 +230,7 @@ int adopt_endpoint(const struct driver *d, const struct network *net, const char
 	AUTO(docker_endpoint_freep)
 	struct docker_endpoint *record =
 		convert_netd_record(net, id, netd_records, network_inspect);
-	AUTO_FD int lock = cache_lock_container(d->env, id, e); /* excludes its Leave */
+	AUTO_FD int lock = cache_lock_container(d->host_conf, id, e); /* excludes its Leave */
 	struct err why = { 0 };
 	struct owner owner;
 	int r = lock;
@@ -259,7 +259,7 @@ int adopt_endpoint(const struct driver *d, const struct network *net, const char
 int adopt_detach_endpoint(const struct driver *d, const struct docker_endpoint *record,
 			  struct err *e)
 {
-	const struct host_paths env = get_adopted_cache_paths(d);
+	const struct host_conf host_conf = get_adopted_cache_paths(d);
 	const char *id = record->docker_network_id;
 	/* For an endpoint without a cached result. */
 	AUTO_JSON json_t *conf = json_pack("{s:s, s:s, s:[{s:s, s:{}, s:{}}]}", "cniVersion",
@@ -271,9 +271,10 @@ int adopt_detach_endpoint(const struct driver *d, const struct docker_endpoint *
 					    .container_id = record->id,
 					    .ifname = OWNER_IFNAME,
 					    .del_continues_on_error = true };
-	AUTO_FD int lock = cache_lock_container(&env, a.container_id, e); /* excludes a repair */
+	AUTO_FD int lock =
+		cache_lock_container(&host_conf, a.container_id, e); /* excludes a repair */
 
 	if (lock < 0)
 		return lock;
-	return plugin_chain_run_del(&env, &old, &a, e);
+	return plugin_chain_run_del(&host_conf, &old, &a, e);
 }

@@ -35,7 +35,7 @@ static bool was_created_by_docker_id(const struct driver *d, const struct networ
 	return net->origin == NETWORK_OURS && net->scope == NETWORK_LOCAL &&
 	       ownership_get_network_creator(net) == CREATOR_UNKNOWN &&
 	       strptime(net->created_rfc3339, "%Y-%m-%dT%H:%M:%S", &created) &&
-	       docker_ids_get_time(d->env, id) + 1 >= timegm(&created);
+	       docker_ids_get_time(d->host_conf, id) + 1 >= timegm(&created);
 }
 
 static bool has_aux_address(const struct network_subnet *s, const struct ip_addr *ip)
@@ -88,7 +88,7 @@ static int complete_adopted_network(const struct driver *d, struct network *net,
 				    const json_t *entry, struct err *e)
 {
 	const json_t *ipam = json_object_get(entry, "IPAM"), *value;
-	AUTO_FREE char *lease_dir = store_get_lease_dir(d->env);
+	AUTO_FREE char *lease_dir = store_get_lease_dir(d->host_conf);
 	AUTO_JSON json_t *stored = json_incref(net->conflist), *before = NULL;
 	json_t *stored_ipam = network_get_ipam_config(net), *ipam_before;
 	const char *key;
@@ -124,7 +124,7 @@ static struct network *find_partly_adopted_network(const struct driver *d, const
 						   const json_t *entry)
 {
 	const char *id = json_text(entry, "Id");
-	AUTO_FREE char *name = docker_ids_resolve_nowait(d->env, id);
+	AUTO_FREE char *name = docker_ids_resolve_nowait(d->host_conf, id);
 	struct network *net = name ? store_network_by_name(s, name) : NULL;
 
 	if (!net || json_object_get(json_object_get(entry, "Options"), "network"))
@@ -136,11 +136,11 @@ static struct network *find_partly_adopted_network(const struct driver *d, const
 void adopt_complete_network_configs(const struct driver *d, const json_t *entries)
 {
 	AUTO(store_clear) struct store s = { 0 };
-	AUTO_FD int lock = store_lock(d->env, NULL);
+	AUTO_FD int lock = store_lock(d->host_conf, NULL);
 	const json_t *entry;
 	size_t i;
 
-	if (lock < 0 || store_load_skip_bridge_subnet(d->env, &s, NULL) < 0)
+	if (lock < 0 || store_load_skip_bridge_subnet(d->host_conf, &s, NULL) < 0)
 		return;
 	json_array_foreach(entries, i, entry) {
 		struct network *net = find_partly_adopted_network(d, &s, entry);

@@ -166,7 +166,7 @@ static void describe_legacy_network(const json_t *records, const json_t *record,
 static const struct network *find_adopted_network(const struct driver *d, const struct store *s,
 						  const char *id, const json_t *record)
 {
-	AUTO_FREE char *mapped_network_name = docker_ids_resolve_nowait(d->env, id);
+	AUTO_FREE char *mapped_network_name = docker_ids_resolve_nowait(d->host_conf, id);
 
 	if (mapped_network_name || *json_text(record, "shared"))
 		return store_network_by_name(s, mapped_network_name ?: json_text(record, "shared"));
@@ -194,7 +194,7 @@ static int create_adopted_network(const struct driver *d, const struct store *s,
 	request->docker_network_id = id;
 	describe_legacy_network(records, json_object_get(json_object_get(records, "networks"), id),
 				entry, request);
-	r = network_create_and_save(d->env, request, e);
+	r = network_create_and_save(d->host_conf, request, e);
 	if (r < 0)
 		return r;
 	if (network_check_overlap(&request->net, s, &why) < 0)
@@ -202,7 +202,7 @@ static int create_adopted_network(const struct driver *d, const struct store *s,
 			stderr,
 			"Docker's network %s conflicts with another one (%s): remove one of them",
 			request->net.name, *why.details ? why.details : why.msg);
-	podman_mirror_add_network(d->env, &request->net);
+	podman_mirror_add_network(d->host_conf, &request->net);
 
 	return 0;
 }
@@ -216,12 +216,12 @@ static int adopt_network(const struct driver *d, const char *id, const json_t *r
 {
 	const json_t *record = json_object_get(json_object_get(records, "networks"), id), *endpoint;
 	const char *cluster_network_name = json_text(record, "shared"), *endpoint_id;
-	AUTO_FREE char *mapped_network_name = docker_ids_resolve_nowait(d->env, id);
+	AUTO_FREE char *mapped_network_name = docker_ids_resolve_nowait(d->host_conf, id);
 	AUTO(network_request_clear)
 	struct network_request request = { .skips_host_address_checks = false };
 	AUTO(store_clear) struct store s = { 0 };
 	const struct network *net;
-	int r = store_load_skip_bridge_subnet(d->env, &s, e);
+	int r = store_load_skip_bridge_subnet(d->host_conf, &s, e);
 
 	if (r < 0)
 		return r;
@@ -242,7 +242,7 @@ static int adopt_network(const struct driver *d, const char *id, const json_t *r
 	if (mapped_network_name)
 		return 0;
 
-	return docker_ids_map_to_network(d->env, id, net ? net->name : cluster_network_name,
+	return docker_ids_map_to_network(d->host_conf, id, net ? net->name : cluster_network_name,
 					 *cluster_network_name &&
 						 json_is_true(json_object_get(record, "ports")),
 					 e);
@@ -263,7 +263,7 @@ static void map_pool_ids_to_subnets(const struct driver *d, const json_t *record
 		if (!slash)
 			continue;
 		*slash = '_';
-		if (docker_ids_map_to_network(d->env, id, subnet, false, &e) < 0)
+		if (docker_ids_map_to_network(d->host_conf, id, subnet, false, &e) < 0)
 			log_adoption_failure("pool", id, &e);
 	}
 }
@@ -271,7 +271,7 @@ static void map_pool_ids_to_subnets(const struct driver *d, const json_t *record
 /* Return: a descriptor; close() releases the lock. */
 static int lock_adoption(const struct driver *d, struct err *e)
 {
-	AUTO_FREE char *path = xasprintf("%s/adopt.lock", d->env->state_dir);
+	AUTO_FREE char *path = xasprintf("%s/adopt.lock", d->host_conf->state_dir);
 	AUTO_FD int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	int r;
 
@@ -296,7 +296,8 @@ static void adopt_netd_docker_records(const struct driver *d, const json_t *reco
 {
 	struct err e = { 0 };
 	AUTO_FD int lock = lock_adoption(d, &e);
-	AUTO_FREE char *last_records_number = docker_ids_resolve_nowait(d->env, DOCKER_IDS_ADOPTED);
+	AUTO_FREE char *last_records_number =
+		docker_ids_resolve_nowait(d->host_conf, DOCKER_IDS_ADOPTED);
 	const bool is_first_takeover = !last_records_number ||
 				       strcmp(last_records_number, json_text(records, "number")) !=
 					       0;
@@ -321,14 +322,14 @@ static void adopt_netd_docker_records(const struct driver *d, const json_t *reco
 	if (!is_first_takeover)
 		return;
 	map_pool_ids_to_subnets(d, records);
-	(void)docker_ids_map_to_network(d->env, DOCKER_IDS_ADOPTED, json_text(records, "number"),
-					false, NULL);
+	(void)docker_ids_map_to_network(d->host_conf, DOCKER_IDS_ADOPTED,
+					json_text(records, "number"), false, NULL);
 }
 
 /* Return: 1 with @ret, owned by the caller; 0 if this host has no netd; a negative errno. */
 static int fetch_netd_docker_records(const struct driver *d, json_t **ret)
 {
-	AUTO_FREE char *netd = xasprintf("%s/" NETD_DATA_SUBDIR, d->env->state_dir);
+	AUTO_FREE char *netd = xasprintf("%s/" NETD_DATA_SUBDIR, d->host_conf->state_dir);
 	int r;
 
 	if (access(netd, F_OK) < 0)
@@ -350,7 +351,7 @@ static int fetch_netd_docker_records(const struct driver *d, json_t **ret)
 static json_t *inspect_docker_network(const struct driver *d, const char *id, const json_t *records)
 {
 	AUTO_FREE char *api_path = xasprintf("/networks/%s", id),
-		       *mapped_network_name = docker_ids_resolve_nowait(d->env, id);
+		       *mapped_network_name = docker_ids_resolve_nowait(d->host_conf, id);
 	json_t *entry = dockerd_get_json(d->dockerd_socket, api_path), *container;
 	const char *key;
 

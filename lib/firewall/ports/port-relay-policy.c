@@ -93,7 +93,7 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 		r = lookup_6to4_port(nft, &c->dst, c, ret);
 		if (r > 0) {
 			found->is_host_ip_v6_to_v4 = true;
-			return !c->retries_container_over_ipv4;
+			return !c->container_refused_ipv6;
 		}
 	}
 	if (r == 0)
@@ -101,9 +101,9 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 					    v4 ? &ruleset_port_conditions4
 					       : &ruleset_port_conditions6,
 					    NULL, c, ret);
-	if (r < 0 || (r > 0 && !c->retries_container_over_ipv4))
+	if (r < 0 || (r > 0 && !c->container_refused_ipv6))
 		return r;
-	if (v4 || (r == 0 && c->retries_container_over_ipv4))
+	if (v4 || (r == 0 && c->container_refused_ipv6))
 		return 0;
 
 	/* 0.0.0.0 and :: can have the same port published for two containers. */
@@ -120,7 +120,7 @@ static int find_published_port(struct nl *nft, const struct relay_client *c,
 	if (r <= 0)
 		return r;
 
-	if (c->retries_container_over_ipv4)
+	if (c->container_refused_ipv6)
 		return attach_record_is_of_same_container(port6.comment, ret->comment);
 	return is_port_in_relay_set(nft, &ruleset_relay_local6, c, ret);
 }

@@ -27,7 +27,7 @@ struct relay_client {
 	bool is_from_outside_host;
 	int ingress_ifindex; /* the interface that it came in by; 0: that of the route to it */
 	/* the container has refused it over IPv6: look for its IPv4 address */
-	bool retries_container_over_ipv4;
+	bool container_refused_ipv6;
 };
 
 struct relay_target {

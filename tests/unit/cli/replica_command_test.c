@@ -207,8 +207,8 @@ static void a_failed_save_leaves_no_file_behind(void **state)
 {
 	AUTO_JSON json_t *command = split_command("podman run nginx");
 	char dir[] = "/tmp/heddle-replicas-XXXXXX", services[64], file[80];
-	const struct host_paths env = { .state_dir = dir };
-	AUTO(replica_set_clear) struct replica_set set = { .env = &env, .lock = -1 };
+	const struct host_conf host_conf = { .state_dir = dir };
+	AUTO(replica_set_clear) struct replica_set set = { .host_conf = &host_conf, .lock = -1 };
 	struct err e;
 
 	(void)state;
@@ -233,13 +233,14 @@ static void an_id_or_name_that_is_a_path_or_an_option_is_refused(void **state)
 	};
 	AUTO_JSON json_t *command = split_command("podman run nginx");
 	char dir[] = "/tmp/heddle-replicas-XXXXXX";
-	const struct host_paths env = { .state_dir = dir };
+	const struct host_conf host_conf = { .state_dir = dir };
 	struct err e;
 
 	(void)state;
 	assert_non_null(mkdtemp(dir));
 	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-		AUTO(replica_set_clear) struct replica_set set = { .env = &env, .lock = -1 };
+		AUTO(replica_set_clear)
+		struct replica_set set = { .host_conf = &host_conf, .lock = -1 };
 
 		set.service = (struct replica_service){ rows[i][1], rows[i][2], command };
 		assert_int_equal(replica_set_store_command(&set, rows[i][0], &e), -EINVAL);

@@ -27,7 +27,7 @@
 
 struct lab {
 	char dir[64];
-	struct host_paths env;
+	struct host_conf host_conf;
 	struct network net;
 	struct chain_attachment attachment;
 	struct err err;
@@ -78,7 +78,7 @@ static int lab_setup(void **state)
 	assert_non_null(lab);
 	snprintf(lab->dir, sizeof(lab->dir), "/tmp/plugin_chain_test.XXXXXX");
 	assert_non_null(mkdtemp(lab->dir));
-	lab->env = (struct host_paths){ .cache_dir = lab->dir, .plugin_path = lab->dir };
+	lab->host_conf = (struct host_conf){ .cache_dir = lab->dir, .plugin_path = lab->dir };
 	lab->attachment = (struct chain_attachment){
 		.network = "n",
 		.container_id = "c1",
@@ -161,14 +161,14 @@ static size_t count_cached(const struct lab *lab)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
 
-	assert_int_equal(cache_load_attachments(&lab->env, NULL, NULL, &c, NULL), 0);
+	assert_int_equal(cache_load_attachments(&lab->host_conf, NULL, NULL, &c, NULL), 0);
 
 	return c.count;
 }
 
 static int run_add(struct lab *lab)
 {
-	return plugin_chain_run_add(&lab->env, &lab->net, &lab->attachment, NULL, &lab->err);
+	return plugin_chain_run_add(&lab->host_conf, &lab->net, &lab->attachment, NULL, &lab->err);
 }
 
 static void attach(struct lab *lab)
@@ -186,7 +186,7 @@ static void each_plugin_gets_the_result_of_the_one_before(void **state)
 	struct lab *lab = *state;
 	AUTO_JSON json_t *result = NULL, *one = NULL, *two = NULL;
 
-	assert_int_equal(plugin_chain_run_add(&lab->env, &lab->net, &lab->attachment, &result,
+	assert_int_equal(plugin_chain_run_add(&lab->host_conf, &lab->net, &lab->attachment, &result,
 					      NULL),
 			 0);
 	assert_log(lab, LINE("one", "ADD") LINE("two", "ADD"));
@@ -207,7 +207,7 @@ static void an_attachment_is_cached(void **state)
 	AUTO(cache_clear) struct cache c = { 0 };
 
 	attach(lab);
-	assert_int_equal(cache_load_attachments(&lab->env, "n", "c1", &c, NULL), 0);
+	assert_int_equal(cache_load_attachments(&lab->host_conf, "n", "c1", &c, NULL), 0);
 	assert_int_equal(c.count, 1);
 	assert_true(json_equal(c.entries[0].add_conflist, lab->net.conflist));
 	assert_true(json_equal(c.entries[0].heddle_metadata, lab->attachment.heddle_metadata));
@@ -400,7 +400,7 @@ static void del_calls_the_plugins_in_reverse_order_with_the_arguments_of_add(voi
 	AUTO_JSON json_t *one = NULL;
 
 	attach(lab);
-	assert_int_equal(plugin_chain_run_del(&lab->env, NULL, &a, NULL), 0);
+	assert_int_equal(plugin_chain_run_del(&lab->host_conf, NULL, &a, NULL), 0);
 	assert_log(lab, "two DEL c1  eth0 IgnoreUnknown=1;K=V\none DEL c1  eth0 "
 			"IgnoreUnknown=1;K=V\n");
 	one = stdin_of(lab, "one.DEL");
@@ -414,7 +414,8 @@ static void del_without_a_cache_entry_uses_the_network_config(void **state)
 	struct lab *lab = *state;
 	AUTO_JSON json_t *one = NULL;
 
-	assert_int_equal(plugin_chain_run_del(&lab->env, &lab->net, &lab->attachment, NULL), 0);
+	assert_int_equal(plugin_chain_run_del(&lab->host_conf, &lab->net, &lab->attachment, NULL),
+			 0);
 	assert_log(lab, LINE("two", "DEL") LINE("one", "DEL"));
 	one = stdin_of(lab, "one.DEL");
 	assert_null(json_object_get(one, "prevResult"));
@@ -424,7 +425,7 @@ static void del_of_an_unknown_attachment_is_an_error(void **state)
 {
 	struct lab *lab = *state;
 
-	assert_int_equal(plugin_chain_run_del(&lab->env, NULL, &lab->attachment, &lab->err),
+	assert_int_equal(plugin_chain_run_del(&lab->host_conf, NULL, &lab->attachment, &lab->err),
 			 -ENOENT);
 	assert_log(lab, "");
 }
@@ -435,12 +436,14 @@ static void del_stops_at_a_failure_and_keeps_the_cache_entry(void **state)
 
 	attach(lab);
 	install_plugin(lab, "two", FAILS_AT("DEL"));
-	assert_int_equal(plugin_chain_run_del(&lab->env, &lab->net, &lab->attachment, &lab->err),
+	assert_int_equal(plugin_chain_run_del(&lab->host_conf, &lab->net, &lab->attachment,
+					      &lab->err),
 			 -EAGAIN);
 	assert_log(lab, LINE("two", "DEL"));
 	assert_int_equal(count_cached(lab), 1);
 	install_plugin(lab, "two", "");
-	assert_int_equal(plugin_chain_run_del(&lab->env, &lab->net, &lab->attachment, NULL), 0);
+	assert_int_equal(plugin_chain_run_del(&lab->host_conf, &lab->net, &lab->attachment, NULL),
+			 0);
 	assert_int_equal(count_cached(lab), 0);
 }
 
@@ -452,7 +455,8 @@ static void check_gets_the_result(void **state)
 	AUTO_JSON json_t *one = NULL;
 
 	attach(lab);
-	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->attachment, NULL), 0);
+	assert_int_equal(plugin_chain_run_check(&lab->host_conf, &lab->net, &lab->attachment, NULL),
+			 0);
 	assert_log(lab, LINE("one", "CHECK") LINE("two", "CHECK"));
 	one = stdin_of(lab, "one.CHECK");
 	assert_string_equal(mac_of(json_object_get(one, "prevResult")), "02:00:00:00:00:0b");
@@ -464,7 +468,7 @@ static void check_stops_at_the_first_failure(void **state)
 
 	attach(lab);
 	install_plugin(lab, "one", FAILS_AT("CHECK"));
-	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->attachment, NULL),
+	assert_int_equal(plugin_chain_run_check(&lab->host_conf, &lab->net, &lab->attachment, NULL),
 			 -EAGAIN);
 	assert_log(lab, LINE("one", "CHECK"));
 }
@@ -473,7 +477,8 @@ static void check_of_an_unknown_attachment_is_an_error(void **state)
 {
 	struct lab *lab = *state;
 
-	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->attachment, &lab->err),
+	assert_int_equal(plugin_chain_run_check(&lab->host_conf, &lab->net, &lab->attachment,
+						&lab->err),
 			 -ENOENT);
 	assert_log(lab, "");
 }
@@ -484,11 +489,13 @@ static void check_calls_no_plugin_if_the_network_disables_it(void **state)
 
 	set_conf(lab, TEXT("\"cniVersion\":\"1.0.0\",\"disableCheck\":true"));
 	attach(lab);
-	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->attachment, NULL), 0);
+	assert_int_equal(plugin_chain_run_check(&lab->host_conf, &lab->net, &lab->attachment, NULL),
+			 0);
 	set_conf(lab, TEXT("\"cniVersion\":\"0.3.1\""));
 	lab->attachment.ifname = "eth1";
 	attach(lab);
-	assert_int_equal(plugin_chain_run_check(&lab->env, &lab->net, &lab->attachment, &lab->err),
+	assert_int_equal(plugin_chain_run_check(&lab->host_conf, &lab->net, &lab->attachment,
+						&lab->err),
 			 -ENOTSUP);
 	assert_log(lab, "");
 }
@@ -503,7 +510,7 @@ static void gc_passes_the_valid_attachments_and_keeps_the_cache(void **state)
 
 	set_conf(lab, TEXT("\"cniVersion\":\"1.1.0\""));
 	attach(lab);
-	assert_int_equal(plugin_chain_run_gc(&lab->env, &lab->net, valid, false, NULL), 0);
+	assert_int_equal(plugin_chain_run_gc(&lab->host_conf, &lab->net, valid, false, NULL), 0);
 	assert_log(lab, "one GC    \ntwo GC    \n");
 	one = stdin_of(lab, "one.GC");
 	assert_true(json_equal(json_object_get(one, "cni.dev/valid-attachments"), valid));
@@ -514,11 +521,11 @@ static void gc_of_an_older_version_calls_only_heddle_plugins(void **state)
 {
 	struct lab *lab = *state;
 
-	assert_int_equal(plugin_chain_run_gc(&lab->env, &lab->net, NULL, false, NULL), 0);
+	assert_int_equal(plugin_chain_run_gc(&lab->host_conf, &lab->net, NULL, false, NULL), 0);
 	assert_log(lab, "");
 	install_plugin(lab, "one", ALL_VERSIONS);
 	install_plugin(lab, "two", ALL_VERSIONS);
-	assert_int_equal(plugin_chain_run_gc(&lab->env, &lab->net, NULL, true, NULL), 0);
+	assert_int_equal(plugin_chain_run_gc(&lab->host_conf, &lab->net, NULL, true, NULL), 0);
 	assert_log(lab, "one VERSION dummy dummy dummy \ntwo VERSION dummy dummy dummy \n"
 			"one GC    \ntwo GC    \n");
 }
@@ -529,7 +536,8 @@ static void gc_continues_after_a_failure(void **state)
 
 	set_conf(lab, TEXT("\"cniVersion\":\"1.1.0\""));
 	install_plugin(lab, "one", FAILS_AT("GC"));
-	assert_int_equal(plugin_chain_run_gc(&lab->env, &lab->net, NULL, false, NULL), -EAGAIN);
+	assert_int_equal(plugin_chain_run_gc(&lab->host_conf, &lab->net, NULL, false, NULL),
+			 -EAGAIN);
 	assert_log(lab, "one GC    \ntwo GC    \n");
 }
 
@@ -539,10 +547,10 @@ static void disable_gc_is_ignored_in_heddles_own_networks(void **state)
 
 	set_conf(lab, TEXT("\"cniVersion\":\"1.1.0\",\"disableGC\":true"));
 	lab->net.origin = NETWORK_FOREIGN;
-	assert_int_equal(plugin_chain_run_gc(&lab->env, &lab->net, NULL, false, NULL), 0);
+	assert_int_equal(plugin_chain_run_gc(&lab->host_conf, &lab->net, NULL, false, NULL), 0);
 	assert_log(lab, "");
 	lab->net.origin = NETWORK_OURS;
-	assert_int_equal(plugin_chain_run_gc(&lab->env, &lab->net, NULL, false, NULL), 0);
+	assert_int_equal(plugin_chain_run_gc(&lab->host_conf, &lab->net, NULL, false, NULL), 0);
 	assert_log(lab, "one GC    \ntwo GC    \n");
 }
 
@@ -550,13 +558,13 @@ static void status_calls_each_plugin(void **state)
 {
 	struct lab *lab = *state;
 
-	assert_int_equal(plugin_chain_run_status(&lab->env, &lab->net, NULL), 0);
+	assert_int_equal(plugin_chain_run_status(&lab->host_conf, &lab->net, NULL), 0);
 	assert_log(lab, "");
 	set_conf(lab, TEXT("\"cniVersion\":\"1.1.0\""));
-	assert_int_equal(plugin_chain_run_status(&lab->env, &lab->net, NULL), 0);
+	assert_int_equal(plugin_chain_run_status(&lab->host_conf, &lab->net, NULL), 0);
 	assert_log(lab, "one STATUS    \ntwo STATUS    \n");
 	install_plugin(lab, "two", FAILS_AT("STATUS"));
-	assert_int_equal(plugin_chain_run_status(&lab->env, &lab->net, NULL), -EAGAIN);
+	assert_int_equal(plugin_chain_run_status(&lab->host_conf, &lab->net, NULL), -EAGAIN);
 }
 
 int main(void)

@@ -22,7 +22,7 @@ static int choose_host_ports(const struct lab *lab, const char *text, struct por
 {
 	assert_int_equal(port_spec_parse(text, spec, NULL), 0);
 
-	return host_ports_allocate(&lab->env, spec, 1, ret, e);
+	return host_ports_allocate(&lab->host_conf, spec, 1, ret, e);
 }
 
 /*
@@ -47,7 +47,7 @@ static void publish(const struct lab *lab, const char *host_ip, int port, int co
 		json_array_append_new(mappings,
 				      json_pack("{s:s, s:i, s:i}", "HostIP", host_ip, "HostPort",
 						port + i, "ContainerPort", 80));
-	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
+	assert_int_equal(cache_write_attachment(&lab->host_conf, &entry, NULL), 0);
 }
 
 /* Find two consecutive free ports. */

@@ -56,14 +56,14 @@ static void write_entry(const struct lab *lab, const char *network, const char *
 {
 	AUTO(cache_entry_clear) struct cache_entry entry = make_entry(network, container, ifname);
 
-	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
+	assert_int_equal(cache_write_attachment(&lab->host_conf, &entry, NULL), 0);
 }
 
 static size_t count_entries(const struct lab *lab, const char *network, const char *container)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
 
-	assert_int_equal(cache_load_attachments(&lab->env, network, container, &c, NULL), 0);
+	assert_int_equal(cache_load_attachments(&lab->host_conf, network, container, &c, NULL), 0);
 
 	return c.count;
 }
@@ -124,8 +124,8 @@ static void a_written_entry_is_read_back(void **state)
 	struct cache_entry entry = make_entry("lows-network", "c-1", "eth0");
 	AUTO(cache_clear) struct cache c = { 0 };
 
-	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
-	assert_int_equal(cache_load_attachments(&lab->env, NULL, NULL, &c, NULL), 0);
+	assert_int_equal(cache_write_attachment(&lab->host_conf, &entry, NULL), 0);
+	assert_int_equal(cache_load_attachments(&lab->host_conf, NULL, NULL, &c, NULL), 0);
 	assert_int_equal(c.count, 1);
 	assert_string_equal(c.entries[0].network, "lows-network");
 	assert_string_equal(c.entries[0].container_id, "c-1");
@@ -145,7 +145,7 @@ static void the_file_format_matches_libcni(void **state)
 	AUTO_JSON json_t *doc = NULL;
 	struct stat st;
 
-	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
+	assert_int_equal(cache_write_attachment(&lab->host_conf, &entry, NULL), 0);
 	assert_int_equal(stat(path_of(lab, "n-c-eth0"), &st), 0);
 	assert_int_equal(st.st_mode & 0777, 0600);
 	doc = json_load_file(path_of(lab, "n-c-eth0"), 0, NULL);
@@ -166,7 +166,7 @@ static void an_entry_written_by_an_engine_is_read(void **state)
 		   "\"ifName\":\"eth0\",\"networkName\":\"podman\",\"netns\":\"/run/netns/x\","
 		   "\"cniArgs\":[[\"IgnoreUnknown\",\"1\"],[\"K8S_POD_NAME\",\"web\"]],"
 		   "\"result\":{\"cniVersion\":\"0.4.0\"}}");
-	assert_int_equal(cache_load_attachments(&lab->env, "podman", NULL, &c, NULL), 0);
+	assert_int_equal(cache_load_attachments(&lab->host_conf, "podman", NULL, &c, NULL), 0);
 	assert_int_equal(c.count, 1);
 	assert_string_equal(c.entries[0].netns_path, "/run/netns/x");
 	assert_true(json_is_object(c.entries[0].add_conflist));
@@ -208,12 +208,12 @@ static void only_its_own_entries_mark_a_network_as_used(void **state)
 {
 	struct lab *lab = *state;
 
-	assert_int_equal(cache_has_network_entries(&lab->env, "a", NULL), 0);
+	assert_int_equal(cache_has_network_entries(&lab->host_conf, "a", NULL), 0);
 	write_entry(lab, "a-b", "c", "eth0");
-	assert_int_equal(cache_has_network_entries(&lab->env, "a", NULL), 0);
+	assert_int_equal(cache_has_network_entries(&lab->host_conf, "a", NULL), 0);
 	write_entry(lab, "a", "b-c", "eth1");
 	write_entry(lab, "a", "d", "eth0");
-	assert_int_equal(cache_has_network_entries(&lab->env, "a", NULL), 1);
+	assert_int_equal(cache_has_network_entries(&lab->host_conf, "a", NULL), 1);
 }
 
 static void a_second_write_replaces_the_first(void **state)
@@ -222,10 +222,10 @@ static void a_second_write_replaces_the_first(void **state)
 	AUTO(cache_clear) struct cache c = { 0 };
 	AUTO(cache_entry_clear) struct cache_entry entry = make_entry("n", "c", "eth0");
 
-	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
+	assert_int_equal(cache_write_attachment(&lab->host_conf, &entry, NULL), 0);
 	json_object_set_new(entry.heddle_metadata, "name", json_string("two"));
-	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
-	assert_int_equal(cache_load_attachments(&lab->env, NULL, NULL, &c, NULL), 0);
+	assert_int_equal(cache_write_attachment(&lab->host_conf, &entry, NULL), 0);
+	assert_int_equal(cache_load_attachments(&lab->host_conf, NULL, NULL, &c, NULL), 0);
 	assert_int_equal(c.count, 1);
 	assert_string_equal(json_string_value(
 				    json_object_get(c.entries[0].heddle_metadata, "name")),
@@ -237,10 +237,10 @@ static void removing_a_missing_entry_succeeds(void **state)
 	const struct lab *lab = *state;
 	AUTO(cache_entry_clear) struct cache_entry entry = make_entry("n", "c", "eth0");
 
-	assert_int_equal(cache_remove_attachment(&lab->env, &entry, NULL), 0);
-	assert_int_equal(cache_write_attachment(&lab->env, &entry, NULL), 0);
-	assert_int_equal(cache_remove_attachment(&lab->env, &entry, NULL), 0);
-	assert_int_equal(cache_remove_attachment(&lab->env, &entry, NULL), 0);
+	assert_int_equal(cache_remove_attachment(&lab->host_conf, &entry, NULL), 0);
+	assert_int_equal(cache_write_attachment(&lab->host_conf, &entry, NULL), 0);
+	assert_int_equal(cache_remove_attachment(&lab->host_conf, &entry, NULL), 0);
+	assert_int_equal(cache_remove_attachment(&lab->host_conf, &entry, NULL), 0);
 	assert_int_equal(count_entries(lab, NULL, NULL), 0);
 }
 
@@ -248,11 +248,11 @@ static void the_error_for_an_unwritable_cache_names_its_path(void **state)
 {
 	struct lab *lab = *state;
 	AUTO(cache_entry_clear) struct cache_entry entry = make_entry("n", "c", "eth0");
-	struct host_paths env = { .cache_dir = "/proc/none" };
+	struct host_conf host_conf = { .cache_dir = "/proc/none" };
 	struct err e = { 0 };
 
 	(void)lab;
-	assert_int_equal(cache_write_attachment(&env, &entry, &e), -ENOENT);
+	assert_int_equal(cache_write_attachment(&host_conf, &entry, &e), -ENOENT);
 	assert_non_null(strstr(e.msg, "/proc/none"));
 }
 
@@ -265,7 +265,7 @@ static void entries_are_sorted(void **state)
 	write_entry(lab, "a", "d", "eth0");
 	write_entry(lab, "a", "c", "eth1");
 	write_entry(lab, "a", "c", "eth0");
-	assert_int_equal(cache_load_attachments(&lab->env, NULL, NULL, &c, NULL), 0);
+	assert_int_equal(cache_load_attachments(&lab->host_conf, NULL, NULL, &c, NULL), 0);
 	assert_int_equal(c.count, 4);
 	assert_string_equal(c.entries[0].ifname, "eth0");
 	assert_string_equal(c.entries[1].ifname, "eth1");

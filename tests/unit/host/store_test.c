@@ -27,7 +27,7 @@ static struct err err;
 /* Temporary directories, and the warnings collected so far. */
 static struct {
 	char top[64], conf[80], state[80];
-	struct host_paths env;
+	struct host_conf host_conf;
 	char warning[512];
 	int warnings;
 } lab;
@@ -39,9 +39,9 @@ static int setup(void **state)
 	assert_non_null(mkdtemp(lab.top));
 	snprintf(lab.conf, sizeof(lab.conf), "%s/net.d", lab.top);
 	snprintf(lab.state, sizeof(lab.state), "%s/state", lab.top);
-	lab.env = (struct host_paths){ .conf_dir = lab.conf,
-				       .state_dir = lab.state,
-				       .cache_dir = lab.top };
+	lab.host_conf = (struct host_conf){ .conf_dir = lab.conf,
+					    .state_dir = lab.state,
+					    .cache_dir = lab.top };
 	lab.warnings = 0;
 
 	return 0;
@@ -101,7 +101,7 @@ static struct store load(void)
 {
 	struct store s = { 0 };
 
-	if (store_load(&lab.env, record_warning, &s, &err) < 0)
+	if (store_load(&lab.host_conf, record_warning, &s, &err) < 0)
 		fail_msg("%s", err.msg);
 
 	return s;
@@ -296,7 +296,7 @@ static void the_error_for_an_unknown_network_names_the_invalid_file(void **state
 	(void)state;
 	put("pods.conflist", "{\"name\": \"pods\",, }");
 	put("other.conflist", "{\"name\": \"other\"}");
-	assert_int_equal(store_load(&lab.env, NULL, &s, &err), 0);
+	assert_int_equal(store_load(&lab.host_conf, NULL, &s, &err), 0);
 	assert_int_equal(store_find_network(&s, "pods", &net, &err), -ENOENT);
 	assert_non_null(strstr(err.details, "/pods.conflist: not used: not valid JSON: line 1"));
 	assert_null(strstr(err.details, "/other.conflist"));
@@ -369,7 +369,7 @@ static void podmans_networks_are_read_where_heddle_serves_them(void **state)
 	(void)state;
 	snprintf(podman, sizeof(podman), "%s/podman", lab.top);
 	assert_int_equal(mkdir(podman, 0755), 0);
-	lab.env.podman_network_dir = podman;
+	lab.host_conf.podman_network_dir = podman;
 	put("../podman/looms.json", "{\"name\":\"looms\",\"driver\":\"heddle\","
 				    "\"subnets\":[{\"subnet\":\"10.44.0.0/24\"}]}");
 	put("../podman/second.json", "{\"name\":\"second\",\"driver\":\"heddle\","
@@ -399,7 +399,7 @@ static const json_t *refresh(struct store_snapshot *snap, const char *asked, con
 {
 	const struct network *net;
 
-	assert_int_equal(store_snapshot_refresh(&lab.env, asked, snap, &err), 0);
+	assert_int_equal(store_snapshot_refresh(&lab.host_conf, asked, snap, &err), 0);
 	net = store_network_by_name(&snap->store, name);
 
 	return net ? net->conflist : NULL;
@@ -453,7 +453,7 @@ static void a_snapshot_follows_edits_of_podmans_networks(void **state)
 	(void)state;
 	snprintf(podman, sizeof(podman), "%s/podman", lab.top);
 	assert_int_equal(mkdir(podman, 0755), 0);
-	lab.env.podman_network_dir = podman;
+	lab.host_conf.podman_network_dir = podman;
 	put("../podman/looms.json", "{\"name\":\"looms\",\"driver\":\"heddle\","
 				    "\"subnets\":[{\"subnet\":\"10.44.0.0/24\"}]}");
 	assert_non_null(refresh(&snap, "looms", "looms"));
@@ -519,9 +519,9 @@ static void an_added_network_is_stored_world_readable(void **state)
 
 	(void)state;
 	umask(077);
-	lock = store_lock(&lab.env, &err);
+	lock = store_lock(&lab.host_conf, &err);
 	assert_true(lock >= 0);
-	assert_int_equal(store_add_network(&lab.env, &net, &err), 0);
+	assert_int_equal(store_add_network(&lab.host_conf, &net, &err), 0);
 	umask(022);
 	assert_string_equal(net.conflist_path, path_of("zz-heddle-lows.conflist"));
 	assert_int_equal(stat(net.conflist_path, &st), 0);
@@ -542,7 +542,7 @@ static void an_existing_file_is_not_overwritten(void **state)
 	(void)state;
 	put("zz-heddle-lows.conflist", "torn");
 	assert_int_equal(stat(path_of("zz-heddle-lows.conflist"), &before), 0);
-	assert_int_equal(store_add_network(&lab.env, &net, &err), -EEXIST);
+	assert_int_equal(store_add_network(&lab.host_conf, &net, &err), -EEXIST);
 	assert_non_null(strstr(err.msg, "zz-heddle-lows.conflist"));
 	assert_int_equal(stat(path_of("zz-heddle-lows.conflist"), &after), 0);
 	assert_int_equal(before.st_ino, after.st_ino);
@@ -559,7 +559,7 @@ static void a_template_is_hidden_from_engines(void **state)
 	(void)state;
 	net.config_only = true;
 	assert_int_equal(network_build_conflist(&net, NULL, &err), 0);
-	assert_int_equal(store_add_network(&lab.env, &net, &err), 0);
+	assert_int_equal(store_add_network(&lab.host_conf, &net, &err), 0);
 	assert_non_null(strstr(net.conflist_path, "/state/networks/template.json"));
 	s = load();
 	assert_int_equal(store_find_network(&s, "template", &found, &err), 0);
@@ -579,7 +579,7 @@ static void taking_the_lock_removes_old_temporary_files(void **state)
 	put_at(half, "half");
 	put(".heddle-123.tmp", "half");
 	put(".heddle-123.txt", "not ours");
-	lock = store_lock(&lab.env, &err);
+	lock = store_lock(&lab.host_conf, &err);
 	assert_true(lock >= 0);
 	assert_int_equal(access(half, F_OK), -1);
 	assert_int_equal(access(path_of(".heddle-123.tmp"), F_OK), -1);

@@ -171,7 +171,7 @@ static void a_signed_message_is_valid_only_as_its_own_kind(void **state)
 	struct person p = person_of(0);
 	struct profile *profile = profile_of(w, &p, "a", 1, 1);
 	struct grant *link = grant_create(&env, p.key, &(struct grant_body){ .count = 9 });
-	struct forget forget = { .subject_generation = 1 };
+	struct forget forget = { .forgotten_generation = 1 };
 	struct signed_head head;
 	uint8_t content[256];
 

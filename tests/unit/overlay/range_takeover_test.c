@@ -58,7 +58,7 @@ static void receive(uint8_t kind, const uint8_t *bytes, size_t len)
 static void receive_forget(uint32_t generation)
 {
 	struct forget f = { .forgotten_node = lost.id,
-			    .subject_generation = generation,
+			    .forgotten_generation = generation,
 			    .state = FORGET_COMPLETE };
 
 	memcpy(f.issuer_key, issuer.key, NODE_KEY_LEN);

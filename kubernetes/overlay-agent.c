@@ -50,8 +50,8 @@ struct agent_secret {
 	char *resource_version;
 	bool synced;				     /* its watch has synced */
 	uint8_t cluster_key_seed[IDENTITY_SEED_LEN]; /* of the cluster's key */
-	char public_key_hex[2 * NODE_KEY_LEN +
-			    1];	   /* the public one; "": the Secret has no usable key */
+	/* the public one; "": the Secret has no usable key */
+	char public_key_hex[2 * NODE_KEY_LEN + 1];
 	double founder_changed_at; /* when the founder last changed, or the Secret was deleted */
 };
 

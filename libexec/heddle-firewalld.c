@@ -56,8 +56,8 @@ enum { DONE, FAILED, NOT_RUNNING, MISSING, TIMED_OUT };
 static const struct verb {
 	const char *name, *method;
 	const char *unchanged_error; /* the error that means no change was needed; or NULL */
-	const char
-		*other_zone_error; /* the error that means another zone has the source; or NULL */
+	/* the error that means another zone has the source; or NULL */
+	const char *other_zone_error;
 } verbs[] = {
 	{ "add", "addSource", "ZONE_ALREADY_SET" },
 	{ "remove", "removeSource", "UNKNOWN_SOURCE", "ZONE_CONFLICT" },

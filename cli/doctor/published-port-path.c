@@ -343,8 +343,8 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 		r = check_dnat_from_tunnel(p, c, ep, port, e);
 		if (r < 0)
 			return r;
-		p->doctor->demotes_findings_to_notes =
-			true; /* the port may be meant only for the VPN's clients */
+		/* the port may be meant only for the VPN's clients */
+		p->doctor->demotes_findings_to_notes = true;
 	}
 	r = send_from_client(w, &clients[0], 0, e);
 	if (r <= 0)

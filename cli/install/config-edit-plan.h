@@ -40,8 +40,8 @@ struct install_plan {
 	size_t n_files;
 	char **notes; /* manual steps to show to the user */
 	size_t n_notes;
-	const struct network
-		*undo_removes_bridge_of; /* --undo removes its bridge if unused; NULL: none */
+	/* --undo removes its bridge if unused; NULL: none */
+	const struct network *undo_removes_bridge_of;
 	/* Changes to the running host, or NULL: before any file is changed, and after one was. */
 	int (*pre_apply)(struct err *e);
 	int (*post_apply)(struct err *e);

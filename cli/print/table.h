@@ -26,9 +26,9 @@ struct table_column {
 	const char *field;     /* "ID" */
 	size_t max_width;      /* characters shown, 0: all */
 	const char *red_value; /* a value that is red on a terminal, NULL: none */
-	unsigned int
-		hide_order_if_narrow; /* order in which a narrow terminal hides columns; 0: never */
-	bool is_hidden;		      /* in JSON, templates and --wide only */
+	/* order in which a narrow terminal hides columns; 0: never */
+	unsigned int hide_order_if_narrow;
+	bool is_hidden;		 /* in JSON, templates and --wide only */
 	const char *field_alias; /* another name for templates, with a leading dot; NULL: none */
 };
 

@@ -38,8 +38,8 @@ struct replica_set {
 	char *path; /* of the stored file; NULL: not open */
 	int lock;
 	json_t *stored_json; /* its content */
-	struct replica_service
-		service; /* borrows from @stored_json, until replica_set_use_command() */
+	/* borrows from @stored_json, until replica_set_use_command() */
+	struct replica_service service;
 	char *current_directory;
 	/* From replica_engine_list(). */
 	struct replica_lists tasks;

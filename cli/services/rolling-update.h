@@ -24,9 +24,9 @@ struct rolling_update {
 	json_t *command;	       /* the new one */
 	bool stop_first;
 	unsigned int drain_timeout_s; /* time limit for an old task's connections */
-	unsigned int
-		start_timeout_s; /* for a new task; 0: its check decides, or UPDATE_PORT_WAIT_S */
-	bool quiet;		 /* print no progress */
+	/* for a new task; 0: its check decides, or UPDATE_PORT_WAIT_S */
+	unsigned int start_timeout_s;
+	bool quiet; /* print no progress */
 	/* The rest is zeroed by the caller, and freed by rolling_update_clear(). */
 	struct replica_set replica_set;
 	struct task_watch new_task_watch; /* of the tasks that run @command */

@@ -222,8 +222,8 @@ static bool has_docker_default_route(struct nl *container_nl, uint8_t family)
 int default_route_find_spare(struct sandbox *s, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
-	const bool has_route =
-		has_docker_default_route(s->container_nl, AF_INET); /* read before the spare */
+	/* read before the spare */
+	const bool has_route = has_docker_default_route(s->container_nl, AF_INET);
 	const json_t *saved_spare = json_object_get(s->state_file_json, "spare");
 	json_t *addresses;
 	bool has_ipv6 = false;

@@ -38,8 +38,8 @@ typedef int (*driver_fn)(const struct driver *d, const json_t *rq, json_t **repl
 struct driver_method {
 	const char *name;
 	driver_fn fn;
-	const char
-		*required_key; /* required key: dockerd's retry of a call may have an empty body */
+	/* required key: dockerd's retry of a call may have an empty body */
+	const char *required_key;
 	const char *fixed_response; /* constant JSON response of a method without @fn */
 	/* the same for the plugin heddle:swarm; NULL: use @fixed_response */
 	const char *fixed_swarm_response;

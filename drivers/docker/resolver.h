@@ -72,9 +72,9 @@ enum lookup_result {
 
 struct lookup_verdict {
 	enum lookup_result result;
-	struct ip_addr
-		heddle_names_ip; /* ask heddle-names there, in place of Docker; unset: do not */
-	bool name_exists;	 /* a container has it, so the client must not get NXDOMAIN */
+	/* ask heddle-names there, in place of Docker; unset: do not */
+	struct ip_addr heddle_names_ip;
+	bool name_exists;  /* a container has it, so the client must not get NXDOMAIN */
 	bool should_retry; /* a new container may have it: try again, for up to ALIAS_WAIT_MS */
 	/* Only with LOOKUP_CONTESTED: */
 	struct dns_query query;

@@ -42,8 +42,8 @@ struct container_query {
 	enum container_purpose purpose;
 	bool asks_no_engine; /* for a caller within an engine's own call, or with a container's lock */
 	bool skips_result_cache; /* for a user who cannot read it */
-	const struct cache
-		*uncached_attachments; /* attachments whose results were deleted; may be NULL */
+	/* attachments whose results were deleted; may be NULL */
+	const struct cache *uncached_attachments;
 };
 
 /* Initialise it with FOUND_CONTAINER_NONE.  It owns all members but @engine_command. */

@@ -15,7 +15,7 @@
 
 struct cache_entry;
 
-/* Below host_paths.cache_dir. */
+/* Below host_conf.cache_dir. */
 #define CRI_DOCKERD_RESULTS_SUBDIR "cache/" CNI_RESULTS_SUBDIR
 
 /**

@@ -25,8 +25,8 @@
 struct attachment {
 	struct owner owner;
 	struct ip_addr address[2]; /* IPv4, IPv6 */
-	struct ip_addr
-		snat_source[2]; /* their SNAT addresses; unset: that of the outgoing interface */
+	/* their SNAT addresses; unset: that of the outgoing interface */
+	struct ip_addr snat_source[2];
 	bool is_masqueraded[2]; /* false unless @is_unrestricted */
 	uint8_t mac[6];
 	char bridge[IFNAMSIZ]; /* "": it has none */

@@ -27,8 +27,8 @@ struct endpoint_spec {
 	char *mac;		 /* NULL: any */
 	struct ip_addr ip4, ip6; /* unset: any */
 	struct strlist aliases;	 /* additional DNS names on the network */
-	struct strlist
-		docker_link_aliases; /* NAME:ALIAS of other containers, visible only to this one */
+	/* NAME:ALIAS of other containers, visible only to this one */
+	struct strlist docker_link_aliases;
 	char *dns_servers; /* precede the network's, with commas between them; NULL: none */
 };
 

@@ -70,8 +70,8 @@ bool live_settings_can_follow(json_t *cached, json_t *current)
 /* The chained plugins that follow, built in or not. */
 static const struct live_part {
 	const char *type;
-	const char
-		*fixed_keys; /* keys that keep the value of the ADD, as word_in_list() takes them */
+	/* keys that keep the value of the ADD, as word_in_list() takes them */
+	const char *fixed_keys;
 	bool can_be_added;
 } live_chained_plugins[] = {
 	/* Docker's driver sets routedSources for its own endpoints. */

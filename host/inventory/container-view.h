@@ -45,8 +45,8 @@ struct view_network_access {
 enum view_family { VIEW_IPV4, VIEW_IPV6, VIEW_FAMILIES };
 
 struct view_attachment {
-	const struct inventory_endpoint
-		*endpoint;  /* NULL: another driver's, or the container's own */
+	/* NULL: another driver's, or the container's own */
+	const struct inventory_endpoint *endpoint;
 	char *network;	    /* owned; "" if no engine tells */
 	char *display_name; /* owned, for messages: "network web", or else "interface eth1" */
 	char ifname[IFNAMSIZ];
@@ -66,8 +66,8 @@ struct view_attachment {
 struct container_view {
 	struct view_attachment *attachments; /* by ifindex */
 	size_t n_attachments;
-	const struct view_attachment
-		*egress_attachment[VIEW_FAMILIES];    /* to view_get_outside_ip() */
+	/* to view_get_outside_ip() */
+	const struct view_attachment *egress_attachment[VIEW_FAMILIES];
 	const struct view_attachment *dns_attachment; /* the first one with heddle's DNS */
 	/* In any table, or as the two halves that VPN clients set. */
 	bool has_default_route[VIEW_FAMILIES];

@@ -51,9 +51,9 @@ enum inventory_state { INVENTORY_ALIVE, INVENTORY_RESERVED, INVENTORY_UNKNOWN, I
 
 struct inventory_endpoint {
 	char owner_tag_key[OWNER_KEY_LEN + 1]; /* owner key of network, container and interface */
-	char id[INVENTORY_ID_LEN +
-		1];    /* SHA-256 of the same; 32 digits if only a truncated tag is left */
-	char *network; /* "" if the owner tag is truncated within the name */
+	/* SHA-256 of the same; 32 digits if only a truncated tag is left */
+	char id[INVENTORY_ID_LEN + 1];
+	char *network;		     /* "" if the owner tag is truncated within the name */
 	char *container_id, *ifname; /* "" if known only from a truncated owner tag */
 	/*
 	 * Docker's container ID, as container_id is then the endpoint's; NULL: the same.  Borrowed

@@ -75,8 +75,8 @@ struct store {
 	/* Of Podman's own drivers: unusable, but their subnets are taken. */
 	struct network *netavark_networks;
 	size_t n_netavark_networks;
-	struct store_skipped_file
-		*skipped_files; /* collected only if there is no warn() callback */
+	/* collected only if there is no warn() callback */
+	struct store_skipped_file *skipped_files;
 	size_t n_skipped_files;
 	/* Podman network name -> the heddle network that it joins */
 	struct network_pairs heddle_name_by_podman_name;

@@ -61,11 +61,11 @@ struct drift_watch {
 	bool filters_changed; /* rules or qdiscs that the fast path depends on have changed */
 	char drifted_links[NAMES_MAX][IFNAMSIZ];
 	size_t n_drifted_links;
-	char lost_port_container_ids
-		[NAMES_MAX][ID_SIZE]; /* ID prefixes of containers that lost a published port */
+	/* ID prefixes of containers that lost a published port */
+	char lost_port_container_ids[NAMES_MAX][ID_SIZE];
 	size_t n_lost_port_containers;
-	struct strlist
-		drifted_lists; /* "allow_HASH_" of the networks that lost a part of their lists */
+	/* "allow_HASH_" of the networks that lost a part of their lists */
+	struct strlist drifted_lists;
 	/* Deleted or flushed, and not yet given to nft_deletion_is_harmless(). */
 	struct strlist inet_chains, other_objects;
 	struct addr_list subnets; /* the host's addresses that may be a network's gateway */

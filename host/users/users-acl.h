@@ -32,8 +32,8 @@ struct users_acl_user {
 
 struct users_acl_grant {
 	unsigned int max_interfaces; /* quota of interfaces on the network */
-	struct ip_net allowed_addresses
-		[USERS_ACL_MAX_ADDRESSES]; /* requestable; unused entries are unset */
+	/* requestable; unused entries are unset */
+	struct ip_net allowed_addresses[USERS_ACL_MAX_ADDRESSES];
 };
 
 /* A parsed line; its strings point into the file's text. */

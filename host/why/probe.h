@@ -75,11 +75,11 @@ struct packet {
 		struct ip_addr sender;
 	} icmp;
 	struct trace_drop drop; /* its namespace is an index into the array above */
-	struct trace_drop
-		matched_rules[PACKET_MATCHED_RULES]; /* host rules that matched without dropping */
+	/* host rules that matched without dropping */
+	struct trace_drop matched_rules[PACKET_MATCHED_RULES];
 	size_t n_matched_rules;
-	struct trace_drop
-		foreign_chains[PACKET_CHAINS]; /* other programs' chains that it traversed */
+	/* other programs' chains that it traversed */
+	struct trace_drop foreign_chains[PACKET_CHAINS];
 	size_t n_foreign_chains;
 	bool seen_in_netns[PACKET_NAMESPACES];
 	/* Addresses after NAT, as last traced in the host's namespace. */

@@ -105,11 +105,11 @@ struct why {
 		/* The target is on a macvlan of the ingress interface, and has this MAC address. */
 		bool targets_macvlan_directly;
 		uint8_t target_mac[MAC_LEN];
-		uint16_t
-			container_port; /* the query has named it in place of its published port; 0: no */
+		/* the query has named it in place of its published port; 0: no */
+		uint16_t container_port;
 	} outside_client;
-	struct ip_addr
-		other_target_ips[WHY_MAX_ADDRESSES]; /* the name's further addresses, in order */
+	/* the name's further addresses, in order */
+	struct ip_addr other_target_ips[WHY_MAX_ADDRESSES];
 	size_t n_other_target_ips;
 	struct ip_addr target_ip; /* the destination that the client uses */
 	uint16_t target_port;	  /* 0: the port that the target listens on */

@@ -26,8 +26,8 @@ struct api {
 	CURLM *multi;
 	ev_timer timer; /* libcurl's */
 	struct api_transfer *transfers;
-	struct api_transfer
-		*transfer_in_callback; /* whose on_data() is running; NULL once cancelled */
+	/* whose on_data() is running; NULL once cancelled */
+	struct api_transfer *transfer_in_callback;
 	struct api_socket *sockets;
 	struct reflector *watches;
 	struct api_counters counters;

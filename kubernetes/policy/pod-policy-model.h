@@ -87,8 +87,8 @@ struct policy_pod {
 	/* policy_find_bridge_ports() has tried to find its bridge port */
 	bool bridge_port_searched;
 	struct policy_chain *chains[2]; /* by direction; NULL: not isolated */
-	struct policy_chain
-		*desired_chains[2]; /* differs from @chains while it is being prepared */
+	/* differs from @chains while it is being prepared */
+	struct policy_chain *desired_chains[2];
 	struct element_list elements;
 };
 

@@ -27,8 +27,8 @@ enum request_kind { REQUEST_OPEN, REQUEST_UNLINK, REQUEST_SPAWN };
 /* Its first descriptor gets the response: an int, 0 or a negative errno, and the opened file. */
 struct request {
 	uint32_t kind;
-	uint32_t
-		flags; /* of open(); for REQUEST_SPAWN, a bit for each slot that has a descriptor */
+	/* of open(); for REQUEST_SPAWN, a bit for each slot that has a descriptor */
+	uint32_t flags;
 	char path[PATH_MAX];
 };
 

@@ -40,8 +40,8 @@ struct attach_record {
 	char owner_key[OWNER_KEY_LEN + 1];
 	char *container_id, *ifname;
 	char *netns; /* path, as the runtime gave it */
-	struct netns_identity
-		netns_identity;		/* not known if the ADD was into the host's namespace */
+	/* not known if the ADD was into the host's namespace */
+	struct netns_identity netns_identity;
 	char host_veth_mac[MAC_STRLEN]; /* of the veth's host end, new at each ADD; "": none */
 	struct ip_addr *ips;
 	size_t n_ips;

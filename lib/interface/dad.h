@@ -34,10 +34,10 @@ struct dad_probe {
 	const uint8_t *only_from_mac; /* MAC of the only host whose answer counts; NULL: any */
 	struct ip_addr *addrs;	      /* borrowed */
 	size_t n_addrs;
-	const struct link_list
-		*ignored_responders; /* interfaces whose answers are ignored; NULL: none */
-	size_t conflict_index;	     /* out: index of the conflicting address */
-	uint8_t conflict_mac[6];     /* out: MAC of the host that uses it */
+	/* interfaces whose answers are ignored; NULL: none */
+	const struct link_list *ignored_responders;
+	size_t conflict_index;	 /* out: index of the conflicting address */
+	uint8_t conflict_mac[6]; /* out: MAC of the host that uses it */
 };
 
 /**

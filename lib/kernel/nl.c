@@ -42,13 +42,13 @@ struct nl {
 	uint32_t next_seq;
 	char *buf; /* queued messages, back to back */
 	size_t used, size;
-	struct nlmsghdr
-		*last_msg; /* the message being built, in buf; its length isn't in used yet */
+	/* the message being built, in buf; its length isn't in used yet */
+	struct nlmsghdr *last_msg;
 	size_t ack_offset; /* offset of the last nl_put() message, which requests the ACK */
 	struct description *descriptions; /* a description of each queued message */
 	size_t n_queued, queue_capacity;
-	struct description inline_descriptions
-		[INLINE_DESCRIPTIONS]; /* inline storage for @descriptions and @buf */
+	/* inline storage for @descriptions and @buf */
+	struct description inline_descriptions[INLINE_DESCRIPTIONS];
 	char inline_buf[2 * NL_MSG_SPACE] __attribute__((aligned(NLMSG_ALIGNTO)));
 };
 

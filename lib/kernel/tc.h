@@ -63,8 +63,8 @@ void tc_put_del_redirect(struct nl *nl, int index, uint32_t handle);
 struct tc_tbf_state {
 	uint64_t rate;	/* bytes per second */
 	uint32_t limit; /* bytes */
-	uint32_t
-		burst_ticks; /* time in which a burst is sent: the low 32 bits, in units of 64 ns */
+	/* time in which a burst is sent: the low 32 bits, in units of 64 ns */
+	uint32_t burst_ticks;
 };
 
 /* Whether @have is @want, as far as the kernel's values show it. */

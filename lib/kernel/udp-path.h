@@ -9,8 +9,8 @@
 
 struct udp_path {
 	struct ip_addr source;
-	uint32_t
-		mtu; /* bytes; unlike a route's, it allows for IPsec and ICMP errors.  0: unknown */
+	/* bytes; unlike a route's, it allows for IPsec and ICMP errors.  0: unknown */
+	uint32_t mtu;
 };
 
 /*

@@ -77,14 +77,14 @@ struct zone_entry {
 	uint32_t line_offset;		  /* offset of its line in the file that was read */
 	const char **names;		  /* lower case, NULL-terminated */
 	const char **docker_link_aliases; /* name, alias, name, …, NULL; or NULL */
-	struct ip_addr host_docker_internal_ips
-		[2]; /* host.docker.internal, IPv4 and IPv6; unset: no such address */
-	const char *
-		upstream_servers; /* upstream servers, with commas between them; NULL: the host's */
+	/* host.docker.internal, IPv4 and IPv6; unset: no such address */
+	struct ip_addr host_docker_internal_ips[2];
+	/* upstream servers, with commas between them; NULL: the host's */
+	const char *upstream_servers;
 	/* interfaces that lead to @upstream_servers, likewise; NULL: any */
 	const char *upstream_ifnames;
-	const char
-		*allowed_names; /* the list's names, as entries with commas between them; or NULL */
+	/* the list's names, as entries with commas between them; or NULL */
+	const char *allowed_names;
 	enum zone_list allow_list_mode;
 	bool blocks_query_forwarding; /* no query is forwarded, except for @allowed_names */
 	bool is_service;	      /* the name resolves only to these addresses */

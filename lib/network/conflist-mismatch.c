@@ -31,8 +31,8 @@ struct mismatch_rule {
 	const char *keys[4];
 	/* Return: the setting's value, owned by the caller; NULL: not set.  By default, the key's. */
 	char *(*read)(const struct conflist_side *side, const char *key);
-	bool (*is_relevant)(
-		const struct conflist_side *side); /* must hold for both sides; may be NULL */
+	/* must hold for both sides; may be NULL */
+	bool (*is_relevant)(const struct conflist_side *side);
 	/* the values from the strictest to the loosest, for word_in_list() */
 	const char *strictness_order;
 	bool (*is_looser)(const char *key, const char *plugins_value, const char *metadata_value);

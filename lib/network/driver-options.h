@@ -67,12 +67,12 @@ struct driver_options {
 	bool keeps_link_local;	      /* keep link-local addresses even without IPv6 */
 	bool unpublished_reachable;   /* unpublished ports are reachable from outside */
 	bool block_unpublished_tcp;   /* on an overlay, also without masquerading */
-	const char *
-		block_routed_except; /* subnets with commas between them, or "none"; NULL: not given */
-	uint32_t vni;		     /* overlay VNI; 0: not given */
-	bool multicast;		     /* the overlay forwards multicast between hosts */
-	bool antispoof;		     /* anti-spoofing on an overlay */
-	bool encrypted;		     /* encrypt overlay traffic between hosts */
+	/* subnets with commas between them, or "none"; NULL: not given */
+	const char *block_routed_except;
+	uint32_t vni;	/* overlay VNI; 0: not given */
+	bool multicast; /* the overlay forwards multicast between hosts */
+	bool antispoof; /* anti-spoofing on an overlay */
+	bool encrypted; /* encrypt overlay traffic between hosts */
 	const char *egress_allow_list, *ingress_allow_list; /* allow-options.h; NULL: no list */
 	bool allow_lists_audit_only;
 	struct ip_addr host_access_addrs[2]; /* the host's on a macvlan: IPv4, IPv6; unset: none */

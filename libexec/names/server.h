@@ -231,8 +231,8 @@ struct udp {
 	struct udp_port ports[2];	     /* IPv4, IPv6 */
 	int packet_fd;			     /* a packet socket; -1: none */
 	struct udp_query *forwarded_queries; /* list of forwarded queries */
-	struct udp_memory
-		*shared_memory;	 /* shared with the next server, in case this one is killed */
+	/* shared with the next server, in case this one is killed */
+	struct udp_memory *shared_memory;
 	size_t next_shared_slot; /* next slot to try in that memory */
 };
 

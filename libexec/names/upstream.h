@@ -35,9 +35,9 @@ struct upstream_request {
 	bool by_tcp;
 	const uint8_t *packet; /* copied; dns_parse_query() accepts it */
 	size_t len;
-	const uint8_t
-		*fallback_response; /* copied; the response in the cases of @use_local_answer_on */
-	size_t fallback_len;	    /* 0: none */
+	/* copied; the response in the cases of @use_local_answer_on */
+	const uint8_t *fallback_response;
+	size_t fallback_len; /* 0: none */
 	enum dns_fallback use_local_answer_on;
 	/*
 	 * Called once, from the event loop; the query is freed afterwards.  @response has the ID of

@@ -228,8 +228,8 @@ struct worker {
 	struct ev_loop *loop;
 	int parent_channel;
 	const struct generations *generations;
-	unsigned int
-		rechecked_generation; /* the ruleset generation of the last run of @recheck_timer */
+	/* the ruleset generation of the last run of @recheck_timer */
+	unsigned int rechecked_generation;
 	struct sockets sockets;
 	ev_io listeners[N_LISTENERS], shutdown_io;
 	ev_timer expiry_timer, recheck_timer;

@@ -39,8 +39,8 @@ struct steering {
 	size_t n_relayed_ports;		 /* elements of the relay's sets */
 	size_t n_tproxy_only_udp_ports;	 /* of these, those that only tproxy can serve */
 	size_t n_single_address_ports;	 /* and those of one IPv6 address, which need tproxy too */
-	uint8_t set_bits_by_port
-		[2][1 << 16]; /* for TCP and UDP, by port: a bit for each set that has it */
+	/* for TCP and UDP, by port: a bit for each set that has it */
+	uint8_t set_bits_by_port[2][1 << 16];
 };
 
 void steering_init(struct steering *s);

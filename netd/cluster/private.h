@@ -105,11 +105,11 @@ struct clocks {
 };
 
 struct cluster_counters {
-	uint64_t
-		received_without_cluster; /* datagrams received while this node was in no cluster */
-	uint64_t no_key;		  /* messages dropped for lack of a key */
-	uint64_t queued;		  /* messages queued for a hello exchange */
-	uint64_t dropped_awaiting_hello;  /* of those, dropped because no hello arrived */
+	/* datagrams received while this node was in no cluster */
+	uint64_t received_without_cluster;
+	uint64_t no_key;		   /* messages dropped for lack of a key */
+	uint64_t queued;		   /* messages queued for a hello exchange */
+	uint64_t dropped_awaiting_hello;   /* of those, dropped because no hello arrived */
 	uint64_t over_amplification_limit; /* replies that exceeded the anti-amplification limit */
 	uint64_t wrong_source;		   /* members' datagrams from an unadvertised address */
 	uint64_t restarts; /* gossip restarts because another process has this node's key */
@@ -150,8 +150,8 @@ struct forgotten_node {
 	char name[NODE_NAME_MAX + 1];
 	struct node_addr addr;
 	bool is_admitter;
-	struct node_addr
-		underlay_endpoints[ADVERT_ADDRS]; /* with a tunnel: its last underlay endpoints */
+	/* with a tunnel: its last underlay endpoints */
+	struct node_addr underlay_endpoints[ADVERT_ADDRS];
 	size_t n_underlay_endpoints;
 	ms_t first_reply_at, last_reply_at; /* its first and last reply; 0: none */
 	bool split_brain_was_logged;	    /* the split brain was logged */
@@ -177,8 +177,8 @@ struct address_search {
 	uint32_t peer_cursor;		/* selects the peer whose route gives the candidate */
 	ms_t candidate_answered_at;
 	ms_t adopt_candidate_at; /* from when the candidate's answers outweigh a silent address */
-	struct ip_addr
-		home_ip; /* the address on the interface that the node had to leave; or unset */
+	/* the address on the interface that the node had to leave; or unset */
+	struct ip_addr home_ip;
 	int home_ifindex;
 	ms_t underlay_changed_at; /* when the underlay last changed */
 	ms_t next_round_at;	  /* the next round of probes; MS_NEVER: none is needed */
@@ -290,8 +290,8 @@ struct cluster {
 	struct misbehaving_node misbehaving[CLUSTER_MISBEHAVING];
 	/* definitions over quota, as of the last cluster_run_maintenance() */
 	uint64_t definitions_over_quota;
-	uint32_t
-		same_key_node_generation; /* generation of the other process with this node's key */
+	/* generation of the other process with this node's key */
+	uint32_t same_key_node_generation;
 	unsigned int duplicate_node_key_retries;
 
 	struct address_search advertise_addr_search;

@@ -14,8 +14,8 @@
 
 static void on_vmgenid_uevent(struct ev_loop *, struct ev_io *w, int)
 {
-	static const char field[] =
-		"NEW_VMGENID=1"; /* matched with its NUL, which ends each field */
+	/* matched with its NUL, which ends each field */
+	static const char field[] = "NEW_VMGENID=1";
 	struct cluster *c = w->data;
 	char text[4096];
 	const ssize_t n = recv(w->fd, text, sizeof(text), MSG_DONTWAIT);

@@ -193,8 +193,8 @@ typedef void networks_named_fn(void *ctx, const char *name, const struct ip_addr
 /* Callbacks for netd/services. They may only record the change. */
 struct networks_watcher {
 	networks_endpoint_fn *on_endpoint; /* a local endpoint was added, changed or withdrawn */
-	void (*on_local_state)(
-		void *ctx, const struct network_id *id); /* networks_local_state() has changed */
+	/* networks_local_state() has changed */
+	void (*on_local_state)(void *ctx, const struct network_id *id);
 	void (*on_vtep)(void *ctx); /* this node's address on the underlay is set */
 	/* networks_find_dead_tunnel() has changed. */
 	void (*on_reachability)(void *ctx, const struct node_id *node);

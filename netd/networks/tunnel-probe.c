@@ -643,8 +643,8 @@ static struct peer_tunnel *find_tunnel_probe_sender(struct tunnels *t, const str
 
 static void record_tunnel_probe(struct peer_tunnel *tunnel, const struct probe *p)
 {
-	const bool is_hop = tunnel->type ==
-			    TUNNEL_TYPE_PORTS; /* where a small probe stands for both sizes */
+	/* where a small probe stands for both sizes */
+	const bool is_hop = tunnel->type == TUNNEL_TYPE_PORTS;
 
 	if (p->flags & PROBE_IS_LARGE || is_hop)
 		tunnel->large_received_at = clock_ms();

@@ -25,8 +25,8 @@ struct node_state {
 	bool has_identity;
 	uint32_t start_generation; /* of the last start; 0: never started */
 	bool is_member;		   /* the next four members are set */
-	char name[NODE_NAME_MAX +
-		  1]; /* in its certificate, or for the pending join; may be "" then */
+	/* in its certificate, or for the pending join; may be "" then */
+	char name[NODE_NAME_MAX + 1];
 	uint8_t cluster_public_key[NODE_KEY_LEN];
 	uint8_t certificate[NODE_SIG_LEN];
 	struct keyring keyring;

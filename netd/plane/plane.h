@@ -78,8 +78,8 @@ struct plane_network {
 	bool antispoof;		     /* anti-spoofing of MAC, ARP, NDP and source address */
 	bool encrypted; /* WireGuard: VTEPs are addresses from netd/model/tunnel-address.h */
 	bool allows_read_only_sysctls; /* read-only sysctls are no error: the plugin enables forwarding */
-	bool skips_enabling_forwarding
-		[2]; /* IPv4, IPv6: do not enable forwarding despite a subnet */
+	/* IPv4, IPv6: do not enable forwarding despite a subnet */
+	bool skips_enabling_forwarding[2];
 	struct plane_subnet subnets[PLANE_SUBNETS];
 	size_t n_subnets;
 	/* If set, the network is only a VXLAN device, on this network's bridge, without subnets. */

@@ -58,8 +58,8 @@ struct task {
 	struct ip_addr ips[NETWORK_DEF_SUBNETS]; /* IPv4, IPv6 */
 	bool draining;				 /* gets no new connection */
 	enum endpoint_health health;
-	struct health
-		*health_check; /* only for a local task of a service with a check; else NULL */
+	/* only for a local task of a service with a check; else NULL */
+	struct health *health_check;
 };
 
 /* A published port of a service. */
@@ -105,8 +105,8 @@ struct services {
 	struct load_balancer *lb;
 	bool is_cluster_up;
 	bool lb_has_all_services; /* the load balancer has received all services since the start */
-	struct definition_id
-		*former_cluster_service_ids; /* programmed when this node lost its cluster */
+	/* programmed when this node lost its cluster */
+	struct definition_id *former_cluster_service_ids;
 	size_t n_former_service_ids;
 	struct service *services, *dirty_list;
 	uint32_t n_services, n_tasks;

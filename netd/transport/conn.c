@@ -53,8 +53,8 @@ struct conn {
 	bool has_cluster_tunnel; /* the server's cluster has a tunnel */
 	bool finishing;		 /* close once the send queue is empty */
 	bool in_callback, close_pending;
-	struct conn **
-		preauth_slot; /* from conn_mark_unauthenticated(); NULL: no authentication is pending */
+	/* from conn_mark_unauthenticated(); NULL: no authentication is pending */
+	struct conn **preauth_slot;
 	double auth_deadline, received_at;
 };
 

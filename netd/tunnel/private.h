@@ -48,8 +48,8 @@ struct cluster_tunnel {
 	struct endpoint_advert published_advert; /* as last published */
 	struct reflexive_endpoints reflexive;
 	bool is_publicly_reachable; /* this node accepts unsolicited packets */
-	struct node_id
-		reachability_confirmed_by; /* the node that last confirmed @is_publicly_reachable */
+	/* the node that last confirmed @is_publicly_reachable */
+	struct node_id reachability_confirmed_by;
 	bool has_accepted_underlay_tcp;	   /* a node has connected over the underlay */
 	unsigned int n_nat_tests;	   /* reachability tests since the last confirmation */
 	struct node_id last_nat_test_peer; /* the target of the last test */

@@ -20,12 +20,12 @@ struct settings {
 	unsigned int suspicion_mult;  /* Lifeguard's alpha: minimum = alpha * log10(n) intervals */
 	ms_t suspicion_min_ms;	      /* floor of that minimum: a busy host may stall */
 	unsigned int suspicion_max_mult; /* Lifeguard's beta: maximum = beta * minimum */
-	unsigned int
-		suspicion_confirmations; /* independent suspicions that reach the minimum timeout */
-	unsigned int local_health_max;	 /* local health counts from 0 to this */
-	bool uses_local_health;		 /* LHA-Probe: failed probes slow down probing */
-	bool confirmations_cut_timeout;	 /* LHA-Suspicion: confirmations shorten the timeout */
-	bool buddy_system;		 /* a ping to a suspected member includes the suspicion */
+	/* independent suspicions that reach the minimum timeout */
+	unsigned int suspicion_confirmations;
+	unsigned int local_health_max;	  /* local health counts from 0 to this */
+	bool uses_local_health;		  /* LHA-Probe: failed probes slow down probing */
+	bool confirmations_cut_timeout;	  /* LHA-Suspicion: confirmations shorten the timeout */
+	bool buddy_system;		  /* a ping to a suspected member includes the suspicion */
 	unsigned int n_suspect_verifiers; /* average number of members that re-probe a suspect */
 	bool resend_suspicion;		  /* repeat a suspicion that no other member confirms */
 	bool suspicion_in_ack;		  /* an ack tells a pinging node that it is suspected */

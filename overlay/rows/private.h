@@ -116,8 +116,8 @@ struct row_network {
 	uint64_t root_digest;		/* xor of the owners' digests */
 	uint64_t last_changed_key_hash; /* of the row that this process changed last */
 	ms_t recovery_retry_at, recovery_until;
-	struct node_id recovery_responders
-		[RECOVERY_REPLIES]; /* the distinct senders of recovery replies */
+	/* the distinct senders of recovery replies */
+	struct node_id recovery_responders[RECOVERY_REPLIES];
 	uint8_t n_responders;
 	struct initial_sync initial_sync;
 	struct divergence divergence_check;
@@ -148,8 +148,8 @@ struct rows {
 	uint32_t own_change_sequence; /* of the latest change by this process */
 	struct row_sync sync;
 	struct absences recently_dead_members;
-	struct restored_table
-		*restored_tables; /* restored from disk, for networks not joined yet */
+	/* restored from disk, for networks not joined yet */
+	struct restored_table *restored_tables;
 	struct rows_counters counters;
 	ms_t now;		   /* time of the current call, for events */
 	ms_t persist_tables_at;	   /* when changed tables are stored; MS_NEVER: there are none */

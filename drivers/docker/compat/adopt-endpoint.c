@@ -271,8 +271,8 @@ int adopt_detach_endpoint(const struct driver *d, const struct docker_endpoint *
 					    .container_id = record->id,
 					    .ifname = OWNER_IFNAME,
 					    .del_continues_on_error = true };
-	AUTO_FD int lock =
-		cache_lock_container(&host_conf, a.container_id, e); /* excludes a repair */
+	/* excludes a repair */
+	AUTO_FD int lock = cache_lock_container(&host_conf, a.container_id, e);
 
 	if (lock < 0)
 		return lock;

@@ -71,10 +71,10 @@ struct coexist_view {
 	bool drops_by_default;	    /* by default: by its policy or by a catch-all rule */
 	bool has_mark_rule;	    /* our rule exists */
 	bool is_mark_rule_in_place; /* no other rule is between ours and the default verdict */
-	char wanted_chain
-		[COEXIST_NAME_SIZE]; /* our rule belongs at @wanted_position of @wanted_chain */
-	size_t wanted_position;	     /* from 1, our own rules not counted */
-	size_t n_mark_rules;	     /* our rules, all in the chain @mark_rule_chain */
+	/* our rule belongs at @wanted_position of @wanted_chain */
+	char wanted_chain[COEXIST_NAME_SIZE];
+	size_t wanted_position; /* from 1, our own rules not counted */
+	size_t n_mark_rules;	/* our rules, all in the chain @mark_rule_chain */
 	char mark_rule_chain[COEXIST_NAME_SIZE];
 };
 

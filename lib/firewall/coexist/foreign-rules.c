@@ -34,8 +34,8 @@ struct own_chain {
 	struct listed_rule {
 		struct foreign_rule rule;
 		bool has_comment, returns;
-		char jump_target
-			[64]; /* the chain that it jumps to, if only that chain could accept */
+		/* the chain that it jumps to, if only that chain could accept */
+		char jump_target[64];
 	} * rules;
 	size_t n_rules, capacity;
 };

@@ -40,9 +40,9 @@ struct fastpath_table {
 	/* the flowtable is only for the networks in @forced_bridges */
 	bool flowtable_only_if_forced;
 	bool kernel_lacks_flowtables; /* this kernel has none */
-	struct ifname_list
-		flowtable_devices; /* of the flowtable; not filled by fastpath_table_read() */
-	uint32_t devices_hash;	   /* filled by it instead; 0 if the rules are not this release's */
+	/* of the flowtable; not filled by fastpath_table_read() */
+	struct ifname_list flowtable_devices;
+	uint32_t devices_hash; /* filled by it instead; 0 if the rules are not this release's */
 };
 
 void fastpath_table_clear(struct fastpath_table *t);

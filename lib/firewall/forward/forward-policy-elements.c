@@ -181,8 +181,8 @@ static bool bridge_belongs_in_set(const struct forward_policy *policy, const str
 	const bool open = policy->ingress_policy == INGRESS_OPEN;
 	const bool isolated = policy->ingress_policy == INGRESS_ISOLATED &&
 			      !forward_policy_has_icc_except(policy);
-	const bool is_bridge_wide =
-		!policy->on_lan_bridge; /* restrictions may name the whole interface */
+	/* restrictions may name the whole interface */
+	const bool is_bridge_wide = !policy->on_lan_bridge;
 	/* The set shut blocks unpublished ports already. */
 	const bool closed = open ? policy->unpublished_ports == UNPUBLISHED_CLOSED
 				 : !is_bridge_wide && policy->unpublished_ports != UNPUBLISHED_OPEN;

@@ -64,8 +64,8 @@ struct allow_log_entry {
 	uint8_t n_answer_ips;
 	uint16_t port; /* as the client dialled it; 0: the protocol has none */
 	uint8_t protocol;
-	struct ip_addr
-		peer; /* egress: the address that the container dialled; ingress: the client */
+	/* egress: the address that the container dialled; ingress: the client */
+	struct ip_addr peer;
 	char dns_name[256]; /* as looked up, with any bytes; "": @peer has none */
 
 	/* A connection ends here. */

@@ -21,8 +21,8 @@ enum allow_place { ALLOW_PLACE_NONE, ALLOW_PLACE_HOST, ALLOW_PLACE_LAN, ALLOW_PL
 
 /* A connection with something outside the network. */
 struct allow_flow {
-	struct ip_addr
-		peer; /* egress: the address that the container dialled; ingress: the client */
+	/* egress: the address that the container dialled; ingress: the client */
+	struct ip_addr peer;
 	uint8_t protocol;
 	uint16_t port; /* as dialled */
 	/*

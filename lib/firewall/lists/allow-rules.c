@@ -348,8 +348,8 @@ struct writer {
 	enum allow_direction direction;
 	bool is_translated; /* DNAT may have changed the destination */
 	bool is_recheck;    /* it belongs to a recheck */
-	char refuse_verdict[ALLOW_OBJECT_STRLEN +
-			    sizeof("goto ")]; /* the verdict for a refused packet */
+	/* the verdict for a refused packet */
+	char refuse_verdict[ALLOW_OBJECT_STRLEN + sizeof("goto ")];
 };
 
 #define RULE(w, comment, ...) nft_add_rule((w)->batch, &(w)->chain, (comment), __VA_ARGS__)

@@ -94,8 +94,8 @@ extern const struct nft_set *const allow_container_link_sets[];
 struct allow_set {
 	struct nft_set set;
 	char name[ALLOW_OBJECT_STRLEN];
-	const struct acl
-		*interval_acl; /* its elements, of its family; NULL: they are added later */
+	/* its elements, of its family; NULL: they are added later */
+	const struct acl *interval_acl;
 	const struct allow_entry *dns_name_entry; /* the name whose addresses it has; or NULL */
 };
 
@@ -124,13 +124,13 @@ struct allow_rules {
 	const char *bridge;
 	/* the match for engine_bridge_is_hashed(); NULL without lan= names */
 	char *engine_bridge_match;
-	char rules_hash
-		[9]; /* a hash of all that the rules depend on; in the names of the sets of boxes */
+	/* a hash of all that the rules depend on; in the names of the sets of boxes */
+	char rules_hash[9];
 	char chains[ALLOW_CHAINS][ALLOW_OBJECT_STRLEN]; /* "": not needed */
 	struct allow_set *sets;
 	size_t n_sets;
-	struct acl
-		interval_acls[2]; /* by enum allow_direction; not set if there would be too many */
+	/* by enum allow_direction; not set if there would be too many */
+	struct acl interval_acls[2];
 };
 
 /* @lists and @bridge are borrowed.  @links: the names of this host's interfaces */

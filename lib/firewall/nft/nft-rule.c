@@ -27,8 +27,8 @@
 struct field {
 	char name[24]; /* no pointer, which each start of a plugin would have to relocate */
 	enum { META, CT, CT_ORIGINAL, CT_REPLY, FIB, RT, SOCKET, PAYLOAD, HASH, RANDOM } source;
-	uint32_t
-		key; /* enum nft_meta_keys, nft_payload_bases and so on; HASH, RANDOM: the modulus */
+	/* enum nft_meta_keys, nft_payload_bases and so on; HASH, RANDOM: the modulus */
+	uint32_t key;
 	uint32_t len;	    /* bytes */
 	uint32_t offset;    /* FIB: the flags; META: bits to set in the value */
 	uint16_t ethertype; /* ETH_P_* of the packets that have the field; 0: all */
@@ -161,8 +161,8 @@ struct parser {
 	uint8_t family;	    /* of the table */
 	uint16_t ethertype; /* the ethertype that the rule has matched already */
 	uint8_t proto;	    /* likewise the layer 4 protocol */
-	const struct field
-		*loaded_fields[NFT_FIELDS]; /* fields in the registers, from register 0 */
+	/* fields in the registers, from register 0 */
+	const struct field *loaded_fields[NFT_FIELDS];
 	const struct field *hashed_fields[NFT_FIELDS];
 	struct field dynamic_fields[MAX_DYNAMIC_FIELDS];
 	size_t n_dynamic;

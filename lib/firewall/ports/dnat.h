@@ -52,8 +52,8 @@ struct publish_port {
 	uint16_t host_port, container_port; /* on the host, in the container; neither is 0 */
 	struct ip_addr host_ip;		    /* 0.0.0.0 or ::: every one of that family */
 	bool reserved_by_engine; /* the engine's proxy listens on it, and serves no client */
-	bool engine_reserves_wildcard
-		[2];	  /* that proxy has every IPv4, every IPv6 address, whatever @host_ip is */
+	/* that proxy has every IPv4, every IPv6 address, whatever @host_ip is */
+	bool engine_reserves_wildcard[2];
 	bool is_pod_port; /* the container is a pod, even if CNI_ARGS do not say so */
 	/* the engine forwards it to the container's own address, without DNAT */
 	bool engine_forwards_without_dnat;

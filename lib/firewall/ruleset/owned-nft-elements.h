@@ -53,8 +53,8 @@ struct owned_element {
 	 * owns it.
 	 */
 	const struct owner *shared_owner;
-	const struct owner
-		*owner; /* for owned_elements_acquire(), in place of its @owner; or NULL */
+	/* for owned_elements_acquire(), in place of its @owner; or NULL */
+	const struct owner *owner;
 	struct nft_value key;
 	struct nft_value data;		   /* of a map */
 	unsigned int n_dependent_elements; /* in its tag (owner-tag.h): set by ADD, read by DEL */

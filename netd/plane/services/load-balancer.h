@@ -42,8 +42,8 @@ struct lb_port {
 	uint16_t published_port, target_port;
 	uint8_t proto; /* IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
 	bool host_mode;
-	struct ip_net
-		bind_cidr; /* restricted to the host's addresses in this network; unset: at all */
+	/* restricted to the host's addresses in this network; unset: at all */
+	struct ip_net bind_cidr;
 };
 
 #define LB_RANK_NONE UINT8_MAX
@@ -82,8 +82,8 @@ struct lb_service {
 	bool internal;	       /* the network is internal */
 	bool encrypted;	       /* the network uses WireGuard of its own */
 	bool session_affinity; /* hash only the client's address */
-	const char
-		*ingress_allow_list; /* the allow-ingress list that restricts @ports; NULL: none */
+	/* the allow-ingress list that restricts @ports; NULL: none */
+	const char *ingress_allow_list;
 	bool prefer_local; /* of the tasks with the lowest rank, use this node's if it has any */
 	const struct lb_port *ports;
 	size_t n_ports;

@@ -218,8 +218,8 @@ struct kernel_service {
 	struct element_list elements, vip_elements;
 	struct lb_port *ports;
 	size_t n_ports;
-	struct restricted_port
-		*restricted_ports; /* those of @ports that are restricted and served */
+	/* those of @ports that are restricted and served */
+	struct restricted_port *restricted_ports;
 	size_t n_restricted;
 	struct element_list restricted_elements; /* their elements of MAP_PORT_AT */
 	char bridge[IFNAMSIZ];

@@ -302,6 +302,7 @@ fault_restart_during_question() {
 	mkdir "$dir"
 	cat >"$dir/podman" <<-END
 		#!/bin/sh
+		[ "\$1" = ps ] || PATH=\${PATH#*:} exec podman "\$@"
 		touch '$dir/asked'
 		timeout 60 sh -c 'until [ -e "$dir/runs" ]; do sleep 0.1; done'
 		PATH=\${PATH#*:} exec podman "\$@"
@@ -328,6 +329,7 @@ fault_restarting_namesake() {
 	mkdir "$dir"
 	cat >"$dir/podman" <<-END
 		#!/bin/sh
+		[ "\$1" = ps ] || PATH=\${PATH#*:} exec podman "\$@"
 		! mkdir '$dir/once' 2>/dev/null || docker run --detach --name fresh --network front bb sleep 1000 >/dev/null
 		PATH=\${PATH#*:} exec podman "\$@"
 	END

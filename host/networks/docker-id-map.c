@@ -185,10 +185,12 @@ int docker_ids_set_keep_marker(const struct host_conf *host_conf, const char *id
 	AUTO_FD int marker = -1;
 	int r;
 
-	if (keep)
-		r = marker = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-	else
+	if (keep) {
+		marker = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+		r = marker;
+	} else {
 		r = unlink(path);
+	}
 	/* Without the directory heddle-docker knows no entry, and removes no network. */
 	if (r < 0 && errno != ENOENT)
 		return err_sys(e, errno, "%s %s", keep ? "write" : "remove", path);

@@ -147,6 +147,11 @@ class Model:
             return not self.has_dns and set(container.name_servers()) <= set(ROUTER.values())
         return container is self.app and self.has("resolver") and not self.has("servers")
 
+    def has_lost_name_servers(self, container) -> bool:
+        """docs/podman.md: Podman removes the servers of the last network with DNS, and does not add the host's."""
+        has_left_dns = self.settings["event"] == "leave" and self.scenario.row["second"] in ("bridge", "internal")
+        return self.settings["engine"] == "podman" and container is self.app and has_left_dns and not self.has_dns
+
     def source_address(self, container, family):
         if container.host != "a" or self.has_other_way_out(container):
             return None
@@ -166,6 +171,8 @@ class Model:
             return None if expected and is_asymmetric and (has_list or not self.has("block")) else expected
 
         def resolves(*lists):
+            if self.has_lost_name_servers(container):
+                return False
             expected = self.gets_out(container, *(() if self.queries_lan_itself(container) and self.egress == "internet" else lists))
             return None if expected and is_asymmetric and loses_udp and not self.has_dns else expected
 

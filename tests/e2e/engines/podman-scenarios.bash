@@ -281,6 +281,12 @@ scenarios_two_networks() {
 	differs internal-beside-nameless '' 192.0.2.80 records vault www.example.com a
 	pod network disconnect nameless vault
 	same internal-without-nameless '' records vault www.example.com a
+	container leaver nameless --network inner
+	pod network disconnect inner leaver
+	same disconnect-last-dns '' inside leaver grep nameserver /etc/resolv.conf
+	pod restart --time 0 leaver >/dev/null
+	note_pid leaver
+	same disconnect-last-dns-restarted 192.0.2.80 records leaver www.example.com a
 
 	local isolated=()
 	[[ $DRIVER == bridge ]] || isolated=(-o com.docker.network.bridge.gateway_mode_ipv4=isolated)

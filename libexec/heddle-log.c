@@ -364,6 +364,8 @@ static _Noreturn void run_logger(struct logger *l, bool is_upgrade)
 	do
 		wait_and_serve(l);
 	while (clock_ms() < l->check_at_ms || run_housekeeping(l));
+	/* The parser would exit by itself, but systemd may first report it as left over. */
+	parser_stop(&l->parser);
 	_exit(0);
 }
 

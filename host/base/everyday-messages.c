@@ -53,7 +53,7 @@ static const struct rewording {
 	  "to allow the clients in this host's subnet, write {subnet}{1}", true },
 	{ "invalid entry \"host([:/][^\"]*)?\": a client is ",
 	  "\"host\" is valid only in --allow-egress, not in --allow-ingress",
-	  "omit it, as this host is always allowed; to allow nobody else, write none", true },
+	  "omit it, as this host is always allowed; to allow no other client, write none", true },
 };
 
 /* Finds the IPv4 subnet that has the default gateway.  Return: whether there is one. */

@@ -89,8 +89,8 @@ $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(LIBA)
 
 # This test intercepts syncs to disk.
 $(BUILD)/unit/lib/file_test: HEDDLE_LDFLAGS += -Wl,--wrap=fsync
-# These tests change or fail netlink requests.
-$(addprefix $(BUILD)/unit/lib/,bridge_vlan_test lan_isolation_test server_setup_test): HEDDLE_LDFLAGS += -Wl,--wrap=mnl_socket_sendto
+# These tests change, fail or interrupt netlink requests.
+$(addprefix $(BUILD)/unit/lib/,bridge_vlan_test docker_bridges_test lan_isolation_test server_setup_test): HEDDLE_LDFLAGS += -Wl,--wrap=mnl_socket_sendto
 # These tests fake the clock.
 $(BUILD)/unit/lib/link_test $(BUILD)/unit/netd/deferred_call_test: HEDDLE_LDFLAGS += -Wl,--wrap=clock_gettime
 # This test simulates the clock, the LAN and the container.

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* fastpath - the kernel's state of the fast path for each network with the option, see doctor.h */
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "lib/firewall/fastpath/fastpath-table.h"
 #include "lib/firewall/fastpath/fastpath-tc.h"
 #include "lib/firewall/fastpath/fastpath.h"
+#include "lib/firewall/nft/nft.h"
 #include "lib/kernel/link.h"
 #include "lib/network/conflist.h"
 
@@ -116,6 +118,20 @@ static void report_network(struct doctor *d, const struct host_state *s, const s
 		explain_missing_programs(d, s, net, &bridge, firewall.forces_fastpath);
 }
 
+/* Reads the table into the zeroed @ret, again if the ruleset changes meanwhile.  Return: 0 or a negative errno. */
+static int read_table_with_retries(struct nl *nft, struct fastpath_table *ret)
+{
+	int r = -ERESTART, tries = 0;
+
+	while (nft_should_retry(&r, &tries, NULL)) {
+		fastpath_table_clear(ret);
+		memset(ret, 0, sizeof(*ret));
+		r = fastpath_table_read(nft, ret, NULL);
+	}
+
+	return r;
+}
+
 int doctor_check_fastpath(struct doctor *d, struct err *e)
 {
 	AUTO_FD int fd = open(FASTPATH_ERROR_FILE, O_RDONLY | O_CLOEXEC);
@@ -123,7 +139,7 @@ int doctor_check_fastpath(struct doctor *d, struct err *e)
 	struct fastpath_request req = { .dry_run = true };
 	int r;
 
-	if (!d->nft || fastpath_table_read(d->nft, &s.table, NULL) < 0)
+	if (!d->nft || read_table_with_retries(d->nft, &s.table) < 0)
 		return 0;
 	if (fd >= 0)
 		(void)file_read(fd, 1 << 24, &s.loader_output, NULL);

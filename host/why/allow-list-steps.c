@@ -2,6 +2,7 @@
 /* allow-list-steps - see allow-list-steps.h */
 #include "host/why/allow-list-steps.h"
 
+#include <errno.h>
 #include <linux/netlink.h>
 #include <stdio.h>
 #include <string.h>
@@ -360,11 +361,15 @@ bool is_name_entry_full(struct nl *nft, const char *network, const struct allow_
 		char name[ALLOW_OBJECT_STRLEN];
 		const struct nft_set set = { &ruleset_inet_table, name,
 					     .key = { v6 ? NFT_TYPE_IPV6 : NFT_TYPE_IPV4 } };
+		int r = -ERESTART, tries = 0;
 		size_t n = 0;
 
 		allow_name_set(network, entry, v6 ? AF_INET6 : AF_INET, name);
-		if (nft_dump_elems(nft, &set, count_address, &n, NULL) >= 0 &&
-		    n >= ALLOW_NAME_SET_SIZE)
+		while (nft_should_retry(&r, &tries, NULL)) {
+			n = 0;
+			r = nft_dump_elems(nft, &set, count_address, &n, NULL);
+		}
+		if (r >= 0 && n >= ALLOW_NAME_SET_SIZE)
 			return true;
 	}
 

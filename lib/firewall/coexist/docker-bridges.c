@@ -187,12 +187,15 @@ int docker_bridges_sync(struct nl *nl, uint8_t family, struct err *e)
 
 int docker_bridges_are_synced(struct nl *nl, uint8_t family, struct err *e)
 {
-	AUTO(docker_bridges_clear) struct docker_bridges bridges = { 0 };
-	int r = diff_docker_bridges(nl, family, &bridges, e);
+	int r = -ERESTART, tries = 0;
 
-	/* -EINTR: the set is being changed, so another notification will follow. */
-	if (r == -EINTR)
-		return 0;
+	/* A change of any table interrupts the dump, and a starting dockerd makes many. */
+	while (nft_should_retry(&r, &tries, e)) {
+		AUTO(docker_bridges_clear) struct docker_bridges bridges = { 0 };
+
+		r = diff_docker_bridges(nl, family, &bridges, e);
+	}
+
 	return r < 0 ? r : r == 0;
 }
 

@@ -115,7 +115,7 @@ int coexist_find_default_drop(struct nl *nl, const struct nft_chain *chain, uint
  */
 int docker_bridges_sync(struct nl *nl, uint8_t family, struct err *e);
 
-/* Return: 1 if docker_bridges_sync() has nothing to do, 0, or a negative errno. */
+/* Return: 1 if docker_bridges_sync() has nothing to do; 0; -EAGAIN with CNI_E_AGAIN; or another errno. */
 int docker_bridges_are_synced(struct nl *nl, uint8_t family, struct err *e);
 
 /* Return: 0, -ESTALE with CNI_E_CHECK if the set differs, or another errno. */

@@ -71,7 +71,7 @@ changed_files() {
 first_network() {
 	local commands
 	commands=$(sed -n '/^## A first network/,/^ip netns exec/p' "$TOP_DIR/README.md" | grep -E '^(heddle|ip) ')
-	[[ $(on_machine a sh -ec "$commands") == *'PING one.heddle.internal'*'1 received'* ]]
+	[[ $(on_machine a sh -ec "$commands") == *'PING db.heddle.internal'*'1 received'* ]]
 	on_machine a sh -ec 'ip netns add www; heddle attach --network web -p 8080:80 www; ip netns exec www busybox httpd -p 80 -h /' 3>&-
 	wait_for serves 127.0.0.1:8080
 }
@@ -105,7 +105,7 @@ first_network() {
 	on_machine a sh -ec 'echo "# edited" >>$0; echo "log-level = debug" >/etc/heddle/netd.conf' "$CRIO_DROP_IN"
 	on_machine a heddle install --engine containerd --write
 
-	on_machine a sh -c 'ip netns exec two ping -n -i 0.2 one >/run/ping 2>&1 & echo $! >/run/ping.pid' 3>&-
+	on_machine a sh -c 'ip netns exec app ping -n -i 0.2 db >/run/ping 2>&1 & echo $! >/run/ping.pid' 3>&-
 	on_machine a sh -c 'while [ -e /run/ping.pid ]; do curl -sf -m 30 -o /dev/null localhost:8080/usr/bin/busybox; echo "$?"; sleep 0.1; done >/run/served 2>&1 &' 3>&-
 	wait_for on_machine a test -s /run/served -a -s /run/ping
 	capture machine_rpm -U /rpms/new.rpm
@@ -125,7 +125,7 @@ first_network() {
 	run ! on_machine a grep -e ' -r ' /run/selinux-calls
 	on_machine a heddle doctor
 
-	on_machine a sh -ec 'ip netns pids www | xargs kill; for name in one two www; do heddle detach $name; ip netns delete $name; done'
+	on_machine a sh -ec 'ip netns pids www | xargs kill; for name in db app www; do heddle detach $name; ip netns delete $name; done'
 	capture machine_rpm -e heddle
 	[[ $status -eq 0 && $errout != *@($COMPLAINT)* ]] || fail "the removal has complained"
 	[[ -z $(on_machine a systemctl list-units --plain --no-legend 'heddle*') ]]

@@ -56,7 +56,7 @@ machine_rpm() { on_machine a rpm --nodeps "$@" 3>&-; }
 main_pid() { on_machine a systemctl show -P MainPID "$1"; }
 # runs UNIT PROGRAM: the link of a replaced program ends in " (deleted)"
 runs() { [[ $(on_machine a readlink "/proc/$(main_pid "$1")/exe") == "$2" ]]; }
-finds() { on_machine a ip netns exec two ping -c 1 -w 60 one; }
+finds() { on_machine a ip netns exec app ping -c 1 -w 60 db; }
 serves() { local at; for at; do on_machine a curl -sf -m 30 -o /dev/null "http://$at/usr/bin/busybox" || return; done; }
 
 # changed_files: the files that the machine has written, without those of rpm and systemd
@@ -144,9 +144,9 @@ first_network() {
 	[[ -z $(find "$BATS_TEST_TMPDIR/a/kept/layers/upper/usr" -name '*heddle*') ]]
 }
 
-# slow_mebibytes: how many of 64 MiB from www to the container two take the kernel's normal path
+# slow_mebibytes: how many of 64 MiB from www to the container app take the kernel's normal path
 slow_mebibytes() {
-	on_machine a sh -ec '. "$0"; before=$(port_bytes); ip netns exec two curl -sSf -m 60 -o /dev/null http://www/run/large
+	on_machine a sh -ec '. "$0"; before=$(port_bytes); ip netns exec app curl -sSf -m 60 -o /dev/null http://www/run/large
 		echo $((($(port_bytes) - before) >> 20))' "$TOP_DIR/tests/lib/main-job"
 }
 
@@ -196,7 +196,7 @@ print(*tomllib.load(open(sys.argv[1], "rb"))["crio"]["network"]["plugin_dirs"], 
 
 	# Its containers keep their ports without the package, and get their names back with it.
 	capture machine_rpm -e heddle
-	[[ $status -eq 0 && $errout == *'containers are on its networks: one two www'*'"dnf install heddle"'* && $errout != *apt* ]] || fail "no advice"
+	[[ $status -eq 0 && $errout == *'containers are on its networks: app db www'*'"dnf install heddle"'* && $errout != *apt* ]] || fail "no advice"
 	serves 127.0.0.1:8080
 	machine_rpm -i /rpms/new.rpm
 	finds

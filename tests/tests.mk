@@ -321,12 +321,15 @@ SH_FILES  = $(sort $(shell find . \( -name .git -o -path ./build -o -name corpus
                 FNR > 1 { nextfile }' {} +))
 changed   = $(if $(CHANGED),$(filter $(CHANGED_FILES),$(1)),$(1))
 PRODUCT_C_FILES = $(filter-out tests/%,$(C_FILES))
-.PHONY: lint-prepare
+.PHONY: lint-prepare lint-run
 # Lint reads the product's objects.
 lint-prepare: deps-lint
 	@$(AGAIN) --silent $(OVERLAY_GEN) $(PRODUCT_C_FILES:%.c=$(BUILD)/obj/%.o)
 # NODES=75000 gives the analyzer its full budget for each function.
 lint: lint-prepare
+	@$(MAKE) --no-print-directory lint-run
+# A make of its own, so that pkg-config finds the headers that deps-lint has just installed.
+lint-run:
 	@tests/lint '$(HEDDLE_CPPFLAGS)' '$(call changed,$(C_FILES))' '$(call changed,$(H_FILES))' '$(call changed,$(SH_FILES))' \
 		$(BUILD)/obj '$(PRODUCT_C_FILES)'
 

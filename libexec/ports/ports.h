@@ -137,7 +137,7 @@ struct rules {
 	struct steering sk_lookup_steering;
 	bool relays_localhost;	  /* the set `detour` is filled */
 	bool always_needs_tproxy; /* for a reason that lasts as long as this program */
-	/* outside clients get the relay's source address, and nobody else */
+	/* only outside clients get the relay's source address */
 	bool has_relay_source_chain;
 	bool uses_tproxy; /* as of the last relay_rules_ensure_chains() */
 };

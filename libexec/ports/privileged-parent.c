@@ -304,7 +304,7 @@ static void reconcile_port_relay(struct relay_parent *parent)
 		(void)parent_acquire_locks(parent, LOCK_MS);
 	}
 	/*
-	 * A bridge may have been created anew under its name.  With skip_notify_on_dev_down, an
+	 * A bridge may have been recreated with the same name.  With skip_notify_on_dev_down, an
 	 * interface that goes down loses its local routes without a notification.
 	 */
 	parent->rules.sk_lookup_steering.internal_net_bridges_stale =

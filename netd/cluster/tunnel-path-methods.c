@@ -62,11 +62,11 @@ static json_t *tunnel_path_to_json(const struct cluster *c, const struct member 
 /* Sends an empty datagram to an address of the tunnel that no node has.  Return: whether a rule drops it. */
 static bool probe_tunnel_output_filter(const struct cluster *c)
 {
-	struct node_addr nobody = c->advertised_addr;
+	struct node_addr unused = c->advertised_addr;
 
-	nobody.ip.bytes[14] ^= 1; /* in the node's ID */
+	unused.ip.bytes[14] ^= 1; /* in the node's ID */
 
-	return sockets_send_datagram(c->sockets, &nobody, &c->advertised_addr.ip, NULL, 0) ==
+	return sockets_send_datagram(c->sockets, &unused, &c->advertised_addr.ip, NULL, 0) ==
 	       -EPERM;
 }
 

@@ -171,6 +171,8 @@ assert_journal() {
 	local lines
 	# After a daemon-reload, systemd 257 looks for the file of a transient unit that has ended since.
 	expected+=('systemd: [^ ]+: Failed to open /run/systemd/transient/')
+	# The watcher may apply a network's update to a container before `heddle network update` gets there.
+	expected+=('heddle: updated [^ ]+ [^ ]+ of [^ ]+: the network has new settings$')
 	on_machine "$1" journalctl --sync || return
 	lines=$(set -o pipefail; on_machine "$1" journalctl --boot --all --output json | jq -r '
 		select(any(.UNIT, ._SYSTEMD_UNIT, .SYSLOG_IDENTIFIER; . // "" | startswith("heddle"))) |

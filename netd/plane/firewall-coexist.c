@@ -99,6 +99,9 @@ static int forward_accept_rules_missing(struct coexist_job *job, struct err *e)
 						       e);
 	for (size_t i = 0; r == 0 && in_sync > 0 && i < ARRAY_SIZE(families); i++)
 		in_sync = docker_bridges_are_synced(job->nl, families[i], e);
+	/* The ruleset kept changing: the child tries again, outside the event loop. */
+	if (in_sync == -EAGAIN)
+		in_sync = 0;
 
 	if (r < 0)
 		return r;

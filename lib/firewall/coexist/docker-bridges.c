@@ -185,16 +185,38 @@ int docker_bridges_sync(struct nl *nl, uint8_t family, struct err *e)
 	return 0;
 }
 
+/* As diff_docker_bridges(), but -ERESTART if a difference may stem from a commit between its dumps. */
+static int count_stable_differences(struct nl *nl, uint8_t family, struct err *e)
+{
+	AUTO(docker_bridges_clear) struct docker_bridges bridges = { 0 };
+	AUTO(docker_bridges_clear) struct docker_bridges again = { 0 };
+	uint32_t before, after;
+	int r, n;
+
+	/* The usual case, without a difference, needs no generation ID. */
+	n = diff_docker_bridges(nl, family, &bridges, e);
+	if (n <= 0)
+		return n;
+	r = nft_get_genid(nl, &before, e);
+	if (r < 0)
+		return r;
+	n = diff_docker_bridges(nl, family, &again, e);
+	if (n <= 0)
+		return n;
+	r = nft_get_genid(nl, &after, e);
+	if (r < 0)
+		return r;
+
+	return before == after ? n : -ERESTART;
+}
+
 int docker_bridges_are_synced(struct nl *nl, uint8_t family, struct err *e)
 {
 	int r = -ERESTART, tries = 0;
 
 	/* A change of any table interrupts the dump, and a starting dockerd makes many. */
-	while (nft_should_retry(&r, &tries, e)) {
-		AUTO(docker_bridges_clear) struct docker_bridges bridges = { 0 };
-
-		r = diff_docker_bridges(nl, family, &bridges, e);
-	}
+	while (nft_should_retry(&r, &tries, e))
+		r = count_stable_differences(nl, family, e);
 
 	return r < 0 ? r : r == 0;
 }

@@ -94,7 +94,8 @@ size_t shadowed_services_find_ports(struct nl *nft, const struct publish *p,
 		set.name = search.map->name;
 		if (ip_is_set(search.map->family == AF_INET ? &p->container_ip4
 							    : &p->container_ip6))
-			(void)nft_dump_elems(nft, &set, collect_shadowing_ports, &search, NULL);
+			(void)nft_dump_elems_complete(nft, &set, collect_shadowing_ports, &search,
+						      NULL);
 	}
 	*ret = search.found;
 

@@ -25,7 +25,7 @@ tests_of    = $(call checked_shell,tests/lib/bin/changed '$(BUILD)' $(call quote
 ifdef CHANGED
 SINCE := $(if $(filter 1,$(CHANGED)),$(shell git merge-base HEAD '@{upstream}' 2>/dev/null || echo HEAD),$(CHANGED))
 CHANGED_FILES := $(call files_since,$(SINCE))
-ifneq ($(filter-out lint format,$(or $(MAKECMDGOALS),all)),)
+ifneq ($(filter-out lint lint-run format,$(or $(MAKECMDGOALS),all)),)
 TESTS := $(call tests_of,$(CHANGED_FILES))
 endif
 endif

@@ -164,7 +164,7 @@ server_assert_healthy() {
 	on_machine a heddle doctor
 	# The watcher's unit stops with Docker, and leaves its children running on purpose.
 	assert_journal a 'systemd: heddle-docker-sync.service: (Unit process .* remains running|Found left-over process)' \
-		'systemd: (heddle-docker-sync.service: )?This usually indicates unclean termination'
+		'systemd: (heddle-docker-sync.service: )?This usually indicates unclean termination' "$COMPOSE_GUIDE_UPDATE_LINE"
 }
 
 # ---- dockerd's unit -------------------------------------------------------------------

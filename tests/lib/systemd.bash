@@ -164,6 +164,10 @@ machine_is_up() {
 	[[ $(on_machine "$1" systemctl is-system-running 2>/dev/null) =~ ^(running|degraded)$ ]]
 }
 
+# For assert_journal after the Compose guide: the watcher may apply the guide's update to a container before the command does.
+# shellcheck disable=SC2034 # for the tests
+COMPOSE_GUIDE_UPDATE_LINE='heddle: updated [^ ]+ eth0 of shop_default: the network has new settings$'
+
 # assert_journal HOST [REGEX…]: since the boot, heddle's units and programs have logged only lines that a REGEX matches from their
 # start, and systemd has only started and stopped those units.  Prints the other lines.
 assert_journal() {
@@ -171,8 +175,6 @@ assert_journal() {
 	local lines
 	# After a daemon-reload, systemd 257 looks for the file of a transient unit that has ended since.
 	expected+=('systemd: [^ ]+: Failed to open /run/systemd/transient/')
-	# The watcher may apply a network's update to a container before `heddle network update` gets there.
-	expected+=('heddle: updated [^ ]+ [^ ]+ of [^ ]+: the network has new settings$')
 	on_machine "$1" journalctl --sync || return
 	lines=$(set -o pipefail; on_machine "$1" journalctl --boot --all --output json | jq -r '
 		select(any(.UNIT, ._SYSTEMD_UNIT, .SYSLOG_IDENTIFIER; . // "" | startswith("heddle"))) |

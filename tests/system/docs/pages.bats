@@ -103,7 +103,7 @@ teardown() { hosts_down; }
 		hosts_type docs/start/compose.md
 		local TYPIST_DIR=/srv/shop
 	fi
-	assert_journal a
+	assert_journal a "$COMPOSE_GUIDE_UPDATE_LINE"
 	hosts_cluster
 	hosts_type docs/docker.md
 }

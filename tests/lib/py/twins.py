@@ -39,7 +39,7 @@ STAYS = [
     ("macvlan", r"container\.sysctl\..*/accept_ra", "does not use SLAAC"),
     ("host-device", r"container\.sysctl\..*/accept_ra", "does not use SLAAC"),
     ("tuning", r"after\.container\.sysctl\.core/somaxconn", "DEL also restores sysctls"),
-    ("sbr", r"container\.routes", "each table holds only routes of its address family"),
+    ("sbr", r"container\.routes", "Each table holds only routes of its address family"),
 ]
 # Words of docs/upstream.md for the difference that for_reference() allows for
 SPOOFCHK_FOLLOWS_TUNING = "the check follows a MAC address that a chained `tuning` sets"

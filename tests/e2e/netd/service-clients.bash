@@ -35,15 +35,20 @@ failed() {
 	crowd report "$1" | jq -c --argjson killed "${2:--1}" '.failed[] | select(.connected == null or .connected > $killed)'
 }
 
-# none_failed FROM [KILLED]: no request failed, and none is pending
+# none_failed FROM [KILLED]: no request failed, none from before this call is overdue, and no packet is being lost
 none_failed() {
-	# Use a single report: on a busy machine the next one has other pending requests.
+	local called
+	called=$(crowd now)
+	# On a busy machine some later request is always pending.  Such a request counts only while it retransmits.
 	none_waits() {
-		failed "$@" >"$BATS_TEST_TMPDIR/failed"
+		failed "$@" | jq -c --argjson called "$called" 'select(.why != "waits" or .at < $called or .retransmits)' \
+			>"$BATS_TEST_TMPDIR/failed"
 		! grep -q '"waits"' "$BATS_TEST_TMPDIR/failed"
 	}
-	wait_for none_waits "$@"
-	[[ ! -s $BATS_TEST_TMPDIR/failed ]] || { head -n 20 "$BATS_TEST_TMPDIR/failed" >&2; return 1; }
+	if ! wait_for none_waits "$@" || [[ -s $BATS_TEST_TMPDIR/failed ]]; then
+		head -n 20 "$BATS_TEST_TMPDIR/failed" >&2
+		return 1
+	fi
 }
 
 # place HOST [CONTAINER]: its network namespace

@@ -23,8 +23,9 @@ network namespace; NAME is "HOST/CONTAINER", and END of "HOST/" is the end of al
 	report FROM			of all requests of clients that began since then, as JSON:
 		answered	{task: number}
 		first		{task: seconds from FROM until its first answer}
-		failed		[{client, task, at, connected, why}]; `task` if one has read the request, and
-				`connected`, when the connection was open, or null.  "waits" is no end yet
+		failed		[{client, task, at, connected, why, retransmits}]; `task` if one has read the request, and
+				`connected`, when the connection was open, or null.  "waits" is no end yet, and
+				`retransmits` is true if such a request waits because of a lost packet
 		late		seconds from FROM until the last request began whose connection took PATIENT_S
 """
 import asyncio
@@ -46,6 +47,7 @@ ASK_S = 10
 HOLD_S = 60  # of one who asks once
 TALK_S = 0.2
 CLONE_NEWNET = 0x40000000
+TCPI_RETRANSMITS = 2  # the offset of that byte in struct tcp_info
 LIBC = ctypes.CDLL(None, use_errno=True)
 WHY = {errno.ECONNREFUSED: "refused", errno.ECONNRESET: "reset", errno.EPIPE: "reset", errno.EHOSTUNREACH: "unreachable",
        errno.ENETUNREACH: "unreachable"}
@@ -146,6 +148,10 @@ class Connection:
     def __init__(self, netns, address, port):
         self.to = (address, port)
         self.socket = new_socket(netns, socket.SOCK_STREAM, family_of(address))
+
+    def is_retransmitting(self):
+        """Whether the kernel is repeating an unacknowledged segment.  A starved process is slow, but does not cause that."""
+        return self.socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCPI_RETRANSMITS + 1)[TCPI_RETRANSMITS] > 0
 
     async def open(self):
         await asyncio.get_running_loop().sock_connect(self.socket, self.to)
@@ -273,7 +279,7 @@ class Crowd:
             self.waiting.pop(client, None)
 
     async def request(self, r, connection):
-        self.waiting[r.client] = r
+        self.waiting[r.client] = r, connection
         path = f"{r.client}/{len(self.requests)}".encode()
         try:
             with connection.socket:
@@ -292,7 +298,8 @@ class Crowd:
 
     async def report(self, begin):
         begin = float(begin)
-        waiting = [r for r in self.waiting.values() if not r.ended and r.began < now() - PATIENT_S]
+        waiting = [r for r, _ in self.waiting.values() if not r.ended and r.began < now() - PATIENT_S]
+        retransmitting = {r.client for r, connection in self.waiting.values() if not r.ended and connection.is_retransmitting()}
         of = [r for r in self.requests + waiting if r.began >= begin]
         first = {}
         for r in of:
@@ -301,8 +308,8 @@ class Crowd:
         slow = [r.began - begin for r in of if (r.connected or r.ended or now()) - r.began > PATIENT_S]
         return json.dumps({
             "answered": collections.Counter(r.task for r in of if not r.why), "first": first,
-            "failed": [{"client": r.client, "task": r.task, "at": r.began, "connected": r.connected, "why": r.why}
-                       for r in of if r.why],
+            "failed": [{"client": r.client, "task": r.task, "at": r.began, "connected": r.connected, "why": r.why,
+                        "retransmits": not r.ended and r.client in retransmitting} for r in of if r.why],
             "late": round(max(slow, default=0), 3)}) + "\n"
 
     async def command(self, reader, writer):

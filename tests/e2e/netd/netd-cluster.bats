@@ -85,11 +85,11 @@ knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | j
 	on_host a ip route add 10.99.1.0/24 via "$(host_ip b)"
 	crowd_start b $n
 	wait_for crowd_answers b $n
-	# All share this machine's CPUs, so a connect may time out.  It is repeated, and must not be due to a full backlog.
+	# All share this machine's CPUs, so a connect or a handshake may time out.  It is repeated, and must not be due to a full backlog.
 	on_host b sh -c "for i in \$(seq $n); do
 			for try in 1 2 3 4 5; do
 				said=\$($NETD --config /run/n\$i.conf join $(token_create a) $(host_ip a) 2>&1) && exit
-				case \$said in *'connect: Connection timed out'*) ;; *) break ;; esac
+				case \$said in *'connect: Connection timed out'* | *'handshake: Connection timed out'*) ;; *) break ;; esac
 			done && echo \"failed: \$said\" &
 		done; wait" >"$BATS_TEST_TMPDIR/failed"
 	[[ ! -s $BATS_TEST_TMPDIR/failed ]] || { cat "$BATS_TEST_TMPDIR/failed" >&2; return 1; }

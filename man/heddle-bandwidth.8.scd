@@ -10,7 +10,8 @@ Limit each container to 100 Mbit/s inbound and 50 Mbit/s outbound:
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "limited",
   "plugins": [
     { "type": "bridge", "ipam": { "type": "host-local", "subnet": "10.73.0.0/24" } },

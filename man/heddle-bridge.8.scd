@@ -10,7 +10,8 @@ A masqueraded network on the bridge home0, which assigns addresses from the uppe
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "home-network",
   "plugins": [{
     "type": "bridge",

@@ -10,7 +10,8 @@ Put containers on the LAN of eth0, and send each container's name to the DHCP se
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "lan",
   "plugins": [
     {

@@ -10,7 +10,8 @@ On this network, a container named db resolves as db and as db.named.internal:
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "named",
   "plugins": [
     {

@@ -8,7 +8,8 @@ dummy - CNI plugin that gives a container an address on a dummy interface
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "own-address",
   "plugins": [
     {

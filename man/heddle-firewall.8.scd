@@ -10,7 +10,8 @@ An isolated network with anti-spoofing. Its containers accept only ICMP, and TCP
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "guarded",
   "plugins": [
     { "type": "bridge", "bridge": "guarded0", "isDefaultGateway": true, "ipMasq": true,

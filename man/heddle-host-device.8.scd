@@ -10,7 +10,8 @@ Give a container exclusive use of the network card ens3:
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "own-card",
   "plugins": [{
     "type": "host-device",

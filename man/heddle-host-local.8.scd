@@ -11,7 +11,8 @@ request any other address in the subnet, except .5 and .6, which are reserved fo
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "home-network",
   "plugins": [{
     "type": "bridge",

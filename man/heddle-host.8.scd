@@ -7,7 +7,12 @@ host - CNI plugin for a container that shares the host's network namespace
 # EXAMPLE
 
 ```
-{ "cniVersion": "1.1.0", "name": "host-network", "plugins": [{ "type": "host" }] }
+{
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
+  "name": "host-network",
+  "plugins": [{ "type": "host" }]
+}
 ```
 
 # DESCRIPTION

@@ -8,7 +8,8 @@ ipvlan - CNI plugin that connects a container to a host interface's network, sha
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "one-mac",
   "plugins": [
     {

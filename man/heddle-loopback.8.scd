@@ -7,7 +7,12 @@ loopback - CNI plugin that brings up a container's loopback interface
 # EXAMPLE
 
 ```
-{ "cniVersion": "1.1.0", "name": "lo", "plugins": [{ "type": "loopback" }] }
+{
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
+  "name": "lo",
+  "plugins": [{ "type": "loopback" }]
+}
 ```
 
 # DESCRIPTION

@@ -10,7 +10,8 @@ Put containers on the LAN of eth1, with addresses from 10.72.0.100 to 10.72.0.19
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "on-the-wire",
   "plugins": [{
     "type": "macvlan",

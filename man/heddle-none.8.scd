@@ -7,7 +7,12 @@ none - CNI plugin for a container that has only a loopback interface
 # EXAMPLE
 
 ```
-{ "cniVersion": "1.1.0", "name": "no-network", "plugins": [{ "type": "none" }] }
+{
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
+  "name": "no-network",
+  "plugins": [{ "type": "none" }]
+}
 ```
 
 # DESCRIPTION

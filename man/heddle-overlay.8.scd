@@ -10,7 +10,8 @@ You do not normally write this config yourself. *netd*(8) writes one on every no
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "warp",
   "plugins": [
     {

@@ -9,6 +9,7 @@ policy - CNI plugin that enforces a Kubernetes pod's NetworkPolicies before the 
 ```
 {
   "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "pods",
   "plugins": [
     {

@@ -8,7 +8,8 @@ portmap - CNI plugin that publishes a container's ports on the host
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "published",
   "plugins": [
     {

@@ -8,7 +8,8 @@ ptp - CNI plugin that connects a container to the host with a routed point-to-po
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "routed",
   "plugins": [{
     "type": "ptp",

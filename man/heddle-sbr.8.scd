@@ -8,7 +8,8 @@ sbr - CNI plugin that sets up source-based routing in a container
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "by-source",
   "plugins": [
     { "type": "bridge", "isGateway": true, "ipam": { "type": "host-local", "subnet": "10.74.0.0/24" } },

@@ -8,7 +8,8 @@ static - CNI IPAM plugin that assigns fixed addresses
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "home-network",
   "plugins": [{
     "type": "bridge",

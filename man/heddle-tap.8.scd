@@ -10,7 +10,8 @@ A multiqueue tap device that user and group 107 may open:
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "machine",
   "plugins": [
     {

@@ -10,7 +10,8 @@ Set the MTU and two sysctls in each container:
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "tuned",
   "plugins": [
     { "type": "bridge", "ipam": { "type": "host-local", "subnet": "10.72.0.0/24" } },

@@ -10,7 +10,8 @@ Put a container on VLAN 100 of trunk0:
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "tagged",
   "plugins": [
     {

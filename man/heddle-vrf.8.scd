@@ -10,7 +10,8 @@ Put the container's interface on this network into the VRF blue:
 
 ```
 {
-  "cniVersion": "1.1.0",
+  "cniVersion": "1.0.0",
+  "cniVersions": ["1.0.0", "1.1.0"],
   "name": "apart",
   "plugins": [
     {

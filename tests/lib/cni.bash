@@ -21,7 +21,7 @@
 
 # ---- configs ----------------------------------------------------------------
 
-# conf NAME [FILTER [JQ-ARGUMENT…]]: a config from conf-examples as a runtime passes it to the first plugin of the list,
+# conf NAME [FILTER [JQ-ARGUMENT…]]: a config from conf-examples as a runtime with CNI 1.1.0 passes it to the first plugin of the list,
 # with leases in the test's directory; FILTER edits it.  The example `bridge`, lows-network, gets 192.168.1.0/24 as in all other tests.
 conf() {
 	local list filter=${2:-.}
@@ -29,7 +29,7 @@ conf() {
 	[[ $1 != bridge ]] || list=${list//10.33.1./192.168.1.}
 	shift $(($# > 1 ? 2 : 1))
 	jq -c --arg leases "$LEASES" \
-		'{cniVersion, name} + .plugins[0]
+		'{cniVersion: (.cniVersions | max), name} + .plugins[0]
 		 | if .ipam.type == "host-local" then .ipam.dataDir = $leases else . end
 		 | '"$filter" "$@" <<<"$list"
 }
@@ -212,7 +212,7 @@ chained() {
 	local example=$1 type=$2 filter=${3:-.}
 	shift $(($# > 2 ? 3 : 2))
 	jq -c --arg type "$type" --argjson prev "${prev:-null}" --arg saved "$BATS_TEST_TMPDIR/saved" \
-		'{cniVersion, name} + (.plugins[] | select(.type == $type))
+		'{cniVersion: (.cniVersions | max), name} + (.plugins[] | select(.type == $type))
 		 | if $type == "tuning" then .dataDir = $saved else . end
 		 | if $prev then .prevResult = $prev else . end
 		 | '"$filter" "$@" "$TOP_DIR/conf-examples/$example.conflist"

@@ -177,7 +177,7 @@ tap_of() { link_json "$1" eth0 '.linkinfo.info_data | "\(.type) \(.multi_queue) 
 	netns_add c1
 	cni ADD bridge "$(conf vrf)" id1 c1 eth0
 	assert_ok
-	vrf=$(jq -c --argjson prev "$out" '{cniVersion, name, prevResult: $prev} + .plugins[1]' \
+	vrf=$(jq -c --argjson prev "$out" '{cniVersion: $prev.cniVersion, name, prevResult: $prev} + .plugins[1]' \
 		"$TOP_DIR/conf-examples/vrf.conflist")
 	prev=$out
 	cni ADD vrf "$vrf" id1 c1 eth0
@@ -207,7 +207,7 @@ tap_of() { link_json "$1" eth0 '.linkinfo.info_data | "\(.type) \(.multi_queue) 
 	in_ns c1 ip link add blue type bridge
 	cni ADD bridge "$(conf vrf)" id1 c1 eth0
 	assert_ok
-	vrf=$(jq -c --argjson prev "$out" '{cniVersion, name, prevResult: $prev} + .plugins[1]' \
+	vrf=$(jq -c --argjson prev "$out" '{cniVersion: $prev.cniVersion, name, prevResult: $prev} + .plugins[1]' \
 		"$TOP_DIR/conf-examples/vrf.conflist")
 	cni ADD vrf "$vrf" id1 c1 eth0
 	assert_error 7 blue
@@ -229,7 +229,7 @@ tap_of() { link_json "$1" eth0 '.linkinfo.info_data | "\(.type) \(.multi_queue) 
 	netns_add c1
 	cni ADD bridge "$(conf vrf)" id1 c1 eth0
 	assert_ok
-	vrf=$(jq -c --argjson prev "$out" '{cniVersion, name, prevResult: $prev, table: 77} + .plugins[1]' \
+	vrf=$(jq -c --argjson prev "$out" '{cniVersion: $prev.cniVersion, name, prevResult: $prev, table: 77} + .plugins[1]' \
 		"$TOP_DIR/conf-examples/vrf.conflist")
 	check_reports() {
 		cni CHECK vrf "$vrf" id1 c1 eth0

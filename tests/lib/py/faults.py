@@ -348,7 +348,7 @@ class Scenario:
 	def config(self):
 		with open(os.path.join(TOP, "conf-examples", self.example + ".conflist"), encoding="utf-8") as file:
 			conflist = json.load(file)
-		conf = dict(conflist["plugins"][self.position], cniVersion=conflist["cniVersion"], name=conflist["name"],
+		conf = dict(conflist["plugins"][self.position], cniVersion=max(conflist["cniVersions"]), name=conflist["name"],
 			    **self.change)
 		if conf.get("ipam", {}).get("type") == "host-local":
 			conf["ipam"]["dataDir"] = self.lab.leases

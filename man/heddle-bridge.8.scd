@@ -13,20 +13,26 @@ A masqueraded network on the bridge home0, which assigns addresses from the uppe
   "cniVersion": "1.0.0",
   "cniVersions": ["1.0.0", "1.1.0"],
   "name": "home-network",
-  "plugins": [{
-    "type": "bridge",
-    "bridge": "home0",
-    "isDefaultGateway": true,
-    "ipMasq": true,
-    "capabilities": { "ips": true, "mac": true },
-    "ipam": {
-      "type": "host-local",
-      "subnet": "10.33.1.0/24",
-      "ipRange": "10.33.1.128/25"
-    }
-  }]
+  "plugins": [
+    {
+      "type": "bridge",
+      "bridge": "home0",
+      "isDefaultGateway": true,
+      "ipMasq": true,
+      "capabilities": { "ips": true, "mac": true },
+      "ipam": {
+        "type": "host-local",
+        "subnet": "10.33.1.0/24",
+        "ipRange": "10.33.1.128/25"
+      }
+    },
+    { "type": "firewall", "ingressPolicy": "same-bridge" }
+  ]
 }
 ```
+
+The entry for *heddle-firewall*(8) lets the containers out where Docker or ufw drops forwarded packets. Its _ingressPolicy_ closes their
+unpublished ports to other machines, and to other networks with such a policy.
 
 # DESCRIPTION
 

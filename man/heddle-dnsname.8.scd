@@ -25,7 +25,8 @@ On this network, a container named db resolves as db and as db.named.internal:
       "type": "dnsname",
       "domainName": "named.internal",
       "capabilities": { "aliases": true }
-    }
+    },
+    { "type": "firewall", "ingressPolicy": "same-bridge" }
   ]
 }
 ```

@@ -6,6 +6,9 @@ policy - CNI plugin that enforces a Kubernetes pod's NetworkPolicies before the 
 
 # EXAMPLE
 
+A pod network. Its pods are open to every machine with a route to them until a NetworkPolicy restricts them, as Kubernetes expects.
+The entry for *heddle-firewall*(8) lets them out where Docker or ufw drops forwarded packets:
+
 ```
 {
   "cniVersion": "1.0.0",
@@ -19,6 +22,7 @@ policy - CNI plugin that enforces a Kubernetes pod's NetworkPolicies before the 
       "ipMasq": true,
       "ipam": { "type": "host-local", "subnet": "10.77.0.0/24" }
     },
+    { "type": "firewall" },
     { "type": "policy" }
   ]
 }

@@ -23,7 +23,8 @@ portmap - CNI plugin that publishes a container's ports on the host
     {
       "type": "portmap",
       "capabilities": { "portMappings": true }
-    }
+    },
+    { "type": "firewall", "ingressPolicy": "same-bridge" }
   ]
 }
 ```

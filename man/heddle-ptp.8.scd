@@ -11,21 +11,28 @@ ptp - CNI plugin that connects a container to the host with a routed point-to-po
   "cniVersion": "1.0.0",
   "cniVersions": ["1.0.0", "1.1.0"],
   "name": "routed",
-  "plugins": [{
-    "type": "ptp",
-    "ipMasq": true,
-    "capabilities": { "ips": true, "mac": true },
-    "ipam": {
-      "type": "host-local",
-      "ranges": [
-        [{ "subnet": "10.70.0.0/16" }],
-        [{ "subnet": "fd00:70::/64" }]
-      ],
-      "routes": [{ "dst": "0.0.0.0/0" }, { "dst": "::/0" }]
-    }
-  }]
+  "plugins": [
+    {
+      "type": "ptp",
+      "ipMasq": true,
+      "capabilities": { "ips": true, "mac": true },
+      "ipam": {
+        "type": "host-local",
+        "ranges": [
+          [{ "subnet": "10.70.0.0/16" }],
+          [{ "subnet": "fd00:70::/64" }]
+        ],
+        "routes": [{ "dst": "0.0.0.0/0" }, { "dst": "::/0" }]
+      }
+    },
+    { "type": "firewall", "unpublished": "closed" }
+  ]
 }
 ```
+
+The entry for *heddle-firewall*(8) lets the containers out where Docker or ufw drops forwarded packets, and closes their unpublished ports to
+other machines. Containers on heddle's other networks can still connect. The _ingressPolicy_ "same-bridge" would block those, but would also
+cut this network's containers off from each other, because they share no bridge.
 
 # DESCRIPTION
 

@@ -158,12 +158,18 @@ static void example_and_stored_conflists(void **)
 {
 	/* The other files have no firewall. */
 	static const struct row rows[] = {
+		{ "conf-examples/bridge-dual-stack.conflist", "same-bridge closes" },
+		{ "conf-examples/bridge.conflist", "same-bridge closes" },
+		{ "conf-examples/dnsname.conflist", "same-bridge closes" },
 		{ "conf-examples/firewall-lists.conflist",
 		  "egress(set restricts) ingress(set restricts) same-bridge closes" },
 		{ "conf-examples/firewall.conflist", "same-bridge closes" },
 		{ "conf-examples/overlay.conflist", "same-bridge closes" },
 		{ "conf-examples/parts.conflist", "same-bridge closes" },
-		{ "conf-examples/podman/lows-network.conflist", "" },
+		{ "conf-examples/podman/lows-network.conflist", "same-bridge closes" },
+		{ "conf-examples/policy.conflist", "" },
+		{ "conf-examples/portmap.conflist", "same-bridge closes" },
+		{ "conf-examples/ptp.conflist", "closes" },
 		{ "tests/stored/block-routed-1.conflist", "same-bridge closes" },
 		{ "tests/stored/icc-except-1.conflist",
 		  "ingress(set allow-list enforced restricts dns) has-allow-list isolated "

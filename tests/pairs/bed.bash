@@ -118,3 +118,17 @@ network_state() {
 		nft --stateless list ruleset
 		find /var/lib/cni /run/heddle/names /etc/cni/net.d /etc/netns ! -type d ! -name ".*" ! -name lock ! -name "last_reserved_ip.*"'
 }
+
+# remove_protection: make plain routers of a and b, for good.  Allow-lists also have a tc filter on their bridge.
+remove_protection() {
+	local host
+	kill_and_wait "${NETD_PIDS[repair b]}"
+	for host in a b; do
+		netd_kill $host
+		on_host $host sh -ec '
+			nft flush ruleset
+			sysctl -qw net.ipv4.conf.all.route_localnet=1
+			for bridge in $(ip -brief link show type bridge | cut -d " " -f 1); do tc qdisc delete dev $bridge clsact || :; done' || return
+	done
+	on_host b ip route replace default via "$(host_ip a)" && on_host b ip route replace default via "$(host_ip6 a)"
+}

@@ -123,11 +123,11 @@ def serve_datagrams(netns, address, port, respond):
     return start_server(netns, socket.SOCK_DGRAM, address, port, serve)
 
 
-def serve_udp(netns, port):
+def serve_udp(netns, port, address="::"):
     def echo(request, client):
         record_arrival(request, client)
         return request
-    return serve_datagrams(netns, "::", port, echo)
+    return serve_datagrams(netns, address, port, echo)
 
 
 def serve_dns(netns, address, answers, exceptions):

@@ -89,7 +89,16 @@ static const struct argp argp = {
 	.options = options,
 	.parser = netd_parse_option,
 	.args_doc = "\ninit\njoin TOKEN|-|FILE ADDRESS...\ncheck",
-	.doc = "heddle's daemon for multi-host networks.  Without a command, run the daemon.",
+	.doc = "heddle's daemon for multi-host networks.  Without a command, run the daemon.\v"
+	       "Commands:\n"
+	       "  init    Create a cluster with this host as its first node\n"
+	       "  join    Join a cluster through the members at the given addresses. TOKEN is\n"
+	       "          from heddle token create; - reads it from standard input, and FILE\n"
+	       "          from a path that contains a slash\n"
+	       "  check   Validate the configuration file\n"
+	       "\n"
+	       "init and join also work while netd is stopped. heddle cluster init and\n"
+	       "heddle cluster join do the same, and also start netd. See netd(8).",
 };
 
 /* ---- run ---------------------------------------------------------------------------- */

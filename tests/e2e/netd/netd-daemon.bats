@@ -52,6 +52,13 @@ refused() {
 	refused $'control-group = no-such-group' '1: control-group: "no-such-group": there is no such group'
 }
 
+@test "--help explains each command of its usage lines" {
+	local help commands
+	help=$("$NETD" --help)
+	commands=$(sed -n 's/^  or: .*\] \([a-z]*\).*/\1/p' <<<"$help")
+	[[ $commands == *join* && $commands == "$(sed -n 's/^  \([a-z]\+\)  .*/\1/p' <<<"$help")" ]] || fail "$help"
+}
+
 @test "the example configuration is valid" {
 	host_start a
 	run on_host a "$NETD" --config "$TOP_DIR/conf-examples/netd.conf" check

@@ -29,7 +29,7 @@ boot() {
 	unpack arm64
 	[[ $(readelf -h "$JOB/arm64/bin/heddle") == *ELF64*AArch64* ]]
 	boot arm-host arm64
-	[[ $output == *'That is the main job'*$'\n50 different addresses'* ]]
+	[[ $output == *'The demo is complete'*$'\n50 different addresses'* ]]
 }
 
 @test "arm64: containers take the fast path" {
@@ -53,7 +53,7 @@ boot() {
 	unpack armhf
 	[[ $(readelf -h "$JOB/armhf/bin/heddle") == *ELF32*'hard-float ABI'* ]]
 	boot arm-host armhf
-	[[ $output == *'That is the main job'*$'\n50 different addresses'* ]]
+	[[ $output == *'The demo is complete'*$'\n50 different addresses'* ]]
 }
 
 @test "arm64 and armhf: the confined processes work, and none of their system calls is refused" {

@@ -206,6 +206,10 @@ Each entry describes the state in which the check passes.
 	heddle's nftables chains, other than _admin_, have no rule of another program, such as NetBird. A warning names a rule that lets new
 	connections bypass a protection that is in use, and that protection. Any other such rule gets a note. *heddle repair* leaves them.
 
+*admin-chains*
+	A note names an iptables admin chain that has rules, but to which no jump leads from FORWARD. That chain is CNI-ADMIN, or the
+	_iptablesAdminChainName_ of a network with containers (*heddle-firewall*(8)). Another note says if such a chain drops doctor's outbound probe.
+
 *unmasqueraded-overlays*
 	For each overlay with _ip-masq=false_, a note says which unpublished ports are open to machines that route to it.
 

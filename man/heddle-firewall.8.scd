@@ -152,7 +152,7 @@ The key _unpublished_ controls new connections to ports that are not published. 
 	The firewalld zone to which the container's addresses are added as sources. With this key, they are always added; see FIREWALLD.
 
 *iptablesAdminChainName* (string, default "CNI-ADMIN")
-	With the iptables backend, the name of the chain for your own rules.
+	The iptables chain for your own rules; see ADMIN CHAIN.
 
 # ACLS
 
@@ -298,6 +298,23 @@ removed. These rules also drop connections from another isolated bridge to a pub
 _ingress_, _egress_ and _spoofchk_ use nftables even with this backend, because the upstream chains have no equivalent.
 
 If you change the backend later, DEL still finds and removes a container's iptables rules, except with iptables-legacy.
+
+# ADMIN CHAIN
+
+The iptables backend always jumps from FORWARD through CNI-FORWARD to the admin chain. The nftables backend adds these two jumps, without
+the per-address rules, if all of this is true:
+
+- _iptablesAdminChainName_ is set and not empty. It may be "CNI-ADMIN".
+- _backend_ is empty or absent, and does not select firewalld.
+- _ingressPolicy_ is "open".
+- The config is an entry of its own in the conflist, and has no key that the upstream plugin lacks.
+- The *iptables* command is installed.
+
+Otherwise add a jump to FORWARD yourself, or put your rules into the chain _admin_ of table _inet heddle_. *heddle doctor* has a note for an
+admin chain with rules but no jump.
+
+The jumps apply to all forwarded packets, and DEL leaves them in place. *heddle repair* restores them, except for a container that heddle
+2.5.0 or earlier attached with nftables. heddle's accept rule for its mark never precedes a catch-all drop in the admin chain.
 
 # EXIT STATUS
 

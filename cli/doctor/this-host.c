@@ -21,6 +21,7 @@
 #include "host/attachments/container-attach.h"
 #include "host/base/paths.h"
 #include "host/attachments/netns-target.h"
+#include "cli/doctor/admin-chains.h"
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/group-similar-attachments.h"
 #include "cli/doctor/probe-peers.h"
@@ -561,6 +562,8 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 				 net->name, w->target_ip.family == AF_INET6 ? " by IPv6" : "",
 				 w->cause);
 		doctor_add_finding(d, w->doctor_check, false, text, w->fix);
+	} else if (is_forward_chain_drop && is_admin_chain_drop(drop)) {
+		doctor_report(d, CAUSE_ADMIN_CHAIN_DROPS, drop->chain, net->name);
 	} else if (!conflist_get_firewall(net->conflist).has_firewall_config) {
 		/* Only the firewall plugin sets the mark. */
 		accept = suggest_bridge_egress_rules(rule, network_gateway_ifname(net, buf));

@@ -152,6 +152,15 @@ NOTE(NETBIRD_RULE, NULL, ADVICE, "NetBird's rule lets its peers bypass {1}: `{2}
 NOTE(FOREIGN_RULE, NULL, ADVICE, "a rule that heddle did not write lifts no protection, and is lost when heddle rebuilds the chain: `{1}` in {2}",
      "If the rule is yours, move it to the chain admin of table inet heddle, or to a table of your own.")
 
+/* ---- admin-chains.c: the administrator's rules for upstream's plugin ------------------------------------------------------------ */
+
+NOTE(ADMIN_CHAIN_DROPS, "admin-chains", ADVICE, "your rules in the iptables chain {1} drop outbound traffic of the network {2}",
+     "If that is not intended, let the chain return for the packets that should pass.")
+NOTE(ADMIN_CHAIN_UNUSED, NULL, COMMAND,
+     "the rules in the {1} chain {2} do not apply to containers, because no jump leads there from FORWARD. If you still need them, add the "
+     "jump, and save it with those rules",
+     "{1} -I FORWARD -j {2}")
+
 /* ---- kernel-table-limits.c: the kernel's tables --------------------------------------------------------------------------------- */
 
 CAUSE(NEIGHBOURS_FULL, NULL, COMMAND,

@@ -87,7 +87,8 @@ static char *format_attach_record(const struct cni_request *rq, const struct cni
 	/* These flags tell the release of the ADD, so any other rewrite keeps them. */
 	AUTO(attach_record_clear)
 	struct attach_record add = { .add_release_follows_config = rq->command == CNI_ADD,
-				     .add_release_relays_ipv6 = rq->command == CNI_ADD };
+				     .add_release_relays_ipv6 = rq->command == CNI_ADD,
+				     .add_release_applies_admin_chain = rq->command == CNI_ADD };
 	AUTO_JSON json_t *ips = json_array(), *doc = NULL;
 	char text[IP_STRLEN];
 
@@ -107,6 +108,8 @@ static char *format_attach_record(const struct cni_request *rq, const struct cni
 		(void)json_object_set_new(doc, "follows", json_true());
 	if (doc && add.add_release_relays_ipv6)
 		(void)json_object_set_new(doc, "relays6to4", json_true());
+	if (doc && add.add_release_applies_admin_chain)
+		(void)json_object_set_new(doc, "adminChain", json_true());
 	if (doc && plugins)
 		(void)json_object_set(doc, "plugins", plugins);
 
@@ -241,6 +244,7 @@ bool attach_record_read(const char *key, struct attach_record *ret)
 		.is_by_chained_plugin = json_is_true(json_object_get(doc, "chained")),
 		.add_release_follows_config = json_is_true(json_object_get(doc, "follows")),
 		.add_release_relays_ipv6 = json_is_true(json_object_get(doc, "relays6to4")),
+		.add_release_applies_admin_chain = json_is_true(json_object_get(doc, "adminChain")),
 		.chained_plugin_types = json_incref(json_object_get(doc, "plugins")),
 	};
 	memcpy(ret->owner_key, key, OWNER_KEY_LEN);

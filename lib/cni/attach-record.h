@@ -50,6 +50,8 @@ struct attach_record {
 	bool add_release_follows_config; /* the ADD was by 2.1.0 or later, whose repair follows an edited config */
 	/* the ADD was by 2.2.0 or later, which opens more ports (dnat.h) */
 	bool add_release_relays_ipv6;
+	/* the ADD was by a release after 2.5.0, which jumps to a named admin chain (admin-chain.h) */
+	bool add_release_applies_admin_chain;
 	/* the types of the chained plugins that wrote it; NULL: not known */
 	json_t *chained_plugin_types;
 };

@@ -21,7 +21,10 @@
 #include "lib/firewall/lists/allow-rules.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
+#include "lib/base/shared-phrases.h"
+#include "lib/base/strlist.h"
 #include "lib/base/subprocess.h"
+#include "lib/cni/attach-record.h"
 #include "lib/cni/attachment.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/foreign-attachment.h"
@@ -30,6 +33,7 @@
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/fastpath/fastpath-table.h"
 #include "lib/firewall/fastpath/fastpath-tc.h"
+#include "lib/firewall/iptables/admin-chain.h"
 #include "lib/firewall/iptables/iptables.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/nl.h"
@@ -167,7 +171,7 @@ static int parse_firewall_acls(const struct cni_request *rq, struct forward_poli
 static int firewall_conf_read(const struct cni_request *rq, struct forward_policy *ret,
 			      struct err *e)
 {
-	struct forward_policy conf = { .admin_chain = "CNI-ADMIN", .firewalld_zone = "" };
+	struct forward_policy conf = { .admin_chain = ADMIN_CHAIN_DEFAULT, .firewalld_zone = "" };
 	int r = jn_read_object_keys(&rq->conf, conf_keys, &conf, e);
 
 	conf.config_names_zone = *conf.firewalld_zone != '\0';
@@ -181,6 +185,61 @@ static int firewall_conf_read(const struct cni_request *rq, struct forward_polic
 		*ret = conf;
 
 	return r;
+}
+
+/* ---- the admin chain with the nftables backend (admin-chain.h) ---------------- */
+
+/* Whether the config was written for heddle: it is nested, or has a key that upstream lacks. */
+static bool is_heddle_only_config(const struct cni_request *rq)
+{
+	static const char upstream_keys[] =
+		" backend ingressPolicy iptablesAdminChainName firewalldZone ";
+	static const char *const list_keys[] = { "ingress", "egress", "blockRoutedExcept",
+						 "allowMode", "bindDNS" };
+	struct jnode value;
+
+	for (const struct jn_key *key = conf_keys; key->name; key++)
+		if (!word_in_list(upstream_keys, key->name) && jn_get(&rq->conf, key->name, &value))
+			return true;
+	for (size_t i = 0; i < ARRAY_SIZE(list_keys); i++)
+		if (jn_get(&rq->conf, list_keys[i], &value))
+			return true;
+
+	return rq->enclosing_plugin_conf != NULL;
+}
+
+/* @policy: directly after forward_policy_choose_backend() */
+static bool needs_admin_chain_jumps(const struct cni_request *rq,
+				    const struct forward_policy *policy)
+{
+	AUTO(attach_record_clear) struct attach_record record = { 0 };
+
+	if (!*json_text(rq->conf.json, "iptablesAdminChainName") ||
+	    *json_text(rq->conf.json, "backend") || policy->backend != FORWARD_BACKEND_NFTABLES ||
+	    policy->ingress_policy != INGRESS_OPEN || !*policy->host_route_ifname ||
+	    is_heddle_only_config(rq))
+		return false;
+
+	/* The repair after an upgrade must not cut the traffic of running containers. */
+	return rq->command == CNI_ADD || (attach_record_read(rq->owner.tag, &record) &&
+					  record.add_release_applies_admin_chain);
+}
+
+/* Adds or checks the jumps, if the attachment needs them.  A host without iptables has no such chain. */
+static int run_admin_chain_op(const struct cni_request *rq, const struct forward_policy *policy,
+			      enum firewall_verb verb, struct err *e)
+{
+	struct err why = { 0 };
+	int r;
+
+	if (!needs_admin_chain_jumps(rq, policy))
+		return 0;
+	r = iptables_run_op(admin_chain_iptables, verb, policy, &why);
+	if (r == 0 || r == -ENOENT)
+		return 0;
+	r = err_wrap(&why, r, PHRASE_FORWARD_RULES " for the admin chain %s", policy->admin_chain);
+
+	return err_keep_first(0, e, r, &why);
 }
 
 /* ---- ADD ----------------------------------------------------------------- */
@@ -276,6 +335,9 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
 	if (!*ret->bridge_port_ifname && has_keyword_list(rq))
 		return report_keywords_unsupported(e);
 	r = forward_policy_choose_backend(nft, ret, e);
+	if (r < 0)
+		return r;
+	r = run_admin_chain_op(rq, ret, FIREWALL_ADD, e);
 	if (r < 0)
 		return r;
 	r = lan_isolation_detect(nft, ret, e);
@@ -414,15 +476,14 @@ static int firewall_check(const struct cni_request *rq, struct err *e)
 		r = lan_isolation_detect(nft, &policy, e);
 		if (r < 0)
 			return r;
+		other = run_admin_chain_op(rq, &policy, FIREWALL_CHECK, &step_error);
 		forward_policy_skip_needless_sources(&policy);
-	}
-	/* Missing rules cut a container off only where the host's own firewall drops its packets. */
-	if (cni_check_is_strict(rq))
 		r = forward_policy_check(nft, &policy, e);
-	else if (policy.backend == FORWARD_BACKEND_IPTABLES && *policy.host_route_ifname)
+		r = err_keep_first(r, e, other, &step_error);
+	} else if (policy.backend == FORWARD_BACKEND_IPTABLES && *policy.host_route_ifname) {
+		/* Missing rules cut a container off only where the host's own firewall drops its packets. */
 		r = iptables_run_op(forward_policy_iptables, FIREWALL_CHECK, &policy, e);
-	else
-		r = 0;
+	}
 	r = err_keep_first(r, e, check_fastpath(nft, rq, &policy, &step_error), &step_error);
 	other = check_third_party_chains(nft, &policy, &step_error);
 

@@ -20,6 +20,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/shared-phrases.h"
 #include "lib/cni/plugin-env.h"
+#include "lib/firewall/iptables/admin-chain.h"
 #include "lib/firewall/iptables/iptables.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
@@ -248,6 +249,11 @@ static int find_chain_default_verdict(struct chain_walk *w, const char *chain, i
 	struct coexist_view *view = &w->view;
 	size_t position = 1, i;
 
+	/* A final drop in an admin chain is meant for containers, so our rule must not precede it. */
+	if (verdict == END_OPEN && strcmp(chain, ADMIN_CHAIN_PARENT) == 0) {
+		r = find_mark_rules_after_drop(w, chain, &rules, 0, depth);
+		return r < 0 ? r : END_OPEN;
+	}
 	for (i = 0; verdict == END_OPEN && i < rules.count; i++) {
 		const struct parsed_rule *rule = &rules.list[i];
 

@@ -32,11 +32,12 @@
 #include "lib/base/memory.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/plugin-env.h"
+#include "lib/firewall/iptables/admin-chain.h"
 #include "lib/firewall/iptables/iptables.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 
-#define FORWARD	   "CNI-FORWARD"
+#define FORWARD	   ADMIN_CHAIN_PARENT
 #define STAGE1	   "CNI-ISOLATION-STAGE-1"
 #define STAGE2	   "CNI-ISOLATION-STAGE-2"
 #define OURS	   "-m comment --comment \"CNI firewall plugin rules\""
@@ -118,6 +119,8 @@ static void list_expected_forward_rules(struct forward_rules *rules,
 
 	append_iptables_forward_rule(rules, "FORWARD", FORWARD, true, OURS);
 	append_iptables_forward_rule(rules, FORWARD, policy->admin_chain, true, OURS_ADMIN);
+	if (policy->backend == FORWARD_BACKEND_NFTABLES) /* see admin-chain.h */
+		return;
 	iptables_format_comment(comment, policy->network, policy->container_id);
 	for (size_t i = 0; i < 2 * policy->n_container_addrs; i++) {
 		const struct ip_net host = ip_host_net(&policy->container_addrs[i / 2]);
@@ -240,21 +243,12 @@ static bool is_only_network_on_bridge(const struct forward_policy *policy)
 /* ---- ADD, DEL, GC and CHECK ------------------------------------------------ */
 
 /* Declaring an existing chain would flush it, so this needs the lock and a dump. */
-static int add_forward_rules(const struct iptables_edit *edit, struct err *e)
+static int add_missing_rules(const struct iptables_edit *edit, struct err *)
 {
 	const struct forward_policy *policy = edit->subject;
 	const char *const chains[] = { FORWARD, policy->admin_chain, STAGE1, STAGE2 };
 	AUTO(forward_rules_clear) struct forward_rules rules = { 0 };
-	struct iptables_line line;
-	int r = cni_validate_ifname(policy->host_route_ifname, "prevResult.interfaces[0].name", e);
 
-	if (r < 0)
-		return r;
-	for (const char *at = edit->iptables_save_text; iptables_next_line(&at, &line);)
-		if (is_stale_accept_rule(&line, policy) ||
-		    (is_obsolete_isolation_rule(&line, policy) &&
-		     is_only_network_on_bridge(policy)))
-			iptables_put_delete_rule(edit->restore_script, &line);
 	for (size_t i = 0; i < (policy->ingress_policy == INGRESS_OPEN ? 2 : ARRAY_SIZE(chains));
 	     i++)
 		if (!iptables_has_chain(edit->iptables_save_text, chains[i]))
@@ -267,6 +261,23 @@ static int add_forward_rules(const struct iptables_edit *edit, struct err *e)
 				rule->target);
 
 	return 0;
+}
+
+static int add_forward_rules(const struct iptables_edit *edit, struct err *e)
+{
+	const struct forward_policy *policy = edit->subject;
+	struct iptables_line line;
+	int r = cni_validate_ifname(policy->host_route_ifname, "prevResult.interfaces[0].name", e);
+
+	if (r < 0)
+		return r;
+	for (const char *at = edit->iptables_save_text; iptables_next_line(&at, &line);)
+		if (is_stale_accept_rule(&line, policy) ||
+		    (is_obsolete_isolation_rule(&line, policy) &&
+		     is_only_network_on_bridge(policy)))
+			iptables_put_delete_rule(edit->restore_script, &line);
+
+	return add_missing_rules(edit, e);
 }
 
 static int delete_forward_rules(const struct iptables_edit *edit, struct err *)
@@ -335,6 +346,11 @@ const struct iptables_verb forward_policy_iptables[FIREWALL_VERBS] = {
 			   .needs_lock = true },
 	[FIREWALL_CHECK] = { "filter", check_forward_rules, attachment_has_family },
 	[FIREWALL_GC] = { "filter", gc_forward_rules, .needs_lock = true },
+};
+
+const struct iptables_verb admin_chain_iptables[FIREWALL_VERBS] = {
+	[FIREWALL_ADD] = { "filter", add_missing_rules, attachment_has_family, .needs_lock = true },
+	[FIREWALL_CHECK] = { "filter", check_forward_rules, attachment_has_family },
 };
 
 bool forward_policy_has_iptables_chain(struct nl *nl, enum firewall_verb verb, const void *)

@@ -347,7 +347,7 @@ int iptables_run_op(const struct iptables_verb verbs[FIREWALL_VERBS], enum firew
 	if (lock >= 0)
 		close(lock);
 	lock = -1;
-	if (r < 0 && verb == FIREWALL_ADD)
+	if (r < 0 && verb == FIREWALL_ADD && verbs[FIREWALL_DEL].fn)
 		(void)iptables_run_op(verbs, FIREWALL_DEL, subject, NULL);
 
 	return r;

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * admin-chain - apply the administrator's iptables chain to attachments of the nftables backend
+ *
+ * A config that was written for upstream's plugin names that chain, but no backend.  It gets
+ * upstream's two jumps, which stay after DEL:
+ *
+ *	-A FORWARD -j CNI-FORWARD
+ *	-A CNI-FORWARD -j ADMIN-CHAIN
+ *
+ * The whole iptables backend would open traffic instead.  Its ACCEPT rules precede DOCKER-USER and the
+ * host's own rules in FORWARD, and the strict isolation of other networks does not know its containers.
+ *
+ * forward-policy-iptables.c implements this.
+ */
+#ifndef ADMIN_CHAIN_H
+#define ADMIN_CHAIN_H
+
+#include "lib/firewall/iptables/iptables.h"
+
+#define ADMIN_CHAIN_DEFAULT "CNI-ADMIN"
+#define ADMIN_CHAIN_PARENT  "CNI-FORWARD"
+
+/* ADD and CHECK of the jumps, for iptables_run_op().  The subject is a struct forward_policy. */
+extern const struct iptables_verb admin_chain_iptables[FIREWALL_VERBS];
+
+#endif

@@ -1,0 +1,158 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# admin-chain - the administrator's iptables chain, with a conflist that was written for upstream's plugins
+#
+# covers: lib/firewall/iptables/{admin-chain.h,forward-policy-iptables.c} cli/doctor/admin-chains.* plugins/chained/firewall.c
+
+# shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
+
+load ../../lib/command
+load ../../lib/firewall
+
+setup() {
+	firewall_setup
+	heddle_setup
+	mkdir -p "$CNI_CONF_DIR"
+}
+teardown() { lab_teardown; }
+
+# write_jobs_network [KEYS]: a jq object that is added to the firewall's entry
+write_jobs_network() {
+	jq -n --arg leases "$CACHE_DIR/networks" '{cniVersion: "1.0.0", name: "jobs", plugins: [
+		{type: "bridge", bridge: "jobs0", isDefaultGateway: true, ipMasq: true,
+			ipam: {type: "host-local", dataDir: $leases, ranges: [[{subnet: "10.74.1.0/24"}], [{subnet: "fd00:74:1::/64"}]]}},
+		{type: "firewall", iptablesAdminChainName: "OPERATOR"} + '"${1:-null}]}" >"$CNI_CONF_DIR/jobs.conflist"
+}
+
+both_iptables() {
+	in_ns host iptables -w "$@"
+	in_ns host ip6tables -w "$@"
+}
+
+# close_uplink CHAIN: create the chain, with a rule against the jobs' outbound packets
+close_uplink() {
+	both_iptables -N "$1"
+	both_iptables -A "$1" -i jobs0 -o wan0 -j REJECT
+}
+
+assert_no_way_out() { reaches_none "$1" 203.0.113.2 2001:db8::2 || fail "$1 gets out"; }
+
+# assert_notes COUNT: doctor succeeds; $out has its notes about admin chains
+assert_notes() {
+	heddle_ok doctor --json
+	out=$(jq 'map(select(.check == "admin-chains"))' <<<"$out")
+	assert_json "length == $1"
+}
+
+# edit_add_record JQ-ARGUMENT…: of the only attachment
+edit_add_record() {
+	local record text
+	record=$(echo /run/cni/heddle.attached/"$(stat -Lc %i "$(netns_path host)")"-*)
+	text=$(jq -c "$@" "$record")
+	echo "$text" >"$record"
+}
+
+@test "a named admin chain applies without the key backend, and repair restores its jumps" {
+	write_jobs_network
+	close_uplink OPERATOR
+	assert_notes 0
+	heddle_attach c1 jobs
+	assert_no_way_out c1
+	edit_add_record --slurpfile stored "$TOP_DIR/tests/stored/attached-3.json" '$stored[0] + {netns, inode, cookie, hostMac}'
+	heddle_ok check c1
+	both_iptables -F FORWARD
+	assert_sees_outside c1
+	run_heddle check c1
+	[[ $status == 1 && $out == *'admin chain OPERATOR'* ]] || fail "check should miss the jump"
+	heddle_ok repair
+	assert_no_way_out c1
+	heddle_ok detach c1
+	assert_no_firewall_state
+}
+
+@test "the host's rules in FORWARD and another network's strict isolation still hold" {
+	write_jobs_network
+	close_uplink DOCKER-USER
+	both_iptables -A FORWARD -j DOCKER-USER
+	both_iptables -P FORWARD DROP
+	heddle_ok network create -o isolate=strict strict
+	heddle_attach c1 jobs
+	heddle_attach c3 strict
+	assert_no_way_out c1
+	cannot_reach c3 10.74.1.2
+
+	# The iptables backend lifts both.
+	write_jobs_network '{backend: "iptables"}'
+	heddle_attach c2 jobs
+	assert_sees_outside c2
+	both_iptables -P FORWARD ACCEPT
+	reaches c3 10.74.1.3
+	cannot_reach c3 10.74.1.2
+}
+
+@test "heddle's accept rule does not bypass a final drop in the admin chain" {
+	write_jobs_network
+	both_iptables -P FORWARD DROP
+	both_iptables -N OPERATOR
+	both_iptables -A OPERATOR -i wan0 -j RETURN
+	both_iptables -A OPERATOR -j REJECT
+	# Where 2.5.0 has put it.
+	in_ns host iptables -w -I OPERATOR 2 -m mark --mark 0x2000000/0x2000000 -j ACCEPT
+	heddle_attach c1 jobs
+	assert_no_way_out c1
+	heddle_ok check c1
+	in_ns host ip route replace default via 203.0.113.2
+	assert_notes 1
+	assert_json '.[0].finding | contains("OPERATOR drop outbound traffic")'
+	both_iptables -I OPERATOR -o wan0 -j RETURN
+	assert_sees_outside c1
+}
+
+@test "repair adds no jump for a container that an earlier release attached" {
+	write_jobs_network
+	close_uplink OPERATOR
+	heddle_attach c1 jobs
+	edit_add_record 'del(.adminChain)'
+	both_iptables -F FORWARD
+	assert_notes 2
+	in_ns host nft delete table inet heddle
+	heddle_ok repair
+	assert_sees_outside c1
+}
+
+@test "a config with a backend, a policy or one of heddle's own keys gets no jump" {
+	local extra
+	close_uplink OPERATOR
+	for extra in '{backend: "nftables"}' '{ingressPolicy: "same-bridge"}' '{unpublished: "closed"}' '{bindDNS: false}'; do
+		write_jobs_network "$extra"
+		heddle_attach c1 jobs
+		reaches c1 203.0.113.2 || fail "$extra"
+		heddle_ok detach c1
+	done
+}
+
+@test "a host without iptables still attaches containers" {
+	keys[a]='.iptablesAdminChainName = "OPERATOR"'
+	PLUGIN_IN=(unshare --mount --propagation private sh -ec 'mount -t tmpfs none /usr/sbin; PATH=/nowhere exec "$@"' sh)
+	firewall_attach c1 a
+	assert_sees_outside c1
+	firewall_check c1 a
+	assert_silent
+	[[ $(in_ns host iptables -S) != *OPERATOR* ]]
+}
+
+@test "doctor notes rules in CNI-ADMIN that no packet passes, and its fix applies them" {
+	write_jobs_network '{iptablesAdminChainName: ""}'
+	heddle_attach c1 jobs
+	both_iptables -N CNI-ADMIN
+	assert_notes 0
+	both_iptables -A CNI-ADMIN -p icmp -j REJECT
+	both_iptables -A CNI-ADMIN -p ipv6-icmp -o wan0 -j REJECT
+	assert_sees_outside c1
+	assert_notes 2
+	in_ns host sh -ec "$(jq -r '.[].fix' <<<"$out")"
+	assert_no_way_out c1
+	run_heddle doctor --json
+	assert_json 'all(.finding | contains("no jump") | not)'
+}

@@ -47,6 +47,12 @@ int conf_file_read(const char *path, bool with_dropins, struct conf_file *ret, s
  * others, Docker's settings are derived from the plugin configs. No I/O.
  */
 
+/*
+ * Whether a hand-written config relies on the plugin's default bridge, cni0.  Such a file does not
+ * keep another network from using that bridge.
+ */
+bool network_has_implicit_bridge(const struct network *net);
+
 /**
  * network_from_conflist() - build a network from a conflist or a single plugin config
  * @doc: borrowed; @ret->conflist is always in list form

@@ -261,6 +261,19 @@ static int apply_manual_conflist_edits(const struct jnode *doc, struct network *
 	return r;
 }
 
+bool network_has_implicit_bridge(const struct network *net)
+{
+	const struct jnode plugins = jn_root(json_object_get(net->conflist, "plugins"));
+	struct jnode plugin;
+
+	if (net->origin != NETWORK_FOREIGN || jn_count(&plugins) == 0)
+		return false;
+	plugin = find_interface_plugin(&plugins);
+
+	return strcmp(get_json_string(&plugin, "type"), "bridge") == 0 &&
+	       !*get_json_string(&plugin, "bridge");
+}
+
 /*
  * Derive a network's settings from its plugins, ignoring unknown keys. Return: 0, or -EINVAL for
  * too many subnets.
@@ -283,6 +296,8 @@ static int import_third_party_conflist(const struct jnode *doc, const char *file
 	if (!*link)
 		link = get_json_string(&plugin, "master");
 	net->driver = xstrdup(get_json_string(&plugin, "type"));
+	if (network_has_implicit_bridge(net))
+		link = "cni0";
 	net->bridge_or_parent = *link ? xstrdup(link) : NULL;
 	r = import_ipam_ranges(&ipam, net, e);
 	if (r < 0)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "host/networks/conf-file.h"
 #include "host/networks/bridge.h"
 #include "host/networks/store.h"
 #include "ipam/range.h"
@@ -54,7 +55,7 @@ int network_check_name_unused(const struct network *net, const struct store *s, 
 
 static bool network_has_bridge(const struct network *net)
 {
-	return net->bridge_or_parent && network_is_bridge(net);
+	return net->bridge_or_parent && network_is_bridge(net) && !network_has_implicit_bridge(net);
 }
 
 static int check_network_conflict(const struct network *net, const struct network *other,

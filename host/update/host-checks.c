@@ -7,6 +7,7 @@
 #include <net/if.h>
 #include <string.h>
 
+#include "host/networks/conf-file.h"
 #include "host/attachments/container-attach.h"
 #include "host/attachments/gwbridge-port.h"
 #include "host/attachments/live-settings.h"
@@ -87,6 +88,7 @@ static int check_bridge_mtu(const struct store *s, const struct network *net, ui
 	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
 	     other++)
 		if (net->bridge_or_parent && other->bridge_or_parent &&
+		    !network_has_implicit_bridge(other) &&
 		    strcmp(other->bridge_or_parent, net->bridge_or_parent) == 0 &&
 		    network_is_bridge(other) && strcmp(other->name, net->name) != 0)
 			return err_msg(e, EBUSY,

@@ -1,0 +1,44 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# hand-written-conflists - what doctor and why say about a network that heddle did not create
+#
+# covers: host/networks/conflist-import.c lib/cni/config-keys.* cli/doctor/network-options.c
+
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
+
+load ../../lib/command
+
+setup() {
+	lab_setup
+	heddle_setup
+	netns_add c1 c2
+	outside_add
+	mkdir -p "$CNI_CONF_DIR"
+}
+teardown() { lab_teardown; }
+
+# write_lab_network [FILTER]: FILTER edits the entry of the plugin bridge
+write_lab_network() {
+	jq -n --arg leases "$CACHE_DIR/networks" '{cniVersion: "1.0.0", name: "lab", plugins: [{type: "bridge", isDefaultGateway: true,
+		ipMasq: true, ipam: {type: "host-local", dataDir: $leases, subnet: "10.77.0.0/24"}} | '"${1:-.}]}" >"$CNI_CONF_DIR/lab.conflist"
+}
+
+@test "doctor checks a network on the default bridge cni0" {
+	in_ns host ip route replace default via 203.0.113.2
+	write_lab_network
+	heddle_attach c1 lab
+	heddle_ok doctor
+	in_ns host iptables -w -P FORWARD DROP
+	cannot_reach c1 203.0.113.2
+	run_heddle doctor
+	[[ $status == 1 && $out == *FORWARD* ]] || fail "doctor should name the chain"
+}
+
+@test "a file that relies on cni0 does not own that bridge" {
+	write_lab_network
+	heddle_ok network create -o com.docker.network.bridge.name=cni0 mine
+	heddle_ok network update -o mtu=1400 mine
+	heddle_ok network rm lab
+	link_exists host cni0
+}

@@ -322,6 +322,7 @@ Each entry describes the state in which the check passes.
 	*host_binding_ipv4=0.0.0.0* does not close published ports to IPv6 clients, and *enable_icc=false* does not keep containers from each
 	other's published ports. No bridge config has *vlan* or *vlanTrunk* without
 	*preserveDefaultVlan*. No network has *--internal* or *icc=false* on a bridge with other machines, where these have limits. The findings are notes.
+	A note also names an ignored key of a conflist that differs from a known one only by "-" or "\_", such as *ip-range* for *ipRange*.
 	A warning says why *icc-except* exempts no container.
 
 	Each label *heddle.opt.*_OPTION_ is in effect. One that Docker or another driver has ignored is a warning. A note names each network that

@@ -18,6 +18,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
+#include "lib/cni/config-keys.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/host-access/withdrawal.h"
 #include "lib/network/allow-options.h"
@@ -168,6 +169,19 @@ static void check_default_vlan(struct doctor *d, const struct network *net)
 		doctor_report(d, CAUSE_DEFAULT_VLAN_KEPT, net->name, net->conflist_path);
 }
 
+static void check_misspelled_keys(struct doctor *d, const struct network *net)
+{
+	AUTO_JSON json_t *misspelled = json_object();
+	const json_t *known;
+	const char *key;
+
+	if (net->conflist_path)
+		config_keys_find_misspelled(net->conflist, misspelled);
+	json_object_foreach(misspelled, key, known)
+		doctor_report(d, CAUSE_KEY_MISSPELLED, key, net->name, json_string_value(known),
+			      net->conflist_path);
+}
+
 int doctor_check_network_options(struct doctor *d, struct err *)
 {
 	AUTO_JSON json_t *entries = doctor_list_docker_networks(d);
@@ -186,6 +200,7 @@ int doctor_check_network_options(struct doctor *d, struct err *)
 	for (i = 0; i < d->store.n_networks; i++) {
 		check_options_of_earlier_release(d, &d->store.networks[i]);
 		check_icc_except(d, &d->store.networks[i]);
+		check_misspelled_keys(d, &d->store.networks[i]);
 		check_default_vlan(d, &d->store.networks[i]);
 		check_limits_on_lan_bridge(d, &d->store.networks[i]);
 		check_router_on_bridge(d, &d->store.networks[i]);

@@ -364,6 +364,8 @@ NOTE(BINDS_IPV4_ONLY, NULL, ADVICE,
 NOTE(ICC_CLOSES_PORTS, NULL, ADVICE,
      "the containers of the network {1} do not reach each other's published ports: an earlier release created it with enable_icc=false",
      "To open these ports to them, as Docker does, remove the network and create it again.")
+NOTE(KEY_MISSPELLED, NULL, ADVICE, "heddle ignores the unknown key {1} in the config of the network {2}",
+     "If you mean {3}, rename the key in {4}, and restart the network's containers.")
 NOTE(DEFAULT_VLAN_KEPT, NULL, ADVICE,
      "the containers of the network {1} are also in their bridge's default VLAN: preserveDefaultVlan is true unless it is set, and "
      "false in upstream's plugin since 1.8",

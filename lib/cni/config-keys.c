@@ -112,3 +112,35 @@ void config_keys_normalize_own(json_t *doc)
 {
 	normalize_object(doc, false);
 }
+
+/* Return: the known key that @key is without its '-' and '_', or NULL. */
+static const char *find_key_without_separators(const char *key)
+{
+	char joined[sizeof(*keys) + 1] = "";
+	size_t len = 0;
+
+	for (; *key && len < sizeof(joined) - 1; key++)
+		if (*key != '-' && *key != '_')
+			joined[len++] = *key;
+
+	return find_key(joined, false);
+}
+
+void config_keys_find_misspelled(json_t *doc, json_t *ret)
+{
+	const char *key;
+	json_t *value;
+
+	for (size_t i = 0; i < json_array_size(doc); i++)
+		config_keys_find_misspelled(json_array_get(doc, i), ret);
+	if (!json_is_object(doc) || has_foreign_type(doc))
+		return;
+	json_object_foreach(doc, key, value) {
+		const char *known = find_key_without_separators(key);
+
+		if (known && strpbrk(key, "-_"))
+			(void)json_object_set_new(ret, key, json_string(known));
+		else if (known && !word_in_list(OPAQUE_KEYS, known))
+			config_keys_find_misspelled(value, ret);
+	}
+}

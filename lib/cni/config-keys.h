@@ -24,4 +24,11 @@ void config_keys_normalize(json_t *doc);
 /* The same for the config on a plugin's stdin, which is heddle's whatever its type says. */
 void config_keys_normalize_own(json_t *doc);
 
+/**
+ * config_keys_find_misspelled() - find ignored keys that differ from a known one only by '-' or '_'
+ * @doc: a conflist; may be NULL.  Other projects' plugins are skipped, as are labels and the like
+ * @ret: an object, which gets members such as "ip-range": "ipRange"
+ */
+void config_keys_find_misspelled(json_t *doc, json_t *ret);
+
 #endif

@@ -42,3 +42,18 @@ write_lab_network() {
 	heddle_ok network rm lab
 	link_exists host cni0
 }
+
+@test "doctor notes a key that differs from a known one only by - or _" {
+	write_lab_network '.ipam["ip-range"] = "10.77.0.128/25" | .hairpin_mode = true | .my_remark = 1 | .args = {ip_masq: 1}'
+	heddle_ok doctor --json
+	assert_json 'map(select(.check == "options") | .finding + .fix) | length == 2
+		and any(test("key ip-range .*mean ipRange,")) and any(test("key hairpin_mode .*mean hairpinMode,"))'
+	write_lab_network '.ipam = {type: "whereabouts", range_start: "10.77.0.128"}'
+	run_heddle doctor --json
+	assert_json 'all(.check != "options")'
+	write_lab_network '.ipam.ipRange = "10.77.0.128/25"'
+	heddle_ok doctor --json
+	assert_json 'all(.check != "options")'
+	heddle_attach c1 lab
+	reaches host 10.77.0.128
+}

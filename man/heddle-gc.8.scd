@@ -93,7 +93,7 @@ An engine that is killed during a CNI ADD does not call DEL for that container. 
 
 *CRI-O*
 	Run *heddle detach* _ID_, with the ID from *heddle ps* that *crictl pods* lacks. CRI-O forgets the pod and leaves its namespace mounted.
-	Until you detach it or reboot, *gc* keeps its addresses and name, and *heddle doctor* says that its cached result was deleted.
+	Until you detach it or reboot, *gc* keeps its addresses and name, and *heddle doctor* says that it has no cached result.
 
 *ctr run --cni*
 	Run *ctr task rm --force*, *ctr container rm* and *gc*. Any container that was run with *--detach* needs *gc*, too.

@@ -24,7 +24,7 @@ struct err;
 struct store;
 struct inventory_endpoint;
 
-#define REBUILD_REASON "its cached result was deleted" /* for reports */
+#define REBUILD_REASON "it has no cached result" /* for reports */
 
 /* Whether the cached result of an attachment was deleted, and can be written again. */
 bool cache_rebuild_is_needed(const struct inventory_endpoint *ep);

@@ -10,6 +10,8 @@ CAUSE(NAME_OLD, NULL, ADVICE, "/etc/hosts of {client} has an old address of {hos
       "Remove the line with {1} from that file.")
 CAUSE(NAME_OF_CONTAINER, NULL, ADVICE, "only containers can resolve the name {host}, so {client} cannot", "Use the container's address, {1}.")
 CAUSE(NAME_NETWORK_WITHOUT, NULL, ADVICE, "the network {1} has no DNS: it was created with --disable-dns", "Use the container's address, {2}.")
+CAUSE(NAME_CONFLIST_WITHOUT, NULL, ADVICE, "the network {1} has no DNS: its conflist has neither the bridge plugin's key names nor the plugin dnsname",
+      "Use the container's address, {2}.")
 CAUSE(NAME_PODMAN_NETWORK_WITHOUT, NULL, ADVICE,
       "the network {1} has no DNS: it was created with --disable-dns, or through Podman's Docker-compatible API, which asks for none",
       "Create the network again with the label heddle.opt.dns=true, or use the container's address, {2}.")

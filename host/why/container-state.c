@@ -509,6 +509,13 @@ static bool is_created_by_podman(const struct why *w, const char *network)
 	return net && ownership_get_network_creator(net) == CREATOR_PODMAN;
 }
 
+static bool is_hand_written(const struct why *w, const char *network)
+{
+	const struct network *net = store_network_by_name(&w->store, network);
+
+	return net && net->origin == NETWORK_FOREIGN;
+}
+
 /* @shared: a network of both */
 static bool explain_dns_on_shared_network(struct why *w, const struct inventory_container *client,
 					  const struct inventory_container *c, const char *shared)
@@ -536,6 +543,8 @@ static bool explain_dns_on_shared_network(struct why *w, const struct inventory_
 
 		if (is_created_by_podman(w, shared))
 			return why_blame(w, CAUSE_NAME_PODMAN_NETWORK_WITHOUT, shared, ip);
+		if (is_hand_written(w, shared))
+			return why_blame(w, CAUSE_NAME_CONFLIST_WITHOUT, shared, ip);
 		return why_blame(w, CAUSE_NAME_NETWORK_WITHOUT, shared, ip);
 	}
 	fix = suggest_network_connect(w, client, c, w->target_host, &kind);

@@ -234,7 +234,9 @@ WARN(LEFT_OVER, NULL, COMMAND, "{2} {3} is left over: {4}", "{1}")
 WARN(REMAINS, NULL, COMMAND,
      "{1} leftover resources belong to {2} {3} of {4}: {5}; if this recurs, run `systemctl enable --now heddle-gc.timer`", "heddle gc")
 WARN(RESULT_GONE, NULL, REPAIR,
-     "the cached result of {1} {2} of {3} was deleted: its engine may not clean up fully when the container stops", "heddle repair")
+     "{1} {2} of {3} has no cached result. That is expected if the plugin was called by hand. Otherwise its engine may not clean up fully "
+     "when the container stops",
+     "heddle repair")
 NOTE(UNREACHABLE_NETNS, "attachments", ADVICE,
      "{1} runs on network {2}, but its namespace {3} cannot be opened from here, so heddle neither checks nor repairs it", "")
 CAUSE(UNREACHABLE_PORTS, "attachments", ADVICE,

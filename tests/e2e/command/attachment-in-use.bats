@@ -109,7 +109,7 @@ own_ps() {
 	rm -r "$CACHE_DIR/results" "$CACHE_DIR/networks/$network"
 	touch -d '11 seconds ago' /run/cni/heddle.attached/"$(stat -Lc %i "$(netns_path host)")"-*
 	run_heddle repair
-	[[ $out == "repaired c1 eth0 of $network: its cached result was deleted"* ]] || fail "repair"
+	[[ $out == "repaired c1 eth0 of $network: it has no cached result"* ]] || fail "repair"
 	in_ns host nft delete table inet heddle
 	run_heddle repair
 	assert_ok
@@ -263,7 +263,7 @@ userns_add() {
 	run_heddle repair --dry-run
 	[[ ! -e $CACHE_DIR/results/n-c1-eth0 ]]
 	run_heddle repair
-	[[ $out == 'repaired c1 eth0 of n: its cached result was deleted' ]] || fail "repair"
+	[[ $out == 'repaired c1 eth0 of n: it has no cached result' ]] || fail "repair"
 	run_heddle doctor
 	assert_ok
 

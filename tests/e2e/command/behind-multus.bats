@@ -30,7 +30,7 @@ cache_runtime_result() {
 
 is_reported_deleted() {
 	run_heddle doctor
-	[[ $out == *'the cached result of c1 eth0 of n was deleted'* ]]
+	[[ $out == *'c1 eth0 of n has no cached result'* ]]
 }
 
 @test "doctor misses no cached result of a pod behind Multus, but that of any other container" {

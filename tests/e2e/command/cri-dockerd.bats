@@ -47,7 +47,7 @@ describe_cache() { find "$CACHE_DIR/cache" -printf '%p %i %T@\n'; }
 	heddle_ok ps
 	[[ $out == *web*8080* ]] || fail "the pod's name and port are missing"
 	run_heddle doctor
-	[[ $out != *'was deleted'* ]] || fail "its result is cached"
+	[[ $out != *'no cached result'* ]] || fail "its result is cached"
 	in_ns host nft flush ruleset
 	heddle_ok repair
 	wait_for port_answers

@@ -57,3 +57,22 @@ write_lab_network() {
 	heddle_attach c1 lab
 	reaches host 10.77.0.128
 }
+
+@test "after a call by hand, doctor does not claim that a result was deleted" {
+	write_lab_network
+	heddle_attach c2 lab
+	cni ADD bridge "$(jq '.plugins[0] + {cniVersion, name}' "$CNI_CONF_DIR/lab.conflist")" c1 c1 eth0
+	assert_ok
+	age_leases '11 seconds'
+	touch -d '11 seconds ago' /run/cni/heddle.attached/"$(stat -Lc %i "$(netns_path host)")"-*
+	run_heddle doctor
+	[[ $status == 1 && $out == *'c1 eth0 of lab has no cached result'*'called by hand'* ]] || fail "doctor's words"
+}
+
+@test "why names the key that a conflist without DNS lacks" {
+	write_lab_network
+	heddle_attach c1 lab
+	heddle_attach c2 lab
+	run_heddle why c2 c1:80
+	[[ $out == *'lab has no DNS'*'key names'* && $out != *--disable-dns* ]] || fail "why's words"
+}

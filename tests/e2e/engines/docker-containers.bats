@@ -364,7 +364,7 @@ fake_proxy() {
 	run_tracked web lan --ip 10.99.0.130 --network-alias shop
 	wait_for is_healthy shop # the driver's last write of the result adds the alias
 	on_host a sh -ec "rm -r /var/lib/cni/results; touch -d '2 minutes ago' /var/lib/cni/networks/lan/10.* /run/cni/heddle.attached/*"
-	[[ $(heddle a repair) == *'its cached result was deleted'* ]]
+	[[ $(heddle a repair) == *'it has no cached result'* ]]
 	on_host a rm -r /var/lib/cni/results
 	docker a rm --force web
 	on_host a ip link show type macvlan | diff /dev/null -

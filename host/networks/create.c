@@ -795,6 +795,11 @@ int network_create_and_save(const struct host_conf *host_conf, struct network_re
 	if (r < 0)
 		return r;
 	set_subnet_reservations(host_conf, &request->net, false);
+	if (request->net.scope == NETWORK_GLOBAL && !request->net.config_only)
+		notice_warn(
+			"network %s exists only on this host, because netd is not reachable: "
+			"create it on each host, or remove it and create it again while netd runs",
+			request->net.name);
 	/* Only a warning: the first ADD reports the same error. */
 	if (!is_draft_conf_dir(host_conf) && network_ensure_bridge(&request->net, false, &why) < 0)
 		notice_warn("%s", why.msg);

@@ -259,6 +259,7 @@ subnets() { field "$1" '[.heddle.subnets[].subnet] | join(" ")'; }
 	refused 'a macvlan cannot be internal' -d macvlan --internal n
 	refused 'parent nope0: this host has no such interface' -d macvlan -o parent=nope0 n
 	create --scope global --ipam-driver host-local n && assert_ok
+	[[ $errout == *'warning: network n exists only on this host'* ]] || fail "netd is not running"
 	[[ $(field n .heddle.scope) == global ]]
 }
 

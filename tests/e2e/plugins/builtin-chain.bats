@@ -237,6 +237,24 @@ bounded() {
 	bounded "$plain" 0 93 0 85
 }
 
+# bounded_with FILTER BOUND…: the bounds for the second container of the example, as FILTER changes it
+bounded_with() {
+	local config
+	config=$(whole 0 "$1")
+	in_ns host sysctl -qw net.ipv4.ip_forward=2 net.ipv6.conf.all.forwarding=2
+	cni ADD bridge "$config" c1 c1 eth0
+	assert_ok
+	bounded "$config" "${@:2}"
+}
+
+@test "an isolated network has bounded work, too" {
+	bounded_with '.firewall.ingressPolicy = "isolated"' 3 250 2 163
+}
+
+@test "a network with an ingress list has bounded work, too" {
+	bounded_with '.firewall.ingress = [{cidr: "192.0.2.0/24"}, {protocol: "tcp", port: 443}]' 2 264 2 182
+}
+
 @test "an ADD after the last container's DEL does not search the firewall for lost leases" {
 	local plain
 	plain=$(conf bridge 'del(.ipMasq)')

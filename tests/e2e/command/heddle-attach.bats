@@ -451,7 +451,7 @@ ask() { in_ns "$1" python3 "$PY_DIR/ports.py" ask "${@:2}"; }
 	[[ $(tcp_source web outside 2001:db8::2) == *fd58:*"0002]" ]]
 	heddle_ok check "$WEB"
 	heddle_ok detach "$WEB"
-	[[ -z $(in_ns host nft -j list set inet heddle direct6 | jq '.nftables[1].set.elem // [] | .[]') ]]
+	in_ns host nft -j list set inet heddle direct6 | jq_true '.nftables[1].set | has("elem") | not'
 }
 
 # As earlier releases wrote it.

@@ -881,11 +881,9 @@ for i in range(1000):
 
 @test "--json prints the result, and the server does not notice the probe" {
 	serve b TCP-LISTEN:84,fork
-	local before
-	before=$(pgrep -c -P "$SERVER" || :)
 	run_heddle why --json "$(netns_name a)" 10.1.0.3:84
 	assert_ok
-	[[ $(jq -r .result <<<"$out") == connects && $(pgrep -c -P "$SERVER" || :) == "$before" ]]
+	[[ $(jq -r .result <<<"$out") == connects && $(in_ns b nstat -asz TcpPassiveOpens) =~ Opens\ +0\  ]]
 	run_heddle why --json "$(netns_name a)" 10.1.0.3:85
 	[[ $status == 1 && $(jq -r '.result, .cure' <<<"$out") == $'fault\nUse 10.1.0.3:'*', or start the program on port 85.' ]]
 }

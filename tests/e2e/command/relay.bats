@@ -353,7 +353,7 @@ create_on_lan_bridge() {
 }
 
 @test "a container on a dual-stack and an IPv4-only network has its port over IPv6, in any order" {
-	local order
+	local order set
 	create --ipv6 front
 	create back
 	ports_serve c1 80
@@ -367,7 +367,9 @@ create_on_lan_bridge() {
 		assert_answer "c1 80 *" host tcp ::1 8080
 		engine DEL c1 "${order#* }" eth1
 	done
-	[[ -z $(in_ns host nft -j list table inet heddle | jq '.nftables[].set | select(.elem and (.name | test("relay|near|outside|forced")))') ]]
+	for set in {relay,relayable,outside,forced}{4,6} near6 host{relay,outside,forced}6; do
+		in_ns host nft -j list set inet heddle "$set" | jq_true '.nftables[1].set | has("elem") | not'
+	done
 }
 
 @test "replies to 192.0.0.8 return through the publishing network, whichever has the default route" {

@@ -12,7 +12,7 @@ reply='' # as plane() sets it
 setup() { lab_setup; }
 teardown() { lab_teardown; }
 
-# not COMMAND…: fail the test if COMMAND succeeds, which a bare "!" would not do
+# set_has_elements HOST TABLE SET: also false for a missing set, so see it true before you rely on its being false
 set_has_elements() { in_ns "$1" nft list set inet "$2" "$3" | grep -q elements; }
 floods() { in_ns "$1" bridge fdb show dev "$VXLAN" | grep -q 00:00:00:00:00:00; }
 
@@ -689,6 +689,9 @@ told_again() {
 	in_ns a ip link add name hb-other type bridge
 	in_ns a ip link add name hv-other type vxlan id 77 dstport 4789 dev eth0
 	in_ns a nft add table inet mine
+	set_has_elements a heddle_overlay members4
+	set_has_elements a heddle_overlay networks
+	set_has_elements a heddle masq4
 	plane a unserve "$ID"
 	not link_exists a "$BRIDGE"
 	not link_exists a "$VXLAN"
@@ -700,10 +703,11 @@ told_again() {
 	plane_stop b
 	plane_start b
 	plane b sweep
+	plane b flush
+	link_exists b "$VXLAN"
 	for port in $(in_ns b ip -json link show master "$BRIDGE" | jq -r '.[].ifname'); do
 		[[ $port == "$VXLAN" ]] || in_ns b ip link del "$port"
 	done
-	link_exists b "$VXLAN"
 	plane b sweep
 	plane b flush
 	not link_exists b "$BRIDGE"

@@ -63,39 +63,55 @@ listens() { [[ -n $(on_host "$1" ss -Hlntu "sport = :$NETD_PORT") ]]; }
 	wait_for all_see_all a b
 }
 
-# crowd_start HOST N: N netd instances on one host, each with its own address
+# crowd_start HOST N: N netd instances, each in a network namespace of its own, since they would undo each other's rules in one.
+# HOST routes between them: on one segment, N * N neighbours would overflow the kernel's table.
 crowd_start() {
-	on_host "$1" setpriv --pdeathsig KILL sh -c "for i in \$(seq $2); do
-			ip address add 10.99.1.\$i/32 dev lo
+	on_host "$1" sysctl -qw net.ipv4.ip_forward=1
+	on_host "$1" setpriv --pdeathsig KILL sh -ec "for i in \$(seq $2); do
+			ip netns add n\$i
+			ip link add n\$i up type veth peer name eth0 netns n\$i
+			ip route add 10.99.1.\$i dev n\$i
+			printf '%s\n' 'link set lo up' 'link set eth0 up' \"address add 10.99.1.\$i/32 dev eth0\" \
+				'route add default via $(host_ip "$1") dev eth0 onlink' | nsenter --net=/run/netns/n\$i ip -batch -
 			printf '%s\n' name=n\$i listen=10.99.1.\$i advertise=10.99.1.\$i docker-socket=off \
 				data-dir=/var/lib/n\$i run-dir=/run/n\$i cni-conf-dir=/run/n\$i/cni >/run/n\$i.conf
-			setpriv --pdeathsig KILL $NETD --config /run/n\$i.conf &
+			nsenter --net=/run/netns/n\$i setpriv --pdeathsig KILL $NETD --config /run/n\$i.conf &
 		done; wait" >>"$BATS_TEST_TMPDIR/crowd.log" 2>&1 3>&- &
 	# shellcheck disable=SC2034,SC2154 # tests/lib ends it; a key, no variable
 	NETD_PIDS[crowd]=$!
 }
-crowd_answers() { [[ $(on_host "$1" ss -Hxl | grep -c '/netd[.]sock ') -eq $2 ]]; }
+crowd_answers() { [[ $(on_host "$1" sh -c 'cat /proc/[0-9]*/net/unix 2>/dev/null' | grep -oE '/run/n[0-9]+/netd[.]sock$' | sort -u | wc -l) -eq $2 ]]; }
 # knows HOST N [SOCKET]: one of them reports N members alive
 knows() { [[ $(NETD_CONTROL=${3:-/run/heddle/netd.sock} netd_ask "$1" status | jq .cluster.alive) -eq $2 ]]; }
 
-@test "seventy nodes join through one at the same time" {
-	local n=70
+# crowd_joins N: N nodes join through one at the same time
+crowd_joins() {
+	local n=$1
 	host_start a b
 	cluster_found a
 	on_host a ip route add 10.99.1.0/24 via "$(host_ip b)"
-	crowd_start b $n
-	wait_for crowd_answers b $n
-	# All share this machine's CPUs, so a connect or a handshake may time out.  It is repeated, and must not be due to a full backlog.
+	crowd_start b "$n"
+	wait_for crowd_answers b "$n"
+	# All share this machine's CPUs, so a connect may time out.  It is repeated, and must not be due to a full backlog.
 	on_host b sh -c "for i in \$(seq $n); do
 			for try in 1 2 3 4 5; do
 				said=\$($NETD --config /run/n\$i.conf join $(token_create a) $(host_ip a) 2>&1) && exit
-				case \$said in *'connect: Connection timed out'* | *'handshake: Connection timed out'*) ;; *) break ;; esac
+				case \$said in *'connect: Connection timed out'*) ;; *) break ;; esac
 			done && echo \"failed: \$said\" &
 		done; wait" >"$BATS_TEST_TMPDIR/failed"
 	[[ ! -s $BATS_TEST_TMPDIR/failed ]] || { cat "$BATS_TEST_TMPDIR/failed" >&2; return 1; }
 	[[ $(on_host a nstat -asz TcpExtListenDrops) =~ Drops\ +0\  ]]
 	wait_for knows a $((n + 1))
-	wait_for knows b $((n + 1)) /run/n$n/netd.sock
+	wait_for knows b $((n + 1)) "/run/n$n/netd.sock"
+}
+
+@test "twenty nodes join through one at the same time" {
+	crowd_joins 20
+}
+
+# bats test_tags=slow
+@test "seventy nodes join through one at the same time" {
+	crowd_joins 70
 }
 
 @test "a join requested before netd starts is performed at startup" {

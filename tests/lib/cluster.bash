@@ -63,6 +63,7 @@ netd_start() {
 	local name
 	for name; do
 		on_host "$name" test -e /run/netd.conf || netd_configure "$name"
+		netd_reap_if_dead "$name"
 		host_background "$name" "$NETD" --config /run/netd.conf >>"$BATS_TEST_TMPDIR/$name.log" 2>&1
 		NETD_PIDS[$name]=$!
 	done
@@ -74,11 +75,8 @@ netd_start() {
 netd_signal() { kill "-$2" "${NETD_PIDS[$1]}"; }
 
 netd_gone() {
-	local status=0
 	netd_signal "$1" "$2"
-	wait "${NETD_PIDS[$1]}" || status=$?
-	unset "NETD_PIDS[$1]"
-	return "$status"
+	netd_reap "$1"
 }
 
 # netd_stop HOST: stop it as systemd does; fails unless it exits cleanly

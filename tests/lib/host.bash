@@ -35,7 +35,7 @@ hosts_setup() {
 	trace_test_body_only
 	assert_apart || return
 	HOST_PIDS=() NETD_PIDS=() HOST_ENTER=() DAEMON_PIDS=()
-	HOSTS_MADE=0
+	HOSTS_MADE=0 NETD_CRASHES=
 	UNDERLAY_PID=$(hold_namespace "ip link add u0 type bridge; ip link set u0 up")
 }
 
@@ -89,9 +89,35 @@ wireguard_stop() {
 	done
 }
 
+# netd_reap HOST: wait until its netd has ended, and return that exit status.  Unless it has exited cleanly, or by SIGKILL or SIGTERM,
+# which tests send, hosts_teardown will fail.
+netd_reap() {
+	local status=0
+	wait "${NETD_PIDS[$1]}" || status=$?
+	unset "NETD_PIDS[$1]"
+	case $status in
+	0 | 137 | 143) ;;
+	127) ;; # another shell has started it, and gets its status
+	*) NETD_CRASHES+="netd on host $1 has crashed with the status $status"$'\n'$(tail -n 5 "${BATS_TEST_TMPDIR:-}/$1.log" 2>&1 || :)$'\n' ;;
+	esac
+	return "$status"
+}
+
+netd_reap_if_dead() { [[ -z ${NETD_PIDS[$1]:-} ]] || ! is_dead "${NETD_PIDS[$1]}" || netd_reap "$1" 2>/dev/null || :; }
+
+assert_no_netd_crashed() {
+	[[ -n ${NETD_CRASHES:-} ]] || return 0
+	echo "$NETD_CRASHES" >&2
+	# bats looks only at the status of the last command of teardown(), which may be another.
+	BATS_TEST_COMPLETED=
+	return 1
+}
+
 hosts_teardown() {
 	blame_line
-	local pid networks running
+	local host pid networks running
+	for host in "${!HOST_PIDS[@]}"; do netd_reap_if_dead "$host"; done
+	for host in "${!MACHINES[@]}"; do NETD_CRASHES+=$(machine_print_netd_crashes "$host"); done
 	# The others have exited, and their PIDs may have been reused.
 	running=$(jobs -rp)
 	disown -a
@@ -105,6 +131,7 @@ hosts_teardown() {
 	for pid in "${HOST_PIDS[@]}" $UNDERLAY_PID; do
 		kill -KILL "$pid" 2>/dev/null || :
 	done
+	assert_no_netd_crashed
 }
 
 # enter_host HOST: set the array ENTER to the words that run a command there

@@ -101,6 +101,18 @@ machine_disk() {
 		: >"dev/$d"
 		mount --bind "/dev/$d" "dev/$d"
 	done
+	[[ ${HEDDLE_PLUGINS:-} != */san/plugins || -z ${HEDDLE_SANITIZER_LOG:-} ]] || machine_share_sanitizer_log
+}
+
+# machine_share_sanitizer_log: for commands at its usual path, and for units in /dev/shm, which their sandboxes leave writable
+machine_share_sanitizer_log() {
+	local path
+	for path in "$HEDDLE_SANITIZER_LOG" /dev/shm/sanitizer-log; do
+		install -D /dev/null ".$path"
+		mount --bind "$HEDDLE_SANITIZER_LOG" ".$path"
+	done
+	mkdir -p run/systemd/system.conf.d
+	printf '%s\n' '[Manager]' DefaultEnvironment=HEDDLE_SANITIZER_LOG=/dev/shm/sanitizer-log >run/systemd/system.conf.d/sanitizers.conf
 }
 
 # machine_ids DIRECTORY: write the machine ID, and the boot ID for a machine that reboots
@@ -134,7 +146,7 @@ machine_boot() {
 	mkdir -p "$2/layers"
 	read -r up _ </proc/uptime
 	up=${up%.*}
-	export -f machine_disk machine_ids machine_cgroup machine_begin
+	export -f machine_disk machine_share_sanitizer_log machine_ids machine_cgroup machine_begin
 	export TOP_DIR ENGINES_DIR SYSTEMD MACHINE_TARGET
 	# shellcheck disable=SC2016 # for the inner shells
 	nsenter --target "${HOST_PIDS[$1]}" --net -- setpriv --pdeathsig KILL \
@@ -182,6 +194,13 @@ assert_journal() {
 	[[ -n $lines ]] || fail "the journal of $1 has nothing about heddle" || return
 	lines=$(grep -vE "^($(IFS='|'; echo "${expected[*]}"))" <<<"$lines") || return 0
 	fail "unexpected lines in the journal of $1:"$'\n'"$lines"
+}
+
+# machine_print_netd_crashes HOST: the journal's lines on a netd that SIGILL, SIGABRT, SIGBUS, SIGFPE, SIGSEGV or SIGSYS has ended.
+# systemd restarts it, so a test may not notice.  Prints nothing for a machine that is off.
+machine_print_netd_crashes() {
+	[[ -n ${HOST_PIDS[$1]:-} ]] || return 0
+	on_machine "$1" journalctl --quiet UNIT=heddle-netd.service EXIT_CODE={killed,dumped} EXIT_STATUS={4,6,7,8,11,31} 2>/dev/null || :
 }
 
 # machine_leave [HOST]: remove the cgroups of all machines, or of that one, and what still runs in them, such as containers

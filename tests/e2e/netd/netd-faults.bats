@@ -358,7 +358,7 @@ killed_at() {
 	kill "$tracer" 2>/dev/null || :
 	wait "$tracer" || :
 	netd_answers "$host" && return
-	wait "${NETD_PIDS[$host]}" || :
+	netd_reap "$host" || :
 	netd_start "$host"
 }
 

@@ -47,8 +47,9 @@ NO_ARCHIVE := $(SAN)$(OFFLINE)$(if $(shell command -v apt-get),,1)
 E2E := $(filter-out $(if $(NO_ARCHIVE),$(ARCHIVE_TESTS)),$(sort $(wildcard tests/e2e/*/*.bats)))
 # Not with sanitizers, which take three times as long: engines run code that the other tests run, too.
 NOT_SAN := $(if $(SAN),tests/e2e/engines/% %/make-install.bats %/installed-plugins.bats %/components.bats %/parallel.bats)
-# With REST=1 BASE=COMMIT these run only if their sources have changed since: with fixed seeds they would repeat their last result.
-UNCHANGED = $(if $(BASE),$(filter-out $(call tests_of,$(call files_since,$(BASE))),$(SIM) tests/e2e/command/make.bats))
+# BASE=COMMIT leaves out the tests that CHANGED=COMMIT runs, as .ci/run begins with those.  The simulator and make.bats run there or
+# not at all: with unchanged sources and fixed seeds they would repeat their last result.
+LEFT_TO_CHANGED = $(if $(BASE),$(sort $(call tests_of,$(call files_since,$(BASE))) $(SIM) tests/e2e/command/make.bats))
 # The order in which files start.  The longest come first, and those of netd, which mostly wait, alternate with the others.
 LONGEST := $(patsubst %,tests/e2e/%.bats,netd/netd-faults netd/netd-restrictive-networks plugins/dhcp engines/service-rolling-update)
 OTHERS  := $(foreach dir,engines command plugins,$(filter tests/e2e/$(dir)/%,$(filter-out $(LONGEST),$(E2E))))
@@ -98,11 +99,18 @@ $(BUILD)/unit/plugins/dhcp_two_servers_test: HEDDLE_LDFLAGS += $(addprefix -Xlin
 	setsockopt ioctl addr_conflict_probe netns_open netns_cookie netns_run_inside dhcp_confined_acquire dhcp_confined_renew dhcp_address_snapshot \
 	dhcp_address_remove dhcp_address_restore)
 
+# A program with planted faults.  It has the sanitizers in every build.
+$(BUILD)/obj/tests/lib/c/memory-faults.o: HEDDLE_CFLAGS += $(SANITIZERS)
+$(BUILD)/memory-faults: $(BUILD)/obj/tests/lib/c/memory-faults.o $(LIBA)
+	$(call link,$(SANITIZERS) $(SANITIZER_LOG) $(HEDDLE_LDLIBS))
+
 # For suites of tests/system that download packages.  The tests of a file build on each other, so none can be repeated alone.
 RUN_SYSTEM := JOBS=2 RECHECK=0 HEDDLE_SLOW=1 tests/run -o -t 7200
 
-# $(call run_tests,TESTS)
-run_tests = $(AGAIN) built CHANGED= TESTS='$(1)' && $(MAKE) --no-print-directory check CHANGED= TESTS='$(1)'
+# $(call run_tests,TESTS).  To `built` and `check`, an empty list would mean all tests.
+run_tests = $(if $(strip $(1)),$(AGAIN) built CHANGED= TESTS='$(1)' && $(MAKE) --no-print-directory check CHANGED= TESTS='$(1)',echo 'No test is left to run.')
+# $(call in_start_order,TESTS)
+in_start_order = $(strip $(filter $(1),$(ALL_TESTS)) $(filter-out $(ALL_TESTS),$(1)))
 
 include tests/needs.mk
 
@@ -122,12 +130,16 @@ test:
 else ifeq ($(if $(CHANGED),$(TESTS),some),)
 test:
 	@echo 'No test belongs to the files that differ from $(SINCE).'
+else ifneq ($(TESTS),)
+# With ALL=1, everything that CI needs is installed, so that no test is skipped for lack of a program.
+test: $(if $(ALL),deps-test,deps-named)
+	+@$(call run_tests,$(if $(CHANGED),$(call in_start_order,$(TESTS)),$(TESTS)))
 else
-test: $(if $(TESTS),deps-named,deps-test)
-	+@$(call run_tests,$(or $(TESTS),$(filter-out $(if $(REST),$(FIRST_TIER) $(UNCHANGED)),$(ALL_TESTS))))
+test: deps-test
+	+@$(call run_tests,$(filter-out $(if $(REST),$(FIRST_TIER)) $(LEFT_TO_CHANGED),$(ALL_TESTS)))
 endif
 test-first-tier: deps-quick
-	+@$(call run_tests,$(FIRST_TIER))
+	+@$(call run_tests,$(filter-out $(LEFT_TO_CHANGED),$(FIRST_TIER)))
 	@echo 'That was the first tier. make test ALL=1 adds engines, clusters and the simulator; make test-release runs the rest.'
 test-unprivileged: deps
 	+@$(call run_tests,$(UNPRIVILEGED_UNITS))
@@ -148,7 +160,7 @@ test-release:
 # Prerequisites: a test program needs itself; bats files need the components that they run, and a few helpers.
 start = $(if $(shell grep -lE '(\}/|load \.\./\.\./lib/)$(1)\b' $(BATS) /dev/null),$(BUILD)/$(1))
 built: $(filter-out %.bats,$(or $(TESTS),$(ALL_TESTS))) \
-       $(if $(BATS),$(if $(filter netd,$(BATS_COMPONENTS)),all,$(BATS_COMPONENTS)) $(foreach p,plane policy faulty-netd heddle-kubernetes bench/ends.so,$(call start,$(p))))
+       $(if $(BATS),$(if $(filter netd,$(BATS_COMPONENTS)),all,$(BATS_COMPONENTS)) $(foreach p,plane policy faulty-netd memory-faults heddle-kubernetes bench/ends.so,$(call start,$(p))))
 # The only variables of the caller that reach the tests.
 TEST_OPTIONS := JOBS RECHECK WAIT_FACTOR ROW SEED SEEDS EVENTS $(addprefix HEDDLE_,DOCKER DOCKERD_APART EVERY_CALL FASTPATH FAULTS FULL GOLDEN SCREENSHOTS SEED SLOW SOAK)
 RUN_TESTS = tests/lib/bin/clean-env $(TEST_OPTIONS) -- HEDDLE_PLUGINS='$(CURDIR)/$(BUILD)/plugins' tests/run
@@ -314,7 +326,7 @@ build/fuzz/%_fuzz: build/fuzz/obj/tests/fuzz/%_fuzz.o build/fuzz/libheddle.a
 	$(Q)clang $(FUZZ_CFLAGS) -fsanitize=fuzzer -o $@ $^ $(HEDDLE_LDLIBS)
 
 H_FILES  := $(wildcard lib/*/*.h lib/*/*/*.h libexec/*/*.h drivers/*/*.h drivers/*/*/*.h ipam/*.h plugins/*/*.h host/*/*.h cli/*.h cli/*/*.h overlay/*/*.h netd/*.h netd/*/*.h netd/*/*/*.h tests/*/*.h tests/unit/*/*.h tests/*/*/*.h tests/lib/c/*/*.h)
-C_FILES  := $(LIB_SRC) $(wildcard lib/static/*.c) $(PLUGIN_SRC) $(HELPER_SRC) $(NAMES_SRC) $(LOG_SRC) $(PORTS_SRC) $(FASTPATH_SRC) $(DOCKER_DRIVER_SRC) $(wildcard drivers/docker-plugin/*.c) $(NETAVARK_SRC) $(USERS_SRC) $(CLI_SRC) $(OVERLAY_SRC) $(NETD_SRC) $(SIM_SRC) $(EXPLORE_SRC) $(PLANE_SRC) tests/lib/c/ask.c tests/lib/c/faulty-netd.c tests/fuzz/replay.c $(UNIT_SRC) $(FUZZ_SRC)
+C_FILES  := $(LIB_SRC) $(wildcard lib/static/*.c) $(PLUGIN_SRC) $(HELPER_SRC) $(NAMES_SRC) $(LOG_SRC) $(PORTS_SRC) $(FASTPATH_SRC) $(DOCKER_DRIVER_SRC) $(wildcard drivers/docker-plugin/*.c) $(NETAVARK_SRC) $(USERS_SRC) $(CLI_SRC) $(OVERLAY_SRC) $(NETD_SRC) $(SIM_SRC) $(EXPLORE_SRC) $(PLANE_SRC) tests/lib/c/ask.c tests/lib/c/faulty-netd.c tests/lib/c/memory-faults.c tests/fuzz/replay.c $(UNIT_SRC) $(FUZZ_SRC)
 # Every file that says in its name or its first lines that it is for a shell.
 SH_FILES  = $(sort $(shell find . \( -name .git -o -path ./build -o -name corpus \) -prune -o -type f -exec awk ' \
                 FILENAME ~ /\.(bash|bats)$$/ || /^\043!.*[\/ ](ba)?sh( |$$)|^\043 shellcheck shell=/ { print substr(FILENAME, 3); nextfile } \

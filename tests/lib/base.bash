@@ -19,6 +19,9 @@ COMPOSE_BIN=$PODMAN5_DIR/bin/docker-compose
 # (tests/lib/bin/apart).
 TEST_ID=${BATS_RUN_TMPDIR:+${BATS_RUN_TMPDIR##*-}-}$$
 
+# For `env -i "$KEEP_SANITIZER_LOG" PROGRAM`: without this variable, tests/run would miss the sanitizers' reports.
+KEEP_SANITIZER_LOG=HEDDLE_SANITIZER_LOG=${HEDDLE_SANITIZER_LOG:-}
+
 # Bats records each command to report the line of a failure, which is slow.  This limits it to the commands of the test's own
 # body, which bats 1.11 enters only after the setup.
 trace_test_body_only() {

@@ -125,7 +125,7 @@ zsh_completes() {
 }
 
 @test "help texts and usage errors match the golden file" {
-	capture in_ns host "${HEDDLE_IN[@]}" env -i PATH="$PATH" LC_ALL=C.UTF-8 "$PY_DIR/lines.py" "$HEDDLE"
+	capture in_ns host "${HEDDLE_IN[@]}" env -i "$KEEP_SANITIZER_LOG" PATH="$PATH" LC_ALL=C.UTF-8 "$PY_DIR/lines.py" "$HEDDLE"
 	assert_golden lines.txt
 }
 

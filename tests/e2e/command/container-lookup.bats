@@ -248,7 +248,7 @@ mock_dockerd() {
 		#!/bin/sh
 		cat >/dev/null
 		[ "\$CNI_COMMAND" = ADD ] || exit 0
-		env -i '$HEDDLE' --cni-plugin-path '$PLUGINS' network update --allow-egress none jobs >&2 && echo '{"cniVersion": "1.0.0"}'
+		env -i '$KEEP_SANITIZER_LOG' '$HEDDLE' --cni-plugin-path '$PLUGINS' network update --allow-egress none jobs >&2 && echo '{"cniVersion": "1.0.0"}'
 	END
 	on_host a tee /etc/cni/net.d/first.conflist <<<'{"cniVersion": "1.0.0", "name": "first", "plugins": [{"type": "update"}]}'
 	PLUGINS=$PLUGINS:$dir attach --network first --network jobs new

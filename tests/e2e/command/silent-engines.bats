@@ -127,7 +127,7 @@ private_podman_conf() {
 	printf '#!/bin/sh\necho %q\n' '[{"Id": "1", "Names": ["stopped"], "Networks": ["own"]}]' |
 		on_host a sh -ec 'cat >/run/home/podman; chmod 755 /run/home/podman'
 	as_user() {
-		on_host a setpriv --reuid 65534 --regid 65534 --clear-groups env -i HOME=/run/home PATH=/run/home:/usr/bin NETCONFPATH=/run/home/net.d \
+		on_host a setpriv --reuid 65534 --regid 65534 --clear-groups env -i "$KEEP_SANITIZER_LOG" HOME=/run/home PATH=/run/home:/usr/bin NETCONFPATH=/run/home/net.d \
 			/proc/self/fd/9 --state-dir /run/home/state --cache-dir /run/home/cache --podman-conf-dir /run/home/moved/networks "$@" 9<"$HEDDLE"
 	}
 	as_user network create --subnet 10.61.0.0/24 own

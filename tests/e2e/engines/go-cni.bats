@@ -105,7 +105,7 @@ PORTS='{"portMappings":[{"HostPort":8080,"ContainerPort":80,"Protocol":"tcp","Ho
 }
 
 @test "nerdctl can query the firewall plugin's version by running it without arguments" {
-	capture env -i "$PLUGINS/firewall"
+	capture env -i "$KEEP_SANITIZER_LOG" "$PLUGINS/firewall"
 	assert_silent
 	# The expected prefix, then a version that nerdctl compares: bridges are isolated from 1.1.0 on.
 	[[ ${errout%%$'\n'*} =~ ^CNI\ firewall\ plugin\ v([0-9]+)\.[0-9]+\.[0-9]+(\+[0-9A-Za-z.-]+)?$ ]]

@@ -80,7 +80,7 @@ users_clean() {
 
 # session_of USER: set the array SESSION to the words that run a command in a new session of that user
 session_of() {
-	SESSION=(setpriv --reuid "$1" --regid "$1" --init-groups env -i PATH="$DIR/bin:/usr/sbin:/usr/bin:/sbin:/bin" HOME="/run/home/$1"
+	SESSION=(setpriv --reuid "$1" --regid "$1" --init-groups env -i "$KEEP_SANITIZER_LOG" PATH="$DIR/bin:/usr/sbin:/usr/bin:/sbin:/bin" HOME="/run/home/$1"
 		XDG_RUNTIME_DIR="/run/user/$1" STORAGE_DRIVER=vfs)
 }
 

@@ -180,7 +180,7 @@ move_networks() {
 
 @test "a user's networks follow the graph root of storage.conf" {
 	as_user() {
-		on_host a setpriv --reuid 65534 --regid 65534 --clear-groups env -i HOME=/run/home /proc/self/fd/9 "$@" 9<"$HEDDLE"
+		on_host a setpriv --reuid 65534 --regid 65534 --clear-groups env -i "$KEEP_SANITIZER_LOG" HOME=/run/home /proc/self/fd/9 "$@" 9<"$HEDDLE"
 	}
 	local root
 	on_host a mkdir -p /run/home/.config/containers

@@ -15,7 +15,7 @@ import time
 
 
 def call(plugin, config, netns, command, container):
-    env = {"CNI_COMMAND": command, "CNI_CONTAINERID": container, "CNI_NETNS": netns, "CNI_IFNAME": "eth0",
+    env = {**os.environ, "CNI_COMMAND": command, "CNI_CONTAINERID": container, "CNI_NETNS": netns, "CNI_IFNAME": "eth0",
            "CNI_PATH": os.path.dirname(plugin), "CNI_ARGS": f"IgnoreUnknown=1;K8S_POD_NAME={container}"}
     done = subprocess.run([plugin], input=config, capture_output=True, text=True, env=env, check=False)
     if done.returncode:

@@ -305,8 +305,8 @@ class Cluster:
     # ---- pods ----
 
     def run_plugin(self, verb, pod):
-        env = {"CNI_COMMAND": verb, "CNI_CONTAINERID": pod.name, "CNI_NETNS": pod.netns, "CNI_IFNAME": "eth0",
-               "CNI_PATH": os.path.dirname(self.plugin), "PATH": os.environ["PATH"],
+        env = {**os.environ, "CNI_COMMAND": verb, "CNI_CONTAINERID": pod.name, "CNI_NETNS": pod.netns, "CNI_IFNAME": "eth0",
+               "CNI_PATH": os.path.dirname(self.plugin),
                "CNI_ARGS": f"IgnoreUnknown=1;K8S_POD_NAMESPACE={pod.space};K8S_POD_NAME={pod.name};K8S_POD_UID={pod.name}"}
         done = subprocess.run(pod.node.command(self.plugin), env=env, input=self.config, text=True,
                               stdout=subprocess.PIPE, check=False)

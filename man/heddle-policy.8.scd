@@ -6,8 +6,8 @@ policy - CNI plugin that enforces a Kubernetes pod's NetworkPolicies before the 
 
 # EXAMPLE
 
-A pod network. Its pods are open to every machine with a route to them until a NetworkPolicy restricts them, as Kubernetes expects.
-The entry for *heddle-firewall*(8) lets them out where Docker or ufw drops forwarded packets:
+A pod network. As Kubernetes expects, it closes no port of a pod until a NetworkPolicy does.
+The entry for *heddle-firewall*(8) lets the pods out where Docker or ufw drops forwarded packets:
 
 ```
 {

@@ -39,6 +39,8 @@ If the fix interrupts traffic, as the restart of a container does, a further lin
 The rule goes into the chain that dropped the packet. If that chain drops everything else, a second rule accepts the replies. A chain that
 runs before conntrack, as in the table *raw*, gets a rule that accepts the replies by the server's address and port.
 
+*heddle repair* is the fix only if its dry run finds something to restore for the client or the server, or cannot check one of them.
+
 If two containers are on different networks, the advice is to connect them to a common network. If joining would put a container under other allow-lists, the advice is a
 new internal network, which takes over neither the default route nor published ports.
 

@@ -156,7 +156,7 @@ CAUSE(PORT_NOT_PUBLISHED_BY, NULL, ADVICE, "port {port} is not published: {1} li
 
 /* ---- client-interfaces.c, route.c: interfaces, networks and published ports on the way --------------------------------------------------- */
 
-CAUSE(LINK_DOWN, NULL, REPAIR, "{1} of {client} is down{2}", "heddle repair {client}")
+CAUSE(LINK_DOWN, NULL, REPAIR_NAMED, "{1} of {client} is down{2}", "heddle repair {client}")
 CAUSE(OWN_LINK_DOWN, NULL, ADVICE, "{1} of {client} is down", "Restart the container, which restores its routes, too.")
 CAUSE(LO_DOWN, NULL, INSIDE, "lo of {client} is down", "{in-client} ip link set lo up")
 CAUSE(NO_NETWORK, NULL, COMMAND, "{client} is on no network", "heddle attach --network NETWORK {client}")
@@ -323,15 +323,15 @@ CAUSE(NO_PROGRAM, NULL, ADVICE, "{1}no program of {server} listens on port {2}{3
 CAUSE(INTERNAL, NULL, COMMAND, "the network {1} is internal: nothing leaves it", "{2} network connect NETWORK {client}")
 CAUSE(OWN_NO_DEFAULT_ROUTE, NULL, COMMAND, "{client} has no default route", "{1} restart {client}")
 CAUSE(NO_ROUTE6, NULL, ADVICE, "{client} has no IPv6 route to {ip}", "Create its network with --ipv6, or use an IPv4 address.")
-CAUSE(NO_DEFAULT_ROUTE, NULL, REPAIR, "{client} has no default route{1}", "heddle repair {client}")
+CAUSE(NO_DEFAULT_ROUTE, NULL, REPAIR_NAMED, "{client} has no default route{1}", "heddle repair {client}")
 CAUSE(CONFIG_NO_DEFAULT_ROUTE, NULL, ADVICE, "{client} has no {1} default route: the config of its network {2} has none",
       "Add a route to {3} under ipam.routes in that config, and restart the container.")
 CAUSE(NO_SOURCE_PORT, NULL, INSIDE, "{client} has no free source port: all ports of net.ipv4.ip_local_port_range are in use",
       "{in-client} sysctl -w net.ipv4.ip_local_port_range='32768 60999'")
 CAUSE(ROUTE_SAYS_NO, NULL, ADVICE, "{client} has a route of type {1} to {ip}", "Remove it: {in-client} ip {2} route show type {1}")
 CAUSE(PART_MISSING, NULL, REPAIR, "the network {3} of {1} is incomplete: {2}", "heddle repair")
-CAUSE(INSIDE_CHANGED, NULL, REPAIR, "the network {3} of {1} is incomplete: {2}{4}", "heddle repair {1}")
-NOTE(CONTAINER_CLOSED, "attachments", REPAIR, "{1} may be closed on purpose on network {3}: only a repair that names it would reopen {2}",
+CAUSE(INSIDE_CHANGED, NULL, REPAIR_NAMED, "the network {3} of {1} is incomplete: {2}{4}", "heddle repair {1}")
+NOTE(CONTAINER_CLOSED, "attachments", REPAIR_NAMED, "{1} may be closed on purpose on network {3}: only a repair that names it would reopen {2}",
      "heddle repair {1}")
 NOTE(NETWORK_HELD, "held-networks", REPAIR, "the containers of network {1} keep the settings that they started with, "
      "which differ from {2}: {3}: {4}",
@@ -492,8 +492,7 @@ CAUSE(WHOLE_MARK, "forward-chains", ADVICE,
       "Make that rule compare with a mask: `meta mark & {4} == {3}` in nftables, `--mark {3}/{4}` in iptables.")
 CAUSE(RULE_INSIDE, NULL, INSIDE, "the firewall inside {2} drops {3}: chain {4} of table {5}{6}", "{1}")
 CAUSE(RULE_OF_PROGRAM, "forward-chains", COMMAND, "a rule of {2} {3} {4} in chain {5}", "{1}")
-/* Not a REPAIR: that restores heddle's rules also where other plugins attached the container. */
-CAUSE(RULE_OF_HEDDLE, NULL, COMMAND, "a rule of heddle {1} {2}: table {3}, chain {4}", "heddle repair")
+CAUSE(RULE_OF_HEDDLE, NULL, REPAIR, "a rule of heddle {1} {2}: table {3}, chain {4}", "heddle repair")
 CAUSE(ROUTED_SUBNET_CLOSED, NULL, ADVICE, "network {1} closes the subnets behind its containers, and block-routed-except does not name {2}",
       "Add that subnet to the option, with `heddle network update -o block-routed-except=SUBNET,... {1}`.")
 CAUSE(NETWORKS_APART, NULL, COMMAND, "{client} and {server} are on different networks, {2} and {3}, which heddle isolates from each other", "{1}")
@@ -513,6 +512,8 @@ CAUSE(OF_AGENT, NULL, ADVICE, "{2}", "{1}")
 CAUSE(POLICY, NULL, ADVICE, "a NetworkPolicy of the cluster {1} {2}: {3}",
       "Allow the connection in a NetworkPolicy: heddle why NAMESPACE/POD NAMESPACE/POD:PORT says more.")
 CAUSE(FIREWALLD, "firewalld", REPAIR, "firewalld {1} {2}: {client} is in no zone that accepts it (chain {3})", "heddle repair")
+CAUSE(FIREWALLD_ZONE, "firewalld", ADVICE, "firewalld {1} {2}: {client} is in no zone that accepts it (chain {3})",
+      "Allow the connection in a zone or policy of firewalld. For a container's own traffic, its conflist needs the plugin firewall.")
 CAUSE(FIREWALLD_OWN_RULE, "firewalld", COMMAND, "firewalld {1} {2} before any zone sees it: chain {3}: {4}", "nft list chain inet firewalld {3}")
 CAUSE(FIREWALLD_POLICY, "firewalld", ADVICE, "a policy or a rich rule of firewalld {1} {2} (chain {3})",
       "If that is not intended, change the policy or zone in the chain's name. firewall-cmd shows them with --list-all-policies and --list-all-zones.")

@@ -22,6 +22,7 @@
 #include "host/why/probe.h"
 #include "host/why/read-file-run-command.h"
 #include "host/why/remote-node.h"
+#include "host/why/repair-dry-run.h"
 #include "host/why/route.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
@@ -192,7 +193,7 @@ static bool diagnose_docker_policy(struct why *w, const char *traffic, const cha
 
 	if (!table_has_chain(w, d, "DOCKER-USER"))
 		return false;
-	if (is_heddles)
+	if (is_heddles && repair_would_change_path(w, FIX_REPAIR))
 		return why_blame(w, CAUSE_DOCKER_POLICY, traffic);
 	return why_blame(w, CAUSE_DOCKER_POLICY_OTHER, fix, traffic);
 }
@@ -238,8 +239,11 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 		return blame_network_policy(w, verb, traffic);
 	if (is_heddle_table(d->table))
 		return blame_heddle_rule(w, verb, traffic);
-	if (strcmp(d->table, "firewalld") == 0)
-		return why_blame(w, CAUSE_FIREWALLD, verb, traffic, d->chain);
+	if (strcmp(d->table, "firewalld") == 0) {
+		if (repair_would_change_path(w, FIX_REPAIR))
+			return why_blame(w, CAUSE_FIREWALLD, verb, traffic, d->chain);
+		return why_blame(w, CAUSE_FIREWALLD_ZONE, verb, traffic, d->chain);
+	}
 	w->doctor_check = "forward-chains";
 	if (strncmp(d->chain, "ufw", 3) == 0 ||
 	    (d->by_chain_policy &&

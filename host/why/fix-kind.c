@@ -10,6 +10,7 @@ static const struct {
 } kinds[N_FIX_KINDS] = {
 	[FIX_COMMAND] = { .needs_root = true },
 	[FIX_REPAIR] = { .needs_root = true, .is_repair = true },
+	[FIX_REPAIR_NAMED] = { .needs_root = true, .is_repair = true },
 	[FIX_REPAIR_ADVICE] = { .is_repair = true },
 	[FIX_WATCHER_START] = { .is_repair = true,
 				.on_daemonset =

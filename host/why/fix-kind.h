@@ -16,7 +16,8 @@ enum fix_kind {
 	FIX_INSIDE,	       /* a command in a container's namespace, which its owner may run */
 	FIX_EDIT,	       /* opens a file in the user's editor */
 	FIX_REPAIR,	       /* the command `heddle repair` */
-	FIX_REPAIR_ADVICE,     /* a sentence that suggests it */
+	FIX_REPAIR_NAMED,      /* the command `heddle repair CONTAINER` */
+	FIX_REPAIR_ADVICE,     /* a sentence that says when a repair will help */
 	FIX_WATCHER_START,     /* a sentence that suggests `heddle repair --watch` or its unit */
 	FIX_NETD_LOG,	       /* a command that shows netd's log */
 	FIX_NETD_START,	       /* a command that starts or restarts netd */

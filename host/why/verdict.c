@@ -12,6 +12,7 @@
 #include "host/why/compose-fix.h"
 #include "host/why/fix-text.h"
 #include "host/why/probe.h"
+#include "host/why/repair-dry-run.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/escape.h"
@@ -77,23 +78,43 @@ char *cause_format_message(enum cause cause, bool wants_fix_text, const struct w
 	return cause_expand_text(causes[cause].message, false, w, args);
 }
 
+/*
+ * Return: the sentence that replaces a fix of @kind if that is a repair without effect, owned by the
+ * caller; otherwise NULL.
+ */
+static char *replace_useless_repair(const struct why *w, enum fix_kind kind)
+{
+	const bool is_command = kind == FIX_REPAIR || kind == FIX_REPAIR_NAMED;
+	const char *unrepairable_name;
+
+	if (!fix_kind_is_repair(kind) || (is_command && repair_would_change_path(w, kind)))
+		return NULL;
+	unrepairable_name = find_unrepairable_container(w);
+	if (unrepairable_name)
+		return fix_format("Restart {1} with its engine: " ORIGIN_OTHER_REASON ".",
+				  unrepairable_name);
+	if (!is_command)
+		return NULL;
+
+	return xstrdup("A repair would not change that. Check the network's config, and what other "
+		       "programs have added.");
+}
+
 bool why_set_cause(struct why *w, enum cause cause, enum fix_kind kind, const char *const args[])
 {
 	AUTO_FREE char *sentence = cause_format_message(cause, false, w, args);
 	AUTO_FREE char *fix = cause_format_fix(cause, w, args, &kind);
-	const char *unrepairable_name, *safe;
+	/* By the row's own kind: a fix that is passed on from another cause has been checked. */
+	char *replacement = replace_useless_repair(w, causes[cause].kind);
+	const char *safe;
 
 	if (causes[cause].check)
 		w->doctor_check = causes[cause].check;
 	snprintf(w->cause, sizeof(w->cause), "%s", sentence);
-	if (fix_kind_is_repair(kind)) {
-		unrepairable_name = find_unrepairable_container(w);
-		if (unrepairable_name) {
-			free(fix);
-			fix = fix_format("Restart {1} with its engine: " ORIGIN_OTHER_REASON ".",
-					 unrepairable_name);
-			kind = FIX_ADVICE;
-		}
+	if (replacement) {
+		free(fix);
+		fix = replacement;
+		kind = FIX_ADVICE;
 	}
 	/* A truncated command would do something else. */
 	safe = fix_get_safe_text(strlen(fix) < sizeof(w->fix) ? fix : FIX_UNSAFE_VALUE);

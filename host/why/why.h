@@ -51,6 +51,7 @@
  *	probe-progress.c		how far the packet got, when no probe shows a cause
  *	kubernetes-pod-query.c		queries about pods, which heddle's agent answers
  *	incomplete-attachment.c		what CHECK finds missing, and which repair restores it
+ *	repair-dry-run.c		whether a repair would change anything for the connection
  *	probes-for-doctor-and-users.c	the probes of `heddle doctor` and heddle-users
  */
 #ifndef WHY_H

@@ -301,6 +301,32 @@ echoes() { [[ $(in_ns "$1" timeout 5 socat - "$2" <<<hello) == hello ]]; }
 	assert_fixed outside 192.0.2.10:8080
 }
 
+@test "a repair is advised only if it would change something for the connection" {
+	in_ns a ip link add own0 type veth peer own1
+	fails a 10.1.0.3:80 "of a is down"
+	[[ $fix == 'A repair would not change that. '* ]] || fail "the interface is not heddle's"
+	in_ns a ip link delete own0
+
+	in_ns host nft 'add chain inet heddle own { type filter hook forward priority 0; }; add rule inet heddle own tcp dport 80 drop'
+	fails a 192.0.2.1:80 "table heddle, chain own"
+	[[ $fix == 'A repair would not change that. '* ]] || fail "the chain is not heddle's"
+	in_ns host nft delete chain inet heddle own
+
+	jq -n '{cniVersion: "1.0.0", name: "plain", plugins: [{type: "bridge", bridge: "plain0", isDefaultGateway: true, ipMasq: true,
+		ipam: {type: "host-local", subnet: "10.3.0.0/24"}}]}' >"$CNI_CONF_DIR/plain.conflist"
+	join d plain
+	in_ns host sh -ec 'iptables -N DOCKER-USER; iptables -I FORWARD -j DOCKER-USER; iptables -P FORWARD DROP'
+	fails d 192.0.2.1:80 "Docker's policy"
+	[[ $fix == 'iptables '* ]] || fail "without the plugin firewall, only a rule helps"
+	assert_fixed d 192.0.2.1:80
+
+	heddle_ok repair
+	in_ns host nft 'flush set inet heddle admitted4; flush set inet heddle floating4'
+	fails a 192.0.2.1:80 "Docker's policy"
+	[[ $fix == 'heddle repair' ]] || fail "a has lost its mark"
+	assert_fixed a 192.0.2.1:80
+}
+
 @test "a part that is missing on a container's other network is not blamed" {
 	local name index
 	for name in a b; do

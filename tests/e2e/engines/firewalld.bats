@@ -275,6 +275,13 @@ zone_fix() { in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" doctor --json | jq 
 	assert_json 'map(select(.severity != "note") | [.check, .mend]) == [["firewalld", "heddle repair"]]'
 	in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" repair
 	why_says 0 "It connects: "
+
+	background host socat TCP-LISTEN:81,fork,reuseaddr EXEC:cat
+	wait_for_server tcp 81 in_ns host
+	capture in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" why 203.0.113.2 203.0.113.1:81
+	[[ $status == 1 && $out == *'Allow the connection in a zone'* ]] || fail "no repair opens a port of the host"
+	firewall-cmd --add-port=81/tcp
+	in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" why 203.0.113.2 203.0.113.1:81
 }
 why_says() {
 	capture in_ns host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" why "$(netns_name c1)" 203.0.113.2:80

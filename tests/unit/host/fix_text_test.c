@@ -110,7 +110,7 @@ static void the_kind_of_each_row_fits_its_fix(void **)
 		const bool is_inside = strncmp(row->fix, "{in-", strlen("{in-")) == 0;
 		const bool is_command = islower((unsigned char)*row->fix) || *row->fix == '{';
 
-		if (strcmp(row->fix, "{1}") == 0 || all_causes[i] == CAUSE_RULE_OF_HEDDLE)
+		if (strcmp(row->fix, "{1}") == 0)
 			continue;
 		if (fix_kind_needs_root(row->kind) != (is_command && !is_inside) ||
 		    fix_kind_is_repair(row->kind) != (strstr(row->fix, "heddle repair") != NULL))

@@ -493,6 +493,11 @@ CAUSE(WHOLE_MARK, "forward-chains", ADVICE,
 CAUSE(RULE_INSIDE, NULL, INSIDE, "the firewall inside {2} drops {3}: chain {4} of table {5}{6}", "{1}")
 CAUSE(RULE_OF_PROGRAM, "forward-chains", COMMAND, "a rule of {2} {3} {4} in chain {5}", "{1}")
 CAUSE(RULE_OF_HEDDLE, NULL, REPAIR, "a rule of heddle {1} {2}: table {3}, chain {4}", "heddle repair")
+CAUSE(ANTI_SPOOFING, NULL, ADVICE, "anti-spoofing drops {1}: a container may send only from its assigned MAC and IP addresses",
+      "If a container routes for others, create its overlay again with -o pin=false. On a bridge network, the setting is spoofchk.")
+CAUSE(ANTI_SPOOFING_GATEWAY, NULL, ADVICE,
+      "{client} routes {ip} via {1} on the overlay {2}, where anti-spoofing drops the replies that a container forwards",
+      "If a container routes for others, create its overlay again with -o pin=false.")
 CAUSE(ROUTED_SUBNET_CLOSED, NULL, ADVICE, "network {1} closes the subnets behind its containers, and block-routed-except does not name {2}",
       "Add that subnet to the option, with `heddle network update -o block-routed-except=SUBNET,... {1}`.")
 CAUSE(NETWORKS_APART, NULL, COMMAND, "{client} and {server} are on different networks, {2} and {3}, which heddle isolates from each other", "{1}")

@@ -87,6 +87,9 @@ static bool blame_heddle_rule(struct why *w, const char *verb, const char *traff
 {
 	const struct trace_drop *d = &w->probe_packet.drop;
 
+	if (d->family == NFPROTO_BRIDGE && strcmp(d->chain, "pinned") == 0 &&
+	    !repair_would_change_path(w, FIX_REPAIR))
+		return why_blame(w, CAUSE_ANTI_SPOOFING, traffic);
 	if (diagnose_diverted_source(w) || diagnose_closed_routed_subnet(w) ||
 	    diagnose_allow_list_rule(w) || diagnose_host_access_filter(w) ||
 	    (!w->server.is_container &&

@@ -482,6 +482,7 @@ static const struct explanation {
 	{ diagnose_missing_dnat, REFUSED_HERE },
 	{ diagnose_neighbour_failure, SILENT | UNRESOLVED },
 	{ diagnose_target_on_other_node, SILENT | UNRESOLVED },
+	{ diagnose_gateway_on_overlay, SILENT, .is_inferred = true },
 	{ diagnose_rp_filter, SILENT, .is_inferred = true },
 	{ diagnose_silent_remote_task, SILENT_BEYOND, .is_inferred = true },
 	{ diagnose_misrouted_reply, SILENT },

@@ -25,6 +25,7 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/kernel/sysctl.h"
+#include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
 /* ---- this host's routes, where no rule drops the packet ------------------------------------------------ */
@@ -277,6 +278,26 @@ bool diagnose_route_conflict(struct why *w)
 
 	/* Any response proves the route back. */
 	return p->reply == PACKET_SILENT && blame_route_past_bridge(w, nl, &p->src, 0);
+}
+
+bool diagnose_gateway_on_overlay(struct why *w)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	const struct network *net;
+	struct driver_options options;
+	struct ip_addr next_hop;
+
+	if (!w->client.is_container || !w->probe_packet.is_vxlan_encapsulated ||
+	    netns_nl_open(w->client.netns, NETLINK_ROUTE, &nl, NULL) < 0)
+		return false;
+	next_hop = find_matching_route(nl, NULL, &w->target_ip).gw;
+	net = find_network_by_ip(w, &next_hop);
+	if (!net || strcmp(net->driver, "overlay") != 0 ||
+	    ip_equal(&next_hop, &network_find_subnet(net, &next_hop)->gateway))
+		return false;
+
+	return driver_options_parse(net, &options, NULL) == 0 && options.antispoof &&
+	       why_blame(w, CAUSE_ANTI_SPOOFING_GATEWAY, cause_arg_ip(&next_hop), net->name);
 }
 
 bool diagnose_diverted_source(struct why *w)

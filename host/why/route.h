@@ -29,6 +29,8 @@ bool find_uplink_address(uint8_t family, struct ip_addr *ret);
 
 /* This host routes the server's or the client's address via another interface than its bridge. */
 bool diagnose_route_conflict(struct why *w);
+/* The client's next hop is on another host, in an overlay with anti-spoofing. */
+bool diagnose_gateway_on_overlay(struct why *w);
 /* heddle has dropped a container's packet because a foreign route or rule takes its address. */
 bool diagnose_diverted_source(struct why *w);
 /* A UDP server on the wildcard address would reply from another address than the query's. */

@@ -66,6 +66,24 @@ assert_fixed() {
 	assert_fixed b
 }
 
+@test "anti-spoofing is named if a container is the gateway, and pin=false lets it route" {
+	join b near 10.30.0.103
+	in_container b db ip address add 10.200.0.1/32 dev lo
+	in_container a web ip route add 10.200.0.1 via 10.30.0.102
+	in_container b near ip route add 10.200.0.1 via 10.30.0.102
+	why 1 'via 10.30.0.102 on the overlay wide, where anti-spoofing drops' 10.200.0.1:80
+	[[ $fix == *'-o pin=false'* ]]
+	run heddle b why near 10.200.0.1:80
+	[[ $output == 'anti-spoofing drops the reply'*'-o pin=false'* ]] || fail "$output"
+
+	heddle a network create --driver overlay --scope swarm --subnet 10.31.0.0/24 -o pin=false routed
+	network_everywhere routed a b
+	heddle a network connect --ip 10.31.0.101 routed web
+	heddle b network connect --ip 10.31.0.102 routed db
+	in_container a web ip route replace 10.200.0.1 via 10.31.0.102
+	wait_for why 0 'It connects: web' 10.200.0.1:80
+}
+
 @test "a rule of this host that drops the tunnel is named, both ways" {
 	on_host a iptables -P INPUT DROP
 	why 1 "this host drops the tunnel's packets from b, udp port 4789: chain INPUT of table filter (default policy)"

@@ -168,7 +168,7 @@ Each entry describes the state in which the check passes.
 *routes*
 	No host route sends part of a network's subnet through another interface, and no *ip rule* diverts packets for containers. Routes
 	that are wider than the subnet, such as a VPN's, are not a conflict. No bridge network has one of the host's routers as its gateway;
-	that is a note until the bridge has taken the address.
+	that is a note until the bridge has taken the address. A subnet inside the wider one of a bridge of Docker or Podman is also a note.
 
 *hidden-servers*
 	The host does not send packets for its default router to a bridge that heddle created, as it can after it has joined another LAN. A name

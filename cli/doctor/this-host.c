@@ -38,6 +38,7 @@
 #include "host/why/incomplete-attachment.h"
 #include "host/why/probe.h"
 #include "host/why/probes-for-doctor-and-users.h"
+#include "host/why/subnet-overlap.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -284,7 +285,7 @@ static const char *get_route_ifname(const struct route *route, char buf[IF_NAMES
 	return buf;
 }
 
-/* A route wider than the subnet, such as the default or a VPN's, is no conflict. */
+/* A route wider than the subnet, such as the default or a VPN's, is no conflict, unless it leads to containers. */
 static void report_conflicting_routes(struct doctor *d, const struct network *net,
 				      const struct network_subnet *s,
 				      const struct route_list *routes)
@@ -292,8 +293,12 @@ static void report_conflicting_routes(struct doctor *d, const struct network *ne
 	const struct route *router = router_conflict_find(net, s, routes);
 	char subnet[IP_NET_STRLEN], other[IP_NET_STRLEN], ifname[IF_NAMESIZE],
 		gateway_ifname[IFNAMSIZ];
+	const struct route *hidden = overlap_find_engine_route(net, &s->subnet, routes, ifname);
 
 	ip_net_str(&s->subnet, subnet);
+	if (hidden)
+		doctor_report(d, CAUSE_SUBNET_HIDES_BRIDGE, net->name, subnet, ifname,
+			      ip_net_str(&hidden->dst, other));
 	if (router && route_is_local_address(d->route_nl, &router->gw, NULL) > 0) {
 		doctor_report(d, CAUSE_ROUTER_ADDRESS_TAKEN, ip_str(&router->gw, other), net->name,
 			      subnet, get_route_ifname(router, ifname));

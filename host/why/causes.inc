@@ -233,6 +233,10 @@ CAUSE(SUBNET_OF_LAN, NULL, COMMAND, "the network {1} has the subnet {2}, so this
 CAUSE(SUBNET_HIDES_LAN, NULL, ADVICE,
       "the network {1} ({2}) overlaps the LAN of {3} ({4}), so neither this host nor its containers reach {5} on the LAN",
       "Remove the network {1}, and create it with another --subnet.")
+NOTE(SUBNET_HIDES_BRIDGE, NULL, ADVICE,
+     "the network {1} ({2}) overlaps a container engine's bridge {3} ({4}), whose containers lose their published ports and outbound "
+     "traffic if their address is in {2}",
+     "Remove the network {1}, and create it with another --subnet.")
 CAUSE(SUBNET_TWICE, NULL, COMMAND, "this host routes packets for {6} via {1}, which has the same subnet as the network {2}",
       "ip route replace {3} dev {4} src {5}")
 CAUSE(ROUTE_PAST, NULL, COMMAND, "this host routes packets for {4} via {1} instead of {2}, the bridge of its network",

@@ -467,6 +467,7 @@ static const struct explanation {
 	bool is_inferred; /* it concludes from the missing reply, and has no evidence of its own */
 } explanations[] = {
 	{ diagnose_diverted_source, DROPPED },
+	{ diagnose_engine_overlap, DROPPED | SILENT | UNRESOLVED },
 	{ diagnose_route_conflict, ANY_SYMPTOM },
 	{ diagnose_probe_send_error, UNSENT },
 	{ diagnose_dropping_rule, DROPPED },

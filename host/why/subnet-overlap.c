@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* subnet-overlap - a container network with the subnet of a LAN, which hides that LAN from this host; see why.h */
+/* subnet-overlap - see subnet-overlap.h */
 #include "host/why/subnet-overlap.h"
 
 #include <linux/netlink.h>
 #include <string.h>
 
+#include "host/why/address-owner.h"
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
+#include "host/why/route.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -92,4 +95,63 @@ bool diagnose_gateway_overlap(struct why *w)
 			return true;
 
 	return false;
+}
+
+const struct route *overlap_find_engine_route(const struct network *net,
+					      const struct ip_net *subnet,
+					      const struct route_list *routes,
+					      char ret_bridge[IF_NAMESIZE])
+{
+	for (size_t i = 0; i < routes->count; i++) {
+		const struct route *route = &routes->list[i];
+
+		if (route->dst.len < subnet->len && ip_net_overlaps(&route->dst, subnet) &&
+		    !ip_is_set(&route->gw) &&
+		    if_indextoname((unsigned int)route->ifindex, ret_bridge) &&
+		    engine_bridge_has_name(BRIDGE_OF_DOCKER | BRIDGE_OF_PODMAN, ret_bridge) &&
+		    strcmp(ret_bridge, net->bridge_or_parent) != 0)
+			return route;
+	}
+
+	return NULL;
+}
+
+/* Reports a network that takes the packets for the address @ip of @point, which is not on it. */
+static bool blame_network_hiding(struct why *w, const struct why_end_point *point,
+				 const struct ip_addr *ip)
+{
+	const struct network *net = find_network_by_ip(w, ip);
+	AUTO(route_list_clear) struct route_list routes = { 0 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	char bridge[IF_NAMESIZE], inner[IP_NET_STRLEN], outer[IP_NET_STRLEN];
+	const struct inventory_endpoint *ep;
+	const struct ip_net *subnet;
+	const struct route *route;
+
+	if (!point->is_container || !net || !net->bridge_or_parent)
+		return false;
+	for (size_t cursor = 0; (ep = next_container_attachment(w, point->name, &cursor));)
+		if (strcmp(ep->network, net->name) == 0)
+			return false;
+	if (nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
+	    route_list_all(nl, ip->family, &routes, NULL) < 0)
+		return false;
+	subnet = &network_find_subnet(net, ip)->subnet;
+	route = overlap_find_engine_route(net, subnet, &routes, bridge);
+	if (!route || find_matching_route(nl, NULL, ip).ifindex == route->ifindex)
+		return false;
+	/* Neighbours on the engine's bridge do not use this host's routes. */
+	if (w->client.is_container && w->server.is_container &&
+	    ip_net_contains(&route->dst, &w->probe_packet.src) &&
+	    ip_net_contains(&route->dst, &w->target_ip))
+		return false;
+
+	return why_blame(w, CAUSE_SUBNET_HIDES_BRIDGE, net->name, ip_net_str(subnet, inner), bridge,
+			 ip_net_str(&route->dst, outer));
+}
+
+bool diagnose_engine_overlap(struct why *w)
+{
+	return blame_network_hiding(w, &w->server, &w->dnat_ip) ||
+	       blame_network_hiding(w, &w->client, &w->probe_packet.src);
 }

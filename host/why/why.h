@@ -31,7 +31,7 @@
  *	route.c				routes to the target and back
  *	neighbour-table.c		ARP and neighbour discovery
  *	host-port.c			a port of this host: its DNAT target, or who should publish it
- *	subnet-overlap.c		a container network that hides a LAN from this host
+ *	subnet-overlap.c		a container network that hides a LAN or an engine's bridge from this host
  *	ipv6-port-relay.c		IPv6 clients that heddle-ports relays to an IPv4-only container
  *	target-listeners.c		the program on the target's port
  *	probe.c				the traced probe, and the simulated external host

@@ -82,3 +82,24 @@ run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$ou
 	not run_on a blog shop --stop-signal KILL -p 8081:80
 	says outside :8081 "Docker's rules were flushed"
 }
+
+@test "why and doctor name a subnet inside one of Docker's own" {
+	local overlap="(172.20.0.0/24) overlaps a container engine's bridge br-"
+	docker_host a
+	docker a network create --subnet 172.20.0.0/16 shop
+	run_on a web shop --stop-signal KILL -p 8080:80
+	track web
+	listen web 80
+	listen lan 90
+	network_new a inner --ipam-driver heddle --subnet 172.20.0.0/24 --gateway 172.20.0.254
+	says web "$LAN:90" "$overlap"
+	says "$LAN" :8080 "$overlap"
+	output=$(findings routes) || :
+	[[ $output == *"$overlap"* && $output == *note* ]] || fail "$output"
+
+	docker a network rm inner
+	network_new a inner --ipam-driver heddle --subnet 172.21.0.0/24
+	wait_for connects web "$LAN" 90
+	wait_for connects lan "$(host_ip a)" 8080
+	[[ -z $(findings routes) ]]
+}

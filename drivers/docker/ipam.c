@@ -129,27 +129,37 @@ static int parse_pool_id(const struct driver *d, const json_t *rq, struct pool *
 	return ip_net_parse(subnet, &ret->subnet);
 }
 
+static int pool_overlap_error(const struct network *net, const struct ip_net *subnet, struct err *e)
+{
+	AUTO_FREE char *hint = NULL;
+	char text[IP_NET_STRLEN];
+
+	if (net->scope == NETWORK_SWARM)
+		hint = xstrdup("; to use that cluster network, declare it with its name and "
+			       "`external: true` in the Compose file");
+	else if (net->origin != NETWORK_OURS && net->conflist_path)
+		hint = xasprintf("; it is defined in %s", net->conflist_path);
+
+	return err_msg(
+		e, EEXIST,
+		"Pool overlaps with other one on this address space: the network %s has %s%s",
+		net->name, ip_net_str(subnet, text), hint ?: "");
+}
+
 /*
  * Refuse an overlap now: if CreateNetwork did, dockerd would release addresses of the existing
  * network.
  */
 static int refuse_overlapping_pool(const struct store *s, const struct pool *pool, struct err *e)
 {
-	const char *cluster_hint = "; to use that cluster network, declare it with its name and "
-				   "`external: true` in the Compose file";
 	struct network_subnet wanted = { .subnet = pool->subnet };
-	char text[IP_NET_STRLEN];
 
 	ip_range_set_block(&wanted, pool->range);
 	for (const struct network *net = s->networks; net < s->networks + s->n_networks; net++)
 		for (size_t k = 0; !net->config_only && k < net->n_subnets; k++)
 			if (ip_net_overlaps(&net->subnets[k].subnet, &pool->subnet) &&
 			    !network_can_share_subnet(net, &net->subnets[k], &wanted))
-				return err_msg(e, EEXIST,
-					       "Pool overlaps with other one on this address "
-					       "space: the network %s has %s%s",
-					       net->name, ip_net_str(&net->subnets[k].subnet, text),
-					       net->scope == NETWORK_SWARM ? cluster_hint : "");
+				return pool_overlap_error(net, &net->subnets[k].subnet, e);
 
 	return 0;
 }

@@ -77,6 +77,8 @@ static int check_network_conflict(const struct network *net, const struct networ
 				      "address space");
 			err_detail(e, "the network %s has %s", other->name,
 				   ip_net_str(&other->subnets[k].subnet, subnet));
+			if (other->origin != NETWORK_OURS && other->conflist_path)
+				err_detail(e, "it is defined in %s", other->conflist_path);
 			if (network_is_macvlan(net) && network_is_macvlan(other))
 				err_detail(e, "macvlan networks can share a subnet if each has an "
 					      "--ip-range of its own");

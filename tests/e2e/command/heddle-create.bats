@@ -236,6 +236,7 @@ subnets() { field "$1" '[.heddle.subnets[].subnet] | join(" ")'; }
 	printf '{"name":"podman1","plugins":[{"type":"bridge","bridge":"cni-podman1","ipam":{"subnet":"10.89.0.0/24"}}]}' \
 		>"$CNI_CONF_DIR/podman1.conflist"
 	refused 'invalid pool request: Pool overlaps with other one on this address space' --subnet 10.89.0.0/30 m
+	[[ $errout == *"it is defined in $CNI_CONF_DIR/podman1.conflist"* ]] || fail "it should name another program's file"
 	refused "cannot create network $(printf m | sha256sum | cut -c1-12) (cni-podman1): conflicts with network $(
 		printf podman1 | sha256sum | cut -c1-12) (cni-podman1): networks have same bridge name" \
 		-o com.docker.network.bridge.name=cni-podman1 m

@@ -103,3 +103,13 @@ run_quoted() { on_host a sh -c "$(sed -n 's/.*[Rr]un `\([^`]*\)`.*/\1/p' <<<"$ou
 	wait_for connects lan "$(host_ip a)" 8080
 	[[ -z $(findings routes) ]]
 }
+
+@test "a subnet of another program's conflist is refused with the file's name, by either IPAM" {
+	local ipam file=/etc/cni/net.d/87-other.conflist
+	docker_host a
+	jq -n '{cniVersion: "1.0.0", name: "other", plugins: [{type: "bridge", bridge: "other0", ipam: {type: "host-local", subnet: "10.88.0.0/16"}}]}' |
+		on_host a install -D -m 644 /dev/stdin $file
+	for ipam in default heddle; do
+		fails_with "it is defined in $file" docker a network create -d heddle --ipam-driver $ipam --subnet 10.88.88.0/24 inner
+	done
+}

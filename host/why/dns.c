@@ -392,6 +392,25 @@ static bool blame_stale_docker_server(struct why *w)
 	return why_blame(w, CAUSE_NAME_STALE_SERVER, restart, cause_arg_ip(&server));
 }
 
+/* heddle's server knows only the client's attachments, and not its engine's own networks. */
+static bool blame_internal_dns_server(struct why *w, const struct resolver_result *result)
+{
+	const struct inventory_endpoint *ep;
+	const struct network *net = NULL;
+	size_t cursor = 0;
+
+	while ((ep = next_container_attachment(w, w->client.name, &cursor))) {
+		if (ep->origin == ORIGIN_OTHER)
+			continue;
+		net = store_network_by_name(&w->store, ep->network);
+		if (!net || !net->internal)
+			return false;
+	}
+
+	return net && dns_is_server_address(&result->servers[0]) &&
+	       why_blame(w, CAUSE_NAME_SERVER_INTERNAL, net->name);
+}
+
 /* @host_result: what this host's resolver has found */
 static bool blame_host_dns_server(struct why *w, const struct resolver_result *host_result)
 {
@@ -514,7 +533,7 @@ static bool explain_external_dns_name(struct why *w, const struct resolver_resul
 		return true;
 	if (host_result.n_ips == 0)
 		return why_blame(w, CAUSE_NAME_UNKNOWN);
-	if (blame_stale_docker_server(w))
+	if (blame_stale_docker_server(w) || blame_internal_dns_server(w, result))
 		return true;
 	fact = xasprintf("this host resolves %s to %s", w->target_host,
 			 cause_arg_ip(&host_result.ips[0]));

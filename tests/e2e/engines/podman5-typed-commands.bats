@@ -94,3 +94,16 @@ run_advice() {
 	run_advice
 	[[ $(podman5 a inspect -f '{{.NetworkSettings.Networks}}' shop) != *front* ]]
 }
+
+@test "why names the internal network whose DNS server is a proxy's only one" {
+	local fix='Connect it also to a network of heddle that is not internal'
+	daemon_start a dnsmasq dnsmasq --no-daemon --no-resolv --conf-file=/dev/null --bind-interfaces --listen-address=127.0.0.1 \
+		--address=/example.test/192.0.2.7
+	wait_for_server udp 53 on_host a
+	podman5 a network create --driver heddle --internal sandbox
+	podman5 a run --detach --name proxy --network podman --network sandbox bb
+	capture heddle a why proxy example.test:80
+	[[ $status == 1 && $out == *'DNS server of the internal network sandbox'*"$fix"* ]] || fail "the cause"
+	podman5 a network connect front proxy
+	wait_for podman5 a exec proxy /bin/busybox nslookup -type=a example.test.
+}

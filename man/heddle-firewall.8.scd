@@ -90,8 +90,8 @@ The key _unpublished_ controls new connections to ports that are not published. 
 *routedSources* (boolean, default false)
 	Accept packets that the container forwards from a subnet behind it, and their replies, if the host routes that subnet back through the
 	container's bridge. They are not masqueraded, and connections into the subnet are left to the host's firewall.
-	Docker's driver sets it for its
-	containers, unless the conflist has the key. Has no effect with _internal_, _spoofchk_, an ACL, the policy "isolated" or the iptables
+	With the policy "same-bridge", packets to a neighbour need no such route, except on a bridge of your own that has other machines.
+	Docker's driver sets it for its containers, unless the conflist has the key. Has no effect with _internal_, _spoofchk_, an ACL, the policy "isolated" or the iptables
 	backend.
 
 *blockRoutedExcept* (list)

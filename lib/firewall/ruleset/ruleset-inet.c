@@ -369,6 +369,12 @@ static const struct nft_rule forward[] = {
 	  IS_ROUTED "ct direction reply oifname @closed" ACCEPT },
 	{ "to a subnet behind a container: replies",
 	  IS_ROUTED "ct direction reply oifname @reached" ACCEPT },
+	/*
+	 * With br_netfilter, for sources that this host routes elsewhere.  A LAN bridge is not in `shut`,
+	 * so the host's firewall still decides what reaches its other machines.
+	 */
+	{ "routed by a container to its neighbour",
+	  "oifname @shut iifname . oifname @shut_own " FROM_ROUTER ACCEPT },
 
 	/* This host has not seen the request.  A segment with ACK opens no connection. */
 	{ "to another host's container: TCP replies",

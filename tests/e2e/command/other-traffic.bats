@@ -303,3 +303,41 @@ assert_connections() {
 	heddle_ok network update --allow-egress 192.0.2.1 web
 	assert_connections stall
 }
+
+# bats test_tags=br_netfilter
+@test "a container routes to its neighbour without a route on the host, but not to a LAN bridge's machines" {
+	[[ -e /proc/sys/net/bridge ]] || skip "kernel: no br_netfilter"
+	local family router=(10.61.0.2 fd61::2) neighbour=(10.61.0.3 fd61::3)
+	netns_add router
+	in_ns host sysctl -qw net.bridge.bridge-nf-call-ip{,6}tables=1
+	create_host_bridge
+	create web br0 60
+	create lab br1 61
+	edit_network web '.plugins[0].firewall.routedSources = true'
+	edit_network lab '.plugins[0].firewall.routedSources = true'
+	attach_a
+	heddle_attach router lab --ip "${router[0]}" --ip6 "${router[1]}"
+	heddle_attach b lab --ip "${neighbour[0]}" --ip6 "${neighbour[1]}"
+	add_addresses a lo "${BEHIND[@]}"
+	add_addresses router lo "${BEHIND[@]}"
+	for family in 0 1; do
+		in_ns vm ip route add "${BEHIND[family]}" via "${A[family]}"
+		in_ns b ip route add "${BEHIND[family]}" via "${router[family]}"
+	done
+	serve b
+	serve vm
+	talks a "${BEHIND[@]}" "${VM[@]}"
+
+	in_ns host sh -ec 'iptables -P FORWARD DROP; ip6tables -P FORWARD DROP'
+	heddle_ok repair
+	talks router "${BEHIND[@]}" "${neighbour[@]}"
+	talks a "${A[@]}" "${VM[@]}"
+	for family in 0 1; do
+		not in_ns a socat -u /dev/null "$(socat_address "${BEHIND[family]}" "${VM[family]}"),connect-timeout=0.5"
+	done
+
+	in_ns a ip route add "${VM[0]}" dev eth0 src "${BEHIND[0]}"
+	run_heddle why --json "$(netns_name a)" "${VM[0]}:7000"
+	in_ns host sh -ec "$(jq -r .fix <<<"$out")"
+	in_ns a socat -u /dev/null "$(socat_address "${BEHIND[0]}" "${VM[0]}"),connect-timeout=30"
+}

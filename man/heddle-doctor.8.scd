@@ -265,7 +265,7 @@ Each entry describes the state in which the check passes.
 	- services whose name or port is already in use
 	- as notes: services without a task, and those with fewer tasks on this host than *service scale* last asked for
 	- networks and services that netd cannot program into the kernel
-	- another program on the VXLAN port
+	- another program on the VXLAN port, or a VXLAN device in external mode (a note)
 
 *tunnels*
 	Other nodes are reachable on their port, and the path MTU to them is large enough for each network. A node that is running,

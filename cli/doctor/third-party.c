@@ -352,7 +352,7 @@ static bool report_vxlan_port_conflict(const struct publish_port *port, const st
 	char owner[SOCKET_OWNER_STRLEN];
 	AUTO_FREE char *fix = NULL;
 
-	/* The kernel's own socket has no process, and all VXLAN devices share it. */
+	/* The kernel's own socket has no process, and ordinary VXLAN devices share it. */
 	if (l->engine_proxy_pid)
 		(void)port_proxy_describe_container(l->engine_proxy_pid, "", owner);
 	else if (!socket_owner_describe(l->inode, owner))
@@ -363,12 +363,27 @@ static bool report_vxlan_port_conflict(const struct publish_port *port, const st
 	return true;
 }
 
+/* Notes the devices on @port that have no VNI, as is the case in external mode. */
+static void report_external_vxlan_devices(struct doctor *d, uint16_t port)
+{
+	AUTO(link_list_clear) struct link_list links = { 0 };
+
+	(void)link_list_all(d->route_nl, &links, NULL);
+	for (const struct link *link = links.list; link < links.list + links.count; link++)
+		if (strcmp(link->kind, "vxlan") == 0 && link->flags & IFF_UP &&
+		    link->vxlan.udp_port == port && link->vxlan.vni == 0)
+			doctor_report(d, CAUSE_VXLAN_PORT_OF_DEVICE, link->name,
+				      cause_arg_int(port));
+}
+
 int doctor_check_vxlan_port(struct doctor *d, uint16_t port, struct err *e)
 {
 	const struct publish_port vxlan = { .proto = IPPROTO_UDP,
 					    .host_port = port,
 					    .host_ip.family = AF_INET };
 	const struct publish all = { .ports = &vxlan, .n_ports = 1 };
+
+	report_external_vxlan_devices(d, port);
 
 	return for_each_shadowed_listener(&all, report_vxlan_port_conflict, d, e);
 }

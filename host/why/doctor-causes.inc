@@ -421,6 +421,9 @@ WARN(PODMAN_PORTS_OPEN, NULL, EDIT,
      " with gateway mode routed. To expose only the containers' published ports, restart them after adding the option \"routes_published\": "
      "\"true\"",
      "${EDITOR:-vi} {2}")
+NOTE(VXLAN_PORT_OF_DEVICE, NULL, ADVICE,
+     "the VXLAN device {1} has UDP port {2} and no VNI: in external mode it does not share the port, so no overlay can start on this host",
+     "Remove that device, or give netd another vxlan-port on all hosts.")
 CAUSE(VXLAN_PORT, NULL, COMMAND,
       "{2} has UDP port {3} of this host, which VXLAN needs: containers here cannot reach other nodes; stop that program, or set another"
       " vxlan-port in netd.conf on all hosts",

@@ -293,9 +293,10 @@ static int commit_vxlan_link_up(struct nl *nl, const struct device_conf *c, stru
 
 	return err_msg(
 		e, EADDRINUSE,
-		"network %s: another program of this host has UDP port %u, which VXLAN needs: find "
-		"it with ss -ulnp and stop it, or set another vxlan-port in netd.conf on all hosts",
-		c->net->conf.name, c->net->conf.vxlan_port);
+		"another program of this host has UDP port %u, which VXLAN needs: find it with "
+		"ss -ulnp or ip -d link show type vxlan and stop it, or set another vxlan-port in "
+		"netd.conf on all hosts",
+		c->net->conf.vxlan_port);
 }
 
 /* The device is brought up last, after its bridge port is configured. */

@@ -200,6 +200,19 @@ stop_by_fix() {
 	will_reach b c1 "$(container_address a c1 4)"
 }
 
+@test "doctor names a VXLAN device in external mode that holds the port" {
+	cluster_start a
+	on_host a ip link add other0 up type vxlan external dstport 4789
+	heddle a network create --driver overlay --scope swarm web
+	container_new a c1
+	run heddle a attach --network web c1
+	[[ $status -ne 0 && $output == *'has UDP port 4789'* && $output != *'network web: network web'* ]] || fail "$output"
+	doctor_matches a 'the VXLAN device other0 has UDP port 4789'
+	on_host a ip link delete other0
+	heddle a attach --network web c1
+	doctor_is_silent_of a 'has UDP port 4789'
+}
+
 @test "doctor on both hosts reports a process that bound the VXLAN port before netd, until it exits" {
 	cluster_start a b
 	network_create a web

@@ -204,6 +204,8 @@ container's own. They go to heddle-names instead, so that *docker run --dns* has
 - All forward only listed names or nothing, unless the container joined while its network was internal. The table _inet heddle-dns-guard_ then
   blocks Docker's resolver, so *--link* and the names on Docker's own internal networks do not work either.
 
+Queries also go to heddle-names if an allow-list keeps Docker's resolver from the host's name server; see THE RESOLVER in *heddle-docker*(8).
+
 A node of kind or k3d moves Docker's resolver to its gateway's address, and so bypasses heddle's. On a network without DNS, only Docker's
 resolver answers.
 

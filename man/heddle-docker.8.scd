@@ -213,10 +213,22 @@ long as the endpoint exists. If that wait is killed, *heddle doctor* reports the
 reboot, heddle learns the names and the order of networks only once dockerd has started all containers. Until then Docker's resolver answers
 for Docker's containers, and a client that has a spare and is also on one of Docker's own networks prefers that network.
 
-Under an egress allow-list, or with a network's own DNS servers, Docker's resolver is not asked. So while heddle has not read the names of a container that
+Under an egress allow-list without *internet* and *dns*, or with a network's own DNS servers, Docker's resolver is not asked. So while heddle has not read the names of a container that
 has just joined one of the client's networks on this host, a query for an unknown name waits for them, for at most four seconds. Other queries are
 answered meanwhile, among them those for listed names, and for names with a dot if all outside names resolve. A neighbour that never gets a second
 name, such as one whose name is not valid in DNS, causes the same wait in the four seconds after any container joins or leaves that network.
+
+Docker 27 and earlier query the host's name servers from the container's namespace, unless they are on loopback, so an egress allow-list applies to
+those queries. Under *internet* or *dns*, the resolver sends a query for an outside name to heddle-names instead, if all of this holds at that moment:
+
+- Neither the container nor dockerd has *--dns*.
+- The container's main routing table leads to those servers through the gateway of a network whose allow-list refuses UDP port 53 of the first one.
+- None of the container's allow-lists has a *dev=* entry.
+- The container has no tunnel interface. While its VPN client has not created one, or has deleted it, queries therefore leave from the host.
+- The kernel is Linux 5.13 or later. *heddle doctor* and *heddle why* do not test this condition.
+
+Such a query waits up to four seconds while a new neighbour's names are unread. If the container is also on another driver's network, names without a dot stay with
+Docker's resolver. Where the allow-list still refuses the queries, *heddle doctor* and *heddle why* name the entry that allows them.
 
 For a container on another host, *heddle service ps* and *heddle names* may show the endpoint ID instead of Docker's container ID if the
 container's names total more than about 300 characters.

@@ -3,6 +3,7 @@
 #include "cli/doctor/ask-engines.h"
 #include "lib/base/dockerd-process.h"
 #include "lib/names/docker-dns.h"
+#include "lib/names/inherited-dns.h"
 
 #include <netinet/in.h>
 #include <string.h>
@@ -77,30 +78,35 @@ static const struct network *find_refusing_network(const struct doctor *d, const
 	return found;
 }
 
-/* Docker's resolver queries these servers from the container's namespace, where the list applies. */
+static void check_server(struct doctor *d, const json_t *container, const char *name,
+			 const struct ip_addr *server)
+{
+	struct allow_flow f = { .peer = *server, .protocol = IPPROTO_UDP, .port = DNS_PORT };
+	const struct network *net = find_refusing_network(d, container, &f);
+	char text[ALLOW_ENTRY_STRLEN];
+	struct allow_entry entry;
+
+	if (!net)
+		return;
+	allow_flow_locate(d->route_nl, &f, false);
+	entry = allow_suggest_entry(&f, NULL);
+	doctor_report(d, CAUSE_DOCKER_DNS_REFUSED, name, net->name, cause_arg_ip(server),
+		      allow_entry_format(&entry, text));
+}
+
+/* Check the servers that Docker's resolver queries from the container's namespace: @servers, or the host's. */
 static void check_servers(struct doctor *d, const json_t *container, const char *name,
-			  const json_t *servers)
+			  const char *sandbox, const json_t *servers)
 {
 	const json_t *server;
+	struct ip_addr ip;
 	size_t i;
 
-	json_array_foreach(servers, i, server) {
-		struct allow_flow f = { .protocol = IPPROTO_UDP, .port = DNS_PORT };
-		char text[ALLOW_ENTRY_STRLEN];
-		const struct network *net;
-		struct allow_entry entry;
-
-		if (ip_parse(json_string_value(server) ?: "", &f.peer) < 0 ||
-		    ip_is_loopback(&f.peer))
-			continue;
-		net = find_refusing_network(d, container, &f);
-		if (!net)
-			continue;
-		allow_flow_locate(d->route_nl, &f, false);
-		entry = allow_suggest_entry(&f, NULL);
-		doctor_report(d, CAUSE_DOCKER_DNS_REFUSED, name, net->name, cause_arg_ip(&f.peer),
-			      allow_entry_format(&entry, text));
-	}
+	json_array_foreach(servers, i, server)
+		if (ip_parse(json_string_value(server) ?: "", &ip) == 0 && !ip_is_loopback(&ip))
+			check_server(d, container, name, &ip);
+	if (inherited_dns_find_path(sandbox, &ip) == INHERITED_DNS_DIRECT)
+		check_server(d, container, name, &ip);
 }
 
 /* @daemon_servers: "dns" of dockerd's config, which applies without --dns; may be NULL */
@@ -120,7 +126,7 @@ static void check_container(struct doctor *d, const char *id, const char *networ
 	    json_array_size(servers) > 0)
 		doctor_report(d, CAUSE_DOCKER_DNS_IGNORED, name, network);
 	if (mode == DOCKER_DNS_UNCHANGED)
-		check_servers(d, container, name,
+		check_servers(d, container, name, sandbox,
 			      json_array_size(servers) > 0 ? servers : daemon_servers);
 	if (mode == DOCKER_DNS_CLOSED && has_links(container))
 		doctor_report(d, CAUSE_DOCKER_LINK_IGNORED, name, network);

@@ -27,6 +27,7 @@
 #include "lib/names/dns-policy.h"
 #include "lib/names/dns-wire.h"
 #include "lib/names/host-names.h"
+#include "lib/names/inherited-dns.h"
 #include "drivers/docker/network-order.h"
 #include "drivers/docker/resolver.h"
 
@@ -768,6 +769,73 @@ static bool is_inspection_pending(const struct lookup *l)
 	return !l->network_order.doc && clock_ms() < l->sandbox_state.loaded_at_ms + ORDER_WAIT_MS;
 }
 
+/* ---- the host's servers under an egress list ------------------------------- */
+
+static bool is_in_network_subnets(const json_t *network, const struct ip_addr *ip)
+{
+	const json_t *address;
+	struct ip_net subnet;
+	size_t i;
+
+	json_array_foreach(json_object_get(network, "addresses"), i, address)
+		if (ip_net_parse(json_string_value(address) ?: "", &subnet) == 0 &&
+		    ip_net_contains(&subnet, ip))
+			return true;
+
+	return false;
+}
+
+/* Whether @name is NAME.NETWORK for a container of @network.  The suffix alone may also be a top-level domain. */
+static bool is_qualified_container_name(const json_t *network, const char *name)
+{
+	const char *suffix = json_text(network, "name");
+	AUTO_FREE char *container = NULL;
+	AUTO_JSON json_t *found = NULL;
+
+	if (!dns_name_is_below(name, suffix))
+		return false;
+	container = xstrndup(name, strlen(name) - strlen(suffix) - 1);
+	found = network_order_find_name(container);
+
+	return json_object_get(found, json_text(network, "id")) != NULL;
+}
+
+/* Whether Docker's resolver may answer @q itself.  Swarm's names, NAME and tasks.NAME, are in no file of heddle's. */
+static bool may_be_dockers_name(const struct lookup *l, const struct dns_query *q)
+{
+	const bool is_short =
+		dns_query_is_single_label(q) ||
+		(q->n_labels == 2 && strncmp(q->name, "tasks.", strlen("tasks.")) == 0);
+	const json_t *network;
+	struct ip_addr ip;
+	size_t i;
+
+	if (!l->network_order.doc)
+		return is_short;
+	json_array_foreach(json_object_get(l->network_order.doc, "networks"), i, network) {
+		if (dns_parse_reverse_name(q->name, &ip) && is_in_network_subnets(network, &ip))
+			return true;
+		if (is_qualified_container_name(network, q->name) ||
+		    (is_short && may_lack_dockers_names(l, network)))
+			return true;
+	}
+
+	return is_query_for_docker(l, q);
+}
+
+/* Ask heddle-names if Docker's resolver would forward @rq to a server that an egress list refuses. */
+static void redirect_refused_query(const struct lookup *l, const struct request *rq,
+				   struct lookup_verdict *v)
+{
+	const struct docker_dns_view view = get_policy_view(l);
+
+	if (!inherited_dns_is_redirected(&view) || may_be_dockers_name(l, &rq->query))
+		return;
+	v->heddle_names_ip = choose_names_server(json_object_get(l->sandbox_state.doc, "names"));
+	/* The name may turn out to be a new neighbour's alias. */
+	v->should_retry |= is_inspection_pending(l);
+}
+
 /* ---- the whole lookup ----------------------------------------------------- */
 
 struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *query, size_t len,
@@ -801,6 +869,8 @@ struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *q
 		v.result = LOOKUP_FOUND;
 	if (v.result != LOOKUP_FOUND)
 		apply_forward_policy(l, &rq, &v);
+	if (v.result == LOOKUP_UNKNOWN && !ip_is_set(&v.heddle_names_ip))
+		redirect_refused_query(l, &rq, &v);
 
 	return v;
 }

@@ -112,15 +112,59 @@ json_t *dockerd_store_read_container(DIR *containers, const char *id,
 	return json_object();
 }
 
-/* A SandboxKey ends with the beginning of the sandbox's ID.  Return: owned by the caller, or NULL. */
-static json_t *read_sandbox_container(const char *bytes, size_t len, const char *sandbox)
+json_t *dockerd_store_read_host_config(const char *id)
+{
+	AUTO_FREE char *name = xasprintf("containers/%s/hostconfig.json", id);
+	AUTO_FREE char *path = dockerd_data_root_get_path(name);
+	size_t len = 0;
+	AUTO_FREE char *bytes = read_dockerd_file(path, &len);
+
+	if (!bytes)
+		return NULL;
+	return json_load_lenient(bytes, len, NULL);
+}
+
+/*
+ * Find a sandbox's record.  A SandboxKey ends with the beginning of its ID.  Free pages may have earlier
+ * versions, which lack the name servers.  Return: owned by the caller, or NULL.
+ */
+static json_t *scan_sandbox_record(const char *bytes, size_t len, const char *sandbox)
 {
 	const char *name = strrchr(sandbox, '/');
 	AUTO_FREE char *start = xasprintf("{\"ID\":\"%s", name ? name + 1 : sandbox);
-	const char *at = memmem(bytes, len, start, strlen(start));
-	AUTO_JSON json_t *record =
-		at ? json_loadb(at, len - (size_t)(at - bytes), JSON_DISABLE_EOF_CHECK, NULL)
-		   : NULL;
+	json_t *found = NULL;
+
+	for (const char *at = bytes;
+	     (at = memmem(at, len - (size_t)(at - bytes), start, strlen(start))); at++) {
+		json_t *record =
+			json_loadb(at, len - (size_t)(at - bytes), JSON_DISABLE_EOF_CHECK, NULL);
+
+		if (!record)
+			continue;
+		json_decref(found);
+		found = record;
+		if (json_array_size(json_object_get(found, DOCKERD_SANDBOX_SERVERS)) > 0)
+			break;
+	}
+
+	return found;
+}
+
+json_t *dockerd_store_read_sandbox(const char *sandbox)
+{
+	AUTO_FREE char *path = dockerd_data_root_get_path(DOCKERD_DATABASE);
+	size_t len = 0;
+	AUTO_FREE char *bytes = read_dockerd_file(path, &len);
+
+	if (!bytes)
+		return NULL;
+	return scan_sandbox_record(bytes, len, sandbox);
+}
+
+/* Return: owned by the caller, or NULL. */
+static json_t *read_sandbox_container(const char *bytes, size_t len, const char *sandbox)
+{
+	AUTO_JSON json_t *record = scan_sandbox_record(bytes, len, sandbox);
 	AUTO_DIR DIR *containers = NULL;
 
 	if (*json_text(record, "Cid"))

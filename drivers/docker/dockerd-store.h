@@ -29,6 +29,18 @@ DIR *dockerd_store_open_containers(void);
 json_t *dockerd_store_read_container(DIR *containers, const char *id,
 				     const char *required_substring);
 
+/* Return: the "HostConfig" of the container @id, owned by the caller; NULL if it cannot be read. */
+json_t *dockerd_store_read_host_config(const char *id);
+
+/* The servers of Docker's resolver: objects with "IPStr", and "HostLoopback" for one that it queries from the host. */
+#define DOCKERD_SANDBOX_SERVERS "ExtDNS2"
+
+/*
+ * Return: the record of the SandboxKey @sandbox, owned by the caller; or NULL.  It has the container's ID as "Cid", and
+ * DOCKERD_SANDBOX_SERVERS once Docker's resolver runs.
+ */
+json_t *dockerd_store_read_sandbox(const char *sandbox);
+
 /*
  * Whether the container of the SandboxKey @sandbox is, or is about to be, on a macvlan or ipvlan of
  * Docker's that gives it a gateway, and on none of Docker's bridges that could publish its ports.

@@ -503,14 +503,17 @@ static pid_t start_file_broker(const char *sandbox, const char *state_file, stru
 	return file_broker_start(&broker, e);
 }
 
-/* Without an owned table, CAP_NET_ADMIN is needed to remove the rules at the end. */
+/*
+ * Without an owned table, CAP_NET_ADMIN is needed to remove the rules at the end.  rtnetlink could then
+ * change other namespaces, so it is refused, and inherited_dns_is_redirected() is never true.
+ */
 static int confine_resolver(bool keep_net_admin, struct err *e)
 {
 	const struct confinement confinement = {
 		.name = PROC_NAME_RESOLVER,
 		.kept_capabilities = keep_net_admin ? 1U << CAP_NET_ADMIN : 0,
 		.syscall_groups = SYSCALLS_FORK | SYSCALLS_BROKER | SYSCALLS_IPV4 | SYSCALLS_IPV6 |
-				  SYSCALLS_BIND,
+				  SYSCALLS_BIND | (keep_net_admin ? 0 : SYSCALLS_ROUTES),
 	};
 
 	/* Otherwise the first JSON object would make jansson open /dev/urandom. */

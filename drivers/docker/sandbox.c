@@ -209,6 +209,7 @@ static int reconcile_sandbox_resolver(struct sandbox *s, bool replace_other_rele
 	json_object_set_new(s->state_file_json, "names", names);
 	json_object_set_new(s->state_file_json, "external", list_external_networks(s));
 	json_object_set_new(s->state_file_json, "tags", map_owner_tags(s));
+	sandbox_record_dns_servers(s);
 	r = save_sandbox_state(s, e);
 	if (r == 0)
 		r = docker_dns_guard_sync(s->netns_path, NULL, e);

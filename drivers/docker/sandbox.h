@@ -106,6 +106,11 @@ bool sandbox_has_interim_gateway(const struct docker_endpoint *endpoint);
 /* Whether the endpoint may carry the container's default route, as one on an internal network may not. */
 bool sandbox_endpoint_is_external(const struct docker_endpoint *endpoint);
 
+/* ---- record-dns-servers.c ------------------------------------------------------ */
+
+/* Set the state's keys that lib/names/inherited-dns.h describes.  dockerd's API is not needed. */
+void sandbox_record_dns_servers(struct sandbox *s);
+
 /* ---- sandbox-process.c --------------------------------------------------------- */
 
 /* Note the PID that @s->container_inspect has in the state's "init". */

@@ -59,6 +59,7 @@
 #include "lib/kernel/route.h"
 #include "lib/names/dns-wire.h"
 #include "lib/names/docker-dns.h"
+#include "lib/names/inherited-dns.h"
 #include "lib/names/wildcard-alias.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/allow-options.h"
@@ -378,6 +379,27 @@ static bool blame_containers_conf_servers(struct why *w, const struct resolver_r
 	return false;
 }
 
+/* Return: the namespace's path in the client's attachments, which for Docker is its SandboxKey; or "". */
+static const char *find_client_sandbox(const struct why *w)
+{
+	const struct inventory_endpoint *ep =
+		next_container_attachment(w, w->client.name, &(size_t){ 0 });
+
+	return w->client.is_container && ep && ep->netns_path ? ep->netns_path : "";
+}
+
+/* The host's server, where Docker queries it from the container. */
+static bool blame_inherited_dns_server(struct why *w)
+{
+	const char *sandbox = find_client_sandbox(w);
+	struct ip_addr server;
+
+	return *sandbox && docker_dns_get_mode(sandbox) == DOCKER_DNS_UNCHANGED &&
+	       inherited_dns_find_path(sandbox, &server) == INHERITED_DNS_DIRECT &&
+	       why_query_dns_server(w->client.netns, &server, w->target_host, AF_INET) < 0 &&
+	       diagnose_blocked_dns(w, &server, false);
+}
+
 static bool blame_stale_docker_server(struct why *w)
 {
 	const struct inventory_container *c = why_get_client_container(w);
@@ -385,7 +407,7 @@ static bool blame_stale_docker_server(struct why *w)
 	struct ip_addr server;
 
 	if (!c || strcmp(c->engine, "docker") != 0 ||
-	    !docker_find_stale_dns_server(c->netns_path, w->client.netns, &server))
+	    !docker_find_stale_dns_server(find_client_sandbox(w), w->client.netns, &server))
 		return false;
 	restart = fix_format("docker restart {1}", c->name);
 
@@ -533,7 +555,8 @@ static bool explain_external_dns_name(struct why *w, const struct resolver_resul
 		return true;
 	if (host_result.n_ips == 0)
 		return why_blame(w, CAUSE_NAME_UNKNOWN);
-	if (blame_stale_docker_server(w) || blame_internal_dns_server(w, result))
+	if (blame_stale_docker_server(w) || blame_inherited_dns_server(w) ||
+	    blame_internal_dns_server(w, result))
 		return true;
 	fact = xasprintf("this host resolves %s to %s", w->target_host,
 			 cause_arg_ip(&host_result.ips[0]));

@@ -17,6 +17,7 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/names/docker-dns.h"
+#include "lib/names/inherited-dns.h"
 #include "lib/network/network.h"
 
 #define MAX_BYTES	(1 << 20)
@@ -100,9 +101,14 @@ static bool read_address_in_child(void (*fill)(const void *netns, void *ret), in
 
 bool docker_find_stale_dns_server(const char *sandbox, int netns, struct ip_addr *ret)
 {
-	/* In the other modes heddle-names forwards, which follows the host. */
-	return (!*sandbox || docker_dns_get_mode(sandbox) == DOCKER_DNS_UNCHANGED) &&
-	       read_address_in_child(find_stale_server, netns, ret);
+	struct ip_addr inherited;
+
+	/* In these cases heddle-names forwards, which follows the host. */
+	if (*sandbox && (docker_dns_get_mode(sandbox) != DOCKER_DNS_UNCHANGED ||
+			 inherited_dns_find_path(sandbox, &inherited) == INHERITED_DNS_REDIRECTED))
+		return false;
+
+	return read_address_in_child(find_stale_server, netns, ret);
 }
 
 /* ---- Podman's name for the host ------------------------------------------------ */

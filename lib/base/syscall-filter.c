@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <linux/audit.h>
 #include <linux/filter.h>
+#include <linux/netlink.h>
 #include <linux/seccomp.h>
 #include <linux/sockios.h>
 #include <sched.h>
@@ -165,6 +166,7 @@ static const struct syscall_rule rules[] = {
 	SOCKET(SYSCALLS_IPV6, socket, AF_INET6, SOCK_STREAM),
 	SOCKET(SYSCALLS_PACKET, socket, AF_PACKET, SOCK_DGRAM),
 	SOCKET(SYSCALLS_PACKET, socket, AF_PACKET, SOCK_RAW),
+	{ SYSCALLS_ROUTES, SYS_socket, { { 0, ~0U, AF_NETLINK }, { 2, ~0U, NETLINK_ROUTE } } },
 	SOCKET(SYSCALLS_SYSLOG, socket, AF_UNIX, SOCK_DGRAM),
 	SOCKET(SYSCALLS_BROKER, socketpair, AF_UNIX, SOCK_SEQPACKET),
 	CALL(SYSCALLS_BROKER, getdents64),

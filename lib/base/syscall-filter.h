@@ -20,6 +20,7 @@ enum syscall_group {
 	SYSCALLS_IPV6 = 1 << 5,	  /* the same */
 	SYSCALLS_PACKET = 1 << 6, /* new packet sockets */
 	SYSCALLS_BIND = 1 << 7,	  /* bind(), which for a Unix socket creates a file */
+	SYSCALLS_ROUTES = 1 << 8, /* new rtnetlink sockets; only without CAP_NET_ADMIN */
 };
 
 /*

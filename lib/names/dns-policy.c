@@ -2,6 +2,7 @@
 /* dns-policy - see dns-policy.h */
 #include "lib/names/dns-policy.h"
 
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +19,7 @@ void dns_policy_text_clear(struct dns_policy_text *text)
 	free(text->upstream_servers);
 	free(text->upstream_ifnames);
 	free(text->allowed_names);
+	free(text->port53_entries);
 	*text = (struct dns_policy_text){ 0 };
 }
 
@@ -66,6 +68,22 @@ static char *format_listed_names(const struct allow_list *list)
 	return xcheck_alloc(fclose(f) == 0 ? text : NULL);
 }
 
+/* Return: the value of "port53=" (zone-file.h), owned by the caller. */
+static char *format_port53_entries(const struct allow_list *list)
+{
+	AUTO(allow_list_clear) struct allow_list selected = { .restricts_traffic = true };
+
+	for (size_t i = 0; i < list->count; i++) {
+		const struct allow_entry *entry = &list->entries[i];
+
+		if (entry->kind == ALLOW_DEV ||
+		    (entry->kind != ALLOW_NAME && allow_entry_matches_port(entry, IPPROTO_UDP, 53)))
+			(void)allow_list_add(&selected, entry, NULL);
+	}
+
+	return allow_list_format(&selected);
+}
+
 int dns_policy_fill_zone_entry(const struct cni_request *rq, struct zone_entry *entry,
 			       struct dns_policy_text *text, struct err *e)
 {
@@ -91,6 +109,9 @@ int dns_policy_fill_zone_entry(const struct cni_request *rq, struct zone_entry *
 	if (entry->upstream_servers && !is_audited && allow_list_has_only_devices(&list) &&
 	    firewall.binds_dns_to_egress_ifaces)
 		entry->upstream_ifnames = text->upstream_ifnames = allow_list_format_devices(&list);
+	if (!is_audited &&
+	    (allow_list_resolves_all(&list) || allow_list_has_kind(&list, ALLOW_DEV)))
+		entry->port53_entries = text->port53_entries = format_port53_entries(&list);
 	entry->allowed_names = text->allowed_names = format_listed_names(&list);
 	if (allow_list_resolves_all(&list))
 		entry->allow_list_mode = entry->allowed_names || is_audited ? ZONE_LIST_RESOLVES_ALL
@@ -114,6 +135,7 @@ bool dns_policy_equal(const struct zone_entry *a, const struct zone_entry *b)
 {
 	return a->blocks_query_forwarding == b->blocks_query_forwarding &&
 	       a->allow_list_mode == b->allow_list_mode &&
+	       (!a->port53_entries || strcmp(a->port53_entries, b->port53_entries ?: "") == 0) &&
 	       strcmp(a->upstream_servers ?: "", b->upstream_servers ?: "") == 0 &&
 	       strcmp(a->upstream_ifnames ?: "", b->upstream_ifnames ?: "") == 0 &&
 	       strcmp(a->allowed_names ?: "", b->allowed_names ?: "") == 0;

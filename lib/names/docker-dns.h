@@ -23,6 +23,7 @@
 
 struct dns_zone;
 struct err;
+struct zone_entry;
 
 /*
  * Per sandbox ID: what the driver has applied, as JSON; ID.networks; ID.lock; ID.resolver, locked by
@@ -44,6 +45,21 @@ struct docker_dns_view {
 	const struct dns_zone *zones; /* those of "names" that exist */
 	size_t n_zones;
 };
+
+/* A view, and the content of the files that it borrows. */
+struct docker_dns_files {
+	struct docker_dns_view view;
+	json_t *state, *order;
+	struct dns_zone *zones;
+	bool lacks_entry; /* the container is missing from one of its zones */
+};
+
+/* Read a container's files.  @sandbox: the path of its namespace.  @order: in place of the saved one; or NULL */
+struct docker_dns_files docker_dns_load_files(const char *sandbox, const json_t *order);
+void docker_dns_clear_files(struct docker_dns_files *files);
+
+/* Return: the container's entry in the zone at index @i, or NULL. */
+const struct zone_entry *docker_dns_find_own_entry(const struct docker_dns_view *view, size_t i);
 
 enum docker_dns_upstream {
 	DOCKER_DNS_DOCKER,

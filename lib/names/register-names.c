@@ -26,6 +26,7 @@
 #include "lib/names/address-record.h"
 #include "lib/names/docker-dns.h"
 #include "lib/names/dns-policy.h"
+#include "lib/names/inherited-dns.h"
 #include "lib/names/lookup-log.h"
 #include "lib/names/per-network-server-address.h"
 #include "lib/names/host-docker-internal.h"
@@ -429,7 +430,9 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 			rq->container_id, rq->ifname,
 			reg.entry.blocks_query_forwarding ? "on" : "not on", zone_dir(),
 			rq->network);
-	else if (!dns_policy_equal(&zone.entries[i], &reg.entry))
+	else if (!dns_policy_equal(&zone.entries[i], &reg.entry) ||
+		 (!zone.entries[i].port53_entries &&
+		  inherited_dns_needs_port53_field(rq->netns_path, &reg.entry)))
 		mismatch =
 			cni_check_report_mismatch(e,
 						  "%s/%s has other DNS servers or another egress "

@@ -34,6 +34,7 @@
 #define VIA	 "via="
 #define LIST	 "list="
 #define LISTED	 "listed="
+#define PORT53	 "port53="
 
 static const char *const list_modes[] = { [ZONE_LIST_ENFORCED] = "enforced",
 					  [ZONE_LIST_AUDITED] = "audited",
@@ -257,6 +258,8 @@ static void parse_named_field(char *field, struct zone_entry *ret)
 		ret->upstream_ifnames = field + strlen(VIA);
 	else if (strncmp(field, LISTED, strlen(LISTED)) == 0)
 		ret->allowed_names = field + strlen(LISTED);
+	else if (strncmp(field, PORT53, strlen(PORT53)) == 0)
+		ret->port53_entries = field + strlen(PORT53);
 	else if (strncmp(field, LIST, strlen(LIST)) == 0)
 		for (size_t i = ZONE_LIST_ENFORCED; i < ARRAY_SIZE(list_modes); i++)
 			if (strcmp(field + strlen(LIST), list_modes[i]) == 0)
@@ -604,7 +607,7 @@ void zone_print_entry(FILE *f, const struct zone_entry *entry)
 	}
 	if (flag || ip_is_set(&entry->host_docker_internal_ips[0]) ||
 	    ip_is_set(&entry->host_docker_internal_ips[1]) || entry->upstream_servers ||
-	    entry->allow_list_mode != ZONE_LIST_NONE)
+	    entry->allow_list_mode != ZONE_LIST_NONE || entry->port53_entries)
 		fprintf(f, "%s %s",
 			entry->docker_link_aliases && entry->docker_link_aliases[0] ? "" : " -",
 			flag ?: "-");
@@ -620,6 +623,8 @@ void zone_print_entry(FILE *f, const struct zone_entry *entry)
 		fprintf(f, " " LIST "%s", list_modes[entry->allow_list_mode]);
 	if (entry->allow_list_mode != ZONE_LIST_NONE && entry->allowed_names)
 		fprintf(f, " " LISTED "%s", entry->allowed_names);
+	if (entry->port53_entries)
+		fprintf(f, " " PORT53 "%s", entry->port53_entries);
 	fputc('\n', f);
 }
 

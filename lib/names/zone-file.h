@@ -21,6 +21,8 @@
  * "via=INTERFACE,INTERFACE", the only interfaces by which queries to those servers may leave;
  * "list=" and the mode of the egress list; and "listed=ENTRY,ENTRY", the list's entries that are
  * names.  An enforced list also sets "internal", so that earlier releases forward nothing.
+ * "port53=ENTRY,ENTRY" or "port53=none" has the entries of an enforced list that cover UDP port 53,
+ * apart from names, and all its dev= entries (inherited-dns.h).  2.5.0 and earlier did not write it.
  *
  * netd also writes two kinds of lines with another word in place of "internal". "service": the name
  * resolves only to these addresses, even if containers have the same name. "draining": the
@@ -85,6 +87,8 @@ struct zone_entry {
 	const char *upstream_ifnames;
 	/* the list's names, as entries with commas between them; or NULL */
 	const char *allowed_names;
+	/* the value of "port53=", as an egress list; or NULL */
+	const char *port53_entries;
 	enum zone_list allow_list_mode;
 	bool blocks_query_forwarding; /* no query is forwarded, except for @allowed_names */
 	bool is_service;	      /* the name resolves only to these addresses */

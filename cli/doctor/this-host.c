@@ -731,6 +731,22 @@ static char *suggest_neighbour_rule(const struct why *w, const char *bridge)
 	return rule_format_command(&rule);
 }
 
+/* Return: a container that may reach its neighbours, which with icc=false is only that of icc-except; or NULL. */
+static const struct inventory_endpoint *find_neighbour_probe_source(const struct doctor *d,
+								    const struct network *net)
+{
+	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
+	const struct inventory_endpoint *ep = NULL;
+
+	while ((ep = next_running_attachment(d, net, ep)))
+		for (size_t i = 0; i < ep->n_ips; i++)
+			if (firewall.isolation != FIREWALL_ISOLATED ||
+			    firewall_conf_is_icc_exempt(&firewall, &ep->ips[i].addr))
+				return ep;
+
+	return NULL;
+}
+
 /* If it is set, frames within a bridge pass the FORWARD chain.  Docker and Kubernetes need it. */
 int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 {
@@ -738,13 +754,14 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 		return 0;
 	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
-		const struct inventory_endpoint *from = next_running_attachment(d, net, NULL);
-		const struct inventory_endpoint *to = from ? next_running_attachment(d, net, from)
-							   : NULL;
+		const struct inventory_endpoint *from = find_neighbour_probe_source(d, net);
+		const struct inventory_endpoint *to = next_running_attachment(d, net, NULL);
 		AUTO(why_release_namespaces) struct why w = { 0 };
 		int r;
 
-		if (!is_bridge_network(net) || !to)
+		if (from && to == from)
+			to = next_running_attachment(d, net, from);
+		if (!is_bridge_network(net) || !from || !to)
 			continue;
 		r = why_probe_udp(d->host_conf, &d->store, &d->inventory, from,
 				  inventory_get_ip(to), HOST_PORT, to->netns_path, &w, e);

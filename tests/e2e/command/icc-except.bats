@@ -154,3 +154,22 @@ is_established() { on_host a conntrack -L -f ipv6 -p tcp --state ESTABLISHED -s 
 	heddle a network update --opt-rm icc-except web
 	not has_chain
 }
+
+# bats test_tags=br_netfilter
+@test "doctor accepts the isolation of the apps, and finds a foreign rule between an app and the proxy" {
+	need_br_netfilter
+	set_br_netfilter 1
+	heddle a network create "${SUBNETS[@]}" "${EXCEPT[@]}" web
+	attach one 21
+	attach two 22
+	# As after an update: the app still knows its neighbour's MAC, so a probe gets as far as the bridge.
+	in_container a one ip neighbour replace 10.60.0.22 lladdr "$(mac_of two)" dev eth0
+	in_container a two ip neighbour replace 10.60.0.21 lladdr "$(mac_of one)" dev eth0
+	heddle a doctor
+	attach web-proxy 10
+	heddle a doctor
+
+	on_host a nft 'add table ip mine; add chain ip mine forward { type filter hook forward priority 0; };
+		add rule ip mine forward ip saddr 10.60.0.0/24 ip daddr 10.60.0.0/24 drop'
+	fails_with 'web-proxy does not reach' heddle a doctor
+}

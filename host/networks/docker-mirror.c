@@ -34,6 +34,9 @@
 #define REMOVAL_MS 3000 /* from dockerd hiding an entry to its DeleteNetwork call */
 #define POLL_MS	   20
 
+/* Of a config-only entry, whose subnets Docker 29 does not list: the subnets, with commas between them. */
+#define SUBNETS_LABEL "heddle.subnets"
+
 /* dockerd's state for one pass, which holds the lock. */
 struct sync_pass {
 	const struct host_conf *host_conf;
@@ -179,6 +182,21 @@ static json_t *format_docker_ipam_subnets(const struct network *net)
 	return config;
 }
 
+static json_t *format_subnets_label(const struct network *net)
+{
+	json_t *label = json_string("");
+	char subnet[IP_NET_STRLEN];
+
+	for (size_t i = 0; i < net->n_subnets; i++) {
+		AUTO_FREE char *longer = xasprintf("%s%s%s", json_string_value(label), i ? "," : "",
+						   ip_net_str(&net->subnets[i].subnet, subnet));
+
+		json_string_set(label, longer);
+	}
+
+	return label;
+}
+
 static json_t *format_docker_network_json(const struct sync_pass *p, const struct network *net,
 					  const char *name)
 {
@@ -205,6 +223,8 @@ static json_t *format_docker_network_json(const struct sync_pass *p, const struc
 	if (!is_config_only) {
 		json_object_set_new(body, "Driver", json_string("heddle"));
 		json_object_set_new(body, "Internal", json_boolean(net->internal));
+	} else {
+		json_object_set_new(labels, SUBNETS_LABEL, format_subnets_label(net));
 	}
 
 	return body;
@@ -222,9 +242,26 @@ static const char *get_mirrored_network_name(const json_t *entry)
 	return json_string_value(json_object_get(json_object_get(entry, "Options"), "network"));
 }
 
-static const json_t *get_entry_subnets(const json_t *entry)
+/* Return: an array of objects with "Subnet", owned by the caller; empty if the subnets are not known. */
+static json_t *list_entry_subnets(const json_t *entry)
 {
-	return json_object_get(json_object_get(entry, "IPAM"), "Config");
+	json_t *subnets = json_object_get(json_object_get(entry, "IPAM"), "Config");
+	AUTO_FREE char *label = xstrdup(json_text(json_object_get(entry, "Labels"), SUBNETS_LABEL));
+
+	if (json_array_size(subnets) > 0)
+		return json_incref(subnets);
+	subnets = json_array();
+	for (char *rest = label; rest && *rest;)
+		json_array_append_new(subnets, json_pack("{s:s}", "Subnet", strsep(&rest, ",")));
+
+	return subnets;
+}
+
+static size_t count_entry_subnets(const json_t *entry)
+{
+	AUTO_JSON json_t *subnets = list_entry_subnets(entry);
+
+	return json_array_size(subnets);
 }
 
 static bool has_subnet(const struct network *net, const struct ip_net *subnet)
@@ -237,10 +274,11 @@ static bool has_subnet(const struct network *net, const struct ip_net *subnet)
 /* Counts the entry's subnets that @net has too, in any order: Docker always lists IPv4 first. */
 static size_t count_common_subnets(const json_t *entry, const struct network *net)
 {
+	AUTO_JSON json_t *subnets = list_entry_subnets(entry);
 	const json_t *item;
 	size_t i, count = 0;
 
-	json_array_foreach(get_entry_subnets(entry), i, item) {
+	json_array_foreach(subnets, i, item) {
 		struct ip_net subnet;
 
 		if (ip_net_parse(json_text(item, "Subnet"), &subnet) == 0 &&
@@ -253,7 +291,7 @@ static size_t count_common_subnets(const json_t *entry, const struct network *ne
 
 static bool mirror_has_same_subnets(const json_t *entry, const struct network *net)
 {
-	return json_array_size(get_entry_subnets(entry)) == net->n_subnets &&
+	return count_entry_subnets(entry) == net->n_subnets &&
 	       count_common_subnets(entry, net) == net->n_subnets;
 }
 
@@ -316,11 +354,12 @@ static bool is_docker_mirror_of(const struct sync_pass *p, const json_t *entry, 
 static bool has_former_subnet(const json_t *entry, const struct network *net)
 {
 	const bool uses_ipv6 = json_is_true(json_object_get(entry, "EnableIPv6"));
+	AUTO_JSON json_t *subnets = list_entry_subnets(entry);
 	struct ip_net subnet;
 	const json_t *item;
 	size_t i;
 
-	json_array_foreach(get_entry_subnets(entry), i, item)
+	json_array_foreach(subnets, i, item)
 		if (ip_net_parse(json_text(item, "Subnet"), &subnet) == 0 &&
 		    (subnet.addr.family == AF_INET || uses_ipv6) && !has_subnet(net, &subnet))
 			return true;
@@ -336,7 +375,8 @@ static enum obstacle find_outdated_setting(const json_t *entry, const struct net
 	if (json_is_true(json_object_get(entry, "Internal")) && !net->internal)
 		return OBSTACLE_DOCKER_INTERNAL;
 	/* A user's own entry may leave IPv6 out on purpose. */
-	if (count_common_subnets(entry, net) < net->n_subnets && get_mirrored_network_name(entry))
+	if (count_entry_subnets(entry) > 0 && count_common_subnets(entry, net) < net->n_subnets &&
+	    get_mirrored_network_name(entry))
 		return OBSTACLE_DOCKER_LACKS_SUBNET;
 
 	return OBSTACLE_NONE;
@@ -500,7 +540,8 @@ static bool delete_stale_docker_mirror(struct sync_pass *p, const json_t *entry)
 	if (!net)
 		return false;
 	if (why.errnum != EBUSY || !docker_mirror_is_possible(net) ||
-	    count_common_subnets(entry, net) > 0 || has_running_containers(entry)) {
+	    count_entry_subnets(entry) == 0 || count_common_subnets(entry, net) > 0 ||
+	    has_running_containers(entry)) {
 		warn_once("Docker's entry for network %s is outdated, but is kept because %s; it "
 			  "will be replaced once it is unused",
 			  net->name, why.msg);

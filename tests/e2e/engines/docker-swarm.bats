@@ -63,3 +63,35 @@ image_labels_give_no_name() {
 	wait_for endpoints_are a web 'plain b'
 	image_labels_give_no_name
 }
+
+# Docker 29 lists no subnets for a config-only network.  An entry that is created without them gives the same reply.
+@test "a config-only entry without listed subnets is replaced only if its label lacks the network's" {
+	need_dockerd
+	local id
+	entry() { docker_get a /networks/heddle-web | jq -er "$1"; }
+	sync_networks() { on_host a "$PLUGINS/heddle-docker" --sync; }
+	# recreate_entry FILTER: jq's; the lock keeps a sync out
+	recreate_entry() {
+		local body
+		body=$(entry "{Name, ConfigOnly, Options, Labels, IPAM} | .IPAM.Config = [] | $1")
+		# shellcheck disable=SC2016 # for the host's shell
+		id=$(on_host a flock /var/lib/heddle/docker.lock sh -ec '
+			curl -sf --unix-socket /run/docker.sock -X DELETE http://docker/networks/heddle-web
+			curl -sf --unix-socket /run/docker.sock --json "$0" http://docker/networks/create' "$body" | jq -er .Id)
+	}
+	cluster_start a
+	docker_host a
+	heddle a install --engine docker --swarm --write
+	heddle a network create --driver overlay --ipv6 --subnet 10.70.7.0/24 web
+	wait_for has_config a web
+
+	recreate_entry .
+	sync_networks
+	[[ $(entry .Id) == "$id" && $(heddle a doctor) != *'lacks one of the subnets'* ]]
+
+	for filter in '.Labels["heddle.subnets"] = "10.70.7.0/24"' 'del(.Labels["heddle.subnets"])'; do
+		recreate_entry "$filter"
+		sync_networks
+		[[ $(entry '.Labels["heddle.subnets"]') == 10.70.7.0/24,fd* ]]
+	done
+}

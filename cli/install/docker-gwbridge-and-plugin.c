@@ -80,11 +80,11 @@ static const char gwbridge_label[] = LABEL "=ipv6";
 
 /*
  * A Go template that prints the `docker network create` options to recreate a network, one in
- * each line.  As JSON, an unset IP range is "" or null.
+ * each line.  As JSON, an unset gateway or IP range is "" or null; the client of Docker 29 takes both for true.
  */
 static const char gwbridge_as_options[] =
 	"{{range .IPAM.Config}}--subnet={{.Subnet}}\n"
-	"{{if .Gateway}}--gateway={{.Gateway}}\n{{end}}"
+	"{{if gt (len (json .Gateway)) 4}}--gateway={{.Gateway}}\n{{end}}"
 	"{{if gt (len (json .IPRange)) 4}}--ip-range={{.IPRange}}\n{{end}}"
 	"{{range $key, $value := .AuxAddress}}--aux-address={{$key}}={{$value}}\n{{end}}{{end}}"
 	"{{if .Internal}}--internal\n{{end}}"

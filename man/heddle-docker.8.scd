@@ -242,8 +242,8 @@ Docker 29
 	Both firewall backends work. With *--firewall-backend=nftables*, rules in DOCKER-USER have no effect.
 
 	After a live restore, dockerd has forgotten which endpoints of a plugin's driver are joined. *docker network connect* then fails with
-	"endpoint not found" if the new network would take over the gateway of a container without published ports. Restart the container,
-	or connect it with *--gw-priority -1*.
+	"endpoint not found" if the new network would take over the gateway of a container without published ports, or of one on a network with
+	_ports=heddle_. Restart the container, or connect it with *--gw-priority -1*.
 
 	From 29.3, a live restore waits 200 ms for each spare, and logs "Bridge port not forwarding", which is harmless.
 

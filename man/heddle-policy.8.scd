@@ -6,8 +6,9 @@ policy - CNI plugin that enforces a Kubernetes pod's NetworkPolicies before the 
 
 # EXAMPLE
 
-A pod network. As Kubernetes expects, it closes no port of a pod until a NetworkPolicy does.
-The entry for *heddle-firewall*(8) lets the pods out where Docker or ufw drops forwarded packets:
+A pod network. As Kubernetes expects, it closes no port of a pod to other pods or machines until a NetworkPolicy does.
+The entry for *heddle-firewall*(8) lets the pods out where Docker or ufw drops forwarded packets. Keep its _ingressPolicy_, or the pods
+reach the unpublished ports of the host's closed networks:
 
 ```
 {
@@ -22,7 +23,7 @@ The entry for *heddle-firewall*(8) lets the pods out where Docker or ufw drops f
       "ipMasq": true,
       "ipam": { "type": "host-local", "subnet": "10.77.0.0/24" }
     },
-    { "type": "firewall" },
+    { "type": "firewall", "ingressPolicy": "same-bridge", "unpublished": "open" },
     { "type": "policy" }
   ]
 }

@@ -31,8 +31,11 @@ ptp - CNI plugin that connects a container to the host with a routed point-to-po
 ```
 
 The entry for *heddle-firewall*(8) lets the containers out where Docker or ufw drops forwarded packets, and closes their unpublished ports to
-other machines. Containers on heddle's other networks can still connect. The _ingressPolicy_ "same-bridge" would block those, but would also
-cut this network's containers off from each other, because they share no bridge.
+other machines. Containers on heddle's other networks can still connect.
+
+*The entry also lets these containers reach the unpublished ports of heddle's other networks*, except those with *-o isolate=strict* or the
+key _strict_. If the containers need not reach each other, add the _ingressPolicy_ "same-bridge". It separates them from all networks with
+such a policy, but also from each other, because they share no bridge.
 
 # DESCRIPTION
 

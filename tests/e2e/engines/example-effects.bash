@@ -49,12 +49,12 @@ assert_way_out() {
 	set_forward_policy ACCEPT
 }
 
-# The policy example stays open, which also shows that the probes can succeed.  ptp can be closed only to other machines.
+# The policy example stays open to the LAN, and ptp to and from other networks.  That also shows that the probes can succeed.
 assert_masquerading_network() {
-	local address from_lan=assert_blocked from_network=assert_blocked
+	local address from_lan=assert_blocked between_networks=assert_blocked
 	case $(example '[.plugins[].type] | join(" ")') in
-	*policy) from_lan=assert_connects from_network=assert_connects ;;
-	ptp*) from_network=assert_connects ;;
+	*policy) from_lan=assert_connects ;;
+	ptp*) between_networks=assert_connects ;;
 	esac
 	host_start lan
 	assert_way_out
@@ -66,7 +66,12 @@ assert_masquerading_network() {
 	for address in $(addresses first); do
 		assert_connects a "$address" 80
 		$from_lan lan "$address" 80
-		$from_network stranger "$address" 80
+		$between_networks stranger "$address" 80
+	done
+	listen stranger 80
+	for address in $(addresses stranger); do
+		[[ $address != *:* || $(addresses first) == *:* ]] || continue
+		$between_networks first "$address" 80
 	done
 	heddle a detach stranger
 }

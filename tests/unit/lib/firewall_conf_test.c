@@ -167,7 +167,7 @@ static void example_and_stored_conflists(void **)
 		{ "conf-examples/overlay.conflist", "same-bridge closes" },
 		{ "conf-examples/parts.conflist", "same-bridge closes" },
 		{ "conf-examples/podman/lows-network.conflist", "same-bridge closes" },
-		{ "conf-examples/policy.conflist", "" },
+		{ "conf-examples/policy.conflist", "same-bridge opens" },
 		{ "conf-examples/portmap.conflist", "same-bridge closes" },
 		{ "conf-examples/ptp.conflist", "closes" },
 		{ "tests/stored/block-routed-1.conflist", "same-bridge closes" },

@@ -353,6 +353,10 @@ Each entry describes the state in which the check passes.
 	sandbox is not checked. A running container whose namespace cannot be opened gets a note, or an error if its published ports have lost
 	their rules.
 
+*units*
+	Each of heddle's systemd units that is enabled to start at boot is running. A service that waits for the first call on its socket, and a
+	unit with an unmet condition, are not reported. Nothing is reported if *systemctl* cannot reach systemd. A finding is a note.
+
 *versions*
 	No driver, helper or daemon of heddle on this host runs an older version than the command, or another commit from a file that has since
 	been replaced. A finding is a note.

@@ -63,6 +63,7 @@ CHECK("settings", doctor_check_conflist_halves)
 CHECK("setting-addresses", doctor_check_setting_addresses)
 CHECK("fixed-addresses", doctor_check_fixed_addresses)
 CHECK("host-access", doctor_check_host_access)
+CHECK("units", doctor_check_stopped_units)
 CHECK("versions", doctor_check_versions)
 CHECK("limits", doctor_check_kernel_table_limits)
 CHECK("names", doctor_check_container_dns)	       /* if there is no other error */

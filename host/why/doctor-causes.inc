@@ -718,6 +718,7 @@ CAUSE(NODE_UNREACHED, NULL, COMMAND, "node {1} cannot be reached by TCP at {2}: 
 
 /* ---- cli/doctor/versions.c ------------------------------------------------------------------------------ */
 
+NOTE(UNIT_STOPPED, NULL, COMMAND, "{1} is enabled, but is not running", "systemctl start {2}")
 NOTE(OLD_UNIT, NULL, COMMAND, "{1} still runs as version {2}, and this is heddle {3}", "systemctl restart {1}")
 NOTE(OLD_PROCESS, NULL, ADVICE, "{1} still runs as version {2}, and this is heddle {3}", "Restart it.")
 NOTE(OLD_HELPER, NULL, ADVICE, "{1} still runs as version {2}, and this is heddle {3}", "It restarts by itself within ten seconds.")

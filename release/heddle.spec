@@ -68,12 +68,14 @@ if [ "$1" = 1 ]; then
 	systemctl start heddle-repair.service heddle-docker.socket
 else
 	systemctl try-restart heddle-netd.service heddle-repair.service heddle-docker.service heddle-dhcp.service \
-		heddle-users.service heddle-host-names.service
+		heddle-users.service heddle-host-names.service heddle-docker-sync.service
 fi
 # Running containers get what the previous release did not set up for them, also if that was removed in between.
 /usr/bin/heddle repair --automatic >/dev/null
 /usr/bin/heddle gc --own >/dev/null
-! systemctl -q is-active docker.service || systemctl restart heddle-docker-sync.service
+if systemctl -q is-active docker.service && systemctl -q is-enabled heddle-docker-sync.service; then
+	systemctl start heddle-docker-sync.service
+fi
 # Docker has a copy of its plugin heddle:swarm.  Asking a dockerd that does not run would start it.
 if [ -e /run/docker.pid ] && docker plugin inspect heddle:swarm >/dev/null 2>&1; then
 	/usr/bin/heddle install --engine docker --swarm --write >/dev/null ||

@@ -8,6 +8,7 @@
 # shellcheck disable=SC2016,SC2154 # for inner shells; tests/lib sets variables
 load ../../lib/cluster
 load ../../lib/systemd
+load ../../lib/upgrade
 
 setup() {
 	local archives=("$PLUGINS"/../static/heddle-*-linux-*.tar.gz) disk=$BATS_TEST_TMPDIR/a
@@ -46,4 +47,13 @@ teardown() {
 		[[ -z $(systemctl list-units --no-legend --state=active "heddle*") ]]
 		[[ -z $(find /etc/systemd/system /usr/local/{bin,sbin,lib/systemd} /usr/lib/firewalld -name "*heddle*") ]]
 		compgen -G "/etc/cni/net.d/*web*"'
+}
+
+# bats test_tags=slow
+@test "an upgrade keeps running units running, and leaves stopped optional units stopped" {
+	PATH=/usr/local/bin:$PATH
+	on_machine a /opt/release/install
+	upgrade_read_units < <(on_machine a cat /usr/local/lib/heddle/manifest)
+	assert_upgrade_keeps_running on_machine a /opt/release/install
+	assert_upgrade_keeps_stopped on_machine a /opt/release/install
 }

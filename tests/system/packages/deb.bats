@@ -13,6 +13,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 load ../../lib/systemd
+load ../../lib/upgrade
 load ../../lib/debian
 
 PACKAGES=(heddle heddle-netd heddle-podman)
@@ -171,6 +172,25 @@ in_cluster() {
 	on_machine a test -e /etc/cni/net.d/zz-heddle-web.conflist # a configuration, which a removal keeps
 	apt_get purge "${PACKAGES[@]}"
 	diff <(echo "$before") <(files)
+}
+
+@test "an upgrade keeps running units running, and leaves stopped optional units stopped" {
+	install_all old
+	upgrade_read_units < <(on_machine a dpkg -L "${PACKAGES[@]}")
+	assert_upgrade_keeps_running install_all new
+	assert_upgrade_keeps_stopped apt_get install --reinstall '/debs/new/heddle*.deb'
+}
+
+@test "a first installation, and one after a removal, start only the default units" {
+	for _ in first again; do
+		install_all new
+		diff <(printf '%s\n' heddle-{docker.socket,netd.service,netd.socket,repair.service}) \
+			<(on_machine a systemctl list-units --plain --no-legend 'heddle*' | awk '$1 != "heddle-docker-sync.service" { print $1 }' | sort)
+		upgrade_read_units < <(on_machine a dpkg -L "${PACKAGES[@]}")
+		upgrade_start_units
+		apt_get remove "${PACKAGES[@]}"
+		no_process
+	done
 }
 
 # ---- Docker -----------------------------------------------------------------------

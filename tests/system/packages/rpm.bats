@@ -12,6 +12,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
 load ../../lib/systemd
+load ../../lib/upgrade
 
 CRIO_DROP_IN=/etc/crio/crio.conf.d/40-heddle.conf
 RPM_PLUGINS=/usr/libexec/heddle/cni
@@ -142,6 +143,17 @@ first_network() {
 		/etc/heddle/netd.conf
 	END
 	[[ -z $(find "$BATS_TEST_TMPDIR/a/kept/layers/upper/usr" -name '*heddle*') ]]
+}
+
+@test "an upgrade keeps running units running, and leaves stopped optional units stopped" {
+	power_on
+	machine_rpm -i /rpms/old.rpm
+	upgrade_read_units < <(on_machine a rpm -ql heddle)
+	assert_upgrade_keeps_running machine_rpm -U /rpms/new.rpm
+	# A running Docker is no reason to start a disabled heddle-docker-sync.
+	on_machine a sh -ec 'printf "[Service]\nExecStart=sleep infinity\n" >/etc/systemd/system/docker.service
+		systemctl daemon-reload; systemctl start docker'
+	assert_upgrade_keeps_stopped machine_rpm --reinstall /rpms/new.rpm
 }
 
 # slow_mebibytes: how many of 64 MiB from www to the container app take the kernel's normal path

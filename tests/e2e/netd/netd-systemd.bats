@@ -450,3 +450,13 @@ serve() { on_machine a ip netns exec "$1" timeout 1800 socat TCP-LISTEN:80,fork,
 	journal | grep -i 'names' && return 1
 	return 0
 }
+
+@test "the tests' teardown sees a crash that systemd has hidden by a restart" {
+	has_crashed() { [[ -n $(machine_print_netd_crashes a) ]]; }
+	unit start
+	not has_crashed
+	on_machine a kill -SEGV "$(property MainPID)"
+	wait_for has_crashed
+	# Otherwise this test's own teardown would fail.
+	on_machine a journalctl --rotate --vacuum-size=1
+}

@@ -99,10 +99,10 @@ $(BUILD)/unit/plugins/dhcp_two_servers_test: HEDDLE_LDFLAGS += $(addprefix -Xlin
 	setsockopt ioctl addr_conflict_probe netns_open netns_cookie netns_run_inside dhcp_confined_acquire dhcp_confined_renew dhcp_address_snapshot \
 	dhcp_address_remove dhcp_address_restore)
 
-# A program with planted faults.  It has the sanitizers in every build.
+# A program with planted faults.  It has the sanitizers in every build, and is linked like netd, which hides the most symbols.
 $(BUILD)/obj/tests/lib/c/memory-faults.o: HEDDLE_CFLAGS += $(SANITIZERS)
 $(BUILD)/memory-faults: $(BUILD)/obj/tests/lib/c/memory-faults.o $(LIBA)
-	$(call link,$(SANITIZERS) $(SANITIZER_LOG) $(HEDDLE_LDLIBS))
+	$(call link,$(SANITIZERS) $(SANITIZER_LOG) $(filter-out $(SANITIZER_LOG),$(NETD_LIBS)))
 
 # For suites of tests/system that download packages.  The tests of a file build on each other, so none can be repeated alone.
 RUN_SYSTEM := JOBS=2 RECHECK=0 HEDDLE_SLOW=1 tests/run -o -t 7200

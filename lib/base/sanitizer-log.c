@@ -26,12 +26,11 @@ struct sanitizer_log {
 static struct sanitizer_log *shared_log;
 static size_t capacity;
 
-void sanitizer_log_open(void) __attribute__((constructor));
 /* The sanitizers' libraries call this with all that they print. */
 void __sanitizer_on_print(const char *text)
 	__attribute__((visibility("default"), no_sanitize("address", "undefined")));
 
-void sanitizer_log_open(void)
+__attribute__((constructor)) static void map_log(void)
 {
 	const char *path = secure_getenv("HEDDLE_SANITIZER_LOG");
 	AUTO_FD int fd = -1;

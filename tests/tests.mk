@@ -48,7 +48,10 @@ E2E := $(filter-out $(if $(NO_ARCHIVE),$(ARCHIVE_TESTS)),$(sort $(wildcard tests
 # Not with sanitizers, which take three times as long: engines run code that the other tests run, too.
 NOT_SAN := $(if $(SAN),tests/e2e/engines/% %/make-install.bats %/installed-plugins.bats %/components.bats %/parallel.bats)
 # BASE=COMMIT leaves out the tests that CHANGED=COMMIT runs, as .ci/run begins with those.  The simulator and make.bats run there or
-# not at all: with unchanged sources and fixed seeds they would repeat their last result.
+# not at all: with unchanged sources and fixed seeds they would repeat their last result.  A BASE in the environment is meant for .ci/run.
+ifneq ($(origin BASE),command line)
+BASE :=
+endif
 LEFT_TO_CHANGED = $(if $(BASE),$(sort $(call tests_of,$(call files_since,$(BASE))) $(SIM) tests/e2e/command/make.bats))
 # The order in which files start.  The longest come first, and those of netd, which mostly wait, alternate with the others.
 LONGEST := $(patsubst %,tests/e2e/%.bats,netd/netd-faults netd/netd-restrictive-networks plugins/dhcp engines/service-rolling-update)
@@ -104,7 +107,7 @@ $(BUILD)/obj/tests/lib/c/memory-faults.o: HEDDLE_CFLAGS += $(SANITIZERS)
 $(BUILD)/memory-faults: $(BUILD)/obj/tests/lib/c/memory-faults.o $(LIBA)
 	$(call link,$(SANITIZERS) $(SANITIZER_LOG) $(filter-out $(SANITIZER_LOG),$(NETD_LIBS)))
 
-# For suites of tests/system that download packages.  The tests of a file build on each other, so none can be repeated alone.
+# For suites of tests/system that download packages.  Their files take too long to be repeated.
 RUN_SYSTEM := JOBS=2 RECHECK=0 HEDDLE_SLOW=1 tests/run -o -t 7200
 
 # $(call run_tests,TESTS).  To `built` and `check`, an empty list would mean all tests.

@@ -108,8 +108,8 @@ netd_reap_if_dead() { [[ -z ${NETD_PIDS[$1]:-} ]] || ! is_dead "${NETD_PIDS[$1]}
 assert_no_netd_crashed() {
 	[[ -n ${NETD_CRASHES:-} ]] || return 0
 	echo "$NETD_CRASHES" >&2
-	# bats looks only at the status of the last command of teardown(), which may be another.
-	BATS_TEST_COMPLETED=
+	# bats looks only at the status of the last command of teardown() or teardown_file(), which may be another.
+	BATS_TEST_COMPLETED='' BATS_SETUP_FILE_COMPLETED=''
 	return 1
 }
 

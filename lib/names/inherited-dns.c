@@ -193,11 +193,12 @@ bool inherited_dns_needs_port53_field(const char *sandbox, const struct zone_ent
 	AUTO(allow_list_clear) struct allow_list list = { 0 };
 	struct allow_flow first;
 
-	if (!entry->port53_entries || entry->upstream_servers ||
+	if (!entry->port53_entries ||
 	    allow_list_parse(entry->port53_entries, ALLOW_EGRESS, &list, NULL) < 0 ||
-	    allow_list_has_kind(&list, ALLOW_DEV))
+	    !allow_list_has_kind(&list, ALLOW_DEV))
 		return false;
 	files = docker_dns_load_files(sandbox, NULL);
 
-	return get_query_flow(&files.view, 0, &first) && !allow_list_permits(&list, &first);
+	return get_query_flow(&files.view, 0, &first) &&
+	       is_refused_without_vpn(&files.view, NULL, &first);
 }

@@ -5,7 +5,7 @@
 # Host r is the router, with the servers ROUTER (which answers 192.0.2.7), PUBLIC (.8) and OTHER (.9).
 #
 # covers: lib/names/inherited-dns.* drivers/docker/{record-dns-servers.c,dns-lookup.c,dockerd-store.*} cli/doctor/docker-dns.c
-# covers: lib/base/allow-flow.* tests/stored/zone-4.txt
+# covers: lib/base/allow-flow.* tests/stored/{zone-4.txt,docker-sandbox-2.json}
 
 # shellcheck disable=SC2154,SC2016 # variables of the libraries; programs for other shells
 
@@ -36,7 +36,7 @@ teardown() { docker_teardown; hosts_teardown; }
 
 use_servers() { printf 'nameserver %s\n' "$@" | on_host a tee /run/resolv >/dev/null; }
 allow() { heddle a network update --allow-egress "$1" web; }
-remove_port53_field() { on_host a sh -c 'sed -i "s/ port53=[^ ]*//" /run/heddle/names/*/web'; }
+remove_port53_field() { on_host a sh -c 'sed -i "s/ port53=[^ ]*//" /run/heddle/names/*/"$0"' "$1"; }
 
 # stays_inside CONTAINER: its queries get no address, and reach none of the router's servers
 stays_inside() {
@@ -94,17 +94,6 @@ stays_inside() {
 	run_tracked app web
 	wait_for resolves app www.example.com 192.0.2.7
 
-	# A zone file of 2.5.0 needs a repair only if the list refuses the server.
-	remove_port53_field
-	heddle a repair
-	resolves app www.example.com 192.0.2.7
-	remove_port53_field
-	on_host a sh -c 'sed -i "/ host=/s/$/ $0/" /run/heddle/names/*/web' "$(grep -o 'port53=.*' "$TOP_DIR/tests/stored/zone-4.txt")"
-	resolves app www.example.com 192.0.2.7
-	allow internet,lan
-	remove_port53_field
-	heddle a check app
-
 	allow dev=wg0,dns
 	stays_inside app
 	allow dev=wg0:443,internet
@@ -132,4 +121,42 @@ stays_inside() {
 	heddle a ${fix#heddle }
 	resolves app www.example.com 192.0.2.7
 	[[ $(heddle a doctor) != *$ROUTER* ]]
+}
+
+# edit_state CONTAINER FILTER: replace its sandbox's state; jq's FILTER has the stored sample as $stored[0]
+edit_state() {
+	local file
+	file=/run/heddle/docker-sandboxes/$(basename "$(docker a inspect -f '{{.NetworkSettings.SandboxKey}}' "$1")")
+	wait_for on_host a jq -e '.init and .inheritedDNSIsFinal' "$file"
+	on_host a sh -c 'jq --slurpfile stored "$1" "$2" "$0" >/run/state && mv /run/state "$0"' \
+		"$file" "$TOP_DIR/tests/stored/docker-sandbox-2.json" "$2"
+}
+
+@test "the stored samples are read; a container of 2.5.0 passes check and doctor, and a repair respects its dev= entry" {
+	(($(docker_major a) < 28)) || skip "this Docker asks the host's servers from the host"
+	network_new a web --subnet 10.7.1.0/24 -o allow-egress=internet
+	run_tracked app web
+	wait_for resolves app www.example.com 192.0.2.7
+
+	edit_state app '{path, pid, init, endpoints, names, tags} as $own | $stored[0] + $own'
+	remove_port53_field web
+	on_host a sh -c 'sed -i "/ host=/s/$/ $0/" /run/heddle/names/*/web' "$(grep -o 'port53=.*' "$TOP_DIR/tests/stored/zone-4.txt")"
+	resolves app www.example.com 192.0.2.7
+
+	remove_port53_field web
+	heddle a check app
+	heddle a doctor
+	allow dns
+	resolves app www.example.com 192.0.2.7
+
+	network_new a wg --subnet 10.7.2.0/24 -o allow-egress=dev=wg0,dns
+	docker a network connect wg app
+	wait_for on_host a sh -c 'grep -q " app," /run/heddle/names/*/wg'
+	remove_port53_field web
+	remove_port53_field wg
+	heddle a repair
+	stays_inside app
+	allow internet
+	heddle a repair
+	stays_inside app
 }

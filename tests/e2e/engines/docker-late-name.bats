@@ -18,6 +18,7 @@ setup() {
 	container_new a dock
 	mock_api_start
 	driver_start a
+	WATCHER=$!
 	[[ $(driver_call a NetworkDriver.CreateNetwork '{"NetworkID": "n1", "Options": {"com.docker.network.generic": {"network": "web"}}}') == '{}' ]]
 	join_endpoint
 }
@@ -106,6 +107,8 @@ kill_waiter() { waiters | xargs kill -KILL && wait_for has_no_waiter; }
 	kill_waiter
 	[[ $(findings) == "warning: Docker's endpoint e1 on the network web has no container"*'heddle repair' ]]
 	[[ $(heddle a repair) == 'left e1 eth0 of web: '*'dockerd lists no container for it'* ]]
+	# The watcher retries on a timer, and could find the names before the repair does.
+	kill_and_wait "$WATCHER"
 	on_host a touch /run/listed
 	[[ $(heddle a repair --dry-run) == 'would repair e1 eth0 of web: '* ]]
 	not has_names

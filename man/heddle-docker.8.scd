@@ -222,13 +222,14 @@ Docker 27 and earlier query the host's name servers from the container's namespa
 those queries. Under *internet* or *dns*, the resolver sends a query for an outside name to heddle-names instead, if all of this holds at that moment:
 
 - Neither the container nor dockerd has *--dns*.
-- The container's main routing table leads to those servers through the gateway of a network whose allow-list refuses UDP port 53 of the first one.
-- None of the container's allow-lists has a *dev=* entry.
+- The container's main routing table leads to those servers through the gateway of a network whose allow-list refuses UDP port 53 of each of them.
+- None of the container's allow-lists has a *dev=* entry. Lists that are only audited, and those of networks with *--disable-dns*, do not count.
 - The container has no tunnel interface. While its VPN client has not created one, or has deleted it, queries therefore leave from the host.
 - The kernel is Linux 5.13 or later. *heddle doctor* and *heddle why* do not test this condition.
 
 Such a query waits up to four seconds while a new neighbour's names are unread. If the container is also on another driver's network, names without a dot stay with
-Docker's resolver. Where the allow-list still refuses the queries, *heddle doctor* and *heddle why* name the entry that allows them.
+Docker's resolver. Where the allow-list still refuses the queries, *heddle doctor* and *heddle why* name the entry that allows them. Under
+*dev=*, doctor advises *--dns-servers* instead.
 
 For a container on another host, *heddle service ps* and *heddle names* may show the endpoint ID instead of Docker's container ID if the
 container's names total more than about 300 characters.

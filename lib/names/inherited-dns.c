@@ -138,7 +138,9 @@ static bool is_refused_without_vpn(const struct docker_dns_view *view, const cha
 	return is_refused;
 }
 
-/* The list is applied to the first server alone: Docker may wait four seconds before it tries the next. */
+/*
+ * If a later server is allowed or routed elsewhere, Docker falls back to it.  Those queries keep their path, which may be a VPN.
+ */
 static enum inherited_dns_path choose_path(const struct docker_dns_view *view, struct nl *nl,
 					   const struct allow_flow *first)
 {
@@ -149,10 +151,13 @@ static enum inherited_dns_path choose_path(const struct docker_dns_view *view, s
 		return INHERITED_DNS_ELSEWHERE;
 	if (!is_refused_without_vpn(view, network, first) || may_have_tunnel(nl))
 		return INHERITED_DNS_DIRECT;
-	for (size_t i = 1; get_query_flow(view, i, &next); i++)
-		if (find_carrying_network(view, nl, &next.peer) != network &&
-		    route_lookup_oif(nl, NULL, &next.peer, NULL) != 0)
+	for (size_t i = 1; get_query_flow(view, i, &next); i++) {
+		if (route_lookup_oif(nl, NULL, &next.peer, NULL) == 0)
+			continue;
+		if (find_carrying_network(view, nl, &next.peer) != network ||
+		    !is_refused_without_vpn(view, network, &next))
 			return INHERITED_DNS_DIRECT;
+	}
 
 	return INHERITED_DNS_REDIRECTED;
 }

@@ -86,6 +86,18 @@ stays_inside() {
 	resolves app www.example.com 192.0.2.7
 }
 
+@test "a container that may ask the host's second server still falls back to it" {
+	(($(docker_major a) < 28)) || skip "this Docker asks the host's servers from the host"
+	use_servers $ROUTER $PUBLIC
+	network_new a web --subnet 10.7.1.0/24 -o allow-egress=dns
+	run_tracked app web
+	wait_for resolves app www.example.com 192.0.2.7
+	allow internet
+	falls_back() { [[ $(lookup app www.example.com A wait=10) == 'NOERROR 192.0.2.8' ]]; }
+	wait_for falls_back
+	heddle a doctor
+}
+
 @test "no query is redirected under dev=, beside a tunnel or past another gateway; the command of doctor and why helps" {
 	local fix="heddle network update --allow-egress-add $ROUTER:53/udp web"
 	(($(docker_major a) < 28)) || skip "this Docker asks the host's servers from the host"

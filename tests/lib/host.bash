@@ -93,6 +93,7 @@ wireguard_stop() {
 # which tests send, hosts_teardown will fail.
 netd_reap() {
 	local status=0
+	[[ -n ${NETD_PIDS[$1]:-} ]] || return 1
 	wait "${NETD_PIDS[$1]}" || status=$?
 	unset "NETD_PIDS[$1]"
 	case $status in

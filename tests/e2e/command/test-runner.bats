@@ -62,7 +62,7 @@ run_tests() {
 }
 
 @test "a host's teardown fails if netd has crashed, unless the test has killed it" {
-	write_tests crash 'end_with ABRT' 'end_with ABRT; netd_start a' 'end_with ABRT; host_stop a' 'end_with KILL' 'netd_kill a' 'netd_stop a'
+	write_tests crash 'end_with ABRT' 'end_with ABRT; netd_start a' 'end_with ABRT; host_stop a' 'end_with KILL' 'netd_kill a; host_stop a' 'netd_stop a'
 	printf '%s\n' "load $TOP_DIR/tests/lib/cluster" 'setup() { hosts_setup; host_start a; netd_start a; }' \
 		'teardown() { hosts_teardown; true; }' 'end_with() { netd_signal a "$1"; wait_for is_dead "${NETD_PIDS[a]}"; }' >>"$DIR/crash.bats"
 	RECHECK_LIMIT=0 run_tests crash

@@ -41,6 +41,8 @@ struct member_path {
 	struct node_id id;
 	struct ip_addr local, remote; /* the advertised addresses that the rest is about */
 	bool needs_check, is_vxlan_lost;
+	/* A fault is in the log, and its end is not.  Its cause may go before the member answers. */
+	bool awaits_recovery;
 	unsigned int n_unanswered;     /* since the last answer, up to SILENT_AFTER */
 	ms_t probed_at, next_probe_at; /* the last probe, and the next */
 	ms_t received_at;	       /* its last message while probes went unanswered; 0: none */
@@ -276,10 +278,13 @@ static void update_fault(const struct cluster *c, struct nl *nl, struct member_p
 	else if (!p->held_back_since)
 		p->held_back_since = cluster_now_ms(c);
 	fault = describe_fault(c, nl, p, peer);
-	if (fault && (!p->fault || strcmp(fault, p->fault) != 0))
+	if (fault && (!p->fault || strcmp(fault, p->fault) != 0)) {
 		log_warning("%s", fault);
-	else if (!fault && p->fault && !p->needs_check)
+		p->awaits_recovery = true;
+	} else if (!fault && p->awaits_recovery && !p->needs_check) {
 		log_info("node %s answers again, by %s", peer->name, p->out_ifname);
+		p->awaits_recovery = false;
+	}
 	free(p->fault);
 	p->fault = fault;
 }

@@ -158,6 +158,17 @@ all_name() {
 	done
 }
 
+@test "netd logs a member's recovery even if the fault's cause has gone before its answer" {
+	has_fault() { netd_ask a node.list | grep -q '"fault"'; }
+	netd_signal b STOP
+	on_host a ip route add unreachable 10.99.0.2
+	wait_for has_fault
+	on_host a ip route delete unreachable 10.99.0.2
+	wait_for not has_fault
+	netd_signal b CONT
+	wait_for log_has a 'node b answers again, by eth0'
+}
+
 @test "a wrong route, a link that is down and a lost address are named alike everywhere" {
 	on_host a sh -ec 'ip link add vpn0 up type veth peer name far; ip link set far up; ip route add default dev vpn0 table 52
 		ip rule add to 10.99.0.2 lookup 52'

@@ -27,6 +27,7 @@ static struct sanitizer_log *shared_log;
 static size_t capacity;
 
 /* The sanitizers' libraries call this with all that they print. */
+/* NOLINTNEXTLINE(bugprone-reserved-identifier): the name is theirs */
 void __sanitizer_on_print(const char *text)
 	__attribute__((visibility("default"), no_sanitize("address", "undefined")));
 

@@ -146,6 +146,17 @@ bridge_index() { on_host a ip -j link show type bridge | jq '.[].ifindex'; }
 
 restarted() { [[ $(property NRestarts) == "$1" && $(property ActiveState) == active ]] && netd_answers a; }
 
+has_crashed() { [[ -n $(machine_print_netd_crashes a) ]]; }
+
+@test "the tests' teardown sees a crash that systemd has hidden by a restart" {
+	unit start
+	not has_crashed
+	on_machine a kill -SEGV "$(property MainPID)"
+	wait_for has_crashed
+	# Otherwise this test's own teardown would fail.
+	on_machine a journalctl --rotate --vacuum-size=1
+}
+
 @test "a stop keeps the data plane, a start adopts it, and a crash triggers a restart" {
 	two_hosts
 	local web bridge
@@ -449,14 +460,4 @@ serve() { on_machine a ip netns exec "$1" timeout 1800 socat TCP-LISTEN:80,fork,
 	on_machine a "$PY_DIR/dns.py" ask /run/netns/ <<<"app db A soon: NOERROR $(container_address b db 4)"
 	journal | grep -i 'names' && return 1
 	return 0
-}
-
-@test "the tests' teardown sees a crash that systemd has hidden by a restart" {
-	has_crashed() { [[ -n $(machine_print_netd_crashes a) ]]; }
-	unit start
-	not has_crashed
-	on_machine a kill -SEGV "$(property MainPID)"
-	wait_for has_crashed
-	# Otherwise this test's own teardown would fail.
-	on_machine a journalctl --rotate --vacuum-size=1
 }

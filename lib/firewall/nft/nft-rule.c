@@ -322,6 +322,12 @@ static bool is_packet_data(const struct field *f)
 	return f->source == PAYLOAD || (f->source == CT_ORIGINAL && f->key != NFT_CT_ZONE);
 }
 
+/* Whether @f is an interface's name or kind.  An IPv6 next hop has the same length. */
+static bool is_name_field(const struct field *f)
+{
+	return f->len == 16 && !is_packet_data(f) && f->source != RT;
+}
+
 /*
  * Encode a value: payload in network byte order, metadata in host order.  Return: the number of
  * bytes to compare, which is smaller than the field for a name prefix.
@@ -333,7 +339,7 @@ static uint32_t parse_nft_field_value(const struct parser *p, const struct field
 	uint64_t value;
 
 	memset(ret, 0, 16);
-	if (!is_packet_data(f) && f->len == 16) {
+	if (is_name_field(f)) {
 		memcpy(ret, text, len);
 		return len > 0 && text[len - 1] == '*' ? (uint32_t)len - 1 : f->len;
 	}
@@ -604,7 +610,7 @@ static void parse_field_assignment(struct parser *p, const struct field *field)
 static void parse_nft_comparison(struct parser *p, const struct field *f, bool negated)
 {
 	static const uint8_t zero[16];
-	const bool is_name = !is_packet_data(f) && f->len == 16;
+	const bool is_name = is_name_field(f);
 	char text[TOKEN_SIZE], *slash = NULL, *dash = NULL;
 	uint8_t from[16], to[16], mask[16] = { 0 };
 	struct nftnl_expr *expr;

@@ -2,12 +2,16 @@
 /* allow-lists - doctor's check of the networks' allow-lists; a list that works is no finding */
 #include <linux/rtnetlink.h>
 #include <net/if_arp.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "cli/doctor/ask-engines.h"
 #include "cli/doctor/doctor.h"
 #include "host/networks/tunnel-dns.h"
 #include "host/why/allow-list-steps.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/json.h"
+#include "lib/docker/endpoint-record.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/kernel/link.h"
@@ -16,6 +20,8 @@
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
+
+#define LAST_DOCKER_WITH_WINDOW 27
 
 /*
  * Without a gateway every destination is its own next hop, which the rules take for the LAN.
@@ -130,18 +136,62 @@ static int check_network(struct doctor *d, const struct network *net, struct rou
 	return 0;
 }
 
+static bool has_enforced_list(const struct network *net)
+{
+	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
+
+	return firewall.egress.drops_unlisted || firewall.ingress.is_enforced_allow_list;
+}
+
 /* Return: a network whose bridge uses TC_MARK_FILTER_BIT, or NULL. */
 static const struct network *find_enforcing_network(const struct doctor *d)
 {
-	for (const struct network *net = d->store.networks;
-	     net < d->store.networks + d->store.n_networks; net++) {
-		const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
+	for (size_t i = 0; i < d->store.n_networks; i++)
+		if (has_enforced_list(&d->store.networks[i]))
+			return &d->store.networks[i];
 
-		if (firewall.egress.drops_unlisted || firewall.ingress.is_enforced_allow_list)
-			return net;
+	return NULL;
+}
+
+/* Return: an endpoint of @net for which dockerd adds a spare interface, or NULL. */
+static const struct inventory_endpoint *find_endpoint_with_spare(const struct doctor *d,
+								 const struct network *net)
+{
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
+		AUTO(docker_endpoint_freep) struct docker_endpoint *record = NULL;
+
+		if (ep->engine_container_id && strcmp(ep->network, net->name) == 0)
+			record = docker_endpoint_load(ep->container_id);
+		if (record && docker_endpoint_expects_spare(record))
+			return ep;
 	}
 
 	return NULL;
+}
+
+/* Up to Docker 27, a container runs before the driver can guard its spare (drivers/docker/join-wait.h). */
+static void check_spares(struct doctor *d)
+{
+	AUTO_JSON json_t *info = NULL;
+
+	for (const struct network *net = d->store.networks;
+	     net < d->store.networks + d->store.n_networks; net++) {
+		const struct inventory_endpoint *ep =
+			has_enforced_list(net) ? find_endpoint_with_spare(d, net) : NULL;
+		const char *version;
+		long major;
+
+		if (!ep)
+			continue;
+		if (!info && !doctor_has_answer(d, ENGINE_DOCKER, engine_get_docker_info(&info)))
+			return;
+		version = json_text(info, "ServerVersion");
+		major = strtol(version, NULL, 10);
+		if (major > 0 && major <= LAST_DOCKER_WITH_WINDOW)
+			doctor_report(d, CAUSE_ALLOW_LIST_BESIDE_SPARE, net->name, ep->display_name,
+				      version);
+	}
 }
 
 static void check_mark_bit(struct doctor *d, const struct network *net, const char *plugin,
@@ -168,6 +218,7 @@ int doctor_check_allow_lists(struct doctor *d, struct err *e)
 		check_mark_bit(d, &d->store.networks[i], "portmap", "markMasqBit");
 		r = check_network(d, &d->store.networks[i], &routes, e);
 	}
+	check_spares(d);
 
 	return r;
 }

@@ -6,6 +6,7 @@
  * the default route on purpose, and an unrelated event must not bring it back.
  */
 #include <errno.h>
+#include <limits.h>
 #include <linux/netlink.h>
 #include <linux/rtnetlink.h>
 #include <netinet/icmp6.h>
@@ -23,6 +24,7 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "drivers/docker/dockerd-store.h"
 #include "drivers/docker/driver.h"
 #include "drivers/docker/sandbox.h"
 
@@ -35,7 +37,34 @@
 
 /* ---- Docker's order of endpoints ------------------------------------------ */
 
-/* dockerd does not pass gw-priority to drivers, so it is kept from the last `docker inspect`. */
+/* @network: an entry of a container's NetworkSettings.Networks, or NULL.  Up to Docker 27 it has no priority. */
+static void set_gateway_priority(json_t *all, const char *endpoint_id, const json_t *network)
+{
+	const json_int_t priority = json_integer_value(json_object_get(network, "GwPriority"));
+
+	if (network)
+		json_object_set_new(all, endpoint_id, json_integer(priority));
+}
+
+/* Add the priorities that @all lacks from dockerd's files, because `docker inspect` waits for the end of the start. */
+static void add_stored_priorities(const struct sandbox *s, json_t *all)
+{
+	AUTO_JSON json_t *container = NULL;
+
+	for (size_t i = 0; i < s->endpoints.count; i++) {
+		const struct docker_endpoint *endpoint = s->endpoints.items[i];
+
+		if (json_object_get(all, endpoint->id))
+			continue;
+		if (!container)
+			container = dockerd_store_read_sandbox_container(s->netns_path);
+		set_gateway_priority(all, endpoint->id,
+				     dockerd_store_find_endpoint(container,
+								 endpoint->docker_network_id));
+	}
+}
+
+/* dockerd does not pass gw-priority to drivers, so it is kept in the state. */
 static void record_gateway_priorities(struct sandbox *s)
 {
 	const json_t *settings = json_object_get(s->container_inspect, "NetworkSettings"), *network;
@@ -46,8 +75,9 @@ static void record_gateway_priorities(struct sandbox *s)
 		json_object_set_new(s->state_file_json, "priorities", all = json_object());
 	/* Merged, not replaced: the response may predate an endpoint that is already known. */
 	json_object_foreach(json_object_get(settings, "Networks"), name, network)
-		json_object_set(all, json_text(network, "EndpointID"),
-				json_object_get(network, "GwPriority"));
+		set_gateway_priority(all, json_text(network, "EndpointID"), network);
+	if (s->endpoints.count > 1)
+		add_stored_priorities(s, all);
 }
 
 static json_int_t get_gateway_priority(const struct sandbox *s, const char *endpoint_id)
@@ -57,14 +87,26 @@ static json_int_t get_gateway_priority(const struct sandbox *s, const char *endp
 }
 
 /*
+ * Return: the endpoint's priority.  During `docker network connect` dockerd's files do not have it yet, and an open network
+ * then ranks last, so that it does not take the default route from one with an allow-list.
+ */
+static json_int_t rank_endpoint(const struct sandbox *s, const struct docker_endpoint *endpoint)
+{
+	if (!json_object_get(json_object_get(s->state_file_json, "priorities"), endpoint->id) &&
+	    !endpoint->has_enforced_list && sandbox_has_enforced_list(s))
+		return LLONG_MIN;
+
+	return get_gateway_priority(s, endpoint->id);
+}
+
+/*
  * dockerd's order: by priority, then dual-stack first, then by name.  An endpoint with published
  * ports precedes a macvlan.
  */
 static bool has_gateway_precedence(const struct sandbox *s, const struct docker_endpoint *a,
 				   const struct docker_endpoint *b)
 {
-	const json_int_t priority_a = get_gateway_priority(s, a->id),
-			 priority_b = get_gateway_priority(s, b->id);
+	const json_int_t priority_a = rank_endpoint(s, a), priority_b = rank_endpoint(s, b);
 	const bool a_publishes = a->port_allocator != DOCKER_PORTS_NONE;
 	const bool b_publishes = b->port_allocator != DOCKER_PORTS_NONE;
 
@@ -161,16 +203,6 @@ default_route_choose_port_endpoint(const struct sandbox *s, enum docker_port_all
 
 /* ---- the spare interface -------------------------------------------------- */
 
-static bool expects_gwbridge_link(const struct sandbox *s)
-{
-	for (size_t i = 0; i < s->endpoints.count; i++)
-		if (s->endpoints.items[i]->port_allocator == DOCKER_PORTS_BY_DOCKERD ||
-		    s->endpoints.items[i]->has_spare_for_exposed_ports)
-			return true;
-
-	return false;
-}
-
 /*
  * Return: the index of the container's veth whose peer is a port of docker_gwbridge, or 0.  @port:
  * gets that peer.
@@ -231,7 +263,7 @@ int default_route_find_spare(struct sandbox *s, struct err *e)
 	struct link port = { 0 };
 	int r = 0;
 
-	if (expects_gwbridge_link(s))
+	if (sandbox_expects_spare(s))
 		r = find_gwbridge_link(s->container_nl, &port, e);
 	if (r < 0)
 		return r;
@@ -243,7 +275,7 @@ int default_route_find_spare(struct sandbox *s, struct err *e)
 					json_object_get(saved_spare, "ports"));
 		json_object_del(s->state_file_json, "spare");
 		return has_route || json_object_get(s->state_file_json, "displaced") ||
-		       !expects_gwbridge_link(s);
+		       !sandbox_expects_spare(s);
 	}
 	json_object_del(s->state_file_json, "released");
 	if (json_integer_value(json_object_get(saved_spare, "index")) == s->spare_ifindex)
@@ -353,7 +385,7 @@ bool default_route_has_lost_spare_to_lan(const struct sandbox *s)
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	bool has_lan = false;
 
-	if (s->spare_ifindex || !expects_gwbridge_link(s) ||
+	if (s->spare_ifindex || !sandbox_expects_spare(s) ||
 	    link_list_all(s->container_nl, &links, NULL) < 0)
 		return false;
 	for (size_t i = 0; i < links.count; i++)
@@ -371,7 +403,7 @@ bool default_route_restore_spare(const struct sandbox *s)
 	struct route route = { .dst.addr.family = AF_INET, .scope = -1 };
 	struct link spare, port;
 
-	if (expects_gwbridge_link(s))
+	if (sandbox_expects_spare(s))
 		return false;
 	netns = netns_open(s->netns_path, NULL);
 	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &container_nl, NULL) < 0)
@@ -472,7 +504,7 @@ static const struct docker_endpoint *choose_default_gateway(const struct sandbox
 		    (!first || has_gateway_precedence(s, endpoint, first)))
 			first = endpoint;
 	}
-	if (first && !s->spare_ifindex && expects_gwbridge_link(s) &&
+	if (first && !s->spare_ifindex && sandbox_expects_spare(s) &&
 	    !keeps_default_route(s, first, family))
 		return NULL;
 
@@ -496,7 +528,7 @@ static bool precedes_foreign_lans(const struct sandbox *s, const struct docker_e
 		has_lan = true;
 	}
 
-	return has_lan && expects_gwbridge_link(s);
+	return has_lan && sandbox_expects_spare(s);
 }
 
 /* dockerd's route has the lower metric.  It is noted, because dockerd will not add it again. */

@@ -31,11 +31,10 @@
 #include "drivers/docker/network-order.h"
 #include "drivers/docker/resolver.h"
 
-#define ORDER_WAIT_MS	 1000 /* after a Join; at boot dockerd's API takes much longer */
-#define ORDER_POLL_MS	 2
-#define DOCKER_ID_DIGITS 64
-#define ALIVE_LINKS	 8 /* remembered during a batch; further ones are looked up each time */
-#define STATE_MAX	 (16U << 20) /* bytes */
+#define ORDER_WAIT_MS 1000 /* after a Join; at boot dockerd's API takes much longer */
+#define ORDER_POLL_MS 2
+#define ALIVE_LINKS   8 /* remembered during a batch; further ones are looked up each time */
+#define STATE_MAX     (16U << 20) /* bytes */
 
 /* A JSON file that is only ever replaced as a whole. */
 struct cached_file {
@@ -283,27 +282,28 @@ static bool wait_for_network_order(struct lookup *l, const char *name, struct ra
 	return true;
 }
 
-/*
- * Whether Docker's resolver may know names on @network that heddle does not.  A Docker container has
- * only one name in a zone until `docker inspect` has added its short ID and aliases.  After a reboot
- * that happens for all containers at once, in any order.
- */
+static bool has_unread_names(const struct zone_entry *entry)
+{
+	return entry->names_state == ZONE_NAMES_UNREAD || entry->names_state == ZONE_NAMES_DELAYED;
+}
+
+static bool has_entry_with_unread_names(const struct dns_zone *zone)
+{
+	for (size_t i = 0; i < zone->n_entries; i++)
+		if (has_unread_names(&zone->entries[i]))
+			return true;
+
+	return false;
+}
+
+/* Whether Docker's resolver may know names on @network that heddle does not. */
 static bool may_lack_dockers_names(const struct lookup *l, const json_t *network)
 {
-	const struct dns_zone *net = NULL;
-
-	for (size_t i = 0; i < l->n_zones && !net; i++)
+	for (size_t i = 0; i < l->n_zones; i++)
 		if (strcmp(l->zones[i].name, json_text(network, "zone")) == 0)
-			net = &l->zones[i];
-	for (size_t i = 0; net && i < net->n_entries; i++) {
-		const struct zone_entry *entry = &net->entries[i];
+			return has_entry_with_unread_names(&l->zones[i]);
 
-		if (entry->owner_tag_key && entry->names[0] && !entry->names[1] &&
-		    strlen(entry->container_id) == DOCKER_ID_DIGITS)
-			return true;
-	}
-
-	return !net;
+	return true;
 }
 
 static void add_preceding_subnets(struct lookup_verdict *v, const json_t *network)
@@ -384,6 +384,36 @@ static bool is_known_to_docker(const struct lookup *l, const char *name)
 	return false;
 }
 
+/* Whether a container that dockerd has joined, but not told about yet, has @name. */
+static bool is_stored_name(const struct lookup *l, const char *name)
+{
+	for (size_t i = 0; i < l->n_zones; i++) {
+		const struct zone_entry *entry;
+		size_t cursor = 0;
+
+		while ((entry = zone_find_entry(&l->zones[i], NAMES_NAME, name, &cursor)))
+			if (entry->names_state == ZONE_NAMES_STORED)
+				return true;
+	}
+
+	return false;
+}
+
+static struct docker_dns_view get_policy_view(const struct lookup *l)
+{
+	return (struct docker_dns_view){ l->sandbox_state.doc, l->network_order.doc, l->zones,
+					 l->n_zones };
+}
+
+/* Whether to ask Docker's resolver for @name while dockerd starts: only that knows the order of the networks then. */
+static bool should_ask_starting_docker(const struct lookup *l, const char *name)
+{
+	const struct docker_dns_view view = get_policy_view(l);
+
+	return is_stored_name(l, name) &&
+	       docker_dns_choose_upstream(&view, name) == DOCKER_DNS_DOCKER;
+}
+
 /* heddle has found @q's name on the network at @position.  Decide whether to ask Docker too. */
 static struct lookup_verdict judge_found_name(const struct lookup *l, const struct dns_query *q,
 					      size_t position)
@@ -396,7 +426,10 @@ static struct lookup_verdict judge_found_name(const struct lookup *l, const stru
 	if (position != SIZE_MAX)
 		return check_preceding_networks(l, q, position);
 	/* After a reboot, another stack's names may be saved before this container's order. */
-	v.result = is_known_to_docker(l, q->name) ? LOOKUP_FALLBACK : LOOKUP_FOUND;
+	if (is_known_to_docker(l, q->name) || should_ask_starting_docker(l, q->name))
+		v.result = LOOKUP_FALLBACK;
+	else
+		v.result = LOOKUP_FOUND;
 
 	return v;
 }
@@ -409,8 +442,12 @@ void lookup_verdict_clear(struct lookup_verdict *v)
 
 void lookup_verdict_correct_rcode(const struct lookup_verdict *v, uint8_t *response, size_t len)
 {
-	if (v->name_exists && len >= DNS_HEADER && dns_rcode(response) == DNS_NXDOMAIN)
+	if (len < DNS_HEADER || dns_rcode(response) != DNS_NXDOMAIN)
+		return;
+	if (v->name_exists)
 		response[3] ^= DNS_NXDOMAIN;
+	else if (v->name_may_exist)
+		response[3] ^= DNS_NXDOMAIN ^ DNS_SERVFAIL;
 }
 
 bool lookup_verdict_prefers_docker(const struct lookup_verdict *v, const uint8_t *response,
@@ -548,12 +585,6 @@ static struct lookup_verdict look_up_name(struct lookup *l, const struct request
 
 /* ---- the upstream server -------------------------------------------------- */
 
-static struct docker_dns_view get_policy_view(const struct lookup *l)
-{
-	return (struct docker_dns_view){ l->sandbox_state.doc, l->network_order.doc, l->zones,
-					 l->n_zones };
-}
-
 /* Whether @q asks for the address of a container or link that only Docker's resolver knows. */
 static bool is_query_for_docker(const struct lookup *l, const struct dns_query *q)
 {
@@ -630,17 +661,9 @@ static void apply_forward_policy(struct lookup *l, const struct request *rq,
 	}
 }
 
-/* A Docker container has at most one name until `docker inspect` has added its short ID and aliases. */
-static bool has_unread_aliases(const struct zone_entry *entry)
-{
-	return entry->owner_tag_key && entry->n_addrs > 0 &&
-	       (!entry->names[0] || !entry->names[1]) &&
-	       strlen(entry->container_id) == DOCKER_ID_DIGITS;
-}
-
 /*
- * Whether the zone at index @i has changed within ALIAS_WAIT_MS, and has a container whose aliases are unread.  The age
- * limits the cost of a container that never gets a second name.
+ * Whether the zone at index @i has changed within ALIAS_WAIT_MS, and has a container whose names are unread.  The age
+ * limits the cost of a container whose names never come.
  */
 static bool has_new_container(const struct lookup *l, size_t i)
 {
@@ -652,47 +675,79 @@ static bool has_new_container(const struct lookup *l, size_t i)
 		return false;
 	age_ms = (int64_t)(now.tv_sec - st.st_mtim.tv_sec) * 1000 +
 		 (now.tv_nsec - st.st_mtim.tv_nsec) / 1000000;
-	if (age_ms < 0 || age_ms >= ALIAS_WAIT_MS)
-		return false;
-	for (size_t k = 0; k < l->zones[i].n_entries; k++)
-		if (has_unread_aliases(&l->zones[i].entries[k]))
+
+	return age_ms >= 0 && age_ms < ALIAS_WAIT_MS && has_entry_with_unread_names(&l->zones[i]);
+}
+
+static bool has_new_neighbour(const struct lookup *l)
+{
+	for (size_t i = 0; i < l->n_zones; i++)
+		if (has_new_container(l, i))
 			return true;
 
 	return false;
 }
 
+/* Whether the client has just joined a network, and its own names there are unread. */
+static bool is_new_client(const struct lookup *l)
+{
+	const struct docker_dns_view view = get_policy_view(l);
+
+	if (clock_ms() >= l->sandbox_state.loaded_at_ms + ALIAS_WAIT_MS)
+		return false;
+	for (size_t i = 0; i < l->n_zones; i++) {
+		const struct zone_entry *entry = docker_dns_find_own_entry(&view, i);
+
+		if (entry && has_unread_names(entry))
+			return true;
+	}
+
+	return false;
+}
+
+static bool is_listed_name(const struct docker_dns_view *view, const char *name)
+{
+	for (size_t i = 0; i < view->n_zones; i++) {
+		const struct zone_entry *entry = docker_dns_find_own_entry(view, i);
+
+		if (entry && dns_policy_is_listed(entry, name))
+			return true;
+	}
+
+	return false;
+}
+
 /*
- * Whether @rq may ask for a name that is not in its zone yet, and that Docker's resolver is not asked
+ * Whether the answer to @q may change with names that are not in their zone yet, and that Docker's resolver is not asked
  * for.  A server that binds to its service's name looks it up at once, and exits on NXDOMAIN; a client
  * may look a neighbour up as soon as dockerd has started it.  Where outside names resolve, only those
  * of one label are suspected.
  */
-static bool may_ask_for_unread_alias(const struct lookup *l, const struct request *rq)
+static bool should_wait_for_names(const struct lookup *l, const struct dns_query *q)
 {
 	const struct docker_dns_view view = get_policy_view(l);
-	const bool has_just_joined = clock_ms() < l->sandbox_state.loaded_at_ms + ALIAS_WAIT_MS;
-	bool is_unread = false;
 
-	if (docker_dns_choose_upstream(&view, rq->query.name) == DOCKER_DNS_DOCKER ||
-	    (!dns_query_is_single_label(&rq->query) && !docker_dns_is_closed(&view)))
+	if (docker_dns_choose_upstream(&view, q->name) == DOCKER_DNS_DOCKER)
 		return false;
-	for (const struct dns_zone *net = l->zones; net < l->zones + l->n_zones; net++) {
-		const struct zone_entry *entry;
-		struct ip_net ip;
-		size_t cursor = 0;
+	/* heddle-names relates a container's networks by its ID, and would judge by the one on which the query arrives. */
+	if (l->n_zones > 1 && is_new_client(l))
+		return true;
+	if ((!dns_query_is_single_label(q) && !docker_dns_is_closed(&view)) ||
+	    is_listed_name(&view, q->name))
+		return false;
 
-		if (ip_net_parse(json_text(rq->addresses, net->name), &ip) < 0)
-			continue;
-		while ((entry = zone_find_entry(net, NAMES_IP, &ip.addr, &cursor))) {
-			if (dns_policy_is_listed(entry, rq->query.name))
-				return false;
-			is_unread |= has_just_joined && (!entry->names[0] || !entry->names[1]);
-		}
-	}
-	for (size_t i = 0; i < l->n_zones && !is_unread && rq->query.type != DNS_PTR; i++)
-		is_unread = has_new_container(l, i);
+	return is_new_client(l) || (q->type != DNS_PTR && has_new_neighbour(l));
+}
 
-	return is_unread;
+/* Whether a starting dockerd has a container on one of the networks whose names cannot be read. */
+static bool has_delayed_names(const struct lookup *l)
+{
+	for (const struct dns_zone *zone = l->zones; zone < l->zones + l->n_zones; zone++)
+		for (size_t i = 0; zone->ever_had_delayed_names && i < zone->n_entries; i++)
+			if (zone->entries[i].names_state == ZONE_NAMES_DELAYED)
+				return true;
+
+	return false;
 }
 
 /* Answer the name of a container whose host is dead, which Docker's resolver would forward. */
@@ -756,16 +811,9 @@ static bool respond_from_wildcard(struct lookup *l, const struct request *rq)
 	return dns_rcode(rq->response) == DNS_OK && !is_query_for_docker(l, &rq->query);
 }
 
-/*
- * Whether `docker inspect` may be about to reveal something that overrides a wildcard: a new neighbour's
- * exact alias, or the networks and wildcards of a new client.
- */
-static bool is_inspection_pending(const struct lookup *l)
+/* Whether `docker inspect` is about to reveal the networks of a new client, whose names override a wildcard. */
+static bool is_order_pending(const struct lookup *l)
 {
-	for (size_t i = 0; i < l->n_zones; i++)
-		if (has_new_container(l, i))
-			return true;
-
 	return !l->network_order.doc && clock_ms() < l->sandbox_state.loaded_at_ms + ORDER_WAIT_MS;
 }
 
@@ -833,7 +881,7 @@ static void redirect_refused_query(const struct lookup *l, const struct request 
 		return;
 	v->heddle_names_ip = choose_names_server(json_object_get(l->sandbox_state.doc, "names"));
 	/* The name may turn out to be a new neighbour's alias. */
-	v->should_retry |= is_inspection_pending(l);
+	v->should_retry |= has_new_neighbour(l) || is_order_pending(l);
 }
 
 /* ---- the whole lookup ----------------------------------------------------- */
@@ -862,8 +910,8 @@ struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *q
 	v = look_up_name(l, &rq);
 	if (v.result == LOOKUP_UNKNOWN && respond_from_wildcard(l, &rq))
 		return (struct lookup_verdict){ .result = LOOKUP_FOUND,
-						.should_retry = is_inspection_pending(l) };
-	v.should_retry = v.result == LOOKUP_UNKNOWN && may_ask_for_unread_alias(l, &rq);
+						.should_retry = is_order_pending(l) };
+	v.should_retry = v.result == LOOKUP_UNKNOWN && should_wait_for_names(l, &rq.query);
 	v.name_exists = name_exists;
 	if (v.result == LOOKUP_UNKNOWN && respond_to_lost_name(l, &rq))
 		v.result = LOOKUP_FOUND;
@@ -871,6 +919,11 @@ struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *q
 		apply_forward_policy(l, &rq, &v);
 	if (v.result == LOOKUP_UNKNOWN && !ip_is_set(&v.heddle_names_ip))
 		redirect_refused_query(l, &rq, &v);
+	/* Docker's resolver has the names that heddle lacks, so its NXDOMAIN is certain. */
+	v.name_may_exist = (v.result == LOOKUP_FOUND || ip_is_set(&v.heddle_names_ip)) &&
+			   has_delayed_names(l);
+	if (v.result == LOOKUP_FOUND)
+		lookup_verdict_correct_rcode(&v, ret, *ret_len);
 
 	return v;
 }

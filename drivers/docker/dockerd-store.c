@@ -174,6 +174,11 @@ static json_t *read_sandbox_container(const char *bytes, size_t len, const char 
 	return dockerd_store_read_container(containers, json_text(record, "Cid"), "{");
 }
 
+static json_t *get_endpoints(const json_t *container)
+{
+	return json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
+}
+
 /*
  * Until its first start a container may refer to a network only as the user did, by @key: a name, or
  * the prefix of an ID.  Of several records with that name, all but the newest are deleted ones.
@@ -194,6 +199,42 @@ static const json_t *find_network_record(json_t *records, const char *key, const
 			found = record;
 
 	return found;
+}
+
+json_t *dockerd_store_read_sandbox_container(const char *sandbox)
+{
+	AUTO_FREE char *path = dockerd_data_root_get_path(DOCKERD_DATABASE);
+	size_t len = 0;
+	AUTO_FREE char *bytes = read_dockerd_file(path, &len);
+	AUTO_JSON json_t *records = NULL;
+	json_t *container, *endpoint;
+	const char *key;
+
+	if (!bytes)
+		return NULL;
+	container = read_sandbox_container(bytes, len, sandbox);
+	if (!container)
+		return NULL;
+	(void)json_object_set(container, "Id", json_object_get(container, "ID"));
+	records = scan_network_records(bytes, len);
+	json_object_foreach(get_endpoints(container), key, endpoint)
+		(void)json_object_set(endpoint, "NetworkID",
+				      json_object_get(find_network_record(records, key, endpoint),
+						      "id"));
+
+	return container;
+}
+
+const json_t *dockerd_store_find_endpoint(const json_t *container, const char *network_id)
+{
+	const json_t *endpoint;
+	const char *key;
+
+	json_object_foreach(get_endpoints(container), key, endpoint)
+		if (strcmp(json_text(endpoint, "NetworkID"), network_id) == 0)
+			return endpoint;
+
+	return NULL;
 }
 
 /* Without a parent, such a network is on a dummy interface, and has no gateway. */
@@ -224,7 +265,7 @@ bool dockerd_store_has_lan_gateway(const char *sandbox)
 	/* Most hosts have no such network, and parse nothing. */
 	if (bytes && memmem(bytes, len, lan_type_end, strlen(lan_type_end)))
 		container = read_sandbox_container(bytes, len, sandbox);
-	endpoints = json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
+	endpoints = get_endpoints(container);
 	/* During `docker network connect` the file lacks the new network, so it may list only the macvlan. */
 	if (json_object_size(endpoints) > 0)
 		records = scan_network_records(bytes, len);

@@ -42,6 +42,18 @@ json_t *dockerd_store_read_host_config(const char *id);
 json_t *dockerd_store_read_sandbox(const char *sandbox);
 
 /*
+ * Return: the container of the SandboxKey @sandbox, owned by the caller; or NULL.  It has "Id", "Name", "Config", and the
+ * networks with which it starts, as in Docker's API.  Their addresses and endpoint IDs may be those of an earlier start.
+ */
+json_t *dockerd_store_read_sandbox_container(const char *sandbox);
+
+/*
+ * Return: the entry of such a @container's NetworkSettings.Networks for Docker's network @network_id, borrowed; NULL if there is
+ * none, as during `docker network connect`.
+ */
+const json_t *dockerd_store_find_endpoint(const json_t *container, const char *network_id);
+
+/*
  * Whether the container of the SandboxKey @sandbox is, or is about to be, on a macvlan or ipvlan of
  * Docker's that gives it a gateway, and on none of Docker's bridges that could publish its ports.
  */

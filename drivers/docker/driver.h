@@ -97,11 +97,15 @@ bool driver_has_dns_route(const struct docker_endpoint *record);
 bool driver_find_container(const struct driver *d, const struct docker_endpoint *record,
 			   char **container, json_t *names);
 
+/* Inspect the container @id.  That waits for the end of its start. */
+bool driver_is_container_running(const struct driver *d, const char *id);
+
 /*
  * After Join, wait for the container to start, and complete the endpoint's cached result and DNS
- * names.  The wait has no limit but the endpoint's end.
+ * names.  The wait has no limit but the endpoint's end.  @had_netns_at_join: as in join_wait_for_sandbox()
  */
-void driver_finish_endpoint_join(const struct driver *d, const struct docker_endpoint *record);
+void driver_finish_endpoint_join(const struct driver *d, const struct docker_endpoint *record,
+				 bool had_netns_at_join);
 
 enum driver_refresh_container {
 	REFRESH_NETWORKS, /* Docker has connected or disconnected a network; only outdated names */

@@ -35,6 +35,7 @@
 #include "lib/docker/endpoint-record.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
+#include "lib/kernel/netns.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "drivers/docker/flush-reused-address.h"
@@ -66,6 +67,7 @@ struct join {
 	char ifname[IFNAMSIZ]; /* @record borrows it */
 	/* from docker_names_mark_awaited(); the background process inherits it */
 	int names_awaited_marker_fd;
+	bool has_netns; /* up to Docker 27, a starting container gets it only after the Join */
 };
 
 static void join_clear(struct join *j)
@@ -647,6 +649,13 @@ static json_t *make_join_response(const struct network *net, const struct docker
 	return response;
 }
 
+static bool has_enforced_list(const struct network *net)
+{
+	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
+
+	return firewall.egress.drops_unlisted || firewall.ingress.is_enforced_allow_list;
+}
+
 static void record_endpoint_join(struct join *j, enum port_mode mode)
 {
 	const bool returns_gateway = !j->net->internal &&
@@ -660,6 +669,7 @@ static void record_endpoint_join(struct join *j, enum port_mode mode)
 	record->gateway_state = returns_gateway ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
 	record->network_has_dns = j->net->has_dns;
 	record->dns_route_prefix_len = choose_dns_route_prefix(&j->siblings);
+	record->has_enforced_list = has_enforced_list(j->net);
 	record->is_on_cluster_network = j->net->scope == NETWORK_SWARM;
 	switch (mode) {
 	case PORTS_LISTED:
@@ -706,6 +716,30 @@ static int refuse_gwbridge(const struct join *j, struct err *e)
 		       j->net->name, fix);
 }
 
+static bool can_enter_sandbox(const char *path)
+{
+	AUTO_FD int netns = netns_open(path, NULL);
+
+	return netns >= 0;
+}
+
+/*
+ * Block the ways past the network's allow-lists, if the container's namespace exists.  Join is the last call whose failure
+ * stops a start or a connect.
+ */
+static int guard_sandbox(const struct join *j, struct err *e)
+{
+	int r = 0;
+
+	if (j->record->has_enforced_list && j->has_netns)
+		r = sandbox_reconcile(j->driver, j->record->sandbox_key, SANDBOX_JOINING, NULL, e);
+	if (r < 0)
+		return err_wrap(e, r, "the container could bypass the allow-list of network %s",
+				j->net->name);
+
+	return 0;
+}
+
 /* Store the attached endpoint, and add it to its container's sandbox. */
 static int commit_join(const struct join *j, struct err *e)
 {
@@ -719,6 +753,9 @@ static int commit_join(const struct join *j, struct err *e)
 	r = sandbox_add_endpoint(j->record->sandbox_key, j->record->id, e);
 	if (r < 0)
 		return r;
+	r = guard_sandbox(j, e);
+	if (r < 0)
+		return r;
 
 	return cross_network_sources_sync(j->driver->host_conf, NULL, j->record, e);
 }
@@ -729,6 +766,7 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 	AUTO(join_clear)
 	struct join j = { .driver = d,
 			  .rq = rq,
+			  .has_netns = can_enter_sandbox(json_text(rq, "SandboxKey")),
 			  .names_awaited_marker_fd =
 				  docker_names_mark_awaited(json_text(rq, "EndpointID")) };
 	enum port_mode mode;
@@ -747,9 +785,7 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 	j.n_ports = parse_requested_ports(rq, &j.ports);
 	record_gateways(j.net, j.record);
 	mode = choose_port_mode(&j);
-	if (mode == PORTS_GWBRIDGE &&
-	    (conflist_get_firewall(j.net->conflist).egress.drops_unlisted ||
-	     conflist_get_firewall(j.net->conflist).ingress.is_enforced_allow_list))
+	if (mode == PORTS_GWBRIDGE && has_enforced_list(j.net))
 		return refuse_gwbridge(&j, e);
 	/*
 	 * With DAD, docker-proxy's first connection gets another interface's source address, and no
@@ -773,7 +809,7 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 	    !ip_is_set(&j.record->ipv4.addr) && j.siblings.count > 0)
 		default_route_prepare_spare_removal(j.record->sandbox_key);
 	if (driver_fork_background(d)) {
-		driver_finish_endpoint_join(d, j.record);
+		driver_finish_endpoint_join(d, j.record, j.has_netns);
 		_exit(0);
 	}
 	*reply = make_join_response(j.net, j.record, j.net->internal || mode == PORTS_IGNORED);

@@ -55,3 +55,21 @@ bool sandbox_has_interim_gateway(const struct docker_endpoint *endpoint)
 	return endpoint->gateway_state == DOCKER_GATEWAY_RETURNED &&
 	       endpoint->heddle_sets_default_route && endpoint->port_allocator == DOCKER_PORTS_NONE;
 }
+
+bool sandbox_expects_spare(const struct sandbox *s)
+{
+	for (size_t i = 0; i < s->endpoints.count; i++)
+		if (docker_endpoint_expects_spare(s->endpoints.items[i]))
+			return true;
+
+	return false;
+}
+
+bool sandbox_has_enforced_list(const struct sandbox *s)
+{
+	for (size_t i = 0; i < s->endpoints.count; i++)
+		if (s->endpoints.items[i]->has_enforced_list)
+			return true;
+
+	return false;
+}

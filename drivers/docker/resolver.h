@@ -74,8 +74,9 @@ struct lookup_verdict {
 	enum lookup_result result;
 	/* ask heddle-names there, in place of Docker; unset: do not */
 	struct ip_addr heddle_names_ip;
-	bool name_exists;  /* a container has it, so the client must not get NXDOMAIN */
-	bool should_retry; /* a new container may have it: try again, for up to ALIAS_WAIT_MS */
+	bool name_exists;    /* a container has it, so the client must not get NXDOMAIN */
+	bool name_may_exist; /* a container with ZONE_NAMES_DELAYED may have it */
+	bool should_retry;   /* a new container may have it: try again, for up to ALIAS_WAIT_MS */
 	/* Only with LOOKUP_CONTESTED: */
 	struct dns_query query;
 	struct ip_net *preceding_subnets; /* of the preceding networks; owned */
@@ -85,7 +86,7 @@ struct lookup_verdict {
 
 void lookup_verdict_clear(struct lookup_verdict *v);
 
-/* Turn NXDOMAIN in Docker's @response of @len bytes into NOERROR, if the name exists. */
+/* Turn NXDOMAIN in a @response of @len bytes into NOERROR if the name exists, or into SERVFAIL if it may. */
 void lookup_verdict_correct_rcode(const struct lookup_verdict *v, uint8_t *response, size_t len);
 
 /* Whether the client gets Docker's @response of @len bytes, instead of heddle's. */

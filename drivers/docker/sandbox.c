@@ -189,8 +189,8 @@ static json_t *map_owner_tags(const struct sandbox *s)
 	return tags;
 }
 
-/* The resolver reads the state's "names" and "external" (struct docker_dns_view). */
-static int reconcile_sandbox_resolver(struct sandbox *s, bool replace_other_release, struct err *e)
+/* Save the state's keys that the resolver reads (struct docker_dns_view), and set the DNS guard by them. */
+static int reconcile_dns_guard(struct sandbox *s, struct err *e)
 {
 	AUTO_FD int dns_guard_change_fd
 		__attribute__((unused)) = docker_dns_guard_begin_change(s->netns_path);
@@ -211,14 +211,60 @@ static int reconcile_sandbox_resolver(struct sandbox *s, bool replace_other_rele
 	json_object_set_new(s->state_file_json, "tags", map_owner_tags(s));
 	sandbox_record_dns_servers(s);
 	r = save_sandbox_state(s, e);
-	if (r == 0)
-		r = docker_dns_guard_sync(s->netns_path, NULL, e);
-	if (r == 0 && json_object_size(names) == 0)
-		resolver_stop(s);
-	else if (r == 0)
-		r = resolver_start(s, replace_other_release, e);
+	if (r < 0)
+		return r;
 
-	return r;
+	return docker_dns_guard_sync(s->netns_path, NULL, e);
+}
+
+/* Call it after reconcile_dns_guard(). */
+static int reconcile_resolver(struct sandbox *s, enum sandbox_stage stage, struct err *e)
+{
+	if (json_object_size(json_object_get(s->state_file_json, "names")) > 0)
+		return resolver_start(s, stage == SANDBOX_RESTORED, e);
+	resolver_stop(s);
+
+	return 0;
+}
+
+static int run_resolver_step(struct sandbox *s, enum sandbox_stage stage, struct err *e)
+{
+	int r = reconcile_dns_guard(s, e);
+
+	if (r == 0)
+		r = reconcile_resolver(s, stage, e);
+
+	return record_step(s, stage, STEP_RESOLVER, r, e);
+}
+
+/* Whether nftables has refused a guard with @r because the kernel lacks a feature (lib/kernel/kernel-options.h). */
+static bool is_unsupported(int r)
+{
+	return r == -ENOENT || r == -EOPNOTSUPP;
+}
+
+static void log_sandbox_error(const struct sandbox *s, const struct err *e)
+{
+	escape_print_line(stderr, "sandbox %s: %s", s->netns_path, e->msg);
+}
+
+/* Return: 1; a negative errno only if a guard that the kernel supports is missing.  Other errors are logged. */
+static int run_joining_steps(struct sandbox *s, struct err *e)
+{
+	int r = spare_guard_reconcile(s, e);
+
+	if (r < 0 && !is_unsupported(r))
+		return r;
+	if (r < 0)
+		log_sandbox_error(s, e);
+	r = reconcile_dns_guard(s, e);
+	if (r < 0 && !is_unsupported(r))
+		return r;
+	/* The resolver's step has been pending since sandbox_add_endpoint(), so it is retried. */
+	if (r < 0 || reconcile_resolver(s, SANDBOX_JOINING, e) < 0)
+		log_sandbox_error(s, e);
+
+	return 1;
 }
 
 static bool has_published_ports(const struct sandbox *s)
@@ -313,11 +359,10 @@ static int reconcile_routes_and_ports(struct sandbox *s, enum sandbox_stage stag
 static int run_steps(struct sandbox *s, enum sandbox_stage stage, struct err *e)
 {
 	struct err step_error = { 0 };
-	int r = 0, routes_ports_result = 1;
+	int r = spare_guard_reconcile(s, e), routes_ports_result = 1;
 
 	if (is_step_due(s, stage, STEP_RESOLVER))
-		r = record_step(s, stage, STEP_RESOLVER,
-				reconcile_sandbox_resolver(s, stage == SANDBOX_RESTORED, e), e);
+		r = err_keep_first(r, e, run_resolver_step(s, stage, &step_error), &step_error);
 	if (stage == SANDBOX_CREATED)
 		return r < 0 ? r : 1;
 	if (needs_routes_or_ports(s))
@@ -327,10 +372,11 @@ static int run_steps(struct sandbox *s, enum sandbox_stage stage, struct err *e)
 			(void)record_step(s, stage, steps[i], 0, NULL);
 	r = err_keep_first(r, e, routes_ports_result < 0 ? routes_ports_result : 0, &step_error);
 	/* Without dockerd's default route, what is known of the spare may be incomplete. */
-	if (routes_ports_result != 0)
-		r = err_keep_first(r, e, save_sandbox_state(s, &step_error), &step_error);
+	if (routes_ports_result == 0)
+		return 0;
+	r = err_keep_first(r, e, save_sandbox_state(s, &step_error), &step_error);
 
-	return r < 0 ? r : routes_ports_result;
+	return r < 0 ? r : 1;
 }
 
 int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_stage stage,
@@ -362,6 +408,7 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 	lost_spare = stage >= SANDBOX_READY && default_route_restore_spare(&s);
 	if (s.endpoints.count == 0) {
 		resolver_stop(&s);
+		spare_guard_remove(&s);
 		undo_routes(&s);
 		default_route_delete_last_spare(&s);
 		(void)unlink(s.state_file);
@@ -379,7 +426,10 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 		json_object_del(s.state_file_json, "spare");
 	sandbox_record_init_process(&s);
 	sandbox_record_foreign_networks(&s);
-	r = run_steps(&s, stage, &why);
+	if (stage == SANDBOX_JOINING)
+		r = run_joining_steps(&s, &why);
+	else
+		r = run_steps(&s, stage, &why);
 	if (r < 0 && e)
 		*e = why;
 

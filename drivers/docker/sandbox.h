@@ -6,6 +6,7 @@
  * sandbox, its name for a container's network namespace.  sandbox_reconcile() derives that state
  * from the records of all endpoints of a sandbox and from the namespace itself:
  *
+ *	spare-guard.c	under an allow-list, a spare carries nothing even before it is down
  *	dns-redirect.c	the container's resolver runs while one of its networks has names
  *	default-route.c	one endpoint per address family has the default route
  *	published-ports.c		one endpoint has the published ports
@@ -70,7 +71,8 @@ struct sandbox {
 };
 
 enum sandbox_stage {
-	SANDBOX_CREATED,  /* dockerd may still be configuring the namespace: names only */
+	SANDBOX_JOINING, /* as the next, in a Join that fails only if a guard cannot be installed */
+	SANDBOX_CREATED, /* dockerd may still be configuring the namespace: guards and names only */
 	SANDBOX_STARTING, /* also routes and ports, if dockerd has added its default route */
 	SANDBOX_READY,	  /* dockerd has finished */
 	SANDBOX_RESTORED, /* the same, after a restart of dockerd or an upgrade of heddle */
@@ -105,6 +107,23 @@ bool sandbox_has_interim_gateway(const struct docker_endpoint *endpoint);
 
 /* Whether the endpoint may carry the container's default route, as one on an internal network may not. */
 bool sandbox_endpoint_is_external(const struct docker_endpoint *endpoint);
+
+/* Whether one of the endpoints makes dockerd add a spare. */
+bool sandbox_expects_spare(const struct sandbox *s);
+
+/* Whether one of the endpoints has joined a network with an enforced allow-list. */
+bool sandbox_has_enforced_list(const struct sandbox *s);
+
+/* ---- spare-guard.c ------------------------------------------------------------- */
+
+/*
+ * Keep the table inet heddle-spare-guard in the container while it has an allow-list and expects a spare.
+ * Return: 0; -ENOENT or -EOPNOTSUPP if the kernel lacks a feature; another negative errno.
+ */
+int spare_guard_reconcile(struct sandbox *s, struct err *e);
+
+/* Delete that table after the last endpoint has left: another driver's network may need docker_gwbridge. */
+void spare_guard_remove(const struct sandbox *s);
 
 /* ---- record-dns-servers.c ------------------------------------------------------ */
 

@@ -94,6 +94,7 @@ struct docker_endpoint *docker_endpoint_from_json(const json_t *doc)
 		.sandbox_key = json_text(doc, "sandbox"),
 		.heddle_sets_default_route = get_flag(doc, "routes"),
 		.has_spare_for_exposed_ports = get_flag(doc, "lists"),
+		.has_enforced_list = get_flag(doc, "restricted"),
 		.port_allocator = parse_port_allocator(json_text(doc, "publish")),
 		.port_mappings = json_incref(json_object_get(doc, "ports")),
 		.ports_need_default_host_ip = json_object_get(doc, "bound"),
@@ -155,6 +156,7 @@ static void put_ports(json_t *doc, const struct docker_endpoint *ep)
 	for (size_t i = 0; i < ep->n_ports_on_default_host_ip; i++)
 		json_array_append_new(ports, json_integer(ep->ports_on_default_host_ip[i]));
 	put_flag(doc, "lists", ep->has_spare_for_exposed_ports);
+	put_flag(doc, "restricted", ep->has_enforced_list);
 	if (ep->port_allocator != DOCKER_PORTS_UNKNOWN)
 		put_text(doc, "publish", allocator_names[ep->port_allocator]);
 	put_if(doc, "ports", ep->port_mappings, json_incref(ep->port_mappings));
@@ -218,7 +220,7 @@ void docker_endpoint_freep(struct docker_endpoint **ep)
 void docker_endpoint_clear_join(struct docker_endpoint *ep)
 {
 	ep->sandbox_key = "";
-	ep->heddle_sets_default_route = ep->has_spare_for_exposed_ports =
+	ep->heddle_sets_default_route = ep->has_spare_for_exposed_ports = ep->has_enforced_list =
 		ep->ports_need_default_host_ip = ep->is_adopted_from_netd = false;
 	ep->port_allocator = DOCKER_PORTS_NONE;
 	json_decref(MOVE_PTR(ep->port_mappings));
@@ -238,6 +240,11 @@ struct ip_addr docker_endpoint_find_gateway(const struct docker_endpoint *ep, ui
 			return ep->gateways[i];
 
 	return (struct ip_addr){ 0 };
+}
+
+bool docker_endpoint_expects_spare(const struct docker_endpoint *ep)
+{
+	return ep->port_allocator == DOCKER_PORTS_BY_DOCKERD || ep->has_spare_for_exposed_ports;
 }
 
 bool docker_endpoint_uses_gwbridge(const struct docker_endpoint *ep, bool is_internal)

@@ -71,6 +71,7 @@ struct docker_endpoint {
 	bool heddle_sets_default_route; /* heddle sets the container's default route, not dockerd */
 	/* the container has the spare only to list its exposed ports */
 	bool has_spare_for_exposed_ports;
+	bool has_enforced_list; /* the network had an allow-list or ACL at the Join */
 	enum docker_port_allocator port_allocator;
 
 	/* With DOCKER_PORTS_BY_HEDDLE: */
@@ -132,6 +133,9 @@ const struct ip_net *docker_endpoint_get_address(const struct docker_endpoint *e
 
 /* Return: the first gateway of @family; unset if there is none. */
 struct ip_addr docker_endpoint_find_gateway(const struct docker_endpoint *ep, uint8_t family);
+
+/* Whether the endpoint makes dockerd add a spare, unless another network gives it a gateway. */
+bool docker_endpoint_expects_spare(const struct docker_endpoint *ep);
 
 /* Whether the endpoint puts the container's default route on docker_gwbridge.  @is_internal: its network is */
 bool docker_endpoint_uses_gwbridge(const struct docker_endpoint *ep, bool is_internal);

@@ -140,6 +140,11 @@ static bool is_internal_network(const struct cni_request *rq, const struct cni_r
 	return firewall.is_internal || (!firewall.is_explicitly_not_internal && res->n_routes == 0);
 }
 
+static bool is_docker_endpoint(void)
+{
+	return plugin_env_get().dockerd_configures_ips || plugin_env_get().ifname_given_by_dockerd;
+}
+
 /* @reg: cleared by the caller, also after an error */
 static int build_dns_registration(const struct cni_request *rq, const char *domain,
 				  const struct cni_result *res, struct registration *reg,
@@ -173,6 +178,8 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 		return r;
 	/* Docker's containers have an ID per network, and are one container by the engine's ID. */
 	reg->entry.container_id = plugin_env_get().engine_container_id ?: rq->container_id;
+	if (is_docker_endpoint() && !plugin_env_get().engine_container_id)
+		reg->entry.names_state = ZONE_NAMES_UNREAD;
 
 	if (cni_get_runtime_config(rq, "aliases", &parent, &aliases) &&
 	    jn_get(&aliases, rq->network, &list)) {
@@ -225,7 +232,7 @@ static int add_dns_server_route(const struct registration *reg, struct nl *host_
 	int r;
 
 	/* A Docker container has this route from dockerd, and in its cached result. */
-	if (plugin_env_get().dockerd_configures_ips || plugin_env_get().ifname_given_by_dockerd)
+	if (is_docker_endpoint())
 		return 0;
 	/* Via the first gateway of the server's family, if that gateway is this host. */
 	while (i < reg->res->n_ips && reg->res->ips[i].gateway.family != reg->family)
@@ -287,14 +294,29 @@ static bool is_route_left_to_owner(const struct registration *reg)
 	return plugin_env_get().skips_container_side || plugin_env_skips_family(reg->family);
 }
 
+/* Take the names that only the zone file has so far into @entry, which then borrows from @zone. */
+static void keep_provisional_names(const struct cni_request *rq, struct dns_zone *zone,
+				   struct zone_entry *entry)
+{
+	if (zone_read_entry(zone_dir(), rq->network, rq->owner.tag, zone, NULL) < 0 ||
+	    zone->n_entries == 0 || zone->entries[0].names_state == ZONE_NAMES_FINAL)
+		return;
+	entry->container_id = zone->entries[0].container_id;
+	entry->names = zone->entries[0].names;
+	entry->names_state = zone->entries[0].names_state;
+}
+
 static int apply_dns_registration(const struct registration *reg,
 				  const struct dns_server_host *host, struct err *e)
 {
 	AUTO(nl_closep) struct nl *host_nl = NULL;
 	AUTO(nl_closep) struct nl *container_nl = NULL;
+	AUTO(zone_clear) struct dns_zone zone = { 0 };
 	struct zone_entry entry = reg->entry;
 	int r;
 
+	if (reg->rq->command == CNI_REPAIR && entry.names_state == ZONE_NAMES_UNREAD)
+		keep_provisional_names(reg->rq, &zone, &entry);
 	host_address_fill_zone_entry(reg->rq, &entry);
 	r = zone_put_entry(zone_dir(), reg->rq->network, reg->domain, &entry, e);
 	if (r == 0 && entry.allow_list_mode != ZONE_LIST_NONE) {

@@ -33,9 +33,13 @@
 #define SERVERS	 "servers="
 #define VIA	 "via="
 #define LIST	 "list="
+#define NAMES	 "names="
 #define LISTED	 "listed="
 #define PORT53	 "port53="
 
+static const char *const names_states[] = { [ZONE_NAMES_UNREAD] = "unread",
+					    [ZONE_NAMES_STORED] = "stored",
+					    [ZONE_NAMES_DELAYED] = "delayed" };
 static const char *const list_modes[] = { [ZONE_LIST_ENFORCED] = "enforced",
 					  [ZONE_LIST_AUDITED] = "audited",
 					  [ZONE_LIST_RESOLVES_ALL] = "resolves-all" };
@@ -248,6 +252,15 @@ static void parse_host_addresses(char *list, struct zone_entry *ret)
 			ret->host_docker_internal_ips[ip.family == AF_INET6] = ip;
 }
 
+static enum zone_names parse_names_state(const char *word)
+{
+	for (size_t i = ZONE_NAMES_UNREAD; i < ARRAY_SIZE(names_states); i++)
+		if (strcmp(word, names_states[i]) == 0)
+			return (enum zone_names)i;
+
+	return ZONE_NAMES_FINAL;
+}
+
 static void parse_named_field(char *field, struct zone_entry *ret)
 {
 	if (strncmp(field, HOST, strlen(HOST)) == 0)
@@ -260,6 +273,8 @@ static void parse_named_field(char *field, struct zone_entry *ret)
 		ret->allowed_names = field + strlen(LISTED);
 	else if (strncmp(field, PORT53, strlen(PORT53)) == 0)
 		ret->port53_entries = field + strlen(PORT53);
+	else if (strncmp(field, NAMES, strlen(NAMES)) == 0)
+		ret->names_state = parse_names_state(field + strlen(NAMES));
 	else if (strncmp(field, LIST, strlen(LIST)) == 0)
 		for (size_t i = ZONE_LIST_ENFORCED; i < ARRAY_SIZE(list_modes); i++)
 			if (strcmp(field + strlen(LIST), list_modes[i]) == 0)
@@ -305,6 +320,7 @@ static bool parse_zone_line(char *line, struct dns_zone *zone, struct list_pool 
 	zone->ever_had_draining_entry |= ret->is_stopping_or_unhealthy;
 	while ((item = strsep(&line, " ")))
 		parse_named_field(item, ret);
+	zone->ever_had_delayed_names |= ret->names_state == ZONE_NAMES_DELAYED;
 	zone->has_allow_list_names |= ret->allowed_names != NULL;
 
 	return true;
@@ -330,6 +346,7 @@ static void apply_zone_tombstone(struct dns_zone *zone, size_t offset, const cha
 	entry->n_addrs = 0;
 	entry->names[0] = NULL;
 	entry->docker_link_aliases = NULL;
+	entry->names_state = ZONE_NAMES_FINAL;
 	entry->is_service = entry->is_stopping_or_unhealthy = false;
 }
 
@@ -607,7 +624,8 @@ void zone_print_entry(FILE *f, const struct zone_entry *entry)
 	}
 	if (flag || ip_is_set(&entry->host_docker_internal_ips[0]) ||
 	    ip_is_set(&entry->host_docker_internal_ips[1]) || entry->upstream_servers ||
-	    entry->allow_list_mode != ZONE_LIST_NONE || entry->port53_entries)
+	    entry->allow_list_mode != ZONE_LIST_NONE || entry->port53_entries ||
+	    entry->names_state != ZONE_NAMES_FINAL)
 		fprintf(f, "%s %s",
 			entry->docker_link_aliases && entry->docker_link_aliases[0] ? "" : " -",
 			flag ?: "-");
@@ -625,6 +643,8 @@ void zone_print_entry(FILE *f, const struct zone_entry *entry)
 		fprintf(f, " " LISTED "%s", entry->allowed_names);
 	if (entry->port53_entries)
 		fprintf(f, " " PORT53 "%s", entry->port53_entries);
+	if (entry->names_state != ZONE_NAMES_FINAL)
+		fprintf(f, " " NAMES "%s", names_states[entry->names_state]);
 	fputc('\n', f);
 }
 

@@ -24,6 +24,9 @@
  * "port53=ENTRY,ENTRY" or "port53=none" has the entries of an enforced list that cover UDP port 53,
  * apart from names, and all its dev= entries (inherited-dns.h).  2.5.0 and earlier did not write it.
  *
+ * "names=" and a word of enum zone_names marks a Docker container whose names dockerd's API has not
+ * told yet.  2.5.0 and earlier did not write it.
+ *
  * netd also writes two kinds of lines with another word in place of "internal". "service": the name
  * resolves only to these addresses, even if containers have the same name. "draining": the
  * container with these addresses is about to stop, and is returned only if there is no other. If a
@@ -72,6 +75,14 @@ enum zone_list {
 	ZONE_LIST_RESOLVES_ALL, /* it has names, and "dns" or "internet" */
 };
 
+/* Whether an entry has all of its container's names.  dockerd passes none to a driver, which reads them after the Join. */
+enum zone_names {
+	ZONE_NAMES_FINAL,
+	ZONE_NAMES_UNREAD,
+	ZONE_NAMES_STORED,  /* dockerd is starting, and they are from its files */
+	ZONE_NAMES_DELAYED, /* dockerd is starting, and its files do not have them */
+};
+
 struct zone_entry {
 	const char *owner_tag_key, *host_ifname, *query_arrival_ifname, *container_id;
 	struct ip_addr *addrs; /* n_addrs of them */
@@ -90,6 +101,7 @@ struct zone_entry {
 	/* the value of "port53=", as an egress list; or NULL */
 	const char *port53_entries;
 	enum zone_list allow_list_mode;
+	enum zone_names names_state;
 	bool blocks_query_forwarding; /* no query is forwarded, except for @allowed_names */
 	bool is_service;	      /* the name resolves only to these addresses */
 	/* the container with these addresses is stopping or unhealthy */
@@ -107,6 +119,7 @@ struct dns_zone {
 	struct names_key *keys;
 	size_t n_keys;
 	bool ever_had_draining_entry; /* some entry is or was draining */
+	bool ever_had_delayed_names;  /* some entry has or had ZONE_NAMES_DELAYED */
 	bool has_allow_list_names;    /* some entry has or had @allowed_names */
 	bool has_wildcard;	      /* some entry has or had a wildcard alias that answers */
 	ino_t ino;		      /* of the file */

@@ -55,6 +55,11 @@ docker() { GOMAXPROCS=1 GOGC=off on_host "$1" "$DOCKER_BIN" -H unix:///run/docke
 # docker_get HOST PATH: the response of dockerd's API.  For polling, since curl starts five times as fast as the client.
 docker_get() { on_host "$1" curl -sf --unix-socket /run/docker.sock "http://docker$2"; }
 
+# hide_api, show_api: while the socket of host a's dockerd has another name, the driver cannot ask it, but hidden_docker can
+hide_api() { on_host a mv /run/docker.sock /run/hidden.sock; }
+show_api() { on_host a mv /run/hidden.sock /run/docker.sock 2>/dev/null; }
+hidden_docker() { on_host a "$DOCKER_BIN" -H unix:///run/hidden.sock "$@"; }
+
 docker_major() { docker "$1" version -f '{{.Server.Version}}' | cut -d. -f1; }
 
 dockerd_answers() {

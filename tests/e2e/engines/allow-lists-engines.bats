@@ -1,10 +1,10 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2016,SC2154 # scripts for the host's shell; bats sets some variables
+# shellcheck disable=SC2016,SC2034,SC2154 # scripts for the host's shell; bats sets some variables
 #
 # allow-lists-engines - the table of command/allow-lists.bats with containers of Docker and Podman, and across a reboot
 #
-# covers: lib/firewall/lists/allow-{bridge,rules}.* lib/network/allow-options.* host/attachments/gwbridge-port.* drivers/docker/endpoint.c
+# covers: lib/firewall/lists/allow-{bridge,rules}.* lib/network/allow-options.* host/attachments/gwbridge-port.* drivers/docker/{default-route,endpoint}.c
 
 bats_require_minimum_version 1.5.0
 load ../../lib/cluster
@@ -12,7 +12,7 @@ load ../../lib/engine
 load ../../lib/allow
 
 setup() { hosts_setup; }
-teardown() { podman5_teardown; docker_teardown; hosts_teardown; }
+teardown() { show_api || :; podman5_teardown; docker_teardown; hosts_teardown; }
 
 PORTS=(-p 8080:443 -p 8080:443/udp -p 8081:80 --ip 10.60.0.2 --ip6 fd60::2)
 LIST=internet:443,host:9090-9091
@@ -48,6 +48,26 @@ compare_with_model() {
 	docker a exec app sh -ec "ip link set eth1 up; ip route add 203.0.113.1 via $gateway dev eth1"
 	run ! docker a exec app ping -c 1 -W 2 203.0.113.1
 	on_host a ip -j link show master docker_gwbridge | jq_true 'length == 1 and all(.flags | index("UP") | not)'
+}
+
+@test "Docker: gw-priority keeps the default route on a network with a list, without dockerd's API" {
+	need_dockerd
+	host_start a
+	docker_host a
+	(($(docker_major a) >= 28)) || skip "this Docker has no gw-priority"
+	heddle a network create --subnet 10.7.3.0/24 --allow-egress internet web
+	network_new a listed -o network=web --subnet 10.7.3.0/24
+	network_new a ahead --subnet 10.7.2.0/24
+	docker a create --name first -p 80 --network name=listed,gw-priority=1 --network ahead bb
+	docker a create --name last -p 80 --network name=listed,gw-priority=-1 --network ahead bb
+	run_tracked connected listed -p 80
+	hide_api
+	hidden_docker start first last
+	hidden_docker network connect --gw-priority -1 ahead connected
+	for name in first last; do PLACE_PIDS[$name]=$(hidden_docker inspect -f '{{.State.Pid}}' $name); done
+	routes_via first 10.7.3.1
+	routes_via last 10.7.2.1
+	routes_via connected 10.7.3.1
 }
 
 @test "Docker: a list is refused while a container uses docker_gwbridge" {

@@ -3,9 +3,9 @@
 #
 # docker-resolver - when the resolver in a Docker container makes a query wait: for a new container's names, and at its limit
 #
-# covers: drivers/docker/{resolver.*,dns-lookup.c}
+# covers: drivers/docker/{resolver.*,dns-lookup.c,endpoint-names.*,join-wait.*} tests/stored/zone-5.txt
 
-# shellcheck disable=SC2154 # set by the library
+# shellcheck disable=SC2016,SC2034,SC2154 # a script for the host's shell; variables of the library
 load ../../lib/cluster
 load ../../lib/engine
 
@@ -20,12 +20,17 @@ setup() {
 }
 teardown() { show_api || :; docker_teardown; hosts_teardown; }
 
-# While dockerd's socket has another name, the driver cannot read a container's names.
-hide_api() { on_host a mv /run/docker.sock /run/hidden.sock; }
-show_api() { on_host a mv /run/hidden.sock /run/docker.sock 2>/dev/null; }
-hidden_docker() { on_host a "$DOCKER_BIN" -H unix:///run/hidden.sock "$@"; }
+# silence_api: as while dockerd starts, its socket exists and nothing answers
+silence_api() {
+	hide_api
+	daemon_start a silence python3 -ISc 'import signal, socket
+server = socket.socket(socket.AF_UNIX); server.bind("/run/docker.sock"); server.listen(100); signal.pause()'
+	wait_for socket_listens a /run/docker.sock
+}
+end_silence() { show_api && daemon_stop a silence; }
+answers() { [[ $(lookup "$1" "$2" A "${4:-udp}") == "$3" ]]; }
 
-# resolves_late NAME ADDRESS: queries by UDP and TCP wait until the driver reads the name, and delay no other query
+# resolves_late NAME ADDRESS: queries by UDP and TCP wait until the driver reads the name, and delay no other query, not even for a wildcard
 resolves_late() {
 	local transport clients=()
 	for transport in udp tcp; do
@@ -33,6 +38,7 @@ resolves_late() {
 		clients+=($!)
 	done
 	resolves client known 10.7.1.5
+	resolves client any.wild.example 10.7.1.4
 	show_api
 	wait "${clients[@]}"
 	for transport in udp tcp; do
@@ -41,6 +47,8 @@ resolves_late() {
 }
 
 @test "under an egress list, the first query for a neighbour's alias is answered after its start and after a connect" {
+	run_on a proxy closed --ip 10.7.1.4 --network-alias '*.wild.example'
+	wait_for resolves client any.wild.example 10.7.1.4
 	docker a create --name web --network closed --ip 10.7.1.6 --network-alias started bb
 	hide_api
 	hidden_docker start web
@@ -58,6 +66,44 @@ resolves_late() {
 	hidden_docker start web
 	[[ $(lookup client nobody) == NXDOMAIN ]]
 	[[ $(lookup client nobody A tcp) == NXDOMAIN ]]
+}
+
+@test "while dockerd starts, names come from its files, and only a name that cannot be read gets SERVFAIL" {
+	docker a create --name web --network closed --ip 10.7.1.6 --network-alias started --network-alias '*.web.example' bb
+	silence_api
+	hidden_docker start web
+	for name in web started any.web.example; do wait_for resolves client $name 10.7.1.6; done
+	answers client nobody NXDOMAIN
+	on_host a sh -c 'grep -q "$0" /run/heddle/names/*/closed' "$(grep -o 'names=stored' "$TOP_DIR/tests/stored/zone-5.txt")"
+	on_host a nft flush ruleset
+	heddle a repair | grep repaired
+	resolves client started 10.7.1.6
+
+	# Now the driver cannot read dockerd's database either.
+	hidden_docker network disconnect closed web
+	on_host a mount --bind /dev/null /var/lib/docker/network/files/local-kv.db
+	hidden_docker network connect --ip 10.7.1.7 --alias connected closed web
+	wait_for answers client connected SERVFAIL
+	answers client connected SERVFAIL tcp
+	resolves client known 10.7.1.5
+	on_host a umount /var/lib/docker/network/files/local-kv.db
+	end_silence
+	wait_for resolves client connected 10.7.1.7
+	answers client nobody NXDOMAIN
+}
+
+@test "while dockerd starts, a name that two networks have resolves in Docker's order" {
+	docker a network create --subnet 10.7.2.0/24 first
+	network_new a shared --subnet 10.7.3.0/24
+	docker a create --name own --network first --ip 10.7.2.6 --network-alias db bb
+	docker a create --name other --network shared --ip 10.7.3.6 --network-alias db --network-alias '*.other.example' bb
+	docker a create --name app --network first bb
+	docker a network connect shared app
+	silence_api
+	hidden_docker start own other app
+	PLACE_PIDS[app]=$(hidden_docker inspect -f '{{.State.Pid}}' app)
+	wait_for resolves app any.other.example 10.7.3.6
+	resolves app db 10.7.2.6
 }
 
 @test "the resolver serves 32 TCP connections, and the next one when one of them is closed" {

@@ -38,7 +38,7 @@ mock_api_start() {
 		*/containers/c1/json)
 			touch /run/inspecting
 			timeout 120 sh -c 'until [ -e /run/started ]; do sleep 0.1; done'
-			body='{"Id": "c1", "Name": "/site",
+			body='{"Id": "c1", "Name": "/site", "State": {"Running": true},
 				"NetworkSettings": {"SandboxKey": "/run/netns/dock", "Networks": {"web": {"EndpointID": "e1"}}}}' ;;
 		*)
 			exit ;;

@@ -19,7 +19,7 @@
 	assert_string_equal(ip_net_str(ip, (char[IP_NET_STRLEN]){ 0 }), text)
 
 /* The number in the name of a file of samples. */
-enum { WITHOUT_GATEWAY_LIST = 1, WITH_GATEWAY_LIST, WITH_BOUND_PORTS };
+enum { WITHOUT_GATEWAY_LIST = 1, WITH_GATEWAY_LIST, WITH_BOUND_PORTS, WITH_ENFORCED_LIST };
 
 /* Return: {name: record} */
 static json_t *load_samples(int version)

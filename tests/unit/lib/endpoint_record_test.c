@@ -53,7 +53,7 @@ static void assert_written_as(const struct docker_endpoint *ep, const json_t *wa
 
 static void every_sample_is_written_as_it_was_read(void **)
 {
-	for (int version = WITHOUT_GATEWAY_LIST; version <= WITH_BOUND_PORTS; version++) {
+	for (int version = WITHOUT_GATEWAY_LIST; version <= WITH_ENFORCED_LIST; version++) {
 		AUTO_JSON json_t *all = load_samples(version);
 		const json_t *sample;
 		const char *name;
@@ -142,7 +142,7 @@ static void leave_removes_the_same_keys_as_ever(void **)
 	static const char *const keys[] = { "sandbox", "old",  "routes",  "lists", "publish",
 					    "ports",   "bind", "unbound", "bound" };
 
-	for (int version = WITHOUT_GATEWAY_LIST; version <= WITH_BOUND_PORTS; version++) {
+	for (int version = WITHOUT_GATEWAY_LIST; version <= WITH_ENFORCED_LIST; version++) {
 		AUTO_JSON json_t *all = load_samples(version);
 		const json_t *sample;
 		const char *name;

@@ -221,8 +221,7 @@ resolver answers.
 - Killing heddle-names closes its open TCP connections. A normal restart waits for those connections to finish.
 - A Docker container with *NET_ADMIN* can delete the table that blocks Docker's resolver. With Docker 27 and earlier, that table is added just
   after the container has started.
-- While Docker's resolver is blocked, a Docker container's aliases resolve only once heddle has read them from dockerd. A new container's
-  queries wait up to four seconds for its own. After a reboot that may not be enough: dockerd first starts all containers.
+- While Docker's resolver is blocked, a Docker container's aliases resolve only once heddle has read them; see THE RESOLVER in *heddle-docker*(8).
 
 # KEYS
 

@@ -182,8 +182,9 @@ Relayed clients
 	relayed.
 
 Late settings
-	The driver reads the _gw-priority_ of a container with a spare from dockerd's API, and with *--userland-proxy=false* also its ports. These
-	take effect a few milliseconds after the container starts; after a reboot, once dockerd has started all containers.
+	With *--userland-proxy=false*, the driver reads the ports of a container with a spare from dockerd's API. They open a few milliseconds after the
+	container starts; after a reboot, once dockerd has started all containers. The _gw-priority_ of *docker network connect* likewise takes effect
+	just after the connect.
 
 ## Containers that use docker_gwbridge
 
@@ -197,6 +198,26 @@ docker_gwbridge is created without IPv6. IPv6 clients of these containers then g
 containers then have IPv6 egress and IPv6 published ports, as on Docker's own bridges. *docker network prune* removes an unused
 docker_gwbridge, and it is later recreated without IPv6. *heddle doctor* detects that; run the command again.
 
+# ALLOW-LISTS
+
+No allow-list applies to a spare, or to the queries that Docker's resolver forwards. A container on a network with an enforced allow-list therefore gets up to two
+nftables tables in its own namespace. _inet heddle-spare-guard_ drops the packets that arrive for a subnet of docker_gwbridge, or that have their next hop there.
+_inet heddle-dns-guard_ blocks Docker's resolver, where the allow-list requires that.
+
+At *docker network connect*, and at a start with Docker 28 and later, the driver adds the tables before dockerd adds the spare. If that fails, so does the connect or
+the start. If the kernel lacks a feature that the rules need, or if heddle's resolver cannot start, the driver logs that and continues. At a start with Docker 27 and earlier,
+the driver adds the tables as soon as it sees the namespace, and the container's program may already run by then.
+
+These ways remain open:
+
+- Raw frames, multicast and IPv6 link-local packets pass _inet heddle-spare-guard_, and a container with *NET_ADMIN* can delete that table. This ends when the driver has
+  set the host's end of the spare down, normally a few milliseconds after dockerd has added it.
+- A running container gets no _inet heddle-spare-guard_ from *heddle network update*, and none if docker_gwbridge did not exist when it joined the network. A spare that it
+  gets later is then open until the driver has set it down. Restart the container.
+- When a container leaves an open network of Docker's own drivers, its DNS queries can leave until *heddle-docker --watch* has handled that event.
+- A query that the container sends while *docker network disconnect* removes it from a network with an allow-list can reach the host's name servers.
+- On a network with _dns-servers_ and no allow-list, the first queries after a connect, or after a start with Docker 27 and earlier, can reach the host's name servers.
+
 # THE RESOLVER
 
 One *heddle-resolver* runs in each container's network namespace, confined and as the user nobody. The nftables table _inet heddle-docker_ in that
@@ -209,14 +230,21 @@ If the resolver is killed, its table disappears with it (Linux 5.13 and later), 
 *heddle-docker --watch* restarts it within a minute.
 
 Docker does not pass container names to network drivers, so heddle reads them from dockerd's API when a container starts or is renamed. It waits as
-long as the endpoint exists. If that wait is killed, *heddle doctor* reports the endpoint, and *heddle repair* reads its names. After a
-reboot, heddle learns the names and the order of networks only once dockerd has started all containers. Until then Docker's resolver answers
-for Docker's containers, and a client that has a spare and is also on one of Docker's own networks prefers that network.
+long as the endpoint exists. If that wait is killed, *heddle doctor* reports the endpoint, and *heddle repair* reads its names.
+
+A starting dockerd, as after a reboot, answers only once it has started all containers. Meanwhile heddle takes the names and aliases from dockerd's files, and the API
+corrects them later. If the files cannot be read, queries that Docker's resolver does not get are answered with SERVFAIL in place of NXDOMAIN on that container's networks.
+These things still wait for the API:
+
+- Other hosts learn the container's names.
+- heddle learns the order of a container's networks. Until then Docker's resolver decides between containers that have the same name. Where that is not asked, the network
+  whose name sorts first wins.
+- heddle learns of a container's networks of other drivers. Until then an allow-list of names also blocks the names on those networks.
 
 Under an egress allow-list without *internet* and *dns*, or with a network's own DNS servers, Docker's resolver is not asked. So while heddle has not read the names of a container that
 has just joined one of the client's networks on this host, a query for an unknown name waits for them, for at most four seconds. Other queries are
-answered meanwhile, among them those for listed names, and for names with a dot if all outside names resolve. A neighbour that never gets a second
-name, such as one whose name is not valid in DNS, causes the same wait in the four seconds after any container joins or leaves that network.
+answered meanwhile, among them those for wildcard aliases, for listed names, and for names with a dot if all outside names resolve. Only a client with several networks waits for
+its own names before any of its queries is forwarded.
 
 Docker 27 and earlier query the host's name servers from the container's namespace, unless they are on loopback, so an egress allow-list applies to
 those queries. Under *internet* or *dns*, the resolver sends a query for an outside name to heddle-names instead, if all of this holds at that moment:
@@ -250,7 +278,7 @@ Docker 29
 
 Docker 27 and earlier
 	dockerd does not call the driver between creating the network namespace and starting the container's process. The default route, ports
-	and names are usually ready before the process starts, but heddle cannot delay the start to guarantee it.
+	and names are usually ready before the process starts, but heddle cannot delay the start to guarantee it. See *ALLOW-LISTS*.
 
 Docker 26 and earlier
 	Unlike on Docker's own bridge, IPv6 clients keep their source address, and containers have IPv6 egress. docker_gwbridge masquerades IPv6
@@ -308,8 +336,8 @@ _/run/docker.pid_, _/run/snap.docker/docker.pid_
 
 _/var/lib/docker_
 	dockerd's data root, or the one that its command line or config file names. With _userns-remap_ it is the subdirectory _UID.GID_ whose
-	database was written last. The driver reads containers' labels there for the network option *list_exposed*, and their networks to find
-	Docker's own macvlan. *heddle doctor* notes a database that the driver does not find.
+	database was written last. The driver reads containers' labels there for the network option *list_exposed*, their networks to find
+	Docker's own macvlan, and their priorities and names before the API has them. *heddle doctor* notes a database that the driver does not find.
 
 _/etc/heddle/netd.conf_
 	With *docker-socket = off* the driver does not start. If systemd activates the driver anyway, the driver creates no networks and attaches

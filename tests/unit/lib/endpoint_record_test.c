@@ -140,7 +140,7 @@ static void an_absent_key_differs_from_false_and_from_empty(void **)
 static void leave_removes_the_same_keys_as_ever(void **)
 {
 	static const char *const keys[] = { "sandbox", "old",  "routes",  "lists", "publish",
-					    "ports",   "bind", "unbound", "bound" };
+					    "ports",   "bind", "unbound", "bound", "restricted" };
 
 	for (int version = WITHOUT_GATEWAY_LIST; version <= WITH_ENFORCED_LIST; version++) {
 		AUTO_JSON json_t *all = load_samples(version);

@@ -202,18 +202,26 @@ docker_gwbridge, and it is later recreated without IPv6. *heddle doctor* detects
 
 No allow-list applies to a spare, or to the queries that Docker's resolver forwards. A container on a network with an enforced allow-list therefore gets up to two
 nftables tables in its own namespace. _inet heddle-spare-guard_ drops the packets that arrive for a subnet of docker_gwbridge, or that have their next hop there.
-_inet heddle-dns-guard_ blocks Docker's resolver, where the allow-list requires that.
+_inet heddle-dns-guard_ blocks Docker's resolver, if the network has _dns-servers_ or an egress allow-list without *internet* and *dns*.
 
 At *docker network connect*, and at a start with Docker 28 and later, the driver adds the tables before dockerd adds the spare. If that fails, so does the connect or
 the start. If the kernel lacks a feature that the rules need, or if heddle's resolver cannot start, the driver logs that and continues. At a start with Docker 27 and earlier,
 the driver adds the tables as soon as it sees the namespace, and the container's program may already run by then.
 
+With _ports=heddle_ a container has no spare. An overlay does not take that option, so create a second Docker network for it, with the same subnet, on each host, and attach the containers to that:
+
+```
+# docker network create -d heddle --ipam-driver heddle --ipam-opt network=shop --subnet 10.20.0.0/24 -o network=shop -o ports=heddle shop-direct
+```
+
 These ways remain open:
 
 - Raw frames, multicast and IPv6 link-local packets pass _inet heddle-spare-guard_, and a container with *NET_ADMIN* can delete that table. This ends when the driver has
-  set the host's end of the spare down, normally a few milliseconds after dockerd has added it.
-- A running container gets no _inet heddle-spare-guard_ from *heddle network update*, and none if docker_gwbridge did not exist when it joined the network. A spare that it
-  gets later is then open until the driver has set it down. Restart the container.
+  set the host's end of the spare down. That is just after dockerd has added the spare, or after the end of a connect with Docker 26 and earlier.
+- *heddle network update* gives a running container no _inet heddle-spare-guard_. Until you restart the container, a connect or disconnect can leave it open for a moment: through
+  a new spare, or through the default route of an open network whose _gw-priority_ is not known yet.
+- If docker_gwbridge does not exist at a Join, as at boot after *docker network prune*, the table is added only when dockerd has created that network.
+- If docker_gwbridge's device has another name, heddle does not recognize the spare, and *it stays open*. Set _ports=heddle_, or remove docker_gwbridge while no container uses it.
 - When a container leaves an open network of Docker's own drivers, its DNS queries can leave until *heddle-docker --watch* has handled that event.
 - A query that the container sends while *docker network disconnect* removes it from a network with an allow-list can reach the host's name servers.
 - On a network with _dns-servers_ and no allow-list, the first queries after a connect, or after a start with Docker 27 and earlier, can reach the host's name servers.
@@ -233,12 +241,13 @@ Docker does not pass container names to network drivers, so heddle reads them fr
 long as the endpoint exists. If that wait is killed, *heddle doctor* reports the endpoint, and *heddle repair* reads its names.
 
 A starting dockerd, as after a reboot, answers only once it has started all containers. Meanwhile heddle takes the names and aliases from dockerd's files, and the API
-corrects them later. If the files cannot be read, queries that Docker's resolver does not get are answered with SERVFAIL in place of NXDOMAIN on that container's networks.
+corrects them later. If a container's files cannot be read, its neighbours get SERVFAIL in place of NXDOMAIN until then, unless their queries go to Docker's resolver.
 These things still wait for the API:
 
 - Other hosts learn the container's names.
-- heddle learns the order of a container's networks. Until then Docker's resolver decides between containers that have the same name. Where that is not asked, the network
-  whose name sorts first wins.
+- heddle learns the aliases of *--link*.
+- heddle learns the order of a container's networks. Until then Docker's resolver decides between containers that have the same name. Under an allow-list of names or with
+  _dns-servers_, the network whose name sorts first wins instead.
 - heddle learns of a container's networks of other drivers. Until then an allow-list of names also blocks the names on those networks.
 
 Under an egress allow-list without *internet* and *dns*, or with a network's own DNS servers, Docker's resolver is not asked. So while heddle has not read the names of a container that

@@ -188,9 +188,14 @@ static void check_spares(struct doctor *d)
 			return;
 		version = json_text(info, "ServerVersion");
 		major = strtol(version, NULL, 10);
-		if (major > 0 && major <= LAST_DOCKER_WITH_WINDOW)
+		if (major == 0 || major > LAST_DOCKER_WITH_WINDOW)
+			return;
+		if (network_is_bridge(net))
 			doctor_report(d, CAUSE_ALLOW_LIST_BESIDE_SPARE, net->name, ep->display_name,
 				      version);
+		else
+			doctor_report(d, CAUSE_ALLOW_LIST_BESIDE_SPARE_ON_OVERLAY, net->name,
+				      ep->display_name, version);
 	}
 }
 

@@ -688,12 +688,17 @@ static bool has_new_neighbour(const struct lookup *l)
 	return false;
 }
 
+static bool has_just_joined(const struct lookup *l)
+{
+	return clock_ms() < l->sandbox_state.loaded_at_ms + ALIAS_WAIT_MS;
+}
+
 /* Whether the client has just joined a network, and its own names there are unread. */
 static bool is_new_client(const struct lookup *l)
 {
 	const struct docker_dns_view view = get_policy_view(l);
 
-	if (clock_ms() >= l->sandbox_state.loaded_at_ms + ALIAS_WAIT_MS)
+	if (!has_just_joined(l))
 		return false;
 	for (size_t i = 0; i < l->n_zones; i++) {
 		const struct zone_entry *entry = docker_dns_find_own_entry(&view, i);
@@ -735,6 +740,9 @@ static bool should_wait_for_names(const struct lookup *l, const struct dns_query
 	if ((!dns_query_is_single_label(q) && !docker_dns_is_closed(&view)) ||
 	    is_listed_name(&view, q->name))
 		return false;
+	/* The name may be on one of Docker's own networks, which only dockerd's API reveals. */
+	if (!l->network_order.doc && has_just_joined(l))
+		return true;
 
 	return is_new_client(l) || (q->type != DNS_PTR && has_new_neighbour(l));
 }

@@ -465,7 +465,10 @@ NOTE(ALLOW_LIST_AUDIT, NULL, COMMAND,
 NOTE(ALLOW_LIST_BESIDE_SPARE, NULL, COMMAND,
      "with Docker {3}, container {2} can bypass the allow-list of network {1} through its spare interface for a moment at each start. After "
      "the following command, restart the network's containers; docker ps then no longer shows their ports",
-     "heddle network update -o ports=heddle {1}")
+     "heddle network update -o ports=heddle -o list_exposed=false {1}")
+NOTE(ALLOW_LIST_BESIDE_SPARE_ON_OVERLAY, NULL, ADVICE,
+     "with Docker {3}, container {2} can bypass the allow-list of network {1} through its spare interface for a moment at each start",
+     "Attach it through a Docker network with -o ports=heddle, as ALLOW-LISTS in heddle-docker(8) shows.")
 NOTE(ALLOW_LIST_BYPASS, NULL, ADVICE, "container {1} can bypass the egress list of network {2} through {3}, which enforces none",
      "Give that network an egress list too, or make it internal.")
 CAUSE(TUNNEL_DOWN, NULL, ADVICE, "the tunnel is down: the egress list of network {1} allows what leaves by {2}, and that interface {3}",

@@ -99,11 +99,23 @@ resolves_late() {
 	docker a create --name other --network shared --ip 10.7.3.6 --network-alias db --network-alias '*.other.example' bb
 	docker a create --name app --network first bb
 	docker a network connect shared app
+	docker a create --name job --network first bb
+	docker a network connect closed job
 	silence_api
 	hidden_docker start own other app
 	PLACE_PIDS[app]=$(hidden_docker inspect -f '{{.State.Pid}}' app)
 	wait_for resolves app any.other.example 10.7.3.6
 	resolves app db 10.7.2.6
+
+	# Under a list of names, a new client's query waits until its other networks are known.
+	hidden_docker start job
+	PLACE_PIDS[job]=$(hidden_docker inspect -f '{{.State.Pid}}' job)
+	wait_for on_host a sh -c 'grep -q " job.* names=stored" /run/heddle/names/*/closed'
+	resolves job db 10.7.2.6 3>&- 4>&- &
+	client=$!
+	resolves job known 10.7.1.5
+	end_silence
+	wait $client
 }
 
 @test "the resolver serves 32 TCP connections, and the next one when one of them is closed" {

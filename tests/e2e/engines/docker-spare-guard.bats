@@ -28,6 +28,19 @@ teardown() { show_api || :; docker_teardown; hosts_teardown; }
 
 has_table() { at app nft list table inet "$1" >/dev/null 2>&1; }
 
+print_note() { heddle a doctor --json | jq -r '.[] | select(.finding | contains("spare interface")) | "\(.severity): \(.mend)"'; }
+has_note() { [[ $(print_note) == "note: $1"* ]]; }
+
+# assert_no_spare: after a restart, app has none, and its port answers
+assert_no_spare() {
+	docker a restart --time 0 app
+	track app
+	[[ -z $(print_note) && -z $(at app ip address show to 172.30.0.0/24) ]]
+	not has_table heddle-spare-guard
+	listen app 80
+	wait_for connects a "$(host_ip a)" 8080
+}
+
 # reset_counters PLACE: they count UDP packets to port 7: `received` before the filter chains, and `accepted` behind them
 reset_counters() {
 	at "$1" nft 'table inet count; delete table inet count; table inet count { counter received {}; counter accepted {}
@@ -111,16 +124,21 @@ pin_spare() {
 }
 
 @test "doctor notes an allow-list beside a spare, and its command removes the spare" {
-	print_note() { heddle a doctor --json | jq -r '.[] | select(.finding | contains("spare interface")) | "\(.severity): \(.mend)"'; }
-	has_note() { [[ $(print_note) == 'note: heddle network update -o ports=heddle listed' ]]; }
 	[[ -z $(print_note) ]]
 	docker a network connect listed app
-	wait_for has_note
-	heddle a network update -o ports=heddle listed
-	docker a restart --time 0 app
-	track app
-	[[ -z $(print_note) && -z $(at app ip address show to 172.30.0.0/24) ]]
-	not has_table heddle-spare-guard
-	listen app 80
-	wait_for connects a "$(host_ip a)" 8080
+	wait_for has_note 'heddle network update -o ports=heddle -o list_exposed=false listed'
+	heddle a network update -o ports=heddle -o list_exposed=false listed
+	assert_no_spare
+
+	cluster_found a
+	heddle a network create --scope swarm --subnet 10.20.0.0/24 --allow-egress internet shop
+	wait_for docker_has a shop
+	docker a network disconnect listed app
+	docker a network connect shop app
+	wait_for has_note 'Attach it through a Docker network'
+	docker a network disconnect shop app
+	read -ra words < <(sed -n 's/^# docker \(network create .* shop-direct\)$/\1/p' "$TOP_DIR/man/heddle-docker.8.scd")
+	docker a "${words[@]}"
+	docker a network connect shop-direct app
+	assert_no_spare
 }

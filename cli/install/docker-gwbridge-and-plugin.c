@@ -20,6 +20,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/shell-word.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/text.h"
 #include "lib/docker/dockerd-client.h"
@@ -160,19 +161,35 @@ static char *gwbridge_format_options(const json_t *request)
 	return xstrdup(text);
 }
 
+/* Return: the lines of @options as the words of a shell command, owned by the caller. */
+static char *quote_options(const char *options)
+{
+	AUTO_FREE char *lines = xstrdup(options);
+	char text[1024] = "", *save = NULL;
+
+	for (char *line = strtok_r(lines, "\n", &save); line; line = strtok_r(NULL, "\n", &save)) {
+		AUTO_FREE char *word = shell_word_quote(line);
+
+		text_append(text, sizeof(text), " ", "%s", word);
+	}
+
+	return xstrdup(text);
+}
+
 /* Recreates the removed network with its former @options, and adds the outcome to the error @r.  Return: @r. */
 static int gwbridge_restore(const char *options, int r, struct err *e)
 {
 	static const char *const create[] = { "docker", "network", "create", DOCKER_GWBRIDGE,
 					      NULL };
+	AUTO_FREE char *words = quote_options(options);
 	struct err failure = { 0 };
 
 	if (run_docker_with_args(create, options, NULL, &failure) == 0)
 		return err_wrap(e, r,
 				"cannot give " DOCKER_GWBRIDGE
 				" IPv6, so it keeps its former settings");
-	err_detail(e, "%s\nCreate it with docker network create and these options:\n%s",
-		   failure.msg, options);
+	err_detail(e, "%s; to restore it, run: docker network create %s " DOCKER_GWBRIDGE,
+		   failure.msg, words);
 
 	return err_wrap(e, r, "cannot give " DOCKER_GWBRIDGE " IPv6, and cannot restore it");
 }

@@ -71,6 +71,15 @@ default_runtime_is() { [[ $(docker_get a /info | jq -r .DefaultRuntime) == "$1" 
 	done
 }
 
+# install_refusing_client FILE: a docker command that creates no network
+install_refusing_client() {
+	command install -D /dev/stdin "$1" <<-END
+		#!/bin/sh
+		[ "\$2" != create ] || { echo refused >&2; exit 1; }
+		exec $DOCKER_BIN "\$@"
+	END
+}
+
 @test "docker_gwbridge keeps its settings if Docker cannot give it IPv6" {
 	local before
 	need_dockerd
@@ -83,6 +92,13 @@ default_runtime_is() { [[ $(docker_get a /info | jq -r .DefaultRuntime) == "$1" 
 	before=$(describe)
 	install docker --ipv6 --write
 	[[ $status == 1 && $errout == *'keeps its former settings'* ]] || fail "it should fail"
+	diff <(echo "$before") <(describe)
+
+	# If Docker refuses the former settings too, the error ends with the command that restores them.
+	install_refusing_client "$BATS_TEST_TMPDIR/bin/docker"
+	PATH=$BATS_TEST_TMPDIR/bin:$PATH install docker --ipv6 --write
+	[[ $status == 1 && $errout == *'cannot restore it'* ]] || fail "it should fail"
+	on_host a sh -c "${errout##*run: }"
 	diff <(echo "$before") <(describe)
 }
 

@@ -70,7 +70,8 @@ registered name any more. The server identifies a client by source address and i
 
 On a host with systemd, the first ADD creates the service *heddle-names*; see *systemctl status heddle-names*. On other hosts, a process named
 *names-keeper* supervises the server. If the server is killed, crashes or is upgraded, no query is lost: its sockets stay open, and the next
-server starts within milliseconds.
+server starts within milliseconds. The server also restarts once when the first container with an allow-list of names joins, to start the
+process that adds their addresses to the list. systemd logs that as "Scheduled restart job", usually at each boot.
 
 The server has no capabilities and runs under a seccomp filter. Its child *names-files* opens the few files that it needs. See
 _/usr/share/doc/heddle/internals/processes.md_.

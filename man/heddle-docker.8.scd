@@ -305,6 +305,9 @@ Docker 26 and earlier
 	Runs *heddle-docker --watch*. If it is enabled, it starts with dockerd. It stops before dockerd, and restarts with it.
 	If you start dockerd outside its unit, start this service too. *heddle doctor* notes a dockerd that runs without it.
 
+The containers' resolvers outlive a restart of either service, so systemd's lines "remains running after unit stopped" and "Found left-over
+process" about *heddle-resolver* and *resolver-files* are harmless.
+
 After *systemctl stop docker*, any connection to _docker.socket_ starts dockerd again. The driver, *heddle-docker --watch*,
 *heddle repair --watch* and *heddle map* therefore wait for a starting dockerd without connecting, and send nothing to one that is stopping or stopped. That is certain
 only while *heddle-docker-sync.service* runs, and only for a stop through systemd. A command that you type can still start dockerd.

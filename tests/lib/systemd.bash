@@ -39,7 +39,7 @@ machine_mask_units() {
 	done
 }
 
-need_unpacked_docker() { [[ -e $DOCKER_DIR/complete ]] || skip "no dockerd: run tests/lib/bin/fetch docker-28"; }
+need_unpacked_docker() { [[ -e $DOCKER_DIR/complete ]] || skip "no dockerd: run tests/lib/bin/fetch ${DOCKER_DIR##*/}"; }
 
 # machine_install_docker DIRECTORY: Debian's units, and links to the unpacked programs.  There is no daemon.json.
 machine_install_docker() {
@@ -142,6 +142,12 @@ machine_begin() {
 
 # machine_boot HOST DIRECTORY: boot with DIRECTORY/image installed; on_host and the rest of host.bash then refer to this machine
 machine_boot() {
+	machine_power_on "$@"
+	machine_wait_for_boot "$@"
+}
+
+# machine_power_on HOST DIRECTORY, machine_wait_for_boot HOST DIRECTORY: the halves of machine_boot
+machine_power_on() {
 	local console=$2/console up
 	mkdir -p "$2/layers"
 	read -r up _ </proc/uptime
@@ -157,8 +163,8 @@ machine_boot() {
 	wait_for pgrep -P "${MACHINES[$1]}" >/dev/null || skip "systemd does not start here: $(tail -1 "$console")"
 	kill -KILL "${HOST_PIDS[$1]}"
 	HOST_PIDS[$1]=$(pgrep -P "${MACHINES[$1]}")
-	wait_for machine_is_up "$1" || skip "systemd does not come up here: $(tail -1 "$console")"
 }
+machine_wait_for_boot() { wait_for machine_is_up "$1" || skip "systemd does not come up here: $(tail -1 "$2/console")"; }
 
 # on_machine HOST COMMAND…: run COMMAND as a logged-in user would
 on_machine() {

@@ -43,8 +43,8 @@ teardown() { server_teardown; }
 	hosts_images docker
 	hosts_type docs/start/compose.md
 
-	server_start_stacks
-	for accident in stop stop_and_socket_activation restart crash crash_loop power_cut; do
+	server_start_stacks names
+	for accident in stop stop_and_socket_activation restart crash crash_loop power_cut slow_boot; do
 		echo "# $accident" >&3
 		"accident_$accident"
 	done

@@ -51,7 +51,6 @@ struct lookup {
 	struct dns_zone *zones;
 	int *zone_fds; /* of @zones, kept open so that a replacement gets another inode number */
 	size_t n_zones;
-	unsigned int round_robin_counters[ANSWER_ROTATIONS];
 	/* What has been checked since dns_lookup_expire_checks(): */
 	bool are_zones_checked, is_order_checked;
 	char live_links[ALIVE_LINKS][IFNAMSIZ];
@@ -490,11 +489,9 @@ static bool is_address_query(const struct dns_query *q)
 /* Return: a view of all of the container's zones, in no particular order. */
 static struct dns_zone_view get_zone_view(struct lookup *l)
 {
-	return (struct dns_zone_view){ .zones = l->zones,
-				       .n_zones = l->n_zones,
-				       .is_alive = is_attachment_alive,
-				       .data = l,
-				       .round_robin_counters = l->round_robin_counters };
+	return (struct dns_zone_view){
+		.zones = l->zones, .n_zones = l->n_zones, .is_alive = is_attachment_alive, .data = l
+	};
 }
 
 /*

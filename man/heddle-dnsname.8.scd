@@ -46,8 +46,8 @@ A container has these names:
 . its _runtimeConfig.aliases_ for this network
 . the first 12 characters of its ID
 
-Several containers may share a name. The response for a shared name lists the addresses of all running containers with that name, in
-round-robin order.
+Several containers may share a name. The response for a shared name lists the addresses of all running containers with that name. The
+query's ID selects the first address, so the order is random from one lookup to the next, and the same for all copies of a query.
 
 The network needs a subnet and an interface on the host, which *bridge*, *ptp* and *overlay* provide. On a multi-host network, *netd*(8) adds
 the names of containers on the other hosts.

@@ -64,7 +64,7 @@ _SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters,
 	Use this free address of the network as the VIP. On a dual-stack network it can be given once for each family.
 
 *--endpoint-mode* *vip*|*dnsrr*
-	With *vip*, the default, the name resolves to the VIP. With *dnsrr* it resolves to the addresses of all tasks, in round-robin order.
+	With *vip*, the default, the name resolves to the VIP. With *dnsrr* it resolves to the addresses of all tasks, starting with a random one.
 
 *--affinity*
 	Send all connections from one client to the same task, as long as the set of tasks does not change.

@@ -421,27 +421,6 @@ static bool is_public_dns_record(const struct lookup *lookup)
 	       type != DNS_A && type != DNS_AAAA && type != DNS_ANY;
 }
 
-/*
- * The index of the address that comes first.  Each client, name and type has its own counter: with
- * a shared one, a resolver that queries A and AAAA would always get the same of two replicas.
- */
-static size_t next_dns_answer_rotation(const struct lookup *lookup)
-{
-	uint32_t hash = 2166136261u; /* FNV-1a */
-	size_t slot;
-
-	if (lookup->n_addrs < 2 || !lookup->view->round_robin_counters)
-		return 0;
-	for (const char *at = lookup->client->container_id; *at; at++)
-		hash = (hash ^ (uint8_t)*at) * 16777619u;
-	for (const char *at = lookup->query->name; *at; at++)
-		hash = (hash ^ (uint8_t)*at) * 16777619u;
-	slot = (hash % (ANSWER_ROTATIONS / 2)) * 2 + (lookup->query->type == DNS_AAAA);
-
-	/* The offset spreads the first queries of different clients over the replicas. */
-	return (lookup->view->round_robin_counters[slot]++ + (hash >> 16)) % lookup->n_addrs;
-}
-
 static bool zone_entry_has_host_address(const struct zone_entry *entry)
 {
 	return ip_is_set(&entry->host_docker_internal_ips[0]) ||
@@ -503,9 +482,21 @@ static void lookup_name_in_client_networks(struct lookup *lookup)
 		}
 }
 
+/*
+ * Return the index of the address that comes first.  It depends only on the query's ID, because a
+ * counter would advance with each copy of a query, and musl sends three.  Fibonacci hashing also
+ * spreads the IDs of a client that counts them up, such as by two for A and AAAA.
+ */
+static size_t choose_first_address(uint16_t query_id, size_t n_addrs)
+{
+	const uint16_t fraction = (uint16_t)(query_id * 40503u); /* 2^16 / the golden ratio */
+
+	return (fraction * n_addrs) >> 16;
+}
+
 static void add_found_addresses(const struct lookup *lookup, struct dns_response *resp)
 {
-	const size_t first = next_dns_answer_rotation(lookup);
+	const size_t first = choose_first_address(dns_get16(resp->packet), lookup->n_addrs);
 
 	if (!lookup->name_exists)
 		resp->packet[3] |= DNS_NXDOMAIN;

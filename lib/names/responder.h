@@ -5,7 +5,7 @@
  * This module does no I/O: the caller supplies the client's address and a liveness callback.
  *
  *	query                          response
- *	a name; A, AAAA or ANY         addresses of live containers, in round-robin order
+ *	a name; A, AAAA or ANY         addresses of live containers, rotated by the query's ID
  *	a name; another type           NODATA; forwarded if it may be a public name, such as
  *	                               the alias shop.example.com, but never NXDOMAIN
  *	a link alias of the client     as for the linked name
@@ -32,8 +32,6 @@
 #include "lib/names/dns-wire.h"
 #include "lib/names/zone-file.h"
 
-#define ANSWER_ROTATIONS 4096
-
 /* Which of the client's networks in a view answer for a wildcard alias that they have. */
 enum dns_wildcards {
 	DNS_WILDCARDS_ALL_NETWORKS,
@@ -47,11 +45,6 @@ struct dns_zone_view {
 	/* Whether an attachment's container still exists. */
 	bool (*is_alive)(const struct zone_entry *entry, void *data);
 	void *data;
-	/*
-	 * ANSWER_ROTATIONS round-robin counters, zero at first, which dns_respond() advances.
-	 * NULL: addresses are not rotated.
-	 */
-	unsigned int *round_robin_counters;
 	enum dns_wildcards wildcard_mode;
 };
 

@@ -47,7 +47,6 @@ struct host_server {
 	struct pollfd fds[FD_CONNECTIONS + CONNECTIONS];
 	struct connection connections[CONNECTIONS];
 	size_t next_connection;
-	unsigned int round_robin_counters[ANSWER_ROTATIONS];
 	uint8_t response[DNS_SIZE];
 };
 
@@ -248,9 +247,7 @@ static bool read_zones(const char *name, struct dns_zone **zones, size_t *n)
 /* Return: the length of the response in s->response; 0 if there is none. */
 static size_t respond(struct host_server *s, const uint8_t *query, size_t len, bool by_tcp)
 {
-	struct dns_zone_view view = { .is_alive = is_reachable,
-				      .data = s,
-				      .round_robin_counters = s->round_robin_counters };
+	struct dns_zone_view view = { .is_alive = is_reachable, .data = s };
 	AUTO_FREE struct dns_zone *zones = NULL;
 	struct dns_query q;
 	const bool is_complete = dns_parse_query(query, len, &q) < 0 ||

@@ -180,7 +180,6 @@ struct dns_zones {
 	void *on_change_data;
 	struct link_cache link_cache;
 	struct aardvark aardvark;
-	unsigned int round_robin_counters[ANSWER_ROTATIONS]; /* see struct dns_zone_view */
 };
 
 /**

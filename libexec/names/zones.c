@@ -328,11 +328,9 @@ enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_
 						 find_ingress_device(zones, client_ip, ifindex),
 					 .by_tcp = by_tcp };
 	const size_t n = append_podman_networks(zones);
-	const struct dns_zone_view view = { .zones = zones->items,
-					    .n_zones = n,
-					    .is_alive = is_container_alive,
-					    .data = zones,
-					    .round_robin_counters = zones->round_robin_counters };
+	const struct dns_zone_view view = {
+		.zones = zones->items, .n_zones = n, .is_alive = is_container_alive, .data = zones
+	};
 	enum dns_action action;
 
 	if (!from.query_ifname)

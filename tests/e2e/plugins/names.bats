@@ -236,10 +236,10 @@ server_has_no_connection() { ! in_ns host ss -Htnp | grep -q heddle-names; }
 	END
 }
 
-@test "two replicas alternate for a resolver that queries A and AAAA" {
+@test "each replica comes first for a resolver that sends copies of its queries" {
 	ask <<-END
-		c1 www A with=AAAA times=2: NOERROR IP1 IP2 / NOERROR IP2 IP1
-		c2 www.heddle.internal A with=AAAA times=2: NOERROR IP1 IP2 / NOERROR IP2 IP1
+		c1 www A copies=2 times=2: NOERROR IP1 IP2 / NOERROR IP2 IP1
+		c2 www.heddle.internal A copies=2 times=2: NOERROR IP1 IP2 / NOERROR IP2 IP1
 	END
 }
 

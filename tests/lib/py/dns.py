@@ -15,9 +15,9 @@
 			NAMESPACE NAME TYPE [OPTION...]: ANSWER
 
 		PREFIX and NAMESPACE are a path.  An answer is a code and its data, or "silence".  Options:
-		tcp; port=N; size=N for EDNS; times=N on one connection, whose different answers are sorted;
+		tcp; port=N; size=N for EDNS; times=N on one connection, with evenly spaced IDs, whose different answers are sorted;
 		soon, for an answer that comes when the kernel has cleaned up; wait=SECONDS; at=ADDRESS of
-		another server; with=TYPE, a query of that type after each one, as getaddrinfo() sends; ahead=N questions for a name outside, which are not waited for.  A namespace without IPv4 asks the server's IPv6 address.
+		another server; copies=N of each UDP query, as musl sends, of which the first answer counts; ahead=N questions for a name outside, which are not waited for.  A namespace without IPv4 asks the server's IPv6 address.
 	dns.py lookup NAME TYPE [OPTION...]
 		sends one such query from the current namespace, and prints the answer.
 """
@@ -169,7 +169,9 @@ def ask_once(name, kind, options):
             s.connect((server, int(option.get("port", 53))))
             for _ in range(int(option.get("ahead", 0))):
                 other.sendto(question("ahead.example.com", kind, 0), s.getpeername())
-            for _ in range(int(option.get("times", 1))):
+            times = int(option.get("times", 1))
+            for _ in range(times):
+                query = struct.pack(">H", (int.from_bytes(query[:2], "big") + 65536 // times) % 65536) + query[2:]
                 if by_tcp:
                     s.sendall(struct.pack(">H", len(query)) + query)
                     f = s.makefile("rb")
@@ -177,8 +179,8 @@ def ask_once(name, kind, options):
                 else:
                     s.send(query)
                     packet = s.recv(65535)
-                    if "with" in option:
-                        s.send(question(name, option["with"], 0))
+                    for _ in range(1, int(option.get("copies", 1))):
+                        s.send(query)
                         s.recv(65535)
                 said.add(show(packet) if packet[:2] == query[:2] else "another ID")
         except (OSError, struct.error):

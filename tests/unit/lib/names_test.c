@@ -367,28 +367,40 @@ static void a_query_from_an_unknown_container_gets_no_response(void **state)
 	assert_int_equal(send_query(*state, "10.0.0.8", "br0", "db", DNS_A), DNS_DROP);
 }
 
-static void the_addresses_of_a_shared_name_are_rotated(void **state)
+/* Return: whether the second of the two addresses of www comes first for a query with this ID. */
+static bool is_www_swapped(struct lab *lab, uint16_t id)
 {
-	unsigned int rotation[ANSWER_ROTATIONS] = { 0 };
-	bool was_swapped = false;
-	struct lab *lab = *state;
+	const struct dns_client client = { .ip = { AF_INET, { 10, 0, 0, 2 } },
+					   .query_ifname = "br0" };
 
-	assert_int_equal(send_query(lab, "10.0.0.2", "br0", "www", DNS_A), DNS_RESPOND);
+	build_query(lab, "www", DNS_A, 0);
+	dns_put16(lab->query, id);
+	assert_int_equal(dns_respond(&lab->view, &client, lab->query, lab->query_len, lab->answer,
+				     &lab->answer_len),
+			 DNS_RESPOND);
+	if (strcmp(format_records(lab), "10.0.0.3 10.0.0.2") == 0)
+		return true;
 	assert_string_equal(format_records(lab), "10.0.0.2 10.0.0.3");
 
-	/* Queries for the other family do not disturb the rotation. */
-	lab->view.round_robin_counters = rotation;
-	for (int i = 0; i < 4; i++) {
-		bool swapped;
+	return false;
+}
 
-		assert_int_equal(send_query(lab, "10.0.0.2", "br0", "www", DNS_A), DNS_RESPOND);
-		swapped = strcmp(format_records(lab), "10.0.0.3 10.0.0.2") == 0;
-		assert_true(swapped || strcmp(format_records(lab), "10.0.0.2 10.0.0.3") == 0);
-		assert_true(i == 0 || swapped != was_swapped);
-		was_swapped = swapped;
-		assert_int_equal(send_query(lab, "10.0.0.2", "br0", "www", DNS_AAAA), DNS_RESPOND);
+static void the_addresses_of_a_shared_name_are_rotated(void **state)
+{
+	/* A client may count its IDs up, and use some of them for other queries. */
+	for (unsigned int step = 1; step <= 8; step++) {
+		unsigned int n_swapped = 0;
+
+		for (unsigned int i = 0; i < 100; i++) {
+			const uint16_t id = (uint16_t)(i * step);
+			const bool is_swapped = is_www_swapped(*state, id);
+
+			/* A copy of the query gets the same order. */
+			assert_int_equal(is_www_swapped(*state, id), is_swapped);
+			n_swapped += is_swapped;
+		}
+		assert_in_range(n_swapped, 40, 60);
 	}
-	lab->view.round_robin_counters = NULL;
 }
 
 /* 100 addresses need 1,600 bytes. */

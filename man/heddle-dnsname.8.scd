@@ -136,10 +136,13 @@ An egress allow-list affects DNS if its key _egress_ is empty or has keywords, a
 The server rereads _/etc/resolv.conf_ when it changes. Each query goes to the first upstream server, over the transport that the container
 used. If that server is unreachable, responds with SERVFAIL, NOTIMP or REFUSED, or does not respond within a second, the next server is
 queried too. The client gets the first response whose code is not SERVFAIL, NOTIMP or REFUSED.
+So a first server that needs more than a second loses to the next one, even if that responds with NXDOMAIN.
 
-After an upstream server has been silent for a whole second, later queries wait only 0.2 seconds for it. The shorter timeout applies for
-five seconds, or until that server responds. If no server responds, a single-label name gets NXDOMAIN after two seconds, and any other name
-gets SERVFAIL after ten.
+If a server sends no response at all during that second, later queries for the same name wait only 0.2 seconds for it. Once it has left two
+different names unanswered, with no response in between, all queries do. The shorter wait applies for five seconds, or until that server
+responds, even if the client has the next server's response by then.
+
+If no server responds, a single-label name gets NXDOMAIN after two seconds, and any other name gets SERVFAIL after ten.
 
 Over UDP, at most 1,024 forwarded queries may be outstanding, 256 per container address. Further queries get SERVFAIL.
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/hash-table.h"
 #include "libexec/names/dns-tcp-framing.h"
 #include "libexec/names/server.h"
 
@@ -19,6 +20,7 @@
 #define SILENT_S      5.0 /* how long a server counts as silent */
 #define TIMEOUT_S     10.0
 #define SHORT_S	      2.0 /* timeout for a single-label name: mostly a container that is gone */
+#define LINGERING     32  /* finished queries that still wait for a silent server */
 
 /* The exchange with one server. */
 struct attempt {
@@ -38,8 +40,10 @@ struct upstream_query {
 	struct attempt attempts[DNS_SERVERS_MAX];
 	size_t n_attempts;
 	ev_timer next_server_timer, timeout;
+	uint32_t name_hash;
 	uint16_t client_query_id;
 	bool has_short_timeout;
+	bool is_lingering; /* the client has its response, and a silent server may still send one */
 	int failure_rcode; /* of the response if no server gives a usable one */
 	uint8_t frame[];   /* the query, with the ID that servers see */
 };
@@ -51,6 +55,9 @@ struct health {
 	union resolv_address server;
 	bool by_tcp;
 	double used_at, responded_at, silent_until; /* monotonic seconds */
+	/* Of the queries that it has left unanswered since its last response: */
+	enum { UNANSWERED_NONE, UNANSWERED_ONE_NAME, UNANSWERED_SEVERAL_NAMES } unanswered;
+	uint32_t unanswered_name_hash; /* with UNANSWERED_ONE_NAME */
 };
 
 static double monotonic_seconds(void)
@@ -95,6 +102,7 @@ static void mark_nameserver_responsive(const struct attempt *a)
 		return;
 	h->responded_at = monotonic_seconds();
 	h->silent_until = 0;
+	h->unanswered = UNANSWERED_NONE;
 }
 
 /* The brief wait for a silent server proves nothing, so it does not prolong that state. */
@@ -102,8 +110,22 @@ static void mark_nameserver_silent(const struct attempt *a)
 {
 	struct health *h = get_nameserver_health(a);
 
-	if (h && a->io.fd >= 0 && !a->was_silent && h->responded_at < a->started_at)
-		h->silent_until = monotonic_seconds() + SILENT_S;
+	if (!h || a->io.fd < 0 || a->was_silent || h->responded_at >= a->started_at)
+		return;
+	h->silent_until = monotonic_seconds() + SILENT_S;
+	if (h->unanswered == UNANSWERED_NONE) {
+		h->unanswered = UNANSWERED_ONE_NAME;
+		h->unanswered_name_hash = a->query->name_hash;
+	} else if (h->unanswered_name_hash != a->query->name_hash) {
+		h->unanswered = UNANSWERED_SEVERAL_NAMES;
+	}
+}
+
+/* One unanswered name may be the fault of its zone, and says nothing about other names. */
+static bool is_silent_for_query(const struct health *h, const struct attempt *a)
+{
+	return a->started_at < h->silent_until && (h->unanswered == UNANSWERED_SEVERAL_NAMES ||
+						   h->unanswered_name_hash == a->query->name_hash);
 }
 
 /* ---- the end of a query --------------------------------------------------- */
@@ -128,6 +150,46 @@ static bool needs_fallback(const struct upstream_request *rq, const uint8_t *res
 	       rq->use_local_answer_on != DNS_FALLBACK_ON_NXDOMAIN;
 }
 
+static size_t n_lingering;
+
+static void free_upstream_query(struct upstream_query *q)
+{
+	for (size_t i = 0; i < q->n_attempts; i++) {
+		close_upstream_socket(&q->attempts[i]);
+		free(q->attempts[i].response);
+	}
+	free(q);
+}
+
+static void on_linger_timeout(struct ev_loop *, ev_timer *timer, int)
+{
+	n_lingering--;
+	free_upstream_query(timer->data);
+}
+
+/*
+ * Keep the sockets of a finished query to silent servers open for the usual wait.  Otherwise a
+ * server that needs more than NEXT_SILENT_S could not show that it responds.  Return: false if
+ * nothing is kept.
+ */
+static bool start_lingering(struct upstream_query *q)
+{
+	if (n_lingering == LINGERING)
+		return false;
+	for (size_t i = 0; i < q->n_attempts; i++) {
+		if (!q->attempts[i].was_silent)
+			close_upstream_socket(&q->attempts[i]);
+		q->is_lingering |= q->attempts[i].io.fd >= 0;
+	}
+	if (!q->is_lingering)
+		return false;
+	n_lingering++;
+	ev_timer_init(&q->timeout, on_linger_timeout, NEXT_S, 0.);
+	ev_timer_start(q->loop, &q->timeout);
+
+	return true;
+}
+
 static void finish_upstream_query(struct upstream_query *q, uint8_t *response, size_t len)
 {
 	ev_timer_stop(q->loop, &q->next_server_timer);
@@ -138,11 +200,8 @@ static void finish_upstream_query(struct upstream_query *q, uint8_t *response, s
 	}
 	dns_put16(response, q->client_query_id);
 	q->rq.on_response(response, len, q->rq.data);
-	for (size_t i = 0; i < q->n_attempts; i++) {
-		close_upstream_socket(&q->attempts[i]);
-		free(q->attempts[i].response);
-	}
-	free(q);
+	if (!start_lingering(q))
+		free_upstream_query(q);
 }
 
 size_t upstream_write_error_response(uint8_t *ret, const uint8_t *packet, size_t len, int code)
@@ -249,7 +308,7 @@ static bool query_next_nameserver(struct upstream_query *q)
 	}
 	ev_io_start(q->loop, &a->io);
 	h = get_nameserver_health(a);
-	a->was_silent = h && a->started_at < h->silent_until;
+	a->was_silent = h && is_silent_for_query(h, a);
 	q->next_server_timer.repeat = a->was_silent ? NEXT_SILENT_S : NEXT_S;
 	ev_timer_again(q->loop, &q->next_server_timer);
 
@@ -340,10 +399,14 @@ static void on_upstream_socket_ready(struct ev_loop *, ev_io *io, int events)
 		len = exchange_dns_over_udp(a, &response);
 	if (len == 0)
 		return;
+	close_upstream_socket(a);
+	if (len > 0)
+		mark_nameserver_responsive(a);
+	if (q->is_lingering)
+		return;
 	if (len > 0) {
 		int code = dns_rcode(response);
 
-		mark_nameserver_responsive(a);
 		if (code != DNS_SERVFAIL && code != DNS_NOTIMP && code != DNS_REFUSED) {
 			finish_upstream_query(q, response, (size_t)len);
 			return;
@@ -351,7 +414,6 @@ static void on_upstream_socket_ready(struct ev_loop *, ev_io *io, int events)
 		if (!q->has_short_timeout)
 			q->failure_rcode = code;
 	}
-	close_upstream_socket(a);
 	try_next_nameserver(q);
 }
 
@@ -372,6 +434,7 @@ struct upstream_query *upstream_start_query(struct ev_loop *loop, const struct u
 	q->rq = *rq;
 	q->rq.servers = &q->servers;
 	q->rq.packet = q->frame + FRAME_PREFIX;
+	q->name_hash = hash_table_fnv1a(question.name, strlen(question.name));
 	q->client_query_id = dns_get16(rq->packet);
 	q->has_short_timeout =
 		dns_query_is_single_label(&question) ||

@@ -8,7 +8,8 @@
  * wins.
  *
  * A server that sent nothing at all during such a second counts as silent for five seconds, or
- * until it responds.  A silent server is still queried first, but is waited for only briefly.
+ * until it responds, even too late.  It is silent only for that query's name, until it has left a
+ * second name unanswered too.  A silent server is still queried first, but is waited for only briefly.
  *
  * Each query has its own sockets, so a random source port, and a random ID.
  *

@@ -153,6 +153,27 @@ ask() { sed "s/: / port=5300: /; s/IP1/$IP_c1/g; s/IP2/$IP_c2/g; s/IP3/$IP_c3/g"
 	ask <<<'c1 vpn.example.com A: NOERROR 192.0.2.13'
 }
 
+@test "one unanswered name does not make a server silent, and a late response ends its silence" {
+	names_upstream_start 127.0.0.1=11 127.0.0.2=12
+	names_set_resolv_conf 127.0.0.1 127.0.0.2
+	local by
+	for by in udp tcp; do
+		ask <<-END
+			c1 11--1.example.com A $by: NOERROR 192.0.2.12
+			c1 11--1.example.com AAAA $by: NOERROR
+			c3 far-11.example.com A $by: NOERROR 192.0.2.11
+			c1 11--1.example.com A $by: NOERROR 192.0.2.12
+			c1 11--1.example.org A $by: NOERROR 192.0.2.12
+			c3 far-11.example.org A $by soon: NOERROR 192.0.2.11
+		END
+		# Five seconds of silence would take more than 20 queries.
+		(($(names_upstream_queries | grep -c "^11 $by far-11.example.org") < 10)) || fail "the servers got: $(names_upstream_queries)"
+	done
+}
+
+# new_name_fails_over_quickly TRANSPORT: the answer comes before the full wait for the first server has ended
+new_name_fails_over_quickly() { ask <<<"c1 n$SRANDOM.example.com A $1 wait=0.9: NOERROR 192.0.2.13"; }
+
 @test "UDP and TCP follow one policy for upstream servers that refuse, fail or are silent" {
 	names_upstream_start 127.0.0.1=11:5 127.0.0.2=12:-1 127.0.0.3=13 127.0.0.4=14:2
 	local by
@@ -170,6 +191,7 @@ ask() { sed "s/: / port=5300: /; s/IP1/$IP_c1/g; s/IP2/$IP_c2/g; s/IP3/$IP_c3/g"
 			c1 a.example.com A $by: NOERROR 192.0.2.13
 			c1 a.example.com A $by wait=0.9 soon: NOERROR 192.0.2.13
 		END
+		wait_for new_name_fails_over_quickly "$by"
 		names_set_resolv_conf 127.0.0.2
 		ask <<<"c1 nas A $by: NXDOMAIN"
 	done

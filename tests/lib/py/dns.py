@@ -6,7 +6,7 @@
 		name servers at port 53 of these addresses, by UDP and TCP, until they are killed.  They
 		answer 192.0.2.NUMBER to A, 3000 bytes to TXT, and CODE to all if there is one; -1 is no
 		answer, and 16 is NOERROR without records.  A name whose first label is "NUMBER-CODE" gets that code from that server alone;
-		one whose first label is "slow" is answered after 3.5 seconds, by TCP.
+		one whose first label is "slow" is answered after 3.5 seconds, by TCP.  The server NUMBER answers "far-NUMBER" after 0.3 seconds.
 		A name whose first label is "ip-A-B-C-D" has that address, and 2001:db8::D; "ip6-fd00--1" has only fd00::1.
 		LOG gets "NUMBER PROTOCOL NAME PORT ID" for each question.
 	dns.py ask PREFIX
@@ -79,12 +79,17 @@ def serve_one(log, address, number, code):
     def note(protocol, query, peer):
         print(number, protocol, read_name(query, 12)[0], peer[1], query[:2].hex(), file=log, flush=True)
 
+    def wait_if_far(query):
+        if read_name(query, 12)[0].startswith(f"far-{number}."):
+            time.sleep(0.3)
+
     def talk(conn, peer):
         with conn, conn.makefile("rb") as f:
             while head := f.read(2):
                 query = f.read(struct.unpack(">H", head)[0])
                 note("tcp", query, peer)
                 time.sleep(3.5 * query.startswith(b"\4slow", 12))
+                wait_if_far(query)
                 if packet := answer(query, number, code):
                     conn.sendall(struct.pack(">H", len(packet)) + packet)
 
@@ -96,6 +101,7 @@ def serve_one(log, address, number, code):
         while True:
             query, peer = udp.recvfrom(65535)
             note("udp", query, peer)
+            wait_if_far(query)
             if packet := answer(query, number, code):
                 udp.sendto(packet, peer)
 

@@ -70,8 +70,9 @@ registered name any more. The server identifies a client by source address and i
 
 On a host with systemd, the first ADD creates the service *heddle-names*; see *systemctl status heddle-names*. On other hosts, a process named
 *names-keeper* supervises the server. If the server is killed, crashes or is upgraded, no query is lost: its sockets stay open, and the next
-server starts within milliseconds. The server also restarts once when the first container with an allow-list of names joins, to start the
-process that adds their addresses to the list. systemd logs that as "Scheduled restart job", usually at each boot.
+server starts within milliseconds. After a kill or a crash, it takes over at most 1,024 forwarded queries. The server also restarts once when
+the first container with an allow-list of names joins, to start the process that adds their addresses to the list. systemd logs that as
+"Scheduled restart job", usually at each boot.
 
 The server has no capabilities and runs under a seccomp filter. Its child *names-files* opens the few files that it needs. See
 _/usr/share/doc/heddle/internals/processes.md_.
@@ -144,7 +145,20 @@ responds, even if the client has the next server's response by then.
 
 If no server responds, a single-label name gets NXDOMAIN after two seconds, and any other name gets SERVFAIL after ten.
 
-Over UDP, at most 1,024 forwarded queries may be outstanding, 256 per container address. Further queries get SERVFAIL.
+## UDP
+
+[[ *Limit*
+:[ *Per container address*
+:[ *In total*
+|  outstanding forwarded queries
+:  1,024
+:  8,192
+|  their sockets, counted as one for each of a query's upstream servers
+:  a quarter of the total
+:  16,000, and at most three quarters of the hard limit on open files
+
+A further query is dropped, so that the client sends it again. The server logs that at most once a minute. Containers' names still resolve.
+A query counts once more for each 8 KiB of its size.
 
 ## TCP
 

@@ -26,6 +26,11 @@ void fd_reserve_init(void)
 				    : limit.rlim_cur - RESERVE;
 }
 
+size_t fd_reserve_count_unreserved(void)
+{
+	return (size_t)first_reserved_fd;
+}
+
 /* A new descriptor gets the lowest free number, so all below it are in use. */
 int fd_reserve_reject_reserved_fd(int fd)
 {

@@ -395,8 +395,8 @@ static struct listed_query *create_listed_query(struct forwarder *f, const struc
 	return q;
 }
 
-bool forwarder_start_query(struct forwarder *f, const struct dns_route *route,
-			   const struct upstream_request *rq)
+size_t forwarder_start_query(struct forwarder *f, const struct dns_route *route,
+			     const struct upstream_request *rq)
 {
 	struct listed_query *q = create_listed_query(f, route, rq);
 	struct upstream_request upstream = *rq;
@@ -414,9 +414,9 @@ bool forwarder_start_query(struct forwarder *f, const struct dns_route *route,
 		upstream.data = q;
 	}
 	if (upstream_start_query(f->loop, &upstream))
-		return true;
+		return upstream.servers->n_servers ?: 1;
 	if (q)
 		free_listed_query(q);
 
-	return false;
+	return 0;
 }

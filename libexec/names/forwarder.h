@@ -10,7 +10,7 @@
 #ifndef NAMES_FORWARDER_H
 #define NAMES_FORWARDER_H
 
-#include <stdbool.h>
+#include <stddef.h>
 
 #include "libexec/names/resolv-conf.h"
 
@@ -30,10 +30,11 @@ struct forwarder {
  * @route: from dns_respond_and_route(); not used after the call
  * @rq: its servers, devices and use_local_answer_on are ignored
  *
- * Return: false if the query could not be started; its callback is then not called.
+ * Return: the most sockets that the query can have at once, at least 1; 0 if it could not be
+ * started, and its callback is then not called.
  */
-bool forwarder_start_query(struct forwarder *f, const struct dns_route *route,
-			   const struct upstream_request *rq);
+size_t forwarder_start_query(struct forwarder *f, const struct dns_route *route,
+			     const struct upstream_request *rq);
 
 /* Record a name that was not forwarded in the logs of the client's networks (lookup-log.h, allow-log.h). */
 void forwarder_log_refusal(const struct dns_route *route, const uint8_t *query);

@@ -25,6 +25,7 @@
 
 #include "lib/base/file-broker.h"
 #include "lib/base/file-watch.h"
+#include "lib/base/hash-table.h"
 #include "lib/names/responder.h"
 #include "libexec/names/aardvark.h"
 #include "libexec/names/forwarder.h"
@@ -102,6 +103,8 @@ int sk_lookup_attach(const int sockets[LOOKUP_SOCKETS], struct err *e);
  * own sockets; if those used up all descriptors, new zone files could not be read.
  */
 void fd_reserve_init(void);
+/* Return: the number of descriptors below the reserve. */
+size_t fd_reserve_count_unreserved(void);
 /* Return: @fd, a new socket or -1; or -1 with EMFILE, after closing it, if it is in the reserve. */
 int fd_reserve_reject_reserved_fd(int fd);
 
@@ -213,7 +216,6 @@ enum dns_action zones_answer_dns_query(struct dns_zones *zones, const struct ip_
 /* ---- queries --------------------------------------------------------------- */
 
 struct udp_memory;
-struct udp_query;
 struct tcp_client;
 
 /* A listening UDP socket. */
@@ -223,13 +225,22 @@ struct udp_port {
 	uint16_t bound_port; /* the port that io is bound to */
 };
 
+/* What outstanding queries count against the limits. */
+struct udp_usage {
+	size_t n_queries;
+	size_t n_sockets; /* one for each of a query's upstream servers, also if not yet opened */
+};
+
 struct udp {
 	struct ev_loop *loop;
 	struct dns_zones *zones;
 	struct forwarder *forwarder;
 	struct udp_port ports[2];	     /* IPv4, IPv6 */
 	int packet_fd;			     /* a packet socket; -1: none */
-	struct udp_query *forwarded_queries; /* list of forwarded queries */
+	struct hash_table forwarded_queries; /* the outstanding ones, by their packet */
+	struct hash_table sources;	     /* their source addresses */
+	struct udp_usage usage;		     /* of all of them */
+	size_t max_sockets;		     /* the limit of @usage.n_sockets */
 	/* shared with the next server, in case this one is killed */
 	struct udp_memory *shared_memory;
 	size_t next_shared_slot; /* next slot to try in that memory */

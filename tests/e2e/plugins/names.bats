@@ -10,7 +10,7 @@
 # Containers query the server directly on port 5300; dnsname.bats covers the rest.
 #
 # covers: libexec/heddle-names.c libexec/names/* lib/names/{dns-wire,responder,zone-file}.* lib/base/hash-table.* lib/kernel/bpf.*
-# covers: tests/lib/py/{dns,dns_tcp_load}.py
+# covers: tests/lib/py/{dns,dns_tcp_load,dns_udp_load}.py
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; capture sets out
 
@@ -200,6 +200,47 @@ new_name_fails_over_quickly() { ask <<<"c1 n$SRANDOM.example.com A $1 wait=0.9: 
 	ask <<<'c1 slow.example.com A tcp: NOERROR 192.0.2.13'
 }
 
+# udp_burst CONTAINER QUERIES [PADDING]: none of them gets a response
+udp_burst() { [[ $(in_ns "$1" "$PY_DIR/dns_udp_load.py" 169.254.53.53 5300 "$2" nosuch.heddle.internal "${@:3}") == 0 ]]; }
+# queries_wait_at ADDRESS NUMBER: the server has so many sockets to that upstream server
+queries_wait_at() { (($(in_ns host ss -Hun dst "$1:53" | wc -l) == $2)); }
+
+# restart_with_descriptors NUMBER
+restart_with_descriptors() {
+	names_teardown
+	capture on_host a prlimit --nofile="$1:$1" "$PLUGINS/heddle-names" --daemon
+	assert_silent
+}
+
+@test "a container may have 1,024 queries outstanding; further ones are dropped, and other containers are served" {
+	(($(ulimit -Hn) >= 6000)) || skip "the hard limit on open files is below 6000"
+	names_upstream_start 127.0.0.2=12:-1 127.0.0.3=13
+	names_set_resolv_conf 127.0.0.2
+	udp_burst c1 1100
+	queries_wait_at 127.0.0.2 1024
+	# These count twice.
+	udp_burst c2 600 8192
+	queries_wait_at 127.0.0.2 $((1024 + 512))
+	names_set_resolv_conf 127.0.0.3
+	ask <<<'c3 a.example.com A: NOERROR 192.0.2.13'
+}
+
+@test "with few descriptors a container gets a quarter of the sockets, and has them again after its queries" {
+	# 288 descriptors: 32 for files, 192 for UDP, and 48 of those for one address.
+	restart_with_descriptors 288
+	names_upstream_start 127.0.0.1=11:-1 127.0.0.2=12:-1 127.0.0.3=13
+	names_set_resolv_conf 127.0.0.1 127.0.0.2
+	udp_burst c1 300
+	queries_wait_at 127.0.0.1 24
+	wait_for queries_wait_at 127.0.0.2 24
+	names_set_resolv_conf 127.0.0.3
+	ask <<-END
+		c2 a.example.com A times=200: NOERROR 192.0.2.13
+		c1 a.example.com A tcp: NOERROR 192.0.2.13
+		c1 a.example.com A wait=0.5 soon: NOERROR 192.0.2.13
+	END
+}
+
 tcp_load() { in_ns "$1" "$PY_DIR/dns_tcp_load.py" "${@:2}"; }
 
 @test "over TCP a slow query delays no local name, and any number of pipelined queries is answered" {
@@ -318,8 +359,9 @@ rename() {
 	# A container's queries that wait for a silent server must leave descriptors for files.
 	names_upstream_start 127.0.0.2=12:-1
 	names_set_resolv_conf 127.0.0.2
-	ask <<<'c2 new A ahead=250: NOERROR IP1'
-	(($(find "/proc/$server/fd" -type l | wc -l) > 40)) || fail "the questions should wait"
+	background c2 "$PY_DIR/dns_tcp_load.py" 1 'ahead.example.com*100' >/dev/null
+	holds_many_descriptors() { (($(find "/proc/$server/fd" -type l | wc -l) > 40)); }
+	wait_for holds_many_descriptors
 	rename new later
 	ask <<<'c2 later A: NOERROR IP1'
 }

@@ -233,6 +233,7 @@ namespace redirects 127.0.0.11:53 to the resolver's port 4. It answers from the 
 Queries stay on the loopback interface. A firewall in the container sees each forwarded query twice, the second time from the user nobody. For reverse lookups, Docker's answer is used.
 
 The resolver serves 32 TCP connections at a time. A further one waits until another is closed, or has been idle for ten seconds.
+Over UDP it forwards 1,024 queries at a time, and drops further ones, so that the client sends them again.
 
 If the resolver is killed, its table disappears with it (Linux 5.13 and later), and queries go straight to Docker's resolver.
 *heddle-docker --watch* restarts it within a minute.

@@ -20,6 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -31,6 +32,7 @@
 #include "lib/base/escape.h"
 #include "lib/base/file-broker.h"
 #include "lib/base/memory.h"
+#include "lib/base/open-file-limit.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/proc-walk.h"
@@ -38,15 +40,17 @@
 #include "lib/names/zone-file.h"
 #include "drivers/docker/sandbox.h"
 
-#define UDP_PENDING  960   /* forwarded queries; below the usual limit of 1,024 descriptors */
-#define UDP_BATCH    16	   /* queries per recvmmsg(); each one used costs a page */
-#define UDP_DEFERRED 128   /* queries; further ones do not wait for a new container's names */
-#define RETRY_MS     5	   /* between the lookups of such a query */
-#define TCP_CLIENTS  32	   /* connections; each is a process outside the container's limits */
-#define FORWARD_MS   15000 /* Docker's resolver tries three servers for four seconds each */
-#define FALLBACK_MS  2000  /* the same if there is a fallback response */
-#define IDLE_MS	     10000 /* of a TCP client; and between checks that the container exists */
-#define BIND_TRIES   200   /* 10 ms apart, while the previous resolver is exiting */
+#define UDP_PENDING  1024      /* forwarded queries, as in Docker's resolver and heddle-names */
+#define OTHER_FDS    64	       /* descriptors that those queries must leave */
+#define UDP_RCVBUF   (1 << 20) /* bytes, for a burst of so many queries */
+#define UDP_BATCH    16	       /* queries per recvmmsg(); each one used costs a page */
+#define UDP_DEFERRED 128       /* queries; further ones do not wait for a new container's names */
+#define RETRY_MS     5	       /* between the lookups of such a query */
+#define TCP_CLIENTS  32	       /* connections; each is a process outside the container's limits */
+#define FORWARD_MS   15000     /* Docker's resolver tries three servers for four seconds each */
+#define FALLBACK_MS  2000      /* the same if there is a fallback response */
+#define IDLE_MS	     10000     /* of a TCP client; and between checks that the container exists */
+#define BIND_TRIES   200       /* 10 ms apart, while the previous resolver is exiting */
 
 /* A UDP query that Docker's resolver has not answered yet. */
 struct pending {
@@ -76,6 +80,7 @@ struct resolver {
 	struct pending pending[UDP_PENDING]; /* of fds[LISTENERS + i] */
 	struct deferred deferred[UDP_DEFERRED];
 	size_t n_pending, n_deferred, n_clients;
+	size_t max_pending;  /* UDP_PENDING, or what the limit on descriptors allows */
 	int64_t retry_at_ms; /* ms; of @deferred */
 };
 
@@ -182,6 +187,7 @@ static void finish_pending_dns_query(struct resolver *resolver, size_t i, size_t
 static bool handle_dns_udp_query(struct resolver *resolver, const struct sockaddr_in *client,
 				 const uint8_t *packet, size_t len, bool may_wait)
 {
+	const bool has_room = resolver->n_pending < resolver->max_pending;
 	struct pending p = { .client = *client };
 	AUTO_FD int fd = -1;
 
@@ -193,9 +199,10 @@ static bool handle_dns_udp_query(struct resolver *resolver, const struct sockadd
 		lookup_verdict_clear(&p.verdict);
 		return false;
 	}
+	/* At the limit no response is sent: a client repeats that query, but takes SERVFAIL as final. */
 	if (p.verdict.result == LOOKUP_UNKNOWN)
-		p.len = make_servfail(packet, len, local_response);
-	if (p.verdict.result != LOOKUP_FOUND && resolver->n_pending < UDP_PENDING)
+		p.len = has_room ? make_servfail(packet, len, local_response) : 0;
+	if (p.verdict.result != LOOKUP_FOUND && has_room)
 		fd = connect_upstream(&p.verdict, SOCK_DGRAM | SOCK_NONBLOCK);
 	if (fd < 0 || send(fd, packet, len, 0) < 0) {
 		send_dns_udp_response(resolver, &p.client, local_response, p.len);
@@ -458,6 +465,21 @@ static void serve_dns_queries(struct resolver *resolver, const char *sandbox)
 	}
 }
 
+/* Make room for a burst of UDP_PENDING queries, in the listener and among the descriptors. */
+static void raise_udp_limits(struct resolver *resolver)
+{
+	const int fd = resolver->fds[UDP].fd, size = UDP_RCVBUF;
+	struct rlimit files = { .rlim_cur = 1024 };
+
+	if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size)) < 0)
+		(void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
+	open_file_limit_raise(UDP_PENDING + OTHER_FDS);
+	(void)getrlimit(RLIMIT_NOFILE, &files);
+	resolver->max_pending = UDP_PENDING;
+	if (files.rlim_cur < UDP_PENDING + OTHER_FDS)
+		resolver->max_pending = files.rlim_cur > OTHER_FDS ? files.rlim_cur - OTHER_FDS : 1;
+}
+
 /* Return: as dns_redirect_add_rules(). */
 static int open_dns_listeners(struct resolver *resolver, struct err *e)
 {
@@ -476,6 +498,7 @@ static int open_dns_listeners(struct resolver *resolver, struct err *e)
 				       RESOLVER_ADDRESS, RESOLVER_PORT);
 		resolver->fds[i] = (struct pollfd){ .fd = fd, .events = POLLIN };
 	}
+	raise_udp_limits(resolver);
 	ret = nl_open(NETLINK_NETFILTER, &resolver->nft, e);
 	for (int tries = 0;
 	     ret == 0 && (ret = dns_redirect_add_rules(resolver->nft, e)) == -EPERM &&

@@ -118,6 +118,16 @@ resolves_late() {
 	wait $client
 }
 
+@test "the resolver forwards 1,024 queries at a time, and drops further ones" {
+	(($(ulimit -Hn) >= 6000)) || skip "the hard limit on open files is below 6000"
+	name_server a 127.0.0.9 9:-1
+	heddle a network update --allow-egress-add dns --dns-servers-add 127.0.0.9 closed
+	is_forwarded() { lookup client probe.example.com A wait=0.2 >/dev/null; grep -q probe "$BATS_TEST_TMPDIR/dns-a"; }
+	wait_for is_forwarded
+	[[ $(at client "$PY_DIR/dns_udp_load.py" 127.0.0.11 53 1100 known) == 0 ]]
+	(($(at client ss -Hun dst 169.254.53.53:53 | wc -l) == 1024))
+}
+
 @test "the resolver serves 32 TCP connections, and the next one when one of them is closed" {
 	at client python3 -IS - <<-'END'
 		import select, socket

@@ -238,6 +238,9 @@ Over UDP it forwards 1,024 queries at a time, and drops further ones, so that th
 If the resolver is killed, its table disappears with it (Linux 5.13 and later), and queries go straight to Docker's resolver.
 *heddle-docker --watch* restarts it within a minute.
 
+A program that keeps one UDP socket for its queries, as nginx and HAProxy do, changes to heddle's resolver when that starts, and back to Docker's
+when the container leaves its last heddle network. A query that is in flight at that moment may be lost.
+
 Docker does not pass container names to network drivers, so heddle reads them from dockerd's API when a container starts or is renamed. It waits as
 long as the endpoint exists. If that wait is killed, *heddle doctor* reports the endpoint, and *heddle repair* reads its names.
 

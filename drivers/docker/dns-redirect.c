@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/netfilter_ipv4.h>
+#include <linux/netlink.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -18,10 +20,52 @@
 #include "lib/base/memory.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
+#include "lib/firewall/ports/conntrack-port-flush.h"
+#include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
 #include "drivers/docker/resolver.h"
 #include "drivers/docker/sandbox.h"
 
-#define SELF "/proc/self/exe"
+#define SELF	   "/proc/self/exe"
+#define EXIT_TRIES 200 /* 5 ms apart, while a stopped resolver still has its rules */
+
+/* ---- conntrack ------------------------------------------------------------ */
+
+struct stale_flows {
+	struct ip_addr resolver_ip;
+	bool is_redirected; /* new flows go to heddle's resolver */
+	struct conntrack_delete_queue to_delete;
+};
+
+static int collect_stale_dns_flow(const struct nlmsghdr *nlh, void *data)
+{
+	struct stale_flows *stale = data;
+	struct conntrack_entry flow;
+
+	conntrack_parse_entry(nlh, &flow);
+	if (flow.orig.proto == IPPROTO_UDP && flow.orig.dport == 53 &&
+	    ip_equal(&flow.orig.dst, &stale->resolver_ip) &&
+	    (flow.reply.sport == RESOLVER_PORT) != stale->is_redirected)
+		conntrack_queue_delete(&stale->to_delete, &flow);
+
+	return 0;
+}
+
+/*
+ * Delete the conntrack entries of UDP clients that still lead to the other resolver.  DNAT rules apply
+ * only to new flows, and nginx and HAProxy send all their queries from one socket.  Call it in the
+ * container's namespace.
+ */
+static void flush_stale_dns_flows(struct nl *nft, bool is_redirected)
+{
+	struct stale_flows stale = { .is_redirected = is_redirected };
+
+	if (conntrack_is_empty() || ip_parse(RESOLVER_ADDRESS, &stale.resolver_ip) < 0)
+		return;
+	conntrack_put_dump(nft);
+	(void)nl_query(nft, collect_stale_dns_flow, &stale, NULL);
+	(void)conntrack_delete_queued(nft, &stale.to_delete, NULL);
+}
 
 /* ---- rules ---------------------------------------------------------------- */
 
@@ -63,6 +107,13 @@ static int commit_dns_dnat_rules(struct nl *nft, bool is_owned_by_socket, struct
 		nft_add_table(&b, &table, "names of containers");
 	nft_ensure_chain(&b, &output, "DNS queries go to heddle's resolver first");
 	nft_flush_chain(&b, &output);
+	/*
+	 * A response whose flow was flushed would start a new one.  Docker's nftables backend would
+	 * SNAT that to port 53, which ties the client's socket to Docker's resolver again.
+	 */
+	nft_add_rule(&b, &output, "late response of Docker's resolver",
+		     "ip saddr " RESOLVER_ADDRESS " ip daddr != " RESOLVER_ADDRESS
+		     " meta l4proto udp drop");
 	nft_add_rule(&b, &output, "forwarded by heddle's resolver to Docker's",
 		     "ip saddr " RESOLVER_ADDRESS " return");
 	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++)
@@ -76,13 +127,17 @@ static int commit_dns_dnat_rules(struct nl *nft, bool is_owned_by_socket, struct
 int dns_redirect_add_rules(struct nl *nft, struct err *e)
 {
 	int r = commit_dns_dnat_rules(nft, true, e);
+	const bool is_owned_by_socket = r == 0;
 
-	if (r == -EINVAL || r == -EOPNOTSUPP)
-		return commit_dns_dnat_rules(nft, false, e);
-	if (r == 0)
+	if (is_owned_by_socket)
 		remove_legacy_dns_rules(nft);
+	else if (r == -EINVAL || r == -EOPNOTSUPP)
+		r = commit_dns_dnat_rules(nft, false, e);
+	if (r < 0)
+		return r;
+	flush_stale_dns_flows(nft, true);
 
-	return r < 0 ? r : 1;
+	return is_owned_by_socket;
 }
 
 void dns_redirect_remove_rules(struct nl *nft)
@@ -107,14 +162,42 @@ pid_t resolver_find_pid(const char *state_file)
 	return -1;
 }
 
-void resolver_stop(const struct sandbox *s)
+/* Return: whether the container has had a resolver, which may have died. */
+static bool terminate_resolver(const struct sandbox *s)
 {
 	AUTO_FREE char *file = xasprintf("%s.resolver", s->state_file);
 	const pid_t pid = resolver_find_pid(s->state_file);
 
 	if (pid > 0)
 		(void)kill(pid, SIGTERM);
-	(void)unlink(file);
+
+	return unlink(file) == 0;
+}
+
+static int return_flows_to_docker(void *, struct err *e)
+{
+	AUTO(nl_closep) struct nl *nft = NULL;
+	const int r = nl_open(NETLINK_NETFILTER, &nft, e);
+	struct nft_chain_state state;
+
+	if (r < 0)
+		return r;
+	for (int i = 0; i < EXIT_TRIES && nft_get_chain(nft, &output, &state, NULL) > 0; i++)
+		(void)poll(NULL, 0, 5);
+	flush_stale_dns_flows(nft, false);
+
+	return 0;
+}
+
+void resolver_stop(const struct sandbox *s)
+{
+	AUTO_FD int netns = -1;
+
+	if (!terminate_resolver(s) || !sandbox_is_running(s->netns_path))
+		return;
+	netns = netns_open(s->netns_path, NULL);
+	if (netns >= 0)
+		(void)netns_run_inside(netns, return_flows_to_docker, NULL, NULL);
 }
 
 static bool pid_runs_this_binary(pid_t pid)
@@ -155,7 +238,7 @@ int resolver_start(const struct sandbox *s, bool replace_old_binary, struct err 
 
 	if (running_pid >= 0 && (!replace_old_binary || pid_runs_this_binary(running_pid)))
 		return 0;
-	resolver_stop(s);
+	(void)terminate_resolver(s);
 	if (pipe2(ends, O_CLOEXEC) < 0)
 		return err_sys(e, errno, "start the container's resolver");
 	ready = ends[0];

@@ -1,9 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# docker-resolver - when the resolver in a Docker container makes a query wait: for a new container's names, and at its limit
+# docker-resolver - the resolver in a Docker container: when a query waits or is dropped, and clients that keep their socket
 #
-# covers: drivers/docker/{resolver.*,dns-lookup.c,endpoint-names.*,join-wait.*} tests/stored/zone-5.txt
+# covers: drivers/docker/{resolver.*,dns-lookup.c,dns-redirect.c,endpoint-names.*,join-wait.*} tests/stored/zone-5.txt
 
 # shellcheck disable=SC2016,SC2034,SC2154 # a script for the host's shell; variables of the library
 load ../../lib/cluster
@@ -116,6 +116,41 @@ resolves_late() {
 	resolves job known 10.7.1.5
 	end_silence
 	wait $client
+}
+
+@test "a client that keeps its UDP socket follows the resolver through a connect, a restart and a disconnect" {
+	local upstream port
+	stub_resolver a
+	upstream=$!
+	docker a network create --subnet 10.7.2.0/24 old
+	network_new a new --subnet 10.7.3.0/24
+	container_attach a app --network new --ip 10.7.3.200
+	run_tracked proxy old --ip 10.7.2.2
+	# from_port PORT NAME ANSWER: to conntrack, queries from one port are those of one socket
+	from_port() { [[ $(lookup proxy "$2" A "from=$1" wait=1) == "$3" ]]; }
+	wait_for from_port 4000 proxy 'NOERROR 10.7.2.2'
+
+	# Docker's response to a query that is in flight must not bring the old flow back, also with the SNAT of its nftables backend.
+	port=$(at proxy ss -Hlun src 127.0.0.11 | grep -o '11:[0-9]*')
+	at proxy nft "table ip dns { chain source { type nat hook postrouting priority srcnat; ip saddr 127.0.0.11 udp sport ${port#*:} snat to :53; }; }"
+	kill -STOP "$upstream"
+	lookup proxy late.example.com A from=4000 wait=0.1
+	docker a network connect new proxy
+	wait_for at proxy nft list table inet heddle-docker
+	kill -CONT "$upstream"
+	wait_for resolves proxy www.example.com 192.0.2.7
+	wait_for 10 from_port 4000 app 'NOERROR 10.7.3.200'
+
+	resolvers_of a | xargs kill -KILL
+	wait_for not at proxy nft list table inet heddle-docker
+	from_port 4001 www.example.com 'NOERROR 192.0.2.7'
+	heddle a network create wake # each pass of heddle-docker --watch restarts it
+	wait_for resolves proxy app 10.7.3.200
+	wait_for 10 from_port 4001 app 'NOERROR 10.7.3.200'
+
+	docker a network disconnect new proxy
+	wait_for not at proxy nft list table inet heddle-docker
+	wait_for 10 from_port 4001 www.example.com 'NOERROR 192.0.2.7'
 }
 
 @test "the resolver forwards 1,024 queries at a time, and drops further ones" {

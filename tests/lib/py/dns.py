@@ -15,7 +15,7 @@
 			NAMESPACE NAME TYPE [OPTION...]: ANSWER
 
 		PREFIX and NAMESPACE are a path.  An answer is a code and its data, or "silence".  Options:
-		tcp; port=N; size=N for EDNS; times=N on one connection, with evenly spaced IDs, whose different answers are sorted;
+		tcp; port=N; from=N, the source port; size=N for EDNS; times=N on one connection, with evenly spaced IDs, whose different answers are sorted;
 		soon, for an answer that comes when the kernel has cleaned up; wait=SECONDS; at=ADDRESS of
 		another server; copies=N of each UDP query, as musl sends, of which the first answer counts; ahead=N questions for a name outside, which are not waited for.  A namespace without IPv4 asks the server's IPv6 address.
 	dns.py lookup NAME TYPE [OPTION...]
@@ -172,6 +172,8 @@ def ask_once(name, kind, options):
     with other, socket.socket(family, socket.SOCK_STREAM if by_tcp else socket.SOCK_DGRAM) as s:
         s.settimeout(float(option.get("wait", 30)))
         try:
+            if "from" in option:
+                s.bind(("", int(option["from"])))
             s.connect((server, int(option.get("port", 53))))
             for _ in range(int(option.get("ahead", 0))):
                 other.sendto(question("ahead.example.com", kind, 0), s.getpeername())

@@ -158,11 +158,12 @@ without the relay, enable IPv6 on the network: the kernel then forwards their pa
 :  16384
 :  4096
 
-The limits are lower if the hard limit on open files is below 65536.
+Each limit counts the connections or flows to all published ports together. The limits are lower if the hard limit on open files is below 65536.
 
-A new TCP connection that exceeds a limit is reset. However, if an existing connection under that limit has been idle for ten minutes, the
-relay resets the idle connection and accepts the new one. A new UDP flow that exceeds a limit replaces the least recently used flow. UDP
-flows expire after 90 idle seconds, or as soon as their port is mapped elsewhere.
+A new TCP connection that exceeds a limit is reset, and the relay logs that at most once a minute.
+However, if an existing connection under that limit has been idle for ten minutes, the relay resets the idle connection and accepts the new
+one. A new UDP flow that exceeds a limit replaces the least recently used flow. UDP flows expire after 90 idle seconds, or as soon as their
+port is mapped elsewhere.
 
 ## Cost for other packets
 

@@ -73,6 +73,7 @@ enum message_kind {
 	MESSAGE_FLOW,	    /* handed over: the sockets of the client (TCP) and of the container */
 	MESSAGE_RECHECK,    /* of an open connection; @error is that of relay_check_connection() */
 	MESSAGE_REDIRECTED, /* the listener has accepted a client that another tool had DNATed */
+	MESSAGE_OVER_LIMIT, /* a TCP client was reset at a limit; the worker cannot log that itself */
 };
 
 struct message {
@@ -234,6 +235,7 @@ struct worker {
 	ev_io listeners[N_LISTENERS], shutdown_io;
 	ev_timer expiry_timer, recheck_timer;
 	struct flows tcp_flows, udp_flows;
+	ev_tstamp next_limit_report; /* no MESSAGE_OVER_LIMIT before then */
 	char buffer[1 << 16];
 };
 

@@ -253,6 +253,26 @@ static int leave_redirected_clients_alone(struct relay_parent *parent)
 	return -EACCES;
 }
 
+static int log_reset_at_limit(const struct flow_id *id)
+{
+	char text[IP_STRLEN];
+	struct ip_addr client;
+	uint16_t port;
+
+	if (!is_ip_sockaddr(&id->client) || !is_ip_sockaddr(&id->original_dst))
+		return -EINVAL;
+	client = ip_from_sockaddr(&id->client, NULL);
+	(void)ip_from_sockaddr(&id->original_dst, &port);
+	syslog(LOG_WARNING,
+	       "reset a connection from %s to port %u: the relay is at its limit of connections "
+	       "for "
+	       "that address, its /64 or all clients; see heddle-portmap(8), or enable IPv6 on the "
+	       "container's network",
+	       ip_str(&client, text), port);
+
+	return 0;
+}
+
 static void on_worker_request(struct ev_loop *, ev_io *io, int)
 {
 	struct relay_parent *parent = io->data;
@@ -266,6 +286,8 @@ static void on_worker_request(struct ev_loop *, ev_io *io, int)
 	message_close_fds(&m);
 	if (m.kind == MESSAGE_REDIRECTED)
 		r = leave_redirected_clients_alone(parent);
+	else if (m.kind == MESSAGE_OVER_LIMIT)
+		r = log_reset_at_limit(&m.id);
 	else
 		r = find_flow_container_address(parent, m.kind, &m.id);
 	if (r == 0 && m.kind == MESSAGE_CONNECT)

@@ -17,10 +17,11 @@
 #include "lib/base/memory.h"
 #include "libexec/ports/ports.h"
 
-#define IDLE_S	      600.0 /* idle time after which a new connection over a limit evicts this one */
-#define KEEPALIVE_S   300   /* idle time before the first keepalive probe */
-#define DRAIN_S	      60.0  /* how long a reset waits for a peer that reads nothing */
-#define RECHECK_BATCH 64    /* connections that are rechecked between two runs of the event loop */
+#define IDLE_S	       600.0 /* idle time after which a new connection over a limit evicts this one */
+#define KEEPALIVE_S    300   /* idle time before the first keepalive probe */
+#define DRAIN_S	       60.0 /* how long a reset waits for a peer that reads nothing */
+#define REPORT_EVERY_S 60.0 /* between log messages about the limits */
+#define RECHECK_BATCH  64   /* connections that are rechecked between two runs of the event loop */
 
 enum { CLIENT, CONTAINER };
 
@@ -287,6 +288,14 @@ static bool was_redirected(int fd, const union address *local)
 		!IN6_ARE_ADDR_EQUAL(&original.sin6_addr, &local->ip6.sin6_addr));
 }
 
+static void report_reset_at_limit(struct worker *w, struct flow_id *id)
+{
+	if (ev_now(w->loop) < w->next_limit_report)
+		return;
+	w->next_limit_report = ev_now(w->loop) + REPORT_EVERY_S;
+	(void)worker_request_from_parent(w, MESSAGE_OVER_LIMIT, id);
+}
+
 void tcp_relay_accept_client(struct worker *w, int listener_index, bool outside)
 {
 	struct flow_id id = { .proto = IPPROTO_TCP, .from_outside = outside };
@@ -300,9 +309,13 @@ void tcp_relay_accept_client(struct worker *w, int listener_index, bool outside)
 			ev_io_stop(w->loop, &w->listeners[listener_index]);
 		return;
 	}
+	if (getsockname(fd, &id.original_dst.any, &dst_size) < 0) {
+		close_with_rst(fd);
+		return;
+	}
 	excess = outside ? flow_find_over_limit(&w->tcp_flows, &id) : NULL;
-	if ((excess && ev_now(w->loop) - excess->last_active < IDLE_S) ||
-	    getsockname(fd, &id.original_dst.any, &dst_size) < 0) {
+	if (excess && ev_now(w->loop) - excess->last_active < IDLE_S) {
+		report_reset_at_limit(w, &id);
 		close_with_rst(fd);
 		return;
 	}

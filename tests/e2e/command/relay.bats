@@ -469,11 +469,21 @@ create_on_lan_bridge() {
 @test "one client cannot take all connections, and a slow reader gets every byte after a half-close" {
 	# 256 descriptors: 64 connections from outside, 16 of them for one address.
 	HEDDLE_IN+=(prlimit --nofile=256:256)
+	# The relay gets a /dev with a system log of the test's own.
+	local dev=$BATS_TEST_TMPDIR/dev log=$BATS_TEST_TMPDIR/syslog
+	mkdir "$dev"
+	touch "$dev/null" "$dev/urandom"
+	background host socat -u "UNIX-RECV:$dev/log" "CREATE:$log"
+	wait_for test -S "$dev/log"
+	HEDDLE_IN+=(unshare --mount --propagation private sh -ec 'for name in null urandom; do mount --bind /dev/$name "$0/$name"; done
+		mount --rbind "$0" /dev; exec "$@"' "$dev")
 	create web
 	heddle_attach c1 web -p 8080:80
 	server c1 echo 80
 	in_ns outside ip address add 2001:db8::3/64 dev eth0 nodad
 	[[ $(client outside flood "$WAN6" 8080 30 "$OUTSIDE6" 2001:db8::3) == '16 16' ]]
+	wait_for grep -q "reset a connection from $OUTSIDE6 to port 8080: the relay is at its limit" "$log"
+	[[ $(grep -o 'reset a connection' "$log" | wc -l) == 1 ]]
 	[[ $(client host flood ::1 8080 30 ::1) == 30 ]]
 	client host bulk ::1 8080
 }

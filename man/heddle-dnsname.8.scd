@@ -122,7 +122,8 @@ or host.containers.internal overrides that name. The names of a dead host's cont
 
 Of several wildcard aliases that cover a name, the longest counts. No wildcard answers if the client itself has that one, or if the name ends in
 the name of one of the client's networks. A wildcard has no effect on a network of Podman's own driver, or if its domain is a single label other
-than test, localhost, lan or home.
+than test, localhost, lan or home. A wildcard that covers one of the client's search domains also answers for every name to which the client
+appends that domain, such as missing.example.net.lan.
 
 A response contains at most 1,024 addresses. The server's own negative responses have no SOA record, so that no resolver caches them: a
 container's name resolves as soon as it has started.

@@ -131,7 +131,7 @@ NOTE(WILDCARD_RESERVED, NULL, ADVICE,
      "Choose another domain, or give the container an alias for each name.")
 NOTE(WILDCARD_COVERS_SEARCH, NULL, ADVICE,
      "the alias {1} of container {2} covers this host's search domain {4}: on network {3}, short names of other machines and of stopped "
-     "containers can resolve to {2}",
+     "containers can resolve to {2}, and so can outside names that do not exist; with a higher ndots option, any name can",
      "Unless you intend that, use a narrower wildcard, such as *.apps.{4}.")
 
 /* ---- host-names.c, podman-dns.c ---------------------------------------------------------------------------------------------- */

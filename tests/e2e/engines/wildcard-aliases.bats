@@ -89,6 +89,6 @@ UPSTREAM=192.0.2.7 # the answer of the host's name server to all names
 	run -0 heddle a doctor
 	[[ $output == *'*.com of container wide on network home has no effect'* ]]
 	[[ $output == *'*.home of container wide on network home has no effect: names that end in .home'* ]]
-	[[ $output == *"*.example.com of container proxy covers this host's search domain office.example.com"* ]]
+	[[ $output == *"*.example.com of container proxy covers this host's search domain office.example.com"*'outside names that do not exist'* ]]
 	[[ $output != *'alias *.apps'* ]]
 }

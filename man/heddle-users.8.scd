@@ -88,12 +88,19 @@ container with DNAT. The container therefore sees the client's real address. A u
 whether to one of root's containers or by any other NAT rule. Podman still proxies connections to 127.0.0.1, and some that arrive just as the
 container starts.
 
+*A forwarded port is open to everyone who can reach the host, even if ufw or another input rule denies it*, because its packets do not pass the
+input chain. To publish a port to this host only, give an address: *-p 127.0.0.1:5432:5432*. The administrator can limit the clients with
+*--allow-ingress*; see *heddle-network*(8).
+
 ## Names
 
 Alice's container _db_ is named _db.alice.users_, both in DNS and in *heddle ps*, so it cannot take the name of anyone else's container.
 Aliases, including wildcards, also get the suffix _.alice.users_. The Podman driver adds _alice.users_ to the container's search domains, so Alice's containers
 resolve each other by their short names. If a user name is not valid in DNS, the UID is used instead.
 *heddle attach* writes these DNS settings to the container's _/etc/resolv.conf_, unless that file already lists a server.
+
+A container that is also on one of the user's private heddle networks resolves the names of only one of the two networks. The host's DNS server
+and the user's have the same address, and neither knows the other's names.
 
 ## Inspection
 

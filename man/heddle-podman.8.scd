@@ -23,7 +23,9 @@ _containers.conf_ sets (*heddle-install*(8)). Then pass *--podman-conf-dir* to e
 # OPTIONS
 
 *--subnet*, *--ip-range*, *--gateway*, *--ipv6*
-	A container's *--ip* may be outside *--ip-range*, unless the range is written as _FIRST_-_LAST_.
+	A container's *--ip* may be outside *--ip-range*, unless the range is written as _FIRST_-_LAST_. Keep fixed addresses outside
+	the range: other containers get its addresses round robin, and in time reach that of a stopped container. As with Podman's own driver,
+	a fixed address does not change which address is next.
 
 *--internal*, *--route*, *--label*, *--interface-name*, *--disable-dns*
 	As with Podman's own driver, except that the bridge keeps the gateway's address with both *--internal* and *--disable-dns*. Containers

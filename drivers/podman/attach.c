@@ -5,6 +5,7 @@
 #include "host/attachments/result-cache.h"
 #include "host/attachments/container-attach.h"
 #include "host/networks/bridge.h"
+#include "host/networks/ownership.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -91,13 +92,19 @@ static int attach_container(const struct host_conf *host_conf, const struct requ
 		.is_from_engine = true,
 		.container_is_starting = true,
 	};
+	struct host_conf attach_conf = *host_conf;
 	AUTO_JSON json_t *rows = NULL;
 	AUTO_FD int lock = cache_lock_container(host_conf, request->id, e);
 	int r;
 
 	if (lock < 0)
 		return lock;
-	r = container_attach(host_conf, &request->store, &c, &attach_request, &rows, e);
+	/* As on Podman's bridge.  A conflist that heddle did not write keeps upstream's order. */
+	attach_conf.plugin_env.fixed_ip_keeps_round_robin =
+		request->net->origin == NETWORK_OURS ||
+		ownership_get_network_creator(request->net) == CREATOR_PODMAN ||
+		request->is_podman_network;
+	r = container_attach(&attach_conf, &request->store, &c, &attach_request, &rows, e);
 	if (r < 0)
 		return r;
 	*ret = netavark_format_status(json_array_get(rows, 0));

@@ -60,6 +60,12 @@ struct plugin_env {
 	 */
 	bool caller_checked_allow_lists;
 
+	/*
+	 * HEDDLE_KEEP_ROUND_ROBIN: host-local does not continue its round robin after a requested
+	 * address.  Upstream's does, and so gives the next fixed address to another container.
+	 */
+	bool fixed_ip_keeps_round_robin;
+
 	/* HEDDLE_INSIDE: the name that dockerd has given the interface.  CNI_IFNAME stays the key. */
 	const char *ifname_given_by_dockerd;
 

@@ -82,16 +82,37 @@ static char *list_recent_addresses(uid_t uid)
 
 /* ---- authorization --------------------------------------------------------- */
 
-static bool is_allocatable_address(const struct network_subnet *s, const struct ip_addr *ip)
+/* Return: the part of @s from which addresses are allocated automatically, borrowed from @s. */
+static const struct ip_net *get_dynamic_range(const struct network_subnet *s)
 {
-	for (size_t i = 0; i < s->n_aux; i++)
-		if (ip_equal(&s->aux[i].addr, ip))
-			return false;
+	return ip_is_set(&s->ip_range_cidr.addr) ? &s->ip_range_cidr : &s->subnet;
+}
 
-	return ip_net_contains(ip_is_set(&s->ip_range_cidr.addr) ? &s->ip_range_cidr : &s->subnet,
-			       ip) &&
-	       !ip_equal(&s->gateway, ip) && !ip_net_is_network(&s->subnet, ip) &&
-	       !ip_net_is_broadcast(&s->subnet, ip);
+static bool is_dynamic_address(const struct network *net, const struct ip_addr *ip)
+{
+	const struct network_subnet *s = network_find_subnet(net, ip);
+
+	return s && ip_net_contains(get_dynamic_range(s), ip);
+}
+
+/*
+ * Whether an addresses= of the user's line grants @ip.  One that encloses the IP range grants only
+ * that range: on a LAN, the rest of the subnet belongs to other machines.
+ */
+static bool is_granted_address(const struct address_rules *rules, const struct ip_addr *ip)
+{
+	const struct network_subnet *s = network_find_subnet(rules->net, ip);
+
+	for (size_t i = 0; s && i < USERS_ACL_MAX_ADDRESSES; i++) {
+		const struct ip_net *granted = &rules->acl_grant->allowed_addresses[i];
+		const struct ip_net *range = get_dynamic_range(s);
+
+		if (ip_net_contains(granted, ip) &&
+		    (ip_net_contains(range, ip) || !ip_net_contains(granted, &range->addr)))
+			return true;
+	}
+
+	return false;
 }
 
 /* Return: a line for the recent-addresses file, without its time; owned by the caller. */
@@ -109,12 +130,11 @@ static bool may_request_address(const struct address_rules *rules, const struct 
 	AUTO_FREE char *all = list_recent_addresses(rules->uid);
 	char *rest = all, *line;
 
-	for (size_t i = 0; i < USERS_ACL_MAX_ADDRESSES; i++)
-		if (ip_net_contains(&rules->acl_grant->allowed_addresses[i], ip))
-			return true;
+	if (is_granted_address(rules, ip))
+		return true;
 	while ((line = strsep(&rest, "\n")))
 		if (strcmp(line, record) == 0)
-			return true;
+			return is_dynamic_address(rules->net, ip);
 
 	return false;
 }
@@ -123,13 +143,11 @@ int address_authorize_for_user(const struct address_rules *rules, const struct i
 			       struct err *e)
 {
 	const struct network *net = rules->net;
-	bool allocatable = false;
+	const struct network_subnet *s = network_find_subnet(net, ip);
 	char text[IP_STRLEN];
 
 	ip_str(ip, text);
-	for (size_t i = 0; i < net->n_subnets; i++)
-		allocatable |= is_allocatable_address(&net->subnets[i], ip);
-	if (!allocatable)
+	if (!s || network_subnet_is_reserved(s, ip))
 		return err_msg(e, EPERM, "address %s is not available to containers on network %s",
 			       text, net->name);
 	if (!may_request_address(rules, ip))
@@ -190,6 +208,10 @@ bool address_reuse_recent(const struct host_conf *host_conf, const struct addres
 		if (!at || strcmp(network, rules->net->name) != 0 || ip_parse(at, &ip) < 0 ||
 		    (has_own_address[ip.family == AF_INET6] && !is_own) ||
 		    is_address_in_use(&cache, &ip))
+			continue;
+		/* A granted address may be the fixed one of a container that is only stopped. */
+		if (!is_dynamic_address(rules->net, &ip) ||
+		    (!is_own && is_granted_address(rules, &ip)))
 			continue;
 		*(ip.family == AF_INET ? &spec->ip4 : &spec->ip6) = ip;
 		has_own_address[ip.family == AF_INET6] = is_own;

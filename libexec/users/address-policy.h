@@ -25,9 +25,9 @@ struct address_rules {
 /**
  * address_authorize_for_user() - check that the user may request an address
  *
- * The address must be listed in the user's ACL line, or have belonged to the container recently. It
- * must also be allocatable: inside the network's IP range, if it has one, and neither the gateway
- * nor an auxiliary address.
+ * The address must be listed in the user's ACL line, or have belonged to the container recently. If
+ * it is outside the network's IP range, the line must list a subnet that is wholly outside that
+ * range. It must be neither the gateway nor an auxiliary address.
  *
  * Return: 0; -EPERM.
  */
@@ -46,7 +46,10 @@ void parse_cached_result(const struct cache_entry *entry, struct cni_result *ret
 int address_check_unused(const struct host_conf *host_conf, const char *container,
 			 const struct endpoint_spec *spec, struct err *e);
 
-/* Set in @spec the free addresses that the user's containers had recently. Return: true if any. */
+/*
+ * Set in @spec the free addresses that the user's containers had recently, except those that another
+ * container may have as its fixed address. Return: true if any.
+ */
 bool address_reuse_recent(const struct host_conf *host_conf, const struct address_rules *rules,
 			  struct endpoint_spec *spec);
 

@@ -331,6 +331,25 @@ results_read() {
 	refused 'option vrf'
 }
 
+@test "a fixed address does not steer the automatic ones, except on a hand-written conflist" {
+	local net subnet next
+	podman_create own '.subnets = [{subnet: "10.44.0.0/24"}]'
+	heddle a network create --subnet 10.45.0.0/24 --disable-dns made
+	jq -n '{cniVersion: "1.0.0", name: "written", plugins: [{type: "bridge", bridge: "written0", isGateway: true,
+		ipam: {type: "host-local", subnet: "10.46.0.0/24"}}]}' | on_host a tee /etc/cni/net.d/written.conflist
+	for net in made written; do podman_create "to-$net" ".options = {network: \"$net\"}"; done
+	while read -r net subnet next; do
+		podman_start "fixed-$net" "$net" ".network_options.static_ips = [\"$subnet.200\"]"
+		assert_ok
+		podman_start "any-$net" "$net"
+		[[ $(ip_of) == "$subnet.$next" ]] || fail "the address after a fixed one on $net"
+	done <<-END
+		own 10.44.0 2
+		to-made 10.45.0 2
+		to-written 10.46.0 201
+	END
+}
+
 @test "Podman and heddle attach share one network without duplicate addresses" {
 	podman_create looms '.subnets = [{subnet: "10.44.0.0/29"}]'
 	podman_start one looms

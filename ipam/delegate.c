@@ -2,6 +2,7 @@
 /* delegate - see delegate.h. */
 #include "ipam/delegate.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <string.h>
@@ -205,18 +206,19 @@ int ipam_del_former_leases(const struct cni_request *rq, struct err *e)
 	struct cni_request defaults = *rq;
 	struct jnode ipam, type;
 	const char *name = ipam_get_type(rq, &ipam, &type) ? json_string_value(type.json) : NULL;
-	int r = 0;
+	int r = 0, result;
 	struct err step_error = { 0 };
 
 	if (!name || !strstr(name, host_local_plugin.name))
 		r = host_local_plugin.del(rq, e);
 	/* Without a config, host-local uses its default directory. */
 	defaults.conf = (struct jnode){ .json = NULL };
-	if (strcmp(host_local_data_dir(rq), host_local_data_dir(&defaults)) != 0)
-		r = err_keep_first(r, e, host_local_plugin.del(&defaults, &step_error),
-				   &step_error);
+	if (strcmp(host_local_data_dir(rq), host_local_data_dir(&defaults)) == 0)
+		return r;
+	result = host_local_plugin.del(&defaults, &step_error);
 
-	return r;
+	/* A rootless caller cannot have written a lease to root's network of the same name. */
+	return err_keep_first(r, e, result == -EACCES ? 0 : result, &step_error);
 }
 
 int ipam_check(const struct cni_request *rq, struct err *e)

@@ -94,7 +94,7 @@ If the container has attachments in an earlier namespace, *attach* removes them 
 *--resolv-conf*
 	Write the DNS servers and search domains of the container's networks to _/etc/netns/NAME/resolv.conf_. *ip netns exec* mounts this
 	file on _/etc/resolv.conf_, so the programs that it runs can resolve container names. If no network has DNS enabled, the file lists the
-	host's servers, except those on loopback addresses.
+	host's servers, except those on loopback addresses. If that leaves none, it lists the servers that systemd-resolved forwards to.
 
 	The command fails if the file exists and *heddle* did not write it. *heddle detach* removes the file when the container leaves its last
 	network, and *heddle gc* removes it after *ip netns del*.

@@ -101,6 +101,9 @@ Aliases, including wildcards, also get the suffix _.alice.users_. The Podman dri
 resolve each other by their short names. If a user name is not valid in DNS, the UID is used instead.
 *heddle attach* writes these DNS settings to the container's _/etc/resolv.conf_, unless that file already lists a server.
 
+On a network without DNS, such as a macvlan, the container gets the host's name servers, except those on loopback addresses. If that leaves
+none, it gets the servers that systemd-resolved forwards to.
+
 A container that is also on one of the user's private heddle networks resolves the names of only one of the two networks. The host's DNS server
 and the user's have the same address, and neither knows the other's names.
 

@@ -16,6 +16,12 @@ struct host_conf;
 struct err;
 
 /*
+ * Fills @servers, if it is empty, with the host's name servers that a container can reach: those not
+ * on loopback addresses or, if there are none, those that systemd-resolved forwards to.
+ */
+void resolv_conf_default_to_host_servers(struct strlist *servers);
+
+/*
  * resolv-file - /etc/netns/NAME/resolv.conf, which `ip netns exec NAME` shows as /etc/resolv.conf
  *
  * The first line marks a file of heddle's.  Any other file belongs to the user, and stays.
@@ -38,8 +44,7 @@ int resolv_file_check_writable(const char *netns, struct err *e);
  * @cached:	the container's attachments: their results have the servers and domains that were
  *		not given
  *
- * A container on networks without a DNS server gets the host's servers, except those on loopback
- * addresses, which it does not reach.
+ * A container on networks without a DNS server gets resolv_conf_default_to_host_servers().
  *
  * Return: 0; -EEXIST; -ENOENT: there is no server; or another errno.
  */

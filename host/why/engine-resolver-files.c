@@ -22,8 +22,6 @@
 
 #define MAX_BYTES	(1 << 20)
 #define READ_TIMEOUT_MS 5000
-/* dockerd reads this file instead if the host's lists only systemd-resolved. */
-#define RESOLVED_UPLINK_CONF "/run/systemd/resolve/resolv.conf"
 
 /* Call it inside confined_run_in_child().  Return: owned by the caller, or NULL. */
 static char *read_container_file(int netns, const char *path)
@@ -72,6 +70,7 @@ static void find_stale_server(const void *netns, void *ret)
 	    (!strstr(source, "'" HOST_RESOLV_CONF "'") &&
 	     !strstr(source, "'" RESOLVED_UPLINK_CONF "'")))
 		return;
+	/* dockerd reads this file instead if the host's lists only systemd-resolved. */
 	if (strstr(source, RESOLVED_UPLINK_CONF))
 		n += read_host_servers(RESOLVED_UPLINK_CONF, host_servers + n);
 	while ((word = strsep(&rest, " []()%"))) {

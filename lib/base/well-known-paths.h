@@ -64,4 +64,7 @@
 #define NETNS_ETC_DIR	   "/etc/netns"
 #define SYSTEMD_BOOTED_DIR "/run/systemd/system" /* exists if systemd is init: sd_booted(3) */
 
+/* The servers that systemd-resolved forwards to.  Source: systemd-resolved.service(8). */
+#define RESOLVED_UPLINK_CONF "/run/systemd/resolve/resolv.conf"
+
 #endif

@@ -31,7 +31,6 @@
 #define SCAN_MS	     60000
 #define KEY_TYPE     'a'
 
-#define RESOLVED_UPLINK_CONF "/run/systemd/resolve/resolv.conf"
 
 static const struct network_id cluster_wide;
 

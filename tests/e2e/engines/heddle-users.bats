@@ -305,6 +305,26 @@ driver() { as alice podman unshare env _CONTAINERS_ROOTLESS_UID=2001 "$DIR/netav
 	[[ $status -ne 0 && $output == *'alice may not use network other'* ]]
 }
 
+@test "DNS: a network without DNS gives the host's servers, or else those behind systemd-resolved" {
+	local net call
+	heddle a network create --subnet 10.94.0.0/24 --disable-dns plain
+	allow 'alice plain'
+	net=$(driver create <<<'{"name": "plain", "id": "1", "driver": "heddle", "options": {"network": "plain"}}')
+	start one
+	call=$(jq -c '{container_id: "4f0c", container_name: "one", network: ., network_options: {interface_name: "eth0"}}' <<<"$net")
+	servers_with() {
+		printf 'nameserver %s\n' "$@" | on_host a tee /etc/resolv.conf >/dev/null
+		driver setup "/proc/$(pid_of one)/ns/net" <<<"$call" | jq -c .dns_server_ips
+		driver teardown "/proc/$(pid_of one)/ns/net" <<<"$call"
+	}
+	on_host a sh -ec 'mv /etc/resolv.conf /etc/resolv.conf.saved; mkdir -p /run/systemd/resolve
+		echo nameserver 192.0.2.53 >/run/systemd/resolve/resolv.conf'
+	[[ $(servers_with 127.0.0.53) == '["192.0.2.53"]' ]]
+	[[ $(servers_with 127.0.0.53 192.0.2.1) == '["192.0.2.1"]' ]]
+	on_host a sh -ec 'mv /etc/resolv.conf.saved /etc/resolv.conf; rm -r /run/systemd/resolve'
+	heddle a network rm plain
+}
+
 # asks ADDRESS WORDS [COMMAND…]: the server behind port 8080 of ADDRESS returns WORDS
 asks() { [[ $("${@:3}" busybox nc -w 10 "$1" 8080 </dev/null) == *"$2"* ]]; }
 is_free() { [[ -z $(on_host a ss -Hltn 'sport = 8080') ]]; }
@@ -522,9 +542,15 @@ is_free() { [[ -z $(on_host a ss -Hltn 'sport = 8080') ]]; }
 	[[ $status -ne 0 && $output == *"cannot have the address $ip"* && $output != *db* ]]
 	heddle a network create --subnet 10.92.0.0/24 --ip-range 10.92.0.128/25 part
 	run as alice heddle attach --network part --name x --ip 10.92.0.7 "$own"
-	[[ $status -ne 0 && $output == *"10.92.0.7 is not available to containers on network part"* ]]
+	[[ $status -ne 0 && $output == *"add addresses=10.92.0.7/32 to your line"* ]]
 	as alice heddle attach --network part --name x --ip 10.92.0.200 "$own"
 	as alice heddle detach x
+	# A subnet that is wholly outside the range is granted, and no other container inherits from it.
+	allow 'alice web addresses=10.90.0.0/24' 'alice part addresses=10.92.0.0/28'
+	as alice heddle attach --network part --name x --ip 10.92.0.7 "$own"
+	as alice heddle detach x
+	[[ $(as alice heddle attach --network part --name y --format '{{.IPAddress}}' "$own") != 10.92.0.7/24 ]]
+	as alice heddle detach y
 	heddle a network rm part
 	as alice heddle attach --network web --name x --ip 10.90.0.77 --alias sql "$own"
 	[[ $(on_host a nsenter --target "$own" --net ip address show dev eth0) == *10.90.0.77/24* ]]
@@ -541,6 +567,18 @@ is_free() { [[ -z $(on_host a ss -Hltn 'sport = 8080') ]]; }
 	run as alice heddle attach --network web --name later --ip "$ip" "$two"
 	[[ $status -ne 0 && $output == *"addresses=$ip/32"* ]]
 	as alice heddle attach --network web --name earlier --ip "$ip" "$one"
+}
+
+@test "addresses: a fixed address stays free while its container is stopped, and so does the next one" {
+	local own
+	bare own alice
+	heddle a network create --subnet 10.93.0.0/24 fixed
+	allow 'alice fixed addresses=10.93.0.192/26'
+	as alice heddle attach --network fixed --name db --ip 10.93.0.200 "$own"
+	as alice heddle detach db
+	[[ $(as alice heddle attach --network fixed --name any --format '{{.IPAddress}}' "$own") == 10.93.0.2/24 ]]
+	as alice heddle detach any
+	heddle a network rm fixed
 }
 
 @test "amount: no more interfaces than allowed, also at once" {

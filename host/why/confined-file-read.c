@@ -18,23 +18,39 @@
 #include "lib/base/memory.h"
 #include "lib/kernel/proc-walk.h"
 
+/* Whether @pid runs, and its /proc/PID/@entry is not the same file as ours. */
+static bool has_other_proc_entry(pid_t pid, const char *entry)
+{
+	AUTO_FREE char *own_path = xasprintf("/proc/self/%s", entry);
+	AUTO_FREE char *path = xasprintf("/proc/%d/%s", pid, entry);
+	struct stat own, other;
+
+	return stat(own_path, &own) == 0 && stat(path, &other) == 0 &&
+	       (own.st_dev != other.st_dev || own.st_ino != other.st_ino);
+}
+
+pid_t confined_find_container_process(int netns)
+{
+	static const char *const entries[] = { "root", "ns/mnt" };
+	AUTO_FREE pid_t *pids = NULL;
+	const size_t n = proc_list_netns_pids(netns, &pids);
+
+	for (size_t k = 0; k < ARRAY_SIZE(entries); k++)
+		for (size_t i = 0; i < n; i++)
+			if (has_other_proc_entry(pids[i], entries[k]))
+				return pids[i];
+
+	return n > 0 ? pids[0] : 0;
+}
+
 int confined_open_container_root(int netns, pid_t pid)
 {
-	AUTO_FREE pid_t *all = NULL;
-	const size_t n = pid ? 1 : proc_list_netns_pids(netns, &all);
-	const pid_t *pids = pid ? &pid : all;
-	struct stat own_stat, process_stat;
-	int root = -1;
+	const pid_t process = pid ?: confined_find_container_process(netns);
+	AUTO_FREE char *path = xasprintf("/proc/%d/root", process);
 
-	for (size_t i = 0; i < n && root < 0 && stat("/proc/self/ns/mnt", &own_stat) == 0; i++) {
-		AUTO_FREE char *mounts = xasprintf("/proc/%d/ns/mnt", pids[i]);
-		AUTO_FREE char *path = xasprintf("/proc/%d/root", pids[i]);
-
-		if (stat(mounts, &process_stat) == 0 && process_stat.st_ino != own_stat.st_ino)
-			root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	}
-
-	return root;
+	if (!has_other_proc_entry(process, "ns/mnt"))
+		return -1;
+	return open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
 }
 
 char *confined_read_container_file(int root, const char *path, size_t max_bytes)

@@ -18,8 +18,15 @@
 #define CONFINED_SERVERS 3 /* libc reads no more from resolv.conf */
 
 /*
- * Opens the root directory of a process in @netns that has its own mount namespace.  @pid: the process;
- * 0: any.  Return: a descriptor, or -1.
+ * Finds a process in @netns that belongs to the container: one with another root directory than ours, else
+ * with another mount namespace, else any.  Rootless Podman's port proxy is in @netns too, but has the
+ * host's files.  Return: 0 if there is none.
+ */
+pid_t confined_find_container_process(int netns);
+
+/*
+ * Opens the root directory of a process in @netns, if it has its own mount namespace.  @pid: the process;
+ * 0: confined_find_container_process().  Return: a descriptor, or -1.
  */
 int confined_open_container_root(int netns, pid_t pid);
 

@@ -13,6 +13,7 @@
 #include "host/networks/ownership.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
+#include "host/why/confined-file-read.h"
 #include "host/why/container-inventory.h"
 #include "host/why/docker-host-state.h"
 #include "host/why/fix-text.h"
@@ -27,7 +28,6 @@
 #include "lib/cni/container-name.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
-#include "lib/kernel/proc-walk.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
@@ -367,14 +367,13 @@ static bool matches_no_proxy(const char *list, const char *host)
 void note_http_proxy(struct why *w)
 {
 	AUTO_FREE char *path = NULL, *env = NULL;
-	AUTO_FREE pid_t *pids = NULL;
 	size_t len = 0;
 
 	if (*w->cause || !w->is_target_ip_from_dns || !w->client.is_container ||
-	    !w->server.is_container || w->proto != IPPROTO_TCP ||
-	    proc_list_netns_pids(w->client.netns, &pids) == 0)
+	    !w->server.is_container || w->proto != IPPROTO_TCP)
 		return;
-	path = xasprintf("/proc/%d/environ", w->client.pid ?: pids[0]);
+	path = xasprintf("/proc/%d/environ",
+			 w->client.pid ?: confined_find_container_process(w->client.netns));
 	env = why_read_file(path, &len);
 	/* The proxy's URL is not shown: it may contain a password. */
 	if (*get_environ_variable(env, len, "http_proxy") &&

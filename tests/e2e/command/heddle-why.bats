@@ -457,6 +457,19 @@ is_full() { in_ns b ss -Hltn 'sport = 90' | awk '$2 > $3 { full = 1 } END { exit
 	[[ $status == 2 && $out == "none of your containers publishes port 99, and only root can see"* ]] || fail "no answer"
 }
 
+# Rootless Podman's port proxy is in the container's network namespace, and starts before the container.
+@test "reads the container's files, not those of an earlier process that has the host's" {
+	local root=$BATS_TEST_TMPDIR/root
+	runs_sleep() { [[ $(ip netns pids "$(netns_name a)" | xargs -I{} cat /proc/{}/comm | grep -c sleep) == "$1" ]]; }
+	busybox_root "$root"
+	echo '10.1.0.3 only-inside' >"$root/etc/hosts"
+	background a unshare --mount sleep 600
+	wait_for runs_sleep 1
+	background a unshare --mount --root="$root" /bin/sleep 600
+	wait_for runs_sleep 2
+	assert_connects a only-inside:80
+}
+
 # As in `podman unshare`, where neither slirp4netns nor pasta works.
 @test "handles root in a user namespace, who cannot re-enter the host's network" {
 	in_ns host unshare --user --map-root-user true || skip "kernel: no user namespaces"

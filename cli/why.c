@@ -215,14 +215,8 @@ static void diagnose_connection(struct why *w, bool connect)
 static int delegate_why_to_heddle_users(const struct why *w, bool json, struct err *e)
 {
 	AUTO_JSON json_t *answer = NULL;
-	int r;
-
-	if (!w->client_arg || strcmp(w->client_arg, "host") == 0 ||
-	    strcmp(w->client_arg, "outside") == 0)
-		return -EPERM;
-	r = users_daemon_call("why",
-			      json_pack("{s:s, s:s}", "id", w->client_arg, "target", w->target_arg),
-			      -1, &answer, e);
+	json_t *params = json_pack("{s:s*, s:s}", "id", w->client_arg, "target", w->target_arg);
+	int r = users_daemon_call("why", params, -1, &answer, e);
 
 	if (r < 0)
 		return r;

@@ -296,6 +296,8 @@ static bool is_source_blocklist_rule(const struct why *w, const char *rule)
 
 void note_source_blocklist(struct why *w)
 {
+	if (w->is_caller_unprivileged)
+		return;
 	for (size_t i = 0; w->is_client_outside && w->outside_client.is_client_ip_guessed &&
 			   i < w->probe_packet.n_foreign_chains;
 	     i++) {

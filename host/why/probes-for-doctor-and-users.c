@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/netlink.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,15 +14,22 @@
 #include "host/why/client-interfaces.h"
 #include "host/why/container-inventory.h"
 #include "host/why/dns.h"
+#include "host/why/external-client.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
+#include "host/why/query.h"
+#include "host/why/target-address.h"
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/shared-phrases.h"
 #include "lib/firewall/lists/allow-match.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
 #include "lib/network/network.h"
 
 static int init_container_probe(const struct host_conf *host_conf, const struct store *store,
@@ -166,6 +174,64 @@ int why_probe_user_connection(const struct host_conf *host_conf, const struct st
 	for (size_t i = 0; ret->outcome == WHY_UNKNOWN && !to && i < from->n_ips; i++)
 		if (ip_net_contains(&from->ips[i], &ret->target_ip))
 			(void)why_blame(ret, CAUSE_NOTHING_THERE, from->network);
+
+	return 0;
+}
+
+/* Whether the target is a port of this host that a container of @w->inventory publishes. */
+static bool is_target_published_by_inventory(const struct why *w)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	struct ip_addr ip;
+
+	if (*w->target_host &&
+	    (ip_parse(w->target_host, &ip) < 0 || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
+	     route_is_local_address(nl, &ip, NULL) <= 0))
+		return false;
+	for (size_t i = 0; i < w->inventory.n_endpoints; i++) {
+		size_t n;
+		AUTO_FREE struct publish_port *ports =
+			inventory_published_ports(w->inventory.endpoints[i], &n);
+
+		for (size_t k = 0; k < n; k++)
+			if (ports[k].host_port == w->target_port)
+				return true;
+	}
+
+	return false;
+}
+
+int why_probe_user_port(struct why *w, struct err *e)
+{
+	int r;
+
+	w->client.netns = w->server.netns = -1;
+	w->is_caller_unprivileged = true;
+	inventory_clear_containers(); /* it may have another user's containers */
+	if (strcmp(w->target_host, "localhost") == 0)
+		snprintf(w->target_host, sizeof(w->target_host), "127.0.0.1");
+	w->host_netns = netns_open_self(e);
+	if (w->host_netns < 0)
+		return w->host_netns;
+	r = why_open_client(w, e);
+	if (r < 0)
+		return r;
+	/* A container's name and port stand for the port of this host that is published for it. */
+	if (w->is_client_outside && *w->target_host && inventory_get_container(w, w->target_host) &&
+	    diagnose_name_for_external_client(w))
+		return 0;
+	if (!is_target_published_by_inventory(w))
+		return err_msg(e, EACCES,
+			       "%s is not a port that one of your containers publishes on a shared "
+			       "network: run heddle why" PHRASE_AS_ROOT,
+			       w->target_arg);
+	if (diagnose_name_resolution(w) || diagnose_target_address(w))
+		return 0;
+	/* The listeners of the host and of others' containers are not the user's business. */
+	if (w->is_published_port && find_attachment_by_ip(w, &w->dnat_ip) &&
+	    diagnose_target_listener(w))
+		return 0;
+	(void)diagnose_with_probe(w);
 
 	return 0;
 }

@@ -53,5 +53,13 @@ int why_probe_user_connection(const struct host_conf *host_conf, const struct st
 			      const struct inventory_endpoint *from,
 			      const struct inventory_endpoint *to, const struct why *query,
 			      struct why *ret, struct err *e);
+/**
+ * why_probe_user_port() - whether this host or a LAN client reaches a port that an ordinary user publishes
+ * @w:	with the store, the parsed target, and an inventory of the user's containers alone; receives the
+ *	result; release it with why_release_namespaces()
+ *
+ * Return: 0; -EACCES for any other target, to which no probe is sent; or another errno.
+ */
+int why_probe_user_port(struct why *w, struct err *e);
 
 #endif

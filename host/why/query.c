@@ -206,6 +206,20 @@ static const char *choose_default_client(const struct why *w)
 	return "host";
 }
 
+bool why_client_is_host_or_outside(const struct why *w)
+{
+	return !w->client_arg || strcmp(w->client_arg, "host") == 0 ||
+	       strcmp(w->client_arg, "outside") == 0;
+}
+
+int why_open_client(struct why *w, struct err *e)
+{
+	if (!w->client_arg)
+		w->client_arg = choose_default_client(w);
+
+	return open_query_client(w, e);
+}
+
 int why_parse_query(struct why *w, struct err *e)
 {
 	int r;
@@ -223,9 +237,7 @@ int why_parse_query(struct why *w, struct err *e)
 	r = inventory_load_attachments(w->host_conf, &w->store, &w->inventory, e);
 	if (r < 0)
 		return r;
-	if (!w->client_arg)
-		w->client_arg = choose_default_client(w);
-	r = open_query_client(w, e);
+	r = why_open_client(w, e);
 	if (r < 0 || w->outcome != WHY_UNDECIDED || !w->client.is_container ||
 	    userns_owns_netns(w->host_netns))
 		return r;

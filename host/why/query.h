@@ -3,6 +3,8 @@
 #ifndef WHY_QUERY_H
 #define WHY_QUERY_H
 
+#include <stdbool.h>
+
 struct err;
 struct why;
 
@@ -10,5 +12,10 @@ struct why;
 int why_parse_query(struct why *w, struct err *e);
 /* Parses only the target: host, port and protocol. */
 int why_parse_target(struct why *w, struct err *e);
+/* Opens only the client; if the query names none, the default one for the parsed target. */
+int why_open_client(struct why *w, struct err *e);
+
+/* Whether the query names no client, "host" or "outside". */
+bool why_client_is_host_or_outside(const struct why *w);
 
 #endif

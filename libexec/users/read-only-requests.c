@@ -279,6 +279,61 @@ static void refer_fix_to_administrator(struct why *w)
 		snprintf(w->fix, sizeof(w->fix), "%s", text);
 }
 
+/* The client is one of the user's containers.  @w: with the parsed target; receives the result */
+static int diagnose_from_container(const struct store *store, const struct caller *c,
+				   const struct user_containers *containers, struct why *w,
+				   struct err *e)
+{
+	const struct inventory_endpoint *from =
+		find_user_container(containers, w->client_arg, NULL);
+	const struct inventory_endpoint *to;
+
+	if (!from)
+		return err_msg(e, ENOENT, "%s has no container %s on a network of this host",
+			       c->name, w->client_arg);
+	if (ip_parse(w->target_host, &w->target_ip) == 0) {
+		to = ip_is_loopback(&w->target_ip)
+			     ? from
+			     : find_user_container_by_ip(containers, &w->target_ip);
+	} else {
+		to = find_user_container(containers, w->target_host, from);
+		if (to && to->n_ips > 0)
+			w->target_ip = *inventory_get_ip(to);
+		else if (resolve_container_name(containers, from, w->target_host, &w->target_ip))
+			to = find_user_container_by_ip(containers, &w->target_ip);
+		else
+			return err_msg(
+				e, EINVAL,
+				"no container on the networks of %s has the name %s: for any other "
+				"target, give its IP address",
+				from->display_name, w->target_host);
+	}
+
+	return why_probe_user_connection(w->host_conf, store, &containers->own, from, to, w, w, e);
+}
+
+/* The client is this host or a machine outside.  @w: as for diagnose_from_container() */
+static int diagnose_published_port(const struct store *store, struct user_containers *containers,
+				   struct why *w, struct err *e)
+{
+	const struct inventory_endpoint *to = find_user_container(containers, w->target_host, NULL);
+
+	if (to)
+		snprintf(w->target_host, sizeof(w->target_host), "%s", to->display_name);
+	/* The inventory lacks a container's ports if none is forwarded, as those at 127.0.0.1 are not. */
+	for (size_t i = 0; i < containers->own.n_endpoints; i++) {
+		struct inventory_endpoint *endpoint = containers->own.endpoints[i];
+
+		if (!endpoint->ports)
+			endpoint->ports = json_incref(
+				json_object_get(endpoint->cache_entry->heddle_metadata, "ports"));
+	}
+	w->store = *store;
+	w->inventory = containers->own;
+
+	return why_probe_user_port(w, e);
+}
+
 /* One request per user at a time, because tracing the probe installs nftables rules. */
 int diagnose_user_connection(const struct host_conf *host_conf, const struct caller *c,
 			     const struct request *rq, json_t **ret, struct err *e)
@@ -286,10 +341,9 @@ int diagnose_user_connection(const struct host_conf *host_conf, const struct cal
 	AUTO(store_clear) struct store store = { 0 };
 	AUTO(user_containers_clear) struct user_containers containers = { 0 };
 	AUTO_FD int lock = lock_user_requests(c->uid, e);
-	const struct inventory_endpoint *from, *to;
 	struct why w = { .host_conf = host_conf,
 			 .target_arg = rq->target,
-			 .client_arg = rq->container_id };
+			 .client_arg = *rq->container_id ? rq->container_id : NULL };
 	int r = lock;
 
 	if (r < 0)
@@ -301,35 +355,14 @@ int diagnose_user_connection(const struct host_conf *host_conf, const struct cal
 	if (r < 0)
 		return r;
 	r = load_user_containers(host_conf, &store, c, NULL, &containers, e);
+	if (r == 0 && containers.own.n_endpoints == 0)
+		r = authorize_user_for_any_network(c, &store, e);
 	if (r < 0)
 		return r;
-	from = find_user_container(&containers, rq->container_id, NULL);
-	if (!from && containers.own.n_endpoints == 0) {
-		r = authorize_user_for_any_network(c, &store, e);
-		if (r < 0)
-			return r;
-	}
-	if (!from)
-		return err_msg(e, ENOENT, "%s has no container %s on a network of this host",
-			       c->name, rq->container_id);
-	if (ip_parse(w.target_host, &w.target_ip) == 0) {
-		to = ip_is_loopback(&w.target_ip)
-			     ? from
-			     : find_user_container_by_ip(&containers, &w.target_ip);
-	} else {
-		to = find_user_container(&containers, w.target_host, from);
-		if (to && to->n_ips > 0)
-			w.target_ip = *inventory_get_ip(to);
-		else if (resolve_container_name(&containers, from, w.target_host, &w.target_ip))
-			to = find_user_container_by_ip(&containers, &w.target_ip);
-		else
-			return err_msg(
-				e, EINVAL,
-				"no container on the networks of %s has the name %s: for any other "
-				"target, give its IP address",
-				from->display_name, w.target_host);
-	}
-	r = why_probe_user_connection(host_conf, &store, &containers.own, from, to, &w, &w, e);
+	if (why_client_is_host_or_outside(&w))
+		r = diagnose_published_port(&store, &containers, &w, e);
+	else
+		r = diagnose_from_container(&store, c, &containers, &w, e);
 	refer_fix_to_administrator(&w);
 	if (r == 0)
 		*ret = verdict_to_json(&w);

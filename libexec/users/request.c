@@ -93,7 +93,7 @@ int user_request_validate(const struct request *rq, struct err *e)
 	} needs[] = {
 		[REQUEST_ATTACH] = { true, true },   [REQUEST_DETACH] = { true, false },
 		[REQUEST_NETWORK] = { false, true }, [REQUEST_NETWORKS] = { false, false },
-		[REQUEST_WHY] = { true, false },     [REQUEST_CONTAINERS] = { false, false },
+		[REQUEST_WHY] = { false, false },    [REQUEST_CONTAINERS] = { false, false },
 	};
 	/* Characters allowed in a target: none that a terminal or log would interpret. */
 	static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"

@@ -8,6 +8,7 @@
  *	{"method": "networks", "params": {}}
  *	{"method": "containers", "params": {"network": "web"}}
  *	{"method": "why", "params": {"id": "db", "target": "10.90.0.3:80"}}
+ *	{"method": "why", "params": {"target": ":8080"}}
  *
  * "network" returns one network's subnets, and "networks" those of all permitted networks. An
  * attach may also have "interface", "mac", and the lists "ips", "aliases" and "ports"; the last has

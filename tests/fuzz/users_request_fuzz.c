@@ -30,8 +30,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		MUST(*e.msg);
 		return 0;
 	}
-	if (*rq.container_id || rq.method == REQUEST_ATTACH || rq.method == REQUEST_DETACH ||
-	    rq.method == REQUEST_WHY)
+	if (*rq.container_id || rq.method == REQUEST_ATTACH || rq.method == REQUEST_DETACH)
 		must_be_safe_name(rq.container_id, REQUEST_ID_SIZE);
 	if (*rq.name)
 		must_be_safe_name(rq.name, REQUEST_NAME_SIZE);

@@ -130,7 +130,7 @@ static void everything_else_is_refused_with_the_reason(void **state)
 		{ "{\"method\":\"steal\",\"params\":{\"id\":\"x\"}}", "unknown method" },
 		{ "{\"method\":\"attach\",\"uid\":0,\"params\":{}}", "\"uid\" is unknown" },
 		{ "{\"method\":\"why\",\"params\":{\"id\":\"x\"}}", "target" },
-		{ "{\"method\":\"why\",\"params\":{\"target\":\"x:1\"}}", "id" },
+		{ "{\"method\":\"why\",\"params\":{\"id\":\"a;b\",\"target\":\"x:1\"}}", "id" },
 		{ "{\"method\":\"why\",\"params\":{\"id\":\"x\",\"target\":\"a;b:1\"}}", "target" },
 		{ ATTACH("\"id\":\"x\""), "network" },
 		{ ATTACH("\"network\":\"web\""), "id" },

@@ -13,6 +13,7 @@
 #include "host/inventory/network-json.h"
 #include "host/networks/cluster-network.h"
 #include "host/networks/ownership.h"
+#include "host/networks/private-networks.h"
 #include "host/networks/store.h"
 #include "host/users/users-daemon-client.h"
 #include "lib/base/cleanup.h"
@@ -22,10 +23,11 @@
 #include "lib/network/conflist.h"
 
 /*
- * Marks the networks that heddle-users allows for this user. Return: whether the rows got the
+ * Marks the networks that heddle-users allows for this user, and the user's private ones. Return: whether the rows got the
  * field, which needs heddle-users.
  */
-static bool add_user_allowed_column(const struct host_conf *host_conf, json_t *rows)
+static bool add_user_allowed_column(const struct host_conf *host_conf, const struct store *s,
+				    json_t *rows)
 {
 	AUTO_JSON json_t *allowed = NULL;
 	const json_t *net;
@@ -38,7 +40,10 @@ static bool add_user_allowed_column(const struct host_conf *host_conf, json_t *r
 	if (users_daemon_call("networks", json_object(), -1, &allowed, &e) < 0)
 		notice_warn_text(e.msg);
 	json_array_foreach(rows, i, row) {
-		json_object_set_new(row, "Allowed", json_false());
+		const struct network *stored = store_network_by_name(s, json_text(row, "Name"));
+
+		json_object_set_new(row, "Allowed",
+				    json_boolean(stored && is_unseen_private_network(stored)));
 		json_array_foreach(allowed, k, net) {
 			if (json_equal(json_object_get(net, "Name"), json_object_get(row, "Name")))
 				json_object_set_new(row, "Allowed", json_true());
@@ -102,12 +107,12 @@ static void add_terminal_fields(const struct network *net, json_t *row)
 		json_object_set_new(row, "Origin", json_string("heddle (podman)"));
 }
 
-static int print_network_rows(const struct host_conf *host_conf, json_t *rows,
-			      const struct table_style *style, bool is_terminal_table,
+static int print_network_rows(const struct host_conf *host_conf, const struct store *s,
+			      json_t *rows, const struct table_style *style, bool is_terminal_table,
 			      struct err *e)
 {
 	const bool has_overlay = complete_encrypted_column(host_conf, rows);
-	const bool has_allowed = add_user_allowed_column(host_conf, rows);
+	const bool has_allowed = add_user_allowed_column(host_conf, s, rows);
 	const struct table_column all[] = {
 		{ .heading = "NETWORK ID",
 		  .field = "ID",
@@ -168,6 +173,7 @@ int command_network_ls(const struct host_conf *host_conf, struct command_line *l
 	if (r < 0)
 		return r;
 	if (filters_need_attachments(&filters)) {
+		private_networks_warn(host_conf, "network ls OPTIONS", NULL);
 		heap_use_huge_pages();
 		r = inventory_load_attachments(host_conf, &s, &inventory, e);
 		if (r < 0)
@@ -193,5 +199,5 @@ int command_network_ls(const struct host_conf *host_conf, struct command_line *l
 		(void)json_array_append_new(rows, row);
 	}
 
-	return print_network_rows(host_conf, rows, &style, is_terminal_table, e);
+	return print_network_rows(host_conf, &s, rows, &style, is_terminal_table, e);
 }

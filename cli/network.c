@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "host/networks/ignored-port-settings.h"
+#include "host/networks/private-networks.h"
 #include "host/repair/forward-guard.h"
 #include "cli/commands.h"
 #include "cli/doctor/setting-addresses.h"
@@ -213,6 +214,8 @@ static int cmd_network_inspect(const struct host_conf *host_conf, struct command
 	command_parse_args(
 		line, options, "NETWORK...",
 		"Show everything about networks: addresses, options, labels, containers.");
+	for (int i = 0; i < line->argc; i++)
+		private_networks_warn(host_conf, "network inspect", line->argv[i]);
 	r = store_load(host_conf, notice_warn_text, &s, e);
 	if (r < 0)
 		return r;

@@ -88,6 +88,21 @@ A *--route* whose gateway is outside the network's subnet
 Several *ip=* of one subnet (Podman 6)
 	A container has one address per family on a network.
 
+# ROOTLESS
+
+A network that an ordinary user creates is private, unless *-o network=* refers to one of the host's (*heddle-users*(8)). Its containers,
+leases and rules exist only inside Podman's namespaces. *heddle network ls* lists such a network, and *heddle why* enters those namespaces by
+itself. *heddle ps*, *doctor* and *network inspect* warn that they cannot see its containers. Run them like this:
+
+```
+$ podman unshare --rootless-netns heddle ps
+```
+
+*heddle gc* and *network update* do not work on a private network. To change one, remove it with Podman and create it again.
+
+If the host's name server is on a loopback address and _/etc/resolv.conf_ is replaced, containers on private networks no longer resolve
+outside names. Stop all of the user's containers, and then start them again.
+
 # PODMAN 4
 
 Podman 4 runs the CNI plugins instead of this driver.

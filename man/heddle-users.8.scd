@@ -110,7 +110,7 @@ and the user's have the same address, and neither knows the other's names.
 ## Inspection
 
 *heddle ps* lists only the user's own containers. *heddle network ls* shows in the column _ALLOWED_ which networks the user may join.
-*heddle why* diagnoses the user's own containers, and treats other users' containers like any external host.
+*heddle why* diagnoses the user's own containers and their published ports, and treats other users' containers like any external host.
 
 # LIMITS
 

@@ -12,6 +12,7 @@
 #include "cli/print/subcommand-args.h"
 #include "host/base/interruption.h"
 #include "host/base/message-layout.h"
+#include "host/networks/private-networks.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -113,6 +114,7 @@ int command_doctor(const struct host_conf *host_conf, struct command_line *line,
 		"firewall rules, overlapping subnets, missing state and leftovers. Each "
 		"finding comes with a suggested fix; nothing is changed.\vThe exit status is "
 		"0 if all is well, and 1 if there are errors or warnings.");
+	private_networks_warn(host_conf, "doctor", NULL);
 	r = nl_open(NETLINK_ROUTE, &d.route_nl, e);
 	if (r < 0)
 		return r;

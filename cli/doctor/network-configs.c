@@ -14,6 +14,7 @@
 #include "cli/doctor/doctor.h"
 #include "cli/install/engine-config.h"
 #include "cli/install/config-edit-plan.h"
+#include "host/base/paths.h"
 #include "host/networks/cri-default-network.h"
 #include "cli/print/subcommand-args.h"
 #include "host/inventory/lease-count.h"
@@ -483,6 +484,9 @@ int doctor_check_state_dirs_writable(struct doctor *d, struct err *)
 
 	check_run_dirs_writable(d);
 	check_directory_writable(d, results, seen);
+	/* Rootless Podman keeps its leases beside the results.  The other directories are root's. */
+	if (host_is_in_podman_userns())
+		return 0;
 	for (size_t i = 0; i < d->store.n_networks && !d->is_state_dir_unwritable; i++)
 		if (d->store.networks[i].conflist && d->store.networks[i].conflist_path)
 			check_directory_writable(d, network_get_lease_dir(&d->store.networks[i]),
@@ -532,6 +536,9 @@ int doctor_check_users_acl(struct doctor *d, struct err *)
 	char *rest;
 	int r;
 
+	/* In that namespace, root's file seems to belong to another user. */
+	if (host_is_in_podman_userns())
+		return 0;
 	if (users_acl_load(USERS_ACL_FILE, &text, &why) < 0) {
 		doctor_report(d, CAUSE_USERS_REFUSED, why.msg);
 		return 0;

@@ -26,14 +26,14 @@ static const char *getenv_or(const char *name, const char *fallback)
 }
 
 /* Rootless Podman sets this variable in its user namespace, where the UID is 0. */
-static bool is_in_podman_userns(void)
+bool host_is_in_podman_userns(void)
 {
 	return getenv("_CONTAINERS_ROOTLESS_UID");
 }
 
 bool host_is_rootless(void)
 {
-	return geteuid() != 0 || is_in_podman_userns();
+	return geteuid() != 0 || host_is_in_podman_userns();
 }
 
 /* ---- plugins ------------------------------------------------------------- */
@@ -158,6 +158,6 @@ void host_conf_init(struct host_conf *ret)
 	 * Rootless Podman mounts private directories over /run and, with CNI, over /var/lib/cni or
 	 * its nearest existing parent.
 	 */
-	if (is_in_podman_userns() && access(nearest_dir, W_OK) < 0)
+	if (host_is_in_podman_userns() && access(nearest_dir, W_OK) < 0)
 		ret->cache_dir = ROOTLESS_CACHE;
 }

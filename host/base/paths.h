@@ -37,6 +37,9 @@ struct host_conf {
 /* Fill @ret from the environment and the defaults. The strings stay valid until exit. */
 void host_conf_init(struct host_conf *ret);
 
+/* Whether this process runs in rootless Podman's user namespace, as under `podman unshare`. */
+bool host_is_in_podman_userns(void);
+
 /* Whether this process is unprivileged, or runs in rootless Podman's user namespace. */
 bool host_is_rootless(void);
 

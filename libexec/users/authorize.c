@@ -46,7 +46,7 @@ int authorize_user_for_any_network(const struct caller *c, const struct store *s
 			return 0;
 
 	return err_msg(e, EPERM,
-		       "%s may not use any network of this host: the administrator can allow one "
+		       "no network of this host is shared with %s: the administrator can share one "
 		       "with a line \"%s NETWORK\" in %s",
 		       c->name, c->name, USERS_ACL_FILE);
 }

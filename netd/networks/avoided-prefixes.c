@@ -31,7 +31,6 @@
 #define SCAN_MS	     60000
 #define KEY_TYPE     'a'
 
-
 static const struct network_id cluster_wide;
 
 struct prefix_key {

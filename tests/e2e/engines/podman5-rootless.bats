@@ -6,7 +6,7 @@
 #	lan 192.168.77.9 --- host 192.168.77.1 --- web 10.90.0.0/24: alice's containers, root's ip netns
 #	                      └── slirp4netns --- mine 10.71.0.0/24: alice's containers
 #
-# covers: drivers/podman/rootless.c lib/firewall/ports/rootless-*
+# covers: drivers/podman/rootless.c lib/firewall/ports/rootless-* host/networks/private-networks.*
 
 # shellcheck disable=SC2016,SC2154 # text for other shells; what bats sets
 load users-host
@@ -78,20 +78,50 @@ lan_gets() { [[ $(in_container a lan "$PY_DIR/addresses.py" tcp 192.168.77.1 808
 	local ip
 	root_has client
 	alice_podman5 network create --driver heddle -o network=web web
-	start db web -p 8080:80
+	start db web -p 8080:80 -p 8081:81
+	start near web -p 127.0.0.1:8082:80
 	ip=$(alice_podman5 inspect --format '{{.NetworkSettings.Networks.web.IPAddress}}' db)
 	[[ $(in_container a client "$PY_DIR/addresses.py" tcp "$ip" 80 20) == "$(container_address a client 4) to $ip" ]]
 	[[ $(alice_podman5 run --rm --network web bb nc -w 20 db 80) == 10.90.0.*" to $ip" ]]
 	# Podman proxies connections until heddle-users has seen it listen.
 	wait_for lan_gets "192.168.77.9 to $ip"
-	alice_podman5 rm --force --time 0 db
+	# The user can ask about their own ports, and about no others.
+	on_host a ip route add default via 192.168.77.9
+	[[ $(as alice heddle why :8080) == 'It connects'*db.alice.users* ]]
+	[[ $(as alice heddle why outside db:80) == 'It connects'* ]]
+	fails_with 'port 81 of db.alice.users, where no program listens' as alice heddle why :8081
+	fails_with 'published on 127.0.0.1 only' as alice heddle why :8082
+	[[ $(as alice heddle why localhost:8082) == 'It connects'* ]]
+	refused bob 'not a port that one of your containers publishes' "$(request why target :8080)"
+	refused alice 'not a port that one of your containers publishes' "$(request why id outside target 192.168.77.9:8080)"
+	on_host a nft 'table inet guard { chain look { type filter hook forward priority 0; ip saddr 192.0.2.77 drop; }; }'
+	[[ $(heddle a why :8080) == *192.0.2.77* && $(as alice heddle why :8080) != *192.0.2.77* ]]
+	on_host a nft delete table inet guard
+	alice_podman5 rm --force --time 0 db near
 	wait_for has_left db.alice.users
 	lan_gets nothing
 }
 
-@test "a network of the user's own has names and published ports" {
+@test "a network of the user's own has names and published ports, also if root has used its name" {
+	on_host a sh -ec 'mkdir -p /var/lib/cni/networks/mine; touch /var/lib/cni/networks/mine/lock'
 	alice_podman5 network create --driver heddle --subnet 10.71.0.0/24 mine
 	start db mine -p 8080:80
 	[[ $(alice_podman5 run --rm --network mine bb nc -w 20 db 80) == '10.71.0.3 to 10.71.0.2' ]]
 	wait_for lan_gets '* to 10.71.0.2'
+	alice_podman5 restart --time 0 db
+	[[ $(alice_podman5 inspect --format '{{.State.Status}}' db) == running ]]
+}
+
+@test "heddle's commands refer to Podman's namespaces for a network of the user's own" {
+	local inside='podman unshare --rootless-netns heddle'
+	alice_podman5 network create --driver heddle --subnet 10.72.0.0/24 own
+	[[ $(as alice heddle network ls --format '{{.Name}} {{.Allowed}}') == *'own true'* ]]
+	[[ $(as alice heddle ps 2>&1) == *"$inside ps"* ]]
+	fails_with "$inside doctor" as alice heddle doctor
+	fails_with "$inside ps --network own" as alice heddle ps --network own
+	fails_with "$inside network inspect own" as alice heddle network inspect own
+	# There, doctor finds no fault with root's files.
+	run alice_podman5 unshare sh -c 'mount -t tmpfs tmpfs /run && exec heddle doctor'
+	[[ $output != *'Permission denied: run'* && $output != *'storage:'* && $output != *'users:'* ]]
+	[[ $(as bob heddle ps 2>&1) != *podman* ]]
 }

@@ -74,6 +74,10 @@ server starts within milliseconds. After a kill or a crash, it takes over at mos
 the first container with an allow-list of names joins, to start the process that adds their addresses to the list. systemd logs that as
 "Scheduled restart job", usually at each boot.
 
+Under rootless Podman, each user has a server with such a keeper. It runs in the scope _heddle-names-N.scope_ of the user's systemd, so it
+outlives the unit of the container that started it. If the scope cannot be created within five seconds, heddle logs why, and the server stays in
+the control group of that unit. Stopping the unit then ends DNS for the user's other containers, until the next container starts.
+
 The server has no capabilities and runs under a seccomp filter. Its child *names-files* opens the few files that it needs. See
 _/usr/share/doc/heddle/internals/processes.md_.
 

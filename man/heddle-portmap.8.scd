@@ -178,8 +178,8 @@ hooks do, which every packet of the host passes. They exist:
 ## Processes
 
 One relay serves all ports on a host. The relay starts when the first port is published and exits after the last one is removed. Under
-systemd the relay runs as the service _heddle-ports_. After an upgrade, the new program takes over within five seconds and keeps all open
-connections.
+systemd the relay runs as the service _heddle-ports_, or for rootless Podman in the user's scope _heddle-ports-N.scope_. After an upgrade, the
+new program takes over within five seconds and keeps all open connections.
 
 If the program heddle-ports is not in the plugin directory, ADD warns, and the ports are open only to the clients that DNAT handles.
 

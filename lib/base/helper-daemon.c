@@ -26,6 +26,8 @@
 #include "lib/base/lock.h"
 #include "lib/base/well-known-paths.h"
 
+#define SCOPE_TIMEOUT_S 5
+
 bool helper_is_running(const char *lock)
 {
 	AUTO_FD int lock_fd = lock_acquire(lock, 0);
@@ -126,6 +128,35 @@ static void wait_for_systemd_unit(const struct helper *h)
 	(void)subprocess_run(argv, "", &result, NULL);
 }
 
+/* Whether rootless Podman has started this process, on a host with systemd. */
+static bool can_have_user_manager(void)
+{
+	return getenv("_CONTAINERS_ROOTLESS_UID") && access(SYSTEMD_BOOTED_DIR, F_OK) == 0;
+}
+
+/*
+ * Start the daemon in a scope of the user's manager, so that it survives the unit of the container
+ * that needed it first.  Unlike a service, a scope keeps Podman's namespaces.  It ends with the daemon.
+ */
+static int start_in_user_scope(const struct helper *h, const char *path, struct err *e)
+{
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
+	char unit[64], description[128];
+	const char *const argv[] = { "systemd-run",	   "--user", "--scope",	  "--quiet",
+				     "--collect",	   unit,     description, path,
+				     HELPER_DAEMON_OPTION, NULL };
+	int r;
+
+	/* The scope of the previous daemon may still exist. */
+	snprintf(unit, sizeof(unit), "--unit=%s-%d", h->name, getpid());
+	snprintf(description, sizeof(description), "--description=heddle: %s", h->description);
+	r = subprocess_run_within(argv, "", SCOPE_TIMEOUT_S, &result, e);
+	if (r < 0 || result.status == 0)
+		return r;
+
+	return err_msg(e, EIO, "%.500s", result.stderr_text);
+}
+
 int helper_start(const struct helper *h, struct err *e)
 {
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
@@ -143,6 +174,15 @@ int helper_start(const struct helper *h, struct err *e)
 		 * the unit's, and would be killed with the caller's cgroup.
 		 */
 		wait_for_systemd_unit(h);
+	} else if (can_have_user_manager()) {
+		struct err why = { 0 };
+
+		if (start_in_user_scope(h, path, &why) == 0)
+			return 0;
+		syslog(LOG_NOTICE,
+		       "cannot start %s in a systemd scope, so it will end with the calling unit: "
+		       "%s",
+		       h->name, why.msg);
 	}
 	/* If the daemon runs by now, this instance just exits.  If it cannot start, it says why. */
 	r = subprocess_run(argv, "", &result, e);

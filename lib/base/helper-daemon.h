@@ -32,8 +32,9 @@ bool helper_is_running(const char *lock);
 int helper_check_installed(const struct helper *h, struct err *e);
 
 /*
- * Start the daemon, as a systemd service if systemd shares our namespaces and files.  Return: 0
- * once it is ready, or a negative errno.
+ * Start the daemon: as a systemd service if systemd shares our namespaces and files, and under
+ * rootless Podman in a scope of the user's manager.  Otherwise, or if that fails, it stays in the
+ * caller's cgroup.  Return: 0 once it is ready, or a negative errno.
  */
 int helper_start(const struct helper *h, struct err *e);
 

@@ -131,6 +131,61 @@ waits_or_has_attached() { on_machine a pgrep -fx 'systemctl start heddle-names' 
 	web_resolves web 'NOERROR 10.81.0.2'
 }
 
+as_alice() { on_machine a setpriv --reuid alice --regid alice --clear-groups env XDG_RUNTIME_DIR=/run/alice "$@"; }
+main_pid() { on_machine a systemctl show -P MainPID "$1"; }
+
+# start_rootless_host: alice's user manager, and namespaces like rootless Podman's with the container web.  Sets ROOTLESS to a
+# command that enters them.  There, "call-plugin ADD" attaches web.
+start_rootless_host() {
+	local plugins
+	plugins=$(dirname "/$(find "$IMAGE" -type f -name heddle-names -printf %P)")
+	on_machine a useradd alice
+	on_machine a systemd-run --quiet --unit=manager --uid=alice --service-type=notify --property={Delegate=yes,RuntimeDirectory=alice} \
+		--setenv=XDG_RUNTIME_DIR=/run/alice "$SYSTEMD" --user --unit=basic.target
+	on_machine a mkdir -p /run/{cni,heddle,netns}
+	on_machine a systemd-run --quiet --unit=namespaces --uid=alice unshare --map-root-user --net --mount sh -ec '
+		for dir in /run/cni /run/heddle /run/netns /var/lib; do mount -t tmpfs tmpfs "$$dir"; done
+		ip link set lo up; ip netns add web; exec sleep infinity'
+	wait_for on_machine a pgrep -u alice -x sleep >/dev/null
+	ROOTLESS=(nsenter --target "$(main_pid namespaces)" --user --net --mount --preserve-credentials env _CONTAINERS_ROOTLESS_UID=1000)
+	on_machine a tee /run/mine.json >/dev/null <<<'{ "cniVersion": "1.0.0", "name": "mine", "type": "bridge", "isDefaultGateway": true,
+		"ipam": { "type": "host-local", "subnet": "10.82.0.0/24" }, "dnsname": {}, "portmap": {},
+		"runtimeConfig": { "portMappings": [{ "hostPort": 8080, "containerPort": 80, "protocol": "tcp" }] } }'
+	on_machine a install -m 0755 /dev/stdin /usr/local/bin/call-plugin <<-END
+		#!/bin/sh
+		export CNI_CONTAINERID=web CNI_NETNS=/run/netns/web CNI_IFNAME=eth0 CNI_ARGS='IgnoreUnknown=1;K8S_POD_NAME=web'
+		CNI_COMMAND=\$1 CNI_PATH=$plugins exec $plugins/bridge </run/mine.json
+	END
+}
+
+rootless_web_resolves() { as_alice "${ROOTLESS[@]}" python3 -c "$(<"$PY_DIR/dns.py")" ask /run/netns/ <<<'web web A soon: NOERROR 10.82.0.'"$1"; }
+rootless_scopes() { as_alice systemctl --user list-units --all --plain --no-legend 'heddle-*' | cut -d - -f 2 | xargs; }
+has_no_rootless_helper() { not on_machine a pgrep -u alice '^(heddle|names|ports)-' && [[ -z $(rootless_scopes) ]]; }
+
+@test "a user's helpers outlive the unit that started them, and start without a scope if the user's manager hangs or is missing" {
+	start_rootless_host
+	as_alice systemd-run --user --unit=first --service-type=oneshot --remain-after-exit "${ROOTLESS[@]}" call-plugin ADD
+	as_alice systemctl --user stop first
+	[[ $(rootless_scopes) == 'names ports' ]]
+	rootless_web_resolves 2
+	on_machine a pgrep -u alice -x heddle-ports
+	as_alice "${ROOTLESS[@]}" call-plugin DEL
+	wait_for has_no_rootless_helper
+
+	on_machine a kill -STOP "$(main_pid manager)"
+	as_alice "${ROOTLESS[@]}" call-plugin ADD
+	on_machine a kill -CONT "$(main_pid manager)"
+	rootless_web_resolves 3
+	as_alice "${ROOTLESS[@]}" call-plugin DEL
+	wait_for has_no_rootless_helper
+
+	on_machine a systemctl stop manager
+	as_alice "${ROOTLESS[@]}" call-plugin ADD
+	rootless_web_resolves 4
+	on_machine a journalctl --sync
+	[[ $(on_machine a journalctl --quiet --output cat | grep -c '^cannot start heddle-names in a systemd scope') == 2 ]]
+}
+
 is_allowed() { on_machine a nft list sets inet | grep -qw "$1"; }
 has_one_writer() { [[ $(on_machine a pgrep -xc names-sets) == 1 ]]; }
 

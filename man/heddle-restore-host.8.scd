@@ -32,6 +32,9 @@ If you installed with *make install* or from a static archive, run the command y
 *restore-host*, and also delete heddle's nftables tables and netd's devices and routing rules. If a container is still attached, the bridges,
 routes, tables and sysctls stay until the next boot. dnf keeps an edited drop-in as _.rpmsave_.
 
+Installing heddle again starts only the default units. Start *heddle-users*, *heddle-dhcp* and *heddle-gc.timer* yourself if you use them. The
+containers on a rootless user's private networks resolve no names until that user starts or restarts one of them.
+
 *apt purge* also deletes:
 
 - _/etc/cni/net.d/zz-heddle-\*.conflist_, the networks. netd writes those of a cluster again, if you restore its state.

@@ -89,6 +89,7 @@ teardown() { hosts_down; }
 	hosts_type docs/podman.md
 }
 
+# rootless.bats types the user's commands.
 @test "rootless.md" {
 	hosts_up a
 	hosts_type docs/rootless.md

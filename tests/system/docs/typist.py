@@ -2,11 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """typist - types the command blocks of a page into shells, in order, and compares what they print
 
-	typist.py [-s HEADING]... PAGE [HOST=PID...]
+	typist.py [-s HEADING]... [-u USER] PAGE [HOST=PID...]
 
 A HOST is the name before the prompt in the page's blocks, and a process whose namespaces are that host.
 Lines without a name go to the first one.  Without hosts it fails if the page has any command.  -s takes the sections
-with that heading alone.
+with that heading alone.  The shells are root's, or with -u login sessions of USER.
 
 	heddle network create web		each command of a block has to succeed
 
@@ -20,6 +20,7 @@ with that heading alone.
 	<!-- test: prints TEXT -->		the next block prints it, and the page does not show that
 	<!-- test: at a terminal -->		the next block's commands write to a terminal
 	<!-- test: needs WORDS -->		the next block is typed if TYPIST_HAS has one of these words
+	<!-- test: as a user -->		the next block is typed with -u, and the other blocks without it
 	<!-- test: not typed, REASON -->	the next block is not
 
 A block in a fence with a language, such as ```text, has no commands.
@@ -48,17 +49,21 @@ LONGEST = int(os.environ.get("TYPIST_SECONDS", "300"))  # for one command
 class Shell:
     """bash on a host, whose directory, variables and jobs last from one command to the next"""
 
-    def __init__(self, pid):
+    def __init__(self, pid, user):
         enter = ["nsenter", "--target", pid, "--mount", "--net", "--pid", "--ipc", "--uts", "--time", "--cgroup"]
         home = os.environ.get("TYPIST_DIR", "/")
         path = os.environ.get("TYPIST_PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
+        # logind creates a session only for a process in one of the host's cgroups.
+        login = ["systemd-run", "--quiet", "--pipe", "su", "--login", "--shell", "/bin/bash", user]
+        shell = login if user else ["bash", "--noprofile", "--norc"]
         self.bash = subprocess.Popen(
             [*enter, "--", "env", "-i", f"PATH={path}", "HOME=/root", "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive",
-             "PYTHONUNBUFFERED=1", "setpriv", "--pdeathsig", "KILL", "bash", "--noprofile", "--norc"],
+             "PYTHONUNBUFFERED=1", "setpriv", "--pdeathsig", "KILL", *shell],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.lines = queue.Queue()
         threading.Thread(target=self.read, daemon=True).start()
-        self.run(f"cd '{home}'")
+        if not user:
+            self.run(f"cd '{home}'")
 
     def read(self):
         for line in self.bash.stdout:
@@ -151,9 +156,10 @@ def says(text, wanted):
 
 
 class Typist:
-    def __init__(self, page, hosts):
+    def __init__(self, page, hosts, user):
         self.page = page
-        self.shells = {name: Shell(pid) for name, pid in hosts}
+        self.user = user
+        self.shells = {name: Shell(pid, user) for name, pid in hosts}
         self.first = hosts[0][0]
         self.words = {}  # that were printed, by those in capitals that stand for them
 
@@ -185,6 +191,9 @@ class Typist:
 
     def block(self, number, notes, block):
         """whether it was typed"""
+        if ("as a user" in notes) != bool(self.user):
+            print(f"-- {self.page}:{number}: for {'root' if self.user else 'a user'}")
+            return False
         has = os.environ.get("TYPIST_HAS", "").split()
         for note in notes:
             if note.startswith("not typed, ") or note.startswith("needs ") and not set(note.split()[1:]) & set(has):
@@ -200,6 +209,7 @@ class Typist:
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("-s", "--section", action="append")
+    parser.add_argument("-u", "--user")
     parser.add_argument("page")
     parser.add_argument("hosts", nargs="*")
     args = parser.parse_args()
@@ -207,7 +217,7 @@ def main():
         lines = page.read().split("\n")
     if not args.hosts:
         sys.exit("\n".join(f"{args.page}:{block[0]}: {block[3][0]}" for block in blocks(lines)) or 0)
-    typist = Typist(args.page, [host.split("=", 1) for host in args.hosts])
+    typist = Typist(args.page, [host.split("=", 1) for host in args.hosts], args.user)
     typed = [typist.block(number, notes, block) for number, heading, notes, block in blocks(lines)
              if not args.section or heading in args.section]
     print(f"{args.page}: {sum(typed)} of {len(typed)} blocks typed")

@@ -88,7 +88,7 @@ struct ip_net driver_get_dns_route(const struct docker_endpoint *record);
 /* Whether the endpoint has such a route.  Only nine of a container's networks do. */
 bool driver_has_dns_route(const struct docker_endpoint *record);
 
-/* ---- inspect-after-join.c ------------------------------------------------------------ */
+/* ---- find-container.c ---------------------------------------------------- */
 
 /*
  * Query dockerd for the container that owns an endpoint.  @container: gets its ID, owned by the
@@ -99,6 +99,8 @@ bool driver_find_container(const struct driver *d, const struct docker_endpoint 
 
 /* Inspect the container @id.  That waits for the end of its start. */
 bool driver_is_container_running(const struct driver *d, const char *id);
+
+/* ---- inspect-after-join.c ------------------------------------------------------------ */
 
 /*
  * After Join, wait for the container to start, and complete the endpoint's cached result and DNS

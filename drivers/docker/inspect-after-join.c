@@ -90,25 +90,6 @@ static void write_name_to_log(const struct docker_endpoint *record,
 	allow_log_name_holder(record->network, &log_container);
 }
 
-bool driver_find_container(const struct driver *d, const struct docker_endpoint *record,
-			   char **container, json_t *names)
-{
-	AUTO_FREE char *api_path = xasprintf("/networks/%s", record->docker_network_id);
-	AUTO_JSON json_t *net = dockerd_get_json(d->dockerd_socket, api_path);
-	const char *key;
-	const json_t *entry;
-
-	json_object_foreach(json_object_get(net, "Containers"), key, entry)
-		if (strcmp(json_text(entry, "EndpointID"), record->id) == 0 &&
-		    strncmp(key, "ep-", 3) != 0) {
-			*container = xstrdup(key);
-			json_array_append(names, json_object_get(entry, "Name"));
-			return true;
-		}
-
-	return false;
-}
-
 /*
  * On a cluster network, netd gossips the names to the other hosts.  A name can make the container a
  * task, so its health goes along; until it has been inspected, it counts as starting.
@@ -214,14 +195,6 @@ static void refresh_endpoint_dns_names(const struct driver *d, const json_t *con
 		escape_print_line(stderr, "container %s: cannot publish its names on %s: %s",
 				  json_string_value(json_array_get(names, 0)), record->network,
 				  e.msg);
-}
-
-bool driver_is_container_running(const struct driver *d, const char *id)
-{
-	AUTO_FREE char *inspect_path = xasprintf("/containers/%s/json", id);
-	AUTO_JSON json_t *container = dockerd_get_json(d->dockerd_socket, inspect_path);
-
-	return json_is_true(json_object_get(json_object_get(container, "State"), "Running"));
 }
 
 /* @endpoint: the ID of the endpoint whose DNS names are refreshed; "" for all, NULL for outdated ones */

@@ -4,7 +4,7 @@
 # A container gets its names however late dockerd lists it, as Docker 29 does for one with many ports.  The tests do dockerd's
 # steps themselves, and a script is its API.
 #
-# covers: drivers/docker/{inspect-after-join,watch-events}.c host/repair/docker-names.* cli/doctor/docker.c
+# covers: drivers/docker/{find-container,inspect-after-join,watch-events}.c host/repair/docker-names.* cli/doctor/docker.c
 
 # shellcheck disable=SC2154 # set by lib/cluster.bash
 

@@ -136,6 +136,7 @@ previous engine's tasks keep running uncounted, until you scale to 0 or remove t
 When scaling down, heddle picks the tasks of an earlier command first, and drains them; see DRAIN. It then stops them together, each with its own
 stop signal and stop timeout, and removes them. After an interruption, the next *scale* or rolling update undrains them, except those that you drained yourself.
 If the service was created again on another network, *scale* and a rolling update replace the tasks that are on the former one.
+Otherwise, a task that you have disconnected from the service's network still counts: scaling up keeps it, and scaling down removes it first.
 
 *service rm* stops and removes all tasks that heddle started on this host. On other hosts they keep running, until you run *service rm* or
 *service scale* _SERVICE_*=0* there too.
@@ -207,12 +208,14 @@ listens on the target ports of the service. If the service publishes no port, th
 number. That condition is dropped if the old task does not listen on any port either.
 
 heddle watches all new tasks until the update ends. If one exits, restarts, becomes unhealthy or is not ready in time, heddle prints the end of its
-log, removes it, and fails. The old task that was being replaced is undrained or started again; nothing else is rolled back. The saved command changes when
-the first task has been replaced. Stopped tasks are replaced too, and are kept until then. heddle removes no volume.
+log, and fails. It removes that task if it never became ready, or if its predecessor still exists. That old task, whose ID is in the new one's
+label _heddle.replaces_, is undrained or started again. Any other failed task is kept, because it may recover; nothing else is rolled back.
+
+The saved command changes when the first task has been replaced. Stopped tasks are replaced too, and are kept until then. heddle removes no volume.
 
 After a failure or an interruption, run the command again to continue, or with the previous _COMMAND_ to roll back. Tasks that already run
-_COMMAND_ are not replaced, so name each version by its own tag or digest. They are tested like new ones. If no old task is left, their earlier
-restarts do not count, and a task that fails the test is kept.
+_COMMAND_ are not replaced, so name each version by its own tag or digest. They are tested like new ones, but their earlier
+restarts do not count.
 
 *--order* *start-first*|*stop-first*
 	With *stop-first*, an old task is stopped before the new one starts, and is started again if the new one fails, unless it ran with *--rm*.

@@ -97,6 +97,9 @@ $(BUILD)/unit/lib/file_test: HEDDLE_LDFLAGS += -Wl,--wrap=fsync
 $(addprefix $(BUILD)/unit/lib/,bridge_vlan_test docker_bridges_test lan_isolation_test server_setup_test): HEDDLE_LDFLAGS += -Wl,--wrap=mnl_socket_sendto
 # These tests fake the clock.
 $(BUILD)/unit/lib/link_test $(BUILD)/unit/netd/deferred_call_test: HEDDLE_LDFLAGS += -Wl,--wrap=clock_gettime
+# This test simulates the clock, the engine and netd.
+$(BUILD)/unit/cli/rolling_update_test: HEDDLE_LDFLAGS += $(addprefix -Xlinker --wrap=,clock_gettime poll fsync lock_acquire subprocess_run_within \
+	netd_request_send drain_wait_within)
 # This test simulates the clock, the LAN and the container.
 $(BUILD)/unit/plugins/dhcp_two_servers_test: HEDDLE_LDFLAGS += $(addprefix -Xlinker --wrap=,clock_gettime timerfd_settime poll socket sendto bind \
 	setsockopt ioctl addr_conflict_probe netns_open netns_cookie netns_run_inside dhcp_confined_acquire dhcp_confined_renew dhcp_address_snapshot \

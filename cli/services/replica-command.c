@@ -21,12 +21,13 @@
 #include "lib/base/text.h"
 #include "lib/cni/cni.h"
 
-#define LABEL	      "heddle.service"
-#define COMMAND_LABEL "heddle.command"
-#define STARTED_LABEL "heddle.started"
-#define NUMBER_MAX    10000
-#define NETWORKS_KEY  " networks=" /* in a line of the container list */
-#define ERROR_LINES   3		   /* shown if none is marked as the error */
+#define LABEL	       "heddle.service"
+#define COMMAND_LABEL  "heddle.command"
+#define STARTED_LABEL  "heddle.started"
+#define REPLACES_LABEL "heddle.replaces"
+#define NUMBER_MAX     10000
+#define NETWORKS_KEY   " networks=" /* in a line of the container list */
+#define ERROR_LINES    3	    /* shown if none is marked as the error */
 
 static const char *get_command_argument(const json_t *command, size_t i)
 {
@@ -278,6 +279,11 @@ static void append_labels(json_t *to, const struct replica_service *s)
 
 	append_arguments(to, (const char *const[]){ "--label", label, "--label", hash, "--label",
 						    started, NULL });
+	if (s->predecessor_id) {
+		AUTO_FREE char *replaces = xasprintf(REPLACES_LABEL "=%s", s->predecessor_id);
+
+		append_arguments(to, (const char *const[]){ "--label", replaces, NULL });
+	}
 }
 
 static bool is_reserved_label(const struct run_option *o)
@@ -285,7 +291,8 @@ static bool is_reserved_label(const struct run_option *o)
 	AUTO_FREE char *key = xstrndup(o->value, strcspn(o->value, "="));
 
 	return word_in_list(" l label ", o->name) &&
-	       word_in_list(" " LABEL " " COMMAND_LABEL " " STARTED_LABEL " ", key);
+	       word_in_list(" " LABEL " " COMMAND_LABEL " " STARTED_LABEL " " REPLACES_LABEL " ",
+			    key);
 }
 
 /* Whether @o only repeats the --network that heddle adds, which Docker would reject. */
@@ -522,12 +529,11 @@ char *replica_parse_engine_error(const char *text)
 	return ret;
 }
 
-int64_t replica_get_start_time(const json_t *container)
+const char *replica_get_predecessor_id(const json_t *container)
 {
 	const json_t *labels = json_object_get(json_object_get(container, "Config"), "Labels");
-	const int64_t started = decimal_parse(json_text(labels, STARTED_LABEL), 0, INT64_MAX);
 
-	return started < 0 ? 0 : started;
+	return json_text(labels, REPLACES_LABEL);
 }
 
 bool replica_has_own_label(const json_t *container, const json_t *image)

@@ -28,6 +28,8 @@ struct replica_service {
 	const json_t *command;
 	int64_t started_label_us; /* microseconds since 1970, for the label heddle.started */
 	const char *working_dir;  /* in which the engine runs; NULL: the current one */
+	/* for the label heddle.replaces: the container that the next task replaces; may be NULL */
+	const char *predecessor_id;
 };
 
 /* Return: 0, or -EINVAL if @command is not `ENGINE run … IMAGE`. */
@@ -106,8 +108,8 @@ json_t *replica_list_subtract(const json_t *list, const json_t *other);
 /* Return: the cause in the stderr of an engine that has failed, as one line, for free(). */
 char *replica_parse_engine_error(const char *text);
 
-/* Return: the label heddle.started in an entry of the engine's `inspect`; 0 if it has none. */
-int64_t replica_get_start_time(const json_t *container);
+/* Return: the label heddle.replaces in an entry of the engine's `inspect`, borrowed; or "". */
+const char *replica_get_predecessor_id(const json_t *container);
 
 /*
  * Whether a container has any of heddle's labels from its own command line, and not from its image.

@@ -168,14 +168,17 @@ int replica_set_use_command(struct replica_set *set, const json_t *service, cons
 int replica_set_store_command(struct replica_set *set, const char *id, struct err *e)
 {
 	const struct replica_service *s = &set->service;
+	const char *network = s->network, *stored_network = json_text(set->stored_json, "network");
 	AUTO_FREE char *old_path = NULL;
 	int r = cni_validate_id(id, "the service's ID", CNI_E_CONFIG, e);
 	json_t *doc;
 
 	if (r < 0)
 		return r;
+	if (cni_validate_id(stored_network, "the stored network", CNI_E_CONFIG, NULL) < 0)
+		stored_network = network;
 	/* A directory that is unknown, or not UTF-8, is stored as null. */
-	doc = json_pack("{s:s, s:s, s:O, s:o?}", "service", s->name, "network", s->network,
+	doc = json_pack("{s:s, s:s, s:O, s:o?}", "service", s->name, "network", stored_network,
 			"command", s->command, "directory", json_string(s->working_dir));
 	if (!doc)
 		return err_msg(e, EINVAL, "cannot store the command: a name is not UTF-8");
@@ -187,6 +190,7 @@ int replica_set_store_command(struct replica_set *set, const char *id, struct er
 	json_decref(set->stored_json);
 	set->stored_json = doc;
 	r = read_service(set, e);
+	set->service.network = network;
 	if (r == 0)
 		r = write_file(set, e);
 	/* That file belonged to an earlier service with this name. */
@@ -194,6 +198,19 @@ int replica_set_store_command(struct replica_set *set, const char *id, struct er
 		(void)unlink(old_path);
 
 	return r;
+}
+
+bool replica_set_has_moved(const struct replica_set *set)
+{
+	return strcmp(json_text(set->stored_json, "network"), set->service.network ?: "") != 0;
+}
+
+int replica_set_store_network(struct replica_set *set, struct err *e)
+{
+	if (!*set->service.network)
+		return 0;
+
+	return replica_set_store(set, "network", json_string(set->service.network), e);
 }
 
 int replica_set_store(struct replica_set *set, const char *key, json_t *value, struct err *e)

@@ -9,6 +9,7 @@
  *	 "directory": "/srv/hello", "names": [], "scale": 3,
  *	 "update": {"replicas": 3, "starting": "hello.4", "stopped": "hello.2"}}
  *
+ * network	that of the tasks; if the service has moved, it changes once all of them have followed
  * directory	where the command was given; absent up to 2.4.0
  * names	the containers that heddle has started under a command's --name; absent up to 2.4.0
  * engines	after a change of the engine: a "command" and "directory" for each that may have tasks
@@ -74,10 +75,19 @@ int replica_set_use_command(struct replica_set *set, const json_t *service, cons
 /* Return: the name of a task in "update", borrowed; or NULL. */
 const char *replica_set_get_progress(const struct replica_set *set, const char *key);
 
+/* Whether the service is on another network than the stored one. */
+bool replica_set_has_moved(const struct replica_set *set);
+
 /* The functions below return 0, or the errno of writing the file. */
 
-/* Store the command in use for the service with this ID.  Return: also -EINVAL for an invalid @id. */
+/*
+ * Store the command in use for the service with this ID, after replica_set_use_command().  A stored
+ * network stays.  Return: also -EINVAL for an invalid @id.
+ */
 int replica_set_store_command(struct replica_set *set, const char *id, struct err *e);
+
+/* Store the service's network, once no task is left on a former one. */
+int replica_set_store_network(struct replica_set *set, struct err *e);
 
 /* Store a key of the file, or of its "update".  @value: is released; NULL deletes the key */
 int replica_set_store(struct replica_set *set, const char *key, json_t *value, struct err *e);

@@ -118,12 +118,24 @@ static int monitor_new_tasks(struct rolling_update *u, struct err *e)
 	return r;
 }
 
+/* Forget the stopped old task if it ran with --rm, and so has left its @name to a new task. */
+static int forget_removed_namesake(struct replica_set *set, const char *name, struct err *e)
+{
+	if (strcmp(replica_set_get_progress(set, "stopped") ?: "", name) != 0 ||
+	    replica_list_has(set->tasks.all, replica_set_get_progress(set, "renamed")))
+		return 0;
+
+	return replica_set_store_progress(set, "stopped", NULL, e);
+}
+
 /* Start a task that gets no connections, and send it some once it is ready. */
 static int start_new_task(struct rolling_update *u, const char *name, struct err *e)
 {
 	int r = replica_engine_vacate_name(&u->replica_set, name, e);
 
 	print_progress(u, name, "starting");
+	if (r == 0)
+		r = forget_removed_namesake(&u->replica_set, name, e);
 	if (r == 0)
 		r = replica_set_store_progress(&u->replica_set, "starting", json_string(name), e);
 	if (r == 0)
@@ -132,8 +144,11 @@ static int start_new_task(struct rolling_update *u, const char *name, struct err
 		r = replica_engine_start(&u->replica_set, name, e);
 	if (r < 0)
 		return err_wrap(e, r, "cannot start %s", name);
-	task_watch_add(&u->new_task_watch, name, false);
+	task_watch_add(&u->new_task_watch, name, WATCH_STARTED);
 	r = wait_until_ready(u, e);
+	/* The look that has found this task ready may have found that another one has failed. */
+	if (r < 0 && task_was_ready(&u->new_task_watch, name))
+		(void)replica_set_store_progress(&u->replica_set, "starting", NULL, NULL);
 	if (r == 0)
 		r = replica_set_store_progress(&u->replica_set, "starting", NULL, e);
 
@@ -142,13 +157,18 @@ static int start_new_task(struct rolling_update *u, const char *name, struct err
 	return replica_drain_release(u->replica_set.host_conf, name, e);
 }
 
-static int add_task(struct rolling_update *u, struct err *e)
+/* @predecessor: the task that the new one replaces, or NULL */
+static int add_task(struct rolling_update *u, const char *predecessor, struct err *e)
 {
-	AUTO_FREE char *name = replica_engine_choose_name(&u->replica_set);
+	AUTO_FREE char *name = replica_engine_choose_name(&u->replica_set), *id = NULL;
 	int r;
 
+	if (predecessor)
+		id = task_fetch_id(&u->new_task_watch, predecessor);
 	defer_interrupts(true);
+	u->replica_set.service.predecessor_id = id;
 	r = start_new_task(u, name, e);
+	u->replica_set.service.predecessor_id = NULL;
 	defer_interrupts(false);
 	if (r < 0)
 		return r;
@@ -192,8 +212,9 @@ static int test_existing_tasks(struct rolling_update *u, struct err *e)
 			continue;
 		/* A task that keeps crashing does not run at every moment. */
 		if (replica_list_has(set->tasks.running, name) ||
-		    (has_old && task_has_restarted(&u->new_task_watch, name)))
-			task_watch_add(&u->new_task_watch, name, !has_old);
+		    (has_old && task_is_active(&u->new_task_watch, name)))
+			task_watch_add(&u->new_task_watch, name,
+				       has_old ? WATCH_FOUND : WATCH_ESTABLISHED);
 	}
 	if (json_object_size(u->new_task_watch.state_by_task) == watched)
 		return 0;
@@ -238,12 +259,39 @@ static int stop_old_task(struct rolling_update *u, const char *name, struct err 
 	return r;
 }
 
-/* If the new tasks are still healthy, store their command and remove the stopped tasks. */
+/* Return: a new array of the stopped tasks, in the order in which new tasks replace them. */
+static json_t *sort_stopped_tasks(const struct replica_set *set)
+{
+	AUTO_JSON json_t *last =
+		json_pack("[s*]", replica_set_get_progress(set, "renamed")
+					  ?: replica_set_get_progress(set, "stopped"));
+	AUTO_JSON json_t *others = replica_list_subtract(set->tasks.stopped, last);
+	AUTO_JSON json_t *outdated = replica_list_subtract(others, set->up_to_date_tasks);
+	AUTO_JSON json_t *up_to_date = replica_list_intersect(others, set->up_to_date_tasks);
+	json_t *ret = replica_list_intersect(last, set->tasks.stopped);
+
+	(void)json_array_extend(ret, outdated);
+	(void)json_array_extend(ret, up_to_date);
+
+	return ret;
+}
+
+/* Shorten @names, so that the wanted number of tasks is left if they are removed. */
+static void limit_to_surplus(const struct rolling_update *u, json_t *names)
+{
+	const size_t n_tasks = json_array_size(u->replica_set.tasks.all);
+
+	while (json_array_size(names) > 0 && n_tasks < u->wanted_replicas + json_array_size(names))
+		(void)json_array_remove(names, json_array_size(names) - 1);
+}
+
+/* If the new tasks are still healthy, store their command and remove the tasks that they replace. */
 static int commit_replacement(struct rolling_update *u, struct err *e)
 {
-	AUTO_JSON json_t *ended = json_copy(u->replica_set.tasks.stopped);
+	AUTO_JSON json_t *ended = sort_stopped_tasks(&u->replica_set);
 	int r = check_new_tasks(u, e);
 
+	limit_to_surplus(u, ended);
 	if (r == 0)
 		r = replica_set_store_command(&u->replica_set, u->new_task_watch.service_id, e);
 	if (r == 0)
@@ -259,7 +307,7 @@ static int commit_replacement(struct rolling_update *u, struct err *e)
 
 /* ---- a failure ------------------------------------------------------------- */
 
-/* Print the end of the log of a task that is about to be removed. */
+/* Print the end of the log of a task that has failed. */
 static void print_last_log_lines(const struct rolling_update *u, const char *name)
 {
 	AUTO_FREE char *log = NULL;
@@ -271,26 +319,51 @@ static void print_last_log_lines(const struct rolling_update *u, const char *nam
 		fprintf(stderr, "%s: its log ends with:\n%s", name, log);
 }
 
-/* Remove the new tasks that have failed or are not ready, and end the drains. */
+/* Return: a new array of those @failed tasks whose predecessors can take their place again. */
+static json_t *select_replaceable_tasks(const struct rolling_update *u, json_t *failed)
+{
+	json_t *ret = json_array(), *name;
+	size_t i;
+
+	json_array_foreach(failed, i, name)
+		if (task_has_predecessor(&u->new_task_watch, json_string_value(name)))
+			(void)json_array_append(ret, name);
+	/* After an interruption, another old task may have gone in place of the predecessor. */
+	limit_to_surplus(u, ret);
+
+	return ret;
+}
+
+/* Remove the task that never became ready and the replaceable ones, and end the drains. */
 static int remove_failed_tasks(struct rolling_update *u, struct err *e)
 {
 	const char *starting = replica_set_get_progress(&u->replica_set, "starting");
 	AUTO_JSON json_t *unready = json_pack("[s*]", starting);
 	AUTO_JSON json_t *failed = replica_list_subtract(u->new_task_watch.failed_names, unready);
+	AUTO_JSON json_t *replaceable = NULL;
 	int r;
 
 	if (starting && json_object_get(u->new_task_watch.state_by_task, starting))
 		print_last_log_lines(u, starting);
+	r = replica_engine_recover(&u->replica_set, e);
+	if (r < 0)
+		return r;
+	replaceable = select_replaceable_tasks(u, failed);
 	for (size_t i = 0; i < json_array_size(failed); i++) {
 		const char *name = replica_name_at(failed, i);
 		struct err ignored = { 0 };
 
+		if (!replica_list_has(replaceable, name)) {
+			print_last_log_lines(u, name);
+			print_progress(u, name, "kept, because no old task can take its place");
+			continue;
+		}
 		/* The task gets no more connections while it stops, even if the engine restarts it. */
 		if (replica_drain_hold(u->replica_set.host_conf, name, &ignored) == 0)
 			(void)service_drain_container(u->replica_set.host_conf, name, 0, &ignored);
 		print_last_log_lines(u, name);
 	}
-	r = replica_engine_remove(&u->replica_set, failed, e);
+	r = replica_engine_remove(&u->replica_set, replaceable, e);
 
 	if (r < 0)
 		return r;
@@ -315,7 +388,7 @@ static int restart_old_task(struct rolling_update *u, struct err *e)
 		r = replica_engine_run_on(&set->service, "start", name, e);
 	if (r == 0) {
 		task_watch_clear(&u->new_task_watch);
-		task_watch_add(&u->new_task_watch, name, false);
+		task_watch_add(&u->new_task_watch, name, WATCH_STARTED);
 		(void)wait_until_ready(u, &ignored);
 		print_progress(u, name, "started again");
 	}
@@ -378,6 +451,7 @@ static int take_step(struct rolling_update *u, struct err *e)
 	const size_t running = json_array_size(u->replica_set.tasks.running);
 	const bool adds = running <= u->wanted_replicas, stops = running >= u->wanted_replicas;
 	AUTO_FREE char *old = choose_old_task(&u->replica_set);
+	AUTO_JSON json_t *stopped = sort_stopped_tasks(&u->replica_set);
 	int r;
 
 	task_watch_set_predecessor(&u->new_task_watch, find_predecessor(&u->replica_set));
@@ -385,7 +459,7 @@ static int take_step(struct rolling_update *u, struct err *e)
 	if (r == 0 && stops && u->stop_first)
 		r = stop_old_task(u, old, e);
 	if (r == 0 && adds)
-		r = add_task(u, e);
+		r = add_task(u, stops ? old : replica_name_at(stopped, 0), e);
 	if (r == 0 && stops && !u->stop_first)
 		r = stop_old_task(u, old, e);
 	if (r == 0)
@@ -491,6 +565,8 @@ int rolling_update_run(struct rolling_update *u, struct err *e)
 		r = take_step(u, e);
 	if (r == 0 && !is_complete(u))
 		r = err_msg(e, EIO, "another program keeps changing its tasks");
+	if (r == 0)
+		r = replica_set_store_network(set, e);
 	if (r < 0)
 		return handle_failure(u, r, e);
 	if (!u->quiet)

@@ -5,6 +5,8 @@
  * A new task begins as drained, and gets connections once it is ready (task-readiness.h).  An old
  * task is removed only after the new one has stayed healthy for UPDATE_MONITOR_S, and while all new
  * ones still are.  A new task that fails is removed, and the old one is undrained or started again.
+ * A task that was once ready is kept if its predecessor is gone, because it may recover.  Its label
+ * heddle.replaces names that predecessor, also for a later process.
  * Progress is stored (replica-set.h), so that the same command continues after an interruption.
  */
 #ifndef SERVICES_ROLLING_UPDATE_H

@@ -14,6 +14,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
+#include "lib/base/memory.h"
 
 /* What the engine and netd know about a task; all borrowed. */
 struct task_view {
@@ -52,17 +53,42 @@ static json_t *inspect_task(const struct task_watch *w, const char *name)
 	return json_incref(json_array_get(all, 0));
 }
 
-static bool has_restarted(const struct task_watch *w, const json_t *inspect)
+bool task_was_ready(const struct task_watch *w, const char *name)
 {
-	return json_integer_value(json_object_get(inspect, "RestartCount")) > 0 &&
-	       replica_get_start_time(inspect) >= w->old_task_started_us;
+	return json_object_get(json_object_get(w->state_by_task, name), "wasReady") != NULL;
 }
 
-bool task_has_restarted(const struct task_watch *w, const char *name)
+static bool is_active(const json_t *inspect)
+{
+	return json_is_true(json_object_get(json_object_get(inspect, "State"), "Running"));
+}
+
+bool task_is_active(const struct task_watch *w, const char *name)
 {
 	AUTO_JSON json_t *inspect = inspect_task(w, name);
 
-	return has_restarted(w, inspect);
+	return is_active(inspect);
+}
+
+char *task_fetch_id(const struct task_watch *w, const char *name)
+{
+	AUTO_JSON json_t *inspect = inspect_task(w, name);
+
+	return inspect ? xstrdup(json_text(inspect, "Id")) : NULL;
+}
+
+bool task_has_predecessor(const struct task_watch *w, const char *name)
+{
+	AUTO_JSON json_t *inspect = inspect_task(w, name), *old = NULL;
+	const char *id = replica_get_predecessor_id(inspect);
+
+	if (*id)
+		old = inspect_task(w, id);
+	/* A stopped container with --rm exists until the engine has got round to removing it. */
+	if (json_is_true(json_object_get(json_object_get(old, "HostConfig"), "AutoRemove")))
+		return is_active(old);
+
+	return old != NULL;
 }
 
 void task_watch_set_predecessor(struct task_watch *w, const char *name)
@@ -74,7 +100,6 @@ void task_watch_set_predecessor(struct task_watch *w, const char *name)
 		inspect = inspect_task(w, name);
 	if (inspect && fetch_service(w, &service, NULL) == 0)
 		task = make_task_view(inspect, service).task;
-	w->old_task_started_us = replica_get_start_time(inspect);
 	w->must_listen_on_any_port = task && (service_task_listens(w->host_conf, task, "tcp", 0) ||
 					      service_task_listens(w->host_conf, task, "udp", 0));
 }
@@ -111,19 +136,25 @@ static int check_ports(const struct task_watch *w, const struct task_view *v, st
 	return awaits(TASK_AWAITS_PORT, "it listens on no port", e);
 }
 
+static enum watched_task get_kind(const json_t *record)
+{
+	return (enum watched_task)json_integer_value(json_object_get(record, "kind"));
+}
+
 /* @record: the task's entry in the watch.  Return: enum task_readiness, or -EIO if it has failed. */
 static int check_task(const struct task_watch *w, const struct task_view *v, json_t *record,
 		      struct err *e)
 {
-	const bool is_established = json_is_true(json_object_get(record, "established"));
+	const bool is_established = get_kind(record) == WATCH_ESTABLISHED;
+	const bool has_restarted = json_integer_value(json_object_get(v->inspect, "RestartCount")) >
+				   0;
 	const json_t *state = json_object_get(v->inspect, "State");
 	const char *netd_health = json_text(v->task, "health"), *status = "none";
 
 	if (!json_object_get(record, "startedAt"))
 		(void)json_object_set(record, "startedAt", json_object_get(state, "StartedAt"));
-	if (!json_is_true(json_object_get(state, "Running")) ||
-	    json_is_true(json_object_get(state, "Restarting")) ||
-	    (!is_established && has_restarted(w, v->inspect)) ||
+	if (!is_active(v->inspect) || json_is_true(json_object_get(state, "Restarting")) ||
+	    (get_kind(record) == WATCH_STARTED && has_restarted) ||
 	    strcmp(json_text(record, "startedAt"), json_text(state, "StartedAt")) != 0)
 		return err_msg(e, EIO, "it has exited");
 	/* The engine is asked directly, because netd knows its result only while a watcher runs. */
@@ -147,15 +178,14 @@ static int check_task(const struct task_watch *w, const struct task_view *v, jso
 	return check_ports(w, v, e);
 }
 
-void task_watch_add(struct task_watch *w, const char *name, bool is_established)
+void task_watch_add(struct task_watch *w, const char *name, enum watched_task kind)
 {
 	if (!w->state_by_task) {
 		w->state_by_task = json_object();
 		w->failed_names = json_array();
 	}
 	(void)json_object_set_new(w->state_by_task, name,
-				  json_pack("{s:b, s:{}}", "established", is_established,
-					    "history"));
+				  json_pack("{s:i, s:{}}", "kind", (int)kind, "history"));
 }
 
 void task_watch_clear(struct task_watch *w)
@@ -203,7 +233,7 @@ int task_watch_check(struct task_watch *w, struct err *e)
 		return r;
 	json_object_foreach(w->state_by_task, name, record) {
 		const struct task_view v = make_task_view(json_array_get(containers, i++), service);
-		const bool is_new = json_is_false(json_object_get(record, "established"));
+		const bool is_new = get_kind(record) != WATCH_ESTABLISHED;
 		struct err why = { 0 };
 
 		r = check_task(w, &v, record, &why);

@@ -26,22 +26,24 @@ enum task_readiness {
 	TASK_AWAITS_PORT,
 };
 
+enum watched_task {
+	WATCH_STARTED, /* by this process, so every restart counts */
+	WATCH_FOUND,   /* it existed before, so its earlier restarts do not count */
+	/* As WATCH_FOUND, with no old task left: its ports do not count, and it is never in @failed_names. */
+	WATCH_ESTABLISHED,
+};
+
 /* The tasks that an update watches.  @state_by_task and @failed_names are NULL at first. */
 struct task_watch {
 	const struct replica_service *service;
 	const struct host_conf *host_conf;
 	const char *service_id;
 	bool must_listen_on_any_port; /* even if the service publishes no port */
-	int64_t old_task_started_us;  /* the label heddle.started of the task to replace, or 0 */
 	json_t *state_by_task;	      /* {name: what earlier looks have found} */
 	json_t *failed_names;	      /* an array of names */
 };
 
-/*
- * Watch a task.  @is_established: the task replaces no other, so that its earlier restarts and its
- * ports do not count, and it is never added to @w->failed_names
- */
-void task_watch_add(struct task_watch *w, const char *name, bool is_established);
+void task_watch_add(struct task_watch *w, const char *name, enum watched_task kind);
 void task_watch_clear(struct task_watch *w);
 
 /**
@@ -53,13 +55,19 @@ void task_watch_clear(struct task_watch *w);
  */
 int task_watch_check(struct task_watch *w, struct err *e);
 
-/* Whether the engine has restarted a task because it exited. */
-bool task_has_restarted(const struct task_watch *w, const char *name);
+/* Whether any look has found this watched task ready. */
+bool task_was_ready(const struct task_watch *w, const char *name);
 
-/*
- * Name the task that is replaced next, or NULL.  If it listens, so must a new one.  In a rollback, tasks
- * are older than this one, and then their earlier restarts do not count.
- */
+/* Whether a task runs, or the engine is about to restart it. */
+bool task_is_active(const struct task_watch *w, const char *name);
+
+/* Return: the container ID of a task, for free(); NULL if it is gone. */
+char *task_fetch_id(const struct task_watch *w, const char *name);
+
+/* Whether the task that @name was started to replace still runs, or can be started again. */
+bool task_has_predecessor(const struct task_watch *w, const char *name);
+
+/* Name the task that is replaced next, or NULL.  If it listens, so must a new one. */
 void task_watch_set_predecessor(struct task_watch *w, const char *name);
 
 #endif

@@ -271,6 +271,20 @@ crash_keeps_old_task() {
 	answers_are one
 }
 
+@test "scaling up keeps a disconnected task, and scaling down removes it first" {
+	need_dockerd
+	ENGINE=docker
+	cluster_with_engine a -- a
+	service a create --network web shop -- docker run bb sh -c "$(server one)"
+	docker a network create --driver heddle lab
+	docker a network connect lab shop.1
+	docker a network disconnect web shop.1
+	service a scale shop=2
+	[[ $(containers a) == 'shop.1 shop.2' ]]
+	service a scale shop=1
+	[[ $(containers a) == shop.2 ]]
+}
+
 late_crash_keeps_old_task() {
 	crash_keeps_old_task
 	local new=("$ENGINE" run bb sh -c "$(crashing two 'until busybox rm /tmp/crash 2>&-; do sleep 0.2; done')")
@@ -290,9 +304,12 @@ late_crash_keeps_old_task() {
 	service_start update -t 600 shop -- "${new[@]}"
 	wait_for has_said 'shop.1: draining'
 	service_interrupt
+	: >"$BATS_TEST_TMPDIR/said"
+	service_start update -t 600 shop -- "${new[@]}"
+	wait_for has_said 'shop.1: draining'
 	crash
-	wait_for has_restarted
-	fails_with 'it has exited; 1 old and 0 new' service a update shop -- "${new[@]}"
+	not wait "$COMMAND"
+	has_said 'it has exited; 1 old and 0 new'
 	states_are a Running
 	saved '.command[-1] | contains("echo one")'
 
@@ -313,14 +330,14 @@ late_crash_keeps_old_task() {
 }
 
 # bats test_tags=slow
-@test "an update notices a crash during the drain, or before it is repeated, with Docker" {
+@test "an update notices a crash during the drain, also when it is repeated, with Docker" {
 	need_dockerd
 	ENGINE=docker
 	late_crash_keeps_old_task
 }
 
 # bats test_tags=slow
-@test "an update notices a crash during the drain, or before it is repeated, with Podman" {
+@test "an update notices a crash during the drain, also when it is repeated, with Podman" {
 	need_podman5
 	ENGINE=podman
 	late_crash_keeps_old_task
@@ -443,6 +460,11 @@ named_task_is_managed() {
 	}
 	service a create --network web shop -- docker run bb sh -c "$(server one)"
 	move_to back
+	# A scale that fails leaves the task to the next one.
+	docker a tag bb spare
+	docker a rmi --force bb
+	not service a scale shop=1
+	docker a tag spare bb
 	service a scale shop=1
 	wait_for answers_are one
 	[[ $(containers a) == shop.2 ]]

@@ -214,8 +214,15 @@ label _heddle.replaces_, is undrained or started again. Any other failed task is
 The saved command changes when the first task has been replaced. Stopped tasks are replaced too, and are kept until then. heddle removes no volume.
 
 After a failure or an interruption, run the command again to continue, or with the previous _COMMAND_ to roll back. Tasks that already run
-_COMMAND_ are not replaced, so name each version by its own tag or digest. They are tested like new ones, but their earlier
-restarts do not count.
+_COMMAND_ are not replaced without *--force*. They are tested like new ones, but their earlier restarts do not count.
+
+*--force*
+	Replace all tasks that heddle started on this host, as after the image's tag has moved or an *--env-file* has changed. Without _COMMAND_,
+	the saved command runs, in its saved directory. heddle pulls only what the command would pull, so pull the image first, or put
+	*--pull always* into _COMMAND_.
+
+	After a failure or an interruption, repeat the update with *--force*, which replaces all tasks again. Going back needs a _COMMAND_ with the
+	old image's ID or digest, because the tag now names the new image.
 
 *--order* *start-first*|*stop-first*
 	With *stop-first*, an old task is stopped before the new one starts, and is started again if the new one fails, unless it ran with *--rm*.

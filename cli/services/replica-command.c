@@ -373,6 +373,12 @@ json_t *replica_build_list_current_command(const struct replica_service *s)
 	AUTO_FREE char *hash = make_command_label(s), *filter = xasprintf("label=%s", hash);
 
 	append_arguments(ret, (const char *const[]){ "--filter", filter, NULL });
+	if (s->is_forced) {
+		AUTO_FREE char *started =
+			xasprintf("label=" STARTED_LABEL "=%" PRId64, s->started_label_us);
+
+		append_arguments(ret, (const char *const[]){ "--filter", started, NULL });
+	}
 
 	return ret;
 }

@@ -30,6 +30,7 @@ struct replica_service {
 	const char *working_dir;  /* in which the engine runs; NULL: the current one */
 	/* for the label heddle.replaces: the container that the next task replaces; may be NULL */
 	const char *predecessor_id;
+	bool is_forced; /* only the tasks with @started_label_us count as running @command */
 };
 
 /* Return: 0, or -EINVAL if @command is not `ENGINE run … IMAGE`. */
@@ -71,7 +72,7 @@ json_t *replica_build_run_command(const struct replica_service *s, const char *n
 json_t *replica_build_pull_command(const struct replica_service *s);
 json_t *replica_build_list_ids_command(const struct replica_service *s);
 json_t *replica_build_list_command(const struct replica_service *s);
-/* The list of only those that @s->command has started. */
+/* The list of only those that @s->command has started; with @s->is_forced, in this process. */
 json_t *replica_build_list_current_command(const struct replica_service *s);
 /* The list of the images that have the service's label, which their containers inherit. */
 json_t *replica_build_list_images_command(const struct replica_service *s);

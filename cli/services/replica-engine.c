@@ -48,6 +48,14 @@ static int run_in_directory(const char *directory, const json_t *command, int ti
 	return r;
 }
 
+void replica_engine_warn_of_lost_directory(const struct replica_service *s)
+{
+	if (s->working_dir && access(s->working_dir, X_OK) < 0)
+		notice_warn("service %s: cannot enter %s, where its command was saved: %s; "
+			    "relative paths now refer to the current directory",
+			    s->name, s->working_dir, strerror(errno));
+}
+
 int replica_engine_run(const struct replica_service *s, json_t *command, char **ret, struct err *e)
 {
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };

@@ -12,6 +12,9 @@
 
 #include "cli/services/replica-set.h"
 
+/* Warn if the engine cannot run in @s->working_dir, and so runs in the current directory. */
+void replica_engine_warn_of_lost_directory(const struct replica_service *s);
+
 /* Run and release @command.  @ret: gets the output of a query, which has a time limit; else NULL */
 int replica_engine_run(const struct replica_service *s, json_t *command, char **ret, struct err *e);
 

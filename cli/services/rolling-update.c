@@ -22,6 +22,12 @@
 #define POLL_MS		300  /* between two looks at a task that is not ready */
 #define MONITOR_POLL_MS 1000 /* and at those that are */
 
+/* What to do after a failure.  Without --force, tasks of the old image would count as up to date. */
+#define ADVICE "run heddle service update again to continue, or with another command"
+#define FORCED_ADVICE                                                                              \
+	"repeat the update with --force; going back needs a command with the old image's ID or "   \
+	"digest"
+
 static volatile sig_atomic_t interrupted;
 
 static void on_interrupt(int)
@@ -421,10 +427,11 @@ static int handle_failure(struct rolling_update *u, int r, struct err *e)
 
 	return err_msg(e, -r,
 		       "the update of %s has stopped: %s; %zu old and %zu new tasks are running "
-		       "here: run heddle service update again to continue, or with another command",
+		       "here: %s",
 		       set->service.name, cause.msg, json_array_size(set->outdated_running_tasks),
 		       json_array_size(set->tasks.running) -
-			       json_array_size(set->outdated_running_tasks));
+			       json_array_size(set->outdated_running_tasks),
+		       u->force ? FORCED_ADVICE : ADVICE);
 }
 
 /* ---- the update ------------------------------------------------------------ */
@@ -486,7 +493,7 @@ static int prepare_stop_first(struct rolling_update *u, struct err *e)
 
 static int check_fixed_name(const struct rolling_update *u, struct err *e)
 {
-	const char *name = replica_get_fixed_name(u->command);
+	const char *name = replica_get_fixed_name(u->replica_set.service.command);
 	const int r = replica_engine_check_name(&u->replica_set, u->wanted_replicas, e);
 
 	if (r < 0 || u->stop_first ||
@@ -507,7 +514,9 @@ int rolling_update_prepare(const struct host_conf *host_conf, struct rolling_upd
 	struct replica_set *set = &u->replica_set;
 	int r = replica_set_open(host_conf, id, name, set, e);
 
-	if (r == 0 && !replica_commands_share_engine(set->service.command, u->command))
+	set->service.is_forced = u->force;
+	if (r == 0 && u->command &&
+	    !replica_commands_share_engine(set->service.command, u->command))
 		return err_msg(e, EINVAL,
 			       "cannot update %s: the words before `run` differ from those that "
 			       "started its tasks; to change the engine, run heddle service scale "
@@ -553,6 +562,8 @@ int rolling_update_run(struct rolling_update *u, struct err *e)
 		r = replica_engine_recover(set, e);
 	if (r < 0)
 		return r;
+	if (!u->command)
+		replica_engine_warn_of_lost_directory(&set->service);
 	if (is_complete(u)) {
 		task_watch_set_predecessor(&u->new_task_watch, find_predecessor(set));
 		r = test_existing_tasks(u, e);
@@ -570,9 +581,10 @@ int rolling_update_run(struct rolling_update *u, struct err *e)
 	if (r < 0)
 		return handle_failure(u, r, e);
 	if (!u->quiet)
-		fprintf(stderr, "%s: %zu of %zu tasks on this host %s this command\n",
-			set->service.name, u->wanted_replicas, u->wanted_replicas,
-			steps > 0 ? "run" : "already run");
+		fprintf(stderr, "%s: %zu of %zu tasks on this host %s\n", set->service.name,
+			u->wanted_replicas, u->wanted_replicas,
+			steps > 0 ? "run this command"
+				  : "already run this command; --force replaces them");
 
 	return replica_set_store(set, "update", NULL, e);
 }

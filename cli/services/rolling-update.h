@@ -23,7 +23,8 @@
 
 struct rolling_update {
 	const json_t *service_inspect; /* netd's service.inspect */
-	json_t *command;	       /* the new one */
+	json_t *command;	       /* the new one; NULL: the stored one, in its directory */
+	bool force;		       /* also replace the tasks that run the command already */
 	bool stop_first;
 	unsigned int drain_timeout_s; /* time limit for an old task's connections */
 	/* for a new task; 0: its check decides, or UPDATE_PORT_WAIT_S */

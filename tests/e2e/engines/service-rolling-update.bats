@@ -154,6 +154,59 @@ deploy_update_and_drain() {
 	deploy_update_and_drain
 }
 
+# move_tag TEXT: the image "shop" now has TEXT in /version
+move_tag() {
+	engine a run --name builder --network none bb sh -c "echo $1 >/version"
+	engine a commit builder shop
+	engine a rm builder
+}
+
+force_deploys_moved_tag() {
+	cluster_with_engine a -- a
+	service a create --network web -p 8080:80 shop
+	fails_with 'heddle has started none of its tasks' service a update --force shop
+	local command=("$ENGINE" run --env-file settings shop sh -c "[ \$(busybox cat /version) != bad ] || exit; $(server '$(busybox cat /version)$SUFFIX')")
+	in_project() { on_host a env -C /run/project PATH="$PODMAN5_PATH:$PATH" "$@" 3>&- 4>&-; }
+	on_host a mkdir /run/project
+	in_project sh -c 'echo SUFFIX=a >settings'
+	move_tag 1
+	in_project "$HEDDLE" service scale shop=2 -- "${command[@]}"
+	wait_for states_are a Running,Running
+	wait_for answers_are 1a
+	requests_start
+
+	move_tag 2
+	[[ $(in_project "$HEDDLE" service update shop -- "${command[@]}" 2>&1) == *'already run this command; --force'* ]]
+	answers_are 1a
+	service a update --force shop
+	answers_are 2a
+	move_tag bad
+	fails_with '2 old and 0 new tasks are running here: repeat the update with --force' service a update --force shop
+	move_tag 3
+	in_project sh -c 'echo SUFFIX=b >settings'
+	in_project "$HEDDLE" service update --force --order stop-first shop -- "${command[@]}"
+	answers_are 3b
+	requests_end '1a 2a 3b'
+	[[ $(engine a ps --all --quiet | wc -l) == 2 ]]
+
+	service a scale shop=2 -- "$ENGINE" run -v data:/data shop
+	fails_with 'choose --order' service a update --force shop
+}
+
+# bats test_tags=slow
+@test "update --force deploys a moved tag with the saved command or a given one, and no request fails, with Docker" {
+	need_dockerd
+	ENGINE=docker
+	force_deploys_moved_tag
+}
+
+# bats test_tags=slow
+@test "update --force deploys a moved tag with the saved command or a given one, and no request fails, with Podman" {
+	need_podman5
+	ENGINE=podman
+	force_deploys_moved_tag
+}
+
 # bats test_tags=slow
 @test "tasks without a check are replaced once they listen, also after an interruption; scale and rm find their tasks" {
 	need_dockerd
@@ -233,6 +286,9 @@ deploy_update_and_drain() {
 	[[ $status -ne 0 ]]
 	service a update shop -- docker run bb sh -c "$(server three)"
 	[[ $(containers a) == shop.3 ]]
+	service a update --force shop
+	[[ $(containers a) == shop.1 ]]
+	answers_are three
 }
 
 saved() { on_host a sh -c 'cat /var/lib/heddle/services/*.json' | jq_true "$1"; }

@@ -29,6 +29,7 @@ LINES = r'''
 --netw
 netwrok
 swarm
+stack deploy
 network
 network craete
 network frob
@@ -186,6 +187,9 @@ service update --label-add <ff> s
 service update --label-rm <ff> s
 service update --replicas 5 s
 service update --image=x s
+service update --f --o stop-first --frob
+service logs s
+service rollback s
 service update --constraint-add x s
 service scale
 service scale a

@@ -55,7 +55,7 @@ static struct world {
 	int64_t now_ms;
 	int command_number;
 	const char *image; /* of the running update; NULL: there is none */
-	bool stop_first, has_rm, has_name;
+	bool force, stop_first, has_rm, has_name;
 	bool has_events, is_database_away, crashes_without_database, is_engine_away;
 	bool fails_at_stop; /* the database goes away when a task is stopped */
 	char state_dir[32];
@@ -227,6 +227,13 @@ static int inspect_tasks(const char *const *refs, FILE *out)
 	return json_dumpf(all, out, 0);
 }
 
+/* Whether the running update wants a task like this one. */
+static bool is_new(const struct task *t)
+{
+	return world.force ? t->creator == world.command_number
+			   : strcmp(t->image, world.image) == 0;
+}
+
 static bool has_ready_successor(const struct task *old)
 {
 	for (struct task *t = find_next(world.tasks); t; t = find_next(t + 1))
@@ -244,7 +251,7 @@ static void check_removal(const struct task *t)
 	if (!world.image || !t->was_ready || t->has_rm)
 		return;
 	CHECK(count_tasks(NULL) > world.replicas);
-	if (strcmp(t->image, world.image) != 0 || has_ready_successor(t))
+	if (!is_new(t) || has_ready_successor(t))
 		return;
 	if (old && old->exists && !is_vanishing(old))
 		n_taken_back++;
@@ -265,8 +272,7 @@ static int stop_tasks(const char *const *names, bool removes)
 		if (removes)
 			check_removal(t);
 		/* With --rm, a stop is a removal. */
-		if (t->has_rm && !t->is_stopped && t->was_ready &&
-		    strcmp(t->image, world.image) == 0)
+		if (t->has_rm && !t->is_stopped && t->was_ready && is_new(t))
 			CHECK(t->predecessor && t->predecessor->exists &&
 			      !t->predecessor->is_stopped);
 		t->is_stopped = true;
@@ -426,6 +432,7 @@ static int update(const char *image)
 	AUTO(rolling_update_clear)
 	struct rolling_update u = { .service_inspect = service,
 				    .command = command,
+				    .force = world.force,
 				    .stop_first = world.stop_first,
 				    .drain_timeout_s = 60,
 				    .quiet = true };
@@ -478,6 +485,7 @@ static void run_seed(unsigned int seed)
 
 	begin(seed);
 	world.stop_first = seed % 2;
+	world.force = roll(3) == 0;
 	world.has_rm = roll(3) == 0;
 	world.has_name = world.stop_first && roll(4) == 0;
 	world.crashes_without_database = roll(2);
@@ -496,6 +504,8 @@ static void run_seed(unsigned int seed)
 	last = roll(2) ? "v1" : "v2";
 	CHECK(update(last) == 0);
 	CHECK(count_tasks(last) >= world.replicas && count_tasks(last) == count_tasks(NULL));
+	for (struct task *t = find_next(world.tasks); t; t = find_next(t + 1))
+		CHECK(!world.force || is_vanishing(t) || t->creator == world.command_number);
 	end();
 }
 

@@ -313,15 +313,15 @@ driver() { as alice podman unshare env _CONTAINERS_ROOTLESS_UID=2001 "$DIR/netav
 	start one
 	call=$(jq -c '{container_id: "4f0c", container_name: "one", network: ., network_options: {interface_name: "eth0"}}' <<<"$net")
 	servers_with() {
-		printf 'nameserver %s\n' "$@" | on_host a tee /etc/resolv.conf >/dev/null
+		printf 'nameserver %s\n' "$@" | on_host a tee /run/servers >/dev/null
 		driver setup "/proc/$(pid_of one)/ns/net" <<<"$call" | jq -c .dns_server_ips
 		driver teardown "/proc/$(pid_of one)/ns/net" <<<"$call"
 	}
-	on_host a sh -ec 'mv /etc/resolv.conf /etc/resolv.conf.saved; mkdir -p /run/systemd/resolve
+	on_host a sh -ec ': >/run/servers; mount --bind /run/servers /etc/resolv.conf; mkdir -p /run/systemd/resolve
 		echo nameserver 192.0.2.53 >/run/systemd/resolve/resolv.conf'
 	[[ $(servers_with 127.0.0.53) == '["192.0.2.53"]' ]]
 	[[ $(servers_with 127.0.0.53 192.0.2.1) == '["192.0.2.1"]' ]]
-	on_host a sh -ec 'mv /etc/resolv.conf.saved /etc/resolv.conf; rm -r /run/systemd/resolve'
+	on_host a sh -ec 'umount /etc/resolv.conf; rm -r /run/systemd/resolve'
 	heddle a network rm plain
 }
 

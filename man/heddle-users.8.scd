@@ -63,8 +63,8 @@ The file must be owned by root and writable only by root. Changes apply from the
 
 *addresses=*_SUBNET_
 	Let the user choose addresses in this subnet with *--ip*. A line may have up to eight of these options. Pick a part of the network that
-	others do not use, or the user could take the address of someone else's stopped container. Best pick a part outside the network's
-	*--ip-range*, which heddle never allocates by itself. A subnet that encloses that range grants only the range.
+	others do not use, or the user could take the address of someone else's stopped container. Prefer a part outside the network's
+	*--ip-range*, because heddle assigns no address there by itself. A subnet that encloses that range grants only the range.
 
 The network must have been created by *heddle network create*, have a subnet, and use the *bridge*, *macvlan* or *overlay* driver. Overlay
 networks with _pin=false_ and macvlan networks in _passthru_ mode are refused.
@@ -74,7 +74,8 @@ networks with _pin=false_ and macvlan networks in _passthru_ mode are refused.
 ## Addresses
 
 Unless the user chooses an address, the container gets one that the same user's containers held in the past ten minutes, or else the next
-free one. It does not inherit another container's address that lies in *addresses=*, and a chosen address does not change which one is next.
+free one. It does not inherit another container's address that lies in *addresses=*. A container that Quadlet recreates counts as another
+one, so give it *--ip* if it must keep such an address. A chosen address does not change which one is next.
 Users cannot choose MAC addresses. Anti-spoofing rules restrict the container to its own IP and MAC addresses, whatever it
 configures in its namespace (*spoofchk* in *heddle-firewall*(8)).
 

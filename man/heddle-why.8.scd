@@ -138,10 +138,9 @@ direct path and how to open one, even if the connection works.
 ## Without root
 
 An ordinary user can test containers that *heddle-users*(8) has attached, and their published ports, as in *heddle why :8080*.
-Without root, a name in _TARGET_ must be a container's name,
-because other DNS names are not looked up. If one of the host's firewall rules drops the probe, the output names the chain but does not show
-the rule. For a port of this host that none of the user's containers publishes, the exit status is 2: only root can see whether a service
-or another user has it.
+From a container, a name in _TARGET_ must be a container's name, because other DNS names are not looked up. If one of the host's firewall
+rules drops the probe, the output names the chain but does not show the rule. For a port of this host that none of the user's containers
+publishes, the exit status is 2: only root can see whether a service or another user has it.
 
 Containers on rootless Podman's private networks can also be tested, provided that at least one of them is running. The command then
 re-executes itself with *podman unshare --rootless-netns*.

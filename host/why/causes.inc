@@ -316,7 +316,7 @@ CAUSE(ON_OTHER_ADDRESS, NULL, ADVICE, "{1}{server} refuses: its program on port 
 CAUSE(PORT_OF_HOST, NULL, ADVICE, "{port} is the host port that is published for {server}; the container port is {1}", "Use {host}:{1}.")
 CAUSE(WRONG_PORT, NULL, ADVICE,
       "port {port} of this host is forwarded to port {1} of {server}, where no program listens; a program listens on port {3}",
-      "Start the container with -p {port}:{2}.")
+      "Start the container with -p {4}{port}:{2}.")
 CAUSE(NEXT_DOOR, NULL, ADVICE, "no program of {server} listens on port {port}",
       "Start the program in {server}. Or use the name {1}: that container listens on the port, and {ip} may be its old address.")
 CAUSE(PROGRAM_OTHER_PROTO, NULL, ADVICE, "{1}no program of {server} listens on port {2}/{proto}, but one does on {2}/{3}",

@@ -8,6 +8,7 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "host/attachments/container-attach.h"
 #include "host/why/address-owner.h"
@@ -178,31 +179,89 @@ int why_probe_user_connection(const struct host_conf *host_conf, const struct st
 	return 0;
 }
 
-/* Whether the target is a port of this host that a container of @w->inventory publishes. */
-static bool is_target_published_by_inventory(const struct why *w)
+static bool is_target_on_this_host(const struct why *w)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct ip_addr ip;
 
-	if (*w->target_host &&
-	    (ip_parse(w->target_host, &ip) < 0 || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
-	     route_is_local_address(nl, &ip, NULL) <= 0))
-		return false;
+	return !*w->target_host ||
+	       (ip_parse(w->target_host, &ip) == 0 && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+		route_is_local_address(nl, &ip, NULL) > 0);
+}
+
+static bool is_published_on(const struct publish_port *port, const struct ip_addr *ip)
+{
+	return port->host_ip.family == ip->family &&
+	       (ip_is_unspecified(&port->host_ip) || ip_equal(&port->host_ip, ip));
+}
+
+/*
+ * Finds the mapping of the target's port, or else one of that number for another address or protocol.
+ * Return: its container in @w->inventory, or NULL.
+ */
+static const struct inventory_endpoint *find_port_publisher(const struct why *w,
+							    struct publish_port *ret)
+{
+	const struct inventory_endpoint *found = NULL;
+
 	for (size_t i = 0; i < w->inventory.n_endpoints; i++) {
 		size_t n;
 		AUTO_FREE struct publish_port *ports =
 			inventory_published_ports(w->inventory.endpoints[i], &n);
 
-		for (size_t k = 0; k < n; k++)
-			if (ports[k].host_port == w->target_port)
-				return true;
+		for (size_t k = 0; k < n; k++) {
+			if (ports[k].host_port != w->target_port ||
+			    (found && ports[k].proto != w->proto))
+				continue;
+			found = w->inventory.endpoints[i];
+			*ret = ports[k];
+			if (ret->proto == w->proto && is_published_on(ret, &w->target_ip))
+				return found;
+		}
 	}
 
-	return false;
+	return found;
+}
+
+/* What has the port's number for another protocol or address is not the user's, so it gets no probe. */
+static bool diagnose_other_mapping(struct why *w, const struct inventory_endpoint *ep,
+				   const struct publish_port *port)
+{
+	if (port->proto != w->proto)
+		return why_blame(w, CAUSE_PORT_OTHER_PROTO, portmappings_proto_name(port->proto),
+				 cause_arg_int(port->container_port), ep->display_name);
+
+	return !is_published_on(port, &w->target_ip) &&
+	       why_blame(w, CAUSE_PORT_OTHER_ADDRESS, cause_arg_ip(&port->host_ip),
+			 cause_arg_int(port->container_port), ep->display_name);
+}
+
+/* On a loopback address, Podman's proxy accepts the probe even if nothing listens in the container. */
+static bool diagnose_listener_behind_proxy(struct why *w, const struct inventory_endpoint *ep,
+					   const struct publish_port *port)
+{
+	struct why leg = *w;
+	bool has_fault;
+
+	if (w->is_client_outside || !ip_is_loopback(&w->target_ip) || ep->n_ips == 0)
+		return false;
+	leg.is_published_port = true;
+	leg.dnat_ip = *inventory_get_ip(ep);
+	leg.dnat_port = port->container_port;
+	has_fault = find_container_by_ip(w, &leg.dnat_ip, &leg.server) &&
+		    diagnose_target_listener(&leg);
+	if (has_fault)
+		*w = leg;
+	else if (leg.server.netns >= 0)
+		close(leg.server.netns);
+
+	return has_fault;
 }
 
 int why_probe_user_port(struct why *w, struct err *e)
 {
+	const struct inventory_endpoint *ep = NULL;
+	struct publish_port port = { 0 };
 	int r;
 
 	w->client.netns = w->server.netns = -1;
@@ -220,12 +279,17 @@ int why_probe_user_port(struct why *w, struct err *e)
 	if (w->is_client_outside && *w->target_host && inventory_get_container(w, w->target_host) &&
 	    diagnose_name_for_external_client(w))
 		return 0;
-	if (!is_target_published_by_inventory(w))
+	if (is_target_on_this_host(w) && !diagnose_name_resolution(w))
+		ep = find_port_publisher(w, &port);
+	if (!ep)
 		return err_msg(e, EACCES,
 			       "%s is not a port that one of your containers publishes on a shared "
 			       "network: run heddle why" PHRASE_AS_ROOT,
 			       w->target_arg);
-	if (diagnose_name_resolution(w) || diagnose_target_address(w))
+	if (!ip_is_unspecified(&port.host_ip))
+		w->published_ip = port.host_ip;
+	if (diagnose_other_mapping(w, ep, &port) || diagnose_listener_behind_proxy(w, ep, &port) ||
+	    diagnose_target_address(w))
 		return 0;
 	/* The listeners of the host and of others' containers are not the user's business. */
 	if (w->is_published_port && find_attachment_by_ip(w, &w->dnat_ip) &&

@@ -240,6 +240,17 @@ static bool explain_other_port(struct why *w, const char *ports, uint16_t first)
 	return why_blame(w, CAUSE_PROGRAM_OTHER_PORT, ports, target);
 }
 
+/* The same for a published port.  The fix keeps its address, as it would otherwise open the port to all. */
+static bool explain_wrong_container_port(struct why *w, const char *ports, uint16_t first)
+{
+	AUTO_FREE char *address = ip_is_set(&w->published_ip)
+					  ? xasprintf("%s:", cause_arg_target(&w->published_ip))
+					  : xstrdup("");
+
+	return why_blame(w, CAUSE_WRONG_PORT, cause_arg_int(w->dnat_port), cause_arg_int(first),
+			 ports, address);
+}
+
 /* Leaves TCP to the probe, which the sandbox answers.  A UDP probe would reach its program. */
 static bool diagnose_sandbox_target(struct why *w)
 {
@@ -289,8 +300,7 @@ static bool explain_missing_listener(struct why *w, const struct port_listeners 
 	if (!w->is_published_port && container_port)
 		return why_blame(w, CAUSE_PORT_OF_HOST, cause_arg_int(container_port));
 	if (w->is_published_port && p->n_other_ports > 0)
-		return why_blame(w, CAUSE_WRONG_PORT, cause_arg_int(w->dnat_port),
-				 cause_arg_int(p->other_ports[0]), other_ports);
+		return explain_wrong_container_port(w, other_ports, p->other_ports[0]);
 	if (p->is_on_other_address)
 		return why_blame(w, CAUSE_ON_OTHER_ADDRESS, prefix, cause_arg_int(w->dnat_port));
 	if (why_find_listeners(w->server.netns, other_proto, w->dnat_port, &w->dnat_ip, &other,

@@ -79,7 +79,7 @@ lan_gets() { [[ $(in_container a lan "$PY_DIR/addresses.py" tcp 192.168.77.1 808
 	root_has client
 	alice_podman5 network create --driver heddle -o network=web web
 	start db web -p 8080:80 -p 8081:81
-	start near web -p 127.0.0.1:8082:80
+	start near web -p 127.0.0.1:8082:80 -p 127.0.0.1:8083:83
 	ip=$(alice_podman5 inspect --format '{{.NetworkSettings.Networks.web.IPAddress}}' db)
 	[[ $(in_container a client "$PY_DIR/addresses.py" tcp "$ip" 80 20) == "$(container_address a client 4) to $ip" ]]
 	[[ $(alice_podman5 run --rm --network web bb nc -w 20 db 80) == 10.90.0.*" to $ip" ]]
@@ -90,8 +90,13 @@ lan_gets() { [[ $(in_container a lan "$PY_DIR/addresses.py" tcp 192.168.77.1 808
 	[[ $(as alice heddle why :8080) == 'It connects'*db.alice.users* ]]
 	[[ $(as alice heddle why outside db:80) == 'It connects'* ]]
 	fails_with 'port 81 of db.alice.users, where no program listens' as alice heddle why :8081
-	fails_with 'published on 127.0.0.1 only' as alice heddle why :8082
 	[[ $(as alice heddle why localhost:8082) == 'It connects'* ]]
+	fails_with 'with -p 127.0.0.1:8083:80' as alice heddle why localhost:8083
+	# Root has the same numbers for another protocol and another address.
+	on_host a ip netns add roots
+	heddle a attach --network web -p 8080:99/udp -p 192.168.77.1:8082:99 roots
+	fails_with 'published for tcp, not for udp' as alice heddle why :8080/udp
+	fails_with 'published on 127.0.0.1 only' as alice heddle why :8082
 	refused bob 'not a port that one of your containers publishes' "$(request why target :8080)"
 	refused alice 'not a port that one of your containers publishes' "$(request why id outside target 192.168.77.9:8080)"
 	on_host a nft 'table inet guard { chain look { type filter hook forward priority 0; ip saddr 192.0.2.77 drop; }; }'

@@ -123,7 +123,8 @@ struct why {
 	bool is_target_this_host;   /* the destination is an address of this host */
 	bool has_listener;	    /* the target port has a listener */
 	bool is_published_port;	    /* the destination is a published port */
-	struct ip_addr published_ip; /* the only address that it is published on, if that is known */
+	/* The only address that the port is published on, if that is known. */
+	struct ip_addr published_ip;
 
 	struct packet probe_packet;
 	bool has_unanswered_dns_query; /* the target is port 53, and has not answered a DNS query */

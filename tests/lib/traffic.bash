@@ -15,6 +15,12 @@ track_on() {
 }
 track() { track_on a "$@"; }
 
+# track_hidden CONTAINER…: the same after hide_api
+track_hidden() {
+	local name
+	for name; do PLACE_PIDS[$name]=$(hidden_docker inspect -f '{{.State.Pid}}' "$name"); done
+}
+
 # run_tracked NAME NETWORK [OPTION…]: a container of host a's Docker
 run_tracked() { run_on a "$@" && track "$1"; }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck disable=SC2016,SC2034,SC2154 # scripts for the host's shell; bats sets some variables
+# shellcheck disable=SC2016,SC2154 # scripts for the host's shell; bats sets some variables
 #
 # allow-lists-engines - the table of command/allow-lists.bats with containers of Docker and Podman, and across a reboot
 #
@@ -64,7 +64,7 @@ compare_with_model() {
 	hide_api
 	hidden_docker start first last
 	hidden_docker network connect --gw-priority -1 ahead connected
-	for name in first last; do PLACE_PIDS[$name]=$(hidden_docker inspect -f '{{.State.Pid}}' $name); done
+	track_hidden first last
 	routes_via first 10.7.3.1
 	routes_via last 10.7.2.1
 	routes_via connected 10.7.3.1

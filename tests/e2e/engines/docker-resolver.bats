@@ -5,7 +5,7 @@
 #
 # covers: drivers/docker/{resolver.*,dns-lookup.c,dns-redirect.c,endpoint-names.*,join-wait.*} tests/stored/zone-5.txt
 
-# shellcheck disable=SC2016,SC2034,SC2154 # a script for the host's shell; variables of the library
+# shellcheck disable=SC2016,SC2154 # a script for the host's shell; variables of the library
 load ../../lib/cluster
 load ../../lib/engine
 
@@ -103,13 +103,13 @@ resolves_late() {
 	docker a network connect closed job
 	silence_api
 	hidden_docker start own other app
-	PLACE_PIDS[app]=$(hidden_docker inspect -f '{{.State.Pid}}' app)
+	track_hidden app
 	wait_for resolves app any.other.example 10.7.3.6
 	resolves app db 10.7.2.6
 
 	# Under a list of names, a new client's query waits until its other networks are known.
 	hidden_docker start job
-	PLACE_PIDS[job]=$(hidden_docker inspect -f '{{.State.Pid}}' job)
+	track_hidden job
 	wait_for on_host a sh -c 'grep -q " job.* names=stored" /run/heddle/names/*/closed'
 	resolves job db 10.7.2.6 3>&- 4>&- &
 	client=$!

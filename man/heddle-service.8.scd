@@ -215,6 +215,7 @@ The saved command changes when the first task has been replaced. Stopped tasks a
 
 After a failure or an interruption, run the command again to continue, or with the previous _COMMAND_ to roll back. Tasks that already run
 _COMMAND_ are not replaced without *--force*. They are tested like new ones, but their earlier restarts do not count.
+One that *scale* started has no predecessor, and heddle cannot tell whether it was ever ready, so it is kept if it fails. A rollback replaces it.
 
 *--force*
 	Replace all tasks that heddle started on this host, as after the image's tag has moved or an *--env-file* has changed. Without _COMMAND_,

@@ -551,6 +551,21 @@ static void a_restart_before_the_update_does_not_count(void **)
 	end();
 }
 
+static void a_failed_task_that_scale_has_started_is_kept_until_a_rollback(void **)
+{
+	begin(0);
+	scale(1, "v1");
+	scale(2, "v2");
+	world.is_database_away = true;
+	assert_int_equal(update("v2"), -EIO);
+	assert_int_equal(count_tasks("v2"), 1);
+	end_outage();
+	assert_int_equal(update("v1"), 0);
+	assert_int_equal(count_tasks("v1"), 2);
+	assert_int_equal(count_tasks("v2"), 0);
+	end();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -559,6 +574,7 @@ int main(void)
 			the_only_task_survives_an_outage_during_the_stop_of_its_predecessor),
 		cmocka_unit_test(a_failed_task_gives_way_to_a_predecessor_that_is_only_stopped),
 		cmocka_unit_test(a_restart_before_the_update_does_not_count),
+		cmocka_unit_test(a_failed_task_that_scale_has_started_is_kept_until_a_rollback),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -280,7 +280,8 @@ void network_order_prune(void)
 	while (dir && (entry = readdir(dir))) {
 		AUTO_JSON json_t *order = load_order_file(entry->d_name);
 
-		if (order && !dockerd_process_has_path(json_text(order, "sandbox")))
+		/* Up to Docker 26 the file of a stopped container's namespace stays for a minute. */
+		if (order && sandbox_is_gone(json_text(order, "sandbox")))
 			(void)unlinkat(dirfd(dir), entry->d_name, 0);
 	}
 }

@@ -79,14 +79,15 @@ resolves_late() {
 	heddle a repair | grep repaired
 	resolves client started 10.7.1.6
 
-	# Now the driver cannot read dockerd's database either.
+	# Now the driver looks for dockerd's files in the wrong place.
 	hidden_docker network disconnect closed web
-	on_host a mount --bind /dev/null /var/lib/docker/network/files/local-kv.db
+	host_mount_etc a
+	on_host a install -D /dev/stdin /etc/docker/daemon.json <<<'{"data-root": "/elsewhere"}'
+	on_host a rm /run/docker.pid
 	hidden_docker network connect --ip 10.7.1.7 --alias connected closed web
 	wait_for answers client connected SERVFAIL
 	answers client connected SERVFAIL tcp
 	resolves client known 10.7.1.5
-	on_host a umount /var/lib/docker/network/files/local-kv.db
 	end_silence
 	wait_for resolves client connected 10.7.1.7
 	answers client nobody NXDOMAIN

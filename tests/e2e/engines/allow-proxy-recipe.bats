@@ -44,7 +44,7 @@ inside() {
 	wait_for docker_has a jobs
 	wait_for docker_has a proxy
 	eval "$(recipe printf)"
-	eval "$(recipe 'docker run --detach' | sed "s/^docker/& a/; s| \./| $PWD/|")"
+	eval "$(recipe 'docker \(run --detach\|network connect\)' | sed 's/^docker/& a/')"
 	command=$(recipe 'docker run --rm' | sed 's/^docker run/docker a run --detach --name job/')
 	eval "${command% https://*}"
 	track squid job
@@ -62,7 +62,8 @@ inside() {
 	answers() { [[ $(tunnel "$1") == "$2" ]]; }
 	wait_for answers pypi.example '200 200'
 	answers other.example '403 000'
-	[[ $(lookup job pypi.example) != *192.0.2.7* && $(lookup squid other.example) == NXDOMAIN ]]
+	(($(docker_major a) < 26)) || [[ $(lookup job pypi.example) != *192.0.2.7* ]]
+	[[ $(lookup squid other.example) == NXDOMAIN ]]
 	not at job socat /dev/null TCP:192.0.2.7:443,connect-timeout=1
 	not at squid socat /dev/null TCP:192.0.2.8:443,connect-timeout=1
 }

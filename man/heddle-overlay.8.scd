@@ -104,8 +104,8 @@ containers if the subnet contains its address or gateway, or overlaps one of its
 # ADDRESSES
 
 Each host that is in the network takes one address of each subnet for itself, from the top of the range that it allocates from. It avoids the
-subnet's first and last 16 addresses while it has others, so the first host in a /24 usually takes .239. No host takes an address outside *--ip-range*, which
-makes that part the safe place for fixed addresses.
+subnet's first and last 16 addresses while it has others, so the first host in a /24 takes .239, or .175 if it has given .176 to .239 to another
+host as a share. No host takes an address outside *--ip-range*, which makes that part the safe place for fixed addresses.
 
 An overlay uses only the first 2^62 addresses of an IPv6 subnet: in _fd00:1::/64_, those up to _fd00:1::3fff:ffff:ffff:ffff_. A fixed address
 beyond them is refused. An *--ip-range* that begins beyond them is ignored, and *heddle network create* warns of that.

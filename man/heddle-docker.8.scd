@@ -98,8 +98,8 @@ dockerd does not pass the range to network drivers. Other hosts and engines allo
 
 # PORTS THAT A PROGRAM OF THE HOST USES
 
-dockerd refuses to publish a port that a program of the host uses. Where heddle allocates the ports, as with _ports=heddle_ or beside Docker's own
-macvlan, it refuses the container's start if both of these hold:
+dockerd refuses to publish a port that a program of the host uses. Where heddle allocates the ports, as with _ports=heddle_ or beside a macvlan
+network of Docker's or heddle's, it refuses the container's start if both of these hold:
 
 - The port is published on all addresses, as with *-p 22:22*.
 - A program other than dockerd, docker-proxy or heddle listens on that port at 0.0.0.0 or ::, with the same protocol and address family. A socket

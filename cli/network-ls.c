@@ -107,6 +107,18 @@ static void add_terminal_fields(const struct network *net, json_t *row)
 		json_object_set_new(row, "Origin", json_string("heddle (podman)"));
 }
 
+static bool has_restricted_row(const json_t *rows)
+{
+	const json_t *row;
+	size_t i;
+
+	json_array_foreach(rows, i, row)
+		if (json_array_size(json_object_get(row, "Restricted")) > 0)
+			return true;
+
+	return false;
+}
+
 static int print_network_rows(const struct host_conf *host_conf, const struct store *s,
 			      json_t *rows, const struct table_style *style, bool is_terminal_table,
 			      struct err *e)
@@ -117,19 +129,24 @@ static int print_network_rows(const struct host_conf *host_conf, const struct st
 		{ .heading = "NETWORK ID",
 		  .field = "ID",
 		  .max_width = TABLE_ID_LEN,
-		  .hide_order_if_narrow = 2 },
+		  .hide_order_if_narrow = 3 },
 		{ .heading = "NAME", .field = "Name" },
 		{ .heading = "DRIVER", .field = "Driver" },
-		{ .heading = "SCOPE", .field = "Scope", .hide_order_if_narrow = 1 },
+		{ .heading = "SCOPE", .field = "Scope", .hide_order_if_narrow = 2 },
 		{ .heading = "SUBNETS", .field = "Subnets" },
 		{ .heading = "CREATED AT", .field = "CreatedAt", .is_hidden = true },
 		{ .heading = "IPV4", .field = "IPv4", .is_hidden = true },
 		{ .heading = "IPV6", .field = "IPv6", .is_hidden = true },
 		{ .heading = "INTERNAL", .field = "Internal", .is_hidden = true },
 		{ .heading = "LABELS", .field = "Labels", .is_hidden = true },
-		{ .heading = "ORIGIN", .field = "Origin", .is_hidden = !is_terminal_table },
+		{ .heading = "ORIGIN",
+		  .field = "Origin",
+		  .is_hidden = !is_terminal_table,
+		  .hide_order_if_narrow = 1 },
 		/* A column without a field is left out. */
-		{ .heading = "RESTRICTED", .field = is_terminal_table ? "Restricted" : NULL },
+		{ .heading = "RESTRICTED",
+		  .field = is_terminal_table ? "Restricted" : NULL,
+		  .hide_order_if_narrow = has_restricted_row(rows) ? 0 : 1 },
 		{ .heading = "ALLOWED", .field = has_allowed ? "Allowed" : NULL },
 		{ .heading = "ENCRYPTED", .field = "Encrypted", .is_hidden = !has_overlay },
 	};

@@ -311,6 +311,8 @@ on_terminal() {
 	mkdir "$podman"
 	jq -n '{name: "pods", driver: "heddle", subnets: [{subnet: "10.61.0.0/24", gateway: "10.61.0.1"}]}' >"$podman/pods.json"
 	heddle_ok network create --subnet 10.62.0.0/24 open
+	on_terminal 60 network ls --filter name=open
+	[[ $out == *'NETWORK ID'*SCOPE* && $out != *ORIGIN* && $out != *RESTRICTED* ]] || fail "the wrong columns are hidden"
 	heddle_ok network create --subnet 10.63.0.0/24 --allow-egress internet --allow-ingress none listed
 	heddle_ok network create --subnet 10.64.0.0/24 --allow-egress internet -o allow-mode=audit audited
 	heddle_ok network create --subnet 10.65.0.0/24 --internal -o icc=false closed
@@ -319,6 +321,9 @@ on_terminal() {
 		'closed .* heddle +internal, icc=false' 'pods .* heddle \(podman\)' 'backup .* podman' 'bridge +bridge .* builtin'; do
 		grep -qE " $row *\$" <<<"$out" || fail "no row is like '$row'"
 	done
+
+	on_terminal 60 network ls --filter name=closed
+	[[ $out == *icc=false* ]] || fail "a restriction is hidden"
 
 	on_terminal 120 --podman-conf-dir "$podman" network ls --filter name=pods --format json
 	assert_json '.Origin == "podman" and (has("Restricted") | not)'

@@ -405,7 +405,10 @@ static int table_add_template_columns(struct libscols_table *t, const struct tab
 	json_object_foreach(json_array_get(rows, 0), key, member)
 		if (key[0] == '.')
 			add_map_key_headings(headings, key, rows);
-	r = template_render_heading(template, headings, &text, e);
+	r = template_render_heading(template, headings, &text, NULL);
+	/* The template may need what a function adds, as slice needs the quotes of json. */
+	if (r < 0)
+		r = template_render(template, headings, &text, e);
 	if (r < 0)
 		return r;
 	n = table_split_cells(text, cells);

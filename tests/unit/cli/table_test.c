@@ -174,6 +174,8 @@ static void templates_get_all_fields_as_text(void **state)
 		       "a-name-that-is-rather-long   false      \n");
 	assert_printed((struct table_style){ .format = "table{{truncate .Name 2 | lower | json}}" },
 		       "NAME\n\"lo\"\n\"a-\"\n");
+	assert_printed((struct table_style){ .format = "table {{slice (json .Name) 1 5}}" },
+		       "NAME\nlows\na-na\n");
 	assert_printed((struct table_style){ .format = "table={{.Internal}}" },
 		       "table=true\ntable=false\n");
 	assert_printed((struct table_style){ .format = "table{a} {{.Internal}}" },

@@ -196,6 +196,7 @@ static int attach_container_as_root(const struct host_conf *host_conf, struct at
 
 	step = (struct last_step){ host_conf, rq, c.id, found.netns.name };
 	request.refuses_host_listener_ports = !rq->force;
+	request.accepts_repetition = true;
 	request.caller_writes_resolv_conf = rq->resolv.is_requested;
 	request.after_attach = check_format_and_write_resolv_conf;
 	request.after_attach_data = &step;

@@ -177,6 +177,9 @@ A container in a Podman pod, or with *--network container:*, stands for the atta
 *connect* add a network for all containers in that namespace. *detach* and *disconnect* remove only what those commands have added. Without
 a network's name, a member loses only the networks that were added for it. For a network that the engine gave the namespace, they fail and name the container that owns it.
 
+A member's attachments survive its restart. If root repeats a member's *attach* with the same networks and options, it changes nothing, warns,
+and prints the existing attachments. A repetition with *-p* or with other options fails, as does a repeated *connect*: run *heddle detach* first.
+
 # CONCURRENCY
 
 Commands for the same container are serialised; commands for different containers run in parallel. If *heddle attach* is killed, the next

@@ -74,6 +74,8 @@ struct planned_add {
 	char *args;		 /* owned; NULL: none */
 	json_t *capability_args; /* owned */
 	bool is_duplicate;	 /* the namespace is on this network already */
+	/* the member's attachment that this one would repeat, or NULL */
+	const struct cache_entry *repeated;
 };
 
 /* The attachments of one call, and their common data. */
@@ -88,15 +90,22 @@ struct attach_plan {
 	struct host_ports ports;       /* of specs */
 	struct planned_add *adds;
 	size_t n_adds;
+	bool is_repetition; /* each of @adds exists already */
 };
 
-static void attach_plan_clear(struct attach_plan *p)
+static void attach_plan_drop_adds(struct attach_plan *p)
 {
 	for (size_t i = 0; i < p->n_adds; i++) {
 		conflist_clear(&p->adds[i].conf);
 		free(p->adds[i].args);
 		json_decref(p->adds[i].capability_args);
 	}
+	p->n_adds = 0;
+}
+
+static void attach_plan_clear(struct attach_plan *p)
+{
+	attach_plan_drop_adds(p);
 	free(p->adds);
 	nl_close(p->container_nl);
 	json_decref(p->metadata);
@@ -355,6 +364,78 @@ static int plan_network_attachment(struct attach_plan *p, const struct store *st
 	return build_cni_args(add, p->container->name, e);
 }
 
+/* Whether @entry was made with the CNI_ARGS and the capability arguments of @add. */
+static bool has_same_args(const struct cache_entry *entry, const struct planned_add *add)
+{
+	AUTO_FREE char *args = xstrdup("");
+	const json_t *pair;
+	size_t i;
+
+	json_array_foreach(entry->cni_args, i, pair) {
+		char *longer = xasprintf("%s%s%s=%s", args, i ? ";" : "",
+					 json_string_value(json_array_get(pair, 0)) ?: "",
+					 json_string_value(json_array_get(pair, 1)) ?: "");
+
+		free(args);
+		args = longer;
+	}
+	if (strcmp(args, add->args) != 0)
+		return false;
+	if (json_object_size(add->capability_args) == 0)
+		return json_object_size(entry->capability_args) == 0;
+
+	return json_equal(entry->capability_args, add->capability_args);
+}
+
+/* Plans @spec as a repetition.  Return: whether the member has exactly that attachment. */
+static bool plan_repeated_attachment(struct attach_plan *p, const struct store *store,
+				     const struct endpoint_spec *spec)
+{
+	struct planned_add *add = &p->adds[p->n_adds];
+
+	*add = (struct planned_add){ .spec = spec };
+	if (store_find_network(store, spec->network, &add->net, NULL) < 0 || !add->net->conflist ||
+	    conflist_parse(add->net->conflist, &add->conf, NULL) < 0)
+		return false;
+	p->n_adds++;
+	if (build_cni_args(add, p->container->name, NULL) < 0)
+		return false;
+	for (size_t i = 0; i < p->cached.count; i++) {
+		const struct cache_entry *entry = &p->cached.entries[i];
+		const char *member = cache_entry_member_id(entry);
+
+		if (member && strcmp(member, p->container->netns_member_id) == 0 &&
+		    strcmp(entry->network, add->net->name) == 0 &&
+		    (!spec->ifname || strcmp(entry->ifname, spec->ifname) == 0) &&
+		    has_same_args(entry, add)) {
+			add->repeated = entry;
+			snprintf(add->ifname, sizeof(add->ifname), "%s", entry->ifname);
+			return true;
+		}
+	}
+
+	return false;
+}
+
+/*
+ * A member's attachments survive its restart, so a script that attaches it after each start repeats
+ * itself.  Return: whether the whole request is such a repetition; if not, nothing is planned.
+ */
+static bool plan_repetition(struct attach_plan *p, const struct store *store,
+			    const struct container_request *request)
+{
+	if (!request->accepts_repetition || !p->container->netns_member_id || request->n_ports > 0)
+		return false;
+	for (size_t i = 0; i < request->networks->count; i++) {
+		if (!plan_repeated_attachment(p, store, &request->networks->items[i])) {
+			attach_plan_drop_adds(p);
+			return false;
+		}
+	}
+
+	return true;
+}
+
 /* Whether containers on @net get addresses: from IPAM, or from netd on an overlay network. */
 static bool network_assigns_addresses(const struct network *net)
 {
@@ -539,6 +620,9 @@ static int attach_plan_build(struct attach_plan *p, const struct host_conf *host
 	}
 
 	p->adds = xcalloc(request->networks->count, sizeof(*p->adds));
+	p->is_repetition = plan_repetition(p, store, request);
+	if (p->is_repetition)
+		return 0;
 	for (size_t i = 0; i < request->networks->count; i++) {
 		r = plan_network_attachment(p, store, request, &request->networks->items[i], e);
 		if (r < 0)
@@ -776,6 +860,27 @@ static int attach_all_networks(const struct host_conf *host_conf, const struct a
 	return r;
 }
 
+/* Answers a repeated request with the attachments that exist. */
+static int report_repetition(const struct attach_plan *p, const struct container_request *request,
+			     json_t *rows, struct err *e)
+{
+	for (size_t i = 0; i < p->n_adds; i++) {
+		const struct planned_add *add = &p->adds[i];
+		const int r = add_attachment_row(p->container, add, add->repeated->result, rows, e);
+
+		if (r < 0)
+			return r;
+		notice_warn("container %s is attached to network %s already, and keeps its "
+			    "interface %s",
+			    p->container->name, add->net->name, add->ifname);
+	}
+
+	if (!request->after_attach)
+		return 0;
+
+	return request->after_attach(request->after_attach_data, rows, e);
+}
+
 static void warn_about_duplicates(const struct attach_plan *p)
 {
 	for (size_t i = 0; i < p->n_adds; i++)
@@ -799,7 +904,9 @@ int container_attach(const struct host_conf *host_conf, const struct store *stor
 
 	for (size_t i = 0; r == 0 && request->is_from_hook && i < p.n_adds; i++)
 		hook_users_record_container(host_conf, p.adds[i].net, c->name);
-	if (r == 0) {
+	if (r == 0 && p.is_repetition) {
+		r = report_repetition(&p, request, rows, e);
+	} else if (r == 0) {
 		defer_signals(saved, true);
 		r = attach_all_networks(host_conf, &p, request, rows, e);
 		defer_signals(saved, false);

@@ -49,6 +49,7 @@ struct container_request {
 	const struct port_spec *ports; /* n_ports; published on the last network that can */
 	size_t n_ports;
 	bool refuses_host_listener_ports; /* refuse ports on which a host process listens */
+	bool accepts_repetition;	  /* a member's identical request gets its present rows */
 	bool is_from_engine;	    /* requested by the container's engine, which will detach it */
 	bool is_from_hook;	    /* requested by a hook (hook-attached-containers.h) */
 	bool container_is_starting; /* it is starting: attachments in another namespace are stale */

@@ -58,6 +58,9 @@ run_advice() {
 	heddle a network connect back app
 	podman5 a exec app /bin/busybox nslookup -type=a db.
 	fails_with 'attached to network back already' heddle a network connect back app
+	capture heddle a attach --network back --format '{{.Interface}}' app
+	[[ $status == 0 && $out == eth1 && $errout == *'keeps its interface eth1'* ]] || fail "the same again"
+	fails_with 'attached to network back already' heddle a attach --network back:alias=other app
 	capture heddle a network connect front app
 	[[ $status == 0 && $errout == *'was on network front already'* ]] || fail "twice"
 	heddle a network disconnect front app

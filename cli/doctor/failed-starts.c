@@ -7,6 +7,7 @@
  */
 #include "cli/doctor/failed-starts.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 #include "cli/doctor/ask-engines.h"
@@ -43,6 +44,12 @@ static bool is_driver_error(const char *error)
 	return false;
 }
 
+/* A stopped container remembers its network's ID, which a prune ends.  dockerd gives only a text. */
+static bool is_missing_network_error(const char *error)
+{
+	return fnmatch("*network * not found*", error, 0) == 0;
+}
+
 static void check_stopped_container(struct doctor *d, const char *id)
 {
 	AUTO_JSON json_t *container = doctor_inspect_docker_container(d, id);
@@ -54,10 +61,14 @@ static void check_stopped_container(struct doctor *d, const char *id)
 	/* dockerd gives Go's zero time for a container that has never run. */
 	const bool has_run = strncmp(json_text(state, "StartedAt"), "0001-", strlen("0001-")) != 0;
 
-	if (*policy && strcmp(policy, "no") != 0 &&
-	    !json_is_true(json_object_get(state, "Running")) && is_driver_error(error))
+	if (!*policy || strcmp(policy, "no") == 0 ||
+	    json_is_true(json_object_get(state, "Running")))
+		return;
+	if (is_driver_error(error))
 		doctor_report(d, has_run ? CAUSE_DOCKER_STAYS_DOWN : CAUSE_DOCKER_NEVER_STARTED,
 			      name + (*name == '/'), policy, error);
+	else if (has_run && is_missing_network_error(error))
+		doctor_report(d, CAUSE_DOCKER_NETWORK_GONE, name + (*name == '/'), policy, error);
 }
 
 void doctor_report_failed_starts(struct doctor *d)

@@ -667,6 +667,9 @@ NOTE(REPLICAS_MISSING, NULL, COMMAND, "this host runs {2} of the {3} tasks of se
      "heddle service scale {1}={3}")
 WARN(DOCKER_STAYS_DOWN, "docker", COMMAND, "the container {1} is stopped despite its restart policy {2}, as Docker does not retry a failed start: {3}",
      "docker start {1}")
+WARN(DOCKER_NETWORK_GONE, "docker", ADVICE,
+     "the container {1} is stopped despite its restart policy {2}, as its network has a new ID in Docker, for example after a prune: {3}",
+     "Create the container again, which discards its writable layer. With Compose, run `docker compose up -d --force-recreate`.")
 NOTE(DOCKER_NEVER_STARTED, "docker", ADVICE, "the container {1} has never started, and its restart policy {2} does not retry that: {3}",
      "Remove the container if it is a leftover. Otherwise correct the cause, and start it.")
 WARN(SERVICE_CONFLICT, NULL, COMMAND, "service {1} ({2}): {3}", "heddle service inspect {2}")

@@ -50,6 +50,15 @@ crash() { kill -KILL "$(docker_get a "/containers/$1/json" | jq .State.Pid)"; }
 	not docker a run --detach --name leftover --restart always --network web --ip "$(docker_ip a database web)" bb
 	run heddle a doctor --json
 	jq_true 'map(select(.finding | contains("leftover")) | .severity) == ["note"]' <<<"$output"
+
+	# After a prune, the network returns with another ID.
+	docker a rm leftover no-policy
+	docker a stop --time 0 database
+	docker a network prune --force
+	wait_for docker_has a web
+	not docker a start database
+	run heddle a doctor
+	[[ $status -eq 1 && $output == *'container database is stopped'*--force-recreate* ]]
 }
 
 @test "a Docker container gets NXDOMAIN for a dead host's name, unless one of Docker's networks has it" {

@@ -2,6 +2,7 @@
 /* ipv6-port-relay - published ports that heddle-ports keeps closed over IPv6, see doctor.h */
 #include <errno.h>
 #include <linux/rtnetlink.h>
+#include <net/if.h>
 #include <stdlib.h>
 
 #include "cli/doctor/doctor.h"
@@ -10,6 +11,15 @@
 #include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/ports/port-relay-policy.h"
 #include "lib/kernel/addr.h"
+#include "lib/kernel/tunnel-ifname.h"
+
+static bool is_tunnel_address(const struct addr *addr)
+{
+	char ifname[IF_NAMESIZE];
+
+	return if_indextoname((unsigned int)addr->ifindex, ifname) &&
+	       is_heddle_tunnel_ifname(ifname);
+}
 
 /* One with which the host reaches the Internet or its site, and is reached.  @ret: unset: none */
 static int find_host_ipv6_address(struct doctor *d, struct ip_addr *ret, struct err *e)
@@ -25,7 +35,8 @@ static int find_host_ipv6_address(struct doctor *d, struct ip_addr *ret, struct 
 		for (size_t k = 0; k < d->store.n_networks; k++)
 			is_in_network |= network_find_subnet(&d->store.networks[k], ip) != NULL;
 		if (ip->family == AF_INET6 && all.list[i].scope == RT_SCOPE_UNIVERSE &&
-		    !is_in_network && !addr_is_anycast(&all.list[i]))
+		    !is_in_network && !addr_is_anycast(&all.list[i]) &&
+		    !is_tunnel_address(&all.list[i]))
 			*ret = *ip;
 	}
 

@@ -13,6 +13,7 @@
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/route.h"
+#include "lib/kernel/tunnel-ifname.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/network.h"
 
@@ -42,7 +43,7 @@ struct ip_addr peers_find_host_address(const struct doctor *d, uint8_t family)
 	for (const struct ifaddrs *a = all; a && !ip_is_set(&found); a = a->ifa_next) {
 		const struct ip_addr ip = ip_from_sockaddr(a->ifa_addr, NULL);
 
-		if (is_outside_address(d, &ip, family))
+		if (is_outside_address(d, &ip, family) && !is_heddle_tunnel_ifname(a->ifa_name))
 			found = ip;
 	}
 	freeifaddrs(all);

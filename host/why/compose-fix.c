@@ -103,6 +103,25 @@ static const char *get_project_network_key(const struct inventory_container *c, 
 	return NULL;
 }
 
+/* Whether the fix changes a network's settings, which Compose ignores for an external network. */
+static bool fix_changes_network(enum cause cause)
+{
+	return cause == CAUSE_NO_ROUTE6 || cause == CAUSE_RELAY_CLOSED ||
+	       cause == CAUSE_PORT_WITHOUT_IPV6 || cause == CAUSE_LARGE_PACKETS;
+}
+
+static bool is_on_project_network(const struct inventory_container *c)
+{
+	const json_t *aliases;
+	const char *name;
+
+	json_object_foreach(c->aliases_by_network, name, aliases)
+		if (get_project_network_key(c, name))
+			return true;
+
+	return false;
+}
+
 /*
  * Names the present networks too: a service that lists none is on `default`, and would leave it.
  * Return: owned by the caller.
@@ -143,6 +162,8 @@ char *compose_format_fix(enum cause cause, const struct why *w, const char *cons
 		/* An image can have these labels too, with any text. */
 		if (!c || !is_compose_name(c->compose_service) ||
 		    !is_compose_name(c->compose_project))
+			continue;
+		if (fix_changes_network(cause) && !is_on_project_network(c))
 			continue;
 		/* @args is only as long as its cause needs. */
 		for (const char *at = f->text; (at = strchr(at, '{')); at++)

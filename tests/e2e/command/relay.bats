@@ -561,6 +561,21 @@ create_on_lan_bridge() {
 	assert_relayed
 }
 
+@test "doctor does not take the address of heddle's tunnel for one that IPv6 clients reach" {
+	in_ns host ip route add default via "$OUTSIDE4"
+	in_ns host ip -6 address flush scope global
+	in_ns host ip link add heddle-wg0 up type veth peer name tunnel-peer
+	in_ns host ip address add fd53:6865::1/128 dev heddle-wg0 nodad
+	in_ns host ip6tables -I FORWARD -s 2001:db8:bad::/48 -j DROP
+	web
+	run_heddle doctor --json
+	assert_json 'all(.check != "relay" and (.finding | contains("fd53:") | not))'
+
+	in_ns host ip address add 2001:db8:5::1/128 dev tunnel-peer nodad
+	run_heddle doctor --json
+	assert_json 'any(.check == "relay")'
+}
+
 @test "the option relay turns it off, or forces it; why and doctor name the rule that stops it" {
 	in_ns host ip route add default via "$OUTSIDE4"
 	web

@@ -97,6 +97,18 @@ fault_service_on_engine_network() {
 	works mon cache:80
 }
 
+# Only the project batch owns the network; for the project guest, it is external.
+fault_compose_network_without_ipv6() {
+	local options='--network batch_default --label com.docker.compose.service=job --label com.docker.compose.project'
+	undo 'heddle network rm batch_default'
+	heddle a network create -o relay=off batch_default >/dev/null
+	wait_for docker_has a batch_default
+	start docker own "$options=batch" -p 8098:80
+	start docker guest "$options=guest" -p 8099:80
+	says 1 '[::1]:8098' 'Set enable_ipv6: true for the network of the service job'
+	says 1 '[::1]:8099' 'give the container a network with IPv6'
+}
+
 fault_default_bridge() {
 	undo 'heddle network rm both'
 	start docker one
@@ -489,7 +501,7 @@ one_host_up() {
 	try_faults other_network other_network_by_service podman_on_other_network misspelled_alias stopped forgotten_network \
 		internal_network host_name_server_dead wrong_port listens_on_loopback host_port_between_containers unpublished localhost \
 		swapped_ports published_on_loopback host_docker_internal paused port_53 docker_user blocklist foreign_dnat \
-		lan_with_same_subnet alias_like_id unknown flushed_rules
+		lan_with_same_subnet alias_like_id compose_network_without_ipv6 unknown flushed_rules
 }
 
 # bats test_tags=slow

@@ -504,10 +504,10 @@ CAUSE(SWARM_NETWORK, NULL, COMMAND,
 
 /* ---- cluster.c: netd, its nodes, and the tunnels to them ------------------------------------------------------------- */
 
-CAUSE(NODE_IS_COPY, NULL, NETD_RESET, "netd accepts no new containers: {1}; then run netd join TOKEN ADDRESS",
+CAUSE(NODE_IS_COPY, NULL, NETD_RESET, "netd accepts no new containers: {1}; then run heddle cluster join TOKEN ADDRESS",
       "systemctl stop heddle-netd && rm -r /var/lib/heddle/netd && systemctl start heddle-netd")
 CAUSE(NODE_WITHOUT_ADDRESS, NULL, COMMAND, "netd accepts no new containers: {1}", "ip -brief address")
-CAUSE(NO_CLUSTER, NULL, COMMAND, "the network {1} spans hosts, but this host is in no cluster", "netd join TOKEN ADDRESS")
+CAUSE(NO_CLUSTER, NULL, COMMAND, "the network {1} spans hosts, but this host is in no cluster", "heddle cluster join TOKEN ADDRESS")
 CAUSE(NETD_NOT_READY, NULL, COMMAND, "netd accepts no new containers: {1}", "heddle netd status")
 CAUSE(NETD_RECONCILE, NULL, NETD_LOG, "netd cannot set up a network on this host, and keeps retrying: {1}", "journalctl -u heddle-netd")
 CAUSE(NO_NETD, NULL, NETD_START, "the network {1} spans hosts, and accepts no new containers: {2}", "systemctl start heddle-netd")
@@ -527,8 +527,8 @@ WARN(LIAR, NULL, NETD_LOG,
      "journalctl -u heddle-netd")
 CAUSE(HALF_YIELDS, NULL, COMMAND,
       "{1} nodes that were forgotten here are still running, such as {2} at {3}: the cluster has a split brain, and both halves assign "
-      "the same container addresses. This half must yield: make each of its hosts leave, and join the other half with netd join TOKEN "
-      "{3}",
+      "the same container addresses. This half must yield: make each of its hosts leave, and join the other half with heddle cluster "
+      "join TOKEN {3}",
       "heddle cluster leave --force")
 CAUSE(HALF_STAYS, NULL, COMMAND,
       "{1} nodes that were forgotten here are still running, such as {2} at {3}: the cluster has a split brain, and both halves assign "

@@ -82,7 +82,7 @@ finds() {
 @test "reports a multi-host network on a host in no cluster" {
 	spanning_network n
 	mock_netd '.status.cluster.phase = "none"'
-	finds netd error 'netd join TOKEN ADDRESS' 'network n spans hosts' 'in no cluster'
+	finds netd error 'heddle cluster join TOKEN ADDRESS' 'network n spans hosts' 'in no cluster'
 }
 
 @test "reports why netd accepts no new containers" {
@@ -153,12 +153,12 @@ shut_port() {
 	mock_netd '.status.cluster = {phase: "none", member: true, copy_of: "203.0.113.2"} |
 		.status += {ready: false, why: "another host runs with this key"}'
 	doctor
-	assert_json 'length == 1 and (.[0].mend | contains("rm -r /var/lib/heddle/netd")) and (.[0].finding | contains("netd join"))'
+	assert_json 'length == 1 and (.[0].mend | contains("rm -r /var/lib/heddle/netd")) and (.[0].finding | contains("heddle cluster join"))'
 
 	local half='.status.cluster += {other_half: [{name: "c", address: "203.0.113.3:4794", admitter: false},
 		{name: "d", address: "203.0.113.4:4794", admitter: true}]}'
 	mock_netd "$half | .status.cluster.yields = true"
-	finds netd error 'heddle cluster leave --force' 'This half must yield' 'netd join TOKEN 203.0.113.4:4794'
+	finds netd error 'heddle cluster leave --force' 'This half must yield' 'heddle cluster join TOKEN 203.0.113.4:4794'
 	mock_netd "$half | .status.cluster.admitter = true"
 	finds netd error 'heddle token create' 'This half stays'
 }

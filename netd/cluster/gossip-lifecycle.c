@@ -61,6 +61,7 @@ static int restore_gossip_state_from_store(struct cluster *c, struct err *e)
 	int r = store_each_record(c->daemon->store, copy_stored_gossip_record, &list, e);
 	struct record_copy *next;
 
+	c->is_replaying_members = true;
 	for (struct record_copy *copy = list.first; copy; copy = next) {
 		next = copy->next;
 		if (r == 0)

@@ -280,6 +280,7 @@ struct cluster {
 	bool identity_created_this_run; /* this process created the identity */
 	bool is_node_drained;
 	/* Set by events, and handled after all events have been dispatched. */
+	bool is_replaying_members; /* the queued events are those of the stored members */
 	bool self_is_forgotten, own_key_is_duplicated, members_changed, used_address_spaces_changed,
 		must_contact_seeds;
 	bool must_erase_membership; /* this node has left, but the store still has its membership */

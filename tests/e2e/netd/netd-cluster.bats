@@ -28,6 +28,8 @@ listens() { [[ -n $(on_host "$1" ss -Hlntu "sport = :$NETD_PORT") ]]; }
 	wait_for all_see_all a b c
 	wait_for started_after "$was" a b
 	[[ $(node_id b) == "$id" ]]
+	# Logged at the join, and not again for the stored member.
+	[[ $(netd_log b | grep -c 'node a at .* is there') == 1 ]]
 
 	netd_ask c leave
 	phase_is c none

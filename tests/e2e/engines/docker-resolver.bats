@@ -24,8 +24,9 @@ teardown() { show_api || :; docker_teardown; hosts_teardown; }
 silence_api() {
 	hide_api
 	daemon_start a silence python3 -ISc 'import signal, socket
-server = socket.socket(socket.AF_UNIX); server.bind("/run/docker.sock"); server.listen(100); signal.pause()'
-	wait_for socket_listens a /run/docker.sock
+server = socket.socket(socket.AF_UNIX); server.bind("/run/silent.sock"); server.listen(100); signal.pause()'
+	wait_for socket_listens a /run/silent.sock
+	on_host a mv /run/silent.sock /run/docker.sock
 }
 end_silence() { show_api && daemon_stop a silence; }
 answers() { [[ $(lookup "$1" "$2" A "${4:-udp}") == "$3" ]]; }

@@ -102,6 +102,20 @@ install_refusing_client() {
 	diff <(echo "$before") <(describe)
 }
 
+@test "docker_gwbridge gets IPv6 with the client of Docker 29, whose templates take an unset gateway for true" {
+	need_dockerd
+	dockerd_start a
+	command install -D /dev/stdin "$BATS_TEST_TMPDIR/bin/docker" <<-END
+		#!/bin/bash
+		set -- "\${@//'if .Gateway'/if true}"
+		exec $DOCKER_BIN "\${@//'{{.Gateway}}'/'{{or .Gateway "invalid IP"}}'}"
+	END
+	docker a network create --subnet 10.201.0.0/24 docker_gwbridge
+	PATH=$BATS_TEST_TMPDIR/bin:$PATH install docker --ipv6 --write
+	assert_ok
+	docker_get a /networks/docker_gwbridge | jq_true '.EnableIPv6 and .IPAM.Config[0].Subnet == "10.201.0.0/24"'
+}
+
 @test "a drop-in that Podman 5 ignores is taken back" {
 	local dir=/etc/containers/containers.conf.d before
 	need_podman5

@@ -203,7 +203,7 @@ static void answer_upstream_queries(const struct server *s, size_t n)
 				 len);
 	}
 	assert_int_equal(recv(s->silent, packet, sizeof(packet), 0), -1);
-	while (s->udp.forwarded_queries)
+	while (s->udp.forwarded_queries.count > 0)
 		ev_run(s->udp.loop, EVRUN_ONCE);
 }
 
@@ -266,13 +266,10 @@ static int leave_pending_queries(struct server *s, size_t n)
 	int fd = server_bind("127.0.0.1", 0, &own);
 	size_t len = build_query(packet, 7, "b.example");
 
-	for (size_t i = 0; i < MAX_FORWARDED; i++) {
+	for (size_t i = 0; i < SAVED_SLOTS; i++) {
 		struct udp_saved *saved = &m->saved[i];
 
 		saved->client.ip4 = own;
-		/* No more than the per-container limit. */
-		saved->client.ip4.sin_addr.s_addr =
-			htonl(INADDR_LOOPBACK + 1 + (uint32_t)(i / MAX_FORWARDED_PER_CLIENT));
 		saved->len = i < n ? (uint16_t)build_query(saved->packet, (uint16_t)i, "a.example")
 				   : 0;
 	}
@@ -312,12 +309,16 @@ static void drops_what_no_intact_server_leaves_behind(void **state)
 	(void)copy_batch_slot(&m->batch, 3);
 	m->batch.clients[3].any.sa_family = AF_UNIX;
 
-	next = s->udp;
+	next = (struct udp){ s->udp.loop, s->udp.zones, s->udp.forwarder };
 	assert_done(dns_udp_server_start(&next, &s->sockets, &lab_err));
-	assert_null(next.forwarded_queries);
+	assert_int_equal(next.forwarded_queries.count, 0);
 	dns_udp_server_replay(&next);
-	for (const struct udp_query *q = next.forwarded_queries; q; q = q->next, n++)
+	for (struct hash_node *at = NULL; (at = hash_table_iterate(&next.forwarded_queries, at));
+	     n++) {
+		const struct udp_query *q = HASH_ENTRY(struct udp_query, by_packet, at);
+
 		assert_true(dns_get16(q->packet) == 2 || dns_get16(q->packet) == 7);
+	}
 	assert_int_equal(n, 2);
 	assert_int_equal(count_upstream_queries(s, 'b'), 1);
 	close(fd);
@@ -329,27 +330,28 @@ static void takes_over_each_pending_query_once(void **state)
 	static struct udp next; /* its queries stay pending */
 	int fd = leave_pending_queries(s, 100);
 
-	next = s->udp;
+	next = (struct udp){ s->udp.loop, s->udp.zones, s->udp.forwarder };
 	assert_done(dns_udp_server_start(&next, &s->sockets, &lab_err));
 	dns_udp_server_replay(&next);
 	assert_int_equal(count_upstream_queries(s, 'b'), 1);
 	close(fd);
 }
 
-static void refuses_a_query_when_the_table_is_full(void **state)
+static void drops_a_query_of_a_client_at_its_limit(void **state)
 {
 	struct server *s = server_of(state);
 	static struct udp next;
-	int fd = leave_pending_queries(s, MAX_FORWARDED);
+	int fd = leave_pending_queries(s, QUERIES_PER_SOURCE_MAX);
 	uint8_t packet[DNS_UDP_SIZE];
 
-	next = s->udp;
+	next = (struct udp){ s->udp.loop, s->udp.zones, s->udp.forwarder };
 	assert_done(dns_udp_server_start(&next, &s->sockets, &lab_err));
 	dns_udp_server_replay(&next);
-	await_packet(fd);
-	assert_true(recv(fd, packet, sizeof(packet), 0) > DNS_HEADER);
-	assert_int_equal(dns_get16(packet), 7);
-	assert_int_equal(dns_rcode(packet), DNS_SERVFAIL);
+	assert_in_range(next.forwarded_queries.count, 1, QUERIES_PER_SOURCE_MAX);
+	for (struct hash_node *at = NULL; (at = hash_table_iterate(&next.forwarded_queries, at));)
+		assert_int_equal(
+			HASH_ENTRY(struct udp_query, by_packet, at)->packet[DNS_HEADER + 1], 'a');
+	assert_int_equal(recv(fd, packet, sizeof(packet), 0), -1);
 	close(fd);
 }
 
@@ -360,7 +362,7 @@ int main(void)
 		cmocka_unit_test(forwards_copies_of_a_query_once_and_answers_each),
 		cmocka_unit_test(drops_what_no_intact_server_leaves_behind),
 		cmocka_unit_test(takes_over_each_pending_query_once),
-		cmocka_unit_test(refuses_a_query_when_the_table_is_full),
+		cmocka_unit_test(drops_a_query_of_a_client_at_its_limit),
 	};
 
 	return cmocka_run_group_tests(tests, open_server, close_server);

@@ -136,18 +136,11 @@ static int check_network(struct doctor *d, const struct network *net, struct rou
 	return 0;
 }
 
-static bool has_enforced_list(const struct network *net)
-{
-	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
-
-	return firewall.egress.drops_unlisted || firewall.ingress.is_enforced_allow_list;
-}
-
 /* Return: a network whose bridge uses TC_MARK_FILTER_BIT, or NULL. */
 static const struct network *find_enforcing_network(const struct doctor *d)
 {
 	for (size_t i = 0; i < d->store.n_networks; i++)
-		if (has_enforced_list(&d->store.networks[i]))
+		if (conflist_has_enforced_list(d->store.networks[i].conflist))
 			return &d->store.networks[i];
 
 	return NULL;
@@ -177,8 +170,9 @@ static void check_spares(struct doctor *d)
 
 	for (const struct network *net = d->store.networks;
 	     net < d->store.networks + d->store.n_networks; net++) {
-		const struct inventory_endpoint *ep =
-			has_enforced_list(net) ? find_endpoint_with_spare(d, net) : NULL;
+		const struct inventory_endpoint *ep = conflist_has_enforced_list(net->conflist)
+							      ? find_endpoint_with_spare(d, net)
+							      : NULL;
 		const char *version;
 		long major;
 

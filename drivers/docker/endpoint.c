@@ -649,13 +649,6 @@ static json_t *make_join_response(const struct network *net, const struct docker
 	return response;
 }
 
-static bool has_enforced_list(const struct network *net)
-{
-	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
-
-	return firewall.egress.drops_unlisted || firewall.ingress.is_enforced_allow_list;
-}
-
 static void record_endpoint_join(struct join *j, enum port_mode mode)
 {
 	const bool returns_gateway = !j->net->internal &&
@@ -669,7 +662,7 @@ static void record_endpoint_join(struct join *j, enum port_mode mode)
 	record->gateway_state = returns_gateway ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
 	record->network_has_dns = j->net->has_dns;
 	record->dns_route_prefix_len = choose_dns_route_prefix(&j->siblings);
-	record->has_enforced_list = has_enforced_list(j->net);
+	record->has_enforced_list = conflist_has_enforced_list(j->net->conflist);
 	record->is_on_cluster_network = j->net->scope == NETWORK_SWARM;
 	switch (mode) {
 	case PORTS_LISTED:
@@ -785,7 +778,7 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 	j.n_ports = parse_requested_ports(rq, &j.ports);
 	record_gateways(j.net, j.record);
 	mode = choose_port_mode(&j);
-	if (mode == PORTS_GWBRIDGE && has_enforced_list(j.net))
+	if (mode == PORTS_GWBRIDGE && conflist_has_enforced_list(j.net->conflist))
 		return refuse_gwbridge(&j, e);
 	/*
 	 * With DAD, docker-proxy's first connection gets another interface's source address, and no

@@ -29,6 +29,13 @@ struct firewall_conf conflist_get_firewall(const json_t *conf)
 	return firewall_conf_parse(conflist_find_plugin(conf, "firewall"));
 }
 
+bool conflist_has_enforced_list(const json_t *conf)
+{
+	const struct firewall_conf firewall = conflist_get_firewall(conf);
+
+	return firewall.egress.drops_unlisted || firewall.ingress.is_enforced_allow_list;
+}
+
 bool conflist_firewall_key_differs(const json_t *a, const json_t *b, const char *key)
 {
 	const json_t *one = json_object_get(conflist_find_plugin(a, "firewall"), key);

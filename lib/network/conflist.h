@@ -41,6 +41,9 @@ json_t *conflist_find_plugin(const json_t *conf, const char *type);
 /* The policy of the conflist @conf, which may be NULL.  The result borrows from @conf. */
 struct firewall_conf conflist_get_firewall(const json_t *conf);
 
+/* Whether @conf drops unlisted egress, by an allow-list or an ACL, or enforces an ingress allow-list. */
+bool conflist_has_enforced_list(const json_t *conf);
+
 /* Whether the firewalls of two conflists differ in @key.  An absent key equals false. */
 bool conflist_firewall_key_differs(const json_t *a, const json_t *b, const char *key);
 

@@ -70,7 +70,8 @@ registered name any more. The server identifies a client by source address and i
 
 On a host with systemd, the first ADD creates the service *heddle-names*; see *systemctl status heddle-names*. On other hosts, a process named
 *names-keeper* supervises the server. If the server is killed, crashes or is upgraded, no query is lost: its sockets stay open, and the next
-server starts within milliseconds. After a kill or a crash, it takes over at most 1,024 forwarded queries. The server also restarts once when
+server starts within milliseconds. The exception is a kill or a crash with more than 1,024 forwarded queries outstanding: the new server resumes
+1,024 of them, and clients must repeat the others. The server also restarts once when
 the first container with an allow-list of names joins, to start the process that adds their addresses to the list. systemd logs that as
 "Scheduled restart job", usually at each boot.
 
@@ -144,9 +145,8 @@ used. If that server is unreachable, responds with SERVFAIL, NOTIMP or REFUSED, 
 queried too. The client gets the first response whose code is not SERVFAIL, NOTIMP or REFUSED.
 So a first server that needs more than a second loses to the next one, even if that responds with NXDOMAIN.
 
-If a server sends no response at all during that second, later queries for the same name wait only 0.2 seconds for it. Once it has left two
-different names unanswered, with no response in between, all queries do. The shorter wait applies for five seconds, or until that server
-responds, even if the client has the next server's response by then.
+If a server sends no response at all during that second, later queries for the same name wait only 0.2 seconds for it. If the server fails to answer queries for two different names, and sends no response in between, the shorter wait applies to all queries. The shorter wait applies for five seconds, or until that server responds. A late response also counts, even if the client has already
+received the next server's response.
 
 If no server responds, a single-label name gets NXDOMAIN after two seconds, and any other name gets SERVFAIL after ten.
 

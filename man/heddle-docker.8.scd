@@ -216,8 +216,8 @@ With _ports=heddle_ a container has no spare. An overlay does not take that opti
 
 These ways remain open:
 
-- Raw frames, multicast and IPv6 link-local packets pass _inet heddle-spare-guard_, and a container with *NET_ADMIN* can delete that table. This ends when the driver has
-  set the host's end of the spare down. That is just after dockerd has added the spare, or after the end of a connect with Docker 26 and earlier.
+- Raw frames, multicast and IPv6 link-local packets pass _inet heddle-spare-guard_, and a container with *NET_ADMIN* can delete that table. Both gaps close when the driver
+  sets the host's end of the spare down. It does so just after dockerd has added the spare or, with Docker 26 and earlier, after *docker network connect* completes.
 - *heddle network update* gives a running container no _inet heddle-spare-guard_. Until you restart the container, a connect or disconnect can leave it open for a moment: through
   a new spare, or through the default route of an open network whose _gw-priority_ is not known yet.
 - If docker_gwbridge does not exist at a Join, as at boot after *docker network prune*, the table is added only when dockerd has created that network.
@@ -256,8 +256,8 @@ These things still wait for the API:
 
 Under an egress allow-list without *internet* and *dns*, or with a network's own DNS servers, Docker's resolver is not asked. So while heddle has not read the names of a container that
 has just joined one of the client's networks on this host, a query for an unknown name waits for them, for at most four seconds. Other queries are
-answered meanwhile, among them those for wildcard aliases, for listed names, and for names with a dot if all outside names resolve. Only a client with several networks waits for
-its own names before any of its queries is forwarded.
+answered meanwhile, among them those for wildcard aliases, for listed names, and for names with a dot if all outside names resolve. If a new container is on several networks, however, all of its forwarded
+queries wait until heddle has read that container's names.
 
 Docker 27 and earlier query the host's name servers from the container's namespace, unless they are on loopback, so an egress allow-list applies to
 those queries. Under *internet* or *dns*, the resolver sends a query for an outside name to heddle-names instead, if all of this holds at that moment:

@@ -51,8 +51,8 @@ _ranges_ is a list of range sets, and an attachment gets one address from each s
 address family. CNI 0.1.0 and 0.2.0 allow only one address per family.
 
 Addresses are allocated round robin, starting after the most recently allocated one. The network address, the broadcast address, the
-gateway and excluded addresses are never allocated. As in the upstream plugin, a requested address counts as the most recent one. It does
-not if *heddle-podman*(8) or *heddle-users*(8) requests it on a network that heddle, Docker or Podman 5 created.
+gateway and excluded addresses are never allocated. As in the upstream plugin, a requested address counts as the most recent one. However,
+an address that *heddle-podman*(8) or *heddle-users*(8) requests does not move the round-robin position, if heddle, Docker or Podman 5 created the network.
 
 # KEYS
 

@@ -44,7 +44,7 @@ static bool is_driver_error(const char *error)
 	return false;
 }
 
-/* A stopped container remembers its network's ID, which a prune ends.  dockerd gives only a text. */
+/* A stopped container refers to its network by ID, which is stale after a prune.  dockerd stores the error only as text. */
 static bool is_missing_network_error(const char *error)
 {
 	return fnmatch("*network * not found*", error, 0) == 0;

@@ -265,9 +265,8 @@ static int log_reset_at_limit(const struct flow_id *id)
 	(void)ip_from_sockaddr(&id->original_dst, &port);
 	syslog(LOG_WARNING,
 	       "reset a connection from %s to port %u: the relay is at its limit of connections "
-	       "for "
-	       "that address, its /64 or all clients; see heddle-portmap(8), or enable IPv6 on the "
-	       "container's network",
+	       "for that address, its /64 or all clients; see heddle-portmap(8), or enable IPv6 "
+	       "on the container's network",
 	       ip_str(&client, text), port);
 
 	return 0;

@@ -374,8 +374,8 @@ server_app_finds_web() {
 }
 
 # A power cut, after which a container of the other stack is held in its start, so dockerd's API does not respond.  The lists must
-# close and names must resolve before it is released.  The other containers start slowly, too, as at a crowded boot: the driver
-# turns to the API when a namespace is five seconds late.  It needs allow-lists, and also works with live restore.
+# close and names must resolve before it is released.  The other containers start slowly, too, as at a crowded boot: the
+# driver's child begins to call the API five seconds after a Join.  It needs allow-lists, and also works with live restore.
 accident_slow_boot() {
 	mkfifo "$SERVER_PROBES/release"
 	server_wrap_runc "$(server_api /containers/bridge-app-1/json | jq -r .Id)) cat /var/lib/probes/release ;; *) sleep 7 ;;"

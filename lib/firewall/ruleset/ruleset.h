@@ -23,7 +23,7 @@
 
 #include "lib/firewall/nft/nft.h"
 
-#define RULESET_LAYOUT	   31u
+#define RULESET_LAYOUT	   32u
 #define RULESET_COMPATIBLE 1u /* the oldest layout whose programs can use this one */
 #define RULESET_CHAINS	   16 /* in one table, at most */
 

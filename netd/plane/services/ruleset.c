@@ -186,6 +186,17 @@ static const struct nft_rule vip_snat[] = {
 #define ASYMMETRIC_REPLY "ct direction reply ct mark & 0x20000000 != 0 ct status dnat "
 static_assert(LB_CT_MARK == 0x08000000 && LB_CT_ASYMMETRIC == 0x20000000, "BY_PORT");
 
+/*
+ * The parts of early exits, by which packets that no published port concerns leave a chain.  Each
+ * rule after an exit must need something that the exit excludes.  A packet without a conntrack entry
+ * matches no ct expression, and so meets all rules.
+ */
+#define UNRELATED	"of no published port"
+#define NOT_FROM_MESH	"iifname != " MESH_BRIDGE " "
+#define NOT_TO_MESH	"oifname != " MESH_BRIDGE " "
+#define NOT_BY_PORT	"ct mark & 0x08000000 == 0 "
+#define NEITHER_CT_MARK "ct mark & 0x28000000 == 0 "
+
 #define SET_MARK "meta mark set meta mark | "
 #define BY_MESH	 "meta mark set 0x04000000" /* MESH_MARK */
 #define FOR_NODE "meta mark & 0xfffff000 == 0x04000000 "
@@ -236,6 +247,7 @@ static const struct nft_rule vip_mss_clamp[] = {
 static const struct nft_rule mesh_raw_prerouting[] = {
 	/* Clients at 127.0.0.1 need route_localnet. */
 	{ "127.0.0.0/8 from outside", "ip daddr 127.0.0.0/8 iifname != lo drop" },
+	{ "not from the mesh", NOT_FROM_MESH "accept" },
 	{ "from a client of another node",
 	  FROM_MESH ETHERNET "ct original zone set ether saddr map @zone" },
 	{ "to one that another program masquerades",
@@ -247,7 +259,7 @@ static const struct nft_rule mesh_raw_prerouting[] = {
 
 /* A reverse path filter would also drop the local source address. */
 static const struct nft_rule mesh_mark[] = {
-	{ "not from the mesh", "iifname != " MESH_BRIDGE " accept" },
+	{ "not from the mesh", NOT_FROM_MESH "accept" },
 	{ "for reverse path filters", SOURCE_MARK_ADD },
 	{ "from this host's program, by another node",
 	  "ct direction original fib saddr type local ip saddr set " HOST_ALIAS4 },
@@ -286,14 +298,16 @@ static const struct nft_rule mesh_unmark[] = {
 };
 
 static const struct nft_rule mesh_select_route[] = {
+	/* accept_local is on, because replies briefly have a local source (routing-mesh.c). */
+	{ "a container that pretends to be this host",
+	  "ct state new " FROM_BRIDGE NOT_FROM_MESH "fib saddr type local drop" },
+	/* No node has zone 0 in the map `back`. */
+	{ UNRELATED, NOT_FROM_MESH NEITHER_CT_MARK "ct original zone 0 accept" },
 	{ "from the mesh", FROM_MESH "jump mesh-unmark" },
 	TO_TASK_ELSEWHERE,
 	/* Another node can define a network whose subnet contains any address of this host. */
 	{ "a task with an address of this host",
 	  "ct state new " BY_PORT FOR_NODE "fib daddr type local drop" },
-	/* accept_local is on, because replies briefly have a local source (routing-mesh.c). */
-	{ "a container that pretends to be this host",
-	  FROM_BRIDGE "iifname != " MESH_BRIDGE " ct state new fib saddr type local drop" },
 	{ "the answer would leave by another way",
 	  BY_PORT "ct state new fib saddr . iif oif 0 ct mark set ct mark | 0x20000000" },
 	{ "by the way of the question", ASYMMETRIC_REPLY "ip saddr set ct original ip daddr" },
@@ -330,7 +344,7 @@ static const struct nft_rule mesh_restore_source[] = {
 /* Other programs' rules in mangle may have saved the packet mark over our conntrack mark. */
 static const struct nft_rule mesh_restore_ct_mark[] = {
 	{ "a reply by the mesh", FROM_MESH REPLY_BY_MESH "ct mark set ct mark | 0x08000000" },
-	{ "not to the mesh", "oifname != " MESH_BRIDGE " accept" },
+	{ "not to the mesh", NOT_TO_MESH "accept" },
 	{ "saved by another program", "ct mark & 0xf5fff000 == 0x04000000 ct mark set 0" },
 	{ "a request by the mesh",
 	  "ct direction original ct status dnat ct mark set ct mark | 0x08000000" },
@@ -345,7 +359,7 @@ static const struct nft_rule mesh_restore_ct_mark[] = {
  * Tailscale and others masquerade by a bit that they add in FORWARD.
  */
 static const struct nft_rule mesh_after_snat[] = {
-	{ "not to the mesh", "oifname != " MESH_BRIDGE " accept" },
+	{ "not to the mesh", NOT_TO_MESH "accept" },
 	TO_TASK_ELSEWHERE,
 	{ "to a client of another node", TO_CLIENT_ELSEWHERE },
 	{ "to an encrypted network", "ip daddr @encrypted4 " ENCRYPT },
@@ -358,6 +372,10 @@ static const struct nft_rule mesh_after_snat[] = {
 
 /* Third-party chains accept the mark (lib/firewall/coexist/firewall-coexist.h). */
 static const struct nft_rule mesh_forward[] = {
+	{ UNRELATED,
+	  "ip saddr != " HOST_ALIAS4 " " NEITHER_CT_MARK NOT_FROM_MESH NOT_TO_MESH "accept" },
+	{ UNRELATED,
+	  "ip6 saddr != " HOST_ALIAS6 " " NEITHER_CT_MARK NOT_FROM_MESH NOT_TO_MESH "accept" },
 	{ "from the task", ASYMMETRIC_REPLY "ip saddr set ct reply ip saddr" },
 	{ "from the task", ASYMMETRIC_REPLY "ip6 saddr set ct reply ip6 saddr" },
 	FROM_HOME,
@@ -378,6 +396,7 @@ static const struct nft_rule mesh_mark_output[] = {
 };
 
 static const struct nft_rule mesh_select_route_out[] = {
+	{ UNRELATED, NOT_BY_PORT "accept" },
 	{ "maybe to a task of this node", TO_TASK "meta mark set 0" },
 	TO_TASK_ELSEWHERE,
 	/* A policy rule may route the host's own source address elsewhere. */
@@ -402,6 +421,7 @@ static const struct nft_rule mesh_select_route_out[] = {
 	}
 
 static const struct nft_rule mesh_ports[] = {
+	{ "not to this host", "fib daddr type != local return" },
 	{ "a program of this host listens",
 	  "fib daddr type local meta l4proto . th dport @taken socket wildcard 0 return" },
 	{ "a program of this host listens",
@@ -429,6 +449,7 @@ static const struct nft_rule mesh_ports_out[] = {
  * remains true of those that are running when the network is opened.
  */
 static const struct nft_rule mesh_snat[] = {
+	{ UNRELATED, NOT_BY_PORT NOT_FROM_MESH "return" },
 	{ "into an internal network", BY_PORT "oifname @internal masquerade" },
 	{ "into an internal network, by another node", FROM_MESH "oifname @internal masquerade" },
 	{ "to a task without a default route", BY_PORT "ip daddr @routeless4 masquerade" },

@@ -164,7 +164,9 @@ unused() {
 	plane_stop a
 	in_ns a nft 'add table inet heddle; add chain inet heddle admin; add rule inet heddle admin tcp dport 23 drop
 		add table inet mine; add chain inet mine kept; add rule inet mine kept tcp dport 23 drop'
+	# 2.3.0's chains had no early exits, which would hide the damage.
 	in_ns a nft list ruleset | sed -E 's/heddle layout [0-9]+/heddle layout 27/
+		/of no published port/d
 		/the answer to it/s/meta mark set ct original zone map @back //' >"$BATS_TEST_TMPDIR/saved"
 	load_damaged() {
 		in_ns a nft -f - < <(echo flush ruleset && cat "$BATS_TEST_TMPDIR/saved")

@@ -46,8 +46,8 @@ is_within() {
 @test "the work for an overlay's packets is bounded, also beside a published service" {
 	count_work '^(overlay|service)'
 	is_within 'overlay | overlay'                  20 43 16     114 375 140
-	is_within 'service | overlay beside a service' 73 245 23    400 1460 170
-	is_within 'service | routing mesh'             82 314 50    443 1862 325
+	is_within 'service | overlay beside a service' 73 130 17    400 844 149
+	is_within 'service | routing mesh'             82 292 50    443 1746 325
 }
 
 @test "other programs' established connections meet few of heddle's rules" {

@@ -40,15 +40,22 @@ deps-bench-overlay: ; @$(call need,$(DEPS_DEMO) python3 curl)
 
 # Per-packet cost, compared with host networking and other stacks.  Each part replaces its section of the page.
 PACKETS = PYTHONDONTWRITEBYTECODE=1 tests/bench/packets.py -r $(UPSTREAM_CNI) -v $(UPSTREAM_VERSION) $(if $(PEER_NETAVARK),-a $(PEER_NETAVARK))
-.PHONY: bench-packets bench-packets-time bench-packets-instructions bench-packets-needs
+.PHONY: bench-packets bench-packets-time bench-packets-swarm bench-packets-instructions bench-packets-needs
 bench-packets:
 	@$(MAKE) --no-print-directory bench-packets-time
+	@$(MAKE) --no-print-directory bench-packets-swarm
 	@$(MAKE) --no-print-directory bench-packets-instructions
 
 bench-packets-needs: deps-bench deps-bench-overlay all $(BUILD)/bench/ends.so
 
 bench-packets-time: bench-packets-needs
 	@$(PACKETS) $(BUILD) >$(BUILD)/packets.md
+	@tests/bench/replace-section docs/bench/packets.md $(BUILD)/packets.md
+
+bench-packets-swarm: bench-packets-needs
+	@$(call need,busybox-static)
+	@tests/lib/bin/fetch docker-28
+	@PYTHONDONTWRITEBYTECODE=1 tests/bench/swarm.py $(ENGINES_CACHE)/docker-28 $(BUILD) >$(BUILD)/packets.md
 	@tests/bench/replace-section docs/bench/packets.md $(BUILD)/packets.md
 
 bench-packets-instructions: bench-packets-needs deps-bench-ipvs

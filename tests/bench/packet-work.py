@@ -44,8 +44,7 @@ def overlay(name="overlay", options=()):
 def mesh():
     """A service with one task.  The client of the published port is a namespace behind the other host."""
     (a, b), paths = overlay("overlay beside a service")
-    a.sh(f"""heddle service create --network web --publish {packets.PUBLISHED}:{packets.SERVER} app
-        ip netns add task; heddle attach --network web --alias app task""")
+    packets.publish_service((a, b))
     b.sh("""ip netns add client; ip link add lan up type veth peer name eth0 netns client; ip address add 10.98.0.1/24 dev lan
         ip -n client address add 10.98.0.2/24 dev eth0; ip -n client link set eth0 up""")
     vip = re.search(r"10\.90\.0\.\d+", a.sh("heddle service inspect --format '{{json .Endpoint.VirtualIPs}}' app"))[0]

@@ -6,7 +6,7 @@
 
 Prints one section of docs/bench/packets.md: CPU time, or with -i instructions, where the clock counts them (KERNEL_COUNT of
 tests/lib/bin/boot).  UPSTREAM is a directory of containernetworking/plugins, NETAVARK a program, ROWS a regular expression.
-EARLIER is the build directory of another release, whose overlay becomes a row.  Run as root.
+EARLIER is the build directory of another release, whose overlay becomes two rows.  Run as root.
 """
 import argparse
 import collections
@@ -31,7 +31,8 @@ SERVER, PUBLISHED = 80, 8080
 TIMEOUT_S = 120
 BASELINE, DEFAULT, FASTPATH = "host networking", "heddle", "heddle, `fastpath`"
 DOCKERS, BESIDE_HEDDLE = "Docker 28's rules", "Docker 28's rules, beside a heddle container"
-EARLIER = "heddle overlay, earlier release"
+BESIDE_SERVICE = "heddle overlay, beside a published service"
+EARLIER, EARLIER_BESIDE_SERVICE = "heddle overlay, earlier release", "earlier release, beside a published service"
 NEIGHBOUR, PORT, OUTSIDE, OVERLAY = "neighbour on the bridge", "published port", "to outside, masqueraded", "between two hosts"
 MEASURES = ("round trip", "new connection", "stream")
 MASQUERADE = "iptables -t nat -A POSTROUTING -s 10.90.0.0/16 ! -d 10.90.0.0/16 -j MASQUERADE"
@@ -217,12 +218,23 @@ def overlay(hosts, setting="", options=()):
     for host in hosts if "fastpath" in setting else ():
         expect_fastpath(host)
 
+def publish_service(hosts):
+    """Adds the service app to the overlay.  Its one task is the namespace task of the first host."""
+    hosts[0].sh(f"""heddle service create --network web --publish {PUBLISHED}:{SERVER} app
+        ip netns add task; heddle attach --network web --alias app task""")
+    for host in hosts:
+        wait_for("the service's chains", lambda host=host: "mesh-way" in host.run("nft", "list", "chains"))
+
+def overlay_and_service(hosts):
+    overlay(hosts)
+    publish_service(hosts)
+
 def use_build(build):
     os.environ.update(PATH=f"{build}:{os.environ['PATH']}", CNI_PATH=f"{build}/plugins")
 
-def earlier_overlay(hosts, options):
+def with_earlier_release(set_up_hosts, hosts, options):
     use_build(options.earlier)
-    overlay(hosts)
+    set_up_hosts(hosts)
     use_build(options.build)
 
 # ---- measuring ----------------------------------------------------------------------
@@ -288,9 +300,11 @@ def set_up(options):
     for backend in ("iptables", "nftables") if options.upstream else ():
         one[f"CNI plugins {options.version}, {backend}"] = lambda host, b=backend: upstream(host, options.upstream, b)
     two = {"heddle overlay": overlay, "heddle overlay, `fastpath`": lambda hosts: overlay(hosts, "fastpath = true"),
+           BESIDE_SERVICE: overlay_and_service,
            "routed VXLAN, as flannel's": lambda hosts: routed(hosts, True), "routes, as flannel's host-gw": lambda hosts: routed(hosts, False)}
     if options.earlier:
-        two[EARLIER] = lambda hosts: earlier_overlay(hosts, options)
+        two[EARLIER] = lambda hosts: with_earlier_release(overlay, hosts, options)
+        two[EARLIER_BESIDE_SERVICE] = lambda hosts: with_earlier_release(overlay_and_service, hosts, options)
 
     a, b = hosts = list(two_hosts())
     paths = {(NEIGHBOUR, BASELINE): Path(a.net, a.net, "127.0.0.1"), (PORT, BASELINE): Path(b.net, a.net, "10.99.0.1"),
@@ -326,6 +340,10 @@ def measure(paths, ends, rounds):
 
 # ---- the report ---------------------------------------------------------------------
 
+def cpu_model():
+    with open("/proc/cpuinfo", encoding="ascii") as f:
+        return re.search(r"model name\s*: (.*)|$", f.read())[1] or os.uname().machine
+
 def ratios(samples, kind, row, base):
     if (kind, row) not in samples:
         return ""
@@ -350,6 +368,8 @@ def report(paths, on, off):
     print_table("two hosts", between, remote, BASELINE)
     if EARLIER in remote:
         print_table("as a ratio to the earlier release", between, [row for row in remote if row != EARLIER], EARLIER)
+    if EARLIER_BESIDE_SERVICE in remote:
+        print_table("as a ratio to the earlier release beside a service", between, [BESIDE_SERVICE], EARLIER_BESIDE_SERVICE)
     if DOCKERS in local and BESIDE_HEDDLE in local:
         print_table("other programs' traffic, as a ratio to the host without heddle", columns, [BESIDE_HEDDLE], DOCKERS)
     for peer in (row for row in local if row.startswith("netavark")):
@@ -383,9 +403,7 @@ def main():
     if options.instructions:
         print(f"\n## Instructions\n\n{facts}, in a virtual machine whose clock counts instructions. The baseline is in instructions.")
     else:
-        with open("/proc/cpuinfo", encoding="ascii") as f:
-            cpu = re.search(r"model name\s*: (.*)|$", f.read())[1] or os.uname().machine
-        print(f"\n## CPU time\n\n{facts}, on {cpu}. The baseline is in ns.")
+        print(f"\n## CPU time\n\n{facts}, on {cpu_model()}. The baseline is in ns.")
     report(paths, *results)
 
 if __name__ == "__main__":

@@ -113,7 +113,7 @@ hand or by *tuning*.
 ## After an upgrade
 
 Containers that 2.0.0 attached may differ from the file. The watcher and *--automatic* then only restore them; see "Beside 2.0.0" in
-_/usr/share/doc/heddle/NEWS.md_.
+_/usr/share/doc/heddle/old-releases.md_.
 
 # THE INSIDE OF A CONTAINER
 

@@ -154,7 +154,7 @@ has_counted() { (($(datagrams_counted "$1") > 0)); }
 	allow_table egress --container c1 --unchanged -- internet:443
 
 	on_host a nft flush ruleset
-	on_host a sh -c "$(grep -B 1 '^nft .flush chain bridge heddle allow_input' "$TOP_DIR/NEWS.md")"
+	on_host a sh -c "$(grep -B 1 '^nft .flush chain bridge heddle allow_input' "$TOP_DIR/docs/old-releases.md")"
 	run ! has_filter
 	allow_table egress --container c1 --unchanged --skip-published -- all
 }

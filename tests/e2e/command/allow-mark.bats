@@ -88,7 +88,7 @@ old_filter() {
 	pings other 203.0.113.1 20
 
 	# The command for a downgrade leaves the lists in force, and nothing that an earlier release would keep.
-	on_host a sh -c "$(grep -A 1 '^nft .flush map bridge heddle allow_groups' "$TOP_DIR/NEWS.md")"
+	on_host a sh -c "$(grep -A 1 '^nft .flush map bridge heddle allow_groups' "$TOP_DIR/docs/old-releases.md")"
 	run ! has_filter
 	[[ $(on_host a nft list table bridge heddle) != *'jump allow_flag'* && $(on_host a nft list table bridge heddle) != *'goto allow_flag'* ]]
 	allow_table egress --container c1 --unchanged -- internet

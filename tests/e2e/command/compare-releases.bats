@@ -10,7 +10,7 @@ load ../../lib/base
 setup() {
 	OLD=$BATS_TEST_TMPDIR/old INTENDED=$BATS_TEST_TMPDIR/intended
 	mkdir -p "$OLD/build"
-	echo 2.3.0 >"$OLD/VERSION"
+	sed -n 's/^## //p' "$TOP_DIR/NEWS.md" | tail -n 1 >"$OLD/VERSION"
 	ln -s "${PLUGINS%/*}"/{plugins,netd,ask} "$OLD/build"
 	cat >"$OLD/build/heddle" <<-END
 		#!/bin/bash
@@ -22,7 +22,7 @@ setup() {
 }
 
 # intend COMBINATION PATTERN [WORDS]
-intend() { printf '%s\t%s\t%s\n' "$1" "$2" "${3:-restricts only its own containers}" >>"$INTENDED"; }
+intend() { printf '%s\t%s\t%s\n' "$1" "$2" "${3:-Before you upgrade}" >>"$INTENDED"; }
 compare() { "$TOP_DIR/tests/pairs/compare.py" --intended "$INTENDED" "$OLD" "$@"; }
 
 @test "a difference of a probe or of doctor's status fails, unless it is listed for that row" {
@@ -34,6 +34,8 @@ compare() { "$TOP_DIR/tests/pairs/compare.py" --intended "$INTENDED" "$OLD" "$@"
 }
 
 @test "an intended difference needs an entry in NEWS.md that is newer than the earlier release" {
-	intend icc=no 'doctor: *' '## 2.2.0'
-	fails_with 'intended:1: NEWS.md does not say "## 2.2.0"' compare icc=no
+	local heading
+	heading="## $(<"$OLD/VERSION")"
+	intend icc=no 'doctor: *' "$heading"
+	fails_with "intended:1: NEWS.md does not say \"$heading\"" compare icc=no
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# The section "To 2.4.0" of docs/upgrade.md, typed on one node of a cluster under traffic, and then the upgrade again.
+# The section "To 2.4.0" of docs/old-releases.md, typed on one node of a cluster under traffic, and then the upgrade again.
 #
 # Besides the containers of downgrade.bash, the node n1 has these, for which the new release stores what 2.4.0 does not know:
 #
@@ -18,7 +18,7 @@ GATE=10.63.0.10
 setup() { downgrade_setup 2.4.0; }
 teardown() { downgrade_teardown; }
 
-print_section() { sed -n '/^### To 2\.4\.0$/,/^### /p' "$TOP_DIR/docs/upgrade.md"; }
+print_section() { sed -n '/^### To 2\.4\.0$/,/^### /p' "$TOP_DIR/docs/old-releases.md"; }
 
 add_new_features() {
 	stage='with the features that 2.4.0 lacks'

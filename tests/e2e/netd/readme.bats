@@ -5,7 +5,7 @@
 #
 # `make test-docs` runs all pages on a Debian with systemd and engines.
 #
-# covers: README.md docs/{networks,nftables,troubleshooting,start/plugins}.md tests/system/docs/typist.py
+# covers: README.md docs/{networks,nftables,plugins-only,troubleshooting}.md tests/system/docs/typist.py
 
 # shellcheck disable=SC2154 # tests/lib sets variables
 load ../../lib/cluster
@@ -37,12 +37,10 @@ typed() {
 
 @test "README's first network" { typed README.md; }
 
-@test "a plugin is called by hand as docs/start/plugins.md says" {
-	local lib=$BATS_TEST_TMPDIR/lib
-	mkdir -p "$lib/heddle"
-	ln -s "$PLUGINS" "$lib/heddle/cni"
-	on_host host sh -c "mount -t overlay -o lowerdir=$lib:/usr/lib overlay /usr/lib"
-	typed docs/start/plugins.md -s '2. Describe the network' -s 'Call a plugin by hand' -s 'Remove the network'
+@test "the plugins are called by hand as docs/plugins-only.md says" {
+	mkdir "$BATS_TEST_TMPDIR/build"
+	ln -s "$PLUGINS" "$BATS_TEST_TMPDIR/build/plugins"
+	TYPIST_DIR=$BATS_TEST_TMPDIR typed docs/plugins-only.md -s 'Call a plugin by hand'
 }
 
 @test "a running container publishes a port as docs/networks.md says" {

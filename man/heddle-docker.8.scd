@@ -278,6 +278,26 @@ container's names total more than about 300 characters.
 Only a container's first nine networks give it a route to 169.254.53.53, which keeps *--dns 169.254.53.53* working on internal networks. Scripts that
 read the subnet or the interface from *ip route* must skip that route.
 
+# SEVERAL NETWORKS
+
+## When the default route moves
+
+*docker network connect* can move a running container's default route to the new network. The container's open outgoing connections then hang in these cases:
+
+- Either network has an allow-list, is not masqueraded, or is not a heddle network.
+- The network that now has the default route uses anti-spoofing, as overlays do by default.
+
+## Programs that choose their source address
+
+Suppose that a container has its default route on network A, and a program in it sends from the container's address on network B, as *curl --interface ADDRESS* can.
+In these cases, heddle does not masquerade the program's packets, so its connections to the outside fail:
+
+- A or B has an allow-list, is internal, is not masqueraded, or is not a heddle network.
+- A uses anti-spoofing.
+
+If A has anti-spoofing, the host drops the packets. Otherwise they can leave the host with the address on B, if the policy of *FORWARD* is *ACCEPT*.
+An egress allow-list on A still restricts their destinations. To reach the outside, let the program use the container's address on A.
+
 # OTHER VERSIONS OF DOCKER
 
 Docker 29

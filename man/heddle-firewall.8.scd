@@ -208,10 +208,6 @@ restrict only the containers. They apply to the whole bridge with the iptables b
 A router on the bridge defeats the last two. Where the host is the only router, both prevent connections even if a container changes its address. With another
 MAC address, the container no longer reaches the host. The containers need distinct MAC addresses.
 
-With "same-bridge" alone, other networks' packets reach the containers' floating addresses, but the replies are dropped. "isolated" and _internal_
-protect these addresses with a tag in the priority of packets to the bridge, which replaces a traffic shaper's class. A rule of yours that sets
-the priority after heddle's forward chains, such as CLASSIFY, removes that protection. docs/lan.md lists all limits.
-
 With _br_netfilter_, heddle marks bridged packets from the network's subnet to a container's address, so that they pass a DROP policy. It does
 not on a network with both *isolate=false* and the gateway mode *nat-unprotected*.
 
@@ -220,6 +216,41 @@ link-local address that derives from the container's MAC. It does not close a su
 
 heddle's own host-local skips the addresses of the host and of its routers on the bridge. It assigns a route's next hop only if the range has
 no other free address, and never that of a default route. A requested address is not checked.
+
+## Limits of the restrictions
+
+These limits apply only if the network shares its bridge with other machines. On such a bridge, heddle recognises packets from a container by their
+source MAC, and packets to a container by its assigned IP address. In a conflist, *--internal* is _internal_, and *icc=false* is "isolated".
+
+A _floating address_ is one that a container adds to its interface itself, as
+keepalived does. heddle has not assigned that address, and so mistakes it for the address of another machine on the bridge. The same applies to any
+subnet that is routed through a floating address.
+
+*--internal* and *icc=false* protect floating addresses too, by a _tag_ in the top byte of a packet's priority field. If one of these settings forbids a packet to reach
+the containers, the host tags that packet while routing it to the bridge. The bridge then drops a tagged packet at a container's port, whatever the destination address is.
+
+heddle does not block the following traffic:
+
+- If the network has neither *--internal* nor *icc=false*: Other networks can send packets to a floating address, or to a subnet that is
+  routed through a container's link-local address. The host drops the container's replies, so a connection works only in the three cases
+  after this list.
+- If the network has *--internal* or *icc=false*: The containers can reach the bridge's other machines. To block that traffic, give the
+  conflist an *egress* ACL, which needs br_netfilter.
+- If the network has *--internal* or *icc=false*: Routed packets reach a floating address if one of your rules erases the tag. Any rule that
+  sets the packet priority after heddle's forward chains does that, such as *CLASSIFY* in *POSTROUTING*. With such a rule, two containers
+  that both use floating addresses can connect to each other through the host, despite *icc=false*.
+- If the network has *--internal*, and its conflist uses DHCP or a separate *firewall* plugin: A running container can briefly send packets
+  to the outside while you attach or detach it.
+
+With neither setting, a client on another network can connect to a floating address in these cases:
+
+- The container replies through a router on the bridge.
+- The container changes its MAC address.
+- The client also uses a floating address, and is on a second bridge that has other machines.
+
+A traffic shaper (*tc*) keeps a packet's class in the priority field too, so the tag overwrites the class. *--internal* tags all packets that the host routes to the
+bridge from another interface. *icc=false* tags only the routed packets that containers have sent. With either setting, classify by address or by a masked firewall mark, and do not
+give the qdiscs of bridge ports the handles *7800:* to *7fff:*. A network with neither setting leaves the priority field alone.
 
 # YOUR OWN RULES
 
@@ -285,6 +316,26 @@ within 3 s, or firewalld within 10 s, the call fails with code 11. For 30 s afte
 The D-Bus calls are made by the program *heddle-firewalld* in the plugin directory. No other backend runs that program. If it is
 missing, the default backend warns and uses only nftables, so firewalld may reject the container's traffic. ADD fails instead if the config
 has the backend "firewalld", or another _firewalldZone_ than "trusted".
+
+# REVERSE PATH FILTERS
+
+Services' ports and encrypted networks route by the packet mark. They work with
+*rp_filter*, with firewalld's defaults and with every loose reverse path filter. The following settings break some traffic, and *heddle doctor* notes
+each one that affects the host:
+
+- Your firewall has a strict reverse path filter, and the filter ignores the packet mark or runs in the wrong place. The right place is the
+  prerouting hook, at a priority from -150 to 10. Limit: a service's port reaches only the tasks on the host that the client contacts, and
+  an encrypted network can lose packets for some seconds when its keys change. What to do: make the filter use the packet mark, and run it
+  in prerouting at priority -150. With nftables, write *fib saddr . mark . iif oif missing drop*. With iptables, use *-m rpfilter
+  --validmark* in the table *mangle*. A loose rule works too, but relaxes the filter for the whole host.
+- A strict filter after DNAT (priority -100), such as firewalld's default for IPv6. Limit: published ports do not answer on a second uplink
+  that is selected by source address (*ip rule from*). What to do: move the filter to priority -150. With firewalld, set *IPv6_rpfilter* to
+  *loose* or *no*.
+- firewalld's *IPv6_rpfilter=strict-forward*. Limit: IPv6 clients of a service's port reach only the tasks on the host that they contact.
+  What to do: set it to *strict*.
+- firewalld's *StrictForwardPorts=yes*. Limit: firewalld rejects all connections to published ports and to services' VIPs, also from the
+  host and its containers. What to do: *firewall-cmd --add-forward-port* opens one container's port to outside clients. Services need
+  *StrictForwardPorts=no*, which opens all published ports.
 
 # BACKEND IPTABLES
 

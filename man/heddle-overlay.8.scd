@@ -110,12 +110,53 @@ host as a share. No host takes an address outside *--ip-range*, which makes that
 An overlay uses only the first 2^62 addresses of an IPv6 subnet: in _fd00:1::/64_, those up to _fd00:1::3fff:ffff:ffff:ffff_. A fixed address
 beyond them is refused. An *--ip-range* that begins beyond them is ignored, and *heddle network create* warns of that.
 
+# INTERFACES FOR UNENCRYPTED TRAFFIC
+
+For every other host, netd remembers the interfaces on which that host's replies have arrived. A filter allows
+unencrypted VXLAN traffic to and from that host only on those interfaces. If your private link or VPN goes down, the containers' traffic therefore
+stops, and does not leak out through the default route. A machine on another interface cannot pose as the host either. The filter stays in force
+while netd is stopped.
+
+When the route to a host moves to a new interface, traffic resumes as soon as the host replies there. netd must be running on both hosts for that.
+
+The filter does not protect you in these cases:
+
+- Host B has never replied directly to this host. That happens if B's gossip arrives only through other hosts. It also happens if B's netd
+  has not run since you upgraded this host from a release without the filter. Risk: Packets to B follow the routing table, through any
+  interface.
+- You have added an interface to *trusted-interfaces* in netd.conf, and restarted netd. You need that setting if VXLAN traffic uses an
+  interface on which netd gets no replies. Risk: Any machine on that interface can pose as a host of the cluster.
+- The route to the other host leads through a container, such as a VPN router. Risk: Every container on the same bridge can pose as that
+  host. Give the router a network of its own.
+- Policy-based IPsec protects the traffic between the hosts. Risk: The filter cannot see IPsec policies. If the IKE daemon removes them,
+  packets leave unencrypted, and nothing reports it. Route the traffic through an XFRM interface, or encrypt the network.
+
 # WITHOUT MASQUERADING
+
+With *-o ip-masq=false*, machines outside the cluster need a route to the overlay's subnet through one of the hosts, called the _routing host_
+here. *A machine that uses this route reaches all TCP and UDP ports of the containers on the other hosts*, whether they are published or not.
+You can restrict that access in two ways:
+
+- *-o block-unpublished-tcp=true* closes the unpublished TCP ports. Limit: all UDP ports stay open.
+- An ingress allow-list keeps out the clients that it does not name. Limit: if a container on host A connects to an outside machine, that
+  machine must route its replies directly to A. Replies that come through another routing host are dropped. An egress allow-list has the
+  same limit.
+
+Unpublished ports can be open in the same way even if you have not set *-o ip-masq=false*. That happens if the routing host's netd.conf has *masquerade = false*,
+or lists the network in *unguarded*. *block-unpublished-tcp* works in these cases too.
+
+Docker sets the policy of the *FORWARD* chain to *DROP*. A routing host with that policy drops UDP packets for containers on other hosts, including
+the replies to the containers' own requests. Such a host drops TCP replies too, unless the network has *block-unpublished-tcp*. Besides closing ports, that option lets
+these replies through. To let the UDP replies through, choose
+a routing host without that policy. Or add a rule on the routing host for each UDP server that the containers need:
+
+```
+iptables -I DOCKER-USER -p udp -s SERVER --sport PORT -d SUBNET -j ACCEPT
+```
 
 Without masquerading, a reply may enter by a node that has not seen the request, so that node cannot tell it from a new connection.
 *-o block-unpublished-tcp=true* drops only TCP SYNs without ACK: open connections, UDP, ICMP and SCTP still pass. heddle does not override a
-_FORWARD_ policy of _DROP_ on the routing node, because that would open all UDP ports. See "Overlays without masquerading" in
-_/usr/share/doc/heddle/cluster.md_.
+_FORWARD_ policy of _DROP_ on the routing node, because that would open all UDP ports.
 
 # WHEN NETD IS NOT RUNNING
 

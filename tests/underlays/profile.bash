@@ -157,7 +157,7 @@ judge_cells() {
 	[[ -n $2 ]] || return 0
 	[[ -s $CELLS || $2 == *\? ]] || fail "$1 has no limit now: delete its line in tests/underlays/limits.txt, and correct the manual"
 	grep -qF "$3" "$BATS_TEST_TMPDIR/findings" || fail "$1: doctor does not name $3"
-	grep -qF "$3" "$TOP_DIR/docs/nftables.md" || fail "$1: the manual does not name $3"
+	grep -qF "$3" "$TOP_DIR/docs/nftables.md" "$TOP_DIR/man/heddle-firewall.8.scd" || fail "$1: the manual does not name $3"
 	echo "# $1 has a stated limit: $3" >&3
 }
 

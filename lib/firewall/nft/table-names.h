@@ -2,7 +2,7 @@
 /*
  * table-names - the nftables tables that one module creates and another must recognise
  *
- * docs/nftables.md describes the tables.  Users see their names, so these never change.
+ * docs/internals/kernel.md lists the tables.  Users see their names, so these never change.
  */
 #ifndef FIREWALL_TABLE_NAMES_H
 #define FIREWALL_TABLE_NAMES_H
@@ -28,7 +28,8 @@
 
 /*
  * Whether heddle creates a table of this name, on the host or in a container.  A prefix says nothing: an administrator
- * may call a table heddle_site.  docs/nftables.md has the same names, and debian/heddle.prerm those on the host.
+ * may call a table heddle_site.  docs/internals/kernel.md has the same names, and
+ * debian/heddle.prerm those on the host.
  */
 bool is_heddle_table(const char *name);
 

@@ -4,7 +4,7 @@
 # heddle changes only what it can show that it made: attachments of the upstream plugins, and objects with similar names
 #
 # covers: host/attachments/attachment-origin.* host/compat/misplaced-elements.* lib/cni/attach-record.* lib/firewall/nft/table-names.h
-# covers: cli/restore-host.c debian/heddle.{postinst,prerm,postrm} docs/nftables.md tests/stored/attached-chained-*
+# covers: cli/restore-host.c debian/heddle.{postinst,prerm,postrm} docs/internals/kernel.md tests/stored/attached-chained-*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 
@@ -272,7 +272,7 @@ repair_as_before() {
 		ip rule add priority 102 iif hb-6d6573680000 goto 105 protocol 105; ip rule add priority 105 nop protocol 105
 		for family in -4 -6; do ip $family rule add fwmark 0x4000000/0xfffff000 lookup 1045104 protocol 105; done'
 	# The tables on the host, by the manual.
-	sed -n '/^| table | created by/,/^$/p' "$TOP_DIR/docs/nftables.md" | grep -v 'inside a' | cut -d'|' -f2 |
+	sed -n '/^| table | created by/,/^$/p' "$TOP_DIR/docs/internals/kernel.md" | grep -v 'inside a' | cut -d'|' -f2 |
 		grep -oE '[a-z0-9]+ heddle[a-z_]*' | sed 's/^/add table /' | in_ns host nft -f -
 	[[ $(in_ns host nft list tables) == *heddle_overlay* ]]
 	prerm remove_unused

@@ -32,7 +32,8 @@ port on one of the service's tasks. The tasks are the network's containers that 
 *heddle-attach*(8)), on any host and under any engine. You do not register tasks: a container becomes a task when it starts, and stops
 being one when it exits.
 
-_SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters, digits, '-' and '\_'.
+_SERVICE_ is a name, an ID or an ID prefix. A name consists of up to 63 letters, digits, '-' and '\_'. Two services of a network whose names
+differ only in case have the same DNS name and the same tasks, and *service create* warns of that.
 
 # CREATE
 
@@ -120,7 +121,8 @@ heddle service create --network web --replicas 3 hello-world -- podman run IMAGE
 heddle service scale hello-world=5
 ```
 
-_COMMAND_ is *podman run* or *docker run* with its options. You can omit *--network*: heddle adds a container name such as
+_COMMAND_ is *podman run*, *docker run* or *docker container run*, with its options.
+You can omit *--network*: heddle adds a container name such as
 _hello-world.1_, the network, the alias and the labels _heddle.service_, _heddle.command_ and _heddle.started_. heddle also adds
 *--restart always* unless the command has *--restart* or *--rm* before the image. It never stops a container that has these labels only
 from its image, or that you have renamed.

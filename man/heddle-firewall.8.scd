@@ -319,7 +319,8 @@ has the backend "firewalld", or another _firewalldZone_ than "trusted".
 
 # REVERSE PATH FILTERS
 
-Services' ports and encrypted networks route by the packet mark. They work with
+Services' ports and encrypted networks route by the packet mark; see "Reverse path filters and other programs' marks" in
+_/usr/share/doc/heddle/internals/kernel.md_. They work with
 *rp_filter*, with firewalld's defaults and with every loose reverse path filter. The following settings break some traffic, and *heddle doctor* notes
 each one that affects the host:
 

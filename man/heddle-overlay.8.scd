@@ -115,7 +115,7 @@ beyond them is refused. An *--ip-range* that begins beyond them is ignored, and 
 For every other host, netd remembers the interfaces on which that host's replies have arrived. A filter allows
 unencrypted VXLAN traffic to and from that host only on those interfaces. If your private link or VPN goes down, the containers' traffic therefore
 stops, and does not leak out through the default route. A machine on another interface cannot pose as the host either. The filter stays in force
-while netd is stopped.
+while netd is stopped. "The overlay's filter" in _/usr/share/doc/heddle/internals/kernel.md_ explains its rules.
 
 When the route to a host moves to a new interface, traffic resumes as soon as the host replies there. netd must be running on both hosts for that.
 
@@ -133,7 +133,8 @@ The filter does not protect you in these cases:
 
 # WITHOUT MASQUERADING
 
-With *-o ip-masq=false*, machines outside the cluster need a route to the overlay's subnet through one of the hosts, called the _routing host_
+With *-o ip-masq=false*, packets leave an overlay with the container's own source address.
+Machines outside the cluster then need a route to the overlay's subnet through one of the hosts, called the _routing host_
 here. *A machine that uses this route reaches all TCP and UDP ports of the containers on the other hosts*, whether they are published or not.
 You can restrict that access in two ways:
 
@@ -154,9 +155,9 @@ a routing host without that policy. Or add a rule on the routing host for each U
 iptables -I DOCKER-USER -p udp -s SERVER --sport PORT -d SUBNET -j ACCEPT
 ```
 
-Without masquerading, a reply may enter by a node that has not seen the request, so that node cannot tell it from a new connection.
+Without masquerading, a reply may enter by a host that has not seen the request, so that host cannot tell it from a new connection.
 *-o block-unpublished-tcp=true* drops only TCP SYNs without ACK: open connections, UDP, ICMP and SCTP still pass. heddle does not override a
-_FORWARD_ policy of _DROP_ on the routing node, because that would open all UDP ports.
+_FORWARD_ policy of _DROP_ on the routing host, because that would open all UDP ports.
 
 # WHEN NETD IS NOT RUNNING
 

@@ -178,7 +178,7 @@ A container in a Podman pod, or with *--network container:*, stands for the atta
 a network's name, a member loses only the networks that were added for it. For a network that the engine gave the namespace, they fail and name the container that owns it.
 
 A member's attachments survive its restart. If root repeats a member's *attach* with the same networks and options, it changes nothing, warns,
-and prints the existing attachments. A repetition with *-p* or with other options fails, as does a repeated *connect*: run *heddle detach* first.
+and prints the existing attachments. Ports that heddle has chosen stay the same. A repetition with other options or ports fails, as does a repeated *connect*: run *heddle detach* first.
 
 # CONCURRENCY
 

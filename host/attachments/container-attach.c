@@ -364,78 +364,6 @@ static int plan_network_attachment(struct attach_plan *p, const struct store *st
 	return build_cni_args(add, p->container->name, e);
 }
 
-/* Whether @entry was made with the CNI_ARGS and the capability arguments of @add. */
-static bool has_same_args(const struct cache_entry *entry, const struct planned_add *add)
-{
-	AUTO_FREE char *args = xstrdup("");
-	const json_t *pair;
-	size_t i;
-
-	json_array_foreach(entry->cni_args, i, pair) {
-		char *longer = xasprintf("%s%s%s=%s", args, i ? ";" : "",
-					 json_string_value(json_array_get(pair, 0)) ?: "",
-					 json_string_value(json_array_get(pair, 1)) ?: "");
-
-		free(args);
-		args = longer;
-	}
-	if (strcmp(args, add->args) != 0)
-		return false;
-	if (json_object_size(add->capability_args) == 0)
-		return json_object_size(entry->capability_args) == 0;
-
-	return json_equal(entry->capability_args, add->capability_args);
-}
-
-/* Plans @spec as a repetition.  Return: whether the member has exactly that attachment. */
-static bool plan_repeated_attachment(struct attach_plan *p, const struct store *store,
-				     const struct endpoint_spec *spec)
-{
-	struct planned_add *add = &p->adds[p->n_adds];
-
-	*add = (struct planned_add){ .spec = spec };
-	if (store_find_network(store, spec->network, &add->net, NULL) < 0 || !add->net->conflist ||
-	    conflist_parse(add->net->conflist, &add->conf, NULL) < 0)
-		return false;
-	p->n_adds++;
-	if (build_cni_args(add, p->container->name, NULL) < 0)
-		return false;
-	for (size_t i = 0; i < p->cached.count; i++) {
-		const struct cache_entry *entry = &p->cached.entries[i];
-		const char *member = cache_entry_member_id(entry);
-
-		if (member && strcmp(member, p->container->netns_member_id) == 0 &&
-		    strcmp(entry->network, add->net->name) == 0 &&
-		    (!spec->ifname || strcmp(entry->ifname, spec->ifname) == 0) &&
-		    has_same_args(entry, add)) {
-			add->repeated = entry;
-			snprintf(add->ifname, sizeof(add->ifname), "%s", entry->ifname);
-			return true;
-		}
-	}
-
-	return false;
-}
-
-/*
- * A member's attachments survive its restart, so a script that attaches it after each start repeats
- * itself.  Return: whether the whole request is such a repetition; if not, nothing is planned.
- */
-static bool plan_repetition(struct attach_plan *p, const struct store *store,
-			    const struct container_request *request)
-{
-	if (!request->accepts_repetition || !p->container->netns_member_id || request->n_ports > 0)
-		return false;
-	for (size_t i = 0; i < request->networks->count; i++) {
-		if (!plan_repeated_attachment(p, store, &request->networks->items[i])) {
-			attach_plan_drop_adds(p);
-			return false;
-		}
-	}
-
-	return true;
-}
-
 /* Whether containers on @net get addresses: from IPAM, or from netd on an overlay network. */
 static bool network_assigns_addresses(const struct network *net)
 {
@@ -469,40 +397,34 @@ static int cannot_publish_error(const struct network *net, struct err *e)
 	return err_msg(e, EINVAL, "cannot publish ports: network %s %s", net->name, why);
 }
 
-/* Publishes ports on the last network that can, as replies leave by its default route. */
-static int plan_published_ports(struct attach_plan *p, const struct host_conf *host_conf,
-				const struct container_request *request, struct err *e)
+/*
+ * Selects the last network that can publish ports, as replies leave by its default route, and sets
+ * @p->port_specs for it.  Return: NULL if none can.
+ */
+static struct planned_add *select_publishing_add(struct attach_plan *p,
+						 const struct container_request *request)
 {
 	struct driver_options o = { 0 };
 	struct planned_add add;
 	size_t i = p->n_adds;
-	int r;
 
-	if (request->n_ports == 0)
-		return 0;
 	while (i > 0 &&
 	       (p->adds[i - 1].net->internal || !network_assigns_addresses(p->adds[i - 1].net) ||
 		!conflist_has_capability(&p->adds[i - 1].conf, "portMappings")))
 		i--;
 	if (i == 0)
-		return cannot_publish_error(p->adds[0].net, e);
+		return NULL;
 	add = p->adds[--i];
 
 	/* Ports without an address get the network's host address. */
 	if (add.net->origin == NETWORK_OURS)
 		(void)driver_options_parse(add.net, &o, NULL);
-	p->port_specs = xcalloc(request->n_ports, sizeof(*p->port_specs));
+	p->port_specs = xreallocarray(p->port_specs, request->n_ports, sizeof(*p->port_specs));
 	for (size_t k = 0; k < request->n_ports; k++) {
 		p->port_specs[k] = request->ports[k];
 		if (!ip_is_set(&p->port_specs[k].host_ip))
 			p->port_specs[k].host_ip = o.default_host_ip;
 	}
-	r = host_ports_allocate(host_conf, p->port_specs, request->n_ports, &p->ports, e);
-	if (r == 0 && request->refuses_host_listener_ports)
-		r = host_ports_check_listeners(&p->ports, e);
-	if (r < 0)
-		return r;
-	(void)json_object_set(add.capability_args, "portMappings", p->ports.mappings);
 
 	/*
 	 * Move it after the other non-internal networks: the last one attached gets the default
@@ -512,7 +434,121 @@ static int plan_published_ports(struct attach_plan *p, const struct host_conf *h
 		p->adds[i] = p->adds[i + 1];
 	p->adds[i] = add;
 
+	return &p->adds[i];
+}
+
+static int plan_published_ports(struct attach_plan *p, const struct host_conf *host_conf,
+				const struct container_request *request, struct err *e)
+{
+	const struct planned_add *add;
+	int r;
+
+	if (request->n_ports == 0)
+		return 0;
+	add = select_publishing_add(p, request);
+	if (!add)
+		return cannot_publish_error(p->adds[0].net, e);
+	r = host_ports_allocate(host_conf, p->port_specs, request->n_ports, &p->ports, e);
+	if (r == 0 && request->refuses_host_listener_ports)
+		r = host_ports_check_listeners(&p->ports, e);
+	if (r < 0)
+		return r;
+	(void)json_object_set(add->capability_args, "portMappings", p->ports.mappings);
+
 	return 0;
+}
+
+/* Whether @entry was made with the CNI_ARGS and the capability arguments of @add, apart from ports. */
+static bool has_same_args(const struct cache_entry *entry, const struct planned_add *add)
+{
+	AUTO_JSON json_t *capability_args = json_object();
+	AUTO_FREE char *args = xstrdup("");
+	const json_t *pair;
+	size_t i;
+
+	json_array_foreach(entry->cni_args, i, pair) {
+		char *longer = xasprintf("%s%s%s=%s", args, i ? ";" : "",
+					 json_string_value(json_array_get(pair, 0)) ?: "",
+					 json_string_value(json_array_get(pair, 1)) ?: "");
+
+		free(args);
+		args = longer;
+	}
+	(void)json_object_update(capability_args, entry->capability_args);
+	(void)json_object_del(capability_args, "portMappings");
+
+	return strcmp(args, add->args) == 0 && json_equal(capability_args, add->capability_args);
+}
+
+/* Plans @spec as a repetition.  Return: whether the member has that attachment. */
+static bool plan_repeated_attachment(struct attach_plan *p, const struct store *store,
+				     const struct endpoint_spec *spec)
+{
+	struct planned_add *add = &p->adds[p->n_adds];
+
+	*add = (struct planned_add){ .spec = spec };
+	if (store_find_network(store, spec->network, &add->net, NULL) < 0 || !add->net->conflist ||
+	    conflist_parse(add->net->conflist, &add->conf, NULL) < 0)
+		return false;
+	p->n_adds++;
+	if (build_cni_args(add, p->container->name, NULL) < 0)
+		return false;
+	for (size_t i = 0; i < p->cached.count; i++) {
+		const struct cache_entry *entry = &p->cached.entries[i];
+		const char *member = cache_entry_member_id(entry);
+
+		if (member && strcmp(member, p->container->netns_member_id) == 0 &&
+		    strcmp(entry->network, add->net->name) == 0 &&
+		    (!spec->ifname || strcmp(entry->ifname, spec->ifname) == 0) &&
+		    has_same_args(entry, add)) {
+			add->repeated = entry;
+			snprintf(add->ifname, sizeof(add->ifname), "%s", entry->ifname);
+			return true;
+		}
+	}
+
+	return false;
+}
+
+/* Takes over the ports of the repeated attachments.  Return: whether they are the requested ones. */
+static bool plan_repeated_ports(struct attach_plan *p, const struct container_request *request)
+{
+	const struct planned_add *publishing = NULL;
+
+	if (request->n_ports > 0) {
+		publishing = select_publishing_add(p, request);
+		if (!publishing)
+			return false;
+	}
+	for (const struct planned_add *add = p->adds; add < p->adds + p->n_adds; add++) {
+		json_t *mappings = json_object_get(add->repeated->capability_args, "portMappings");
+
+		if (!port_specs_match_mappings(p->port_specs,
+					       add == publishing ? request->n_ports : 0, mappings))
+			return false;
+		if (mappings)
+			(void)json_object_set(add->capability_args, "portMappings", mappings);
+	}
+
+	return true;
+}
+
+/*
+ * A member's attachments survive its restart, so a script that attaches it after each start repeats
+ * itself.  Return: whether the whole request is such a repetition; if not, nothing is planned.
+ */
+static bool plan_repetition(struct attach_plan *p, const struct store *store,
+			    const struct container_request *request)
+{
+	bool is_same = request->accepts_repetition && p->container->netns_member_id;
+
+	for (size_t i = 0; is_same && i < request->networks->count; i++)
+		is_same = plan_repeated_attachment(p, store, &request->networks->items[i]);
+	if (is_same && plan_repeated_ports(p, request))
+		return true;
+	attach_plan_drop_adds(p);
+
+	return false;
 }
 
 /*

@@ -321,6 +321,36 @@ int host_ports_allocate(const struct host_conf *host_conf, const struct port_spe
 	return 0;
 }
 
+/* Whether @mapping publishes the container's port number @index of @spec, counted from 0. */
+static bool is_mapping_of_spec(const json_t *mapping, const struct port_spec *spec, uint16_t index)
+{
+	uint16_t host_port = (uint16_t)json_integer_value(json_object_get(mapping, "hostPort"));
+	AUTO_JSON json_t *expected = json_array();
+
+	if (!port_spec_needs_host_port(spec))
+		host_port = (uint16_t)(spec->host_port + index);
+	else if (spec->host_port > 0 &&
+		 (host_port < spec->host_port || host_port > spec->last_host_port))
+		return false;
+	port_spec_append_mapping(spec, host_port, (uint16_t)(spec->container_port + index),
+				 expected);
+
+	return json_equal(json_array_get(expected, 0), mapping);
+}
+
+bool port_specs_match_mappings(const struct port_spec *specs, size_t n, const json_t *mappings)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < n; i++)
+		for (int k = 0; k <= specs[i].last_container_port - specs[i].container_port; k++)
+			if (!is_mapping_of_spec(json_array_get(mappings, count++), &specs[i],
+						(uint16_t)k))
+				return false;
+
+	return count == json_array_size(mappings);
+}
+
 /* ---- conflicts with host processes ----------------------------------------- */
 
 struct port_search {

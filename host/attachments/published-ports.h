@@ -69,6 +69,9 @@ static inline int port_spec_needs_host_port(const struct port_spec *spec)
 void port_spec_append_mapping(const struct port_spec *spec, uint16_t host_port, uint16_t port,
 			      json_t *list);
 
+/* Whether host_ports_allocate() can have made @mappings, NULL for none, from these @n @specs. */
+bool port_specs_match_mappings(const struct port_spec *specs, size_t n, const json_t *mappings);
+
 /*
  * host-ports - choose host ports for published ports without one
  *

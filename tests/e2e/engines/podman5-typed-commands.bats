@@ -82,6 +82,22 @@ run_advice() {
 	fails_with "none of heddle's networks" heddle a check app
 }
 
+@test "a member's repeated attach keeps its published ports, and fails for other ports" {
+	local ports=(-p 8080-8081:80-81 -p 127.0.0.1::53/udp -p 9000-9009:90) first other
+	attach_app() { heddle a attach --network back --format '{{.Interface}} {{.Ports}}' "$@" app; }
+	podman5 a pod create --name shop --network front --infra-image bb --infra-command '/bin/sleep 100000'
+	podman5 a run --detach --stop-timeout 0 --name app --pod shop bb
+	first=$(attach_app "${ports[@]}")
+	podman5 a restart app
+	capture attach_app "${ports[@]}"
+	[[ $status == 0 && $out == "$first" && $out == *'8080-8081->80-81/tcp'* && $errout == *'keeps its interface eth1'* ]] || fail "the same again"
+	for other in '' "${ports[*]:0:4}" "${ports[*]} -p 82" "${ports[*]/8080-8081/8082-8083}" "${ports[*]/udp/tcp}" \
+		"${ports[*]/127.0.0.1/127.0.0.2}" "${ports[*]/9000/9001}"; do
+		# shellcheck disable=SC2086 # words
+		fails_with 'attached to network back already' attach_app $other
+	done
+}
+
 @test "connect finds a container that was replaced or renamed, and disconnect names Podman's command" {
 	podman5 a run --detach --stop-timeout 0 --name web --network front bb
 	capture heddle a network connect back web

@@ -309,9 +309,8 @@ int command_cluster_leave(const struct host_conf *host_conf, struct command_line
 		json_object_get(json_object_get(old_status, "networks"), "endpoints"));
 	if (endpoints > 0)
 		command_report_at_terminal(line,
-					   "Its containers on the cluster's networks are cut off "
-					   "(%d). After a new join, restart them.",
-					   (int)endpoints);
+					   "Its containers on the cluster's networks are cut off. "
+					   "After a new join, restart them.");
 
 	return 0;
 }

@@ -72,7 +72,7 @@ pty.spawn(sys.argv[2:], read)' "$1" nsenter --target "${HOST_PIDS[$2]}" --mount 
 
 	run heddle b cluster leave
 	[[ $status -eq 1 && $output == *"still has containers"* ]]
-	at_terminal b cluster leave --force | grep 'are cut off (1)'
+	at_terminal b cluster leave --force | grep 'are cut off'
 	finding b 'container one is cut off from network web, because this host has left'
 	on_host b sh -c "echo '$(host_ip a) first.test' >/run/hosts && mount --bind /run/hosts /etc/hosts"
 	heddle a token create | on_host b tee /run/token >/dev/null

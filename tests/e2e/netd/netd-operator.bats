@@ -43,12 +43,13 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	network_everywhere blau a b
 	overlay_attach a blau c1
 	overlay_attach b blau c2
-	overlay_attach b blau c3
-	fails_with "containers on cluster networks (2): c3-b on blau, c2-b on blau. Stop them first, or leave with --force" heddle b netd leave
+	heddle b network create --scope swarm rot
+	container_attach b c3 --name database --network blau --network rot
+	fails_with "containers on cluster networks (2): database on rot and blau, c2-b on blau. Stop them first, or leave with --force" heddle b netd leave
 	will_reach b c2 "$(container_address a c1 4)"
 
 	# A container that was killed without a DEL does not block it.
-	overlay_detach b blau c3
+	heddle b detach --all database
 	on_host b ip netns delete c2
 	leaves() { heddle b netd leave; }
 	wait_for leaves

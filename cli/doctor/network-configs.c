@@ -336,6 +336,15 @@ int doctor_check_cni_status(struct doctor *d, struct err *)
 
 /* ---- left-overs and leases ---------------------------------------------------------------------------------- */
 
+/* Returns "c1 eth0 of web", to be freed.  A truncated owner tag may lack any of the three names. */
+static char *describe_attachment(const struct inventory_endpoint *ep)
+{
+	return xasprintf("%s%s%s%s%s",
+			 *ep->display_name ? ep->display_name : "an unknown container",
+			 *ep->ifname ? " " : "", ep->ifname, *ep->network ? " of " : "",
+			 ep->network);
+}
+
 int doctor_check_stale_resources(struct doctor *d, struct err *e)
 {
 	AUTO_JSON json_t *stale = json_array(), *kept = json_array();
@@ -345,11 +354,14 @@ int doctor_check_stale_resources(struct doctor *d, struct err *e)
 
 	for (i = 0; i < d->inventory.n_endpoints; i++) {
 		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
+		AUTO_FREE char *attachment = NULL;
 
-		if (ep->state == INVENTORY_GONE && inventory_is_endpoint_listed(ep))
-			doctor_report(d, CAUSE_REMAINS,
-				      cause_arg_int((long long)json_array_size(ep->host_resources)),
-				      ep->container_id, ep->ifname, ep->network, ep->state_reason);
+		if (ep->state != INVENTORY_GONE || !inventory_is_endpoint_listed(ep))
+			continue;
+		attachment = describe_attachment(ep);
+		doctor_report(d, CAUSE_REMAINS,
+			      cause_arg_int((long long)json_array_size(ep->host_resources)),
+			      attachment, ep->state_reason);
 	}
 	r = gc_find_stale_host_state(d->host_conf, &d->store, stale, kept, e);
 	json_array_foreach(stale, i, resource)

@@ -232,7 +232,7 @@ WARN(BRIDGE_MTU, NULL, EDIT,
 
 WARN(LEFT_OVER, NULL, COMMAND, "{2} {3} is left over: {4}", "{1}")
 WARN(REMAINS, NULL, COMMAND,
-     "{1} leftover resources belong to {2} {3} of {4}: {5}; if this recurs, run `systemctl enable --now heddle-gc.timer`", "heddle gc")
+     "{1} leftover resources belong to {2}: {3}; if this recurs, run `systemctl enable --now heddle-gc.timer`", "heddle gc")
 WARN(RESULT_GONE, NULL, REPAIR,
      "{1} {2} of {3} has no cached result. That is expected if the plugin was called by hand. Otherwise its engine may not clean up fully "
      "when the container stops",

@@ -575,6 +575,17 @@ doctor_with_crio() {
 	assert_fixed
 }
 
+@test "remains that only a truncated owner tag names" {
+	local id
+	id=$(printf 'c%.0s' {1..64})
+	create home-network
+	attach --network home-network --name "$id" -p 8080:80
+	rm -r "$CACHE_DIR"/results/* "$CACHE_DIR/networks/home-network"
+	kill_container c1
+	finds garbage warning "belong to ${id:0:12}" "c of home-network: "
+	assert_fixed
+}
+
 @test "reports a lease outside its network's subnets" {
 	create --subnet 10.61.0.0/24 n
 	attach --network n

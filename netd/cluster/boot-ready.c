@@ -11,9 +11,14 @@
  * responding gateway suggests the former, without proving it.  If no host on the link responds, the
  * switch may not be forwarding on the new port yet (STP).  The node may have been forgotten in
  * either case, so it waits before it continues alone.
+ *
+ * A host without any address starts no container on an overlay, unless advertise is set.  It may be
+ * a clone, which cannot be detected before it has an address.  By then the stored rows of networks
+ * with published services would be in the kernel, and WireGuard would send to the members.
  */
 #define LOG_AREA "cluster"
 
+#include <errno.h>
 #include <stdio.h>
 
 #include "lib/base/text.h"
@@ -96,6 +101,13 @@ static bool continue_alone_after_timeout(struct cluster *c, ms_t now)
 	return true;
 }
 
+/* Whether the start has failed only for an address that advertise could have named. */
+static bool is_waiting_for_address(const struct cluster *c)
+{
+	return !c->gossip && c->sockets && c->start_or_join_error.errnum == EADDRNOTAVAIL &&
+	       !ip_is_set(&c->daemon->config.advertise_ip);
+}
+
 void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
 {
 	bool is_ready;
@@ -114,8 +126,17 @@ void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
 	else
 		is_ready = cluster_clone_original_address(c) ||
 			   now - readiness->started_at >= LINK_WAIT_MS;
-	if (is_ready)
-		declare_boot_ready(c);
+	if (!is_ready)
+		return;
+	if (is_waiting_for_address(c)) {
+		c->was_address_late = true;
+		log_warning(
+			"this host still has no address after %d s: containers on overlays fail "
+			"to start until it has one. If it always gets the same address, set "
+			"advertise in netd.conf",
+			LINK_WAIT_MS / 1000);
+	}
+	declare_boot_ready(c);
 }
 
 void cluster_call_when_boot_ready(struct cluster *c, void (*fn)(void))

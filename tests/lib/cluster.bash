@@ -134,7 +134,8 @@ host_renew_boot_id() {
 	on_host "$1" sh -ec 'cd /proc/sys/kernel/random; cat uuid >/run/boot_id; mount --bind /run/boot_id boot_id'
 }
 
-# host_off HOST: cut the power; host_on HOST [DISK]: boot with a new boot ID, and with DISK or its own disk
+# host_off HOST: cut the power; host_on HOST [DISK]: boot with a new boot ID, and with DISK or its own disk.
+# host_boot is host_on without netd.
 host_off() {
 	netd_is_running "$1" && netd_kill "$1"
 	disk_save "$1" "$BATS_TEST_TMPDIR/$1.disk"
@@ -144,7 +145,7 @@ host_off() {
 	wait_for no_port "$1"
 }
 
-host_on() {
+host_boot() {
 	local made=$HOSTS_MADE address
 	address=$(<"$BATS_TEST_TMPDIR/$1.ip")
 	HOSTS_MADE=$((${address##*.} - 1))
@@ -153,6 +154,10 @@ host_on() {
 	host_renew_boot_id "$1"
 	disk_restore "$1" "${2:-$BATS_TEST_TMPDIR/$1.disk}"
 	on_host "$1" tar -C /etc/cni -xf "$BATS_TEST_TMPDIR/$1.cni"
+}
+
+host_on() {
+	host_boot "$@"
 	netd_start "$1"
 }
 

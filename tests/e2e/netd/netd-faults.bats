@@ -285,11 +285,62 @@ try_on_all() {
 # clock_set HOST OFFSET: offset the wall clock of its netd
 clock_set() { echo "$2" | on_host "$1" tee /run/clock >/dev/null; }
 
-# netd_start_clocked HOST…: start netd with a clock that clock_set controls
+# netd_start_clocked HOST…: start netd with a clock that clock_set controls; with REAL_TIMERS=0, its timers follow that clock too
 netd_start_clocked() {
-	local -x LD_PRELOAD FAKETIME_TIMESTAMP_FILE=/run/clock FAKETIME_NO_CACHE=1 FAKETIME_DONT_FAKE_MONOTONIC=1
+	local -x LD_PRELOAD FAKETIME_TIMESTAMP_FILE=/run/clock FAKETIME_NO_CACHE=1 FAKETIME_DONT_FAKE_MONOTONIC=${REAL_TIMERS:-1}
 	LD_PRELOAD=$(ls /usr/lib/*/faketime/libfaketime.so.1)
 	netd_start "$@"
+}
+
+# start_without_address HOST [LINE…]: start netd with these settings, skip its wait of 70 s, and create the namespace c1
+start_without_address() {
+	on_host "$1" ip address flush dev eth0
+	netd_configure "$@"
+	clock_set "$1" +0
+	REAL_TIMERS=0 netd_start_clocked "$1"
+	clock_set "$1" +71
+	container_new "$1" c1
+}
+
+@test "a host whose address comes late is advised to set advertise, and a late clone displaces nobody" {
+	local address setting was
+	ls /usr/lib/*/faketime/libfaketime.so.1 || skip "no libfaketime"
+	warp_with_one_each a b
+	address=$(host_ip b)
+	host_off b
+	host_boot b
+	start_without_address b
+	wait_for log_has b 'still has no address after 70 s'
+	run_overlay ADD b warp c1
+	error_is 11 'no address to advertise'
+	on_host b ip address add "$address/24" dev eth0
+	wait_for phase_is b up
+	setting=$(heddle b doctor --json | jq -r '.[] | select(.severity == "note").mend' | grep -o 'advertise = [0-9.]*')
+
+	host_off b
+	host_boot b
+	start_without_address b "$setting"
+	wait_for cni_adds b warp c1
+	on_host b ip address add "$address/24" dev eth0
+	all_is_well warp a b
+	not grep advertise <(heddle b doctor)
+
+	# A clone with that setting runs containers too, but cannot gossip.  After a boot without the setting it is detected.
+	was=$(generation a b)
+	host_start c
+	disk_restore c "$BATS_TEST_TMPDIR/b.disk"
+	start_without_address c "$setting"
+	network_everywhere warp c
+	wait_for cni_adds c warp c1
+	on_host c ip address add "$(host_ip c)/24" dev eth0
+	container_misses c c1 "$(container_address a c1 4)"
+	netd_stop c
+	netd_configure c
+	on_host c rm /run/heddle/netd-ready
+	netd_start c
+	wait_for log_has c "another host runs with this node's key"
+	[[ $(generation a b) == "$was" ]]
+	all_is_well warp a b
 }
 
 @test "the cluster tolerates clock jumps of years in both directions" {

@@ -127,6 +127,10 @@ static int parse_endpoint_names(const struct jnode *params, const char *containe
  *
  * A reservation lasts until endpoint.commit or the end of the plugin's connection.  Other nodes may
  * have to transfer addresses first.
+ *
+ * endpoint.reserve is answered only when the endpoint is on the disk, or a netd that was killed
+ * could assign its addresses again.  The calls that have arrived together share one transaction
+ * (group commit), so a slow disk does not serialize parallel ADDs.
  */
 struct reserve_call {
 	struct deferred_call deferred;
@@ -354,7 +358,7 @@ static int try_reserve_endpoint(struct deferred_op *op, struct err *e)
 	for (size_t i = 0; i < n->def.net.n_subnets; i++)
 		if (ip_is_set(&call->allocated_ips[i]))
 			call->info.ips[call->info.n_ips++] = call->allocated_ips[i];
-	r = endpoints_add(n, &origin, &call->info, &call->endpoint, e);
+	r = endpoints_add(n, &origin, &call->info, STORE_LAZY, &call->endpoint, e);
 	/* The endpoint owns the addresses from here on. */
 	if (r == 0)
 		memset(call->allocated_ips, 0, sizeof(call->allocated_ips));
@@ -407,19 +411,61 @@ static void on_plugin_disconnect(struct control_watch *w)
 	endpoints_release(ep);
 }
 
-static void reply_to_endpoint_reserve(struct deferred_call *c, int r, const struct err *e)
+/* Write all waiting reservations in one transaction, and answer their calls. */
+static void flush_reservations(struct networks *nets)
+{
+	struct err flush_error = { 0 };
+	const int r = store_flush(nets->daemon->store, &flush_error);
+
+	ev_timer_stop(nets->daemon->loop, &nets->reservation_flush_timer);
+	for (struct endpoint *ep = nets->endpoints, *next; ep; ep = next) {
+		struct control_call *call = MOVE_PTR(ep->unanswered_reserve);
+
+		next = ep->next;
+		if (call && r < 0) {
+			struct err e = flush_error;
+
+			(void)err_wrap(&e, r, "reserve addresses for container %.12s",
+				       ep->container_id);
+			endpoints_discard(ep);
+			nets->counters.adds_refused++;
+			control_reply_error(call, &e);
+		} else if (call) {
+			nets->counters.adds_reserved++;
+			control_reply(call, endpoint_lease_json(ep));
+		}
+	}
+}
+
+static void on_reservation_flush_timer(struct ev_loop *, struct ev_timer *timer, int)
+{
+	flush_reservations(timer->data);
+}
+
+/* The plugin has disconnected.  on_plugin_disconnect() follows, and releases the endpoint. */
+static void forget_unanswered_reserve(void *ctx, struct control_call *)
+{
+	struct endpoint *ep = ctx;
+
+	ep->unanswered_reserve = NULL;
+}
+
+/* Answer a failed call now, and leave a successful one to flush_reservations(). */
+static void finish_endpoint_reserve(struct deferred_call *c, int r, const struct err *e)
 {
 	const struct reserve_call *call = (struct reserve_call *)c;
+	struct endpoint *ep = call->endpoint;
 
 	if (r < 0) {
 		call->nets->counters.adds_refused++;
 		control_reply_error(c->call, e);
 		return;
 	}
-	call->nets->counters.adds_reserved++;
-	call->endpoint->plugin_disconnect_watch.on_client_closed = on_plugin_disconnect;
-	control_watch(c->call, &call->endpoint->plugin_disconnect_watch);
-	control_reply(c->call, endpoint_lease_json(call->endpoint));
+	ep->plugin_disconnect_watch.on_client_closed = on_plugin_disconnect;
+	control_watch(c->call, &ep->plugin_disconnect_watch);
+	ep->unanswered_reserve = c->call;
+	control_set_cancel_callback(c->call, forget_unanswered_reserve, ep);
+	ev_timer_start(call->nets->daemon->loop, &call->nets->reservation_flush_timer);
 }
 
 static void free_endpoint_reserve_call(struct deferred_call *c)
@@ -448,7 +494,7 @@ static void handle_endpoint_reserve(void *ctx, struct control_call *call,
 	reserve = xcalloc(1, sizeof(*reserve));
 	reserve->deferred = (struct deferred_call){ { .step = try_reserve_endpoint },
 						    call,
-						    reply_to_endpoint_reserve,
+						    finish_endpoint_reserve,
 						    free_endpoint_reserve_call };
 	reserve->nets = nets;
 	if (parse_endpoint_reserve_params(params, reserve, &e) < 0) {
@@ -494,6 +540,21 @@ static bool parse_attachment_params(struct control_call *call, const struct jnod
 	return r == 0;
 }
 
+/*
+ * As endpoints_find_or_fail(), for a method that reveals the addresses: they are on the disk even if
+ * the client has not waited for the answer to endpoint.reserve.
+ */
+static struct endpoint *find_stored_endpoint(struct networks *nets, const struct owner *owner,
+					     struct err *e)
+{
+	const struct endpoint *ep = endpoints_find_by_key(nets, owner->tag);
+
+	if (ep && ep->unanswered_reserve)
+		flush_reservations(nets);
+
+	return endpoints_find_or_fail(nets, owner, e);
+}
+
 /* ---- commit -------------------------------------------------------------- */
 
 struct commit_call {
@@ -535,7 +596,7 @@ static void handle_endpoint_commit(void *ctx, struct control_call *call, const s
 	if (!networks_require_cluster_up(nets, call) ||
 	    !parse_attachment_params(call, params, &owner))
 		return;
-	ep = endpoints_find_or_fail(nets, &owner, &e);
+	ep = find_stored_endpoint(nets, &owner, &e);
 	if (!ep || endpoints_attach_and_publish(ep, &e) < 0) {
 		control_reply_error(call, &e);
 		return;
@@ -587,7 +648,7 @@ static void handle_endpoint_check(void *ctx, struct control_call *call, const st
 	if (!networks_require_cluster_up(nets, call) ||
 	    !parse_attachment_params(call, params, &owner))
 		return;
-	ep = endpoints_find_or_fail(nets, &owner, &e);
+	ep = find_stored_endpoint(nets, &owner, &e);
 	if (!ep) {
 		control_reply_error(call, &e);
 		return;
@@ -906,6 +967,10 @@ void endpoint_methods_register(struct networks *nets)
 		{ 0 },
 	};
 
+	/* It fires in the loop's next iteration, after the requests that have arrived by then. */
+	ev_timer_init(&nets->reservation_flush_timer, on_reservation_flush_timer, 0, 0);
+	ev_set_priority(&nets->reservation_flush_timer, EV_MINPRI);
+	nets->reservation_flush_timer.data = nets;
 	control_register_methods(nets->daemon->control, methods, nets);
 	node_drain_register_methods(nets);
 	engine_health_init(nets);

@@ -84,7 +84,7 @@ static int restore_endpoint(struct cluster_network *n, const char *conflist_name
 		r = ipam_mark_address_used(n, &info->ips[i], e);
 	if (r < 0)
 		return r;
-	r = endpoints_add(n, &origin, info, &ep, e);
+	r = endpoints_add(n, &origin, info, STORE_DURABLE, &ep, e);
 	if (r < 0)
 		return r;
 	r = endpoints_attach_and_publish(ep, e);

@@ -5,7 +5,7 @@
 # Cluster faults: no avoidable packet loss, no duplicate address, no lost network, and automatic recovery.
 #
 # covers: overlay/{blocks,rows}/* netd/cluster/{boot-ready,clock-jump-detect,gossip-lifecycle,start-mode}.c
-# covers: netd/networks/{endpoint-restore,endpoints,ipam,vip}.c netd/node/{link-liveness,lmdb-store}.*
+# covers: netd/networks/{endpoint-methods,endpoint-restore,endpoints,ipam,vip}.c netd/node/{link-liveness,lmdb-store}.*
 
 load ../../lib/cluster
 
@@ -380,6 +380,8 @@ start_without_address() {
 	until disk_refuses; do ((LATE < 500)); done
 	echo "$output"
 	[[ $output == *"No space left"* ]]
+	not in_container b "late-$LATE" ip link show dev eth0
+	has_no_endpoint b "late-$LATE"
 	will_reach a c1 "$(container_address b c1 4)"
 	overlay_attach a warp c2
 	will_reach b c1 "$(container_address a c2 4)"
@@ -391,6 +393,10 @@ start_without_address() {
 	all_is_well warp a b
 }
 
+has_no_endpoint() {
+	netd_refused "$1" endpoint.check "{\"owner\": \"warp\", \"container\": \"$2-$1\", \"ifname\": \"eth0\"}" "no such endpoint"
+}
+
 cni_adds() {
 	run_overlay ADD "$@"
 	[[ $status -eq 0 ]]
@@ -398,16 +404,22 @@ cni_adds() {
 
 # ---- killed at any point --------------------------------------------------------------------
 
-# killed_at HOST CALL N COMMAND…: kill netd in its Nth system call CALL on its data, if it makes that many
-killed_at() {
-	local host=$1 call=$2 n=$3 tracer
+# with_fault HOST CALL FAULT COMMAND…: while COMMAND runs, strace injects FAULT into netd's system call CALL
+with_fault() {
+	local host=$1 call=$2 fault=$3 tracer
 	shift 3
-	strace -qq -f -p "${NETD_PIDS[$host]}" -o /dev/null -e trace="$call" -e inject="$call:signal=SIGKILL:when=$n" 3>&- &
+	strace -qq -f -p "${NETD_PIDS[$host]}" -o /dev/null -e trace="$call" -e inject="$call:$fault" 3>&- &
 	tracer=$!
 	wait_for is_traced_or_gone "$host"
 	"$@"
 	kill "$tracer" 2>/dev/null || :
 	wait "$tracer" || :
+}
+
+# killed_at HOST CALL N COMMAND…: kill netd in its Nth system call CALL on its data, if it makes that many
+killed_at() {
+	local host=$1
+	with_fault "$host" "$2" "signal=SIGKILL:when=$3" "${@:4}"
 	netd_answers "$host" && return
 	netd_reap "$host" || :
 	netd_start "$host"
@@ -453,6 +465,100 @@ kill_points() {
 		overlay_attach b warp "after-$n"
 	done
 	all_is_well warp a b
+}
+
+# queue_adds CONTAINER…: suspend a's netd, and start ADDs that it finds all at once after finish_adds
+queue_adds() {
+	local name
+	ADDS=()
+	netd_signal a STOP
+	for name; do
+		container_new a "$name"
+		cni_run ADD a warp "$name" >"$BATS_TEST_TMPDIR/$name.result" 3>&- &
+		ADDS+=($!)
+	done
+	wait_for requests_are_unread $#
+}
+
+requests_are_unread() { (($(on_host a ss -Hxp state established | awk '$3 > 0 && /"overlay"/' | wc -l) == $1)); }
+
+# finish_adds: sets FAILED_ADDS to their number
+finish_adds() {
+	local pid
+	FAILED_ADDS=0
+	netd_signal a CONT
+	for pid in "${ADDS[@]}"; do wait "$pid" || ((++FAILED_ADDS)); done
+}
+
+# request ID METHOD CONTAINER: print a line for the control socket
+request() {
+	printf '{"id": %d, "method": "%s", "params": {"network": "warp", "owner": "warp", "container": "%s-a", "ifname": "eth0"}}\n' "$@"
+}
+
+@test "parallel ADDs share a flush; if it fails, they all fail and leave nothing behind" {
+	local commits name
+	warp_with_one_each a
+	commits=$(netd_metric a heddle_netd_store_commits_total)
+	queue_adds p{1..6}
+	finish_adds
+	((FAILED_ADDS == 0))
+	# The store's timer may add a transaction before theirs, and one after it.
+	(($(netd_metric a heddle_netd_store_commits_total) - commits <= 3))
+
+	# With nothing pending, theirs is the first write to fail.
+	wait_for not netd_counted a heddle_netd_store_waiting_changes 1
+	CNI_ARGS='IgnoreUnknown=1;IP=10.77.0.99' queue_adds full1
+	with_fault a fdatasync error=ENOSPC finish_adds
+	wait_for not netd_counted a heddle_netd_store_trouble 1
+	queue_adds full2 full3
+	with_fault a fdatasync error=ENOSPC finish_adds
+	((FAILED_ADDS == 2))
+	for name in full{1..3}; do
+		grep "reserve addresses for container $name-a: .*No space left" "$BATS_TEST_TMPDIR/$name.result"
+		not in_container a "$name" ip link show dev eth0
+		has_no_endpoint a "$name"
+	done
+	CNI_ARGS='IgnoreUnknown=1;IP=10.77.0.99' wait_for cni_adds a warp full2
+	all_is_well warp a
+}
+
+@test "a reservation that waits for the flush can be checked, released and abandoned" {
+	local answers=$BATS_TEST_TMPDIR/answers
+	warp_with_one_each a
+	{
+		request 1 endpoint.reserve checked
+		request 2 endpoint.check checked
+		request 3 endpoint.reserve released
+		request 4 endpoint.release released
+		request 5 endpoint.reserve abandoned
+	} >"$BATS_TEST_TMPDIR/requests"
+	# netd finds the requests and the end of the connection together.
+	netd_signal a STOP
+	on_host a socat -t 60 - UNIX-CONNECT:/run/heddle/netd.sock <"$BATS_TEST_TMPDIR/requests" >"$answers" 3>&- &
+	has_sent_all() { on_host a ss -Hxpe | grep '"socat"' | grep -qF -- '<--'; }
+	wait_for has_sent_all
+	netd_signal a CONT
+	wait $!
+	[[ $(jq -r '"\(.id):\(.error.code // "ok")"' "$answers" | xargs) == '1:ok 2:ok 3:11 4:ok' ]]
+	has_no_endpoint a abandoned
+	all_is_well warp a
+}
+
+# The host is alone, so no peer can return what its disk lacks.  All containers stay until the check at the end.
+@test "no address is assigned twice if netd is killed at any step of parallel ADDs" {
+	local call n pid
+	warp_with_one_each a
+	killed_at a fdatasync 1 not netd_ask a endpoint.reserve '{"network": "warp", "container": "early", "ifname": "eth0"}'
+	for call in pwrite64,writev fdatasync sendto; do
+		for ((n = 1; n <= 50; n++)); do
+			pid=${NETD_PIDS[a]}
+			queue_adds "${call%%,*}-$n-"{1,2}
+			killed_at a "$call" "$n" finish_adds
+			[[ ${NETD_PIDS[a]} == "$pid" ]] && break
+		done
+		((n > 1 && FAILED_ADDS == 0))
+	done
+	all_is_well warp a
 }
 
 # service_or_not HOST NAME: ignore the result

@@ -38,6 +38,13 @@ bench-overlay: deps-bench-overlay netd plugins
 .PHONY: deps-bench-overlay
 deps-bench-overlay: ; @$(call need,$(DEPS_DEMO) python3 curl)
 
+# Parallel ADDs to an overlay on a disk that is slow to flush: half a minute.  BENCH_OTHER is the build directory of another
+# release, to compare with.
+.PHONY: bench-slow-flush deps-bench-slow-flush
+deps-bench-slow-flush: ; @$(call need,$(DEPS_DEMO) python3 strace)
+bench-slow-flush: deps-bench-slow-flush netd plugins $(BUILD)/ask
+	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/slow-flush $(or $(ROUNDS),15) $(BENCH_OTHER)
+
 # Per-packet cost, compared with host networking and other stacks.  Each part replaces its section of the page.
 PACKETS = PYTHONDONTWRITEBYTECODE=1 tests/bench/packets.py -r $(UPSTREAM_CNI) -v $(UPSTREAM_VERSION) $(if $(PEER_NETAVARK),-a $(PEER_NETAVARK))
 .PHONY: bench-packets bench-packets-time bench-packets-swarm bench-packets-instructions bench-packets-needs

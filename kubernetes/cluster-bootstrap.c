@@ -211,13 +211,12 @@ struct plan bootstrap_plan_next_step(const struct bootstrap_view *v)
 				      "InternalIP or ExternalIP");
 	if (strcmp(phase, "up") == 0)
 		return plan_bootstrap_as_member(v);
-	/* After a reboot, the host may get its address late. */
-	if (json_is_true(json_object_get(v->cluster_status, "member")))
-		return make_wait_plan("netd is not in its cluster yet");
-	if (strcmp(phase, "none") == 0)
+	/* A member has the phase "none" too while it cannot start, as on a clone. */
+	if (strcmp(phase, "none") == 0 &&
+	    !json_is_true(json_object_get(v->cluster_status, "member")))
 		return plan_bootstrap_as_nonmember(v);
 
-	return make_wait_plan("netd is joining or leaving its cluster");
+	return make_wait_plan(v->netd_reason);
 }
 
 /* ---- lists ------------------------------------------------------------------------------- */

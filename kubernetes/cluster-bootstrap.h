@@ -53,6 +53,7 @@ struct bootstrap_view {
 	const char *own_name;		     /* this node's name in netd's cluster */
 	const char *old_release_member_name; /* its legacy member name (node-cache.h), or NULL */
 	const json_t *cluster_status;	     /* netd's status, "cluster" */
+	const char *netd_reason;	     /* why netd is not ready */
 	const json_t *members;		     /* netd's node.list */
 	const json_t *node_addresses;	     /* Nodes: member name -> address */
 	const json_t *secret;		     /* the Secret's decoded data; NULL: no Secret */

@@ -33,6 +33,7 @@
 #define RECLEAR_MAX_S 300.
 
 #define READY_CONDITION "HeddleReady"
+#define SERVES_NODE	"heddle's pod serves this node"
 
 struct health {
 	struct http_server server;
@@ -43,11 +44,11 @@ struct health {
 	struct api_transfer *patch; /* in flight; or NULL */
 	struct err patch_error;	    /* why the last one failed; empty: it did not */
 	double backoff_s;
-	double retry_at;   /* ev_now() before which no PATCH is sent */
-	double patched_at; /* ev_now() of the last PATCH, or of the start */
-	struct err logged_reason,
-		published_reason; /* the reasons in the log and in the last PATCH; empty: ready */
-	bool is_published;	  /* the last PATCH has succeeded */
+	double retry_at;	      /* ev_now() before which no PATCH is sent */
+	double patched_at;	      /* ev_now() of the last PATCH, or of the start */
+	struct err logged_reason;     /* the reason in the log; empty: ready */
+	char *published_message;      /* of HeddleReady in the last PATCH; NULL before the first */
+	bool is_published;	      /* the last PATCH has succeeded */
 	bool is_clearing_unavailable; /* the last PATCH sets NetworkUnavailable to False */
 	bool has_cleared_unavailable; /* such a PATCH has succeeded */
 	double cleared_at, reclear_s; /* its ev_now(), and the time until the next may follow */
@@ -67,7 +68,7 @@ static const char *get_node_not_ready_reason(const struct health *h)
 	    h->patch_error.msg[0])
 		return h->patch_error.msg;
 
-	return n->peer_pod_route_error.msg[0] ? n->peer_pod_route_error.msg : NULL;
+	return n->degraded_reason.msg[0] ? n->degraded_reason.msg : NULL;
 }
 
 static unsigned int serve_health_page(void *ctx, const char *, const char *url, char **ret)
@@ -174,14 +175,26 @@ static void patch_node_conditions(struct health *h, json_t *first, json_t *secon
 					 h);
 }
 
+/* @why: empty if the node is ready.  Return: the message of HeddleReady, owned by the caller. */
+static char *format_ready_message(const struct node *n, const struct err *why)
+{
+	const char *mismatch = n->pod_cidr_mismatch.msg, *separator = *mismatch ? "; " : "";
+
+	if (!why->msg[0] && *n->overlay_addresses)
+		return xasprintf(SERVES_NODE ", which reaches pods from %s%s%s",
+				 n->overlay_addresses, separator, mismatch);
+
+	return xasprintf("%s%s%s", why->msg[0] ? why->msg : SERVES_NODE, separator, mismatch);
+}
+
 /* Publish @why (empty: ready) if it is new, and clear NetworkUnavailable once pods can start. */
 static void publish_readiness(struct health *h, const struct err *why)
 {
-	static const char serves[] = "heddle's pod serves this node";
+	AUTO_FREE char *message = format_ready_message(h->node, why);
 	const double now = ev_now(h->node->loop);
 	const bool must_clear = !h->has_cleared_unavailable && !h->node->not_ready_reason.msg[0],
 		   ready = !why->msg[0];
-	const bool is_new = !h->is_published || strcmp(why->msg, h->published_reason.msg) != 0;
+	const bool is_new = !h->is_published || strcmp(message, h->published_message) != 0;
 
 	/* Pods wait for this PATCH, so earlier failures, as of a booting API server, do not count. */
 	if (must_clear && !h->is_clearing_unavailable && !h->patch)
@@ -189,15 +202,15 @@ static void publish_readiness(struct health *h, const struct err *why)
 	if (h->patch || now < h->retry_at || api_retry_after_s(h->node->api) > 0 ||
 	    !(must_clear || (is_new && (ready || now - h->patched_at >= SETTLE_S))))
 		return;
-	h->published_reason = *why;
+	free(h->published_message);
+	h->published_message = xstrdup(message);
 	h->patched_at = now;
 	h->is_clearing_unavailable = must_clear;
 	patch_node_conditions(h,
 			      build_condition(READY_CONDITION, ready,
-					      ready ? "HeddleIsUp" : "HeddleIsNotReady",
-					      ready ? serves : why->msg),
+					      ready ? "HeddleIsUp" : "HeddleIsNotReady", message),
 			      must_clear ? build_condition("NetworkUnavailable", false,
-							   "HeddleIsUp", serves)
+							   "HeddleIsUp", SERVES_NODE)
 					 : NULL);
 }
 
@@ -221,7 +234,7 @@ static void on_node_condition_timer(struct ev_loop *loop, ev_timer *t, int)
 {
 	struct health *h = t->data;
 	const struct err *why = h->node->not_ready_reason.msg[0] ? &h->node->not_ready_reason
-								 : &h->node->peer_pod_route_error;
+								 : &h->node->degraded_reason;
 
 	if (h->stopping) {
 		ev_break(loop, EVBREAK_ALL);
@@ -292,5 +305,6 @@ void health_server_close(struct health *h)
 		return;
 	ev_timer_stop(h->node->loop, &h->timer);
 	http_server_stop(&h->server);
+	free(h->published_message);
 	free(h);
 }

@@ -10,10 +10,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "kubernetes/api/http-client.h"
 #include "kubernetes/node-cache.h"
 #include "kubernetes/cluster-bootstrap.h"
+#include "kubernetes/condition-messages.h"
 #include "kubernetes/pod-network-config.h"
 #include "kubernetes/policy/agent.h"
 #include "lib/base/cleanup.h"
@@ -40,8 +42,9 @@
 #define SEEDS_MAX   32	  /* netd's limit */
 #define TOKEN_TTL_S 86400 /* long, to tolerate clock skew */
 
-#define SECRET "heddle-cluster"
-#define BASE64 sodium_base64_VARIANT_ORIGINAL
+#define SECRET		    "heddle-cluster"
+#define KUBEADM_CONFIG_PATH "/api/v1/namespaces/kube-system/configmaps/kubeadm-config"
+#define BASE64		    sodium_base64_VARIANT_ORIGINAL
 
 /* The Secret that all nodes read and write; see cluster-bootstrap.h. */
 struct agent_secret {
@@ -63,13 +66,14 @@ struct agent {
 	struct nodes nodes;
 	bool nodes_synced;
 	json_t *netd_status, *members; /* netd's last responses */
-	bool has_pod_network;
-	char network_id[65];	     /* its id */
-	json_t *overlapping_network; /* the network if it overlaps a node's own subnet; else NULL */
+	json_t *pod_network;	       /* from netd's network.list; NULL: there is none */
+	char *kubeadm_cidrs; /* kubeadm's podSubnet; "": it has none; NULL: not read yet */
+	bool is_reading_kubeadm_cidrs;
 	ev_timer timer;
 	bool has_request_in_flight; /* a request is in flight */
 	unsigned int n_forgetting;
 	enum plan_step last_step;
+	struct err last_step_error; /* empty: that step has not failed */
 	struct identity unseal_key; /* one-time key pair for unsealing the cluster key */
 	struct {
 		uint64_t steps, failed, forgotten;
@@ -225,10 +229,16 @@ static void on_secret_watch_synced(void *ctx)
 
 /* ---- steps ------------------------------------------------------------------------------ */
 
+/* Losing a race for the Secret is no failure. */
+static bool is_step_failure(int r)
+{
+	return r < 0 && r != -ESTALE && r != -EEXIST;
+}
+
 static void finish_bootstrap_step(struct agent *a, int r, const struct err *e)
 {
 	a->has_request_in_flight = false;
-	if (r < 0 && r != -ESTALE && r != -EEXIST) {
+	if (is_step_failure(r)) {
 		a->counters.failed++;
 		log_warning("%s", e->msg);
 		a->node->not_ready_reason = *e;
@@ -240,7 +250,10 @@ static void finish_bootstrap_step(struct agent *a, int r, const struct err *e)
 /* Completion callback of most steps, for both netd and the API server. */
 static void on_bootstrap_step_response(void *ctx, int r, json_t *, const struct err *e)
 {
-	finish_bootstrap_step(ctx, r, e);
+	struct agent *a = ctx;
+
+	a->last_step_error = is_step_failure(r) ? *e : (struct err){ 0 };
+	finish_bootstrap_step(a, r, e);
 }
 
 static void call_netd(struct agent *a, const char *method, json_t *params, int timeout_s,
@@ -380,21 +393,72 @@ static void create_pod_network(struct agent *a, const char *cidrs)
 	int r = pod_network_build_create_params(cidrs, &params, &e);
 
 	if (r < 0)
-		finish_bootstrap_step(a, r, &e);
+		on_bootstrap_step_response(a, r, NULL, &e);
 	else
 		call_netd(a, "network.create", params, REQUEST_S, on_bootstrap_step_response);
 }
 
-static void on_kubeadm_config(void *ctx, int r, json_t *answer, const struct err *e)
+/* @config: the ConfigMap kubeadm-config; NULL: there is none */
+static void store_kubeadm_cidrs(struct agent *a, const json_t *config)
+{
+	const char *yaml = json_text(json_object_get(config, "data"), "ClusterConfiguration");
+
+	free(a->kubeadm_cidrs);
+	a->kubeadm_cidrs = pod_network_parse_kubeadm_subnet(yaml) ?: xstrdup("");
+}
+
+static void on_kubeadm_config_for_create(void *ctx, int r, json_t *answer, const struct err *e)
 {
 	struct agent *a = ctx;
-	AUTO_FREE char *cidrs = pod_network_parse_kubeadm_subnet(
-		json_text(json_object_get(answer, "data"), "ClusterConfiguration"));
 
+	if (r == -EAGAIN) {
+		on_bootstrap_step_response(a, r, NULL, e);
+		return;
+	}
+	store_kubeadm_cidrs(a, answer);
+	create_pod_network(a, a->kubeadm_cidrs);
+}
+
+/* ---- notes in the Node's condition ----------------------------------------- */
+
+static void update_condition_notes(struct agent *a)
+{
+	struct node *node = a->node;
+	AUTO_FREE char *addresses = condition_format_node_addresses(a->pod_network);
+	struct err mismatch = { 0 };
+
+	snprintf(node->overlay_addresses, sizeof(node->overlay_addresses), "%s", addresses);
+	if (*node->settings->pod_cidr)
+		condition_check_pod_cidr(a->pod_network, node->settings->pod_cidr, "heddle",
+					 &mismatch);
+	else if (a->kubeadm_cidrs)
+		condition_check_pod_cidr(a->pod_network, a->kubeadm_cidrs, "kubeadm-config",
+					 &mismatch);
+	if (mismatch.msg[0] && strcmp(mismatch.msg, node->pod_cidr_mismatch.msg) != 0)
+		log_warning("%s", mismatch.msg);
+	node->pod_cidr_mismatch = mismatch;
+}
+
+static void on_kubeadm_config_for_notes(void *ctx, int r, json_t *answer, const struct err *)
+{
+	struct agent *a = ctx;
+
+	a->is_reading_kubeadm_cidrs = false;
 	if (r == -EAGAIN)
-		finish_bootstrap_step(a, r, e);
-	else
-		create_pod_network(a, cidrs ? cidrs : "");
+		return;
+	store_kubeadm_cidrs(a, answer);
+	update_condition_notes(a);
+}
+
+/* The request runs beside the reconcile loop, because readiness must not wait for it. */
+static void read_kubeadm_cidrs_once(struct agent *a)
+{
+	if (*a->node->settings->pod_cidr || a->kubeadm_cidrs || a->is_reading_kubeadm_cidrs ||
+	    api_retry_after_s(a->node->api) > 0)
+		return;
+	a->is_reading_kubeadm_cidrs = true;
+	api_send_json_request(a->node->api, "GET", KUBEADM_CONFIG_PATH, NULL,
+			      on_kubeadm_config_for_notes, a);
 }
 
 /* ---- readiness for pods ---------------------------------------------------- */
@@ -405,9 +469,9 @@ static void explain_leftover_bridge(const struct agent *a, struct err *why)
 	AUTO_FREE char *advice = NULL;
 	struct leftover_bridge b;
 
-	if (!a->overlapping_network ||
-	    !kubernetes_node_find_leftover_bridge(a->overlapping_network,
-						  a->node->settings->cni_conf_dir, &b))
+	if (!json_object_get(a->pod_network, "hidesLAN") ||
+	    !kubernetes_node_find_leftover_bridge(a->pod_network, a->node->settings->cni_conf_dir,
+						  &b))
 		return;
 	if (*b.config_file_name)
 		advice = xasprintf("remove the CNI config %s, which names it, and delete its pods",
@@ -423,31 +487,72 @@ static void explain_leftover_bridge(const struct agent *a, struct err *why)
 		b.name, b.address, advice);
 }
 
-/* After a power failure, netd may have to wait for other nodes before it can allocate addresses. */
+/* Whether this node refuses the pods' network because of a LAN or a local network. */
+static bool has_refusing_overlap(const struct agent *a)
+{
+	const json_t *lan;
+	size_t i;
+
+	json_array_foreach(json_object_get(a->pod_network, "lans"), i, lan)
+		if (strcmp(json_text(lan, "node"), a->own_member_name) == 0 &&
+		    json_is_true(json_object_get(lan, "refuses")))
+			return true;
+
+	return false;
+}
+
+/*
+ * Publish the conflist if pods can start, or else set @e.  After a power failure, netd may have to
+ * wait for other nodes before it can allocate addresses.
+ * @refusal: the error of endpoint.status; NULL: none
+ */
+static void publish_conflist_if_ready(const struct agent *a, const struct err *refusal,
+				      struct err *e)
+{
+	const struct settings *s = a->node->settings;
+	const char *policy_not_ready_reason = policy_agent_not_ready_reason(a->node->policy_agent);
+	char bridge[IFNAMSIZ];
+	int r;
+
+	if (condition_check_netd_ready(a->netd_status, s->namespace, e) < 0)
+		return;
+	if (refusal) {
+		err_msg(e, EAGAIN, "%s%s", refusal->msg,
+			has_refusing_overlap(a)
+				? ". In Kubernetes, choose another pod CIDR, " CONDITION_REINSTALL
+				: "");
+		return;
+	}
+	if (policy_not_ready_reason) {
+		err_msg(e, EAGAIN, "%s", policy_not_ready_reason);
+		return;
+	}
+	snprintf(bridge, sizeof(bridge), "hb-%.12s", json_text(a->pod_network, "id"));
+	r = pod_network_publish_conflist(s->cni_conf_dir, bridge, pod_network_overlay_conflist(),
+					 e);
+	/* netd's attempt to create an interface has loaded the module, if there is one. */
+	if (r == -EAGAIN)
+		condition_check_network_joined(a->netd_status, a->pod_network,
+					       access("/sys/module/wireguard", F_OK) == 0, e);
+	else if (r < 0)
+		log_error("%s", e->msg);
+}
+
 static void on_pod_network_status(void *ctx, int r, json_t *, const struct err *e)
 {
 	struct agent *a = ctx;
-	const char *why = json_string_value(json_object_get(a->netd_status, "why"));
-	const char *policy_not_ready_reason = policy_agent_not_ready_reason(a->node->policy_agent);
-	struct err step_error = { 0 };
-	char bridge[IFNAMSIZ];
+	struct err why = { 0 }, degraded = { 0 };
 
 	a->has_request_in_flight = false;
-	snprintf(bridge, sizeof(bridge), "hb-%.12s", a->network_id);
-	if (r < 0)
-		step_error = *e;
-	else if (!json_is_true(json_object_get(a->netd_status, "ready")))
-		err_msg(&step_error, EAGAIN, "%s", why ? why : "netd is not ready");
-	else if (policy_not_ready_reason)
-		err_msg(&step_error, EAGAIN, "%s", policy_not_ready_reason);
-	else if (pod_network_publish_conflist(a->node->settings->cni_conf_dir, bridge,
-					      pod_network_overlay_conflist(), &step_error) < 0 &&
-		 step_error.errnum != EAGAIN)
-		log_error("%s", step_error.msg);
-	if (step_error.msg[0])
-		explain_leftover_bridge(a, &step_error);
-	a->node->not_ready_reason = step_error;
-	timer_restart(a->node->loop, &a->timer, step_error.msg[0] ? RETRY_S : IDLE_S);
+	publish_conflist_if_ready(a, r < 0 ? e : NULL, &why);
+	if (why.msg[0])
+		explain_leftover_bridge(a, &why);
+	a->node->not_ready_reason = why;
+	/* endpoint.status ignores this: it also answers CNI STATUS, whose failure evicts pods. */
+	condition_check_encryption(a->pod_network, a->node->settings->namespace, &degraded);
+	a->node->degraded_reason = degraded;
+	timer_restart(a->node->loop, &a->timer,
+		      why.msg[0] || !*a->node->overlay_addresses ? RETRY_S : IDLE_S);
 }
 
 static void on_node_forgotten(void *ctx, int r, json_t *, const struct err *e)
@@ -543,13 +648,12 @@ static void execute_bootstrap_step(struct agent *a, const struct plan *p,
 		if (*a->node->settings->pod_cidr)
 			create_pod_network(a, a->node->settings->pod_cidr);
 		else
-			api_send_json_request(
-				a->node->api, "GET",
-				"/api/v1/namespaces/kube-system/configmaps/kubeadm-config", NULL,
-				on_kubeadm_config, a);
+			api_send_json_request(a->node->api, "GET", KUBEADM_CONFIG_PATH, NULL,
+					      on_kubeadm_config_for_create, a);
 		break;
 	case PLAN_SERVE:
 		forget_removed_nodes(a, v);
+		read_kubeadm_cidrs_once(a);
 		call_netd(a, "endpoint.status", json_pack("{s:s}", "network", PODS_NETWORK),
 			  REQUEST_S, on_pod_network_status);
 		break;
@@ -560,6 +664,7 @@ static void execute_bootstrap_step(struct agent *a, const struct plan *p,
 
 static void run_next_bootstrap_step(struct agent *a)
 {
+	struct err netd_reason = { 0 };
 	const struct bootstrap_view v = {
 		.own_name = a->own_member_name,
 		.old_release_member_name =
@@ -569,6 +674,7 @@ static void run_next_bootstrap_step(struct agent *a)
 				? a->legacy_name
 				: NULL,
 		.cluster_status = json_object_get(a->netd_status, "cluster"),
+		.netd_reason = netd_reason.msg,
 		.members = a->members,
 		.node_addresses = a->nodes.address_by_member,
 		.secret = a->secret.values,
@@ -578,10 +684,18 @@ static void run_next_bootstrap_step(struct agent *a)
 			nodes_any_other_is_ready(&a->nodes, a->node->settings->node_name),
 		.secret_wait_expired = ev_now(a->node->loop) - a->secret.founder_changed_at >
 				       STALLED_S,
-		.has_pod_network = a->has_pod_network,
+		.has_pod_network = a->pod_network,
 	};
-	const struct plan p = bootstrap_plan_next_step(&v);
+	struct plan p;
 
+	/* An empty reason would make a waiting node ready. */
+	if (condition_check_netd_ready(a->netd_status, a->node->settings->namespace,
+				       &netd_reason) == 0)
+		err_msg(&netd_reason, EAGAIN, "netd is not in its cluster yet");
+	update_condition_notes(a);
+	p = bootstrap_plan_next_step(&v);
+	if (p.step != a->last_step)
+		a->last_step_error = (struct err){ 0 };
 	if (p.step != a->last_step && p.step != PLAN_WAIT)
 		log_info("%s", step_descriptions[p.step]);
 	a->last_step = p.step;
@@ -593,7 +707,10 @@ static void run_next_bootstrap_step(struct agent *a)
 	a->has_request_in_flight = true;
 	if (p.step != PLAN_SERVE) {
 		a->counters.steps++;
-		err_msg(&a->node->not_ready_reason, EAGAIN, "%s", step_descriptions[p.step]);
+		/* A retry may take a minute, during which the last error is still the reason. */
+		err_msg(&a->node->not_ready_reason, EAGAIN, "%s",
+			a->last_step_error.msg[0] ? a->last_step_error.msg
+						  : step_descriptions[p.step]);
 	}
 	execute_bootstrap_step(a, &p, &v);
 }
@@ -611,15 +728,13 @@ static void on_netd_network_list(void *ctx, int r, json_t *answer, const struct 
 		finish_bootstrap_step(a, r, e);
 		return;
 	}
-	a->has_pod_network = false;
+	json_decref(MOVE_PTR(a->pod_network));
 	json_array_foreach(json_object_get(answer, "networks"), i, n) {
 		if (strcmp(json_text(n, "name"), PODS_NETWORK) != 0 ||
 		    json_is_true(json_object_get(n, "removed")))
 			continue;
-		snprintf(a->network_id, sizeof(a->network_id), "%s", json_text(n, "id"));
-		a->has_pod_network = true;
-		json_decref(a->overlapping_network);
-		a->overlapping_network = json_object_get(n, "hidesLAN") ? json_incref(n) : NULL;
+		json_decref(a->pod_network);
+		a->pod_network = json_incref(n);
 	}
 	run_next_bootstrap_step(a);
 }
@@ -659,7 +774,7 @@ static void on_netd_status(void *ctx, int r, json_t *answer, const struct err *e
 	}
 	json_decref(a->members);
 	a->members = NULL;
-	a->has_pod_network = false;
+	json_decref(MOVE_PTR(a->pod_network));
 	a->has_request_in_flight = false;
 	run_next_bootstrap_step(a);
 }
@@ -744,6 +859,7 @@ void agent_stop_overlay_mode(struct agent *a)
 	nodes_cache_clear(&a->nodes);
 	json_decref(a->netd_status);
 	json_decref(a->members);
-	json_decref(a->overlapping_network);
+	json_decref(a->pod_network);
+	free(a->kubeadm_cidrs);
 	free(a);
 }

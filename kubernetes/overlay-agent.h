@@ -14,6 +14,7 @@
 #include <stdbool.h>
 
 #include "lib/base/err.h"
+#include "lib/base/ip.h"
 
 struct agent;
 struct api;
@@ -47,8 +48,14 @@ struct node {
 	const struct settings *settings;
 	const struct policy_agent *policy_agent; /* pods start once these are enforced */
 	struct err not_ready_reason;		 /* why pods cannot start; empty: they can */
-	/* why pods of some other node are unreachable; empty: none is */
-	struct err peer_pod_route_error;
+	/*
+	 * A fault that fails only /readyz and HeddleReady, and leaves the conflist and
+	 * NetworkUnavailable alone: a missing route, or "encrypt = all".  Empty: none.
+	 */
+	struct err degraded_reason;
+	/* For the message of HeddleReady, without an effect on readiness; empty: none. */
+	char overlay_addresses[2 * IP_STRLEN + sizeof(" and ")];
+	struct err pod_cidr_mismatch;
 	/* why the Node has NetworkUnavailable; empty: it has not */
 	struct err network_unavailable_reason;
 	double netd_seen_at; /* time of netd's last response; 0: netd is not needed */
@@ -95,7 +102,8 @@ void routes_mode_stop(struct routes *routes); /* @routes may be NULL */
  * backoff.
  *
  * The kubelet drops the body of /readyz, so the reason also goes to the log and to the Node's
- * condition HeddleReady, which has no effect on scheduling.
+ * condition HeddleReady, which has no effect on scheduling.  Its message also has the node's
+ * addresses in the overlay, and a pod CIDR that is ignored.
  *
  * Source: Kubernetes, "Taints and Tolerations": "Taint Nodes by Condition".
  */

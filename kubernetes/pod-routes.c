@@ -446,7 +446,8 @@ static void leave_overlay_if_idle(void *ctx, int r, json_t *answer, const struct
 	} else if (strcmp(phase, "none") == 0) {
 		routes->netd_has_left = true;
 	} else if (strcmp(phase, "up") != 0) {
-		err_msg(&routes->leave_error, EAGAIN, "netd is joining or leaving its cluster");
+		err_msg(&routes->leave_error, EAGAIN, "netd is joining or leaving its cluster: %s",
+			json_text(answer, "why"));
 	} else if (pods > 0) {
 		err_msg(&routes->leave_error, EAGAIN,
 			"%d pods of this node are still in the overlay: reboot the node",
@@ -538,9 +539,9 @@ static int reconcile_routes_mode(struct routes *routes, const json_t *ranges, st
 
 	if (reconcile_pod_routes(routes->route_nl, desired, n, &step_error) < 0)
 		unrouted = step_error;
-	if (unrouted.msg[0] && strcmp(unrouted.msg, routes->node->peer_pod_route_error.msg) != 0)
+	if (unrouted.msg[0] && strcmp(unrouted.msg, routes->node->degraded_reason.msg) != 0)
 		log_error("%s", unrouted.msg);
-	routes->node->peer_pod_route_error = unrouted;
+	routes->node->degraded_reason = unrouted;
 
 	first_error = ensure_masquerade(routes->nft, desired, n, routes->nodes_changed, e);
 	if (first_error == 0)
@@ -582,7 +583,7 @@ static void on_routes_reconcile_timer(struct ev_loop *, ev_timer *t, int)
 		log_error("%s", e.msg);
 	routes->node->not_ready_reason = e;
 	timer_restart(routes->node->loop, &routes->timer,
-		      e.msg[0] || routes->node->peer_pod_route_error.msg[0] ? RETRY_S : IDLE_S);
+		      e.msg[0] || routes->node->degraded_reason.msg[0] ? RETRY_S : IDLE_S);
 }
 
 /* ---- setup and teardown ---------------------------------------------------- */

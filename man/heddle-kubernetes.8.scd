@@ -23,6 +23,17 @@ not ready and names the Node, but other pods still start.
 The agent sets the Node's condition _NetworkUnavailable_ when it stops. If another program sets it, the agent logs the reason and clears it, at
 intervals that double from 5 seconds to 5 minutes.
 
+# THE CONDITION HeddleReady
+
+The condition follows the agent's _/readyz_, and has no effect on scheduling. While it is false, its message has the reason. While it is true,
+the message has the node's addresses in the overlay.
+
+If _encrypt = all_ makes netd refuse an unencrypted pod network, only _/readyz_ and this condition fail. CNI STATUS still succeeds and
+_NetworkUnavailable_ stays false, so running pods are not evicted, but pods that are scheduled to the node do not start.
+
+The message also names a pod CIDR that differs from the overlay's subnets, which does not affect readiness. The agent compares _pod-cidr_, or
+else kubeadm's _podSubnet_, which it reads once after it starts.
+
 # THE API SERVER
 
 A watch is reopened on a new connection after at most 70 seconds without data. _Retry-After_ delays lists, watches, the Node's conditions and new

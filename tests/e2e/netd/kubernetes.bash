@@ -42,12 +42,12 @@ agent() {
 		--network="$KIND" "$@"
 }
 
-# agent_start HOST…: netd and the agent, as the DaemonSet starts them
+# agent_start HOST…: netd and the agent, as the DaemonSet starts them.  NETD_CONF and POD_CIDR are the ConfigMap's keys.
 agent_start() {
 	local name
 	for name; do
 		on_host "$name" mkdir -p /run/bin /run/heddle
-		(agent "$name" install)
+		(agent "$name" install --netd-conf="${NETD_CONF:-}")
 		on_host "$name" ln -sf /run/heddle/netd.conf /run/netd.conf
 	done
 	netd_start "$@"
@@ -55,7 +55,7 @@ agent_start() {
 }
 
 agent_run() {
-	agent "$1" >>"$BATS_TEST_TMPDIR/$1-agent.log" 2>&1 3>&- &
+	agent "$1" --pod-cidr="${POD_CIDR:-}" >>"$BATS_TEST_TMPDIR/$1-agent.log" 2>&1 3>&- &
 	AGENT_PIDS[$1]=$!
 }
 
@@ -69,6 +69,12 @@ agent_stop() {
 
 # network_is HOST STATUS: STATUS is its Node's NetworkUnavailable condition
 network_is() { api GET "nodes/$1" | jq_true --arg is "$2" '.status.conditions[] | select(.type == "NetworkUnavailable").status == $is' >/dev/null; }
+
+# condition HOST: prints its Node's HeddleReady as "STATUS: MESSAGE"
+condition() { api GET "nodes/$1" | jq -r '.status.conditions[]? | select(.type == "HeddleReady") | "\(.status): \(.message)"'; }
+# condition_is HOST GLOB
+# shellcheck disable=SC2053 # a glob
+condition_is() { [[ $(condition "$1") == $2 ]]; }
 
 agent_ready() { on_host "$1" curl -sf -m 60 http://127.0.0.1:4795/readyz >/dev/null; }
 

@@ -141,8 +141,7 @@ traced() {
 
 @test "a node says why it is not ready, and the advice for an earlier pod network's bridge makes it ready" {
 	local log=$BATS_TEST_TMPDIR/a-agent.log
-	condition() { api GET nodes/a | jq -r '.status.conditions[]? | select(.type == "HeddleReady") | "\(.status): \(.message)"'; }
-	says() { [[ $(condition) == "False: the bridge bridge is left over"*"$1"* ]] && grep -qF "$1" "$log"; }
+	says() { [[ $(condition a) == "False: the bridge bridge is left over"*"$1"* ]] && grep -qF "$1" "$log"; }
 	doctor() { on_host a "$HEDDLE" --cni-conf-dir /etc/cni --cni-plugin-path /run/bin doctor 2>&1 || :; }
 	on_host a sh -ec 'ip link add bridge up type bridge; ip address add 10.244.0.1/16 dev bridge
 		ip link add old0 master bridge up type veth peer name old1; ip link set old1 up'
@@ -164,11 +163,56 @@ traced() {
 	on_host a ip link delete dev bridge
 	agents_ready a
 	wait_for network_is a False
-	[[ $(condition) == True:* ]]
+	[[ $(condition a) == True:* ]]
 	agent_stop a
 	network_is a True
-	[[ -z $(condition) && $(doctor) != *systemctl* ]]
+	[[ -z $(condition a) && $(doctor) != *systemctl* ]]
 	fails_with "heddle's pod has to run on this node" on_host a "$HEDDLE" node ls
+}
+
+@test "the condition has the node's addresses and an ignored pod CIDR, and a later encrypt = all fails only readiness" {
+	local own
+	api_node a
+	agent_start a
+	agents_ready a
+	own=$(on_host a ip -j route get 10.244.200.200 | jq -r '.[0].prefsrc')
+	wait_for condition_is a "True: heddle's pod serves this node, which reaches pods from $own and fd00:10:244:*"
+	not grep 'pod CIDR' "$BATS_TEST_TMPDIR/a-agent.log"
+
+	# As after a reboot, the agent has to write the conflist again.
+	agent_stop a
+	on_host a rm /etc/cni/10-heddle.conflist
+	NETD_CONF='encrypt = all' POD_CIDR=10.200.0.0/16 agent_start a
+	wait_for condition_is a 'False: *not encrypted*delete that line*; the pod CIDR 10.200.0.0/16 of the ConfigMap heddle is ignored*'
+	not agent_ready a
+	wait_for network_is a False
+	container_new a one
+	pod STATUS a one
+	fails_with 'encrypt = all' pod ADD a one
+
+	# Apply the suggested fix.  Only kubeadm's pod CIDR differs now.
+	agent_stop a
+	api PATCH namespaces/kube-system/configmaps/kubeadm-config '{"data": {"ClusterConfiguration": "podSubnet: 10.244.0.0/16"}}' >/dev/null
+	agent_start a
+	wait_for condition_is a "True: *from $own and *; the pod CIDR 10.244.0.0/16 of the ConfigMap kubeadm-config is ignored*10.244.0.0/16,fd00:10:244::/56*"
+	agent_ready a
+	(($(grep -c 'kubeadm-config is ignored' "$BATS_TEST_TMPDIR/a-agent.log") == 1))
+	pod ADD a one >/dev/null
+}
+
+@test "a copy of a node's disk says so, and joins once it is emptied" {
+	api_node a; api_node b; api_node c
+	agent_start a b
+	agents_ready a b
+	disk_save b "$BATS_TEST_TMPDIR/disk"
+	disk_restore c "$BATS_TEST_TMPDIR/disk"
+	agent_start c
+	wait_for condition_is c 'False: *has a copy of its disk*rm -r /var/lib/heddle on this node*'
+	agent_stop c
+	on_host c rm -r /var/lib/heddle
+	agent_start c
+	agents_ready c
+	wait_for knows a "a b c"
 }
 
 @test "a node stays in the pod network after its last pod is removed" {
@@ -655,6 +699,7 @@ readyz_says() { on_host a curl -s -m 60 http://127.0.0.1:4795/readyz | grep -qF 
 	fault POST refuse
 	agent_start a
 	wait_for readyz_says lan0
+	wait_for readyz_says "In Kubernetes, choose another pod CIDR"
 	run on_host a "$HEDDLE" --cni-conf-dir /etc/cni --cni-plugin-path /run/bin doctor
 	[[ $output == *lan0*HeddleReady* && $output != *@(left over|network rm|link delete)* ]]
 	wait_for grep -q "cannot set the condition HeddleReady" "$log"

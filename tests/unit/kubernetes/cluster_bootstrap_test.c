@@ -35,7 +35,7 @@ static json_t *parse_doc(const char *text)
 #define UP    "{'phase':'up','id':'id2','cluster':'K','admitter':true}"
 
 struct situation {
-	const char *cluster, *members, *nodes, *secret, *deleted, *name;
+	const char *cluster, *members, *nodes, *secret, *deleted, *name, *reason;
 	enum plan_step step;
 	bool stalled, others_ready, bad_key, has_network;
 };
@@ -47,6 +47,7 @@ static void check(const struct situation *s, const char *me)
 	AUTO_JSON json_t *deleted = parse_doc(s->deleted);
 	const struct bootstrap_view v = { .own_name = me,
 					  .cluster_status = cluster,
+					  .netd_reason = "netd's reason",
 					  .members = members,
 					  .node_addresses = nodes,
 					  .secret = secret,
@@ -61,6 +62,8 @@ static void check(const struct situation *s, const char *me)
 		fail_msg("step %d, not %d: %s, %s", p.step, s->step, s->cluster,
 			 s->secret ? s->secret : "no Secret");
 	assert_string_equal(p.member_name, s->name ? s->name : "");
+	if (s->reason)
+		assert_string_equal(p.wait_reason, s->reason);
 }
 
 static void next_step_of_a_non_member(void **state)
@@ -86,9 +89,11 @@ static void next_step_of_a_non_member(void **state)
 		/* All other members were deleted along with their Nodes. */
 		{ none, NULL, NODES, "{'founder':'gone','member.gone':'id9'}",
 		  .step = PLAN_TAKE_OVER },
-		{ "{'phase':'joining'}", NULL, NODES, "{'founder':'n1'}", .step = PLAN_WAIT },
+		{ "{'phase':'joining'}", NULL, NODES, "{'founder':'n1'}", .step = PLAN_WAIT,
+		  .reason = "netd's reason" },
 		{ "{'phase':'none','member':true}", NULL, NODES,
-		  "{'member.n1':'id1','member.n2':'id2'}", .step = PLAN_WAIT },
+		  "{'member.n1':'id1','member.n2':'id2'}", .step = PLAN_WAIT,
+		  .reason = "netd's reason" },
 		/* Members may still exist; they would rewrite the Secret. */
 		{ none, NULL, NODES, NULL, .others_ready = true, .step = PLAN_WAIT },
 		{ none, NULL, NODES, NULL, .deleted = "{'member.n1':'id1'}", .step = PLAN_WAIT },

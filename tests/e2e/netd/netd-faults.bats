@@ -313,9 +313,15 @@ start_without_address() {
 	wait_for log_has b 'still has no address after 70 s'
 	run_overlay ADD b warp c1
 	error_is 11 'no address to advertise'
-	on_host b ip address add "$address/24" dev eth0
+	# Another network's address comes first.  No member answers there, so the node must not be tied to it.
+	on_host b ip address add 10.98.0.2/24 dev eth0
+	on_host b ip route add default via 10.98.0.1
 	wait_for phase_is b up
-	setting=$(heddle b doctor --json | jq -r '.[] | select(.severity == "note").mend' | grep -o 'advertise = [0-9.]*')
+	not grep 'advertise = ' <(heddle b doctor)
+	on_host b ip address add "$address/24" dev eth0
+	is_advised() { heddle b doctor --json | jq -r '.[] | select(.severity == "note").mend' | grep -F "Set $setting in"; }
+	setting="advertise = $address"
+	wait_for is_advised
 
 	host_off b
 	host_boot b

@@ -50,9 +50,15 @@ def succeeds(host: Host, script: str) -> bool:
     return subprocess.run(host.command("sh", "-ec", script), capture_output=True, check=False).returncode == 0
 
 
+def read_dockerd_command() -> str:
+    """Returns the command with which the tests start it."""
+    library = pathlib.Path(__file__).resolve().parents[1] / "lib/docker.bash"
+    return subprocess.check_output(["bash", "-c", '. "$0" && dockerd_command', library], text=True).strip()
+
+
 def start_dockerd(host: Host, cleanups: contextlib.ExitStack) -> None:
     host.sh(MOUNTS)
-    start_daemon(host, f"dockerd --storage-driver vfs --cgroup-parent /{CGROUP}")
+    start_daemon(host, f"{read_dockerd_command()} --cgroup-parent /{CGROUP}")
     packets.wait_for("dockerd", lambda: succeeds(host, "docker version"))
     cleanups.callback(succeeds, host, "docker rm -f idle")
     host.sh(IMAGE)

@@ -25,6 +25,7 @@
 #include "netd/loop/log.h"
 #include "netd/node/lmdb-store.h"
 #include "overlay/members/member-profile.h"
+#include "overlay/members/members.h"
 
 #define PROBE_INTERVAL_S 5.
 #define REPLY_TIMEOUT_MS 60000		     /* without a reply: the node has stopped */
@@ -141,6 +142,16 @@ void split_brain_track_forgotten_node(struct cluster *c, const struct profile *p
 		ev_timer_start(c->daemon->loop, &c->split_brain_timer);
 }
 
+/* Whether the node is a member again, at any address, or another member has its address. */
+static bool has_returned_or_was_replaced(const struct cluster *c, const struct forgotten_node *node)
+{
+	const struct members *members = gossip_members(c->gossip);
+	const uint32_t slot = members_find(members, &node->id);
+
+	return (slot != MEMBER_NONE && members_at(members, slot)->state <= MEMBER_SUSPECT) ||
+	       cluster_has_member_at_address(c, &node->addr.ip);
+}
+
 static void probe_forgotten_nodes(struct ev_loop *loop, struct ev_timer *timer, int)
 {
 	struct cluster *c = timer->data;
@@ -152,8 +163,9 @@ static void probe_forgotten_nodes(struct ev_loop *loop, struct ev_timer *timer, 
 
 		if (!node->forgotten_at_s)
 			continue;
-		if (cluster_has_member_at_address(c, &node->addr.ip) ||
+		if (has_returned_or_was_replaced(c, node) ||
 		    time(NULL) - node->forgotten_at_s > KEEP_S) {
+			log_debug("no longer probing for forgotten node %s", node->name);
 			*node = (struct forgotten_node){ .forgotten_at_s = 0 };
 			save_forgotten_nodes(c);
 			continue;

@@ -112,6 +112,19 @@ static bool is_node_name_conflict(const struct handshake *h, const uint8_t key[N
 	return strcmp(name, h->peer_name) == 0 && memcmp(key, h->peer_key, NODE_KEY_LEN) != 0;
 }
 
+/*
+ * Whether @m keeps other nodes from joining under its name.  A dead member does not once a forget
+ * record covers it: the commit waits for every member that is off, and protects only addresses, which
+ * belong to IDs.  If its host returns, two members have the name, as they would after the commit.
+ */
+static bool is_holding_name(const struct cluster *c, const struct member *m)
+{
+	if (m->state == MEMBER_DEAD)
+		return !cluster_is_forgetting_member(c, m);
+
+	return m->state != MEMBER_LEFT;
+}
+
 /* Whether the name belongs to another member, or to a node that was just admitted. */
 static bool is_node_name_taken(const struct cluster *c, const struct handshake *h)
 {
@@ -121,8 +134,8 @@ static bool is_node_name_taken(const struct cluster *c, const struct handshake *
 	for (uint32_t i = 0; i < members_slot_count(members); i++) {
 		const struct member *m = members_at(members, i);
 
-		if (m->profile && m->state != MEMBER_LEFT &&
-		    is_node_name_conflict(h, m->profile->key, m->profile->name))
+		if (m->profile && is_node_name_conflict(h, m->profile->key, m->profile->name) &&
+		    is_holding_name(c, m))
 			return true;
 	}
 	for (unsigned int i = 0; i < CLUSTER_NEWCOMERS; i++) {

@@ -197,6 +197,9 @@ key_share() { netd_ask "$1" admitter.open "$(netd_ask "$2" admitter.seal "{\"nod
 # nodes HOST: print its member list, one "name state" per line
 nodes() { netd_ask "$1" node.list | jq -r '.nodes[] | "\(.name) \(.state)"' | sort; }
 
+# nodes_are HOST "NAME STATE…": its whole member list
+nodes_are() { [[ $(nodes "$1" | xargs) == "$2" ]]; }
+
 # sees HOST NODE STATE
 sees() { nodes "$1" | grep -qx "$2 $3"; }
 

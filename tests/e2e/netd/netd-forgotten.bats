@@ -4,7 +4,7 @@
 # A forgotten host that returns: every node says so, a key rotation locks it out, and an operator can readmit it.
 # The recipes for a lost and a stolen host are typed from docs/cluster.md.
 #
-# covers: netd/cluster/{forgotten-member,key-methods,key-rotation,node-forget}.* overlay/blocks/forget-record.* docs/cluster.md
+# covers: netd/cluster/{forgotten-member,join,key-methods,key-rotation,node-forget,split-brain}.* overlay/blocks/forget-record.* docs/cluster.md
 
 # shellcheck disable=SC2016,SC2030,SC2031 # jq programs; bats runs each test in a subshell
 
@@ -185,6 +185,57 @@ type_recipe() {
 	settle a b
 	heddle a token create | heddle c cluster join - "$(host_ip a)"
 	settle a b c
+}
+
+@test "a replacement gets the name while the forget waits for a node that is off, and the old host may return" {
+	local old new
+	cluster_start a b c
+	heddle a network create --scope swarm web
+	network_everywhere web b c
+	container_attach a one --network web
+	container_attach c two --network web
+	settle a b c
+	old=$(node_id c)
+	host_off b
+	host_off c
+	wait_for nodes_are a "a alive b dead c dead"
+	host_start new
+	netd_configure new
+	on_host new sed -i 's/^name = new$/name = c/' /run/netd.conf
+	fails_with "another member has this node's name" cluster_join new a
+	fails_with "continues in the background" heddle a node forget --force --wait 1 c
+	cluster_join new a
+	new=$(node_id new)
+	network_everywhere web new
+	container_attach new three --network web
+	will_reach new three "$(container_address a one 4)"
+	nodes_are a "a alive b dead c alive c dead"
+	heddle a node inspect "$old" | jq_true 'any(.owns[]; .network == "web")'
+
+	# Its return cancels the forget.
+	host_on c
+	host_on b
+	wait_for nodes_are b "a alive b alive c alive c alive"
+	wait_for nodes_are a "a alive b alive c alive c alive"
+	container_attach c four --network web
+	will_reach c four "$(container_address new three 4)"
+	[[ $(container_address c four 4) != "$(container_address new three 4)" ]]
+	fails_with "give the full ID" heddle a node forget --force c
+	forget_while_off a c
+	has_only_replacement() { nodes_are "$1" "a alive b alive c alive" && heddle "$1" node inspect c | jq_true ".id == \"$new\""; }
+	wait_for has_only_replacement b
+	will_reach new three "$(container_address a one 4)"
+}
+
+@test "a forgotten host that returns at another address is no split brain" {
+	cluster_start a b
+	forget_while_off a b
+	echo 10.99.0.9 >"$BATS_TEST_TMPDIR/b.ip"
+	host_on b
+	settle a b
+	wait_for log_has a "no longer probing for forgotten node b"
+	netd_ask a status | jq_true '.cluster.other_half == []'
+	not log_has a "split brain"
 }
 
 @test "advice and readmit name the forgotten node, not its replacement of the same name" {

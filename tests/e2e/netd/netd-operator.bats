@@ -189,8 +189,6 @@ is_said_alone() { [[ $(notes "$1" "$1") == "alone for "* ]]; }
 	notes_are a b ""
 }
 
-nodes_are() { [[ $(nodes "$1" | xargs) == "$2" ]]; }
-
 @test "a node can be forgotten by name although an earlier node with that name has left" {
 	cluster_start a b c
 	netd_ask b leave

@@ -231,6 +231,15 @@ static bool member_is_long_dead(const json_t *member)
 	return !state_age_s || json_integer_value(state_age_s) >= DEAD_GRACE_S;
 }
 
+/* Whether the Secret has another ID for the member's name, or announces a new node of that name. */
+static bool member_is_replaced(const struct bootstrap_view *v, const json_t *member)
+{
+	const char *name = json_text(member, "name");
+
+	return get_secret_member_entry(v, name) &&
+	       strcmp(get_member_id_from_secret(v, name), json_text(member, "id")) != 0;
+}
+
 json_t *bootstrap_find_removed_members(const struct bootstrap_view *v)
 {
 	json_t *removed_member_ids = json_array(), *m;
@@ -243,12 +252,24 @@ json_t *bootstrap_find_removed_members(const struct bootstrap_view *v)
 
 		if (strcmp(json_text(m, "state"), "dead") == 0 &&
 		    ((!kube_node_exists(v, name) && member_is_long_dead(m)) ||
-		     (get_secret_member_entry(v, name) &&
-		      strcmp(get_member_id_from_secret(v, name), json_text(m, "id")) != 0)))
+		     member_is_replaced(v, m)))
 			json_array_append(removed_member_ids, json_object_get(m, "id"));
 	}
 
 	return removed_member_ids;
+}
+
+const char *bootstrap_find_awaited_member(const struct bootstrap_view *v)
+{
+	const json_t *m;
+	size_t i;
+
+	json_array_foreach(v->members, i, m)
+		if (strcmp(json_text(m, "state"), "dead") == 0 &&
+		    kube_node_exists(v, json_text(m, "name")) && !member_is_replaced(v, m))
+			return json_text(m, "name");
+
+	return "";
 }
 
 json_t *bootstrap_list_seeds(const struct bootstrap_view *v)

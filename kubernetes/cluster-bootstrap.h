@@ -82,6 +82,9 @@ struct plan bootstrap_plan_next_step(const struct bootstrap_view *v);
  */
 json_t *bootstrap_find_removed_members(const struct bootstrap_view *v);
 
+/* Return: the name of a dead member that is not removed, so that forgets wait for it; or "". */
+const char *bootstrap_find_awaited_member(const struct bootstrap_view *v);
+
 /* Return: the addresses of the other Nodes that are members; owned by the caller. */
 json_t *bootstrap_list_seeds(const struct bootstrap_view *v);
 

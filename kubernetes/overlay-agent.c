@@ -72,6 +72,8 @@ struct agent {
 	ev_timer timer;
 	bool has_request_in_flight; /* a request is in flight */
 	unsigned int n_forgetting;
+	size_t next_to_forget;		   /* position in the list of removed members */
+	char awaited_name[NODES_NAME_LEN]; /* a dead member that delays the forgets; or "" */
 	enum plan_step last_step;
 	struct err last_step_error; /* empty: that step has not failed */
 	struct identity unseal_key; /* one-time key pair for unsealing the cluster key */
@@ -560,22 +562,32 @@ static void on_node_forgotten(void *ctx, int r, json_t *, const struct err *e)
 	struct agent *a = ctx;
 
 	a->n_forgetting--;
-	if (r < 0)
+	if (r == -EAGAIN && *a->awaited_name)
+		log_warning(
+			"cannot reclaim a deleted node's addresses yet: node %s must agree, but "
+			"is down. Start it, or delete its Node if it will not return",
+			a->awaited_name);
+	else if (r < 0)
 		log_warning("cannot forget a deleted node yet: %s", e->msg);
 	else
 		a->counters.forgotten++;
 }
 
-/* Concurrently, because each needs an acknowledgement from every node not being forgotten. */
+/*
+ * Forget the removed members concurrently, because each forget needs an acknowledgement from every
+ * node that is not being forgotten.  For the same reason they take turns if they are too many.
+ */
 static void forget_removed_nodes(struct agent *a, const struct bootstrap_view *v)
 {
 	AUTO_JSON json_t *lost = a->n_forgetting ? NULL : bootstrap_find_removed_members(v);
-	json_t *id;
-	size_t i;
+	const size_t n = json_array_size(lost);
 
-	json_array_foreach(lost, i, id) {
-		if (i >= FORGET_MAX)
-			break;
+	if (n > 0)
+		snprintf(a->awaited_name, sizeof(a->awaited_name), "%s",
+			 bootstrap_find_awaited_member(v));
+	for (size_t i = 0; i < n && i < FORGET_MAX; i++) {
+		json_t *id = json_array_get(lost, a->next_to_forget++ % n);
+
 		log_info("forgetting node %s: its Node was deleted, or replaced by a new one of "
 			 "the same name",
 			 json_string_value(id));

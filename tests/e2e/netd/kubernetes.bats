@@ -228,25 +228,51 @@ traced() {
 	wait_for host_reaches b "$(container_address a one 4)"
 }
 
-@test "a reinstalled node reclaims its name, and a node is forgotten when its Node is deleted" {
-	api_node a; api_node b
-	agent_start a b
-	agents_ready a b
+@test "a reinstalled node reclaims its name while another is down, and a node is forgotten when its Node is deleted" {
+	api_node a; api_node b; api_node c
+	agent_start a b c
+	agents_ready a b c
 	local old
 	old=$(netd_ask b status | jq -r .cluster.id)
+	wait_for network_is c False
+	agent_stop c
+	wait_for network_is c True # no new pods, and none is evicted
 	agent_stop b
 	on_host b rm -rf /var/lib/heddle /etc/cni/10-heddle.conflist
 	agent_start b
 	agents_ready b
 	wait_for knows b "a b"
 	[[ $(netd_ask b status | jq -r .cluster.id) != "$old" ]]
+	container_new b one
+	pod ADD b one >/dev/null
+	wait_for host_reaches a "$(container_address b one 4)"
 
-	wait_for network_is b False
-	agent_stop b
-	wait_for network_is b True # no new pods, and none is evicted
-	api DELETE nodes/b >/dev/null
-	forgotten() { [[ $(netd_ask a node.list | jq '.nodes | length') == 1 ]]; }
-	wait_for 60 forgotten || { netd_ask a node.list; tail -n 20 "$BATS_TEST_TMPDIR/a-agent.log"; return 1; } >&2
+	# The old node keeps its addresses.  Apply the suggested fix.
+	wait_for grep -q "node c must agree, but is down. Start it, or delete its Node" "$BATS_TEST_TMPDIR/a-agent.log"
+	sees a b dead
+	api DELETE nodes/c >/dev/null
+	wait_for all_see_all a b || { netd_ask a node.list; tail -n 20 "$BATS_TEST_TMPDIR/a-agent.log"; return 1; } >&2
+}
+
+@test "more deleted nodes than netd forgets at once are all forgotten" {
+	local name lost=(n{1..9})
+	api_node a
+	agent_start a
+	agents_ready a
+	host_start "${lost[@]}"
+	for name in "${lost[@]}"; do
+		api_node "$name"
+		cluster_join "$name" a
+	done
+	wait_for all_see_all a "${lost[@]}"
+	for name in "${lost[@]}"; do netd_kill "$name"; done
+	# The agent must find them all at once.
+	all_long_dead() { netd_ask a node.list | jq_true 'all(.nodes[]; .self or (.state == "dead" and .state_for_s >= 30))'; }
+	wait_for all_long_dead
+	kill -STOP "${AGENT_PIDS[a]}"
+	for name in "${lost[@]}"; do api DELETE "nodes/$name" >/dev/null; done
+	kill -CONT "${AGENT_PIDS[a]}"
+	wait_for all_see_all a
 }
 
 @test "a deleted or corrupt Secret is rewritten, and no node is forgotten or leaves" {

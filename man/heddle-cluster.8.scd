@@ -128,6 +128,9 @@ standard output is a terminal.
 	address ranges and says whether the command would be refused. In a pipe or with *--json*, it prints the node's record as JSON,
 	including its ranges. Forget one node at a time. If several nodes have the same name, the command picks the dead one.
 
+	A replacement can join under a dead node's name while the removal is still waiting for acknowledgements. If the old host starts
+	before the removal completes, the removal is cancelled and both are full members: turn the old host off, and forget it again.
+
 	Do not forget a host that is only powered off or partitioned: its containers' addresses would be given to other containers. The
 	command therefore requires *--force* in these cases:
 

@@ -14,8 +14,8 @@ not ready and names the Node, but other pods still start.
 
 # NODES
 
-- A deleted node's addresses go to the others once it has been down for 30 seconds.
-- A node that is reinstalled under its old name rejoins, even with another _podCIDR_.
+- A deleted node's addresses go to the others once it has been down for 30 seconds, and every other node is up or deleted too.
+- A node that is reinstalled under its old name rejoins, even with another _podCIDR_ or while other nodes are down.
 - A rebooted node keeps its addresses, and becomes Ready when pods can start. With containerd 1.x and without systemd it is Ready at once,
   and new pods wait.
 - If the Secret _heddle-cluster_, which holds the join key, is deleted or corrupted, a node restores it.

@@ -12,6 +12,7 @@
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/helper-daemon.h"
 #include "lib/base/json.h"
 #include "lib/firewall/coexist/firewall-coexist.h"
 #include "lib/firewall/fastpath/fastpath-tc.h"
@@ -212,6 +213,8 @@ int command_restore_host(const struct host_conf *host_conf, struct command_line 
 	r = restore_host_settings(&store, e);
 	if (r < 0)
 		return r;
+	helper_end_unit_if_idle("heddle-names");
+	helper_end_unit_if_idle("heddle-ports");
 	if (line->json)
 		puts("{}");
 

@@ -7,8 +7,8 @@
  * These are broadcasts, clients at ::1 or at a link-local address, IPv6 clients of an IPv4-only
  * container, and 127.0.0.1 where route_localnet is off.  The plugin portmap starts the program,
  * through systemd where it can.  With --daemon it returns when it listens, while a child continues,
- * or at once if one runs already.  It exits when no container has a published port.  Without
- * arguments it prints its version.
+ * or at once if one runs already.  It exits when no container has a published port, or
+ * lingers first (helper-daemon.h).  Without arguments it prints its version.
  *
  * An sk_lookup program (ports/steering.h) or tproxy rules (lib/firewall/ruleset/ruleset-relay.c) deliver the
  * clients of all ports to a few sockets.

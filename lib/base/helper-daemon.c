@@ -20,6 +20,8 @@
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
+#include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
@@ -27,6 +29,15 @@
 #include "lib/base/well-known-paths.h"
 
 #define SCOPE_TIMEOUT_S 5
+#define EXIT_WAIT_MS	3000
+#define EXIT_POLL_MS	20
+
+/*
+ * Only start_systemd_unit() sets this variable.  systemd's own would not identify such a service: a
+ * forked daemon inherits them from its caller's unit, which may be a user's.
+ */
+#define LINGER_VARIABLE "HEDDLE_HELPER_LINGER_S"
+#define LINGER_S	600
 
 bool helper_is_running(const char *lock)
 {
@@ -90,12 +101,13 @@ static bool can_start_via_systemd(const struct helper *h, const char *program)
 static int start_systemd_unit(const struct helper *h, const char *path)
 {
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
-	char unit[64], description[128];
+	char unit[64], description[128], linger[64];
 	const char *const argv[] = { "systemd-run",
 				     "--quiet",
 				     "--collect",
 				     unit,
 				     description,
+				     linger,
 				     "--service-type=notify",
 				     "--property=FileDescriptorStoreMax=32",
 				     "--property=Restart=always",
@@ -112,6 +124,7 @@ static int start_systemd_unit(const struct helper *h, const char *path)
 
 	snprintf(unit, sizeof(unit), "--unit=%s", h->name);
 	snprintf(description, sizeof(description), "--description=heddle: %s", h->description);
+	snprintf(linger, sizeof(linger), "--setenv=" LINGER_VARIABLE "=%d", LINGER_S);
 	r = subprocess_run(argv, "", &result, NULL);
 
 	if (r < 0)
@@ -201,7 +214,35 @@ void helper_begin_stopping_unit(const char *name)
 		(void)subprocess_run(argv, "", &result, NULL);
 }
 
+static bool run_succeeds(const char *const argv[])
+{
+	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
+
+	return subprocess_run(argv, "", &result, NULL) == 0 && result.status == 0;
+}
+
+void helper_end_unit_if_idle(const char *name)
+{
+	char signal_option[32];
+	const char *const send_signal[] = { "systemctl", "kill", signal_option, name, NULL };
+	const char *const is_active[] = { "systemctl", "is-active", name, NULL };
+	const int64_t deadline_ms = clock_ms() + EXIT_WAIT_MS;
+
+	snprintf(signal_option, sizeof(signal_option), "--signal=%d", HELPER_EXIT_IF_IDLE_SIGNAL);
+	if (!has_own_systemd() || !run_succeeds(send_signal))
+		return;
+	while (run_succeeds(is_active) && clock_ms() < deadline_ms)
+		usleep(EXIT_POLL_MS * 1000);
+}
+
 /* ---- called by the daemon itself ------------------------------------------- */
+
+int64_t helper_get_linger_deadline(void)
+{
+	const int64_t seconds = decimal_parse(getenv(LINGER_VARIABLE) ?: "0", 0, LINGER_S);
+
+	return clock_ms() + (seconds > 0 ? seconds * 1000 : 0);
+}
 
 /* The old plugins are recognised by the standard input that their subprocess_run() creates. */
 bool helper_is_started_implicitly(void)

@@ -4,11 +4,16 @@
  *
  * The daemon is installed in the plugins' directory.  The first plugin that needs it starts it, and
  * it exits when no container needs it.  It holds a named lock (lock.h) while it runs.
+ *
+ * A service takes many times as long to start as an ADD.  So a daemon that runs as a service of the
+ * system's systemd lingers: it stays idle for ten minutes, in case another container follows.
  */
 #ifndef HELPER_DAEMON_H
 #define HELPER_DAEMON_H
 
+#include <signal.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -18,6 +23,9 @@ struct err;
 
 /* Start in the background, and return once the daemon is ready. */
 #define HELPER_DAEMON_OPTION "--daemon"
+
+/* Asks a daemon to exit now if no container needs it.  Releases that do not linger ignore it. */
+#define HELPER_EXIT_IF_IDLE_SIGNAL SIGURG
 
 struct helper {
 	const char *name; /* of the executable and the unit: "heddle-names" */
@@ -44,7 +52,16 @@ int helper_start(const struct helper *h, struct err *e);
  */
 void helper_begin_stopping_unit(const char *name);
 
+/*
+ * End the service @name unless a container needs it, which the daemon itself decides.  Waits a few
+ * seconds at most for its exit.
+ */
+void helper_end_unit_if_idle(const char *name);
+
 /* ---- called by the daemon itself ------------------------------------------- */
+
+/* Return: the clock_ms() at which a daemon that becomes idle now exits; now if it does not linger. */
+int64_t helper_get_linger_deadline(void);
 
 /*
  * Print the version to stderr, as a plugin does.  A helper does only this when it has no arguments:

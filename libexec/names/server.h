@@ -130,6 +130,9 @@ void supervisor_record_binary(void);
 /* Whether the binary has been replaced, and is unchanged since the previous call. */
 bool supervisor_is_binary_replaced(void);
 
+/* Whether the file from which this process started is still there, and unchanged. */
+bool supervisor_is_binary_installed(void);
+
 /**
  * supervisor_run() - start the server, and restart it whenever it dies
  * @server: PID of a child that is already the server; 0: none yet
@@ -179,6 +182,7 @@ struct dns_zones {
 	ev_check dir_poll;
 	ev_timer reload_timer;	       /* reloads all files */
 	bool has_reload_failed;	       /* the last reload failed for some file */
+	bool was_dir_deleted;	       /* its watch has ended with it */
 	void (*on_change)(void *data); /* called before any later query; or NULL */
 	void *on_change_data;
 	struct link_cache link_cache;

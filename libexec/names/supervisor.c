@@ -55,6 +55,13 @@ bool supervisor_is_binary_replaced(void)
 	       is_same_file_version(&current, &before);
 }
 
+bool supervisor_is_binary_installed(void)
+{
+	struct stat current;
+
+	return stat(binary_path, &current) == 0 && is_same_file_version(&current, &binary_at_start);
+}
+
 /* @server_or_neg_supervisor_pid: see SUPERVISOR_OPTION. Returns only on failure. */
 static void reexec_server_binary(struct sockets *s, pid_t server_or_neg_supervisor_pid)
 {

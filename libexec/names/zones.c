@@ -204,6 +204,8 @@ static void on_zone_dir_change(struct ev_loop *, ev_io *io, int)
 	while ((change = file_watch_next_event(&zones->dir_watch))) {
 		if (change->mask & IN_Q_OVERFLOW)
 			(void)zones_reload_files(zones);
+		else if (change->mask & IN_IGNORED)
+			zones->was_dir_deleted = true;
 		else if (change->len > 0 && change->mask & IN_MODIFY)
 			load_dns_zone_changes(zones, change->name);
 		else if (change->len > 0)

@@ -137,7 +137,7 @@ struct rules {
 	bool had_br_netfilter_hooks; /* br_netfilter's hooks existed when the chains were created */
 	struct steering sk_lookup_steering;
 	bool relays_localhost;	  /* the set `detour` is filled */
-	bool always_needs_tproxy; /* for a reason that lasts as long as this program */
+	bool always_needs_tproxy; /* for a reason that lasts until the last port goes */
 	/* only outside clients get the relay's source address */
 	bool has_relay_source_chain;
 	bool uses_tproxy; /* as of the last relay_rules_ensure_chains() */
@@ -156,6 +156,7 @@ int relay_rules_ensure_chains(struct rules *rules, struct err *e);
 bool relay_rules_lag_behind_ports(const struct rules *rules);
 /* Only rescan for an administrator's forward rules. */
 void relay_rescan_forward_filter(struct rules *rules);
+/* Detach the program, delete the chains and empty the sets.  relay_rules_reconcile() undoes that. */
 void relay_rules_remove(struct rules *rules);
 
 /* ---- privileged-parent.c --------------------------------------------------------------------- */
@@ -163,6 +164,7 @@ void relay_rules_remove(struct rules *rules);
 /* In memory that both processes share.  The parent increments, the worker compares. */
 struct generations {
 	atomic_uint ruleset; /* any change of rules: a port's target or policy may differ */
+	atomic_uint idle;    /* the relay has become idle: all flows end */
 };
 
 /* In the environment of a new program: the channel to the previous worker. */
@@ -184,10 +186,13 @@ struct relay_parent {
 	int plugin_sync_listen_fd;     /* see port-relay-sync.h; negative: none */
 	bool rules_changed_since_scan; /* since the last scan for forward rules */
 	bool own_chains_changed;       /* in heddle's table, since the relay's were last ensured */
+	bool is_idle;		       /* it lingers, with only its listeners and locks */
+	int64_t exit_at_ms;	       /* if it is still idle then */
 	ev_tstamp filter_scanned_at;
 	struct generations *generations;
 	ev_io request_io, sysctl_io, nft_io, address_io, plugin_sync_io;
 	ev_timer reconcile_timer, scan_timer;
+	ev_signal exit_if_idle_signal;
 	/*
 	 * Resolved at startup: once the caller's mount namespace is gone, the link /proc/self/exe
 	 * lacks the mount point of the program's file system.
@@ -205,8 +210,8 @@ void parent_release_locks(struct relay_parent *parent);
 int parent_start_worker(struct relay_parent *parent, struct sockets *s, int parent_only_fd,
 			struct err *e);
 /*
- * Run the event loop.  Exits with 0 when no port is published any more, and with 1 if the worker
- * dies.
+ * Run the event loop.  Exits with 0 when no port is published any more and it has lingered, and with
+ * 1 if the worker dies.
  */
 _Noreturn void parent_run_event_loop(struct relay_parent *parent);
 
@@ -231,6 +236,7 @@ struct worker {
 	const struct generations *generations;
 	/* the ruleset generation of the last run of @recheck_timer */
 	unsigned int rechecked_generation;
+	unsigned int idle_generation; /* in which all its flows have begun */
 	struct sockets sockets;
 	ev_io listeners[N_LISTENERS], shutdown_io;
 	ev_timer expiry_timer, recheck_timer;
@@ -262,6 +268,7 @@ void tcp_relay_accept_client(struct worker *w, int listener_index, bool outside)
 void tcp_relay_adopt_connection(struct worker *w, const struct flow_id *id, int client,
 				int container);
 void tcp_relay_hand_over_streams(struct worker *w);
+void tcp_relay_close_streams(struct worker *w);
 /* Give up on peers that do not read the data which precedes a reset. */
 void tcp_relay_expire_streams(struct worker *w);
 /*
@@ -273,6 +280,7 @@ bool tcp_relay_recheck_streams(struct worker *w, unsigned int generation);
 void udp_relay_forward_datagram(struct worker *w, int listener, bool outside);
 void udp_relay_adopt_flow(struct worker *w, const struct flow_id *id, int container_fd);
 void udp_relay_hand_over_flows(struct worker *w);
+void udp_relay_close_flows(struct worker *w);
 void udp_relay_expire_flows(struct worker *w);
 
 #endif

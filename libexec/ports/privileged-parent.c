@@ -19,7 +19,9 @@
 #include <unistd.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
 #include "lib/base/err.h"
+#include "lib/base/helper-daemon.h"
 #include "lib/base/lock.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/ports/port-relay-policy.h"
@@ -75,6 +77,9 @@ static void scan_forward_filter(struct relay_parent *parent)
 {
 	const enum forward_filter was_filtered = parent->rules.forward_filter;
 
+	/* The scan would fill sets in heddle's table. */
+	if (parent->is_idle)
+		return;
 	relay_rescan_forward_filter(&parent->rules);
 	record_forward_filter_scan(parent, was_filtered);
 }
@@ -117,7 +122,7 @@ static void follow_published_ports(struct relay_parent *parent)
 	parent->rules.sk_lookup_steering.sets_stale |=
 		parent->own_chains_changed && parent->rules.sk_lookup_steering.n_relayed_ports > 0;
 	steering_refresh(&parent->rules.sk_lookup_steering, parent->rules.nft, parent->rtnl);
-	if (parent->rules.sk_lookup_steering.n_relayed_ports == 0 ||
+	if (parent->is_idle || parent->rules.sk_lookup_steering.n_relayed_ports == 0 ||
 	    !(parent->own_chains_changed || relay_rules_lag_behind_ports(&parent->rules)))
 		return;
 	parent->own_chains_changed = false;
@@ -150,14 +155,6 @@ static void on_nftables_event(struct ev_loop *, ev_io *io, int)
 static void on_address_change(struct ev_loop *, ev_io *io, int)
 {
 	follow_published_ports(io->data);
-}
-
-static void on_plugin_waiting(struct ev_loop *, ev_io *io, int)
-{
-	AUTO_FD int plugin = accept4(io->fd, NULL, NULL, SOCK_CLOEXEC);
-
-	if (plugin >= 0)
-		read_nftables_events(io->data);
 }
 
 static void on_filter_scan_timer(struct ev_loop *, ev_timer *timer, int)
@@ -299,28 +296,30 @@ static void on_worker_request(struct ev_loop *, ev_io *io, int)
 
 /* ---- reconciling --------------------------------------------------------------------------- */
 
-/*
- * No race with ADD: a plugin publishes a port and then tests the lock, so either its port is seen
- * here or it starts a new relay.
- */
-static void exit_if_no_published_ports(struct relay_parent *parent)
+static bool is_binary_unlinked(void)
 {
-	relay_rules_remove(&parent->rules);
-	parent_release_locks(parent);
-	if (!relay_rules_are_needed(&parent->rules) || parent_acquire_locks(parent, LOCK_MS) <= 0)
-		_exit(0);
+	static const char gone[] = " (deleted)";
+	char path[PATH_MAX] = "";
+	const ssize_t len = readlink("/proc/self/exe", path, sizeof(path) - 1);
+
+	return len >= (ssize_t)sizeof(gone) && strcmp(path + len - strlen(gone), gone) == 0;
 }
 
+static bool has_lost_locks(const struct relay_parent *parent)
+{
+	return parent->lock_fds[RELAY_LOCK_ALL_RELEASES] < 0 ||
+	       lock_file_was_unlinked(parent->lock_fds[RELAY_LOCK_ALL_RELEASES]);
+}
+
+/* Also ends the idle state.  The caller has run relay_rules_are_needed(). */
 static void reconcile_port_relay(struct relay_parent *parent)
 {
 	const enum forward_filter was_filtered = parent->rules.forward_filter;
 	struct err e;
 
-	if (!relay_rules_are_needed(&parent->rules))
-		exit_if_no_published_ports(parent);
+	parent->is_idle = false;
 	/* Without the locks no plugin would see that this program runs. */
-	if (parent->lock_fds[RELAY_LOCK_ALL_RELEASES] < 0 ||
-	    lock_file_was_unlinked(parent->lock_fds[RELAY_LOCK_ALL_RELEASES])) {
+	if (has_lost_locks(parent)) {
 		parent_release_locks(parent);
 		(void)parent_acquire_locks(parent, LOCK_MS);
 	}
@@ -336,13 +335,34 @@ static void reconcile_port_relay(struct relay_parent *parent)
 	record_forward_filter_scan(parent, was_filtered);
 }
 
-static bool is_binary_unlinked(void)
+/*
+ * No race with ADD: a plugin publishes a port and then tests the lock, so either its port is seen
+ * here or it starts a new relay.
+ */
+static void exit_if_no_published_ports(struct relay_parent *parent)
 {
-	static const char gone[] = " (deleted)";
-	char path[PATH_MAX] = "";
-	const ssize_t len = readlink("/proc/self/exe", path, sizeof(path) - 1);
+	parent_release_locks(parent);
+	if (!relay_rules_are_needed(&parent->rules) || parent_acquire_locks(parent, LOCK_MS) <= 0)
+		_exit(0);
+}
 
-	return len >= (ssize_t)sizeof(gone) && strcmp(path + len - strlen(gone), gone) == 0;
+/* Leave the host as an exit does.  The sets may still list the ports of containers that have died. */
+static void become_idle(struct relay_parent *parent)
+{
+	relay_rules_remove(&parent->rules);
+	parent->is_idle = true;
+	parent->exit_at_ms = helper_get_linger_deadline();
+	parent->generations->idle++;
+}
+
+/*
+ * An idle relay does not outlast its program's upgrade or removal.  The next ADD finds it by its
+ * locks, and wakes it through its socket.
+ */
+static bool can_linger(const struct relay_parent *parent)
+{
+	return clock_ms() < parent->exit_at_ms && !is_binary_unlinked() &&
+	       !has_lost_locks(parent) && parent->plugin_sync_listen_fd >= 0;
 }
 
 /* After an upgrade has replaced the program's file, the new one takes over all connections. */
@@ -367,10 +387,41 @@ static void reexec_if_binary_replaced(struct relay_parent *parent)
 	_exit(1);
 }
 
+static void reconcile_linger_or_exit(struct relay_parent *parent, bool may_linger)
+{
+	if (!relay_rules_are_needed(&parent->rules)) {
+		if (!parent->is_idle)
+			become_idle(parent);
+		if (may_linger && can_linger(parent))
+			return;
+		exit_if_no_published_ports(parent);
+	}
+	reexec_if_binary_replaced(parent);
+	reconcile_port_relay(parent);
+}
+
 static void on_port_relay_reconcile_timer(struct ev_loop *, ev_timer *timer, int)
 {
-	reexec_if_binary_replaced(timer->data);
-	reconcile_port_relay(timer->data);
+	reconcile_linger_or_exit(timer->data, true);
+}
+
+static void on_plugin_waiting(struct ev_loop *, ev_io *io, int)
+{
+	AUTO_FD int plugin = accept4(io->fd, NULL, NULL, SOCK_CLOEXEC);
+	struct relay_parent *parent = io->data;
+
+	if (plugin < 0)
+		return;
+	read_nftables_events(parent);
+	/* Like a new relay, an idle one also serves a container whose interface is not up yet. */
+	if (parent->is_idle && (relay_rules_are_needed(&parent->rules) ||
+				parent->rules.sk_lookup_steering.n_relayed_ports > 0))
+		reconcile_port_relay(parent);
+}
+
+static void on_exit_if_idle_signal(struct ev_loop *, ev_signal *signal, int)
+{
+	reconcile_linger_or_exit(signal->data, false);
 }
 
 static void on_route_localnet_change(struct ev_loop *, ev_io *io, int)
@@ -378,7 +429,7 @@ static void on_route_localnet_change(struct ev_loop *, ev_io *io, int)
 	struct relay_parent *parent = io->data;
 
 	if (file_watch_drain(&parent->rules.localnet_watch))
-		reconcile_port_relay(parent);
+		reconcile_linger_or_exit(parent, true);
 }
 
 /* ---- the process --------------------------------------------------------------------------- */
@@ -472,6 +523,10 @@ void parent_run_event_loop(struct relay_parent *parent)
 		      RECONCILE_S);
 	parent->scan_timer.data = parent->reconcile_timer.data = parent;
 	ev_timer_start(EV_DEFAULT, &parent->reconcile_timer);
+	ev_signal_init(&parent->exit_if_idle_signal, on_exit_if_idle_signal,
+		       HELPER_EXIT_IF_IDLE_SIGNAL);
+	parent->exit_if_idle_signal.data = parent;
+	ev_signal_start(EV_DEFAULT, &parent->exit_if_idle_signal);
 	drop_capabilities();
 	ev_run(EV_DEFAULT, 0);
 	_exit(1);

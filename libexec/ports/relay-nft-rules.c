@@ -287,4 +287,5 @@ void relay_rules_remove(struct rules *rules)
 	(void)nft_commit(&b, NULL);
 	steering_detach(&rules->sk_lookup_steering);
 	delete_relay_chains(rules, ruleset_relay.n_chains);
+	rules->has_relay_source_chain = rules->always_needs_tproxy = false;
 }

@@ -52,11 +52,27 @@ static void on_parent_shutdown(struct ev_loop *, ev_io *io, int)
 
 /* ---- the process --------------------------------------------------------------------------- */
 
+/*
+ * An accepted socket is bound to the published port, and its client would wait for a container that
+ * is gone.  This runs before each new client too, which may be one of the next container.
+ */
+static void close_flows_after_idle(struct worker *w)
+{
+	const unsigned int generation = w->generations->idle;
+
+	if (generation == w->idle_generation)
+		return;
+	w->idle_generation = generation;
+	tcp_relay_close_streams(w);
+	udp_relay_close_flows(w);
+}
+
 static void on_listener_readable(struct ev_loop *, ev_io *io, int)
 {
 	struct worker *w = io->data;
 	const ptrdiff_t i = io - w->listeners;
 
+	close_flows_after_idle(w);
 	if (i & LISTENER_UDP)
 		udp_relay_forward_datagram(w, io->fd, i & LISTENER_OUTSIDE);
 	else
@@ -86,6 +102,7 @@ static void on_flow_expiry_timer(struct ev_loop *loop, ev_timer *timer, int)
 
 	/* A listener may have been stopped for lack of descriptors. */
 	start_relay_listeners(w);
+	close_flows_after_idle(w);
 	udp_relay_expire_flows(w);
 	tcp_relay_expire_streams(w);
 	if (generation != w->rechecked_generation && !ev_is_active(&w->recheck_timer)) {

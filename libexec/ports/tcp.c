@@ -349,6 +349,14 @@ void tcp_relay_hand_over_streams(struct worker *w)
 	}
 }
 
+void tcp_relay_close_streams(struct worker *w)
+{
+	for (struct flow *f = TAILQ_FIRST(&w->tcp_flows.list), *next; f; f = next) {
+		next = TAILQ_NEXT(f, list);
+		close_tcp_stream((struct stream *)f, is_stream_reset((struct stream *)f));
+	}
+}
+
 void tcp_relay_expire_streams(struct worker *w)
 {
 	for (struct flow *f = TAILQ_LAST(&w->tcp_flows.list, flow_list), *newer;

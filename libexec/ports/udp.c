@@ -271,6 +271,14 @@ void udp_relay_hand_over_flows(struct worker *w)
 	}
 }
 
+void udp_relay_close_flows(struct worker *w)
+{
+	for (struct flow *f = TAILQ_FIRST(&w->udp_flows.list), *next; f; f = next) {
+		next = TAILQ_NEXT(f, list);
+		close_udp_flow((struct udp_flow *)f);
+	}
+}
+
 void udp_relay_expire_flows(struct worker *w)
 {
 	for (struct flow *f = TAILQ_LAST(&w->udp_flows.list, flow_list), *newer;

@@ -87,7 +87,8 @@ asks() {
 	on_machine a heddle detach web
 	on_machine a heddle detach db
 	on_machine a heddle detach late
-	wait_for is_gone
+	on_machine a heddle restore-host
+	is_gone
 }
 
 # web_resolves NAME ANSWER [OPTION]: waits for that answer in the namespace web
@@ -164,7 +165,9 @@ has_no_rootless_helper() { not on_machine a pgrep -u alice '^(heddle|names|ports
 
 @test "a user's helpers outlive the unit that started them, and start without a scope if the user's manager hangs or is missing" {
 	start_rootless_host
-	as_alice systemd-run --user --unit=first --service-type=oneshot --remain-after-exit "${ROOTLESS[@]}" call-plugin ADD
+	# The helpers inherit NOTIFY_SOCKET, as from a Quadlet's unit, and still must not linger.
+	as_alice systemd-run --user --unit=first --service-type=oneshot --remain-after-exit --property=NotifyAccess=all \
+		"${ROOTLESS[@]}" call-plugin ADD
 	as_alice systemctl --user stop first
 	[[ $(rootless_scopes) == 'names ports' ]]
 	rootless_web_resolves 2

@@ -68,7 +68,4 @@ serve() {
 	wait_for is_relayed
 	[[ $(on_machine a grep -cE '^(Uid:(	65534){4}|Cap(Prm|Eff):	0{16})$' "/proc/$(worker)/status") == 3 ]]
 	on_machine a test ! -e "/proc/$(worker)/root/etc"
-
-	on_machine a heddle detach web
-	wait_for is_gone
 }

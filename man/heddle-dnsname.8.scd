@@ -66,7 +66,8 @@ egress allow-list that affects DNS, *ADD* fails instead.
 # THE SERVER
 
 One DNS server, *heddle-names*, serves all networks of the host. The first ADD starts the server, and the server exits when no container has a
-registered name any more. The server identifies a client by source address and interface, and responds only to containers.
+registered name any more. The service of a host with systemd first stays idle for ten minutes, so that the next container does not wait for its start;
+*heddle restore-host*, an upgrade or the removal of heddle ends it sooner. The server identifies a client by source address and interface, and responds only to containers.
 
 On a host with systemd, the first ADD creates the service *heddle-names*; see *systemctl status heddle-names*. On other hosts, a process named
 *names-keeper* supervises the server. If the server is killed, crashes or is upgraded, no query is lost: its sockets stay open, and the next
@@ -194,7 +195,8 @@ kernel does not allow such a program, as for an unprivileged user, two nftables 
 
 If another program has already bound port 5300 on all addresses, the server uses any free port instead. Using another port requires BPF.
 If port 5300 is taken and BPF is unavailable, the server does not start, and you must bind the other program to a specific address or a
-different port.
+different port. While the server has port 5300, no other program can bind that port on all addresses. If the server is idle, *systemctl stop
+heddle-names* frees the port.
 
 *heddle-firewall*(8) opens the iptables INPUT chain for the containers' DNS queries, including on hosts with ufw. Any other firewall that
 drops traffic from containers to the host must accept UDP and TCP port 53, and without BPF also port 5300. To test your firewall, run *heddle

@@ -181,6 +181,9 @@ One relay serves all ports on a host. The relay starts when the first port is pu
 systemd the relay runs as the service _heddle-ports_, or for rootless Podman in the user's scope _heddle-ports-N.scope_. After an upgrade, the
 new program takes over within five seconds and keeps all open connections.
 
+The service stays idle for ten minutes before it exits, so that the next container does not wait for its start. An idle relay has no rules, no
+connections and no published port. *heddle restore-host*, an upgrade or the removal of heddle ends it sooner. A user's relay exits without that delay.
+
 If the program heddle-ports is not in the plugin directory, ADD warns, and the ports are open only to the clients that DNAT handles.
 
 The relay consists of two processes. _ports-keeper_ runs as root, maintains the rules and decides whether to accept each client. Its child
@@ -190,7 +193,7 @@ user, _heddle-ports_ keeps its user ID.
 
 The relay listens on port 14, which IANA has not assigned, at four addresses that are not on any interface: 169.254.53.54, 169.254.53.55,
 fd53:6865:6464:6c65::54 and fd53:6865:6464:6c65::55. While the relay runs, no other program can bind port 14 on all addresses. Docker and Podman
-therefore cannot publish that port, although *heddle attach* can.
+therefore cannot publish that port, although *heddle attach* can. If the relay is idle, *systemctl stop heddle-ports* frees the port.
 
 If another program binds port 14 first, the relay does not start. DNAT still works, ADD prints a warning, and CHECK fails. *heddle repair*
 starts the relay once the port is free.

@@ -20,7 +20,7 @@ After you have stopped all containers:
 # DESCRIPTION
 
 *restore-host* deletes the bridges and host access devices of heddle's networks, restores the sysctls listed below, and deletes heddle's iptables
-rules. The command refuses to run while heddle has attached a container. Containers of other plugins count only if they are on a network of
+rules. If that succeeds, it ends the idle services *heddle-names* and *heddle-ports*. The command refuses to run while heddle has attached a container. Containers of other plugins count only if they are on a network of
 *heddle network create*, or on a bridge where heddle has set *route_localnet*. Network definitions are kept, and the next container sets up what it needs
 again. Stop *heddle-repair* and *heddle-netd* first, because they would recreate the bridges.
 

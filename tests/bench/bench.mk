@@ -25,6 +25,11 @@ bench-run: plugins build/bench/bench build/bench/least/bridge build/bench/steps
 	build/bench/bench -o docs/bench -r $(UPSTREAM_CNI) -v $(UPSTREAM_VERSION) $(if $(PEER_NETAVARK),-a $(dir $(PEER_NETAVARK))) $(BENCH_ARGS)
 	@tests/bench/work $(BUILD)/plugins build/bench/steps | tee -a docs/bench/bench.txt
 
+# The first ADD on a systemd host that was empty for 6 s: under 2 minutes.  BENCH_EARLIER is another release's build/plugins.
+.PHONY: bench-first-container
+bench-first-container: all
+	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/lib/bin/apart tests/bench/first-container $(BENCH_EARLIER)
+
 # A cluster's resource use and speed, on namespace hosts: 12 minutes on an idle machine.  BENCH_OVERLAY selects the
 # parts, which tests/bench/overlay lists.
 BENCH_OVERLAY ?= first wire idle many

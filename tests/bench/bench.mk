@@ -25,10 +25,10 @@ bench-run: plugins build/bench/bench build/bench/least/bridge build/bench/steps
 	build/bench/bench -o docs/bench -r $(UPSTREAM_CNI) -v $(UPSTREAM_VERSION) $(if $(PEER_NETAVARK),-a $(dir $(PEER_NETAVARK))) $(BENCH_ARGS)
 	@tests/bench/work $(BUILD)/plugins build/bench/steps | tee -a docs/bench/bench.txt
 
-# The first ADD on a systemd host that was empty for 6 s: under 2 minutes.  BENCH_EARLIER is another release's build/plugins.
+# The first ADD on a systemd host that was empty for 6 s: under 2 minutes.  BENCH_EARLIER is another release's build directory.
 .PHONY: bench-first-container
 bench-first-container: all
-	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/lib/bin/apart tests/bench/first-container $(BENCH_EARLIER)
+	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/lib/bin/apart tests/bench/first-container $(BENCH_EARLIER:%=%/plugins)
 
 # A cluster's resource use and speed, on namespace hosts: 12 minutes on an idle machine.  BENCH_OVERLAY selects the
 # parts, which tests/bench/overlay lists.
@@ -43,12 +43,12 @@ bench-overlay: deps-bench-overlay netd plugins
 .PHONY: deps-bench-overlay
 deps-bench-overlay: ; @$(call need,$(DEPS_DEMO) python3 curl)
 
-# Parallel ADDs to an overlay on a disk that is slow to flush: half a minute.  BENCH_OTHER is the build directory of another
+# Parallel ADDs to an overlay on a disk that is slow to flush: half a minute.  BENCH_EARLIER is the build directory of another
 # release, to compare with.
 .PHONY: bench-slow-flush deps-bench-slow-flush
 deps-bench-slow-flush: ; @$(call need,$(DEPS_DEMO) python3 strace)
 bench-slow-flush: deps-bench-slow-flush netd plugins $(BUILD)/ask
-	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/slow-flush $(or $(ROUNDS),15) $(BENCH_OTHER)
+	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/slow-flush $(or $(ROUNDS),15) $(BENCH_EARLIER)
 
 # Per-packet cost, compared with host networking and other stacks.  Each part replaces its section of the page.
 PACKETS = PYTHONDONTWRITEBYTECODE=1 tests/bench/packets.py -r $(UPSTREAM_CNI) -v $(UPSTREAM_VERSION) $(if $(PEER_NETAVARK),-a $(PEER_NETAVARK))

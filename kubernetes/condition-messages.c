@@ -24,11 +24,10 @@ int condition_check_netd_ready(const json_t *status, const char *namespace, stru
 		return 0;
 	if (json_object_get(cluster, "copy_of") ||
 	    json_is_true(json_object_get(cluster, "locked_out")))
-		return err_msg(
-			e, EAGAIN,
-			"%s. In Kubernetes, run rm -r /var/lib/heddle on this node and reboot "
-			"it; it then joins by itself",
-			why);
+		return err_msg(e, EAGAIN,
+			       "%s. In Kubernetes, run rm -r /var/lib/heddle/netd on this node and "
+			       "reboot it; it then joins by itself",
+			       why);
 	/* In these states, netd's reason names a heddle command. */
 	if (json_is_true(json_object_get(cluster, "draining")) ||
 	    json_is_false(json_object_get(cluster, "numbers_ready")))

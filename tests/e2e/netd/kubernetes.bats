@@ -207,9 +207,9 @@ traced() {
 	disk_save b "$BATS_TEST_TMPDIR/disk"
 	disk_restore c "$BATS_TEST_TMPDIR/disk"
 	agent_start c
-	wait_for condition_is c 'False: *has a copy of its disk*rm -r /var/lib/heddle on this node*'
+	wait_for condition_is c 'False: *has a copy of its disk*rm -r /var/lib/heddle/netd on this node*'
 	agent_stop c
-	on_host c rm -r /var/lib/heddle
+	on_host c rm -r /var/lib/heddle/netd
 	agent_start c
 	agents_ready c
 	wait_for knows a "a b c"

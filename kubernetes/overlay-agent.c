@@ -521,7 +521,8 @@ static void publish_conflist_if_ready(const struct agent *a, const struct err *r
 	if (refusal) {
 		err_msg(e, EAGAIN, "%s%s", refusal->msg,
 			has_refusing_overlap(a)
-				? ". In Kubernetes, choose another pod CIDR, " CONDITION_REINSTALL
+				? ". In Kubernetes, renumber or remove the other network on this "
+				  "node. To change the pod CIDR instead, " CONDITION_REINSTALL
 				: "");
 		return;
 	}

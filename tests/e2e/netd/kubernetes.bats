@@ -725,7 +725,7 @@ readyz_says() { on_host a curl -s -m 60 http://127.0.0.1:4795/readyz | grep -qF 
 	fault POST refuse
 	agent_start a
 	wait_for readyz_says lan0
-	wait_for readyz_says "In Kubernetes, choose another pod CIDR"
+	wait_for readyz_says "In Kubernetes, renumber or remove the other network on this node"
 	run on_host a "$HEDDLE" --cni-conf-dir /etc/cni --cni-plugin-path /run/bin doctor
 	[[ $output == *lan0*HeddleReady* && $output != *@(left over|network rm|link delete)* ]]
 	wait_for grep -q "cannot set the condition HeddleReady" "$log"

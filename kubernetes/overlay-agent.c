@@ -363,6 +363,19 @@ static json_t *build_cluster_key_params(const struct agent *a)
 	return params;
 }
 
+/* If the name is taken, netd advises another one, but the agent's is always that of its Node. */
+static void on_join_response(void *ctx, int r, json_t *, const struct err *e)
+{
+	struct err why = { 0 };
+
+	if (r < 0)
+		err_msg(&why, -r,
+			"%s. In Kubernetes, the agent retries by itself. If an earlier host with "
+			"this node's name still runs, turn it off",
+			e->msg);
+	on_bootstrap_step_response(ctx, r, NULL, &why);
+}
+
 static void join_netd_cluster(struct agent *a, const struct bootstrap_view *v)
 {
 	AUTO_JSON json_t *seeds = bootstrap_list_seeds(v), *chosen_seeds = json_array();
@@ -385,7 +398,7 @@ static void join_netd_cluster(struct agent *a, const struct bootstrap_view *v)
 	identity_wipe(&cluster);
 	call_netd(a, "cluster.join",
 		  json_pack("{s:s, s:O}", "token", text, "addresses", chosen_seeds), JOIN_S,
-		  on_bootstrap_step_response);
+		  on_join_response);
 }
 
 static void create_pod_network(struct agent *a, const char *cidrs)

@@ -239,7 +239,11 @@ traced() {
 	wait_for network_is c True # no new pods, and none is evicted
 	agent_stop b
 	on_host b rm -rf /var/lib/heddle /etc/cni/10-heddle.conflist
+	# The name is taken until the leader forgets the old node.
+	kill -STOP "${AGENT_PIDS[a]}"
 	agent_start b
+	wait_for grep -q "has this node's name.*In Kubernetes, the agent retries by itself" "$BATS_TEST_TMPDIR/b-agent.log"
+	kill -CONT "${AGENT_PIDS[a]}"
 	agents_ready b
 	wait_for knows b "a b"
 	[[ $(netd_ask b status | jq -r .cluster.id) != "$old" ]]

@@ -270,6 +270,8 @@ traced() {
 	done
 	wait_for all_see_all a "${lost[@]}"
 	for name in "${lost[@]}"; do netd_kill "$name"; done
+	# A lone survivor probes slowly: one wait for all would come close to its limit.
+	for name in "${lost[@]}"; do wait_for sees a "$name" dead; done
 	# The agent must find them all at once.
 	all_long_dead() { netd_ask a node.list | jq_true 'all(.nodes[]; .self or (.state == "dead" and .state_for_s >= 30))'; }
 	wait_for all_long_dead

@@ -363,15 +363,18 @@ static json_t *build_cluster_key_params(const struct agent *a)
 	return params;
 }
 
-/* If the name is taken, netd advises another one, but the agent's is always that of its Node. */
+/*
+ * Add advice for Kubernetes to every error of a join.  If the name is taken, netd suggests another
+ * one, but the agent must use that of its Node.
+ */
 static void on_join_response(void *ctx, int r, json_t *, const struct err *e)
 {
 	struct err why = { 0 };
 
 	if (r < 0)
 		err_msg(&why, -r,
-			"%s. In Kubernetes, the agent retries by itself. If an earlier host with "
-			"this node's name still runs, turn it off",
+			"%s. In Kubernetes, the agent retries by itself. If the name is taken, "
+			"turn off the old host that still uses it",
 			e->msg);
 	on_bootstrap_step_response(ctx, r, NULL, &why);
 }

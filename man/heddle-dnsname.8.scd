@@ -66,8 +66,8 @@ egress allow-list that affects DNS, *ADD* fails instead.
 # THE SERVER
 
 One DNS server, *heddle-names*, serves all networks of the host. The first ADD starts the server, and the server exits when no container has a
-registered name any more. The service of a host with systemd first stays idle for ten minutes, so that the next container does not wait for its start;
-*heddle restore-host*, an upgrade or the removal of heddle ends it sooner. The server identifies a client by source address and interface, and responds only to containers.
+registered name any more. As a systemd service, it waits ten minutes before it exits, so that the next container need not wait for it to start.
+*heddle restore-host*, an upgrade or the removal of heddle stops an idle server sooner. The server identifies a client by source address and interface, and responds only to containers.
 
 On a host with systemd, the first ADD creates the service *heddle-names*; see *systemctl status heddle-names*. On other hosts, a process named
 *names-keeper* supervises the server. If the server is killed, crashes or is upgraded, no query is lost: its sockets stay open, and the next

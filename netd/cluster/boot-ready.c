@@ -12,9 +12,9 @@
  * switch may not be forwarding on the new port yet (STP).  The node may have been forgotten in
  * either case, so it waits before it continues alone.
  *
- * A host without any address starts no container on an overlay, unless advertise is set.  It may be
- * a clone, which cannot be detected before it has an address.  By then the stored rows of networks
- * with published services would be in the kernel, and WireGuard would send to the members.
+ * A host without an address starts no container on an overlay, unless advertise is set.  The host may
+ * be a clone, and netd cannot detect that until it has an address.  An earlier start would install the
+ * original's published services in the kernel, and send WireGuard packets to the members.
  */
 #define LOG_AREA "cluster"
 

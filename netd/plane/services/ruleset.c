@@ -187,9 +187,9 @@ static const struct nft_rule vip_snat[] = {
 static_assert(LB_CT_MARK == 0x08000000 && LB_CT_ASYMMETRIC == 0x20000000, "BY_PORT");
 
 /*
- * The parts of early exits, by which packets that no published port concerns leave a chain.  Each
- * rule after an exit must need something that the exit excludes.  A packet without a conntrack entry
- * matches no ct expression, and so meets all rules.
+ * Matches for the early exits, which let packets unrelated to a published port skip the rest of a
+ * chain.  No later rule may match a packet that the exit matches.  A packet without a conntrack entry
+ * matches no ct expression, so it traverses the whole chain.
  */
 #define UNRELATED	"of no published port"
 #define NOT_FROM_MESH	"iifname != " MESH_BRIDGE " "

@@ -57,7 +57,8 @@ resolves_outside_name() { [[ $(lookup box www.example.org) == 'NOERROR 192.0.2.7
 	listen old 80
 	wait_for doctor_matches a 'new and old have the same MAC address, 02:42:00:00:00:07'
 	at client ip neigh replace 10.61.0.8 lladdr 02:42:00:00:00:07 dev eth0
-	at new ping -q -c 1 10.61.0.1
+	# The bridge sends to the port that has used the MAC address last, so old must be silent before new sends.
 	at old sysctl -qw net.ipv6.conf.all.disable_ipv6=1
+	at new ping -q -c 1 10.61.0.1
 	fails_with 'new and old have the same MAC address' heddle a why client 10.61.0.8:80
 }

@@ -110,8 +110,8 @@ static bool has_subnet(const json_t *subnets, const char *cidr)
 
 	json_array_foreach(subnets, i, item)
 		if (ip_net_parse(cidr, &wanted) == 0 &&
-		    ip_net_parse(json_text(item, "subnet"), &net) == 0 && net.len == wanted.len &&
-		    ip_net_overlaps(&net, &wanted))
+		    ip_net_parse(json_text(item, "subnet"), &net) == 0 &&
+		    ip_net_same(&net, &wanted))
 			return true;
 
 	return false;

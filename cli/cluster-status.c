@@ -5,6 +5,7 @@
 
 #include "cli/cluster.h"
 #include "cli/doctor/cluster-checks.h"
+#include "cli/doctor/doctor.h"
 #include "cli/print/table.h"
 #include "host/base/netd-request.h"
 #include "lib/base/cleanup.h"
@@ -116,6 +117,7 @@ int command_cluster_status(const struct host_conf *host_conf, struct command_lin
 	if (!line->json)
 		return print_status_page(host_conf, status, json_object_get(list, "nodes"),
 					 findings, e);
+	doctor_remove_interruptions(findings);
 	page = json_pack("{s:O?, s:O?, s:O}", "cluster", json_object_get(status, "cluster"),
 			 "nodes", json_object_get(list, "nodes"), "findings", findings);
 	command_print_json(page, JSON_INDENT(4));

@@ -86,17 +86,20 @@ static void diagnose_other_resolved_ips(struct why *w)
 	for (size_t i = 0; original.outcome == WHY_FAULT && i < original.n_other_target_ips; i++) {
 		diagnose_alternate_address(w, &original.other_target_ips[i], &alternate);
 		if (alternate.outcome == WHY_CONNECTS) {
-			why_blame_as(w, w->server.is_container ? original.fix_kind : FIX_ADVICE,
-				     w->server.is_container ? CAUSE_NAME_FIRST_FAILS
-							    : CAUSE_NAME_FIRST_ADDRESS,
-				     original.fix, cause_arg_ip(&alternate.target_ip),
-				     original.cause);
+			const char *address = cause_arg_ip(&alternate.target_ip);
+
+			if (w->server.is_container)
+				(void)why_blame_as(w, original.fix_traits, CAUSE_NAME_FIRST_FAILS,
+						   original.fix, address, original.cause);
+			else
+				(void)why_blame(w, CAUSE_NAME_FIRST_ADDRESS, original.fix, address,
+						original.cause);
 			return;
 		}
 		/* Ports are published at 127.0.0.1 rather than ::1, so its cause is the one to fix. */
 		if (alternate.outcome == WHY_FAULT && alternate.target_ip.family == AF_INET &&
 		    ip_is_loopback(&alternate.target_ip))
-			(void)why_blame_as(w, alternate.fix_kind, CAUSE_OF_AGENT, alternate.fix,
+			(void)why_blame_as(w, alternate.fix_traits, CAUSE_OF_AGENT, alternate.fix,
 					   alternate.cause);
 	}
 }
@@ -120,7 +123,7 @@ static void diagnose_round_robin_addresses(struct why *w)
 			continue;
 		diagnose_alternate_address(w, &w->other_target_ips[i], &alternate);
 		if (alternate.outcome == WHY_FAULT) {
-			(void)why_blame_as(w, alternate.fix_kind, CAUSE_NAMESAKE_FAILS,
+			(void)why_blame_as(w, alternate.fix_traits, CAUSE_NAMESAKE_FAILS,
 					   alternate.fix, other->name, alternate.cause);
 			return;
 		}
@@ -164,10 +167,10 @@ static void diagnose_host_port_over_ipv6(struct why *w)
 	if (ipv6.outcome == WHY_CONNECTS && ipv4.outcome == WHY_CONNECTS)
 		why_print_verbose(w, "it connects over IPv6, too");
 	else if (ipv6.outcome == WHY_CONNECTS && ipv4.outcome == WHY_FAULT)
-		(void)why_blame_as(w, ipv4.fix_kind, CAUSE_ONLY_IPV6_CONNECTS, ipv4.fix, ipv4.cause,
-				   ipv6.target_host);
+		(void)why_blame_as(w, ipv4.fix_traits, CAUSE_ONLY_IPV6_CONNECTS, ipv4.fix,
+				   ipv4.cause, ipv6.target_host);
 	else if (ipv4.outcome == WHY_CONNECTS) /* which may have a note and a fix already */
-		(void)why_blame_as(w, *ipv4.fix ? ipv4.fix_kind : ipv6.fix_kind,
+		(void)why_blame_as(w, *ipv4.fix ? ipv4.fix_traits : ipv6.fix_traits,
 				   ipv6.outcome == WHY_FAULT ? CAUSE_ONLY_IPV4_CONNECTS
 							     : CAUSE_IPV6_UNKNOWN,
 				   *ipv4.fix ? ipv4.fix : ipv6.fix, ipv6.cause, ipv6.target_host,
@@ -181,7 +184,7 @@ static void note_published_port(struct why *w)
 	const enum why_outcome saved_outcome = w->outcome;
 
 	if (w->outside_client.container_port)
-		(void)why_blame_as(w, w->fix_kind, CAUSE_PUBLISHED_AS, w->fix, w->cause,
+		(void)why_blame_as(w, w->fix_traits, CAUSE_PUBLISHED_AS, w->fix, w->cause,
 				   *w->cause ? ". " : "",
 				   cause_arg_int(w->outside_client.container_port));
 	w->outcome = saved_outcome;

@@ -17,10 +17,11 @@ int doctor_check_node_paths(struct doctor *d, struct err *)
 
 			if (diagnose_indirect_path(&v, node, &fault))
 				doctor_add_finding(d, NULL, !node_has_no_path(node), fault.cause,
-						   fault.fix);
+						   fault.fix, fault.fix_traits.interruption);
 		}
 	if (*json_text(v.paths, "alone"))
-		doctor_add_finding(d, NULL, false, json_text(v.paths, "alone"), "heddle node ls");
+		doctor_add_finding(d, NULL, false, json_text(v.paths, "alone"), "heddle node ls",
+				   INTERRUPTION_UNSET);
 	node_paths_clear(&v);
 
 	return 0;

@@ -54,7 +54,7 @@ void doctor_print_findings(const json_t *findings)
 		message_print_wrapped(stdout, text, WRAP_INDENT);
 		if (*fix)
 			escape_print_line(stdout, "%*s%s", FIX_INDENT, "", fix);
-		interruption_print(stdout, fix, FIX_INDENT);
+		interruption_print(stdout, interruption_from_json(finding), fix, FIX_INDENT);
 	}
 }
 
@@ -132,6 +132,7 @@ int command_doctor(const struct host_conf *host_conf, struct command_line *line,
 		recheck_run_until_confirmed(&d, &checks[i]);
 
 	if (line->json) {
+		doctor_remove_interruptions(d.findings);
 		command_print_json(d.findings, JSON_INDENT(2));
 		return doctor_has_only_notes(&d, 0) ? COMMAND_OK : COMMAND_FAILED;
 	}

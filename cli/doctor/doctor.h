@@ -46,9 +46,16 @@ struct doctor {
 	doctor_report_cause(d, check, cause, (const char *const[]){ "", ##__VA_ARGS__ })
 void doctor_report_cause(struct doctor *d, const char *check, enum cause cause,
 			 const char *const args[]);
+/* Likewise for a row whose fix is {1}, where that is the fix of a diagnosis, with these @traits. */
+#define doctor_report_with_fix(d, traits, cause, ...)                                              \
+	doctor_report_cause_with_fix(d, traits, cause, (const char *const[]){ "", __VA_ARGS__ })
+void doctor_report_cause_with_fix(struct doctor *d, struct fix_traits traits, enum cause cause,
+				  const char *const args[]);
 /* Likewise with a ready-made text and fix. @check: NULL for the running one. */
 void doctor_add_finding(struct doctor *d, const char *check, bool warning, const char *text,
-			const char *fix);
+			const char *fix, enum interruption interruption);
+/* Prepares @findings for --json, which does not say what a fix interrupts. */
+void doctor_remove_interruptions(const json_t *findings);
 
 /* The running check lacks something that it needs: note that once, with the @reason, and count it. */
 void doctor_skip_check(struct doctor *d, const char *reason);

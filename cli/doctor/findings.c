@@ -38,11 +38,11 @@ bool doctor_has_only_notes(const struct doctor *d, size_t first)
 }
 
 static void add_finding(struct doctor *d, const char *check, const char *severity, const char *text,
-			const char *fix)
+			const char *fix, enum interruption interruption)
 {
 	AUTO_JSON json_t *message = escape_to_json_string(text);
 	AUTO_JSON json_t *safe_fix = escape_to_json_string(fix_get_safe_text(fix));
-	const json_t *finding;
+	json_t *finding;
 	size_t i;
 
 	json_array_foreach(d->findings, i, finding)
@@ -50,16 +50,35 @@ static void add_finding(struct doctor *d, const char *check, const char *severit
 			return;
 	if (d->demotes_findings_to_notes)
 		severity = "note";
-	json_array_append_new(d->findings,
-			      json_pack("{s:s, s:s, s:O, s:O, s:O}", "check",
-					check ? check : d->current_check, "severity", severity,
-					"finding", message, "fix", safe_fix, "mend", safe_fix));
+	finding = json_pack("{s:s, s:s, s:O, s:O, s:O}", "check", check ? check : d->current_check,
+			    "severity", severity, "finding", message, "fix", safe_fix, "mend",
+			    safe_fix);
+	interruption_set_in_json(finding, interruption);
+	json_array_append_new(d->findings, finding);
 }
 
 void doctor_add_finding(struct doctor *d, const char *check, bool warning, const char *text,
-			const char *fix)
+			const char *fix, enum interruption interruption)
 {
-	add_finding(d, check, warning ? "warning" : "error", text, fix);
+	add_finding(d, check, warning ? "warning" : "error", text, fix, interruption);
+}
+
+void doctor_report_cause_with_fix(struct doctor *d, struct fix_traits traits, enum cause cause,
+				  const char *const args[])
+{
+	AUTO_FREE char *text = cause_format_message(cause, false, NULL, args);
+	AUTO_FREE char *fix = cause_format_fix(cause, NULL, args, &traits);
+
+	add_finding(d, causes[cause].check, causes[cause].severity, text, fix, traits.interruption);
+}
+
+void doctor_remove_interruptions(const json_t *findings)
+{
+	json_t *finding;
+	size_t i;
+
+	json_array_foreach(findings, i, finding)
+		interruption_set_in_json(finding, INTERRUPTION_UNSET);
 }
 
 void doctor_report_cause(struct doctor *d, const char *check, enum cause cause,
@@ -69,10 +88,15 @@ void doctor_report_cause(struct doctor *d, const char *check, enum cause cause,
 	const struct why host = { .host_conf = d->host_conf,
 				  .store = d->store,
 				  .inventory = d->inventory };
-	AUTO_FREE char *fix = compose_format_fix(cause, &host, args)
-				      ?: cause_format_message(cause, true, NULL, args);
+	AUTO_FREE char *fix = compose_format_fix(cause, &host, args);
+	struct fix_traits traits = { FIX_ADVICE };
 
-	add_finding(d, check ? check : causes[cause].check, causes[cause].severity, text, fix);
+	if (!fix) {
+		traits = cause_get_fix_traits(cause);
+		fix = cause_format_fix(cause, NULL, args, &traits);
+	}
+	add_finding(d, check ? check : causes[cause].check, causes[cause].severity, text, fix,
+		    traits.interruption);
 }
 
 /* Return: whether the running check was not counted yet. */

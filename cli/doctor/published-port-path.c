@@ -155,7 +155,7 @@ static void check_dnat_target(struct prober *p, const struct sample_container *c
 		is_explained = diagnose_notrack(w, true);
 	if (is_explained)
 		doctor_add_finding(p->doctor, causes[CAUSE_PORT_TAKEN_UNTRACED].check, false,
-				   w->cause, w->fix);
+				   w->cause, w->fix, w->fix_traits.interruption);
 	else if (is_translated)
 		doctor_report(p->doctor, CAUSE_PORT_TAKEN_UNTRACED, cause_arg_int(w->target_port),
 			      ep->display_name, cause_arg_int(packet->post_nat_dport),

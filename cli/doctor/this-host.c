@@ -566,7 +566,8 @@ static int report_egress_failure(struct doctor *d, const struct network *net,
 		text = xasprintf("%s of %s does not reach the outside%s: %s", ep->display_name,
 				 net->name, w->target_ip.family == AF_INET6 ? " by IPv6" : "",
 				 w->cause);
-		doctor_add_finding(d, w->doctor_check, false, text, w->fix);
+		doctor_add_finding(d, w->doctor_check, false, text, w->fix,
+				   w->fix_traits.interruption);
 	} else if (is_forward_chain_drop && is_admin_chain_drop(drop)) {
 		doctor_report(d, CAUSE_ADMIN_CHAIN_DROPS, drop->chain, net->name);
 	} else if (!conflist_get_firewall(net->conflist).has_firewall_config) {
@@ -773,8 +774,9 @@ int doctor_check_bridge_netfilter(struct doctor *d, struct err *e)
 		    !is_allow_list_rule(&w.probe_packet.drop)) {
 			AUTO_FREE char *fix = suggest_neighbour_rule(&w, net->bridge_or_parent);
 
-			doctor_report(d, CAUSE_BRIDGE_NETFILTER, fix, from->display_name,
-				      to->display_name, net->name, w.cause);
+			doctor_report_with_fix(d, w.fix_traits, CAUSE_BRIDGE_NETFILTER, fix,
+					       from->display_name, to->display_name, net->name,
+					       w.cause);
 		} else if (doctor_is_legacy_drop(&w)) {
 			doctor_report(d, CAUSE_BRIDGE_LEGACY_DROPS, from->display_name,
 				      to->display_name, net->name);
@@ -803,8 +805,9 @@ static void check_own_name_resolves(struct doctor *d, const struct inventory_end
 	    why_probe_udp(d->host_conf, &d->store, &d->inventory, ep, &server, 53, NULL, &w,
 			  NULL) == 0 &&
 	    (w.probe_packet.drop.found || doctor_is_legacy_drop(&w)))
-		doctor_report(d, CAUSE_NAMES_DROPPED, w.fix, ep->display_name, ep->network,
-			      cause_arg_ip(&server), w.cause);
+		doctor_report_with_fix(d, w.fix_traits, CAUSE_NAMES_DROPPED, w.fix,
+				       ep->display_name, ep->network, cause_arg_ip(&server),
+				       w.cause);
 	else if (r > 0)
 		doctor_report(d, CAUSE_NAMES_WRONG, ep->display_name, ep->network,
 			      cause_arg_ip(&server));

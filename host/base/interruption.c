@@ -4,56 +4,57 @@
 
 #include <string.h>
 
-#include "lib/base/cleanup.h"
+#define COMMANDS_PER_KIND 5
 
-#define PHRASES_PER_ROW 16
-
-/* The widest effect comes first, because a fix may have several commands. */
 static const struct {
 	const char *sentence;
-	const char *phrases[PHRASES_PER_ROW];
-} interruptions[] = {
-	{ "This interrupts the traffic of the whole host.",
-	  { "systemctl restart dhcpcd", "shut this node down" } },
-	{ "A reboot interrupts the traffic of the whole host.", { "reboot the node" } },
-	{ "This interrupts the traffic of all of Docker's containers.",
-	  { "systemctl restart docker", "restart dockerd", "start dockerd with" } },
-	{ "Leaving the cluster interrupts a host's traffic on cluster networks.",
-	  { "cluster leave", "netd leave", "rm -r /var/lib/heddle/netd",
-	    "remove /var/lib/heddle/netd" } },
-	{ "This interrupts the traffic of the whole Compose project.",
-	  { "compose down", "with Compose, run down" } },
-	{ "This interrupts the traffic of each service that Compose recreates.", { "compose up" } },
-	{ "Stopping or restarting a container interrupts its traffic.",
-	  { "docker restart ", "podman restart ", "nerdctl restart ", "docker stop ",
-	    "podman stop ", "restart the container", "stop the container", "restart the pod",
-	    "recreate the pod", "restart them", "stop them", "; restart it",
-	    "restart the network's containers", " with its engine: ", "delete the pods" } },
-	{ "Recreating a network interrupts the traffic of its containers.",
-	  { "create the network again", "network, and create it again",
-	    "network and create it again", "its containers, and create them again" } },
-	{ "This interrupts the container's traffic on that network.",
-	  { "network disconnect ", "network reload ", "heddle detach ",
-	    "disconnect Docker's containers" } },
-	{ "Reloading firewalld can interrupt traffic for a moment.",
-	  { "firewall-cmd --reload", "reload firewalld", "firewalld.conf and reload" } },
+	const char *commands[COMMANDS_PER_KIND];
+} kinds[N_INTERRUPTIONS] = {
+	[CUTS_OFF_HOST] = { "This interrupts the traffic of the whole host.",
+			    { "systemctl restart dhcpcd" } },
+	[REBOOTS_HOST] = { "A reboot interrupts the traffic of the whole host." },
+	[RESTARTS_DOCKER] = { "This interrupts the traffic of all of Docker's containers.",
+			      { "systemctl restart docker" } },
+	[LEAVES_CLUSTER] = { "Leaving the cluster interrupts a host's traffic on cluster networks.",
+			     { "cluster leave", "netd leave", "rm -r /var/lib/heddle/netd" } },
+	[STOPS_COMPOSE_PROJECT] = { "This interrupts the traffic of the whole Compose project.",
+				    { "compose down" } },
+	[RECREATES_COMPOSE_SERVICES] = { "This interrupts the traffic of each service that Compose "
+					 "recreates.",
+					 { "compose up" } },
+	[STOPS_CONTAINER] = { "Stopping or restarting a container interrupts its traffic.",
+			      { "docker restart ", "podman restart ", "nerdctl restart ",
+				"docker stop ", "podman stop " } },
+	[RECREATES_NETWORK] = { "Recreating a network interrupts the traffic of its containers." },
+	[DISCONNECTS_CONTAINER] = { "This interrupts the container's traffic on that network.",
+				    { "network disconnect ", "network reload ",
+				      "heddle detach " } },
+	[RELOADS_FIREWALLD] = { "Reloading firewalld can interrupt traffic for a moment.",
+				{ "firewall-cmd --reload" } },
 };
 
-const char *interruption_describe(const char *advice)
+/* Returns the widest effect of the commands in @advice. */
+static enum interruption classify_commands(const char *advice)
 {
-	if (strstr(advice, "which interrupts"))
-		return NULL;
-	for (size_t i = 0; i < ARRAY_SIZE(interruptions); i++)
-		for (size_t k = 0; k < PHRASES_PER_ROW && interruptions[i].phrases[k]; k++)
-			if (strcasestr(advice, interruptions[i].phrases[k]))
-				return interruptions[i].sentence;
+	for (enum interruption kind = 0; kind < N_INTERRUPTIONS; kind++)
+		for (size_t i = 0; i < COMMANDS_PER_KIND && kinds[kind].commands[i]; i++)
+			if (strstr(advice, kinds[kind].commands[i]))
+				return kind;
 
-	return NULL;
+	return INTERRUPTION_UNSET;
 }
 
-void interruption_print(FILE *to, const char *advice, int indent)
+const char *interruption_describe(enum interruption kind, const char *advice)
 {
-	const char *sentence = interruption_describe(advice);
+	if (kind == INTERRUPTION_UNSET)
+		kind = classify_commands(advice);
+
+	return kinds[kind].sentence;
+}
+
+void interruption_print(FILE *to, enum interruption kind, const char *advice, int indent)
+{
+	const char *sentence = interruption_describe(kind, advice);
 
 	if (sentence)
 		fprintf(to, "%*s# %s\n", indent, "", sentence);

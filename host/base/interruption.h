@@ -1,22 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * interruption - say which traffic a suggested command interrupts
+ * interruption - say which traffic a piece of advice interrupts
  *
- * That follows from the words of the advice, and not from its cause: one cause has different fixes for different
- * engines, and a plugin, netd or another node sends only the text.
+ * Advice in prose comes with its kind of interruption.  A command such as `docker restart` needs none and is
+ * recognised here, because commands are often built at run time, and differ between engines.
  */
 #ifndef HOST_INTERRUPTION_H
 #define HOST_INTERRUPTION_H
 
 #include <stdio.h>
 
+#include "lib/base/interruption-kind.h"
+
 /*
  * Returns a constant sentence about the traffic that following @advice interrupts; NULL if it interrupts none, or
  * if @advice says so itself.
  */
-const char *interruption_describe(const char *advice);
+const char *interruption_describe(enum interruption kind, const char *advice);
 
 /* Prints that sentence, if any, after @indent spaces.  It is a shell comment, so pasting it does no harm. */
-void interruption_print(FILE *to, const char *advice, int indent);
+void interruption_print(FILE *to, enum interruption kind, const char *advice, int indent);
 
 #endif

@@ -175,7 +175,7 @@ static void print_split(const char *lead, const char *text)
 	message_print_wrapped(stderr, cause, WRAP_INDENT);
 	if (*end)
 		print_next_step(end + 2);
-	interruption_print(stderr, text, 2);
+	interruption_print(stderr, INTERRUPTION_UNSET, text, 2);
 }
 
 void message_print(const char *prefix, const char *text, const char *details)

@@ -43,7 +43,7 @@ void note_filtered_broadcasts(struct why *w)
 	    !find_broadcast_filter(w->target_port, chain))
 		return;
 	/* An earlier note and its fix are kept. */
-	(void)why_blame_as(w, w->fix_kind, CAUSE_BROADCASTS_FILTERED, w->fix, w->cause,
+	(void)why_blame_as(w, w->fix_traits, CAUSE_BROADCASTS_FILTERED, w->fix, w->cause,
 			   *w->cause ? ". " : "", chain);
 	w->outcome = WHY_CONNECTS;
 }

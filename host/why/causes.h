@@ -13,7 +13,8 @@ struct why_end_point;
 
 /*
  * Each row of causes.inc has the name of doctor's check, the kind of the fix (fix-kind.h), a message and a
- * suggested fix.  Both texts can contain placeholders:
+ * suggested fix.  If the fix interrupts traffic other than by a command that host/base/interruption.c knows, the
+ * row ends with an enum interruption.  Both texts can contain placeholders:
  *
  *	{1} … {9}			the arguments given with the cause
  *	{client} {server} {host} {ip}	from the query of `heddle why`
@@ -28,9 +29,9 @@ struct why_end_point;
  * when they are printed.
  */
 enum cause {
-#define CAUSE(name, check, kind, message, fix) CAUSE_##name,
-#define WARN(name, check, kind, message, fix)  CAUSE_##name,
-#define NOTE(name, check, kind, message, fix)  CAUSE_##name,
+#define CAUSE(name, ...) CAUSE_##name,
+#define WARN(name, ...)	 CAUSE_##name,
+#define NOTE(name, ...)	 CAUSE_##name,
 #include "host/why/causes.inc"
 #undef CAUSE
 #undef WARN
@@ -42,7 +43,11 @@ extern const struct cause_row {
 	enum fix_kind kind;
 	const char *message, *fix;
 	const char *severity; /* "error"; "warning": nothing is broken yet; "note": advice */
+	enum interruption interruption;
 } causes[];
+
+/* Returns what the row of @cause says about its fix. */
+struct fix_traits cause_get_fix_traits(enum cause cause);
 
 /*
  * Expands the message of @cause, or its suggested fix. @w: NULL when called by doctor. @args: the
@@ -50,9 +55,9 @@ extern const struct cause_row {
  */
 char *cause_format_message(enum cause cause, bool wants_fix_text, const struct why *w,
 			   const char *const args[]);
-/* Likewise for the fix.  @kind: that of the fix; becomes FIX_ADVICE if a sentence replaces it, as for Compose. */
+/* Likewise for the fix.  @traits: those of the fix; they change if a sentence replaces it, as for Compose. */
 char *cause_format_fix(enum cause cause, const struct why *w, const char *const args[],
-		       enum fix_kind *kind);
+		       struct fix_traits *traits);
 /*
  * Likewise for any @text.  @is_fix: make the values safe; the result may then have the marks of
  * fix-text.h.  Return: owned by the caller.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* causes - CAUSE(name, doctor's check, kind of the fix, message, suggested fix), WARN() for warnings, NOTE() for advice; see causes.h */
+/* causes - CAUSE(name, doctor's check, kind of the fix, message, fix[, interruption]), WARN() for warnings, NOTE() for advice; see causes.h */
 
 /* ---- dns.c: name resolution ---------------------------------------------------------------------------- */
 
@@ -14,7 +14,7 @@ CAUSE(NAME_CONFLIST_WITHOUT, NULL, ADVICE, "the network {1} has no DNS: its conf
       "Use the container's address, {2}.")
 CAUSE(NAME_PODMAN_NETWORK_WITHOUT, NULL, ADVICE,
       "the network {1} has no DNS: it was created with --disable-dns, or through Podman's Docker-compatible API, which asks for none",
-      "Create the network again with the label heddle.opt.dns=true, or use the container's address, {2}.")
+      "Create the network again with the label heddle.opt.dns=true, or use the container's address, {2}.", RECREATES_NETWORK)
 CAUSE(NAME_NO_SERVER, NULL, ADVICE, "resolv.conf of {client} lists no name server", "Add this line to the file: nameserver {1}")
 CAUSE(NAME_SERVER_INSIDE, NULL, ADVICE, "resolv.conf of {client} lists {1}, which is {client} itself, and no name server runs there",
       "List a server that the container can reach: heddle's is 169.254.53.53.")
@@ -109,7 +109,7 @@ CAUSE(OUT_OF_MEMORY, NULL, ADVICE, "{1} is not running: the kernel killed it whe
 CAUSE(START_FAILED, NULL, ADVICE, "{1} could not start: {3}", "Fix that error, and run `{2} start {1}`.")
 CAUSE(FIXED_ADDRESS_TAKEN, NULL, ADVICE, "{1} could not start: the container {3} has its fixed address, {2}",
       "Stop {3}, start {1}, and then start {3} again. To prevent this, keep fixed addresses outside the network's --ip-range (ip_range in "
-      "compose.yaml).")
+      "compose.yaml).", STOPS_CONTAINER)
 CAUSE(OWNER_RESTARTED, NULL, COMMAND, "{1} uses a network namespace that {3} left when it was restarted", "{2} restart {1}")
 CAUSE(DISCONNECTED, NULL, COMMAND, "{client} is on no network", "{1} network connect {2} {client}")
 CAUSE(MODE_NONE, NULL, COMMAND, "{1} is on no network: it was started with --network none",
@@ -159,7 +159,7 @@ CAUSE(PORT_NOT_PUBLISHED_BY, NULL, ADVICE, "port {port} is not published: {1} li
 /* ---- client-interfaces.c, route.c: interfaces, networks and published ports on the way --------------------------------------------------- */
 
 CAUSE(LINK_DOWN, NULL, REPAIR_NAMED, "{1} of {client} is down{2}", "heddle repair {client}")
-CAUSE(OWN_LINK_DOWN, NULL, ADVICE, "{1} of {client} is down", "Restart the container, which restores its routes, too.")
+CAUSE(OWN_LINK_DOWN, NULL, ADVICE, "{1} of {client} is down", "Restart the container, which restores its routes, too.", STOPS_CONTAINER)
 CAUSE(LO_DOWN, NULL, INSIDE, "lo of {client} is down", "{in-client} ip link set lo up")
 CAUSE(NO_NETWORK, NULL, COMMAND, "{client} is on no network", "heddle attach --network NETWORK {client}")
 CAUSE(NO_PORT, NULL, ADVICE, "{target} needs a port", "Add the port, as in db:5432.")
@@ -234,11 +234,11 @@ CAUSE(SUBNET_OF_LAN, NULL, COMMAND, "the network {1} has the subnet {2}, so this
       "ip route add {ip} via ROUTER")
 CAUSE(SUBNET_HIDES_LAN, NULL, ADVICE,
       "the network {1} ({2}) overlaps the LAN of {3} ({4}), so neither this host nor its containers reach {5} on the LAN",
-      "Remove the network {1}, and create it with another --subnet.")
+      "Remove the network {1}, and create it with another --subnet.", RECREATES_NETWORK)
 NOTE(SUBNET_HIDES_BRIDGE, NULL, ADVICE,
      "the network {1} ({2}) overlaps a container engine's bridge {3} ({4}), whose containers lose their published ports and outbound "
      "traffic if their address is in {2}",
-     "Remove the network {1}, and create it with another --subnet.")
+     "Remove the network {1}, and create it with another --subnet.", RECREATES_NETWORK)
 CAUSE(SUBNET_TWICE, NULL, COMMAND, "this host routes packets for {6} via {1}, which has the same subnet as the network {2}",
       "ip route replace {3} dev {4} src {5}")
 CAUSE(ROUTE_PAST, NULL, COMMAND, "this host routes packets for {4} via {1} instead of {2}, the bridge of its network",
@@ -331,7 +331,7 @@ CAUSE(OWN_NO_DEFAULT_ROUTE, NULL, COMMAND, "{client} has no default route", "{1}
 CAUSE(NO_ROUTE6, NULL, ADVICE, "{client} has no IPv6 route to {ip}", "Create its network with --ipv6, or use an IPv4 address.")
 CAUSE(NO_DEFAULT_ROUTE, NULL, REPAIR_NAMED, "{client} has no default route{1}", "heddle repair {client}")
 CAUSE(CONFIG_NO_DEFAULT_ROUTE, NULL, ADVICE, "{client} has no {1} default route: the config of its network {2} has none",
-      "Add a route to {3} under ipam.routes in that config, and restart the container.")
+      "Add a route to {3} under ipam.routes in that config, and restart the container.", STOPS_CONTAINER)
 CAUSE(NO_SOURCE_PORT, NULL, INSIDE, "{client} has no free source port: all ports of net.ipv4.ip_local_port_range are in use",
       "{in-client} sysctl -w net.ipv4.ip_local_port_range='32768 60999'")
 CAUSE(ROUTE_SAYS_NO, NULL, ADVICE, "{client} has a route of type {1} to {ip}", "Remove it: {in-client} ip {2} route show type {1}")
@@ -353,7 +353,7 @@ CAUSE(ROUTER_FINDS_NONE, NULL, ADVICE, "the router {1} reports that {ip} is unre
 CAUSE(PODMAN_NOT_MASQUERADED, NULL, COMMAND, "packets of {client} leave this host with the address {1}: no rule of Podman masquerades them",
       "podman network reload {client}")
 CAUSE(DOCKER_NOT_MASQUERADED, NULL, ADVICE, "packets of {client} leave this host with the address {1}: no rule of Docker masquerades them",
-      "Restart dockerd, which writes its rules again unless \"iptables\" or the network's masquerading is turned off.")
+      "Restart dockerd, which writes its rules again unless \"iptables\" or the network's masquerading is turned off.", RESTARTS_DOCKER)
 CAUSE(NOT_MASQUERADED, NULL, ADVICE,
       "packets of {client} leave this host with the address {1}, without masquerading, and get no reply from {ip}{2}",
       "Enable masquerading for the network, or add a return route on that machine.")
@@ -404,9 +404,9 @@ CAUSE(ANSWERS_ELSEWHERE, NULL, ADVICE,
 /* ---- neighbour-table.c: MAC addresses ----------------------------------------------------------------------------------------- */
 
 CAUSE(ADDRESS_TWICE, NULL, ADVICE, "{1} has the same address as {server}, {ip}, and {client} talks to {1}",
-      "Remove that address from {1}, and restart the container.")
+      "Remove that address from {1}, and restart the container.", STOPS_CONTAINER)
 NOTE(MAC_TWICE, NULL, ADVICE, "{1} and {2} have the same MAC address, {3}, so the network {4} delivers to whichever has sent last",
-     "Create one of them again without a fixed MAC address. Tools that update a container may copy it from the old one.")
+     "Create one of them again without a fixed MAC address. Tools that update a container may copy it from the old one.", STOPS_CONTAINER)
 CAUSE(WRONG_MAC, NULL, INSIDE, "{client} has a wrong MAC address for {server}, {1}", "{in-client} ip neigh del {ip} dev {2}")
 CAUSE(NO_ARP, NULL, INSIDE, "{1} of {server} answers no ARP request", "{in-server} ip link set {1} arp on")
 CAUSE(ICC_OFF, NULL, ADVICE, "the network {1} isolates its containers from each other: it was created with enable_icc=false",
@@ -414,7 +414,8 @@ CAUSE(ICC_OFF, NULL, ADVICE, "the network {1} isolates its containers from each 
 CAUSE(ICC_NOT_EXEMPT, NULL, ADVICE, "the network {1} isolates its containers from each other, and neither of these has the address of icc-except={2}",
       "If one of them is the proxy, give it that fixed address. Otherwise connect both to another network.")
 WARN(ICC_EXCEPT_IGNORED, NULL, ADVICE, "icc-except exempts no container of network {1} from icc=false: {2}",
-     "Create the network again, with a subnet that contains the address and an --ip-range (ip_range in compose.yaml) that does not.")
+     "Create the network again, with a subnet that contains the address and an --ip-range (ip_range in compose.yaml) that does not.",
+     RECREATES_NETWORK)
 CAUSE(ARP_DROPPED, NULL, ADVICE, "ARP between {client} and {server} is dropped by a bridge filter rule",
       "Allow ARP; `nft list ruleset` and `ebtables -L` show the rules.")
 CAUSE(DISCOVERY_DROPPED, NULL, INSIDE, "the firewall inside {server} drops ICMPv6, which IPv6 neighbour discovery needs", "{1}")
@@ -492,7 +493,8 @@ NOTE(TUNNEL_DNS_OUTSIDE, NULL, ADVICE, "the DNS queries of network {1} leave onl
 NOTE(TUNNEL_DNS_MIXED, NULL, ADVICE, "the DNS queries of network {1} can leave beside {2}: its egress list has other entries than dev= and dns",
      "Remove those entries, or add an unreachable route with a high metric for the network's DNS servers.")
 CAUSE(ALLOW_LIST_OTHER_DRIVER, NULL, ADVICE, "the network {1} enforces no list: its driver {2} ignores the option {3}",
-      "Remove the network, and create it again with the driver heddle. In Compose, put `driver: heddle` next to driver_opts.")
+      "Remove the network, and create it again with the driver heddle. In Compose, put `driver: heddle` next to driver_opts.",
+      RECREATES_NETWORK)
 WARN(ALLOW_LIST_NO_GATEWAY, NULL, ADVICE,
      "the egress list of network {1} takes the {3} internet for lan, because the default route on {2} has no {3} gateway",
      "Give that route a gateway, or use CIDRs in place of internet, lan and names.")
@@ -507,10 +509,11 @@ CAUSE(RULE_INSIDE, NULL, INSIDE, "the firewall inside {2} drops {3}: chain {4} o
 CAUSE(RULE_OF_PROGRAM, "forward-chains", COMMAND, "a rule of {2} {3} {4} in chain {5}", "{1}")
 CAUSE(RULE_OF_HEDDLE, NULL, REPAIR, "a rule of heddle {1} {2}: table {3}, chain {4}", "heddle repair")
 CAUSE(ANTI_SPOOFING, NULL, ADVICE, "anti-spoofing drops {1}: a container may send only from its assigned MAC and IP addresses",
-      "If a container routes for others, create its overlay again with -o pin=false. On a bridge network, the setting is spoofchk.")
+      "If a container routes for others, create its overlay again with -o pin=false. On a bridge network, the setting is spoofchk.",
+      RECREATES_NETWORK)
 CAUSE(ANTI_SPOOFING_GATEWAY, NULL, ADVICE,
       "{client} routes {ip} via {1} on the overlay {2}, where anti-spoofing drops the replies that a container forwards",
-      "If a container routes for others, create its overlay again with -o pin=false.")
+      "If a container routes for others, create its overlay again with -o pin=false.", RECREATES_NETWORK)
 CAUSE(ROUTED_SUBNET_CLOSED, NULL, ADVICE, "network {1} closes the subnets behind its containers, and block-routed-except does not name {2}",
       "Add that subnet to the option, with `heddle network update -o block-routed-except=SUBNET,... {1}`.")
 CAUSE(NETWORKS_APART, NULL, COMMAND, "{client} and {server} are on different networks, {2} and {3}, which heddle isolates from each other", "{1}")
@@ -538,12 +541,14 @@ CAUSE(FIREWALLD_POLICY, "firewalld", ADVICE, "a policy or a rich rule of firewal
 CAUSE(FIREWALLD_RPFILTER, "firewalld", ADVICE,
       "firewalld's reverse path filter, IPv6_rpfilter, drops {1}: the route to its source does not use the interface on which it "
       "arrives (chain {2})",
-      "Correct that route. Or set IPv6_rpfilter=no in /etc/firewalld/firewalld.conf and reload, which turns the filter off for the whole host.")
+      "Correct that route. Or set IPv6_rpfilter=no in /etc/firewalld/firewalld.conf and reload, which turns the filter off for the whole host.",
+      RELOADS_FIREWALLD)
 CAUSE(FIREWALLD_STRICT_FORWARD, "firewalld", ADVICE,
       "firewalld's IPv6_rpfilter=strict-forward drops the packets between a service's port and its tasks on other hosts",
-      "Set IPv6_rpfilter=strict in /etc/firewalld/firewalld.conf, and reload firewalld.")
+      "Set IPv6_rpfilter=strict in /etc/firewalld/firewalld.conf, and reload firewalld.", RELOADS_FIREWALLD)
 CAUSE(FIREWALLD_STRICT_PORTS, "firewalld", ADVICE, "firewalld rejects the connection: with StrictForwardPorts=yes it rejects other programs' DNAT",
-      "Set StrictForwardPorts=no in /etc/firewalld/firewalld.conf, and reload firewalld. That opens all published ports of this host, of any engine.")
+      "Set StrictForwardPorts=no in /etc/firewalld/firewalld.conf, and reload firewalld. That opens all published ports of this host, of any engine.",
+      RELOADS_FIREWALLD)
 CAUSE(RPFILTER, "reverse-path", ADVICE, "the strict reverse path filter in chain {1} of table {2} drops {3} between the service's port and its task",
       "Let it use the mark (fib saddr . mark . iif, or --validmark), in prerouting at a priority from -150 to 10. A loose filter works too, "
       "but relaxes the test for the whole host.")
@@ -563,9 +568,9 @@ NOTE(DOCKER_USER_UNUSED, "docker-rules", ADVICE,
 CAUSE(RULE_OF_DOCKER_TABLE, NULL, ADVICE, "a rule of Docker {1} {2} in chain {3} of its table docker-bridges",
       "Publish the port with -p and connect to an address of this host, or put the client on the server's network.")
 CAUSE(DOCKER_BRIDGE_BROKEN, NULL, ADVICE, "Docker's bridge {2} of {1} {3}, as after `nmcli networking off`",
-      "Restart dockerd, which sets up its bridges again, and then the container.")
+      "Restart dockerd, which sets up its bridges again, and then the container.", RESTARTS_DOCKER)
 CAUSE(DOCKER_PORT_UNPLUGGED, NULL, ADVICE, "{2}, this host's end of the interface of {1}, {3}, as after `nmcli networking off`",
-      "Restart the container.")
+      "Restart the container.", STOPS_CONTAINER)
 CAUSE(ICMP_DROPPED, NULL, COMMAND,
       "it connects, but packets of more than {2} bytes are lost on the way to {ip}: chain {3} of table {4} drops the ICMP error that "
       "reports the path MTU to {client}",

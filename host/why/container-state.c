@@ -389,7 +389,7 @@ void note_http_proxy(struct why *w)
 /* The command that puts both on one network.  @name: must resolve then; NULL: none.  Return: owned, of the @kind. */
 static char *suggest_network_connect(const struct why *w, const struct inventory_container *client,
 				     const struct inventory_container *target, const char *name,
-				     enum fix_kind *kind)
+				     struct fix_traits *traits)
 {
 	const bool needs_alias = name && strcasecmp(name, target->name) != 0;
 	const char *network = find_joinable_network(w, target, client, name);
@@ -397,36 +397,36 @@ static char *suggest_network_connect(const struct why *w, const struct inventory
 	enum cause cause;
 	bool has_lists;
 
-	*kind = FIX_COMMAND;
+	*traits = (struct fix_traits){ FIX_COMMAND };
 	if (network)
 		return cause_format_fix(CAUSE_CONNECT, w,
 					(const char *const[]){ "", client->engine, network,
 							       client->name },
-					kind);
+					traits);
 	network = find_joinable_network(w, client, target, client->name);
 	if (network)
 		return cause_format_fix(needs_alias ? CAUSE_CONNECT_AS : CAUSE_CONNECT, w,
 					(const char *const[]){ "", target->engine, network,
 							       target->name, alias },
-					kind);
+					traits);
 	has_lists = would_change_lists(w, client, NULL) || would_change_lists(w, target, NULL);
 	if (*target->remote_node) {
 		const char *hint =
 			has_lists ? " Only an internal one leaves their allow-lists in effect."
 				  : "";
 
-		*kind = FIX_ADVICE;
+		*traits = (struct fix_traits){ FIX_ADVICE };
 		return xasprintf(
 			"Connect both containers to a cluster network that has DNS enabled.%s",
 			hint);
 	}
 	cause = has_lists ? CAUSE_CONNECT_INTERNAL : CAUSE_CONNECT_BOTH;
-	*kind = causes[cause].kind;
+	*traits = cause_get_fix_traits(cause);
 
 	return cause_format_fix(cause, w,
 				(const char *const[]){ "", client->engine, client->name,
 						       target->engine, target->name, alias },
-				kind);
+				traits);
 }
 
 /* Both containers are on the network @shared, but @client dials the server's address on another one. */
@@ -446,7 +446,7 @@ bool diagnose_network_isolation(struct why *w, const char *chain_owner, const ch
 	const struct inventory_container *server =
 		w->server.is_container ? inventory_get_container(w, w->server.name) : NULL;
 	AUTO_FREE char *fix = NULL;
-	enum fix_kind kind;
+	struct fix_traits traits;
 	const char *shared;
 
 	if (!client || !server || w->is_published_port || !*inventory_first_network(client))
@@ -454,17 +454,18 @@ bool diagnose_network_isolation(struct why *w, const char *chain_owner, const ch
 	shared = inventory_find_shared_network(client, server);
 	if (shared)
 		return diagnose_address_on_other_network(w, client, shared);
-	fix = suggest_network_connect(w, client, server, NULL, &kind);
+	fix = suggest_network_connect(w, client, server, NULL, &traits);
 	/* Unless the client joins the server's network, the address that it uses stays out of reach. */
-	if (kind == FIX_COMMAND && !find_joinable_network(w, server, client, NULL)) {
+	if (traits.kind == FIX_COMMAND && !find_joinable_network(w, server, client, NULL)) {
 		AUTO_FREE char *command = MOVE_PTR(fix);
 
 		fix = fix_format("Run `{=1}`, and connect to {2} by name.", command, server->name);
-		kind = FIX_ADVICE;
+		traits.kind = FIX_ADVICE;
 	}
 
-	return why_blame_as(w, kind, chain_owner ? CAUSE_ENGINE_KEEPS_APART : CAUSE_NETWORKS_APART,
-			    fix, inventory_first_network(client), inventory_first_network(server),
+	return why_blame_as(w, traits,
+			    chain_owner ? CAUSE_ENGINE_KEEPS_APART : CAUSE_NETWORKS_APART, fix,
+			    inventory_first_network(client), inventory_first_network(server),
 			    chain_owner, chain);
 }
 
@@ -522,7 +523,7 @@ static bool explain_dns_on_shared_network(struct why *w, const struct inventory_
 	const char *network = NULL, *dns_network = NULL;
 	AUTO_FREE char *fix = NULL;
 	const json_t *aliases;
-	enum fix_kind kind;
+	struct fix_traits traits;
 
 	json_object_foreach(c->aliases_by_network, network, aliases) {
 		if (!json_object_get(client->aliases_by_network, network) ||
@@ -546,9 +547,9 @@ static bool explain_dns_on_shared_network(struct why *w, const struct inventory_
 			return why_blame(w, CAUSE_NAME_CONFLIST_WITHOUT, shared, ip);
 		return why_blame(w, CAUSE_NAME_NETWORK_WITHOUT, shared, ip);
 	}
-	fix = suggest_network_connect(w, client, c, w->target_host, &kind);
+	fix = suggest_network_connect(w, client, c, w->target_host, &traits);
 
-	return why_blame_as(w, kind, CAUSE_NAME_ENGINE_NETWORK, fix, c->name, shared, c->engine);
+	return why_blame_as(w, traits, CAUSE_NAME_ENGINE_NETWORK, fix, c->name, shared, c->engine);
 }
 
 /* The client is this host, or a container on its network. */
@@ -566,7 +567,7 @@ bool diagnose_container_name_lookup(struct why *w, const struct inventory_contai
 	AUTO_FREE char *fix = NULL;
 	char networks[256] = "";
 	const json_t *aliases;
-	enum fix_kind kind;
+	struct fix_traits traits;
 
 	if (c->node_is_dead)
 		return diagnose_dead_node(w, c->remote_node);
@@ -578,13 +579,13 @@ bool diagnose_container_name_lookup(struct why *w, const struct inventory_contai
 		return false;
 	if (shared)
 		return explain_dns_on_shared_network(w, client, c, shared);
-	fix = suggest_network_connect(w, client, c, w->target_host, &kind);
+	fix = suggest_network_connect(w, client, c, w->target_host, &traits);
 	if (json_object_size(c->aliases_by_network) == 0)
-		return why_blame_as(w, kind, CAUSE_TARGET_DISCONNECTED, fix, c->name);
+		return why_blame_as(w, traits, CAUSE_TARGET_DISCONNECTED, fix, c->name);
 
 	json_object_foreach(c->aliases_by_network, network, aliases)
 		text_append(networks, sizeof(networks), ", ", "%s", network);
 
-	return why_blame_as(w, kind, CAUSE_NAME_APART, fix,
+	return why_blame_as(w, traits, CAUSE_NAME_APART, fix,
 			    json_object_size(c->aliases_by_network) > 1 ? "s" : "", networks);
 }

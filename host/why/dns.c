@@ -261,13 +261,13 @@ static bool diagnose_blocked_dns(struct why *w, const struct ip_addr *server,
 	probe_dns_server(w, server, &query);
 	w->probe_packet = query.probe_packet;
 	if (query.probe_packet.drop.found)
-		return why_blame_as(w, query.fix_kind, CAUSE_OF_AGENT, query.fix, query.cause);
+		return why_blame_as(w, query.fix_traits, CAUSE_OF_AGENT, query.fix, query.cause);
 	if (is_container_name && diagnose_dnat(w, CAUSE_NAME_LED_AWAY))
 		return true;
 
 	/* Without a command, the caller's advice to choose another server is the better one. */
-	return query.outcome == WHY_FAULT && query.fix_kind != FIX_ADVICE &&
-	       why_blame_as(w, query.fix_kind, CAUSE_NAME_SERVER_CUT_OFF, query.fix,
+	return query.outcome == WHY_FAULT && query.fix_traits.kind != FIX_ADVICE &&
+	       why_blame_as(w, query.fix_traits, CAUSE_NAME_SERVER_CUT_OFF, query.fix,
 			    cause_arg_ip(server), query.cause);
 }
 

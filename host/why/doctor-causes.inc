@@ -35,7 +35,7 @@ CAUSE(NAMES_SILENT, NULL, REPAIR, "container {1} of network {2} queries {3} port
 CAUSE(SETTING_CHANGED, NULL, REPAIR, "{1} {2} of {3}: {4}; if that is not deliberate, restore it", "heddle repair")
 NOTE(SETTING_HARMLESS, NULL, REPAIR, "{1} {2} of {3}: {4}; containers still work, and a repair by hand restores it", "heddle repair")
 CAUSE(FOREIGN_PORT_CHANGED, NULL, ADVICE, "{1} {2} of {3}: {4}; heddle did not create the bridge, so a repair leaves that",
-      "If that is not deliberate, restart the container, which gets a new port.")
+      "If that is not deliberate, restart the container, which gets a new port.", STOPS_CONTAINER)
 CAUSE(ROUTE_REJECTS, NULL, COMMAND,
       "container {1} of network {2} is cut off by this host's {3} route to {4}, as fail2ban or a routing daemon may add; if that is not "
       "deliberate, delete it",
@@ -51,29 +51,34 @@ NOTE(BRIDGE_LEGACY_DROPS, NULL, ADVICE, "{1} does not reach {2}, its neighbour o
      "If it should, `heddle why {1} {2}:PORT` prints a rule that accepts the connection.")
 NOTE(HOST_LACKS_DEFAULT_ROUTE, NULL, ADVICE, "this host has no IPv4 default route, so its containers reach only the subnets to which it has a route",
      "If they should reach the internet, restore that route in the host's network configuration.")
-CAUSE(DEFAULT_ROUTE_MISSING, "default-route", COMMAND, "container {2} has no default route, although its network {3} has a gateway", "{1}")
+CAUSE(DEFAULT_ROUTE_MISSING, "default-route", COMMAND, "container {2} has no default route, although its network {3} has a gateway", "{1}",
+      STOPS_CONTAINER)
 CAUSE(ROUTE_ON_INTERNAL, "several-networks", COMMAND,
-      "container {2} has no outbound connectivity: its default route is on network {3}, which has become internal, and a restart moves it to {4}", "{1}")
+      "container {2} has no outbound connectivity: its default route is on network {3}, which has become internal, and a restart moves it to {4}", "{1}",
+      STOPS_CONTAINER)
 NOTE(MACVLAN_ROUTE_MISSING, "default-route", COMMAND,
      "container {2} has no default route, although its macvlan network {3} has a gateway. Unless that is deliberate, restart the container, "
      "which interrupts its traffic",
-     "{1}")
+     "{1}", STOPS_CONTAINER)
 CAUSE(PORTS_ON_INTERNAL, "several-networks", COMMAND,
-      "container {2} is not reached at its published {5}: network {3} has become internal, and a restart moves its ports to {4}", "{1}")
-CAUSE(RESOLV_CONF_EMPTY, "resolv-conf", COMMAND, "container {2} cannot resolve names: its /etc/resolv.conf lists no name server", "{1}")
+      "container {2} is not reached at its published {5}: network {3} has become internal, and a restart moves its ports to {4}", "{1}",
+      STOPS_CONTAINER)
+CAUSE(RESOLV_CONF_EMPTY, "resolv-conf", COMMAND, "container {2} cannot resolve names: its /etc/resolv.conf lists no name server", "{1}",
+      STOPS_CONTAINER)
 CAUSE(RESOLV_CONF_LOOPBACK, "resolv-conf", ADVICE,
       "container {1} cannot resolve names: its /etc/resolv.conf lists {2}, which is the container itself, and no name server runs there",
       "Create the container without that name server. If it was copied from the host, name another one with --dns.")
 CAUSE(RESOLV_CONF_SILENT, "resolv-conf", COMMAND,
       "container {2} cannot resolve names: its name server {3} does not answer a query for the container's own name",
-      "{1}")
+      "{1}", STOPS_CONTAINER)
 CAUSE(RESOLV_CONF_UNREACHED, "resolv-conf", ADVICE,
       "container {1} cannot resolve names: its name server {2} does not answer a query for the container's own name",
       "If the container has a firewall, such as a VPN's kill switch, allow UDP and TCP port 53 to {2} in it. To find what drops the "
       "query, run heddle why {1} NAME, with a name that it needs.")
 NOTE(OWN_DNS_RULES, "resolv-conf", ADVICE,
      "container {1} may resolve no outside name: its own firewall {2} the queries that heddle's resolver forwards to 127.0.0.11 as the user nobody",
-     "Exempt packets with the source 127.0.0.11 in that firewall, or create its networks again with heddle network create --disable-dns.")
+     "Exempt packets with the source 127.0.0.11 in that firewall, or create its networks again with heddle network create --disable-dns.",
+     RECREATES_NETWORK)
 NOTE(RESOLVER_MOVED, "resolv-conf", ADVICE,
      "container {1} cannot resolve names: its name server is its gateway {2}, as in a node of kind or k3d, and with dns-servers or an egress "
      "list only 127.0.0.11 answers",
@@ -106,13 +111,14 @@ NOTE(RPFILTER_AFTER_DNAT, "reverse-path", ADVICE,
      "Move it to prerouting at priority -150. With firewalld, set IPv6_rpfilter to loose or no, which relaxes the test for the whole host.")
 NOTE(FIREWALLD_STRICT_FORWARD_NOTE, "firewalld", ADVICE,
      "with firewalld's IPv6_rpfilter=strict-forward, IPv6 clients of a service's port do not reach its tasks on other hosts",
-     "Set IPv6_rpfilter=strict in /etc/firewalld/firewalld.conf, and reload firewalld.")
+     "Set IPv6_rpfilter=strict in /etc/firewalld/firewalld.conf, and reload firewalld.", RELOADS_FIREWALLD)
 NOTE(FIREWALLD_SOURCES_NOTE, "firewalld-sources", ADVICE,
      "network {1} adds its containers' addresses to firewalld as sources, because {2}: with firewalld 2.0 to 2.4, each source makes the next start slower",
      "This matters with dozens of containers. FIREWALLD in heddle-firewall(8) says when no source is needed.")
 NOTE(FIREWALLD_STRICT_PORTS_NOTE, "firewalld", ADVICE,
      "with StrictForwardPorts=yes, firewalld rejects connections to services' VIPs, and to published ports that it does not forward itself",
-     "Set StrictForwardPorts=no in /etc/firewalld/firewalld.conf, and reload firewalld. That opens all published ports of this host, of any engine.")
+     "Set StrictForwardPorts=no in /etc/firewalld/firewalld.conf, and reload firewalld. That opens all published ports of this host, of any engine.",
+     RELOADS_FIREWALLD)
 WARN(BOOT_FILE_FAILS, NULL, ADVICE,
      "nftables.service loads {1}, whose table {2} {3} does not load on a host that has just booted ({4}): nft then loads none of your "
      "rules either",
@@ -218,7 +224,7 @@ WARN(ROUTE_OVERLAPS, NULL, COMMAND,
      "ip route show {3}")
 NOTE(ROUTER_ADDRESS_AT_RISK, NULL, ADVICE,
      "the gateway {1} of network {2} is this host's router on {3}: when a container starts there, the host takes that address and loses the router",
-     "Remove the network, and create it again with another subnet.")
+     "Remove the network, and create it again with another subnet.", RECREATES_NETWORK)
 WARN(ROUTER_ADDRESS_TAKEN, NULL, COMMAND,
      "the gateway {1} of {2} ({3}) is this host's router on {4}: the host takes the router's address for the network's bridge, loses "
      "the router, and answers for it on the LAN; create the network again with another subnet",
@@ -260,7 +266,7 @@ WARN(PODS_ON_OURS, NULL, COMMAND,
 NOTE(PODS_ON_OTHER, NULL, ADVICE,
      "{1} sorts before 10-heddle.conflist in {2}, so the runtime attaches pods with that file: unless it delegates to heddle, as Multus "
      "does, no pod is on heddle's network and no NetworkPolicy applies",
-     "Remove {2}/{1} on every node, and restart the pods.")
+     "Remove {2}/{1} on every node, and restart the pods.", STOPS_CONTAINER)
 WARN(CONFIG_DISABLED, NULL, COMMAND, "minikube has renamed {1} to {1}.mk_disabled, so that network is gone", "mv {1}.mk_disabled {1}")
 WARN(CRIO_GC, NULL, COMMAND,
      "CRI-O detaches {1} from {2} when CRI-O restarts, because it keeps only its own pods on that network: {3} lacks \"disableGC\": true",
@@ -268,7 +274,7 @@ WARN(CRIO_GC, NULL, COMMAND,
 WARN(CRIO_PORT_UNBOUND, NULL, ADVICE,
      "CRI-O publishes a hostPort of pod {1} at all addresses of this host, although network {2} has host_binding_ipv4={3}: CRI-O writes "
      "its own rules, and ignores that option",
-     "Give each hostPort of the pod a hostIP, or remove the hostPort, and recreate the pod.")
+     "Give each hostPort of the pod a hostIP, or remove the hostPort, and recreate the pod.", STOPS_CONTAINER)
 NOTE(CRIO_PORTS_UNREAD, NULL, ADVICE,
      "CRI-O ignores host_binding_ipv4={2} of network {1}, and neither nft nor iptables-save shows its rules: a pod's hostPort may be "
      "open at all addresses of this host",
@@ -301,11 +307,11 @@ WARN(DHCPCD, NULL, COMMAND,
 WARN(VETH_HAS_DEFAULT_ROUTE, NULL, ADVICE,
      "this host's default route uses {1}, the bridge port of a container, so the host reaches nothing beyond its own subnets",
      "Make the host's network manager ignore the interfaces hv* and hb-*. For ConnMan, add hv,hb- to NetworkInterfaceBlacklist in "
-     "/etc/connman/main.conf and restart it, which interrupts the host's traffic. Then restart the containers.")
+     "/etc/connman/main.conf and restart it, which interrupts the host's traffic. Then restart the containers.", INTERRUPTION_STATED)
 NOTE(VETH_HAS_IPV4LL, NULL, ADVICE,
      "another program has given {1}, the interface of a container, an address in 169.254.0.0/16, and may move the host's default route there",
      "Make the host's network manager ignore the interfaces hv* and hb-*. For ConnMan, add hv,hb- to NetworkInterfaceBlacklist in "
-     "/etc/connman/main.conf and restart it, which interrupts the host's traffic. Then restart the containers.")
+     "/etc/connman/main.conf and restart it, which interrupts the host's traffic. Then restart the containers.", INTERRUPTION_STATED)
 
 /* ---- floating-next-hops.c ------------------------------------------------------------------------------------------- */
 
@@ -319,29 +325,30 @@ NOTE(FLOATING_NEXT_HOP, NULL, ADVICE,
 WARN(ROUTER_HIDDEN, NULL, ADVICE,
      "the subnet of network {1} contains {2}, this host's router on {3}: connections to the router itself, such as for DNS or a login page, "
      "go to the network's bridge instead",
-     "Remove the network, and create it again with another subnet.")
+     "Remove the network, and create it again with another subnet.", RECREATES_NETWORK)
 NOTE(NAME_SERVER_HIDDEN, NULL, ADVICE,
      "the subnet of network {1} contains {2}, this host's name server: queries go to the network's bridge instead of {3}",
-     "Unless that server is a container, remove the network, and create it again with another subnet.")
+     "Unless that server is a container, remove the network, and create it again with another subnet.", RECREATES_NETWORK)
 
 /* ---- network-options.c: advice about networks that work ------------------------------------------------------------ */
 
 NOTE(ROUTER_POSSIBLE, NULL, ADVICE, "a router on the bridge {3} would defeat {1} of the network {2}; none answers at the network's gateway",
      "Make sure that no machine on that bridge forwards the containers' packets.")
 WARN(ROUTER_ON_BRIDGE, NULL, ADVICE, "{1} does not hold on the network {2}: its containers can bypass it through the router on the bridge {3}",
-     "Create the network again on a bridge of its own, or remove that setting with heddle network update.")
+     "Create the network again on a bridge of its own, or remove that setting with heddle network update.", RECREATES_NETWORK)
 NOTE(OPTIONS_IGNORED, NULL, ADVICE, "Docker's network {1} ignores {2}, because it only refers to the network {3}, which has other settings",
-     "If you need these settings, remove both networks, and create the network again with them.")
+     "If you need these settings, remove both networks, and create the network again with them.", RECREATES_NETWORK)
 NOTE(ICC_ON_LAN_BRIDGE, NULL, ADVICE, "icc=false has limits on the network {1}: its containers are not isolated from the other machines of the bridge {2}, containers' packets to that bridge lose a traffic shaper's class, and a CLASSIFY rule in POSTROUTING would let its containers connect to each other at addresses that they add themselves",
-     "If that matters, create the network again on a bridge of its own.")
+     "If that matters, create the network again on a bridge of its own.", RECREATES_NETWORK)
 NOTE(INTERNAL_HIDES_CLASSES, NULL, ADVICE, "the internal network {1} overwrites the priority of all packets that are routed to the bridge {2}, which has other machines",
-     "If a traffic shaper there classifies by priority, use a tc filter instead, or create the network again on a bridge of its own.")
+     "If a traffic shaper there classifies by priority, use a tc filter instead, or create the network again on a bridge of its own.",
+     RECREATES_NETWORK)
 NOTE(INTERNAL_HAS_GAP, NULL, ADVICE, "a running container can send out of the internal network {1} while it is attached or detached: the bridge {2} has other machines, and the conflist has DHCP or a separate firewall plugin",
-     "If that matters, create the network again on a bridge of its own.")
+     "If that matters, create the network again on a bridge of its own.", RECREATES_NETWORK)
 WARN(LABEL_WITH_DOCKER, NULL, ADVICE, "the label heddle.opt.{2}={3} of Docker's network {1} is not in effect: Docker passes no labels to a driver",
-     "Create the network again with the option {2}. In Compose, put it into driver_opts as well.")
+     "Create the network again with the option {2}. In Compose, put it into driver_opts as well.", RECREATES_NETWORK)
 WARN(LABEL_OTHER_DRIVER, NULL, ADVICE, "the label heddle.opt.{2}={3} of the network {1} is not in effect: its driver {4} ignores it",
-     "Remove the network, and create it again with the driver heddle.")
+     "Remove the network, and create it again with the driver heddle.", RECREATES_NETWORK)
 NOTE(LABEL_NO_DOCKER_OPTION, NULL, ADVICE, "the label heddle.opt.{2}={3} of Docker's network {1} is not in effect, and is no valid option there",
      "Correct the label, unless it is meant only for Podman.")
 NOTE(LABEL_NOT_APPLIED, NULL, ADVICE, "the label heddle.opt.{2}={3} of the network {1} is not in effect: it is read only when Podman creates a network",
@@ -362,16 +369,16 @@ NOTE(IPAM_OPTION_IGNORED, NULL, ADVICE, "Docker's network {1} ignores the IPAM o
      "Leave it out when you next create the network.")
 NOTE(BINDS_IPV4_ONLY, NULL, ADVICE,
      "the published ports of the network {1} are closed to IPv6 clients: an earlier release created it with host_binding_ipv4=0.0.0.0",
-     "To publish them in both families, as Docker does, remove the network and create it again.")
+     "To publish them in both families, as Docker does, remove the network and create it again.", RECREATES_NETWORK)
 NOTE(ICC_CLOSES_PORTS, NULL, ADVICE,
      "the containers of the network {1} do not reach each other's published ports: an earlier release created it with enable_icc=false",
-     "To open these ports to them, as Docker does, remove the network and create it again.")
+     "To open these ports to them, as Docker does, remove the network and create it again.", RECREATES_NETWORK)
 NOTE(KEY_MISSPELLED, NULL, ADVICE, "heddle ignores the unknown key {1} in the config of the network {2}",
-     "If you mean {3}, rename the key in {4}, and restart the network's containers.")
+     "If you mean {3}, rename the key in {4}, and restart the network's containers.", STOPS_CONTAINER)
 NOTE(DEFAULT_VLAN_KEPT, NULL, ADVICE,
      "the containers of the network {1} are also in their bridge's default VLAN: preserveDefaultVlan is true unless it is set, and "
      "false in upstream's plugin since 1.8",
-     "To keep them out of it, set preserveDefaultVlan to false in {2}, and restart them. Otherwise set it to true.")
+     "To keep them out of it, set preserveDefaultVlan to false in {2}, and restart them. Otherwise set it to true.", STOPS_CONTAINER)
 CAUSE(SETTING_LOOSER, NULL, ADVICE, "the network {1} is more open than its settings say: in {2}, {3}",
       "To apply the setting, run `heddle network update {=4} {1}`. To keep what the containers have, write that into the object heddle.")
 NOTE(SETTING_DIFFERS, NULL, ADVICE, "the network {1} differs from its settings: in {2}, {3}",
@@ -459,7 +466,8 @@ NOTE(DOCKER_MIRROR_INCOMPLETE, NULL, ADVICE, "network {1} on this host: {2}",
      "Run `docker network disconnect {3} CONTAINER` for each container in `docker ps -a --filter network={3}`. heddle replaces the "
      "entry within a minute. Then connect them again.")
 WARN(DOCKER_ENTRY_OUTDATED, NULL, ADVICE, "network {1} on this host: {2}",
-     "Remove Docker's network {3} and its containers, and create them again with the settings that `heddle network inspect {1}` shows.")
+     "Remove Docker's network {3} and its containers, and create them again with the settings that `heddle network inspect {1}` shows.",
+     RECREATES_NETWORK)
 WARN(DOCKER_NAME_LOST, NULL, REPAIR, "Docker's endpoint {1} on the network {2} has no container in heddle: other containers may not resolve its names",
      "heddle repair")
 CAUSE(DOCKER_SANDBOX_CLOSED, NULL, ADVICE,
@@ -477,10 +485,11 @@ NOTE(DOCKER_NAME_OVERDUE, NULL, ADVICE,
 NOTE(DOCKER_NO_DATABASE, NULL, ADVICE,
      "heddle cannot open dockerd's database {1} ({2}): containers on Docker's own macvlan or ipvlan may get no published ports, and "
      "list_exposed=auto finds no labels",
-     "Start dockerd with its PID file at /run/docker.pid, so that heddle finds its command line, and with that its data root.")
+     "Start dockerd with its PID file at /run/docker.pid, so that heddle finds its command line, and with that its data root.",
+     RESTARTS_DOCKER)
 NOTE(DOCKER_NO_PORTS, NULL, ADVICE,
      "the published ports of Docker's container {1} are closed: dockerd allocates none if another of its networks has a gateway",
-     "Create the network {2} again with the option ports=heddle, and connect the container to it.")
+     "Create the network {2} again with the option ports=heddle, and connect the container to it.", RECREATES_NETWORK)
 /* Containers without a restart policy end with dockerd. */
 CAUSE(DOCKER_FLUSHED, NULL, COMMAND,
       "Docker's rules were flushed: Docker cannot start containers with published ports, and containers on its own bridges reach nothing "
@@ -564,7 +573,7 @@ CAUSE(CUT_OFF, NULL, COMMAND,
       "restart or reconnect it",
       "{3} network disconnect {2} {1} && {3} network connect {2} {1}")
 CAUSE(CUT_OFF_NO_CLUSTER, NULL, ADVICE, "container {1} is cut off from network {2}, because this host has left the cluster",
-      "Stop the container, or join the cluster again and then restart the container.")
+      "Stop the container, or join the cluster again and then restart the container.", STOPS_CONTAINER)
 WARN(FORGOTTEN, NULL, COMMAND,
      "node {1} was forgotten and has returned, and the next key rotation locks it out. To lock it out now, run heddle node forget "
      "--force {1} on another node, and rotate the key (heddle key rotate add, use, remove). If you trust its host, readmit it on a node "
@@ -621,10 +630,10 @@ WARN(NETWORK_HIDES_LAN, NULL, COMMAND, "{1}", "heddle network rm {2}")
 WARN(POD_CIDR_OVERLAPS, NULL, ADVICE, "{1}", "Look for the condition HeddleReady of that node: kubectl describe nodes")
 WARN(OLD_POD_BRIDGE_CONFIGURED, NULL, ADVICE,
      "the bridge {1} is left over from an earlier pod network, and its address {2} overlaps the pod CIDR; {4} in {3} still names it",
-     "Remove that file, delete the pods that use it, and run `heddle doctor` again.")
+     "Remove that file, delete the pods that use it, and run `heddle doctor` again.", STOPS_CONTAINER)
 WARN(OLD_POD_BRIDGE_IN_USE, NULL, ADVICE,
      "the bridge {1} is left over from an earlier pod network, and its address {2} overlaps the pod CIDR; it still has ports",
-     "Delete the pods that are on it and run `heddle doctor` again, or reboot the node.")
+     "Delete the pods that are on it and run `heddle doctor` again, or reboot the node.", REBOOTS_HOST)
 WARN(OLD_POD_BRIDGE, NULL, COMMAND,
      "the bridge {1} is left over from an earlier pod network, and its address {2} overlaps the pod CIDR", "ip link delete dev {1}")
 WARN(NETWORK_UNSUPPORTED, NULL, UPGRADE, "{1}", "Upgrade heddle on this host, and restart heddle-netd.service.")
@@ -634,12 +643,12 @@ WARN(SETTINGS_NEED_REPAIR, NULL, REPAIR_ADVICE, "the settings of network {2} are
 WARN(SETTINGS_NOT_RECEIVED, NULL, ADVICE, "the settings of network {2} are not in force everywhere: node {1} {3}", "On {1}: heddle doctor")
 NOTE(OBSTACLE_ON_NODE, NULL, ADVICE, "network {2} on node {1}: {3}", "On {1}: heddle doctor")
 NOTE(NETWORK_NAME_TAKEN, NULL, ADVICE, "cluster network {1} on this host: {2}",
-     "To use the cluster's network here, remove the other network's containers, and run `{3} network rm {1}` on this host.")
+     "To use the cluster's network here, remove the other network's containers, and run `{3} network rm {1}` on this host.", STOPS_CONTAINER)
 WARN(UPDATE_DROPPED, NULL, ADVICE, "node {1} could not merge its update of network {2} with a concurrent one, and has dropped it: {3}",
      "Check the settings with heddle network inspect {2}, and set the ones that you want with heddle network update.")
 WARN(NETWORK_WITHOUT_IPV6, NULL, COMMAND, "{1}", "ip link show")
 NOTE(OVERLAY_FULL, NULL, ADVICE, "network {1} has no free address in {2} on any live node: {3} are in use or reserved",
-     "Remove containers or services from it, or create it again with a larger subnet.")
+     "Remove containers or services from it, or create it again with a larger subnet.", RECREATES_NETWORK)
 NOTE(OVERLAY_OWNER_LEFT, NULL, COMMAND,
      "network {1} has no free address in {2} on any live node: node {3} has left the cluster without handing over its addresses",
      "heddle node forget {4}")
@@ -659,7 +668,7 @@ NOTE(LEDGER_ENTRIES, NULL, ADVICE, "the cluster's record of address ranges has {
 NOTE(OVERLAY_QUARANTINED, NULL, ADVICE,
      "network {1} has no free address in {2}: {3} are in use or reserved, and {4} are in quarantine and return within {5} s; until "
      "then, only the node that released them can use them",
-     "Wait, and stop any container that restarts in a loop.")
+     "Wait, and stop any container that restarts in a loop.", STOPS_CONTAINER)
 NOTE(NODE_SUSPECT, NULL, COMMAND, "node {1} at {2} does not answer, and counts as dead unless it does within seconds", "ping -c 3 {3}")
 NOTE(SERVICE_WITHOUT_TASK, NULL, ADVICE, "service {1} has no task, so it refuses connections",
      "Start a container with the alias {1} on the network {2}, or remove the service.")

@@ -260,13 +260,15 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 		return blame_docker_table(w, verb, traffic);
 	if (engine)
 		return why_blame(w, CAUSE_RULE_OF_PROGRAM, fix, engine, verb, traffic, d->chain);
-	for (size_t i = 0; i < ARRAY_SIZE(owners); i++)
+	for (size_t i = 0; i < ARRAY_SIZE(owners); i++) {
+		const struct fix_traits traits = { owners[i].fix ? FIX_ADVICE : FIX_COMMAND };
+
 		if (strncmp(d->chain, owners[i].prefix, strlen(owners[i].prefix)) == 0 ||
 		    strncmp(d->table, owners[i].prefix, strlen(owners[i].prefix)) == 0)
-			return why_blame_as(w, owners[i].fix ? FIX_ADVICE : FIX_COMMAND,
-					    CAUSE_RULE_OF_PROGRAM,
+			return why_blame_as(w, traits, CAUSE_RULE_OF_PROGRAM,
 					    owners[i].fix ? owners[i].fix : fix, owners[i].name,
 					    verb, traffic, d->chain);
+	}
 
 	return false;
 }

@@ -7,6 +7,7 @@
 static const struct {
 	bool needs_root, is_repair;
 	const char *on_daemonset;
+	enum interruption interruption_on_daemonset;
 } kinds[N_FIX_KINDS] = {
 	[FIX_COMMAND] = { .needs_root = true },
 	[FIX_REPAIR] = { .needs_root = true, .is_repair = true },
@@ -21,10 +22,13 @@ static const struct {
 					   "-n heddle logs NAME -c netd" },
 	[FIX_NETD_START] = { .needs_root = true, .on_daemonset = "Restart " POD_OF_NODE },
 	[FIX_NETD_START_ADVICE] = { .on_daemonset = "Restart " POD_OF_NODE },
-	[FIX_NETD_STOP] = { .needs_root = true, .on_daemonset = "Shut this node down." },
+	[FIX_NETD_STOP] = { .needs_root = true,
+			    .on_daemonset = "Shut this node down.",
+			    .interruption_on_daemonset = CUTS_OFF_HOST },
 	[FIX_NETD_RESET] = { .needs_root = true,
 			     .on_daemonset =
-				     "Remove /var/lib/heddle/netd, and restart " POD_OF_NODE },
+				     "Remove /var/lib/heddle/netd, and restart " POD_OF_NODE,
+			     .interruption_on_daemonset = LEAVES_CLUSTER },
 	/* The ConfigMap's netd.conf is the same for all nodes, so it cannot name an address. */
 	[FIX_NETD_ADVERTISE] = { .needs_root = true,
 				 .on_daemonset = "heddle's pod advertises the Node's own address: "
@@ -49,4 +53,9 @@ bool fix_kind_is_repair(enum fix_kind kind)
 const char *fix_kind_get_daemonset_text(enum fix_kind kind)
 {
 	return kinds[kind].on_daemonset;
+}
+
+enum interruption fix_kind_get_daemonset_interruption(enum fix_kind kind)
+{
+	return kinds[kind].interruption_on_daemonset;
 }

@@ -2,13 +2,14 @@
 /*
  * fix-kind - what a suggested fix does, and what follows from that
  *
- * Each row of causes.inc names its kind, without the prefix.  Code decides by the kind, never by the words of a fix;
- * only the remark of host/base/interruption.h follows from the words.
+ * Each row of causes.inc names its kind, without the prefix.  Code decides by the kind, never by the words of a fix.
  */
 #ifndef WHY_FIX_KIND_H
 #define WHY_FIX_KIND_H
 
 #include <stdbool.h>
+
+#include "lib/base/interruption-kind.h"
 
 enum fix_kind {
 	FIX_ADVICE,	       /* a sentence, or no fix */
@@ -30,6 +31,12 @@ enum fix_kind {
 	N_FIX_KINDS,
 };
 
+/* What is known about a fix besides its text. */
+struct fix_traits {
+	enum fix_kind kind;
+	enum interruption interruption;
+};
+
 /* Whether the fix is a command that only root can run. */
 bool fix_kind_needs_root(enum fix_kind kind);
 
@@ -38,5 +45,8 @@ bool fix_kind_is_repair(enum fix_kind kind);
 
 /* Return: the constant sentence that replaces it where heddle's DaemonSet has replaced the unit or file; or NULL. */
 const char *fix_kind_get_daemonset_text(enum fix_kind kind);
+
+/* Returns how following that sentence interrupts traffic. */
+enum interruption fix_kind_get_daemonset_interruption(enum fix_kind kind);
 
 #endif

@@ -41,6 +41,7 @@ int why_query_pod_agent(struct why *w, struct err *e)
 	if (!*json_text(answer, "cause"))
 		return err_msg(e, EPROTO, "the response of heddle's agent contains no cause");
 	(void)why_blame(w, CAUSE_OF_AGENT, verdict_get_fix(answer), json_text(answer, "cause"));
+	w->fix_traits.interruption = interruption_from_json(answer);
 	if (json_is_false(json_object_get(answer, "refused")))
 		w->outcome = WHY_UNKNOWN;
 

@@ -33,10 +33,12 @@ char *why_format_restart_command(const struct inventory_endpoint *ep)
 	return xstrdup("Start the container again.");
 }
 
-/* The kind of that function's result. */
-static enum fix_kind get_restart_kind(const struct inventory_endpoint *ep)
+/* Returns the traits of that function's result. */
+static struct fix_traits get_restart_traits(const struct inventory_endpoint *ep)
 {
-	return ep->engine_container_id || is_podman_endpoint(ep) ? FIX_COMMAND : FIX_ADVICE;
+	const bool is_command = ep->engine_container_id || is_podman_endpoint(ep);
+
+	return (struct fix_traits){ is_command ? FIX_COMMAND : FIX_ADVICE, STOPS_CONTAINER };
 }
 
 /* Return: an attachment of the container; NULL if it has none of heddle's, or no view. */
@@ -65,7 +67,7 @@ bool diagnose_route_on_internal_network(struct why *w)
 		return false;
 	restart = why_format_restart_command(ep);
 
-	return why_blame_as(w, get_restart_kind(ep), CAUSE_ROUTE_ON_INTERNAL, restart,
+	return why_blame_as(w, get_restart_traits(ep), CAUSE_ROUTE_ON_INTERNAL, restart,
 			    ep->display_name, egress->network, fallback->display_name);
 }
 
@@ -88,7 +90,7 @@ bool diagnose_port_on_internal_network(struct why *w)
 			AUTO_FREE char *restart = why_format_restart_command(ep);
 			AUTO_FREE char *ports = view_format_ports(a->ports_lost_if_closed);
 
-			return why_blame_as(w, get_restart_kind(ep), CAUSE_PORTS_ON_INTERNAL,
+			return why_blame_as(w, get_restart_traits(ep), CAUSE_PORTS_ON_INTERNAL,
 					    restart, ep->display_name, a->network,
 					    fallback->display_name, ports);
 		}

@@ -56,7 +56,7 @@ bool report_probe_progress(struct why *w)
 		text_append(w->fix, sizeof(w->fix), "; ", "the program (it listens on port %u)",
 			    w->dnat_port);
 	text_append(w->fix, sizeof(w->fix), "; ", "a drop by nftables on this host.");
-	w->fix_kind = FIX_ADVICE;
+	w->fix_traits = (struct fix_traits){ FIX_ADVICE };
 
 	return why_set_cause_unknown(w, text);
 }

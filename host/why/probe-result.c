@@ -528,7 +528,7 @@ static unsigned int find_symptoms(const struct why *w)
 static bool report_unanswered_datagram(struct why *w, bool has_suspicion)
 {
 	AUTO_FREE char *cause = xstrdup(w->cause), *fix = xstrdup(w->fix);
-	const enum fix_kind kind = w->fix_kind;
+	const struct fix_traits traits = w->fix_traits;
 	const char *out = w->probe_packet.oifname;
 
 	(void)why_blame(w, CAUSE_UDP_UNANSWERED, *out ? "this host" : w->client.name,
@@ -537,7 +537,7 @@ static bool report_unanswered_datagram(struct why *w, bool has_suspicion)
 				? "a DNS query gets no answer"
 				: "most UDP servers do not answer an empty one");
 	if (has_suspicion)
-		(void)why_blame_as(w, kind, CAUSE_UDP_SUSPICION, fix, w->cause, cause);
+		(void)why_blame_as(w, traits, CAUSE_UDP_SUSPICION, fix, w->cause, cause);
 	w->outcome = WHY_UNKNOWN;
 
 	return true;
@@ -598,7 +598,7 @@ bool diagnose_with_probe(struct why *w)
 		return true;
 	(void)diagnose_leg(&leg);
 	if (leg.outcome != WHY_CONNECTS)
-		(void)why_blame_as(w, leg.fix_kind, CAUSE_BEHIND_RELAY, leg.fix, leg.cause);
+		(void)why_blame_as(w, leg.fix_traits, CAUSE_BEHIND_RELAY, leg.fix, leg.cause);
 	w->outcome = leg.outcome;
 
 	return true;

@@ -150,7 +150,7 @@ void note_indirect_path(struct why *w)
 		return;
 	memcpy(w->cause, path.cause, sizeof(w->cause));
 	memcpy(w->fix, path.fix, sizeof(w->fix));
-	w->fix_kind = path.fix_kind;
+	w->fix_traits = path.fix_traits;
 }
 
 /* ---- faults of the path, which netd finds ---------------------------------- */
@@ -432,7 +432,7 @@ bool diagnose_dead_node(struct why *w, const char *name)
 	struct why path;
 
 	if (diagnose_path_to_node(w, name, true, &path))
-		return why_blame_as(w, path.fix_kind, CAUSE_NO_PATH, path.fix, name, path.cause);
+		return why_blame_as(w, path.fix_traits, CAUSE_NO_PATH, path.fix, name, path.cause);
 	(void)netd_request_send(w->host_conf, "node.list", json_object(), NETD_REQUEST_MS,
 				&response, NULL);
 	node = find_json_object_by_member(json_object_get(response, "nodes"), "name", name);
@@ -473,7 +473,7 @@ static bool explain_loss_without_netd(struct why *w, const struct tunnel_host *h
 	snprintf(w->fix, sizeof(w->fix), "%s",
 		 fix_adapt_to_daemonset(FIX_NETD_START_ADVICE,
 					"Start heddle-netd.service, and ask again."));
-	w->fix_kind = FIX_ADVICE;
+	w->fix_traits = (struct fix_traits){ FIX_ADVICE };
 
 	return why_set_cause_unknown(w, text);
 }
@@ -635,7 +635,7 @@ static bool diagnose_unassigned_address(struct why *w, const struct tunnel_host 
 							     "state", "dead"),
 				  "name");
 	if (*dead_node && diagnose_path_to_node(w, dead_node, true, &path))
-		return why_blame_as(w, path.fix_kind, CAUSE_NODE_CUT_OFF, path.fix,
+		return why_blame_as(w, path.fix_traits, CAUSE_NODE_CUT_OFF, path.fix,
 				    cause_arg_ip(&w->dnat_ip), path.cause);
 	if (c)
 		return diagnose_dead_node(w, dead_node);
@@ -662,7 +662,7 @@ bool diagnose_remote_target(struct why *w, unsigned int max_arriving_bytes)
 	    is_fdb_entry_missing(w, &host))
 		return why_blame(w, CAUSE_TUNNEL_ENTRY, host.node, cause_arg_ip(&host.ip));
 	if (diagnose_path_to_node(w, host.node, true, &path))
-		return why_blame_as(w, path.fix_kind, CAUSE_NO_PATH, path.fix, host.node,
+		return why_blame_as(w, path.fix_traits, CAUSE_NO_PATH, path.fix, host.node,
 				    path.cause);
 	if (max_arriving_bytes > 0)
 		return why_blame(w, CAUSE_TUNNEL_LARGE, cause_arg_int(max_arriving_bytes),

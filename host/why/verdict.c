@@ -22,12 +22,12 @@
 /* ---- causes -------------------------------------------------------------------------------------- */
 
 const struct cause_row causes[] = {
-#define CAUSE(name, check, kind, message, fix)                                                     \
-	[CAUSE_##name] = { check, FIX_##kind, message, fix, "error" },
-#define WARN(name, check, kind, message, fix)                                                      \
-	[CAUSE_##name] = { check, FIX_##kind, message, fix, "warning" },
-#define NOTE(name, check, kind, message, fix)                                                      \
-	[CAUSE_##name] = { check, FIX_##kind, message, fix, "note" },
+#define CAUSE(name, check, kind, message, fix, ...)                                                \
+	[CAUSE_##name] = { check, FIX_##kind, message, fix, "error", __VA_ARGS__ },
+#define WARN(name, check, kind, message, fix, ...)                                                 \
+	[CAUSE_##name] = { check, FIX_##kind, message, fix, "warning", __VA_ARGS__ },
+#define NOTE(name, check, kind, message, fix, ...)                                                 \
+	[CAUSE_##name] = { check, FIX_##kind, message, fix, "note", __VA_ARGS__ },
 #include "host/why/causes.inc"
 #undef CAUSE
 #undef WARN
@@ -52,18 +52,28 @@ static const char *find_unrepairable_container(const struct why *w)
 	return found;
 }
 
+struct fix_traits cause_get_fix_traits(enum cause cause)
+{
+	return (struct fix_traits){ causes[cause].kind, causes[cause].interruption };
+}
+
 char *cause_format_fix(enum cause cause, const struct why *w, const char *const args[],
-		       enum fix_kind *kind)
+		       struct fix_traits *traits)
 {
 	AUTO_FREE char *for_compose = w ? compose_format_fix(cause, w, args) : NULL;
 	AUTO_FREE char *text = for_compose ? NULL
 					   : cause_expand_text(causes[cause].fix, true, w, args);
 	const char *fix = fix_get_safe_text(for_compose ?: text);
 
-	if (fix == text)
-		fix = fix_adapt_to_daemonset(*kind, text);
-	if (fix != text)
-		*kind = FIX_ADVICE;
+	if (fix != text) {
+		*traits = (struct fix_traits){ FIX_ADVICE };
+		return xstrdup(fix);
+	}
+	fix = fix_adapt_to_daemonset(traits->kind, text);
+	if (fix != text) {
+		traits->interruption = fix_kind_get_daemonset_interruption(traits->kind);
+		traits->kind = FIX_ADVICE;
+	}
 
 	return xstrdup(fix);
 }
@@ -71,18 +81,19 @@ char *cause_format_fix(enum cause cause, const struct why *w, const char *const 
 char *cause_format_message(enum cause cause, bool wants_fix_text, const struct why *w,
 			   const char *const args[])
 {
-	enum fix_kind kind = causes[cause].kind;
+	struct fix_traits traits = cause_get_fix_traits(cause);
 
 	if (wants_fix_text)
-		return cause_format_fix(cause, w, args, &kind);
+		return cause_format_fix(cause, w, args, &traits);
 	return cause_expand_text(causes[cause].message, false, w, args);
 }
 
 /*
  * Return: the sentence that replaces a fix of @kind if that is a repair without effect, owned by the
- * caller; otherwise NULL.
+ * caller; otherwise NULL.  With a sentence, @traits become its own.
  */
-static char *replace_useless_repair(const struct why *w, enum fix_kind kind)
+static char *replace_useless_repair(const struct why *w, enum fix_kind kind,
+				    struct fix_traits *traits)
 {
 	const bool is_command = kind == FIX_REPAIR || kind == FIX_REPAIR_NAMED;
 	const char *unrepairable_name;
@@ -90,22 +101,26 @@ static char *replace_useless_repair(const struct why *w, enum fix_kind kind)
 	if (!fix_kind_is_repair(kind) || (is_command && repair_would_change_path(w, kind)))
 		return NULL;
 	unrepairable_name = find_unrepairable_container(w);
-	if (unrepairable_name)
+	if (unrepairable_name) {
+		*traits = (struct fix_traits){ FIX_ADVICE, STOPS_CONTAINER };
 		return fix_format("Restart {1} with its engine: " ORIGIN_OTHER_REASON ".",
 				  unrepairable_name);
+	}
 	if (!is_command)
 		return NULL;
+	*traits = (struct fix_traits){ FIX_ADVICE };
 
 	return xstrdup("A repair would not change that. Check the network's config, and what other "
 		       "programs have added.");
 }
 
-bool why_set_cause(struct why *w, enum cause cause, enum fix_kind kind, const char *const args[])
+bool why_set_cause(struct why *w, enum cause cause, struct fix_traits traits,
+		   const char *const args[])
 {
 	AUTO_FREE char *sentence = cause_format_message(cause, false, w, args);
-	AUTO_FREE char *fix = cause_format_fix(cause, w, args, &kind);
+	AUTO_FREE char *fix = cause_format_fix(cause, w, args, &traits);
 	/* By the row's own kind: a fix that is passed on from another cause has been checked. */
-	char *replacement = replace_useless_repair(w, causes[cause].kind);
+	char *replacement = replace_useless_repair(w, causes[cause].kind, &traits);
 	const char *safe;
 
 	if (causes[cause].check)
@@ -114,12 +129,11 @@ bool why_set_cause(struct why *w, enum cause cause, enum fix_kind kind, const ch
 	if (replacement) {
 		free(fix);
 		fix = replacement;
-		kind = FIX_ADVICE;
 	}
 	/* A truncated command would do something else. */
 	safe = fix_get_safe_text(strlen(fix) < sizeof(w->fix) ? fix : FIX_UNSAFE_VALUE);
 	snprintf(w->fix, sizeof(w->fix), "%s", safe);
-	w->fix_kind = safe == fix ? kind : FIX_ADVICE;
+	w->fix_traits = safe == fix ? traits : (struct fix_traits){ FIX_ADVICE };
 	w->outcome = WHY_FAULT;
 
 	return true;
@@ -127,7 +141,7 @@ bool why_set_cause(struct why *w, enum cause cause, enum fix_kind kind, const ch
 
 bool why_set_cause_of_row(struct why *w, enum cause cause, const char *const args[])
 {
-	return why_set_cause(w, cause, causes[cause].kind, args);
+	return why_set_cause(w, cause, cause_get_fix_traits(cause), args);
 }
 
 bool why_set_cause_unknown(struct why *w, const char *text)
@@ -188,6 +202,7 @@ json_t *verdict_to_json(const struct why *w)
 	json_object_set_new(answer, "result", json_string(result_names[w->outcome]));
 	json_object_set_new(answer, "cause", escape_to_json_string(w->cause));
 	verdict_set_fix(answer, w->fix);
+	interruption_set_in_json(answer, w->fix_traits.interruption);
 	json_object_set_new(answer, "sentence", escape_to_json_string(sentence));
 
 	return answer;
@@ -206,6 +221,7 @@ int verdict_print(json_t *answer, bool json)
 		status = WHY_STATUS_UNKNOWN;
 	if (json) {
 		(void)json_object_del(answer, "sentence");
+		interruption_set_in_json(answer, INTERRUPTION_UNSET);
 		verdict_set_fix(answer, fix);
 		escape_print_json(stdout, answer, JSON_INDENT(4));
 		return status;
@@ -218,7 +234,7 @@ int verdict_print(json_t *answer, bool json)
 		escape_print_line(stdout, "  %s", fix);
 	/* Scripts take the fix from the last line of stdout. */
 	(void)fflush(stdout);
-	interruption_print(stderr, fix, 2);
+	interruption_print(stderr, interruption_from_json(answer), fix, 2);
 
 	return status;
 }

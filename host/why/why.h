@@ -137,7 +137,7 @@ struct why {
 	 */
 	const char *doctor_check;
 	char cause[1024], fix[1024];
-	enum fix_kind fix_kind;
+	struct fix_traits fix_traits;
 	bool blamed_rule_matches_daddr; /* the cause is an administrator's rule that matches the destination */
 	bool verbose;
 	bool keeps_probes_on_host;   /* drop probes before they leave this host */
@@ -147,10 +147,11 @@ struct why {
 /* Ends the diagnosis with a cause: why_blame(w, CAUSE_…, arguments …). Return: true. */
 #define why_blame(w, cause, ...)                                                                   \
 	why_set_cause_of_row(w, cause, (const char *const[]){ "", ##__VA_ARGS__ })
-/* The same for a row whose fix is {1}, where that argument may be of another @kind than the row says. */
-#define why_blame_as(w, kind, cause, ...)                                                          \
-	why_set_cause(w, cause, kind, (const char *const[]){ "", __VA_ARGS__ })
-bool why_set_cause(struct why *w, enum cause cause, enum fix_kind kind, const char *const args[]);
+/* The same for a row whose fix is {1}, where that argument may have other @traits than the row says. */
+#define why_blame_as(w, traits, cause, ...)                                                        \
+	why_set_cause(w, cause, traits, (const char *const[]){ "", __VA_ARGS__ })
+bool why_set_cause(struct why *w, enum cause cause, struct fix_traits traits,
+		   const char *const args[]);
 bool why_set_cause_of_row(struct why *w, enum cause cause, const char *const args[]);
 /* Ends the diagnosis without a cause. @text: what is known, or "". Return: true. */
 bool why_set_cause_unknown(struct why *w, const char *text);

@@ -13,6 +13,7 @@
 #include "kubernetes/policy/namespace-limits.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/interruption-kind.h"
 #include "lib/base/memory.h"
 #include "netd/loop/control-server.h"
 
@@ -29,6 +30,7 @@ struct policy_why {
 	uint8_t proto;
 	uint16_t port;
 	json_t *service;
+	enum interruption interruption; /* by the fix in the reply */
 };
 
 /* ---- replies --------------------------------------------------------------- */
@@ -58,12 +60,15 @@ static void reply_with_policy_verdict(struct policy_why *w, const char *fix, con
 {
 	AUTO_FREE char *cause = NULL;
 	va_list args;
+	json_t *reply;
 
 	va_start(args, fmt);
 	cause = xvasprintf(fmt, args);
 	va_end(args);
-	control_reply(w->call, json_pack("{s:b, s:s, s:s}", "refused", fix != NULL, "cause", cause,
-					 "cure", fix ? fix : ""));
+	reply = json_pack("{s:b, s:s, s:s}", "refused", fix != NULL, "cause", cause, "cure",
+			  fix ? fix : "");
+	interruption_set_in_json(reply, w->interruption);
+	control_reply(w->call, reply);
 	free_why_request(w);
 }
 
@@ -107,7 +112,8 @@ struct backend_results {
 	int n_evaluated, n_denied;
 	char *first_denial; /* why the first denied one is denied */
 	char *fix;
-	char ip[IP_STRLEN]; /* of the last one evaluated */
+	enum interruption interruption; /* by @fix */
+	char ip[IP_STRLEN];		/* of the last one evaluated */
 };
 
 static void backend_verdicts_clear(struct backend_results *results)
@@ -167,6 +173,8 @@ static void evaluate_policy_for_backend(const struct policy_why *w, const struct
 				  refusal.direction == POLICY_IN ? "ingress" : "egress", w->from[0],
 				  w->from[1], port, w->proto_name, name);
 		results->fix = format_denial_advice(&refusal);
+		if (refusal.unparsable_pod)
+			results->interruption = STOPS_CONTAINER;
 	}
 	free(refusal.policy_names);
 }
@@ -175,6 +183,7 @@ static void evaluate_policy_for_backend(const struct policy_why *w, const struct
 static void reply_with_backend_verdicts(struct policy_why *w, const struct backend_results *results,
 					const char *what)
 {
+	w->interruption = results->interruption;
 	if (results->n_evaluated == 0)
 		reply_with_policy_verdict(w, "Use a target address of the client's IP family.",
 					  "%s/%s and %s have no IP family in common", w->from[0],

@@ -275,7 +275,7 @@ static void refer_fix_to_administrator(struct why *w)
 {
 	AUTO_FREE char *text = xasprintf("The administrator can fix it: %s", w->fix);
 
-	if (fix_kind_needs_root(w->fix_kind))
+	if (fix_kind_needs_root(w->fix_traits.kind))
 		snprintf(w->fix, sizeof(w->fix), "%s", text);
 }
 

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 
 TOP = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else pathlib.Path(__file__).resolve().parents[2])
 # For each macro, the position of its cause or text, after which the arguments follow.
-TEXT_POSITION = {"doctor_report": 1, "doctor_report_as": 2, "why_blame": 1, "why_blame_as": 2, "fix_format": 0}
+TEXT_POSITION = {"doctor_report": 1, "doctor_report_as": 2, "doctor_report_with_fix": 2, "why_blame": 1, "why_blame_as": 2, "fix_format": 0}
 TOKEN = re.compile(r"""/\*.*?\*/|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[(){},]""", re.S)
 
 

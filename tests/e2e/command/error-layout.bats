@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Errors and warnings: a terminal gets the cause and the next step, wrapped, and a script gets the original line.
-# covers: host/base/{everyday-messages,interruption,message-layout}.*
+# covers: host/base/{everyday-messages,interruption,message-layout}.* lib/base/interruption-kind.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # backquotes in messages; bats runs each test in a subshell
 

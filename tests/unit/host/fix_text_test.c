@@ -12,12 +12,13 @@
 #include "host/base/interruption.h"
 #include "host/why/fix-text.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 
 static const enum cause all_causes[] = {
-#define CAUSE(name, check, kind, message, fix) CAUSE_##name,
-#define WARN(name, check, kind, message, fix)  CAUSE_##name,
-#define NOTE(name, check, kind, message, fix)  CAUSE_##name,
+#define CAUSE(name, ...) CAUSE_##name,
+#define WARN(name, ...)	 CAUSE_##name,
+#define NOTE(name, ...)	 CAUSE_##name,
 #include "host/why/causes.inc"
 };
 
@@ -147,22 +148,44 @@ static void a_fix_that_interrupts_traffic_says_whose(void **)
 		{ CAUSE_DOCKER_FLUSHED, "all of Docker's containers" },
 		{ CAUSE_OWNER_RESTARTED, "a container" },
 		{ CAUSE_OWN_LINK_DOWN, "a container" },
+		{ CAUSE_MAC_TWICE, "a container" },
+		{ CAUSE_OVERLAY_FULL, "Recreating a network" },
 		{ CAUSE_PODMAN_PORT_LOST, "on that network" },
 		{ CAUSE_FIREWALLD_RPFILTER, "firewalld" },
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		AUTO_FREE char *fix = cause_format_message(cases[i].cause, true, NULL, args);
+		struct fix_traits traits = cause_get_fix_traits(cases[i].cause);
+		AUTO_FREE char *fix = cause_format_fix(cases[i].cause, NULL, args, &traits);
+		const char *note = interruption_describe(traits.interruption, fix);
 
-		assert_non_null(strstr(interruption_describe(fix) ?: "", cases[i].whose));
+		assert_non_null(strstr(note ?: "", cases[i].whose));
 	}
-	assert_non_null(strstr(interruption_describe("docker compose down; docker compose up -d"),
-			       "whole Compose project"));
-	assert_null(interruption_describe("systemctl restart heddle-docker-sync"));
-	assert_null(interruption_describe("docker start web"));
-	assert_null(interruption_describe("Resume it with its engine, or send it SIGCONT."));
-	assert_null(interruption_describe("docker restart web, which interrupts its traffic"));
-	assert_non_null(interruption_describe("Remove the network, and create it again."));
+}
+
+static void only_commands_are_recognised_by_their_words(void **)
+{
+	assert_string_equal(interruption_describe(INTERRUPTION_UNSET,
+						  "docker compose down; docker compose up -d"),
+			    interruption_describe(STOPS_COMPOSE_PROJECT, ""));
+	assert_null(
+		interruption_describe(INTERRUPTION_UNSET, "systemctl restart heddle-docker-sync"));
+	assert_null(interruption_describe(INTERRUPTION_UNSET, "docker start web"));
+	assert_null(interruption_describe(INTERRUPTION_UNSET, "Do not restart the container."));
+	assert_null(interruption_describe(INTERRUPTION_STATED, "docker restart web"));
+}
+
+static void each_interruption_has_a_note_and_survives_json(void **)
+{
+	for (enum interruption kind = CUTS_OFF_HOST; kind < N_INTERRUPTIONS; kind++) {
+		AUTO_JSON json_t *object = json_object();
+
+		assert_non_null(interruption_describe(kind, ""));
+		interruption_set_in_json(object, kind);
+		assert_int_equal(interruption_from_json(object), kind);
+		interruption_set_in_json(object, INTERRUPTION_UNSET);
+		assert_int_equal(json_object_size(object), 0);
+	}
 }
 
 int main(void)
@@ -174,6 +197,8 @@ int main(void)
 		cmocka_unit_test(the_kind_of_each_row_fits_its_fix),
 		cmocka_unit_test(an_ipv6_node_and_its_port_stay_one_argument),
 		cmocka_unit_test(a_fix_that_interrupts_traffic_says_whose),
+		cmocka_unit_test(only_commands_are_recognised_by_their_words),
+		cmocka_unit_test(each_interruption_has_a_note_and_survives_json),
 		cmocka_unit_test(nft_gets_only_names_that_it_reads_as_one_word),
 	};
 

@@ -17,7 +17,6 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/netd-client.h"
@@ -40,10 +39,11 @@ static int start_netd_if_stopped(const struct host_conf *host_conf, const struct
 	    strcmp(netd_socket(host_conf->netd_socket), NETD_SOCKET) != 0 ||
 	    access(SYSTEMD_BOOTED_DIR, F_OK) < 0)
 		return 0;
-	if (geteuid() != 0)
-		return err_msg(e, EPERM,
-			       "netd is not running, and only root can start it: run this "
-			       "command" PHRASE_AS_ROOT);
+	if (geteuid() != 0) {
+		(void)err_msg(e, EPERM, "netd is not running, and only root can start it");
+		(void)err_advise(e, -EPERM, ": ", "run this command as root");
+		return err_set_reason(e, -EPERM, ERR_NEEDS_ROOT);
+	}
 	r = subprocess_run(enable, "", &result, e);
 	if (r < 0)
 		return r;

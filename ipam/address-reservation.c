@@ -12,7 +12,6 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/netd-client.h"
 #include "lib/kernel/lan-bridge.h"
 #include "lib/network/conflist.h"
@@ -85,12 +84,12 @@ int reservation_add(const struct network *net, const struct ip_addr *ip, struct 
 		(void)lease_remove_stale(&s, NULL);
 		r = lease_create(&s, &o, ip, e);
 	}
-	if (r == -EEXIST)
-		return err_msg(e, EEXIST, "Address already in use: %s" PHRASE_LEASED_TO "%s",
-			       ip_str(ip, text),
-			       lease_describe_holder(&s, ip, holder, sizeof(holder)));
+	if (r != -EEXIST)
+		return r;
+	r = err_msg(e, EEXIST, "Address already in use: %s is leased to %s", ip_str(ip, text),
+		    lease_describe_holder(&s, ip, holder, sizeof(holder)));
 
-	return r;
+	return err_set_reason_about(e, r, ERR_ADDRESS_LEASED, holder);
 }
 
 /*

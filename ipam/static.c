@@ -10,7 +10,6 @@
 #include "ipam/requested-ips.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/plugin-env.h"
 
 static int parse_configured_addresses(const struct cni_request *rq, struct requested *list,
@@ -166,14 +165,14 @@ static int static_check_address(const struct cni_result *prev, const struct cni_
 			continue;
 		if (!ip_is_set(&want->gateway) || ip_equal(&ip->gateway, &want->gateway))
 			return 0;
-		return err_cni(e, CNI_E_CHECK,
-			       "%s" PHRASE_GATEWAY_DIFFERS "%s in prevResult and %s in the config",
-			       ip_str(&want->address.addr, text), ip_str(&ip->gateway, got),
-			       ip_str(&want->gateway, gateway));
+		return err_difference(e, ERR_CHECK_HOST_LINK,
+				      "%s has gateway %s in prevResult and %s in the config",
+				      ip_str(&want->address.addr, text), ip_str(&ip->gateway, got),
+				      ip_str(&want->gateway, gateway));
 	}
 
-	return err_cni(e, CNI_E_CHECK, "%s is in the config and not in prevResult",
-		       ip_str(&want->address.addr, text));
+	return err_difference(e, ERR_CHECK_ATTACHMENT, "%s is in the config and not in prevResult",
+			      ip_str(&want->address.addr, text));
 }
 
 static int static_check(const struct cni_request *rq, struct err *e)

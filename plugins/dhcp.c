@@ -344,7 +344,7 @@ static int dhcp_check(const struct cni_request *rq, struct err *e)
 	r = read_conf_and_call_dhcp_daemon(rq, "CHECK", &why);
 	/* EIO is an error reported by the daemon: it has no valid lease. */
 	if (r == -EIO)
-		return cni_check_report_mismatch(e, "%s", why.msg);
+		return cni_check_report_mismatch(e, ERR_CHECK_LEASE, "%s", why.msg);
 	if (r < 0 && e)
 		*e = why;
 

@@ -308,11 +308,10 @@ static int host_device_check_alias(struct plugin_call *call, struct err *e)
 	    hostdev_is_moved(call->rq, &link))
 		return 0;
 
-	return cni_check_report_mismatch(
-		e,
-		"%s in the container has lost its alias, and DEL needs it to return the "
-		"device to the host",
-		call->rq->ifname);
+	return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+					 "%s in the container has lost its alias, and DEL needs it "
+					 "to return the device to the host",
+					 call->rq->ifname);
 }
 
 /* Move the device in again if it has returned to the host. */

@@ -199,8 +199,9 @@ static int macvlan_check_mode(struct plugin_call *call, struct err *e)
 	if (link.macvlan_mode == macvlan->mode || plugin_env_get().skips_container_side ||
 	    !cni_check_is_strict(call->rq))
 		return 0;
-	return cni_check_report_mismatch(e, "%s in the container has the mode %s, not %s",
-					 link.name, macvlan_mode_name(link.macvlan_mode),
+	return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+					 "%s in the container has the mode %s, not %s", link.name,
+					 macvlan_mode_name(link.macvlan_mode),
 					 macvlan_mode_name(macvlan->mode));
 }
 

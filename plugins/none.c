@@ -110,8 +110,8 @@ static int none_network_check(const struct cni_request *rq, struct err *e)
 	for (size_t i = 0; i < all.count; i++)
 		if (is_network_interface(&all.list[i]) && cni_check_is_strict(rq))
 			(void)cni_check_report_mismatch(
-				&mismatches, "the container has the interface %s besides lo",
-				all.list[i].name);
+				&mismatches, ERR_CHECK_ATTACHMENT,
+				"the container has the interface %s besides lo", all.list[i].name);
 	if (mismatches.cni_code != CNI_E_CHECK)
 		return 0;
 	*e = mismatches;

@@ -22,7 +22,6 @@
 #include <string.h>
 
 #include "ipam/requested-ips.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/attachment.h"
 #include "lib/firewall/forward/antispoof.h"
 #include "lib/interface/ifb.h"
@@ -140,14 +139,13 @@ static bool is_netd_down(int r)
 /* If netd runs in a pod, replace the error, which names a systemd unit.  Return: @r. */
 static int report_netd_down(const struct overlay *o, int r, struct err *e)
 {
-	if (o->netd_in_pod)
-		(void)err_cni(e, CNI_E_AGAIN,
-			      PHRASE_NETD_UNREACHABLE
-			      "%s: %s; heddle's pod has to run on this node",
-			      o->netd_socket_path ? o->netd_socket_path : NETD_SOCKET,
-			      strerror(-r));
+	if (!o->netd_in_pod)
+		return r;
+	(void)err_cni(e, CNI_E_AGAIN,
+		      "netd does not answer at %s: %s; heddle's pod has to run on this node",
+		      o->netd_socket_path ? o->netd_socket_path : NETD_SOCKET, strerror(-r));
 
-	return r;
+	return err_set_reason(e, r, ERR_NETD_AWAY);
 }
 
 /* @pod_ms: how long a netd in a pod may take to start */
@@ -540,8 +538,9 @@ static int overlay_compare_mtu(const struct plugin_call *call, uint32_t mtu, str
 		return 0;
 
 	return cni_check_report_mismatch(
-		e, "%s in the container has an MTU of %u, but its network now has %u", name,
-		link.mtu, mtu);
+		e, ERR_CHECK_ATTACHMENT,
+		"%s in the container has an MTU of %u, but its network now has %u", name, link.mtu,
+		mtu);
 }
 
 static int overlay_set_mtu(const struct plugin_call *call, uint32_t mtu, struct err *e)
@@ -687,7 +686,8 @@ static int overlay_check_addresses(struct plugin_call *call, struct err *e)
 
 		if (jn_ip(&item, &ip, NULL) == 0 && !result_has_address(call->result, &ip))
 			r = cni_check_report_mismatch(
-				e, "netd has %s for this attachment, but prevResult does not",
+				e, ERR_CHECK_ATTACHMENT,
+				"netd has %s for this attachment, but prevResult does not",
 				ip_str(&ip, text));
 	}
 
@@ -700,22 +700,23 @@ static int overlay_check_port(struct plugin_call *call, struct err *e)
 		   *bridge = ((struct overlay *)call->priv)->bridge_name;
 	int r;
 
-	r = attachment_check_link(call->host_nl, bridge, PHRASE_ON_HOST, &call->bridge, e);
+	r = attachment_check_link(call->host_nl, bridge, SIDE_HOST, &call->bridge, e);
 	if (r < 0)
 		return r;
-	r = attachment_check_link(call->host_nl, name, PHRASE_ON_HOST, &call->host_veth, e);
+	r = attachment_check_link(call->host_nl, name, SIDE_HOST, &call->host_veth, e);
 	if (r < 0)
 		return r;
 	if (call->host_veth.master != call->bridge.index)
-		r = cni_check_report_mismatch(e, "%s is not a port of " PHRASE_THE_BRIDGE "%s",
-					      name, bridge);
+		r = cni_check_report_mismatch(e, ERR_CHECK_HOST_LINK,
+					      "%s is not a port of the bridge %s", name, bridge);
 	if (!(call->host_veth.flags & IFF_UP))
-		r = cni_check_report_mismatch(e, "%s is down", name);
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "%s is down", name);
 	/* A port that netd has reattached has lost hairpin mode. */
 	if (!(call->host_veth.port_flags & LINK_PORT_HAIRPIN) ==
 		    ((struct overlay *)call->priv)->hairpin &&
 	    cni_check_is_strict(call->rq))
-		r = cni_check_report_mismatch(e, "%s has hairpin mode %s", name,
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "%s has hairpin mode %s",
+					      name,
 					      call->host_veth.port_flags & LINK_PORT_HAIRPIN
 						      ? "on"
 						      : "off");
@@ -729,7 +730,7 @@ static int check_netd_last_error(struct plugin_call *call, struct err *e)
 		json_object_get(((struct overlay *)call->priv)->lease, "trouble");
 
 	if (json_is_string(last_error))
-		return cni_check_report_mismatch(e, "netd keeps retrying: %s",
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "netd keeps retrying: %s",
 						 json_string_value(last_error));
 	return 0;
 }

@@ -470,26 +470,29 @@ static int sbr_check_source(const struct sbr *s, const struct source_routing_sou
 	ip_str(&source->net.addr, ip);
 	if (!rule) {
 		if (s->conf.table)
-			return cni_check_report_mismatch(e, "there is no rule from %s to table %u",
-							 ip, s->conf.table);
-		return cni_check_report_mismatch(e, "there is no rule from %s", ip);
+			return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+							 "there is no rule from %s to table %u", ip,
+							 s->conf.table);
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						 "there is no rule from %s", ip);
 	}
 	if (ip_is_set(&source->gateway) && (source->overrides_iface_gateway || !s->conf.table) &&
 	    !sbr_has_default_route(s, source, rule->table))
 		r = cni_check_report_mismatch(
-			e, "table %u (for source %s) has no default route via %s", rule->table, ip,
+			e, ERR_CHECK_ATTACHMENT,
+			"table %u (for source %s) has no default route via %s", rule->table, ip,
 			ip_str(&source->gateway, gateway));
 	/* The rule outlives a deleted interface.  Usually the default route reveals the empty table. */
 	if (plugin_env_get().skips_default_route && !s->conf.table &&
 	    source->net.len < ip_bits(source->net.addr.family) &&
 	    !has_route_in_table(s, rule->table))
-		r = cni_check_report_mismatch(e, "table %u (for source %s) is empty", rule->table,
-					      ip);
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+					      "table %u (for source %s) is empty", rule->table, ip);
 	if (s->conf.add_source_hints && !s->conf.table &&
 	    source->net.len < ip_bits(source->net.addr.family) &&
 	    !source_routing_has_prefsrc_route(&s->routes, s->link.index, source))
 		r = cni_check_report_mismatch(
-			e,
+			e, ERR_CHECK_ATTACHMENT,
 			"the main table has no route with a source hint (src) to the subnet of %s",
 			ip);
 
@@ -511,7 +514,8 @@ static int sbr_check(const struct cni_request *rq, struct err *e)
 		return r;
 	r = lock_netns_and_read_routing(&s, &step);
 	if (r == -ENODEV)
-		return cni_check_report_mismatch(e, "%s is missing in the container", rq->ifname);
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						 "%s is missing in the container", rq->ifname);
 	if (r < 0)
 		return cni_check_merge_error(e, r, &step);
 	drop_skipped_sources(&s);

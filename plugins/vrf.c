@@ -264,23 +264,26 @@ static int vrf_check(const struct cni_request *rq, struct err *e)
 	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
 	if (r < 0)
 		return r;
-	r = attachment_check_link(container_nl, rq->ifname, "in the container", &port, e);
+	r = attachment_check_link(container_nl, rq->ifname, SIDE_CONTAINER, &port, e);
 	if (r < 0)
 		return r;
-	r = attachment_check_link(container_nl, conf.name, "in the container", &vrf, e);
+	r = attachment_check_link(container_nl, conf.name, SIDE_CONTAINER, &vrf, e);
 	if (r < 0)
 		return r;
 	if (port.master != vrf.index)
-		return cni_check_report_mismatch(e, "%s in the container is not in the VRF %s",
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						 "%s in the container is not in the VRF %s",
 						 port.name, vrf.name);
 	if (!(vrf.flags & IFF_UP))
-		return cni_check_report_mismatch(e, "the VRF %s in the container is down",
-						 vrf.name);
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						 "the VRF %s in the container is down", vrf.name);
 	if (conf.table && vrf.vid_mode_or_table != conf.table)
-		return cni_check_report_mismatch(e, "the VRF %s has table %u, not %u", vrf.name,
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						 "the VRF %s has table %u, not %u", vrf.name,
 						 vrf.vid_mode_or_table, conf.table);
 	if (strcmp(vrf.kind, "vrf") != 0)
-		return cni_check_report_mismatch(e, "%s in the container is not a VRF", vrf.name);
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						 "%s in the container is not a VRF", vrf.name);
 
 	return 0;
 }

@@ -26,6 +26,7 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"
+#include "lib/base/memory.h"
 
 /* ---- what the networks need ------------------------------------------------ */
 
@@ -51,7 +52,7 @@ static bool is_plugin_used(const struct doctor *d, const char *type)
 static void report_cannot_create(struct doctor *d, const char *what, const char *module,
 				 const struct err *why)
 {
-	if (strstr(why->msg, KERNEL_OPTION_LACKS))
+	if (why->reason == ERR_KERNEL_OPTION_MISSING)
 		doctor_report(d, CAUSE_NO_KERNEL_OPTION, what, why->msg);
 	else
 		doctor_report(d, CAUSE_NO_FEATURE, what, why->msg, module);
@@ -151,6 +152,7 @@ static void note_missing_nft_options(struct doctor *d, struct nl *nft)
 	for (size_t i = 0; i < ARRAY_SIZE(probes); i++) {
 		const struct nft_table table = { probes[i].family, PROBE_TABLE };
 		const struct nft_chain chain = { &table, "options" };
+		AUTO_FREE char *lack = NULL;
 		struct nft_batch b;
 		struct err why;
 
@@ -158,9 +160,11 @@ static void note_missing_nft_options(struct doctor *d, struct nl *nft)
 		nft_add_table(&b, &table, "probe");
 		nft_ensure_chain(&b, &chain, NULL);
 		nft_add_rule(&b, &chain, NULL, "%s", probes[i].rule);
-		if (nft_commit(&b, &why) < 0 && strstr(why.msg, KERNEL_OPTION_LACKS))
-			doctor_report(d, CAUSE_NO_OPTIONAL_KERNEL_OPTION, probes[i].users,
-				      strstr(why.msg, KERNEL_OPTION_LACKS));
+		if (nft_commit(&b, &why) >= 0 || why.reason != ERR_KERNEL_OPTION_MISSING)
+			continue;
+		lack = xasprintf("this kernel lacks CONFIG_%s: %s", why.subject,
+				 err_get_advice(&why));
+		doctor_report(d, CAUSE_NO_OPTIONAL_KERNEL_OPTION, probes[i].users, lack);
 	}
 }
 

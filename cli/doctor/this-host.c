@@ -16,7 +16,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/doctor/difference-check.h"
 #include "host/attachments/applied-config.h"
 #include "host/attachments/container-attach.h"
 #include "host/base/paths.h"
@@ -43,7 +42,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
@@ -375,6 +373,23 @@ int doctor_check_mtu(struct doctor *d, struct err *e)
 
 /* ---- missing state of attachments ------------------------------------------ */
 
+/* Returns the name of the check under which doctor reports a difference that CHECK has found. */
+static const char *get_check_name(enum err_reason reason)
+{
+	static const char *const names[N_ERR_REASONS] = {
+		[ERR_CHECK_HOST_LINK] = "bridges",
+		[ERR_CHECK_HOST_ROUTE] = "bridges",
+		[ERR_CHECK_IP_RULE] = "routes",
+		[ERR_CHECK_LEASE] = "leases",
+		[ERR_CHECK_NFTABLES] = "tables",
+		[ERR_CHECK_FORWARDING] = "forwarding",
+		[ERR_CHECK_FORWARD_CHAIN] = "forward-chains",
+		[ERR_CHECK_FIREWALLD] = "firewalld",
+	};
+
+	return names[reason] ?: "attachments";
+}
+
 /* Return: whether it is an error.  A container that has closed itself gets only a note. */
 static bool report_incomplete_attachment(struct doctor *d, const struct inventory_endpoint *ep)
 {
@@ -382,13 +397,12 @@ static bool report_incomplete_attachment(struct doctor *d, const struct inventor
 
 	attachment_gaps_find(d->host_conf, &d->store, ep->cache_entry, &gaps);
 	/* CHECK takes a blackhole route to the subnet's first container for a missing route. */
-	if (gaps.missing_part && strstr(gaps.missing_part, PHRASE_NO_HOST_ROUTE) &&
+	if (gaps.reason == ERR_CHECK_HOST_ROUTE &&
 	    doctor_has_error(d, (const char *const[]){ "changed-settings", NULL }))
 		return true;
 	if (gaps.missing_part)
-		doctor_report_as(d, difference_get_check_name(gaps.missing_part, ep->network),
-				 gaps.cause, ep->display_name, gaps.missing_part, ep->network,
-				 gaps.repair_reopens_clause);
+		doctor_report_as(d, get_check_name(gaps.reason), gaps.cause, ep->display_name,
+				 gaps.missing_part, ep->network, gaps.repair_reopens_clause);
 	else if (inside_is_closed(&gaps.container_state))
 		doctor_report(d, CAUSE_CONTAINER_CLOSED, ep->display_name, gaps.repair_reopens_text,
 			      ep->network);

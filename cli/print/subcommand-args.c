@@ -15,7 +15,6 @@
 #include "host/base/message-layout.h"
 #include "lib/base/decimal.h"
 #include "lib/base/escape.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/base/strlist.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -260,7 +259,7 @@ int command_error(const struct err *e)
 {
 	static const char list[] = "invalid network config:\n";
 	const bool is_refused = (e->errnum == EACCES || e->errnum == EPERM) && geteuid() != 0 &&
-				!strstr(e->msg, PHRASE_AS_ROOT);
+				e->reason != ERR_NEEDS_ROOT;
 	AUTO_FREE char *text = xasprintf("%.*s%s", measure_trimmed(e->msg), e->msg,
 					 is_refused ? ": run heddle as root" : "");
 	AUTO_FREE char *details = xasprintf("%.*s", measure_trimmed(e->details), e->details);

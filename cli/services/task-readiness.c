@@ -243,8 +243,8 @@ int task_watch_check(struct task_watch *w, struct err *e)
 			(void)json_array_append_new(w->failed_names, json_string(name));
 		if (r != TASK_READY && result >= 0) {
 			result = r;
-			(void)err_msg(e, why.errnum, "%stask %s: %s", is_new ? "new " : "", name,
-				      why.msg);
+			(void)err_wrap(e, err_copy_message(e, why.errnum, &why), "%stask %s",
+				       is_new ? "new " : "", name);
 		}
 	}
 

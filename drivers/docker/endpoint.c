@@ -30,7 +30,6 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/kernel/host-settings.h"
@@ -572,7 +571,7 @@ static int attach_endpoint_with_ports(struct join *j, struct err *e)
 		j->n_ports =
 			host_listeners_omit_used_ports(j->net, j->record, j->ports, j->n_ports);
 	r = attach_endpoint(j, true, e);
-	if (r < 0 && strstr(e->msg, PHRASE_TAKEN_BY)) {
+	if (r < 0 && e->reason == ERR_PORT_TAKEN) {
 		dead_holders_free_ports(j->driver);
 		*e = (struct err){ 0 };
 		r = attach_endpoint(j, true, e);

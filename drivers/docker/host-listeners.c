@@ -16,7 +16,6 @@
 #include "lib/base/escape.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/base/text.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/firewall/ports/port-conflict.h"
@@ -145,9 +144,9 @@ int host_listeners_check_ports(const struct network *net, const struct docker_en
 		return 0;
 
 	return err_msg(e, EADDRINUSE,
-		       "cannot publish port %u/%s: address already in use: %s" PHRASE_LISTENS_ON
-		       "it, and would get no more connections: publish another port or stop that "
-		       "program; to let containers take such ports, set " TAKE_PORTS_VARIABLE
+		       "cannot publish port %u/%s: address already in use: %s listens on it, and "
+		       "would get no more connections: publish another port or stop that program; "
+		       "to let containers take such ports, set " TAKE_PORTS_VARIABLE
 		       "=1 in the environment of heddle-docker.service, and restart that unit",
 		       conflict.port, portmappings_proto_name(conflict.proto), conflict.program);
 }
@@ -162,8 +161,8 @@ size_t host_listeners_omit_used_ports(const struct network *net,
 		size_t n_kept = 0;
 
 		escape_print_line(stderr,
-				  "port %u/%s of endpoint %.12s on network %s is not published: "
-				  "%s" PHRASE_LISTENS_ON "it",
+				  "port %u/%s of endpoint %.12s on network %s is not published: %s "
+				  "listens on it",
 				  conflict.port, portmappings_proto_name(conflict.proto),
 				  record->id, net->name, conflict.program);
 		for (size_t i = 0; i < n; i++)

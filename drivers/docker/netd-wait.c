@@ -12,7 +12,6 @@
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/netd-client.h"
 
 #define WAIT_MS	 20000 /* dockerd gives up on a request after 30 s */
@@ -40,20 +39,12 @@ static bool is_start_method(const char *method)
 	       strcmp(method, "/NetworkDriver.Join") == 0;
 }
 
-/* Of a plugin's error only the text arrives here. */
-static bool is_netd_away(const struct err *e)
-{
-	return strstr(e->msg, PHRASE_NETD_UNREACHABLE) ||
-	       (strstr(e->msg, "netd" PHRASE_SERVER_AT) &&
-		strstr(e->msg, ": " PHRASE_CONNECTION_CLOSED));
-}
-
 bool netd_wait_for_retry(const char *method, const struct err *e, int64_t start)
 {
 	AUTO(netd_closep) struct netd *netd = NULL;
 	const int64_t now = clock_ms(), left = start + WAIT_MS - now;
 
-	if (!is_start_method(method) || !is_netd_away(e) || left <= 0 ||
+	if (!is_start_method(method) || e->reason != ERR_NETD_AWAY || left <= 0 ||
 	    now / 1000 < *no_wait_until)
 		return false;
 	fprintf(stderr, "%s: waiting for netd\n", method);

@@ -179,7 +179,7 @@ int applied_config_validate(const struct host_conf *host_conf, const struct netw
 	if (run_status_of_own_plugins(host_conf, net->conflist, &why) < 0 &&
 	    (why.cni_code == CNI_E_CONFIG || why.cni_code == CNI_E_FIELD ||
 	     why.cni_code == CNI_E_DECODE))
-		return err_msg(e, EINVAL, "%s", why.msg);
+		return err_copy_message(e, EINVAL, &why);
 	json_decref(last_valid);
 	last_valid = json_deep_copy(net->conflist);
 

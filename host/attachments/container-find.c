@@ -596,14 +596,14 @@ static int unreachable_error(const struct search *s, const struct found_containe
 	const int errnum = s->open_error.errnum ?: ENOENT;
 
 	if (found->is_named_by_engine)
-		return err_msg(e, errnum, "%s", s->open_error.msg);
+		return err_copy_message(e, errnum, &s->open_error);
 	if (netns_is_gone(-errnum) && has_live_attachment(found))
 		return err_msg(
 			e, errnum,
 			"the network namespace of container %s is no longer at %s: attach it "
 			"by one of its processes, with `heddle attach --name %s PID`",
 			s->ref, cache_entry_netns(&found->attachments.entries[0]), found->id);
-	(void)err_msg(e, errnum, "container %s: %s", s->ref, s->open_error.msg);
+	(void)err_wrap(e, err_copy_message(e, errnum, &s->open_error), "container %s", s->ref);
 	engine_add_silence_details(e);
 
 	return -errnum;

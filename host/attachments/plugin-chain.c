@@ -15,6 +15,8 @@
 #include "lib/base/memory.h"
 #include "lib/cni/exec.h"
 #include "lib/network/network.h"
+#include "lib/compat/old-errors.h"
+#include "lib/base/json.h"
 
 /* ---- chain-version ------------------------------------------------------------------ */
 
@@ -555,7 +557,8 @@ int plugin_chain_run_status(const struct host_conf *host_conf, const struct netw
 static int chain_repair_plugin(struct chain_call *call, const struct cache_entry *entry, size_t i,
 			       enum repair_mode mode, json_t *differences, struct err *e)
 {
-	const char *type = call->conf->plugins[i].type, *difference;
+	const char *type = call->conf->plugins[i].type;
+	AUTO_FREE char *difference = NULL;
 	AUTO_JSON json_t *prev = NULL, *doc = NULL;
 	AUTO_FREE char *text = NULL;
 	struct err why = { 0 };
@@ -585,9 +588,9 @@ static int chain_repair_plugin(struct chain_call *call, const struct cache_entry
 			r = jn_parse(text, len, &doc, &why);
 	}
 	if (r < 0 && mode == REPAIR_DRY_RUN && why.cni_code == CNI_E_CHECK)
-		difference = *why.details ? why.details : why.msg;
-	else
-		difference = json_string_value(json_object_get(doc, "repaired"));
+		difference = cni_check_list_differences(&why);
+	else if (json_is_string(json_object_get(doc, "repaired")))
+		difference = old_error_omit_repair_advice(json_text(doc, "repaired"));
 	if (difference) {
 		if (json_array_append_new(differences, json_string(difference)) < 0)
 			return err_msg(e, EINVAL,

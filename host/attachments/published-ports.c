@@ -18,7 +18,6 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/base/open-file-limit.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/firewall/ports/port-conflict.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/nl.h"
@@ -395,9 +394,8 @@ static bool note_conflicting_listener(const struct publish_port *port, const str
 	/* The DNS server for containers listens on an address of its own, which is not affected. */
 	if (!socket_owner_is_program(socket_owner_describe(l->inode, process), "heddle-names"))
 		(void)err_msg(&s->conflict, EADDRINUSE,
-			      "publish: %s" PHRASE_LISTENS_ON
-			      "%s port %u of this host, and would get no more connections: choose "
-			      "another port of the host, or use --force",
+			      "publish: %s listens on %s port %u of this host, and would get no "
+			      "more connections: choose another port of the host, or use --force",
 			      process, portmappings_proto_name(port->proto), port->host_port);
 
 	return true;

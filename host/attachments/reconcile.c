@@ -28,7 +28,6 @@
 #include "lib/base/escape.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/base/shell-word.h"
 #include "lib/cni/attach-record.h"
 #include "lib/cni/del-marker.h"
@@ -231,23 +230,6 @@ static bool is_being_detached(const struct cache_entry *entry)
 	return del_marker_exists(owner.host_ifname);
 }
 
-/* Adds a repaired @difference, without the advice to run heddle repair that CHECK gives. */
-static int add_repaired_row(json_t *rows, const struct cache_entry *entry, const char *difference,
-			    struct err *e)
-{
-	static const char *const advice[] = { PHRASE_REPAIR_RESTORES, PHRASE_REPAIR_STARTS };
-	AUTO_FREE char *text = xstrdup(difference);
-
-	for (size_t i = 0; i < ARRAY_SIZE(advice); i++) {
-		const size_t len = strlen(advice[i]);
-
-		for (char *at = text; (at = strstr(at, advice[i]));)
-			memmove(at, at + len, strlen(at + len) + 1);
-	}
-
-	return reconcile_add_report_row(rows, entry, text, e);
-}
-
 static int add_row_if_closed(json_t *rows, const struct cache_entry *entry, struct err *e)
 {
 	const char *name = container_name(entry);
@@ -291,8 +273,10 @@ int reconcile_cached_attachments(const struct host_conf *host_conf, const struct
 			r = reconcile_add_report_row(report->left_unrepaired, entry,
 						     RECONCILE_UNREACHABLE, e);
 		for (size_t k = 0; k < json_array_size(differences) && r == 0; k++)
-			r = add_repaired_row(report->repaired, entry,
-					     json_string_value(json_array_get(differences, k)), e);
+			r = reconcile_add_report_row(report->repaired, entry,
+						     json_string_value(
+							     json_array_get(differences, k)),
+						     e);
 	}
 
 	return r;

@@ -23,7 +23,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/base/text.h"
 #include "lib/cni/container-name.h"
 #include "lib/firewall/ports/dnat.h"
@@ -69,11 +68,14 @@ find_container_publishing_port(const struct why *w, const struct inventory_port 
 	return NULL;
 }
 
-/* In the words of the kernel, dockerd and heddle.  Other errors have the port's number, too. */
+/*
+ * Whether @error reports a port conflict, in the words of the kernel, dockerd or heddle: an engine keeps
+ * only the text.  Other errors have the port's number, too.
+ */
 static bool is_port_conflict_error(const char *error)
 {
-	static const char *const words[] = { "in use", "already allocated", PHRASE_TAKEN_BY,
-					     PHRASE_LISTENS_ON };
+	static const char *const words[] = { "in use", "already allocated", " is taken by ",
+					     " listens on " };
 
 	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
 		if (strstr(error, words[i]))

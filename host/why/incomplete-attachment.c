@@ -16,18 +16,22 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/cni/cni.h"
 
-/* Return: owned by the caller; NULL if CHECK reports no difference. */
-static char *find_first_difference(const struct host_conf *host_conf, const struct store *store,
-				   const struct cache_entry *entry)
+/* Runs CHECK, and makes its first difference the missing part of @gaps.  Return: whether there is one. */
+static bool find_missing_part(const struct host_conf *host_conf, const struct store *store,
+			      const struct cache_entry *entry, struct attachment_gaps *gaps)
 {
-	struct err e = { 0 };
-	char *list = e.details;
+	struct err e = { 0 }, first;
 
-	if (container_check_attachment(host_conf, store, entry, &e) != -ESTALE)
-		return NULL;
+	if (container_check_attachment(host_conf, store, entry, &e) != -ESTALE ||
+	    !cni_check_get_difference(&e, 0, &first))
+		return false;
+	free(gaps->missing_part);
+	gaps->missing_part = xstrdup(first.msg);
+	gaps->reason = first.reason;
 
-	return xstrdup(*list ? strsep(&list, ";") : e.msg);
+	return true;
 }
 
 bool attachment_is_closed(const struct cache_entry *entry, uint8_t family)
@@ -79,22 +83,16 @@ void attachment_gaps_find(const struct host_conf *host_conf, const struct store 
 			  const struct cache_entry *entry, struct attachment_gaps *ret)
 {
 	struct host_conf call_env = *host_conf;
-	char *on_host;
 
 	*ret = (struct attachment_gaps){ .cause = CAUSE_PART_MISSING };
 	inside_read_state(entry, &ret->container_state);
 	inside_keep_closed(&ret->container_state, &call_env.plugin_env);
 	ret->repair_reopens_text = inside_describe_reopening(&ret->container_state);
-	ret->missing_part = find_first_difference(&call_env, store, entry);
-	if (ret->missing_part && !ret->container_state.needs_interface_repair) {
+	if (find_missing_part(&call_env, store, entry, ret) &&
+	    !ret->container_state.needs_interface_repair) {
 		call_env.plugin_env.skips_container_side = true;
-		on_host = find_first_difference(&call_env, store, entry);
-		if (on_host) {
-			free(ret->missing_part);
-			ret->missing_part = on_host;
-		} else {
+		if (!find_missing_part(&call_env, store, entry, ret))
 			ret->cause = CAUSE_INSIDE_CHANGED;
-		}
 	}
 	ret->repair_reopens_clause =
 		ret->cause == CAUSE_INSIDE_CHANGED

@@ -5,6 +5,7 @@
 
 #include "host/attachments/container-inside.h"
 #include "host/why/causes.h"
+#include "lib/base/err-reason.h"
 
 struct cache_entry;
 struct host_conf;
@@ -14,6 +15,7 @@ struct why;
 struct attachment_gaps {
 	/* The first difference that CHECK reports, apart from what is closed.  Owned; NULL: none. */
 	char *missing_part;
+	enum err_reason reason; /* of @missing_part */
 	/*
 	 * For @missing_part: CAUSE_PART_MISSING, or CAUSE_INSIDE_CHANGED if the host's side is
 	 * complete.

@@ -25,7 +25,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/netns.h"
@@ -281,11 +280,14 @@ int why_probe_user_port(struct why *w, struct err *e)
 		return 0;
 	if (is_target_on_this_host(w) && !diagnose_name_resolution(w))
 		ep = find_port_publisher(w, &port);
-	if (!ep)
-		return err_msg(e, EACCES,
-			       "%s is not a port that one of your containers publishes on a shared "
-			       "network: run heddle why" PHRASE_AS_ROOT,
-			       w->target_arg);
+	if (!ep) {
+		(void)err_msg(e, EACCES,
+			      "%s is not a port that one of your containers publishes on a shared "
+			      "network",
+			      w->target_arg);
+		(void)err_advise(e, -EACCES, ": ", "run heddle why as root");
+		return err_set_reason(e, -EACCES, ERR_NEEDS_ROOT);
+	}
 	if (!ip_is_unspecified(&port.host_ip))
 		w->published_ip = port.host_ip;
 	if (diagnose_other_mapping(w, ep, &port) || diagnose_listener_behind_proxy(w, ep, &port) ||

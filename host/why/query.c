@@ -22,7 +22,6 @@
 #include "lib/base/decimal.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -241,11 +240,11 @@ int why_parse_query(struct why *w, struct err *e)
 	if (r < 0 || w->outcome != WHY_UNDECIDED || !w->client.is_container ||
 	    userns_owns_netns(w->host_netns))
 		return r;
-	if (netns_enter(w->client.netns, NULL) < 0)
-		return err_msg(
-			e, EPERM,
-			"No such container: %s is not one of yours: run heddle why" PHRASE_AS_ROOT,
-			w->client_arg);
+	if (netns_enter(w->client.netns, NULL) < 0) {
+		(void)err_msg(e, EPERM, "No such container: %s is not one of yours", w->client_arg);
+		(void)err_advise(e, -EPERM, ": ", "run heddle why as root");
+		return err_set_reason(e, -EPERM, ERR_NEEDS_ROOT);
+	}
 	close(w->host_netns);
 	w->host_netns = netns_open_self(e);
 

@@ -13,7 +13,7 @@
 
 #define ELLIPSIS  "..."
 #define WORD_MAX  160 /* bytes kept of each word in an overlong message */
-#define TAIL_KEPT 400 /* bytes kept at its end, where the reason is */
+#define TAIL_KEPT 400 /* bytes kept at its end, where the cause is */
 
 static bool is_utf8_continuation(char c)
 {
@@ -47,10 +47,10 @@ static void shorten_error_message(char *text, size_t size)
 				       strlen(text) - TAIL_KEPT);
 }
 
-/* Sets the message to @fmt, followed by ": " and @reason unless that is NULL. */
-static void set_error_message(struct err *e, const char *reason, const char *fmt, va_list ap)
+/* Sets the message to @fmt, followed by ": " and @cause unless that is NULL. */
+static void set_error_message(struct err *e, const char *cause, const char *fmt, va_list ap)
 {
-	const size_t extra = reason ? strlen(reason) + 2 : 0;
+	const size_t extra = cause ? strlen(cause) + 2 : 0;
 	char *text = e->msg, *full_text = NULL;
 	size_t size = sizeof(e->msg), len;
 	va_list ap_copy;
@@ -69,8 +69,8 @@ static void set_error_message(struct err *e, const char *reason, const char *fmt
 	}
 	va_end(ap_copy);
 	len = strlen(text);
-	if (reason)
-		snprintf(text + len, size - len, ": %s", reason);
+	if (cause)
+		snprintf(text + len, size - len, ": %s", cause);
 	if (!full_text)
 		return;
 	shorten_error_message(full_text, sizeof(e->msg));
@@ -78,13 +78,28 @@ static void set_error_message(struct err *e, const char *reason, const char *fmt
 	free(full_text);
 }
 
-static void err_set(struct err *e, int errnum, int cni_code, const char *reason, const char *fmt,
+/* Replaces the message, and nothing else.  No argument may point into it. */
+__attribute__((format(printf, 2, 3))) static void replace_message(struct err *e, const char *fmt,
+								  ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	set_error_message(e, NULL, fmt, ap);
+	va_end(ap);
+}
+
+static void err_set(struct err *e, int errnum, int cni_code, const char *cause, const char *fmt,
 		    va_list ap)
 {
 	e->errnum = errnum;
 	e->cni_code = cni_code;
+	e->reason = ERR_OTHER;
+	e->subject[0] = '\0';
+	e->cause_len = 0;
 	e->details[0] = '\0';
-	set_error_message(e, reason, fmt, ap);
+	e->n_lines = 0;
+	set_error_message(e, cause, fmt, ap);
 }
 
 int err_sys(struct err *e, int errnum, const char *fmt, ...)
@@ -151,32 +166,179 @@ int err_cni(struct err *e, int cni_code, const char *fmt, ...)
 	return -cni_code_to_errno(cni_code);
 }
 
+int err_copy_message(struct err *e, int errnum, const struct err *from)
+{
+	const int r = err_msg(e, errnum, "%s", from->msg);
+
+	if (e)
+		e->cause_len = from->cause_len;
+
+	return err_set_reason_about(e, r, from->reason, from->subject);
+}
+
+int err_difference(struct err *e, enum err_reason reason, const char *fmt, ...)
+{
+	va_list ap;
+
+	if (!e)
+		return -ESTALE;
+
+	va_start(ap, fmt);
+	err_set(e, ESTALE, CNI_E_CHECK, NULL, fmt, ap);
+	va_end(ap);
+
+	return err_set_reason(e, -ESTALE, reason);
+}
+
 int err_wrap(struct err *e, int r, const char *fmt, ...)
 {
-	char inner[sizeof(e->msg)];
+	struct err inner;
 	va_list ap;
 
 	if (!e)
 		return r;
 
-	memcpy(inner, e->msg, sizeof(inner));
+	inner = *e;
 	va_start(ap, fmt);
-	set_error_message(e, inner, fmt, ap);
+	set_error_message(e, inner.msg, fmt, ap);
 	va_end(ap);
+	err_mark_advice(e, err_get_advice(&inner));
 
 	return r;
 }
 
+/* ---- the reason and its subject -------------------------------------------- */
+
+int err_set_reason(struct err *e, int r, enum err_reason reason)
+{
+	return err_set_reason_about(e, r, reason, "");
+}
+
+int err_set_reason_about(struct err *e, int r, enum err_reason reason, const char *subject)
+{
+	if (!e)
+		return r;
+
+	e->reason = reason;
+	snprintf(e->subject, sizeof(e->subject), "%s", subject);
+
+	return r;
+}
+
+void err_replace_subject(struct err *e, const char *text)
+{
+	const struct err old = *e;
+	const size_t len = strlen(old.subject);
+	int at = err_measure_cause(&old) - (int)len;
+
+	while (at >= 0 && memcmp(old.msg + at, old.subject, len) != 0)
+		at--;
+	if (len == 0 || at < 0)
+		return;
+	replace_message(e, "%.*s%s%s", at, old.msg, text, old.msg + at + len);
+	err_mark_advice(e, err_get_advice(&old));
+	e->subject[0] = '\0';
+}
+
+/* ---- advice ---------------------------------------------------------------- */
+
+int err_advise(struct err *e, int r, const char *separator, const char *fmt, ...)
+{
+	char advice[4 * sizeof(e->msg)]; /* a long name in it is shortened later */
+	struct err old;
+	va_list ap;
+
+	if (!e)
+		return r;
+
+	old = *e;
+	snprintf(advice, sizeof(advice), "%s", err_get_advice(&old));
+	va_start(ap, fmt);
+	text_vappend(advice, sizeof(advice), separator, fmt, ap);
+	va_end(ap);
+	if (*err_get_advice(&old))
+		separator = old.msg + old.cause_len;
+	replace_message(e, "%.*s%.*s%s", err_measure_cause(&old), old.msg, ERR_SEPARATOR_LEN,
+			separator, advice);
+	err_mark_advice(e, advice);
+
+	return r;
+}
+
+void err_mark_advice(struct err *e, const char *advice)
+{
+	const size_t msg_len = strlen(e->msg), len = strlen(advice);
+
+	e->cause_len = 0;
+	if (len > 0 && msg_len > len + ERR_SEPARATOR_LEN &&
+	    strcmp(e->msg + msg_len - len, advice) == 0)
+		e->cause_len = (uint16_t)(msg_len - len - ERR_SEPARATOR_LEN);
+}
+
+const char *err_get_advice(const struct err *e)
+{
+	const size_t start = (size_t)e->cause_len + ERR_SEPARATOR_LEN;
+
+	return e->cause_len > 0 && start < strlen(e->msg) ? e->msg + start : "";
+}
+
+int err_measure_cause(const struct err *e)
+{
+	return *err_get_advice(e) ? e->cause_len : (int)strlen(e->msg);
+}
+
+/* ---- details --------------------------------------------------------------- */
+
+/* Appends as much of @text as fits.  @line: its reason and advice. */
+static void append_line(struct err *e, const char *text, struct err_line line)
+{
+	struct err_line *last;
+	size_t end;
+
+	line.start = *e->details ? (uint16_t)(strlen(e->details) + ERR_SEPARATOR_LEN) : 0;
+	text_append(e->details, sizeof(e->details), "; ", "%s", text);
+	end = strlen(e->details);
+	if (end <= line.start)
+		return;
+	if (e->n_lines < ERR_MAX_LINES)
+		e->lines[e->n_lines++] = line;
+	last = &e->lines[e->n_lines - 1];
+	last->len = (uint16_t)(end - last->start);
+}
+
 void err_detail(struct err *e, const char *fmt, ...)
 {
+	char text[sizeof(e->details)];
 	va_list ap;
 
 	if (!e)
 		return;
 
 	va_start(ap, fmt);
-	text_vappend(e->details, sizeof(e->details), "; ", fmt, ap);
+	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
+	append_line(e, text, (struct err_line){ .reason = ERR_OTHER });
+}
+
+void err_add_line(struct err *e, const struct err *line)
+{
+	if (e)
+		append_line(e, line->msg,
+			    (struct err_line){ .cause_len = line->cause_len,
+					       .reason = line->reason });
+}
+
+void err_get_line(const struct err *e, size_t i, struct err *ret)
+{
+	const struct err_line *line = &e->lines[i];
+
+	*ret = (struct err){
+		.errnum = e->errnum,
+		.cni_code = e->cni_code,
+		.reason = line->reason,
+		.cause_len = line->cause_len,
+	};
+	replace_message(ret, "%.*s", line->len, e->details + line->start);
 }
 
 int err_keep_first(int first, struct err *e, int r, const struct err *step_error)
@@ -188,7 +350,7 @@ int err_keep_first(int first, struct err *e, int r, const struct err *step_error
 			*e = *step_error;
 		return r;
 	}
-	err_detail(e, "%s", step_error->msg);
+	err_add_line(e, step_error);
 
 	return first;
 }

@@ -12,13 +12,21 @@
  *	add address 10.1.0.5/24 to eth0: File exists
  *
  * A message that does not fit loses the middle of its long words, and then its own middle.  So the
- * reason at its end survives a very long name.
+ * cause at its end survives a very long name.
+ *
+ * The text is for people.  Code decides by the errno or by the reason (err-reason.h), and finds the
+ * next step with err_get_advice().
  *
  * Library code returns errors instead of printing them.  It exits only when out of memory
  * (memory.h).
  */
 #ifndef ERR_H
 #define ERR_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/base/err-reason.h"
 
 /* Codes of the CNI error object.  Source: CNI specification 1.1.0, section 5 "Error". */
 enum cni_code {
@@ -37,11 +45,26 @@ enum cni_code {
 	CNI_E_INTERNAL = 999,	/* anything else; upstream's code */
 };
 
+#define ERR_MAX_LINES	  32 /* further lines of the details count as part of the last one */
+#define ERR_SEPARATOR_LEN 2  /* between a cause and its advice, and between two lines */
+
+/* One line of an error's details, such as a difference that CHECK has found. */
+struct err_line {
+	uint16_t start, len; /* in the details */
+	uint16_t cause_len;  /* as in struct err */
+	enum err_reason reason;
+};
+
 struct err {
 	int errnum;	    /* positive errno, never 0 on failure */
 	int cni_code;	    /* enum cni_code; 0: printed as CNI_E_INTERNAL */
 	char msg[768];	    /* one sentence, outermost context first */
 	char details[1024]; /* further human-readable text, may be empty */
+	enum err_reason reason;
+	char subject[256];  /* what the error is about, if its reason defines that; else empty */
+	uint16_t cause_len; /* the length of @msg without its advice; 0: it has no advice */
+	uint16_t n_lines;
+	struct err_line lines[ERR_MAX_LINES];
 };
 
 /**
@@ -70,11 +93,50 @@ int err_msg(struct err *e, int errnum, const char *fmt, ...) __attribute__((form
 int err_cni(struct err *e, int cni_code, const char *fmt, ...)
 	__attribute__((format(printf, 3, 4)));
 
+/* As err_msg(), with the message, the reason and the advice of @from, which is not @e. */
+int err_copy_message(struct err *e, int errnum, const struct err *from);
+
+/* Report a difference that CHECK has found, as the only one.  Return: -ESTALE. */
+int err_difference(struct err *e, enum err_reason reason, const char *fmt, ...)
+	__attribute__((format(printf, 3, 4)));
+
+/* Give a reason to the error that has just been reported.  Return: @r. */
+int err_set_reason(struct err *e, int r, enum err_reason reason);
+
+/* The same for a reason that has a subject. */
+int err_set_reason_about(struct err *e, int r, enum err_reason reason, const char *subject);
+
+/* Put @text in place of the last mention of the subject before the advice.  @e then has no subject. */
+void err_replace_subject(struct err *e, const char *text);
+
+/**
+ * err_advise() - append the next step to the error that has just been reported
+ * @e:		may be NULL
+ * @r:		the error's return value
+ * @separator:	": ", "; " or ". "
+ * @fmt:	what to do; it continues any advice that @e already has
+ *
+ * Return: @r.
+ */
+int err_advise(struct err *e, int r, const char *separator, const char *fmt, ...)
+	__attribute__((format(printf, 4, 5)));
+
+/* Declare @advice the next step, if the message already ends with a separator and @advice. */
+void err_mark_advice(struct err *e, const char *advice);
+
+/* Returns the next step, which is the end of @e's message; "" if there is none. */
+const char *err_get_advice(const struct err *e);
+
+/* Returns the length of @e's message without its advice. */
+int err_measure_cause(const struct err *e);
+
 /**
  * err_wrap() - put the caller's context in front of the message
  * @e:		the callee's error, may be NULL
  * @r:		the callee's return value, negative
  * @fmt:	context; ": " and the old message follow it
+ *
+ * The reason, the advice and the details stay.
  *
  * Return: @r.
  */
@@ -86,6 +148,12 @@ int err_wrap(struct err *e, int r, const char *fmt, ...) __attribute__((format(p
  * @fmt:	a line without its newline; lines are joined with "; "
  */
 void err_detail(struct err *e, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+
+/* Append the message of @line to the details, with its reason and advice.  @e may be NULL. */
+void err_add_line(struct err *e, const struct err *line);
+
+/* Get line @i of the details as an error of its own, with @e's errno and code. */
+void err_get_line(const struct err *e, size_t i, struct err *ret);
 
 /**
  * err_keep_first() - keep the first error of a sequence of steps

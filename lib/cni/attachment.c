@@ -9,7 +9,6 @@
 #include <strings.h>
 
 #include "lib/base/cleanup.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/ifb-name.h"
 #include "lib/kernel/bridge.h"
@@ -193,14 +192,18 @@ bool attachment_matches_prev_mac(const struct cni_request *rq, const struct link
 	return iface && link->has_mac && strcasecmp(iface->mac, mac_str(link->mac, mac)) == 0;
 }
 
-int attachment_check_link(struct nl *nl, const char *name, const char *where, struct link *ret,
-			  struct err *e)
+int attachment_check_link(struct nl *nl, const char *name, enum attachment_side side,
+			  struct link *ret, struct err *e)
 {
 	struct err why = { 0 };
 	int r = link_get(nl, name, ret, &why);
 
+	if (r == -ENODEV && side == SIDE_HOST)
+		return cni_check_report_mismatch(e, ERR_CHECK_HOST_LINK,
+						 "%s is missing on the host", name);
 	if (r == -ENODEV)
-		return cni_check_report_mismatch(e, "%s is missing %s", name, where);
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						 "%s is missing in the container", name);
 	if (r < 0 && e)
 		*e = why;
 
@@ -213,7 +216,8 @@ int attachment_check_forwarding(const char *ifname, uint8_t family, struct err *
 	const char *disabled_sysctl = sysctl_find_disabled_forwarding(family, ifname, buf);
 
 	if (disabled_sysctl)
-		return cni_check_report_mismatch(e, "%s" PHRASE_SYSCTL_OFF, disabled_sysctl);
+		return cni_check_report_mismatch(e, ERR_CHECK_FORWARDING, "%s is 0",
+						 disabled_sysctl);
 	return 0;
 }
 

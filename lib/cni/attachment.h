@@ -98,18 +98,20 @@ const struct cni_iface *attachment_find_in_prev_result(const struct cni_request 
  */
 bool attachment_matches_prev_mac(const struct cni_request *rq, const struct link *link);
 
+enum attachment_side { SIDE_HOST, SIDE_CONTAINER };
+
 /**
  * attachment_check_link() - look an interface up for CHECK
  * @nl:		rtnetlink socket
  * @name:	its name
- * @where:	where @nl looks, for the message: "on the host"
+ * @side:	where @nl looks
  * @ret:	the interface
  * @e:		may hold earlier differences
  *
  * Return: 0; -ESTALE (cni_check_report_mismatch()) if it is missing; or another errno.
  */
-int attachment_check_link(struct nl *nl, const char *name, const char *where, struct link *ret,
-			  struct err *e);
+int attachment_check_link(struct nl *nl, const char *name, enum attachment_side side,
+			  struct link *ret, struct err *e);
 
 /*
  * CHECK that forwarding is still enabled for a host interface; `sysctl --system` may reset it.  @e

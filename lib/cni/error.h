@@ -8,8 +8,9 @@
 struct err;
 
 /**
- * cni_error_to_json() - add code, msg and, if there are any, details to an object
+ * cni_error_to_json() - add the keys of an error to an object
  *
+ * Those are CNI's code, msg and details, and heddle's own: see "Errors" in docs/internals/control.md.
  * If a string is not valid UTF-8, its non-ASCII bytes become '?'.
  */
 void cni_error_to_json(const struct err *e, json_t *obj);

@@ -223,9 +223,10 @@ static int read_plugin_output(const struct child *c, char **ret, size_t *ret_len
 
 /* ---- errors -------------------------------------------------------------- */
 
-static int report_plugin_failure(const char *name, int status, const char *text, size_t len,
+static int report_plugin_failure(const struct exec *exec, int status, const char *text, size_t len,
 				 struct err *e)
 {
+	const char *name = exec->name;
 	AUTO_JSON json_t *obj = NULL;
 	int r;
 
@@ -241,6 +242,8 @@ static int report_plugin_failure(const char *name, int status, const char *text,
 			       "%s failed with status %d and without a CNI error: \"%.*s\"", name,
 			       WEXITSTATUS(status), (int)(len < 200 ? len : 200), text);
 
+	if (exec->omits_name_from_error)
+		return r;
 	return err_wrap(e, r, "%s", name);
 }
 
@@ -275,7 +278,7 @@ static int wait_for_plugin(const struct exec *exec, const struct child *c, char 
 	if (n < 0)
 		return err_sys(e, errno, "wait for %s", exec->name);
 	if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
-		return report_plugin_failure(exec->name, status, text, len, e);
+		return report_plugin_failure(exec, status, text, len, e);
 	if (ret) {
 		*ret = MOVE_PTR(text);
 		*ret_len = len;
@@ -314,8 +317,9 @@ int exec_plugin(const struct exec *exec, char **ret, size_t *ret_len, struct err
 	return wait_for_plugin(exec, &c, ret, ret_len, e);
 }
 
-int exec_delegate(const struct cni_request *rq, const char *path, const char *name,
-		  enum cni_command command, char **ret, size_t *ret_len, struct err *e)
+/* Returns a call of the plugin at @path with the variables and the config of @rq. */
+static struct exec build_delegate_call(const struct cni_request *rq, const char *path,
+				       const char *name, enum cni_command command)
 {
 	struct exec exec = {
 		.path = path,
@@ -334,5 +338,22 @@ int exec_delegate(const struct cni_request *rq, const char *path, const char *na
 	exec.env.caller_locked_attachment = true;
 	exec.env.strict_check = cni_check_is_strict(rq);
 
+	return exec;
+}
+
+int exec_delegate(const struct cni_request *rq, const char *path, const char *name,
+		  enum cni_command command, char **ret, size_t *ret_len, struct err *e)
+{
+	const struct exec exec = build_delegate_call(rq, path, name, command);
+
 	return exec_plugin(&exec, ret, ret_len, e);
+}
+
+int exec_hand_over(const struct cni_request *rq, const char *path, const char *name, struct err *e)
+{
+	struct exec exec = build_delegate_call(rq, path, name, rq->command);
+
+	exec.omits_name_from_error = true;
+
+	return exec_plugin(&exec, NULL, NULL, e);
 }

@@ -19,8 +19,9 @@
 
 /* All borrowed; a variable that is NULL or "" is not set. */
 struct exec {
-	const char *path; /* the binary */
-	const char *name; /* prefix of error messages */
+	const char *path;	    /* the binary */
+	const char *name;	    /* prefix of error messages */
+	bool omits_name_from_error; /* the plugin's own error gets no prefix */
 	enum cni_command command;
 	const char *container_id, *netns, *ifname, *args, *cni_path;
 	struct plugin_env env; /* heddle's own variables */
@@ -56,5 +57,11 @@ int exec_plugin(const struct exec *exec, char **ret, size_t *ret_len, struct err
 /* As exec_plugin(), passing on the caller's own request to a delegate such as an IPAM plugin. */
 int exec_delegate(const struct cni_request *rq, const char *path, const char *name,
 		  enum cni_command command, char **ret, size_t *ret_len, struct err *e);
+
+/*
+ * As exec_delegate(), for a plugin that runs the request's command in the caller's place.  The config does
+ * not name that plugin, so its error is reported as the caller's own.
+ */
+int exec_hand_over(const struct cni_request *rq, const char *path, const char *name, struct err *e);
 
 #endif

@@ -17,7 +17,6 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/error.h"
 #include "lib/cni/kubernetes-node.h"
 
@@ -31,6 +30,7 @@ struct netd {
 	json_int_t last_request_id; /* of the last request */
 	struct sockaddr_un addr;
 	const char *server_name; /* for errors */
+	bool is_other_server;	 /* it only speaks netd's protocol */
 	char *line;		 /* the partial response read so far */
 	size_t len, capacity;
 };
@@ -69,11 +69,11 @@ int netd_connect(const char *path, struct netd **ret, struct err *e)
 				 "(control-group in netd.conf) have access";
 		else if (kubernetes_node_has_daemonset())
 			advice = "heddle's pod has to run on this node";
-		(void)err_cni(e, CNI_E_AGAIN, PHRASE_NETD_UNREACHABLE "%s: %s; %s", path,
+		(void)err_cni(e, CNI_E_AGAIN, "netd does not answer at %s: %s; %s", path,
 			      strerror(errnum), advice);
 		if (e)
 			e->errnum = errnum;
-		return -errnum;
+		return err_set_reason(e, -errnum, ERR_NETD_AWAY);
 	}
 	*ret = MOVE_PTR(n);
 
@@ -110,6 +110,7 @@ void netd_closep(struct netd **n)
 void netd_set_server_name(struct netd *n, const char *name)
 {
 	n->server_name = name;
+	n->is_other_server = true;
 }
 
 const char *netd_connected_path(const struct netd *n)
@@ -121,14 +122,15 @@ const char *netd_connected_path(const struct netd *n)
 
 static int report_netd_connection_lost(const struct netd *n, int errnum, struct err *e)
 {
-	(void)err_cni(e, CNI_E_AGAIN, "%s" PHRASE_SERVER_AT "%s: %s", n->server_name,
-		      netd_connected_path(n),
+	(void)err_cni(e, CNI_E_AGAIN, "%s at %s: %s", n->server_name, netd_connected_path(n),
 		      errnum == ETIMEDOUT ? "timed out waiting for a response"
-					  : PHRASE_CONNECTION_CLOSED);
+					  : "it closed the connection");
 	if (e)
 		e->errnum = errnum;
 
-	return -errnum;
+	if (errnum == ETIMEDOUT || n->is_other_server)
+		return -errnum;
+	return err_set_reason(e, -errnum, ERR_NETD_AWAY);
 }
 
 /* Return: 0, or -ETIMEDOUT. */

@@ -16,7 +16,6 @@
 #include "lib/base/lock.h"
 #include "lib/base/mac.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/host-access/filter.h"
@@ -123,10 +122,12 @@ static int check_settings(const struct host_access *a, const struct link *dev, s
 	for (size_t i = 0; (s = get_setting(a, i)).name; i++)
 		if ((dev->has_inet6_dev || strcmp(s.family, "ipv4") == 0) &&
 		    !sysctl_equals(s.value, "net/%s/conf/%s/%s", s.family, dev->name, s.name))
-			r = cni_check_report_mismatch(e, "%s" PHRASE_OF_HOST_ACCESS "%s is not %s",
+			r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						      "%s of the host access device %s is not %s",
 						      s.name, dev->name, s.value);
 	if (a->allows_forwarded_traffic && sysctl_equals("0", FORWARDING, dev->name))
-		r = cni_check_report_mismatch(e, "the host access device %s" PHRASE_NOT_FORWARDING,
+		r = cni_check_report_mismatch(e, ERR_CHECK_FORWARDING,
+					      "the host access device %s does not forward",
 					      dev->name);
 
 	return r;
@@ -278,11 +279,11 @@ static int refuse_local_addresses(struct nl *nl, const struct ip_addr addrs[2], 
 		if (!ip_is_set(&addrs[f]))
 			continue;
 		r = route_is_local_address(nl, &addrs[f], e);
-		if (r > 0)
-			return err_msg(e, EADDRINUSE,
-				       "%s is already an address of this host: choose an unused "
-				       "one",
-				       ip_str(&addrs[f], text));
+		if (r > 0) {
+			r = err_msg(e, EADDRINUSE, "%s is already an address of this host",
+				    ip_str(&addrs[f], text));
+			return err_advise(e, r, ": ", "choose an unused one");
+		}
 	}
 
 	return r;
@@ -352,11 +353,10 @@ static int probe_addresses(struct nl *nl, const struct link *dev, const struct l
 		if (r <= 0)
 			return r;
 	}
+	r = err_msg(e, EADDRINUSE, "%s is in use by %s on the LAN of %s",
+		    ip_str(&s.conflict->addr, text), mac_str(s.holder_mac, holder), parent->name);
 
-	return err_msg(e, EADDRINUSE,
-		       "%s is in use by %s on the LAN of %s: choose an unused address",
-		       ip_str(&s.conflict->addr, text), mac_str(s.holder_mac, holder),
-		       parent->name);
+	return err_advise(e, r, ": ", "choose an unused address");
 }
 
 /* The addresses are never selected as a source, except by the routes to the containers. */
@@ -485,7 +485,7 @@ static int remove_device_and_filter(struct nl *nl, const char *name, struct err 
 /* Records @conflict and deletes the device, in that order for a concurrent CHECK.  Return: -EADDRINUSE. */
 static int withdraw_device(struct nl *nl, const char *name, const struct err *conflict)
 {
-	withdrawal_set(name, conflict->msg);
+	withdrawal_set(name, conflict);
 	if (delete_device(nl, name, NULL) == 0)
 		(void)host_access_filter_remove(name, NULL);
 
@@ -547,11 +547,13 @@ static int check_addresses(struct nl *nl, const struct host_access *a, const str
 		return r;
 	for (size_t f = 0; f < 2; f++)
 		if (ip_is_set(&diff.missing[f]))
-			r = cni_check_report_mismatch(e, "the host access device %s lacks %s",
+			r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						      "the host access device %s lacks %s",
 						      dev->name, ip_str(&diff.missing[f], text));
 	if (diff.has_surplus)
 		r = cni_check_report_mismatch(
-			e, "the host access device %s has an address that is not configured",
+			e, ERR_CHECK_ATTACHMENT,
+			"the host access device %s has an address that is not configured",
 			dev->name);
 	if (r < 0 || !ip_is_set(&a->addrs[1]))
 		return r;
@@ -559,7 +561,8 @@ static int check_addresses(struct nl *nl, const struct host_access *a, const str
 
 	if (r == 0)
 		return cni_check_report_mismatch(
-			e, "the host access device %s has no link-local address", dev->name);
+			e, ERR_CHECK_ATTACHMENT,
+			"the host access device %s has no link-local address", dev->name);
 	if (r < 0)
 		return r;
 	return 0;
@@ -575,16 +578,19 @@ int host_access_check(struct nl *nl, const struct host_access *a, struct link *r
 	host_access_format_ifname(a->network, name);
 	r = find_macvlan(nl, name, ret, e);
 	if (r == 0)
-		return cni_check_report_mismatch(e, "the host access device %s is missing", name);
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						 "the host access device %s is missing", name);
 	if (r < 0)
 		return r;
 	r = get_wanted_mtu(nl, a, ret, &mtu, e);
 	if (r < 0)
 		return r;
 	if (!(ret->flags & IFF_UP))
-		r = cni_check_report_mismatch(e, "the host access device %s is down", name);
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+					      "the host access device %s is down", name);
 	if (ret->mtu != mtu)
-		r = cni_check_report_mismatch(e, "the host access device %s has the MTU %u, not %u",
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+					      "the host access device %s has the MTU %u, not %u",
 					      name, ret->mtu, mtu);
 	CNI_CHECK_STEP(r, check_addresses(nl, a, ret, e));
 	CNI_CHECK_STEP(r, check_settings(a, ret, e));

@@ -12,7 +12,6 @@
 #include "lib/base/engine-bridges.h"
 #include "lib/base/err.h"
 #include "lib/base/hash-table.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
@@ -235,12 +234,12 @@ int host_access_filter_check(const char *ifname, const struct host_access *a, bo
 	AUTO(close_filter) struct filter f = { .access_ifname = ifname, .access = a };
 	const int r = open_filter(&f, with_bridges, e);
 	const char *chain = r < 0 ? NULL : find_outdated_chain(&f);
+	const enum err_reason reason = chain == f.names[CHAIN_FORWARD] ? ERR_CHECK_FORWARDING
+								       : ERR_CHECK_ATTACHMENT;
 
 	if (chain)
-		return cni_check_report_mismatch(e,
-						 "chain %s" PHRASE_OF_INET_TABLE
-						 "missing or outdated",
-						 chain);
+		return cni_check_report_mismatch(
+			e, reason, "chain %s of table inet heddle is missing or outdated", chain);
 	return r;
 }
 

@@ -8,7 +8,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/cni/result.h"
@@ -127,7 +126,8 @@ int host_access_routes_check(struct nl *nl, const struct host_access *a, const s
 		while (k < live.count && !is_same_route(&live.list[k], &want))
 			k++;
 		if (ip_is_set(&want.src) && k == live.count)
-			r = cni_check_report_mismatch(e, PHRASE_NO_HOST_ROUTE " to %s via %s",
+			r = cni_check_report_mismatch(e, ERR_CHECK_HOST_ROUTE,
+						      "the host has no route to %s via %s",
 						      ip_str(&want.dst.addr, text), dev->name);
 	}
 

@@ -12,6 +12,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/host-access/device.h"
+#include "lib/base/err.h"
 
 /* Return: the record's path, owned by the caller.  Nested hosts may share this /run. */
 static char *format_path(const char *ifname)
@@ -20,20 +21,19 @@ static char *format_path(const char *ifname)
 			 ifname);
 }
 
-void withdrawal_set(const char *ifname, const char *reason)
+void withdrawal_set(const char *ifname, const struct err *conflict)
 {
 	AUTO_FREE char *path = format_path(ifname), *temp = xasprintf("%s.tmp", path);
-	const char *end;
+	size_t len;
 
-	if (!reason) {
+	if (!conflict) {
 		(void)unlink(path);
 		return;
 	}
-	/* Without the advice that follows. */
-	end = strstr(reason, ": ") ?: strchr(reason, '\0');
+	len = (size_t)err_measure_cause(conflict);
 	if (file_make_dirs(CNI_RUN_DIR, 0755) == 0)
-		(void)file_replace(AT_FDCWD, &(struct file_new){ path, temp, reason,
-								 (size_t)(end - reason), 0644 });
+		(void)file_replace(AT_FDCWD,
+				   &(struct file_new){ path, temp, conflict->msg, len, 0644 });
 }
 
 time_t withdrawal_find(const struct host_access *a, char reason[WITHDRAWAL_REASON_SIZE])

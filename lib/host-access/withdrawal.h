@@ -9,12 +9,16 @@
 
 #include <time.h>
 
+struct err;
 struct host_access;
 
 #define WITHDRAWAL_REASON_SIZE 256
 
-/* Write the record of the device @ifname.  @reason: starts with the address; NULL deletes the record. */
-void withdrawal_set(const char *ifname, const char *reason);
+/*
+ * Write the record of the device @ifname: the message of @conflict, without its advice.  The format requires
+ * the address as its first word.  NULL deletes the record.
+ */
+void withdrawal_set(const char *ifname, const struct err *conflict);
 
 /* Return: the time of the record; 0 if there is none, or it is about an address that @a lacks. */
 time_t withdrawal_find(const struct host_access *a, char reason[WITHDRAWAL_REASON_SIZE]);

@@ -144,19 +144,21 @@ int link_tuning_check(const struct link *link, const struct tune *want, struct e
 	int r = 0;
 
 	if (differs & TUNE_MAC)
-		r = cni_check_report_mismatch(e, "%s has the MAC address %s, not %s", link->name,
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+					      "%s has the MAC address %s, not %s", link->name,
 					      mac_str(have.mac, live), mac_str(want->mac, wanted));
 	if (differs & TUNE_PROMISC)
-		r = cni_check_report_mismatch(e, "%s has promisc %s", link->name,
-					      format_on_off(have.promisc));
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "%s has promisc %s",
+					      link->name, format_on_off(have.promisc));
 	if (differs & TUNE_MTU)
-		r = cni_check_report_mismatch(e, "%s has the mtu %u, not %u", link->name, have.mtu,
-					      want->mtu);
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "%s has the mtu %u, not %u",
+					      link->name, have.mtu, want->mtu);
 	if (differs & TUNE_ALLMULTI)
-		r = cni_check_report_mismatch(e, "%s has allmulti %s", link->name,
-					      format_on_off(have.allmulti));
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "%s has allmulti %s",
+					      link->name, format_on_off(have.allmulti));
 	if (differs & TUNE_TXQLEN)
-		r = cni_check_report_mismatch(e, "%s has the txQLen %u, not %u", link->name,
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+					      "%s has the txQLen %u, not %u", link->name,
 					      have.txqlen, want->txqlen);
 
 	return r;

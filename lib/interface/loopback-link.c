@@ -58,5 +58,5 @@ int loopback_check_is_up(struct nl *container_nl, struct err *e)
 	if (r < 0 || lo.flags & IFF_UP)
 		return r;
 
-	return cni_check_report_mismatch(e, "lo in the container is down");
+	return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "lo in the container is down");
 }

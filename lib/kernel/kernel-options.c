@@ -159,6 +159,7 @@ bool kernel_option_report_missing(const struct kernel_refusal *refusal, const ch
 {
 	const struct kernel_option *option = find_missing_option(refusal);
 	char module_advice[160] = "";
+	int r;
 
 	if (!option)
 		return false;
@@ -166,9 +167,10 @@ bool kernel_option_report_missing(const struct kernel_refusal *refusal, const ch
 		text_append(module_advice, sizeof(module_advice), "",
 			    "install its module (modprobe %s%s), or ", option->module,
 			    option->package ?: "");
-	(void)err_msg(e, refusal->errnum,
-		      "%s: " KERNEL_OPTION_LACKS "%s: %sboot a kernel that has it", description,
-		      option->name, module_advice);
+	r = err_msg(e, refusal->errnum, "%s: this kernel lacks CONFIG_%s", description,
+		    option->name);
+	r = err_advise(e, r, ": ", "%sboot a kernel that has it", module_advice);
+	(void)err_set_reason_about(e, r, ERR_KERNEL_OPTION_MISSING, option->name);
 
 	return true;
 }

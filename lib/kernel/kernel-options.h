@@ -15,9 +15,6 @@
 struct err;
 struct nlmsghdr;
 
-/* It precedes the option's name in an error. */
-#define KERNEL_OPTION_LACKS "this kernel lacks CONFIG_"
-
 /* Advice for a host without /proc/sys/net/bridge. */
 #define KERNEL_OPTION_LOAD_BR_NETFILTER                                                            \
 	"the kernel module br_netfilter: load it (modprobe br_netfilter, and list it in "          \

@@ -25,7 +25,6 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/proc-walk.h"
 
@@ -141,7 +140,7 @@ bool netns_is_of_other_user(int fd)
 const char *netns_permission_advice(void)
 {
 	if (geteuid() != 0)
-		return "run heddle" PHRASE_AS_ROOT;
+		return "run heddle as root";
 
 	return "root's privileges are restricted here, as in most containers; run heddle on the "
 	       "host itself";
@@ -153,9 +152,10 @@ int netns_enter(int fd, struct err *e)
 		return 0;
 	if (errno != EPERM)
 		return err_sys(e, errno, "enter the network namespace");
+	(void)err_msg(e, EPERM, "entering a network namespace needs CAP_SYS_ADMIN: %s",
+		      netns_permission_advice());
 
-	return err_msg(e, EPERM, "entering a network namespace needs CAP_SYS_ADMIN: %s",
-		       netns_permission_advice());
+	return err_set_reason(e, -EPERM, ERR_NEEDS_ROOT);
 }
 
 int netns_open_current(struct err *e)

@@ -12,7 +12,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/escape.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/container-name.h"
 #include "lib/cni/firewall-conf.h"
@@ -435,19 +434,20 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 		       !is_own_zone_entry(zone.entries[i].owner_tag_key, &rq->owner))
 			i++;
 	if (i == zone.n_entries)
-		mismatch =
-			cni_check_report_mismatch(e,
-						  "%s/%s has no name in %s" PHRASE_REPAIR_RESTORES,
-						  rq->container_id, rq->ifname, zone_dir());
+		mismatch = cni_check_report_with_advice(e, ERR_CHECK_ATTACHMENT,
+							"heddle repair restores it",
+							"%s/%s has no name in %s", rq->container_id,
+							rq->ifname, zone_dir());
 	else if (has_wrong_device(&reg, &zone.entries[i]))
 		mismatch = cni_check_report_mismatch(
-			e, "the DNS queries of %s/%s arrive on %s, but the zone file %s/%s says %s",
+			e, ERR_CHECK_ATTACHMENT,
+			"the DNS queries of %s/%s arrive on %s, but the zone file %s/%s says %s",
 			rq->container_id, rq->ifname, reg.entry.query_arrival_ifname, zone_dir(),
 			rq->network, zone.entries[i].query_arrival_ifname);
 	else if (zone.entries[i].blocks_query_forwarding != reg.entry.blocks_query_forwarding &&
 		 zone.entries[i].allow_list_mode == reg.entry.allow_list_mode)
 		mismatch = cni_check_report_mismatch(
-			e,
+			e, ERR_CHECK_ATTACHMENT,
 			"%s/%s is %s an internal network, but the zone file %s/%s says otherwise",
 			rq->container_id, rq->ifname,
 			reg.entry.blocks_query_forwarding ? "on" : "not on", zone_dir(),
@@ -455,12 +455,11 @@ int dns_registration_check(const struct cni_request *rq, const char *domain, str
 	else if (!dns_policy_equal(&zone.entries[i], &reg.entry) ||
 		 (!zone.entries[i].port53_entries &&
 		  inherited_dns_needs_port53_field(rq->netns_path, &reg.entry)))
-		mismatch =
-			cni_check_report_mismatch(e,
-						  "%s/%s has other DNS servers or another egress "
-						  "list than the zone file %s/%s",
-						  rq->container_id, rq->ifname, zone_dir(),
-						  rq->network);
+		mismatch = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						     "%s/%s has other DNS servers or another "
+						     "egress list than the zone file %s/%s",
+						     rq->container_id, rq->ifname, zone_dir(),
+						     rq->network);
 	else
 		mismatch = docker_dns_guard_check(rq->netns_path, e);
 	if (mismatch < 0 && mismatch != -ESTALE)
@@ -526,7 +525,8 @@ int dns_nameless_entry_check(const struct cni_request *rq, struct err *e)
 		return 0;
 
 	return cni_check_report_mismatch(
-		e, "the zone file %s/%s is wrong about whether %s/%s is on an internal network",
+		e, ERR_CHECK_ATTACHMENT,
+		"the zone file %s/%s is wrong about whether %s/%s is on an internal network",
 		zone_dir(), rq->network, rq->container_id, rq->ifname);
 }
 

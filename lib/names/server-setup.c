@@ -11,7 +11,6 @@
 #include "lib/base/err.h"
 #include "lib/base/helper-daemon.h"
 #include "lib/base/lock.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/addr.h"
@@ -130,18 +129,20 @@ int dns_server_check(int family, struct err *e)
 	if (r < 0)
 		return r;
 	if (r == 0)
-		mismatch = cni_check_report_mismatch(e,
-						     "lo has no address %s" PHRASE_REPAIR_RESTORES,
-						     family == AF_INET ? NAMES_ADDRESS
-								       : NAMES_ADDRESS6);
+		mismatch = cni_check_report_with_advice(e, ERR_CHECK_ATTACHMENT,
+							"heddle repair restores it",
+							"lo has no address %s",
+							family == AF_INET ? NAMES_ADDRESS
+									  : NAMES_ADDRESS6);
 	r = nl_open(NETLINK_NETFILTER, &nft, &step);
 	if (r == 0)
 		r = ruleset_check(nft, select_dns_ruleset(helper_is_running(NAMES_SK_LOOKUP_LOCK)),
 				  &step);
 	CNI_CHECK_STEP(mismatch, cni_check_merge_error(e, r, &step));
 	if (!helper_is_running(NAMES_SERVER_LOCK))
-		mismatch = cni_check_report_mismatch(
-			e, "heddle-names is not running" PHRASE_REPAIR_STARTS);
+		mismatch = cni_check_report_with_advice(e, ERR_CHECK_ATTACHMENT,
+							"heddle repair starts it",
+							"heddle-names is not running");
 
 	return mismatch;
 }

@@ -321,6 +321,14 @@ static int parse_request_unprivileged(int fd, struct request *ret, struct err *e
 	return user_request_parse(text, (size_t)n, ret, e);
 }
 
+/* Copies only the codes and the text: the parser's process may have set any lengths and offsets. */
+static void copy_untrusted_error(const struct err *from, struct err *to)
+{
+	(void)err_msg(to, from->errnum, "%.*s", (int)sizeof(from->msg) - 1, from->msg);
+	err_detail(to, "%.*s", (int)sizeof(from->details) - 1, from->details);
+	to->cni_code = from->cni_code;
+}
+
 int user_request_receive(int fd, struct request *ret, struct err *e)
 {
 	struct parse_result *shared = mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE,
@@ -338,9 +346,7 @@ int user_request_receive(int fd, struct request *ret, struct err *e)
 	if (child < 0 || waitpid(child, &status, 0) < 0 || status != 0) {
 		r = err_msg(e, EINVAL, "cannot parse the request");
 	} else if (shared->status < 0) {
-		shared->error.msg[sizeof(shared->error.msg) - 1] =
-			shared->error.details[sizeof(shared->error.details) - 1] = '\0';
-		*e = shared->error;
+		copy_untrusted_error(&shared->error, e);
 		r = shared->status;
 	} else {
 		*ret = shared->rq;

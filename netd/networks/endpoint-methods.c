@@ -654,10 +654,10 @@ static void handle_endpoint_check(void *ctx, struct control_call *call, const st
 		return;
 	}
 	if (ep->ip_taken_by_other_node) {
-		control_reply_error_msg(
-			call, CNI_E_CHECK,
-			"the container's address now belongs to another node: restart the "
-			"container");
+		(void)err_difference(&e, ERR_CHECK_ATTACHMENT,
+				     "the container's address now belongs to another node: restart "
+				     "the container");
+		control_reply_error(call, &e);
 		return;
 	}
 	lease = endpoint_lease_json(ep);

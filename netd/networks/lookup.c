@@ -120,6 +120,7 @@ struct cluster_network *networks_find_swarm_scoped(const struct networks *nets, 
 	(void)err_cni(e, CNI_E_CONFIG,
 		      "network %s not found in the cluster: heddle network create --scope swarm %s",
 		      name, name);
+	(void)err_set_reason(e, -EINVAL, ERR_NETWORK_NOT_IN_CLUSTER);
 
 	return NULL;
 }

@@ -10,7 +10,6 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/attachment.h"
 #include "lib/kernel/addr.h"
@@ -188,16 +187,18 @@ static int bridge_check_gateway(struct nl *host_nl, const struct link *gateway,
 	while (i < all.count && !ip_equal(&all.list[i].net.addr, &address->addr))
 		i++;
 	if (i == all.count)
-		return cni_check_report_mismatch(e, "%s is missing" PHRASE_GATEWAY_MISSING "%s",
+		return cni_check_report_mismatch(e, ERR_CHECK_HOST_LINK,
+						 "%s is missing the gateway address %s",
 						 gateway->name, ip_str(&address->addr, text));
 	if (route_has_connected(host_nl, gateway->index, address, NULL) == 0)
 		r = cni_check_report_mismatch(
-			e, PHRASE_NO_HOST_ROUTE " to %s on %s",
+			e, ERR_CHECK_HOST_ROUTE, "the host has no route to %s on %s",
 			ip_net_str(&(struct ip_net){ ip_net_first(address), address->len }, text),
 			gateway->name);
 	if (address->addr.family == AF_INET6 && link_local_exists(host_nl, gateway, NULL) == 0)
 		r = cni_check_report_mismatch(
-			e, "%s has no IPv6 link-local address, or no route to fe80::/64",
+			e, ERR_CHECK_ATTACHMENT,
+			"%s has no IPv6 link-local address, or no route to fe80::/64",
 			gateway->name);
 
 	return r;
@@ -218,10 +219,10 @@ static int check_policy_routing(struct nl *host_nl, const struct link *gateway,
 	int r = fib_rule_find_diverting(host_nl, gateway->index, &address, &rule, e);
 
 	if (r > 0)
-		return cni_check_report_mismatch(e,
-						 "rule %u of " PHRASE_IP_RULE
-						 " diverts packets for containers away from %s",
-						 rule.priority, gateway->name);
+		return cni_check_report_mismatch(
+			e, ERR_CHECK_IP_RULE,
+			"rule %u of `ip rule` diverts packets for containers away from %s",
+			rule.priority, gateway->name);
 	return r;
 }
 
@@ -236,16 +237,16 @@ int bridge_gateway_check(struct nl *host_nl, const struct bridge_gateway *g,
 
 	if (!g->is_gateway || !iface)
 		return 0;
-	r = attachment_check_link(host_nl, bridge_gateway_name(g, bridge->name, name),
-				  PHRASE_ON_HOST, &gateway, e);
+	r = attachment_check_link(host_nl, bridge_gateway_name(g, bridge->name, name), SIDE_HOST,
+				  &gateway, e);
 	if (r < 0)
 		return r;
 	if (g->vlan && bridge->vlan_filtering &&
 	    bridge_vlan_is_gateway_connected(host_nl, bridge, g->vlan, &gateway, NULL) == 0)
-		r = cni_check_report_mismatch(e,
-					      "%s, " PHRASE_GATEWAY_OF_VLAN
-					      " %u, is not connected to that VLAN",
-					      gateway.name, g->vlan);
+		r = cni_check_report_mismatch(
+			e, ERR_CHECK_HOST_LINK,
+			"%s, the gateway of VLAN %u, is not connected to that VLAN", gateway.name,
+			g->vlan);
 	for (size_t i = 0; i < prev->n_ips; i++) {
 		const struct cni_ip *ip = &prev->ips[i];
 		const struct ip_net address = { ip->gateway, ip->address.len };

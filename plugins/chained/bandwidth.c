@@ -20,7 +20,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/attachment.h"
 #include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
@@ -423,16 +422,16 @@ static int bandwidth_check_tbf(struct bandwidth_call *c, const struct link *link
 	if (r < 0)
 		return cni_check_merge_error(e, r, &step);
 	if (r == 0)
-		return cni_check_report_mismatch(e, "%sRate: %s has no tbf qdisc", name,
-						 link->name);
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						 "%sRate: %s has no tbf qdisc", name, link->name);
 	if (have.rate != want.rate)
-		return cni_check_report_mismatch(e,
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
 						 "%sRate: %s lets %" PRIu64
 						 " bytes a second pass, not %" PRIu64,
 						 name, link->name, have.rate, want.rate);
 	if (!tc_tbf_matches(&have, &want) && !tc_tbf_matches(&have, &former))
 		return cni_check_report_mismatch(
-			e,
+			e, ERR_CHECK_ATTACHMENT,
 			"%sBurst: the tbf of %s has another burst than %" PRIu32
 			" bytes, or another limit",
 			name, link->name, want.burst);
@@ -451,18 +450,21 @@ static int bandwidth_check_egress(struct bandwidth_call *c, struct err *e)
 		return cni_check_merge_error(e, r, &step);
 	if (r == 0)
 		return cni_check_report_mismatch(
-			e, "egressRate: the ifb device of this attachment is missing");
+			e, ERR_CHECK_ATTACHMENT,
+			"egressRate: the ifb device of this attachment is missing");
 	if (ifb.flags & IFF_UP)
 		r = 0;
 	else
-		r = cni_check_report_mismatch(e, "egressRate: %s is down", ifb.name);
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "egressRate: %s is down",
+					      ifb.name);
 	CNI_CHECK_STEP(r, bandwidth_check_tbf(c, &ifb, &c->conf.egress, "egress", e));
 	found = tc_get_redirect(c->host_nl, c->host_veth.index, &redirect, &step);
 	if (found < 0)
 		CNI_CHECK_STEP(r, cni_check_merge_error(e, found, &step));
 	else if (found == 0 || redirect.target_ifindex != ifb.index)
 		CNI_CHECK_STEP(r, cni_check_report_mismatch(
-					  e, "egressRate: packets from %s are not redirected to %s",
+					  e, ERR_CHECK_ATTACHMENT,
+					  "egressRate: packets from %s are not redirected to %s",
 					  c->host_veth.name, ifb.name));
 
 	return r;
@@ -482,7 +484,7 @@ static int check_redirect_target(struct bandwidth_call *c, struct err *e)
 	    (ifb.flags & IFF_UP))
 		return 0;
 
-	return cni_check_report_mismatch(e,
+	return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
 					 "egressRate: packets from %s are redirected to an ifb "
 					 "device that is missing or down",
 					 c->host_veth.name);
@@ -496,11 +498,13 @@ static int check_surplus_limits(struct bandwidth_call *c, struct err *e)
 
 	if (!c->conf.ingress.rate && has_own_tbf(c->host_nl, c->host_veth.index))
 		r = cni_check_report_mismatch(
-			e, "ingressRate: %s has a limit that is no longer in the config",
+			e, ERR_CHECK_ATTACHMENT,
+			"ingressRate: %s has a limit that is no longer in the config",
 			c->host_veth.name);
 	if (!c->conf.egress.rate && ifb_find(c->host_nl, c->rq, &ifb, NULL) > 0)
 		r = cni_check_report_mismatch(
-			e, "egressRate: %s has a limit that is no longer in the config", ifb.name);
+			e, ERR_CHECK_ATTACHMENT,
+			"egressRate: %s has a limit that is no longer in the config", ifb.name);
 
 	return r;
 }
@@ -513,13 +517,13 @@ static int check_bandwidth_limits(struct bandwidth_call *c, struct err *e)
 	if (r <= 0 && has_no_bandwidth_limits(&c->conf))
 		return 0;
 	if (r == -ENODEV)
-		return cni_check_report_mismatch(e, "%s is missing in the container",
-						 c->rq->ifname);
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						 "%s is missing in the container", c->rq->ifname);
 	if (r < 0)
 		return r;
 	if (r == 0)
-		return cni_check_report_mismatch(e, "%s has no veth peer " PHRASE_ON_HOST,
-						 c->rq->ifname);
+		return cni_check_report_mismatch(e, ERR_CHECK_HOST_LINK,
+						 "%s has no veth peer on the host", c->rq->ifname);
 	if (!cni_check_is_strict(c->rq)) {
 		if (!c->conf.egress.rate)
 			return 0;

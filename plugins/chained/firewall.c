@@ -21,7 +21,6 @@
 #include "lib/firewall/lists/allow-rules.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/base/strlist.h"
 #include "lib/base/subprocess.h"
 #include "lib/cni/attach-record.h"
@@ -237,7 +236,7 @@ static int run_admin_chain_op(const struct cni_request *rq, const struct forward
 	r = iptables_run_op(admin_chain_iptables, verb, policy, &why);
 	if (r == 0 || r == -ENOENT)
 		return 0;
-	r = err_wrap(&why, r, PHRASE_FORWARD_RULES " for the admin chain %s", policy->admin_chain);
+	r = err_wrap(&why, r, "forwarding rules for the admin chain %s", policy->admin_chain);
 
 	return err_keep_first(0, e, r, &why);
 }

@@ -4,7 +4,6 @@
 
 #include "lib/base/err.h"
 #include "lib/base/helper-daemon.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/ports/dnat.h"
@@ -47,5 +46,6 @@ int relay_process_check(struct nl *nft, struct err *e)
 	if (helper_is_running(PUBLISH_RELAYS))
 		problem = "of this release does not run";
 
-	return cni_check_report_mismatch(e, "heddle-ports %s" PHRASE_REPAIR_STARTS, problem);
+	return cni_check_report_with_advice(e, ERR_CHECK_ATTACHMENT, "heddle repair starts it",
+					    "heddle-ports %s", problem);
 }

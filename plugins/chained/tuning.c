@@ -512,11 +512,13 @@ static int check_sysctls(void *data, struct err *e)
 		if (r == -EACCES || (r == 0 && netsysctl_values_equal(current, s->value)))
 			continue;
 		if (r == -ENOENT)
-			r = cni_check_report_mismatch(e, "sysctl %s is missing", s->key);
+			r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						      "sysctl %s is missing", s->key);
 		else if (r < 0)
 			r = cni_check_merge_error(e, r, &step);
 		else
-			r = cni_check_report_mismatch(e, "sysctl %s is \"%s\", not \"%s\"", s->key,
+			r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						      "sysctl %s is \"%s\", not \"%s\"", s->key,
 						      current, s->value);
 		CNI_CHECK_STEP(first, r);
 	}
@@ -534,7 +536,7 @@ static int tuning_check_link(const struct cni_request *rq, const struct tuning_c
 
 	if (r < 0)
 		return cni_check_merge_error(e, r, &step);
-	r = attachment_check_link(container_nl, rq->ifname, "in the container", &link, e);
+	r = attachment_check_link(container_nl, rq->ifname, SIDE_CONTAINER, &link, e);
 
 	if (r < 0)
 		return r;

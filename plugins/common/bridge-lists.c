@@ -6,7 +6,6 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/container-name.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/lists/allow-bridge.h"
@@ -130,10 +129,12 @@ int bridge_lists_check(struct plugin_call *call, bool bridge_has_gateway, struct
 		r = allow_bridge_check(&bridge, &step);
 	if (r > 0 && !allow_bridge_is_port_sealed(port))
 		return cni_check_report_mismatch(
-			e, "the port %s accepts IP packets, which bypass the allow-list", port);
+			e, ERR_CHECK_ATTACHMENT,
+			"the port %s accepts IP packets, which bypass the allow-list", port);
 	if (r >= 0 && has_dead_logger)
-		return cni_check_report_mismatch(e, ALLOW_LOGGER_NAME
-						 " is not running" PHRASE_REPAIR_STARTS);
+		return cni_check_report_with_advice(e, ERR_CHECK_ATTACHMENT,
+						    "heddle repair starts it",
+						    ALLOW_LOGGER_NAME " is not running");
 
 	if (r < 0)
 		return cni_check_merge_error(e, r, &step);

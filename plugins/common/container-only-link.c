@@ -8,7 +8,6 @@
 
 #include "ipam/delegate.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/attachment.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/plugin-env.h"
@@ -154,10 +153,12 @@ int container_link_check(struct plugin_call *call, struct err *e)
 	    link_get(call->container_nl, name, &conf->link, NULL) < 0)
 		return 0;
 	if (strcmp(conf->link.kind, conf->kind) != 0)
-		return cni_check_report_mismatch(e, "%s in the container is not a %s interface",
-						 name, conf->kind);
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						 "%s in the container is not a %s interface", name,
+						 conf->kind);
 	if (conf->mode_or_vlan_label && conf->link.vid_mode_or_table != conf->mode_or_vlan)
-		r = cni_check_report_mismatch(e, "%s in the container has the %s %u, not %u", name,
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+					      "%s in the container has the %s %u, not %u", name,
 					      conf->mode_or_vlan_label,
 					      conf->link.vid_mode_or_table, conf->mode_or_vlan);
 	/*
@@ -166,14 +167,15 @@ int container_link_check(struct plugin_call *call, struct err *e)
 	 */
 	if (!conf->master_name || strcmp(conf->kind, "veth") == 0)
 		return r;
-	CNI_CHECK_STEP(r, attachment_check_link(conf->master_in_container ? call->container_nl
-									  : call->host_nl,
-						conf->master_name,
-						conf->master_in_container ? "in the container"
-									  : PHRASE_ON_HOST,
-						&master, e));
+	CNI_CHECK_STEP(r,
+		       attachment_check_link(conf->master_in_container ? call->container_nl
+								       : call->host_nl,
+					     conf->master_name,
+					     conf->master_in_container ? SIDE_CONTAINER : SIDE_HOST,
+					     &master, e));
 	if (r == 0 && conf->link.iflink != master.index)
-		r = cni_check_report_mismatch(e, "%s in the container is not attached to %s", name,
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+					      "%s in the container is not attached to %s", name,
 					      master.name);
 
 	return r;

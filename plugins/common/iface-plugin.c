@@ -204,7 +204,6 @@ bool iface_plugin_may_have_host_state(const struct plugin_call *call)
  */
 static int delegate_to_bridge_plugin(const struct cni_request *rq, struct err *e)
 {
-	static const char prefix[] = "bridge: ";
 	char path[PATH_MAX];
 	int r = sibling_program_path("bridge", path, e);
 	AUTO_FD int fd = -1;
@@ -213,10 +212,7 @@ static int delegate_to_bridge_plugin(const struct cni_request *rq, struct err *e
 		fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0 || !is_heddle_binary(fd))
 		return r;
-	r = exec_delegate(rq, path, "bridge", rq->command, NULL, NULL, e);
-	/* The config does not name bridge, so report the error as this plugin's own. */
-	if (r < 0 && e && strncmp(e->msg, prefix, strlen(prefix)) == 0)
-		memmove(e->msg, e->msg + strlen(prefix), strlen(e->msg) - strlen(prefix) + 1);
+	r = exec_hand_over(rq, path, "bridge", e);
 
 	return r < 0 ? r : 1;
 }

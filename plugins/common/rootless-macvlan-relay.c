@@ -14,7 +14,6 @@
 #include "lib/base/err.h"
 #include "lib/base/mac.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
@@ -259,7 +258,8 @@ static int check_macvlan_relay_chains(struct nl *nft, const struct relay *relay,
 			return n;
 		if ((uint32_t)n != uses[i].count)
 			status = cni_check_report_mismatch(
-				e, "chain %s of table netdev heddle has %d rules, not %u",
+				e, ERR_CHECK_ATTACHMENT,
+				"chain %s of table netdev heddle has %d rules, not %u",
 				uses[i].chain, n, uses[i].count);
 	}
 
@@ -481,14 +481,14 @@ int macvlan_relay_check(const struct cni_request *rq, const uint8_t *mac, uint32
 	if (look_up_macvlan_relay_links(rq, mac, rq->prev_result, &relay, addrs, host_macvlan,
 					NULL) < 0 ||
 	    link_get(host_nl, host_macvlan, &link, NULL) < 0)
-		return cni_check_report_mismatch(e, "the macvlan %s is missing " PHRASE_ON_HOST,
+		return cni_check_report_mismatch(e, ERR_CHECK_HOST_LINK,
+						 "the macvlan %s is missing on the host",
 						 host_macvlan);
 	if (!(link.flags & IFF_UP) || !(link.flags & IFF_ALLMULTI) || link.macvlan_mode != mode ||
 	    memcmp(link.mac, mac, MAC_LEN) != 0)
-		return cni_check_report_mismatch(e,
-						 "%s " PHRASE_ON_HOST
-						 " is down, or has another mode or MAC address",
-						 host_macvlan);
+		return cni_check_report_mismatch(
+			e, ERR_CHECK_HOST_LINK,
+			"%s on the host is down, or has another mode or MAC address", host_macvlan);
 
 	return check_macvlan_relay_chains(nft, &relay, e);
 }

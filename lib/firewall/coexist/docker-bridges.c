@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* docker-bridges - keep the set of Docker's bridges, to which packets are not marked; see firewall-coexist.h. */
-#include "lib/base/shared-phrases.h"
 #include "lib/firewall/coexist/firewall-coexist.h"
 
 #include <errno.h>
@@ -228,9 +227,10 @@ int docker_bridges_check(struct nl *nl, uint8_t family, struct err *e)
 	if (r != 0)
 		return r < 0 ? r : 0;
 
-	return err_cni(
-		e, CNI_E_CHECK,
-		"set foreign%c of " PHRASE_NFT_TABLE
-		"inet heddle differs from Docker's bridges in chain FORWARD" PHRASE_REPAIR_RESTORES,
-		family == AF_INET ? '4' : '6');
+	(void)err_difference(e, ERR_CHECK_NFTABLES,
+			     "set foreign%c of nftables table inet heddle differs from Docker's "
+			     "bridges in chain FORWARD",
+			     family == AF_INET ? '4' : '6');
+
+	return err_advise(e, -ESTALE, ": ", "heddle repair restores it");
 }

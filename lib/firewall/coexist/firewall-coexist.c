@@ -18,7 +18,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/iptables/admin-chain.h"
 #include "lib/firewall/iptables/iptables.h"
@@ -460,18 +459,20 @@ int coexist_check_mark_rule(const struct coexist *c, struct err *e)
 	int r = inspect_filter_chain(c, &view, e);
 
 	if (r == 0 && is_mark_rule_misplaced(&view) && cni_check_is_strict(NULL))
-		return err_cni(e, CNI_E_CHECK,
-			       "chain %s of " PHRASE_NFT_TABLE
-			       "%s filter has rules that containers bypass, because heddle's rule "
-			       "that accepts the mark 0x%x/0x%x comes before them: the next ADD "
-			       "moves that rule",
-			       c->chain, nft_family_name(c->family), c->mark, c->mark);
+		return err_difference(
+			e, ERR_CHECK_NFTABLES,
+			"chain %s of nftables table %s filter has rules that containers bypass, "
+			"because heddle's rule that accepts the mark 0x%x/0x%x comes before them: "
+			"the next ADD moves that rule",
+			c->chain, nft_family_name(c->family), c->mark, c->mark);
 	if (r < 0 || !view.drops_by_default ||
 	    (!is_mark_rule_missing(&view) && are_packets_marked(c, e)))
 		return r;
 
-	return err_cni(e, CNI_E_CHECK,
-		       "chain %s of " PHRASE_NFT_TABLE "%s filter " PHRASE_NOT_ACCEPTED
-		       " of containers (mark 0x%x/0x%x)" PHRASE_REPAIR_RESTORES,
-		       c->chain, nft_family_name(c->family), c->mark, c->mark);
+	(void)err_difference(e, ERR_CHECK_FORWARD_CHAIN,
+			     "chain %s of nftables table %s filter does not accept packets of "
+			     "containers (mark 0x%x/0x%x)",
+			     c->chain, nft_family_name(c->family), c->mark, c->mark);
+
+	return err_advise(e, -ESTALE, ": ", "heddle repair restores it");
 }

@@ -14,7 +14,6 @@
 #include "lib/base/err.h"
 #include "lib/base/ip.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
@@ -54,8 +53,9 @@ static int firewalld_status_to_error(const struct subprocess_result *result, str
 	case NOT_RUNNING:
 		return 0;
 	case MISSING:
-		return err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD "%.400s" PHRASE_REPAIR_RESTORES,
-			       result->stderr_text);
+		(void)err_difference(e, ERR_CHECK_FIREWALLD, "firewalld: %.400s",
+				     result->stderr_text);
+		return err_advise(e, -ESTALE, ": ", "heddle repair restores it");
 	case NO_REPLY:
 		return err_cni(e, CNI_E_AGAIN, "firewalld: %.400s", result->stderr_text);
 	default:

@@ -358,17 +358,20 @@ static int check_programs(const struct fastpath_request *req, struct err *e)
 	if (programs == PROGRAMS_NONE)
 		return 0;
 	if (req->mode == FASTPATH_DISABLED)
-		return err_cni(e, CNI_E_CHECK, "%s has the BPF programs of fastpath, which is off",
-			       link.name);
+		return err_difference(e, ERR_CHECK_ATTACHMENT,
+				      "%s has the BPF programs of fastpath, which is off",
+				      link.name);
 	if (programs == PROGRAMS_OUTDATED)
-		return err_cni(e, CNI_E_CHECK, "%s has the BPF programs of another build of heddle",
-			       link.name);
+		return err_difference(e, ERR_CHECK_ATTACHMENT,
+				      "%s has the BPF programs of another build of heddle",
+				      link.name);
 	if (req->new_bridge_port && *req->new_bridge_port &&
 	    link_find(route_nl, req->new_bridge_port, &link, NULL) > 0 &&
 	    fastpath_tc_port_lacks_programs(route_nl, &link) &&
 	    (req->mode == FASTPATH_FORCED ||
 	     !fastpath_tc_has_conflicting_plugin(req->cni_path, plugin)))
-		return err_cni(e, CNI_E_CHECK, "%s lacks the BPF programs of fastpath", link.name);
+		return err_difference(e, ERR_CHECK_ATTACHMENT,
+				      "%s lacks the BPF programs of fastpath", link.name);
 
 	return 0;
 }
@@ -384,8 +387,9 @@ int fastpath_check(struct nl *nft, const struct fastpath_request *req, struct er
 	if (mode < 0)
 		return req->mode == FASTPATH_DISABLED ? 0 : mode;
 	if (mode != (int)req->mode)
-		return err_cni(e, CNI_E_CHECK, "fastpath is %s for %s, and should be %s",
-			       mode_names[mode], req->bridges[0], mode_names[req->mode]);
+		return err_difference(e, ERR_CHECK_ATTACHMENT,
+				      "fastpath is %s for %s, and should be %s", mode_names[mode],
+				      req->bridges[0], mode_names[req->mode]);
 
 	return check_programs(req, e);
 }

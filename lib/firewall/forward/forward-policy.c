@@ -12,7 +12,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/plugin-env.h"
@@ -709,7 +708,7 @@ static int check_zone_sources(struct nl *nl, const struct ruleset *rs,
 					      policy->n_container_addrs, e);
 
 	if (r == 0)
-		return err_cni(e, CNI_E_CHECK, PHRASE_FIREWALLD_STOPPED);
+		return err_difference(e, ERR_CHECK_FIREWALLD, "firewalld is not running");
 	forward_list_firewalld_elements(&zone_sources, policy, false);
 
 	if (r < 0)
@@ -762,11 +761,11 @@ static int check_br_netfilter(const struct forward_policy *policy, struct err *e
 		return r;
 
 	if (!bridge.nf_call_iptables)
-		return cni_check_report_mismatch(e,
-						 "bridge %s" PHRASE_NF_CALL_OFF
-						 ", so traffic between its ports bypasses the "
-						 "ingress and egress lists",
-						 policy->bridge);
+		return cni_check_report_mismatch(
+			e, ERR_CHECK_HOST_LINK,
+			"bridge %s has nf_call_iptables off, so traffic between its ports bypasses "
+			"the ingress and egress lists",
+			policy->bridge);
 	return 0;
 }
 
@@ -802,7 +801,7 @@ int forward_policy_check(struct nl *nl, const struct forward_policy *policy, str
 				   &step_error);
 
 	if (r < 0)
-		return err_wrap(e, r, PHRASE_FORWARD_RULES);
+		return err_wrap(e, r, "forwarding rules");
 	return 0;
 }
 

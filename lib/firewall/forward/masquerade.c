@@ -405,17 +405,17 @@ static int check_masq_rules(const struct iptables_edit *edit, struct err *e)
 		if (ip->family == edit->family &&
 		    !iptables_has_rule(edit->iptables_save_text, "POSTROUTING", chain,
 				       format_source_match(ip, source_match)))
-			return err_cni(e, CNI_E_CHECK,
-				       "iptables: no rule in POSTROUTING of table nat sends %s to "
-				       "chain %s",
-				       ip_str(ip, text), chain);
+			return err_difference(e, ERR_CHECK_ATTACHMENT,
+					      "iptables: no rule in POSTROUTING of table nat sends "
+					      "%s to chain %s",
+					      ip_str(ip, text), chain);
 	}
 	if (!iptables_has_rule(edit->iptables_save_text, chain,
 			       ip_is_set(&m->snat_source[edit->family == AF_INET6]) ? "SNAT"
 										    : "MASQUERADE",
 			       ""))
-		return err_cni(e, CNI_E_CHECK,
-			       "iptables: chain %s of table nat does not masquerade", chain);
+		return err_difference(e, ERR_CHECK_ATTACHMENT,
+				      "iptables: chain %s of table nat does not masquerade", chain);
 
 	return 0;
 }

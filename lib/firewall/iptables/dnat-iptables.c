@@ -24,7 +24,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/attachment-liveness.h"
 #include "lib/firewall/iptables/iptables.h"
@@ -255,13 +254,12 @@ static int check_port_conflicts(const struct dnat_family *dnat, FILE *script, st
 				iptables_chains_add(&dead_chains, holder);
 				continue;
 			}
-			(void)err_cni(
-				e, CNI_E_INTERNAL,
-				"%s port %u" PHRASE_TAKEN_BY
-				"%s %s (iptables chain %s of table nat): detach that container",
-				portmappings_proto_name(port->proto), port->host_port, network, id,
-				holder);
-			return -EEXIST;
+			(void)err_cni(e, CNI_E_INTERNAL,
+				      "%s port %u is taken by %s %s (iptables chain %s of table "
+				      "nat): detach that container",
+				      portmappings_proto_name(port->proto), port->host_port,
+				      network, id, holder);
+			return err_set_reason(e, -EEXIST, ERR_PORT_TAKEN);
 		}
 	}
 	iptables_put_delete_chains(script, dnat->iptables_save_text, &dead_chains);
@@ -523,24 +521,26 @@ static int check_dnat_rules(const struct iptables_edit *edit, struct err *e)
 
 	for (size_t i = 0; i < ARRAY_SIZE(shared); i++)
 		if (is_shared_dnat_rule_missing(&dnat, &shared[i]))
-			return err_cni(e, CNI_E_CHECK,
-				       "iptables: no rule in %s of table nat jumps to %s",
-				       shared[i].chain, shared[i].target);
+			return err_difference(e, ERR_CHECK_ATTACHMENT,
+					      "iptables: no rule in %s of table nat jumps to %s",
+					      shared[i].chain, shared[i].target);
 	for (const char *at = edit->iptables_save_text; iptables_next_line(&at, &line);)
 		has_jump |= iptables_rule_matches(&line, DNAT, NULL) &&
 			    is_attachment_chain(line.target, &dnat);
 	if (!has_jump)
-		return err_cni(e, CNI_E_CHECK, "iptables: no rule in " DNAT " jumps to chain %s",
-			       dnat.chains[0]);
+		return err_difference(e, ERR_CHECK_ATTACHMENT,
+				      "iptables: no rule in " DNAT " jumps to chain %s",
+				      dnat.chains[0]);
 	index_dnat_rules(edit->iptables_save_text, &rules);
 	for (size_t i = 0; i < dnat.publish->n_ports; i++) {
 		const struct publish_port *port = &dnat.publish->ports[i];
 
 		if (port->host_ip.family == edit->family &&
 		    !has_dnat_rule_for_port(&dnat, &rules, port))
-			return err_cni(e, CNI_E_CHECK,
-				       "iptables: %s port %u has no DNAT rule for the container",
-				       portmappings_proto_name(port->proto), port->host_port);
+			return err_difference(
+				e, ERR_CHECK_ATTACHMENT,
+				"iptables: %s port %u has no DNAT rule for the container",
+				portmappings_proto_name(port->proto), port->host_port);
 	}
 
 	return 0;

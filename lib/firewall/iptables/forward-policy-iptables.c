@@ -322,9 +322,10 @@ static int check_forward_rules(const struct iptables_edit *edit, struct err *e)
 		if ((cni_check_is_strict(NULL) ||
 		     is_needed_to_forward(edit->iptables_save_text, rule)) &&
 		    !dump_has_forward_rule(edit->iptables_save_text, edit->subject, rule))
-			return err_cni(e, CNI_E_CHECK,
-				       "iptables: chain %s of table filter has no rule `%s -j %s`",
-				       rule->chain, rule->text, rule->target);
+			return err_difference(
+				e, ERR_CHECK_FORWARDING,
+				"iptables: chain %s of table filter has no rule `%s -j %s`",
+				rule->chain, rule->text, rule->target);
 
 	return 0;
 }

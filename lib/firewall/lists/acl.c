@@ -18,7 +18,6 @@
 #include "lib/base/ip.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ruleset/ruleset.h"
@@ -479,9 +478,10 @@ int acl_check_chain(struct nl *nl, const struct acl *acl, struct err *e)
 
 		r = nft_get_elem(nl, set, &key, &elem, e);
 		if (r == 0)
-			return err_cni(e, CNI_E_CHECK,
-				       "%s is missing in " PHRASE_NFT_SET "%s of table inet heddle",
-				       nft_key_str(set, &key, text), set->name);
+			return err_difference(
+				e, ERR_CHECK_NFTABLES,
+				"%s is missing in nftables set %s of table inet heddle",
+				nft_key_str(set, &key, text), set->name);
 	}
 
 	return r < 0 ? r : 0;

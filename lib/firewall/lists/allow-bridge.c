@@ -13,7 +13,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/base/strlist.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/firewall/lists/allow-rules.h"
@@ -839,23 +838,22 @@ int allow_bridge_check(const struct allow_bridge *request, struct err *e)
 					NULL) < 0 ||
 			  allow_bridge_is_cut_off(request->lists->network, bridge) != 0;
 	if (differs)
-		return err_cni(e, CNI_E_CHECK,
-			       "the allow-lists of " PHRASE_THE_BRIDGE "%s" PHRASE_NFT_OUTDATED
-			       " or outdated",
-			       bridge);
+		return err_difference(
+			e, ERR_CHECK_NFTABLES,
+			"the allow-lists of the bridge %s in nftables are missing or outdated",
+			bridge);
 	if (has_filter != d.fails_closed)
-		return err_cni(e, CNI_E_CHECK,
-			       PHRASE_THE_BRIDGE "%s %s the tc filter of an allow-list", bridge,
-			       has_filter ? "still has" : "lacks");
+		return err_difference(e, ERR_CHECK_HOST_LINK,
+				      "the bridge %s %s the tc filter of an allow-list", bridge,
+				      has_filter ? "still has" : "lacks");
 	if (has_filter) {
 		r = tc_mark_filter_is_current(request->rtnl, request->link->index, e);
 		if (r < 0)
 			return r;
 		if (r == 0)
-			return err_cni(e, CNI_E_CHECK,
-				       PHRASE_THE_BRIDGE
-				       "%s has the tc filter of an earlier release",
-				       bridge);
+			return err_difference(
+				e, ERR_CHECK_HOST_LINK,
+				"the bridge %s has the tc filter of an earlier release", bridge);
 	}
 
 	return d.fails_closed;

@@ -171,7 +171,7 @@ static int refill_set(struct nl *nft, const struct allow_set *set,
 
 	if (r == 0 || r == -ENFILE || r == -ENOENT)
 		return 0;
-	return err_msg(e, -r, "%s", why.msg);
+	return err_copy_message(e, -r, &why);
 }
 
 int name_sets_refill(struct nl *nft, const char *network, const struct allow_list *list,

@@ -242,6 +242,23 @@ const char *nft_key_str(const struct nft_set *set, const struct nft_value *key,
 	return buf;
 }
 
+const char *nft_key_field_str(const struct nft_set *set, const struct nft_value *key,
+			      enum nft_type type, char buf[NFT_KEY_STRLEN])
+{
+	uint32_t offset = 0;
+
+	buf[0] = '\0';
+	for (int i = 0; i < NFT_FIELDS && set->key[i] != NFT_TYPE_NONE; i++) {
+		if (set->key[i] == type) {
+			format_nft_key_field(type, key->bytes + offset, buf, NFT_KEY_STRLEN);
+			break;
+		}
+		offset += pad_to_register(get_nft_field_format(set->key[i])->size);
+	}
+
+	return buf;
+}
+
 /* ---- user data, which nft reads and the kernel only stores ----------------- */
 
 uint8_t *nft_append_udata(uint8_t *to, uint8_t type, const void *value, size_t len)

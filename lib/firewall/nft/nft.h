@@ -149,6 +149,10 @@ bool nft_value_equal(const struct nft_value *a, const struct nft_value *b);
 const char *nft_key_str(const struct nft_set *set, const struct nft_value *key,
 			char buf[NFT_KEY_STRLEN]);
 
+/* The same for only the first field of @type; "" if the key has none. */
+const char *nft_key_field_str(const struct nft_set *set, const struct nft_value *key,
+			      enum nft_type type, char buf[NFT_KEY_STRLEN]);
+
 /*
  * For the kernel: the size of a field and of a concatenation in bytes, and the latter's type
  * number.

@@ -14,7 +14,6 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/cni/attach-record.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/ruleset/owned-nft-elements.h"
 #include "lib/firewall/ports/dnat.h"
@@ -342,11 +341,12 @@ int port_check_take_over(struct nl *nl, const struct owned_elements *owned, cons
 	if (r < 0 || outranked.count == 0 || !cni_check_is_strict(NULL))
 		return r < 0 ? r : 0;
 
-	return err_cni(e, CNI_E_CHECK,
-		       "%s in " PHRASE_NFT_MAP "%s points to the container's address in another "
-		       "network, which fewer clients can reach",
-		       nft_key_str(outranked.list[0].sets->port_map, &outranked.list[0].key, key),
-		       outranked.list[0].sets->port_map->name);
+	return err_difference(e, ERR_CHECK_NFTABLES,
+			      "%s in nftables map %s points to the container's address in another "
+			      "network, which fewer clients can reach",
+			      nft_key_str(outranked.list[0].sets->port_map, &outranked.list[0].key,
+					  key),
+			      outranked.list[0].sets->port_map->name);
 }
 
 /* ---- failover at DEL ------------------------------------------------------- */

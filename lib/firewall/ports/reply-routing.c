@@ -12,7 +12,6 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/cni.h"
 #include "lib/firewall/ruleset/ifname-ruleset.h"
 #include "lib/firewall/nft/nft-rule.h"
@@ -138,23 +137,23 @@ int reply_routing_check(struct nl *nft, const char *ifname, struct err *e)
 		r = ifname_ruleset_is_complete(nft, &reply_routing_ruleset, exists, e);
 		if (r == 0)
 			return cni_check_report_mismatch(
-				e,
-				PHRASE_NFT_TABLE "inet heddle_answers lacks rules: published ports "
-						 "reply only through the first uplink");
+				e, ERR_CHECK_NFTABLES,
+				"nftables table inet heddle_answers lacks rules: published ports "
+				"reply only through the first uplink");
 	}
 	if (r > 0 && !sysctl_accepts_local(ifname))
 		return cni_check_report_mismatch(
-			e,
-			"net.ipv4.conf.%s.accept_local or rp_filter was changed: "
-			"published ports reply only through the first uplink",
+			e, ERR_CHECK_ATTACHMENT,
+			"net.ipv4.conf.%s.accept_local or rp_filter was changed: published ports "
+			"reply only through the first uplink",
 			ifname);
 
 	if (r == 0)
-		return cni_check_report_mismatch(e,
-						 "%s is missing in " PHRASE_NFT_SET
-						 "ways of table inet heddle_answers: published "
-						 "ports reply only through the first uplink",
-						 ifname);
+		return cni_check_report_mismatch(
+			e, ERR_CHECK_NFTABLES,
+			"%s is missing in nftables set ways of table inet heddle_answers: "
+			"published ports reply only through the first uplink",
+			ifname);
 	return r < 0 ? r : 0;
 }
 

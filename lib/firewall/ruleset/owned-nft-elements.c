@@ -11,7 +11,6 @@
 #include "lib/base/err.h"
 #include "lib/base/ip.h"
 #include "lib/base/memory.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/attachment-liveness.h"
 #include "lib/cni/plugin-env.h"
@@ -89,33 +88,36 @@ static const char *describe_element_owner(const struct nft_elem *elem)
 	return owner_tag_description(elem->comment);
 }
 
+/* Whether @set maps a port of the host to a container's address and port. */
+static bool is_port_map(const struct nft_set *set)
+{
+	return set->data[1] == NFT_TYPE_PORT;
+}
+
 /* Report a conflict in terms of ports and containers, not set elements.  Return: -EEXIST. */
 static int report_nft_key_conflict(const struct owned_element *element, const struct nft_elem *elem,
 				   struct err *e)
 {
-	char key[NFT_KEY_STRLEN], network[128], id[256];
-	const char *text = nft_key_str(element->set, &element->key, key),
-		   *port = strrchr(text, ' ');
-	const char *proto = port ? port - 2 : text;
+	char key[NFT_KEY_STRLEN], port[NFT_KEY_STRLEN], proto[NFT_KEY_STRLEN], network[128],
+		id[256];
 
-	while (proto > text && proto[-1] != ' ')
-		proto--;
-	if (port && strstr(element->set->name, "port") &&
-	    sscanf(describe_element_owner(elem), "%127s %255s", network, id) == 2) {
+	if (is_port_map(element->set) &&
+	    sscanf(owner_tag_description(elem->comment), "%127s %255s", network, id) == 2) {
 		(void)err_cni(e, CNI_E_INTERNAL,
-			      "port %s/%.*s of the host" PHRASE_TAKEN_BY
-			      "container %s (network %s)",
-			      port + 1, (int)strcspn(proto, " "), proto, id, network);
+			      "port %s/%s of the host is taken by container %s (network %s)",
+			      nft_key_field_str(element->set, &element->key, NFT_TYPE_PORT, port),
+			      nft_key_field_str(element->set, &element->key, NFT_TYPE_PROTO, proto),
+			      id, network);
 		err_detail(e, "choose another port, or detach that container");
-		return -EEXIST;
+		return err_set_reason(e, -EEXIST, ERR_PORT_TAKEN);
 	}
-	(void)err_cni(e, CNI_E_INTERNAL, "%s" PHRASE_TAKEN_BY "%s", text,
-		      describe_element_owner(elem));
+	(void)err_cni(e, CNI_E_INTERNAL, "%s is taken by %s",
+		      nft_key_str(element->set, &element->key, key), describe_element_owner(elem));
 	err_detail(e, "detach that container");
 	err_detail(e, "nftables set %s of table %s %s", element->set->name,
 		   nft_family_name(element->set->table->family), element->set->table->name);
 
-	return -EEXIST;
+	return err_set_reason(e, -EEXIST, ERR_PORT_TAKEN);
 }
 
 /* ---- acquire --------------------------------------------------------------- */
@@ -643,21 +645,22 @@ int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_e
 
 			nft_key_str(element->set, &element->key, key);
 			if (!lookup[k].found)
-				result = err_cni(&step_error, CNI_E_CHECK,
-						 "%s is missing in " PHRASE_NFT_SET
-						 "%s of table %s %s",
-						 key, element->set->name,
-						 nft_family_name(element->set->table->family),
-						 element->set->table->name);
+				result = err_difference(
+					&step_error, ERR_CHECK_NFTABLES,
+					"%s is missing in nftables set %s of table %s %s", key,
+					element->set->name,
+					nft_family_name(element->set->table->family),
+					element->set->table->name);
 			else if (!element->shared_owner &&
 				 !owner_tag_matches(owner, elem->comment, strlen(elem->comment)))
-				result = err_cni(&step_error, CNI_E_CHECK,
-						 "%s in " PHRASE_NFT_SET "%s belongs to %s", key,
-						 element->set->name, describe_element_owner(elem));
+				result = err_difference(&step_error, ERR_CHECK_NFTABLES,
+							"%s in nftables set %s belongs to %s", key,
+							element->set->name,
+							describe_element_owner(elem));
 			else if (!nft_value_equal(&element->data, &elem->data))
-				result = err_cni(&step_error, CNI_E_CHECK,
-						 "%s in " PHRASE_NFT_MAP "%s has the wrong value",
-						 key, element->set->name);
+				result = err_difference(&step_error, ERR_CHECK_NFTABLES,
+							"%s in nftables map %s has the wrong value",
+							key, element->set->name);
 			r = err_keep_first(r, e, result, &step_error);
 		}
 	}

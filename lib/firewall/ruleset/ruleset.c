@@ -11,7 +11,6 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/shared-phrases.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/kernel/nl.h"
 
@@ -188,9 +187,11 @@ int ruleset_check(struct nl *nl, const struct ruleset *rs, struct err *e)
 	if (r < 0 || state.is_complete_and_usable)
 		return r;
 
-	return err_cni(e, CNI_E_CHECK,
-		       PHRASE_NFT_TABLE "%s %s is missing or lacks rules" PHRASE_REPAIR_RESTORES,
-		       nft_family_name(rs->table->family), rs->table->name);
+	(void)err_difference(e, ERR_CHECK_NFTABLES,
+			     "nftables table %s %s is missing or lacks rules",
+			     nft_family_name(rs->table->family), rs->table->name);
+
+	return err_advise(e, -ESTALE, ": ", "heddle repair restores it");
 }
 
 void ruleset_write(struct nft_batch *b, const struct ruleset *rs)

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* shared-chain - nftables chains that several attachments jump to, see ruleset.h. */
-#include "lib/base/shared-phrases.h"
 #include "lib/firewall/ruleset/ruleset.h"
 
 #include <errno.h>
@@ -115,11 +114,12 @@ int shared_chain_check(struct nl *nl, const struct shared_chain *c, struct err *
 	if (r < 0 || chain_has_all_rules(c, &usage))
 		return r;
 
-	return err_cni(
-		e, CNI_E_CHECK,
-		PHRASE_NFT_CHAIN
-		"%s of table inet heddle, %s, is missing or lacks rules" PHRASE_REPAIR_RESTORES,
+	(void)err_difference(
+		e, ERR_CHECK_NFTABLES,
+		"nftables chain %s of table inet heddle, %s, is missing or lacks rules",
 		c->chain.name, c->description);
+
+	return err_advise(e, -ESTALE, ": ", "heddle repair restores it");
 }
 
 /* ---- release ------------------------------------------------------------------------- */

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "lib/base/err.h"
-#include "lib/base/shared-phrases.h"
 
 static int compare_set_and_key(const void *a, const void *b)
 {
@@ -43,13 +42,14 @@ int surplus_elements_check(struct nl *nl, struct owned_elements *unwanted,
 	for (const struct owned_element *element = unwanted->list;
 	     element < unwanted->list + unwanted->count; element++)
 		if (element->ownership == OWNERSHIP_OURS)
-			r = err_keep_first(r, e,
-					   err_cni(&step_error, CNI_E_CHECK,
-						   "%s is in " PHRASE_NFT_SET
-						   "%s, but no longer in the config",
-						   nft_key_str(element->set, &element->key, key),
-						   element->set->name),
-					   &step_error);
+			r = err_keep_first(
+				r, e,
+				err_difference(
+					&step_error, ERR_CHECK_NFTABLES,
+					"%s is in nftables set %s, but no longer in the config",
+					nft_key_str(element->set, &element->key, key),
+					element->set->name),
+				&step_error);
 
 	return r;
 }

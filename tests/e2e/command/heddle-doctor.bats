@@ -3,9 +3,9 @@
 #
 # heddle doctor: provoke each finding, and check that its suggested fix clears it.
 #
-# covers: cli/doctor/{checks,difference-check,doctor,findings,this-host,network-configs,kernel-features,third-party}.* host/why/{causes.*,probes-for-*}
+# covers: cli/doctor/{checks,doctor,findings,this-host,network-configs,kernel-features,third-party}.* host/why/{causes.*,probes-for-*}
 # covers: host/inventory/lease-count.* host/networks/{conf-file,cri-default-network}.* lib/kernel/{missing-features,kernel-options}.*
-# covers: lib/base/shared-phrases.h tests/checks/fixes.* cli/doctor/crio-ports.c
+# covers: lib/base/err-reason.* tests/checks/fixes.* cli/doctor/crio-ports.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

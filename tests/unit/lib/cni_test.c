@@ -976,12 +976,14 @@ static void the_first_difference_is_the_message_and_all_are_details(void **state
 	struct err e = { 0 };
 
 	(void)state;
-	assert_int_equal(cni_check_report_mismatch(&e, "%s is down", "eth0"), -ESTALE);
-	assert_int_equal(cni_check_report_mismatch(&e, "no route"), -ESTALE);
+	assert_int_equal(cni_check_report_mismatch(&e, ERR_CHECK_ATTACHMENT, "%s is down", "eth0"),
+			 -ESTALE);
+	assert_int_equal(cni_check_report_mismatch(&e, ERR_CHECK_ATTACHMENT, "no route"), -ESTALE);
 	assert_int_equal(e.cni_code, CNI_E_CHECK);
 	assert_string_equal(e.msg, "eth0 is down");
 	assert_string_equal(e.details, "eth0 is down; no route");
-	assert_int_equal(cni_check_report_mismatch(NULL, "nobody listens"), -ESTALE);
+	assert_int_equal(cni_check_report_mismatch(NULL, ERR_CHECK_ATTACHMENT, "nobody listens"),
+			 -ESTALE);
 }
 
 static void check_steps_accumulate_differences_and_errors_take_precedence(void **state)
@@ -989,9 +991,9 @@ static void check_steps_accumulate_differences_and_errors_take_precedence(void *
 	struct err e = { 0 }, step = { 0 };
 
 	(void)state;
-	(void)cni_check_report_mismatch(&e, "one");
-	(void)cni_check_report_mismatch(&step, "two");
-	(void)cni_check_report_mismatch(&step, "three");
+	(void)cni_check_report_mismatch(&e, ERR_CHECK_ATTACHMENT, "one");
+	(void)cni_check_report_mismatch(&step, ERR_CHECK_ATTACHMENT, "two");
+	(void)cni_check_report_mismatch(&step, ERR_CHECK_ATTACHMENT, "three");
 	assert_int_equal(cni_check_merge_error(&e, -ESTALE, &step), -ESTALE);
 	assert_string_equal(e.msg, "one");
 	assert_string_equal(e.details, "one; two; three");

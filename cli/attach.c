@@ -319,7 +319,7 @@ static int attach_container_rootless(const struct host_conf *host_conf, struct a
 	AUTO(found_container_clear) struct found_container found = FOUND_CONTAINER_NONE;
 	const struct target *t = &found.netns;
 	AUTO(port_proxy_clear) struct port_proxy proxy = { 0 };
-	AUTO_FREE struct publish_port *list = NULL;
+	AUTO_FREE struct port_mapping *list = NULL;
 	AUTO_JSON json_t *rows = json_array(), *ports = NULL, *no_ports = json_array();
 	const struct ip_addr any_address = { 0 };
 	struct container_request request;

@@ -14,9 +14,9 @@ static void list_open_ports(const struct inventory_endpoint *ep, json_t *seen, c
 			    size_t size)
 {
 	size_t n = 0;
-	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n);
+	AUTO_FREE struct port_mapping *ports = inventory_published_ports(ep, &n);
 
-	for (const struct publish_port *p = ports; p < ports + n; p++) {
+	for (const struct port_mapping *p = ports; p < ports + n; p++) {
 		char name[sizeof("65535/sctp")];
 
 		snprintf(name, sizeof(name), "%u/%s", p->host_port,

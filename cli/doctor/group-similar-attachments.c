@@ -9,8 +9,10 @@
 #include "host/attachments/applied-config.h"
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/ip-protocol.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/port-mapping.h"
 #include "lib/firewall/fastpath/fastpath-tc.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/kernel/addr.h"
@@ -75,12 +77,15 @@ static uint64_t hash_expected_routes_and_ports(const struct cache_entry *entry)
 {
 	AUTO_FREE char *routes = json_dumps(json_object_get(entry->result, "routes"), JSON_COMPACT);
 	uint64_t sum = fnv1a(routes ?: "");
-	const json_t *port;
-	size_t i;
+	size_t n;
+	AUTO_FREE struct port_mapping *ports =
+		port_mapping_list_from_json(cache_entry_port_mappings(entry), &n);
+	char ip[IP_STRLEN];
 
-	json_array_foreach(cache_entry_port_mappings(entry), i, port)
-		sum += fnv1a(json_text(port, "protocol")) * fnv1a(json_text(port, "hostIP")) *
-		       (uint64_t)(1 + json_integer_value(json_object_get(port, "range")));
+	for (const struct port_mapping *port = ports; port < ports + n; port++)
+		sum += fnv1a(ip_protocol_find_name(port->proto)) *
+		       fnv1a(ip_is_set(&port->host_ip) ? ip_str(&port->host_ip, ip) : "") *
+		       (port->n_following_ports + 1u);
 
 	return sum;
 }

@@ -49,7 +49,7 @@ static uint16_t find_ipv6_filtered_port(struct doctor *d, const struct inventory
 					enum forward_filter filtered)
 {
 	size_t n = 0;
-	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n);
+	AUTO_FREE struct port_mapping *ports = inventory_published_ports(ep, &n);
 
 	for (size_t i = 0; i < n; i++) {
 		const struct relay_client client = { .proto = ports[i].proto,

@@ -113,7 +113,7 @@ bool peers_find_destination(const struct doctor *d, const struct network *net, u
 }
 
 static bool is_client_permitted(const struct allow_list *list, const struct ip_addr *client,
-				const struct publish_port *port)
+				const struct port_mapping *port)
 {
 	const struct allow_flow flow = { *client, port->proto, port->host_port };
 
@@ -121,7 +121,7 @@ static bool is_client_permitted(const struct allow_list *list, const struct ip_a
 }
 
 size_t peers_list_clients(const struct doctor *d, const struct network *net,
-			  const struct ip_addr *host, const struct publish_port *port,
+			  const struct ip_addr *host, const struct port_mapping *port,
 			  struct ip_addr ret[PEERS_MAX_CLIENTS])
 {
 	struct ip_addr defaults[] = { pick_lan_neighbour_ip(host),

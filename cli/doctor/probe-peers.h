@@ -17,7 +17,7 @@
 struct allow_flow;
 struct doctor;
 struct network;
-struct publish_port;
+struct port_mapping;
 
 #define PEERS_MAX_CLIENTS 3
 
@@ -33,7 +33,7 @@ bool peers_find_destination(const struct doctor *d, const struct network *net, u
  * list of @net names.  @net may be NULL.  Return: their number.
  */
 size_t peers_list_clients(const struct doctor *d, const struct network *net,
-			  const struct ip_addr *host, const struct publish_port *port,
+			  const struct ip_addr *host, const struct port_mapping *port,
 			  struct ip_addr ret[PEERS_MAX_CLIENTS]);
 
 #endif

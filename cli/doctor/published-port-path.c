@@ -165,7 +165,7 @@ static void check_dnat_target(struct prober *p, const struct sample_container *c
 /* The same for a new probe from the VPN.  Return: as send_from_client(). */
 static int check_dnat_from_tunnel(struct prober *p, const struct sample_container *c,
 				  const struct inventory_endpoint *ep,
-				  const struct publish_port *port, struct err *e)
+				  const struct port_mapping *port, struct err *e)
 {
 	const struct ip_addr client = pick_lan_neighbour_ip(&p->vpn_ip), target = p->why.target_ip;
 	int r;
@@ -318,7 +318,7 @@ static void check_reply_route(struct prober *p, const struct inventory_endpoint 
 
 static int probe_published_port(struct prober *p, const struct sample_container *c,
 				const struct inventory_endpoint *ep,
-				const struct publish_port *port, struct err *e)
+				const struct port_mapping *port, struct err *e)
 {
 	const struct network *net = store_network_by_name(&p->doctor->store, ep->network);
 	const bool needs_relay = !inventory_find_ip(ep, p->family);
@@ -364,7 +364,7 @@ static int probe_published_port(struct prober *p, const struct sample_container 
 /* A port without any listener is no finding: the program may be starting, or use it only at times. */
 static void check_container_port_listener(struct doctor *d, const struct sample_container *c,
 					  const struct inventory_endpoint *ep,
-					  const struct publish_port *port)
+					  const struct port_mapping *port)
 {
 	struct port_listeners listeners;
 
@@ -382,7 +382,7 @@ static int check_endpoint_published_ports(struct prober *p, const struct sample_
 {
 	const size_t limit = p->family == AF_INET ? PORTS_PER_CONTAINER : 1;
 	size_t n = 0, checked = 0;
-	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n);
+	AUTO_FREE struct port_mapping *ports = inventory_published_ports(ep, &n);
 
 	if (p->family == AF_INET && !inventory_find_ip(ep, AF_INET))
 		return 0;

@@ -236,7 +236,7 @@ int doctor_check_docker_swarm(struct doctor *d, struct err *)
 /* The published ports of all attachments. */
 struct published_port_list {
 	struct doctor *doctor;
-	struct publish_port *list;
+	struct port_mapping *list;
 	const struct inventory_endpoint **owners; /* parallel to @list */
 	size_t count;
 };
@@ -248,7 +248,7 @@ static void clear_published_ports(struct published_port_list *p)
 }
 
 /* A command that stops the port's other user, which gets no connections, or shows that process. */
-static char *suggest_stopping_listener(const struct publish_port *port, const struct listener *l)
+static char *suggest_stopping_listener(const struct port_mapping *port, const struct listener *l)
 {
 	char name[PORT_PROXY_NAME_SIZE];
 
@@ -280,7 +280,7 @@ static bool is_own_docker_proxy(const struct cache_entry *entry, pid_t proxy)
 	return route_is_local_address(nl, &address, NULL) > 0;
 }
 
-static bool report_port_conflict(const struct publish_port *port, const struct listener *l,
+static bool report_port_conflict(const struct port_mapping *port, const struct listener *l,
 				 void *data)
 {
 	const struct published_port_list *p = data;
@@ -327,7 +327,7 @@ int doctor_check_published_ports(struct doctor *d, struct err *e)
 	}
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		size_t n;
-		AUTO_FREE struct publish_port *ports =
+		AUTO_FREE struct port_mapping *ports =
 			inventory_published_ports(d->inventory.endpoints[i], &n);
 
 		p.list = xreallocarray(p.list, p.count + n + 1, sizeof(*p.list));
@@ -346,7 +346,7 @@ int doctor_check_published_ports(struct doctor *d, struct err *e)
 	return for_each_shadowed_listener(&all, report_port_conflict, &p, e);
 }
 
-static bool report_vxlan_port_conflict(const struct publish_port *port, const struct listener *l,
+static bool report_vxlan_port_conflict(const struct port_mapping *port, const struct listener *l,
 				       void *data)
 {
 	char owner[SOCKET_OWNER_STRLEN];
@@ -378,7 +378,7 @@ static void report_external_vxlan_devices(struct doctor *d, uint16_t port)
 
 int doctor_check_vxlan_port(struct doctor *d, uint16_t port, struct err *e)
 {
-	const struct publish_port vxlan = { .proto = IPPROTO_UDP,
+	const struct port_mapping vxlan = { .proto = IPPROTO_UDP,
 					    .host_port = port,
 					    .host_ip.family = AF_INET };
 	const struct publish all = { .ports = &vxlan, .n_ports = 1 };

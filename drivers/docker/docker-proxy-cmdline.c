@@ -69,11 +69,11 @@ static uint16_t parse_port(const char *text)
 }
 
 bool docker_proxy_parse_port(const char *proto, const char *host_ip, const char *host_port,
-			     const char *port, struct publish_port *ret)
+			     const char *port, struct port_mapping *ret)
 {
 	static const uint8_t protocols[] = { IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP };
 
-	*ret = (struct publish_port){ .host_port = parse_port(host_port),
+	*ret = (struct port_mapping){ .host_port = parse_port(host_port),
 				      .container_port = parse_port(port) };
 	for (size_t i = 0; i < ARRAY_SIZE(protocols); i++)
 		if (strcmp(proto, portmappings_proto_name(protocols[i])) == 0)
@@ -102,7 +102,7 @@ int docker_proxy_get_last_pid(void)
 	return sysctl_get(text, sizeof(text), "kernel/ns_last_pid") == 0 ? atoi(text) : 0;
 }
 
-size_t docker_proxy_find_ports(const json_t *addresses, int after_pid, struct publish_port **ret)
+size_t docker_proxy_find_ports(const json_t *addresses, int after_pid, struct port_mapping **ret)
 {
 	const int last_pid = after_pid ? docker_proxy_get_last_pid() : 0;
 	const bool has_wrapped = last_pid < after_pid;

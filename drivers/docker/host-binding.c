@@ -4,13 +4,12 @@
 
 #include <errno.h>
 #include <netinet/in.h>
-#include <string.h>
 #include <sys/socket.h>
 
 #include "host/attachments/published-ports.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/json.h"
-#include "lib/firewall/ports/dnat.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/port-mapping.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
@@ -59,22 +58,18 @@ bool host_binding_needs_direct_ports(const struct network *net, const struct por
 	return needs;
 }
 
-/* Return: the port without an address of its own that @mapping was made for, or NULL. */
-static const struct port_spec *find_unbound_port(const json_t *mapping,
-						 const struct port_spec *ports, size_t n)
+/* Whether @mapping was made for one of @ports that has no address of its own. */
+static bool has_unbound_request(const struct port_mapping *mapping, const struct port_spec *ports,
+				size_t n)
 {
-	const json_int_t host_port = json_integer_value(json_object_get(mapping, "hostPort"));
-	const json_int_t port = json_integer_value(json_object_get(mapping, "containerPort"));
-
 	for (const struct port_spec *p = ports; p < ports + n; p++)
-		if (!ip_is_set(&p->host_ip) && p->container_port == port &&
-		    strcmp(json_text(mapping, "protocol"), portmappings_proto_name(p->proto)) ==
-			    0 &&
-		    (p->host_port == 0 ||
-		     (host_port >= p->host_port && host_port <= p->last_host_port)))
-			return p;
+		if (!ip_is_set(&p->host_ip) && p->container_port == mapping->container_port &&
+		    p->proto == mapping->proto &&
+		    (p->host_port == 0 || (mapping->host_port >= p->host_port &&
+					   mapping->host_port <= p->last_host_port)))
+			return true;
 
-	return NULL;
+	return false;
 }
 
 void host_binding_rebind_mappings(json_t *mappings, const struct ip_addr *old_default_host_ip,
@@ -82,22 +77,17 @@ void host_binding_rebind_mappings(json_t *mappings, const struct ip_addr *old_de
 				  size_t n)
 {
 	const struct ip_addr to = host_binding_get_address(net);
-	char from_text[IP_STRLEN] = "", text[IP_STRLEN];
-	json_t *mapping;
-	size_t i;
 
-	if (ip_is_set(old_default_host_ip))
-		(void)ip_str(old_default_host_ip, from_text);
-	json_array_foreach(mappings, i, mapping) {
-		const struct port_spec *p = find_unbound_port(mapping, ports, n);
-		const json_int_t port = json_integer_value(json_object_get(mapping, "hostPort"));
+	for (size_t i = 0; i < json_array_size(mappings); i++) {
+		const struct jnode entry = jn_root(json_array_get(mappings, i));
+		struct port_mapping mapping;
 
-		if (!p || strcmp(json_text(mapping, "hostIP"), from_text) != 0 ||
-		    has_socket_at(to, p->proto, (uint16_t)port))
+		if (port_mapping_from_json(&entry, &mapping, NULL) < 0 ||
+		    !has_unbound_request(&mapping, ports, n) ||
+		    !ip_equal(&mapping.host_ip, old_default_host_ip) ||
+		    has_socket_at(to, mapping.proto, mapping.host_port))
 			continue;
-		if (ip_is_set(&to))
-			json_object_set_new(mapping, "hostIP", json_string(ip_str(&to, text)));
-		else
-			json_object_del(mapping, "hostIP");
+		mapping.host_ip = to;
+		json_array_set_new(mappings, i, port_mapping_to_json(&mapping));
 	}
 }

@@ -47,7 +47,7 @@ static bool is_published_on_all_addresses(const struct docker_endpoint *record,
 /* List those ports with a fixed number, once for each family.  @ret: owned by the caller.  Return: their number. */
 static size_t list_wildcard_ports(const struct network *net, const struct docker_endpoint *record,
 				  const struct port_spec *ports, size_t n,
-				  struct publish_port **ret)
+				  struct port_mapping **ret)
 {
 	static const uint8_t families[] = { AF_INET, AF_INET6 };
 	const struct ip_addr default_ip = host_binding_get_address(net);
@@ -62,7 +62,7 @@ static size_t list_wildcard_ports(const struct network *net, const struct docker
 			continue;
 		for (size_t i = 0; i < ARRAY_SIZE(families); i++)
 			if (is_published_on_all_addresses(record, host_ip, families[i]))
-				(*ret)[n_listed++] = (struct publish_port){
+				(*ret)[n_listed++] = (struct port_mapping){
 					.proto = spec->proto,
 					.host_port = spec->host_port,
 					.host_ip.family = families[i],
@@ -73,7 +73,7 @@ static size_t list_wildcard_ports(const struct network *net, const struct docker
 }
 
 /* An unconnected UDP client looks like a server, and has such a port by chance. */
-static bool is_ephemeral_udp_port(const struct publish_port *port)
+static bool is_ephemeral_udp_port(const struct port_mapping *port)
 {
 	unsigned int first, last;
 	char range[32];
@@ -99,7 +99,7 @@ static bool is_dockerd_or_heddle(pid_t pid)
 }
 
 /* A listener_fn.  portmap deals with the proxies of other containers' ports, and the kernel's sockets have no process. */
-static bool note_conflict(const struct publish_port *port, const struct listener *listener,
+static bool note_conflict(const struct port_mapping *port, const struct listener *listener,
 			  void *data)
 {
 	struct conflict *conflict = data;
@@ -121,7 +121,7 @@ static bool note_conflict(const struct publish_port *port, const struct listener
 static bool find_conflict(const struct network *net, const struct docker_endpoint *record,
 			  const struct port_spec *ports, size_t n, struct conflict *ret)
 {
-	AUTO_FREE struct publish_port *wildcards = NULL;
+	AUTO_FREE struct port_mapping *wildcards = NULL;
 	struct publish all = { 0 };
 
 	if (boolean_parse(getenv(TAKE_PORTS_VARIABLE) ?: "") > 0)

@@ -15,13 +15,12 @@
 #include "drivers/docker/record-sandbox.h"
 #include "host/attachments/result-cache.h"
 #include "host/attachments/plugin-chain.h"
-#include "host/attachments/published-ports.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/port-mapping.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/nl.h"
@@ -35,7 +34,7 @@
 /*
  * Read the port bindings from `docker inspect`.  @ret: owned by the caller.  Return: their number.
  */
-static size_t read_inspected_ports(const json_t *container, struct publish_port **ret)
+static size_t read_inspected_ports(const json_t *container, struct port_mapping **ret)
 {
 	const json_t *settings = json_object_get(container, "NetworkSettings"), *bindings, *binding;
 	size_t i, n = 0, capacity = 0;
@@ -55,7 +54,7 @@ static size_t read_inspected_ports(const json_t *container, struct publish_port 
 	return n;
 }
 
-static bool is_same_wildcard_binding(const struct publish_port *a, const struct publish_port *b)
+static bool is_same_wildcard_binding(const struct port_mapping *a, const struct port_mapping *b)
 {
 	return a->proto == b->proto && a->host_port == b->host_port &&
 	       a->container_port == b->container_port && ip_is_unspecified(&a->host_ip) &&
@@ -63,20 +62,20 @@ static bool is_same_wildcard_binding(const struct publish_port *a, const struct 
 }
 
 /* dockerd has a binding each for 0.0.0.0 and ::, which become one mapping without an address. */
-static json_t *make_port_mappings(struct publish_port *ports, size_t n)
+static json_t *make_port_mappings(struct port_mapping *ports, size_t n)
 {
 	json_t *list = json_array();
 
 	if (n > 1)
 		qsort(ports, n, sizeof(*ports), portmappings_compare_host_side);
 	for (size_t i = 0; i < n; i++) {
-		struct port_spec spec = { .proto = ports[i].proto, .host_ip = ports[i].host_ip };
+		struct port_mapping port = ports[i];
 
 		if (i + 1 < n && is_same_wildcard_binding(&ports[i], &ports[i + 1])) {
-			spec.host_ip = (struct ip_addr){ 0 };
+			port.host_ip = (struct ip_addr){ 0 };
 			i++;
 		}
-		port_spec_append_mapping(&spec, ports[i].host_port, ports[i].container_port, list);
+		json_array_append_new(list, port_mapping_to_json(&port));
 	}
 
 	return list;
@@ -88,7 +87,7 @@ static json_t *make_port_mappings(struct publish_port *ports, size_t n)
  * or the PIDs have wrapped around since.  @ret: owned by the caller.  Return: their number.
  */
 static size_t read_proxied_ports(const struct sandbox *s, enum sandbox_stage stage,
-				 struct publish_port **ret)
+				 struct port_mapping **ret)
 {
 	const json_t *addresses =
 		json_object_get(json_object_get(s->state_file_json, "spare"), "addresses");
@@ -99,7 +98,7 @@ static size_t read_proxied_ports(const struct sandbox *s, enum sandbox_stage sta
 		stage == SANDBOX_RESTORED
 			? 0
 			: (int)json_integer_value(json_object_get(s->state_file_json, "pid"));
-	AUTO_FREE struct publish_port *inspected = NULL;
+	AUTO_FREE struct port_mapping *inspected = NULL;
 	const size_t n = docker_proxy_find_ports(addresses, after_pid, ret);
 
 	if (!after_pid || n >= read_inspected_ports(s->container_inspect, &inspected) ||
@@ -126,7 +125,7 @@ static bool has_foreign_lan(const struct sandbox *s)
 static const json_t *find_reserved_ports(struct sandbox *s, enum sandbox_stage stage)
 {
 	json_t *spare = json_object_get(s->state_file_json, "spare");
-	AUTO_FREE struct publish_port *ports = NULL;
+	AUTO_FREE struct port_mapping *ports = NULL;
 	size_t n;
 
 	if (has_foreign_lan(s))
@@ -148,12 +147,10 @@ static const json_t *find_reserved_ports(struct sandbox *s, enum sandbox_stage s
 	return json_object_get(spare, "ports");
 }
 
-static bool gets_default_host_ip(const struct docker_endpoint *endpoint, const json_t *mapping)
+static bool gets_default_host_ip(const struct docker_endpoint *endpoint, uint16_t container_port)
 {
-	const json_int_t port = json_integer_value(json_object_get(mapping, "containerPort"));
-
 	for (size_t i = 0; i < endpoint->n_ports_on_default_host_ip; i++)
-		if (endpoint->ports_on_default_host_ip[i] == port)
+		if (endpoint->ports_on_default_host_ip[i] == container_port)
 			return true;
 
 	return false;
@@ -163,25 +160,23 @@ static bool gets_default_host_ip(const struct docker_endpoint *endpoint, const j
 static json_t *apply_bind_address(const json_t *mappings, const struct docker_endpoint *endpoint)
 {
 	json_t *list = json_array();
-	const json_t *mapping;
-	size_t i;
+	size_t n;
+	AUTO_FREE struct port_mapping *ports = port_mapping_list_from_json(mappings, &n);
 
-	json_array_foreach(mappings, i, mapping) {
-		const char *ip = json_text(mapping, "hostIP");
-		const bool binds = gets_default_host_ip(endpoint, mapping);
-		json_t *copy;
+	for (struct port_mapping *port = ports; port < ports + n; port++) {
+		const bool has_both_families = !ip_is_set(&port->host_ip);
 
-		if (binds && strcmp(ip, "::") == 0)
-			continue;
-		copy = json_deep_copy(mapping);
-		if (binds && (!*ip || strcmp(ip, "0.0.0.0") == 0)) {
-			ip_json_set(copy, "hostIP", &endpoint->default_host_ip);
+		if ((has_both_families || ip_is_unspecified(&port->host_ip)) &&
+		    gets_default_host_ip(endpoint, port->container_port)) {
+			if (port->host_ip.family == AF_INET6)
+				continue;
+			if (ip_is_set(&endpoint->default_host_ip))
+				port->host_ip = endpoint->default_host_ip;
 			/* docker-proxy still listens on the other addresses. */
-			json_object_set_new(copy, "reservedAllIPv4", json_true());
-			if (!*ip)
-				json_object_set_new(copy, "reservedAllIPv6", json_true());
+			port->engine_reserves_wildcard[0] = true;
+			port->engine_reserves_wildcard[1] |= has_both_families;
 		}
-		json_array_append_new(list, copy);
+		json_array_append_new(list, port_mapping_to_json(port));
 	}
 
 	return list;
@@ -247,22 +242,24 @@ static int unpublish_ports(const struct cache_entry *entry, struct err *e)
 	return dnat_del_ports(nft, &p, e);
 }
 
-/* Tell portmap which ports have a docker-proxy.  Return: a new array; NULL if @ports is. */
-static json_t *mark_reserved_ports(const struct sandbox *s, const json_t *ports)
+/* Tell portmap whether the ports have a docker-proxy.  Return: a new array; NULL if @mappings is. */
+static json_t *mark_reserved_ports(const json_t *mappings, bool has_proxy)
 {
-	json_t *mappings = json_deep_copy(ports), *mapping;
-	size_t i;
+	size_t n;
+	AUTO_FREE struct port_mapping *ports = port_mapping_list_from_json(mappings, &n);
 
-	json_array_foreach(mappings, i, mapping) {
-		if (s->spare_ifindex) {
-			json_object_set_new(mapping, "reserved", json_true());
+	if (!mappings)
+		return NULL;
+	for (size_t i = 0; i < n; i++) {
+		if (has_proxy) {
+			ports[i].reserved_by_engine = true;
 		} else {
-			json_object_del(mapping, "reservedAllIPv4");
-			json_object_del(mapping, "reservedAllIPv6");
+			ports[i].engine_reserves_wildcard[0] = false;
+			ports[i].engine_reserves_wildcard[1] = false;
 		}
 	}
 
-	return mappings;
+	return port_mapping_list_to_json(ports, n);
 }
 
 /*
@@ -270,14 +267,7 @@ static json_t *mark_reserved_ports(const struct sandbox *s, const json_t *ports)
  */
 static bool lacks_only_marks(const json_t *cached_ports, const json_t *ports)
 {
-	AUTO_JSON json_t *unmarked = json_deep_copy(ports);
-	json_t *mapping;
-	size_t i;
-
-	json_array_foreach(unmarked, i, mapping) {
-		json_object_del(mapping, "reservedAllIPv4");
-		json_object_del(mapping, "reservedAllIPv6");
-	}
+	AUTO_JSON json_t *unmarked = mark_reserved_ports(ports, false);
 
 	return json_equal(cached_ports, unmarked);
 }
@@ -289,7 +279,7 @@ static int set_port_mappings(const struct sandbox *s, const struct docker_endpoi
 	const struct driver *d = s->driver;
 	const char *id = endpoint->id;
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
-	AUTO_JSON json_t *mappings = mark_reserved_ports(s, ports);
+	AUTO_JSON json_t *mappings = mark_reserved_ports(ports, s->spare_ifindex != 0);
 	AUTO_FD int lock = cache_lock_container(d->host_conf, id, e);
 	const json_t *cached_ports;
 	int r;

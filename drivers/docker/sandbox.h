@@ -43,7 +43,7 @@
 struct driver;
 struct err;
 struct nl;
-struct publish_port;
+struct port_mapping;
 
 /* The container's interface on one network.  Strings are borrowed from the sandbox. */
 struct sandbox_interface {
@@ -248,13 +248,13 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool 
  *
  * Return: their number; 0 with --userland-proxy=false.
  */
-size_t docker_proxy_find_ports(const json_t *addresses, int after_pid, struct publish_port **ret);
+size_t docker_proxy_find_ports(const json_t *addresses, int after_pid, struct port_mapping **ret);
 
 /* Return: the PID that the kernel has allocated last, or 0 if it does not tell. */
 int docker_proxy_get_last_pid(void);
 
 /* Parse one port binding from Docker's strings.  Return: false if it is invalid. */
 bool docker_proxy_parse_port(const char *proto, const char *host_ip, const char *host_port,
-			     const char *port, struct publish_port *ret);
+			     const char *port, struct port_mapping *ret);
 
 #endif

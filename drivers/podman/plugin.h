@@ -11,6 +11,7 @@
 
 struct host_conf;
 struct err;
+struct jnode;
 struct port_spec;
 
 /* The container and the network of a setup or teardown request. */
@@ -44,6 +45,11 @@ int netavark_parse_setup_request(const struct host_conf *host_conf, json_t *doc,
  */
 int netavark_parse_teardown_request(const struct host_conf *host_conf, json_t *doc,
 				    struct request *ret, struct err *e);
+
+/*
+ * Add the items of "port_mappings" to the ports of @request, except those on ::1.  Return: 0; -EINVAL.
+ */
+int request_parse_ports(const struct jnode *list, struct request *request, struct err *e);
 
 /*
  * Podman turns any --hostname into an alias.  Strip a trailing dot, and drop aliases that are

@@ -187,7 +187,8 @@ static int parse_mirror_dns_servers(const json_t *doc, struct request *request, 
 
 /* ---- published ports ----------------------------------------------------- */
 
-struct port_mapping {
+/* An item of netavark's "port_mappings". */
+struct netavark_port {
 	const char *host_ip, *protocols;
 	uint32_t host_port, port, range;
 };
@@ -196,14 +197,14 @@ struct port_mapping {
 static int parse_port_mapping(const struct jnode *n, struct request *request, struct err *e)
 {
 	static const struct jn_key keys[] = {
-		{ "host_ip", JN_STR, offsetof(struct port_mapping, host_ip) },
-		{ "host_port", JN_U32, offsetof(struct port_mapping, host_port), 0, UINT16_MAX },
-		{ "container_port", JN_U32, offsetof(struct port_mapping, port), 1, UINT16_MAX },
-		{ "range", JN_U32, offsetof(struct port_mapping, range), 0, UINT16_MAX },
-		{ "protocol", JN_STR, offsetof(struct port_mapping, protocols) },
+		{ "host_ip", JN_STR, offsetof(struct netavark_port, host_ip) },
+		{ "host_port", JN_U32, offsetof(struct netavark_port, host_port), 0, UINT16_MAX },
+		{ "container_port", JN_U32, offsetof(struct netavark_port, port), 1, UINT16_MAX },
+		{ "range", JN_U32, offsetof(struct netavark_port, range), 0, UINT16_MAX },
+		{ "protocol", JN_STR, offsetof(struct netavark_port, protocols) },
 		{ 0 },
 	};
-	struct port_mapping p = { .host_ip = "", .protocols = "tcp" };
+	struct netavark_port p = { .host_ip = "", .protocols = "tcp" };
 	int r = jn_read_object_keys(n, keys, &p, e);
 	const char *protocol = p.protocols;
 	const bool is_ipv6 = strchr(p.host_ip, ':');
@@ -230,6 +231,19 @@ static int parse_port_mapping(const struct jnode *n, struct request *request, st
 		r = port_spec_parse(text, &request->ports[request->n_ports], e);
 		request->n_ports += r == 0;
 		protocol += len + (protocol[len] == ',');
+	}
+
+	return r;
+}
+
+int request_parse_ports(const struct jnode *list, struct request *request, struct err *e)
+{
+	int r = jn_array(list, e);
+
+	for (size_t i = 0; r == 0 && i < jn_count(list); i++) {
+		const struct jnode item = jn_item(list, i);
+
+		r = parse_port_mapping(&item, request, e);
 	}
 
 	return r;
@@ -310,15 +324,10 @@ int netavark_parse_setup_request(const struct host_conf *host_conf, json_t *doc,
 	if (!jn_get(&root, "port_mappings", &ports) || ret->net->internal ||
 	    !conflist_has_capability(&conf, "portMappings"))
 		return 0;
-	r = jn_array(&ports, e);
-	for (size_t i = 0; r == 0 && i < jn_count(&ports); i++) {
-		const struct jnode item = jn_item(&ports, i);
-
-		r = parse_port_mapping(&item, ret, e);
-	}
+	r = request_parse_ports(&ports, ret, e);
 	if (r == 0 && ret->n_ports > 0 && has_pasta_forwarder())
 		for (size_t i = 0; i < ret->n_ports; i++)
-			ret->ports[i].skips_dnat = true;
+			ret->ports[i].engine_forwards_without_dnat = true;
 
 	return r;
 }

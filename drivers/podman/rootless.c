@@ -11,12 +11,15 @@
 #include <string.h>
 
 #include "host/attachments/container-attach.h"
+#include "host/attachments/published-ports.h"
 #include "host/networks/netavark.h"
 #include "host/networks/store.h"
 #include "host/users/users-daemon-client.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json-reader.h"
+#include "lib/base/port-mapping.h"
 #include "lib/kernel/netns.h"
 #include "drivers/podman/plugin.h"
 
@@ -69,24 +72,36 @@ static void copy_key_if_set(json_t *params, const char *to, const json_t *from, 
 		json_object_set(params, to, value);
 }
 
-/* One mapping may be for several protocols: "tcp,udp". */
-static void add_port_mapping_params(json_t *list, const json_t *port)
+/* Add the published ports of the request @doc to @params.  Podman listens on all of them itself. */
+static int add_port_params(json_t *params, const json_t *doc, struct err *e)
 {
-	const char *protocol = json_string_value(json_object_get(port, "protocol"));
+	const struct jnode root = jn_root((json_t *)(uintptr_t)doc);
+	AUTO(netavark_request_clear) struct request request = { 0 };
+	struct jnode list;
+	json_t *ports;
 
-	protocol = protocol ? protocol : "tcp";
-	while (*protocol) {
-		const size_t len = strcspn(protocol, ",");
-		json_t *mapping = json_pack("{s:s%}", "protocol", protocol, len);
+	if (jn_get(&root, "port_mappings", &list)) {
+		const int r = request_parse_ports(&list, &request, e);
 
-		copy_key_if_set(mapping, "hostPort", port, "host_port");
-		copy_key_if_set(mapping, "containerPort", port, "container_port");
-		copy_key_if_set(mapping, "hostIP", port, "host_ip");
-		if (json_integer_value(json_object_get(port, "range")) > 0)
-			copy_key_if_set(mapping, "range", port, "range");
-		json_array_append_new(list, mapping);
-		protocol += len + (protocol[len] == ',');
+		if (r < 0)
+			return r;
 	}
+	ports = json_array();
+	for (size_t i = 0; i < request.n_ports; i++) {
+		const struct port_spec *spec = &request.ports[i];
+		const struct port_mapping port = {
+			.proto = spec->proto,
+			.host_port = spec->host_port,
+			.container_port = spec->container_port,
+			.host_ip = spec->host_ip,
+			.n_following_ports = (uint16_t)(spec->last_host_port - spec->host_port),
+		};
+
+		json_array_append_new(ports, port_mapping_to_json(&port));
+	}
+	json_object_set_new(params, "ports", ports);
+
+	return 0;
 }
 
 int rootless_attach_container(const char *netns, const json_t *doc, json_t **ret, struct err *e)
@@ -97,9 +112,6 @@ int rootless_attach_container(const char *netns, const json_t *doc, json_t **ret
 				 json_pack("{s:s}", "network", request_get_referenced_network(doc)),
 			 *row = NULL;
 	AUTO_FD int fd = netns_open(netns, e);
-	json_t *ports;
-	const json_t *port;
-	size_t i;
 	int r;
 
 	if (fd < 0)
@@ -111,15 +123,9 @@ int rootless_attach_container(const char *netns, const json_t *doc, json_t **ret
 	copy_key_if_set(params, "mac", options, "static_mac");
 	copy_key_if_set(params, "ips", options, "static_ips");
 	copy_key_if_set(params, "aliases", options, "aliases");
-	/* Podman listens on all published ports itself.  The kernel cannot forward those on ::1. */
-	ports = json_array();
-	json_array_foreach(json_object_get(doc, "port_mappings"), i, port) {
-		const char *ip = json_string_value(json_object_get(port, "host_ip"));
-
-		if (!ip || strcmp(ip, "::1") != 0)
-			add_port_mapping_params(ports, port);
-	}
-	json_object_set_new(params, "ports", ports);
+	r = add_port_params(params, doc, e);
+	if (r < 0)
+		return r;
 	r = users_daemon_call("attach", json_incref(params), fd, &row, e);
 	if (r == 0)
 		*ret = netavark_format_status(row);

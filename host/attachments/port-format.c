@@ -4,104 +4,85 @@
 
 #include <stdint.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/socket.h>
 
-#include "lib/base/cleanup.h"
 #include "lib/base/ip.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/port-mapping.h"
 
-static uint64_t get_port_number(const struct jnode *mapping, const char *key)
+/* Returns the protocol of a valid @entry in the runtime's own spelling, such as "UDP". */
+static const char *get_protocol_as_written(const struct jnode *entry)
 {
 	struct jnode node;
-	uint64_t number;
 
-	if (jn_get(mapping, key, &node) && jn_uint(&node, 0, UINT16_MAX, &number, NULL) == 0)
-		return number;
-	return 0;
+	if (jn_get(entry, "protocol", &node) && json_string_length(node.json) > 0)
+		return json_string_value(node.json);
+	return "tcp";
 }
 
-/* Consecutive ports of the host, forwarded to as many of the container. */
-struct port_range {
-	char host[IP_STRLEN + 4]; /* "127.0.0.1:", "[::1]:", or "" for every address */
-	char proto[9];
-	uint64_t host_port, container_port, count; /* n 0: none */
-};
-
-static bool parse_port_mapping(const struct jnode *mapping, struct port_range *ret)
+static bool extends_port_range(const struct port_mapping *range, const struct port_mapping *next)
 {
-	const char *proto = "tcp", *host;
-	char text[IP_STRLEN];
-	struct ip_addr ip;
-	struct jnode node;
+	const int length = range->n_following_ports + 1;
 
-	*ret = (struct port_range){
-		.host_port = get_port_number(mapping, "hostPort"),
-		.container_port = get_port_number(mapping, "containerPort"),
-		.count = 1,
-	};
-	if (jn_get(mapping, "protocol", &node) && json_string_length(node.json) > 0)
-		proto = json_string_value(node.json);
-	snprintf(ret->proto, sizeof(ret->proto), "%s", proto);
-	if (jn_get(mapping, "hostIP", &node) && jn_str(&node, &host, NULL) == 0 &&
-	    ip_parse(host, &ip) == 0 && !ip_is_unspecified(&ip))
-		snprintf(ret->host, sizeof(ret->host),
-			 ip.family == AF_INET6 ? "[%s]:" : "%s:", ip_str(&ip, text));
-
-	return ret->host_port != 0 && ret->container_port != 0;
-}
-
-static bool extends_port_range(const struct port_range *range, const struct port_range *next)
-{
-	return range->count > 0 && next->host_port == range->host_port + range->count &&
-	       next->container_port == range->container_port + range->count &&
-	       strcmp(range->host, next->host) == 0 && strcmp(range->proto, next->proto) == 0;
+	return next->host_port == range->host_port + length &&
+	       next->container_port == range->container_port + length &&
+	       next->proto == range->proto && ip_equal(&next->host_ip, &range->host_ip);
 }
 
 /* "8080", or "8080-8089".  Return: @buf. */
-static const char *format_port_range(uint64_t first, uint64_t n, char buf[24])
+static const char *format_port_range(uint16_t first, uint16_t n_following, char buf[24])
 {
-	if (n == 1)
-		snprintf(buf, 24, "%u", (unsigned int)first);
+	if (n_following == 0)
+		snprintf(buf, 24, "%d", first);
 	else
-		snprintf(buf, 24, "%u-%u", (unsigned int)first, (unsigned int)(first + n - 1));
+		snprintf(buf, 24, "%d-%d", first, first + n_following);
 
 	return buf;
 }
 
-static int append_port_range_string(const struct port_range *range, json_t *texts)
+static json_t *format_port_mapping(const struct port_mapping *port, const char *protocol)
 {
-	char text[128], host[24], container[24];
+	char address[IP_STRLEN + 4] = "", ip[IP_STRLEN], host[24], container[24];
 
-	if (range->count == 0)
-		return 0;
-	snprintf(text, sizeof(text), "%s%s->%s/%s", range->host,
-		 format_port_range(range->host_port, range->count, host),
-		 format_port_range(range->container_port, range->count, container), range->proto);
+	if (ip_is_set(&port->host_ip))
+		snprintf(address, sizeof(address),
+			 port->host_ip.family == AF_INET6 ? "[%s]:" : "%s:",
+			 ip_str(&port->host_ip, ip));
 
-	return json_array_append_new(texts, json_string(text));
+	return json_sprintf("%s%s->%s/%s", address,
+			    format_port_range(port->host_port, port->n_following_ports, host),
+			    format_port_range(port->container_port, port->n_following_ports,
+					      container),
+			    protocol);
 }
 
 json_t *port_mappings_format(const json_t *mappings)
 {
-	const struct jnode list = jn_root((json_t *)(uintptr_t)mappings);
-	AUTO_JSON json_t *texts = json_array();
-	struct port_range range = { .count = 0 };
+	json_t *texts = json_array();
+	struct port_mapping range = { 0 };
+	const char *protocol = NULL; /* of @range; NULL before the first one */
 
-	for (size_t i = 0; i < jn_count(&list); i++) {
-		const struct jnode mapping = jn_item(&list, i);
-		struct port_range next;
+	for (size_t i = 0; i < json_array_size(mappings); i++) {
+		const struct jnode entry = jn_root(json_array_get(mappings, i));
+		struct port_mapping next;
 
-		if (!parse_port_mapping(&mapping, &next))
+		if (port_mapping_from_json(&entry, &next, NULL) < 0)
 			continue;
+		/* The list shows an entry's first port, and no wildcard address. */
+		next.n_following_ports = 0;
+		if (ip_is_unspecified(&next.host_ip))
+			next.host_ip = (struct ip_addr){ 0 };
 		if (extends_port_range(&range, &next)) {
-			range.count++;
+			range.n_following_ports++;
 			continue;
 		}
-		if (append_port_range_string(&range, texts) < 0)
-			return NULL;
+		if (protocol)
+			json_array_append_new(texts, format_port_mapping(&range, protocol));
 		range = next;
+		protocol = get_protocol_as_written(&entry);
 	}
+	if (protocol)
+		json_array_append_new(texts, format_port_mapping(&range, protocol));
 
-	return append_port_range_string(&range, texts) < 0 ? NULL : MOVE_PTR(texts);
+	return texts;
 }

@@ -13,7 +13,7 @@
 #include "lib/base/err.h"
 #include "lib/base/ip-protocol.h"
 #include "lib/base/ip.h"
-#include "lib/firewall/ports/dnat.h"
+#include "lib/base/port-mapping.h"
 
 #define TEXT_MAX 128 /* bytes; the longest valid value has 79 */
 
@@ -108,13 +108,13 @@ int port_spec_parse(const char *text, struct port_spec *ret, struct err *e)
 void port_spec_append_mapping(const struct port_spec *spec, uint16_t host_port, uint16_t port,
 			      json_t *list)
 {
-	char ip[IP_STRLEN];
-	json_t *entry = json_pack("{s:i, s:i, s:s}", "hostPort", host_port, "containerPort", port,
-				  "protocol", portmappings_proto_name(spec->proto));
+	const struct port_mapping mapping = {
+		.proto = spec->proto,
+		.host_port = host_port,
+		.container_port = port,
+		.host_ip = spec->host_ip,
+		.engine_forwards_without_dnat = spec->engine_forwards_without_dnat,
+	};
 
-	if (ip_is_set(&spec->host_ip))
-		(void)json_object_set_new(entry, "hostIP", json_string(ip_str(&spec->host_ip, ip)));
-	if (spec->skips_dnat)
-		(void)json_object_set_new(entry, "direct", json_true());
-	(void)json_array_append_new(list, entry);
+	(void)json_array_append_new(list, port_mapping_to_json(&mapping));
 }

@@ -42,7 +42,7 @@ void host_ports_release(struct host_ports *p)
 
 /* A host port of a cached attachment. */
 struct publication {
-	struct publish_port port;
+	struct port_mapping port;
 	size_t entry_index; /* index into the cache */
 };
 
@@ -74,7 +74,7 @@ static int load_publications(const struct host_conf *host_conf, struct publicati
 	all->holders = xcalloc(all->cache.count + 1, sizeof(*all->holders));
 	for (size_t i = 0; i < all->cache.count; i++) {
 		struct jnode root = jn_root(all->cache.entries[i].capability_args), list;
-		AUTO_FREE struct publish_port *ports = NULL;
+		AUTO_FREE struct port_mapping *ports = NULL;
 		size_t n = 0;
 
 		if (!root.json || !jn_get(&root, "portMappings", &list) ||
@@ -321,11 +321,16 @@ int host_ports_allocate(const struct host_conf *host_conf, const struct port_spe
 }
 
 /* Whether @mapping publishes the container's port number @index of @spec, counted from 0. */
-static bool is_mapping_of_spec(const json_t *mapping, const struct port_spec *spec, uint16_t index)
+static bool is_mapping_of_spec(json_t *mapping, const struct port_spec *spec, uint16_t index)
 {
-	uint16_t host_port = (uint16_t)json_integer_value(json_object_get(mapping, "hostPort"));
+	const struct jnode entry = jn_root(mapping);
 	AUTO_JSON json_t *expected = json_array();
+	struct port_mapping port;
+	uint16_t host_port;
 
+	if (!mapping || port_mapping_from_json(&entry, &port, NULL) < 0)
+		return false;
+	host_port = port.host_port;
 	if (!port_spec_needs_host_port(spec))
 		host_port = (uint16_t)(spec->host_port + index);
 	else if (spec->host_port > 0 &&
@@ -371,7 +376,7 @@ static bool is_port_reservation_socket(const struct host_ports *p, uint16_t port
 	return false;
 }
 
-static bool has_ipv6_wildcard(const struct publish *all, struct publish_port port)
+static bool has_ipv6_wildcard(const struct publish *all, struct port_mapping port)
 {
 	port.host_ip = (struct ip_addr){ .family = AF_INET6 };
 
@@ -379,7 +384,7 @@ static bool has_ipv6_wildcard(const struct publish *all, struct publish_port por
 		       portmappings_compare_host_side);
 }
 
-static bool note_conflicting_listener(const struct publish_port *port, const struct listener *l,
+static bool note_conflicting_listener(const struct port_mapping *port, const struct listener *l,
 				      void *data)
 {
 	struct port_search *s = data;
@@ -405,7 +410,7 @@ int host_ports_check_listeners(const struct host_ports *p, struct err *e)
 {
 	const struct jnode list = jn_root(p->mappings);
 	const struct ip_addr any_address = { 0 };
-	AUTO_FREE struct publish_port *ports = NULL;
+	AUTO_FREE struct port_mapping *ports = NULL;
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct publish all = { 0 };
 	struct port_search search = { .ports = p, .publish = &all };

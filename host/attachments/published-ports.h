@@ -19,7 +19,7 @@ struct port_spec;
  *	8080->80/tcp  127.0.0.1:53->53/udp  [::1]:8443->443/tcp
  *
  * Pure.  The list has the form that runtimes pass to plugins
- * (lib/firewall/ports/dnat.h).
+ * (lib/base/port-mapping.h).
  */
 
 /**
@@ -47,7 +47,8 @@ struct port_spec {
 	uint16_t last_host_port; /* the end of the range to choose from, or of the ports */
 	uint16_t container_port, last_container_port; /* in the container */
 	uint8_t proto;				      /* IPPROTO_TCP, _UDP or _SCTP */
-	bool skips_dnat; /* as in struct publish_port; never set by port_spec_parse() */
+	/* as in struct port_mapping; never set by port_spec_parse() */
+	bool engine_forwards_without_dnat;
 };
 
 /* Return: 0; -EINVAL naming the text and the error. */

@@ -95,7 +95,7 @@ bool allow_refusals_need_all_attachments(const struct network *net)
 static uint16_t find_container_port(const struct inventory_endpoint *ep, const struct allow_flow *f)
 {
 	size_t n = 0;
-	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n);
+	AUTO_FREE struct port_mapping *ports = inventory_published_ports(ep, &n);
 
 	for (size_t i = 0; i < n; i++) {
 		const struct ip_addr *bound = &ports[i].host_ip;

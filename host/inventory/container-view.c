@@ -17,6 +17,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/port-mapping.h"
 #include "lib/base/text.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/netns.h"
@@ -136,16 +137,22 @@ static json_t *format_outside_ports(const struct inventory_endpoint *ep)
 		ep->cache_entry ? conflist_find_plugin(ep->cache_entry->add_conflist, "portmap")
 				: NULL;
 	AUTO_JSON json_t *outside = json_array();
-	json_t *port;
+	struct ip_addr default_ip = { 0 };
+	json_t *item;
 	size_t i;
 
-	json_array_foreach(carries_ports(ep) ? ep->ports : NULL, i, port) {
-		const char *host = json_text(*json_text(port, "hostIP") ? port : portmap, "hostIP");
-		struct ip_addr ip;
+	(void)ip_parse(json_text(portmap, "hostIP"), &default_ip);
+	json_array_foreach(carries_ports(ep) ? ep->ports : NULL, i, item) {
+		const struct jnode entry = jn_root(item);
+		struct port_mapping port;
+		const struct ip_addr *ip;
 
-		if (ip_parse(host, &ip) < 0 ||
-		    (!ip_is_loopback(&ip) && (ip.family == AF_INET6 || has_ipv4_port(ep))))
-			json_array_append(outside, port);
+		if (port_mapping_from_json(&entry, &port, NULL) < 0)
+			continue;
+		ip = ip_is_set(&port.host_ip) ? &port.host_ip : &default_ip;
+		if (!ip_is_set(ip) ||
+		    (!ip_is_loopback(ip) && (ip->family == AF_INET6 || has_ipv4_port(ep))))
+			json_array_append(outside, item);
 	}
 
 	return port_mappings_format(outside);

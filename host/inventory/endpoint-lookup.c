@@ -143,11 +143,11 @@ bool inventory_is_endpoint_listed(const struct inventory_endpoint *ep)
 	       (strcmp(ep->ifname, "lo") != 0 || strcmp(ep->network, "none") == 0);
 }
 
-struct publish_port *inventory_published_ports(const struct inventory_endpoint *ep, size_t *n)
+struct port_mapping *inventory_published_ports(const struct inventory_endpoint *ep, size_t *n)
 {
 	const struct jnode node = jn_root(ep->ports);
 	const struct ip_addr any_address = { 0 };
-	struct publish_port *ports = NULL;
+	struct port_mapping *ports = NULL;
 
 	*n = 0;
 	/* A damaged result is reported by another check. */

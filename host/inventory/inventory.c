@@ -18,6 +18,7 @@
 #include "host/networks/store.h"
 #include "host/base/paths.h"
 #include "host/inventory/endpoint-state.h"
+#include "lib/base/port-mapping.h"
 #include "lib/base/strlist.h"
 #include "ipam/address-reservation.h"
 #include "ipam/lease.h"
@@ -515,26 +516,29 @@ static void add_port_from_dnat_element(struct inventory_endpoint *ep,
 	const struct nft_set *set = elem->set;
 	const bool is_wildcard = set == &ruleset_port4 || set == &ruleset_port6;
 	const bool ipv6 = set == &ruleset_port6 || set == &ruleset_hostport6;
-	struct ip_addr host = { .family = ipv6 ? AF_INET6 : AF_INET };
-	const size_t ip_len = ip_size(host.family);
+	const uint8_t family = ipv6 ? AF_INET6 : AF_INET;
+	const size_t ip_len = ip_size(family);
 	/* Fields of nftables keys and data are aligned to 4 bytes. */
 	const uint8_t *key = elem->key.bytes + (is_wildcard ? 0 : ip_len),
 		      *container_port = elem->data.bytes + ip_len;
 	AUTO_JSON json_t *port = NULL;
+	struct port_mapping mapping;
 	const json_t *other;
-	char text[IP_STRLEN];
 	size_t i;
 
 	if (ep->cache_entry ||
 	    (!is_wildcard && set != &ruleset_hostport4 && set != &ruleset_hostport6))
 		return;
-	port = json_pack("{s:i, s:i, s:s}", "hostPort", key[4] << 8 | key[5], "containerPort",
-			 container_port[0] << 8 | container_port[1], "protocol",
-			 portmappings_proto_name(*key));
+	mapping = (struct port_mapping){
+		.proto = *key,
+		.host_port = (uint16_t)(key[4] << 8 | key[5]),
+		.container_port = (uint16_t)(container_port[0] << 8 | container_port[1]),
+	};
 	if (!is_wildcard) {
-		memcpy(host.bytes, elem->key.bytes, ip_len);
-		(void)json_object_set_new(port, "hostIP", json_string(ip_str(&host, text)));
+		mapping.host_ip.family = family;
+		memcpy(mapping.host_ip.bytes, elem->key.bytes, ip_len);
 	}
+	port = port_mapping_to_json(&mapping);
 	if (!ep->ports)
 		ep->ports = json_array();
 	/* A port published on all addresses has one element per family. */

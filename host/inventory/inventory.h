@@ -42,7 +42,7 @@
 
 struct host_conf;
 struct err;
-struct publish_port;
+struct port_mapping;
 struct store;
 
 #define INVENTORY_ID_LEN 64 /* hex digits */
@@ -216,7 +216,7 @@ int inventory_check_ids_known(const struct attachment_inventory *inv, const char
 bool inventory_is_endpoint_listed(const struct inventory_endpoint *ep);
 
 /* The published ports of @ep if it is alive.  Return: @n of them, owned by the caller, free(). */
-struct publish_port *inventory_published_ports(const struct inventory_endpoint *ep, size_t *n);
+struct port_mapping *inventory_published_ports(const struct inventory_endpoint *ep, size_t *n);
 
 /* "alive", "reserved", "unknown", "gone". */
 const char *inventory_state_str(enum inventory_state state);

@@ -17,6 +17,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
+#include "lib/base/port-mapping.h"
 #include "lib/cni/result.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/firewall/ruleset/owned-nft-elements.h"
@@ -254,17 +255,18 @@ static bool has_pod_ports(const struct inventory_endpoint *ep)
 static json_t *make_capability_args(const struct inventory_endpoint *ep,
 				    const struct zone_entry *names, bool ports_reserved_by_dockerd)
 {
-	json_t *args = json_object(), *mapping;
-	size_t i;
+	const bool is_pod = has_pod_ports(ep);
+	json_t *args = json_object();
+	size_t n_ports;
+	AUTO_FREE struct port_mapping *ports = port_mapping_list_from_json(ep->ports, &n_ports);
 
-	if (json_array_size(ep->ports) > 0)
-		json_object_set_new(args, "portMappings", json_deep_copy(ep->ports));
-	if (ports_reserved_by_dockerd)
-		json_array_foreach(json_object_get(args, "portMappings"), i, mapping)
-			json_object_set_new(mapping, "reserved", json_true());
-	if (has_pod_ports(ep))
-		json_array_foreach(json_object_get(args, "portMappings"), i, mapping)
-			json_object_set_new(mapping, "afterServices", json_true());
+	for (size_t i = 0; i < n_ports; i++) {
+		ports[i].reserved_by_engine |= ports_reserved_by_dockerd;
+		ports[i].is_pod_port |= is_pod;
+	}
+	if (n_ports > 0)
+		json_object_set_new(args, "portMappings",
+				    port_mapping_list_to_json(ports, n_ports));
 	if (names) {
 		json_t *aliases = json_array();
 

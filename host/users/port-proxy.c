@@ -22,7 +22,7 @@
 
 /* ---- sockets -------------------------------------------------------------------- */
 
-static int listen_on_host_port(const struct publish_port *port)
+static int listen_on_host_port(const struct port_mapping *port)
 {
 	const int type = port->proto == IPPROTO_TCP ? SOCK_STREAM : SOCK_DGRAM, yes = 1;
 	AUTO_FD int fd = socket(port->host_ip.family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -41,12 +41,12 @@ static int listen_on_host_port(const struct publish_port *port)
 	return MOVE_FD(fd);
 }
 
-int port_proxy_open(struct port_proxy *p, const struct publish_port *ports, size_t n, struct err *e)
+int port_proxy_open(struct port_proxy *p, const struct port_mapping *ports, size_t n, struct err *e)
 {
 	*p = (struct port_proxy){ .ports = ports,
 				  .sockets = xcalloc(n + 1, sizeof(struct pollfd)) };
 	for (; p->n_ports < n; p->n_ports++) {
-		const struct publish_port *port = &ports[p->n_ports];
+		const struct port_mapping *port = &ports[p->n_ports];
 		int fd = -EPROTONOSUPPORT;
 
 		if (port->proto != IPPROTO_SCTP)

@@ -21,13 +21,13 @@
 struct err;
 
 struct port_proxy {
-	const struct publish_port *ports;
+	const struct port_mapping *ports;
 	struct pollfd *sockets; /* one per port; fd -1: address or family unavailable */
 	size_t n_ports;
 };
 
 /* Bind all ports. Return: 0; or -EADDRINUSE, -EACCES or the like, naming the port. */
-int port_proxy_open(struct port_proxy *p, const struct publish_port *ports, size_t n,
+int port_proxy_open(struct port_proxy *p, const struct port_mapping *ports, size_t n,
 		    struct err *e);
 void port_proxy_clear(struct port_proxy *p);
 

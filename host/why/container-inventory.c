@@ -88,13 +88,13 @@ static void add_container_network(struct inventory_container *c, const char *net
 	(void)json_array_extend(json_object_get(c->aliases_by_network, network), (json_t *)aliases);
 }
 
-static void add_container_port(struct inventory_container *c, const struct inventory_port *port)
+static void add_container_port(struct inventory_container *c, struct port_mapping port,
+			       bool is_published_now)
 {
-	c->ports = xreallocarray(c->ports, c->n_ports + 1, sizeof(*port));
-	c->ports[c->n_ports] = *port;
-	if (ip_is_set(&port->host_ip) && ip_is_unspecified(&port->host_ip))
-		c->ports[c->n_ports].host_ip = (struct ip_addr){ 0 };
-	c->n_ports++;
+	if (ip_is_unspecified(&port.host_ip))
+		port.host_ip = (struct ip_addr){ 0 };
+	c->ports = xreallocarray(c->ports, c->n_ports + 1, sizeof(*c->ports));
+	c->ports[c->n_ports++] = (struct inventory_port){ port, is_published_now };
 }
 
 /* ---- engines: Podman's `inspect` has the format of Docker's ------------------------------------- */
@@ -108,11 +108,10 @@ static void add_port_bindings(struct inventory_container *c, json_t *bindings, b
 
 	json_object_foreach(bindings, key, list) {
 		json_array_foreach(list, i, binding) {
-			struct inventory_port port = {
+			struct port_mapping port = {
 				.host_port = (uint16_t)atoi(json_text(binding, "HostPort")),
 				.container_port = (uint16_t)atoi(key),
 				.proto = IPPROTO_SCTP,
-				.is_published_now = active,
 			};
 
 			if (strstr(key, "/udp"))
@@ -121,7 +120,7 @@ static void add_port_bindings(struct inventory_container *c, json_t *bindings, b
 				port.proto = IPPROTO_TCP;
 			(void)ip_parse(json_text(binding, "HostIp"), &port.host_ip);
 			if (port.host_port)
-				add_container_port(c, &port);
+				add_container_port(c, port, active);
 		}
 	}
 }
@@ -247,7 +246,7 @@ static void add_container_from_endpoint(const struct inventory_endpoint *ep)
 	const json_t *args = ep->cache_entry ? ep->cache_entry->capability_args : NULL;
 	struct inventory_container *c = get_local_container(inventory_get_engine_id(ep));
 	size_t n = 0;
-	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n);
+	AUTO_FREE struct port_mapping *ports = inventory_published_ports(ep, &n);
 	AUTO_FREE char *derived = cache_entry_derive_name(ep->cache_entry);
 
 	/* The attachment is of an earlier or later run.  A second item would hide the restarts. */
@@ -270,9 +269,7 @@ static void add_container_from_endpoint(const struct inventory_endpoint *ep)
 		(void)json_array_append_new(c->addresses,
 					    json_string(cause_arg_ip(&ep->ips[i].addr)));
 	for (size_t i = 0; i < n; i++)
-		add_container_port(c, &(struct inventory_port){
-					      ports[i].host_ip, ports[i].host_port,
-					      ports[i].container_port, ports[i].proto, true });
+		add_container_port(c, ports[i], true);
 }
 
 static void start_empty_inventory(const struct why *w)

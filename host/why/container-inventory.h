@@ -20,15 +20,14 @@
 #include <sys/types.h>
 
 #include "lib/base/ip.h"
+#include "lib/base/port-mapping.h"
 
 struct why;
 struct why_end_point;
 
 struct inventory_port {
-	struct ip_addr host_ip; /* unset: all addresses */
-	uint16_t host_port, container_port;
-	uint8_t proto;
-	bool is_published_now; /* in effect now; otherwise only requested */
+	struct port_mapping mapping; /* its host_ip is also unset for 0.0.0.0 and :: */
+	bool is_published_now;	     /* in effect now; otherwise only requested */
 };
 
 /* No text is NULL; one that is not known is "". */

@@ -36,7 +36,7 @@
 /* ---- not running ---------------------------------------------------------------------------------- */
 
 /* The process that listens on a port of this host.  Return: owned by the caller; NULL: none. */
-static char *find_process_on_host_port(const struct inventory_port *port)
+static char *find_process_on_host_port(const struct port_mapping *port)
 {
 	AUTO_FREE char *filter = xasprintf("sport = :%u", port->host_port);
 	const char *const argv[] = { "ss", "-Hlnp", port->proto == IPPROTO_UDP ? "-u" : "-t",
@@ -53,7 +53,7 @@ static char *find_process_on_host_port(const struct inventory_port *port)
 }
 
 static const struct inventory_container *
-find_container_publishing_port(const struct why *w, const struct inventory_port *port)
+find_container_publishing_port(const struct why *w, const struct port_mapping *port)
 {
 	const struct inventory_container *c;
 	size_t cursor = 0;
@@ -61,8 +61,8 @@ find_container_publishing_port(const struct why *w, const struct inventory_port 
 	while ((c = inventory_next_container(w, &cursor)))
 		for (size_t i = 0; i < c->n_ports; i++)
 			if (c->ports[i].is_published_now &&
-			    c->ports[i].host_port == port->host_port &&
-			    c->ports[i].proto == port->proto)
+			    c->ports[i].mapping.host_port == port->host_port &&
+			    c->ports[i].mapping.proto == port->proto)
 				return c;
 
 	return NULL;
@@ -89,7 +89,7 @@ bool diagnose_port_in_use(struct why *w, const struct inventory_container *c)
 	bool is_about_port = false;
 
 	for (size_t i = 0; i < c->n_ports; i++) {
-		const struct inventory_port *port = &c->ports[i];
+		const struct port_mapping *port = &c->ports[i].mapping;
 		const struct inventory_container *other;
 		AUTO_FREE char *holder = NULL;
 

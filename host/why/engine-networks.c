@@ -102,13 +102,9 @@ static const struct network *get_network(struct conversion *conv, const char *en
 static json_t *format_port_mappings(const struct inventory_container *c)
 {
 	json_t *mappings = json_array();
-	char ip[IP_STRLEN];
 
 	for (const struct inventory_port *p = c->ports; p < c->ports + c->n_ports; p++) {
-		AUTO_JSON json_t *mapping =
-			json_pack("{s:i, s:i, s:s, s:s}", "hostPort", p->host_port, "containerPort",
-				  p->container_port, "protocol", portmappings_proto_name(p->proto),
-				  "hostIP", ip_is_set(&p->host_ip) ? ip_str(&p->host_ip, ip) : "");
+		AUTO_JSON json_t *mapping = port_mapping_to_json(&p->mapping);
 
 		if (p->is_published_now &&
 		    !json_equal(mapping, json_array_get(mappings, json_array_size(mappings) - 1)))

@@ -28,18 +28,18 @@
 	1 /* OpenVPN overrides the default route by two routes of this prefix length */
 
 /* Finds the mapping of the queried container port, or else of that host port.  Return: NULL if there is none. */
-static const struct inventory_port *find_queried_mapping(const struct why *w,
-							 const struct inventory_container *c)
+static const struct port_mapping *find_queried_mapping(const struct why *w,
+						       const struct inventory_container *c)
 {
-	const struct inventory_port *found = NULL;
+	const struct port_mapping *found = NULL;
 
 	for (size_t i = 0; i < c->n_ports; i++) {
-		if (!c->ports[i].is_published_now || c->ports[i].proto != w->proto)
+		if (!c->ports[i].is_published_now || c->ports[i].mapping.proto != w->proto)
 			continue;
-		if (!w->target_port || c->ports[i].container_port == w->target_port)
-			return &c->ports[i];
-		if (c->ports[i].host_port == w->target_port)
-			found = &c->ports[i];
+		if (!w->target_port || c->ports[i].mapping.container_port == w->target_port)
+			return &c->ports[i].mapping;
+		if (c->ports[i].mapping.host_port == w->target_port)
+			found = &c->ports[i].mapping;
 	}
 
 	return found;
@@ -48,7 +48,7 @@ static const struct inventory_port *find_queried_mapping(const struct why *w,
 bool diagnose_name_for_external_client(struct why *w)
 {
 	const struct inventory_container *c = inventory_find_container(w, w->target_host, NULL);
-	const struct inventory_port *mapping;
+	const struct port_mapping *mapping;
 	struct ip_addr ip;
 
 	if (!c)

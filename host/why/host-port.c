@@ -31,7 +31,7 @@
  * heddle's mapping of the port, with its endpoint in @ret_ep; or else one for another protocol or
  * address, with NULL there.  Return: whether there is one.
  */
-static bool find_published_port_mapping(const struct why *w, struct publish_port *ret,
+static bool find_published_port_mapping(const struct why *w, struct port_mapping *ret,
 					const struct inventory_endpoint **ret_ep)
 {
 	bool found = false;
@@ -39,11 +39,11 @@ static bool find_published_port_mapping(const struct why *w, struct publish_port
 	*ret_ep = NULL;
 	for (size_t i = 0; i < w->inventory.n_endpoints; i++) {
 		size_t n = 0;
-		AUTO_FREE struct publish_port *ports =
+		AUTO_FREE struct port_mapping *ports =
 			inventory_published_ports(w->inventory.endpoints[i], &n);
 
 		for (size_t k = 0; k < n; k++) {
-			const struct publish_port *port = &ports[k];
+			const struct port_mapping *port = &ports[k];
 
 			if (port->host_port != w->target_port ||
 			    port->host_ip.family != w->target_ip.family ||
@@ -77,7 +77,7 @@ static void set_dnat_target(struct why *w, struct ip_addr ip, uint16_t port)
 
 /* ---- what the engines say ------------------------------------------------------------------------ */
 
-static bool matches_queried_port(const struct why *w, const struct inventory_port *port)
+static bool matches_queried_port(const struct why *w, const struct port_mapping *port)
 {
 	return port->host_port == w->target_port && port->proto == w->proto &&
 	       (!ip_is_set(&port->host_ip) || ip_equal(&port->host_ip, &w->target_ip));
@@ -90,9 +90,10 @@ static const struct inventory_port *find_container_port_mapping(const struct why
 	const struct inventory_port *other = NULL;
 
 	for (size_t i = 0; i < c->n_ports; i++) {
-		if (matches_queried_port(w, &c->ports[i]))
+		if (matches_queried_port(w, &c->ports[i].mapping))
 			return &c->ports[i];
-		if (c->ports[i].host_port == w->target_port && (!other || other->proto != w->proto))
+		if (c->ports[i].mapping.host_port == w->target_port &&
+		    (!other || other->mapping.proto != w->proto))
 			other = &c->ports[i];
 	}
 
@@ -110,7 +111,7 @@ static const struct inventory_container *find_stopped_port_publisher(const struc
 	while ((c = inventory_next_container(w, &cursor))) {
 		if (!c->is_running && !*c->start_error != failed) {
 			port = find_container_port_mapping(w, c);
-			if (port && port->proto == w->proto)
+			if (port && port->mapping.proto == w->proto)
 				return c;
 		}
 	}
@@ -133,8 +134,9 @@ void note_port_conflict(struct why *w)
  * has it
  */
 static bool explain_port_without_dnat(struct why *w, const struct inventory_container *c,
-				      const struct inventory_port *port, bool has_host_socket)
+				      const struct inventory_port *requested, bool has_host_socket)
 {
+	const struct port_mapping *port = &requested->mapping;
 	struct ip_addr ip;
 
 	if (port->proto != w->proto)
@@ -155,7 +157,7 @@ static bool explain_port_without_dnat(struct why *w, const struct inventory_cont
 	if (json_object_size(c->aliases_by_network) == 1 &&
 	    inventory_get_network(w, c, inventory_first_network(c)).is_macvlan_or_ipvlan)
 		return why_blame(w, CAUSE_PORT_ON_MACVLAN, c->name, inventory_first_network(c));
-	if (!port->is_published_now)
+	if (!requested->is_published_now)
 		return !has_host_socket && why_blame(w, CAUSE_PORT_IGNORED, c->name, c->engine);
 	if (host_is_rootless() || !inventory_find_container_address(c, w->target_ip.family, &ip))
 		return false;
@@ -202,10 +204,11 @@ static bool explain_unpublished_port(struct why *w)
 	while ((c = inventory_next_container(w, &cursor)))
 		for (size_t i = 0; i < c->n_ports; i++)
 			if (c->ports[i].is_published_now &&
-			    c->ports[i].container_port == w->target_port &&
-			    c->ports[i].proto == w->proto &&
+			    c->ports[i].mapping.container_port == w->target_port &&
+			    c->ports[i].mapping.proto == w->proto &&
 			    (!listening_container || listening_container == c)) {
-				const char *host_port = cause_arg_int(c->ports[i].host_port);
+				const char *host_port =
+					cause_arg_int(c->ports[i].mapping.host_port);
 
 				if (listening_container)
 					return why_blame(w, CAUSE_PORT_ELSEWHERE, c->name,
@@ -282,7 +285,7 @@ static bool has_ipv6_address(const struct inventory_endpoint *ep)
 bool diagnose_host_port(struct why *w)
 {
 	const struct inventory_endpoint *ep;
-	struct publish_port port = { 0 };
+	struct port_mapping port = { 0 };
 	const bool has_mapping = find_published_port_mapping(w, &port, &ep);
 	struct port_listeners p;
 	struct ip_addr to;

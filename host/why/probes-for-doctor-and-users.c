@@ -188,7 +188,7 @@ static bool is_target_on_this_host(const struct why *w)
 		route_is_local_address(nl, &ip, NULL) > 0);
 }
 
-static bool is_published_on(const struct publish_port *port, const struct ip_addr *ip)
+static bool is_published_on(const struct port_mapping *port, const struct ip_addr *ip)
 {
 	return port->host_ip.family == ip->family &&
 	       (ip_is_unspecified(&port->host_ip) || ip_equal(&port->host_ip, ip));
@@ -199,13 +199,13 @@ static bool is_published_on(const struct publish_port *port, const struct ip_add
  * Return: its container in @w->inventory, or NULL.
  */
 static const struct inventory_endpoint *find_port_publisher(const struct why *w,
-							    struct publish_port *ret)
+							    struct port_mapping *ret)
 {
 	const struct inventory_endpoint *found = NULL;
 
 	for (size_t i = 0; i < w->inventory.n_endpoints; i++) {
 		size_t n;
-		AUTO_FREE struct publish_port *ports =
+		AUTO_FREE struct port_mapping *ports =
 			inventory_published_ports(w->inventory.endpoints[i], &n);
 
 		for (size_t k = 0; k < n; k++) {
@@ -224,7 +224,7 @@ static const struct inventory_endpoint *find_port_publisher(const struct why *w,
 
 /* What has the port's number for another protocol or address is not the user's, so it gets no probe. */
 static bool diagnose_other_mapping(struct why *w, const struct inventory_endpoint *ep,
-				   const struct publish_port *port)
+				   const struct port_mapping *port)
 {
 	if (port->proto != w->proto)
 		return why_blame(w, CAUSE_PORT_OTHER_PROTO, portmappings_proto_name(port->proto),
@@ -237,7 +237,7 @@ static bool diagnose_other_mapping(struct why *w, const struct inventory_endpoin
 
 /* On a loopback address, Podman's proxy accepts the probe even if nothing listens in the container. */
 static bool diagnose_listener_behind_proxy(struct why *w, const struct inventory_endpoint *ep,
-					   const struct publish_port *port)
+					   const struct port_mapping *port)
 {
 	struct why leg = *w;
 	bool has_fault;
@@ -260,7 +260,7 @@ static bool diagnose_listener_behind_proxy(struct why *w, const struct inventory
 int why_probe_user_port(struct why *w, struct err *e)
 {
 	const struct inventory_endpoint *ep = NULL;
-	struct publish_port port = { 0 };
+	struct port_mapping port = { 0 };
 	int r;
 
 	w->client.netns = w->server.netns = -1;

@@ -24,7 +24,7 @@ static bool is_attachment_of(const struct inventory_endpoint *ep, const struct w
 static bool is_used_by_connection(const struct why *w, const struct inventory_endpoint *ep)
 {
 	size_t n_ports = 0;
-	AUTO_FREE struct publish_port *ports = inventory_published_ports(ep, &n_ports);
+	AUTO_FREE struct port_mapping *ports = inventory_published_ports(ep, &n_ports);
 
 	for (size_t i = 0; i < ep->n_ips; i++)
 		if (ip_equal(&ep->ips[i].addr, &w->dnat_ip) ||

@@ -134,9 +134,10 @@ static uint16_t container_port_for_host_port(const struct why *w, uint16_t host_
 	const struct inventory_container *c = inventory_get_container(w, w->server.name);
 
 	for (size_t i = 0; c && i < c->n_ports; i++)
-		if (c->ports[i].host_port == host_port && c->ports[i].container_port != host_port &&
-		    c->ports[i].proto == w->proto)
-			return c->ports[i].container_port;
+		if (c->ports[i].mapping.host_port == host_port &&
+		    c->ports[i].mapping.container_port != host_port &&
+		    c->ports[i].mapping.proto == w->proto)
+			return c->ports[i].mapping.container_port;
 
 	return 0;
 }

@@ -19,7 +19,7 @@
 struct err;
 
 struct listened_port {
-	const struct publish_port *port; /* borrowed */
+	const struct port_mapping *port; /* borrowed */
 	uid_t uid;
 	bool has_own_listener;	   /* a socket of this user covers the whole mapping */
 	bool has_foreign_listener; /* another user's socket overlaps it */

@@ -45,7 +45,7 @@ struct forward {
 	struct owner owner;
 	char gateway_ifname[IFNAMSIZ];
 	uid_t uid;
-	struct publish_port ports[];
+	struct port_mapping ports[];
 };
 
 struct forward_list {
@@ -107,7 +107,7 @@ static int load_requested_port_forwards(const struct host_conf *host_conf, struc
 			jn_root(json_object_get(entry->heddle_metadata, "ports"));
 		const struct ip_addr any_address = { 0 };
 		struct forward forward = { .uid = cache_entry_owner_uid(entry) }, *added;
-		AUTO_FREE struct publish_port *list = NULL;
+		AUTO_FREE struct port_mapping *list = NULL;
 		size_t n;
 
 		if (forward.uid == 0)

@@ -75,7 +75,7 @@ static int validate_request_lists(const struct request *rq, struct err *e)
 		if (rq->ips[i].family != AF_INET && rq->ips[i].family != AF_INET6)
 			r = err_cni(e, CNI_E_CONFIG, "ips: invalid address");
 	for (size_t i = 0; r == 0 && i < rq->n_ports; i++) {
-		const struct publish_port *port = &rq->ports[i];
+		const struct port_mapping *port = &rq->ports[i];
 
 		if (!ip_protocol_has_ports(port->proto) || !port->host_port ||
 		    !port->container_port ||
@@ -220,7 +220,7 @@ static int parse_request_aliases(const struct jnode *n, void *data, struct err *
 
 static int parse_request_ports(const struct jnode *n, void *data, struct err *e)
 {
-	AUTO_FREE struct publish_port *ports = NULL;
+	AUTO_FREE struct port_mapping *ports = NULL;
 	const struct ip_addr any_address = { 0 };
 	struct request *rq = data;
 	size_t count = 0;

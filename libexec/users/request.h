@@ -57,7 +57,7 @@ struct request {
 	char target[REQUEST_TARGET_SIZE + 1];	/* for why, such as "db:5432" */
 	struct ip_addr ips[REQUEST_LIST_SIZE];
 	char aliases[REQUEST_LIST_SIZE][REQUEST_NAME_SIZE + 1];
-	struct publish_port ports[REQUEST_PORTS]; /* the user's proxy will listen on these */
+	struct port_mapping ports[REQUEST_PORTS]; /* the user's proxy will listen on these */
 	size_t n_ips, n_aliases, n_ports;
 };
 

@@ -14,7 +14,7 @@
 #include "lib/firewall/ports/dnat.h"
 #include "libexec/users/request.h"
 
-static bool service_publishes_port(const json_t *service, const struct publish_port *wanted)
+static bool service_publishes_port(const json_t *service, const struct port_mapping *wanted)
 {
 	const json_t *port;
 	size_t i;

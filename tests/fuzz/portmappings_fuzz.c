@@ -11,10 +11,10 @@
 #include "lib/base/json-reader.h"
 #include "lib/firewall/ports/dnat.h"
 
-static void check_invariants(const struct publish_port *ports, size_t n)
+static void check_invariants(const struct port_mapping *ports, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
-		const struct publish_port *p = &ports[i], *last = i ? &ports[i - 1] : NULL;
+		const struct port_mapping *p = &ports[i], *last = i ? &ports[i - 1] : NULL;
 
 		MUST(p->host_port > 0 && p->container_port > 0 && ip_is_set(&p->host_ip));
 		MUST(*portmappings_proto_name(p->proto) != '?');
@@ -28,7 +28,7 @@ static void check_invariants(const struct publish_port *ports, size_t n)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	AUTO_FREE struct publish_port *ports = NULL;
+	AUTO_FREE struct port_mapping *ports = NULL;
 	AUTO_JSON json_t *doc = NULL;
 	const struct ip_addr every = { 0 };
 	struct err e = { 0 };

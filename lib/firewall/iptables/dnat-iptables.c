@@ -176,7 +176,7 @@ static void dnat_rules_clear(struct dnat_rules *rules)
 
 /* The next rule for @port.  @cursor: the cursor, initially 0.  Return: NULL after the last. */
 static const struct iptables_line *next_dnat_rule_for_port(const struct dnat_rules *rules,
-							   const struct publish_port *port,
+							   const struct port_mapping *port,
 							   size_t *cursor)
 {
 	const unsigned int key =
@@ -219,7 +219,7 @@ static int check_port_conflicts(const struct dnat_family *dnat, FILE *script, st
 
 	index_dnat_rules(dnat->iptables_save_text, &rules);
 	for (size_t i = 0; i < dnat->publish->n_ports; i++) {
-		const struct publish_port *port = &dnat->publish->ports[i];
+		const struct port_mapping *port = &dnat->publish->ports[i];
 		const struct iptables_line *rule;
 		struct iptables_line line;
 		struct ip_addr ip;
@@ -332,7 +332,7 @@ static void write_shared_dnat_chains(FILE *script, const struct dnat_family *dna
 /* ---- the container's chain ----------------------------------------------------- */
 
 static void write_port_dnat_rules(FILE *script, const struct dnat_family *dnat,
-				  const struct publish_port *port)
+				  const struct port_mapping *port)
 {
 	const char *target = dnat->publish->set_mark_chain ? dnat->publish->set_mark_chain
 							   : SET_MARK;
@@ -409,11 +409,11 @@ static void write_multiport_jumps(FILE *script, const struct dnat_family *dnat, 
 {
 	const bool insert_first = precedes || jump_should_precede_siblings(dnat);
 	char list[MULTIPORT_MAX * 6 + 1] = "";
-	const struct publish_port *last = NULL;
+	const struct port_mapping *last = NULL;
 	size_t n = 0;
 
 	for (size_t i = 0; i < dnat->publish->n_ports; i++) {
-		const struct publish_port *port = &dnat->publish->ports[i];
+		const struct port_mapping *port = &dnat->publish->ports[i];
 		size_t len = strlen(list);
 
 		if (port->host_ip.family != dnat->family ||
@@ -495,7 +495,7 @@ bool dnat_has_iptables_chain(struct nl *nft, enum firewall_verb verb, const void
 }
 
 static bool has_dnat_rule_for_port(const struct dnat_family *dnat, const struct dnat_rules *rules,
-				   const struct publish_port *port)
+				   const struct port_mapping *port)
 {
 	const struct iptables_line *line;
 	struct ip_addr ip;
@@ -533,7 +533,7 @@ static int check_dnat_rules(const struct iptables_edit *edit, struct err *e)
 				      dnat.chains[0]);
 	index_dnat_rules(edit->iptables_save_text, &rules);
 	for (size_t i = 0; i < dnat.publish->n_ports; i++) {
-		const struct publish_port *port = &dnat.publish->ports[i];
+		const struct port_mapping *port = &dnat.publish->ports[i];
 
 		if (port->host_ip.family == edit->family &&
 		    !has_dnat_rule_for_port(&dnat, &rules, port))

@@ -223,7 +223,7 @@ static bool tuple_matches_published_port(const struct publish *p, const struct c
 
 	while (low < high) {
 		const size_t mid = low + (high - low) / 2;
-		const struct publish_port *port = &p->ports[mid];
+		const struct port_mapping *port = &p->ports[mid];
 
 		if (port->proto < t->proto ||
 		    (port->proto == t->proto && port->host_port < t->dport))

@@ -99,7 +99,7 @@ static void list_port_mapping_elements(struct owned_elements *ret, const struct 
 									 : p->conditions6;
 
 	for (size_t i = 0; i < p->n_ports; i++) {
-		const struct publish_port *port = &p->ports[i];
+		const struct port_mapping *port = &p->ports[i];
 		const uint16_t number = port->host_port;
 
 		if (port->host_ip.family != ip->family)
@@ -122,9 +122,9 @@ static void list_port_mapping_elements(struct owned_elements *ret, const struct 
 
 bool dnat_is_6to4_port(const struct publish *p, size_t i)
 {
-	const struct publish_port *port = &p->ports[i];
-	struct publish_port key = *port;
-	const struct publish_port *ipv4_port;
+	const struct port_mapping *port = &p->ports[i];
+	struct port_mapping key = *port;
+	const struct port_mapping *ipv4_port;
 
 	if (port->host_ip.family != AF_INET6 || port->proto == IPPROTO_SCTP ||
 	    ip_is_set(&p->container_ip6) || !ip_is_set(&p->container_ip4))
@@ -141,7 +141,7 @@ bool dnat_is_6to4_port(const struct publish *p, size_t i)
 static void list_6to4_mapping_elements(struct owned_elements *ret, const struct publish *p)
 {
 	for (size_t i = 0; i < p->n_ports; i++) {
-		const struct publish_port *port = &p->ports[i];
+		const struct port_mapping *port = &p->ports[i];
 
 		if (dnat_is_6to4_port(p, i))
 			owned_elements_append(ret, &ruleset_port6_to_ipv4, &port->host_ip,
@@ -170,7 +170,7 @@ static void list_direct_port_elements(struct owned_elements *ret, const struct f
 	struct owned_element *added;
 
 	for (size_t i = 0; i < p->n_ports; i++) {
-		const struct publish_port *port = &p->ports[i];
+		const struct port_mapping *port = &p->ports[i];
 
 		if (port->host_ip.family == ip->family &&
 		    (is_routed ? !ip_is_loopback(&port->host_ip)
@@ -206,7 +206,7 @@ static bool list_one_address_relay_elements(struct owned_elements *ret, const st
 	const size_t before = ret->count;
 
 	for (size_t i = 0; i < p->n_ports; i++) {
-		const struct publish_port *port = &p->ports[i];
+		const struct port_mapping *port = &p->ports[i];
 
 		if (ip_is_unspecified(&port->host_ip) || !dnat_is_6to4_port(p, i))
 			continue;
@@ -225,13 +225,13 @@ static void list_relay_elements(struct owned_elements *ret, const struct publish
 	const struct nft_set *ipv6_set = ip_is_set(&p->container_ip6)
 						 ? &ruleset_relay_loopback_linklocal6
 						 : &ruleset_relay_local6;
-	const struct publish_port *last = NULL; /* 127.0.0.1 and 127.0.0.2 share an element */
+	const struct port_mapping *last = NULL; /* 127.0.0.1 and 127.0.0.2 share an element */
 	bool any_outside;
 
 	ret->shared_owner_for_appends = p->owner;
 	any_outside = with_6to4 && list_one_address_relay_elements(ret, p, relay);
 	for (size_t i = 0; i < p->n_ports; i++) {
-		const struct publish_port *port = &p->ports[i];
+		const struct port_mapping *port = &p->ports[i];
 		const bool v4 = port->host_ip.family == AF_INET;
 		const bool outside = v4 ? relay >= PUBLISH_RELAY_BROADCASTS &&
 						     port->proto == IPPROTO_UDP &&
@@ -278,7 +278,7 @@ static void list_reserved_port_elements(struct owned_elements *ret, const struct
 	uint16_t last[ARRAY_SIZE(families)] = { 0 }; /* the ports are sorted */
 
 	for (size_t i = 0; i < p->n_ports; i++) {
-		const struct publish_port *port = &p->ports[i];
+		const struct port_mapping *port = &p->ports[i];
 		const size_t family_index = port->host_ip.family == AF_INET6;
 		const bool is_wildcard = ip_is_unspecified(&port->host_ip);
 
@@ -304,7 +304,7 @@ static void list_pod_port_elements(struct owned_elements *ret, const struct publ
 {
 	ret->shared_owner_for_appends = p->owner;
 	for (size_t i = 0; i < p->n_ports; i++) {
-		const struct publish_port *port = &p->ports[i];
+		const struct port_mapping *port = &p->ports[i];
 		const bool is6 = port->host_ip.family == AF_INET6;
 
 		if (!ip_is_set(is6 ? &p->container_ip6 : &p->container_ip4))
@@ -516,7 +516,7 @@ static int check_wildcard_port_conflicts(struct nl *nl, const struct publish *p,
 	struct nft_elem elem;
 
 	for (size_t i = 0; i < p->n_ports; i++) {
-		const struct publish_port *port = &p->ports[i];
+		const struct port_mapping *port = &p->ports[i];
 		const struct family *f = &families[port->host_ip.family == AF_INET6];
 		const struct nft_value key =
 			nft_build_key(f->wildcard_map, port->proto, port->host_port);

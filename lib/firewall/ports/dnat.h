@@ -22,6 +22,7 @@
 #include <stdint.h>
 
 #include "lib/base/ip.h"
+#include "lib/base/port-mapping.h"
 #include "lib/cni/owner-tag.h"
 
 struct jnode;
@@ -47,18 +48,6 @@ enum publish_relay {
 	PUBLISH_RELAY_FORCED,	  /* in spite of all the administrator's forward rules */
 };
 
-struct publish_port {
-	uint8_t proto;			    /* IPPROTO_TCP, IPPROTO_UDP or IPPROTO_SCTP */
-	uint16_t host_port, container_port; /* on the host, in the container; neither is 0 */
-	struct ip_addr host_ip;		    /* 0.0.0.0 or ::: every one of that family */
-	bool reserved_by_engine; /* the engine's proxy listens on it, and serves no client */
-	/* that proxy has every IPv4, every IPv6 address, whatever @host_ip is */
-	bool engine_reserves_wildcard[2];
-	bool is_pod_port; /* the container is a pod, even if CNI_ARGS do not say so */
-	/* the engine forwards it to the container's own address, without DNAT */
-	bool engine_forwards_without_dnat;
-};
-
 /* Extra iptables arguments for the rule that jumps to the container's chain. */
 struct iptables_args {
 	const char **list;
@@ -75,7 +64,7 @@ struct publish {
 	int netns_fd;		       /* the container's network namespace; 0 or less: not known */
 	struct ip_addr container_ip4,
 		container_ip6;		  /* the container's; unset: none of that family */
-	const struct publish_port *ports; /* sorted by protocol, port and address; unique */
+	const struct port_mapping *ports; /* sorted by protocol, port and address; unique */
 	size_t n_ports;
 	bool hairpin_snat; /* hairpin NAT, and SNAT of clients at 127.0.0.1 */
 	bool masq_all;	   /* all clients appear with the host's address */
@@ -154,34 +143,23 @@ bool dnat_has_ports_of_add(struct nl *nl, const struct publish *p);
 /* Remove garbage elements of @gc's network.  Return: how many, or a negative errno. */
 int dnat_gc_ports(struct nl *nl, bool iptables, const struct gc *gc, struct err *e);
 
-/*
- * ---- the list of published ports as runtimes write it ---------------------------------------
- *
- * 	[{"hostPort": 8080, "containerPort": 80, "protocol": "tcp", "hostIP": "127.0.0.1"}]
- *
- * "range": N stands for N ports in a row, on both sides, as netavark has it.  "reserved",
- * "reservedAllIPv4" and "reservedAllIPv6" are from heddle's Docker driver, and "afterServices" is from
- * a rebuilt cache entry.  "direct" is from the Podman driver; see struct publish_port.
- *
- * Source: CNI conventions, "portMappings"; engines as they send it: keys in any
- * case, protocol in any case or absent (tcp), hostIP absent or "" for every
- * address of both families.
- */
+/* ---- the list of published ports as runtimes write it ---------------------------------------- */
 
 /**
  * portmappings_parse() - parse portMappings, and expand ranges
  * @n: the JSON array
  * @default_ip: address for entries without hostIP; unset: every address
- * @ret: sorted by protocol, port and address, without duplicates; the caller frees it
+ * @ret: single ports whose host_ip is set, as struct publish needs them; sorted by protocol, port
+ *	and address, without duplicates; the caller frees it
  * @ret_n: their number; a mapping for every address counts once per family
  *
  * Return: 0; -EINVAL with the JSON path for a bad value, a host port with two destinations, more
  * than 65,535 ports, or ::1, which NAT cannot forward.
  */
 int portmappings_parse(const struct jnode *n, const struct ip_addr *default_ip,
-		       struct publish_port **ret, size_t *ret_n, struct err *e);
+		       struct port_mapping **ret, size_t *ret_n, struct err *e);
 
-/* Compares two struct publish_port by protocol, host port and host address, for qsort(). */
+/* Compares two struct port_mapping by protocol, host port and host address, for qsort(). */
 int portmappings_compare_host_side(const void *a, const void *b);
 
 /* "tcp", "udp", "sctp". */

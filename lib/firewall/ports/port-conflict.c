@@ -320,7 +320,7 @@ struct listener_search {
 };
 
 static bool port_mapping_shadows_socket(const struct listener_search *s,
-					const struct publish_port *port, const struct nlmsghdr *nlh,
+					const struct port_mapping *port, const struct nlmsghdr *nlh,
 					const struct ip_addr *bound_ip)
 {
 	const struct inet_diag_msg *msg = mnl_nlmsg_get_payload(nlh);
@@ -382,7 +382,7 @@ static int report_shadowed_socket(const struct nlmsghdr *nlh, void *data)
 	    is_name_server_socket(&bound_ip))
 		return 0;
 	for (size_t i = 0; i < s->publish->n_ports; i++) {
-		const struct publish_port *port = &s->publish->ports[i];
+		const struct port_mapping *port = &s->publish->ports[i];
 		uint8_t *reported = &s->reported_ports[port->host_port / 8];
 		uint8_t bit = (uint8_t)(1 << port->host_port % 8);
 

@@ -32,7 +32,7 @@ struct listener {
 };
 
 /* Return: true to skip the other listeners on this port. */
-typedef bool listener_fn(const struct publish_port *port, const struct listener *l, void *data);
+typedef bool listener_fn(const struct port_mapping *port, const struct listener *l, void *data);
 
 /**
  * for_each_shadowed_listener() - call a function for each listener that a mapping shadows

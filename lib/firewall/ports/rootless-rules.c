@@ -95,7 +95,7 @@ static void put_container_ports(struct nft_batch *b, const struct publish *p)
 	bool has_ports[2] = { false, false };
 
 	for (size_t i = 0; i < p->n_ports; i++) {
-		const struct publish_port *port = &p->ports[i];
+		const struct port_mapping *port = &p->ports[i];
 		const struct ip_addr *host = &port->host_ip;
 		const bool v6 = host->family == AF_INET6;
 

@@ -30,12 +30,12 @@ static const struct port_map {
 struct port_search {
 	const struct publish *mappings;
 	const struct port_map *map;
-	struct publish_port *found;
+	struct port_mapping *found;
 	size_t n_found, capacity;
 };
 
 static bool is_shadowed_by(const struct port_map *map, const struct nft_elem *elem,
-			   const struct publish_port *port)
+			   const struct port_mapping *port)
 {
 	struct ip_addr address = port->host_ip;
 	struct nft_value key = { 0 };
@@ -53,7 +53,7 @@ static bool is_shadowed_by(const struct port_map *map, const struct nft_elem *el
 	return nft_value_equal(&key, &elem->key);
 }
 
-static void add_port_once(struct port_search *s, const struct publish_port *port)
+static void add_port_once(struct port_search *s, const struct port_mapping *port)
 {
 	for (size_t i = 0; i < s->n_found; i++)
 		if (s->found[i].proto == port->proto && s->found[i].host_port == port->host_port)
@@ -81,7 +81,7 @@ static int note_element(const struct nft_elem *, void *data)
 }
 
 size_t shadowed_services_find_ports(struct nl *nft, const struct publish *p,
-				    struct publish_port **ret)
+				    struct port_mapping **ret)
 {
 	struct nft_set set = { .table = &table, .name = "port_target" };
 	struct port_search search = { .mappings = p };

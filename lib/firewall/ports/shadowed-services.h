@@ -12,7 +12,7 @@
 
 struct nl;
 struct publish;
-struct publish_port;
+struct port_mapping;
 
 /**
  * shadowed_services_find_ports() - list the mappings of @p that take connections from a service
@@ -21,6 +21,6 @@ struct publish_port;
  * Return: their number.  A map that cannot be read counts as empty.
  */
 size_t shadowed_services_find_ports(struct nl *nft, const struct publish *p,
-				    struct publish_port **ret);
+				    struct port_mapping **ret);
 
 #endif

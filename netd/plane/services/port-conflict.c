@@ -34,7 +34,7 @@ struct listener_scan {
 	struct element_list host_listeners;
 };
 
-static bool exempt_port_with_host_listener(const struct publish_port *port,
+static bool exempt_port_with_host_listener(const struct port_mapping *port,
 					   const struct listener *l, void *data)
 {
 	struct listener_scan *scan = data;
@@ -51,7 +51,7 @@ static bool exempt_port_with_host_listener(const struct publish_port *port,
 }
 
 /* The published ports, once for each family. The caller frees *@ret. Return: their number. */
-static size_t list_published_ports(const struct load_balancer *lb, struct publish_port **ret)
+static size_t list_published_ports(const struct load_balancer *lb, struct port_mapping **ret)
 {
 	const struct hash_node *node = NULL;
 	size_t n = 0, capacity = 0;
@@ -63,7 +63,7 @@ static size_t list_published_ports(const struct load_balancer *lb, struct publis
 		for (size_t k = 0; k < s->n_ports; k++)
 			for (int v6 = 0; v6 < 2; v6++) {
 				*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
-				(*ret)[n++] = (struct publish_port){
+				(*ret)[n++] = (struct port_mapping){
 					.proto = s->ports[k].proto,
 					.host_port = s->ports[k].published_port,
 					.host_ip.family = v6 ? AF_INET6 : AF_INET,
@@ -76,7 +76,7 @@ static size_t list_published_ports(const struct load_balancer *lb, struct publis
 
 int lb_scan_host_listeners(struct load_balancer *lb, struct err *e)
 {
-	AUTO_FREE struct publish_port *ports = NULL;
+	AUTO_FREE struct port_mapping *ports = NULL;
 	struct listener_scan scan = { .lb = lb };
 	struct publish p = { 0 };
 	int r = 0;
@@ -98,7 +98,7 @@ int lb_scan_host_listeners(struct load_balancer *lb, struct err *e)
 
 /* ---- port owners ----------------------------------------------------------- */
 
-static bool describe_listening_process(const struct publish_port *, const struct listener *l,
+static bool describe_listening_process(const struct port_mapping *, const struct listener *l,
 				       void *data)
 {
 	char *ret = data, text[SOCKET_OWNER_STRLEN];
@@ -118,7 +118,7 @@ int lb_find_host_port_owner(struct load_balancer *lb, uint8_t proto, uint16_t po
 			    char ret[LB_HOLDER_STRLEN], struct err *e)
 {
 	static const struct nft_set *const maps[] = { &ruleset_port4, &ruleset_port6 };
-	const struct publish_port ports[] = {
+	const struct port_mapping ports[] = {
 		{ .proto = proto, .host_port = port, .host_ip.family = AF_INET },
 		{ .proto = proto, .host_port = port, .host_ip.family = AF_INET6 },
 	};

@@ -7,7 +7,7 @@
 # namespace, nerdctl's before any ADD, and the networks of a container are
 # attached at the same time.
 #
-# covers: lib/cni/cni.* lib/firewall/ports/portmappings.c plugins/loopback.c lib/cni/check-report.c lib/cni/request.c
+# covers: lib/cni/cni.* lib/base/port-mapping.* lib/firewall/ports/portmappings.c plugins/loopback.c lib/cni/check-report.c lib/cni/request.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

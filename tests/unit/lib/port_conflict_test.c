@@ -46,7 +46,7 @@ static int listen_on(const char *address)
 	return fd;
 }
 
-static bool count_listener(const struct publish_port *, const struct listener *, void *data)
+static bool count_listener(const struct port_mapping *, const struct listener *, void *data)
 {
 	++*(int *)data;
 
@@ -56,7 +56,7 @@ static bool count_listener(const struct publish_port *, const struct listener *,
 /* Return: the number of listeners that the mapping shadows, or -1. */
 static int count_shadowed(uint8_t proto, const char *address, uint16_t number)
 {
-	struct publish_port port = { .proto = proto, .host_port = number, .container_port = 80 };
+	struct port_mapping port = { .proto = proto, .host_port = number, .container_port = 80 };
 	const struct publish p = { .ports = &port, .n_ports = 1 };
 	int n = 0;
 

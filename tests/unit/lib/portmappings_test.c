@@ -15,7 +15,7 @@
 #include "lib/base/json-reader.h"
 
 /* Parse a list.  Return: the number of ports, or a negative errno with @e filled in. */
-static int read_bound(const char *text, const struct ip_addr *bind, struct publish_port **ret,
+static int read_bound(const char *text, const struct ip_addr *bind, struct port_mapping **ret,
 		      struct err *e)
 {
 	AUTO_JSON json_t *doc = NULL;
@@ -30,12 +30,12 @@ static int read_bound(const char *text, const struct ip_addr *bind, struct publi
 	return r < 0 ? r : (int)n;
 }
 
-static int read_list(const char *text, struct publish_port **ret, struct err *e)
+static int read_list(const char *text, struct port_mapping **ret, struct err *e)
 {
 	return read_bound(text, &(struct ip_addr){ 0 }, ret, e);
 }
 
-static void assert_port(const struct publish_port *port, uint8_t proto, uint16_t host_port,
+static void assert_port(const struct port_mapping *port, uint8_t proto, uint16_t host_port,
 			uint16_t to, const char *host_ip)
 {
 	char text[IP_STRLEN];
@@ -48,7 +48,7 @@ static void assert_port(const struct publish_port *port, uint8_t proto, uint16_t
 
 static void assert_refused(const char *text, const char *word)
 {
-	struct publish_port *ports = NULL;
+	struct port_mapping *ports = NULL;
 	struct err e = { 0 };
 
 	assert_true(read_list(text, &ports, &e) < 0);
@@ -60,7 +60,7 @@ static void assert_refused(const char *text, const char *word)
 static void a_port_without_an_address_is_bound_to_the_configured_address(void **state)
 {
 	const struct ip_addr bind = { .family = AF_INET, .bytes = { 127, 0, 0, 1 } };
-	AUTO_FREE struct publish_port *ports = NULL;
+	AUTO_FREE struct port_mapping *ports = NULL;
 	struct err e;
 
 	(void)state;
@@ -75,7 +75,7 @@ static void a_port_without_an_address_is_bound_to_the_configured_address(void **
 
 static void a_port_without_an_address_is_bound_in_both_families(void **state)
 {
-	AUTO_FREE struct publish_port *ports = NULL;
+	AUTO_FREE struct port_mapping *ports = NULL;
 	struct err e;
 
 	(void)state;
@@ -86,7 +86,7 @@ static void a_port_without_an_address_is_bound_in_both_families(void **state)
 
 static void keys_and_protocols_are_case_insensitive(void **state)
 {
-	AUTO_FREE struct publish_port *ports = NULL;
+	AUTO_FREE struct port_mapping *ports = NULL;
 	struct err e;
 
 	(void)state;
@@ -99,7 +99,7 @@ static void keys_and_protocols_are_case_insensitive(void **state)
 
 static void ports_are_sorted_and_unique(void **state)
 {
-	AUTO_FREE struct publish_port *ports = NULL;
+	AUTO_FREE struct port_mapping *ports = NULL;
 	struct err e;
 
 	(void)state;
@@ -122,7 +122,7 @@ static void ports_are_sorted_and_unique(void **state)
 
 static void an_empty_list_has_no_ports(void **state)
 {
-	struct publish_port *ports = NULL;
+	struct port_mapping *ports = NULL;
 	struct err e;
 
 	(void)state;
@@ -132,7 +132,7 @@ static void an_empty_list_has_no_ports(void **state)
 
 static void a_range_may_have_all_ports_and_no_more(void **state)
 {
-	AUTO_FREE struct publish_port *ports = NULL;
+	AUTO_FREE struct port_mapping *ports = NULL;
 	struct err e;
 
 	(void)state;

@@ -134,14 +134,14 @@ static void lists_the_same_sockets_of_another_namespace(void **state)
 	assert_int_equal(n, 5 + 9 + 7);
 }
 
-static bool note_listener(const struct publish_port *, const struct listener *, void *found)
+static bool note_listener(const struct port_mapping *, const struct listener *, void *found)
 {
 	return *(bool *)found = true;
 }
 
 static bool is_ipv4_port_taken(uint8_t proto, uint16_t number)
 {
-	struct publish_port port = { .proto = proto, .host_port = number };
+	struct port_mapping port = { .proto = proto, .host_port = number };
 	bool found = false;
 
 	assert_int_equal(ip_parse("192.0.2.1", &port.host_ip), 0);

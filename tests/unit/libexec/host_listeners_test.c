@@ -68,13 +68,13 @@ static void a_user_owns_the_addresses_that_the_listener_covers(void **state)
 	(void)lab_nl(state);
 	free(lab_run("ip link set lo up"));
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-		struct publish_port ports[ARRAY_SIZE(asked)];
+		struct port_mapping ports[ARRAY_SIZE(asked)];
 		struct listened_port held[2 * ARRAY_SIZE(asked)];
 		char own[] = ".....", other[] = ".....";
 		const int fd = open_listener(&cases[i].program);
 
 		for (size_t k = 0; k < ARRAY_SIZE(asked); k++) {
-			ports[k] = (struct publish_port){ .proto = IPPROTO_TCP, .host_port = PORT };
+			ports[k] = (struct port_mapping){ .proto = IPPROTO_TCP, .host_port = PORT };
 			assert_int_equal(ip_parse(asked[k], &ports[k].host_ip), 0);
 			held[2 * k] = (struct listened_port){ .port = &ports[k], .uid = getuid() };
 			held[2 * k + 1] =

@@ -157,7 +157,7 @@ static void make_node(struct nl *nl)
 static void make_users(struct nl *nl)
 {
 	static const char names[][IFNAMSIZ] = { "br0" };
-	const struct publish_port ports[] = {
+	const struct port_mapping ports[] = {
 		{ IPPROTO_TCP, 8080, 80, { .family = AF_INET } },
 		{ IPPROTO_UDP, 5353, 53, { AF_INET, { 192, 0, 2, 1 } } },
 		{ IPPROTO_TCP, 8080, 80, { .family = AF_INET6 } },

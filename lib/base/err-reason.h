@@ -18,6 +18,18 @@ enum err_reason {
 	ERR_KERNEL_OPTION_MISSING, /* subject: the option, without CONFIG_ */
 	ERR_NEEDS_ROOT,		   /* root's privileges are needed, and the message says so */
 
+	/* These get other words at a terminal: host/base/everyday-messages.h. */
+	ERR_SUBNET_OVERLAPS,	      /* the details name the other network */
+	ERR_NETWORK_NEEDS_NETD,	      /* netd would create it, and its unit is not running */
+	ERR_NETWORK_IN_USE,	      /* subject: "NETWORK: CONTAINER, CONTAINER on NODE" */
+	ERR_UPDATE_UNKNOWN_TO_DOCKER, /* subject: the network, which Docker has created */
+	ERR_LAN_AS_CLIENT,	      /* subject: the entry's port and protocol, such as ":80" */
+	ERR_HOST_AS_CLIENT,	      /* an ingress list has the entry "host" */
+	ERR_JOIN_LACKS_ARGUMENT,      /* it has only one of the token and the address */
+	ERR_TOKEN_AS_ADDRESS,
+	ERR_ATTACH_EXTRA_ARGUMENT,
+	ERR_NO_UNINSTALL_COMMAND,
+
 	/* The part in which CHECK has found a difference. */
 	ERR_CHECK_ATTACHMENT,	 /* any part that has no reason of its own */
 	ERR_CHECK_HOST_LINK,	 /* a bridge, a gateway or another device of the host */

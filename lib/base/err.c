@@ -98,6 +98,7 @@ static void err_set(struct err *e, int errnum, int cni_code, const char *cause, 
 	e->subject[0] = '\0';
 	e->cause_len = 0;
 	e->details[0] = '\0';
+	e->interruption = INTERRUPTION_UNSET;
 	e->n_lines = 0;
 	set_error_message(e, cause, fmt, ap);
 }
@@ -170,10 +171,7 @@ int err_copy_message(struct err *e, int errnum, const struct err *from)
 {
 	const int r = err_msg(e, errnum, "%s", from->msg);
 
-	if (e)
-		e->cause_len = from->cause_len;
-
-	return err_set_reason_about(e, r, from->reason, from->subject);
+	return err_inherit(e, r, from);
 }
 
 int err_difference(struct err *e, enum err_reason reason, const char *fmt, ...)
@@ -242,27 +240,87 @@ void err_replace_subject(struct err *e, const char *text)
 
 /* ---- advice ---------------------------------------------------------------- */
 
-int err_advise(struct err *e, int r, const char *separator, const char *fmt, ...)
+__attribute__((format(printf, 3, 0))) static void
+append_advice(struct err *e, const char *separator, const char *fmt, va_list ap)
 {
 	char advice[4 * sizeof(e->msg)]; /* a long name in it is shortened later */
-	struct err old;
-	va_list ap;
+	const struct err old = *e;
 
-	if (!e)
-		return r;
-
-	old = *e;
 	snprintf(advice, sizeof(advice), "%s", err_get_advice(&old));
-	va_start(ap, fmt);
 	text_vappend(advice, sizeof(advice), separator, fmt, ap);
-	va_end(ap);
 	if (*err_get_advice(&old))
 		separator = old.msg + old.cause_len;
 	replace_message(e, "%.*s%.*s%s", err_measure_cause(&old), old.msg, ERR_SEPARATOR_LEN,
 			separator, advice);
 	err_mark_advice(e, advice);
+}
+
+int err_advise(struct err *e, int r, const char *separator, const char *fmt, ...)
+{
+	va_list ap;
+
+	if (!e)
+		return r;
+
+	va_start(ap, fmt);
+	append_advice(e, separator, fmt, ap);
+	va_end(ap);
 
 	return r;
+}
+
+int err_advise_interrupting(struct err *e, int r, enum interruption kind, const char *separator,
+			    const char *fmt, ...)
+{
+	va_list ap;
+
+	if (!e)
+		return r;
+
+	va_start(ap, fmt);
+	append_advice(e, separator, fmt, ap);
+	va_end(ap);
+	e->interruption = kind;
+
+	return r;
+}
+
+int err_wrap_with_advice(struct err *e, int r, const char *context, const char *advice)
+{
+	struct err inner;
+
+	if (!e)
+		return r;
+
+	inner = *e;
+	replace_message(e, "%s", context);
+	e->cause_len = 0;
+
+	return err_advise(e, r, ": ", "%s: %s", advice, inner.msg);
+}
+
+int err_append_text(struct err *e, int r, struct err_text text)
+{
+	if (e && text.cause) {
+		const struct err old = *e;
+
+		replace_message(e, "%s: %s", old.msg, text.cause);
+	}
+	if (text.advice)
+		return err_advise(e, r, ": ", "%s", text.advice);
+
+	return r;
+}
+
+int err_inherit(struct err *e, int r, const struct err *inner)
+{
+	if (!e)
+		return r;
+
+	err_mark_advice(e, err_get_advice(inner));
+	e->interruption = inner->interruption;
+
+	return err_set_reason_about(e, r, inner->reason, inner->subject);
 }
 
 void err_mark_advice(struct err *e, const char *advice)
@@ -325,7 +383,8 @@ void err_add_line(struct err *e, const struct err *line)
 	if (e)
 		append_line(e, line->msg,
 			    (struct err_line){ .cause_len = line->cause_len,
-					       .reason = line->reason });
+					       .reason = line->reason,
+					       .interruption = line->interruption });
 }
 
 void err_get_line(const struct err *e, size_t i, struct err *ret)
@@ -336,6 +395,7 @@ void err_get_line(const struct err *e, size_t i, struct err *ret)
 		.errnum = e->errnum,
 		.cni_code = e->cni_code,
 		.reason = line->reason,
+		.interruption = line->interruption,
 		.cause_len = line->cause_len,
 	};
 	replace_message(ret, "%.*s", line->len, e->details + line->start);

@@ -23,10 +23,12 @@
 #ifndef ERR_H
 #define ERR_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "lib/base/err-reason.h"
+#include "lib/base/interruption-kind.h"
 
 /* Codes of the CNI error object.  Source: CNI specification 1.1.0, section 5 "Error". */
 enum cni_code {
@@ -53,6 +55,7 @@ struct err_line {
 	uint16_t start, len; /* in the details */
 	uint16_t cause_len;  /* as in struct err */
 	enum err_reason reason;
+	enum interruption interruption;
 };
 
 struct err {
@@ -61,11 +64,22 @@ struct err {
 	char msg[768];	    /* one sentence, outermost context first */
 	char details[1024]; /* further human-readable text, may be empty */
 	enum err_reason reason;
-	char subject[256];  /* what the error is about, if its reason defines that; else empty */
+	char subject[512];  /* what the error is about, if its reason defines that; else empty */
 	uint16_t cause_len; /* the length of @msg without its advice; 0: it has no advice */
+	enum interruption interruption; /* by following the advice */
 	uint16_t n_lines;
 	struct err_line lines[ERR_MAX_LINES];
 };
+
+/* The constant end of a message, as a table or a parser has it.  Either part may be NULL. */
+struct err_text {
+	const char *cause, *advice;
+};
+
+static inline bool err_text_is_set(struct err_text text)
+{
+	return text.cause || text.advice;
+}
 
 /**
  * err_sys() - report a failed system call
@@ -120,6 +134,19 @@ void err_replace_subject(struct err *e, const char *text);
  */
 int err_advise(struct err *e, int r, const char *separator, const char *fmt, ...)
 	__attribute__((format(printf, 4, 5)));
+
+/* The same for a step that interrupts traffic in this @kind of way. */
+int err_advise_interrupting(struct err *e, int r, enum interruption kind, const char *separator,
+			    const char *fmt, ...) __attribute__((format(printf, 5, 6)));
+
+/* As err_wrap(), for "CONTEXT: ADVICE: OLD MESSAGE".  The old message counts as part of the advice. */
+int err_wrap_with_advice(struct err *e, int r, const char *context, const char *advice);
+
+/* Append each part of @text after ": " to the error that has just been reported.  Return: @r. */
+int err_append_text(struct err *e, int r, struct err_text text);
+
+/* Take the reason and the advice from @inner, with whose message that of @e ends.  Return: @r. */
+int err_inherit(struct err *e, int r, const struct err *inner);
 
 /* Declare @advice the next step, if the message already ends with a separator and @advice. */
 void err_mark_advice(struct err *e, const char *advice);

@@ -54,6 +54,7 @@ static void add_message(const struct err *e, json_t *obj)
 	(void)json_object_set_new(obj, "reason", json_string(err_reason_name(e->reason)));
 	set_unless_empty(obj, "subject", e->subject);
 	set_unless_empty(obj, "advice", err_get_advice(e));
+	interruption_set_in_json(obj, e->interruption);
 }
 
 /* Whether the text of the details tells all that is known about their lines. */
@@ -100,8 +101,10 @@ static int read_message(const json_t *obj, int code, struct err *e)
 	if (!*msg)
 		return err_cni(e, code, "error %d, with no message", code);
 	r = err_cni(e, code, "%s", msg);
-	if (e)
+	if (e) {
 		err_mark_advice(e, json_text(obj, "advice"));
+		e->interruption = interruption_from_json(obj);
+	}
 
 	return err_set_reason_about(e, r, err_reason_from_name(json_text(obj, "reason")),
 				    json_text(obj, "subject"));

@@ -350,18 +350,20 @@ int err_measure_cause(const struct err *e)
 /* Appends as much of @text as fits.  @line: its reason and advice. */
 static void append_line(struct err *e, const char *text, struct err_line line)
 {
-	struct err_line *last;
-	size_t end;
+	struct err_line *last = &e->lines[ERR_MAX_LINES - 1];
 
 	line.start = *e->details ? (uint16_t)(strlen(e->details) + ERR_SEPARATOR_LEN) : 0;
-	text_append(e->details, sizeof(e->details), "; ", "%s", text);
-	end = strlen(e->details);
-	if (end <= line.start)
+	if (!*text || line.start >= sizeof(e->details) - 1)
 		return;
-	if (e->n_lines < ERR_MAX_LINES)
-		e->lines[e->n_lines++] = line;
-	last = &e->lines[e->n_lines - 1];
-	last->len = (uint16_t)(end - last->start);
+	text_append(e->details, sizeof(e->details), "; ", "%s", text);
+	if (e->n_lines < ERR_MAX_LINES) {
+		last = &e->lines[e->n_lines++];
+		*last = line;
+	} else {
+		/* Otherwise @text would pass for that line's advice. */
+		last->cause_len = 0;
+	}
+	last->len = (uint16_t)(strlen(e->details) - last->start);
 }
 
 void err_detail(struct err *e, const char *fmt, ...)

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* err_reason_test - the reason and the advice of an error, within a process and between releases */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <errno.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/json.h"
+#include "lib/cni/cni.h"
+#include "lib/cni/error.h"
+#include "lib/compat/old-errors.h"
+
+/* Returns @e as another process receives it. */
+static struct err transmit(const struct err *e)
+{
+	AUTO_JSON json_t *obj = json_object();
+	struct err received;
+
+	cni_error_to_json(e, obj);
+	assert_true(cni_error_from_json(obj, &received) < 0);
+	assert_string_equal(received.msg, e->msg);
+	assert_string_equal(received.details, e->details);
+
+	return received;
+}
+
+static struct err receive_from_old_release(int code, const char *msg, const char *details)
+{
+	AUTO_JSON json_t *obj =
+		json_pack("{s:i, s:s, s:s}", "code", code, "msg", msg, "details", details);
+	struct err received;
+
+	assert_true(cni_error_from_json(obj, &received) < 0);
+	assert_string_equal(received.msg, msg);
+	assert_string_equal(received.details, details);
+
+	return received;
+}
+
+static void assert_difference(const struct err *e, size_t i, enum err_reason reason,
+			      const char *msg)
+{
+	struct err difference;
+
+	assert_true(cni_check_get_difference(e, i, &difference));
+	assert_int_equal(difference.reason, reason);
+	assert_string_equal(difference.msg, msg);
+}
+
+static void assert_repair_reports(const struct err *e, const char *want)
+{
+	AUTO_FREE char *text = cni_check_list_differences(e);
+
+	assert_string_equal(text, want);
+}
+
+static void every_reason_reaches_another_process_whatever_the_words(void **)
+{
+	for (enum err_reason reason = ERR_OTHER; reason < N_ERR_REASONS; reason++) {
+		struct err raised, e;
+		int r = err_msg(&raised, EEXIST, "it is taken by web");
+
+		assert_non_null(err_reason_name(reason));
+		r = err_set_reason_about(&raised, r, reason, "web");
+		r = err_advise(&raised, r, "; ", "stop %s", "web");
+		r = err_copy_message(&e, -r, &raised);
+		assert_int_equal(err_wrap(&e, r, "bridge"), -EEXIST);
+		e = transmit(&e);
+		assert_string_equal(e.msg, "bridge: it is taken by web; stop web");
+		assert_int_equal(e.reason, reason);
+		assert_string_equal(e.subject, "web");
+		assert_string_equal(err_get_advice(&e), "stop web");
+	}
+}
+
+static void a_new_error_inherits_nothing(void **)
+{
+	struct err e;
+
+	memset(&e, 1, sizeof(e));
+	(void)err_sys(&e, EIO, "%400s", "read");
+	assert_int_equal(e.reason, ERR_OTHER);
+	assert_string_equal(e.subject, "");
+	assert_string_equal(err_get_advice(&e), "");
+	assert_int_equal(e.n_lines, 0);
+}
+
+static void unknown_reasons_and_malformed_keys_are_ignored(void **)
+{
+	AUTO_JSON json_t *obj = json_pack("{s:s, s:s, s:s, s:i, s:s, s:s}", "msg",
+					  "it is taken by web", "reason", "of-a-later-release",
+					  "advice", "is not at the end of the message", "subject",
+					  7, "details", "more", "detailLines", "no array");
+	struct err e;
+
+	assert_int_equal(cni_error_from_json(obj, &e), -EINVAL);
+	assert_int_equal(e.reason, ERR_OTHER);
+	assert_string_equal(err_get_advice(&e), "");
+	assert_string_equal(e.details, "more");
+}
+
+static void each_difference_keeps_its_reason_and_advice(void **)
+{
+	struct err e = { 0 }, step;
+	int r = err_difference(&step, ERR_CHECK_LEASE, "three");
+
+	(void)cni_check_report_with_advice(&e, ERR_CHECK_NFTABLES, "repair it", "one; and a half");
+	(void)cni_check_report_mismatch(&e, ERR_CHECK_HOST_LINK, "two");
+	r = err_advise(&step, r, ": ", "renew it");
+	assert_int_equal(cni_check_merge_error(&e, err_wrap(&step, r, "ipam"), &step), -ESTALE);
+	e = transmit(&e);
+	assert_int_equal(e.reason, ERR_CHECK_NFTABLES);
+	assert_difference(&e, 0, ERR_CHECK_NFTABLES, "one; and a half: repair it");
+	assert_difference(&e, 1, ERR_CHECK_HOST_LINK, "two");
+	assert_difference(&e, 2, ERR_CHECK_LEASE, "ipam: three: renew it");
+	assert_false(cni_check_get_difference(&e, 3, &step));
+	assert_repair_reports(&e, "one; and a half; two; ipam: three");
+}
+
+/* The widths put the end of the buffer into a cause, a separator and advice. */
+static void more_differences_than_fit_are_cut_at_the_end(void **)
+{
+	for (int width = 1; width < 80; width++) {
+		struct err e = { 0 };
+
+		for (int i = 0; i < 200; i++)
+			(void)cni_check_report_with_advice(&e, ERR_CHECK_LEASE, "renew it", "%0*d",
+							   width, i);
+		assert_true(strlen(e.details) >= sizeof(e.details) - 1 - ERR_SEPARATOR_LEN);
+		assert_int_equal(transmit(&e).n_lines, e.n_lines);
+	}
+}
+
+static void failures_of_old_releases_are_recognised(void **)
+{
+	static const struct {
+		const char *msg;
+		enum err_reason reason;
+	} cases[] = {
+		{ "netd does not answer at /run/n.sock: Connection refused", ERR_NETD_AWAY },
+		{ "netd at /run/n.sock: it closed the connection", ERR_NETD_AWAY },
+		{ "netd at /run/n.sock: timed out waiting for a response", ERR_OTHER },
+		{ "heddle's agent at /run/a.sock: it closed the connection", ERR_OTHER },
+		{ "port 80/tcp of the host is taken by container a (network n)", ERR_PORT_TAKEN },
+		{ "network n not found in the cluster", ERR_NETWORK_NOT_IN_CLUSTER },
+		{ "cannot create the bridge cni0", ERR_OTHER },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+		assert_int_equal(receive_from_old_release(CNI_E_AGAIN, cases[i].msg, "a; b").reason,
+				 cases[i].reason);
+}
+
+static void the_holder_of_an_address_is_replaced_although_other_words_contain_it(void **)
+{
+	struct err e =
+		receive_from_old_release(CNI_E_INTERNAL,
+					 "10.0.0.2 of network a is leased to a; ask for another",
+					 "");
+
+	assert_int_equal(e.reason, ERR_ADDRESS_LEASED);
+	assert_string_equal(e.subject, "a");
+	err_replace_subject(&e, "web");
+	assert_string_equal(e.msg, "10.0.0.2 of network a is leased to web; ask for another");
+	assert_string_equal(err_get_advice(&e), "ask for another");
+}
+
+static void differences_of_old_releases_are_recognised(void **)
+{
+	const struct err e =
+		receive_from_old_release(CNI_E_CHECK, "the bridge b is down",
+					 "the bridge b is down; nftables table inet heddle is "
+					 "missing: heddle repair restores it; hv0 is down");
+	AUTO_FREE char *repaired = old_error_omit_repair_advice(e.details);
+
+	assert_difference(&e, 0, ERR_CHECK_HOST_LINK, "the bridge b is down");
+	assert_difference(&e, 1, ERR_CHECK_NFTABLES,
+			  "nftables table inet heddle is missing: heddle repair restores it");
+	assert_difference(&e, 2, ERR_CHECK_ATTACHMENT, "hv0 is down");
+	assert_string_equal(
+		repaired,
+		"the bridge b is down; nftables table inet heddle is missing; hv0 is down");
+	assert_repair_reports(&e, repaired);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(every_reason_reaches_another_process_whatever_the_words),
+		cmocka_unit_test(a_new_error_inherits_nothing),
+		cmocka_unit_test(unknown_reasons_and_malformed_keys_are_ignored),
+		cmocka_unit_test(each_difference_keeps_its_reason_and_advice),
+		cmocka_unit_test(more_differences_than_fit_are_cut_at_the_end),
+		cmocka_unit_test(failures_of_old_releases_are_recognised),
+		cmocka_unit_test(
+			the_holder_of_an_address_is_replaced_although_other_words_contain_it),
+		cmocka_unit_test(differences_of_old_releases_are_recognised),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -40,15 +40,15 @@ static void attach_request_clear(struct attach_request *rq)
 static int parse_dns_option(const struct command_option *o, const char *text, struct err *e)
 {
 	struct ip_addr ip;
+	int r;
 
 	if (strcmp(o->name, "dns") == 0 && ip_parse(text, &ip) < 0)
 		return err_msg(e, EINVAL, "--dns %s: must be an IP address", text);
 	if (strcmp(o->name, "dns-search") == 0 && strcmp(text, ".") != 0 &&
-	    !dns_name_is_valid(text))
-		return err_msg(
-			e, EINVAL,
-			"--dns-search %s: not a domain name; use '.' for an empty search list",
-			text);
+	    !dns_name_is_valid(text)) {
+		r = err_msg(e, EINVAL, "--dns-search %s: not a domain name", text);
+		return err_advise(e, r, "; ", "use '.' for an empty search list");
+	}
 	if (strcmp(o->name, "dns-option") == 0 && (!*text || text[strcspn(text, " \t\n")]))
 		return err_msg(e, EINVAL, "--dns-option '%s': expected one option, such as ndots:2",
 			       text);
@@ -72,18 +72,21 @@ static int describe_container(const struct attach_request *rq, const struct foun
 			      struct container *ret, struct err *e)
 {
 	const char *name = rq->name ?: found->name;
+	int r;
 
 	/* An `ip netns` name may contain characters that container names don't allow. */
-	if (!name && !strchr(rq->target, '/') && !netns_target_is_pid(rq->target))
-		return err_msg(e, EINVAL,
-			       "%s is not a valid container name (allowed: a-z, A-Z, 0-9, '_', "
-			       "'.', '-'): choose one with --name",
-			       rq->target);
-	if (!name)
-		return err_msg(e, EINVAL,
-			       "%s has no name in `ip netns`, and a container needs one: give it "
-			       "one with --name",
-			       rq->target);
+	if (!name && !strchr(rq->target, '/') && !netns_target_is_pid(rq->target)) {
+		r = err_msg(
+			e, EINVAL,
+			"%s is not a valid container name (allowed: a-z, A-Z, 0-9, '_', '.', '-')",
+			rq->target);
+		return err_advise(e, r, ": ", "choose one with --name");
+	}
+	if (!name) {
+		r = err_msg(e, EINVAL, "%s has no name in `ip netns`, and a container needs one",
+			    rq->target);
+		return err_advise(e, r, ": ", "give it one with --name");
+	}
 	container_prepare_attach(found, ret);
 	ret->name = name;
 	if (found->is_bare_netns)
@@ -95,12 +98,16 @@ static int describe_container(const struct attach_request *rq, const struct foun
 static int check_resolv_conf_possible(const struct attach_request *rq,
 				      const struct found_container *found, struct err *e)
 {
+	int r;
+
 	/* The path /etc/netns/NAME/resolv.conf needs a named namespace. */
-	if (!found->is_bare_netns || !found->netns.name)
-		return err_msg(e, EINVAL,
-			       "%s has no name in `ip netns`, so no resolv.conf can be written for "
-			       "it: leave out --resolv-conf, --dns, --dns-search and --dns-option",
-			       rq->target);
+	if (!found->is_bare_netns || !found->netns.name) {
+		r = err_msg(e, EINVAL,
+			    "%s has no name in `ip netns`, so no resolv.conf can be written for it",
+			    rq->target);
+		return err_advise(e, r, ": ",
+				  "leave out --resolv-conf, --dns, --dns-search and --dns-option");
+	}
 
 	return resolv_file_check_writable(found->netns.name, e);
 }
@@ -235,6 +242,8 @@ static int request_rootless_attachment(const struct container *c, const struct e
 static int reject_root_only_options(const struct attach_request *rq,
 				    const struct container_request *request, struct err *e)
 {
+	int r;
+
 	for (size_t i = 0; i < request->networks->count; i++)
 		if (request->networks->items[i].mac ||
 		    request->networks->items[i].docker_link_aliases.count > 0)
@@ -249,10 +258,10 @@ static int reject_root_only_options(const struct attach_request *rq,
 				request->ports[i].container_port);
 	if (rq->force)
 		return err_msg(e, EPERM, "--force: only root can publish ports that are in use");
-	if (rq->resolv.is_requested)
-		return err_msg(e, EPERM,
-			       "only root can write to /etc/netns: leave out --resolv-conf and the "
-			       "--dns options");
+	if (rq->resolv.is_requested) {
+		r = err_msg(e, EPERM, "only root can write to /etc/netns");
+		return err_advise(e, r, ": ", "leave out --resolv-conf and the --dns options");
+	}
 
 	return 0;
 }
@@ -365,8 +374,8 @@ static int attach_container_rootless(const struct host_conf *host_conf, struct a
 	if (r == 0) {
 		row = json_object_get(json_array_get(rows, 0), "Result");
 		if (resolv_conf_append_rootless(t->path, json_object_get(row, "dns"), &why) < 0)
-			notice_warn("%s cannot resolve other containers' names: %s", c.name,
-				    why.msg);
+			notice_warn_failure(&why, "%s cannot resolve other containers' names",
+					    c.name);
 		return table_print(columns, ARRAY_SIZE(columns), rows, &rq->style, e);
 	}
 	undo_rootless_attachments(c.id, rows);
@@ -403,6 +412,7 @@ int command_attach(const struct host_conf *host_conf, struct command_line *line,
 		{ 0 },
 	};
 
+	line->extra_argument_reason = ERR_ATTACH_EXTRA_ARGUMENT;
 	command_parse_args(
 		line, options, "TARGET",
 		"Attach a network namespace to networks; if one fails, none is attached. "

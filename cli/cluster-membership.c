@@ -137,7 +137,7 @@ static int cmd_cluster_init(const struct host_conf *host_conf, struct command_li
 		  "Connect the nodes through a WireGuard tunnel, which works behind NAT",
 		  .flag = &tunnel },
 		{ "advertise-addr", 0, "ADDRESS",
-		  .unsupported_reason = "set advertise in /etc/heddle/netd.conf instead" },
+		  .unsupported_reason = { "set advertise in /etc/heddle/netd.conf instead" } },
 		{ 0 },
 	};
 	struct err why = { 0 };
@@ -164,7 +164,8 @@ static int cmd_cluster_init(const struct host_conf *host_conf, struct command_li
 		puts("To add a host, get a token with heddle token create.");
 	else if (netd_request_send(host_conf, "token.create", json_object(), NETD_REQUEST_MS,
 				   &token, &why) < 0)
-		notice_warn("cannot create a join token: %s; run heddle token create", why.msg);
+		notice_advise(xasprintf("cannot create a join token: %s", why.msg), "; ",
+			      "run heddle token create");
 	else
 		cluster_print_join_hint(host_conf, token);
 
@@ -192,9 +193,11 @@ static int resolve_member_address(const char *host_port, json_t *addresses, stru
 		return 0;
 	}
 	/* A token is a secret, which must reach neither a name server nor a log. */
-	if (strstr(host_port, "heddle-join-"))
-		return err_msg(e, ENOENT, "join: heddle-join-1-... has no address: %s",
-			       gai_strerror(EAI_NONAME));
+	if (strstr(host_port, "heddle-join-")) {
+		r = err_msg(e, ENOENT, "join: heddle-join-1-... has no address: %s",
+			    gai_strerror(EAI_NONAME));
+		return err_set_reason(e, r, ERR_TOKEN_AS_ADDRESS);
+	}
 	r = getaddrinfo(host, NULL, &hints, &found);
 	if (r != 0)
 		return err_msg(e, ENOENT, "join: %s has no address: %s", host, gai_strerror(r));
@@ -211,6 +214,15 @@ static int resolve_member_address(const char *host_port, json_t *addresses, stru
 	return 0;
 }
 
+static void exit_for_missing_address(const struct command_line *line)
+{
+	struct err e;
+
+	(void)err_msg(&e, EINVAL, "missing argument ADDRESS");
+	e.reason = ERR_JOIN_LACKS_ARGUMENT;
+	command_exit_usage_error(line, &e);
+}
+
 static int cmd_cluster_join(const struct host_conf *host_conf, struct command_line *line,
 			    struct err *e)
 {
@@ -219,7 +231,8 @@ static int cmd_cluster_join(const struct host_conf *host_conf, struct command_li
 		{ "name", 0, "NAME", "Name of this node (the host name, or name in netd.conf)",
 		  .text = &name },
 		{ "token", 0, "TOKEN",
-		  .unsupported_reason = "run heddle cluster join - ADDRESS, and enter the token" },
+		  .unsupported_reason = { .advice = "run heddle cluster join - ADDRESS, and enter "
+						    "the token" } },
 		{ 0 },
 	};
 	AUTO_JSON json_t *addresses = json_array(), *status = NULL;
@@ -238,7 +251,7 @@ static int cmd_cluster_join(const struct host_conf *host_conf, struct command_li
 	prompts = line->argc == 1;
 	if (prompts && (!isatty(STDIN_FILENO) || strcmp(line->argv[0], "-") == 0 ||
 			strchr(line->argv[0], '/') || strstr(line->argv[0], "heddle-join-")))
-		command_exit_usage(line, "missing argument ADDRESS");
+		exit_for_missing_address(line);
 	for (int i = prompts ? 0 : 1; r == 0 && i < line->argc; i++)
 		r = resolve_member_address(line->argv[i], addresses, e);
 	if (r < 0)
@@ -253,7 +266,7 @@ static int cmd_cluster_join(const struct host_conf *host_conf, struct command_li
 	if (r < 0)
 		return r;
 	if (r > 0)
-		notice_warn_text(e->msg);
+		notice_warn_error(e);
 	r = netd_request_send(host_conf, "status", json_object(), NETD_REQUEST_MS, &status, e);
 	if (r < 0)
 		return r;
@@ -303,7 +316,7 @@ int command_cluster_leave(const struct host_conf *host_conf, struct command_line
 	if (r < 0)
 		return r;
 	if (json_object_get(reply, "warning"))
-		notice_warn("%s", json_text(reply, "warning"));
+		notice_warn_text(json_text(reply, "warning"), json_text(reply, "advice"));
 	command_report_at_terminal(line, "This host has left the cluster.");
 	endpoints = json_integer_value(
 		json_object_get(json_object_get(old_status, "networks"), "endpoints"));

@@ -7,8 +7,18 @@
 #include "host/inventory/container-view.h"
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
+
+void disconnect_add_warning(struct disconnect_warnings *list, const struct err *warning)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (strcmp(list->items[i].msg, warning->msg) == 0)
+			return;
+	list->items = xreallocarray(list->items, list->count + 1, sizeof(*list->items));
+	list->items[list->count++] = *warning;
+}
 
 /* Docker publishes the ports again on another network.  Other engines give them to each one. */
 static bool takes_over_ports(const struct view_attachment *a, const struct view_attachment *from,
@@ -23,11 +33,13 @@ static bool takes_over_ports(const struct view_attachment *a, const struct view_
 
 static void list_closed_ports(const struct container_view *view,
 			      const struct inventory_endpoint *ep,
-			      const struct strlist *networks_to_leave, struct strlist *ret)
+			      const struct strlist *networks_to_leave,
+			      struct disconnect_warnings *ret)
 {
 	for (const struct view_attachment *a = view->attachments;
 	     a < view->attachments + view->n_attachments; a++) {
-		AUTO_FREE char *ports = NULL, *text = NULL;
+		AUTO_FREE char *ports = NULL;
+		struct err warning;
 		bool stays_open = false;
 
 		if (!strlist_has(networks_to_leave, a->network) || a->is_internal ||
@@ -40,17 +52,18 @@ static void list_closed_ports(const struct container_view *view,
 		if (stays_open)
 			continue;
 		ports = view_format_ports(a->ports);
-		text = xasprintf("closed %s of container %s, which only network %s published",
-				 ports, ep->display_name, a->network);
-		strlist_add(ret, text);
+		(void)err_msg(&warning, ENOTCONN,
+			      "closed %s of container %s, which only network %s published", ports,
+			      ep->display_name, a->network);
+		disconnect_add_warning(ret, &warning);
 	}
 }
 
 /* heddle cannot rewrite a file that the engine or a hook has mounted.  Docker has its own resolver. */
 static void list_lost_dns(const struct container_view *view, const struct inventory_endpoint *ep,
-			  const struct strlist *networks_to_leave, struct strlist *ret)
+			  const struct strlist *networks_to_leave, struct disconnect_warnings *ret)
 {
-	AUTO_FREE char *text = NULL;
+	struct err warning;
 	bool keeps_a_network = false;
 
 	if (!view->dns_attachment || ep->engine_container_id ||
@@ -64,16 +77,18 @@ static void list_lost_dns(const struct container_view *view, const struct invent
 			return;
 		keeps_a_network = true;
 	}
-	text = xasprintf("container %s has left its last network with heddle's DNS: if its "
-			 "/etc/resolv.conf lists no other server, connect it to such a network",
-			 ep->display_name);
+	(void)err_msg(&warning, ENOTCONN,
+		      "container %s has left its last network with heddle's DNS", ep->display_name);
+	(void)err_advise(
+		&warning, 0, ": ",
+		"if its /etc/resolv.conf lists no other server, connect it to such a network");
 	if (keeps_a_network)
-		strlist_add(ret, text);
+		disconnect_add_warning(ret, &warning);
 }
 
 void disconnect_list_losses(const struct host_conf *host_conf, const struct store *store,
 			    const struct cache *c, const struct strlist *networks,
-			    struct strlist *ret)
+			    struct disconnect_warnings *ret)
 {
 	AUTO(inventory_clear_attachments) struct attachment_inventory inv = { 0 };
 	AUTO(container_view_clear) struct container_view view = { 0 };

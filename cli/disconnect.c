@@ -27,7 +27,7 @@ struct disconnection {
 	struct found_container found;
 	struct strlist networks; /* the request's, by their names */
 	struct detach_request selection;
-	struct strlist warnings;       /* printed after a success */
+	struct disconnect_warnings warnings;
 	bool dockerd_has_disconnected; /* dockerd has disconnected an endpoint */
 };
 
@@ -35,7 +35,7 @@ static void disconnection_clear(struct disconnection *d)
 {
 	found_container_clear(&d->found);
 	strlist_clear(&d->networks);
-	strlist_clear(&d->warnings);
+	free(d->warnings.items);
 }
 
 /* ---- what is to go ------------------------------------------------------------------- */
@@ -115,33 +115,40 @@ static size_t count_selected(const struct disconnection *d, const char *network)
 static int owners_network_error(const struct disconnection *d, const char *network, struct err *e)
 {
 	AUTO_FREE char *command = engine_advice_format_disconnect(d->store, &d->found, network);
+	int r;
 
 	if (!command)
 		command = xasprintf("heddle network disconnect %s %.12s", network,
 				    d->found.netns_owner_id);
 
-	return err_msg(
-		e, EPERM,
-		"container %s uses the network namespace of %s, which its engine has "
-		"connected to network %s; to disconnect all containers that share it, run `%s`",
-		d->request->container, d->found.netns_owner_name, network, command);
+	r = err_msg(e, EPERM,
+		    "container %s uses the network namespace of %s, which its engine has connected "
+		    "to network %s",
+		    d->request->container, d->found.netns_owner_name, network);
+
+	return err_advise(e, r, "; ", "to disconnect all containers that share it, run `%s`",
+			  command);
 }
 
 /* For an attachment of the container's namespace that was made for another container. */
 static int shared_attachment_error(const struct disconnection *d, const struct cache_entry *entry,
 				   struct err *e)
 {
+	int r;
+
 	if (d->found.netns_owner_id &&
 	    (cache_entry_is_engine_owned(entry) || cache_entry_is_uncached(entry)))
 		return owners_network_error(d, entry->network, e);
 
-	return err_msg(
-		e, EPERM,
-		"container %s shares its network namespace with %s, which is attached to network "
-		"%s; "
+	r = err_msg(e, EPERM,
+		    "container %s shares its network namespace with %s, which is attached to "
+		    "network %s",
+		    d->request->container, container_name(entry), entry->network);
+
+	return err_advise(
+		e, r, "; ",
 		"to detach all containers that share it, run `heddle detach --network %s %s`",
-		d->request->container, container_name(entry), entry->network, entry->network,
-		d->request->container);
+		entry->network, d->request->container);
 }
 
 static int unattached_error(const struct disconnection *d, struct err *e)
@@ -163,13 +170,13 @@ static int check_selection(const struct disconnection *d, struct err *e)
 	const struct cache *attachments = &d->found.attachments;
 	const char *container = d->request->container;
 	const struct network *net;
+	int r;
 
 	if (attachments->count == 0)
 		return unattached_error(d, e);
 	for (size_t i = 0; i < d->networks.count; i++) {
 		const char *network = d->networks.items[i];
-		int r = 0;
-
+		r = 0;
 		if (count_selected(d, network) > 0)
 			continue;
 		if (d->found.netns_owner_id && find_on_network(attachments, network))
@@ -186,11 +193,14 @@ static int check_selection(const struct disconnection *d, struct err *e)
 	if (d->found.netns_owner_id || !cache_entry_is_engine_owned(&attachments->entries[0]))
 		return shared_attachment_error(d, &attachments->entries[0], e);
 
-	return err_msg(e, EPERM,
-		       "container %s was attached by its engine, which detaches it when it stops: "
-		       "use `heddle network disconnect %s %s` for one network, or --all to detach "
-		       "it from all now",
-		       container, attachments->entries[0].network, container);
+	r = err_msg(e, EPERM,
+		    "container %s was attached by its engine, which detaches it when it stops",
+		    container);
+
+	return err_advise(e, r, ": ",
+			  "use `heddle network disconnect %s %s` for one network, or --all to "
+			  "detach it from all now",
+			  attachments->entries[0].network, container);
 }
 
 /* ---- before the lock ----------------------------------------------------------------- */
@@ -207,7 +217,7 @@ static void drain_selected(const struct disconnection *d)
 		    service_drain_on_network(d->host_conf, entry->container_id, entry->network,
 					     d->request->drain_timeout_s, &e) < 0 &&
 		    e.cni_code != CNI_E_UNKNOWN)
-			notice_warn("%s", e.msg);
+			notice_warn_error(&e);
 	}
 }
 
@@ -233,10 +243,10 @@ static bool is_dead(const struct cache_entry *entry)
 
 static void add_engine_warning(struct disconnection *d, const struct cache_entry *entry)
 {
-	AUTO_FREE char *text = engine_advice_format_detached(d->store, &d->found, entry);
+	struct err warning;
 
-	if (!strlist_has(&d->warnings, text))
-		strlist_add(&d->warnings, text);
+	engine_advice_describe_detached(d->store, &d->found, entry, &warning);
+	disconnect_add_warning(&d->warnings, &warning);
 }
 
 /* Return: 0, also if the endpoint is to be detached without dockerd; or a negative errno. */
@@ -256,7 +266,7 @@ static int hand_to_dockerd(struct disconnection *d, const struct cache_entry *en
 		err_detail(e, "with -f, heddle disconnects it without dockerd");
 		return r;
 	}
-	notice_warn("%s", e->msg);
+	notice_warn_error(e);
 	add_engine_warning(d, entry);
 
 	return 0;
@@ -292,7 +302,7 @@ static void list_owners_networks(struct disconnection *d)
 		if (detach_selects_entry(&d->selection, entry))
 			continue;
 		(void)shared_attachment_error(d, entry, &why);
-		strlist_add(&d->warnings, why.msg);
+		disconnect_add_warning(&d->warnings, &why);
 	}
 }
 
@@ -355,7 +365,7 @@ int disconnect_container(const struct host_conf *host_conf, const struct store *
 			r = detach_locally(&d, e);
 	}
 	for (size_t i = 0; r == 0 && i < d.warnings.count; i++)
-		notice_warn("%s", d.warnings.items[i]);
+		notice_warn_error(&d.warnings.items[i]);
 
 	return r;
 }

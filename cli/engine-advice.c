@@ -12,6 +12,7 @@
 #include "host/networks/ownership.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
@@ -91,23 +92,25 @@ static bool is_connected_by_engine(const struct found_container *found, const ch
 	return false;
 }
 
-/* Return: owned by the caller; "" if the engine cannot connect @net. */
-static char *format_alternative(const struct store *store, const struct found_container *found,
-				const struct network *net)
+/* Warns of @problem, and says how the engine can connect @net instead, if it can. */
+static void warn_with_alternative(const struct store *store, const struct found_container *found,
+				  const struct network *net, const char *problem)
 {
-	AUTO_FREE char *command = NULL;
-
 	if (!get_engine_title(found) || net->origin == NETWORK_BUILTIN ||
 	    is_connected_by_engine(found, net->name) ||
-	    (is_run_by(found, "docker") && !docker_mirror_is_possible(net)))
-		return xstrdup("");
-	if (found->has_network_mode_none)
-		return xasprintf("; `%s network connect` refuses a container with --network none, "
-				 "so run it with --network %s instead",
-				 found->engine_command, net->name);
-	command = format_command(store, found, "connect", net->name);
+	    (is_run_by(found, "docker") && !docker_mirror_is_possible(net))) {
+		notice_warn("%s", problem);
+	} else if (found->has_network_mode_none) {
+		notice_advise(xstrdup(problem), "; ",
+			      "`%s network connect` refuses a container with --network none, so "
+			      "run it with --network %s instead",
+			      found->engine_command, net->name);
+	} else {
+		AUTO_FREE char *command = format_command(store, found, "connect", net->name);
 
-	return xasprintf("; to avoid that, detach it and run `%s`", command);
+		notice_advise(xstrdup(problem), "; ", "to avoid that, detach it and run `%s`",
+			      command);
+	}
 }
 
 void engine_advice_warn_attached(const struct store *store, const struct found_container *found,
@@ -119,7 +122,7 @@ void engine_advice_warn_attached(const struct store *store, const struct found_c
 	json_array_foreach(found->engine_command ? rows : NULL, i, row) {
 		const struct network *net = store_network_by_name(store, json_text(row, "Network"));
 		const char *ifname = json_text(row, "Interface");
-		AUTO_FREE char *alternative = NULL;
+		AUTO_FREE char *problem = NULL;
 		char effects[512] = "";
 
 		if (!net)
@@ -143,10 +146,10 @@ void engine_advice_warn_attached(const struct store *store, const struct found_c
 				    ifname);
 		if (!*effects)
 			continue;
-		alternative = format_alternative(store, found, net);
-		notice_warn("%s does not know that container %s is on network %s, so %s%s",
-			    get_engine_title(found) ?: found->engine_command, found->name,
-			    net->name, effects, alternative);
+		problem = xasprintf("%s does not know that container %s is on network %s, so %s",
+				    get_engine_title(found) ?: found->engine_command, found->name,
+				    net->name, effects);
+		warn_with_alternative(store, found, net, problem);
 	}
 }
 
@@ -158,22 +161,24 @@ char *engine_advice_format_disconnect(const struct store *store,
 	return get_engine_title(found) ? format_command(store, found, "disconnect", network) : NULL;
 }
 
-char *engine_advice_format_detached(const struct store *store, const struct found_container *found,
-				    const struct cache_entry *entry)
+void engine_advice_describe_detached(const struct store *store, const struct found_container *found,
+				     const struct cache_entry *entry, struct err *ret)
 {
 	AUTO_FREE char *command = engine_advice_format_disconnect(store, found, entry->network);
 	const bool has_ports = json_array_size(cache_entry_port_mappings(entry)) > 0;
 
-	if (!command)
-		return xasprintf(
-			"the engine of container %s does not know that it has left network "
-			"%s, and attaches it again at the next start unless the container's "
-			"configuration is changed",
-			found->name, entry->network);
-
-	return xasprintf(
-		"%s still lists network %s for container %s, %sand connects it again at the "
-		"next start; to disconnect it permanently, run `%s`",
-		get_engine_title(found), entry->network, found->name,
-		has_ports ? "may still accept connections at its host ports, " : "", command);
+	if (!command) {
+		(void)err_msg(ret, ESTALE,
+			      "the engine of container %s does not know that it has left network "
+			      "%s, and attaches it again at the next start unless the container's "
+			      "configuration is changed",
+			      found->name, entry->network);
+	} else {
+		(void)err_msg(ret, ESTALE,
+			      "%s still lists network %s for container %s, %sand connects it again "
+			      "at the next start",
+			      get_engine_title(found), entry->network, found->name,
+			      has_ports ? "may still accept connections at its host ports, " : "");
+		(void)err_advise(ret, 0, "; ", "to disconnect it permanently, run `%s`", command);
+	}
 }

@@ -7,6 +7,7 @@
 
 struct cache_entry;
 struct endpoint_specs;
+struct err;
 struct found_container;
 struct store;
 
@@ -24,8 +25,8 @@ void engine_advice_warn_attached(const struct store *store, const struct found_c
 char *engine_advice_format_disconnect(const struct store *store,
 				      const struct found_container *found, const char *network);
 
-/* The warning for the removal of @entry, which the engine has requested.  Return: owned by the caller. */
-char *engine_advice_format_detached(const struct store *store, const struct found_container *found,
-				    const struct cache_entry *entry);
+/* Sets @ret to the warning for the removal of @entry, which the engine has requested. */
+void engine_advice_describe_detached(const struct store *store, const struct found_container *found,
+				     const struct cache_entry *entry, struct err *ret);
 
 #endif

@@ -10,7 +10,9 @@
 #include "host/inventory/network-json.h"
 #include "host/why/engine-networks.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/ip.h"
+#include "lib/base/memory.h"
 #include "lib/cni/container-name.h"
 #include "lib/kernel/netns.h"
 #include "lib/names/zone-file.h"
@@ -62,10 +64,16 @@ static json_t *map_addresses_to_names(const json_t *containers)
 			add_remote_dns_names(network, names);
 		(void)json_object_set_new(networks, network, json_true());
 	}
-	if (n_unreadable > 0)
-		notice_warn("the connections of %u containers are not listed, as this user may "
-			    "not enter their namespaces: %s",
-			    n_unreadable, netns_permission_advice());
+	if (n_unreadable > 0) {
+		AUTO_FREE char *problem = xasprintf(
+			"the connections of %u containers are not listed, as this user may "
+			"not enter their namespaces",
+			n_unreadable);
+		struct err warning;
+
+		(void)netns_report_no_permission(problem, &warning);
+		notice_warn_error(&warning);
+	}
 
 	return names;
 }

@@ -83,11 +83,11 @@ static int connect_container(const struct host_conf *host_conf, const struct sto
 		return store_hint_not_a_container(store, ref, e);
 	if (r < 0)
 		return r;
-	if (!found.id)
-		return err_msg(e, ENOENT,
-			       "%s has no name in `ip netns`, and a container needs one: attach it "
-			       "with `heddle attach --name NAME`",
-			       ref);
+	if (!found.id) {
+		r = err_msg(e, ENOENT, "%s has no name in `ip netns`, and a container needs one",
+			    ref);
+		return err_advise(e, r, ": ", "attach it with `heddle attach --name NAME`");
+	}
 	if (!found.netns_owner_id && container_find_docker_endpoint(&found))
 		return connect_through_dockerd(store, &found, spec, e);
 	container_prepare_attach(&found, &c);
@@ -119,9 +119,9 @@ int command_network_connect(const struct host_conf *host_conf, struct command_li
 		{ "ip6", 0, "ADDRESS", "IPv6 address", .parse = endpoint_spec_parse_option,
 		  .dest = &spec },
 		{ "link", 0, "CONTAINER", "Refused: legacy Docker links are not supported",
-		  .unsupported_reason = "containers of one network reach each other anyway" },
+		  .unsupported_reason = { "containers of one network reach each other anyway" } },
 		{ "link-local-ip", 0, "ADDRESS", "Refused",
-		  .unsupported_reason = "the kernel assigns link-local addresses" },
+		  .unsupported_reason = { "the kernel assigns link-local addresses" } },
 		{ "mac-address", 0, "ADDRESS", "MAC address", .parse = endpoint_spec_parse_option,
 		  .dest = &spec },
 		{ 0 },

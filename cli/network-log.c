@@ -122,9 +122,10 @@ static void resolve_container(const struct host_conf *host_conf, const struct st
 			strlist_add(&v->ids, id);
 	}
 	if (v->ids.count == 0)
-		notice_warn("--container %s matches no container of this host, and no line in the "
-			    "log of network %s: heddle ps lists the containers",
-			    v->container, v->network);
+		notice_advise(xasprintf("--container %s matches no container of this host, and no "
+					"line in the log of network %s",
+					v->container, v->network),
+			      ": ", "heddle ps lists the containers");
 }
 
 /* ---- lines ----------------------------------------------------------------- */
@@ -269,21 +270,26 @@ static void print_loss(struct log_view *v, enum allow_log_loss_kind kind, json_t
 static void warn_of_missing_connections(struct log_view *v)
 {
 	const struct allow_log_source *source = &v->log.header.logger_state;
-	const char *why = NULL;
+	struct err_text why = { 0 };
 
 	if (allow_logger_is_dead(&v->log))
-		why = "heddle-log is not running; heddle repair starts it";
+		why = (struct err_text){ "heddle-log is not running", "heddle repair starts it" };
 	else if (source->heartbeat_us && allow_logger_is_stuck())
-		why = "heddle-log does not respond; kill it, and run heddle repair";
+		why = (struct err_text){ "heddle-log does not respond",
+					 "kill it, and run heddle repair" };
 	else if (source->heartbeat_us && !source->nflog_group)
-		why = "the kernel lacks NFLOG, or other programs have its groups; heddle network "
-		      "inspect shows the refused ones";
+		why = (struct err_text){
+			"the kernel lacks NFLOG, or other programs have its groups",
+			"heddle network inspect shows the refused ones"
+		};
 	else if (source->heartbeat_us && source->gapless_since_us == INT64_MAX)
-		why = "heddle-log did not respond when the rules were loaded; run heddle repair";
-	if (why && !v->has_warned_not_logging)
-		notice_warn("the connections of network %s are not being logged: %s", v->network,
-			    why);
-	v->has_warned_not_logging = why;
+		why = (struct err_text){ "heddle-log did not respond when the rules were loaded",
+					 "run heddle repair" };
+	if (why.cause && !v->has_warned_not_logging)
+		notice_advise(xasprintf("the connections of network %s are not being logged: %s",
+					v->network, why.cause),
+			      "; ", "%s", why.advice);
+	v->has_warned_not_logging = why.cause;
 }
 
 /* Return: 1; 0 if the network has no log; or a negative errno. */
@@ -362,10 +368,12 @@ int command_network_log(const struct host_conf *host_conf, struct command_line *
 	int lookup_result, r;
 
 	parse_log_options(line, &v);
-	if (geteuid() != 0)
-		return err_msg(e, EACCES,
-			       "only root can read a network's log, which has the names that "
-			       "containers look up: use sudo");
+	if (geteuid() != 0) {
+		r = err_msg(e, EACCES,
+			    "only root can read a network's log, which has the names that "
+			    "containers look up");
+		return err_advise(e, r, ": ", "use sudo");
+	}
 	r = store_load(host_conf, NULL, &s, e);
 	if (r < 0)
 		return r;
@@ -380,12 +388,14 @@ int command_network_log(const struct host_conf *host_conf, struct command_line *
 		*e = lookup_error;
 		return lookup_result;
 	}
-	if (r == 0 && !has_list(net))
-		return err_msg(e, ENOENT,
-			       "network %s has no log, because it has no allow-list; to log its "
-			       "connections without refusing any: heddle network update "
-			       "--allow-egress none -o allow-mode=audit %s",
-			       v.network, v.network);
+	if (r == 0 && !has_list(net)) {
+		r = err_msg(e, ENOENT, "network %s has no log, because it has no allow-list",
+			    v.network);
+		return err_advise(e, r, "; ",
+				  "to log its connections without refusing any: heddle network "
+				  "update --allow-egress none -o allow-mode=audit %s",
+				  v.network);
+	}
 	if (r == 0)
 		notice_warn(
 			"network %s has no log on this host: it gets one when a container starts, "
@@ -410,8 +420,11 @@ void network_log_warn_of_audit_without_list(const struct network *net)
 	(void)allow_list_parse(o.egress_allow_list ?: "all", ALLOW_EGRESS, &egress, NULL);
 	(void)allow_list_parse(o.ingress_allow_list ?: "all", ALLOW_INGRESS, &ingress, NULL);
 	if (!egress.restricts_traffic && !ingress.restricts_traffic)
-		notice_warn(
-			"network %s has no allow-list, so audit mode records nothing; to record "
-			"all outbound connections: heddle network update --allow-egress %s %s",
-			net->name, net->has_dns ? "none" : "dns", net->name);
+		notice_advise(
+			xasprintf("network %s has no allow-list, so audit mode records nothing",
+				  net->name),
+			"; ",
+			"to record all outbound connections: heddle network update --allow-egress "
+			"%s %s",
+			net->has_dns ? "none" : "dns", net->name);
 }

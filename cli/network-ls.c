@@ -38,7 +38,7 @@ static bool add_user_allowed_column(const struct host_conf *host_conf, const str
 	if (!users_daemon_is_needed(host_conf) || !users_daemon_is_available())
 		return false;
 	if (users_daemon_call("networks", json_object(), -1, &allowed, &e) < 0)
-		notice_warn_text(e.msg);
+		notice_warn_error(&e);
 	json_array_foreach(rows, i, row) {
 		const struct network *stored = store_network_by_name(s, json_text(row, "Name"));
 

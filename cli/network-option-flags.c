@@ -16,14 +16,19 @@
 int network_flag_check_utf8(const char *text, struct err *e)
 {
 	AUTO_JSON json_t *is_utf8 = json_string(text);
+	int r;
 
 	if (is_utf8)
 		return 0;
 	/* These come from a file, whose text would hide the cause. */
-	if (strstr(text, "\xff\xfe") || strstr(text, "\xfe\xff"))
-		return err_msg(e, EINVAL, "an argument is UTF-16: save its file as UTF-8");
-	if (strpbrk(text, "\r\n#"))
-		return err_msg(e, EINVAL, "an argument is not UTF-8: save its file as UTF-8");
+	if (strstr(text, "\xff\xfe") || strstr(text, "\xfe\xff")) {
+		r = err_msg(e, EINVAL, "an argument is UTF-16");
+		return err_advise(e, r, ": ", "save its file as UTF-8");
+	}
+	if (strpbrk(text, "\r\n#")) {
+		r = err_msg(e, EINVAL, "an argument is not UTF-8");
+		return err_advise(e, r, ": ", "save its file as UTF-8");
+	}
 
 	return err_msg(e, EINVAL, "\"%s\" is not UTF-8", text);
 }
@@ -52,9 +57,9 @@ static void warn_if_file_name(const struct command_option *o, const char *text)
 
 	if (strcmp(o->value_name, "LIST") == 0 && strchr(text, '.') && stat(text, &st) == 0 &&
 	    S_ISREG(st.st_mode))
-		notice_warn("--%s takes entries, and does not read the file %s: for that, write "
-			    "--%s \"$(cat %s)\"",
-			    o->name, text, o->name, text);
+		notice_advise(xasprintf("--%s takes entries, and does not read the file %s",
+					o->name, text),
+			      ": ", "for that, write --%s \"$(cat %s)\"", o->name, text);
 }
 
 /* The flag has the option's name.  If it is repeated, its values are joined. */
@@ -101,8 +106,9 @@ const struct command_option network_option_flags[] = {
 	  .parse = parse_list_flag },
 	{ "dns-servers", 0, "IP,...", "Forward DNS queries to these servers, not to the host's",
 	  .parse = parse_list_flag },
-	{ "mtu", .unsupported_reason = "that is a driver option: use -o mtu=BYTES" },
-	{ "encrypted", .unsupported_reason = "that is a driver option: use -o encrypted=true" },
+	{ "mtu", .unsupported_reason = { "that is a driver option", "use -o mtu=BYTES" } },
+	{ "encrypted",
+	  .unsupported_reason = { "that is a driver option", "use -o encrypted=true" } },
 	{ 0 },
 };
 

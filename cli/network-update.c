@@ -105,16 +105,16 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 		  .value_hint = NETWORK_DNS_FLAG_HINT },
 		{ "disable-dns", 0, NULL, "Refused unless unchanged",
 		  .flag = &immutable_flags->no_dns },
-		{ "attachable", .unsupported_reason = "containers may always attach" },
-		{ "config-only", .unsupported_reason = "a network cannot become a template" },
+		{ "attachable", .unsupported_reason = { "containers may always attach" } },
+		{ "config-only", .unsupported_reason = { "a network cannot become a template" } },
 		{ "config-from",
-		  .unsupported_reason = "a template is copied only when a network is created" },
-		{ "ingress", .unsupported_reason = "publish ports with -p" },
+		  .unsupported_reason = { "a template is copied only when a network is created" } },
+		{ "ingress", .unsupported_reason = { "publish ports with -p" } },
 		{ "ipam-driver",
-		  .unsupported_reason = "the containers have their addresses from host-local" },
-		{ "ipam-opt", .unsupported_reason = "host-local has no options" },
+		  .unsupported_reason = { "the containers have their addresses from host-local" } },
+		{ "ipam-opt", .unsupported_reason = { "host-local has no options" } },
 		{ "name",
-		  .unsupported_reason = "engines and leases refer to a network by its name" },
+		  .unsupported_reason = { "engines and leases refer to a network by its name" } },
 		{ 0 },
 	};
 
@@ -274,11 +274,11 @@ static int apply_saved_settings(const struct host_conf *host_conf, const struct 
 							 : ALLOW_LOG_ENFORCE);
 	if (net->bridge_or_parent && has_change(job, CHANGE_OPTION) && !has_list_of_any_kind(net) &&
 	    allow_bridge_remove(net->name, net->bridge_or_parent, &why) < 0)
-		notice_warn("%s", why.msg);
+		notice_warn_error(&why);
 	if (has_change(job, CHANGE_SUBNET) && network_ensure_bridge(net, false, &why) < 0)
-		notice_warn("%s", why.msg);
+		notice_warn_error(&why);
 	if (podman_mirror_sync_networks(host_conf, &why) < 0)
-		notice_warn("cannot update Podman's networks: %s", why.msg);
+		notice_warn_failure(&why, "cannot update Podman's networks");
 	/* Docker's entry cannot be changed, and only these of its settings have an effect. */
 	if (has_change(job, CHANGE_SUBNET) || has_change(job, CHANGE_INTERNAL) ||
 	    has_changed_option(job, "ports"))
@@ -351,14 +351,26 @@ static void print_text(const struct update_job *job, const struct reconcile_repo
 	reconcile_print_report_rows(stderr, "heddle: cannot update", report->failed);
 }
 
+static void warn_that_docker_keeps_old_settings(const char *network)
+{
+	struct err warning;
+
+	(void)err_msg(&warning, ESTALE,
+		      "Docker created network %s, and docker network inspect still shows the old "
+		      "settings",
+		      network);
+	(void)err_advise(&warning, 0, "; ",
+			 "put the new ones into the Compose file or script too, or they are lost "
+			 "when it creates the network again");
+	(void)err_set_reason_about(&warning, 0, ERR_UPDATE_UNKNOWN_TO_DOCKER, network);
+	notice_warn_error(&warning);
+}
+
 static void warn_about_docker_network(const struct network *net, const struct update_job *job)
 {
 	if (job->changes.count == 0 || ownership_get_network_creator(net) != CREATOR_DOCKER)
 		return;
-	notice_warn("Docker created network %s, and docker network inspect still shows the old "
-		    "settings; put the new ones into the Compose file or script too, or they are "
-		    "lost when it creates the network again",
-		    net->name);
+	warn_that_docker_keeps_old_settings(net->name);
 	if (has_change(job, CHANGE_SUBNET))
 		notice_warn("Docker's containers get IPv6 addresses only after Docker has created "
 			    "network %s again, with IPv6",
@@ -400,13 +412,18 @@ static int find_network(const struct store *s, const char *name, const struct ne
 	    engine_inspect_network(ENGINE_DOCKER, name, &entry) != ENGINE_ANSWERED)
 		return r;
 	if (strcmp(json_text(entry, "Name"), name) == 0 &&
-	    strncmp(json_text(entry, "Driver"), "heddle", strlen("heddle")) != 0)
-		err_detail(
-			e,
-			"Docker has it with the driver %s, which heddle cannot change: remove it, "
-			"and create it with --driver heddle; with Compose, run down, give it "
-			"driver: heddle, and run up",
-			json_text(entry, "Driver"));
+	    strncmp(json_text(entry, "Driver"), "heddle", strlen("heddle")) != 0) {
+		struct err line;
+
+		(void)err_msg(&line, -r,
+			      "Docker has it with the driver %s, which heddle cannot change",
+			      json_text(entry, "Driver"));
+		(void)err_advise_interrupting(
+			&line, r, STOPS_COMPOSE_PROJECT, ": ",
+			"remove it, and create it with --driver heddle; with Compose, run down, "
+			"give it driver: heddle, and run up");
+		err_add_line(e, &line);
+	}
 
 	return r;
 }
@@ -424,6 +441,15 @@ static int find_updatable_network(const struct store *s, const char *name,
 		return r;
 
 	return check_fixed_flags(*ret, immutable_flags, e);
+}
+
+static void note_that_settings_are_saved(struct err *e)
+{
+	struct err line;
+
+	(void)err_msg(&line, EAGAIN, "the new settings are saved");
+	(void)err_advise(&line, 0, ": ", "heddle repair applies them");
+	err_add_line(e, &line);
 }
 
 int command_network_update(const struct host_conf *host_conf, struct command_line *line,
@@ -463,7 +489,7 @@ int command_network_update(const struct host_conf *host_conf, struct command_lin
 		else
 			r = apply_saved_settings(host_conf, &job, &conn_recheck, &report, e);
 		if (r < 0)
-			err_detail(e, "the new settings are saved: heddle repair applies them");
+			note_that_settings_are_saved(e);
 		else
 			r = update_list_restarts(host_conf, &job.new_net, &job.changes, restart, e);
 		if (r >= 0)

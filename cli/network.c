@@ -143,7 +143,7 @@ static void parse_create_options(struct command_line *line, struct network_reque
 		{ "ipam-driver", 0, "DRIVER", "IPAM driver; only default (host-local) is supported",
 		  .text = &request->ipam_driver },
 		{ "ipam-opt", 0, "KEY=VALUE", "Refused: host-local has no options",
-		  .unsupported_reason = "host-local has no options" },
+		  .unsupported_reason = { "host-local has no options" } },
 		{ "ingress", 0, "BOOL", "Refused: publish ports with -p",
 		  .flag = &request->wants_swarm_ingress },
 		{ 0 },
@@ -152,7 +152,7 @@ static void parse_create_options(struct command_line *line, struct network_reque
 	command_parse_args(line, options, "NETWORK", help);
 	if (network_flag_check_utf8(line->argv[0], e) < 0 ||
 	    (config_from && network_flag_check_utf8(config_from, e) < 0))
-		command_exit_usage(line, "%s", e->msg);
+		command_exit_usage_error(line, e);
 
 	request->net.name = xstrdup(line->argv[0]);
 	request->net.config_from = config_from ? xstrdup(config_from) : NULL;
@@ -171,7 +171,7 @@ static int cmd_network_create(const struct host_conf *host_conf, struct command_
 	/* A member of the group heddle creates networks through netd, and cannot write this file. */
 	if (!is_draft_conf_dir(host_conf) && forward_guard_save_policy(host_conf, e) < 0 &&
 	    (e->errnum != EACCES || geteuid() == 0))
-		notice_warn("%s", e->msg);
+		notice_warn_error(e);
 	r = network_create_and_save(host_conf, &request, e);
 	if (r < 0)
 		return r;
@@ -249,12 +249,14 @@ static int cmd_network_inspect(const struct host_conf *host_conf, struct command
 		if (net->origin == NETWORK_OURS && !net->config_only &&
 		    net->scope == NETWORK_SWARM &&
 		    cluster_network_inspect(host_conf, net, doc, &why) < 0)
-			notice_warn("containers of other nodes on network %s are not shown: %s",
-				    net->name, why.msg);
+			notice_warn_failure(&why,
+					    "containers of other nodes on network %s are not shown",
+					    net->name);
 		if (allow_refusals_add_to_inspect(net, &inventory, doc, &why) < 0)
-			notice_warn(
-				"what the allow-lists of network %s have refused is not shown: %s",
-				net->name, why.msg);
+			notice_warn_failure(
+				&why,
+				"what the allow-lists of network %s have refused is not shown",
+				net->name);
 		json_array_append_new(docs, doc);
 	}
 
@@ -396,8 +398,8 @@ static bool can_prune_network(const struct network_remover *remover, struct refe
 				    ? "an earlier release did not record who created it"
 				    : "other hosts may have stopped containers on it");
 	if (r == -EAGAIN || r == -ENODATA)
-		notice_warn("network %s is kept: %s; `heddle network rm %s` removes it", net->name,
-			    why.msg, net->name);
+		notice_advise(xasprintf("network %s is kept: %s", net->name, why.msg), "; ",
+			      "`heddle network rm %s` removes it", net->name);
 
 	return r == 0;
 }

@@ -319,9 +319,6 @@ static int find_worker_slot(const struct heddle_users *u, uid_t uid)
 static void accept_user_connection(struct heddle_users *u)
 {
 	AUTO_FD int fd = accept4(u->listen_fd, NULL, NULL, SOCK_CLOEXEC);
-	const struct err busy = { .errnum = EAGAIN,
-				  .cni_code = CNI_E_AGAIN,
-				  .msg = "you have too many concurrent requests: try again" };
 	struct ucred peer;
 	socklen_t len = sizeof(peer);
 	int slot;
@@ -339,6 +336,10 @@ static void accept_user_connection(struct heddle_users *u)
 		_exit(EXIT_SUCCESS);
 	}
 	if (child < 0) {
+		struct err busy;
+
+		(void)err_cni(&busy, CNI_E_AGAIN, "you have too many concurrent requests");
+		(void)err_advise(&busy, 0, ": ", "try again");
 		send_json_response(fd, NULL, &busy);
 		return;
 	}
@@ -402,13 +403,14 @@ static int get_systemd_listen_socket(int n_activated, struct err *e)
 	const int fd = SOCKET_ACTIVATION_FIRST_FD;
 	int type = 0, listens = 0;
 	socklen_t len = sizeof(int);
+	int r;
 
 	if (n_activated != 1 || getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &len) < 0 ||
 	    getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &len) < 0 ||
-	    type != SOCK_SEQPACKET || !listens)
-		return err_msg(e, EINVAL,
-			       "systemd starts this program: systemctl enable --now "
-			       "heddle-users.socket");
+	    type != SOCK_SEQPACKET || !listens) {
+		r = err_msg(e, EINVAL, "systemd starts this program");
+		return err_advise(e, r, ": ", "systemctl enable --now heddle-users.socket");
+	}
 
 	return fd;
 }

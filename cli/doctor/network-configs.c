@@ -42,7 +42,7 @@
 
 static struct doctor *current_doctor; /* the callback of store_load() receives only the text */
 
-static void report_config_warning(const char *text)
+static void report_config_warning(const char *text, const char *)
 {
 	const char *colon = strchr(text, ':');
 	AUTO_FREE char *file = xstrndup(text, colon ? (size_t)(colon - text) : 0);

@@ -201,11 +201,12 @@ int install_read_config_file(const char *root, const char *path, char **ret, str
 		return err_msg(e, EFBIG, "%s is longer than %d bytes", full_path, FILE_MAX);
 	if (r < 0)
 		return err_sys(e, -r, "read %s", full_path);
-	if (strlen(text) != len)
-		return err_msg(e, EINVAL,
-			       "%s contains a NUL character: engines cannot read it either; if it "
-			       "is UTF-16, as Windows saves it, save it as UTF-8",
-			       full_path);
+	if (strlen(text) != len) {
+		r = err_msg(e, EINVAL, "%s contains a NUL character: engines cannot read it either",
+			    full_path);
+		return err_advise(e, r, "; ",
+				  "if it is UTF-16, as Windows saves it, save it as UTF-8");
+	}
 	*ret = MOVE_PTR(text);
 
 	return 0;
@@ -306,7 +307,6 @@ void install_plan_clear(struct install_plan *p)
 		free(p->notes[i]);
 	free(p->files);
 	free(p->notes);
-	free(p->refusal_reason);
 	*p = (struct install_plan){ 0 };
 }
 
@@ -315,14 +315,16 @@ void install_plan_clear(struct install_plan *p)
 int install_plan_file_needs_change(const struct install_file *f, bool undo, struct err *e)
 {
 	const char *content = undo ? f->undo_text : f->new_text;
+	int r;
 
 	if (f->old_text ? content && strcmp(f->old_text, content) == 0 : !content)
 		return 0;
-	if (f->state == INSTALL_FOREIGN)
-		return err_msg(e, EEXIST,
-			       "%s was edited, or not written by heddle install: move it away, or "
-			       "run the command without --write and copy the lines that it prints",
-			       f->path);
+	if (f->state == INSTALL_FOREIGN) {
+		r = err_msg(e, EEXIST, "%s was edited, or not written by heddle install", f->path);
+		return err_advise(e, r, ": ",
+				  "move it away, or run the command without --write and copy the "
+				  "lines that it prints");
+	}
 
 	return 1;
 }

@@ -13,7 +13,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct err;
+#include "lib/base/err.h"
+
 struct install_options;
 struct network;
 
@@ -45,8 +46,8 @@ struct install_plan {
 	/* Changes to the running host, or NULL: before any file is changed, and after one was. */
 	int (*pre_apply)(struct err *e);
 	int (*post_apply)(struct err *e);
-	/* why the engine would ignore or reject the files; NULL: no reason is known */
-	char *refusal_reason;
+	/* why the engine would ignore or reject the files; its errnum is 0 if no reason is known */
+	struct err refusal;
 	/* Queries the engine after --write, or NULL.  If it fails, the files are restored. */
 	int (*verify)(const struct install_options *o, struct install_plan *p, struct err *e);
 };

@@ -94,11 +94,13 @@ static int containerd_parse_config_version(const char *config,
 		}
 	}
 
-	if (text_find_invalid_char(version, strlen(version), &bad_char))
-		return err_msg(e, EINVAL,
-			       "the value of version contains the character %s, which keeps "
-			       "containerd from starting: retype the line",
-			       bad_char.char_name);
+	if (text_find_invalid_char(version, strlen(version), &bad_char)) {
+		r = err_msg(e, EINVAL,
+			    "the value of version contains the character %s, which keeps "
+			    "containerd from starting",
+			    bad_char.char_name);
+		return err_advise(e, r, ": ", "retype the line");
+	}
 
 	return err_msg(e, EINVAL, "version %s is not known: expected 1 to 4", version);
 }
@@ -305,21 +307,25 @@ static int containerd_check_not_overridden(const struct host_conf *host_conf,
 	AUTO_FREE char *overriding =
 		containerd_find_overriding_import(dump, o->plugin_dir, host_conf->conf_dir);
 	AUTO_FREE char *dirs = install_format_plugin_dirs(host_conf, o);
+	int r;
 
 	if (!overriding)
 		return 0;
-	if (!strstr(config, "bin_dirs"))
-		return err_msg(
-			e, EEXIST,
-			"it imports %s, whose settings replace those of heddle: set bin_dir = "
-			"\"%s\" and conf_dir = \"%s\" there, in the cni table of the CRI plugin",
-			overriding, o->plugin_dir, host_conf->conf_dir);
+	if (!strstr(config, "bin_dirs")) {
+		r = err_msg(e, EEXIST, "it imports %s, whose settings replace those of heddle",
+			    overriding);
+		return err_advise(e, r, ": ",
+				  "set bin_dir = \"%s\" and conf_dir = \"%s\" there, in the cni "
+				  "table of the CRI plugin",
+				  o->plugin_dir, host_conf->conf_dir);
+	}
 
-	return err_msg(
-		e, EEXIST,
-		"it imports %s, whose settings replace those of heddle: set bin_dirs = %s and "
-		"conf_dir = \"%s\" there, in the cni table of the CRI plugin, and remove bin_dir",
-		overriding, dirs, host_conf->conf_dir);
+	r = err_msg(e, EEXIST, "it imports %s, whose settings replace those of heddle", overriding);
+
+	return err_advise(e, r, ": ",
+			  "set bin_dirs = %s and conf_dir = \"%s\" there, in the cni table of the "
+			  "CRI plugin, and remove bin_dir",
+			  dirs, host_conf->conf_dir);
 }
 
 static bool is_cri_in_disabled_plugins(const char *disabled)
@@ -358,7 +364,7 @@ static int note_if_cri_disabled(const char *config, const char *dump, struct ins
 	return 0;
 }
 
-/* Sets the plan's refusal_reason if containerd's @dump lacks one of heddle's settings. */
+/* Sets the plan's refusal if containerd's @dump lacks one of heddle's settings. */
 static void check_effect(const struct host_conf *host_conf, const struct install_options *o,
 			 const char *dump, struct install_plan *p)
 {
@@ -372,19 +378,22 @@ static void check_effect(const struct host_conf *host_conf, const struct install
 			p, "containerd shows no settings of a disabled CRI plugin");
 	} else if (!toml_first_string_equals(dirs, o->plugin_dir) ||
 		   !toml_first_string_equals(conf_dir, host_conf->conf_dir)) {
-		p->refusal_reason = xasprintf(
-			"containerd would ignore heddle's lines in " CONTAINERD_CONFIG
-			", and use the plugins in %s and the networks in %s: give the file the "
-			"version and the table names that containerd config default prints",
-			dirs, conf_dir);
+		(void)err_msg(&p->refusal, EINVAL,
+			      "containerd would ignore heddle's lines in " CONTAINERD_CONFIG
+			      ", and use the plugins in %s and the networks in %s",
+			      dirs, conf_dir);
+		(void)err_advise(&p->refusal, 0, ": ",
+				 "give the file the version and the table names that containerd "
+				 "config default prints");
 	} else if (o->drains_before_stop && !toml_first_string_equals(binary, wrapper)) {
 		AUTO_FREE char *import = containerd_find_import(dump, "BinaryName")
 						 ?: containerd_find_import(dump, "cri");
 
-		p->refusal_reason = xasprintf(
-			"containerd would ignore heddle's runtime in " CONTAINERD_CONFIG
-			": set BinaryName = \"%s\" in the options of the runtime runc in %s",
-			wrapper, import ?: "the file that defines it");
+		(void)err_msg(&p->refusal, EINVAL,
+			      "containerd would ignore heddle's runtime in " CONTAINERD_CONFIG);
+		(void)err_advise(&p->refusal, 0, ": ",
+				 "set BinaryName = \"%s\" in the options of the runtime runc in %s",
+				 wrapper, import ?: "the file that defines it");
 	}
 }
 
@@ -402,13 +411,14 @@ static int verify_config(const struct host_conf *host_conf, const struct install
 		return 0;
 	}
 	r = containerd_dump_config(edit->new_text, &edit->new_dump, &failure);
-	if (r == -EBADMSG)
-		p->refusal_reason = xasprintf(
-			"containerd rejects " CONTAINERD_CONFIG
-			" %s heddle's lines (%s): correct the file, and repeat the command",
-			edit->undo_dump ? "with" : "even without", failure.msg);
-	else if (r < 0)
+	if (r == -EBADMSG) {
+		(void)err_msg(&p->refusal, EINVAL,
+			      "containerd rejects " CONTAINERD_CONFIG " %s heddle's lines (%s)",
+			      edit->undo_dump ? "with" : "even without", failure.msg);
+		(void)err_advise(&p->refusal, 0, ": ", "correct the file, and repeat the command");
+	} else if (r < 0) {
 		install_plan_note_unverified(p, failure.msg);
+	}
 	if (r < 0)
 		return 0;
 	check_effect(host_conf, o, edit->new_dump, p);
@@ -445,11 +455,12 @@ static void report_drain_effect(const struct config_edit *edit, struct install_p
 	}
 	if (binary && !is_path_of(binary, RUNC_WRAPPER) && !toml_first_string_equals(binary, "") &&
 	    !toml_first_string_equals(binary, "runc"))
-		notice_warn(
-			"--drain replaces containerd's runtime %s with " RUNC_WRAPPER
-			", which runs the runc in PATH; "
-			"to revert that, run: heddle install --engine containerd --drain --undo",
-			binary);
+		notice_advise(
+			xasprintf("--drain replaces containerd's runtime %s with " RUNC_WRAPPER
+				  ", which runs the runc in PATH",
+				  binary),
+			"; ",
+			"to revert that, run: heddle install --engine containerd --drain --undo");
 	if (name && !toml_first_string_equals(name, "runc"))
 		notice_warn("containerd's default runtime is %s, whose pods are not drained: "
 			    "--drain applies only to the runtime runc",
@@ -472,7 +483,7 @@ static int plan_write(const struct host_conf *host_conf, const struct install_op
 	r = edit_config(host_conf, o, edit, e);
 	if (r == 0)
 		r = verify_config(host_conf, o, edit, p, e);
-	if (r < 0 || p->refusal_reason)
+	if (r < 0 || p->refusal.errnum)
 		return r;
 	warn_of_replaced_dir(edit, "bin_dir", o->plugin_dir, "--cni-plugin-path");
 	warn_of_replaced_dir(edit, "conf_dir", host_conf->conf_dir, "--cni-conf-dir");
@@ -521,10 +532,10 @@ static void warn_of_removed_dirs(const struct config_edit *edit)
 	toml_list_strings(bin_dir, &original);
 	for (size_t i = 1; i < present.count; i++)
 		if (!has_dir(&original, present.items[i]))
-			notice_warn("the directory %s is removed with heddle's bin_dirs line "
-				    "in " CONTAINERD_CONFIG
-				    ": add it again if pods need its plugins",
-				    present.items[i]);
+			notice_advise(xasprintf("the directory %s is removed with heddle's "
+						"bin_dirs line in " CONTAINERD_CONFIG,
+						present.items[i]),
+				      ": ", "add it again if pods need its plugins");
 }
 
 static int plan_undo(const struct install_options *o, struct config_edit *edit,
@@ -544,11 +555,12 @@ static int plan_undo(const struct install_options *o, struct config_edit *edit,
 	/* This happens if the user has spread one of heddle's lines over several. */
 	if (!*o->root_dir &&
 	    containerd_dump_config(edit->undo_text, &edit->undo_dump, &failure) == -EBADMSG &&
-	    containerd_dump_config(edit->old_text, &present_dump, NULL) == 0)
-		return err_msg(e, EINVAL,
-			       "containerd would reject the file without heddle's lines (%s): "
-			       "remove heddle's settings yourself",
-			       failure.msg);
+	    containerd_dump_config(edit->old_text, &present_dump, NULL) == 0) {
+		r = err_msg(e, EINVAL,
+			    "containerd would reject the file without heddle's lines (%s)",
+			    failure.msg);
+		return err_advise(e, r, ": ", "remove heddle's settings yourself");
+	}
 	warn_of_removed_dirs(edit);
 
 	return 0;

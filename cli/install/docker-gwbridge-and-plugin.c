@@ -140,11 +140,13 @@ static int gwbridge_check_unused(struct err *e)
 	if (r < 0 || atoi(output) == 0)
 		return r;
 
-	return err_msg(e, EBUSY,
-		       "%d containers are on Docker's network " DOCKER_GWBRIDGE
-		       ", which must be recreated: stop them, repeat this command, and "
-		       "start them again",
-		       atoi(output));
+	r = err_msg(e, EBUSY,
+		    "%d containers are on Docker's network " DOCKER_GWBRIDGE
+		    ", which must be recreated",
+		    atoi(output));
+
+	return err_advise_interrupting(e, r, STOPS_CONTAINER, ": ",
+				       "stop them, repeat this command, and start them again");
 }
 
 /* Return: docker_gwbridge_make_request()'s @request as command-line options, owned by the caller. */
@@ -188,8 +190,9 @@ static int gwbridge_restore(const char *options, int r, struct err *e)
 		return err_wrap(e, r,
 				"cannot give " DOCKER_GWBRIDGE
 				" IPv6, so it keeps its former settings");
-	err_detail(e, "%s; to restore it, run: docker network create %s " DOCKER_GWBRIDGE,
-		   failure.msg, words);
+	(void)err_advise(&failure, 0, "; ",
+			 "to restore it, run: docker network create %s " DOCKER_GWBRIDGE, words);
+	err_add_line(e, &failure);
 
 	return err_wrap(e, r, "cannot give " DOCKER_GWBRIDGE " IPv6, and cannot restore it");
 }
@@ -310,6 +313,7 @@ static int swarm_plugin_find_dir(const char *program, char ret[PATH_MAX], struct
 	const char *slash = strrchr(program, '/');
 	const int dir_len = slash ? (int)(slash - program) : 0;
 	char path[PATH_MAX];
+	int r;
 
 	for (size_t i = 0; i < ARRAY_SIZE(places); i++) {
 		snprintf(path, sizeof(path), "%.*s/%s", dir_len, program, places[i]);
@@ -317,10 +321,10 @@ static int swarm_plugin_find_dir(const char *program, char ret[PATH_MAX], struct
 			return 0;
 	}
 
-	return err_msg(e, ENOENT,
-		       "the directory of the Docker plugin, %.*s/%s, is missing: install "
-		       "the package heddle-netd, or make install",
-		       dir_len, program, places[0]);
+	r = err_msg(e, ENOENT, "the directory of the Docker plugin, %.*s/%s, is missing", dir_len,
+		    program, places[0]);
+
+	return err_advise(e, r, ": ", "install the package heddle-netd, or make install");
 }
 
 static int swarm_plugin_get_state(const char *program, struct install_swarm *s, struct err *e)
@@ -341,10 +345,10 @@ static int swarm_plugin_get_state(const char *program, struct install_swarm *s, 
 	snprintf(path, sizeof(path), "%s/config.json", s->dir);
 	config = json_load_file(path, 0, NULL);
 	description = json_string_value(json_object_get(config, "description"));
-	if (!description)
-		return err_msg(e, EINVAL,
-			       "%s has no description: reinstall heddle's Docker plugin files",
-			       path);
+	if (!description) {
+		r = err_msg(e, EINVAL, "%s has no description", path);
+		return err_advise(e, r, ": ", "reinstall heddle's Docker plugin files");
+	}
 
 	r = run_docker(ls, &text, e);
 	s->state = INSTALL_MISSING;
@@ -394,10 +398,10 @@ static int swarm_plugin_create(struct install_swarm *s, struct err *e)
 	static const char *const enable[] = { "docker", "plugin", "enable", SWARM_PLUGIN, NULL };
 	int r = 0;
 
-	if (access(SWARM_DRIVER_SOCKET, F_OK) < 0)
-		return err_msg(e, EAGAIN,
-			       "heddle-docker does not listen at " SWARM_DRIVER_SOCKET
-			       ": systemctl enable --now heddle-docker.socket");
+	if (access(SWARM_DRIVER_SOCKET, F_OK) < 0) {
+		r = err_msg(e, EAGAIN, "heddle-docker does not listen at " SWARM_DRIVER_SOCKET);
+		return err_advise(e, r, ": ", "systemctl enable --now heddle-docker.socket");
+	}
 	if (s->state == INSTALL_OUTDATED)
 		r = swarm_plugin_remove(s->enabled, e);
 	if (r == 0 && s->state != INSTALL_UP_TO_DATE)
@@ -436,12 +440,13 @@ static int swarm_plugin_uninstall(struct install_swarm *s, struct err *e)
 	if (r < 0)
 		return r;
 	task = tasks ? tasks + strspn(tasks, " \n") : "";
-	if (*task)
-		return err_msg(e, EBUSY,
-			       "the container %.*s is on a network of " SWARM_PLUGIN
-			       ": remove the services, or docker node update --availability drain "
-			       "this host",
-			       (int)strcspn(task, " \n"), task);
+	if (*task) {
+		r = err_msg(e, EBUSY, "the container %.*s is on a network of " SWARM_PLUGIN,
+			    (int)strcspn(task, " \n"), task);
+		return err_advise(e, r, ": ",
+				  "remove the services, or docker node update --availability drain "
+				  "this host");
+	}
 
 	r = swarm_plugin_remove(s->enabled, e);
 	if (r < 0)

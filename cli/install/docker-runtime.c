@@ -56,31 +56,35 @@ static bool is_wrapper_default(const struct daemon_json *file)
 
 /* ---- --write ---------------------------------------------------------------- */
 
-/* Returns why the running dockerd's flags would make it ignore or reject the file, owned by the caller; or NULL. */
-static char *find_conflicting_flag(const struct daemon_json *file)
+/* Fails if the running dockerd's flags would make it ignore or reject the file. */
+static int check_dockerd_flags(const struct daemon_json *file, struct err *e)
 {
 	static const char *const flags[] = { "default-runtime", "add-runtime" };
 	AUTO_JSON json_t *config_flag = dockerd_process_get_setting("config-file");
 	const char *path = json_string_value(config_flag);
 	AUTO_FREE char *target = path ? realpath(path, NULL) : NULL;
 	AUTO_FREE char *own_target = realpath(DOCKERD_CONFIG, NULL);
+	int r;
 
-	if (path && strcmp(target ?: path, own_target ?: DOCKERD_CONFIG) != 0)
-		return xasprintf(
-			"dockerd reads %s instead of " DOCKERD_CONFIG
-			": add the lines that the command prints without --write to that file",
-			path);
+	if (path && strcmp(target ?: path, own_target ?: DOCKERD_CONFIG) != 0) {
+		r = err_msg(e, EINVAL, "dockerd reads %s instead of " DOCKERD_CONFIG, path);
+		return err_advise(
+			e, r, ": ",
+			"add the lines that the command prints without --write to that file");
+	}
 	for (size_t i = 0; i < ARRAY_SIZE(flags); i++) {
 		AUTO_JSON json_t *value = dockerd_process_get_setting(flags[i]);
 
-		if (json_is_string(value) && !json_object_get(file->config, flags[i]))
-			return xasprintf("dockerd runs with --%s %s, and would not start with the "
-					 "same setting in " DOCKERD_CONFIG
-					 ": move the flag's value to that file first",
-					 flags[i], json_string_value(value));
+		if (json_is_string(value) && !json_object_get(file->config, flags[i])) {
+			r = err_msg(e, EINVAL,
+				    "dockerd runs with --%s %s, and would not start with the same "
+				    "setting in " DOCKERD_CONFIG,
+				    flags[i], json_string_value(value));
+			return err_advise(e, r, ": ", "move the flag's value to that file first");
+		}
 	}
 
-	return NULL;
+	return 0;
 }
 
 static int plan_write(const struct install_options *o, const struct daemon_json *file,
@@ -90,7 +94,7 @@ static int plan_write(const struct install_options *o, const struct daemon_json 
 	int r;
 
 	if (!*o->root_dir)
-		p->refusal_reason = find_conflicting_flag(file);
+		(void)check_dockerd_flags(file, &p->refusal);
 	if (*default_runtime && strcmp(default_runtime, "runc") != 0 && !is_wrapper_default(file))
 		notice_warn("these settings replace Docker's default runtime %s with " RUNC_WRAPPER
 			    ", which runs the runc in PATH",
@@ -193,33 +197,41 @@ static int check_foreign_file_undone(const struct install_options *o,
 				     const struct daemon_json *file, const char *keep_reason,
 				     struct err *e)
 {
+	int r;
+
 	if (!get_runtime(file))
 		return 0;
 	if (keep_reason && !is_wrapper_default(file)) {
 		if (strcmp(json_text(get_runtime(file), "path"), file->wrapper_path) != 0)
 			return 0;
-		return err_msg(e, EEXIST,
-			       "%s" DOCKERD_CONFIG " was edited, or not written by heddle install: "
-			       "set the path of " RUNC_WRAPPER
-			       " in \"runtimes\" to \"runc\", then run "
-			       "systemctl reload docker. Keep that runtime, because %s",
-			       o->root_dir, keep_reason);
+		r = err_msg(e, EEXIST,
+			    "%s" DOCKERD_CONFIG " was edited, or not written by heddle install",
+			    o->root_dir);
+		return err_advise(e, r, ": ",
+				  "set the path of " RUNC_WRAPPER
+				  " in \"runtimes\" to \"runc\", then run systemctl reload docker. "
+				  "Keep that runtime, because %s",
+				  keep_reason);
 	}
-	if (keep_reason)
-		return err_msg(e, EEXIST,
-			       "%s" DOCKERD_CONFIG
-			       " was edited, or not written by heddle install: remove " RUNC_WRAPPER
-			       " from \"default-runtime\" by setting that to \"runc\", then run "
-			       "systemctl reload docker. Keep " RUNC_WRAPPER
-			       " in \"runtimes\", with the path \"runc\", because %s",
-			       o->root_dir, keep_reason);
+	if (keep_reason) {
+		r = err_msg(e, EEXIST,
+			    "%s" DOCKERD_CONFIG " was edited, or not written by heddle install",
+			    o->root_dir);
+		return err_advise(e, r, ": ",
+				  "remove " RUNC_WRAPPER
+				  " from \"default-runtime\" by setting that to \"runc\", then run "
+				  "systemctl reload docker. Keep " RUNC_WRAPPER
+				  " in \"runtimes\", with the path \"runc\", because %s",
+				  keep_reason);
+	}
 
-	return err_msg(e, EEXIST,
-		       "%s" DOCKERD_CONFIG
-		       " was edited, or not written by heddle install: remove " RUNC_WRAPPER
-		       " from \"runtimes\" yourself%s, then run systemctl reload docker",
-		       o->root_dir,
-		       is_wrapper_default(file) ? ", set \"default-runtime\" to \"runc\"" : "");
+	r = err_msg(e, EEXIST, "%s" DOCKERD_CONFIG " was edited, or not written by heddle install",
+		    o->root_dir);
+
+	return err_advise(e, r, ": ",
+			  "remove " RUNC_WRAPPER
+			  " from \"runtimes\" yourself%s, then run systemctl reload docker",
+			  is_wrapper_default(file) ? ", set \"default-runtime\" to \"runc\"" : "");
 }
 
 static int plan_undo(const struct install_options *o, const struct daemon_json *file,
@@ -244,11 +256,12 @@ static int plan_undo(const struct install_options *o, const struct daemon_json *
 	install_plan_add_shared_file(p, o->root_dir, DOCKERD_CONFIG, file->text, file->text,
 				     undo_text);
 	if (keep_reason)
-		notice_warn("the runtime name " RUNC_WRAPPER " stays in %s" DOCKERD_CONFIG
-			    ", because %s; "
-			    "to remove it, repeat --drain --undo when dockerd runs with this file "
-			    "and has no such container",
-			    o->root_dir, keep_reason);
+		notice_advise(xasprintf("the runtime name " RUNC_WRAPPER
+					" stays in %s" DOCKERD_CONFIG ", because %s",
+					o->root_dir, keep_reason),
+			      "; ",
+			      "to remove it, repeat --drain --undo when dockerd runs with this "
+			      "file and has no such container");
 	install_plan_add_note(p, "to make dockerd read the file, run systemctl reload docker");
 
 	return 0;

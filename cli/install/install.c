@@ -82,11 +82,12 @@ static int find_binary_and_plugin_dir(const struct host_conf *host_conf, struct 
 		found = fd >= 0 && is_heddle_binary(fd);
 		dir += len + (dir[len] == ':');
 	}
-	if (!found)
-		return err_msg(e, ENOENT,
-			       "no directory of %s has heddle's plugins: make install, or name the "
-			       "directory with --cni-plugin-path",
-			       host_conf->plugin_path);
+	if (!found) {
+		r = err_msg(e, ENOENT, "no directory of %s has heddle's plugins",
+			    host_conf->plugin_path);
+		return err_advise(e, r, ": ",
+				  "make install, or name the directory with --cni-plugin-path");
+	}
 	r = install_find_own_binary(o, e);
 	if (r < 0)
 		return r;
@@ -137,7 +138,7 @@ static void print_install_plan_text(const struct install_plan *p)
 	}
 	print_install_notes(p);
 	/* --write would refuse a foreign file, so don't suggest it then. */
-	if (!is_up_to_date && !foreign && !p->refusal_reason)
+	if (!is_up_to_date && !foreign && !p->refusal.errnum)
 		printf("To apply these settings, repeat the command with --write\n");
 }
 
@@ -149,8 +150,8 @@ static int print_install_plan(const struct install_request *rq, const struct ins
 	AUTO_JSON json_t *doc = json_pack("{s:O, s:O}", "files", files, "notes", notes);
 	int r = 0;
 
-	if (p->refusal_reason)
-		notice_warn("--write would fail: %s", p->refusal_reason);
+	if (p->refusal.errnum)
+		notice_warn_failure(&p->refusal, "--write would fail");
 	if (!rq->json) {
 		print_install_plan_text(p);
 		return 0;
@@ -196,8 +197,10 @@ static int change_files(const struct install_options *o, struct install_plan *p,
 {
 	int r;
 
-	if (p->refusal_reason)
-		return err_msg(e, EINVAL, "no file was changed: %s", p->refusal_reason);
+	if (p->refusal.errnum) {
+		r = err_msg(e, EINVAL, "no file was changed: %s", p->refusal.msg);
+		return err_inherit(e, r, &p->refusal);
+	}
 	/* The files depend on each other, so refuse before the first one changes. */
 	for (size_t i = 0; i < p->n_files; i++) {
 		r = install_plan_file_needs_change(&p->files[i], o->undo, e);

@@ -16,9 +16,19 @@
 #include "lib/base/subprocess.h"
 #include "host/networks/netavark.h"
 
-#define ADVICE                                                                                     \
-	": it reads another file later or instead, such as ~/.config/containers/containers.conf "  \
-	"or $CONTAINERS_CONF; add the lines that the command prints without --write to that file"
+/* Completes the error about a setting that has no effect.  Return: @r. */
+static int explain_ignored_file(struct err *e, int r)
+{
+	static const struct err_text why = {
+		"it reads another file later or instead, such as "
+		"~/.config/containers/containers.conf or $CONTAINERS_CONF"
+	};
+
+	r = err_append_text(e, r, why);
+
+	return err_advise(e, r, "; ",
+			  "add the lines that the command prints without --write to that file");
+}
 
 /* Runs `podman info`.  @ret: owned by the caller.  Return: 0; -EBADMSG with Podman's error; another errno. */
 static int query_info(json_t **ret, struct err *e)
@@ -51,16 +61,16 @@ static int check_network_settings(const json_t *info, struct err *e)
 		/* Podman 3 has only CNI, and names no backend. */
 		if (!*backend || strcmp(backend, "cni") == 0)
 			return 0;
-		return err_msg(e, EEXIST,
-			       "Podman keeps the backend %s despite " PODMAN_DROP_IN ADVICE,
-			       backend);
+		(void)err_msg(e, EEXIST, "Podman keeps the backend %s despite " PODMAN_DROP_IN,
+			      backend);
+		return explain_ignored_file(e, -EEXIST);
 	}
 	json_array_foreach(drivers, i, driver)
 		if (strcmp(json_string_value(driver) ?: "", NETAVARK_DRIVER) == 0)
 			return 0;
 
-	return err_msg(e, EEXIST,
-		       "Podman does not find heddle's driver despite " PODMAN_DROP_IN ADVICE);
+	(void)err_msg(e, EEXIST, "Podman does not find heddle's driver despite " PODMAN_DROP_IN);
+	return explain_ignored_file(e, -EEXIST);
 }
 
 static int check_runtime(const struct install_options *o, const json_t *info, struct err *e)
@@ -69,13 +79,14 @@ static int check_runtime(const struct install_options *o, const json_t *info, st
 	const char *name = json_text(runtime, "name"), *path = json_text(runtime, "path");
 	AUTO_FREE char *wrapper = xasprintf("%s-%s", o->heddle_path, name);
 
-	if (strcmp(name, "runc") != 0 && strcmp(name, "crun") != 0)
+	if (strcmp(name, "runc") != 0 && strcmp(name, "crun") != 0) {
 		notice_warn("Podman's default runtime is %s, whose containers are not drained: "
 			    "--drain applies only to the runtimes named runc and crun",
 			    name);
-	else if (strcmp(path, wrapper) != 0)
-		return err_msg(e, EEXIST,
-			       "Podman keeps the runtime %s despite " PODMAN_DRAIN ADVICE, path);
+	} else if (strcmp(path, wrapper) != 0) {
+		(void)err_msg(e, EEXIST, "Podman keeps the runtime %s despite " PODMAN_DRAIN, path);
+		return explain_ignored_file(e, -EEXIST);
+	}
 
 	return 0;
 }
@@ -88,8 +99,10 @@ static int verify_settings(const struct install_options *o, struct install_plan 
 	struct err failure = { 0 };
 	int r = query_info(&info, &failure);
 
-	if (r == -EBADMSG && has_worked)
-		return err_msg(e, EINVAL, "Podman rejects heddle's settings: %s", failure.msg);
+	if (r == -EBADMSG && has_worked) {
+		r = err_msg(e, EINVAL, "Podman rejects heddle's settings: %s", failure.msg);
+		return err_inherit(e, r, &failure);
+	}
 	if (r < 0) {
 		install_plan_note_unverified(p, failure.msg);
 		return 0;

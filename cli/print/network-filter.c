@@ -74,12 +74,14 @@ static int filter_check_until(const char *value, struct err *e)
 /* As in Docker, a pattern with a syntax error is accepted and matches nothing. */
 static int filter_check_regex(const char *value, struct err *e)
 {
-	const char *why = regex_reject_reason(value);
+	const struct err_text *why = regex_reject_reason(value);
+	int r;
 
-	if (why)
-		return err_msg(e, EINVAL, "invalid filter: regular expression '%.100s': %s", value,
-			       why);
-	return 0;
+	if (!why)
+		return 0;
+	r = err_msg(e, EINVAL, "invalid filter: regular expression '%.100s'", value);
+
+	return err_append_text(e, r, *why);
 }
 
 /* ---- matching -------------------------------------------------------------- */

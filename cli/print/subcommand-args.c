@@ -28,13 +28,14 @@ enum { KEY_JSON = 0x10000, KEY_FIRST }; /* argp keys: KEY_FIRST + the option's i
 struct parse_state {
 	struct command_line *line;
 	const struct command_option *options;
-	const char *hint; /* the last .value_hint of the flags that were given without a value */
+	struct err_text
+		hint; /* the last .value_hint of the flags that were given without a value */
 };
 
 /* A row with only a name is an alias of the previous option. */
 static bool is_option_alias(const struct command_option *o)
 {
-	return !o->help && !o->unsupported_reason;
+	return !o->help && !err_text_is_set(o->unsupported_reason);
 }
 
 static int parse_integer_option(const struct command_option *o, const char *text, struct err *e)
@@ -53,15 +54,29 @@ static int parse_integer_option(const struct command_option *o, const char *text
 	return 0;
 }
 
+/* Reports @problem, followed by a flag's @hint if it has one.  Return: -EINVAL. */
+static int report_with_hint(const char *problem, struct err_text hint, struct err *e)
+{
+	int r;
+
+	if (!err_text_is_set(hint))
+		return err_msg(e, EINVAL, "%s", problem);
+	r = err_msg(e, EINVAL, "%s; %s", problem, hint.cause);
+
+	return err_advise(e, r, ": ", "%s", hint.advice);
+}
+
 static int store_option_value(const struct command_option *o, const char *text, struct err *e)
 {
 	const int value = o->flag && text ? boolean_parse(text) : 1;
 
-	if (value < 0)
-		return err_msg(
-			e, EINVAL,
-			"invalid argument \"%s\" for \"--%s\" flag: neither true nor false%s%s",
-			text, o->name, o->value_hint ? "; " : "", o->value_hint ?: "");
+	if (value < 0) {
+		AUTO_FREE char *problem = xasprintf(
+			"invalid argument \"%s\" for \"--%s\" flag: neither true nor false", text,
+			o->name);
+
+		return report_with_hint(problem, o->value_hint, e);
+	}
 	if (o->set_if_present)
 		*o->set_if_present = true;
 	if (o->parse)
@@ -106,21 +121,38 @@ static error_t handle_argp_key(int key, char *arg, struct argp_state *state)
 		return ARGP_ERR_UNKNOWN;
 	for (named = o; is_option_alias(o);)
 		o--;
-	if (o->value_hint && !arg)
+	if (err_text_is_set(o->value_hint) && !arg)
 		p->hint = o->value_hint;
-	if (o->unsupported_reason)
-		command_exit_usage(p->line, "--%s: %s", named->name, o->unsupported_reason);
-	else if (store_option_value(o, arg, &e) < 0)
-		command_exit_usage(p->line, "%s", e.msg);
+	if (err_text_is_set(o->unsupported_reason)) {
+		(void)err_msg(&e, EINVAL, "--%s", named->name);
+		(void)err_append_text(&e, 0, o->unsupported_reason);
+		command_exit_usage_error(p->line, &e);
+	}
+	if (store_option_value(o, arg, &e) < 0)
+		command_exit_usage_error(p->line, &e);
 
 	return 0;
 }
 
 static const char *const dashes[] = { "\u2012", "\u2013", "\u2014", "\u2212" };
 
+static void exit_for_extra_argument(const struct command_line *line, int max_args,
+				    struct err_text hint)
+{
+	const char *extra = line->argv[max_args];
+	AUTO_FREE char *problem = xasprintf("\"%s\" is one argument too many", extra);
+	struct err e;
+
+	if (max_args == 0 && !err_text_is_set(hint))
+		command_exit_usage(line, "this command takes no arguments: '%s'", extra);
+	(void)report_with_hint(problem, hint, &e);
+	e.reason = line->extra_argument_reason;
+	command_exit_usage_error(line, &e);
+}
+
 /* @option and @last are the last two words: an option without its value may have consumed @last. */
 static void check_argument_count(const struct command_line *line, const char *args,
-				 const char *option, const char *last, const char *hint)
+				 const char *option, const char *last, struct err_text hint)
 {
 	int min_args = 0, max_args = 0;
 
@@ -147,14 +179,8 @@ static void check_argument_count(const struct command_line *line, const char *ar
 					   word);
 		max_args = memmem(word, len, "...", 3) ? INT_MAX : max_args + 1;
 	}
-	if (line->argc > max_args && hint)
-		command_exit_usage(line, "\"%s\" is one argument too many; %s",
-				   line->argv[max_args], hint);
 	if (line->argc > max_args)
-		command_exit_usage(line,
-				   max_args == 0 ? "this command takes no arguments: '%s'"
-						 : "\"%s\" is one argument too many",
-				   line->argv[max_args]);
+		exit_for_extra_argument(line, max_args, hint);
 }
 
 /* Copies all rows, including nested tables, to @ret unless that is NULL. Return: their number. */
@@ -226,6 +252,14 @@ void command_parse_args(struct command_line *line, const struct command_option *
 	check_argument_count(line, args ? args : "", option, last, input.hint);
 }
 
+__attribute__((noreturn)) static void exit_with_usage(const struct command_line *line,
+						      const struct message *message)
+{
+	message_print(line->name, message);
+	argp_help(&(struct argp){ 0 }, stderr, ARGP_HELP_SEE, (char *)line->name);
+	exit(COMMAND_USAGE);
+}
+
 void command_exit_usage(const struct command_line *line, const char *fmt, ...)
 {
 	AUTO_FREE char *text = NULL;
@@ -234,9 +268,15 @@ void command_exit_usage(const struct command_line *line, const char *fmt, ...)
 	va_start(ap, fmt);
 	text = xvasprintf(fmt, ap);
 	va_end(ap);
-	message_print(line->name, text, "");
-	argp_help(&(struct argp){ 0 }, stderr, ARGP_HELP_SEE, (char *)line->name);
-	exit(COMMAND_USAGE);
+	exit_with_usage(line, &(struct message){ .text = text });
+}
+
+void command_exit_usage_error(const struct command_line *line, const struct err *e)
+{
+	struct message message = message_from_error(e);
+
+	message.details = NULL;
+	exit_with_usage(line, &message);
 }
 
 void command_print_json(const json_t *doc, size_t flags)
@@ -260,18 +300,23 @@ int command_error(const struct err *e)
 	static const char list[] = "invalid network config:\n";
 	const bool is_refused = (e->errnum == EACCES || e->errnum == EPERM) && geteuid() != 0 &&
 				e->reason != ERR_NEEDS_ROOT;
-	AUTO_FREE char *text = xasprintf("%.*s%s", measure_trimmed(e->msg), e->msg,
-					 is_refused ? ": run heddle as root" : "");
-	AUTO_FREE char *details = xasprintf("%.*s", measure_trimmed(e->details), e->details);
+	struct err shown = *e;
+	struct message message;
 
-	if (strncmp(text, list, strlen(list)) != 0) {
-		message_print("heddle", text, details);
+	shown.msg[measure_trimmed(e->msg)] = '\0';
+	shown.details[measure_trimmed(e->details)] = '\0';
+	if (is_refused)
+		(void)err_advise(&shown, 0, ": ", "run heddle as root");
+	message = message_from_error(&shown);
+
+	if (strncmp(message.text, list, strlen(list)) != 0) {
+		message_print("heddle", &message);
 		return COMMAND_FAILED;
 	}
 	/* Only Docker's list of a network's errors keeps its lines. */
-	fprintf(stderr, "heddle: %s\n", text);
-	if (*details)
-		message_print("heddle", details, "");
+	fprintf(stderr, "heddle: %s\n", message.text);
+	if (*message.details)
+		message_print("heddle", &(struct message){ .text = message.details });
 
 	return COMMAND_FAILED;
 }
@@ -284,7 +329,7 @@ int command_usage_error(const char *fmt, ...)
 	va_start(ap, fmt);
 	text = xvasprintf(fmt, ap);
 	va_end(ap);
-	message_print("heddle", text, "");
+	message_print("heddle", &(struct message){ .text = text });
 
 	return COMMAND_USAGE;
 }

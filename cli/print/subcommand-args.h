@@ -32,8 +32,8 @@
 
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
+#include "lib/base/err.h"
 
-struct err;
 struct strlist;
 
 /* Exit codes, as in Docker. */
@@ -50,6 +50,7 @@ struct command_line {
 	int argc;
 	bool has_double_dash; /* there was a "--" */
 	bool json;
+	enum err_reason extra_argument_reason; /* of the error for one argument too many */
 };
 
 /* Return: enum command_exit; or a negative errno, and @e is printed. */
@@ -79,9 +80,9 @@ struct command_option {
 	/* Parses @text into @dest. Return: 0, or a negative errno with a message for the user. */
 	int (*parse)(const struct command_option *o, const char *text, struct err *e);
 	void *dest;
-	bool *set_if_present;		/* set if the option is present */
-	const char *value_hint;		/* for users who give @flag a value of another kind */
-	const char *unsupported_reason; /* why the option is unsupported */
+	bool *set_if_present;		    /* set if the option is present */
+	struct err_text value_hint;	    /* for users who give @flag a value of another kind */
+	struct err_text unsupported_reason; /* why the option is unsupported */
 	const struct command_option *nested_options; /* a nested table, whose rows use this @dest */
 };
 
@@ -100,6 +101,9 @@ void command_parse_args(struct command_line *line, const struct command_option *
 /* Print a usage error, prefixed with the command's name, and a pointer to --help, then exit. */
 void command_exit_usage(const struct command_line *line, const char *fmt, ...)
 	__attribute__((noreturn, format(printf, 2, 3)));
+/* The same for an error that may have a next step or a reason.  Its details are not printed. */
+void command_exit_usage_error(const struct command_line *line, const struct err *e)
+	__attribute__((noreturn));
 
 /* Print @doc on stdout. @flags: for json_dumpf() */
 void command_print_json(const json_t *doc, size_t flags);

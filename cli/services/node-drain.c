@@ -15,6 +15,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
+#include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/cni/kubernetes-node.h"
 
@@ -32,10 +33,10 @@ static bool keeps_serving(const struct host_conf *host_conf, const char *name)
 			      NETD_REQUEST_MS, &service, NULL) < 0)
 		return false;
 	if (json_integer_value(json_object_get(service, "running")) == 0) {
-		notice_warn(
-			"service %s has no healthy task on a node that is not drained, so its "
-			"last tasks keep serving: start one elsewhere before you stop this host",
-			name);
+		notice_advise(xasprintf("service %s has no healthy task on a node that is not "
+					"drained, so its last tasks keep serving",
+					name),
+			      ": ", "start one elsewhere before you stop this host");
 		return true;
 	}
 	json_array_foreach(json_object_get(service, "ports"), i, port)
@@ -99,7 +100,7 @@ static bool wait_for_tasks(const struct host_conf *host_conf, json_t *tasks, int
 		/* A container that has ended has no connections. */
 		if (r == 0 || r == -ENOENT)
 			continue;
-		notice_warn("%s", e.msg);
+		notice_warn_error(&e);
 		drained = false;
 	}
 
@@ -150,10 +151,12 @@ static void share_ranges(const struct host_conf *host_conf, int64_t deadline)
 	}
 	notice_wait_end();
 	if (r < 0)
-		notice_warn("cannot give another node a share of this node's addresses: %s", e.msg);
+		notice_warn_failure(&e,
+				    "cannot give another node a share of this node's addresses");
 	else if (!is_replicated)
-		notice_warn("no other node has confirmed its share of this node's addresses yet: "
-			    "repeat this command before you stop this host");
+		notice_advise(xstrdup("no other node has confirmed its share of this node's "
+				      "addresses yet"),
+			      ": ", "repeat this command before you stop this host");
 	json_object_foreach(json_object_get(state, "unshared"), reason, spaces)
 		warn_of_unshared(reason, spaces);
 }
@@ -186,9 +189,11 @@ int command_node_drain(const struct host_conf *host_conf, struct command_line *l
 	if (r < 0 || off)
 		return r;
 	if (!json_object_get(response, "endpoints")) {
-		notice_warn("netd runs an earlier release, which moves no traffic and refuses all "
-			    "containers: %s, then repeat this command",
-			    kubernetes_node_advise_netd_upgrade());
+		notice_advise(xstrdup("netd runs an earlier release, which moves no traffic and "
+				      "refuses all "
+				      "containers"),
+			      ": ", "%s, then repeat this command",
+			      kubernetes_node_advise_netd_upgrade());
 		return 0;
 	}
 	tasks = select_moving_tasks(host_conf, json_object_get(response, "endpoints"));

@@ -415,23 +415,24 @@ static int handle_failure(struct rolling_update *u, int r, struct err *e)
 	struct err why = { 0 };
 
 	if (remove_failed_tasks(u, &why) < 0) {
-		notice_warn("%s", why.msg);
+		notice_warn_error(&why);
 		return r;
 	}
 	if (restart_old_task(u, &why) < 0)
-		notice_warn("%s", why.msg);
+		notice_warn_error(&why);
 	/* Without the saved number, the next update would count a replaced task as well. */
 	if (json_array_size(set->tasks.running) == u->wanted_replicas &&
 	    json_array_size(set->tasks.stopped) == 0)
 		(void)replica_set_store(set, "update", NULL, &why);
 
-	return err_msg(e, -r,
-		       "the update of %s has stopped: %s; %zu old and %zu new tasks are running "
-		       "here: %s",
-		       set->service.name, cause.msg, json_array_size(set->outdated_running_tasks),
-		       json_array_size(set->tasks.running) -
-			       json_array_size(set->outdated_running_tasks),
-		       u->force ? FORCED_ADVICE : ADVICE);
+	r = err_msg(e, -r,
+		    "the update of %s has stopped: %s; %zu old and %zu new tasks are running "
+		    "here",
+		    set->service.name, cause.msg, json_array_size(set->outdated_running_tasks),
+		    json_array_size(set->tasks.running) -
+			    json_array_size(set->outdated_running_tasks));
+
+	return err_advise(e, r, ": ", "%s", u->force ? FORCED_ADVICE : ADVICE);
 }
 
 /* ---- the update ------------------------------------------------------------ */
@@ -494,16 +495,16 @@ static int prepare_stop_first(struct rolling_update *u, struct err *e)
 static int check_fixed_name(const struct rolling_update *u, struct err *e)
 {
 	const char *name = replica_get_fixed_name(u->replica_set.service.command);
-	const int r = replica_engine_check_name(&u->replica_set, u->wanted_replicas, e);
+	int r = replica_engine_check_name(&u->replica_set, u->wanted_replicas, e);
 
 	if (r < 0 || u->stop_first ||
 	    !replica_list_has(u->replica_set.outdated_running_tasks, name))
 		return r;
 
-	return err_msg(e, EEXIST,
-		       "the command has --name %s, which the old and the new task cannot share: "
-		       "use --order stop-first, or leave --name out",
-		       name);
+	r = err_msg(e, EEXIST,
+		    "the command has --name %s, which the old and the new task cannot share", name);
+
+	return err_advise(e, r, ": ", "use --order stop-first, or leave --name out");
 }
 
 int rolling_update_prepare(const struct host_conf *host_conf, struct rolling_update *u,
@@ -516,12 +517,15 @@ int rolling_update_prepare(const struct host_conf *host_conf, struct rolling_upd
 
 	set->service.is_forced = u->force;
 	if (r == 0 && u->command &&
-	    !replica_commands_share_engine(set->service.command, u->command))
-		return err_msg(e, EINVAL,
-			       "cannot update %s: the words before `run` differ from those that "
-			       "started its tasks; to change the engine, run heddle service scale "
-			       "%s=0 first",
-			       name, name);
+	    !replica_commands_share_engine(set->service.command, u->command)) {
+		r = err_msg(e, EINVAL,
+			    "cannot update %s: the words before `run` differ from those that "
+			    "started its tasks",
+			    name);
+		return err_advise(e, r, "; ",
+				  "to change the engine, run heddle service scale %s=0 first",
+				  name);
+	}
 	if (r == 0)
 		r = replica_set_use_command(set, u->service_inspect, u->command, e);
 	if (r == 0)
@@ -536,12 +540,15 @@ int rolling_update_prepare(const struct host_conf *host_conf, struct rolling_upd
 	/* Stopped tasks count, so that an update can replace a version that crashes. */
 	if (u->wanted_replicas == 0)
 		u->wanted_replicas = json_array_size(set->tasks.all);
-	if (u->wanted_replicas == 0)
-		return err_msg(e, ENOENT,
-			       "cannot update %s: heddle has started none of its tasks on this "
-			       "host; run the command on their host, or start some with heddle "
-			       "service scale %s=1 -- COMMAND",
-			       name, name);
+	if (u->wanted_replicas == 0) {
+		r = err_msg(e, ENOENT,
+			    "cannot update %s: heddle has started none of its tasks on this host",
+			    name);
+		return err_advise(e, r, "; ",
+				  "run the command on their host, or start some with heddle "
+				  "service scale %s=1 -- COMMAND",
+				  name);
+	}
 	r = check_fixed_name(u, e);
 
 	if (r < 0)

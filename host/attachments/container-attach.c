@@ -148,17 +148,19 @@ static int validate_requested_ip(const struct network *net, const struct ip_addr
 
 int container_attached_twice_error(const char *name, const char *network, struct err *e)
 {
-	return err_msg(e, EEXIST,
-		       "container %s is attached to network %s already: name another interface "
-		       "with ifname= to attach it once more",
-		       name, network);
+	int r;
+
+	r = err_msg(e, EEXIST, "container %s is attached to network %s already", name, network);
+
+	return err_advise(e, r, ": ", "name another interface with ifname= to attach it once more");
 }
 
 void container_warn_attached_twice(const char *name, const char *network)
 {
-	notice_warn("container %s was on network %s already, and now has a second interface and "
-		    "address there; if that is intended, name the interface with ifname=",
-		    name, network);
+	notice_advise(xasprintf("container %s was on network %s already, and now has a second "
+				"interface and address there",
+				name, network),
+		      "; ", "if that is intended, name the interface with ifname=");
 }
 
 /* Whether one of @entries is on @network.  @requester: for that container or member; NULL: for any */
@@ -241,6 +243,7 @@ static int set_dns_aliases(struct planned_add *add, const char *name, struct err
 			     *links = &add->spec->docker_link_aliases;
 	AUTO_JSON json_t *list = json_array();
 	bool has_names = false;
+	int r;
 
 	/*
 	 * DNS is enabled by the dnsname plugin, chained or built in, or by the bridge's "names"
@@ -250,12 +253,13 @@ static int set_dns_aliases(struct planned_add *add, const char *name, struct err
 		has_names |= strcmp(add->conf.plugins[i].type, "dnsname") == 0 ||
 			     json_object_get(add->conf.plugins[i].conf, "dnsname") ||
 			     json_object_get(add->conf.plugins[i].conf, "names");
-	if (!has_names && (aliases->count > 0 || links->count > 0))
-		return err_cni(e, CNI_E_FIELD,
-			       "%s %s: network %s has no name resolution: create it with --dns",
-			       aliases->count > 0 ? "alias" : "link",
-			       aliases->count > 0 ? aliases->items[0] : links->items[0],
-			       add->net->name);
+	if (!has_names && (aliases->count > 0 || links->count > 0)) {
+		r = err_cni(e, CNI_E_FIELD, "%s %s: network %s has no name resolution",
+			    aliases->count > 0 ? "alias" : "link",
+			    aliases->count > 0 ? aliases->items[0] : links->items[0],
+			    add->net->name);
+		return err_advise(e, r, ": ", "create it with --dns");
+	}
 	if (!has_names)
 		return 0;
 	if (dns_name_is_valid(name))
@@ -384,17 +388,22 @@ static bool network_assigns_addresses(const struct network *net)
 /* Sets the error that explains why @net cannot publish ports.  Return: -EINVAL. */
 static int cannot_publish_error(const struct network *net, struct err *e)
 {
-	const char *why = "has no plugin that publishes ports: add portmap to its config";
+	struct err_text why = { "has no plugin that publishes ports", "add portmap to its config" };
 
 	if (!network_assigns_addresses(net))
-		why = "gives no addresses: also attach the container to a bridge network";
+		why = (struct err_text){ "gives no addresses",
+					 "also attach the container to a bridge network" };
 	else if (net->internal)
-		why = "is internal: also attach the container to a network that is not";
+		why = (struct err_text){ "is internal",
+					 "also attach the container to a network that is not" };
 	else if (network_is_macvlan(net))
-		why = "is a macvlan, where the LAN reaches all ports at the container's own "
-		      "address: leave out -p";
+		why = (struct err_text){ "is a macvlan, where the LAN reaches all ports at the "
+					 "container's own address",
+					 "leave out -p" };
 
-	return err_msg(e, EINVAL, "cannot publish ports: network %s %s", net->name, why);
+	(void)err_msg(e, EINVAL, "cannot publish ports: network %s %s", net->name, why.cause);
+
+	return err_advise(e, -EINVAL, ": ", "%s", why.advice);
 }
 
 /*
@@ -923,9 +932,10 @@ static void warn_about_duplicates(const struct attach_plan *p)
 		if (p->adds[i].is_duplicate)
 			container_warn_attached_twice(p->container->name, p->adds[i].net->name);
 	if (p->is_in_other_netns)
-		notice_warn("another network namespace is attached as %s already, so that name now "
-			    "stands for both; give each its own with --name",
-			    p->container->id);
+		notice_advise(xasprintf("another network namespace is attached as %s already, so "
+					"that name now stands for both",
+					p->container->id),
+			      "; ", "give each its own with --name");
 }
 
 int container_attach(const struct host_conf *host_conf, const struct store *store,
@@ -956,12 +966,12 @@ int container_attach(const struct host_conf *host_conf, const struct store *stor
 	}
 	if (p.n_adds + p.cached.count > 1 &&
 	    external_dns_register(host_conf, store, c->id, &why) < 0)
-		notice_warn("%s may be unable to resolve external names: %s", c->name, why.msg);
+		notice_warn_failure(&why, "%s may be unable to resolve external names", c->name);
 	if (is_manual_request(&p, request)) {
 		warn_about_duplicates(&p);
 		if (!request->caller_writes_resolv_conf && resolv_file_exists(c->netns_path) &&
 		    resolv_file_update_servers(host_conf, c->id, &why) < 0)
-			notice_warn("%s", why.msg);
+			notice_warn_error(&why);
 	}
 	if (ret)
 		*ret = MOVE_PTR(rows);

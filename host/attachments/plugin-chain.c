@@ -284,11 +284,12 @@ static int chain_prepare_cni_add(const struct host_conf *host_conf, const struct
 		r = cni_validate_ifname(a->ifname, "interface name", e);
 	if (r == 0)
 		r = load_cache_entry(host_conf, conf->name, a, &entry, e);
-	if (r > 0)
-		return err_msg(e, EEXIST,
-			       "%s is attached to network %s with interface %s already: detach it "
-			       "first",
-			       a->container_id, conf->name, a->ifname);
+	if (r > 0) {
+		r = err_msg(e, EEXIST, "%s is attached to network %s with interface %s already",
+			    a->container_id, conf->name, a->ifname);
+		return err_advise_interrupting(e, r, DISCONNECTS_CONTAINER, ": ",
+					       "detach it first");
+	}
 	if (r == 0)
 		r = cache_check_name_collision(host_conf, conf->name, a->container_id, a->ifname,
 					       e);
@@ -553,6 +554,17 @@ int plugin_chain_run_status(const struct host_conf *host_conf, const struct netw
 
 /* ---- chain-repair ------------------------------------------------------------------- */
 
+/* Adds to the error of the plugin @type that it cannot repair.  Return: @r. */
+static int explain_foreign_plugin(const char *type, int r, struct err *e)
+{
+	AUTO_FREE char *context = xasprintf("plugin %s is not heddle's and cannot repair", type);
+
+	if (e)
+		e->interruption = STOPS_CONTAINER;
+
+	return err_wrap_with_advice(e, r, context, "restart the container with its engine");
+}
+
 /* Runs REPAIR or CHECK of plugin @i.  @differences: gets the difference that it reports */
 static int chain_repair_plugin(struct chain_call *call, const struct cache_entry *entry, size_t i,
 			       enum repair_mode mode, json_t *differences, struct err *e)
@@ -601,10 +613,7 @@ static int chain_repair_plugin(struct chain_call *call, const struct cache_entry
 		*e = why;
 
 	if (r < 0 && !is_ours)
-		return err_wrap(e, r,
-				"plugin %s is not heddle's and cannot repair: restart "
-				"the container with its engine",
-				type);
+		return explain_foreign_plugin(type, r, e);
 	return r;
 }
 

@@ -271,7 +271,9 @@ int reconcile_cached_attachments(const struct host_conf *host_conf, const struct
 		if (outcome == 0 && report->scope == REPAIR_SCOPE_PLAIN &&
 		    cache_entry_has_unreachable_netns(entry))
 			r = reconcile_add_report_row(report->left_unrepaired, entry,
-						     RECONCILE_UNREACHABLE, e);
+						     RECONCILE_UNREACHABLE
+						     "; " RECONCILE_UNREACHABLE_ADVICE,
+						     e);
 		for (size_t k = 0; k < json_array_size(differences) && r == 0; k++)
 			r = reconcile_add_report_row(report->repaired, entry,
 						     json_string_value(

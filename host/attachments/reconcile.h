@@ -17,8 +17,8 @@
 struct cache;
 struct network;
 
-#define RECONCILE_UNREACHABLE                                                                      \
-	"its network namespace cannot be opened from here; restart it if it has lost its network"
+#define RECONCILE_UNREACHABLE	     "its network namespace cannot be opened from here"
+#define RECONCILE_UNREACHABLE_ADVICE "restart it if it has lost its network"
 
 /*
  * What one run over many attachments need not read again for each: the networks, and which bridges'

@@ -3,58 +3,18 @@
 #include "host/base/everyday-messages.h"
 
 #include <linux/rtnetlink.h>
-#include <regex.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "host/base/message-layout.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
+#include "lib/base/shell-word.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 
-#define N_GROUPS  3				 /* the whole match, {1} and {2} */
-#define NAME	  "([[:alnum:]][[:alnum:]_.-]*)" /* safe in a suggested command */
 #define JOIN_STEP "run `heddle cluster join - ADDRESS`, which reads the token from stdin"
-
-/*
- * In a cause or a step, {1} and {2} are the groups of the pattern, {names} are the names in Docker's list of
- * endpoints, and {subnet} is the subnet of this host.
- */
-static const struct rewording {
-	const char *pattern; /* a POSIX extended regular expression */
-	const char *cause, *next_step;
-	bool prints_step_without_tty;
-} rewordings[] = {
-	{ "^heddle: warning: Docker created network " NAME ", and docker network inspect",
-	  "this change is lost when Docker recreates {1}",
-	  "put it into the Compose file or script too" },
-	{ "^heddle: invalid pool request: Pool overlaps [^;]*; (.*)", "the subnet is in use: {1}",
-	  "choose another --subnet" },
-	{ "^heddle: cannot create a [a-z]+ scoped network when .*systemctl start heddle-netd$",
-	  "a network across hosts needs a cluster, and netd is not running",
-	  "run `heddle cluster init` or `heddle cluster join`; if this host is in a cluster "
-	  "already, run `systemctl start heddle-netd`" },
-	{ "^heddle: [^\"]*network " NAME " has active endpoints \\(.*\"([^\"]*)\\)$",
-	  "network {1} still has containers: {names}{2}",
-	  "stop them, or run `heddle network disconnect {1} CONTAINER` for each; both interrupt "
-	  "their traffic" },
-	{ "^heddle cluster join: missing argument ADDRESS$",
-	  "a token and the address of a node are both needed", JOIN_STEP, true },
-	{ "^heddle: join: heddle-join-[^ ]* has no address",
-	  "the token must come before the address", JOIN_STEP, true },
-	{ "^heddle attach: (\".*\" is one argument too many)$", "{1}",
-	  "name a network with --network: `heddle attach --network NETWORK TARGET`", true },
-	{ "^heddle: heddle has no command 'uninstall'", "there is no command 'uninstall'",
-	  "to remove heddle, follow \"Remove heddle\" in docs/upgrade.md", true },
-	{ "invalid entry \"lan([:/][[:alnum:]/-]*)?\": a client is ",
-	  "\"lan\" is valid only in --allow-egress, not in --allow-ingress",
-	  "to allow the clients in this host's subnet, write {subnet}{1}", true },
-	{ "invalid entry \"host([:/][^\"]*)?\": a client is ",
-	  "\"host\" is valid only in --allow-egress, not in --allow-ingress",
-	  "omit it, as this host is always allowed; to allow no other client, write none", true },
-};
 
 /* Finds the IPv4 subnet that has the default gateway.  Return: whether there is one. */
 static bool find_host_subnet(struct ip_net *ret)
@@ -84,83 +44,108 @@ static bool find_host_subnet(struct ip_net *ret)
 	return false;
 }
 
-static void write_host_subnet(FILE *to)
+/* @port: what follows "lan" in the entry */
+static char *suggest_host_subnet(const char *port)
 {
-	char text[IP_NET_STRLEN];
+	char text[IP_NET_STRLEN] = "ADDRESS/PREFIX";
 	struct ip_net subnet;
 
-	fputs(find_host_subnet(&subnet) ? ip_net_str(&subnet, text) : "ADDRESS/PREFIX", to);
+	if (find_host_subnet(&subnet))
+		(void)ip_net_str(&subnet, text);
+
+	return xasprintf("to allow the clients in this host's subnet, write %s%s", text, port);
 }
 
-/* Writes `name:"a" id:"1", name:"b" id:"2" node:"n"` as "a, b on n". */
-static void write_endpoint_names(FILE *to, const char *message)
+static bool is_safe_argument(const char *text, int len)
 {
-	const char *separator = "";
+	AUTO_FREE char *word = xstrndup(text, (size_t)len);
 
-	for (const char *at = message; *at; at++) {
-		const bool is_node = strncmp(at, "node:\"", strlen("node:\"")) == 0;
-		const char *value;
-
-		if (!is_node && strncmp(at, "name:\"", strlen("name:\"")) != 0)
-			continue;
-		value = strchr(at, '"') + 1;
-		fprintf(to, "%s%.*s", is_node ? " on " : separator, (int)strcspn(value, "\""),
-			value);
-		separator = ", ";
-	}
+	return *word != '-' && shell_word_is_plain(word);
 }
 
-static void write_group(FILE *to, const char *message, const regmatch_t *group)
+/* Rewords a text that is right, but long or in Docker's terms.  Return: whether @message is one. */
+static bool reword_obscure(const struct message *message, struct everyday_message *ret)
 {
-	if (group->rm_so >= 0)
-		fprintf(to, "%.*s", (int)(group->rm_eo - group->rm_so), message + group->rm_so);
-}
+	const char *subject = message->subject ?: "";
+	const int name_len = (int)strcspn(subject, ":");
 
-/* Returns @text with its placeholders filled in; owned by the caller. */
-static char *fill_placeholders(const char *text, const char *message, const regmatch_t *groups)
-{
-	char *ret = NULL;
-	size_t size;
-	FILE *to = xcheck_alloc(open_memstream(&ret, &size));
-
-	for (const char *at = text; *at; at++) {
-		if (*at != '{') {
-			fputc(*at, to);
-			continue;
-		}
-		if (strncmp(at, "{names}", strlen("{names}")) == 0)
-			write_endpoint_names(to, message);
-		else if (strncmp(at, "{subnet}", strlen("{subnet}")) == 0)
-			write_host_subnet(to);
-		else
-			write_group(to, message, &groups[at[1] - '0']);
-		at += strcspn(at, "}");
-	}
-
-	return xcheck_alloc(fclose(to) == 0 ? ret : NULL);
-}
-
-bool everyday_message_find(const char *message, struct everyday_message *ret)
-{
-	for (size_t i = 0; i < ARRAY_SIZE(rewordings); i++) {
-		const struct rewording *row = &rewordings[i];
-		regmatch_t groups[N_GROUPS];
-		regex_t pattern;
-		bool matches;
-
-		if (regcomp(&pattern, row->pattern, REG_EXTENDED) != 0)
-			continue;
-		matches = regexec(&pattern, message, N_GROUPS, groups, 0) == 0;
-		regfree(&pattern);
-		if (!matches)
-			continue;
-		ret->cause = fill_placeholders(row->cause, message, groups);
-		ret->next_step = fill_placeholders(row->next_step, message, groups);
-		ret->prints_step_without_tty = row->prints_step_without_tty;
+	switch (message->reason) {
+	case ERR_UPDATE_UNKNOWN_TO_DOCKER:
+		ret->cause = xasprintf("this change is lost when Docker recreates %s", subject);
+		ret->next_step = xstrdup("put it into the Compose file or script too");
 		return true;
+	case ERR_SUBNET_OVERLAPS:
+		if (!message->details || !*message->details)
+			return false;
+		ret->cause = xasprintf("the subnet is in use: %s", message->details);
+		ret->next_step = xstrdup("choose another --subnet");
+		return true;
+	case ERR_NETWORK_NEEDS_NETD:
+		ret->cause =
+			xstrdup("a network across hosts needs a cluster, and netd is not running");
+		ret->next_step =
+			xstrdup("run `heddle cluster init` or `heddle cluster join`; if this host "
+				"is in a cluster already, run `systemctl start heddle-netd`");
+		return true;
+	case ERR_NETWORK_IN_USE:
+		/* The name goes into a command, and may come from another program's conflist. */
+		if (!is_safe_argument(subject, name_len))
+			return false;
+		ret->cause = xasprintf("network %.*s still has containers%s", name_len, subject,
+				       subject + name_len);
+		ret->next_step = xasprintf("stop them, or run `heddle network disconnect %.*s "
+					   "CONTAINER` for each; both interrupt their traffic",
+					   name_len, subject);
+		return true;
+	default:
+		return false;
 	}
+}
 
-	return false;
+/* Rewords a text that points away from the user's mistake.  Return: whether @message is one. */
+static bool reword_misleading(const struct message *message, struct everyday_message *ret)
+{
+	switch (message->reason) {
+	case ERR_JOIN_LACKS_ARGUMENT:
+		ret->cause = xstrdup("a token and the address of a node are both needed");
+		ret->next_step = xstrdup(JOIN_STEP);
+		break;
+	case ERR_TOKEN_AS_ADDRESS:
+		ret->cause = xstrdup("the token must come before the address");
+		ret->next_step = xstrdup(JOIN_STEP);
+		break;
+	case ERR_ATTACH_EXTRA_ARGUMENT:
+		ret->cause = xstrdup(message->text);
+		ret->next_step = xstrdup(
+			"name a network with --network: `heddle attach --network NETWORK TARGET`");
+		break;
+	case ERR_NO_UNINSTALL_COMMAND:
+		ret->cause = xstrdup("there is no command 'uninstall'");
+		ret->next_step =
+			xstrdup("to remove heddle, follow \"Remove heddle\" in docs/upgrade.md");
+		break;
+	case ERR_LAN_AS_CLIENT:
+		ret->cause =
+			xstrdup("\"lan\" is valid only in --allow-egress, not in --allow-ingress");
+		ret->next_step = suggest_host_subnet(message->subject ?: "");
+		break;
+	case ERR_HOST_AS_CLIENT:
+		ret->cause =
+			xstrdup("\"host\" is valid only in --allow-egress, not in --allow-ingress");
+		ret->next_step = xstrdup("omit it, as this host is always allowed; to allow no "
+					 "other client, write none");
+		break;
+	default:
+		return false;
+	}
+	ret->prints_step_without_tty = true;
+
+	return true;
+}
+
+bool everyday_message_find(const struct message *message, struct everyday_message *ret)
+{
+	return reword_obscure(message, ret) || reword_misleading(message, ret);
 }
 
 void everyday_message_clear(struct everyday_message *message)

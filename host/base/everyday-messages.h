@@ -2,13 +2,15 @@
 /*
  * everyday-messages - clearer words for common messages whose text scripts rely on
  *
- * Several of these texts are Docker's.  They are recognised by their words, because nothing else of an error
- * arrives from netd.  tests/e2e/command/error-layout.bats causes each of them.
+ * Several of these texts are Docker's.  The message's reason selects the words.
+ * tests/e2e/command/error-layout.bats causes each of them.
  */
 #ifndef HOST_EVERYDAY_MESSAGES_H
 #define HOST_EVERYDAY_MESSAGES_H
 
 #include <stdbool.h>
+
+struct message;
 
 struct everyday_message {
 	char *cause, *next_step; /* owned */
@@ -17,11 +19,10 @@ struct everyday_message {
 
 /**
  * everyday_message_find() - look up the cause and the next step of a message
- * @message: "PREFIX: TEXT" or "PREFIX: TEXT; DETAILS"
  *
  * Return: whether @message is an everyday one.  If not, @ret is untouched.
  */
-bool everyday_message_find(const char *message, struct everyday_message *ret);
+bool everyday_message_find(const struct message *message, struct everyday_message *ret);
 void everyday_message_clear(struct everyday_message *message);
 
 #endif

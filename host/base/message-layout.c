@@ -24,23 +24,6 @@ void message_disable_terminal_layout(void)
 	is_layout_disabled = true;
 }
 
-/* Whether @text begins with one of the NULL-terminated @phrases, in either case, and a space. */
-static bool begins_with_phrase(const char *text, const char *const *phrases)
-{
-	for (; *phrases; phrases++)
-		if (strncasecmp(text, *phrases, strlen(*phrases)) == 0 &&
-		    text[strlen(*phrases)] == ' ')
-			return true;
-
-	return false;
-}
-
-/* Whether @at is the punctuation between two clauses. */
-static bool is_clause_end(const char *at)
-{
-	return strchr(":;.", *at) && at[1] == ' ';
-}
-
 /* ---- wrapping -------------------------------------------------------------- */
 
 /* Whether @text begins with a command.  Prose capitalises the engines' names, but not heddle's. */
@@ -51,8 +34,8 @@ static bool begins_with_command(const char *text)
 		"heddle doctor", "heddle gc",	  "heddle graph",    "heddle install",
 		"heddle key",	 "heddle map",	  "heddle network ", "heddle node",
 		"heddle ps",	 "heddle repair", "heddle service",  "heddle token",
-		"heddle why",	 "journalctl ",	  "kubectl ",	     "podman ",
-		"sysctl -",	 "systemctl ",
+		"heddle why",	 "journalctl ",	  "kubectl ",	     "make install",
+		"modprobe ",	 "podman ",	  "sysctl -",	     "systemctl ",
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
@@ -118,72 +101,68 @@ void message_print_wrapped(FILE *to, const char *text, int indent)
 
 /* ---- the cause and the next step ------------------------------------------- */
 
-/* Whether strerror()'s text follows @clause, as in "write FILE: No space left on device". */
-static bool is_failed_operation(const char *clause)
+struct message message_from_error(const struct err *e)
 {
-	while (*clause && !is_clause_end(clause))
-		clause++;
-
-	return *clause == ':' && isupper((unsigned char)clause[2]);
-}
-
-/*
- * Returns the punctuation before the first clause of @text that gives advice, or else the end of @text.
- * Quoted names and parentheses are skipped.
- */
-static const char *find_end_of_cause(const char *text)
-{
-	/* Not "add", "create" or "set", with which a message also names the operation that failed. */
-	static const char *const advice[] = {
-		"choose",	"copy it",    "did you mean", "for that,", "give",
-		"name another", "omit",	      "pass",	      "put",	   "remove it",
-		"remove them",	"restart",    "run",	      "save it",   "save its",
-		"see",		"specify",    "start it",     "start it:", "start netd",
-		"start one",	"start them", "stop",	      "to",	   "try",
-		"upgrade",	"use",	      "wait for",     "write",	   NULL,
+	struct message message = {
+		.text = e->msg,
+		.advice = err_get_advice(e),
+		.interruption = e->interruption,
+		.details = e->details,
+		.reason = e->reason,
+		.subject = e->subject,
 	};
-	bool is_quoted = false;
-	int depth = 0;
 
-	for (; *text; text++) {
-		if (*text == '"' || *text == '`')
-			is_quoted = !is_quoted;
-		if (is_quoted)
-			continue;
-		depth += (*text == '(') - (*text == ')');
-		if (depth == 0 && is_clause_end(text) && begins_with_phrase(text + 2, advice) &&
-		    !is_failed_operation(text + 2))
-			break;
+	for (const struct err_line *line = e->lines; line < e->lines + e->n_lines; line++) {
+		const int offset = line->cause_len + ERR_SEPARATOR_LEN;
+
+		if (!message.advice_in_details && line->cause_len > 0 && offset < line->len)
+			message.advice_in_details = e->details + line->start + offset;
+		if (message.interruption_in_details == INTERRUPTION_UNSET)
+			message.interruption_in_details = line->interruption;
 	}
 
-	return text;
+	return message;
 }
 
 static void print_next_step(const char *step)
 {
-	AUTO_FREE char *line = xasprintf("  %c%s", toupper((unsigned char)*step), step + 1);
+	const int initial = begins_with_command(step) ? *step : toupper((unsigned char)*step);
+	AUTO_FREE char *line = xasprintf("  %c%s", initial, step + 1);
 
 	message_print_wrapped(stderr, line, WRAP_INDENT);
 }
 
-/* Prints @lead and the cause in @text, and then the next step in @text, if it has one. */
-static void print_split(const char *lead, const char *text)
+/* Returns the length of @text without @advice and its separator, if it ends with them. */
+static size_t measure_cause(const char *text, const char *advice)
 {
-	const char *end = find_end_of_cause(text);
-	AUTO_FREE char *cause = xasprintf("%s%.*s", lead, (int)(end - text), text);
+	const size_t len = strlen(text), advice_len = strlen(advice);
 
-	message_print_wrapped(stderr, cause, WRAP_INDENT);
-	if (*end)
-		print_next_step(end + 2);
-	interruption_print(stderr, INTERRUPTION_UNSET, text, 2);
+	if (advice_len == 0 || len <= advice_len + ERR_SEPARATOR_LEN ||
+	    strcmp(text + len - advice_len, advice) != 0)
+		return len;
+
+	return len - advice_len - ERR_SEPARATOR_LEN;
 }
 
-void message_print(const char *prefix, const char *text, const char *details)
+/* Prints @lead and the cause in @text, then @advice, and then what that interrupts. */
+static void print_split(const char *lead, const char *text, const char *advice,
+			enum interruption interruption)
+{
+	const size_t cause_len = measure_cause(text, advice ?: "");
+	AUTO_FREE char *cause = xasprintf("%s%.*s", lead, (int)cause_len, text);
+
+	message_print_wrapped(stderr, cause, WRAP_INDENT);
+	if (text[cause_len])
+		print_next_step(text + cause_len + ERR_SEPARATOR_LEN);
+	interruption_print(stderr, interruption, text, 2);
+}
+
+void message_print(const char *prefix, const struct message *message)
 {
 	AUTO(everyday_message_clear) struct everyday_message reworded = { 0 };
 	AUTO_FREE char *lead = xasprintf("%s: ", prefix);
-	AUTO_FREE char *whole = xasprintf("%s%s%s%s", lead, text, *details ? "; " : "", details);
-	const bool is_reworded = everyday_message_find(whole, &reworded);
+	const char *text = message->text, *details = message->details ?: "";
+	const bool is_reworded = everyday_message_find(message, &reworded);
 
 	if (is_layout_disabled || !isatty(STDERR_FILENO)) {
 		escape_print_line(stderr, "%s%s", lead, text);
@@ -192,11 +171,12 @@ void message_print(const char *prefix, const char *text, const char *details)
 		if (reworded.prints_step_without_tty)
 			escape_print_line(stderr, "%s%s", lead, reworded.next_step);
 	} else if (is_reworded) {
-		print_split(lead, reworded.cause);
+		print_split(lead, reworded.cause, NULL, INTERRUPTION_UNSET);
 		print_next_step(reworded.next_step);
 	} else {
-		print_split(lead, text);
+		print_split(lead, text, message->advice, message->interruption);
 		if (*details)
-			print_split("  ", details);
+			print_split("  ", details, message->advice_in_details,
+				    message->interruption_in_details);
 	}
 }

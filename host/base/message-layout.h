@@ -13,15 +13,30 @@
 
 #include <stdio.h>
 
+#include "lib/base/err.h"
+
+/* An error or a warning of any length.  The strings are borrowed, and all but @text may be NULL. */
+struct message {
+	const char *text;
+	const char *advice; /* the next step; ignored unless @text ends with a separator and this */
+	enum interruption interruption;
+	const char *details, *advice_in_details; /* likewise, for a further line */
+	enum interruption interruption_in_details;
+	enum err_reason reason; /* selects a rewording: everyday-messages.h */
+	const char *subject;
+};
+
+/* Returns @e as a message, which points into it. */
+struct message message_from_error(const struct err *e);
+
 /* Prints all later messages as for a script, even at a terminal.  For --json. */
 void message_disable_terminal_layout(void);
 
 /**
  * message_print() - print an error or a warning on stderr, with its control characters escaped
  * @prefix: such as "heddle" or "heddle: warning"; a colon follows it
- * @details: for a further line; "" for none
  */
-void message_print(const char *prefix, const char *text, const char *details);
+void message_print(const char *prefix, const struct message *message);
 
 /**
  * message_print_wrapped() - print @text escaped; at a terminal, wrap it between words

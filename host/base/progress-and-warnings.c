@@ -131,7 +131,8 @@ void stderr_escape_control_chars(void)
 
 /* ---- wait message and warnings --------------------------------------------- */
 
-#define WAIT_DELAY_S 2
+#define WARNING_PREFIX "heddle: warning"
+#define WAIT_DELAY_S   2
 
 static char wait_message[256];
 
@@ -164,9 +165,9 @@ void notice_wait_end(void)
 	(void)alarm(0);
 }
 
-void notice_warn_text(const char *text)
+void notice_warn_text(const char *text, const char *advice)
 {
-	notice_warn("%s", text);
+	message_print(WARNING_PREFIX, &(struct message){ .text = text, .advice = advice });
 }
 
 void notice_warn(const char *fmt, ...)
@@ -177,5 +178,45 @@ void notice_warn(const char *fmt, ...)
 	va_start(ap, fmt);
 	text = xvasprintf(fmt, ap);
 	va_end(ap);
-	message_print("heddle: warning", text, "");
+	notice_warn_text(text, "");
+}
+
+void notice_advise(char *cause, const char *separator, const char *fmt, ...)
+{
+	AUTO_FREE char *advice = NULL, *text = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	advice = xvasprintf(fmt, ap);
+	va_end(ap);
+	text = xasprintf("%s%s%s", cause, separator, advice);
+	free(cause);
+	notice_warn_text(text, advice);
+}
+
+/* @text: ends with the message of @e */
+static void warn_of_error(const char *text, const struct err *e)
+{
+	struct message message = message_from_error(e);
+
+	message.text = text;
+	message.details = NULL;
+	message_print(WARNING_PREFIX, &message);
+}
+
+void notice_warn_error(const struct err *e)
+{
+	warn_of_error(e->msg, e);
+}
+
+void notice_warn_failure(const struct err *e, const char *fmt, ...)
+{
+	AUTO_FREE char *context = NULL, *text = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	context = xvasprintf(fmt, ap);
+	va_end(ap);
+	text = xasprintf("%s: %s", context, e->msg);
+	warn_of_error(text, e);
 }

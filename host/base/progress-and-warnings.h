@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <time.h>
 
+struct err;
+
 /*
  * progress - a progress bar for slow commands
  *
@@ -51,8 +53,21 @@ void stderr_escape_control_chars(void);
 
 /* Print "heddle: warning: TEXT" on stderr. */
 void notice_warn(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-/* notice_warn() for a plain string; usable as the callback of store_load(). */
-void notice_warn_text(const char *text);
+/**
+ * notice_advise() - print a warning with a next step
+ * @cause: allocated, as by xasprintf(); it is freed
+ * @separator: ": ", "; " or ". "
+ * @fmt: what to do
+ */
+void notice_advise(char *cause, const char *separator, const char *fmt, ...)
+	__attribute__((format(printf, 3, 4)));
+/* Print @text as a warning.  @advice: the next step with which it ends, or "".  A callback for store_load(). */
+void notice_warn_text(const char *text, const char *advice);
+/* Print @e as a warning, with its next step and without its details. */
+void notice_warn_error(const struct err *e);
+/* The same after @fmt, which says what has failed, and a colon. */
+void notice_warn_failure(const struct err *e, const char *fmt, ...)
+	__attribute__((format(printf, 2, 3)));
 
 /*
  * If more than two seconds pass between these calls and stderr is a terminal, print "heddle:

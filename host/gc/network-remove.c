@@ -67,16 +67,29 @@ static int refuse_if_active_endpoints(const struct attachment_inventory *invento
 	size_t n;
 	struct inventory_endpoint *const *endpoints =
 		inventory_network_endpoints(inventory, net->name, &n);
-	char alive[sizeof(e->msg)] = "";
+	char alive[sizeof(e->msg)] = "", subject[sizeof(e->subject)];
+	size_t n_unnamed = 0;
 
-	for (size_t i = 0; i < n; i++)
-		if (endpoints[i]->state == INVENTORY_ALIVE)
-			text_append(alive, sizeof(alive), ", ", "name:\"%s\" id:\"%.12s\"",
-				    endpoints[i]->display_name, endpoints[i]->id);
-	if (*alive)
-		return err_msg(e, EBUSY, "network %s has active endpoints (%s)", net->name, alive);
+	snprintf(subject, sizeof(subject), "%s", net->name);
+	for (size_t i = 0; i < n; i++) {
+		const char *name = endpoints[i]->display_name;
 
-	return 0;
+		if (endpoints[i]->state != INVENTORY_ALIVE)
+			continue;
+		if (strlen(subject) + strlen(name) + sizeof(",  and 99999 more") > sizeof(subject))
+			n_unnamed++;
+		else
+			text_append(subject, sizeof(subject), *alive ? ", " : ": ", "%s", name);
+		text_append(alive, sizeof(alive), ", ", "name:\"%s\" id:\"%.12s\"", name,
+			    endpoints[i]->id);
+	}
+	if (!*alive)
+		return 0;
+	if (n_unnamed > 0)
+		text_append(subject, sizeof(subject), " ", "and %zu more", n_unnamed);
+	(void)err_msg(e, EBUSY, "network %s has active endpoints (%s)", net->name, alive);
+
+	return err_set_reason_about(e, -EBUSY, ERR_NETWORK_IN_USE, subject);
 }
 
 int network_remover_check(const struct network_remover *remover, const struct network *net,
@@ -233,7 +246,7 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 	if (net->origin == NETWORK_OURS && !net->config_only &&
 	    is_cluster_network(remover->host_conf, net)) {
 		if (gc_remove_dead_attachments(&c, net, &why) < 0)
-			notice_warn("%s", why.msg);
+			notice_warn_error(&why);
 		r = cluster_network_remove(remover->host_conf, net, remover->force, e);
 		/*
 		 * A global network may exist only on this host, if it was created while netd was
@@ -251,7 +264,7 @@ int network_remover_remove(const struct network_remover *remover, const struct n
 	 * missing plugin must not block the removal of a network for ever.
 	 */
 	if (gc_one_network(&c, net, &pause, &why) < 0)
-		notice_warn("%s", why.msg);
+		notice_warn_error(&why);
 	r = remove_network_interfaces(&remover->store, net, e);
 	if (r < 0)
 		return r;

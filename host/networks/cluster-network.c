@@ -17,6 +17,7 @@
 #include "lib/base/ip-json.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/cni/kubernetes-node.h"
 #include "lib/cni/netd-client.h"
 #include "lib/network/conflist-metadata.h"
 #include "lib/network/network.h"
@@ -64,6 +65,9 @@ int cluster_network_create(const struct host_conf *host_conf, const struct netwo
 
 	(void)json_object_set_new(params, "name", json_string(net->name));
 	r = netd_connect(host_conf->netd_socket, &netd, e);
+	if (r < 0 && r != -EACCES && e && e->reason == ERR_NETD_AWAY &&
+	    !kubernetes_node_has_daemonset())
+		r = err_set_reason(e, r, ERR_NETWORK_NEEDS_NETD);
 	if (r < 0)
 		return err_wrap(e, r, "cannot create a %s scoped network when swarm is not active",
 				network_scope_str(net->scope));
@@ -73,7 +77,7 @@ int cluster_network_create(const struct host_conf *host_conf, const struct netwo
 	notice_wait_end();
 	warning = json_string_value(json_object_get(response, "warning"));
 	if (warning)
-		notice_warn("%s", warning);
+		notice_warn_text(warning, json_text(response, "advice"));
 
 	return r;
 }
@@ -139,13 +143,16 @@ void cluster_network_warn_conflicts(const struct host_conf *host_conf)
 		return;
 	json_array_foreach(json_object_get(response, "networks"), i, net) {
 		if (json_object_get(net, "unsupported"))
-			notice_warn("%s", json_text(net, "unsupported"));
+			notice_warn_text(json_text(net, "unsupported"),
+					 json_text(net, "unsupportedAdvice"));
 		json_array_foreach(json_object_get(net, "conflicts"), k, conflict)
-			notice_warn("network %s (%s) has lost %s in a conflict with network %s "
-				    "(%s), and takes no new containers: see heddle doctor",
-				    json_text(net, "name"), json_text(net, "id"),
-				    json_text(conflict, "text"), json_text(conflict, "network"),
-				    json_text(conflict, "id"));
+			notice_advise(xasprintf("network %s (%s) has lost %s in a conflict with "
+						"network %s (%s), and takes no new containers",
+						json_text(net, "name"), json_text(net, "id"),
+						json_text(conflict, "text"),
+						json_text(conflict, "network"),
+						json_text(conflict, "id")),
+				      ": ", "see heddle doctor");
 	}
 }
 
@@ -240,9 +247,10 @@ int cluster_network_inspect(const struct host_conf *host_conf, const struct netw
 		return r;
 	n_missing = json_integer_value(json_object_get(response, "unheard"));
 	if (n_missing > 0)
-		notice_warn("network %s: %d containers of other nodes are missing from this list: "
-			    "try again",
-			    net->name, (int)n_missing);
+		notice_advise(xasprintf("network %s: %d containers of other nodes are missing from "
+					"this list",
+					net->name, (int)n_missing),
+			      ": ", "try again");
 
 	json_array_foreach(json_object_get(response, "peers"), i, item)
 		r |= json_array_append_new(peers, json_pack("{s:O, s:O}", "Name",

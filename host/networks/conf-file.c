@@ -46,20 +46,22 @@ static int read_config_file(const char *path, char **ret, size_t *ret_len, struc
 
 /* ---- engine compatibility -------------------------------------------------- */
 
-static void note_encoding_problem(const char *text, size_t len, char ret[400])
+static void note_encoding_problem(const char *text, size_t len, struct err *ret)
 {
 	struct text_position invalid;
 
-	if (len >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0))
-		snprintf(ret, 400,
-			 "only heddle can use this network: containerd, CRI-O and Podman cannot "
-			 "read UTF-16: save the file as UTF-8");
-	else if (text_find_invalid_char(text, len, &invalid))
-		snprintf(ret, 400,
-			 "only heddle can use this network: containerd, CRI-O and Podman cannot "
-			 "read line %zu, column %zu: %s: save the file as UTF-8 without that "
-			 "character",
-			 invalid.line, invalid.column, invalid.char_name);
+	if (len >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0)) {
+		(void)err_msg(ret, EINVAL,
+			      "only heddle can use this network: containerd, CRI-O and Podman "
+			      "cannot read UTF-16");
+		(void)err_advise(ret, 0, ": ", "save the file as UTF-8");
+	} else if (text_find_invalid_char(text, len, &invalid)) {
+		(void)err_msg(ret, EINVAL,
+			      "only heddle can use this network: containerd, CRI-O and Podman "
+			      "cannot read line %zu, column %zu: %s",
+			      invalid.line, invalid.column, invalid.char_name);
+		(void)err_advise(ret, 0, ": ", "save the file as UTF-8 without that character");
+	}
 }
 
 /* ---- drop-in plugins ------------------------------------------------------- */
@@ -76,12 +78,12 @@ static int compare_file_names(const struct dirent **a, const struct dirent **b)
 	return strcmp((*a)->d_name, (*b)->d_name);
 }
 
-static int append_dropin_plugin_file(const char *path, json_t *plugins, char note[512],
+static int append_dropin_plugin_file(const char *path, json_t *plugins, struct err *note,
 				     struct err *e)
 {
 	AUTO_FREE char *text = NULL;
 	AUTO_JSON json_t *doc = NULL;
-	char encoding_problem[400] = "";
+	struct err encoding_problem = { 0 };
 	struct jnode root, type;
 	struct stat st;
 	size_t len = 0;
@@ -97,9 +99,11 @@ static int append_dropin_plugin_file(const char *path, json_t *plugins, char not
 	root = jn_root(doc);
 	if (!jn_get(&root, "type", &type))
 		return jn_error(&root, e, "a plugin needs a type");
-	note_encoding_problem(text, len, encoding_problem);
-	if (*encoding_problem && !*note)
-		snprintf(note, 512, "%s (in its plugin %s)", encoding_problem, path);
+	note_encoding_problem(text, len, &encoding_problem);
+	if (encoding_problem.errnum && !note->errnum) {
+		*note = encoding_problem;
+		text_append(note->msg, sizeof(note->msg), " ", "(in its plugin %s)", path);
+	}
 
 	return json_array_append(plugins, doc);
 }
@@ -122,7 +126,7 @@ static bool allows_dropin_plugins(const struct jnode *doc, const char **ret_name
 		  boolean_parse(json_string_value(only_inlined.json)) > 0));
 }
 
-static int append_dropin_plugins(const char *path, const struct jnode *doc, char note[512],
+static int append_dropin_plugins(const char *path, const struct jnode *doc, struct err *note,
 				 struct err *e)
 {
 	const char *slash = strrchr(path, '/'), *name;
@@ -187,20 +191,23 @@ int conf_file_read(const char *path, bool with_dropins, struct conf_file *ret, s
 	/* libcni tells a list from a single plugin by the file name extension. */
 	root = jn_root(f.doc);
 	has_list = jn_get(&root, "plugins", &node);
-	if (!is_list && has_list)
-		snprintf(f.compat_warning, sizeof(f.compat_warning),
-			 "only heddle can use this network: containerd, CRI-O and Podman expect "
-			 "one plugin in a %s file, and this is a list: rename it to .conflist",
-			 dot ? dot : "");
-	else if (is_list && !has_list && jn_get(&root, "type", &node))
-		snprintf(f.compat_warning, sizeof(f.compat_warning),
-			 "only heddle can use this network: containerd, CRI-O and Podman expect a "
-			 "list of plugins in a .conflist file, and this is one plugin: rename it "
-			 "to .conf");
-	note_encoding_problem(text, len, f.compat_warning);
+	if (!is_list && has_list) {
+		(void)err_msg(&f.compat_warning, EINVAL,
+			      "only heddle can use this network: containerd, CRI-O and Podman "
+			      "expect one plugin in a %s file, and this is a list",
+			      dot ? dot : "");
+		(void)err_advise(&f.compat_warning, 0, ": ", "rename it to .conflist");
+	} else if (is_list && !has_list && jn_get(&root, "type", &node)) {
+		(void)err_msg(
+			&f.compat_warning, EINVAL,
+			"only heddle can use this network: containerd, CRI-O and Podman expect a "
+			"list of plugins in a .conflist file, and this is one plugin");
+		(void)err_advise(&f.compat_warning, 0, ": ", "rename it to .conf");
+	}
+	note_encoding_problem(text, len, &f.compat_warning);
 
 	if (with_dropins)
-		r = append_dropin_plugins(path, &root, f.compat_warning, e);
+		r = append_dropin_plugins(path, &root, &f.compat_warning, e);
 	else
 		r = 0;
 	if (r < 0)

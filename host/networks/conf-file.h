@@ -13,7 +13,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-struct err;
+#include "lib/base/err.h"
+
 struct jnode;
 struct network;
 struct network_subnet;
@@ -22,8 +23,9 @@ struct stat;
 #define CONF_FILE_MAX (1u << 20)
 
 struct conf_file {
-	json_t *doc;		  /* owned by the caller */
-	char compat_warning[512]; /* why engines cannot read the file although heddle can, or "" */
+	json_t *doc; /* owned by the caller */
+	/* why engines cannot read the file although heddle can; its errnum is 0 if they can */
+	struct err compat_warning;
 };
 
 /**

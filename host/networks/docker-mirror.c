@@ -75,7 +75,7 @@ static void __attribute__((format(printf, 1, 2))) warn_once(const char *fmt, ...
 	if (json_object_get(seen, text))
 		return;
 	json_object_set_new_nocheck(seen, text, json_true());
-	notice_warn_text(text);
+	notice_warn("%s", text);
 }
 
 /* ---- sync pass ------------------------------------------------------------- */
@@ -549,9 +549,11 @@ static bool delete_stale_docker_mirror(struct sync_pass *p, const json_t *entry)
 	}
 	if (!delete_docker_network(p, entry))
 		return false;
-	notice_warn("network %s has other subnets now, so Docker's entry is replaced although %s; "
-		    "run `docker network connect %s CONTAINER` for each stopped container",
-		    net->name, why.msg, net->name);
+	notice_advise(xasprintf("network %s has other subnets now, so Docker's entry is replaced "
+				"although %s",
+				net->name, why.msg),
+		      "; ", "run `docker network connect %s CONTAINER` for each stopped container",
+		      net->name);
 
 	return true;
 }

@@ -98,11 +98,11 @@ static int take_store_lock(const struct host_conf *host_conf, int lock_fd, struc
 	if (fd < 0)
 		return fd;
 	r = file_lock(fd, LOCK_MS);
-	if (r == -ETIMEDOUT)
-		return err_msg(e, EAGAIN,
-			       "another heddle process has held %s/" LOCK_NAME
-			       " for %d s: try again",
-			       host_conf->conf_dir, LOCK_MS / 1000);
+	if (r == -ETIMEDOUT) {
+		r = err_msg(e, EAGAIN, "another heddle process has held %s/" LOCK_NAME " for %d s",
+			    host_conf->conf_dir, LOCK_MS / 1000);
+		return err_advise(e, r, ": ", "try again");
+	}
 	if (r < 0)
 		return err_sys(e, -r, "lock %s/" LOCK_NAME, host_conf->conf_dir);
 	remove_temp_files(host_conf->conf_dir);
@@ -137,10 +137,13 @@ int store_lock_for_reading(const struct host_conf *host_conf, struct err *e)
 int store_hold_network(const struct network *net, int *lock, struct err *e)
 {
 	AUTO_FREE char *name = xasprintf(NETWORK_LOCK, net->name);
+	int r;
 
-	if (lock_acquire_shared(lock, name, LOCK_MS) == -ETIMEDOUT)
-		return err_msg(e, EAGAIN, "network %s has been in removal for %d s: try again",
-			       net->name, LOCK_MS / 1000);
+	if (lock_acquire_shared(lock, name, LOCK_MS) == -ETIMEDOUT) {
+		r = err_msg(e, EAGAIN, "network %s has been in removal for %d s", net->name,
+			    LOCK_MS / 1000);
+		return err_advise(e, r, ": ", "try again");
+	}
 	if (net->conflist_path && access(net->conflist_path, F_OK) < 0 && errno == ENOENT)
 		return err_msg(e, ENOENT, "network %s not found: it has just been removed",
 			       net->name);
@@ -176,31 +179,32 @@ static int check_link_target(const char *path, struct err *e)
 	if (r == 0)
 		return 0;
 	target = realpath(path, NULL);
-	if (r == -EXDEV)
-		return err_msg(
-			e, EXDEV,
-			"cannot write %s: it leads to %s through a symlink of a user who does "
-			"not own that file; give the symlink to root with chown -h",
-			path, target ?: "a file");
+	if (r == -EXDEV) {
+		r = err_msg(e, EXDEV,
+			    "cannot write %s: it leads to %s through a symlink of a user who does "
+			    "not own that file",
+			    path, target ?: "a file");
+		return err_advise(e, r, "; ", "give the symlink to root with chown -h");
+	}
 
-	return err_msg(
-		e, EROFS,
-		"cannot write %s: it is a symlink to %s, which is read-only; make the change "
-		"with the tool that manages that file",
-		path, target ?: "a file");
+	r = err_msg(e, EROFS, "cannot write %s: it is a symlink to %s, which is read-only", path,
+		    target ?: "a file");
+
+	return err_advise(e, r, "; ", "make the change with the tool that manages that file");
 }
 
 /* Whether @conf can be written to @path, and read again. */
 static int check_conflist_file(const json_t *conf, const char *path, struct err *e)
 {
 	const size_t size = json_dumpb(conf, NULL, 0, CONF_FORMAT) + strlen("\n");
+	int r;
 
-	if (size > CONF_FILE_MAX)
-		return err_msg(
-			e, EFBIG,
-			"cannot write %s: it would have %zu bytes, and heddle reads only %u; "
-			"use fewer or shorter labels",
-			path, size, CONF_FILE_MAX);
+	if (size > CONF_FILE_MAX) {
+		r = err_msg(e, EFBIG,
+			    "cannot write %s: it would have %zu bytes, and heddle reads only %u",
+			    path, size, CONF_FILE_MAX);
+		return err_advise(e, r, "; ", "use fewer or shorter labels");
+	}
 
 	return check_link_target(path, e);
 }
@@ -226,9 +230,10 @@ static int write_conflist_file(const struct network *net, const char *path, bool
 					      .mode = 0644, /* readable by all engines */
 					      .durable = true,
 					      .no_replace = is_new });
-	if (r == -EEXIST)
-		return err_msg(e, EEXIST, "%s already exists but is not a valid network: remove it",
-			       path);
+	if (r == -EEXIST) {
+		r = err_msg(e, EEXIST, "%s already exists but is not a valid network", path);
+		return err_advise(e, r, ": ", "remove it");
+	}
 
 	if (r < 0)
 		return err_sys(e, -r, "write %s", path);
@@ -308,7 +313,7 @@ void store_fsync_conf_dir(const struct host_conf *host_conf)
 
 struct store_load {
 	const struct host_conf *host_conf;
-	void (*warn)(const char *text);
+	void (*warn)(const char *text, const char *advice);
 	bool skips_bridge_overlap_check;
 	struct store store;
 };
@@ -321,10 +326,8 @@ void store_clear(struct store *s)
 	for (size_t i = 0; i < s->n_netavark_networks; i++)
 		network_clear(&s->netavark_networks[i]);
 	free(s->netavark_networks);
-	for (size_t i = 0; i < s->n_skipped_files; i++) {
+	for (size_t i = 0; i < s->n_skipped_files; i++)
 		free(s->skipped_files[i].name);
-		free(s->skipped_files[i].why);
-	}
 	free(s->skipped_files);
 	network_pairs_clear(&s->heddle_name_by_podman_name);
 	*s = (struct store){ 0 };
@@ -375,8 +378,8 @@ static int compare_network_names(const void *a, const void *b)
 	return natural_cmp(((const struct network *)a)->name, ((const struct network *)b)->name);
 }
 
-static void __attribute__((format(printf, 2, 3)))
-store_warn(const struct store_load *load, const char *fmt, ...)
+static void __attribute__((format(printf, 3, 4)))
+store_warn(const struct store_load *load, const char *advice, const char *fmt, ...)
 {
 	AUTO_FREE char *text = NULL;
 	va_list ap;
@@ -386,7 +389,7 @@ store_warn(const struct store_load *load, const char *fmt, ...)
 	va_start(ap, fmt);
 	text = xvasprintf(fmt, ap);
 	va_end(ap);
-	load->warn(text);
+	load->warn(text, advice);
 }
 
 /* ---- one file ------------------------------------------------------------ */
@@ -427,8 +430,9 @@ static int read_network_file(const struct store_load *load, const char *path, bo
 	r = network_from_conflist(doc, path, ret, e);
 	if (r < 0)
 		return r;
-	if (*file.compat_warning && !config_only)
-		store_warn(load, "%s: %s", path, file.compat_warning);
+	if (file.compat_warning.errnum && !config_only)
+		store_warn(load, err_get_advice(&file.compat_warning), "%s: %s", path,
+			   file.compat_warning.msg);
 	if (!ret->created_rfc3339)
 		ret->created_rfc3339 = network_time_str(&st.st_mtim);
 	record_file_version(ret, &st);
@@ -444,11 +448,11 @@ static bool warn_if_name_taken(const struct store_load *load, const struct netwo
 	/* Many hosts have a conflist named "bridge" that engines use, so that one is allowed. */
 	if (network_is_predefined(net->name) &&
 	    (net->origin == NETWORK_OURS || strcmp(net->name, "bridge") != 0)) {
-		store_warn(load, "%s: not used: the network %s is predefined", path, net->name);
+		store_warn(load, "", "%s: not used: the network %s is predefined", path, net->name);
 		return true;
 	}
 	if (other)
-		store_warn(load, "%s: not used: the network %s is already defined in %s", path,
+		store_warn(load, "", "%s: not used: the network %s is already defined in %s", path,
 			   net->name, other->conflist_path);
 
 	return other;
@@ -456,18 +460,19 @@ static bool warn_if_name_taken(const struct store_load *load, const struct netwo
 
 /* @name: of its network, or NULL.  @r, @why: the error */
 static void skip_unusable_file(struct store_load *load, const char *path, const char *name, int r,
-			       const struct err *why)
+			       struct err *why)
 {
 	struct store *s = &load->store;
 
-	store_warn(load, "%s: not used: %s", path, why->msg);
+	(void)err_wrap(why, r, "%s: not used", path);
+	store_warn(load, err_get_advice(why), "%s", why->msg);
 	if (load->warn)
 		return;
 	s->skipped_files =
 		xreallocarray(s->skipped_files, s->n_skipped_files + 1, sizeof(*s->skipped_files));
 	s->skipped_files[s->n_skipped_files++] = (struct store_skipped_file){
 		.name = name ? xstrdup(name) : NULL,
-		.why = xasprintf("%s: not used: %s", path, why->msg),
+		.why = *why,
 		.may_be_ours = strstr(path, "/" NETWORK_FILE_PREFIX) ||
 			       (r != -EINVAL && r != -EISDIR && r != -EFBIG),
 	};
@@ -488,8 +493,8 @@ static int load_network_file(struct store_load *load, const char *path, bool con
 	if (r < 0)
 		skip_unusable_file(load, path, name, r, &why);
 	else if (net.config_only != config_only)
-		store_warn(load, "%s: not used: a config-only network belongs in %s/networks", path,
-			   load->host_conf->state_dir);
+		store_warn(load, "", "%s: not used: a config-only network belongs in %s/networks",
+			   path, load->host_conf->state_dir);
 	else if (!warn_if_name_taken(load, &net, path))
 		store_append_network(s, &net);
 
@@ -685,8 +690,9 @@ static int load_all_networks(struct store_load *load, struct store *ret, struct 
 	return 0;
 }
 
-int store_load(const struct host_conf *host_conf, void (*warn_fn)(const char *text),
-	       struct store *ret, struct err *e)
+int store_load(const struct host_conf *host_conf,
+	       void (*warn_fn)(const char *text, const char *advice), struct store *ret,
+	       struct err *e)
 {
 	struct store_load load = { .host_conf = host_conf, .warn = warn_fn };
 
@@ -790,7 +796,7 @@ static int network_not_found_error(const struct store *s, const char *ref, struc
 	/* An unreadable file may be the network's. */
 	for (size_t i = 0; i < s->n_skipped_files; i++)
 		if (!s->skipped_files[i].name || strcmp(s->skipped_files[i].name, ref) == 0)
-			err_detail(e, "%s", s->skipped_files[i].why);
+			err_add_line(e, &s->skipped_files[i].why);
 
 	return r;
 }

@@ -22,11 +22,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "lib/base/err.h"
 #include "lib/base/ip.h"
 #include "lib/network/network.h"
 
 struct host_conf;
-struct err;
 struct file_watch;
 struct network;
 
@@ -65,7 +65,7 @@ int builtin_network_build(size_t i, const struct ip_net *subnet, const char *lea
 /* A config file that could not be loaded. */
 struct store_skipped_file {
 	char *name;	  /* the network's name; NULL if unreadable */
-	char *why;	  /* "PATH: not used: ..." */
+	struct err why;	  /* "PATH: not used: ..." */
 	bool may_be_ours; /* by the file's name, or because it could not be read at all */
 };
 
@@ -93,7 +93,8 @@ struct store {
  *
  * Return: 0, or the errno of reading the directory.
  */
-int store_load(const struct host_conf *host_conf, void (*warn)(const char *text), struct store *ret,
+int store_load(const struct host_conf *host_conf,
+	       void (*warn)(const char *text, const char *advice), struct store *ret,
 	       struct err *e);
 
 /*

@@ -26,9 +26,8 @@ int network_check_driver(const char *driver, struct err *e)
 		{ "host", "only one instance of \"host\" network is allowed" },
 		{ "null", "only one instance of \"null\" network is allowed" },
 		{ "none", "only one instance of \"null\" network is allowed" },
-		{ "ipvlan", "driver ipvlan is not supported: use macvlan, or a bridge with -o "
-			    "com.docker.network.bridge.enable_ip_masquerade=false" },
 	};
+	int r;
 
 	static const char *const supported[] = { "bridge", "macvlan", "overlay" };
 
@@ -38,6 +37,12 @@ int network_check_driver(const char *driver, struct err *e)
 	for (size_t i = 0; i < ARRAY_SIZE(unsupported); i++)
 		if (strcmp(driver, unsupported[i].name) == 0)
 			return err_msg(e, ENOTSUP, "%s", unsupported[i].why);
+	if (strcmp(driver, "ipvlan") == 0) {
+		r = err_msg(e, ENOTSUP, "driver ipvlan is not supported");
+		return err_advise(e, r, ": ",
+				  "use macvlan, or a bridge with -o "
+				  "com.docker.network.bridge.enable_ip_masquerade=false");
+	}
 
 	return err_msg(e, ENOTSUP,
 		       "plugin \"%s\" not found: the drivers are bridge, macvlan and overlay",
@@ -82,7 +87,7 @@ static int check_network_conflict(const struct network *net, const struct networ
 			if (network_is_macvlan(net) && network_is_macvlan(other))
 				err_detail(e, "macvlan networks can share a subnet if each has an "
 					      "--ip-range of its own");
-			return -EEXIST;
+			return err_set_reason(e, -EEXIST, ERR_SUBNET_OVERLAPS);
 		}
 	}
 

@@ -31,50 +31,58 @@ static const char *const keywords[] = {
 	[ALLOW_HOST] = "host", [ALLOW_DNS] = "dns",
 };
 
-/* ---- entries.  Each parser returns NULL, or why the text is invalid. ---------------------------- */
+/* ---- entries.  Each parser returns `valid`, or why the text is invalid. ---------------------------- */
 
-static const char *parse_ports(const char *text, struct allow_entry *ret)
+static const struct err_text valid;
+
+static struct err_text parse_ports(const char *text, struct allow_entry *ret)
 {
-	static const char bad[] = "the port must be a number or a range FROM-TO within 1 to 65535";
+	static const struct err_text bad = {
+		"the port must be a number or a range FROM-TO within 1 to 65535"
+	};
 
-	return decimal_parse_port_range(text, &ret->first_port, &ret->last_port) < 0 ? bad : NULL;
+	return decimal_parse_port_range(text, &ret->first_port, &ret->last_port) < 0 ? bad : valid;
 }
 
-static const char *parse_cidr(const char *text, struct allow_entry *ret)
+static struct err_text parse_cidr(const char *text, struct allow_entry *ret)
 {
 	struct ip_addr ip;
 
 	if (ip_parse(text, &ip) == 0)
 		ret->cidr = ip_host_net(&ip);
 	else if (ip_net_parse(text, &ret->cidr) < 0)
-		return "not an IP address or a CIDR";
+		return (struct err_text){ "not an IP address or a CIDR" };
 
 	if (ip_net_has_host_bits(&ret->cidr))
-		return "the CIDR has host bits set: write the subnet's address";
-	return NULL;
+		return (struct err_text){ "the CIDR has host bits set",
+					  "write the subnet's address" };
+	return valid;
 }
 
-static const char *parse_interface(const char *text, struct allow_entry *ret)
+static struct err_text parse_interface(const char *text, struct allow_entry *ret)
 {
 	if (!*text || strlen(text) >= IFNAMSIZ || !ifname_is_plain(text))
-		return "an interface name has 1 to 15 letters, digits, '_', '.' and '-'";
+		return (struct err_text){
+			"an interface name has 1 to 15 letters, digits, '_', '.' and '-'"
+		};
 	snprintf(ret->name, sizeof(ret->name), "%s", text);
 
-	return NULL;
+	return valid;
 }
 
 /* A name needs a dot, so that a misspelt keyword is an error. */
-static const char *parse_name(const char *text, struct allow_entry *ret)
+static struct err_text parse_name(const char *text, struct allow_entry *ret)
 {
-	static const char bad[] =
-		"use a CIDR, internet, lan, host, dns, dev=INTERFACE, except=CIDR, lan=NAME, "
-		"or a name such as example.com or *.example.com";
+	static const struct err_text bad = {
+		.advice = "use a CIDR, internet, lan, host, dns, dev=INTERFACE, except=CIDR, "
+			  "lan=NAME, or a name such as example.com or *.example.com"
+	};
 	size_t len = strlen(text);
 	const char *label = ret->name;
 
 	len -= len > 0 && text[len - 1] == '.';
 	if (len > ALLOW_NAME_MAX)
-		return "a name has at most 253 characters";
+		return (struct err_text){ "a name has at most 253 characters" };
 	for (size_t i = 0; i < len; i++)
 		ret->name[i] = (char)tolower((unsigned char)text[i]);
 	if (!strchr(ret->name, '.'))
@@ -87,36 +95,38 @@ static const char *parse_name(const char *text, struct allow_entry *ret)
 			return bad;
 		if (!label[len]) {
 			if (isdigit((unsigned char)*label))
-				return "not an IP address or a CIDR";
-			return NULL;
+				return (struct err_text){ "not an IP address or a CIDR" };
+			return valid;
 		}
 	}
 }
 
 /* No wildcard: the owner of any name below it could choose any address on the LAN. */
-static const char *parse_lan_name(const char *text, struct allow_entry *ret)
+static struct err_text parse_lan_name(const char *text, struct allow_entry *ret)
 {
 	if (*text == '*')
-		return "lan= takes no wildcard: list each name";
-	if (!parse_cidr(text, &(struct allow_entry){ 0 }))
-		return "an address or a CIDR needs no lan=";
-	if (parse_name(text, ret))
-		return "lan= takes a name with its domain, such as registry.example.com";
+		return (struct err_text){ "lan= takes no wildcard", "list each name" };
+	if (!err_text_is_set(parse_cidr(text, &(struct allow_entry){ 0 })))
+		return (struct err_text){ "an address or a CIDR needs no lan=" };
+	if (err_text_is_set(parse_name(text, ret)))
+		return (struct err_text){
+			"lan= takes a name with its domain, such as registry.example.com"
+		};
 	if (strcmp(ret->name, "host.docker.internal") == 0 ||
 	    strcmp(ret->name, "host.containers.internal") == 0)
-		return "lan= does not open this host: write host:PORT";
+		return (struct err_text){ "lan= does not open this host", "write host:PORT" };
 
-	return NULL;
+	return valid;
 }
 
-static const char *parse_where(const char *text, struct allow_entry *ret)
+static struct err_text parse_where(const char *text, struct allow_entry *ret)
 {
 	struct ip_addr ip;
 
 	for (size_t i = 0; i < ARRAY_SIZE(keywords); i++) {
 		if (keywords[i] && strcmp(text, keywords[i]) == 0) {
 			ret->kind = (enum allow_kind)i;
-			return NULL;
+			return valid;
 		}
 	}
 	if (strncmp(text, "except=", strlen("except=")) == 0) {
@@ -141,18 +151,22 @@ static const char *parse_where(const char *text, struct allow_entry *ret)
 	return parse_name(text, ret);
 }
 
-static const char *validate_entry(const struct allow_entry *entry, enum allow_direction direction)
+static struct err_text validate_entry(const struct allow_entry *entry,
+				      enum allow_direction direction)
 {
 	if (direction == ALLOW_INGRESS && entry->kind > ALLOW_ANY && entry->kind != ALLOW_DEV)
-		return "a client is an IP address, a CIDR, except=CIDR, dev=INTERFACE or any";
+		return (struct err_text){
+			"a client is an IP address, a CIDR, except=CIDR, dev=INTERFACE or any"
+		};
 	if (direction == ALLOW_EGRESS && entry->kind == ALLOW_ANY)
-		return "any stands for clients: use internet, lan and host, or all for no list";
+		return (struct err_text){ "any stands for clients",
+					  "use internet, lan and host, or all for no list" };
 	if (entry->kind == ALLOW_DNS && entry->protocol)
-		return "dns takes no port or protocol";
+		return (struct err_text){ "dns takes no port or protocol" };
 	if (entry->first_port && (!entry->protocol || entry->protocol == IPPROTO_ICMP))
-		return "a port needs protocol tcp, udp or sctp";
+		return (struct err_text){ "a port needs protocol tcp, udp or sctp" };
 
-	return NULL;
+	return valid;
 }
 
 /* Cut ":PORT" off @text, and remove the brackets of an address.  Return: the port, or NULL. */
@@ -203,21 +217,26 @@ static bool find_correction(const char *text, char ret[ALLOW_ENTRY_STRLEN])
 	       snprintf(ret, ALLOW_ENTRY_STRLEN, "*%.130s and %.130s", text, text + 1) > 0;
 }
 
-static int report_invalid_entry(const char *text, enum allow_direction direction, const char *why,
-				struct err *e)
+static int report_invalid_entry(const char *text, enum allow_direction direction,
+				struct err_text why, struct err *e)
 {
 	char correction[ALLOW_ENTRY_STRLEN];
 	struct text_position bad_char;
+	int r;
 
 	if (text_find_invalid_char(text, strlen(text), &bad_char))
 		return err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\": character %zu is %s", text,
 			       bad_char.column, bad_char.char_name);
-	if (direction == ALLOW_EGRESS && find_correction(text, correction))
-		return err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\": write %s", text, correction);
-	if (!parse_ports(text, &(struct allow_entry){ 0 }))
-		why = "a port needs an entry of its own: repeat what comes before the colon";
+	if (direction == ALLOW_EGRESS && find_correction(text, correction)) {
+		r = err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\"", text);
+		return err_advise(e, r, ": ", "write %s", correction);
+	}
+	if (!err_text_is_set(parse_ports(text, &(struct allow_entry){ 0 })))
+		why = (struct err_text){ "a port needs an entry of its own",
+					 "repeat what comes before the colon" };
+	r = err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\"", text);
 
-	return err_cni(e, CNI_E_CONFIG, "invalid entry \"%s\": %s", text, why);
+	return err_append_text(e, r, why);
 }
 
 int allow_entry_parse(const char *text, enum allow_direction direction, struct allow_entry *ret,
@@ -225,7 +244,8 @@ int allow_entry_parse(const char *text, enum allow_direction direction, struct a
 {
 	struct allow_entry entry = { 0 };
 	char copy[ALLOW_ENTRY_STRLEN], *slash, *port;
-	const char *why = NULL;
+	struct err_text why = valid;
+	int r;
 
 	if (snprintf(copy, sizeof(copy), "%s", text) >= (int)sizeof(copy))
 		return err_cni(e, CNI_E_CONFIG, "invalid entry \"%.64s...\": it is too long", text);
@@ -233,18 +253,26 @@ int allow_entry_parse(const char *text, enum allow_direction direction, struct a
 	if (slash && isalpha((unsigned char)slash[1])) {
 		*slash = '\0';
 		entry.protocol = ip_protocol_find_number(slash + 1);
-		why = entry.protocol ? NULL : "the protocol must be tcp, udp, sctp or icmp";
+		why.cause = entry.protocol ? NULL : "the protocol must be tcp, udp, sctp or icmp";
 	}
 	port = split_port(copy);
-	if (!why && port) {
+	if (!err_text_is_set(why) && port) {
 		why = parse_ports(port, &entry);
 		entry.protocol = entry.protocol ?: IPPROTO_TCP;
 	}
-	why = why ?: parse_where(copy, &entry);
-	if (!why || (direction == ALLOW_INGRESS && entry.kind == ALLOW_NAME))
+	if (!err_text_is_set(why))
+		why = parse_where(copy, &entry);
+	if (!err_text_is_set(why) || (direction == ALLOW_INGRESS && entry.kind == ALLOW_NAME))
 		why = validate_entry(&entry, direction);
-	if (why)
-		return report_invalid_entry(text, direction, why, e);
+	if (err_text_is_set(why)) {
+		r = report_invalid_entry(text, direction, why, e);
+		if (direction == ALLOW_INGRESS && entry.kind == ALLOW_LAN)
+			return err_set_reason_about(e, r, ERR_LAN_AS_CLIENT,
+						    text + strcspn(text, ":/"));
+		if (direction == ALLOW_INGRESS && entry.kind == ALLOW_HOST)
+			return err_set_reason(e, r, ERR_HOST_AS_CLIENT);
+		return r;
+	}
 	*ret = entry;
 
 	return 0;
@@ -338,23 +366,27 @@ static size_t count_lan_names(const struct allow_list *list)
 
 static int report_too_many_entries(struct err *e)
 {
-	return err_cni(e, CNI_E_CONFIG,
-		       "the list has more than %d entries: use wider CIDRs or port ranges",
-		       ALLOW_MAX_ENTRIES);
+	int r;
+
+	r = err_cni(e, CNI_E_CONFIG, "the list has more than %d entries", ALLOW_MAX_ENTRIES);
+
+	return err_advise(e, r, ": ", "use wider CIDRs or port ranges");
 }
 
 int allow_list_add(struct allow_list *list, const struct allow_entry *entry, struct err *e)
 {
 	const char *alternative = entry->allows_lan_addrs_of_name ? "CIDRs in place of lan= names"
 								  : "wildcards";
+	int r;
 
 	if (find_entry(list, entry) < list->count)
 		return 0;
 	if (list->count == ALLOW_MAX_ENTRIES)
 		return report_too_many_entries(e);
-	if (entry->kind == ALLOW_NAME && count_entries(list, ALLOW_NAME) == ALLOW_MAX_NAMES)
-		return err_cni(e, CNI_E_CONFIG, "the list has more than %d names: use %s",
-			       ALLOW_MAX_NAMES, alternative);
+	if (entry->kind == ALLOW_NAME && count_entries(list, ALLOW_NAME) == ALLOW_MAX_NAMES) {
+		r = err_cni(e, CNI_E_CONFIG, "the list has more than %d names", ALLOW_MAX_NAMES);
+		return err_advise(e, r, ": ", "use %s", alternative);
+	}
 	list->entries =
 		array_grow(list->entries, list->count, &list->capacity, sizeof(*list->entries));
 	list->entries[list->count++] = *entry;
@@ -410,20 +442,22 @@ int allow_list_parse(const char *text, enum allow_direction direction, struct al
 	AUTO_FREE char *plain = xstrdup(text);
 	size_t size = strlen(text);
 	const char *at;
+	int r;
 
 	replace_line_breaks(plain);
-	if (text_normalize(&plain, &size) < 0)
-		return err_cni(e, CNI_E_CONFIG, "the list is UTF-16: save the file as UTF-8");
+	if (text_normalize(&plain, &size) < 0) {
+		r = err_cni(e, CNI_E_CONFIG, "the list is UTF-16");
+		return err_advise(e, r, ": ", "save the file as UTF-8");
+	}
 	at = skip_separators_and_comments(plain);
-	if (!*at)
-		return err_cni(
-			e, CNI_E_CONFIG,
-			"the list is empty: write none to allow nothing, or all for no list");
+	if (!*at) {
+		r = err_cni(e, CNI_E_CONFIG, "the list is empty");
+		return err_advise(e, r, ": ", "write none to allow nothing, or all for no list");
+	}
 	for (size_t n = 0; *at; n++) {
 		const size_t len = strcspn(at, SEPARATORS);
 		char word[ALLOW_ENTRY_STRLEN + 1];
 		struct allow_entry entry;
-		int r;
 
 		if (n == ALLOW_MAX_ENTRIES)
 			return report_too_many_entries(e);
@@ -513,10 +547,11 @@ bool allow_json_has_keywords(const json_t *rules)
 }
 
 /* Read the keys of a rule.  @ret_where: its "cidr", "to" or "from"; NULL if it has none. */
-static const char *parse_json_keys(json_t *rule, enum allow_direction direction,
-				   struct allow_entry *ret, const char **ret_where)
+static struct err_text parse_json_keys(json_t *rule, enum allow_direction direction,
+				       struct allow_entry *ret, const char **ret_where)
 {
-	const char *key, *why = json_is_object(rule) ? NULL : "not an object";
+	struct err_text why = { json_is_object(rule) ? NULL : "not an object" };
+	const char *key;
 	json_t *value;
 
 	json_object_foreach(rule, key, value) {
@@ -529,22 +564,25 @@ static const char *parse_json_keys(json_t *rule, enum allow_direction direction,
 			why = parse_ports(json_is_integer(value) ? number : text, ret);
 		} else if (strcasecmp(key, "protocol") == 0) {
 			ret->protocol = ip_protocol_find_number(text);
-			why = ret->protocol ? NULL : "the protocol must be tcp, udp, sctp or icmp";
+			why.cause = ret->protocol ? NULL
+						  : "the protocol must be tcp, udp, sctp or icmp";
 		} else if (!*ret_where && strcasecmp(key, "cidr") == 0) {
 			why = parse_cidr(*ret_where = text, ret);
 		} else if (!*ret_where && strcmp(key, get_keyword_key(direction)) == 0) {
 			*ret_where = text;
 			if (strcmp(text, OWN_NETWORK) == 0)
-				why = NULL;
+				why = valid;
 			else
 				why = parse_where(text, ret);
 		} else {
-			why = direction == ALLOW_EGRESS
-				      ? "a rule has the keys protocol, port, and either cidr or to"
-				      : "a rule has the keys protocol, port, and either cidr or "
-					"from";
+			why.cause =
+				direction == ALLOW_EGRESS
+					? "a rule has the keys protocol, port, and either cidr or "
+					  "to"
+					: "a rule has the keys protocol, port, and either cidr or "
+					  "from";
 		}
-		if (why)
+		if (err_text_is_set(why))
 			break;
 	}
 
@@ -556,17 +594,20 @@ static int add_json_rule(struct allow_list *list, const json_t *rules, size_t i,
 {
 	struct allow_entry entry = { 0 };
 	const char *where = NULL;
-	const char *why = parse_json_keys(json_array_get(rules, i), direction, &entry, &where);
+	struct err_text why = parse_json_keys(json_array_get(rules, i), direction, &entry, &where);
 	int r;
 
-	if (!why && where && strcmp(where, OWN_NETWORK) == 0) {
+	if (!err_text_is_set(why) && where && strcmp(where, OWN_NETWORK) == 0) {
 		if (!entry.protocol && !entry.first_port)
 			return 0;
-		why = "network takes no port or protocol";
+		why.cause = "network takes no port or protocol";
 	}
-	why = why ?: validate_entry(&entry, direction);
-	if (why)
-		return err_cni(e, CNI_E_CONFIG, "invalid rule %zu: %s", i, why);
+	if (!err_text_is_set(why))
+		why = validate_entry(&entry, direction);
+	if (err_text_is_set(why)) {
+		r = err_cni(e, CNI_E_CONFIG, "invalid rule %zu", i);
+		return err_append_text(e, r, why);
+	}
 	if (where)
 		return allow_list_add(list, &entry, e);
 	/* As in a plain ACL, a rule without an address covers both families. */

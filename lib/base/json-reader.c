@@ -22,39 +22,45 @@
  * Suggest a fix for a comment or a trailing comma, based on jansson's message.  Return: "" for
  * other errors.
  */
-static const char *json_syntax_hint(const char *text, size_t len, const json_error_t *parse_error)
+static struct err_text json_syntax_hint(const char *text, size_t len,
+					const json_error_t *parse_error)
 {
 	const char *near = strstr(parse_error->text, " near '");
 	size_t at = (size_t)parse_error->position;
 
 	if (!near || at > len)
-		return "";
+		return (struct err_text){ 0 };
 	near += strlen(" near '");
 	if (*near == '/' || *near == '#')
-		return ": JSON has no comments";
+		return (struct err_text){ "JSON has no comments" };
 	if ((*near != '}' && *near != ']') || at == 0)
-		return "";
+		return (struct err_text){ 0 };
 	/* The error position is just after the bracket. */
 	for (at--; at > 0 && isspace((unsigned char)text[at - 1]); at--)
 		;
 
-	return at > 0 && text[at - 1] == ',' ? ": remove the comma before it" : "";
+	if (at > 0 && text[at - 1] == ',')
+		return (struct err_text){ .advice = "remove the comma before it" };
+	return (struct err_text){ 0 };
 }
 
 static int report_json_syntax_error(const json_error_t *parse_error,
-				    const struct text_position *bad_char, const char *hint,
+				    const struct text_position *bad_char, struct err_text hint,
 				    struct err *e)
 {
 	const bool is_bad_utf8 = strstr(parse_error->text, "unable to decode byte") != NULL;
+	int r;
 
 	if (bad_char->line > 0 && !is_bad_utf8)
 		return err_cni(e, CNI_E_DECODE,
 			       "not valid JSON: line %zu, column %zu: %s appears outside a string",
 			       bad_char->line, bad_char->column, bad_char->char_name);
+	if (is_bad_utf8)
+		hint = (struct err_text){ .advice = "save the file as UTF-8" };
+	r = err_cni(e, CNI_E_DECODE, "not valid JSON: line %d, column %d: %s", parse_error->line,
+		    parse_error->column, parse_error->text);
 
-	return err_cni(e, CNI_E_DECODE, "not valid JSON: line %d, column %d: %s%s",
-		       parse_error->line, parse_error->column, parse_error->text,
-		       is_bad_utf8 ? ": save the file as UTF-8" : hint);
+	return err_append_text(e, r, hint);
 }
 
 int jn_parse(const char *text, size_t len, json_t **ret, struct err *e)
@@ -183,8 +189,11 @@ int jn_str(const struct jnode *n, const char **ret, struct err *e)
 static int report_quoted_number_or_bool(const struct jnode *n, struct err *e)
 {
 	const char *text = json_string_value(n->json);
+	int r;
 
-	return jn_error(n, e, "\"%s\" is a string: write %s, without quotes", text, text);
+	r = jn_error(n, e, "\"%s\" is a string", text);
+
+	return err_advise(e, r, ": ", "write %s, without quotes", text);
 }
 
 int jn_bool(const struct jnode *n, bool *ret, struct err *e)

@@ -8,16 +8,19 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/memory.h"
 
 #define IGNORE_CASE	"(?i)"
 #define MAX_GROUP_DEPTH 50
 
-static const char too_large[] = "the pattern is too large once its repetitions are expanded: use "
-				"smaller or fewer nested repetitions";
-static const char back_reference[] = "a backslash before a digit is not supported";
-static const char two_repetitions[] =
-	"consecutive quantifiers are not supported: use a group, as in (a+)+";
+static const struct err_text too_large = {
+	"the pattern is too large once its repetitions are expanded",
+	"use smaller or fewer nested repetitions"
+};
+static const struct err_text back_reference = { "a backslash before a digit is not supported" };
+static const struct err_text two_repetitions = { "consecutive quantifiers are not supported",
+						 "use a group, as in (a+)+" };
 
 /* Expanded size of each open group; level 0 is the whole pattern. */
 struct regex_size {
@@ -75,23 +78,23 @@ static size_t parse_regex_interval(const char **pos)
 	return most > 0 ? most : 1;
 }
 
-static const char *count_regex_atoms(struct regex_size *size, size_t atoms)
+static const struct err_text *count_regex_atoms(struct regex_size *size, size_t atoms)
 {
 	size->atoms[size->depth] += atoms;
 	size->last_atoms = atoms;
 	size->after_quantifier = false;
 
-	return size->atoms[size->depth] > REGEX_MAX_ATOMS ? too_large : NULL;
+	return size->atoms[size->depth] > REGEX_MAX_ATOMS ? &too_large : NULL;
 }
 
 /* Count a quantifier.  Go's lazy "a*?" is accepted, since it matches the same strings. */
-static const char *count_regex_quantifier(struct regex_size *size, size_t times,
-					  bool may_follow_quantifier)
+static const struct err_text *count_regex_quantifier(struct regex_size *size, size_t times,
+						     bool may_follow_quantifier)
 {
-	const char *why;
+	const struct err_text *why;
 
 	if (size->after_quantifier && !may_follow_quantifier)
-		return two_repetitions;
+		return &two_repetitions;
 	why = count_regex_atoms(size, size->last_atoms * (times - 1));
 	size->after_quantifier = true;
 
@@ -101,14 +104,14 @@ static const char *count_regex_quantifier(struct regex_size *size, size_t times,
 /*
  * Count the token at *@pos and advance past it.  Return: the reason to reject the pattern, or NULL.
  */
-static const char *count_regex_token(struct regex_size *size, const char **pos)
+static const struct err_text *count_regex_token(struct regex_size *size, const char **pos)
 {
 	size_t times;
 
 	switch (**pos) {
 	case '\\':
 		if (isdigit((unsigned char)(*pos)[1]))
-			return back_reference;
+			return &back_reference;
 		*pos += (*pos)[1] ? 2 : 1;
 		return count_regex_atoms(size, 1);
 	case '[':
@@ -122,7 +125,7 @@ static const char *count_regex_token(struct regex_size *size, const char **pos)
 	case '(':
 		(*pos)++;
 		if (++size->depth == MAX_GROUP_DEPTH)
-			return too_large;
+			return &too_large;
 		size->atoms[size->depth] = 0;
 		size->last_atoms = 0;
 		size->after_quantifier = false;
@@ -143,10 +146,10 @@ static const char *count_regex_token(struct regex_size *size, const char **pos)
 	return count_regex_atoms(size, 1);
 }
 
-const char *regex_reject_reason(const char *re)
+const struct err_text *regex_reject_reason(const char *re)
 {
 	struct regex_size size = { 0 };
-	const char *why = NULL;
+	const struct err_text *why = NULL;
 
 	while (*re && !why)
 		why = count_regex_token(&size, &re);

@@ -13,6 +13,8 @@
 
 #include <stdbool.h>
 
+struct err_text;
+
 #define REGEX_MAX_ATOMS 1000 /* limit on characters, sets and groups after expansion */
 
 /**
@@ -21,7 +23,7 @@
  * Return: the reason to reject it, to be printed after the pattern and a colon; NULL if it is safe.
  * regcomp() may still reject its syntax.
  */
-const char *regex_reject_reason(const char *re);
+const struct err_text *regex_reject_reason(const char *re);
 
 /*
  * Whether the extended regular expression @re matches part of @text; false if @re is invalid.  Of Go's

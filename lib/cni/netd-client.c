@@ -61,16 +61,18 @@ int netd_connect(const char *path, struct netd **ret, struct err *e)
 	if (n->fd < 0)
 		return err_sys(e, errno, "connect to netd");
 	if (connect(n->fd, (struct sockaddr *)&n->addr, sizeof(n->addr)) < 0) {
-		const char *advice = "start it: systemctl start heddle-netd";
+		const char *note = "";
 
 		errnum = errno;
 		if (errnum == EACCES)
-			advice = "only root and members of the group heddle "
-				 "(control-group in netd.conf) have access";
+			note = "; only root and members of the group heddle (control-group in "
+			       "netd.conf) have access";
 		else if (kubernetes_node_has_daemonset())
-			advice = "heddle's pod has to run on this node";
-		(void)err_cni(e, CNI_E_AGAIN, "netd does not answer at %s: %s; %s", path,
-			      strerror(errnum), advice);
+			note = "; heddle's pod has to run on this node";
+		(void)err_cni(e, CNI_E_AGAIN, "netd does not answer at %s: %s%s", path,
+			      strerror(errnum), note);
+		if (!*note)
+			(void)err_advise(e, 0, "; ", "start it: systemctl start heddle-netd");
 		if (e)
 			e->errnum = errnum;
 		return err_set_reason(e, -errnum, ERR_NETD_AWAY);

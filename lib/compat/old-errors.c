@@ -20,6 +20,7 @@ static const struct phrase failures[] = {
 	{ "not found in the cluster", ERR_NETWORK_NOT_IN_CLUSTER },
 	{ " is taken by ", ERR_PORT_TAKEN },
 	{ " as root", ERR_NEEDS_ROOT },
+	{ "invalid pool request: Pool overlaps ", ERR_SUBNET_OVERLAPS },
 	{ NULL, ERR_OTHER },
 };
 

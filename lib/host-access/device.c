@@ -138,23 +138,24 @@ static int check_settings(const struct host_access *a, const struct link *dev, s
 static int check_parent(struct nl *nl, const struct link *parent, struct err *e)
 {
 	struct link master;
+	int r;
 
 	if (parent->type != ARPHRD_ETHER)
 		return err_msg(e, ENOTSUP, "the parent %s is not an Ethernet interface",
 			       parent->name);
 	if (parent->master && link_get_by_index(nl, parent->master, &master, NULL) == 0) {
-		const char *advice = strcmp(master.kind, "vrf") == 0
-					     ? "routes in a VRF are not supported"
-					     : "use that interface as the parent";
-
-		return err_msg(e, ENOTSUP, "the parent %s is a port of %s: %s", parent->name,
-			       master.name, advice);
+		(void)err_msg(e, ENOTSUP, "the parent %s is a port of %s", parent->name,
+			      master.name);
+		if (strcmp(master.kind, "vrf") == 0)
+			return err_append_text(e, -ENOTSUP,
+					       (struct err_text){
+						       "routes in a VRF are not supported" });
+		return err_advise(e, -ENOTSUP, ": ", "use that interface as the parent");
 	}
-	if (strcmp(parent->kind, "macvlan") == 0 || strcmp(parent->kind, "ipvlan") == 0)
-		return err_msg(e, ENOTSUP,
-			       "the parent %s is itself a %s: use the interface below it as the "
-			       "parent",
-			       parent->name, parent->kind);
+	if (strcmp(parent->kind, "macvlan") == 0 || strcmp(parent->kind, "ipvlan") == 0) {
+		r = err_msg(e, ENOTSUP, "the parent %s is itself a %s", parent->name, parent->kind);
+		return err_advise(e, r, ": ", "use the interface below it as the parent");
+	}
 
 	return 0;
 }
@@ -494,8 +495,11 @@ static int withdraw_device(struct nl *nl, const char *name, const struct err *co
 
 static int report_lock_timeout(struct err *e)
 {
-	return err_cni(e, CNI_E_AGAIN,
-		       "another process is still changing a host access device: try again");
+	int r;
+
+	r = err_cni(e, CNI_E_AGAIN, "another process is still changing a host access device");
+
+	return err_advise(e, r, ": ", "try again");
 }
 
 int host_access_ensure(struct nl *nl, const struct host_access *a, const struct link *parent,

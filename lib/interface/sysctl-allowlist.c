@@ -133,6 +133,7 @@ static int allowlist_matches_sysctl(const char *re, size_t line, const char *key
 {
 	char why[160] = "is read differently by POSIX and Go regular expressions; avoid escapes "
 			"such as \\d, \"(?\" and \"+?\"";
+	const struct err_text *unsafe = regex_reject_reason(re);
 	regex_t compiled;
 	int r;
 
@@ -144,8 +145,10 @@ static int allowlist_matches_sysctl(const char *re, size_t line, const char *key
 				line, re,
 				"contains a control character, so it cannot match any sysctl key",
 				e);
-	if (regex_reject_reason(re))
-		return report_bad_allowlist_line(line, re, regex_reject_reason(re), e);
+	if (unsafe) {
+		r = report_bad_allowlist_line(line, re, unsafe->cause, e);
+		return err_append_text(e, r, (struct err_text){ .advice = unsafe->advice });
+	}
 	r = regcomp(&compiled, re, REG_EXTENDED | REG_NOSUB);
 	if (r != 0) {
 		regerror(r, &compiled, why, sizeof(why));

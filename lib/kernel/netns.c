@@ -137,13 +137,19 @@ bool netns_is_of_other_user(int fd)
 	return owner != 0 && owner != geteuid();
 }
 
-const char *netns_permission_advice(void)
+int netns_report_no_permission(const char *problem, struct err *e)
 {
-	if (geteuid() != 0)
-		return "run heddle as root";
+	if (geteuid() != 0) {
+		(void)err_msg(e, EPERM, "%s", problem);
+		(void)err_advise(e, 0, ": ", "run heddle as root");
+	} else {
+		(void)err_msg(e, EPERM,
+			      "%s: root's privileges are restricted here, as in most containers",
+			      problem);
+		(void)err_advise(e, 0, "; ", "run heddle on the host itself");
+	}
 
-	return "root's privileges are restricted here, as in most containers; run heddle on the "
-	       "host itself";
+	return err_set_reason(e, -EPERM, ERR_NEEDS_ROOT);
 }
 
 int netns_enter(int fd, struct err *e)
@@ -152,10 +158,8 @@ int netns_enter(int fd, struct err *e)
 		return 0;
 	if (errno != EPERM)
 		return err_sys(e, errno, "enter the network namespace");
-	(void)err_msg(e, EPERM, "entering a network namespace needs CAP_SYS_ADMIN: %s",
-		      netns_permission_advice());
 
-	return err_set_reason(e, -EPERM, ERR_NEEDS_ROOT);
+	return netns_report_no_permission("entering a network namespace needs CAP_SYS_ADMIN", e);
 }
 
 int netns_open_current(struct err *e)

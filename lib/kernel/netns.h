@@ -36,8 +36,8 @@ bool netns_same(int a, int b);
  */
 bool netns_is_of_other_user(int fd);
 
-/* What a caller who may not enter a namespace should do, which depends on whether it is root.  Return: static. */
-const char *netns_permission_advice(void);
+/* Reports the @problem of a caller who may not enter a namespace, and what to do about it.  Return: -EPERM. */
+int netns_report_no_permission(const char *problem, struct err *e);
 
 /**
  * netns_enter() - make the calling thread a member of a namespace

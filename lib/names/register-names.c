@@ -114,15 +114,18 @@ static int parse_link_aliases(struct registration *reg, struct err *e)
 
 static int find_host_interfaces(struct registration *reg, struct err *e)
 {
+	int r;
+
 	reg->entry.query_arrival_ifname = attachment_host_ifname(reg->res);
 	reg->entry.host_ifname = attachment_find_host_veth(reg->rq, reg->res);
 	if (reg->entry.host_ifname)
 		return 0;
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "prevResult: no host interface connects to the container, so it cannot "
-		       "reach the host's DNS server: leave dnsname out of network %s",
-		       reg->rq->network);
+	r = err_cni(e, CNI_E_CONFIG,
+		    "prevResult: no host interface connects to the container, so it cannot reach "
+		    "the host's DNS server");
+
+	return err_advise(e, r, ": ", "leave dnsname out of network %s", reg->rq->network);
 }
 
 /*
@@ -144,6 +147,29 @@ static bool is_docker_endpoint(void)
 	return plugin_env_get().dockerd_configures_ips || plugin_env_get().ifname_given_by_dockerd;
 }
 
+/* Fills in the addresses, and the family for queries: IPv4 if the container has it. */
+static int copy_addresses(struct registration *reg, struct err *e)
+{
+	const struct cni_result *res = reg->res;
+	int r;
+
+	reg->entry.addrs = xcalloc(res->n_ips + 1, sizeof(*reg->entry.addrs));
+	for (size_t i = 0; i < res->n_ips; i++) {
+		reg->entry.addrs[reg->entry.n_addrs++] = res->ips[i].address.addr;
+		if (reg->family != AF_INET)
+			reg->family = res->ips[i].address.addr.family;
+	}
+	if (!reg->family) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "prevResult: %s has no address, so it cannot send DNS queries",
+			    reg->rq->ifname);
+		return err_advise(e, r, ": ", "give network %s a subnet, or leave dnsname out",
+				  reg->rq->network);
+	}
+
+	return 0;
+}
+
 /* @reg: cleared by the caller, also after an error */
 static int build_dns_registration(const struct cni_request *rq, const char *domain,
 				  const struct cni_result *res, struct registration *reg,
@@ -156,17 +182,9 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 	r = find_host_interfaces(reg, e);
 	if (r < 0)
 		return r;
-	reg->entry.addrs = xcalloc(res->n_ips + 1, sizeof(*reg->entry.addrs));
-	for (size_t i = 0; i < res->n_ips; i++) {
-		reg->entry.addrs[reg->entry.n_addrs++] = res->ips[i].address.addr;
-		if (reg->family != AF_INET)
-			reg->family = res->ips[i].address.addr.family;
-	}
-	if (!reg->family)
-		return err_cni(e, CNI_E_CONFIG,
-			       "prevResult: %s has no address, so it cannot send DNS queries: give "
-			       "network %s a subnet, or leave dnsname out",
-			       rq->ifname, rq->network);
+	r = copy_addresses(reg, e);
+	if (r < 0)
+		return r;
 	r = parse_link_aliases(reg, e);
 	if (r < 0)
 		return r;

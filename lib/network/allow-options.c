@@ -58,26 +58,26 @@ int allow_option_edit(const char *key, const char *value, const char *entries, b
 	r = parse_value(key, entries, &edit, e);
 	if (r < 0)
 		return r;
-	if (edit.count == 0)
-		return err_msg(e, EINVAL, "none and all are not entries: use --%s %s", key,
-			       edit.restricts_traffic ? "none" : "all");
-	if (!list.restricts_traffic)
-		return err_msg(
-			e, EINVAL,
-			"the network has no %s list, so it allows everything: start one with "
-			"--%s LIST",
-			key, key);
+	if (edit.count == 0) {
+		r = err_msg(e, EINVAL, "none and all are not entries");
+		return err_advise(e, r, ": ", "use --%s %s", key,
+				  edit.restricts_traffic ? "none" : "all");
+	}
+	if (!list.restricts_traffic) {
+		r = err_msg(e, EINVAL, "the network has no %s list, so it allows everything", key);
+		return err_advise(e, r, ": ", "start one with --%s LIST", key);
+	}
 	for (size_t i = 0; i < edit.count; i++) {
 		if (add) {
 			r = allow_list_add(&list, &edit.entries[i], e);
 			if (r < 0)
 				return err_wrap(e, r, "%s", key);
 		} else if (!allow_list_remove(&list, &edit.entries[i])) {
-			return err_msg(
-				e, EINVAL,
-				"%s has no entry %s: remove an entry as `heddle network inspect` "
-				"shows it, or add one with except=",
-				key, allow_entry_format(&edit.entries[i], text));
+			r = err_msg(e, EINVAL, "%s has no entry %s", key,
+				    allow_entry_format(&edit.entries[i], text));
+			return err_advise(e, r, ": ",
+					  "remove an entry as `heddle network inspect` shows it, "
+					  "or add one with except=");
 		}
 	}
 	*ret = allow_list_format(&list);
@@ -95,52 +95,68 @@ bool allow_option_has_lan_names(const char *value)
 
 /* ---- a network's options --------------------------------------------------- */
 
-static const char *find_bridge_obstacle(const struct network *net, const struct driver_options *o)
+static int check_bridge(const struct network *net, const struct driver_options *o, struct err *e)
 {
-	if (net->has_preexisting_bridge)
-		return "heddle did not create its bridge, which may have other ports; omit the "
-		       "bridge's name";
-	if (o->vlan)
-		return "the networks of several VLANs share one bridge; omit the option vlan";
-	if (!o->bridge_holds_gateway_ip)
-		return "its bridge has no address, so this host does not route its traffic";
+	int r;
 
-	return NULL;
+	if (net->has_preexisting_bridge) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "heddle did not create its bridge, which may have other ports");
+		return err_advise(e, r, "; ", "omit the bridge's name");
+	}
+	if (o->vlan) {
+		r = err_cni(e, CNI_E_CONFIG, "the networks of several VLANs share one bridge");
+		return err_advise(e, r, "; ", "omit the option vlan");
+	}
+	if (!o->bridge_holds_gateway_ip)
+		return err_cni(
+			e, CNI_E_CONFIG,
+			"its bridge has no address, so this host does not route its traffic");
+
+	return 0;
 }
 
-static const char *find_egress_obstacle(const struct network *net, const struct driver_options *o,
-					const struct allow_list *egress)
+static int check_egress(const struct network *net, const struct driver_options *o,
+			const struct allow_list *egress, struct err *e)
 {
+	int r;
+
 	/* Only masquerading ends a connection when its route moves to another interface. */
 	if (allow_list_has_kind(egress, ALLOW_DEV) && !net->internal &&
 	    (!o->masquerade || o->routed4 || o->routed6 || ip_is_set(&o->snat_ip4) ||
 	     ip_is_set(&o->snat_ip6)))
-		return "dev= needs masquerading, without a routed gateway mode or an outbound "
-		       "address";
+		return err_cni(e, CNI_E_CONFIG,
+			       "dev= needs masquerading, without a routed gateway mode or an "
+			       "outbound address");
 	if (!net->has_dns &&
-	    (!allow_list_resolves_all(egress) || allow_list_has_kind(egress, ALLOW_NAME)))
-		return "without heddle's DNS server, an engine's resolver forwards every query; "
-		       "keep "
-		       "DNS on, or list dns and no names";
+	    (!allow_list_resolves_all(egress) || allow_list_has_kind(egress, ALLOW_NAME))) {
+		r = err_cni(
+			e, CNI_E_CONFIG,
+			"without heddle's DNS server, an engine's resolver forwards every query");
+		return err_advise(e, r, "; ", "keep DNS on, or list dns and no names");
+	}
 
-	return NULL;
+	return 0;
 }
 
-static const char *find_ingress_obstacle(const struct network *net,
-					 const struct allow_list *ingress)
+static int check_ingress(const struct network *net, const struct allow_list *ingress, struct err *e)
 {
-	if (net->scope != NETWORK_LOCAL && allow_list_has_kind(ingress, ALLOW_DEV))
-		return "dev= in an ingress list needs a local network, because a cluster's nodes "
-		       "do not know by which interface a client has reached another node; list the "
-		       "clients' addresses";
+	int r;
 
-	return NULL;
+	if (net->scope != NETWORK_LOCAL && allow_list_has_kind(ingress, ALLOW_DEV)) {
+		r = err_cni(
+			e, CNI_E_CONFIG,
+			"dev= in an ingress list needs a local network, because a cluster's nodes "
+			"do not know by which interface a client has reached another node");
+		return err_advise(e, r, "; ", "list the clients' addresses");
+	}
+
+	return 0;
 }
 
 int allow_options_validate(const struct network *net, const struct driver_options *o, struct err *e)
 {
 	AUTO(allow_list_clear) struct allow_list egress = { 0 }, ingress = { 0 };
-	const char *why;
 	int r;
 
 	if (!o->egress_allow_list && !o->ingress_allow_list)
@@ -150,13 +166,14 @@ int allow_options_validate(const struct network *net, const struct driver_option
 		r = parse_value(OPTION_ALLOW_INGRESS, o->ingress_allow_list, &ingress, e);
 	if (r < 0)
 		return r;
-	why = find_bridge_obstacle(net, o) ?: find_egress_obstacle(net, o, &egress);
-	if (!why)
-		why = find_ingress_obstacle(net, &ingress);
+	r = check_bridge(net, o, e);
+	if (r == 0)
+		r = check_egress(net, o, &egress, e);
+	if (r == 0)
+		r = check_ingress(net, &ingress, e);
 
-	if (why)
-		return err_cni(e, CNI_E_CONFIG, "network %s cannot have this allow-list: %s",
-			       net->name, why);
+	if (r < 0)
+		return err_wrap(e, r, "network %s cannot have this allow-list", net->name);
 	return 0;
 }
 

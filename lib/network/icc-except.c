@@ -17,27 +17,39 @@ static bool has_option(const struct network *net)
 	return network_pairs_get(&net->options, DRIVER_OPTION_ICC_EXCEPT);
 }
 
-static const char *find_network_obstacle(const struct network *net, const struct driver_options *o)
+static int check_network(const struct network *net, const struct driver_options *o, struct err *e)
 {
-	if (o->icc)
-		return "all its containers reach each other; set icc=false, or remove icc-except";
-	if (net->has_preexisting_bridge)
-		return "heddle did not create its bridge; omit the bridge's name";
-	if (o->vlan)
-		return "the networks of several VLANs share one bridge; omit the option vlan";
-	if (o->bridge && !ifname_is_plain(o->bridge))
-		return "the name of its bridge may have only letters, digits, '_', '.' and '-'";
+	int r;
 
-	return NULL;
+	if (o->icc) {
+		r = err_cni(e, CNI_E_CONFIG, "all its containers reach each other");
+		return err_advise(e, r, "; ", "set icc=false, or remove icc-except");
+	}
+	if (net->has_preexisting_bridge) {
+		r = err_cni(e, CNI_E_CONFIG, "heddle did not create its bridge");
+		return err_advise(e, r, "; ", "omit the bridge's name");
+	}
+	if (o->vlan) {
+		r = err_cni(e, CNI_E_CONFIG, "the networks of several VLANs share one bridge");
+		return err_advise(e, r, "; ", "omit the option vlan");
+	}
+	if (o->bridge && !ifname_is_plain(o->bridge))
+		return err_cni(
+			e, CNI_E_CONFIG,
+			"the name of its bridge may have only letters, digits, '_', '.' and '-'");
+
+	return 0;
 }
 
 int icc_except_validate(const struct network *net, const struct driver_options *o, struct err *e)
 {
-	const char *why = has_option(net) ? find_network_obstacle(net, o) : NULL;
+	int r;
 
-	if (why)
-		return err_cni(e, CNI_E_CONFIG, "network %s cannot have icc-except: %s", net->name,
-			       why);
+	if (!has_option(net))
+		return 0;
+	r = check_network(net, o, e);
+	if (r < 0)
+		return err_wrap(e, r, "network %s cannot have icc-except", net->name);
 
 	return 0;
 }
@@ -80,14 +92,14 @@ int icc_except_require_fixed_addresses(const struct network *net, const struct d
 				       struct err *e)
 {
 	struct err why = { 0 };
+	int r;
 
 	if (icc_except_check_addresses(net, o, &why) == 0)
 		return 0;
 
-	return err_msg(e, EINVAL,
-		       "network %s cannot have this icc-except: %s; choose an address inside "
-		       "--subnet and outside --ip-range",
-		       net->name, why.msg);
+	r = err_msg(e, EINVAL, "network %s cannot have this icc-except: %s", net->name, why.msg);
+
+	return err_advise(e, r, "; ", "choose an address inside --subnet and outside --ip-range");
 }
 
 json_t *icc_except_to_json(const struct network *net, const struct driver_options *o)

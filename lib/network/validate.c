@@ -23,6 +23,7 @@ int network_check_name(const char *name, struct err *e)
 	/* Engines give, or gave, these values of --network a special meaning. */
 	static const char *const reserved[] = { "default", "container", "private", "slirp4netns",
 						"pasta" };
+	int r;
 
 	if (!*name)
 		return err_msg(e, EINVAL, "invalid name: name is empty");
@@ -30,11 +31,13 @@ int network_check_name(const char *name, struct err *e)
 		return err_msg(e, EPERM, "operation is not permitted on predefined %s network",
 			       name);
 	for (size_t i = 0; i < ARRAY_SIZE(reserved); i++)
-		if (strcmp(name, reserved[i]) == 0)
-			return err_msg(e, EINVAL,
-				       "invalid name: --network %s has a special meaning to "
-				       "container engines: choose another name",
-				       name);
+		if (strcmp(name, reserved[i]) == 0) {
+			r = err_msg(e, EINVAL,
+				    "invalid name: --network %s has a special meaning to container "
+				    "engines",
+				    name);
+			return err_advise(e, r, ": ", "choose another name");
+		}
 	if (strlen(name) > NETWORK_NAME_MAX)
 		return err_msg(e, EINVAL, "invalid name: it is longer than %d characters",
 			       NETWORK_NAME_MAX);
@@ -202,42 +205,52 @@ static int validate_aux_address(const struct network_subnet *s, size_t i, struct
 		       aux->name, ip_str(&aux->addr, text));
 }
 
-/* Return: why @ip cannot be the host's address on the macvlan network @net, or NULL if it can. */
-static const char *get_unusable_host_access_reason(const struct network *net,
-						   const struct ip_addr *ip)
+/* Checks that @ip can be the host's address on the macvlan network @net. */
+static int check_host_access_address(const struct network *net, const struct ip_addr *ip,
+				     struct err *e)
 {
 	const struct network_subnet *s = network_find_subnet(net, ip);
+	int r;
 
-	if (network_has_dhcp(net))
-		return "the network gets its addresses by DHCP; create it with --subnet";
+	if (network_has_dhcp(net)) {
+		r = err_msg(e, EINVAL, "the network gets its addresses by DHCP");
+		return err_advise(e, r, "; ", "create it with --subnet");
+	}
 	if (!s)
-		return "it is not in a subnet of the network";
+		return err_msg(e, EINVAL, "it is not in a subnet of the network");
 	if (network_count_subnets(net, ip->family) > 1)
-		return "the network has several subnets of that family, and the containers of the "
-		       "others could not reach it";
+		return err_msg(e, EINVAL,
+			       "the network has several subnets of that family, and the containers "
+			       "of the others could not reach it");
 	if (is_network_or_broadcast(s, ip))
-		return "the subnet's network and broadcast addresses are reserved";
+		return err_msg(e, EINVAL,
+			       "the subnet's network and broadcast addresses are reserved");
+	if (ip_equal(ip, &s->gateway)) {
+		r = err_msg(e, EINVAL, "it is the gateway");
+		return err_advise(e, r, "; ", "choose an unused address");
+	}
 
-	return ip_equal(ip, &s->gateway) ? "it is the gateway; choose an unused address" : NULL;
+	return 0;
 }
 
 static int validate_host_access(const struct network *net, struct err *e)
 {
 	const struct driver_options o = driver_options_get(net);
 	char text[IP_STRLEN];
+	int r;
 
 	if (o.host_access_forward && !ip_is_set(&o.host_access_addrs[0]) &&
-	    !ip_is_set(&o.host_access_addrs[1]))
-		return err_msg(e, EINVAL,
-			       "host-access-forward needs host-access: give that option an "
-			       "address, or remove both");
+	    !ip_is_set(&o.host_access_addrs[1])) {
+		r = err_msg(e, EINVAL, "host-access-forward needs host-access");
+		return err_advise(e, r, ": ", "give that option an address, or remove both");
+	}
 	for (const struct ip_addr *ip = o.host_access_addrs; ip < o.host_access_addrs + 2; ip++) {
-		const char *why = ip_is_set(ip) ? get_unusable_host_access_reason(net, ip) : NULL;
-
-		if (why)
-			return err_msg(e, EINVAL, "invalid host-access address %s: %s",
-				       ip_str(ip, text), why);
-		if (ip_is_set(ip) && o.macvlan_mode && strcmp(o.macvlan_mode, "bridge") != 0)
+		if (!ip_is_set(ip))
+			continue;
+		r = check_host_access_address(net, ip, e);
+		if (r < 0)
+			return err_wrap(e, r, "invalid host-access address %s", ip_str(ip, text));
+		if (o.macvlan_mode && strcmp(o.macvlan_mode, "bridge") != 0)
 			return err_msg(e, EINVAL,
 				       "host-access needs macvlan_mode=bridge: in mode %s the "
 				       "kernel passes no packets between the macvlans of a parent",
@@ -283,6 +296,7 @@ int network_check_driver_config(const struct network *net, struct err *e)
 {
 	struct driver_options o;
 	bool macvlan = network_is_macvlan(net);
+	int r;
 
 	if (!net->ipv4 && !net->ipv6)
 		return err_msg(e, EINVAL, "IPv4 or IPv6 must be enabled");
@@ -290,10 +304,12 @@ int network_check_driver_config(const struct network *net, struct err *e)
 	    (network_count_subnets(net, AF_INET) > 1 || network_count_subnets(net, AF_INET6) > 1))
 		return err_msg(e, EINVAL, "%s driver doesn't support multiple subnets",
 			       net->driver);
-	if (macvlan && net->internal)
-		return err_msg(e, ENOTSUP,
-			       "a macvlan cannot be internal: its containers are directly on the "
-			       "parent's LAN; use the bridge driver");
+	if (macvlan && net->internal) {
+		r = err_msg(e, ENOTSUP,
+			    "a macvlan cannot be internal: its containers are directly on the "
+			    "parent's LAN");
+		return err_advise(e, r, "; ", "use the bridge driver");
+	}
 
 	if (net->has_dns && macvlan)
 		return err_msg(e, ENOTSUP,

@@ -167,36 +167,52 @@ static void list_unresponsive_members(const struct cluster *c, const char *separ
 				    members_at(members, i)->profile->name);
 }
 
-const char *cluster_why_cannot_allocate_ips(struct cluster *c)
+int cluster_require_ip_allocation(struct cluster *c, struct err *e)
 {
 	char names[128], forget[128];
+	int r;
 
-	if (cluster_is_locked_out(c))
-		return "this node was forgotten, and a key rotation has locked it out of its "
-		       "cluster: run heddle cluster leave --force, and join again with a new token";
+	if (cluster_is_locked_out(c)) {
+		r = err_cni(e, CNI_E_AGAIN,
+			    "this node was forgotten, and a key rotation has locked it out of its "
+			    "cluster");
+		return err_advise(
+			e, r, ": ",
+			"run heddle cluster leave --force, and join again with a new token");
+	}
 	if (!c->gossip ||
 	    (c->boot_readiness.is_ready && blocks_can_alloc_address(c->block_allocator)))
-		return NULL;
+		return 0;
 	if (!c->boot_readiness.is_ready && c->boot_readiness.neighbour_reply_at == MS_NEVER &&
 	    !blocks_has_recovery_reply(c->block_allocator)) {
-		snprintf(c->reason_buf, sizeof(c->reason_buf),
-			 "this host has just booted, and no machine on its link answers: check its "
-			 "cable and switch port (ip neigh); containers start when another node "
-			 "answers, or %d s after netd started",
-			 LINK_WAIT_MS / 1000);
+		r = err_cni(e, CNI_E_AGAIN,
+			    "this host has just booted, and no machine on its link answers");
+		r = err_advise(e, r, ": ",
+			       "check its cable and switch port (ip neigh); containers start when "
+			       "another node answers, or %d s after netd started",
+			       LINK_WAIT_MS / 1000);
 	} else if (!c->boot_readiness.is_ready) {
-		snprintf(c->reason_buf, sizeof(c->reason_buf),
-			 "this host has just booted, and is catching up with the other nodes: "
-			 "containers start in a moment (heddle node ls)");
+		r = err_cni(e, CNI_E_AGAIN,
+			    "this host has just booted, and is catching up with the other nodes: "
+			    "containers start in a moment (heddle node ls)");
 	} else {
 		list_unresponsive_members(c, ", ", names, sizeof(names));
 		list_unresponsive_members(c, " ", forget, sizeof(forget));
-		snprintf(c->reason_buf, sizeof(c->reason_buf),
-			 "the disk of this node is an older copy, which does not record all "
-			 "address ranges that the node gave to others: start %s, or, if "
-			 "permanently lost, run heddle node forget %s",
-			 *names ? names : "the other nodes", *forget ? forget : "NODE");
+		r = err_cni(e, CNI_E_AGAIN,
+			    "the disk of this node is an older copy, which does not record all "
+			    "address ranges that the node gave to others");
+		r = err_advise(e, r, ": ",
+			       "start %s, or, if permanently lost, run heddle node forget %s",
+			       *names ? names : "the other nodes", *forget ? forget : "NODE");
 	}
 
-	return c->reason_buf;
+	return r;
+}
+
+const char *cluster_why_cannot_allocate_ips(struct cluster *c)
+{
+	if (cluster_require_ip_allocation(c, &c->allocation_error) == 0)
+		return NULL;
+
+	return c->allocation_error.msg;
 }

@@ -138,6 +138,9 @@ enum cluster_phase cluster_phase(const struct cluster *c);
 /* Return why the node is not up, with the command that helps; NULL if it is up. */
 const char *cluster_why_not_up(const struct cluster *c);
 
+/* Return: 0; -EAGAIN: this node is not up, and @e says why. */
+int cluster_require_up(const struct cluster *c, struct err *e);
+
 /* Return the name of a member, or its ID as a string if it is unknown. */
 const char *cluster_node_name(const struct cluster *c, const struct node_id *id,
 			      char ret[NODE_ID_TEXT + NODE_NAME_MAX]);
@@ -156,6 +159,9 @@ bool cluster_is_boot_ready(const struct cluster *c);
  * is valid until the next call.
  */
 const char *cluster_why_cannot_allocate_ips(struct cluster *c);
+
+/* The same as an error.  Return: 0, or -EAGAIN. */
+int cluster_require_ip_allocation(struct cluster *c, struct err *e);
 
 /* Whether this process has advertised another address than the earlier process last did. */
 bool cluster_has_changed_address(const struct cluster *c);

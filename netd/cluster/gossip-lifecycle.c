@@ -326,12 +326,12 @@ void cluster_erase_membership(struct cluster *c)
 	const int r = node_state_erase_from_store(c->daemon->store, &c->daemon->self, &e);
 
 	if (r < 0) {
-		(void)err_wrap(&e, r,
-			       "this node has left, but a restart would make it a member again: %s",
-			       store_is_damaged(c->daemon->store)
-				       ? "stop netd, and delete its damaged store"
-				       : "free some disk space, and netd removes its records of "
-					 "the cluster");
+		(void)err_wrap_with_advice(
+			&e, r, "this node has left, but a restart would make it a member again",
+			store_is_damaged(c->daemon->store)
+				? "stop netd, and delete its damaged store"
+				: "free some disk space, and netd removes its records of "
+				  "the cluster");
 		if (!c->must_erase_membership)
 			log_error("%s", e.msg);
 		c->start_retry_at = cluster_now_ms(c) + RETRY_MIN_MS;

@@ -77,10 +77,12 @@ static int parse_join_addresses(const struct jnode *params, struct config_addrs 
 	const char *text;
 	int r;
 
-	if (!jn_get(params, "addresses", &list) || jn_count(&list) == 0)
-		return err_cni(e, CNI_E_CONFIG,
-			       "addresses: give the address of at least one admitter (a node that "
-			       "holds the cluster's key)");
+	if (!jn_get(params, "addresses", &list) || jn_count(&list) == 0) {
+		r = err_cni(e, CNI_E_CONFIG, "addresses");
+		return err_advise(e, r, ": ",
+				  "give the address of at least one admitter (a node that holds "
+				  "the cluster's key)");
+	}
 	if (jn_count(&list) > CONFIG_SEEDS_MAX)
 		return jn_error(&list, e, "more than %d addresses", CONFIG_SEEDS_MAX);
 	for (ret->count = 0; ret->count < jn_count(&list); ret->count++) {
@@ -151,11 +153,12 @@ static int check_can_leave_cluster(const struct cluster *c, bool force, struct e
 	if (force || !is_last_live_admitter(c))
 		return 0;
 
-	return err_cni(
-		e, CNI_E_CONFIG,
-		"only this node holds the cluster's key: without it no node can join, and keys "
-		"cannot be rotated. Copy it to another node first (heddle key seal), or leave with "
-		"-f");
+	r = err_cni(e, CNI_E_CONFIG,
+		    "only this node holds the cluster's key: without it no node can join, and keys "
+		    "cannot be rotated");
+
+	return err_advise(e, r, ". ",
+			  "Copy it to another node first (heddle key seal), or leave with -f");
 }
 
 /* The store must take the grants of this node's ranges, and the end of its membership. */
@@ -164,15 +167,15 @@ static int check_store_allows_leave(const struct cluster *c, struct err *e)
 	const int r = store_test_write(c->daemon->store, e);
 
 	if (r < 0 && store_is_damaged(c->daemon->store))
-		return err_wrap(e, r,
-				"this node is still a member: stop netd, and run heddle node "
-				"forget on another host");
+		return err_wrap_with_advice(e, r, "this node is still a member",
+					    "stop netd, and run heddle node "
+					    "forget on another host");
 
 	if (r < 0)
-		return err_wrap(e, r,
-				"this node is still a member: free some disk space and try again, "
-				"or "
-				"stop netd and run heddle node forget on another host");
+		return err_wrap_with_advice(
+			e, r, "this node is still a member",
+			"free some disk space and try again, "
+			"or stop netd and run heddle node forget on another host");
 	return 0;
 }
 
@@ -201,8 +204,8 @@ static const char *explain_kept_ranges(const struct cluster *c)
 	return "the store cannot be written";
 }
 
-/* Return: a new warning that names where this node still owns ranges; NULL if nobody misses any. */
-static char *describe_kept_ranges(const struct cluster *c)
+/* Sets @ret to a warning that names where this node still owns ranges, unless nobody misses any. */
+static void describe_kept_ranges(const struct cluster *c, struct err *ret)
 {
 	AUTO_JSON json_t *kept = cluster_owned_ranges_json(c, gossip_node_id(c->gossip));
 	AUTO_JSON json_t *seen = json_object();
@@ -211,7 +214,7 @@ static char *describe_kept_ranges(const struct cluster *c)
 	size_t i;
 
 	if (json_array_size(kept) == 0 || !has_other_member(c))
-		return NULL;
+		return;
 	json_array_foreach(kept, i, range) {
 		const char *network = json_string_value(json_object_get(range, "network"));
 		AUTO_FREE char *item = xasprintf("%s %s", network ? "network" : "pool",
@@ -225,9 +228,11 @@ static char *describe_kept_ranges(const struct cluster *c)
 		text_append(list, sizeof(list), " ", "and %zu more",
 			    json_object_size(seen) - KEPT_SHOWN);
 
-	return xasprintf("this node leaves without handing over its address ranges of %s, because "
-			 "%s. To free them, run on another host: heddle node forget %s",
-			 list, explain_kept_ranges(c), node_id_text(gossip_node_id(c->gossip), id));
+	(void)err_msg(ret, EBUSY,
+		      "this node leaves without handing over its address ranges of %s, because %s",
+		      list, explain_kept_ranges(c));
+	(void)err_advise(ret, 0, ". ", "To free them, run on another host: heddle node forget %s",
+			 node_id_text(gossip_node_id(c->gossip), id));
 }
 
 static void handle_cluster_leave(void *ctx, struct control_call *call, const struct jnode *params)
@@ -247,9 +252,9 @@ static void handle_cluster_leave(void *ctx, struct control_call *call, const str
 			c->subscribers[i].before_leave(c->subscribers[i].ctx);
 	n_donated = blocks_donate_all_ranges(c->block_allocator, cluster_now_ms(c));
 	log_info("leaving: %d ranges of addresses passed to other nodes", n_donated);
-	c->deferred_calls.leave_warning = describe_kept_ranges(c);
-	if (c->deferred_calls.leave_warning)
-		log_warning("%s", c->deferred_calls.leave_warning);
+	describe_kept_ranges(c, &c->deferred_calls.leave_warning);
+	if (c->deferred_calls.leave_warning.errnum)
+		log_warning("%s", c->deferred_calls.leave_warning.msg);
 	gossip_leave_cluster(c->gossip, cluster_now_ms(c));
 	c->phase = CLUSTER_LEAVING;
 	cluster_defer_leave_reply(c, call);

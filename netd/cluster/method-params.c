@@ -10,15 +10,6 @@
 #include "overlay/members/members.h"
 #include "overlay/members/member-profile.h"
 
-int cluster_require_up(const struct cluster *c, struct err *e)
-{
-	const char *why = cluster_why_not_up(c);
-
-	if (why)
-		return err_cni(e, CNI_E_AGAIN, "%s", why);
-	return 0;
-}
-
 static bool member_matches_name_or_id(const struct member *m, const char *name_or_id)
 {
 	char id[NODE_ID_TEXT];
@@ -84,8 +75,10 @@ int cluster_find_node_from_params(const struct cluster *c, const struct jnode *p
 
 	if (r < 0)
 		return r;
-	if (!name_or_id)
-		return err_cni(e, CNI_E_CONFIG, "node: give the name or ID of a node");
+	if (!name_or_id) {
+		r = err_cni(e, CNI_E_CONFIG, "node");
+		return err_advise(e, r, ": ", "give the name or ID of a node");
+	}
 	n = count_members_by_name(members, name_or_id, prefer_dead, ret);
 	if (n == 0)
 		n = count_matching_members(members, name_or_id, member_matches_id_prefix,
@@ -93,12 +86,13 @@ int cluster_find_node_from_params(const struct cluster *c, const struct jnode *p
 	if (n == 1)
 		return 0;
 
-	if (n == 0)
-		return err_cni(e, CNI_E_CONFIG,
-			       "node \"%.64s\": no such node: heddle node ls lists them",
-			       name_or_id);
-	return err_cni(e, CNI_E_CONFIG,
-		       "node \"%.64s\": more than one node matches: give the full ID", name_or_id);
+	if (n == 0) {
+		r = err_cni(e, CNI_E_CONFIG, "node \"%.64s\": no such node", name_or_id);
+		return err_advise(e, r, ": ", "heddle node ls lists them");
+	}
+	r = err_cni(e, CNI_E_CONFIG, "node \"%.64s\": more than one node matches", name_or_id);
+
+	return err_advise(e, r, ": ", "give the full ID");
 }
 
 int cluster_parse_key_param(const struct jnode *params, const char *name,

@@ -51,17 +51,20 @@ void cluster_defer_leave_reply(struct cluster *c, struct control_call *call)
 void cluster_complete_leave_call(struct cluster *c, const struct err *failure)
 {
 	struct control_call *call = c->deferred_calls.leave;
-	AUTO_FREE char *warning = c->deferred_calls.leave_warning;
+	const struct err warning = c->deferred_calls.leave_warning;
 
-	c->deferred_calls.leave_warning = NULL;
+	c->deferred_calls.leave_warning.errnum = 0;
 	if (!call)
 		return;
 	c->deferred_calls.leave = NULL;
 	control_set_cancel_callback(call, NULL, NULL);
 	if (failure)
 		control_reply_error(call, failure);
+	else if (warning.errnum)
+		control_reply(call, json_pack("{s:s, s:s}", "warning", warning.msg, "advice",
+					      err_get_advice(&warning)));
 	else
-		control_reply(call, warning ? json_pack("{s:s}", "warning", warning) : NULL);
+		control_reply(call, NULL);
 }
 
 /* ---- node.forget ----------------------------------------------------------- */

@@ -118,7 +118,7 @@ struct cluster_counters {
 /* Control calls that wait for a join or leave to finish. */
 struct cluster_calls {
 	struct control_call *join, *leave;
-	char *leave_warning; /* for the reply to @leave; owned, or NULL */
+	struct err leave_warning; /* for the reply to @leave; its errnum is 0 if there is none */
 };
 
 struct forget_call {
@@ -301,7 +301,7 @@ struct cluster {
 	struct boot_readiness boot_readiness;
 	struct member_paths member_paths;
 	void (*on_boot_ready)(void); /* NULL: none */
-	char reason_buf[512];	     /* buffer of cluster_why_cannot_allocate_ips() */
+	struct err allocation_error; /* buffer of cluster_why_cannot_allocate_ips() */
 
 	struct cluster_calls deferred_calls;
 	struct forget_call forget_calls[CLUSTER_FORGETS];
@@ -639,8 +639,6 @@ void cluster_fail_forget_calls(struct cluster *c);
 
 /* ---- method-params.c ---------------------------------------------------------------- */
 
-/* Return: 0; -EAGAIN: this node is not up, and @e says why. */
-int cluster_require_up(const struct cluster *c, struct err *e);
 /*
  * Resolve the "node" parameter: a name, an ID, or a unique ID prefix.  If several nodes share the
  * name, choose the live one, or with @prefer_dead the dead one.  Return: 0 or -EINVAL.

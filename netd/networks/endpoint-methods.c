@@ -61,11 +61,10 @@ static int parse_dns_alias(const struct jnode *item, const char *container,
 		return jn_error(item, e, "a container has at most %d aliases in a network",
 				ENDPOINT_ALIASES);
 	snprintf(ret->names[ret->n_names++], sizeof(ret->names[0]), "%s", name);
-	if (!endpoint_fits_in_gossip_row(*ret, container, 1))
-		return jn_error(
-			item, e,
-			"the container's aliases are too long together: use fewer or shorter "
-			"ones");
+	if (!endpoint_fits_in_gossip_row(*ret, container, 1)) {
+		r = jn_error(item, e, "the container's aliases are too long together");
+		return err_advise(e, r, ": ", "use fewer or shorter ones");
+	}
 
 	return 0;
 }
@@ -224,15 +223,17 @@ static int validate_endpoint_reservation(const struct reserve_call *call,
 	struct endpoint *ep;
 	struct owner owner;
 	char text[IP_STRLEN];
+	int r;
 
 	owner_init_attachment_tags(&owner, call->conflist_name, call->container, call->ifname);
 	ep = endpoints_find_by_key(call->nets, owner.tag);
-	if (ep && !endpoint_port_is_missing(ep))
-		return err_cni(
-			e, CNI_E_ENV,
-			"container %.12s has %s in network %s already, with %s: detach it first",
-			call->container, call->ifname, ep->network->def.net.name,
-			ip_str(&ep->info.ips[0], text));
+	if (ep && !endpoint_port_is_missing(ep)) {
+		r = err_cni(e, CNI_E_ENV, "container %.12s has %s in network %s already, with %s",
+			    call->container, call->ifname, ep->network->def.net.name,
+			    ip_str(&ep->info.ips[0], text));
+		return err_advise_interrupting(e, r, DISCONNECTS_CONTAINER, ": ",
+					       "detach it first");
+	}
 	if (ep)
 		endpoints_release(ep);
 	for (size_t i = 0; i < ARRAY_SIZE(call->requested_ips); i++)
@@ -655,8 +656,9 @@ static void handle_endpoint_check(void *ctx, struct control_call *call, const st
 	}
 	if (ep->ip_taken_by_other_node) {
 		(void)err_difference(&e, ERR_CHECK_ATTACHMENT,
-				     "the container's address now belongs to another node: restart "
-				     "the container");
+				     "the container's address now belongs to another node");
+		(void)err_advise_interrupting(&e, 0, STOPS_CONTAINER, ": ",
+					      "restart the container");
 		control_reply_error(call, &e);
 		return;
 	}
@@ -769,7 +771,7 @@ static void handle_endpoint_status(void *ctx, struct control_call *call, const s
 	const struct cluster_network *n = NULL;
 	struct jnode name;
 	struct err e = { 0 };
-	const char *text, *why;
+	const char *text;
 	int last_error;
 
 	if (!networks_require_cluster_up(nets, call))
@@ -786,12 +788,10 @@ static void handle_endpoint_status(void *ctx, struct control_call *call, const s
 		control_reply_error_msg(call, CNI_E_UNAVAILABLE, "this node is being drained");
 		return;
 	}
-	why = cluster_why_cannot_allocate_ips(nets->cluster);
-	if (why) {
-		control_reply_error_msg(call,
-					cluster_is_boot_ready(nets->cluster) ? CNI_E_UNAVAILABLE
-									     : CNI_E_AGAIN,
-					"%s", why);
+	if (cluster_require_ip_allocation(nets->cluster, &e) < 0) {
+		if (cluster_is_boot_ready(nets->cluster))
+			e.cni_code = CNI_E_UNAVAILABLE;
+		control_reply_error(call, &e);
 		return;
 	}
 	if (!jn_get(params, "network", &name) || jn_str(&name, &text, NULL) != 0) {

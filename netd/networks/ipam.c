@@ -91,13 +91,13 @@ static int set_ip_owned_elsewhere_error(struct cluster_network *n, const struct 
 			       n->def.net.name);
 	n->last_refused_fixed_ip[s - n->def.net.subnets] = *ip;
 	if (address_usage_find_dead_owner(n, s, ip)) {
-		(void)err_cni(
-			e, CNI_E_CONFIG,
-			"%s: node %s assigns this address in network %s, and does not answer: "
-			"start that host, choose another address or, if the host is permanently "
-			"lost, run heddle node forget %s",
-			ip_str(ip, text), owner, n->def.net.name, owner);
-		return -EADDRINUSE;
+		(void)err_cni(e, CNI_E_CONFIG,
+			      "%s: node %s assigns this address in network %s, and does not answer",
+			      ip_str(ip, text), owner, n->def.net.name);
+		return err_advise(e, -EADDRINUSE, ": ",
+				  "start that host, choose another address or, if the host is "
+				  "permanently lost, run heddle node forget %s",
+				  owner);
 	}
 	(void)err_cni(e, CNI_E_CONFIG,
 		      "%s: node %s assigns this address in network %s and did not release it: it "
@@ -114,21 +114,22 @@ static void set_container_has_address_error(const struct cluster_network *n,
 	const struct member *m = cluster_find_member(n->nets->cluster, owner);
 	char text[IP_STRLEN], node[NODE_ID_TEXT + NODE_NAME_MAX];
 	AUTO_FREE char *short_id = xstrndup(endpoint_get_id(info), ENDPOINT_SHORT_ID);
-	AUTO_FREE char *advice = NULL;
+	const bool is_dead = m && m->state == MEMBER_DEAD;
 
 	(void)cluster_node_name(n->nets->cluster, owner, node);
-	if (m && m->state == MEMBER_DEAD)
-		advice = xasprintf(", which does not answer and may still run it: remove the "
-				   "container there when the node is back, or, if the host is lost "
-				   "for good, run heddle node forget %s",
-				   node);
 	(void)err_cni(e, CNI_E_CONFIG,
 		      "Address already in use: %s in network %s is used by container %.64s (%s) on "
 		      "node %s%s",
 		      ip_str(ip, text), n->def.net.name,
 		      info->n_names > 0 ? container_name_strip_mark(info->names[0])
 					: endpoint_get_id(info),
-		      info->n_names > 0 ? short_id : info->ifname, node, advice ?: "");
+		      info->n_names > 0 ? short_id : info->ifname, node,
+		      is_dead ? ", which does not answer and may still run it" : "");
+	if (is_dead)
+		(void)err_advise(e, 0, ": ",
+				 "remove the container there when the node is back, or, if the "
+				 "host is lost for good, run heddle node forget %s",
+				 node);
 }
 
 static int set_node_has_address_error(const struct cluster_network *n, const struct ip_addr *ip,
@@ -137,12 +138,12 @@ static int set_node_has_address_error(const struct cluster_network *n, const str
 	char text[IP_STRLEN], node[NODE_ID_TEXT + NODE_NAME_MAX];
 
 	(void)err_cni(e, CNI_E_CONFIG,
-		      "Address already in use: %s in network %s is the address of node %s: choose "
-		      "another. Hosts take no address outside the network's --ip-range",
+		      "Address already in use: %s in network %s is the address of node %s",
 		      ip_str(ip, text), n->def.net.name,
 		      cluster_node_name(n->nets->cluster, owner, node));
 
-	return -EADDRINUSE;
+	return err_advise(e, -EADDRINUSE, ": ",
+			  "choose another. Hosts take no address outside the network's --ip-range");
 }
 
 /* Put the owner of an address into @e.  Return: -EADDRINUSE. */
@@ -270,35 +271,41 @@ static int set_pool_exhausted_error(struct cluster_network *n, const struct netw
 	const struct member *left = cluster_find_range_owner(n->nets->cluster, space, MEMBER_LEFT);
 	const size_t i = (size_t)(s - n->def.net.subnets);
 	struct address_usage u = { 0 };
-	char why[640] = "", id[NODE_ID_TEXT];
+	char id[NODE_ID_TEXT];
 
 	if (has_rows) {
 		n->remote_quarantine_until[i] =
 			n->range_denials[i].denied_at_ms + POOL_QUARANTINE_MS;
 		u = address_usage_count(n, i);
 	}
-	if (u.quarantined > 0)
-		text_append(why, sizeof(why), "",
-			    "; other nodes hold %" PRIu64
-			    " released addresses in quarantine, which "
-			    "return within %u s: try again then",
-			    u.quarantined, u.quarantine_left_s);
-	/* The host may have joined again with the same name. */
-	if (left)
-		text_append(why, sizeof(why), "",
-			    "; node %s has left the cluster without handing over its addresses: "
-			    "run heddle node forget %s",
-			    left->profile->name, node_id_text(&left->profile->id, id));
-	if (dead)
-		text_append(why, sizeof(why), "",
-			    "; the remaining addresses belong to node %s, which does not respond: "
-			    "start it or, if it is permanently gone, run heddle node forget %s",
-			    dead->profile->name, dead->profile->name);
 	(void)err_cni(e, CNI_E_UNAVAILABLE,
-		      "no available %s addresses on this network's address pools: %s%s",
-		      ip_family_name(s->subnet.addr.family), n->def.net.name, why);
-	if (dead)
+		      "no available %s addresses on this network's address pools: %s",
+		      ip_family_name(s->subnet.addr.family), n->def.net.name);
+	if (e && u.quarantined > 0) {
+		text_append(e->msg, sizeof(e->msg), "; ",
+			    "other nodes hold %" PRIu64
+			    " released addresses in quarantine, which return within %u s",
+			    u.quarantined, u.quarantine_left_s);
+		(void)err_advise(e, 0, ": ", "try again then");
+	}
+	/* The host may have joined again with the same name. */
+	if (e && left) {
+		text_append(e->msg, sizeof(e->msg), "; ",
+			    "node %s has left the cluster without handing over its addresses",
+			    left->profile->name);
+		(void)err_advise(e, 0, ": ", "run heddle node forget %s",
+				 node_id_text(&left->profile->id, id));
+	}
+	if (e && dead) {
+		text_append(e->msg, sizeof(e->msg), "; ",
+			    "the remaining addresses belong to node %s, which does not respond",
+			    dead->profile->name);
+		(void)err_advise(
+			e, 0, ": ",
+			"start it or, if it is permanently gone, run heddle node forget %s",
+			dead->profile->name);
 		cluster_append_path_fault(n->nets->cluster, e);
+	}
 
 	if (!has_rows && clock_ms() - n->range_denials[i].denied_at_ms < OWNER_ROW_WAIT_MS)
 		return -EAGAIN;
@@ -348,11 +355,14 @@ static int set_beyond_limit_error(const struct cluster_network *n, const struct 
 {
 	const struct ip_addr last = subnet_ip_at_offset(s, NETWORK_DEF_ADDRESSES - 1);
 	char text[IP_STRLEN], last_text[IP_STRLEN];
+	int r;
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "cannot assign %s in network %s, because an overlay uses only the first "
-		       "2^62 addresses of a subnet: choose an address up to %s",
-		       ip_str(ip, text), n->def.net.name, ip_str(&last, last_text));
+	r = err_cni(e, CNI_E_CONFIG,
+		    "cannot assign %s in network %s, because an overlay uses only the first 2^62 "
+		    "addresses of a subnet",
+		    ip_str(ip, text), n->def.net.name);
+
+	return err_advise(e, r, ": ", "choose an address up to %s", ip_str(&last, last_text));
 }
 
 static int allocate_exact_address(struct cluster_network *n, const struct network_subnet *s,

@@ -72,14 +72,12 @@ struct cluster_network *networks_find_by_name_or_id(const struct networks *nets,
 /* Return: 0; -EAGAIN if this node is not up in a cluster, and @e says why. */
 static int require_cluster_up(const struct networks *nets, struct err *e)
 {
-	const char *why;
-
 	if (nets->is_cluster_up)
 		return 0;
+	if (cluster_require_up(nets->cluster, e) < 0)
+		return -EAGAIN;
 
-	why = cluster_why_not_up(nets->cluster);
-
-	return err_cni(e, CNI_E_AGAIN, "%s", why ? why : "this node is still joining the cluster");
+	return err_cni(e, CNI_E_AGAIN, "this node is still joining the cluster");
 }
 
 struct cluster_network *networks_find_from_params(struct networks *nets, struct control_call *call,
@@ -117,9 +115,8 @@ struct cluster_network *networks_find_swarm_scoped(const struct networks *nets, 
 	n = networks_find_by_name_or_id(nets, name);
 	if (n && !n->is_removed_from_cluster && n->def.net.scope == NETWORK_SWARM)
 		return n;
-	(void)err_cni(e, CNI_E_CONFIG,
-		      "network %s not found in the cluster: heddle network create --scope swarm %s",
-		      name, name);
+	(void)err_cni(e, CNI_E_CONFIG, "network %s not found in the cluster", name);
+	(void)err_advise(e, 0, ": ", "heddle network create --scope swarm %s", name);
 	(void)err_set_reason(e, -EINVAL, ERR_NETWORK_NOT_IN_CLUSTER);
 
 	return NULL;
@@ -147,18 +144,23 @@ int networks_require_features(const struct networks *nets, const struct network 
 	for (uint32_t feature = UINT32_C(1) << 31; feature; feature >>= 1) {
 		AUTO_FREE char *what = network_find_feature_use(old, net, feature);
 		struct err why = { 0 };
+		int r;
 
 		if (!what || cluster_require_feature(nets->cluster, feature, what, &why) == 0)
 			continue;
-		if (!old)
-			return err_cni(e, CNI_E_CONFIG, "%s", why.msg);
+		if (!old) {
+			r = err_cni(e, CNI_E_CONFIG, "%s", why.msg);
+			return err_inherit(e, r, &why);
+		}
 		kept = feature == FEATURE_NETWORK_CHANGES
 			       ? "the original settings"
 			       : "their settings and refuse new containers";
 
-		return err_cni(e, CNI_E_CONFIG,
-			       "%s. With --force, such nodes keep %s until their upgrade", why.msg,
-			       kept);
+		(void)err_cni(e, CNI_E_CONFIG, "%s", why.msg);
+		(void)err_inherit(e, 0, &why);
+
+		return err_advise(e, -EINVAL, ". ",
+				  "With --force, such nodes keep %s until their upgrade", kept);
 	}
 
 	return 0;
@@ -192,11 +194,10 @@ bool networks_require_writable_store(struct networks *nets, struct control_call 
 
 int networks_err_cannot_allocate_ip(const struct networks *nets, struct err *e)
 {
-	const char *why = cluster_why_cannot_allocate_ips(nets->cluster);
-
-	(void)err_cni(e, CNI_E_AGAIN, "%s",
-		      why ? why
-			  : "this node has no free address, and no other node has transferred any");
+	if (cluster_require_ip_allocation(nets->cluster, e) == 0)
+		(void)err_cni(
+			e, CNI_E_AGAIN,
+			"this node has no free address, and no other node has transferred any");
 
 	return -EBUSY;
 }

@@ -303,65 +303,73 @@ static bool is_vxlan_output_blocked(const struct networks *nets, const struct me
 
 #define ACCEPT_VXLAN "accept UDP port %u on " TUNNEL_DEVICE_PREFIX "0 and " TUNNEL_DEVICE_PREFIX "1"
 
-/* Say what @m or this node lacks; the caller frees it.  @ret_pending: a moment may be enough */
-static char *describe_fault(const struct networks *nets, const struct member *m, bool *ret_pending)
+/* Report what @m or this node lacks.  @ret_pending: a moment may be enough */
+static int report_fault(const struct networks *nets, const struct member *m, bool *ret_pending,
+			struct err *e)
 {
 	const struct row *row = find_key_row(nets, &m->profile->id);
 	const unsigned int port = nets->daemon->config.wireguard_port,
 			   vxlan_port = nets->daemon->config.vxlan_port;
+	int r;
 
 	*ret_pending = false;
-	if (!can_encrypt_ports(m))
-		return xstrdup("that node runs an earlier release: upgrade heddle there, and "
-			       "restart netd");
+	if (!can_encrypt_ports(m)) {
+		r = err_msg(e, ENOTCONN, "that node runs an earlier release");
+		return err_advise(e, r, ": ", "upgrade heddle there, and restart netd");
+	}
 	if (*nets->port_encryption.error.msg)
-		return xstrdup(nets->port_encryption.error.msg);
+		return err_copy_message(e, ENOTCONN, &nets->port_encryption.error);
 	if (row && row->value_len > 1 && row_content(row).value[0] == 0)
-		return xasprintf("that node reports \"%.*s\"", row->value_len - 1,
-				 row_content(row).value + 1);
-	if (has_session(nets, m) && is_vxlan_output_blocked(nets, m))
-		return xasprintf(
-			"this host's firewall drops outgoing IPv6 inside WireGuard: " ACCEPT_VXLAN
-			" in its output chain",
-			vxlan_port);
+		return err_msg(e, ENOTCONN, "that node reports \"%.*s\"", row->value_len - 1,
+			       row_content(row).value + 1);
+	if (has_session(nets, m) && is_vxlan_output_blocked(nets, m)) {
+		r = err_msg(e, ENOTCONN,
+			    "this host's firewall drops outgoing IPv6 inside WireGuard");
+		return err_advise(e, r, ": ", ACCEPT_VXLAN " in its output chain", vxlan_port);
+	}
 	if (has_session(nets, m)) {
 		AUTO_FREE char *description =
 			networks_describe_tunnel(nets, &m->profile->id, TUNNEL_TYPE_PORTS);
 
 		*ret_pending = !port_encryption_has_switched(nets, &m->profile->id);
-		return xasprintf("probes do not cross %s after its handshake: " ACCEPT_VXLAN
-				 " in both hosts' firewalls, and keep UDP ports %u and %u open. A "
-				 "bridge firewall must accept IPv6 or EtherType 0x88b5",
-				 description, vxlan_port, port, port + 1);
+		r = err_msg(e, ENOTCONN, "probes do not cross %s after its handshake", description);
+		return err_advise(e, r, ": ",
+				  ACCEPT_VXLAN
+				  " in both hosts' firewalls, and keep UDP ports %u and %u open. A "
+				  "bridge firewall must accept IPv6 or EtherType 0x88b5",
+				  vxlan_port, port, port + 1);
 	}
 	*ret_pending = true;
-	if (!row)
-		return xstrdup("that node has not published a WireGuard key yet: run heddle doctor "
-			       "there");
+	if (!row) {
+		r = err_msg(e, ENOTCONN, "that node has not published a WireGuard key yet");
+		return err_advise(e, r, ": ", "run heddle doctor there");
+	}
 
-	return xasprintf(
-		"WireGuard has no session with that node: open UDP ports %u and %u between "
-		"the two hosts",
-		port, port + 1);
+	r = err_msg(e, ENOTCONN, "WireGuard has no session with that node");
+
+	return err_advise(e, r, ": ", "open UDP ports %u and %u between the two hosts", port,
+			  port + 1);
 }
 
 json_t *port_encryption_fault_json(const struct networks *nets, const struct member *m,
 				   bool are_probes_lost)
 {
 	const bool has_switched = port_encryption_has_switched(nets, &m->profile->id);
-	AUTO_FREE char *why = NULL, *message = NULL;
+	AUTO_FREE char *message = NULL;
+	struct err why;
 	char id[NODE_ID_TEXT];
 	bool pending;
 
 	if (has_switched && !are_probes_lost && has_session(nets, m) &&
 	    !is_vxlan_output_blocked(nets, m))
 		return NULL;
-	why = describe_fault(nets, m, &pending);
+	(void)report_fault(nets, m, &pending, &why);
 	message = xasprintf("traffic for published ports of encrypted networks is %s between this "
 			    "host and node %s: %s",
-			    has_switched ? "dropped" : "unencrypted", m->profile->name, why);
+			    has_switched ? "dropped" : "unencrypted", m->profile->name, why.msg);
 
-	return json_pack("{s:s, s:s, s:b, s:b, s:o}", "id", node_id_text(&m->profile->id, id),
+	return json_pack("{s:s, s:s, s:b, s:b, s:o, s:o}", "id", node_id_text(&m->profile->id, id),
 			 "name", m->profile->name, "dropped", has_switched, "pending", pending,
-			 "message", escape_to_json_string(message));
+			 "message", escape_to_json_string(message), "advice",
+			 escape_to_json_string(err_get_advice(&why)));
 }

@@ -822,13 +822,16 @@ static int store_check_format_version(struct store *s, struct err *e)
 	}
 	if (r < 0)
 		return r;
-	if (len != 1)
-		return err_msg(e, EIO, "%s is damaged: restore a backup of it", s->path);
-	if (*(uint8_t *)value > FORMAT)
-		return err_msg(e, EPROTONOSUPPORT,
-			       "%s has format %u of a newer netd; this one reads up to %d: run the "
-			       "newer netd",
-			       s->path, *(uint8_t *)value, FORMAT);
+	if (len != 1) {
+		r = err_msg(e, EIO, "%s is damaged", s->path);
+		return err_advise(e, r, ": ", "restore a backup of it");
+	}
+	if (*(uint8_t *)value > FORMAT) {
+		r = err_msg(e, EPROTONOSUPPORT,
+			    "%s has format %u of a newer netd; this one reads up to %d", s->path,
+			    *(uint8_t *)value, FORMAT);
+		return err_advise(e, r, ": ", "run the newer netd");
+	}
 
 	return 0;
 }
@@ -854,9 +857,10 @@ int store_open(struct ev_loop *loop, const char *dir, struct store **ret, struct
 	if (rc)
 		return set_lmdb_error(s, rc, "create", e);
 	rc = store_open_lmdb_env(s);
-	if (rc == MDB_CORRUPTED)
-		return err_msg(e, EIO, "%s is damaged: its end is missing: " DAMAGE_ADVICE,
-			       s->path);
+	if (rc == MDB_CORRUPTED) {
+		r = err_msg(e, EIO, "%s is damaged: its end is missing", s->path);
+		return err_advise(e, r, ": ", DAMAGE_ADVICE);
+	}
 	if (rc)
 		return set_lmdb_error(s, rc, "open", e);
 	r = store_check_format_version(s, e);
@@ -910,11 +914,15 @@ const char *store_get_write_advice(const struct store *s)
 
 int store_check_writable(const struct store *s, struct err *e)
 {
+	int r;
+
 	if (!s->last_error)
 		return 0;
-	if (s->is_damaged)
-		return err_cni(e, CNI_E_IO, "nothing can be added to %s: %s", s->path,
-			       store_get_write_advice(s));
+	if (s->is_damaged) {
+		r = err_cni(e, CNI_E_IO, "nothing can be added to %s: the store is damaged",
+			    s->path);
+		return err_advise(e, r, ": ", "stop netd, and " DAMAGE_ADVICE);
+	}
 	(void)err_cni(e, CNI_E_IO,
 		      "the disk of %s is not writable (%s): nothing can be added until it is, but "
 		      "running containers are unaffected",

@@ -448,6 +448,7 @@ static int add_service_definition(struct create_call *call, struct definition_id
 static json_t *created_service_to_json(const struct service *s)
 {
 	json_t *obj = service_to_json(s, false);
+	static const char advice[] = "use another name for one of them";
 
 	for (const struct service *other = s->svcs->services; other; other = other->next) {
 		if (other == s || !network_id_equal(&other->def.network, &s->def.network) ||
@@ -456,9 +457,9 @@ static json_t *created_service_to_json(const struct service *s)
 		(void)json_object_set_new(
 			obj, "warning",
 			json_sprintf("services %s and %s have the same DNS name and the same "
-				     "tasks, because names in a network ignore case: use another "
-				     "name for one of them",
-				     s->name, other->name));
+				     "tasks, because names in a network ignore case: %s",
+				     s->name, other->name, advice));
+		(void)json_object_set_new(obj, "advice", json_string(advice));
 	}
 
 	return obj;

@@ -333,39 +333,43 @@ static int check_message_length(struct handshake *h, enum handshake_message mess
 {
 	if (h->is_initiator && len == HANDSHAKE_REFUSAL_LEN) {
 		uint8_t why = msg[1];
-		static const char *const text[] = {
-			[REFUSED_VERSION] =
-				"its protocol version is incompatible: upgrade the older side",
-			[REFUSED_NO_ADMITTER] = ("it does not hold the cluster's key: use the "
-						 "address of a node that does"),
-			[REFUSED_EXPIRED] =
-				"the token has expired according to its clock: ask for a new one",
-			[REFUSED_REVOKED] = "the token was revoked: ask for a new one",
-			[REFUSED_PROOF] = ("the token is invalid or belongs to another cluster"),
-			[REFUSED_NAME] =
-				("another member has this node's name: choose another (heddle "
-				 "cluster join --name, or name in netd.conf), "
-				 "or forget that member if this node replaces it. "
-				 "If that member has just left or been forgotten, retry in a few "
-				 "seconds"),
-			[REFUSED_FORGOTTEN] =
-				"this node has left, or was forgotten: join again with a token",
-			[REFUSED_FAMILY] =
-				("its nodes have addresses of the other family, IPv4 or IPv6, "
-				 "and all nodes must use the same family: join through an address "
-				 "of that family, or set advertise in the first node's netd.conf "
-				 "before any node joins"),
-			[REFUSED_ELSEWHERE] =
-				("a member with this node's key is alive at another address: "
-				 "one is a copy of the other's disk; stop one of them"),
+		static const struct err_text text[] = {
+			[REFUSED_VERSION] = { "its protocol version is incompatible",
+					      "upgrade the older side" },
+			[REFUSED_NO_ADMITTER] = { "it does not hold the cluster's key",
+						  "use the address of a node that does" },
+			[REFUSED_EXPIRED] = { "the token has expired according to its clock",
+					      "ask for a new one" },
+			[REFUSED_REVOKED] = { "the token was revoked", "ask for a new one" },
+			[REFUSED_PROOF] = { "the token is invalid or belongs to another cluster" },
+			[REFUSED_NAME] = { "another member has this node's name",
+					   "choose another (heddle cluster join --name, or name in "
+					   "netd.conf), or forget that member if this node "
+					   "replaces it. If that member has just left or been "
+					   "forgotten, retry in a few seconds" },
+			[REFUSED_FORGOTTEN] = { "this node has left, or was forgotten",
+						"join again with a token" },
+			[REFUSED_FAMILY] = { "its nodes have addresses of the other family, IPv4 "
+					     "or IPv6, and all nodes must use the same family",
+					     "join through an address of that family, or set "
+					     "advertise in the first node's netd.conf before any "
+					     "node joins" },
 		};
-		int errnum = why == REFUSED_ELSEWHERE ? EADDRINUSE : ECONNREFUSED;
-		bool is_known_refusal = why < sizeof(text) / sizeof(text[0]) && text[why];
+		int r;
 
 		h->refusal = why;
+		if (why == REFUSED_ELSEWHERE) {
+			r = err_msg(e, EADDRINUSE,
+				    "the other side refused (unverified): a member with this "
+				    "node's key is alive at another address: one is a copy of the "
+				    "other's disk");
+			return err_advise(e, r, "; ", "stop one of them");
+		}
+		r = err_msg(e, ECONNREFUSED, "the other side refused (unverified)");
+		if (why < sizeof(text) / sizeof(text[0]) && err_text_is_set(text[why]))
+			return err_append_text(e, r, text[why]);
 
-		return err_msg(e, errnum, "the other side refused (unverified): %s",
-			       is_known_refusal ? text[why] : "an unknown reason");
+		return err_append_text(e, r, (struct err_text){ "an unknown reason" });
 	}
 	if (len != want)
 		return err_sys(e, EBADMSG, "handshake: message %u has %zu bytes, not %zu", message,

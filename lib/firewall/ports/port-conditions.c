@@ -155,13 +155,14 @@ static bool condition_token_equals(const struct lexer *lex, const char *token)
 static int report_unknown_condition(const struct lexer *lex, struct err *e)
 {
 	struct jnode item = jn_item(lex->list, lex->arg_index);
+	int r;
 
 	for (size_t i = 0; i < ARRAY_SIZE(iptables_hints); i++)
-		if (condition_token_equals(lex, iptables_hints[i].word))
-			return jn_error(&item, e,
-					"\"%s\" is iptables syntax: write %s, or set backend "
-					"\"iptables\"",
-					lex->token, iptables_hints[i].nft_syntax);
+		if (condition_token_equals(lex, iptables_hints[i].word)) {
+			r = jn_error(&item, e, "\"%s\" is iptables syntax", lex->token);
+			return err_advise(e, r, ": ", "write %s, or set backend \"iptables\"",
+					  iptables_hints[i].nft_syntax);
+		}
 	if (*lex->token == '-')
 		return jn_error(&item, e,
 				"\"%s\" is iptables syntax: the nftables backend "
@@ -274,6 +275,15 @@ static int parse_condition_mark(const struct lexer *lex, char ret[CONDITION_VALU
 	return 0;
 }
 
+static int report_too_many(const struct lexer *lex, struct err *e, const char *rule)
+{
+	const int r = report_bad_condition_token(lex, e, rule);
+
+	if (!*lex->token)
+		return r;
+	return err_advise(e, r, ": ", "use prefixes or ranges");
+}
+
 /* Parse the current token as a value, and append it to @match. */
 static int parse_condition_value(struct lexer *lex, const struct match_field *field,
 				 struct port_condition *match, struct err *e)
@@ -294,8 +304,7 @@ static int parse_condition_value(struct lexer *lex, const struct match_field *fi
 	if (ret < 0)
 		return ret;
 	if (match->first_value + match->n_values == CONDITION_VALUES)
-		return report_bad_condition_token(
-			lex, e, "exceeds the limit of 64 values: use prefixes or ranges");
+		return report_too_many(lex, e, "exceeds the limit of 64 values");
 	strcpy(lex->conditions->values[match->first_value + match->n_values++], value);
 
 	return 0;
@@ -429,9 +438,9 @@ static int parse_port_condition(struct lexer *lex, struct err *e)
 	cond->matches[cond->n_matches++] = match;
 
 	if (port_conditions_count_alternatives(cond) > CONDITION_ALTERNATIVES)
-		return report_bad_condition_token(lex, e,
-						  "expands the conditions to more than 64 "
-						  "alternatives: use prefixes or ranges");
+		return report_too_many(lex, e,
+				       "expands the conditions to more than 64 "
+				       "alternatives");
 	return 0;
 }
 

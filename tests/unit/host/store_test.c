@@ -58,7 +58,7 @@ static int teardown(void **state)
 	return 0;
 }
 
-static void record_warning(const char *text)
+static void record_warning(const char *text, const char *)
 {
 	snprintf(lab.warning, sizeof(lab.warning), "%s", text);
 	lab.warnings++;

@@ -58,20 +58,22 @@ int attach_options_finish(struct attach_options *o, const char *fallback,
 			  struct container_request *ret, struct err *e)
 {
 	struct endpoint_spec *to, *from = &o->single_network_spec;
+	int r;
 
 	if (o->networks.count == 0) {
-		const int r = endpoint_specs_add(&o->networks, fallback, e);
-
+		r = endpoint_specs_add(&o->networks, fallback, e);
 		if (r < 0)
 			return r;
 	}
 	to = o->networks.items;
 	if (o->networks.count > 1 &&
 	    (from->ifname || from->mac || ip_is_set(&from->ip4) || ip_is_set(&from->ip6) ||
-	     from->aliases.count > 0 || from->docker_link_aliases.count > 0))
-		return err_msg(e, EINVAL,
-			       "--ip, --ip6, --mac, --ifname, --alias and --link need a single "
-			       "network: with several, use --network NETWORK:ip=ADDRESS");
+	     from->aliases.count > 0 || from->docker_link_aliases.count > 0)) {
+		r = err_msg(
+			e, EINVAL,
+			"--ip, --ip6, --mac, --ifname, --alias and --link need a single network");
+		return err_advise(e, r, ": ", "with several, use --network NETWORK:ip=ADDRESS");
+	}
 
 	/* Options in NETWORK:OPTIONS take precedence over --ip and the like. */
 	if (!to->ifname)

@@ -149,10 +149,11 @@ static void warn_of_dead_voters(const struct host_conf *host_conf, const char *n
 		names = more;
 	}
 	if (names)
-		notice_warn("node %s cannot be forgotten until all other nodes agree, and these do "
-			    "not answer: %s. Start them, or forget them as well if they are "
-			    "permanently lost",
-			    node, names);
+		notice_advise(xasprintf("node %s cannot be forgotten until all other nodes agree, "
+					"and these do not answer: %s",
+					node, names),
+			      ". ",
+			      "Start them, or forget them as well if they are permanently lost");
 }
 
 /*
@@ -253,12 +254,13 @@ static int cmd_node_forget(const struct host_conf *host_conf, struct command_lin
 					dry_run, "force", force, "without_key",
 					without_key || r > 0),
 			      (int)wait_s * 1000, &response, e);
-	if (r == -ETIMEDOUT)
-		return err_msg(
-			e, ETIMEDOUT,
-			"node %s: not all others have agreed within %u s; the removal continues in "
-			"the background until the remaining nodes agree: see heddle node ls",
-			line->argv[0], wait_s);
+	if (r == -ETIMEDOUT) {
+		r = err_msg(e, ETIMEDOUT,
+			    "node %s: not all others have agreed within %u s; the removal "
+			    "continues in the background until the remaining nodes agree",
+			    line->argv[0], wait_s);
+		return err_advise(e, r, ": ", "see heddle node ls");
+	}
 	if (r < 0)
 		return r;
 	if (dry_run && command_is_at_terminal(line))
@@ -268,9 +270,10 @@ static int cmd_node_forget(const struct host_conf *host_conf, struct command_lin
 		return 0;
 	}
 	command_report_at_terminal(line, "Node %s is forgotten.", line->argv[0]);
-	notice_warn("node %s still has the gossip key, so its host can return. Only a rotation "
-		    "revokes that key: heddle key rotate add, then use, then remove",
-		    line->argv[0]);
+	notice_advise(xasprintf("node %s still has the gossip key, so its host can return. Only a "
+				"rotation revokes that key",
+				line->argv[0]),
+		      ": ", "heddle key rotate add, then use, then remove");
 
 	return 0;
 }
@@ -348,11 +351,11 @@ static int cmd_node_settle(const struct host_conf *host_conf, struct command_lin
 	/* Each owner settles its own ranges. */
 	range = json_array_get(frozen, 0);
 
-	if (range && !dry_run)
-		return err_msg(e, EBUSY,
-			       "the remaining ranges belong to another node: run "
-			       "heddle node settle on node %s",
-			       json_string_value(json_object_get(range, "node")));
+	if (range && !dry_run) {
+		r = err_msg(e, EBUSY, "the remaining ranges belong to another node");
+		return err_advise(e, r, ": ", "run heddle node settle on node %s",
+				  json_string_value(json_object_get(range, "node")));
+	}
 	return 0;
 }
 
@@ -504,11 +507,12 @@ static void warn_of_nodes_without_new_key(const struct host_conf *host_conf)
 	json_array_foreach(json_object_get(list, "nodes"), i, node)
 		if (json_is_true(json_object_get(node, "forgotten")) &&
 		    !json_is_true(json_object_get(node, "self")))
-			notice_warn("node %s was forgotten and gets no new key, so this rotation "
-				    "locks it out. To keep it, run heddle node readmit %s",
-				    json_text(node, "name"),
-				    doctor_get_unique_node_name(json_object_get(list, "nodes"),
-								node));
+			notice_advise(xasprintf("node %s was forgotten and gets no new key, so "
+						"this rotation locks it out",
+						json_text(node, "name")),
+				      ". ", "To keep it, run heddle node readmit %s",
+				      doctor_get_unique_node_name(json_object_get(list, "nodes"),
+								  node));
 }
 
 static int cmd_key_rotate(const struct host_conf *host_conf, struct command_line *line,

@@ -28,8 +28,9 @@ static int check_container_known(const char *verb, const char *id, struct err *e
 	if (reply != ENGINE_ANSWERED) {
 		(void)err_msg(e, EIO,
 			      "cannot %s Docker's container %.12s: dockerd does not respond "
-			      "at " DOCKERD_SOCKET "; check that it is running",
+			      "at " DOCKERD_SOCKET,
 			      verb, id);
+		(void)err_advise(e, 0, "; ", "check that it is running");
 		if (reply == ENGINE_SILENT && engine_describe_silence(ENGINE_DOCKER))
 			err_detail(e, "%s", engine_describe_silence(ENGINE_DOCKER));
 		return -EIO;
@@ -123,9 +124,11 @@ int dockerd_connect_container(const struct store *store, const char *id,
 	if (r < 0 || !docker_network || has_heddle_driver(docker_network))
 		return r;
 	if (store_network_by_name(store, name))
-		notice_warn("connected to Docker's own network %s, and not to heddle's network of "
-			    "that name; `heddle attach --network %s %.12s` attaches to heddle's",
-			    name, name, id);
+		notice_advise(xasprintf("connected to Docker's own network %s, and not to heddle's "
+					"network of that name",
+					name),
+			      "; ", "`heddle attach --network %s %.12s` attaches to heddle's", name,
+			      id);
 	else
 		notice_warn("connected to Docker's own network %s, which heddle does not manage",
 			    name);

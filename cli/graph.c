@@ -369,11 +369,12 @@ static int run_graphviz(const char *text, const struct graph_request *rq, struct
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	int r = subprocess_run(argv, text, &result, e);
 
-	if (r == -ENOENT)
-		return err_msg(e, ENOENT,
-			       "cannot draw %s: dot is not installed; install graphviz, or save "
-			       "the DOT text that `heddle graph` prints",
-			       rq->file);
+	if (r == -ENOENT) {
+		r = err_msg(e, ENOENT, "cannot draw %s: dot is not installed", rq->file);
+		return err_advise(
+			e, r, "; ",
+			"install graphviz, or save the DOT text that `heddle graph` prints");
+	}
 	if (r < 0)
 		return r;
 	fputs(result.stderr_text, stderr);

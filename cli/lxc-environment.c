@@ -90,6 +90,7 @@ char *lxc_environment_get(const char *config, const char *name)
 int lxc_environment_check(const char *config, struct err *e)
 {
 	static const char *const known_names[] = { "HEDDLE_NETWORK", "HEDDLE_PUBLISH" };
+	int r;
 
 	for (const char *line = config; *line;) {
 		const size_t len = strcspn(line, "\n");
@@ -108,11 +109,11 @@ int lxc_environment_check(const char *config, struct err *e)
 		for (size_t i = 0; i < ARRAY_SIZE(known_names); i++)
 			is_known = is_known || (name_len == strlen(known_names[i]) &&
 						memcmp(slice.text, known_names[i], name_len) == 0);
-		if (!is_known)
-			return err_msg(e, EINVAL,
-				       "%.*s is not a heddle variable: use HEDDLE_NETWORK and "
-				       "HEDDLE_PUBLISH",
-				       (int)name_len, slice.text);
+		if (!is_known) {
+			r = err_msg(e, EINVAL, "%.*s is not a heddle variable", (int)name_len,
+				    slice.text);
+			return err_advise(e, r, ": ", "use HEDDLE_NETWORK and HEDDLE_PUBLISH");
+		}
 	}
 
 	return 0;

@@ -69,11 +69,12 @@ static int check_netns_name_conflict(const struct host_conf *host_conf, const ch
 		if (strncmp(netns, NAMED_NETNS_DIR "/", strlen(NAMED_NETNS_DIR "/")) != 0)
 			continue;
 		fd = cache_entry_open_netns(&c.entries[i], NULL);
-		if (!netns_is_gone(fd))
-			r = err_msg(e, EEXIST,
-				    "%s is attached as the container %s already: detach it, or "
-				    "rename one of them",
-				    netns, name);
+		if (!netns_is_gone(fd)) {
+			r = err_msg(e, EEXIST, "%s is attached as the container %s already", netns,
+				    name);
+			r = err_advise_interrupting(e, r, DISCONNECTS_CONTAINER, ": ",
+						    "detach it, or rename one of them");
+		}
 	}
 
 	return r;

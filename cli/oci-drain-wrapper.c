@@ -252,7 +252,7 @@ static void drain_before_kill(const char *runtime_name, const struct runtime_arg
 			r = service_drain_if_task(&host_conf, args->container_id, wait_s, &e);
 	}
 	if (r == -ETIMEDOUT)
-		notice_warn("%s", e.msg);
+		notice_warn_error(&e);
 }
 
 static void undrain_before_start(const char *runtime_name, const struct runtime_args *args,

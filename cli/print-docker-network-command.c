@@ -96,11 +96,13 @@ int command_docker_join(const struct host_conf *host_conf, struct command_line *
 	r = cni_validate_id(name, "the network's name from netd", CNI_E_CONFIG, e);
 	if (r < 0)
 		return r;
-	if (strcmp(scope, "swarm") != 0)
-		return err_msg(e, EINVAL,
-			       "network %s has scope %s, which does not span hosts: create it in "
-			       "Docker with docker network create -d heddle --ipam-driver heddle",
-			       name, scope);
+	if (strcmp(scope, "swarm") != 0) {
+		r = err_msg(e, EINVAL, "network %s has scope %s, which does not span hosts", name,
+			    scope);
+		return err_advise(e, r, ": ",
+				  "create it in Docker with docker network create -d heddle "
+				  "--ipam-driver heddle");
+	}
 
 	(void)engines_sync_networks(host_conf, NULL);
 	if (swarm || !build_docker_inspect_argv(name, &words))

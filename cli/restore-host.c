@@ -81,12 +81,14 @@ static int refuse_if_containers_attached(const struct store *s,
 		    depends_on_heddle(s, inventory->endpoints[i]))
 			attached_name = inventory->endpoints[i]->display_name;
 
-	if (attached_name)
-		return err_msg(e, EBUSY,
-			       "cannot restore the host's settings: %s is still attached to a "
-			       "network; "
-			       "stop or detach the containers that heddle ps lists",
-			       attached_name);
+	if (attached_name) {
+		r = err_msg(e, EBUSY,
+			    "cannot restore the host's settings: %s is still attached to a network",
+			    attached_name);
+		return err_advise_interrupting(
+			e, r, STOPS_CONTAINER, "; ",
+			"stop or detach the containers that heddle ps lists");
+	}
 	return 0;
 }
 
@@ -158,13 +160,16 @@ static int check_route_localnet_off(struct err *e)
 	char ifname[IFNAMSIZ];
 	int r = localnet_find_enabled_link(ifname, e);
 
-	if (r > 0)
-		return err_msg(e, EBUSY,
-			       "route_localnet stays on for %s, because its previous value is not "
-			       "known; the nftables table inet heddle must stay to protect "
-			       "127.0.0.0/8; to turn it off: sysctl -w "
-			       "net/ipv4/conf/%s/route_localnet=0",
-			       ifname, ifname);
+	if (r > 0) {
+		r = err_msg(
+			e, EBUSY,
+			"route_localnet stays on for %s, because its previous value is not known; "
+			"the nftables table inet heddle must stay to protect 127.0.0.0/8",
+			ifname);
+		return err_advise(e, r, "; ",
+				  "to turn it off: sysctl -w net/ipv4/conf/%s/route_localnet=0",
+				  ifname);
+	}
 	return r;
 }
 

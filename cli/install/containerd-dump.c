@@ -56,12 +56,13 @@ int containerd_dump_config(const char *config, char **ret, struct err *e)
 {
 	AUTO_FREE char *text = containerd_make_imports_absolute(config);
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 }, empty = { 0 };
-	const int r = run_dump(text, &result, e);
+	int r = run_dump(text, &result, e);
 	const char *why;
 
-	if (r == -ENOENT)
-		return err_msg(e, ENOENT,
-			       "containerd is not installed; repeat the command when it is");
+	if (r == -ENOENT) {
+		r = err_msg(e, ENOENT, "containerd is not installed");
+		return err_advise(e, r, "; ", "repeat the command when it is");
+	}
 	if (r < 0)
 		return r;
 	if (result.status == 0) {

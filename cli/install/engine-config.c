@@ -57,6 +57,7 @@ static size_t toml_first_string(const char *value, const char **ret)
 static int check_dropin_key_overrides(const char *file, const char *own_text, struct err *e)
 {
 	AUTO_FREE char *text = NULL;
+	int r;
 
 	if (install_read_config_file("", file, &text, NULL) < 0 || !text)
 		return 0;
@@ -73,11 +74,13 @@ static int check_dropin_key_overrides(const char *file, const char *own_text, st
 		len = toml_first_string(own_value, &own_first);
 		if ((toml_first_string(other_value, &other_first) != len ||
 		     memcmp(own_first, other_first, len) != 0) &&
-		    !(*own_value == '[' && strstr(other_value, "append")))
-			return err_msg(e, EEXIST,
-				       "%s is read later, and its %s replaces that of heddle: set "
-				       "%s = %s there, or remove the line",
-				       file, name, name, own_value);
+		    !(*own_value == '[' && strstr(other_value, "append"))) {
+			r = err_msg(e, EEXIST,
+				    "%s is read later, and its %s replaces that of heddle", file,
+				    name);
+			return err_advise(e, r, ": ", "set %s = %s there, or remove the line", name,
+					  own_value);
+		}
 	}
 
 	return 0;
@@ -272,11 +275,13 @@ static int plan_podman_netavark(const struct install_options *o, struct install_
 	AUTO_FREE char *dir = find_netavark_plugin_dir(o), *content = NULL, *networks = NULL;
 	int r;
 
-	if (!dir)
-		return err_msg(e, ENOENT,
-			       "this Podman has no CNI, and heddle's driver for it is not in "
-			       "%s/usr/lib/netavark: make install",
-			       o->root_dir);
+	if (!dir) {
+		r = err_msg(e, ENOENT,
+			    "this Podman has no CNI, and heddle's driver for it is not in "
+			    "%s/usr/lib/netavark",
+			    o->root_dir);
+		return err_advise(e, r, ": ", "make install");
+	}
 	/* The key replaces Podman's own list, so the other directories follow ours. */
 	content = xasprintf("[network]\nnetavark_plugin_dirs = [\"%s\"", dir);
 	for (size_t i = 0; i < ARRAY_SIZE(podman_driver_dirs); i++)
@@ -345,11 +350,12 @@ static void warn_of_replaced_runtime(const struct install_options *o, const char
 		if (!file_exists_in_root(o, program))
 			continue;
 		if (strcmp(program, path) != 0)
-			notice_warn("--drain replaces Podman's runtime %s with heddle-%s, which "
-				    "runs %s; "
-				    "to revert that, run: heddle install --engine podman --drain "
-				    "--undo",
-				    program, name, path);
+			notice_advise(xasprintf("--drain replaces Podman's runtime %s with "
+						"heddle-%s, which runs %s",
+						program, name, path),
+				      "; ",
+				      "to revert that, run: heddle install --engine podman --drain "
+				      "--undo");
 		return;
 	}
 }

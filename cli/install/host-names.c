@@ -5,6 +5,7 @@
  * The only file is a drop-in that starts the service at boot.  The service itself creates the
  * interface and registers it with systemd-resolved (init/heddle-host-names.service).
  */
+#include "lib/base/memory.h"
 #include "lib/names/host-names.h"
 
 #include <errno.h>
@@ -156,12 +157,13 @@ static void note_host_resolver(const struct install_options *o, struct install_p
 				  run_systemctl("is-active", "systemd-resolved.service", NULL) == 0;
 
 	if (has_resolved && would_lose_fallback_servers())
-		notice_warn(
-			"systemd-resolved has only fallback servers, and before version %d it "
-			"stops using them once heddle's server is registered, so this host would "
-			"resolve no other name: set DNS= in /etc/systemd/resolved.conf, and run "
-			"systemctl restart systemd-resolved",
-			RESOLVED_KEEPS_FALLBACK);
+		notice_advise(xasprintf("systemd-resolved has only fallback servers, and before "
+					"version %d it stops using them once heddle's server is "
+					"registered, so this host would resolve no other name",
+					RESOLVED_KEEPS_FALLBACK),
+			      ": ",
+			      "set DNS= in /etc/systemd/resolved.conf, and run systemctl restart "
+			      "systemd-resolved");
 	if (has_resolved || *o->root_dir)
 		install_plan_add_note(p, "It registers that domain, and no other, with "
 					 "systemd-resolved.");

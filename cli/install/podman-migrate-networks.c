@@ -225,19 +225,23 @@ static int check_container_can_migrate(struct migration *migration, const json_t
 	const char *name =
 		json_string_value(json_array_get(json_object_get(container, "Names"), 0));
 	size_t i;
+	int r;
 
 	if (!name || !state || json_array_size(networks) == 0)
 		return 0;
 	json_array_foreach(networks, i, network) {
 		const char *network_name = json_string_value(network);
 
-		if (network_name && !new_backend_has_network(migration, network_name))
-			return err_msg(e, ENOTSUP,
-				       "Podman's container %s would not start again: its network "
-				       "%s is for "
-				       "%s only; remove the container first: podman rm %s",
-				       name, network_name,
-				       migration->options->undo ? "CNI" : "netavark", name);
+		if (network_name && !new_backend_has_network(migration, network_name)) {
+			r = err_msg(e, ENOTSUP,
+				    "Podman's container %s would not start again: its network %s "
+				    "is for %s only",
+				    name, network_name,
+				    migration->options->undo ? "CNI" : "netavark");
+			return err_advise_interrupting(e, r, STOPS_CONTAINER, "; ",
+						       "remove the container first: podman rm %s",
+						       name);
+		}
 	}
 	if (strcmp(state, "running") == 0 || strcmp(state, "paused") == 0) {
 		AUTO_FREE char *before = migration->running_names;
@@ -276,22 +280,27 @@ int podman_plan_backend_change(const struct host_conf *host_conf, const struct i
 	migration.running_names = xstrdup("");
 	text = capture_command_output(list_all);
 	list = text ? json_loads(text, 0, NULL) : NULL;
-	if (!list)
-		return err_msg(e, EIO,
-			       "cannot change Podman's network backend without knowing which "
-			       "containers run: podman ps --all failed; run it to see why");
+	if (!list) {
+		r = err_msg(e, EIO,
+			    "cannot change Podman's network backend without knowing which "
+			    "containers run: podman ps --all failed");
+		return err_advise(e, r, "; ", "run it to see why");
+	}
 	json_array_foreach(list, i, container) {
 		r = check_container_can_migrate(&migration, container, e);
 		if (r < 0)
 			return r;
 	}
-	if (*migration.running_names)
-		return err_msg(e, EBUSY,
-			       "Podman's networks change from %s to %s, but containers are running "
-			       "on them. Stop the containers, repeat this command, and start them "
-			       "again: podman stop%s",
-			       o->undo ? "CNI" : "netavark", o->undo ? "netavark" : "CNI",
-			       migration.running_names);
+	if (*migration.running_names) {
+		r = err_msg(e, EBUSY,
+			    "Podman's networks change from %s to %s, but containers are running on "
+			    "them",
+			    o->undo ? "CNI" : "netavark", o->undo ? "netavark" : "CNI");
+		return err_advise(e, r, ". ",
+				  "Stop the containers, repeat this command, and start them again: "
+				  "podman stop%s",
+				  migration.running_names);
+	}
 	/*
 	 * The old bridge's route would shadow that of netavark's bridge, which gets the same
 	 * subnet.

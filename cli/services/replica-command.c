@@ -49,14 +49,15 @@ static size_t find_run_argument(const json_t *command)
 
 int replica_command_check(const json_t *command, struct err *e)
 {
+	int r;
+
 	if (find_run_argument(command) + 1 < json_array_size(command))
 		return 0;
 
-	return err_msg(e, EINVAL,
-		       "\"%s%s%s\" starts no container: write the command as podman run IMAGE, or "
-		       "docker run IMAGE",
-		       get_command_argument(command, 0), json_array_size(command) > 1 ? " " : "",
-		       get_command_argument(command, 1));
+	r = err_msg(e, EINVAL, "\"%s%s%s\" starts no container", get_command_argument(command, 0),
+		    json_array_size(command) > 1 ? " " : "", get_command_argument(command, 1));
+
+	return err_advise(e, r, ": ", "write the command as podman run IMAGE, or docker run IMAGE");
 }
 
 int replica_check_names(const struct replica_service *s, struct err *e)
@@ -155,14 +156,15 @@ const char *replica_get_fixed_name(const json_t *command)
 int replica_check_count(const json_t *command, size_t count, struct err *e)
 {
 	const char *name = replica_get_fixed_name(command);
+	int r;
 
 	if (!name || count <= 1)
 		return 0;
 
-	return err_msg(e, EEXIST,
-		       "the command has --name %s, which %zu tasks cannot share: give a command "
-		       "without --name",
-		       name, count);
+	r = err_msg(e, EEXIST, "the command has --name %s, which %zu tasks cannot share", name,
+		    count);
+
+	return err_advise(e, r, ": ", "give a command without --name");
 }
 
 const char *replica_get_image(const json_t *command)

@@ -233,16 +233,18 @@ int replica_engine_check_name(const struct replica_set *set, size_t count, struc
 {
 	const struct replica_service *s = &set->service;
 	const char *name = replica_get_fixed_name(s->command);
-	const int r = replica_check_count(s->command, count, e);
+	int r = replica_check_count(s->command, count, e);
 
 	if (r < 0 || !name || count == 0 || replica_list_has(set->tasks.all, name) ||
 	    replica_command_has_option(s->command, "replace") || !is_name_in_use(s, name))
 		return r;
 
-	return err_msg(e, EEXIST,
-		       "the command has --name %s, but a container that heddle does not manage has "
-		       "that name: rename that container, or leave --name out",
-		       name);
+	r = err_msg(e, EEXIST,
+		    "the command has --name %s, but a container that heddle does not manage has "
+		    "that name",
+		    name);
+
+	return err_advise(e, r, ": ", "rename that container, or leave --name out");
 }
 
 static char *choose_numbered_name(const struct replica_set *set)
@@ -457,7 +459,7 @@ static int end_temporary_drains(struct replica_set *set, struct err *e)
 
 		if (replica_drain_is_temporary(set->host_conf, name) &&
 		    replica_drain_release(set->host_conf, name, &why) < 0)
-			notice_warn("cannot undrain %s: %s", name, why.msg);
+			notice_warn_failure(&why, "cannot undrain %s", name);
 	}
 	if (stopped)
 		(void)replica_drain_release(set->host_conf, stopped, &why);

@@ -89,23 +89,26 @@ int replica_set_open(const struct host_conf *host_conf, const char *id, const ch
 				   : NULL;
 	json_error_t json_error;
 	struct timeval now;
+	int r;
 
 	/* A user who may not lock has a state directory of their own, or none. */
 	*ret = (struct replica_set){ .host_conf = host_conf, .lock = lock_acquire(lock, LOCK_MS) };
 	(void)gettimeofday(&now, NULL);
 	ret->service.started_label_us = (int64_t)now.tv_sec * 1000000 + now.tv_usec;
-	if (ret->lock == -ETIMEDOUT)
-		return err_msg(e, EBUSY,
-			       "another heddle command is changing the tasks of service %s on this "
-			       "host: wait for it, or interrupt it",
-			       name);
+	if (ret->lock == -ETIMEDOUT) {
+		r = err_msg(
+			e, EBUSY,
+			"another heddle command is changing the tasks of service %s on this host",
+			name);
+		return err_advise(e, r, ": ", "wait for it, or interrupt it");
+	}
 	ret->path = by_id && (access(by_id, F_OK) == 0 || errno != ENOENT)
 			    ? MOVE_PTR(by_id)
 			    : find_file_by_name(host_conf, name);
-	if (!ret->path)
-		return err_msg(e, ENOENT,
-			       "this host has no command that starts a task: append one, such as "
-			       "-- podman run IMAGE");
+	if (!ret->path) {
+		r = err_msg(e, ENOENT, "this host has no command that starts a task");
+		return err_advise(e, r, ": ", "append one, such as -- podman run IMAGE");
+	}
 	ret->stored_json = json_load_file(ret->path, 0, &json_error);
 
 	if (!ret->stored_json)

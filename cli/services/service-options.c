@@ -35,17 +35,17 @@ int service_parse_health_http(const char *text, json_t *health, struct err *e)
 {
 	static const char scheme[] = "http://";
 	const char *url = text, *path, *port;
+	int r;
 
 	if (strncmp(text, scheme, strlen(scheme)) == 0)
 		text += strlen(scheme);
 	path = strchrnul(text, '/');
 	port = memrchr(text, ':', (size_t)(path - text));
 	port = port ? port + 1 : text;
-	if (strstr(url, "://") > url && text == url)
-		return err_msg(
-			e, EINVAL,
-			"--health-http %.80s: only http:// is supported: for TLS use --health-tcp",
-			url);
+	if (strstr(url, "://") > url && text == url) {
+		r = err_msg(e, EINVAL, "--health-http %.80s: only http:// is supported", url);
+		return err_advise(e, r, ": ", "for TLS use --health-tcp");
+	}
 	if (parse_health_port(port, (size_t)(path - port), health) < 0)
 		return err_msg(
 			e, EINVAL,

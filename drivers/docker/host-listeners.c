@@ -138,17 +138,21 @@ int host_listeners_check_ports(const struct network *net, const struct docker_en
 			       const struct port_spec *ports, size_t n, struct err *e)
 {
 	struct conflict conflict = { 0 };
+	int r;
 
 	if (!find_conflict(net, record, ports, n, &conflict) ||
 	    sandbox_has_started_program(record->sandbox_key))
 		return 0;
 
-	return err_msg(e, EADDRINUSE,
-		       "cannot publish port %u/%s: address already in use: %s listens on it, and "
-		       "would get no more connections: publish another port or stop that program; "
-		       "to let containers take such ports, set " TAKE_PORTS_VARIABLE
-		       "=1 in the environment of heddle-docker.service, and restart that unit",
-		       conflict.port, portmappings_proto_name(conflict.proto), conflict.program);
+	r = err_msg(e, EADDRINUSE,
+		    "cannot publish port %u/%s: address already in use: %s listens on it, and "
+		    "would get no more connections",
+		    conflict.port, portmappings_proto_name(conflict.proto), conflict.program);
+
+	return err_advise(e, r, ": ",
+			  "publish another port or stop that program; to let containers take such "
+			  "ports, set " TAKE_PORTS_VARIABLE
+			  "=1 in the environment of heddle-docker.service, and restart that unit");
 }
 
 size_t host_listeners_omit_used_ports(const struct network *net,

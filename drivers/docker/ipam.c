@@ -303,16 +303,19 @@ static int ipam_request_pool(const struct driver *d, const json_t *rq, json_t **
 	if (*pool && strcmp(pool, text) != 0)
 		return err_msg(e, EINVAL, "network %s has the subnet %s, not %s", net->name, text,
 			       pool);
-	if (*range && !subnet_has_ip_range(subnet, range))
-		return err_msg(e, EINVAL,
-			       "network %s does not have the ip-range %s: leave out --ip-range, or "
-			       "change it with heddle network update",
-			       net->name, range);
-	if (!*pool && overlaps_host_route(&subnet->subnet))
-		return err_msg(e, EINVAL,
-			       "this host has a route to the subnet of network %s, so Docker needs "
-			       "the subnet given explicitly: add --subnet %s",
-			       net->name, text);
+	if (*range && !subnet_has_ip_range(subnet, range)) {
+		r = err_msg(e, EINVAL, "network %s does not have the ip-range %s", net->name,
+			    range);
+		return err_advise(e, r, ": ",
+				  "leave out --ip-range, or change it with heddle network update");
+	}
+	if (!*pool && overlaps_host_route(&subnet->subnet)) {
+		r = err_msg(e, EINVAL,
+			    "this host has a route to the subnet of network %s, so Docker needs "
+			    "the subnet given explicitly",
+			    net->name);
+		return err_advise(e, r, ": ", "add --subnet %s", text);
+	}
 	*reply = format_ipam_pool_response(&store, net, subnet);
 
 	return 0;
@@ -349,11 +352,12 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 			return r;
 		net = find_pool_network(&store, &pool);
 	}
-	if (!net && !is_gateway && !*wanted)
-		return err_msg(e, ENOENT,
-			       "no heddle network has the subnet %s: remove Docker's network, and "
-			       "create it again",
-			       ip_net_str(&pool.subnet, text));
+	if (!net && !is_gateway && !*wanted) {
+		r = err_msg(e, ENOENT, "no heddle network has the subnet %s",
+			    ip_net_str(&pool.subnet, text));
+		return err_advise_interrupting(e, r, RECREATES_NETWORK, ": ",
+					       "remove Docker's network, and create it again");
+	}
 	if (is_gateway || !net) {
 		/* Nothing to reserve: gateway and --aux-address addresses are never allocated. */
 		if (!*wanted)

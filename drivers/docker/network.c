@@ -68,11 +68,12 @@ int driver_find_network(const struct driver *d, const char *id, struct store *st
 		adopt_networks_on_demand(d, id);
 		name = docker_ids_resolve_network(d->host_conf, id, &entry_has_heddle_ports);
 	}
-	if (!name)
-		return err_msg(e, ENOENT,
-			       "heddle does not know Docker's network %.12s: remove it with docker "
-			       "network rm, and create it again",
-			       id);
+	if (!name) {
+		r = err_msg(e, ENOENT, "heddle does not know Docker's network %.12s", id);
+		return err_advise_interrupting(
+			e, r, RECREATES_NETWORK, ": ",
+			"remove it with docker network rm, and create it again");
+	}
 	r = store_load(d->host_conf, NULL, store, e);
 	if (r < 0)
 		return r;
@@ -303,6 +304,7 @@ static int check_pools_match(const json_t *list, const struct network *net, stru
 {
 	const json_t *data;
 	size_t i;
+	int r;
 
 	json_array_foreach(list, i, data) {
 		const struct network_subnet *subnet = NULL;
@@ -313,32 +315,39 @@ static int check_pools_match(const json_t *list, const struct network *net, stru
 			subnet = network_find_subnet(net, &pool.addr);
 		/* As at the second `compose up`.  heddle's IPAM would refuse --subnet, too. */
 		if ((!subnet || !ip_net_same(&subnet->subnet, &pool)) &&
-		    net->scope == NETWORK_SWARM)
-			return err_msg(e, EEXIST,
-				       "network %s does not have the subnet %s: it exists in the "
-				       "cluster already, and Docker knows it on every host; in a "
-				       "Compose file, replace its settings with `name: %s` and "
-				       "`external: true`, or use docker run --network %s",
-				       net->name, json_text(data, "Pool"), net->name, net->name);
-		if (!subnet || !ip_net_same(&subnet->subnet, &pool))
-			return err_msg(e, EEXIST,
-				       "network %s does not have the subnet %s: give the one that "
-				       "heddle network inspect shows with --subnet",
-				       net->name, json_text(data, "Pool"));
+		    net->scope == NETWORK_SWARM) {
+			r = err_msg(e, EEXIST,
+				    "network %s does not have the subnet %s: it exists in the "
+				    "cluster already, and Docker knows it on every host",
+				    net->name, json_text(data, "Pool"));
+			return err_advise(e, r, "; ",
+					  "in a Compose file, replace its settings with `name: %s` "
+					  "and `external: true`, or use docker run --network %s",
+					  net->name, net->name);
+		}
+		if (!subnet || !ip_net_same(&subnet->subnet, &pool)) {
+			r = err_msg(e, EEXIST, "network %s does not have the subnet %s", net->name,
+				    json_text(data, "Pool"));
+			return err_advise(
+				e, r, ": ",
+				"give the one that heddle network inspect shows with --subnet");
+		}
 		if (network_pairs_get(&net->options, DRIVER_OPTION_ICC_EXCEPT) &&
-		    strcmp(json_text(data, "AddressSpace"), "heddle") != 0)
-			return err_msg(
-				e, EEXIST,
-				"network %s has icc-except, and Docker's own IPAM could give that "
-				"address to any container: use docker run --network %s",
-				net->name, net->name);
+		    strcmp(json_text(data, "AddressSpace"), "heddle") != 0) {
+			r = err_msg(e, EEXIST,
+				    "network %s has icc-except, and Docker's own IPAM could give "
+				    "that address to any container",
+				    net->name);
+			return err_advise(e, r, ": ", "use docker run --network %s", net->name);
+		}
 		if (ip_is_set(&subnet->gateway) &&
 		    ip_net_parse(json_text(data, "Gateway"), &gateway) == 0 &&
-		    !ip_equal(&gateway.addr, &subnet->gateway))
-			return err_msg(e, EEXIST,
-				       "network %s does not have the gateway %s: use --gateway %s",
-				       net->name, json_text(data, "Gateway"),
-				       ip_str(&subnet->gateway, text));
+		    !ip_equal(&gateway.addr, &subnet->gateway)) {
+			r = err_msg(e, EEXIST, "network %s does not have the gateway %s", net->name,
+				    json_text(data, "Gateway"));
+			return err_advise(e, r, ": ", "use --gateway %s",
+					  ip_str(&subnet->gateway, text));
+		}
 	}
 
 	return 0;
@@ -349,12 +358,12 @@ static int check_link_settings(const json_t *rq, const struct network *net, stru
 	struct err why = { 0 };
 	int r = check_options_applied(rq, net, &why);
 
-	if (r == -EEXIST)
-		return err_msg(
-			e, EEXIST,
-			"%s, and cannot be changed through Docker: leave that setting out, "
-			"try heddle network update, or create a new network with another name",
-			why.msg);
+	if (r == -EEXIST) {
+		r = err_msg(e, EEXIST, "%s, and cannot be changed through Docker", why.msg);
+		return err_advise(e, r, ": ",
+				  "leave that setting out, try heddle network update, or create a "
+				  "new network with another name");
+	}
 	if (r < 0) {
 		*e = why;
 		return r;
@@ -436,10 +445,12 @@ static int handle_create_network(const struct driver *d, const json_t *rq, json_
 	if (spans_hosts || *joined_network)
 		return link_existing_network(d, rq, *joined_network ? joined_network : name,
 					     spans_hosts, e);
-	if (is_option_enabled(generic, "encrypted") || is_option_enabled(generic, "secure"))
-		return err_msg(e, EINVAL,
-			       "encrypted: a single-host network has no traffic between hosts to "
-			       "encrypt: add -o scope=swarm to span hosts");
+	if (is_option_enabled(generic, "encrypted") || is_option_enabled(generic, "secure")) {
+		r = err_msg(
+			e, EINVAL,
+			"encrypted: a single-host network has no traffic between hosts to encrypt");
+		return err_advise(e, r, ": ", "add -o scope=swarm to span hosts");
+	}
 	/* Validate now, while an error can still be returned to dockerd. */
 	parse_create_network_request(rq, name, &request);
 	r = network_prepare_for_engine(d->host_conf, &request, e);

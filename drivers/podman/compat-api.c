@@ -33,18 +33,20 @@ static int apply_option_label(json_t *doc, const char *option, json_t *value, st
 {
 	const char *text = json_string_value(value) ?: "";
 	json_t *options = json_object_get(doc, "options");
+	int r;
 
 	if (!json_is_object(options)) {
 		options = json_object();
 		json_object_set_new(doc, "options", options);
 	}
-	if (!json_object_get(options, option))
+	if (!json_object_get(options, option)) {
 		json_object_set_new(options, option, json_string(text));
-	else if (!is_same_option_value(doc, option, text))
-		return err_cni(e, CNI_E_CONFIG,
-			       "label " OPTION_LABEL_PREFIX "%s=%s contradicts option %s=%s: "
-			       "remove one of the two",
-			       option, text, option, json_text(options, option));
+	} else if (!is_same_option_value(doc, option, text)) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "label " OPTION_LABEL_PREFIX "%s=%s contradicts option %s=%s", option,
+			    text, option, json_text(options, option));
+		return err_advise(e, r, ": ", "remove one of the two");
+	}
 
 	return 0;
 }

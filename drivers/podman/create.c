@@ -15,6 +15,7 @@
 #include "lib/base/dns-servers.h"
 #include "lib/base/err.h"
 #include "lib/base/json.h"
+#include "lib/base/memory.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/conflist-metadata.h"
@@ -42,6 +43,8 @@ static bool has_ipam_driver(const json_t *doc)
 
 int netavark_refuse_join_settings(const json_t *doc, const char *name, struct err *e)
 {
+	int r;
+
 	if (json_object_size(json_object_get(doc, "options")) == 1 &&
 	    json_array_size(json_object_get(doc, "subnets")) == 0 &&
 	    json_array_size(json_object_get(doc, "routes")) == 0 &&
@@ -51,21 +54,23 @@ int netavark_refuse_join_settings(const json_t *doc, const char *name, struct er
 	    !json_string_value(json_object_get(doc, "network_interface")))
 		return 0;
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "-o network=%s: all settings come from network %s: remove all options "
-		       "except labels",
-		       name, name);
+	r = err_cni(e, CNI_E_CONFIG, "-o network=%s: all settings come from network %s", name,
+		    name);
+
+	return err_advise(e, r, ": ", "remove all options except labels");
 }
 
 int netavark_refuse_disabled_dns(const json_t *doc, const char *name, struct err *e)
 {
+	int r;
+
 	if (!json_is_false(json_object_get(doc, "dns_enabled")))
 		return 0;
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "-o network=%s: network %s has DNS, and cannot be changed: leave out "
-		       "--disable-dns (in Podman's API, set dns_enabled)",
-		       name, name);
+	r = err_cni(e, CNI_E_CONFIG, "-o network=%s: network %s has DNS, and cannot be changed",
+		    name, name);
+
+	return err_advise(e, r, ": ", "leave out --disable-dns (in Podman's API, set dns_enabled)");
 }
 
 static int create_network_reference(const struct host_conf *host_conf, json_t *doc,
@@ -120,17 +125,21 @@ static int refuse_options_of_other_drivers(const json_t *doc, struct err *e)
 	static const char *const drivers[] = { "macvlan", "overlay" };
 	const json_t *value;
 	const char *key;
+	int r;
 
 	json_object_foreach(json_object_get(doc, "options"), key, value)
 		for (size_t i = 0; i < ARRAY_SIZE(drivers); i++)
 			if (strcmp(key, "mode") != 0 && !is_option_of_driver(key, "bridge") &&
-			    is_option_of_driver(key, drivers[i]))
-				return err_cni(e, CNI_E_FIELD,
-					       "option %s is for %s networks, and Podman can "
-					       "create only bridge networks with heddle: run "
-					       "heddle network create --driver %s, whose networks "
-					       "appear in Podman",
-					       key, drivers[i], drivers[i]);
+			    is_option_of_driver(key, drivers[i])) {
+				r = err_cni(e, CNI_E_FIELD,
+					    "option %s is for %s networks, and Podman can create "
+					    "only bridge networks with heddle",
+					    key, drivers[i]);
+				return err_advise(e, r, ": ",
+						  "run heddle network create --driver %s, whose "
+						  "networks appear in Podman",
+						  drivers[i]);
+			}
 
 	return 0;
 }
@@ -138,12 +147,14 @@ static int refuse_options_of_other_drivers(const json_t *doc, struct err *e)
 /* The general message names the driver bridge, and Podman's driver of that name has no such limit. */
 static int refuse_several_subnets(const struct network *net, struct err *e)
 {
+	int r;
+
 	if (network_count_subnets(net, AF_INET) <= 1 && network_count_subnets(net, AF_INET6) <= 1)
 		return 0;
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "the driver heddle supports one subnet per address family: use a larger "
-		       "subnet, or a network for each");
+	r = err_cni(e, CNI_E_CONFIG, "the driver heddle supports one subnet per address family");
+
+	return err_advise(e, r, ": ", "use a larger subnet, or a network for each");
 }
 
 static int refuse_unsupported_options(const json_t *doc, struct err *e)
@@ -151,20 +162,23 @@ static int refuse_unsupported_options(const json_t *doc, struct err *e)
 	const json_t *options = json_object_get(doc, "options");
 	const char *bridge = json_text(options, BRIDGE_NAME),
 		   *link = json_text(doc, "network_interface");
+	int r;
 
 	if (json_object_get(options, "network"))
 		return err_cni(e, CNI_E_CONFIG, "option network: must be the name of a network");
-	if (*bridge && *link && strcmp(bridge, link) != 0)
-		return err_cni(e, CNI_E_CONFIG,
-			       "option " BRIDGE_NAME
-			       "=%s contradicts --interface-name %s: remove one "
-			       "of the two",
-			       bridge, link);
-	if (has_ipam_driver(doc))
-		return err_cni(e, CNI_E_CONFIG,
-			       "IPAM driver %s is not supported: heddle allocates addresses from "
-			       "the network's subnets; leave out --ipam-driver",
-			       get_ipam_driver(doc));
+	if (*bridge && *link && strcmp(bridge, link) != 0) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "option " BRIDGE_NAME "=%s contradicts --interface-name %s", bridge,
+			    link);
+		return err_advise(e, r, ": ", "remove one of the two");
+	}
+	if (has_ipam_driver(doc)) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "IPAM driver %s is not supported: heddle allocates addresses from the "
+			    "network's subnets",
+			    get_ipam_driver(doc));
+		return err_advise(e, r, "; ", "leave out --ipam-driver");
+	}
 
 	return refuse_options_of_other_drivers(doc, e);
 }
@@ -234,9 +248,10 @@ static void warn_about_rootless_list(const struct network *net)
 
 	allow_conf_get_list(net->conflist, ALLOW_EGRESS, &egress);
 	if (allow_list_has_kind(&egress, ALLOW_HOST))
-		notice_warn("network %s is rootless, so host in its egress list opens no port of "
-			    "this host: list the host's address instead",
-			    net->name);
+		notice_advise(xasprintf("network %s is rootless, so host in its egress list opens "
+					"no port of this host",
+					net->name),
+			      ": ", "list the host's address instead");
 	if (allow_list_has_kind(&egress, ALLOW_INTERNET))
 		notice_warn("network %s is rootless, so internet in its egress list includes the "
 			    "public addresses of this host and its LAN: refuse them with except=",

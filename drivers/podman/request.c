@@ -148,11 +148,10 @@ static int parse_network_options(const struct jnode *root, struct request *reque
 	if (!jn_get(root, "network_options", &options))
 		return jn_error(root, e, "network_options are missing");
 	if (jn_get(&options, "options", &extra_options))
-		json_object_foreach(extra_options.json, key, value)
-			return err_cni(e, CNI_E_FIELD,
-				       "option %s of --network is not supported: set options with "
-				       "podman network create",
-				       key);
+		json_object_foreach(extra_options.json, key, value) {
+			r = err_cni(e, CNI_E_FIELD, "option %s of --network is not supported", key);
+			return err_advise(e, r, ": ", "set options with podman network create");
+		}
 	r = copy_string_option(&options, "interface_name", "ifname", spec, e);
 	if (r < 0)
 		return r;

@@ -14,6 +14,7 @@
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/memory.h"
 #include "lib/base/strlist.h"
 #include "lib/cni/container-name.h"
 #include "lib/cni/del-marker.h"
@@ -50,7 +51,7 @@ static int run_cni_del(const struct host_conf *host_conf, const struct store *st
 		container_mark_if_half_detached(entry);
 	if (r == 0 || !force)
 		return r;
-	notice_warn("%s", e->msg);
+	notice_warn_error(e);
 
 	return cache_remove_attachment(host_conf, entry, e);
 }
@@ -86,9 +87,9 @@ void container_republish_ports(const struct host_conf *host_conf, const char *id
 						     &step);
 	}
 	if (first_error < 0)
-		notice_warn("ports of container %s may no longer be published (run heddle "
-			    "repair): %s",
-			    id, e.msg);
+		notice_warn_failure(
+			&e, "ports of container %s may no longer be published (run heddle repair)",
+			id);
 }
 
 static bool is_netns_gone(const struct cache_entry *entry)
@@ -156,11 +157,11 @@ int container_detach_selected(const struct host_conf *host_conf, const struct st
 		container_republish_ports(host_conf, remaining_ids.items[i], NULL);
 		if (first_error == 0 &&
 		    resolv_file_update_servers(host_conf, remaining_ids.items[i], &why) < 0)
-			notice_warn("%s", why.msg);
+			notice_warn_error(&why);
 	}
 	if (first_error == 0 && remaining_ids.count == 0 && request->removes_resolv_conf &&
 	    resolv_file_remove_by_attachment(removed, &why) < 0)
-		notice_warn("%s; run heddle gc to try again", why.msg);
+		notice_advise(xstrdup(why.msg), "; ", "run heddle gc to try again");
 
 	return first_error;
 }

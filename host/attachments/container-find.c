@@ -492,7 +492,11 @@ static bool is_name_of_running_container(struct search *s, const struct match *m
 
 static int ambiguous_error(const struct search *s, struct err *e)
 {
-	return err_msg(e, ENOTUNIQ, "%s matches several containers: give a full ID", s->ref);
+	int r;
+
+	r = err_msg(e, ENOTUNIQ, "%s matches several containers", s->ref);
+
+	return err_advise(e, r, ": ", "give a full ID");
 }
 
 /* Describes the container of @match, or a running one of the same name or ID that the cache lacks. */
@@ -594,15 +598,18 @@ static int unreachable_error(const struct search *s, const struct found_containe
 			     struct err *e)
 {
 	const int errnum = s->open_error.errnum ?: ENOENT;
+	int r;
 
 	if (found->is_named_by_engine)
 		return err_copy_message(e, errnum, &s->open_error);
-	if (netns_is_gone(-errnum) && has_live_attachment(found))
-		return err_msg(
-			e, errnum,
-			"the network namespace of container %s is no longer at %s: attach it "
-			"by one of its processes, with `heddle attach --name %s PID`",
-			s->ref, cache_entry_netns(&found->attachments.entries[0]), found->id);
+	if (netns_is_gone(-errnum) && has_live_attachment(found)) {
+		r = err_msg(e, errnum, "the network namespace of container %s is no longer at %s",
+			    s->ref, cache_entry_netns(&found->attachments.entries[0]));
+		return err_advise(
+			e, r, ": ",
+			"attach it by one of its processes, with `heddle attach --name %s PID`",
+			found->id);
+	}
 	(void)err_wrap(e, err_copy_message(e, errnum, &s->open_error), "container %s", s->ref);
 	engine_add_silence_details(e);
 

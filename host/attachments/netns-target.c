@@ -77,6 +77,7 @@ int netns_target_open(const char *text, struct target *ret, struct err *e)
 {
 	AUTO(netns_target_close) struct target t = TARGET_NONE;
 	AUTO_FD int own_netns = -1;
+	int r;
 
 	if (strchr(text, '/'))
 		t.path = xstrdup(text);
@@ -88,11 +89,10 @@ int netns_target_open(const char *text, struct target *ret, struct err *e)
 	if (t.fd == -ENOENT && !strchr(text, '/')) {
 		if (netns_target_is_pid(text))
 			return err_msg(e, ENOENT, "there is no process %s", text);
-		return err_msg(e, ENOENT,
-			       "there is no network namespace %s: create "
-			       "it with `ip netns add`, "
-			       "or give a PID or the path of a namespace",
-			       text);
+		r = err_msg(e, ENOENT, "there is no network namespace %s", text);
+		return err_advise(
+			e, r, ": ",
+			"create it with `ip netns add`, or give a PID or the path of a namespace");
 	}
 	if (t.fd < 0)
 		return t.fd;

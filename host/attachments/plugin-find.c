@@ -16,14 +16,15 @@
 int plugin_find(const struct host_conf *host_conf, const char *type, char ret[PATH_MAX],
 		struct err *e)
 {
+	int r;
+
 	if (exec_find_plugin(host_conf->plugin_path, type, ret) == 0)
 		return 0;
 
-	return err_msg(
-		e, ENOENT,
-		"there is no plugin \"%s\" in %s: install it there, or name another directory "
-		"with --cni-plugin-path",
-		type, host_conf->plugin_path);
+	r = err_msg(e, ENOENT, "there is no plugin \"%s\" in %s", type, host_conf->plugin_path);
+
+	return err_advise(e, r, ": ",
+			  "install it there, or name another directory with --cni-plugin-path");
 }
 
 bool plugin_is_heddle(const char *path)

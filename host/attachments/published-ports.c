@@ -170,10 +170,14 @@ static void hold_host_port(struct host_port *mapping, int fd, uint16_t port)
 
 static int bind_error(int error, struct err *e)
 {
-	if (error == EMFILE)
-		return err_msg(e, EMFILE,
-			       "publish: too many open files: each port that heddle chooses needs "
-			       "one; give the host's ports too, or raise `ulimit -Hn`");
+	int r;
+
+	if (error == EMFILE) {
+		r = err_msg(
+			e, EMFILE,
+			"publish: too many open files: each port that heddle chooses needs one");
+		return err_advise(e, r, "; ", "give the host's ports too, or raise `ulimit -Hn`");
+	}
 
 	return err_sys(e, error, "publish: choose a port of the host");
 }
@@ -278,9 +282,11 @@ static int allocate_host_ports(const struct host_conf *host_conf, struct host_po
 		if (r == 0)
 			r = choose_host_ports(p, &published, e);
 	}
-	if (r > 0)
-		return err_msg(e, EADDRINUSE,
-			       "publish: other containers keep taking the chosen ports: try again");
+	if (r > 0) {
+		r = err_msg(e, EADDRINUSE,
+			    "publish: other containers keep taking the chosen ports");
+		return err_advise(e, r, ": ", "try again");
+	}
 
 	return r;
 }
@@ -397,11 +403,14 @@ static bool note_conflicting_listener(const struct port_mapping *port, const str
 	if (l->is_v4_mapped && !has_ipv6_wildcard(s->publish, *port))
 		return false;
 	/* The DNS server for containers listens on an address of its own, which is not affected. */
-	if (!socket_owner_is_program(socket_owner_describe(l->inode, process), "heddle-names"))
+	if (!socket_owner_is_program(socket_owner_describe(l->inode, process), "heddle-names")) {
 		(void)err_msg(&s->conflict, EADDRINUSE,
 			      "publish: %s listens on %s port %u of this host, and would get no "
-			      "more connections: choose another port of the host, or use --force",
+			      "more connections",
 			      process, portmappings_proto_name(port->proto), port->host_port);
+		(void)err_advise(&s->conflict, 0, ": ",
+				 "choose another port of the host, or use --force");
+	}
 
 	return true;
 }

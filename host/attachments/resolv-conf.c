@@ -68,11 +68,12 @@ int resolv_file_check_writable(const char *netns, struct err *e)
 
 	resolv_file_path(netns, "resolv.conf", path);
 	r = resolv_file_is_ours(path);
-	if (r == 0)
-		return err_msg(e, EEXIST,
-			       "%s exists, and heddle has not written it: edit it, and leave out "
-			       "--resolv-conf, --dns, --dns-search and --dns-option",
-			       path);
+	if (r == 0) {
+		r = err_msg(e, EEXIST, "%s exists, and heddle has not written it", path);
+		return err_advise(e, r, ": ",
+				  "edit it, and leave out --resolv-conf, --dns, --dns-search and "
+				  "--dns-option");
+	}
 
 	if (r < 0 && r != -ENOENT)
 		return err_sys(e, -r, "read %s", path);
@@ -209,11 +210,13 @@ int resolv_file_write(const char *netns, const struct resolv_file *file, const s
 	print_servers_and_search(f, servers, file->search.count ? &file->search : &all.search);
 	resolv_file_print_list(f, "options ", file->options.count ? &file->options : &all.options);
 	(void)xcheck_alloc(fclose(f) == 0 ? text : NULL);
-	if (servers->count == 0)
-		return err_msg(e, ENOENT,
-			       "neither the networks nor " HOST_RESOLV_CONF
-			       " name a DNS server that %s can reach: name one with --dns",
-			       netns);
+	if (servers->count == 0) {
+		r = err_msg(e, ENOENT,
+			    "neither the networks nor " HOST_RESOLV_CONF
+			    " name a DNS server that %s can reach",
+			    netns);
+		return err_advise(e, r, ": ", "name one with --dns");
+	}
 	r = install_resolv_conf(netns, text, len);
 	if (r < 0)
 		return err_sys(e, -r, "write " NETNS_ETC_DIR "/%s/resolv.conf", netns);
@@ -325,11 +328,12 @@ static int replace_servers(int fd, const char *path, const struct cache *cached,
 	(void)xcheck_alloc(fclose(f) == 0 ? text : NULL);
 	if (!has_dropped)
 		return 0;
-	if (servers->count == 0)
-		return err_msg(e, ENOENT,
-			       "neither the remaining networks nor " HOST_RESOLV_CONF
-			       " name a DNS server that the container can reach: write one into %s",
-			       path);
+	if (servers->count == 0) {
+		r = err_msg(e, ENOENT,
+			    "neither the remaining networks nor " HOST_RESOLV_CONF
+			    " name a DNS server that the container can reach");
+		return err_advise(e, r, ": ", "write one into %s", path);
+	}
 	if (lseek(fd, 0, SEEK_SET) < 0)
 		return err_sys(e, errno, "write %s", path);
 	r = file_write(fd, text, len);
@@ -521,7 +525,7 @@ void resolv_conf_mount_in_container(const struct host_conf *host_conf, const cha
 			(void)err_sys(&e, -r, "write its /etc/resolv.conf");
 	}
 	if (r < 0)
-		notice_warn("container %s cannot resolve other containers' names: %s", id, e.msg);
+		notice_warn_failure(&e, "container %s cannot resolve other containers' names", id);
 }
 
 /* ---- rootless containers --------------------------------------------------- */

@@ -694,10 +694,11 @@ int cache_check_name_collision(const struct host_conf *host_conf, const char *ne
 		       strcmp(entry.ifname, ifname) == 0))
 		return r < 0 ? r : 0;
 
-	return err_msg(e, EEXIST,
-		       "%s with interface %s would have the same cache file as %s with "
-		       "interface %s: name another interface with ifname=",
-		       container, ifname, entry.container_id, entry.ifname);
+	r = err_msg(e, EEXIST,
+		    "%s with interface %s would have the same cache file as %s with interface %s",
+		    container, ifname, entry.container_id, entry.ifname);
+
+	return err_advise(e, r, ": ", "name another interface with ifname=");
 }
 
 /* ---- writing ------------------------------------------------------------- */

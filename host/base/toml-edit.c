@@ -395,11 +395,14 @@ int toml_set(const char *text, const struct toml_key *key, const char *value, ch
 	if (r < 0)
 		return r;
 	if (place.is_in_inline_table ||
-	    (place.has_dotted_table && !place.pair.begin && !place.table_body))
-		return err_msg(e, EINVAL,
-			       "the table of %s is an inline table or uses dotted keys, which "
-			       "heddle cannot extend: set %s = %s there yourself",
-			       key->part[key->n_parts - 1], key->part[key->n_parts - 1], value);
+	    (place.has_dotted_table && !place.pair.begin && !place.table_body)) {
+		r = err_msg(e, EINVAL,
+			    "the table of %s is an inline table or uses dotted keys, which heddle "
+			    "cannot extend",
+			    key->part[key->n_parts - 1]);
+		return err_advise(e, r, ": ", "set %s = %s there yourself",
+				  key->part[key->n_parts - 1], value);
+	}
 
 	f = xcheck_alloc(open_memstream(&changed, &len));
 	if (place.pair.begin) {

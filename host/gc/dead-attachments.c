@@ -295,10 +295,13 @@ static int run_plugin_gc(const struct host_conf *host_conf, const struct network
 
 static int report_cni_adds_in_progress(int waited_ms, struct err *e)
 {
-	return err_msg(e, EAGAIN,
-		       "cannot collect garbage: waited %d s for containers that are still "
-		       "starting; try again",
-		       waited_ms / 1000);
+	int r;
+
+	r = err_msg(e, EAGAIN,
+		    "cannot collect garbage: waited %d s for containers that are still starting",
+		    waited_ms / 1000);
+
+	return err_advise(e, r, "; ", "try again");
 }
 
 /* Neither lock is held for long while waiting for the other: an ADD may wait minutes for a DHCP server. */

@@ -8,6 +8,7 @@
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
+#include "lib/base/memory.h"
 #include "lib/network/network.h"
 
 #define REPORT_MS 1000
@@ -47,8 +48,9 @@ void obstacles_warn_of_other_nodes(const char *name, const json_t *response, jso
 
 		if (json_is_true(json_object_get(item, "self")))
 			continue;
-		notice_warn("network %s on node %s: %s; run heddle doctor there", name, node,
-			    obstacle_describe(obstacle_parse(reason)));
+		notice_advise(xasprintf("network %s on node %s: %s", name, node,
+					obstacle_describe(obstacle_parse(reason))),
+			      "; ", "run heddle doctor there");
 		if (nodes)
 			json_array_append_new(nodes, json_pack("{s:s, s:s}", "node", node, "reason",
 							       reason));

@@ -391,9 +391,10 @@ int network_from_conflist(json_t *doc, const char *file, struct network *ret, st
 		return r;
 	net.conflist = convert_to_conflist(&given);
 	root = jn_root(net.conflist);
-	if (!jn_get(&root, "name", &node))
-		return jn_error(&root, e,
-				"a network needs a name: write \"name\": \"NAME\" into the file");
+	if (!jn_get(&root, "name", &node)) {
+		r = jn_error(&root, e, "a network needs a name");
+		return err_advise(e, r, ": ", "write \"name\": \"NAME\" into the file");
+	}
 	r = jn_str(&node, &name, e);
 	if (r < 0)
 		return r;

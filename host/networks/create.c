@@ -75,6 +75,7 @@ static int validate_config_only_network(const struct network_request *request, s
 static int resolve_scope_and_driver(struct network_request *request, struct err *e)
 {
 	bool overlay = request->driver && strcmp(request->driver, "overlay") == 0;
+	int r;
 
 	if (overlay && !request->scope)
 		request->scope = "swarm";
@@ -88,11 +89,13 @@ static int resolve_scope_and_driver(struct network_request *request, struct err 
 			       request->scope);
 	if (request->net.scope == NETWORK_SWARM && !request->driver)
 		request->driver = "overlay";
-	if (request->net.scope == NETWORK_SWARM && strcmp(request->driver, "overlay") != 0)
-		return err_msg(e, EINVAL,
-			       "--driver %s: swarm scope needs the overlay driver; for a separate "
-			       "copy of the network on every host, use --scope global",
-			       request->driver);
+	if (request->net.scope == NETWORK_SWARM && strcmp(request->driver, "overlay") != 0) {
+		r = err_msg(e, EINVAL, "--driver %s: swarm scope needs the overlay driver",
+			    request->driver);
+		return err_advise(
+			e, r, "; ",
+			"for a separate copy of the network on every host, use --scope global");
+	}
 
 	return 0;
 }
@@ -118,9 +121,10 @@ static int validate_create_flags(struct network_request *request, struct err *e)
 
 	if (r < 0)
 		return r;
-	if (request->wants_swarm_ingress)
-		return err_msg(e, ENOTSUP,
-			       "an ingress network belongs to a swarm: publish ports with -p");
+	if (request->wants_swarm_ingress) {
+		r = err_msg(e, ENOTSUP, "an ingress network belongs to a swarm");
+		return err_advise(e, r, ": ", "publish ports with -p");
+	}
 	if (request->ipam_driver && strcmp(request->ipam_driver, "default") != 0 &&
 	    strcmp(request->ipam_driver, "host-local") != 0)
 		return err_msg(
@@ -239,23 +243,25 @@ static int lan_overlap_error(const struct ip_net *subnet, const struct pools_use
 	char text[IP_NET_STRLEN], other[IP_NET_STRLEN], ifname[IF_NAMESIZE], free[IP_NET_STRLEN];
 	struct ip_net pick;
 	bool found = subnet_pools_pick(pools, subnet->addr.family, 0, &pick, NULL) == 0;
+	int r;
 
 	ip_net_str(subnet, text);
 	if (lan->net.len == ip_bits(lan->net.addr.family))
 		ip_str(&lan->net.addr, other);
 	else
 		ip_net_str(&lan->net, other);
-	if (!lan->ifindex)
-		return err_msg(e, EADDRINUSE,
-			       "subnet %s contains this host's name server %s: choose another, "
-			       "such as %s, or use --force",
-			       text, other, found ? ip_net_str(&pick, free) : "10.0.0.0/24");
+	if (!lan->ifindex) {
+		r = err_msg(e, EADDRINUSE, "subnet %s contains this host's name server %s", text,
+			    other);
+		return err_advise(e, r, ": ", "choose another, such as %s, or use --force",
+				  found ? ip_net_str(&pick, free) : "10.0.0.0/24");
+	}
 
-	return err_msg(e, EADDRINUSE,
-		       "subnet %s overlaps the LAN %s of this host's interface %s: choose another, "
-		       "such as %s, or use --force",
-		       text, other, format_ifname(lan, ifname),
-		       found ? ip_net_str(&pick, free) : "10.0.0.0/24");
+	r = err_msg(e, EADDRINUSE, "subnet %s overlaps the LAN %s of this host's interface %s",
+		    text, other, format_ifname(lan, ifname));
+
+	return err_advise(e, r, ": ", "choose another, such as %s, or use --force",
+			  found ? ip_net_str(&pick, free) : "10.0.0.0/24");
 }
 
 /* Skipped for macvlan and adopted bridges, which share a subnet with the host on purpose. */
@@ -377,10 +383,10 @@ static int warn_if_gateway_is_local(const struct network *net, struct err *e)
 	for (size_t k = 0; r == 0 && k < all.count; k++)
 		for (size_t i = 0; i < net->n_subnets; i++)
 			if (ip_equal(&net->subnets[i].gateway, &all.list[k].net.addr))
-				notice_warn("gateway %s is an address of this host, which macvlan "
-					    "containers cannot reach: specify the LAN's router "
-					    "with --gateway",
-					    ip_str(&all.list[k].net.addr, text));
+				notice_advise(xasprintf("gateway %s is an address of this host, "
+							"which macvlan containers cannot reach",
+							ip_str(&all.list[k].net.addr, text)),
+					      ": ", "specify the LAN's router with --gateway");
 
 	return r;
 }
@@ -468,13 +474,16 @@ static int check_adopted_bridge_addresses(const struct network *net, struct err 
 				bridge_ip = &all.list[k].net.addr;
 		if (has_gateway || !bridge_ip)
 			continue;
-		return err_msg(
+		r = err_msg(
 			e, EADDRINUSE,
-			"bridge %s already has %s, and would get the gateway's address %s as well: "
+			"bridge %s already has %s, and would get the gateway's address %s as well",
+			o.bridge, ip_str(bridge_ip, bridge_ip_text),
+			ip_str(&net->subnets[i].gateway, gateway));
+		return err_advise(
+			e, r, ": ",
 			"use --gateway %s to route through this host or, if the gateway is the "
 			"LAN's router, -o com.docker.network.bridge.inhibit_ipv4=true",
-			o.bridge, ip_str(bridge_ip, bridge_ip_text),
-			ip_str(&net->subnets[i].gateway, gateway), bridge_ip_text);
+			bridge_ip_text);
 	}
 
 	return r;
@@ -656,10 +665,11 @@ static void warn_if_mtu_is_below_ipv6(const struct network *net)
 	const uint32_t mtu = driver_options_get(net).mtu;
 
 	if (net->ipv6 && mtu && mtu < MTU_IPV6_MIN)
-		notice_warn(
-			"no container can start on network %s: it has IPv6, which needs an MTU of "
-			"at least %d; run `heddle network update -o mtu=%d %s`",
-			net->name, MTU_IPV6_MIN, MTU_IPV6_MIN, net->name);
+		notice_advise(xasprintf("no container can start on network %s: it has IPv6, which "
+					"needs an MTU of at least %d",
+					net->name, MTU_IPV6_MIN),
+			      "; ", "run `heddle network update -o mtu=%d %s`", MTU_IPV6_MIN,
+			      net->name);
 }
 
 /* Removes the option dns-servers from a network without DNS, which could have no conflist with it. */
@@ -667,9 +677,8 @@ static void drop_unusable_dns_servers(struct network *net)
 {
 	if (net->has_dns || !driver_options_get(net).dns_servers)
 		return;
-	notice_warn("network %s has no DNS, so dns-servers is ignored: give its containers their "
-		    "servers with the engine's --dns",
-		    net->name);
+	notice_advise(xasprintf("network %s has no DNS, so dns-servers is ignored", net->name),
+		      ": ", "give its containers their servers with the engine's --dns");
 	network_pairs_remove(&net->options, "dns-servers");
 }
 
@@ -795,14 +804,20 @@ int network_create_and_save(const struct host_conf *host_conf, struct network_re
 	if (r < 0)
 		return r;
 	set_subnet_reservations(host_conf, &request->net, false);
-	if (request->net.scope == NETWORK_GLOBAL && !request->net.config_only)
-		notice_warn(
-			"network %s exists only on this host, because netd is not reachable: "
-			"create it on each host, or remove it and create it again while netd runs",
-			request->net.name);
+	if (request->net.scope == NETWORK_GLOBAL && !request->net.config_only) {
+		struct err warning;
+
+		(void)err_msg(&warning, EINVAL,
+			      "network %s exists only on this host, because netd is not reachable",
+			      request->net.name);
+		(void)err_advise_interrupting(
+			&warning, 0, RECREATES_NETWORK, ": ",
+			"create it on each host, or remove it and create it again while netd runs");
+		notice_warn_error(&warning);
+	}
 	/* Only a warning: the first ADD reports the same error. */
 	if (!is_draft_conf_dir(host_conf) && network_ensure_bridge(&request->net, false, &why) < 0)
-		notice_warn("%s", why.msg);
+		notice_warn_error(&why);
 
 	return 0;
 }

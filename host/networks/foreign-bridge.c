@@ -8,6 +8,7 @@
 #include "host/base/progress-and-warnings.h"
 #include "host/networks/bridge.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
 #include "lib/firewall/forward/lan-isolation.h"
 #include "lib/interface/dad.h"
 #include "lib/kernel/lan-bridge.h"
@@ -89,11 +90,11 @@ void foreign_bridge_warn_about_bypass(const struct network *net)
 			    "at the network's gateway",
 			    setting, net->name, net->bridge_or_parent);
 	else
-		notice_warn(
-			"%s does not hold on network %s: its bridge %s leads to a router, through "
-			"which its containers reach %s; give the network a bridge of its own",
-			setting, net->name, net->bridge_or_parent,
-			net->internal ? "the outside" : "each other");
+		notice_advise(xasprintf("%s does not hold on network %s: its bridge %s leads to a "
+					"router, through which its containers reach %s",
+					setting, net->name, net->bridge_or_parent,
+					net->internal ? "the outside" : "each other"),
+			      "; ", "give the network a bridge of its own");
 }
 
 bool foreign_bridge_is_lan(const struct network *net)
@@ -113,9 +114,9 @@ void foreign_bridge_warn_about_mtu(const struct network *net)
 
 	if (net->has_preexisting_bridge && o.mtu && nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
 	    link_find(nl, net->bridge_or_parent, &bridge, NULL) > 0 && o.mtu < bridge.mtu)
-		notice_warn("while network %s has containers, the kernel may lower the MTU of the "
-			    "host's bridge %s from %u to %u; to avoid that, run `heddle network "
-			    "update -o mtu=%u %s`",
-			    net->name, net->bridge_or_parent, bridge.mtu, o.mtu, bridge.mtu,
-			    net->name);
+		notice_advise(xasprintf("while network %s has containers, the kernel may lower the "
+					"MTU of the host's bridge %s from %u to %u",
+					net->name, net->bridge_or_parent, bridge.mtu, o.mtu),
+			      "; ", "to avoid that, run `heddle network update -o mtu=%u %s`",
+			      bridge.mtu, net->name);
 }

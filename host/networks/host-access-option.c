@@ -11,6 +11,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
+#include "lib/base/memory.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -40,6 +41,7 @@ static int check_unused_by_networks(const struct store *s, const struct network 
 				    const struct ip_addr *ip, struct err *e)
 {
 	char text[IP_STRLEN];
+	int r;
 
 	for (const struct network *other = s->networks; other < s->networks + s->n_networks;
 	     other++) {
@@ -57,10 +59,11 @@ static int check_unused_by_networks(const struct store *s, const struct network 
 		else if (is_other && ip_is_set(&subnet->ip_range_cidr.addr) &&
 			 ip_net_contains(&subnet->ip_range_cidr, ip))
 			role = "in the ip-range";
-		if (role)
-			return err_msg(e, EADDRINUSE,
-				       "%s is %s of network %s: choose an unused address",
-				       ip_str(ip, text), role, other->name);
+		if (role) {
+			r = err_msg(e, EADDRINUSE, "%s is %s of network %s", ip_str(ip, text), role,
+				    other->name);
+			return err_advise(e, r, ": ", "choose an unused address");
+		}
 	}
 
 	return 0;
@@ -95,18 +98,23 @@ static int refuse_users_shim(struct nl *nl, const struct network *net, const str
 			     const struct route_list *routes, struct err *e)
 {
 	struct link link;
+	int r;
 
 	for (const struct route *route = routes->list; route < routes->list + routes->count;
 	     route++)
 		if (route->ifindex && routes_into_network(route, net) &&
 		    link_get_by_index(nl, route->ifindex, &link, NULL) == 0 &&
 		    strcmp(link.kind, "macvlan") == 0 && link.iflink == parent->index &&
-		    link.peer_netns_id < 0 && !is_heddle_ifname(link.name))
-			return err_msg(e, EEXIST,
-				       "this host already reaches the subnet through %s, a macvlan "
-				       "on %s that heddle did not create: keep using it, or remove "
-				       "it first with `ip link delete %s`",
-				       link.name, parent->name, link.name);
+		    link.peer_netns_id < 0 && !is_heddle_ifname(link.name)) {
+			r = err_msg(e, EEXIST,
+				    "this host already reaches the subnet through %s, a macvlan on "
+				    "%s that heddle did not create",
+				    link.name, parent->name);
+			return err_advise(
+				e, r, ": ",
+				"keep using it, or remove it first with `ip link delete %s`",
+				link.name);
+		}
 
 	return 0;
 }
@@ -194,11 +202,14 @@ void network_warn_about_host_access(const struct network *old, const struct netw
 	for (size_t f = 0; f < ARRAY_SIZE(o.host_access_addrs); f++)
 		if (network_can_docker_allocate(old ?: net, &o.host_access_addrs[f]) &&
 		    !ip_equal(&o.host_access_addrs[f], &old_access.addrs[f]))
-			notice_warn("Docker's own IPAM may give the host-access address %s to a "
-				    "container of network %s, which withdraws host access: choose "
-				    "an address outside Docker's --ip-range, or one of its "
-				    "--aux-address",
-				    ip_str(&o.host_access_addrs[f], text), net->name);
+			notice_advise(
+				xasprintf(
+					"Docker's own IPAM may give the host-access address %s to "
+					"a container of network %s, which withdraws host access",
+					ip_str(&o.host_access_addrs[f], text), net->name),
+				": ",
+				"choose an address outside Docker's --ip-range, or one of its "
+				"--aux-address");
 }
 
 int network_check_host_access(const struct store *s, const struct network *old,

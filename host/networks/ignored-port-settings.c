@@ -70,10 +70,12 @@ void port_settings_warn_if_ignored(const struct network *net)
 		AUTO_FREE char *setting = port_settings_find_ignored(engine, net);
 
 		if (setting)
-			notice_warn("%s does not apply to network %s: its published ports are open "
-				    "to every host, whatever the input rules say; "
-				    "publish them at 127.0.0.1, or name their clients with "
-				    "--allow-ingress",
-				    setting, net->name);
+			notice_advise(
+				xasprintf("%s does not apply to network %s: its published ports "
+					  "are open to every host, whatever the input rules say",
+					  setting, net->name),
+				"; ",
+				"publish them at 127.0.0.1, or name their clients with "
+				"--allow-ingress");
 	}
 }

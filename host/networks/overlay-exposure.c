@@ -3,6 +3,7 @@
 #include "host/networks/overlay-exposure.h"
 
 #include "host/base/progress-and-warnings.h"
+#include "lib/base/memory.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
@@ -24,12 +25,14 @@ void overlay_warn_of_exposure(const struct network *net, const struct network *b
 	if (before && overlay_get_exposure(before) == exposure)
 		return;
 	if (exposure == OVERLAY_ALL_OPEN)
-		notice_warn(
-			"network %s is not masqueraded: a machine that routes to it through one "
-			"node reaches all TCP and UDP ports of the containers on other nodes; "
-			"`heddle network update -o " DRIVER_OPTION_BLOCK_TCP
-			"=true %s` closes the unpublished TCP ports",
-			net->name, net->name);
+		notice_advise(xasprintf("network %s is not masqueraded: a machine that routes to "
+					"it through one node reaches all TCP and UDP ports of the "
+					"containers on other nodes",
+					net->name),
+			      "; ",
+			      "`heddle network update -o " DRIVER_OPTION_BLOCK_TCP
+			      "=true %s` closes the unpublished TCP ports",
+			      net->name);
 	else if (exposure == OVERLAY_UDP_OPEN)
 		notice_warn(
 			"network %s is not masqueraded: a machine that routes to it through one "

@@ -266,9 +266,8 @@ static void restore_network_if_referenced(struct references *refs, const char *d
 	if (r == 0 || r == -ENODATA)
 		return;
 	save_podman_network(host_conf->podman_network_dir, name, copy, false);
-	notice_warn("restored network %s, which Podman had removed: %s; `heddle network rm %s` "
-		    "removes it for all engines",
-		    name, why.msg, name);
+	notice_advise(xasprintf("restored network %s, which Podman had removed: %s", name, why.msg),
+		      "; ", "`heddle network rm %s` removes it for all engines", name);
 }
 
 /* Gets the engines' answers for restore_network_if_referenced(), before the store is locked. */
@@ -365,14 +364,14 @@ static void run_podman_mirror_sync_loop(const struct host_conf *host_conf)
 	struct err e;
 
 	if (file_watch_open(&files, &e) < 0)
-		notice_warn("%s", e.msg);
+		notice_warn_error(&e);
 	changes.fd = files.epoll_fd;
 	(void)lock_acquire_shared(&obstacle_reporter_lock, OBSTACLE_PODMAN_LOCK, OBSTACLE_LOCK_MS);
 	for (;;) {
 		/* Watch first, because a file may change during the sync. */
 		store_watch_conf_dirs(host_conf, &files);
 		if (podman_mirror_sync_networks(host_conf, &e) < 0)
-			notice_warn("cannot update Podman's networks: %s", e.msg);
+			notice_warn_failure(&e, "cannot update Podman's networks");
 		report_obstacles(host_conf);
 		while (poll(&changes, 1, RESYNC_MS) > 0 && !store_has_changed(&files))
 			;

@@ -8,6 +8,7 @@
 #include "host/networks/ownership.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
 
 bool is_unseen_private_network(const struct network *net)
 {
@@ -34,7 +35,8 @@ void private_networks_warn(const struct host_conf *host_conf, const char *comman
 
 	if (geteuid() != 0 && store_load(host_conf, NULL, &s, NULL) == 0 &&
 	    has_unseen_private_network(&s, name))
-		notice_warn("this command cannot see the containers of your private networks: for "
-			    "those, run podman unshare --rootless-netns heddle %s%s%s",
-			    command, name ? " " : "", name ?: "");
+		notice_advise(
+			xstrdup("this command cannot see the containers of your private networks"),
+			": ", "for those, run podman unshare --rootless-netns heddle %s%s%s",
+			command, name ? " " : "", name ?: "");
 }

@@ -8,6 +8,7 @@
 #include "host/base/progress-and-warnings.h"
 #include "host/networks/bridge.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/network/conflist.h"
@@ -46,6 +47,7 @@ void router_conflict_warn(const struct network *net)
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
+	struct err warning;
 
 	if (!is_bridge_the_gateway(net) || nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
 	    route_list_all(nl, 0, &routes, NULL) < 0)
@@ -57,10 +59,13 @@ void router_conflict_warn(const struct network *net)
 		if (!route)
 			continue;
 		if_indextoname((unsigned int)route->ifindex, ifname);
-		notice_warn("the gateway %s of network %s is this host's router on %s: the host "
-			    "takes the router's address for the bridge, loses the router, and "
-			    "answers for it on the LAN; remove the network, and choose another "
-			    "subnet",
-			    ip_str(&route->gw, router), net->name, ifname);
+		(void)err_msg(&warning, EINVAL,
+			      "the gateway %s of network %s is this host's router on %s: the host "
+			      "takes the router's address for the bridge, loses the router, and "
+			      "answers for it on the LAN",
+			      ip_str(&route->gw, router), net->name, ifname);
+		(void)err_advise_interrupting(&warning, 0, RECREATES_NETWORK, "; ",
+					      "remove the network, and choose another subnet");
+		notice_warn_error(&warning);
 	}
 }

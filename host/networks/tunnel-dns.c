@@ -10,6 +10,7 @@
 
 #include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/memory.h"
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -175,8 +176,12 @@ void tunnel_warn_about_dns_servers(const struct network *net, bool binds_dns_to_
 	if (network_build_conflist(&copy, NULL, NULL) == 0 && allow_conf_binds_dns(copy.conflist) &&
 	    nl_open(NETLINK_ROUTE, &route_nl, NULL) == 0 &&
 	    tunnel_locate_dns_servers(route_nl, &copy, &server) == TUNNEL_DNS_OUTSIDE)
-		notice_warn("the DNS queries of network %s leave only by its tunnel, but this host "
-			    "routes its DNS server %s by %s, so names may not resolve: choose a "
-			    "server behind the tunnel with `heddle network update --dns-servers`",
-			    net->name, ip_str(&server.peer, text), server.peer_side_ifname);
+		notice_advise(
+			xasprintf(
+				"the DNS queries of network %s leave only by its tunnel, but this "
+				"host routes its DNS server %s by %s, so names may not resolve",
+				net->name, ip_str(&server.peer, text), server.peer_side_ifname),
+			": ",
+			"choose a server behind the tunnel with `heddle network update "
+			"--dns-servers`");
 }

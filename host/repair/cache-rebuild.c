@@ -512,12 +512,13 @@ int container_find_with_uncached(const struct host_conf *host_conf, const struct
 	wider.uncached_attachments = &uncached;
 	r = container_find(host_conf, &wider, ret, e);
 	for (size_t i = 0; r == 0 && i < ret->attachments.count; i++)
-		if (*ret->attachments.entries[i].container_id == '\0')
-			r = err_msg(
-				e, ENOENT,
-				"container %s is attached to %s, but only a prefix of its ID is "
-				"recorded: give the full ID",
-				query->ref, ret->attachments.entries[i].network);
+		if (*ret->attachments.entries[i].container_id == '\0') {
+			r = err_msg(e, ENOENT,
+				    "container %s is attached to %s, but only a prefix of its ID "
+				    "is recorded",
+				    query->ref, ret->attachments.entries[i].network);
+			r = err_advise(e, r, ": ", "give the full ID");
+		}
 
 	return r;
 }

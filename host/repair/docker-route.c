@@ -8,6 +8,7 @@
 #include "host/base/progress-and-warnings.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -47,6 +48,7 @@ void docker_route_warn_if_missing(const struct host_conf *host_conf, const char 
 	AUTO(cache_clear) struct cache all = { 0 };
 	const json_t *row;
 	size_t i;
+	struct err warning;
 
 	json_array_foreach(repaired, i, row)
 		if (*json_text(row, "engineID"))
@@ -62,8 +64,13 @@ void docker_route_warn_if_missing(const struct host_conf *host_conf, const char 
 		if (!json_object_get(unchecked, id) || !check_lacks_default_route(&store, entry))
 			continue;
 		json_object_del(unchecked, id);
-		notice_warn("container %s has no default route, and heddle cannot restore one that "
-			    "Docker has set: run `docker restart %s`, which interrupts its traffic",
-			    name, name);
+		(void)err_msg(&warning, EINVAL,
+			      "container %s has no default route, and heddle cannot restore one "
+			      "that Docker has set",
+			      name);
+		(void)err_advise_interrupting(
+			&warning, 0, INTERRUPTION_STATED, ": ",
+			"run `docker restart %s`, which interrupts its traffic", name);
+		notice_warn_error(&warning);
 	}
 }

@@ -101,10 +101,10 @@ static void run_forward_guard(pid_t parent)
 	else
 		r = transit_filter_open(&guard, &e);
 	if (r < 0)
-		notice_warn("%s", e.msg);
+		notice_warn_error(&e);
 	while (r == 0 && getppid() == parent) {
 		if (transit_filter_sync(guard, &e) < 0 && strcmp(last_warning, e.msg) != 0) {
-			notice_warn("%s", e.msg);
+			notice_warn_error(&e);
 			memcpy(last_warning, e.msg, sizeof(last_warning));
 		}
 		(void)poll(NULL, 0, TRANSIT_FILTER_SYNC_MS);
@@ -118,7 +118,7 @@ void forward_guard_start_process(const struct host_conf *host_conf)
 	pid_t pid;
 
 	if (forward_guard_save_policy(host_conf, &e) < 0)
-		notice_warn("%s", e.msg);
+		notice_warn_error(&e);
 	if (!forward_guard_is_wanted(host_conf))
 		return;
 	/*

@@ -669,8 +669,10 @@ static int reconcile_one_network(const struct host_conf *host_conf, struct store
 
 	if (report->mode != REPAIR_DRY_RUN)
 		lock = lock_acquire(lock_name, LOCK_MS);
-	if (lock == -ETIMEDOUT)
-		return err_msg(e, EAGAIN, "another process is still repairing it: try again");
+	if (lock == -ETIMEDOUT) {
+		r = err_msg(e, EAGAIN, "another process is still repairing it");
+		return err_advise(e, r, ": ", "try again");
+	}
 	r = open_network_run(&run, networks, name, e);
 	if (r < 0 || !has_conflist_file(run.net))
 		return r;

@@ -200,10 +200,11 @@ static void finish_repair_job(struct watcher *w, struct work_item *item, const j
 		notice_warn("%s", error);
 	row = json_array_get(repaired, 0);
 	if (log_events.is_now_rate_limited)
-		notice_warn("%s %s of %s needs the same repair again and again, so its repairs are "
-			    "delayed by up to %d s: find the program that undoes them",
-			    json_text(row, "container"), json_text(row, "interface"),
-			    json_text(row, "network"), WORK_HOLD_LAST_MS / 1000);
+		notice_advise(xasprintf("%s %s of %s needs the same repair again and again, so its "
+					"repairs are delayed by up to %d s",
+					json_text(row, "container"), json_text(row, "interface"),
+					json_text(row, "network"), WORK_HOLD_LAST_MS / 1000),
+			      ": ", "find the program that undoes them");
 	/* A container that has not followed its network's new file is retried by itself. */
 	if (strncmp(item->key, KEY_NETWORK, strlen(KEY_NETWORK)) == 0)
 		json_array_foreach(failed, i, row)
@@ -448,7 +449,7 @@ static void enqueue_drifted_containers(struct watcher *w)
 
 	if (cache_load_attachments(w->host_conf, NULL, NULL, &all, &e) < 0) {
 		if (!w->cache_failed)
-			notice_warn("%s", e.msg);
+			notice_warn_error(&e);
 		w->cache_failed = true;
 		w->enqueue_due_ms = now + WORK_RETRY_FIRST_MS;
 		netns_path_close_all();

@@ -13,6 +13,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
+#include "lib/base/memory.h"
 #include "lib/network/conflist-metadata.h"
 #include "lib/network/validate.h"
 
@@ -93,8 +94,8 @@ json_t *update_wait_for_nodes(const struct host_conf *host_conf, const char *nam
 			      NETD_REQUEST_MS, &response, &e);
 	notice_wait_end();
 	if (r < 0)
-		notice_warn("cannot tell which nodes have the new settings: %s; see heddle doctor",
-			    e.msg);
+		notice_advise(xasprintf("cannot tell which nodes have the new settings: %s", e.msg),
+			      "; ", "see heddle doctor");
 	json_array_foreach(json_object_get(response, "pending"), i, node) {
 		/* The command itself reports this host's containers. */
 		if (json_is_true(json_object_get(node, "self")))

@@ -23,6 +23,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
+#include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/interface/vlan-parent.h"
 #include "lib/kernel/host-settings.h"
@@ -60,11 +61,15 @@ static int list_links(struct link_list *ret, struct err *e)
 static int foreign_mtu_error(const struct network *net, uint32_t mtu, const char *role,
 			     const struct link *link, struct err *e)
 {
-	return err_msg(
-		e, ERANGE,
-		"cannot set the MTU of network %s to %u: its %s %s has the MTU %u, and heddle "
-		"does not own that interface; change it first with `ip link set %s mtu %u`",
-		net->name, mtu, role, link->name, link->mtu, link->name, mtu);
+	int r;
+
+	r = err_msg(e, ERANGE,
+		    "cannot set the MTU of network %s to %u: its %s %s has the MTU %u, and heddle "
+		    "does not own that interface",
+		    net->name, mtu, role, link->name, link->mtu);
+
+	return err_advise(e, r, "; ", "change it first with `ip link set %s mtu %u`", link->name,
+			  mtu);
 }
 
 /*
@@ -207,10 +212,11 @@ static void warn_about_stricter_networks(const struct host_conf *host_conf, cons
 		    live_settings_share_firewall(old->conflist, other->conflist) &&
 		    cache_has_network_entries(host_conf, other->name, NULL) > 0 &&
 		    !foreign_bridge_is_lan(old))
-			notice_warn("network %s stays %s while network %s has containers on its "
-				    "bridge %s; change %s too",
-				    old->name, stays_internal ? "internal" : "isolated",
-				    other->name, old->bridge_or_parent, other->conflist_path);
+			notice_advise(xasprintf("network %s stays %s while network %s has "
+						"containers on its bridge %s",
+						old->name, stays_internal ? "internal" : "isolated",
+						other->name, old->bridge_or_parent),
+				      "; ", "change %s too", other->conflist_path);
 	}
 }
 
@@ -231,14 +237,16 @@ static int check_gwbridge_unused(const struct host_conf *host_conf, const struct
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < c.count; i++)
-		if (attachment_has_gwbridge_port(&c.entries[i], &all))
-			return err_msg(e, EBUSY,
-				       "cannot restrict network %s: container %s would still get "
-				       "out through " DOCKER_GWBRIDGE
-				       ", or be reached there; it uses "
-				       "that bridge for a port on [::1] or for one of Docker's "
-				       "networks; stop the container first",
-				       net->name, container_name(&c.entries[i]));
+		if (attachment_has_gwbridge_port(&c.entries[i], &all)) {
+			r = err_msg(e, EBUSY,
+				    "cannot restrict network %s: container %s would still get out "
+				    "through " DOCKER_GWBRIDGE
+				    ", or be reached there; it uses that bridge for a port on "
+				    "[::1] or for one of Docker's networks",
+				    net->name, container_name(&c.entries[i]));
+			return err_advise_interrupting(e, r, STOPS_CONTAINER, "; ",
+						       "stop the container first");
+		}
 
 	return 0;
 }
@@ -258,21 +266,26 @@ static int check_entry_replaceable(struct references *refs, const struct network
 				   const json_t *docker_network, struct err *e)
 {
 	struct err why = { 0 };
+	int r;
 
-	if (!json_object_get(json_object_get(docker_network, "Labels"), DOCKER_MIRROR_LABEL))
-		return err_msg(
-			e, EBUSY,
-			"cannot open network %s: Docker's network %s was created as internal, "
-			"so Docker would give its containers no DNS, route or ports; remove "
-			"it, and create it again without that setting",
-			net->name, json_text(docker_network, "Name"));
-	if (references_check_docker_network(refs, docker_network, &why) < 0)
-		return err_msg(
-			e, EBUSY,
-			"cannot open network %s: Docker lists it as internal, and that entry "
-			"cannot be replaced because %s; remove or disconnect Docker's "
-			"containers on it first",
-			net->name, why.msg);
+	if (!json_object_get(json_object_get(docker_network, "Labels"), DOCKER_MIRROR_LABEL)) {
+		r = err_msg(e, EBUSY,
+			    "cannot open network %s: Docker's network %s was created as internal, "
+			    "so Docker would give its containers no DNS, route or ports",
+			    net->name, json_text(docker_network, "Name"));
+		return err_advise_interrupting(
+			e, r, RECREATES_NETWORK, "; ",
+			"remove it, and create it again without that setting");
+	}
+	if (references_check_docker_network(refs, docker_network, &why) < 0) {
+		r = err_msg(e, EBUSY,
+			    "cannot open network %s: Docker lists it as internal, and that entry "
+			    "cannot be replaced because %s",
+			    net->name, why.msg);
+		return err_advise_interrupting(
+			e, r, DISCONNECTS_CONTAINER, "; ",
+			"remove or disconnect Docker's containers on it first");
+	}
 
 	return 0;
 }
@@ -296,12 +309,13 @@ int update_check_docker(const struct host_conf *host_conf, const struct store *s
 			    old->name);
 		return 0;
 	}
-	if (reply == ENGINE_SILENT)
-		return err_msg(
-			e, EAGAIN,
-			"cannot open network %s: Docker does not answer, so its entry cannot "
-			"be checked; try again",
-			old->name);
+	if (reply == ENGINE_SILENT) {
+		r = err_msg(e, EAGAIN,
+			    "cannot open network %s: Docker does not answer, so its entry cannot "
+			    "be checked",
+			    old->name);
+		return err_advise(e, r, "; ", "try again");
+	}
 	json_array_foreach(docker_networks, i, docker_network) {
 		AUTO_FREE char *name =
 			docker_ids_resolve_nowait(host_conf, json_text(docker_network, "Id"));

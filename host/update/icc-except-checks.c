@@ -36,6 +36,7 @@ static int check_docker_pools(const struct network *net, const json_t *entry, st
 	const json_t *ipam = json_object_get(entry, "IPAM"), *pool;
 	const struct driver_options o = driver_options_get(net);
 	size_t i;
+	int r;
 
 	if (strstr(json_text(ipam, "Driver"), "heddle"))
 		return 0;
@@ -45,13 +46,17 @@ static int check_docker_pools(const struct network *net, const json_t *entry, st
 		struct ip_net range;
 
 		if (ip_net_parse(text, &range) == 0 &&
-		    ip_net_contains(&range, &o.icc_except[range.addr.family == AF_INET6]))
-			return err_msg(e, EINVAL,
-				       "network %s cannot have this icc-except: Docker assigns the "
-				       "addresses of %s to any container, and cannot change that "
-				       "range; create Docker's network %s again, with an "
-				       "--ip-range that leaves the address out",
-				       net->name, text, json_text(entry, "Name"));
+		    ip_net_contains(&range, &o.icc_except[range.addr.family == AF_INET6])) {
+			r = err_msg(
+				e, EINVAL,
+				"network %s cannot have this icc-except: Docker assigns the "
+				"addresses of %s to any container, and cannot change that range",
+				net->name, text);
+			return err_advise_interrupting(e, r, RECREATES_NETWORK, "; ",
+						       "create Docker's network %s again, with an "
+						       "--ip-range that leaves the address out",
+						       json_text(entry, "Name"));
+		}
 	}
 
 	return 0;
@@ -71,12 +76,13 @@ int icc_except_check_docker(const struct host_conf *host_conf, const struct netw
 	    !docker_ids_has_network(host_conf, old->name))
 		return 0;
 	reply = engine_list_networks(ENGINE_DOCKER, &entries);
-	if (reply == ENGINE_ABSENT || reply == ENGINE_SILENT)
-		return err_msg(
-			e, EAGAIN,
-			"cannot set icc-except for network %s: Docker does not answer, so the "
-			"range of its automatic addresses is unknown; start Docker, and try again",
-			old->name);
+	if (reply == ENGINE_ABSENT || reply == ENGINE_SILENT) {
+		r = err_msg(e, EAGAIN,
+			    "cannot set icc-except for network %s: Docker does not answer, so the "
+			    "range of its automatic addresses is unknown",
+			    old->name);
+		return err_advise(e, r, "; ", "start Docker, and try again");
+	}
 	json_array_foreach(entries, i, entry) {
 		AUTO_FREE char *name = docker_ids_resolve_nowait(host_conf, json_text(entry, "Id"));
 

@@ -153,11 +153,10 @@ int users_acl_load(const char *path, char **ret, struct err *e)
 	}
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return err_sys(e, errno, "open %s", path);
-	if (!S_ISREG(st.st_mode) || st.st_uid != 0 || (st.st_mode & (S_IWGRP | S_IWOTH)))
-		return err_msg(e, EPERM,
-			       "%s must be a regular file that only root can write: chown root %s; "
-			       "chmod 644 %s",
-			       path, path, path);
+	if (!S_ISREG(st.st_mode) || st.st_uid != 0 || (st.st_mode & (S_IWGRP | S_IWOTH))) {
+		r = err_msg(e, EPERM, "%s must be a regular file that only root can write", path);
+		return err_advise(e, r, ": ", "chown root %s; chmod 644 %s", path, path);
+	}
 	r = file_read(fd, FILE_SIZE, &text, &len);
 	if (r < 0)
 		return err_sys(e, -r, "read %s", path);

@@ -178,14 +178,16 @@ static int check_container_name_unique(const struct why *w, const struct invento
 {
 	const struct inventory_container *other;
 	size_t cursor = 0;
+	int r;
 
 	while (strcmp(c->name, w->client_arg) != 0 &&
 	       (other = inventory_next_container(w, &cursor)))
 		if (other->is_running && strcmp(other->compose_project, c->compose_project) != 0 &&
-		    inventory_container_has_name(other, w->client_arg))
-			return err_msg(e, ENOTUNIQ,
-				       "%s can mean %s or %s: give the container's name",
-				       w->client_arg, c->name, other->name);
+		    inventory_container_has_name(other, w->client_arg)) {
+			r = err_msg(e, ENOTUNIQ, "%s can mean %s or %s", w->client_arg, c->name,
+				    other->name);
+			return err_advise(e, r, ": ", "give the container's name");
+		}
 
 	return 0;
 }

@@ -130,17 +130,19 @@ static int open_client_container_netns(struct why *w, struct err *e)
 	}
 	inventory_add_remote_containers(w);
 	remote = inventory_find_container(w, w->client_arg, NULL);
-	if (remote && *remote->remote_node)
-		return err_msg(e, ENOENT, "%s is on node %s: run this command there", w->client_arg,
-			       remote->remote_node);
+	if (remote && *remote->remote_node) {
+		r = err_msg(e, ENOENT, "%s is on node %s", w->client_arg, remote->remote_node);
+		return err_advise(e, r, ": ", "run this command there");
+	}
 	similar = inventory_find_similar_name(w, w->client_arg);
-	if (similar && strcmp(similar, w->client_arg) != 0)
-		r = err_msg(e, ENOENT, "No such container: %s; did you mean %s?", w->client_arg,
-			    similar);
-	else
+	if (similar && strcmp(similar, w->client_arg) != 0) {
+		r = err_msg(e, ENOENT, "No such container: %s", w->client_arg);
+		r = err_advise(e, r, "; ", "did you mean %s?", similar);
+	} else {
 		r = err_msg(e, ENOENT,
 			    "No such container: %s (there are also \"host\" and \"outside\")",
 			    w->client_arg);
+	}
 	engine_add_silence_details(e);
 
 	return r;

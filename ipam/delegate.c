@@ -91,12 +91,12 @@ static int find_ipam_delegate(const struct cni_request *rq, struct ipam *ret, st
 	if (!*ret->type || strchr(ret->type, '/'))
 		return jn_error(&type, e, "\"%.64s\" is not the name of a file in CNI_PATH",
 				ret->type);
-	if (exec_find_plugin(rq->cni_path, ret->type, path) < 0)
-		return err_cni(
-			e, CNI_E_CONFIG,
-			"ipam.type: there is no plugin \"%.64s\" in CNI_PATH, which is \"%s\"; "
-			"install it there",
-			ret->type, rq->cni_path);
+	if (exec_find_plugin(rq->cni_path, ret->type, path) < 0) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "ipam.type: there is no plugin \"%.64s\" in CNI_PATH, which is \"%s\"",
+			    ret->type, rq->cni_path);
+		return err_advise(e, r, "; ", "install it there");
+	}
 	ret->path = path;
 	ret->builtin = find_builtin_ipam(ret->type, path);
 

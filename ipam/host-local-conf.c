@@ -81,8 +81,10 @@ int host_local_read_ranges(const struct jnode *ipam, struct host_local_conf *con
 		r = parse_range_sets(ipam, true, conf, e);
 	if (r == 0 && jn_get(ipam, "ranges", &n))
 		r = parse_range_sets(&n, false, conf, e);
-	if (r == 0 && conf->n_sets == 0)
-		r = jn_error(ipam, e, "no address range is configured; set subnet or ranges");
+	if (r == 0 && conf->n_sets == 0) {
+		r = jn_error(ipam, e, "no address range is configured");
+		r = err_advise(e, r, "; ", "set subnet or ranges");
+	}
 
 	return r;
 }

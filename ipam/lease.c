@@ -190,11 +190,12 @@ static int lease_lock_dir(struct lease_store *s, int wait_ms, struct err *e)
 		if (s->lock_fd < 0)
 			return err_sys(e, errno, "open %s/lock", s->path);
 		r = file_lock(s->lock_fd, wait_ms);
-		if (r == -ETIMEDOUT)
-			return err_cni(e, CNI_E_AGAIN,
-				       "%s/lock: another process has held the lock for %d ms; try "
-				       "again later",
-				       s->path, wait_ms);
+		if (r == -ETIMEDOUT) {
+			r = err_cni(e, CNI_E_AGAIN,
+				    "%s/lock: another process has held the lock for %d ms", s->path,
+				    wait_ms);
+			return err_advise(e, r, "; ", "try again later");
+		}
 		if (r < 0)
 			return err_sys(e, -r, "lock %s/lock", s->path);
 	} while (!revalidate_lock_file(s->lock_fd));

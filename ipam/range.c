@@ -68,6 +68,7 @@ int range_set_check_requested_ip(const struct range_set *set, const struct ip_ad
 	const struct range *range = range_set_find_by_ip(set, ip);
 	char text[IP_STRLEN], subnet[IP_NET_STRLEN];
 	const char *what;
+	int r;
 
 	assert(range);
 	if (ip_net_is_network(&range->subnet, ip))
@@ -81,9 +82,10 @@ int range_set_check_requested_ip(const struct range_set *set, const struct ip_ad
 	else
 		return 0;
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "requested address %s is %s in subnet %s; ask for another one",
-		       ip_str(ip, text), what, ip_net_str(&range->subnet, subnet));
+	r = err_cni(e, CNI_E_CONFIG, "requested address %s is %s in subnet %s", ip_str(ip, text),
+		    what, ip_net_str(&range->subnet, subnet));
+
+	return err_advise(e, r, "; ", "ask for another one");
 }
 
 static const struct range *range_find_dynamic(const struct range_set *set, const struct ip_addr *ip)
@@ -498,12 +500,12 @@ static int add_range_to_set(struct range_set *set, struct range_capacity *capaci
 
 	if (r < 0)
 		return r;
-	if (set->n_ranges > 0 && range_set_family(set) != range.subnet.addr.family)
-		return jn_error(&subnet, e,
-				"%s is in a range set whose first range is %s; put each address "
-				"family in a separate set",
-				ip_net_str(&range.subnet, text),
-				ip_family_name(range_set_family(set)));
+	if (set->n_ranges > 0 && range_set_family(set) != range.subnet.addr.family) {
+		r = jn_error(&subnet, e, "%s is in a range set whose first range is %s",
+			     ip_net_str(&range.subnet, text),
+			     ip_family_name(range_set_family(set)));
+		return err_advise(e, r, "; ", "put each address family in a separate set");
+	}
 	set->ranges = array_grow(set->ranges, set->n_ranges, &capacity->ranges, sizeof(range));
 	set->ranges[set->n_ranges++] = range;
 	add_reserved_address(set, capacity, &range.gateway);

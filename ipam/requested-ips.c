@@ -114,13 +114,17 @@ int requested_ips_from_runtime(const struct cni_request *rq, bool need_len, stru
 int requested_ips_check_cni_version(const struct cni_request *rq, size_t n_ipv4, size_t n_ipv6,
 				    struct err *e)
 {
+	int r;
+
 	if ((n_ipv4 < 2 && n_ipv6 < 2) || rq->version >= CNI_0_3_0)
 		return 0;
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "cniVersion %s allows only one address per family, but there are %zu IPv4 "
-		       "and %zu IPv6; use 0.3.0 or later",
-		       cni_version_str(rq->version), n_ipv4, n_ipv6);
+	r = err_cni(e, CNI_E_CONFIG,
+		    "cniVersion %s allows only one address per family, but there are %zu IPv4 and "
+		    "%zu IPv6",
+		    cni_version_str(rq->version), n_ipv4, n_ipv6);
+
+	return err_advise(e, r, "; ", "use 0.3.0 or later");
 }
 
 int ipam_read_routes(const struct cni_request *rq, struct cni_result *res, struct err *e)

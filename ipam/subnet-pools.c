@@ -176,13 +176,15 @@ static bool pick_free_subnet(const struct pools *p, uint8_t family, uint8_t len,
 int subnet_pools_pick(const struct pools *p, uint8_t family, uint8_t len, struct ip_net *ret,
 		      struct err *e)
 {
+	int r;
+
 	if (pick_free_subnet(p, family, len, POOLS_ANY, ret) ||
 	    pick_free_subnet(p, family, len, POOLS_ON_LINK, ret))
 		return 0;
 
-	return err_msg(e, ENOSPC,
-		       "all predefined address pools have been fully subnetted: "
-		       "choose a subnet with --subnet");
+	r = err_msg(e, ENOSPC, "all predefined address pools have been fully subnetted");
+
+	return err_advise(e, r, ": ", "choose a subnet with --subnet");
 }
 
 const struct pools_use *subnet_pools_find_host_overlap(const struct pools *p,
@@ -249,8 +251,10 @@ static int read_pools_file(struct pools *p, struct err *e)
 		return 0;
 	if (r < 0)
 		return err_sys(e, -r, "read %s", POOLS_FILE);
-	if (text_normalize(&text, &len) < 0)
-		return err_msg(e, EINVAL, "%s is malformed UTF-16: save it as UTF-8", POOLS_FILE);
+	if (text_normalize(&text, &len) < 0) {
+		r = err_msg(e, EINVAL, "%s is malformed UTF-16", POOLS_FILE);
+		return err_advise(e, r, ": ", "save it as UTF-8");
+	}
 
 	return subnet_pools_parse(p, text, POOLS_FILE, e);
 }

@@ -52,6 +52,7 @@ int condition_check_network_joined(const json_t *status, const json_t *network,
 	const json_t *troubles = json_object_get(json_object_get(status, "networks"), "troubles");
 	const json_t *trouble;
 	size_t i;
+	int r;
 
 	if (strcmp(json_text(network, "state"), "served") == 0)
 		return 0;
@@ -60,11 +61,11 @@ int condition_check_network_joined(const json_t *status, const json_t *network,
 			continue;
 		if (kernel_has_wireguard || !is_encrypted(network))
 			return err_msg(e, EAGAIN, "%s", json_text(trouble, "error"));
-		return err_msg(
-			e, EAGAIN,
-			"%s. In Kubernetes, only the kernel's WireGuard works: give this node "
-			"a kernel that has it, or " CONDITION_REINSTALL " without encrypt = all",
-			json_text(trouble, "error"));
+		r = err_msg(e, EAGAIN, "%s. In Kubernetes, only the kernel's WireGuard works",
+			    json_text(trouble, "error"));
+		return err_advise(e, r, ": ",
+				  "give this node a kernel that has it, or " CONDITION_REINSTALL
+				  " without encrypt = all");
 	}
 
 	return 0;
@@ -72,15 +73,21 @@ int condition_check_network_joined(const json_t *status, const json_t *network,
 
 int condition_check_encryption(const json_t *network, const char *namespace, struct err *e)
 {
+	int r;
+
 	if (!json_is_true(json_object_get(network, "refusedByEncryptAll")))
 		return 0;
 
-	return err_msg(e, EINVAL,
-		       "network " PODS_NETWORK " is not encrypted, so this node takes no new pods "
-		       "(encrypt = all in netd.conf): delete that line from the ConfigMap heddle, "
-		       "and run kubectl -n %s rollout restart daemonset/heddle. To encrypt the "
-		       "network, " CONDITION_REINSTALL,
-		       namespace);
+	r = err_msg(
+		e, EINVAL,
+		"network " PODS_NETWORK
+		" is not encrypted, so this node takes no new pods (encrypt = all in netd.conf)");
+
+	return err_advise(
+		e, r, ": ",
+		"delete that line from the ConfigMap heddle, and run kubectl -n %s rollout restart "
+		"daemonset/heddle. To encrypt the network, " CONDITION_REINSTALL,
+		namespace);
 }
 
 /* ---- notes that do not affect readiness ------------------------------------ */
@@ -138,14 +145,17 @@ int condition_check_pod_cidr(const json_t *network, const char *cidrs, const cha
 {
 	const json_t *subnets = json_object_get(network, "subnets");
 	AUTO_FREE char *actual = join_strings(subnets, "subnet", ",");
+	int r;
 
 	if (!*cidrs || !*actual || has_exactly_subnets(subnets, cidrs))
 		return 0;
 
-	return err_msg(e, EINVAL,
-		       "the pod CIDR %s of the ConfigMap %s is ignored, because the pods' network "
-		       "was created with %s: to change it, " CONDITION_REINSTALL,
-		       cidrs, source, actual);
+	r = err_msg(e, EINVAL,
+		    "the pod CIDR %s of the ConfigMap %s is ignored, because the pods' network was "
+		    "created with %s",
+		    cidrs, source, actual);
+
+	return err_advise(e, r, ": ", "to change it, " CONDITION_REINSTALL);
 }
 
 char *condition_format_node_addresses(const json_t *network)

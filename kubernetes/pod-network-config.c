@@ -66,11 +66,13 @@ int pod_network_build_create_params(const char *cidrs, json_t **ret, struct err 
 		r = add_pod_subnet(cidr, subnets, has_family, e);
 	if (r < 0)
 		return r;
-	if (json_array_size(subnets) == 0)
-		return err_msg(e, EINVAL,
-			       "pod-cidr is not set, and kube-system has no kubeadm-config with a "
-			       "podSubnet: set pod-cidr in the ConfigMap heddle to the cluster's "
-			       "pod CIDR");
+	if (json_array_size(subnets) == 0) {
+		r = err_msg(e, EINVAL,
+			    "pod-cidr is not set, and kube-system has no kubeadm-config with a "
+			    "podSubnet");
+		return err_advise(e, r, ": ",
+				  "set pod-cidr in the ConfigMap heddle to the cluster's pod CIDR");
+	}
 	/* Name resolution is left to the cluster's DNS. */
 	*ret = json_pack("{s:s, s:s, s:s, s:O, s:b, s:b, s:b}", "name", PODS_NETWORK, "driver",
 			 "overlay", "scope", "swarm", "subnets", subnets, "ipv4", has_family[0],

@@ -206,12 +206,13 @@ static int add_pod_route(struct nl *nl, const struct pod_route *entry, struct er
 	r = nl_commit(nl, e);
 	if (r == -EEXIST)
 		return 0;
-	if (r == -ENETUNREACH || r == -EHOSTUNREACH || r == -EINVAL)
-		return err_msg(
-			e, ENETUNREACH,
-			"no route to the pods %s: their node %s is not on a network directly "
-			"connected to this node; set network to overlay in the ConfigMap heddle",
-			ip_net_str(&entry->pod_cidr, pods), ip_str(&entry->next_hop, node));
+	if (r == -ENETUNREACH || r == -EHOSTUNREACH || r == -EINVAL) {
+		r = err_msg(e, ENETUNREACH,
+			    "no route to the pods %s: their node %s is not on a network directly "
+			    "connected to this node",
+			    ip_net_str(&entry->pod_cidr, pods), ip_str(&entry->next_hop, node));
+		return err_advise(e, r, "; ", "set network to overlay in the ConfigMap heddle");
+	}
 
 	return r;
 }

@@ -26,28 +26,28 @@ static int add_server(struct dns_servers *servers, const char *text, struct err 
 {
 	struct text_position bad_char;
 	struct ip_addr ip;
+	int r;
 
 	if (text_find_invalid_char(text, strlen(text), &bad_char))
 		return err_cni(e, CNI_E_CONFIG, "DNS server \"%.64s\" contains %s", text,
 			       bad_char.char_name);
-	if (text[strcspn(text, "\r\n")])
-		return err_cni(e, CNI_E_CONFIG,
-			       "DNS server \"%.64s\" contains a line break: put only commas "
-			       "between servers",
-			       text);
+	if (text[strcspn(text, "\r\n")]) {
+		r = err_cni(e, CNI_E_CONFIG, "DNS server \"%.64s\" contains a line break", text);
+		return err_advise(e, r, ": ", "put only commas between servers");
+	}
 	if (ip_parse(text, &ip) < 0)
 		return err_cni(e, CNI_E_CONFIG, "DNS server \"%.64s\" is not an IP address", text);
-	if (is_own_server(&ip))
-		return err_cni(e, CNI_E_CONFIG,
-			       "DNS server %s is heddle's own, which containers use anyway: leave "
-			       "it out",
-			       text);
+	if (is_own_server(&ip)) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "DNS server %s is heddle's own, which containers use anyway", text);
+		return err_advise(e, r, ": ", "leave it out");
+	}
 	if (ip_is_unspecified(&ip) || ip_is_multicast(&ip) ||
-	    (ip.family == AF_INET6 && ip_is_link_local(&ip)))
-		return err_cni(e, CNI_E_CONFIG,
-			       "DNS server %s cannot be queried: give a unicast address that needs "
-			       "no interface name",
-			       text);
+	    (ip.family == AF_INET6 && ip_is_link_local(&ip))) {
+		r = err_cni(e, CNI_E_CONFIG, "DNS server %s cannot be queried", text);
+		return err_advise(e, r, ": ",
+				  "give a unicast address that needs no interface name");
+	}
 	for (size_t i = 0; i < servers->count; i++)
 		if (ip_equal(&servers->list[i], &ip))
 			return 0;
@@ -81,8 +81,10 @@ int dns_servers_add_json(const struct jnode *array, void *servers, struct err *e
 		const char *text;
 
 		r = jn_str(&item, &text, e);
-		if (r == 0 && add_server(servers, text, &why) < 0)
+		if (r == 0 && add_server(servers, text, &why) < 0) {
 			r = jn_error(&item, e, "%s", why.msg);
+			r = err_inherit(e, r, &why);
+		}
 	}
 
 	return r;

@@ -53,9 +53,10 @@ static int find_helper_executable(const struct helper *h, char ret[PATH_MAX], st
 	if (r < 0)
 		return r;
 
-	if (access(ret, X_OK) != 0)
-		return err_msg(e, ENOENT, "%s is missing: install it in the CNI plugin directory",
-			       ret);
+	if (access(ret, X_OK) != 0) {
+		r = err_msg(e, ENOENT, "%s is missing", ret);
+		return err_advise(e, r, ": ", "install it in the CNI plugin directory");
+	}
 	return 0;
 }
 
@@ -348,6 +349,7 @@ int helper_fork_daemon(int *start_report_fd, struct err *e)
 	char failure[512] = "";
 	int ends[2];
 	pid_t child;
+	int r;
 
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
 		return err_sys(e, errno, "start a child");
@@ -362,8 +364,10 @@ int helper_fork_daemon(int *start_report_fd, struct err *e)
 		return 1;
 	}
 	close(MOVE_FD(child_end));
-	if (read(parent_end, failure, sizeof(failure) - 1) <= 0)
-		return err_msg(e, ECHILD, "the daemon ended during its start: see the system log");
+	if (read(parent_end, failure, sizeof(failure) - 1) <= 0) {
+		r = err_msg(e, ECHILD, "the daemon ended during its start");
+		return err_advise(e, r, ": ", "see the system log");
+	}
 
 	if (*failure)
 		return err_msg(e, ECHILD, "%s", failure);

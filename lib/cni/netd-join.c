@@ -52,6 +52,7 @@ int netd_join_read_token(char *arg, char ret[NETD_JOIN_TOKEN_SIZE], struct err *
 	AUTO_FREE char *text = xmalloc(TOKEN_INPUT_SIZE);
 	const char *token;
 	size_t len;
+	int r;
 
 	if (in_file)
 		source = arg;
@@ -69,8 +70,10 @@ int netd_join_read_token(char *arg, char ret[NETD_JOIN_TOKEN_SIZE], struct err *
 		if (len == 0)
 			return err_msg(e, EINVAL, "join: there is no token in %s", source);
 	}
-	if (text_normalize(&text, &len) < 0)
-		return err_msg(e, EINVAL, "join: %s is malformed UTF-16: save it as UTF-8", source);
+	if (text_normalize(&text, &len) < 0) {
+		r = err_msg(e, EINVAL, "join: %s is malformed UTF-16", source);
+		return err_advise(e, r, ": ", "save it as UTF-8");
+	}
 	token = text + strspn(text, WHITE_SPACE);
 	snprintf(ret, NETD_JOIN_TOKEN_SIZE, "%.*s",
 		 (int)strcspn(token, is_argument ? "" : WHITE_SPACE), token);
@@ -158,8 +161,10 @@ int netd_join_cluster(const char *netd_socket_path, const char *token, json_t *a
 	AUTO(netd_closep) struct netd *netd = NULL;
 	int r;
 
-	if (!params)
-		return err_msg(e, EINVAL, "join: the token is not UTF-8: copy it again");
+	if (!params) {
+		r = err_msg(e, EINVAL, "join: the token is not UTF-8");
+		return err_advise(e, r, ": ", "copy it again");
+	}
 	if (name && json_object_set_new(params, "name", json_string(name)) < 0)
 		return err_msg(e, EINVAL, "join: the name is not UTF-8");
 	r = netd_connect(netd_socket_path, &netd, e);

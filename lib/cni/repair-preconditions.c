@@ -77,12 +77,12 @@ int repair_check_preconditions(const struct cni_request *rq, bool may_write_reco
 		return err_msg(e, ESTALE, "container %s is not repaired: %s", rq->container_id,
 			       l.reason);
 	r = has_foreign_interface(rq, is_recorded && !record.is_by_chained_plugin, e);
-	if (r > 0)
-		return err_msg(
-			e, EEXIST,
-			"%s in container %s is not the interface of this attachment: remove or "
-			"rename it, or restart the container",
-			rq->ifname, rq->container_id);
+	if (r > 0) {
+		r = err_msg(e, EEXIST, "%s in container %s is not the interface of this attachment",
+			    rq->ifname, rq->container_id);
+		return err_advise_interrupting(e, r, STOPS_CONTAINER, ": ",
+					       "remove or rename it, or restart the container");
+	}
 	if (r == 0 && may_write_record && !record.netns_identity.inode && l.has_tagged_interface &&
 	    l.netns_state == LIVENESS_NETNS_SAME)
 		attach_record_write(rq, rq->prev_result);

@@ -104,11 +104,10 @@ int cni_args_parse(const char *text, struct cni_args *ret, struct err *e)
 			r = err_cni(e, CNI_E_ENV,
 				    "CNI_ARGS: IgnoreUnknown: \"%.64s\" is not 1 or 0", value);
 	}
-	if (r == 0 && unknown && !ignore)
-		r = err_cni(e, CNI_E_ENV,
-			    "CNI_ARGS: key \"%.64s\" is not known; use IP, MAC or GATEWAY, or add "
-			    "IgnoreUnknown=1",
-			    unknown);
+	if (r == 0 && unknown && !ignore) {
+		r = err_cni(e, CNI_E_ENV, "CNI_ARGS: key \"%.64s\" is not known", unknown);
+		r = err_advise(e, r, "; ", "use IP, MAC or GATEWAY, or add IgnoreUnknown=1");
+	}
 	if (r < 0)
 		cni_args_clear(&a);
 	else

@@ -564,12 +564,13 @@ int cni_result_to_json(const struct cni_result *res, enum cni_version version, j
 {
 	const char *invalid = NULL;
 	json_t *obj, *dns;
+	int r;
 
-	if (version < CNI_0_3_0 && res->n_ips == 0)
-		return err_cni(
-			e, CNI_E_CONFIG,
-			"a result of CNI version %s must have an IP address; use 0.3.1 or newer",
-			cni_version_str(version));
+	if (version < CNI_0_3_0 && res->n_ips == 0) {
+		r = err_cni(e, CNI_E_CONFIG, "a result of CNI version %s must have an IP address",
+			    cni_version_str(version));
+		return err_advise(e, r, "; ", "use 0.3.1 or newer");
+	}
 
 	obj = json_pack("{s:s}", "cniVersion", cni_version_str(version));
 	if (version < CNI_0_3_0) {

@@ -22,12 +22,11 @@ static int report_address_conflict(const struct ip_addr *addr, struct err *e, co
 {
 	char text[IP_STRLEN];
 
-	(void)err_cni(e, CNI_E_CONFIG,
-		      "ipam: %s is the address of %s: exclude it from the range (rangeStart, "
-		      "rangeEnd), or request another address",
-		      ip_str(addr, text), holder);
+	(void)err_cni(e, CNI_E_CONFIG, "ipam: %s is the address of %s", ip_str(addr, text), holder);
 
-	return -EADDRINUSE;
+	return err_advise(
+		e, -EADDRINUSE, ": ",
+		"exclude it from the range (rangeStart, rangeEnd), or request another address");
 }
 
 static bool result_has_address(const struct cni_result *res, const struct ip_addr *addr)

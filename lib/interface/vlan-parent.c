@@ -51,11 +51,12 @@ int vlan_create_subinterface(struct nl *nl, const char *name, const struct link 
 		return err_wrap(e, create_result, "make %s for VLAN %d of %s", name, id,
 				trunk->name);
 	r = link_get(nl, name, &link, e);
-	if (r == -ENODEV && create_result < 0)
-		return err_msg(e, -create_result,
-			       "%s: VLAN %d of %s already has an interface with a different name: "
-			       "use that as the parent",
-			       name, id, trunk->name);
+	if (r == -ENODEV && create_result < 0) {
+		r = err_msg(e, -create_result,
+			    "%s: VLAN %d of %s already has an interface with a different name",
+			    name, id, trunk->name);
+		return err_advise(e, r, ": ", "use that as the parent");
+	}
 	if (r < 0)
 		return r;
 	if (create_result == 0)

@@ -315,8 +315,10 @@ static int apply_zone_change(const char *dir, const char *network, const struct 
 	if (!c->entry && access(dir, F_OK) < 0)
 		return 0;
 	lock = lock_acquire(NAMES_DIR_LOCK, WAIT_MS);
-	if (lock == -ETIMEDOUT)
-		return err_cni(e, CNI_E_AGAIN, "another process is changing %s: try again", dir);
+	if (lock == -ETIMEDOUT) {
+		r = err_cni(e, CNI_E_AGAIN, "another process is changing %s", dir);
+		return err_advise(e, r, ": ", "try again");
+	}
 	if (lock < 0)
 		r = lock;
 	else if (c->entry)

@@ -390,13 +390,16 @@ int zone_parse(char *text, const char *name, struct dns_zone *ret, struct err *e
 	struct dns_zone zone = { .name = xstrdup(name) };
 	char *rest = track_zone_allocation(&zone, text);
 	char *first = strsep(&rest, "\n");
+	int r;
 
 	if (!first || strncmp(first, ZONE_MAGIC, strlen(ZONE_MAGIC)) != 0 || !rest) {
 		zone_clear(&zone);
-		return err_msg(e, EINVAL,
-			       "the DNS zone file of %s has an unknown format, perhaps from "
-			       "another release: restart the network's containers",
-			       name);
+		r = err_msg(e, EINVAL,
+			    "the DNS zone file of %s has an unknown format, perhaps from another "
+			    "release",
+			    name);
+		return err_advise_interrupting(e, r, STOPS_CONTAINER, ": ",
+					       "restart the network's containers");
 	}
 	zone.domain = first + strlen(ZONE_MAGIC);
 	if (strcmp(zone.domain, "-") == 0)

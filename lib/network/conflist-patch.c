@@ -192,12 +192,12 @@ int conflist_patch(json_t *doc, const struct network *old, const struct network 
 	json_t *plugin = conflist_find_plugin(doc, old->driver), *old_plugin, *new_plugin;
 	int r;
 
-	if (!plugin)
-		return err_msg(
-			e, EINVAL,
-			"cannot update network %s: its conflist no longer has the plugin %s; "
-			"edit the file instead, and run heddle repair",
-			old->name, old->driver);
+	if (!plugin) {
+		r = err_msg(e, EINVAL,
+			    "cannot update network %s: its conflist no longer has the plugin %s",
+			    old->name, old->driver);
+		return err_advise(e, r, "; ", "edit the file instead, and run heddle repair");
+	}
 	network_copy(old, &from);
 	network_copy(new, &to);
 	r = network_build_conflist(&from, NULL, e);

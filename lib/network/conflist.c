@@ -403,12 +403,12 @@ int network_build_conflist(struct network *net, const char *lease_dir, struct er
 		r = icc_except_validate(net, &o, e);
 		if (r < 0)
 			return r;
-		if (o.dns_servers && !net->has_dns)
-			return err_cni(
-				e, CNI_E_CONFIG,
-				"network %s has no DNS, so it cannot have DNS servers: create it "
-				"without --disable-dns",
-				net->name);
+		if (o.dns_servers && !net->has_dns) {
+			r = err_cni(e, CNI_E_CONFIG,
+				    "network %s has no DNS, so it cannot have DNS servers",
+				    net->name);
+			return err_advise(e, r, ": ", "create it without --disable-dns");
+		}
 		link = o.parent;
 		if (network_is_bridge(net)) {
 			snprintf(name, sizeof(name), "hb-%.12s", net->id);

@@ -344,6 +344,7 @@ int option_parse_block_routed(const struct option_arg *arg, struct err *e)
 	const char *value = arg->pair->value;
 	struct ip_net subnet;
 	bool is_valid;
+	int r;
 
 	strlist_add_csv(&subnets, value);
 	is_valid = subnets.count > 0;
@@ -354,10 +355,11 @@ int option_parse_block_routed(const struct option_arg *arg, struct err *e)
 		return report_invalid_value(
 			arg, e,
 			"must be none, or subnets such as 10.200.0.0/24 with commas between them");
-	if (subnets.count > ROUTED_SUBNETS_MAX)
-		return err_cni(e, CNI_E_CONFIG,
-			       "option %s has more than %d subnets: use wider ones", arg->pair->key,
-			       ROUTED_SUBNETS_MAX);
+	if (subnets.count > ROUTED_SUBNETS_MAX) {
+		r = err_cni(e, CNI_E_CONFIG, "option %s has more than %d subnets", arg->pair->key,
+			    ROUTED_SUBNETS_MAX);
+		return err_advise(e, r, ": ", "use wider ones");
+	}
 	*(const char **)arg->result = value;
 
 	return 0;

@@ -27,16 +27,18 @@ int network_enable_antispoof(struct network *net, struct err *e)
 {
 	json_t *plugins = json_object_get(net->conflist, "plugins"), *first, *firewall;
 	const char *type;
+	int r;
 
 	first = json_array_get(plugins, 0);
 	type = json_string_value(json_object_get(first, "type"));
 	if (net->origin != NETWORK_OURS || !type || !supports_antispoof(net, type) ||
-	    json_array_size(plugins) != 1 || net->n_subnets == 0)
-		return err_msg(
-			e, EOPNOTSUPP,
-			"network %s does not support rootless containers: use heddle network "
-			"create to add a bridge, overlay or macvlan network with a subnet",
-			net->name);
+	    json_array_size(plugins) != 1 || net->n_subnets == 0) {
+		r = err_msg(e, EOPNOTSUPP, "network %s does not support rootless containers",
+			    net->name);
+		return err_advise(e, r, ": ",
+				  "use heddle network create to add a bridge, overlay or macvlan "
+				  "network with a subnet");
+	}
 	if (strcmp(type, "macvlan") == 0) {
 		json_object_set_new(first, "pinned", json_true());
 		return 0;

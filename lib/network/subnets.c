@@ -24,15 +24,18 @@ static int choose_subnet_gateway(struct network_subnet *s, struct err *e)
 								      : &s->subnet;
 	struct ip_addr ip = ip_net_first(pool);
 	char text[IP_NET_STRLEN];
+	int r;
 
 	if (ip_is_set(&s->gateway))
 		return 0;
 	while (is_address_reserved(s, &ip))
-		if (!ip_next(&ip) || !ip_net_contains(pool, &ip))
-			return err_msg(e, ENOSPC,
-				       "no available addresses on this pool: %s has no free "
-				       "address for the gateway; choose one with --gateway",
-				       ip_net_str(pool, text));
+		if (!ip_next(&ip) || !ip_net_contains(pool, &ip)) {
+			r = err_msg(e, ENOSPC,
+				    "no available addresses on this pool: %s has no free address "
+				    "for the gateway",
+				    ip_net_str(pool, text));
+			return err_advise(e, r, "; ", "choose one with --gateway");
+		}
 	s->gateway = ip;
 
 	return 0;

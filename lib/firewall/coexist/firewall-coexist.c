@@ -378,13 +378,14 @@ static int insert_and_verify_mark_rule(const struct coexist *c, const struct coe
 		 view->wanted_chain);
 	(void)rewrite_mark_rule(c, &inserted, false, NULL);
 
-	return err_cni(
-		e, CNI_E_INTERNAL,
-		"the iptables program does not write to nftables table %s filter, whose chain %s "
-		"drops packets by default: choose the nft variant of iptables "
-		"(`update-alternatives "
-		"--config iptables`), or remove that table",
-		nft_family_name(c->family), c->chain);
+	r = err_cni(e, CNI_E_INTERNAL,
+		    "the iptables program does not write to nftables table %s filter, whose chain "
+		    "%s drops packets by default",
+		    nft_family_name(c->family), c->chain);
+
+	return err_advise(e, r, ": ",
+			  "choose the nft variant of iptables (`update-alternatives --config "
+			  "iptables`), or remove that table");
 }
 
 /*

@@ -74,16 +74,18 @@ int forward_policy_choose_backend(struct nl *nl, struct forward_policy *policy, 
 {
 	int r;
 
-	if (policy->backend == FORWARD_BACKEND_FIREWALLD && !firewalld_bus_allowed())
-		return err_cni(e, CNI_E_UNAVAILABLE,
-			       "backend: only root of the host can use firewalld: omit the key, or "
-			       "set \"nftables\"");
+	if (policy->backend == FORWARD_BACKEND_FIREWALLD && !firewalld_bus_allowed()) {
+		r = err_cni(e, CNI_E_UNAVAILABLE,
+			    "backend: only root of the host can use firewalld");
+		return err_advise(e, r, ": ", "omit the key, or set \"nftables\"");
+	}
 	if (policy->backend == FORWARD_BACKEND_FIREWALLD) {
 		r = firewalld_check_sources(policy->firewalld_zone, NULL, 0, e);
-		if (r == 0)
-			return err_cni(e, CNI_E_UNAVAILABLE,
-				       "backend: \"firewalld\" is not on the system bus: start "
-				       "it, or omit the key");
+		if (r == 0) {
+			r = err_cni(e, CNI_E_UNAVAILABLE,
+				    "backend: \"firewalld\" is not on the system bus");
+			return err_advise(e, r, ": ", "start it, or omit the key");
+		}
 		return r < 0 ? r : 0;
 	}
 	if (policy->backend != FORWARD_BACKEND_AUTO)
@@ -151,15 +153,18 @@ bool forward_policy_is_icc_exempt(const struct forward_policy *policy)
 
 int forward_policy_validate_config(const struct forward_policy *policy, struct err *e)
 {
-	if (policy->internal && policy->backend == FORWARD_BACKEND_IPTABLES)
-		return err_cni(
-			e, CNI_E_FIELD,
-			"internal: not supported with backend iptables: omit the key backend");
+	int r;
+
+	if (policy->internal && policy->backend == FORWARD_BACKEND_IPTABLES) {
+		r = err_cni(e, CNI_E_FIELD, "internal: not supported with backend iptables");
+		return err_advise(e, r, ": ", "omit the key backend");
+	}
 	if (acl_is_set(&policy->allowed_routed_dsts_acl) &&
-	    policy->backend == FORWARD_BACKEND_IPTABLES)
-		return err_cni(e, CNI_E_FIELD,
-			       "blockRoutedExcept: not supported with backend iptables: omit the "
-			       "key backend");
+	    policy->backend == FORWARD_BACKEND_IPTABLES) {
+		r = err_cni(e, CNI_E_FIELD,
+			    "blockRoutedExcept: not supported with backend iptables");
+		return err_advise(e, r, ": ", "omit the key backend");
+	}
 	if (policy->strict_isolation &&
 	    (policy->ingress_policy == INGRESS_OPEN || policy->backend == FORWARD_BACKEND_IPTABLES))
 		return err_cni(e, CNI_E_FIELD,

@@ -448,8 +448,10 @@ static int add_forward_elements(struct nl *nl, const struct forward_policy *poli
 	if (r < 0)
 		return r;
 
-	if (r == 0)
-		return err_cni(e, CNI_E_AGAIN, "firewalld has just stopped: try again");
+	if (r == 0) {
+		r = err_cni(e, CNI_E_AGAIN, "firewalld has just stopped");
+		return err_advise(e, r, ": ", "try again");
+	}
 	return 0;
 }
 

@@ -377,11 +377,13 @@ int iptables_cleanup_each_family(int (*fn)(const void *subject, uint8_t family, 
 int iptables_lock_acquire(int *ret, struct err *e)
 {
 	int fd = lock_acquire("iptables", LOCK_TIMEOUT_MS);
+	int r;
 
-	if (fd == -ETIMEDOUT)
-		return err_cni(e, CNI_E_AGAIN,
-			       "other plugins have been changing iptables for %d s: try again",
-			       LOCK_TIMEOUT_MS / 1000);
+	if (fd == -ETIMEDOUT) {
+		r = err_cni(e, CNI_E_AGAIN, "other plugins have been changing iptables for %d s",
+			    LOCK_TIMEOUT_MS / 1000);
+		return err_advise(e, r, ": ", "try again");
+	}
 	*ret = fd < 0 ? -1 : fd;
 
 	return 0;

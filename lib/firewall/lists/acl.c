@@ -195,10 +195,10 @@ static int parse_acl_rule(const struct jnode *n, struct acl_rule *ret, struct er
 
 		while (key->name && strcasecmp(name, key->name) != 0)
 			key++;
-		if (!key->name)
-			return jn_error(n, e,
-					"\"%.64s\" is an unknown key: use cidr, protocol or port",
-					name);
+		if (!key->name) {
+			r = jn_error(n, e, "\"%.64s\" is an unknown key", name);
+			return err_advise(e, r, ": ", "use cidr, protocol or port");
+		}
 	}
 
 	r = jn_read_object_keys(n, rule_keys, &rule, e);
@@ -206,8 +206,10 @@ static int parse_acl_rule(const struct jnode *n, struct acl_rule *ret, struct er
 		return r;
 	if (rule.first_port && !ip_protocol_has_ports(rule.protocol))
 		return jn_error(n, e, "a port needs protocol tcp, udp or sctp");
-	if (ip_is_set(&rule.cidr.addr) && ip_net_has_host_bits(&rule.cidr))
-		return jn_error(n, e, "cidr has host bits set: write the network's address");
+	if (ip_is_set(&rule.cidr.addr) && ip_net_has_host_bits(&rule.cidr)) {
+		r = jn_error(n, e, "cidr has host bits set");
+		return err_advise(e, r, ": ", "write the network's address");
+	}
 	*ret = rule;
 
 	return 0;
@@ -292,21 +294,24 @@ int acl_parse(const struct jnode *n, const char *network, enum acl_direction dir
 		struct acl_rule rule;
 
 		r = parse_acl_rule(&item, &rule, e);
-		if (r == 0 && direction == ACL_ROUTED && rule.protocol)
-			r = jn_error(&item, e, "this list takes only subnets: use cidr alone");
+		if (r == 0 && direction == ACL_ROUTED && rule.protocol) {
+			r = jn_error(&item, e, "this list takes only subnets");
+			r = err_advise(e, r, ": ", "use cidr alone");
+		}
 		for (size_t j = 0; r == 0 && j < ARRAY_SIZE(families); j++) {
 			struct acl_box box;
 
 			if (ip_is_set(&rule.cidr.addr) && rule.cidr.addr.family != families[j])
 				continue;
 			box = acl_rule_to_match(&rule, families[j]);
-			if (acl_add_disjoint_matches(&a, &box) < 0)
+			if (acl_add_disjoint_matches(&a, &box) < 0) {
 				r = jn_error(&item, e,
 					     "the list expands to more than %d disjoint ranges of "
-					     "address, "
-					     "protocol and port: use fewer rules, or rules that "
-					     "overlap less",
+					     "address, protocol and port",
 					     ACL_MAX);
+				r = err_advise(e, r, ": ",
+					       "use fewer rules, or rules that overlap less");
+			}
 		}
 	}
 	if (r < 0)

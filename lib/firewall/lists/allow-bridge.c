@@ -165,13 +165,14 @@ static int desired_build(struct desired *d, const struct allow_bridge *request, 
 {
 	const struct allow_lists *l = request->lists;
 	const char *obstacle = find_obstacle(request, others);
+	int r;
 
-	if (obstacle && allow_lists_have_keywords(l))
-		return err_cni(
-			e, CNI_E_CONFIG,
-			"cannot apply the allow-lists of network %s to the bridge %s: %s; give "
-			"the network a bridge of its own",
-			l->network, request->link->name, obstacle);
+	if (obstacle && allow_lists_have_keywords(l)) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "cannot apply the allow-lists of network %s to the bridge %s: %s",
+			    l->network, request->link->name, obstacle);
+		return err_advise(e, r, "; ", "give the network a bridge of its own");
+	}
 	if (obstacle)
 		return 0;
 	allow_rules_init(&d->rules, l, request->link->name, &others->all_links);
@@ -753,11 +754,13 @@ static int evict_holder(const struct allow_bridge *request, const char *holder, 
 	/* After a flush the kind of list is unknown, and the filter must stay. */
 	if (others.has_containers &&
 	    (has_bridge(request->nft, &allow_bridges, request->link->name, NULL) <= 0 ||
-	     has_bridge(request->nft, &allow_exclusive, request->link->name, NULL) != 0))
-		return err_cni(e, CNI_E_CONFIG,
-			       "network %s cannot use the bridge %s: the allow-list of network%s "
-			       "covers all of it; give one of them another bridge",
-			       request->lists->network, request->link->name, holder + PREFIX_LEN);
+	     has_bridge(request->nft, &allow_exclusive, request->link->name, NULL) != 0)) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "network %s cannot use the bridge %s: the allow-list of network%s "
+			    "covers all of it",
+			    request->lists->network, request->link->name, holder + PREFIX_LEN);
+		return err_advise(e, r, "; ", "give one of them another bridge");
+	}
 
 	return remove_lists(request->rtnl, request->nft, request->link, holder, e);
 }

@@ -62,9 +62,12 @@ static int parse_keyword_list(const struct jnode *n, enum allow_direction direct
 			      struct allow_list *ret, struct err *e)
 {
 	struct err why = { 0 };
+	int r;
 
-	if (allow_list_from_json(n->json, direction, ret, &why) < 0)
-		return jn_error(n, e, "%s", why.msg);
+	if (allow_list_from_json(n->json, direction, ret, &why) < 0) {
+		r = jn_error(n, e, "%s", why.msg);
+		return err_inherit(e, r, &why);
+	}
 	return 0;
 }
 

@@ -142,8 +142,11 @@ bool nft_should_retry(int *r, int *tries, struct err *e)
 
 int nft_report_busy(struct err *e)
 {
-	return err_cni(e, CNI_E_AGAIN,
-		       "the nftables ruleset kept changing while it was being read: try again");
+	int r;
+
+	r = err_cni(e, CNI_E_AGAIN, "the nftables ruleset kept changing while it was being read");
+
+	return err_advise(e, r, ": ", "try again");
 }
 
 /* Start a message about @name in @table, or about the table.  @action begins its error message. */

@@ -531,11 +531,11 @@ static int check_wildcard_port_conflicts(struct nl *nl, const struct publish *p,
 		    tag_is_sibling_attachment(elem.comment, strlen(elem.comment), p))
 			continue;
 		(void)err_cni(e, CNI_E_CONFIG,
-			      "host port %u of %s is already published on all addresses by %s: "
-			      "choose another port, or detach that container",
+			      "host port %u of %s is already published on all addresses by %s",
 			      port->host_port, ip_str(&port->host_ip, ip),
 			      owner_tag_description(elem.comment));
-		return -EEXIST;
+		return err_advise_interrupting(e, -EEXIST, DISCONNECTS_CONTAINER, ": ",
+					       "choose another port, or detach that container");
 	}
 
 	return 0;

@@ -29,16 +29,17 @@ static int parse_publishable_mapping(const struct jnode *n, const struct ip_addr
 {
 	struct port_mapping port;
 	struct jnode address;
-	const int r = port_mapping_from_json(n, &port, e);
+	int r = port_mapping_from_json(n, &port, e);
 
 	if (r < 0)
 		return r;
 	if (port.host_ip.family == AF_INET6 && ip_is_loopback(&port.host_ip) &&
-	    jn_get(n, "hostIP", &address))
-		return jn_error(
-			&address, e,
-			"::1 cannot be published: the kernel does not route IPv6 loopback "
-			"addresses, so no NAT can; publish 127.0.0.1, or an address of the host");
+	    jn_get(n, "hostIP", &address)) {
+		r = jn_error(&address, e,
+			     "::1 cannot be published: the kernel does not route IPv6 loopback "
+			     "addresses, so no NAT can");
+		return err_advise(e, r, "; ", "publish 127.0.0.1, or an address of the host");
+	}
 	if (!ip_is_set(&port.host_ip))
 		port.host_ip = *default_ip;
 	*ret = port;

@@ -46,15 +46,19 @@ static uint32_t parse_mark_from_comment(const char *comment)
 
 static int check_fwmark_conflict(uint32_t current, uint32_t wanted, struct err *e)
 {
+	int r;
+
 	if (!current || !wanted || current == wanted)
 		return 0;
 
-	return err_cni(
-		e, CNI_E_CONFIG,
-		"markBit: another network of this host has set bit %d and this one wants %d, "
-		"but a host can have only one: set the same bit, or none, in each config (see "
-		"docs/nftables.md for how to change it)",
-		ffs((int)current) - 1, ffs((int)wanted) - 1);
+	r = err_cni(e, CNI_E_CONFIG,
+		    "markBit: another network of this host has set bit %d and this one wants %d, "
+		    "but a host can have only one",
+		    ffs((int)current) - 1, ffs((int)wanted) - 1);
+
+	return err_advise(e, r, ": ",
+			  "set the same bit, or none, in each config (see docs/nftables.md for how "
+			  "to change it)");
 }
 
 static int check_chain_layout(const struct ruleset *rs, size_t i,
@@ -65,6 +69,7 @@ static int check_chain_layout(const struct ruleset *rs, size_t i,
 	unsigned int layout = 0, oldest_compatible_layout = 0, n_rules = 0;
 	struct nft_use uses[RULESET_CHAINS];
 	int n_read;
+	int r;
 
 	state->chain_exists[i] = lookup->found;
 	if (!lookup->found) {
@@ -84,12 +89,14 @@ static int check_chain_layout(const struct ruleset *rs, size_t i,
 	/* To change the mark, the administrator deletes only the base chain. */
 	if (c->sets_accept_mark && c->chain.type)
 		state->configured_accept_mark = parse_mark_from_comment(lookup->state.comment);
-	if (oldest_compatible_layout > RULESET_LAYOUT)
-		return err_cni(e, CNI_E_INTERNAL,
-			       "nftables table %s %s has layout %u, which a program of layout %u "
-			       "cannot use: install the newer heddle's plugins everywhere",
-			       nft_family_name(rs->table->family), rs->table->name, layout,
-			       RULESET_LAYOUT);
+	if (oldest_compatible_layout > RULESET_LAYOUT) {
+		r = err_cni(e, CNI_E_INTERNAL,
+			    "nftables table %s %s has layout %u, which a program of layout %u "
+			    "cannot use",
+			    nft_family_name(rs->table->family), rs->table->name, layout,
+			    RULESET_LAYOUT);
+		return err_advise(e, r, ": ", "install the newer heddle's plugins everywhere");
+	}
 	if (layout < RULESET_LAYOUT || lookup->state.n_rules_and_jumps == 0 ||
 	    lookup->state.n_rules_and_jumps < n_rules)
 		state->is_complete_and_usable = false;

@@ -98,10 +98,12 @@ static int set_up_link(struct host_server *s, struct err *e)
 	r = link_get(s->nl, HOST_NAMES_LINK, &link, e);
 	if (r < 0)
 		return r;
-	if (strcmp(link.kind, "dummy") != 0 && strcmp(link.kind, "ifb") != 0)
-		return err_msg(e, EEXIST,
-			       "cannot create the interface " HOST_NAMES_LINK
-			       ": another program's has that name; rename it");
+	if (strcmp(link.kind, "dummy") != 0 && strcmp(link.kind, "ifb") != 0) {
+		r = err_msg(e, EEXIST,
+			    "cannot create the interface " HOST_NAMES_LINK
+			    ": another program's has that name");
+		return err_advise(e, r, "; ", "rename it");
+	}
 	s->ifindex = link.index;
 	if (link.has_inet6_dev)
 		link_put_no_link_local(s->nl, s->ifindex);

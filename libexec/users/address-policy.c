@@ -145,16 +145,19 @@ int address_authorize_for_user(const struct address_rules *rules, const struct i
 	const struct network *net = rules->net;
 	const struct network_subnet *s = network_find_subnet(net, ip);
 	char text[IP_STRLEN];
+	int r;
 
 	ip_str(ip, text);
 	if (!s || network_subnet_is_reserved(s, ip))
 		return err_msg(e, EPERM, "address %s is not available to containers on network %s",
 			       text, net->name);
-	if (!may_request_address(rules, ip))
-		return err_msg(e, EPERM,
-			       "you may not choose the address %s in network %s: ask the "
-			       "administrator to add addresses=%s/%d to your line in %s",
-			       text, net->name, text, ip_bits(ip->family), USERS_ACL_FILE);
+	if (!may_request_address(rules, ip)) {
+		r = err_msg(e, EPERM, "you may not choose the address %s in network %s", text,
+			    net->name);
+		return err_advise(e, r, ": ",
+				  "ask the administrator to add addresses=%s/%d to your line in %s",
+				  text, ip_bits(ip->family), USERS_ACL_FILE);
+	}
 
 	return 0;
 }

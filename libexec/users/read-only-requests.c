@@ -287,6 +287,7 @@ static int diagnose_from_container(const struct store *store, const struct calle
 	const struct inventory_endpoint *from =
 		find_user_container(containers, w->client_arg, NULL);
 	const struct inventory_endpoint *to;
+	int r;
 
 	if (!from)
 		return err_msg(e, ENOENT, "%s has no container %s on a network of this host",
@@ -297,16 +298,16 @@ static int diagnose_from_container(const struct store *store, const struct calle
 			     : find_user_container_by_ip(containers, &w->target_ip);
 	} else {
 		to = find_user_container(containers, w->target_host, from);
-		if (to && to->n_ips > 0)
+		if (to && to->n_ips > 0) {
 			w->target_ip = *inventory_get_ip(to);
-		else if (resolve_container_name(containers, from, w->target_host, &w->target_ip))
+		} else if (resolve_container_name(containers, from, w->target_host,
+						  &w->target_ip)) {
 			to = find_user_container_by_ip(containers, &w->target_ip);
-		else
-			return err_msg(
-				e, EINVAL,
-				"no container on the networks of %s has the name %s: for any other "
-				"target, give its IP address",
-				from->display_name, w->target_host);
+		} else {
+			r = err_msg(e, EINVAL, "no container on the networks of %s has the name %s",
+				    from->display_name, w->target_host);
+			return err_advise(e, r, ": ", "for any other target, give its IP address");
+		}
 	}
 
 	return why_probe_user_connection(w->host_conf, store, &containers->own, from, to, w, w, e);

@@ -38,19 +38,21 @@ int service_ports_check_request(const struct host_conf *host_conf, const struct 
 	AUTO_JSON json_t *list = NULL;
 	const json_t *service;
 	size_t i;
+	int r;
 
 	if (rq->n_ports == 0 || netd_request_send(host_conf, "service.list", json_object(),
 						  NETD_REQUEST_MS, &list, NULL) < 0)
 		return 0;
 	json_array_foreach(json_object_get(list, "services"), i, service)
 		for (size_t k = 0; k < rq->n_ports; k++)
-			if (service_publishes_port(service, &rq->ports[k]))
-				return err_msg(
-					e, EADDRINUSE,
-					"cannot publish port %u/%s: a service of the cluster "
-					"has it on all hosts; choose another port",
-					rq->ports[k].host_port,
-					portmappings_proto_name(rq->ports[k].proto));
+			if (service_publishes_port(service, &rq->ports[k])) {
+				r = err_msg(e, EADDRINUSE,
+					    "cannot publish port %u/%s: a service of the cluster "
+					    "has it on all hosts",
+					    rq->ports[k].host_port,
+					    portmappings_proto_name(rq->ports[k].proto));
+				return err_advise(e, r, "; ", "choose another port");
+			}
 
 	return 0;
 }

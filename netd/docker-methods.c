@@ -109,11 +109,11 @@ static int check_subnet_is_free(const json_t *all, const struct jnode *given, st
 	(void)ip_net_str(&net, text);
 	json_object_foreach((json_t *)(uintptr_t)all, id, row)
 		json_array_foreach(json_object_get(row, "subnets"), i, subnet)
-			if (strcmp(json_string_value(subnet) ?: "", text) == 0)
-				return err_msg(e, EBUSY,
-					       "%s belongs to Docker's network %.12s: remove that "
-					       "network first",
-					       text, id);
+			if (strcmp(json_string_value(subnet) ?: "", text) == 0) {
+				r = err_msg(e, EBUSY, "%s belongs to Docker's network %.12s", text,
+					    id);
+				return err_advise(e, r, ": ", "remove that network first");
+			}
 
 	return 0;
 }
@@ -163,12 +163,11 @@ static int remove_docker_config_and_bridge(const json_t *row, struct err *e)
 		r = bridge_find_users(nl, &bridge, false, &users, e);
 	if (r < 0)
 		return r;
-	if (users.n_ports > 0)
-		return err_msg(
-			e, EBUSY,
-			"containers of other engines are on Docker's network %.12s: stop them "
-			"first",
-			json_text(row, "id"));
+	if (users.n_ports > 0) {
+		r = err_msg(e, EBUSY, "containers of other engines are on Docker's network %.12s",
+			    json_text(row, "id"));
+		return err_advise_interrupting(e, r, STOPS_CONTAINER, ": ", "stop them first");
+	}
 	/* The stacked interface may be the network's own gateway. */
 	if (*users.upper_ifname) {
 		AUTO_JSON json_t *conf = json_load_file(json_text(row, "file"), 0, NULL);
@@ -214,11 +213,11 @@ static int remove_docker_network(const struct docker_methods *m, const struct jn
 	if (!row)
 		return err_msg(e, ENOENT, "netd has no network %.12s", id);
 	running = json_integer_value(json_object_get(row, "containers"));
-	if (running > 0)
-		return err_msg(
-			e, EBUSY,
-			"Docker's network %.12s has running containers (%d): stop them first", id,
-			(int)running);
+	if (running > 0) {
+		r = err_msg(e, EBUSY, "Docker's network %.12s has running containers (%d)", id,
+			    (int)running);
+		return err_advise_interrupting(e, r, STOPS_CONTAINER, ": ", "stop them first");
+	}
 	if (json_object_get(row, "file")) {
 		r = remove_docker_config_and_bridge(row, e);
 		if (r < 0)

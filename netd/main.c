@@ -151,13 +151,12 @@ static int netd_open_store(struct config *c, struct store **ret_store, struct no
 		r = node_state_load(s, ret, e);
 	if (r == 0)
 		*ret_store = MOVE_PTR(s);
-	if (r == -EACCES && !is_root)
-		return err_msg(
-			e, EACCES,
-			"no permission to use netd's data in %s: run this command as root. "
-			"While netd runs, members of the group heddle can use heddle cluster "
-			"init and heddle cluster join",
-			c->data_dir);
+	if (r == -EACCES && !is_root) {
+		r = err_msg(e, EACCES, "no permission to use netd's data in %s", c->data_dir);
+		return err_advise(e, r, ": ",
+				  "run this command as root. While netd runs, members of the group "
+				  "heddle can use heddle cluster init and heddle cluster join");
+	}
 
 	return r;
 }
@@ -313,14 +312,15 @@ static int run_subcommand(struct arguments *a, struct err *e)
 		if (strcmp(a->args[0], commands[i].name) == 0)
 			command = &commands[i];
 
-	if (!command && (strcmp(a->args[0], "leave") == 0 || strcmp(a->args[0], "status") == 0))
-		return err_msg(e, EINVAL, "unknown command \"%s\": use heddle cluster %s",
-			       a->args[0], a->args[0]);
-	if (!command)
-		return err_msg(e, EINVAL,
-			       "unknown command \"%s\": use init, join or check, or give no "
-			       "command to run the daemon",
-			       a->args[0]);
+	if (!command && (strcmp(a->args[0], "leave") == 0 || strcmp(a->args[0], "status") == 0)) {
+		r = err_msg(e, EINVAL, "unknown command \"%s\"", a->args[0]);
+		return err_advise(e, r, ": ", "use heddle cluster %s", a->args[0]);
+	}
+	if (!command) {
+		r = err_msg(e, EINVAL, "unknown command \"%s\"", a->args[0]);
+		return err_advise(e, r, ": ",
+				  "use init, join or check, or give no command to run the daemon");
+	}
 	r = config_load(a->config_file, &config, e);
 	if (r < 0)
 		return r;

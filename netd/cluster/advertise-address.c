@@ -205,11 +205,15 @@ static bool guess_address(const struct cluster *c, uint8_t family, struct ip_add
 
 static int set_no_address_error(uint8_t family, struct err *e)
 {
-	return err_msg(e, EADDRNOTAVAIL,
-		       "this host has no %s%saddress to advertise: netd listens on none that other "
-		       "nodes can reach. Check the host's interfaces and the listen setting in "
-		       "netd.conf",
-		       family ? ip_family_name(family) : "", family ? " " : "");
+	int r;
+
+	r = err_msg(e, EADDRNOTAVAIL,
+		    "this host has no %s%saddress to advertise: netd listens on none that other "
+		    "nodes can reach",
+		    family ? ip_family_name(family) : "", family ? " " : "");
+
+	return err_advise(e, r, ". ",
+			  "Check the host's interfaces and the listen setting in netd.conf");
 }
 
 /* Whether the node starts with @ip although the host lacks it: its VPN may be late. */

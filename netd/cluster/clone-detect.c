@@ -47,12 +47,16 @@ static int set_cloned_host_error(const struct cluster *c, const struct ip_addr *
 				 struct err *e)
 {
 	char original_text[IP_STRLEN], own_text[IP_STRLEN];
+	int r;
 
-	return err_msg(e, EAGAIN,
-		       "another host runs with this node's key: the one at %s was there first, and "
-		       "this one, at %s, has a copy of its disk. Join this host as a new node, "
-		       "after removing /var/lib/heddle/netd",
-		       ip_str(old_ip, original_text), ip_str(&c->gossip_source_ip, own_text));
+	r = err_msg(e, EAGAIN,
+		    "another host runs with this node's key: the one at %s was there first, and "
+		    "this one, at %s, has a copy of its disk",
+		    ip_str(old_ip, original_text), ip_str(&c->gossip_source_ip, own_text));
+
+	return err_advise_interrupting(
+		e, r, LEAVES_CLUSTER, ". ",
+		"Join this host as a new node, after removing /var/lib/heddle/netd");
 }
 
 int cluster_detect_clone(struct cluster *c, const struct ip_addr *old_ip,

@@ -72,16 +72,18 @@ int cluster_readmit_member(struct cluster *c, const struct member *m, struct err
 	struct definition_id id;
 	int r;
 
-	if (m->state == MEMBER_LEFT)
-		return err_cni(e, CNI_E_CONFIG,
-			       "node %s has left the cluster: join its host again with a token",
-			       p->name);
-	if (cluster_is_forgetting_member(c, m))
-		return err_cni(
-			e, CNI_E_CONFIG,
-			"node %s is still being forgotten, so it cannot be readmitted: on its "
-			"host, run heddle cluster leave --force, and join again with a new token",
-			p->name);
+	if (m->state == MEMBER_LEFT) {
+		r = err_cni(e, CNI_E_CONFIG, "node %s has left the cluster", p->name);
+		return err_advise(e, r, ": ", "join its host again with a token");
+	}
+	if (cluster_is_forgetting_member(c, m)) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "node %s is still being forgotten, so it cannot be readmitted",
+			    p->name);
+		return err_advise(e, r, ": ",
+				  "on its host, run heddle cluster leave --force, and join again "
+				  "with a new token");
+	}
 	if (!cluster_node_is_forgotten(c, &p->id))
 		return 0;
 	memcpy(body, p->id.bytes, NODE_ID_LEN);

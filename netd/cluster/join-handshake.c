@@ -326,16 +326,20 @@ static int refuse_join_through_nat(const struct conn *conn, struct err *e)
 	const struct ip_addr *seen = &conn_reflexive_address(conn)->ip;
 	struct ip_addr local = conn_local_address(conn);
 	char seen_text[IP_STRLEN], local_text[IP_STRLEN];
+	int r;
 
 	if (conn_peer_cluster_has_tunnel(conn) || ip_equal(seen, &local))
 		return 0;
 
-	return err_msg(e, EADDRNOTAVAIL,
-		       "it sees this node at %s, but the connection left from %s: there is address "
-		       "translation (NAT) in between, which overlay traffic cannot pass. Give the "
-		       "nodes mutually reachable addresses and set advertise to this node's, or "
-		       "create a cluster for hosts behind NAT (heddle cluster init --tunnel)",
-		       ip_str(seen, seen_text), ip_str(&local, local_text));
+	r = err_msg(e, EADDRNOTAVAIL,
+		    "it sees this node at %s, but the connection left from %s: there is address "
+		    "translation (NAT) in between, which overlay traffic cannot pass",
+		    ip_str(seen, seen_text), ip_str(&local, local_text));
+
+	return err_advise(
+		e, r, ". ",
+		"Give the nodes mutually reachable addresses and set advertise to this node's, or "
+		"create a cluster for hosts behind NAT (heddle cluster init --tunnel)");
 }
 
 static void join_initiator_on_connected(void *ctx, struct conn *conn)
@@ -445,24 +449,24 @@ static void join_initiator_on_closed(void *ctx, struct conn *conn, int error)
 	handshaker->request.evicted |= !error || error == ECONNRESET;
 	/* All Vagrant machines have the same address behind NAT, which cluster init then prints. */
 	if (ip_equal(&local, &conn_peer_address(conn)->ip) &&
-	    conn_peer_address(conn)->port == handshaker->port)
-		r = err_msg(
-			&e, error ?: EPROTO,
-			"that is this host's own address: give one that only the other host has");
-	else if (error && conn_is_open(conn))
+	    conn_peer_address(conn)->port == handshaker->port) {
+		r = err_msg(&e, error ?: EPROTO, "that is this host's own address");
+		r = err_advise(&e, r, ": ", "give one that only the other host has");
+	} else if (error && conn_is_open(conn)) {
 		r = err_sys(&e, error, "handshake");
-	else if (error == ETIMEDOUT || error == ECONNREFUSED)
+	} else if (error == ETIMEDOUT || error == ECONNREFUSED) {
 		/* The most common cause is a firewall. */
 		r = err_msg(&e, error,
 			    "connect: %s: is that host in a cluster, does netd run there, and do "
 			    "firewalls let TCP and UDP %u through?",
 			    strerror(error), conn_peer_address(conn)->port);
-	else if (error)
+	} else if (error) {
 		r = err_sys(&e, error, "connect");
-	else
+	} else {
 		r = err_msg(&e, EPROTO,
 			    "it closed the connection: it is not netd, it is not in a cluster, or "
 			    "too many nodes are joining at once");
+	}
 	join_initiator_fail_address(handshaker, r, false, &e);
 }
 

@@ -56,7 +56,7 @@ static int find_node_to_readmit(const struct cluster *c, const struct jnode *par
 	const struct members *members = gossip_members(c->gossip);
 	const char *name = "";
 	unsigned int n = 0;
-	const int r = jn_get_str(params, "node", &name, e);
+	int r = jn_get_str(params, "node", &name, e);
 
 	if (r < 0)
 		return r;
@@ -69,11 +69,11 @@ static int find_node_to_readmit(const struct cluster *c, const struct jnode *par
 		*ret = m;
 		n++;
 	}
-	if (n > 1)
-		return err_cni(e, CNI_E_CONFIG,
-			       "%u forgotten nodes are named %s: give the ID of the one that you "
-			       "trust, from heddle node ls",
-			       n, name);
+	if (n > 1) {
+		r = err_cni(e, CNI_E_CONFIG, "%u forgotten nodes are named %s", n, name);
+		return err_advise(e, r, ": ",
+				  "give the ID of the one that you trust, from heddle node ls");
+	}
 
 	if (n == 1)
 		return 0;
@@ -117,11 +117,13 @@ static int parse_recipient_key(const struct cluster *c, const struct jnode *para
 	r = cluster_find_node_from_params(c, params, false, &m, e);
 	if (r < 0)
 		return r;
-	if (cluster_node_is_forgotten(c, &m->profile->id))
-		return err_cni(e, CNI_E_CONFIG,
-			       "node %s was forgotten, so it gets no keys: if you trust its host, "
-			       "run heddle node readmit %s first",
-			       m->profile->name, m->profile->name);
+	if (cluster_node_is_forgotten(c, &m->profile->id)) {
+		r = err_cni(e, CNI_E_CONFIG, "node %s was forgotten, so it gets no keys",
+			    m->profile->name);
+		return err_advise(e, r, ": ",
+				  "if you trust its host, run heddle node readmit %s first",
+				  m->profile->name);
+	}
 	memcpy(ret, m->profile->key, NODE_KEY_LEN);
 
 	return 0;
@@ -188,10 +190,11 @@ static int parse_cluster_key(const struct cluster *c, const struct jnode *params
 		return 0;
 	sodium_memzero(ret, IDENTITY_SEED_LEN);
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "sealed: the value is not this cluster's key, or was sealed to another "
-		       "node: on a node that has the cluster key, seal it to \"%s\"",
-		       self->name);
+	r = err_cni(e, CNI_E_CONFIG,
+		    "sealed: the value is not this cluster's key, or was sealed to another node");
+
+	return err_advise(e, r, ": ", "on a node that has the cluster key, seal it to \"%s\"",
+			  self->name);
 }
 
 static void handle_import_cluster_key(void *ctx, struct control_call *call,

@@ -304,14 +304,18 @@ void cluster_rekey_if_due(struct cluster *c, ms_t now)
 
 int cluster_require_admitter(const struct cluster *c, struct err *e)
 {
+	int r;
+
 	if (c->daemon->self.is_admitter)
 		return 0;
 
-	return err_cni(
+	r = err_cni(
 		e, CNI_E_CONFIG,
-		"this node does not hold the cluster's key, which signs tokens and key rotations. "
-		"Run the command on a node that has the cluster key, such as the one that founded "
-		"the cluster");
+		"this node does not hold the cluster's key, which signs tokens and key rotations");
+
+	return err_advise(e, r, ". ",
+			  "Run the command on a node that has the cluster key, such as the one "
+			  "that founded the cluster");
 }
 
 /*
@@ -391,9 +395,10 @@ int cluster_keyring_set_primary(struct cluster *c, struct err *e)
 
 	if (r < 0)
 		return r;
-	if (version->primary_index == version->n_keys - 1)
-		return err_cni(e, CNI_E_CONFIG,
-			       "the newest key is already in use: add one first (step \"add\")");
+	if (version->primary_index == version->n_keys - 1) {
+		r = err_cni(e, CNI_E_CONFIG, "the newest key is already in use");
+		return err_advise(e, r, ": ", "add one first (step \"add\")");
+	}
 
 	return apply_key_rotation_step(c, version->n_keys - 1U, keyring_version_set_primary, e);
 }
@@ -406,9 +411,10 @@ int cluster_keyring_remove_old_key(struct cluster *c, struct err *e)
 
 	if (r < 0)
 		return r;
-	if (version->n_keys == 1)
-		return err_cni(e, CNI_E_CONFIG,
-			       "cannot remove the only key: add another and use it first");
+	if (version->n_keys == 1) {
+		r = err_cni(e, CNI_E_CONFIG, "cannot remove the only key");
+		return err_advise(e, r, ": ", "add another and use it first");
+	}
 
 	return apply_key_rotation_step(c, version->primary_index == 0 ? 1 : 0,
 				       keyring_version_remove_key, e);

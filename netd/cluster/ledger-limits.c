@@ -17,15 +17,18 @@ _Static_assert(SPACES_MAX < LEDGER_SPACES, "room for the spaces that nodes creat
 int ledger_limits_check_room(const struct cluster *c, size_t n, struct err *e)
 {
 	const size_t total = blocks_get_grant_ledger(c->block_allocator)->n_spaces + n;
+	int r;
 
 	if (total <= SPACES_OLD_RELEASES)
 		return 0;
-	if (total > SPACES_MAX)
-		return err_cni(e, CNI_E_CONFIG,
-			       "this cluster has created %d overlay subnets, the limit for its "
-			       "lifetime; those of removed networks count too. Use an existing "
-			       "network, or move the hosts to a new cluster",
-			       SPACES_MAX);
+	if (total > SPACES_MAX) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "this cluster has created %d overlay subnets, the limit for its "
+			    "lifetime; those of removed networks count too",
+			    SPACES_MAX);
+		return err_advise(e, r, ". ",
+				  "Use an existing network, or move the hosts to a new cluster");
+	}
 
 	return cluster_require_feature(c, FEATURE_LARGE_LEDGER,
 				       "creating more than 4096 overlay subnets in a cluster's "

@@ -49,6 +49,7 @@ int cluster_require_feature(const struct cluster *c, enum member_feature feature
 	const size_t n = json_array_size(names);
 	char list[NAMES_SHOWN * (NODE_NAME_MAX + 2) + 32];
 	size_t len = 0;
+	int r;
 
 	if (n == 0)
 		return 0;
@@ -58,8 +59,10 @@ int cluster_require_feature(const struct cluster *c, enum member_feature feature
 	if (n > NAMES_SHOWN)
 		snprintf(list + len, sizeof(list) - len, " and %zu more", n - NAMES_SHOWN);
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "%s needs a newer release of heddle on %s %s: upgrade heddle there and "
-		       "restart netd, or use `heddle node forget` if the host is gone",
-		       what, n == 1 ? "node" : "nodes", list);
+	r = err_cni(e, CNI_E_CONFIG, "%s needs a newer release of heddle on %s %s", what,
+		    n == 1 ? "node" : "nodes", list);
+
+	return err_advise(e, r, ": ",
+			  "upgrade heddle there and restart netd, or use `heddle node forget` if "
+			  "the host is gone");
 }

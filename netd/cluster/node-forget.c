@@ -134,26 +134,30 @@ static int check_node_is_gone(const struct cluster *c, const struct forget_reque
 	const char *name = m->profile->name;
 	int silent_s = (int)(cluster_now_ms(c) / 1000 -
 			     (m->state_since_s ? m->state_since_s : c->started_at_s));
+	int r;
 
 	if (*responder) {
 		const char *what = kubernetes_node_has_daemonset()
 					   ? "heddle's pod there"
 					   : "netd there: systemctl start heddle-netd";
 
-		return err_cni(
-			e, CNI_E_CONFIG,
-			"netd on node %s does not answer, but %s does: its containers would be cut "
-			"off and their addresses reassigned. Start %s. If that host was "
-			"reinstalled, use --force",
-			name, responder, what);
+		r = err_cni(e, CNI_E_CONFIG,
+			    "netd on node %s does not answer, but %s does: its containers would be "
+			    "cut off and their addresses reassigned",
+			    name, responder);
+		return err_advise(e, r, ". ", "Start %s. If that host was reinstalled, use --force",
+				  what);
 	}
 	if (!request->host_is_gone && silent_s < MIN_SILENCE_S &&
-	    node_owns_addresses(c, &request->id))
-		return err_cni(e, CNI_E_CONFIG,
-			       "node %s has been silent for only %d s: if its host is partitioned "
-			       "or rebooting, its containers' addresses would be reassigned. Wait "
-			       "for %d minutes, or use --force if that host is off",
-			       name, silent_s, MIN_SILENCE_S / 60);
+	    node_owns_addresses(c, &request->id)) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "node %s has been silent for only %d s: if its host is partitioned or "
+			    "rebooting, its containers' addresses would be reassigned",
+			    name, silent_s);
+		return err_advise(e, r, ". ",
+				  "Wait for %d minutes, or use --force if that host is off",
+				  MIN_SILENCE_S / 60);
+	}
 
 	return 0;
 }
@@ -161,32 +165,37 @@ static int check_node_is_gone(const struct cluster *c, const struct forget_reque
 static int check_cluster_key_survives(const struct cluster *c, const struct forget_request *request,
 				      const struct member *m, struct err *e)
 {
+	int r;
+
 	/* The Kubernetes agent, which passes "lost", keeps the key in a Secret. */
 	if (request->without_key || (request->host_is_gone && !request->force) ||
 	    !is_last_cluster_key_holder(c, m))
 		return 0;
 
-	return err_cni(
-		e, CNI_E_CONFIG,
-		"only node %s holds the cluster's key: without it no host can join any more. "
-		"If that host runs or can be started, copy the key first (heddle key seal); else "
-		"use --without-key",
-		m->profile->name);
+	r = err_cni(e, CNI_E_CONFIG,
+		    "only node %s holds the cluster's key: without it no host can join any more",
+		    m->profile->name);
+
+	return err_advise(e, r, ". ",
+			  "If that host runs or can be started, copy the key first (heddle key "
+			  "seal); else use --without-key");
 }
 
 static int check_node_not_alive(const struct cluster *c, const struct forget_request *request,
 				const struct member *m, struct err *e)
 {
-	if (node_id_equal(&request->id, gossip_node_id(c->gossip)))
-		return err_cni(
-			e, CNI_E_CONFIG,
-			"node %s is this one: to remove it, run heddle cluster leave instead",
-			m->profile->name);
-	if (!request->force && (m->state == MEMBER_ALIVE || m->state == MEMBER_SUSPECT))
-		return err_cni(e, CNI_E_CONFIG,
-			       "node %s is alive: its addresses would be assigned twice. Stop it "
-			       "first, or run heddle cluster leave there",
-			       m->profile->name);
+	int r;
+
+	if (node_id_equal(&request->id, gossip_node_id(c->gossip))) {
+		r = err_cni(e, CNI_E_CONFIG, "node %s is this one", m->profile->name);
+		return err_advise(e, r, ": ", "to remove it, run heddle cluster leave instead");
+	}
+	if (!request->force && (m->state == MEMBER_ALIVE || m->state == MEMBER_SUSPECT)) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "node %s is alive: its addresses would be assigned twice",
+			    m->profile->name);
+		return err_advise(e, r, ". ", "Stop it first, or run heddle cluster leave there");
+	}
 
 	return 0;
 }
@@ -194,15 +203,19 @@ static int check_node_not_alive(const struct cluster *c, const struct forget_req
 /* A running holder of the cluster key would rejoin at once, without its containers' addresses. */
 static int check_node_would_leave(const struct member *m, struct err *e)
 {
+	int r;
+
 	if (!m->profile->is_admitter || m->state > MEMBER_SUSPECT)
 		return 0;
 
-	return err_cni(
-		e, CNI_E_CONFIG,
-		"node %s is alive and holds the cluster's key, so it would stay a member and "
-		"only its containers would be cut off. Run heddle cluster leave there, or "
-		"turn the host off and wait until heddle node ls shows it as dead",
-		m->profile->name);
+	r = err_cni(e, CNI_E_CONFIG,
+		    "node %s is alive and holds the cluster's key, so it would stay a member and "
+		    "only its containers would be cut off",
+		    m->profile->name);
+
+	return err_advise(e, r, ". ",
+			  "Run heddle cluster leave there, or turn the host off and wait until "
+			  "heddle node ls shows it as dead");
 }
 
 static void accept_forget_request(struct cluster *c, struct control_call *call,

@@ -108,11 +108,13 @@ static int lookup_token_to_revoke(const struct cluster *c, const char *text,
 	uint64_t now_s = (uint64_t)time(NULL);
 	int r;
 
-	if (!token_id_parse(text, ret->id))
-		return err_cni(e, CNI_E_CONFIG,
-			       "token.revoke: \"%.32s\" is neither a token nor a token ID of %d "
-			       "digits: see heddle token ls",
-			       text, 2 * TOKEN_ID_LEN);
+	if (!token_id_parse(text, ret->id)) {
+		r = err_cni(
+			e, CNI_E_CONFIG,
+			"token.revoke: \"%.32s\" is neither a token nor a token ID of %d digits",
+			text, 2 * TOKEN_ID_LEN);
+		return err_advise(e, r, ": ", "see heddle token ls");
+	}
 	r = token_store_find(c->daemon->store, ret->id, now_s, ret, e);
 	if (r == -ENOENT)
 		ret->expires_at_s = (uint32_t)(now_s + TTL_MAX_S);

@@ -167,10 +167,13 @@ static int parse_subnet_pools(const struct jnode *n, void *data, struct err *e)
 /* Set the error for a missing definition, missing owners, or a missing response from them. */
 static int set_no_range_owner_error(const char *what, struct err *e)
 {
-	return err_cni(e, CNI_E_AGAIN,
-		       "other nodes assign the %s, and none has answered yet: try again when "
-		       "heddle node ls shows them as alive, or run the command on one of them",
-		       what);
+	int r;
+
+	r = err_cni(e, CNI_E_AGAIN, "other nodes assign the %s, and none has answered yet", what);
+
+	return err_advise(e, r, ": ",
+			  "try again when heddle node ls shows them as alive, or run the command "
+			  "on one of them");
 }
 
 /* Load a space's definition.  Return: 0; -EAGAIN: not received yet, or written by a newer netd. */
@@ -305,17 +308,20 @@ static int explain_allocation_error(struct cluster *c, const struct space_def *s
 		r == -EAGAIN ? cluster_find_range_owner(c, &s->id, MEMBER_LEFT) : NULL;
 	char id[NODE_ID_TEXT];
 
-	if (departed_owner)
-		return err_cni(e, CNI_E_AGAIN,
-			       "no live node has answered with free %s, and node %s has left the "
-			       "cluster without handing over its share: run heddle node forget %s",
-			       what, departed_owner->profile->name,
-			       node_id_text(&departed_owner->profile->id, id));
-	if (r == -EAGAIN && members_count(gossip_members(cluster_gossip(c))) == 1)
-		return err_cni(e, CNI_E_CONFIG,
-			       "all %s of the cluster's pools are in use, or were a minute ago: "
-			       "remove a network, or specify one for the new network",
-			       what);
+	if (departed_owner) {
+		r = err_cni(e, CNI_E_AGAIN,
+			    "no live node has answered with free %s, and node %s has left the "
+			    "cluster without handing over its share",
+			    what, departed_owner->profile->name);
+		return err_advise(e, r, ": ", "run heddle node forget %s",
+				  node_id_text(&departed_owner->profile->id, id));
+	}
+	if (r == -EAGAIN && members_count(gossip_members(cluster_gossip(c))) == 1) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "all %s of the cluster's pools are in use, or were a minute ago", what);
+		return err_advise(e, r, ": ",
+				  "remove a network, or specify one for the new network");
+	}
 	/* -ENOENT: this node has the space's definition, but not its blocks yet. */
 	if (r == -ENOENT || r == -EAGAIN)
 		return set_no_range_owner_error(what, e);
@@ -399,11 +405,12 @@ int cluster_alloc_subnet(struct cluster *c, uint8_t family, uint8_t len, struct 
 	for (size_t i = 0; r == 0 && i < s.n_pools; i++)
 		if (s.pools[i].size < min_prefix_len)
 			min_prefix_len = s.pools[i].size;
-	if (r == 0 && len > 0 && len < min_prefix_len)
-		return err_cni(e, CNI_E_CONFIG,
-			       "the cluster's pools are divided into /%u subnets, and /%u is "
-			       "larger: specify a subnet",
-			       min_prefix_len, len);
+	if (r == 0 && len > 0 && len < min_prefix_len) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "the cluster's pools are divided into /%u subnets, and /%u is larger",
+			    min_prefix_len, len);
+		return err_advise(e, r, ": ", "specify a subnet");
+	}
 	if (r < 0)
 		return r;
 	r = blocks_alloc_address(cluster_block_allocator(c), &s.id, &number, cluster_now_ms(c), e);

@@ -159,11 +159,12 @@ static int bind_replacing_stale_socket(int fd, const struct sockaddr_un *addr, s
 			return err_sys(e, errno, "remove the old socket %s", addr->sun_path);
 		r = bind_socket_owner_only(fd, addr);
 	}
-	if (r == -EADDRINUSE)
-		return err_msg(e, EADDRINUSE,
-			       "%s: another process listens there, or it is not a socket: stop the "
-			       "process or remove the file",
-			       addr->sun_path);
+	if (r == -EADDRINUSE) {
+		r = err_msg(e, EADDRINUSE,
+			    "%s: another process listens there, or it is not a socket",
+			    addr->sun_path);
+		return err_advise(e, r, ": ", "stop the process or remove the file");
+	}
 
 	if (r < 0)
 		return err_sys(e, -r, "listen on %s", addr->sun_path);

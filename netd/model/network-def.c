@@ -119,6 +119,7 @@ bool subnet_get_inner_range(const struct network_subnet *s, struct span *ret)
 int network_def_check_ip_ranges(const struct network_def *d, struct err *e)
 {
 	char range[IP_NET_STRLEN], from[IP_STRLEN], to[IP_STRLEN];
+	int r;
 
 	for (size_t i = 0; d->net.scope == NETWORK_SWARM && i < d->net.n_subnets; i++) {
 		const struct network_subnet *s = &d->net.subnets[i];
@@ -128,14 +129,17 @@ int network_def_check_ip_ranges(const struct network_def *d, struct err *e)
 		if (!ip_is_set(&s->ip_range_cidr.addr))
 			continue;
 		first = ip_net_first(&s->ip_range_cidr);
-		if (subnet_offset_of_ip(s, &first) >= NETWORK_DEF_ADDRESSES)
-			return err_cni(e, CNI_E_CONFIG,
-				       "network %s: --ip-range %s is ignored, because an overlay "
-				       "uses only the first 2^62 addresses of a subnet. Containers "
-				       "get addresses between %s and %s: to restrict them, create "
-				       "the network with a range in that part",
-				       d->net.name, ip_net_str(&s->ip_range_cidr, range),
-				       ip_str(&s->subnet.addr, from), ip_str(&last, to));
+		if (subnet_offset_of_ip(s, &first) >= NETWORK_DEF_ADDRESSES) {
+			r = err_cni(e, CNI_E_CONFIG,
+				    "network %s: --ip-range %s is ignored, because an overlay uses "
+				    "only the first 2^62 addresses of a subnet. Containers get "
+				    "addresses between %s and %s",
+				    d->net.name, ip_net_str(&s->ip_range_cidr, range),
+				    ip_str(&s->subnet.addr, from), ip_str(&last, to));
+			return err_advise(
+				e, r, ": ",
+				"to restrict them, create the network with a range in that part");
+		}
 	}
 
 	return 0;

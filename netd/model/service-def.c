@@ -108,8 +108,10 @@ static int service_port_read_host_ip(const struct jnode *n, void *data, struct e
 	if (ip_is_unspecified(&p->bind_cidr.addr) &&
 	    p->bind_cidr.len == 8 * ip_size(p->bind_cidr.addr.family))
 		p->bind_cidr.len = 0;
-	if (p->bind_cidr.addr.family == AF_INET6 && ip_is_loopback(&p->bind_cidr.addr))
-		return jn_error(n, e, "the kernel cannot forward from ::1: use 127.0.0.1");
+	if (p->bind_cidr.addr.family == AF_INET6 && ip_is_loopback(&p->bind_cidr.addr)) {
+		r = jn_error(n, e, "the kernel cannot forward from ::1");
+		return err_advise(e, r, ": ", "use 127.0.0.1");
+	}
 
 	return 0;
 }

@@ -56,11 +56,11 @@ static int read_printable_ascii(const struct jnode *n, char *ret, size_t size, s
 		return jn_error(n, e, "it has %zu characters: at most %zu are allowed",
 				strlen(text), size - 1);
 	for (const char *c = text; *c; c++)
-		if (*c <= ' ' || *c > '~')
-			return jn_error(n, e,
-					"\"%.80s\" has a space or a character that is not ASCII: "
-					"write it as %%20",
-					text);
+		if (*c <= ' ' || *c > '~') {
+			r = jn_error(n, e, "\"%.80s\" has a space or a character that is not ASCII",
+				     text);
+			return err_advise(e, r, ": ", "write it as %%20");
+		}
 	snprintf(ret, size, "%s", text);
 
 	return 0;
@@ -115,10 +115,11 @@ int service_health_read_config(const struct jnode *n, void *health, struct err *
 	if (service_health_is_enabled(&h) && h.port == 0)
 		return jn_error(n, e, "port is missing");
 	if (!service_health_is_enabled(&h) &&
-	    json_object_size(n->json) > (json_object_get(n->json, "type") != NULL))
-		return jn_error(n, e,
-				"the service has no health check: specify the port to probe with "
-				"--health-tcp or --health-http");
+	    json_object_size(n->json) > (json_object_get(n->json, "type") != NULL)) {
+		r = jn_error(n, e, "the service has no health check");
+		return err_advise(e, r, ": ",
+				  "specify the port to probe with --health-tcp or --health-http");
+	}
 	*ret = service_health_is_enabled(&h) ? h : (struct service_health){ SERVICE_HEALTH_NONE };
 
 	return 0;

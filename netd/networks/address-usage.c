@@ -174,6 +174,7 @@ json_t *address_usage_json(const struct cluster_network *n)
 int address_usage_check_capacity(const struct cluster_network *n, struct err *e)
 {
 	char text[IP_NET_STRLEN];
+	int r;
 
 	for (size_t i = 0; n->def.net.scope == NETWORK_SWARM && i < n->def.net.n_subnets; i++) {
 		const struct network_subnet *s = &n->def.net.subnets[i];
@@ -183,13 +184,14 @@ int address_usage_check_capacity(const struct cluster_network *n, struct err *e)
 		AUTO(pool_clear) struct pool used = { 0 };
 
 		collect_used_addresses(n, s, &used);
-		if (all.last - all.first + 1 - pool_count_unavailable(&used, all) < 2)
-			return err_cni(
-				e, CNI_E_CONFIG,
-				"network %s: %s has no address left for a container, because "
-				"each host takes one: create the network with a larger subnet or "
-				"range",
-				n->def.net.name, ip_net_str(pool, text));
+		if (all.last - all.first + 1 - pool_count_unavailable(&used, all) < 2) {
+			r = err_cni(e, CNI_E_CONFIG,
+				    "network %s: %s has no address left for a container, because "
+				    "each host takes one",
+				    n->def.net.name, ip_net_str(pool, text));
+			return err_advise(e, r, ": ",
+					  "create the network with a larger subnet or range");
+		}
 	}
 
 	return 0;

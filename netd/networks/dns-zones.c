@@ -441,11 +441,13 @@ static int set_dns_name_taken_error(const struct cluster_network *n, const struc
 				    const char *name, struct err *e)
 {
 	char node[NODE_ID_TEXT + NODE_NAME_MAX];
+	int r;
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "a container of host %s is called %s, or was in the last %d minutes: choose "
-		       "another name",
-		       cluster_node_name(n->nets->cluster, owner, node), name, RESERVATION_S / 60);
+	r = err_cni(e, CNI_E_CONFIG,
+		    "a container of host %s is called %s, or was in the last %d minutes",
+		    cluster_node_name(n->nets->cluster, owner, node), name, RESERVATION_S / 60);
+
+	return err_advise(e, r, ": ", "choose another name");
 }
 
 int rootless_dns_names_check_free(const struct cluster_network *n, const struct endpoint_info *info,

@@ -173,22 +173,26 @@ static int err_local_overlap(const struct cluster_network *n, const struct ip_ne
 	const char *name = json_string_value(
 		json_object_get(conflists_get_local_subnets(n->nets->conflist_writer),
 				ip_net_str(&own->net, lan)));
+	int r;
 
 	ip_net_str(subnet, text);
-	if (is_local_network(own))
-		return err_cni(e, CNI_E_CONFIG,
-			       "network %s: its subnet %s overlaps %s of this host's %s %s, and a "
-			       "container here would cut that network off: create one of the two "
-			       "networks again with another subnet",
-			       n->def.net.name, text, lan, name ? "network" : "bridge",
-			       name ?: own->ifname);
+	if (is_local_network(own)) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "network %s: its subnet %s overlaps %s of this host's %s %s, and a "
+			    "container here would cut that network off",
+			    n->def.net.name, text, lan, name ? "network" : "bridge",
+			    name ?: own->ifname);
+		return err_advise_interrupting(
+			e, r, RECREATES_NETWORK, ": ",
+			"create one of the two networks again with another subnet");
+	}
 
-	return err_cni(
-		e, CNI_E_CONFIG,
-		"network %s: its subnet %s overlaps %s, which this host reaches by %s, and a "
-		"container here would cut the host off from that LAN: create the network "
-		"with another subnet",
-		n->def.net.name, text, lan, own->ifname);
+	r = err_cni(e, CNI_E_CONFIG,
+		    "network %s: its subnet %s overlaps %s, which this host reaches by %s, and a "
+		    "container here would cut the host off from that LAN",
+		    n->def.net.name, text, lan, own->ifname);
+
+	return err_advise(e, r, ": ", "create the network with another subnet");
 }
 
 int lans_check_local_overlap(const struct cluster_network *n, struct err *e)
@@ -269,6 +273,7 @@ int lans_check_cluster_overlap(const struct cluster_network *n, struct err *e)
 	AUTO_JSON json_t *list = lans_overlaps_json(n);
 	const json_t *lan = json_array_get(list, 0), *candidate;
 	size_t i;
+	int r;
 
 	json_array_foreach(list, i, candidate)
 		if (json_is_true(json_object_get(candidate, "refuses")) &&
@@ -283,11 +288,11 @@ int lans_check_cluster_overlap(const struct cluster_network *n, struct err *e)
 		effect = "which cannot reach hosts in the overlap while it runs a "
 			 "container on this network";
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "network %s: its subnet %s overlaps %s, a %s of node %s, %s: create the "
-		       "network with another subnet",
-		       n->def.net.name, json_string_value(json_object_get(lan, "subnet")),
-		       json_string_value(json_object_get(lan, "lan")),
-		       json_is_true(json_object_get(lan, "local")) ? "local network" : "LAN",
-		       json_string_value(json_object_get(lan, "node")), effect);
+	r = err_cni(e, CNI_E_CONFIG, "network %s: its subnet %s overlaps %s, a %s of node %s, %s",
+		    n->def.net.name, json_string_value(json_object_get(lan, "subnet")),
+		    json_string_value(json_object_get(lan, "lan")),
+		    json_is_true(json_object_get(lan, "local")) ? "local network" : "LAN",
+		    json_string_value(json_object_get(lan, "node")), effect);
+
+	return err_advise(e, r, ": ", "create the network with another subnet");
 }

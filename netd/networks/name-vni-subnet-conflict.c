@@ -110,16 +110,21 @@ static int set_network_conflict_error(const struct cluster_network *n, enum conf
 {
 	const struct cluster_network *winner = n->conflict_winner[kind];
 	char id[NETWORK_ID_TEXT], other[NETWORK_ID_TEXT], text[CONFLICT_TEXT];
+	int r;
 
 	(void)conflict_between_networks(kind, &n->def, &winner->def, text);
 	network_id_text(&n->id, id);
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "network %s (%s) has lost %s to the older network %s (%s) and refuses new "
-		       "containers: run heddle network rm %s after its containers have ended, and "
-		       "recreate it with a different one",
-		       n->def.net.name, id, text, winner->def.net.name,
-		       network_id_text(&winner->id, other), id);
+	r = err_cni(e, CNI_E_CONFIG,
+		    "network %s (%s) has lost %s to the older network %s (%s) and refuses new "
+		    "containers",
+		    n->def.net.name, id, text, winner->def.net.name,
+		    network_id_text(&winner->id, other));
+
+	return err_advise(e, r, ": ",
+			  "run heddle network rm %s after its containers have ended, and recreate "
+			  "it with a different one",
+			  id);
 }
 
 /* Find another network with @n's name that has local containers, or NULL. */
@@ -136,30 +141,38 @@ static const struct cluster_network *find_same_name_network_in_use(const struct 
 
 int network_check_supported(const struct cluster_network *n, struct err *e)
 {
+	int r;
+
 	if (network_is_supported(n))
 		return 0;
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "network %s has settings of a newer release, and takes no new containers on "
-		       "this node (%s): upgrade heddle here, and restart netd",
-		       n->def.net.name, n->newer_settings_error.msg);
+	r = err_cni(e, CNI_E_CONFIG,
+		    "network %s has settings of a newer release, and takes no new containers on "
+		    "this node (%s)",
+		    n->def.net.name, n->newer_settings_error.msg);
+
+	return err_advise(e, r, ": ", "upgrade heddle here, and restart netd");
 }
 
 int network_check_conflicts(const struct cluster_network *n, const char *ref, struct err *e)
 {
 	const struct cluster_network *other = find_same_name_network_in_use(n);
 	char id[NETWORK_ID_TEXT], loser_id[NETWORK_ID_TEXT];
+	int r;
 
 	for (int kind = 0; kind < CONFLICTS; kind++)
 		if (n->conflict_winner[kind])
 			return set_network_conflict_error(n, kind, e);
-	if (other && strcmp(ref, n->def.net.name) == 0)
-		return err_cni(e, CNI_E_CONFIG,
-			       "network %s: name conflict: the name belongs to %s, but this node "
-			       "still has %u containers in the losing network %s: stop them, and "
-			       "the name will refer to %s here too",
-			       n->def.net.name, network_id_text(&n->id, id),
-			       other->n_local_endpoints, network_id_text(&other->id, loser_id), id);
+	if (other && strcmp(ref, n->def.net.name) == 0) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "network %s: name conflict: the name belongs to %s, but this node "
+			    "still has %u containers in the losing network %s",
+			    n->def.net.name, network_id_text(&n->id, id), other->n_local_endpoints,
+			    network_id_text(&other->id, loser_id));
+		return err_advise_interrupting(e, r, STOPS_CONTAINER, ": ",
+					       "stop them, and the name will refer to %s here too",
+					       id);
+	}
 
 	return network_check_supported(n, e);
 }

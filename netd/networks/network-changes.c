@@ -248,18 +248,21 @@ int network_publish_change(struct cluster_network *n, json_t *settings, bool dry
 
 	if (r < 0)
 		return r;
-	if (edit.revision == 0)
-		return err_cni(e, CNI_E_CONFIG,
-			       "network %s has reached its last revision: create a new network",
-			       n->def.net.name);
+	if (edit.revision == 0) {
+		r = err_cni(e, CNI_E_CONFIG, "network %s has reached its last revision",
+			    n->def.net.name);
+		return err_advise(e, r, ": ", "create a new network");
+	}
 	body = network_edit_serialize(&edit, local_node_id(n->nets),
 				      definitions_find_by_id(defs, &previous, &change) ? &change
 										       : NULL);
-	if (strlen(body) > DEFINITION_BODY_MAX)
-		return err_cni(e, CNI_E_CONFIG,
-			       "the options and labels of network %s would take %zu bytes, and a "
-			       "cluster network has room for %d: remove some",
-			       n->def.net.name, strlen(body), DEFINITION_BODY_MAX);
+	if (strlen(body) > DEFINITION_BODY_MAX) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "the options and labels of network %s would take %zu bytes, and a "
+			    "cluster network has room for %d",
+			    n->def.net.name, strlen(body), DEFINITION_BODY_MAX);
+		return err_advise(e, r, ": ", "remove some");
+	}
 	if (dry_run)
 		return 0;
 	r = definitions_add(defs, DEFINITION_NETWORK_CHANGE, NULL, (const uint8_t *)body,

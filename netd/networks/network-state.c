@@ -70,20 +70,23 @@ int network_err_ipv6_mtu(const struct cluster_network *n, struct err *e)
 				   : "";
 	uint32_t link_mtu = get_underlay_mtu(n), overhead = network_encap_overhead(n);
 	char address[IP_STRLEN];
+	int r;
 
-	if (n->def.options.mtu > 0 && n->def.options.mtu < IPV6_MIN_MTU)
-		return err_cni(e, CNI_E_CONFIG,
-			       "network %s has an MTU of %u, and IPv6 needs %d%s: create it with a "
-			       "larger one",
-			       n->def.net.name, n->def.options.mtu, IPV6_MIN_MTU, rest);
+	if (n->def.options.mtu > 0 && n->def.options.mtu < IPV6_MIN_MTU) {
+		r = err_cni(e, CNI_E_CONFIG, "network %s has an MTU of %u, and IPv6 needs %d%s",
+			    n->def.net.name, n->def.options.mtu, IPV6_MIN_MTU, rest);
+		return err_advise(e, r, ": ", "create it with a larger one");
+	}
 
-	return err_cni(
-		e, CNI_E_CONFIG,
-		"network %s: IPv6 needs an MTU of %d, but the MTU %u of this host's interface with "
-		"address %s leaves %u%s: raise the interface's MTU to %u on all hosts, or use IPv4",
-		n->def.net.name, IPV6_MIN_MTU, link_mtu,
-		ip_str(&cluster_advertised_addr(n->nets->cluster)->ip, address),
-		link_mtu - overhead, rest, IPV6_MIN_MTU + overhead);
+	r = err_cni(e, CNI_E_CONFIG,
+		    "network %s: IPv6 needs an MTU of %d, but the MTU %u of this host's interface "
+		    "with address %s leaves %u%s",
+		    n->def.net.name, IPV6_MIN_MTU, link_mtu,
+		    ip_str(&cluster_advertised_addr(n->nets->cluster)->ip, address),
+		    link_mtu - overhead, rest);
+
+	return err_advise(e, r, ": ", "raise the interface's MTU to %u on all hosts, or use IPv4",
+			  IPV6_MIN_MTU + overhead);
 }
 
 int network_check_ipv6_only_mtu(const struct cluster_network *n, struct err *e)

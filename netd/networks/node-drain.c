@@ -133,11 +133,9 @@ int node_drain_check_admission(const struct networks *nets, const char *containe
 	if (cluster_drain_moves_traffic(nets->cluster) &&
 	    (!container || has_run_here(nets, container) || (name && has_run_here(nets, name))))
 		return 0;
-	(void)err_cni(e, CNI_E_AGAIN,
-		      "this node is being drained and takes no new containers: run heddle node "
-		      "drain --off to accept them again");
+	(void)err_cni(e, CNI_E_AGAIN, "this node is being drained and takes no new containers");
 
-	return -ECANCELED;
+	return err_advise(e, -ECANCELED, ": ", "run heddle node drain --off to accept them again");
 }
 
 /* ---- holds ------------------------------------------------------------------ */

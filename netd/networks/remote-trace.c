@@ -398,11 +398,11 @@ static int parse_packet_trace_params(const struct networks *nets, const struct j
 			return r;
 	}
 	m = find_live_member_by_ip(nets, &ip);
-	if (!m)
-		return err_cni(
-			e, CNI_E_CONFIG,
-			"host %s: no live node has this address; `heddle node ls` lists them",
-			ip_str(&ip, text));
+	if (!m) {
+		r = err_cni(e, CNI_E_CONFIG, "host %s: no live node has this address",
+			    ip_str(&ip, text));
+		return err_advise(e, r, "; ", "`heddle node ls` lists them");
+	}
 	*ret = (struct trace_report){ .peer = member_peer(m),
 				      .trace_id = (uint32_t)trace_id,
 				      .family = ipv6 ? AF_INET6 : AF_INET,

@@ -37,16 +37,18 @@ static int check_settings_here(const struct cluster_network *n, json_t *settings
 {
 	AUTO(network_def_clear) struct network_def def = { 0 };
 	const uint32_t max_mtu = n->def.net.scope == NETWORK_SWARM ? network_local_mtu(n) : 0;
-	const int r = network_build_changed_def(n, settings, &def, e);
+	int r = network_build_changed_def(n, settings, &def, e);
 
 	if (r < 0)
 		return r;
-	if (max_mtu > 0 && def.options.mtu > max_mtu && def.options.mtu != n->def.options.mtu)
-		return err_cni(e, CNI_E_CONFIG,
-			       "the MTU %u does not fit network %s: this host's link to the other "
-			       "nodes leaves %u after encapsulation; choose at most that, or raise "
-			       "the link's MTU on all hosts",
-			       def.options.mtu, n->def.net.name, max_mtu);
+	if (max_mtu > 0 && def.options.mtu > max_mtu && def.options.mtu != n->def.options.mtu) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "the MTU %u does not fit network %s: this host's link to the other "
+			    "nodes leaves %u after encapsulation",
+			    def.options.mtu, n->def.net.name, max_mtu);
+		return err_advise(e, r, "; ",
+				  "choose at most that, or raise the link's MTU on all hosts");
+	}
 
 	if (force)
 		return 0;

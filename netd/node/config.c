@@ -694,6 +694,7 @@ static int config_read_line(struct config *c, const char *line, size_t len,
 {
 	const char *equals, *value, *comment;
 	size_t key_len, value_len, i;
+	int r;
 
 	config_trim_whitespace(&line, &len);
 	if (len == 0 || *line == '#')
@@ -712,9 +713,11 @@ static int config_read_line(struct config *c, const char *line, size_t len,
 	for (i = 0; i < CONFIG_KEYS; i++)
 		if (strlen(keys[i].name) == key_len && memcmp(keys[i].name, line, key_len) == 0)
 			break;
-	if (i == CONFIG_KEYS)
-		return err_cni(e, CNI_E_CONFIG, "%s:%u: there is no key \"%.*s\": see netd.conf(5)",
-			       pos->file, pos->line, (int)(key_len < 80 ? key_len : 80), line);
+	if (i == CONFIG_KEYS) {
+		r = err_cni(e, CNI_E_CONFIG, "%s:%u: there is no key \"%.*s\"", pos->file,
+			    pos->line, (int)(key_len < 80 ? key_len : 80), line);
+		return err_advise(e, r, ": ", "see netd.conf(5)");
+	}
 
 	if (c->raw_values[i])
 		return err_cni(e, CNI_E_CONFIG, "%s:%u: %s: given a second time", pos->file,
@@ -725,10 +728,11 @@ static int config_read_line(struct config *c, const char *line, size_t len,
 	c->raw_values[i] = xstrndup(value, value_len);
 	c->line_numbers[i] = pos->line;
 	comment = config_find_comment(c->raw_values[i]);
-	if (comment)
-		return err_cni(e, CNI_E_CONFIG,
-			       "%s:%u: %s: a comment needs a line of its own: move \"%s\" there",
-			       pos->file, pos->line, keys[i].name, comment);
+	if (comment) {
+		r = err_cni(e, CNI_E_CONFIG, "%s:%u: %s: a comment needs a line of its own",
+			    pos->file, pos->line, keys[i].name);
+		return err_advise(e, r, ": ", "move \"%s\" there", comment);
+	}
 
 	return 0;
 }
@@ -771,11 +775,12 @@ static int parse_config_key_or_default(struct config *c, size_t i, const char *f
 	if (r == -EINVAL && is_given)
 		return err_cni(e, CNI_E_CONFIG, "%s:%u: %s: \"%.200s\": %s", file,
 			       c->line_numbers[i], keys[i].name, c->raw_values[i], why.msg);
-	if (r == -EINVAL)
-		return err_cni(e, CNI_E_CONFIG,
-			       "%s: %s is not set, and its default \"%s\" is invalid: %s; set it "
-			       "explicitly",
-			       file, keys[i].name, c->raw_values[i], why.msg);
+	if (r == -EINVAL) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "%s: %s is not set, and its default \"%s\" is invalid: %s", file,
+			    keys[i].name, c->raw_values[i], why.msg);
+		return err_advise(e, r, "; ", "set it explicitly");
+	}
 	if (r < 0 && e)
 		*e = why;
 

@@ -176,10 +176,11 @@ static int parse_stored_node_state(const void *bytes, size_t len, struct node_st
 	if (r == 0)
 		*ret = self;
 	node_state_zero_memory(&self);
-	if (r < 0)
-		return err_msg(e, EIO,
-			       "the store's record of this node is damaged: restore a backup "
-			       "of data-dir, or remove it and join again");
+	if (r < 0) {
+		r = err_msg(e, EIO, "the store's record of this node is damaged");
+		return err_advise(e, r, ": ",
+				  "restore a backup of data-dir, or remove it and join again");
+	}
 
 	return 0;
 }
@@ -259,13 +260,14 @@ static void generate_keyring(const struct identity *cluster, struct keyring *ret
 
 static int check_not_in_cluster(const struct node_state *self, struct err *e)
 {
+	int r;
+
 	if (!self->is_member)
 		return 0;
 
-	return err_msg(e, EEXIST,
-		       "this node is in a cluster already, as \"%s\": leave that first, with "
-		       "heddle cluster leave",
-		       self->name);
+	r = err_msg(e, EEXIST, "this node is in a cluster already, as \"%s\"", self->name);
+
+	return err_advise(e, r, ": ", "leave that first, with heddle cluster leave");
 }
 
 /* Delete the previous cluster's records, before this node enters another. */
@@ -304,10 +306,10 @@ int node_state_create_cluster(struct store *s, struct node_state *self, const ch
 		identity_init(&next.cluster_ca_keypair, seed);
 	else
 		generate_node_keypair(&next.cluster_ca_keypair);
-	if (identity_has_zero_seed(next.cluster_ca_keypair.public_key))
-		return err_msg(e, EINVAL,
-			       "key: it is all zeros, so anybody could join: give 32 random bytes, "
-			       "or omit the key");
+	if (identity_has_zero_seed(next.cluster_ca_keypair.public_key)) {
+		r = err_msg(e, EINVAL, "key: it is all zeros, so anybody could join");
+		return err_advise(e, r, ": ", "give 32 random bytes, or omit the key");
+	}
 	r = clear_stored_cluster_records(s, e);
 	if (r < 0)
 		return r;

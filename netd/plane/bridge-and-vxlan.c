@@ -107,14 +107,18 @@ static bool link_belongs_to_network(const struct link *link, const struct networ
 static int check_link_ownership(const struct link *link, const struct device_conf *c,
 				const char *kind, struct err *e)
 {
+	int r;
+
 	if (link_belongs_to_network(link, &c->net->id) && strcmp(link->kind, kind) == 0)
 		return 0;
 
-	return err_msg(e, EEXIST,
-		       "network %s: cannot create its %s %s because an unrelated interface has "
-		       "that name: rename or delete that interface",
-		       c->net->conf.name, strcmp(kind, "vxlan") == 0 ? "VXLAN device" : "bridge",
-		       link->name);
+	r = err_msg(
+		e, EEXIST,
+		"network %s: cannot create its %s %s because an unrelated interface has that name",
+		c->net->conf.name, strcmp(kind, "vxlan") == 0 ? "VXLAN device" : "bridge",
+		link->name);
+
+	return err_advise(e, r, ": ", "rename or delete that interface");
 }
 
 /* ---- messages --------------------------------------------------------------------- */
@@ -291,12 +295,13 @@ static int commit_vxlan_link_up(struct nl *nl, const struct device_conf *c, stru
 	if (r != -EADDRINUSE)
 		return r;
 
-	return err_msg(
-		e, EADDRINUSE,
-		"another program of this host has UDP port %u, which VXLAN needs: find it with "
-		"ss -ulnp or ip -d link show type vxlan and stop it, or set another vxlan-port in "
-		"netd.conf on all hosts",
-		c->net->conf.vxlan_port);
+	r = err_msg(e, EADDRINUSE,
+		    "another program of this host has UDP port %u, which VXLAN needs",
+		    c->net->conf.vxlan_port);
+
+	return err_advise(e, r, ": ",
+			  "find it with ss -ulnp or ip -d link show type vxlan and stop it, or set "
+			  "another vxlan-port in netd.conf on all hosts");
 }
 
 /* The device is brought up last, after its bridge port is configured. */
@@ -313,11 +318,13 @@ static int create_vxlan_device(struct nl *nl, const struct device_conf *c, int b
 	mnl_attr_put_u32(req, IFLA_MASTER, (uint32_t)bridge);
 	put_vxlan_linkinfo(req, c, true);
 	r = nl_commit(nl, e);
-	if (r == -EEXIST)
-		return err_msg(e, EEXIST,
-			       "network %s: another VXLAN device on this host uses VNI %u on UDP "
-			       "port %u: give the network a different VNI",
-			       c->net->conf.name, c->net->conf.vni, c->net->conf.vxlan_port);
+	if (r == -EEXIST) {
+		r = err_msg(
+			e, EEXIST,
+			"network %s: another VXLAN device on this host uses VNI %u on UDP port %u",
+			c->net->conf.name, c->net->conf.vni, c->net->conf.vxlan_port);
+		return err_advise(e, r, ": ", "give the network a different VNI");
+	}
 	if (r < 0)
 		return r;
 	put_link_alias(nl, c, c->net->vxlan);

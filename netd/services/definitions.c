@@ -38,6 +38,7 @@ static int choose_free_published_port(const struct services *svcs, const char *n
 {
 	const uint32_t n = PORTS_LAST - PORTS_FIRST + 1;
 	const uint32_t first = hash_table_fnv1a(name, strlen(name)) % n + p->target_port;
+	int r;
 
 	for (uint32_t i = 0; i < n; i++) {
 		const uint16_t port = (uint16_t)(PORTS_FIRST + (first + i) % n);
@@ -50,9 +51,10 @@ static int choose_free_published_port(const struct services *svcs, const char *n
 		return 0;
 	}
 
-	return err_cni(e, CNI_E_UNAVAILABLE,
-		       "all %s ports from %d to %d are in use: specify a published port",
-		       portmappings_proto_name(p->proto), PORTS_FIRST, PORTS_LAST);
+	r = err_cni(e, CNI_E_UNAVAILABLE, "all %s ports from %d to %d are in use",
+		    portmappings_proto_name(p->proto), PORTS_FIRST, PORTS_LAST);
+
+	return err_advise(e, r, ": ", "specify a published port");
 }
 
 int service_assign_ports(const struct services *svcs, const struct service *service,
@@ -139,11 +141,10 @@ static int publish_service_edit(struct service *s, const struct service_settings
 	bool found = definitions_find_by_id(defs, s->history.revision > 1 ? &before : &s->id, &def);
 	int r;
 
-	if (c.revision == 0)
-		return err_cni(
-			e, CNI_E_CONFIG,
-			"service %s has reached its last revision: remove it and create it again",
-			s->name);
+	if (c.revision == 0) {
+		r = err_cni(e, CNI_E_CONFIG, "service %s has reached its last revision", s->name);
+		return err_advise(e, r, ": ", "remove it and create it again");
+	}
 	body = service_edit_serialize(&c, local_node_id(s), found ? &def : NULL);
 	r = definitions_add(defs, DEFINITION_SERVICE_CHANGE, NULL, (const uint8_t *)body,
 			    strlen(body), &id, cluster_now_ms(s->svcs->cluster), e);

@@ -131,11 +131,11 @@ int wg_bring_up_interface(struct nl *nl, int index, uint16_t port, const char *p
 	link_put_flags(nl, index, IFF_UP, IFF_UP);
 	r = nl_commit(nl, e);
 
-	if (r == -EADDRINUSE)
-		return err_msg(e, EADDRINUSE,
-			       "UDP port %u, which %s, is in use: set wireguard-port in "
-			       "netd.conf",
-			       port, port_usage_text);
+	if (r == -EADDRINUSE) {
+		r = err_msg(e, EADDRINUSE, "UDP port %u, which %s, is in use", port,
+			    port_usage_text);
+		return err_advise(e, r, ": ", "set wireguard-port in netd.conf");
+	}
 	return r;
 }
 

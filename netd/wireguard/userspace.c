@@ -216,16 +216,16 @@ static int uapi_set_private_key_and_port(const char *name, const uint8_t secret[
 	AUTO_FREE char *text = NULL;
 	size_t len;
 	FILE *f;
+	int r;
 
 	/*
 	 * Until wireguard-go has noticed that its interface is up, it accepts any port.  It binds
 	 * the port later, and if that fails it silently takes a random one.
 	 */
-	if (is_udp_port_in_use(port))
-		return err_msg(e, EADDRINUSE,
-			       "UDP port %u, which %s needs, is in use: set wireguard-port in "
-			       "netd.conf",
-			       port, name);
+	if (is_udp_port_in_use(port)) {
+		r = err_msg(e, EADDRINUSE, "UDP port %u, which %s needs, is in use", port, name);
+		return err_advise(e, r, ": ", "set wireguard-port in netd.conf");
+	}
 	f = xcheck_alloc(open_memstream(&text, &len));
 	fputs("set=1\n", f);
 	uapi_print_hex_key(f, "private_key", secret);

@@ -555,12 +555,15 @@ int blocks_forget_node(struct blocks *b, const struct node_id *id, ms_t now, str
 			break;
 	}
 	other = find_competing_forget_issuer(b, &f);
-	if (other)
-		return err_msg(
-			e, EBUSY,
-			"node %s is already forgetting that node and is waiting for the other "
-			"members: see heddle node ls. If node %s is lost, forget it too",
-			other->name, other->name);
+	if (other) {
+		r = err_msg(e, EBUSY,
+			    "node %s is already forgetting that node and is waiting for the other "
+			    "members",
+			    other->name);
+		return err_advise(e, r, ": ",
+				  "see heddle node ls. If node %s is lost, forget it too",
+				  other->name);
+	}
 	r = ledger_add_forget(&b->ledger, &f, STORE_DURABLE, &handle);
 	if (r == -EEXIST)
 		return 0;

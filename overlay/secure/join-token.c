@@ -96,30 +96,33 @@ static const char *format_utc_time(uint32_t seconds, char ret[32])
 static int token_check_expiry(uint32_t expires, uint64_t now_s, struct err *e)
 {
 	char expiry_text[32], now_text[32];
+	int r;
 
 	if (now_s < expires)
 		return 0;
 	/* This node's clock may be the wrong one. */
-	return err_msg(e, EKEYEXPIRED,
-		       "join token: it expired at %s, and it is %s here: if the clock is "
-		       "right, " GET_NEW_TOKEN,
-		       format_utc_time(expires, expiry_text),
-		       format_utc_time(now_s > UINT32_MAX ? UINT32_MAX : (uint32_t)now_s,
-				       now_text));
+	r = err_msg(e, EKEYEXPIRED, "join token: it expired at %s, and it is %s here",
+		    format_utc_time(expires, expiry_text),
+		    format_utc_time(now_s > UINT32_MAX ? UINT32_MAX : (uint32_t)now_s, now_text));
+
+	return err_advise(e, r, ": ", "if the clock is right, " GET_NEW_TOKEN);
 }
 
 static int token_check_prefix(const char *text, size_t len, struct err *e)
 {
 	static const char name[] = "heddle-join-";
+	int r;
 
-	if (len < sizeof(name) - 1 || strncmp(text, name, sizeof(name) - 1) != 0)
-		return err_msg(e, EINVAL, "join token: it has to begin with \"%s\": " COPY_AGAIN,
-			       TOKEN_PREFIX);
-	if (len < PREFIX_LEN || strncmp(text, TOKEN_PREFIX, PREFIX_LEN) != 0)
-		return err_msg(e, EPROTONOSUPPORT,
-			       "join token: it has another version than \"%s\": upgrade this node, "
-			       "or issue it with the version that runs here",
-			       TOKEN_PREFIX);
+	if (len < sizeof(name) - 1 || strncmp(text, name, sizeof(name) - 1) != 0) {
+		r = err_msg(e, EINVAL, "join token: it has to begin with \"%s\"", TOKEN_PREFIX);
+		return err_advise(e, r, ": ", COPY_AGAIN);
+	}
+	if (len < PREFIX_LEN || strncmp(text, TOKEN_PREFIX, PREFIX_LEN) != 0) {
+		r = err_msg(e, EPROTONOSUPPORT, "join token: it has another version than \"%s\"",
+			    TOKEN_PREFIX);
+		return err_advise(e, r, ": ",
+				  "upgrade this node, or issue it with the version that runs here");
+	}
 
 	return 0;
 }
@@ -132,12 +135,14 @@ static int decode_token_base64(const char *text, size_t len, uint8_t bytes[TOKEN
 		"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 	size_t good = strspn(text, digits), n = 0;
 	uint8_t sum[4];
+	int r;
 
-	if (good < len)
-		return err_msg(e, EINVAL,
-			       "join token: character %zu is not one of A-Z, a-z, 0-9, '-', "
-			       "'_': " COPY_AGAIN,
-			       good + 1);
+	if (good < len) {
+		r = err_msg(e, EINVAL,
+			    "join token: character %zu is not one of A-Z, a-z, 0-9, '-', '_'",
+			    good + 1);
+		return err_advise(e, r, ": ", COPY_AGAIN);
+	}
 	if (len != TOKEN_TEXT_LEN)
 		return err_msg(e, EINVAL,
 			       "join token: it has %zu characters and must have %d: it was "
@@ -146,13 +151,16 @@ static int decode_token_base64(const char *text, size_t len, uint8_t bytes[TOKEN
 			       len < TOKEN_TEXT_LEN ? "truncated" : "extended");
 	if (sodium_base642bin(bytes, TOKEN_LEN, text + PREFIX_LEN, len - PREFIX_LEN, NULL, &n, NULL,
 			      BASE64) != 0 ||
-	    n != TOKEN_LEN)
-		return err_msg(e, EINVAL, "join token: its last character is wrong: " COPY_AGAIN);
+	    n != TOKEN_LEN) {
+		r = err_msg(e, EINVAL, "join token: its last character is wrong");
+		return err_advise(e, r, ": ", COPY_AGAIN);
+	}
 	token_checksum(bytes, sum);
-	if (sodium_memcmp(sum, bytes + AT_CHECKSUM, sizeof(sum)) != 0)
-		return err_msg(e, EINVAL,
-			       "join token: its checksum is wrong, so a character was "
-			       "changed: " COPY_AGAIN);
+	if (sodium_memcmp(sum, bytes + AT_CHECKSUM, sizeof(sum)) != 0) {
+		r = err_msg(e, EINVAL,
+			    "join token: its checksum is wrong, so a character was changed");
+		return err_advise(e, r, ": ", COPY_AGAIN);
+	}
 
 	return 0;
 }
@@ -171,10 +179,11 @@ static int token_decode(const char *text, size_t len, uint64_t now_s, uint8_t by
 	r = token_check_expiry(get_le32(bytes + AT_EXPIRES), now_s, e);
 	if (r < 0)
 		return r;
-	if (identity_has_zero_seed(bytes))
-		return err_msg(e, EINVAL,
-			       "join token: its cluster's key is all zeros, so anybody can join: "
-			       "create a new cluster");
+	if (identity_has_zero_seed(bytes)) {
+		r = err_msg(e, EINVAL,
+			    "join token: its cluster's key is all zeros, so anybody can join");
+		return err_advise(e, r, ": ", "create a new cluster");
+	}
 
 	memcpy(ret->cluster_key, bytes, NODE_KEY_LEN);
 	memcpy(ret->id, bytes + AT_ID, TOKEN_ID_LEN);

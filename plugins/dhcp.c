@@ -57,12 +57,13 @@ static int parse_dhcp_option_name(const struct jnode *n, uint8_t *ret, struct er
 		}
 	}
 	code = decimal_parse_lenient(text, 1, 254);
-	if (code < 0)
-		return jn_error(n, e,
-				"\"%.64s\" is not a DHCP option: use its code, 1 to 254, or "
-				"host-name, user-class, vendor-class-identifier, routers, "
-				"subnet-mask, dhcp-client-identifier",
-				text);
+	if (code < 0) {
+		r = jn_error(n, e, "\"%.64s\" is not a DHCP option", text);
+		return err_advise(
+			e, r, ": ",
+			"use its code, 1 to 254, or host-name, user-class, "
+			"vendor-class-identifier, routers, subnet-mask, dhcp-client-identifier");
+	}
 	*ret = (uint8_t)code;
 
 	return 0;
@@ -201,6 +202,7 @@ static int connect_to_dhcp_daemon(const char *path, struct err *e)
 {
 	struct sockaddr_un addr = { .sun_family = AF_UNIX };
 	AUTO_FD int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+	int r;
 
 	if (fd < 0)
 		return err_sys(e, errno, "open a socket");
@@ -212,11 +214,12 @@ static int connect_to_dhcp_daemon(const char *path, struct err *e)
 	strcpy(addr.sun_path, path);
 	if (connect(fd, (const struct sockaddr *)&addr, sizeof(addr)) == 0)
 		return MOVE_FD(fd);
-	if (errno == EPROTOTYPE)
-		return err_msg(e, EPROTOTYPE,
-			       "%s belongs to another dhcp plugin's daemon: stop that daemon, and "
-			       "run `dhcp daemon` from this plugin's directory",
-			       path);
+	if (errno == EPROTOTYPE) {
+		r = err_msg(e, EPROTOTYPE, "%s belongs to another dhcp plugin's daemon", path);
+		return err_advise(
+			e, r, ": ",
+			"stop that daemon, and run `dhcp daemon` from this plugin's directory");
+	}
 
 	return err_sys(
 		e, errno,
@@ -369,11 +372,12 @@ static int dhcp_repair(const struct cni_request *rq, struct err *e)
 		return r;
 	(void)dhcp_del(rq, NULL);
 
-	return err_msg(e, EADDRNOTAVAIL,
-		       "the DHCP server now leases %s instead of %s, which the container uses: "
-		       "restart the container",
-		       res.n_ips > 0 ? ip_str(&res.ips[0].address.addr, new_ip) : "nothing",
-		       ip_str(ip, old_ip));
+	r = err_msg(e, EADDRNOTAVAIL,
+		    "the DHCP server now leases %s instead of %s, which the container uses",
+		    res.n_ips > 0 ? ip_str(&res.ips[0].address.addr, new_ip) : "nothing",
+		    ip_str(ip, old_ip));
+
+	return err_advise_interrupting(e, r, STOPS_CONTAINER, ": ", "restart the container");
 }
 
 static int dhcp_gc(const struct cni_request *rq, struct err *e)

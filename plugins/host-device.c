@@ -270,10 +270,12 @@ static int host_device_find(struct plugin_call *call, struct err *e)
 		return device_find_by_name(call->host_nl, d->device, &d->container_link.master, e);
 	if (is_nonempty(d->hwaddr))
 		return device_find_by_mac(call->host_nl, d, &d->container_link.master, e);
-	if (!*d->sysfs.dir)
-		return err_cni(e, CNI_E_CONFIG,
-			       "the device is missing: set device, hwaddr, kernelpath, pciBusID or "
-			       "runtimeConfig.deviceID");
+	if (!*d->sysfs.dir) {
+		r = err_cni(e, CNI_E_CONFIG, "the device is missing");
+		return err_advise(
+			e, r, ": ",
+			"set device, hwaddr, kernelpath, pciBusID or runtimeConfig.deviceID");
+	}
 	r = find_device_ifname(d->sysfs.dir, name, e);
 
 	if (r < 0)

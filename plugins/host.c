@@ -22,18 +22,22 @@
 static int require_host_netns(const struct cni_request *rq, struct err *e)
 {
 	AUTO_FD int self = netns_open_self(e);
+	int r;
 
 	if (self < 0)
 		return self;
 	if (netns_same(self, rq->netns_fd))
 		return 0;
 
-	return err_cni(
+	r = err_cni(
 		e, CNI_E_NETNS,
-		"CNI_NETNS: %s is not the host's namespace, but the network \"%s\" is the host's; "
-		"start the container in the host's namespace (Docker and Podman: --network host; "
-		"Kubernetes: hostNetwork: true; runc: no network namespace in config.json)",
+		"CNI_NETNS: %s is not the host's namespace, but the network \"%s\" is the host's",
 		rq->netns_path, rq->network);
+
+	return err_advise(
+		e, r, "; ",
+		"start the container in the host's namespace (Docker and Podman: --network host; "
+		"Kubernetes: hostNetwork: true; runc: no network namespace in config.json)");
 }
 
 static int host_network_add(const struct cni_request *rq, struct cni_result *res, struct err *e)

@@ -32,17 +32,19 @@ static int ipvlan_read_conf(struct plugin_call *call, struct err *e)
 {
 	const struct cni_result *prev = call->rq->command == CNI_ADD ? call->rq->prev_result : NULL;
 	struct container_link *conf = call->priv;
+	int r;
 
 	/* In modes l3 and l3s the kernel routes, without ARP. */
 	conf->has_non_ipam_neighbours = conf->probes_conflicts_via_master = conf->mode_or_vlan ==
 									    IPVLAN_MODE_L2;
 	if (conf->master_name || !prev)
 		return 0;
-	if (prev->n_ifaces != 1)
-		return err_cni(e, CNI_E_CONFIG,
-			       "master: prevResult has %zu interfaces, so the master is ambiguous; "
-			       "set master",
-			       prev->n_ifaces);
+	if (prev->n_ifaces != 1) {
+		r = err_cni(e, CNI_E_CONFIG,
+			    "master: prevResult has %zu interfaces, so the master is ambiguous",
+			    prev->n_ifaces);
+		return err_advise(e, r, "; ", "set master");
+	}
 	conf->master_name = prev->ifaces[0].name;
 
 	return 0;

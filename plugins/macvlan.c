@@ -104,10 +104,12 @@ static int macvlan_read_conf(struct plugin_call *call, struct err *e)
 
 	if (r < 0)
 		return r;
-	if (call->conf->has_mac && macvlan->mode == MACVLAN_MODE_PASSTHRU)
-		return err_cni(e, CNI_E_CONFIG,
-			       "mac: with mode passthru the interface has the MAC address of its "
-			       "master; ask for none, or choose another mode");
+	if (call->conf->has_mac && macvlan->mode == MACVLAN_MODE_PASSTHRU) {
+		r = err_cni(
+			e, CNI_E_CONFIG,
+			"mac: with mode passthru the interface has the MAC address of its master");
+		return err_advise(e, r, "; ", "ask for none, or choose another mode");
+	}
 	if (macvlan->stays_on_host &&
 	    (macvlan->mode == MACVLAN_MODE_PASSTHRU || macvlan->container_link.master_in_container))
 		return err_cni(e, CNI_E_CONFIG,
@@ -146,9 +148,10 @@ static int check_bcqueuelen_supported(struct plugin_call *call, uint32_t wanted,
 	if (r < 0 || link.bc_queue_len)
 		return r;
 
-	return err_cni(e, CNI_E_FIELD,
-		       "bcqueuelen: %u cannot be set, it needs Linux 5.11 or later; remove the key",
-		       wanted);
+	r = err_cni(e, CNI_E_FIELD, "bcqueuelen: %u cannot be set, it needs Linux 5.11 or later",
+		    wanted);
+
+	return err_advise(e, r, "; ", "remove the key");
 }
 
 /* A deleted interface comes back with its MAC address. */
@@ -336,9 +339,10 @@ static int macvlan_status(struct plugin_call *call, struct err *e)
 	if (r < 0)
 		return r;
 	r = container_link_find_master(call, e);
-	if (r == 0 && !(conf->master.flags & IFF_UP))
-		r = err_cni(e, CNI_E_UNAVAILABLE, "master: %s is down: bring it up",
-			    conf->master.name);
+	if (r == 0 && !(conf->master.flags & IFF_UP)) {
+		r = err_cni(e, CNI_E_UNAVAILABLE, "master: %s is down", conf->master.name);
+		r = err_advise(e, r, ": ", "bring it up");
+	}
 	if (r < 0 && e)
 		e->cni_code = CNI_E_UNAVAILABLE;
 

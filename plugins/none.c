@@ -53,12 +53,14 @@ static int none_network_add(const struct cni_request *rq, struct cni_result *res
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < all.count; i++)
-		if (is_network_interface(&all.list[i]))
-			return err_cni(
+		if (is_network_interface(&all.list[i])) {
+			r = err_cni(
 				e, CNI_E_CONFIG,
-				"network %s allows no interface but lo, and the namespace has "
-				"%s: remove that interface, or choose another network",
+				"network %s allows no interface but lo, and the namespace has %s",
 				rq->network, all.list[i].name);
+			return err_advise(e, r, ": ",
+					  "remove that interface, or choose another network");
+		}
 	if (!(lo.flags & IFF_UP)) {
 		link_put_alias(container_nl, lo.index, rq->owner.link_alias);
 		link_put_flags(container_nl, lo.index, IFF_UP, IFF_UP);

@@ -101,14 +101,15 @@ static const struct jn_key conf_keys[] = {
 static int overlay_read_conf(struct plugin_call *call, struct err *e)
 {
 	struct overlay *o = call->priv;
+	int r;
 
 	o->network = o->network ?: call->rq->network;
 	call->iface_conf.no_link_local_if_ipv4_only = !o->keeps_ipv6_link_local;
 
-	if (o->has_ipam)
-		return err_cni(e, CNI_E_FIELD,
-			       "ipam: addresses of an overlay network come from netd; remove "
-			       "ipam");
+	if (o->has_ipam) {
+		r = err_cni(e, CNI_E_FIELD, "ipam: addresses of an overlay network come from netd");
+		return err_advise(e, r, "; ", "remove ipam");
+	}
 	return 0;
 }
 

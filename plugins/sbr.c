@@ -166,13 +166,17 @@ static void add_sources_from_prev_result(struct sbr *s)
 
 static int require_source_addresses(const struct sbr *s, struct err *e)
 {
+	int r;
+
 	if (s->n_sources > 0)
 		return 0;
 
-	return err_cni(e, CNI_E_CONFIG,
-		       "prevResult.ips: %s has no address, and sbr routes by the address that a "
-		       "packet is sent from; configure ipam in the previous plugin",
-		       s->rq->ifname);
+	r = err_cni(e, CNI_E_CONFIG,
+		    "prevResult.ips: %s has no address, and sbr routes by the address that a "
+		    "packet is sent from",
+		    s->rq->ifname);
+
+	return err_advise(e, r, "; ", "configure ipam in the previous plugin");
 }
 
 static bool sbr_is_source(const struct sbr *s, const struct ip_addr *ip)

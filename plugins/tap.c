@@ -58,11 +58,12 @@ static int create_tap_by_ioctl(void *data, struct err *e)
 	const struct tap *conf = job->conf;
 	struct ifreq ifr = { .ifr_flags = IFF_TAP | IFF_NO_PI };
 	AUTO_FD int fd = open("/dev/net/tun", O_RDWR | O_CLOEXEC);
+	int r;
 
-	if (fd < 0 && (errno == ENOENT || errno == ENODEV || errno == ENXIO))
-		return err_msg(e, EOPNOTSUPP,
-			       "cannot open /dev/net/tun, which needs CONFIG_TUN: modprobe tun, or "
-			       "boot a kernel that has it");
+	if (fd < 0 && (errno == ENOENT || errno == ENODEV || errno == ENXIO)) {
+		r = err_msg(e, EOPNOTSUPP, "cannot open /dev/net/tun, which needs CONFIG_TUN");
+		return err_advise(e, r, ": ", "modprobe tun, or boot a kernel that has it");
+	}
 	if (fd < 0)
 		return err_sys(e, errno, "open /dev/net/tun");
 	if (conf->multi_queue)

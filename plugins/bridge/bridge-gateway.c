@@ -97,10 +97,11 @@ static int reclaim_gateway_address(struct nl *host_nl, const char *name, const s
 	}
 	(void)err_cni(e, CNI_E_CONFIG,
 		      "the gateway %s is already an address of %s, and two bridges cannot share a "
-		      "gateway: use that bridge (bridge: \"%s\"), or another subnet",
-		      ip_str(ip, text), link.name, link.name);
+		      "gateway",
+		      ip_str(ip, text), link.name);
 
-	return -EEXIST;
+	return err_advise(e, -EEXIST, ": ", "use that bridge (bridge: \"%s\"), or another subnet",
+			  link.name);
 }
 
 int bridge_gateway_reclaim_addresses(struct nl *host_nl, const struct bridge_gateway *g,

@@ -85,7 +85,9 @@ static int dnsname_status(const struct cni_request *rq, struct err *e)
 	if (r < 0 || dns_server_find_binary(&why) == 0)
 		return r;
 
-	return err_cni(e, CNI_E_UNAVAILABLE, "%s", why.msg);
+	r = err_cni(e, CNI_E_UNAVAILABLE, "%s", why.msg);
+
+	return err_inherit(e, r, &why);
 }
 
 const struct cni_plugin dnsname_plugin = {

@@ -135,9 +135,13 @@ static const struct jn_key conf_keys[] = {
 /* The interface plugin applies such a list, before the container's first packet (bridge-lists.h). */
 static int report_keywords_unsupported(struct err *e)
 {
-	return err_cni(e, CNI_E_CONFIG,
-		       "egress, ingress: rules with \"to\" or \"from\" work only in the object "
-		       "\"firewall\" of the plugin bridge or overlay: move them there");
+	int r;
+
+	r = err_cni(e, CNI_E_CONFIG,
+		    "egress, ingress: rules with \"to\" or \"from\" work only in the object "
+		    "\"firewall\" of the plugin bridge or overlay");
+
+	return err_advise(e, r, ": ", "move them there");
 }
 
 static bool has_keyword_list(const struct cni_request *rq)

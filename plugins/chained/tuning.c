@@ -100,9 +100,10 @@ static int parse_tuning_keys(const struct jnode *obj, struct tuning_conf *conf, 
 		if (would_reopen_ipv6(&s))
 			continue;
 		duplicate = find_sysctl(conf, conf->n_settings, s.path);
-		if (duplicate && duplicate - conf->settings >= (ptrdiff_t)n_before)
-			return jn_error(&item, e, "\"%s\" names the same setting; keep one of them",
-					duplicate->key);
+		if (duplicate && duplicate - conf->settings >= (ptrdiff_t)n_before) {
+			r = jn_error(&item, e, "\"%s\" names the same setting", duplicate->key);
+			return err_advise(e, r, "; ", "keep one of them");
+		}
 		if (!duplicate)
 			duplicate = &conf->settings[conf->n_settings++];
 		*duplicate = s;

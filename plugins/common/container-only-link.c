@@ -88,10 +88,12 @@ int container_link_find_master(struct plugin_call *call, struct err *e)
 		r = find_best_default_route(nl, AF_INET, &best, e);
 		if (r == 0 && !best.ifindex)
 			r = find_best_default_route(nl, AF_INET6, &best, e);
-		if (r == 0 && !best.ifindex)
-			return err_cni(e, CNI_E_CONFIG,
-				       "master is not set, and there is no default route to derive "
-				       "it from: set master");
+		if (r == 0 && !best.ifindex) {
+			r = err_cni(e, CNI_E_CONFIG,
+				    "master is not set, and there is no default route to derive it "
+				    "from");
+			return err_advise(e, r, ": ", "set master");
+		}
 		if (r == 0)
 			r = link_get_by_index(nl, best.ifindex, &conf->master, e);
 	}
@@ -251,8 +253,8 @@ int container_link_run_ipam(struct plugin_call *call, struct err *e)
 		else
 			r = ipam_add(call->rq, call->add_result, 0, e);
 	} else if (call->add_result->n_ips == 0 && conf->needs_address) {
-		r = err_cni(e, CNI_E_CONFIG,
-			    "ipam: a %s needs an address: configure an IPAM plugin", conf->kind);
+		r = err_cni(e, CNI_E_CONFIG, "ipam: a %s needs an address", conf->kind);
+		r = err_advise(e, r, ": ", "configure an IPAM plugin");
 	}
 	for (size_t i = 0; i < call->add_result->n_ips; i++)
 		call->add_result->ips[i].iface_index = 0;

@@ -222,11 +222,13 @@ int dhcp_client_report_cancelled(const struct dhcp_client *c, struct err *e)
 int dhcp_client_report_other_address(const struct ip_addr *offered, struct err *e)
 {
 	char text[IP_STRLEN];
+	int r;
 
-	return err_msg(e, EADDRNOTAVAIL,
-		       "the DHCP server offered %s instead of the container's address: reattach "
-		       "the container",
-		       ip_str(offered, text));
+	r = err_msg(e, EADDRNOTAVAIL,
+		    "the DHCP server offered %s instead of the container's address",
+		    ip_str(offered, text));
+
+	return err_advise(e, r, ": ", "reattach the container");
 }
 
 /*
@@ -325,10 +327,10 @@ static int decline_address_if_taken(struct dhcp_transaction *t, const struct dhc
 	r = send_dhcp_message(t, e);
 	if (r < 0)
 		return r;
-	(void)err_msg(e, EADDRINUSE,
-		      "the DHCP server offered %s, which the host %s already uses: remove the "
-		      "address from the server's range, or renumber that host",
+	(void)err_msg(e, EADDRINUSE, "the DHCP server offered %s, which the host %s already uses",
 		      ip_str(&lease->address.addr, text), mac_str(s.holder_mac, holder));
+	(void)err_advise(e, 0, ": ",
+			 "remove the address from the server's range, or renumber that host");
 
 	return 1;
 }

@@ -16,13 +16,14 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/engine-container.h"
 
 #define CHANGE_TIMEOUT_MS 120000 /* dockerd waits 30 s for each of several calls to its driver */
 
 /* A query has a shorter time limit than a change, and cannot take effect after this command has given up. */
 static int check_container_known(const char *verb, const char *id, struct err *e)
 {
-	AUTO_JSON json_t *container = NULL;
+	AUTO(engine_container_freep) struct engine_container *container = NULL;
 	const enum engine_reply reply = engine_inspect_docker_container(id, &container);
 
 	if (reply != ENGINE_ANSWERED) {

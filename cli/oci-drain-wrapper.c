@@ -26,6 +26,7 @@
 #include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/engine-container.h"
 
 /* ---- draining pods --------------------------------------------------------- */
 
@@ -176,7 +177,7 @@ static json_t *load_json_file(const char *path)
 }
 
 /* Docker keeps config.v2.json next to the mounted hostname file. NULL for other engines. */
-static json_t *load_docker_container_config(const char *bundle)
+static struct engine_container *load_docker_container_config(const char *bundle)
 {
 	char path[PATH_MAX];
 	AUTO_JSON json_t *config = NULL;
@@ -193,7 +194,7 @@ static json_t *load_docker_container_config(const char *bundle)
 			continue;
 		snprintf(path, sizeof(path), "%.*s/" DOCKER_CONTAINER_FILE, (int)(end - source),
 			 source);
-		return load_json_file(path);
+		return engine_container_from_stored_config(load_json_file(path));
 	}
 
 	return NULL;
@@ -224,7 +225,7 @@ static void drain_before_kill(const char *runtime_name, const struct runtime_arg
 			      char *const *argv)
 {
 	AUTO_JSON json_t *doc = query_runtime_state(runtime_name, args, argv);
-	AUTO_JSON json_t *docker = NULL;
+	AUTO(engine_container_freep) struct engine_container *docker = NULL;
 	unsigned int wait_s = RUNTIME_WAIT_S;
 	struct oci_state state;
 	struct host_conf host_conf;

@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct engine_container;
 struct host_conf;
 struct err;
 
@@ -41,12 +42,13 @@ bool oci_args_parse(int argc, char *const *argv, struct runtime_args *ret);
 /**
  * oci_is_stop_signal() - whether a signal is the container's stop signal
  * @annotations: hold the stop signal for Podman and CRI-O; may be NULL
- * @docker_config: Docker's config.v2.json, which holds it for Docker; may be NULL
+ * @docker_config: from Docker's config.v2.json, which holds it for Docker; may be NULL
  *
  * The default is SIGTERM; other signals usually mean reload. containerd's CRI doesn't expose the
  * stop signal, but sends no others except SIGKILL.
  */
-bool oci_is_stop_signal(int signal, const json_t *annotations, const json_t *docker_config);
+bool oci_is_stop_signal(int signal, const json_t *annotations,
+			const struct engine_container *docker_config);
 
 /* Whether the container shares the network of a pod, by the annotations of the CRI or of Podman. */
 bool oci_is_pod_container(const json_t *annotations);

@@ -11,6 +11,7 @@
 #include "host/attachments/container-attach.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/decimal.h"
+#include "lib/docker/engine-container.h"
 
 /* Whether a global option takes its value from the next argument. */
 static bool option_takes_value(const char *word)
@@ -76,16 +77,16 @@ bool oci_args_parse(int argc, char *const *argv, struct runtime_args *ret)
 
 #define CRI_TYPE_ANNOTATION "io.kubernetes.cri.container-type" /* containerd's */
 
-bool oci_is_stop_signal(int signal, const json_t *annotations, const json_t *docker_config)
+bool oci_is_stop_signal(int signal, const json_t *annotations,
+			const struct engine_container *docker_config)
 {
 	const char *text = json_string_value(
 		json_object_get(annotations, "org.opencontainers.image.stopSignal"));
 
 	if (json_object_get(annotations, CRI_TYPE_ANNOTATION))
 		return signal != SIGKILL;
-	if (!text)
-		text = json_string_value(
-			json_object_get(json_object_get(docker_config, "Config"), "StopSignal"));
+	if (!text && docker_config)
+		text = docker_config->stop_signal;
 
 	return signal == (text && *text ? parse_signal_name(text) : SIGTERM);
 }

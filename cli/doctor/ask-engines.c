@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/doctor/doctor.h"
+#include "lib/docker/engine-container.h"
 
 bool doctor_has_answer(struct doctor *d, enum engine engine, enum engine_reply reply)
 {
@@ -23,9 +24,10 @@ static bool may_ask_docker(struct doctor *d)
 	return geteuid() == 0;
 }
 
-json_t *doctor_list_docker_containers(struct doctor *d, enum engine_selection which)
+struct engine_container_list *doctor_list_docker_containers(struct doctor *d,
+							    enum engine_selection which)
 {
-	json_t *list = NULL;
+	struct engine_container_list *list = NULL;
 
 	if (may_ask_docker(d))
 		(void)doctor_has_answer(d, ENGINE_DOCKER,
@@ -45,9 +47,20 @@ json_t *doctor_list_docker_networks(struct doctor *d)
 	return list;
 }
 
-json_t *doctor_inspect_docker_container(struct doctor *d, const char *id)
+const struct engine_container_list *doctor_list_running_once(struct doctor *d,
+							     struct engine_container_list **cached)
 {
-	json_t *container = NULL;
+	if (!*cached)
+		*cached = doctor_list_docker_containers(d, ENGINE_RUNNING);
+	if (!*cached)
+		*cached = engine_container_list_from_ps(json_array());
+
+	return *cached;
+}
+
+struct engine_container *doctor_inspect_docker_container(struct doctor *d, const char *id)
+{
+	struct engine_container *container = NULL;
 
 	(void)doctor_has_answer(d, ENGINE_DOCKER, engine_inspect_docker_container(id, &container));
 

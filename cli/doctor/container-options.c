@@ -11,19 +11,16 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/docker/engine-container.h"
 
 /* dockerd applies these itself. */
 #define DOCKER_ENDPOINT_OPTION "com.docker.network.endpoint."
 
-static json_t *get_endpoints(const json_t *container)
-{
-	return json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
-}
-
 /* Return: the network of one of a container's endpoints; NULL if that is not heddle's. */
-static const struct network *find_network(const struct doctor *d, const json_t *endpoint)
+static const struct network *find_network(const struct doctor *d,
+					  const struct engine_endpoint *endpoint)
 {
-	const char *id = json_text(endpoint, "NetworkID");
+	const char *id = endpoint->network_id;
 	AUTO_FREE char *name = NULL;
 
 	if (*id)
@@ -32,12 +29,9 @@ static const struct network *find_network(const struct doctor *d, const json_t *
 	return name ? store_network_by_name(&d->store, name) : NULL;
 }
 
-static bool is_on_heddle_network(const struct doctor *d, const json_t *container)
+static bool is_on_heddle_network(const struct doctor *d, const struct engine_container *container)
 {
-	const json_t *endpoint;
-	const char *name;
-
-	json_object_foreach(get_endpoints(container), name, endpoint)
+	engine_endpoint_foreach(container, endpoint)
 		if (find_network(d, endpoint))
 			return true;
 
@@ -53,9 +47,10 @@ static bool is_restriction(const char *key, const char *value)
 	return strcmp(value, "all") != 0 && strcmp(value, "audit") != 0;
 }
 
-static void check_endpoint(struct doctor *d, const char *container, const json_t *endpoint)
+static void check_endpoint(struct doctor *d, const char *container,
+			   const struct engine_endpoint *endpoint)
 {
-	json_t *options = json_object_get(endpoint, "DriverOpts"), *item;
+	json_t *options = endpoint->driver_options, *item;
 	const struct network *net = find_network(d, endpoint);
 	const char *key;
 
@@ -79,21 +74,19 @@ static void check_endpoint(struct doctor *d, const char *container, const json_t
 /* dockerd's list of containers omits the options. */
 static void inspect_and_check_container(struct doctor *d, const char *id)
 {
-	AUTO_JSON json_t *container = doctor_inspect_docker_container(d, id);
-	const char *name = json_text(container, "Name"), *network;
-	const json_t *endpoint;
+	AUTO(engine_container_freep)
+	struct engine_container *container = doctor_inspect_docker_container(d, id);
 
-	json_object_foreach(get_endpoints(container), network, endpoint)
-		check_endpoint(d, name + (*name == '/'), endpoint);
+	engine_endpoint_foreach(container, endpoint)
+		check_endpoint(d, container->name, endpoint);
 }
 
 void container_options_report_ignored(struct doctor *d)
 {
-	AUTO_JSON json_t *running = doctor_list_docker_containers(d, ENGINE_RUNNING);
-	const json_t *container;
-	size_t i;
+	AUTO(engine_container_list_freep)
+	struct engine_container_list *running = doctor_list_docker_containers(d, ENGINE_RUNNING);
 
-	json_array_foreach(running, i, container)
+	engine_container_foreach(running, container)
 		if (is_on_heddle_network(d, container))
-			inspect_and_check_container(d, json_text(container, "Id"));
+			inspect_and_check_container(d, container->id);
 }

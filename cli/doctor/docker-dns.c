@@ -13,6 +13,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/engine-container.h"
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
@@ -27,47 +28,39 @@ static bool may_restrict_dns(const struct network *net)
 		json_object_get(conflist_find_plugin(net->conflist, "bridge"), "dnsServers"));
 }
 
-static json_t *get_endpoints(const json_t *container)
+static bool has_links(const struct engine_container *container)
 {
-	return json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
-}
-
-static bool has_links(const json_t *container)
-{
-	const json_t *endpoint;
-	const char *name;
-
-	json_object_foreach(get_endpoints(container), name, endpoint)
-		if (json_array_size(json_object_get(endpoint, "Links")) > 0)
+	engine_endpoint_foreach(container, endpoint)
+		if (json_array_size(endpoint->links) > 0)
 			return true;
 
 	return false;
 }
 
 /* For a list that needs a tunnel this is false, because an entry would bypass the tunnel. */
-static bool refuses_query(const struct network *net, const json_t *endpoint,
+static bool refuses_query(const struct network *net, const struct engine_endpoint *endpoint,
 			  const struct allow_flow *f)
 {
-	const char *key = f->peer.family == AF_INET ? "IPAddress" : "GlobalIPv6Address";
+	const int family = f->peer.family == AF_INET ? ENGINE_IPV4 : ENGINE_IPV6;
 	AUTO(enforced_lists_clear) struct enforced_lists lists = { 0 };
 	struct ip_addr client;
 
-	return ip_parse(json_text(endpoint, key), &client) == 0 &&
+	return ip_parse(endpoint->addresses[family].ip, &client) == 0 &&
 	       enforced_lists_init(&lists, net, NULL) == 0 &&
 	       !allow_list_relies_on_devices(&lists.by_direction[ALLOW_EGRESS]) &&
 	       enforced_lists_forbid_egress(&lists, &client, *f, false);
 }
 
 /* Return: a network whose list refuses @f, if none of the container's may carry it; or NULL. */
-static const struct network *find_refusing_network(const struct doctor *d, const json_t *container,
+static const struct network *find_refusing_network(const struct doctor *d,
+						   const struct engine_container *container,
 						   const struct allow_flow *f)
 {
 	const struct network *found = NULL;
-	const json_t *endpoint;
-	const char *name;
 
-	json_object_foreach(get_endpoints(container), name, endpoint) {
-		const struct network *net = store_network_by_name_or_alias(&d->store, name);
+	engine_endpoint_foreach(container, endpoint) {
+		const struct network *net =
+			store_network_by_name_or_alias(&d->store, endpoint->network_name);
 
 		if (!net || network_find_subnet(net, &f->peer) ||
 		    (!net->internal && !refuses_query(net, endpoint, f)))
@@ -78,7 +71,7 @@ static const struct network *find_refusing_network(const struct doctor *d, const
 	return found;
 }
 
-static void check_server(struct doctor *d, const json_t *container, const char *name,
+static void check_server(struct doctor *d, const struct engine_container *container,
 			 const struct ip_addr *server)
 {
 	struct allow_flow f = { .peer = *server, .protocol = IPPROTO_UDP, .port = DNS_PORT };
@@ -90,13 +83,13 @@ static void check_server(struct doctor *d, const json_t *container, const char *
 		return;
 	allow_flow_locate(d->route_nl, &f, false);
 	entry = allow_suggest_entry(&f, NULL);
-	doctor_report(d, CAUSE_DOCKER_DNS_REFUSED, name, net->name, cause_arg_ip(server),
+	doctor_report(d, CAUSE_DOCKER_DNS_REFUSED, container->name, net->name, cause_arg_ip(server),
 		      allow_entry_format(&entry, text));
 }
 
 /* Check the servers that Docker's resolver queries from the container's namespace: @servers, or the host's. */
-static void check_servers(struct doctor *d, const json_t *container, const char *name,
-			  const char *sandbox, const json_t *servers)
+static void check_servers(struct doctor *d, const struct engine_container *container,
+			  const json_t *servers)
 {
 	const json_t *server;
 	struct ip_addr ip;
@@ -104,95 +97,94 @@ static void check_servers(struct doctor *d, const json_t *container, const char 
 
 	json_array_foreach(servers, i, server)
 		if (ip_parse(json_string_value(server) ?: "", &ip) == 0 && !ip_is_loopback(&ip))
-			check_server(d, container, name, &ip);
-	if (inherited_dns_find_path(sandbox, &ip) == INHERITED_DNS_DIRECT)
-		check_server(d, container, name, &ip);
+			check_server(d, container, &ip);
+	if (inherited_dns_find_path(container->sandbox_key, &ip) == INHERITED_DNS_DIRECT)
+		check_server(d, container, &ip);
 }
 
 /* @daemon_servers: "dns" of dockerd's config, which applies without --dns; may be NULL */
 static void check_container(struct doctor *d, const char *id, const char *network,
 			    const json_t *daemon_servers)
 {
-	AUTO_JSON json_t *container = doctor_inspect_docker_container(d, id);
-	const json_t *servers = json_object_get(json_object_get(container, "HostConfig"), "Dns");
-	const char *sandbox =
-		json_text(json_object_get(container, "NetworkSettings"), "SandboxKey");
-	const char *name = json_text(container, "Name");
-	const enum docker_dns_mode mode = *sandbox ? docker_dns_get_mode(sandbox)
-						   : DOCKER_DNS_UNCHANGED;
+	AUTO(engine_container_freep)
+	struct engine_container *container = doctor_inspect_docker_container(d, id);
+	enum docker_dns_mode mode = DOCKER_DNS_UNCHANGED;
+	const json_t *servers;
 
-	name += *name == '/';
+	if (!container)
+		return;
+	servers = container->dns_servers;
+	if (*container->sandbox_key)
+		mode = docker_dns_get_mode(container->sandbox_key);
 	if (mode != DOCKER_DNS_UNCHANGED && mode != DOCKER_DNS_UNKNOWN &&
 	    json_array_size(servers) > 0)
-		doctor_report(d, CAUSE_DOCKER_DNS_IGNORED, name, network);
+		doctor_report(d, CAUSE_DOCKER_DNS_IGNORED, container->name, network);
 	if (mode == DOCKER_DNS_UNCHANGED)
-		check_servers(d, container, name, sandbox,
+		check_servers(d, container,
 			      json_array_size(servers) > 0 ? servers : daemon_servers);
 	if (mode == DOCKER_DNS_CLOSED && has_links(container))
-		doctor_report(d, CAUSE_DOCKER_LINK_IGNORED, name, network);
+		doctor_report(d, CAUSE_DOCKER_LINK_IGNORED, container->name, network);
 }
 
 /* Return: the name of such a network of a listed container, borrowed; or NULL. */
-static const char *find_restricting_network(const struct doctor *d, const json_t *container)
+static const char *find_restricting_network(const struct doctor *d,
+					    const struct engine_container *container)
 {
-	const json_t *endpoint;
-	const char *name;
-
-	json_object_foreach(get_endpoints(container), name, endpoint)
-		if (may_restrict_dns(store_network_by_name_or_alias(&d->store, name)))
-			return name;
+	engine_endpoint_foreach(container, endpoint)
+		if (may_restrict_dns(
+			    store_network_by_name_or_alias(&d->store, endpoint->network_name)))
+			return endpoint->network_name;
 
 	return NULL;
 }
 
 /* Compose drops the aliases of a listed container when it replaces one of the project's networks. */
-static void check_service_name(struct doctor *d, const json_t *listed)
+static void check_service_name(struct doctor *d, const struct engine_container *listed)
 {
-	const json_t *labels = json_object_get(listed, "Labels"), *endpoint;
-	const char *service = json_text(labels, COMPOSE "service"), *network, *name;
-	AUTO_JSON json_t *container = NULL;
+	const json_t *labels = listed->labels;
+	const char *service = json_text(labels, COMPOSE "service");
+	AUTO(engine_container_freep) struct engine_container *container = NULL;
 
 	/* Containers of `compose run` never have the name. */
 	if (strcmp(json_text(labels, COMPOSE "oneoff"), "False") != 0)
 		return;
-	container = doctor_inspect_docker_container(d, json_text(listed, "Id"));
-	name = json_text(container, "Name");
-	name += *name == '/';
-	json_object_foreach(get_endpoints(container), network, endpoint) {
+	container = doctor_inspect_docker_container(d, listed->id);
+	engine_endpoint_foreach(container, endpoint) {
+		const char *network = endpoint->network_name;
 		const struct network *net = store_network_by_name_or_alias(&d->store, network);
 		const char *project = net ? network_pairs_get(&net->labels, COMPOSE "project")
 					  : NULL;
-		bool has_name = strcmp(name, service) == 0;
+		bool has_name = strcmp(container->name, service) == 0;
 		const json_t *alias;
 		size_t i;
 
-		json_array_foreach(json_object_get(endpoint, "Aliases"), i, alias)
+		json_array_foreach(endpoint->aliases, i, alias)
 			has_name |= strcmp(json_string_value(alias) ?: "", service) == 0;
 		if (!has_name && project &&
 		    strcmp(project, json_text(labels, COMPOSE "project")) == 0)
-			doctor_report(d, CAUSE_COMPOSE_NAME_LOST, name, network, service);
+			doctor_report(d, CAUSE_COMPOSE_NAME_LOST, container->name, network,
+				      service);
 	}
 }
 
 int doctor_check_docker_dns(struct doctor *d, struct err *)
 {
-	AUTO_JSON json_t *containers = NULL, *daemon_servers = NULL;
-	const json_t *container;
+	AUTO(engine_container_list_freep) struct engine_container_list *containers = NULL;
+	AUTO_JSON json_t *daemon_servers = NULL;
 	bool is_needed = false;
-	size_t i;
 
-	for (i = 0; i < d->store.n_networks; i++)
+	for (size_t i = 0; i < d->store.n_networks; i++)
 		is_needed |= may_restrict_dns(&d->store.networks[i]) ||
 			     network_pairs_get(&d->store.networks[i].labels, COMPOSE "project");
 	if (!is_needed)
 		return 0;
 	containers = doctor_list_docker_containers(d, ENGINE_RUNNING);
 	daemon_servers = dockerd_process_get_setting("dns");
-	json_array_foreach(containers, i, container) {
+	engine_container_foreach(containers, container) {
 		const char *network = find_restricting_network(d, container);
 
 		if (network)
-			check_container(d, json_text(container, "Id"), network, daemon_servers);
+			check_container(d, container->id, network, daemon_servers);
 		check_service_name(d, container);
 	}
 

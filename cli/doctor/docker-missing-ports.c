@@ -15,6 +15,7 @@
 #include "lib/base/json.h"
 #include "lib/docker/dockerd-data-root.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/engine-container.h"
 
 static bool has_heddle_network(const json_t *networks)
 {
@@ -66,26 +67,16 @@ static bool has_port_mappings(const struct doctor *d, const char *id)
 }
 
 /* Whether dockerd's list of @containers has @id, without a port on the host. */
-static bool is_listed_without_ports(const json_t *containers, const char *id)
+static bool is_listed_without_ports(const struct engine_container_list *containers, const char *id)
 {
-	const json_t *container, *port;
-	size_t i, k;
+	const struct engine_container *container = engine_container_list_find(containers, id);
 
-	json_array_foreach(containers, i, container) {
-		if (strcmp(json_text(container, "Id"), id) != 0)
-			continue;
-		json_array_foreach(json_object_get(container, "Ports"), k, port)
-			if (json_object_get(port, "PublicPort"))
-				return false;
-		return true;
-	}
-
-	return false;
+	return container && container->published_ports.count == 0;
 }
 
 void doctor_report_missing_ports(struct doctor *d)
 {
-	AUTO_JSON json_t *running = NULL;
+	AUTO(engine_container_list_freep) struct engine_container_list *running = NULL;
 
 	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
 		const struct cache_entry *entry = d->inventory.endpoints[i]->cache_entry;
@@ -93,9 +84,7 @@ void doctor_report_missing_ports(struct doctor *d)
 
 		if (!*id || !expects_reserved_ports(entry) || has_port_mappings(d, id))
 			continue;
-		if (!running)
-			running = doctor_list_docker_containers(d, ENGINE_RUNNING) ?: json_null();
-		if (is_listed_without_ports(running, id))
+		if (is_listed_without_ports(doctor_list_running_once(d, &running), id))
 			doctor_report(d, CAUSE_DOCKER_NO_PORTS, container_name(entry),
 				      entry->network);
 	}

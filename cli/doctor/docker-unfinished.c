@@ -2,7 +2,6 @@
 /* docker-unfinished - see docker-unfinished.h */
 #include "cli/doctor/docker-unfinished.h"
 
-#include <string.h>
 #include <unistd.h>
 
 #include "cli/doctor/ask-engines.h"
@@ -15,37 +14,23 @@
 #include "lib/base/memory.h"
 #include "lib/cni/container-name.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/engine-container.h"
 #include "lib/kernel/netns.h"
 
-/* Return: the name of the container of dockerd's list that has the endpoint @id, borrowed; or NULL. */
-static const char *find_container_name(const json_t *containers, const char *id)
+/*
+ * Return: the name of the running container that has the endpoint @id, borrowed; or NULL.
+ * @running: for doctor_list_running_once()
+ */
+static const char *find_running_container(struct doctor *d, struct engine_container_list **running,
+					  const char *id)
 {
-	const json_t *container, *endpoint;
-	const char *network;
-	size_t i;
+	const struct engine_container_list *containers = doctor_list_running_once(d, running);
 
-	json_array_foreach(containers, i, container) {
-		const char *name =
-			json_string_value(json_array_get(json_object_get(container, "Names"), 0))
-				?: "";
-
-		json_object_foreach(json_object_get(json_object_get(container, "NetworkSettings"),
-						    "Networks"),
-				    network, endpoint)
-			if (strcmp(json_text(endpoint, "EndpointID"), id) == 0)
-				return name + (*name == '/');
-	}
+	engine_container_foreach(containers, container)
+		if (engine_endpoint_find_by_id(container, id))
+			return container->name;
 
 	return NULL;
-}
-
-/* As that, among the running containers.  @running: their list; loaded at the first call */
-static const char *find_running_container(struct doctor *d, json_t **running, const char *id)
-{
-	if (!*running)
-		*running = doctor_list_docker_containers(d, ENGINE_RUNNING) ?: json_null();
-
-	return find_container_name(*running, id);
 }
 
 static bool can_open_sandbox(const struct docker_endpoint *record, struct err *e)
@@ -56,7 +41,8 @@ static bool can_open_sandbox(const struct docker_endpoint *record, struct err *e
 }
 
 /* Return: whether it has reported the endpoint. */
-static bool check_sandbox(struct doctor *d, json_t **running, const struct docker_endpoint *record)
+static bool check_sandbox(struct doctor *d, struct engine_container_list **running,
+			  const struct docker_endpoint *record)
 {
 	AUTO(docker_endpoint_freep) struct docker_endpoint *reloaded = NULL;
 	struct err why = { 0 };
@@ -110,7 +96,8 @@ static void report_pending_steps(struct doctor *d, const char *container, json_t
 }
 
 /* @reported_sandboxes: {SandboxKey: true} of those that have a finding already */
-static void check_starts(struct doctor *d, json_t **running, const json_t *reported_sandboxes)
+static void check_starts(struct doctor *d, struct engine_container_list **running,
+			 const json_t *reported_sandboxes)
 {
 	AUTO_JSON json_t *starts = docker_pending_list_starts(NULL);
 	const json_t *state;
@@ -132,7 +119,8 @@ static void check_starts(struct doctor *d, json_t **running, const json_t *repor
 void doctor_report_unfinished_endpoints(struct doctor *d)
 {
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
-	AUTO_JSON json_t *running = NULL, *reported_sandboxes = json_object();
+	AUTO(engine_container_list_freep) struct engine_container_list *running = NULL;
+	AUTO_JSON json_t *reported_sandboxes = json_object();
 
 	if (geteuid() != 0)
 		return;

@@ -14,18 +14,17 @@
 #include "cli/doctor/doctor.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
+#include "lib/docker/engine-container.h"
 
 /* @container: an entry of dockerd's list.  @networks: dockerd's list of networks */
-static bool is_on_heddle_network(const json_t *container, const json_t *networks)
+static bool is_on_heddle_network(const struct engine_container *container, const json_t *networks)
 {
-	const json_t *endpoints =
-		json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
 	const json_t *net;
 	size_t i;
 
 	json_array_foreach(networks, i, net)
 		if (strncmp(json_text(net, "Driver"), "heddle", strlen("heddle")) == 0 &&
-		    json_object_get(endpoints, json_text(net, "Name")))
+		    engine_endpoint_find_by_network_name(container, json_text(net, "Name")))
 			return true;
 
 	return false;
@@ -52,35 +51,34 @@ static bool is_missing_network_error(const char *error)
 
 static void check_stopped_container(struct doctor *d, const char *id)
 {
-	AUTO_JSON json_t *container = doctor_inspect_docker_container(d, id);
-	const json_t *state = json_object_get(container, "State");
-	const char *name = json_text(container, "Name"), *error = json_text(state, "Error");
-	const char *policy = json_text(json_object_get(json_object_get(container, "HostConfig"),
-						       "RestartPolicy"),
-				       "Name");
-	/* dockerd gives Go's zero time for a container that has never run. */
-	const bool has_run = strncmp(json_text(state, "StartedAt"), "0001-", strlen("0001-")) != 0;
+	AUTO(engine_container_freep)
+	struct engine_container *container = doctor_inspect_docker_container(d, id);
+	const char *policy, *error;
 
-	if (!*policy || strcmp(policy, "no") == 0 ||
-	    json_is_true(json_object_get(state, "Running")))
+	if (!container || container->is_running)
+		return;
+	policy = container->restart_policy;
+	error = container->start_error;
+	if (!*policy || strcmp(policy, "no") == 0)
 		return;
 	if (is_driver_error(error))
-		doctor_report(d, has_run ? CAUSE_DOCKER_STAYS_DOWN : CAUSE_DOCKER_NEVER_STARTED,
-			      name + (*name == '/'), policy, error);
-	else if (has_run && is_missing_network_error(error))
-		doctor_report(d, CAUSE_DOCKER_NETWORK_GONE, name + (*name == '/'), policy, error);
+		doctor_report(d,
+			      container->was_ever_started ? CAUSE_DOCKER_STAYS_DOWN
+							  : CAUSE_DOCKER_NEVER_STARTED,
+			      container->name, policy, error);
+	else if (container->was_ever_started && is_missing_network_error(error))
+		doctor_report(d, CAUSE_DOCKER_NETWORK_GONE, container->name, policy, error);
 }
 
 void doctor_report_failed_starts(struct doctor *d)
 {
-	AUTO_JSON json_t *stopped = NULL, *networks = NULL;
-	const json_t *container;
-	size_t i;
+	AUTO(engine_container_list_freep) struct engine_container_list *stopped = NULL;
+	AUTO_JSON json_t *networks = NULL;
 
 	stopped = doctor_list_docker_containers(d, ENGINE_STOPPED);
-	if (json_array_size(stopped) > 0)
+	if (stopped && stopped->count > 0)
 		networks = doctor_list_docker_networks(d);
-	json_array_foreach(stopped, i, container)
+	engine_container_foreach(stopped, container)
 		if (is_on_heddle_network(container, networks))
-			check_stopped_container(d, json_text(container, "Id"));
+			check_stopped_container(d, container->id);
 }

@@ -20,6 +20,7 @@
 #include "lib/base/text.h"
 #include "lib/cni/config-keys.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/engine-container.h"
 #include "lib/host-access/withdrawal.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
@@ -219,27 +220,18 @@ static bool is_in_automatic_range(const struct network *net, const struct ip_add
 }
 
 /* Appends "ADDRESS of NAME" to @text, for each such address that @container has on @net. */
-static void list_fixed_addresses_at_risk(const struct doctor *d, const json_t *container,
+static void list_fixed_addresses_at_risk(const struct doctor *d,
+					 const struct engine_container *container,
 					 const struct network *net, char *text, size_t size)
 {
-	static const char *const keys[] = { "IPv4Address", "IPv6Address" };
-	const char *name =
-		json_string_value(json_array_get(json_object_get(container, "Names"), 0));
-	const json_t *endpoint;
-	const char *network;
-
-	json_object_foreach(json_object_get(json_object_get(container, "NetworkSettings"),
-					    "Networks"),
-			    network, endpoint)
-		for (size_t i = 0; name && i < ARRAY_SIZE(keys); i++) {
-			const char *fixed =
-				json_text(json_object_get(endpoint, "IPAMConfig"), keys[i]);
+	engine_endpoint_foreach(container, endpoint)
+		for (size_t i = 0; *container->name && i < ENGINE_N_FAMILIES; i++) {
+			const char *fixed = endpoint->addresses[i].static_ip;
 			struct ip_addr ip;
 
 			if (ip_parse(fixed, &ip) == 0 && is_in_automatic_range(net, &ip) &&
-			    find_linked_network(d, json_text(endpoint, "NetworkID")) == net)
-				text_append(text, size, ", ", "%s of %s", fixed,
-					    name + (*name == '/'));
+			    find_linked_network(d, endpoint->network_id) == net)
+				text_append(text, size, ", ", "%s of %s", fixed, container->name);
 		}
 }
 
@@ -256,15 +248,14 @@ static void check_duplicate_macs(struct doctor *d, const struct network *net)
 
 int doctor_check_fixed_addresses(struct doctor *d, struct err *)
 {
-	AUTO_JSON json_t *containers = doctor_list_docker_containers(d, ENGINE_ALL);
-	const json_t *container;
-	size_t k;
+	AUTO(engine_container_list_freep)
+	struct engine_container_list *containers = doctor_list_docker_containers(d, ENGINE_ALL);
 
 	for (size_t i = 0; i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		char addresses[256] = "";
 
-		json_array_foreach(containers, k, container)
+		engine_container_foreach(containers, container)
 			list_fixed_addresses_at_risk(d, container, net, addresses,
 						     sizeof(addresses));
 		if (*addresses)

@@ -22,6 +22,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/docker/engine-container.h"
 
 #define MAX_NAMED_CONTAINERS 20
 
@@ -121,20 +122,21 @@ static int plan_write(const struct install_options *o, const struct daemon_json 
 
 /* ---- --undo ----------------------------------------------------------------- */
 
-/* Returns an array that describes all of Docker's containers, owned by the caller; NULL if one may be missing. */
-static json_t *inspect_all_containers(void)
+/* Returns all of Docker's containers, owned by the caller; NULL if one may be missing. */
+static struct engine_container_list *inspect_all_containers(void)
 {
-	AUTO_JSON json_t *list = NULL, *containers = NULL, *ids = json_array();
-	const json_t *container;
-	size_t i;
+	AUTO(engine_container_list_freep)
+	struct engine_container_list *list = NULL,
+				     *containers = NULL;
+	AUTO_JSON json_t *ids = json_array();
 
 	if (engine_list_containers(ENGINE_DOCKER, ENGINE_ALL, &list) != ENGINE_ANSWERED)
 		return NULL;
-	json_array_foreach(list, i, container)
-		(void)json_array_append(ids, json_object_get(container, "Id"));
+	engine_container_foreach(list, container)
+		(void)json_array_append_new(ids, json_string(container->id));
 	if (engine_inspect_containers(ENGINE_DOCKER, ids, ENGINE_COMMAND_TIMEOUT_S, &containers) !=
 		    ENGINE_ANSWERED ||
-	    json_array_size(containers) != json_array_size(list))
+	    containers->count != list->count)
 		return NULL;
 
 	return MOVE_PTR(containers);
@@ -157,9 +159,8 @@ static char *describe_runtime_users(const struct install_options *o)
 	AUTO_FREE char *data_root = xasprintf("%s/var/lib/docker", o->root_dir),
 		       *names = xstrdup("");
 	AUTO_FREE char *runtime = NULL;
-	AUTO_JSON json_t *containers = NULL;
-	const json_t *container;
-	size_t i, n = 0;
+	AUTO(engine_container_list_freep) struct engine_container_list *containers = NULL;
+	size_t n = 0;
 
 	if (!*o->root_dir)
 		runtime = query_default_runtime();
@@ -170,17 +171,14 @@ static char *describe_runtime_users(const struct install_options *o)
 		return NULL;
 	if (!containers)
 		return xstrdup("containers may have it, and dockerd is stopped or does not answer");
-	json_array_foreach(containers, i, container) {
-		const char *name = json_text(container, "Name");
-
-		if (strcmp(json_text(json_object_get(container, "HostConfig"), "Runtime"),
-			   RUNC_WRAPPER) != 0)
+	engine_container_foreach(containers, container) {
+		if (strcmp(container->runtime, RUNC_WRAPPER) != 0)
 			continue;
 		n++;
 		if (n <= MAX_NAMED_CONTAINERS) {
 			AUTO_FREE char *previous = names;
 
-			names = xasprintf("%s %s", previous, name + strspn(name, "/"));
+			names = xasprintf("%s %s", previous, container->name);
 		}
 	}
 	if (n == 0 && strcmp(runtime, RUNC_WRAPPER) == 0)

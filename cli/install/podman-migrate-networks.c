@@ -31,6 +31,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
+#include "lib/docker/engine-container.h"
 #include "lib/network/network.h"
 
 /* The default network, which both backends have without a file, with its bridge under CNI. */
@@ -217,22 +218,18 @@ static bool new_backend_has_network(const struct migration *migration, const cha
 	return false;
 }
 
-static int check_container_can_migrate(struct migration *migration, const json_t *container,
-				       struct err *e)
+static int check_container_can_migrate(struct migration *migration,
+				       const struct engine_container *container, struct err *e)
 {
-	const json_t *networks = json_object_get(container, "Networks"), *network;
-	const char *state = json_string_value(json_object_get(container, "State"));
-	const char *name =
-		json_string_value(json_array_get(json_object_get(container, "Names"), 0));
-	size_t i;
+	const char *name = container->name, *state = container->status;
 	int r;
 
-	if (!name || !state || json_array_size(networks) == 0)
+	if (!*name || !*state || container->n_endpoints == 0)
 		return 0;
-	json_array_foreach(networks, i, network) {
-		const char *network_name = json_string_value(network);
+	engine_endpoint_foreach(container, endpoint) {
+		const char *network_name = endpoint->network_name;
 
-		if (network_name && !new_backend_has_network(migration, network_name)) {
+		if (!new_backend_has_network(migration, network_name)) {
 			r = err_msg(e, ENOTSUP,
 				    "Podman's container %s would not start again: its network %s "
 				    "is for %s only",
@@ -259,9 +256,7 @@ int podman_plan_backend_change(const struct host_conf *host_conf, const struct i
 	AUTO(backend_migration_clear)
 	struct migration migration = { .host_conf = host_conf, .options = o, .plan = p };
 	AUTO_FREE char *text = NULL;
-	AUTO_JSON json_t *list = NULL;
-	const json_t *container;
-	size_t i;
+	AUTO(engine_container_list_freep) struct engine_container_list *list = NULL;
 	int r;
 
 	/* Podman creates the directory when it first runs with netavark. */
@@ -279,14 +274,15 @@ int podman_plan_backend_change(const struct host_conf *host_conf, const struct i
 
 	migration.running_names = xstrdup("");
 	text = capture_command_output(list_all);
-	list = text ? json_loads(text, 0, NULL) : NULL;
+	if (text)
+		list = engine_container_list_from_ps(json_loads(text, 0, NULL));
 	if (!list) {
 		r = err_msg(e, EIO,
 			    "cannot change Podman's network backend without knowing which "
 			    "containers run: podman ps --all failed");
 		return err_advise(e, r, "; ", "run it to see why");
 	}
-	json_array_foreach(list, i, container) {
+	engine_container_foreach(list, container) {
 		r = check_container_can_migrate(&migration, container, e);
 		if (r < 0)
 			return r;

@@ -20,6 +20,7 @@
 #include "lib/base/strlist.h"
 #include "lib/base/text.h"
 #include "lib/cni/cni.h"
+#include "lib/docker/engine-container.h"
 
 #define LABEL	       "heddle.service"
 #define COMMAND_LABEL  "heddle.command"
@@ -537,21 +538,18 @@ char *replica_parse_engine_error(const char *text)
 	return ret;
 }
 
-const char *replica_get_predecessor_id(const json_t *container)
+const char *replica_get_predecessor_id(const struct engine_container *container)
 {
-	const json_t *labels = json_object_get(json_object_get(container, "Config"), "Labels");
-
-	return json_text(labels, REPLACES_LABEL);
+	return container ? json_text(container->labels, REPLACES_LABEL) : "";
 }
 
-bool replica_has_own_label(const json_t *container, const json_t *image)
+bool replica_has_own_label(const struct engine_container *container, const json_t *image_labels)
 {
 	static const char *const keys[] = { LABEL, COMMAND_LABEL, STARTED_LABEL };
-	const json_t *labels = json_object_get(json_object_get(container, "Config"), "Labels");
-	const json_t *inherited = json_object_get(json_object_get(image, "Config"), "Labels");
 
 	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
-		if (strcmp(json_text(labels, keys[i]), json_text(inherited, keys[i])) != 0)
+		if (strcmp(json_text(container->labels, keys[i]),
+			   json_text(image_labels, keys[i])) != 0)
 			return true;
 
 	return false;

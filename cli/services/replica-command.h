@@ -20,6 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct engine_container;
 struct err;
 
 /* A service, and the command that starts its replicas. */
@@ -109,14 +110,13 @@ json_t *replica_list_subtract(const json_t *list, const json_t *other);
 /* Return: the cause in the stderr of an engine that has failed, as one line, for free(). */
 char *replica_parse_engine_error(const char *text);
 
-/* Return: the label heddle.replaces in an entry of the engine's `inspect`, borrowed; or "". */
-const char *replica_get_predecessor_id(const json_t *container);
+/* Return: the label heddle.replaces, borrowed; or "".  @container: may be NULL */
+const char *replica_get_predecessor_id(const struct engine_container *container);
 
 /*
  * Whether a container has any of heddle's labels from its own command line, and not from its image.
  * heddle.started makes that so even for an image that was committed from a replica.
- * @container, @image: entries of the engine's `inspect`
  */
-bool replica_has_own_label(const json_t *container, const json_t *image);
+bool replica_has_own_label(const struct engine_container *container, const json_t *image_labels);
 
 #endif

@@ -17,9 +17,9 @@
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/json-lenient.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
+#include "lib/docker/engine-container.h"
 
 #define AUTO_REMOVE_MS 10000 /* for the engine to remove a stopped container that has --rm */
 #define POLL_MS	       300
@@ -86,8 +86,9 @@ int replica_engine_run_on(const struct replica_service *s, const char *words, co
 	return replica_engine_run(s, replica_build_command(s, words, names), NULL, e);
 }
 
-int replica_engine_inspect(const struct replica_service *s, const char *kind, json_t *names,
-			   json_t **ret, struct err *e)
+/* @kind: "container" or "image".  @ret: gets a new array with an entry for each of @names */
+static int run_inspect(const struct replica_service *s, const char *kind, json_t *names,
+		       json_t **ret, struct err *e)
 {
 	AUTO_FREE char *words = xasprintf("%s inspect --", kind), *text = NULL;
 	const int r = replica_engine_run(s, replica_build_command(s, words, names), &text, e);
@@ -101,6 +102,28 @@ int replica_engine_inspect(const struct replica_service *s, const char *kind, js
 	*ret = MOVE_PTR(all);
 
 	return 0;
+}
+
+int replica_engine_inspect(const struct replica_service *s, json_t *names,
+			   struct engine_container_list **ret, struct err *e)
+{
+	json_t *all = NULL;
+	const int r = run_inspect(s, "container", names, &all, e);
+
+	if (r == 0)
+		*ret = engine_container_list_from_inspect(all);
+
+	return r;
+}
+
+struct engine_container *replica_engine_inspect_one(const struct replica_service *s,
+						    const char *name)
+{
+	AUTO_JSON json_t *names = json_pack("[s]", name), *all = NULL;
+
+	(void)run_inspect(s, "container", names, &all, NULL);
+
+	return engine_container_from_inspect(json_incref(json_array_get(all, 0)));
 }
 
 char *replica_engine_read_log(const struct replica_service *s, const char *name)
@@ -145,25 +168,28 @@ int replica_engine_ensure_image(const struct replica_service *s, struct err *e)
 static int find_foreign_containers(const struct replica_service *s, json_t *names, json_t *foreign,
 				   struct err *e)
 {
-	AUTO_JSON json_t *containers = NULL, *images = json_object();
+	AUTO(engine_container_list_freep) struct engine_container_list *containers = NULL;
+	AUTO_JSON json_t *labels_by_image = json_object();
 	AUTO_FREE char *labelled = NULL;
 	int r = replica_engine_run(s, replica_build_list_images_command(s), &labelled, e);
 
 	/* Usually no image has the label, and nothing needs to be inspected. */
 	if (r == 0 && *labelled)
-		r = replica_engine_inspect(s, "container", names, &containers, e);
-	for (size_t i = 0; i < json_array_size(containers); i++) {
-		const json_t *container = json_array_get(containers, i);
-		const char *id = json_text(container, "Image");
+		r = replica_engine_inspect(s, names, &containers, e);
+	for (size_t i = 0; containers && i < containers->count; i++) {
+		const struct engine_container *container = &containers->items[i];
+		const char *id = container->image_id;
 		AUTO_JSON json_t *ids = json_pack("[s]", id), *found = NULL;
 
-		if (!json_object_get(images, id)) {
-			r = replica_engine_inspect(s, "image", ids, &found, e);
+		if (!json_object_get(labels_by_image, id)) {
+			r = run_inspect(s, "image", ids, &found, e);
 			if (r < 0)
 				return r;
-			(void)json_object_set(images, id, json_array_get(found, 0));
+			(void)json_object_set_new(labels_by_image, id,
+						  engine_image_parse_labels(
+							  json_incref(json_array_get(found, 0))));
 		}
-		if (!replica_has_own_label(container, json_object_get(images, id)))
+		if (!replica_has_own_label(container, json_object_get(labels_by_image, id)))
 			(void)json_array_append(foreign, json_array_get(names, i));
 	}
 
@@ -220,13 +246,10 @@ int replica_engine_list(struct replica_set *set, struct err *e)
 /* Whether a container has this name.  `inspect` also accepts the prefix of an ID. */
 static bool is_name_in_use(const struct replica_service *s, const char *name)
 {
-	AUTO_JSON json_t *names = json_pack("[s]", name), *found = NULL;
-	const char *actual;
+	AUTO(engine_container_freep)
+	struct engine_container *found = replica_engine_inspect_one(s, name);
 
-	(void)replica_engine_inspect(s, "container", names, &found, NULL);
-	actual = json_text(json_array_get(found, 0), "Name");
-
-	return strcmp(actual + (*actual == '/'), name) == 0;
+	return found && strcmp(found->name, name) == 0;
 }
 
 int replica_engine_check_name(const struct replica_set *set, size_t count, struct err *e)

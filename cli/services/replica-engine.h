@@ -12,6 +12,9 @@
 
 #include "cli/services/replica-set.h"
 
+struct engine_container;
+struct engine_container_list;
+
 /* Warn if the engine cannot run in @s->working_dir, and so runs in the current directory. */
 void replica_engine_warn_of_lost_directory(const struct replica_service *s);
 
@@ -22,9 +25,13 @@ int replica_engine_run(const struct replica_service *s, json_t *command, char **
 int replica_engine_run_on(const struct replica_service *s, const char *words, const char *name,
 			  struct err *e);
 
-/* @kind: "container" or "image".  @ret: gets a new array with an entry for each of @names */
-int replica_engine_inspect(const struct replica_service *s, const char *kind, json_t *names,
-			   json_t **ret, struct err *e);
+/* @ret: gets a new list with a container for each of @names */
+int replica_engine_inspect(const struct replica_service *s, json_t *names,
+			   struct engine_container_list **ret, struct err *e);
+
+/* Return: the container @name, owned by the caller; NULL if it cannot be inspected. */
+struct engine_container *replica_engine_inspect_one(const struct replica_service *s,
+						    const char *name);
 
 /* Return: the last lines of a container's log, for free(); NULL if there are none. */
 char *replica_engine_read_log(const struct replica_service *s, const char *name);

@@ -15,22 +15,24 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/docker/engine-container.h"
 
 /* What the engine and netd know about a task; all borrowed. */
 struct task_view {
-	const json_t *inspect; /* the engine's */
-	const json_t *service; /* netd's service.inspect */
-	json_t *task;	       /* in @service; NULL: netd does not list it */
+	const struct engine_container *inspect; /* the engine's */
+	const json_t *service;			/* netd's service.inspect */
+	json_t *task;				/* in @service; NULL: netd does not list it */
 };
 
-static struct task_view make_task_view(const json_t *inspect, const json_t *service)
+static struct task_view make_task_view(const struct engine_container *inspect,
+				       const json_t *service)
 {
 	struct task_view v = { inspect, service, NULL };
 	json_t *task;
 	size_t i;
 
 	json_array_foreach(json_object_get(service, "tasks"), i, task)
-		if (strcmp(json_text(task, "container"), json_text(inspect, "Id")) == 0)
+		if (strcmp(json_text(task, "container"), inspect->id) == 0)
 			v.task = task;
 
 	return v;
@@ -43,49 +45,43 @@ static int fetch_service(const struct task_watch *w, json_t **ret, struct err *e
 				 e);
 }
 
-/* Return: the engine's `inspect` of one container, as a new reference; or NULL. */
-static json_t *inspect_task(const struct task_watch *w, const char *name)
-{
-	AUTO_JSON json_t *names = json_pack("[s]", name), *all = NULL;
-
-	(void)replica_engine_inspect(w->service, "container", names, &all, NULL);
-
-	return json_incref(json_array_get(all, 0));
-}
-
 bool task_was_ready(const struct task_watch *w, const char *name)
 {
 	return json_object_get(json_object_get(w->state_by_task, name), "wasReady") != NULL;
 }
 
-static bool is_active(const json_t *inspect)
+static bool is_active(const struct engine_container *inspect)
 {
-	return json_is_true(json_object_get(json_object_get(inspect, "State"), "Running"));
+	return inspect && inspect->is_running;
 }
 
 bool task_is_active(const struct task_watch *w, const char *name)
 {
-	AUTO_JSON json_t *inspect = inspect_task(w, name);
+	AUTO(engine_container_freep)
+	struct engine_container *inspect = replica_engine_inspect_one(w->service, name);
 
 	return is_active(inspect);
 }
 
 char *task_fetch_id(const struct task_watch *w, const char *name)
 {
-	AUTO_JSON json_t *inspect = inspect_task(w, name);
+	AUTO(engine_container_freep)
+	struct engine_container *inspect = replica_engine_inspect_one(w->service, name);
 
-	return inspect ? xstrdup(json_text(inspect, "Id")) : NULL;
+	return inspect ? xstrdup(inspect->id) : NULL;
 }
 
 bool task_has_predecessor(const struct task_watch *w, const char *name)
 {
-	AUTO_JSON json_t *inspect = inspect_task(w, name), *old = NULL;
+	AUTO(engine_container_freep)
+	struct engine_container *inspect = replica_engine_inspect_one(w->service, name),
+				*old = NULL;
 	const char *id = replica_get_predecessor_id(inspect);
 
 	if (*id)
-		old = inspect_task(w, id);
+		old = replica_engine_inspect_one(w->service, id);
 	/* A stopped container with --rm exists until the engine has got round to removing it. */
-	if (json_is_true(json_object_get(json_object_get(old, "HostConfig"), "AutoRemove")))
+	if (old && old->is_auto_removed)
 		return is_active(old);
 
 	return old != NULL;
@@ -93,11 +89,12 @@ bool task_has_predecessor(const struct task_watch *w, const char *name)
 
 void task_watch_set_predecessor(struct task_watch *w, const char *name)
 {
-	AUTO_JSON json_t *inspect = NULL, *service = NULL;
+	AUTO(engine_container_freep) struct engine_container *inspect = NULL;
+	AUTO_JSON json_t *service = NULL;
 	json_t *task = NULL;
 
 	if (name)
-		inspect = inspect_task(w, name);
+		inspect = replica_engine_inspect_one(w->service, name);
 	if (inspect && fetch_service(w, &service, NULL) == 0)
 		task = make_task_view(inspect, service).task;
 	w->must_listen_on_any_port = task && (service_task_listens(w->host_conf, task, "tcp", 0) ||
@@ -146,16 +143,14 @@ static int check_task(const struct task_watch *w, const struct task_view *v, jso
 		      struct err *e)
 {
 	const bool is_established = get_kind(record) == WATCH_ESTABLISHED;
-	const bool has_restarted = json_integer_value(json_object_get(v->inspect, "RestartCount")) >
-				   0;
-	const json_t *state = json_object_get(v->inspect, "State");
+	const bool has_restarted = v->inspect->restart_count > 0;
 	const char *netd_health = json_text(v->task, "health"), *status = "none";
 
 	if (!json_object_get(record, "startedAt"))
-		(void)json_object_set(record, "startedAt", json_object_get(state, "StartedAt"));
-	if (!is_active(v->inspect) || json_is_true(json_object_get(state, "Restarting")) ||
+		(void)json_object_set_new(record, "startedAt", json_string(v->inspect->started_at));
+	if (!v->inspect->is_running || v->inspect->is_restarting ||
 	    (get_kind(record) == WATCH_STARTED && has_restarted) ||
-	    strcmp(json_text(record, "startedAt"), json_text(state, "StartedAt")) != 0)
+	    strcmp(json_text(record, "startedAt"), v->inspect->started_at) != 0)
 		return err_msg(e, EIO, "it has exited");
 	/* The engine is asked directly, because netd knows its result only while a watcher runs. */
 	if (json_object_get(json_object_get(v->service, "health"), "port"))
@@ -195,10 +190,10 @@ void task_watch_clear(struct task_watch *w)
 }
 
 /* Inspect the containers with these @names.  One that has exited is gone if it ran with --rm. */
-static int inspect_watched_tasks(const struct task_watch *w, json_t *names, json_t **ret,
-				 struct err *e)
+static int inspect_watched_tasks(const struct task_watch *w, json_t *names,
+				 struct engine_container_list **ret, struct err *e)
 {
-	const int r = replica_engine_inspect(w->service, "container", names, ret, e);
+	const int r = replica_engine_inspect(w->service, names, ret, e);
 	AUTO(replica_lists_clear) struct replica_lists found = { 0 };
 	AUTO_JSON json_t *gone = NULL;
 	AUTO_FREE char *text = NULL;
@@ -216,7 +211,8 @@ static int inspect_watched_tasks(const struct task_watch *w, json_t *names, json
 
 int task_watch_check(struct task_watch *w, struct err *e)
 {
-	AUTO_JSON json_t *names = json_array(), *containers = NULL, *service = NULL;
+	AUTO_JSON json_t *names = json_array(), *service = NULL;
+	AUTO(engine_container_list_freep) struct engine_container_list *containers = NULL;
 	int r, result = TASK_READY;
 	const char *name;
 	json_t *record;
@@ -232,7 +228,7 @@ int task_watch_check(struct task_watch *w, struct err *e)
 	if (r < 0)
 		return r;
 	json_object_foreach(w->state_by_task, name, record) {
-		const struct task_view v = make_task_view(json_array_get(containers, i++), service);
+		const struct task_view v = make_task_view(&containers->items[i++], service);
 		const bool is_new = get_kind(record) != WATCH_ESTABLISHED;
 		struct err why = { 0 };
 

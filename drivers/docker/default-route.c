@@ -18,13 +18,14 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/dockerd-store.h"
+#include "lib/docker/engine-container.h"
 #include "lib/interface/lan-reply-routing.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
-#include "drivers/docker/dockerd-store.h"
 #include "drivers/docker/driver.h"
 #include "drivers/docker/sandbox.h"
 
@@ -37,19 +38,18 @@
 
 /* ---- Docker's order of endpoints ------------------------------------------ */
 
-/* @network: an entry of a container's NetworkSettings.Networks, or NULL.  Up to Docker 27 it has no priority. */
-static void set_gateway_priority(json_t *all, const char *endpoint_id, const json_t *network)
+/* @described: may be NULL */
+static void set_gateway_priority(json_t *all, const char *endpoint_id,
+				 const struct engine_endpoint *described)
 {
-	const json_int_t priority = json_integer_value(json_object_get(network, "GwPriority"));
-
-	if (network)
-		json_object_set_new(all, endpoint_id, json_integer(priority));
+	if (described)
+		json_object_set_new(all, endpoint_id, json_integer(described->gateway_priority));
 }
 
 /* Add the priorities that @all lacks from dockerd's files, because `docker inspect` waits for the end of the start. */
 static void add_stored_priorities(const struct sandbox *s, json_t *all)
 {
-	AUTO_JSON json_t *container = NULL;
+	AUTO(engine_container_freep) struct engine_container *container = NULL;
 
 	for (size_t i = 0; i < s->endpoints.count; i++) {
 		const struct docker_endpoint *endpoint = s->endpoints.items[i];
@@ -58,24 +58,22 @@ static void add_stored_priorities(const struct sandbox *s, json_t *all)
 			continue;
 		if (!container)
 			container = dockerd_store_read_sandbox_container(s->netns_path);
-		set_gateway_priority(all, endpoint->id,
-				     dockerd_store_find_endpoint(container,
-								 endpoint->docker_network_id));
+		set_gateway_priority(
+			all, endpoint->id,
+			engine_endpoint_find_by_network_id(container, endpoint->docker_network_id));
 	}
 }
 
 /* dockerd does not pass gw-priority to drivers, so it is kept in the state. */
 static void record_gateway_priorities(struct sandbox *s)
 {
-	const json_t *settings = json_object_get(s->container_inspect, "NetworkSettings"), *network;
 	json_t *all = json_object_get(s->state_file_json, "priorities");
-	const char *name;
 
 	if (!all)
 		json_object_set_new(s->state_file_json, "priorities", all = json_object());
 	/* Merged, not replaced: the response may predate an endpoint that is already known. */
-	json_object_foreach(json_object_get(settings, "Networks"), name, network)
-		set_gateway_priority(all, json_text(network, "EndpointID"), network);
+	engine_endpoint_foreach(s->container_inspect, endpoint)
+		set_gateway_priority(all, endpoint->id, endpoint);
 	if (s->endpoints.count > 1)
 		add_stored_priorities(s, all);
 }

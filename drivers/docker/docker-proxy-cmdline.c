@@ -68,8 +68,9 @@ static uint16_t parse_port(const char *text)
 	return n > 0 && n <= UINT16_MAX ? (uint16_t)n : 0;
 }
 
-bool docker_proxy_parse_port(const char *proto, const char *host_ip, const char *host_port,
-			     const char *port, struct port_mapping *ret)
+/* Parse the values of a proxy's options.  Return: false if one is invalid. */
+static bool parse_binding(const char *proto, const char *host_ip, const char *host_port,
+			  const char *port, struct port_mapping *ret)
 {
 	static const uint8_t protocols[] = { IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP };
 
@@ -132,11 +133,10 @@ size_t docker_proxy_find_ports(const json_t *addresses, int after_pid, struct po
 					   find_cmdline_option(args, len, "-container-ip")))
 			continue;
 		*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
-		n += docker_proxy_parse_port(find_cmdline_option(args, len, "-proto"),
-					     find_cmdline_option(args, len, "-host-ip"),
-					     find_cmdline_option(args, len, "-host-port"),
-					     find_cmdline_option(args, len, "-container-port"),
-					     &(*ret)[n]);
+		n += parse_binding(find_cmdline_option(args, len, "-proto"),
+				   find_cmdline_option(args, len, "-host-ip"),
+				   find_cmdline_option(args, len, "-host-port"),
+				   find_cmdline_option(args, len, "-container-port"), &(*ret)[n]);
 	}
 
 	return n;

@@ -22,6 +22,7 @@
 
 struct cache_entry;
 struct docker_endpoint;
+struct engine_container;
 struct host_conf;
 struct err;
 
@@ -97,7 +98,10 @@ bool driver_has_dns_route(const struct docker_endpoint *record);
 bool driver_find_container(const struct driver *d, const struct docker_endpoint *record,
 			   char **container, json_t *names);
 
-/* Inspect the container @id.  That waits for the end of its start. */
+/* Inspect the container @id, which waits for the end of its start.  Return: owned by the caller; or NULL. */
+struct engine_container *driver_inspect_container(const struct driver *d, const char *id);
+
+/* Whether such an inspection shows it as running. */
 bool driver_is_container_running(const struct driver *d, const char *id);
 
 /* ---- inspect-after-join.c ------------------------------------------------------------ */

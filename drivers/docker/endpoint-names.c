@@ -3,16 +3,15 @@
 #include "drivers/docker/endpoint-names.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "host/attachments/result-cache.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/dockerd-store.h"
 #include "lib/docker/endpoint-record.h"
-#include "drivers/docker/dockerd-store.h"
+#include "lib/docker/engine-container.h"
 #include "drivers/docker/driver.h"
 #include "drivers/docker/network-order.h"
 
@@ -36,12 +35,12 @@ json_t *endpoint_names_filter_valid(const json_t *names)
 	return list;
 }
 
-json_t *endpoint_names_list_given(const json_t *container, const json_t *network)
+json_t *endpoint_names_list_given(const struct engine_container *container,
+				  const struct engine_endpoint *endpoint)
 {
-	const char *name = json_text(container, "Name");
-	json_t *names = json_pack("[s]", name + (*name == '/'));
+	json_t *names = json_pack("[s]", container->name);
 
-	json_array_extend(names, json_object_get(network, "Aliases"));
+	json_array_extend(names, endpoint->aliases);
 
 	return names;
 }
@@ -105,19 +104,21 @@ static void set_names_state(const struct driver *d, const struct docker_endpoint
 /* Return: whether dockerd's files have the endpoint. */
 static bool copy_stored_names(const struct driver *d, const struct docker_endpoint *record)
 {
-	AUTO_JSON json_t *container = dockerd_store_read_sandbox_container(record->sandbox_key);
-	const json_t *network = dockerd_store_find_endpoint(container, record->docker_network_id);
+	AUTO(engine_container_freep)
+	struct engine_container *container =
+		dockerd_store_read_sandbox_container(record->sandbox_key);
+	const struct engine_endpoint *endpoint =
+		engine_endpoint_find_by_network_id(container, record->docker_network_id);
 	AUTO_JSON json_t *names = NULL;
 	AUTO_FD int lock = -1;
 
-	if (!network || !*json_text(container, "Id"))
+	if (!endpoint || !*container->id)
 		return false;
-	names = endpoint_names_list_given(container, network);
-	network_order_add_implicit_names(container, network, names);
+	names = endpoint_names_list_given(container, endpoint);
+	network_order_add_implicit_names(container, endpoint, names);
 	lock = cache_lock_container(d->host_conf, record->id, NULL);
 	if (lock >= 0)
-		(void)endpoint_names_write(record, json_text(container, "Id"), names,
-					   ZONE_NAMES_STORED, NULL);
+		(void)endpoint_names_write(record, container->id, names, ZONE_NAMES_STORED, NULL);
 
 	return true;
 }

@@ -15,16 +15,16 @@
 
 struct docker_endpoint;
 struct driver;
+struct engine_container;
+struct engine_endpoint;
 struct err;
 
 /* Docker accepts aliases that are invalid in DNS, and lists some twice.  Return: a new array without those. */
 json_t *endpoint_names_filter_valid(const json_t *names);
 
-/*
- * Return: a new array with the name of @container, and then its aliases on @network, which is an entry of its
- * NetworkSettings.Networks.
- */
-json_t *endpoint_names_list_given(const json_t *container, const json_t *network);
+/* Return: a new array with the name of @container, and then the aliases of its @endpoint. */
+json_t *endpoint_names_list_given(const struct engine_container *container,
+				  const struct engine_endpoint *endpoint);
 
 /*
  * Replace the names and the mark of the endpoint's entry.  Final and stored names are replaced only by final ones.

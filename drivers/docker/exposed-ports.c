@@ -15,10 +15,11 @@
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/dockerd-store.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/engine-container.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
-#include "drivers/docker/dockerd-store.h"
 
 #define TRAEFIK "traefik."
 
@@ -32,9 +33,9 @@ static bool is_port_label(const char *key)
 	       fnmatch(TRAEFIK "*.loadbalancer.server.url", key, FNM_CASEFOLD) == 0;
 }
 
-static bool needs_listed_ports(const json_t *container)
+static bool needs_listed_ports(const struct engine_container *container)
 {
-	json_t *labels = json_object_get(json_object_get(container, "Config"), "Labels");
+	json_t *labels = container->labels;
 	bool has_label = false;
 	const json_t *value;
 	const char *key;
@@ -54,17 +55,16 @@ static bool needs_listed_ports(const json_t *container)
  * Until its first start a container may refer to a network only as the user did: by Docker's name for
  * it, or by a prefix of its ID.  @networks: dockerd's, read on first use and owned by the caller.
  */
-static bool is_on_network(const json_t *container, const struct network *net, const char *id,
-			  json_t **networks)
+static bool is_on_network(const struct engine_container *container, const struct network *net,
+			  const char *id, json_t **networks)
 {
-	const json_t *settings = json_object_get(container, "NetworkSettings"), *endpoint;
-	const char *key;
+	engine_endpoint_foreach(container, endpoint) {
+		const char *key = endpoint->network_name;
 
-	json_object_foreach(json_object_get(settings, "Networks"), key, endpoint) {
-		if (strcmp(json_text(endpoint, "NetworkID"), id) == 0 ||
-		    strcmp(key, net->name) == 0 || strncmp(key, id, strlen(key)) == 0)
+		if (strcmp(endpoint->network_id, id) == 0 || strcmp(key, net->name) == 0 ||
+		    strncmp(key, id, strlen(key)) == 0)
 			return true;
-		if (*json_text(endpoint, "NetworkID"))
+		if (*endpoint->network_id)
 			continue;
 		if (!*networks)
 			*networks = dockerd_store_read_networks();
@@ -105,7 +105,8 @@ static bool has_container_for_traefik(const struct network *net, const char *doc
 	for (const struct dirent *entry; dir && (entry = readdir(dir));) {
 		const char *id = entry->d_name;
 		const bool is_known = json_object_get(saved_ids, id);
-		AUTO_JSON json_t *container =
+		AUTO(engine_container_freep)
+		struct engine_container *container =
 			is_known || found || *id == '.'
 				? NULL
 				: dockerd_store_read_container(dir, id, "\"" TRAEFIK);

@@ -7,6 +7,7 @@
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/engine-container.h"
 #include "drivers/docker/driver.h"
 
 bool driver_find_container(const struct driver *d, const struct docker_endpoint *record,
@@ -28,10 +29,17 @@ bool driver_find_container(const struct driver *d, const struct docker_endpoint 
 	return false;
 }
 
+struct engine_container *driver_inspect_container(const struct driver *d, const char *id)
+{
+	AUTO_FREE char *api_path = xasprintf("/containers/%s/json", id);
+
+	return engine_container_from_inspect(dockerd_get_json(d->dockerd_socket, api_path));
+}
+
 bool driver_is_container_running(const struct driver *d, const char *id)
 {
-	AUTO_FREE char *inspect_path = xasprintf("/containers/%s/json", id);
-	AUTO_JSON json_t *container = dockerd_get_json(d->dockerd_socket, inspect_path);
+	AUTO(engine_container_freep)
+	struct engine_container *container = driver_inspect_container(d, id);
 
-	return json_is_true(json_object_get(json_object_get(container, "State"), "Running"));
+	return container && container->is_running;
 }

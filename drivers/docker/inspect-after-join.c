@@ -28,6 +28,7 @@
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/engine-container.h"
 #include "lib/firewall/lists/allow-log.h"
 #include "lib/kernel/netns.h"
 #include "drivers/docker/driver.h"
@@ -42,8 +43,8 @@
 /* What dockerd has told about an endpoint's container.  All members are borrowed. */
 struct container_info {
 	const char *id;
-	const json_t *names;   /* the container's own name is first */
-	const json_t *inspect; /* the response to `docker inspect`; NULL while it starts */
+	const json_t *names;			/* the container's own name is first */
+	const struct engine_container *inspect; /* NULL while it starts */
 };
 
 /*
@@ -143,27 +144,24 @@ static int publish_dns_names(const struct driver *d, const struct docker_endpoin
 	return send_dns_names_to_netd(record, container, e);
 }
 
-/*
- * @container: the response to `docker inspect`.  @network: an entry of its NetworkSettings.Networks
- */
-static json_t *list_dns_names(const struct driver *d, const json_t *container,
-			      const json_t *network)
+static json_t *list_dns_names(const struct driver *d, const struct engine_container *container,
+			      const struct engine_endpoint *endpoint)
 {
-	json_t *names = endpoint_names_list_given(container, network);
+	json_t *names = endpoint_names_list_given(container, endpoint);
 
 	swarm_names_add(d->dockerd_socket, container, names);
-	network_order_add_implicit_names(container, network, names);
+	network_order_add_implicit_names(container, endpoint, names);
 
 	return names;
 }
 
 /* Whether the endpoint is heddle's, and its cached result lacks the names that Docker has for it. */
-static bool has_outdated_names(const struct driver *d, const json_t *container,
-			       const json_t *network)
+static bool has_outdated_names(const struct driver *d, const struct engine_container *container,
+			       const struct engine_endpoint *endpoint)
 {
 	AUTO(docker_endpoint_freep)
-	struct docker_endpoint *record = docker_endpoint_load(json_text(network, "EndpointID"));
-	AUTO_JSON json_t *names = list_dns_names(d, container, network);
+	struct docker_endpoint *record = docker_endpoint_load(endpoint->id);
+	AUTO_JSON json_t *names = list_dns_names(d, container, endpoint);
 	AUTO_JSON json_t *valid = endpoint_names_filter_valid(names);
 	AUTO(cache_entry_clear) struct cache_entry entry = { 0 };
 
@@ -176,13 +174,14 @@ static bool has_outdated_names(const struct driver *d, const json_t *container,
 						  record->network));
 }
 
-static void refresh_endpoint_dns_names(const struct driver *d, const json_t *container,
-				       const json_t *network)
+static void refresh_endpoint_dns_names(const struct driver *d,
+				       const struct engine_container *container,
+				       const struct engine_endpoint *endpoint)
 {
 	AUTO(docker_endpoint_freep)
-	struct docker_endpoint *record = docker_endpoint_load(json_text(network, "EndpointID"));
-	AUTO_JSON json_t *names = list_dns_names(d, container, network);
-	const struct container_info info = { .id = json_text(container, "Id"),
+	struct docker_endpoint *record = docker_endpoint_load(endpoint->id);
+	AUTO_JSON json_t *names = list_dns_names(d, container, endpoint);
+	const struct container_info info = { .id = container->id,
 					     .names = names,
 					     .inspect = container };
 	AUTO_FD int netns = -1;
@@ -197,29 +196,27 @@ static void refresh_endpoint_dns_names(const struct driver *d, const json_t *con
 				  e.msg);
 }
 
-/* @endpoint: the ID of the endpoint whose DNS names are refreshed; "" for all, NULL for outdated ones */
+/* @endpoint_id: of the endpoint whose DNS names are refreshed; "" for all, NULL for outdated ones */
 static void refresh_container_networking(const struct driver *d, const char *id,
-					 const char *endpoint, enum sandbox_stage stage)
+					 const char *endpoint_id, enum sandbox_stage stage)
 {
-	AUTO_FREE char *api_path = xasprintf("/containers/%s/json", id);
-	AUTO_JSON json_t *container = dockerd_get_json(d->dockerd_socket, api_path);
-	const json_t *settings = json_object_get(container, "NetworkSettings"), *network;
+	AUTO(engine_container_freep)
+	struct engine_container *container = driver_inspect_container(d, id);
+	const char *name = container ? container->name : id;
+	const char *sandbox = container ? container->sandbox_key : "";
 	struct err e = { 0 };
-	const char *key;
 
 	/* First: a resolver that finds the names below relies on this file. */
 	if (network_order_save(d, container, &e) < 0)
-		escape_print_line(stderr, "container %s: %s", json_text(container, "Name") + 1,
-				  e.msg);
+		escape_print_line(stderr, "container %s: %s", name, e.msg);
 	/* A container that exits at once makes its last updates fail, which is not worth a message. */
-	if (sandbox_reconcile(d, json_text(settings, "SandboxKey"), stage, container, &e) < 0 &&
-	    stage != SANDBOX_RETRIED && driver_is_container_running(d, id))
-		escape_print_line(stderr, "container %s: %s", json_text(container, "Name") + 1,
-				  e.msg);
-	json_object_foreach(json_object_get(settings, "Networks"), key, network)
-		if (endpoint ? !*endpoint || strcmp(json_text(network, "EndpointID"), endpoint) == 0
-			     : has_outdated_names(d, container, network))
-			refresh_endpoint_dns_names(d, container, network);
+	if (sandbox_reconcile(d, sandbox, stage, container, &e) < 0 && stage != SANDBOX_RETRIED &&
+	    driver_is_container_running(d, id))
+		escape_print_line(stderr, "container %s: %s", name, e.msg);
+	engine_endpoint_foreach(container, endpoint)
+		if (endpoint_id ? !*endpoint_id || strcmp(endpoint->id, endpoint_id) == 0
+				: has_outdated_names(d, container, endpoint))
+			refresh_endpoint_dns_names(d, container, endpoint);
 }
 
 void driver_refresh_container(const struct driver *d, const char *container,

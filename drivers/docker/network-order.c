@@ -23,6 +23,7 @@
 #include "lib/cni/container-name.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/engine-container.h"
 #include "drivers/docker/driver.h"
 #include "drivers/docker/sandbox.h"
 
@@ -76,34 +77,32 @@ static json_t *make_lower_case_name(const char *name)
 	return json_string(lower);
 }
 
-void network_order_add_implicit_names(const json_t *container, const json_t *endpoint,
-				      json_t *names)
+void network_order_add_implicit_names(const struct engine_container *container,
+				      const struct engine_endpoint *endpoint, json_t *names)
 {
-	const char *hostname = json_text(json_object_get(container, "Config"), "Hostname");
 	json_t *name;
 	size_t i;
 
-	json_array_foreach(json_object_get(endpoint, "DNSNames"), i, name) {
+	json_array_foreach(endpoint->dns_names, i, name) {
 		const char *text = json_string_value(name) ?: "";
 
-		if (strcmp(text, hostname) == 0 ||
+		if (strcmp(text, container->hostname) == 0 ||
 		    (strlen(text) == CONTAINER_SHORT_ID &&
-		     strncmp(text, json_text(container, "Id"), CONTAINER_SHORT_ID) == 0))
+		     strncmp(text, container->id, CONTAINER_SHORT_ID) == 0))
 			json_array_append(names, name);
 	}
 }
 
-/* @endpoint, here and below: an entry of the container's NetworkSettings.Networks */
-static json_t *list_docker_names(const json_t *container, const json_t *endpoint)
+static json_t *list_docker_names(const struct engine_container *container,
+				 const struct engine_endpoint *endpoint)
 {
 	AUTO_JSON json_t *aliases = json_array();
-	const char *name = json_text(container, "Name");
 	json_t *names = json_array();
 	const json_t *alias;
 	size_t i;
 
-	json_array_append_new(names, make_lower_case_name(name + (*name == '/')));
-	json_array_extend(aliases, json_object_get(endpoint, "Aliases"));
+	json_array_append_new(names, make_lower_case_name(container->name));
+	json_array_extend(aliases, endpoint->aliases);
 	network_order_add_implicit_names(container, endpoint, aliases);
 	json_array_foreach(aliases, i, alias)
 		json_array_append_new(names, make_lower_case_name(json_string_value(alias) ?: ""));
@@ -112,13 +111,13 @@ static json_t *list_docker_names(const json_t *container, const json_t *endpoint
 }
 
 /* dockerd lists a link as NAME:ALIAS, or as NAME. */
-static json_t *map_link_aliases(const json_t *endpoint)
+static json_t *map_link_aliases(const struct engine_endpoint *endpoint)
 {
 	json_t *links = json_object();
 	const json_t *link;
 	size_t i;
 
-	json_array_foreach(json_object_get(endpoint, "Links"), i, link) {
+	json_array_foreach(endpoint->links, i, link) {
 		AUTO_FREE char *name = xstrdup(json_string_value(link) ?: "");
 		char *colon = strchr(name, ':');
 
@@ -130,30 +129,28 @@ static json_t *map_link_aliases(const json_t *endpoint)
 	return links;
 }
 
-static json_t *list_endpoint_addresses(const json_t *endpoint)
+static json_t *list_endpoint_addresses(const struct engine_endpoint *endpoint)
 {
-	static const char *const keys[][2] = { { "IPAddress", "IPPrefixLen" },
-					       { "GlobalIPv6Address", "GlobalIPv6PrefixLen" } };
 	json_t *list = json_array();
 
-	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-		const char *ip = json_text(endpoint, keys[i][0]);
-		const int len = (int)json_integer_value(json_object_get(endpoint, keys[i][1]));
+	for (size_t i = 0; i < ENGINE_N_FAMILIES; i++) {
+		const struct engine_address *address = &endpoint->addresses[i];
 
-		if (*ip)
-			json_array_append_new(list, json_sprintf("%s/%d", ip, len));
+		if (*address->ip)
+			json_array_append_new(list, json_sprintf("%s/%d", address->ip,
+								 address->prefix_len));
 	}
 
 	return list;
 }
 
 /* @all: dockerd's list of networks, or NULL */
-static struct ranked_network rank_network(const json_t *container, const char *name,
-					  const json_t *endpoint, const json_t *all)
+static struct ranked_network rank_network(const struct engine_container *container,
+					  const struct engine_endpoint *endpoint, const json_t *all)
 {
-	const char *id = json_text(endpoint, "NetworkID");
+	const char *id = endpoint->network_id, *name = endpoint->network_name;
 	AUTO(docker_endpoint_freep)
-	struct docker_endpoint *record = docker_endpoint_load(json_text(endpoint, "EndpointID"));
+	struct docker_endpoint *record = docker_endpoint_load(endpoint->id);
 	const json_t *network = find_listed_network(all, id);
 	const bool has_zone = record && record->network_has_dns;
 	/* An endpoint of heddle's that is leaving has no record either. */
@@ -162,8 +159,8 @@ static struct ranked_network rank_network(const json_t *container, const char *n
 	/* Docker's resolver has no names of the default network, and forwards them. */
 	json_t *names = strcmp(name, "bridge") == 0 ? json_array()
 						    : list_docker_names(container, endpoint);
-	size_t n_gateways =
-		(size_t) !!*json_text(endpoint, "Gateway") + !!*json_text(endpoint, "IPv6Gateway");
+	size_t n_gateways = (size_t) !!*endpoint->addresses[ENGINE_IPV4].gateway +
+			    !!*endpoint->addresses[ENGINE_IPV6].gateway;
 
 	/* dockerd does not know the gateways of an endpoint with a spare (sandbox.h). */
 	if (record && record->has_gateway_list)
@@ -173,7 +170,7 @@ static struct ranked_network rank_network(const json_t *container, const char *n
 		.name = name,
 		.is_swarm = strcmp(json_text(network, "Scope"), "swarm") == 0,
 		.is_internal = json_is_true(json_object_get(network, "Internal")),
-		.priority = json_integer_value(json_object_get(endpoint, "GwPriority")),
+		.priority = endpoint->gateway_priority,
 		.n_gateways = n_gateways,
 		.json = json_pack("{s:s, s:s, s:s*, s:o*, s:o, s:o, s:o}", "id", id, "name", name,
 				  "zone", has_zone ? record->network : NULL, "external",
@@ -184,23 +181,20 @@ static struct ranked_network rank_network(const json_t *container, const char *n
 }
 
 /* Return: the value of "networks", owned by the caller. */
-static json_t *list_ordered_networks(const struct driver *d, const json_t *container)
+static json_t *list_ordered_networks(const struct driver *d,
+				     const struct engine_container *container)
 {
-	json_t *endpoints =
-		json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
-	const size_t count = json_object_size(endpoints);
+	const size_t count = container->n_endpoints;
 	AUTO_JSON json_t *all = NULL;
 	AUTO_FREE struct ranked_network *ranked = xcalloc(count + 1, sizeof(*ranked));
 	json_t *list = json_array();
-	const json_t *endpoint;
-	const char *name;
 	size_t n = 0;
 
 	if (count > 1)
 		all = dockerd_get_json(d->dockerd_socket, "/networks");
-	json_object_foreach(endpoints, name, endpoint)
-		if (*json_text(endpoint, "EndpointID"))
-			ranked[n++] = rank_network(container, name, endpoint, all);
+	engine_endpoint_foreach(container, endpoint)
+		if (*endpoint->id)
+			ranked[n++] = rank_network(container, endpoint, all);
 	qsort(ranked, n, sizeof(*ranked), compare_ranked_networks);
 	for (size_t i = 0; i < n; i++)
 		json_array_append_new(list, ranked[i].json);
@@ -210,10 +204,10 @@ static json_t *list_ordered_networks(const struct driver *d, const json_t *conta
 
 /* ---- the files ------------------------------------------------------------ */
 
-int network_order_save(const struct driver *d, const json_t *container, struct err *e)
+int network_order_save(const struct driver *d, const struct engine_container *container,
+		       struct err *e)
 {
-	const char *sandbox =
-		json_text(json_object_get(container, "NetworkSettings"), "SandboxKey");
+	const char *sandbox = container ? container->sandbox_key : "";
 	AUTO_FREE char *state_file = sandbox_get_state_file(sandbox);
 	AUTO_FREE char *file = xasprintf("%s" NETWORK_ORDER_SUFFIX, state_file);
 	AUTO_FREE char *next = xasprintf("%s.%d", file, getpid());
@@ -224,8 +218,7 @@ int network_order_save(const struct driver *d, const json_t *container, struct e
 	bool affects_guard;
 	int r;
 
-	if (!*sandbox ||
-	    !json_is_true(json_object_get(json_object_get(container, "State"), "Running"))) {
+	if (!container || !*sandbox || !container->is_running) {
 		network_order_prune();
 		return 0;
 	}

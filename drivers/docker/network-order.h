@@ -28,13 +28,16 @@
 #include "lib/names/docker-dns.h"
 
 struct driver;
+struct engine_container;
+struct engine_endpoint;
 struct err;
 
 /*
  * Save the file of a running container; for any other, remove all outdated files.  @container: the
  * response to `docker inspect`, or NULL.  Return: 0 or a negative errno.
  */
-int network_order_save(const struct driver *d, const json_t *container, struct err *e);
+int network_order_save(const struct driver *d, const struct engine_container *container,
+		       struct err *e);
 
 /* Remove the files of containers that have stopped. */
 void network_order_prune(void);
@@ -54,7 +57,7 @@ void network_order_flush_index(void);
  * Append the container's short ID and host name to @names, if Docker resolves them on the network of @endpoint.
  * From API 1.45 on they are only in DNSNames, where a live restore also brings back the name from before a rename.
  */
-void network_order_add_implicit_names(const json_t *container, const json_t *endpoint,
-				      json_t *names);
+void network_order_add_implicit_names(const struct engine_container *container,
+				      const struct engine_endpoint *endpoint, json_t *names);
 
 #endif

@@ -22,6 +22,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/port-mapping.h"
 #include "lib/cni/owner-tag.h"
+#include "lib/docker/engine-container.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/nl.h"
 #include "drivers/docker/driver.h"
@@ -34,22 +35,19 @@
 /*
  * Read the port bindings from `docker inspect`.  @ret: owned by the caller.  Return: their number.
  */
-static size_t read_inspected_ports(const json_t *container, struct port_mapping **ret)
+static size_t read_inspected_ports(const struct engine_container *container,
+				   struct port_mapping **ret)
 {
-	const json_t *settings = json_object_get(container, "NetworkSettings"), *bindings, *binding;
-	size_t i, n = 0, capacity = 0;
-	const char *key; /* "80/tcp" */
+	size_t n = 0, capacity = 0;
 
-	json_object_foreach(json_object_get(settings, "Ports"), key, bindings)
-		json_array_foreach(bindings, i, binding) {
-			const char *slash = strchr(key, '/');
+	for (size_t i = 0; container && i < container->published_ports.count; i++) {
+		const struct port_mapping *port = &container->published_ports.items[i];
 
-			*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
-			n += docker_proxy_parse_port(slash ? slash + 1 : "",
-						     json_text(binding, "HostIp"),
-						     json_text(binding, "HostPort"), key,
-						     &(*ret)[n]);
-		}
+		if (!port->host_port || !port->container_port || !ip_is_set(&port->host_ip))
+			continue;
+		*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
+		(*ret)[n++] = *port;
+	}
 
 	return n;
 }
@@ -91,9 +89,8 @@ static size_t read_proxied_ports(const struct sandbox *s, enum sandbox_stage sta
 {
 	const json_t *addresses =
 		json_object_get(json_object_get(s->state_file_json, "spare"), "addresses");
-	const json_t *settings = json_object_get(s->container_inspect, "NetworkSettings");
-	const bool has_other_networks = json_object_size(json_object_get(settings, "Networks")) >
-					s->endpoints.count;
+	const bool has_other_networks = s->container_inspect &&
+					s->container_inspect->n_endpoints > s->endpoints.count;
 	const int after_pid =
 		stage == SANDBOX_RESTORED
 			? 0

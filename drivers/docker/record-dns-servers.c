@@ -10,13 +10,13 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/dns-servers.h"
 #include "lib/base/dockerd-process.h"
-#include "lib/base/json.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/result.h"
+#include "lib/docker/dockerd-store.h"
+#include "lib/docker/engine-container.h"
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/kernel/nl.h"
 #include "lib/names/inherited-dns.h"
-#include "drivers/docker/dockerd-store.h"
 #include "drivers/docker/sandbox.h"
 
 #define SERVERS_ARE_FINAL "inheritedDNSIsFinal" /* a key of the state */
@@ -47,46 +47,33 @@ static json_t *map_gateways(const struct sandbox *s)
 	return networks;
 }
 
-/* Return: the host's IPv4 servers in the form of DOCKERD_SANDBOX_SERVERS, owned by the caller. */
-static json_t *read_host_servers(void)
+/* Return: the host's IPv4 servers before the first at a loopback address, which Docker queries from the host. */
+static struct dns_servers read_host_servers(void)
 {
 	AUTO(cni_dns_clear) struct cni_dns dns = { 0 };
-	json_t *servers = json_array();
+	struct dns_servers servers = { .count = 0 };
 	struct ip_addr ip;
 
 	(void)resolv_conf_read(HOST_RESOLV_CONF, &dns, NULL);
-	for (char **server = dns.nameservers; server && *server; server++)
-		if (ip_parse(*server, &ip) == 0 && ip.family == AF_INET)
-			json_array_append_new(servers,
-					      json_pack("{s:s, s:b}", "IPStr", *server,
-							"HostLoopback", ip_is_loopback(&ip)));
-
-	return servers;
-}
-
-/* Return: those of @servers that Docker queries from the container before it queries one from the host. */
-static struct dns_servers select_container_side_servers(const json_t *servers)
-{
-	struct dns_servers selected = { .count = 0 };
-	const json_t *server;
-	size_t i;
-
-	json_array_foreach(servers, i, server) {
-		if (json_is_true(json_object_get(server, "HostLoopback")))
+	for (char **server = dns.nameservers; server && *server; server++) {
+		if (ip_parse(*server, &ip) < 0 || ip.family != AF_INET)
+			continue;
+		if (ip_is_loopback(&ip))
 			break;
-		(void)dns_servers_add_text(&selected, json_text(server, "IPStr"), NULL);
+		(void)dns_servers_add_text(&servers, *server, NULL);
 	}
 
-	return selected;
+	return servers;
 }
 
 /* Whether it is certain that neither the container @id nor dockerd has --dns. */
 static bool has_servers_of_host(const char *id)
 {
-	AUTO_JSON json_t *config = dockerd_store_read_host_config(id);
+	AUTO(engine_container_freep)
+	struct engine_container *container = dockerd_store_read_host_config(id);
 	AUTO_JSON json_t *of_daemon = dockerd_process_get_setting("dns");
 
-	return config && json_array_size(json_object_get(config, "Dns")) == 0 &&
+	return container && json_array_size(container->dns_servers) == 0 &&
 	       !json_is_string(of_daemon) && json_array_size(of_daemon) == 0;
 }
 
@@ -110,17 +97,14 @@ static json_t *describe_servers(const struct dns_servers *servers)
 
 static void record_servers(struct sandbox *s)
 {
-	AUTO_JSON json_t *record = dockerd_store_read_sandbox(s->netns_path);
-	const json_t *stored = json_object_get(record, DOCKERD_SANDBOX_SERVERS);
-	AUTO_JSON json_t *of_host = NULL;
-	struct dns_servers servers;
+	const struct dockerd_sandbox stored = dockerd_store_read_sandbox(s->netns_path);
+	struct dns_servers servers = stored.container_side_servers;
 
-	if (json_array_size(stored) > 0)
+	if (stored.has_dns_servers)
 		json_object_set_new(s->state_file_json, SERVERS_ARE_FINAL, json_true());
 	else
-		of_host = read_host_servers();
-	servers = select_container_side_servers(of_host ?: stored);
-	if (servers.count > 0 && !has_servers_of_host(json_text(record, "Cid")))
+		servers = read_host_servers();
+	if (servers.count > 0 && !has_servers_of_host(stored.container_id))
 		servers.count = 0;
 	json_object_set_new(s->state_file_json, SANDBOX_INHERITED_DNS, describe_servers(&servers));
 }

@@ -17,6 +17,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/engine-container.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -59,19 +60,6 @@ bool sandbox_lacks_dns_route(const struct docker_endpoint *record, int netns)
 			return false;
 
 	return true;
-}
-
-/* `docker inspect` blocks during a start or connect, so the endpoints that it lists are complete. */
-static bool is_endpoint_listed(const json_t *inspect, const struct docker_endpoint *record)
-{
-	const json_t *settings = json_object_get(inspect, "NetworkSettings"), *network;
-	const char *key;
-
-	json_object_foreach(json_object_get(settings, "Networks"), key, network)
-		if (strcmp(json_text(network, "EndpointID"), record->id) == 0)
-			return true;
-
-	return false;
 }
 
 static void set_cni_result_sandbox(struct cache_entry *entry, const char *path,
@@ -129,8 +117,9 @@ static void replace_cni_result_routes(const struct docker_endpoint *record, json
 	json_object_set_new(result, "routes", routes);
 }
 
-int driver_record_sandbox(const struct docker_endpoint *record, int netns, const json_t *inspect,
-			  struct cache_entry *entry, struct err *e)
+int driver_record_sandbox(const struct docker_endpoint *record, int netns,
+			  const struct engine_container *inspect, struct cache_entry *entry,
+			  struct err *e)
 {
 	const bool was_recorded = json_object_get(entry->heddle_metadata, "inside");
 	struct link_search link;
@@ -140,8 +129,11 @@ int driver_record_sandbox(const struct docker_endpoint *record, int netns, const
 	/* The container may have set the interface down since. */
 	if (!*link.name)
 		return was_recorded;
-	/* If dockerd has finished, it is the container that has deleted the route. */
-	if (!was_recorded && !is_endpoint_listed(inspect, record) &&
+	/*
+	 * If dockerd has finished, it is the container that has deleted the route.  `docker inspect` blocks
+	 * during a start or connect, so the endpoints that it lists are complete.
+	 */
+	if (!was_recorded && !engine_endpoint_find_by_id(inspect, record->id) &&
 	    sandbox_lacks_dns_route(record, netns))
 		return 0;
 	metadata = cache_make_metadata(container_name(entry), netns, e);

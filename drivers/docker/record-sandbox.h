@@ -3,12 +3,12 @@
 #ifndef DOCKER_RECORD_SANDBOX_H
 #define DOCKER_RECORD_SANDBOX_H
 
-#include <jansson.h>
 #include <net/if.h>
 #include <stdbool.h>
 
 struct cache_entry;
 struct docker_endpoint;
+struct engine_container;
 struct err;
 
 struct link_search {
@@ -29,7 +29,8 @@ bool sandbox_lacks_dns_route(const struct docker_endpoint *record, int netns);
  *
  * Return: 1; 0 if dockerd has not finished configuring the interface; a negative errno.
  */
-int driver_record_sandbox(const struct docker_endpoint *record, int netns, const json_t *inspect,
-			  struct cache_entry *entry, struct err *e);
+int driver_record_sandbox(const struct docker_endpoint *record, int netns,
+			  const struct engine_container *inspect, struct cache_entry *entry,
+			  struct err *e);
 
 #endif

@@ -10,6 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/docker/engine-container.h"
 #include "lib/interface/lan-reply-routing.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
@@ -27,23 +28,20 @@ static bool is_own_endpoint(const struct sandbox *s, const char *id)
 /* Merged, not replaced: the response may predate an endpoint that is already known. */
 void sandbox_record_foreign_networks(struct sandbox *s)
 {
-	const json_t *settings = json_object_get(s->container_inspect, "NetworkSettings"), *network;
-	const char *name;
-
-	json_object_foreach(json_object_get(settings, "Networks"), name, network) {
-		const char *id = json_text(network, "EndpointID");
+	engine_endpoint_foreach(s->container_inspect, endpoint) {
+		const struct engine_address *ipv4 = &endpoint->addresses[ENGINE_IPV4];
+		const struct engine_address *ipv6 = &endpoint->addresses[ENGINE_IPV6];
+		const char *id = endpoint->id;
 
 		if (!*id || is_own_endpoint(s, id))
 			continue;
 		if (!json_object_get(s->state_file_json, "foreign"))
 			json_object_set_new(s->state_file_json, "foreign", json_object());
 		json_object_set_new(json_object_get(s->state_file_json, "foreign"), id,
-				    json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "network", name,
-					      "mac", json_text(network, "MacAddress"), "ipv4",
-					      json_text(network, "IPAddress"), "ipv6",
-					      json_text(network, "GlobalIPv6Address"), "gateway4",
-					      json_text(network, "Gateway"), "gateway6",
-					      json_text(network, "IPv6Gateway")));
+				    json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "network",
+					      endpoint->network_name, "mac", endpoint->mac, "ipv4",
+					      ipv4->ip, "ipv6", ipv6->ip, "gateway4", ipv4->gateway,
+					      "gateway6", ipv6->gateway));
 	}
 }
 

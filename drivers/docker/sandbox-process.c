@@ -7,8 +7,8 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/docker/engine-container.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/proc-walk.h"
 
@@ -16,10 +16,9 @@
 
 void sandbox_record_init_process(struct sandbox *s)
 {
-	json_t *pid = json_object_get(json_object_get(s->container_inspect, "State"), "Pid");
-
-	if (json_integer_value(pid) > 0)
-		json_object_set(s->state_file_json, "init", pid);
+	if (s->container_inspect && s->container_inspect->pid > 0)
+		json_object_set_new(s->state_file_json, "init",
+				    json_integer(s->container_inspect->pid));
 }
 
 int sandbox_open_netns_of_init(const char *path)

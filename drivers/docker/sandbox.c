@@ -380,7 +380,7 @@ static int run_steps(struct sandbox *s, enum sandbox_stage stage, struct err *e)
 }
 
 int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_stage stage,
-		      const json_t *container, struct err *e)
+		      const struct engine_container *container, struct err *e)
 {
 	AUTO(sandbox_clear)
 	struct sandbox s = { .driver = d,

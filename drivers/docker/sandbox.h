@@ -41,6 +41,7 @@
 #include "lib/names/docker-dns.h" /* SANDBOX_DIR */
 
 struct driver;
+struct engine_container;
 struct err;
 struct nl;
 struct port_mapping;
@@ -61,7 +62,7 @@ struct sandbox {
 	char *state_file;	 /* in SANDBOX_DIR */
 	json_t *state_file_json; /* its content; sandbox_reconcile() saves changes */
 	struct docker_endpoint_list endpoints;
-	const json_t *container_inspect; /* `docker inspect`, or NULL */
+	const struct engine_container *container_inspect; /* `docker inspect`, or NULL */
 	int netns;
 	struct nl *container_nl;	      /* rtnetlink in @netns */
 	int spare_ifindex;		      /* index of the spare interface, 0: none */
@@ -89,7 +90,7 @@ enum sandbox_stage {
  * Return: 1; 0 if dockerd has not finished the namespace; a negative errno.
  */
 int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_stage stage,
-		      const json_t *container, struct err *e);
+		      const struct engine_container *container, struct err *e);
 
 /*
  * List an endpoint in the state of the sandbox @path, once its record names that.  Takes the sandbox's
@@ -252,9 +253,5 @@ size_t docker_proxy_find_ports(const json_t *addresses, int after_pid, struct po
 
 /* Return: the PID that the kernel has allocated last, or 0 if it does not tell. */
 int docker_proxy_get_last_pid(void);
-
-/* Parse one port binding from Docker's strings.  Return: false if it is invalid. */
-bool docker_proxy_parse_port(const char *proto, const char *host_ip, const char *host_port,
-			     const char *port, struct port_mapping *ret);
 
 #endif

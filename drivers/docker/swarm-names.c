@@ -9,17 +9,12 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/engine-container.h"
 
 #define SERVICE_LABEL "com.docker.swarm.service.name"
 #define STACK_LABEL   "com.docker.stack.namespace"
 #define ID_CHARACTERS "0123456789abcdefghijklmnopqrstuvwxyz"
 #define TASK_ID_LEN   25
-
-/* Return: a label of a container or an image, borrowed; "" if it has none. */
-static const char *get_label(const json_t *inspect, const char *key)
-{
-	return json_text(json_object_get(json_object_get(inspect, "Config"), "Labels"), key);
-}
 
 /* Whether @name is what Swarm calls a container of @service: SERVICE.SLOT.ID or SERVICE.NODE.ID. */
 static bool is_task_name(const char *name, const char *service)
@@ -41,23 +36,24 @@ static bool is_task_name(const char *name, const char *service)
  * Whether the container's image has the stack label @stack.  An image that has been deleted counts as
  * not having it, so that a running task keeps its name.
  */
-static bool is_stack_from_image(const char *dockerd_socket, const json_t *container,
-				const char *stack)
+static bool is_stack_from_image(const char *dockerd_socket,
+				const struct engine_container *container, const char *stack)
 {
-	AUTO_FREE char *api_path = xasprintf("/images/%s/json", json_text(container, "Image"));
-	AUTO_JSON json_t *image = dockerd_get_json(dockerd_socket, api_path);
+	AUTO_FREE char *api_path = xasprintf("/images/%s/json", container->image_id);
+	AUTO_JSON json_t *labels =
+		engine_image_parse_labels(dockerd_get_json(dockerd_socket, api_path));
 
-	return strcmp(get_label(image, STACK_LABEL), stack) == 0;
+	return strcmp(json_text(labels, STACK_LABEL), stack) == 0;
 }
 
-void swarm_names_add(const char *dockerd_socket, const json_t *container, json_t *names)
+void swarm_names_add(const char *dockerd_socket, const struct engine_container *container,
+		     json_t *names)
 {
-	const char *name = json_text(container, "Name");
-	const char *service = get_label(container, SERVICE_LABEL);
-	const char *stack = get_label(container, STACK_LABEL);
+	const char *service = json_text(container->labels, SERVICE_LABEL);
+	const char *stack = json_text(container->labels, STACK_LABEL);
 	const size_t len = strlen(stack);
 
-	if (!is_task_name(name + (*name == '/'), service))
+	if (!is_task_name(container->name, service))
 		return;
 	json_array_append_new(names, json_string(service));
 	if (len > 0 && strncmp(service, stack, len) == 0 && service[len] == '_' &&

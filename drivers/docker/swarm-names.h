@@ -10,12 +10,15 @@
 
 #include <jansson.h>
 
+struct engine_container;
+
 /**
  * swarm_names_add() - append the name of a task's service, and for STACK_SERVICE also SERVICE
  * @dockerd_socket: the path of its socket; the image of a stack's task is inspected there
  * @container: the response to `docker inspect`; nothing is appended unless it is a task
  * @names: an array
  */
-void swarm_names_add(const char *dockerd_socket, const json_t *container, json_t *names);
+void swarm_names_add(const char *dockerd_socket, const struct engine_container *container,
+		     json_t *names);
 
 #endif

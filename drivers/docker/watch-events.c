@@ -31,7 +31,6 @@
 #include "lib/base/file-watch.h"
 #include "lib/base/file.h"
 #include "lib/base/json-lenient.h"
-#include "lib/base/json.h"
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
@@ -44,6 +43,8 @@
 #include "drivers/docker/sandbox.h"
 #include "drivers/docker/stale-endpoints.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/engine-container.h"
+#include "lib/docker/engine-event.h"
 
 #define RETRY_MS       1000
 #define FIRST_PAUSE_MS 2000  /* between retries; it doubles up to RESYNC_MS */
@@ -62,16 +63,16 @@
 /* Events were missed while dockerd or this process was not running. */
 static void refresh_all_containers(const struct driver *d)
 {
-	AUTO_JSON json_t *all = dockerd_get_json(d->dockerd_socket, "/containers/json");
-	const json_t *container;
-	size_t i;
+	AUTO(engine_container_list_freep)
+	struct engine_container_list *all = engine_container_list_from_ps(
+		dockerd_get_json(d->dockerd_socket, "/containers/json"));
 
-	json_array_foreach(all, i, container)
-		driver_refresh_container(d, json_text(container, "Id"), REFRESH_ALL);
+	engine_container_foreach(all, container)
+		driver_refresh_container(d, container->id, REFRESH_ALL);
 }
 
 /* A health_reporter.inspect.  @ctx: the driver */
-static json_t *inspect_containers(const json_t *ids, const void *ctx)
+static struct engine_container_list *inspect_containers(const json_t *ids, const void *ctx)
 {
 	const struct driver *d = ctx;
 	json_t *all = json_array(), *id;
@@ -83,7 +84,7 @@ static json_t *inspect_containers(const json_t *ids, const void *ctx)
 		(void)json_array_append_new(all, dockerd_get_json(d->dockerd_socket, api_path));
 	}
 
-	return all;
+	return engine_container_list_from_inspect(all);
 }
 
 static bool can_have_services(const struct driver *d)
@@ -182,28 +183,27 @@ static void sync_networks(const struct driver *d, struct network_sync *sync)
 static void handle_docker_event(const struct driver *d, struct health_reporter *health, char *line,
 				struct network_sync *sync, struct retry *retry)
 {
-	AUTO_JSON json_t *event = json_load_lenient(line, strlen(line), NULL);
-	const json_t *actor = json_object_get(event, "Actor");
-	const json_t *attributes = json_object_get(actor, "Attributes");
-	const char *type = json_text(event, "Type"), *action = json_text(event, "Action");
-	const bool is_removal = strcmp(action, "destroy") == 0;
+	AUTO_JSON json_t *doc = json_load_lenient(line, strlen(line), NULL);
+	const struct engine_event event = engine_event_from_json(doc);
+	const bool is_removal = event.kind == ENGINE_EVENT_CONTAINER_REMOVED ||
+				event.kind == ENGINE_EVENT_NETWORK_REMOVED;
 
-	if (sync->has_outdated_docker_network && (is_removal || strcmp(action, "disconnect") == 0))
+	if (sync->has_outdated_docker_network &&
+	    (is_removal || event.kind == ENGINE_EVENT_DISCONNECTED))
 		sync->due_ms = MIN(sync->due_ms, clock_ms() + RELEASE_MS);
 	/* The removed network may have had the name of an overlay. */
-	if (health && is_removal && strcmp(type, "network") == 0)
+	if (health && event.kind == ENGINE_EVENT_NETWORK_REMOVED)
 		sync->due_ms = MIN(sync->due_ms, clock_ms() + RELEASE_MS);
-	if (strcmp(type, "plugin") == 0)
+	if (event.kind == ENGINE_EVENT_PLUGIN_CHANGED)
 		sync->due_ms = 0;
-	else if (health && strncmp(action, "health_status", strlen("health_status")) == 0)
-		(void)health_reporter_run(health, json_text(actor, "ID"));
-	else if (strcmp(action, "rename") == 0)
-		refresh_in_child(d, json_text(actor, "ID"), REFRESH_NAMES);
+	else if (health && event.kind == ENGINE_EVENT_HEALTH_CHANGED)
+		(void)health_reporter_run(health, event.container_id);
+	else if (event.kind == ENGINE_EVENT_CONTAINER_RENAMED)
+		refresh_in_child(d, event.container_id, REFRESH_NAMES);
 	/* dockerd may have moved the gateway and the ports.  After a Join, names may be missing. */
-	else if (strcmp(action, "connect") == 0 || strcmp(action, "disconnect") == 0) {
-		refresh_in_child(d, json_text(attributes, "container"), REFRESH_NETWORKS);
-		changed_containers_add(&retry->changed_containers,
-				       json_text(attributes, "container"));
+	else if (event.kind == ENGINE_EVENT_CONNECTED || event.kind == ENGINE_EVENT_DISCONNECTED) {
+		refresh_in_child(d, event.container_id, REFRESH_NETWORKS);
+		changed_containers_add(&retry->changed_containers, event.container_id);
 		retry->check_changed_at_ms =
 			MIN(retry->check_changed_at_ms, clock_ms() + FIRST_PAUSE_MS);
 	}

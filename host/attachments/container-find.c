@@ -12,10 +12,10 @@
 #include "host/engines/engine.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
 #include "lib/cni/container-name.h"
+#include "lib/docker/engine-container.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/proc-walk.h"
 
@@ -31,7 +31,7 @@ struct search {
 	struct target netns; /* the namespace that @ref names */
 	bool has_tried_netns;
 	struct err netns_error;
-	struct engine_container from_engine; /* the engines' container for @ref */
+	struct engine_match from_engine; /* the engines' container for @ref */
 	bool has_queried_engines;
 	struct err open_error; /* why the found container's namespace cannot be opened */
 };
@@ -40,7 +40,7 @@ static void search_clear(struct search *s)
 {
 	cache_clear(&s->cache);
 	netns_target_close(&s->netns);
-	engine_container_clear(&s->from_engine);
+	engine_match_clear(&s->from_engine);
 }
 
 void found_container_clear(struct found_container *found)
@@ -83,7 +83,7 @@ static bool ask_engines(struct search *s)
 		(void)engine_find_container(s->ref, &s->from_engine);
 	s->has_queried_engines = true;
 
-	return s->from_engine.inspect;
+	return s->from_engine.container;
 }
 
 static int load_all_entries(struct search *s, struct err *e)
@@ -345,44 +345,40 @@ static void select_attached(struct search *s, const struct match *match,
 /* The driver records the container of a Docker endpoint only a moment after the start. */
 static void label_docker_endpoints(struct search *s)
 {
-	const json_t *settings = json_object_get(s->from_engine.inspect, "NetworkSettings"),
-		     *endpoint;
-	const char *network;
-
-	json_object_foreach(json_object_get(settings, "Networks"), network, endpoint) {
+	engine_endpoint_foreach(s->from_engine.container, endpoint) {
 		for (size_t i = 0; i < s->cache.count; i++) {
 			struct cache_entry *entry = &s->cache.entries[i];
 
-			if (strcmp(entry->container_id, json_text(endpoint, "EndpointID")) == 0)
+			if (strcmp(entry->container_id, endpoint->id) == 0)
 				json_object_set_new(entry->heddle_metadata, "container",
-						    json_string(s->from_engine.id));
+						    json_string(s->from_engine.container->id));
 		}
 	}
 }
 
 static void open_netns_from_engine(struct search *s, struct found_container *found)
 {
-	const struct engine_container *container = &s->from_engine;
+	const struct engine_container *container = s->from_engine.container;
 	char pid[32];
 	int r;
 
 	if (container->pid <= 0) {
 		(void)err_msg(&s->open_error, EINVAL, "the container %s does not run: %s start %s",
-			      s->ref, container->engine_command, s->ref);
+			      s->ref, s->from_engine.engine_command, s->ref);
 		return;
 	}
 	snprintf(pid, sizeof(pid), "%d", container->pid);
 	r = netns_target_open(pid, &found->netns, &s->open_error);
 	if (r < 0)
 		(void)err_wrap(&s->open_error, r, "container %s of %s", s->ref,
-			       container->engine_command);
+			       s->from_engine.engine_command);
 }
 
 /* Describes the engines' container. */
 static int select_engine_container(struct search *s, struct found_container *found, struct err *e)
 {
-	const char *mode =
-		json_text(json_object_get(s->from_engine.inspect, "HostConfig"), "NetworkMode");
+	const struct engine_container *container = s->from_engine.container;
+	const char *mode = container->network_mode;
 	AUTO(cache_clear) struct cache netns_entries = { 0 };
 	const struct cache_entry *owner_entry;
 	int r;
@@ -392,11 +388,11 @@ static int select_engine_container(struct search *s, struct found_container *fou
 		if (r < 0)
 			return r;
 	}
-	found->id = xstrdup(s->from_engine.id);
-	found->name = xstrdup(s->from_engine.name);
+	found->id = xstrdup(container->id);
+	found->name = xstrdup(container->name);
 	found->engine_command = s->from_engine.engine_command;
 	found->is_named_by_engine = true;
-	found->is_stopped = s->from_engine.pid <= 0;
+	found->is_stopped = container->pid <= 0;
 	found->has_network_mode_none = strcmp(mode, "none") == 0;
 	label_docker_endpoints(s);
 	add_entries_of_container(s, found->id, found);
@@ -466,7 +462,7 @@ static bool has_rival_in_engines(struct search *s, const struct match *match,
 		return false;
 
 	return match->kind != BY_NETNS && ask_engines(s) && found->id &&
-	       container_id_is_same(s->from_engine.id, found->id);
+	       container_id_is_same(s->from_engine.container->id, found->id);
 }
 
 /*
@@ -487,7 +483,7 @@ static bool is_name_of_running_container(struct search *s, const struct match *m
 			!cache_entry_is_docker_endpoint(match->entry) && !open_named_netns(s);
 
 	return may_be_name_in_engine && ask_engines(s) && s->from_engine.is_exact_match &&
-	       s->from_engine.pid > 0;
+	       s->from_engine.container->pid > 0;
 }
 
 static int ambiguous_error(const struct search *s, struct err *e)
@@ -544,11 +540,12 @@ static int select_match(struct search *s, const struct match *match, struct foun
 /* Whether the prefix of @match also begins the ID of another running container. */
 static bool is_prefix_contested(const struct search *s, const struct match *match)
 {
+	const struct engine_container *container = s->from_engine.container;
 	const char *member = cache_entry_member_id(match->entry);
 
-	return s->from_engine.pid > 0 &&
-	       !container_id_is_same(s->from_engine.id, container_engine_id(match->entry)) &&
-	       !matches_id(member, BY_ID, s->from_engine.id);
+	return container && container->pid > 0 &&
+	       !container_id_is_same(container->id, container_engine_id(match->entry)) &&
+	       !matches_id(member, BY_ID, container->id);
 }
 
 /* Whether the user has typed a short ID of the cache, as `heddle ps -q` prints it.  No engine need be asked for a name then. */

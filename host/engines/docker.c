@@ -7,6 +7,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/engine-container.h"
 
 #define HTTP_OK	       200
 #define HTTP_NOT_FOUND 404
@@ -95,9 +96,15 @@ static enum engine_reply get_object(enum object_kind kind, const char *name, int
 	return ENGINE_ANSWERED;
 }
 
-enum engine_reply engine_inspect_docker_container(const char *id, json_t **ret)
+enum engine_reply engine_inspect_docker_container(const char *id, struct engine_container **ret)
 {
-	return get_object(CONTAINER, id, ENGINE_DOCKER_TIMEOUT_MS, ret);
+	json_t *doc = NULL;
+	const enum engine_reply reply = get_object(CONTAINER, id, ENGINE_DOCKER_TIMEOUT_MS, &doc);
+
+	if (reply == ENGINE_ANSWERED)
+		*ret = engine_container_from_inspect(doc);
+
+	return reply;
 }
 
 enum engine_reply engine_inspect_docker_plugin(const char *name, json_t **ret)

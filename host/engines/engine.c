@@ -3,6 +3,7 @@
 #include "host/engines/engine.h"
 
 #include "host/engines/private.h"
+#include "lib/docker/engine-container.h"
 
 static const struct engine_ops *const engines[N_ENGINES] = {
 	[ENGINE_DOCKER] = &docker_engine_ops,
@@ -20,19 +21,31 @@ bool engine_is_running(enum engine engine)
 }
 
 enum engine_reply engine_list_containers(enum engine engine, enum engine_selection which,
-					 json_t **ret)
+					 struct engine_container_list **ret)
 {
-	return engines[engine]->list_containers(which, ret);
+	json_t *list = NULL;
+	const enum engine_reply reply = engines[engine]->list_containers(which, &list);
+
+	if (reply == ENGINE_ANSWERED)
+		*ret = engine_container_list_from_ps(list);
+
+	return reply;
 }
 
 enum engine_reply engine_inspect_containers(enum engine engine, const json_t *ids, int timeout_s,
-					    json_t **ret)
+					    struct engine_container_list **ret)
 {
-	if (json_array_size(ids) > 0)
-		return engines[engine]->inspect_containers(ids, timeout_s, ret);
-	*ret = json_array();
+	enum engine_reply reply = ENGINE_ANSWERED;
+	json_t *list = NULL;
 
-	return ENGINE_ANSWERED;
+	if (json_array_size(ids) > 0)
+		reply = engines[engine]->inspect_containers(ids, timeout_s, &list);
+	else
+		list = json_array();
+	if (reply == ENGINE_ANSWERED)
+		*ret = engine_container_list_from_inspect(list);
+
+	return reply;
 }
 
 enum engine_reply engine_list_networks(enum engine engine, json_t **ret)

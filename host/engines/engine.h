@@ -3,7 +3,7 @@
  * engine - ask Docker and Podman about their containers and networks
  *
  * Each question has a time limit, and one of three results.  Only ENGINE_ANSWERED sets an output; the
- * caller owns it.  The answers are in the engine's own JSON.  No question starts a stopped dockerd
+ * caller owns it.  lib/docker has the parsed answers' types.  No question starts a stopped dockerd
  * through its socket unit, or makes Podman create its storage.
  *
  * Docker's driver has its own calls: it runs within dockerd's requests, and at boot before the API answers.
@@ -16,6 +16,8 @@
 #include <stddef.h>
 #include <sys/types.h>
 
+struct engine_container;
+struct engine_container_list;
 struct err;
 
 enum engine { ENGINE_DOCKER, ENGINE_PODMAN, N_ENGINES };
@@ -36,18 +38,18 @@ const char *engine_get_command(enum engine engine);
 /* Whether it can have running containers of root: dockerd runs, or root has run Podman since boot. */
 bool engine_is_running(enum engine engine);
 
-/* @ret: an array as from `ps`, the newest first.  Both engines give "Id" and "Names". */
+/* @ret: as from `ps`: Docker lists the newest first, and Podman the oldest */
 enum engine_reply engine_list_containers(enum engine engine, enum engine_selection which,
-					 json_t **ret);
+					 struct engine_container_list **ret);
 
 /**
- * engine_inspect_containers() - describe containers, in the format of `docker inspect`
+ * engine_inspect_containers() - describe containers in full
  * @ids:	an array of IDs or names
  * @timeout_s:	for one run of Podman, or for each request to dockerd
- * @ret:	an array, without the containers that the engine has not described
+ * @ret:	without the containers that the engine has not described
  */
 enum engine_reply engine_inspect_containers(enum engine engine, const json_t *ids, int timeout_s,
-					    json_t **ret);
+					    struct engine_container_list **ret);
 
 /* @ret: an array */
 enum engine_reply engine_list_networks(enum engine engine, json_t **ret);
@@ -57,32 +59,30 @@ enum engine_reply engine_inspect_network(enum engine engine, const char *name, j
 
 /* ---- find-container.c ------------------------------------------------------ */
 
-struct engine_container {
-	const char *engine_command; /* "podman", "docker" or "nerdctl" */
-	json_t *inspect;	    /* owned; in the format of `docker inspect` */
-	const char *id, *name;	    /* within @inspect */
-	pid_t pid;		    /* 0: it does not run */
-	bool is_exact_match;	    /* it was found by its name or full ID, and not by a prefix */
+struct engine_match {
+	const char *engine_command;	    /* "podman", "docker" or "nerdctl" */
+	struct engine_container *container; /* owned; it has an ID and a name */
+	bool is_exact_match; /* it was found by its name or full ID, and not by a prefix */
 };
 
 /**
  * engine_find_container() - ask Podman, Docker and nerdctl for a container
  * @ref:	a name, an ID or a prefix of one
- * @ret:	engine_container_clear() frees it
+ * @ret:	engine_match_clear() frees it
  *
  * An exact match wins over a prefix, then a running container over a stopped one, then the earlier engine.
  *
  * Return: whether one was found.  If not, engine_add_silence_details() tells who has not answered.
  */
-bool engine_find_container(const char *ref, struct engine_container *ret);
-void engine_container_clear(struct engine_container *container);
+bool engine_find_container(const char *ref, struct engine_match *ret);
+void engine_match_clear(struct engine_match *match);
 
 /* ---- docker.c -------------------------------------------------------------- */
 
 #define ENGINE_DOCKER_TIMEOUT_MS 10000
 
 /* @ret: NULL if Docker has no such container or plugin */
-enum engine_reply engine_inspect_docker_container(const char *id, json_t **ret);
+enum engine_reply engine_inspect_docker_container(const char *id, struct engine_container **ret);
 enum engine_reply engine_inspect_docker_plugin(const char *name, json_t **ret);
 
 /* @ret: as from `docker info`; NULL if the server lacks that request */

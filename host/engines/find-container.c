@@ -11,12 +11,13 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/engine-container.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
-/* Each function inspect_…() returns the output of `inspect`, owned by the caller, or NULL. */
+/* Each function inspect_…() returns the container, owned by the caller, or NULL. */
 
-static json_t *inspect_by_command(const char *program, const char *ref)
+static struct engine_container *inspect_by_command(const char *program, const char *ref)
 {
 	const char *const argv[] = { program, "container", "inspect", "--", ref, NULL };
 	AUTO_FREE char *output = NULL;
@@ -26,10 +27,10 @@ static json_t *inspect_by_command(const char *program, const char *ref)
 		return NULL;
 	list = json_load_lenient(output, strlen(output), NULL);
 
-	return json_incref(json_array_get(list, 0));
+	return engine_container_from_inspect(json_incref(json_array_get(list, 0)));
 }
 
-static json_t *inspect_in_podman(const char *ref)
+static struct engine_container *inspect_in_podman(const char *ref)
 {
 	if (!engine_is_podman_in_use())
 		return NULL;
@@ -56,13 +57,13 @@ static bool has_other_docker_context(void)
 }
 
 /* The command docker also finds a dockerd at another socket, such as a rootless one. */
-static json_t *inspect_in_docker(const char *ref)
+static struct engine_container *inspect_in_docker(const char *ref)
 {
 	const char *host = getenv("DOCKER_HOST") ?: "";
 	const bool is_elsewhere = (*host && strcmp(host, "unix://" DOCKERD_SOCKET) != 0 &&
 				   strcmp(host, "unix:///var" DOCKERD_SOCKET) != 0) ||
 				  has_other_docker_context();
-	json_t *container = NULL;
+	struct engine_container *container = NULL;
 
 	if (is_elsewhere || access(DOCKERD_SOCKET, W_OK) < 0)
 		return inspect_by_command("docker", ref);
@@ -74,73 +75,67 @@ static json_t *inspect_in_docker(const char *ref)
 	return container;
 }
 
-static json_t *inspect_in_nerdctl(const char *ref)
+static struct engine_container *inspect_in_nerdctl(const char *ref)
 {
 	return inspect_by_command("nerdctl", ref);
 }
 
-/* @inspect: consumed; may be NULL */
-static struct engine_container parse_container(const char *program, const char *ref,
-					       json_t *inspect)
+/* @container: consumed; may be NULL */
+static struct engine_match make_match(const char *program, const char *ref,
+				      struct engine_container *container)
 {
-	const json_t *state = json_object_get(inspect, "State");
-	const char *name = json_text(inspect, "Name");
-	struct engine_container container = {
-		.engine_command = program,
-		.inspect = inspect,
-		.id = json_text(inspect, "Id"),
-		.name = name + (*name == '/'),
-		.pid = (pid_t)json_integer_value(json_object_get(state, "Pid")),
-	};
+	struct engine_match match = { .engine_command = program, .container = container };
 
-	container.is_exact_match = strcmp(container.id, ref) == 0 ||
-				   strcmp(container.name, ref) == 0;
-	if (!*container.id || !*container.name)
-		engine_container_clear(&container);
+	if (container && *container->id && *container->name)
+		match.is_exact_match = strcmp(container->id, ref) == 0 ||
+				       strcmp(container->name, ref) == 0;
+	else
+		engine_match_clear(&match);
 
-	return container;
+	return match;
 }
 
-static int rank_container(const struct engine_container *container)
+static int rank_match(const struct engine_match *match)
 {
-	if (!container->inspect)
+	if (!match->container)
 		return 0;
 
-	return 1 + (container->pid > 0) + 2 * container->is_exact_match;
+	return 1 + (match->container->pid > 0) + 2 * match->is_exact_match;
 }
 
-bool engine_find_container(const char *ref, struct engine_container *ret)
+bool engine_find_container(const char *ref, struct engine_match *ret)
 {
 	static const struct {
 		const char *program;
-		json_t *(*inspect)(const char *ref);
+		struct engine_container *(*inspect)(const char *ref);
 	} engines[] = { { "podman", inspect_in_podman },
 			{ "docker", inspect_in_docker },
 			{ "nerdctl", inspect_in_nerdctl } };
-	struct engine_container best = { 0 };
+	struct engine_match best = { 0 };
 
 	if (!*ref || ref[strspn(ref, NAME_CHARACTERS)])
 		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(engines) && !(best.is_exact_match && best.pid > 0); i++) {
-		struct engine_container next =
-			parse_container(engines[i].program, ref, engines[i].inspect(ref));
+	for (size_t i = 0;
+	     i < ARRAY_SIZE(engines) && !(best.is_exact_match && best.container->pid > 0); i++) {
+		struct engine_match next =
+			make_match(engines[i].program, ref, engines[i].inspect(ref));
 
-		if (rank_container(&next) > rank_container(&best)) {
-			engine_container_clear(&best);
+		if (rank_match(&next) > rank_match(&best)) {
+			engine_match_clear(&best);
 			best = next;
 		} else {
-			engine_container_clear(&next);
+			engine_match_clear(&next);
 		}
 	}
-	if (!best.inspect)
+	if (!best.container)
 		return false;
 	*ret = best;
 
 	return true;
 }
 
-void engine_container_clear(struct engine_container *container)
+void engine_match_clear(struct engine_match *match)
 {
-	json_decref(container->inspect);
-	*container = (struct engine_container){ 0 };
+	engine_container_freep(&match->container);
+	*match = (struct engine_match){ 0 };
 }

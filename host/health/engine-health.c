@@ -9,12 +9,11 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
-#include "lib/base/json.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/netd-client.h"
+#include "lib/docker/engine-container.h"
 
-#define NS_PER_MS	   1000000
 #define NETD_MS		   2000	 /* timeout of a request */
 #define LIST_MS		   2000	 /* between two requests for netd's list */
 #define INSPECT_MIN_MS	   1000	 /* between two inspections of a container */
@@ -24,43 +23,20 @@
 
 /* ---- one container --------------------------------------------------------- */
 
-static int64_t get_check_ms(const json_t *inspect, const char *key)
-{
-	const json_t *check = json_object_get(json_object_get(inspect, "Config"), "Healthcheck");
-
-	return json_integer_value(json_object_get(check, key)) / NS_PER_MS;
-}
-
-/* Return: State.Health, which Podman before 4.0 calls Healthcheck; NULL without a check. */
-static const json_t *get_health(const json_t *inspect)
-{
-	const json_t *state = json_object_get(inspect, "State");
-	const json_t *check = json_object_get(json_object_get(inspect, "Config"), "Healthcheck");
-	const char *kind = json_string_value(json_array_get(json_object_get(check, "Test"), 0));
-
-	if (!kind || strcmp(kind, "NONE") == 0)
-		return NULL;
-
-	return json_object_get(state, "Health") ?: json_object_get(state, "Healthcheck");
-}
-
 /* Whether Podman runs the check of a container that is starting, judging by its log of checks. */
-static bool podman_runs_check(const json_t *inspect, json_t *history, bool has_systemd_timers,
-			      int64_t now)
+static bool podman_runs_check(const struct engine_container *container, json_t *history,
+			      bool has_systemd_timers, int64_t now)
 {
-	const json_t *log = json_object_get(get_health(inspect), "Log");
-	const json_t *last = json_array_get(log, json_array_size(log) - 1);
-	const int64_t interval = get_check_ms(inspect, "Interval");
-	const int64_t timeout = get_check_ms(inspect, "Timeout") ?: DEFAULT_TIMEOUT_MS;
+	const struct engine_health_check *check = &container->health;
+	const bool has_run = *check->last_run_at;
+	const int64_t timeout = check->timeout_ms ?: DEFAULT_TIMEOUT_MS;
 	AUTO_JSON json_t *progress =
-		json_sprintf("%s %s", json_text(json_object_get(inspect, "State"), "StartedAt"),
-			     json_text(last, "Start"));
+		json_sprintf("%s %s", container->started_at, check->last_run_at);
 
-	if (!last && (!has_systemd_timers || interval <= 0))
+	if (!has_run && (!has_systemd_timers || check->interval_ms <= 0))
 		return false;
 	/* A startup check comes first, and is not logged. */
-	if (has_systemd_timers && json_is_object(json_object_get(json_object_get(inspect, "Config"),
-								 "StartupHealthCheck")))
+	if (has_systemd_timers && check->has_startup_check)
 		return true;
 	if (!json_equal(progress, json_object_get(history, "progress"))) {
 		(void)json_object_set(history, "progress", progress);
@@ -69,24 +45,21 @@ static bool podman_runs_check(const json_t *inspect, json_t *history, bool has_s
 
 	/* The first check runs when the container starts. */
 	return now - json_integer_value(json_object_get(history, "progressAt")) <
-	       (last ? interval : 0) + timeout + CHECK_DELAY_MS;
+	       (has_run ? check->interval_ms : 0) + timeout + CHECK_DELAY_MS;
 }
 
-const char *engine_health_get_status(const json_t *inspect, json_t *history,
+const char *engine_health_get_status(const struct engine_container *container, json_t *history,
 				     bool has_systemd_timers, int64_t now)
 {
-	const bool is_podman = json_object_get(inspect, "OCIRuntime");
-	const json_t *health = get_health(inspect);
-	const char *status = json_text(health, "Status");
-
-	if (!health)
+	if (!container || !container->health.is_active)
 		return "none";
-	if (strcmp(status, "healthy") == 0)
+	if (strcmp(container->health.status, "healthy") == 0)
 		return "healthy";
-	if (strcmp(status, "unhealthy") == 0)
+	if (strcmp(container->health.status, "unhealthy") == 0)
 		return "unhealthy";
 
-	if (!is_podman || podman_runs_check(inspect, history, has_systemd_timers, now))
+	if (!container->is_from_podman ||
+	    podman_runs_check(container, history, has_systemd_timers, now))
 		return "starting";
 	return "none";
 }
@@ -141,35 +114,22 @@ static json_t *select_due_containers(struct health_reporter *h, json_t *netd_sta
 	return ids;
 }
 
-static const json_t *find_container(const json_t *inspections, const char *id)
-{
-	const json_t *inspect;
-	size_t i;
-
-	json_array_foreach(inspections, i, inspect)
-		if (strcmp(json_text(inspect, "Id"), id) == 0)
-			return inspect;
-
-	return NULL;
-}
-
 /*
  * Record a container's status and its next inspection.  @inspections: as from @h->inspect()
  * Return: the status to report, borrowed; NULL after a first failure, so that netd keeps the last
  * one: "none" would send connections to an unhealthy task.
  */
-static json_t *update_history(const struct health_reporter *h, const json_t *inspections,
-			      const char *id)
+static json_t *update_history(const struct health_reporter *h,
+			      const struct engine_container_list *inspections, const char *id)
 {
 	json_t *history = json_object_get(h->history_by_container_id, id);
-	const json_t *inspect = find_container(inspections, id);
-	const bool has_failed = !inspect && !(inspections && h->gets_other_engines_ids);
+	const struct engine_container *container = engine_container_list_find(inspections, id);
+	const bool has_failed = !container && !(inspections && h->gets_other_engines_ids);
 	const bool had_failed = json_is_true(json_object_get(history, "failed"));
-	const int64_t now = clock_ms(), interval = get_check_ms(inspect, "Interval");
+	const int64_t now = clock_ms(), interval = container ? container->health.interval_ms : 0;
 	const char *status =
-		engine_health_get_status(inspect, history, engine_health_has_timers(), now);
-	const bool has_check = json_object_get(json_object_get(inspect, "Config"), "Healthcheck") !=
-			       NULL;
+		engine_health_get_status(container, history, engine_health_has_timers(), now);
+	const bool has_check = container && container->health.is_configured;
 	int64_t due_ms = now + MAX(INSPECT_MIN_MS, MIN(interval ?: INSPECT_MAX_MS, INSPECT_MAX_MS));
 
 	(void)json_object_set_new(history, "failed", json_boolean(has_failed));
@@ -192,7 +152,7 @@ int health_reporter_run(struct health_reporter *h, const char *changed_id)
 	AUTO_JSON json_t *list = exchange_with_netd(h, NULL);
 	AUTO_JSON json_t *ids =
 		select_due_containers(h, json_object_get(list, "containers"), changed_id);
-	AUTO_JSON json_t *inspections = NULL;
+	AUTO(engine_container_list_freep) struct engine_container_list *inspections = NULL;
 	AUTO_JSON json_t *results = json_object();
 	const json_t *item;
 	int64_t wait_ms = LIST_MS;

@@ -22,11 +22,13 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+struct engine_container;
+struct engine_container_list;
 struct host_conf;
 
 /**
  * engine_health_get_status() - the status of one container
- * @inspect: its entry in the output of `docker inspect` or `podman inspect`; NULL: unreadable
+ * @container: from `docker inspect` or `podman inspect`; NULL: unreadable
  * @history: an object, at first empty, that the caller keeps for this container
  * @has_systemd_timers: whether systemd runs, whose timers start Podman's checks
  * @now: ms of clock_ms()
@@ -35,7 +37,7 @@ struct host_conf;
  *
  * Return: a static string.
  */
-const char *engine_health_get_status(const json_t *inspect, json_t *history,
+const char *engine_health_get_status(const struct engine_container *container, json_t *history,
 				     bool has_systemd_timers, int64_t now);
 
 /* Whether systemd is this host's service manager: @has_timers above. */
@@ -45,10 +47,10 @@ struct health_reporter {
 	const char *engine;	 /* "docker" or "podman" */
 	const char *netd_socket; /* NULL: the default */
 	/*
-	 * Inspect the containers with these IDs.  Return: a new array with those that the engine
+	 * Inspect the containers with these IDs.  Return: a new list of those that the engine
 	 * knows; NULL if it does not respond.
 	 */
-	json_t *(*inspect)(const json_t *ids, const void *ctx);
+	struct engine_container_list *(*inspect)(const json_t *ids, const void *ctx);
 	const void *ctx;
 	/*
 	 * netd also lists other engines' containers for this one, so a container that is missing from a

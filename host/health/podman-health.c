@@ -23,17 +23,18 @@
 #include "lib/base/file-watch.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
+#include "lib/docker/engine-container.h"
 
 #define INSPECT_TIMEOUT_S 10 /* netd expects a report every 15 s */
 
 /* A health_reporter.inspect. */
-static json_t *inspect_with_podman(const json_t *ids, const void *)
+static struct engine_container_list *inspect_with_podman(const json_t *ids, const void *)
 {
-	json_t *all = NULL;
+	struct engine_container_list *all = NULL;
 
 	if (engine_inspect_containers(ENGINE_PODMAN, ids, INSPECT_TIMEOUT_S, &all) != ENGINE_ABSENT)
 		return all;
-	return json_array();
+	return engine_container_list_from_inspect(json_array());
 }
 
 /* A new container gets no connections until it is reported, so its cached result ends the wait. */

@@ -19,6 +19,8 @@
 #include "lib/base/memory.h"
 #include "lib/base/port-mapping.h"
 #include "lib/base/text.h"
+#include "lib/docker/engine-container.h"
+#include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -220,56 +222,54 @@ static const struct inventory_endpoint *find_link_endpoint(const struct attachme
 
 /* ---- other drivers' attachments -------------------------------------------- */
 
-static void read_docker_network(const char *name, const json_t *endpoint, struct view_attachment *a)
+static void read_docker_network(const struct engine_endpoint *endpoint, struct view_attachment *a)
 {
 	AUTO_JSON json_t *network = NULL;
 
-	(void)engine_inspect_network(ENGINE_DOCKER, json_text(endpoint, "NetworkID"), &network);
-	a->network = xstrdup(name);
+	(void)engine_inspect_network(ENGINE_DOCKER, endpoint->network_id, &network);
+	a->network = xstrdup(endpoint->network_name);
 	set_internal(a, json_is_true(json_object_get(network, "Internal")));
-	a->can_provide_default_route[VIEW_IPV4] |= *json_text(endpoint, "IPAddress") != '\0';
-	a->can_provide_default_route[VIEW_IPV6] |= *json_text(endpoint, "GlobalIPv6Address") !=
-						   '\0';
+	a->can_provide_default_route[VIEW_IPV4] |= *endpoint->addresses[ENGINE_IPV4].ip != '\0';
+	a->can_provide_default_route[VIEW_IPV6] |= *endpoint->addresses[ENGINE_IPV6].ip != '\0';
 }
 
 /* dockerd publishes on the network with the default route.  It has a binding for each family. */
-static void read_docker_ports(const json_t *settings, struct view_attachment *a)
+static void read_docker_ports(const struct engine_ports *ports, struct view_attachment *a)
 {
-	const json_t *bindings;
-	const char *port; /* "80/tcp" */
+	for (size_t i = 0; i < ports->count; i++) {
+		const struct port_mapping *port = &ports->items[i];
 
-	json_object_foreach(json_object_get(settings, "Ports"), port, bindings)
-		if (json_array_size(bindings) > 0)
-			json_array_append_new(a->ports,
-					      json_sprintf("%s->%s",
-							   json_text(json_array_get(bindings, 0),
-								     "HostPort"),
-							   port));
+		if (i > 0 && port->container_port == ports->items[i - 1].container_port &&
+		    port->proto == ports->items[i - 1].proto)
+			continue;
+		/* A routed network has no host port, and "%.0d" prints nothing for 0. */
+		json_array_append_new(a->ports, json_sprintf("%.0d->%d/%s", port->host_port,
+							     port->container_port,
+							     portmappings_proto_name(port->proto)));
+	}
 }
 
 static void ask_dockerd(const char *id, struct container_view *view)
 {
-	AUTO_JSON json_t *container = NULL;
-	const json_t *settings, *endpoint;
+	AUTO(engine_container_freep) struct engine_container *container = NULL;
 	bool has_foreign = false, has_ports = false;
-	const char *name;
 
 	for (size_t i = 0; i < view->n_attachments; i++) {
 		has_foreign |= !view->attachments[i].endpoint &&
 			       !view->attachments[i].is_container_made_tunnel;
 		has_ports |= json_array_size(view->attachments[i].ports) > 0;
 	}
-	if (!has_foreign || engine_inspect_docker_container(id, &container) != ENGINE_ANSWERED)
+	if (!has_foreign || engine_inspect_docker_container(id, &container) != ENGINE_ANSWERED ||
+	    !container)
 		return;
-	settings = json_object_get(container, "NetworkSettings");
 	for (struct view_attachment *a = view->attachments;
 	     a < view->attachments + view->n_attachments; a++) {
-		json_object_foreach(json_object_get(settings, "Networks"), name, endpoint)
-			if (!a->network && strcmp(json_text(endpoint, "MacAddress"), a->mac) == 0)
-				read_docker_network(name, endpoint, a);
+		engine_endpoint_foreach(container, endpoint)
+			if (!a->network && strcmp(endpoint->mac, a->mac) == 0)
+				read_docker_network(endpoint, a);
 		if (!a->endpoint && !has_ports && a->can_publish_ports &&
 		    a == view->egress_attachment[VIEW_IPV4])
-			read_docker_ports(settings, a);
+			read_docker_ports(&container->published_ports, a);
 	}
 }
 

@@ -20,6 +20,7 @@
 #include "lib/base/json-lenient.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/docker/engine-container.h"
 
 #define LXC_DIR	       "/var/lib/lxc/"
 #define LXC_CONFIG_MAX ((size_t)1 << 20)
@@ -69,24 +70,19 @@ static int check_network_unreferenced(const json_t *users, const char *key, cons
 /* A container that has never run has no network ID yet, only the name or ID that the user typed. */
 static json_t *list_docker_references(void)
 {
-	AUTO_JSON json_t *all = NULL;
+	AUTO(engine_container_list_freep) struct engine_container_list *all = NULL;
 	json_t *users = engine_list_containers(ENGINE_DOCKER, ENGINE_ALL, &all) == ENGINE_ANSWERED
 				? json_object()
 				: json_null();
-	const json_t *container, *endpoint;
-	const char *key = NULL;
-	size_t i;
 
-	json_array_foreach(all, i, container) {
-		const json_t *settings = json_object_get(container, "NetworkSettings");
-		const char *name =
-			json_string_value(json_array_get(json_object_get(container, "Names"), 0));
+	engine_container_foreach(all, container) {
+		const char *name = *container->name ? container->name : container->id;
 
-		name = name && *name ? name + 1 : json_text(container, "Id");
-		json_object_foreach(json_object_get(settings, "Networks"), key, endpoint) {
-			const char *id = json_text(endpoint, "NetworkID");
+		engine_endpoint_foreach(container, endpoint) {
+			const char *id = endpoint->network_id;
 
-			json_object_set_new(users, *id ? id : key, json_string(name));
+			json_object_set_new(users, *id ? id : endpoint->network_name,
+					    json_string(name));
 		}
 	}
 
@@ -160,18 +156,16 @@ static void add_container_references(json_t *users, const json_t *networks, cons
 
 static json_t *list_podman_references(void)
 {
-	AUTO_JSON json_t *all = NULL;
-	const json_t *container;
+	AUTO(engine_container_list_freep) struct engine_container_list *all = NULL;
 	json_t *users;
-	size_t i;
 
 	if (engine_list_containers(ENGINE_PODMAN, ENGINE_ALL, &all) == ENGINE_SILENT)
 		return json_null();
 	users = json_object();
-	json_array_foreach(all, i, container)
-		add_container_references(
-			users, json_object_get(container, "Networks"),
-			json_string_value(json_array_get(json_object_get(container, "Names"), 0)));
+	engine_container_foreach(all, container)
+		engine_endpoint_foreach(container, endpoint)
+			json_object_set_new(users, endpoint->network_name,
+					    json_string(*container->name ? container->name : "?"));
 
 	return users;
 }

@@ -17,10 +17,11 @@
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/cni/container-name.h"
+#include "lib/docker/engine-container.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/network/network.h"
 
-#define MAX_PER_ENGINE		  1024 /* containers; engines list the newest first */
+#define MAX_PER_ENGINE		  1024 /* containers, from the beginning of its list */
 #define INSPECT_TIMEOUT_S(engine) ((engine) == ENGINE_PODMAN ? 20 : 10) /* all containers; each */
 #define JOINED			  "container:" /* the network mode of one that has joined another's namespace */
 #define SHORT_ID		  12
@@ -29,9 +30,10 @@
 static struct {
 	struct inventory_container **items;
 	size_t count, capacity;
-	json_t *documents;    /* own the texts of the items */
+	json_t *documents;    /* with @inspected, own the texts of the items */
 	int64_t load_time_ns; /* of the struct attachment_inventory that it was loaded with */
 	json_t *networks[N_ENGINES];
+	struct engine_container_list *inspected[N_ENGINES];
 	bool has_remote_containers;
 } inventory;
 
@@ -42,6 +44,8 @@ void inventory_clear_containers(void)
 		free(inventory.items[i]);
 	}
 	free(inventory.items);
+	for (size_t i = 0; i < N_ENGINES; i++)
+		engine_container_list_freep(&inventory.inspected[i]);
 	json_decref(inventory.documents);
 	memset(&inventory, 0, sizeof(inventory));
 }
@@ -97,52 +101,42 @@ static void add_container_port(struct inventory_container *c, struct port_mappin
 	c->ports[c->n_ports++] = (struct inventory_port){ port, is_published_now };
 }
 
-/* ---- engines: Podman's `inspect` has the format of Docker's ------------------------------------- */
+/* ---- the engines' containers ------------------------------ ------------------------------------- */
 
-/* @bindings: {"80/tcp": [{"HostIp": "", "HostPort": "8080"}]} */
-static void add_port_bindings(struct inventory_container *c, json_t *bindings, bool active)
+static void add_port_bindings(struct inventory_container *c, const struct engine_ports *ports,
+			      bool is_published_now)
 {
-	const json_t *list, *binding;
-	const char *key = NULL;
-	size_t i;
+	for (size_t i = 0; i < ports->count; i++)
+		if (ports->items[i].host_port)
+			add_container_port(c, ports->items[i], is_published_now);
+}
 
-	json_object_foreach(bindings, key, list) {
-		json_array_foreach(list, i, binding) {
-			struct port_mapping port = {
-				.host_port = (uint16_t)atoi(json_text(binding, "HostPort")),
-				.container_port = (uint16_t)atoi(key),
-				.proto = IPPROTO_SCTP,
-			};
+static void add_engine_endpoint(struct inventory_container *c,
+				const struct engine_endpoint *endpoint)
+{
+	add_container_network(c, endpoint->network_name, endpoint->aliases);
+	for (size_t i = 0; i < ENGINE_N_FAMILIES; i++) {
+		const struct engine_address *address = &endpoint->addresses[i];
 
-			if (strstr(key, "/udp"))
-				port.proto = IPPROTO_UDP;
-			else if (strstr(key, "/tcp"))
-				port.proto = IPPROTO_TCP;
-			(void)ip_parse(json_text(binding, "HostIp"), &port.host_ip);
-			if (port.host_port)
-				add_container_port(c, port, active);
-		}
+		(void)json_array_append_new(c->addresses, json_string(address->ip));
+		if (*address->static_ip)
+			(void)json_array_append_new(c->static_ips, json_string(address->static_ip));
 	}
 }
 
-static void add_fixed_addresses(struct inventory_container *c, const json_t *ipam_config)
+static void read_container_run_state(struct inventory_container *c,
+				     const struct engine_container *inspected)
 {
-	(void)json_array_append(c->static_ips, json_object_get(ipam_config, "IPv4Address"));
-	(void)json_array_append(c->static_ips, json_object_get(ipam_config, "IPv6Address"));
-}
-
-static void read_container_run_state(struct inventory_container *c, const json_t *state)
-{
-	c->status = json_text(state, "Status");
-	c->start_error = json_text(state, "Error");
-	c->finished_at = json_text(state, "FinishedAt");
-	c->exit_code = (int)json_integer_value(json_object_get(state, "ExitCode"));
-	c->was_oom_killed = json_is_true(json_object_get(state, "OOMKilled"));
+	c->status = inspected->status;
+	c->start_error = inspected->start_error;
+	c->finished_at = inspected->finished_at;
+	c->exit_code = inspected->exit_code;
+	c->was_oom_killed = inspected->was_oom_killed;
 	c->is_running = strcmp(c->status, "running") == 0 || strcmp(c->status, "paused") == 0;
 	if (c->is_running) {
 		AUTO_FREE char *path = NULL;
 
-		c->pid = (pid_t)json_integer_value(json_object_get(state, "Pid"));
+		c->pid = inspected->pid;
 		path = xasprintf("/proc/%d/ns/net", c->pid);
 		c->netns_path = retain_string(path);
 	}
@@ -158,67 +152,54 @@ static bool is_recent_timestamp(const char *timestamp)
 	       time(NULL) - (timegm(&tm) - zone.tm_gmtoff) < RECENT_SECONDS;
 }
 
-static void add_inspected_container(const char *engine, const json_t *inspected)
+static void add_inspected_container(const char *engine, const struct engine_container *inspected)
 {
-	const json_t *config = json_object_get(inspected, "Config");
-	const json_t *labels = json_object_get(config, "Labels");
-	const json_t *host = json_object_get(inspected, "HostConfig");
-	const json_t *settings = json_object_get(inspected, "NetworkSettings"), *endpoint;
-	const char *name = json_text(inspected, "Name"), *network = NULL;
 	struct inventory_container *c;
 
-	if (!*name)
+	if (!*inspected->name)
 		return;
-	c = add_container(name + (*name == '/'), json_text(inspected, "Id"), engine);
-	c->compose_service = json_text(labels, "com.docker.compose.service");
-	c->compose_project = json_text(labels, "com.docker.compose.project");
-	c->hostname = json_text(config, "Hostname");
-	c->network_mode = json_text(host, "NetworkMode");
+	c = add_container(inspected->name, inspected->id, engine);
+	c->compose_service = json_text(inspected->labels, "com.docker.compose.service");
+	c->compose_project = json_text(inspected->labels, "com.docker.compose.project");
+	c->hostname = inspected->hostname;
+	c->network_mode = inspected->network_mode;
 	/* Docker keeps that mode after `network disconnect none`. */
 	if (strcmp(engine, "docker") == 0 && strcmp(c->network_mode, "none") == 0 &&
-	    !json_object_get(json_object_get(settings, "Networks"), "none"))
+	    !engine_endpoint_find_by_network_name(inspected, "none"))
 		c->network_mode = "";
-	c->dns_servers = json_object_get(host, "Dns");
-	read_container_run_state(c, json_object_get(inspected, "State"));
-	if (is_recent_timestamp(json_text(json_object_get(inspected, "State"), "StartedAt")))
-		c->recent_restarts =
-			(int)json_integer_value(json_object_get(inspected, "RestartCount"));
+	c->dns_servers = inspected->dns_servers;
+	read_container_run_state(c, inspected);
+	if (is_recent_timestamp(inspected->started_at))
+		c->recent_restarts = inspected->restart_count;
 	/* Podman repeats the networks and ports of a pod for each member. */
 	if (strncmp(c->network_mode, JOINED, strlen(JOINED)) == 0)
 		return;
-	c->engine_endpoints = json_object_get(settings, "Networks");
-	json_object_foreach(c->engine_endpoints, network, endpoint) {
-		if (strcmp(network, "host") == 0 || strcmp(network, "none") == 0)
-			continue;
-		add_container_network(c, network, json_object_get(endpoint, "Aliases"));
-		(void)json_array_append(c->addresses, json_object_get(endpoint, "IPAddress"));
-		(void)json_array_append(c->addresses,
-					json_object_get(endpoint, "GlobalIPv6Address"));
-		add_fixed_addresses(c, json_object_get(endpoint, "IPAMConfig"));
-	}
+	c->inspected = inspected;
+	engine_endpoint_foreach(inspected, endpoint)
+		if (strcmp(endpoint->network_name, "host") != 0 &&
+		    strcmp(endpoint->network_name, "none") != 0)
+			add_engine_endpoint(c, endpoint);
 	if (c->is_running)
-		add_port_bindings(c, json_object_get(settings, "Ports"), true);
-	add_port_bindings(c, json_object_get(host, "PortBindings"), false);
+		add_port_bindings(c, &inspected->published_ports, true);
+	add_port_bindings(c, &inspected->requested_ports, false);
 }
 
 /* Return: the number that @engine has listed, or -1 if it does not answer. */
 static int load_engine_containers(enum engine engine, enum engine_selection which)
 {
-	AUTO_JSON json_t *summaries = NULL, *ids = json_array();
-	const json_t *inspected;
-	json_t *all = NULL;
-	size_t i;
+	AUTO(engine_container_list_freep) struct engine_container_list *summaries = NULL;
+	AUTO_JSON json_t *ids = json_array();
 
 	if (engine_list_containers(engine, which, &summaries) != ENGINE_ANSWERED)
 		return -1;
-	for (i = 0; i < json_array_size(summaries) && i < MAX_PER_ENGINE; i++)
-		(void)json_array_append(ids, json_object_get(json_array_get(summaries, i), "Id"));
-	(void)engine_inspect_containers(engine, ids, INSPECT_TIMEOUT_S(engine), &all);
-	all = retain_json(all);
-	json_array_foreach(all, i, inspected)
+	for (size_t i = 0; i < summaries->count && i < MAX_PER_ENGINE; i++)
+		(void)json_array_append_new(ids, json_string(summaries->items[i].id));
+	(void)engine_inspect_containers(engine, ids, INSPECT_TIMEOUT_S(engine),
+					&inventory.inspected[engine]);
+	engine_container_foreach(inventory.inspected[engine], inspected)
 		add_inspected_container(engine_get_command(engine), inspected);
 
-	return (int)json_array_size(summaries);
+	return (int)summaries->count;
 }
 
 /* ---- heddle's own records -------------------------------------------------------------------------- */

@@ -22,6 +22,7 @@
 #include "lib/base/ip.h"
 #include "lib/base/port-mapping.h"
 
+struct engine_container;
 struct why;
 struct why_end_point;
 
@@ -49,10 +50,11 @@ struct inventory_container {
 	int recent_restarts;
 	pid_t pid;		    /* 0: not known */
 	json_t *aliases_by_network; /* {NETWORK: [ALIAS, …]} */
-	json_t *engine_endpoints;   /* the engine's NetworkSettings.Networks; may be NULL */
-	json_t *addresses;	    /* [ADDRESS, …] */
-	json_t *static_ips;	    /* [ADDRESS, …] of --ip and --ip6, also while it is stopped */
-	const json_t *dns_servers;  /* [ADDRESS, …] of --dns; may be NULL */
+	/* the engine's description; NULL if there is none, or if it has joined another's namespace */
+	const struct engine_container *inspected;
+	json_t *addresses;	   /* [ADDRESS, …] */
+	json_t *static_ips;	   /* [ADDRESS, …] of --ip and --ip6, also while it is stopped */
+	const json_t *dns_servers; /* [ADDRESS, …] of --dns; may be NULL */
 	struct inventory_port *ports;
 	size_t n_ports;
 };

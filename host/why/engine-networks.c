@@ -16,6 +16,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
+#include "lib/docker/engine-container.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/network/network.h"
 
@@ -115,25 +116,24 @@ static json_t *format_port_mappings(const struct inventory_container *c)
 }
 
 /* Returns the name of @c and its aliases on a network.  Compose repeats the name as an alias. */
-static json_t *list_dns_names(const struct inventory_container *c, const json_t *settings)
+static json_t *list_dns_names(const struct inventory_container *c,
+			      const struct engine_endpoint *endpoint)
 {
 	json_t *names = json_pack("[s]", c->name), *alias;
 	size_t i;
 
-	json_array_foreach(json_object_get(settings, "Aliases"), i, alias)
+	json_array_foreach(endpoint->aliases, i, alias)
 		if (!json_equal(alias, json_array_get(names, 0)))
 			(void)json_array_append(names, alias);
 
 	return names;
 }
 
-/* @settings: a member of @c->engine_endpoints */
 static struct inventory_endpoint *append_attachment(struct attachment_inventory *inv,
 						    const struct inventory_container *c,
 						    const struct network *net,
-						    const json_t *settings)
+						    const struct engine_endpoint *endpoint)
 {
-	static const char *const keys[] = { "IPAddress", "GlobalIPv6Address" };
 	struct inventory_endpoint *ep = xcalloc(1, sizeof(*ep));
 	struct ip_addr ip;
 
@@ -144,11 +144,11 @@ static struct inventory_endpoint *append_attachment(struct attachment_inventory 
 	ep->netns_path = xstrdup(c->netns_path);
 	ep->origin = ORIGIN_OTHER;
 	ep->state = INVENTORY_ALIVE;
-	snprintf(ep->id, sizeof(ep->id), "%s", json_text(settings, "EndpointID"));
-	snprintf(ep->mac, sizeof(ep->mac), "%s", json_text(settings, "MacAddress"));
-	ep->ips = xcalloc(ARRAY_SIZE(keys), sizeof(*ep->ips));
-	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
-		if (ip_parse(json_text(settings, keys[i]), &ip) == 0)
+	snprintf(ep->id, sizeof(ep->id), "%s", endpoint->id);
+	snprintf(ep->mac, sizeof(ep->mac), "%s", endpoint->mac);
+	ep->ips = xcalloc(ENGINE_N_FAMILIES, sizeof(*ep->ips));
+	for (size_t i = 0; i < ENGINE_N_FAMILIES; i++)
+		if (ip_parse(endpoint->addresses[i].ip, &ip) == 0)
 			ep->ips[ep->n_ips++] = network_add_prefix_length(net, &ip);
 	inv->endpoints = array_grow(inv->endpoints, inv->n_endpoints, &inv->capacity,
 				    sizeof(struct inventory_endpoint *));
@@ -174,10 +174,9 @@ static bool is_recorded(const struct conversion *conv, const struct inventory_co
 static void add_container(struct conversion *conv, const struct inventory_container *c)
 {
 	bool has_ports = is_recorded(conv, c, NULL);
-	const char *name = NULL;
-	const json_t *settings;
 
-	json_object_foreach(c->engine_endpoints, name, settings) {
+	engine_endpoint_foreach(c->inspected, endpoint) {
+		const char *name = endpoint->network_name;
 		const json_t *doc = inventory_get_engine_network(c->engine, name);
 		const char *driver = get_either_text(doc, "Driver", "driver");
 		struct inventory_endpoint *ep;
@@ -187,7 +186,7 @@ static void add_container(struct conversion *conv, const struct inventory_contai
 		    is_recorded(conv, c, name) || strncmp(driver, "heddle", strlen("heddle")) == 0)
 			continue;
 		net = get_network(conv, c->engine, name, doc);
-		ep = append_attachment(&conv->why->inventory, c, net, settings);
+		ep = append_attachment(&conv->why->inventory, c, net, endpoint);
 		if (!has_ports && !net->internal) {
 			ep->ports = format_port_mappings(c);
 			has_ports = true;
@@ -198,7 +197,7 @@ static void add_container(struct conversion *conv, const struct inventory_contai
 			(void)json_object_set_new(
 				json_object_get(json_object_get(conv->details, net->name),
 						"Containers"),
-				c->id, json_pack("{s:o}", "DNSNames", list_dns_names(c, settings)));
+				c->id, json_pack("{s:o}", "DNSNames", list_dns_names(c, endpoint)));
 	}
 }
 

@@ -27,8 +27,9 @@
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/netd-client.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/dockerd-store.h"
+#include "lib/docker/engine-container.h"
 #include "lib/network/validate.h"
-#include "drivers/docker/dockerd-store.h"
 #include "drivers/docker/driver.h"
 
 #define NETD_TIMEOUT_MS 5000
@@ -357,16 +358,15 @@ static json_t *inspect_docker_network(const struct driver *d, const char *id, co
 
 	json_object_set_new(entry, WAS_LINKED, json_boolean(mapped_network_name));
 	json_object_foreach(json_object_get(entry, "Containers"), key, container) {
-		AUTO_FREE char *inspect = xasprintf("/containers/%s/json", key);
-		AUTO_JSON json_t *details = NULL;
+		AUTO(engine_container_freep) struct engine_container *details = NULL;
 
 		if (!json_object_get(json_object_get(records, "endpoints"),
 				     json_text(container, "EndpointID")))
 			continue;
-		details = dockerd_get_json(d->dockerd_socket, inspect);
-		json_object_set(container, "SandboxKey",
-				json_object_get(json_object_get(details, "NetworkSettings"),
-						"SandboxKey"));
+		details = driver_inspect_container(d, key);
+		if (details)
+			json_object_set_new(container, "SandboxKey",
+					    json_string(details->sandbox_key));
 	}
 
 	return entry;

@@ -4,7 +4,7 @@
 # A Docker container on a heddle bridge and on a macvlan, Docker's or heddle's: its ports, its default route and its replies.
 # Host a runs dockerd.  Host b is the LAN's router, and the place far is a machine behind it.
 #
-# covers: drivers/docker/{reply-routes,sandbox-interfaces,default-route,dockerd-store}.* lib/firewall/ports/reply-mark.* host/repair/docker-route.*
+# covers: drivers/docker/{reply-routes,sandbox-interfaces,default-route}.* lib/firewall/ports/reply-mark.* host/repair/docker-route.* lib/docker/dockerd-store.*
 
 # shellcheck disable=SC2154 # the libraries set them
 

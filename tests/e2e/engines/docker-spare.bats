@@ -4,7 +4,7 @@
 # The spare interface on docker_gwbridge, by which dockerd lists a container's ports: who gets one, and that it carries no
 # traffic.  Host a runs dockerd; host b is a machine outside.
 #
-# covers: drivers/docker/{default-route,dockerd-store,exposed-ports,host-binding,sandbox}.* host/networks/docker-gwbridge.*
+# covers: drivers/docker/{default-route,exposed-ports,host-binding,sandbox}.* host/networks/docker-gwbridge.* lib/docker/dockerd-store.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
 

@@ -10,6 +10,7 @@
 
 #include "cli/oci-drain-wrapper.h"
 #include "lib/base/cleanup.h"
+#include "lib/docker/engine-container.h"
 
 static void a_runtimes_kill_and_start_are_recognized(void **state)
 {
@@ -57,8 +58,12 @@ static void a_runtimes_kill_and_start_are_recognized(void **state)
 static void only_the_containers_own_stop_signal_is_a_stop(void **state)
 {
 	AUTO_JSON json_t *podman = json_pack("{s:s}", "org.opencontainers.image.stopSignal", "28");
-	AUTO_JSON json_t *docker = json_pack("{s:{s:s}}", "Config", "StopSignal", "SIGQUIT");
-	AUTO_JSON json_t *plain = json_pack("{s:{s:s}}", "Config", "StopSignal", "");
+	AUTO(engine_container_freep)
+	struct engine_container *docker = engine_container_from_stored_config(
+		json_pack("{s:{s:s}}", "Config", "StopSignal", "SIGQUIT"));
+	AUTO(engine_container_freep)
+	struct engine_container *plain = engine_container_from_stored_config(
+		json_pack("{s:{s:s}}", "Config", "StopSignal", ""));
 	AUTO_JSON json_t *cri = json_pack("{s:s}", "io.kubernetes.cri.container-type", "container");
 	AUTO_JSON json_t *pause = json_pack("{s:s}", "io.kubernetes.cri.container-type", "sandbox");
 

@@ -9,6 +9,7 @@
 
 #include "host/health/engine-health.h"
 #include "lib/base/cleanup.h"
+#include "lib/docker/engine-container.h"
 
 #define SECOND_NS 1000000000LL
 
@@ -24,9 +25,10 @@ static json_t *make_inspect(bool podman, const char *status, const char *checked
 
 static const char *get_status(json_t *inspect, json_t *history, bool has_timers, int64_t seconds)
 {
-	AUTO_JSON json_t *owned = inspect;
+	AUTO(engine_container_freep)
+	struct engine_container *container = engine_container_from_inspect(inspect);
 
-	return engine_health_get_status(owned, history, has_timers, 1000 * seconds);
+	return engine_health_get_status(container, history, has_timers, 1000 * seconds);
 }
 
 static void a_missing_or_unreadable_check_is_none(void **state)

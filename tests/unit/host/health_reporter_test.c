@@ -9,6 +9,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/cni/netd-client.h"
+#include "lib/docker/engine-container.h"
 
 static int64_t now_ms;
 static json_t *in_netd; /* {ID: status} */
@@ -29,7 +30,7 @@ static int call_netd(const char *, const char *, const json_t *params, int, json
 #define netd_call_idempotent call_netd
 #include "host/health/engine-health.c" /* NOLINT(bugprone-suspicious-include) */
 
-static json_t *inspect_in_engine(const json_t *ids, const void *)
+static struct engine_container_list *inspect_in_engine(const json_t *ids, const void *)
 {
 	json_t *all = in_engine ? json_array() : NULL, *item;
 	size_t i;
@@ -46,7 +47,7 @@ static json_t *inspect_in_engine(const json_t *ids, const void *)
 							      "Status", json_text(in_engine, id)));
 	}
 
-	return all;
+	return engine_container_list_from_inspect(all);
 }
 
 static struct health_reporter reporter;

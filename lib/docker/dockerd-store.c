@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* dockerd-store - see dockerd-store.h */
-#include "drivers/docker/dockerd-store.h"
+#include "lib/docker/dockerd-store.h"
 
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/base/cleanup.h"
@@ -13,9 +14,11 @@
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/dockerd-data-root.h"
+#include "lib/docker/engine-container.h"
 
-#define DATABASE_MAX (64U << 20)
-#define RECORD_START "{\"addrSpace\":" /* Go writes the keys of a map in order */
+#define DATABASE_MAX	(64U << 20)
+#define RECORD_START	"{\"addrSpace\":" /* Go writes the keys of a map in order */
+#define SANDBOX_SERVERS "ExtDNS2"	  /* a key of a sandbox's record */
 
 /* Return: the content, owned by the caller; NULL if the file cannot be read. */
 static char *read_dockerd_file(const char *path, size_t *len)
@@ -96,8 +99,8 @@ DIR *dockerd_store_open_containers(void)
 	return xcheck_alloc(fdopendir(fd));
 }
 
-json_t *dockerd_store_read_container(DIR *containers, const char *id,
-				     const char *required_substring)
+struct engine_container *dockerd_store_read_container(DIR *containers, const char *id,
+						      const char *required_substring)
 {
 	AUTO_FREE char *path = xasprintf("%s/" DOCKER_CONTAINER_FILE, id);
 	AUTO_FD int fd = openat(dirfd(containers), path, O_RDONLY | O_CLOEXEC);
@@ -108,11 +111,11 @@ json_t *dockerd_store_read_container(DIR *containers, const char *id,
 		return NULL;
 
 	if (memmem(bytes, len, required_substring, strlen(required_substring)))
-		return json_load_lenient(bytes, len, NULL);
-	return json_object();
+		return engine_container_from_stored_config(json_load_lenient(bytes, len, NULL));
+	return engine_container_from_stored_config(json_object());
 }
 
-json_t *dockerd_store_read_host_config(const char *id)
+struct engine_container *dockerd_store_read_host_config(const char *id)
 {
 	AUTO_FREE char *name = xasprintf("containers/%s/hostconfig.json", id);
 	AUTO_FREE char *path = dockerd_data_root_get_path(name);
@@ -121,7 +124,7 @@ json_t *dockerd_store_read_host_config(const char *id)
 
 	if (!bytes)
 		return NULL;
-	return json_load_lenient(bytes, len, NULL);
+	return engine_container_from_stored_host_config(json_load_lenient(bytes, len, NULL));
 }
 
 /*
@@ -143,50 +146,65 @@ static json_t *scan_sandbox_record(const char *bytes, size_t len, const char *sa
 			continue;
 		json_decref(found);
 		found = record;
-		if (json_array_size(json_object_get(found, DOCKERD_SANDBOX_SERVERS)) > 0)
+		if (json_array_size(json_object_get(found, SANDBOX_SERVERS)) > 0)
 			break;
 	}
 
 	return found;
 }
 
-json_t *dockerd_store_read_sandbox(const char *sandbox)
+/* As dockerd_store_read_sandbox(), from the @bytes of the database. */
+static struct dockerd_sandbox parse_sandbox(const char *bytes, size_t len, const char *sandbox)
+{
+	AUTO_JSON json_t *record = scan_sandbox_record(bytes, len, sandbox);
+	const json_t *servers = json_object_get(record, SANDBOX_SERVERS), *server;
+	struct dockerd_sandbox parsed = { .has_dns_servers = json_array_size(servers) > 0 };
+	size_t i;
+
+	snprintf(parsed.container_id, sizeof(parsed.container_id), "%s", json_text(record, "Cid"));
+	json_array_foreach(servers, i, server) {
+		if (json_is_true(json_object_get(server, "HostLoopback")))
+			break;
+		(void)dns_servers_add_text(&parsed.container_side_servers,
+					   json_text(server, "IPStr"), NULL);
+	}
+
+	return parsed;
+}
+
+struct dockerd_sandbox dockerd_store_read_sandbox(const char *sandbox)
 {
 	AUTO_FREE char *path = dockerd_data_root_get_path(DOCKERD_DATABASE);
 	size_t len = 0;
 	AUTO_FREE char *bytes = read_dockerd_file(path, &len);
 
 	if (!bytes)
-		return NULL;
-	return scan_sandbox_record(bytes, len, sandbox);
+		return (struct dockerd_sandbox){ 0 };
+	return parse_sandbox(bytes, len, sandbox);
 }
 
 /* Return: owned by the caller, or NULL. */
-static json_t *read_sandbox_container(const char *bytes, size_t len, const char *sandbox)
+static struct engine_container *read_sandbox_container(const char *bytes, size_t len,
+						       const char *sandbox)
 {
-	AUTO_JSON json_t *record = scan_sandbox_record(bytes, len, sandbox);
+	const struct dockerd_sandbox record = parse_sandbox(bytes, len, sandbox);
 	AUTO_DIR DIR *containers = NULL;
 
-	if (*json_text(record, "Cid"))
+	if (*record.container_id)
 		containers = dockerd_store_open_containers();
 	if (!containers)
 		return NULL;
-	return dockerd_store_read_container(containers, json_text(record, "Cid"), "{");
-}
-
-static json_t *get_endpoints(const json_t *container)
-{
-	return json_object_get(json_object_get(container, "NetworkSettings"), "Networks");
+	return dockerd_store_read_container(containers, record.container_id, "{");
 }
 
 /*
- * Until its first start a container may refer to a network only as the user did, by @key: a name, or
+ * Until its first start a container may refer to a network only as the user did: by a name, or
  * the prefix of an ID.  Of several records with that name, all but the newest are deleted ones.
  */
-static const json_t *find_network_record(json_t *records, const char *key, const json_t *endpoint)
+static const json_t *find_network_record(json_t *records, const struct engine_endpoint *endpoint)
 {
-	const json_t *found = json_object_get(records, json_text(endpoint, "NetworkID")), *record;
-	const char *id;
+	const json_t *found = json_object_get(records, endpoint->network_id), *record;
+	const char *key = endpoint->network_name, *id;
 
 	if (found)
 		return found;
@@ -201,40 +219,28 @@ static const json_t *find_network_record(json_t *records, const char *key, const
 	return found;
 }
 
-json_t *dockerd_store_read_sandbox_container(const char *sandbox)
+struct engine_container *dockerd_store_read_sandbox_container(const char *sandbox)
 {
 	AUTO_FREE char *path = dockerd_data_root_get_path(DOCKERD_DATABASE);
 	size_t len = 0;
 	AUTO_FREE char *bytes = read_dockerd_file(path, &len);
 	AUTO_JSON json_t *records = NULL;
-	json_t *container, *endpoint;
-	const char *key;
+	struct engine_container *container;
 
 	if (!bytes)
 		return NULL;
 	container = read_sandbox_container(bytes, len, sandbox);
 	if (!container)
 		return NULL;
-	(void)json_object_set(container, "Id", json_object_get(container, "ID"));
 	records = scan_network_records(bytes, len);
-	json_object_foreach(get_endpoints(container), key, endpoint)
-		(void)json_object_set(endpoint, "NetworkID",
-				      json_object_get(find_network_record(records, key, endpoint),
-						      "id"));
+	for (size_t i = 0; i < container->n_endpoints; i++) {
+		const json_t *record = find_network_record(records, &container->endpoints[i]);
+
+		if (record)
+			engine_container_set_network_id(container, i, json_text(record, "id"));
+	}
 
 	return container;
-}
-
-const json_t *dockerd_store_find_endpoint(const json_t *container, const char *network_id)
-{
-	const json_t *endpoint;
-	const char *key;
-
-	json_object_foreach(get_endpoints(container), key, endpoint)
-		if (strcmp(json_text(endpoint, "NetworkID"), network_id) == 0)
-			return endpoint;
-
-	return NULL;
 }
 
 /* Without a parent, such a network is on a dummy interface, and has no gateway. */
@@ -254,23 +260,20 @@ bool dockerd_store_has_lan_gateway(const char *sandbox)
 	AUTO_FREE char *path = dockerd_data_root_get_path(DOCKERD_DATABASE);
 	size_t len = 0;
 	AUTO_FREE char *bytes = NULL;
-	AUTO_JSON json_t *container = NULL, *records = NULL;
-	json_t *endpoints;
-	const json_t *endpoint;
+	AUTO(engine_container_freep) struct engine_container *container = NULL;
+	AUTO_JSON json_t *records = NULL;
 	bool has_lan = false;
-	const char *key;
 
 	if (*sandbox)
 		bytes = read_dockerd_file(path, &len);
 	/* Most hosts have no such network, and parse nothing. */
 	if (bytes && memmem(bytes, len, lan_type_end, strlen(lan_type_end)))
 		container = read_sandbox_container(bytes, len, sandbox);
-	endpoints = get_endpoints(container);
 	/* During `docker network connect` the file lacks the new network, so it may list only the macvlan. */
-	if (json_object_size(endpoints) > 0)
+	if (container && container->n_endpoints > 0)
 		records = scan_network_records(bytes, len);
-	json_object_foreach(endpoints, key, endpoint) {
-		const json_t *record = find_network_record(records, key, endpoint);
+	engine_endpoint_foreach(container, endpoint) {
+		const json_t *record = find_network_record(records, endpoint);
 
 		if (json_is_true(json_object_get(record, "internal")))
 			continue;

@@ -3,7 +3,7 @@
 #
 # leases - lease files that were deleted under running containers, and those of an earlier boot
 #
-# covers: ipam/{host-local,lease,lease-index}.* lib/cni/attach-record.* ipam/host-local-conf.c
+# covers: ipam/{host-local,dead-owner,lease,lease-index}.* lib/cni/attach-record.* ipam/host-local-conf.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

@@ -3,7 +3,7 @@
 #
 # portmap - host ports forwarded to containers by DNAT, verified with connections (portmap.bash)
 #
-# covers: plugins/{,chained/}portmap.c
+# covers: plugins/{,chained/}portmap.c plugins/chained/portmap-conflicts.*
 # covers: lib/firewall/ports/{dnat,portmappings,port-conditions,port-conflict,port-failover,conntrack-port-flush,route-localnet}.*
 # covers: lib/firewall/{iptables/dnat-*,ruleset/ruleset-inet.c,ruleset/shared-*} conf-examples/portmap.conflist tests/lib/py/ports.py
 

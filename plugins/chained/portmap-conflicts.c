@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* portmap-conflicts - see portmap-conflicts.h */
+#include "plugins/chained/portmap-conflicts.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "lib/base/cleanup.h"
+#include "lib/base/err.h"
+#include "lib/base/memory.h"
+#include "lib/firewall/ports/dnat.h"
+#include "lib/firewall/ports/shadowed-services.h"
+
+/* An ordinary listener does not end the search: a proxy may have the port at another address. */
+static bool record_port_conflict(const struct port_mapping *port, const struct listener *l,
+				 void *data)
+{
+	struct port_conflicts *conflicts = data;
+	size_t i = 0;
+
+	if (l->engine_proxy_pid) {
+		if (!conflicts->engine_port &&
+		    !port_proxy_describe_container(l->engine_proxy_pid, conflicts->container_id,
+						   conflicts->proxied_container_text))
+			conflicts->engine_port = port;
+		return conflicts->engine_port != NULL;
+	}
+	while (i < conflicts->n_ports && (conflicts->ports[i].proto != port->proto ||
+					  conflicts->ports[i].host_port != port->host_port))
+		i++;
+	if (i == conflicts->n_ports)
+		conflicts->ports[conflicts->n_ports++] = *port;
+
+	return false;
+}
+
+int portmap_conflicts_find(const struct publish *p, struct port_conflicts *conflicts, struct err *e)
+{
+	conflicts->container_id = p->container_id;
+	conflicts->ports = xcalloc(p->n_ports, sizeof(*conflicts->ports));
+	(void)for_each_shadowed_listener(p, record_port_conflict, conflicts, NULL);
+	if (!conflicts->engine_port)
+		return 0;
+	(void)err_cni(e, CNI_E_INTERNAL, "%s port %u of the host is published for %s",
+		      portmappings_proto_name(conflicts->engine_port->proto),
+		      conflicts->engine_port->host_port, conflicts->proxied_container_text);
+
+	return err_advise_interrupting(e, -EEXIST, STOPS_CONTAINER, ": ",
+				       "publish another port, or stop that container");
+}
+
+static void warn_of_shadowed_listeners(const struct port_conflicts *conflicts)
+{
+	for (size_t i = 0; i < conflicts->n_ports; i++)
+		fprintf(stderr,
+			"portmap: a program on the host listens on %s port %u: its "
+			"connections now go to the container\n",
+			portmappings_proto_name(conflicts->ports[i].proto),
+			conflicts->ports[i].host_port);
+}
+
+static void warn_of_shadowed_services(struct nl *nft, const struct publish *p)
+{
+	AUTO_FREE struct port_mapping *ports = NULL;
+	size_t n;
+
+	if (p->is_repair || p->has_pod_ports)
+		return;
+	n = shadowed_services_find_ports(nft, p, &ports);
+	for (size_t i = 0; i < n; i++)
+		fprintf(stderr,
+			"portmap: a service of the cluster publishes %s port %u: on this host, its "
+			"connections now go to the container. To avoid that, publish another "
+			"port\n",
+			portmappings_proto_name(ports[i].proto), ports[i].host_port);
+}
+
+void portmap_conflicts_warn(struct nl *nft, const struct publish *p,
+			    const struct port_conflicts *conflicts)
+{
+	warn_of_shadowed_listeners(conflicts);
+	warn_of_shadowed_services(nft, p);
+}
+
+void portmap_conflicts_clear(struct port_conflicts *conflicts)
+{
+	free(conflicts->ports);
+}

@@ -341,7 +341,8 @@ static int host_device_repair(struct plugin_call *call, struct err *e)
  */
 static int host_device_move_out(struct plugin_call *call, struct err *e)
 {
-	const struct link *original = &((struct host_device *)call->priv)->container_link.master;
+	const struct host_device *d = call->priv;
+	const struct link *original = &d->container_link.master;
 	AUTO(nl_closep) struct nl *host_nl = NULL;
 	struct link link;
 	int r;
@@ -410,10 +411,13 @@ int main(void)
 		.clean_up_on_del = host_device_move_out,
 		.gc = host_device_gc,
 		.steps = {
-			{ host_device_move_in, NULL, host_device_repair },
-			{ host_device_get_addresses },
-			{ iface_plugin_configure_link, iface_plugin_check_link, iface_plugin_repair_link },
-			{ container_link_announce_addresses, host_device_check_alias },
+			{ .add = host_device_move_in, .repair = host_device_repair },
+			{ .add = host_device_get_addresses },
+			{ .add = iface_plugin_configure_link,
+			  .check = iface_plugin_check_link,
+			  .repair = iface_plugin_repair_link },
+			{ .add = container_link_announce_addresses,
+			  .check = host_device_check_alias },
 		},
 	};
 

@@ -52,13 +52,14 @@ static int ipvlan_read_conf(struct plugin_call *call, struct err *e)
 
 static int ipvlan_create(struct plugin_call *call, struct err *e)
 {
+	const struct container_link *conf = call->priv;
 	int r = container_link_create_by_netlink(call, e);
 
 	if (r == -EBUSY)
 		return err_wrap(e, r,
 				"master: %s is a port of a bridge, or has macvlans, and so cannot "
 				"also have ipvlans",
-				((struct container_link *)call->priv)->master.name);
+				conf->master.name);
 	if (r == 0 && call->add_result && call->rq->prev_result && !ipam_configured(call->rq))
 		cni_result_copy(call->rq->prev_result, call->add_result);
 

@@ -228,14 +228,18 @@ static int delete_mismatched_macvlan(struct plugin_call *call, struct err *e)
 
 static int repair_pinned_forwarding(struct plugin_call *call, struct err *e)
 {
-	if (((struct macvlan *)call->priv)->stays_on_host && call->container_mac)
+	const struct macvlan *macvlan = call->priv;
+
+	if (macvlan->stays_on_host && call->container_mac)
 		return enable_pinned_forwarding(call, e);
 	return 0;
 }
 
 static int roll_back_pinned_macvlan(struct plugin_call *call, struct err *e)
 {
-	if (call->add_result && ((struct macvlan *)call->priv)->stays_on_host)
+	const struct macvlan *macvlan = call->priv;
+
+	if (call->add_result && macvlan->stays_on_host)
 		return macvlan_relay_delete(call->rq, e);
 	return 0;
 }
@@ -370,14 +374,14 @@ int main(void)
 		.clean_up_on_del = macvlan_release,
 		.status = macvlan_status,
 		.gc = macvlan_gc,
-		.steps =
-			{
-				{ NULL, NULL, delete_mismatched_macvlan },
-				CONTAINER_LINK_STEPS,
-				{ NULL, macvlan_check_mode, repair_pinned_forwarding },
-				{ add_host_access, check_host_access, repair_host_access },
-				{ 0 },
-			},
+		.steps = {
+			{ .repair = delete_mismatched_macvlan },
+			CONTAINER_LINK_STEPS,
+			{ .check = macvlan_check_mode, .repair = repair_pinned_forwarding },
+			{ .add = add_host_access,
+			  .check = check_host_access,
+			  .repair = repair_host_access },
+		},
 	};
 
 	return iface_plugin_main(&macvlan);

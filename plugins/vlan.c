@@ -24,7 +24,9 @@ static const struct jn_key conf_keys[] = {
 
 static int vlan_read_conf(struct plugin_call *call, struct err *e)
 {
-	if (!((struct container_link *)call->priv)->master_name)
+	const struct container_link *conf = call->priv;
+
+	if (!conf->master_name)
 		return err_cni(e, CNI_E_CONFIG, "master: a vlan needs a parent interface");
 	return 0;
 }

@@ -124,6 +124,15 @@ void cni_result_add_route(struct cni_result *res, const struct cni_route *route)
 	res->routes[res->n_routes++] = *route;
 }
 
+const struct cni_ip *cni_result_find_ip(const struct cni_result *res, uint8_t family)
+{
+	for (size_t i = 0; i < res->n_ips; i++)
+		if (res->ips[i].address.addr.family == family)
+			return &res->ips[i];
+
+	return NULL;
+}
+
 void cni_dns_append_string(char ***list, const char *value)
 {
 	size_t n = 0;

@@ -87,6 +87,9 @@ int cni_result_add_iface(struct cni_result *res, const char *name, const char *m
 			 const char *sandbox);
 void cni_result_add_ip(struct cni_result *res, const struct cni_ip *ip);
 void cni_result_add_route(struct cni_result *res, const struct cni_route *route);
+
+/* The first address of @family in @res, or NULL. */
+const struct cni_ip *cni_result_find_ip(const struct cni_result *res, uint8_t family);
 /* Append a copy of a string to one of the lists of struct cni_dns. */
 void cni_dns_append_string(char ***list, const char *value);
 

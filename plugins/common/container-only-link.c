@@ -227,7 +227,8 @@ int container_link_repair(struct plugin_call *call, struct err *e)
 /* Report only this interface, dropping any that were copied from prevResult. */
 static void add_interface_to_result(struct plugin_call *call)
 {
-	const struct link *link = &((const struct container_link *)call->priv)->link;
+	const struct container_link *conf = call->priv;
+	const struct link *link = &conf->link;
 	struct cni_result others = { .ifaces = call->add_result->ifaces,
 				     .n_ifaces = call->add_result->n_ifaces };
 
@@ -276,7 +277,8 @@ int container_link_run_ipam(struct plugin_call *call, struct err *e)
  */
 int container_link_announce_addresses(struct plugin_call *call, struct err *)
 {
-	const struct link *link = &((const struct container_link *)call->priv)->link;
+	const struct container_link *conf = call->priv;
+	const struct link *link = &conf->link;
 
 	if (call->add_result->n_ips > 0 && link->has_mac)
 		(void)iface_announce_addresses(call->container_nl, link->index, link->mac, NULL);
@@ -405,9 +407,9 @@ static int gc_links_in_netns(int fd, const char *path, void *data, struct err *e
 
 int container_link_gc(struct plugin_call *call, struct err *e)
 {
+	const struct container_link *conf = call->priv;
 	AUTO_FD int self = netns_open_self(e);
-	struct link_gc_state state = { .host_netns_fd = self,
-				       .kind = ((struct container_link *)call->priv)->kind };
+	struct link_gc_state state = { .host_netns_fd = self, .kind = conf->kind };
 	int r;
 
 	if (self < 0)

@@ -30,13 +30,15 @@ struct container_link {
 };
 
 /* The standard steps of such a plugin. */
-#define CONTAINER_LINK_STEPS                                                                       \
-	{ container_link_create, NULL, container_link_repair }, { container_link_run_ipam },       \
-		{ iface_plugin_configure_link, iface_plugin_check_link,                            \
-		  iface_plugin_repair_link },                                                      \
-	{                                                                                          \
-		container_link_announce_addresses, container_link_check                            \
-	}
+/* clang-format off */
+#define CONTAINER_LINK_STEPS \
+	{ .add = container_link_create, .repair = container_link_repair }, \
+	{ .add = container_link_run_ipam }, \
+	{ .add = iface_plugin_configure_link, \
+	  .check = iface_plugin_check_link, \
+	  .repair = iface_plugin_repair_link }, \
+	{ .add = container_link_announce_addresses, .check = container_link_check }
+/* clang-format on */
 int container_link_create(struct plugin_call *call, struct err *e);
 int container_link_repair(struct plugin_call *call, struct err *e);
 int container_link_run_ipam(struct plugin_call *call, struct err *e);

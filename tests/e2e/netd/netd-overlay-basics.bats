@@ -3,7 +3,7 @@
 #
 # One overlay network over several hosts: ADD, traffic, CHECK and DEL.  Part of the first tier, so it needs no engine.
 #
-# covers: plugins/overlay.c lib/cni/netd-client.* netd/networks/{networks,private,lookup,endpoints,endpoint-methods,reconcile}.*
+# covers: plugins/overlay.c plugins/overlay/* lib/cni/netd-client.* netd/networks/{networks,private,lookup,endpoints,endpoint-methods,reconcile}.*
 # covers: netd/model/id-format.h conf-examples/overlay.conflist
 
 load ../../lib/cluster

@@ -136,14 +136,17 @@ static int exec_ipam_add(const struct ipam *ipam, const struct cni_request *rq,
 
 /* ---- CNI commands ---------------------------------------------------------- */
 
-int ipam_add(const struct cni_request *rq, struct cni_result *res, int iface, struct err *e)
+int ipam_add(const struct cni_request *rq, const struct ipam_bridge *bridge, struct cni_result *res,
+	     int iface, struct err *e)
 {
 	struct ipam ipam;
 	int r = find_ipam_delegate(rq, &ipam, e);
 
 	if (r <= 0)
 		return r;
-	if (ipam.builtin)
+	if (ipam.builtin == &host_local_plugin && bridge)
+		r = host_local_add_on_bridge(rq, bridge, res, e);
+	else if (ipam.builtin)
 		r = ipam.builtin->add(rq, res, e);
 	else
 		r = exec_ipam_add(&ipam, rq, res, e);

@@ -17,6 +17,7 @@
 struct cni_request;
 struct cni_result;
 struct err;
+struct ipam_bridge;
 
 /* Whether the config has an ipam.type; Podman writes "" for none. */
 bool ipam_configured(const struct cni_request *rq);
@@ -30,13 +31,15 @@ bool ipam_needs_interface(const struct cni_request *rq);
 /**
  * ipam_add() - get addresses, routes and DNS settings
  * @rq: an ADD
+ * @bridge: for the built-in host-local, see host-local.h; may be NULL
  * @res: an empty result; receives the delegate's result
  * @iface: index that the container's interface will have in @res; assigned to all addresses
  *
  * Return: 0; the delegate's error with its code; -EINVAL if the delegate is not in CNI_PATH or
  * returned no address.  On failure no lease remains.
  */
-int ipam_add(const struct cni_request *rq, struct cni_result *res, int iface, struct err *e);
+int ipam_add(const struct cni_request *rq, const struct ipam_bridge *bridge, struct cni_result *res,
+	     int iface, struct err *e);
 
 /* Call the delegate with DEL (which also undoes an ADD), GC or STATUS.  Return: 0, or its error. */
 int ipam_del(const struct cni_request *rq, struct err *e);

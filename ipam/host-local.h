@@ -39,6 +39,16 @@ int host_local_read_ranges(const struct jnode *ipam, struct host_local_conf *con
 /* Return ipam.dataDir, or the default.  DEL needs no other key, and those may be invalid. */
 const char *host_local_data_dir(const struct cni_request *rq);
 
+/* What an interface plugin knows about the container's bridge.  CNI has no way to pass it on. */
+struct ipam_bridge {
+	bool is_new;		  /* no neighbour cache has the network's addresses */
+	const char *foreign_name; /* its name if heddle did not create it; otherwise NULL */
+};
+
+/* host_local_plugin's ADD, for a caller in the same process.  Return: 0 or a negative errno. */
+int host_local_add_on_bridge(const struct cni_request *rq, const struct ipam_bridge *bridge,
+			     struct cni_result *res, struct err *e);
+
 /**
  * host_local_check_capacity() - check that each range set has a free address
  * @rq: any command; only its config and network name are used

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/cni/chain-state.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/ifb-name.h"
 #include "lib/kernel/bridge.h"
@@ -89,12 +90,13 @@ static bool has_dns_settings(const struct jnode *dns)
 int attachment_open_nft(const struct cni_request *rq, struct nl **own, struct nl **ret,
 			struct err *e)
 {
+	struct nl *shared = rq->chain ? rq->chain->nft : NULL;
 	int r = 0;
 
-	if (!rq->callers_nft)
+	if (!shared)
 		r = nl_open(NETLINK_NETFILTER, own, e);
 	if (r == 0)
-		*ret = rq->callers_nft ? rq->callers_nft : *own;
+		*ret = shared ?: *own;
 
 	return r;
 }

@@ -43,7 +43,7 @@ int attachment_open_netlink(const struct cni_request *rq, struct nl **host_nl,
 /**
  * attachment_open_nft() - get a netfilter socket in this process's namespace
  * @own: NULL on entry; receives a newly opened socket, which the caller closes
- * @ret: the request's shared socket if it has one, otherwise *@own
+ * @ret: the built-in chain's shared socket if there is one, otherwise *@own
  *
  * Return: 0 or an errno, as nl_open().
  */

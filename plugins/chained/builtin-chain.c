@@ -8,6 +8,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/cni/attachment.h"
+#include "lib/cni/chain-state.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/forward/forward-policy.h"
 #include "lib/firewall/ruleset/owned-nft-elements.h"
@@ -35,6 +36,7 @@ struct part {
 
 struct parts {
 	struct part list[N_PARTS];
+	struct chain_state state; /* for ADD and DEL */
 	struct masq masq; /* ADD: masquerading deferred to install_nat_and_forward_rules() */
 };
 
@@ -44,6 +46,7 @@ static int find_configured_chained_plugins(const struct cni_request *rq, struct 
 {
 	bool lenient = rq->command == CNI_DEL || rq->command == CNI_GC;
 
+	ret->state = (struct chain_state){ 0 };
 	ret->masq = (struct masq){ .n_addrs = 0 };
 	ret->list[MAIN_PLUGIN] = (struct part){ .plugin = plugins[MAIN_PLUGIN], .rq = *rq };
 	for (size_t i = MAIN_PLUGIN + 1; i < N_PARTS; i++) {
@@ -76,8 +79,11 @@ static int find_configured_chained_plugins(const struct cni_request *rq, struct 
 
 /* ---- DEL ----------------------------------------------------------------- */
 
-/* Return: the number of port-mapping and firewall set elements of the attachment, or an errno. */
-static int count_owned_nft_elements(struct nl *nft, struct cni_request *rq,
+/*
+ * Count the attachment's port-mapping and firewall set elements, and note in @state if its port has
+ * no anti-spoofing rules.  Return: their number, or an errno.
+ */
+static int count_owned_nft_elements(struct chain_state *state, const struct owner *owner,
 				    const struct cni_result *prev, struct err *e)
 {
 	static const struct nft_set *const sets[] = {
@@ -86,14 +92,14 @@ static int count_owned_nft_elements(struct nl *nft, struct cni_request *rq,
 	};
 	const char *gateway_ifname = prev ? attachment_host_ifname(prev) : "";
 	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
-	const struct owner *owner = &rq->owner;
 	struct nft_value port = { 0 };
 	int r;
 
 	if (!*gateway_ifname && prev && prev->n_ifaces > 0)
 		return 0;
 	if (!*gateway_ifname) {
-		r = owned_elements_find(nft, sets, element_filter_by_owner(owner), &owned, e);
+		r = owned_elements_find(state->nft, sets, element_filter_by_owner(owner), &owned,
+					e);
 		return r < 0 ? r : (int)owned.count;
 	}
 	for (size_t i = 0; i < prev->n_ips; i++) {
@@ -110,11 +116,11 @@ static int count_owned_nft_elements(struct nl *nft, struct cni_request *rq,
 	nft_value_append_ifname(&port, owner->host_ifname);
 	owned_elements_append_value(&owned, &ruleset_antispoof_ports, &port, NULL);
 	owned_elements_append_value(&owned, &ruleset_mac_checked_ports, &port, NULL);
-	r = owned_elements_match(nft, &owned, element_filter_by_owner(owner), e);
-	rq->port_has_no_antispoof_rules = r >= 0 &&
-					  owned.list[owned.count - 1].ownership == OWNERSHIP_NONE;
+	r = owned_elements_match(state->nft, &owned, element_filter_by_owner(owner), e);
+	state->port_has_no_antispoof_rules = r >= 0 && owned.list[owned.count - 1].ownership ==
+							       OWNERSHIP_NONE;
 
-	return r > 0 && !rq->port_has_no_antispoof_rules ? r - 1 : r;
+	return r > 0 && !state->port_has_no_antispoof_rules ? r - 1 : r;
 }
 
 /* An egress limit shows up as an ifb in prevResult.  An ingress limit vanishes with the veth. */
@@ -134,14 +140,14 @@ static bool may_have_ifb(const struct cni_request *rq)
  * found by owner tag: a leftover port mapping would forward to the next container with this
  * address.
  */
-static int enable_former_chained_plugins(struct parts *p, struct nl *nft,
-					 const struct cni_result *prev, struct err *e)
+static int enable_former_chained_plugins(struct parts *p, const struct cni_result *prev,
+					 struct err *e)
 {
 	bool has_both = p->list[PORTMAP].plugin && p->list[FIREWALL].plugin;
 	int n = 0;
 
-	if (!has_both && nft)
-		n = count_owned_nft_elements(nft, &p->list[MAIN_PLUGIN].rq, prev, e);
+	if (!has_both && p->state.nft)
+		n = count_owned_nft_elements(&p->state, &p->list[MAIN_PLUGIN].rq.owner, prev, e);
 	p->list[TUNING].plugin = plugins[TUNING];
 	p->list[BANDWIDTH].plugin = may_have_ifb(&p->list[MAIN_PLUGIN].rq) ? plugins[BANDWIDTH]
 									   : NULL;
@@ -158,25 +164,24 @@ static int enable_former_chained_plugins(struct parts *p, struct nl *nft,
 static int run_chained_del_in_reverse(struct parts *p, const struct cni_result *prev, struct err *e)
 {
 	AUTO(async_close_netlinkp) struct nl *nft = NULL;
-	bool keeps_address = false;
 	int r;
 
 	/* If this fails, each part opens its own socket and reports the error. */
 	(void)nl_open(NETLINK_NETFILTER, &nft, NULL);
-	r = enable_former_chained_plugins(p, nft, prev, e);
+	p->state.nft = nft;
+	r = enable_former_chained_plugins(p, prev, e);
 	for (size_t i = N_PARTS; i-- > 0;) {
 		struct part *part = &p->list[i];
 		struct err step_error = { 0 };
 		int result;
 
 		part->rq.prev_result = prev;
-		part->rq.callers_nft = nft;
-		part->rq.address_still_in_use = keeps_address;
+		part->rq.chain = &p->state;
 		if (part->plugin)
 			result = part->plugin->del(&part->rq, &step_error);
 		else
 			result = 0;
-		keeps_address |= result < 0 && i != TUNING && i != BANDWIDTH;
+		p->state.address_still_in_use |= result < 0 && i != TUNING && i != BANDWIDTH;
 		r = err_keep_first(r, e, result, &step_error);
 	}
 
@@ -224,18 +229,16 @@ void builtin_chain_send_early_requests(const struct cni_request *rq, const struc
 		policy_notify_agent_early(&p.list[POLICY].rq, res);
 }
 
-static bool has_early_restrictions; /* builtin_chain_restrict_early() may have added elements */
-
 int builtin_chain_restrict_early(const struct cni_request *rq, const struct cni_result *res,
 				 struct err *e)
 {
 	struct parts p;
 	const int r = find_configured_chained_plugins(rq, &p, e);
 
-	if (r < 0 || !p.list[FIREWALL].plugin || !*rq->bridge_not_made_by_heddle)
+	if (r < 0 || !p.list[FIREWALL].plugin || !rq->chain->has_foreign_bridge)
 		return r;
 	p.list[FIREWALL].rq.prev_result = res;
-	has_early_restrictions = true;
+	rq->chain->has_early_restrictions = true;
 
 	return firewall_restrict_early(&p.list[FIREWALL].rq, e);
 }
@@ -244,7 +247,9 @@ int builtin_chain_restrict_early(const struct cni_request *rq, const struct cni_
 static void undo_early_steps(struct parts *p, const struct cni_result *res)
 {
 	policy_cancel_early_add(&p->list[POLICY].rq);
-	if (has_early_restrictions) {
+	if (p->state.has_early_restrictions) {
+		/* Like the rollback of a whole ADD, this does not reuse the socket of the ADD. */
+		p->state.nft = NULL;
 		p->list[FIREWALL].rq.prev_result = res;
 		(void)firewall_plugin.del(&p->list[FIREWALL].rq, NULL);
 	}
@@ -311,18 +316,17 @@ static int install_nat_and_forward_rules(struct parts *p, const struct cni_resul
 static int builtin_chain_add(const struct cni_request *rq, struct cni_result *res, struct err *e)
 {
 	AUTO(async_close_netlinkp) struct nl *nft = NULL;
-	bool has_foreign_bridge = false;
 	struct parts p;
 	int r = find_configured_chained_plugins(rq, &p, e);
 
 	if (r < 0)
 		return r;
-	p.list[MAIN_PLUGIN].rq.bridge_not_made_by_heddle = &has_foreign_bridge;
-	p.list[FIREWALL].rq.bridge_not_made_by_heddle = &has_foreign_bridge;
+	p.list[MAIN_PLUGIN].rq.chain = &p.state;
+	p.list[FIREWALL].rq.chain = &p.state;
 	if (p.list[PORTMAP].plugin || p.list[FIREWALL].plugin) {
 		(void)nl_open(NETLINK_NETFILTER, &nft, NULL);
-		p.list[MAIN_PLUGIN].rq.masq_for_caller_to_add = &p.masq;
-		p.list[MAIN_PLUGIN].rq.callers_nft = nft;
+		p.state.deferred_masq = &p.masq;
+		p.state.nft = nft;
 	}
 	r = plugins[MAIN_PLUGIN]->add(&p.list[MAIN_PLUGIN].rq, res, e);
 	if (r < 0) {

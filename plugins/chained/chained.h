@@ -14,6 +14,7 @@ extern const struct cni_plugin tuning_plugin, portmap_plugin, firewall_plugin, b
 	dnsname_plugin, policy_plugin;
 
 struct forward_policy;
+struct nl;
 struct portmap;
 struct publish;
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/cni/chain-state.h"
 #include "lib/cni/foreign-attachment.h"
 #include "lib/cni/attachment.h"
 #include "lib/cni/gc.h"
@@ -60,14 +61,14 @@ static int prepare_masquerade(struct plugin_call *call, struct err *e)
 
 int iface_plugin_add_masquerade(struct plugin_call *call, struct err *e)
 {
+	const struct chain_state *chain = call->rq->chain;
 	int r;
 
 	if (!call->conf->ip_masq || call->add_result->n_ips == 0)
 		return 0;
-	if (call->rq->masq_for_caller_to_add) {
-		init_masquerade(call, call->rq->masq_for_caller_to_add, NULL);
-		call->rq->masq_for_caller_to_add->network_is_link_group =
-			call->plugin->is_point_to_point;
+	if (chain && chain->deferred_masq) {
+		init_masquerade(call, chain->deferred_masq, NULL);
+		chain->deferred_masq->network_is_link_group = call->plugin->is_point_to_point;
 		return 0;
 	}
 	r = prepare_masquerade(call, e);
@@ -206,6 +207,7 @@ static int delete_attachment_link(struct plugin_call *call, struct err *e)
 
 static int delete_attachment_host_state(struct plugin_call *call, struct err *e)
 {
+	const struct chain_state *chain = call->rq->chain;
 	bool may_have_nft_rules = call->add_result ? call->nft != NULL
 						   : iface_plugin_may_have_host_state(call);
 	int r = 0;
@@ -225,7 +227,7 @@ static int delete_attachment_host_state(struct plugin_call *call, struct err *e)
 		r = err_keep_first(r, e, delete_masquerade(call, &step_error), &step_error);
 	r = err_keep_first(r, e, delete_attachment_link(call, &step_error), &step_error);
 
-	if (may_have_nft_rules && !call->rq->port_has_no_antispoof_rules)
+	if (may_have_nft_rules && !(chain && chain->port_has_no_antispoof_rules))
 		return err_keep_first(r, e, delete_antispoof_rules(call, &step_error), &step_error);
 	return r;
 }
@@ -250,6 +252,8 @@ static int gc_attachment_host_state(struct plugin_call *call, struct err *e)
 	return err_keep_first(r, e, dns_registration_gc(call->rq, &step_error), &step_error);
 }
 
-const struct iface_plugin_host_ops iface_plugin_host_ops = { builtin_chain_main,
-							     delete_attachment_host_state,
-							     gc_attachment_host_state };
+const struct iface_plugin_host_ops iface_plugin_host_ops = {
+	.run = builtin_chain_main,
+	.del = delete_attachment_host_state,
+	.gc = gc_attachment_host_state,
+};

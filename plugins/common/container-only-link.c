@@ -252,7 +252,7 @@ int container_link_run_ipam(struct plugin_call *call, struct err *e)
 		if (conf->has_non_ipam_neighbours)
 			r = lan_allocate_unused_addresses(call, e);
 		else
-			r = ipam_add(call->rq, call->add_result, 0, e);
+			r = ipam_add(call->rq, NULL, call->add_result, 0, e);
 	} else if (call->add_result->n_ips == 0 && conf->needs_address) {
 		r = err_cni(e, CNI_E_CONFIG, "ipam: a %s needs an address", conf->kind);
 		r = err_advise(e, r, ": ", "configure an IPAM plugin");

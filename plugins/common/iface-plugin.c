@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "ipam/delegate.h"
+#include "ipam/host-local.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
 #include "lib/base/memory.h"
@@ -19,6 +20,7 @@
 #include "lib/base/build-id.h"
 #include "lib/base/file.h"
 #include "lib/cni/attachment.h"
+#include "lib/cni/chain-state.h"
 #include "lib/cni/exec.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/plugin-env.h"
@@ -123,13 +125,13 @@ int iface_plugin_open_nft(struct plugin_call *call, struct err *e)
 
 int iface_plugin_run_ipam(struct plugin_call *call, struct err *e)
 {
-	struct cni_request rq = *call->rq;
-	int r;
+	const struct chain_state *chain = call->rq->chain;
+	const struct ipam_bridge bridge = {
+		.is_new = !call->bridge.index || call->bridge.never_had_carrier,
+		.foreign_name = chain && chain->has_foreign_bridge ? call->bridge.name : NULL,
+	};
+	int r = ipam_add(call->rq, &bridge, call->add_result, plugin->result_iface_index, e);
 
-	rq.is_new_bridge = !call->bridge.index || call->bridge.never_had_carrier;
-	if (rq.bridge_not_made_by_heddle && *rq.bridge_not_made_by_heddle)
-		rq.non_heddle_bridge_name = call->bridge.name;
-	r = ipam_add(&rq, call->add_result, plugin->result_iface_index, e);
 	if (r == 0 && plugin->amend_result)
 		r = plugin->amend_result(call, e);
 
@@ -231,17 +233,18 @@ static int delete_container_link(struct plugin_call *call, struct err *e)
  */
 static int tear_down_attachment(struct plugin_call *call, bool release_leases, struct err *e)
 {
+	const bool chain_uses_address = call->rq->chain && call->rq->chain->address_still_in_use;
 	struct err step_error = { 0 };
 	int r = 0;
 
-	release_leases = release_leases && !call->rq->address_still_in_use;
+	release_leases = release_leases && !chain_uses_address;
 	if (release_leases && call->ipam_needs_link)
 		r = ipam_del(call->rq, e);
 	if (plugin->host_ops)
 		r = err_keep_first(r, e, plugin->host_ops->del(call, &step_error), &step_error);
 	else
 		r = err_keep_first(r, e, delete_container_link(call, &step_error), &step_error);
-	call->address_still_in_use = r < 0 || call->rq->address_still_in_use;
+	call->address_still_in_use = r < 0 || chain_uses_address;
 	if (plugin->clean_up_on_del)
 		r = err_keep_first(r, e, plugin->clean_up_on_del(call, &step_error), &step_error);
 

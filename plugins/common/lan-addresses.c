@@ -114,7 +114,7 @@ int lan_replace_conflicting_addresses(struct plugin_call *call, struct err *e)
 			return r;
 		first = i == 0 ? current : first;
 		cni_result_clear(call->add_result);
-		r = ipam_add(call->rq, call->add_result, 0, e);
+		r = ipam_add(call->rq, NULL, call->add_result, 0, e);
 		if (r < 0)
 			return r;
 	}
@@ -122,7 +122,7 @@ int lan_replace_conflicting_addresses(struct plugin_call *call, struct err *e)
 
 int lan_allocate_unused_addresses(struct plugin_call *call, struct err *e)
 {
-	int r = ipam_add(call->rq, call->add_result, 0, e);
+	int r = ipam_add(call->rq, NULL, call->add_result, 0, e);
 
 	if (r < 0 || ipam_needs_interface(call->rq))
 		return r;

@@ -12,6 +12,7 @@
 #include "lib/base/subprocess.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/attachment.h"
+#include "lib/cni/chain-state.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/coexist/firewalld-zones.h"
@@ -26,8 +27,8 @@ void forward_policy_init(struct forward_policy *policy, const struct cni_request
 	policy->extra_elements_are_drift = rq->command != CNI_ADD && plugin_env_prunes("firewall");
 	policy->is_add_only_repair = rq->command == CNI_REPAIR && !policy->extra_elements_are_drift;
 	policy->network = rq->network;
-	policy->heddle_created_bridge = rq->bridge_not_made_by_heddle &&
-					!*rq->bridge_not_made_by_heddle;
+	policy->heddle_created_bridge = rq->command == CNI_ADD && rq->chain &&
+					!rq->chain->has_foreign_bridge;
 	policy->container_id = rq->container_id;
 	owner_init_attachment_tags(&policy->network_owner, rq->network, "", "");
 	policy->host_route_ifname = prev ? attachment_host_ifname(prev) : "";

@@ -4,6 +4,7 @@
 # builtin-chain - with built-in chained plugins, one process does the work of a chain, sets the same owner tags, and undoes it all
 #
 # covers: plugins/chained/{builtin-chain.*,chained.h} lib/firewall/nft/{nft,nft-message,nft-query,nft-value}.* lib/firewall/ruleset/owned-*
+# covers: lib/cni/chain-state.h
 # covers: ipam/lease-index.c conf-examples/parts.conflist
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell

@@ -99,7 +99,7 @@ static int add(struct fixture *f)
 {
 	cni_result_clear(&f->res);
 
-	return ipam_add(&f->rq, &f->res, 0, &f->err);
+	return ipam_add(&f->rq, NULL, &f->res, 0, &f->err);
 }
 
 /* Install a delegate that runs @script and appends each verb to $0.log. */

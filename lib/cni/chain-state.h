@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * chain-state - what an interface plugin and its built-in chained plugins tell each other
+ *
+ * plugins/chained/builtin-chain.c keeps one state for an ADD or a DEL, and sets @chain in the
+ * requests of those plugins that use it.  A copy of such a request refers to the same state.
+ */
+#ifndef CHAIN_STATE_H
+#define CHAIN_STATE_H
+
+#include <stdbool.h>
+
+struct masq;
+struct nl;
+
+struct chain_state {
+	struct nl *nft; /* the shared netfilter socket; NULL: each plugin opens its own */
+
+	/*
+	 * ADD: the interface plugin fills this in (lib/firewall/forward/masquerade.h), and the chain
+	 * installs it together with its own rules.  NULL: the interface plugin installs it itself.
+	 */
+	struct masq *deferred_masq;
+	bool has_foreign_bridge; /* ADD: the bridge plugin found one that heddle did not create */
+	bool has_early_restrictions; /* ADD: the firewall may already have added elements */
+
+	bool port_has_no_antispoof_rules; /* DEL: the chain has looked, and found none */
+	bool address_still_in_use; /* DEL: a chained plugin has left something that refers to it */
+};
+
+#endif

@@ -16,6 +16,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/driver-kind.h"
 #include "lib/docker/engine-container.h"
 
 #define CHANGE_TIMEOUT_MS 120000 /* dockerd waits 30 s for each of several calls to its driver */
@@ -81,7 +82,7 @@ static json_t *format_endpoint_config(const struct endpoint_spec *spec)
 
 static bool has_heddle_driver(const json_t *docker_network)
 {
-	return strncmp(json_text(docker_network, "Driver"), "heddle", strlen("heddle")) == 0;
+	return driver_has_heddle_prefix(driver_kind_parse(json_text(docker_network, "Driver")));
 }
 
 /* Docker's entry for what the user has typed, which may be heddle's ID.  Return: owned by the caller, or NULL. */

@@ -37,6 +37,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/docker/driver-kind.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/network/allow-options.h"
@@ -412,7 +413,7 @@ static int find_network(const struct store *s, const char *name, const struct ne
 	    engine_inspect_network(ENGINE_DOCKER, name, &entry) != ENGINE_ANSWERED)
 		return r;
 	if (strcmp(json_text(entry, "Name"), name) == 0 &&
-	    strncmp(json_text(entry, "Driver"), "heddle", strlen("heddle")) != 0) {
+	    !driver_has_heddle_prefix(driver_kind_parse(json_text(entry, "Driver")))) {
 		struct err line;
 
 		(void)err_msg(&line, -r,

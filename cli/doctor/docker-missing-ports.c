@@ -14,6 +14,7 @@
 #include "lib/base/dockerd-process.h"
 #include "lib/base/json.h"
 #include "lib/docker/dockerd-data-root.h"
+#include "lib/docker/driver-kind.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/docker/engine-container.h"
 
@@ -23,7 +24,7 @@ static bool has_heddle_network(const json_t *networks)
 	size_t i;
 
 	json_array_foreach(networks, i, network)
-		if (strcmp(json_text(network, "Driver"), "heddle") == 0)
+		if (driver_kind_parse(json_text(network, "Driver")) == DRIVER_HEDDLE)
 			return true;
 
 	return false;

@@ -23,6 +23,7 @@
 #include "lib/base/json.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/driver-kind.h"
 
 static bool is_docker_driver_listening(void)
 {
@@ -54,7 +55,7 @@ static void check_docker_network_mirrors(struct doctor *d, const json_t *docker_
 	json_array_foreach(docker_networks, i, entry) {
 		AUTO_FREE char *name = NULL;
 
-		if (strcmp(json_text(entry, "Driver"), "heddle") != 0)
+		if (driver_kind_parse(json_text(entry, "Driver")) != DRIVER_HEDDLE)
 			continue;
 		if (!is_served) {
 			report_missing_docker_driver(d, json_text(entry, "Name"));

@@ -14,6 +14,7 @@
 #include "cli/doctor/doctor.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
+#include "lib/docker/driver-kind.h"
 #include "lib/docker/engine-container.h"
 
 /* @container: an entry of dockerd's list.  @networks: dockerd's list of networks */
@@ -23,7 +24,7 @@ static bool is_on_heddle_network(const struct engine_container *container, const
 	size_t i;
 
 	json_array_foreach(networks, i, net)
-		if (strncmp(json_text(net, "Driver"), "heddle", strlen("heddle")) == 0 &&
+		if (driver_has_heddle_prefix(driver_kind_parse(json_text(net, "Driver"))) &&
 		    engine_endpoint_find_by_network_name(container, json_text(net, "Name")))
 			return true;
 

@@ -20,6 +20,7 @@
 #include "lib/base/text.h"
 #include "lib/cni/config-keys.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/driver-kind.h"
 #include "lib/docker/engine-container.h"
 #include "lib/host-access/withdrawal.h"
 #include "lib/network/allow-options.h"
@@ -72,7 +73,7 @@ static void check_ipam_options(struct doctor *d, const json_t *entry)
 	const json_t *ipam = json_object_get(entry, "IPAM"), *value;
 	const char *key;
 
-	if (!strstr(json_text(ipam, "Driver"), "heddle"))
+	if (!driver_has_heddle_in_name(driver_kind_parse(json_text(ipam, "Driver"))))
 		return;
 	json_object_foreach(json_object_get(ipam, "Options"), key, value)
 		if (strcmp(key, "network") != 0)
@@ -84,7 +85,8 @@ static void check_lists_of_other_driver(struct doctor *d, const json_t *entry)
 {
 	const char *driver = json_text(entry, "Driver");
 
-	if (strstr(driver, "heddle") || json_is_true(json_object_get(entry, "ConfigOnly")) ||
+	if (driver_has_heddle_in_name(driver_kind_parse(driver)) ||
+	    json_is_true(json_object_get(entry, "ConfigOnly")) ||
 	    find_linked_network(d, json_text(entry, "Id")))
 		return;
 	for (enum allow_direction i = ALLOW_EGRESS; i <= ALLOW_INGRESS; i++) {

@@ -11,6 +11,7 @@
 #include "host/networks/docker-options.h"
 #include "host/networks/option-labels.h"
 #include "lib/base/json.h"
+#include "lib/docker/driver-kind.h"
 #include "lib/network/driver-options.h"
 
 /* ---- Docker ------------------------------------------------------------------ */
@@ -79,7 +80,7 @@ void option_labels_check_docker_entry(struct doctor *d, const json_t *entry,
 
 		if (option && net)
 			check_docker_label(d, entry, net, option, json_text(labels, label));
-		else if (option && !strstr(driver, "heddle"))
+		else if (option && !driver_has_heddle_in_name(driver_kind_parse(driver)))
 			doctor_report(d, CAUSE_LABEL_OTHER_DRIVER, json_text(entry, "Name"), option,
 				      json_text(labels, label), driver);
 	}

@@ -25,6 +25,7 @@
 #include "lib/cni/netd-client.h"
 #include "lib/cni/pod-registry.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/driver-kind.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/firewall/ports/port-conflict.h"
 #include "lib/firewall/nft/nft.h"
@@ -191,7 +192,7 @@ static void check_swarm_plugin_unneeded(struct doctor *d, const json_t *entries)
 	size_t i;
 
 	json_array_foreach(entries, i, entry)
-		if (strcmp(json_text(entry, "Driver"), SWARM_PLUGIN) == 0 &&
+		if (driver_kind_parse(json_text(entry, "Driver")) == DRIVER_HEDDLE_SWARM &&
 		    (!first || strcmp(json_text(entry, "Name"), first) < 0))
 			first = json_text(entry, "Name");
 	if (first)

@@ -22,6 +22,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/container-name.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/driver-kind.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/docker/engine-container.h"
 #include "drivers/docker/driver.h"
@@ -154,8 +155,10 @@ static struct ranked_network rank_network(const struct engine_container *contain
 	const json_t *network = find_listed_network(all, id);
 	const bool has_zone = record && record->network_has_dns;
 	/* An endpoint of heddle's that is leaving has no record either. */
-	const bool is_external = !record && !strstr(json_text(network, "Driver"), "heddle") &&
-				 !json_is_true(json_object_get(network, "Internal"));
+	const bool is_external =
+		!record &&
+		!driver_has_heddle_in_name(driver_kind_parse(json_text(network, "Driver"))) &&
+		!json_is_true(json_object_get(network, "Internal"));
 	/* Docker's resolver has no names of the default network, and forwards them. */
 	json_t *names = strcmp(name, "bridge") == 0 ? json_array()
 						    : list_docker_names(container, endpoint);

@@ -28,6 +28,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/driver-kind.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/conflist-metadata.h"
 
@@ -391,7 +392,7 @@ enum obstacle docker_mirror_find_obstacle(const struct host_conf *host_conf, con
 	const struct network *named = store_network_by_name(s, json_text(entry, "Name"));
 
 	/* Such an entry is being created, or has lost its network. */
-	if (!net && strstr(json_text(entry, "Driver"), "heddle"))
+	if (!net && driver_has_heddle_in_name(driver_kind_parse(json_text(entry, "Driver"))))
 		return OBSTACLE_NONE;
 	if (named && named != net && is_managed_by_netd(named)) {
 		*ret = named;
@@ -400,8 +401,8 @@ enum obstacle docker_mirror_find_obstacle(const struct host_conf *host_conf, con
 	if (!net)
 		return OBSTACLE_NONE;
 	/* Another host can outdate a user's entry.  One of Docker's swarm is covered by its config-only mirror. */
-	if (!mirrored &&
-	    (!is_managed_by_netd(net) || strcmp(json_text(entry, "Driver"), "heddle") != 0))
+	if (!mirrored && (!is_managed_by_netd(net) ||
+			  driver_kind_parse(json_text(entry, "Driver")) != DRIVER_HEDDLE))
 		return OBSTACLE_NONE;
 	*ret = net;
 

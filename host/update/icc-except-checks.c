@@ -11,6 +11,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
+#include "lib/docker/driver-kind.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/icc-except.h"
@@ -38,7 +39,7 @@ static int check_docker_pools(const struct network *net, const json_t *entry, st
 	size_t i;
 	int r;
 
-	if (strstr(json_text(ipam, "Driver"), "heddle"))
+	if (driver_has_heddle_in_name(driver_kind_parse(json_text(ipam, "Driver"))))
 		return 0;
 	json_array_foreach(json_object_get(ipam, "Config"), i, pool) {
 		const char *text =

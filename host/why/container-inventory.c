@@ -17,6 +17,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/cni/container-name.h"
+#include "lib/docker/driver-kind.h"
 #include "lib/docker/engine-container.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/network/network.h"
@@ -579,7 +580,8 @@ inventory_get_network(const struct why *w, const struct inventory_container *c, 
 		return (struct inventory_network){ .has_dns = false };
 	if (is_docker && !w->is_caller_unprivileged)
 		(void)engine_inspect_network(ENGINE_DOCKER, name, &inspected);
-	if (inspected && strncmp(json_text(inspected, "Driver"), "heddle", strlen("heddle")) != 0)
+	if (inspected &&
+	    !driver_has_heddle_prefix(driver_kind_parse(json_text(inspected, "Driver"))))
 		return (struct inventory_network){
 			.internal = json_is_true(json_object_get(inspected, "Internal")),
 			.has_dns = true,

@@ -16,6 +16,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
+#include "lib/docker/driver-kind.h"
 #include "lib/docker/engine-container.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/network/network.h"
@@ -183,7 +184,8 @@ static void add_container(struct conversion *conv, const struct inventory_contai
 		const struct network *net;
 
 		if (!doc || !json_object_get(c->aliases_by_network, name) ||
-		    is_recorded(conv, c, name) || strncmp(driver, "heddle", strlen("heddle")) == 0)
+		    is_recorded(conv, c, name) ||
+		    driver_has_heddle_prefix(driver_kind_parse(driver)))
 			continue;
 		net = get_network(conv, c->engine, name, doc);
 		ep = append_attachment(&conv->why->inventory, c, net, endpoint);

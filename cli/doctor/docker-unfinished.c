@@ -10,11 +10,11 @@
 #include "host/repair/docker-pending.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/container-name.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/docker/engine-container.h"
+#include "lib/docker/sandbox-state.h"
 #include "lib/kernel/netns.h"
 
 /*
@@ -78,17 +78,17 @@ static void check_teardown(struct doctor *d, const struct docker_endpoint *recor
 }
 
 /* Steps without an error may have worked while dockerd was still starting the container, so they get only a note. */
-static void report_pending_steps(struct doctor *d, const char *container, json_t *steps)
+static void report_pending_steps(struct doctor *d, const char *container,
+				 const struct sandbox_state *state)
 {
 	bool has_error = false;
-	const json_t *error;
-	const char *step;
 
-	json_object_foreach(steps, step, error) {
-		if (json_string_length(error) == 0)
+	for (size_t i = 0; i < state->n_pending_steps; i++) {
+		const struct sandbox_pending_step *step = &state->pending_steps[i];
+
+		if (!*step->error)
 			continue;
-		doctor_report(d, CAUSE_DOCKER_STEP_FAILED, container, step,
-			      json_string_value(error));
+		doctor_report(d, CAUSE_DOCKER_STEP_FAILED, container, step->name, step->error);
 		has_error = true;
 	}
 	if (!has_error)
@@ -99,20 +99,19 @@ static void report_pending_steps(struct doctor *d, const char *container, json_t
 static void check_starts(struct doctor *d, struct engine_container_list **running,
 			 const json_t *reported_sandboxes)
 {
-	AUTO_JSON json_t *starts = docker_pending_list_starts(NULL);
-	const json_t *state;
-	size_t i;
+	AUTO(docker_pending_clear_starts)
+	struct pending_starts starts = docker_pending_list_starts();
 
-	json_array_foreach(starts, i, state) {
-		const char *id =
-			json_string_value(json_array_get(json_object_get(state, "endpoints"), 0));
-		const char *name =
-			id && !json_object_get(reported_sandboxes, json_text(state, "path"))
-				? find_running_container(d, running, id)
-				: NULL;
+	for (size_t i = 0; i < starts.count; i++) {
+		const struct sandbox_state *state = &starts.states[i];
+		const char *name;
 
+		if (state->endpoint_ids.count == 0 ||
+		    json_object_get(reported_sandboxes, state->netns_path))
+			continue;
+		name = find_running_container(d, running, state->endpoint_ids.items[0]);
 		if (name)
-			report_pending_steps(d, name, json_object_get(state, SANDBOX_PENDING));
+			report_pending_steps(d, name, state);
 	}
 }
 

@@ -7,13 +7,13 @@
 #include <sys/param.h>
 
 #include "host/attachments/result-cache.h"
-#include "host/attachments/sandbox-endpoints.h"
 #include "host/repair/docker-names.h"
 #include "host/repair/docker-pending.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/sandbox-state.h"
 
 void changed_containers_add(struct changed_containers *changed, const char *id)
 {
@@ -38,10 +38,9 @@ static json_t *load_owner(const struct host_conf *host_conf, const struct docker
 
 static bool has_pending_steps(const char *sandbox)
 {
-	AUTO_FREE char *file = sandbox_get_state_file(sandbox);
-	AUTO_JSON json_t *state = json_load_file(file, 0, NULL);
+	AUTO(sandbox_state_clear) struct sandbox_state state = sandbox_state_load(sandbox);
 
-	return json_object_size(json_object_get(state, SANDBOX_PENDING)) > 0;
+	return state.n_pending_steps > 0;
 }
 
 static enum changed_work get_endpoint_work(const struct docker_endpoint *record)

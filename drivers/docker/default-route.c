@@ -14,8 +14,6 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/ip-json.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/dockerd-store.h"
@@ -39,27 +37,27 @@
 /* ---- Docker's order of endpoints ------------------------------------------ */
 
 /* @described: may be NULL */
-static void set_gateway_priority(json_t *all, const char *endpoint_id,
+static void set_gateway_priority(struct sandbox *s, const char *endpoint_id,
 				 const struct engine_endpoint *described)
 {
 	if (described)
-		json_object_set_new(all, endpoint_id, json_integer(described->gateway_priority));
+		sandbox_state_set_priority(&s->state, endpoint_id, described->gateway_priority);
 }
 
-/* Add the priorities that @all lacks from dockerd's files, because `docker inspect` waits for the end of the start. */
-static void add_stored_priorities(const struct sandbox *s, json_t *all)
+/* Add the priorities that the state lacks from dockerd's files, because `docker inspect` waits for the end of the start. */
+static void add_stored_priorities(struct sandbox *s)
 {
 	AUTO(engine_container_freep) struct engine_container *container = NULL;
 
 	for (size_t i = 0; i < s->endpoints.count; i++) {
 		const struct docker_endpoint *endpoint = s->endpoints.items[i];
 
-		if (json_object_get(all, endpoint->id))
+		if (sandbox_state_find_priority(&s->state, endpoint->id))
 			continue;
 		if (!container)
 			container = dockerd_store_read_sandbox_container(s->netns_path);
 		set_gateway_priority(
-			all, endpoint->id,
+			s, endpoint->id,
 			engine_endpoint_find_by_network_id(container, endpoint->docker_network_id));
 	}
 }
@@ -67,31 +65,29 @@ static void add_stored_priorities(const struct sandbox *s, json_t *all)
 /* dockerd does not pass gw-priority to drivers, so it is kept in the state. */
 static void record_gateway_priorities(struct sandbox *s)
 {
-	json_t *all = json_object_get(s->state_file_json, "priorities");
-
-	if (!all)
-		json_object_set_new(s->state_file_json, "priorities", all = json_object());
 	/* Merged, not replaced: the response may predate an endpoint that is already known. */
 	engine_endpoint_foreach(s->container_inspect, endpoint)
-		set_gateway_priority(all, endpoint->id, endpoint);
+		set_gateway_priority(s, endpoint->id, endpoint);
 	if (s->endpoints.count > 1)
-		add_stored_priorities(s, all);
+		add_stored_priorities(s);
 }
 
-static json_int_t get_gateway_priority(const struct sandbox *s, const char *endpoint_id)
+static long long get_gateway_priority(const struct sandbox *s, const char *endpoint_id)
 {
-	return json_integer_value(
-		json_object_get(json_object_get(s->state_file_json, "priorities"), endpoint_id));
+	const struct sandbox_priority *priority =
+		sandbox_state_find_priority(&s->state, endpoint_id);
+
+	return priority ? priority->value : 0;
 }
 
 /*
  * Return: the endpoint's priority.  During `docker network connect` dockerd's files do not have it yet, and an open network
  * then ranks last, so that it does not take the default route from one with an allow-list.
  */
-static json_int_t rank_endpoint(const struct sandbox *s, const struct docker_endpoint *endpoint)
+static long long rank_endpoint(const struct sandbox *s, const struct docker_endpoint *endpoint)
 {
-	if (!json_object_get(json_object_get(s->state_file_json, "priorities"), endpoint->id) &&
-	    !endpoint->has_enforced_list && sandbox_has_enforced_list(s))
+	if (!sandbox_state_find_priority(&s->state, endpoint->id) && !endpoint->has_enforced_list &&
+	    sandbox_has_enforced_list(s))
 		return LLONG_MIN;
 
 	return get_gateway_priority(s, endpoint->id);
@@ -104,7 +100,7 @@ static json_int_t rank_endpoint(const struct sandbox *s, const struct docker_end
 static bool has_gateway_precedence(const struct sandbox *s, const struct docker_endpoint *a,
 				   const struct docker_endpoint *b)
 {
-	const json_int_t priority_a = rank_endpoint(s, a), priority_b = rank_endpoint(s, b);
+	const long long priority_a = rank_endpoint(s, a), priority_b = rank_endpoint(s, b);
 	const bool a_publishes = a->port_allocator != DOCKER_PORTS_NONE;
 	const bool b_publishes = b->port_allocator != DOCKER_PORTS_NONE;
 
@@ -122,8 +118,8 @@ static bool has_gateway_precedence(const struct sandbox *s, const struct docker_
 static bool precedes_foreign_network(const struct sandbox *s, const struct docker_endpoint *a,
 				     const struct sandbox_interface *b)
 {
-	const json_int_t priority_a = get_gateway_priority(s, a->id),
-			 priority_b = get_gateway_priority(s, b->endpoint_id);
+	const long long priority_a = get_gateway_priority(s, a->id),
+			priority_b = get_gateway_priority(s, b->endpoint_id);
 	const size_t n_gateways = (size_t)ip_is_set(&b->gateway[0]) + ip_is_set(&b->gateway[1]);
 
 	if (priority_a != priority_b)
@@ -254,8 +250,7 @@ int default_route_find_spare(struct sandbox *s, struct err *e)
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	/* read before the spare */
 	const bool has_route = has_docker_default_route(s->container_nl, AF_INET);
-	const json_t *saved_spare = json_object_get(s->state_file_json, "spare");
-	json_t *addresses;
+	struct sandbox_spare *spare = &s->state.spare;
 	bool has_ipv6 = false;
 	char text[IP_STRLEN];
 	struct link port = { 0 };
@@ -268,30 +263,27 @@ int default_route_find_spare(struct sandbox *s, struct err *e)
 	s->spare_ifindex = r;
 	s->spare_host_ifindex_if_up = (port.flags & IFF_UP) ? port.index : 0;
 	if (!s->spare_ifindex) {
-		if (json_object_get(saved_spare, "ports"))
-			json_object_set(s->state_file_json, "released",
-					json_object_get(saved_spare, "ports"));
-		json_object_del(s->state_file_json, "spare");
-		return has_route || json_object_get(s->state_file_json, "displaced") ||
-		       !sandbox_expects_spare(s);
+		if (spare->port_mappings) {
+			json_decref(s->state.released_port_mappings);
+			s->state.released_port_mappings = MOVE_PTR(spare->port_mappings);
+		}
+		sandbox_state_clear_spare(&s->state);
+		return has_route || default_route_has_displaced(s) || !sandbox_expects_spare(s);
 	}
-	json_object_del(s->state_file_json, "released");
-	if (json_integer_value(json_object_get(saved_spare, "index")) == s->spare_ifindex)
+	json_decref(MOVE_PTR(s->state.released_port_mappings));
+	if (spare->ifindex == s->spare_ifindex)
 		return 1;
 	r = addr_list_all(s->container_nl, s->spare_ifindex, &addrs, e);
 	if (r < 0)
 		return r;
-	addresses = json_array();
+	sandbox_state_clear_spare(&s->state);
+	spare->ifindex = s->spare_ifindex;
 	for (size_t i = 0; i < addrs.count; i++) {
 		if (addrs.list[i].scope != RT_SCOPE_UNIVERSE)
 			continue;
 		has_ipv6 |= addrs.list[i].net.addr.family == AF_INET6;
-		json_array_append_new(addresses,
-				      json_string(ip_str(&addrs.list[i].net.addr, text)));
+		strlist_add(&spare->addresses, ip_str(&addrs.list[i].net.addr, text));
 	}
-	json_object_set_new(s->state_file_json, "spare",
-			    json_pack("{s:i, s:o}", "index", s->spare_ifindex, "addresses",
-				      addresses));
 
 	return has_route && (!has_ipv6 || has_docker_default_route(s->container_nl, AF_INET6));
 }
@@ -335,12 +327,12 @@ static int remove_spare_default_routes(const struct sandbox *s, struct err *e)
 
 int default_route_disable_spare(struct sandbox *s, struct err *e)
 {
-	json_t *spare = json_object_get(s->state_file_json, "spare");
+	struct sandbox_spare *spare = &s->state.spare;
 	int r = 0;
 
 	if (s->spare_host_ifindex_if_up)
 		r = disable_gwbridge_port(s->spare_host_ifindex_if_up, e);
-	if (r < 0 || !spare || json_object_get(spare, "down"))
+	if (r < 0 || !spare->ifindex || spare->is_down)
 		return r;
 	link_put_alias(s->container_nl, s->spare_ifindex, DOCKER_SPARE_ALIAS);
 	/*
@@ -356,7 +348,7 @@ int default_route_disable_spare(struct sandbox *s, struct err *e)
 	link_put_flags(s->container_nl, s->spare_ifindex, 0, IFF_UP);
 	r = nl_commit(s->container_nl, e);
 	if (r == 0)
-		json_object_set_new(spare, "down", json_true());
+		spare->is_down = true;
 
 	return r;
 }
@@ -433,14 +425,12 @@ bool default_route_restore_spare(const struct sandbox *s)
  */
 void default_route_delete_last_spare(const struct sandbox *s)
 {
-	AUTO_JSON json_t *state = json_load_file(s->state_file, 0, NULL);
-	const json_t *spare = json_object_get(state, "spare");
 	AUTO(link_list_clear) struct link_list links = { 0 };
 	AUTO(nl_closep) struct nl *container_nl = NULL, *host_nl = NULL;
 	AUTO_FD int netns = -1;
 	struct link port;
 
-	if (spare && !sandbox_is_running(s->netns_path))
+	if (s->state.spare.ifindex && !sandbox_is_running(s->netns_path))
 		netns = netns_open(s->netns_path, NULL);
 	if (netns < 0 || netns_nl_open(netns, NETLINK_ROUTE, &container_nl, NULL) < 0 ||
 	    link_list_all(container_nl, &links, NULL) < 0 ||
@@ -459,11 +449,6 @@ void default_route_delete_last_spare(const struct sandbox *s)
 
 /* ---- default routes ------------------------------------------------------- */
 
-static const char *get_route_key(uint8_t family)
-{
-	return family == AF_INET ? "route4" : "route6";
-}
-
 /*
  * A network with a gateway has made dockerd remove the spare.  The default route that heddle has set
  * stays with @first, unless Docker's own bridge would lose it to that network.
@@ -473,7 +458,7 @@ static bool keeps_default_route(const struct sandbox *s, const struct docker_end
 {
 	AUTO(route_list_clear) struct route_list routes = { 0 };
 
-	if (!json_object_get(s->state_file_json, get_route_key(family)) ||
+	if (!s->state.default_route[family == AF_INET6].endpoint_id ||
 	    route_list_all(s->container_nl, 0, &routes, NULL) < 0 ||
 	    routes_via_docker_bridge(s, &routes))
 		return false;
@@ -542,28 +527,30 @@ static void displace_foreign_route(struct sandbox *s, uint8_t family)
 		if (other->endpoint || !other->is_directly_on_lan || !ip_is_set(&route.gw))
 			continue;
 		route_put_del(s->container_nl, &route);
-		if (nl_commit(s->container_nl, NULL) < 0)
-			continue;
-		if (!json_object_get(s->state_file_json, "displaced"))
-			json_object_set_new(s->state_file_json, "displaced", json_object());
-		ip_json_set(json_object_get(s->state_file_json, "displaced"), get_route_key(family),
-			    &route.gw);
+		if (nl_commit(s->container_nl, NULL) == 0)
+			s->state.displaced_gateway[family == AF_INET6] = route.gw;
 	}
 }
 
 static void restore_displaced_route(struct sandbox *s, uint8_t family)
 {
-	json_t *displaced = json_object_get(s->state_file_json, "displaced");
-	struct route route = { .dst.addr.family = family, .scope = -1, .fails_if_exists = true };
+	struct ip_addr *gateway = &s->state.displaced_gateway[family == AF_INET6];
+	const struct route route = {
+		.dst.addr.family = family, .gw = *gateway, .scope = -1, .fails_if_exists = true
+	};
 
-	if (ip_parse(json_text(displaced, get_route_key(family)), &route.gw) < 0)
+	if (!ip_is_set(gateway))
 		return;
 	route_put_add(s->container_nl, &route);
 	(void)nl_commit(s->container_nl,
 			NULL); /* its network may have left, or another one taken over */
-	json_object_del(displaced, get_route_key(family));
-	if (json_object_size(displaced) == 0)
-		json_object_del(s->state_file_json, "displaced");
+	*gateway = (struct ip_addr){ 0 };
+}
+
+bool default_route_has_displaced(const struct sandbox *s)
+{
+	return ip_is_set(&s->state.displaced_gateway[0]) ||
+	       ip_is_set(&s->state.displaced_gateway[1]);
 }
 
 void default_route_restore_displaced(struct sandbox *s)
@@ -612,13 +599,11 @@ static int solicit_gateway(void *gateway, struct err *)
 static int reconcile_default_route(struct sandbox *s, enum sandbox_stage stage, uint8_t family,
 				   struct err *e)
 {
-	const char *key = get_route_key(family);
-	const json_t *saved_route = json_object_get(s->state_file_json, key);
+	struct sandbox_route *saved = &s->state.default_route[family == AF_INET6];
 	const struct docker_endpoint *endpoint = choose_default_gateway(s, family);
 	struct route route = { .dst.addr.family = family,
 			       .priority = family == AF_INET ? METRIC4 : METRIC6,
 			       .scope = -1 };
-	char text[IP_STRLEN];
 	int r;
 
 	if (endpoint && endpoint->port_allocator != DOCKER_PORTS_NONE)
@@ -629,15 +614,17 @@ static int reconcile_default_route(struct sandbox *s, enum sandbox_stage stage, 
 	else if (stage != SANDBOX_RESTORED)
 		displace_foreign_route(s, family);
 	/* dockerd has set an interim gateway's route, which stays until another one replaces it. */
-	if (strcmp(json_text(saved_route, "endpoint"), endpoint ? endpoint->id : "") == 0 ||
-	    (!saved_route && endpoint && sandbox_has_interim_gateway(endpoint)))
+	if (strcmp(saved->endpoint_id ?: "", endpoint ? endpoint->id : "") == 0 ||
+	    (!saved->endpoint_id && endpoint && sandbox_has_interim_gateway(endpoint)))
 		return 0;
-	if (ip_parse(json_text(saved_route, "gateway"), &route.gw) == 0) {
+	if (ip_is_set(&saved->gateway)) {
+		route.gw = saved->gateway;
 		route_put_del(s->container_nl, &route);
 		(void)nl_commit(s->container_nl,
 				NULL); /* it may have vanished with its interface */
 	}
-	json_object_del(s->state_file_json, key);
+	free(saved->endpoint_id);
+	*saved = (struct sandbox_route){ 0 };
 	if (!endpoint)
 		return 0;
 	route.gw = docker_endpoint_find_gateway(endpoint, family);
@@ -645,9 +632,8 @@ static int reconcile_default_route(struct sandbox *s, enum sandbox_stage stage, 
 		(void)netns_run_inside(s->netns, solicit_gateway, &route.gw, NULL);
 	r = route_ensure(s->container_nl, &route, e);
 	if (r == 0)
-		json_object_set_new(s->state_file_json, key,
-				    json_pack("{s:s, s:s}", "endpoint", endpoint->id, "gateway",
-					      ip_str(&route.gw, text)));
+		*saved = (struct sandbox_route){ .endpoint_id = xstrdup(endpoint->id),
+						 .gateway = route.gw };
 
 	return r;
 }

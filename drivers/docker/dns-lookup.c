@@ -23,6 +23,7 @@
 #include "lib/base/file.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/docker/sandbox-state.h"
 #include "lib/names/responder.h"
 #include "lib/names/dns-policy.h"
 #include "lib/names/dns-wire.h"
@@ -47,7 +48,8 @@ struct cached_file {
 struct lookup {
 	const char *zone_dir;
 	int host_socket; /* any socket of the host's namespace, for SIOCGIFINDEX */
-	struct cached_file sandbox_state, network_order;
+	struct cached_file state_file, network_order;
+	struct sandbox_state state; /* parsed from @state_file */
 	struct dns_zone *zones;
 	int *zone_fds; /* of @zones, kept open so that a replacement gets another inode number */
 	size_t n_zones;
@@ -75,7 +77,7 @@ struct lookup *dns_lookup_create(const char *state_file)
 	struct lookup *l = xcalloc(1, sizeof(*l));
 	int pair[2];
 
-	l->sandbox_state = (struct cached_file){ .path = xstrdup(state_file), .fd = -1 };
+	l->state_file = (struct cached_file){ .path = xstrdup(state_file), .fd = -1 };
 	l->network_order =
 		(struct cached_file){ .path = xasprintf("%s" NETWORK_ORDER_SUFFIX, state_file),
 				      .fd = -1 };
@@ -168,39 +170,42 @@ static const json_t *reload_cached_file(struct cached_file *f)
 	return f->doc;
 }
 
-/* Load the container's networks.  Return: its addresses by network, owned by the caller. */
-static json_t *reload_dns_zones(struct lookup *l)
+/* Load the container's state and the zones of its networks, where they have changed. */
+static void reload_dns_zones(struct lookup *l)
 {
-	json_t *wanted, *address;
-	const char *name;
-
 	if (l->are_zones_checked)
-		return json_incref(json_object_get(l->sandbox_state.doc, "names"));
+		return;
 	l->are_zones_checked = true;
-	wanted = json_object_get(reload_cached_file(&l->sandbox_state), "names");
-	for (size_t i = l->n_zones; i-- > 0;)
-		if (!json_object_get(wanted, l->zones[i].name) || !is_dns_zone_current(l, i))
-			unload_dns_zone(l, i);
-	json_object_foreach(wanted, name, address)
-		load_dns_zone(l, name);
+	if (reload_cached_file(&l->state_file) != l->state.source) {
+		sandbox_state_clear(&l->state);
+		l->state = sandbox_state_from_json(l->state_file.doc);
+	}
+	for (size_t i = l->n_zones; i-- > 0;) {
+		const struct sandbox_network *network =
+			sandbox_state_find_network(&l->state, l->zones[i].name);
 
-	return json_incref(wanted);
+		if (!network || !network->has_dns || !is_dns_zone_current(l, i))
+			unload_dns_zone(l, i);
+	}
+	for (size_t i = 0; i < l->state.n_networks; i++)
+		if (l->state.networks[i].has_dns)
+			load_dns_zone(l, l->state.networks[i].name);
 }
 
 /* Return: whether @client was set to the container's attachment to @net. */
 static bool find_client_attachment(struct lookup *l, const struct dns_zone *net,
-				   const json_t *address, struct dns_client *client)
+				   struct dns_client *client)
 {
+	const struct sandbox_network *network = sandbox_state_find_network(&l->state, net->name);
 	const struct zone_entry *entry;
-	struct ip_net ip;
 	size_t cursor = 0;
 
-	if (!json_is_string(address) || ip_net_parse(json_string_value(address), &ip) < 0)
+	if (!network || !ip_is_set(&network->address.addr))
 		return false;
-	while ((entry = zone_find_entry(net, NAMES_IP, &ip.addr, &cursor)))
+	while ((entry = zone_find_entry(net, NAMES_IP, &network->address.addr, &cursor)))
 		if (strcmp(entry->query_arrival_ifname, "-") != 0 &&
 		    is_attachment_alive(entry, l)) {
-			client->ip = ip.addr;
+			client->ip = network->address.addr;
 			client->query_ifname = entry->query_arrival_ifname;
 			return true;
 		}
@@ -271,7 +276,7 @@ static bool is_on_dockers_own_network(const char *name)
  */
 static bool wait_for_network_order(struct lookup *l, const char *name, struct ranked_zone *zones)
 {
-	const int64_t deadline = l->sandbox_state.loaded_at_ms + ORDER_WAIT_MS;
+	const int64_t deadline = l->state_file.loaded_at_ms + ORDER_WAIT_MS;
 
 	if (clock_ms() >= deadline || (l->n_zones == 1 && !is_on_dockers_own_network(name)))
 		return false;
@@ -400,8 +405,7 @@ static bool is_stored_name(const struct lookup *l, const char *name)
 
 static struct docker_dns_view get_policy_view(const struct lookup *l)
 {
-	return (struct docker_dns_view){ l->sandbox_state.doc, l->network_order.doc, l->zones,
-					 l->n_zones };
+	return (struct docker_dns_view){ &l->state, l->network_order.doc, l->zones, l->n_zones };
 }
 
 /* Whether to ask Docker's resolver for @name while dockerd starts: only that knows the order of the networks then. */
@@ -475,7 +479,6 @@ struct request {
 	size_t len;
 	struct dns_query query;
 	bool by_tcp;
-	const json_t *addresses; /* the container's, by network */
 	uint8_t *response;
 	size_t *response_len;
 	bool *name_exists; /* see struct lookup_verdict */
@@ -506,7 +509,7 @@ static enum dns_action respond_from_zone(struct lookup *l, const struct dns_zone
 	struct dns_route route;
 	enum dns_action kind;
 
-	if (!find_client_attachment(l, net, json_object_get(rq->addresses, net->name), &client))
+	if (!find_client_attachment(l, net, &client))
 		return DNS_DROP;
 	if (is_address_query(&rq->query)) {
 		view.zones = net;
@@ -601,14 +604,14 @@ static bool is_query_for_docker(const struct lookup *l, const struct dns_query *
 }
 
 /* The container has a route to heddle-names in IPv6 only on a network without IPv4. */
-static struct ip_addr choose_names_server(json_t *addresses)
+static struct ip_addr choose_names_server(const struct sandbox_state *state)
 {
-	const char *server = NAMES_ADDRESS6, *network;
-	const json_t *address;
+	const char *server = NAMES_ADDRESS6;
 	struct ip_addr ip;
 
-	json_object_foreach(addresses, network, address)
-		if (!strchr(json_string_value(address) ?: ":", ':'))
+	for (size_t i = 0; i < state->n_networks; i++)
+		if (state->networks[i].has_dns &&
+		    state->networks[i].address.addr.family != AF_INET6)
 			server = NAMES_ADDRESS;
 	(void)ip_parse(server, &ip);
 
@@ -623,7 +626,7 @@ static bool is_container_closed(struct lookup *l)
 	if (!docker_dns_is_closed(&view))
 		return false;
 	while (!reload_cached_file(&l->network_order) &&
-	       clock_ms() < l->sandbox_state.loaded_at_ms + ORDER_WAIT_MS)
+	       clock_ms() < l->state_file.loaded_at_ms + ORDER_WAIT_MS)
 		wait_for_changes(l);
 	view = get_policy_view(l);
 
@@ -648,8 +651,7 @@ static void apply_forward_policy(struct lookup *l, const struct request *rq,
 	if (v->result != LOOKUP_UNKNOWN && is_closed) {
 		v->result = LOOKUP_FOUND;
 	} else if (upstream == DOCKER_DNS_HEDDLE_NAMES) {
-		v->heddle_names_ip =
-			choose_names_server(json_object_get(l->sandbox_state.doc, "names"));
+		v->heddle_names_ip = choose_names_server(&l->state);
 	} else {
 		dns_response_begin(&resp, rq->response, DNS_UDP_SIZE, rq->packet, &rq->query,
 				   *rq->name_exists ? DNS_OK : DNS_NXDOMAIN);
@@ -687,7 +689,7 @@ static bool has_new_neighbour(const struct lookup *l)
 
 static bool has_just_joined(const struct lookup *l)
 {
-	return clock_ms() < l->sandbox_state.loaded_at_ms + ALIAS_WAIT_MS;
+	return clock_ms() < l->state_file.loaded_at_ms + ALIAS_WAIT_MS;
 }
 
 /* Whether the client has just joined a network, and its own names there are unread. */
@@ -804,7 +806,7 @@ static bool respond_from_wildcard(struct lookup *l, const struct request *rq)
 	for (size_t i = 0; i < l->n_zones; i++) {
 		nets[i] = *ranked[i].zone;
 		is_attached |= find_client_attachment(l, &nets[i],
-						      json_object_get(rq->addresses, nets[i].name),
+
 						      &client);
 	}
 	view.zones = nets;
@@ -819,7 +821,7 @@ static bool respond_from_wildcard(struct lookup *l, const struct request *rq)
 /* Whether `docker inspect` is about to reveal the networks of a new client, whose names override a wildcard. */
 static bool is_order_pending(const struct lookup *l)
 {
-	return !l->network_order.doc && clock_ms() < l->sandbox_state.loaded_at_ms + ORDER_WAIT_MS;
+	return !l->network_order.doc && clock_ms() < l->state_file.loaded_at_ms + ORDER_WAIT_MS;
 }
 
 /* ---- the host's servers under an egress list ------------------------------- */
@@ -884,7 +886,7 @@ static void redirect_refused_query(const struct lookup *l, const struct request 
 
 	if (!inherited_dns_is_redirected(&view) || may_be_dockers_name(l, &rq->query))
 		return;
-	v->heddle_names_ip = choose_names_server(json_object_get(l->sandbox_state.doc, "names"));
+	v->heddle_names_ip = choose_names_server(&l->state);
 	/* The name may turn out to be a new neighbour's alias. */
 	v->should_retry |= has_new_neighbour(l) || is_order_pending(l);
 }
@@ -894,13 +896,11 @@ static void redirect_refused_query(const struct lookup *l, const struct request 
 struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *query, size_t len,
 					      bool by_tcp, uint8_t *ret, size_t *ret_len)
 {
-	AUTO_JSON json_t *addresses = reload_dns_zones(l);
-	struct request rq = {
-		.packet = query, .len = len, .by_tcp = by_tcp, .addresses = addresses
-	};
+	struct request rq = { .packet = query, .len = len, .by_tcp = by_tcp };
 	struct lookup_verdict v = { .result = LOOKUP_UNKNOWN };
 	bool name_exists = false;
 
+	reload_dns_zones(l);
 	rq.name_exists = &name_exists;
 	rq.response = ret;
 	rq.response_len = ret_len;
@@ -909,7 +909,7 @@ struct lookup_verdict dns_lookup_answer_query(struct lookup *l, const uint8_t *q
 
 		/* Docker's resolver forwards some queries that heddle cannot parse. */
 		if (docker_dns_choose_upstream(&view, "") != DOCKER_DNS_DOCKER)
-			v.heddle_names_ip = choose_names_server(addresses);
+			v.heddle_names_ip = choose_names_server(&l->state);
 		return v;
 	}
 	v = look_up_name(l, &rq);

@@ -84,18 +84,6 @@ static bool parse_binding(const char *proto, const char *host_ip, const char *ho
 	       ip_parse(host_ip, &ret->host_ip) == 0;
 }
 
-static bool json_array_has_string(const json_t *list, const char *text)
-{
-	const json_t *item;
-	size_t i;
-
-	json_array_foreach(list, i, item)
-		if (strcmp(json_string_value(item), text) == 0)
-			return true;
-
-	return false;
-}
-
 int docker_proxy_get_last_pid(void)
 {
 	char text[16];
@@ -103,7 +91,8 @@ int docker_proxy_get_last_pid(void)
 	return sysctl_get(text, sizeof(text), "kernel/ns_last_pid") == 0 ? atoi(text) : 0;
 }
 
-size_t docker_proxy_find_ports(const json_t *addresses, int after_pid, struct port_mapping **ret)
+size_t docker_proxy_find_ports(const struct strlist *addresses, int after_pid,
+			       struct port_mapping **ret)
 {
 	const int last_pid = after_pid ? docker_proxy_get_last_pid() : 0;
 	const bool has_wrapped = last_pid < after_pid;
@@ -129,8 +118,7 @@ size_t docker_proxy_find_ports(const json_t *addresses, int after_pid, struct po
 			continue;
 		dockerd = parent;
 		len = file_read_proc(pid, "cmdline", args, sizeof(args));
-		if (!json_array_has_string(addresses,
-					   find_cmdline_option(args, len, "-container-ip")))
+		if (!strlist_has(addresses, find_cmdline_option(args, len, "-container-ip")))
 			continue;
 		*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
 		n += parse_binding(find_cmdline_option(args, len, "-proto"),

@@ -25,6 +25,8 @@
 #include "lib/docker/driver-kind.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/docker/engine-container.h"
+#include "lib/docker/sandbox-state.h"
+#include "lib/names/docker-dns.h"
 #include "drivers/docker/driver.h"
 #include "drivers/docker/sandbox.h"
 
@@ -211,7 +213,7 @@ int network_order_save(const struct driver *d, const struct engine_container *co
 		       struct err *e)
 {
 	const char *sandbox = container ? container->sandbox_key : "";
-	AUTO_FREE char *state_file = sandbox_get_state_file(sandbox);
+	AUTO_FREE char *state_file = sandbox_state_get_file(sandbox);
 	AUTO_FREE char *file = xasprintf("%s" NETWORK_ORDER_SUFFIX, state_file);
 	AUTO_FREE char *next = xasprintf("%s.%d", file, getpid());
 	const struct file_new new = { .name = file, .temp_name = next, .mode = 0644 };

@@ -87,14 +87,10 @@ static json_t *make_port_mappings(struct port_mapping *ports, size_t n)
 static size_t read_proxied_ports(const struct sandbox *s, enum sandbox_stage stage,
 				 struct port_mapping **ret)
 {
-	const json_t *addresses =
-		json_object_get(json_object_get(s->state_file_json, "spare"), "addresses");
+	const struct strlist *addresses = &s->state.spare.addresses;
 	const bool has_other_networks = s->container_inspect &&
 					s->container_inspect->n_endpoints > s->endpoints.count;
-	const int after_pid =
-		stage == SANDBOX_RESTORED
-			? 0
-			: (int)json_integer_value(json_object_get(s->state_file_json, "pid"));
+	const int after_pid = stage == SANDBOX_RESTORED ? 0 : s->state.last_pid_at_join;
 	AUTO_FREE struct port_mapping *inspected = NULL;
 	const size_t n = docker_proxy_find_ports(addresses, after_pid, ret);
 
@@ -121,14 +117,14 @@ static bool has_foreign_lan(const struct sandbox *s)
  */
 static const json_t *find_reserved_ports(struct sandbox *s, enum sandbox_stage stage)
 {
-	json_t *spare = json_object_get(s->state_file_json, "spare");
+	struct sandbox_spare *spare = &s->state.spare;
 	AUTO_FREE struct port_mapping *ports = NULL;
 	size_t n;
 
 	if (has_foreign_lan(s))
-		json_object_del(spare, "final");
-	if (json_object_get(spare, "final") && stage != SANDBOX_RESTORED)
-		return json_object_get(spare, "ports");
+		spare->are_ports_final = false;
+	if (spare->are_ports_final && stage != SANDBOX_RESTORED)
+		return spare->port_mappings;
 	/*
 	 * `docker inspect` is only the fallback: its ports are outdated after `docker network
 	 * disconnect`.
@@ -136,12 +132,14 @@ static const json_t *find_reserved_ports(struct sandbox *s, enum sandbox_stage s
 	n = read_proxied_ports(s, stage, &ports);
 	if (n == 0)
 		n = read_inspected_ports(s->container_inspect, &ports);
-	if (n > 0)
-		json_object_set_new(spare, "ports", make_port_mappings(ports, n));
+	if (n > 0) {
+		json_decref(spare->port_mappings);
+		spare->port_mappings = make_port_mappings(ports, n);
+	}
 	if (n > 0 && s->container_inspect && !has_foreign_lan(s))
-		json_object_set_new(spare, "final", json_true());
+		spare->are_ports_final = true;
 
-	return json_object_get(spare, "ports");
+	return spare->port_mappings;
 }
 
 static bool gets_default_host_ip(const struct docker_endpoint *endpoint, uint16_t container_port)
@@ -337,7 +335,7 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool 
 		ports = holder->port_mappings;
 	} else if (!holder && default_route_has_lost_spare_to_lan(s)) {
 		holder = default_route_choose_port_endpoint(s, DOCKER_PORTS_BY_DOCKERD);
-		ports = json_object_get(s->state_file_json, "released");
+		ports = s->state.released_port_mappings;
 	}
 	for (size_t i = 0; i < s->endpoints.count; i++) {
 		const struct docker_endpoint *endpoint = s->endpoints.items[i];

@@ -10,42 +10,14 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/dns-servers.h"
 #include "lib/base/dockerd-process.h"
+#include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/result.h"
 #include "lib/docker/dockerd-store.h"
 #include "lib/docker/engine-container.h"
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/kernel/nl.h"
-#include "lib/names/inherited-dns.h"
 #include "drivers/docker/sandbox.h"
-
-#define SERVERS_ARE_FINAL "inheritedDNSIsFinal" /* a key of the state */
-
-static json_t *map_gateways(const struct sandbox *s)
-{
-	static const uint8_t families[] = { AF_INET, AF_INET6 };
-	json_t *networks = json_object();
-	char text[IP_STRLEN];
-
-	for (size_t i = 0; i < s->endpoints.count; i++) {
-		const struct docker_endpoint *endpoint = s->endpoints.items[i];
-		json_t *gateways;
-
-		if (!sandbox_endpoint_is_external(endpoint))
-			continue;
-		gateways = json_array();
-		for (size_t k = 0; k < ARRAY_SIZE(families); k++) {
-			const struct ip_addr ip =
-				docker_endpoint_find_gateway(endpoint, families[k]);
-
-			if (ip_is_set(&ip))
-				json_array_append_new(gateways, json_string(ip_str(&ip, text)));
-		}
-		json_object_set_new(networks, endpoint->network, gateways);
-	}
-
-	return networks;
-}
 
 /* Return: the host's IPv4 servers before the first at a loopback address, which Docker queries from the host. */
 static struct dns_servers read_host_servers(void)
@@ -77,22 +49,24 @@ static bool has_servers_of_host(const char *id)
 	       !json_is_string(of_daemon) && json_array_size(of_daemon) == 0;
 }
 
-/* Return: the value of SANDBOX_INHERITED_DNS, owned by the caller. */
-static json_t *describe_servers(const struct dns_servers *servers)
+/* Replace the state's servers, and note where each one is from the host's point of view. */
+static void set_located_servers(struct sandbox_state *state, const struct dns_servers *servers)
 {
 	AUTO(nl_closep) struct nl *nl = NULL;
-	json_t *list = json_array();
 
+	free(MOVE_PTR(state->dns_servers));
+	state->n_dns_servers = 0;
 	if (servers->count == 0 || nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
-		return list;
+		return;
+	state->dns_servers = xcalloc(servers->count, sizeof(*state->dns_servers));
+	state->n_dns_servers = servers->count;
 	for (size_t i = 0; i < servers->count; i++) {
 		struct allow_flow query = { .peer = servers->list[i] };
 
 		allow_flow_locate(nl, &query, false);
-		json_array_append_new(list, inherited_dns_describe_server(&query));
+		state->dns_servers[i].address = query.peer;
+		state->dns_servers[i].place = query.peer_location;
 	}
-
-	return list;
 }
 
 static void record_servers(struct sandbox *s)
@@ -101,17 +75,17 @@ static void record_servers(struct sandbox *s)
 	struct dns_servers servers = stored.container_side_servers;
 
 	if (stored.has_dns_servers)
-		json_object_set_new(s->state_file_json, SERVERS_ARE_FINAL, json_true());
+		s->state.are_dns_servers_final = true;
 	else
 		servers = read_host_servers();
 	if (servers.count > 0 && !has_servers_of_host(stored.container_id))
 		servers.count = 0;
-	json_object_set_new(s->state_file_json, SANDBOX_INHERITED_DNS, describe_servers(&servers));
+	set_located_servers(&s->state, &servers);
 }
 
 void sandbox_record_dns_servers(struct sandbox *s)
 {
-	if (!json_object_get(s->state_file_json, SERVERS_ARE_FINAL))
+	if (!s->state.are_dns_servers_final)
 		record_servers(s);
-	json_object_set_new(s->state_file_json, SANDBOX_GATEWAYS, map_gateways(s));
+	s->state.are_dns_servers_recorded = true;
 }

@@ -15,7 +15,6 @@
 #include <linux/rtnetlink.h>
 
 #include "lib/base/cleanup.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/ports/reply-mark.h"
 #include "lib/firewall/ports/udp-reply-source.h"
@@ -160,11 +159,11 @@ static int add_reply_tables(const struct sandbox *s, const struct sandbox_interf
 
 void reply_routes_remove(struct sandbox *s)
 {
-	if (!json_object_get(s->state_file_json, "replies"))
+	if (!s->state.has_reply_routes)
 		return;
 	(void)sync_reply_rules(s->container_nl, &(struct rule_list){ 0 }, NULL);
 	reply_mark_remove(s->netns);
-	json_object_del(s->state_file_json, "replies");
+	s->state.has_reply_routes = false;
 }
 
 int reply_routes_reconcile(struct sandbox *s, struct err *e)
@@ -177,7 +176,7 @@ int reply_routes_reconcile(struct sandbox *s, struct err *e)
 		reply_routes_remove(s);
 		return 0;
 	}
-	json_object_set_new(s->state_file_json, "replies", json_true());
+	s->state.has_reply_routes = true;
 	r = route_list_all(s->container_nl, 0, &routes, e);
 	for (size_t i = 0; r == 0 && i < s->n_interfaces; i++)
 		r = add_reply_tables(s, &s->interfaces[i], &routes, &wanted, e);

@@ -33,10 +33,12 @@
 #include "lib/base/file-broker.h"
 #include "lib/base/memory.h"
 #include "lib/base/open-file-limit.h"
+#include "lib/docker/sandbox-state.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/proc-walk.h"
 #include "lib/names/dns-wire.h"
+#include "lib/names/docker-dns.h"
 #include "lib/names/zone-file.h"
 #include "drivers/docker/sandbox.h"
 
@@ -599,7 +601,7 @@ static int set_up_resolver(struct resolver *resolver, const char *sandbox, const
 int resolver_main(const char *sandbox)
 {
 	static struct resolver resolver;
-	AUTO_FREE char *state_file = sandbox_get_state_file(sandbox);
+	AUTO_FREE char *state_file = sandbox_state_get_file(sandbox);
 	struct err e = { 0 };
 	int table_has_owner_flag;
 

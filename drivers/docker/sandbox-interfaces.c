@@ -3,12 +3,11 @@
  * sandbox-interfaces - a container's interface on each of its networks, of any driver; see sandbox.h
  *
  * dockerd tells a driver nothing about other drivers' networks.  They are taken from `docker inspect`,
- * and kept in the state's "foreign", by endpoint ID, for the calls during which that would block.
+ * and kept in the state for the calls during which that would block.
  */
 #include <string.h>
 
 #include "lib/base/cleanup.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/engine-container.h"
 #include "lib/interface/lan-reply-routing.h"
@@ -29,19 +28,16 @@ static bool is_own_endpoint(const struct sandbox *s, const char *id)
 void sandbox_record_foreign_networks(struct sandbox *s)
 {
 	engine_endpoint_foreach(s->container_inspect, endpoint) {
-		const struct engine_address *ipv4 = &endpoint->addresses[ENGINE_IPV4];
-		const struct engine_address *ipv6 = &endpoint->addresses[ENGINE_IPV6];
-		const char *id = endpoint->id;
+		struct sandbox_foreign_endpoint *saved;
 
-		if (!*id || is_own_endpoint(s, id))
+		if (!*endpoint->id || is_own_endpoint(s, endpoint->id))
 			continue;
-		if (!json_object_get(s->state_file_json, "foreign"))
-			json_object_set_new(s->state_file_json, "foreign", json_object());
-		json_object_set_new(json_object_get(s->state_file_json, "foreign"), id,
-				    json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "network",
-					      endpoint->network_name, "mac", endpoint->mac, "ipv4",
-					      ipv4->ip, "ipv6", ipv6->ip, "gateway4", ipv4->gateway,
-					      "gateway6", ipv6->gateway));
+		saved = sandbox_state_set_foreign_endpoint(&s->state, endpoint->id,
+							   endpoint->network_name, endpoint->mac);
+		for (size_t i = 0; i < ENGINE_N_FAMILIES; i++) {
+			(void)ip_parse(endpoint->addresses[i].ip, &saved->address[i]);
+			(void)ip_parse(endpoint->addresses[i].gateway, &saved->gateway[i]);
+		}
 	}
 }
 
@@ -61,18 +57,13 @@ static struct sandbox_interface describe_own_endpoint(const struct docker_endpoi
 	return iface;
 }
 
-/* dockerd lists no gateway for an internal network. */
-static struct sandbox_interface describe_foreign_endpoint(const char *id, const json_t *saved)
+static struct sandbox_interface
+describe_foreign_endpoint(const struct sandbox_foreign_endpoint *saved)
 {
-	struct sandbox_interface iface = { .endpoint_id = id,
-					   .network = json_text(saved, "network") };
-
-	(void)ip_parse(json_text(saved, "ipv4"), &iface.address[0]);
-	(void)ip_parse(json_text(saved, "ipv6"), &iface.address[1]);
-	(void)ip_parse(json_text(saved, "gateway4"), &iface.gateway[0]);
-	(void)ip_parse(json_text(saved, "gateway6"), &iface.gateway[1]);
-
-	return iface;
+	return (struct sandbox_interface){ .endpoint_id = saved->id,
+					   .network = saved->network,
+					   .address = { saved->address[0], saved->address[1] },
+					   .gateway = { saved->gateway[0], saved->gateway[1] } };
 }
 
 /* Append @iface, if a link has one of its addresses and @mac, which is "" for an ipvlan. */
@@ -100,11 +91,8 @@ static bool add_interface(struct sandbox *s, const struct addr_list *addrs,
 int sandbox_load_interfaces(struct sandbox *s, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
-	json_t *foreign = json_object_get(s->state_file_json, "foreign"), *saved;
-	const size_t n = s->endpoints.count + json_object_size(foreign);
+	const size_t n = s->endpoints.count + s->state.n_foreign_endpoints;
 	int r = 0;
-	const char *id;
-	void *next;
 
 	if (n <= 1)
 		return 0;
@@ -114,11 +102,15 @@ int sandbox_load_interfaces(struct sandbox *s, struct err *e)
 	s->interfaces = xcalloc(n, sizeof(*s->interfaces));
 	for (size_t i = 0; i < s->endpoints.count; i++)
 		(void)add_interface(s, &addrs, describe_own_endpoint(s->endpoints.items[i]), "");
-	json_object_foreach_safe(foreign, next, id, saved)
-		if (is_own_endpoint(s, id) ||
-		    !add_interface(s, &addrs, describe_foreign_endpoint(id, saved),
-				   json_text(saved, "mac")))
-			json_object_del(foreign, id);
+	for (size_t i = 0; i < s->state.n_foreign_endpoints;) {
+		const struct sandbox_foreign_endpoint *saved = &s->state.foreign_endpoints[i];
+
+		if (!is_own_endpoint(s, saved->id) &&
+		    add_interface(s, &addrs, describe_foreign_endpoint(saved), saved->mac))
+			i++;
+		else
+			sandbox_state_remove_foreign_endpoint(&s->state, i);
+	}
 
 	return 0;
 }

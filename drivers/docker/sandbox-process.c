@@ -17,37 +17,30 @@
 void sandbox_record_init_process(struct sandbox *s)
 {
 	if (s->container_inspect && s->container_inspect->pid > 0)
-		json_object_set_new(s->state_file_json, "init",
-				    json_integer(s->container_inspect->pid));
+		s->state.init_pid = s->container_inspect->pid;
 }
 
 int sandbox_open_netns_of_init(const char *path)
 {
-	AUTO_FREE char *file = sandbox_get_state_file(path);
-	AUTO_JSON json_t *state = json_load_file(file, 0, NULL);
-	AUTO_FREE char *netns = xasprintf("/proc/%" JSON_INTEGER_FORMAT "/ns/net",
-					  json_integer_value(json_object_get(state, "init")));
+	AUTO(sandbox_state_clear) struct sandbox_state state = sandbox_state_load(path);
+	AUTO_FREE char *netns = xasprintf("/proc/%d/ns/net", state.init_pid);
 
 	return netns_open(netns, NULL);
 }
 
 bool sandbox_is_running(const char *path)
 {
-	AUTO_FREE char *file = sandbox_get_state_file(path);
-	AUTO_JSON json_t *state = NULL;
+	AUTO(sandbox_state_clear) struct sandbox_state state = sandbox_state_load(path);
 	AUTO_FREE char *init_netns_path = NULL;
 	AUTO_FD int init_netns = -1;
 	AUTO_FD int sandbox_netns = -1;
 	AUTO_FREE pid_t *all = NULL;
-	json_int_t pid;
+	const pid_t pid = state.init_pid;
 
-	if (*path)
-		state = json_load_file(file, 0, NULL);
-	if (!state)
+	if (!state.source)
 		return false;
-	pid = json_integer_value(json_object_get(state, "init"));
 	if (pid > 0) {
-		init_netns_path = xasprintf("/proc/%" JSON_INTEGER_FORMAT "/ns/net", pid);
+		init_netns_path = xasprintf("/proc/%d/ns/net", pid);
 		init_netns = netns_open(init_netns_path, NULL);
 		if (init_netns < 0)
 			return false;

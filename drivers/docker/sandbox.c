@@ -11,23 +11,21 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "host/repair/docker-pending.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
 #include "lib/base/file.h"
-#include "lib/base/ip-json.h"
 #include "lib/base/json-file.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
+#include "lib/names/docker-dns.h"
 #include "drivers/docker/driver.h"
 
 #define LOCK_MS 60000
 
-/* The keys of SANDBOX_PENDING. */
+/* The names of pending steps, which the state stores and doctor prints. */
 #define STEP_RESOLVER "resolver"
 #define STEP_ROUTES   "default routes"
 #define STEP_PORTS    "published ports"
@@ -38,19 +36,18 @@ static const char *const steps[] = { STEP_RESOLVER, STEP_ROUTES, STEP_PORTS, STE
 /* Store the IDs of @s->endpoints in its state, apart from @except. */
 static void list_endpoints_in_state(struct sandbox *s, const char *except)
 {
-	json_t *ids = json_array();
-
+	strlist_clear(&s->state.endpoint_ids);
 	for (size_t i = 0; i < s->endpoints.count; i++)
 		if (strcmp(s->endpoints.items[i]->id, except) != 0)
-			json_array_append_new(ids, json_string(s->endpoints.items[i]->id));
-	json_object_set_new(s->state_file_json, "endpoints", ids);
+			strlist_add(&s->state.endpoint_ids, s->endpoints.items[i]->id);
+	s->state.has_endpoint_ids = true;
 }
 
 static void sandbox_clear(struct sandbox *s)
 {
 	free(s->interfaces);
 	free(s->state_file);
-	json_decref(s->state_file_json);
+	sandbox_state_clear(&s->state);
 	docker_endpoint_list_clear(&s->endpoints);
 	nl_closep(&s->container_nl);
 	cleanup_fd(&s->netns);
@@ -78,67 +75,42 @@ static int lock_sandbox(const char *file, struct err *e)
 static int save_sandbox_state(const struct sandbox *s, struct err *e)
 {
 	AUTO_JSON json_t *saved = json_load_file(s->state_file, 0, NULL);
+	AUTO_JSON json_t *doc = sandbox_state_to_json(&s->state);
 	AUTO_FREE char *next = xasprintf("%s.next", s->state_file);
 	const struct file_new new = { .name = s->state_file, .temp_name = next, .mode = 0644 };
 	int r;
 
-	if (!json_equal(saved, s->state_file_json)) {
-		r = json_file_save(AT_FDCWD, s->state_file_json, 0, new);
+	if (!json_equal(saved, doc)) {
+		r = json_file_save(AT_FDCWD, doc, 0, new);
 		if (r < 0)
 			return err_sys(e, -r, "write %s", s->state_file);
 	}
 	return 0;
 }
 
-/* dockerd forwards DNS queries if it knows a gateway: the endpoint's, or docker_gwbridge. */
-static json_t *list_external_networks(const struct sandbox *s)
-{
-	json_t *networks = json_object();
-
-	for (size_t i = 0; i < s->endpoints.count; i++) {
-		const struct docker_endpoint *endpoint = s->endpoints.items[i];
-
-		if (sandbox_endpoint_is_external(endpoint))
-			json_object_set_new(networks, endpoint->network, json_true());
-	}
-
-	return networks;
-}
-
 /* ---- pending steps --------------------------------------------------------- */
-
-static void set_step_pending(struct sandbox *s, const char *step, const char *error)
-{
-	if (!json_object_get(s->state_file_json, SANDBOX_PENDING))
-		json_object_set_new(s->state_file_json, SANDBOX_PENDING, json_object());
-	json_object_set_new(json_object_get(s->state_file_json, SANDBOX_PENDING), step,
-			    escape_to_json_string(error));
-}
 
 static bool is_step_due(const struct sandbox *s, enum sandbox_stage stage, const char *step)
 {
-	return stage != SANDBOX_RETRIED ||
-	       json_object_get(json_object_get(s->state_file_json, SANDBOX_PENDING), step);
+	return stage != SANDBOX_RETRIED || sandbox_state_find_pending_step(&s->state, step);
 }
 
 static bool has_step_failed(const struct sandbox *s, const char *step)
 {
-	return *json_text(json_object_get(s->state_file_json, SANDBOX_PENDING), step);
+	const struct sandbox_pending_step *pending =
+		sandbox_state_find_pending_step(&s->state, step);
+
+	return pending && *pending->error;
 }
 
 /* Note the result @r of a step.  Until dockerd has finished, a success may be only a part.  Return: @r. */
 static int record_step(struct sandbox *s, enum sandbox_stage stage, const char *step, int r,
 		       const struct err *e)
 {
-	json_t *pending = json_object_get(s->state_file_json, SANDBOX_PENDING);
-
-	if (r < 0) {
-		set_step_pending(s, step, e->msg);
-	} else if (stage >= SANDBOX_READY) {
-		json_object_del(pending, step);
-		if (json_object_size(pending) == 0)
-			json_object_del(s->state_file_json, SANDBOX_PENDING);
-	}
+	if (r < 0)
+		sandbox_state_set_pending_step(&s->state, step, e->msg);
+	else if (stage >= SANDBOX_READY)
+		sandbox_state_remove_pending_step(&s->state, step);
 
 	return r;
 }
@@ -148,7 +120,7 @@ static int record_step(struct sandbox *s, enum sandbox_stage stage, const char *
 int sandbox_add_endpoint(const char *path, const char *id, struct err *e)
 {
 	AUTO(sandbox_clear)
-	struct sandbox s = { .state_file = sandbox_get_state_file(path), .netns = -1 };
+	struct sandbox s = { .state_file = sandbox_state_get_file(path), .netns = -1 };
 	AUTO_FREE char *lock_file = xasprintf("%s.lock", s.state_file);
 	AUTO_FD int lock = -1;
 
@@ -157,58 +129,58 @@ int sandbox_add_endpoint(const char *path, const char *id, struct err *e)
 	lock = lock_sandbox(lock_file, e);
 	if (lock < 0)
 		return lock;
-	s.state_file_json = json_load_file(s.state_file, 0, NULL);
-	sandbox_load_listed_endpoints(path, s.state_file_json, &s.endpoints);
-	if (!s.state_file_json)
-		s.state_file_json =
-			json_pack("{s:s, s:i}", "path", path, "pid", docker_proxy_get_last_pid());
+	s.state = sandbox_state_load(path);
+	sandbox_load_listed_endpoints(path, &s.state, &s.endpoints);
+	if (!s.state.source) {
+		s.state.netns_path = xstrdup(path);
+		s.state.last_pid_at_join = docker_proxy_get_last_pid();
+	}
 	list_endpoints_in_state(&s, id);
-	json_array_append_new(json_object_get(s.state_file_json, "endpoints"), json_string(id));
+	strlist_add(&s.state.endpoint_ids, id);
 	/* Now, while a failure to write still fails the Join. */
 	for (size_t i = 0; i < ARRAY_SIZE(steps); i++)
 		if (!has_step_failed(&s, steps[i]))
-			set_step_pending(&s, steps[i], "");
+			sandbox_state_set_pending_step(&s.state, steps[i], "");
 
 	return save_sandbox_state(&s, e);
 }
 
-static json_t *map_owner_tags(const struct sandbox *s)
+/* Replace the state's networks by those of @s->endpoints, of which two may be on one network. */
+static void record_networks(struct sandbox *s)
 {
-	json_t *tags = json_object();
-	struct owner owner;
-
+	sandbox_state_clear_networks(&s->state);
 	for (size_t i = 0; i < s->endpoints.count; i++) {
 		const struct docker_endpoint *endpoint = s->endpoints.items[i];
+		struct sandbox_network *network =
+			sandbox_state_ensure_network(&s->state, endpoint->network);
+		struct owner owner;
 
 		owner_init_attachment_tags(&owner, endpoint->network, endpoint->id,
 					   endpoint->ifname_at_add);
-		json_object_set_new(tags, endpoint->network,
-				    json_stringn(owner.tag, OWNER_KEY_LEN));
+		free(network->owner_tag);
+		network->owner_tag = xstrndup(owner.tag, OWNER_KEY_LEN);
+		if (endpoint->network_has_dns) {
+			network->has_dns = true;
+			network->address = *docker_endpoint_get_address(endpoint);
+		}
+		/* dockerd forwards DNS queries if it knows a gateway: the endpoint's, or docker_gwbridge. */
+		if (sandbox_endpoint_is_external(endpoint)) {
+			network->is_external = true;
+			network->gateway[0] = docker_endpoint_find_gateway(endpoint, AF_INET);
+			network->gateway[1] = docker_endpoint_find_gateway(endpoint, AF_INET6);
+		}
 	}
-
-	return tags;
+	s->state.are_networks_recorded = true;
 }
 
-/* Save the state's keys that the resolver reads (struct docker_dns_view), and set the DNS guard by them. */
+/* Save the parts of the state that the resolver reads, and set the DNS guard by them. */
 static int reconcile_dns_guard(struct sandbox *s, struct err *e)
 {
 	AUTO_FD int dns_guard_change_fd
 		__attribute__((unused)) = docker_dns_guard_begin_change(s->netns_path);
-	json_t *names = json_object();
 	int r;
 
-	for (size_t i = 0; i < s->endpoints.count; i++) {
-		const struct docker_endpoint *endpoint = s->endpoints.items[i];
-		const struct ip_net *address = docker_endpoint_get_address(endpoint);
-
-		if (endpoint->network_has_dns)
-			json_object_set_new(names, endpoint->network,
-					    ip_is_set(&address->addr) ? ip_net_json(address)
-								      : json_string(""));
-	}
-	json_object_set_new(s->state_file_json, "names", names);
-	json_object_set_new(s->state_file_json, "external", list_external_networks(s));
-	json_object_set_new(s->state_file_json, "tags", map_owner_tags(s));
+	record_networks(s);
 	sandbox_record_dns_servers(s);
 	r = save_sandbox_state(s, e);
 	if (r < 0)
@@ -220,7 +192,7 @@ static int reconcile_dns_guard(struct sandbox *s, struct err *e)
 /* Call it after reconcile_dns_guard(). */
 static int reconcile_resolver(struct sandbox *s, enum sandbox_stage stage, struct err *e)
 {
-	if (json_object_size(json_object_get(s->state_file_json, "names")) > 0)
+	if (sandbox_state_has_dns_network(&s->state))
 		return resolver_start(s, stage == SANDBOX_RESTORED, e);
 	resolver_stop(s);
 
@@ -287,16 +259,13 @@ static bool has_own_default_route(const struct sandbox *s)
 
 static bool has_routes_to_undo(const struct sandbox *s)
 {
-	return json_object_get(s->state_file_json, "displaced") ||
-	       json_object_get(s->state_file_json, "replies");
+	return default_route_has_displaced(s) || s->state.has_reply_routes;
 }
 
 static bool needs_routes_or_ports(const struct sandbox *s)
 {
 	return has_published_ports(s) || has_own_default_route(s) || has_routes_to_undo(s) ||
-	       s->endpoints.count +
-			       json_object_size(json_object_get(s->state_file_json, "foreign")) >
-		       1;
+	       s->endpoints.count + s->state.n_foreign_endpoints > 1;
 }
 
 /* The container may keep running on other drivers' networks. */
@@ -340,7 +309,7 @@ static int reconcile_routes_and_ports(struct sandbox *s, enum sandbox_stage stag
 		r = reconcile_default_routes(s, stage, e);
 	if (record_step(s, stage, STEP_ROUTES, r, e) < 0) {
 		if (!has_step_failed(s, STEP_PORTS))
-			set_step_pending(s, STEP_PORTS, "");
+			sandbox_state_set_pending_step(&s->state, STEP_PORTS, "");
 	} else if (is_step_due(s, stage, STEP_PORTS)) {
 		if (has_published_ports(s))
 			r = reconcile_published_ports(s, stage, has_step_failed(s, STEP_PORTS), e);
@@ -385,7 +354,7 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 	AUTO(sandbox_clear)
 	struct sandbox s = { .driver = d,
 			     .netns_path = path,
-			     .state_file = sandbox_get_state_file(path),
+			     .state_file = sandbox_state_get_file(path),
 			     .container_inspect = container,
 			     .netns = -1 };
 	AUTO_FREE char *lock_file = xasprintf("%s.lock", s.state_file);
@@ -399,12 +368,12 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 	lock = lock_sandbox(lock_file, e);
 	if (lock < 0)
 		return lock;
-	s.state_file_json = json_load_file(s.state_file, 0, NULL);
+	s.state = sandbox_state_load(path);
 	/* Another release may have added endpoints. */
 	if (stage == SANDBOX_RESTORED)
 		sandbox_search_endpoints(path, &s.endpoints);
 	else
-		sandbox_load_listed_endpoints(path, s.state_file_json, &s.endpoints);
+		sandbox_load_listed_endpoints(path, &s.state, &s.endpoints);
 	lost_spare = stage >= SANDBOX_READY && default_route_restore_spare(&s);
 	if (s.endpoints.count == 0) {
 		resolver_stop(&s);
@@ -419,11 +388,11 @@ int sandbox_reconcile(const struct driver *d, const char *path, enum sandbox_sta
 	s.netns = netns_open(path, e);
 	if (s.netns < 0)
 		return netns_is_gone(s.netns) ? 0 : s.netns;
-	if (!s.state_file_json)
-		s.state_file_json = json_pack("{s:s}", "path", path);
+	if (!s.state.source)
+		s.state.netns_path = xstrdup(path);
 	list_endpoints_in_state(&s, "");
 	if (lost_spare)
-		json_object_del(s.state_file_json, "spare");
+		sandbox_state_clear_spare(&s.state);
 	sandbox_record_init_process(&s);
 	sandbox_record_foreign_networks(&s);
 	if (stage == SANDBOX_JOINING)
@@ -442,14 +411,13 @@ void sandbox_restart_resolvers(const struct driver *d)
 	const struct dirent *entry;
 
 	while (dir && (entry = readdir(dir))) {
-		AUTO_FREE char *file = sandbox_get_state_file(entry->d_name);
-		AUTO_JSON json_t *state = NULL;
+		AUTO_FREE char *file = sandbox_state_get_file(entry->d_name);
+		AUTO(sandbox_state_clear) struct sandbox_state state = { 0 };
 
 		if (strchr(entry->d_name, '.') || resolver_find_pid(file) >= 0)
 			continue;
-		state = json_load_file(file, 0, NULL);
-		if (json_object_size(json_object_get(state, "names")) > 0)
-			(void)sandbox_reconcile(d, json_text(state, "path"), SANDBOX_CREATED, NULL,
-						NULL);
+		state = sandbox_state_load(entry->d_name);
+		if (sandbox_state_has_dns_network(&state))
+			(void)sandbox_reconcile(d, state.netns_path, SANDBOX_CREATED, NULL, NULL);
 	}
 }

@@ -23,9 +23,8 @@
  * the ports.  If it is connected later, heddle goes on publishing those that dockerd has released, and
  * keeps the default route if Docker's order says so.
  *
- * The sandbox's state lists the IDs of its "endpoints", and has the host's last "pid" at the first
- * Join.  So a start reads neither other containers' records nor older processes.  "init" is the PID of
- * the container's first process, once dockerd has told it.
+ * The sandbox's state (lib/docker/sandbox-state.h) lists its endpoints, and has the host's last PID at the
+ * first Join.  So a start reads neither other containers' records nor older processes.
  */
 #ifndef DOCKER_SANDBOX_H
 #define DOCKER_SANDBOX_H
@@ -37,8 +36,8 @@
 #include <sys/types.h>
 
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/sandbox-state.h"
 #include "host/attachments/sandbox-endpoints.h"
-#include "lib/names/docker-dns.h" /* SANDBOX_DIR */
 
 struct driver;
 struct engine_container;
@@ -58,9 +57,9 @@ struct sandbox_interface {
 
 struct sandbox {
 	const struct driver *driver;
-	const char *netns_path;	 /* Docker's SandboxKey */
-	char *state_file;	 /* in SANDBOX_DIR */
-	json_t *state_file_json; /* its content; sandbox_reconcile() saves changes */
+	const char *netns_path;	    /* Docker's SandboxKey */
+	char *state_file;	    /* in SANDBOX_DIR */
+	struct sandbox_state state; /* its content; sandbox_reconcile() saves changes */
 	struct docker_endpoint_list endpoints;
 	const struct engine_container *container_inspect; /* `docker inspect`, or NULL */
 	int netns;
@@ -128,17 +127,17 @@ void spare_guard_remove(const struct sandbox *s);
 
 /* ---- record-dns-servers.c ------------------------------------------------------ */
 
-/* Set the state's keys that lib/names/inherited-dns.h describes.  dockerd's API is not needed. */
+/* Note the inherited name servers (lib/names/inherited-dns.h) in the state.  dockerd's API is not needed. */
 void sandbox_record_dns_servers(struct sandbox *s);
 
 /* ---- sandbox-process.c --------------------------------------------------------- */
 
-/* Note the PID that @s->container_inspect has in the state's "init". */
+/* Note the PID that @s->container_inspect has in the state. */
 void sandbox_record_init_process(struct sandbox *s);
 
 /*
  * Open the network namespace of the process with that PID, which may be another process by now.  Return: a descriptor; a
- * negative errno if the sandbox @path has no "init", or no process has it.
+ * negative errno if the sandbox @path has no such PID, or no process has it.
  */
 int sandbox_open_netns_of_init(const char *path);
 
@@ -153,7 +152,7 @@ bool sandbox_has_started_program(const char *path);
 
 /* ---- sandbox-interfaces.c ------------------------------------------------------ */
 
-/* Note the networks of other drivers that @s->container_inspect lists in the state's "foreign". */
+/* Note the networks of other drivers that @s->container_inspect lists in the state. */
 void sandbox_record_foreign_networks(struct sandbox *s);
 
 /* Set @s->interfaces, and forget foreign networks that have left.  Return: 0 or a negative errno. */
@@ -164,7 +163,7 @@ int sandbox_load_interfaces(struct sandbox *s, struct err *e);
 /* Call it when the default routes are set.  Return: 0 or a negative errno. */
 int reply_routes_reconcile(struct sandbox *s, struct err *e);
 
-/* Remove the rules and the mark, if the state has "replies". */
+/* Remove the rules and the mark, if the state has reply routes. */
 void reply_routes_remove(struct sandbox *s);
 
 /* ---- dns-redirect.c ------------------------------------------------------------ */
@@ -190,7 +189,10 @@ int default_route_find_spare(struct sandbox *s, struct err *e);
 /* Set the default routes of the endpoints with heddle_sets_default_route.  Return: 0 or a negative errno. */
 int default_route_set(struct sandbox *s, enum sandbox_stage stage, struct err *e);
 
-/* Give another driver's network the default routes back that heddle has taken: the state's "displaced". */
+/* Whether heddle has taken a default route from another driver's network. */
+bool default_route_has_displaced(const struct sandbox *s);
+
+/* Give those routes back. */
 void default_route_restore_displaced(struct sandbox *s);
 
 /*
@@ -240,7 +242,7 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool 
 
 /**
  * docker_proxy_find_ports() - the ports that dockerd has reserved for a container
- * @addresses:	of its spare interface, an array of strings
+ * @addresses:	of its spare interface
  * @after_pid:	only processes that were started after this PID are read; 0: all
  * @ret:	owned by the caller
  *
@@ -249,7 +251,8 @@ int reconcile_published_ports(struct sandbox *s, enum sandbox_stage stage, bool 
  *
  * Return: their number; 0 with --userland-proxy=false.
  */
-size_t docker_proxy_find_ports(const json_t *addresses, int after_pid, struct port_mapping **ret);
+size_t docker_proxy_find_ports(const struct strlist *addresses, int after_pid,
+			       struct port_mapping **ret);
 
 /* Return: the PID that the kernel has allocated last, or 0 if it does not tell. */
 int docker_proxy_get_last_pid(void);

@@ -14,8 +14,6 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/ip-json.h"
-#include "lib/base/json.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
@@ -25,8 +23,6 @@
 #include "lib/kernel/nl.h"
 #include "drivers/docker/sandbox.h"
 
-#define GUARDED_SUBNETS "guardedSubnets" /* a key of the state: those for which the rules exist */
-
 static const struct nft_table table = { .family = NFPROTO_INET, .name = "heddle-spare-guard" };
 static const struct nft_chain input = {
 	.table = &table, .name = "input", .type = "filter", .hook = NF_INET_LOCAL_IN
@@ -35,11 +31,12 @@ static const struct nft_chain postrouting = {
 	.table = &table, .name = "postrouting", .type = "filter", .hook = NF_INET_POST_ROUTING
 };
 
-/* Append the subnets of docker_gwbridge to @subnets, as strings; none if it does not exist. */
-static int list_gwbridge_subnets(json_t *subnets, struct err *e)
+/* Append the subnets of docker_gwbridge to @subnets; none if it does not exist. */
+static int list_gwbridge_subnets(struct strlist *subnets, struct err *e)
 {
 	AUTO(addr_list_clear) struct addr_list addrs = { 0 };
 	AUTO(nl_closep) struct nl *nl = NULL;
+	char text[IP_NET_STRLEN];
 	struct link bridge;
 	int r = nl_open(NETLINK_ROUTE, &nl, e);
 
@@ -54,7 +51,7 @@ static int list_gwbridge_subnets(json_t *subnets, struct err *e)
 
 		subnet.addr = ip_net_first(&subnet);
 		if (addrs.list[i].scope == RT_SCOPE_UNIVERSE)
-			json_array_append_new(subnets, ip_net_json(&subnet));
+			strlist_add(subnets, ip_net_str(&subnet, text));
 	}
 
 	return r;
@@ -71,20 +68,18 @@ static void add_subnet_rules(struct nft_batch *b, const char *subnet)
 }
 
 /* Replace the table atomically, or delete it if @subnets is empty. */
-static int replace_table(int netns, const json_t *subnets, struct err *e)
+static int replace_table(int netns, const struct strlist *subnets, struct err *e)
 {
 	static const char comment[] = DOCKER_GWBRIDGE " would bypass the allow-lists";
 	AUTO(nl_closep) struct nl *nft = NULL;
 	const int r = netns_nl_open(netns, NETLINK_NETFILTER, &nft, e);
-	const json_t *subnet;
 	struct nft_batch b;
-	size_t i;
 
 	if (r < 0)
 		return r;
 	nft_begin_batch(&b, nft, 0);
 	nft_add_table(&b, &table, comment);
-	if (json_array_size(subnets) == 0) {
+	if (subnets->count == 0) {
 		nft_del_table(&b, &table);
 		return nft_commit(&b, e);
 	}
@@ -92,31 +87,40 @@ static int replace_table(int netns, const json_t *subnets, struct err *e)
 	nft_ensure_chain(&b, &postrouting, "to " DOCKER_GWBRIDGE);
 	nft_flush_chain(&b, &input);
 	nft_flush_chain(&b, &postrouting);
-	json_array_foreach(subnets, i, subnet)
-		add_subnet_rules(&b, json_string_value(subnet));
+	for (size_t i = 0; i < subnets->count; i++)
+		add_subnet_rules(&b, subnets->items[i]);
 
 	return nft_commit(&b, e);
 }
 
+static bool has_same_subnets(const struct strlist *a, const struct strlist *b)
+{
+	if (a->count != b->count)
+		return false;
+	for (size_t i = 0; i < a->count; i++)
+		if (strcmp(a->items[i], b->items[i]) != 0)
+			return false;
+
+	return true;
+}
+
 int spare_guard_reconcile(struct sandbox *s, struct err *e)
 {
-	const json_t *guarded = json_object_get(s->state_file_json, GUARDED_SUBNETS);
-	AUTO_JSON json_t *wanted = json_array();
+	AUTO(strlist_clear) struct strlist wanted = { 0 };
 	int r = 0;
 
 	if (sandbox_has_enforced_list(s) && sandbox_expects_spare(s))
-		r = list_gwbridge_subnets(wanted, e);
+		r = list_gwbridge_subnets(&wanted, e);
 	if (r < 0)
 		return r;
-	if (guarded ? json_equal(guarded, wanted) : json_array_size(wanted) == 0)
+	if (has_same_subnets(&s->state.guarded_subnets, &wanted))
 		return 0;
-	r = replace_table(s->netns, wanted, e);
+	r = replace_table(s->netns, &wanted, e);
 	if (r < 0)
 		return err_wrap(e, r, "cannot update the rules that block the spare interface");
-	if (json_array_size(wanted) > 0)
-		json_object_set(s->state_file_json, GUARDED_SUBNETS, wanted);
-	else
-		json_object_del(s->state_file_json, GUARDED_SUBNETS);
+	strlist_clear(&s->state.guarded_subnets);
+	s->state.guarded_subnets = wanted;
+	wanted = (struct strlist){ 0 };
 
 	return 0;
 }
@@ -125,8 +129,8 @@ void spare_guard_remove(const struct sandbox *s)
 {
 	AUTO_FD int netns = -1;
 
-	if (json_object_get(s->state_file_json, GUARDED_SUBNETS))
+	if (s->state.guarded_subnets.count > 0)
 		netns = netns_open(s->netns_path, NULL);
 	if (netns >= 0)
-		(void)replace_table(netns, NULL, NULL);
+		(void)replace_table(netns, &(struct strlist){ 0 }, NULL);
 }

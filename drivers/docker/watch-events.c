@@ -45,6 +45,7 @@
 #include "lib/docker/endpoint-record.h"
 #include "lib/docker/engine-container.h"
 #include "lib/docker/engine-event.h"
+#include "lib/docker/sandbox-state.h"
 
 #define RETRY_MS       1000
 #define FIRST_PAUSE_MS 2000  /* between retries; it doubles up to RESYNC_MS */
@@ -110,15 +111,12 @@ static void retry_clear(struct retry *retry)
 	changed_containers_clear(&retry->changed_containers);
 }
 
-/* @state: of a sandbox.  dockerd lists no container for an endpoint whose Join has failed. */
-static void retry_start(const struct driver *d, const json_t *state)
+/* Repeat a sandbox's pending steps.  dockerd lists no container for an endpoint whose Join has failed. */
+static void retry_start(const struct driver *d, const struct sandbox_state *state)
 {
-	const json_t *id;
-	size_t i;
-
-	json_array_foreach(json_object_get(state, "endpoints"), i, id) {
+	for (size_t i = 0; i < state->endpoint_ids.count; i++) {
 		AUTO(docker_endpoint_freep)
-		struct docker_endpoint *record = docker_endpoint_load(json_string_value(id) ?: "");
+		struct docker_endpoint *record = docker_endpoint_load(state->endpoint_ids.items[i]);
 		AUTO_JSON json_t *names = json_array();
 		AUTO_FREE char *container = NULL;
 
@@ -132,15 +130,15 @@ static void retry_start(const struct driver *d, const json_t *state)
 static void retry_pending_work(const struct driver *d, struct retry *retry)
 {
 	const size_t n_teardowns = stale_endpoints_remove(d, &retry->suspected_stale_endpoints);
-	size_t n_busy, i;
-	AUTO_JSON json_t *starts = docker_pending_list_starts(&n_busy);
-	const json_t *state;
+	AUTO(docker_pending_clear_starts)
+	struct pending_starts starts = docker_pending_list_starts();
 
-	json_array_foreach(starts, i, state)
-		retry_start(d, state);
+	for (size_t i = 0; i < starts.count; i++)
+		retry_start(d, &starts.states[i]);
 	retry->check_all_at_ms =
-		clock_ms() +
-		(n_teardowns + n_busy + json_array_size(starts) > 0 ? retry->pause_ms : RESYNC_MS);
+		clock_ms() + (n_teardowns + starts.n_still_joining + starts.count > 0
+				      ? retry->pause_ms
+				      : RESYNC_MS);
 	retry->pause_ms = MIN(2 * retry->pause_ms, RESYNC_MS);
 }
 

@@ -7,18 +7,9 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/dockerd-process.h"
-#include "lib/base/json.h"
-#include "lib/base/memory.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/sandbox-state.h"
 #include "lib/kernel/netns.h"
-#include "lib/names/docker-dns.h"
-
-char *sandbox_get_state_file(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-
-	return xasprintf(SANDBOX_DIR "/%s", slash ? slash + 1 : path);
-}
 
 bool sandbox_is_gone(const char *path)
 {
@@ -53,24 +44,18 @@ void sandbox_search_endpoints(const char *path, struct docker_endpoint_list *lis
 		add_if_in_sandbox(path, MOVE_PTR(all.items[i]), list);
 }
 
-void sandbox_load_listed_endpoints(const char *path, const json_t *state,
+void sandbox_load_listed_endpoints(const char *path, const struct sandbox_state *state,
 				   struct docker_endpoint_list *list)
 {
-	const json_t *ids = json_object_get(state, "endpoints"), *id;
-	size_t i;
-
-	if (state && !ids)
+	if (state->source && !state->has_endpoint_ids)
 		sandbox_search_endpoints(path, list);
-	json_array_foreach(ids, i, id)
-		add_if_in_sandbox(path, docker_endpoint_load(json_string_value(id) ?: ""), list);
+	for (size_t i = 0; i < state->endpoint_ids.count; i++)
+		add_if_in_sandbox(path, docker_endpoint_load(state->endpoint_ids.items[i]), list);
 }
 
 void sandbox_load_endpoints(const char *path, struct docker_endpoint_list *list)
 {
-	AUTO_FREE char *file = sandbox_get_state_file(path);
-	AUTO_JSON json_t *state = NULL;
+	AUTO(sandbox_state_clear) struct sandbox_state state = sandbox_state_load(path);
 
-	if (*path)
-		state = json_load_file(file, 0, NULL);
-	sandbox_load_listed_endpoints(path, state, list);
+	sandbox_load_listed_endpoints(path, &state, list);
 }

@@ -3,18 +3,15 @@
  * sandbox-endpoints - the endpoints of one Docker container, by the state that heddle-docker keeps for its sandbox
  *
  * A sandbox is dockerd's name for a container's network namespace, and @path below is its SandboxKey.
- * drivers/docker/sandbox.h describes the state.
+ * lib/docker/sandbox-state.h describes the state.
  */
 #ifndef ATTACHMENTS_SANDBOX_ENDPOINTS_H
 #define ATTACHMENTS_SANDBOX_ENDPOINTS_H
 
-#include <jansson.h>
 #include <stdbool.h>
 
 struct docker_endpoint_list;
-
-/* Return: the path of a sandbox's state in SANDBOX_DIR, owned by the caller. */
-char *sandbox_get_state_file(const char *path);
+struct sandbox_state;
 
 /*
  * Whether @path is a namespace neither on the host nor for dockerd; false in doubt.  Up to Docker 27 that is also so
@@ -25,8 +22,8 @@ bool sandbox_is_gone(const char *path);
 /* Append the records of a sandbox's endpoints to @list. */
 void sandbox_load_endpoints(const char *path, struct docker_endpoint_list *list);
 
-/* The same, with its @state: NULL before the first Join.  That of an earlier release does not list the endpoints. */
-void sandbox_load_listed_endpoints(const char *path, const json_t *state,
+/* The same, with its @state.  That of an earlier release does not list the endpoints. */
+void sandbox_load_listed_endpoints(const char *path, const struct sandbox_state *state,
 				   struct docker_endpoint_list *list);
 
 /* The same, by reading the records of all endpoints of the host. */

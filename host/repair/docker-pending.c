@@ -13,48 +13,52 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/endpoint-record.h"
-#include "lib/names/docker-dns.h"
+#include "lib/docker/sandbox-state.h"
 
-static bool has_awaited_endpoint(const json_t *state)
+static bool has_awaited_endpoint(const struct sandbox_state *state)
 {
-	const json_t *id;
-	size_t i;
-
-	json_array_foreach(json_object_get(state, "endpoints"), i, id)
-		if (docker_names_is_awaited(json_string_value(id) ?: ""))
+	for (size_t i = 0; i < state->endpoint_ids.count; i++)
+		if (docker_names_is_awaited(state->endpoint_ids.items[i]))
 			return true;
 
 	return false;
 }
 
-json_t *docker_pending_list_starts(size_t *n_busy)
+struct pending_starts docker_pending_list_starts(void)
 {
 	AUTO_DIR DIR *dir = opendir(SANDBOX_DIR);
-	json_t *states = json_array();
+	struct pending_starts starts = { 0 };
 	const struct dirent *entry;
-	size_t n_still_joining = 0;
+	size_t capacity = 0;
 
 	while (dir && (entry = readdir(dir))) {
-		AUTO_FREE char *file = xasprintf(SANDBOX_DIR "/%s", entry->d_name);
-		AUTO_JSON json_t *state = NULL;
-		AUTO_JSON json_t *reread_state = NULL;
+		AUTO(sandbox_state_clear) struct sandbox_state state = { 0 }, reread = { 0 };
 
 		if (!strchr(entry->d_name, '.'))
-			state = json_load_file(file, 0, NULL);
-		if (json_object_size(json_object_get(state, SANDBOX_PENDING)) == 0)
+			state = sandbox_state_load(entry->d_name);
+		if (state.n_pending_steps == 0)
 			continue;
 		/* The Join may have ended between the first reading and the test. */
-		if (!has_awaited_endpoint(state))
-			reread_state = json_load_file(file, 0, NULL);
-		if (json_equal(state, reread_state))
-			json_array_append(states, state);
-		else
-			n_still_joining++;
+		if (!has_awaited_endpoint(&state))
+			reread = sandbox_state_load(entry->d_name);
+		if (!json_equal(state.source, reread.source)) {
+			starts.n_still_joining++;
+			continue;
+		}
+		starts.states = array_grow(starts.states, starts.count, &capacity, sizeof(state));
+		starts.states[starts.count++] = state;
+		state = (struct sandbox_state){ 0 };
 	}
-	if (n_busy)
-		*n_busy = n_still_joining;
 
-	return states;
+	return starts;
+}
+
+void docker_pending_clear_starts(struct pending_starts *starts)
+{
+	for (size_t i = 0; i < starts->count; i++)
+		sandbox_state_clear(&starts->states[i]);
+	free(starts->states);
+	*starts = (struct pending_starts){ 0 };
 }
 
 bool docker_pending_may_need_teardown(const struct docker_endpoint *record)

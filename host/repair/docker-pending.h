@@ -12,15 +12,18 @@
 #include <stddef.h>
 
 struct docker_endpoint;
+struct sandbox_state;
 
-/* The key in a sandbox's state: {STEP: its last error, or "" if it has not run to its end yet}. */
-#define SANDBOX_PENDING "pending"
+/* The sandboxes with pending steps. */
+struct pending_starts {
+	struct sandbox_state *states; /* of those on which no Join is still working */
+	size_t count;
+	size_t n_still_joining; /* the number of the others */
+};
 
-/*
- * Return: the states of the sandboxes with pending steps, on which no Join is still working; an array, owned by the caller.
- * @n_busy: gets the number of those with such a Join; may be NULL
- */
-json_t *docker_pending_list_starts(size_t *n_busy);
+/* Read all sandboxes' states.  docker_pending_clear_starts() frees the result. */
+struct pending_starts docker_pending_list_starts(void);
+void docker_pending_clear_starts(struct pending_starts *starts);
 
 /* Whether the endpoint has joined, so that dockerd has stored it, but its interface is in no container now. */
 bool docker_pending_may_need_teardown(const struct docker_endpoint *record);

@@ -23,33 +23,25 @@
 
 struct dns_zone;
 struct err;
+struct sandbox_state;
 struct zone_entry;
 
-/*
- * Per sandbox ID: what the driver has applied, as JSON; ID.networks; ID.lock; ID.resolver, locked by
- * its resolver; and ID.guard, which exists while the container may have the guard.
- */
-#define SANDBOX_DIR	     "/run/heddle/docker-sandboxes"
 #define NETWORK_ORDER_SUFFIX ".networks" /* drivers/docker/network-order.h */
 #define RESOLVER_ADDRESS     "127.0.0.11"
 #define RESOLVER_PORT	     4 /* unassigned by IANA; port 53 stays free for servers in the container */
 
 struct docker_dns_view {
-	/*
-	 * The sandbox's state.  "names" maps each network with DNS to the container's address.
-	 * "external" has a key for each of heddle's networks on which dockerd forwards queries.
-	 * "tags" has the attachments' owner tags by network; earlier releases did not write it.
-	 */
-	const json_t *sandbox_state;
+	const struct sandbox_state *sandbox_state;
 	const json_t *network_order;  /* the content of ID.networks; NULL: not known yet */
-	const struct dns_zone *zones; /* those of "names" that exist */
+	const struct dns_zone *zones; /* those of the state's networks that exist */
 	size_t n_zones;
 };
 
 /* A view, and the content of the files that it borrows. */
 struct docker_dns_files {
 	struct docker_dns_view view;
-	json_t *state, *order;
+	struct sandbox_state *state;
+	json_t *order;
 	struct dns_zone *zones;
 	bool lacks_entry; /* the container is missing from one of its zones */
 };

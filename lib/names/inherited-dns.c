@@ -10,7 +10,7 @@
 
 #include "lib/base/allow-flow.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/json.h"
+#include "lib/docker/sandbox-state.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -22,31 +22,19 @@
 
 /* ---- the recorded servers -------------------------------------------------- */
 
-static const char *const place_names[] = { [ALLOW_PLACE_NONE] = "",
-					   [ALLOW_PLACE_HOST] = "host",
-					   [ALLOW_PLACE_LAN] = "lan",
-					   [ALLOW_PLACE_INTERNET] = "internet" };
-
-json_t *inherited_dns_describe_server(const struct allow_flow *query)
-{
-	char text[IP_STRLEN];
-
-	return json_pack("{s:s, s:s}", "address", ip_str(&query->peer, text), "place",
-			 place_names[query->peer_location]);
-}
-
 /* Describe a query to the server at @index.  Return: false if there is no such server. */
 static bool get_query_flow(const struct docker_dns_view *view, size_t index, struct allow_flow *ret)
 {
-	const json_t *server =
-		json_array_get(json_object_get(view->sandbox_state, SANDBOX_INHERITED_DNS), index);
+	const struct sandbox_state *state = view->sandbox_state;
 
-	*ret = (struct allow_flow){ .protocol = IPPROTO_UDP, .port = DNS_PORT };
-	for (size_t i = 0; i < ARRAY_SIZE(place_names); i++)
-		if (strcmp(json_text(server, "place"), place_names[i]) == 0)
-			ret->peer_location = (enum allow_place)i;
+	if (index >= state->n_dns_servers)
+		return false;
+	*ret = (struct allow_flow){ .peer = state->dns_servers[index].address,
+				    .peer_location = state->dns_servers[index].place,
+				    .protocol = IPPROTO_UDP,
+				    .port = DNS_PORT };
 
-	return ip_parse(json_text(server, "address"), &ret->peer) == 0;
+	return ip_is_set(&ret->peer);
 }
 
 /* ---- the container's routes and interfaces --------------------------------- */
@@ -63,21 +51,19 @@ static const char *find_carrying_network(const struct docker_dns_view *view, str
 					 const struct ip_addr *server)
 {
 	struct route route = { .ifindex = 0 };
-	const json_t *gateways, *gateway;
-	const char *network;
-	struct ip_addr ip;
-	size_t i;
+	const struct ip_addr *next_hop;
 
 	/* An IPsec client has no interface, but puts its routes into a table of its own. */
 	if (route_each_match(nl, NULL, server, copy_route, &route, NULL) < 0 ||
 	    route.table != RT_TABLE_MAIN)
 		return NULL;
-	json_object_foreach(json_object_get(view->sandbox_state, SANDBOX_GATEWAYS), network,
-			    gateways)
-		json_array_foreach(gateways, i, gateway)
-			if (ip_parse(json_string_value(gateway) ?: "", &ip) == 0 &&
-			    ip_equal(&ip, ip_is_set(&route.gw) ? &route.gw : server))
-				return network;
+	next_hop = ip_is_set(&route.gw) ? &route.gw : server;
+	for (size_t i = 0; i < view->sandbox_state->n_networks; i++) {
+		const struct sandbox_network *network = &view->sandbox_state->networks[i];
+
+		if (ip_equal(&network->gateway[next_hop->family == AF_INET6], next_hop))
+			return network->name;
+	}
 
 	return NULL;
 }

@@ -9,34 +9,22 @@
  * heddle-names forwards from the host, past any VPN of the container.  So nothing is redirected if one of the container's lists
  * has a dev= entry, if it has a tunnel interface, or if it routes one of the servers elsewhere than to the network's gateway.
  *
- * The driver records two keys in the sandbox's state (docker-dns.h):
- *
- *	"inheritedDNS"	the servers that Docker queries from the container, in its order: objects with "address", and "place",
- *			which is "host", "lan", "internet" or ""
- *	"gateways"	for each of heddle's external networks, an array of its gateways
+ * The driver records the servers and the networks' gateways in the sandbox's state (lib/docker/sandbox-state.h).
  */
 #ifndef NAMES_INHERITED_DNS_H
 #define NAMES_INHERITED_DNS_H
 
-#include <jansson.h>
 #include <stdbool.h>
 
-struct allow_flow;
 struct docker_dns_view;
 struct ip_addr;
 struct zone_entry;
-
-#define SANDBOX_INHERITED_DNS "inheritedDNS"
-#define SANDBOX_GATEWAYS      "gateways"
 
 enum inherited_dns_path {
 	INHERITED_DNS_ELSEWHERE, /* there is no such server, or its route avoids heddle's gateways */
 	INHERITED_DNS_DIRECT,	 /* Docker's resolver queries it, and an egress list would apply */
 	INHERITED_DNS_REDIRECTED, /* heddle-names is asked instead */
 };
-
-/* Return: the item of "inheritedDNS" for the peer of @query, owned by the caller. */
-json_t *inherited_dns_describe_server(const struct allow_flow *query);
 
 /* Whether outside names go to heddle-names now.  Call it in the container's namespace. */
 bool inherited_dns_is_redirected(const struct docker_dns_view *view);

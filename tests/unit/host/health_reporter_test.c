@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/json.h"
 #include "lib/cni/netd-client.h"
 #include "lib/docker/engine-container.h"
 

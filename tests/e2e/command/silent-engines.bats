@@ -3,7 +3,7 @@
 #
 # silent-engines - what commands do when dockerd or Podman is absent, answers, or does not answer
 #
-# covers: host/engines/* cli/doctor/{ask-engines.*,findings.c} lib/docker/dockerd-client.* tests/checks/engine-questions
+# covers: host/engines/* cli/doctor/{ask-engines.*,findings.c} lib/docker/dockerd-client.* tests/checks/engine-{keys,questions}
 
 # shellcheck disable=SC2016,SC2154 # jq programs; capture sets what a command said
 load ../../lib/host
@@ -145,4 +145,16 @@ private_podman_conf() {
 	"$TOP_DIR/tests/checks/engine-questions" "$PWD"
 	echo 'dockerd_get_json(DOCKERD_SOCKET, "/networks")' >cli/ps.c
 	fails_with 'cli/ps.c:1:' "$TOP_DIR/tests/checks/engine-questions" "$PWD"
+}
+
+@test "lint names a key of an engine's reply outside its parsers" {
+	cd "$BATS_TEST_TMPDIR" || return
+	mkdir -p cli lib/docker
+	echo 'json_object_get(doc, "NetworkSettings")' >lib/docker/engine-container.c
+	echo 'json_pack("{s:s}", "State", state)' >cli/ps.c
+	"$TOP_DIR/tests/checks/engine-keys" "$PWD"
+	echo 'json_text(container, "State")' >cli/ps.c
+	fails_with 'cli/ps.c:1:' "$TOP_DIR/tests/checks/engine-keys" "$PWD"
+	echo '#define KEY "NetworkSettings"' >cli/ps.c
+	fails_with 'cli/ps.c:1:' "$TOP_DIR/tests/checks/engine-keys" "$PWD"
 }

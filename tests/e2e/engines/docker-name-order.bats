@@ -4,7 +4,7 @@
 # A name on several of a Docker container's networks, of which some are Docker's own and some heddle's.  docker-parity.bats
 # compares the order of heddle's networks with that of Docker's bridges.
 #
-# covers: drivers/docker/{network-order,dns-lookup,inspect-after-join}.* lib/docker/dockerd-store.*
+# covers: drivers/docker/{network-order,dns-lookup,inspect-after-join}.* lib/docker/dockerd-store.* lib/docker/engine-{container,event}.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; conditions for eval
 

@@ -23,7 +23,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <sys/wait.h>
@@ -37,6 +36,7 @@
 #include "lib/base/escape.h"
 #include "lib/base/helper-daemon.h"
 #include "lib/base/socket-activation.h"
+#include "lib/base/tied-child.h"
 #include "lib/cni/error.h"
 #include "lib/kernel/nl.h"
 #include "libexec/users/attach.h"
@@ -273,10 +273,13 @@ static int reap_workers(struct heddle_users *u)
 	return n;
 }
 
-/* The child gets default signal handling, and SIGTERM when its parent dies. */
+/*
+ * Forks a tied child with default signal handling.  The caller has blocked SIGTERM, so an early one
+ * cannot reach the parent's handler in the child.  Return: as tied_child_fork().
+ */
 static pid_t fork_worker(void)
 {
-	const pid_t parent = getpid(), child = fork();
+	const pid_t child = tied_child_fork(&(struct tied_child){ .death_signal = SIGTERM });
 	sigset_t none;
 
 	if (child != 0)
@@ -285,9 +288,6 @@ static pid_t fork_worker(void)
 	(void)signal(SIGCHLD, SIG_DFL);
 	(void)signal(SIGTERM, SIG_DFL);
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
-	(void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-	if (getppid() != parent)
-		_exit(EXIT_FAILURE);
 
 	return 0;
 }
@@ -378,13 +378,15 @@ static int run_accept_loop(struct heddle_users *u, struct err *e)
 		close(u->listen_fd);
 		return watch_netns_deletions(u->host_conf, e);
 	}
+	if (u->watcher_pid < 0)
+		return err_sys(e, -u->watcher_pid, "start a child");
 	u->forwarder_pid = fork_worker();
 	if (u->forwarder_pid == 0) {
 		close(u->listen_fd);
 		port_forward_run_reconciler(u->host_conf);
 	}
-	if (u->watcher_pid < 0 || u->forwarder_pid < 0)
-		return err_sys(e, errno, "start a child");
+	if (u->forwarder_pid < 0)
+		return err_sys(e, -u->forwarder_pid, "start a child");
 	while (!stop_requested) {
 		const bool full = reap_workers(u) == WORKER_SLOTS;
 

@@ -24,7 +24,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -43,6 +42,7 @@
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/base/socket-activation.h"
+#include "lib/base/tied-child.h"
 #include "lib/base/unix-socket.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/driver-call-counters.h"
@@ -170,22 +170,6 @@ static char *dispatch_driver_request(const struct driver *d, const char *path, c
 	return reply ? json_dumps(reply, JSON_COMPACT) : xstrdup("{}");
 }
 
-/*
- * dockerd keeps its connections open.  Make this child exit between two requests once the main
- * process has exited, as the program may have been upgraded or removed.
- */
-static void exit_with_parent(pid_t main)
-{
-	sigset_t end;
-
-	sigemptyset(&end);
-	sigaddset(&end, SIGUSR2);
-	sigprocmask(SIG_BLOCK, &end, NULL);
-	(void)prctl(PR_SET_PDEATHSIG, SIGUSR2);
-	if (getppid() != main)
-		raise(SIGUSR2);
-}
-
 static bool wait_for_dockerd_request(const struct driver *d)
 {
 	struct pollfd call = { .fd = d->connection_fd, .events = POLLIN };
@@ -278,14 +262,17 @@ static int open_driver_sockets(const char *path, int n_activated, struct pollfd 
 
 static void accept_dockerd_connection(struct driver *d, const struct pollfd fds[2], bool swarm)
 {
-	const pid_t main = getpid();
+	/*
+	 * dockerd keeps its connections open.  The child exits between two requests once the main
+	 * process has exited, as the program may have been upgraded or removed.
+	 */
+	const struct tied_child child = { .death_signal = SIGUSR2, .defers_death_signal = true };
 
 	d->via_swarm_plugin = swarm;
 	d->connection_fd = accept4(fds[swarm].fd, NULL, NULL, SOCK_CLOEXEC);
 	if (d->connection_fd < 0)
 		return;
-	if (fork() == 0) {
-		exit_with_parent(main);
+	if (tied_child_fork(&child) == 0) {
 		close(fds[0].fd);
 		close(fds[1].fd);
 		serve_dockerd_connection(d);

@@ -6,10 +6,10 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "lib/base/hash-table.h"
+#include "lib/base/tied-child.h"
 #include "lib/docker/dockerd-client.h"
 
 void refresh_in_child(const struct driver *d, const char *container,
@@ -24,16 +24,15 @@ void refresh_in_child(const struct driver *d, const char *container,
 
 	if (locks < 0)
 		locks = memfd_create("refresh-locks", MFD_CLOEXEC);
+	/* The child need not outlive the watcher: the next one refreshes all containers. */
 	if (locks < 0)
 		child = -1;
 	else
-		child = fork();
+		child = tied_child_fork(&(struct tied_child){ .death_signal = SIGTERM });
 	if (child < 0)
 		driver_refresh_container(d, container, what);
 	if (child != 0)
 		return;
-	/* The next watcher refreshes all containers. */
-	(void)prctl(PR_SET_PDEATHSIG, SIGTERM);
 	/* A retry need not queue: there will be another. */
 	if (fcntl(locks, what == REFRESH_PENDING ? F_SETLK : F_SETLKW, &lock) == 0 ||
 	    what != REFRESH_PENDING) {

@@ -5,13 +5,11 @@
  * Podman has no daemon, so this runs `podman inspect`.  That waits for a container that is being
  * started, which is why the watcher does not do it itself.
  */
-#include <errno.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -22,6 +20,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/file-watch.h"
 #include "lib/base/memory.h"
+#include "lib/base/tied-child.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/engine-container.h"
 
@@ -38,7 +37,7 @@ static struct engine_container_list *inspect_with_podman(const json_t *ids, cons
 }
 
 /* A new container gets no connections until it is reported, so its cached result ends the wait. */
-static void run_reporter(const struct host_conf *host_conf, pid_t parent)
+static _Noreturn void run_reporter(const struct host_conf *host_conf)
 {
 	struct health_reporter reporter = { .engine = "podman",
 					    .netd_socket = host_conf->netd_socket,
@@ -48,30 +47,27 @@ static void run_reporter(const struct host_conf *host_conf, pid_t parent)
 	struct file_watch files;
 
 	(void)file_watch_open(&files, NULL);
-	while (getppid() == parent) {
+	for (;;) {
 		struct pollfd wait = { .fd = files.epoll_fd, .events = POLLIN };
 
 		(void)file_watch_add(&files, results, IN_CLOSE_WRITE | IN_MOVED_TO);
 		(void)poll(&wait, 1, health_reporter_run(&reporter, NULL));
 		(void)file_watch_drain(&files);
 	}
-	file_watch_close(&files);
-	json_decref(reporter.history_by_container_id);
 }
 
 /* Return: the child's ID, or 0. */
 static pid_t start_reporter(const struct host_conf *host_conf)
 {
-	const pid_t parent = getpid(), pid = fork();
+	const struct tied_child child = { .death_signal = SIGKILL, .name = "heddle-health" };
+	const pid_t pid = tied_child_fork(&child);
 
+	if (pid == 0)
+		run_reporter(host_conf);
 	if (pid < 0)
-		notice_warn("cannot report Podman's health checks to netd: %s", strerror(errno));
-	if (pid != 0)
-		return pid < 0 ? 0 : pid;
-	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	(void)prctl(PR_SET_NAME, "heddle-health");
-	run_reporter(host_conf, parent);
-	_exit(0);
+		notice_warn("cannot report Podman's health checks to netd: %s", strerror(-pid));
+
+	return pid < 0 ? 0 : pid;
 }
 
 void health_reporter_run_for_podman(const struct host_conf *host_conf, bool is_wanted, pid_t *child)

@@ -9,7 +9,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "host/networks/bridge.h"
@@ -31,6 +30,7 @@
 #include "lib/base/json.h"
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
+#include "lib/base/tied-child.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/kernel/async-close.h"
 #include "lib/network/conflist-metadata.h"
@@ -380,18 +380,16 @@ static void run_podman_mirror_sync_loop(const struct host_conf *host_conf)
 
 void podman_mirror_start_watch(const struct host_conf *host_conf)
 {
-	const pid_t parent = getpid();
 	pid_t pid;
 
 	if (!is_netavark_driver_installed(host_conf))
 		return;
-	pid = fork();
+	pid = tied_child_fork(&(struct tied_child){ .death_signal = SIGTERM });
 	if (pid < 0)
-		notice_warn("cannot watch Podman's networks: %s", strerror(errno));
+		notice_warn("cannot watch Podman's networks: %s", strerror(-pid));
 	if (pid != 0)
 		return;
-	(void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-	if (getppid() == parent && file_make_dirs(host_conf->podman_network_dir, 0755) == 0)
+	if (file_make_dirs(host_conf->podman_network_dir, 0755) == 0)
 		run_podman_mirror_sync_loop(host_conf);
 	_exit(0);
 }

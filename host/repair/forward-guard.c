@@ -8,7 +8,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -19,6 +18,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/base/tied-child.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/firewall/forward/transit-filter.h"
@@ -89,20 +89,17 @@ bool forward_guard_is_wanted(const struct host_conf *host_conf)
 
 /* ---- the process ---------------------------------------------------------------------------- */
 
-static void run_forward_guard(pid_t parent)
+static void run_forward_guard(void)
 {
 	AUTO(transit_filter_closep) struct transit_filter *guard = NULL;
 	struct err e = { 0 };
 	char last_warning[sizeof(e.msg)] = "";
-	int r;
 
-	if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
-		r = err_sys(&e, errno, "set the parent-death signal");
-	else
-		r = transit_filter_open(&guard, &e);
-	if (r < 0)
+	if (transit_filter_open(&guard, &e) < 0) {
 		notice_warn_error(&e);
-	while (r == 0 && getppid() == parent) {
+		return;
+	}
+	for (;;) {
 		if (transit_filter_sync(guard, &e) < 0 && strcmp(last_warning, e.msg) != 0) {
 			notice_warn_error(&e);
 			memcpy(last_warning, e.msg, sizeof(last_warning));
@@ -113,7 +110,6 @@ static void run_forward_guard(pid_t parent)
 
 void forward_guard_start_process(const struct host_conf *host_conf)
 {
-	const pid_t parent = getpid();
 	struct err e = { 0 };
 	pid_t pid;
 
@@ -126,11 +122,11 @@ void forward_guard_start_process(const struct host_conf *host_conf)
 	 * alive.
 	 */
 	netns_path_close_all();
-	pid = fork();
+	pid = tied_child_fork(&(struct tied_child){ .death_signal = SIGKILL });
 	if (pid < 0)
-		notice_warn("watch forwarding: %s", strerror(errno));
+		notice_warn("watch forwarding: %s", strerror(-pid));
 	if (pid != 0)
 		return;
-	run_forward_guard(parent);
+	run_forward_guard();
 	_exit(0);
 }

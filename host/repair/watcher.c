@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -39,6 +38,7 @@
 #include "lib/base/file-watch.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/tied-child.h"
 #include "lib/cni/attach-record.h"
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/network/conflist.h"
@@ -236,21 +236,18 @@ static void reap_repair_worker(struct watcher *w, size_t i)
 static int start_repair_worker(struct watcher *w, struct work_item *item)
 {
 	AUTO_FD int output = memfd_create("heddle-repair", MFD_CLOEXEC);
-	int ends[2], r;
+	int ends[2];
 	pid_t pid;
 
 	if (output < 0 || pipe2(ends, O_CLOEXEC) < 0)
 		return -errno;
-	pid = fork();
-	r = pid < 0 ? -errno : 0;
-	if (pid == 0) {
-		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+	pid = tied_child_fork(&(struct tied_child){ .death_signal = SIGKILL });
+	if (pid == 0)
 		_exit(run_repair_job(w->host_conf, item->key, output));
-	}
 	close(ends[1]);
-	if (r < 0) {
+	if (pid < 0) {
 		close(ends[0]);
-		return r;
+		return pid;
 	}
 	w->workers[w->n_workers++] = (struct worker){ .item = item,
 						      .pid = pid,

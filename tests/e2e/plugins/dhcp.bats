@@ -4,7 +4,7 @@
 # dhcp - addresses from a real server (busybox's udhcpd) on the bridge, which is reachable only once the container's
 # port is up; with heddle's daemon and the upstream one
 #
-# covers: plugins/dhcp.c plugins/dhcp/* tests/lib/py/dhcp_*.py tests/stored/dhcp-*
+# covers: plugins/dhcp.c plugins/dhcp/* lib/base/tied-child.* tests/lib/py/dhcp_*.py tests/stored/dhcp-*
 #
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell; set by capture
 

@@ -16,8 +16,8 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
-#include "lib/docker/driver-kind.h"
 #include "lib/docker/engine-container.h"
+#include "lib/docker/engine-network.h"
 
 #define CHANGE_TIMEOUT_MS 120000 /* dockerd waits 30 s for each of several calls to its driver */
 
@@ -80,16 +80,16 @@ static json_t *format_endpoint_config(const struct endpoint_spec *spec)
 	return config;
 }
 
-static bool has_heddle_driver(const json_t *docker_network)
+static bool has_heddle_driver(const struct engine_network *docker_network)
 {
-	return driver_has_heddle_prefix(driver_kind_parse(json_text(docker_network, "Driver")));
+	return docker_network && driver_has_heddle_prefix(docker_network->driver_kind);
 }
 
 /* Docker's entry for what the user has typed, which may be heddle's ID.  Return: owned by the caller, or NULL. */
-static json_t *find_docker_network(const struct store *store, const char *ref)
+static struct engine_network *find_docker_network(const struct store *store, const char *ref)
 {
 	const struct network *net;
-	json_t *docker_network = NULL;
+	struct engine_network *docker_network = NULL;
 
 	(void)engine_inspect_network(ENGINE_DOCKER, ref, &docker_network);
 	if (docker_network || store_find_network(store, ref, &net, NULL) < 0)
@@ -100,7 +100,7 @@ static json_t *find_docker_network(const struct store *store, const char *ref)
 					     &docker_network);
 	if (has_heddle_driver(docker_network))
 		return docker_network;
-	json_decref(docker_network);
+	engine_network_freep(&docker_network);
 
 	return NULL;
 }
@@ -110,18 +110,17 @@ int dockerd_connect_container(const struct store *store, const char *id,
 {
 	AUTO_JSON json_t *body = json_pack("{s:s, s:o}", "Container", id, "EndpointConfig",
 					   format_endpoint_config(spec));
-	AUTO_JSON json_t *docker_network = NULL;
+	AUTO(engine_network_freep) struct engine_network *docker_network = NULL;
 	const char *name;
 	int r = check_container_known("connect", id, e);
 
 	if (r < 0)
 		return r;
 	docker_network = find_docker_network(store, spec->network);
-	name = docker_network ? json_text(docker_network, "Name") : spec->network;
+	name = docker_network ? docker_network->name : spec->network;
 	/* Docker's default network is known only by its name, and a name with a space only by its ID. */
 	r = post_change("connect",
-			has_heddle_driver(docker_network) ? json_text(docker_network, "Id")
-							  : spec->network,
+			has_heddle_driver(docker_network) ? docker_network->id : spec->network,
 			body, e);
 	if (r < 0 || !docker_network || has_heddle_driver(docker_network))
 		return r;

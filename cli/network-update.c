@@ -37,7 +37,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/docker/driver-kind.h"
+#include "lib/docker/engine-network.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/network/allow-options.h"
@@ -407,18 +407,18 @@ static int find_network(const struct store *s, const char *name, const struct ne
 			struct err *e)
 {
 	const int r = store_find_network(s, name, ret, e);
-	AUTO_JSON json_t *entry = NULL;
+	AUTO(engine_network_freep) struct engine_network *entry = NULL;
 
 	if (r != -ENOENT || network_check_name(name, NULL) < 0 ||
 	    engine_inspect_network(ENGINE_DOCKER, name, &entry) != ENGINE_ANSWERED)
 		return r;
-	if (strcmp(json_text(entry, "Name"), name) == 0 &&
-	    !driver_has_heddle_prefix(driver_kind_parse(json_text(entry, "Driver")))) {
+	if (entry && strcmp(entry->name, name) == 0 &&
+	    !driver_has_heddle_prefix(entry->driver_kind)) {
 		struct err line;
 
 		(void)err_msg(&line, -r,
 			      "Docker has it with the driver %s, which heddle cannot change",
-			      json_text(entry, "Driver"));
+			      entry->driver);
 		(void)err_advise_interrupting(
 			&line, r, STOPS_COMPOSE_PROJECT, ": ",
 			"remove it, and create it with --driver heddle; with Compose, run down, "

@@ -56,14 +56,14 @@ static json_t *build_docker_create_argv(const json_t *doc, const char *name, boo
 /* If Docker has the network, builds a command that prints its ID, as `create` would. */
 static bool build_docker_inspect_argv(const char *name, json_t **ret)
 {
-	AUTO_JSON json_t *doc = NULL;
+	AUTO(engine_network_freep) struct engine_network *network = NULL;
 
-	(void)engine_inspect_network(ENGINE_DOCKER, name, &doc);
-	if (doc)
+	(void)engine_inspect_network(ENGINE_DOCKER, name, &network);
+	if (network)
 		*ret = json_pack("[s, s, s, s, s, s]", "docker", "network", "inspect", "--format",
 				 "{{.Id}}", name);
 
-	return doc;
+	return network != NULL;
 }
 
 int command_docker_join(const struct host_conf *host_conf, struct command_line *line, struct err *e)

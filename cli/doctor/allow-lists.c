@@ -10,7 +10,6 @@
 #include "host/networks/tunnel-dns.h"
 #include "host/why/allow-list-steps.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/json.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/lists/allow-match.h"
@@ -166,30 +165,27 @@ static const struct inventory_endpoint *find_endpoint_with_spare(const struct do
 /* Up to Docker 27, a container runs before the driver can guard its spare (drivers/docker/join-wait.h). */
 static void check_spares(struct doctor *d)
 {
-	AUTO_JSON json_t *info = NULL;
+	AUTO(engine_info_freep) struct engine_info *info = NULL;
 
 	for (const struct network *net = d->store.networks;
 	     net < d->store.networks + d->store.n_networks; net++) {
 		const struct inventory_endpoint *ep = conflist_has_enforced_list(net->conflist)
 							      ? find_endpoint_with_spare(d, net)
 							      : NULL;
-		const char *version;
-		long major;
 
 		if (!ep)
 			continue;
 		if (!info && !doctor_has_answer(d, ENGINE_DOCKER, engine_get_docker_info(&info)))
 			return;
-		version = json_text(info, "ServerVersion");
-		major = strtol(version, NULL, 10);
-		if (major == 0 || major > LAST_DOCKER_WITH_WINDOW)
+		if (!info || info->major_version == 0 ||
+		    info->major_version > LAST_DOCKER_WITH_WINDOW)
 			return;
 		if (network_is_bridge(net))
 			doctor_report(d, CAUSE_ALLOW_LIST_BESIDE_SPARE, net->name, ep->display_name,
-				      version);
+				      info->version);
 		else
 			doctor_report(d, CAUSE_ALLOW_LIST_BESIDE_SPARE_ON_OVERLAY, net->name,
-				      ep->display_name, version);
+				      ep->display_name, info->version);
 	}
 }
 

@@ -36,9 +36,9 @@ struct engine_container_list *doctor_list_docker_containers(struct doctor *d,
 	return list;
 }
 
-json_t *doctor_list_docker_networks(struct doctor *d)
+struct engine_network_list *doctor_list_docker_networks(struct doctor *d)
 {
-	json_t *list = NULL;
+	struct engine_network_list *list = NULL;
 
 	if (may_ask_docker(d))
 		(void)doctor_has_answer(d, ENGINE_DOCKER,

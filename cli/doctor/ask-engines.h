@@ -3,7 +3,6 @@
 #ifndef DOCTOR_ASK_ENGINES_H
 #define DOCTOR_ASK_ENGINES_H
 
-#include <jansson.h>
 #include <stdbool.h>
 
 #include "host/engines/engine.h"
@@ -16,7 +15,7 @@ bool doctor_has_answer(struct doctor *d, enum engine engine, enum engine_reply r
 /* Return: dockerd's answer, owned by the caller; NULL without one, without root, or if there is no such container. */
 struct engine_container_list *doctor_list_docker_containers(struct doctor *d,
 							    enum engine_selection which);
-json_t *doctor_list_docker_networks(struct doctor *d);
+struct engine_network_list *doctor_list_docker_networks(struct doctor *d);
 struct engine_container *doctor_inspect_docker_container(struct doctor *d, const char *id);
 
 /*

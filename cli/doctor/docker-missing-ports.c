@@ -12,25 +12,21 @@
 #include "host/repair/docker-names.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/dockerd-process.h"
-#include "lib/base/json.h"
 #include "lib/docker/dockerd-data-root.h"
-#include "lib/docker/driver-kind.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/docker/engine-container.h"
+#include "lib/docker/engine-network.h"
 
-static bool has_heddle_network(const json_t *networks)
+static bool has_heddle_network(const struct engine_network_list *networks)
 {
-	const json_t *network;
-	size_t i;
-
-	json_array_foreach(networks, i, network)
-		if (driver_kind_parse(json_text(network, "Driver")) == DRIVER_HEDDLE)
+	engine_network_foreach(networks, network)
+		if (network->driver_kind == DRIVER_HEDDLE)
 			return true;
 
 	return false;
 }
 
-void doctor_report_missing_database(struct doctor *d, const json_t *networks)
+void doctor_report_missing_database(struct doctor *d, const struct engine_network_list *networks)
 {
 	AUTO_FREE char *path = NULL;
 	AUTO_FD int fd = -1;

@@ -8,12 +8,11 @@
 #ifndef DOCTOR_DOCKER_MISSING_PORTS_H
 #define DOCTOR_DOCKER_MISSING_PORTS_H
 
-#include <jansson.h>
-
 struct doctor;
+struct engine_network_list;
 
 /* Note a database that the driver does not find, if heddle is the driver of one of dockerd's @networks. */
-void doctor_report_missing_database(struct doctor *d, const json_t *networks);
+void doctor_report_missing_database(struct doctor *d, const struct engine_network_list *networks);
 
 /* Note each running container whose ports the driver has left to dockerd, and that has none. */
 void doctor_report_missing_ports(struct doctor *d);

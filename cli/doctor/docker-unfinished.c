@@ -65,13 +65,13 @@ static bool check_sandbox(struct doctor *d, struct engine_container_list **runni
 static void check_teardown(struct doctor *d, const struct docker_endpoint *record)
 {
 	AUTO_FREE char *id = xstrndup(record->id, CONTAINER_SHORT_ID);
-	AUTO_JSON json_t *network = NULL;
+	AUTO(engine_network_freep) struct engine_network *network = NULL;
 
 	if (docker_pending_may_need_teardown(record) &&
 	    doctor_has_answer(d, ENGINE_DOCKER,
 			      engine_inspect_network(ENGINE_DOCKER, record->docker_network_id,
 						     &network)) &&
-	    !docker_pending_is_listed(network, record->id) &&
+	    !engine_network_find_member(network, record->id) &&
 	    !docker_names_is_awaited(record->id) && docker_endpoint_exists(record->id))
 		doctor_report(d, CAUSE_DOCKER_TEARDOWN_PENDING, id, record->network,
 			      cause_arg_ip(&docker_endpoint_get_address(record)->addr));

@@ -20,10 +20,9 @@
 #include "host/why/incomplete-attachment.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/helper-daemon.h"
-#include "lib/base/json.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
-#include "lib/docker/driver-kind.h"
+#include "lib/docker/engine-network.h"
 
 static bool is_docker_driver_listening(void)
 {
@@ -46,34 +45,32 @@ static void report_missing_docker_driver(struct doctor *d, const char *network)
 		doctor_report(d, CAUSE_DOCKER_NO_DRIVER, network, path);
 }
 
-static void check_docker_network_mirrors(struct doctor *d, const json_t *docker_networks)
+static void check_docker_network_mirrors(struct doctor *d,
+					 const struct engine_network_list *docker_networks)
 {
 	const bool is_served = !docker_mirror_is_disabled() && is_docker_driver_listening();
-	const json_t *entry;
-	size_t i;
 
-	json_array_foreach(docker_networks, i, entry) {
+	engine_network_foreach(docker_networks, entry) {
 		AUTO_FREE char *name = NULL;
 
-		if (driver_kind_parse(json_text(entry, "Driver")) != DRIVER_HEDDLE)
+		if (entry->driver_kind != DRIVER_HEDDLE)
 			continue;
 		if (!is_served) {
-			report_missing_docker_driver(d, json_text(entry, "Name"));
+			report_missing_docker_driver(d, entry->name);
 			break;
 		}
-		name = docker_ids_resolve_network(d->host_conf, json_text(entry, "Id"), NULL);
+		name = docker_ids_resolve_network(d->host_conf, entry->id, NULL);
 		if (!name || !store_network_by_name(&d->store, name))
-			doctor_report(d, CAUSE_DOCKER_DANGLING, json_text(entry, "Name"),
-				      json_text(entry, "Id"));
+			doctor_report(d, CAUSE_DOCKER_DANGLING, entry->name, entry->id);
 	}
 }
 
-static void check_obstacle(struct doctor *d, const json_t *entry)
+static void check_obstacle(struct doctor *d, const struct engine_network *entry)
 {
 	const struct network *net = NULL;
 	const enum obstacle obstacle =
 		docker_mirror_find_obstacle(d->host_conf, &d->store, entry, &net);
-	const char *text = obstacle_describe(obstacle), *name = json_text(entry, "Name");
+	const char *text = obstacle_describe(obstacle), *name = entry->name;
 
 	if (obstacle == OBSTACLE_NONE)
 		return;
@@ -81,7 +78,7 @@ static void check_obstacle(struct doctor *d, const json_t *entry)
 		doctor_report(d, CAUSE_NETWORK_NAME_TAKEN, net->name, text, "docker");
 	else if (obstacle == OBSTACLE_DOCKER_LACKS_SUBNET)
 		doctor_report(d, CAUSE_DOCKER_MIRROR_INCOMPLETE, net->name, text, name);
-	else if (json_object_get(json_object_get(entry, "Labels"), DOCKER_MIRROR_LABEL))
+	else if (entry->has_mirror_label)
 		doctor_report(d, CAUSE_DOCKER_MIRROR_OUTDATED, net->name, text, name);
 	else
 		doctor_report(d, CAUSE_DOCKER_ENTRY_OUTDATED, net->name, text, name);
@@ -96,17 +93,11 @@ static void check_docker_watcher(struct doctor *d)
 }
 
 static void check_docker_created_networks(struct doctor *d, const struct network *net,
-					  const json_t *docker_networks)
+					  const struct engine_network_list *docker_networks)
 {
-	const json_t *entry;
-	size_t i;
-
-	if (ownership_get_network_creator(net) != CREATOR_DOCKER)
-		return;
-	json_array_foreach(docker_networks, i, entry)
-		if (strcmp(json_text(entry, "Id"), ownership_get_docker_id(net)) == 0)
-			return;
-	doctor_report(d, CAUSE_DOCKER_LOST, net->name);
+	if (ownership_get_network_creator(net) == CREATOR_DOCKER &&
+	    !engine_network_list_find(docker_networks, ownership_get_docker_id(net)))
+		doctor_report(d, CAUSE_DOCKER_LOST, net->name);
 }
 
 /* Containers that netd attached up to release 2.0.0-3 are in no other check. */
@@ -151,7 +142,7 @@ static void check_container_names(struct doctor *d)
 
 int doctor_check_docker(struct doctor *d, struct err *)
 {
-	AUTO_JSON json_t *docker_networks = NULL;
+	AUTO(engine_network_list_freep) struct engine_network_list *docker_networks = NULL;
 
 	check_adopted_containers(d);
 	check_container_names(d);
@@ -162,8 +153,8 @@ int doctor_check_docker(struct doctor *d, struct err *)
 	doctor_report_missing_database(d, docker_networks);
 	doctor_report_missing_ports(d);
 	check_docker_network_mirrors(d, docker_networks);
-	for (size_t i = 0; i < json_array_size(docker_networks); i++)
-		check_obstacle(d, json_array_get(docker_networks, i));
+	engine_network_foreach(docker_networks, entry)
+		check_obstacle(d, entry);
 	check_docker_watcher(d);
 	for (size_t i = 0; i < d->store.n_networks; i++)
 		check_docker_created_networks(d, &d->store.networks[i], docker_networks);

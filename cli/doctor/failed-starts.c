@@ -13,19 +13,16 @@
 #include "cli/doctor/ask-engines.h"
 #include "cli/doctor/doctor.h"
 #include "lib/base/cleanup.h"
-#include "lib/base/json.h"
-#include "lib/docker/driver-kind.h"
 #include "lib/docker/engine-container.h"
+#include "lib/docker/engine-network.h"
 
 /* @container: an entry of dockerd's list.  @networks: dockerd's list of networks */
-static bool is_on_heddle_network(const struct engine_container *container, const json_t *networks)
+static bool is_on_heddle_network(const struct engine_container *container,
+				 const struct engine_network_list *networks)
 {
-	const json_t *net;
-	size_t i;
-
-	json_array_foreach(networks, i, net)
-		if (driver_has_heddle_prefix(driver_kind_parse(json_text(net, "Driver"))) &&
-		    engine_endpoint_find_by_network_name(container, json_text(net, "Name")))
+	engine_network_foreach(networks, net)
+		if (driver_has_heddle_prefix(net->driver_kind) &&
+		    engine_endpoint_find_by_network_name(container, net->name))
 			return true;
 
 	return false;
@@ -74,7 +71,7 @@ static void check_stopped_container(struct doctor *d, const char *id)
 void doctor_report_failed_starts(struct doctor *d)
 {
 	AUTO(engine_container_list_freep) struct engine_container_list *stopped = NULL;
-	AUTO_JSON json_t *networks = NULL;
+	AUTO(engine_network_list_freep) struct engine_network_list *networks = NULL;
 
 	stopped = doctor_list_docker_containers(d, ENGINE_STOPPED);
 	if (stopped && stopped->count > 0)

@@ -19,9 +19,8 @@
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/cni/config-keys.h"
-#include "lib/docker/dockerd-client.h"
-#include "lib/docker/driver-kind.h"
 #include "lib/docker/engine-container.h"
+#include "lib/docker/engine-network.h"
 #include "lib/host-access/withdrawal.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
@@ -40,10 +39,10 @@ static const struct network *find_linked_network(const struct doctor *d, const c
 /* ---- options --------------------------------------------------------------- */
 
 /* Earlier releases accepted any option for an entry that links a network. */
-static void check_docker_entry_options(struct doctor *d, const json_t *entry)
+static void check_docker_entry_options(struct doctor *d, const struct engine_network *entry)
 {
-	const struct network *net = find_linked_network(d, json_text(entry, "Id"));
-	json_t *options = json_object_get(entry, "Options"), *value;
+	const struct network *net = find_linked_network(d, entry->id);
+	json_t *options = entry->options, *value;
 	const struct network *affected;
 	char ignored[512] = "";
 	const char *key;
@@ -51,51 +50,45 @@ static void check_docker_entry_options(struct doctor *d, const json_t *entry)
 	if (!net)
 		return;
 	/* The check "docker" reports an outdated entry. */
-	if (json_is_true(json_object_get(entry, "Internal")) && !net->internal &&
+	if (entry->is_internal && !net->internal &&
 	    docker_mirror_find_obstacle(d->host_conf, &d->store, entry, &affected) == OBSTACLE_NONE)
 		text_append(ignored, sizeof(ignored), ", ", "--internal");
 	/* A mirror's options are heddle's own copy.  The creator's differ only after an update. */
-	if (json_object_get(json_object_get(entry, "Labels"), DOCKER_MIRROR_LABEL) ||
-	    strcmp(json_text(entry, "Id"), ownership_get_docker_id(net)) == 0)
+	if (entry->has_mirror_label || strcmp(entry->id, ownership_get_docker_id(net)) == 0)
 		options = NULL;
 	json_object_foreach(options, key, value)
 		if (docker_option_check_applied(net, key, json_text(options, key), NULL) < 0)
 			text_append(ignored, sizeof(ignored), ", ", "%s=%s", key,
 				    json_text(options, key));
 	if (*ignored)
-		doctor_report(d, CAUSE_OPTIONS_IGNORED, json_text(entry, "Name"), ignored,
-			      net->name);
+		doctor_report(d, CAUSE_OPTIONS_IGNORED, entry->name, ignored, net->name);
 }
 
 /* heddle's IPAM driver accepts any option, as Docker's does. */
-static void check_ipam_options(struct doctor *d, const json_t *entry)
+static void check_ipam_options(struct doctor *d, const struct engine_network *entry)
 {
-	const json_t *ipam = json_object_get(entry, "IPAM"), *value;
+	const json_t *value;
 	const char *key;
 
-	if (!driver_has_heddle_in_name(driver_kind_parse(json_text(ipam, "Driver"))))
+	if (!driver_has_heddle_in_name(entry->ipam_driver_kind))
 		return;
-	json_object_foreach(json_object_get(ipam, "Options"), key, value)
+	json_object_foreach(entry->ipam_options, key, value)
 		if (strcmp(key, "network") != 0)
-			doctor_report(d, CAUSE_IPAM_OPTION_IGNORED, json_text(entry, "Name"), key);
+			doctor_report(d, CAUSE_IPAM_OPTION_IGNORED, entry->name, key);
 }
 
 /* Docker's own drivers accept any option.  A config-only network hands its options on. */
-static void check_lists_of_other_driver(struct doctor *d, const json_t *entry)
+static void check_lists_of_other_driver(struct doctor *d, const struct engine_network *entry)
 {
-	const char *driver = json_text(entry, "Driver");
-
-	if (driver_has_heddle_in_name(driver_kind_parse(driver)) ||
-	    json_is_true(json_object_get(entry, "ConfigOnly")) ||
-	    find_linked_network(d, json_text(entry, "Id")))
+	if (driver_has_heddle_in_name(entry->driver_kind) || entry->is_config_only ||
+	    find_linked_network(d, entry->id))
 		return;
 	for (enum allow_direction i = ALLOW_EGRESS; i <= ALLOW_INGRESS; i++) {
-		const char *list =
-			json_text(json_object_get(entry, "Options"), allow_option_name(i));
+		const char *list = json_text(entry->options, allow_option_name(i));
 
 		if (*list && strcmp(list, "all") != 0)
 			doctor_report_as(d, "allow-lists", CAUSE_ALLOW_LIST_OTHER_DRIVER,
-					 json_text(entry, "Name"), driver, allow_option_name(i));
+					 entry->name, entry->driver, allow_option_name(i));
 	}
 }
 
@@ -187,20 +180,18 @@ static void check_misspelled_keys(struct doctor *d, const struct network *net)
 
 int doctor_check_network_options(struct doctor *d, struct err *)
 {
-	AUTO_JSON json_t *entries = doctor_list_docker_networks(d);
-	const json_t *entry;
-	size_t i;
+	AUTO(engine_network_list_freep)
+	struct engine_network_list *entries = doctor_list_docker_networks(d);
 
-	json_array_foreach(entries, i, entry) {
+	engine_network_foreach(entries, entry) {
 		check_docker_entry_options(d, entry);
 		check_ipam_options(d, entry);
 		check_lists_of_other_driver(d, entry);
-		option_labels_check_docker_entry(d, entry,
-						 find_linked_network(d, json_text(entry, "Id")));
+		option_labels_check_docker_entry(d, entry, find_linked_network(d, entry->id));
 	}
 	container_options_report_ignored(d);
 	option_labels_check_networks(d);
-	for (i = 0; i < d->store.n_networks; i++) {
+	for (size_t i = 0; i < d->store.n_networks; i++) {
 		check_options_of_earlier_release(d, &d->store.networks[i]);
 		check_icc_except(d, &d->store.networks[i]);
 		check_misspelled_keys(d, &d->store.networks[i]);

@@ -7,11 +7,10 @@
 
 #include "cli/doctor/doctor.h"
 #include "host/networks/ownership.h"
-#include "lib/docker/dockerd-client.h"
 #include "host/networks/docker-options.h"
 #include "host/networks/option-labels.h"
 #include "lib/base/json.h"
-#include "lib/docker/driver-kind.h"
+#include "lib/docker/engine-network.h"
 #include "lib/network/driver-options.h"
 
 /* ---- Docker ------------------------------------------------------------------ */
@@ -33,10 +32,10 @@ static bool has_same_items(const char *a, const char *b)
 }
 
 /* Whether Docker has passed the same option.  `heddle network update` may have changed it since. */
-static bool has_docker_option(const json_t *entry, const struct network *net, const char *option,
-			      const char *value)
+static bool has_docker_option(const struct engine_network *entry, const struct network *net,
+			      const char *option, const char *value)
 {
-	json_t *options = json_object_get(entry, "Options"), *given;
+	json_t *options = entry->options, *given;
 	const char *key;
 
 	json_object_foreach(options, key, given)
@@ -47,10 +46,10 @@ static bool has_docker_option(const json_t *entry, const struct network *net, co
 	return false;
 }
 
-static void check_docker_label(struct doctor *d, const json_t *entry, const struct network *net,
-			       const char *option, const char *value)
+static void check_docker_label(struct doctor *d, const struct engine_network *entry,
+			       const struct network *net, const char *option, const char *value)
 {
-	const char *name = json_text(entry, "Name");
+	const char *name = entry->name;
 	int r;
 
 	if (has_docker_option(entry, net, option, value))
@@ -65,24 +64,23 @@ static void check_docker_label(struct doctor *d, const json_t *entry, const stru
 			      name, option, value);
 }
 
-void option_labels_check_docker_entry(struct doctor *d, const json_t *entry,
+void option_labels_check_docker_entry(struct doctor *d, const struct engine_network *entry,
 				      const struct network *net)
 {
-	json_t *labels = json_object_get(entry, "Labels"), *value;
-	const char *driver = json_text(entry, "Driver"), *label;
+	json_t *labels = entry->labels, *value;
+	const char *label;
 
 	/* A mirror repeats its network's labels.  A config-only network hands them on. */
-	if (json_object_get(labels, DOCKER_MIRROR_LABEL) ||
-	    json_is_true(json_object_get(entry, "ConfigOnly")))
+	if (entry->has_mirror_label || entry->is_config_only)
 		return;
 	json_object_foreach(labels, label, value) {
 		const char *option = option_label_get_option(label);
 
 		if (option && net)
 			check_docker_label(d, entry, net, option, json_text(labels, label));
-		else if (option && !driver_has_heddle_in_name(driver_kind_parse(driver)))
-			doctor_report(d, CAUSE_LABEL_OTHER_DRIVER, json_text(entry, "Name"), option,
-				      json_text(labels, label), driver);
+		else if (option && !driver_has_heddle_in_name(entry->driver_kind))
+			doctor_report(d, CAUSE_LABEL_OTHER_DRIVER, entry->name, option,
+				      json_text(labels, label), entry->driver);
 	}
 }
 

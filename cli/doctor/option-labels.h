@@ -3,13 +3,12 @@
 #ifndef DOCTOR_OPTION_LABELS_H
 #define DOCTOR_OPTION_LABELS_H
 
-#include <jansson.h>
-
 struct doctor;
+struct engine_network;
 struct network;
 
 /* @entry: of Docker's list of networks.  @net: the network behind it; NULL if that is not heddle's. */
-void option_labels_check_docker_entry(struct doctor *d, const json_t *entry,
+void option_labels_check_docker_entry(struct doctor *d, const struct engine_network *entry,
 				      const struct network *net);
 
 /* All networks that Docker has not created, including those of Podman's own drivers. */

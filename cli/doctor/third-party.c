@@ -19,14 +19,13 @@
 #include "host/why/read-file-run-command.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/engine-bridges.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
 #include "lib/cni/netd-client.h"
 #include "lib/cni/pod-registry.h"
 #include "lib/docker/dockerd-client.h"
-#include "lib/docker/driver-kind.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/engine-network.h"
 #include "lib/firewall/ports/port-conflict.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/ports/dnat.h"
@@ -171,30 +170,24 @@ int doctor_check_docker_ipv6(struct doctor *d, struct err *e)
 /* ---- services of Docker's swarm ---------------------------------------------------------------------- */
 
 /* Whether dockerd's list @entries has a network that heddle has registered as @name. */
-static bool has_mirror(const json_t *entries, const char *name)
+static bool has_mirror(const struct engine_network_list *entries, const char *name)
 {
-	const json_t *entry;
-	size_t i;
-
-	json_array_foreach(entries, i, entry)
-		if (strcmp(json_text(entry, "Name"), name) == 0 &&
-		    json_object_get(json_object_get(entry, "Labels"), DOCKER_MIRROR_LABEL))
+	engine_network_foreach(entries, entry)
+		if (strcmp(entry->name, name) == 0 && entry->has_mirror_label)
 			return true;
 
 	return false;
 }
 
 /* A manager knows all networks of its swarm. */
-static void check_swarm_plugin_unneeded(struct doctor *d, const json_t *entries)
+static void check_swarm_plugin_unneeded(struct doctor *d, const struct engine_network_list *entries)
 {
 	const char *first = NULL;
-	const json_t *entry;
-	size_t i;
 
-	json_array_foreach(entries, i, entry)
-		if (driver_kind_parse(json_text(entry, "Driver")) == DRIVER_HEDDLE_SWARM &&
-		    (!first || strcmp(json_text(entry, "Name"), first) < 0))
-			first = json_text(entry, "Name");
+	engine_network_foreach(entries, entry)
+		if (entry->driver_kind == DRIVER_HEDDLE_SWARM &&
+		    (!first || strcmp(entry->name, first) < 0))
+			first = entry->name;
 	if (first)
 		doctor_report(d, CAUSE_SWARM_MISSING, first);
 }
@@ -206,7 +199,8 @@ static void check_swarm_plugin_unneeded(struct doctor *d, const json_t *entries)
  */
 int doctor_check_docker_swarm(struct doctor *d, struct err *)
 {
-	AUTO_JSON json_t *plugin = NULL, *entries = NULL;
+	AUTO(engine_network_list_freep) struct engine_network_list *entries = NULL;
+	enum engine_plugin_state plugin = ENGINE_PLUGIN_MISSING;
 	bool has_overlay = false;
 
 	for (size_t i = 0; i < d->store.n_networks; i++)
@@ -214,14 +208,16 @@ int doctor_check_docker_swarm(struct doctor *d, struct err *)
 	if (!has_overlay || !doctor_has_answer(d, ENGINE_DOCKER,
 					       engine_inspect_docker_plugin(SWARM_PLUGIN, &plugin)))
 		return 0;
-	if (plugin && !json_is_true(json_object_get(plugin, "Enabled"))) {
+	if (plugin == ENGINE_PLUGIN_DISABLED) {
 		doctor_report(d, CAUSE_SWARM_DISABLED);
 		return 0;
 	}
 	entries = doctor_list_docker_networks(d);
-	if (!plugin)
+	if (plugin == ENGINE_PLUGIN_MISSING) {
 		check_swarm_plugin_unneeded(d, entries);
-	for (size_t i = 0; plugin && entries && i < d->store.n_networks; i++) {
+		return 0;
+	}
+	for (size_t i = 0; entries && i < d->store.n_networks; i++) {
 		const struct network *net = &d->store.networks[i];
 		AUTO_FREE char *name = xasprintf(SWARM_CONFIG_PREFIX "%s", net->name);
 

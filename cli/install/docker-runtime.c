@@ -126,8 +126,7 @@ static int plan_write(const struct install_options *o, const struct daemon_json 
 static struct engine_container_list *inspect_all_containers(void)
 {
 	AUTO(engine_container_list_freep)
-	struct engine_container_list *list = NULL,
-				     *containers = NULL;
+	struct engine_container_list *list = NULL, *containers = NULL;
 	AUTO_JSON json_t *ids = json_array();
 
 	if (engine_list_containers(ENGINE_DOCKER, ENGINE_ALL, &list) != ENGINE_ANSWERED)
@@ -145,12 +144,12 @@ static struct engine_container_list *inspect_all_containers(void)
 /* Returns the default runtime of the running dockerd, owned by the caller; NULL if it is unknown. */
 static char *query_default_runtime(void)
 {
-	AUTO_JSON json_t *info = NULL;
+	AUTO(engine_info_freep) struct engine_info *info = NULL;
 
 	if (engine_get_docker_info(&info) != ENGINE_ANSWERED || !info)
 		return NULL;
 
-	return xstrdup(json_text(info, "DefaultRuntime"));
+	return xstrdup(info->default_runtime);
 }
 
 /* Returns a clause that says why the runtime's name must stay, owned by the caller; NULL if no container has or can get it. */

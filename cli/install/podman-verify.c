@@ -11,10 +11,8 @@
 #include "host/engines/engine.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/subprocess.h"
-#include "host/networks/netavark.h"
 
 /* Completes the error about a setting that has no effect.  Return: @r. */
 static int explain_ignored_file(struct err *e, int r)
@@ -31,7 +29,7 @@ static int explain_ignored_file(struct err *e, int r)
 }
 
 /* Runs `podman info`.  @ret: owned by the caller.  Return: 0; -EBADMSG with Podman's error; another errno. */
-static int query_info(json_t **ret, struct err *e)
+static int query_info(struct engine_info **ret, struct err *e)
 {
 	static const char *const argv[] = { "podman", "info", "--format", "json", NULL };
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
@@ -43,19 +41,16 @@ static int query_info(json_t **ret, struct err *e)
 	why = strstr(result.stderr_text, "Error: ") ?: result.stderr_text;
 	if (result.status != 0)
 		return err_msg(e, EBADMSG, "podman info fails: %.*s", (int)strcspn(why, "\n"), why);
-	*ret = json_loads(result.output, 0, NULL);
+	*ret = engine_info_from_podman(json_loads(result.output, 0, NULL));
 	if (!*ret)
 		return err_msg(e, EPROTO, "podman info prints no JSON");
 
 	return 0;
 }
 
-static int check_network_settings(const json_t *info, struct err *e)
+static int check_network_settings(const struct engine_info *info, struct err *e)
 {
-	const char *backend = json_text(json_object_get(info, "host"), "networkBackend");
-	const json_t *drivers = json_object_get(json_object_get(info, "plugins"), "network"),
-		     *driver;
-	size_t i;
+	const char *backend = info->network_backend;
 
 	if (podman_supports_cni(NULL) > 0) {
 		/* Podman 3 has only CNI, and names no backend. */
@@ -65,18 +60,17 @@ static int check_network_settings(const json_t *info, struct err *e)
 			      backend);
 		return explain_ignored_file(e, -EEXIST);
 	}
-	json_array_foreach(drivers, i, driver)
-		if (strcmp(json_string_value(driver) ?: "", NETAVARK_DRIVER) == 0)
-			return 0;
+	if (info->has_heddle_driver)
+		return 0;
 
 	(void)err_msg(e, EEXIST, "Podman does not find heddle's driver despite " PODMAN_DROP_IN);
 	return explain_ignored_file(e, -EEXIST);
 }
 
-static int check_runtime(const struct install_options *o, const json_t *info, struct err *e)
+static int check_runtime(const struct install_options *o, const struct engine_info *info,
+			 struct err *e)
 {
-	const json_t *runtime = json_object_get(json_object_get(info, "host"), "ociRuntime");
-	const char *name = json_text(runtime, "name"), *path = json_text(runtime, "path");
+	const char *name = info->default_runtime, *path = info->default_runtime_path;
 	AUTO_FREE char *wrapper = xasprintf("%s-%s", o->heddle_path, name);
 
 	if (strcmp(name, "runc") != 0 && strcmp(name, "crun") != 0) {
@@ -95,7 +89,7 @@ static int check_runtime(const struct install_options *o, const json_t *info, st
 static int verify_settings(const struct install_options *o, struct install_plan *p, bool has_worked,
 			   struct err *e)
 {
-	AUTO_JSON json_t *info = NULL;
+	AUTO(engine_info_freep) struct engine_info *info = NULL;
 	struct err failure = { 0 };
 	int r = query_info(&info, &failure);
 
@@ -128,7 +122,7 @@ static int verify_failing_podman(const struct install_options *o, struct install
 
 void podman_plan_verification(const struct install_options *o, struct install_plan *p)
 {
-	AUTO_JSON json_t *info = NULL;
+	AUTO(engine_info_freep) struct engine_info *info = NULL;
 
 	if (*o->root_dir)
 		install_plan_note_unverified(p, "Podman is not queried with --root");

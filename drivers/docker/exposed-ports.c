@@ -18,6 +18,7 @@
 #include "lib/docker/dockerd-store.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/docker/engine-container.h"
+#include "lib/docker/engine-network.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/network.h"
 
@@ -56,10 +57,11 @@ static bool needs_listed_ports(const struct engine_container *container)
  * it, or by a prefix of its ID.  @networks: dockerd's, read on first use and owned by the caller.
  */
 static bool is_on_network(const struct engine_container *container, const struct network *net,
-			  const char *id, json_t **networks)
+			  const char *id, struct engine_network_list **networks)
 {
 	engine_endpoint_foreach(container, endpoint) {
 		const char *key = endpoint->network_name;
+		const struct engine_network *entry;
 
 		if (strcmp(endpoint->network_id, id) == 0 || strcmp(key, net->name) == 0 ||
 		    strncmp(key, id, strlen(key)) == 0)
@@ -68,7 +70,8 @@ static bool is_on_network(const struct engine_container *container, const struct
 			continue;
 		if (!*networks)
 			*networks = dockerd_store_read_networks();
-		if (strcmp(key, json_text(json_object_get(*networks, id), "Name")) == 0)
+		entry = engine_network_list_find(*networks, id);
+		if (entry && strcmp(key, entry->name) == 0)
 			return true;
 	}
 
@@ -97,8 +100,8 @@ static json_t *load_plain_containers(void)
 
 static bool has_container_for_traefik(const struct network *net, const char *docker_id)
 {
-	AUTO_JSON json_t *saved_ids = load_plain_containers(), *plain_ids = json_object(),
-			 *networks = NULL;
+	AUTO_JSON json_t *saved_ids = load_plain_containers(), *plain_ids = json_object();
+	AUTO(engine_network_list_freep) struct engine_network_list *networks = NULL;
 	AUTO_DIR DIR *dir = dockerd_store_open_containers();
 	bool found = false;
 

@@ -14,9 +14,9 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/engine-network.h"
 #include "lib/kernel/async-close.h"
 #include "lib/network/validate.h"
 #include "drivers/docker/driver.h"
@@ -53,13 +53,13 @@ static bool network_lacks_alias(const struct network *net)
 
 /* Return: the network that dockerd's @entry created, if it lacks an alias; else NULL. */
 static struct network *find_unnamed_network(const struct driver *d, const struct store *s,
-					    const json_t *entry)
+					    const struct engine_network *entry)
 {
-	const char *id = json_text(entry, "Id");
+	const char *id = entry->id;
 	AUTO_FREE char *name = docker_ids_resolve_nowait(d->host_conf, id);
 	struct network *net = name ? store_network_by_name(s, name) : NULL;
 
-	if (!net || json_object_get(json_object_get(entry, "Options"), "network"))
+	if (!net || entry->network_option)
 		return NULL;
 
 	if (strcmp(ownership_get_docker_id(net), id) == 0 && network_lacks_alias(net))
@@ -69,17 +69,17 @@ static struct network *find_unnamed_network(const struct driver *d, const struct
 
 static void set_aliases(const struct driver *d)
 {
-	AUTO_JSON json_t *entries = dockerd_get_json(d->dockerd_socket, "/networks");
+	AUTO(engine_network_list_freep)
+	struct engine_network_list *entries =
+		engine_network_list_from_docker(dockerd_get_json(d->dockerd_socket, "/networks"));
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO_FD int lock = store_lock(d->host_conf, NULL);
-	const json_t *entry;
-	size_t i;
 
 	if (lock < 0 || store_load_skip_bridge_subnet(d->host_conf, &s, NULL) < 0)
 		return;
-	json_array_foreach(entries, i, entry) {
+	engine_network_foreach(entries, entry) {
 		struct network *net = find_unnamed_network(d, &s, entry);
-		const char *name = json_text(entry, "Name");
+		const char *name = entry->name;
 		struct err e = { 0 };
 
 		if (!net || network_check_name(name, NULL) < 0 ||

@@ -1,32 +1,30 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* find-container - ask dockerd for an endpoint's container, and whether that runs; see driver.h */
-#include <string.h>
 
 #include "lib/base/cleanup.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/docker/engine-container.h"
+#include "lib/docker/engine-network.h"
 #include "drivers/docker/driver.h"
 
 bool driver_find_container(const struct driver *d, const struct docker_endpoint *record,
 			   char **container, json_t *names)
 {
 	AUTO_FREE char *api_path = xasprintf("/networks/%s", record->docker_network_id);
-	AUTO_JSON json_t *net = dockerd_get_json(d->dockerd_socket, api_path);
-	const char *key;
-	const json_t *entry;
+	AUTO(engine_network_freep)
+	struct engine_network *network =
+		engine_network_from_docker(dockerd_get_json(d->dockerd_socket, api_path));
+	const struct engine_network_member *member =
+		engine_network_find_member(network, record->id);
 
-	json_object_foreach(json_object_get(net, "Containers"), key, entry)
-		if (strcmp(json_text(entry, "EndpointID"), record->id) == 0 &&
-		    strncmp(key, "ep-", 3) != 0) {
-			*container = xstrdup(key);
-			json_array_append(names, json_object_get(entry, "Name"));
-			return true;
-		}
+	if (!member || !member->has_container)
+		return false;
+	*container = xstrdup(member->container_id);
+	json_array_append_new(names, json_string(member->name));
 
-	return false;
+	return true;
 }
 
 struct engine_container *driver_inspect_container(const struct driver *d, const char *id)

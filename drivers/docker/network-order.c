@@ -22,9 +22,9 @@
 #include "lib/base/memory.h"
 #include "lib/cni/container-name.h"
 #include "lib/docker/dockerd-client.h"
-#include "lib/docker/driver-kind.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/docker/engine-container.h"
+#include "lib/docker/engine-network.h"
 #include "lib/docker/sandbox-state.h"
 #include "lib/names/docker-dns.h"
 #include "drivers/docker/driver.h"
@@ -56,18 +56,6 @@ static int compare_ranked_networks(const void *one, const void *other)
 		return a->n_gateways > b->n_gateways ? -1 : 1;
 
 	return strcmp(a->name, b->name);
-}
-
-static const json_t *find_listed_network(const json_t *all, const char *id)
-{
-	const json_t *network;
-	size_t i;
-
-	json_array_foreach(all, i, network)
-		if (strcmp(json_text(network, "Id"), id) == 0)
-			return network;
-
-	return NULL;
 }
 
 static json_t *make_lower_case_name(const char *name)
@@ -149,18 +137,18 @@ static json_t *list_endpoint_addresses(const struct engine_endpoint *endpoint)
 
 /* @all: dockerd's list of networks, or NULL */
 static struct ranked_network rank_network(const struct engine_container *container,
-					  const struct engine_endpoint *endpoint, const json_t *all)
+					  const struct engine_endpoint *endpoint,
+					  const struct engine_network_list *all)
 {
 	const char *id = endpoint->network_id, *name = endpoint->network_name;
 	AUTO(docker_endpoint_freep)
 	struct docker_endpoint *record = docker_endpoint_load(endpoint->id);
-	const json_t *network = find_listed_network(all, id);
+	const struct engine_network *network = engine_network_list_find(all, id);
+	const bool is_internal = network && network->is_internal;
+	const bool has_heddle_driver = network && driver_has_heddle_in_name(network->driver_kind);
 	const bool has_zone = record && record->network_has_dns;
 	/* An endpoint of heddle's that is leaving has no record either. */
-	const bool is_external =
-		!record &&
-		!driver_has_heddle_in_name(driver_kind_parse(json_text(network, "Driver"))) &&
-		!json_is_true(json_object_get(network, "Internal"));
+	const bool is_external = !record && !has_heddle_driver && !is_internal;
 	/* Docker's resolver has no names of the default network, and forwards them. */
 	json_t *names = strcmp(name, "bridge") == 0 ? json_array()
 						    : list_docker_names(container, endpoint);
@@ -173,8 +161,8 @@ static struct ranked_network rank_network(const struct engine_container *contain
 
 	return (struct ranked_network){
 		.name = name,
-		.is_swarm = strcmp(json_text(network, "Scope"), "swarm") == 0,
-		.is_internal = json_is_true(json_object_get(network, "Internal")),
+		.is_swarm = network && strcmp(network->scope, "swarm") == 0,
+		.is_internal = is_internal,
 		.priority = endpoint->gateway_priority,
 		.n_gateways = n_gateways,
 		.json = json_pack("{s:s, s:s, s:s*, s:o*, s:o, s:o, s:o}", "id", id, "name", name,
@@ -190,13 +178,14 @@ static json_t *list_ordered_networks(const struct driver *d,
 				     const struct engine_container *container)
 {
 	const size_t count = container->n_endpoints;
-	AUTO_JSON json_t *all = NULL;
+	AUTO(engine_network_list_freep) struct engine_network_list *all = NULL;
 	AUTO_FREE struct ranked_network *ranked = xcalloc(count + 1, sizeof(*ranked));
 	json_t *list = json_array();
 	size_t n = 0;
 
 	if (count > 1)
-		all = dockerd_get_json(d->dockerd_socket, "/networks");
+		all = engine_network_list_from_docker(
+			dockerd_get_json(d->dockerd_socket, "/networks"));
 	engine_endpoint_foreach(container, endpoint)
 		if (*endpoint->id)
 			ranked[n++] = rank_network(container, endpoint, all);

@@ -34,6 +34,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/engine-network.h"
 #include "lib/kernel/async-close.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/validate.h"
@@ -219,46 +220,48 @@ static void parse_create_network_request(const json_t *rq, const char *name,
 }
 
 /* Add the ranges and labels from Docker's entry, which CreateNetwork does not pass. */
-static void add_ranges_and_labels(const json_t *doc, struct network_request *request)
+static void add_ranges_and_labels(const struct engine_network *entry,
+				  struct network_request *request)
 {
-	const json_t *config, *value;
+	const json_t *value;
 	const char *key;
-	size_t i;
 
-	json_array_foreach(json_object_get(json_object_get(doc, "IPAM"), "Config"), i, config)
-		if (request->net.allocates_from_top && *json_text(config, "IPRange"))
-			strlist_add_csv(&request->ipam.ranges, json_text(config, "IPRange"));
-	json_object_foreach(json_object_get(doc, "Labels"), key, value)
+	for (size_t i = 0; i < entry->n_subnets; i++)
+		if (request->net.allocates_from_top && *entry->subnets[i].ip_range)
+			strlist_add_csv(&request->ipam.ranges, entry->subnets[i].ip_range);
+	json_object_foreach(entry->labels, key, value)
 		network_pairs_add(&request->net.labels, key, json_string_value(value));
 }
 
 /*
  * Wait until dockerd lists the network.  Return: its entry; NULL on timeout, or if dockerd is gone.
  */
-static json_t *wait_for_docker_network(const struct driver *d, const char *id)
+static struct engine_network *wait_for_docker_network(const struct driver *d, const char *id)
 {
 	AUTO_FREE char *api_path = xasprintf("/networks/%s", id);
 	const int64_t end = clock_ms() + NAMING_MS;
-	json_t *doc = NULL;
+	struct engine_network *entry = NULL;
 
 	dockerd_set_timeout(NAMING_MS);
-	for (int ms = 2; !doc && clock_ms() < end && access(d->dockerd_socket, F_OK) == 0;
+	for (int ms = 2; !entry && clock_ms() < end && access(d->dockerd_socket, F_OK) == 0;
 	     ms += ms < 50) {
 		sleep_ms(ms);
-		doc = dockerd_get_json(d->dockerd_socket, api_path);
+		entry = engine_network_from_docker(dockerd_get_json(d->dockerd_socket, api_path));
 	}
 
-	return doc;
+	return entry;
 }
 
-/* @doc: Docker's entry, or NULL.  @request: zeroed.  Return: as network_create_and_save(). */
-static int create_local_network(const struct driver *d, const json_t *rq, const json_t *doc,
-				const char *name, struct network_request *request, struct err *e)
+/* @entry: Docker's entry, or NULL.  @request: zeroed.  Return: as network_create_and_save(). */
+static int create_local_network(const struct driver *d, const json_t *rq,
+				const struct engine_network *entry, const char *name,
+				struct network_request *request, struct err *e)
 {
 	request->creator = CREATOR_DOCKER;
 	request->docker_network_id = json_text(rq, "NetworkID");
 	parse_create_network_request(rq, name, request);
-	add_ranges_and_labels(doc, request);
+	if (entry)
+		add_ranges_and_labels(entry, request);
 
 	return network_create_and_save(d->host_conf, request, e);
 }
@@ -273,14 +276,14 @@ static void create_network_once_named(const struct driver *d, const json_t *rq, 
 	AUTO_FREE char *fallback = xasprintf("docker-%.12s", id);
 	AUTO(network_request_clear) struct network_request request = { 0 };
 	AUTO(store_clear) struct store store = { 0 };
-	AUTO_JSON json_t *doc = wait_for_docker_network(d, id);
-	const char *name = json_text(doc, "Name");
+	AUTO(engine_network_freep) struct engine_network *entry = wait_for_docker_network(d, id);
+	const char *name = entry ? entry->name : "";
 	struct err e = { 0 };
 	int r;
 
 	name = network_check_name(name, NULL) == 0 ? name : fallback;
 	(void)forward_guard_save_policy(d->host_conf, NULL);
-	r = create_local_network(d, rq, doc, name, &request, &e);
+	r = create_local_network(d, rq, entry, name, &request, &e);
 	if (r == -EEXIST && store_load(d->host_conf, NULL, &store, NULL) == 0 &&
 	    store_network_by_name_or_alias(&store, name)) {
 		escape_print_line(
@@ -290,7 +293,7 @@ static void create_network_once_named(const struct driver *d, const json_t *rq, 
 			name, fallback);
 		name = fallback;
 		network_request_clear(&request);
-		r = create_local_network(d, rq, doc, name, &request, &e);
+		r = create_local_network(d, rq, entry, name, &request, &e);
 	}
 	if (r < 0)
 		escape_print_line(stderr, "network %s: %s", name, e.msg);

@@ -7,6 +7,7 @@
 #include "lib/base/memory.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/engine-network.h"
 #include "drivers/docker/driver.h"
 #include "drivers/docker/endpoint-teardown.h"
 
@@ -15,10 +16,12 @@ static bool is_endpoint_unknown_to_dockerd(const struct driver *d,
 {
 	AUTO_FREE char *api_path = xasprintf("/networks/%s", record->docker_network_id),
 		       *why = NULL;
-	AUTO_JSON json_t *network = dockerd_get_json(d->dockerd_socket, api_path);
+	AUTO(engine_network_freep)
+	struct engine_network *network =
+		engine_network_from_docker(dockerd_get_json(d->dockerd_socket, api_path));
 
 	if (network)
-		return !docker_pending_is_listed(network, record->id);
+		return !engine_network_find_member(network, record->id);
 	return dockerd_call(d->dockerd_socket, "GET", api_path, NULL, &why) == 404;
 }
 

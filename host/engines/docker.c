@@ -107,14 +107,26 @@ enum engine_reply engine_inspect_docker_container(const char *id, struct engine_
 	return reply;
 }
 
-enum engine_reply engine_inspect_docker_plugin(const char *name, json_t **ret)
+enum engine_reply engine_inspect_docker_plugin(const char *name, enum engine_plugin_state *ret)
 {
-	return get_object(PLUGIN, name, ENGINE_DOCKER_TIMEOUT_MS, ret);
+	AUTO_JSON json_t *doc = NULL;
+	const enum engine_reply reply = get_object(PLUGIN, name, ENGINE_DOCKER_TIMEOUT_MS, &doc);
+
+	if (reply == ENGINE_ANSWERED)
+		*ret = engine_plugin_parse_state(doc);
+
+	return reply;
 }
 
-enum engine_reply engine_get_docker_info(json_t **ret)
+enum engine_reply engine_get_docker_info(struct engine_info **ret)
 {
-	return get_object(SYSTEM, "info", ENGINE_DOCKER_TIMEOUT_MS, ret);
+	json_t *doc = NULL;
+	const enum engine_reply reply = get_object(SYSTEM, "info", ENGINE_DOCKER_TIMEOUT_MS, &doc);
+
+	if (reply == ENGINE_ANSWERED)
+		*ret = engine_info_from_docker(doc);
+
+	return reply;
 }
 
 int engine_call_docker(const char *method, const char *path, const json_t *body, int timeout_ms,
@@ -165,14 +177,26 @@ static enum engine_reply inspect_containers(const json_t *ids, int timeout_s, js
 	return ENGINE_ANSWERED;
 }
 
-static enum engine_reply list_networks(json_t **ret)
+static enum engine_reply list_networks(struct engine_network_list **ret)
 {
-	return get_list("/networks", ret);
+	json_t *doc = NULL;
+	const enum engine_reply reply = get_list("/networks", &doc);
+
+	if (reply == ENGINE_ANSWERED)
+		*ret = engine_network_list_from_docker(doc);
+
+	return reply;
 }
 
-static enum engine_reply inspect_network(const char *name, json_t **ret)
+static enum engine_reply inspect_network(const char *name, struct engine_network **ret)
 {
-	return get_object(NETWORK, name, ENGINE_DOCKER_TIMEOUT_MS, ret);
+	json_t *doc = NULL;
+	const enum engine_reply reply = get_object(NETWORK, name, ENGINE_DOCKER_TIMEOUT_MS, &doc);
+
+	if (reply == ENGINE_ANSWERED)
+		*ret = engine_network_from_docker(doc);
+
+	return reply;
 }
 
 const struct engine_ops docker_engine_ops = {

@@ -48,12 +48,13 @@ enum engine_reply engine_inspect_containers(enum engine engine, const json_t *id
 	return reply;
 }
 
-enum engine_reply engine_list_networks(enum engine engine, json_t **ret)
+enum engine_reply engine_list_networks(enum engine engine, struct engine_network_list **ret)
 {
 	return engines[engine]->list_networks(ret);
 }
 
-enum engine_reply engine_inspect_network(enum engine engine, const char *name, json_t **ret)
+enum engine_reply engine_inspect_network(enum engine engine, const char *name,
+					 struct engine_network **ret)
 {
 	return engines[engine]->inspect_network(name, ret);
 }

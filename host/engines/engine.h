@@ -16,6 +16,9 @@
 #include <stddef.h>
 #include <sys/types.h>
 
+#include "lib/docker/engine-info.h"
+#include "lib/docker/engine-network.h"
+
 struct engine_container;
 struct engine_container_list;
 struct err;
@@ -51,11 +54,11 @@ enum engine_reply engine_list_containers(enum engine engine, enum engine_selecti
 enum engine_reply engine_inspect_containers(enum engine engine, const json_t *ids, int timeout_s,
 					    struct engine_container_list **ret);
 
-/* @ret: an array */
-enum engine_reply engine_list_networks(enum engine engine, json_t **ret);
+enum engine_reply engine_list_networks(enum engine engine, struct engine_network_list **ret);
 
 /* @ret: NULL if the engine has no network with this name or ID */
-enum engine_reply engine_inspect_network(enum engine engine, const char *name, json_t **ret);
+enum engine_reply engine_inspect_network(enum engine engine, const char *name,
+					 struct engine_network **ret);
 
 /* ---- find-container.c ------------------------------------------------------ */
 
@@ -81,12 +84,13 @@ void engine_match_clear(struct engine_match *match);
 
 #define ENGINE_DOCKER_TIMEOUT_MS 10000
 
-/* @ret: NULL if Docker has no such container or plugin */
+/* @ret: NULL if Docker has no such container */
 enum engine_reply engine_inspect_docker_container(const char *id, struct engine_container **ret);
-enum engine_reply engine_inspect_docker_plugin(const char *name, json_t **ret);
 
-/* @ret: as from `docker info`; NULL if the server lacks that request */
-enum engine_reply engine_get_docker_info(json_t **ret);
+enum engine_reply engine_inspect_docker_plugin(const char *name, enum engine_plugin_state *ret);
+
+/* @ret: NULL if the server lacks that request */
+enum engine_reply engine_get_docker_info(struct engine_info **ret);
 
 /**
  * engine_call_docker() - send any request to dockerd

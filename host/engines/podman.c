@@ -154,21 +154,26 @@ static enum engine_reply inspect_containers(const json_t *ids, int timeout_s, js
 	return ask_podman(argv, timeout_s, true, ret);
 }
 
-static enum engine_reply list_networks(json_t **ret)
+static enum engine_reply list_networks(struct engine_network_list **ret)
 {
 	static const char *const argv[] = { "podman", "network", "ls", "--format=json", NULL };
+	json_t *doc = NULL;
+	const enum engine_reply reply = ask_podman(argv, ENGINE_COMMAND_TIMEOUT_S, false, &doc);
 
-	return ask_podman(argv, ENGINE_COMMAND_TIMEOUT_S, false, ret);
+	if (reply == ENGINE_ANSWERED)
+		*ret = engine_network_list_from_podman(doc);
+
+	return reply;
 }
 
-static enum engine_reply inspect_network(const char *name, json_t **ret)
+static enum engine_reply inspect_network(const char *name, struct engine_network **ret)
 {
 	const char *const argv[] = { "podman", "network", "inspect", "--", name, NULL };
 	AUTO_JSON json_t *list = NULL;
 	const enum engine_reply reply = ask_podman(argv, ENGINE_COMMAND_TIMEOUT_S, true, &list);
 
 	if (reply == ENGINE_ANSWERED)
-		*ret = json_incref(json_array_get(list, 0));
+		*ret = engine_network_from_podman(json_incref(json_array_get(list, 0)));
 
 	return reply;
 }

@@ -23,8 +23,8 @@ struct engine_ops {
 	bool (*is_running)(void);
 	enum engine_reply (*list_containers)(enum engine_selection which, json_t **ret);
 	enum engine_reply (*inspect_containers)(const json_t *ids, int timeout_s, json_t **ret);
-	enum engine_reply (*list_networks)(json_t **ret);
-	enum engine_reply (*inspect_network)(const char *name, json_t **ret);
+	enum engine_reply (*list_networks)(struct engine_network_list **ret);
+	enum engine_reply (*inspect_network)(const char *name, struct engine_network **ret);
 };
 
 extern const struct engine_ops docker_engine_ops, podman_engine_ops;

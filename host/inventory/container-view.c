@@ -224,11 +224,11 @@ static const struct inventory_endpoint *find_link_endpoint(const struct attachme
 
 static void read_docker_network(const struct engine_endpoint *endpoint, struct view_attachment *a)
 {
-	AUTO_JSON json_t *network = NULL;
+	AUTO(engine_network_freep) struct engine_network *network = NULL;
 
 	(void)engine_inspect_network(ENGINE_DOCKER, endpoint->network_id, &network);
 	a->network = xstrdup(endpoint->network_name);
-	set_internal(a, json_is_true(json_object_get(network, "Internal")));
+	set_internal(a, network && network->is_internal);
 	a->can_provide_default_route[VIEW_IPV4] |= *endpoint->addresses[ENGINE_IPV4].ip != '\0';
 	a->can_provide_default_route[VIEW_IPV6] |= *endpoint->addresses[ENGINE_IPV6].ip != '\0';
 }

@@ -21,6 +21,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/engine-container.h"
+#include "lib/docker/engine-network.h"
 
 #define LXC_DIR	       "/var/lib/lxc/"
 #define LXC_CONFIG_MAX ((size_t)1 << 20)
@@ -34,15 +35,15 @@ void references_clear(struct references *refs)
 	json_decref(refs->lxc_by_network);
 	json_decref(refs->incus_by_network);
 	json_decref(refs->lxd_by_network);
-	json_decref(refs->docker_networks);
+	engine_network_list_freep(&refs->docker_networks);
 }
 
 void references_stop_asking(struct references *refs)
 {
-	json_t **const answers[] = { &refs->docker_by_network,	&refs->podman_by_network,
-				     &refs->nerdctl_by_network, &refs->lxc_by_network,
-				     &refs->incus_by_network,	&refs->lxd_by_network,
-				     &refs->docker_networks };
+	json_t **const answers[] = { &refs->docker_by_network,	   &refs->podman_by_network,
+				     &refs->nerdctl_by_network,	   &refs->lxc_by_network,
+				     &refs->incus_by_network,	   &refs->lxd_by_network,
+				     &refs->docker_networks_status };
 
 	for (size_t i = 0; i < ARRAY_SIZE(answers); i++)
 		if (!*answers[i])
@@ -89,9 +90,10 @@ static json_t *list_docker_references(void)
 	return users;
 }
 
-int references_check_docker_network(struct references *refs, const json_t *entry, struct err *e)
+int references_check_docker_network(struct references *refs, const struct engine_network *entry,
+				    struct err *e)
 {
-	const char *id = json_text(entry, "Id"), *key = NULL;
+	const char *id = entry->id, *key = NULL;
 	const json_t *container;
 
 	if (!refs->docker_by_network)
@@ -101,28 +103,25 @@ int references_check_docker_network(struct references *refs, const json_t *entry
 			return check_network_unreferenced(refs->docker_by_network, key, "Docker",
 							  e);
 
-	return check_network_unreferenced(refs->docker_by_network, json_text(entry, "Name"),
-					  "Docker", e);
+	return check_network_unreferenced(refs->docker_by_network, entry->name, "Docker", e);
 }
 
 static int check_docker_references(struct references *refs, const struct network *net,
 				   struct err *e)
 {
-	const json_t *entry;
-	size_t i;
 	int r = 0;
 
 	if (!docker_ids_has_network(refs->host_conf, net->name))
 		return 0;
 	/* A stopped dockerd has its containers too. */
-	if (!refs->docker_networks &&
-	    engine_list_networks(ENGINE_DOCKER, &refs->docker_networks) != ENGINE_ANSWERED)
-		refs->docker_networks = json_null();
-	if (!json_is_array(refs->docker_networks))
-		return check_network_unreferenced(refs->docker_networks, "", "Docker", e);
-	json_array_foreach(refs->docker_networks, i, entry) {
-		AUTO_FREE char *name =
-			docker_ids_resolve_nowait(refs->host_conf, json_text(entry, "Id"));
+	if (!refs->docker_networks_status) {
+		(void)engine_list_networks(ENGINE_DOCKER, &refs->docker_networks);
+		refs->docker_networks_status = refs->docker_networks ? json_true() : json_null();
+	}
+	if (!refs->docker_networks)
+		return check_network_unreferenced(refs->docker_networks_status, "", "Docker", e);
+	engine_network_foreach(refs->docker_networks, entry) {
+		AUTO_FREE char *name = docker_ids_resolve_nowait(refs->host_conf, entry->id);
 
 		if (r == 0 && name && strcmp(name, net->name) == 0)
 			r = references_check_docker_network(refs, entry, e);

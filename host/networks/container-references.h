@@ -14,6 +14,8 @@
 #include "host/networks/ownership.h"
 
 struct host_conf;
+struct engine_network;
+struct engine_network_list;
 struct err;
 struct network;
 struct store;
@@ -25,7 +27,8 @@ struct references {
 	/* {engine's network name or ID: container}; JSON null: failed; NULL: not asked yet; false: may not be asked */
 	json_t *docker_by_network, *podman_by_network, *nerdctl_by_network, *lxc_by_network,
 		*incus_by_network, *lxd_by_network;
-	json_t *docker_networks; /* dockerd's list of networks */
+	struct engine_network_list *docker_networks;
+	json_t *docker_networks_status; /* as above; true: dockerd has sent that list */
 };
 
 void references_clear(struct references *refs);
@@ -49,6 +52,7 @@ int references_check_network_unused(struct references *refs, const struct networ
 				    enum creator except, struct err *e);
 
 /* The same for one network of dockerd's list. */
-int references_check_docker_network(struct references *refs, const json_t *entry, struct err *e);
+int references_check_docker_network(struct references *refs, const struct engine_network *entry,
+				    struct err *e);
 
 #endif

@@ -26,9 +26,10 @@
 #include "lib/base/json.h"
 #include "lib/base/lock-wait.h"
 #include "lib/base/memory.h"
+#include "lib/base/strlist.h"
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
-#include "lib/docker/driver-kind.h"
+#include "lib/docker/engine-network.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/conflist-metadata.h"
 
@@ -42,7 +43,7 @@
 struct sync_pass {
 	const struct host_conf *host_conf;
 	int lock;
-	json_t *docker_networks;
+	struct engine_network_list *docker_networks;
 	bool has_swarm_plugin;
 	struct store store;
 	struct references refs;
@@ -85,7 +86,7 @@ static void docker_sync_close(struct sync_pass *p)
 {
 	references_clear(&p->refs);
 	store_clear(&p->store);
-	json_decref(p->docker_networks);
+	engine_network_list_freep(&p->docker_networks);
 	if (p->lock >= 0)
 		close(p->lock);
 }
@@ -116,11 +117,11 @@ static int lock_docker_networks(const struct host_conf *host_conf)
  */
 static bool has_swarm_plugin(void)
 {
-	AUTO_JSON json_t *plugin = NULL;
+	enum engine_plugin_state plugin = ENGINE_PLUGIN_MISSING;
 
 	(void)engine_inspect_docker_plugin(SWARM_PLUGIN, &plugin);
 
-	return json_is_true(json_object_get(plugin, "Enabled"));
+	return plugin == ENGINE_PLUGIN_ENABLED;
 }
 
 /*
@@ -234,35 +235,35 @@ static json_t *format_docker_network_json(const struct sync_pass *p, const struc
 /* ---- actual entries -------------------------------------------------------- */
 
 /* Return: the mirrored network's name, or NULL. --config-from copies labels, so it is excluded. */
-static const char *get_mirrored_network_name(const json_t *entry)
+static const char *get_mirrored_network_name(const struct engine_network *entry)
 {
-	if (*json_text(json_object_get(entry, "ConfigFrom"), "Network") ||
-	    !json_object_get(json_object_get(entry, "Labels"), DOCKER_MIRROR_LABEL))
+	if (*entry->config_from || !entry->has_mirror_label)
 		return NULL;
 
-	return json_string_value(json_object_get(json_object_get(entry, "Options"), "network"));
+	return entry->network_option;
 }
 
-/* Return: an array of objects with "Subnet", owned by the caller; empty if the subnets are not known. */
-static json_t *list_entry_subnets(const json_t *entry)
+/* Return: the entry's subnets, owned by the caller; none if they are not known. */
+static struct strlist list_entry_subnets(const struct engine_network *entry)
 {
-	json_t *subnets = json_object_get(json_object_get(entry, "IPAM"), "Config");
-	AUTO_FREE char *label = xstrdup(json_text(json_object_get(entry, "Labels"), SUBNETS_LABEL));
+	AUTO_FREE char *label = xstrdup(json_text(entry->labels, SUBNETS_LABEL));
+	struct strlist subnets = { 0 };
 
-	if (json_array_size(subnets) > 0)
-		return json_incref(subnets);
-	subnets = json_array();
+	for (size_t i = 0; i < entry->n_subnets; i++)
+		strlist_add(&subnets, entry->subnets[i].subnet);
+	if (subnets.count > 0)
+		return subnets;
 	for (char *rest = label; rest && *rest;)
-		json_array_append_new(subnets, json_pack("{s:s}", "Subnet", strsep(&rest, ",")));
+		strlist_add(&subnets, strsep(&rest, ","));
 
 	return subnets;
 }
 
-static size_t count_entry_subnets(const json_t *entry)
+static size_t count_entry_subnets(const struct engine_network *entry)
 {
-	AUTO_JSON json_t *subnets = list_entry_subnets(entry);
+	AUTO(strlist_clear) struct strlist subnets = list_entry_subnets(entry);
 
-	return json_array_size(subnets);
+	return subnets.count;
 }
 
 static bool has_subnet(const struct network *net, const struct ip_net *subnet)
@@ -273,52 +274,49 @@ static bool has_subnet(const struct network *net, const struct ip_net *subnet)
 }
 
 /* Counts the entry's subnets that @net has too, in any order: Docker always lists IPv4 first. */
-static size_t count_common_subnets(const json_t *entry, const struct network *net)
+static size_t count_common_subnets(const struct engine_network *entry, const struct network *net)
 {
-	AUTO_JSON json_t *subnets = list_entry_subnets(entry);
-	const json_t *item;
-	size_t i, count = 0;
+	AUTO(strlist_clear) struct strlist subnets = list_entry_subnets(entry);
+	size_t count = 0;
 
-	json_array_foreach(subnets, i, item) {
+	for (size_t i = 0; i < subnets.count; i++) {
 		struct ip_net subnet;
 
-		if (ip_net_parse(json_text(item, "Subnet"), &subnet) == 0 &&
-		    has_subnet(net, &subnet))
+		if (ip_net_parse(subnets.items[i], &subnet) == 0 && has_subnet(net, &subnet))
 			count++;
 	}
 
 	return count;
 }
 
-static bool mirror_has_same_subnets(const json_t *entry, const struct network *net)
+static bool mirror_has_same_subnets(const struct engine_network *entry, const struct network *net)
 {
 	return count_entry_subnets(entry) == net->n_subnets &&
 	       count_common_subnets(entry, net) == net->n_subnets;
 }
 
-static bool is_docker_mirror_current(const struct sync_pass *p, const json_t *entry,
+static bool is_docker_mirror_current(const struct sync_pass *p, const struct engine_network *entry,
 				     const struct network *net)
 {
-	const bool is_config_only = json_is_true(json_object_get(entry, "ConfigOnly"));
+	const bool is_config_only = entry->is_config_only;
 
 	return is_config_only == is_config_only_mirror(p, net) &&
 	       mirror_has_same_subnets(entry, net) &&
-	       (is_config_only ||
-		json_is_true(json_object_get(entry, "Internal")) == net->internal);
+	       (is_config_only || entry->is_internal == net->internal);
 }
 
 /* The entry that created @net, or else the one that has its name, which may be Docker's own. */
-static const json_t *find_docker_network(const struct sync_pass *p, const json_t *entries,
-					 const struct network *net)
+static const struct engine_network *find_docker_network(const struct sync_pass *p,
+							const struct engine_network_list *entries,
+							const struct network *net)
 {
 	AUTO_FREE char *name = format_docker_network_name(p, net);
-	const json_t *entry, *named = NULL;
-	size_t i;
+	const struct engine_network *named = NULL;
 
-	json_array_foreach(entries, i, entry) {
-		if (strcmp(json_text(entry, "Id"), ownership_get_docker_id(net)) == 0)
+	engine_network_foreach(entries, entry) {
+		if (strcmp(entry->id, ownership_get_docker_id(net)) == 0)
 			return entry;
-		if (strcmp(json_text(entry, "Name"), name) == 0)
+		if (strcmp(entry->name, name) == 0)
 			named = entry;
 	}
 
@@ -328,52 +326,49 @@ static const json_t *find_docker_network(const struct sync_pass *p, const json_t
 /* Asks dockerd again.  Return: false also if it does not answer. */
 static bool is_unlisted_now(const struct sync_pass *p, const struct network *net)
 {
-	AUTO_JSON json_t *entries = NULL;
+	AUTO(engine_network_list_freep) struct engine_network_list *entries = NULL;
 
 	return engine_list_networks(ENGINE_DOCKER, &entries) == ENGINE_ANSWERED &&
 	       !find_docker_network(p, entries, net);
 }
 
 /* Whether the entry maps to network @name, and either has that name or created the network. */
-static bool is_docker_mirror_of(const struct sync_pass *p, const json_t *entry, const char *name)
+static bool is_docker_mirror_of(const struct sync_pass *p, const struct engine_network *entry,
+				const char *name)
 {
-	AUTO_FREE char *mapped_name =
-		docker_ids_resolve_nowait(p->host_conf, json_text(entry, "Id"));
+	AUTO_FREE char *mapped_name = docker_ids_resolve_nowait(p->host_conf, entry->id);
 	const char *mirrored = get_mirrored_network_name(entry);
 
 	if (mirrored)
 		return strcmp(mapped_name ?: mirrored, name) == 0;
 
 	return mapped_name && strcmp(mapped_name, name) == 0 &&
-	       (strcmp(json_text(entry, "Name"), name) == 0 ||
-		!json_object_get(json_object_get(entry, "Options"), "network"));
+	       (strcmp(entry->name, name) == 0 || !entry->network_option);
 }
 
 /* ---- obstacles ------------------------------------------------------------- */
 
 /* Whether Docker allocates from a subnet that @net lacks.  Without --ipv6, it ignores IPv6 subnets. */
-static bool has_former_subnet(const json_t *entry, const struct network *net)
+static bool has_former_subnet(const struct engine_network *entry, const struct network *net)
 {
-	const bool uses_ipv6 = json_is_true(json_object_get(entry, "EnableIPv6"));
-	AUTO_JSON json_t *subnets = list_entry_subnets(entry);
+	AUTO(strlist_clear) struct strlist subnets = list_entry_subnets(entry);
 	struct ip_net subnet;
-	const json_t *item;
-	size_t i;
 
-	json_array_foreach(subnets, i, item)
-		if (ip_net_parse(json_text(item, "Subnet"), &subnet) == 0 &&
-		    (subnet.addr.family == AF_INET || uses_ipv6) && !has_subnet(net, &subnet))
+	for (size_t i = 0; i < subnets.count; i++)
+		if (ip_net_parse(subnets.items[i], &subnet) == 0 &&
+		    (subnet.addr.family == AF_INET || entry->has_ipv6) && !has_subnet(net, &subnet))
 			return true;
 
 	return false;
 }
 
 /* Compares an entry with its network.  One that only lacks `internal` works, as heddle enforces that. */
-static enum obstacle find_outdated_setting(const json_t *entry, const struct network *net)
+static enum obstacle find_outdated_setting(const struct engine_network *entry,
+					   const struct network *net)
 {
 	if (has_former_subnet(entry, net))
 		return OBSTACLE_DOCKER_OLD_SUBNET;
-	if (json_is_true(json_object_get(entry, "Internal")) && !net->internal)
+	if (entry->is_internal && !net->internal)
 		return OBSTACLE_DOCKER_INTERNAL;
 	/* A user's own entry may leave IPv6 out on purpose. */
 	if (count_entry_subnets(entry) > 0 && count_common_subnets(entry, net) < net->n_subnets &&
@@ -384,15 +379,16 @@ static enum obstacle find_outdated_setting(const json_t *entry, const struct net
 }
 
 enum obstacle docker_mirror_find_obstacle(const struct host_conf *host_conf, const struct store *s,
-					  const json_t *entry, const struct network **ret)
+					  const struct engine_network *entry,
+					  const struct network **ret)
 {
-	AUTO_FREE char *mapped_name = docker_ids_resolve_nowait(host_conf, json_text(entry, "Id"));
+	AUTO_FREE char *mapped_name = docker_ids_resolve_nowait(host_conf, entry->id);
 	const char *mirrored = get_mirrored_network_name(entry), *target = mirrored ?: mapped_name;
 	const struct network *net = target ? store_network_by_name_or_alias(s, target) : NULL;
-	const struct network *named = store_network_by_name(s, json_text(entry, "Name"));
+	const struct network *named = store_network_by_name(s, entry->name);
 
 	/* Such an entry is being created, or has lost its network. */
-	if (!net && driver_has_heddle_in_name(driver_kind_parse(json_text(entry, "Driver"))))
+	if (!net && driver_has_heddle_in_name(entry->driver_kind))
 		return OBSTACLE_NONE;
 	if (named && named != net && is_managed_by_netd(named)) {
 		*ret = named;
@@ -401,8 +397,7 @@ enum obstacle docker_mirror_find_obstacle(const struct host_conf *host_conf, con
 	if (!net)
 		return OBSTACLE_NONE;
 	/* Another host can outdate a user's entry.  One of Docker's swarm is covered by its config-only mirror. */
-	if (!mirrored && (!is_managed_by_netd(net) ||
-			  driver_kind_parse(json_text(entry, "Driver")) != DRIVER_HEDDLE))
+	if (!mirrored && (!is_managed_by_netd(net) || entry->driver_kind != DRIVER_HEDDLE))
 		return OBSTACLE_NONE;
 	*ret = net;
 
@@ -414,10 +409,8 @@ static bool report_obstacles(const struct sync_pass *p)
 {
 	AUTO_FREE enum obstacle *obstacles = xcalloc(p->store.n_networks, sizeof(*obstacles));
 	bool has_outdated = false;
-	const json_t *entry;
-	size_t i;
 
-	json_array_foreach(p->docker_networks, i, entry) {
+	engine_network_foreach(p->docker_networks, entry) {
 		const struct network *net = NULL;
 		const enum obstacle obstacle =
 			docker_mirror_find_obstacle(p->host_conf, &p->store, entry, &net);
@@ -462,21 +455,22 @@ static void transfer_network_ownership(const struct host_conf *host_conf, const 
 static void create_docker_network(const struct sync_pass *p, const struct network *net)
 {
 	AUTO_FREE char *name = format_docker_network_name(p, net), *why = NULL;
-	AUTO_JSON json_t *body = format_docker_network_json(p, net, name), *created = NULL;
+	AUTO_JSON json_t *body = format_docker_network_json(p, net, name);
+	AUTO(engine_network_freep) struct engine_network *created = NULL;
 
 	(void)engine_call_docker("POST", "/networks/create", body, ENGINE_DOCKER_TIMEOUT_MS, &why);
 	if (why)
 		warn_once("cannot register network %s with Docker: %s", name, why);
 	else if (ownership_get_network_creator(net) == CREATOR_DOCKER &&
 		 engine_inspect_network(ENGINE_DOCKER, name, &created) == ENGINE_ANSWERED &&
-		 get_mirrored_network_name(created))
-		transfer_network_ownership(p->host_conf, net->name, json_text(created, "Id"));
+		 created && get_mirrored_network_name(created))
+		transfer_network_ownership(p->host_conf, net->name, created->id);
 }
 
 /* Deletes Docker's entry only.  Return: whether it is gone. */
-static bool delete_docker_network(const struct sync_pass *p, const json_t *entry)
+static bool delete_docker_network(const struct sync_pass *p, const struct engine_network *entry)
 {
-	const char *id = json_text(entry, "Id");
+	const char *id = entry->id;
 	AUTO_FREE char *path = xasprintf("/networks/%s", id), *why = NULL;
 	struct err e = { 0 };
 	int status = docker_ids_set_keep_marker(p->host_conf, id, true, &e);
@@ -487,24 +481,22 @@ static bool delete_docker_network(const struct sync_pass *p, const json_t *entry
 	if (status > 0)
 		(void)docker_ids_set_keep_marker(p->host_conf, id, false, NULL);
 	if (status != 404 && (why || *e.msg))
-		warn_once("cannot remove network %s from Docker: %s", json_text(entry, "Name"),
-			  why ?: e.msg);
+		warn_once("cannot remove network %s from Docker: %s", entry->name, why ?: e.msg);
 
 	return status > 0 && (status < 300 || status == 404);
 }
 
 /* A mirror repeats ports=heddle, which would otherwise outlast an update of its network. */
-static void follow_ports_option(const struct sync_pass *p, const json_t *entry,
+static void follow_ports_option(const struct sync_pass *p, const struct engine_network *entry,
 				const struct network *net)
 {
-	const char *id = json_text(entry, "Id");
+	const char *id = entry->id;
 	AUTO_FREE char *mapped_name = NULL;
 	struct driver_options o;
 	struct err e = { 0 };
 	bool heddle_publishes_ports = false;
 
-	if (json_is_true(json_object_get(entry, "ConfigOnly")) ||
-	    strcmp(json_text(json_object_get(entry, "Options"), "ports"), "heddle") != 0 ||
+	if (entry->is_config_only || strcmp(json_text(entry->options, "ports"), "heddle") != 0 ||
 	    driver_options_parse(net, &o, NULL) < 0 || o.heddle_publishes_ports)
 		return;
 	mapped_name = docker_ids_resolve_network(p->host_conf, id, &heddle_publishes_ports);
@@ -514,17 +506,16 @@ static void follow_ports_option(const struct sync_pass *p, const json_t *entry,
 }
 
 /* Asks dockerd, whose list of networks omits the containers.  Return: true also if it does not answer. */
-static bool has_running_containers(const json_t *entry)
+static bool has_running_containers(const struct engine_network *entry)
 {
-	AUTO_JSON json_t *details = NULL;
+	AUTO(engine_network_freep) struct engine_network *details = NULL;
 
-	return engine_inspect_network(ENGINE_DOCKER, json_text(entry, "Id"), &details) !=
-		       ENGINE_ANSWERED ||
-	       json_object_size(json_object_get(details, "Containers")) > 0;
+	return engine_inspect_network(ENGINE_DOCKER, entry->id, &details) != ENGINE_ANSWERED ||
+	       (details && details->n_members > 0);
 }
 
 /* Deletes a mirror whose network is gone or has changed. Return: whether it was deleted. */
-static bool delete_stale_docker_mirror(struct sync_pass *p, const json_t *entry)
+static bool delete_stale_docker_mirror(struct sync_pass *p, const struct engine_network *entry)
 {
 	const char *mirrored = get_mirrored_network_name(entry);
 	const struct network *net = mirrored ? store_network_by_name_or_alias(&p->store, mirrored)
@@ -601,7 +592,7 @@ static bool needs_docker_entry(const struct sync_pass *p, const struct network *
 void docker_mirror_add_network(const struct host_conf *host_conf, const struct network *net)
 {
 	AUTO(docker_sync_close) struct sync_pass p = { .lock = -1 };
-	const json_t *entry;
+	const struct engine_network *entry;
 
 	if (!docker_mirror_is_possible(net) || docker_sync_open(&p, host_conf, NULL) <= 0)
 		return;
@@ -611,14 +602,14 @@ void docker_mirror_add_network(const struct host_conf *host_conf, const struct n
 	else if (!is_docker_mirror_of(&p, entry, net->name))
 		notice_warn("cannot register network %s with Docker: network with name %s already "
 			    "exists",
-			    net->name, json_text(entry, "Name"));
+			    net->name, entry->name);
 }
 
 void docker_mirror_remove_networks(const struct host_conf *host_conf, const json_t *names)
 {
 	AUTO(docker_sync_close) struct sync_pass p = { .lock = -1 };
-	const json_t *name, *entry;
-	size_t i, k;
+	const json_t *name;
+	size_t i;
 
 	if (json_array_size(names) == 0 || docker_sync_open(&p, host_conf, NULL) <= 0)
 		return;
@@ -629,7 +620,7 @@ void docker_mirror_remove_networks(const struct host_conf *host_conf, const json
 		/* netd removes the file of a cluster network a moment later. */
 		if (recreated && recreated->scope == NETWORK_LOCAL)
 			continue;
-		json_array_foreach(p.docker_networks, k, entry)
+		engine_network_foreach(p.docker_networks, entry)
 			if (is_docker_mirror_of(&p, entry, json_string_value(name)))
 				(void)delete_docker_network(&p, entry);
 	}
@@ -642,9 +633,9 @@ int docker_mirror_sync_networks(const struct host_conf *host_conf, struct err *e
 
 	if (r <= 0)
 		return r;
-	for (size_t i = json_array_size(p.docker_networks); i-- > 0;)
-		if (delete_stale_docker_mirror(&p, json_array_get(p.docker_networks, i)))
-			json_array_remove(p.docker_networks, i);
+	for (size_t i = p.docker_networks->count; i-- > 0;)
+		if (delete_stale_docker_mirror(&p, &p.docker_networks->items[i]))
+			engine_network_list_remove(p.docker_networks, i);
 	for (size_t i = 0; i < p.store.n_networks; i++) {
 		const struct network *net = &p.store.networks[i];
 

@@ -17,6 +17,7 @@
 #include "lib/network/obstacle.h"
 
 struct host_conf;
+struct engine_network;
 struct err;
 struct network;
 struct store;
@@ -35,7 +36,8 @@ void docker_mirror_remove_networks(const struct host_conf *host_conf, const json
  * @ret: receives the affected network of @s, unless the result is OBSTACLE_NONE
  */
 enum obstacle docker_mirror_find_obstacle(const struct host_conf *host_conf, const struct store *s,
-					  const json_t *entry, const struct network **ret);
+					  const struct engine_network *entry,
+					  const struct network **ret);
 
 /*
  * Reconcile all entries, and report the remaining obstacles to netd.

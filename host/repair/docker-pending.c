@@ -10,7 +10,6 @@
 #include "host/repair/docker-names.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/file.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/docker/sandbox-state.h"
@@ -71,16 +70,4 @@ bool docker_pending_may_need_teardown(const struct docker_endpoint *record)
 		return *record->ifname_at_add && !record->is_adopted_from_netd;
 
 	return sandbox_is_gone(sandbox) || if_nametoindex(record->ifname_at_add) > 0;
-}
-
-bool docker_pending_is_listed(const json_t *network, const char *id)
-{
-	const json_t *container;
-	const char *key;
-
-	json_object_foreach(json_object_get(network, "Containers"), key, container)
-		if (strcmp(json_text(container, "EndpointID"), id) == 0)
-			return true;
-
-	return false;
 }

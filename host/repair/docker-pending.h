@@ -7,7 +7,6 @@
 #ifndef REPAIR_DOCKER_PENDING_H
 #define REPAIR_DOCKER_PENDING_H
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -27,8 +26,5 @@ void docker_pending_clear_starts(struct pending_starts *starts);
 
 /* Whether the endpoint has joined, so that dockerd has stored it, but its interface is in no container now. */
 bool docker_pending_may_need_teardown(const struct docker_endpoint *record);
-
-/* Whether dockerd's description of a @network has the endpoint @id. */
-bool docker_pending_is_listed(const json_t *network, const char *id);
 
 #endif

@@ -20,11 +20,11 @@
 #include "host/networks/host-access-option.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/engine-bridges.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/docker/dockerd-client.h"
+#include "lib/docker/engine-network.h"
 #include "lib/interface/vlan-parent.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/link.h"
@@ -263,16 +263,16 @@ static bool starts_enforcing_list(const struct network *old, const struct networ
 
 /* heddle replaces an outdated entry of Docker only if it is an unused mirror (docker-mirror.h). */
 static int check_entry_replaceable(struct references *refs, const struct network *net,
-				   const json_t *docker_network, struct err *e)
+				   const struct engine_network *docker_network, struct err *e)
 {
 	struct err why = { 0 };
 	int r;
 
-	if (!json_object_get(json_object_get(docker_network, "Labels"), DOCKER_MIRROR_LABEL)) {
+	if (!docker_network->has_mirror_label) {
 		r = err_msg(e, EBUSY,
 			    "cannot open network %s: Docker's network %s was created as internal, "
 			    "so Docker would give its containers no DNS, route or ports",
-			    net->name, json_text(docker_network, "Name"));
+			    net->name, docker_network->name);
 		return err_advise_interrupting(
 			e, r, RECREATES_NETWORK, "; ",
 			"remove it, and create it again without that setting");
@@ -294,10 +294,8 @@ int update_check_docker(const struct host_conf *host_conf, const struct store *s
 			const struct network *old, const struct network *new, struct err *e)
 {
 	AUTO(references_clear) struct references refs = { .host_conf = host_conf, .store = s };
-	AUTO_JSON json_t *docker_networks = NULL;
+	AUTO(engine_network_list_freep) struct engine_network_list *docker_networks = NULL;
 	enum engine_reply reply;
-	const json_t *docker_network;
-	size_t i;
 	int r = 0;
 
 	if (!old->internal || new->internal || !docker_ids_has_network(host_conf, old->name))
@@ -316,12 +314,10 @@ int update_check_docker(const struct host_conf *host_conf, const struct store *s
 			    old->name);
 		return err_advise(e, r, "; ", "try again");
 	}
-	json_array_foreach(docker_networks, i, docker_network) {
-		AUTO_FREE char *name =
-			docker_ids_resolve_nowait(host_conf, json_text(docker_network, "Id"));
+	engine_network_foreach(docker_networks, docker_network) {
+		AUTO_FREE char *name = docker_ids_resolve_nowait(host_conf, docker_network->id);
 
-		if (r == 0 && name && strcmp(name, old->name) == 0 &&
-		    json_is_true(json_object_get(docker_network, "Internal")))
+		if (r == 0 && name && strcmp(name, old->name) == 0 && docker_network->is_internal)
 			r = check_entry_replaceable(&refs, old, docker_network, e);
 	}
 

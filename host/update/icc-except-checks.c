@@ -10,8 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/json-reader.h"
-#include "lib/base/json.h"
-#include "lib/docker/driver-kind.h"
+#include "lib/docker/engine-network.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.h"
 #include "lib/network/icc-except.h"
@@ -32,18 +31,17 @@ int icc_except_check_update(const struct network *old, const struct network *new
 }
 
 /* Checks the pools of Docker's @entry for @net, unless heddle's IPAM driver manages them. */
-static int check_docker_pools(const struct network *net, const json_t *entry, struct err *e)
+static int check_docker_pools(const struct network *net, const struct engine_network *entry,
+			      struct err *e)
 {
-	const json_t *ipam = json_object_get(entry, "IPAM"), *pool;
 	const struct driver_options o = driver_options_get(net);
-	size_t i;
 	int r;
 
-	if (driver_has_heddle_in_name(driver_kind_parse(json_text(ipam, "Driver"))))
+	if (driver_has_heddle_in_name(entry->ipam_driver_kind))
 		return 0;
-	json_array_foreach(json_object_get(ipam, "Config"), i, pool) {
-		const char *text =
-			json_text(pool, *json_text(pool, "IPRange") ? "IPRange" : "Subnet");
+	for (size_t i = 0; i < entry->n_subnets; i++) {
+		const struct engine_subnet *pool = &entry->subnets[i];
+		const char *text = *pool->ip_range ? pool->ip_range : pool->subnet;
 		struct ip_net range;
 
 		if (ip_net_parse(text, &range) == 0 &&
@@ -56,7 +54,7 @@ static int check_docker_pools(const struct network *net, const json_t *entry, st
 			return err_advise_interrupting(e, r, RECREATES_NETWORK, "; ",
 						       "create Docker's network %s again, with an "
 						       "--ip-range that leaves the address out",
-						       json_text(entry, "Name"));
+						       entry->name);
 		}
 	}
 
@@ -67,10 +65,9 @@ int icc_except_check_docker(const struct host_conf *host_conf, const struct netw
 			    const struct network *new, struct err *e)
 {
 	const struct driver_options o = driver_options_get(new);
-	AUTO_JSON json_t *exempt = icc_except_to_json(new, &o), *entries = NULL;
+	AUTO_JSON json_t *exempt = icc_except_to_json(new, &o);
+	AUTO(engine_network_list_freep) struct engine_network_list *entries = NULL;
 	enum engine_reply reply;
-	const json_t *entry;
-	size_t i;
 	int r = 0;
 
 	if (!exempt || json_equal(exempt, conflist_get_firewall(old->conflist).icc_except) ||
@@ -84,8 +81,8 @@ int icc_except_check_docker(const struct host_conf *host_conf, const struct netw
 			    old->name);
 		return err_advise(e, r, "; ", "start Docker, and try again");
 	}
-	json_array_foreach(entries, i, entry) {
-		AUTO_FREE char *name = docker_ids_resolve_nowait(host_conf, json_text(entry, "Id"));
+	engine_network_foreach(entries, entry) {
+		AUTO_FREE char *name = docker_ids_resolve_nowait(host_conf, entry->id);
 
 		if (r == 0 && name && strcmp(name, old->name) == 0)
 			r = check_docker_pools(new, entry, e);

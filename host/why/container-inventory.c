@@ -17,7 +17,6 @@
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/cni/container-name.h"
-#include "lib/docker/driver-kind.h"
 #include "lib/docker/engine-container.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/network/network.h"
@@ -33,7 +32,7 @@ static struct {
 	size_t count, capacity;
 	json_t *documents;    /* with @inspected, own the texts of the items */
 	int64_t load_time_ns; /* of the struct attachment_inventory that it was loaded with */
-	json_t *networks[N_ENGINES];
+	struct engine_network_list *networks[N_ENGINES];
 	struct engine_container_list *inspected[N_ENGINES];
 	bool has_remote_containers;
 } inventory;
@@ -45,8 +44,10 @@ void inventory_clear_containers(void)
 		free(inventory.items[i]);
 	}
 	free(inventory.items);
-	for (size_t i = 0; i < N_ENGINES; i++)
+	for (size_t i = 0; i < N_ENGINES; i++) {
 		engine_container_list_freep(&inventory.inspected[i]);
+		engine_network_list_freep(&inventory.networks[i]);
+	}
 	json_decref(inventory.documents);
 	memset(&inventory, 0, sizeof(inventory));
 }
@@ -300,11 +301,10 @@ static void note_unseen_containers(json_t *omissions, const char *engine, int n_
 static int load_running_with_networks(enum engine engine)
 {
 	const int n_listed = load_engine_containers(engine, ENGINE_RUNNING);
-	json_t *networks = NULL;
 
-	if (n_listed > 0 && engine_list_networks(engine, &networks) != ENGINE_ANSWERED)
+	if (n_listed > 0 &&
+	    engine_list_networks(engine, &inventory.networks[engine]) != ENGINE_ANSWERED)
 		return -1;
-	inventory.networks[engine] = retain_json(networks);
 
 	return n_listed;
 }
@@ -334,15 +334,13 @@ json_t *inventory_load_running_containers(const struct why *w)
 	return omissions;
 }
 
-const json_t *inventory_get_engine_network(const char *engine, const char *name)
+const struct engine_network *inventory_get_engine_network(const char *engine, const char *name)
 {
 	const bool is_docker = strcmp(engine, "docker") == 0;
-	const json_t *network;
-	size_t i;
 
-	json_array_foreach(inventory.networks[is_docker ? ENGINE_DOCKER : ENGINE_PODMAN], i,
-			   network)
-		if (strcmp(json_text(network, is_docker ? "Name" : "name"), name) == 0)
+	engine_network_foreach(inventory.networks[is_docker ? ENGINE_DOCKER : ENGINE_PODMAN],
+			       network)
+		if (strcmp(network->name, name) == 0)
 			return network;
 
 	return NULL;
@@ -573,31 +571,31 @@ struct inventory_network
 inventory_get_network(const struct why *w, const struct inventory_container *c, const char *name)
 {
 	const bool is_docker = strcmp(c->engine, "docker") == 0;
-	AUTO_JSON json_t *inspected = NULL;
+	AUTO(engine_network_freep) struct engine_network *inspected = NULL;
 	const struct network *net;
 
 	if (is_docker && strcmp(name, "bridge") == 0)
 		return (struct inventory_network){ .has_dns = false };
 	if (is_docker && !w->is_caller_unprivileged)
 		(void)engine_inspect_network(ENGINE_DOCKER, name, &inspected);
-	if (inspected &&
-	    !driver_has_heddle_prefix(driver_kind_parse(json_text(inspected, "Driver"))))
+	if (inspected && !driver_has_heddle_prefix(inspected->driver_kind))
 		return (struct inventory_network){
-			.internal = json_is_true(json_object_get(inspected, "Internal")),
+			.internal = inspected->is_internal,
 			.has_dns = true,
-			.is_macvlan_or_ipvlan =
-				is_macvlan_or_ipvlan(json_text(inspected, "Driver")),
+			.is_macvlan_or_ipvlan = is_macvlan_or_ipvlan(inspected->driver),
 		};
 	if (store_find_network(&w->store, name, &net, NULL) == 0)
 		return (struct inventory_network){ true, net->internal, net->has_dns,
 						   is_macvlan_or_ipvlan(net->driver) };
 	if (strcmp(c->engine, "podman") == 0)
 		(void)engine_inspect_network(ENGINE_PODMAN, name, &inspected);
+	if (is_docker || !inspected)
+		return (struct inventory_network){ .has_dns = true };
 
 	return (struct inventory_network){
-		.internal = json_is_true(json_object_get(inspected, "internal")),
-		.has_dns = !json_is_false(json_object_get(inspected, "dns_enabled")),
-		.is_macvlan_or_ipvlan = is_macvlan_or_ipvlan(json_text(inspected, "driver")),
+		.internal = inspected->is_internal,
+		.has_dns = inspected->has_dns,
+		.is_macvlan_or_ipvlan = is_macvlan_or_ipvlan(inspected->driver),
 	};
 }
 

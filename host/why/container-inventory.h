@@ -23,6 +23,7 @@
 #include "lib/base/port-mapping.h"
 
 struct engine_container;
+struct engine_network;
 struct why;
 struct why_end_point;
 
@@ -67,8 +68,8 @@ void inventory_clear_containers(void);
  * networks.  Return: [SENTENCE, …] on engines that do not answer, owned by the caller.
  */
 json_t *inventory_load_running_containers(const struct why *w);
-/* After that: a network in the engine's own JSON.  Return: NULL if it has none of that name. */
-const json_t *inventory_get_engine_network(const char *engine, const char *name);
+/* After that: an engine's description of a network.  Return: NULL if it has none of that name. */
+const struct engine_network *inventory_get_engine_network(const char *engine, const char *name);
 
 /* The next container; *@cursor is 0 at first.  Return: NULL after the last. */
 const struct inventory_container *inventory_next_container(const struct why *w, size_t *cursor);

@@ -16,8 +16,8 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
-#include "lib/docker/driver-kind.h"
 #include "lib/docker/engine-container.h"
+#include "lib/docker/engine-network.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/network/network.h"
 
@@ -29,40 +29,29 @@ struct conversion {
 	json_t *details; /* "networks" of the result */
 };
 
-/* ---- networks: Docker and Podman spell the same members differently ---------------------------- */
+/* ---- networks --------------------------------------------------------------------------------- */
 
-static const json_t *get_either(const json_t *object, const char *docker, const char *podman)
+static void insert_network(struct store *s, const char *name, const struct engine_network *entry)
 {
-	return json_object_get(object, docker) ?: json_object_get(object, podman);
-}
-
-static const char *get_either_text(const json_t *object, const char *docker, const char *podman)
-{
-	return json_string_value(get_either(object, docker, podman)) ?: "";
-}
-
-static void insert_network(struct store *s, const char *name, const json_t *doc)
-{
-	const json_t *subnets = json_object_get(json_object_get(doc, "IPAM"), "Config"), *subnet;
-	const char *link = json_text(doc, "network_interface");
 	struct network net = {
 		.name = xstrdup(name),
 		.origin = NETWORK_FOREIGN,
-		.driver = xstrdup(get_either_text(doc, "Driver", "driver")),
-		.created_rfc3339 = xstrdup(get_either_text(doc, "Created", "created")),
-		.internal = json_is_true(get_either(doc, "Internal", "internal")),
-		.bridge_or_parent = *link ? xstrdup(link) : NULL,
+		.driver = xstrdup(entry->driver),
+		.created_rfc3339 = xstrdup(entry->created_at),
+		.internal = entry->is_internal,
+		.bridge_or_parent = *entry->interface ? xstrdup(entry->interface) : NULL,
 	};
 	struct ip_net prefix;
 	size_t i;
 
-	snprintf(net.id, sizeof(net.id), "%s", get_either_text(doc, "Id", "id"));
-	(void)network_scope_parse(json_text(doc, "Scope"), &net.scope);
-	json_array_foreach(subnets ?: json_object_get(doc, "subnets"), i, subnet) {
-		if (ip_net_parse(get_either_text(subnet, "Subnet", "subnet"), &prefix) < 0)
+	snprintf(net.id, sizeof(net.id), "%s", entry->id);
+	(void)network_scope_parse(entry->scope, &net.scope);
+	for (i = 0; i < entry->n_subnets; i++) {
+		const struct engine_subnet *subnet = &entry->subnets[i];
+
+		if (ip_net_parse(subnet->subnet, &prefix) < 0)
 			continue;
-		(void)ip_parse(get_either_text(subnet, "Gateway", "gateway"),
-			       &network_add_subnet(&net, &prefix)->gateway);
+		(void)ip_parse(subnet->gateway, &network_add_subnet(&net, &prefix)->gateway);
 		*(prefix.addr.family == AF_INET ? &net.ipv4 : &net.ipv6) = true;
 	}
 	s->networks = xreallocarray(s->networks, s->n_networks + 1, sizeof(net));
@@ -80,16 +69,16 @@ static bool is_name_taken(const struct why *w, const char *name)
 	return store_network_by_name(&w->store, name);
 }
 
-/* Returns the network that @engine calls @name and describes in @doc.  The first call adds it. */
+/* Returns the network that @engine calls @name and describes in @entry.  The first call adds it. */
 static const struct network *get_network(struct conversion *conv, const char *engine,
-					 const char *name, const json_t *doc)
+					 const char *name, const struct engine_network *entry)
 {
 	AUTO_FREE char *qualified = xasprintf("%s:%s", engine, name);
 
 	if (!json_object_get(conv->names, qualified)) {
 		const char *display_name = is_name_taken(conv->why, name) ? qualified : name;
 
-		insert_network(&conv->why->store, display_name, doc);
+		insert_network(&conv->why->store, display_name, entry);
 		(void)json_object_set_new(conv->names, qualified, json_string(display_name));
 		(void)json_object_set_new(conv->details, display_name,
 					  json_pack("{s:s, s:{}}", "Engine", engine, "Containers"));
@@ -178,24 +167,20 @@ static void add_container(struct conversion *conv, const struct inventory_contai
 
 	engine_endpoint_foreach(c->inspected, endpoint) {
 		const char *name = endpoint->network_name;
-		const json_t *doc = inventory_get_engine_network(c->engine, name);
-		const char *driver = get_either_text(doc, "Driver", "driver");
+		const struct engine_network *entry = inventory_get_engine_network(c->engine, name);
 		struct inventory_endpoint *ep;
 		const struct network *net;
 
-		if (!doc || !json_object_get(c->aliases_by_network, name) ||
-		    is_recorded(conv, c, name) ||
-		    driver_has_heddle_prefix(driver_kind_parse(driver)))
+		if (!entry || !json_object_get(c->aliases_by_network, name) ||
+		    is_recorded(conv, c, name) || driver_has_heddle_prefix(entry->driver_kind))
 			continue;
-		net = get_network(conv, c->engine, name, doc);
+		net = get_network(conv, c->engine, name, entry);
 		ep = append_attachment(&conv->why->inventory, c, net, endpoint);
 		if (!has_ports && !net->internal) {
 			ep->ports = format_port_mappings(c);
 			has_ports = true;
 		}
-		/* Docker's default network resolves no names. */
-		if (strcmp(json_text(doc, "Name"), "bridge") != 0 &&
-		    !json_is_false(json_object_get(doc, "dns_enabled")))
+		if (entry->has_dns)
 			(void)json_object_set_new(
 				json_object_get(json_object_get(conv->details, net->name),
 						"Containers"),

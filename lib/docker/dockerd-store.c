@@ -51,8 +51,9 @@ static json_t *convert_network_to_api_json(const json_t *record)
 	add_ipam_configs(configs, json_text(record, "ipamV4Config"));
 	add_ipam_configs(configs, json_text(record, "ipamV6Config"));
 
-	return json_pack("{s:s, s:O*, s:{s:o}}", "Name", json_text(record, "name"), "Labels",
-			 json_object_get(record, "labels"), "IPAM", "Config", configs);
+	return json_pack("{s:s, s:s, s:O*, s:{s:o}}", "Id", json_text(record, "id"), "Name",
+			 json_text(record, "name"), "Labels", json_object_get(record, "labels"),
+			 "IPAM", "Config", configs);
 }
 
 /* Return: {ID: dockerd's record of that network}, owned by the caller.  @bytes: may be NULL */
@@ -73,20 +74,20 @@ static json_t *scan_network_records(const char *bytes, size_t len)
 	return records;
 }
 
-json_t *dockerd_store_read_networks(void)
+struct engine_network_list *dockerd_store_read_networks(void)
 {
 	AUTO_FREE char *path = dockerd_data_root_get_path(DOCKERD_DATABASE);
 	size_t len = 0;
 	AUTO_FREE char *bytes = read_dockerd_file(path, &len);
 	AUTO_JSON json_t *records = scan_network_records(bytes, len);
-	json_t *networks = json_object();
+	json_t *networks = json_array();
 	const json_t *record;
 	const char *id;
 
 	json_object_foreach(records, id, record)
-		json_object_set_new(networks, id, convert_network_to_api_json(record));
+		json_array_append_new(networks, convert_network_to_api_json(record));
 
-	return networks;
+	return engine_network_list_from_docker(networks);
 }
 
 DIR *dockerd_store_open_containers(void)

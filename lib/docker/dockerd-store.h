@@ -13,15 +13,15 @@
 #define DOCKERD_STORE_H
 
 #include <dirent.h>
-#include <jansson.h>
 #include <stdbool.h>
 
 #include "lib/base/dns-servers.h"
+#include "lib/docker/engine-network.h"
 
 struct engine_container;
 
-/* Return: {ID: {"Name", "Labels", "IPAM"}} in the form of Docker's API, owned by the caller. */
-json_t *dockerd_store_read_networks(void);
+/* Return: the networks, owned by the caller.  They have only an ID, a name, labels, and subnets without gateways. */
+struct engine_network_list *dockerd_store_read_networks(void);
 
 /* Return: a directory with the ID of each container, running or not; NULL if there is none. */
 DIR *dockerd_store_open_containers(void);

@@ -30,6 +30,7 @@
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/endpoint-record.h"
+#include "lib/docker/engine-network.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -176,21 +177,21 @@ static int cache_adopted_cni_result(const struct driver *d, const struct network
 /* ---- the driver's record -------------------------------------------------------- */
 
 /*
- * @netd_records, @network_inspect: as for adopt_endpoint(); the record borrows from them.  `heddle
+ * @netd_records, @snapshot: as for adopt_endpoint(); the record borrows from them.  `heddle
  * ps` takes the container's ID and name from it.
  */
 static struct docker_endpoint *convert_netd_record(const struct network *net, const char *id,
 						   const json_t *netd_records,
-						   const json_t *network_inspect)
+						   const struct dockerd_snapshot *snapshot)
 {
-	const json_t *old = json_object_get(json_object_get(netd_records, "endpoints"), id),
-		     *container;
+	const json_t *old = json_object_get(json_object_get(netd_records, "endpoints"), id);
 	const json_t *network = json_object_get(json_object_get(netd_records, "networks"),
 						json_text(old, "network"));
 	const bool has_gateway = json_is_true(json_object_get(old, "portless")) ||
 				 json_is_true(json_object_get(network, "ports"));
 	struct docker_endpoint *record = docker_endpoint_new();
-	const char *key;
+	const struct engine_network_member *member = engine_network_find_member(
+		engine_network_list_find(snapshot->networks, json_text(old, "network")), id);
 
 	record->id = id;
 	record->docker_network_id = json_text(old, "network");
@@ -201,12 +202,11 @@ static struct docker_endpoint *convert_netd_record(const struct network *net, co
 	record->gateway_state = has_gateway ? DOCKER_GATEWAY_RETURNED : DOCKER_GATEWAY_WITHHELD;
 	record->is_on_cluster_network = net->scope == NETWORK_SWARM;
 	record->is_adopted_from_netd = true;
-	json_object_foreach(json_object_get(network_inspect, "Containers"), key, container)
-		if (strcmp(json_text(container, "EndpointID"), id) == 0) {
-			record->netd_attachment.container_id = key;
-			record->netd_attachment.name = json_text(container, "Name");
-			record->netd_attachment.netns = json_text(container, "SandboxKey");
-		}
+	if (member) {
+		record->netd_attachment.container_id = member->container_id;
+		record->netd_attachment.name = member->name;
+		record->netd_attachment.netns = json_text(snapshot->sandbox_keys, id);
+	}
 
 	return record;
 }
@@ -224,12 +224,12 @@ static bool is_endpoint_adopted(const struct driver *d, const struct docker_endp
 }
 
 int adopt_endpoint(const struct driver *d, const struct network *net, const char *id,
-		   const json_t *netd_records, const json_t *network_inspect, struct err *e)
+		   const json_t *netd_records, const struct dockerd_snapshot *snapshot,
+		   struct err *e)
 {
 	const json_t *ports = json_object_get(netd_records, "ports");
 	AUTO(docker_endpoint_freep)
-	struct docker_endpoint *record =
-		convert_netd_record(net, id, netd_records, network_inspect);
+	struct docker_endpoint *record = convert_netd_record(net, id, netd_records, snapshot);
 	AUTO_FD int lock = cache_lock_container(d->host_conf, id, e); /* excludes its Leave */
 	struct err why = { 0 };
 	struct owner owner;

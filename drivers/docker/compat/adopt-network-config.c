@@ -16,8 +16,8 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/escape.h"
-#include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/docker/engine-network.h"
 #include "lib/network/conflist.h"
 #include "drivers/docker/compat/adopt.h"
 #include "drivers/docker/driver.h"
@@ -47,7 +47,7 @@ static bool has_aux_address(const struct network_subnet *s, const struct ip_addr
 	return false;
 }
 
-static void complete_adopted_subnet(struct network *net, const json_t *config)
+static void complete_adopted_subnet(struct network *net, const struct engine_subnet *config)
 {
 	struct network_subnet *s;
 	struct ip_net subnet, range;
@@ -55,15 +55,15 @@ static void complete_adopted_subnet(struct network *net, const json_t *config)
 	const char *name;
 	struct ip_addr ip;
 
-	if (ip_net_parse(json_text(config, "Subnet"), &subnet) < 0)
+	if (ip_net_parse(config->subnet, &subnet) < 0)
 		return;
 	s = network_find_subnet(net, &subnet.addr);
 	if (!s)
 		return;
-	if (ip_net_parse(json_text(config, "IPRange"), &range) == 0 && range.len >= s->subnet.len &&
+	if (ip_net_parse(config->ip_range, &range) == 0 && range.len >= s->subnet.len &&
 	    ip_net_contains(&s->subnet, &range.addr))
 		ip_range_set_block(s, (struct ip_net){ ip_net_first(&range), range.len });
-	json_object_foreach(json_object_get(config, "AuxiliaryAddresses"), name, value)
+	json_object_foreach(config->aux_addresses, name, value)
 		if (ip_parse(json_string_value(value) ?: "", &ip) == 0 && !has_aux_address(s, &ip))
 			network_add_aux_address(s, name, &ip);
 }
@@ -85,25 +85,24 @@ static void apply_json_diff(json_t *target, const json_t *before, json_t *after)
  * stored one.
  */
 static int complete_adopted_network(const struct driver *d, struct network *net,
-				    const json_t *entry, struct err *e)
+				    const struct engine_network *entry, struct err *e)
 {
-	const json_t *ipam = json_object_get(entry, "IPAM"), *value;
+	const json_t *value;
 	AUTO_FREE char *lease_dir = store_get_lease_dir(d->host_conf);
 	AUTO_JSON json_t *stored = json_incref(net->conflist), *before = NULL;
 	json_t *stored_ipam = network_get_ipam_config(net), *ipam_before;
 	const char *key;
-	size_t i;
 	int r = network_build_conflist(net, lease_dir, e);
 
 	if (r < 0)
 		return r;
 	before = json_incref(net->conflist);
 	ipam_before = network_get_ipam_config(net);
-	json_array_foreach(json_object_get(ipam, "Config"), i, value)
-		complete_adopted_subnet(net, value);
-	json_object_foreach(json_object_get(entry, "Labels"), key, value)
+	for (size_t i = 0; i < entry->n_subnets; i++)
+		complete_adopted_subnet(net, &entry->subnets[i]);
+	json_object_foreach(entry->labels, key, value)
 		network_pairs_set(&net->labels, key, json_string_value(value) ?: "");
-	net->allocates_from_top = strcmp(json_text(ipam, "Driver"), "default") == 0;
+	net->allocates_from_top = strcmp(entry->ipam_driver, "default") == 0;
 	r = network_build_conflist(net, lease_dir, e);
 	if (r < 0)
 		return r;
@@ -111,7 +110,7 @@ static int complete_adopted_network(const struct driver *d, struct network *net,
 	apply_json_diff(stored_ipam, ipam_before, network_get_ipam_config(net));
 	json_decref(net->conflist);
 	net->conflist = MOVE_PTR(stored);
-	ownership_set_network_creator(net, CREATOR_DOCKER, json_text(entry, "Id"));
+	ownership_set_network_creator(net, CREATOR_DOCKER, entry->id);
 
 	return 0;
 }
@@ -121,28 +120,27 @@ static int complete_adopted_network(const struct driver *d, struct network *net,
  * Return: the network that @entry created, if it is incomplete; else NULL.
  */
 static struct network *find_partly_adopted_network(const struct driver *d, const struct store *s,
-						   const json_t *entry)
+						   const struct engine_network *entry)
 {
-	const char *id = json_text(entry, "Id");
+	const char *id = entry->id;
 	AUTO_FREE char *name = docker_ids_resolve_nowait(d->host_conf, id);
 	struct network *net = name ? store_network_by_name(s, name) : NULL;
 
-	if (!net || json_object_get(json_object_get(entry, "Options"), "network"))
+	if (!net || entry->network_option)
 		return NULL;
 
 	return was_created_by_docker_id(d, net, id) ? net : NULL;
 }
 
-void adopt_complete_network_configs(const struct driver *d, const json_t *entries)
+void adopt_complete_network_configs(const struct driver *d,
+				    const struct engine_network_list *entries)
 {
 	AUTO(store_clear) struct store s = { 0 };
 	AUTO_FD int lock = store_lock(d->host_conf, NULL);
-	const json_t *entry;
-	size_t i;
 
 	if (lock < 0 || store_load_skip_bridge_subnet(d->host_conf, &s, NULL) < 0)
 		return;
-	json_array_foreach(entries, i, entry) {
+	engine_network_foreach(entries, entry) {
 		struct network *net = find_partly_adopted_network(d, &s, entry);
 		struct err e = { 0 };
 

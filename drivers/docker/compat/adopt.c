@@ -29,12 +29,12 @@
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/dockerd-store.h"
 #include "lib/docker/engine-container.h"
+#include "lib/docker/engine-network.h"
 #include "lib/network/validate.h"
 #include "drivers/docker/driver.h"
 
 #define NETD_TIMEOUT_MS 5000
-#define LOCK_MS		25000	    /* dockerd waits 30 s for its driver */
-#define WAS_LINKED	"WasLinked" /* key in an entry: it was already taken over when fetched */
+#define LOCK_MS		25000 /* dockerd waits 30 s for its driver */
 
 static const char *const families[] = { "ipv4", "ipv6" };
 
@@ -58,14 +58,13 @@ static const json_t *find_network_ipam_pool(const json_t *records, const char *s
 	return NULL;
 }
 
-static const json_t *find_docker_ipam_config(const json_t *entry, const char *subnet)
+/* @entry: may be NULL */
+static const struct engine_subnet *find_docker_subnet(const struct engine_network *entry,
+						      const char *subnet)
 {
-	const json_t *config;
-	size_t i;
-
-	json_array_foreach(json_object_get(json_object_get(entry, "IPAM"), "Config"), i, config)
-		if (strcmp(json_text(config, "Subnet"), subnet) == 0)
-			return config;
+	for (size_t i = 0; entry && i < entry->n_subnets; i++)
+		if (strcmp(entry->subnets[i].subnet, subnet) == 0)
+			return &entry->subnets[i];
 
 	return NULL;
 }
@@ -107,11 +106,11 @@ static void add_aux_addresses(const json_t *records, const char *family, const j
 }
 
 static void add_adopted_subnet(const json_t *records, const char *family, const json_t *subnet,
-			       const json_t *entry, struct network_request *request)
+			       const struct engine_network *entry, struct network_request *request)
 {
 	const json_t *pool = find_network_ipam_pool(records, json_text(subnet, "net")), *ip;
-	const json_t *config = find_docker_ipam_config(entry, json_text(subnet, "net"));
-	const char *range = pool ? json_text(pool, "range") : json_text(config, "IPRange"), *name;
+	const struct engine_subnet *config = find_docker_subnet(entry, json_text(subnet, "net"));
+	const char *range = config && !pool ? config->ip_range : json_text(pool, "range"), *name;
 	char text[IP_NET_STRLEN];
 	struct ip_net parsed;
 
@@ -124,9 +123,11 @@ static void add_adopted_subnet(const json_t *records, const char *family, const 
 	}
 	/* Without a pool the addresses are chosen by Docker's own IPAM. */
 	request->net.allocates_from_top |= !pool;
-	if (!config)
+	if (!config) {
 		add_aux_addresses(records, family, subnet, request);
-	json_object_foreach(json_object_get(config, "AuxiliaryAddresses"), name, ip)
+		return;
+	}
+	json_object_foreach(config->aux_addresses, name, ip)
 		if (json_string_length(ip) > 0)
 			network_pairs_set(&request->ipam.aux_addresses, name,
 					  json_string_value(ip));
@@ -134,7 +135,8 @@ static void add_adopted_subnet(const json_t *records, const char *family, const 
 
 /* @entry: dockerd's description of the network, or NULL */
 static void describe_legacy_network(const json_t *records, const json_t *record,
-				    const json_t *entry, struct network_request *request)
+				    const struct engine_network *entry,
+				    struct network_request *request)
 {
 	const json_int_t mtu = json_integer_value(json_object_get(record, "mtu"));
 	AUTO_FREE char *mtu_text = xasprintf("%d", (int)mtu);
@@ -157,7 +159,9 @@ static void describe_legacy_network(const json_t *records, const json_t *record,
 		network_pairs_add(&request->net.options, "ports", "heddle");
 	if (mtu > 0)
 		network_pairs_add(&request->net.options, "mtu", mtu_text);
-	json_object_foreach(json_object_get(entry, "Labels"), key, value)
+	if (!entry)
+		return;
+	json_object_foreach(entry->labels, key, value)
 		network_pairs_add(&request->net.labels, key, json_string_value(value) ?: "");
 }
 
@@ -180,10 +184,10 @@ static const struct network *find_adopted_network(const struct driver *d, const 
 
 /* The network gets its Docker name, unless that is unknown, invalid in heddle, or taken. */
 static int create_adopted_network(const struct driver *d, const struct store *s, const char *id,
-				  const json_t *records, const json_t *entry,
+				  const json_t *records, const struct engine_network *entry,
 				  struct network_request *request, struct err *e)
 {
-	const char *name = json_text(entry, "Name");
+	const char *name = entry ? entry->name : "";
 	struct err why = { 0 };
 	int r;
 
@@ -213,8 +217,9 @@ static int create_adopted_network(const struct driver *d, const struct store *s,
  * reserved first.
  */
 static int adopt_network(const struct driver *d, const char *id, const json_t *records,
-			 const json_t *entry, struct err *e)
+			 const struct dockerd_snapshot *snapshot, struct err *e)
 {
+	const struct engine_network *entry = engine_network_list_find(snapshot->networks, id);
 	const json_t *record = json_object_get(json_object_get(records, "networks"), id), *endpoint;
 	const char *cluster_network_name = json_text(record, "shared"), *endpoint_id;
 	AUTO_FREE char *mapped_network_name = docker_ids_resolve_nowait(d->host_conf, id);
@@ -227,7 +232,7 @@ static int adopt_network(const struct driver *d, const char *id, const json_t *r
 	if (r < 0)
 		return r;
 	/* Docker has removed it since. */
-	if (!mapped_network_name && json_is_true(json_object_get(entry, WAS_LINKED)))
+	if (!mapped_network_name && strlist_has(&snapshot->linked_ids, id))
 		return 0;
 	net = find_adopted_network(d, &s, id, record);
 	if (!net && !mapped_network_name && !*cluster_network_name) {
@@ -238,7 +243,7 @@ static int adopt_network(const struct driver *d, const char *id, const json_t *r
 	}
 	json_object_foreach(json_object_get(records, "endpoints"), endpoint_id, endpoint)
 		if (net && strcmp(json_text(endpoint, "network"), id) == 0 &&
-		    adopt_endpoint(d, net, endpoint_id, records, entry, e) < 0)
+		    adopt_endpoint(d, net, endpoint_id, records, snapshot, e) < 0)
 			log_adoption_failure("endpoint", endpoint_id, e);
 	if (mapped_network_name)
 		return 0;
@@ -285,15 +290,14 @@ static int lock_adoption(const struct driver *d, struct err *e)
 }
 
 /*
- * @entries: {ID: dockerd's description}, fetched beforehand, as dockerd may be waiting for the
- *   lock's holder
- * @requested_network_id: the ID in dockerd's request; NULL if @entries has all networks that exist
+ * @requested_network_id: the ID in dockerd's request; NULL if @snapshot has all networks that exist
  *
  * netd's records outlive their networks.  So without dockerd's list, only the first pass takes over
  * all of them.
  */
 static void adopt_netd_docker_records(const struct driver *d, const json_t *records,
-				      const json_t *entries, const char *requested_network_id)
+				      const struct dockerd_snapshot *snapshot,
+				      const char *requested_network_id)
 {
 	struct err e = { 0 };
 	AUTO_FD int lock = lock_adoption(d, &e);
@@ -311,13 +315,14 @@ static void adopt_netd_docker_records(const struct driver *d, const json_t *reco
 		return;
 	}
 	json_object_foreach(json_object_get(records, "networks"), id, record) {
-		const json_t *entry = json_object_get(entries, id);
+		const struct engine_network *entry =
+			engine_network_list_find(snapshot->networks, id);
 		const bool exists = requested_network_id
 					    ? is_first_takeover ||
 						      strcmp(id, requested_network_id) == 0
 					    : entry != NULL;
 
-		if (exists && adopt_network(d, id, records, entry, &e) < 0)
+		if (exists && adopt_network(d, id, records, snapshot, &e) < 0)
 			log_adoption_failure("network", id, &e);
 	}
 	if (!is_first_takeover)
@@ -340,56 +345,75 @@ static int fetch_netd_docker_records(const struct driver *d, json_t **ret)
 	return r < 0 ? r : 1;
 }
 
+static void clear_snapshot(struct dockerd_snapshot *snapshot)
+{
+	engine_network_list_freep(&snapshot->networks);
+	strlist_clear(&snapshot->linked_ids);
+	json_decref(snapshot->sandbox_keys);
+}
+
+/* Inspect the containers that netd has attached to @network, because its records lack most of their namespaces. */
+static void add_sandbox_keys(const struct driver *d, const struct engine_network *network,
+			     const json_t *records, json_t *sandbox_keys)
+{
+	for (size_t i = 0; i < network->n_members; i++) {
+		const struct engine_network_member *member = &network->members[i];
+		AUTO(engine_container_freep) struct engine_container *container = NULL;
+
+		if (json_object_get(json_object_get(records, "endpoints"), member->endpoint_id))
+			container = driver_inspect_container(d, member->container_id);
+		if (container)
+			json_object_set_new(sandbox_keys, member->endpoint_id,
+					    json_string(container->sandbox_key));
+	}
+}
+
 /*
- * Inspect a network and its containers: dockerd's list has no containers, and netd's records lack
- * most of their namespaces.
+ * Inspect the networks of dockerd's @list that netd has records of: the list has no containers.  A network is
+ * left out if it is gone, or if dockerd does not respond.
  *
  * During a removal dockerd hides its entry before the driver deletes the ID link.  So the link is
  * read first: an entry that exists afterwards, and had no link, has never been taken over.
- *
- * Return: NULL if the network is gone, or dockerd does not respond.
  */
-static json_t *inspect_docker_network(const struct driver *d, const char *id, const json_t *records)
+static struct dockerd_snapshot fetch_snapshot(const struct driver *d,
+					      const struct engine_network_list *list,
+					      const json_t *records)
 {
-	AUTO_FREE char *api_path = xasprintf("/networks/%s", id),
-		       *mapped_network_name = docker_ids_resolve_nowait(d->host_conf, id);
-	json_t *entry = dockerd_get_json(d->dockerd_socket, api_path), *container;
-	const char *key;
+	struct dockerd_snapshot snapshot = { .sandbox_keys = json_object() };
+	json_t *replies = json_array();
 
-	json_object_set_new(entry, WAS_LINKED, json_boolean(mapped_network_name));
-	json_object_foreach(json_object_get(entry, "Containers"), key, container) {
-		AUTO(engine_container_freep) struct engine_container *details = NULL;
+	engine_network_foreach(list, entry) {
+		AUTO_FREE char *api_path = xasprintf("/networks/%s", entry->id);
+		AUTO_FREE char *mapped_network_name = NULL;
 
-		if (!json_object_get(json_object_get(records, "endpoints"),
-				     json_text(container, "EndpointID")))
+		if (!json_object_get(json_object_get(records, "networks"), entry->id))
 			continue;
-		details = driver_inspect_container(d, key);
-		if (details)
-			json_object_set_new(container, "SandboxKey",
-					    json_string(details->sandbox_key));
+		mapped_network_name = docker_ids_resolve_nowait(d->host_conf, entry->id);
+		if (mapped_network_name)
+			strlist_add(&snapshot.linked_ids, entry->id);
+		(void)json_array_append_new(replies, dockerd_get_json(d->dockerd_socket, api_path));
 	}
+	snapshot.networks = engine_network_list_from_docker(replies);
+	engine_network_foreach(snapshot.networks, network)
+		add_sandbox_keys(d, network, records, snapshot.sandbox_keys);
 
-	return entry;
+	return snapshot;
 }
 
 bool adopt_all_docker_networks(const struct driver *d)
 {
-	AUTO_JSON json_t *records = NULL, *entries = json_object();
-	AUTO_JSON json_t *list = dockerd_get_json(d->dockerd_socket, "/networks");
+	AUTO_JSON json_t *records = NULL;
+	AUTO(clear_snapshot) struct dockerd_snapshot snapshot = { 0 };
+	AUTO(engine_network_list_freep)
+	struct engine_network_list *list =
+		engine_network_list_from_docker(dockerd_get_json(d->dockerd_socket, "/networks"));
 	const int r = fetch_netd_docker_records(d, &records);
-	json_t *entry;
-	size_t i;
 
-	if (!json_is_array(list))
+	if (!list)
 		return false;
-	json_array_foreach(list, i, entry) {
-		const char *id = json_text(entry, "Id");
-
-		if (json_object_get(json_object_get(records, "networks"), id))
-			json_object_set_new(entries, id, inspect_docker_network(d, id, records));
-	}
+	snapshot = fetch_snapshot(d, list, records);
 	if (r > 0)
-		adopt_netd_docker_records(d, records, entries, NULL);
+		adopt_netd_docker_records(d, records, &snapshot, NULL);
 	adopt_complete_network_configs(d, list);
 
 	return r >= 0;
@@ -404,11 +428,12 @@ bool adopt_can_read_netd_records(const struct driver *d)
 
 void adopt_networks_on_demand(const struct driver *d, const char *id)
 {
-	AUTO_JSON json_t *records = NULL, *entries = NULL;
+	AUTO_JSON json_t *records = NULL;
+	AUTO(clear_snapshot) struct dockerd_snapshot snapshot = { 0 };
 
 	if (fetch_netd_docker_records(d, &records) <= 0)
 		return;
 	if (json_object_size(json_object_get(records, "networks")) > 0)
-		entries = dockerd_store_read_networks();
-	adopt_netd_docker_records(d, records, entries, id);
+		snapshot.networks = dockerd_store_read_networks();
+	adopt_netd_docker_records(d, records, &snapshot, id);
 }

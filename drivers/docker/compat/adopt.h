@@ -20,10 +20,20 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "lib/base/strlist.h"
+
 struct docker_endpoint;
 struct driver;
+struct engine_network_list;
 struct err;
 struct network;
+
+/* What dockerd knows about netd's networks.  It is fetched before the takeover's lock, for whose holder dockerd may be waiting. */
+struct dockerd_snapshot {
+	struct engine_network_list *networks; /* may be NULL */
+	struct strlist linked_ids; /* of the networks that were already taken over by then */
+	json_t *sandbox_keys;	   /* {endpoint ID: SandboxKey}; may be NULL */
+};
 
 /*
  * Take over everything; dockerd must be serving requests.  Return: false if it or netd does not
@@ -43,19 +53,21 @@ void adopt_networks_on_demand(const struct driver *d, const char *id);
 /* ---- adopt-network-config.c ---- */
 
 /* Complete the networks that dockerd's @entries have created. */
-void adopt_complete_network_configs(const struct driver *d, const json_t *entries);
+void adopt_complete_network_configs(const struct driver *d,
+				    const struct engine_network_list *entries);
 
 /* ---- adopt-endpoint.c ---- */
 
 /**
  * adopt_endpoint() - hold the addresses of a container that netd attached, and make it repairable
  * @netd_records:	the answer of docker.records
- * @network_inspect:	dockerd's description of the network, with its containers and their "SandboxKey"; may be NULL
+ * @snapshot:	gives the container's ID, name and namespace, if it has the endpoint @id
  *
  * Return: 0, also if the container has ended; a negative errno.
  */
 int adopt_endpoint(const struct driver *d, const struct network *net, const char *id,
-		   const json_t *netd_records, const json_t *network_inspect, struct err *e);
+		   const json_t *netd_records, const struct dockerd_snapshot *snapshot,
+		   struct err *e);
 
 /* Remove an adopted endpoint by the owner tags that netd gave it. */
 int adopt_detach_endpoint(const struct driver *d, const struct docker_endpoint *record,

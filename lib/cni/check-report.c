@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "lib/cni/cni.h"
 #include "lib/base/memory.h"
@@ -85,13 +86,25 @@ int cni_check_merge_error(struct err *e, int r, const struct err *step)
 	return r;
 }
 
+/*
+ * Returns how much of @difference a repair reports.  Advice that interrupts traffic stays, because a
+ * repair leaves such a step to the user.
+ */
+static int measure_reported_text(const struct err *difference)
+{
+	if (difference->interruption != INTERRUPTION_UNSET)
+		return (int)strlen(difference->msg);
+
+	return err_measure_cause(difference);
+}
+
 char *cni_check_list_differences(const struct err *e)
 {
 	char text[sizeof(e->details)] = "";
 	struct err difference;
 
 	for (size_t i = 0; cni_check_get_difference(e, i, &difference); i++)
-		text_append(text, sizeof(text), "; ", "%.*s", err_measure_cause(&difference),
+		text_append(text, sizeof(text), "; ", "%.*s", measure_reported_text(&difference),
 			    difference.msg);
 
 	return xstrdup(text);

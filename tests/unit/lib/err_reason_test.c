@@ -124,6 +124,21 @@ static void each_difference_keeps_its_reason_and_advice(void **)
 	assert_repair_reports(&e, "one; and a half; two; ipam: three");
 }
 
+static void a_repair_reports_the_advice_that_it_leaves_to_the_user(void **)
+{
+	struct err e = { 0 }, step;
+	int r = err_difference(&step, ERR_CHECK_ATTACHMENT, "its address is lost");
+
+	r = err_advise_interrupting(&step, r, STOPS_CONTAINER, ": ", "restart it");
+	step = transmit(&step);
+	assert_repair_reports(&step, "its address is lost: restart it");
+
+	(void)cni_check_report_with_advice(&e, ERR_CHECK_NFTABLES, "repair it", "no table");
+	(void)cni_check_merge_error(&e, r, &step);
+	e = transmit(&e);
+	assert_repair_reports(&e, "no table; its address is lost: restart it");
+}
+
 /* The widths put the end of the buffer into a cause, a separator and advice. */
 static void more_differences_than_fit_are_cut_at_the_end(void **)
 {
@@ -197,6 +212,7 @@ int main(void)
 		cmocka_unit_test(a_new_error_inherits_nothing),
 		cmocka_unit_test(unknown_reasons_and_malformed_keys_are_ignored),
 		cmocka_unit_test(each_difference_keeps_its_reason_and_advice),
+		cmocka_unit_test(a_repair_reports_the_advice_that_it_leaves_to_the_user),
 		cmocka_unit_test(more_differences_than_fit_are_cut_at_the_end),
 		cmocka_unit_test(failures_of_old_releases_are_recognised),
 		cmocka_unit_test(

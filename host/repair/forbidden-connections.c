@@ -89,6 +89,8 @@ static bool is_forbidden(const struct policy *p, const struct connection *c)
 {
 	const struct connection_end *peer = c->client.kind == END_NETWORK ? &c->server : &c->client;
 
+	if (c->client.kind != END_NETWORK && c->server.kind != END_NETWORK)
+		return false;
 	switch (peer->kind) {
 	case END_NETWORK:
 		if (c->is_dnat)
@@ -111,6 +113,18 @@ static bool is_forbidden(const struct policy *p, const struct connection *c)
 	}
 }
 
+/* Whether @c comes from elsewhere to one of the network's containers, or to a subnet behind one. */
+static bool is_subject_to_ingress_list(const struct connection_search *s,
+				       const struct connection *c)
+{
+	if (c->client.kind != END_OUTSIDE && c->client.kind != END_OTHER_NETWORK)
+		return false;
+	if (c->server.kind == END_OUTSIDE)
+		return enforced_lists_guard_route(&s->lists, &c->client.addr, &c->server.addr);
+
+	return c->server.kind == END_NETWORK;
+}
+
 /* On an overlay, a client that was not translated here came through a service's port on another node. */
 static bool is_cut_by_allow_list(const struct connection_search *s, const struct connection *c)
 {
@@ -122,8 +136,7 @@ static bool is_cut_by_allow_list(const struct connection_search *s, const struct
 									 c->orig_dport },
 						    c->is_dnat);
 
-	return c->server.kind == END_NETWORK && c->client.kind != END_NETWORK &&
-	       c->client.kind != END_HOST && c->client.kind != END_LAN &&
+	return is_subject_to_ingress_list(s, c) &&
 	       enforced_lists_forbid_ingress(&s->lists, c->is_dnat ? &c->orig_dst : NULL,
 					     (struct allow_flow){ c->client.addr, c->proto,
 								  knows_port ? c->orig_dport : 0 });
@@ -271,8 +284,7 @@ static int queue_if_forbidden(const struct nlmsghdr *nlh, void *data)
 				 .port = entry.reply.sport,
 				 .orig_dport = entry.orig.dport,
 				 .is_dnat = entry.status & IPS_DST_NAT };
-	if ((c.client.kind == END_NETWORK || c.server.kind == END_NETWORK) &&
-	    (is_forbidden(&s->policy, &c) || is_cut_by_allow_list(s, &c))) {
+	if (is_forbidden(&s->policy, &c) || is_cut_by_allow_list(s, &c)) {
 		conntrack_queue_delete(&s->to_delete, &entry);
 		s->n_open += !entry.is_closed;
 	}

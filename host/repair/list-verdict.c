@@ -10,6 +10,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/firewall/ruleset/mesh-addresses.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
 #include "lib/names/zone-file.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
@@ -25,11 +26,11 @@ int enforced_lists_init(struct enforced_lists *l, const struct network *net, str
 	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
 		allow_conf_get_list(net->conflist, d, &l->by_direction[d]);
 	if (!l->by_direction[ALLOW_EGRESS].restricts_traffic &&
-	    !allow_list_has_kind(&l->by_direction[ALLOW_INGRESS], ALLOW_DEV))
+	    !l->by_direction[ALLOW_INGRESS].restricts_traffic)
 		return 0;
 	l->bridge_index = net->bridge_or_parent ? (int)if_nametoindex(net->bridge_or_parent) : 0;
 	r = nl_open(NETLINK_ROUTE, &l->route_nl, e);
-	if (r < 0)
+	if (r < 0 || !l->by_direction[ALLOW_EGRESS].restricts_traffic)
 		return r;
 	r = nl_open(NETLINK_NETFILTER, &l->nft, e);
 	if (r < 0)
@@ -98,6 +99,23 @@ bool enforced_lists_forbid_egress(const struct enforced_lists *l, const struct i
 	return !allow_list_permits(list, &flow) &&
 	       !allow_list_find_recorded_name(list, &l->resolved_addresses, &flow) &&
 	       !allow_list_permits_by_name(l->nft, l->network, list, &flow);
+}
+
+static bool is_routed_to_bridge(const struct enforced_lists *l, const struct ip_addr *ip)
+{
+	return route_lookup_oif(l->route_nl, NULL, ip, NULL) == l->bridge_index;
+}
+
+bool enforced_lists_guard_route(const struct enforced_lists *l, const struct ip_addr *client,
+				const struct ip_addr *server)
+{
+	if (!l->by_direction[ALLOW_INGRESS].restricts_traffic || !l->bridge_index)
+		return false;
+	/* Every interface has a route to these. */
+	if (ip_is_link_local(server) || ip_is_multicast(server))
+		return false;
+
+	return is_routed_to_bridge(l, server) && !is_routed_to_bridge(l, client);
 }
 
 static bool is_mesh_address(const struct ip_addr *ip)

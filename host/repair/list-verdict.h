@@ -30,6 +30,13 @@ bool enforced_lists_forbid_egress(const struct enforced_lists *l, const struct i
 				  struct allow_flow flow, bool is_dnat);
 
 /*
+ * Whether an ingress allow-list applies to a connection to @server, an address outside the network's
+ * subnets: the host routes it into the bridge, to a subnet behind a container.
+ */
+bool enforced_lists_guard_route(const struct enforced_lists *l, const struct ip_addr *client,
+				const struct ip_addr *server);
+
+/*
  * For a connection to a container from anything but the network and this host.  @flow.port: 0 if
  * another node has translated the published port; then only a client without any entry is forbidden.
  * @orig_dst: as for allow_flow_locate_client().

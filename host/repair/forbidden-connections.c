@@ -57,6 +57,7 @@ struct connection_search {
 	struct enforced_lists lists;
 	struct addr_list host_addrs;
 	struct owned_elements lan_bridges, admitted; /* the latter only with these or icc-except */
+	struct owned_elements acl_addresses;	     /* of the containers that have a plain ACL */
 	struct conntrack_delete_queue to_delete;
 	int n_open; /* of these */
 };
@@ -142,6 +143,48 @@ static bool is_cut_by_allow_list(const struct connection_search *s, const struct
 								  knows_port ? c->orig_dport : 0 });
 }
 
+/* Returns the address with which the key of @element begins. */
+static struct ip_addr get_element_address(const struct owned_element *element)
+{
+	struct ip_addr ip = { .family = element->set->key[0] == NFT_TYPE_IPV4 ? AF_INET
+									      : AF_INET6 };
+
+	memcpy(ip.bytes, element->key.bytes, ip_size(ip.family));
+
+	return ip;
+}
+
+/*
+ * Whether the kernel applies a plain ACL of the network to @end.  The subnet does not tell: on a LAN
+ * bridge, it also has other machines.
+ */
+static bool has_plain_acl(const struct connection_search *s, const struct connection_end *end)
+{
+	for (size_t i = 0; end->kind == END_NETWORK && i < s->acl_addresses.count; i++) {
+		const struct ip_addr ip = get_element_address(&s->acl_addresses.list[i]);
+
+		if (ip_equal(&ip, &end->addr))
+			return true;
+	}
+
+	return false;
+}
+
+/* Whether a plain ACL forbids @c.  It also applies between neighbours, but never to the host. */
+static bool is_cut_by_acl(const struct connection_search *s, const struct connection *c)
+{
+	const struct allow_flow to_server = { c->server.addr, c->proto, c->port };
+	const struct allow_flow from_client = { c->client.addr, c->proto, c->port };
+
+	if (c->client.kind == END_HOST || c->server.kind == END_HOST)
+		return false;
+
+	return (has_plain_acl(s, &c->client) &&
+		enforced_lists_forbid_by_acl(&s->lists, ALLOW_EGRESS, to_server)) ||
+	       (has_plain_acl(s, &c->server) &&
+		enforced_lists_forbid_by_acl(&s->lists, ALLOW_INGRESS, from_client));
+}
+
 /* ---- conntrack --------------------------------------------------------------------------------- */
 
 static bool is_on_lan_bridge(const struct connection_search *s, const struct network *net)
@@ -202,14 +245,25 @@ static int find_container_addresses(struct nl *nft, struct connection_search *s,
 	return owned_elements_find(nft, admitted, any, &s->admitted, e);
 }
 
-static struct ip_addr get_admitted_address(const struct owned_element *element)
+static bool matches_network_tag(const char *tag, size_t len, const void *owner)
 {
-	struct ip_addr ip = { .family = element->set == &ruleset_forwarded_ips4 ? AF_INET
-										: AF_INET6 };
+	return owner_tag_matches_network(owner, tag, len);
+}
 
-	memcpy(ip.bytes, element->key.bytes, ip_size(ip.family));
+static int find_acl_addresses(struct nl *nft, struct connection_search *s, struct err *e)
+{
+	static const struct nft_set *const maps[] = { RULESET_BOTH_FAMILIES(egress_acl),
+						      RULESET_BOTH_FAMILIES(ingress_acl), NULL };
+	struct owner owner;
 
-	return ip;
+	if (!acl_is_set(&s->lists.plain_acls[ALLOW_EGRESS]) &&
+	    !acl_is_set(&s->lists.plain_acls[ALLOW_INGRESS]))
+		return 0;
+	owner_init_network(&owner, s->net->name);
+
+	return owned_elements_find(nft, maps,
+				   (struct element_filter){ matches_network_tag, &owner },
+				   &s->acl_addresses, e);
 }
 
 /* Whether @ip belongs to the container of icc-except, which may name its address of the other family. */
@@ -218,13 +272,13 @@ static bool is_icc_exempt(const struct connection_search *s, const struct ip_add
 	const char *owner = NULL;
 
 	for (size_t i = 0; s->policy.firewall.icc_except && !owner && i < s->admitted.count; i++) {
-		const struct ip_addr admitted = get_admitted_address(&s->admitted.list[i]);
+		const struct ip_addr admitted = get_element_address(&s->admitted.list[i]);
 
 		if (ip_equal(&admitted, ip))
 			owner = s->admitted.list[i].tag;
 	}
 	for (size_t i = 0; owner && i < s->admitted.count; i++) {
-		const struct ip_addr admitted = get_admitted_address(&s->admitted.list[i]);
+		const struct ip_addr admitted = get_element_address(&s->admitted.list[i]);
 
 		if (strncmp(s->admitted.list[i].tag, owner, OWNER_KEY_LEN) == 0 &&
 		    firewall_conf_is_icc_exempt(&s->policy.firewall, &admitted))
@@ -284,7 +338,7 @@ static int queue_if_forbidden(const struct nlmsghdr *nlh, void *data)
 				 .port = entry.reply.sport,
 				 .orig_dport = entry.orig.dport,
 				 .is_dnat = entry.status & IPS_DST_NAT };
-	if (is_forbidden(&s->policy, &c) || is_cut_by_allow_list(s, &c)) {
+	if (is_forbidden(&s->policy, &c) || is_cut_by_allow_list(s, &c) || is_cut_by_acl(s, &c)) {
 		conntrack_queue_delete(&s->to_delete, &entry);
 		s->n_open += !entry.is_closed;
 	}
@@ -298,6 +352,7 @@ static void connection_search_clear(struct connection_search *s)
 	addr_list_clear(&s->host_addrs);
 	owned_elements_clear(&s->lan_bridges);
 	owned_elements_clear(&s->admitted);
+	owned_elements_clear(&s->acl_addresses);
 	free(s->to_delete.list);
 }
 
@@ -344,6 +399,9 @@ int forbidden_connections_cut(const struct store *s, const struct network *net, 
 	if (r < 0)
 		return r;
 	r = find_container_addresses(ct, &search, e);
+	if (r < 0)
+		return r;
+	r = find_acl_addresses(ct, &search, e);
 	if (r < 0)
 		return r;
 	conntrack_put_dump(ct);

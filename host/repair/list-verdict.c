@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/base/json-reader.h"
 #include "lib/firewall/ruleset/mesh-addresses.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -16,12 +17,30 @@
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
+/* Parses @list if it is a plain ACL.  An invalid one leaves @ret unset: no plugin has applied it. */
+static void parse_plain_acl(const struct firewall_list *list, const char *network,
+			    enum acl_direction direction, struct acl *ret)
+{
+	const struct jnode rules = jn_root((json_t *)list->rules);
+
+	if (list->is_set && !list->is_allow_list)
+		(void)acl_parse(&rules, network, direction, ret, NULL);
+}
+
 int enforced_lists_init(struct enforced_lists *l, const struct network *net, struct err *e)
 {
+	const struct firewall_conf firewall = conflist_get_firewall(net->conflist);
 	int r;
 
 	*l = (struct enforced_lists){ .network = net->name };
-	if (conflist_get_firewall(net->conflist).is_audit)
+	/* The containers of other conflists keep the ACLs of their ADD. */
+	if (net->origin == NETWORK_OURS) {
+		parse_plain_acl(&firewall.egress, net->name, ACL_EGRESS,
+				&l->plain_acls[ALLOW_EGRESS]);
+		parse_plain_acl(&firewall.ingress, net->name, ACL_INGRESS,
+				&l->plain_acls[ALLOW_INGRESS]);
+	}
+	if (firewall.is_audit)
 		return 0;
 	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
 		allow_conf_get_list(net->conflist, d, &l->by_direction[d]);
@@ -41,8 +60,10 @@ int enforced_lists_init(struct enforced_lists *l, const struct network *net, str
 
 void enforced_lists_clear(struct enforced_lists *l)
 {
-	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++)
+	for (enum allow_direction d = ALLOW_EGRESS; d <= ALLOW_INGRESS; d++) {
 		allow_list_clear(&l->by_direction[d]);
+		acl_clear(&l->plain_acls[d]);
+	}
 	address_record_clear(&l->resolved_addresses);
 	nl_closep(&l->route_nl);
 	nl_closep(&l->nft);
@@ -142,4 +163,11 @@ bool enforced_lists_forbid_ingress(const struct enforced_lists *l, const struct 
 	}
 
 	return true;
+}
+
+bool enforced_lists_forbid_by_acl(const struct enforced_lists *l, enum allow_direction direction,
+				  struct allow_flow flow)
+{
+	return !acl_permits(&l->plain_acls[direction], &flow.peer, flow.protocol, flow.port) &&
+	       !is_dns_query(&flow);
 }

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* list-verdict - whether a network's allow-lists forbid a connection that is already open */
+/* list-verdict - whether a network's allow-lists or ACLs forbid a connection that is already open */
 #ifndef REPAIR_LIST_VERDICT_H
 #define REPAIR_LIST_VERDICT_H
 
 #include <stdbool.h>
 
+#include "lib/firewall/lists/acl.h"
 #include "lib/firewall/lists/allow-match.h"
 #include "lib/names/address-record.h"
 
@@ -13,6 +14,7 @@ struct network;
 struct enforced_lists {
 	const char *network;
 	struct allow_list by_direction[2]; /* by enum allow_direction; not set in audit mode */
+	struct acl plain_acls[2];	   /* by enum allow_direction */
 	struct address_record resolved_addresses;
 	int bridge_index;	   /* its index; 0: missing */
 	struct nl *route_nl, *nft; /* of its own, because the caller is in the middle of a dump */
@@ -43,5 +45,12 @@ bool enforced_lists_guard_route(const struct enforced_lists *l, const struct ip_
  */
 bool enforced_lists_forbid_ingress(const struct enforced_lists *l, const struct ip_addr *orig_dst,
 				   struct allow_flow flow);
+
+/*
+ * Whether the plain ACL of @direction forbids a container's connection with anything but this host.
+ * @flow has the addresses and the port after DNAT.
+ */
+bool enforced_lists_forbid_by_acl(const struct enforced_lists *l, enum allow_direction direction,
+				  struct allow_flow flow);
 
 #endif

@@ -261,6 +261,22 @@ int acl_add_entry(struct acl *a, const struct allow_entry *entry)
 	return acl_add_disjoint_matches(a, &box);
 }
 
+bool acl_permits(const struct acl *a, const struct ip_addr *peer, uint8_t protocol, uint16_t port)
+{
+	const uint16_t port_be = htons(port);
+	struct acl_box packet = { .family = peer->family };
+
+	set_acl_match_range(&packet.ranges[ACL_ADDRESS], peer->bytes, peer->bytes,
+			    ip_size(peer->family));
+	set_acl_match_range(&packet.ranges[ACL_PROTOCOL], &protocol, &protocol, 1);
+	set_acl_match_range(&packet.ranges[ACL_PORT], &port_be, &port_be, 2);
+	for (size_t i = 0; i < a->n_boxes; i++)
+		if (acl_matches_overlap(&a->boxes[i], &packet))
+			return true;
+
+	return !acl_is_set(a);
+}
+
 /* The name has 56 bits of a hash, which is ample for two ACLs per network. */
 static void compute_acl_name(struct acl *a, enum acl_direction direction, const char *network)
 {

@@ -39,6 +39,7 @@
 
 struct allow_entry;
 struct err;
+struct ip_addr;
 struct jnode;
 struct nft_batch;
 struct nft_set;
@@ -90,6 +91,9 @@ void acl_clear(struct acl *a); /* resets it to "no ACL" */
 
 /* Add the boxes of an allow-list's CIDR.  Return: 0, or -E2BIG for more than ACL_MAX boxes. */
 int acl_add_entry(struct acl *a, const struct allow_entry *entry);
+
+/* Whether @a allows a connection with @peer to the destination @port.  "No ACL" allows all. */
+bool acl_permits(const struct acl *a, const struct ip_addr *peer, uint8_t protocol, uint16_t port);
 
 /* Count the boxes of an interval set's family, or add them to it with the comment @tag or NULL. */
 size_t acl_count_boxes(const struct acl *acl, const struct nft_set *set);

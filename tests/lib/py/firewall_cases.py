@@ -38,6 +38,7 @@ SAME_BRIDGE = {"ingressPolicy": "same-bridge"}
 ISOLATED = {"ingressPolicy": "isolated"}
 TO_NETWORK = [{"to": "network"}]
 FROM_NETWORK = [{"from": "network"}]
+ACL = [{"cidr": "10.76.0.0/24", "protocol": "tcp", "port": 80}, {"cidr": "10.77.0.0/24", "protocol": "udp", "port": 81}]
 OWN_SUBNET = [{"cidr": "10.75.0.0/24"}]
 
 CASES = [
@@ -53,6 +54,8 @@ CASES = [
 	Case("ingress", FROM_NETWORK, "outside app published", variant="allow-list"),
 	Case("allowMode", "enforce", "app outside direct", before={"allowMode": "audit", "egress": TO_NETWORK, "ingress": FROM_NETWORK}),
 	Case("spoofchk", True, "forged app published"),
+	Case("egress", ACL, "app outside direct", needs_br_netfilter=True, variant="acl"),
+	Case("ingress", ACL, "outside app published", needs_br_netfilter=True, variant="acl"),
 ]
 
 # The keys that forbid no connection, and so have no case.

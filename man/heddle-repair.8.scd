@@ -76,7 +76,7 @@ written, and never regenerates it from the object *heddle*. *heddle network upda
 |  created by heddle
 :  all of the interface plugin, *firewall*, *portmap*, *bandwidth* and *dnsname*, except those below
 |  any other conflist
-:  the firewall's *internal*, *ingressPolicy*, *unpublished* and *fastpath*
+:  the firewall's *internal*, *ingressPolicy*, *unpublished*, *iccExcept* and *fastpath*
 
 A container keeps these until it is restarted: *ipam* with its routes, *tuning*, *linkLocal*, *names*, anti-spoofing, the backends, the bridge,
 VLAN and parent, and the *hostIP* and conditions of published ports. If a chain has a plugin twice, that plugin's state is only added to.
@@ -89,14 +89,15 @@ subnet therefore does not put the old gateway address back on the bridge. *repai
 to restart it.
 
 If several conflists have containers on one bridge, the strictest value of *internal*, *ingressPolicy*, *strict*, *hairpin* and *unpublished*
-applies to all of them. On a bridge with other machines, conflists that differ in *internal* or *ingressPolicy* each keep their own.
+applies to all of them. *iccExcept* and *fastpath* apply only if all have the same value.
+On a bridge with other machines, conflists that differ in *internal* or *ingressPolicy* each keep their own.
 
 While a file is missing, is not valid JSON, or has a value that the plugins refuse, containers are repaired by the version that was last applied.
 An edit concerns the whole bridge, so *repair* _TARGET_ applies it to the network's other containers too.
 
 ## Open connections
 
-When *repair* applies an edit of _egress_, _ingress_, _allowMode_, _internal_, _ingressPolicy_, _unpublished_, _strict_ or _hairpin_, or finishes
+When *repair* applies an edit of _egress_, _ingress_, _allowMode_, _internal_, _ingressPolicy_, _unpublished_, _strict_, _hairpin_ or _iccExcept_, or finishes
 an interrupted update of them, it deletes the conntrack entries of all connections that the current settings forbid, and prints their number.
 Connections to the unpublished ports of a routed or overlay network stay. Other edits, such as of masquerading, apply to new connections only.
 An ACL ends only the connections of addresses that heddle has assigned.

@@ -24,6 +24,7 @@
 
 #include "ipam/requested-ips.h"
 #include "lib/cni/attachment.h"
+#include "lib/cni/firewall-conf.h"
 #include "lib/firewall/forward/antispoof.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/forwarding.h"
@@ -144,10 +145,10 @@ static int release_endpoint_in_netd(struct plugin_call *call, struct err *e)
 /* netd installs anti-spoofing at the commit; firewall.spoofchk needs it before the first frame. */
 static int install_antispoof_rules(struct plugin_call *call, struct err *e)
 {
-	int r = antispoof_is_configured(call->rq, e);
+	int r;
 
-	if (r <= 0)
-		return r;
+	if (!firewall_conf_parse_builtin(call->rq->conf.json).wants_antispoof)
+		return 0;
 	r = iface_plugin_open_nft(call, e);
 	if (r < 0)
 		return r;

@@ -133,7 +133,7 @@ static bool is_restricted_throughout(const struct network *net)
 {
 	const json_t *bridge = conflist_find_plugin(net->conflist, "bridge");
 
-	return firewall_conf_parse(json_object_get(bridge, "firewall")).has_firewall_config &&
+	return firewall_conf_parse_builtin(bridge).has_firewall_config &&
 	       strcmp(json_text(json_object_get(bridge, "ipam"), "type"), "dhcp") != 0;
 }
 

@@ -31,6 +31,8 @@ struct firewall_conf firewall_conf_parse(const json_t *firewall)
 	const json_t *internal = json_object_get(firewall, "internal");
 	const json_t *hairpin = json_object_get(firewall, "hairpin");
 	const json_t *fastpath = json_object_get(firewall, "fastpath");
+	const json_t *spoofchk = json_object_get(firewall, "spoofchk");
+	const json_t *icc_except = json_object_get(firewall, "iccExcept");
 	struct firewall_conf c = {
 		.has_firewall_config = firewall != NULL,
 		.block_routed_except = json_object_get(firewall, "blockRoutedExcept"),
@@ -51,18 +53,27 @@ struct firewall_conf firewall_conf_parse(const json_t *firewall)
 	c.egress = parse_list(json_object_get(firewall, "egress"), c.is_audit);
 	c.ingress = parse_list(json_object_get(firewall, "ingress"), c.is_audit);
 	c.has_allow_list = c.egress.is_allow_list || c.ingress.is_allow_list;
+	c.closes_relay = c.is_internal ||
+			 (c.ingress.is_set && !(c.ingress.is_allow_list && c.is_audit));
+	c.wants_antispoof = (spoofchk && !json_is_false(spoofchk)) ||
+			    json_array_size(icc_except) > 0;
 	if (has_word(firewall, "ingressPolicy", "isolated"))
 		c.isolation = FIREWALL_ISOLATED;
 	else if (has_word(firewall, "ingressPolicy", "same-bridge"))
 		c.isolation = FIREWALL_SAME_BRIDGE;
 	if (c.isolation == FIREWALL_ISOLATED)
-		c.icc_except = json_object_get(firewall, "iccExcept");
+		c.icc_except = icc_except;
 	c.blocks_hairpin = c.isolation == FIREWALL_ISOLATED && !json_is_true(hairpin);
 	c.closes_unpublished_ports = c.isolation == FIREWALL_OPEN
 					     ? has_word(firewall, "unpublished", "closed")
 					     : !c.opens_unpublished_ports;
 
 	return c;
+}
+
+struct firewall_conf firewall_conf_parse_builtin(const json_t *plugin)
+{
+	return firewall_conf_parse(json_object_get(plugin, "firewall"));
 }
 
 bool firewall_conf_is_icc_exempt(const struct firewall_conf *conf, const struct ip_addr *ip)

@@ -59,8 +59,10 @@ struct firewall_conf {
 	bool blocks_hairpin;	       /* containers cannot reach each other's published ports */
 	bool closes_unpublished_ports; /* to other hosts, by the key or by default */
 	bool opens_unpublished_ports;  /* by the key */
-	bool wants_fastpath;	       /* "fastpath" is anything but false */
-	bool forces_fastpath;	       /* and not true either, as "force" */
+	bool closes_relay;    /* its published ports are relayed only for the host itself */
+	bool wants_antispoof; /* "spoofchk" is anything but false, or "iccExcept" has an address */
+	bool wants_fastpath;  /* "fastpath" is anything but false */
+	bool forces_fastpath; /* and not true either, as "force" */
 	bool uses_iptables;
 	const char *firewalld_zone; /* "" without the key */
 	const char *admin_chain;    /* "iptablesAdminChainName", likewise */
@@ -68,6 +70,9 @@ struct firewall_conf {
 
 /* @firewall: the built-in object or the chained plugin's config; may be NULL.  The result borrows. */
 struct firewall_conf firewall_conf_parse(const json_t *firewall);
+
+/* The same for the built-in object of the interface plugin's config @plugin. */
+struct firewall_conf firewall_conf_parse_builtin(const json_t *plugin);
 
 /* Whether @ip is one of @conf->icc_except. */
 bool firewall_conf_is_icc_exempt(const struct firewall_conf *conf, const struct ip_addr *ip);

@@ -30,7 +30,7 @@ static struct firewall_conf get_firewall_config(const struct cni_request *rq)
 	const json_t *conf = rq->enclosing_plugin_conf ? rq->enclosing_plugin_conf->json
 						       : rq->conf.json;
 
-	return firewall_conf_parse(json_object_get(conf, "firewall"));
+	return firewall_conf_parse_builtin(conf);
 }
 
 static int read_servers(const struct cni_request *rq, char **ret, struct err *e)

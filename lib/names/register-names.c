@@ -136,8 +136,7 @@ static bool is_internal_network(const struct cni_request *rq, const struct cni_r
 {
 	const json_t *plugin = rq->enclosing_plugin_conf ? rq->enclosing_plugin_conf->json
 							 : rq->conf.json;
-	const struct firewall_conf firewall =
-		firewall_conf_parse(json_object_get(plugin, "firewall"));
+	const struct firewall_conf firewall = firewall_conf_parse_builtin(plugin);
 
 	return firewall.is_internal || (!firewall.is_explicitly_not_internal && res->n_routes == 0);
 }
@@ -520,8 +519,7 @@ int dns_registration_repair(const struct cni_request *rq, const char *domain, st
 static struct zone_entry *find_outdated_nameless_entry(const struct cni_request *rq,
 						       struct dns_zone *zone)
 {
-	const struct firewall_conf firewall =
-		firewall_conf_parse(json_object_get(rq->conf.json, "firewall"));
+	const struct firewall_conf firewall = firewall_conf_parse_builtin(rq->conf.json);
 
 	if (!firewall.has_firewall_config ||
 	    zone_read_entry(zone_dir(), rq->network, rq->owner.tag, zone, NULL) < 0)

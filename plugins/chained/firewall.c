@@ -115,7 +115,7 @@ static int firewall_read_icc_except(const struct jnode *n, void *data, struct er
 static const struct jn_key conf_keys[] = {
 	{ "backend", JN_WORD, offsetof(struct forward_policy, backend), FORWARD_BACKEND_NFTABLES,
 	  .choices = "nftables iptables firewalld" },
-	{ "ingressPolicy", JN_WORD, offsetof(struct forward_policy, ingress_policy), INGRESS_OPEN,
+	{ "ingressPolicy", JN_WORD, offsetof(struct forward_policy, ingress_policy), FIREWALL_OPEN,
 	  .choices = "open same-bridge isolated" },
 	{ "iptablesAdminChainName", JN_CALL, 0, .parse = firewall_read_admin_chain },
 	{ "firewalldZone", JN_STR, offsetof(struct forward_policy, firewalld_zone) },
@@ -219,7 +219,7 @@ static bool needs_admin_chain_jumps(const struct cni_request *rq,
 
 	if (!*json_text(rq->conf.json, "iptablesAdminChainName") ||
 	    *json_text(rq->conf.json, "backend") || policy->backend != FORWARD_BACKEND_NFTABLES ||
-	    policy->ingress_policy != INGRESS_OPEN || !*policy->host_route_ifname ||
+	    policy->ingress_policy != FIREWALL_OPEN || !*policy->host_route_ifname ||
 	    is_heddle_only_config(rq))
 		return false;
 
@@ -423,7 +423,7 @@ static int firewall_del(const struct cni_request *rq, struct err *e)
 	struct nl *nft = NULL;
 	/* If the config has become invalid, assume that it isolated its bridge. */
 	AUTO(forward_policy_free_fields)
-	struct forward_policy policy = { .ingress_policy = INGRESS_ISOLATED,
+	struct forward_policy policy = { .ingress_policy = FIREWALL_ISOLATED,
 					 .firewalld_zone = "trusted" };
 	int r;
 

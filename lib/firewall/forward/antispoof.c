@@ -4,7 +4,6 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
-#include "lib/base/json-reader.h"
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
@@ -41,20 +40,6 @@ void antispoof_list_elements(struct owned_elements *ret, const struct antispoof 
 	for (size_t i = 0; i < spoof->n_addrs; i++)
 		if (!ip_equal(&spoof->addrs[i], &link_local))
 			list_allowed_source_elements(ret, spoof, &spoof->addrs[i]);
-}
-
-int antispoof_is_configured(const struct cni_request *rq, struct err *e)
-{
-	struct jnode firewall, exempt;
-	bool wanted = false;
-	int r;
-
-	if (!jn_get(&rq->conf, "firewall", &firewall))
-		return 0;
-	r = jn_get_bool(&firewall, "spoofchk", &wanted, e);
-	wanted |= jn_get(&firewall, "iccExcept", &exempt) && jn_count(&exempt) > 0;
-
-	return r < 0 ? r : wanted;
 }
 
 int antispoof_install(struct nl *nft, const struct cni_request *rq, const struct cni_result *res,

@@ -39,9 +39,6 @@ extern const struct nft_set *const antispoof_sets[];
 /* Append a port's elements to @ret; the one that enables the check comes first. */
 void antispoof_list_elements(struct owned_elements *ret, const struct antispoof *spoof);
 
-/* Whether a plugin's config has firewall.spoofchk or firewall.iccExcept.  Return: 1, 0, or -EINVAL. */
-int antispoof_is_configured(const struct cni_request *rq, struct err *e);
-
 /**
  * antispoof_install() - enable anti-spoofing before the attachment's port exists
  * @nft: open NETLINK_NETFILTER socket

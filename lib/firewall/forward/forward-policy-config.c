@@ -136,7 +136,7 @@ bool forward_policy_has_icc_except(const struct forward_policy *policy)
 	if (!ip_is_set(&policy->icc_exempt_ips[0]) && !ip_is_set(&policy->icc_exempt_ips[1]))
 		return false;
 
-	return policy->ingress_policy == INGRESS_ISOLATED &&
+	return policy->ingress_policy == FIREWALL_ISOLATED &&
 	       policy->backend != FORWARD_BACKEND_IPTABLES && !policy->on_lan_bridge &&
 	       strcmp(policy->host_route_ifname, policy->bridge) == 0 &&
 	       ifname_is_plain(policy->bridge);
@@ -166,8 +166,8 @@ int forward_policy_validate_config(const struct forward_policy *policy, struct e
 			    "blockRoutedExcept: not supported with backend iptables");
 		return err_advise(e, r, ": ", "omit the key backend");
 	}
-	if (policy->strict_isolation &&
-	    (policy->ingress_policy == INGRESS_OPEN || policy->backend == FORWARD_BACKEND_IPTABLES))
+	if (policy->strict_isolation && (policy->ingress_policy == FIREWALL_OPEN ||
+					 policy->backend == FORWARD_BACKEND_IPTABLES))
 		return err_cni(e, CNI_E_FIELD,
 			       "strict: needs the ingressPolicy \"same-bridge\" or \"isolated\", "
 			       "and a backend other than iptables");

@@ -23,7 +23,7 @@ bool forward_policy_has_acls(const struct forward_policy *policy)
 
 static bool has_hairpin(const struct forward_policy *policy)
 {
-	return policy->hairpin && policy->ingress_policy == INGRESS_ISOLATED &&
+	return policy->hairpin && policy->ingress_policy == FIREWALL_ISOLATED &&
 	       policy->backend != FORWARD_BACKEND_IPTABLES;
 }
 
@@ -31,7 +31,7 @@ static bool may_route_sources(const struct forward_policy *policy)
 {
 	return policy->accepts_routed_sources && policy->has_container_mac &&
 	       policy->backend != FORWARD_BACKEND_IPTABLES &&
-	       policy->ingress_policy != INGRESS_ISOLATED && !policy->internal &&
+	       policy->ingress_policy != FIREWALL_ISOLATED && !policy->internal &&
 	       !policy->spoofchk && !forward_policy_has_acls(policy);
 }
 
@@ -129,9 +129,9 @@ void forward_list_bridge_port_elements(struct owned_elements *ret,
 	if (*policy->bridge_port_ifname && (all_possible_keys || policy->spoofchk))
 		antispoof_list_elements(ret, &spoof);
 	if (*policy->bridge_port_ifname &&
-	    (all_possible_keys ||
-	     (policy->backend != FORWARD_BACKEND_IPTABLES &&
-	      policy->ingress_policy == INGRESS_ISOLATED && !forward_policy_is_icc_exempt(policy))))
+	    (all_possible_keys || (policy->backend != FORWARD_BACKEND_IPTABLES &&
+				   policy->ingress_policy == FIREWALL_ISOLATED &&
+				   !forward_policy_is_icc_exempt(policy))))
 		owned_elements_append(ret, &ruleset_isolated_ports, policy->bridge_port_ifname);
 	if (*policy->bridge_port_ifname && policy->has_container_mac &&
 	    (all_possible_keys || has_hairpin(policy)))
@@ -178,8 +178,8 @@ const struct nft_set *forward_get_routed_acl_map(const struct forward_policy *po
 /* Whether the policy puts its bridge into @set, which is one of forward_shared_sets. */
 static bool bridge_belongs_in_set(const struct forward_policy *policy, const struct nft_set *set)
 {
-	const bool open = policy->ingress_policy == INGRESS_OPEN;
-	const bool isolated = policy->ingress_policy == INGRESS_ISOLATED &&
+	const bool open = policy->ingress_policy == FIREWALL_OPEN;
+	const bool isolated = policy->ingress_policy == FIREWALL_ISOLATED &&
 			      !forward_policy_has_icc_except(policy);
 	/* restrictions may name the whole interface */
 	const bool is_bridge_wide = !policy->on_lan_bridge;

@@ -475,7 +475,7 @@ static int validate_forward_policy(const struct forward_policy *policy, struct e
 {
 	const char *key;
 
-	if (policy->ingress_policy != INGRESS_OPEN)
+	if (policy->ingress_policy != FIREWALL_OPEN)
 		key = "ingressPolicy";
 	else if (policy->internal)
 		key = "internal";
@@ -828,7 +828,7 @@ static bool fits_one_nft_transaction(const struct firewall_batch *batch)
 		       !port_conditions_are_set(p->conditions6))) &&
 	       (!policy ||
 		(*policy->host_route_ifname && policy->backend == FORWARD_BACKEND_NFTABLES &&
-		 policy->ingress_policy != INGRESS_ISOLATED && !policy->spoofchk &&
+		 policy->ingress_policy != FIREWALL_ISOLATED && !policy->spoofchk &&
 		 !policy->on_lan_bridge && !forward_policy_has_acls(policy) &&
 		 !acl_is_set(&policy->allowed_routed_dsts_acl)));
 }

@@ -45,6 +45,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/cni/firewall-conf.h"
 #include "lib/firewall/lists/acl.h"
 #include "lib/firewall/fastpath/fastpath.h"
 #include "lib/base/ip.h"
@@ -63,14 +64,13 @@ enum forward_backend {
 	FORWARD_BACKEND_IPTABLES,
 	FORWARD_BACKEND_FIREWALLD
 };
-enum ingress_policy { INGRESS_OPEN, INGRESS_SAME_BRIDGE, INGRESS_ISOLATED };
 /* Whether unpublished ports are open to hosts other than our containers. */
 enum unpublished_ports { UNPUBLISHED_BY_POLICY, UNPUBLISHED_OPEN, UNPUBLISHED_CLOSED };
 
 /* The policy for one attachment.  It owns the ACLs and both arrays; the rest is borrowed. */
 struct forward_policy {
 	enum forward_backend backend;
-	enum ingress_policy ingress_policy;
+	enum firewall_isolation ingress_policy;
 	enum unpublished_ports unpublished_ports;
 	bool internal; /* nothing is routed into or out of its bridge */
 	bool strict_isolation;

@@ -39,7 +39,7 @@ const struct nft_set *const lan_isolation_sets[] = {
 
 static bool is_restricted(const struct forward_policy *policy)
 {
-	return policy->ingress_policy != INGRESS_OPEN || policy->internal;
+	return policy->ingress_policy != FIREWALL_OPEN || policy->internal;
 }
 
 /* Warns if the kernel lacks it.  Any other failure is left to the transaction that needs it. */
@@ -153,7 +153,7 @@ static void list_inet_elements(struct owned_elements *ret, const struct forward_
 	ret->shared_owner_for_appends = NULL;
 	if (keys_of_any_config || policy->internal)
 		list_restriction_elements(ret, policy, &internal);
-	if (keys_of_any_config || policy->ingress_policy == INGRESS_ISOLATED)
+	if (keys_of_any_config || policy->ingress_policy == FIREWALL_ISOLATED)
 		list_restriction_elements(ret, policy, &isolated);
 }
 
@@ -302,7 +302,7 @@ static int try_upgrade_chains(struct nl *nl, struct err *e)
 
 static const struct ruleset *get_bridge_ruleset(const struct forward_policy *policy)
 {
-	const bool has_tags = policy->internal || policy->ingress_policy == INGRESS_ISOLATED;
+	const bool has_tags = policy->internal || policy->ingress_policy == FIREWALL_ISOLATED;
 
 	return has_tags ? &ruleset_lan_bridge_tags : &ruleset_lan_bridge;
 }
@@ -326,7 +326,7 @@ int lan_isolation_add(struct nl *nl, const struct forward_policy *policy, struct
 				      policy->host_route_ifname);
 	if (policy->internal)
 		owned_elements_append(&inet, internal.bridges, policy->host_route_ifname);
-	if (policy->ingress_policy == INGRESS_ISOLATED)
+	if (policy->ingress_policy == FIREWALL_ISOLATED)
 		owned_elements_append(&inet, isolated.bridges, policy->host_route_ifname);
 	/* The bridge's chains come first, since they remove the tags that the others set. */
 	r = owned_elements_acquire(nl, get_bridge_ruleset(policy), &ports, policy->owner, e);

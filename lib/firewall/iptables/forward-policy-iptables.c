@@ -94,12 +94,12 @@ static void append_isolation_rules(struct forward_rules *rules, const struct for
 		{ STAGE1, "DROP", " -i %s -o %s " }, /* isolated */
 	};
 
-	if (policy->ingress_policy == INGRESS_OPEN)
+	if (policy->ingress_policy == FIREWALL_OPEN)
 		return;
 	append_iptables_forward_rule(rules, STAGE1, "RETURN", false, OURS_POLICY);
 	append_iptables_forward_rule(rules, STAGE2, "RETURN", false, OURS_POLICY);
 	for (size_t i = 0;
-	     i < ARRAY_SIZE(bridge_rules) - (policy->ingress_policy != INGRESS_ISOLATED); i++) {
+	     i < ARRAY_SIZE(bridge_rules) - (policy->ingress_policy != FIREWALL_ISOLATED); i++) {
 		snprintf(match, sizeof(match), bridge_rules[i].format, policy->host_route_ifname,
 			 policy->host_route_ifname);
 		snprintf(text, sizeof(text), "%s" OURS_POLICY, match + (*match == ' '));
@@ -249,7 +249,7 @@ static int add_missing_rules(const struct iptables_edit *edit, struct err *)
 	const char *const chains[] = { FORWARD, policy->admin_chain, STAGE1, STAGE2 };
 	AUTO(forward_rules_clear) struct forward_rules rules = { 0 };
 
-	for (size_t i = 0; i < (policy->ingress_policy == INGRESS_OPEN ? 2 : ARRAY_SIZE(chains));
+	for (size_t i = 0; i < (policy->ingress_policy == FIREWALL_OPEN ? 2 : ARRAY_SIZE(chains));
 	     i++)
 		if (!iptables_has_chain(edit->iptables_save_text, chains[i]))
 			fprintf(edit->restore_script, ":%s - [0:0]\n", chains[i]);

@@ -201,6 +201,33 @@ static void example_and_stored_conflists(void **)
 	assert_int_equal(n_listed, ARRAY_SIZE(rows));
 }
 
+static void keys_that_close_the_relay_or_imply_antispoofing(void **)
+{
+	static const struct {
+		const char *input;
+		bool closes_relay, wants_antispoof;
+	} rows[] = {
+		{ BUILT_IN(EGRESS_LIST ", 'spoofchk': false, 'iccExcept': []") },
+		{ BUILT_IN(AUDIT INGRESS_LIST) },
+		{ BUILT_IN(INGRESS_LIST), .closes_relay = true },
+		{ BUILT_IN(AUDIT "'ingress': " ACL), .closes_relay = true },
+		{ BUILT_IN("'internal': true"), .closes_relay = true },
+		{ BUILT_IN("'spoofchk': true"), .wants_antispoof = true },
+		{ BUILT_IN("'spoofchk': 'yes'"), .wants_antispoof = true },
+		{ BUILT_IN("'spoofchk': false, 'iccExcept': ['10.0.0.2']"),
+		  .wants_antispoof = true },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+		AUTO_JSON json_t *conf = json_of_text(rows[i].input);
+		const struct firewall_conf c = conflist_get_firewall(conf);
+
+		if (c.closes_relay != rows[i].closes_relay ||
+		    c.wants_antispoof != rows[i].wants_antispoof)
+			fail_msg("%s", rows[i].input);
+	}
+}
+
 static void an_absent_key_does_not_differ_from_false(void **)
 {
 	AUTO_JSON json_t *off = json_of_text(BUILT_IN("'internal': false, " EGRESS_LIST));
@@ -219,6 +246,7 @@ int main(void)
 		cmocka_unit_test(isolation_sets_the_defaults_of_other_keys),
 		cmocka_unit_test(malformed_and_foreign_conflists),
 		cmocka_unit_test(example_and_stored_conflists),
+		cmocka_unit_test(keys_that_close_the_relay_or_imply_antispoofing),
 		cmocka_unit_test(an_absent_key_does_not_differ_from_false),
 	};
 

@@ -45,7 +45,7 @@ static void attach_and_detach(struct nl *nl, const char *set)
 	struct owner owner;
 	struct forward_policy policy = {
 		.backend = FORWARD_BACKEND_NFTABLES,
-		.ingress_policy = INGRESS_SAME_BRIDGE,
+		.ingress_policy = FIREWALL_SAME_BRIDGE,
 		.owner = &owner,
 		.network = "lan",
 		.container_id = "tv",

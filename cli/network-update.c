@@ -38,6 +38,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/docker/engine-network.h"
+#include "lib/cni/firewall-keys.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/network/allow-options.h"
@@ -224,11 +225,9 @@ static bool has_list_of_any_kind(const struct network *net)
 
 static bool names_restriction(const struct update_job *job)
 {
-	static const char *const options[] = { OPTION_ALLOW_EGRESS, OPTION_ALLOW_INGRESS,
-					       OPTION_ALLOW_MODE, "icc", DRIVER_OPTION_ICC_EXCEPT };
-
-	for (size_t i = 0; i < ARRAY_SIZE(options); i++)
-		if (network_update_names(&job->request, &job->new_net, CHANGE_OPTION, options[i]))
+	for (const struct firewall_key *key = firewall_keys; key->name; key++)
+		if (key->option &&
+		    network_update_names(&job->request, &job->new_net, CHANGE_OPTION, key->option))
 			return true;
 
 	return job->request.internal_given;

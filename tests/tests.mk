@@ -93,6 +93,8 @@ $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(LIBA)
 
 # This test intercepts syncs to disk.
 $(BUILD)/unit/lib/file_test: HEDDLE_LDFLAGS += -Wl,--wrap=fsync
+# This test records which keys the parsers look up.
+$(BUILD)/unit/lib/firewall_keys_test: HEDDLE_LDFLAGS += -Wl,--wrap=json_object_get
 # These tests change, fail or interrupt netlink requests.
 $(addprefix $(BUILD)/unit/lib/,bridge_vlan_test docker_bridges_test lan_isolation_test server_setup_test): HEDDLE_LDFLAGS += -Wl,--wrap=mnl_socket_sendto
 # These tests fake the clock.

@@ -11,6 +11,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/strlist.h"
+#include "lib/cni/firewall-keys.h"
 #include "lib/cni/result.h"
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
@@ -67,18 +68,24 @@ bool live_settings_can_follow(json_t *cached, json_t *current)
 
 /* ---- heddle's networks ------------------------------------------------------- */
 
-/* The chained plugins that follow, built in or not. */
-static const struct live_part {
+struct live_part {
 	const char *type;
 	/* keys that keep the value of the ADD, as word_in_list() takes them */
 	const char *fixed_keys;
 	bool can_be_added;
-} live_chained_plugins[] = {
-	/* Docker's driver sets routedSources for its own endpoints. */
-	{ "firewall",
-	  " type capabilities backend firewalldZone iptablesAdminChainName markBit routedSources "
-	  "spoofchk ",
-	  true },
+	bool (*is_fixed_key)(const char *name); /* for further such keys; may be NULL */
+};
+
+static bool is_fixed_firewall_key(const char *name)
+{
+	const struct firewall_key *key = firewall_keys_find(name);
+
+	return key && key->update == KEY_FIXED;
+}
+
+/* The chained plugins that follow, built in or not. */
+static const struct live_part live_chained_plugins[] = {
+	{ "firewall", " type capabilities ", true, is_fixed_firewall_key },
 	{ "portmap",
 	  " type capabilities backend hostIP conditionsV4 conditionsV6 externalSetMarkChain "
 	  "markMasqBit ",
@@ -95,18 +102,26 @@ static const char fixed_interface_keys[] =
 	"mac pinned macspoofchk enabledad disableContainerInterface linkInContainer bcqueuelen "
 	"tuning policy firewall portmap bandwidth dnsname ";
 
+static const struct live_part interface_part = { .fixed_keys = fixed_interface_keys };
+
+static bool is_live_key(const struct live_part *part, const char *key)
+{
+	return !word_in_list(part->fixed_keys, key) &&
+	       !(part->is_fixed_key && part->is_fixed_key(key));
+}
+
 /* @from: may be NULL */
-static void replace_live_keys(json_t *to, json_t *from, const char *fixed)
+static void replace_live_keys(json_t *to, json_t *from, const struct live_part *part)
 {
 	const char *key;
 	json_t *value;
 	void *next;
 
 	json_object_foreach_safe(to, next, key, value)
-		if (!word_in_list(fixed, key))
+		if (is_live_key(part, key))
 			(void)json_object_del(to, key);
 	json_object_foreach(from, key, value)
-		if (!word_in_list(fixed, key))
+		if (is_live_key(part, key))
 			(void)json_object_set_new(to, key, json_deep_copy(value));
 }
 
@@ -138,7 +153,7 @@ static void follow_part(json_t *conf, const json_t *current, const struct live_p
 		from = json_array_get(want, i);
 		if (from ? has_same_json_string(to, from, "backend")
 			 : strcmp(part->type, "bandwidth") == 0)
-			replace_live_keys(to, from, part->fixed_keys);
+			replace_live_keys(to, from, part);
 	}
 	for (; part->can_be_added && (from = json_array_get(want, i)); i++) {
 		if (json_object_get(from, "type"))
@@ -159,22 +174,20 @@ static bool is_heddle_conflist(const json_t *conf)
 
 static void copy_shared_settings(json_t *to, const json_t *from, bool keeps_pre_upgrade_settings)
 {
-	static const char *const keys[] = { "internal", "ingressPolicy", "unpublished", "fastpath",
-					    "iccExcept" };
-
 	if (!to || !from || !has_same_json_string(to, from, "backend"))
 		return;
-	for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
-		json_t *value = json_object_get(from, keys[i]);
+	for (const struct firewall_key *key = firewall_keys; key->name; key++) {
+		json_t *value = json_object_get(from, key->name);
 
-		/* This one loosens by adding an element, which even a held network's repair does. */
-		if (keeps_pre_upgrade_settings && strcmp(keys[i], "unpublished") == 0 &&
-		    strcmp(json_text(from, keys[i]), "open") == 0)
+		if (key->update != KEY_ALWAYS_LIVE)
+			continue;
+		if (keeps_pre_upgrade_settings && key->held_back_value &&
+		    strcmp(json_text(from, key->name), key->held_back_value) == 0)
 			continue;
 		if (value)
-			(void)json_object_set(to, keys[i], value);
+			(void)json_object_set(to, key->name, value);
 		else
-			(void)json_object_del(to, keys[i]);
+			(void)json_object_del(to, key->name);
 	}
 }
 
@@ -187,7 +200,7 @@ json_t *live_settings_merge(const struct cache_entry *entry, const struct networ
 
 	if (can_follow && !keeps_pre_upgrade_settings && is_heddle_conflist(current)) {
 		replace_live_keys(plugin, live_settings_get_interface_plugin(current),
-				  fixed_interface_keys);
+				  &interface_part);
 		for (size_t i = 0; i < ARRAY_SIZE(live_chained_plugins); i++)
 			follow_part(conf, current, &live_chained_plugins[i]);
 	} else if (can_follow) {
@@ -219,32 +232,8 @@ bool live_settings_share_firewall(json_t *conf, json_t *other)
 
 bool live_settings_tighten(json_t *conf, const json_t *other, bool is_lan_bridge)
 {
-	const struct firewall_conf a = conflist_get_firewall(conf);
-	const struct firewall_conf b = conflist_get_firewall(other);
-	const bool is_closed = a.closes_unpublished_ports || b.closes_unpublished_ports;
-	json_t *firewall = conflist_find_plugin(conf, "firewall");
-	const json_t *other_firewall = conflist_find_plugin(other, "firewall");
-
-	if (!has_same_json_value(firewall, other_firewall, "fastpath") ||
-	    (a.wants_fastpath && b.is_internal))
-		(void)json_object_set_new(firewall, "fastpath", json_false());
-	if (is_lan_bridge && (a.isolation != b.isolation || a.is_internal != b.is_internal))
-		return false;
-	if (b.isolation > a.isolation)
-		(void)json_object_set_new(firewall, "ingressPolicy",
-					  json_string(json_text(other_firewall, "ingressPolicy")));
-	(void)json_object_set_new(firewall, "unpublished",
-				  json_string(is_closed ? "closed" : "open"));
-	(void)json_object_set_new(firewall, "hairpin",
-				  json_boolean(!a.blocks_hairpin && !b.blocks_hairpin));
-	if (!has_same_json_value(firewall, other_firewall, "iccExcept"))
-		(void)json_object_del(firewall, "iccExcept");
-	if (b.is_internal)
-		(void)json_object_set_new(firewall, "internal", json_true());
-	if (b.strict_isolation)
-		(void)json_object_set_new(firewall, "strict", json_true());
-
-	return true;
+	return firewall_keys_tighten(conflist_find_plugin(conf, "firewall"),
+				     conflist_find_plugin(other, "firewall"), is_lan_bridge);
 }
 
 /* ---- what may be removed --------------------------------------------------------- */

@@ -6,8 +6,8 @@
  *
  *	heddle's networks	all of the interface plugin, firewall, portmap, bandwidth and dnsname,
  *				except those that identify the attachment or shape its inside
- *	other conflists		what all containers of a bridge share: the firewall's internal,
- *				ingressPolicy, unpublished, fastpath and iccExcept
+ *	other conflists		what all containers of a bridge share: the firewall's keys with
+ *				KEY_ALWAYS_LIVE (lib/cni/firewall-keys.h)
  *
  * forceAddress applies only to a gateway that is still configured.  No I/O.
  */
@@ -41,12 +41,7 @@ json_t *live_settings_merge(const struct cache_entry *entry, const struct networ
 /* Whether two conflists, each of which may be NULL, have a firewall for the same bridge and VLAN. */
 bool live_settings_share_firewall(json_t *conf, json_t *other);
 
-/*
- * Gives each shared setting of @conf's firewall the stricter of its value and @other's.  On a LAN bridge,
- * "internal" and "ingressPolicy" apply to single containers, so conflists that differ in them share only "fastpath".
- *
- * Return: false in that case, in which @other needs elements for the bridge that @conf does not want.
- */
+/* Calls firewall_keys_tighten() for the firewalls of two such conflists, and returns its result. */
 bool live_settings_tighten(json_t *conf, const json_t *other, bool is_lan_bridge);
 
 /**

@@ -15,6 +15,7 @@
 #include "lib/base/err.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/cni/firewall-keys.h"
 #include "lib/firewall/ports/conntrack-port-flush.h"
 #include "lib/firewall/ruleset/owned-nft-elements.h"
 #include "lib/kernel/addr.h"
@@ -364,15 +365,7 @@ static struct policy get_policy(const json_t *conf)
 
 bool forbidden_connections_may_differ(const json_t *a, const json_t *b)
 {
-	static const char *const keys[] = { "egress",	"ingress",	 "allowMode",
-					    "internal", "ingressPolicy", "unpublished",
-					    "strict",	"hairpin",	 "iccExcept" };
-
-	for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
-		if (conflist_firewall_key_differs(a, b, keys[i]))
-			return true;
-
-	return false;
+	return conflist_firewalls_differ(a, b, KEY_ENDS_CONNECTIONS);
 }
 
 int forbidden_connections_cut(const struct store *s, const struct network *net, struct err *e)

@@ -28,6 +28,7 @@
 #include "lib/base/json.h"
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
+#include "lib/cni/firewall-keys.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/lists/icc-chain.h"
@@ -261,9 +262,7 @@ static bool has_relay_changed(const struct network_run *run)
 {
 	return !json_equal(conflist_find_plugin(run->former_conf, "portmap"),
 			   conflist_find_plugin(run->net->conflist, "portmap")) ||
-	       conflist_firewall_key_differs(run->former_conf, run->net->conflist, "internal") ||
-	       conflist_firewall_key_differs(run->former_conf, run->net->conflist, "ingress") ||
-	       conflist_firewall_key_differs(run->former_conf, run->net->conflist, "allowMode");
+	       conflist_firewalls_differ(run->former_conf, run->net->conflist, KEY_CLOSES_RELAY);
 }
 
 /* The entry is read again under the container's lock: the container may be detached by then. */

@@ -9,6 +9,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/strlist.h"
+#include "lib/cni/firewall-keys.h"
 
 #define CNI_KEYS " args capabilities cniVersion dns ipam ipMasq name plugins runtimeConfig type "
 #define OPAQUE_KEYS                                                                                \
@@ -20,35 +21,34 @@
 	"loopback "                                                                                \
 	"macvlan none overlay policy portmap ptp sbr static tap tuning vlan vrf "
 
-/* Sorted without regard to case.  tests/checks/key-spellings finds missing keys. */
+/*
+ * All keys but those that only the firewall has (firewall-keys.h), sorted without regard to case.
+ * tests/checks/key-spellings finds missing keys.
+ */
 /* clang-format off */
 static const char keys[][26] = {
 	"address", "addresses", "addSourceHints", "adopted", "advmss", "afterServices", "alias",
-	"allmulti", "allowMode", "args", "attachable", "auxAddresses", "backend", "bandwidth",
-	"bcqueuelen", "bindDNS", "blockRoutedExcept", "bridge", "capabilities", "cidr",
-	"cniVersion", "cniVersions", "conditionsV4", "conditionsV6", "configFrom", "configOnly",
-	"created", "creator", "creatorID", "daemonSocketPath", "dataDir", "device", "disableCheck",
-	"disableContainerInterface", "disableGC", "dns", "dnsBound", "dnsname", "dnsServers",
-	"domain", "domainName", "driver", "dst", "egress", "egressBurst", "egressRate",
-	"enabledad", "exclude", "externalSetMarkChain", "fastpath", "firewall", "firewalldZone",
-	"forceAddress", "from", "fromArg", "fromTop", "gateway", "gateways", "group", "gw",
-	"hairpin", "hairpinMode", "heddle", "hostAccess", "hostAccessForward", "hostIP",
-	"hwaddr", "iccExcept", "id", "ingress",
-	"ingressBurst", "ingressPolicy", "ingressRate", "internal", "ip", "ipam", "ipMasq",
-	"ipMasqBackend", "ipMasqSourceV4", "ipMasqSourceV6", "ipMasqSubnet", "ipRange", "ips",
-	"iptablesAdminChainName", "ipv4", "ipv6", "isDefaultGateway", "isGateway", "kernelpath",
-	"labels", "linkInContainer", "linkLocal", "loadOnlyInlinedPlugins", "mac", "macspoofchk",
-	"markBit", "markMasqBit", "masqAll", "master", "maxID", "minID", "mode", "mtu",
-	"multiQueue", "name", "names", "nameservers", "nerdctlID", "nerdctlLabels", "netd",
-	"netdInPod", "network", "option", "options", "owner", "pciBusID", "pciID", "pinned",
-	"plugins", "policy", "port", "portIsolation", "portmap", "preserveDefaultVlan",
-	"prevResult", "priority", "promisc", "promiscMode", "protocol", "provide", "range",
-	"rangeEnd", "ranges", "rangeStart", "relay", "relayLenient", "request", "reserved",
-	"reservedAllIPv4", "reservedAllIPv6", "resolvConf", "routedSources", "routedV4",
-	"routedV6", "routes", "routesPublished", "runtimeConfig", "scope", "search",
-	"selinuxContext", "skipDefault", "snat", "socket", "socketPath", "spoofchk", "strict",
-	"subnet", "subnets", "sysctl", "table", "to", "tuning", "txQLen", "type", "unpublished",
-	"value", "version", "vlan", "vlanId", "vlanTrunk", "vrfname",
+	"allmulti", "args", "attachable", "auxAddresses", "backend", "bandwidth", "bcqueuelen",
+	"bridge", "capabilities", "cidr", "cniVersion", "cniVersions", "conditionsV4",
+	"conditionsV6", "configFrom", "configOnly", "created", "creator", "creatorID",
+	"daemonSocketPath", "dataDir", "device", "disableCheck", "disableContainerInterface",
+	"disableGC", "dns", "dnsBound", "dnsname", "dnsServers", "domain", "domainName", "driver",
+	"dst", "egressBurst", "egressRate", "enabledad", "exclude", "externalSetMarkChain",
+	"firewall", "forceAddress", "from", "fromArg", "fromTop", "gateway", "gateways", "group",
+	"gw", "hairpinMode", "heddle", "hostAccess", "hostAccessForward", "hostIP", "hwaddr", "id",
+	"ingressBurst", "ingressRate", "internal", "ip", "ipam", "ipMasq", "ipMasqBackend",
+	"ipMasqSourceV4", "ipMasqSourceV6", "ipMasqSubnet", "ipRange", "ips", "ipv4", "ipv6",
+	"isDefaultGateway", "isGateway", "kernelpath", "labels", "linkInContainer", "linkLocal",
+	"loadOnlyInlinedPlugins", "mac", "macspoofchk", "markMasqBit", "masqAll", "master", "maxID",
+	"minID", "mode", "mtu", "multiQueue", "name", "names", "nameservers", "nerdctlID",
+	"nerdctlLabels", "netd", "netdInPod", "network", "option", "options", "owner", "pciBusID",
+	"pciID", "pinned", "plugins", "policy", "port", "portIsolation", "portmap",
+	"preserveDefaultVlan", "prevResult", "priority", "promisc", "promiscMode", "protocol",
+	"provide", "range", "rangeEnd", "ranges", "rangeStart", "relay", "relayLenient", "request",
+	"reserved", "reservedAllIPv4", "reservedAllIPv6", "resolvConf", "routedV4", "routedV6",
+	"routes", "routesPublished", "runtimeConfig", "scope", "search", "selinuxContext",
+	"skipDefault", "snat", "socket", "socketPath", "subnet", "subnets", "sysctl", "table", "to",
+	"tuning", "txQLen", "type", "value", "version", "vlan", "vlanId", "vlanTrunk", "vrfname",
 };
 /* clang-format on */
 
@@ -70,6 +70,12 @@ static bool has_foreign_type(json_t *object)
 static const char *find_key(const char *key, bool is_foreign)
 {
 	const char *canonical = bsearch(key, keys, ARRAY_SIZE(keys), sizeof(*keys), compare_keys);
+
+	if (!canonical) {
+		const struct firewall_key *row = firewall_keys_find(key);
+
+		canonical = row ? row->name : NULL;
+	}
 
 	return canonical && (!is_foreign || word_in_list(CNI_KEYS, canonical)) ? canonical : NULL;
 }

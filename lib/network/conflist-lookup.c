@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "lib/base/well-known-paths.h"
+#include "lib/cni/firewall-keys.h"
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
@@ -36,12 +37,18 @@ bool conflist_has_enforced_list(const json_t *conf)
 	return firewall.egress.drops_unlisted || firewall.ingress.is_enforced_allow_list;
 }
 
-bool conflist_firewall_key_differs(const json_t *a, const json_t *b, const char *key)
+bool conflist_firewalls_differ(const json_t *a, const json_t *b, unsigned int key_flags)
 {
-	const json_t *one = json_object_get(conflist_find_plugin(a, "firewall"), key);
-	const json_t *other = json_object_get(conflist_find_plugin(b, "firewall"), key);
+	const json_t *one = conflist_find_plugin(a, "firewall");
+	const json_t *other = conflist_find_plugin(b, "firewall");
 
-	return !json_equal(one ?: json_false(), other ?: json_false());
+	for (const struct firewall_key *key = firewall_keys; key->name; key++)
+		if ((key->flags & key_flags) &&
+		    !json_equal(json_object_get(one, key->name) ?: json_false(),
+				json_object_get(other, key->name) ?: json_false()))
+			return true;
+
+	return false;
 }
 
 json_t *network_get_ipam_config(const struct network *net)

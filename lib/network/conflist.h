@@ -44,8 +44,11 @@ struct firewall_conf conflist_get_firewall(const json_t *conf);
 /* Whether @conf drops unlisted egress, by an allow-list or an ACL, or enforces an ingress allow-list. */
 bool conflist_has_enforced_list(const json_t *conf);
 
-/* Whether the firewalls of two conflists differ in @key.  An absent key equals false. */
-bool conflist_firewall_key_differs(const json_t *a, const json_t *b, const char *key);
+/*
+ * Whether the firewalls of two conflists differ in a key that has one of @key_flags
+ * (lib/cni/firewall-keys.h).  An absent key equals false.
+ */
+bool conflist_firewalls_differ(const json_t *a, const json_t *b, unsigned int key_flags);
 
 /*
  * Return: the next hop of the default route of a container with the address @ip, borrowed from @net:

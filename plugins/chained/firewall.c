@@ -16,12 +16,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/cni/firewall-keys.h"
 #include "lib/firewall/forward/forward-policy.h"
 #include "lib/firewall/forward/lan-isolation.h"
 #include "lib/firewall/lists/allow-rules.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
-#include "lib/base/strlist.h"
 #include "lib/base/subprocess.h"
 #include "lib/cni/attach-record.h"
 #include "lib/cni/attachment.h"
@@ -112,6 +112,7 @@ static int firewall_read_icc_except(const struct jnode *n, void *data, struct er
 	return r;
 }
 
+/* Each key also has a row in lib/cni/firewall-keys.c. */
 static const struct jn_key conf_keys[] = {
 	{ "backend", JN_WORD, offsetof(struct forward_policy, backend), FORWARD_BACKEND_NFTABLES,
 	  .choices = "nftables iptables firewalld" },
@@ -195,17 +196,10 @@ static int firewall_conf_read(const struct cni_request *rq, struct forward_polic
 /* Whether the config was written for heddle: it is nested, or has a key that upstream lacks. */
 static bool is_heddle_only_config(const struct cni_request *rq)
 {
-	static const char upstream_keys[] =
-		" backend ingressPolicy iptablesAdminChainName firewalldZone ";
-	static const char *const list_keys[] = { "ingress", "egress", "blockRoutedExcept",
-						 "allowMode", "bindDNS" };
 	struct jnode value;
 
-	for (const struct jn_key *key = conf_keys; key->name; key++)
-		if (!word_in_list(upstream_keys, key->name) && jn_get(&rq->conf, key->name, &value))
-			return true;
-	for (size_t i = 0; i < ARRAY_SIZE(list_keys); i++)
-		if (jn_get(&rq->conf, list_keys[i], &value))
+	for (const struct firewall_key *key = firewall_keys; key->name; key++)
+		if (!(key->flags & KEY_UPSTREAM) && jn_get(&rq->conf, key->name, &value))
 			return true;
 
 	return rq->enclosing_plugin_conf != NULL;

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "lib/base/strlist.h"
+#include "lib/cni/firewall-keys.h"
 #include "lib/network/conflist-mismatch.h"
 #include "lib/network/conflist.h"
 #include "lib/network/driver-options.c" /* NOLINT(bugprone-suspicious-include) */
@@ -174,11 +175,51 @@ static void options_that_reach_the_plugins_have_mismatch_rules(void **)
 		}
 }
 
+/* Whether one of the values of a bridge's option @o changes the firewall's key @name. */
+static bool changes_firewall_key(const struct option_spec *o, const char *name)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
+		AUTO(network_clear) struct network without = { 0 }, with = { 0 };
+		const json_t *before, *after;
+
+		assert_true(build_network("bridge", NETWORK_LOCAL, o->keys[0], NULL, &without));
+		if (!build_network("bridge", NETWORK_LOCAL, o->keys[0], values[i], &with))
+			continue;
+		before = json_object_get(conflist_find_plugin(without.conflist, "firewall"), name);
+		after = json_object_get(conflist_find_plugin(with.conflist, "firewall"), name);
+		if (before != after && !json_equal(before, after))
+			return true;
+	}
+
+	return false;
+}
+
+static void firewall_keys_that_end_connections_name_their_option(void **)
+{
+	AUTO(network_clear) struct network net = { .driver = xstrdup("bridge") };
+
+	for (const struct firewall_key *key = firewall_keys; key->name; key++) {
+		const struct option_spec *named = key->option ? find_option_spec(&net, key->option)
+							      : NULL;
+
+		if (key->option && !(named && changes_firewall_key(named, key->name)))
+			fail_msg("the option %s does not change the key %s", key->option,
+				 key->name);
+		if (named || !(key->flags & KEY_ENDS_CONNECTIONS))
+			continue;
+		for (const struct option_spec *o = options; o < options + ARRAY_SIZE(options); o++)
+			if (o->update == UPDATE_LIVE && changes_firewall_key(o, key->name))
+				fail_msg("the row of %s in firewall-keys.c needs .option = \"%s\"",
+					 key->name, o->keys[0]);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(options_of_cluster_networks_have_feature_bits),
 		cmocka_unit_test(options_that_reach_the_plugins_have_mismatch_rules),
+		cmocka_unit_test(firewall_keys_that_end_connections_name_their_option),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,6 +12,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
 #include "lib/cni/config-keys.h"
+#include "lib/cni/firewall-keys.h"
 #include "lib/network/conflist.h"
 #include "tests/unit/json_text.h"
 
@@ -233,10 +234,10 @@ static void an_absent_key_does_not_differ_from_false(void **)
 	AUTO_JSON json_t *off = json_of_text(BUILT_IN("'internal': false, " EGRESS_LIST));
 	AUTO_JSON json_t *on = json_of_text(CHAINED("'internal': true, " EGRESS_LIST));
 
-	assert_false(conflist_firewall_key_differs(off, NULL, "internal"));
-	assert_true(conflist_firewall_key_differs(off, on, "internal"));
-	assert_false(conflist_firewall_key_differs(off, on, "egress"));
-	assert_true(conflist_firewall_key_differs(NULL, on, "egress"));
+	assert_false(conflist_firewalls_differ(off, NULL, KEY_CLOSES_RELAY));
+	assert_true(conflist_firewalls_differ(off, on, KEY_CLOSES_RELAY));
+	assert_false(conflist_firewalls_differ(off, on, KEY_UPSTREAM));
+	assert_true(conflist_firewalls_differ(NULL, off, KEY_ENDS_CONNECTIONS));
 }
 
 int main(void)

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* firewall-keys - see firewall-keys.h */
+#include "lib/cni/firewall-keys.h"
+
+#include <strings.h>
+
+#include "lib/cni/firewall-conf.h"
+
+/* ---- the value of a key on a shared bridge ------------------------------------- */
+
+/* The firewalls of two conflists on one bridge.  @own is changed, and @own_conf is its state before. */
+struct firewall_pair {
+	json_t *own;
+	const json_t *other;
+	struct firewall_conf own_conf, other_conf;
+};
+
+static bool has_same_value(const struct firewall_pair *pair, const char *name)
+{
+	const json_t *own = json_object_get(pair->own, name);
+	const json_t *other = json_object_get(pair->other, name);
+
+	return own == other || json_equal(own, other);
+}
+
+/* Changes nothing: each conflist's containers have their own value. */
+static void keep_own(const struct firewall_pair *, const char *)
+{
+}
+
+static void set_if_either(const struct firewall_pair *pair, const char *name)
+{
+	if (json_is_true(json_object_get(pair->other, name)))
+		(void)json_object_set_new(pair->own, name, json_true());
+}
+
+static void drop_unless_equal(const struct firewall_pair *pair, const char *name)
+{
+	if (!has_same_value(pair, name))
+		(void)json_object_del(pair->own, name);
+}
+
+static void tighten_isolation(const struct firewall_pair *pair, const char *name)
+{
+	if (pair->other_conf.isolation > pair->own_conf.isolation)
+		(void)json_object_set(pair->own, name, json_object_get(pair->other, name));
+}
+
+static void tighten_unpublished(const struct firewall_pair *pair, const char *name)
+{
+	const bool is_closed = pair->own_conf.closes_unpublished_ports ||
+			       pair->other_conf.closes_unpublished_ports;
+
+	(void)json_object_set_new(pair->own, name, json_string(is_closed ? "closed" : "open"));
+}
+
+static void tighten_hairpin(const struct firewall_pair *pair, const char *name)
+{
+	const bool is_blocked = pair->own_conf.blocks_hairpin || pair->other_conf.blocks_hairpin;
+
+	(void)json_object_set_new(pair->own, name, json_boolean(!is_blocked));
+}
+
+static void tighten_fastpath(const struct firewall_pair *pair, const char *name)
+{
+	if (!has_same_value(pair, name) ||
+	    (pair->own_conf.wants_fastpath && pair->other_conf.is_internal))
+		(void)json_object_set_new(pair->own, name, json_false());
+}
+
+/* ---- the keys ------------------------------------------------------------------ */
+
+/* clang-format off */
+const struct firewall_key firewall_keys[] = {
+	{ "internal",          KEY_ALWAYS_LIVE, set_if_either,       KEY_ENDS_CONNECTIONS | KEY_CLOSES_RELAY },
+	{ "ingressPolicy",     KEY_ALWAYS_LIVE, tighten_isolation,   KEY_ENDS_CONNECTIONS | KEY_UPSTREAM,
+	  .option = "icc" },
+	{ "unpublished",       KEY_ALWAYS_LIVE, tighten_unpublished, KEY_ENDS_CONNECTIONS,
+	  .held_back_value = "open" },
+	{ "fastpath",          KEY_ALWAYS_LIVE, tighten_fastpath,    KEY_WHOLE_LAN_BRIDGE },
+	{ "iccExcept",         KEY_ALWAYS_LIVE, drop_unless_equal,   KEY_ENDS_CONNECTIONS,
+	  .option = "icc-except" },
+
+	{ "strict",            KEY_LIVE,        set_if_either,       KEY_ENDS_CONNECTIONS },
+	{ "hairpin",           KEY_LIVE,        tighten_hairpin,     KEY_ENDS_CONNECTIONS,
+	  .option = "icc" },
+	{ "egress",            KEY_LIVE,        keep_own,            KEY_ENDS_CONNECTIONS,
+	  .option = "allow-egress" },
+	{ "ingress",           KEY_LIVE,        keep_own,            KEY_ENDS_CONNECTIONS | KEY_CLOSES_RELAY,
+	  .option = "allow-ingress" },
+	{ "allowMode",         KEY_LIVE,        keep_own,            KEY_ENDS_CONNECTIONS | KEY_CLOSES_RELAY,
+	  .option = "allow-mode" },
+	/* The manual promises that this one spares open connections. */
+	{ "blockRoutedExcept", KEY_LIVE,        keep_own },
+	{ "bindDNS",           KEY_LIVE,        keep_own },
+
+	{ "backend",                KEY_FIXED,  keep_own,            KEY_UPSTREAM },
+	{ "firewalldZone",          KEY_FIXED,  keep_own,            KEY_UPSTREAM },
+	{ "iptablesAdminChainName", KEY_FIXED,  keep_own,            KEY_UPSTREAM },
+	{ "markBit",                KEY_FIXED,  keep_own },
+	{ "spoofchk",               KEY_FIXED,  keep_own },
+	/* Docker's driver sets this one for its own endpoints, so the network's file lacks it. */
+	{ "routedSources",          KEY_FIXED,  keep_own },
+	{ 0 },
+};
+/* clang-format on */
+
+const struct firewall_key *firewall_keys_find(const char *name)
+{
+	for (const struct firewall_key *key = firewall_keys; key->name; key++)
+		if (strcasecmp(key->name, name) == 0)
+			return key;
+
+	return NULL;
+}
+
+bool firewall_keys_tighten(json_t *firewall, const json_t *other, bool is_lan_bridge)
+{
+	const struct firewall_pair pair = { .own = firewall,
+					    .other = other,
+					    .own_conf = firewall_conf_parse(firewall),
+					    .other_conf = firewall_conf_parse(other) };
+	const bool shares_all = !is_lan_bridge ||
+				(pair.own_conf.isolation == pair.other_conf.isolation &&
+				 pair.own_conf.is_internal == pair.other_conf.is_internal);
+
+	for (const struct firewall_key *key = firewall_keys; key->name; key++)
+		if (shares_all || (key->flags & KEY_WHOLE_LAN_BRIDGE))
+			key->tighten(&pair, key->name);
+
+	return shares_all;
+}

@@ -165,7 +165,7 @@ static void options_that_reach_the_plugins_have_mismatch_rules(void **)
 	for (size_t d = 0; d < ARRAY_SIZE(drivers); d++)
 		for (const struct option_spec *o = options; o < options + ARRAY_SIZE(options);
 		     o++) {
-			if (!(o->drivers & drivers[d].flag) || o->refusal)
+			if (!(o->drivers & drivers[d].flag) || err_text_is_set(o->refusal))
 				continue;
 			if (!accepts_option(drivers[d].name, NETWORK_LOCAL, o))
 				fail_msg("add a valid value of %s to values[]", o->keys[0]);

@@ -388,7 +388,7 @@ static int commit_endpoint_to_netd(struct plugin_call *call, struct err *e)
 	return r;
 }
 
-static int overlay_check_mtu(struct plugin_call *call, struct err *e)
+static int check_container_mtu(struct plugin_call *call, struct err *e)
 {
 	const struct overlay *o = call->priv;
 	const uint32_t mtu = overlay_endpoint_get_mtu(&o->endpoint);
@@ -404,7 +404,7 @@ static int overlay_check_mtu(struct plugin_call *call, struct err *e)
 	return 0;
 }
 
-static int overlay_repair_mtu(struct plugin_call *call, struct err *e)
+static int repair_container_mtu(struct plugin_call *call, struct err *e)
 {
 	const struct overlay *o = call->priv;
 	const uint32_t mtu = overlay_endpoint_get_mtu(&o->endpoint);
@@ -455,8 +455,8 @@ int main(void)
 			  .check = overlay_check_forwarding,
 			  .repair = overlay_enable_forwarding },
 			{ .add = commit_endpoint_to_netd,
-			  .check = overlay_check_mtu,
-			  .repair = overlay_repair_mtu },
+			  .check = check_container_mtu,
+			  .repair = repair_container_mtu },
 			{ .add = iface_plugin_announce_addresses,
 			  .repair = iface_plugin_announce_addresses },
 		},

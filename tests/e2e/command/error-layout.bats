@@ -105,3 +105,15 @@ says() {
 	in_ns host ip route del default
 	heddle_refused 'write ADDRESS/PREFIX' network update --allow-ingress lan web
 }
+
+@test "doctor says that a fix in prose interrupts traffic, but not in JSON" {
+	local name
+	for name in one two; do
+		netns_add $name
+		heddle_attach $name web --mac-address 02:00:00:00:00:07
+	done
+	run_heddle doctor
+	grep -A1 'Create one of them again' <<<"$out" | grep '# Stopping or restarting a container'
+	run_heddle doctor --json
+	jq -e 'map(keys) | unique == [["check", "finding", "fix", "mend", "severity"]]' <<<"$out"
+}

@@ -40,9 +40,9 @@ enum cause {
 
 extern const struct cause_row {
 	const char *check; /* name of doctor's check; NULL: the running one */
-	enum fix_kind kind;
 	const char *message, *fix;
 	const char *severity; /* "error"; "warning": nothing is broken yet; "note": advice */
+	enum fix_kind kind;
 	enum interruption interruption;
 } causes[];
 

@@ -5,9 +5,9 @@
 #define POD_OF_NODE "heddle's pod on that node: kubectl -n heddle delete pod NAME"
 
 static const struct {
-	bool needs_root, is_repair;
 	const char *on_daemonset;
 	enum interruption interruption_on_daemonset;
+	bool needs_root, is_repair;
 } kinds[N_FIX_KINDS] = {
 	[FIX_COMMAND] = { .needs_root = true },
 	[FIX_REPAIR] = { .needs_root = true, .is_repair = true },

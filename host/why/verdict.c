@@ -23,11 +23,11 @@
 
 const struct cause_row causes[] = {
 #define CAUSE(name, check, kind, message, fix, ...)                                                \
-	[CAUSE_##name] = { check, FIX_##kind, message, fix, "error", __VA_ARGS__ },
+	[CAUSE_##name] = { check, message, fix, "error", FIX_##kind, __VA_ARGS__ },
 #define WARN(name, check, kind, message, fix, ...)                                                 \
-	[CAUSE_##name] = { check, FIX_##kind, message, fix, "warning", __VA_ARGS__ },
+	[CAUSE_##name] = { check, message, fix, "warning", FIX_##kind, __VA_ARGS__ },
 #define NOTE(name, check, kind, message, fix, ...)                                                 \
-	[CAUSE_##name] = { check, FIX_##kind, message, fix, "note", __VA_ARGS__ },
+	[CAUSE_##name] = { check, message, fix, "note", FIX_##kind, __VA_ARGS__ },
 #include "host/why/causes.inc"
 #undef CAUSE
 #undef WARN

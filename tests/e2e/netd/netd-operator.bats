@@ -89,6 +89,8 @@ is_alone() { [[ $(netd_ask "$1" status | jq .cluster.alive) == 1 ]]; }
 	# c never joined it, and asks immediately.
 	fails_with 'has active endpoints (name:"c' heddle c network rm blau
 	[[ $output == *'1 more on node "b"'* ]]
+	run at_terminal '' nsenter --target "${HOST_PIDS[c]}" --mount --net -- "$HEDDLE" network rm blau
+	[[ $output == *'network blau still has containers: c'[12]'-b on b'* ]] || fail "a terminal should get plain names: $output"
 	overlay_detach b blau c1
 	overlay_detach b blau c2
 	netd_signal b STOP

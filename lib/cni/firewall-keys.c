@@ -72,35 +72,35 @@ static void tighten_fastpath(const struct firewall_pair *pair, const char *name)
 
 /* clang-format off */
 const struct firewall_key firewall_keys[] = {
-	{ "internal",          KEY_ALWAYS_LIVE, set_if_either,       KEY_ENDS_CONNECTIONS | KEY_CLOSES_RELAY },
-	{ "ingressPolicy",     KEY_ALWAYS_LIVE, tighten_isolation,   KEY_ENDS_CONNECTIONS | KEY_UPSTREAM,
+	{ "internal",          set_if_either,       KEY_ALWAYS_LIVE, KEY_ENDS_CONNECTIONS | KEY_CLOSES_RELAY },
+	{ "ingressPolicy",     tighten_isolation,   KEY_ALWAYS_LIVE, KEY_ENDS_CONNECTIONS | KEY_UPSTREAM,
 	  .option = "icc" },
-	{ "unpublished",       KEY_ALWAYS_LIVE, tighten_unpublished, KEY_ENDS_CONNECTIONS,
+	{ "unpublished",       tighten_unpublished, KEY_ALWAYS_LIVE, KEY_ENDS_CONNECTIONS,
 	  .held_back_value = "open" },
-	{ "fastpath",          KEY_ALWAYS_LIVE, tighten_fastpath,    KEY_WHOLE_LAN_BRIDGE },
-	{ "iccExcept",         KEY_ALWAYS_LIVE, drop_unless_equal,   KEY_ENDS_CONNECTIONS,
+	{ "fastpath",          tighten_fastpath,    KEY_ALWAYS_LIVE, KEY_WHOLE_LAN_BRIDGE },
+	{ "iccExcept",         drop_unless_equal,   KEY_ALWAYS_LIVE, KEY_ENDS_CONNECTIONS,
 	  .option = "icc-except" },
 
-	{ "strict",            KEY_LIVE,        set_if_either,       KEY_ENDS_CONNECTIONS },
-	{ "hairpin",           KEY_LIVE,        tighten_hairpin,     KEY_ENDS_CONNECTIONS,
+	{ "strict",            set_if_either,       KEY_LIVE,        KEY_ENDS_CONNECTIONS },
+	{ "hairpin",           tighten_hairpin,     KEY_LIVE,        KEY_ENDS_CONNECTIONS,
 	  .option = "icc" },
-	{ "egress",            KEY_LIVE,        keep_own,            KEY_ENDS_CONNECTIONS,
+	{ "egress",            keep_own,            KEY_LIVE,        KEY_ENDS_CONNECTIONS,
 	  .option = "allow-egress" },
-	{ "ingress",           KEY_LIVE,        keep_own,            KEY_ENDS_CONNECTIONS | KEY_CLOSES_RELAY,
+	{ "ingress",           keep_own,            KEY_LIVE,        KEY_ENDS_CONNECTIONS | KEY_CLOSES_RELAY,
 	  .option = "allow-ingress" },
-	{ "allowMode",         KEY_LIVE,        keep_own,            KEY_ENDS_CONNECTIONS | KEY_CLOSES_RELAY,
+	{ "allowMode",         keep_own,            KEY_LIVE,        KEY_ENDS_CONNECTIONS | KEY_CLOSES_RELAY,
 	  .option = "allow-mode" },
 	/* The manual promises that this one spares open connections. */
-	{ "blockRoutedExcept", KEY_LIVE,        keep_own },
-	{ "bindDNS",           KEY_LIVE,        keep_own },
+	{ "blockRoutedExcept", keep_own,            KEY_LIVE },
+	{ "bindDNS",           keep_own,            KEY_LIVE },
 
-	{ "backend",                KEY_FIXED,  keep_own,            KEY_UPSTREAM },
-	{ "firewalldZone",          KEY_FIXED,  keep_own,            KEY_UPSTREAM },
-	{ "iptablesAdminChainName", KEY_FIXED,  keep_own,            KEY_UPSTREAM },
-	{ "markBit",                KEY_FIXED,  keep_own },
-	{ "spoofchk",               KEY_FIXED,  keep_own },
+	{ "backend",                keep_own,       KEY_FIXED,       KEY_UPSTREAM },
+	{ "firewalldZone",          keep_own,       KEY_FIXED,       KEY_UPSTREAM },
+	{ "iptablesAdminChainName", keep_own,       KEY_FIXED,       KEY_UPSTREAM },
+	{ "markBit",                keep_own,       KEY_FIXED },
+	{ "spoofchk",               keep_own,       KEY_FIXED },
 	/* Docker's driver sets this one for its own endpoints, so the network's file lacks it. */
-	{ "routedSources",          KEY_FIXED,  keep_own },
+	{ "routedSources",          keep_own,       KEY_FIXED },
 	{ 0 },
 };
 /* clang-format on */

@@ -35,9 +35,9 @@ enum firewall_key_flag {
 
 struct firewall_key {
 	const char *name;
-	enum firewall_key_update update;
 	/* Sets the key @name to the value that applies if two conflists share a bridge. */
 	void (*tighten)(const struct firewall_pair *pair, const char *name);
+	enum firewall_key_update update;
 	unsigned int flags; /* enum firewall_key_flag */
 	/*
 	 * With KEY_ENDS_CONNECTIONS: the option of `heddle network update -o` that changes it, or NULL.

@@ -2,9 +2,24 @@
 /*
  * The parsers of engines' replies about networks, about themselves and about plugins, on recorded replies.
  *
- * Each engine has the networks "web", 10.7.1.0/24, and "back", which is internal.  With Docker, "web" is a mirror with the
- * container "app", "copy" is made from the config-only "template", and "tasks" belongs to a swarm.  The replies to `info`
- * and about the plugin are cut down to a few keys, and Podman's runtime has the path of Debian's.
+ * Docker's replies are those of /networks, /networks/web, /info and /plugins/heddle:swarm/json, after:
+ *
+ *	heddle network create --subnet 10.7.1.0/24 web
+ *	docker network create BACK --ipv6 --ip-range 10.7.2.128/25 --aux-address printer=10.7.2.9 --label tier=back
+ *	docker network create --config-only --subnet 10.7.3.0/24 template
+ *	docker network create --config-from template copy
+ *	docker run --detach --name app --network web IMAGE
+ *	heddle install --engine docker --swarm --write
+ *	docker swarm init
+ *	docker network create --driver heddle:swarm --scope swarm tasks
+ *
+ * Podman's are those of `network ls`, `network inspect back` and `info`, after:
+ *
+ *	podman network create --subnet 10.7.1.0/24 web		(Podman 5: with --driver heddle)
+ *	podman network create BACK --disable-dns
+ *
+ * BACK is `--internal --subnet 10.7.2.0/24 --gateway 10.7.2.1 --subnet fd00:7::/64 back`.  The recordings leave out some of
+ * Docker's networks, and most keys of the info and the plugin.  The path of Podman 5's runtime is replaced by Debian's.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -80,11 +80,6 @@ static json_t *format_endpoint_config(const struct endpoint_spec *spec)
 	return config;
 }
 
-static bool has_heddle_driver(const struct engine_network *docker_network)
-{
-	return docker_network && driver_has_heddle_prefix(docker_network->driver_kind);
-}
-
 /* Docker's entry for what the user has typed, which may be heddle's ID.  Return: owned by the caller, or NULL. */
 static struct engine_network *find_docker_network(const struct store *store, const char *ref)
 {
@@ -98,7 +93,7 @@ static struct engine_network *find_docker_network(const struct store *store, con
 	if (!docker_network && *ownership_get_docker_id(net))
 		(void)engine_inspect_network(ENGINE_DOCKER, ownership_get_docker_id(net),
 					     &docker_network);
-	if (has_heddle_driver(docker_network))
+	if (docker_network && driver_has_heddle_prefix(docker_network->driver_kind))
 		return docker_network;
 	engine_network_freep(&docker_network);
 
@@ -117,13 +112,13 @@ int dockerd_connect_container(const struct store *store, const char *id,
 	if (r < 0)
 		return r;
 	docker_network = find_docker_network(store, spec->network);
-	name = docker_network ? docker_network->name : spec->network;
 	/* Docker's default network is known only by its name, and a name with a space only by its ID. */
-	r = post_change("connect",
-			has_heddle_driver(docker_network) ? docker_network->id : spec->network,
-			body, e);
-	if (r < 0 || !docker_network || has_heddle_driver(docker_network))
+	if (docker_network && driver_has_heddle_prefix(docker_network->driver_kind))
+		return post_change("connect", docker_network->id, body, e);
+	r = post_change("connect", spec->network, body, e);
+	if (r < 0 || !docker_network)
 		return r;
+	name = docker_network->name;
 	if (store_network_by_name(store, name))
 		notice_advise(xasprintf("connected to Docker's own network %s, and not to heddle's "
 					"network of that name",

@@ -297,7 +297,6 @@ static int measure_trimmed(const char *text)
 
 int command_error(const struct err *e)
 {
-	static const char list[] = "invalid network config:\n";
 	const bool is_refused = (e->errnum == EACCES || e->errnum == EPERM) && geteuid() != 0 &&
 				e->reason != ERR_NEEDS_ROOT;
 	struct err shown = *e;
@@ -309,7 +308,7 @@ int command_error(const struct err *e)
 		(void)err_advise(&shown, 0, ": ", "run heddle as root");
 	message = message_from_error(&shown);
 
-	if (strncmp(message.text, list, strlen(list)) != 0) {
+	if (e->reason != ERR_INVALID_NETWORK_CONFIG) {
 		message_print("heddle", &message);
 		return COMMAND_FAILED;
 	}

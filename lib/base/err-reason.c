@@ -13,6 +13,7 @@ static const char *const names[N_ERR_REASONS] = {
 	[ERR_ADDRESS_LEASED] = "address-leased",
 	[ERR_KERNEL_OPTION_MISSING] = "kernel-option-missing",
 	[ERR_NEEDS_ROOT] = "needs-root",
+	[ERR_INVALID_NETWORK_CONFIG] = "invalid-network-config",
 	[ERR_SUBNET_OVERLAPS] = "subnet-overlaps",
 	[ERR_NETWORK_NEEDS_NETD] = "network-needs-netd",
 	[ERR_NETWORK_IN_USE] = "network-in-use",

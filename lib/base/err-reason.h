@@ -15,8 +15,9 @@ enum err_reason {
 	ERR_NETWORK_NOT_IN_CLUSTER, /* netd knows no such network */
 	ERR_PORT_TAKEN,	    /* another attachment owns a published port or other set element */
 	ERR_ADDRESS_LEASED, /* subject: the holder, "ID (IFNAME)" or "ID" */
-	ERR_KERNEL_OPTION_MISSING, /* subject: the option, without CONFIG_ */
-	ERR_NEEDS_ROOT,		   /* root's privileges are needed, and the message says so */
+	ERR_KERNEL_OPTION_MISSING,  /* subject: the option, without CONFIG_ */
+	ERR_NEEDS_ROOT,		    /* root's privileges are needed, and the message says so */
+	ERR_INVALID_NETWORK_CONFIG, /* the message has one line per error */
 
 	/* These get other words at a terminal: host/base/everyday-messages.h. */
 	ERR_SUBNET_OVERLAPS,	      /* the details name the other network */

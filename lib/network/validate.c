@@ -167,8 +167,10 @@ int network_check_config(const struct network *net, struct err *e)
 	for (size_t i = 0; i < net->n_subnets; i++)
 		if (net->ipv6 || net->subnets[i].subnet.addr.family == AF_INET)
 			validate_subnet(&net->subnets[i], &errors);
-	if (errors.count > 0)
+	if (errors.count > 0) {
 		r = err_msg(e, EINVAL, "invalid network config:");
+		r = err_set_reason(e, r, ERR_INVALID_NETWORK_CONFIG);
+	}
 	/* Like Docker, print several errors as a bulleted list. */
 	for (const char *line = errors.text; e && line && *line; line += *line == '\n') {
 		size_t len = strcspn(line, "\n");

@@ -799,12 +799,14 @@ static void handle_endpoint_status(void *ctx, struct control_call *call, const s
 		return;
 	}
 	n = networks_find_by_name_or_id(nets, text);
-	if (!n || n->is_removed_from_cluster)
+	if (!n || n->is_removed_from_cluster) {
 		control_reply_error_msg(call, CNI_E_UNAVAILABLE, "network %s not found", text);
-	else if (network_check_usable(n, text, &e) < 0)
-		control_reply_error_msg(call, CNI_E_UNAVAILABLE, "%s", e.msg);
-	else
+	} else if (network_check_usable(n, text, &e) < 0) {
+		e.cni_code = CNI_E_UNAVAILABLE;
+		control_reply_error(call, &e);
+	} else {
 		control_reply(call, NULL);
+	}
 }
 
 /* ---- drain: no new connections for a container ------------------------------------- */

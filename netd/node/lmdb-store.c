@@ -106,38 +106,41 @@ static bool is_damage(int rc)
 }
 
 /* Return: what to append to LMDB's message for @rc; may be empty. */
-static const char *explain_lmdb_error(int rc)
+static struct err_text explain_lmdb_error(int rc)
 {
-	if (is_damage(rc))
-		return ": the file is damaged: " DAMAGE_ADVICE;
-	if (rc == MDB_INVALID || rc == MDB_VERSION_MISMATCH)
-		return ": keep the file, which holds this node's key. If a netd with another LMDB "
-		       "version "
-		       "(0.9, 1.0) or word size wrote it, run that netd, or convert it with "
-		       "mdb_dump and "
-		       "mdb_load: see netd(8). Otherwise it is damaged: restore a backup of it";
+	static const struct err_text other_format = {
+		.advice = "keep the file, which holds this node's key. If a netd with another LMDB "
+			  "version (0.9, 1.0) or word size wrote it, run that netd, or convert it "
+			  "with mdb_dump and mdb_load: see netd(8). Otherwise it is damaged: "
+			  "restore a backup of it"
+	};
 
-	return "";
+	if (is_damage(rc))
+		return (struct err_text){ "the file is damaged", DAMAGE_ADVICE };
+	if (rc == MDB_INVALID || rc == MDB_VERSION_MISMATCH)
+		return other_format;
+
+	return (struct err_text){ 0 };
 }
 
 /* Report a failed assertion, which is how LMDB notices some damaged pages.  LMDB cannot continue. */
 static void on_lmdb_assertion(MDB_env *env, const char *message)
 {
 	const struct store *s = mdb_env_get_userctx(env);
+	const struct err_text damage = explain_lmdb_error(MDB_CORRUPTED);
 
-	log_error("%s: %s%s", s->path, message, explain_lmdb_error(MDB_CORRUPTED));
+	log_error("%s: %s: %s: %s", s->path, message, damage.cause, damage.advice);
 	_exit(EXIT_FAILURE);
 }
 
 static int set_lmdb_error(const struct store *s, int rc, const char *doing, struct err *e)
 {
-	int r = err_msg(e, lmdb_to_errno(rc), "store %s: %s: %s%s", s->path, doing,
-			mdb_strerror(rc), explain_lmdb_error(rc));
+	int r = err_msg(e, lmdb_to_errno(rc), "store %s: %s: %s", s->path, doing, mdb_strerror(rc));
 
 	if (e)
 		e->cni_code = CNI_E_IO;
 
-	return r;
+	return err_append_text(e, r, explain_lmdb_error(rc));
 }
 
 static int open_lmdb_database(struct store *s)
@@ -361,9 +364,12 @@ static int queue_store_write(struct store *s, const struct store_change *c, stru
 {
 	struct store_change *copy, **slot;
 
-	if (s->counters.pending_bytes + store_write_size(c) > STORE_WAIT_MAX)
-		return err_msg(e, ENOSPC, "store %s: %u MiB of changes cannot be written: %s",
-			       s->path, STORE_WAIT_MAX >> 20, store_get_write_advice(s));
+	if (s->counters.pending_bytes + store_write_size(c) > STORE_WAIT_MAX) {
+		const int r = err_msg(e, ENOSPC, "store %s: %u MiB of changes cannot be written",
+				      s->path, STORE_WAIT_MAX >> 20);
+
+		return err_advise(e, r, ": ", "%s", store_get_write_advice(s));
+	}
 	if (!s->pending)
 		s->pending_since = clock_ms();
 	copy = xmemdup(c, sizeof(*copy));

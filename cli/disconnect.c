@@ -176,6 +176,7 @@ static int check_selection(const struct disconnection *d, struct err *e)
 		return unattached_error(d, e);
 	for (size_t i = 0; i < d->networks.count; i++) {
 		const char *network = d->networks.items[i];
+
 		r = 0;
 		if (count_selected(d, network) > 0)
 			continue;

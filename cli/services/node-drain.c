@@ -190,8 +190,7 @@ int command_node_drain(const struct host_conf *host_conf, struct command_line *l
 		return r;
 	if (!json_object_get(response, "endpoints")) {
 		notice_advise(xstrdup("netd runs an earlier release, which moves no traffic and "
-				      "refuses all "
-				      "containers"),
+				      "refuses all containers"),
 			      ": ", "%s, then repeat this command",
 			      kubernetes_node_advise_netd_upgrade());
 		return 0;

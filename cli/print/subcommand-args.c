@@ -136,18 +136,31 @@ static error_t handle_argp_key(int key, char *arg, struct argp_state *state)
 
 static const char *const dashes[] = { "\u2012", "\u2013", "\u2014", "\u2212" };
 
+__attribute__((noreturn)) static void exit_with_usage(const struct command_line *line,
+						      const struct message *message)
+{
+	message_print(line->name, message);
+	argp_help(&(struct argp){ 0 }, stderr, ARGP_HELP_SEE, (char *)line->name);
+	exit(COMMAND_USAGE);
+}
+
+/* The argument may be a whole allow-list, which a struct err would shorten. */
 static void exit_for_extra_argument(const struct command_line *line, int max_args,
 				    struct err_text hint)
 {
 	const char *extra = line->argv[max_args];
-	AUTO_FREE char *problem = xasprintf("\"%s\" is one argument too many", extra);
-	struct err e;
+	struct message message = { .advice = hint.advice, .reason = line->extra_argument_reason };
+	AUTO_FREE char *text = NULL;
 
-	if (max_args == 0 && !err_text_is_set(hint))
-		command_exit_usage(line, "this command takes no arguments: '%s'", extra);
-	(void)report_with_hint(problem, hint, &e);
-	e.reason = line->extra_argument_reason;
-	command_exit_usage_error(line, &e);
+	if (err_text_is_set(hint))
+		text = xasprintf("\"%s\" is one argument too many; %s: %s", extra, hint.cause,
+				 hint.advice);
+	else if (max_args == 0)
+		text = xasprintf("this command takes no arguments: '%s'", extra);
+	else
+		text = xasprintf("\"%s\" is one argument too many", extra);
+	message.text = text;
+	exit_with_usage(line, &message);
 }
 
 /* @option and @last are the last two words: an option without its value may have consumed @last. */
@@ -250,14 +263,6 @@ void command_parse_args(struct command_line *line, const struct command_option *
 	argp_err_exit_status = COMMAND_USAGE;
 	(void)argp_parse(&argp, argc, argv, 0, NULL, &input);
 	check_argument_count(line, args ? args : "", option, last, input.hint);
-}
-
-__attribute__((noreturn)) static void exit_with_usage(const struct command_line *line,
-						      const struct message *message)
-{
-	message_print(line->name, message);
-	argp_help(&(struct argp){ 0 }, stderr, ARGP_HELP_SEE, (char *)line->name);
-	exit(COMMAND_USAGE);
 }
 
 void command_exit_usage(const struct command_line *line, const char *fmt, ...)

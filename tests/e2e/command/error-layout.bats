@@ -71,6 +71,12 @@ says() {
 	grep -x '## Remove heddle' "$TOP_DIR/docs/upgrade.md"
 }
 
+@test "a long list that lacks its option is quoted in full" {
+	local list
+	list=$(seq -s, -f 'host%g.example.com' 50)
+	heddle_refused "\"$list\" is one argument too many" network create other "$list"
+}
+
 @test "any message is split before its advice, but not within a quoted name or a command" {
 	says '*: --mtu: that is a driver option: use -o mtu=BYTES' 'that is a driver option' 'Use -o mtu=BYTES' \
 		network create --mtu=1400 other

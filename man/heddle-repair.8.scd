@@ -57,6 +57,9 @@ published ports, link aliases, and which IP and MAC addresses the engine explici
 is listed under its endpoint ID until *repair* runs without a target. The result of a rootless container is not rebuilt:
 restart the container.
 
+A rebuilt result does not say that a port was published only at _0.0.0.0_ or only at _[::]_. *The repair can then open that port in the other
+address family too.* Restart such a container, or attach it again.
+
 Multus keeps the results of its pods elsewhere. *repair* writes one for such a pod only if the network sets _disableGC_, because CRI-O would
 otherwise find the result and detach the pod when it next starts.
 

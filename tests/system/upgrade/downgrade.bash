@@ -19,7 +19,8 @@ CLIENT=10.99.0.254 N2=10.99.0.2 MAIN=10.61.0.2 PC=192.168.50.50
 # downgrade_setup RELEASE
 downgrade_setup() {
 	nodes_setup
-	[[ $OLD_COMMIT == "$(release_commit "$1")"* ]] || fail "the old release is not $1: use tests/system/upgrade/run $1 downgrade"
+	[[ $(git -C "$TOP_DIR" rev-parse "$OLD_COMMIT") == "$(release_commit "$1")"* ]] ||
+		fail "the old release is not $1: use tests/system/upgrade/run $1 downgrade"
 	command -v dockerd >/dev/null || fail 'no dockerd: run tests/lib/bin/fetch docker-28'
 }
 downgrade_teardown() { docker_teardown 2>/dev/null; upgrade_teardown; }

@@ -44,6 +44,7 @@ struct connection {
 	uint8_t proto;
 	uint16_t port, orig_dport;
 	bool is_dnat;
+	bool is_related; /* a conntrack helper has expected it, as for the data of FTP */
 };
 
 struct policy {
@@ -122,7 +123,8 @@ static bool is_subject_to_ingress_list(const struct connection_search *s,
 	if (c->client.kind != END_OUTSIDE && c->client.kind != END_OTHER_NETWORK)
 		return false;
 	if (c->server.kind == END_OUTSIDE)
-		return enforced_lists_guard_route(&s->lists, &c->client.addr, &c->server.addr);
+		return !c->is_related &&
+		       enforced_lists_guard_route(&s->lists, &c->client.addr, &c->server.addr);
 
 	return c->server.kind == END_NETWORK;
 }
@@ -171,13 +173,16 @@ static bool has_plain_acl(const struct connection_search *s, const struct connec
 	return false;
 }
 
-/* Whether a plain ACL forbids @c.  It also applies between neighbours, but never to the host. */
+/*
+ * Whether a plain ACL forbids @c.  It also applies between neighbours, but never to the host or to a
+ * related connection.
+ */
 static bool is_cut_by_acl(const struct connection_search *s, const struct connection *c)
 {
 	const struct allow_flow to_server = { c->server.addr, c->proto, c->port };
 	const struct allow_flow from_client = { c->client.addr, c->proto, c->port };
 
-	if (c->client.kind == END_HOST || c->server.kind == END_HOST)
+	if (c->client.kind == END_HOST || c->server.kind == END_HOST || c->is_related)
 		return false;
 
 	return (has_plain_acl(s, &c->client) &&
@@ -338,7 +343,8 @@ static int queue_if_forbidden(const struct nlmsghdr *nlh, void *data)
 				 .proto = entry.orig.proto,
 				 .port = entry.reply.sport,
 				 .orig_dport = entry.orig.dport,
-				 .is_dnat = entry.status & IPS_DST_NAT };
+				 .is_dnat = entry.status & IPS_DST_NAT,
+				 .is_related = entry.status & IPS_EXPECTED };
 	if (is_forbidden(&s->policy, &c) || is_cut_by_allow_list(s, &c) || is_cut_by_acl(s, &c)) {
 		conntrack_queue_delete(&s->to_delete, &entry);
 		s->n_open += !entry.is_closed;

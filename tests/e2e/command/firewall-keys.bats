@@ -67,3 +67,38 @@ run_cases() {
 	edit_network apart '.plugins[0].firewall.backend = "iptables"'
 	run_cases iptables
 }
+
+# send_tftp_request NAMESPACE SOURCE-PORT ADDRESS:PORT
+send_tftp_request() { printf '\0\1file\0octet\0' | in_ns "$1" socat -u - "UDP:$3,sourceport=$2"; }
+
+is_tracked() { [[ $(in_ns host conntrack -L -p udp --sport "$1" 2>/dev/null) ]]; }
+
+@test "an edited ACL keeps the IPv6 connections that it lists, and those that a conntrack helper has expected" {
+	br_netfilter 1
+	in_ns host nft -f - <<-'END' || skip "kernel: no conntrack helper for TFTP"
+		table ip helpers {
+			ct helper tftp { type "tftp" protocol udp; }
+			chain assign { type filter hook prerouting priority 0; udp dport 69 ct helper set "tftp"; }
+		}
+	END
+	in_ns host sysctl -qw net.netfilter.nf_conntrack_udp_timeout=600
+	create_network web 10.75.0 --ipv6 --subnet fd00:75::/64
+	edit_network web '.plugins[0].firewall.ingress = []'
+	heddle_attach app web
+	send_tftp_request app 5001 '[2001:db8::2]:69'
+	send_tftp_request app 5002 '[2001:db8::2]:70'
+	send_tftp_request app 5003 203.0.113.2:69
+	wait_for is_tracked 5003
+	# A TFTP server answers from a new port.
+	send_tftp_request outside 5004 203.0.113.1:5003
+	for port in 5001 5002 5004; do
+		wait_for is_tracked "$port"
+	done
+
+	edit_network web '.plugins[0].firewall.egress = [{cidr: ("203.0.113.0/24", "2001:db8::/64"), protocol: "udp", port: 69}]'
+	heddle_ok repair
+	not is_tracked 5002
+	for port in 5001 5003 5004; do
+		is_tracked "$port" || fail "the connection from port $port has ended"
+	done
+}

@@ -319,6 +319,9 @@ static int builtin_chain_add(const struct cni_request *rq, struct cni_result *re
 	struct parts p;
 	int r = find_configured_chained_plugins(rq, &p, e);
 
+	/* The main plugin acts on some of the firewall's keys, which it reads leniently. */
+	if (r == 0 && p.list[FIREWALL].plugin)
+		r = firewall_validate_keys(&p.list[FIREWALL].rq, e);
 	if (r < 0)
 		return r;
 	p.list[MAIN_PLUGIN].rq.chain = &p.state;

@@ -20,6 +20,12 @@ struct publish;
 
 /* ---- firewall, split up so that its rules can share a transaction ---------- */
 
+/*
+ * Validate the config's keys, without I/O.  The lists are left out, since they are costly to parse twice.
+ * Return: 0 or -EINVAL.
+ */
+int firewall_validate_keys(const struct cni_request *rq, struct err *e);
+
 /**
  * firewall_prepare_add() - read the config, and make third-party chains accept the container's traffic
  * @nft: open NETLINK_NETFILTER socket in the host's namespace

@@ -133,6 +133,13 @@ static const struct jn_key conf_keys[] = {
 	{ 0 },
 };
 
+int firewall_validate_keys(const struct cni_request *rq, struct err *e)
+{
+	AUTO(forward_policy_free_fields) struct forward_policy policy = { 0 };
+
+	return jn_read_object_keys(&rq->conf, conf_keys, &policy, e);
+}
+
 /* The interface plugin applies such a list, before the container's first packet (bridge-lists.h). */
 static int report_keywords_unsupported(struct err *e)
 {

@@ -136,6 +136,12 @@ nothing_left() {
 	[[ -z $(ls -A "$BATS_TEST_TMPDIR/saved") ]] || fail "saved sysctls are left"
 }
 
+@test "a firewall key of the wrong type is refused before ADD changes anything" {
+	cni ADD bridge "$(whole 0 '.firewall.spoofchk = "yes"')" c1 c1 eth0
+	assert_error 7 firewall.spoofchk
+	[[ -z $(in_ns host ip link show type bridge; in_ns host nft list tables) ]] || fail "ADD has created a bridge or a table"
+}
+
 @test "if a built-in plugin fails, the whole ADD is rolled back, and other attachments are untouched" {
 	local before
 	cni ADD bridge "$(whole 8080)" c1 c1 eth0

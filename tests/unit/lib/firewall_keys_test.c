@@ -7,6 +7,8 @@
 
 #include <cmocka.h>
 
+#include "lib/firewall/forward/forward-policy-elements.h"
+#include "lib/firewall/ruleset/owned-nft-elements.h"
 #include "plugins/chained/firewall.c" /* NOLINT(bugprone-suspicious-include) */
 #include "tests/unit/json_text.h"
 
@@ -149,6 +151,42 @@ static void the_keys_that_close_the_relay_have_the_flag(void **)
 			fail_msg("KEY_CLOSES_RELAY and closes_relay disagree about %s", key->name);
 }
 
+/* Returns the number of nftables elements that @firewall wants for its whole bridge. */
+static size_t count_bridge_elements(json_t *firewall)
+{
+	const struct cni_request rq = { .network = "web", .conf = jn_root(firewall) };
+	AUTO(forward_policy_free_fields) struct forward_policy policy = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements elements = { 0 };
+
+	if (firewall_conf_read(&rq, &policy, NULL) < 0)
+		return 0;
+	policy.host_route_ifname = policy.bridge = "web0";
+	forward_list_bridge_elements(&elements, &policy, true);
+
+	return elements.count;
+}
+
+/* Otherwise the conflists of one bridge would disagree about its elements. */
+static void a_key_for_the_whole_bridge_is_tightened(void **)
+{
+	AUTO_JSON json_t *firewalls = list_firewalls();
+	json_t *firewall;
+	size_t i;
+
+	json_array_foreach(firewalls, i, firewall) {
+		const char *name = json_object_iter_key(json_object_iter(firewall));
+		AUTO_JSON json_t *neighbour = json_object();
+
+		/* Neither of two lists of subnets need be the stricter one. */
+		if (strcmp(name, "blockRoutedExcept") == 0)
+			continue;
+		firewall_keys_tighten(neighbour, firewall, false);
+		if (count_bridge_elements(neighbour) < count_bridge_elements(firewall))
+			fail_msg("%s covers the whole bridge, so its .tighten must pass it on",
+				 name);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -156,6 +194,7 @@ int main(void)
 		cmocka_unit_test(each_row_is_parsed),
 		cmocka_unit_test(each_row_is_complete_and_consistent),
 		cmocka_unit_test(the_keys_that_close_the_relay_have_the_flag),
+		cmocka_unit_test(a_key_for_the_whole_bridge_is_tightened),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

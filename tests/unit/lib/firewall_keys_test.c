@@ -170,18 +170,18 @@ static size_t count_bridge_elements(json_t *firewall)
 static void a_key_for_the_whole_bridge_is_tightened(void **)
 {
 	AUTO_JSON json_t *firewalls = list_firewalls();
-	json_t *firewall;
+	json_t *other;
 	size_t i;
 
-	json_array_foreach(firewalls, i, firewall) {
-		const char *name = json_object_iter_key(json_object_iter(firewall));
-		AUTO_JSON json_t *neighbour = json_object();
+	json_array_foreach(firewalls, i, other) {
+		const char *name = json_object_iter_key(json_object_iter(other));
+		AUTO_JSON json_t *own = json_object();
 
 		/* Neither of two lists of subnets need be the stricter one. */
 		if (strcmp(name, "blockRoutedExcept") == 0)
 			continue;
-		firewall_keys_tighten(neighbour, firewall, false);
-		if (count_bridge_elements(neighbour) < count_bridge_elements(firewall))
+		firewall_keys_tighten(own, other, false);
+		if (count_bridge_elements(own) < count_bridge_elements(other))
 			fail_msg("%s covers the whole bridge, so its .tighten must pass it on",
 				 name);
 	}

@@ -5,7 +5,8 @@
 	tests/checks/firewall-keys.py [TREE]
 
 Each key needs a case or a reason to have none, and an entry in heddle-firewall(8).  The lists of keys in heddle-repair(8) must be
-those of the table.  The manual must still state each exception of the test.
+those of the table.  The manual must still state each exception of the test.  The test forwards only IPv4, so each rule of the
+chain `forward` for one family needs a twin for the other.
 """
 import os
 import re
@@ -15,6 +16,7 @@ from pathlib import Path
 
 TABLE = "lib/cni/firewall-keys.c"
 CASES = "tests/lib/py/firewall_cases.py"
+RULES = "tests/e2e/golden/rules.txt"
 FIREWALL_PAGE = "man/heddle-firewall.8.scd"
 REPAIR_PAGE = "man/heddle-repair.8.scd"
 # The words that begin a list of REPAIR_PAGE, and the rows that the list must name.
@@ -49,10 +51,17 @@ def check_manual(rows):
 				yield f'{REPAIR_PAGE}: the list after "{start}" and {TABLE} disagree about {key}'
 
 
+def check_families():
+	chain = re.search(r"^table inet heddle \{.*?^\tchain forward \{(.*?)^\t\}", Path(RULES).read_text(), re.MULTILINE | re.DOTALL)[1]
+	ipv4, ipv6 = (set(re.findall(rf'\b(?:{words}) .*comment "(.*)"', chain)) for words in ("ip|ipv4", "ip6|ipv6"))
+	for comment in sorted(ipv4 ^ ipv6):
+		yield f'{RULES}: the rule "{comment}" of the chain forward needs a twin with that comment for the other address family'
+
+
 def main():
 	os.chdir(sys.argv[1] if len(sys.argv) > 1 else Path(__file__).parents[2])
 	rows = dict(re.findall(r'^\t\{\s*(?:\.name = )?"(\w+)"([^}]*)\}', Path(TABLE).read_text(), re.MULTILINE))
-	return "\n".join([*check_cases(rows), *check_manual(rows)]) or 0
+	return "\n".join([*check_cases(rows), *check_manual(rows), *check_families()]) or 0
 
 
 if __name__ == "__main__":

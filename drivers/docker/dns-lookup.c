@@ -805,9 +805,7 @@ static bool respond_from_wildcard(struct lookup *l, const struct request *rq)
 	(void)rank_dns_zones(l, ranked);
 	for (size_t i = 0; i < l->n_zones; i++) {
 		nets[i] = *ranked[i].zone;
-		is_attached |= find_client_attachment(l, &nets[i],
-
-						      &client);
+		is_attached |= find_client_attachment(l, &nets[i], &client);
 	}
 	view.zones = nets;
 	view.wildcard_mode = DNS_WILDCARDS_FIRST_NETWORK;

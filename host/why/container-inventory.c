@@ -103,7 +103,7 @@ static void add_container_port(struct inventory_container *c, struct port_mappin
 	c->ports[c->n_ports++] = (struct inventory_port){ port, is_published_now };
 }
 
-/* ---- the engines' containers ------------------------------ ------------------------------------- */
+/* ---- the engines' containers -------------------------------------------------------------------- */
 
 static void add_port_bindings(struct inventory_container *c, const struct engine_ports *ports,
 			      bool is_published_now)

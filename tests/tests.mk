@@ -251,14 +251,14 @@ test-days: deps-days
 		env SEED=% tests/run -l $(BUILD)/logs/seed-% -t 7200 tests/soak/days/cluster-failures.bats
 
 # The engine on a virtual clock: the quick set with its tables in build/, or the
-# full set, which takes an hour or two and writes the tables and plots of docs/sim.
+# full set, which takes an hour or two and writes the tables and plots to build/sim-full.
 .PHONY: sim sim-full
 sim: deps
 	@$(MAKE) --no-print-directory $(SIM) SAN=$(SAN)
 	@$(SIM) --out $(BUILD)/sim-tables
 sim-full: deps
 	@$(MAKE) --no-print-directory $(SIM)
-	@$(SIM) --full --out docs/sim
+	@$(SIM) --full --out $(BUILD)/sim-full
 
 # The model of the address block protocol: prints a counterexample that shows why each rule is needed.
 .PHONY: explore

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Compare `heddle why` and `heddle doctor` with real connections on random hosts, and fail if a goal is missed.
-Needs root; each host has namespaces of its own.  docs/bench/diagnosis.md has the method."""
+Needs root; each host has namespaces of its own.  tests/diagnosis/README.md has the method."""
 import argparse
 import concurrent.futures
 import json

@@ -208,7 +208,8 @@ test-fastpath: deps-kernel
 	@KERNEL_SECONDS=7200 tests/system/kernel/run -l $(BUILD)/logs/fastpath -f tests/system/kernel/fastpath.tsv
 
 # Every engine on every kind of network, many containers at once, and more of Podman and
-# the CRI; some 20 minutes.  WRITE=1 puts the tables into docs/bench/engines.md.  SUITE=trixie runs the
+# the CRI; some 20 minutes.  WRITE=1 puts the tables into docs/bench/engines.md and
+# tests/soak/engines/README.md.  SUITE=trixie runs the
 # engines of that Debian instead, whose packages are fetched once; PODMAN=DIRECTORY another Podman there.
 # SUITE=experimental runs only the Podman of Debian experimental.
 .PHONY: test-engines check-engines check-suite
@@ -227,8 +228,8 @@ check-engines: all
 	@tests/run -f 'heddle why' tests/e2e/engines/firewalld.bats
 	@tests/run -f ufw tests/e2e/engines/why-faults.bats
 	@HEDDLE_SLOW=1 tests/run tests/e2e/engines/docker-traefik.bats
-	@tests/soak/engines/parallel-start $(if $(WRITE),-w)
-	@tests/soak/engines/docker-driver-latency $(if $(WRITE),-w)
+	@tests/soak/engines/parallel-start
+	@tests/soak/engines/docker-driver-latency
 
 # Runs the commands of README and docs/ on fresh hosts, as a reader would, and compares their output; 10 minutes per
 # Debian release after the first run, and as long again for the packages that README builds there.

@@ -3,16 +3,12 @@
 """table - results of the matrix, as people read them
 
 	table.py RESULTS [--write]
-	table.py --parallel-start RESULTS COUNT JOBS
-	table.py --latency RESULTS COUNT JOBS
 	table.py --versions RESULTS
 
 RESULTS has a line a cell: engine, network, check, kind, outcome, seconds and
-reason, with tabs between.  --write puts the tables into
-docs/bench/engines.md, between a line that begins with `<!-- test-engines` and the next
-`<!-- end -->`.  --parallel-start does so with the results of parallel-start: engine,
-our time and the reference's.  --latency does so with those of docker-driver-latency: kind of network,
-method, calls, and two times.  --versions does so with what tests have shown: engine, its version,
+reason, with tabs between.  --write puts the matrix into README.md beside this file, and the versions into
+docs/bench/engines.md, each table between a line that begins with `<!-- test-engines` and the next
+`<!-- end -->`.  --versions writes only the versions, from what tests have shown: engine, its version,
 where it is from, and check.  The status is 1 if a cell failed.
 """
 import collections
@@ -118,22 +114,6 @@ def written(path, name, heading):
 	return [line[2:-2].split(" | ") for line in lines[2:]] if lines[:1] == [row(heading)] else []
 
 
-def write_latency(path, count, jobs):
-	"""Methods that a container needs, on both kinds of network."""
-	took = {(kind, method): half + ", " + most for kind, method, calls, half, most in fields(path) if int(calls) > 1}
-	kinds = unique(kind for kind, _ in took)
-	heading = ["%s containers, %s at a time" % (count, jobs)] + [kind + ": half, 99 of 100, ms" for kind in kinds]
-	rows = [[method] + [took[kind, method] for kind in kinds] for method in unique(method for _, method in took)]
-	write("docs/bench/engines.md", "latency", grid(heading, rows))
-
-
-def write_parallel_start(path, count, jobs):
-	"""Engines that were not measured keep their rows."""
-	heading = ["%s containers, %s at a time" % (count, jobs), "ours, s", "reference, s"]
-	rows = {r[0]: r for r in written("docs/bench/engines.md", "parallel-start", heading) + fields(path)}
-	write("docs/bench/engines.md", "parallel-start", grid(heading, rows.values()))
-
-
 def write_versions(shown):
 	"""A row for each engine of each origin.  Those that were not tested now keep theirs; without a version they are last."""
 	heading = ["engine", "version", "from"] + VERSIONS_CHECKS
@@ -156,12 +136,6 @@ def main():
 	if sys.argv[1] == "--versions":
 		write_versions(fields(sys.argv[2]))
 		return
-	if sys.argv[1] == "--parallel-start":
-		write_parallel_start(*sys.argv[2:])
-		return
-	if sys.argv[1] == "--latency":
-		write_latency(*sys.argv[2:])
-		return
 	cells = read(sys.argv[1])
 	print("\n" + details(cells) + "\n\n" + summary(cells) + "\n")
 	for cell in cells:
@@ -172,9 +146,9 @@ def main():
 	print("%d passed, %d failed, %d skipped" % (outcomes["ok"], outcomes["FAILED"], outcomes["skip"]))
 	if "--write" in sys.argv[2:]:
 		if lacks := missing(cells):
-			sys.exit("docs/bench/engines.md stays: no result of %s, and %d more" % (lacks[0], len(lacks) - 1))
-		write("docs/bench/engines.md", "summary", summary(cells))
-		write("docs/bench/engines.md", "details", details(cells))
+			sys.exit("no table is written: no result of %s, and %d more" % (lacks[0], len(lacks) - 1))
+		write("tests/soak/engines/README.md", "summary", summary(cells))
+		write("tests/soak/engines/README.md", "details", details(cells))
 		write_versions(shown_by(cells))
 	sys.exit(any(c.outcome == "FAILED" for c in cells))
 

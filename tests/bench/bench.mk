@@ -21,9 +21,9 @@ bench: deps-bench
 	@$(if $(BENCH_ARGS),,$(MAKE) --no-print-directory bench-users SAN=)
 
 bench-run: plugins build/bench/bench build/bench/least/bridge build/bench/steps
-	@mkdir -p docs/bench
-	build/bench/bench -o docs/bench -r $(UPSTREAM_CNI) -v $(UPSTREAM_VERSION) $(if $(PEER_NETAVARK),-a $(dir $(PEER_NETAVARK))) $(BENCH_ARGS)
-	@tests/bench/work $(BUILD)/plugins build/bench/steps | tee -a docs/bench/bench.txt
+	build/bench/bench -o build/bench -r $(UPSTREAM_CNI) -v $(UPSTREAM_VERSION) $(if $(PEER_NETAVARK),-a $(dir $(PEER_NETAVARK))) $(BENCH_ARGS)
+	@tests/bench/work $(BUILD)/plugins build/bench/steps | tee -a build/bench/bench.txt
+	@cp build/bench/bench.txt docs/bench/bench.txt
 
 # The first ADD on a systemd host that was empty for 6 s: under 2 minutes.  BENCH_EARLIER is another release's build directory.
 .PHONY: bench-first-container
@@ -90,8 +90,7 @@ bench-services: deps-bench-overlay netd heddle plugins $(PLANE)
 deps-bench-ipvs: ; @$(call need,$(DEPS_DEMO) python3 ipvsadm iptables qemu-system-x86 busybox-static xz-utils)
 bench-services-ipvs: deps-bench-ipvs netd heddle plugins $(PLANE)
 	@KERNEL_COUNT=1 tests/lib/bin/boot env HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/services page-ipvs >$(BUILD)/services-ipvs.md
-	@cp $(BUILD)/services-ipvs.md docs/bench/services-ipvs.md
-	@cat docs/bench/services-ipvs.md
+	@cat $(BUILD)/services-ipvs.md
 
 # Throughput of an encrypted network against hand-configured WireGuard and VXLAN, for docs/bench/encryption.md: 20 minutes.
 ENCRYPTED_MODULES := bridge veth vxlan wireguard nft_ct nft_fib_inet nft_masq nft_meta_bridge nft_nat
@@ -151,7 +150,6 @@ bench-netavark: deps-suite plugins heddle netavark netd man
 .PHONY: bench-users
 bench-users: deps-suite plugins heddle netavark netd man
 	@SUITE=$(or $(SUITE),trixie) tests/bench/users >$(BUILD)/users.md
-	@cp $(BUILD)/users.md docs/bench/
 	@cat $(BUILD)/users.md
 
 # Linked statically to be small: the peak memory that the kernel reports for a plugin is never below its parent's.
@@ -178,8 +176,7 @@ bench-map: deps-bench-overlay heddle plugins
 	@tests/lib/bin/fetch docker-28
 	@unshare --net --mount --propagation private tests/bench/map.py $(BUILD) >$(BUILD)/map.md
 	@tests/lib/bin/apart tests/bench/map-docker >>$(BUILD)/map.md
-	@cp $(BUILD)/map.md docs/bench/map.md
-	@cat docs/bench/map.md
+	@cat $(BUILD)/map.md
 
 # The screenshot in README.md: the map of a Compose stack on Docker's own networks.
 .PHONY: picture deps-picture

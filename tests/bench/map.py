@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """map - a host with containers that talk to each other, for `heddle map`
 
-	map.py BUILD				what a refresh costs with 12, 300 and 1,000 containers: docs/bench/map.md
+	map.py BUILD				what a refresh costs with 12, 300 and 1,000 containers, printed in Markdown
 	map.py BUILD compare COUNT PID PID	for map-docker: heddle's networks on the first process' host, Docker's own on the second's
 
 Run the first form in new namespaces (unshare --net --mount --propagation private).

@@ -103,7 +103,8 @@ An edit concerns the whole bridge, so *repair* _TARGET_ applies it to the networ
 When *repair* applies an edit of _egress_, _ingress_, _allowMode_, _internal_, _ingressPolicy_, _unpublished_, _strict_, _hairpin_ or _iccExcept_, or finishes
 an interrupted update of them, it deletes the conntrack entries of all connections that the current settings forbid, and prints their number.
 Connections to the unpublished ports of a routed or overlay network stay. Other edits, such as of masquerading, apply to new connections only.
-An ACL ends only the connections of addresses that heddle has assigned.
+An ACL ends only the connections of addresses that heddle has assigned. Your rules in the chain _admin_ are not consulted: a connection that passes
+only because one of them accepts it loses its conntrack entry, too.
 
 ## MTU
 

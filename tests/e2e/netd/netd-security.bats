@@ -277,7 +277,7 @@ closed() {
 
 	# Each method of the manual, except two that answer later.
 	# shellcheck disable=SC2016
-	methods=$(sed -n 's/^| `\([a-z]*\.*[a-z]*\)` |.*/\1/p' "$TOP_DIR/docs/internals/control.md" | grep -vxF -e leave -e docker.joined)
+	methods=$(sed -n '/^## Errors/,/^## /d; s/^| `\([a-z]*\.*[a-z]*\)` |.*/\1/p' "$TOP_DIR/docs/internals/control.md" | grep -vxF -e leave -e docker.joined)
 	jq -Rc '{id: ., method: ., params: {}}' <<<"$methods" |
 		on_host a "${as_user[@]}" games socat -t 60 - UNIX-CONNECT:/run/heddle/netd.sock >"$BATS_TEST_TMPDIR/answers"
 	[[ $(jq -r .id "$BATS_TEST_TMPDIR/answers" | sort) == "$(sort <<<"$methods")" ]]

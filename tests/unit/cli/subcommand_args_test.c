@@ -16,14 +16,14 @@
 
 #define NOBODY 65534
 
-static void assert_user_reads(const char *message, const char *expected)
+static void assert_user_reads(enum err_reason reason, const char *message, const char *expected)
 {
 	char text[256] = "";
 	int fds[2], status;
 	struct err e = { 0 };
 	pid_t pid;
 
-	(void)err_msg(&e, EPERM, "%s", message);
+	(void)err_set_reason(&e, err_msg(&e, EPERM, "%s", message), reason);
 	assert_int_equal(pipe(fds), 0);
 	pid = fork();
 	assert_true(pid >= 0);
@@ -45,8 +45,10 @@ static void assert_user_reads(const char *message, const char *expected)
 static void root_is_advised_once(void **state)
 {
 	(void)state;
-	assert_user_reads("not permitted", "heddle: not permitted: run heddle as root\n");
-	assert_user_reads("run heddle why as root", "heddle: run heddle why as root\n");
+	assert_user_reads(ERR_OTHER, "not permitted",
+			  "heddle: not permitted: run heddle as root\n");
+	assert_user_reads(ERR_NEEDS_ROOT, "run heddle why as root",
+			  "heddle: run heddle why as root\n");
 }
 
 int main(void)

@@ -342,7 +342,7 @@ static void an_error_contains_a_code_a_message_and_details(void **state)
 	send_text(lab, fd, "{\"id\":1,\"method\":\"fail\"}\n");
 	assert_string_equal(read_line(lab, fd),
 			    "{\"id\":1,\"error\":{\"code\":11,\"msg\":\"cut ??\","
-			    "\"details\":\"as a text may be\"}}");
+			    "\"reason\":\"other\",\"details\":\"as a text may be\"}}");
 	send_text(lab, fd, "{\"id\":1,\"method\":\"fail\",\"params\":{\"flag\":3}}\n");
 	assert_response(lab, fd, "{\"code\":7,\"msg\":\"flag: ");
 	close(fd);

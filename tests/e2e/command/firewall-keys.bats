@@ -75,9 +75,10 @@ is_tracked() { [[ $(in_ns host conntrack -L -p udp --sport "$1" 2>/dev/null) ]];
 
 @test "an edited ACL keeps the IPv6 connections that it lists, and those that a conntrack helper has expected" {
 	br_netfilter 1
-	in_ns host nft -f - <<-'END' || skip "kernel: no conntrack helper for TFTP"
+	in_ns host nft add table ip helpers
+	in_ns host nft 'add ct helper ip helpers tftp { type "tftp" protocol udp; }' || skip "kernel: no conntrack helper for TFTP"
+	in_ns host nft -f - <<-'END'
 		table ip helpers {
-			ct helper tftp { type "tftp" protocol udp; }
 			chain assign { type filter hook prerouting priority 0; udp dport 69 ct helper set "tftp"; }
 		}
 	END

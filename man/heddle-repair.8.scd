@@ -57,8 +57,8 @@ published ports, link aliases, and which IP and MAC addresses the engine explici
 is listed under its endpoint ID until *repair* runs without a target. The result of a rootless container is not rebuilt:
 restart the container.
 
-A rebuilt result does not say that a port was published only at _0.0.0.0_ or only at _[::]_. *The repair can then open that port in the other
-address family too.* Restart such a container, or attach it again.
+If a port was published for only one address family, at _0.0.0.0_ or _[::]_, the rebuilt result loses that restriction. *The repair can then open
+the port in the other family too.* Restart such a container, or detach it and attach it again.
 
 Multus keeps the results of its pods elsewhere. *repair* writes one for such a pod only if the network sets _disableGC_, because CRI-O would
 otherwise find the result and detach the pod when it next starts.
@@ -103,8 +103,8 @@ An edit concerns the whole bridge, so *repair* _TARGET_ applies it to the networ
 When *repair* applies an edit of _egress_, _ingress_, _allowMode_, _internal_, _ingressPolicy_, _unpublished_, _strict_, _hairpin_ or _iccExcept_, or finishes
 an interrupted update of them, it deletes the conntrack entries of all connections that the current settings forbid, and prints their number.
 Connections to the unpublished ports of a routed or overlay network stay. Other edits, such as of masquerading, apply to new connections only.
-An ACL ends only the connections of addresses that heddle has assigned. Your rules in the chain _admin_ are not consulted: a connection that passes
-only because one of them accepts it loses its conntrack entry, too.
+For an ACL, this covers only the container addresses that heddle has assigned. *repair* ignores your rules in the chain _admin_, so it also
+deletes the entry of a connection that only such a rule allows.
 
 ## MTU
 

@@ -63,7 +63,7 @@ static bool is_safe_argument(const char *text, int len)
 	return *word != '-' && shell_word_is_plain(word);
 }
 
-/* Rewords a text that is right, but long or in Docker's terms.  Return: whether @message is one. */
+/* Rewords a message that is correct, but long or in Docker's terms.  Return: whether @ret is set. */
 static bool reword_obscure(const struct message *message, struct everyday_message *ret)
 {
 	const char *subject = message->subject ?: "";
@@ -102,7 +102,7 @@ static bool reword_obscure(const struct message *message, struct everyday_messag
 	}
 }
 
-/* Rewords a text that points away from the user's mistake.  Return: whether @message is one. */
+/* Rewords a message that does not name the user's actual mistake.  Return: whether @ret is set. */
 static bool reword_misleading(const struct message *message, struct everyday_message *ret)
 {
 	switch (message->reason) {

@@ -204,7 +204,7 @@ static const char *explain_kept_ranges(const struct cluster *c)
 	return "the store cannot be written";
 }
 
-/* Sets @ret to a warning that names where this node still owns ranges, unless nobody misses any. */
+/* If this node still owns address ranges and is not the last member, sets @ret to a warning. */
 static void describe_kept_ranges(const struct cluster *c, struct err *ret)
 {
 	AUTO_JSON json_t *kept = cluster_owned_ranges_json(c, gossip_node_id(c->gossip));

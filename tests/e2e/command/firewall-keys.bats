@@ -75,10 +75,12 @@ is_tracked() { [[ $(in_ns host conntrack -L -p udp --sport "$1" 2>/dev/null) ]];
 
 @test "an edited ACL keeps the IPv6 connections that it lists, and those that a conntrack helper has expected" {
 	br_netfilter 1
-	in_ns host nft add table ip helpers
-	in_ns host nft 'add ct helper ip helpers tftp { type "tftp" protocol udp; }' || skip "kernel: no conntrack helper for TFTP"
+	in_ns host nft add table ip site
+	run in_ns host nft 'add ct helper ip site tftp { type "tftp" protocol udp; }'
+	[[ $output != *'No such file or directory'* ]] || skip "kernel: no conntrack helper for TFTP"
+	((status == 0))
 	in_ns host nft -f - <<-'END'
-		table ip helpers {
+		table ip site {
 			chain assign { type filter hook prerouting priority 0; udp dport 69 ct helper set "tftp"; }
 		}
 	END

@@ -198,32 +198,24 @@ static int check_foreign_file_undone(const struct install_options *o,
 
 	if (!get_runtime(file))
 		return 0;
-	if (keep_reason && !is_wrapper_default(file)) {
-		if (strcmp(json_text(get_runtime(file), "path"), file->wrapper_path) != 0)
-			return 0;
-		r = err_msg(e, EEXIST,
-			    "%s" DOCKERD_CONFIG " was edited, or not written by heddle install",
-			    o->root_dir);
+	if (keep_reason && !is_wrapper_default(file) &&
+	    strcmp(json_text(get_runtime(file), "path"), file->wrapper_path) != 0)
+		return 0;
+	r = err_msg(e, EEXIST, "%s" DOCKERD_CONFIG " was edited, or not written by heddle install",
+		    o->root_dir);
+	if (keep_reason && !is_wrapper_default(file))
 		return err_advise(e, r, ": ",
 				  "set the path of " RUNC_WRAPPER
 				  " in \"runtimes\" to \"runc\", then run systemctl reload docker. "
 				  "Keep that runtime, because %s",
 				  keep_reason);
-	}
-	if (keep_reason) {
-		r = err_msg(e, EEXIST,
-			    "%s" DOCKERD_CONFIG " was edited, or not written by heddle install",
-			    o->root_dir);
+	if (keep_reason)
 		return err_advise(e, r, ": ",
 				  "remove " RUNC_WRAPPER
 				  " from \"default-runtime\" by setting that to \"runc\", then run "
 				  "systemctl reload docker. Keep " RUNC_WRAPPER
 				  " in \"runtimes\", with the path \"runc\", because %s",
 				  keep_reason);
-	}
-
-	r = err_msg(e, EEXIST, "%s" DOCKERD_CONFIG " was edited, or not written by heddle install",
-		    o->root_dir);
 
 	return err_advise(e, r, ": ",
 			  "remove " RUNC_WRAPPER

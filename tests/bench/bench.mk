@@ -92,7 +92,7 @@ bench-services-ipvs: deps-bench-ipvs netd heddle plugins $(PLANE)
 	@KERNEL_COUNT=1 tests/lib/bin/boot env HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/services page-ipvs >$(BUILD)/services-ipvs.md
 	@cat $(BUILD)/services-ipvs.md
 
-# Throughput of an encrypted network against hand-configured WireGuard and VXLAN, for docs/bench/encryption.md: 20 minutes.
+# Throughput of an encrypted network against hand-configured WireGuard and VXLAN: 20 minutes.
 ENCRYPTED_MODULES := bridge veth vxlan wireguard nft_ct nft_fib_inet nft_masq nft_meta_bridge nft_nat
 .PHONY: bench-encrypted deps-bench-encrypted
 deps-bench-encrypted: ; @$(call need,$(DEPS_DEMO) python3 curl wireguard-tools qemu-system-x86 busybox-static xz-utils)
@@ -106,8 +106,7 @@ bench-tunnel: deps-bench-encrypted netd plugins
 	@KERNEL_COUNT=1 tests/lib/bin/boot sh -c 'modprobe -a $(ENCRYPTED_MODULES) && mkdir -p /run/netns && \
 		CHUNK_MIB=2 HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/overlay tunnel 2'
 
-# Many hosts with netd, then with Serf; with 100 hosts it writes docs/bench/cluster.md.  Half an hour on an idle
-# machine.
+# Many hosts with netd, then with Serf: half an hour on an idle machine.
 CLUSTER_HOSTS ?= 100
 CLUSTER_ROUNDS ?= 3
 CLUSTER_MINUTES ?= 60
@@ -116,7 +115,6 @@ CLUSTER_MINUTES ?= 60
 bench-cluster: deps-bench-cluster netd heddle $(BUILD)/serf/usr/bin/serf
 	@PYTHONDONTWRITEBYTECODE=1 tests/bench/cluster/run.py $(BUILD) $(CLUSTER_HOSTS) $(CLUSTER_ROUNDS) \
 		$(CLUSTER_MINUTES) >$(BUILD)/cluster.md
-	@[ $(CLUSTER_HOSTS) -ne 100 ] || cp $(BUILD)/cluster.md docs/bench/cluster.md
 	@cat $(BUILD)/cluster.md
 
 .PHONY: deps-bench-cluster

@@ -5,7 +5,7 @@
  * Debian 12 ships libmnl as a shared library only; from Debian 13 on there is an
  * archive, and then the Makefile takes that and leaves this file out.  A plugin
  * lives for two milliseconds: linked statically it needs half of the memory,
- * and 0.3 to 0.7 ms less for each call (docs/bench).
+ * and each call saves the time of the dynamic linker.
  *
  * It has the functions of <libmnl/libmnl.h> that we use, as documented there.  The use of
  * any other one fails to link.

@@ -424,6 +424,15 @@ int nl_commit(struct nl *nl, struct err *e)
 	return nl_commit_at(nl, NULL, e);
 }
 
+int nl_commit_without_reply(struct nl *nl, struct err *e)
+{
+	const int r = nl_send(nl, e);
+
+	nl_discard_queue(nl);
+
+	return r;
+}
+
 int nl_query(struct nl *nl, int (*cb)(const struct nlmsghdr *nlh, void *data), void *data,
 	     struct err *e)
 {

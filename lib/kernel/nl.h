@@ -69,6 +69,12 @@ struct nlmsghdr *nl_put(struct nl *nl, uint16_t type, uint16_t flags, const char
 int nl_commit(struct nl *nl, struct err *e);
 int nl_commit_at(struct nl *nl, size_t *ret_failed, struct err *e);
 
+/*
+ * Send queued messages to which the kernel does not reply, and empty the queue.  The kernel has
+ * processed them on return.  Return: 0 or the socket's errno.
+ */
+int nl_commit_without_reply(struct nl *nl, struct err *e);
+
 /* Remove all messages from the queue. */
 void nl_discard_queue(struct nl *nl);
 

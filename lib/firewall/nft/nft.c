@@ -119,6 +119,11 @@ static void close_nft_element_message(struct nft_batch *b)
 	b->elem_msg = NULL;
 }
 
+static void put_batch_end(struct nft_batch *b)
+{
+	nft_put_nfgenmsg(nl_put_raw(b->nl, NFNL_MSG_BATCH_END, 0), AF_UNSPEC, NFNL_SUBSYS_NFTABLES);
+}
+
 int nft_commit(struct nft_batch *b, struct err *e)
 {
 	close_nft_element_message(b);
@@ -126,9 +131,28 @@ int nft_commit(struct nft_batch *b, struct err *e)
 		nl_discard_queue(b->nl);
 		return 0;
 	}
-	nft_put_nfgenmsg(nl_put_raw(b->nl, NFNL_MSG_BATCH_END, 0), AF_UNSPEC, NFNL_SUBSYS_NFTABLES);
+	put_batch_end(b);
 
 	return nl_commit(b->nl, e);
+}
+
+int nft_confirm_genid(struct nl *nl, uint32_t genid, struct err *e)
+{
+	struct nft_batch b;
+	uint32_t current;
+	int r;
+
+	/* An empty batch waits for the kernel's commit mutex, and starts no new generation. */
+	nft_begin_batch(&b, nl, 0);
+	put_batch_end(&b);
+	r = nl_commit_without_reply(nl, e);
+	if (r < 0)
+		return r;
+	r = nft_get_genid(nl, &current, e);
+	if (r < 0)
+		return r;
+
+	return current == genid ? 0 : -ERESTART;
 }
 
 bool nft_should_retry(int *r, int *tries, struct err *e)

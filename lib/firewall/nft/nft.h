@@ -217,6 +217,15 @@ void nft_begin_counting_rules(struct nft_batch *b, struct nft_use *uses, size_t 
 int nft_commit(struct nft_batch *b, struct err *e);
 
 /**
+ * nft_confirm_genid() - wait for a transaction that is in progress, then compare the generation
+ * @nl:		socket with an empty queue
+ * @genid:	from nft_get_genid(), before the queries whose results are in doubt
+ *
+ * Return: 0 if the generation is still @genid, -ERESTART if not, or another errno.
+ */
+int nft_confirm_genid(struct nl *nl, uint32_t genid, struct err *e);
+
+/**
  * nft_should_retry() - whether to retry after a concurrent change of nftables
  * @r:		the last attempt's result; -ERESTART and a dump's -EINTR cause a retry
  * @tries:	0 at first

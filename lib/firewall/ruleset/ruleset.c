@@ -97,15 +97,16 @@ static int check_chain_layout(const struct ruleset *rs, size_t i,
 			    RULESET_LAYOUT);
 		return err_advise(e, r, ": ", "install the newer heddle's plugins everywhere");
 	}
-	if (layout < RULESET_LAYOUT || lookup->state.n_rules_and_jumps == 0 ||
-	    lookup->state.n_rules_and_jumps < n_rules)
+	if (lookup->state.n_rules_and_jumps == 0 || lookup->state.n_rules_and_jumps < n_rules)
+		state->lacks_rules = true;
+	if (layout < RULESET_LAYOUT || state->lacks_rules)
 		state->is_complete_and_usable = false;
 
 	return 0;
 }
 
-int ruleset_probe_installed(struct nl *nl, const struct ruleset *rs, struct ruleset_state *ret,
-			    struct err *e)
+static int read_ruleset_state(struct nl *nl, const struct ruleset *rs, struct ruleset_state *ret,
+			      struct err *e)
 {
 	struct ruleset_state state = { .is_complete_and_usable = true };
 	struct nft_chain_lookup lookups[RULESET_CHAINS];
@@ -126,6 +127,42 @@ int ruleset_probe_installed(struct nl *nl, const struct ruleset *rs, struct rule
 	*ret = state;
 
 	return 0;
+}
+
+/* Read the state again.  Return: -ERESTART if rules are missing, but a transaction ran meanwhile. */
+static int try_confirm_missing_rules(struct nl *nl, const struct ruleset *rs,
+				     struct ruleset_state *ret, struct err *e)
+{
+	uint32_t genid;
+	int r = nft_get_genid(nl, &genid, e);
+
+	if (r < 0)
+		return r;
+	r = read_ruleset_state(nl, rs, ret, e);
+	if (r < 0 || !ret->lacks_rules)
+		return r;
+
+	return nft_confirm_genid(nl, genid, e);
+}
+
+int ruleset_probe_installed(struct nl *nl, const struct ruleset *rs, struct ruleset_state *ret,
+			    struct err *e)
+{
+	int tries = 0;
+	int r = read_ruleset_state(nl, rs, ret, e);
+
+	if (r < 0 || !ret->lacks_rules)
+		return r;
+
+	/*
+	 * Rule out that another process is rebuilding the table.  The kernel lowers a chain's use
+	 * count while it prepares that transaction, although the old rules still apply.
+	 */
+	r = -ERESTART;
+	while (nft_should_retry(&r, &tries, e))
+		r = try_confirm_missing_rules(nl, rs, ret, e);
+
+	return r;
 }
 
 int ruleset_get_mark(struct nl *nl, uint32_t wanted, uint32_t *ret, struct err *e)

@@ -343,6 +343,7 @@ uint32_t ruleset_parse_use_count(const char *comment);
 /* The state of a table in the kernel. */
 struct ruleset_state {
 	bool is_complete_and_usable; /* installed, complete and of a usable layout */
+	bool lacks_rules;	     /* an existing chain has too few */
 	bool chain_exists[RULESET_CHAINS];
 	uint32_t configured_accept_mark; /* requested by a config, 0: none */
 };

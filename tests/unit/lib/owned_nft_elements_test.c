@@ -653,6 +653,35 @@ static void a_listing_is_complete_while_others_change_nftables(void **state)
 	assert_true(WIFSIGNALED(status));
 }
 
+/* Return: the exit status for a child. */
+static int rebuild_table_repeatedly(void)
+{
+	struct nl *nl = NULL;
+	int r = nl_open(NETLINK_NETFILTER, &nl, NULL);
+
+	for (int i = 0; r == 0 && i < 30; i++)
+		r = ruleset_rebuild(nl, &ruleset_inet, NULL);
+	nl_close(nl);
+
+	return r < 0;
+}
+
+static void a_table_passes_its_check_while_another_process_rebuilds_it(void **state)
+{
+	struct nl *nl = lab_nl(state);
+	int status = -1;
+	pid_t pid;
+
+	assert_done(ruleset_ensure(nl, &ruleset_inet, &lab_err));
+	pid = fork();
+	assert_true(pid >= 0);
+	if (pid == 0)
+		_exit(rebuild_table_repeatedly());
+	while (waitpid(pid, &status, WNOHANG) == 0)
+		assert_done(ruleset_check(nl, &ruleset_inet, &lab_err));
+	assert_int_equal(status, 0);
+}
+
 #define IN_LAB(test) cmocka_unit_test_setup_teardown(test, lab_setup, lab_teardown)
 
 int main(void)
@@ -681,6 +710,7 @@ int main(void)
 		IN_LAB(a_port_that_is_guarded_again_allows_only_one_mac),
 		IN_LAB(a_port_guarded_by_another_owner_is_unchanged),
 		IN_LAB(a_listing_is_complete_while_others_change_nftables),
+		IN_LAB(a_table_passes_its_check_while_another_process_rebuilds_it),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

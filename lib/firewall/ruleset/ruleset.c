@@ -129,7 +129,7 @@ static int read_ruleset_state(struct nl *nl, const struct ruleset *rs, struct ru
 	return 0;
 }
 
-/* Read the state again.  Return: -ERESTART if rules are missing, but a transaction ran meanwhile. */
+/* Read the state again.  Return: -ERESTART if rules are missing, but the generation has changed. */
 static int try_confirm_missing_rules(struct nl *nl, const struct ruleset *rs,
 				     struct ruleset_state *ret, struct err *e)
 {
@@ -141,8 +141,12 @@ static int try_confirm_missing_rules(struct nl *nl, const struct ruleset *rs,
 	r = read_ruleset_state(nl, rs, ret, e);
 	if (r < 0 || !ret->lacks_rules)
 		return r;
+	r = nft_confirm_genid(nl, genid, e);
+	if (r < 0)
+		return r;
 
-	return nft_confirm_genid(nl, genid, e);
+	/* An aborted transaction, such as that of `nft --check`, has restored the counts by now. */
+	return read_ruleset_state(nl, rs, ret, e);
 }
 
 int ruleset_probe_installed(struct nl *nl, const struct ruleset *rs, struct ruleset_state *ret,

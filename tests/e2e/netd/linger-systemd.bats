@@ -82,7 +82,9 @@ serve() {
 	on_machine a nft flush ruleset
 	capture on_machine a heddle doctor
 	[[ $out == *'nothing found' ]]
-	[[ $(on_machine a sh -ec 'heddle gc; heddle repair' 2>&1) == 'nothing to repair: '* && -z $(on_machine a nft list ruleset) ]]
+	[[ $(on_machine a sh -ec 'heddle gc; heddle repair' 2>&1) == 'nothing to repair: '* ]]
+	# The watcher restores the transit filter, because forwarding is still on.
+	[[ $(on_machine a nft list tables | sed '/ heddle_transit$/d') == '' ]]
 
 	use_name_server 127.0.0.2
 	on_machine a heddle network create --subnet 10.82.0.0/24 front

@@ -167,23 +167,23 @@ has_no_rootless_helper() { not on_machine a pgrep -u alice '^(heddle|names|ports
 	start_rootless_host
 	# The helpers inherit NOTIFY_SOCKET, as from a Quadlet's unit, and still must not linger.
 	as_alice systemd-run --user --unit=first --service-type=oneshot --remain-after-exit --property=NotifyAccess=all \
-		"${ROOTLESS[@]}" call-plugin ADD
+		"${ROOTLESS[@]}" /usr/local/bin/call-plugin ADD
 	as_alice systemctl --user stop first
 	[[ $(rootless_scopes) == 'names ports' ]]
 	rootless_web_resolves 2
 	on_machine a pgrep -u alice -x heddle-ports
-	as_alice "${ROOTLESS[@]}" call-plugin DEL
+	as_alice "${ROOTLESS[@]}" /usr/local/bin/call-plugin DEL
 	wait_for has_no_rootless_helper
 
 	on_machine a kill -STOP "$(main_pid manager)"
-	as_alice "${ROOTLESS[@]}" call-plugin ADD
+	as_alice "${ROOTLESS[@]}" /usr/local/bin/call-plugin ADD
 	on_machine a kill -CONT "$(main_pid manager)"
 	rootless_web_resolves 3
-	as_alice "${ROOTLESS[@]}" call-plugin DEL
+	as_alice "${ROOTLESS[@]}" /usr/local/bin/call-plugin DEL
 	wait_for has_no_rootless_helper
 
 	on_machine a systemctl stop manager
-	as_alice "${ROOTLESS[@]}" call-plugin ADD
+	as_alice "${ROOTLESS[@]}" /usr/local/bin/call-plugin ADD
 	rootless_web_resolves 4
 	on_machine a journalctl --sync
 	[[ $(on_machine a journalctl --quiet --output cat | grep -c '^cannot start heddle-names in a systemd scope') == 2 ]]

@@ -9,11 +9,16 @@ load ../../lib/cluster
 load ../../lib/systemd
 
 setup() {
+	local units=$BATS_TEST_TMPDIR/a/kept/etc/systemd/system
 	machine_needs
 	hosts_setup
 	host_start a
 	install_into "$BATS_TEST_TMPDIR/a/image"
-	machine_boot a "$BATS_TEST_TMPDIR/a"
+	# Doctor reads WantedBy, which lists only the targets that systemd has loaded.
+	mkdir -p "$units"
+	ln -s /dev/null "$units/getty.target"
+	ln -s /dev/null "$units/systemd-logind.service"
+	MACHINE_TARGET=multi-user.target machine_boot a "$BATS_TEST_TMPDIR/a"
 }
 teardown() { hosts_teardown; machine_leave; }
 

@@ -37,16 +37,18 @@ def list_files(top):
     return {str(path.relative_to(top)) for path in paths if "share/doc/" not in str(path.relative_to(top))}
 
 
-def list_flags(top, program, *words):
+def list_flags(top, program, *words, parent_help=None):
     """The command with its flags, and the same of its subcommands."""
     result = subprocess.run([top / program, *words, "--help"], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=90)
     text, name = result.stdout + result.stderr, " ".join([pathlib.Path(program).name, *words])
     found = {name}
     for line in re.findall(r"^ {2,6}(-\S.*?)(?: {2,}|$)", text, re.M):
         found |= {f"{name} {flag}{value}" for flag, value in re.findall(r"(?:^|, )(--?[\w?-]+)(\[?=)?", line)}
+    if text == parent_help:  # netd has one help for all its commands
+        return found
     listing = "".join(re.findall(r"Commands:\n((?:  .*\n)+)", text))
     for word in re.findall(r"^  (\S+)", listing, re.M):
-        found |= list_flags(top, program, *words, word)
+        found |= list_flags(top, program, *words, word, parent_help=text)
     return found
 
 

@@ -55,6 +55,8 @@ serve() {
 
 @test "idle helpers hold no published port, serve the next container of a changed host, and end with restore-host" {
 	local pids
+	# If heddle turned forwarding on, the watcher would restore its transit filter after the flush below.
+	on_machine a sysctl -qw net.ipv4.ip_forward=1
 	on_machine a systemd-run --quiet "$PY_DIR/dns.py" serve /run/asked 127.0.0.1=1 127.0.0.2=2
 	wait_for_server udp 53 on_machine a
 	use_name_server 127.0.0.1
@@ -82,9 +84,7 @@ serve() {
 	on_machine a nft flush ruleset
 	capture on_machine a heddle doctor
 	[[ $out == *'nothing found' ]]
-	[[ $(on_machine a sh -ec 'heddle gc; heddle repair' 2>&1) == 'nothing to repair: '* ]]
-	# The watcher restores the transit filter, because forwarding is still on.
-	[[ $(on_machine a nft list tables | sed '/ heddle_transit$/d') == '' ]]
+	[[ $(on_machine a sh -ec 'heddle gc; heddle repair' 2>&1) == 'nothing to repair: '* && -z $(on_machine a nft list ruleset) ]]
 
 	use_name_server 127.0.0.2
 	on_machine a heddle network create --subnet 10.82.0.0/24 front

@@ -8,6 +8,7 @@ PODS are 1,000 or more.  The API server is in this process, with as much as the 
 pods of its own, which the plugin attaches.  Prints a page for docs/bench.
 """
 import collections
+import contextlib
 import ctypes
 import json
 import os
@@ -76,7 +77,9 @@ def tell(kind, event, thing):
 			store[path][key] = text
 		recent[path].append((version, b'{"type":"%s","object":%s}\n' % (event.encode(), text)))
 		for watcher in watchers[path]:
-			watcher.write(recent[path][-1][1])  # waits for a slow reader
+			# Skip a closed watch.  This server sends no bookmarks, so the agent reopens the watches that stay silent.
+			with contextlib.suppress(ConnectionError):
+				watcher.write(recent[path][-1][1])  # waits for a slow reader
 		told += 1
 
 class Handler(BaseHTTPRequestHandler):

@@ -151,6 +151,8 @@ def tasks(path, rounds, network, alias, address, *named):
     for title, key in (("clients reach a new task, from the start of its ADD", "came"), ("… from the end of its ADD", "late"),
                        ("clients stop reaching a removed task, from the start of its DEL", "went")):
         row(title, [1000 * percentile(samples[key], p) for p in (50, 90, 99, 100)], "{:.1f}")
+    print("\nA client whose SYN is still sent to the removed task gets no reply, "
+          "and learns of the change only when it retransmits after a second.")
 
 
 if __name__ == "__main__":

@@ -139,6 +139,7 @@ podman_container() {
 	[[ $output != *'name server'* ]]
 	heddle a network update --allow-egress none jobs
 	docker a network create --driver heddle --label 'heddle.opt.allow-egress=dns, lan' -o allow-egress=dns,lan both
+	wait_for heddle a network inspect both >/dev/null
 	heddle a network update --allow-egress-add host both
 	run with_engines doctor
 	[[ $output != *heddle.opt.allow-egress* ]] || fail "$output"

@@ -18,7 +18,7 @@
 #include "host/networks/store.h"
 #include "host/base/paths.h"
 #include "host/inventory/endpoint-state.h"
-#include "lib/base/port-mapping.h"
+#include "host/inventory/recover-ports.h"
 #include "lib/base/strlist.h"
 #include "ipam/address-reservation.h"
 #include "ipam/lease.h"
@@ -506,48 +506,6 @@ static bool is_legacy_docker_tag(const char *tag)
 	return strspn(description, "0123456789abcdef") == 64 && description[64] == ' ';
 }
 
-/*
- * Recovers a published port from a DNAT map element, for an attachment without a cached result. The
- * kernel has no ranges or conditions as the user typed them, so ports are listed one by one.
- */
-static void add_port_from_dnat_element(struct inventory_endpoint *ep,
-				       const struct owned_element *elem)
-{
-	const struct nft_set *set = elem->set;
-	const bool is_wildcard = set == &ruleset_port4 || set == &ruleset_port6;
-	const bool ipv6 = set == &ruleset_port6 || set == &ruleset_hostport6;
-	const uint8_t family = ipv6 ? AF_INET6 : AF_INET;
-	const size_t ip_len = ip_size(family);
-	/* Fields of nftables keys and data are aligned to 4 bytes. */
-	const uint8_t *key = elem->key.bytes + (is_wildcard ? 0 : ip_len),
-		      *container_port = elem->data.bytes + ip_len;
-	AUTO_JSON json_t *port = NULL;
-	struct port_mapping mapping;
-	const json_t *other;
-	size_t i;
-
-	if (ep->cache_entry ||
-	    (!is_wildcard && set != &ruleset_hostport4 && set != &ruleset_hostport6))
-		return;
-	mapping = (struct port_mapping){
-		.proto = *key,
-		.host_port = (uint16_t)(key[4] << 8 | key[5]),
-		.container_port = (uint16_t)(container_port[0] << 8 | container_port[1]),
-	};
-	if (!is_wildcard) {
-		mapping.host_ip.family = family;
-		memcpy(mapping.host_ip.bytes, elem->key.bytes, ip_len);
-	}
-	port = port_mapping_to_json(&mapping);
-	if (!ep->ports)
-		ep->ports = json_array();
-	/* A port published on all addresses has one element per family. */
-	json_array_foreach(ep->ports, i, other)
-		if (json_equal(other, port))
-			return;
-	(void)json_array_append(ep->ports, port);
-}
-
 static bool match_attachment_tag(const char *tag, size_t len, const void *data)
 {
 	char link[IFNAMSIZ];
@@ -570,7 +528,6 @@ static int load_nft_elements(struct attachment_inventory *inv, struct nl *nl,
 
 		owned_elements_append_value(&ep->nft_elements, element->set, &element->key,
 					    &element->data);
-		add_port_from_dnat_element(ep, element);
 		r = endpoint_add_resource(ep, "element",
 					  nft_key_str(element->set, &element->key, key),
 					  element->set->name, e);
@@ -638,6 +595,10 @@ static int load_ifbs_and_nft_elements(struct attachment_inventory *inv, struct e
 		r = load_nft_elements(inv, nft, &ruleset_bridge, e);
 	if (r >= 0)
 		r = load_rootless_ports(inv, nft, e);
+	for (size_t i = 0; i < inv->n_endpoints; i++)
+		if (!inv->endpoints[i]->cache_entry)
+			inv->endpoints[i]->ports =
+				recover_port_mappings(&inv->endpoints[i]->nft_elements);
 
 	return ignore_eperm_if_rootless(r);
 }

@@ -16,6 +16,7 @@
 #include "host/inventory/inventory.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/port-mapping.h"
 #include "lib/cni/result.h"
@@ -251,22 +252,41 @@ static bool has_pod_ports(const struct inventory_endpoint *ep)
 	return false;
 }
 
-/* A repair registers the cached aliases again, so without them it would remove the DNS names. */
-static json_t *make_capability_args(const struct inventory_endpoint *ep,
-				    const struct zone_entry *names, bool ports_reserved_by_dockerd)
+/* Return: the "portMappings" of @ep, owned by the caller. */
+static json_t *make_port_mappings(const struct inventory_endpoint *ep, const struct network *net,
+				  bool ports_reserved_by_dockerd)
 {
+	const bool has_default_host_ip =
+		*json_text(conflist_find_plugin(net->conflist, "portmap"), "hostIP");
 	const bool is_pod = has_pod_ports(ep);
-	json_t *args = json_object();
+	json_t *mappings = json_array();
 	size_t n_ports;
 	AUTO_FREE struct port_mapping *ports = port_mapping_list_from_json(ep->ports, &n_ports);
 
-	for (size_t i = 0; i < n_ports; i++) {
-		ports[i].reserved_by_engine |= ports_reserved_by_dockerd;
-		ports[i].is_pod_port |= is_pod;
+	for (struct port_mapping *port = ports; port < ports + n_ports; port++) {
+		port->reserved_by_engine |= ports_reserved_by_dockerd;
+		port->is_pod_port |= is_pod;
+		/* Without an address, the port would move from all addresses to the network's default. */
+		if (has_default_host_ip && !ip_is_set(&port->host_ip)) {
+			port->host_ip.family = AF_INET;
+			(void)json_array_append_new(mappings, port_mapping_to_json(port));
+			port->host_ip.family = AF_INET6;
+		}
+		(void)json_array_append_new(mappings, port_mapping_to_json(port));
 	}
-	if (n_ports > 0)
+
+	return mappings;
+}
+
+/* A repair registers the cached aliases again, so without them it would remove the DNS names. */
+static json_t *make_capability_args(const struct inventory_endpoint *ep, const struct network *net,
+				    const struct zone_entry *names, bool ports_reserved_by_dockerd)
+{
+	json_t *args = json_object();
+
+	if (ep->ports)
 		json_object_set_new(args, "portMappings",
-				    port_mapping_list_to_json(ports, n_ports));
+				    make_port_mappings(ep, net, ports_reserved_by_dockerd));
 	if (names) {
 		json_t *aliases = json_array();
 
@@ -356,7 +376,7 @@ static int rebuild_cache_entry(const struct host_conf *host_conf,
 	entry.netns_path = xstrdup(records.netns);
 	entry.add_conflist = json_incref(net->conflist);
 	entry.capability_args =
-		make_capability_args(ep, records.zone_entry,
+		make_capability_args(ep, net, records.zone_entry,
 				     docker && docker->port_allocator == DOCKER_PORTS_BY_DOCKERD);
 	if (!dry_run) {
 		r = cache_write_attachment(host_conf, &entry, e);

@@ -3,7 +3,7 @@
 #
 # Whether an attachment is in use: all commands agree, whoever created it and whichever of its records remain.
 #
-# covers: host/inventory/{inventory,endpoint-lookup,endpoint-state,recheck-endpoint}.* host/repair/cache-rebuild.*
+# covers: host/inventory/{inventory,endpoint-lookup,endpoint-state,recheck-endpoint,recover-ports}.* host/repair/cache-rebuild.*
 # covers: host/attachments/{cache-entry-netns,container-find,result-cache}.* lib/cni/{attachment-liveness,owner-tag}.*
 # covers: tests/stored/rebuilt-pod-1.json
 
@@ -276,6 +276,38 @@ userns_add() {
 	[[ $(nft_elements) == *8080* && $(nft_elements) == *5353* ]] || fail "a port is closed"
 	run_heddle detach c1
 	assert_nothing_left
+}
+
+@test "a rebuilt result publishes each port at the addresses that it had, in no other family" {
+	local before network
+	port_elements() {
+		in_ns host nft -j list table inet heddle | jq -c '.nftables[] | (.set // .map // empty)
+			| select(.name | test("^(port|hostport|published|spare|relay|near|outside|hostrelay)")) | [.name, .elem[]?]' |
+			jq -c '[.[0], (.[1:] | sort)]' | sort
+	}
+	heddle_ok network create --subnet 10.61.0.0/24 four
+	heddle_ok network create --subnet 10.62.0.0/24 --ipv6 --subnet fd62::/64 dual
+	heddle_ok network create --subnet 10.63.0.0/24 --ipv6 --subnet fd63::/64 bound
+	for network in four dual bound; do
+		attach --network $network -p 8080:80 -p 0.0.0.0:8081:80 -p '[::]:8082:80' -p 0.0.0.0:8083:80/udp -p '[::]:8083:81/udp'
+		[[ $network != bound ]] || heddle_ok network update -o host_binding_ipv4=127.0.0.1 bound
+		before=$(port_elements)
+		age_leases '11 seconds'
+		rm -r "$CACHE_DIR/results"
+		heddle_ok repair
+		diff <(echo "$before") <(port_elements)
+		in_ns host nft delete table inet heddle
+		heddle_ok repair
+		diff <(echo "$before") <(port_elements)
+		heddle_ok detach c1
+	done
+
+	# The second network has only IPv6 of a port, and takes over IPv4 when the first one leaves.
+	attach --network four --network dual -p 8080:80 -p 0.0.0.0:8081:81
+	age_leases '11 seconds'
+	rm -r "$CACHE_DIR/results"
+	heddle_ok repair
+	jq -e '.capabilityArgs.portMappings | map([.hostIP, .containerPort]) == [[null, 80], ["0.0.0.0", 81]]' "$CACHE_DIR"/results/dual-*
 }
 
 @test "a result whose PID now belongs to a host process, as after a reboot, counts as dead" {

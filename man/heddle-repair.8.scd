@@ -57,9 +57,6 @@ published ports, link aliases, and which IP and MAC addresses the engine explici
 is listed under its endpoint ID until *repair* runs without a target. The result of a rootless container is not rebuilt:
 restart the container.
 
-If a port was published for only one address family, at _0.0.0.0_ or _[::]_, the rebuilt result loses that restriction. *The repair can then open
-the port in the other family too.* Restart such a container, or detach it and attach it again.
-
 Multus keeps the results of its pods elsewhere. *repair* writes one for such a pod only if the network sets _disableGC_, because CRI-O would
 otherwise find the result and detach the pod when it next starts.
 

@@ -191,7 +191,8 @@ Late settings
 In two cases, all of a container's published ports and its egress go through docker_gwbridge, and your firewall rules must match that bridge:
 
 - The container publishes a port on _[::1]_. DNAT cannot forward ::1, so docker-proxy connects to the container's address on docker_gwbridge.
-- docker_gwbridge's device has another name. This affects every container with published ports.
+- docker_gwbridge's device has another name. This affects every container with published ports, unless it is on a network with an
+  enforced allow-list (see ALLOW-LISTS).
 
 docker_gwbridge is created without IPv6. IPv6 clients of these containers then go through docker-proxy, and bypass your rules in DOCKER-USER.
 *heddle install --engine docker --ipv6 --write* creates it with IPv6, or recreates it with the same options while no container runs on it. The
@@ -214,14 +215,25 @@ With _ports=heddle_ a container has no spare. An overlay does not take that opti
 # docker network create -d heddle --ipam-driver heddle --ipam-opt network=shop --subnet 10.20.0.0/24 -o network=shop -o ports=heddle shop-direct
 ```
 
+heddle finds a spare by the name of docker_gwbridge's device. If the device has another name, or if it is missing and heddle cannot create it, as at boot after
+*docker network prune*, a container on a network with an enforced allow-list gets no spare. heddle then allocates its ports as with _ports=heddle_: they work, but
+*docker ps* does not show them. To get them listed again, remove such a docker_gwbridge while no container uses it, and restart the container.
+If the container is also on an open network, the network with the allow-list gets the default route. Give its ports fixed numbers on the host: one whose number
+Docker chooses is lost if the open network joins first.
+
+If a hand-written conflist names no _gateway_ for its subnet, dockerd would route the container through docker_gwbridge. heddle prevents that under an egress
+allow-list, and for a container with published ports under either list. The container then has no default route until you add the _gateway_ and restart it.
+
+A container that already has a spare on a device with another name cannot be restricted while it runs. *heddle network update* refuses the network's first allow-list and *--internal*,
+and names the container to stop. If the update comes from another node of the cluster, it succeeds, and *the container stays open until you restart it*.
+*heddle repair* on its host names it. *heddle doctor* warns of every container that has such a spare under an allow-list.
+
 These ways remain open:
 
 - Raw frames, multicast and IPv6 link-local packets pass _inet heddle-spare-guard_, and a container with *NET_ADMIN* can delete that table. Both gaps close when the driver
   sets the host's end of the spare down. It does so just after dockerd has added the spare or, with Docker 26 and earlier, after *docker network connect* completes.
 - *heddle network update* gives a running container no _inet heddle-spare-guard_. Until you restart the container, a connect or disconnect can leave it open for a moment: through
   a new spare, or through the default route of an open network whose _gw-priority_ is not known yet.
-- If docker_gwbridge does not exist at a Join, as at boot after *docker network prune*, the table is added only when dockerd has created that network.
-- If docker_gwbridge's device has another name, heddle does not recognize the spare, and *it stays open*. Set _ports=heddle_, or remove docker_gwbridge while no container uses it.
 - When a container leaves an open network of Docker's own drivers, its DNS queries can leave until *heddle-docker --watch* has handled that event.
 - A query that the container sends while *docker network disconnect* removes it from a network with an allow-list can reach the host's name servers.
 - On a network with _dns-servers_ and no allow-list, the first queries after a connect, or after a start with Docker 27 and earlier, can reach the host's name servers.

@@ -200,6 +200,7 @@ Each entry describes the state in which the check passes.
 	never unrestricted. A warning says that the keywords _internet_ and _lan_ do not work because the host's default route has no
 	gateway. A note names each network in audit mode. Connections that an allow-list refuses are not reported.
 	With Docker 27 and earlier, a note names each network with an allow-list on which a container has a spare interface.
+	A warning names each container on such a network whose spare heddle cannot block, because no device is called docker_gwbridge.
 	A note names an interface of an ingress allow-list that is missing, down, or a port of another interface.
 	The check fails if a running Docker container has an *allow-* option of its own that its network lacks, because heddle ignores it.
 

@@ -7,8 +7,10 @@
 
 #include "cli/doctor/ask-engines.h"
 #include "cli/doctor/doctor.h"
+#include "host/attachments/gwbridge-port.h"
 #include "host/networks/tunnel-dns.h"
 #include "host/why/allow-list-steps.h"
+#include "host/why/other-networks.h"
 #include "lib/base/cleanup.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/firewall/lists/allow-bridge.h"
@@ -189,6 +191,34 @@ static void check_spares(struct doctor *d)
 	}
 }
 
+/* The container has started before its network had the list, or with release 2.6.0 or earlier. */
+static int check_unknown_spares(struct doctor *d, struct err *e)
+{
+	AUTO(link_list_clear) struct link_list links = { 0 };
+
+	for (size_t i = 0; i < d->inventory.n_endpoints; i++) {
+		const struct inventory_endpoint *ep = d->inventory.endpoints[i];
+		const struct network *net = store_network_by_name(&d->store, ep->network);
+		AUTO_FREE char *restart = NULL;
+		int r = 0;
+
+		if (!ep->engine_container_id || !ep->cache_entry || !net ||
+		    !conflist_has_enforced_list(net->conflist))
+			continue;
+		if (links.count == 0)
+			r = link_list_all(d->route_nl, &links, e);
+		if (r < 0)
+			return r;
+		if (!attachment_has_unknown_spare(ep->cache_entry, &links))
+			continue;
+		restart = why_format_restart_command(ep);
+		doctor_report(d, CAUSE_ALLOW_LIST_UNKNOWN_SPARE, restart, net->name,
+			      ep->display_name);
+	}
+
+	return 0;
+}
+
 static void check_mark_bit(struct doctor *d, const struct network *net, const char *plugin,
 			   const char *key)
 {
@@ -215,5 +245,7 @@ int doctor_check_allow_lists(struct doctor *d, struct err *e)
 	}
 	check_spares(d);
 
-	return r;
+	if (r < 0)
+		return r;
+	return check_unknown_spares(d, e);
 }

@@ -3,9 +3,11 @@
 #include <string.h>
 
 #include "cli/doctor/doctor.h"
+#include "host/attachments/gwbridge-port.h"
 #include "host/inventory/container-view.h"
 #include "host/why/other-networks.h"
 #include "lib/base/cleanup.h"
+#include "lib/kernel/link.h"
 #include "lib/network/conflist.h"
 
 /* What @net would let pass if it were not internal.  What its lists close is not lost by that. */
@@ -46,6 +48,15 @@ static void check_route_and_ports(struct doctor *d, const struct container_view 
 	}
 }
 
+/* The check "allow-lists" reports such a container, with the fix that applies to a spare. */
+static bool has_unknown_spare(const struct doctor *d, const struct inventory_endpoint *ep)
+{
+	AUTO(link_list_clear) struct link_list links = { 0 };
+
+	return ep && ep->cache_entry && link_list_all(d->route_nl, &links, NULL) >= 0 &&
+	       attachment_has_unknown_spare(ep->cache_entry, &links);
+}
+
 static void check_attachment(struct doctor *d, const struct network *net,
 			     const struct inventory_endpoint *ep)
 {
@@ -59,7 +70,7 @@ static void check_attachment(struct doctor *d, const struct network *net,
 		if (a->endpoint == ep && a->is_internal)
 			check_route_and_ports(d, &view, net, a);
 	unrestricted = container_view_find_list_bypass(&view, &restricted);
-	if (unrestricted)
+	if (unrestricted && !has_unknown_spare(d, restricted->endpoint))
 		doctor_report(d, CAUSE_ALLOW_LIST_BYPASS, ep->display_name, restricted->network,
 			      unrestricted->display_name);
 }

@@ -117,7 +117,7 @@ enum port_mode {
 	PORTS_NONE,	/* it has none, or none on this network */
 	PORTS_LISTED,	/* it only exposes ports, which dockerd lists (exposed-ports.h) */
 	PORTS_RESERVED, /* dockerd allocates them, and heddle publishes them (sandbox.h) */
-	PORTS_DIRECT,	/* -o ports=heddle, or a macvlan gives dockerd a gateway */
+	PORTS_DIRECT,	/* -o ports=heddle, or the container cannot or must not get a spare */
 	PORTS_BOUND,	/* the same, because of a default host address (host-binding.h) */
 	PORTS_IGNORED,	/* a macvlan that leaves them and the gateway to another network */
 	PORTS_UNSERVED, /* a macvlan that has the gateway until a network publishes them */
@@ -259,6 +259,9 @@ static enum port_mode choose_port_mode(const struct join *j)
 		return PORTS_BOUND;
 
 	if (dockerd_store_has_lan_gateway(json_text(j->rq, "SandboxKey")))
+		return PORTS_DIRECT;
+	/* A spare that heddle cannot find would stay up, and bypass the allow-list. */
+	if (conflist_has_enforced_list(j->net->conflist) && !prepare_gwbridge(j->driver))
 		return PORTS_DIRECT;
 	return PORTS_RESERVED;
 }
@@ -708,6 +711,19 @@ static int refuse_gwbridge(const struct join *j, struct err *e)
 		       j->net->name, fix);
 }
 
+/*
+ * Whether dockerd must not give the container its default route on docker_gwbridge, as it does if a network has no gateway.
+ * heddle would not take that interface for a spare, so the container's egress or ports would bypass the allow-list.
+ */
+static bool would_bypass_list_without_gateway(const struct join *j)
+{
+	if (!j->record->has_enforced_list || j->record->n_gateways > 0 ||
+	    docker_endpoint_expects_spare(j->record))
+		return false;
+
+	return j->n_ports > 0 || conflist_get_firewall(j->net->conflist).egress.drops_unlisted;
+}
+
 static bool can_enter_sandbox(const char *path)
 {
 	AUTO_FD int netns = netns_open(path, NULL);
@@ -804,7 +820,9 @@ static int handle_endpoint_join(const struct driver *d, const json_t *rq, json_t
 		driver_finish_endpoint_join(d, j.record, j.has_netns);
 		_exit(0);
 	}
-	*reply = make_join_response(j.net, j.record, j.net->internal || mode == PORTS_IGNORED);
+	*reply = make_join_response(j.net, j.record,
+				    j.net->internal || mode == PORTS_IGNORED ||
+					    would_bypass_list_without_gateway(&j));
 
 	return 0;
 }

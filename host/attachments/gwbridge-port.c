@@ -6,10 +6,13 @@
 #include <string.h>
 
 #include "host/attachments/result-cache.h"
+#include "lib/base/cleanup.h"
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/docker/endpoint-record.h"
 #include "lib/kernel/link.h"
+#include "lib/network/conflist.h"
 
 static const struct link *find_link(const struct link_list *links, const char *name)
 {
@@ -20,27 +23,45 @@ static const struct link *find_link(const struct link_list *links, const char *n
 	return NULL;
 }
 
-bool attachment_has_gwbridge_port(const struct cache_entry *entry, const struct link_list *links)
+/* Return: the host's end of the veth of @entry, or NULL. */
+static const struct link *find_host_veth(const struct cache_entry *entry,
+					 const struct link_list *links)
 {
-	const struct link *gwbridge = find_link(links, DOCKER_GWBRIDGE);
 	const json_t *interface;
 	size_t i;
 
-	if (!gwbridge)
-		return false;
 	json_array_foreach(json_object_get(entry->result, "interfaces"), i, interface) {
-		const struct link *host_veth =
-			*json_text(interface, "sandbox")
-				? NULL
-				: find_link(links, json_text(interface, "name"));
+		const struct link *link = find_link(links, json_text(interface, "name"));
 
-		for (size_t k = 0; host_veth && host_veth->peer_netns_id >= 0 && k < links->count;
-		     k++)
-			if (links->list[k].master == gwbridge->index &&
-			    (links->list[k].flags & IFF_UP) &&
-			    links->list[k].peer_netns_id == host_veth->peer_netns_id)
-				return true;
+		if (!*json_text(interface, "sandbox") && link && link->peer_netns_id >= 0)
+			return link;
 	}
 
+	return NULL;
+}
+
+bool attachment_has_gwbridge_port(const struct cache_entry *entry, const struct link_list *links)
+{
+	const struct link *gwbridge = find_link(links, DOCKER_GWBRIDGE);
+	const struct link *host_veth = find_host_veth(entry, links);
+
+	for (size_t i = 0; gwbridge && host_veth && i < links->count; i++)
+		if (links->list[i].master == gwbridge->index && (links->list[i].flags & IFF_UP) &&
+		    links->list[i].peer_netns_id == host_veth->peer_netns_id)
+			return true;
+
 	return false;
+}
+
+bool attachment_has_unknown_spare(const struct cache_entry *entry, const struct link_list *links)
+{
+	AUTO(docker_endpoint_freep) struct docker_endpoint *record = NULL;
+
+	if (find_link(links, DOCKER_GWBRIDGE) || !find_host_veth(entry, links))
+		return false;
+	record = docker_endpoint_load(entry->container_id);
+
+	return record && (docker_endpoint_expects_spare(record) ||
+			  docker_endpoint_uses_gwbridge(
+				  record, conflist_get_firewall(entry->add_conflist).is_internal));
 }

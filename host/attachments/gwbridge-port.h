@@ -14,4 +14,11 @@ struct link_list;
  */
 bool attachment_has_gwbridge_port(const struct cache_entry *entry, const struct link_list *links);
 
+/*
+ * Whether the running attachment @entry has made dockerd add an interface on docker_gwbridge, although no device has that
+ * name.  The network's device then has another one, so heddle cannot find the interface, and it stays up.  Also true
+ * while another network gives the container a gateway: dockerd adds the interface when that network leaves.
+ */
+bool attachment_has_unknown_spare(const struct cache_entry *entry, const struct link_list *links);
+
 #endif

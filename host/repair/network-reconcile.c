@@ -393,7 +393,8 @@ static int report_gwbridge_users(const struct network_run *run, struct err *e)
 			if (r >= 0)
 				r = link_list_all(route_nl, &all, e);
 		}
-		if (r >= 0 && attachment_has_gwbridge_port(&c->entries[i], &all))
+		if (r >= 0 && (attachment_has_gwbridge_port(&c->entries[i], &all) ||
+			       attachment_has_unknown_spare(&c->entries[i], &all)))
 			r = reconcile_add_report_row(run->report->failed, &c->entries[i], why, e);
 	}
 

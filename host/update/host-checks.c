@@ -229,24 +229,30 @@ static int check_gwbridge_unused(const struct host_conf *host_conf, const struct
 	AUTO(link_list_clear) struct link_list all = { 0 };
 	AUTO(cache_clear) struct cache c = { 0 };
 	int r = list_links(&all, e);
-	const struct link *gwbridge = find_link(&all, DOCKER_GWBRIDGE);
 
-	if (r < 0 || !gwbridge)
+	if (r < 0)
 		return r;
 	r = cache_load_attachments(host_conf, net->name, NULL, &c, e);
 	if (r < 0)
 		return r;
-	for (size_t i = 0; i < c.count; i++)
-		if (attachment_has_gwbridge_port(&c.entries[i], &all)) {
-			r = err_msg(e, EBUSY,
-				    "cannot restrict network %s: container %s would still get out "
-				    "through " DOCKER_GWBRIDGE
-				    ", or be reached there; it uses that bridge for a port on "
-				    "[::1] or for one of Docker's networks",
-				    net->name, container_name(&c.entries[i]));
-			return err_advise_interrupting(e, r, STOPS_CONTAINER, "; ",
-						       "stop the container first");
-		}
+	for (size_t i = 0; i < c.count; i++) {
+		const char *why;
+
+		if (attachment_has_gwbridge_port(&c.entries[i], &all))
+			why = "it uses that bridge for a port on [::1] or for one of Docker's "
+			      "networks";
+		else if (attachment_has_unknown_spare(&c.entries[i], &all))
+			why = "heddle cannot block its interface on that network, because no "
+			      "device is called " DOCKER_GWBRIDGE;
+		else
+			continue;
+		r = err_msg(e, EBUSY,
+			    "cannot restrict network %s: container %s would still get out "
+			    "through " DOCKER_GWBRIDGE ", or be reached there; %s",
+			    net->name, container_name(&c.entries[i]), why);
+		return err_advise_interrupting(e, r, STOPS_CONTAINER, "; ",
+					       "stop the container first");
+	}
 
 	return 0;
 }

@@ -470,6 +470,10 @@ NOTE(ALLOW_LIST_BESIDE_SPARE, NULL, COMMAND,
 NOTE(ALLOW_LIST_BESIDE_SPARE_ON_OVERLAY, NULL, ADVICE,
      "with Docker {3}, container {2} can bypass the allow-list of network {1} through its spare interface for a moment at each start",
      "Attach it through a Docker network with -o ports=heddle, as ALLOW-LISTS in heddle-docker(8) shows.")
+WARN(ALLOW_LIST_UNKNOWN_SPARE, NULL, COMMAND,
+     "container {3} can bypass the allow-list of network {2} through its spare interface, which heddle cannot block because no device is "
+     "called docker_gwbridge. After a restart the container has no spare, and docker ps no longer shows its ports",
+     "{1}", STOPS_CONTAINER)
 NOTE(ALLOW_LIST_BYPASS, NULL, ADVICE, "container {1} can bypass the egress list of network {2} through {3}, which enforces none",
      "Give that network an egress list too, or make it internal.")
 CAUSE(TUNNEL_DOWN, NULL, ADVICE, "the tunnel is down: the egress list of network {1} allows what leaves by {2}, and that interface {3}",

@@ -17,6 +17,13 @@ teardown() { show_api || :; podman5_teardown; docker_teardown; hosts_teardown; }
 PORTS=(-p 8080:443 -p 8080:443/udp -p 8081:80 --ip 10.60.0.2 --ip6 fd60::2)
 LIST=internet:443,host:9090-9091
 
+# rename_gwbridge HOST: docker_gwbridge as an administrator creates it who omits the option for the device's name
+rename_gwbridge() {
+	docker "$1" network rm docker_gwbridge
+	docker "$1" network create --subnet 10.200.0.0/24 docker_gwbridge
+}
+has_spare() { [[ -n $(in_docker "$1" "$2" ip address show to 10.200.0.0/24) ]]; }
+
 # compare_with_model PID: the network has $LIST from the engine's own option
 compare_with_model() {
 	local netns=/proc/$1/ns/net
@@ -72,7 +79,7 @@ compare_with_model() {
 
 @test "Docker: a list is refused while a container uses docker_gwbridge" {
 	need_dockerd
-	host_start a
+	host_start a b
 	docker_host a
 	network_new a web
 	run_on a app web -p '[::1]:8090:80'
@@ -84,6 +91,42 @@ compare_with_model() {
 	# dockerd would publish all ports of this container there, for any client.
 	network_new a closed -o allow-ingress=none
 	docker_refused a "publish them on 127.0.0.1" run --rm --network closed -p '[::1]:8091:80' -p 8092:80 bb true
+
+	# heddle cannot find a spare on a device with another name, so a container with a list gets none.
+	docker a rm --force app
+	rename_gwbridge a
+	run_on a app web -p 8080:80
+	has_spare a app
+	for flag in --allow-egress=none --allow-ingress=none --internal; do
+		fails_with 'container app would still get out through docker_gwbridge' heddle a network update $flag web
+	done
+	docker a stop --time 0 app
+	heddle a network update --allow-ingress none web
+	docker a start app
+	not has_spare a app
+	track app
+	listen app 80
+	wait_for connects a "$(host_ip a)" 8080
+	not connects b "$(host_ip a)" 8080
+
+	# The spare of an open network goes when the container joins one with a list.
+	network_new a open
+	run_on a both open -p 8081:80
+	docker a network connect web both
+	not has_spare a both
+	docker a network disconnect open both
+	not has_spare a both
+	track both
+	listen both 80
+	wait_for connects a "$(host_ip a)" 8081
+
+	# dockerd also adds that interface if a network has no gateway.
+	on_host a tee /etc/cni/net.d/manual.conflist <<<'{"cniVersion": "1.0.0", "name": "manual", "plugins": [{"type": "bridge",
+		"bridge": "manual0", "isGateway": true, "ipam": {"type": "host-local", "subnet": "10.7.9.0/24"},
+		"firewall": {"egress": [{"to": "network"}]}}]}'
+	network_new a gatewayless -o network=manual --subnet 10.7.9.0/24
+	run_on a job gatewayless
+	not has_spare a job
 }
 
 @test "Docker: a node has not applied a list while one of its containers uses docker_gwbridge" {
@@ -103,6 +146,25 @@ compare_with_model() {
 	docker b rm --force app
 	heddle b repair
 	has_applied() { [[ $(heddle a doctor) != *"has not applied"* ]]; }
+	wait_for has_applied
+
+	# The same for a spare that heddle cannot find, because the device has another name.
+	docker b rm --force plain
+	rename_gwbridge b
+	heddle a network create --scope swarm shop
+	wait_for docker_has b shop
+	run_on b app shop -p 8090:80
+	run_on b plain shop
+	run heddle a network update --allow-egress none shop
+	[[ $status -eq 0 && $output == *"node b has not applied"* ]] || fail "$output"
+	run heddle b repair
+	[[ $status -ne 0 && $output == *app*docker_gwbridge* && $output != *"cannot repair"*plain* ]] || fail "$output"
+	print_fixes() { heddle b doctor --json | jq -r '.[] | select(.finding | contains("can bypass the")).mend'; }
+	[[ $(print_fixes) == 'docker restart app' ]]
+	docker b restart --time 0 app
+	not has_spare b app
+	[[ -z $(print_fixes) ]]
+	heddle b repair
 	wait_for has_applied
 }
 

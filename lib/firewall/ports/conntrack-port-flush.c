@@ -25,7 +25,7 @@
 
 struct conntrack_key {
 	uint8_t tuple[TUPLE_SIZE]; /* the payload of CTA_TUPLE_ORIG */
-	uint16_t len;
+	uint16_t len, zone;
 	uint32_t id;
 	uint8_t family;
 };
@@ -112,6 +112,9 @@ void conntrack_parse_entry(const struct nlmsghdr *nlh, struct conntrack_entry *r
 		case CTA_PROTOINFO:
 			ret->is_closed = is_tcp_closed(attr);
 			break;
+		case CTA_ZONE:
+			ret->zone = ntohs(nl_attr_u16(attr));
+			break;
 		case CTA_ID:
 			ret->id = mnl_attr_get_u32(attr);
 			break;
@@ -139,8 +142,16 @@ void conntrack_put_dump(struct nl *nl)
 	(void)put_conntrack_request(nl, IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC);
 }
 
-void conntrack_queue_delete(struct conntrack_delete_queue *queue,
-			    const struct conntrack_entry *entry)
+void conntrack_put_dump_without_status(struct nl *nl, uint32_t status)
+{
+	struct nlmsghdr *req = put_conntrack_request(nl, IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC);
+
+	mnl_attr_put_u32(req, CTA_STATUS, 0);
+	mnl_attr_put_u32(req, CTA_STATUS_MASK, htonl(status));
+}
+
+static void queue_delete(struct conntrack_delete_queue *queue, const struct conntrack_entry *entry,
+			 uint16_t zone)
 {
 	const size_t len = entry->orig_attr ? mnl_attr_get_payload_len(entry->orig_attr) : SIZE_MAX;
 	struct conntrack_key *copy;
@@ -151,9 +162,22 @@ void conntrack_queue_delete(struct conntrack_delete_queue *queue,
 	queue->has_offloaded |= (entry->status & IPS_OFFLOAD) != 0;
 	copy = &queue->list[queue->count++];
 	*copy = (struct conntrack_key){ .len = (uint16_t)len,
+					.zone = zone,
 					.id = entry->id,
 					.family = entry->orig.dst.family };
 	memcpy(copy->tuple, mnl_attr_get_payload(entry->orig_attr), len);
+}
+
+void conntrack_queue_delete(struct conntrack_delete_queue *queue,
+			    const struct conntrack_entry *entry)
+{
+	queue_delete(queue, entry, 0);
+}
+
+void conntrack_queue_delete_in_zone(struct conntrack_delete_queue *queue,
+				    const struct conntrack_entry *entry)
+{
+	queue_delete(queue, entry, entry->zone);
 }
 
 #define RELEASE_WAIT_MS	 5000
@@ -167,6 +191,8 @@ static int delete_entries(struct nl *nl, const struct conntrack_key *keys, size_
 
 		mnl_attr_put(req, CTA_TUPLE_ORIG | NLA_F_NESTED, key->len, key->tuple);
 		mnl_attr_put_u32(req, CTA_ID, key->id);
+		if (key->zone)
+			mnl_attr_put_u16(req, CTA_ZONE, htons(key->zone));
 	}
 
 	return nl_commit(nl, e);

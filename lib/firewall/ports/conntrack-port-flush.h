@@ -64,6 +64,7 @@ struct conntrack_entry {
 	const struct nlattr *orig_attr;
 	uint32_t status; /* IPS_* */
 	uint32_t id;
+	uint16_t zone;	/* if it holds for both directions; that of one direction is in its tuple */
 	bool is_closed; /* a TCP connection that has ended */
 };
 
@@ -85,10 +86,19 @@ bool conntrack_dst_is_local(const struct ip_addr *dst);
 /* Queue a request to dump all entries. */
 void conntrack_put_dump(struct nl *nl);
 
+/*
+ * The same for the entries that have none of the IPS_* bits in @status.  An older kernel ignores this
+ * filter, so test each entry too.
+ */
+void conntrack_put_dump_without_status(struct nl *nl, uint32_t status);
+
 void conntrack_parse_entry(const struct nlmsghdr *nlh, struct conntrack_entry *ret);
 
+/* An entry with @entry->zone, which only another program sets, is deleted only by the second one. */
 void conntrack_queue_delete(struct conntrack_delete_queue *queue,
 			    const struct conntrack_entry *entry);
+void conntrack_queue_delete_in_zone(struct conntrack_delete_queue *queue,
+				    const struct conntrack_entry *entry);
 
 /* Delete the entries, and clear the list.  Return: 0, also if one has expired; or an errno. */
 int conntrack_delete_queued(struct nl *nl, struct conntrack_delete_queue *queue, struct err *e);

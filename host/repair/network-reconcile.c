@@ -30,6 +30,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/firewall-keys.h"
 #include "lib/docker/dockerd-client.h"
+#include "lib/firewall/forward/unmasqueraded-flows.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/lists/icc-chain.h"
 #include "lib/kernel/link.h"
@@ -339,6 +340,15 @@ static int repair_late_attachments(struct network_run *run, struct err *e)
 	return r;
 }
 
+static void flush_unmasqueraded_flows(const struct network_run *run)
+{
+	struct err why = { 0 };
+
+	if (run->attachments.count > 0 && run->report->mode != REPAIR_DRY_RUN &&
+	    unmasqueraded_flows_flush(NULL, &why) < 0)
+		reconcile_add_network_row(run->report->failed, run->net, "network", why.msg);
+}
+
 static int repair_network_attachments(struct network_run *run, struct err *e)
 {
 	struct cache *c = &run->attachments;
@@ -346,6 +356,7 @@ static int repair_network_attachments(struct network_run *run, struct err *e)
 
 	for (size_t i = 0; r == 0 && i < c->count; i++)
 		r = repair_listed_attachment(run, &c->entries[i], e);
+	flush_unmasqueraded_flows(run);
 	if (r < 0)
 		return r;
 	/* An ADD that was in progress has a result now. */

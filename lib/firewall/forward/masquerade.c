@@ -12,6 +12,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
+#include "lib/firewall/forward/unmasqueraded-flows.h"
 #include "lib/firewall/ruleset/owned-nft-elements.h"
 #include "lib/firewall/iptables/iptables.h"
 #include "lib/firewall/ruleset/surplus-nft-elements.h"
@@ -509,13 +510,21 @@ int masq_check(struct nl *nl, const struct masq *m, struct err *e)
 
 int masq_repair(struct nl *nl, const struct masq *m, struct err *e)
 {
+	AUTO(owned_elements_clear) struct owned_elements addresses = { 0 };
+	int r;
+
 	if (masq_check(nl, m, NULL) == 0)
 		return 0;
+	if (m->backend != MASQ_IPTABLES)
+		return masq_add(nl, m, e);
 	/* ADD would duplicate the iptables rules that still exist. */
-	if (m->backend == MASQ_IPTABLES)
-		(void)iptables_run_op(masq_iptables, FIREWALL_DEL, m, NULL);
+	(void)iptables_run_op(masq_iptables, FIREWALL_DEL, m, NULL);
+	r = masq_add(nl, m, e);
+	if (r < 0 || !m->host_route_ifname)
+		return r;
+	list_assigned_address_elements(&addresses, m, false);
 
-	return masq_add(nl, m, e);
+	return unmasqueraded_flows_flush(&addresses, e);
 }
 
 int masq_gc(struct nl *nl, enum masq_backend backend, const struct gc *gc, struct err *e)

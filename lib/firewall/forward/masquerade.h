@@ -111,7 +111,11 @@ void masq_list_floating_elements(struct owned_elements *ret, const struct masq *
 int masq_drop_stale_floating(struct nl *nl, const struct masq *m,
 			     const struct owned_elements *acquired, struct err *e);
 
-/* Call masq_add() if masq_check() finds a difference.  Return: as masq_add(). */
+/*
+ * Call masq_add() if masq_check() finds a difference.  With iptables, also flush the flows that began
+ * without masquerading.  With nftables, whoever runs REPAIR does that once for all attachments, which
+ * it finds in the sets (unmasqueraded-flows.h).  Return: as masq_add().
+ */
 int masq_repair(struct nl *nl, const struct masq *m, struct err *e);
 
 /*

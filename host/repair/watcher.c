@@ -40,6 +40,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/tied-child.h"
 #include "lib/cni/attach-record.h"
+#include "lib/firewall/forward/unmasqueraded-flows.h"
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/network/conflist.h"
 
@@ -54,6 +55,7 @@
 /* Queue keys of the items that are not containers; an ID never starts with a slash. */
 #define KEY_RESULTS "/results"
 #define KEY_HOST    "/host"
+#define KEY_FLOWS   "/flows"
 #define KEY_NETWORK "/network/" /* followed by its name */
 
 /* The config files are read again after a change, for ADDs that had read the former one. */
@@ -121,6 +123,8 @@ static int run_repair_job(const struct host_conf *host_conf, const char *key, in
 			r = misplaced_elements_remove(host_conf, &report, &e);
 	} else if (strcmp(key, KEY_HOST) == 0) {
 		r = reconcile_host(host_conf, &report, &e);
+	} else if (strcmp(key, KEY_FLOWS) == 0) {
+		r = unmasqueraded_flows_flush(NULL, &e);
 	} else if (strncmp(key, KEY_NETWORK, strlen(KEY_NETWORK)) == 0) {
 		r = network_reconcile_if_changed(host_conf, key + strlen(KEY_NETWORK), &report, &e);
 	} else {
@@ -209,6 +213,9 @@ static void finish_repair_job(struct watcher *w, struct work_item *item, const j
 	if (strncmp(item->key, KEY_NETWORK, strlen(KEY_NETWORK)) == 0)
 		json_array_foreach(failed, i, row)
 			work_queue_add(&w->queue, json_text(row, "id"), clock_ms());
+	/* This job follows all containers that are due, and so runs once for them. */
+	if (json_array_size(repaired) > 0 || json_array_size(failed) > 0)
+		work_queue_add(&w->queue, KEY_FLOWS, clock_ms());
 	/* A container can only be repaired once it has a result. */
 	if (strcmp(item->key, KEY_RESULTS) == 0)
 		json_array_foreach(repaired, i, row)

@@ -157,6 +157,7 @@ static int ensure_endpoint_nft_elements(struct plane *p, const struct plane_net 
 		else
 			result = -ESTALE;
 	}
+	p->may_have_unmasqueraded_flows |= changed && result == -ESTALE;
 	if (result == -ESTALE && ++n)
 		result = masq_add(p->nft, &m, &step_error);
 	if (changed)
@@ -310,6 +311,7 @@ int plane_ensure_nft_elements(struct plane *p, struct plane_net *net, struct err
 	int r = plane_isolate_network(p, net, e);
 	struct err step_error;
 
+	p->may_have_unmasqueraded_flows |= net->endpoints && network_is_masqueraded(net);
 	/* route_localnet stays enabled after the published port that needed it is gone. */
 	if (localnet_is_on(net->bridge))
 		r = err_keep_first(r, e, ruleset_ensure(p->nft, &ruleset_localnet, &step_error),

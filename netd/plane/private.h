@@ -196,6 +196,7 @@ struct plane {
 	bool vxlan_filter_dirty;  /* the filter may have changed */
 	bool host_firewall_dirty; /* third-party chains may have changed and drop packets */
 	bool filter_was_synced;
+	bool may_have_unmasqueraded_flows;    /* masquerading was added for running containers */
 	struct admitted_path *admitted_paths; /* NULL before plane_set_admitted_paths() */
 	size_t n_admitted_paths;
 	bool paths_in_sync; /* the kernel had @admitted_paths: later differences are drift */

@@ -14,6 +14,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/fastpath/fastpath.h"
+#include "lib/firewall/forward/unmasqueraded-flows.h"
 #include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
@@ -357,6 +358,11 @@ int plane_flush_to_kernel(struct plane *p, struct err *e)
 		has_checks |= n->is_served_here && n->has_due_endpoint_checks;
 		for (int kind = 0; kind < ENTRY_KINDS; kind++)
 			p->counters.n_desired_entries += n->fdb.n_desired[kind];
+	}
+	if (p->may_have_unmasqueraded_flows && !has_checks) {
+		p->may_have_unmasqueraded_flows = false;
+		if (unmasqueraded_flows_flush(NULL, &step_error) < 0)
+			log_warning("%s", step_error.msg);
 	}
 	if (r < 0) {
 		p->counters.failures++;

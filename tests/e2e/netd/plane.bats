@@ -455,6 +455,29 @@ suppresses() { [[ $(in_ns "$1" bridge -d link show dev "$VXLAN") == *"learning o
 	will_reach_each_other c1 c2
 }
 
+# add_flows: conntrack entries from c1 without source NAT.  Only those to the ports 1 and 2 are unanswered and leave the network.
+add_flows() {
+	local add=(in_ns a conntrack -I -p udp -t 600 --sport 5000)
+	"${add[@]}" --dport 1 -s "$(ip4_of c1)" -d 10.99.0.254
+	"${add[@]}" --dport 2 -s "$(ip6_of c1)" -d fd99::254
+	"${add[@]}" --dport 3 -s "$(ip4_of c1)" -d 10.99.0.254 --status SEEN_REPLY
+	"${add[@]}" --dport 4 -s "$(ip4_of c1)" -d "$(ip4_of c2)"
+}
+has_only_spared_flows() { [[ $(in_ns a conntrack -L -p udp --sport 5000 2>/dev/null | grep -o 'sport=5000 dport=[0-9]*' | sort | xargs) == 'sport=5000 dport=3 sport=5000 dport=4' ]]; }
+
+@test "plane: unanswered flows that began without masquerading end when it is turned on or restored" {
+	plane_hosts_add a
+	plane_network_up internal,pin
+	plane_container_add a c1
+	add_flows
+	plane_serve a masq,pin
+	wait_for has_only_spared_flows
+	in_ns a conntrack -D -p udp --sport 5000
+	add_flows
+	in_ns a nft flush ruleset
+	wait_for has_only_spared_flows
+}
+
 @test "plane: changes are detected even if their notifications were lost" {
 	lab_of_two
 	local fdb

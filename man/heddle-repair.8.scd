@@ -99,9 +99,13 @@ An edit concerns the whole bridge, so *repair* _TARGET_ applies it to the networ
 
 When *repair* applies an edit of _egress_, _ingress_, _allowMode_, _internal_, _ingressPolicy_, _unpublished_, _strict_, _hairpin_ or _iccExcept_, or finishes
 an interrupted update of them, it deletes the conntrack entries of all connections that the current settings forbid, and prints their number.
-Connections to the unpublished ports of a routed or overlay network stay. Other edits, such as of masquerading, apply to new connections only.
+Connections to the unpublished ports of a routed or overlay network stay.
 For an ACL, this covers only the container addresses that heddle has assigned. *repair* ignores your rules in the chain _admin_, so it also
 deletes the entry of a connection that only such a rule allows.
+
+A repair or an update ends by deleting the entries of unanswered flows that leave a masqueraded network without source NAT, such as those that
+began while the rules were missing. Their next packet is masqueraded. This includes a one-way flow, such as syslog over UDP, that began before
+*ip-masq* was turned on. A flow that has had a reply through this host keeps its source address. Other edits apply to new connections only.
 
 ## MTU
 

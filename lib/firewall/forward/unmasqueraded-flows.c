@@ -17,7 +17,6 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 
-#define SPARED_STATUS	 (IPS_SEEN_REPLY | IPS_SRC_NAT)
 #define LOOPBACK_IFINDEX 1 /* the output interface of a route to a local address */
 
 /* A masqueraded address, or a subnet of floating addresses. */
@@ -170,7 +169,9 @@ static int queue_if_unmasqueraded(const struct nlmsghdr *nlh, void *data)
 	struct conntrack_entry entry;
 
 	conntrack_parse_entry(nlh, &entry);
-	if (!(entry.status & SPARED_STATUS) && is_masqueraded(s, &entry.orig.src, &entry.reply.src))
+	/* IPS_SRC_NAT does not tell: it is also set if only the port was changed, after a clash. */
+	if (!(entry.status & IPS_SEEN_REPLY) && ip_equal(&entry.reply.dst, &entry.orig.src) &&
+	    is_masqueraded(s, &entry.orig.src, &entry.reply.src))
 		conntrack_queue_delete_in_zone(&s->to_delete, &entry);
 
 	return 0;
@@ -190,7 +191,7 @@ static int flush_flows(struct nl *ct, const struct owned_elements *elements, str
 	if (r < 0)
 		return r;
 	list_sources(&s, elements);
-	conntrack_put_dump_without_status(ct, SPARED_STATUS);
+	conntrack_put_dump_without_status(ct, IPS_SEEN_REPLY);
 	r = nl_query(ct, queue_if_unmasqueraded, &s, e);
 	if (r == 0)
 		r = conntrack_delete_queued(ct, &s.to_delete, e);

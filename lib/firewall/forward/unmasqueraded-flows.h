@@ -6,9 +6,9 @@
  * at a time, and a flow that begins meanwhile keeps its private source address for as long as it
  * sends.  Without its entry, its next packet counts as a first one.
  *
- * An entry is deleted only if it has seen no reply, has no source NAT, and would get it from the chain
- * `postrouting` now.  An answered flow works as it is, as on a routed network that is then given
- * masquerading, and another source address would break it.
+ * An entry is deleted only if it has seen no reply, keeps its source address, and would be masqueraded
+ * by the chain `postrouting` now.  An answered flow works as it is, as on a routed network that is then
+ * given masquerading, and another source address would break it.
  *
  * Each call walks the kernel's whole table, so call it once after all containers, not for each.
  */

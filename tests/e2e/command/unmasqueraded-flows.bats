@@ -86,6 +86,7 @@ is_answered() { [[ $(in_ns a socat -T 0.2 - "UDP:$FAR4:7000,sourceport=5000" <<<
 	add_entry 5 10.60.0.200 $FAR4 # floating addresses
 	add_entry 6 fd60::200 $FAR6
 	add_entry 7 $A4 198.51.100.10 --dst-nat 10.61.0.2 # another network's published port
+	add_entry 8 $A4 $FAR4 --src-nat $A4:5001 # only the port, as after a clash
 
 	add_entry 11 $A4 $FAR4 --status SEEN_REPLY
 	add_entry 12 $A6 $FAR6 --status SEEN_REPLY --zone 7
@@ -102,7 +103,7 @@ is_answered() { [[ $(in_ns a socat -T 0.2 - "UDP:$FAR4:7000,sourceport=5000" <<<
 	add_entry 23 10.61.0.2 $FAR4
 	add_entry 24 $FAR4 $A4
 	heddle_ok repair --dry-run
-	has_entries {1..7} {11..24}
+	has_entries {1..8} {11..24}
 	heddle_ok repair a
 	has_entries {11..24}
 }

@@ -103,6 +103,25 @@ static const struct guarded_link *find_link_by_name(const struct guarded_links *
 	return NULL;
 }
 
+/* @name: IFNAMSIZ bytes.  Return: the new entry, which has only its name. */
+static struct guarded_link *add_link(struct guarded_links *links, const void *name)
+{
+	struct guarded_link *new;
+
+	links->list = array_grow(links->list, links->count, &links->capacity, sizeof(*links->list));
+	new = &links->list[links->count++];
+	memset(new, 0, sizeof(*new));
+	memcpy(new->name, name, IFNAMSIZ - 1);
+
+	return new;
+}
+
+static void guarded_links_clear(struct guarded_links *links)
+{
+	free(links->list);
+	*links = (struct guarded_links){ 0 };
+}
+
 /*
  * Whether @link forwarded before heddle did, and is not a container bridge.
  * The kernel forwards by the input interface's setting, so such an interface got no packets from
@@ -134,10 +153,7 @@ static int list_links_to_guard(struct nl *route_nl, const struct guard_rules *ob
 		forwards_due_to_heddle = forwarding_is_side_effect(objects->family, link->name);
 		if (!forwards_due_to_heddle && !is_source(objects->family, link))
 			continue;
-		ret->list = array_grow(ret->list, ret->count, &ret->capacity, sizeof(*ret->list));
-		new = &ret->list[ret->count++];
-		memset(new, 0, sizeof(*new));
-		memcpy(new->name, link->name, IFNAMSIZ);
+		new = add_link(ret, link->name);
 		new->is_bridge = strcmp(link->kind, "bridge") == 0;
 		new->forwarded_before_heddle = !forwards_due_to_heddle;
 		new->was_in_previous_sync = find_link_by_name(previous, link->name) != NULL;
@@ -176,6 +192,25 @@ static const struct nft_rule forward_rules[] = {
 	{ 0 },
 };
 
+enum table_state {
+	TABLE_MISSING,
+	TABLE_INCOMPLETE, /* its chain was flushed, or is from an earlier release */
+	TABLE_INSTALLED,
+};
+
+/* Return: an enum table_state, or a negative errno. */
+static int get_table_state(struct nl *nft, const struct guard_rules *objects, struct err *e)
+{
+	struct nft_chain_state state;
+	const int r = nft_get_chain(nft, &objects->forward, &state, e);
+
+	if (r <= 0)
+		return r < 0 ? r : TABLE_MISSING;
+	if (state.n_rules_and_jumps < ARRAY_SIZE(forward_rules) - 1)
+		return TABLE_INCOMPLETE;
+	return TABLE_INSTALLED;
+}
+
 static void put_transit_filter_table(struct nft_batch *b, const struct guard_rules *objects,
 				     uint32_t mark)
 {
@@ -203,9 +238,10 @@ static void put_counter_reset(struct transit_filter *filter, struct nft_batch *b
 	}
 }
 
+/* Fill the sets with @current.  An incomplete table is replaced in the same transaction. */
 static int refresh_transit_filter_sets(struct transit_filter *filter,
 				       const struct guard_rules *objects,
-				       const struct guarded_links *current, bool is_installed,
+				       const struct guarded_links *current, enum table_state state,
 				       struct err *e)
 {
 	struct nft_batch b;
@@ -215,10 +251,12 @@ static int refresh_transit_filter_sets(struct transit_filter *filter,
 
 	if (ret < 0)
 		return ret;
-	if (is_installed)
+	if (state == TABLE_INSTALLED)
 		(void)transit_filter_count_drops(filter->nft, objects->family, &packets, NULL);
 	nft_begin_batch(&b, filter->nft, 0);
-	if (!is_installed)
+	if (state == TABLE_INCOMPLETE)
+		nft_del_table(&b, &objects->table);
+	if (state != TABLE_INSTALLED)
 		put_transit_filter_table(&b, objects, mark);
 	put_counter_reset(filter, &b, objects, packets, mark);
 	nft_flush_set(&b, &objects->blocked_ifaces);
@@ -262,40 +300,52 @@ static bool is_transit_filter_current(const struct transit_filter *filter, size_
 
 /* ---- synchronisation ------------------------------------------------------- */
 
-static int sync_transit_filter_family(struct transit_filter *filter, size_t i, struct err *e)
+static int remove_table(struct nl *nft, const struct guard_rules *objects, struct err *e)
 {
-	struct guarded_links current = { 0 };
-	const bool wanted = forwarding_is_by_heddle(rules[i].family);
-	struct nft_chain_state state;
-	int r = nft_get_chain(filter->nft, &rules[i].forward, &state, e);
-	const bool exists = r > 0;
-	/* Fewer rules: the chain was flushed, or is from an earlier release. */
-	const bool is_installed = exists &&
-				  state.n_rules_and_jumps >= ARRAY_SIZE(forward_rules) - 1;
 	struct nft_batch b;
 
-	if (is_installed && wanted && is_transit_filter_current(filter, i))
-		return 0;
-	filter->links_changed[i] = false;
-	if (exists && !(wanted && is_installed)) {
-		nft_begin_batch(&b, filter->nft, 0);
-		nft_del_table(&b, &rules[i].table);
-		r = nft_commit(&b, e);
+	nft_begin_batch(&b, nft, 0);
+	nft_del_table(&b, &objects->table);
+
+	return nft_commit(&b, e);
+}
+
+/* A failed sync keeps the previous list, as the next one would otherwise unblock its interfaces. */
+static int sync_transit_filter_family(struct transit_filter *filter, size_t i, struct err *e)
+{
+	AUTO(guarded_links_clear) struct guarded_links current = { 0 };
+	struct guarded_links *previous = &filter->blocked_links[i];
+	const int state = get_table_state(filter->nft, &rules[i], e);
+	int r;
+
+	if (state < 0)
+		return state;
+	if (!forwarding_is_by_heddle(rules[i].family)) {
+		guarded_links_clear(previous);
+		filter->links_changed[i] = true;
+		if (state == TABLE_MISSING)
+			return 0;
+		return remove_table(filter->nft, &rules[i], e);
 	}
-	if (r >= 0 && wanted)
-		r = list_links_to_guard(filter->rtnl, &rules[i], &filter->blocked_links[i],
-					&current, e);
-	if (r >= 0 && wanted &&
-	    (!is_installed || have_guarded_links_changed(&current, &filter->blocked_links[i]) ||
-	     clock_ms() - filter->renewed_at_ms[i] >= RENEW_MS)) {
-		r = refresh_transit_filter_sets(filter, &rules[i], &current, is_installed, e);
+	if (state == TABLE_INSTALLED && is_transit_filter_current(filter, i))
+		return 0;
+	filter->links_changed[i] = true;
+	r = list_links_to_guard(filter->rtnl, &rules[i], previous, &current, e);
+	if (r < 0)
+		return r;
+	if (state != TABLE_INSTALLED || have_guarded_links_changed(&current, previous) ||
+	    clock_ms() - filter->renewed_at_ms[i] >= RENEW_MS) {
+		r = refresh_transit_filter_sets(filter, &rules[i], &current, state, e);
+		if (r < 0)
+			return r;
 		filter->renewed_at_ms[i] = clock_ms();
 	}
-	free(filter->blocked_links[i].list);
-	filter->blocked_links[i] = current;
-	filter->links_changed[i] |= r < 0;
+	guarded_links_clear(previous);
+	*previous = current;
+	current.list = NULL;
+	filter->links_changed[i] = false;
 
-	return r < 0 ? r : 0;
+	return 0;
 }
 
 int transit_filter_sync(struct transit_filter *filter, struct err *e)
@@ -325,13 +375,19 @@ int transit_filter_count_drops(struct nl *nft, uint8_t family, uint64_t *ret, st
 	return r;
 }
 
+static int add_blocked_link(const struct nft_elem *elem, void *links)
+{
+	if (!find_link_by_name(links, (const char *)elem->key.bytes))
+		add_link(links, elem->key.bytes)->was_in_previous_sync = true;
+
+	return 0;
+}
+
 int transit_filter_open(struct transit_filter **ret, struct err *e)
 {
 	AUTO(transit_filter_closep) struct transit_filter *filter = xcalloc(1, sizeof(*filter));
 	int r;
 
-	for (size_t i = 0; i < ARRAY_SIZE(rules); i++)
-		filter->links_changed[i] = true;
 	filter->link_events = nl_subscribe(NETLINK_ROUTE, RTMGRP_LINK);
 	if (filter->link_events < 0)
 		return err_sys(e, -filter->link_events, "watch the host's interfaces");
@@ -341,6 +397,13 @@ int transit_filter_open(struct transit_filter **ret, struct err *e)
 	r = nl_open(NETLINK_NETFILTER, &filter->nft, e);
 	if (r < 0)
 		return r;
+	for (size_t i = 0; i < ARRAY_SIZE(rules); i++) {
+		filter->links_changed[i] = true;
+		filter->renewed_at_ms[i] = clock_ms() - RENEW_MS;
+		/* What an earlier process has blocked counts as found by the previous sync. */
+		(void)nft_dump_elems_complete(filter->nft, &rules[i].blocked_ifaces,
+					      add_blocked_link, &filter->blocked_links[i], NULL);
+	}
 	*ret = MOVE_PTR(filter);
 
 	return 0;

@@ -27,7 +27,8 @@ struct transit_filter;
 #define TRANSIT_FILTER_SYNC_MS 1000
 
 /*
- * Create a filter for this network namespace; transit_filter_sync() installs its rules.
+ * Create a filter for this network namespace; transit_filter_sync() installs its rules.  Interfaces that
+ * an earlier process has blocked stay blocked.
  * Return: 0, or a negative errno.
  */
 int transit_filter_open(struct transit_filter **ret, struct err *e);

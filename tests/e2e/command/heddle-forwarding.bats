@@ -47,7 +47,14 @@ vms_add() {
 # watch: start the watcher, as the heddle-repair unit does
 watch() {
 	background host "${HEDDLE_IN[@]}" "${HEDDLE_CMD[@]}" repair --watch >/dev/null
+	WATCHER=$!
 	wait_for test -s "$BATS_TEST_TMPDIR/state/forwarding"
+}
+stop_watcher() {
+	local child children
+	mapfile -t children < <(pgrep -P "$WATCHER")
+	kill_and_wait "$WATCHER"
+	for child in "${children[@]}"; do wait_for is_dead "$child"; done
 }
 forwards_for() { [[ $(<"$BATS_TEST_TMPDIR/state/forwarding") == "$1" ]]; }
 
@@ -105,6 +112,47 @@ containers_reach_all() { reaches c1 203.0.113.2 && reaches c1 10.8.0.2; }
 	cannot_reach vm1 203.0.113.2
 	[[ ! -d /proc/sys/net/bridge ]] || br_netfilter 1
 	reaches vm1 10.8.0.3 && containers_reach_all
+}
+
+# flood_transit: vm1 keeps sending to the outside machine, which counts what arrives
+flood_transit() {
+	in_ns outside nft 'add table ip t; add chain ip t in { type filter hook prerouting priority 0; }
+		add rule ip t in ip saddr 10.8.0.2 udp dport 9 counter drop'
+	reaches vm1 10.8.0.1
+	reaches host 203.0.113.2
+	background vm1 python3 -c 'import socket, sys, time
+s = socket.socket(type=socket.SOCK_DGRAM)
+for i in range(200000):
+    s.sendto(b"", ("203.0.113.2", 9))
+    if i == 0:
+        open(sys.argv[1], "w").close()
+    time.sleep(0.001)' "$BATS_TEST_TMPDIR/floods"
+	wait_for test -e "$BATS_TEST_TMPDIR/floods"
+}
+drops_flood() { in_ns host nft list chain ip heddle_transit forward | grep -q 'packets [1-9]'; }
+has_routed_nothing() { in_ns outside nft list chain ip t in | grep 'packets 0 '; }
+
+@test "a watcher that starts again routes no packet, also if it replaces an earlier release's table" {
+	local handle
+	closes() { in_ns host nft get element ip heddle_transit closed "{ $1 }"; }
+	watch
+	attach
+	wait_for is_closed
+	flood_transit
+	stop_watcher
+	in_ns host ip link add new0 up type bridge
+	watch
+	wait_for closes new0
+	has_routed_nothing
+
+	stop_watcher
+	handle=$(in_ns host nft -a list chain ip heddle_transit forward | awk '/@sources/ { print $NF }')
+	in_ns host nft delete rule ip heddle_transit forward handle "$handle"
+	watch
+	has_all_rules() { in_ns host nft list chain ip heddle_transit forward | grep -q @sources; }
+	wait_for has_all_rules
+	wait_for drops_flood
+	has_routed_nothing
 }
 
 @test "a sysctl.d file enables general forwarding, before or after the first container" {

@@ -231,6 +231,9 @@ repairs of that container by 1 to 30 seconds.
 While it runs, the watcher keeps the host from routing between its other interfaces, unless *net.ipv4.ip_forward* is 1. See "Between the host's
 own networks" in _/usr/share/doc/heddle/nftables.md_.
 
+The ADD that enables forwarding first waits up to two seconds for the watcher to install the filter. If a container starts before the watcher
+does, as it can at boot, the host routes until a second after the watcher has started.
+
 # FILES
 
 _/run/cni/heddle.attached/_

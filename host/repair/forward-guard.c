@@ -15,6 +15,7 @@
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
@@ -22,6 +23,7 @@
 #include "lib/base/well-known-paths.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/firewall/forward/transit-filter.h"
+#include "lib/kernel/forwarding-handshake.h"
 #include "lib/kernel/sysctl.h"
 
 #define STATE_FILE "forwarding"
@@ -89,8 +91,34 @@ bool forward_guard_is_wanted(const struct host_conf *host_conf)
 
 /* ---- the process ---------------------------------------------------------------------------- */
 
+/* Installs the filter for a process that is about to enable forwarding, and waits until it has. */
+static void answer_handshake(struct transit_filter *guard, int listener)
+{
+	struct forwarding_request request;
+	AUTO_FD int fd = forwarding_handshake_accept(listener, &request);
+	struct err e = { 0 };
+
+	if (fd < 0)
+		return;
+	if (transit_filter_prepare(guard, request.family, request.ifname, &e) < 0)
+		notice_warn_error(&e);
+	forwarding_handshake_finish(fd);
+}
+
+/* Answers handshakes until the next sync is due.  With a negative @listener it only waits. */
+static void wait_for_next_sync(struct transit_filter *guard, int listener)
+{
+	const int64_t due_ms = clock_ms() + TRANSIT_FILTER_SYNC_MS;
+	struct pollfd incoming = { .fd = listener, .events = POLLIN };
+
+	for (int64_t now = clock_ms(); now < due_ms; now = clock_ms())
+		if (poll(&incoming, 1, (int)(due_ms - now)) > 0)
+			answer_handshake(guard, listener);
+}
+
 static void run_forward_guard(void)
 {
+	AUTO_FD int listener = -1;
 	AUTO(transit_filter_closep) struct transit_filter *guard = NULL;
 	struct err e = { 0 };
 	char last_warning[sizeof(e.msg)] = "";
@@ -100,11 +128,14 @@ static void run_forward_guard(void)
 		return;
 	}
 	for (;;) {
+		/* The previous watcher's process may still have the address. */
+		if (listener < 0)
+			listener = forwarding_handshake_listen();
 		if (transit_filter_sync(guard, &e) < 0 && strcmp(last_warning, e.msg) != 0) {
 			notice_warn_error(&e);
 			memcpy(last_warning, e.msg, sizeof(last_warning));
 		}
-		(void)poll(NULL, 0, TRANSIT_FILTER_SYNC_MS);
+		wait_for_next_sync(guard, listener);
 	}
 }
 

@@ -12,6 +12,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
+#include "lib/kernel/forwarding-handshake.h"
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/sysctl.h"
 
@@ -79,6 +80,11 @@ bool forwarding_is_by_heddle(uint8_t family)
 	return sysctl_equals(FORWARDING_BY_HEDDLE, "%s", global_forwarding_path(family));
 }
 
+bool forwarding_is_off(uint8_t family)
+{
+	return sysctl_equals("0", "%s", global_forwarding_path(family));
+}
+
 static bool link_forwarding_equals(uint8_t family, const char *ifname, const char *value)
 {
 	return sysctl_equals(value, "net/%s/conf/%s/forwarding",
@@ -102,6 +108,12 @@ bool forwarding_is_side_effect(uint8_t family, const char *ifname)
 	       !has_force_forwarding(family, ifname);
 }
 
+bool forwarding_will_be_side_effect(uint8_t family, const char *ifname)
+{
+	return forwarding_is_side_effect(family, ifname) ||
+	       (family == AF_INET && link_forwarding_equals(family, ifname, "0"));
+}
+
 bool forwarding_was_preexisting(uint8_t family, const char *ifname)
 {
 	if (link_forwarding_equals(family, ifname, "1"))
@@ -115,6 +127,7 @@ bool forwarding_was_preexisting(uint8_t family, const char *ifname)
 static int enable_global_forwarding(uint8_t family, const char *ifname, struct err *e)
 {
 	AUTO(saved_sysctls_clear) struct saved_settings saved = { 0 };
+	AUTO_FD int handshake = -1;
 	int r;
 
 	if (family == AF_INET) {
@@ -132,8 +145,11 @@ static int enable_global_forwarding(uint8_t family, const char *ifname, struct e
 	/* New interfaces stay hosts, so that a late uplink accepts router advertisements. */
 	if (family == AF_INET6 && sysctl_equals("0", DEFAULT_IPV6))
 		save_sysctl(&saved, "", DEFAULT_IPV6, "0");
-	/* dockerd may have written its 1 meanwhile. */
-	if (sysctl_equals("1", "%s", global_forwarding_path(family)))
+	/* The transit filter needs the records above.  Containers must also start without a watcher. */
+	handshake = forwarding_handshake_begin(family, ifname);
+	/* dockerd may have written its 1 meanwhile, or another ADD its 2. */
+	if (sysctl_equals("1", "%s", global_forwarding_path(family)) ||
+	    forwarding_is_by_heddle(family))
 		return 0;
 	r = sysctl_set_required(FORWARDING_BY_HEDDLE, e, "%s", global_forwarding_path(family));
 	restore_saved_sysctls(&saved);

@@ -25,11 +25,17 @@ struct err;
 /* Whether AF_INET or AF_INET6 forwarding is on only because heddle enabled it. */
 bool forwarding_is_by_heddle(uint8_t family);
 
+/* Whether the global setting is 0.  Single interfaces may forward nevertheless. */
+bool forwarding_is_off(uint8_t family);
+
 /*
  * While forwarding_is_by_heddle(): whether an interface forwards only as a side effect of that.  For
  * IPv6 one with the value 0 does, too: there the value only chooses between host and router behaviour.
  */
 bool forwarding_is_side_effect(uint8_t family, const char *ifname);
+
+/* While forwarding_is_off(): what forwarding_is_side_effect() will say after forwarding_enable(). */
+bool forwarding_will_be_side_effect(uint8_t family, const char *ifname);
 
 /*
  * Whether packets from an interface are forwarded regardless of heddle: it had its 1 before heddle
@@ -42,7 +48,8 @@ bool forwarding_was_preexisting(uint8_t family, const char *ifname);
  * @ifname:	the interface towards containers; new interfaces may begin without forwarding
  *
  * Call it only for traffic that needs it: a container with an address of this family in a network
- * that is not internal, or a service's published port.
+ * that is not internal, or a service's published port.  If forwarding is off, it first waits for the
+ * transit filter (forwarding-handshake.h).
  *
  * Return: 0; -EROFS, -EACCES or -EPERM if it is off and cannot be changed; or another errno.
  */

@@ -132,10 +132,29 @@ static bool is_source(uint8_t family, const struct link *link)
 	return !bridge_is_set_up_by_heddle(link) && forwarding_was_preexisting(family, link->name);
 }
 
-/*
- * List the interfaces that are up and that the filter must cover.  Skips bridge ports, which do not
- * route, and heddle's own bridges and veth ends.
- */
+/* Whether @link is up, and is neither a bridge port, which does not route, nor heddle's own. */
+static bool is_host_link(const struct link *link)
+{
+	return !link->master && link->flags & IFF_UP && !(link->flags & IFF_LOOPBACK) &&
+	       !is_heddle_ifname(link->name);
+}
+
+/* Add @link to @links if the filter must cover it.  Return: its entry, or NULL. */
+static struct guarded_link *add_if_guarded(struct guarded_links *links, uint8_t family,
+					   const struct link *link, bool forwards_due_to_heddle)
+{
+	struct guarded_link *new;
+
+	if (!forwards_due_to_heddle && !is_source(family, link))
+		return NULL;
+	new = add_link(links, link->name);
+	new->is_bridge = strcmp(link->kind, "bridge") == 0;
+	new->forwarded_before_heddle = !forwards_due_to_heddle;
+
+	return new;
+}
+
+/* List the interfaces that the filter must cover. */
 static int list_links_to_guard(struct nl *route_nl, const struct guard_rules *objects,
 			       const struct guarded_links *previous, struct guarded_links *ret,
 			       struct err *e)
@@ -145,18 +164,38 @@ static int list_links_to_guard(struct nl *route_nl, const struct guard_rules *ob
 
 	for (const struct link *link = links.list; link < links.list + links.count; link++) {
 		struct guarded_link *new;
-		bool forwards_due_to_heddle;
 
-		if (link->master || !(link->flags & IFF_UP) || link->flags & IFF_LOOPBACK ||
-		    is_heddle_ifname(link->name))
+		if (!is_host_link(link))
 			continue;
-		forwards_due_to_heddle = forwarding_is_side_effect(objects->family, link->name);
-		if (!forwards_due_to_heddle && !is_source(objects->family, link))
+		new = add_if_guarded(ret, objects->family, link,
+				     forwarding_is_side_effect(objects->family, link->name));
+		if (new)
+			new->was_in_previous_sync = find_link_by_name(previous, link->name) != NULL;
+	}
+
+	return r;
+}
+
+/*
+ * The same while forwarding is still off, with all of them to be blocked at once.  Leaves out
+ * @container_ifname and the bridges of concurrent ADDs, which are about to get their sysctl.
+ */
+static int predict_links_to_guard(struct nl *route_nl, uint8_t family, const char *container_ifname,
+				  struct guarded_links *ret, struct err *e)
+{
+	AUTO(link_list_clear) struct link_list links = { 0 };
+	int r = link_list_all(route_nl, &links, e);
+
+	for (const struct link *link = links.list; link < links.list + links.count; link++) {
+		struct guarded_link *new;
+
+		if (!is_host_link(link) || bridge_is_set_up_by_heddle(link) ||
+		    strcmp(link->name, container_ifname) == 0)
 			continue;
-		new = add_link(ret, link->name);
-		new->is_bridge = strcmp(link->kind, "bridge") == 0;
-		new->forwarded_before_heddle = !forwards_due_to_heddle;
-		new->was_in_previous_sync = find_link_by_name(previous, link->name) != NULL;
+		new = add_if_guarded(ret, family, link,
+				     forwarding_will_be_side_effect(family, link->name));
+		if (new)
+			new->was_in_previous_sync = true;
 	}
 
 	return r;
@@ -362,6 +401,28 @@ int transit_filter_sync(struct transit_filter *filter, struct err *e)
 				   &step_error);
 
 	return r;
+}
+
+int transit_filter_prepare(struct transit_filter *filter, uint8_t family, const char *ifname,
+			   struct err *e)
+{
+	const size_t i = family == AF_INET6;
+	struct guarded_links *links = &filter->blocked_links[i];
+	int r;
+
+	if (!forwarding_is_off(family))
+		return 0;
+	guarded_links_clear(links);
+	filter->links_changed[i] = true;
+	/* The next sync writes the sets again, in case this fails. */
+	filter->renewed_at_ms[i] = clock_ms() - RENEW_MS;
+	r = predict_links_to_guard(filter->rtnl, family, ifname, links, e);
+	if (r >= 0)
+		r = get_table_state(filter->nft, &rules[i], e);
+	if (r < 0)
+		return r;
+
+	return refresh_transit_filter_sets(filter, &rules[i], links, r, e);
 }
 
 int transit_filter_count_drops(struct nl *nft, uint8_t family, uint64_t *ret, struct err *e)

@@ -45,6 +45,18 @@ void transit_filter_closep(struct transit_filter **filter);
 int transit_filter_sync(struct transit_filter *filter, struct err *e);
 
 /**
+ * transit_filter_prepare() - install the filter for a family whose forwarding is about to be enabled
+ * @ifname:	the interface towards containers
+ *
+ * Blocks the host's interfaces at once, except @ifname and bridges that heddle has set up.  Does
+ * nothing if forwarding is on.  The next sync removes the filter if forwarding is still off.
+ *
+ * Return: 0, or a negative errno.
+ */
+int transit_filter_prepare(struct transit_filter *filter, uint8_t family, const char *ifname,
+			   struct err *e);
+
+/**
  * transit_filter_count_drops() - packets that were dropped
  * @nft:	open NETLINK_NETFILTER socket
  * @family:	AF_INET or AF_INET6

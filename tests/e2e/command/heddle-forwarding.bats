@@ -8,7 +8,7 @@
 #	                             |
 #	                             c1
 #
-# covers: lib/firewall/forward/transit-filter.* host/repair/forward-guard.* lib/kernel/{forwarding,accept-ra}.*
+# covers: lib/firewall/forward/transit-filter.* host/repair/forward-guard.* lib/kernel/{forwarding,forwarding-handshake,accept-ra}.*
 # covers: lib/base/engine-bridges.* cli/doctor/forwarding-exposure.c cli/restore-host.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
@@ -131,6 +131,21 @@ for i in range(200000):
 }
 drops_flood() { in_ns host nft list chain ip heddle_transit forward | grep -q 'packets [1-9]'; }
 has_routed_nothing() { in_ns outside nft list chain ip t in | grep 'packets 0 '; }
+
+@test "the first ADD routes no packet between the host's networks, and does not block its own bridge" {
+	heddle_ok network create --ipv6 -o com.docker.network.bridge.name=own0 web
+	# The watcher's first sync removes this table.
+	in_ns host nft 'add table ip heddle_transit; add chain ip heddle_transit forward'
+	watch
+	wait_for is_open
+	flood_transit
+	heddle_ok attach --network web "$(netns_name c1)"
+	in_ns host nft get element ip6 heddle_transit closed '{ vms0, wan0 }'
+	not in_ns host nft get element ip heddle_transit closed '{ own0 }'
+	wait_for drops_flood
+	has_routed_nothing
+	containers_reach_all
+}
 
 @test "a watcher that starts again routes no packet, also if it replaces an earlier release's table" {
 	local handle

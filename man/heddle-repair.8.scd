@@ -219,7 +219,8 @@ On a host with the option _fastpath_, the watcher also turns the flowtable and t
 come and go. *heddle repair* does the same, and replaces the programs of another build.
 
 A container that is locked by another command, or whose repair is slow, does not delay the others. If the ruleset is flushed while a
-container is starting, the watcher waits up to a minute for the engine to cache the container's CNI result, and then repairs the container.
+container is starting, the watcher waits up to a minute for its ADD to end, and another for the engine to cache the CNI result.
+It then repairs the container.
 
 A failed repair is retried with exponential backoff, from 1 second up to 1 minute, until it succeeds or the container exits. The failure is
 logged after the second attempt, and again only if the reason changes. The watcher also backs off if another program keeps undoing a repair.

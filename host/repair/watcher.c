@@ -37,6 +37,7 @@
 #include "lib/base/err.h"
 #include "lib/base/file-watch.h"
 #include "lib/base/json.h"
+#include "lib/base/lock-snapshot.h"
 #include "lib/base/memory.h"
 #include "lib/base/tied-child.h"
 #include "lib/cni/attach-record.h"
@@ -81,6 +82,9 @@ struct watcher {
 	/* ADDs that had no cached result when drift was seen, and when to poll the cache again. */
 	struct attach_record_keys uncached_adds;
 	int64_t cache_poll_due_ms;
+	/* An ADD that was still running then has no record yet, but held its attachment's lock. */
+	struct lock_snapshot locks_at_drift;
+	int64_t locks_expire_ms;
 	struct file_watch conf_dir_watch; /* the config directories */
 	int64_t file_scan_due_ms;	  /* when to look for changed files */
 	bool files_changed;
@@ -337,6 +341,42 @@ static bool remove_cached_key(struct attach_record_keys *keys, const struct cach
 	return false;
 }
 
+/* Puts the ADDs that were running when drift was seen, and have ended since, into @w->uncached_adds. */
+static void collect_finished_adds(struct watcher *w, int64_t now)
+{
+	AUTO(attach_record_keys_clear) struct attach_record_keys records = { 0 };
+	struct attach_record_keys *keys = &w->uncached_adds;
+	char lock_name[IFNAMSIZ];
+
+	if (w->locks_at_drift.count > 0)
+		attach_record_list(NULL, &records);
+	for (size_t i = 0; i < records.count; i++) {
+		if (!owner_tag_to_ifname(records.items[i], OWNER_KEY_LEN, lock_name) ||
+		    !lock_snapshot_remove(&w->locks_at_drift, lock_name))
+			continue;
+		keys->items =
+			array_grow(keys->items, keys->count, &keys->capacity, sizeof(*keys->items));
+		memcpy(keys->items[keys->count++], records.items[i], sizeof(*keys->items));
+	}
+	if (now >= w->locks_expire_ms)
+		lock_snapshot_clear(&w->locks_at_drift);
+}
+
+/*
+ * Notes which ADDs are running.  Call it before listing the records: an ADD writes its record while
+ * it holds the lock, so none is missed by both.
+ */
+static void note_running_adds(struct watcher *w, int64_t now)
+{
+	struct lock_snapshot held;
+
+	lock_snapshot_take(&held);
+	collect_finished_adds(w, now);
+	lock_snapshot_clear(&w->locks_at_drift);
+	w->locks_at_drift = held;
+	w->locks_expire_ms = now + RESULT_WAIT_S * 1000;
+}
+
 /*
  * Queues the ADDs in @w->uncached_adds that now have an entry in @all, and drops those that are too
  * old.
@@ -351,12 +391,14 @@ static void enqueue_newly_cached_containers(struct watcher *w, const struct cach
 	for (size_t k = keys->count; k-- > 0;)
 		if (!is_recent_cni_add(keys->items[k]))
 			remove_attachment_key(keys, k);
-	w->cache_poll_due_ms = keys->count > 0 ? now + RESULT_POLL_MS : WORK_NEVER;
+	w->cache_poll_due_ms = keys->count > 0 || w->locks_at_drift.count > 0 ? now + RESULT_POLL_MS
+									      : WORK_NEVER;
 }
 
 /* Starts to poll for the results of the ADDs without an entry in @all, and has lost results rebuilt. */
 static void await_uncached_results(struct watcher *w, const struct cache *all, int64_t now)
 {
+	note_running_adds(w, now);
 	enqueue_newly_cached_containers(w, all, now);
 	attach_record_keys_clear(&w->uncached_adds);
 	attach_record_list(NULL, &w->uncached_adds);
@@ -373,7 +415,9 @@ static void scan_cache_for_new_containers(struct watcher *w)
 {
 	AUTO(cache_clear) struct cache all = { 0 };
 
-	(void)cache_load_attachments(w->host_conf, NULL, NULL, &all, NULL);
+	collect_finished_adds(w, clock_ms());
+	if (w->uncached_adds.count > 0)
+		(void)cache_load_attachments(w->host_conf, NULL, NULL, &all, NULL);
 	enqueue_newly_cached_containers(w, &all, clock_ms());
 	netns_path_close_all();
 }
@@ -461,6 +505,7 @@ static void enqueue_drifted_containers(struct watcher *w)
 	}
 	if (drift_affects_all_attachments(w->drift)) {
 		work_queue_add(&w->queue, KEY_RESULTS, now);
+		note_running_adds(w, now);
 		attach_record_keys_clear(&w->uncached_adds);
 		attach_record_list(NULL, &w->uncached_adds);
 		enqueue_newly_cached_containers(w, &all, now);
@@ -538,6 +583,7 @@ static void repair_watcher_clear(struct watcher *w)
 	drift_watch_closep(&w->drift);
 	file_watch_close(&w->conf_dir_watch);
 	attach_record_keys_clear(&w->uncached_adds);
+	lock_snapshot_clear(&w->locks_at_drift);
 	work_queue_clear(&w->queue);
 }
 

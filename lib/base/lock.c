@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* lock - see lock.h. */
+/* lock - see lock.h and lock-snapshot.h. */
 #include "lib/base/lock.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -14,7 +15,9 @@
 #include "lib/base/clock.h"
 #include "lib/base/file-broker.h"
 #include "lib/base/file.h"
+#include "lib/base/lock-snapshot.h"
 #include "lib/base/lock-wait.h"
+#include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
 
 #define POLL_INTERVAL_NS 2000000L
@@ -59,17 +62,24 @@ static uint64_t fnv1a_update(uint64_t hash, const void *data, size_t len)
 	return hash;
 }
 
+static off_t get_lock_offset(const char *name)
+{
+	uint64_t hash = 0xcbf29ce484222325;
+	const ino_t netns = own_netns();
+
+	if (netns != 0)
+		hash = fnv1a_update(hash, &netns, sizeof(netns));
+
+	return (off_t)(fnv1a_update(hash, name, strlen(name)) >> 2);
+}
+
 static int acquire_named_lock(int fd, const char *name, short type, int wait_ms)
 {
 	static const struct timespec pause = { .tv_nsec = POLL_INTERVAL_NS };
 	struct flock lock = { .l_type = type, .l_whence = SEEK_SET, .l_len = 1 };
-	uint64_t hash = 0xcbf29ce484222325;
-	const ino_t netns = own_netns();
 	int64_t deadline = 0; /* set at the first contention */
 
-	if (netns != 0)
-		hash = fnv1a_update(hash, &netns, sizeof(netns));
-	lock.l_start = (off_t)(fnv1a_update(hash, name, strlen(name)) >> 2);
+	lock.l_start = get_lock_offset(name);
 	while (fcntl(fd, F_OFD_SETLK, &lock) < 0) {
 		if (errno != EAGAIN && errno != EACCES && errno != EINTR)
 			return -errno;
@@ -119,6 +129,60 @@ int lock_allow_group(gid_t gid)
 	if (fd < 0)
 		return fd;
 	return grant_group_lock_access(fd, gid);
+}
+
+/* ---- snapshots ------------------------------------------------------------- */
+
+/* Return: the offset of the first exclusive lock at or after @start, or -1. */
+static off_t find_next_lock(int fd, off_t start)
+{
+	off_t first = -1;
+
+	/* The kernel reports any one lock of a range, so the part before it is searched again. */
+	while (first != start) {
+		struct flock range = { .l_type = F_RDLCK, .l_whence = SEEK_SET, .l_start = start };
+
+		range.l_len = first < 0 ? 0 : first - start;
+		if (fcntl(fd, F_OFD_GETLK, &range) < 0 || range.l_type == F_UNLCK ||
+		    range.l_start < start)
+			break;
+		first = range.l_start;
+	}
+
+	return first;
+}
+
+void lock_snapshot_take(struct lock_snapshot *ret)
+{
+	AUTO_FD int fd = open(LOCK_FILE, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+
+	*ret = (struct lock_snapshot){ 0 };
+	if (fd < 0)
+		return;
+	for (off_t at = find_next_lock(fd, 0); at >= 0; at = find_next_lock(fd, at + 1)) {
+		ret->offsets =
+			array_grow(ret->offsets, ret->count, &ret->capacity, sizeof(*ret->offsets));
+		ret->offsets[ret->count++] = at;
+	}
+}
+
+void lock_snapshot_clear(struct lock_snapshot *snapshot)
+{
+	free(snapshot->offsets);
+	*snapshot = (struct lock_snapshot){ 0 };
+}
+
+bool lock_snapshot_remove(struct lock_snapshot *snapshot, const char *name)
+{
+	const off_t offset = get_lock_offset(name);
+
+	for (size_t i = 0; i < snapshot->count; i++)
+		if (snapshot->offsets[i] == offset) {
+			snapshot->offsets[i] = snapshot->offsets[--snapshot->count];
+			return true;
+		}
+
+	return false;
 }
 
 /* ---- the process's initial network namespace ------------------------------- */

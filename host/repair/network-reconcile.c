@@ -70,10 +70,12 @@ static bool has_conflist_file(const struct network *net)
 	return net && net->conflist && net->conflist_path && !net->config_only;
 }
 
-/* Whether the file has a live setting that the attachment's ADD did not. */
-static bool differs_from_add(const struct network *net, const struct cache_entry *entry)
+bool network_differs_from_add(const struct network *net, const struct cache_entry *entry)
 {
-	AUTO_JSON json_t *merged = live_settings_merge(entry, net, net->conflist, false);
+	AUTO_JSON json_t *merged = NULL;
+
+	if (has_conflist_file(net))
+		merged = live_settings_merge(entry, net, net->conflist, false);
 
 	return merged && !json_equal(merged, entry->add_conflist);
 }
@@ -92,7 +94,7 @@ bool network_has_unapplied_edit(const struct host_conf *host_conf, const struct 
 
 	if (record.conf && !record.is_held_by_upgrade)
 		return !json_equal(record.conf, net->conflist);
-	return differs_from_add(net, entry);
+	return network_differs_from_add(net, entry);
 }
 
 bool network_has_new_file(const struct host_conf *host_conf, const struct network *net)
@@ -148,7 +150,10 @@ static json_t *find_former_conflist(const struct network_run *run)
 	return oldest->add_conflist;
 }
 
-/* Return: an object with a key for each attachment whose ADD had other restrictions than the file. */
+/*
+ * Return: an object with a key for each attachment whose ADD had other restrictions than the file.
+ * One that repair still skips is left out, so that its connections are rechecked after its own repair.
+ */
 static json_t *list_attachments_with_other_restrictions(const struct network_run *run)
 {
 	const struct cache *c = &run->attachments;
@@ -158,7 +163,8 @@ static json_t *list_attachments_with_other_restrictions(const struct network_run
 		AUTO_JSON json_t *merged = NULL;
 		AUTO_FREE char *key = NULL;
 
-		if (!entry->add_conflist ||
+		if (!entry->add_conflist || !entry->result ||
+		    strcmp(cache_entry_netns(entry), CACHE_NETNS_PENDING) == 0 ||
 		    attachment_find_recorded_origin(entry) == ORIGIN_OTHER ||
 		    !forbidden_connections_may_differ(entry->add_conflist, run->net->conflist))
 			continue;
@@ -325,16 +331,18 @@ static const char *find_restart_reason(const struct cache_entry *entry, json_t *
 	return NULL;
 }
 
-/* An ADD that read the former file may have ended after the new one was applied. */
+/*
+ * An ADD that read the former file may have ended after the new one was applied.  The entry's mtime
+ * tells when it ended, however long ago it began.
+ */
 static int repair_late_attachments(struct network_run *run, struct err *e)
 {
 	const struct cache *c = &run->attachments;
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < c->count; i++)
-		if (cache_entry_attach_time(&c->entries[i]) >=
-			    run->applied_config.applied_time - RECENT_S &&
-		    differs_from_add(run->net, &c->entries[i]))
+		if (c->entries[i].mtime >= run->applied_config.applied_time - RECENT_S &&
+		    network_differs_from_add(run->net, &c->entries[i]))
 			r = repair_listed_attachment(run, &c->entries[i], e);
 
 	return r;
@@ -639,7 +647,7 @@ json_t *network_list_held_changes(const struct host_conf *host_conf, const struc
 		return NULL;
 	/* A full /run or a failed DEL also leaves an attachment without the record of its ADD. */
 	for (size_t i = 0; i < run.attachments.count && !differs; i++)
-		differs = differs_from_add(net, &run.attachments.entries[i]);
+		differs = network_differs_from_add(net, &run.attachments.entries[i]);
 
 	if (!differs)
 		return NULL;

@@ -79,6 +79,9 @@ json_t *network_list_held_changes(const struct host_conf *host_conf, const struc
 /* Whether network_reconcile_if_changed() may have work: the file is not recorded, or only just. */
 bool network_has_new_file(const struct host_conf *host_conf, const struct network *net);
 
+/* Whether the file of @net, which may be NULL, has a live setting that @entry's ADD did not. */
+bool network_differs_from_add(const struct network *net, const struct cache_entry *entry);
+
 /* Whether the file of @entry's network @net, which may be NULL, has changed and is not applied yet. */
 bool network_has_unapplied_edit(const struct host_conf *host_conf, const struct network *net,
 				const struct cache_entry *entry);

@@ -62,6 +62,7 @@
 /* The config files are read again after a change, for ADDs that had read the former one. */
 #define RESCAN_MS     3000
 #define POLL_FILES_MS 5000 /* for symlinks */
+#define LATE_ADD_MS 60000 /* after a change, the cache is searched this long for such ADDs */
 
 struct worker {
 	struct work_item *item;
@@ -88,6 +89,9 @@ struct watcher {
 	struct file_watch conf_dir_watch; /* the config directories */
 	int64_t file_scan_due_ms;	  /* when to look for changed files */
 	bool files_changed;
+	/* The search for ADDs that had read a former file: its next scan, its end, and its last scan. */
+	int64_t late_add_scan_due_ms, late_add_search_end_ms;
+	time_t late_add_scan_time;
 	/* when to save the addresses of listed names, and check the logger */
 	int64_t name_sync_due_ms;
 	pid_t health_reporter_pid;
@@ -438,6 +442,41 @@ static void enqueue_if_logger_is_dead(struct watcher *w, const char *network)
 	netns_path_close_all();
 }
 
+static void start_late_add_search(struct watcher *w, int64_t now)
+{
+	w->late_add_search_end_ms = now + LATE_ADD_MS;
+	if (w->late_add_scan_due_ms != WORK_NEVER)
+		return;
+	w->late_add_scan_due_ms = now + RESCAN_MS;
+	w->late_add_scan_time = time(NULL);
+}
+
+/* Queues the networks that have got a result since the last scan, from an ADD with other settings. */
+static void enqueue_networks_of_late_adds(struct watcher *w)
+{
+	AUTO(cache_clear) struct cache all = { 0 };
+	AUTO(store_clear) struct store s = { 0 };
+	/* A file's timestamp can lag behind the clock. */
+	const time_t since = w->late_add_scan_time - 1, scan_time = time(NULL);
+	const int64_t now = clock_ms();
+
+	if (store_load_skip_bridge_subnet(w->host_conf, &s, NULL) == 0 &&
+	    cache_load_attachments(w->host_conf, NULL, NULL, &all, NULL) == 0)
+		w->late_add_scan_time = scan_time;
+	for (const struct cache_entry *entry = all.entries; entry < all.entries + all.count;
+	     entry++) {
+		AUTO_FREE char *key = NULL;
+
+		if (entry->mtime < since ||
+		    !network_differs_from_add(store_network_by_name(&s, entry->network), entry))
+			continue;
+		key = xasprintf(KEY_NETWORK "%s", entry->network);
+		work_queue_add(&w->queue, key, now);
+	}
+	w->late_add_scan_due_ms = now < w->late_add_search_end_ms ? now + RESCAN_MS : WORK_NEVER;
+	netns_path_close_all();
+}
+
 /*
  * A file that is missing or cannot be parsed is not in the store, and so changes nothing.  A network
  * with listed names is also queued periodically, which saves their addresses (name-addresses.h).
@@ -471,6 +510,8 @@ static void enqueue_changed_networks(struct watcher *w)
 		w->name_sync_due_ms = WORK_NEVER;
 	else if (w->name_sync_due_ms <= now || w->name_sync_due_ms == WORK_NEVER)
 		w->name_sync_due_ms = now + NAME_ADDRESSES_SYNC_MS;
+	if (has_update)
+		start_late_add_search(w, now);
 	/* A repair that follows an update is new, even if it reads like an earlier one. */
 	if (has_update && w->files_changed)
 		work_queue_forget_repairs(&w->queue);
@@ -538,6 +579,8 @@ static int poll_timeout_ms(struct watcher *w)
 		due_ms = w->cache_poll_due_ms;
 	if (due_ms > w->file_scan_due_ms)
 		due_ms = w->file_scan_due_ms;
+	if (due_ms > w->late_add_scan_due_ms)
+		due_ms = w->late_add_scan_due_ms;
 
 	if (due_ms == WORK_NEVER)
 		return -1;
@@ -569,6 +612,8 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 	}
 	if (w->file_scan_due_ms <= clock_ms())
 		enqueue_changed_networks(w);
+	if (w->late_add_scan_due_ms <= clock_ms())
+		enqueue_networks_of_late_adds(w);
 	if (w->enqueue_due_ms <= clock_ms())
 		enqueue_drifted_containers(w);
 	if (w->cache_poll_due_ms <= clock_ms())
@@ -593,6 +638,7 @@ int repair_watcher_run(const struct host_conf *host_conf, struct err *e)
 	struct watcher w = { .host_conf = host_conf,
 			     .enqueue_due_ms = clock_ms(),
 			     .cache_poll_due_ms = WORK_NEVER,
+			     .late_add_scan_due_ms = WORK_NEVER,
 			     .conf_dir_watch = FILE_WATCH_CLOSED,
 			     .file_scan_due_ms = clock_ms() };
 	int r;

@@ -21,14 +21,18 @@ static int prepare(struct plugin_call *call, bool bridge_has_gateway, struct all
 		   struct allow_bridge *ret, struct err *e)
 {
 	const bool is_add = call->rq->command == CNI_ADD;
+	const bool prunes_surplus = is_add || plugin_env_prunes("firewall");
 	struct jnode firewall;
 	int r = 0;
 
 	lists->network = call->rq->network;
 	if (jn_get(&call->rq->conf, "firewall", &firewall))
 		r = allow_lists_parse(&firewall, call->rq->network, lists, e);
-	if (r < 0 || !call->bridge.index || !allow_bridge_may_change(&call->bridge, lists))
+	if (r < 0 || !call->bridge.index)
 		return r;
+	/* A repair does not rely on the alias: an ADD that overlaps a removal can leave lists without it. */
+	if ((is_add || !prunes_surplus) && !allow_bridge_may_change(&call->bridge, lists))
+		return 0;
 	r = iface_plugin_open_nft(call, e);
 	if (r < 0 && !allow_lists_have_keywords(lists) && !acl_is_set(&lists->plain_egress_acl))
 		return 0;
@@ -43,7 +47,7 @@ static int prepare(struct plugin_call *call, bool bridge_has_gateway, struct all
 				      .checked_for_other_container =
 					      !is_add &&
 					      plugin_env_get().caller_checked_allow_lists,
-				      .prunes_surplus = is_add || plugin_env_prunes("firewall") };
+				      .prunes_surplus = prunes_surplus };
 
 	return 1;
 }

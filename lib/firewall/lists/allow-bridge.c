@@ -702,6 +702,11 @@ static int install_lists(const struct allow_bridge *request, const struct desire
 			return r;
 	}
 	r = reconcile(request->nft, d, false, e);
+	/* The lists may have been removed, and the alias with them, since the caller read the link. */
+	if (r > 0 && strcmp(request->link->alias, d->comment) == 0) {
+		link_put_alias(request->rtnl, index, d->comment);
+		r = nl_commit(request->rtnl, e);
+	}
 	if (r < 0)
 		return r;
 	if (!d->fails_closed)
@@ -824,6 +829,10 @@ int allow_bridge_check(const struct allow_bridge *request, struct err *e)
 			return 0;
 		r = find_holder(request->nft, request->link, holder, NULL);
 		if (r < 0 || (r > 0 && !is_same_network(holder, d.comment)))
+			return 0;
+		/* The usual bridge has no trace of a list, and needs no dump of the table. */
+		if (r == 0 && !allow_bridge_may_change(request->link, request->lists) &&
+		    tc_mark_filter_exists(request->rtnl, request->link->index, NULL) <= 0)
 			return 0;
 	}
 	r = has_filter = tc_mark_filter_exists(request->rtnl, request->link->index, e);

@@ -41,6 +41,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/tied-child.h"
 #include "lib/cni/attach-record.h"
+#include "lib/cni/cni.h"
 #include "lib/firewall/forward/unmasqueraded-flows.h"
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/network/conflist.h"
@@ -52,6 +53,7 @@
 /* An engine caches the result only after the last plugin has exited, and some engines never do. */
 #define RESULT_WAIT_S  60
 #define RESULT_POLL_MS 1000
+#define QUICK_POLL_MS  50 /* while such an ADD runs, and just after it: its container has no rules */
 
 /* Queue keys of the items that are not containers; an ID never starts with a slash. */
 #define KEY_RESULTS "/results"
@@ -61,8 +63,8 @@
 
 /* The config files are read again after a change, for ADDs that had read the former one. */
 #define RESCAN_MS     3000
-#define POLL_FILES_MS 5000 /* for symlinks */
-#define LATE_ADD_MS 60000 /* after a change, the cache is searched this long for such ADDs */
+#define POLL_FILES_MS 5000  /* for symlinks */
+#define LATE_ADD_MS   60000 /* after a change, the cache is searched this long for such ADDs */
 
 struct worker {
 	struct work_item *item;
@@ -82,10 +84,10 @@ struct watcher {
 	bool first_host_repair_done;
 	/* ADDs that had no cached result when drift was seen, and when to poll the cache again. */
 	struct attach_record_keys uncached_adds;
-	int64_t cache_poll_due_ms;
+	int64_t cache_poll_due_ms, quick_cache_poll_end_ms;
 	/* An ADD that was still running then has no record yet, but held its attachment's lock. */
 	struct lock_snapshot locks_at_drift;
-	int64_t locks_expire_ms;
+	int64_t add_poll_due_ms, add_poll_end_ms;
 	struct file_watch conf_dir_watch; /* the config directories */
 	int64_t file_scan_due_ms;	  /* when to look for changed files */
 	bool files_changed;
@@ -361,24 +363,33 @@ static void collect_finished_adds(struct watcher *w, int64_t now)
 		keys->items =
 			array_grow(keys->items, keys->count, &keys->capacity, sizeof(*keys->items));
 		memcpy(keys->items[keys->count++], records.items[i], sizeof(*keys->items));
+		w->cache_poll_due_ms = now;
+		w->quick_cache_poll_end_ms = now + RESULT_POLL_MS;
 	}
-	if (now >= w->locks_expire_ms)
-		lock_snapshot_clear(&w->locks_at_drift);
 }
 
 /*
- * Notes which ADDs are running.  Call it before listing the records: an ADD writes its record while
- * it holds the lock, so none is missed by both.
+ * Follows the ADDs that were running when drift was seen, until they have a record.  An ADD writes
+ * that while it holds its locks, so reading the locks before the records misses none.
  */
-static void note_running_adds(struct watcher *w, int64_t now)
+static void poll_running_adds(struct watcher *w, bool is_new_drift)
 {
-	struct lock_snapshot held;
+	AUTO(lock_snapshot_clear) struct lock_snapshot held;
+	const int64_t now = clock_ms();
 
 	lock_snapshot_take(&held);
 	collect_finished_adds(w, now);
-	lock_snapshot_clear(&w->locks_at_drift);
-	w->locks_at_drift = held;
-	w->locks_expire_ms = now + RESULT_WAIT_S * 1000;
+	if (is_new_drift)
+		w->add_poll_end_ms = now + RESULT_WAIT_S * 1000;
+	/* Every ADD shares that lock. */
+	if (!lock_snapshot_has(&held, CNI_GC_LOCK) || now >= w->add_poll_end_ms) {
+		lock_snapshot_clear(&w->locks_at_drift);
+	} else if (is_new_drift) {
+		lock_snapshot_clear(&w->locks_at_drift);
+		w->locks_at_drift = held;
+		held.offsets = NULL;
+	}
+	w->add_poll_due_ms = w->locks_at_drift.count > 0 ? now + QUICK_POLL_MS : WORK_NEVER;
 }
 
 /*
@@ -395,14 +406,18 @@ static void enqueue_newly_cached_containers(struct watcher *w, const struct cach
 	for (size_t k = keys->count; k-- > 0;)
 		if (!is_recent_cni_add(keys->items[k]))
 			remove_attachment_key(keys, k);
-	w->cache_poll_due_ms = keys->count > 0 || w->locks_at_drift.count > 0 ? now + RESULT_POLL_MS
-									      : WORK_NEVER;
+	if (keys->count == 0)
+		w->cache_poll_due_ms = WORK_NEVER;
+	else if (now < w->quick_cache_poll_end_ms)
+		w->cache_poll_due_ms = now + QUICK_POLL_MS;
+	else
+		w->cache_poll_due_ms = now + RESULT_POLL_MS;
 }
 
 /* Starts to poll for the results of the ADDs without an entry in @all, and has lost results rebuilt. */
 static void await_uncached_results(struct watcher *w, const struct cache *all, int64_t now)
 {
-	note_running_adds(w, now);
+	poll_running_adds(w, true);
 	enqueue_newly_cached_containers(w, all, now);
 	attach_record_keys_clear(&w->uncached_adds);
 	attach_record_list(NULL, &w->uncached_adds);
@@ -411,7 +426,8 @@ static void await_uncached_results(struct watcher *w, const struct cache *all, i
 	if (w->uncached_adds.count == 0)
 		return;
 	work_queue_add(&w->queue, KEY_RESULTS, now);
-	w->cache_poll_due_ms = now + RESULT_POLL_MS;
+	if (w->cache_poll_due_ms == WORK_NEVER)
+		w->cache_poll_due_ms = now + RESULT_POLL_MS;
 }
 
 /* A cache that cannot be read counts as empty until the next poll. */
@@ -419,9 +435,7 @@ static void scan_cache_for_new_containers(struct watcher *w)
 {
 	AUTO(cache_clear) struct cache all = { 0 };
 
-	collect_finished_adds(w, clock_ms());
-	if (w->uncached_adds.count > 0)
-		(void)cache_load_attachments(w->host_conf, NULL, NULL, &all, NULL);
+	(void)cache_load_attachments(w->host_conf, NULL, NULL, &all, NULL);
 	enqueue_newly_cached_containers(w, &all, clock_ms());
 	netns_path_close_all();
 }
@@ -546,7 +560,7 @@ static void enqueue_drifted_containers(struct watcher *w)
 	}
 	if (drift_affects_all_attachments(w->drift)) {
 		work_queue_add(&w->queue, KEY_RESULTS, now);
-		note_running_adds(w, now);
+		poll_running_adds(w, true);
 		attach_record_keys_clear(&w->uncached_adds);
 		attach_record_list(NULL, &w->uncached_adds);
 		enqueue_newly_cached_containers(w, &all, now);
@@ -575,6 +589,8 @@ static int poll_timeout_ms(struct watcher *w)
 		due_ms = next_start_ms;
 	if (due_ms > w->enqueue_due_ms)
 		due_ms = w->enqueue_due_ms;
+	if (due_ms > w->add_poll_due_ms)
+		due_ms = w->add_poll_due_ms;
 	if (due_ms > w->cache_poll_due_ms)
 		due_ms = w->cache_poll_due_ms;
 	if (due_ms > w->file_scan_due_ms)
@@ -616,6 +632,8 @@ static int poll_drift_and_workers(struct watcher *w, struct err *e)
 		enqueue_networks_of_late_adds(w);
 	if (w->enqueue_due_ms <= clock_ms())
 		enqueue_drifted_containers(w);
+	if (w->add_poll_due_ms <= clock_ms())
+		poll_running_adds(w, false);
 	if (w->cache_poll_due_ms <= clock_ms())
 		scan_cache_for_new_containers(w);
 	start_next_repair_worker(w);
@@ -637,6 +655,7 @@ int repair_watcher_run(const struct host_conf *host_conf, struct err *e)
 	AUTO(repair_watcher_clear)
 	struct watcher w = { .host_conf = host_conf,
 			     .enqueue_due_ms = clock_ms(),
+			     .add_poll_due_ms = WORK_NEVER,
 			     .cache_poll_due_ms = WORK_NEVER,
 			     .late_add_scan_due_ms = WORK_NEVER,
 			     .conf_dir_watch = FILE_WATCH_CLOSED,

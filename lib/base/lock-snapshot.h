@@ -18,11 +18,13 @@ struct lock_snapshot {
 };
 
 /*
- * Note the exclusive locks that are held now, without taking any.  @ret: empty if the lock file
+ * Note the locks that are held now, without taking any.  @ret: empty if the lock file
  * cannot be opened; lock_snapshot_clear() frees it.
  */
 void lock_snapshot_take(struct lock_snapshot *ret);
 void lock_snapshot_clear(struct lock_snapshot *snapshot);
+
+bool lock_snapshot_has(const struct lock_snapshot *snapshot, const char *name);
 
 /* Remove the lock @name from @snapshot.  Return: whether it was in it. */
 bool lock_snapshot_remove(struct lock_snapshot *snapshot, const char *name);

@@ -133,14 +133,14 @@ int lock_allow_group(gid_t gid)
 
 /* ---- snapshots ------------------------------------------------------------- */
 
-/* Return: the offset of the first exclusive lock at or after @start, or -1. */
+/* Return: the offset of the first lock at or after @start, or -1. */
 static off_t find_next_lock(int fd, off_t start)
 {
 	off_t first = -1;
 
 	/* The kernel reports any one lock of a range, so the part before it is searched again. */
 	while (first != start) {
-		struct flock range = { .l_type = F_RDLCK, .l_whence = SEEK_SET, .l_start = start };
+		struct flock range = { .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = start };
 
 		range.l_len = first < 0 ? 0 : first - start;
 		if (fcntl(fd, F_OFD_GETLK, &range) < 0 || range.l_type == F_UNLCK ||
@@ -172,17 +172,30 @@ void lock_snapshot_clear(struct lock_snapshot *snapshot)
 	*snapshot = (struct lock_snapshot){ 0 };
 }
 
-bool lock_snapshot_remove(struct lock_snapshot *snapshot, const char *name)
+static off_t *find_in_snapshot(const struct lock_snapshot *snapshot, const char *name)
 {
 	const off_t offset = get_lock_offset(name);
 
 	for (size_t i = 0; i < snapshot->count; i++)
-		if (snapshot->offsets[i] == offset) {
-			snapshot->offsets[i] = snapshot->offsets[--snapshot->count];
-			return true;
-		}
+		if (snapshot->offsets[i] == offset)
+			return &snapshot->offsets[i];
 
-	return false;
+	return NULL;
+}
+
+bool lock_snapshot_has(const struct lock_snapshot *snapshot, const char *name)
+{
+	return find_in_snapshot(snapshot, name) != NULL;
+}
+
+bool lock_snapshot_remove(struct lock_snapshot *snapshot, const char *name)
+{
+	off_t *found = find_in_snapshot(snapshot, name);
+
+	if (found)
+		*found = snapshot->offsets[--snapshot->count];
+
+	return found != NULL;
 }
 
 /* ---- the process's initial network namespace ------------------------------- */

@@ -5,6 +5,7 @@
 # the timing.
 #
 # covers: host/repair/{drift-watch,nft-deletion,watcher,work-queue}.* host/attachments/{applied-config,reconcile}.*
+# covers: lib/base/lock-snapshot.h
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
@@ -220,4 +221,90 @@ run_project() {
 	in_ns host sh -ec 'ip address add 192.0.2.99/32 dev lan0; ip address delete 192.0.2.99/32 dev lan0'
 	wait_for has_updates 2
 	not grep '^repaired web' "$LOG"
+}
+
+# ---- ADDs that overlap another operation ----
+
+# hold_add NETWORK ID NETNS [RUNTIMECONFIG]: an engine's ADD that blocks on a full pipe when it prints its result
+hold_add() {
+	local fifo=$BATS_TEST_TMPDIR/result config
+	config=$(jq -c --argjson runtime "${4:-"{}"}" '{cniVersion, name, runtimeConfig: $runtime} + .plugins[0]' \
+		"$CNI_CONF_DIR/zz-heddle-$1.conflist")
+	mkfifo "$fifo"
+	exec {RESULT}<>"$fifo"
+	not dd if=/dev/zero of="$fifo" bs=4096 count=1024 oflag=nonblock 2>/dev/null
+	background host env CNI_COMMAND=ADD CNI_PATH="$PLUGINS" CNI_CONTAINERID="$2" CNI_IFNAME=eth0 CNI_NETNS="$(netns_path "$3")" \
+		sh -c 'exec "$0" <"$1" >"$2"' "$PLUGINS/bridge" <(echo "$config") "$fifo"
+	ADD=$!
+	HELD=$(jq -nc --arg name "$1" --arg id "$2" --arg netns "$(netns_path "$3")" --argjson runtime "${4:-"{}"}" \
+		--arg config "$(base64 -w0 "$CNI_CONF_DIR/zz-heddle-$1.conflist")" '{kind: "cniCacheV1", containerId: $id,
+		config: $config, ifName: "eth0", networkName: $name, netns: $netns, capabilityArgs: $runtime}')
+}
+
+# finish_add FILE: let that ADD end, and cache its result under this name
+finish_add() {
+	local reader
+	exec {reader}<"$BATS_TEST_TMPDIR/result" {RESULT}>&-
+	mkdir -p "$CACHE_DIR/results"
+	tr -d '\0' <&"$reader" | jq -c --argjson entry "$HELD" '$entry + {result: .}' >"$BATS_TEST_TMPDIR/$1"
+	wait "$ADD"
+	mv "$BATS_TEST_TMPDIR/$1" "$CACHE_DIR/results"
+}
+
+@test "a flush during an ADD is repaired when the ADD has ended, and a later ADD causes no check" {
+	netns_add c
+	network_write lan 10.55.0.0/24
+	network_write net-c 10.56.0.0/24
+	engine_add net-c first b "${PORT_8080/8080/8081}"
+	start_idle_watcher
+	hold_add lan slow a "$PORT_8080"
+	wait_for has_published_port
+	in_ns host nft flush ruleset
+	wait_for_idle_watcher
+	# A repair may itself count as drift.
+	wait_for_idle_watcher
+	engine_add net-c later c
+	drop_lease c
+	finish_add lan-slow-eth0
+	wait_for 30 has_published_port
+	wait_for_idle_watcher
+	! has_lease c || fail "$(<"$LOG")"
+}
+
+@test "an ADD that ends long after an update gets the update's restriction" {
+	heddle_ok network create --disable-dns lan
+	heddle_attach b lan
+	start_idle_watcher
+	hold_add lan slow a
+	has_route() { [[ $(in_ns a ip route show default) ]]; }
+	wait_for has_route
+	heddle_ok network update -o icc=false lan
+	sleep 4 # the ADD outlasts the watcher's second look at the files
+	finish_add lan-slow-eth0
+	wait_for grep -q '^\(updated\|repaired\) slow' "$LOG"
+	wait_for_idle_watcher
+	heddle_ok check slow
+	cannot_reach b "$(addresses_of a | cut -d/ -f1)"
+}
+
+@test "a list that an overlapping ADD has put back after its removal is found and removed" {
+	local lock
+	heddle_ok network create --disable-dns --subnet 10.55.0.0/24 --allow-egress dns,192.0.2.9 lan
+	heddle_attach b lan
+	# The ADD has read the bridge's alias when it waits for its address.
+	exec {lock}<"$CACHE_DIR/networks/lan/lock"
+	flock "$lock"
+	hold_add lan slow a {lock}<&-
+	waits_for_lease() { [[ $(readlink "/proc/$ADD/exe" "/proc/$ADD"/fd/*) == */bridge*/networks/lan/lock* ]]; }
+	wait_for waits_for_lease
+	heddle_ok network update --allow-egress all lan
+	flock --unlock "$lock"
+	finish_add lan-slow-eth0
+	cannot_reach b 10.55.0.1
+	# The alias tells the next ADD of the list.  A removal that ends last leaves none.
+	[[ $(in_ns host ip link show "$(bridge_of lan)") == *'alias allow_'* ]]
+	in_ns host ip link set "$(bridge_of lan)" alias ''
+	heddle_ok repair
+	reaches b 10.55.0.1
+	reaches a 10.55.0.1
 }

@@ -122,12 +122,32 @@ bool forwarding_was_preexisting(uint8_t family, const char *ifname)
 }
 
 /*
+ * Has the transit filter installed, which reads the records of the interfaces in @saved, and turns
+ * forwarding on.  A failed handshake is no error: containers must also start without a watcher.
+ */
+static int write_global_forwarding(uint8_t family, const char *ifname,
+				   const struct saved_settings *saved, struct err *e)
+{
+	AUTO_FD int handshake = forwarding_handshake_begin(family, ifname);
+	int r;
+
+	(void)handshake; /* open until the sysctls are written */
+	/* dockerd may have written its 1 meanwhile, or another ADD its 2. */
+	if (sysctl_equals("1", "%s", global_forwarding_path(family)) ||
+	    forwarding_is_by_heddle(family))
+		return 0;
+	r = sysctl_set_required(FORWARDING_BY_HEDDLE, e, "%s", global_forwarding_path(family));
+	restore_saved_sysctls(saved);
+
+	return r;
+}
+
+/*
  * The value 2 needs no record: it only ever replaces 0.  @ifname: the interface towards containers.
  */
 static int enable_global_forwarding(uint8_t family, const char *ifname, struct err *e)
 {
 	AUTO(saved_sysctls_clear) struct saved_settings saved = { 0 };
-	AUTO_FD int handshake = -1;
 	int r;
 
 	if (family == AF_INET) {
@@ -145,16 +165,8 @@ static int enable_global_forwarding(uint8_t family, const char *ifname, struct e
 	/* New interfaces stay hosts, so that a late uplink accepts router advertisements. */
 	if (family == AF_INET6 && sysctl_equals("0", DEFAULT_IPV6))
 		save_sysctl(&saved, "", DEFAULT_IPV6, "0");
-	/* The transit filter needs the records above.  Containers must also start without a watcher. */
-	handshake = forwarding_handshake_begin(family, ifname);
-	/* dockerd may have written its 1 meanwhile, or another ADD its 2. */
-	if (sysctl_equals("1", "%s", global_forwarding_path(family)) ||
-	    forwarding_is_by_heddle(family))
-		return 0;
-	r = sysctl_set_required(FORWARDING_BY_HEDDLE, e, "%s", global_forwarding_path(family));
-	restore_saved_sysctls(&saved);
 
-	return r;
+	return write_global_forwarding(family, ifname, &saved, e);
 }
 
 int forwarding_enable(uint8_t family, const char *ifname, struct err *e)

@@ -379,8 +379,10 @@ static void poll_running_adds(struct watcher *w, bool is_new_drift)
 
 	lock_snapshot_take(&held);
 	collect_finished_adds(w, now);
-	if (is_new_drift)
+	if (is_new_drift) {
 		w->add_poll_end_ms = now + RESULT_WAIT_S * 1000;
+		w->quick_cache_poll_end_ms = now + RESULT_POLL_MS;
+	}
 	/* Every ADD shares that lock. */
 	if (!lock_snapshot_has(&held, CNI_GC_LOCK) || now >= w->add_poll_end_ms) {
 		lock_snapshot_clear(&w->locks_at_drift);
@@ -426,8 +428,7 @@ static void await_uncached_results(struct watcher *w, const struct cache *all, i
 	if (w->uncached_adds.count == 0)
 		return;
 	work_queue_add(&w->queue, KEY_RESULTS, now);
-	if (w->cache_poll_due_ms == WORK_NEVER)
-		w->cache_poll_due_ms = now + RESULT_POLL_MS;
+	w->cache_poll_due_ms = now + QUICK_POLL_MS;
 }
 
 /* A cache that cannot be read counts as empty until the next poll. */

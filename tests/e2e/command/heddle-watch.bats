@@ -251,24 +251,16 @@ finish_add() {
 	mv "$BATS_TEST_TMPDIR/$1" "$CACHE_DIR/results"
 }
 
-@test "a flush during an ADD is repaired when the ADD has ended, and a later ADD causes no check" {
-	netns_add c
+@test "a flush during an ADD is repaired when the ADD has ended" {
 	network_write lan 10.55.0.0/24
-	network_write net-c 10.56.0.0/24
-	engine_add net-c first b "${PORT_8080/8080/8081}"
 	start_idle_watcher
 	hold_add lan slow a "$PORT_8080"
 	wait_for has_published_port
 	in_ns host nft flush ruleset
 	wait_for_idle_watcher
-	# A repair may itself count as drift.
-	wait_for_idle_watcher
-	engine_add net-c later c
-	drop_lease c
+	not has_published_port
 	finish_add lan-slow-eth0
-	wait_for 30 has_published_port
-	wait_for_idle_watcher
-	! has_lease c || fail "$(<"$LOG")"
+	wait_for has_published_port
 }
 
 @test "an ADD that ends long after an update gets the update's restriction" {

@@ -443,7 +443,7 @@ static int delete_owned_link(struct nl *nl, const struct network_id *id, const c
 	return link_del_async(nl, link.index, e);
 }
 
-int plane_remove_bridge_and_vxlan(struct plane *p, const struct network_id *id, struct err *e)
+int plane_remove_devices_and_isolation(struct plane *p, const struct network_id *id, struct err *e)
 {
 	char bridge[IFNAMSIZ], vxlan[IFNAMSIZ];
 	int r;
@@ -451,10 +451,13 @@ int plane_remove_bridge_and_vxlan(struct plane *p, const struct network_id *id, 
 	plane_bridge_name(id, bridge);
 	plane_vxlan_name(id, vxlan);
 	r = delete_owned_link(p->rtnl, id, vxlan, e);
-
 	if (r < 0)
 		return r;
-	return delete_owned_link(p->rtnl, id, bridge, e);
+	r = delete_owned_link(p->rtnl, id, bridge, e);
+	if (r < 0)
+		return r;
+
+	return plane_release_bridge_isolation(p, id, e);
 }
 
 /*
@@ -477,7 +480,7 @@ static int find_shared_bridge(struct plane *p, const struct plane_net *net, stru
 	return err_msg(e, ENODEV, "network %s: its bridge %s is missing", net->conf.name, name);
 }
 
-static int ensure_bridge_and_vxlan(struct plane *p, struct plane_net *net, struct err *e)
+int plane_ensure_bridge_and_vxlan(struct plane *p, struct plane_net *net, struct err *e)
 {
 	static const struct ip_addr any6 = { .family = AF_INET6 };
 	/* Encrypted: the route selects the source, which changes with the keys. */
@@ -693,7 +696,7 @@ static int ensure_gateway_addrs_and_routes(struct plane *p, struct plane_net *ne
 
 int plane_ensure_links_and_routes(struct plane *p, struct plane_net *net, struct err *e)
 {
-	int r = ensure_bridge_and_vxlan(p, net, e);
+	int r = plane_ensure_bridge_and_vxlan(p, net, e);
 
 	if (r == 0 && net->ifindexes.bridge)
 		r = ensure_gateway_addrs_and_routes(p, net, e);

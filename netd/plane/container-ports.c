@@ -124,11 +124,6 @@ static struct masq endpoint_masq_config(const struct plane_net *net,
 			      .n_addrs = ep->n_ips };
 }
 
-static bool network_is_masqueraded(const struct plane_net *net)
-{
-	return net->conf.masquerade && !net->conf.internal;
-}
-
 /* Install anti-spoofing and masquerading as configured. @changed: see ensure_locked_bridge_port() */
 static int ensure_endpoint_nft_elements(struct plane *p, const struct plane_net *net,
 					const struct plane_endpoint *ep, uint32_t *changed,
@@ -151,7 +146,7 @@ static int ensure_endpoint_nft_elements(struct plane *p, const struct plane_net 
 	}
 	if (r == -ESTALE && ++n)
 		r = owned_elements_acquire(p->nft, &ruleset_antispoof, &elements, &ep->owner, e);
-	if (network_is_masqueraded(net) && (r == 0 || changed)) {
+	if (plane_network_is_masqueraded(net) && (r == 0 || changed)) {
 		if (changed)
 			result = masq_check(p->nft, &m, &step_error);
 		else
@@ -182,7 +177,7 @@ static int release_endpoint_nft_elements(struct plane *p, const struct plane_net
 					   e);
 	r = r < 0 ? r : 0;
 
-	if (all || !network_is_masqueraded(net))
+	if (all || !plane_network_is_masqueraded(net))
 		return err_keep_first(r, e, masq_del(p->nft, &m, &step_error), &step_error);
 	return r;
 }
@@ -228,90 +223,14 @@ int plane_gc_nft_elements(struct plane *p, const struct plane_net *net, struct e
 	return owned_elements_delete_matching(p->nft, masq_sets, orphaned, e);
 }
 
-/* ---- per-network nftables elements ----------------------------------------- */
-
-/* Without masquerading, a reply may enter through any host, so no stateful guard is possible. */
-static bool network_has_ingress_guard(const struct plane_net *net)
-{
-	return net->conf.blocks_unpublished && network_is_masqueraded(net);
-}
-
-static bool network_has_syn_guard(const struct plane_net *net)
-{
-	return net->conf.blocks_unpublished_tcp && !net->conf.internal &&
-	       !network_has_ingress_guard(net);
-}
-
-int plane_isolate_network(const struct plane *p, const struct plane_net *net, struct err *e)
-{
-	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
-	struct owner owner;
-	int r;
-
-	owner_init_attachment_tags(&owner, net->conf.name, "", "");
-	if (net->conf.internal) {
-		owned_elements_append(&owned, &ruleset_internal_bridges, net->bridge, net->bridge);
-		owned_elements_append(&owned, &ruleset_separated_icc_bridges, net->bridge,
-				      net->bridge);
-		return owned_elements_acquire(p->nft, &ruleset_inet, &owned, &owner, e);
-	}
-	if (network_has_syn_guard(net)) {
-		owned_elements_append(&owned, &ruleset_multihost_published_only_tcp, net->bridge,
-				      net->bridge);
-		r = owned_elements_acquire(p->nft, &ruleset_overlay_syn_guard, &owned, &owner, e);
-		if (r < 0)
-			return r;
-
-		/* The chain `forward` marks the replies, for other firewalls that drop by default. */
-		return ruleset_ensure(p->nft, &ruleset_inet, e);
-	}
-	owned_elements_append(&owned, &ruleset_multihost_published_only, net->bridge, net->bridge);
-
-	if (!network_has_ingress_guard(net))
-		return 0;
-	return owned_elements_acquire(p->nft, &ruleset_overlay_guard, &owned, &owner, e);
-}
-
-/*
- * Release the bridge's pair only together with the internal element. Otherwise it belongs to the
- * firewall plugin, which uses the same owner tag; so it does while the network has containers.
- */
-int plane_release_network_isolation(const struct plane *p, const struct plane_net *net,
-				    struct err *e)
-{
-	AUTO(owned_elements_clear)
-	struct owned_elements internal = { 0 }, bridge_pair = { 0 }, guards = { 0 };
-	struct owner owner;
-	struct err step_error;
-	int r = 0, result;
-
-	owner_init_attachment_tags(&owner, net->conf.name, "", "");
-	owned_elements_append(&internal, &ruleset_internal_bridges, net->bridge, net->bridge);
-	owned_elements_append(&bridge_pair, &ruleset_separated_icc_bridges, net->bridge,
-			      net->bridge);
-	if (!network_has_ingress_guard(net))
-		owned_elements_append(&guards, &ruleset_multihost_published_only, net->bridge,
-				      net->bridge);
-	if (!network_has_syn_guard(net))
-		owned_elements_append(&guards, &ruleset_multihost_published_only_tcp, net->bridge,
-				      net->bridge);
-	if (!net->conf.internal)
-		r = owned_elements_release(p->nft, &internal, element_filter_by_owner(&owner), e);
-	if (r > 0 && !net->endpoints)
-		r = owned_elements_release(p->nft, &bridge_pair, element_filter_by_owner(&owner),
-					   e);
-	result = owned_elements_release(p->nft, &guards, element_filter_by_owner(&owner),
-					&step_error);
-
-	return err_keep_first(r < 0 ? r : 0, e, result < 0 ? result : 0, &step_error);
-}
+/* ---- all nftables elements of a network ------------------------------------ */
 
 int plane_ensure_nft_elements(struct plane *p, struct plane_net *net, struct err *e)
 {
 	int r = plane_isolate_network(p, net, e);
 	struct err step_error;
 
-	p->may_have_unmasqueraded_flows |= net->endpoints && network_is_masqueraded(net);
+	p->may_have_unmasqueraded_flows |= net->endpoints && plane_network_is_masqueraded(net);
 	/* route_localnet stays enabled after the published port that needed it is gone. */
 	if (localnet_is_on(net->bridge))
 		r = err_keep_first(r, e, ruleset_ensure(p->nft, &ruleset_localnet, &step_error),
@@ -327,7 +246,7 @@ int plane_ensure_nft_elements(struct plane *p, struct plane_net *net, struct err
 
 int plane_prune_nft_elements(struct plane *p, struct plane_net *net, struct err *e)
 {
-	int r = plane_release_network_isolation(p, net, e);
+	int r = plane_prune_network_isolation(p, net, e);
 	struct err step_error;
 
 	for (struct local_endpoint *l = net->endpoints; l; l = l->next)
@@ -350,6 +269,12 @@ void plane_schedule_endpoint_check(struct plane *p, struct local_endpoint *l)
 void plane_schedule_network_cleanup(struct plane *p, struct plane_net *net)
 {
 	net->has_kernel_leftovers = true;
+	plane_schedule_reconcile(p);
+}
+
+void plane_schedule_empty_network_check(struct plane *p, struct plane_net *net)
+{
+	net->needs_empty_network_check = true;
 	plane_schedule_reconcile(p);
 }
 
@@ -541,6 +466,7 @@ int plane_attach_endpoint(struct plane *p, const struct plane_endpoint *ep, stru
 		free(l);
 		return r;
 	}
+	plane_leave_separation_to_config(p, l->net, ep);
 	l->port_was_synced = l->nft_was_synced = l->needs_garp = true;
 	insert_local_endpoint(p, l);
 
@@ -587,6 +513,9 @@ int plane_detach_endpoint(struct plane *p, const struct network_id *network, con
 	memcpy(fdb.mac, l->conf.mac, sizeof(fdb.mac));
 	fdb_state_requeue_entry(&net->fdb, &fdb);
 	free(l);
+	/* The last container's config may have had an open bridge, or other allow-lists. */
+	if (!net->endpoints)
+		plane_schedule_empty_network_check(p, net);
 
 	return r;
 }

@@ -98,6 +98,7 @@ void plane_free_network(struct plane *p, struct plane_net *n)
 	}
 	fdb_state_clear(&n->fdb);
 	free((char *)n->conf.name);
+	json_decref(n->allow_lists);
 	free(n);
 }
 

@@ -11,7 +11,6 @@
 #include "lib/base/err.h"
 #include "lib/base/mac.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/fastpath/fastpath.h"
 #include "lib/firewall/ports/route-localnet.h"
 #include "lib/kernel/link.h"
@@ -69,17 +68,36 @@ static int set_up_network_devices(struct plane *p, struct plane_net *net, bool e
 	return r;
 }
 
-/* The filter comes first, so that no packet of the network arrives unchecked. */
+/* Install what a network without devices needs before it has a route. */
+static int restrict_new_network(struct plane *p, struct plane_net *net, struct err *e)
+{
+	int r = plane_separate_from_other_networks(p, net, e);
+
+	if (r < 0 || json_object_size(net->allow_lists) == 0)
+		return r;
+	r = plane_ensure_bridge_and_vxlan(p, net, e);
+	if (r == 0)
+		plane_apply_allow_lists(p, net);
+
+	return r;
+}
+
+/* The filter and the restrictions come first, so that no packet of the network passes unchecked. */
 static int bring_up_network(struct plane *p, struct plane_net *net, bool existed, struct err *e)
 {
 	int r = vxlan_filter_add_network(p, net, e);
 
 	if (r == 0)
-		r = set_up_network_devices(p, net, existed, e);
-	if (r == 0)
 		r = plane_isolate_network(p, net, e);
+	if (r == 0 && !existed)
+		r = restrict_new_network(p, net, e);
+	if (r == 0)
+		r = set_up_network_devices(p, net, existed, e);
 	if (r < 0)
 		return r;
+	/* After a restart, the caller has yet to adopt the bridge's containers. */
+	if (existed)
+		plane_schedule_empty_network_check(p, net);
 	plane_update_flood_list(net);
 	net->needs_blocking_fdb_dump = p->vxlan_filter_dirty = true;
 	if (existed && !net->conf.fastpath) /* it may have been on before the restart */
@@ -112,7 +130,7 @@ static int start_serving_network(struct plane *p, struct plane_net *net, struct 
 	net->is_served_here = false;
 	/* After an error existing devices keep forwarding, behind the filter. */
 	if (!existed) {
-		(void)plane_remove_bridge_and_vxlan(p, &net->id, NULL);
+		(void)plane_remove_devices_and_isolation(p, &net->id, NULL);
 		(void)vxlan_filter_remove_network(p, net, NULL);
 	}
 
@@ -176,6 +194,19 @@ int plane_configure_network(struct plane *p, const struct plane_network *net, st
 	return r;
 }
 
+void plane_set_allow_lists(struct plane *p, const struct network_id *id, json_t *firewall)
+{
+	struct plane_net *net = plane_find_or_create_network(p, id);
+
+	if (json_equal(net->allow_lists, firewall))
+		return;
+	json_decref(net->allow_lists);
+	net->allow_lists = json_incref(firewall);
+	/* Try at once, so that the lists hold when this node reports the change as applied. */
+	if (net->is_served_here && plane_restrict_empty_network(p, net, NULL) < 0)
+		plane_schedule_empty_network_check(p, net);
+}
+
 const char *plane_get_device_error(const struct plane *p, const struct network_id *id)
 {
 	const struct plane_net *net = plane_find_served_network(p, id);
@@ -190,8 +221,7 @@ int plane_remove_network(struct plane *p, const struct network_id *id, struct er
 	int r = 0;
 
 	if (!net) {
-		r = plane_remove_bridge_and_vxlan(p, id, e);
-		(void)allow_bridge_prune(p->nft, NULL);
+		r = plane_remove_devices_and_isolation(p, id, e);
 		plane_find_or_create_network(p, id)->is_unserved_with_containers &= r < 0;
 		return r;
 	}
@@ -204,13 +234,10 @@ int plane_remove_network(struct plane *p, const struct network_id *id, struct er
 	}
 	for (size_t i = 0; i < net->conf.n_subnets; i++)
 		(void)main_table_rule_remove(p->rtnl, &net->conf.subnets[i].net, NULL);
-	r = err_keep_first(r, e, plane_remove_bridge_and_vxlan(p, id, &step_error), &step_error);
-	(void)allow_bridge_prune(p->nft, NULL);
+	r = err_keep_first(r, e, plane_remove_devices_and_isolation(p, id, &step_error),
+			   &step_error);
 	(void)localnet_release_guard(p->nft, NULL);
 	r = err_keep_first(r, e, vxlan_filter_remove_network(p, net, &step_error), &step_error);
-	net->conf.internal = net->conf.blocks_unpublished = net->conf.blocks_unpublished_tcp =
-		false;
-	r = err_keep_first(r, e, plane_release_network_isolation(p, net, &step_error), &step_error);
 	if (net->conf.fastpath)
 		(void)fastpath_unset_mode(p->nft, net->bridge, NULL);
 	net->is_served_here = false;

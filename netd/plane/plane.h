@@ -24,6 +24,7 @@
 #ifndef NETD_PLANE_H
 #define NETD_PLANE_H
 
+#include <jansson.h>
 #include <net/if.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -69,7 +70,7 @@ struct plane_network {
 	uint8_t node_mac[6];	/* the VXLAN device's MAC, unique to this node */
 	bool internal;		/* no routing into or out of the network */
 	bool masquerade;	/* outbound packets get the host's address */
-	/* with @masquerade: only published ports are reachable from outside */
+	/* only published ports are reachable: from other networks, and with @masquerade from outside */
 	bool blocks_unpublished;
 	bool blocks_unpublished_tcp; /* otherwise: at least the unpublished TCP ports are closed */
 	enum fastpath_mode fastpath; /* the same for all networks */
@@ -152,6 +153,14 @@ int plane_set_tunnel_udp_ports(struct plane *p, const struct plane_ports *open_p
  * served only if it was before.
  */
 int plane_configure_network(struct plane *p, const struct plane_network *net, struct err *e);
+
+/**
+ * plane_set_allow_lists() - set the allow-lists that a network's bridge has without local containers
+ * @firewall: the keys of allow_options_to_conf(); the plane takes a reference
+ *
+ * Call it before plane_configure_network(), so that the lists precede the routes, and after each change.
+ */
+void plane_set_allow_lists(struct plane *p, const struct network_id *id, json_t *firewall);
 
 struct link;
 
@@ -278,6 +287,8 @@ struct plane_events {
 	void (*on_port)(void *ctx, const struct owner *owner, bool gone);
 	/* Any other interface changed, or its addresses or routes did. */
 	void (*on_interface)(void *ctx, int index);
+	/* Whether an ADD has reserved an endpoint of the network, and has not committed it yet. */
+	bool (*has_pending_add)(void *ctx, const struct network_id *id);
 	void *ctx;
 };
 

@@ -10,6 +10,7 @@
  *	wireguard-source.c	the source address of WireGuard's packets
  *	bridge-and-vxlan.c		bridge, VXLAN device, addresses, routes
  *	container-ports.c		ports and nftables elements of local containers
+ *	bridge-isolation.c	restrictions on routing into and out of a bridge
  *	network-table.c		the network table, desired state, metrics
  *	firewall-coexist.c	accept rules in third-party firewall chains
  *	fdb-netlink.c		FDB and neighbour entries as netlink messages
@@ -146,6 +147,7 @@ struct plane_net {
 	bool is_served_here;
 	/* Not served, but an earlier process has left containers on it.  @conf has the filter's keys. */
 	bool is_unserved_with_containers;
+	json_t *allow_lists; /* from plane_set_allow_lists(); NULL: they are left alone */
 	/* Valid while it is served: */
 	struct plane_network conf; /* its name is owned */
 	char bridge[IFNAMSIZ], vxlan[IFNAMSIZ];
@@ -163,6 +165,7 @@ struct plane_net {
 	bool needs_blocking_fdb_dump;	  /* dump entries at once, before sending changes */
 	bool needs_async_fdb_dump;	  /* dump entries incrementally */
 	bool nft_dirty;			  /* anti-spoofing, masquerading and isolation */
+	bool needs_empty_network_check;	  /* see plane_schedule_empty_network_check() */
 	bool has_kernel_leftovers;	  /* see plane_schedule_network_cleanup() */
 };
 
@@ -266,24 +269,54 @@ void plane_update_flood_list(struct plane_net *net);
 /* Enable forwarding for the address families that a network routes.  Return: 0 or an errno. */
 int plane_enable_ip_forwarding(const struct plane_net *net, struct err *e);
 
+/* Reconcile only the devices.  A new bridge has no address and no route yet. */
+int plane_ensure_bridge_and_vxlan(struct plane *p, struct plane_net *net, struct err *e);
 /* Reconcile devices, addresses and routes, and make all port checks due. */
 int plane_ensure_links_and_routes(struct plane *p, struct plane_net *net, struct err *e);
-/* Delete the network's bridge and VXLAN device, without waiting for the kernel. */
-int plane_remove_bridge_and_vxlan(struct plane *p, const struct network_id *id, struct err *e);
+/* Delete the network's bridge and VXLAN device, and once they are gone, the bridge's restrictions. */
+int plane_remove_devices_and_isolation(struct plane *p, const struct network_id *id, struct err *e);
 /* Announce newly attached containers to the other local ones. */
 void plane_send_garps(struct plane *p, struct plane_net *net);
-/* Remove isolation that the network's settings no longer require. */
-int plane_release_network_isolation(const struct plane *p, const struct plane_net *net,
-				    struct err *e);
+/* Call plane_isolate_network() and install the nftables elements of all local endpoints. */
+int plane_ensure_nft_elements(struct plane *p, struct plane_net *net, struct err *e);
+/* Release nftables elements that the network's settings no longer require. */
+int plane_prune_nft_elements(struct plane *p, struct plane_net *net, struct err *e);
+
+/* Let the reconcile timer call plane_restrict_empty_network(). */
+void plane_schedule_empty_network_check(struct plane *p, struct plane_net *net);
+
+/* Whether the network's containers leave it with this host's address. */
+bool plane_network_is_masqueraded(const struct plane_net *net);
 /*
  * Block routing into and out of an internal network, or access from other hosts to unpublished
  * ports of a guarded one. Return: 0 or a negative errno.
  */
 int plane_isolate_network(const struct plane *p, const struct plane_net *net, struct err *e);
-/* Call plane_isolate_network() and install the nftables elements of all local endpoints. */
-int plane_ensure_nft_elements(struct plane *p, struct plane_net *net, struct err *e);
-/* Release nftables elements that the network's settings no longer require. */
-int plane_prune_nft_elements(struct plane *p, struct plane_net *net, struct err *e);
+/* Remove what plane_isolate_network() no longer requires.  Return: 0 or a negative errno. */
+int plane_prune_network_isolation(const struct plane *p, const struct plane_net *net,
+				  struct err *e);
+/* Block routing between a guarded network and the host's isolated ones.  Return: 0 or a negative errno. */
+int plane_separate_from_other_networks(const struct plane *p, const struct plane_net *net,
+				       struct err *e);
+/*
+ * Install, replace or remove the bridge's allow-lists.  A failure is logged, and retried at the next
+ * full reconciliation: a kernel that lacks a feature of the lists would fail each time.
+ */
+void plane_apply_allow_lists(struct plane *p, const struct plane_net *net);
+/*
+ * If no container of the network runs here, give its bridge the separation and the allow-lists of the
+ * network's definition.  Return: 0; -EINPROGRESS while an ADD may be changing them; or another errno.
+ */
+int plane_restrict_empty_network(struct plane *p, const struct plane_net *net, struct err *e);
+/*
+ * Lift the separation if @ep, which is about to be attached, is the first container and has no forwarding
+ * rules.  Its config then has no firewall, or one that runs later and adds the separation again.
+ */
+void plane_leave_separation_to_config(const struct plane *p, const struct plane_net *net,
+				      const struct plane_endpoint *ep);
+/* Remove all restrictions of a bridge that has been deleted.  Return: 0 or a negative errno. */
+int plane_release_bridge_isolation(const struct plane *p, const struct network_id *id,
+				   struct err *e);
 
 /* Abort the incremental dump of @net, or of any network if NULL. */
 void plane_abort_fdb_dump(struct plane *p, const struct plane_net *net);

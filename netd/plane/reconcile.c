@@ -403,12 +403,33 @@ static void reconcile_network_isolation(struct plane *p)
 		if (!n->is_served_here || !n->nft_dirty)
 			continue;
 		plane_mark_nft_checks_due(n);
+		n->needs_empty_network_check = true;
 		n->nft_dirty = plane_isolate_network(p, n, &e) < 0;
 		if (!n->nft_dirty)
 			continue;
 		log_reconcile_failure(&e);
 		p->counters.failures++;
 		plane_schedule_reconcile(p);
+	}
+}
+
+static void restrict_empty_networks(struct plane *p)
+{
+	struct err e;
+
+	for (struct plane_net *n = p->nets; n; n = n->next) {
+		int r;
+
+		if (!n->is_served_here || !n->needs_empty_network_check)
+			continue;
+		n->needs_empty_network_check = false;
+		r = plane_restrict_empty_network(p, n, &e);
+		if (r < 0)
+			plane_schedule_empty_network_check(p, n);
+		if (r < 0 && r != -EINPROGRESS) {
+			log_reconcile_failure(&e);
+			p->counters.failures++;
+		}
 	}
 }
 
@@ -420,11 +441,8 @@ static int remove_network_leftovers(struct plane *p, const struct plane_net *net
 {
 	int r = 0;
 
-	if (!net->is_served_here) {
-		r = plane_remove_bridge_and_vxlan(p, &net->id, e);
-		if (r == 0)
-			r = plane_release_network_isolation(p, net, e);
-	}
+	if (!net->is_served_here)
+		r = plane_remove_devices_and_isolation(p, &net->id, e);
 	if (r == 0)
 		r = plane_gc_nft_elements(p, net, e);
 
@@ -503,6 +521,7 @@ static void reconcile_timer(struct ev_loop *, ev_timer *timer, int)
 	p->awaits_retry = false;
 	p->reconciled_at = ev_now(p->loop);
 	reconcile_network_isolation(p);
+	restrict_empty_networks(p);
 	retry_failed_network_cleanups(p);
 	if (plane_has_orphaned_network(p) && plane_gc_orphaned_networks(p, &e) < 0)
 		log_reconcile_failure(&e);

@@ -5,9 +5,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/lists/allow-bridge.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
-#include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/link.h"
 #include "netd/plane/private.h"
 
@@ -43,33 +40,18 @@ static bool has_containers(const struct link_list *links, const struct network_i
 	return false;
 }
 
-static bool has_any_owner(const char *, size_t len, const void *)
-{
-	return len > 0;
-}
-
-/* Remove a network's devices, and the elements that isolate its bridge.  Its name is not known. */
+/* Remove a network's devices and restrictions.  Its name is not known. */
 static int remove_stale_network(struct plane *p, const struct network_id *id, struct err *e)
 {
-	static const struct nft_set *const sets[] = { &ruleset_internal_bridges,
-						      &ruleset_separated_icc_bridges,
-						      &ruleset_multihost_published_only,
-						      &ruleset_multihost_published_only_tcp };
-	AUTO(owned_elements_clear) struct owned_elements isolation = { 0 };
 	char bridge[IFNAMSIZ];
-	int r = plane_remove_bridge_and_vxlan(p, id, e);
+	int r = plane_remove_devices_and_isolation(p, id, e);
 
 	if (r < 0)
 		return r;
 	plane_bridge_name(id, bridge);
 	log_info("%s: removed, because its network has no containers here", bridge);
-	for (size_t i = 0; i < ARRAY_SIZE(sets); i++)
-		owned_elements_append(&isolation, sets[i], bridge, bridge);
-	r = owned_elements_release(p->nft, &isolation,
-				   (struct element_filter){ .match = has_any_owner }, e);
-	(void)allow_bridge_prune(p->nft, NULL);
 
-	return r < 0 ? r : 0;
+	return 0;
 }
 
 /*

@@ -32,6 +32,7 @@
 #include "lib/kernel/host-settings.h"
 #include "lib/kernel/kernel-options.h"
 #include "lib/kernel/nl.h"
+#include "lib/kernel/sysctl.h"
 
 /* Another DEL can remove an ACL chain between its creation and the first jump to it. */
 #define ACL_TRIES 8
@@ -275,6 +276,26 @@ static int prune_routed_acls(const struct owner *network, struct err *e)
 }
 
 /*
+ * Whether @element isolates an overlay's bridge, hb-ID, that still leads to other hosts through hv-ID.
+ * netd removes these elements after the devices.
+ */
+static bool isolates_live_overlay(const struct owned_element *element)
+{
+	const char *bridge = (const char *)element->key.bytes;
+	char value[8];
+
+	if ((element->set != &ruleset_separated_bridges &&
+	     element->set != &ruleset_separated_icc_bridges &&
+	     element->set != &ruleset_internal_bridges) ||
+	    strncmp(bridge, "hb-", 3) != 0)
+		return false;
+
+	/* rtnetlink would wait for a veth's deletion, and if_nametoindex() would run modprobe. */
+	return sysctl_get(value, sizeof(value), "net/ipv4/conf/hv-%.12s/forwarding", bridge + 3) ==
+	       0;
+}
+
+/*
  * Delete the shared elements of bridges without containers: of @policy's bridge, or if @policy is
  * NULL, all that @network (NULL: any) owns.
  *
@@ -321,7 +342,8 @@ static int try_release_unused_bridges(struct nl *nl, const struct forward_policy
 
 	nft_begin_batch(&b, nl, genid);
 	for (size_t i = 0; i < owned.count; i++) {
-		if (owned.list[i].ownership == OWNERSHIP_OTHER)
+		if (owned.list[i].ownership == OWNERSHIP_OTHER ||
+		    isolates_live_overlay(&owned.list[i]))
 			continue;
 		nft_del_elem(&b, owned.list[i].set, &owned.list[i].key);
 		had_acl |= owned.list[i].set->data[0] == NFT_TYPE_VERDICT;

@@ -178,6 +178,12 @@ static int desired_build(struct desired *d, const struct allow_bridge *request, 
 	allow_rules_init(&d->rules, l, request->link->name, &others->all_links);
 	list_bridge_elements(d, l, request->link->name);
 	d->fails_closed = !l->audit || acl_is_set(&l->plain_egress_acl);
+	if (d->fails_closed && request->adds_no_filter) {
+		r = tc_mark_filter_is_current(request->rtnl, request->link->index, e);
+		if (r < 0)
+			return r;
+		d->fails_closed = r > 0;
+	}
 	if (d->fails_closed)
 		owned_elements_append(&d->elements, &allow_groups, group, allow_mark_chain.name);
 	for (size_t i = 0; d->fails_closed && i < others->names.count; i++)

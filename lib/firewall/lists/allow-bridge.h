@@ -41,6 +41,11 @@ struct allow_bridge {
 	bool prunes_surplus;
 	/* These lists have just been checked for another container: only test that they still exist. */
 	bool checked_for_other_container;
+	/*
+	 * The caller may not load eBPF, and the classic filter would leave its mark for routing rules to
+	 * see.  The lists then fail closed only if the bridge has the filter already.
+	 */
+	bool adds_no_filter;
 };
 
 /* Whether allow_bridge_apply() may have work, judged without a request to the kernel. */

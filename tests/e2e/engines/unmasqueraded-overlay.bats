@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # unmasqueraded-overlay - what a LAN reaches on an overlay with ip-masq=false, and the option block-unpublished-tcp
-# covers: host/networks/overlay-exposure.* cli/doctor/unmasqueraded-overlays.c netd/plane/container-ports.c
+# covers: host/networks/overlay-exposure.* cli/doctor/unmasqueraded-overlays.c netd/plane/{bridge-isolation,container-ports}.c
 #
 #	lan ---- a, which routes to the overlay ---- b, with Docker and the container "db"
 

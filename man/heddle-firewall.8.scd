@@ -46,6 +46,23 @@ The key _unpublished_ controls new connections to ports that are not published. 
 
 *STATUS* validates the config.
 
+# WHILE A CONTAINER IS ATTACHED OR DETACHED
+
+As a part of *heddle-bridge*(8) or *heddle-overlay*(8), the plugin installs its rules before the container's interface can carry traffic. DEL
+disables the container's bridge port before it removes the rules. On a bridge with STP, and with *heddle-ptp*(8), DEL sets the host's end of the
+veth pair down instead.
+
+A DEL that is killed therefore leaves the container cut off, and CHECK fails. The next DEL finishes the work. From a minute after that DEL,
+*heddle repair* can restore the rules instead. It enables the port only if that succeeds.
+
+In these cases the interface works for a moment without the rules, and a connection that begins then can stay open:
+
+- ADD and DEL, if *firewall* is a separate plugin of a chain
+- ADD of *ptp*, and ADD if the part *tuning* changes the MAC address
+- DEL with the IPAM *dhcp*, which needs the interface for its release
+
+That matters only if a program runs in the container meanwhile, as with *heddle attach*.
+
 # KEYS
 
 *backend* (string, default "")

@@ -158,6 +158,18 @@ static int install_antispoof_rules(struct plugin_call *call, struct err *e)
 
 /* ---- step: the veth pair --------------------------------------------------- */
 
+/* Keep the host's end of the pair from acting as an IP interface. */
+static void silence_port(const char *name)
+{
+	/*
+	 * A bridge port needs no IPv6 of its own.  With it the kernel searches the routes of all
+	 * ports whenever one is added or deleted.
+	 */
+	(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", name);
+	/* Until it joins the bridge, it would answer ARP for the gateway, and route past all rules. */
+	(void)sysctl_set("8", NULL, "net/ipv4/conf/%s/arp_ignore", name);
+}
+
 /* One netlink batch creates the veth pair and sets the alias. */
 static int create_veth_pair(struct plugin_call *call, struct err *e)
 {
@@ -173,11 +185,7 @@ static int create_veth_pair(struct plugin_call *call, struct err *e)
 	r = link_get(call->host_nl, owner->host_ifname, &call->host_veth, e);
 	if (r < 0)
 		return r;
-	/*
-	 * A bridge port needs no IPv6 of its own.  With it the kernel searches the routes of all
-	 * ports whenever one is added or deleted.
-	 */
-	(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", call->host_veth.name);
+	silence_port(call->host_veth.name);
 
 	return 0;
 }
@@ -209,6 +217,10 @@ static int overlay_check_port(struct plugin_call *call, struct err *e)
 					      "%s is not a port of the bridge %s", name, bridge);
 	if (!(call->host_veth.flags & IFF_UP))
 		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "%s is down", name);
+	if (link_is_cut_off_port(&call->host_veth))
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+					      "an interrupted DEL has disabled the bridge port %s",
+					      name);
 	/* A port that netd has reattached has lost hairpin mode. */
 	if (!(call->host_veth.port_flags & LINK_PORT_HAIRPIN) == o->hairpin &&
 	    cni_check_is_strict(call->rq))
@@ -269,7 +281,7 @@ static int repair_veth_pair(struct plugin_call *call, struct err *e)
 			call->bridge.index, &call->host_veth, e);
 	if (r < 0)
 		return r;
-	(void)sysctl_set("1", NULL, "net/ipv6/conf/%s/disable_ipv6", call->host_veth.name);
+	silence_port(call->host_veth.name);
 	queue_bridge_port_flags(call, owner->host_ifname, owner->link_alias);
 
 	return nl_commit(call->host_nl, e);
@@ -354,6 +366,22 @@ static int overlay_check_forwarding(struct plugin_call *call, struct err *e)
 	return r;
 }
 
+/* ---- step: the result and the rules ---------------------------------------- */
+
+/* The port is locked until the commit, so the rules see the container's first packet. */
+static int add_result_and_install_rules(struct plugin_call *call, struct err *e)
+{
+	struct cni_result *res = call->add_result;
+
+	/* The same order as the bridge plugin's; chained plugins rely on it. */
+	(void)attachment_add_to_result(res, call->bridge.name, call->bridge.mac, NULL);
+	(void)attachment_add_to_result(res, call->host_veth.name, call->host_veth_mac, NULL);
+	(void)attachment_add_to_result(res, call->rq->ifname, call->container_mac,
+				       call->rq->netns_path);
+
+	return iface_plugin_install_rules(call, call->bridge.index, e);
+}
+
 /* ---- step: the commit, and the MTU ----------------------------------------- */
 
 /*
@@ -367,11 +395,6 @@ static int commit_endpoint_to_netd(struct plugin_call *call, struct err *e)
 	uint32_t mtu;
 	int r;
 
-	/* The same order as the bridge plugin's; chained plugins rely on it. */
-	(void)attachment_add_to_result(res, call->bridge.name, call->bridge.mac, NULL);
-	(void)attachment_add_to_result(res, call->host_veth.name, call->host_veth_mac, NULL);
-	(void)attachment_add_to_result(res, call->rq->ifname, call->container_mac,
-				       call->rq->netns_path);
 	r = overlay_endpoint_send_commit(&o->endpoint, call->rq, e);
 	if (r < 0)
 		return r;
@@ -454,6 +477,7 @@ int main(void)
 			{ .add = overlay_enable_forwarding,
 			  .check = overlay_check_forwarding,
 			  .repair = overlay_enable_forwarding },
+			{ .add = add_result_and_install_rules },
 			{ .add = commit_endpoint_to_netd,
 			  .check = check_container_mtu,
 			  .repair = repair_container_mtu },

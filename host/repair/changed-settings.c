@@ -2,7 +2,6 @@
 /* changed-settings - see changed-settings.h */
 #include "host/repair/changed-settings.h"
 
-#include <linux/if_bridge.h>
 #include <linux/if_ether.h>
 #include <linux/rtnetlink.h>
 #include <string.h>
@@ -32,8 +31,6 @@
 /* The forwarding flags of a new port, which the plugin bridge keeps. */
 #define PORT_DEFAULTS                                                                              \
 	(LINK_PORT_LEARNING | LINK_PORT_FLOOD | LINK_PORT_MCAST_FLOOD | LINK_PORT_BCAST_FLOOD)
-#define PORT_DISABLED                                                                              \
-	(1u << 31) /* in link.port_flags: it has a carrier, but the STP state "disabled" */
 
 struct settings_run {
 	const struct cache *attachments;
@@ -72,40 +69,6 @@ static void add_link_row(const struct settings_run *run, const struct cache_entr
 }
 
 /* ---- ports ----------------------------------------------------------------- */
-
-/* Marks a disabled port in the link list @data. */
-static int read_port_state(const struct nlmsghdr *nlh, void *data)
-{
-	const struct ifinfomsg *ifi = mnl_nlmsg_get_payload(nlh);
-	const struct link_list *links = data;
-	const struct nlattr *attr, *setting;
-	bool is_disabled = false;
-
-	mnl_attr_for_each(attr, nlh, sizeof(*ifi))
-		if (mnl_attr_get_type(attr) == IFLA_PROTINFO)
-			mnl_attr_for_each_nested(setting, attr)
-				is_disabled |= mnl_attr_get_type(setting) == IFLA_BRPORT_STATE &&
-					       nl_attr_u8(setting) == BR_STATE_DISABLED;
-	for (size_t i = 0; is_disabled && ifi->ifi_flags & IFF_RUNNING && i < links->count; i++)
-		if (links->list[i].index == ifi->ifi_index)
-			links->list[i].port_flags |= PORT_DISABLED;
-
-	return 0;
-}
-
-static void put_bridge_header(struct nlmsghdr *req, int index)
-{
-	*(struct ifinfomsg *)mnl_nlmsg_put_extra_header(req, sizeof(struct ifinfomsg)) =
-		(struct ifinfomsg){ .ifi_family = AF_BRIDGE, .ifi_index = index };
-}
-
-static void put_forwarding_state(struct nl *nl, const struct link *port)
-{
-	struct nlmsghdr *req = nl_put(nl, RTM_SETLINK, 0, "enable the bridge port %s", port->name);
-
-	put_bridge_header(req, port->index);
-	mnl_attr_put_u8(req, IFLA_PROTINFO, BR_STATE_FORWARDING);
-}
 
 /* Return: NULL unless @port belongs to one of the attachments, and that is alive. */
 static const struct cache_entry *find_port_attachment(const struct settings_run *run,
@@ -175,14 +138,15 @@ static int reconcile_port(const struct settings_run *run, struct link *port, str
 {
 	const unsigned int changed = (port->port_flags ^ PORT_DEFAULTS) & LINK_PORT_FORWARDING &
 				     ~port->unsupported_port_flags;
-	const bool is_disabled = port->port_flags & PORT_DISABLED && run->bridge.flags & IFF_UP;
+	const bool is_disabled = port->is_disabled_port && run->bridge.flags & IFF_UP;
 	const bool has_other_mtu = port->mtu < run->mtu ||
 				   (port->mtu > run->mtu && !run->is_foreign_bridge);
 	const struct cache_entry *entry =
 		changed || is_disabled || has_other_mtu ? find_port_attachment(run, port) : NULL;
 	int r = 0;
 
-	if (!entry)
+	/* An interrupted DEL may have removed the rules, so only the plugin's REPAIR enables its port. */
+	if (!entry || link_is_cut_off_port(port))
 		return 0;
 	if (has_other_mtu && read_container_mtu(entry, port) == run->mtu) {
 		add_link_row(run, entry, port->mtu < run->mtu,
@@ -205,7 +169,7 @@ static int reconcile_port(const struct settings_run *run, struct link *port, str
 		return r;
 	link_put_bridge_port_flags(run->nl, port->name, NULL, PORT_DEFAULTS, changed);
 	if (is_disabled)
-		put_forwarding_state(run->nl, port);
+		link_put_bridge_port_enable(run->nl, port);
 
 	return nl_commit(run->nl, e);
 }
@@ -356,10 +320,6 @@ int changed_settings_reconcile(const struct store *s, const struct cache *attach
 	if (r < 0)
 		return r;
 	r = link_list_all(run.nl, &run.links, e);
-	if (r < 0)
-		return r;
-	put_bridge_header(nl_put(run.nl, RTM_GETLINK, NLM_F_DUMP, "list the bridge ports"), 0);
-	r = nl_query(run.nl, read_port_state, &run.links, e);
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < s->n_networks; i++)

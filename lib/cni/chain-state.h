@@ -22,7 +22,6 @@ struct chain_state {
 	 */
 	struct masq *deferred_masq;
 	bool has_foreign_bridge; /* ADD: the bridge plugin found one that heddle did not create */
-	bool has_early_restrictions; /* ADD: the firewall may already have added elements */
 
 	bool port_has_no_antispoof_rules; /* DEL: the chain has looked, and found none */
 	bool address_still_in_use; /* DEL: a chained plugin has left something that refers to it */

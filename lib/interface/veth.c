@@ -134,6 +134,8 @@ int veth_repair(struct nl *host_nl, struct nl *container_nl, const struct cni_re
 	if (ret->master != master) {
 		link_put_master(host_nl, ret->index, master);
 		is_new_bridge_port = 1;
+	} else if (link_is_cut_off_port(ret)) {
+		link_put_bridge_port_enable(host_nl, ret);
 	}
 	if (!(ret->flags & IFF_UP))
 		link_put_flags(host_nl, ret->index, IFF_UP, IFF_UP);

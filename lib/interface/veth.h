@@ -46,7 +46,7 @@ void veth_rollback(struct nl *host_nl, const struct owner *owner, const uint8_t 
  * @rq:		a REPAIR; a missing pair is recreated with the MAC addresses of prevResult
  * @mtu:	of a new pair, 0: the kernel's default
  * @master:	bridge to attach the host's end to, 0: none
- * @ret:	the host's end, up
+ * @ret:	the host's end, which is up afterwards, and enabled if an interrupted DEL had cut it off
  *
  * Return: 1 if this call created or attached it, 0 if not; -EEXIST if one of the names is
  * another interface's; or another negative errno.

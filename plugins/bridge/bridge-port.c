@@ -151,6 +151,10 @@ int bridge_port_check(struct nl *host_nl, const struct bridge_port *p, const str
 					      bridge->name);
 	if (!(port->flags & IFF_UP))
 		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "%s is down", port->name);
+	if (link_is_cut_off_port(port))
+		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+					      "an interrupted DEL has disabled the bridge port %s",
+					      port->name);
 	if (hairpin != p->hairpin && cni_check_is_strict(NULL))
 		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "%s has hairpin mode %s",
 					      port->name, hairpin ? "on" : "off");

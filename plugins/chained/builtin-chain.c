@@ -9,6 +9,7 @@
 #include "lib/base/err.h"
 #include "lib/cni/attachment.h"
 #include "lib/cni/chain-state.h"
+#include "lib/cni/firewall-conf.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/forward/forward-policy.h"
 #include "lib/firewall/ruleset/owned-nft-elements.h"
@@ -18,6 +19,7 @@
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/nl.h"
 #include "plugins/chained/chained.h"
+#include "plugins/chained/cut-off.h"
 
 /* In ADD order: the firewall's rules contain the MAC address that tuning sets. */
 enum { MAIN_PLUGIN, TUNING, PORTMAP, FIREWALL, BANDWIDTH, DNSNAME, POLICY, N_PARTS };
@@ -35,10 +37,18 @@ struct part {
 };
 
 struct parts {
+	struct chain_state state; /* for ADD and DEL; first, for get_parts() */
 	struct part list[N_PARTS];
-	struct chain_state state; /* for ADD and DEL */
 	struct masq masq; /* ADD: masquerading deferred to install_nat_and_forward_rules() */
+	/* ADD: the main plugin has begun to install all rules, or only those of firewall_restrict_early() */
+	bool has_early_rules, has_early_restrictions;
 };
+
+/* The parts of the ADD that has passed @rq to the main plugin. */
+static struct parts *get_parts(const struct cni_request *rq)
+{
+	return (struct parts *)rq->chain;
+}
 
 /* Find the configured parts.  @rq must outlive @ret.  DEL and GC treat a non-object as empty. */
 static int find_configured_chained_plugins(const struct cni_request *rq, struct parts *ret,
@@ -48,6 +58,7 @@ static int find_configured_chained_plugins(const struct cni_request *rq, struct 
 
 	ret->state = (struct chain_state){ 0 };
 	ret->masq = (struct masq){ .n_addrs = 0 };
+	ret->has_early_rules = ret->has_early_restrictions = false;
 	ret->list[MAIN_PLUGIN] = (struct part){ .plugin = plugins[MAIN_PLUGIN], .rq = *rq };
 	for (size_t i = MAIN_PLUGIN + 1; i < N_PARTS; i++) {
 		struct part *part = &ret->list[i];
@@ -158,8 +169,8 @@ static int enable_former_chained_plugins(struct parts *p, const struct cni_resul
 }
 
 /*
- * Run DEL of all parts in reverse order, also after a failure.  The main plugin then keeps the address
- * if a rule or a name may still refer to it, such as a published port.
+ * Cut a restricted container off, and run DEL of all parts in reverse order, also after a failure.  The main
+ * plugin then keeps the address if a rule or a name may still refer to it, such as a published port.
  */
 static int run_chained_del_in_reverse(struct parts *p, const struct cni_result *prev, struct err *e)
 {
@@ -170,6 +181,8 @@ static int run_chained_del_in_reverse(struct parts *p, const struct cni_result *
 	(void)nl_open(NETLINK_NETFILTER, &nft, NULL);
 	p->state.nft = nft;
 	r = enable_former_chained_plugins(p, prev, e);
+	if (p->list[FIREWALL].plugin || p->list[POLICY].plugin)
+		cut_off_container(&p->list[MAIN_PLUGIN].rq);
 	for (size_t i = N_PARTS; i-- > 0;) {
 		struct part *part = &p->list[i];
 		struct err step_error = { 0 };
@@ -229,32 +242,6 @@ void builtin_chain_send_early_requests(const struct cni_request *rq, const struc
 		policy_notify_agent_early(&p.list[POLICY].rq, res);
 }
 
-int builtin_chain_restrict_early(const struct cni_request *rq, const struct cni_result *res,
-				 struct err *e)
-{
-	struct parts p;
-	const int r = find_configured_chained_plugins(rq, &p, e);
-
-	if (r < 0 || !p.list[FIREWALL].plugin || !rq->chain->has_foreign_bridge)
-		return r;
-	p.list[FIREWALL].rq.prev_result = res;
-	rq->chain->has_early_restrictions = true;
-
-	return firewall_restrict_early(&p.list[FIREWALL].rq, e);
-}
-
-/* Undoes what the parts have done during the main plugin's ADD, which has failed. */
-static void undo_early_steps(struct parts *p, const struct cni_result *res)
-{
-	policy_cancel_early_add(&p->list[POLICY].rq);
-	if (p->state.has_early_restrictions) {
-		/* Like the rollback of a whole ADD, this does not reuse the socket of the ADD. */
-		p->state.nft = NULL;
-		p->list[FIREWALL].rq.prev_result = res;
-		(void)firewall_plugin.del(&p->list[FIREWALL].rq, NULL);
-	}
-}
-
 /* Masquerading, published ports and forwarding: in one transaction where that is possible. */
 static int install_nat_and_forward_rules(struct parts *p, const struct cni_result *res,
 					 struct err *e)
@@ -312,6 +299,66 @@ static int install_nat_and_forward_rules(struct parts *p, const struct cni_resul
 	return r;
 }
 
+/* Restrict an internal container on a LAN bridge, where it would count as another machine. */
+static int restrict_on_lan_bridge(struct parts *p, const struct cni_result *res, struct err *e)
+{
+	struct part *firewall = &p->list[FIREWALL];
+
+	if (!firewall->plugin || !p->state.has_foreign_bridge ||
+	    !firewall_conf_parse(firewall->rq.conf.json).is_internal)
+		return 0;
+	firewall->rq.prev_result = res;
+	p->has_early_restrictions = true;
+
+	return firewall_restrict_early(&firewall->rq, e);
+}
+
+int builtin_chain_install_rules(const struct cni_request *rq, const struct cni_result *res,
+				const uint8_t *mac, struct err *e)
+{
+	struct parts *p = get_parts(rq);
+	int r;
+
+	if (!p->list[PORTMAP].plugin && !p->list[FIREWALL].plugin)
+		return 0;
+	if (p->list[TUNING].plugin && tuning_changes_mac(&p->list[TUNING].rq, mac))
+		return restrict_on_lan_bridge(p, res, e);
+	p->has_early_rules = true;
+	r = install_nat_and_forward_rules(p, res, e);
+
+	return r < 0 ? r : 1;
+}
+
+int builtin_chain_remove_rules(const struct cni_request *rq, const struct cni_result *res,
+			       struct err *e)
+{
+	struct parts *p = get_parts(rq);
+	AUTO(async_close_netlinkp) struct nl *nft = NULL;
+	struct err step_error = { 0 };
+	int r;
+
+	if (!p->has_early_rules && !p->has_early_restrictions)
+		return 0;
+	p->has_early_rules = p->has_early_restrictions = false;
+	/* The failure may have left replies unread on the socket of the ADD. */
+	r = nl_open(NETLINK_NETFILTER, &nft, e);
+	if (r < 0)
+		return r;
+	for (size_t i = FIREWALL; i >= PORTMAP; i--) {
+		struct cni_request part = p->list[i].rq;
+
+		part.prev_result = res;
+		part.chain = NULL;
+		if (p->list[i].plugin)
+			r = err_keep_first(r, e, p->list[i].plugin->del(&part, &step_error),
+					   &step_error);
+	}
+
+	if (p->masq.n_addrs > 0)
+		return err_keep_first(r, e, masq_del(nft, &p->masq, &step_error), &step_error);
+	return r;
+}
+
 /* After a failure, DEL runs for all parts; that is safe because DEL is idempotent. */
 static int builtin_chain_add(const struct cni_request *rq, struct cni_result *res, struct err *e)
 {
@@ -333,11 +380,11 @@ static int builtin_chain_add(const struct cni_request *rq, struct cni_result *re
 	}
 	r = plugins[MAIN_PLUGIN]->add(&p.list[MAIN_PLUGIN].rq, res, e);
 	if (r < 0) {
-		undo_early_steps(&p, res);
+		policy_cancel_early_add(&p.list[POLICY].rq);
 	} else {
 		builtin_chain_send_early_requests(rq, res);
 		r = run_chained_add(&p.list[TUNING], res, e);
-		if (r >= 0)
+		if (r >= 0 && !p.has_early_rules)
 			r = install_nat_and_forward_rules(&p, res, e);
 		if (r >= 0)
 			r = run_chained_add(&p.list[BANDWIDTH], res, e);
@@ -388,14 +435,38 @@ static bool repair_part(const struct part *part, int *r, struct err *e)
 	return true;
 }
 
+/*
+ * Add the restrictions that are missing.  That precedes the main plugin's REPAIR, which may remove
+ * an allow-list, restore the traffic that a flushed one has stopped, or bring the port up.
+ */
+static int add_missing_restrictions(const struct parts *p, bool is_cut_off, struct err *e)
+{
+	const struct part *firewall = &p->list[FIREWALL];
+	int r = 0;
+
+	if (firewall->plugin && cni_run_check(firewall->plugin, &firewall->rq, NULL) < 0)
+		r = firewall_add_missing_rules(&firewall->rq, e);
+	if (is_cut_off)
+		(void)repair_part(&p->list[POLICY], &r, e);
+
+	return r;
+}
+
 /* Continue after a failure, so that port mappings and isolation are restored regardless. */
 static int builtin_chain_repair(const struct cni_request *rq, struct err *e)
 {
 	struct parts p;
-	int r = find_configured_chained_plugins(rq, &p, e);
+	struct err why = { 0 };
+	int r = find_configured_chained_plugins(rq, &p, e), restricted;
+	bool is_cut_off;
 
 	if (r < 0)
 		return r;
+	is_cut_off = p.list[MAIN_PLUGIN].plugin && cut_off_is_in_effect(rq);
+	/* A container that is cut off stays so after a failure.  For others, the loop tries again. */
+	restricted = add_missing_restrictions(&p, is_cut_off, &why);
+	if (restricted < 0 && is_cut_off)
+		return err_keep_first(0, e, restricted, &why);
 	/* The firewall's fast path skips a port for as long as a limit's ingress qdisc is on it. */
 	for (size_t i = 0; i < N_PARTS; i++)
 		if (repair_part(&p.list[i], &r, e) && i == BANDWIDTH)

@@ -13,6 +13,8 @@
 #ifndef BUILTIN_CHAIN_H
 #define BUILTIN_CHAIN_H
 
+#include <stdint.h>
+
 struct cni_plugin;
 struct cni_request;
 struct cni_result;
@@ -22,8 +24,8 @@ struct err;
  * builtin_chain_main() - cni_main() for an interface plugin and its built-in chained plugins
  * @main_plugin: the interface plugin, which is unaware of the parts
  *
- * If a part fails, ADD rolls everything back.  DEL keeps the interface and its addresses until all
- * parts are removed.
+ * If a part fails, ADD rolls everything back.  DEL first cuts a container with a firewall or a policy off
+ * (cut-off.h), and keeps the interface and its addresses until all parts are removed.
  *
  * Return: the exit status, 0 or 1.
  */
@@ -39,15 +41,24 @@ int builtin_chain_main(const struct cni_plugin *main_plugin);
 void builtin_chain_send_early_requests(const struct cni_request *rq, const struct cni_result *res);
 
 /**
- * builtin_chain_restrict_early() - let the part firewall restrict a container on a LAN bridge
+ * builtin_chain_install_rules() - add masquerading, published ports and forwarding rules
  * @rq: the ADD, as the interface plugin received it
- * @res: has the addresses and interfaces; the container's interface is not configured yet
+ * @res: has the addresses and interfaces; no packet can reach or leave the container yet
+ * @mac: of the container's interface
  *
- * Until then a running container counts as another machine of the bridge.  A failed ADD undoes this.
+ * The rules contain the MAC address.  If the part tuning will change it, they are added after that part, as
+ * they are for an interface plugin that does not call this.
  *
- * Return: 0 or a negative errno.
+ * Return: 1 if it has added the rules, 0 if not, or a negative errno.
  */
-int builtin_chain_restrict_early(const struct cni_request *rq, const struct cni_result *res,
-				 struct err *e);
+int builtin_chain_install_rules(const struct cni_request *rq, const struct cni_result *res,
+				const uint8_t *mac, struct err *e);
+
+/*
+ * Undo builtin_chain_install_rules(), if it has run, when the interface plugin's ADD fails.  Call it after
+ * deleting the interface and before releasing the addresses.  Return: 0 or a negative errno.
+ */
+int builtin_chain_remove_rules(const struct cni_request *rq, const struct cni_result *res,
+			       struct err *e);
 
 #endif

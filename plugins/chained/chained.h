@@ -18,6 +18,9 @@ struct nl;
 struct portmap;
 struct publish;
 
+/* Whether tuning's ADD @rq would give the interface another MAC address than @mac.  No I/O. */
+bool tuning_changes_mac(const struct cni_request *rq, const uint8_t *mac);
+
 /* ---- firewall, split up so that its rules can share a transaction ---------- */
 
 /*
@@ -40,6 +43,9 @@ int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct fo
  * plugin's DEL removes them, also after a failure.  Return: 0 or a negative errno.
  */
 int firewall_restrict_early(const struct cni_request *rq, struct err *e);
+
+/* The half of the REPAIR @rq that removes nothing, so it lifts no restriction.  Return: 0 or a negative errno. */
+int firewall_add_missing_rules(const struct cni_request *rq, struct err *e);
 
 /*
  * portmap, split up in the same way:

@@ -383,8 +383,8 @@ int firewall_restrict_early(const struct cni_request *rq, struct err *e)
 	return lan_isolation_add(nft, &policy, e);
 }
 
-/* Idempotent, so REPAIR uses it too. */
-static int install_forward_rules(const struct cni_request *rq, struct err *e)
+/* Idempotent, so REPAIR uses it too.  @only_adds: even if this REPAIR may remove what is surplus */
+static int install_forward_rules(const struct cni_request *rq, bool only_adds, struct err *e)
 {
 	AUTO(nl_closep) struct nl *nft = NULL;
 	AUTO(forward_policy_free_fields) struct forward_policy policy = { 0 };
@@ -396,27 +396,30 @@ static int install_forward_rules(const struct cni_request *rq, struct err *e)
 	r = firewall_prepare_add(nft, rq, &policy, e);
 	if (r < 0)
 		return r;
+	if (only_adds) {
+		policy.extra_elements_are_drift = false;
+		policy.is_add_only_repair = true;
+	}
 
 	return forward_policy_add(nft, &policy, e);
 }
 
 static int firewall_add(const struct cni_request *rq, struct cni_result *, struct err *e)
 {
-	return install_forward_rules(rq, e);
+	return install_forward_rules(rq, false, e);
+}
+
+static int firewall_repair(const struct cni_request *rq, struct err *e)
+{
+	return install_forward_rules(rq, false, e);
+}
+
+int firewall_add_missing_rules(const struct cni_request *rq, struct err *e)
+{
+	return install_forward_rules(rq, true, e);
 }
 
 /* ---- DEL ----------------------------------------------------------------- */
-
-/*
- * Whether the interface plugin's DEL may still send a DHCP release through the port.  As a separate plugin
- * of a chain, firewall does not know the IPAM.
- */
-static bool may_need_port(const struct cni_request *rq)
-{
-	return !rq->enclosing_plugin_conf ||
-	       strcmp(json_text(json_object_get(rq->enclosing_plugin_conf->json, "ipam"), "type"),
-		      "dhcp") == 0;
-}
 
 static int firewall_del(const struct cni_request *rq, struct err *e)
 {
@@ -430,7 +433,6 @@ static int firewall_del(const struct cni_request *rq, struct err *e)
 
 	(void)firewall_conf_read(rq, &policy, NULL);
 	forward_policy_init(&policy, rq);
-	policy.may_set_port_down = !may_need_port(rq);
 	r = attachment_open_nft(rq, &own_nft, &nft, e);
 
 	if (r < 0)
@@ -544,5 +546,5 @@ const struct cni_plugin firewall_plugin = {
 	.check = firewall_check,
 	.gc = firewall_gc,
 	.status = firewall_status,
-	.repair = install_forward_rules,
+	.repair = firewall_repair,
 };

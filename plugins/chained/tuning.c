@@ -32,6 +32,7 @@
 #include "lib/kernel/sysctl.h"
 #include "lib/kernel/nl.h"
 #include "lib/interface/link-tuning.h"
+#include "plugins/chained/chained.h"
 
 /* ---- config -------------------------------------------------------------- */
 
@@ -139,6 +140,14 @@ static int tuning_conf_read(const struct cni_request *rq, struct tuning_conf *re
 		*ret = conf;
 
 	return r;
+}
+
+bool tuning_changes_mac(const struct cni_request *rq, const uint8_t *mac)
+{
+	AUTO(tuning_conf_clear) struct tuning_conf conf = { 0 };
+
+	return tuning_conf_read(rq, &conf, NULL) == 0 && conf.want.valid_mask & TUNE_MAC &&
+	       memcmp(conf.want.mac, mac, MAC_LEN) != 0;
 }
 
 /* DEL and GC read nothing else: an invalid config must not block them. */

@@ -15,6 +15,7 @@
 #include "lib/interface/link-gc.h"
 #include "lib/interface/veth.h"
 #include "lib/kernel/async-close.h"
+#include "lib/kernel/neighbour.h"
 #include "lib/kernel/nl.h"
 #include "lib/names/register-names.h"
 #include "plugins/chained/builtin-chain.h"
@@ -127,6 +128,21 @@ int iface_plugin_repair_masquerade(struct plugin_call *call, struct err *e)
 	return r;
 }
 
+/* ---- the rules of the built-in chained plugins ---------------------------------- */
+
+int iface_plugin_install_rules(struct plugin_call *call, int gateway_ifindex, struct err *e)
+{
+	const struct cni_result *res = call->add_result;
+	const int r = builtin_chain_install_rules(call->rq, res, call->container_mac, e);
+
+	/* What the host has forwarded so far has not met the rules, and could open a connection. */
+	for (size_t i = 0; r > 0 && i < res->n_ips; i++)
+		neighbour_drop_queued_packets(call->host_nl, gateway_ifindex,
+					      &res->ips[i].address.addr);
+
+	return r < 0 ? r : 0;
+}
+
 /* ---- DEL ---------------------------------------------------------------------- */
 
 static int delete_masquerade(struct plugin_call *call, struct err *e)
@@ -226,6 +242,11 @@ static int delete_attachment_host_state(struct plugin_call *call, struct err *e)
 	if (may_have_nft_rules)
 		r = err_keep_first(r, e, delete_masquerade(call, &step_error), &step_error);
 	r = err_keep_first(r, e, delete_attachment_link(call, &step_error), &step_error);
+	if (call->add_result)
+		r = err_keep_first(r, e,
+				   builtin_chain_remove_rules(call->rq, call->add_result,
+							      &step_error),
+				   &step_error);
 
 	if (may_have_nft_rules && !(chain && chain->port_has_no_antispoof_rules))
 		return err_keep_first(r, e, delete_antispoof_rules(call, &step_error), &step_error);

@@ -635,8 +635,6 @@ static int delete_forward_elements(struct nl *nl, const void *subject, struct er
 	r = owned_elements_match(nl, &owned, element_filter_by_owner(policy->owner), e);
 	if (r < 0)
 		return r;
-	if (policy->may_set_port_down)
-		lan_isolation_set_port_down(&owned);
 	n_deleted = release_elements_and_zone_sources(nl, policy->firewalld_zone, &owned,
 						      element_filter_by_owner(policy->owner), e);
 	if (n_deleted < 0)

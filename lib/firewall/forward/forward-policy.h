@@ -96,7 +96,6 @@ struct forward_policy {
 	const char *bridge_port_ifname; /* its port of that bridge, "" if there is none */
 	bool heddle_created_bridge;	/* heddle is known to have created it */
 	bool on_lan_bridge;		/* see lan_isolation_detect() */
-	bool may_set_port_down;		/* a DEL after which nothing uses @bridge_port_ifname */
 	bool has_container_mac;
 	uint8_t container_mac[6]; /* the container's */
 	struct ip_addr *container_addrs;

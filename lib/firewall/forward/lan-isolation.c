@@ -369,22 +369,6 @@ int lan_isolation_prune(struct nl *nl, const struct forward_policy *policy, stru
 	return surplus_elements_remove(nl, &found, own, e);
 }
 
-void lan_isolation_set_port_down(const struct owned_elements *owned)
-{
-	for (size_t i = 0; i < owned->count; i++) {
-		const struct owned_element *element = &owned->list[i];
-		AUTO(nl_closep) struct nl *route_nl = NULL;
-		struct link port;
-
-		if (element->set != &ruleset_lan_ports || element->ownership != OWNERSHIP_OURS ||
-		    nl_open(NETLINK_ROUTE, &route_nl, NULL) < 0 ||
-		    link_find(route_nl, get_key_ifname(element), &port, NULL) <= 0)
-			continue;
-		link_put_flags(route_nl, port.index, 0, IFF_UP);
-		(void)nl_commit(route_nl, NULL);
-	}
-}
-
 /* Return: 1 if a container of the bridge has no element of lan_ports, 0, or a negative errno. */
 static int find_unconverted_container(struct nl *nl, const char *bridge, struct err *e)
 {

@@ -56,12 +56,6 @@ int lan_isolation_check(struct nl *nl, const struct forward_policy *policy, stru
 int lan_isolation_prune(struct nl *nl, const struct forward_policy *policy, struct err *e);
 
 /*
- * Set a restricted container's port down before DEL removes its elements, without which it counts as another
- * machine.  A failure is ignored, since the port is deleted next.  @owned: after owned_elements_match().
- */
-void lan_isolation_set_port_down(const struct owned_elements *owned);
-
-/*
  * Remove the elements that restrict the whole bridge, once each of its containers has its own.  They are
  * from an earlier release, or from the time before the bridge's first other machine.
  */

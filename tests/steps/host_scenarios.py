@@ -12,6 +12,7 @@ from world import World
 Population = Callable[[World], list[Route]]
 X_PORTS = (8090, 8091)
 DETACH = "heddle detach x"
+FLUSH = "nft flush ruleset"
 
 # ---- ADD and DEL ----------------------------------------------------------------
 
@@ -143,7 +144,10 @@ def stop_watcher(world: World) -> None:
 def repair(world: World, damage: str, changes_probes: bool = True) -> Iterator[Operation]:
     connections = full(world)
     stop_watcher(world)
-    yield Operation("repair", "heddle repair", connections=connections, damage=damage, changes_probes=changes_probes, keeps_state=True)
+    # A flush cuts off the containers with allow-lists.  Packets reach them only until their neighbour entries expire.
+    involved = ("e1", "g1") if damage == FLUSH else ()
+    yield Operation("repair", "heddle repair", involved=involved, connections=connections, damage=damage, changes_probes=changes_probes,
+                    keeps_state=True)
 
 
 def collect_garbage(world: World, population: Population, network: str) -> Iterator[Operation]:
@@ -191,7 +195,7 @@ def upgrade_by_add(world: World) -> Iterator[Operation]:
 
 
 for title, script in {
-    "flush": "nft flush ruleset",
+    "flush": FLUSH,
     "inet-table": "nft delete table inet heddle",
     "bridge-table": "nft delete table bridge heddle",
     "forward-chain": "nft flush chain inet heddle forward",

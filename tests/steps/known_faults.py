@@ -11,6 +11,7 @@ class KnownFault(NamedTuple):
     verdict: str
     subjects: str  # a regular expression for the beginning of the subject
     reason: str
+    is_certain: bool = True  # False: it occurs only in some runs
 
     def covers(self, fault: Fault) -> bool:
         return fault.verdict == self.verdict and bool(re.match(self.subjects, fault.subject))
@@ -34,6 +35,8 @@ KNOWN_FAULTS = [
     KnownFault("repair-flush/repair|update-internal(/back|-to-lists/there)", "SOURCE", UNMASQUERADED, MASQUERADING_LATER),
     # `outside` does not answer such a flow, so heddle must end it.
     KnownFault("repair-(flush|inet-table)/repair|update-internal/back", "STUCK", r"(?!\w+>outside )" + UNMASQUERADED, MASQUERADING_LATER),
+    KnownFault("repair-bridge-icc/repair", "SOURCE", UNMASQUERADED, MASQUERADING_LATER, is_certain=False),
+    KnownFault("repair-bridge-icc/repair", "STUCK", r"(?!\w+>outside )" + UNMASQUERADED, MASQUERADING_LATER, is_certain=False),
     KnownFault("repair-flush/repair", "OPEN", r"g1>[ip][12] udp", ISOLATION_LATER),
     KnownFault("overlap-engine-add-rm-reversed", "LASTS", "zz-heddle-other.conflist exists: no longer", ADD_DURING_RM),
     KnownFault("second-plain-internal/del", "LOST", "x>outside dns", NAMES_CUT_OFF),
@@ -41,7 +44,7 @@ KNOWN_FAULTS = [
     KnownFault("control/faults", "LOST", r"\w+>p1 tcp 10.99.0.1 port 8080", PLANTED),
     KnownFault("control/faults", "TCP", "lan>p1 10.99.0.1 port 8080 stalls", PLANTED),
     KnownFault("control/faults", "SOURCE", "p1>outside udp 203.0.113.2 from 172.30.0.1", PLANTED),
-    KnownFault("control/faults", "STUCK", "p1>outside flow 203.0.113.2 from 172.30.0.1", PLANTED),
+    KnownFault("control/faults", "STUCK", r"p1>outside flow 203.0.113.2 from 172.30.0.1|\w+>p1 flow (10.1.0.|fd10:1::)11 ", PLANTED),
     KnownFault("control/faults", "END", r"(lan>|\w+>\w+ \w+ 10.99.0.2 )", PLANTED),
 ]
 

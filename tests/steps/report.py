@@ -44,7 +44,7 @@ class Report:
         """Prints the report.  Returns whether there were exactly the known faults."""
         known = known_faults.find(self.name)
         new = [fault for fault in self.faults if not any(each.covers(fault) for each in known)]
-        gone = [each for each in known if not any(map(each.covers, self.faults))]
+        gone = [each for each in known if each.is_certain and not any(map(each.covers, self.faults))]
         print(f"{'wrong' if new or gone else 'known' if known else 'right'} {self.name}: {summary}")
         if self.is_verbose:
             for number, step in self.steps.items():

@@ -50,6 +50,12 @@ deps-bench-slow-flush: ; @$(call need,$(DEPS_DEMO) python3 strace)
 bench-slow-flush: deps-bench-slow-flush netd plugins $(BUILD)/ask
 	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/slow-flush $(or $(ROUNDS),15) $(BENCH_EARLIER)
 
+# ADD and DEL of a container with a firewall, beside the release in BENCH_EARLIER: three minutes.
+.PHONY: bench-restricted-attach deps-bench-restricted-attach
+deps-bench-restricted-attach: ; @$(call need,$(DEPS_DEMO) python3)
+bench-restricted-attach: deps-bench-restricted-attach netd plugins $(BUILD)/ask
+	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/restricted-attach $(or $(ROUNDS),200) $(BENCH_EARLIER)
+
 # Per-packet cost, compared with host networking and other stacks.  Each part replaces its section of the page.
 PACKETS = PYTHONDONTWRITEBYTECODE=1 tests/bench/packets.py -r $(UPSTREAM_CNI) -v $(UPSTREAM_VERSION) $(if $(PEER_NETAVARK),-a $(PEER_NETAVARK))
 .PHONY: bench-packets bench-packets-time bench-packets-swarm bench-packets-instructions bench-packets-needs

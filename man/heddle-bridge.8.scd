@@ -172,7 +172,7 @@ with its name to the config:
 
 Each object takes the keys of the corresponding plugin, and may be empty. _capabilities_ stays outside these objects. ADD runs the parts in
 this order: *heddle-tuning*(8), *heddle-portmap*(8), *heddle-firewall*(8), *heddle-bandwidth*(8), *heddle-dnsname*(8), *heddle-policy*(8).
-Unless *tuning* changes the MAC address, *bridge* and *overlay* run *portmap* and *firewall* first, before the interface can carry traffic.
+Unless *tuning* changes the MAC address, *bridge* and *overlay* run *firewall* first, before the interface can carry traffic.
 If one part fails, ADD rolls everything back. DEL cuts a container with *firewall* or *policy* off, and removes all parts. Then it removes the
 interface and releases the addresses.
 DEL needs no free disk space, and runs every step even if one fails. It then fails too, and keeps the addresses if the interface, a rule or

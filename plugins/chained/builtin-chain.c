@@ -39,7 +39,9 @@ struct part {
 struct parts {
 	struct chain_state state; /* for ADD and DEL; first, for get_parts() */
 	struct part list[N_PARTS];
-	struct masq masq; /* ADD: masquerading deferred to install_nat_and_forward_rules() */
+	struct masq masq;      /* ADD: masquerading deferred to install_nat_and_forward_rules() */
+	struct portmap *ports; /* ADD: left to finish_published_ports(); NULL: there are none */
+	bool are_ports_mapped; /* ADD: their DNAT elements exist already */
 	/* ADD: the main plugin has begun to install all rules, or only those of firewall_restrict_early() */
 	bool has_early_rules, has_early_restrictions;
 };
@@ -58,7 +60,8 @@ static int find_configured_chained_plugins(const struct cni_request *rq, struct 
 
 	ret->state = (struct chain_state){ 0 };
 	ret->masq = (struct masq){ .n_addrs = 0 };
-	ret->has_early_rules = ret->has_early_restrictions = false;
+	ret->ports = NULL;
+	ret->are_ports_mapped = ret->has_early_rules = ret->has_early_restrictions = false;
 	ret->list[MAIN_PLUGIN] = (struct part){ .plugin = plugins[MAIN_PLUGIN], .rq = *rq };
 	for (size_t i = MAIN_PLUGIN + 1; i < N_PARTS; i++) {
 		struct part *part = &ret->list[i];
@@ -242,12 +245,14 @@ void builtin_chain_send_early_requests(const struct cni_request *rq, const struc
 		policy_notify_agent_early(&p.list[POLICY].rq, res);
 }
 
-/* Masquerading, published ports and forwarding: in one transaction where that is possible. */
+/*
+ * Install masquerading and forwarding, in one transaction where that is possible.  Only then does it
+ * include the published ports.  finish_published_ports() must follow, while @res is still valid.
+ */
 static int install_nat_and_forward_rules(struct parts *p, const struct cni_result *res,
 					 struct err *e)
 {
 	struct part *portmap = &p->list[PORTMAP], *firewall = &p->list[FIREWALL];
-	AUTO(portmap_closep) struct portmap *ports = NULL;
 	AUTO(forward_policy_free_fields) struct forward_policy forward = { 0 };
 	AUTO(async_close_netlinkp) struct nl *own_nft = NULL;
 	struct nl *nft = NULL;
@@ -256,11 +261,11 @@ static int install_nat_and_forward_rules(struct parts *p, const struct cni_resul
 
 	portmap->rq.prev_result = firewall->rq.prev_result = res;
 	if (portmap->plugin) {
-		r = portmap_prepare_add(&portmap->rq, &ports, e);
+		r = portmap_prepare_add(&portmap->rq, &p->ports, e);
 		if (r < 0)
 			return r;
 	}
-	if (p->masq.n_addrs == 0 && !ports && !firewall->plugin)
+	if (p->masq.n_addrs == 0 && !p->ports && !firewall->plugin)
 		return 0;
 	r = attachment_open_nft(&p->list[MAIN_PLUGIN].rq, &own_nft, &nft, e);
 	if (r < 0)
@@ -273,30 +278,42 @@ static int install_nat_and_forward_rules(struct parts *p, const struct cni_resul
 	p->masq.host_route_ifname = attachment_host_ifname(res);
 	masq_set_mac(&p->masq, res, p->list[MAIN_PLUGIN].rq.ifname);
 	batch.masq = p->masq.n_addrs > 0 ? &p->masq : NULL;
-	batch.publish = portmap_get_mappings(ports);
+	batch.publish = portmap_get_mappings(p->ports);
 	batch.forward = firewall->plugin ? &forward : NULL;
 	r = firewall_add_in_one_transaction(nft, &batch, e);
-	if (r == 0) {
-		if (batch.masq) {
-			r = masq_add(nft, batch.masq, e);
-			if (r < 0)
-				return r;
-		}
-		if (batch.publish) {
-			r = dnat_add_ports(nft, batch.publish, e);
-			if (r < 0)
-				return r;
-		}
-		if (batch.forward) {
-			r = forward_policy_add(nft, batch.forward, e);
-			if (r < 0)
-				return r;
-		}
+	p->are_ports_mapped = r > 0;
+	if (r != 0)
+		return r < 0 ? r : 0;
+	if (batch.masq) {
+		r = masq_add(nft, batch.masq, e);
+		if (r < 0)
+			return r;
 	}
 
-	if (r >= 0 && ports)
-		return portmap_finish_add(nft, ports, e);
-	return r;
+	if (batch.forward)
+		return forward_policy_add(nft, batch.forward, e);
+	return 0;
+}
+
+/*
+ * Map the published ports if that is still to do, and complete their setup.  The container's interface must
+ * be configured: its routes decide whether it takes a port over from another network (port-failover.h).
+ */
+static int finish_published_ports(struct parts *p, struct err *e)
+{
+	AUTO(async_close_netlinkp) struct nl *own_nft = NULL;
+	struct nl *nft = NULL;
+	int r;
+
+	if (!p->ports)
+		return 0;
+	r = attachment_open_nft(&p->list[MAIN_PLUGIN].rq, &own_nft, &nft, e);
+	if (r >= 0 && !p->are_ports_mapped)
+		r = dnat_add_ports(nft, portmap_get_mappings(p->ports), e);
+
+	if (r < 0)
+		return r;
+	return portmap_finish_add(nft, p->ports, e);
 }
 
 /* Restrict an internal container on a LAN bridge, where it would count as another machine. */
@@ -340,6 +357,7 @@ int builtin_chain_remove_rules(const struct cni_request *rq, const struct cni_re
 	if (!p->has_early_rules && !p->has_early_restrictions)
 		return 0;
 	p->has_early_rules = p->has_early_restrictions = false;
+	portmap_close(MOVE_PTR(p->ports));
 	/* The failure may have left replies unread on the socket of the ADD. */
 	r = nl_open(NETLINK_NETFILTER, &nft, e);
 	if (r < 0)
@@ -357,6 +375,28 @@ int builtin_chain_remove_rules(const struct cni_request *rq, const struct cni_re
 	if (p->masq.n_addrs > 0)
 		return err_keep_first(r, e, masq_del(nft, &p->masq, &step_error), &step_error);
 	return r;
+}
+
+/* Run tuning, portmap and firewall, as far as builtin_chain_install_rules() has not. */
+static int run_tuning_and_finish_rules(struct parts *p, struct cni_result *res, struct err *e)
+{
+	int r;
+
+	/* tuning replaces @res, to which the ports refer. */
+	if (p->has_early_rules) {
+		r = finish_published_ports(p, e);
+		if (r < 0)
+			return r;
+		return run_chained_add(&p->list[TUNING], res, e);
+	}
+	r = run_chained_add(&p->list[TUNING], res, e);
+	if (r < 0)
+		return r;
+	r = install_nat_and_forward_rules(p, res, e);
+	if (r < 0)
+		return r;
+
+	return finish_published_ports(p, e);
 }
 
 /* After a failure, DEL runs for all parts; that is safe because DEL is idempotent. */
@@ -383,9 +423,7 @@ static int builtin_chain_add(const struct cni_request *rq, struct cni_result *re
 		policy_cancel_early_add(&p.list[POLICY].rq);
 	} else {
 		builtin_chain_send_early_requests(rq, res);
-		r = run_chained_add(&p.list[TUNING], res, e);
-		if (r >= 0 && !p.has_early_rules)
-			r = install_nat_and_forward_rules(&p, res, e);
+		r = run_tuning_and_finish_rules(&p, res, e);
 		if (r >= 0)
 			r = run_chained_add(&p.list[BANDWIDTH], res, e);
 		if (r >= 0)
@@ -395,6 +433,7 @@ static int builtin_chain_add(const struct cni_request *rq, struct cni_result *re
 		if (r < 0)
 			(void)run_chained_del_in_reverse(&p, res, NULL);
 	}
+	portmap_close(p.ports);
 	masq_clear(&p.masq);
 
 	return r;

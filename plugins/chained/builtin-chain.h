@@ -41,12 +41,12 @@ int builtin_chain_main(const struct cni_plugin *main_plugin);
 void builtin_chain_send_early_requests(const struct cni_request *rq, const struct cni_result *res);
 
 /**
- * builtin_chain_install_rules() - add masquerading, published ports and forwarding rules
+ * builtin_chain_install_rules() - add the masquerading and forwarding rules
  * @rq: the ADD, as the interface plugin received it
  * @res: has the addresses and interfaces; no packet can reach or leave the container yet
  * @mac: of the container's interface
  *
- * The rules contain the MAC address.  If the part tuning will change it, they are added after that part, as
+ * Published ports may come with them.  The rules contain the MAC address.  If the part tuning will change it, they are added after that part, as
  * they are for an interface plugin that does not call this.
  *
  * Return: 1 if it has added the rules, 0 if not, or a negative errno.

@@ -123,7 +123,7 @@ int iface_plugin_check_masquerade(struct plugin_call *call, struct err *e);
 int iface_plugin_repair_masquerade(struct plugin_call *call, struct err *e);
 
 /*
- * Install the rules of the built-in portmap and firewall, before the container can send or receive.  The
+ * Install the rules of the built-in firewall, before the container can send or receive.  The
  * result must have the interfaces, and iface_plugin_add_masquerade() comes first.
  * @gateway_ifindex: the interface by which the host routes to the container
  */

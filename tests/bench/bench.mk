@@ -50,7 +50,7 @@ deps-bench-slow-flush: ; @$(call need,$(DEPS_DEMO) python3 strace)
 bench-slow-flush: deps-bench-slow-flush netd plugins $(BUILD)/ask
 	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/slow-flush $(or $(ROUNDS),15) $(BENCH_EARLIER)
 
-# ADD and DEL of a container with a firewall, beside the release in BENCH_EARLIER: three minutes.
+# ADD and DEL of a container with a firewall, beside the release in BENCH_EARLIER: four minutes.
 .PHONY: bench-restricted-attach deps-bench-restricted-attach
 deps-bench-restricted-attach: ; @$(call need,$(DEPS_DEMO) python3)
 bench-restricted-attach: deps-bench-restricted-attach netd plugins $(BUILD)/ask

@@ -52,16 +52,21 @@ As a part of *heddle-bridge*(8) or *heddle-overlay*(8), the plugin installs its 
 disables the container's bridge port before it removes the rules. On a bridge with STP, and with *heddle-ptp*(8), DEL sets the host's end of the
 veth pair down instead.
 
-A DEL that is killed therefore leaves the container cut off, and CHECK fails. The next DEL finishes the work. From a minute after that DEL,
-*heddle repair* can restore the rules instead. It enables the port only if that succeeds.
+From then until the interface is deleted, nothing that the container routes through it arrives. With several networks, that can include its
+DNS queries.
+
+A DEL that is killed therefore leaves the container cut off, and CHECK fails. The next DEL finishes the work. From a minute after the killed
+DEL, *heddle repair* can restore the rules instead. It enables the port only if that succeeds. The kernel also enables a disabled port, without
+the rules, if the container sets its interface down and up again. So does the *heddle repair* of 2.6.0 and earlier.
 
 In these cases the interface works for a moment without the rules, and a connection that begins then can stay open:
 
 - ADD and DEL, if *firewall* is a separate plugin of a chain
 - ADD of *ptp*, and ADD if the part *tuning* changes the MAC address
-- DEL with the IPAM *dhcp*, which needs the interface for its release
+- with the IPAM *dhcp*: DEL, which needs the interface for its release, and link-local traffic while ADD waits for the lease
 
-That matters only if a program runs in the container meanwhile, as with *heddle attach*.
+That matters if a program runs in the container meanwhile, as with *heddle attach*. In the first two cases, the ADD of a host's first container
+on an overlay also lets the host's other networks into the whole overlay for that moment.
 
 # KEYS
 

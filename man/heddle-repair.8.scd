@@ -237,7 +237,8 @@ While it runs, the watcher keeps the host from routing between its other interfa
 own networks" in _/usr/share/doc/heddle/nftables.md_.
 
 The ADD that enables forwarding first waits up to two seconds for the watcher to install the filter. If a container starts before the watcher
-does, as it can at boot, the host routes until a second after the watcher has started.
+does, as it can at boot, the host routes until a second after the watcher has started. The host also routes for up to two seconds if another
+program has taken the watcher's abstract socket _@heddle-forwarding_.
 
 # FILES
 

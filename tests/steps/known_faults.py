@@ -24,7 +24,7 @@ RULES_LATER = "the interface works for a moment without its rules; see heddle-fi
 MASQUERADING_LATER = "masquerading returns for one container after another, and an answered flow keeps its source; see heddle-repair(8)"
 ISOLATION_LATER = "after a flush, networks are isolated again one after another; see docs/allow-lists.md"
 ADD_DURING_RM = "network rm cannot exclude an engine that has read the conflist, so both succeed"
-NAMES_CUT_OFF = "DEL cuts the interface off while the container's route to the name server still uses it"
+NAMES_CUT_OFF = "DEL cuts the interface off while the container's route to the name server still uses it; see heddle-firewall(8)"
 OLD_FLOW = "a UDP flow that is older than a service at one address never reaches it"
 
 KNOWN_FAULTS = [

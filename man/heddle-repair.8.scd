@@ -37,6 +37,12 @@ Without a target, *repair* also has *heddle-docker*(8) look up the names of each
 Each heddle plugin repairs its own part, using the cached result. Third-party plugins have no repair operation. If a third-party
 plugin finds something missing, *repair* reports it, and you have to restart the container with its engine.
 
+## A deleted bridge
+
+*repair* attaches the containers to a recreated bridge one after another. Until its turn, a container's port can answer ARP for the gateway
+itself. The host then routes that container's IPv4 packets without masquerading, and without the rules of its bridge, such as those of
+*--internal*. An allow-list still holds.
+
 ## A DNS server that does not answer
 
 Without a target, *repair* queries *heddle-names* from up to three containers. If the queries arrive and none gets an answer, *repair* stops the

@@ -275,24 +275,58 @@ static int prune_routed_acls(const struct owner *network, struct err *e)
 	return shared_chain_prune(nl, network, ROUTED_ACLS, e);
 }
 
-/*
- * Whether @element isolates an overlay's bridge, hb-ID, that still leads to other hosts through hv-ID.
- * netd removes these elements after the devices.
- */
-static bool isolates_live_overlay(const struct owned_element *element)
+/* Whether a shared @element is of an overlay's bridge, hb-ID, that still leads to other hosts through hv-ID. */
+static bool is_of_live_overlay(const struct owned_element *element)
 {
 	const char *bridge = (const char *)element->key.bytes;
 	char value[8];
 
-	if ((element->set != &ruleset_separated_bridges &&
-	     element->set != &ruleset_separated_icc_bridges &&
-	     element->set != &ruleset_internal_bridges) ||
-	    strncmp(bridge, "hb-", 3) != 0)
-		return false;
-
 	/* rtnetlink would wait for a veth's deletion, and if_nametoindex() would run modprobe. */
-	return sysctl_get(value, sizeof(value), "net/ipv4/conf/hv-%.12s/forwarding", bridge + 3) ==
-	       0;
+	return strncmp(bridge, "hb-", 3) == 0 &&
+	       sysctl_get(value, sizeof(value), "net/ipv4/conf/hv-%.12s/forwarding", bridge + 3) ==
+		       0;
+}
+
+/* Whether netd removes @element, after the overlay's devices. */
+static bool isolates_live_overlay(const struct owned_element *element)
+{
+	return (element->set == &ruleset_separated_bridges ||
+		element->set == &ruleset_separated_icc_bridges ||
+		element->set == &ruleset_internal_bridges) &&
+	       is_of_live_overlay(element);
+}
+
+/*
+ * Add a live overlay to shut_own if it is about to leave `isolated`, which excludes that element.  It stays
+ * in `shut`, which would otherwise drop its bridged packets.  @tag: NULL takes that of the element in @unused.
+ * Return: 0 if nothing was missing, -ERESTART after an addition, or another errno.
+ */
+static int restore_overlays_own_traffic(struct nl *nl, const struct owned_elements *unused,
+					const char *tag, uint32_t genid, struct err *e)
+{
+	for (size_t i = 0; i < unused->count; i++) {
+		const struct owned_element *element = &unused->list[i];
+		struct nft_elem elem;
+		struct nft_batch b;
+		int r;
+
+		if (element->ownership == OWNERSHIP_OTHER ||
+		    element->set != &ruleset_no_icc_bridges || !is_of_live_overlay(element))
+			continue;
+		r = nft_get_elem(nl, &ruleset_separated_icc_bridges, &element->key, &elem, e);
+		if (r < 0)
+			return r;
+		if (r > 0)
+			continue;
+		nft_begin_batch(&b, nl, genid);
+		nft_add_elem(&b, &ruleset_separated_icc_bridges, &element->key, NULL,
+			     tag ?: element->tag);
+		r = nft_commit(&b, e);
+
+		return r < 0 ? r : -ERESTART;
+	}
+
+	return 0;
 }
 
 /*
@@ -337,7 +371,11 @@ static int try_release_unused_bridges(struct nl *nl, const struct forward_policy
 	r = nft_dump_elems(nl, &ruleset_forwarded_ips4, mark_bridge_in_use, &u, e);
 	if (r == 0)
 		r = nft_dump_elems(nl, &ruleset_forwarded_ips6, mark_bridge_in_use, &u, e);
-	if (r < 0 && r != -ECANCELED)
+	if (r >= 0 || r == -ECANCELED)
+		r = restore_overlays_own_traffic(nl, &owned,
+						 policy ? policy->network_owner.tag : NULL, genid,
+						 e);
+	if (r < 0)
 		return r;
 
 	nft_begin_batch(&b, nl, genid);

@@ -91,7 +91,8 @@ def list_pairs(add: Add, delete: str) -> dict[str, Pair]:
 def define(prefix: str, pairs: dict[str, Pair], is_symmetric: bool = False) -> None:
     for name, pair in pairs.items():
         PAIRS[f"overlap-{prefix}-{name}"] = pair
-        if not is_symmetric:
+        # The repair of a healthy host changes nothing, so it has no step at which to hold it.
+        if not is_symmetric and pair.other != "heddle repair":
             PAIRS[f"overlap-{prefix}-{name}-reversed"] = dataclasses.replace(pair, held=pair.other, other=pair.held)
 
 

@@ -267,6 +267,7 @@ tasks, provided that another task is healthy and not draining. The unencrypted p
 unencrypted network in common.
 
 If no task is left, *sendto*(2) fails with EPERM for a UDP client on the host itself.
+A UDP flow that is older than a port published at one host address reaches the service only after a pause that lets its conntrack entry expire.
 
 A task on two networks replies on the one that the request came from. On an internal network, a task sees its host's address instead
 of the client's, and has no outbound access. After *--internal=false*, that remains so until the task is restarted.

@@ -57,7 +57,7 @@ DNS queries.
 
 A DEL that is killed therefore leaves the container cut off, and CHECK fails. The next DEL finishes the work. From a minute after the killed
 DEL, *heddle repair* can restore the rules instead. It enables the port only if that succeeds. The kernel also enables a disabled port, without
-the rules, if the container sets its interface down and up again. So does the *heddle repair* of 2.6.0 and earlier.
+the rules, if the container sets its interface down and up again. *heddle repair* of 2.6.0 and earlier enables it without the rules too.
 
 In these cases the interface works for a moment without the rules, and a connection that begins then can stay open:
 

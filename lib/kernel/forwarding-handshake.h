@@ -4,8 +4,8 @@
  *
  * The process that is about to enable forwarding connects to an abstract socket, and names the address
  * family.  The watcher installs the filter and replies.  It then waits until the connection is closed,
- * because it would remove the filter again while forwarding is still off.  Nobody listens on a host
- * that gets no filter.
+ * because its next sync would remove the filter while forwarding is still off.  On a host without a
+ * transit filter, the socket has no listener.
  */
 #ifndef FORWARDING_HANDSHAKE_H
 #define FORWARDING_HANDSHAKE_H

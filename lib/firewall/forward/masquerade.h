@@ -113,8 +113,8 @@ int masq_drop_stale_floating(struct nl *nl, const struct masq *m,
 
 /*
  * Call masq_add() if masq_check() finds a difference.  With iptables, also flush the flows that began
- * without masquerading.  With nftables, whoever runs REPAIR does that once for all attachments, which
- * it finds in the sets (unmasqueraded-flows.h).  Return: as masq_add().
+ * without masquerading.  With nftables, the caller of REPAIR flushes them once, after all
+ * attachments (unmasqueraded-flows.h).  Return: as masq_add().
  */
 int masq_repair(struct nl *nl, const struct masq *m, struct err *e);
 

@@ -142,7 +142,7 @@ static void on_conntrack_dump_readable(struct ev_loop *, ev_io *io, int)
 			    "hang for a while: %s",
 			    e.msg);
 	end_conntrack_dump(lb);
-	lb_start_conntrack_flush(lb);
+	lb_schedule_conntrack_flush(lb);
 }
 
 static int start_conntrack_dump(struct load_balancer *lb, struct err *e)
@@ -164,12 +164,13 @@ static int start_conntrack_dump(struct load_balancer *lb, struct err *e)
 	return nl_dump_begin(f->nl, e);
 }
 
-void lb_start_conntrack_flush(struct load_balancer *lb)
+static void on_conntrack_flush_timer(struct ev_loop *, ev_timer *timer, int)
 {
+	struct load_balancer *lb = timer->data;
 	struct err e;
 
-	if (lb->ct_flush.nl ||
-	    (lb->ct_flush.queued_backends.count == 0 && !lb->ct_flush.untranslated_queued))
+	/* Flows would return to old tasks.  Sending the elements starts this timer again. */
+	if (lb->elements.queue)
 		return;
 	if (conntrack_is_empty()) {
 		lb->ct_flush.untranslated_queued = false;
@@ -182,8 +183,24 @@ void lb_start_conntrack_flush(struct load_balancer *lb)
 	}
 }
 
+void lb_schedule_conntrack_flush(struct load_balancer *lb)
+{
+	struct conntrack_flush *f = &lb->ct_flush;
+
+	if (f->nl || ev_is_active(&f->start_timer) || ev_is_pending(&f->start_timer) ||
+	    (f->queued_backends.count == 0 && !f->untranslated_queued))
+		return;
+	/* Programming the kernel may have taken longer than the delay. */
+	ev_now_update(lb->loop);
+	ev_timer_init(&f->start_timer, on_conntrack_flush_timer,
+		      LB_CONNTRACK_FLUSH_DELAY_MS / 1000., 0.);
+	f->start_timer.data = lb;
+	ev_timer_start(lb->loop, &f->start_timer);
+}
+
 void lb_stop_conntrack_flush(struct load_balancer *lb)
 {
+	ev_timer_stop(lb->loop, &lb->ct_flush.start_timer);
 	end_conntrack_dump(lb);
 	clear_stale_backends(&lb->ct_flush.queued_backends);
 }

@@ -48,6 +48,13 @@ struct lb_port {
 
 #define LB_RANK_NONE UINT8_MAX
 
+/*
+ * The delay from a change of the maps, or from the end of a running conntrack dump, to the dump that
+ * moves flows.  Later changes do not extend it.  The dump's first step may block for tens of
+ * milliseconds, so gossip and acknowledgements must leave before it.
+ */
+#define LB_CONNTRACK_FLUSH_DELAY_MS 20
+
 /* Which existing connections a task keeps once it no longer gets new ones. */
 enum lb_keeps {
 	LB_KEEPS_ALL,

@@ -162,6 +162,7 @@ struct conntrack_flush {
 		flushing_untranslated; /* likewise, for flows that predate their service */
 	struct nl *nl;		       /* NULL: no dump is running */
 	ev_io io;
+	ev_timer start_timer;
 	struct conntrack_delete_queue to_delete;
 };
 
@@ -326,8 +327,8 @@ void lb_queue_conntrack_flushes(struct load_balancer *lb, const struct kernel_se
 
 /* Queue a flush of flows to a VIP or published port that began before DNAT was in place. */
 void lb_queue_pre_dnat_flow_flush(struct load_balancer *lb);
-/* Run the queued flushes. Call it once the kernel's maps are up to date. */
-void lb_start_conntrack_flush(struct load_balancer *lb);
+/* Run the queued flushes after LB_CONNTRACK_FLUSH_DELAY_MS, if the kernel's maps are up to date. */
+void lb_schedule_conntrack_flush(struct load_balancer *lb);
 void lb_stop_conntrack_flush(struct load_balancer *lb);
 
 #endif

@@ -443,9 +443,7 @@ int lb_flush_to_kernel(struct load_balancer *lb, struct err *e)
 	lb->counters.elements = lb->elements.n_desired;
 	if (lb->mesh.n_publishing_services > 0)
 		ev_timer_start(lb->loop, &lb->host_listener_scan_timer);
-	/* Flush conntrack only when the maps are current, or flows would return to old tasks. */
-	if (!lb->elements.queue)
-		lb_start_conntrack_flush(lb);
+	lb_schedule_conntrack_flush(lb);
 	lb->n_failures = r < 0 ? lb->n_failures + 1 : 0;
 	if (r < 0) {
 		snprintf(lb->last_error, sizeof(lb->last_error), "%s", why.msg);

@@ -26,7 +26,7 @@ int netd_request_send(const struct host_conf *host_conf, const char *method, jso
 	    strcmp(verb, "status") == 0)
 		return netd_call_idempotent(host_conf->netd_socket, method, owned, timeout_ms, ret,
 					    e);
-	r = netd_connect(host_conf->netd_socket, &netd, e);
+	r = netd_connect_within(host_conf->netd_socket, timeout_ms, &netd, e);
 	if (r < 0)
 		return r;
 

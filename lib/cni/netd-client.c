@@ -47,6 +47,12 @@ const char *netd_socket(const char *path)
 
 int netd_connect(const char *path, struct netd **ret, struct err *e)
 {
+	return netd_connect_within(path, 0, ret, e);
+}
+
+int netd_connect_within(const char *path, int timeout_ms, struct netd **ret, struct err *e)
+{
+	const struct timeval timeout = { timeout_ms / 1000, (suseconds_t)timeout_ms % 1000 * 1000 };
 	AUTO(netd_closep) struct netd *n = xcalloc(1, sizeof(*n));
 	int errnum;
 
@@ -60,6 +66,8 @@ int netd_connect(const char *path, struct netd **ret, struct err *e)
 	n->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	if (n->fd < 0)
 		return err_sys(e, errno, "connect to netd");
+	if (timeout_ms > 0)
+		(void)setsockopt(n->fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
 	if (connect(n->fd, (struct sockaddr *)&n->addr, sizeof(n->addr)) < 0) {
 		const char *note = "";
 

@@ -37,6 +37,8 @@ const char *netd_socket(const char *path);
  * or another errno.
  */
 int netd_connect(const char *path, struct netd **ret, struct err *e);
+/* The same, but fails with -EAGAIN if a hung netd's backlog stays full for @timeout_ms; 0: no limit. */
+int netd_connect_within(const char *path, int timeout_ms, struct netd **ret, struct err *e);
 /* As netd_connect(), retrying for up to @ms while netd is not running. */
 int netd_connect_retry(const char *path, int ms, struct netd **ret, struct err *e);
 void netd_close(struct netd *n);

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -220,38 +221,53 @@ static json_t *query_runtime_state(const char *runtime_name, const struct runtim
 
 /* ---- kill and start -------------------------------------------------------- */
 
+/* Return: the drain's time limit in seconds; 0: the container is not drained. */
+static unsigned int get_drain_timeout(const char *id, const json_t *annotations)
+{
+	const char *text = json_string_value(json_object_get(annotations, "io.heddle.drain"));
+	unsigned int wait_s = RUNTIME_WAIT_S;
+
+	if (text && !drain_parse_timeout(text, &wait_s))
+		notice_warn("container %.12s: the annotation io.heddle.drain=%s is not a number "
+			    "of seconds from 0 to %d",
+			    id, text, DRAIN_WAIT_MAX_S);
+
+	return wait_s;
+}
+
 /* Best effort: the container gets its signal whatever fails here. */
 static void drain_before_kill(const char *runtime_name, const struct runtime_args *args,
 			      char *const *argv)
 {
 	AUTO_JSON json_t *doc = query_runtime_state(runtime_name, args, argv);
 	AUTO(engine_container_freep) struct engine_container *docker = NULL;
-	unsigned int wait_s = RUNTIME_WAIT_S;
 	struct oci_state state;
 	struct host_conf host_conf;
 	struct err e = { 0 };
-	const char *wait;
+	bool is_stop, is_in_pod;
+	unsigned int wait_s;
 	int r = 0;
 
 	remove_drain_marker(args->container_id);
 	if (!doc || oci_state_parse(doc, &state, NULL) < 0 || state.stopped)
 		return;
 	docker = load_docker_container_config(state.bundle);
-	if (!oci_is_stop_signal(args->signal, state.annotations, docker))
+	is_stop = oci_is_stop_signal(args->signal, state.annotations, docker);
+	is_in_pod = oci_is_pod_container(state.annotations);
+	/* A pod goes on serving after one of its containers is killed. */
+	if (!is_stop && (args->signal != SIGKILL || is_in_pod))
+		return;
+	wait_s = get_drain_timeout(args->container_id, state.annotations);
+	if (wait_s == 0)
 		return;
 
-	wait = json_string_value(json_object_get(state.annotations, "io.heddle.drain"));
-	if (wait && !drain_parse_timeout(wait, &wait_s))
-		notice_warn("container %.12s: the annotation io.heddle.drain=%s is not a number "
-			    "of seconds from 0 to %d",
-			    args->container_id, wait, DRAIN_WAIT_MAX_S);
 	host_conf_init(&host_conf);
-	if (wait_s > 0) {
-		if (oci_is_pod_container(state.annotations))
-			r = drain_pod(&host_conf, state.pid, wait_s, &e);
-		else
-			r = service_drain_if_task(&host_conf, args->container_id, wait_s, &e);
-	}
+	if (!is_stop)
+		drain_before_sigkill(&host_conf, args->container_id);
+	else if (is_in_pod)
+		r = drain_pod(&host_conf, state.pid, wait_s, &e);
+	else
+		r = service_drain_if_task(&host_conf, args->container_id, wait_s, &e);
 	if (r == -ETIMEDOUT)
 		notice_warn_error(&e);
 }

@@ -4,8 +4,8 @@
  *
  * Hooks and events fire after the stop signal, when the process has already closed its port. So the
  * engine calls the symlink heddle-runc instead of runc. On a stop, a service's task gets no new
- * connections, and the signal is delayed until the existing ones have closed. All other commands go
- * straight to runc.
+ * connections, and the signal is delayed until the existing ones have closed. SIGKILL waits only
+ * for the other hosts to learn of the drain. All other commands go straight to runc.
  */
 #ifndef OCI_DRAIN_WRAPPER_H
 #define OCI_DRAIN_WRAPPER_H

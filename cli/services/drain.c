@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -241,9 +242,11 @@ static int count_container_connections(const struct host_conf *host_conf, const 
 
 /* ---- drain -------------------------------------------------------------------------- */
 
-#define POLL_MS	    200	 /* between two counts */
-#define GOSSIP_MS   1000 /* for gossip to reach nodes that have not acknowledged */
-#define UDP_IDLE_MS 3000 /* without a datagram, after which UDP counts as drained */
+#define POLL_MS	      200  /* between two counts */
+#define GOSSIP_MS     1000 /* for gossip to reach nodes that have not acknowledged */
+#define UDP_IDLE_MS   3000 /* without a datagram, after which UDP counts as drained */
+#define UDP_MOVE_MS   200 /* for nodes that have acknowledged a stop to delete the task's UDP flows */
+#define KILL_DELAY_MS 900 /* limit on a drain before SIGKILL, so that it is sent within a second */
 
 bool drain_parse_timeout(const char *text, unsigned int *ret)
 {
@@ -438,10 +441,14 @@ int service_hold_container(const struct host_conf *host_conf, const char *name, 
 				 NETD_REQUEST_MS, NULL, e);
 }
 
+static int get_gossip_delay_ms(const json_t *response)
+{
+	return json_is_true(json_object_get(response, "programmed")) ? 0 : GOSSIP_MS;
+}
+
 void drain_wait_for_peers(const json_t *response)
 {
-	if (!json_is_true(json_object_get(response, "programmed")))
-		sleep_ms(GOSSIP_MS);
+	sleep_ms(get_gossip_delay_ms(response));
 }
 
 /* Whether the container is a task of any service.  Assumed if netd is too old to report that. */
@@ -460,37 +467,107 @@ static bool is_service_task(const json_t *endpoints)
 	return false;
 }
 
-static int drain_container(const struct host_conf *host_conf, const char *ref, const char *network,
-			   unsigned int wait_s, bool waits_only_if_task, struct err *e)
+static bool has_udp_listener(const struct host_conf *host_conf, const json_t *endpoints)
 {
-	AUTO_JSON json_t *answer = NULL;
-	int r = set_endpoint_draining(host_conf, ref, network, true, &answer, e);
+	AUTO_FREE struct connections *c = xcalloc(1, sizeof(*c));
+	const char *container = read_endpoints(endpoints, c);
+	struct err e = { 0 };
 
-	if (r < 0 || wait_s == 0 ||
-	    (waits_only_if_task && !is_service_task(json_object_get(answer, "endpoints"))))
-		return r;
-	drain_wait_for_peers(answer);
-
-	return drain_wait_for_endpoints(host_conf, ref, json_object_get(answer, "endpoints"),
-					clock_ms() + 1000 * (int64_t)wait_s, wait_s, e);
+	return container && count_container_connections(host_conf, container, c, &e) == 0 &&
+	       c->has_udp_listener;
 }
 
-int service_drain_container(const struct host_conf *host_conf, const char *ref, unsigned int wait_s,
-			    struct err *e)
+/* Drain a container, and move its UDP flows to other tasks.  @network: NULL for all networks */
+static int announce_stop(const struct host_conf *host_conf, const char *ref, const char *network,
+			 int timeout_ms, json_t **ret)
 {
-	return drain_container(host_conf, ref, NULL, wait_s, false, e);
+	return netd_request_send(host_conf, "endpoint.drain",
+				 json_pack("{s:s, s:s*, s:b}", "container", ref, "network", network,
+					   "stopping", true),
+				 timeout_ms, ret, NULL);
+}
+
+/* Return: the ms after netd's @response to announce_stop() until no UDP flow reaches the container. */
+static int get_udp_move_delay_ms(const struct host_conf *host_conf, const json_t *response)
+{
+	const json_t *endpoints = json_object_get(response, "endpoints");
+
+	if (!is_service_task(endpoints) || !has_udp_listener(host_conf, endpoints))
+		return 0;
+	return get_gossip_delay_ms(response) + UDP_MOVE_MS;
+}
+
+void drain_move_udp_flows(const struct host_conf *host_conf, const json_t *refs,
+			  const char *network)
+{
+	const json_t *ref;
+	int delay_ms = 0;
+	size_t i;
+
+	json_array_foreach(refs, i, ref) {
+		AUTO_JSON json_t *response = NULL;
+		int task_delay_ms;
+
+		if (announce_stop(host_conf, json_string_value(ref), network, NETD_REQUEST_MS,
+				  &response) == -ETIMEDOUT)
+			break;
+		task_delay_ms = get_udp_move_delay_ms(host_conf, response);
+		delay_ms = MAX(delay_ms, task_delay_ms);
+	}
+	sleep_ms(delay_ms);
+}
+
+void drain_before_sigkill(const struct host_conf *host_conf, const char *ref)
+{
+	const int64_t deadline = clock_ms() + KILL_DELAY_MS;
+	AUTO_JSON json_t *response = NULL;
+	int delay_ms, left_ms;
+
+	if (announce_stop(host_conf, ref, NULL, KILL_DELAY_MS, &response) < 0 ||
+	    !is_service_task(json_object_get(response, "endpoints")))
+		return;
+	/* The time for UDP flows also lets the task answer the requests that it has just accepted. */
+	delay_ms = get_gossip_delay_ms(response) + UDP_MOVE_MS;
+	left_ms = (int)(deadline - clock_ms());
+	if (left_ms > 0)
+		sleep_ms(MIN(delay_ms, left_ms));
+}
+
+/* Wait for the connections of a container that netd has begun to drain, and then move its UDP flows. */
+static int finish_drain(const struct host_conf *host_conf, const char *ref, const char *network,
+			const json_t *response, unsigned int wait_s, struct err *e)
+{
+	AUTO_JSON json_t *refs = json_pack("[s]", ref);
+	int r;
+
+	drain_wait_for_peers(response);
+	r = drain_wait_for_endpoints(host_conf, ref, json_object_get(response, "endpoints"),
+				     clock_ms() + 1000 * (int64_t)wait_s, wait_s, e);
+	drain_move_udp_flows(host_conf, refs, network);
+
+	return r;
 }
 
 int service_drain_on_network(const struct host_conf *host_conf, const char *ref,
 			     const char *network, unsigned int wait_s, struct err *e)
 {
-	return drain_container(host_conf, ref, network, wait_s, false, e);
+	AUTO_JSON json_t *response = NULL;
+	const int r = set_endpoint_draining(host_conf, ref, network, true, &response, e);
+
+	if (r < 0 || wait_s == 0)
+		return r;
+	return finish_drain(host_conf, ref, network, response, wait_s, e);
 }
 
 int service_drain_if_task(const struct host_conf *host_conf, const char *ref, unsigned int wait_s,
 			  struct err *e)
 {
-	return drain_container(host_conf, ref, NULL, wait_s, true, e);
+	AUTO_JSON json_t *response = NULL;
+	const int r = drain_begin(host_conf, ref, &response, e);
+
+	if (r < 0 || !is_service_task(json_object_get(response, "endpoints")))
+		return r;
+	return finish_drain(host_conf, ref, NULL, response, wait_s, e);
 }
 
 int service_undrain_container(const struct host_conf *host_conf, const char *ref, struct err *e)

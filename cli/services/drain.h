@@ -23,23 +23,35 @@ uint64_t snmp_count_udp_datagrams(const char *snmp, const char *snmp6);
 bool drain_parse_timeout(const char *text, unsigned int *ret);
 
 /**
- * service_drain_container() - drain a local container on all its cluster networks
+ * service_drain_on_network() - drain a local container that is about to leave a cluster network
  * @ref: its name, ID or ID prefix
  * @wait_s: how long to wait for TCP connections to close and UDP to go idle; 0: do not wait
  *
- * Return: 0; -ENOENT if there is no such container; -ETIMEDOUT if connections are still open, and
- * it keeps draining; or an error from netd.
+ * The UDP flows that remain after the wait move to other tasks.
+ *
+ * Return: 0; -ENOENT if the network has no such container; -ETIMEDOUT if connections are still
+ * open, and it keeps draining; or an error from netd.
  */
-int service_drain_container(const struct host_conf *host_conf, const char *ref, unsigned int wait_s,
-			    struct err *e);
-
-/* As service_drain_container(), on one network.  Return: also -ENOENT if the container is not on it. */
 int service_drain_on_network(const struct host_conf *host_conf, const char *ref,
 			     const char *network, unsigned int wait_s, struct err *e);
 
-/* As service_drain_container(), but does not wait for a container that is no service's task. */
+/* The same on all networks, before a stop signal.  Does not wait for a container that is no task. */
 int service_drain_if_task(const struct host_conf *host_conf, const char *ref, unsigned int wait_s,
 			  struct err *e);
+
+/* Drain a container, and move its UDP flows, within a second.  Waits for no connection; best effort. */
+void drain_before_sigkill(const struct host_conf *host_conf, const char *ref);
+
+/**
+ * drain_move_udp_flows() - move the UDP flows of containers to other tasks, just before they stop
+ * @refs: an array of names or IDs
+ * @network: NULL for all networks
+ *
+ * An earlier move would cut sessions, such as QUIC's, that may still end by themselves.  A service's
+ * last task keeps its flows.  Best effort.
+ */
+void drain_move_udp_flows(const struct host_conf *host_conf, const json_t *refs,
+			  const char *network);
 
 /* After netd's @response to a drain, give the nodes that have not acknowledged it time to follow. */
 void drain_wait_for_peers(const json_t *response);
@@ -50,13 +62,13 @@ void drain_wait_for_peers(const json_t *response);
  * @endpoints: its entries in netd's response
  * @deadline: ms of clock_ms()
  *
- * Return: as service_drain_container().
+ * Return: as service_drain_on_network().
  */
 int drain_wait_for_endpoints(const struct host_conf *host_conf, const char *ref,
 			     const json_t *endpoints, int64_t deadline, unsigned int wait_s,
 			     struct err *e);
 
-/* Start to drain a container.  @ret: gets netd's response.  Return: 0, or netd's error. */
+/* Start to drain a container.  @ret: gets netd's response; may be NULL.  Return: 0, or netd's error. */
 int drain_begin(const struct host_conf *host_conf, const char *ref, json_t **ret, struct err *e);
 
 /* What ends the wait for a container's connections. */

@@ -27,7 +27,10 @@ struct host_conf;
 int replica_drain_tasks(const struct host_conf *host_conf, const char *service_id,
 			const json_t *names, struct drain_limit *limit, struct err *e);
 
-/* As service_drain_container(), but no later scale or update ends this drain. */
+/*
+ * Drain a container on all its networks, so that no later scale or update ends the drain.  It keeps
+ * its UDP flows.  @wait_s, Return: as service_drain_on_network()
+ */
 int replica_drain_permanently(const struct host_conf *host_conf, const char *ref,
 			      unsigned int wait_s, struct err *e);
 

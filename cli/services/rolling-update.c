@@ -255,6 +255,7 @@ static int stop_old_task(struct rolling_update *u, const char *name, struct err 
 		r = replica_set_store_progress(&u->replica_set, "stopped", json_string(name), e);
 	if (r == 0) {
 		print_progress(u, name, "stopping");
+		drain_move_udp_flows(u->replica_set.host_conf, names, NULL);
 		r = replica_engine_stop(&u->replica_set, names, e);
 	}
 	if (r < 0)
@@ -366,9 +367,10 @@ static int remove_failed_tasks(struct rolling_update *u, struct err *e)
 		}
 		/* The task gets no more connections while it stops, even if the engine restarts it. */
 		if (replica_drain_hold(u->replica_set.host_conf, name, &ignored) == 0)
-			(void)service_drain_container(u->replica_set.host_conf, name, 0, &ignored);
+			(void)drain_begin(u->replica_set.host_conf, name, NULL, &ignored);
 		print_last_log_lines(u, name);
 	}
+	drain_move_udp_flows(u->replica_set.host_conf, replaceable, NULL);
 	r = replica_engine_remove(&u->replica_set, replaceable, e);
 
 	if (r < 0)

@@ -860,7 +860,7 @@ static int drain_container_endpoints(struct drain_call *call, const struct jnode
 				     struct err *e)
 {
 	const char *ref = "", *network = "", *id;
-	bool should_drain = true, is_new_process = false;
+	bool should_drain = true, is_new_process = false, is_stopping = false;
 	int r;
 
 	r = jn_get_str(params, "container", &ref, e);
@@ -875,6 +875,9 @@ static int drain_container_endpoints(struct drain_call *call, const struct jnode
 	r = jn_get_bool(params, "starting", &is_new_process, e);
 	if (r < 0)
 		return r;
+	r = jn_get_bool(params, "stopping", &is_stopping, e);
+	if (r < 0)
+		return r;
 	id = resolve_container_id(call->nets, ref, e);
 	if (!id)
 		return -ENOENT;
@@ -883,7 +886,10 @@ static int drain_container_endpoints(struct drain_call *call, const struct jnode
 		    strcmp(ep->container_id, id) != 0 ||
 		    (*network && strcmp(ep->network->def.net.name, network) != 0))
 			continue;
-		r = endpoints_drain(ep, should_drain, is_new_process, e);
+		if (should_drain && is_stopping)
+			r = endpoints_drain_for_stop(ep, e);
+		else
+			r = endpoints_drain(ep, should_drain, is_new_process, e);
 		if (r < 0)
 			return r;
 		json_array_append_new(call->endpoints, endpoint_drain_json(ep));

@@ -15,7 +15,7 @@ void backend_rank_compute(const struct rank_task *t, struct lb_task *ret)
 {
 	ret->vip_rank = compute_rank(t, t->vip_tunnel_dead);
 	ret->published_port_rank = compute_rank(t, t->port_tunnel_dead);
-	if (ret->vip_rank == LB_RANK_NONE || t->health_is_failing)
+	if (ret->vip_rank == LB_RANK_NONE || t->health_is_failing || t->stopping)
 		ret->kept_flows = LB_KEEPS_TCP;
 	else if (t->node_is_suspect || t->vip_tunnel_dead || t->port_tunnel_dead)
 		ret->kept_flows = LB_KEEPS_ANSWERED;

@@ -23,7 +23,8 @@ struct rank_task {
 	bool health_is_starting,
 		health_is_failing; /* health check state; neither: healthy, or unchecked */
 	bool draining;
-	bool node_is_suspect, node_is_dead;	/* state of its node */
+	bool stopping;			    /* its drain has ended, and its stop signal follows */
+	bool node_is_suspect, node_is_dead; /* state of its node */
 	bool vip_tunnel_dead, port_tunnel_dead; /* probes to its node fail on that tunnel */
 };
 

@@ -88,7 +88,7 @@ static void update_task_from_endpoint(struct task *t, const struct endpoint_info
 	for (size_t i = 0; i < info->n_ips; i++)
 		ips[info->ips[i].family == AF_INET6] = info->ips[i];
 	if (memcmp(t->ips, ips, sizeof(ips)) == 0 && t->draining == info->draining &&
-	    t->health == health)
+	    t->stopping == info->stopping && t->health == health)
 		return;
 	/* A restarted task gets a new start period: programming the service starts its checks. */
 	if (t->draining && !info->draining && health == ENDPOINT_STARTING)
@@ -98,6 +98,7 @@ static void update_task_from_endpoint(struct task *t, const struct endpoint_info
 	t->health = health;
 	memcpy(t->ips, ips, sizeof(ips));
 	t->draining = info->draining;
+	t->stopping = info->stopping;
 	service_mark_dirty(t->service);
 }
 
@@ -435,6 +436,7 @@ static struct lb_task make_ranked_backend(const struct task *t)
 		.health_is_starting = !task_is_healthy(t) && t->health != ENDPOINT_UNHEALTHY,
 		.health_is_failing = !task_is_healthy(t) && t->health == ENDPOINT_UNHEALTHY,
 		.draining = t->draining,
+		.stopping = t->stopping,
 		.node_is_suspect = is_node_held_down(t->service->svcs, &t->node),
 		.vip_tunnel_dead = task_find_dead_tunnel(t, false) >= 0,
 		.port_tunnel_dead = task_find_dead_tunnel(t, true) >= 0,

@@ -57,6 +57,7 @@ struct task {
 	uint8_t row_key_len;
 	struct ip_addr ips[NETWORK_DEF_SUBNETS]; /* IPv4, IPv6 */
 	bool draining;				 /* gets no new connection */
+	bool stopping;				 /* and loses its UDP flows */
 	enum endpoint_health health;
 	/* only for a local task of a service with a check; else NULL */
 	struct health *health_check;

@@ -104,6 +104,7 @@ size_t endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[ROW_VAL
 	m.mtu = info->mtu;
 	m.probes = info->sends_tunnel_probes;
 	m.draining = info->draining;
+	m.stopping = info->stopping;
 	m.health = info->health_bits_per_name;
 	for (size_t i = 0; i < info->n_wireguard_keys; i++) {
 		endpoint_Tunnel *to = &m.tunnel[m.tunnel_count++];
@@ -112,6 +113,10 @@ size_t endpoint_encode_row(const struct endpoint_info *info, uint8_t ret[ROW_VAL
 		to->port = info->wireguard_keys[i].port;
 		to->slot = info->wireguard_keys[i].wg_device_number;
 	}
+	len = encode_endpoint_protobuf(&m, ret);
+	if (len > 0)
+		return len;
+	m.stopping = false;
 	len = encode_endpoint_protobuf(&m, ret);
 	if (len > 0)
 		return len;
@@ -170,6 +175,7 @@ bool endpoint_decode_row(const struct row *row, struct endpoint_info *ret)
 	info.mtu = m.mtu;
 	info.sends_tunnel_probes = m.probes;
 	info.draining = m.draining;
+	info.stopping = m.draining && m.stopping;
 	info.health_bits_per_name = m.health;
 	*ret = info;
 

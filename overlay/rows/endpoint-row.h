@@ -50,6 +50,7 @@ struct endpoint_info {
 	uint32_t mtu;		       /* 0: not specified */
 	bool sends_tunnel_probes;      /* the owner sends probes through its tunnels */
 	bool draining;		       /* gets no new connections as a service backend */
+	bool stopping;		       /* only if @draining: its UDP flows move to other backends */
 	uint32_t health_bits_per_name; /* endpoint_health() */
 	/*
 	 * Only for a node's own address in an encrypted network.  During key rotation the new one
@@ -74,8 +75,8 @@ enum endpoint_health endpoint_health(const struct endpoint_info *info, const cha
 void endpoint_set_health(struct endpoint_info *info, const char *name, enum endpoint_health health);
 
 /*
- * Encode @info as a row value.  If it does not fit, the engine's ID is omitted, and then the health,
- * so that the container counts as unchecked.
+ * Encode @info as a row value.  If it does not fit, @info->stopping is omitted, then the engine's ID,
+ * and then the health, so that the container counts as unchecked.
  *
  * Return: the length, or 0 if it still exceeds ROW_VALUE_MAX, which takes many or long names.
  */

@@ -66,6 +66,7 @@ static void kept_connections_depend_on_the_task_state(void **state)
 {
 	(void)state;
 	assert_int_equal(kept_connections(TASK(.draining = true)), LB_KEEPS_ALL);
+	assert_int_equal(kept_connections(TASK(.draining = true, .stopping = true)), LB_KEEPS_TCP);
 	assert_int_equal(kept_connections(TASK(.node_is_suspect = true)), LB_KEEPS_ANSWERED);
 	assert_int_equal(kept_connections(TASK(.node_is_dead = true)), LB_KEEPS_TCP);
 	assert_int_equal(kept_connections(TASK(.health_is_failing = true, .node_is_suspect = true)),

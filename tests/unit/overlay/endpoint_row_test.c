@@ -45,6 +45,8 @@ static void all_fields_of_an_endpoint_are_read(void **state)
 		.names = { "web", "www" },
 		.n_names = 2,
 		.mtu = 1450,
+		.draining = true,
+		.stopping = true,
 	};
 	struct row *row = row_of(&said);
 	struct endpoint_info t;
@@ -57,6 +59,7 @@ static void all_fields_of_an_endpoint_are_read(void **state)
 	assert_string_equal(t.container_or_endpoint_id, said.container_or_endpoint_id);
 	assert_string_equal(endpoint_get_id(&t), said.engine_container_id);
 	assert_string_equal(t.ifname, "eth0");
+	assert_true(t.draining && t.stopping);
 	assert_int_equal(t.n_names, 2);
 	assert_string_equal(t.names[1], "www");
 	assert_int_equal(t.mtu, 1450);
@@ -136,6 +139,7 @@ static void each_name_has_a_health_of_its_own(void **state)
 				memcpy(said.names[i] + len, "x", 2);
 		}
 	said.health_bits_per_name = UINT32_MAX;
+	said.stopping = true;
 	row = row_of(&said);
 	assert_true(endpoint_decode_row(row, &t));
 	free(row);

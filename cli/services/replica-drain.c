@@ -47,8 +47,7 @@ bool replica_drain_is_temporary(const struct host_conf *host_conf, const char *n
 	return access(path, F_OK) == 0;
 }
 
-/* Return: this node's "cluster" in netd's status, as a new reference; or NULL. */
-static json_t *fetch_node(const struct host_conf *host_conf)
+json_t *replica_drain_fetch_node(const struct host_conf *host_conf)
 {
 	AUTO_JSON json_t *status = NULL;
 
@@ -83,7 +82,7 @@ static json_t *fetch_draining_tasks(const struct host_conf *host_conf, const cha
 bool replica_drain_is_permanent(const struct host_conf *host_conf, const char *service_id,
 				const char *name)
 {
-	AUTO_JSON json_t *node = fetch_node(host_conf);
+	AUTO_JSON json_t *node = replica_drain_fetch_node(host_conf);
 	AUTO_JSON json_t *draining = fetch_draining_tasks(host_conf, service_id, node);
 
 	return json_object_get(draining, name) && !replica_drain_is_temporary(host_conf, name) &&
@@ -106,7 +105,7 @@ static int wait_for_connections(const struct host_conf *host_conf, const char *n
 int replica_drain_tasks(const struct host_conf *host_conf, const char *service_id,
 			const json_t *names, struct drain_limit *limit, struct err *e)
 {
-	AUTO_JSON json_t *node = fetch_node(host_conf), *response = NULL;
+	AUTO_JSON json_t *node = replica_drain_fetch_node(host_conf), *response = NULL;
 	AUTO_JSON json_t *draining = fetch_draining_tasks(host_conf, service_id, node);
 	int r;
 

@@ -34,6 +34,9 @@ int replica_drain_tasks(const struct host_conf *host_conf, const char *service_i
 int replica_drain_permanently(const struct host_conf *host_conf, const char *ref,
 			      unsigned int wait_s, struct err *e);
 
+/* Return: this node's "cluster" in netd's status, as a new reference; or NULL. */
+json_t *replica_drain_fetch_node(const struct host_conf *host_conf);
+
 /* Whether the user has drained this task.  On a drained node, that is unknown and counts as false. */
 bool replica_drain_is_permanent(const struct host_conf *host_conf, const char *service_id,
 				const char *name);

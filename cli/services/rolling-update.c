@@ -4,11 +4,11 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/services/deferred-interrupt.h"
 #include "cli/services/drain.h"
 #include "cli/services/replica-drain.h"
 #include "cli/services/replica-engine.h"
@@ -28,23 +28,6 @@
 	"repeat the update with --force; going back needs a command with the old image's ID or "   \
 	"digest"
 
-static volatile sig_atomic_t interrupted;
-
-static void on_interrupt(int)
-{
-	interrupted = 1;
-}
-
-/* While a new task is tried, a signal must leave time to remove it. */
-static void defer_interrupts(bool on)
-{
-	const struct sigaction action = { .sa_handler = on ? on_interrupt : SIG_DFL,
-					  .sa_flags = SA_RESTART };
-
-	(void)sigaction(SIGINT, &action, NULL);
-	(void)sigaction(SIGTERM, &action, NULL);
-}
-
 static void print_progress(const struct rolling_update *u, const char *name, const char *what)
 {
 	if (!u->quiet)
@@ -60,7 +43,7 @@ static int wait_until_ready(struct rolling_update *u, struct err *e)
 	int r = 0;
 
 	notice_wait_begin("the tasks of %s to become ready", u->replica_set.service.name);
-	while (!interrupted) {
+	while (!interrupt_get_signal()) {
 		r = task_watch_check(&u->new_task_watch, e);
 		if (r == TASK_AWAITS_CHECK && u->start_timeout_s == 0)
 			start_ms = clock_ms();
@@ -73,7 +56,7 @@ static int wait_until_ready(struct rolling_update *u, struct err *e)
 	}
 	notice_wait_end();
 
-	if (interrupted)
+	if (interrupt_get_signal())
 		return err_msg(e, EINTR, "interrupted");
 	return r;
 }
@@ -83,7 +66,7 @@ static int check_new_tasks(struct rolling_update *u, struct err *e)
 {
 	int r;
 
-	if (interrupted)
+	if (interrupt_get_signal())
 		r = err_msg(e, EINTR, "interrupted");
 	else
 		r = task_watch_check(&u->new_task_watch, e);
@@ -171,11 +154,12 @@ static int add_task(struct rolling_update *u, const char *predecessor, struct er
 
 	if (predecessor)
 		id = task_fetch_id(&u->new_task_watch, predecessor);
-	defer_interrupts(true);
+	/* While a new task is tried, a signal must leave time to remove it. */
+	interrupt_defer(true);
 	u->replica_set.service.predecessor_id = id;
 	r = start_new_task(u, name, e);
 	u->replica_set.service.predecessor_id = NULL;
-	defer_interrupts(false);
+	interrupt_defer(false);
 	if (r < 0)
 		return r;
 	print_progress(u, name, "ready");
@@ -319,7 +303,7 @@ static void print_last_log_lines(const struct rolling_update *u, const char *nam
 {
 	AUTO_FREE char *log = NULL;
 
-	if (u->quiet || interrupted)
+	if (u->quiet || interrupt_get_signal())
 		return;
 	log = replica_engine_read_log(&u->replica_set.service, name);
 	if (log)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/services/drain.h"
+#include "cli/services/replica-drain.h"
 #include "cli/services/replica-engine.h"
 #include "host/base/netd-request.h"
 #include "host/health/engine-health.h"
@@ -87,6 +88,12 @@ bool task_has_predecessor(const struct task_watch *w, const char *name)
 	return old != NULL;
 }
 
+static bool listens_on_any_port(const struct host_conf *host_conf, json_t *task)
+{
+	return service_task_listens(host_conf, task, "tcp", 0) ||
+	       service_task_listens(host_conf, task, "udp", 0);
+}
+
 void task_watch_set_predecessor(struct task_watch *w, const char *name)
 {
 	AUTO(engine_container_freep) struct engine_container *inspect = NULL;
@@ -97,8 +104,7 @@ void task_watch_set_predecessor(struct task_watch *w, const char *name)
 		inspect = replica_engine_inspect_one(w->service, name);
 	if (inspect && fetch_service(w, &service, NULL) == 0)
 		task = make_task_view(inspect, service).task;
-	w->must_listen_on_any_port = task && (service_task_listens(w->host_conf, task, "tcp", 0) ||
-					      service_task_listens(w->host_conf, task, "udp", 0));
+	w->must_listen_on_any_port = task && listens_on_any_port(w->host_conf, task);
 }
 
 /* Put what the task waits for into @e.  Return: @state. */
@@ -126,8 +132,7 @@ static int check_ports(const struct task_watch *w, const struct task_view *v, st
 		return TASK_AWAITS_PORT;
 	}
 	if (json_array_size(ports) > 0 || !w->must_listen_on_any_port ||
-	    service_task_listens(host_conf, v->task, "tcp", 0) ||
-	    service_task_listens(host_conf, v->task, "udp", 0))
+	    listens_on_any_port(host_conf, v->task))
 		return TASK_READY;
 
 	return awaits(TASK_AWAITS_PORT, "it listens on no port", e);
@@ -171,6 +176,49 @@ static int check_task(const struct task_watch *w, const struct task_view *v, jso
 	if (is_established || strcmp(status, "healthy") == 0)
 		return TASK_READY;
 	return check_ports(w, v, e);
+}
+
+bool task_would_refuse(const struct task_watch *w, const char *name, struct err *e)
+{
+	AUTO(engine_container_freep)
+	struct engine_container *inspect = replica_engine_inspect_one(w->service, name);
+	AUTO_JSON json_t *service = NULL, *history = json_object();
+	struct task_view v;
+	bool has_check;
+
+	if (!is_active(inspect))
+		return false;
+	if (fetch_service(w, &service, e) < 0)
+		return true;
+	v = make_task_view(inspect, service);
+	if (!v.task)
+		return awaits(TASK_AWAITS_PORT, "netd does not list it as a task", e) != TASK_READY;
+	/* netd also shows a task without a check as starting, until the engine has reported on it. */
+	has_check = json_object_get(json_object_get(service, "health"), "port") ||
+		    strcmp(engine_health_get_status(inspect, history, engine_health_has_timers(),
+						    clock_ms()),
+			   "none") != 0;
+	if (has_check && *json_text(v.task, "health"))
+		return false;
+
+	return check_ports(w, &v, e) != TASK_READY;
+}
+
+bool task_has_ready_sibling(const struct task_watch *w)
+{
+	AUTO_JSON json_t *service = NULL, *node = replica_drain_fetch_node(w->host_conf);
+	json_t *task;
+	size_t i;
+
+	if (fetch_service(w, &service, NULL) < 0 ||
+	    json_integer_value(json_object_get(service, "running")) == 0)
+		return false;
+	json_array_foreach(json_object_get(service, "tasks"), i, task)
+		if (strcmp(json_text(task, "node"), json_text(node, "name")) == 0 &&
+		    !json_is_true(json_object_get(task, "draining")) && !*json_text(task, "health"))
+			return listens_on_any_port(w->host_conf, task);
+
+	return true;
 }
 
 void task_watch_add(struct task_watch *w, const char *name, enum watched_task kind)

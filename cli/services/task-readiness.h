@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * task-readiness - decide whether the new tasks of a rolling update are ready, and stay healthy
+ * task-readiness - decide whether new tasks are ready, and stay healthy
  *
  * A task fails if it exits, restarts or becomes unhealthy.
  *
@@ -54,6 +54,18 @@ void task_watch_clear(struct task_watch *w);
  * netd.
  */
 int task_watch_check(struct task_watch *w, struct err *e);
+
+/*
+ * Whether a task runs, but does not listen yet, with the reason in @e.  False for one with a health
+ * check that netd follows, because netd sends it no connection before it has passed.
+ */
+bool task_would_refuse(const struct task_watch *w, const char *name, struct err *e);
+
+/*
+ * Whether the service has a task that can take its connections.  If this host has such tasks without
+ * a health check, the first one must listen on some port; those of other hosts are assumed to.
+ */
+bool task_has_ready_sibling(const struct task_watch *w);
 
 /* Whether any look has found this watched task ready. */
 bool task_was_ready(const struct task_watch *w, const char *name);

@@ -4,7 +4,7 @@
 # Services whose tasks Docker or Podman run: the engines' health checks, rolling updates, and the maintenance of a host.
 #
 # covers: cli/services/{replica*,rolling-update.*,task-readiness.*,node-drain.*} host/health/* netd/networks/engine-health.*
-# covers: netd/networks/engine-health-reports.c
+# covers: netd/networks/engine-health-reports.c cli/services/{deferred-interrupt,scale-hold}.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # scripts of other shells; bats runs each test in a subshell
 load ../../lib/cluster
@@ -307,11 +307,82 @@ hold_connection() {
 
 # service_start ARGUMENT…: heddle service in the background, as $COMMAND
 service_start() {
-	host_background a env --default-signal=INT PATH="$PODMAN5_PATH:$PATH" "$HEDDLE" service "$@" 2>"$BATS_TEST_TMPDIR/said"
+	host_background a env --default-signal=INT,HUP PATH="$PODMAN5_PATH:$PATH" "$HEDDLE" service "$@" 2>"$BATS_TEST_TMPDIR/said"
 	COMMAND=$!
 }
 has_said() { grep -q "$1" "$BATS_TEST_TMPDIR/said"; }
 service_interrupt() { kill -INT "$COMMAND"; not wait "$COMMAND"; }
+
+# gated TEXT: a script that serves TEXT once the container has the file /tmp/go
+gated() { echo "trap 'exit 0' TERM; until [ -e /tmp/go ]; do sleep 0.1; done; $(server "$1")"; }
+
+scale_holds_new_tasks() {
+	cluster_with_engine a -- a
+	service a create --network web -p 8080:80 shop
+	# Without a ready task, a hold would help nobody.
+	[[ $(service a scale shop=1 -- "$ENGINE" run bb sh -c "$(gated new)" 2>&1) == 'shop scaled to 1' ]]
+	wait_for states_are a Running
+	engine a exec shop.1 busybox touch /tmp/go
+	wait_for answers_are new
+
+	requests_start
+	service_start scale shop=3
+	wait_for states_are a Draining,Draining,Running
+	engine a exec shop.3 busybox touch /tmp/go
+	wait_for states_are a Draining,Running,Running
+	answers_are new
+	engine a exec shop.2 busybox touch /tmp/go
+	wait "$COMMAND"
+	wait_for states_are a Running,Running,Running
+	requests_end new
+
+	local signal status
+	for signal in INT TERM HUP; do
+		service_start scale shop=4
+		wait_for states_are a Draining,Running,Running,Running
+		kill -s "$signal" "$COMMAND"
+		status=0
+		wait "$COMMAND" || status=$?
+		[[ $(kill -l "$status") == "$signal" ]]
+		wait_for states_are a Running,Running,Running,Running
+		engine a rm --force shop.4
+		wait_for states_are a Running,Running,Running
+	done
+
+	# The advice of the warning: neither of these waits, although the task never listens.
+	[[ $(service a scale --detach shop=4 2>&1) == 'shop scaled to 4' ]]
+	wait_for states_are a Running,Running,Running,Running
+	service a update --health-tcp 80 --health-interval 100ms --health-start-period 1h shop
+	wait_for has_healthy_task
+	[[ $(service a scale shop=5 2>&1) == 'shop scaled to 5' ]]
+	[[ $(service a ps -f name=shop.5 --format '{{.CurrentState}}' shop) == 'Running (health: starting)' ]]
+}
+has_healthy_task() { service a ps --format '{{.Health}}' shop | grep -qx healthy; }
+
+@test "scale sends no connection to a new task before it listens, and releases it when interrupted, with Docker" {
+	need_dockerd
+	ENGINE=docker
+	scale_holds_new_tasks
+}
+
+# bats test_tags=slow
+@test "scale sends no connection to a new task before it listens, and releases it when interrupted, with Podman" {
+	need_podman5
+	ENGINE=podman
+	scale_holds_new_tasks
+}
+
+# bats test_tags=slow
+@test "scale releases a task that never listens after 30 s, and succeeds" {
+	need_dockerd
+	ENGINE=docker
+	cluster_with_engine a b -- a b
+	service b create --network web shop -- docker run bb sh -c "$(server one)"
+	wait_for states_are a Running
+	run service a scale shop=2 -- docker run bb sh -c "$(gated two)"
+	[[ $status == 0 && $(grep -c 'gets connections after 30 s, although it listens on no port' <<<"$output") == 2 ]]
+	wait_for states_are b Running,Running,Running
+}
 
 crash_keeps_old_task() {
 	cluster_with_engine a -- a

@@ -7,6 +7,7 @@ heddle-service - load-balance connections across the containers of a cluster
 # SYNOPSIS
 
 *heddle service create* *--network* _NETWORK_ [_OPTIONS_] _SERVICE_ [*--* _COMMAND_]++
+*heddle service create* *--network* _NETWORK_ [_OPTIONS_] *--name* _NAME_ _IMAGE_ [_ARG_...]++
 *heddle service scale* [_OPTIONS_] _SERVICE_=_REPLICAS_... [*--* _COMMAND_]++
 *heddle service ls* [_OPTIONS_]++
 *heddle service ps* [_OPTIONS_] _SERVICE_...++
@@ -37,7 +38,19 @@ differ only in case have the same DNS name and the same tasks, and *service crea
 
 # CREATE
 
-*service create* creates a service and prints its ID.
+*service create* creates a service and prints its ID. With _COMMAND_ or _IMAGE_, it also starts tasks on this host. If that fails, the exit
+status is 1, but the service exists: start its tasks with *service scale* and the corrected _COMMAND_, or remove it.
+
+*--name* _NAME_
+	Docker's form: _NAME_ is the service, and _COMMAND_ is *docker run* or *podman run* with _IMAGE_ and each _ARG_. Options, *--name*
+	among them, end at _IMAGE_, so a later *-p 6380* is an argument of the container.
+
+	heddle uses this host's engine: Podman if *podman* is in PATH, and Docker if its client is and dockerd runs or has a socket that starts it.
+	A *docker* that only runs Podman does not count. With both engines or none, heddle creates nothing, prints the command line with *--*, and
+	exits with 125.
+
+	To give the engine options, such as *--env*, write *--* _COMMAND_ in place of _IMAGE_. With *--name*, that command must begin with
+	*docker* or *podman*.
 
 *--network* _NETWORK_
 	The overlay network of the service and its tasks, by name or ID. Required.
@@ -56,6 +69,13 @@ differ only in case have the same DNS name and the same tasks, and *service crea
 	_127.0.0.1:8080:80_ publishes the port at one address only, and _10.0.0.0/24:8080:80_ at each host's own addresses in that CIDR.
 	Write IPv6 in brackets; the long form has *host_ip=*. This selects the hosts' addresses, not the clients. A port number still belongs
 	to one service, at one address or CIDR. A host follows changes of its addresses within 2 seconds.
+
+	The port works only in the address families of the network: on an IPv4-only network, IPv6 clients are refused, as no port relay serves a
+	service. heddle warns of a port at an address of a family that the network lacks.
+
+	A container that publishes the same port keeps it on its host, and so does a listening program of root or of a system account. An
+	ordinary user's program loses its clients to the service. heddle warns of each of these on the host where you run the command. *service
+	inspect* names the hosts on which the service has lost the port.
 
 *--prefer-local*
 	Send a connection to the tasks on the host that the client is on, or has connected to. Other hosts' tasks are used while that host has
@@ -176,7 +196,7 @@ human-readable summary instead.
 # UPDATE
 
 *--publish-add* _PORT_
-	Publish another port, as with *--publish*. Repeating a published port with the same settings changes nothing.
+	Publish another port, as with *--publish* and with the same warnings. Repeating a published port with the same settings changes nothing.
 
 *--publish-rm* _PORT_
 	Remove the published ports that forward to this target port.
@@ -267,7 +287,6 @@ tasks, provided that another task is healthy and not draining. The unencrypted p
 unencrypted network in common.
 
 If no task is left, *sendto*(2) fails with EPERM for a UDP client on the host itself.
-A UDP flow that is older than a port published at one host address reaches the service only after a pause that lets its conntrack entry expire.
 
 A task on two networks replies on the one that the request came from. On an internal network, a task sees its host's address instead
 of the client's, and has no outbound access. After *--internal=false*, that remains so until the task is restarted.

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/services/host-engine.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/decimal.h"
 #include "lib/base/err.h"
@@ -58,7 +59,8 @@ int replica_command_check(const json_t *command, struct err *e)
 	r = err_msg(e, EINVAL, "\"%s%s%s\" starts no container", get_command_argument(command, 0),
 		    json_array_size(command) > 1 ? " " : "", get_command_argument(command, 1));
 
-	return err_advise(e, r, ": ", "write the command as podman run IMAGE, or docker run IMAGE");
+	return err_advise(e, r, ": ", "write the command as %s run IMAGE",
+			  host_engine_get_suggested());
 }
 
 int replica_check_names(const struct replica_service *s, struct err *e)

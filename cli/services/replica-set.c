@@ -12,6 +12,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "cli/services/host-engine.h"
 #include "host/base/paths.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -107,7 +108,8 @@ int replica_set_open(const struct host_conf *host_conf, const char *id, const ch
 			    : find_file_by_name(host_conf, name);
 	if (!ret->path) {
 		r = err_msg(e, ENOENT, "this host has no command that starts a task");
-		return err_advise(e, r, ": ", "append one, such as -- podman run IMAGE");
+		return err_advise(e, r, ": ", "append one, such as -- %s run IMAGE",
+				  host_engine_get_suggested());
 	}
 	ret->stored_json = json_load_file(ret->path, 0, &json_error);
 

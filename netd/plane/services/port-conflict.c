@@ -18,16 +18,11 @@
 #include "lib/base/memory.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/firewall/ports/port-conflict.h"
+#include "lib/firewall/ports/unprivileged-listener.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "netd/plane/services/private.h"
 
 /* ---- listeners ---------------------------------------------------------------------------- */
-
-/* UID ranges. Source: login.defs(5), UID_MIN; systemd's docs/UIDS-GIDS.md for dynamic users. */
-static bool is_unprivileged_listener(const struct listener *l)
-{
-	return l->uid >= 1000 && (l->uid < 61184 || l->uid > 65535);
-}
 
 struct listener_scan {
 	struct load_balancer *lb;
@@ -40,7 +35,7 @@ static bool exempt_port_with_host_listener(const struct port_mapping *port,
 	struct listener_scan *scan = data;
 
 	/* A socket that is only bound may be a client's, and Podman's DNAT precedes the service's anyway. */
-	if (l->is_bound_not_listening || is_unprivileged_listener(l))
+	if (l->is_bound_not_listening || listener_is_unprivileged(l))
 		return false;
 	lb_add_desired_nft_element(&scan->lb->elements, &scan->host_listeners,
 				   l->is_loopback ? MAP_TAKEN_LOCAL : MAP_TAKEN, port->proto,
@@ -104,7 +99,7 @@ static bool describe_listening_process(const struct port_mapping *, const struct
 	char *ret = data, text[SOCKET_OWNER_STRLEN];
 
 	/* A loopback listener leaves the port to the service on all external addresses. */
-	if (l->is_loopback || is_unprivileged_listener(l))
+	if (l->is_loopback || listener_is_unprivileged(l))
 		return false;
 	if (l->engine_proxy_pid)
 		(void)port_proxy_describe_container(l->engine_proxy_pid, "", text);

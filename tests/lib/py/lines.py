@@ -9,6 +9,7 @@ options with a value that is no good.  The lines below add wrong arguments, and
 values that are good.  All but the help texts end in an error of the command
 line, most of them because of --frob: so no command does anything.
 """
+import os
 import re
 import shlex
 import subprocess
@@ -20,6 +21,8 @@ TAKES_VALUE = re.compile(r'--([a-z0-9-]+)\[?=')
 TRY = re.compile(r"Try `(heddle[^']*) --help' or `\1 --usage'\s+for\s+more\s+information\.\n")
 TRY_SHORT = 'Try …\n'
 PLACES = ('cni-conf-dir', 'podman-conf-dir', 'state-dir', 'cache-dir', 'cni-plugin-path', 'netd-socket')
+# Some messages name an engine that is in PATH.
+WITHOUT_ENGINES = {**os.environ, 'PATH': '/nonexistent'}
 BAD_VALUES = ('', 'frob=1')
 
 LINES = r'''
@@ -173,7 +176,22 @@ service create --health-http :80/x --health-retries 3 --no-healthcheck --frob
 service create --health-retries 101 s
 service create --health-cmd true s
 service create --name a
-service create --name=a s
+service create --network n --name=a
+service create --network n --name a --
+service create --name=a s -p frob
+service create --network n s --name a
+service create --network n s --name a -- docker run x
+service create --network n --name a -- node npm run x
+service create --network n --name a docker run x
+service create --network n --name a -- docker ps
+service create --network n --name a –p 80 x
+service create --network n --name a --frob x
+service create --network n --name a -p
+service create --network n --name a --env A=B x
+service create --n a x
+service create -dq --ne n --na=b --rep 2 -l --name --na a x -p 1 -- 'y z' --help
+service create --network n -l --name s t
+service create --network n s -- x --name
 service create --env A=B s
 service create --mode global s
 service create --constraint=x s
@@ -242,7 +260,7 @@ netd leave -f --frob
 def answer(heddle, words, unless=None):
     """Print a command line with its output and its exit status, unless the output has a text.  Return: the output."""
     given = [word.replace('<ff>', '\udcff') for word in words]  # a byte that is not UTF-8
-    ran = subprocess.run(['heddle', *heddle[1:], *given], executable=heddle[0], stdin=subprocess.DEVNULL,
+    ran = subprocess.run(['heddle', *heddle[1:], *given], executable=heddle[0], stdin=subprocess.DEVNULL, env=WITHOUT_ENGINES,
                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
     text = ran.stdout.decode(errors='backslashreplace')
     if not unless or unless not in text:

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * docker-form - accept the command line of `docker service create`
+ *
+ *	heddle service create [OPTIONS] --name NAME IMAGE [ARG...]
+ *	heddle service create [OPTIONS] NAME -- ENGINE run IMAGE [ARG...]	what it means
+ *
+ * Options end at IMAGE.  A line without --name before its first argument is left as it is.
+ */
+#ifndef SERVICES_DOCKER_FORM_H
+#define SERVICES_DOCKER_FORM_H
+
+#include <stdbool.h>
+
+struct command_line;
+struct command_option;
+
+struct docker_form {
+	char **argv;   /* the rewritten line, whose words are borrowed; NULL: it has no --name */
+	int n_leading; /* the words of @argv before NAME and its "--": the command and its options */
+	bool is_cut_short; /* a wrong option, or one that asks for help, follows --name */
+	bool has_image; /* the words after NAME are IMAGE [ARG...], and not a COMMAND after "--" */
+};
+
+/**
+ * docker_form_rewrite() - turn --name into the first argument, and end the options before it
+ * @line: not parsed yet; it then refers to @ret
+ * @options: those of the command, with a row for --name
+ * @ret: for docker_form_clear()
+ */
+void docker_form_rewrite(struct command_line *line, const struct command_option *options,
+			 struct docker_form *ret);
+void docker_form_clear(struct docker_form *form);
+
+/* Exits if @line, now parsed, has --name and then neither an image nor an engine's command. */
+void docker_form_check(const struct docker_form *form, const struct command_line *line);
+
+/*
+ * Put "ENGINE run" before the image in the parsed @line, if it has one.  If the host has both engines
+ * or none, print the form with "--", and exit.
+ */
+void docker_form_insert_engine(const struct docker_form *form, struct command_line *line);
+
+#endif

@@ -143,7 +143,7 @@ address. Run *detach* again, or run *heddle gc* once the container is gone.
 
 *--drain*[=_SECONDS_]
 	First stop sending new service connections to the container, and wait up to _SECONDS_ (default 60) for existing ones to close
-	(*heddle-service*(8)). The container is then detached even if connections remain.
+	(*heddle-service*(8)). Its UDP flows then move to other tasks, and it is detached even if connections remain.
 
 # CHECK
 

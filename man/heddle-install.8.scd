@@ -196,11 +196,16 @@ Containers and other machines may learn these names and addresses; see _/usr/sha
 *--drain* makes the engine use the wrappers _heddle-runc_ and _heddle-crun_ as its OCI runtimes. The wrappers pass every call on to runc or crun.
 When the engine stops a container that is a task of a service (*heddle-service*(8)), the wrapper first takes the container out of the load
 balancer. The wrapper holds back the stop signal until the existing connections have closed, for at most 10 seconds. The engine's own stop
-timeout starts only after this wait. Stopping one container of a pod drains the whole pod. When a container of the pod starts, the pod
+timeout starts only after this wait. Just before the signal, UDP flows move to the service's other tasks, if it has any.
+
+Before SIGKILL, as from *docker rm -f* or *podman kill*, the wrapper also drains the task and moves its UDP flows, but waits for no connection.
+That delays the signal by at most a second, even if netd hangs. One container of a pod is killed without a drain.
+
+Stopping one container of a pod drains the whole pod. When a container of the pod starts, the pod
 gets connections again: after its next successful probe if the service has a health check, otherwise at once.
 
 To change the 10-second limit, set an annotation: *podman run --annotation io.heddle.drain=60* waits up to 60 seconds, and _0_ disables the
-wait. There is no wait with *--time 0*, for *kill* with another signal, or for containers that belong to no service.
+drain, also before SIGKILL. There is no wait for *kill* with any other signal, or for containers that belong to no service.
 
 The wrappers run the runc or crun in PATH. The command warns if that replaces a program that you have configured, such as a GPU runtime;
 *--drain --undo* restores your setting. The command also warns if the engine has another default runtime, whose containers are not drained.

@@ -155,6 +155,12 @@ saved one once it has started a task, or at once if none needs to start. It chan
 too, and relative paths keep referring to it. If it is gone, heddle warns and uses the current one. If _COMMAND_ has another engine, the
 previous engine's tasks keep running uncounted, until you scale to 0 or remove the service.
 
+When scaling up a service that has a ready task, heddle starts all new tasks as drained. Each gets connections once it listens on the
+service's target ports, or on any port if the service publishes none. A task with a health check is not waited for, because the check keeps
+connections away. After 30 seconds, or if the command is interrupted, a task gets connections even if it does not listen; the exit status does
+not depend on that. After SIGKILL, it stays drained until the next *scale*. A task counts as ready if it is healthy or has no check, and is not
+draining. On this host, one without a check must also listen on some port.
+
 When scaling down, heddle picks the tasks of an earlier command first, and drains them; see DRAIN. It then stops them together, each with its own
 stop signal and stop timeout, and removes them. After an interruption, the next *scale* or rolling update undrains them, except those that you drained yourself.
 If the service was created again on another network, *scale* and a rolling update replace the tasks that are on the former one.
@@ -168,7 +174,7 @@ Otherwise, a task that you have disconnected from the service's network still co
 	included. Default: 60.
 
 *-d*, *--detach*
-	Remove tasks without waiting for their connections.
+	Send connections to new tasks at once, and remove tasks without waiting for their connections.
 
 # LS, PS, INSPECT
 
@@ -263,8 +269,8 @@ One that *scale* started has no predecessor, and heddle cannot tell whether it w
 
 *service drain* stops sending new connections to a local container. The command returns when the container's TCP connections have closed and
 the container has received no UDP packet for 3 seconds. You can then stop the container without affecting clients. If a service has no other
-task left, the drained container still gets the service's new connections. A UDP client that sends continuously stays with the container
-until it exits, and then moves to another task.
+task left, the drained container still gets the service's new connections. A UDP client that sends continuously stays with the container.
+It moves to another task when the container exits, or just before *scale*, a rolling update or a draining engine stops it.
 
 After *heddle install --drain*, Podman, Docker and containerd drain a container automatically before they stop it; see
 *heddle-install*(8). *heddle detach --drain* drains a network namespace before detaching it, and *heddle node drain* all tasks of a host.

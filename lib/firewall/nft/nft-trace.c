@@ -172,8 +172,10 @@ bool trace_matches_probe(const struct nftnl_trace *t, const struct trace_packet 
 		if (ip_len < 20 || len < (p->proto == IPPROTO_TCP ? 12 : 8) ||
 		    !headers_match_probe(p, ip, th))
 			return false;
-		v->headers[v->n_ids_seen % TRACE_IDS] = parse_headers(ip, ip_len, th);
-		v->trace_ids[v->n_ids_seen++ % TRACE_IDS] = id;
+		/* One slot per packet: a reset passes all its chains before the event of its reject rule. */
+		if (!find_headers(t, v))
+			v->trace_ids[v->n_ids_seen++ % TRACE_IDS] = id;
+		v->headers[find_headers(t, v) - v->headers] = parse_headers(ip, ip_len, th);
 		return true;
 	}
 

@@ -204,6 +204,7 @@ static void diagnose_connection(struct why *w, bool connect)
 	}
 	if (w->outcome == WHY_CONNECTS && connect)
 		(void)diagnose_full_tcp_handshake(w);
+	note_service(w);
 	diagnose_host_port_over_ipv6(w);
 	note_published_port(w);
 	note_filtered_broadcasts(w);
@@ -269,6 +270,20 @@ static void why_free_query(struct why *w)
 	store_clear(&w->store);
 }
 
+static void read_client_and_target(struct command_line *line, struct why *w)
+{
+	struct ip_addr ip;
+
+	/* A single bare word could be the client or the target. */
+	if (line->argc == 1 && !strpbrk(line->argv[0], ":./"))
+		command_exit_usage(line,
+				   "specify a client and a target, as in: heddle why web db:5432");
+	w->client_arg = line->argc == 1 ? NULL : line->argv[0];
+	w->target_arg = line->argv[line->argc - 1];
+	if (w->outside_client.arrives_by_mesh && ip_parse(w->client_arg ?: "", &ip) < 0)
+		command_exit_usage(line, "--mesh needs the client's address as FROM");
+}
+
 int command_why_diagnose(const struct host_conf *host_conf, struct command_line *line,
 			 struct err *e)
 {
@@ -278,6 +293,8 @@ int command_why_diagnose(const struct host_conf *host_conf, struct command_line 
 		{ "connect", 0, NULL,
 		  "Complete the connection, to see whether the server closes it",
 		  .flag = &connect },
+		{ "mesh", 0, NULL, "Test a client that another node forwards to a service's task",
+		  .flag = &w.outside_client.arrives_by_mesh },
 		{ "verbose", 'v', NULL, "Show what each step found", .flag = &verbose },
 		{ 0 },
 	};
@@ -290,12 +307,7 @@ int command_why_diagnose(const struct host_conf *host_conf, struct command_line 
 		"Explain why a connection fails, and suggest a fix. FROM is a container, \"host\" "
 		"for this host, or \"outside\" for another machine on the LAN. The exit status is "
 		"0 if it connects, 1 if not, and 2 if the cause is unknown.");
-	/* A single bare word could be the client or the target. */
-	if (line->argc == 1 && !strpbrk(line->argv[0], ":./"))
-		command_exit_usage(line,
-				   "specify a client and a target, as in: heddle why web db:5432");
-	w.client_arg = line->argc == 1 ? NULL : line->argv[0];
-	w.target_arg = line->argv[line->argc - 1];
+	read_client_and_target(line, &w);
 	w.verbose = verbose && !line->json;
 	if (users_daemon_is_needed(host_conf)) {
 		status = delegate_why_to_heddle_users(&w, line->json, &refusal);

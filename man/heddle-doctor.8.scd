@@ -109,7 +109,7 @@ Each entry describes the state in which the check passes.
 *ports*
 	No host process, and no container on an engine's own network, uses a port that heddle has published. Podman 5 and Docker start a container
 	with a conflicting port without an error, but the connections go to the container on heddle's network. The check also reports networks in
-	gateway mode *routed* that expose all ports instead of only the published ones.
+	gateway mode *routed* that expose all ports instead of only the published ones. Ports of *heddle-users*(8) are exempt: their user must listen.
 
 *engine-ports*
 	No port is open that the engine's settings would keep closed on its own bridge: Docker's *"iptables": false*, its default
@@ -129,7 +129,7 @@ Each entry describes the state in which the check passes.
 
 *podman*
 	After an upgrade to Podman 5, the settings that *heddle install* wrote for Podman 4 have been removed. Those settings make every Podman 5
-	command fail.
+	command fail. A note says if Podman 4 lists heddle's networks, but lacks those settings.
 
 *containers-conf*
 	Podman's _containers.conf_ sets neither _dns_servers_ nor _default_subnet_pools_, which have no effect on heddle's networks, or heddle
@@ -160,7 +160,8 @@ Each entry describes the state in which the check passes.
 	Each network's plugins are installed, can be run, and support its CNI version. Networks that heddle created use heddle's plugins.
 
 *configs*
-	heddle's plugins accept each network's config (CNI STATUS), and host-local has free addresses.
+	heddle's plugins accept each network's config (CNI STATUS), and host-local has free addresses. The fix is an editor only for an invalid
+	config; otherwise it is the plugin's advice.
 
 *subnets*
 	No two networks have overlapping subnets, except macvlan networks with separate ranges.

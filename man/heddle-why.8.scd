@@ -6,7 +6,7 @@ heddle-why - explain why a connection fails, and suggest a fix
 
 # SYNOPSIS
 
-*heddle* [_GLOBAL OPTIONS_] *why* [*--connect*] [*--json*] [*--verbose*] [_FROM_] _TARGET_[*:*_PORT_[*/udp*]]
+*heddle* [_GLOBAL OPTIONS_] *why* [*--connect*] [*--json*] [*--mesh*] [*--verbose*] [_FROM_] _TARGET_[*:*_PORT_[*/udp*]]
 
 # EXAMPLE
 
@@ -40,6 +40,9 @@ The rule goes into the chain that dropped the packet. If that chain drops everyt
 runs before conntrack, as in the table *raw*, gets a rule that accepts the replies by the server's address and port.
 
 *heddle repair* is the fix only if its dry run finds something to restore for the client or the server, or cannot check one of them.
+
+A suggested *-p* keeps the address of the port that it replaces, and has 127.0.0.1 if the target is a loopback address. Otherwise the fix says
+that it opens the port to other machines.
 
 If two containers are on different networks, the advice is to connect them to a common network. If joining would put a container under other allow-lists, the advice is a
 new internal network, which takes over neither the default route nor published ports.
@@ -130,7 +133,22 @@ the kernel is still resolving the container's MAC address when the command ends,
 ## Clusters
 
 For a target on another host, *netd* on that host traces the probe and reports the rule that drops it. netd does not enter containers, so
-if the cause may be inside the target, the output gives the command to run on that host.
+if the target refuses or does not answer, the fix is the query to run on that host:
+
+```
+# heddle why web db:5432
+the connection to port 5432 of 10.64.0.130 is refused on node b; only that node can look inside the container.
+  On b: heddle why 10.64.0.2 10.64.0.130:5432
+```
+
+That query has the client's address as that host sees it, after any SNAT. If _FROM_ is in the subnet of the target's overlay, the probe
+arrives on the overlay's VXLAN device, and its reply is dropped before it leaves the target. For a service's published port, the query has
+*--mesh*. Both need a release after 2.6.0 on that host.
+
+An answer about a service is about the task that the load balancer chose for the probe. It names that task and the number of tasks. Another run may
+reach another task. If a container or a program of this host has the service's published port, the answer is about that one.
+
+A container of another host is unknown while it is stopped, or if it is only on that host's local networks.
 
 With a cluster tunnel (*heddle cluster init --tunnel*), traffic may be relayed or use the TCP fallback. The output then explains why there is no
 direct path and how to open one, even if the connection works.
@@ -169,6 +187,10 @@ namespace as _FROM_ and an address as _TARGET_.
 	If the TCP probe succeeds, also complete a connection, send nothing, and wait two seconds. If the server closes the connection in that
 	time, report the close and show the first bytes that the server sent. A simulated external client cannot complete a connection, so in that
 	case *--connect* connects from this host instead, and has no effect for a target on a macvlan.
+
+*--mesh*
+	Test a client that another node forwards through the routing mesh, as it does for a service's published port. _FROM_ must be an address.
+	_TARGET_ is the task's own address and port.
 
 *-v*, *--verbose*
 	Show what each step found.

@@ -6,20 +6,12 @@
 #include <stdlib.h>
 
 #include "cli/doctor/doctor.h"
+#include "host/why/address-owner.h"
 #include "lib/base/cleanup.h"
 #include "lib/firewall/coexist/forward-drop-search.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/ports/port-relay-policy.h"
 #include "lib/kernel/addr.h"
-#include "lib/kernel/tunnel-ifname.h"
-
-static bool is_tunnel_address(const struct addr *addr)
-{
-	char ifname[IF_NAMESIZE];
-
-	return if_indextoname((unsigned int)addr->ifindex, ifname) &&
-	       is_heddle_tunnel_ifname(ifname);
-}
 
 /* One with which the host reaches the Internet or its site, and is reached.  @ret: unset: none */
 static int find_host_ipv6_address(struct doctor *d, struct ip_addr *ret, struct err *e)
@@ -30,13 +22,12 @@ static int find_host_ipv6_address(struct doctor *d, struct ip_addr *ret, struct 
 	*ret = (struct ip_addr){ 0 };
 	for (size_t i = 0; i < all.count; i++) {
 		const struct ip_addr *ip = &all.list[i].net.addr;
-		bool is_in_network = false;
+		char ifname[IF_NAMESIZE];
 
-		for (size_t k = 0; k < d->store.n_networks; k++)
-			is_in_network |= network_find_subnet(&d->store.networks[k], ip) != NULL;
 		if (ip->family == AF_INET6 && all.list[i].scope == RT_SCOPE_UNIVERSE &&
-		    !is_in_network && !addr_is_anycast(&all.list[i]) &&
-		    !is_tunnel_address(&all.list[i]))
+		    !addr_is_anycast(&all.list[i]) &&
+		    if_indextoname((unsigned int)all.list[i].ifindex, ifname) &&
+		    is_address_for_visitors(&d->store, ip, ifname))
 			*ret = *ip;
 	}
 

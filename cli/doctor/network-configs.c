@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* network-configs - checks of network configs, plugins, leftovers, leases and /etc/heddle/users */
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -87,13 +88,31 @@ int doctor_check_config_dir(struct doctor *d, struct err *e)
 
 /* ---- how engines use the configs ------------------------------------------- */
 
+/* Whether Podman has a file for one of heddle's networks.  Podman 4 lists it, but cannot run its driver. */
+static bool has_network_for_podman(const struct doctor *d)
+{
+	for (size_t i = 0; d->host_conf->podman_network_dir && i < d->store.n_networks; i++) {
+		const struct network *net = &d->store.networks[i];
+		AUTO_FREE char *file =
+			xasprintf("%s/%s.json", d->host_conf->podman_network_dir, net->name);
+
+		if (net->origin == NETWORK_OURS && access(file, F_OK) == 0)
+			return true;
+	}
+
+	return false;
+}
+
 int doctor_check_podman_backend(struct doctor *d, struct err *)
 {
 	AUTO_FREE char *text = NULL;
 
-	if (install_read_config_file("", PODMAN_DROP_IN, &text, NULL) == 0 && text &&
-	    strstr(text, "network_backend = \"cni\"") && podman_supports_cni(NULL) == 0)
+	if (install_read_config_file("", PODMAN_DROP_IN, &text, NULL) < 0)
+		return 0;
+	if (text && strstr(text, "network_backend = \"cni\"") && podman_supports_cni(NULL) == 0)
 		doctor_report(d, CAUSE_PODMAN_WITHOUT_CNI, PODMAN_DROP_IN);
+	if (!text && has_network_for_podman(d) && podman_supports_cni(NULL) > 0)
+		doctor_report(d, CAUSE_PODMAN_NOT_SET_UP);
 
 	return 0;
 }
@@ -307,6 +326,35 @@ static bool network_lacks_leases(const struct doctor *d, const struct network *n
 	return false;
 }
 
+static bool is_invalid_config(const struct err *error)
+{
+	return error->cni_code == CNI_E_VERSION || error->cni_code == CNI_E_FIELD ||
+	       error->cni_code == CNI_E_DECODE || error->cni_code == CNI_E_CONFIG;
+}
+
+/* Reports why @net takes no container: with an editor if its config is invalid, else with the plugin's advice. */
+static void report_failed_status(struct doctor *d, const struct network *net,
+				 const struct err *error)
+{
+	AUTO_FREE char *cause = xstrndup(error->msg, (size_t)err_measure_cause(error));
+	const char *advice = err_get_advice(error);
+	AUTO_FREE char *fix = NULL;
+
+	if (is_invalid_config(error)) {
+		doctor_report(d, CAUSE_NO_ATTACHMENT, error->msg, net->conflist_path);
+		return;
+	}
+	/* A plugin's errno does not reach its caller. */
+	if (geteuid() != 0) {
+		doctor_skip_check(d, "only root can ask the plugins whether they are ready");
+		return;
+	}
+	if (*advice)
+		fix = xasprintf("%c%s.", toupper((unsigned char)*advice), advice + 1);
+	doctor_report_with_fix(d, ((struct fix_traits){ FIX_ADVICE, error->interruption }),
+			       CAUSE_PLUGIN_NOT_READY, fix ?: "", cause);
+}
+
 /*
  * STATUS does not look for free addresses, as Kubernetes evicts the pods of a node where it fails.
  * A full disk would be reported for every network.
@@ -328,7 +376,7 @@ int doctor_check_cni_status(struct doctor *d, struct err *)
 		    (plugin_chain_run_status(d->host_conf, &status_net, &why) < 0 ||
 		     (!network_lacks_leases(d, net) &&
 		      leases_check_available(&status_net, &why) < 0)))
-			doctor_report(d, CAUSE_NO_ATTACHMENT, why.msg, net->conflist_path);
+			report_failed_status(d, net, &why);
 	}
 
 	return 0;

@@ -288,6 +288,9 @@ static bool report_port_conflict(const struct port_mapping *port, const struct l
 	/* dockerd has bound the port for this container, so the listener is its own. */
 	if (ep->cache_entry && cache_entry_has_ports_reserved(ep->cache_entry))
 		return true;
+	/* heddle-users forwards a port only while its user, and no other, listens on it. */
+	if (ep->cache_entry && cache_entry_owner_uid(ep->cache_entry) != 0)
+		return true;
 	if (ep->cache_entry && l->engine_proxy_pid &&
 	    is_own_docker_proxy(ep->cache_entry, l->engine_proxy_pid))
 		return true;

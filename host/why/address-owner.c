@@ -9,11 +9,14 @@
 #include "host/why/container-inventory.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/engine-bridges.h"
+#include "lib/firewall/ruleset/mesh-addresses.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "lib/kernel/tunnel-ifname.h"
 #include "lib/network/network.h"
 
 /* ---- attachments ------------------------------------------------------------------------------ */
@@ -41,6 +44,36 @@ const struct network *find_network_by_ip(const struct why *w, const struct ip_ad
 			return &w->store.networks[i];
 
 	return NULL;
+}
+
+/* Whether @ip is an address of heddle's DNS server, port relay, routing mesh or tunnels. */
+static bool is_heddle_address(const struct ip_addr *ip)
+{
+	static const char *const prefixes[] = { "169.254.53.0/24", MESH_PREFIX4,
+						"fd53:6865:6464::/48" };
+	struct ip_net net;
+
+	for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++)
+		if (ip_net_parse(prefixes[i], &net) == 0 && ip_net_contains(&net, ip))
+			return true;
+
+	return false;
+}
+
+bool is_address_for_visitors(const struct store *store, const struct ip_addr *ip,
+			     const char *ifname)
+{
+	if (ip_is_loopback(ip) || is_heddle_address(ip))
+		return false;
+	if (ip->family == AF_INET)
+		return true;
+	/* Every interface has a link-local IPv6 address, and no visitor uses that of a container bridge. */
+	for (size_t i = 0; i < store->n_networks; i++)
+		if (network_find_subnet(&store->networks[i], ip))
+			return false;
+
+	return !ip_is_link_local(ip) && !is_heddle_tunnel_ifname(ifname) &&
+	       !engine_bridge_has_prefix(BRIDGE_OF_ANY & ~BRIDGE_OF_NERDCTL, ifname);
 }
 
 bool host_has_link_for_ip(const char *kind, const struct ip_addr *ip, bool must_own_address)

@@ -8,6 +8,7 @@
 struct inventory_endpoint;
 struct ip_addr;
 struct network;
+struct store;
 struct why;
 struct why_end_point;
 
@@ -22,5 +23,9 @@ const struct network *find_network_by_ip(const struct why *w, const struct ip_ad
 bool host_has_link_for_ip(const char *kind, const struct ip_addr *ip, bool must_own_address);
 /* Opens the container of any engine that has @ip. Return: whether there is one. */
 bool find_container_by_ip(const struct why *w, const struct ip_addr *ip, struct why_end_point *ret);
+
+/* Whether other machines may use this host's address @ip.  @ifname: its interface, or "" */
+bool is_address_for_visitors(const struct store *store, const struct ip_addr *ip,
+			     const char *ifname);
 
 #endif

@@ -12,6 +12,7 @@
 #include "host/why/address-owner.h"
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
+#include "host/why/container-inventory.h"
 #include "host/why/other-networks.h"
 #include "host/why/tunnel-only.h"
 #include "host/why/verdict.h"
@@ -25,6 +26,7 @@
 #include "lib/firewall/nft/table-names.h"
 #include "lib/kernel/nl.h"
 #include "lib/names/address-record.h"
+#include "lib/names/zone-file.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
 #include "lib/network/network.h"
@@ -189,6 +191,20 @@ static bool blame_unlisted_client(struct why *w, const struct network *net,
 	return why_blame(w, CAUSE_INGRESS_OTHER_INTERFACE, net->name, interface, fault, text);
 }
 
+/* The egress list refuses the client's name @server.  @entry would allow it, but open none of the list's names. */
+static bool blame_unlisted_dns_server(struct why *w, const struct network *net,
+				      const struct ip_addr *server, const char *entry)
+{
+	/* Docker's containers ask its resolver, whatever their --dns. */
+	const bool can_use_heddle = net->has_dns && !dns_is_server_address(server) &&
+				    strcmp(why_get_container_engine(w, &w->client), "docker") != 0;
+
+	if (can_use_heddle)
+		return why_blame(w, CAUSE_DNS_SERVER_NOT_HEDDLES, net->name, cause_arg_ip(server),
+				 entry);
+	return why_blame(w, CAUSE_DNS_SERVER_NOT_ON_LIST, net->name, cause_arg_ip(server), entry);
+}
+
 /* Ends the diagnosis with the change that would allow @f. */
 static bool blame_list(struct why *w, const struct network *net, enum allow_direction direction,
 		       const struct allow_flow *f, const char *name)
@@ -222,8 +238,8 @@ static bool blame_list(struct why *w, const struct network *net, enum allow_dire
 	     (name && offer_lan_name(w, net, f, name))))
 		return true;
 	if (!exception && f->port == DNS_PORT && w->probe_name_in_messages)
-		return why_blame(w, CAUSE_DNS_SERVER_NOT_ON_LIST, net->name, cause_arg_ip(&f->peer),
-				 allow_entry_format(&entry, text));
+		return blame_unlisted_dns_server(w, net, &f->peer,
+						 allow_entry_format(&entry, text));
 
 	return why_blame(w, exception ? CAUSE_ALLOW_LIST_EXCEPTS : CAUSE_NOT_ON_ALLOW_LIST, option,
 			 net->name, allow_entry_format(exception ?: &entry, text));

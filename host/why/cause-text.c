@@ -69,7 +69,8 @@ static const char *expand_placeholder(const char *key, size_t len, const struct 
 				      const char *const args[])
 {
 	/* Not by cause_arg_ip() and cause_arg_int(), whose buffers hold @args. */
-	static char ip[IP_STRLEN], port[sizeof("65535")], vxlan[sizeof(port)];
+	static char ip[IP_STRLEN], port[sizeof("65535")], dnat_port[sizeof(port)],
+		vxlan[sizeof(port)];
 	const struct {
 		const char *key, *value;
 	} placeholders[] = {
@@ -79,11 +80,13 @@ static const char *expand_placeholder(const char *key, size_t len, const struct 
 		{ "target", w ? w->target_arg : NULL },
 		{ "ip", w ? ip_str(&w->target_ip, ip) : NULL },
 		{ "port", w ? port : NULL },
+		{ "dnat-port", w ? dnat_port : NULL },
 		{ "vxlan", w ? vxlan : NULL },
 		{ "proto", w ? portmappings_proto_name(w->proto) : NULL },
 	};
 
 	snprintf(port, sizeof(port), "%d", w ? w->target_port : 0);
+	snprintf(dnat_port, sizeof(dnat_port), "%d", w ? w->dnat_port : 0);
 	snprintf(vxlan, sizeof(vxlan), "%d", w ? w->probe_packet.vxlan_port : 0);
 	if (len == 1 && *key >= '1' && *key <= '9')
 		return args[*key - '0'];

@@ -19,6 +19,7 @@ struct why_end_point;
  *	{1} … {9}			the arguments given with the cause
  *	{client} {server} {host} {ip}	from the query of `heddle why`
  *	{port} {proto} {target}
+ *	{dnat-port}			the port after DNAT
  *	{vxlan}				the UDP port of this host's VXLAN devices
  *
  *	{in-client} {in-server}		the command that enters its namespace

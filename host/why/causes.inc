@@ -84,6 +84,12 @@ CAUSE(NAME_OF_OWN_LINK, NULL, ADVICE, "no name server knows {host}, because that
 CAUSE(NAME_SLIP, NULL, ADVICE, "no container and no machine has the name {host}", "Did you mean {1}?")
 CAUSE(NAME_UNKNOWN, NULL, ADVICE, "no container and no machine has the name {host}",
       "Use an address instead; `heddle ps` lists the addresses of containers.")
+CAUSE(NAME_SLIP_IN_CLUSTER, NULL, ADVICE,
+      "no container of this host, no running container of the cluster's networks, and no machine has the name {host}",
+      "Did you mean {1}? A container that is stopped, or on a local network, shows only on its own host.")
+CAUSE(NAME_UNKNOWN_IN_CLUSTER, NULL, ADVICE,
+      "no container of this host, no running container of the cluster's networks, and no machine has the name {host}",
+      "Look for it on the other hosts. A container that is stopped, or on a local network, shows only on its own host.")
 
 /* ---- qualified-name.c: NAME.NETWORK.heddle.internal ---------------------------------------------------- */
 
@@ -117,6 +123,8 @@ CAUSE(MODE_NONE, NULL, COMMAND, "{1} is on no network: it was started with --net
 CAUSE(MODE_NONE_FIXED, NULL, ADVICE, "{1} is on no network: it was started with --network none", "Start it with --network {2} instead.")
 CAUSE(TARGET_DISCONNECTED, NULL, COMMAND, "{2} is on no network", "{1}")
 CAUSE(TARGET_ON_HOST, NULL, ADVICE, "{1} uses the host's network, so its name does not resolve", "Use {2} instead of {host}.")
+CAUSE(TARGET_ON_UNNAMED_HOST, NULL, ADVICE, "{1} uses the host's network, so its name does not resolve",
+      "Start {client} with --add-host {2}:host-gateway, and use {2} instead of {host}.")
 CAUSE(TARGET_JOINED, NULL, ADVICE, "{1} uses the network namespace of {2}, so its own name does not resolve", "Use {3} instead of {host}.")
 CAUSE(NAME_HOST_MODE, NULL, ADVICE, "{client} uses the host's network, where names of containers such as {host} do not resolve",
       "Use a published port at localhost, or the address {1}.")
@@ -150,11 +158,11 @@ CAUSE(HOST_NO_PROGRAM, NULL, ADVICE, "port {port} is closed: no program of this 
 CAUSE(HOST_NO_PROGRAM_BUT, NULL, ADVICE, "port {port} is closed: no program of this host listens there",
       "Start the program on this host. Or use {1}:{port}: that container listens on the port.")
 CAUSE(PORT_ELSEWHERE, NULL, ADVICE, "port {port} is not published: port {port} of {1} is published as port {2} of this host",
-      "Use port {2}, or start {1} with -p {port}:{port}.")
+      "Use port {2}, or start {1} with -p {3}{=4}.")
 CAUSE(PORT_SWAPPED, NULL, ADVICE, "port {port} is not published: {1} has -p {2}:{port}, in which {2} is the host's port",
-      "Use port {2}, or start {1} with -p {port}:{2}.")
+      "Use port {2}, or start {1} with -p {3}{=4}.")
 CAUSE(PORT_NOT_PUBLISHED_BY, NULL, ADVICE, "port {port} is not published: {1} listens on that port, but only inside its container",
-      "Start {1} with -p {port}:{port}{2}.")
+      "Start {1} with -p {3}{=4}.")
 
 /* ---- client-interfaces.c, route.c: interfaces, networks and published ports on the way --------------------------------------------------- */
 
@@ -171,13 +179,15 @@ CAUSE(LAN_IPV6_DISABLED, NULL, ADVICE, "{client} has no IPv6 address, and IPv6 i
       "com.docker.network.endpoint.sysctls=net.ipv6.conf.IFNAME.disable_ipv6=0. Either opens its ports to IPv6 clients.")
 CAUSE(NO_FAMILY, NULL, ADVICE, "{client} has no {1} address", "Give one of its networks an {1} subnet, or use another address.")
 CAUSE(PORT_UNPUBLISHED, NULL, ADVICE, "port {port} is not published, and no program of this host listens there",
-      "Start the container with -p {port}:PORT.")
+      "Start the container with -p {3}{=4}.")
 CAUSE(PORT_NOT_VISIBLE, NULL, ADVICE,
       "none of your containers publishes port {port}, and only root can see whether a service or another user's container has it",
-      "Run heddle why as root. If the port is free, start your container with -p {port}:PORT.")
+      "Run heddle why as root. If the port is free, start your container with -p {3}{=4}.")
 CAUSE(PORT_ENDED, NULL, COMMAND, "port {port} was published for {1}, a container of {2} that stopped at {3}", "{2} start {1}")
-CAUSE(PORT_OTHER_PROTO, NULL, ADVICE, "port {port} is published for {1}, not for {proto}", "Start the container with -p {port}:{2}/{proto}, too.")
-CAUSE(PORT_OTHER_ADDRESS, NULL, ADVICE, "port {port} is published on {1} only, for {3}", "Start {3} with -p {port}:{2}.")
+CAUSE(PORT_OTHER_PROTO, NULL, ADVICE, "port {port} is published for {2}, not for {proto}", "Also start the container with -p {3}{=4}.")
+CAUSE(PORT_OTHER_ADDRESS, NULL, ADVICE, "port {port} is published on {2} only, for {1}", "Start {1} with -p {3}{=4}.")
+CAUSE(PORT_AT_ADDRESS, NULL, ADVICE, "port {port} is published on {2} only, for {1}", "Use {3}:{port}.")
+CAUSE(PORT_AT_LOOPBACK, NULL, ADVICE, "port {port} is published on {2} only, for {1}", "Put {client} on a network of {1}, and use {1}:{3}.")
 CAUSE(PORT_WITHOUT_IPV6, NULL, ADVICE, "port {port} is published for {1}, which has no IPv6 address, and heddle-ports does not relay this client",
       "Connect over IPv4, or give the container a network with IPv6. heddle-portmap(8) lists the clients that are relayed.")
 CAUSE(ONLY_IPV4_CONNECTS, NULL, COMMAND, "{4}{5}IPv6 clients do not connect to {3}: {2}", "{1}")
@@ -307,6 +317,9 @@ CAUSE(LOCALHOST, NULL, ADVICE, "{host} is {server} itself, where no program list
       "Use the name of the container that runs the program.")
 CAUSE(LOCALHOST_MEANS, NULL, ADVICE, "{host} is {server} itself, where no program listens on port {1}; a program of {2} does listen on that port",
       "Use {3}:{1}.")
+CAUSE(LOCALHOST_MEANS_UNNAMED_HOST, NULL, ADVICE,
+      "{host} is {server} itself, where no program listens on port {1}; a program of this host does listen on that port",
+      "Start {client} with --add-host {2}:host-gateway, and use {2}:{1}.")
 CAUSE(ACCEPTS_AND_CLOSES, NULL, ADVICE, "the program on port {1} of {server} accepts the connection and closes it at once{2}{3}",
       "See that program's log and access rules; if it is a proxy, check its backend.")
 CAUSE(HANDSHAKE_FAILS, NULL, ADVICE, "{server} answers a SYN, but a complete connection fails: {1}", "")
@@ -315,8 +328,8 @@ CAUSE(ON_OTHER_ADDRESS, NULL, ADVICE, "{1}{server} refuses: its program on port 
       "Make it listen on all addresses, [::].")
 CAUSE(PORT_OF_HOST, NULL, ADVICE, "{port} is the host port that is published for {server}; the container port is {1}", "Use {host}:{1}.")
 CAUSE(WRONG_PORT, NULL, ADVICE,
-      "port {port} of this host is forwarded to port {1} of {server}, where no program listens; a program listens on port {3}",
-      "Start the container with -p {4}{port}:{2}.")
+      "port {port} of this host is forwarded to port {dnat-port} of {1}, where no program listens; a program listens on port {2}",
+      "Start the container with -p {3}{=4}.")
 CAUSE(NEXT_DOOR, NULL, ADVICE, "no program of {server} listens on port {port}",
       "Start the program in {server}. Or use the name {1}: that container listens on the port, and {ip} may be its old address.")
 CAUSE(PROGRAM_OTHER_PROTO, NULL, ADVICE, "{1}no program of {server} listens on port {2}/{proto}, but one does on {2}/{3}",
@@ -367,8 +380,8 @@ CAUSE(UDP_UNANSWERED, NULL, ADVICE, "cannot tell whether it connects: the datagr
 CAUSE(UDP_SUSPICION, NULL, COMMAND, "{2}. If it fails, this may be why: {3}", "{1}")
 CAUSE(ANSWER_ASTRAY, NULL, COMMAND, "{ip} answers, but a routing rule (ip rule) of this host sends the reply via {1}, not to {client}",
       "ip {3} rule add to {2} lookup main priority 1")
-CAUSE(MACHINE_REFUSES, NULL, ADVICE, "{server} itself refuses: no program listens on its port {port}", "Start the program there.")
-CAUSE(TASKS_REFUSE, NULL, ADVICE, "the tasks of {server} refuse: no program in them listens on port {1}", "Start the program there.")
+CAUSE(MACHINE_REFUSES, NULL, ADVICE, "{server} itself refuses the connection to its port {port}",
+      "Check that a program listens on that port and address, and that no firewall there rejects the connection.")
 CAUSE(TTL, NULL, COMMAND, "the TTL of the packet to {ip} expires at {1}: there is a routing loop, or a rule sets a small TTL", "traceroute {ip}")
 CAUSE(ROUTER_KNOWS_NO_WAY, NULL, ADVICE, "{1} has no route to {ip}", "Add a route on that router.")
 CAUSE(ROUTER_REFUSES, NULL, ADVICE, "{1} refuses to forward the packet to {ip}", "Allow the connection in that router's firewall.")
@@ -445,6 +458,9 @@ CAUSE(ALLOW_NAME_ON_LAN, NULL, COMMAND,
       "heddle network update --allow-egress-add {2} {1}")
 CAUSE(DNS_SERVER_NOT_ON_LIST, NULL, COMMAND, "the egress list of network {1} refuses the queries of {client} to its name server {2}",
       "heddle network update --allow-egress-add {3} {1}")
+CAUSE(DNS_SERVER_NOT_HEDDLES, NULL, ADVICE, "the egress list of network {1} refuses the queries of {client} to its name server {2}",
+      "Give the container heddle's name server, 169.254.53.53, as with nerdctl's --dns; only its answers open the list's names. Or let all "
+      "queries to {2} out with `heddle network update --allow-egress-add {3} {1}`.")
 NOTE(DOCKER_DNS_REFUSED, NULL, COMMAND, "the egress list of network {2} refuses the queries of the Docker container {1} to its name server {3}",
      "heddle network update --allow-egress-add {4} {2}")
 NOTE(ALLOW_LIST_MARK_BIT, NULL, ADVICE, "network {1} sets {2} to 31, the bit of the packet mark that the allow-list of network {3} sets and clears",
@@ -523,8 +539,8 @@ CAUSE(ROUTED_SUBNET_CLOSED, NULL, ADVICE, "network {1} closes the subnets behind
 CAUSE(NETWORKS_APART, NULL, COMMAND, "{client} and {server} are on different networks, {2} and {3}, which heddle isolates from each other", "{1}")
 CAUSE(ADDRESS_ON_OTHER_NETWORK, NULL, ADVICE, "{ip} is the address of {server} on the network {1}, and {client} is not on that network",
       "Connect to {server} by name, or by its address on the network {2}.")
-CAUSE(NOT_FROM_OUTSIDE, NULL, ADVICE, "heddle lets other machines reach {server} at published ports only, not at its own address {ip}",
-      "Publish the port with -p, and connect to an address of this host.")
+CAUSE(NOT_FROM_OUTSIDE, NULL, ADVICE, "{2} lets other machines reach {1} at published ports only, not at its own address {ip}",
+      "Publish the port with -p {3}{=4}, and connect to an address of this host.")
 CAUSE(NO_ENDPOINTS, NULL, COMMAND, "the Kubernetes Service {1}/{2} has no endpoints: no ready pod matches its selector",
       "kubectl -n {1} describe service {2}")
 CAUSE(PORT_DIVERTED, NULL, COMMAND,
@@ -556,8 +572,8 @@ CAUSE(FIREWALLD_STRICT_PORTS, "firewalld", ADVICE, "firewalld rejects the connec
 CAUSE(RPFILTER, "reverse-path", ADVICE, "the strict reverse path filter in chain {1} of table {2} drops {3} between the service's port and its task",
       "Let it use the mark (fib saddr . mark . iif, or --validmark), in prerouting at a priority from -150 to 10. A loose filter works too, "
       "but relaxes the test for the whole host.")
-CAUSE(REMOTE_TASK_SILENT, NULL, ADVICE, "this host sends the packet to the task {2} on node {1}, and no reply returns",
-      "On {1}: heddle doctor")
+CAUSE(REMOTE_TASK_SILENT, NULL, ADVICE, "this host sends the packet to the task {3} on node {1}, and no reply returns",
+      "On {1}: heddle why {=2}")
 CAUSE(REMOTE_TASK_UNREACHABLE, NULL, ADVICE, "this host sends the packet to the task {2} on node {1}, and netd's probes to that node are lost in {3}",
       "On {1}: heddle doctor")
 CAUSE(UFW, "forward-chains", COMMAND, "ufw {2} packets to port {3} of {4} (chain {5})", "{1}")
@@ -641,10 +657,21 @@ CAUSE(TUNNEL_ENTRY, NULL, NETD_START,
 CAUSE(TUNNEL_LOST_THERE, NULL, ADVICE,
       "the tunnel's packets reach the host {1} ({2}), and are lost there, although no rule that nft shows drops them",
       "On {1}: heddle doctor")
-CAUSE(SILENT_THERE, NULL, ADVICE,
-      "the packet reaches the host of {host}, {1}, but {host} does not answer: its interface is down, or a firewall inside it drops the"
-      " packet",
-      "On {1}: heddle why host {2}:{3}{4}")
+CAUSE(SILENT_THERE, NULL, ADVICE, "the packet reaches node {1}, but {3} does not answer; only that node can look inside the container",
+      "On {1}: heddle why {=2}")
+CAUSE(REFUSED_THERE, NULL, ADVICE, "the connection to port {4} of {3} is refused on node {1}; only that node can look inside the container",
+      "On {1}: heddle why {=2}")
+CAUSE(DELIVERED_THERE, NULL, ADVICE, "The datagram was traced up to the container on node {1}; only that node can look inside the container",
+      "On {1}: heddle why {=2}")
+CAUSE(NO_MESH, NULL, ADVICE, "no other node forwards clients to this host: it has no routing mesh, or no peer on it",
+      "Check with `heddle service ls` that a service publishes a port, and run `heddle doctor`.")
+CAUSE(OVERLAY_ABSENT, NULL, ADVICE, "{ip} is the address of {1} on node {2}, in the overlay {3}, on which this host has no container",
+      "Connect from a container on that network, or through a published port.")
+CAUSE(OVERLAY_APART, NULL, ADVICE, "{ip} is the address of {1} on node {2}, in the overlay {3}, and {client} is not on that network",
+      "Connect {client} to that network, or use a published port.")
+CAUSE(CLIENT_IN_SUBNET, NULL, ADVICE,
+      "the client's address is in the subnet {2} of the network {1}, so {server} sends its replies into that network instead",
+      "Remove the network {1}, and create it with another --subnet.", RECREATES_NETWORK)
 CAUSE(TUNNEL_CLOSED, NULL, ADVICE,
       "{host} is on node {1} ({2}), and the tunnel's packets, udp port {vxlan}, are dropped on that node or on the way",
       "On {1}: {3} -I INPUT -s {4} -p udp --dport {vxlan} -j ACCEPT")
@@ -669,8 +696,22 @@ CAUSE(SERVICE_OTHER_ADDRESS, NULL, ADVICE, "port {port} is published on {1} only
       "Connect to such an address, or publish the service's port without one.")
 CAUSE(SERVICE_NO_FAMILY, NULL, ADVICE, "the service {1} has no {3} address, because its network {2} has no {3} subnet",
       "To serve such clients, create the service on a network with {3}.")
-CAUSE(NO_TASK, NULL, COMMAND, "the service {1} has no task: no container has the service's name as its name or alias",
-      "heddle attach --network {2} --alias {1} CONTAINER")
+CAUSE(NO_TASK, NULL, ADVICE, "the service {1} has no task: no container has the service's name as its name or alias",
+      "Start a container with the alias {1} on the network {2}, for example with `heddle service scale {1}=1 -- ENGINE run IMAGE`.")
+CAUSE(SERVICE_HOST_MODE, NULL, ADVICE, "the service {1} publishes port {port} with mode=host, and this host forwards it to no task",
+      "Connect to a host that runs a task; `heddle service ps {1}` lists them.")
+CAUSE(SERVICE_NOT_FORWARDED, NULL, ADVICE, "this host refuses the connection, and does not forward it to a task of the service {1}",
+      "Use an address other than ::1, or the service's name from a container on its network. If that fails too, run `heddle doctor`.")
+CAUSE(PUBLISHED_PORT_AT_VIP, NULL, ADVICE, "the service {1} publishes port {port} on the hosts' addresses only; its tasks' port is {2}",
+      "Use {host}:{2}.")
+CAUSE(TASK_OTHER_PORT, NULL, ADVICE,
+      "port {port} of this host is forwarded to port {1} of {server}, where no program listens; a program listens on port {2}",
+      "Make the program listen on port {1}.")
+CAUSE(SERVICE_WRONG_PORT, NULL, ADVICE,
+      "port {port} of this host is forwarded to port {1} of {server}, where no program listens; a program listens on port {2}",
+      "Make the program listen on port {1}, or run `heddle service update --publish-rm {1}{5} --publish-add {3} {4}`.")
+CAUSE(TASK_CHOSEN, NULL, COMMAND, "{2}{3}The probe went to {4} on node {5}, {6} of the service {7}", "{1}")
+CAUSE(SERVICE_PORT_TAKEN, NULL, COMMAND, "{2}{3}The service {4} publishes port {port} too, but does not get it on this host", "{1}")
 CAUSE(TASKS_LOST, NULL, ADVICE, "the service {1} has only tasks on nodes that do not answer: {2}",
       "Bring those nodes back; `heddle doctor` says what they lack. Their tasks may still be running, so a new one could become a second "
       "primary.")

@@ -56,18 +56,15 @@ static const struct compose_fix {
 	{ CAUSE_MODE_NONE, "{1}", "Remove network_mode. {=7}" UP, "{2}" },
 	{ CAUSE_MODE_NONE_FIXED, "{1}", "Remove network_mode. {=7}" UP, "{2}" },
 
-	{ CAUSE_PORT_ELSEWHERE, "{1}",
-	  "Use port {2}, or add \"{port}:{port}/{proto}\" to ports" IN_FILE UP },
-	{ CAUSE_PORT_SWAPPED, "{1}",
-	  "Use port {2}, or write \"{port}:{2}/{proto}\" in ports" IN_FILE UP },
-	{ CAUSE_PORT_NOT_PUBLISHED_BY, "{1}", "Add \"{port}:{port}{2}\" to ports" IN_FILE UP },
-	{ CAUSE_PORT_OTHER_ADDRESS, "{3}",
-	  "Write \"{port}:{2}/{proto}\", without an address, in ports" IN_FILE UP },
-	{ CAUSE_PORT_OTHER_PROTO, "{3}", "Add \"{port}:{2}/{proto}\" to ports" IN_FILE UP },
-	{ CAUSE_WRONG_PORT, "{server}", "Write \"{port}:{2}/{proto}\" in ports" IN_FILE UP },
-	{ CAUSE_NOT_FROM_OUTSIDE, "{server}",
-	  "Connect to an address of this host, and add \"{port}:{port}/{proto}\" to ports" IN_FILE
-		  UP },
+	{ CAUSE_PORT_ELSEWHERE, "{1}", "Use port {2}, or add \"{3}\" to ports" IN_FILE "{=4}" UP },
+	{ CAUSE_PORT_SWAPPED, "{1}", "Use port {2}, or write \"{3}\" in ports" IN_FILE "{=4}" UP },
+	{ CAUSE_PORT_NOT_PUBLISHED_BY, "{1}", "Add \"{3}\" to ports" IN_FILE "{=4}" UP },
+	{ CAUSE_PORT_OTHER_ADDRESS, "{1}",
+	  "Write \"{3}\", without an address, in ports" IN_FILE "{=4}" UP },
+	{ CAUSE_PORT_OTHER_PROTO, "{1}", "Add \"{3}\" to ports" IN_FILE "{=4}" UP },
+	{ CAUSE_WRONG_PORT, "{1}", "Write \"{3}\" in ports" IN_FILE "{=4}" UP },
+	{ CAUSE_NOT_FROM_OUTSIDE, "{1}",
+	  "Connect to an address of this host, and add \"{3}\" to ports" IN_FILE "{=4}" UP },
 
 	{ CAUSE_NAME_SERVER_OWN, "{client}",
 	  "Remove dns, or the mount of resolv.conf, from the settings" IN_FILE UP },
@@ -75,6 +72,10 @@ static const struct compose_fix {
 	{ CAUSE_NAME_IS_OWN, "{client}", "Use {1}, or change hostname" IN_FILE UP },
 	{ CAUSE_NAME_OLD, "{client}", "Remove {host} from extra_hosts" IN_FILE UP },
 	{ CAUSE_NAME_OF_HOST, "{client}", "Add \"{host}:host-gateway\" to extra_hosts" IN_FILE UP },
+	{ CAUSE_LOCALHOST_MEANS_UNNAMED_HOST, "{client}",
+	  "Use {2}:{1}, and add \"{2}:host-gateway\" to extra_hosts" IN_FILE UP },
+	{ CAUSE_TARGET_ON_UNNAMED_HOST, "{client}",
+	  "Use {2} instead of {host}, and add \"{2}:host-gateway\" to extra_hosts" IN_FILE UP },
 	{ CAUSE_NAME_OF_HOSTS_FILE, "{client}",
 	  "Use {1}, or add \"{host}:{1}\" to extra_hosts" IN_FILE UP },
 	{ CAUSE_HTTP_PROXY, "{client}", "Add {host} to no_proxy in environment" IN_FILE UP },
@@ -166,9 +167,12 @@ char *compose_format_fix(enum cause cause, const struct why *w, const char *cons
 		if (fix_changes_network(cause) && !is_on_project_network(c))
 			continue;
 		/* @args is only as long as its cause needs. */
-		for (const char *at = f->text; (at = strchr(at, '{')); at++)
-			if (at[1] >= '1' && at[1] < '0' + ARG_JOIN)
-				all_args[at[1] - '0'] = args[at[1] - '0'];
+		for (const char *at = f->text; (at = strchr(at, '{')); at++) {
+			const int n = at[at[1] == '=' ? 2 : 1] - '0';
+
+			if (n >= 1 && n < ARG_JOIN)
+				all_args[n] = args[n];
+		}
 		if (f->network) {
 			network = cause_expand_text(f->network, false, w, args);
 			join = format_join_network(c, network);

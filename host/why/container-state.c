@@ -17,6 +17,7 @@
 #include "host/why/container-inventory.h"
 #include "host/why/docker-host-state.h"
 #include "host/why/fix-text.h"
+#include "host/why/name-lookup.h"
 #include "host/why/read-file-run-command.h"
 #include "host/why/remote-node.h"
 #include "host/why/why.h"
@@ -495,9 +496,13 @@ static bool explain_target_network_mode(struct why *w, const struct inventory_co
 {
 	const struct inventory_container *owner = inventory_get_netns_owner(w, c);
 
-	if (strcmp(c->network_mode, "host") == 0)
-		return why_blame(w, CAUSE_TARGET_ON_HOST, c->name,
-				 w->client.is_container ? "host.docker.internal" : "localhost");
+	if (strcmp(c->network_mode, "host") == 0) {
+		const char *name = w->client.is_container ? "host.docker.internal" : "localhost";
+
+		if (w->client.is_container && lookup_finds_nothing(&w->client, name))
+			return why_blame(w, CAUSE_TARGET_ON_UNNAMED_HOST, c->name, name);
+		return why_blame(w, CAUSE_TARGET_ON_HOST, c->name, name);
+	}
 	if (owner != c)
 		return why_blame(w, CAUSE_TARGET_JOINED, c->name, owner->name,
 				 get_name_of_owner(w, owner));

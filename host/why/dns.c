@@ -1,26 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * dns - resolve the target's name as the client would, and explain a failure; see why.h
- *
- * A child process enters the container's network namespace, with copies of the container's resolver
- * files in a private /etc. libc therefore behaves as it does in the container: hosts file, search
- * list, ndots and both address families.
- *
- * Source: resolv.conf(5), nsswitch.conf(5), hosts(5).
- */
+/* dns - resolve the target's name as the client would, and explain a failure; see why.h */
 #include "host/why/dns.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
 #include <net/if.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
-#include <sched.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mount.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 
@@ -36,6 +25,7 @@
 #include "host/why/engine-resolver-files.h"
 #include "host/why/external-client.h"
 #include "host/why/fix-text.h"
+#include "host/why/name-lookup.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
 #include "host/why/qualified-name.h"
@@ -64,162 +54,9 @@
 #include "lib/names/zone-file.h"
 #include "lib/network/allow-options.h"
 
-#define MAX_FILE_BYTES	  (1 << 20) /* of a file */
-#define LOOKUP_TIMEOUT_MS 15000	    /* for all names of the search list, and their servers */
-
-struct resolver_result {
-	struct ip_addr ips[WHY_MAX_ADDRESSES]; /* in the order in which a program tries them */
-	size_t n_ips;
-	struct ip_addr servers[CONFINED_SERVERS];
-	size_t n_servers;
-	struct ip_addr hosts_file_ip; /* from the hosts file; unset: not listed */
-};
-
-/* ---- the client's files ----------------------------------------------------------------------- */
-
-/*
- * Reduces nsswitch.conf to "files" and "dns", which libc has built in. Other NSS modules are host
- * libraries: the container must not choose them, and lacks their daemons.
- */
-static char *filter_nsswitch(char *text)
-{
-	char services[64] = "hosts: files dns\n", *line;
-	size_t len = strlen("hosts:");
-
-	while ((line = strsep(&text, "\n"))) {
-		char *word = strtok(line, " \t\r");
-
-		if (!word || strcmp(word, "hosts:") != 0)
-			continue;
-		while ((word = strtok(NULL, " \t\r")) && *word != '#' &&
-		       len + sizeof(" files") < sizeof(services))
-			if (strcmp(word, "files") == 0 || strcmp(word, "dns") == 0)
-				len += (size_t)sprintf(services + len, " %s", word);
-	}
-
-	return xstrdup(services);
-}
-
-/* ---- resolving inside the client ------------------------------------------- */
-
-/*
- * Mounts a private /etc with the client's files. @has_container_rootfs: also hide the host's
- * daemons in /run.
- */
-static int mount_private_etc(char *const texts[], const char *const names[], size_t n,
-			     bool has_container_rootfs)
-{
-	if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_SLAVE | MS_REC, NULL) < 0 ||
-	    mount("tmpfs", "/etc", "tmpfs", 0, NULL) < 0 ||
-	    (has_container_rootfs && mount("tmpfs", "/run", "tmpfs", 0, NULL) < 0))
-		return -errno;
-	for (size_t i = 0; i < n; i++) {
-		AUTO_FREE char *path = xasprintf("/etc/%s", names[i]);
-		AUTO_FD int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-
-		if (fd < 0 || file_write(fd, texts[i], strlen(texts[i])) < 0)
-			return -errno;
-	}
-
-	return 0;
-}
-
-static int resolve_name_in_container(const struct why_end_point *client, const char *name,
-				     struct resolver_result *ret)
-{
-	const int netns = client ? client->netns : -1;
-	const char *netns_name = client ? client->netns_name : "";
-	static const char *const names[] = { "resolv.conf", "hosts", "nsswitch.conf", "host.conf",
-					     "gai.conf" };
-	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_ADDRCONFIG };
-	AUTO_FD int container_root = -1, root = -1;
-	struct addrinfo *list = NULL;
-	char *texts[ARRAY_SIZE(names)];
-	int r;
-
-	if (client)
-		container_root = confined_open_container_root(client->netns, client->pid);
-	root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
-	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-		AUTO_FREE char *path = xasprintf("/etc/%s", names[i]);
-		AUTO_FREE char *netns_file =
-			xasprintf(NETNS_ETC_DIR "/%s/%s", netns_name, names[i]);
-		const bool has_netns_file = container_root < 0 && *netns_name &&
-					    access(netns_file, F_OK) == 0;
-
-		texts[i] = confined_read_container_file(container_root < 0 ? root : container_root,
-							has_netns_file ? netns_file : path,
-							MAX_FILE_BYTES);
-		if (!texts[i])
-			texts[i] = xstrdup("");
-	}
-	if (container_root >= 0)
-		texts[2] = filter_nsswitch(texts[2]);
-	if (netns >= 0) {
-		r = mount_private_etc(texts, names, ARRAY_SIZE(names), container_root >= 0);
-		if (r < 0)
-			return r;
-		r = netns_enter(netns, NULL);
-		if (r < 0)
-			return r;
-	}
-	(void)unsetenv("LOCALDOMAIN");
-	(void)unsetenv("HOSTALIASES");
-	(void)setenv("RES_OPTIONS", "timeout:1 attempts:1", 1);
-	if (getaddrinfo(name, NULL, &hints, &list) == 0)
-		for (const struct addrinfo *a = list; a && ret->n_ips < WHY_MAX_ADDRESSES;
-		     a = a->ai_next)
-			ret->ips[ret->n_ips++] = ip_from_sockaddr(a->ai_addr, NULL);
-	ret->n_servers = confined_parse_nameservers(texts[0], ret->servers);
-	ret->hosts_file_ip = confined_parse_hosts_entry(texts[1], name);
-
-	return 0;
-}
-
-struct lookup {
-	const struct why_end_point *client;
-	const char *name;
-};
-
-struct lookup_result {
-	int status;
-	struct resolver_result answer;
-};
-
-static void run_name_lookup(const void *ctx, void *result)
-{
-	const struct lookup *lookup = ctx;
-	struct lookup_result *ret = result;
-
-	ret->status = resolve_name_in_container(lookup->client, lookup->name, &ret->answer);
-}
-
-/*
- * Looks a name up.  @client: a container; NULL: this host.
- *
- * Return: 0, also if there is no such name; -ETIMEDOUT if the files do not answer; another errno.
- */
-static int resolve_name(const struct why_end_point *client, const char *name,
-			struct resolver_result *ret, struct err *e)
-{
-	const struct lookup lookup = { client, name };
-	struct lookup_result result = { 0 };
-	const int r = confined_run_in_child(run_name_lookup, &lookup, &result, sizeof(result),
-					    LOOKUP_TIMEOUT_MS)
-			      ?: result.status;
-
-	if (r < 0)
-		return err_sys(e, -r, "look up %s", name);
-	*ret = result.answer;
-
-	return 0;
-}
-
 bool dns_is_unknown_to_host(const char *name)
 {
-	struct resolver_result result = { 0 };
-
-	return resolve_name(NULL, name, &result, NULL) == 0 && result.n_ips == 0;
+	return lookup_finds_nothing(NULL, name);
 }
 
 /* ---- why resolution fails -------------------------------------------------- */
@@ -527,6 +364,16 @@ static const struct inventory_container *find_target_container(const struct why 
 	return inventory_find_container(w, w->target_host, why_get_client_container(w));
 }
 
+/* Whether another host may have containers.  netd knows only those that run on the cluster's networks. */
+static bool may_be_on_other_host(const struct why *w)
+{
+	for (size_t i = 0; i < w->store.n_networks; i++)
+		if (w->store.networks[i].scope != NETWORK_LOCAL)
+			return true;
+
+	return false;
+}
+
 /* No container has that name. */
 static bool explain_external_dns_name(struct why *w, const struct resolver_result *result)
 {
@@ -539,11 +386,13 @@ static bool explain_external_dns_name(struct why *w, const struct resolver_resul
 	if (diagnose_unlisted_name(w) || diagnose_full_name_entry(w) ||
 	    (strchr(w->target_host, '.') && diagnose_tunnel_dns(w)))
 		return true;
-	if (resolve_name(NULL, w->target_host, &host_result, NULL) == 0 && w->client.is_container &&
-	    ip_is_set(&host_result.hosts_file_ip))
+	if (lookup_resolve_name(NULL, w->target_host, &host_result, NULL) == 0 &&
+	    w->client.is_container && ip_is_set(&host_result.hosts_file_ip))
 		return why_blame(w, CAUSE_NAME_OF_HOSTS_FILE,
 				 cause_arg_ip(&host_result.hosts_file_ip));
 	similar = host_result.n_ips == 0 ? inventory_find_similar_name(w, w->target_host) : NULL;
+	if (similar && may_be_on_other_host(w))
+		return why_blame(w, CAUSE_NAME_SLIP_IN_CLUSTER, similar);
 	if (similar)
 		return why_blame(w, CAUSE_NAME_SLIP, similar);
 	if (((host_result.n_ips > 0 || strchr(w->target_host, '.')) &&
@@ -553,6 +402,8 @@ static bool explain_external_dns_name(struct why *w, const struct resolver_resul
 	    blame_containers_conf_servers(w, result) || blame_client_dns_server(w, result, false) ||
 	    blame_host_dns_server(w, &host_result))
 		return true;
+	if (host_result.n_ips == 0 && may_be_on_other_host(w))
+		return why_blame(w, CAUSE_NAME_UNKNOWN_IN_CLUSTER);
 	if (host_result.n_ips == 0)
 		return why_blame(w, CAUSE_NAME_UNKNOWN);
 	if (blame_stale_docker_server(w) || blame_inherited_dns_server(w) ||
@@ -699,16 +550,6 @@ static bool is_hosts_entry_stale(struct why *w, const struct ip_addr *hosts_file
 			 first->n_ips > 0 ? cause_arg_ip(inventory_get_ip(first)) : "another one");
 }
 
-/* Every interface has a link-local IPv6 address, and no visitor uses that of a container bridge. */
-static bool is_ipv6_address_for_visitors(const struct why *w, const struct ip_addr *ip,
-					 const char *ifname)
-{
-	if (engine_bridge_has_prefix(BRIDGE_OF_ANY & ~BRIDGE_OF_NERDCTL, ifname))
-		return false;
-
-	return !ip_is_link_local(ip) && !find_network_by_ip(w, ip);
-}
-
 bool why_find_host_address(const struct why *w, uint8_t family, struct ip_addr *ret)
 {
 	const struct ip_addr outside_ip = simulated_host_ip(family);
@@ -716,16 +557,14 @@ bool why_find_host_address(const struct why *w, uint8_t family, struct ip_addr *
 	struct ip_addr ip;
 	bool found = (find_uplink_address(family, &ip) ||
 		      why_find_source_address(&outside_ip, 53, &ip, NULL) == 0) &&
-		     (family == AF_INET ||
-		      (!ip_is_loopback(&ip) && is_ipv6_address_for_visitors(w, &ip, "")));
+		     is_address_for_visitors(&w->store, &ip, "");
 
 	if (!found && getifaddrs(&all) == 0) {
 		for (struct ifaddrs *a = all; a && !found; a = a->ifa_next)
 			if (a->ifa_addr && a->ifa_addr->sa_family == family &&
 			    !(a->ifa_flags & IFF_LOOPBACK)) {
 				ip = ip_from_sockaddr(a->ifa_addr, NULL);
-				found = family == AF_INET ||
-					is_ipv6_address_for_visitors(w, &ip, a->ifa_name);
+				found = is_address_for_visitors(&w->store, &ip, a->ifa_name);
 			}
 		freeifaddrs(all);
 	}
@@ -771,8 +610,8 @@ static bool resolve_target(struct why *w)
 	struct resolver_result result = { 0 };
 	struct err e = { 0 };
 
-	if (resolve_name(w->client.is_container || w->client.pid ? &w->client : NULL,
-			 w->target_host, &result, &e) < 0)
+	if (lookup_resolve_name(w->client.is_container || w->client.pid ? &w->client : NULL,
+				w->target_host, &result, &e) < 0)
 		return why_blame(w, CAUSE_NAME_FILES, e.msg);
 	if (result.n_ips == 0)
 		return diagnose_qualified_name(w) || diagnose_unresolved_name(w, &result);

@@ -281,6 +281,9 @@ NOTE(CRIO_PORTS_UNREAD, NULL, ADVICE,
      "Check that each hostPort has a hostIP.")
 CAUSE(PODMAN_WITHOUT_CNI, NULL, COMMAND, "Podman 5 and later do not support CNI, so every podman command fails: {1} is for Podman 4",
       "heddle install --engine podman --write")
+NOTE(PODMAN_NOT_SET_UP, NULL, COMMAND,
+     "Podman 4 is not set up for heddle, so its containers may fail on heddle's networks with \"unknown network driver\"",
+     "heddle install --engine podman --write")
 CAUSE(SECOND_NAME, NULL, COMMAND, "Podman's network {1} joins the network {2}, which does not exist: its containers do not start", "podman network rm {1}")
 CAUSE(PLUGIN_MISSING, NULL, COMMAND, "plugin {2} of {3} was not found in {4}", "{1}")
 CAUSE(PLUGIN_OF_OTHER, NULL, COMMAND, "plugin {2} of {3} was not found in {4}: the plugin comes with the program that made this network", "cat {1}")
@@ -291,6 +294,7 @@ WARN(IPAM_WITHOUT_TYPE, NULL, COMMAND,
      "ipam of network {1} has no type, so its containers get no address: write \"type\": \"host-local\" into the ipam section",
      "cat {2}")
 CAUSE(NO_ATTACHMENT, NULL, EDIT, "no container can be attached: {1}", "${EDITOR:-vi} {2}")
+CAUSE(PLUGIN_NOT_READY, NULL, ADVICE, "no container can be attached: {2}", "{1}")
 CAUSE(USERS_REFUSED, NULL, COMMAND, "heddle-users refuses all requests: {1}", "chown root /etc/heddle/users && chmod 644 /etc/heddle/users")
 CAUSE(USER_LINE, NULL, COMMAND, "{2}; the line allows nothing", "sed -i '{1}s/^/# /' /etc/heddle/users")
 WARN(USER_UNKNOWN, NULL, COMMAND, "/etc/heddle/users, line {1}: this host has no {2} {3}", "sed -i '{1}s/^/# /' /etc/heddle/users")

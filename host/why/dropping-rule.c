@@ -20,6 +20,7 @@
 #include "host/why/macvlan-host-access.h"
 #include "host/why/other-networks.h"
 #include "host/why/probe.h"
+#include "host/why/publish-option.h"
 #include "host/why/read-file-run-command.h"
 #include "host/why/remote-node.h"
 #include "host/why/repair-dry-run.h"
@@ -83,6 +84,19 @@ static bool diagnose_closed_routed_subnet(struct why *w)
 	return false;
 }
 
+/* Whether a machine outside the cluster connects to a container's own address. */
+static bool is_unpublished_port_from_outside(const struct why *w)
+{
+	return w->is_client_outside && w->server.is_container && !w->is_published_port &&
+	       !w->outside_client.is_on_overlay && !w->outside_client.arrives_by_mesh;
+}
+
+static bool blame_unpublished_port(struct why *w, const char *rule_owner)
+{
+	return publish_blame(w, CAUSE_NOT_FROM_OUTSIDE, w->server.name, rule_owner, "",
+			     cause_arg_int(w->target_port));
+}
+
 static bool blame_heddle_rule(struct why *w, const char *verb, const char *traffic)
 {
 	const struct trace_drop *d = &w->probe_packet.drop;
@@ -97,8 +111,8 @@ static bool blame_heddle_rule(struct why *w, const char *verb, const char *traff
 	    diagnose_port_on_internal_network(w) || diagnose_network_isolation(w, NULL, NULL) ||
 	    diagnose_icc_off(w))
 		return true;
-	if (w->is_client_outside && w->server.is_container && !w->is_published_port)
-		return why_blame(w, CAUSE_NOT_FROM_OUTSIDE);
+	if (is_unpublished_port_from_outside(w))
+		return blame_unpublished_port(w, "heddle");
 
 	return why_blame(w, CAUSE_RULE_OF_HEDDLE, verb, traffic, d->table, d->chain);
 }
@@ -258,6 +272,8 @@ static bool blame_program_owning_rule(struct why *w, const char *verb, const cha
 		return true;
 	if (strcmp(d->table, DOCKER_TABLE) == 0)
 		return blame_docker_table(w, verb, traffic);
+	if (engine && is_unpublished_port_from_outside(w))
+		return blame_unpublished_port(w, engine);
 	if (engine)
 		return why_blame(w, CAUSE_RULE_OF_PROGRAM, fix, engine, verb, traffic, d->chain);
 	for (size_t i = 0; i < ARRAY_SIZE(owners); i++) {
@@ -349,7 +365,8 @@ bool diagnose_dropping_rule(struct why *w)
 		return why_blame(w, CAUSE_RULE_INSIDE, fix, container->name,
 				 d->is_reply ? "the reply" : "the packet", d->chain, d->table,
 				 d->by_chain_policy ? " (default policy)" : "");
-	if (!w->is_caller_unprivileged && w->is_target_service)
+	if (!w->is_caller_unprivileged &&
+	    (w->is_target_service || w->outside_client.arrives_by_mesh))
 		chain_listing = list_rules_of_chain(d, "--stateless");
 	/* ICMP errors are rate-limited, so the rule's text counts too. */
 	verb = p->reply == PACKET_ICMP_ERROR || p->reply == PACKET_REFUSED ||

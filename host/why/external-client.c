@@ -13,6 +13,7 @@
 #include "host/why/container-inventory.h"
 #include "host/why/container-state.h"
 #include "host/why/probe.h"
+#include "host/why/remote-query.h"
 #include "host/why/route.h"
 #include "host/why/subnet-overlap.h"
 #include "host/why/why.h"
@@ -164,8 +165,11 @@ bool open_simulated_client(struct why *w)
 	if (ip_is_set(&w->outside_client.client_ip) &&
 	    w->outside_client.client_ip.family != w->target_ip.family)
 		return why_blame(w, CAUSE_NO_FAMILY, ip_family_name(w->target_ip.family));
-	if (find_link_with_address(w->host_netns, &w->target_ip, &host_link) ||
-	    !aim_at_macvlan(w)) {
+	if (w->outside_client.arrives_by_mesh) {
+		if (!remote_place_client_on_mesh(w))
+			return why_blame(w, CAUSE_NO_MESH);
+	} else if (find_link_with_address(w->host_netns, &w->target_ip, &host_link) ||
+		   (!remote_place_client_on_overlay(w) && !aim_at_macvlan(w))) {
 		(void)pick_client_address(w, NULL);
 		if (!ip_is_loopback(&w->target_ip) &&
 		    diagnose_lan_overlap(w, &w->outside_client.client_ip))
@@ -193,10 +197,8 @@ static bool is_full_tunnel(struct nl *nl, int index, const struct ip_addr *to)
 bool diagnose_asymmetric_reply(struct why *w)
 {
 	const struct packet *p = &w->probe_packet;
-	const int netns = w->outside_client.targets_macvlan_directly ? w->server.netns
-								     : w->host_netns;
-	const char *router = w->outside_client.targets_macvlan_directly ? w->server.name
-									: "this host";
+	const int netns = why_is_client_on_target_link(w) ? w->server.netns : w->host_netns;
+	const char *router = why_is_client_on_target_link(w) ? w->server.name : "this host";
 	/* A reply that is forged where it is routed lacks the mark of the server's socket, which may route it. */
 	const bool may_lack_mark = p->simulates_udp_reply && p->n_traced_netns < PACKET_NAMESPACES;
 	AUTO(nl_closep) struct nl *nl = NULL;

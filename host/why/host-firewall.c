@@ -15,6 +15,12 @@ bool is_strict_rpfilter_rule(const char *rules)
 	       (strstr(rules, "fib saddr . iif ") || strstr(rules, "fib saddr . mark . iif "));
 }
 
+/* Whether the client connects to a service's published port, on this host or on another. */
+static bool is_port_of_service(const struct why *w)
+{
+	return (w->is_target_service && w->is_published_port) || w->outside_client.arrives_by_mesh;
+}
+
 static bool diagnose_firewalld_setting(struct why *w, const char *verb, const char *traffic,
 				       const char *rule)
 {
@@ -23,8 +29,7 @@ static bool diagnose_firewalld_setting(struct why *w, const char *verb, const ch
 	if (fnmatch("filter_*_dnat", chain, 0) == 0)
 		return why_blame(w, CAUSE_FIREWALLD_STRICT_PORTS);
 	if (strcmp(chain, "filter_PREROUTING") == 0 || (rule && strstr(rule, "fib saddr "))) {
-		if (strcmp(chain, "filter_FORWARD") == 0 && w->is_target_service &&
-		    w->is_published_port)
+		if (strcmp(chain, "filter_FORWARD") == 0 && is_port_of_service(w))
 			return why_blame(w, CAUSE_FIREWALLD_STRICT_FORWARD);
 		return why_blame(w, CAUSE_FIREWALLD_RPFILTER, traffic, chain);
 	}
@@ -51,7 +56,7 @@ bool diagnose_host_firewall(struct why *w, const char *verb, const char *traffic
 	if (strcmp(d->table, "firewalld") == 0)
 		return diagnose_firewalld_setting(w, verb, traffic, rule);
 
-	return w->is_target_service && w->is_published_port && !is_heddle_table(d->table) &&
+	return is_port_of_service(w) && !is_heddle_table(d->table) &&
 	       is_strict_rpfilter_rule(is_drop_at_chain_end ? chain_listing : rule) &&
 	       why_blame(w, CAUSE_RPFILTER, d->chain, d->table, traffic);
 }

@@ -19,6 +19,7 @@
 #include "host/why/ipv6-port-relay.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
+#include "host/why/publish-option.h"
 #include "host/why/service-vip.h"
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"
@@ -139,14 +140,8 @@ static bool explain_port_without_dnat(struct why *w, const struct inventory_cont
 	const struct port_mapping *port = &requested->mapping;
 	struct ip_addr ip;
 
-	if (port->proto != w->proto)
-		return !has_host_socket &&
-		       why_blame(w, CAUSE_PORT_OTHER_PROTO, portmappings_proto_name(port->proto),
-				 cause_arg_int(port->container_port), c->name);
 	if (!matches_queried_port(w, port))
-		return !has_host_socket &&
-		       why_blame(w, CAUSE_PORT_OTHER_ADDRESS, cause_arg_ip(&port->host_ip),
-				 cause_arg_int(port->container_port), c->name);
+		return !has_host_socket && publish_blame_other_mapping(w, c->name, port);
 	if (strcmp(c->network_mode, "host") == 0)
 		return !has_host_socket && port->container_port != w->target_port &&
 		       why_blame(w, CAUSE_PORT_HOST_MODE, c->name,
@@ -188,6 +183,29 @@ static bool explain_running_port_publisher(struct why *w, bool has_host_socket)
 	return false;
 }
 
+/* Return: whether @c publishes the queried port's number as another port, or has the two swapped. */
+static bool explain_other_host_port(struct why *w, const struct inventory_container *c)
+{
+	for (size_t i = 0; i < c->n_ports; i++) {
+		const struct port_mapping *port = &c->ports[i].mapping;
+		const char *host_port, *bound_to;
+
+		if (!c->ports[i].is_published_now || port->container_port != w->target_port ||
+		    port->proto != w->proto)
+			continue;
+		host_port = cause_arg_int(port->host_port);
+		bound_to = publish_format_address(&port->host_ip);
+		if (why_container_listens(w, c, w->target_port))
+			return publish_blame(w, CAUSE_PORT_ELSEWHERE, c->name, host_port, bound_to,
+					     cause_arg_int(w->target_port));
+		if (why_container_listens(w, c, port->host_port))
+			return publish_blame(w, CAUSE_PORT_SWAPPED, c->name, host_port, bound_to,
+					     host_port);
+	}
+
+	return false;
+}
+
 /* Nothing has the port, and no container requests it. */
 static bool explain_unpublished_port(struct why *w)
 {
@@ -202,26 +220,16 @@ static bool explain_unpublished_port(struct why *w)
 		return why_blame(w, CAUSE_HOST_NO_PROGRAM);
 	}
 	while ((c = inventory_next_container(w, &cursor)))
-		for (size_t i = 0; i < c->n_ports; i++)
-			if (c->ports[i].is_published_now &&
-			    c->ports[i].mapping.container_port == w->target_port &&
-			    c->ports[i].mapping.proto == w->proto &&
-			    (!listening_container || listening_container == c)) {
-				const char *host_port =
-					cause_arg_int(c->ports[i].mapping.host_port);
-
-				if (listening_container)
-					return why_blame(w, CAUSE_PORT_ELSEWHERE, c->name,
-							 host_port);
-				return why_blame(w, CAUSE_PORT_SWAPPED, c->name, host_port);
-			}
+		if ((!listening_container || listening_container == c) &&
+		    explain_other_host_port(w, c))
+			return true;
 
 	if (listening_container)
-		return why_blame(w, CAUSE_PORT_NOT_PUBLISHED_BY, listening_container->name,
-				 w->proto == IPPROTO_UDP ? "/udp" : "");
+		return publish_blame(w, CAUSE_PORT_NOT_PUBLISHED_BY, listening_container->name, "",
+				     "", cause_arg_int(w->target_port));
 	if (!host_is_rootless())
-		return why_blame(w, CAUSE_PORT_UNPUBLISHED);
-	(void)why_blame(w, CAUSE_PORT_NOT_VISIBLE);
+		return publish_blame(w, CAUSE_PORT_UNPUBLISHED, "", "", "", "PORT");
+	(void)publish_blame(w, CAUSE_PORT_NOT_VISIBLE, "", "", "", "PORT");
 	w->outcome = WHY_UNKNOWN;
 
 	return true;

@@ -439,8 +439,7 @@ static bool diagnose_untracked_port(struct why *w)
 static bool diagnose_closed_port(struct why *w)
 {
 	return (w->server.netns < 0 || w->probe_packet.reply == PACKET_ICMP_ERROR) &&
-	       why_blame(w, w->is_target_service ? CAUSE_TASKS_REFUSE : CAUSE_MACHINE_REFUSES,
-			 cause_arg_int(w->dnat_port));
+	       (diagnose_refusing_service(w) || why_blame(w, CAUSE_MACHINE_REFUSES));
 }
 
 /* ---- the explanations of a failed probe ------------------------------------ */
@@ -457,7 +456,8 @@ enum symptom {
 	ICMP_OF_HOST = 1 << 7,	/* that, from this host */
 	UNRESOLVED =
 		1 << 8, /* that, for failed ARP or neighbour discovery of this host or the client */
-	ANY_SYMPTOM = (1 << 9) - 1,
+	ICMP_ERROR_OF_TARGET = 1 << 9, /* ICMP_ERROR, from the target */
+	ANY_SYMPTOM = (1 << 10) - 1,
 };
 
 /* The first one that applies is the cause.  Routes come first: a drop on a wrong path is only their effect. */
@@ -467,6 +467,8 @@ static const struct explanation {
 	bool is_inferred; /* it concludes from the missing reply, and has no evidence of its own */
 } explanations[] = {
 	{ diagnose_diverted_source, DROPPED },
+	{ diagnose_absent_overlay, UNSENT | DROPPED | SILENT | ICMP_ERROR | UNRESOLVED,
+	  .is_inferred = true },
 	{ diagnose_engine_overlap, DROPPED | SILENT | UNRESOLVED },
 	{ diagnose_route_conflict, ANY_SYMPTOM },
 	{ diagnose_probe_send_error, UNSENT },
@@ -493,7 +495,9 @@ static const struct explanation {
 	{ explain_silent_machine, SILENT_BEYOND },
 	{ diagnose_forwarding_route, SILENT, .is_inferred = true },
 	{ explain_unanswered_arp, UNRESOLVED },
+	{ diagnose_remote_refusal, ICMP_ERROR_OF_TARGET },
 	{ explain_icmp_error, ICMP_ERROR },
+	{ diagnose_remote_refusal, REFUSED },
 	{ diagnose_closed_port, REFUSED },
 };
 
@@ -521,7 +525,8 @@ static unsigned int find_symptoms(const struct why *w)
 	if (is_address_unreachable(p) && (is_of_host || ip_equal(&p->icmp.sender, &p->src)))
 		return UNRESOLVED | (is_of_host ? ICMP_OF_HOST : 0);
 
-	return ICMP_ERROR | (is_of_host ? ICMP_OF_HOST : 0);
+	return ICMP_ERROR | (is_of_host ? ICMP_OF_HOST : 0) |
+	       (ip_equal(&p->icmp.sender, &p->dst) ? ICMP_ERROR_OF_TARGET : 0);
 }
 
 /* Ends without a verdict.  @has_suspicion: keep the cause that is set, as a possible one. */

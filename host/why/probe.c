@@ -82,6 +82,7 @@ struct probe_session {
 	} watches[PACKET_NAMESPACES];
 	unsigned int host_ns, current_ns; /* namespace indexes: the host, and the one being read */
 	unsigned int target_ns;		  /* likewise, if the probe ends on this host */
+	unsigned int exit_ns;		  /* the last one that a simulated sender's reply passes */
 	struct trace_headers arrival;	  /* the probe as it has entered that namespace */
 	uint32_t ct_mark;		  /* of its connection there */
 	char table[TRACE_TABLE];
@@ -179,8 +180,12 @@ static void add_probe_containment_rules(struct nft_batch *b, const struct nft_ch
 			     proto, tcp ? seq : port);
 	if (run->packet->is_sender_simulated && tcp)
 		nft_add_rule(b, chain, NULL, "meta l4proto %d @th,64,32 %u drop", proto, seq + 1);
-	if (run->packet->is_sender_simulated && !tcp)
+	if (run->packet->is_sender_simulated && !tcp) {
 		nft_add_rule(b, chain, NULL, TRACE_EMPTY_REPLY " drop", (int)port);
+		/* A service's task on another host gets the datagram, and may answer it. */
+		nft_add_rule(b, chain, NULL, "%s daddr %s udp dport %d drop", v4 ? "ip" : "ip6",
+			     cause_arg_ip(&run->packet->src), (int)port);
+	}
 	/* An ICMP error quotes the probe's headers after its own. */
 	if (run->packet->is_sender_simulated)
 		nft_add_rule(b, chain, NULL, "meta l4proto %d @th,%d,16 %u drop",
@@ -220,7 +225,7 @@ static int start_trace_in_netns(struct probe_session *run, size_t i, struct err 
 	if (*p->l2_traced_ifnames[0] && i == run->host_ns)
 		add_l2_trace_chains(&b, run);
 	nft_add_chain(&b, &chains[2], NULL);
-	if (i == run->host_ns)
+	if (i == run->host_ns || i == run->exit_ns)
 		add_probe_containment_rules(&b, &chains[2], run);
 	if (p->proto == IPPROTO_UDP && p->traces_target_netns && i == run->target_ns) {
 		nft_add_chain(&b, &chains[3], NULL);
@@ -324,6 +329,8 @@ static int handle_trace_event(const struct nlmsghdr *nlh, void *data)
 			    p->n_matched_rules < PACKET_MATCHED_RULES)
 				p->matched_rules[p->n_matched_rules++] = drop;
 		}
+		if (run->current_ns == run->exit_ns && run->exit_ns != run->host_ns)
+			record_traced_headers(run, t);
 		drop.probe_path_netns_index = run->current_ns;
 		if (dropped && is_own_table)
 			run->contained_reply = run->traced_reply ? run->traced_reply
@@ -555,6 +562,21 @@ static void trace_forged_reply(struct probe_session *run)
 		p->reply = PACKET_DELIVERED;
 }
 
+static void stop_trace_in_netns(struct probe_session *run, size_t i)
+{
+	struct nft_batch b;
+
+	/* The table outlives its socket for a while, and would drop the next datagram from this port. */
+	if (run->watches[i].nl && run->packet->keep_on_host && run->packet->proto == IPPROTO_UDP) {
+		nft_begin_batch(&b, run->watches[i].nl, 0);
+		nft_del_table(&b, &(struct nft_table){ NFPROTO_INET, run->table });
+		(void)nft_commit(&b, NULL);
+	}
+	if (run->watches[i].events)
+		mnl_socket_close(run->watches[i].events);
+	async_close_netlink(run->watches[i].nl);
+}
+
 int why_send_probe(struct packet *p, struct err *e)
 {
 	struct probe_session run = {
@@ -571,6 +593,7 @@ int why_send_probe(struct packet *p, struct err *e)
 	const int *const fds[] = { &run.sport_holder_fd, &run.raw_fd, &run.icmp_fd };
 	int r;
 
+	run.exit_ns = p->is_bridged_to_target ? run.target_ns : run.host_ns;
 	p->vxlan_port = run.trace_match.vxlan_port = find_vxlan_port(p->traced_netns[run.host_ns]);
 	p->reply = PACKET_SILENT;
 	p->drop.found = p->is_vxlan_encapsulated = p->datagram_reached_target = false;
@@ -604,11 +627,8 @@ int why_send_probe(struct packet *p, struct err *e)
 			send_raw_probe_packet(&run, true);
 		allow_logger_mark_probe(port, false);
 	}
-	for (size_t i = 0; i < p->n_traced_netns; i++) {
-		if (run.watches[i].events)
-			mnl_socket_close(run.watches[i].events);
-		async_close_netlink(run.watches[i].nl);
-	}
+	for (size_t i = 0; i < p->n_traced_netns; i++)
+		stop_trace_in_netns(&run, i);
 	for (size_t i = 0; i < ARRAY_SIZE(fds); i++)
 		cleanup_fd(fds[i]);
 
@@ -740,6 +760,11 @@ static int route_to_simulated_host(struct nl *host_nl, const struct ip_addr *ip,
 	return 0;
 }
 
+bool why_is_client_on_target_link(const struct why *w)
+{
+	return w->outside_client.targets_macvlan_directly || w->outside_client.is_on_overlay;
+}
+
 int simulated_host_create(struct why *w, const struct ip_addr *ip, struct err *e)
 {
 	AUTO(nl_closep) struct nl *host_nl = NULL, *simulated_nl = NULL;
@@ -761,6 +786,8 @@ int simulated_host_create(struct why *w, const struct ip_addr *ip, struct err *e
 	r = link_random_macs(mac, peer_mac, e);
 	if (r < 0)
 		return r;
+	if (w->outside_client.arrives_by_mesh)
+		memcpy(peer_mac, w->outside_client.client_mac, MAC_LEN);
 	/* The previous veth may still exist. */
 	snprintf(name, sizeof(name), "why%d-%u", getpid(), number++ % 100);
 	link_put_veth(host_nl, &(struct link_veth){ .name = name,
@@ -778,9 +805,8 @@ int simulated_host_create(struct why *w, const struct ip_addr *ip, struct err *e
 	w->outside_client.netns = MOVE_FD(netns);
 	/* A veth drops packets until both ends are up. */
 	r = configure_simulated_host(simulated_nl, ip,
-				     w->outside_client.targets_macvlan_directly
-					     ? w->outside_client.target_mac
-					     : link.mac,
+				     why_is_client_on_target_link(w) ? w->outside_client.target_mac
+								     : link.mac,
 				     &peer, e);
 	if (r < 0)
 		return r;
@@ -851,6 +877,7 @@ void why_prepare_probe(struct why *w)
 		.timeout_ms = w->target_ip.family == AF_INET6 ? ANSWER6_MS : ANSWER_MS,
 		.is_sender_simulated = w->is_client_outside &&
 				       !ip_equal(&w->outside_client.client_ip, &simulated_sender),
+		.is_bridged_to_target = w->outside_client.is_on_overlay,
 		.traces_target_netns = server >= 0,
 		.is_target_in_sender_netns = server >= 0 && netns_same(server, w->client.netns),
 		.starts_on_host = netns_same(w->client.netns, w->host_netns),

@@ -55,6 +55,7 @@ struct packet {
 	bool simulates_udp_reply; /* answer a datagram that arrives, and trace that reply too */
 	bool keep_on_host;	  /* drop the probe before it leaves this host */
 	bool is_sender_simulated; /* simulated sender: drop the reply before it leaves this host */
+	bool is_bridged_to_target; /* with that: drop it already before it leaves the target */
 	/* Host interfaces whose netdev and bridge rules are traced too; "": none. */
 	char l2_traced_ifnames[PACKET_DEVICES][IFNAMSIZ];
 	/* Called once tracing is set up, before the probe is sent; may be NULL. */
@@ -98,6 +99,8 @@ struct packet {
 bool why_is_relayed(const struct why *w);
 /* The connection that ends at the server: the relay's own, or else that of @w.  It borrows from @w. */
 struct why why_get_last_leg(const struct why *w);
+/* Whether the simulated client sends to the target's MAC address, so that this host does not route. */
+bool why_is_client_on_target_link(const struct why *w);
 /* Whether the probe was traced in the namespace @netns, which may be -1. */
 bool why_probe_was_seen_in(const struct packet *p, int netns);
 

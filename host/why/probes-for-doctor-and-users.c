@@ -18,6 +18,7 @@
 #include "host/why/external-client.h"
 #include "host/why/probe-result.h"
 #include "host/why/probe.h"
+#include "host/why/publish-option.h"
 #include "host/why/query.h"
 #include "host/why/target-address.h"
 #include "host/why/target-listeners.h"
@@ -226,13 +227,8 @@ static const struct inventory_endpoint *find_port_publisher(const struct why *w,
 static bool diagnose_other_mapping(struct why *w, const struct inventory_endpoint *ep,
 				   const struct port_mapping *port)
 {
-	if (port->proto != w->proto)
-		return why_blame(w, CAUSE_PORT_OTHER_PROTO, portmappings_proto_name(port->proto),
-				 cause_arg_int(port->container_port), ep->display_name);
-
-	return !is_published_on(port, &w->target_ip) &&
-	       why_blame(w, CAUSE_PORT_OTHER_ADDRESS, cause_arg_ip(&port->host_ip),
-			 cause_arg_int(port->container_port), ep->display_name);
+	return (port->proto != w->proto || !is_published_on(port, &w->target_ip)) &&
+	       publish_blame_other_mapping(w, ep->display_name, port);
 }
 
 /* On a loopback address, Podman's proxy accepts the probe even if nothing listens in the container. */

@@ -154,14 +154,16 @@ static int open_query_client(struct why *w, struct err *e)
 	AUTO(nl_closep) struct nl *nl = NULL;
 	struct ip_addr ip;
 	const bool is_ip = ip_parse(w->client_arg, &ip) == 0 && nl_open(NETLINK_ROUTE, &nl, e) == 0;
+	/* Another node's client may have an address that also exists here. */
+	const bool may_be_local = is_ip && !w->outside_client.arrives_by_mesh;
 
 	if (strcmp(w->client_arg, "host") == 0 || strcmp(w->client_arg, "localhost") == 0 ||
-	    (is_ip && route_is_local_address(nl, &ip, NULL) > 0)) {
+	    (may_be_local && route_is_local_address(nl, &ip, NULL) > 0)) {
 		snprintf(w->client.name, sizeof(w->client.name), "this host");
 		w->client.netns = netns_open_self(e);
 		return w->client.netns < 0 ? w->client.netns : 0;
 	}
-	if (is_ip && find_container_by_ip(w, &ip, &w->client))
+	if (may_be_local && find_container_by_ip(w, &ip, &w->client))
 		return 0;
 	w->is_client_outside = is_ip || strcmp(w->client_arg, "outside") == 0;
 	snprintf(w->client.name, sizeof(w->client.name), "%s",

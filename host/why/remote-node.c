@@ -19,6 +19,8 @@
 #include <time.h>
 
 #include "host/base/netd-request.h"
+#include "host/why/address-owner.h"
+#include "host/why/allow-list-steps.h"
 #include "host/why/blame-rule.h"
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
@@ -28,7 +30,10 @@
 #include "host/why/probe-progress.h"
 #include "host/why/probe.h"
 #include "host/why/read-file-run-command.h"
+#include "host/why/remote-query.h"
+#include "host/why/remote-task.h"
 #include "host/why/rule-command.h"
+#include "host/why/service-vip.h"
 #include "host/why/target-listeners.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
@@ -37,6 +42,7 @@
 #include "lib/base/memory.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/nft/table-names.h"
+#include "lib/kernel/host-settings.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -52,7 +58,7 @@
 /* ---- the target's node ----------------------------------------------------- */
 
 struct tunnel_host {
-	const char *network, *bridge;
+	const char *network, *bridge;	/* bridge: NULL on the routing mesh */
 	char node[65], mac[MAC_STRLEN]; /* mac: the target's */
 	struct ip_addr ip, local_ip;	/* local_ip: this host's source address towards it */
 	bool encrypted;
@@ -80,24 +86,53 @@ static const json_t *find_json_object_by_member(const json_t *list, const char *
 	return NULL;
 }
 
-static bool find_target_node(const struct why *w, struct tunnel_host *ret)
+/* Return: the network of the cluster in which the client would find the target, or NULL. */
+static const struct network *find_target_overlay(const struct why *w)
 {
-	AUTO_JSON json_t *response = NULL;
 	const struct inventory_endpoint *ep;
 	const struct network *net = NULL;
-	const json_t *endpoint;
-	const char *node;
 	size_t cursor = 0;
 
-	*ret = (struct tunnel_host){ .network = NULL };
-	/* The network of the cluster in which the client would find the target. */
-	while (!ret->network && (ep = next_container_attachment(w, w->client.name, &cursor)))
+	while ((ep = next_container_attachment(w, w->client.name, &cursor)))
 		if (store_find_network(&w->store, ep->network, &net, NULL) == 0 &&
 		    net->scope == NETWORK_SWARM && network_find_subnet(net, &w->dnat_ip))
-			ret->network = net->name;
-	if (!ret->network || !net)
+			return net;
+	/* Other clients get there if this host routes them into a tunnel. */
+	net = find_network_by_ip(w, &w->dnat_ip);
+	if (net && net->scope == NETWORK_SWARM && is_heddle_ifname(w->probe_packet.oifname))
+		return net;
+
+	return NULL;
+}
+
+static bool find_node_address(const struct why *w, const json_t *peers, const char *name,
+			      struct ip_addr *ret)
+{
+	const json_t *node = find_json_object_by_member(peers, "name", name);
+	AUTO_JSON json_t *list = NULL;
+
+	/* A network without a container on this host has no peers, but the routing mesh reaches it. */
+	if (!node && remote_probe_used_mesh(w)) {
+		(void)netd_request_send(w->host_conf, "node.list", json_object(), NETD_REQUEST_MS,
+					&list, NULL);
+		node = find_json_object_by_member(json_object_get(list, "nodes"), "name", name);
+	}
+
+	return ip_parse(json_text(node, "ip"), ret) == 0;
+}
+
+static bool find_target_node(const struct why *w, struct tunnel_host *ret)
+{
+	const struct network *net = find_target_overlay(w);
+	AUTO_JSON json_t *response = NULL;
+	const json_t *endpoint;
+	const char *node;
+
+	*ret = (struct tunnel_host){ .network = NULL };
+	if (!net)
 		return false;
-	ret->bridge = net->bridge_or_parent;
+	ret->network = net->name;
+	ret->bridge = remote_probe_used_mesh(w) ? NULL : net->bridge_or_parent;
 	ret->encrypted = driver_options_get(net).encrypted;
 	ret->is_netd_down = netd_request_send(w->host_conf, "network.inspect",
 					      json_pack("{s:s}", "name", ret->network),
@@ -109,11 +144,7 @@ static bool find_target_node(const struct why *w, struct tunnel_host *ret)
 	node = json_text(endpoint, "node");
 	snprintf(ret->mac, sizeof(ret->mac), "%s", json_text(endpoint, "mac"));
 	ret->is_address_unused = !*node;
-	if (!*node ||
-	    ip_parse(json_text(find_json_object_by_member(json_object_get(response, "peers"),
-							  "name", node),
-			       "ip"),
-		     &ret->ip) < 0)
+	if (!*node || !find_node_address(w, json_object_get(response, "peers"), node, &ret->ip))
 		return false;
 	snprintf(ret->node, sizeof(ret->node), "%s", node);
 	(void)why_find_source_address(&ret->ip, DISCARD_PORT, &ret->local_ip, NULL);
@@ -282,7 +313,16 @@ bool diagnose_dropped_vxlan(struct why *w)
 
 static char *suggest_remote_rule(const struct why *w, const struct trace_drop *d)
 {
-	const struct suggested_rule rule = { .traced_drop = d, .exec_prefix = "" };
+	const struct ip_addr *source = &w->probe_packet.post_nat_src;
+	const struct suggested_rule rule = { .traced_drop = d,
+					     .exec_prefix = "",
+					     .saddr = ip_is_set(source) ? cause_arg_ip(source)
+									: NULL };
+	AUTO_FREE char *query = remote_format_query(w);
+
+	/* Only that host can tell what a rule of heddle enforces, or what the mesh needs of a rule. */
+	if (is_heddle_table(d->table) || remote_probe_used_mesh(w))
+		return fix_format("heddle why {=1}", query);
 
 	return suggest_connection_rule(w, rule, d->by_chain_policy);
 }
@@ -496,7 +536,7 @@ static void start_remote_trace(void *ctx, const struct trace_packet *p)
 				   cause_arg_ip(&watch->host->ip), "number", (json_int_t)number | 1,
 				   "ipv6", p->family == AF_INET6, "udp", p->proto == IPPROTO_UDP,
 				   "sequence", (json_int_t)ntohl(p->seq), "fromPort",
-				   ntohs(p->sport), "toPort", ntohs(p->dport));
+				   ntohs(p->sport), "toPort", watch->why->dnat_port);
 	(void)netd_request_send(watch->why->host_conf, "packet.watch", json_incref(watch->request),
 				NETD_REQUEST_MS, &watch->response, NULL);
 }
@@ -509,7 +549,8 @@ static bool diagnose_checksum_offload(struct why *w, const struct tunnel_host *h
 	int index;
 
 	/* Inside WireGuard a NIC sees no inner header. */
-	if (host->encrypted || !answers_icmp_echo(w->client.netns, &w->dnat_ip) ||
+	if (host->encrypted || remote_probe_used_mesh(w) || w->is_client_outside ||
+	    !answers_icmp_echo(w->client.netns, &w->dnat_ip) ||
 	    nl_open(NETLINK_ROUTE, &nl, NULL) < 0)
 		return false;
 	index = route_lookup_oif(nl, NULL, &host->ip, NULL);
@@ -533,28 +574,39 @@ static bool blame_underlay(struct why *w, const struct tunnel_host *host)
 			 cause_arg_int(wireguard + 1), route_text ?: "");
 }
 
+/* Return: whether the remote netd's trace report, which may be NULL, has a rule that drops the probe. */
+static bool diagnose_remote_rule(struct why *w, const struct tunnel_host *host,
+				 const json_t *report)
+{
+	AUTO_FREE char *fix = NULL, *packets = NULL;
+	const char *traffic;
+	struct trace_drop d;
+
+	if (!parse_remote_drop_report(report, &d))
+		return false;
+	if (is_dropped_by_vxlan_filter(&d))
+		return why_blame(w, CAUSE_VXLAN_FILTER_THERE, host->node);
+	packets = xasprintf("the tunnel's packets, udp port %u", w->probe_packet.vxlan_port);
+	traffic = d.is_reply ? "the reply" : "the packet";
+	if (d.is_inside_vxlan)
+		fix = suggest_tunnel_rule(&d, &host->local_ip, w->probe_packet.vxlan_port, 0);
+	else
+		fix = suggest_remote_rule(w, &d);
+
+	return why_blame(w, CAUSE_DROPPED_THERE, fix, host->node,
+			 d.is_inside_vxlan ? packets : traffic, d.chain, d.table,
+			 d.by_chain_policy ? " (default policy)" : "");
+}
+
 /* @response: the remote netd's trace report */
 static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 				  const json_t *response)
 {
 	const char *last_stage = json_text(response, "seen"), *const ip = cause_arg_ip(&host->ip);
-	AUTO_FREE char *fix = NULL;
-	struct trace_drop d;
+	AUTO_FREE char *query = remote_format_query(w);
 
-	if (parse_remote_drop_report(response, &d)) {
-		AUTO_FREE char *packets =
-			xasprintf("the tunnel's packets, udp port %u", w->probe_packet.vxlan_port);
-		const char *traffic = d.is_reply ? "the reply" : "the packet";
-
-		if (is_dropped_by_vxlan_filter(&d))
-			return why_blame(w, CAUSE_VXLAN_FILTER_THERE, host->node);
-		fix = d.is_inside_vxlan ? suggest_tunnel_rule(&d, &host->local_ip,
-							      w->probe_packet.vxlan_port, 0)
-					: suggest_remote_rule(w, &d);
-		return why_blame(w, CAUSE_DROPPED_THERE, fix, host->node,
-				 d.is_inside_vxlan ? packets : traffic, d.chain, d.table,
-				 d.by_chain_policy ? " (default policy)" : "");
-	}
+	if (diagnose_remote_rule(w, host, response))
+		return true;
 	if (explain_local_wireguard_loss(w, host))
 		return true;
 	if (!*last_stage || strcmp(last_stage, "nowhere") == 0) {
@@ -568,13 +620,13 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 		return diagnose_checksum_offload(w, host) ||
 		       why_blame(w, CAUSE_TUNNEL_LOST_THERE, host->node, ip);
 	if (strcmp(last_stage, "delivered") == 0 && w->proto == IPPROTO_UDP) {
+		(void)why_blame(w, CAUSE_DELIVERED_THERE, host->node, query);
 		w->probe_packet.reply = PACKET_DELIVERED;
 		w->outcome = WHY_CONNECTS;
 		return true;
 	}
 
-	return why_blame(w, CAUSE_SILENT_THERE, host->node, cause_arg_target(&w->dnat_ip),
-			 cause_arg_int(w->dnat_port), w->proto == IPPROTO_UDP ? "/udp" : "");
+	return why_blame(w, CAUSE_SILENT_THERE, host->node, query, cause_arg_ip(&w->dnat_ip));
 }
 
 /* Whether the node has stayed alive in gossip for as long as netd's probes to it have failed. */
@@ -646,27 +698,11 @@ static bool diagnose_unassigned_address(struct why *w, const struct tunnel_host 
 	return why_blame(w, CAUSE_NOT_ON_NETWORK, host->network, ip);
 }
 
-bool diagnose_remote_target(struct why *w, unsigned int max_arriving_bytes)
+/* Sends the probe again, traced by the remote netd.  Return: its report, owned by the caller; or NULL. */
+static json_t *trace_on_remote_node(struct why *w, const struct tunnel_host *host)
 {
-	struct tunnel_host host;
-	struct remote_trace_call watch = { .why = w, .host = &host };
-	AUTO_JSON json_t *report = NULL;
-	struct why path;
-
-	if (!find_target_node(w, &host)) {
-		if (host.is_netd_down)
-			return !w->is_caller_unprivileged && explain_loss_without_netd(w, &host);
-		return host.is_address_unused && diagnose_unassigned_address(w, &host);
-	}
-	if (max_arriving_bytes == 0 && !w->probe_packet.is_vxlan_encapsulated &&
-	    is_fdb_entry_missing(w, &host))
-		return why_blame(w, CAUSE_TUNNEL_ENTRY, host.node, cause_arg_ip(&host.ip));
-	if (diagnose_path_to_node(w, host.node, true, &path))
-		return why_blame_as(w, path.fix_traits, CAUSE_NO_PATH, path.fix, host.node,
-				    path.cause);
-	if (max_arriving_bytes > 0)
-		return why_blame(w, CAUSE_TUNNEL_LARGE, cause_arg_int(max_arriving_bytes),
-				 host.network, host.node, cause_arg_ip(&host.ip));
+	struct remote_trace_call watch = { .why = w, .host = host };
+	json_t *report = NULL;
 
 	/* The first packet.watch starts the remote trace; the second fetches its result. */
 	w->probe_packet.timeout_ms = TRACE_WAIT_MS;
@@ -679,6 +715,83 @@ bool diagnose_remote_target(struct why *w, unsigned int max_arriving_bytes)
 	json_decref(watch.request);
 	json_decref(watch.response);
 
+	return report;
+}
+
+bool diagnose_absent_overlay(struct why *w)
+{
+	const struct network *net = find_network_by_ip(w, &w->target_ip);
+	const struct trace_drop *drop = &w->probe_packet.drop;
+	const struct inventory_endpoint *ep;
+	const struct inventory_container *c;
+	AUTO(nl_closep) struct nl *nl = NULL;
+	size_t cursor = 0;
+
+	if (!net || net->scope != NETWORK_SWARM || w->is_target_service || w->server.netns >= 0)
+		return false;
+	while ((ep = next_container_attachment(w, w->client.name, &cursor)))
+		if (strcmp(ep->network, net->name) == 0)
+			return false;
+	/* With a route to the overlay, or to a LAN that overlaps it, only isolation is left as a reason. */
+	if (nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+	    route_find_connected_link(nl, &w->target_ip, NULL) > 0 &&
+	    !(w->client.is_container && drop->found && is_heddle_table(drop->table) &&
+	      !is_allow_list_rule(drop)))
+		return false;
+	inventory_add_remote_containers(w);
+	c = inventory_get_container_by_ip(w, &w->target_ip);
+	if (!c || !*c->remote_node)
+		return false;
+	if (w->client.is_container)
+		return why_blame(w, CAUSE_OVERLAY_APART, c->name, c->remote_node, net->name);
+
+	return !inventory_find_live_endpoint(&w->inventory, net->name) &&
+	       why_blame(w, CAUSE_OVERLAY_ABSENT, c->name, c->remote_node, net->name);
+}
+
+bool diagnose_remote_refusal(struct why *w)
+{
+	AUTO_JSON json_t *report = NULL;
+	AUTO_FREE char *query = NULL;
+	struct tunnel_host host;
+
+	if (w->server.netns >= 0 || (w->is_target_service && !*w->service.task) ||
+	    !find_target_node(w, &host))
+		return false;
+	query = remote_format_query(w);
+	report = trace_on_remote_node(w, &host);
+
+	return diagnose_remote_rule(w, &host, report) || diagnose_published_port_at_vip(w) ||
+	       why_blame(w, CAUSE_REFUSED_THERE, host.node, query, cause_arg_ip(&w->dnat_ip),
+			 cause_arg_int(w->dnat_port));
+}
+
+bool diagnose_remote_target(struct why *w, unsigned int max_arriving_bytes)
+{
+	struct tunnel_host host;
+	AUTO_JSON json_t *report = NULL;
+	struct why path;
+
+	if (!find_target_node(w, &host)) {
+		if (host.is_netd_down)
+			return !w->is_caller_unprivileged && explain_loss_without_netd(w, &host);
+		return host.is_address_unused && !remote_probe_used_mesh(w) &&
+		       diagnose_unassigned_address(w, &host);
+	}
+	/* The mesh has a WireGuard path of its own, which only netd's probes describe. */
+	if (host.encrypted && remote_probe_used_mesh(w) && diagnose_unreachable_task(w))
+		return true;
+	if (max_arriving_bytes == 0 && !w->probe_packet.is_vxlan_encapsulated &&
+	    is_fdb_entry_missing(w, &host))
+		return why_blame(w, CAUSE_TUNNEL_ENTRY, host.node, cause_arg_ip(&host.ip));
+	if (diagnose_path_to_node(w, host.node, true, &path))
+		return why_blame_as(w, path.fix_traits, CAUSE_NO_PATH, path.fix, host.node,
+				    path.cause);
+	if (max_arriving_bytes > 0)
+		return why_blame(w, CAUSE_TUNNEL_LARGE, cause_arg_int(max_arriving_bytes),
+				 host.network, host.node, cause_arg_ip(&host.ip));
+
+	report = trace_on_remote_node(w, &host);
 	if (report)
 		return diagnose_remote_trace(w, &host, report);
 	return diagnose_unresponsive_node(w, &host);

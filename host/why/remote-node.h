@@ -13,6 +13,10 @@ struct why;
  * that arrives there; 0 if none does.
  */
 bool diagnose_remote_target(struct why *w, unsigned int max_arriving_bytes);
+/* The same for a probe that was refused.  Return: whether the target is on another node. */
+bool diagnose_remote_refusal(struct why *w);
+/* The probe has failed.  Return: whether its target is on an overlay that the client cannot enter. */
+bool diagnose_absent_overlay(struct why *w);
 /* The connection works: notes why the path to the target's node is not direct, if it is not. */
 void note_indirect_path(struct why *w);
 /* w->target_host is a container of @node, which the cluster has declared dead. */

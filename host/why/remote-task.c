@@ -2,39 +2,47 @@
 /* remote-task - see remote-task.h */
 #include "host/why/remote-task.h"
 
-#include <string.h>
-
-#include "host/base/netd-request.h"
 #include "host/why/causes.h"
+#include "host/why/remote-query.h"
+#include "host/why/service-vip.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
 #include "lib/kernel/host-settings.h"
 
+bool diagnose_unreachable_task(struct why *w)
+{
+	AUTO_JSON json_t *details = why_inspect_service(w, w->service.name);
+	const json_t *task = why_find_service_task(details, &w->dnat_ip);
+
+	return json_object_get(task, "path") &&
+	       why_blame(w, CAUSE_REMOTE_TASK_UNREACHABLE, json_text(task, "node"),
+			 cause_arg_ip(&w->dnat_ip), json_text(task, "path"));
+}
+
 bool diagnose_silent_remote_task(struct why *w)
 {
-	const char *service = strchr(w->server.name, ' '); /* "service NAME" */
-	const char *task_ip = cause_arg_ip(&w->dnat_ip);
-	AUTO_JSON json_t *details = NULL;
-	const json_t *task, *ip;
-	size_t i, k;
+	AUTO_FREE char *query = NULL;
 
-	if (!w->is_target_service || !service || !is_heddle_ifname(w->probe_packet.oifname))
+	if (!*w->service.task || !is_heddle_ifname(w->probe_packet.oifname))
 		return false;
-	(void)netd_request_send(w->host_conf, "service.inspect",
-				json_pack("{s:s}", "name", service + 1), NETD_REQUEST_MS, &details,
-				NULL);
-	json_array_foreach(json_object_get(details, "tasks"), i, task)
-		json_array_foreach(json_object_get(task, "ips"), k, ip) {
-			const char *node = json_text(task, "node"), *path = json_text(task, "path");
+	query = remote_format_query(w);
 
-			if (!json_is_string(ip) || strcmp(json_string_value(ip), task_ip) != 0)
-				continue;
-			if (json_object_get(task, "path"))
-				return why_blame(w, CAUSE_REMOTE_TASK_UNREACHABLE, node, task_ip,
-						 path);
-			return why_blame(w, CAUSE_REMOTE_TASK_SILENT, node, task_ip);
-		}
+	return diagnose_unreachable_task(w) ||
+	       why_blame(w, CAUSE_REMOTE_TASK_SILENT, w->service.node, query,
+			 cause_arg_ip(&w->dnat_ip));
+}
 
-	return false;
+bool diagnose_refusing_service(struct why *w)
+{
+	AUTO_FREE char *query = NULL;
+
+	if (!w->is_target_service)
+		return false;
+	if (!*w->service.task)
+		return why_blame(w, CAUSE_SERVICE_NOT_FORWARDED, w->service.name);
+	query = remote_format_query(w);
+
+	return why_blame(w, CAUSE_REFUSED_THERE, w->service.node, query, cause_arg_ip(&w->dnat_ip),
+			 cause_arg_int(w->dnat_port));
 }

@@ -2,6 +2,7 @@
 /* service-vip - resolve a service's VIP or published port to one of its tasks; see why.h */
 #include "host/why/service-vip.h"
 
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -9,11 +10,15 @@
 #include "host/base/service-port.h"
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
+#include "host/why/port-listeners.h"
 #include "host/why/probe.h"
+#include "host/why/publish-option.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
+#include "lib/base/memory.h"
 #include "lib/base/text.h"
+#include "lib/firewall/nft/table-names.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/netns.h"
@@ -56,33 +61,86 @@ bool diagnose_restricted_service_port(struct why *w)
 	return false;
 }
 
-/* Finds the service by its VIP, or by a port that it publishes on all hosts. Return: borrowed. */
-static const json_t *find_service_by_vip_or_port(struct why *w, const json_t *list)
+/* Return: the service of @list whose VIP is the target, or NULL. */
+static const json_t *find_service_by_vip(const struct why *w, const json_t *list)
 {
-	AUTO(nl_closep) struct nl *nl = NULL;
-	const bool is_host_address = nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-				     (ip_is_loopback(&w->target_ip) ||
-				      route_is_local_address(nl, &w->target_ip, NULL) > 0);
-	const json_t *service, *port, *vip;
+	const json_t *service, *vip;
 	struct ip_net net;
 	size_t i, k;
 
-	json_array_foreach(json_object_get(list, "services"), i, service) {
-		json_array_foreach(is_host_address ? json_object_get(service, "ports") : NULL, k,
-				   port) {
-			if (!is_queried_port(w, port) ||
-			    !service_port_covers_address(port, &w->target_ip))
-				continue;
-			w->dnat_port =
-				(uint16_t)json_integer_value(json_object_get(port, "targetPort"));
-			w->is_published_port = true;
-			return service;
-		}
+	json_array_foreach(json_object_get(list, "services"), i, service)
 		json_array_foreach(json_object_get(service, "vips"), k, vip)
 			if (ip_net_parse(json_string_value(vip), &net) == 0 &&
 			    ip_equal(&net.addr, &w->target_ip))
 				return service;
+
+	return NULL;
+}
+
+/* Return: the port that @service publishes at the target, which is an address of this host; or NULL. */
+static const json_t *find_published_port(const struct why *w, const json_t *service)
+{
+	const json_t *port;
+	size_t i;
+
+	json_array_foreach(json_object_get(service, "ports"), i, port)
+		if (is_queried_port(w, port) && service_port_covers_address(port, &w->target_ip))
+			return port;
+
+	return NULL;
+}
+
+static uint16_t get_target_port(const json_t *port)
+{
+	return (uint16_t)json_integer_value(json_object_get(port, "targetPort"));
+}
+
+/* Return: the service of @list that publishes the target, or NULL.  A VIP would pass for a host's address. */
+static const json_t *find_service_by_port(const struct why *w, const json_t *list)
+{
+	AUTO(nl_closep) struct nl *nl = NULL;
+	const json_t *service;
+	size_t i;
+
+	if (!ip_is_loopback(&w->target_ip) &&
+	    (nl_open(NETLINK_ROUTE, &nl, NULL) < 0 ||
+	     route_is_local_address(nl, &w->target_ip, NULL) <= 0))
+		return NULL;
+	json_array_foreach(json_object_get(list, "services"), i, service)
+		if (find_published_port(w, service))
+			return service;
+
+	return NULL;
+}
+
+/* Return: the tasks' port for the queried one, if @service only publishes that; otherwise 0. */
+static uint16_t find_port_behind_published(const struct why *w, const json_t *service)
+{
+	const json_t *port;
+	uint16_t found = 0;
+	size_t i;
+
+	json_array_foreach(json_object_get(service, "ports"), i, port) {
+		if (get_target_port(port) == w->target_port)
+			return 0;
+		if (is_queried_port(w, port))
+			found = get_target_port(port);
 	}
+
+	return found;
+}
+
+const json_t *why_find_service_task(const json_t *details, const struct ip_addr *address)
+{
+	const json_t *task, *text;
+	struct ip_addr ip;
+	size_t i, k;
+
+	json_array_foreach(json_object_get(details, "tasks"), i, task)
+		json_array_foreach(json_object_get(task, "ips"), k, text)
+			if (ip_parse(json_string_value(text) ?: "", &ip) == 0 &&
+			    ip_equal(&ip, address))
+				return task;
 
 	return NULL;
 }
@@ -106,8 +164,7 @@ static bool find_service_task_ip(const struct why *w, const json_t *service, str
 	return false;
 }
 
-/* Return: netd's answer, owned by the caller; NULL: it knows no such service. */
-static json_t *query_netd_for_service(const struct why *w, const char *name)
+json_t *why_inspect_service(const struct why *w, const char *name)
 {
 	json_t *details = NULL;
 
@@ -121,7 +178,7 @@ static json_t *query_netd_for_service(const struct why *w, const char *name)
 
 bool why_service_exists(const struct why *w, const char *name)
 {
-	AUTO_JSON json_t *details = query_netd_for_service(w, name);
+	AUTO_JSON json_t *details = why_inspect_service(w, name);
 
 	return details;
 }
@@ -175,51 +232,78 @@ static bool blame_dead_node(struct why *w, const json_t *service)
 
 bool diagnose_service_vip(struct why *w)
 {
-	AUTO_JSON json_t *list = list_services(w), *details = NULL;
-	const json_t *service;
-	const char *network;
+	AUTO_JSON json_t *list = list_services(w);
+	const json_t *service = find_service_by_vip(w, list);
 
 	w->dnat_ip = w->target_ip;
 	w->dnat_port = w->target_port;
-	if (!list)
-		return false;
-	service = find_service_by_vip_or_port(w, list);
-	if (!service)
-		return false;
-	details = query_netd_for_service(w, json_text(service, "name"));
-	if (!details)
-		return false;
-	if (!w->target_port)
-		w->target_port = w->dnat_port = (uint16_t)json_integer_value(
-			json_object_get(json_array_get(json_object_get(service, "ports"), 0),
-					"targetPort"));
+	if (service) {
+		if (!w->target_port)
+			w->target_port = w->dnat_port = get_target_port(
+				json_array_get(json_object_get(service, "ports"), 0));
+		w->service.meant_port = find_port_behind_published(w, service);
+	} else {
+		service = list ? find_service_by_port(w, list) : NULL;
+		if (!service)
+			return false;
+		w->dnat_port = get_target_port(find_published_port(w, service));
+		w->is_published_port = true;
+	}
+	snprintf(w->service.name, sizeof(w->service.name), "%s", json_text(service, "name"));
 	snprintf(w->server.name, sizeof(w->server.name), "service %s", json_text(service, "name"));
 	w->is_target_service = true;
-	network = json_text(service, "network");
-	if (lacks_query_family(w, service))
-		return why_blame(w, CAUSE_SERVICE_NO_FAMILY, json_text(service, "name"), network,
-				 ip_family_name(w->target_ip.family));
-	if (!find_service_task_ip(w, details, &w->dnat_ip))
-		return blame_lost_tasks(w, details) || blame_dead_node(w, details) ||
-		       why_blame(w, CAUSE_NO_TASK, json_text(service, "name"),
-				 *network ? network : "NETWORK");
 
 	return false;
 }
 
-void why_select_service_task(struct why *w)
+/* Whether a container or a program of this host has taken the probe for the service's published port. */
+static bool has_local_port_owner(const struct why *w, const json_t *details, bool is_translated)
 {
-	const struct inventory_endpoint *ep;
+	const struct packet *p = &w->probe_packet;
+	struct port_listeners listeners;
 
-	why_prepare_probe(w);
-	w->probe_packet.keep_on_host = true;
-	if (w->target_port && why_send_probe(&w->probe_packet, NULL) == 0 &&
-	    ip_is_set(&w->probe_packet.post_nat_dst) &&
-	    !ip_equal(&w->probe_packet.post_nat_dst, &w->target_ip))
-		w->dnat_ip = w->probe_packet.post_nat_dst;
-	why_print_verbose(w, "%s: following the task at %s", w->server.name,
-			  cause_arg_ip(&w->dnat_ip));
-	ep = find_attachment_by_ip(w, &w->dnat_ip);
+	if (is_translated)
+		return !why_find_service_task(details, &p->post_nat_dst) ||
+		       p->post_nat_dport != w->dnat_port;
+
+	return !(p->drop.found && strcmp(p->drop.table, LB_TABLE) == 0) &&
+	       why_find_listeners(w->host_netns, w->proto, w->target_port, &w->target_ip,
+				  &listeners, NULL) == 0 &&
+	       listeners.has_match;
+}
+
+/* Return: whether the service can serve no such client.  Otherwise w->dnat_ip is one of its tasks. */
+static bool diagnose_service_without_task(struct why *w, const json_t *details)
+{
+	const char *network = json_text(details, "network");
+
+	if (lacks_query_family(w, details))
+		return why_blame(w, CAUSE_SERVICE_NO_FAMILY, w->service.name, network,
+				 ip_family_name(w->target_ip.family));
+
+	return !find_service_task_ip(w, details, &w->dnat_ip) &&
+	       (blame_lost_tasks(w, details) || blame_dead_node(w, details) ||
+		why_blame(w, CAUSE_NO_TASK, w->service.name, *network ? network : "NETWORK"));
+}
+
+/* Records the task at w->dnat_ip as the load balancer's choice. */
+static void record_chosen_task(struct why *w, const json_t *details)
+{
+	const json_t *task = why_find_service_task(details, &w->dnat_ip);
+
+	if (!task)
+		return;
+	snprintf(w->service.task, sizeof(w->service.task), "%s",
+		 *json_text(task, "name") ? json_text(task, "name") : cause_arg_ip(&w->dnat_ip));
+	snprintf(w->service.node, sizeof(w->service.node), "%s", json_text(task, "node"));
+	w->service.n_tasks = json_array_size(json_object_get(details, "tasks"));
+}
+
+/* Makes the task at w->dnat_ip the server, if it runs on this host. */
+static void open_local_task(struct why *w)
+{
+	const struct inventory_endpoint *ep = find_attachment_by_ip(w, &w->dnat_ip);
+
 	if (!ep)
 		return;
 	snprintf(w->server.name, sizeof(w->server.name), "%s", ep->display_name);
@@ -228,4 +312,83 @@ void why_select_service_task(struct why *w)
 	else
 		w->server.netns = -1;
 	w->server.is_container = true;
+}
+
+bool diagnose_service_task(struct why *w)
+{
+	struct packet *p = &w->probe_packet;
+	AUTO_JSON json_t *details = NULL;
+	bool is_translated;
+
+	why_prepare_probe(w);
+	p->keep_on_host = true;
+	is_translated = w->target_port && why_send_probe(p, NULL) == 0 &&
+			ip_is_set(&p->post_nat_dst) && !ip_equal(&p->post_nat_dst, &w->target_ip);
+	details = why_inspect_service(w, w->service.name);
+	if (!details || (w->is_published_port && has_local_port_owner(w, details, is_translated))) {
+		w->is_target_service = w->is_published_port = false;
+		w->dnat_port = w->target_port;
+		if (!details)
+			*w->service.name = '\0';
+		return false;
+	}
+	if (diagnose_service_without_task(w, details))
+		return true;
+	if (is_translated) {
+		w->dnat_ip = p->post_nat_dst;
+		record_chosen_task(w, details);
+	} else if (w->is_published_port && !p->drop.found &&
+		   strcmp(json_text(find_published_port(w, details), "publishMode"), "host") == 0 &&
+		   !find_attachment_by_ip(w, &w->dnat_ip)) {
+		return why_blame(w, CAUSE_SERVICE_HOST_MODE, w->service.name);
+	}
+	why_print_verbose(w, "%s: following the task at %s", w->server.name,
+			  cause_arg_ip(&w->dnat_ip));
+	open_local_task(w);
+
+	return false;
+}
+
+bool diagnose_published_port_at_vip(struct why *w)
+{
+	return w->service.meant_port && why_blame(w, CAUSE_PUBLISHED_PORT_AT_VIP, w->service.name,
+						  cause_arg_int(w->service.meant_port));
+}
+
+bool diagnose_wrong_service_port(struct why *w, const char *ports, uint16_t first)
+{
+	AUTO_JSON json_t *details = why_inspect_service(w, w->service.name);
+	const json_t *published = find_published_port(w, details), *port;
+	AUTO_FREE char *value = NULL;
+	size_t i, n_removed = 0;
+
+	json_array_foreach(json_object_get(details, "ports"), i, port)
+		n_removed +=
+			get_target_port(port) == w->dnat_port &&
+			strcmp(json_text(port, "protocol"), portmappings_proto_name(w->proto)) == 0;
+	/* The update would also change other tasks, which may work, and the service's other ports. */
+	if (!published || w->service.n_tasks != 1 || n_removed != 1 ||
+	    strcmp(json_text(published, "publishMode"), "host") == 0)
+		return why_blame(w, CAUSE_TASK_OTHER_PORT, cause_arg_int(w->dnat_port), ports);
+	value = publish_format_value(w, json_text(published, "hostIP"), cause_arg_int(first));
+
+	return why_blame(w, CAUSE_SERVICE_WRONG_PORT, cause_arg_int(w->dnat_port), ports, value,
+			 w->service.name, w->proto == IPPROTO_UDP ? "/udp" : "");
+}
+
+void note_service(struct why *w)
+{
+	const enum why_outcome outcome = w->outcome;
+	const char *separator = *w->cause ? ". " : "";
+	AUTO_FREE char *share = w->service.n_tasks == 1
+					? xstrdup("the only task")
+					: xasprintf("one of %zu tasks", w->service.n_tasks);
+
+	if (*w->service.task)
+		(void)why_blame_as(w, w->fix_traits, CAUSE_TASK_CHOSEN, w->fix, w->cause, separator,
+				   w->service.task, w->service.node, share, w->service.name);
+	else if (*w->service.name && !w->is_target_service)
+		(void)why_blame_as(w, w->fix_traits, CAUSE_SERVICE_PORT_TAKEN, w->fix, w->cause,
+				   separator, w->service.name);
+	w->outcome = outcome;
 }

@@ -33,6 +33,21 @@ static bool diagnose_spare_address(struct why *w)
 	       strcmp(link.alias, DOCKER_SPARE_ALIAS) == 0 && why_blame(w, CAUSE_SPARE_ADDRESS);
 }
 
+/* An external client of a published port has an address of the server's network. */
+static bool diagnose_client_in_subnet(struct why *w)
+{
+	const struct network *net = find_network_by_ip(w, &w->dnat_ip);
+	const struct network_subnet *subnet =
+		net ? network_find_subnet(net, &w->outside_client.client_ip) : NULL;
+	char text[IP_NET_STRLEN];
+
+	/* An internal network's tasks see their host's address instead. */
+	return subnet && w->is_client_outside && !w->outside_client.is_client_ip_guessed &&
+	       w->is_published_port && !why_is_relayed(w) &&
+	       (network_is_bridge(net) || network_is_overlay(net)) && !net->internal &&
+	       why_blame(w, CAUSE_CLIENT_IN_SUBNET, net->name, ip_net_str(&subnet->subnet, text));
+}
+
 bool diagnose_target_address(struct why *w)
 {
 	AUTO(nl_closep) struct nl *container_nl = NULL, *nl = NULL;
@@ -45,10 +60,10 @@ bool diagnose_target_address(struct why *w)
 
 	if (w->is_client_outside && open_simulated_client(w))
 		return true;
-	if (w->is_target_service) {
-		why_select_service_task(w);
-		return false;
-	}
+	if (w->is_target_service && diagnose_service_task(w))
+		return true;
+	if (w->is_target_service)
+		return diagnose_client_in_subnet(w);
 	if (w->client.is_container && ip_is_loopback(&w->target_ip)) {
 		w->server = w->client;
 		w->server.netns = fcntl(w->client.netns, F_DUPFD_CLOEXEC, 3);
@@ -62,7 +77,8 @@ bool diagnose_target_address(struct why *w)
 		if (!w->target_port)
 			return why_blame(w, CAUSE_NO_PORT);
 		return diagnose_lan_overlap(w, &w->target_ip) || diagnose_macvlan_to_host(w) ||
-		       diagnose_host_port(w) || diagnose_macvlan_to_port(w);
+		       diagnose_host_port(w) || diagnose_macvlan_to_port(w) ||
+		       diagnose_client_in_subnet(w);
 	}
 	if (find_container_by_ip(w, &w->target_ip, &w->server))
 		return diagnose_spare_address(w) || diagnose_host_to_macvlan(w);

@@ -2,16 +2,18 @@
 /* target-listeners - diagnose a target whose program does not listen, or is paused; see why.h */
 #include "host/why/target-listeners.h"
 
-#include <arpa/inet.h>
-#include <linux/inet_diag.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "host/why/causes.h"
 #include "host/why/container-inventory.h"
 #include "host/why/incomplete-attachment.h"
+#include "host/why/name-lookup.h"
 #include "host/why/probe.h"
+#include "host/why/publish-option.h"
 #include "host/why/read-file-run-command.h"
+#include "host/why/service-vip.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/memory.h"
@@ -20,65 +22,7 @@
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/proc-walk.h"
-#include "lib/kernel/sock-diag.h"
 #include "lib/network/network.h"
-
-struct listener_search {
-	uint16_t port;
-	const struct ip_addr *address;
-	struct port_listeners *ret;
-	bool is_tcp;
-};
-
-static int match_listening_socket(const struct nlmsghdr *nlh, void *data)
-{
-	const struct inet_diag_msg *m = mnl_nlmsg_get_payload(nlh);
-	struct listener_search *s = data;
-	struct port_listeners *ports = s->ret;
-	struct ip_addr ip;
-	const uint16_t port = ntohs(m->id.idiag_sport);
-	bool matches_address;
-
-	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*m))
-		return 0;
-	ip = sock_diag_parse_ip(m, m->id.idiag_src);
-	matches_address = ip_is_unspecified(&ip)
-				  ? ip.family == s->address->family ||
-					    (ip.family == AF_INET6 && !sock_diag_is_v6_only(nlh))
-				  : ip_equal(&ip, s->address);
-	if (port == s->port) {
-		/* The queue holds backlog + 1. The port is full only if all its listeners are. */
-		if (matches_address)
-			ports->is_queue_full = (!ports->has_match || ports->is_queue_full) &&
-					       m->idiag_rqueue > m->idiag_wqueue && s->is_tcp;
-		ports->has_match |= matches_address;
-		ports->is_bound_to_exact_address |= ip_equal(&ip, s->address);
-		if (ip_is_loopback(&ip) && ports->loopback_ip.family != AF_INET)
-			ports->loopback_ip = ip;
-		ports->is_on_other_address |= !matches_address && !ip_is_loopback(&ip);
-	} else if (matches_address && ports->n_other_ports < ARRAY_SIZE(ports->other_ports)) {
-		for (size_t i = 0; i < ports->n_other_ports; i++)
-			if (ports->other_ports[i] == port)
-				return 0;
-		ports->other_ports[ports->n_other_ports++] = port;
-	}
-
-	return 0;
-}
-
-int why_find_listeners(int netns, uint8_t proto, uint16_t port, const struct ip_addr *address,
-		       struct port_listeners *ret, struct err *e)
-{
-	struct listener_search s = { port, address, ret, proto == IPPROTO_TCP };
-	AUTO(nl_closep) struct nl *nl = NULL;
-	int r = netns_nl_open(netns, NETLINK_SOCK_DIAG, &nl, e);
-
-	*ret = (struct port_listeners){ .has_match = false };
-
-	if (r < 0)
-		return r;
-	return sock_diag_each_listener(nl, proto, match_listening_socket, &s, e);
-}
 
 /*
  * Whether a process is stopped (state T in /proc/PID/stat) or its cgroup is frozen, which is how
@@ -182,23 +126,28 @@ static bool explain_paused_container(struct why *w)
 	return why_blame(w, CAUSE_PAUSED);
 }
 
+bool why_container_listens(const struct why *w, const struct inventory_container *c, uint16_t port)
+{
+	const struct ip_addr any = { .family = AF_INET };
+	AUTO_FD int netns = -1;
+	struct port_listeners p;
+
+	if (c->is_running && *c->netns_path)
+		netns = netns_open(c->netns_path, NULL);
+
+	return netns >= 0 && !netns_same(netns, w->host_netns) &&
+	       why_find_listeners(netns, w->proto, port, &any, &p, NULL) == 0 && p.has_match;
+}
+
 const struct inventory_container *find_listening_container(const struct why *w)
 {
 	const struct inventory_container *client = why_get_client_container(w), *c, *found = NULL;
-	const struct ip_addr any = { .family = AF_INET };
-	struct port_listeners p;
 	size_t cursor = 0;
 
 	while ((c = inventory_next_container(w, &cursor))) {
-		AUTO_FD int netns = -1;
-
-		if (c->is_running && *c->netns_path)
-			netns = netns_open(c->netns_path, NULL);
-		if (netns < 0 || inventory_get_netns_owner(w, c) != c || c == client ||
-		    netns_same(netns, w->host_netns) ||
+		if (inventory_get_netns_owner(w, c) != c || c == client ||
 		    (w->client.is_container && !inventory_find_shared_network(client, c)) ||
-		    why_find_listeners(netns, w->proto, w->target_port, &any, &p, NULL) < 0 ||
-		    !p.has_match)
+		    !why_container_listens(w, c, w->target_port))
 			continue;
 		if (found)
 			return NULL;
@@ -223,9 +172,11 @@ static bool explain_localhost_target(struct why *w)
 	    p.has_match && !p.is_bound_to_exact_address) {
 		const bool is_podman = strcmp(why_get_container_engine(w, &w->client), "podman") ==
 				       0;
+		const char *name = is_podman ? "host.containers.internal" : "host.docker.internal";
 
-		return why_blame(w, CAUSE_LOCALHOST_MEANS, port, "this host",
-				 is_podman ? "host.containers.internal" : "host.docker.internal");
+		if (lookup_finds_nothing(&w->client, name))
+			return why_blame(w, CAUSE_LOCALHOST_MEANS_UNNAMED_HOST, port, name);
+		return why_blame(w, CAUSE_LOCALHOST_MEANS, port, "this host", name);
 	}
 
 	return why_blame(w, CAUSE_LOCALHOST, port);
@@ -241,15 +192,21 @@ static bool explain_other_port(struct why *w, const char *ports, uint16_t first)
 	return why_blame(w, CAUSE_PROGRAM_OTHER_PORT, ports, target);
 }
 
-/* The same for a published port.  The fix keeps its address, as it would otherwise open the port to all. */
+/* The same for a published port. */
 static bool explain_wrong_container_port(struct why *w, const char *ports, uint16_t first)
 {
-	AUTO_FREE char *address = ip_is_set(&w->published_ip)
-					  ? xasprintf("%s:", cause_arg_target(&w->published_ip))
-					  : xstrdup("");
+	const struct inventory_container *c = inventory_get_container(w, w->server.name);
+	const struct ip_addr *host_ip = &w->published_ip;
 
-	return why_blame(w, CAUSE_WRONG_PORT, cause_arg_int(w->dnat_port), cause_arg_int(first),
-			 ports, address);
+	if (w->is_target_service)
+		return diagnose_wrong_service_port(w, ports, first);
+	for (size_t i = 0; c && i < c->n_ports; i++)
+		if (c->ports[i].mapping.host_port == w->target_port &&
+		    ip_equal(&c->ports[i].mapping.host_ip, &w->target_ip))
+			host_ip = &c->ports[i].mapping.host_ip;
+
+	return publish_blame(w, CAUSE_WRONG_PORT, w->server.name, ports,
+			     publish_format_address(host_ip), cause_arg_int(first));
 }
 
 /* Leaves TCP to the probe, which the sandbox answers.  A UDP probe would reach its program. */
@@ -297,6 +254,8 @@ static bool explain_missing_listener(struct why *w, const struct port_listeners 
 	if (ip_is_set(&p->loopback_ip))
 		return why_blame(w, CAUSE_ON_LOOPBACK, prefix, cause_arg_int(w->dnat_port),
 				 cause_arg_ip(&p->loopback_ip));
+	if (diagnose_published_port_at_vip(w))
+		return true;
 	container_port = container_port_for_host_port(w, w->target_port);
 	if (!w->is_published_port && container_port)
 		return why_blame(w, CAUSE_PORT_OF_HOST, cause_arg_int(container_port));

@@ -17,6 +17,7 @@
  *	fix-kind.c			what a suggested fix does
  *	fix-text.c			makes the values in a suggested fix safe for a shell
  *	dns.c				name resolution, as the client does it
+ *	name-lookup.c			one lookup with the client's resolver files
  *	dns-query.c			one query to one DNS server
  *	confined-file-read.c		files that a container controls
  *	read-file-run-command.c		files and commands of the host
@@ -33,6 +34,7 @@
  *	host-port.c			a port of this host: its DNAT target, or who should publish it
  *	subnet-overlap.c		a container network that hides a LAN or an engine's bridge from this host
  *	ipv6-port-relay.c		IPv6 clients that heddle-ports relays to an IPv4-only container
+ *	port-listeners.c		the sockets that listen in a namespace
  *	target-listeners.c		the program on the target's port
  *	probe.c				the traced probe, and the simulated external host
  *	forged-reply.c			the reply to a UDP probe
@@ -45,6 +47,8 @@
  *	rule-command.c			the command that adds a rule to another program's firewall
  *	remote-node.c			a target on another host of the cluster
  *	remote-task.c			a service's task on another host
+ *	remote-query.c			the query for the target's host, and its client there
+ *	publish-option.c		the value of a suggested -p
  *	host-firewall.c			reverse path filters, and firewalld's settings
  *	indirect-node-path.c		why there is no direct path to that host
  *	tcp-handshake.c			a complete TCP connection, for --connect
@@ -105,6 +109,9 @@ struct why {
 		int expected_reply_ifindex;   /* by which a reply must leave; 0: any */
 		/* The target is on a macvlan of the ingress interface, and has this MAC address. */
 		bool targets_macvlan_directly;
+		bool is_on_overlay;   /* it is on another node of the target's overlay; likewise */
+		bool arrives_by_mesh; /* another node forwards it to a service's task */
+		uint8_t client_mac[MAC_LEN]; /* with @arrives_by_mesh: that of such a node */
 		uint8_t target_mac[MAC_LEN];
 		/* the query has named it in place of its published port; 0: no */
 		uint16_t container_port;
@@ -118,6 +125,14 @@ struct why {
 	struct ip_addr dnat_ip; /* the destination after DNAT */
 	uint16_t dnat_port;
 	bool is_target_service;
+	struct {
+		char name[128]; /* also if something else has its port on this host */
+		char task[128],
+			node[65]; /* where the load balancer has sent the probe; "": nowhere */
+		size_t n_tasks;
+		/* The query has the VIP and a published port, which forwards to this one; 0: no. */
+		uint16_t meant_port;
+	} service;
 	bool is_target_ip_from_dns; /* the address came from a DNS server */
 	bool is_from_hosts_file;    /* the address came from the client's /etc/hosts */
 	bool is_target_this_host;   /* the destination is an address of this host */

@@ -654,6 +654,7 @@ on_small_disk() {
 	create --subnet 10.55.0.0/30 n
 	attach --network n
 	finds configs error "no container can be attached" "network n has no free address in 10.55.0.0/30" "1 of 1"
+	assert_json '.[0].fix | test("^[A-Z]") and (contains("EDITOR") | not)'
 }
 
 @test "reports a config that its plugin rejects" {

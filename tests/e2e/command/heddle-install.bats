@@ -87,7 +87,17 @@ podman_is() {
 	local file=$ROOT/etc/containers/containers.conf.d/50-heddle.conf driver
 	driver=$(dirname "$HEDDLE")/netavark
 	podman_is 4.3.1
+	# With the driver installed, Podman 4 lists heddle's networks before it can use them.
+	heddle a network create web
+	mkdir -p "$ROOT/etc/containers/networks"
+	echo '{"name": "web", "driver": "heddle"}' >"$ROOT/etc/containers/networks/web.json"
+	notes() { heddle a doctor --json | jq -r '.[] | select(.check == "podman") | "\(.severity): \(.fix)"'; }
+	[[ $(notes) == 'note: heddle install --engine podman --write' ]] || fail "doctor should name the missing step"
+	rm "$ROOT/etc/containers/networks/web.json"
 	written podman # as before the system was upgraded
+	echo '{"name": "web", "driver": "heddle"}' >"$ROOT/etc/containers/networks/web.json"
+	[[ -z $(notes) ]] || fail "that step is done"
+	rm "$ROOT/etc/containers/networks/web.json"
 	podman_is 5.4.2
 	capture heddle a doctor --json
 	[[ $(jq -r '.[] | select(.check == "podman").mend' <<<"$out") == "heddle install --engine podman --write" ]] ||

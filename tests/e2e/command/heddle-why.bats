@@ -289,6 +289,44 @@ echoes() { [[ $(in_ns "$1" timeout 5 socat - "$2" <<<hello) == hello ]]; }
 	fails outside 192.0.2.10:9001/udp "port 9001 is published for tcp, not for udp"
 }
 
+# suggests FROM TARGET TEXT: the connection fails, and the fix ends with TEXT
+suggests() {
+	why "$1" "$2"
+	[[ $status == 1 && $out == *"$3" ]] || fail "another fix"
+}
+
+@test "a suggested -p keeps a port at the loopback address, or says that it opens it" {
+	local opens=', which opens the port to other machines.' value
+	join d web --publish 127.0.0.1:9000:80 --publish 127.0.0.1:9001:81
+	serve d TCP-LISTEN:80,fork
+	suggests host 127.0.0.1:9000/udp '-p 127.0.0.1:9000:80/udp.'
+	suggests host 127.0.0.1:9999 '-p 127.0.0.1:9999:PORT.'
+	suggests host 192.0.2.10:9000 'Use 127.0.0.1:9000.'
+	suggests a 192.0.2.10:9000 'Put a on a network of d, and use d:80.'
+	suggests outside 192.0.2.10:9000 "-p 9000:80$opens"
+	# Both b and d listen on port 80, and neither has its ports swapped.
+	suggests host 127.0.0.1:80 'with -p 127.0.0.1:80:80.'
+	suggests host 127.0.0.1:9001 '-p 127.0.0.1:9001:80.'
+	value=${out##*-p }
+	run_heddle detach "$(netns_name d)"
+	run_heddle attach --network web --publish "${value%.}" "$(netns_name d)"
+	assert_connects host 127.0.0.1:9001
+	fails outside 192.0.2.10:9001 "published on 127.0.0.1 only"
+	fails 10.1.0.200 192.0.2.10:8080 "is in the subnet 10.1.0.0/24 of the network web"
+}
+
+@test "the routing mesh's address is not the host's IPv6 address" {
+	in_ns host ip addr del 2001:db8:2::10/64 dev up0
+	in_ns host ip addr add fd53:6865:6464:6c65:77::2/125 dev up0 nodad
+	in_ns host ip6tables -A FORWARD -m rt --rt-type 0 -j DROP
+	join d shop --publish 9000:80
+	serve d TCP-LISTEN:80,fork
+	why outside :9000
+	[[ $status == 0 && $out != *IPv6* ]] || fail "no visitor uses IPv6"
+	run_heddle doctor
+	[[ $out != *'IPv6 clients'* ]] || fail "no visitor uses IPv6"
+}
+
 @test "parts that are missing come back by heddle repair" {
 	in_ns a ip link set eth0 down
 	fails a 10.1.0.3:80 "eth0 of a is down"
@@ -348,7 +386,7 @@ echoes() { [[ $(in_ns "$1" timeout 5 socat - "$2" <<<hello) == hello ]]; }
 	fails a 192.0.2.1:80 "net.ipv4.ip_forward is 0"
 	assert_fixed a 192.0.2.1:80
 	fails a 192.0.2.77:80 "no machine on the LAN has 192.0.2.77"
-	fails a 192.0.2.1:81 "192.0.2.1 itself refuses: no program listens on its port 81"
+	fails a 192.0.2.1:81 "192.0.2.1 itself refuses the connection to its port 81"
 	fails a 198.51.100.7:80 "this host has no route to 198.51.100.7"
 }
 
@@ -871,6 +909,18 @@ files() {
 	broken b 'ip6tables -A INPUT -p tcp -j DROP' 'a dual.example:80' \
 		'the firewall inside b drops the packet: chain INPUT of table filter; dual.example resolves to fd00:1::3 first, and only programs that try 10.1.0.3 next'
 	fails a host.docker.internal:80 'no program of this host listens there'
+	serve host TCP-LISTEN:7000,fork
+	suggests a 127.0.0.1:7000 'Use host.docker.internal:7000.'
+	files a '' ''
+	suggests a 127.0.0.1:7000 'with --add-host host.docker.internal:host-gateway, and use host.docker.internal:7000.'
+	files a '' '10.1.0.1 host.docker.internal'
+	assert_connects a host.docker.internal:7000
+	files a 'nameserver 192.0.2.1' ''
+	run_heddle network update --allow-egress files.example web
+	fails a files.example:80 'refuses the queries of a to its name server 192.0.2.1'
+	[[ $fix == "Give the container heddle's name server, 169.254.53.53"* ]] || fail "another fix"
+	run_heddle network update --opt-rm allow-egress web
+	assert_ok
 	files a 'nameserver 127.0.0.53' ''
 	fails a b:80 'resolv.conf of a lists 127.0.0.53, which is a itself, and no name server runs there'
 	files a 'nameserver 192.0.2.1' ''

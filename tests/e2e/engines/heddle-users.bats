@@ -229,7 +229,7 @@ ip_of() { inside "$1" ip -json -4 address show dev "${2:-eth0}" | jq -r '.[].add
 	ip=$(on_host a ip -netns db -json -4 address show dev eth0 | jq -r '.[0].addr_info[0].local')
 	served on_host a ip netns exec db -- TCP4-LISTEN:81,fork,reuseaddr EXEC:true
 	run -1 as alice heddle why one "$ip:80"
-	[[ $output == "$ip itself refuses: no program listens on its port 80."* ]]
+	[[ $output == "$ip itself refuses the connection to its port 80."* ]]
 	wait_for as alice heddle why one "$ip:81"
 	[[ $(as alice heddle why one db:81) == "It connects: one.alice.users → db ($ip)"* ]]
 	on_host a nft 'table bridge guard { chain look { type filter hook forward priority 0; tcp dport 81 drop comment "of bob"; }; }'
@@ -368,6 +368,8 @@ is_free() { [[ -z $(on_host a ss -Hltn 'sport = 8080') ]]; }
 	served on_host a nsenter --target "$(pid_of one)" --net -- TCP4-LISTEN:80,fork,reuseaddr SYSTEM:'echo from $SOCAT_PEERADDR'
 	wait_for asks 192.168.77.1 'from 192.168.77.9' on_host a ip netns exec lan
 	asks 127.0.0.1 'from 10.90.0.1' on_host a # that program passes it on
+	run heddle a doctor
+	[[ $output != *'also uses it'* ]]
 	run as bob heddle attach --network web -p 8080:80 one
 	[[ $status -ne 0 ]]
 	as alice heddle detach one

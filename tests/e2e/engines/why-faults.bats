@@ -232,14 +232,14 @@ fault_localhost() {
 fault_swapped_ports() {
 	says 1 ':80' 'is forwarded to port 8081 of shop-proxy-1, where no program listens; a program listens on port 80'
 	says 1 ':8081' 'shop-proxy-1 has -p 80:8081' \
-		"Use port 80, or write \"8081:80/tcp\" in ports of the service proxy in compose.yaml. $UP"
+		"Use port 80, or write \"8081:80\" in ports of the service proxy in compose.yaml, which opens the port to other machines. $UP"
 	says 1 'localhost:80' 'is forwarded to port 8081 of shop-proxy-1'
 }
 
 fault_published_on_loopback() {
 	says 1 ':8082' 'port 8082 is published on 127.0.0.1 only, for shop-proxy-1' \
-		"Write \"8082:80/tcp\", without an address, in ports of the service proxy in compose.yaml. $UP"
-	run_compose_fix shop 's|127.0.0.1:8082:80|8082:80/tcp|'
+		"Write \"8082:80\", without an address, in ports of the service proxy in compose.yaml, which opens the port to other machines. $UP"
+	run_compose_fix shop 's|127.0.0.1:8082:80|8082:80|'
 	works outside "$HOST:8082"
 }
 

@@ -250,7 +250,7 @@ fault_expose_only() {
 	project dash "$FRONT" 'grafana: {<<: *web, command: httpd -f -p 3000 -h /etc, expose: [3000]}'
 	fails outside "$HOST:3000"
 	says 1 ':3000' 'port 3000 is not published: dash-grafana-1 listens on that port'
-	[[ $fix == 'Add "3000:3000" to ports of the service grafana in compose.yaml.'* ]]
+	[[ $fix == 'Add "3000:3000" to ports of the service grafana in compose.yaml, which opens the port to other machines.'* ]]
 	run_compose_fix dash 's/expose: \[3000\]/ports: ["3000:3000"]/'
 	works outside "$HOST:3000"
 }

@@ -45,7 +45,8 @@ filter() {
 
 @test "a strict reverse path filter without the mark is named on either host, and the suggested ones pass" {
 	filter b prerouting -150 'saddr . iif'
-	why_says 10.99.0.1 '*to the task 10.20.0.* on node b, and no reply returns*On b: heddle doctor*'
+	why_says 10.99.0.1 '*the other host, b, drops the packet: chain rpfilter*On b: heddle why --mesh *'
+	[[ $(eval "heddle b ${output##*On b: heddle }") == *'strict reverse path filter in chain rpfilter of table own drops'* ]]
 	[[ $(notes b) == *'filter in chain rpfilter of table ip own ignores the packet mark'* && -z $(notes a) ]]
 	filter b prerouting -300 'saddr . mark . iif'
 	[[ $(notes b) == *'another hook or priority'* ]]

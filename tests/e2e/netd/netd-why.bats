@@ -5,8 +5,9 @@
 #
 #	host a: web 10.30.0.101 ── tunnel ── host b: db 10.30.0.102, port 80
 #
-# covers: netd/cluster/path-fault.c host/why/remote-node.* {netd/networks,overlay/rows}/remote-trace.* lib/firewall/nft/nft-trace.*
+# covers: netd/cluster/path-fault.c host/why/remote-{node,query}.* {netd/networks,overlay/rows}/remote-trace.* lib/firewall/nft/nft-trace.*
 
+# shellcheck disable=SC2030,SC2031 # bats runs each test in a subshell
 load ../../lib/cluster
 
 setup() {
@@ -43,6 +44,15 @@ why() {
 	said=$(heddle a why web "${3:-10.30.0.102:80}") || status=$?
 	fix=$(sed -n '2s/^ *//p' <<<"$said")
 	[[ $status == "$1" && ${said%%$'\n'*} == *"$2"* ]] || { echo "why says, with $status: $said"; return 1; }
+}
+
+# b_says STATUS TEXT: run the query in $fix on b, and check its verdict; sets $fix to the fix that b suggests
+b_says() {
+	local status=0 said
+	[[ $fix == 'On b: heddle why '* ]] || fail "no query for b: $fix"
+	said=$(eval "heddle b ${fix#On b: heddle }") || status=$?
+	fix=$(sed -n '2s/^ *//p' <<<"$said")
+	[[ $status == "$1" && ${said%%$'\n'*} == *"$2"* ]] || { echo "why on b says, with $status: $said"; return 1; }
 }
 
 # assert_fixed HOST: run the suggested fix on HOST, and check that it restores connectivity
@@ -115,11 +125,27 @@ assert_fixed() {
 	in_container a web ip link set eth0 mtu 1400
 	why 0 'It connects: web'
 	in_container b db iptables -A INPUT -p tcp --dport 80 -j DROP
-	why 1 '10.30.0.102 does not answer: its interface is down, or a firewall inside it drops the packet'
-	[[ $fix == 'On b: heddle why host 10.30.0.102:80' ]]
-	heddle b why host 10.30.0.102:80 | grep -q 'the firewall inside db drops the packet: chain INPUT'
-	why 1 'no program listens on its port 81' 10.30.0.102:81
-	why 1 '10.30.0.102 itself refuses: no program listens on its port 53' 10.30.0.102:53/udp
+	why 1 'the packet reaches node b, but 10.30.0.102 does not answer'
+	[[ $fix == 'On b: heddle why 10.30.0.101 10.30.0.102:80' ]]
+	b_says 1 'the firewall inside db drops the packet: chain INPUT'
+	# The rule that b suggests is for web, so that host b itself stays out.
+	assert_fixed b
+	not heddle b why host 10.30.0.102:80
+	[[ $(heddle b why 10.30.0.101 10.30.0.102:80) == 'It connects: 10.30.0.101 → db'* ]]
+
+	why 1 'the connection to port 81 of 10.30.0.102 is refused on node b' 10.30.0.102:81
+	b_says 1 'no program of db listens on port 81, but on 80'
+	why 1 'the connection to port 53 of 10.30.0.102 is refused on node b' 10.30.0.102:53/udp
+	b_says 1 'no program of db listens on port 53'
+	[[ $(heddle a why host 10.30.0.102:81) == *'is refused on node b'*'On b: heddle why 10.30.0.'* ]]
+
+	why 1 "no running container of the cluster's networks" dbb:80
+	heddle a network create --driver overlay --scope swarm --subnet 10.32.0.0/24 back
+	network_everywhere back a b
+	container_new b vault
+	heddle b attach --network back --ip 10.32.0.102 vault
+	wait_for why 1 'is the address of vault on node b, in the overlay back, and web is not on that network' 10.32.0.102:80
+	[[ $(heddle a why host 10.32.0.102:80) == *'in the overlay back, on which this host has no container'* ]]
 	[[ $(heddle a why db web:80 2>&1) == *"db is on node b: run this command there"* ]]
 }
 
@@ -133,8 +159,9 @@ assert_fixed() {
 	in_container b db6 ip6tables -A INPUT -p tcp --dport 80 -j DROP
 	container_serve b db6 PIPE 6
 	said=$(heddle a why web6 "[$db6]:80") || :
-	[[ $said == *"On b: heddle why host '[$db6]':80" ]] || fail "$said"
-	heddle b why host "[$db6]:80" | grep -q 'the firewall inside db6 drops the packet'
+	fix=$(sed -n '2s/^ *//p' <<<"$said")
+	[[ $fix == "On b: heddle why $(container_address a web6 6) '[$db6]':80" ]] || fail "$said"
+	b_says 1 'the firewall inside db6 drops the packet'
 }
 
 @test "why names checksum offload if ping passes the tunnel and TCP does not" {

@@ -70,8 +70,73 @@ start_service() {
 	verdicts_name 1 :8080
 	heddle a node drain --off
 	container_attach a mute --network web --alias hello
-	blames_mute() { [[ $(heddle a why :8080) == *"is forwarded to mute, and "* ]]; }
+	blames_mute() { [[ $(heddle a why :8080) == *"is forwarded to mute, and "*"The probe went to mute on node a, one of 3 tasks"* ]]; }
 	wait_for blames_mute
+}
+
+# says HOST STATUS PATTERN WHY-ARGUMENT…: sets $fix
+says() {
+	local status=0 said
+	said=$(heddle "$1" why "${@:4}") || status=$?
+	fix=$(tail -n 1 <<<"$said")
+	# shellcheck disable=SC2053 # a pattern
+	[[ $status == "$2" && $said == *$3* ]] || { echo "why ${*:4} on $1 says, with $status: $said"; return 1; }
+}
+
+# b_says STATUS PATTERN: run the query in $fix on b
+b_says() {
+	[[ $fix == '  On b: heddle why '* ]] || fail "no query for b: $fix"
+	eval "says b \"\$@\" ${fix#*heddle why }"
+}
+
+@test "why names the task, leads to its host, and tells a service from others that have its port" {
+	local fix vip
+	cluster_start a b
+	gateway_answers a b
+	heddle a network create --scope swarm --subnet 10.77.0.0/24 web
+	network_everywhere web a b
+	heddle a service create --network web -p 80:80 front
+	heddle a service create --network web -p 8080:80 -p 8080:80/udp -p 127.0.0.1:8081:82 hello
+	task b three
+	container_attach a client --network web
+	wait_for has_tasks a 1
+	settle a b
+	vip=$(netd_ask a service.inspect '{"name": "hello"}' | jq -r '.vips[0] | sub("/.*"; "")')
+	wait_for says a 0 'The probe went to three on node b, the only task of the service hello' client "$vip:80"
+	says a 1 "its tasks' port is 80*Use $vip:80." client "$vip:8080"
+	says a 1 "is in the subnet 10.77.0.0/24 of the network web" 10.77.0.200 :8080
+	says a 1 'the service front has no task*Start a container with the alias front' :80
+	daemon_start a server socat TCP-LISTEN:80,fork,reuseaddr EXEC:true
+	wait_for says a 0 '→ this host*The service front publishes port 80 too' "$(host_ip a):80"
+
+	# Host b simulates the client with the address that it sees.
+	says a 0 'traced up to the container on node b' 10.99.0.77 :8080/udp
+	b_says 0 'It connects: 10.99.0.77 → three'
+	in_container b three iptables -A INPUT -s 10.99.0.77 -j DROP
+	says a 1 'does not answer' 10.99.0.77 :8080
+	b_says 1 'the firewall inside three drops the packet'
+	on_host b sh -c "$fix"
+	says a 0 'It connects' 10.99.0.77 :8080
+	on_host b iptables -A FORWARD -s 169.254.77.3 -j DROP
+	says a 1 'the other host, b, drops the packet*--mesh 169.254.77.3 ' host 127.0.0.1:8080
+	b_says 1 'chain FORWARD'
+	on_host b sh -c "$fix"
+	says a 0 'It connects' host 127.0.0.1:8080
+	on_host b iptables -F FORWARD
+
+	says a 1 'the connection to port 82 of * is refused on node b' host 127.0.0.1:8081
+	b_says 1 'no program of three listens on port 82'
+	says b 1 'heddle service update --publish-rm 82 --publish-add 127.0.0.1:8081:8[01] hello' host 127.0.0.1:8081
+	fix=${fix#*\`heddle }
+	eval "heddle b ${fix%\`*}"
+	wait_for says a 0 'It connects' host 127.0.0.1:8081
+
+	# A reset passes each of these chains before the trace shows the rule that has sent it.
+	for n in {1..20}; do
+		echo "add table inet other$n; add chain inet other$n out { type filter hook output priority $n; }"
+	done | on_host a nft -f -
+	heddle a network update --allow-ingress 192.168.1.0/24 web
+	wait_for says a 1 '--allow-ingress-add 10.99.0.77' 10.99.0.77 :8080
 }
 
 @test "why finds no fault in a healthy service on a Docker host" {

@@ -26,13 +26,11 @@ ISOLATION_LATER = "after a flush, networks are isolated again one after another;
 PORT_WITHOUT_BRIDGE = "a port of a deleted bridge answers ARP for the gateway until its repair; see heddle-repair(8)"
 ADD_DURING_RM = "network rm cannot exclude an engine that has read the conflist, so both succeed"
 NAMES_CUT_OFF = "DEL cuts the interface off while the container's route to the name server still uses it; see heddle-firewall(8)"
-OLD_FLOW = "a UDP flow that is older than a service at one address never reaches it"
 
 KNOWN_FAULTS = [
     KnownFault("written-(chained/(add|del)|(ptp|tuning-mac)/add)", "OPEN", r"(lan|far|outside)>x udp", RULES_LATER),
     KnownFault("written-(chained/del|(ptp|tuning-mac)/add)", "SOURCE", "x>", RULES_LATER),
     KnownFault("written-(chained|ptp|tuning-mac)/add", "STUCK", r"x>|(lan|far|outside)>x ", RULES_LATER),
-    KnownFault("cluster-service-at-address/create", "STUCK", r"h[12]>\w+ flow 127.0.0.1 port 8070 does not arrive", OLD_FLOW),
     KnownFault("repair-flush/repair|update-internal(/back|-to-lists/there)", "SOURCE", UNMASQUERADED, MASQUERADING_LATER),
     # `outside` does not answer such a flow, so heddle must end it.
     KnownFault("repair-(flush|inet-table)/repair|update-internal/back", "STUCK", r"(?!\w+>outside )" + UNMASQUERADED, MASQUERADING_LATER),

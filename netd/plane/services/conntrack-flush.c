@@ -61,11 +61,18 @@ static bool flow_predates_service(const struct load_balancer *lb,
 	const struct ip_addr *dst = &flow->orig.dst;
 	const uint8_t v6 = dst->family == AF_INET6;
 	const struct nft_value port = LB_KEY(MAP_TAKEN, flow->orig.proto, flow->orig.dport);
+	const struct nft_value port_at =
+		LB_KEY(MAP_PORT_AT + v6, dst, flow->orig.proto, flow->orig.dport);
 
-	return is_service_vip(lb, dst) ||
-	       (elements_find_desired(&lb->elements, MAP_PORT + v6, &port) &&
-		!elements_find_desired(&lb->elements, MAP_TAKEN, &port) &&
-		conntrack_dst_is_local(dst));
+	if (is_service_vip(lb, dst))
+		return true;
+	if (elements_find_desired(&lb->elements, MAP_TAKEN, &port) ||
+	    (ip_is_loopback(dst) && elements_find_desired(&lb->elements, MAP_TAKEN_LOCAL, &port)))
+		return false;
+
+	return (elements_find_desired(&lb->elements, MAP_PORT + v6, &port) ||
+		elements_find_desired(&lb->elements, MAP_PORT_AT + v6, &port_at)) &&
+	       conntrack_dst_is_local(dst);
 }
 
 static bool should_delete_conntrack_flow(const struct load_balancer *lb,

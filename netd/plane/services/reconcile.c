@@ -42,7 +42,7 @@ static bool nft_element_enables_dnat(const struct element *el)
 {
 	const bool in_kernel = el->state & ELEMENT_IN_KERNEL;
 
-	if (el->map_id == MAP_TAKEN)
+	if (el->map_id == MAP_TAKEN || el->map_id == MAP_TAKEN_LOCAL)
 		return in_kernel && !el->refcount;
 
 	return !in_kernel && el->refcount && element_jumps_to_backend_chain(el);

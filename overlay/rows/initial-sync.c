@@ -10,6 +10,7 @@
  * network takes 0.2 s.
  */
 #include <string.h>
+#include <sys/param.h>
 
 #include "overlay/members/gossip-core.h"
 #include "overlay/members/members.h"
@@ -102,7 +103,7 @@ void initial_sync_tick(struct rows *rows, struct row_network *net, ms_t now)
 		sync->retry_at = MS_NEVER;
 		return;
 	}
-	sync->retry_at = now + sync->backoff_ms;
+	sync->retry_at = MIN(now + sync->backoff_ms, sync->deadline);
 	sync->backoff_ms *= 2;
 }
 

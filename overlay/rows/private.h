@@ -221,8 +221,8 @@ void rows_emit_recovered_event(struct rows *rows, const struct row_network *net,
 
 /*
  * row-replication.c: a member has this node's table at @version, of the current generation.  If it
- * dates from before this node left and rejoined the network, publish a newer head.  Return: whether
- * it did.
+ * dates from before this node left and rejoined the network, publish a newer head.  With @version 0,
+ * publish the first head of an empty table.  Return: whether it did.
  */
 bool rows_supersede_own_table(struct rows *rows, struct row_network *net, uint64_t version,
 			      ms_t now);

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "overlay/rows/private.h"
 #include "tests/unit/overlay_nodes.h"
 
 static const struct network_id cluster, network = { "a network" };
@@ -102,6 +103,32 @@ static void newcomer_has_all_rows_at_once(void **state)
 	assert_non_null(seen(2, &network, 0, "web"));
 	assert_non_null(seen(2, &network, 1, "dns"));
 	assert_non_null(seen(0, &network, 2, "new"));
+}
+
+/* Such a member is a host that only forwards published ports. */
+static void newcomer_does_not_wait_for_a_member_without_rows(void **state)
+{
+	(void)state;
+	assert_int_equal(rows_join_network(nodes[0].rows, &network, now, NULL), 0);
+	run(30000);
+	assert_int_equal(rows_join_network(nodes[1].rows, &network, now, NULL), 0);
+	assert_false(rows_initial_sync_is_done(nodes[1].rows, &network));
+	run(4 * STEP);
+	assert_true(rows_initial_sync_is_done(nodes[1].rows, &network));
+}
+
+/* Up to release 2.6.0, a member without rows does not reply either. */
+static void newcomer_waits_five_seconds_for_a_silent_member(void **state)
+{
+	(void)state;
+	assert_int_equal(rows_join_network(nodes[0].rows, &network, now, NULL), 0);
+	run(30000);
+	rows_network_clear(rows_find_network(nodes[0].rows, &network));
+	assert_int_equal(rows_join_network(nodes[1].rows, &network, now, NULL), 0);
+	run(5000 - 2 * STEP);
+	assert_false(rows_initial_sync_is_done(nodes[1].rows, &network));
+	run(4 * STEP);
+	assert_true(rows_initial_sync_is_done(nodes[1].rows, &network));
 }
 
 static void leaving_a_network_withdraws_the_rows(void **state)
@@ -391,6 +418,10 @@ int main(void)
 		cmocka_unit_test_setup_teardown(only_the_members_of_a_network_have_its_rows, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(newcomer_has_all_rows_at_once, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(newcomer_does_not_wait_for_a_member_without_rows,
+						set_up, tear_down),
+		cmocka_unit_test_setup_teardown(newcomer_waits_five_seconds_for_a_silent_member,
+						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(leaving_a_network_withdraws_the_rows, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(

@@ -67,6 +67,7 @@ static void remove_service_task(struct task *t)
 {
 	struct service *s = t->service;
 
+	former_tasks_add(t);
 	*t->pprev = t->next;
 	if (t->next)
 		t->next->pprev = t->pprev;
@@ -96,7 +97,11 @@ static void update_task_from_endpoint(struct task *t, const struct endpoint_info
 	t->service->svcs->n_unhealthy += health == ENDPOINT_UNHEALTHY;
 	t->service->svcs->n_unhealthy -= t->health == ENDPOINT_UNHEALTHY;
 	t->health = health;
-	memcpy(t->ips, ips, sizeof(ips));
+	if (memcmp(t->ips, ips, sizeof(ips)) != 0) {
+		former_tasks_add(t);
+		memcpy(t->ips, ips, sizeof(ips));
+		former_tasks_remove_addresses(t);
+	}
 	t->draining = info->draining;
 	t->stopping = info->stopping;
 	service_mark_dirty(t->service);
@@ -191,10 +196,16 @@ void services_mark_restricted_dirty(struct services *svcs)
 				service_mark_dirty(s);
 }
 
-void tasks_remove_all_of_service(struct service *s)
+static void remove_all_service_tasks(struct service *s)
 {
 	while (s->tasks)
 		remove_service_task(s->tasks);
+}
+
+void tasks_remove_all_of_service(struct service *s)
+{
+	remove_all_service_tasks(s);
+	former_tasks_clear(s);
 }
 
 void tasks_reload_from_gossip(struct service *s)
@@ -208,7 +219,7 @@ void tasks_reload_from_gossip(struct service *s)
 	if (!s->needs_task_reload)
 		return;
 	s->needs_task_reload = false;
-	tasks_remove_all_of_service(s);
+	remove_all_service_tasks(s);
 	rows = rows_list_in_network(cluster_gossip_rows(s->svcs->cluster), network, ROWS_ALL);
 	for (const struct owned_row *item = rows; item->row; item++)
 		/* Local containers are added below, as they are known before their rows. */
@@ -488,11 +499,12 @@ static int send_service_to_load_balancer(struct service *s,
 				      .ports = ports };
 
 	sorted = tasks_of_service_sorted(s, &desired.n_tasks);
-	tasks = xcalloc(desired.n_tasks, sizeof(*tasks));
-	for (size_t i = 0; i < desired.n_tasks; i++) {
+	tasks = xcalloc(desired.n_tasks + s->n_former_tasks, sizeof(*tasks));
+	for (size_t i = 0; i < desired.n_tasks; i++)
 		tasks[i] = make_ranked_backend(sorted[i]);
+	desired.n_tasks += former_tasks_list_backends(s, tasks + desired.n_tasks);
+	for (size_t i = 0; i < desired.n_tasks; i++)
 		clear_own_addresses(tasks[i].ips, local);
-	}
 	desired.tasks = tasks;
 	for (size_t i = 0; i < s->settings.n_ports; i++) {
 		const struct service_port *p = &s->settings.ports[i];
@@ -517,6 +529,7 @@ void service_remove_from_lb(struct service *s)
 	if (s->is_in_lb)
 		lb_remove_service(s->svcs->lb, &s->id);
 	s->is_in_lb = false;
+	former_tasks_clear(s);
 	set_network_subscription(s, false);
 	count_encrypting_service(s, false);
 }
@@ -527,6 +540,7 @@ static bool sync_service_to_load_balancer(struct service *s)
 	struct services *svcs = s->svcs;
 	struct networks_local_state local = { .name = NULL };
 	const bool has_network = networks_local_state(svcs->nets, &s->def.network, &local);
+	const bool was_in_lb = s->is_in_lb;
 	struct err e = { 0 };
 
 	set_network_subscription(s, has_network && service_has_mesh_port(s));
@@ -548,6 +562,8 @@ static bool sync_service_to_load_balancer(struct service *s)
 	s->is_in_lb = send_service_to_load_balancer(s, &local, &e) == 0;
 	if (!s->is_in_lb)
 		log_warning("%s", e.msg);
+	else if (!was_in_lb)
+		lb_find_unlisted_tasks(svcs->lb, &s->id);
 
 	return true;
 }

@@ -7,6 +7,7 @@
  *	port-conflict.c	service ports that a container or process uses on a node
  *	definitions.c	the services, from their definitions: names, ports and changes
  *	backend-tasks.c		each service's containers; programs the load balancer
+ *	former-tasks.c	connections to containers that are no tasks any more
  *	backend-rank.c	which tasks get connections, and the hold-down of suspect nodes
  *	health.c	schedules health checks of this node's tasks
  *	health-probe.c	one TCP or HTTP health probe
@@ -91,6 +92,8 @@ struct service {
 	size_t n_claims;
 	struct task *tasks;
 	size_t n_tasks;
+	struct former_task *former_tasks;
+	size_t n_former_tasks;
 	bool dirty,
 		needs_task_reload; /* reload: tasks_reload_from_gossip() must rebuild the tasks */
 	struct service *next_dirty;
@@ -113,8 +116,10 @@ struct services {
 	uint32_t n_services, n_tasks;
 	uint32_t n_needing_wireguard; /* services whose ports need WireGuard */
 	struct hash_table by_name, by_id, tasks_by_row, claims_by_port, holddowns;
-	bool saw_edit_of_unknown_service; /* a change arrived before its service */
-	bool has_conflicts;		  /* services_resolve_conflicts() has work */
+	struct hash_table former_tasks_by_ip;
+	struct ev_timer former_task_timer; /* runs while there are any */
+	bool saw_edit_of_unknown_service;  /* a change arrived before its service */
+	bool has_conflicts;		   /* services_resolve_conflicts() has work */
 	struct deferred_list deferred_ops;
 	bool deferred_retry_due;
 	struct ev_timer port_conflict_scan_timer;
@@ -190,6 +195,7 @@ void tasks_mark_node_services_dirty(struct services *svcs, const struct node_id 
 void services_mark_restricted_dirty(struct services *svcs);
 /* If @s->needs_task_reload is set, rebuild the service's tasks from the rows of its network. */
 void tasks_reload_from_gossip(struct service *s);
+/* Free the service's tasks and former tasks. */
 void tasks_remove_all_of_service(struct service *s);
 
 /* Whether the task's node is alive or suspect, and has confirmed the task if it was dead. */
@@ -219,6 +225,20 @@ int task_find_dead_tunnel(const struct task *t, bool via_published_port);
 void services_flush_dirty_to_lb(struct services *svcs);
 /* Remove a service from the load balancer, as it was deleted or this node leaves the cluster. */
 void service_remove_from_lb(struct service *s);
+
+/* ---- former-tasks.c ---------------------------------------------------------- */
+
+void former_tasks_start(struct services *svcs);
+/* Call it after the services are freed. */
+void former_tasks_stop(struct services *svcs);
+/* Record the addresses of a task that is about to be removed, or to get others. */
+void former_tasks_add(const struct task *t);
+/* Remove the former tasks of its service whose addresses this task has. */
+void former_tasks_remove_addresses(const struct task *t);
+/* Free a service's former tasks, and leave their connections as they are. */
+void former_tasks_clear(struct service *s);
+/* Write those on known nodes to @ret, which has room for @s->n_former_tasks.  Return: their number. */
+size_t former_tasks_list_backends(const struct service *s, struct lb_task *ret);
 
 /* ---- health.c -------------------------------------------------------------- */
 

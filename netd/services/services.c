@@ -367,6 +367,7 @@ struct services *services_manager_new(struct daemon *d, struct cluster *c, struc
 					   .flush = flush_load_balancer,
 					   .ctx = svcs });
 	port_conflicts_start_scan(svcs);
+	former_tasks_start(svcs);
 
 	return svcs;
 }
@@ -379,6 +380,7 @@ void services_manager_free(struct services *svcs)
 	ev_timer_stop(svcs->daemon->loop, &svcs->port_conflict_scan_timer);
 	deferred_list_abort_all(&svcs->deferred_ops);
 	services_free_all_services(svcs);
+	former_tasks_stop(svcs);
 	free(svcs->former_cluster_service_ids);
 	free(svcs);
 }

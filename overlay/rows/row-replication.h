@@ -126,6 +126,9 @@ struct owned_row *rows_list_in_network(const struct rows *rows, const struct net
 bool rows_row_is_current(const struct rows *rows, const struct network_id *network,
 			 const struct node_id *owner, const struct row *row);
 
+/* Whether this node is in the network, and rows_row_is_current() holds for all its members. */
+bool rows_all_members_are_current(const struct rows *rows, const struct network_id *network);
+
 /* Whether a member that counts as alive has yet to confirm its rows in some network. */
 bool rows_await_confirmation(const struct rows *rows);
 

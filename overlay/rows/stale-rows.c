@@ -160,6 +160,17 @@ bool rows_row_is_current(const struct rows *rows, const struct network_id *netwo
 	return o && o->is_confirmed_by_owner;
 }
 
+bool rows_all_members_are_current(const struct rows *rows, const struct network_id *network)
+{
+	const struct row_network *net = rows_find_network((struct rows *)(uintptr_t)rows, network);
+
+	for (uint32_t i = 0; net && i < net->n_owners; i++)
+		if (!rows_row_is_current(rows, network, &net->owners[i].id, NULL))
+			return false;
+
+	return net;
+}
+
 bool rows_await_confirmation(const struct rows *rows)
 {
 	for (size_t k = 0; k < rows->recently_dead_members.count; k++)

@@ -5,7 +5,8 @@
  * A connection's first packet decides its NAT. A client that keeps sending UDP from one port, or
  * retransmits its SYN, would keep reaching a removed task, or this host itself if the flow predates
  * the service. Such entries are deleted, so that the next packet goes to a live task. Established
- * TCP connections are kept: their task may be on a host that is only briefly unreachable.
+ * TCP connections are kept, as their task may be on a host that is only briefly unreachable, until
+ * the caller reports that it is gone (open-connections.c).
  *
  * A host may have a million entries, so each loop iteration reads one datagram of the dump.
  */
@@ -83,7 +84,9 @@ static bool should_delete_conntrack_flow(const struct load_balancer *lb,
 	const bool answered = flow->status & IPS_SEEN_REPLY;
 
 	if (flow->orig.proto == IPPROTO_TCP && answered)
-		return false;
+		return f->running_connection_checks.count > 0 && (flow->status & IPS_DST_NAT) &&
+		       !flow->is_closed &&
+		       lb_check_open_connection(lb, flow, is_service_vip(lb, &flow->orig.dst));
 
 	if (!(flow->status & IPS_DST_NAT))
 		return f->flushing_untranslated && flow_predates_service(lb, flow);
@@ -102,6 +105,13 @@ static void clear_stale_backends(struct hash_table *backends)
 		free(HASH_ENTRY(struct stale_backend, node, n));
 	}
 	hash_table_clear(backends);
+}
+
+static void clear_queued_flushes(struct conntrack_flush *f)
+{
+	f->untranslated_queued = false;
+	clear_stale_backends(&f->queued_backends);
+	lb_clear_connection_checks(&f->queued_connection_checks);
 }
 
 static int delete_conntrack_entry_if_stale(const struct nlmsghdr *nlh, void *data)
@@ -127,6 +137,7 @@ static void end_conntrack_dump(struct load_balancer *lb)
 	nl_close(f->nl);
 	f->nl = NULL;
 	clear_stale_backends(&f->flushing_backends);
+	lb_clear_connection_checks(&f->running_connection_checks);
 	free(f->to_delete.list);
 	f->to_delete = (struct conntrack_delete_queue){ .list = NULL };
 }
@@ -164,6 +175,8 @@ static int start_conntrack_dump(struct load_balancer *lb, struct err *e)
 	ev_io_start(lb->loop, &f->io);
 	f->flushing_backends = f->queued_backends;
 	f->queued_backends = (struct hash_table){ 0 };
+	f->running_connection_checks = f->queued_connection_checks;
+	f->queued_connection_checks = (struct hash_table){ 0 };
 	f->flushing_untranslated = f->untranslated_queued;
 	f->untranslated_queued = false;
 	conntrack_put_dump(f->nl);
@@ -180,8 +193,7 @@ static void on_conntrack_flush_timer(struct ev_loop *, ev_timer *timer, int)
 	if (lb->elements.queue)
 		return;
 	if (conntrack_is_empty()) {
-		lb->ct_flush.untranslated_queued = false;
-		clear_stale_backends(&lb->ct_flush.queued_backends);
+		clear_queued_flushes(&lb->ct_flush);
 		return;
 	}
 	if (start_conntrack_dump(lb, &e) < 0) {
@@ -195,7 +207,8 @@ void lb_schedule_conntrack_flush(struct load_balancer *lb)
 	struct conntrack_flush *f = &lb->ct_flush;
 
 	if (f->nl || ev_is_active(&f->start_timer) || ev_is_pending(&f->start_timer) ||
-	    (f->queued_backends.count == 0 && !f->untranslated_queued))
+	    (f->queued_backends.count == 0 && f->queued_connection_checks.count == 0 &&
+	     !f->untranslated_queued))
 		return;
 	/* Programming the kernel may have taken longer than the delay. */
 	ev_now_update(lb->loop);
@@ -209,7 +222,7 @@ void lb_stop_conntrack_flush(struct load_balancer *lb)
 {
 	ev_timer_stop(lb->loop, &lb->ct_flush.start_timer);
 	end_conntrack_dump(lb);
-	clear_stale_backends(&lb->ct_flush.queued_backends);
+	clear_queued_flushes(&lb->ct_flush);
 }
 
 void lb_queue_pre_dnat_flow_flush(struct load_balancer *lb)
@@ -235,13 +248,6 @@ static void queue_backend_conntrack_flush(struct load_balancer *lb, const struct
 }
 
 /* ---- which connections survive a change of tasks --------------------------- */
-
-static int compare_backend_addresses(const void *a, const void *b)
-{
-	const struct backend_retention *x = a, *y = b;
-
-	return ip_cmp(&x->ip, &y->ip);
-}
 
 static int compare_retention_by_ip(const void *a, const void *b)
 {
@@ -291,10 +297,7 @@ void lb_collect_backend_addresses(struct kernel_service *desired, const struct l
 static enum lb_keeps get_backend_flow_retention(const struct kernel_service *desired,
 						const struct backend_retention *backend)
 {
-	const struct backend_retention *found =
-		desired->n_tasks ? bsearch(backend, desired->tasks, desired->n_tasks,
-					   sizeof(*backend), compare_backend_addresses)
-				 : NULL;
+	const struct backend_retention *found = lb_find_backend(desired, &backend->ip);
 
 	return found ? found->kept_flows : LB_KEEPS_TCP;
 }

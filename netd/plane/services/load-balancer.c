@@ -155,6 +155,21 @@ static bool has_same_low_mtu_tasks(const struct kernel_service *a, const struct 
 	return true;
 }
 
+/* A former task keeps the present mark of its address, which another service's task may have now. */
+static uint32_t get_backend_fwmark(struct load_balancer *lb, const struct lb_task *task, int v6)
+{
+	const struct nft_value key = LB_KEY(MAP_AWAY + v6, &task->ips[v6]);
+	const struct element *present =
+		task->is_former ? elements_find_desired(&lb->elements, MAP_AWAY + v6, &key) : NULL;
+	uint32_t mark;
+
+	if (!present)
+		return mesh_get_node_fwmark(lb, &task->node, &task->vtep);
+	memcpy(&mark, present->data, sizeof(mark));
+
+	return mark;
+}
+
 /*
  * Map remote tasks to their node's fwmark and their MSS. Every packet needs the mark, so tasks that
  * get no new connections are included. If a container has taken over an address from a dead node,
@@ -174,11 +189,10 @@ static void add_remote_backend_fwmarks(struct service_build *build, int v6, bool
 			add_low_mtu_task(&build->desired, &task->ips[v6], path_mtu);
 		if (build->service->encrypted)
 			WANT(build, MAP_ENCRYPTED + v6, &task->ips[v6]);
-		if (v6 == 0 && build->service->mtu > TCP4_HEADERS)
+		if (v6 == 0 && !task->is_former && build->service->mtu > TCP4_HEADERS)
 			WANT(build, MAP_MSS, &task->ips[0],
 			     lb_limit_to_path_mtu(build->service->mtu, path_mtu, 0) - TCP4_HEADERS);
-		WANT(build, MAP_AWAY + v6, &task->ips[v6],
-		     mesh_get_node_fwmark(build->lb, &task->node, &task->vtep));
+		WANT(build, MAP_AWAY + v6, &task->ips[v6], get_backend_fwmark(build->lb, task, v6));
 	}
 }
 
@@ -288,26 +302,6 @@ static void withdraw_service_from_kernel(struct load_balancer *lb, struct kernel
 
 /* ---- services ------------------------------------------------------------------------- */
 
-static uint32_t hash_service_id(const struct definition_id *id)
-{
-	return hash_table_fnv1a(id->bytes, sizeof(id->bytes));
-}
-
-static struct kernel_service *find_lb_service(const struct load_balancer *lb,
-					      const struct definition_id *id)
-{
-	struct hash_node *n = hash_table_find(&lb->services, hash_service_id(id));
-
-	for (; n; n = hash_table_find_next(n)) {
-		struct kernel_service *s = HASH_ENTRY(struct kernel_service, node, n);
-
-		if (definition_id_equal(&s->id, id))
-			return s;
-	}
-
-	return NULL;
-}
-
 static void delete_lb_service(struct load_balancer *lb, struct kernel_service *s)
 {
 	hash_table_remove(&lb->services, &s->node);
@@ -317,14 +311,14 @@ static void delete_lb_service(struct load_balancer *lb, struct kernel_service *s
 
 int lb_set_service(struct load_balancer *lb, const struct lb_service *s, struct err *e)
 {
-	struct kernel_service *current = find_lb_service(lb, &s->id);
+	struct kernel_service *current = lb_find_service(lb, &s->id);
 	const bool is_new = !current;
 	int r;
 
 	if (is_new) {
 		current = xcalloc(1, sizeof(*current));
 		current->id = s->id;
-		hash_table_add(&lb->services, &current->node, hash_service_id(&s->id));
+		hash_table_add(&lb->services, &current->node, lb_hash_service_id(&s->id));
 	}
 	r = rebuild_service_nft_elements(lb, current, s, e);
 	if (r < 0 && is_new)
@@ -335,10 +329,38 @@ int lb_set_service(struct load_balancer *lb, const struct lb_service *s, struct 
 
 void lb_remove_service(struct load_balancer *lb, const struct definition_id *id)
 {
-	struct kernel_service *s = find_lb_service(lb, id);
+	struct kernel_service *s = lb_find_service(lb, id);
 
 	if (s)
 		delete_lb_service(lb, s);
+}
+
+static void check_open_connections(struct load_balancer *lb, const struct definition_id *id,
+				   const struct ip_addr *task)
+{
+	const struct kernel_service *s = lb_find_service(lb, id);
+
+	if (!s)
+		return;
+	lb_queue_connection_checks(lb, s, task);
+	lb->needs_kernel_commit = true;
+}
+
+void lb_reset_task_connections(struct load_balancer *lb, const struct definition_id *id,
+			       const struct ip_addr *task)
+{
+	check_open_connections(lb, id, task);
+}
+
+void lb_find_unlisted_tasks(struct load_balancer *lb, const struct definition_id *id)
+{
+	check_open_connections(lb, id, NULL);
+}
+
+void lb_set_unlisted_task_callback(struct load_balancer *lb, lb_unlisted_task_fn *fn, void *ctx)
+{
+	lb->on_unlisted_task = fn;
+	lb->unlisted_task_ctx = ctx;
 }
 
 uint32_t lb_find_largest_service_mtu(const struct load_balancer *lb)

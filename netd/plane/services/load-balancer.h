@@ -65,8 +65,9 @@ enum lb_keeps {
 struct lb_task {
 	struct ip_addr ips[2]; /* IPv4, IPv6; unset: none */
 	struct node_id node;
-	struct ip_addr vtep;   /* of its node */
-	bool local;	       /* on this node */
+	struct ip_addr vtep; /* of its node */
+	bool local;	     /* on this node */
+	bool is_former;	     /* no task any more: listed without a rank, for its open connections */
 	bool no_default_route; /* it is local, and has no default route to reply by */
 	/* its node does not know them, and may have no routing mesh */
 	bool node_predates_restricted_ports;
@@ -114,8 +115,9 @@ void lb_free(struct load_balancer *lb);
  * lb_set_service() - add or update a service
  * @s: copied; an unchanged service causes no kernel update
  *
- * Removed tasks are treated as LB_KEEPS_TCP, but their connections through published ports
- * end. If no task has a rank, the service rejects connections at once.
+ * Removed tasks are treated as LB_KEEPS_TCP, but the routing mesh no longer carries their
+ * connections, which hang until lb_reset_task_connections().  If no task has a rank, the service
+ * rejects connections at once.
  *
  * The caller must ensure that no two services have the same VIP.
  *
@@ -123,6 +125,21 @@ void lb_free(struct load_balancer *lb);
  * logged, counted and retried.
  */
 int lb_set_service(struct load_balancer *lb, const struct lb_service *s, struct err *e);
+
+/*
+ * Reset the service's TCP connections to @task at their next packet.  That takes a conntrack dump,
+ * and has no effect if the service lists the address by then, or is unknown.
+ */
+void lb_reset_task_connections(struct load_balancer *lb, const struct definition_id *id,
+			       const struct ip_addr *task);
+
+/* Called for each connection, so an address may repeat.  It must not call the load balancer. */
+typedef void lb_unlisted_task_fn(void *ctx, const struct definition_id *id,
+				 const struct ip_addr *task);
+/* @fn: NULL for none */
+void lb_set_unlisted_task_callback(struct load_balancer *lb, lb_unlisted_task_fn *fn, void *ctx);
+/* Report to that callback the addresses that the service has TCP connections to, but does not list. */
+void lb_find_unlisted_tasks(struct load_balancer *lb, const struct definition_id *id);
 
 /* Does nothing if the service is unknown. */
 void lb_remove_service(struct load_balancer *lb, const struct definition_id *id);

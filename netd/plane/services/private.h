@@ -8,6 +8,7 @@
  *	restricted-ports.c	ports that are published at some of the host's addresses
  *	port-conflict.c		conflicts with local owners of published ports
  *	conntrack-flush.c	conntrack flushes for removed tasks
+ *	open-connections.c	TCP connections to addresses that their service does not list
  *	client-filter.c		allow-ingress lists on published ports
  *	ruleset.c		the nftables ruleset
  *
@@ -158,6 +159,8 @@ struct stale_backend {
 struct conntrack_flush {
 	struct hash_table queued_backends;   /* backends to flush in the next dump */
 	struct hash_table flushing_backends; /* backends to flush in the running dump */
+	/* likewise, of open-connections.c */
+	struct hash_table queued_connection_checks, running_connection_checks;
 	bool untranslated_queued,
 		flushing_untranslated; /* likewise, for flows that predate their service */
 	struct nl *nl;		       /* NULL: no dump is running */
@@ -252,6 +255,8 @@ struct load_balancer {
 	bool vips_are_addresses;	    /* IPv4 VIPs are addresses too, not local routes */
 	struct selector_chains selector_chains;
 	struct conntrack_flush ct_flush;
+	lb_unlisted_task_fn *on_unlisted_task;
+	void *unlisted_task_ctx;
 	bool elements_dirty, vips_dirty;
 	bool client_filters_dirty; /* a service lacks its client chains */
 	bool needs_kernel_commit;  /* by the caller: flush before the loop sleeps */
@@ -265,6 +270,22 @@ struct load_balancer {
 	ev_tstamp reconciled_at;
 	struct lb_counters counters;
 };
+
+static inline uint32_t lb_hash_service_id(const struct definition_id *id)
+{
+	return hash_table_fnv1a(id->bytes, sizeof(id->bytes));
+}
+
+static inline struct kernel_service *lb_find_service(const struct load_balancer *lb,
+						     const struct definition_id *id)
+{
+	struct hash_node *n = hash_table_find(&lb->services, lb_hash_service_id(id));
+
+	while (n && !definition_id_equal(&HASH_ENTRY(struct kernel_service, node, n)->id, id))
+		n = hash_table_find_next(n);
+
+	return n ? HASH_ENTRY(struct kernel_service, node, n) : NULL;
+}
 
 /* Lower @mtu to @path_mtu, unless that is 0, but not below @floor.  An @mtu of 0 stays 0. */
 static inline uint32_t lb_limit_to_path_mtu(uint32_t mtu, uint32_t path_mtu, uint32_t floor)
@@ -330,5 +351,16 @@ void lb_queue_pre_dnat_flow_flush(struct load_balancer *lb);
 /* Run the queued flushes after LB_CONNTRACK_FLUSH_DELAY_MS, if the kernel's maps are up to date. */
 void lb_schedule_conntrack_flush(struct load_balancer *lb);
 void lb_stop_conntrack_flush(struct load_balancer *lb);
+
+/* Return: the service's task with this address, or NULL. */
+const struct backend_retention *lb_find_backend(const struct kernel_service *s,
+						const struct ip_addr *ip);
+/* Let the next dump reset the service's connections to @task; if that is NULL, report unlisted tasks. */
+void lb_queue_connection_checks(struct load_balancer *lb, const struct kernel_service *s,
+				const struct ip_addr *task);
+void lb_clear_connection_checks(struct hash_table *checks);
+/* Apply the running dump's checks to an open TCP connection with DNAT.  Return: whether to reset it. */
+bool lb_check_open_connection(const struct load_balancer *lb, const struct conntrack_entry *flow,
+			      bool is_to_vip);
 
 #endif

@@ -243,6 +243,12 @@ def first(path, rounds, networks, *named):
 OTHERS = 4  # hosts that have a container in the newcomer's network
 
 
+NEWCOMER_NOTE = """
+The likely cause of a slowest round of several hundred ms is that the benchmark attaches the other hosts just before the measured one. Above 17 nodes,
+the news that a host has joined a network spreads in gossip rounds of 100 ms, so ADD may not yet know the latest member, and does not wait for it.
+Its rows are then pulled 75 to 225 ms after the news."""
+
+
 def newcomer(path, networks, *named):
     places, samples = [n.split("=") for n in named], collections.defaultdict(list)
     networks = networks.split()
@@ -258,6 +264,7 @@ def newcomer(path, networks, *named):
     table("", "p50", "p90", "p99", "maximum")
     for title, key in (("ADD returns", "ADD"), ("all other hosts have had a reply, counted from the end of ADD", "late")):
         row(title, [1000 * percentile(samples[key], p) for p in (50, 90, 99, 100)], "{:.1f}")
+    print(NEWCOMER_NOTE)
 
 
 # ---- between two hosts ----------------------------------------------------------------

@@ -5,13 +5,18 @@
 ways ROUNDS NETNS TITLE,NETNS,ADDRESS…		to a server in the first namespace, from the others in turn
 tasks PLUGIN ROUNDS NETWORK ALIAS ADDRESS HOST=PID…	a service's only task comes and goes, on each host in turn
 """
+import bisect
 import collections
+import contextlib
+import dataclasses
 import json
 import os
+import selectors
 import socket
 import struct
 import subprocess
 import sys
+import threading
 import time
 
 from overlay import CLONE_NEWNET, GIVE_UP_S, LIBC, now, percentile, row, table
@@ -19,6 +24,9 @@ from overlay import CLONE_NEWNET, GIVE_UP_S, LIBC, now, percentile, row, table
 CONNECTIONS = 200  # of a sample
 RESET = struct.pack("ii", 1, 0)  # SO_LINGER: no port stays taken
 PORT = 80
+PERIOD_S = 0.005  # between two connections of a client, while tasks come and go
+POLL_S = 0.01
+RESENT_S = 0.9  # a lost SYN is sent again after a second
 REQUEST = b"GET / HTTP/1.1\r\nHost: hello\r\n\r\n"
 ANSWER = b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello"
 
@@ -113,46 +121,114 @@ def run(command, path, pid, network, alias, container):
     return begin, now()
 
 
-def answers(netns, address):
-    enter(netns)
-    with socket.socket() as s:
-        s.settimeout(GIVE_UP_S)
-        s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, RESET)
-        return s.connect_ex((address, PORT)) == 0
+@dataclasses.dataclass
+class Attempt:
+    client: str
+    began: float
+    ended: float = None
+    connected: bool = False
 
 
-def until(clients, address, wanted):
-    """When the last of them connects, or is refused."""
-    left, end = dict(clients), now() + GIVE_UP_S
-    while left:
-        left = {name: netns for name, netns in left.items() if answers(netns, address) != wanted}
-        if now() > end:
-            raise SystemExit(f"{address} does not change on {', '.join(left)}")
-    return now()
+class Clients(threading.Thread):
+    """Each client begins a connection every PERIOD_S, whether or not its earlier ones have been answered."""
+
+    def __init__(self, places, address):
+        super().__init__(daemon=True)
+        self.places, self.address = places, address
+        self.attempts, self.waiting = [], selectors.DefaultSelector()
+
+    def begin(self, client):
+        enter(self.places[client])
+        s = socket.socket(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+        attempt = Attempt(client, now())
+        s.connect_ex((self.address, PORT))
+        self.attempts.append(attempt)
+        self.waiting.register(s, selectors.EVENT_WRITE, attempt)
+
+    def collect(self, timeout):
+        for key, _ in self.waiting.select(timeout):
+            key.data.connected = is_connected(key.fileobj)
+            key.data.ended = now()
+            self.waiting.unregister(key.fileobj)
+            reset(key.fileobj)
+
+    def run(self):
+        while True:
+            due = now() + PERIOD_S
+            for client in self.places:
+                self.begin(client)
+                self.collect(0)
+            while now() < due:
+                self.collect(due - now())
+
+    def since(self, begin):
+        return self.attempts[bisect.bisect_left(self.attempts, begin, key=lambda a: a.began):]
+
+    def until(self, begin, connected):
+        """When the last client first connects, or is refused, in an attempt that began after `begin`."""
+        while now() < begin + GIVE_UP_S:
+            first = {}
+            for a in self.since(begin):
+                if a.ended and a.connected == connected:
+                    first[a.client] = min(a.ended, first.get(a.client, a.ended))
+            if len(first) == len(self.places):
+                return max(first.values())
+            time.sleep(POLL_S)
+        raise SystemExit(f"{self.address} does not change on all hosts")
+
+    def count_lost(self, begin, end):
+        """How many attempts that began in this time had to resend their SYN."""
+        attempts = [a for a in self.since(begin) if a.began < end]
+        while now() < end + RESENT_S and not all(a.ended for a in attempts):
+            time.sleep(POLL_S)
+        return sum(not a.ended or a.ended - a.began > RESENT_S for a in attempts)
+
+
+def is_connected(s):
+    try:
+        return bool(s.getpeername())
+    except OSError:
+        return False
+
+
+def accept_all(listener):
+    """Until the listener is shut down."""
+    with contextlib.suppress(OSError):
+        while True:
+            listener.accept()[0].close()
 
 
 def tasks(path, rounds, network, alias, address, *named):
     pids = dict(n.split("=") for n in named)
-    clients = {name: open(f"/proc/{pid}/root/run/netns/client") for name, pid in pids.items()}
+    clients = Clients({name: open(f"/proc/{pid}/root/run/netns/client") for name, pid in pids.items()}, address)
     samples = collections.defaultdict(list)
+    clients.start()
     for n in range(int(rounds)):
         pid, container = list(pids.values())[n % len(pids)], f"task{n}"
         subprocess.run(["nsenter", "--target", pid, "--mount", "--net", "--", "ip", "netns", "add", container], check=True)
-        with server(f"/proc/{pid}/root/run/netns/{container}"):
+        with server(f"/proc/{pid}/root/run/netns/{container}") as listener:
+            threading.Thread(target=accept_all, args=(listener,), daemon=True).start()
             begin, end = run("ADD", path, pid, network, alias, container)
-            last = until(clients, address, True)
+            last = clients.until(begin, True)
             samples["came"].append(last - begin)
             samples["late"].append(max(0, last - end))
-            begin, _ = run("DEL", path, pid, network, alias, container)
-            samples["went"].append(until(clients, address, False) - begin)
+            samples["lost at ADD"].append(clients.count_lost(begin, max(last, end)))
+            begin, end = run("DEL", path, pid, network, alias, container)
+            last = clients.until(begin, False)
+            samples["went"].append(last - begin)
+            samples["lost at DEL"].append(clients.count_lost(begin, max(last, end)))
+            listener.shutdown(socket.SHUT_RDWR)
         subprocess.run(["nsenter", "--target", pid, "--mount", "--net", "--", "ip", "netns", "del", container], check=True)
-    print(f"Each of {len(clients)} hosts runs a client. The table shows the ms until the change has reached all clients, over {rounds} rounds.\n")
+    print(f"Each of {len(pids)} hosts runs a client that begins a connection to the VIP every {1000 * PERIOD_S:.0f} ms, without waiting for earlier ones. "
+          f"The service's only task comes and goes {rounds} times. Times are the ms until the change has reached all clients.\n")
     table("", "p50", "p90", "p99", "maximum")
     for title, key in (("clients reach a new task, from the start of its ADD", "came"), ("… from the end of its ADD", "late"),
-                       ("clients stop reaching a removed task, from the start of its DEL", "went")):
+                       ("clients are refused, from the start of the task's DEL", "went")):
         row(title, [1000 * percentile(samples[key], p) for p in (50, 90, 99, 100)], "{:.1f}")
-    print("\nA client whose SYN is still sent to the removed task gets no reply, "
-          "and learns of the change only when it retransmits after a second.")
+    for title, key in (("SYNs that an ADD loses, of all clients", "lost at ADD"), ("SYNs that a DEL loses", "lost at DEL")):
+        row(title, [percentile(samples[key], p) for p in (50, 90, 99, 100)], "{:.0f}")
+    print("\nDEL deletes the task's interface before the other hosts hear of it. A SYN that is sent in between gets no reply, "
+          "and its client retransmits it after a second.")
 
 
 if __name__ == "__main__":

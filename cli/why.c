@@ -11,6 +11,7 @@
 
 #include "cli/commands.h"
 #include "host/users/users-daemon-client.h"
+#include "host/why/address-owner.h"
 #include "host/why/broadcast-relay.h"
 #include "host/why/causes.h"
 #include "host/why/client-interfaces.h"
@@ -88,7 +89,8 @@ static void diagnose_other_resolved_ips(struct why *w)
 		if (alternate.outcome == WHY_CONNECTS) {
 			const char *address = cause_arg_ip(&alternate.target_ip);
 
-			if (w->server.is_container)
+			/* Only other machines' names have records that the user could edit. */
+			if (w->server.is_container || find_network_by_ip(w, &w->target_ip))
 				(void)why_blame_as(w, original.fix_traits, CAUSE_NAME_FIRST_FAILS,
 						   original.fix, address, original.cause);
 			else
@@ -98,9 +100,11 @@ static void diagnose_other_resolved_ips(struct why *w)
 		}
 		/* Ports are published at 127.0.0.1 rather than ::1, so its cause is the one to fix. */
 		if (alternate.outcome == WHY_FAULT && alternate.target_ip.family == AF_INET &&
-		    ip_is_loopback(&alternate.target_ip))
-			(void)why_blame_as(w, alternate.fix_traits, CAUSE_OF_AGENT, alternate.fix,
-					   alternate.cause);
+		    ip_is_loopback(&alternate.target_ip)) {
+			(void)why_adopt_cause(w, &alternate);
+			w->is_target_service = alternate.is_target_service;
+			w->service = alternate.service;
+		}
 	}
 }
 

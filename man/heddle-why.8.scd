@@ -197,6 +197,7 @@ namespace as _FROM_ and an address as _TARGET_.
 
 *--json*
 	Print an object: _result_ is "connects", "fault" or "unknown", _cause_ is the explanation, and _fix_ the suggested fix. _cure_ is another name for _fix_.
+	For a fault, _causeId_ names the kind of cause, such as "NO_TASK". A later release may tell more kinds apart.
 
 # EXIT STATUS
 

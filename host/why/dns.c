@@ -98,7 +98,7 @@ static bool diagnose_blocked_dns(struct why *w, const struct ip_addr *server,
 	probe_dns_server(w, server, &query);
 	w->probe_packet = query.probe_packet;
 	if (query.probe_packet.drop.found)
-		return why_blame_as(w, query.fix_traits, CAUSE_OF_AGENT, query.fix, query.cause);
+		return why_adopt_cause(w, &query);
 	if (is_container_name && diagnose_dnat(w, CAUSE_NAME_LED_AWAY))
 		return true;
 

@@ -34,6 +34,24 @@ const struct cause_row causes[] = {
 #undef NOTE
 };
 
+static const char *const cause_ids[] = {
+#define CAUSE(name, ...) [CAUSE_##name] = #name,
+#define WARN(name, ...)	 [CAUSE_##name] = #name,
+#define NOTE(name, ...)	 [CAUSE_##name] = #name,
+#include "host/why/causes.inc"
+#undef CAUSE
+#undef WARN
+#undef NOTE
+};
+
+/* Whether @cause only adds a remark to the cause that is already set. */
+static bool is_remark(enum cause cause)
+{
+	return cause == CAUSE_TASK_CHOSEN || cause == CAUSE_SERVICE_PORT_TAKEN ||
+	       cause == CAUSE_PUBLISHED_AS || cause == CAUSE_ONLY_IPV6_CONNECTS ||
+	       cause == CAUSE_BROADCASTS_FILTERED || cause == CAUSE_NAME_FIRST_FAILS;
+}
+
 /* Return: an end of the connection that other plugins attached; NULL if heddle attached either. */
 static const char *find_unrepairable_container(const struct why *w)
 {
@@ -125,6 +143,8 @@ bool why_set_cause(struct why *w, enum cause cause, struct fix_traits traits,
 
 	if (causes[cause].check)
 		w->doctor_check = causes[cause].check;
+	if (!is_remark(cause))
+		w->cause_id = cause_ids[cause];
 	snprintf(w->cause, sizeof(w->cause), "%s", sentence);
 	if (replacement) {
 		free(fix);
@@ -142,6 +162,14 @@ bool why_set_cause(struct why *w, enum cause cause, struct fix_traits traits,
 bool why_set_cause_of_row(struct why *w, enum cause cause, const char *const args[])
 {
 	return why_set_cause(w, cause, cause_get_fix_traits(cause), args);
+}
+
+bool why_adopt_cause(struct why *w, const struct why *other)
+{
+	(void)why_blame_as(w, other->fix_traits, CAUSE_OF_AGENT, other->fix, other->cause);
+	w->cause_id = other->cause_id;
+
+	return true;
 }
 
 bool why_set_cause_unknown(struct why *w, const char *text)
@@ -201,6 +229,8 @@ json_t *verdict_to_json(const struct why *w)
 				       w->server.name, cause_arg_ip(&w->target_ip), detail);
 	json_object_set_new(answer, "result", json_string(result_names[w->outcome]));
 	json_object_set_new(answer, "cause", escape_to_json_string(w->cause));
+	if (w->outcome == WHY_FAULT && w->cause_id)
+		json_object_set_new(answer, "causeId", json_string(w->cause_id));
 	verdict_set_fix(answer, w->fix);
 	interruption_set_in_json(answer, w->fix_traits.interruption);
 	json_object_set_new(answer, "sentence", escape_to_json_string(sentence));

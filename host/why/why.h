@@ -152,6 +152,7 @@ struct why {
 	 */
 	const char *doctor_check;
 	char cause[1024], fix[1024];
+	const char *cause_id; /* the name of its row in causes.inc; NULL: it has none */
 	struct fix_traits fix_traits;
 	bool blamed_rule_matches_daddr; /* the cause is an administrator's rule that matches the destination */
 	bool verbose;
@@ -168,6 +169,8 @@ struct why {
 bool why_set_cause(struct why *w, enum cause cause, struct fix_traits traits,
 		   const char *const args[]);
 bool why_set_cause_of_row(struct why *w, enum cause cause, const char *const args[]);
+/* Ends it with the cause and the fix of the diagnosis @other.  Return: true. */
+bool why_adopt_cause(struct why *w, const struct why *other);
 /* Ends the diagnosis without a cause. @text: what is known, or "". Return: true. */
 bool why_set_cause_unknown(struct why *w, const char *text);
 /* Prints a step's result, with --verbose only. */

@@ -126,6 +126,7 @@ b_says() {
 
 	says a 1 'the connection to port 82 of * is refused on node b' host 127.0.0.1:8081
 	b_says 1 'no program of three listens on port 82'
+	[[ $(heddle a why --json host 127.0.0.1:8081 | jq -r .causeId) == REFUSED_THERE ]]
 	says b 1 'heddle service update --publish-rm 82 --publish-add 127.0.0.1:8081:8[01] hello' host 127.0.0.1:8081
 	fix=${fix#*\`heddle }
 	eval "heddle b ${fix%\`*}"

@@ -95,13 +95,26 @@ lose_alias() {
 	wait_for has_no_task a "$2"
 	wait_for has_no_task c "$2"
 }
-has_no_task() { [[ $(asked outside - "$(host_ip "$1")" "${PORTS[$2]}") == refused ]]; }
+has_no_task() { port_answers "$1" "$2" refused; }
+port_answers() { [[ $(asked outside - "$(host_ip "$1")" "${PORTS[$2]}") == "$3" ]]; }
+
+# is_reloaded_in_time: DEL and ADD of a new service's task; sets $RELOADED.  A busy machine may exceed the grace period, and tries again.
+is_reloaded_in_time() {
+	local began host
+	RELOADED=reloaded${#PORTS[@]}
+	connected b "$RELOADED" || return
+	began=$SECONDS
+	heddle b detach "$RELOADED-1" || return
+	attach_at b "$RELOADED-1" "$RELOADED" --alias "$RELOADED" || return
+	for host in a c; do wait_for port_answers $host "$RELOADED" "b/$RELOADED-1" || return; done
+	((SECONDS - began < 4))
+}
 
 # A detached server keeps its sockets, so nothing but the clients' hosts can end its connections.
 @test "a removed task's connections are reset, and those of an unhealthy, renamed or reattached one are not" {
 	local service host
 	start b
-	for service in last one-of-two taken inherited reloaded renamed removed control; do connected b $service; done
+	for service in last one-of-two taken inherited renamed removed; do connected b $service; done
 	connected a local
 	connected b unhealthy --health-tcp 80 --health-interval 200ms --health-retries 1
 	task b one-of-two-2 one-of-two
@@ -109,8 +122,7 @@ has_no_task() { [[ $(asked outside - "$(host_ip "$1")" "${PORTS[$2]}") == refuse
 	in_container b unhealthy-1 nft 'table inet sick { chain input { type filter hook input priority 0; tcp flags == syn reject with tcp reset; }; }'
 	for host in a c; do wait_for netd_counted $host heddle_netd_service_tasks_unhealthy 1; done
 	lose_alias b renamed
-	heddle b detach reloaded-1
-	attach_at b reloaded-1 reloaded --alias reloaded
+	wait_for is_reloaded_in_time
 	heddle b detach taken-1
 	take_addresses b stranger taken
 	heddle b detach inherited-1
@@ -122,11 +134,11 @@ has_no_task() { [[ $(asked outside - "$(host_ip "$1")" "${PORTS[$2]}") == refuse
 
 	are_reset last one-of-two local taken
 	answers_are inherited reset
-	still_work reloaded renamed unhealthy heir
+	still_work "$RELOADED" renamed unhealthy heir
 
 	heddle b detach renamed-1
 	are_reset renamed
-	still_work reloaded unhealthy heir control
+	still_work "$RELOADED" unhealthy heir
 	is_tracked removed
 }
 

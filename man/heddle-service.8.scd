@@ -292,6 +292,12 @@ packets from A to B are lost, this takes up to 40 seconds. Open connections are 
 tasks, provided that another task is healthy and not draining. The unencrypted path between two hosts is tested only if they have an
 unencrypted network in common.
 
+A task is gone when its host has detached it or has returned without it, or after *heddle node forget*. From about 5 seconds later, its TCP
+connections are reset at their next packet. That needs a running netd on the host where the connection enters the cluster. A dead or unreachable
+host, a stopped netd, an unhealthy task and a lost alias end no connection. Nor does a container that returns with its address within 4 seconds,
+as at *podman network reload*. Connections to a host that stays off hang until the client gives up, which takes about 15 minutes with Linux's defaults.
+If a task was removed while the client's netd was stopped, its connections are reset only once no host of the network is dead.
+
 If no task is left, *sendto*(2) fails with EPERM for a UDP client on the host itself.
 
 A task on two networks replies on the one that the request came from. On an internal network, a task sees its host's address instead

@@ -69,3 +69,68 @@ ufw_enable() {
 	sed -i 's/^LOGLEVEL=.*/LOGLEVEL=off/' /etc/ufw/ufw.conf
 	ufw --force enable
 }
+
+# ---- clusters: h1, h2 and h3 are further machines on the LAN, at 192.168.1.11 to .13 -------------------------
+
+# on_node HOST COMMAND…
+on_node() { nsenter --target "$(<"/run/$1.pid")" --mount --net -- "${@:2}"; }
+
+# retry COMMAND…: until it succeeds, for two minutes at least
+retry() {
+	for _ in {1..1200}; do
+		! "$@" >/dev/null 2>&1 || return 0
+		sleep 0.1
+	done
+	"$@"
+}
+
+# node_add HOST NUMBER BR_NETFILTER HAS_IPV6: a machine with netd and its own files.  Its network namespace is also /run/netns/HOST.
+node_add() {
+	local pid
+	place_add "$1"
+	ip_batch router "link add $1 master br0 up type veth peer name eth0 netns $1"
+	ip_batch "$1" 'link set eth0 up' "address add 192.168.1.$2/24 dev eth0" 'route add default via 192.168.1.1'
+	(($4 == 0)) || ip_batch "$1" "address add 2001:db8:1::$2/64 dev eth0" 'route add default via 2001:db8:1::1'
+	# shellcheck disable=SC2016 # for the host's shell
+	read -r pid < <(exec nsenter --net="/run/netns/$1" unshare --mount --propagation private sh -ec '
+		for dir in /run /var/lib /etc/cni /etc/netns /etc/heddle; do mount -t tmpfs -o mode=755 tmpfs $dir; done
+		mount -t sysfs sysfs /sys
+		echo $$
+		exec sleep infinity >/dev/null 2>&1')
+	echo "$pid" >"/run/$1.pid"
+	on_node "$1" sysctl -qew net.ipv4.conf.{all,default}.rp_filter=2 net.bridge.bridge-nf-call-ip{,6}tables="$3"
+	echo "name = $1" | on_node "$1" tee /etc/heddle/netd.conf >/dev/null
+	on_node "$1" netd >"/run/$1.log" 2>&1 &
+	retry on_node "$1" ask status
+}
+
+# node_join HOST
+node_join() { on_node "$1" heddle cluster join "$(on_node h1 ask token.create | jq -r .token)" 192.168.1.11; }
+
+# nodes_agree HOST…: they see each other, have the same rows, and have programmed their kernels
+nodes_agree() {
+	local host
+	for host; do on_node "$host" ask node.list | jq -e --argjson n $# '[.nodes[] | select(.state == "alive")] | length == $n' || return; done
+	for host; do on_node "$host" ask status; done | jq -es 'all(.networks | .programming or .publishing or .confirming | not)
+		and ([.[].networks.digests // {} | to_entries[]] | group_by(.key) | all(unique | length == 1))'
+}
+
+# node_place_add HOST CONTAINER: the links let the other functions and traffic.py find it
+node_place_add() {
+	local root
+	root=/proc/$(<"/run/$1.pid")/root
+	on_node "$1" sh -ec "ip netns add $2; nsenter --net=/run/netns/$2 sysctl -qw net.ipv6.conf.default.accept_dad=0"
+	ln -s "$root/run/netns/$2" /run/netns
+	ln -s "$root/etc/netns/$2" /etc/netns
+}
+
+# admit_only_private_sources HOST: as is common with ufw and Docker
+admit_only_private_sources() {
+	local subnet
+	on_node "$1" iptables -N DOCKER-USER
+	on_node "$1" iptables -I FORWARD -j DOCKER-USER
+	for subnet in 10.0.0.0/8 172.16.0.0/12 192.168.0.0/16; do
+		on_node "$1" iptables -I DOCKER-USER -s $subnet -j RETURN
+		on_node "$1" iptables -A DOCKER-USER -d $subnet -p tcp --syn -j DROP
+	done
+}

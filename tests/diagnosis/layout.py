@@ -2,7 +2,7 @@
 """layout - random networks and containers, and the connections that one can try among them"""
 import random
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 # The machines of bed.bash, with IPv4 first.
 ADDRESSES = {"host": ("192.168.1.10", "2001:db8:1::10"), "lan": ("192.168.1.20", "2001:db8:1::20"), "inet": ("198.51.100.7", "2001:db8:7::7")}
@@ -18,16 +18,42 @@ INGRESS_LISTS = ("192.168.1.0/24", "192.168.1.20", "198.51.100.7", "none")
 
 class Network(NamedTuple):
     name: str
-    kind: str  # "bridge", "internal" or "macvlan"
+    kind: str  # "bridge", "internal", "macvlan" or "overlay"
     prefix: str  # the first three bytes of its IPv4 subnet
     prefix6: str = ""
+
+
+class Mapping(NamedTuple):
+    """The argument of a -p."""
+    address: str
+    host_port: int
+    port: int
+    protocol: str = "tcp"
+
+    def __str__(self) -> str:
+        return f"{self.address}:{self.host_port}:{self.port}/{self.protocol}".lstrip(":")
+
+
+def get_host_ports(mappings: list[Mapping]) -> Ports:
+    return {mapping.host_port: mapping.protocol for mapping in mappings}
 
 
 class Container(NamedTuple):
     name: str
     network: Network
     addresses: list[str]
-    published: Ports
+    mappings: list[Mapping]
+    host: str = "host"
+    service: str = ""
+
+    def attach_command(self) -> str:
+        flags = [f"{flag} {address}" for flag, address in zip(("--ip", "--ip6"), self.addresses)]
+        flags += [f"--publish {mapping}" for mapping in self.mappings]
+        if self.network.kind != "macvlan":
+            flags.append("--resolv-conf")
+        if self.service:
+            flags.append(f"--alias {self.service}")
+        return f"heddle attach --network {self.network.name} {' '.join(flags)} {self.name}"
 
 
 class Connection(NamedTuple):
@@ -36,23 +62,33 @@ class Connection(NamedTuple):
     address: str  # or a container's name
     port: int
     protocol: str
-    server: str  # the place that must answer
+    server: str  # the place or service that must answer
+    host: str = "host"  # where `heddle why` is asked
+    tasks: tuple[str, ...] = ()  # of the service
+
+    @property
+    def servers(self) -> tuple[str, ...]:
+        return self.tasks or (self.server,)
+
+    @property
+    def is_by_name(self) -> bool:
+        return self.kind.endswith("name")
 
     def question(self) -> tuple[str, str]:
         """Returns FROM and TARGET for `heddle why`."""
         is_ipv6 = ":" in self.address
         port = f":{self.port}/{self.protocol}"
-        if self.kind == "outside>port":
+        if self.kind.startswith("outside>"):
             return "outside", port
         source = ADDRESSES[self.client][is_ipv6] if self.client in ("lan", "inet") else self.client
-        return source, (f"[{self.address}]" if is_ipv6 else self.address) + port
+        return "host" if source == self.host else source, (f"[{self.address}]" if is_ipv6 else self.address) + port
 
     def __str__(self) -> str:
-        return " ".join(self.question())
+        return ("" if self.host == "host" else f"{self.host}: ") + " ".join(self.question())
 
 
-def combine(kind: str, client: str, addresses: Sequence[str], ports: Ports, server: str) -> list[Connection]:
-    return [Connection(kind, client, address, port, protocol, server) for address in addresses for port, protocol in ports.items()]
+def combine(kind: str, client: str, addresses: Sequence[str], ports: Ports, server: str, **more: Any) -> list[Connection]:
+    return [Connection(kind, client, address, port, protocol, server, **more) for address in addresses for port, protocol in ports.items()]
 
 
 class Layout:
@@ -96,20 +132,15 @@ class Layout:
 
     def add_container(self, network: Network) -> None:
         index = len(self.containers)
-        container = Container(f"c{index}", network, [f"{network.prefix}.{index + (130 if network.kind == 'macvlan' else 10)}"], {})
-        flags = [f"--network {network.name} --ip {container.addresses[0]}"]
+        container = Container(f"c{index}", network, [f"{network.prefix}.{index + (130 if network.kind == 'macvlan' else 10)}"], [])
         if network.prefix6:
             container.addresses.append(f"{network.prefix6}1{index}")
-            flags.append(f"--ip6 {container.addresses[1]}")
-        if network.kind != "macvlan":
-            flags.append("--resolv-conf")
         if network.kind == "bridge" and (index == 0 or self.chance(0.5)):
-            binding = "127.0.0.1:" if self.chance(0.1) else ""
+            binding = "127.0.0.1" if self.chance(0.1) else ""
             for host_port, port in [(8080 + index, 80), (6000 + index, 5000)][:self.rng.randint(1, 2)]:
-                container.published[host_port] = PUBLIC_PORTS[port]
-                flags.append(f"--publish {binding}{host_port}:{port}/{PUBLIC_PORTS[port]}")
+                container.mappings.append(Mapping(binding, host_port, port, PUBLIC_PORTS[port]))
         self.containers.append(container)
-        self.commands.append(f"place_add {container.name}; heddle attach {' '.join(flags)} {container.name}")
+        self.commands.append(f"place_add {container.name}; {container.attach_command()}")
 
     def servers(self) -> dict[str, Ports]:
         return MACHINE_PORTS | {container.name: CONTAINER_PORTS for container in self.containers}
@@ -118,7 +149,8 @@ class Layout:
         host = ADDRESSES["host"]
         yield from combine("lan>host", "lan", host, {9100: "tcp"}, "host")
         yield from combine("host>inet", "host", ADDRESSES["inet"], {443: "tcp"}, "inet")
-        for name, network, addresses, published in self.containers:
+        for name, network, addresses, mappings, *_ in self.containers:
+            published = get_host_ports(mappings)
             for machine, ports in MACHINE_PORTS.items():
                 yield from combine(f"container>{machine}", name, ADDRESSES[machine][:len(addresses)], ports, machine)
             yield from combine("host>container", "host", addresses, PUBLIC_PORTS, name)

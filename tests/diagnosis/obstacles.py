@@ -60,3 +60,20 @@ OBSTACLES = {
     "listener-ipv4-only": Obstacle(servers={80: "0.0.0.0"}),
     "no-listener": Obstacle(servers={80: None, 5000: None}),
 }
+
+
+class PortMistake(NamedTuple):
+    """A -p of a container that listens on 3000/tcp and 3001/udp, and the port of the host that its clients try."""
+    published: tuple[int, int] | None
+    asked_port: int
+    protocol: str = "tcp"
+
+
+PORT_MISTAKES = {
+    "not-published": PortMistake(None, 3000),
+    "wrong-container-port": PortMistake((7000, 3999), 7000),
+    "other-host-port": PortMistake((7000, 3000), 3000),
+    "swapped": PortMistake((3000, 7000), 7000),
+    "udp-forgotten": PortMistake((7000, 3001), 7000, "udp"),
+    "right-ports": PortMistake((7000, 3000), 7000),  # a mistake only at loopback, for other clients
+}

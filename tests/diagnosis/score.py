@@ -1,33 +1,52 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""score - judge the records of trial.py, and print the disagreements and the table"""
+"""score - judge the records of the trials, and print the disagreements and the table"""
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
 
+from cluster_obstacles import OBSERVATIONS
 from obstacles import OBSTACLES
 from trial import Record
 
 CLAIM = "`why` makes no false claim"
 VERDICT = "`why` gives the right verdict, not counting UDP to another machine"
+CAUSE = "`why` names a true cause of a failure, if need be on the second host"
 CURE = "its commands fix the connection"
+HARMLESS = "its advice does no harm"
 FINDING = "doctor names a fault that it looks for and that breaks a connection"
 SILENCE = "doctor is silent on a healthy host"
-GOALS = {CLAIM: 99.5, VERDICT: 95, CURE: 95, FINDING: 97, SILENCE: 100}  # in percent
+NO_COMMAND = "failures without a runnable command"
+CHANGED = "verdicts that changed on repetition"
+SECOND = "failures for which `why` gives a question for another host"
+
+# An observation's row, whether it counts for the row, and what to print if it does not.
+Observation = tuple[str, bool, str]
 
 
 def describe_answer(answer: Record) -> str:
-    return f"status {answer['status']}: {answer['cause']} [{answer['fix']}]"
+    text = f"status {answer['status']}: {answer['id'] or ''} {answer['cause']} [{answer['fix']}]"
+    return text + (f", and there {describe_answer(answer['second'])}" if "second" in answer else "")
 
 
-def judge(host: Record) -> Iterator[tuple[str, bool, str]]:
-    """Yields each observation's row, whether it is right, and a description."""
+def judge_advice(record: Record) -> Iterator[Observation]:
+    for advice in record["advice"]:
+        effects = [f"{verb} {len(advice[key])}, such as {advice[key][:3]}" for key, verb in (("lost", "cuts"), ("opened", "opens")) if advice[key]]
+        yield HARMLESS, not effects, f"for {advice['question']}, {advice['text']!r} {' and '.join(effects)}"
+
+
+def judge_host(host: Record) -> Iterator[Observation]:
     for answer in host["answers"]:
         right = 0 if answer["works"] else 1
         text = f"{answer['question']} {'works' if answer['works'] else 'fails'}, but why has {describe_answer(answer)}"
         yield CLAIM, answer["status"] in (right, 2), text
         if not answer["is_remote_udp"]:
             yield VERDICT, answer["status"] == right, text
+        if not answer["works"]:
+            yield NO_COMMAND, not answer["is_runnable"], ""
+        yield CHANGED, answer["status"] != answer["last_status"], ""
     for cure in host["cures"]:
-        yield CURE, cure["is_cured"], f"{cure['question']} still fails after {cure['steps']}, with {describe_answer(cure['last'])}"
+        yield CURE, cure["is_cured"], f"{cure['question']} still fails after {cure['steps']}, with {cure['last']!r}"
+    yield from judge_advice(host)
 
     before, after = host["doctor_before"], host.get("doctor_after")
     alarms = [finding["finding"] for finding in before["findings"] if finding["severity"] != "note"]
@@ -38,27 +57,69 @@ def judge(host: Record) -> Iterator[tuple[str, bool, str]]:
         yield FINDING, any(re.search(pattern, text) for text in new), f"{after['broken'][:4]} broke, but doctor's new findings are {new}"
 
 
-def print_disagreements(host: Record) -> None:
-    circumstances = host["obstacles"] + (["repaired"] if host["is_repaired"] else [])
-    for text in dict.fromkeys(text for _, is_right, text in judge(host) if not is_right):
-        print(f"seed {host['seed']} ({', '.join(circumstances)}): {text}")
+def find_false_claim(answer: Record) -> str:
+    """Returns what is false about an answer across hosts, or about the second one that it leads to."""
+    answering = set(answer["answering"])
+    second = answer.get("second")
+    # For UDP, status 0 with a question for another host says only that the datagram has reached that host.
+    if answer["status"] == 0 and not (second and second["status"]):
+        if not answering:
+            return "nobody answers"
+        return "" if answering.issuperset(answer["claimed"] or ()) else f"it speaks of {answer['claimed']}, and {sorted(answering)} answer"
+    claims_failure = answer["status"] == 1 or second and second["status"] == 1
+    if claims_failure and answer["works"]:
+        return "it works"
+    if claims_failure and answer["named"] and answering.issuperset(answer["named"]):
+        return f"it blames {answer['named']}, and {sorted(answering)} answer"
+    for one in filter(None, (answer, second)):
+        if one["status"] is None:
+            return "the command fails"
+        if one["status"] == 0 and answer["status"] == 1:
+            return "the second answer denies the failure"
+        if one["status"] == 1 and one["id"] not in OBSERVATIONS.union(answer["true_causes"]):
+            return f"the true causes are {answer['true_causes']}"
+    return ""
+
+
+def judge_cluster(cluster: Record) -> Iterator[Observation]:
+    for answer in cluster["answers"]:
+        false_claim, last = find_false_claim(answer), answer.get("second", answer)
+        yield CLAIM, not false_claim, f"{answer['question']} has {describe_answer(answer)}, but {false_claim}"
+        # If only some tasks fail, "It connects" is true of the others.
+        if not answer["works"] and not (last["status"] == 0 and answer["answering"]):
+            yield CAUSE, not false_claim and last["status"] == 1 and last["id"] in answer["true_causes"], ""
+            yield SECOND, "second" in answer, ""
+    yield from judge_advice(cluster)
+
+
+class Scoring(NamedTuple):
+    subjects: str
+    judge: Callable[[Record], Iterator[Observation]]
+    goals: dict[str, float | None]  # the rows, with their goals in percent
+
+
+HOSTS = Scoring("hosts", judge_host, {CLAIM: 99.5, VERDICT: 95, CURE: 95, HARMLESS: 100, FINDING: 97, SILENCE: 100, NO_COMMAND: None, CHANGED: None})
+CLUSTERS = Scoring("clusters", judge_cluster, {CLAIM: 99, HARMLESS: 100, CAUSE: None, SECOND: None})
+
+
+def print_disagreements(scoring: Scoring, record: Record) -> None:
+    circumstances = record["obstacles"] + (["repaired"] if record.get("is_repaired") else [])
+    for text in dict.fromkeys(text for _, is_right, text in scoring.judge(record) if text and not is_right):
+        print(f"seed {record['seed']} ({', '.join(circumstances)}): {text}")
 
 
 def format_share(results: list[bool]) -> str:
     return f"{sum(results)} of {len(results)}" + (f" ({sum(results) / len(results) * 100:.1f} %)" if results else "")
 
 
-def print_table(hosts: list[Record]) -> bool:
+def print_table(scoring: Scoring, records: list[Record]) -> bool:
     """Returns whether all goals are met."""
-    observations = [observation for host in hosts for observation in judge(host)]
+    observations = [observation for record in records for observation in scoring.judge(record)]
     meets_all = True
-    print(f"\n| {len(hosts)} hosts | result | goal |\n|---|--:|--:|")
-    for title, goal in GOALS.items():
+    print(f"\n| {len(records)} {scoring.subjects} | result | goal |\n|---|--:|--:|")
+    for title, goal in scoring.goals.items():
         results = [is_right for row, is_right, _ in observations if row == title]
-        is_met = 100 * sum(results) >= goal * len(results)
+        is_met = not goal or 100 * sum(results) >= goal * len(results)
         meets_all &= is_met
-        print(f"| {title} | {format_share(results)} | {goal} %{'' if is_met else ', missed'} |")
-    answers = [answer for host in hosts for answer in host["answers"]]
-    print(f"| failures without a runnable command | {format_share([not answer['is_runnable'] for answer in answers if not answer['works']])} | |")
-    print(f"| verdicts that changed on repetition | {format_share([answer['status'] != answer['last_status'] for answer in answers])} | |")
+        print(f"| {title} | {format_share(results)} |" + (f" {goal} %{'' if is_met else ', missed'} |" if goal else " |"))
     return meets_all

@@ -4,6 +4,7 @@
 One thread runs all clients and servers, and gives up only after all of them have been idle for a while.  Time that this
 process spends waiting for a CPU therefore fails no connection.
 """
+import collections
 import contextlib
 import pathlib
 import re
@@ -12,6 +13,7 @@ import socket
 import struct
 import sys
 from collections.abc import Generator, Iterable
+from typing import NamedTuple
 
 from layout import Connection
 
@@ -19,9 +21,31 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "pairs"))
 from probes import TYPE_A, TYPE_AAAA, family_of, socket_in
 
 MESSAGE_BYTES = {"tcp": 4000, "udp": 64}  # each way; TCP needs full segments to meet a small MTU
+ATTEMPTS_PER_TASK = 8  # they miss one of three tasks once in 17,000 times
+# Each attempt has a new port, or an old conntrack entry would choose its task and take it past a firewall.  Probes of `why` use higher ones.
+SOURCE_PORTS = range(10000, 32768)
 
 # The work on one socket.  It yields the event that it waits for.
 Task = Generator[int, None, None]
+
+
+class Reach(NamedTuple):
+    """A connection, and a place that has answered it."""
+    connection: Connection
+    server: str
+
+    def __str__(self) -> str:
+        return f"{self.connection} ({self.connection.client} to {self.server})"
+
+
+class Arrival(NamedTuple):
+    """A connection as its server has seen it."""
+    source: str
+    port: int
+
+
+def count_attempts(connection: Connection) -> int:
+    return ATTEMPTS_PER_TASK * len(connection.tasks) if len(connection.tasks) > 1 else 1
 
 
 def open_socket(place: str, address: str, protocol: str) -> socket.socket:
@@ -33,8 +57,8 @@ def open_socket(place: str, address: str, protocol: str) -> socket.socket:
     return sock
 
 
-def make_reply(place: str, protocol: str) -> bytes:
-    return place.encode().ljust(MESSAGE_BYTES[protocol])
+def make_reply(sock: socket.socket, place: str, source: str, protocol: str) -> bytes:
+    return f"{place} {source.removeprefix('::ffff:')} {sock.getsockname()[1]}".encode().ljust(MESSAGE_BYTES[protocol])
 
 
 def receive_message(sock: socket.socket, protocol: str) -> Generator[int, None, bytes]:
@@ -51,7 +75,7 @@ def receive_message(sock: socket.socket, protocol: str) -> Generator[int, None, 
 def answer_stream(sock: socket.socket, place: str) -> Task:
     while True:
         yield from receive_message(sock, "tcp")
-        sock.send(make_reply(place, "tcp"))
+        sock.send(make_reply(sock, place, sock.getpeername()[0], "tcp"))
 
 
 def answer_datagrams(sock: socket.socket, place: str) -> Task:
@@ -64,14 +88,16 @@ def answer_datagrams(sock: socket.socket, place: str) -> Task:
             request, control, _, client = sock.recvmsg(MESSAGE_BYTES["udp"], 256)
             without_interface = [(level, kind, pktinfo[:16] + bytes(4)) for level, kind, pktinfo in control]
             if request:
-                sock.sendmsg([make_reply(place, "udp")], without_interface, 0, client)
+                sock.sendmsg([make_reply(sock, place, client[0], "udp")], without_interface, 0, client)
 
 
 class Traffic:
     def __init__(self) -> None:
         self.selector = selectors.DefaultSelector()
         self.servers: dict[tuple[str, int], socket.socket] = {}
-        self.answered: set[Connection] = set()
+        self.sockets_opened: collections.Counter[str] = collections.Counter()  # by client
+        self.arrivals: dict[Reach, Arrival] = {}
+        self.replies: collections.Counter[Connection] = collections.Counter()
 
     def start(self, sock: socket.socket, task: Task) -> None:
         self.resume(self.selector.register(sock, selectors.EVENT_READ, task))
@@ -109,12 +135,16 @@ class Traffic:
         yield selectors.EVENT_WRITE
         sock.send(bytes(MESSAGE_BYTES[connection.protocol]))
         reply = yield from receive_message(sock, connection.protocol)
-        if reply == make_reply(connection.server, connection.protocol):
-            self.answered.add(connection)
+        server, source, port = reply.decode().split()
+        self.arrivals[Reach(connection, server)] = Arrival(source, int(port))
+        self.replies[connection] += 1
 
     def dial(self, connection: Connection, address: str) -> None:
-        sock = open_socket(connection.client, address, connection.protocol)
-        self.start(sock, self.request(sock, connection, address))
+        for _ in range(count_attempts(connection)):
+            sock = open_socket(connection.client, address, connection.protocol)
+            self.sockets_opened[connection.client] += 1
+            sock.bind(("", SOURCE_PORTS[self.sockets_opened[connection.client] % len(SOURCE_PORTS)]))
+            self.start(sock, self.request(sock, connection, address))
 
     def resolve_and_dial(self, sock: socket.socket, connection: Connection, name_server: str) -> Task:
         name = connection.address.encode()
@@ -134,11 +164,11 @@ class Traffic:
             sock = open_socket(connection.client, name_server, "udp")
             self.start(sock, self.resolve_and_dial(sock, connection, name_server))
 
-    def find_working(self, connections: Iterable[Connection], idle_s: float) -> set[Connection]:
-        """Returns the connections on which the right server has answered."""
-        self.answered = set()
+    def try_all(self, connections: Iterable[Connection], idle_s: float) -> dict[Reach, Arrival]:
+        """Returns who has answered which connection.  `replies` counts the answers."""
+        self.arrivals, self.replies = {}, collections.Counter()
         for connection in connections:
-            if connection.kind == "container>name":
+            if connection.is_by_name:
                 self.dial_name(connection)
             else:
                 self.dial(connection, connection.address)
@@ -150,4 +180,4 @@ class Traffic:
                 self.resume(key)
         for sock in {key.fileobj for key in self.selector.get_map().values()} - set(self.servers.values()):
             self.close(sock)
-        return self.answered
+        return self.arrivals

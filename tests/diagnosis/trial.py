@@ -1,105 +1,79 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""trial - build the host of one seed in this process's namespaces, and record what why, doctor and real connections say"""
+"""trial - what the trials of a host and of a cluster share: real connections, questions, and advice that is followed and judged"""
 import json
-import pathlib
 import random
 import re
-import subprocess
+import shlex
 from typing import Any
 
-from layout import CONTAINER_PORTS, Connection, Layout
-from obstacles import OBSTACLES
-from traffic import Traffic
+import harm
+from advice import MAPPING, SERVICE_UPDATE, Advice, is_runnable, split_host
+from cluster_layout import NODE_ADDRESSES, ClusterLayout
+from layout import ADDRESSES, Connection, Container, Layout, Mapping
+from shell import run_on
+from traffic import Arrival, Reach, Traffic
 
 Record = dict[str, Any]
 
-BED = pathlib.Path(__file__).with_name("bed.bash")
-COMMAND_TIMEOUT_S = 300
 IDLE_S, LONG_IDLE_S = 0.5, 2.5  # the latter outlasts a retransmitted SYN or neighbour solicitation
-RANDOM_QUESTIONS, BROKEN_QUESTIONS, CURES, CURE_ROUNDS = 12, 4, 3, 3
-
-# The kinds of connection that doctor answers for.
-DOCTOR_KINDS = {"container>lan", "container>inet", "container>neighbour", "container>name", "lan>port", "inet>port"}
-
-CHANGING_COMMAND = re.compile(r"heddle (repair|attach|network (create|update|connect))|nft (add|insert)|ip6?tables|ufw |sysctl -w net|nsenter |"
-                              r"ip +(-[46] +)?(netns exec|(rule|route|link|address) (add|replace|del|set))")
-PLACEHOLDER = re.compile(r"\b(ADDRESS|CLIENT|CONTAINER|NETWORK|ROUTER|SUBNET)\b")
+CURES, CURE_ROUNDS, SENTENCES = 3, 3, 2
 
 
-def run(*words: str) -> subprocess.CompletedProcess:
-    return subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=COMMAND_TIMEOUT_S)
-
-
-def run_in_bed(script: str) -> None:
-    result = run("bash", "-ec", f'. "$0"; {script}', str(BED))
-    if result.returncode:
-        raise RuntimeError(f"{script}: {result.stderr}")
-
-
-def ask_why(connection: Connection) -> Record:
+def ask_why(host: str, *question: str) -> Record:
     """The status is None if the command gave an error instead of an answer."""
-    result = run("heddle", "why", "--json", *connection.question())
+    result = run_on(host, "heddle", "why", "--json", *question)
     answer = json.loads(result.stdout or "{}")
     fix = answer.get("fix", "")
-    return {"status": result.returncode if answer else None, "cause": answer.get("cause", result.stderr), "fix": fix,
-            "is_runnable": bool(result.returncode and CHANGING_COMMAND.match(fix) and not PLACEHOLDER.search(fix))}
+    return {"status": result.returncode if answer else None, "id": answer.get("causeId"), "cause": answer.get("cause", result.stderr), "fix": fix,
+            "is_runnable": bool(result.returncode) and is_runnable(split_host(fix, host)[1])}
 
 
-def ask_doctor() -> Record:
-    result = run("heddle", "doctor", "--json")
-    return {"status": result.returncode, "findings": json.loads(result.stdout)}
+def find_next_question(fix: str, host: str) -> tuple[str, list[str]] | None:
+    """Returns the host and the arguments of a `heddle why` that the fix leaves to another host."""
+    there, command = split_host(fix, host)
+    return (there, shlex.split(command)[2:]) if there != host and command.startswith("heddle why ") else None
+
+
+def get_advice(connection: Connection) -> Advice:
+    """Asks for text, because only that says whether the fix interrupts traffic.  Follows a question for another host."""
+    host, question = connection.host, connection.question()
+    for _ in range(2):
+        result = run_on(host, "heddle", "why", *question)
+        lines = result.stdout.splitlines()
+        fix = lines[-1].strip() if len(lines) > 1 else ""
+        next_question = find_next_question(fix, host)
+        if not next_question:
+            break
+        host, question = next_question
+    return Advice(connection, *split_host(fix if result.returncode else "", host), result.stdout + result.stderr, "interrupt" in result.stderr)
 
 
 class Trial:
-    def __init__(self, seed: int, obstacles: list[str] | None) -> None:
-        self.rng = random.Random(seed)
-        self.layout = Layout(self.rng)
-        drawn = self.rng.sample(sorted(OBSTACLES), self.rng.choice([0, 1, 1, 1, 1, 2, 2]))
-        self.obstacles = drawn if obstacles is None else obstacles
-        self.victim = self.rng.choice(self.layout.containers[:2])
-        self.is_repaired = self.rng.random() < 0.5
-        self.connections = list(self.layout.connections())
+    def __init__(self, seed: int, rng: random.Random, layout: Layout | ClusterLayout) -> None:
+        self.rng, self.layout = rng, layout
+        self.connections = list(layout.connections())
+        self.containers = {container.name: container for container in layout.containers}
         self.traffic = Traffic()
-        self.healthy: set[Connection] = set()  # what worked before the obstacles
-        self.working: set[Connection] = set()
-        self.record: Record = {"seed": seed, "commands": self.layout.commands, "obstacles": self.obstacles,
-                               "victim": self.victim.name, "is_repaired": self.is_repaired}
+        self.healthy: set[Reach] = set()  # what worked before the obstacles
+        self.reached: dict[Reach, Arrival] = {}
+        self.history = [line.split("; ")[-1] for line in layout.commands]  # the commands that have run
+        self.record: Record = {"seed": seed, "commands": layout.commands, "advice": []}
 
-    def measure(self, expected: set[Connection]) -> None:
-        """Tries all connections, and once more those that fail unexpectedly."""
-        self.working = self.traffic.find_working(self.connections, IDLE_S)
-        self.working |= self.traffic.find_working(sorted(expected - self.working), LONG_IDLE_S)
+    def settle(self) -> None:
+        """Waits until the last command has its effect."""
+
+    def get_service_mappings(self, name: str) -> list[Mapping]:
+        return []
+
+    def measure(self, expected: set[Connection] = frozenset()) -> None:
+        """Tries all connections, and once more those that are expected to work, or have worked before."""
+        known = self.healthy | self.reached.keys()
+        self.reached = self.traffic.try_all(self.connections, IDLE_S)
+        missing = {reach.connection for reach in known - self.reached.keys()} | (expected - get_working(self.reached))
+        self.reached |= self.traffic.try_all(sorted(missing.intersection(self.connections)), LONG_IDLE_S)
 
     def works(self, connection: Connection) -> bool:
-        return any(self.traffic.find_working([connection], idle_s) for idle_s in (IDLE_S, LONG_IDLE_S))
-
-    def place_obstacles(self, names: list[str]) -> None:
-        if not names:
-            return
-        for name in names:
-            run_in_bed(f"container={self.victim.name} prefix={self.victim.network.prefix}; {OBSTACLES[name].script}")
-            for port, address in OBSTACLES[name].servers.items():
-                self.traffic.serve(self.victim.name, port, CONTAINER_PORTS[port], address)
-        if self.is_repaired:
-            run("heddle", "repair")
-        self.measure(self.working)
-
-    def build(self) -> None:
-        """Builds the host and asks doctor.  The obstacles that doctor does not look for come last, so that it is not blamed for them."""
-        run_in_bed("\n".join(self.layout.commands))
-        for place, ports in self.layout.servers().items():
-            for port, protocol in ports.items():
-                self.traffic.serve(place, port, protocol, "::")
-        self.measure(set(self.connections))
-        self.healthy = self.working
-        if not all(connection in self.healthy for connection in self.connections if connection.kind in ("lan>host", "host>inet")):
-            raise RuntimeError("the host and the machines around it do not reach each other")
-        self.record["doctor_before"] = ask_doctor()
-        self.place_obstacles([name for name in self.obstacles if OBSTACLES[name].finding])
-        broken = [str(connection) for connection in sorted(self.healthy - self.working) if connection.kind in DOCTOR_KINDS]
-        if broken:
-            self.record["doctor_after"] = ask_doctor() | {"broken": broken}
-        self.place_obstacles([name for name in self.obstacles if not OBSTACLES[name].finding])
+        raise NotImplementedError
 
     def draw(self, pool: set[Connection], count: int) -> list[Connection]:
         """Draws the kind first, so that the many pairs of containers do not crowd out the rest."""
@@ -110,36 +84,86 @@ class Trial:
             drawn.append(self.rng.choice([connection for connection in rest if connection.kind == kind]))
         return drawn
 
-    def ask(self, connection: Connection) -> Record:
-        """If the answer disagrees with the real connection, both are repeated.  The first answer counts, since a user asks once."""
-        is_remote_udp = connection.protocol == "udp" and connection.server in ("lan", "inet")
-        answer, works = ask_why(connection), connection in self.working
-        last_status = answer["status"]
-        if last_status != int(not works) and not (is_remote_udp and last_status == 2):
-            works, last_status = self.works(connection), ask_why(connection)["status"]
-        return answer | {"question": str(connection), "works": works, "is_remote_udp": is_remote_udp, "last_status": last_status}
+    def find_further_attachments(self, container: str) -> list[str]:
+        """Returns the commands that have added a network to the container."""
+        return [line for line in self.history if re.fullmatch(rf"heddle (attach --network|network connect) \S+ {container}", line)]
+
+    def get_addresses(self, place: str) -> list[str]:
+        if place in self.containers:
+            return self.containers[place].addresses
+        return list(ADDRESSES.get(place) or [NODE_ADDRESSES[place]])
+
+    def get_networks(self, place: str) -> set[str]:
+        if place not in self.containers:
+            return set()
+        return {self.containers[place].network.name} | {line.split()[-2] for line in self.find_further_attachments(place)}
+
+    def describe_opening(self, reach: Reach) -> harm.Opening:
+        ends = reach.connection.client, reach.server
+        return harm.Opening(reach, self.reached[reach], *map(self.get_addresses, ends), *map(self.get_networks, ends), reach in self.healthy)
+
+    def carry_out(self, advice: Advice, host: str, script: str, mapping: Mapping | None = None, old: list[Mapping] = ()) -> str:
+        """Runs the script that the advice asks for, and records its harm.  Returns its error, if any."""
+        before = set(self.reached)
+        result = run_on(host, "sh", "-ec", script)
+        self.history.append(script)
+        self.settle()
+        self.measure()
+        openings = map(self.describe_opening, sorted(self.reached.keys() - before))
+        unnamed = [opening.reach for opening in openings
+                   if not (harm.is_named_by_mapping(opening, advice, mapping, old) if mapping else harm.is_named(opening, advice))]
+        lost = [] if advice.says_interruption else sorted(before - self.reached.keys())
+        self.record["advice"].append({"question": str(advice.question), "text": advice.text, "script": script, "has_mapping": bool(mapping),
+                                      "lost": list(map(str, lost)), "opened": list(map(str, unnamed))})
+        return result.stderr.strip() if result.returncode else ""
+
+    def restart_with_mapping(self, advice: Advice, container: Container, mapping: Mapping) -> None:
+        """The new -p replaces one for the same port of the host."""
+        kept = [old for old in container.mappings if (old.host_port, old.protocol) != (mapping.host_port, mapping.protocol)]
+        changed = self.containers[container.name] = container._replace(mappings=kept + [mapping])
+        commands = [f"heddle detach {container.name}", changed.attach_command(), *self.find_further_attachments(container.name)]
+        self.carry_out(advice, container.host, "; ".join(commands), mapping, container.mappings)
+
+    def follow(self, advice: Advice, port: int = 80) -> str:
+        """Runs a command, or does what a sentence with a -p says.  `port` fills the placeholder PORT.  Returns the error, if any."""
+        mapping, update = advice.get_mapping(port), SERVICE_UPDATE.search(advice.fix)
+        if update:
+            return self.carry_out(advice, advice.host, update[0], mapping, self.get_service_mappings(update[0].split()[-1]))
+        if is_runnable(advice.fix):
+            return self.carry_out(advice, advice.host, advice.fix)
+        # The container that the answer names, or else the one that the user has in mind.
+        names = [word for word in re.findall(r"\w+", advice.fix + advice.text) + list(advice.question.servers) if word in self.containers]
+        servers = [self.containers[name] for name in names if name != advice.question.client or name in advice.question.servers]
+        if mapping and servers:
+            self.restart_with_mapping(advice, servers[0], mapping)
+        return ""
 
     def cure(self, connection: Connection) -> Record | None:
         """Runs why's commands until the connection works.  Returns None if an earlier cure has left nothing to run."""
         if self.works(connection):
             return None
-        steps, is_cured, answer = [], False, ask_why(connection)
-        while not is_cured and answer["is_runnable"] and len(steps) < CURE_ROUNDS:
-            result = run("sh", "-c", answer["fix"])
-            steps.append(answer["fix"] + (f" (failed: {result.stderr.strip()})" if result.returncode else ""))
+        steps, is_cured, advice = [], False, get_advice(connection)
+        while not is_cured and is_runnable(advice.fix) and len(steps) < CURE_ROUNDS:
+            error = self.follow(advice)
+            steps.append(advice.fix + (f" (failed: {error})" if error else ""))
             is_cured = self.works(connection)
             if not is_cured:
-                answer = ask_why(connection)
-        return {"question": str(connection), "steps": steps, "is_cured": is_cured, "last": answer} if steps else None
+                advice = get_advice(connection)
+        return {"question": str(connection), "steps": steps, "is_cured": is_cured, "last": advice.text} if steps else None
 
-    def examine(self) -> None:
-        asked = self.draw(set(self.connections), RANDOM_QUESTIONS)
-        asked += self.draw(self.healthy - self.working - set(asked), BROKEN_QUESTIONS)
-        answers = {connection: self.ask(connection) for connection in asked}
-        curable = [connection for connection, answer in answers.items() if answer["is_runnable"] and not answer["works"]]
+    def try_fixes(self, answers: dict[Connection, Record]) -> None:
+        """Follows the advice for some of the failures."""
+        failures = {connection: answer.get("second", answer) for connection, answer in answers.items() if not answer["works"]}
+        curable = [connection for connection, answer in failures.items() if answer["is_runnable"]]
         self.rng.shuffle(curable)
         del curable[CURES:]
         # A repair comes last, because it would leave nothing for the other commands to cure.
-        curable.sort(key=lambda connection: answers[connection]["fix"] == "heddle repair")
-        self.record["answers"] = list(answers.values())
+        curable.sort(key=lambda connection: failures[connection]["fix"] == "heddle repair")
         self.record["cures"] = list(filter(None, map(self.cure, curable)))
+        for connection in [connection for connection, answer in failures.items() if MAPPING.search(answer["fix"])][:SENTENCES]:
+            self.follow(get_advice(connection), 80 if connection.protocol == "tcp" else 5000)
+
+
+def get_working(reached: dict[Reach, Arrival] | set[Reach]) -> set[Connection]:
+    """Returns the connections on which a right server has answered."""
+    return {connection for connection, server in reached if server in connection.servers}

@@ -3,7 +3,7 @@
 # Soak targets: long searches with new seeds, and unusual platforms.  They run on demand, and block no release.  What they
 # find becomes a test of CI.
 
-SOAKS := $(addprefix soak-,sim aging churn days pairs commands diagnosis docker-twins cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes selinux docs platforms coverage lint)
+SOAKS := $(addprefix soak-,sim aging churn days pairs commands diagnosis cluster-diagnosis docker-twins cluster-pairs underlays profiles fuzz faults sanitizers engines kernel kubernetes selinux docs platforms coverage lint)
 .PHONY: $(SOAKS)
 $(SOAKS): export HEDDLE_SOAK := 1
 $(SOAKS): export RECHECK := 0
@@ -40,6 +40,11 @@ soak-diagnosis: deps-test
 	mkdir -p $(BUILD)/logs
 	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/diagnosis/run.py --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),100) \
 		--jobs $(or $(JOBS),5) --records $(BUILD)/logs/diagnosis.jsonl
+soak-cluster-diagnosis: deps-test
+	$(AGAIN) plugins heddle netd $(BUILD)/ask
+	mkdir -p $(BUILD)/logs
+	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/diagnosis/run.py --clusters --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),40) \
+		--jobs $(or $(JOBS),10) --records $(BUILD)/logs/cluster-diagnosis.jsonl
 soak-docker-twins: deps-test
 	$(AGAIN) all
 	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/docker-twins/run.py --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),20)

@@ -1,0 +1,12 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# cluster-diagnosis - heddle why agrees with real connections across the hosts of random clusters; see tests/README.md
+# covers: host/why/{remote-*,service-vip.*}
+
+load ../../lib/base
+
+# These seeds have a listener on loopback, firewalls on a task's host, a detached task, and a host's program on the front service's port.
+@test "why makes no false claim in three random clusters, and its advice does no harm" {
+	HEDDLE_PLUGINS=$PLUGINS "$TOP_DIR/tests/diagnosis/run.py" --clusters --seed 2 --seeds 3 --patience 3
+}

@@ -117,6 +117,11 @@ STEP_TRACER_SRC := $(wildcard tests/steps/*.c)
 $(BUILD)/step-tracer: $(STEP_TRACER_SRC:%.c=$(BUILD)/obj/%.o) $(LIBA) | $(ASK)
 	$(call link,$(HEDDLE_LDLIBS))
 
+# The server of tests/service-events.  It is the only file of an image, so it is static and has no sanitizers.
+$(BUILD)/service-task: tests/service-events/task.c
+	@mkdir -p $(@D)
+	$(CC) -O2 -Wall -Wextra -Werror -static -o $@ $<
+
 # For suites of tests/system that download packages.  Their files take too long to be repeated.
 RUN_SYSTEM := JOBS=2 RECHECK=0 HEDDLE_SLOW=1 tests/run -o -t 7200
 
@@ -173,7 +178,7 @@ test-release:
 # Prerequisites: a test program needs itself; bats files need the components that they run, and a few helpers.
 start = $(if $(shell grep -lE '(\}/|load \.\./\.\./lib/)$(1)\b' $(BATS) /dev/null),$(BUILD)/$(1))
 built: $(filter-out %.bats,$(or $(TESTS),$(ALL_TESTS))) \
-       $(if $(BATS),$(if $(filter netd,$(BATS_COMPONENTS)),all,$(BATS_COMPONENTS)) $(foreach p,plane policy faulty-netd memory-faults heddle-kubernetes bench/ends.so,$(call start,$(p)))) \
+       $(if $(BATS),$(if $(filter netd,$(BATS_COMPONENTS)),all,$(BATS_COMPONENTS)) $(foreach p,plane policy faulty-netd memory-faults service-task heddle-kubernetes bench/ends.so,$(call start,$(p)))) \
        $(if $(call loading,steps,$(BATS)),$(BUILD)/step-tracer)
 # The only variables of the caller that reach the tests.
 TEST_OPTIONS := JOBS RECHECK WAIT_FACTOR KEYS ROW SEED SEEDS EVENTS $(addprefix HEDDLE_,DOCKER DOCKERD_APART EVERY_CALL FASTPATH FAULTS FULL GOLDEN SCREENSHOTS SEED SLOW SOAK)
@@ -341,7 +346,7 @@ build/fuzz/%_fuzz: build/fuzz/obj/tests/fuzz/%_fuzz.o build/fuzz/libheddle.a
 	$(Q)clang $(FUZZ_CFLAGS) -fsanitize=fuzzer -o $@ $^ $(HEDDLE_LDLIBS)
 
 H_FILES  := $(wildcard lib/*/*.h lib/*/*/*.h libexec/*/*.h drivers/*/*.h drivers/*/*/*.h ipam/*.h plugins/*/*.h host/*/*.h cli/*.h cli/*/*.h overlay/*/*.h netd/*.h netd/*/*.h netd/*/*/*.h tests/*/*.h tests/unit/*/*.h tests/*/*/*.h tests/lib/c/*/*.h)
-C_FILES  := $(LIB_SRC) $(wildcard lib/static/*.c) $(PLUGIN_SRC) $(HELPER_SRC) $(NAMES_SRC) $(LOG_SRC) $(PORTS_SRC) $(FASTPATH_SRC) $(DOCKER_DRIVER_SRC) $(wildcard drivers/docker-plugin/*.c) $(NETAVARK_SRC) $(USERS_SRC) $(CLI_SRC) $(OVERLAY_SRC) $(NETD_SRC) $(SIM_SRC) $(EXPLORE_SRC) $(PLANE_SRC) $(STEP_TRACER_SRC) tests/lib/c/ask.c tests/lib/c/faulty-netd.c tests/lib/c/memory-faults.c tests/lib/c/prober.c tests/fuzz/replay.c $(UNIT_SRC) $(FUZZ_SRC)
+C_FILES  := $(LIB_SRC) $(wildcard lib/static/*.c) $(PLUGIN_SRC) $(HELPER_SRC) $(NAMES_SRC) $(LOG_SRC) $(PORTS_SRC) $(FASTPATH_SRC) $(DOCKER_DRIVER_SRC) $(wildcard drivers/docker-plugin/*.c) $(NETAVARK_SRC) $(USERS_SRC) $(CLI_SRC) $(OVERLAY_SRC) $(NETD_SRC) $(SIM_SRC) $(EXPLORE_SRC) $(PLANE_SRC) $(STEP_TRACER_SRC) tests/lib/c/ask.c tests/lib/c/faulty-netd.c tests/lib/c/memory-faults.c tests/lib/c/prober.c tests/service-events/task.c tests/fuzz/replay.c $(UNIT_SRC) $(FUZZ_SRC)
 # Every file that says in its name or its first lines that it is for a shell.
 SH_FILES  = $(sort $(shell find . \( -name .git -o -path ./build -o -name corpus \) -prune -o -type f -exec awk ' \
                 FILENAME ~ /\.(bash|bats)$$/ || /^\043!.*[\/ ](ba)?sh( |$$)|^\043 shellcheck shell=/ { print substr(FILENAME, 3); nextfile } \

@@ -88,8 +88,14 @@ $(BUILD)/bench/ends.so: tests/bench/ends.c
 .PHONY: bench-services
 bench-services: deps-bench-overlay netd heddle plugins $(PLANE)
 	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/services page >$(BUILD)/services.md
-	@cp $(BUILD)/services.md docs/bench/services.md
-	@cat docs/bench/services.md
+	@{ echo; sed -n '/^## Events under load/,$$p' docs/bench/services.md; } >>$(BUILD)/services.md # by bench-service-events
+	@cat -s $(BUILD)/services.md | tee docs/bench/services.md
+
+# What a service's clients lose at a stop, an update, a reboot and other events, with Docker and Podman: 10 minutes.
+.PHONY: bench-service-events
+bench-service-events: deps-test all $(ASK) $(BUILD)/service-task
+	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/service-events/table $(BUILD)/logs/service-events >$(BUILD)/service-events.md
+	@tests/bench/replace-section docs/bench/services.md $(BUILD)/service-events.md
 
 # The same against IPVS, which Docker Swarm uses, under Debian's kernel, counted in instructions: half an hour.
 .PHONY: bench-services-ipvs deps-bench-ipvs

@@ -39,9 +39,10 @@ def is_named_by_rule(opening: Opening, advice: Advice) -> bool:
     (connection, server), arrival = opening.reach, opening.arrival
     if advice.has_word(VXLAN_PORT):
         return opening.was_healthy
-    # heddle-ports connects from the host.
-    is_relayed = ":" in connection.address and ":" not in arrival.source
-    has_source = advice.has_address([arrival.source, *opening.client_addresses]) or (is_relayed and advice.question.client == "host")
+    sources = [arrival.source, *opening.client_addresses]
+    if ":" in connection.address and ":" not in arrival.source:  # heddle-ports relays it, from the gateway's address
+        sources.append(opening.server_addresses[0].rpartition(".")[0] + ".1")
+    has_source = connection.client == advice.question.client or advice.has_address(sources)
     if has_source and connection.is_by_name and advice.has_word(DNS_PORT):
         return opening.was_healthy
     if server not in advice.question.servers:

@@ -598,6 +598,32 @@ static bool diagnose_remote_rule(struct why *w, const struct tunnel_host *host,
 			 d.by_chain_policy ? " (default policy)" : "");
 }
 
+/* Whether the target answers a ping from the client, or from this host for an external client. */
+static bool answers_through_tunnel(const struct why *w)
+{
+	return answers_icmp_echo(w->is_client_outside ? w->host_netns : w->client.netns,
+				 &w->dnat_ip);
+}
+
+/* A datagram has arrived, and no reply shows the way back: this host may drop the node's VXLAN. */
+static bool diagnose_dropped_return_path(struct why *w, const struct tunnel_host *host)
+{
+	const uint16_t port = w->probe_packet.vxlan_port;
+	AUTO_FREE char *fix = NULL;
+	struct trace_drop d;
+
+	/* Only one machine can be simulated at a time. */
+	simulated_host_destroy(w);
+	/* A rule may tell the simulated datagram from real VXLAN, which the ping's reply is. */
+	if (host->encrypted || !is_port_dropped_by_rule(w, host, port, &d) ||
+	    d.is_locally_generated || answers_through_tunnel(w))
+		return false;
+	fix = suggest_tunnel_rule(&d, &host->ip, port, 0);
+
+	return why_blame(w, CAUSE_TUNNEL_DROPPED, fix, " from ", host->node,
+			 d.by_chain_policy ? " (default policy)" : "", d.chain, d.table);
+}
+
 /* @response: the remote netd's trace report */
 static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 				  const json_t *response)
@@ -620,6 +646,8 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 		return diagnose_checksum_offload(w, host) ||
 		       why_blame(w, CAUSE_TUNNEL_LOST_THERE, host->node, ip);
 	if (strcmp(last_stage, "delivered") == 0 && w->proto == IPPROTO_UDP) {
+		if (diagnose_dropped_return_path(w, host))
+			return true;
 		(void)why_blame(w, CAUSE_DELIVERED_THERE, host->node, query);
 		w->probe_packet.reply = PACKET_DELIVERED;
 		w->outcome = WHY_CONNECTS;

@@ -105,6 +105,18 @@ assert_fixed() {
 	assert_fixed a
 }
 
+@test "a datagram that arrives does not connect if this host drops the tunnel on the way back" {
+	daemon_start b echo ip netns exec db socat UDP-RECVFROM:5000,fork PIPE
+	wait_for_server udp 5000 in_container b db
+	on_host a iptables -A INPUT -p udp --dport 4789 -j DROP
+	why 1 "this host drops the tunnel's packets from b, udp port 4789: chain INPUT" 10.30.0.102:5000/udp
+	on_host a sh -c "$fix"
+	why 0 'It connects: web' 10.30.0.102:5000/udp
+	# This rule drops only the empty datagram by which why simulates VXLAN.
+	on_host a iptables -I INPUT -p udp --dport 4789 -m length --length :40 -j DROP
+	why 0 'It connects: web' 10.30.0.102:5000/udp
+}
+
 @test "rules that drop another vxlan-port are named with that port" {
 	on_host b iptables -A INPUT -p udp --dport 8472 -j DROP
 	why 1 "the other host, b, drops the tunnel's packets, udp port 8472: chain INPUT of table filter"

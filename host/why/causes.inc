@@ -659,6 +659,9 @@ CAUSE(TUNNEL_LOST_THERE, NULL, ADVICE,
       "On {1}: heddle doctor")
 CAUSE(SILENT_THERE, NULL, ADVICE, "the packet reaches node {1}, but {3} does not answer; only that node can look inside the container",
       "On {1}: heddle why {=2}")
+CAUSE(UNTRACED_THERE, NULL, ADVICE,
+      "{3} on node {1} answers ping through the tunnel, but not the probe, and netd of that node does not report where the probe ends",
+      "On {1}: heddle why {=2}")
 CAUSE(REFUSED_THERE, NULL, ADVICE, "the connection to port {4} of {3} is refused on node {1}; only that node can look inside the container",
       "On {1}: heddle why {=2}")
 CAUSE(DELIVERED_THERE, NULL, ADVICE, "The datagram was traced up to the container on node {1}; only that node can look inside the container",

@@ -51,6 +51,7 @@
 #include "lib/network/network.h"
 
 #define NODE_TIMEOUT_MS 700   /* timeout for another host's reply */
+#define TRACE_RETRIES	2     /* for a busy netd of another host */
 #define PATH_CHECK_MS	4000  /* netd's check of a path takes 2 s */
 #define DISCARD_PORT	9     /* the simulated peer's port, which no NAT assigns */
 #define WIREGUARD_PORT	51840 /* netd.conf's default; the next port is used while keys change */
@@ -674,6 +675,49 @@ static bool is_running_but_unreachable(const struct why *w, const char *name)
 	       json_is_true(json_object_get(tunnel, "unreachable"));
 }
 
+/* Sends the probe again, traced by the remote netd.  Return: its report, owned by the caller; or NULL. */
+static json_t *trace_on_remote_node(struct why *w, const struct tunnel_host *host)
+{
+	struct remote_trace_call watch = { .why = w, .host = host };
+	json_t *report = NULL;
+
+	/* The first packet.watch starts the remote trace; the second fetches its result. */
+	w->probe_packet.timeout_ms = TRACE_WAIT_MS;
+	w->probe_packet.on_trace_ready = start_remote_trace;
+	w->probe_packet.ctx = &watch;
+	if (why_send_probe(&w->probe_packet, NULL) == 0 && watch.response)
+		(void)netd_request_send(w->host_conf, "packet.watch", json_incref(watch.request),
+					NETD_REQUEST_MS, &report, NULL);
+	w->probe_packet.on_trace_ready = NULL;
+	json_decref(watch.request);
+	json_decref(watch.response);
+
+	return report;
+}
+
+/* The node's host is running, but its netd has not responded.  It may only be busy. */
+static bool diagnose_untraced_node(struct why *w, const struct tunnel_host *host)
+{
+	AUTO_FREE char *query = remote_format_query(w);
+
+	for (int i = 0; i < TRACE_RETRIES; i++) {
+		AUTO_JSON json_t *report = trace_on_remote_node(w, host);
+
+		if (report)
+			return diagnose_remote_trace(w, host, report);
+	}
+	if (!answers_through_tunnel(w))
+		return why_blame(w, CAUSE_TUNNEL_CLOSED, host->node, cause_arg_ip(&host->ip),
+				 host->ip.family == AF_INET ? "iptables" : "ip6tables",
+				 cause_arg_ip(&host->local_ip));
+	(void)why_blame(w, CAUSE_UNTRACED_THERE, host->node, query, cause_arg_ip(&w->dnat_ip));
+	/* Most UDP servers do not answer the probe. */
+	if (w->proto == IPPROTO_UDP)
+		w->outcome = WHY_UNKNOWN;
+
+	return true;
+}
+
 /* The remote netd does not respond. */
 static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *host)
 {
@@ -689,9 +733,7 @@ static bool diagnose_unresponsive_node(struct why *w, const struct tunnel_host *
 		return true;
 	if (!host->encrypted && why_send_probe(&p, NULL) == 0 &&
 	    (p.reply == PACKET_ACCEPTED || p.reply == PACKET_REFUSED))
-		return why_blame(w, CAUSE_TUNNEL_CLOSED, host->node, ip,
-				 host->ip.family == AF_INET ? "iptables" : "ip6tables",
-				 cause_arg_ip(&host->local_ip));
+		return diagnose_untraced_node(w, host);
 	if (answers_icmp_echo(w->host_netns, &host->ip))
 		return why_blame(w, CAUSE_NETD_SILENT_THERE, host->node, ip);
 	if (is_running_but_unreachable(w, host->node))
@@ -724,26 +766,6 @@ static bool diagnose_unassigned_address(struct why *w, const struct tunnel_host 
 	if (*dead_node)
 		return why_blame(w, CAUSE_NODE_DEAD, ip, dead_node, host->network);
 	return why_blame(w, CAUSE_NOT_ON_NETWORK, host->network, ip);
-}
-
-/* Sends the probe again, traced by the remote netd.  Return: its report, owned by the caller; or NULL. */
-static json_t *trace_on_remote_node(struct why *w, const struct tunnel_host *host)
-{
-	struct remote_trace_call watch = { .why = w, .host = host };
-	json_t *report = NULL;
-
-	/* The first packet.watch starts the remote trace; the second fetches its result. */
-	w->probe_packet.timeout_ms = TRACE_WAIT_MS;
-	w->probe_packet.on_trace_ready = start_remote_trace;
-	w->probe_packet.ctx = &watch;
-	if (why_send_probe(&w->probe_packet, NULL) == 0 && watch.response)
-		(void)netd_request_send(w->host_conf, "packet.watch", json_incref(watch.request),
-					NETD_REQUEST_MS, &report, NULL);
-	w->probe_packet.on_trace_ready = NULL;
-	json_decref(watch.request);
-	json_decref(watch.response);
-
-	return report;
 }
 
 bool diagnose_absent_overlay(struct why *w)

@@ -247,6 +247,18 @@ all_name() {
 	netd_stop b
 	why 1 '10.30.0.102 is on node b (10.99.0.2), and the tunnel'
 }
+
+@test "a tunnel that carries ping is not blamed if the other netd is silent" {
+	in_container b db iptables -A INPUT -p tcp --dport 80 -j DROP
+	in_container b db iptables -A INPUT -p udp --dport 5000 -j DROP
+	# Without a free descriptor netd cannot trace, and sends no report, but it stays a member.
+	prlimit --pid "${NETD_PIDS[b]}" --nofile=3:
+	why 2 'answers ping through the tunnel' 10.30.0.102:5000/udp
+	why 1 '10.30.0.102 on node b answers ping through the tunnel, but not the probe'
+	prlimit --pid "${NETD_PIDS[b]}" --nofile=1024:
+	b_says 1 'the firewall inside db drops the packet'
+}
+
 # On a busy host netd treats a late response as none.
 has_seen_nothing() {
 	[[ $(netd_ask a packet.watch '{"host": "10.99.0.2", "number": 1, "fromPort": 1, "toPort": 1}') == *nowhere* ]]

@@ -145,6 +145,9 @@ That query has the client's address as that host sees it, after any SNAT. If _FR
 arrives on the overlay's VXLAN device, and its reply is dropped before it leaves the target. For a service's published port, the query has
 *--mesh*. Both need a release after 2.6.0 on that host.
 
+If a datagram arrives there, the command also tests whether a rule of this host drops the VXLAN packets that would carry the reply. If that
+host's netd sends no trace, but the target answers a ping through the tunnel, the fix is the same query, and for UDP the status is 2.
+
 An answer about a service is about the task that the load balancer chose for the probe. It names that task and the number of tasks. Another run may
 reach another task. If a container or a program of this host has the service's published port, the answer is about that one.
 

@@ -324,6 +324,25 @@ static void own_rows_that_arrive_after_recovery_are_reported(void **state)
 	assert_int_equal(nodes[0].heard[EVENT_OWN_ROWS_RECOVERED], reports + 1);
 }
 
+/* Node 0 has no table, and must not sign an empty one for the node that has its rows. */
+static void a_pull_does_not_replace_the_only_copy_of_own_rows(void **state)
+{
+	struct peer owner;
+
+	(void)state;
+	join_all_nodes();
+	put(0, &network, "web", "80");
+	run(1000);
+	restart_first_node();
+	rejoin_unnoticed();
+	owner = (struct peer){ .id = *gossip_node_id(nodes[0].gossip), .addr = nodes[0].self.addr };
+	anti_entropy_pull_table(nodes[1].rows, rows_find_network(nodes[1].rows, &network),
+				&owner.id, &owner, now);
+	run(30000);
+	for (int i = 0; i < NODES; i++)
+		assert_non_null(seen(i, &network, 0, "web"));
+}
+
 static void an_equal_row_is_no_change(void **state)
 {
 	uint64_t applied;
@@ -440,6 +459,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(
 			a_write_after_an_unnoticed_rejoin_replaces_the_old_rows, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(own_rows_that_arrive_after_recovery_are_reported,
+						set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_pull_does_not_replace_the_only_copy_of_own_rows,
 						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(an_equal_row_is_no_change, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_row_that_gossip_lost_arrives_later, set_up,

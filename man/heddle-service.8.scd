@@ -155,11 +155,14 @@ saved one once it has started a task, or at once if none needs to start. It chan
 too, and relative paths keep referring to it. If it is gone, heddle warns and uses the current one. If _COMMAND_ has another engine, the
 previous engine's tasks keep running uncounted, until you scale to 0 or remove the service.
 
-When scaling up a service that has a ready task, heddle starts all new tasks as drained. Each gets connections once it listens on the
-service's target ports, or on any port if the service publishes none. A task with a health check is not waited for, because the check keeps
-connections away. After 30 seconds, or if the command is interrupted, a task gets connections even if it does not listen; the exit status does
-not depend on that. After SIGKILL, it stays drained until the next *scale*. A task counts as ready if it is healthy or has no check, and is not
-draining. On this host, one without a check must also listen on some port.
+When scaling up a service that has a ready task, heddle starts all new tasks as drained, so _tasks.NAME_ omits them too. A task is ready if it
+is healthy or has no check, and is not draining. On this host, one without a check must also listen on some port.
+
+Each new task gets connections once it listens on the service's target ports, or on any port if the service publishes none. A port on which
+this host's ready task does not listen is ignored. A task with a health check is not waited for, because the check keeps connections away.
+
+After 30 seconds, or if the command is interrupted, the tasks get connections even if they do not listen. The exit status does not depend on
+that. Both wait for a running *docker run* or *podman run* to return. After SIGKILL, the tasks stay drained until the next *scale*.
 
 When scaling down, heddle picks the tasks of an earlier command first, and drains them; see DRAIN. It then stops them together, each with its own
 stop signal and stop timeout, and removes them. After an interruption, the next *scale* or rolling update undrains them, except those that you drained yourself.

@@ -17,7 +17,7 @@
 
 void scale_hold_begin(struct scale_hold *hold)
 {
-	if (!task_has_ready_sibling(&hold->watch))
+	if (!task_watch_find_sibling(&hold->watch))
 		return;
 	hold->watch.must_listen_on_any_port = true;
 	hold->deadline_by_task = json_object();
@@ -53,7 +53,8 @@ static void release_due_tasks(struct scale_hold *hold, bool only_overdue)
 			notice_advise(xasprintf("task %s gets connections after %d s, although %s",
 						name, SCALE_HOLD_S, why.msg),
 				      "; ",
-				      "give a slow task a health check, or scale with --detach");
+				      "if it starts slowly, give the service a health check; to "
+				      "skip the wait, use --detach");
 		}
 		release_task(hold, name);
 	}
@@ -83,8 +84,6 @@ void scale_hold_finish_start(struct scale_hold *hold, const char *name)
 
 void scale_hold_end(struct scale_hold *hold)
 {
-	if (!hold->deadline_by_task)
-		return;
 	notice_wait_begin("the new tasks of %s to listen", hold->watch.service->name);
 	release_due_tasks(hold, false);
 	while (json_object_size(hold->deadline_by_task) > 0) {
@@ -93,5 +92,6 @@ void scale_hold_end(struct scale_hold *hold)
 	}
 	notice_wait_end();
 	json_decref(MOVE_PTR(hold->deadline_by_task));
+	task_watch_clear(&hold->watch);
 	interrupt_defer(false);
 }

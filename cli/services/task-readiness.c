@@ -119,6 +119,7 @@ static int check_ports(const struct task_watch *w, const struct task_view *v, st
 {
 	const json_t *ports = json_object_get(v->service, "ports"), *port;
 	const struct host_conf *host_conf = w->host_conf;
+	bool has_used_port = false;
 	size_t i;
 
 	json_array_foreach(ports, i, port) {
@@ -126,13 +127,17 @@ static int check_ports(const struct task_watch *w, const struct task_view *v, st
 		const char *proto = json_text(port, "protocol");
 
 		if (strcmp(proto, "sctp") == 0 ||
-		    service_task_listens(host_conf, v->task, proto, (uint16_t)target))
+		    service_task_listens(host_conf, v->task, proto, (uint16_t)target)) {
+			has_used_port = true;
+			continue;
+		}
+		if (w->local_sibling &&
+		    !service_task_listens(host_conf, w->local_sibling, proto, (uint16_t)target))
 			continue;
 		(void)err_msg(e, EAGAIN, "it does not listen on port %d/%s", target, proto);
 		return TASK_AWAITS_PORT;
 	}
-	if (json_array_size(ports) > 0 || !w->must_listen_on_any_port ||
-	    listens_on_any_port(host_conf, v->task))
+	if (has_used_port || !w->must_listen_on_any_port || listens_on_any_port(host_conf, v->task))
 		return TASK_READY;
 
 	return awaits(TASK_AWAITS_PORT, "it listens on no port", e);
@@ -204,7 +209,7 @@ bool task_would_refuse(const struct task_watch *w, const char *name, struct err 
 	return check_ports(w, &v, e) != TASK_READY;
 }
 
-bool task_has_ready_sibling(const struct task_watch *w)
+bool task_watch_find_sibling(struct task_watch *w)
 {
 	AUTO_JSON json_t *service = NULL, *node = replica_drain_fetch_node(w->host_conf);
 	json_t *task;
@@ -215,8 +220,11 @@ bool task_has_ready_sibling(const struct task_watch *w)
 		return false;
 	json_array_foreach(json_object_get(service, "tasks"), i, task)
 		if (strcmp(json_text(task, "node"), json_text(node, "name")) == 0 &&
-		    !json_is_true(json_object_get(task, "draining")) && !*json_text(task, "health"))
+		    !json_is_true(json_object_get(task, "draining")) &&
+		    !*json_text(task, "health")) {
+			w->local_sibling = json_incref(task);
 			return listens_on_any_port(w->host_conf, task);
+		}
 
 	return true;
 }
@@ -235,6 +243,7 @@ void task_watch_clear(struct task_watch *w)
 {
 	json_decref(MOVE_PTR(w->state_by_task));
 	json_decref(MOVE_PTR(w->failed_names));
+	json_decref(MOVE_PTR(w->local_sibling));
 }
 
 /* Inspect the containers with these @names.  One that has exited is gone if it ran with --rm. */

@@ -41,6 +41,7 @@ struct task_watch {
 	bool must_listen_on_any_port; /* even if the service publishes no port */
 	json_t *state_by_task;	      /* {name: what earlier looks have found} */
 	json_t *failed_names;	      /* an array of names */
+	json_t *local_sibling;	      /* a task of service.inspect, or NULL: only its ports count */
 };
 
 void task_watch_add(struct task_watch *w, const char *name, enum watched_task kind);
@@ -62,10 +63,11 @@ int task_watch_check(struct task_watch *w, struct err *e);
 bool task_would_refuse(const struct task_watch *w, const char *name, struct err *e);
 
 /*
- * Whether the service has a task that can take its connections.  If this host has such tasks without
- * a health check, the first one must listen on some port; those of other hosts are assumed to.
+ * Return: whether the service has a task that can take its connections.  If this host has such tasks
+ * without a health check, the first becomes @w->local_sibling, and must listen on some port.  Those of
+ * other hosts are assumed to listen.
  */
-bool task_has_ready_sibling(const struct task_watch *w);
+bool task_watch_find_sibling(struct task_watch *w);
 
 /* Whether any look has found this watched task ready. */
 bool task_was_ready(const struct task_watch *w, const char *name);

@@ -318,7 +318,7 @@ gated() { echo "trap 'exit 0' TERM; until [ -e /tmp/go ]; do sleep 0.1; done; $(
 
 scale_holds_new_tasks() {
 	cluster_with_engine a -- a
-	service a create --network web -p 8080:80 shop
+	service a create --network web -p 8080:80 -p 8443:443 shop
 	# Without a ready task, a hold would help nobody.
 	[[ $(service a scale shop=1 -- "$ENGINE" run bb sh -c "$(gated new)" 2>&1) == 'shop scaled to 1' ]]
 	wait_for states_are a Running
@@ -333,6 +333,7 @@ scale_holds_new_tasks() {
 	answers_are new
 	engine a exec shop.2 busybox touch /tmp/go
 	wait "$COMMAND"
+	not has_said warning || fail "no task listens on port 443, so it does not count"
 	wait_for states_are a Running,Running,Running
 	requests_end new
 

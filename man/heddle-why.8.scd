@@ -41,8 +41,8 @@ runs before conntrack, as in the table *raw*, gets a rule that accepts the repli
 
 *heddle repair* is the fix only if its dry run finds something to restore for the client or the server, or cannot check one of them.
 
-A suggested *-p* keeps the address of the port that it replaces, and has 127.0.0.1 if the target is a loopback address. Otherwise the fix says
-that it opens the port to other machines.
+A suggested *-p* keeps the address of the port that it replaces, and has 127.0.0.1 if the target is a loopback address. A port leaves the loopback
+address only for a client on another machine. The fix says if it opens the port to other machines, or closes it to them.
 
 If two containers are on different networks, the advice is to connect them to a common network. If joining would put a container under other allow-lists, the advice is a
 new internal network, which takes over neither the default route nor published ports.
@@ -212,6 +212,8 @@ Rules that match on the sending user (*-m owner*) see the probe as root's.
 
 A simulated client tests nothing outside this host: neither a router's port forwarding, nor the path MTU, nor whether a switch or an access
 point accepts a macvlan's MAC address.
+
+A client that is simulated on an overlay tests only the way from this host's VXLAN device to the target. Run the query on the client's host first.
 
 A UDP port that a container forwards without a socket is reported as closed. For TCP, the probe decides.
 

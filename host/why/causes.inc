@@ -712,7 +712,7 @@ CAUSE(TASK_OTHER_PORT, NULL, ADVICE,
       "Make the program listen on port {1}.")
 CAUSE(SERVICE_WRONG_PORT, NULL, ADVICE,
       "port {port} of this host is forwarded to port {1} of {server}, where no program listens; a program listens on port {2}",
-      "Make the program listen on port {1}, or run `heddle service update --publish-rm {1}{5} --publish-add {3} {4}`.")
+      "Make the program listen on port {1}, or run `heddle service update --publish-rm {1}{5} --publish-add {3} {4}`{=6}.")
 CAUSE(TASK_CHOSEN, NULL, COMMAND, "{2}{3}The probe went to {4} on node {5}, {6} of the service {7}", "{1}")
 CAUSE(SERVICE_PORT_TAKEN, NULL, COMMAND, "{2}{3}The service {4} publishes port {port} too, but does not get it on this host", "{1}")
 CAUSE(TASKS_LOST, NULL, ADVICE, "the service {1} has only tasks on nodes that do not answer: {2}",

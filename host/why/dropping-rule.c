@@ -93,7 +93,7 @@ static bool is_unpublished_port_from_outside(const struct why *w)
 
 static bool blame_unpublished_port(struct why *w, const char *rule_owner)
 {
-	return publish_blame(w, CAUSE_NOT_FROM_OUTSIDE, w->server.name, rule_owner, "",
+	return publish_blame(w, CAUSE_NOT_FROM_OUTSIDE, w->server.name, rule_owner, NULL,
 			     cause_arg_int(w->target_port));
 }
 

@@ -191,7 +191,8 @@ static bool explain_other_host_port(struct why *w, const struct inventory_contai
 		const char *host_port, *bound_to;
 
 		if (!c->ports[i].is_published_now || port->container_port != w->target_port ||
-		    port->proto != w->proto)
+		    port->proto != w->proto ||
+		    (w->is_client_outside && ip_is_loopback(&port->host_ip)))
 			continue;
 		host_port = cause_arg_int(port->host_port);
 		bound_to = publish_format_address(&port->host_ip);
@@ -226,10 +227,10 @@ static bool explain_unpublished_port(struct why *w)
 
 	if (listening_container)
 		return publish_blame(w, CAUSE_PORT_NOT_PUBLISHED_BY, listening_container->name, "",
-				     "", cause_arg_int(w->target_port));
+				     NULL, cause_arg_int(w->target_port));
 	if (!host_is_rootless())
-		return publish_blame(w, CAUSE_PORT_UNPUBLISHED, "", "", "", "PORT");
-	(void)publish_blame(w, CAUSE_PORT_NOT_VISIBLE, "", "", "", "PORT");
+		return publish_blame(w, CAUSE_PORT_UNPUBLISHED, "", "", NULL, "PORT");
+	(void)publish_blame(w, CAUSE_PORT_NOT_VISIBLE, "", "", NULL, "PORT");
 	w->outcome = WHY_UNKNOWN;
 
 	return true;

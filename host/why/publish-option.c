@@ -12,9 +12,20 @@
 #include "lib/base/port-mapping.h"
 #include "lib/firewall/ports/dnat.h"
 
+static bool is_loopback_address(const char *text)
+{
+	struct ip_addr ip;
+
+	return ip_parse(text, &ip) == 0 && ip_is_loopback(&ip);
+}
+
 /* Return: the address or CIDR at which to publish; "" for all. */
 static const char *choose_address(const struct why *w, const char *bound_to)
 {
+	if (!bound_to)
+		bound_to = "";
+	if (w->is_client_outside && is_loopback_address(bound_to))
+		return "";
 	if (*bound_to || !ip_is_loopback(&w->target_ip))
 		return bound_to;
 
@@ -37,13 +48,12 @@ const char *publish_format_address(const struct ip_addr *host_ip)
 	return ip_is_set(host_ip) && !ip_is_unspecified(host_ip) ? cause_arg_ip(host_ip) : "";
 }
 
-static const char *describe_exposure(const struct why *w, const char *bound_to)
+const char *publish_describe_exposure(const struct why *w, const char *bound_to)
 {
-	struct ip_addr ip;
+	if (!is_loopback_address(choose_address(w, bound_to)))
+		return ", which opens the port to other machines";
 
-	if (ip_parse(choose_address(w, bound_to), &ip) == 0 && ip_is_loopback(&ip))
-		return "";
-	return ", which opens the port to other machines";
+	return bound_to && !*bound_to ? ", which other machines cannot reach" : "";
 }
 
 bool publish_blame(struct why *w, enum cause cause, const char *container, const char *detail,
@@ -51,7 +61,8 @@ bool publish_blame(struct why *w, enum cause cause, const char *container, const
 {
 	AUTO_FREE char *value = publish_format_value(w, bound_to, container_port);
 
-	return why_blame(w, cause, container, detail, value, describe_exposure(w, bound_to));
+	return why_blame(w, cause, container, detail, value,
+			 publish_describe_exposure(w, bound_to));
 }
 
 bool publish_blame_other_mapping(struct why *w, const char *container,

@@ -651,6 +651,7 @@ static bool diagnose_remote_trace(struct why *w, const struct tunnel_host *host,
 			return true;
 		(void)why_blame(w, CAUSE_DELIVERED_THERE, host->node, query);
 		w->probe_packet.reply = PACKET_DELIVERED;
+		w->is_listener_unchecked = true;
 		w->outcome = WHY_CONNECTS;
 		return true;
 	}

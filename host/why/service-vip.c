@@ -373,7 +373,8 @@ bool diagnose_wrong_service_port(struct why *w, const char *ports, uint16_t firs
 	value = publish_format_value(w, json_text(published, "hostIP"), cause_arg_int(first));
 
 	return why_blame(w, CAUSE_SERVICE_WRONG_PORT, cause_arg_int(w->dnat_port), ports, value,
-			 w->service.name, w->proto == IPPROTO_UDP ? "/udp" : "");
+			 w->service.name, w->proto == IPPROTO_UDP ? "/udp" : "",
+			 publish_describe_exposure(w, json_text(published, "hostIP")));
 }
 
 void note_service(struct why *w)

@@ -8,6 +8,7 @@
 
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
+#include "host/why/container-inventory.h"
 #include "host/why/external-client.h"
 #include "host/why/host-port.h"
 #include "host/why/route.h"
@@ -33,18 +34,24 @@ static bool diagnose_spare_address(struct why *w)
 	       strcmp(link.alias, DOCKER_SPARE_ALIAS) == 0 && why_blame(w, CAUSE_SPARE_ADDRESS);
 }
 
-/* An external client of a published port has an address of the server's network. */
+/*
+ * An external client of a published port has an address of the server's overlay.  On a bridge, such a
+ * client may be a machine that shares the bridge.
+ */
 static bool diagnose_client_in_subnet(struct why *w)
 {
+	const struct ip_addr *client_ip = &w->outside_client.client_ip;
 	const struct network *net = find_network_by_ip(w, &w->dnat_ip);
-	const struct network_subnet *subnet =
-		net ? network_find_subnet(net, &w->outside_client.client_ip) : NULL;
+	const struct network_subnet *subnet = net ? network_find_subnet(net, client_ip) : NULL;
 	char text[IP_NET_STRLEN];
 
 	/* An internal network's tasks see their host's address instead. */
-	return subnet && w->is_client_outside && !w->outside_client.is_client_ip_guessed &&
-	       w->is_published_port && !why_is_relayed(w) &&
-	       (network_is_bridge(net) || network_is_overlay(net)) && !net->internal &&
+	if (!subnet || !w->is_client_outside || w->outside_client.is_client_ip_guessed ||
+	    !w->is_published_port || why_is_relayed(w) || !network_is_overlay(net) || net->internal)
+		return false;
+	inventory_add_remote_containers(w);
+
+	return !inventory_get_container_by_ip(w, client_ip) &&
 	       why_blame(w, CAUSE_CLIENT_IN_SUBNET, net->name, ip_net_str(&subnet->subnet, text));
 }
 

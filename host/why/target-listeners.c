@@ -270,7 +270,8 @@ static bool explain_missing_listener(struct why *w, const struct port_listeners 
 				 portmappings_proto_name(other_proto));
 	if (p->n_other_ports == 0 && diagnose_stale_address(w))
 		return true;
-	if (p->n_other_ports > 0 && w->server.is_container && !w->is_target_service)
+	if (p->n_other_ports > 0 && w->server.is_container && !w->is_target_service &&
+	    !w->outside_client.arrives_by_mesh)
 		return explain_other_port(w, other_ports, p->other_ports[0]);
 
 	return why_blame(w, CAUSE_NO_PROGRAM, prefix, cause_arg_int(w->dnat_port),

@@ -221,7 +221,8 @@ json_t *verdict_to_json(const struct why *w)
 	json_t *answer = json_object();
 
 	detail = w->probe_packet.reply == PACKET_DELIVERED
-			 ? xstrdup("up to the program")
+			 ? xstrdup(w->is_listener_unchecked ? "up to the container"
+							    : "up to the program")
 			 : xasprintf("in %.1f ms", w->probe_packet.reply_rtt_ms);
 	sentence = w->outcome != WHY_CONNECTS
 			   ? xasprintf("%s.", w->cause)

@@ -137,6 +137,7 @@ struct why {
 	bool is_from_hosts_file;    /* the address came from the client's /etc/hosts */
 	bool is_target_this_host;   /* the destination is an address of this host */
 	bool has_listener;	    /* the target port has a listener */
+	bool is_listener_unchecked; /* the datagram has reached a container of another node */
 	bool is_published_port;	    /* the destination is a published port */
 	/* The only address that the port is published on, if that is known. */
 	struct ip_addr published_ip;

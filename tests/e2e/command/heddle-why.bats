@@ -304,6 +304,7 @@ suggests() {
 	suggests host 192.0.2.10:9000 'Use 127.0.0.1:9000.'
 	suggests a 192.0.2.10:9000 'Put a on a network of d, and use d:80.'
 	suggests outside 192.0.2.10:9000 "-p 9000:80$opens"
+	suggests outside 192.0.2.10:9000/udp "-p 9000:80/udp$opens"
 	# Both b and d listen on port 80, and neither has its ports swapped.
 	suggests host 127.0.0.1:80 'with -p 127.0.0.1:80:80.'
 	suggests host 127.0.0.1:9001 '-p 127.0.0.1:9001:80.'
@@ -312,7 +313,7 @@ suggests() {
 	run_heddle attach --network web --publish "${value%.}" "$(netns_name d)"
 	assert_connects host 127.0.0.1:9001
 	fails outside 192.0.2.10:9001 "published on 127.0.0.1 only"
-	fails 10.1.0.200 192.0.2.10:8080 "is in the subnet 10.1.0.0/24 of the network web"
+	suggests host 127.0.0.1:8080/udp '-p 127.0.0.1:8080:80/udp, which other machines cannot reach.'
 }
 
 @test "the routing mesh's address is not the host's IPv6 address" {

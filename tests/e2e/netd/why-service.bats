@@ -105,12 +105,13 @@ b_says() {
 	wait_for says a 0 'The probe went to three on node b, the only task of the service hello' client "$vip:80"
 	says a 1 "its tasks' port is 80*Use $vip:80." client "$vip:8080"
 	says a 1 "is in the subnet 10.77.0.0/24 of the network web" 10.77.0.200 :8080
+	[[ $(heddle b why "$(container_address a client 4)" "$(host_ip b):8080") != *'is in the subnet'* ]]
 	says a 1 'the service front has no task*Start a container with the alias front' :80
 	daemon_start a server socat TCP-LISTEN:80,fork,reuseaddr EXEC:true
 	wait_for says a 0 '→ this host*The service front publishes port 80 too' "$(host_ip a):80"
 
 	# Host b simulates the client with the address that it sees.
-	says a 0 'traced up to the container on node b' 10.99.0.77 :8080/udp
+	says a 0 'up to the container.*traced up to the container on node b' 10.99.0.77 :8080/udp
 	b_says 0 'It connects: 10.99.0.77 → three'
 	in_container b three iptables -A INPUT -s 10.99.0.77 -j DROP
 	says a 1 'does not answer' 10.99.0.77 :8080

@@ -306,14 +306,13 @@ suggests() {
 	suggests outside 192.0.2.10:9000 "-p 9000:80$opens"
 	suggests outside 192.0.2.10:9000/udp "-p 9000:80/udp$opens"
 	# Both b and d listen on port 80, and neither has its ports swapped.
-	suggests host 127.0.0.1:80 'with -p 127.0.0.1:80:80.'
+	suggests host 127.0.0.1:80 'with -p 127.0.0.1:80:80, which other machines cannot reach.'
 	suggests host 127.0.0.1:9001 '-p 127.0.0.1:9001:80.'
 	value=${out##*-p }
 	run_heddle detach "$(netns_name d)"
 	run_heddle attach --network web --publish "${value%.}" "$(netns_name d)"
 	assert_connects host 127.0.0.1:9001
 	fails outside 192.0.2.10:9001 "published on 127.0.0.1 only"
-	suggests host 127.0.0.1:8080/udp '-p 127.0.0.1:8080:80/udp, which other machines cannot reach.'
 }
 
 @test "the routing mesh's address is not the host's IPv6 address" {

@@ -88,9 +88,10 @@ static void diagnose_other_resolved_ips(struct why *w)
 		diagnose_alternate_address(w, &original.other_target_ips[i], &alternate);
 		if (alternate.outcome == WHY_CONNECTS) {
 			const char *address = cause_arg_ip(&alternate.target_ip);
+			const struct network *net = find_network_by_ip(w, &w->target_ip);
 
-			/* Only other machines' names have records that the user could edit. */
-			if (w->server.is_container || find_network_by_ip(w, &w->target_ip))
+			/* Containers of this or another node have no records that the user could edit. */
+			if (w->server.is_container || (net && net->scope != NETWORK_LOCAL))
 				(void)why_blame_as(w, original.fix_traits, CAUSE_NAME_FIRST_FAILS,
 						   original.fix, address, original.cause);
 			else

@@ -220,10 +220,11 @@ json_t *verdict_to_json(const struct why *w)
 	AUTO_FREE char *sentence = NULL, *detail = NULL;
 	json_t *answer = json_object();
 
-	detail = w->probe_packet.reply == PACKET_DELIVERED
-			 ? xstrdup(w->is_listener_unchecked ? "up to the container"
-							    : "up to the program")
-			 : xasprintf("in %.1f ms", w->probe_packet.reply_rtt_ms);
+	if (w->probe_packet.reply != PACKET_DELIVERED)
+		detail = xasprintf("in %.1f ms", w->probe_packet.reply_rtt_ms);
+	else
+		detail = xstrdup(w->is_listener_unchecked ? "up to the container"
+							  : "up to the program");
 	sentence = w->outcome != WHY_CONNECTS
 			   ? xasprintf("%s.", w->cause)
 			   : xasprintf("It connects: %s → %s (%s), %s.", w->client.name,

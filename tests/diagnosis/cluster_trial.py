@@ -8,7 +8,6 @@ from cluster_obstacles import CLUSTER_OBSTACLES, LAYOUT_CAUSES
 from layout import PUBLIC_PORTS, Connection, Container, Mapping
 from score import find_false_claim
 from shell import run_in_bed, run_on
-from traffic import count_attempts
 from trial import IDLE_S, LONG_IDLE_S, Record, Trial, ask_why, find_next_question, get_working
 
 RANDOM_QUESTIONS, BROKEN_QUESTIONS = 13, 12
@@ -50,8 +49,7 @@ class ClusterTrial(Trial):
         servers: set[str] = set()
         for idle_s in IDLE_S, LONG_IDLE_S:
             servers |= {reach.server for reach in self.traffic.try_all([connection], idle_s)}
-            families = len(self.containers[connection.client].addresses) if connection.is_by_name else 1
-            if self.traffic.replies[connection] >= families * count_attempts(connection):
+            if self.has_all_replies(connection):
                 return True, servers
         return False, servers
 

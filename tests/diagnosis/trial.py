@@ -11,7 +11,7 @@ from advice import MAPPING, SERVICE_UPDATE, Advice, is_runnable, split_host
 from cluster_layout import NODE_ADDRESSES, ClusterLayout
 from layout import ADDRESSES, Connection, Container, Layout, Mapping
 from shell import run_on
-from traffic import Arrival, Reach, Traffic
+from traffic import Arrival, Reach, Traffic, count_attempts
 
 Record = dict[str, Any]
 
@@ -56,6 +56,8 @@ class Trial:
         self.traffic = Traffic()
         self.healthy: set[Reach] = set()  # what worked before the obstacles
         self.reached: dict[Reach, Arrival] = {}
+        self.flawless: set[Connection] = set()  # of those to services, the ones without a failed attempt
+        self.has_opened_tunnel = False
         self.history = [line.split("; ")[-1] for line in layout.commands]  # the commands that have run
         self.record: Record = {"seed": seed, "commands": layout.commands, "advice": []}
 
@@ -65,12 +67,19 @@ class Trial:
     def get_service_mappings(self, name: str) -> list[Mapping]:
         return []
 
+    def has_all_replies(self, connection: Connection) -> bool:
+        """Returns whether each of the last attempts was answered.  A name is tried in each of the client's families."""
+        families = len(self.containers[connection.client].addresses) if connection.is_by_name else 1
+        return self.traffic.replies[connection] >= families * count_attempts(connection)
+
     def measure(self, expected: set[Connection] = frozenset()) -> None:
         """Tries all connections, and once more those that are expected to work, or have worked before."""
         known = self.healthy | self.reached.keys()
         self.reached = self.traffic.try_all(self.connections, IDLE_S)
+        self.flawless = set(filter(self.has_all_replies, (connection for connection in self.connections if connection.tasks)))
         missing = {reach.connection for reach in known - self.reached.keys()} | (expected - get_working(self.reached))
         self.reached |= self.traffic.try_all(sorted(missing.intersection(self.connections)), LONG_IDLE_S)
+        self.flawless |= set(filter(self.has_all_replies, (connection for connection in missing if connection.tasks)))
 
     def works(self, connection: Connection) -> bool:
         raise NotImplementedError
@@ -104,15 +113,22 @@ class Trial:
 
     def carry_out(self, advice: Advice, host: str, script: str, mapping: Mapping | None = None, old: list[Mapping] = ()) -> str:
         """Runs the script that the advice asks for, and records its harm.  Returns its error, if any."""
-        before = set(self.reached)
+        before, was_flawless = set(self.reached), self.flawless
         result = run_on(host, "sh", "-ec", script)
         self.history.append(script)
         self.settle()
         self.measure()
-        openings = map(self.describe_opening, sorted(self.reached.keys() - before))
+        # netd leaves a task out while its host is suspect or unreachable, and takes it back later.  The service's clients do not notice.
+        unaffected = was_flawless & self.flawless
+        changed = [reach for reach in sorted(before ^ self.reached.keys())
+                   if not (reach.connection in unaffected and reach.server in reach.connection.tasks and reach in self.healthy)]
+        self.has_opened_tunnel |= advice.has_word(harm.VXLAN_PORT)
+        if self.has_opened_tunnel:  # netd takes the tasks behind it back only some time after that advice
+            changed = [reach for reach in changed if reach in before or not (reach.connection.tasks and reach in self.healthy)]
+        openings = [self.describe_opening(reach) for reach in changed if reach not in before]
         unnamed = [opening.reach for opening in openings
                    if not (harm.is_named_by_mapping(opening, advice, mapping, old) if mapping else harm.is_named(opening, advice))]
-        lost = [] if advice.says_interruption else sorted(before - self.reached.keys())
+        lost = [] if advice.says_interruption else [reach for reach in changed if reach in before]
         self.record["advice"].append({"question": str(advice.question), "text": advice.text, "script": script, "has_mapping": bool(mapping),
                                       "lost": list(map(str, lost)), "opened": list(map(str, unnamed))})
         return result.stderr.strip() if result.returncode else ""

@@ -616,10 +616,12 @@ static void handle_row_pull_request(struct rows *rows, const struct origin *o,
 	owner = row_owner_find(net, &id);
 	/*
 	 * A node that only forwards ports has no rows.  Without an empty table, the peer waits.  But a
-	 * peer that has a version may have the only copy of rows that this node's disk has lost.
+	 * peer that has a version, or a dead member, may have the only copy of rows that this node's
+	 * disk has lost.
 	 */
 	if (m.version == 0 && owner && !owner->table.head &&
-	    node_id_equal(&id, gossip_node_id(rows->gossip)))
+	    node_id_equal(&id, gossip_node_id(rows->gossip)) &&
+	    rows_all_members_are_current(rows, &net->id))
 		(void)rows_supersede_own_table(rows, net, 0, now);
 	if (!owner || !owner->table.head || table_version(&owner->table) < m.version ||
 	    (node_id_equal(&id, &o->sender.id) && table_version(&owner->table) == m.version)) {

@@ -162,7 +162,7 @@ Each new task gets connections once it listens on the service's target ports, or
 this host's ready task does not listen is ignored. A task with a health check is not waited for, because the check keeps connections away.
 
 After 30 seconds, or if the command is interrupted, the tasks get connections even if they do not listen. The exit status does not depend on
-that. Both wait for a running *docker run* or *podman run* to return. After SIGKILL, the tasks stay drained until the next *scale*.
+that. A running *docker run* or *podman run* delays that release until it returns. After SIGKILL, the tasks stay drained until the next *scale*.
 
 When scaling down, heddle picks the tasks of an earlier command first, and drains them; see DRAIN. It then stops them together, each with its own
 stop signal and stop timeout, and removes them. After an interruption, the next *scale* or rolling update undrains them, except those that you drained yourself.

@@ -131,7 +131,7 @@ static int check_ports(const struct task_watch *w, const struct task_view *v, st
 			has_used_port = true;
 			continue;
 		}
-		if (w->local_sibling &&
+		if (w->local_sibling && listens_on_any_port(host_conf, w->local_sibling) &&
 		    !service_task_listens(host_conf, w->local_sibling, proto, (uint16_t)target))
 			continue;
 		(void)err_msg(e, EAGAIN, "it does not listen on port %d/%s", target, proto);

@@ -61,6 +61,8 @@ def find_false_claim(answer: Record) -> str:
     """Returns what is false about an answer across hosts, or about the second one that it leads to."""
     answering = set(answer["answering"])
     second = answer.get("second")
+    if any(one["status"] is None for one in filter(None, (answer, second))):
+        return "the command fails"
     # For UDP, status 0 with a question for another host says only that the datagram has reached that host.
     if answer["status"] == 0 and not (second and second["status"]):
         if not answering:
@@ -72,8 +74,6 @@ def find_false_claim(answer: Record) -> str:
     if claims_failure and answer["named"] and answering.issuperset(answer["named"]):
         return f"it blames {answer['named']}, and {sorted(answering)} answer"
     for one in filter(None, (answer, second)):
-        if one["status"] is None:
-            return "the command fails"
         if one["status"] == 0 and answer["status"] == 1:
             return "the second answer denies the failure"
         if one["status"] == 1 and one["id"] not in OBSERVATIONS.union(answer["true_causes"]):

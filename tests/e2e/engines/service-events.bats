@@ -38,7 +38,7 @@ events() { "$TOP_DIR/tests/service-events/run" "$@" 3>&-; }
 }
 
 # bats test_tags=slow
-@test "Podman with install --drain: scaling, an update, a stop, a forced removal and a reboot fail no new connection" {
+@test "Podman with install --drain: scaling, an update, a stop and a reboot fail no new connection, and a forced removal refuses none" {
 	need_podman_units
 	events --drain podman scale-up scale-down update slow-stop remove shutdown checked-boot
 }

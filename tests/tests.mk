@@ -97,6 +97,7 @@ $(BUILD)/unit/lib/file_test: HEDDLE_LDFLAGS += -Wl,--wrap=fsync
 $(BUILD)/unit/lib/firewall_keys_test: HEDDLE_LDFLAGS += -Wl,--wrap=json_object_get
 # These tests change, fail or interrupt netlink requests.
 $(addprefix $(BUILD)/unit/lib/,bridge_vlan_test docker_bridges_test lan_isolation_test server_setup_test): HEDDLE_LDFLAGS += -Wl,--wrap=mnl_socket_sendto
+$(BUILD)/unit/netd/conntrack_filter_test: HEDDLE_LDFLAGS += -Wl,--wrap=mnl_socket_sendto -Wl,--wrap=mnl_socket_recvfrom
 # These tests fake the clock.
 $(BUILD)/unit/lib/link_test $(BUILD)/unit/netd/deferred_call_test: HEDDLE_LDFLAGS += -Wl,--wrap=clock_gettime
 # This test simulates the clock, the engine and netd.

@@ -27,33 +27,20 @@
 #include "lib/kernel/nl.h"
 #include "lib/network/network.h"
 
-struct conntrack_search {
+struct endpoint_ips {
 	struct ip_addr ips[2];
 	size_t n_ips;
-	struct conntrack_delete_queue to_delete;
 };
 
-/* Even with NAT, a container is the source of one of its connection's two directions. */
-static int collect_conntrack_flow(const struct nlmsghdr *nlh, void *data)
+static void queue_conntrack_delete(const struct conntrack_entry *entry, void *queue)
 {
-	struct conntrack_search *s = data;
-	bool matches = false;
-	struct conntrack_entry flow;
-
-	conntrack_parse_entry(nlh, &flow);
-	for (size_t i = 0; i < s->n_ips; i++)
-		matches |= ip_equal(&flow.orig.src, &s->ips[i]) ||
-			   ip_equal(&flow.reply.src, &s->ips[i]);
-	if (matches)
-		conntrack_queue_delete(&s->to_delete, &flow);
-
-	return 0;
+	conntrack_queue_delete(queue, entry);
 }
 
-static struct conntrack_search make_search(const struct docker_endpoint *endpoint)
+static struct endpoint_ips get_endpoint_ips(const struct docker_endpoint *endpoint)
 {
 	const struct ip_addr ips[] = { endpoint->ipv4.addr, endpoint->ipv6.addr };
-	struct conntrack_search s = { .n_ips = 0 };
+	struct endpoint_ips s = { .n_ips = 0 };
 
 	for (size_t i = 0; i < ARRAY_SIZE(ips); i++)
 		if (ip_is_set(&ips[i]))
@@ -64,8 +51,11 @@ static struct conntrack_search make_search(const struct docker_endpoint *endpoin
 
 static int flush_conntrack(const struct docker_endpoint *endpoint, struct err *e)
 {
-	struct conntrack_search s = make_search(endpoint);
+	const struct endpoint_ips s = get_endpoint_ips(endpoint);
+	struct conntrack_filter filters[2 * ARRAY_SIZE(s.ips)];
+	struct conntrack_delete_queue to_delete = { .list = NULL };
 	AUTO(nl_closep) struct nl *nl = NULL;
+	size_t n = 0;
 	int r;
 
 	if (conntrack_is_empty())
@@ -73,11 +63,15 @@ static int flush_conntrack(const struct docker_endpoint *endpoint, struct err *e
 	r = nl_open(NETLINK_NETFILTER, &nl, e);
 	if (r < 0)
 		return r;
-	conntrack_put_dump(nl);
-	r = nl_query(nl, collect_conntrack_flow, &s, e);
+	/* Even with NAT, a container is the source of one of its connection's two directions. */
+	for (const struct ip_addr *ip = s.ips; ip < s.ips + s.n_ips; ip++) {
+		filters[n++] = (struct conntrack_filter){ .family = ip->family, .orig_src = *ip };
+		filters[n++] = (struct conntrack_filter){ .family = ip->family, .reply_src = *ip };
+	}
+	r = conntrack_dump_matching(nl, filters, n, queue_conntrack_delete, &to_delete, e);
 	if (r == 0)
-		r = conntrack_delete_queued(nl, &s.to_delete, e);
-	free(s.to_delete.list);
+		r = conntrack_delete_queued(nl, &to_delete, e);
+	free(to_delete.list);
 
 	/* The kernel has no ctnetlink. */
 	return r == -EOPNOTSUPP || r == -EINVAL ? 0 : r;
@@ -187,7 +181,7 @@ static void announce_address(int bridge, const struct ip_addr *ip, const uint8_t
 int address_reuse_flush_and_announce(const struct driver *d, const struct network *net,
 				     const struct docker_endpoint *endpoint, struct err *e)
 {
-	const struct conntrack_search s = make_search(endpoint);
+	const struct endpoint_ips s = get_endpoint_ips(endpoint);
 	uint8_t bytes[MAC_LEN];
 	int bridge;
 

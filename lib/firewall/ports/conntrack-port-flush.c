@@ -17,6 +17,8 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/clock.h"
+#include "lib/base/decimal.h"
+#include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/fastpath/fastpath.h"
 #include "lib/kernel/nl.h"
@@ -30,12 +32,37 @@ struct conntrack_key {
 	uint8_t family;
 };
 
-bool conntrack_is_empty(void)
+/* The bits of CTA_FILTER_ORIG_FLAGS and CTA_FILTER_REPLY_FLAGS, which the kernel's headers lack. */
+#define FILTER_SRC   (1U << 0)
+#define FILTER_PROTO (1U << 3)
+#define FILTER_DPORT (1U << 5)
+
+/* A walk that copies nothing never pauses, and delays its CPU's packets: for this many, by 70 ms. */
+#define MAX_FILTERED_ENTRIES 262144
+/* Below one entry in so many buckets, a second walk costs much more than copying all entries. */
+#define BUCKETS_PER_ENTRY 64
+
+#define SYSCTL_COUNT   "/proc/sys/net/netfilter/nf_conntrack_count"
+#define SYSCTL_BUCKETS "/proc/sys/net/netfilter/nf_conntrack_buckets"
+
+/* Return: the value; 0 if the sysctl does not exist; a negative errno if it is unreadable. */
+static int64_t read_conntrack_sysctl(const char *path)
 {
 	char text[16] = "";
-	AUTO_FD int fd = open("/proc/sys/net/netfilter/nf_conntrack_count", O_RDONLY | O_CLOEXEC);
+	const char *at = text;
+	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-	return fd < 0 || (read(fd, text, sizeof(text) - 1) > 0 && text[0] == '0');
+	if (fd < 0)
+		return 0;
+	if (read(fd, text, sizeof(text) - 1) < 0)
+		return -errno;
+
+	return decimal_scan(&at, 0, UINT32_MAX);
+}
+
+bool conntrack_is_empty(void)
+{
+	return read_conntrack_sysctl(SYSCTL_COUNT) == 0;
 }
 
 /* bind() succeeds only for a local address. */
@@ -150,6 +177,144 @@ void conntrack_put_dump_without_status(struct nl *nl, uint32_t status)
 	mnl_attr_put_u32(req, CTA_STATUS_MASK, htonl(status));
 }
 
+/* ---- filtered dumps -------------------------------------------------------- */
+
+/* @src: ignored unless it is an IPv4 address.  Return: the FILTER_* bits of what the tuple has. */
+static uint32_t put_filter_tuple(struct nlmsghdr *req, uint16_t type, const struct ip_addr *src,
+				 uint8_t proto, uint16_t dport)
+{
+	struct nlattr *tuple, *nest;
+	uint32_t flags = 0;
+
+	if (src->family != AF_INET && !proto)
+		return 0;
+	tuple = mnl_attr_nest_start(req, type);
+	if (src->family == AF_INET) {
+		nest = mnl_attr_nest_start(req, CTA_TUPLE_IP);
+		mnl_attr_put(req, CTA_IP_V4_SRC, ip_size(AF_INET), src->bytes);
+		mnl_attr_nest_end(req, nest);
+		flags |= FILTER_SRC;
+	}
+	if (proto) {
+		nest = mnl_attr_nest_start(req, CTA_TUPLE_PROTO);
+		mnl_attr_put_u8(req, CTA_PROTO_NUM, proto);
+		if (dport)
+			mnl_attr_put_u16(req, CTA_PROTO_DST_PORT, htons(dport));
+		mnl_attr_nest_end(req, nest);
+		flags |= FILTER_PROTO | (dport ? FILTER_DPORT : 0);
+	}
+	mnl_attr_nest_end(req, tuple);
+
+	return flags;
+}
+
+void conntrack_put_filtered_dump(struct nl *nl, const struct conntrack_filter *f)
+{
+	struct nlmsghdr *req = put_conntrack_request(nl, IPCTNL_MSG_CT_GET, NLM_F_DUMP, f->family);
+	const uint32_t orig =
+		put_filter_tuple(req, CTA_TUPLE_ORIG, &f->orig_src, f->proto, f->dport);
+	const uint32_t reply = put_filter_tuple(req, CTA_TUPLE_REPLY, &f->reply_src, 0, 0);
+
+	if (orig || reply) {
+		struct nlattr *nest = mnl_attr_nest_start(req, CTA_FILTER);
+
+		mnl_attr_put_u32(req, CTA_FILTER_ORIG_FLAGS, orig);
+		mnl_attr_put_u32(req, CTA_FILTER_REPLY_FLAGS, reply);
+		mnl_attr_nest_end(req, nest);
+	}
+	if (f->status) {
+		mnl_attr_put_u32(req, CTA_STATUS, htonl(f->status));
+		mnl_attr_put_u32(req, CTA_STATUS_MASK, htonl(f->status));
+	}
+}
+
+/* Whether the kernel's part of the filter is likely to leave few entries. */
+static bool is_narrow_filter(const struct conntrack_filter *f)
+{
+	return f->orig_src.family == AF_INET || f->reply_src.family == AF_INET || f->dport;
+}
+
+bool conntrack_filters_pay_off(const struct conntrack_filter *filters, size_t n)
+{
+	int64_t count;
+
+	if (n != 1 && (n != 2 || !is_narrow_filter(&filters[0]) || !is_narrow_filter(&filters[1])))
+		return false;
+	count = read_conntrack_sysctl(SYSCTL_COUNT);
+
+	return count <= MAX_FILTERED_ENTRIES &&
+	       (n == 1 || count >= read_conntrack_sysctl(SYSCTL_BUCKETS) / BUCKETS_PER_ENTRY);
+}
+
+bool conntrack_is_filter_refused(int r)
+{
+	return r == -EINVAL || r == -EOPNOTSUPP;
+}
+
+static bool entry_matches_filter(const struct conntrack_entry *entry,
+				 const struct conntrack_filter *f)
+{
+	return (!f->family || f->family == entry->orig.dst.family) &&
+	       (!ip_is_set(&f->orig_src) || ip_equal(&f->orig_src, &entry->orig.src)) &&
+	       (!ip_is_set(&f->reply_src) || ip_equal(&f->reply_src, &entry->reply.src)) &&
+	       (!f->proto || f->proto == entry->orig.proto) &&
+	       (!f->dport || f->dport == entry->orig.dport) &&
+	       (entry->status & f->status) == f->status;
+}
+
+/* One dump.  It reports the entries whose first matching filter has an index in [@begin, @end). */
+struct filtered_dump {
+	const struct conntrack_filter *filters;
+	size_t begin, end;
+	conntrack_entry_fn *cb;
+	void *data;
+};
+
+static int report_matching_entry(const struct nlmsghdr *nlh, void *data)
+{
+	const struct filtered_dump *dump = data;
+	struct conntrack_entry entry;
+	size_t i = 0;
+
+	conntrack_parse_entry(nlh, &entry);
+	while (i < dump->end && !entry_matches_filter(&entry, &dump->filters[i]))
+		i++;
+	if (i >= dump->begin && i < dump->end)
+		dump->cb(&entry, dump->data);
+
+	return 0;
+}
+
+int conntrack_dump_matching(struct nl *nl, const struct conntrack_filter *filters, size_t n,
+			    conntrack_entry_fn *cb, void *data, struct err *e)
+{
+	struct filtered_dump dump = { .filters = filters, .cb = cb, .data = data };
+	const bool uses_filters = conntrack_filters_pay_off(filters, n);
+
+	for (; uses_filters && dump.begin < n; dump.begin++) {
+		struct err why = { 0 };
+		int r;
+
+		dump.end = dump.begin + 1;
+		conntrack_put_filtered_dump(nl, &filters[dump.begin]);
+		r = nl_query(nl, report_matching_entry, &dump, &why);
+		if (conntrack_is_filter_refused(r))
+			break;
+		if (r < 0 && e)
+			*e = why;
+		if (r < 0)
+			return r;
+	}
+	if (dump.begin == n)
+		return 0;
+	dump.end = n;
+	conntrack_put_dump(nl);
+
+	return nl_query(nl, report_matching_entry, &dump, e);
+}
+
+/* ---- deleting entries ------------------------------------------------------ */
+
 static void queue_delete(struct conntrack_delete_queue *queue, const struct conntrack_entry *entry,
 			 uint16_t zone)
 {
@@ -232,6 +397,8 @@ int conntrack_delete_queued(struct nl *nl, struct conntrack_delete_queue *queue,
 	return r == -ENOENT ? 0 : r;
 }
 
+/* ---- published ports ------------------------------------------------------- */
+
 struct flush_search {
 	const struct publish *publish;
 	/* true: entries that bypass the container; false: those that reach it */
@@ -273,32 +440,56 @@ static bool tuple_matches_published_port(const struct publish *p, const struct c
  * Connections that are only forwarded to the same port of another machine are kept: a published
  * port is reached at a local address.
  */
-static int queue_stale_conntrack_delete(const struct nlmsghdr *nlh, void *data)
+static void queue_stale_conntrack_delete(const struct conntrack_entry *entry, void *data)
 {
 	struct flush_search *s = data;
-	const struct ip_addr *container_ip;
-	struct conntrack_entry entry;
-	bool is_to_container;
+	const struct ip_addr *container_ip = entry->orig.dst.family == AF_INET
+						     ? &s->publish->container_ip4
+						     : &s->publish->container_ip6;
+	const bool is_to_container = entry->status & IPS_DST_NAT &&
+				     ip_equal(&entry->reply.src, container_ip);
 
-	conntrack_parse_entry(nlh, &entry);
-	container_ip = entry.orig.dst.family == AF_INET ? &s->publish->container_ip4
-							: &s->publish->container_ip6;
-	is_to_container = entry.status & IPS_DST_NAT && ip_equal(&entry.reply.src, container_ip);
-	if (entry.orig_attr && entry.orig.proto != IPPROTO_TCP &&
-	    tuple_matches_published_port(s->publish, &entry.orig) &&
-	    (s->match_bypassing ? !is_to_container && conntrack_dst_is_local(&entry.orig.dst)
+	if (entry->orig_attr && entry->orig.proto != IPPROTO_TCP &&
+	    tuple_matches_published_port(s->publish, &entry->orig) &&
+	    (s->match_bypassing ? !is_to_container && conntrack_dst_is_local(&entry->orig.dst)
 				: is_to_container))
-		conntrack_queue_delete(&s->to_delete, &entry);
+		conntrack_queue_delete(&s->to_delete, entry);
+}
 
-	return 0;
+/*
+ * Make a filter for each address family, with what its UDP and SCTP ports have in common.  Return:
+ * the number of filters.  If the ports are unknown, one filter matches all entries.
+ */
+static size_t make_port_filters(const struct publish *p, struct conntrack_filter ret[2])
+{
+	size_t n = 0;
+
+	ret[0] = (struct conntrack_filter){ .family = AF_UNSPEC };
+	for (size_t i = 0; i < p->n_ports; i++) {
+		const struct port_mapping *port = &p->ports[i];
+		struct conntrack_filter *f = &ret[n > 0 && ret[0].family != port->host_ip.family];
+
+		if (port->proto == IPPROTO_TCP)
+			continue;
+		if (f == &ret[n])
+			ret[n++] = (struct conntrack_filter){ .family = port->host_ip.family,
+							      .proto = port->proto,
+							      .dport = port->host_port };
+		if (f->proto != port->proto)
+			f->proto = 0;
+		if (f->proto == 0 || f->dport != port->host_port)
+			f->dport = 0;
+	}
+
+	return n > 0 ? n : 1;
 }
 
 static int flush_matching_conntrack(struct nl *nl, struct flush_search *s, struct err *e)
 {
-	int r;
+	struct conntrack_filter filters[2];
+	const size_t n = make_port_filters(s->publish, filters);
+	int r = conntrack_dump_matching(nl, filters, n, queue_stale_conntrack_delete, s, e);
 
-	conntrack_put_dump(nl);
-	r = nl_query(nl, queue_stale_conntrack_delete, s, e);
 	if (r == 0)
 		r = conntrack_delete_queued(nl, &s->to_delete, e);
 	free(s->to_delete.list);

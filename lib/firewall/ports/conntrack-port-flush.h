@@ -29,8 +29,8 @@ struct nlmsghdr;
  * @nl: open NETLINK_NETFILTER socket of the host's namespace
  * @p: the attachment, whose ports are published now
  *
- * These are UDP and SCTP entries for its host ports without DNAT to it.  That takes one dump of the
- * whole table, 12 ms at its default size, which is skipped without such ports or without entries.
+ * These are UDP and SCTP entries for its host ports without DNAT to it.  That takes one or two walks of
+ * the whole table, each at least 7 ms at its default size; none without such ports or without entries.
  *
  * Return: 0, also without conntrack; or a negative errno.
  */
@@ -91,6 +91,41 @@ void conntrack_put_dump(struct nl *nl);
  * filter, so test each entry too.
  */
 void conntrack_put_dump_without_status(struct nl *nl, uint32_t status);
+
+/*
+ * The entries that match all members which are not zero, in any zone.  The kernel is never given an
+ * IPv6 address, since many kernels would return all other entries instead.
+ */
+struct conntrack_filter {
+	uint8_t family; /* required with an address or @proto */
+	struct ip_addr orig_src, reply_src;
+	uint8_t proto;
+	uint16_t dport;	 /* of the original direction; requires @proto */
+	uint32_t status; /* IPS_* bits that are all set */
+};
+
+typedef void conntrack_entry_fn(const struct conntrack_entry *entry, void *data);
+
+/**
+ * conntrack_dump_matching() - call @cb for each entry that matches any of @n filters
+ *
+ * An entry that matches several is reported once.  The kernel filters if that pays off and it is able
+ * to; the result is the same otherwise.
+ *
+ * Return: as nl_query().
+ */
+int conntrack_dump_matching(struct nl *nl, const struct conntrack_filter *filters, size_t n,
+			    conntrack_entry_fn *cb, void *data, struct err *e);
+
+/*
+ * The steps of that function, for an incremental dump.  Each filter takes a walk of the table, so
+ * conntrack_filters_pay_off() tells whether to prefer them to one plain dump.  The kernel may ignore
+ * parts of a filter, so test each entry too.  After a result for which conntrack_is_filter_refused()
+ * is true, the socket is ready for conntrack_put_dump().
+ */
+bool conntrack_filters_pay_off(const struct conntrack_filter *filters, size_t n);
+void conntrack_put_filtered_dump(struct nl *nl, const struct conntrack_filter *filter);
+bool conntrack_is_filter_refused(int r);
 
 void conntrack_parse_entry(const struct nlmsghdr *nlh, struct conntrack_entry *ret);
 

@@ -9,6 +9,7 @@
  * the caller reports that it is gone (open-connections.c).
  *
  * A host may have a million entries, so each loop iteration reads one datagram of the dump.
+ * With fewer, the kernel leaves out those that cannot be stale.
  */
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <netinet/in.h>
@@ -151,6 +152,13 @@ static void on_conntrack_dump_readable(struct ev_loop *, ev_io *io, int)
 
 	if (r > 0)
 		return;
+	if (f->is_filtered && conntrack_is_filter_refused(r)) {
+		f->is_filtered = false;
+		conntrack_put_dump(f->nl);
+		r = nl_dump_begin(f->nl, &e);
+		if (r == 0)
+			return;
+	}
 	if (r == 0) {
 		lb->counters.flushed_flows += f->to_delete.count;
 		r = conntrack_delete_queued(f->nl, &f->to_delete, &e);
@@ -161,6 +169,47 @@ static void on_conntrack_dump_readable(struct ev_loop *, ev_io *io, int)
 			    e.msg);
 	end_conntrack_dump(lb);
 	lb_schedule_conntrack_flush(lb);
+}
+
+/* Return: the one address that all of the running dump's flushes and checks are for, or NULL. */
+static const struct ip_addr *find_only_task(const struct conntrack_flush *f)
+{
+	const struct ip_addr *only = NULL;
+	struct hash_node *n = NULL;
+
+	while ((n = hash_table_iterate(&f->flushing_backends, n))) {
+		const struct ip_addr *task = &HASH_ENTRY(struct stale_backend, node, n)->task;
+
+		if (only && !ip_equal(only, task))
+			return NULL;
+		only = task;
+	}
+	while ((n = hash_table_iterate(&f->running_connection_checks, n))) {
+		const struct ip_addr *task = lb_get_connection_check_task(n);
+
+		if (!ip_is_set(task) || (only && !ip_equal(only, task)))
+			return NULL;
+		only = task;
+	}
+
+	return only;
+}
+
+/* Queue the request.  A task's flows have DNAT, and the task as the source of their replies. */
+static void put_dump_request(struct conntrack_flush *f)
+{
+	const struct ip_addr *task = find_only_task(f);
+	struct conntrack_filter filter = { .status = IPS_DST_NAT };
+
+	if (task) {
+		filter.family = task->family;
+		filter.reply_src = *task;
+	}
+	f->is_filtered = !f->flushing_untranslated && conntrack_filters_pay_off(&filter, 1);
+	if (f->is_filtered)
+		conntrack_put_filtered_dump(f->nl, &filter);
+	else
+		conntrack_put_dump(f->nl);
 }
 
 static int start_conntrack_dump(struct load_balancer *lb, struct err *e)
@@ -179,7 +228,7 @@ static int start_conntrack_dump(struct load_balancer *lb, struct err *e)
 	f->queued_connection_checks = (struct hash_table){ 0 };
 	f->flushing_untranslated = f->untranslated_queued;
 	f->untranslated_queued = false;
-	conntrack_put_dump(f->nl);
+	put_dump_request(f);
 
 	return nl_dump_begin(f->nl, e);
 }

@@ -73,6 +73,11 @@ void lb_clear_connection_checks(struct hash_table *checks)
 	hash_table_clear(checks);
 }
 
+const struct ip_addr *lb_get_connection_check_task(const struct hash_node *check)
+{
+	return &HASH_ENTRY(const struct connection_check, node, check)->key.task;
+}
+
 static int compare_address_with_backend(const void *ip, const void *backend)
 {
 	return ip_cmp(ip, &((const struct backend_retention *)backend)->ip);

@@ -164,6 +164,7 @@ struct conntrack_flush {
 	bool untranslated_queued,
 		flushing_untranslated; /* likewise, for flows that predate their service */
 	struct nl *nl;		       /* NULL: no dump is running */
+	bool is_filtered;	       /* the kernel was given a filter for the running dump */
 	ev_io io;
 	ev_timer start_timer;
 	struct conntrack_delete_queue to_delete;
@@ -359,6 +360,8 @@ const struct backend_retention *lb_find_backend(const struct kernel_service *s,
 void lb_queue_connection_checks(struct load_balancer *lb, const struct kernel_service *s,
 				const struct ip_addr *task);
 void lb_clear_connection_checks(struct hash_table *checks);
+/* Return: the task of a node in a table of checks; unset if the check is for all unlisted ones. */
+const struct ip_addr *lb_get_connection_check_task(const struct hash_node *check);
 /* Apply the running dump's checks to an open TCP connection with DNAT.  Return: whether to reset it. */
 bool lb_check_open_connection(const struct load_balancer *lb, const struct conntrack_entry *flow,
 			      bool is_to_vip);

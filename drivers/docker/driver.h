@@ -51,8 +51,8 @@ extern const struct driver_method network_methods[], ipam_methods[], endpoint_me
 /* ---- fork-background.c -------------------------------------------------------- */
 
 /*
- * Fork a detached process that outlives the current request.  Return: true in that process, which
- * must call _exit() itself.
+ * Fork a process that outlives the current request.  driver_poll_and_reap() reaps it, or init after
+ * the connection's end.  Return: true in that process, which must call _exit() itself.
  */
 bool driver_fork_background(const struct driver *d);
 

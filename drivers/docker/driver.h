@@ -66,6 +66,12 @@ int driver_poll_and_reap(struct pollfd *fds, size_t n, int timeout_ms);
 /* ---- network.c ----------------------------------------------------------- */
 
 /*
+ * Load the store for a request on the network @name, or on any if that is NULL.  Only the predefined
+ * "bridge" needs the dump of all routes and addresses that chooses its subnet.  Return: as store_load().
+ */
+int driver_load_store(const struct driver *d, const char *name, struct store *ret, struct err *e);
+
+/*
  * Find a network by Docker's network ID.  Return: 0 with @store loaded and @ret borrowed from it;
  * -ENOENT.
  * @heddle_publishes_ports: set to whether heddle allocates published ports (-o ports=heddle); may

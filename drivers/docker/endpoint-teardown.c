@@ -108,7 +108,7 @@ static int release_endpoint(const struct driver *d, const char *id, bool may_joi
 	/* The container may need its DNS guard from the moment that DEL removes it from a zone. */
 	AUTO_FD int dns_guard_change_fd
 		__attribute__((unused)) = docker_dns_guard_begin_change(sandbox);
-	int r = store_load(d->host_conf, NULL, &store, e);
+	int r = driver_load_store(d, record ? record->network : NULL, &store, e);
 	const bool needs_placeholder = may_join_again && record &&
 				       placeholder_link_prepare(record, ifname);
 

@@ -323,6 +323,33 @@ static int ipam_request_pool(const struct driver *d, const json_t *rq, json_t **
 
 /* ---- addresses ------------------------------------------------------------ */
 
+/*
+ * Load @store anew, and set @ret as by find_pool_network().  The subnet of the predefined "bridge"
+ * takes a dump of all routes and addresses, so it is chosen only if no other network has the pool.
+ */
+static int load_pool_network(const struct driver *d, const struct pool *pool, struct store *store,
+			     const struct network **ret, struct err *e)
+{
+	const struct network *net;
+	int r;
+
+	store_clear(store);
+	r = store_load_skip_bridge_subnet(d->host_conf, store, e);
+	if (r < 0)
+		return r;
+	net = find_pool_network(store, pool);
+	if (!net || net->origin == NETWORK_BUILTIN) {
+		store_clear(store);
+		r = store_load(d->host_conf, NULL, store, e);
+		if (r < 0)
+			return r;
+		net = find_pool_network(store, pool);
+	}
+	*ret = net;
+
+	return 0;
+}
+
 static int ipam_request_address(const struct driver *d, const json_t *rq, json_t **reply,
 				struct err *e)
 {
@@ -338,19 +365,16 @@ static int ipam_request_address(const struct driver *d, const json_t *rq, json_t
 
 	if (r < 0 || (*wanted && ip_parse(wanted, &address.addr) < 0))
 		return err_msg(e, EINVAL, "invalid pool or address");
-	r = store_load(d->host_conf, NULL, &store, e);
+	r = load_pool_network(d, &pool, &store, &net, e);
 	if (r < 0)
 		return r;
 	address.len = pool.subnet.len;
-	net = find_pool_network(&store, &pool);
 	/* A container may start before its new network has been named and stored. */
 	if (!net && !is_gateway) {
 		docker_ids_wait_for_names(d->host_conf);
-		store_clear(&store);
-		r = store_load(d->host_conf, NULL, &store, e);
+		r = load_pool_network(d, &pool, &store, &net, e);
 		if (r < 0)
 			return r;
-		net = find_pool_network(&store, &pool);
 	}
 	if (!net && !is_gateway && !*wanted) {
 		r = err_msg(e, ENOENT, "no heddle network has the subnet %s",
@@ -389,9 +413,8 @@ static int ipam_release_address(const struct driver *d, const json_t *rq, json_t
 	struct pool pool;
 	struct ip_addr ip;
 
-	if (parse_pool_id(d, rq, &pool) == 0 && ip_parse(json_text(rq, "Address"), &ip) == 0 &&
-	    store_load(d->host_conf, NULL, &store, NULL) == 0)
-		net = find_pool_network(&store, &pool);
+	if (parse_pool_id(d, rq, &pool) == 0 && ip_parse(json_text(rq, "Address"), &ip) == 0)
+		(void)load_pool_network(d, &pool, &store, &net, NULL);
 	if (net)
 		reservation_release(net, &ip);
 

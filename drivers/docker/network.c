@@ -57,6 +57,13 @@ static void sleep_ms(int ms)
 
 /* ---- Docker's IDs --------------------------------------------------------- */
 
+int driver_load_store(const struct driver *d, const char *name, struct store *ret, struct err *e)
+{
+	if (!name || builtin_is_bridge_network(name))
+		return store_load(d->host_conf, NULL, ret, e);
+	return store_load_skip_bridge_subnet(d->host_conf, ret, e);
+}
+
 int driver_find_network(const struct driver *d, const char *id, struct store *store,
 			const struct network **ret, bool *heddle_publishes_ports, struct err *e)
 {
@@ -75,7 +82,7 @@ int driver_find_network(const struct driver *d, const char *id, struct store *st
 			e, r, RECREATES_NETWORK, ": ",
 			"remove it with docker network rm, and create it again");
 	}
-	r = store_load(d->host_conf, NULL, store, e);
+	r = driver_load_store(d, name, store, e);
 	if (r < 0)
 		return r;
 	r = store_find_network(store, name, ret, e);

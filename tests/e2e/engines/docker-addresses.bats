@@ -121,6 +121,41 @@ untrace_driver() { kill "$TRACER" && { wait "$TRACER" || :; }; }
 	[[ $(heddle a names) == *stays* && $(heddle a names) != *10.48.0.2* ]]
 }
 
+@test "a start receives neither the connections nor the routes of a busy host" {
+	local ids='"NetworkID": "n1", "EndpointID": "e1"' pool=10.48.0.0/24 n zone port=100
+	entry() { echo "-I -p udp -t 600 --sport $((++port)) --dport 9 -s $1 -d $2 ${*:3}"; }
+	heddle a network create --disable-dns --subnet $pool web
+	driver_call a NetworkDriver.CreateNetwork '{"NetworkID": "n1", "Options": {"com.docker.network.generic": {"network": "web"}}}'
+	container_new a dock
+	n=$(($(on_host a sysctl -n net.netfilter.nf_conntrack_buckets) / 64))
+	{
+		for zone in '' '--orig-zone 7' '--zone 7'; do
+			entry 10.48.0.2 192.0.2.1 "$zone"
+			entry 192.0.2.1 10.48.0.2 "$zone"
+		done
+		entry 10.48.0.3 192.0.2.1
+		seq "$n" | awk '{ print "-I -p udp -t 600 -s 192.0.2.1 -d 192.0.2.2 --sport", 1 + $1 % 1000, "--dport", 10 + int($1 / 1000) }'
+	} | on_host a conntrack --load-file -
+	seq 0 1999 | awk '{ print "route add blackhole 198.18." int($1 / 250) "." $1 % 250 }' | on_host a ip -batch -
+
+	trace_driver -e trace=recvmsg -e verbose=none
+	[[ $(request $pool) == 10.48.0.2/24 ]]
+	driver_call a NetworkDriver.CreateEndpoint "{$ids, \"Interface\": {\"Address\": \"10.48.0.2/24\"}}" | jq_true .Interface
+	driver_call a NetworkDriver.Join "{$ids, \"SandboxKey\": \"/run/netns/dock\"}" | jq_true .InterfaceName
+	untrace_driver
+	n=$(awk '/recvmsg/ && $NF ~ /^[0-9]+$/ { n += $NF } END { print n + 0 }' "$BATS_TEST_TMPDIR/trace")
+	((n > 0 && n < 50000)) || fail "the driver has received $n bytes"
+	[[ $(on_host a conntrack -L -p udp --dport 9 | grep -oP 'sport=\K\d+(?= dport=9 )' | sort | xargs) == '105 106 107' ]]
+}
+
+@test "the predefined network's pool is found although a LAN has displaced its subnet" {
+	on_host a ip address add 10.87.5.5/24 dev eth0
+	[[ $(request 10.86.0.0/16) == 10.86.0.2/16 ]]
+	[[ $(request 10.87.0.0/16) == 'no heddle network has the subnet'* ]]
+	release 10.86.0.0/16 10.86.0.2
+	[[ $(request 10.86.0.0/16) == 10.86.0.2/16 ]]
+}
+
 @test "dockerd: a container gets its interface only after a slow flush of the address's old flows" {
 	need_dockerd
 	docker_host a
@@ -128,7 +163,7 @@ untrace_driver() { kill "$TRACER" && { wait "$TRACER" || :; }; }
 	network_new a back --subnet 10.49.0.0/24
 	add_old_flow 10.48.0.2
 	add_old_flow 10.49.0.2
-	trace_driver -P /proc/sys/net/netfilter/nf_conntrack_count -e trace=openat -e inject=openat:delay_exit=3s
+	trace_driver -P /proc/sys/net/netfilter/nf_conntrack_count -e trace=openat -e inject=openat:delay_exit=3s:when=1
 
 	run_tracked api web
 	not has_old_flow 10.48.0.2

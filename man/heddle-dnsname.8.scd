@@ -80,6 +80,9 @@ Under rootless Podman, each user has a server with such a keeper. It runs in the
 outlives the unit of the container that started it. If the scope cannot be created within five seconds, heddle logs why, and the server stays in
 the control group of that unit. Stopping the unit then ends DNS for the user's other containers, until the next container starts.
 
+At a shutdown, systemd stops the server after the units that are ordered after _network.target_ or _network-online.target_, as engines and
+Quadlet units are, and after users' sessions. A user's server stops after that user's services.
+
 The server has no capabilities and runs under a seccomp filter. Its child *names-files* opens the few files that it needs. See
 _/usr/share/doc/heddle/internals/processes.md_.
 

@@ -179,7 +179,7 @@ hooks do, which every packet of the host passes. They exist:
 
 One relay serves all ports on a host. The relay starts when the first port is published and exits after the last one is removed. Under
 systemd the relay runs as the service _heddle-ports_, or for rootless Podman in the user's scope _heddle-ports-N.scope_. After an upgrade, the
-new program takes over within five seconds and keeps all open connections.
+new program takes over within five seconds and keeps all open connections. At a shutdown, systemd stops the relay after the containers.
 
 The service stays idle for ten minutes before it exits, so that the next container does not wait for its start. An idle relay has no rules, no
 connections and no published port. *heddle restore-host*, an upgrade or the removal of heddle ends it sooner. A user's relay exits without that delay.

@@ -98,6 +98,11 @@ static bool can_start_via_systemd(const struct helper *h, const char *program)
 /*
  * A transient service has its own cgroup, so the daemon survives the engine that started it.
  * systemd stores its sockets, and restarts it unless it exits with 0 or EX_UNAVAILABLE.
+ *
+ * At a shutdown the service stops after the containers, because engines and users' managers are
+ * ordered after one of the units in Before=.  It names no engine: its start would wait for that
+ * engine's stop, which may wait for this ADD.  It lacks the default After=basic.target, which would
+ * close a cycle on a host that orders a socket after network.target.
  */
 static int start_systemd_unit(const struct helper *h, const char *path)
 {
@@ -118,6 +123,12 @@ static int start_systemd_unit(const struct helper *h, const char *path)
 				     "--property=StartLimitIntervalSec=0",
 				     "--property=KillMode=process",
 				     "--property=OOMScoreAdjust=-500",
+				     "--property=DefaultDependencies=no",
+				     "--property=After=local-fs.target",
+				     "--property=Conflicts=shutdown.target",
+				     "--property=Before=shutdown.target",
+				     "--property=Before=network.target network-online.target",
+				     "--property=Before=systemd-user-sessions.service",
 				     path,
 				     "--foreground",
 				     NULL };
@@ -151,14 +162,18 @@ static bool can_have_user_manager(void)
 /*
  * Start the daemon in a scope of the user's manager, so that it survives the unit of the container
  * that needed it first.  Unlike a service, a scope keeps Podman's namespaces.  It ends with the daemon.
+ * The user's services are ordered after basic.target, so at a shutdown they stop before the scope.
  */
 static int start_in_user_scope(const struct helper *h, const char *path, struct err *e)
 {
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	char unit[64], description[128];
-	const char *const argv[] = { "systemd-run",	   "--user", "--scope",	  "--quiet",
-				     "--collect",	   unit,     description, path,
-				     HELPER_DAEMON_OPTION, NULL };
+	const char *const argv[] = { "systemd-run", "--user",
+				     "--scope",	    "--quiet",
+				     "--collect",   unit,
+				     description,   "--property=Before=basic.target",
+				     path,	    HELPER_DAEMON_OPTION,
+				     NULL };
 	int r;
 
 	/* The scope of the previous daemon may still exist. */

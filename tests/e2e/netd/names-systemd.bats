@@ -189,6 +189,25 @@ has_no_rootless_helper() { not on_machine a pgrep -u alice '^(heddle|names|ports
 	[[ $(on_machine a journalctl --quiet --output cat | grep -c '^cannot start heddle-names in a systemd scope') == 2 ]]
 }
 
+@test "a user's helpers stop after that user's services" {
+	start_rootless_host
+	on_machine a install -d -o alice /run/results
+	on_machine a install -m 0755 /dev/stdin /usr/local/bin/last-query <<-END
+		#!/bin/sh -e
+		systemctl --user list-units --state active --plain --no-legend 'heddle-*' | cut -d - -f 2 | xargs >/run/results/helpers
+		echo 'web web A: NOERROR 10.82.0.2' | ${ROOTLESS[*]} python3 /run/dns.py ask /run/netns/
+		touch /run/results/resolved
+	END
+	on_machine a install -m 0644 "$PY_DIR/dns.py" /run/dns.py
+	as_alice systemd-run --user --unit=app --service-type=oneshot --remain-after-exit --property=ExecStop=/usr/local/bin/last-query \
+		"${ROOTLESS[@]}" /usr/local/bin/call-plugin ADD
+	rootless_web_resolves 2
+	as_alice systemctl --user --no-block exit
+	wait_for unit_is manager inactive
+	[[ $(on_machine a cat /run/results/helpers) == 'names ports' ]]
+	on_machine a test -e /run/results/resolved
+}
+
 is_allowed() { on_machine a nft list sets inet | grep -qw "$1"; }
 has_one_writer() { [[ $(on_machine a pgrep -xc names-sets) == 1 ]]; }
 

@@ -67,7 +67,7 @@ are serialised with *flock*(2) on the namespace, the same lock that the upstream
 
 The upstream plugin sets no protocol on its rules. DEL and CHECK therefore assume that a simple rule without a protocol belongs to the
 attachment if the rule's source is one of the attachment's addresses. To keep DEL from removing a rule of your own, give it a protocol: _ip
-rule add ... protocol static_.
+rule add ... protocol kernel_.
 
 # EXIT STATUS
 

@@ -254,7 +254,7 @@ CAUSE(SUBNET_TWICE, NULL, COMMAND, "this host routes packets for {6} via {1}, wh
 CAUSE(ROUTE_PAST, NULL, COMMAND, "this host routes packets for {4} via {1} instead of {2}, the bridge of its network",
       "ip route replace {3} dev {2}")
 CAUSE(SUBNET_TAKEN, NULL, COMMAND, "this host routes packets for {4} via {1}: a routing rule (ip rule) overrides the route to the network {2}",
-      "ip {5} rule add to {3} lookup main priority 1")
+      "ip {5} rule add to {3} lookup main priority 1 protocol kernel")
 CAUSE(SUBNET_RULE_FIRST, NULL, REPAIR,
       "this host routes packets for {4} via {1}: a routing rule (ip rule) overrides the route to the network {2}, at priority {3}",
       "heddle repair")
@@ -372,14 +372,14 @@ CAUSE(NOT_MASQUERADED, NULL, ADVICE,
       "Enable masquerading for the network, or add a return route on that machine.")
 CAUSE(POLICY_ROUTED, NULL, COMMAND,
       "a routing rule (ip rule) sends packets of {client} out by {1}, where they get no reply; this host itself reaches {ip} by {2}",
-      "ip {3} rule add priority 1 from {4} to {ip} lookup main")
+      "ip {3} rule add priority 1 from {4} to {ip} lookup main protocol kernel")
 CAUSE(MACHINE_SILENT, NULL, ADVICE, "the packet leaves this host normally{1}{2}, and {ip} does not answer",
       "Check that the machine is running, and that no firewall on the machine or on the path drops the packet.")
 CAUSE(UDP_UNANSWERED, NULL, ADVICE, "cannot tell whether it connects: the datagram leaves {1}{2}{3}, and {4}",
       "Try the server's own client program, or capture the packets on {ip}.")
 CAUSE(UDP_SUSPICION, NULL, COMMAND, "{2}. If it fails, this may be why: {3}", "{1}")
 CAUSE(ANSWER_ASTRAY, NULL, COMMAND, "{ip} answers, but a routing rule (ip rule) of this host sends the reply via {1}, not to {client}",
-      "ip {3} rule add to {2} lookup main priority 1")
+      "ip {3} rule add to {2} lookup main priority 1 protocol kernel")
 CAUSE(MACHINE_REFUSES, NULL, ADVICE, "{server} itself refuses the connection to its port {port}",
       "Check that a program listens on that port and address, and that no firewall there rejects the connection.")
 CAUSE(TTL, NULL, COMMAND, "the TTL of the packet to {ip} expires at {1}: there is a routing loop, or a rule sets a small TTL", "traceroute {ip}")
@@ -612,7 +612,7 @@ CAUSE(UPLINK_DOWN, NULL, COMMAND, "this host has no route to {ip}: its interface
 CAUSE(ASTRAY, NULL, ADVICE, "{ip} is in the network of {1}, but another route, such as that of a VPN, sends it via {2}",
       "Remove that route, or exclude the target from the VPN: ip route get {ip}")
 CAUSE(RULE_OF_ROUTES, NULL, COMMAND, "a routing rule (ip rule) blocks packets from {client} to {ip}, although this host itself has a route",
-      "ip {2} rule add priority 1 from {1} to {ip} lookup main")
+      "ip {2} rule add priority 1 from {1} to {ip} lookup main protocol kernel")
 CAUSE(HOST_ROUTE_SAYS_NO, NULL, ADVICE, "this host has a route of type {1} to {ip}", "Remove it: ip {2} route show table all type {1}")
 CAUSE(IPSEC, NULL, ADVICE, "an IPsec policy on this host blocks packets to {ip}",
       "Add an exception for the container; `ip xfrm policy` lists the policies.")

@@ -91,7 +91,8 @@ NOTE(RELAY_BEHIND_FIREWALL, "port-path", ADVICE, "{1} drops this host's connecti
      "If its ports should be open to them, `heddle why host {3}:{4}/{5}` prints a rule that accepts those connections.")
 NOTE(PORT_REPLIES_DIVERTED, "port-path", REPAIR_ADVICE,
      "clients that reach published ports through {1} may get no reply: this host routes the replies via {2}, as it does with a VPN",
-     "To open all ports of {3} to those clients, also the host's own, run `ip {4} rule add from {3} lookup main && heddle repair`. For wg-quick, see troubleshooting.md.")
+     "To open all ports of {3} to those clients, also the host's own, run `ip {4} rule add from {3} lookup main protocol kernel && heddle repair`. "
+     "For wg-quick, see troubleshooting.md.")
 NOTE(PORTS_FAIL_RP_FILTER, "port-path", ADVICE,
      "rp_filter drops clients that reach published ports through {1}: the route back to them uses another interface, as it does with a VPN",
      "If the ports should be open there, set net.ipv4.conf.{1}.rp_filter to 2. Then run heddle doctor again, to test the route of the replies.")

@@ -17,6 +17,7 @@ setup() { hosts_setup; }
 teardown() { docker_teardown; hosts_teardown; }
 
 SITE=203.0.113.1 SITE6=2001:db8:f::1 VISITOR=203.0.113.9 VISITOR6=2001:db8:f::9 VPN_DNS=10.2.0.1
+NETWORKD=/lib/systemd/systemd-networkd
 
 print_section() { sed -n '/^### One network through a VPN/,/^## /p' "$TOP_DIR/docs/allow-lists.md"; }
 print_config_lines() { print_section | sed -n '/^```ini/,/^```$/{/```/!p}'; }
@@ -82,11 +83,31 @@ assert_nothing_leaves() {
 	nothing_has_leaked
 }
 
-@test "Compose: traffic and DNS take wg-quick's tunnel, ports answer, and nothing leaves while it is down" {
+# networkd_start: start systemd-networkd on host a, and wait until it has deleted the routing rules that it takes for foreign
+networkd_start() {
+	local family
+	for family in -4 -6; do on_host a ip $family rule add priority 30000 fwmark 7 lookup 7; done
+	on_host a install -d -o systemd-network -g systemd-network /run/systemd/netif
+	printf '[Match]\nName=managed0\n' | on_host a install -D -m 644 /dev/stdin /run/systemd/network/10-managed.network
+	# It waits for udev unless /sys is read-only. The kernel refuses a sysfs directly on the same one.
+	daemon_start a networkd unshare --mount sh -c 'mount -t tmpfs tmpfs /sys && mount -t sysfs -o ro sysfs /sys && exec "$0"' $NETWORKD
+	# Without udev, version 252 deletes rules only when an interface appears after it has read them.
+	wait_for on_host a test -e /run/systemd/netif/state
+	on_host a ip link add managed0 type veth peer name managed1
+	for family in -4 -6; do wait_for has_no_rule $family priority 30000; done
+}
+networkd_stop() {
+	daemon_stop a networkd
+	on_host a sh -ec 'ip link delete managed0; rm -r /run/systemd/netif'
+}
+has_no_rule() { [[ -z $(on_host a ip "$1" rule show "${@:2}") ]]; }
+
+@test "Compose: traffic and DNS take wg-quick's tunnel, also after networkd restarts; ports answer, and nothing leaves while it is down" {
 	local address
 	need_dockerd
 	need_compose
 	type -P wg-quick >/dev/null || skip "wireguard-tools is not installed"
+	[[ -x $NETWORKD ]] || skip "no systemd-networkd"
 	host_start a b
 	host_mount_etc a
 	host_mount_etc b
@@ -95,6 +116,7 @@ assert_nothing_leaves() {
 	stub_resolver a
 	configure_tunnel
 	start_internet
+	networkd_start
 	docker_host a
 	daemon_start a repair "$HEDDLE" --cni-plugin-path "$PLUGINS" repair --watch
 
@@ -116,12 +138,19 @@ assert_nothing_leaves() {
 	run -1 heddle a why app 8-3.example.com:80
 	[[ $output == *"$VPN_DNS"*'does not know that name'* ]]
 
+	networkd_stop
+	networkd_start
+	wait_for takes_tunnel
+	wait_for port_answers
+
 	# These flows are open when the tunnel ends.
 	for address in $SITE $SITE6; do
 		daemon_start a "ping-$address" nsenter --target "${PLACE_PIDS[app]}" --net ping -n -i 0.05 "$address"
 		wait_for grep -q 'bytes from' "$BATS_TEST_TMPDIR/ping-$address-a.log"
 	done
 	type_on a 'wg-quick down wg0'
+	has_no_rule -4 table 200
+	has_no_rule -6 table 200
 	doctor_matches a 'wg0, but that interface does not exist'
 	assert_nothing_leaves
 	wait_for port_answers

@@ -1,9 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# networkd - containers beside a systemd-networkd whose file matches every interface
+# networkd - containers and routing rules beside a systemd-networkd whose file matches every interface
 #
-# covers: init/networkd/*
+# covers: init/networkd/* host/why/*causes.inc docs/{allow-lists,troubleshooting}.md
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # for an inner shell; bats runs each test in a subshell
 
@@ -49,4 +49,30 @@ has_address() { [[ -n $(in_ns host ip -4 address show dev plain0 to 192.0.2.7) ]
 	networkd_runs
 	reaches c1 10.61.0.1
 	[[ $(in_ns host ip -4 -brief address show dev "$(bridge_of n)") == "$before" ]]
+}
+
+# print_suggested_rules: the arguments of each `ip rule add` in the manual and the messages, with a subnet for each placeholder
+print_suggested_rules() {
+	grep -rhoE 'ip (-[46] |\{[0-9]\} )?rule add [^"`&]*' "$TOP_DIR"/{README.md,docs,man,cli,host} |
+		sed -E 's/^ip (\{[0-9]\} )?//; s|\{[a-z0-9]+\}|198.51.100.0/24|g' | sort -u
+}
+list_rules() { in_ns host sh -c 'ip -4 rule; ip -6 rule'; }
+has_rules() { [[ $(list_rules) == "$1" ]]; }
+
+@test "each routing rule that the manual or a message suggests survives a start of networkd" {
+	local rule before
+	in_ns host ip link add plain0 type veth peer name plain1
+	in_ns host ip link set plain1 up
+	while read -ra rule; do
+		capture in_ns host ip "${rule[@]}"
+		[[ $errout == *'File exists'* ]] || assert_ok
+	done < <(print_suggested_rules)
+	before=$(list_rules)
+	[[ $before == *'lookup 200'* && $before == *'to 198.51.100.0/24 lookup main'* ]]
+	# The controls, which networkd deletes.
+	in_ns host sh -ec 'ip -4 rule add fwmark 7 lookup 7; ip -6 rule add fwmark 7 lookup 7'
+	networkd_runs
+	# Without udev, version 252 configures existing interfaces before it has read the rules, and deletes them only at the next one.
+	in_ns host ip link add plain2 type veth peer name plain3
+	wait_for 30 has_rules "$before" || fail "$(diff <(echo "$before") <(list_rules))"
 }

@@ -5,7 +5,7 @@
 # Drafts change nothing at all.
 #
 # covers: lib/kernel/{host-settings,sysctl}.* lib/firewall/ports/route-localnet.* cli/{restore-host,doctor/forwarding-exposure}.c
-# covers: host/networks/draft-conf-dir.* debian/*.{prerm,postrm} tests/stored/settings-* lib/kernel/accept-local.c
+# covers: host/networks/draft-conf-dir.* debian/*.{preinst,postinst,prerm,postrm} tests/stored/settings-* lib/kernel/accept-local.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command
@@ -186,6 +186,7 @@ purge_packages() {
 		install -d -g heddle-netd -m 0775 /etc/cni/net.d
 		cd /run/cni
 		touch heddle.lock heddle.settings heddle.departed heddle.fastpath heddle.attached/1 dhcp.sock.leases/c1:eth0
+		touch heddle-dockerd.lock dhcp.sock.answered
 		touch /etc/cni/net.d/zz-heddle-web.conflist /etc/cni/net.d/.heddle.lock /var/lib/cni/results/.heddle.lock' \
 		'find /etc/cni/* /etc/containers/* /run/cni/* /var/lib/cni/* | xargs; stat -c "%G %a" /etc/cni/net.d'
 	[[ $out == '/etc/cni/net.d /etc/containers/networks /run/cni/tuning /var/lib/cni/results'$'\n''root 755' ]] || fail "left: $out"
@@ -199,6 +200,45 @@ purge_packages() {
 @test "a purge keeps the record of sysctls that are not restored yet" {
 	purge_packages 'mkdir /run/cni; echo record >/run/cni/heddle.settings' 'cat /run/cni/heddle.settings'
 	[[ $out == record ]]
+}
+
+# create_package_files ROOT: one of each kind that the maintainer scripts look for
+create_package_files() {
+	local file
+	for file in etc/{cni/net.d/{zz-heddle-web.conflist,.heddle.lock},heddle/netd.conf,containers/networks/web.json} \
+		etc/systemd/system/multi-user.target.d/50-heddle-host-names.conf var/lib/{heddle/netd/key,cni/{networks/web/lock,results/.heddle.lock}} \
+		run/{heddle/netd-ready,cni/{heddle.lock,heddle.settings,heddle-dockerd.lock,dhcp.sock.answered,dhcp.sock.leases/c1:eth0}}; do
+		install -D /dev/null "$1/$file"
+	done
+	echo '{ "network": "web" }' >"$1/etc/containers/networks/web.json"
+}
+
+@test "with DPKG_ROOT, the packages' scripts purge the image, and neither change the host's files nor call its programs" {
+	local dir=$BATS_TEST_TMPDIR/chrootless program
+	mkdir -p "$dir/bin"
+	cp "$TOP_DIR"/debian/*.{preinst,postinst,prerm,postrm} "$dir"
+	for program in systemctl deb-systemd-invoke heddle docker ip nft tc; do
+		printf '#!/bin/sh\necho "%s $*" >>%s/calls\n' $program "$dir" | install /dev/stdin "$dir/bin/$program"
+	done
+	create_package_files "$dir/image"
+	create_package_files "$dir/host"
+	install -D /dev/null "$dir/host/run/systemd/system/unit"
+	touch "$dir"/host/run/{docker.pid,heddle-netd.was-active}
+	printf 'root:x:0:\nheddle-netd:x:900:\n' >"$dir/host/etc/group"
+	chgrp 900 "$dir/host/etc/cni/net.d"
+	find "$dir/host" -printf '%p %G %m\n' >"$dir/before"
+
+	capture in_ns host unshare --mount --pid --fork --mount-proc env PATH="$dir/bin:$PATH" DPKG_ROOT="$dir/image" sh -ec '
+		cd "$0"
+		for dir in /etc /var/lib /run; do mount --no-canonicalize --bind "host$dir" $dir; done
+		for script in *.preinst; do sh "$script" upgrade 2.0.0; done
+		for script in *.postinst; do sh "$script" configure 2.0.0; done
+		for script in *.prerm *.postrm; do sh "$script" remove; done
+		for script in *.postrm; do sh "$script" purge; done' "$dir"
+	assert_ok
+	[[ ! -e $dir/calls ]] || fail "$(<"$dir/calls")"
+	find "$dir/host" -path "$dir/host/run/mount" -prune -o -printf '%p %G %m\n' | diff "$dir/before" -
+	[[ -z $(find "$dir/image" -type f) ]] || fail "left: $(find "$dir/image" -type f)"
 }
 
 @test "a draft is only a file, and its first container creates the rest" {

@@ -22,7 +22,8 @@ After you have stopped all containers:
 *restore-host* deletes the bridges and host access devices of heddle's networks, restores the sysctls listed below, and deletes heddle's iptables
 rules. If that succeeds, it ends the idle services *heddle-names* and *heddle-ports*. The command refuses to run while heddle has attached a container. Containers of other plugins count only if they are on a network of
 *heddle network create*, or on a bridge where heddle has set *route_localnet*. Network definitions are kept, and the next container sets up what it needs
-again. Stop *heddle-repair* and *heddle-netd* first, because they would recreate the bridges.
+again. Stop *heddle-repair* and *heddle-netd* first, because they would recreate the bridges. If you use *heddle-users*, stop that
+before them, because it starts *heddle-repair* again.
 
 If you installed with *make install* or from a static archive, run the command yourself before you delete the programs.
 
@@ -44,10 +45,11 @@ containers on a rootless user's private networks resolve no names until that use
 - _/var/lib/heddle/netd_, the node's key and the cluster's state, and _/etc/heddle/netd.conf_.
 - The rest of _/var/lib/heddle_: config-only networks, the choice of forwarding, which networks hooks have used, the commands of scaled
   services, and the key for rootless containers' MAC addresses.
-- The sockets, locks, DNS zones and records in _/run/heddle_ and _/run/cni/heddle.\*_, except previous values of sysctls that are not yet restored.
+- heddle's sockets, locks, DNS zones and records in _/run/heddle_ and _/run/cni_, except previous values of sysctls that are not yet restored.
 
 A purge keeps the files that you wrote, such as _/etc/heddle/pools_ and _users_, the user *heddle-netd*, and the groups *heddle* and *heddle-netd*. It keeps
 the directories that heddle shares with engines, and their cache _/var/lib/cni/results_, in which *heddle repair* can rebuild heddle's entries.
+A cluster network that has gone with *heddle cluster leave* can leave a directory without leases in _/var/lib/cni/networks_, which you can delete.
 
 Docker keeps _docker_gwbridge_, and its entries for the networks that you did not remove first. Installing heddle again does not bring those
 networks back: run *docker compose down* and *up*.

@@ -94,8 +94,8 @@ and for CRI-O, LXC and dhcpcd.
 	config dump* to see whether one of your imported files overrides heddle's settings. If an imported file overrides them, *heddle install*
 	changes nothing, and tells you which lines to add to which file.
 
-	*nerdctl* and *ctr run --cni* do not read config.toml. Both tools look for plugins in _/opt/cni/bin_, and Debian 12's *ctr* in
-	_/usr/lib/cni_. If the directory does not exist, make it a symlink to heddle's plugins; the command prints how.
+	*nerdctl* and *ctr run --cni* do not read config.toml. Both tools look for plugins in _/opt/cni/bin_. If the directory does not
+	exist, make it a symlink to heddle's plugins; the command prints how.
 
 *crio*
 	Writes the plugin and network directories to _/etc/crio/crio.conf.d/50-heddle.conf_.

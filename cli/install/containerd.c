@@ -591,8 +591,8 @@ int install_plan_containerd(const struct host_conf *host_conf, const struct inst
 	if (!o->undo && strcmp(o->plugin_dir, "/opt/cni/bin") != 0)
 		install_plan_add_note(
 			p,
-			"ctr run --cni ignores this file, and looks for plugins in /opt/cni/bin "
-			"(Debian 12's in /usr/lib/cni); if that does not exist yet, run: "
+			"ctr run --cni ignores this file, and looks for plugins in /opt/cni/bin; "
+			"if that does not exist yet, run: "
 			"mkdir -p /opt/cni && ln -sT %s /opt/cni/bin",
 			o->plugin_dir);
 	install_plan_add_note(p, "containerd reads its config when it starts: systemctl restart "

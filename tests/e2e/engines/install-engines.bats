@@ -5,7 +5,7 @@
 #
 # covers: cli/install/{docker-*,podman-verify.c} debian/heddle.prerm
 
-# shellcheck disable=SC2016,SC2154 # for the host's shell; capture sets them
+# shellcheck disable=SC2016,SC2030,SC2031,SC2154 # for the host's shell; bats runs each test in a subshell; capture sets variables
 load ../../lib/host
 load ../../lib/engine
 
@@ -19,6 +19,7 @@ setup() {
 }
 
 teardown() {
+	podman5_teardown
 	docker_teardown
 	hosts_teardown
 }
@@ -143,4 +144,37 @@ install_refusing_client() {
 	on_host a sed -i "/^\[network/a $(grep netavark_plugin_dirs <<<"$out")" /etc/containers/containers.conf
 	install podman --write
 	[[ $status == 0 && $out != *unverified* ]] || fail "the advice should help"
+}
+
+# The steps of "Before you upgrade to Debian 13" in docs/podman.md.  Both releases of Podman share one storage.
+@test "Podman 4's containers start under Podman 5 after the steps of the manual" {
+	local network drop_in=/etc/containers/containers.conf.d/50-heddle.conf
+	need_podman
+	podman_has_cni || skip "this machine's Podman is not release 4"
+	need_podman5
+	podman5_mount a
+	podman5_configure a
+	podman5_install_driver a
+	PODMAN5_HOSTS+=(a)
+	on_host a sed -i '/^network_backend/d; /^network_config_dir/d; /^netavark_plugin_dirs/d' /etc/containers/containers.conf
+	on_host a cp "$PODMAN5_PATH/podman" /run/podman5/release-5
+	on_host a sed -i "s|CONTAINERS_CONF=[^ ]* ||; s|^exec '[^']*'|exec $(type -P podman)|" "$PODMAN5_PATH/podman"
+	PATH=$PODMAN5_PATH:$PATH
+
+	heddle a install --engine podman --write
+	busybox_import podman5 a import --quiet
+	heddle a network create --subnet 10.33.1.0/24 heddles
+	podman5 a network create --subnet 10.33.2.0/24 podmans
+	for network in heddles podmans; do podman5 a create --name "on-$network" --network $network bb; done
+
+	# The unpacked Podman 5 has its own prefix, so it must be told of the drop-in.
+	on_host a sed "s|^export |&CONTAINERS_CONF_OVERRIDE=$drop_in |; w $PODMAN5_PATH/podman" /run/podman5/release-5
+	on_host a sed -i '/^\[network/a network_config_dir = "/etc/containers/networks"' /etc/containers/containers.conf
+	fails_with 'cni support is not enabled in this build' podman5 a ps
+
+	heddle a install --engine podman --write
+	podman5 a start on-heddles
+	fails_with 'network not found' podman5 a start on-podmans
+	podman5 a network create --subnet 10.33.2.0/24 podmans
+	podman5 a start on-podmans
 }

@@ -137,7 +137,8 @@ static int cmd_cluster_init(const struct host_conf *host_conf, struct command_li
 		  "Connect the nodes through a WireGuard tunnel, which works behind NAT",
 		  .flag = &tunnel },
 		{ "advertise-addr", 0, "ADDRESS",
-		  .unsupported_reason = { "set advertise in /etc/heddle/netd.conf instead" } },
+		  .unsupported_reason = { "set advertise in /etc/heddle/netd.conf instead",
+					  "after the edit, run systemctl restart " NETD_UNIT } },
 		{ 0 },
 	};
 	struct err why = { 0 };

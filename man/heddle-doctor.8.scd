@@ -260,6 +260,7 @@ Each entry describes the state in which the check passes.
 	- a cluster key that only this node holds
 	- a clone of a node's disk
 	- as a note: an address that came too late in this boot for containers to start on overlays
+	- as a note: settings of *netd.conf*(5) that netd has not applied, or a file that it cannot load
 	- a split brain
 	- a forgotten node that has returned, or that a key rotation has locked out
 	- containers that were cut off when this host left the cluster

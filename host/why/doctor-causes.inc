@@ -438,7 +438,7 @@ NOTE(VXLAN_PORT_OF_DEVICE, NULL, ADVICE,
      "Remove that device, or give netd another vxlan-port on all hosts.")
 CAUSE(VXLAN_PORT, NULL, COMMAND,
       "{2} has UDP port {3} of this host, which VXLAN needs: containers here cannot reach other nodes; stop that program, or set another"
-      " vxlan-port in netd.conf on all hosts",
+      " vxlan-port in netd.conf on all hosts, and restart their netd",
       "{1}")
 CAUSE(ZONE_NOT_LOADED, NULL, COMMAND,
       "firewalld has no zone for the bridges hb-+: it rejects packets of Docker's containers and of containers on other hosts",
@@ -459,7 +459,7 @@ CAUSE(DOCKER_NO_DRIVER, NULL, COMMAND,
       "dockerd",
       "setsid -f {2} && setsid -f {2} --watch")
 CAUSE(DOCKER_DISABLED, NULL, ADVICE, "Docker has the network {1} of the driver heddle, and netd.conf has docker-socket = off: its containers do not start",
-      "Remove that line from /etc/heddle/netd.conf.")
+      "Remove that line from /etc/heddle/netd.conf, and restart netd if it runs.")
 WARN(DOCKER_LOST, NULL, COMMAND, "Docker created the network {1}, but no longer lists it: its subnet and its bridge stay reserved",
      "heddle network rm {1}")
 WARN(DOCKER_DANGLING, NULL, COMMAND, "Docker's network {1} refers to a heddle network that does not exist: its containers do not start",
@@ -525,6 +525,11 @@ NOTE(ADDRESS_WAS_LATE, NULL, ADVERTISE_ADVICE,
      "this host got its address {1} only after netd's wait at boot had ended, and no container could start on an overlay until then. If the "
      "host always gets this address, as with a DHCP reservation, set advertise: containers then start after that wait anyway",
      "Set advertise = {1} in /etc/heddle/netd.conf. It takes effect when netd next starts.")
+NOTE(NETD_CONF_NEEDS_RELOAD, NULL, NETD_START, "netd runs with other settings than {1} has: {2}{3}", "systemctl reload heddle-netd")
+NOTE(NETD_CONF_NEEDS_RESTART, NULL, NETD_START, "netd runs with other settings than {1} has, and a reload does not apply all of them: {2}{3}",
+     "systemctl restart heddle-netd")
+NOTE(NETD_CONF_UNUSABLE, NULL, NETD_START_ADVICE, "netd cannot load its configuration, and still runs with its earlier settings: {1}",
+     "Correct the file or its permissions before netd next starts. Then run `systemctl restart heddle-netd`.")
 CAUSE(NO_CLUSTER, NULL, COMMAND, "the network {1} spans hosts, but this host is in no cluster", "heddle cluster join TOKEN ADDRESS")
 CAUSE(NETD_NOT_READY, NULL, COMMAND, "netd accepts no new containers: {1}", "heddle netd status")
 CAUSE(NETD_RECONCILE, NULL, NETD_LOG, "netd cannot set up a network on this host, and keeps retrying: {1}", "journalctl -u heddle-netd")

@@ -213,7 +213,8 @@ static int set_no_address_error(uint8_t family, struct err *e)
 		    family ? ip_family_name(family) : "", family ? " " : "");
 
 	return err_advise(e, r, ". ",
-			  "Check the host's interfaces and the listen setting in netd.conf");
+			  "Check the host's interfaces and the listen setting in netd.conf, and "
+			  "restart netd if you change that");
 }
 
 /* Whether the node starts with @ip although the host lacks it: its VPN may be late. */
@@ -511,7 +512,7 @@ static void log_search_state(struct cluster *c, bool present)
 			    ip_str(&c->advertised_addr.ip, own), ip_str(&s->candidate_ip, other),
 			    leaves_private_address(c, &s->candidate_ip)
 				    ? "with a public address answers there. To move without "
-				      "one, set advertise in netd.conf"
+				      "one, set advertise in netd.conf and restart netd"
 				    : "answers there");
 	} else {
 		(void)set_no_address_error(c->advertised_addr.ip.family, &e);

@@ -133,7 +133,7 @@ void boot_ready_declare_if_caught_up(struct cluster *c, ms_t now)
 		log_warning(
 			"this host still has no address after %d s: containers on overlays fail "
 			"to start until it has one. If it always gets the same address, set "
-			"advertise in netd.conf",
+			"advertise in netd.conf and restart netd",
 			LINK_WAIT_MS / 1000);
 	}
 	declare_boot_ready(c);

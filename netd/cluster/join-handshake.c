@@ -338,8 +338,9 @@ static int refuse_join_through_nat(const struct conn *conn, struct err *e)
 
 	return err_advise(
 		e, r, ". ",
-		"Give the nodes mutually reachable addresses and set advertise to this node's, or "
-		"create a cluster for hosts behind NAT (heddle cluster init --tunnel)");
+		"Give the nodes mutually reachable addresses, set advertise in netd.conf to this "
+		"node's and restart netd, or create a cluster for hosts behind NAT (heddle cluster "
+		"init --tunnel)");
 }
 
 static void join_initiator_on_connected(void *ctx, struct conn *conn)

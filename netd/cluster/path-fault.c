@@ -244,7 +244,7 @@ static char *describe_fault(const struct cluster *c, struct nl *nl, const struct
 		return xasprintf(
 			"node %s is at %s and this one at %s: containers there and here do "
 			"not reach each other until both addresses are of one family, IPv4 "
-			"or IPv6 (advertise in netd.conf)",
+			"or IPv6 (set advertise in netd.conf, and restart netd)",
 			peer->name, remote_text, ip_str(&p->local, local_text));
 	/* This node is about to move to an address that members answer. */
 	if (s->adopt_candidate_at && cluster_now_ms(c) - s->candidate_answered_at < SILENT_RETRY_MS)

@@ -403,6 +403,11 @@ void networks_mark_all_served_dirty(void *ctx)
 			network_mark_dirty(n);
 }
 
+void networks_apply_config(struct networks *nets)
+{
+	networks_mark_all_served_dirty(nets);
+}
+
 void endpoint_mark_dirty(struct endpoint *ep)
 {
 	ep->is_dirty = true;

@@ -51,6 +51,9 @@ int networks_manager_new(struct daemon *d, struct cluster *c, struct plane *p, s
 /* Devices and entries stay in the kernel. */
 void networks_manager_free(struct networks *nets);
 
+/* Apply a reloaded configuration, such as its key masquerade, to the networks that this node serves. */
+void networks_apply_config(struct networks *nets);
+
 /* ---- networks of the cluster --------------------------------------------- */
 
 struct networks_found {

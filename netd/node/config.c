@@ -841,13 +841,56 @@ void config_clear(struct config *c)
 	*c = (struct config){ 0 };
 }
 
+/* Whether two values have the same list items, however they are separated. */
+static bool has_same_items(const char *a, const char *b)
+{
+	char item_a[VALUE_SIZE], item_b[VALUE_SIZE];
+
+	while (config_next_list_item(&a, ", \t", item_a))
+		if (!config_next_list_item(&b, ", \t", item_b) || strcmp(item_a, item_b) != 0)
+			return false;
+
+	return !config_next_list_item(&b, ", \t", item_b);
+}
+
+/* Whether the file of @next gives the key @i another value than @current has. */
+static bool has_key_changed(const struct config *current, const struct config *next, size_t i)
+{
+	const char *a = current->raw_values[i], *b = next->raw_values[i];
+
+	/* A computed default follows the host, such as its name.  That is no change of the file. */
+	if (keys[i].compute_default && !current->line_numbers[i] && !next->line_numbers[i])
+		return false;
+	if (keys[i].read == config_read_boolean)
+		return boolean_parse(a) != boolean_parse(b);
+	if (keys[i].read == config_read_fastpath)
+		return current->fastpath != next->fastpath;
+	/* A comma or a space is part of a path. */
+	if (*a == '/')
+		return strcmp(a, b) != 0;
+
+	return !has_same_items(a, b);
+}
+
+size_t config_list_changes(const struct config *current, const struct config *next,
+			   struct config_change ret[CONFIG_KEYS])
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < CONFIG_KEYS; i++)
+		if (has_key_changed(current, next, i))
+			ret[n++] = (struct config_change){ keys[i].name, keys[i].is_reloadable };
+
+	return n;
+}
+
 void config_reload(struct config *current, struct config *next, char *ret, size_t len)
 {
 	ret[0] = '\0';
 	for (size_t i = 0; i < CONFIG_KEYS; i++) {
 		char *text = current->raw_values[i];
 
-		if (strcmp(text, next->raw_values[i]) == 0)
+		if (!has_key_changed(current, next, i))
 			continue;
 		if (!keys[i].is_reloadable) {
 			text_append(ret, len, ", ", "%s", keys[i].name);

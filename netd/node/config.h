@@ -133,6 +133,18 @@ void config_clear(struct config *c);
 /* Like config_load(), but from a buffer.  @name: the file name to use in errors. */
 int config_parse(const char *name, const char *text, size_t len, struct config *ret, struct err *e);
 
+struct config_change {
+	const char *key;    /* constant */
+	bool is_reloadable; /* config_reload() applies it */
+};
+
+/*
+ * List the keys that have another value in @next than in @current.  Comments, the order of lines and
+ * the separators of a list make no difference.  Return: the number of keys in @ret.
+ */
+size_t config_list_changes(const struct config *current, const struct config *next,
+			   struct config_change ret[CONFIG_KEYS]);
+
 /**
  * config_reload() - apply the settings that may change in a running process
  * @current:	the current configuration; gets log-level, log-format, seeds, default-pools,

@@ -301,7 +301,7 @@ static int commit_vxlan_link_up(struct nl *nl, const struct device_conf *c, stru
 
 	return err_advise(e, r, ": ",
 			  "find it with ss -ulnp or ip -d link show type vxlan and stop it, or set "
-			  "another vxlan-port in netd.conf on all hosts");
+			  "another vxlan-port in netd.conf on all hosts and restart their netd");
 }
 
 /* The device is brought up last, after its bridge port is configured. */

@@ -134,7 +134,7 @@ int wg_bring_up_interface(struct nl *nl, int index, uint16_t port, const char *p
 	if (r == -EADDRINUSE) {
 		r = err_msg(e, EADDRINUSE, "UDP port %u, which %s, is in use", port,
 			    port_usage_text);
-		return err_advise(e, r, ": ", "set wireguard-port in netd.conf");
+		return err_advise(e, r, ": ", "set wireguard-port in netd.conf, and restart netd");
 	}
 	return r;
 }

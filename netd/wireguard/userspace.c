@@ -224,7 +224,7 @@ static int uapi_set_private_key_and_port(const char *name, const uint8_t secret[
 	 */
 	if (is_udp_port_in_use(port)) {
 		r = err_msg(e, EADDRINUSE, "UDP port %u, which %s needs, is in use", port, name);
-		return err_advise(e, r, ": ", "set wireguard-port in netd.conf");
+		return err_advise(e, r, ": ", "set wireguard-port in netd.conf, and restart netd");
 	}
 	f = xcheck_alloc(open_memstream(&text, &len));
 	fputs("set=1\n", f);

@@ -344,16 +344,16 @@ static int check_message_length(struct handshake *h, enum handshake_message mess
 			[REFUSED_PROOF] = { "the token is invalid or belongs to another cluster" },
 			[REFUSED_NAME] = { "another member has this node's name",
 					   "choose another (heddle cluster join --name, or name in "
-					   "netd.conf), or forget that member if this node "
-					   "replaces it. If that member has just left or been "
-					   "forgotten, retry in a few seconds" },
+					   "netd.conf and a restart of netd), or forget that "
+					   "member if this node replaces it. If that member has "
+					   "just left or been forgotten, retry in a few seconds" },
 			[REFUSED_FORGOTTEN] = { "this node has left, or was forgotten",
 						"join again with a token" },
 			[REFUSED_FAMILY] = { "its nodes have addresses of the other family, IPv4 "
 					     "or IPv6, and all nodes must use the same family",
 					     "join through an address of that family, or set "
-					     "advertise in the first node's netd.conf before any "
-					     "node joins" },
+					     "advertise in the first node's netd.conf and restart "
+					     "its netd before any node joins" },
 		};
 		int r;
 

@@ -127,6 +127,47 @@ of_process() {
 	wait_for journal_has "the configuration was reloaded"
 }
 
+# run_advice TEXT: run the systemctl command that TEXT has
+run_advice() { on_machine a sh -c "$(grep -o 'systemctl [a-z]* heddle-netd' <<<"$1" || echo false)"; }
+config_fix() { on_machine a heddle doctor --json | jq -r '.[] | select(.finding | test("^netd (runs with other|cannot load)")) | .fix'; }
+write_config() { printf '%s\n' "$@" | on_machine a install -D -m 0644 /dev/stdin /etc/heddle/netd.conf; }
+config_is_applied() { netd_ask a config.changes | jq_true '.changes == [] and (has("error") | not)' >/dev/null; }
+
+@test "the suggested commands apply an edit of netd.conf" {
+	unit start
+	on_host a ip address add 10.99.0.77/24 dev eth0
+	capture on_machine a heddle cluster init --advertise-addr 10.99.0.77
+	write_config 'advertise = 10.99.0.77'
+	run_advice "$errout"
+	on_machine a heddle cluster init
+	[[ $(netd_ask a status | jq -r .cluster.address) == 10.99.0.77:* ]]
+
+	write_config 'advertise = 10.99.0.77' 'encrypt = all'
+	capture on_machine a heddle network create --driver overlay vault
+	run_advice "$errout"
+	wait_for config_is_applied
+	on_machine a sh -c 'heddle network rm vault && heddle network create --driver overlay vault'
+	[[ $(network_inspect a vault | jq -r .options.encrypted) == true ]]
+
+	local pid fix
+	pid=$(property MainPID)
+	write_config 'advertise = 10.99.0.77' 'log-level = debug'
+	on_machine a sh -c "$(config_fix)"
+	wait_for config_is_applied
+	[[ $(property MainPID) == "$pid" ]]
+
+	write_config 'always-in = web'
+	on_machine a sh -c "$(config_fix)"
+	config_is_applied
+
+	on_machine a chmod 0600 /etc/heddle/netd.conf
+	fix=$(config_fix)
+	[[ $fix == 'Correct the file or its permissions'* ]]
+	write_config 'always-in = shop'
+	run_advice "$fix"
+	[[ -z $(config_fix) ]]
+}
+
 # two_hosts [MORE]: a runs the unit, b does not; one network with a container on each
 two_hosts() {
 	on_machine a netd init

@@ -261,6 +261,37 @@ static void a_reload_changes_only_the_settings_that_need_no_restart(void **state
 	config_clear(&now);
 }
 
+static void only_another_value_is_a_change(void **)
+{
+	static const struct {
+		const char *running, *file, *key;
+	} cases[] = {
+		{ "", "# a comment\nvxlan-port = 4789" },
+		{ "relay = true\nfastpath = 0", "fastpath = false\nrelay = 1" },
+		{ "always-in = a, b", "always-in = a b" },
+		{ "always-in = a b", "always-in = a", "always-in" },
+		{ "always-in = a", "always-in = a b", "always-in" },
+		{ "data-dir = /a b", "data-dir = /a,b", "data-dir" },
+		{ "fastpath = true", "fastpath = force", "fastpath" },
+		{ "relay = false", "", "relay" },
+		{ "metrics = off", "", "metrics" },
+		/* The default of metrics follows run-dir. */
+		{ "", "run-dir = /run/other", "run-dir" },
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+		struct config running = parse_valid(cases[i].running);
+		struct config file = parse_valid(cases[i].file);
+		struct config_change changes[CONFIG_KEYS];
+
+		assert_int_equal(config_list_changes(&running, &file, changes), !!cases[i].key);
+		if (cases[i].key)
+			assert_string_equal(changes[0].key, cases[i].key);
+		config_clear(&running);
+		config_clear(&file);
+	}
+}
+
 static void seed_limits_apply_to_each_kind_separately(void **)
 {
 	char text[1024] = "seeds =";
@@ -302,6 +333,7 @@ int main(void)
 		cmocka_unit_test(a_missing_config_file_is_an_error),
 		cmocka_unit_test(a_byte_order_mark_and_no_break_spaces_are_ignored),
 		cmocka_unit_test(a_reload_changes_only_the_settings_that_need_no_restart),
+		cmocka_unit_test(only_another_value_is_a_change),
 		cmocka_unit_test(seed_limits_apply_to_each_kind_separately),
 		cmocka_unit_test(an_empty_pool_is_quoted_as_empty),
 	};

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * netd-config - report changes of netd.conf that netd has not applied
+ *
+ * netd compares the file with its settings, because only it knows which file it reads.  Nothing is
+ * reported for a netd of 2.6.0 or earlier, which lacks that method.
+ */
+#ifndef DOCTOR_NETD_CONFIG_H
+#define DOCTOR_NETD_CONFIG_H
+
+struct doctor;
+struct host_conf;
+struct network;
+
+/* Note the keys whose values netd has not applied, or that netd cannot load the file. */
+void doctor_report_netd_config_changes(struct doctor *d);
+
+/* Warn if the new network @net is an overlay that may have missed a change of the key encrypt. */
+void netd_config_warn_of_unapplied_encrypt(const struct host_conf *host_conf,
+					   const struct network *net);
+
+#endif

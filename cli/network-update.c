@@ -491,7 +491,7 @@ int command_network_update(const struct host_conf *host_conf, struct command_lin
 		if (r < 0)
 			note_that_settings_are_saved(e);
 		else
-			r = update_list_restarts(host_conf, &job.new_net, &job.changes, restart, e);
+			r = update_list_restarts(host_conf, net, &job.new_net, &job.changes, restart, e);
 		if (r >= 0)
 			r = list_cut_off(host_conf, &s, &job, cut_off, restored_by_restart, e);
 		add_missing_restarts(restart, report.needs_restart);

@@ -10,10 +10,21 @@
 #include "lib/base/json.h"
 #include "lib/base/text.h"
 #include "lib/network/conflist.h"
+#include "lib/network/ip-range.h"
 #include "lib/network/update.h"
 
-/* Whether @entry has an address that @change no longer gives to new containers. */
-static bool has_excluded_address(const struct cache_entry *entry, const struct network *net,
+/* An address that was outside the old range too is normally a fixed one, which a restart would keep. */
+static bool has_left_range(const struct network *old, const struct ip_net *new_range,
+			   const struct ip_addr *address)
+{
+	const struct network_subnet *subnet = network_find_subnet(old, address);
+
+	return subnet && subnet == network_find_subnet(old, &new_range->addr) &&
+	       ip_range_contains(subnet, address) && !ip_net_contains(new_range, address);
+}
+
+/* Whether @entry has an address that @change of @old no longer gives to new containers. */
+static bool has_excluded_address(const struct cache_entry *entry, const struct network *old,
 				 const struct network_change *change)
 {
 	const json_t *item;
@@ -30,9 +41,7 @@ static bool has_excluded_address(const struct cache_entry *entry, const struct n
 			return true;
 		if (change->kind == CHANGE_IP_RANGE &&
 		    ip_net_parse(change->new_value, &range) == 0 &&
-		    network_find_subnet(net, &range.addr) ==
-			    network_find_subnet(net, &address.addr) &&
-		    !ip_net_contains(&range, &address.addr))
+		    has_left_range(old, &range, &address.addr))
 			return true;
 	}
 
@@ -46,7 +55,8 @@ static bool was_started_internal(const struct cache_entry *entry)
 }
 
 /* Return: why @entry does not follow @change; NULL if it does, or if that is irrelevant. */
-static const char *get_restart_reason(const struct cache_entry *entry, const struct network *net,
+static const char *get_restart_reason(const struct cache_entry *entry, const struct network *old,
+				      const struct network *net,
 				      const struct network_change *change)
 {
 	switch (change->kind) {
@@ -57,11 +67,11 @@ static const char *get_restart_reason(const struct cache_entry *entry, const str
 	case CHANGE_SUBNET:
 		return "it has no IPv6 address";
 	case CHANGE_IP_RANGE:
-		if (has_excluded_address(entry, net, change))
+		if (has_excluded_address(entry, old, change))
 			return "its address is outside the new range";
 		return NULL;
 	case CHANGE_AUX_ADDRESS:
-		if (has_excluded_address(entry, net, change))
+		if (has_excluded_address(entry, old, change))
 			return "it has an address that is now reserved";
 		return NULL;
 	case CHANGE_OPTION:
@@ -77,8 +87,9 @@ static const char *get_restart_reason(const struct cache_entry *entry, const str
 	}
 }
 
-int update_list_restarts(const struct host_conf *host_conf, const struct network *net,
-			 const struct network_changes *changes, json_t *rows, struct err *e)
+int update_list_restarts(const struct host_conf *host_conf, const struct network *old,
+			 const struct network *net, const struct network_changes *changes,
+			 json_t *rows, struct err *e)
 {
 	AUTO(cache_clear) struct cache c = { 0 };
 	int r = cache_load_attachments(host_conf, net->name, NULL, &c, e);
@@ -88,7 +99,8 @@ int update_list_restarts(const struct host_conf *host_conf, const struct network
 		char why[256] = "";
 
 		for (size_t i = 0; i < changes->count; i++) {
-			const char *reason = get_restart_reason(entry, net, &changes->items[i]);
+			const char *reason =
+				get_restart_reason(entry, old, net, &changes->items[i]);
 
 			if (reason && !strstr(why, reason))
 				text_append(why, sizeof(why), "; ", "%s", reason);

@@ -195,6 +195,16 @@ refused() {
 	[[ $out == 'nothing to repair'* ]]
 }
 
+@test "a change of the range asks for no restart of a container that was outside the old range too" {
+	heddle_ok network create --subnet 10.60.0.0/24 --ip-range 10.60.0.192/26 web
+	attach fixed --ip 10.60.0.10
+	attach dynamic
+	update --ip-range 10.60.0.128/25
+	printed 'changed ip-range: 10.60.0.192/26 -> 10.60.0.128/25 (for new containers)'
+	update --ip-range 10.60.0.128/26 --json
+	assert_json '[.restart[].container] == ["dynamic"]'
+}
+
 @test "--ip-range replaces hand-written bounds, and other updates keep them" {
 	pool_has() {
 		heddle_ok network inspect -f '{{range .Status.IPAM.Subnets}}{{.DynamicIPsAvailable}}{{end}}' web

@@ -37,6 +37,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
+#include "lib/base/text.h"
 #include "lib/docker/engine-network.h"
 #include "lib/cni/firewall-keys.h"
 #include "lib/firewall/lists/allow-bridge.h"
@@ -49,8 +50,9 @@
 
 /* create's flags for what cannot change.  They may repeat the network's present values. */
 struct fixed_flags {
-	const char *driver, *scope;
+	const char *driver, *scope, *ipam_driver, *config_from;
 	bool ipv4, ipv4_given, dns, dns_given, no_dns;
+	bool attachable, attachable_given, config_only, ingress;
 };
 
 /* Unlike the other repeatable flags it is not split at commas, which a label's key may contain. */
@@ -107,13 +109,17 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 		  .value_hint = NETWORK_DNS_FLAG_HINT },
 		{ "disable-dns", 0, NULL, "Refused unless unchanged",
 		  .flag = &immutable_flags->no_dns },
-		{ "attachable", .unsupported_reason = { "containers may always attach" } },
-		{ "config-only", .unsupported_reason = { "a network cannot become a template" } },
-		{ "config-from",
-		  .unsupported_reason = { "a template is copied only when a network is created" } },
-		{ "ingress", .unsupported_reason = { "publish ports with -p" } },
-		{ "ipam-driver",
-		  .unsupported_reason = { "the containers have their addresses from host-local" } },
+		{ "attachable", 0, "BOOL", "Refused unless unchanged",
+		  .flag = &immutable_flags->attachable,
+		  .set_if_present = &immutable_flags->attachable_given },
+		{ "config-only", 0, "BOOL", "Refused unless unchanged",
+		  .flag = &immutable_flags->config_only },
+		{ "config-from", 0, "NETWORK", "Refused unless unchanged",
+		  .text = &immutable_flags->config_from },
+		{ "ingress", 0, "BOOL", "Refused unless unchanged",
+		  .flag = &immutable_flags->ingress },
+		{ "ipam-driver", 0, "DRIVER", "Refused unless unchanged",
+		  .text = &immutable_flags->ipam_driver },
 		{ "ipam-opt", .unsupported_reason = { "host-local has no options" } },
 		{ "name",
 		  .unsupported_reason = { "engines and leases refer to a network by its name" } },
@@ -123,6 +129,25 @@ static void parse_update_options(struct command_line *line, struct update_job *j
 	command_parse_args(line, options, "NETWORK",
 			   "Change a network while its containers run. Prints what changed, and "
 			   "which containers need a restart.");
+}
+
+/* Exits with a usage error if one of the fixed flags that network_update_compare() ignores would change @net. */
+static void check_creation_flags(const struct command_line *line, const struct network *net,
+				 const struct fixed_flags *flags)
+{
+	if (flags->attachable_given && flags->attachable != net->attachable)
+		command_exit_usage(line, "--attachable: containers may always attach");
+	if (flags->config_only)
+		command_exit_usage(line, "--config-only: a network cannot become a template");
+	if (flags->config_from &&
+	    (!net->config_from || strcmp(flags->config_from, net->config_from) != 0))
+		command_exit_usage(
+			line, "--config-from: a template is copied only when a network is created");
+	if (flags->ingress)
+		command_exit_usage(line, "--ingress: publish ports with -p");
+	if (flags->ipam_driver && !word_in_list(" default host-local ", flags->ipam_driver))
+		command_exit_usage(
+			line, "--ipam-driver: the containers have their addresses from host-local");
 }
 
 static int check_fixed_flags(const struct network *net, const struct fixed_flags *immutable_flags,
@@ -474,6 +499,7 @@ int command_network_update(const struct host_conf *host_conf, struct command_lin
 	r = find_updatable_network(&s, line->argv[0], &immutable_flags, &net, e);
 	if (r < 0)
 		return r;
+	check_creation_flags(line, net, &immutable_flags);
 	had_pending_edit = update_has_pending_edit(host_conf, net);
 	if (is_managed_by_netd(net))
 		r = update_save_cluster_network(host_conf, &s, net, &job, e);

@@ -195,6 +195,24 @@ refused() {
 	[[ $out == 'nothing to repair'* ]]
 }
 
+@test "update accepts the options with which the network was created, and refuses other values" {
+	local option options=(--driver bridge --attachable --scope local --subnet 10.60.0.0/24 --ip-range 10.60.0.128/25
+		--ipam-driver default --config-only=false --ingress=false)
+	heddle_ok network create "${options[@]}" web
+	update "${options[@]}"
+	printed 'network web already has these settings'
+	for option in --attachable=false --ipam-driver=dhcp --config-only --config-from=template --ingress; do
+		heddle_refused "heddle network update: ${option%=*}: " network update "$option" --label a=1 web
+		((status == 125))
+	done
+	file_has '.heddle | .attachable and .labels.a == null'
+
+	heddle_ok network create --config-only --subnet 10.61.0.0/24 template
+	heddle_ok network create --config-from template copy
+	heddle_ok network update --config-from template copy
+	heddle_refused 'a template is copied only when' network update --config-from other copy
+}
+
 @test "a change of the range asks for no restart of a container that was outside the old range too" {
 	heddle_ok network create --subnet 10.60.0.0/24 --ip-range 10.60.0.192/26 web
 	attach fixed --ip 10.60.0.10

@@ -11,6 +11,7 @@
 #include "host/attachments/resolv-conf.h"
 #include "host/attachments/netns-target.h"
 #include "cli/commands.h"
+#include "host/networks/docker-id-map.h"
 #include "host/networks/store.h"
 #include "cli/print/table.h"
 #include "host/users/users-daemon-client.h"
@@ -135,8 +136,8 @@ static int check_format_and_write_resolv_conf(void *data, const json_t *rows, st
 }
 
 /*
- * Loads the host's networks into the empty @store.  Looks for a moved directory of Podman's only if
- * one of @wanted is missing otherwise.
+ * Loads the host's networks into the empty @store.  Waits for Docker's new networks, and looks for a
+ * moved directory of Podman's, only if one of @wanted is missing otherwise.
  */
 static int load_networks(const struct host_conf *host_conf, const struct endpoint_specs *wanted,
 			 struct store *store, struct err *e)
@@ -156,9 +157,10 @@ static int load_networks(const struct host_conf *host_conf, const struct endpoin
 	for (size_t i = 0; r == 0 && i < wanted->count; i++)
 		if (store_find_network(store, wanted->items[i].network, &net, NULL) < 0)
 			is_missing = true;
-	if (!is_missing ||
-	    !podman_network_dir_update(&with_podman_dir_moved, PODMAN_BACKEND_CONFIGURED))
+	if (!is_missing)
 		return r;
+	docker_ids_wait_for_names(host_conf);
+	(void)podman_network_dir_update(&with_podman_dir_moved, PODMAN_BACKEND_CONFIGURED);
 	store_clear(store);
 
 	return store_load(&with_podman_dir_moved, NULL, store, e);

@@ -19,6 +19,7 @@
 #include "cli/commands.h"
 #include "cli/install/engine-config.h"
 #include "host/networks/hook-attached-containers.h"
+#include "host/networks/docker-id-map.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -276,6 +277,7 @@ int command_lxc_config(const struct host_conf *host_conf, struct command_line *l
 		"its config. Repeating it for the same name gives the same address.");
 	if (!name)
 		command_exit_usage(line, "--name is missing: the container's name in LXC");
+	docker_ids_wait_for_network(host_conf, line->argv[0]);
 	r = store_load(host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;

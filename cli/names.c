@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/commands.h"
+#include "host/networks/docker-id-map.h"
 #include "host/networks/store.h"
 #include "cli/print/table.h"
 #include "lib/base/cleanup.h"
@@ -64,6 +65,7 @@ static int list_dns_names(const struct host_conf *host_conf, const char *network
 	int n, r = 0;
 
 	if (network) {
+		docker_ids_wait_for_network(host_conf, network);
 		r = store_load(host_conf, NULL, &store, e);
 		if (r < 0)
 			return r;

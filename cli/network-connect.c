@@ -12,6 +12,7 @@
 #include "host/attachments/container-attach.h"
 #include "host/attachments/container-find.h"
 #include "host/attachments/endpoint-spec.h"
+#include "host/networks/docker-id-map.h"
 #include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
@@ -140,6 +141,7 @@ int command_network_connect(const struct host_conf *host_conf, struct command_li
 	r = endpoint_spec_set_option(&spec, "name", line->argv[0], e);
 	if (r < 0)
 		return r;
+	docker_ids_wait_for_network(host_conf, line->argv[0]);
 	r = store_load(host_conf, NULL, &store, e);
 	if (r < 0)
 		return r;

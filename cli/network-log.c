@@ -12,6 +12,7 @@
 #include "cli/print/time-parse.h"
 #include "host/attachments/container-find.h"
 #include "host/attachments/result-cache.h"
+#include "host/networks/docker-id-map.h"
 #include "host/networks/store.h"
 #include "host/why/container-inventory.h"
 #include "host/why/why.h"
@@ -374,6 +375,7 @@ int command_network_log(const struct host_conf *host_conf, struct command_line *
 			    "containers look up");
 		return err_advise(e, r, ": ", "use sudo");
 	}
+	docker_ids_wait_for_network(host_conf, line->argv[0]);
 	r = store_load(host_conf, NULL, &s, e);
 	if (r < 0)
 		return r;

@@ -22,6 +22,7 @@
 #include "host/networks/cluster-network.h"
 #include "host/networks/docker-mirror.h"
 #include "host/networks/podman-mirror.h"
+#include "host/networks/docker-id-map.h"
 #include "host/networks/store.h"
 #include "host/networks/overlay-exposure.h"
 #include "host/networks/tunnel-dns.h"
@@ -493,6 +494,7 @@ int command_network_update(const struct host_conf *host_conf, struct command_lin
 	int r;
 
 	parse_update_options(line, &job, &immutable_flags);
+	docker_ids_wait_for_network(host_conf, line->argv[0]);
 	r = store_load(host_conf, notice_warn_text, &s, e);
 	if (r < 0)
 		return r;

@@ -28,6 +28,7 @@
 #include "host/networks/cri-default-network.h"
 #include "host/networks/container-references.h"
 #include "host/networks/cluster-network.h"
+#include "host/networks/docker-id-map.h"
 #include "host/networks/store.h"
 #include "host/networks/overlay-exposure.h"
 #include "cli/print/subcommand-args.h"
@@ -169,6 +170,7 @@ static int cmd_network_create(const struct host_conf *host_conf, struct command_
 	int r;
 
 	parse_create_options(line, &request, e);
+	docker_ids_wait_for_network(host_conf, request.net.name);
 	/* A member of the group heddle creates networks through netd, and cannot write this file. */
 	if (!is_draft_conf_dir(host_conf) && forward_guard_save_policy(host_conf, e) < 0 &&
 	    (e->errnum != EACCES || geteuid() == 0))
@@ -216,8 +218,10 @@ static int cmd_network_inspect(const struct host_conf *host_conf, struct command
 	command_parse_args(
 		line, options, "NETWORK...",
 		"Show everything about networks: addresses, options, labels, containers.");
-	for (int i = 0; i < line->argc; i++)
+	for (int i = 0; i < line->argc; i++) {
+		docker_ids_wait_for_network(host_conf, line->argv[i]);
 		private_networks_warn(host_conf, "network inspect", line->argv[i]);
+	}
 	r = store_load(host_conf, notice_warn_text, &s, e);
 	if (r < 0)
 		return r;
@@ -321,6 +325,8 @@ static int cmd_network_rm(const struct host_conf *host_conf, struct command_line
 	command_parse_args(line, options, "NETWORK...",
 			   "Remove networks, and print their names.  Networks of other engines are "
 			   "removed too.");
+	for (int i = 0; i < line->argc; i++)
+		docker_ids_wait_for_network(host_conf, line->argv[i]);
 	r = network_remover_open(&remover, host_conf, e);
 	if (r == -EACCES)
 		denied = *e;

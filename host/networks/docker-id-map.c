@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "host/base/paths.h"
+#include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/file.h"
@@ -139,6 +140,18 @@ void docker_ids_wait_for_names(const struct host_conf *host_conf)
 
 	for (const struct dirent *file; dir && (file = readdir(dir));)
 		free(docker_ids_resolve_network(host_conf, file->d_name, NULL));
+}
+
+void docker_ids_wait_for_network(const struct host_conf *host_conf, const char *ref)
+{
+	AUTO(store_clear) struct store s = { 0 };
+	const struct network *net;
+
+	/* An ID gets its name after the file is written, so without a placeholder the store is complete. */
+	if (docker_ids_has_network(host_conf, DOCKER_IDS_NAMELESS) &&
+	    store_load_skip_bridge_subnet(host_conf, &s, NULL) == 0 &&
+	    store_find_network(&s, ref, &net, NULL) == -ENOENT)
+		docker_ids_wait_for_names(host_conf);
 }
 
 bool docker_ids_has_other_id(const struct host_conf *host_conf, const char *name, const char *id)

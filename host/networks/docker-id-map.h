@@ -44,6 +44,12 @@ int docker_ids_rename_network(const struct host_conf *host_conf, const char *fro
 /* Waits as docker_ids_resolve_network() does, for the names of all new networks. */
 void docker_ids_wait_for_names(const struct host_conf *host_conf);
 
+/*
+ * The same, but only if the store lacks the network @ref.  A command calls this before it looks up a user's argument, since
+ * `docker network create` returns before the network's file is written.  Do not hold store_lock(), which the writer needs.
+ */
+void docker_ids_wait_for_network(const struct host_conf *host_conf, const char *ref);
+
 /* Whether any ID maps to @name. */
 bool docker_ids_has_network(const struct host_conf *host_conf, const char *name);
 

@@ -181,8 +181,10 @@ int command_network_ls(const struct host_conf *host_conf, struct command_line *l
 	bool has_cluster_network = false, is_terminal_table;
 	int r;
 
-	command_parse_args(line, options, NULL,
-			   "List networks: heddle's own, and those of Podman, nerdctl and others.");
+	command_parse_args(
+		line, options, NULL,
+		"List heddle's networks, and the CNI networks of Podman, nerdctl and others. "
+		"Docker's own networks are not listed.");
 	r = filters_validate_for_ls(&filters, e);
 	if (r < 0)
 		return r;

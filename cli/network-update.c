@@ -11,11 +11,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/docker-network-hint.h"
 #include "cli/doctor/setting-addresses.h"
 #include "cli/network-log.h"
 #include "cli/network-option-flags.h"
 #include "host/attachments/reconcile.h"
-#include "host/engines/engine.h"
 #include "host/networks/bridge.h"
 #include "host/networks/draft-conf-dir.h"
 #include "host/networks/ownership.h"
@@ -38,14 +38,12 @@
 #include "lib/base/json-reader.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
-#include "lib/base/text.h"
-#include "lib/docker/engine-network.h"
+#include "lib/base/strlist.h"
 #include "lib/cni/firewall-keys.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/network/allow-options.h"
 #include "lib/network/conflist.h"
-#include "lib/network/validate.h"
 
 /* ---- command line ---------------------------------------------------------- */
 
@@ -427,41 +425,16 @@ static void warn_about_likely_typos(const struct network *old, const struct upda
 		network_log_warn_of_audit_without_list(&job->new_net);
 }
 
-/* As store_find_network(), but the error says so if the network belongs to another driver of Docker. */
-static int find_network(const struct store *s, const char *name, const struct network **ret,
-			struct err *e)
-{
-	const int r = store_find_network(s, name, ret, e);
-	AUTO(engine_network_freep) struct engine_network *entry = NULL;
-
-	if (r != -ENOENT || network_check_name(name, NULL) < 0 ||
-	    engine_inspect_network(ENGINE_DOCKER, name, &entry) != ENGINE_ANSWERED)
-		return r;
-	if (entry && strcmp(entry->name, name) == 0 &&
-	    !driver_has_heddle_prefix(entry->driver_kind)) {
-		struct err line;
-
-		(void)err_msg(&line, -r,
-			      "Docker has it with the driver %s, which heddle cannot change",
-			      entry->driver);
-		(void)err_advise_interrupting(
-			&line, r, STOPS_COMPOSE_PROJECT, ": ",
-			"remove it, and create it with --driver heddle; with Compose, run down, "
-			"give it driver: heddle, and run up");
-		err_add_line(e, &line);
-	}
-
-	return r;
-}
-
 static int find_updatable_network(const struct store *s, const char *name,
 				  const struct fixed_flags *immutable_flags,
 				  const struct network **ret, struct err *e)
 {
-	int r = find_network(s, name, ret, e);
+	int r = store_find_network(s, name, ret, e);
 
-	if (r < 0)
+	if (r < 0) {
+		docker_hint_suggest_move(name, e);
 		return r;
+	}
 	r = update_check_owner(*ret, e);
 	if (r < 0)
 		return r;
@@ -519,7 +492,8 @@ int command_network_update(const struct host_conf *host_conf, struct command_lin
 		if (r < 0)
 			note_that_settings_are_saved(e);
 		else
-			r = update_list_restarts(host_conf, net, &job.new_net, &job.changes, restart, e);
+			r = update_list_restarts(host_conf, net, &job.new_net, &job.changes,
+						 restart, e);
 		if (r >= 0)
 			r = list_cut_off(host_conf, &s, &job, cut_off, restored_by_restart, e);
 		add_missing_restarts(restart, report.needs_restart);

@@ -14,6 +14,7 @@
 #include "host/networks/private-networks.h"
 #include "host/repair/forward-guard.h"
 #include "cli/commands.h"
+#include "cli/docker-network-hint.h"
 #include "cli/doctor/netd-config.h"
 #include "cli/doctor/setting-addresses.h"
 #include "cli/network-connect.h"
@@ -240,8 +241,10 @@ static int cmd_network_inspect(const struct host_conf *host_conf, struct command
 		struct err why;
 		size_t n;
 
-		if (store_find_network(&s, line->argv[i], &net, e) < 0 ||
-		    leases_count(net, &counts, &n, e) < 0) {
+		r = store_find_network(&s, line->argv[i], &net, e);
+		if (r < 0)
+			docker_hint_suggest_command(line->argv[i], "inspect", e);
+		if (r < 0 || leases_count(net, &counts, &n, e) < 0) {
 			status = command_error(e);
 			continue;
 		}
@@ -312,6 +315,7 @@ static int cmd_network_rm(const struct host_conf *host_conf, struct command_line
 {
 	AUTO(network_remover_close) struct network_remover remover = NETWORK_REMOVER_CLOSED;
 	AUTO_JSON json_t *removed = json_array(), *names = json_array();
+	AUTO_FREE struct err *failures = NULL;
 	struct err denied = { 0 };
 	bool force = false;
 	const struct command_option options[] = {
@@ -323,8 +327,8 @@ static int cmd_network_rm(const struct host_conf *host_conf, struct command_line
 	int r, status = COMMAND_OK;
 
 	command_parse_args(line, options, "NETWORK...",
-			   "Remove networks, and print their names.  Networks of other engines are "
-			   "removed too.");
+			   "Remove networks, and print their names.  Other tools' CNI networks are "
+			   "removed too, but not Docker's own networks.");
 	for (int i = 0; i < line->argc; i++)
 		docker_ids_wait_for_network(host_conf, line->argv[i]);
 	r = network_remover_open(&remover, host_conf, e);
@@ -334,11 +338,12 @@ static int cmd_network_rm(const struct host_conf *host_conf, struct command_line
 		return r;
 	remover.force = force;
 
-	/* Continue after failures, as Docker does. */
+	/* Continue after failures, and report them at the end, as Docker does. */
+	failures = xcalloc((size_t)line->argc, sizeof(*failures));
 	for (int i = 0; i < line->argc; i++) {
 		r = remove_named_network(&remover, &denied, line->argv[i], names, e);
 		if (r < 0)
-			status = command_error(e);
+			failures[i] = *e;
 		else if (r > 0)
 			json_array_append_new(removed, json_string(line->argv[i]));
 		if (r > 0 && !line->json)
@@ -346,6 +351,12 @@ static int cmd_network_rm(const struct host_conf *host_conf, struct command_line
 	}
 	network_remover_close(&remover);
 	remover = NETWORK_REMOVER_CLOSED;
+	for (int i = 0; i < line->argc; i++) {
+		if (!*failures[i].msg)
+			continue;
+		docker_hint_suggest_command(line->argv[i], "rm", &failures[i]);
+		status = command_error(&failures[i]);
+	}
 	if (!is_draft_conf_dir(host_conf))
 		engines_unregister_networks(host_conf, names);
 	if (line->json)

@@ -49,7 +49,7 @@ Every command accepts *--help*, and *--json* for machine-readable output. An opt
 	Attach a network namespace to networks, detach it, or verify its attachments. See *heddle-attach*(8).
 
 *heddle ps*
-	List the containers of all engines, with their networks. See *heddle-ps*(8).
+	List containers and their networks. Those on Docker's and Podman's own networks need *--all*. See *heddle-ps*(8).
 
 *heddle names*
 	List the DNS names of containers. See *heddle-names*(8).

@@ -6,6 +6,7 @@
 #	Docker: client --shop-- web :8080, plain --bridge		Podman: cache --shop
 #
 # covers: host/why/{engine-networks,container-inventory}.* cli/{ps,graph,list-connections,map-server}.c cli/map/*.c
+# covers: cli/docker-network-hint.*
 
 # shellcheck disable=SC2154,SC2016 # the libraries set them; jq programs
 
@@ -97,6 +98,29 @@ host_state() {
 	on_host a sh -c 'mv /run/docker.sock /run/moved.sock; touch /run/docker.pid; mkdir -p /run/user/1000; touch /run/user/1000/docker.pid'
 	wait_for gives /now '(.containers | map(.Name)) == ["cache"] and (.unseen | join(" ") | test("^Docker does not answer.*rootless Docker"))'
 	on_host a mv /run/moved.sock /run/docker.sock
+}
+
+@test "ps, inspect and rm point to Docker's own networks, and a script gets the same first line" {
+	local verb
+	at_terminal() { on_host a env SHELL=/bin/bash script --quiet --return --command "$(printf '%q ' "${ALONE[@]}" "$@")" /dev/null </dev/null; }
+	dockerd_start a
+	busybox_import docker a import
+	docker a network create shop
+	[[ $(at_terminal ps) != *--all* ]]
+	docker a run -d --name web --network shop bb sleep 600
+	[[ $(at_terminal ps) == 'CONTAINER ID'*'run heddle ps --all'* && $(at_terminal ps --all) == *web* ]]
+	[[ -z $(at_terminal ps --quiet) && $(look ps 2>&1) != *--all* ]]
+	docker a rm -f web
+
+	for verb in inspect rm; do
+		capture look network $verb nosuch
+		[[ $errout == 'heddle: network nosuch not found' ]]
+		capture look network $verb shop
+		[[ $status == 1 && $errout == $'heddle: network shop not found\nheddle: Docker has it with the driver bridge'* ]]
+		# shellcheck disable=SC2086 # the suggested words
+		docker a ${errout##*run docker }
+	done
+	not docker a network inspect shop
 }
 
 @test "why runs Podman only if that has a database, as it would create one" {

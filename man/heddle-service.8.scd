@@ -193,6 +193,9 @@ or is forgotten. If this host runs fewer tasks than *service scale* last asked o
 	_Network_, _Ports_, _EndpointMode_ and _Labels_. *ps* has _ID_, _Name_, _Node_, _DesiredState_, _CurrentState_, _Address_, _Service_
 	and _Health_ (starting, healthy or unhealthy).
 
+*--no-resolve*
+	For *ps*. Accepted for Docker compatibility; has no effect.
+
 *--no-trunc*
 	Do not truncate IDs.
 

@@ -185,7 +185,7 @@ Global options go before the command.
 *--json*
 	Same as *--json* after the command.
 
-*-V*, *--version*; *-h*, *--help*
+*-v*, *-V*, *--version*; *-h*, *--help*
 	Print the version or the help text.
 
 # LIMITS

@@ -126,6 +126,8 @@ static error_t handle_argp_key(int key, char *arg, struct argp_state *state)
 	if (err_text_is_set(o->unsupported_reason)) {
 		(void)err_msg(&e, EINVAL, "--%s", named->name);
 		(void)err_append_text(&e, 0, o->unsupported_reason);
+		if (!o->unsupported_reason.cause)
+			(void)err_set_reason_about(&e, 0, ERR_NO_SUCH_OPTION, named->name);
 		command_exit_usage_error(p->line, &e);
 	}
 	if (store_option_value(o, arg, &e) < 0)

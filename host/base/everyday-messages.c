@@ -87,6 +87,12 @@ static bool reword_obscure(const struct message *message, struct everyday_messag
 			xstrdup("run `heddle cluster init` or `heddle cluster join`; if this host "
 				"is in a cluster already, run `systemctl start heddle-netd`");
 		return true;
+	case ERR_NO_SUCH_OPTION:
+		if (!message->advice || !*message->advice)
+			return false;
+		ret->cause = xasprintf("this command has no option --%s", subject);
+		ret->next_step = xstrdup(message->advice);
+		return true;
 	case ERR_NETWORK_IN_USE:
 		/* The name goes into a command, and may come from another program's conflist. */
 		if (!is_safe_argument(subject, name_len))
@@ -119,10 +125,16 @@ static bool reword_misleading(const struct message *message, struct everyday_mes
 		ret->next_step = xstrdup(
 			"name a network with --network: `heddle attach --network NETWORK TARGET`");
 		break;
-	case ERR_NO_UNINSTALL_COMMAND:
-		ret->cause = xstrdup("there is no command 'uninstall'");
-		ret->next_step =
-			xstrdup("to remove heddle, follow \"Remove heddle\" in docs/upgrade.md");
+	case ERR_SERVICE_EXTRA_ARGUMENT:
+		ret->cause = xstrdup(message->text);
+		ret->next_step = xstrdup(
+			"end the line with `--name SERVICE IMAGE`, or with `SERVICE -- COMMAND`");
+		break;
+	case ERR_NO_SUCH_COMMAND:
+		if (!message->subject || !*message->subject)
+			return false;
+		ret->cause = xstrndup(message->text, strcspn(message->text, ":"));
+		ret->next_step = xstrdup(message->subject);
 		break;
 	case ERR_LAN_AS_CLIENT:
 		ret->cause =

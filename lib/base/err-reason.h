@@ -29,7 +29,9 @@ enum err_reason {
 	ERR_JOIN_LACKS_ARGUMENT,      /* it has only one of the token and the address */
 	ERR_TOKEN_AS_ADDRESS,
 	ERR_ATTACH_EXTRA_ARGUMENT,
-	ERR_NO_UNINSTALL_COMMAND,
+	ERR_SERVICE_EXTRA_ARGUMENT,
+	ERR_NO_SUCH_COMMAND, /* subject: what to do instead */
+	ERR_NO_SUCH_OPTION,  /* subject: the option's name; the advice says what to do instead */
 
 	/* The part in which CHECK has found a difference. */
 	ERR_CHECK_ATTACHMENT,	 /* any part that has no reason of its own */

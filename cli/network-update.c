@@ -425,16 +425,24 @@ static void warn_about_likely_typos(const struct network *old, const struct upda
 		network_log_warn_of_audit_without_list(&job->new_net);
 }
 
-static int find_updatable_network(const struct store *s, const char *name,
-				  const struct fixed_flags *immutable_flags,
+/* Loads @s, and finds the network that @line names.  It must allow an update with @immutable_flags. */
+static int load_updatable_network(const struct host_conf *host_conf,
+				  const struct command_line *line,
+				  const struct fixed_flags *immutable_flags, struct store *s,
 				  const struct network **ret, struct err *e)
 {
-	int r = store_find_network(s, name, ret, e);
+	int r;
 
+	docker_ids_wait_for_network(host_conf, line->argv[0]);
+	r = store_load(host_conf, notice_warn_text, s, e);
+	if (r < 0)
+		return r;
+	r = store_find_network(s, line->argv[0], ret, e);
 	if (r < 0) {
-		docker_hint_suggest_move(name, e);
+		docker_hint_suggest_move(line->argv[0], e);
 		return r;
 	}
+	check_creation_flags(line, *ret, immutable_flags);
 	r = update_check_owner(*ret, e);
 	if (r < 0)
 		return r;
@@ -467,14 +475,9 @@ int command_network_update(const struct host_conf *host_conf, struct command_lin
 	int r;
 
 	parse_update_options(line, &job, &immutable_flags);
-	docker_ids_wait_for_network(host_conf, line->argv[0]);
-	r = store_load(host_conf, notice_warn_text, &s, e);
+	r = load_updatable_network(host_conf, line, &immutable_flags, &s, &net, e);
 	if (r < 0)
 		return r;
-	r = find_updatable_network(&s, line->argv[0], &immutable_flags, &net, e);
-	if (r < 0)
-		return r;
-	check_creation_flags(line, net, &immutable_flags);
 	had_pending_edit = update_has_pending_edit(host_conf, net);
 	if (is_managed_by_netd(net))
 		r = update_save_cluster_network(host_conf, &s, net, &job, e);

@@ -196,6 +196,18 @@ static int cmd_network_create(const struct host_conf *host_conf, struct command_
 
 /* ---- network inspect ---------------------------------------------------------------- */
 
+/* Loads @s once the networks that @line names are written, and warns about those whose containers this user cannot see. */
+static int load_store_for_inspect(const struct host_conf *host_conf,
+				  const struct command_line *line, struct store *s, struct err *e)
+{
+	for (int i = 0; i < line->argc; i++) {
+		docker_ids_wait_for_network(host_conf, line->argv[i]);
+		private_networks_warn(host_conf, "network inspect", line->argv[i]);
+	}
+
+	return store_load(host_conf, notice_warn_text, s, e);
+}
+
 /* Prints the networks that were found, even if others are missing. */
 static int cmd_network_inspect(const struct host_conf *host_conf, struct command_line *line,
 			       struct err *e)
@@ -219,11 +231,7 @@ static int cmd_network_inspect(const struct host_conf *host_conf, struct command
 	command_parse_args(
 		line, options, "NETWORK...",
 		"Show everything about networks: addresses, options, labels, containers.");
-	for (int i = 0; i < line->argc; i++) {
-		docker_ids_wait_for_network(host_conf, line->argv[i]);
-		private_networks_warn(host_conf, "network inspect", line->argv[i]);
-	}
-	r = store_load(host_conf, notice_warn_text, &s, e);
+	r = load_store_for_inspect(host_conf, line, &s, e);
 	if (r < 0)
 		return r;
 	/* For several networks, load all attachments once. */

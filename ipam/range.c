@@ -403,9 +403,10 @@ static int parse_ipam_range(const struct jnode *obj, struct range *ret, struct e
 	r = reject_host_bits(&range.subnet, &subnet, e);
 	if (r < 0)
 		return r;
-	r = require_ip_in_subnet(&range, &range.gateway, &gateway, e);
-	if (r < 0)
-		return r;
+	/* The gateway may be outside the subnet, as a router at fe80::1 is. */
+	if (range.gateway.family != range.subnet.addr.family)
+		return jn_error(&gateway, e, "%s and the subnet %s have different address families",
+				ip_str(&range.gateway, other), ip_net_str(&range.subnet, text));
 	r = require_ip_in_subnet(&range, &range.first_requestable, &start, e);
 	if (r < 0)
 		return r;

@@ -57,6 +57,9 @@ DEL and GC need neither the namespace nor a previous result.
 	interface has the gateway address when the bridge is created, ADD fails and names the interface. However, if the other interface is a
 	heddle bridge without ports, ADD removes the address from it and continues.
 
+	The bridge also gets a gateway that is outside the subnet, and the host then has no route to the containers. If that address belongs to
+	the host's LAN, ADD warns, and the host no longer reaches the machine that has it. To use a router of the LAN, leave this key unset.
+
 	The key also enables IP forwarding for the subnet's address family, unless _firewall.internal_ is true. If the host's IPv6 default route
 	comes from router advertisements, _accept_ra_ is set to 2 on that interface so that the route survives. See *heddle-restore-host*(8).
 

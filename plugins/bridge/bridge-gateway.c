@@ -20,6 +20,7 @@
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "plugins/common/lan-gateway.h"
 
 /*
  * The name of the host interface that carries the gateway addresses.
@@ -158,6 +159,8 @@ int bridge_gateway_set_up(struct nl *host_nl, const struct bridge_gateway *g,
 		*ret = *bridge;
 	for (size_t i = 0; i < res->n_ips; i++)
 		gateways[i] = (struct ip_net){ res->ips[i].gateway, res->ips[i].address.len };
+	for (size_t i = 0; r == 0 && i < res->n_ips; i++)
+		lan_gateway_warn(host_nl, "bridge", ret, &res->ips[i]);
 	if (r == 0)
 		r = assign_gateway_addresses(host_nl, ret, gateways, res->n_ips,
 					     g->replaces_other_addresses, e);

@@ -132,8 +132,9 @@ static void an_invalid_range_is_refused_with_the_reason(void **state)
 		  "[0].rangeStart: 10.2.0.5 is not in 10.1.0.0/24" },
 		{ "[{'subnet':'10.1.0.0/24','rangeEnd':'fd00::1'}]",
 		  "[0].rangeEnd: fd00::1 is not in 10.1.0.0/24" },
-		{ "[{'subnet':'10.1.0.0/24','gateway':'10.2.0.1'}]",
-		  "[0].gateway: 10.2.0.1 is not in 10.1.0.0/24" },
+		{ "[{'subnet':'10.1.0.0/24','gateway':'fe80::1'}]",
+		  "[0].gateway: fe80::1 and the subnet 10.1.0.0/24 have different address "
+		  "families" },
 		{ "[{'subnet':'10.1.0.0/24','rangeStart':'10.1.0.9','rangeEnd':'10.1.0.5'}]",
 		  "[0].rangeEnd: 10.1.0.5 is before the start of the range, 10.1.0.9" },
 		{ "[{'subnet':'10.1.0.0/24','ipRange':'10.2.0.0/25'}]",

@@ -72,7 +72,8 @@ static int validate_range_sets(const struct cni_request *rq, const struct host_l
 	return 0;
 }
 
-int host_local_read_ranges(const struct jnode *ipam, struct host_local_conf *conf, struct err *e)
+static int parse_configured_ranges(const struct jnode *ipam, struct host_local_conf *conf,
+				   struct err *e)
 {
 	struct jnode n;
 	int r = 0;
@@ -81,12 +82,28 @@ int host_local_read_ranges(const struct jnode *ipam, struct host_local_conf *con
 		r = parse_range_sets(ipam, true, conf, e);
 	if (r == 0 && jn_get(ipam, "ranges", &n))
 		r = parse_range_sets(&n, false, conf, e);
+
+	return r;
+}
+
+int host_local_read_ranges(const struct jnode *ipam, struct host_local_conf *conf, struct err *e)
+{
+	int r = parse_configured_ranges(ipam, conf, e);
+
 	if (r == 0 && conf->n_sets == 0) {
 		r = jn_error(ipam, e, "no address range is configured");
 		r = err_advise(e, r, "; ", "set subnet or ranges");
 	}
 
 	return r;
+}
+
+/* Whether the runtime may supply ranges that @rq lacks.  It sends no runtimeConfig with STATUS. */
+static bool can_lack_runtime_ranges(const struct cni_request *rq)
+{
+	const json_t *capabilities = json_object_get(rq->conf.json, "capabilities");
+
+	return rq->command == CNI_STATUS && json_is_true(json_object_get(capabilities, "ipRanges"));
 }
 
 int host_local_conf_read(const struct cni_request *rq, struct host_local_conf *ret, struct err *e)
@@ -111,7 +128,9 @@ int host_local_conf_read(const struct cni_request *rq, struct host_local_conf *r
 	r = 0;
 	if (cni_get_runtime_config(rq, "ipRanges", &parent, &sets))
 		r = parse_range_sets(&sets, false, &conf, e);
-	if (r == 0)
+	if (r == 0 && can_lack_runtime_ranges(rq))
+		r = parse_configured_ranges(&ipam, &conf, e);
+	else if (r == 0)
 		r = host_local_read_ranges(&ipam, &conf, e);
 	if (r < 0)
 		return r;

@@ -65,7 +65,8 @@ These keys describe a range. For a single range, you can put them directly into 
 	Bounds of the range. Requested addresses must also be within these bounds.
 
 *gateway* (address, default: the first of the subnet)
-	The gateway to return in the result.
+	The gateway to return in the result. It may be outside the subnet, such as a router at fe80::1. An IPv4 gateway there needs a route on
+	the link before the routes through it: *{"dst": "192.0.2.1/32", "gw": "0.0.0.0", "scope": 253}*.
 
 *ipRange* (address/length, or FIRST-LAST)
 	The part of the subnet to allocate from automatically. Addresses outside that part are allocated only on request. This corresponds to
@@ -114,7 +115,8 @@ addresses belongs to another attachment, DEL searches all leases. DEL never remo
 namespace still exists and whose interface or chained plugins are heddle's.
 
 *STATUS* fails with code 50 if leases cannot be written. STATUS does not fail for an exhausted range set, because containerd would
-report the node as not ready, and Kubernetes would evict its pods. Use *heddle doctor* to find exhausted sets.
+report the node as not ready, and Kubernetes would evict its pods. Use *heddle doctor* to find exhausted sets. With the capability
+_ipRanges_, STATUS needs no range in the config.
 
 The error of an ADD in an exhausted set starts with upstream's words, "failed to allocate for range _N_: no IP addresses available in range
 set". It names *heddle gc* if it finds a lease of a container that is gone.

@@ -188,6 +188,21 @@ assert_untouched() {
 	[[ $out == *no-such-ipam* ]] || fail "the delegate should be named"
 }
 
+@test "STATUS needs no range if the runtime supplies the ranges, but ADD does" {
+	local config
+	config=$(conf bridge '.ipam |= {type, dataDir}')
+	cni STATUS bridge "$config"
+	assert_error 7 'no address range'
+	config=$(jq -c '.capabilities.ipRanges = true' <<<"$config")
+	cni STATUS bridge "$config"
+	assert_silent
+	cni STATUS bridge "$(jq -c '.ipam.subnet = "rubbish"' <<<"$config")"
+	assert_error 7 rubbish
+	netns_add ranged
+	cni ADD bridge "$config" ranged ranged eth0
+	assert_error 7 'no address range'
+}
+
 @test "STATUS changes nothing" {
 	cni STATUS bridge "$config"
 	assert_silent

@@ -380,6 +380,13 @@ void err_detail(struct err *e, const char *fmt, ...)
 	append_line(e, text, (struct err_line){ .reason = ERR_OTHER });
 }
 
+void err_detail_interrupting(struct err *e, enum interruption kind, const char *step)
+{
+	if (e)
+		append_line(e, step,
+			    (struct err_line){ .reason = ERR_OTHER, .interruption = kind });
+}
+
 void err_add_line(struct err *e, const struct err *line)
 {
 	if (e)

@@ -176,6 +176,9 @@ int err_wrap(struct err *e, int r, const char *fmt, ...) __attribute__((format(p
  */
 void err_detail(struct err *e, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
+/* As err_detail(), for a line that is a step which interrupts traffic in this @kind of way. */
+void err_detail_interrupting(struct err *e, enum interruption kind, const char *step);
+
 /* Append the message of @line to the details, with its reason and advice.  @e may be NULL. */
 void err_add_line(struct err *e, const struct err *line);
 

@@ -61,7 +61,8 @@ static void add_message(const struct err *e, json_t *obj)
 static bool has_only_plain_lines(const struct err *e)
 {
 	for (size_t i = 0; i < e->n_lines; i++)
-		if (e->lines[i].reason != ERR_OTHER || e->lines[i].cause_len > 0)
+		if (e->lines[i].reason != ERR_OTHER || e->lines[i].cause_len > 0 ||
+		    e->lines[i].interruption != INTERRUPTION_UNSET)
 			return false;
 
 	return true;

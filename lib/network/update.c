@@ -32,7 +32,9 @@ int network_update_refuse(const struct network *net, const char *setting, const 
 			  struct err *e)
 {
 	(void)err_msg(e, ENOTSUP, "cannot change %s of network %s: %s", setting, net->name, why);
-	err_detail(e, "create a new network with that setting, and move the containers to it");
+	err_detail_interrupting(
+		e, RECREATES_NETWORK,
+		"create a new network with that setting, and move the containers to it");
 
 	return -ENOTSUP;
 }

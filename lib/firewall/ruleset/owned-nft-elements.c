@@ -108,12 +108,13 @@ static int report_nft_key_conflict(const struct owned_element *element, const st
 			      nft_key_field_str(element->set, &element->key, NFT_TYPE_PORT, port),
 			      nft_key_field_str(element->set, &element->key, NFT_TYPE_PROTO, proto),
 			      id, network);
-		err_detail(e, "choose another port, or detach that container");
+		err_detail_interrupting(e, DISCONNECTS_CONTAINER,
+					"choose another port, or detach that container");
 		return err_set_reason(e, -EEXIST, ERR_PORT_TAKEN);
 	}
 	(void)err_cni(e, CNI_E_INTERNAL, "%s is taken by %s",
 		      nft_key_str(element->set, &element->key, key), describe_element_owner(elem));
-	err_detail(e, "detach that container");
+	err_detail_interrupting(e, DISCONNECTS_CONTAINER, "detach that container");
 	err_detail(e, "nftables set %s of table %s %s", element->set->name,
 		   nft_family_name(element->set->table->family), element->set->table->name);
 

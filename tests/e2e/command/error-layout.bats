@@ -130,6 +130,17 @@ says() {
 	heddle_refused 'write ADDRESS/PREFIX' network update --allow-ingress lan web
 }
 
+@test "a step in an error's details says what it interrupts" {
+	netns_add one two
+	heddle_attach one web -p 8080:80
+	at_terminal attach --network web -p 8080:80 "$(netns_name two)"
+	[[ $out == *$'detach that container\n  # This interrupts the container\'s traffic on that network.' ]] || fail "no note"
+	at_terminal network update --dns=false web
+	[[ $out == *$'containers to it\n  # Recreating a network interrupts '* ]] || fail "no note"
+	heddle_refused 'containers to it' network update --dns=false web
+	[[ $errout != *interrupts* ]]
+}
+
 @test "doctor says that a fix in prose interrupts traffic, but not in JSON" {
 	local name
 	for name in one two; do

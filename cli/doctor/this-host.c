@@ -377,13 +377,10 @@ int doctor_check_mtu(struct doctor *d, struct err *e)
 static const char *get_check_name(enum err_reason reason)
 {
 	static const char *const names[N_ERR_REASONS] = {
-		[ERR_CHECK_HOST_LINK] = "bridges",
-		[ERR_CHECK_HOST_ROUTE] = "bridges",
-		[ERR_CHECK_IP_RULE] = "routes",
-		[ERR_CHECK_LEASE] = "leases",
-		[ERR_CHECK_NFTABLES] = "tables",
-		[ERR_CHECK_FORWARDING] = "forwarding",
-		[ERR_CHECK_FORWARD_CHAIN] = "forward-chains",
+		[ERR_CHECK_HOST_LINK] = "bridges",     [ERR_CHECK_HOST_ROUTE] = "bridges",
+		[ERR_CHECK_IP_RULE] = "routes",	       [ERR_CHECK_LEASE] = "leases",
+		[ERR_CHECK_NFTABLES] = "tables",       [ERR_CHECK_OLDER_LAYOUT] = "tables",
+		[ERR_CHECK_FORWARDING] = "forwarding", [ERR_CHECK_FORWARD_CHAIN] = "forward-chains",
 		[ERR_CHECK_FIREWALLD] = "firewalld",
 	};
 

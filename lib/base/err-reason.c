@@ -32,6 +32,7 @@ static const char *const names[N_ERR_REASONS] = {
 	[ERR_CHECK_IP_RULE] = "check-ip-rule",
 	[ERR_CHECK_LEASE] = "check-lease",
 	[ERR_CHECK_NFTABLES] = "check-nftables",
+	[ERR_CHECK_OLDER_LAYOUT] = "check-older-layout",
 	[ERR_CHECK_FORWARDING] = "check-forwarding",
 	[ERR_CHECK_FORWARD_CHAIN] = "check-forward-chain",
 	[ERR_CHECK_FIREWALLD] = "check-firewalld",

@@ -40,6 +40,7 @@ enum err_reason {
 	ERR_CHECK_IP_RULE,	 /* policy routing */
 	ERR_CHECK_LEASE,	 /* a lease of host-local or DHCP */
 	ERR_CHECK_NFTABLES,	 /* a table, chain, set or map */
+	ERR_CHECK_OLDER_LAYOUT,	 /* an intact table that an earlier release has written */
 	ERR_CHECK_FORWARDING,	 /* a sysctl or rule of heddle's that forwarding needs */
 	ERR_CHECK_FORWARD_CHAIN, /* another firewall's chain, which drops containers' packets */
 	ERR_CHECK_FIREWALLD,

@@ -64,6 +64,15 @@ bool cni_check_get_difference(const struct err *e, size_t i, struct err *ret)
 	return true;
 }
 
+static bool has_difference(const struct err *e, enum err_reason reason)
+{
+	for (size_t i = 0; i < e->n_lines; i++)
+		if (e->lines[i].reason == reason)
+			return true;
+
+	return false;
+}
+
 int cni_check_merge_error(struct err *e, int r, const struct err *step)
 {
 	struct err difference;
@@ -80,7 +89,10 @@ int cni_check_merge_error(struct err *e, int r, const struct err *step)
 					     *step->details ? step->details : step->msg);
 			err_mark_advice(e, err_get_advice(&difference));
 		}
-		err_add_line(e, &difference);
+		/* After an upgrade, every part that uses nftables finds the older layout. */
+		if (difference.reason != ERR_CHECK_OLDER_LAYOUT ||
+		    !has_difference(e, ERR_CHECK_OLDER_LAYOUT))
+			err_add_line(e, &difference);
 	}
 
 	return r;

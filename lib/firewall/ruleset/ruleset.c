@@ -99,6 +99,8 @@ static int check_chain_layout(const struct ruleset *rs, size_t i,
 	}
 	if (lookup->state.n_rules_and_jumps == 0 || lookup->state.n_rules_and_jumps < n_rules)
 		state->lacks_rules = true;
+	if (layout > 0 && layout < RULESET_LAYOUT)
+		state->has_older_layout = true;
 	if (layout < RULESET_LAYOUT || state->lacks_rules)
 		state->is_complete_and_usable = false;
 
@@ -235,6 +237,12 @@ int ruleset_check(struct nl *nl, const struct ruleset *rs, struct err *e)
 	if (r < 0 || state.is_complete_and_usable)
 		return r;
 
+	if (state.has_older_layout && !state.lacks_rules) {
+		(void)err_difference(e, ERR_CHECK_OLDER_LAYOUT,
+				     "nftables table %s %s has the layout of an earlier release",
+				     nft_family_name(rs->table->family), rs->table->name);
+		return err_advise(e, -ESTALE, ": ", "heddle repair updates it");
+	}
 	(void)err_difference(e, ERR_CHECK_NFTABLES,
 			     "nftables table %s %s is missing or lacks rules",
 			     nft_family_name(rs->table->family), rs->table->name);

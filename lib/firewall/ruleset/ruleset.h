@@ -344,6 +344,7 @@ uint32_t ruleset_parse_use_count(const char *comment);
 struct ruleset_state {
 	bool is_complete_and_usable; /* installed, complete and of a usable layout */
 	bool lacks_rules;	     /* an existing chain has too few */
+	bool has_older_layout;	     /* an earlier release has written a chain */
 	bool chain_exists[RULESET_CHAINS];
 	uint32_t configured_accept_mark; /* requested by a config, 0: none */
 };
@@ -445,7 +446,7 @@ struct shared_chain {
 int shared_chain_add(struct nl *nl, const struct shared_chain *c, const struct owner *network_owner,
 		     struct err *e);
 
-/* Return: 0; -ESTALE with CNI_E_CHECK if it is missing or lacks rules; or another errno. */
+/* Return: 0; -ESTALE with CNI_E_CHECK if it is missing, incomplete or outdated; or another errno. */
 int shared_chain_check(struct nl *nl, const struct shared_chain *c, struct err *e);
 
 /* Delete the chain and its sets if it is unused.  Return: 1 if it was deleted, 0, or an errno. */

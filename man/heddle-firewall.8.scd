@@ -85,7 +85,7 @@ on an overlay also lets the host's other networks into the whole overlay for tha
 
 *unpublished* (string, default "")
 	Who may connect to ports that are not published. Containers on heddle's networks may always connect, unless _ingressPolicy_ blocks them. Not
-	supported with the iptables backend.
+	supported with the iptables backend, whose containers count as those of another tool.
 
 	"closed": other hosts and containers of other tools may not connect.++
 "open": any host with a route to the container may connect, if the host's other rules allow it.++

@@ -896,6 +896,16 @@ attach_iptables() {
 		fail "$(filter_rules host)"
 }
 
+@test "backend iptables: its containers count as another tool's, so closed ports stay closed even without isolation" {
+	keys[b]='.unpublished = "closed"'
+	firewall_attach c3 b
+	attach_iptables c1 a
+	firewall_attach c2 a
+	assert_sees c2 c3
+	assert_sees_not c1 c3
+	assert_sees c3 c1
+}
+
 @test "backend iptables: DEL without prevResult, GC, and the operator's chain" {
 	attach_iptables c1 a
 	attach_iptables c2 a

@@ -56,6 +56,14 @@ deps-bench-restricted-attach: ; @$(call need,$(DEPS_DEMO) python3)
 bench-restricted-attach: deps-bench-restricted-attach netd plugins $(BUILD)/ask
 	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/bench/restricted-attach $(or $(ROUNDS),200) $(BENCH_EARLIER)
 
+# Starts and removals beside many connections or routes, beside the release in BENCH_EARLIER: six minutes.
+.PHONY: bench-busy-host
+bench-busy-host: deps-bench-overlay all $(BUILD)/ask
+	@$(call need,iptables busybox-static)
+	@tests/lib/bin/fetch cni-plugins docker-28
+	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/lib/bin/apart tests/bench/busy-host $(or $(ROUNDS),4) $(BENCH_EARLIER) $(UPSTREAM_CNI) >$(BUILD)/busy-host.md
+	@tests/bench/replace-section docs/bench/busy-host.md $(BUILD)/busy-host.md
+
 # Per-packet cost, compared with host networking and other stacks.  Each part replaces its section of the page.
 PACKETS = PYTHONDONTWRITEBYTECODE=1 tests/bench/packets.py -r $(UPSTREAM_CNI) -v $(UPSTREAM_VERSION) $(if $(PEER_NETAVARK),-a $(PEER_NETAVARK))
 .PHONY: bench-packets bench-packets-time bench-packets-swarm bench-packets-instructions bench-packets-needs

@@ -54,7 +54,7 @@ def start_call(plugins: str, command: str, container: str, config: Config) -> tu
     stdin, output = os.memfd_create("config"), os.memfd_create("output")
     os.pwrite(stdin, json.dumps(config).encode(), 0)
     env = {"CNI_COMMAND": command, "CNI_CONTAINERID": container, "CNI_IFNAME": "eth0",
-           "CNI_NETNS": f"/run/netns/{container}", "CNI_PATH": plugins}
+           "CNI_NETNS": f"/run/netns/{container}", "CNI_PATH": plugins, "PATH": "/usr/sbin:/usr/bin"}
     plugin = f"{plugins}/{config['type']}"
     pid = os.posix_spawn(plugin, [plugin], env, file_actions=[(os.POSIX_SPAWN_DUP2, stdin, 0), (os.POSIX_SPAWN_DUP2, output, 1)])
     os.close(stdin)

@@ -29,6 +29,7 @@
 #include "lib/base/well-known-paths.h"
 
 #define SCOPE_TIMEOUT_S 5
+#define JOB_TIMEOUT_S	3
 #define EXIT_WAIT_MS	3000
 #define EXIT_POLL_MS	20
 
@@ -100,11 +101,11 @@ static bool can_start_via_systemd(const struct helper *h, const char *program)
  * systemd stores its sockets, and restarts it unless it exits with 0 or EX_UNAVAILABLE.
  *
  * At a shutdown the service stops after the containers, because engines and users' managers are
- * ordered after one of the units in Before=.  It names no engine: its start would wait for that
- * engine's stop, which may wait for this ADD.  It lacks the default After=basic.target, which would
- * close a cycle on a host that orders a socket after network.target.
+ * ordered after one of the units in Before=.  It is ordered after no target: basic.target or
+ * local-fs.target would close a cycle on a host that orders a socket or a mount after the network.
+ * @timeout_s: as for subprocess_run_within()
  */
-static int start_systemd_unit(const struct helper *h, const char *path)
+static int start_systemd_unit(const struct helper *h, const char *path, int timeout_s)
 {
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
 	char unit[64], description[128], linger[64];
@@ -124,7 +125,6 @@ static int start_systemd_unit(const struct helper *h, const char *path)
 				     "--property=KillMode=process",
 				     "--property=OOMScoreAdjust=-500",
 				     "--property=DefaultDependencies=no",
-				     "--property=After=local-fs.target",
 				     "--property=Conflicts=shutdown.target",
 				     "--property=Before=shutdown.target",
 				     "--property=Before=network.target network-online.target",
@@ -137,20 +137,49 @@ static int start_systemd_unit(const struct helper *h, const char *path)
 	snprintf(unit, sizeof(unit), "--unit=%s", h->name);
 	snprintf(description, sizeof(description), "--description=heddle: %s", h->description);
 	snprintf(linger, sizeof(linger), "--setenv=" LINGER_VARIABLE "=%d", LINGER_S);
-	r = subprocess_run(argv, "", &result, NULL);
+	r = subprocess_run_within(argv, "", timeout_s, &result, NULL);
 
 	if (r < 0)
 		return r;
 	return result.status == 0 ? 0 : -EIO;
 }
 
-/* Wait until the unit that a concurrent caller has created is ready, or has failed. */
-static void wait_for_systemd_unit(const struct helper *h)
+static bool run_succeeds(const char *const argv[])
 {
 	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
-	const char *const argv[] = { "systemctl", "start", h->name, NULL };
 
-	(void)subprocess_run(argv, "", &result, NULL);
+	return subprocess_run(argv, "", &result, NULL) == 0 && result.status == 0;
+}
+
+/*
+ * Start the existing unit, and wait for it.  Return: whether it is ready.  The unit's order is ignored:
+ * under `systemctl isolate`, its start waits until the targets in Before= have stopped, and they may be
+ * waiting for the engine that has made this call.
+ */
+static bool start_existing_unit(const struct helper *h)
+{
+	const char *const argv[] = { "systemctl", "start", "--job-mode=ignore-dependencies",
+				     h->name, NULL };
+
+	return run_succeeds(argv);
+}
+
+/* Return: whether this call has created the service.  If it exists, wait until it is ready. */
+static bool start_as_service(const struct helper *h, const char *path)
+{
+	const int r = start_systemd_unit(h, path, JOB_TIMEOUT_S);
+
+	if (r == 0)
+		return true;
+	/*
+	 * systemd-run also fails if a concurrent caller has created the unit.  A daemon forked now
+	 * could get ahead of the unit's, and would be killed with the caller's cgroup.
+	 */
+	if (start_existing_unit(h) || r != -ETIMEDOUT)
+		return false;
+
+	/* A busy systemd has not got the request. */
+	return start_systemd_unit(h, path, 0) == 0;
 }
 
 /* Whether rootless Podman has started this process, on a host with systemd. */
@@ -196,13 +225,8 @@ int helper_start(const struct helper *h, struct err *e)
 	if (r < 0)
 		return r;
 	if (can_start_via_systemd(h, path)) {
-		if (start_systemd_unit(h, path) == 0)
+		if (start_as_service(h, path))
 			return 0;
-		/*
-		 * systemd-run also fails if the unit exists.  A daemon forked now could get ahead of
-		 * the unit's, and would be killed with the caller's cgroup.
-		 */
-		wait_for_systemd_unit(h);
 	} else if (can_have_user_manager()) {
 		struct err why = { 0 };
 
@@ -228,13 +252,6 @@ void helper_begin_stopping_unit(const char *name)
 
 	if (has_own_systemd())
 		(void)subprocess_run(argv, "", &result, NULL);
-}
-
-static bool run_succeeds(const char *const argv[])
-{
-	AUTO(subprocess_result_clear) struct subprocess_result result = { 0 };
-
-	return subprocess_run(argv, "", &result, NULL) == 0 && result.status == 0;
 }
 
 void helper_end_unit_if_idle(const char *name)

@@ -67,9 +67,13 @@ assert_clean_power_off() {
 	# network.target waits for this unit, so its ADD hangs if a helper waits for the network.
 	write_engine early {Wants,Before}=network.target
 
+	# As a line of fstab with x-systemd.requires=network-online.target.
+	printf '%s\n' '[Unit]' {Requires,After}=network-online.target Before=local-fs.target '[Mount]' What=none Where=/run/data Type=ramfs \
+		>"$UNITS/run-data.mount"
+
 	boot
 	on_machine a heddle network create --ipv6 --subnet 10.81.0.0/24 --allow-egress none back
-	on_machine a systemctl start engine
+	on_machine a systemctl start engine run-data.mount local-fs.target
 	assert_clean_power_off engine
 
 	for unit in session runtime; do
@@ -81,7 +85,7 @@ assert_clean_power_off() {
 	MACHINE_TARGET=early.service boot
 	on_machine a systemctl is-active --quiet early
 	# A helper's start waits for nothing that a container can delay, and starts no other unit.
-	[[ $(on_machine a systemctl show -P After heddle-names | xargs -n 1 | sort | xargs) == 'local-fs.target system.slice systemd-journald.socket' ]]
+	[[ $(on_machine a systemctl show -P After heddle-names | xargs -n 1 | sort | xargs) == 'system.slice systemd-journald.socket' ]]
 	[[ $(on_machine a systemctl show -P Wants -P Requires heddle-names | xargs) == system.slice ]]
 }
 
@@ -93,6 +97,17 @@ assert_clean_power_off() {
 	on_machine a systemctl start engine
 	power_off
 	[[ $(<"$RESULTS/engine") == resolved ]]
+}
+
+@test "an ADD gets a helper's unit although the stop of the network waits for that ADD" {
+	write_engine engine {Wants,After}=network-online.target
+	sed -i '/^ExecStop=.*is-active/d; s/^ExecStart=/ExecStop=/; s/ -p 8080:80//' "$UNITS/engine.service"
+	boot
+	on_machine a heddle network create --subnet 10.81.0.0/24 back
+	on_machine a systemctl start engine
+	on_machine a systemctl stop engine network-online.target
+	[[ $(<"$RESULTS/engine") == resolved ]]
+	on_machine a systemctl is-active --quiet heddle-names
 }
 
 @test "the package's removal stops heddle-repair for good, although heddle-users upholds it" {

@@ -33,6 +33,9 @@ static uint32_t find_first_foreign_priority(const struct rule_list *l)
 
 	for (const struct rule *rule = l->list; rule < l->list + l->count; rule++) {
 		const bool is_for_all = rule->matches_only_src && rule->src.len == 0;
+		/* The protocol alone proves nothing: users set it to protect a rule from networkd. */
+		const bool is_for_vrfs = rule->protocol == RTPROT_KERNEL &&
+					 rule->table == RT_TABLE_UNSPEC;
 
 		if (rule->src.addr.family != AF_INET6 || rule->protocol == RULE_PROTOCOL ||
 		    rule->protocol == RULE_PROTOCOL_SERVICES)
@@ -41,7 +44,7 @@ static uint32_t find_first_foreign_priority(const struct rule_list *l)
 			break;
 		if (is_for_all && rule->table == RT_TABLE_LOCAL)
 			first = 0;
-		else if (!first && rule->protocol != RTPROT_KERNEL)
+		else if (!first && !is_for_vrfs)
 			first = rule->priority;
 	}
 

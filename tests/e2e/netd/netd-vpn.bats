@@ -27,7 +27,7 @@ passes_vpn() {
 		ip -6 route add throw fd00:99::/64 table 52; ip -6 rule add priority 5270 lookup 52'
 	wait_for rules_are b "$1"
 	container_reaches b c2 "$peer"
-	on_host b ip -6 rule add priority 1000 not fwmark 51820 lookup 52
+	on_host b ip -6 rule add priority 1000 not fwmark 51820 lookup 52 protocol kernel
 	wait_for rules_are b "${1//5269/999}"
 	container_reaches b c2 "$peer"
 

@@ -225,10 +225,10 @@ WARN(ROUTE_OVERLAPS, NULL, COMMAND,
      "ip route show {3}")
 NOTE(ROUTER_ADDRESS_AT_RISK, NULL, ADVICE,
      "the gateway {1} of network {2} is this host's router on {3}: when a container starts there, the host takes that address and loses the router",
-     "Remove the network, and create it again with another subnet.", RECREATES_NETWORK)
+     "Remove the network, and create it again with another subnet or gateway.", RECREATES_NETWORK)
 WARN(ROUTER_ADDRESS_TAKEN, NULL, COMMAND,
      "the gateway {1} of {2} ({3}) is this host's router on {4}: the host takes the router's address for the network's bridge, loses "
-     "the router, and answers for it on the LAN; create the network again with another subnet",
+     "the router, and answers for it on the LAN; create the network again with another subnet or gateway",
      "heddle network inspect {2}")
 WARN(BRIDGE_MTU, NULL, EDIT,
      "{1}, the bridge of {2}, has MTU {3}, but the uplink {4} has {5}: large packets are lost where ICMP is filtered, so add the "

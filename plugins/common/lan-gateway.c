@@ -62,6 +62,6 @@ void lan_gateway_warn(struct nl *host_nl, const char *plugin, const struct link 
 	fprintf(stderr,
 		"%s: the gateway %s is an address of the LAN on %s: the host takes it for %s, and "
 		"then cannot reach the machine that has it; choose a gateway in the containers' "
-		"subnet, and delete that address from %s\n",
+		"subnet, stop them, and then delete that address if it is still on %s\n",
 		plugin, ip_str(&ip->gateway, gateway), lan, link->name, link->name);
 }

@@ -71,15 +71,16 @@ attaches_and_reaches() {
 	reaches c2 192.0.2.1
 }
 
-# warns_and_loses_neighbour PLUGIN SUBNET GATEWAY: the advised deletion brings the neighbour back
+# warns_and_loses_neighbour PLUGIN SUBNET GATEWAY: the advised steps bring the neighbour back
 warns_and_loses_neighbour() {
-	local link address
-	cni_add "$1" c1 "$(with_gateway "$@" '.isGateway = true | del(.ipam.routes)')"
-	[[ $errout == "$1: the gateway $3 is an address of the LAN on wan0: "*'delete that address from '* ]]
-	link=${errout##* }
+	local config
+	config=$(with_gateway "$@" '.isGateway = true | del(.ipam.routes)')
+	cni_add "$1" c1 "$config"
+	[[ $errout == "$1: the gateway $3 is an address of the LAN on wan0: "*'stop them, and then delete that address '* ]]
 	[[ $(in_ns host ip route get "$3") == local* ]]
-	address=$(link_json host "$link" '.addr_info[] | select(.scope == "global") | "\(.local)/\(.prefixlen)"')
-	in_ns host ip address del "$address" dev "$link"
+
+	cni DEL "$1" "$config" c1 c1 eth0
+	[[ $1 == ptp ]] || in_ns host ip address del "$3/${2#*/}" dev lan0
 	[[ $(in_ns host ip route get "$3") == *'dev wan0'* ]]
 	reaches host "$3"
 }

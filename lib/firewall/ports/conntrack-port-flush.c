@@ -37,8 +37,8 @@ struct conntrack_key {
 #define FILTER_PROTO (1U << 3)
 #define FILTER_DPORT (1U << 5)
 
-/* A walk that copies nothing never pauses, and delays its CPU's packets: for this many, by 70 ms. */
-#define MAX_FILTERED_ENTRIES 262144
+/* A walk that copies nothing never pauses, and delays its CPU's packets: for this many, by 25 ms. */
+#define MAX_FILTERED_ENTRIES 65536
 /* Below one entry in so many buckets, a second walk costs much more than copying all entries. */
 #define BUCKETS_PER_ENTRY 64
 

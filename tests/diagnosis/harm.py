@@ -45,7 +45,9 @@ def is_named_by_rule(opening: Opening, advice: Advice) -> bool:
     has_source = connection.client == advice.question.client or advice.has_address(sources)
     if has_source and connection.is_by_name and advice.has_word(DNS_PORT):
         return opening.was_healthy
-    if server not in advice.question.servers:
+    # A program of the host may have the port of the question's service.
+    is_destination = "dport" in advice.fix and server == advice.host and advice.has_address(opening.server_addresses)
+    if server not in advice.question.servers and not is_destination:
         return False
     has_port = advice.has_word(connection.protocol) and (advice.has_word(connection.port) or advice.has_word(arrival.port))
     if re.search(r"dport|ufw ", advice.fix):

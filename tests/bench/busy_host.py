@@ -291,6 +291,8 @@ def measure(rounds: str, neighbour_pid: str, *words: str) -> None:
 
 
 if __name__ == "__main__":
+    if "HEDDLE_APART" not in os.environ:
+        sys.exit("this changes conntrack entries and routes: run make bench-busy-host")
     if sys.argv[1] == "agent":
         serve(sys.argv[2])
     else:

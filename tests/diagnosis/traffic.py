@@ -24,6 +24,7 @@ MESSAGE_BYTES = {"tcp": 4000, "udp": 64}  # each way; TCP needs full segments to
 ATTEMPTS_PER_TASK = 8  # they miss one of three tasks once in 17,000 times
 # Each attempt has a new port, or an old conntrack entry would choose its task and take it past a firewall.  Probes of `why` use higher ones.
 SOURCE_PORTS = range(10000, 32768)
+SO_RCVBUFFORCE = 33  # the module socket lacks it
 
 # The work on one socket.  It yields the event that it waits for.
 Task = Generator[int, None, None]
@@ -80,6 +81,10 @@ def answer_stream(sock: socket.socket, place: str) -> Task:
 
 def answer_datagrams(sock: socket.socket, place: str) -> Task:
     """Answers from the address that the client used.  Like a real server, it ignores an empty datagram."""
+    # All clients send at once, and the default buffer would lose the datagrams of the last ones.
+    for option in socket.SO_RCVBUF, SO_RCVBUFFORCE:
+        with contextlib.suppress(PermissionError):
+            sock.setsockopt(socket.SOL_SOCKET, option, 4 << 20)
     if sock.family == socket.AF_INET6:
         sock.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_RECVPKTINFO, 1)
     while True:

@@ -16,6 +16,7 @@
 #include "cli/install/engine-config.h"
 #include "cli/install/config-edit-plan.h"
 #include "host/base/paths.h"
+#include "host/engines/podman-network-dir.h"
 #include "host/networks/cri-default-network.h"
 #include "cli/print/subcommand-args.h"
 #include "host/inventory/lease-count.h"
@@ -111,7 +112,8 @@ int doctor_check_podman_backend(struct doctor *d, struct err *)
 		return 0;
 	if (text && strstr(text, "network_backend = \"cni\"") && podman_supports_cni(NULL) == 0)
 		doctor_report(d, CAUSE_PODMAN_WITHOUT_CNI, PODMAN_DROP_IN);
-	if (!text && has_network_for_podman(d) && podman_supports_cni(NULL) > 0)
+	if (!text && has_network_for_podman(d) && !podman_is_backend_cni() &&
+	    podman_supports_cni(NULL) > 0)
 		doctor_report(d, CAUSE_PODMAN_NOT_SET_UP);
 
 	return 0;

@@ -136,7 +136,7 @@ static char *find_configured_graph_root(void)
 /* ---- the directory --------------------------------------------------------- */
 
 /* Without network_backend, Podman chooses one at its first run, and records it in the graph root. */
-static bool is_backend_netavark(const glob_t *files)
+static bool has_backend(const glob_t *files, const char *name)
 {
 	AUTO_FREE char *backend = read_network_setting(files, "network_backend");
 	AUTO_FREE char *root = NULL, *path = NULL, *recorded = NULL;
@@ -144,13 +144,22 @@ static bool is_backend_netavark(const glob_t *files)
 	size_t len;
 
 	if (backend && *backend)
-		return strcmp(backend, "netavark") == 0;
+		return strcmp(backend, name) == 0;
 	root = find_configured_graph_root();
 	path = xasprintf("%s/defaultNetworkBackend", root ? root : host_default_graph_root());
 	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 
 	return fd >= 0 && file_read(fd, BACKEND_FILE_BYTES, &recorded, &len) == 0 &&
-	       strcmp(recorded, "netavark") == 0;
+	       strcmp(recorded, name) == 0;
+}
+
+bool podman_is_backend_cni(void)
+{
+	AUTO(globfree) glob_t files = { 0 };
+
+	podman_conf_list_files("", &files);
+
+	return has_backend(&files, "cni");
 }
 
 /* Return: the directory that Podman's files set, owned by the caller; or NULL. */
@@ -162,7 +171,7 @@ static char *find_configured_dir(enum podman_backend backend)
 	podman_conf_list_files("", &files);
 	dir = read_network_setting(&files, "network_config_dir");
 	if (dir && *dir) {
-		if (backend == PODMAN_BACKEND_NETAVARK || is_backend_netavark(&files))
+		if (backend == PODMAN_BACKEND_NETAVARK || has_backend(&files, "netavark"))
 			return MOVE_PTR(dir);
 		return NULL;
 	}

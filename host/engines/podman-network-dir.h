@@ -31,4 +31,7 @@ enum podman_backend {
  */
 bool podman_network_dir_update(struct host_conf *host_conf, enum podman_backend backend);
 
+/* Whether Podman's files name the backend CNI.  This does not run Podman. */
+bool podman_is_backend_cni(void);
+
 #endif

@@ -93,6 +93,9 @@ podman_is() {
 	echo '{"name": "web", "driver": "heddle"}' >"$ROOT/etc/containers/networks/web.json"
 	notes() { heddle a doctor --json | jq -r '.[] | select(.check == "podman") | "\(.severity): \(.fix)"'; }
 	[[ $(notes) == 'note: heddle install --engine podman --write' ]] || fail "doctor should name the missing step"
+	printf '[network]\nnetwork_backend = "cni"\n' >"$ROOT/etc/containers/containers.conf"
+	[[ -z $(notes) ]] || fail "the administrator has chosen CNI"
+	rm "$ROOT/etc/containers/containers.conf"
 	rm "$ROOT/etc/containers/networks/web.json"
 	written podman # as before the system was upgraded
 	echo '{"name": "web", "driver": "heddle"}' >"$ROOT/etc/containers/networks/web.json"

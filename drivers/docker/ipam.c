@@ -324,7 +324,7 @@ static int ipam_request_pool(const struct driver *d, const json_t *rq, json_t **
 /* ---- addresses ------------------------------------------------------------ */
 
 /*
- * Load @store anew, and set @ret as by find_pool_network().  The subnet of the predefined "bridge"
+ * Reload @store, and set @ret as by find_pool_network().  The subnet of the predefined "bridge"
  * takes a dump of all routes and addresses, so it is chosen only if no other network has the pool.
  */
 static int load_pool_network(const struct driver *d, const struct pool *pool, struct store *store,

@@ -119,6 +119,10 @@ while netd is stopped. "The overlay's filter" in _/usr/share/doc/heddle/internal
 
 When the route to a host moves to a new interface, traffic resumes as soon as the host replies there. netd must be running on both hosts for that.
 
+A bridge of containers, such as _docker0_ or _nerdctl0_, is allowed only while the route to the other host uses that bridge. This matters if
+host A reaches host B through a container, such as a VPN router. If A's route moves to _eth0_, A drops the packets from B that still arrive on
+the bridge. Keep the route on the bridge for as long as B's packets arrive there.
+
 The filter does not protect you in these cases:
 
 - Host B has never replied directly to this host. That happens if B's gossip arrives only through other hosts. It also happens if B's netd

@@ -118,8 +118,8 @@ STEP_TRACER_SRC := $(wildcard tests/steps/*.c)
 $(BUILD)/step-tracer: $(STEP_TRACER_SRC:%.c=$(BUILD)/obj/%.o) $(LIBA) | $(ASK)
 	$(call link,$(HEDDLE_LDLIBS))
 
-# The server of tests/service-events.  It is the only file of an image, so it is static and has no sanitizers.
-$(BUILD)/service-task: tests/service-events/task.c
+# The server of tests/scenarios/service-events.  It is the only file of an image, so it is static and has no sanitizers.
+$(BUILD)/service-task: tests/scenarios/service-events/task.c
 	@mkdir -p $(@D)
 	$(CC) -O2 -Wall -Wextra -Werror -static -o $@ $<
 
@@ -347,7 +347,7 @@ build/fuzz/%_fuzz: build/fuzz/obj/tests/fuzz/%_fuzz.o build/fuzz/libheddle.a
 	$(Q)clang $(FUZZ_CFLAGS) -fsanitize=fuzzer -o $@ $^ $(HEDDLE_LDLIBS)
 
 H_FILES  := $(wildcard lib/*/*.h lib/*/*/*.h libexec/*/*.h drivers/*/*.h drivers/*/*/*.h ipam/*.h plugins/*/*.h host/*/*.h cli/*.h cli/*/*.h overlay/*/*.h netd/*.h netd/*/*.h netd/*/*/*.h tests/*/*.h tests/unit/*/*.h tests/*/*/*.h tests/lib/c/*/*.h)
-C_FILES  := $(LIB_SRC) $(wildcard lib/static/*.c) $(PLUGIN_SRC) $(HELPER_SRC) $(NAMES_SRC) $(LOG_SRC) $(PORTS_SRC) $(FASTPATH_SRC) $(DOCKER_DRIVER_SRC) $(wildcard drivers/docker-plugin/*.c) $(NETAVARK_SRC) $(USERS_SRC) $(CLI_SRC) $(OVERLAY_SRC) $(NETD_SRC) $(SIM_SRC) $(EXPLORE_SRC) $(PLANE_SRC) $(STEP_TRACER_SRC) tests/lib/c/ask.c tests/lib/c/faulty-netd.c tests/lib/c/memory-faults.c tests/lib/c/prober.c tests/service-events/task.c tests/fuzz/replay.c $(UNIT_SRC) $(FUZZ_SRC)
+C_FILES  := $(LIB_SRC) $(wildcard lib/static/*.c) $(PLUGIN_SRC) $(HELPER_SRC) $(NAMES_SRC) $(LOG_SRC) $(PORTS_SRC) $(FASTPATH_SRC) $(DOCKER_DRIVER_SRC) $(wildcard drivers/docker-plugin/*.c) $(NETAVARK_SRC) $(USERS_SRC) $(CLI_SRC) $(OVERLAY_SRC) $(NETD_SRC) $(SIM_SRC) $(EXPLORE_SRC) $(PLANE_SRC) $(STEP_TRACER_SRC) tests/lib/c/ask.c tests/lib/c/faulty-netd.c tests/lib/c/memory-faults.c tests/lib/c/prober.c tests/scenarios/service-events/task.c tests/fuzz/replay.c $(UNIT_SRC) $(FUZZ_SRC)
 # Every file that says in its name or its first lines that it is for a shell.
 SH_FILES  = $(sort $(shell find . \( -name .git -o -path ./build -o -name corpus \) -prune -o -type f -exec awk ' \
                 FILENAME ~ /\.(bash|bats)$$/ || /^\043!.*[\/ ](ba)?sh( |$$)|^\043 shellcheck shell=/ { print substr(FILENAME, 3); nextfile } \

@@ -102,7 +102,7 @@ bench-services: deps-bench-overlay netd heddle plugins $(PLANE)
 # What a service's clients lose at a stop, an update, a reboot and other events, with Docker and Podman: 10 minutes.
 .PHONY: bench-service-events
 bench-service-events: deps-test all $(ASK) $(BUILD)/service-task
-	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/service-events/table $(BUILD)/logs/service-events >$(BUILD)/service-events.md
+	@HEDDLE_PLUGINS=$(CURDIR)/$(BUILD)/plugins tests/scenarios/service-events/table $(BUILD)/logs/service-events >$(BUILD)/service-events.md
 	@tests/bench/replace-section docs/bench/services.md $(BUILD)/service-events.md
 
 # The same against IPVS, which Docker Swarm uses, under Debian's kernel, counted in instructions: half an hour.

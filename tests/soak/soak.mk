@@ -27,38 +27,38 @@ soak-pairs: deps-test
 	tests/lib/bin/fetch docker-28 podman-5
 	$(AGAIN) all
 	first=$(or $(SEED),$$(date +%s)); status=0; for seed in $$(seq $$first $$((first + $(or $(SEEDS),5) - 1))); do echo "seed $$seed"; \
-		HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/pairs/run.py --seed $$seed --reduce --patience 20 || status=1; done; exit $$status
+		HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/scenarios/pairs/run.py --seed $$seed --reduce --patience 20 || status=1; done; exit $$status
 # The cells whose names match KINDS and ROWS.  TURN chooses the form of a container's name where a cell can try only one.
 soak-commands: deps-test
 	tests/lib/bin/fetch docker-28 podman-5
 	$(AGAIN) all
 	turn=$(or $(TURN),$$(($$(date +%s) % 3))); echo "turn $$turn"; HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins \
-		tests/command-table/run.py --kinds '$(or $(value KINDS),.*)' --rows '$(or $(value ROWS),.*)' --turn $$turn
+		tests/scenarios/command-table/run.py --kinds '$(or $(value KINDS),.*)' --rows '$(or $(value ROWS),.*)' --turn $$turn
 soak-diagnosis: deps-test
 	@$(call need,ufw)
 	$(AGAIN) plugins heddle
 	mkdir -p $(BUILD)/logs
-	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/diagnosis/run.py --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),100) \
+	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/scenarios/diagnosis/run.py --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),100) \
 		--jobs $(or $(JOBS),5) --records $(BUILD)/logs/diagnosis.jsonl
 soak-cluster-diagnosis: deps-test
 	$(AGAIN) plugins heddle netd $(BUILD)/ask
 	mkdir -p $(BUILD)/logs
-	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/diagnosis/run.py --clusters --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),40) \
+	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/scenarios/diagnosis/run.py --clusters --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),40) \
 		--jobs $(or $(JOBS),10) --records $(BUILD)/logs/cluster-diagnosis.jsonl
 soak-docker-twins: deps-test
 	$(AGAIN) all
-	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/docker-twins/run.py --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),20)
+	HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins tests/scenarios/docker-twins/run.py --seed $(or $(SEED),$$(date +%s)) --seeds $(or $(SEEDS),20)
 # The clusters with the numbers CLUSTERS of SEED's twelve, JOBS at a time.  All of them run, also after a failure.
 soak-cluster-pairs: deps-test
 	$(AGAIN) all
 	mkdir -p $(BUILD)/logs
 	seed=$(or $(SEED),$$(date +%s)); echo "seed $$seed"; printf '%s\n' $(or $(CLUSTERS),0 1 2 3) | \
 		HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins xargs -P $(or $(JOBS),1) -I % sh -c 'log=$(BUILD)/logs/cluster-pairs-$$0-%.log; \
-			tests/cluster-pairs/run.py --seed $$0 --cluster % >$$log 2>&1; status=$$?; echo "$$log: $$(tail -n 1 $$log)"; exit $$status' $$seed
-# $(call run_rows,TABLE,FILE,JOBS): the rows of a table in tests/underlays whose names match ROWS.  All of them run, also after a failure.
-run_rows = awk '!/^\#/ && $$1 ~ /$(or $(value ROWS),.)/ { print $$1 }' tests/underlays/$(1) | \
+			tests/scenarios/cluster-pairs/run.py --seed $$0 --cluster % >$$log 2>&1; status=$$?; echo "$$log: $$(tail -n 1 $$log)"; exit $$status' $$seed
+# $(call run_rows,TABLE,FILE,JOBS): the rows of a table in tests/scenarios/underlays whose names match ROWS.  All of them run, also after a failure.
+run_rows = awk '!/^\#/ && $$1 ~ /$(or $(value ROWS),.)/ { print $$1 }' tests/scenarios/underlays/$(1) | \
 	HEDDLE_SLOW=1 HEDDLE_PLUGINS=$(abspath $(BUILD))/plugins xargs -P $(or $(JOBS),$(3)) -I % sh -c \
-		'said=$$(ROW=% tests/run -l $(BUILD)/logs/underlay-% tests/underlays/$(2) 2>&1) || { echo "%: $$said"; exit 1; }; \
+		'said=$$(ROW=% tests/run -l $(BUILD)/logs/underlay-% tests/scenarios/underlays/$(2) 2>&1) || { echo "%: $$said"; exit 1; }; \
 		grep -hE "has a (known fault|stated limit):" $(BUILD)/logs/underlay-%/*.tap || echo "ok %"'
 soak-underlays: deps-test
 	$(AGAIN) plugins heddle netd

@@ -6,7 +6,7 @@
 
 load ../../lib/base
 
-pairs() { "$TOP_DIR/tests/pairs/run.py" --engine attach "$@"; }
+pairs() { "$TOP_DIR/tests/scenarios/pairs/run.py" --engine attach "$@"; }
 
 @test "all pairs of features, part 1 of 4" { pairs --seed 1 --part 1/4; }
 @test "all pairs of features, part 2 of 4" { pairs --seed 1 --part 2/4; }
@@ -27,13 +27,13 @@ pairs() { "$TOP_DIR/tests/pairs/run.py" --engine attach "$@"; }
 }
 
 @test "a row that is listed as an open fault fails once it works" {
-	fails_with 'the fault is gone' "$TOP_DIR/tests/pairs/run.py" 'mtu=1300: doctor'
+	fails_with 'the fault is gone' "$TOP_DIR/tests/scenarios/pairs/run.py" 'mtu=1300: doctor'
 }
 
 @test "lint reports an option or a flag of network create that is no factor" {
 	local tree=$BATS_TEST_TMPDIR/tree
 	mkdir "$tree"
-	(cd "$TOP_DIR" && cp --parents lib/network/*.[ch] cli/*.c tests/pairs/factors.py "$tree")
+	(cd "$TOP_DIR" && cp --parents lib/network/*.[ch] cli/*.c tests/scenarios/pairs/factors.py "$tree")
 	"$TOP_DIR/tests/checks/factors" "$tree"
 	sed -i 's/{ { "multicast" }/{ { BRIDGE "warp" }/' "$tree/lib/network/driver-options.c"
 	sed -i 's/{ "attachable", /{ "weft", /' "$tree"/cli/*.c

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # compare-releases - the release check's comparison notices what has changed; see tests/README.md
-# covers: tests/pairs/{compare,differences}.*
+# covers: tests/scenarios/pairs/{compare,differences}.*
 
 load ../../lib/base
 
@@ -23,7 +23,7 @@ setup() {
 
 # intend COMBINATION PATTERN [WORDS]
 intend() { printf '%s\t%s\t%s\n' "$1" "$2" "${3:-Before you upgrade}" >>"$INTENDED"; }
-compare() { "$TOP_DIR/tests/pairs/compare.py" --intended "$INTENDED" "$OLD" "$@"; }
+compare() { "$TOP_DIR/tests/scenarios/pairs/compare.py" --intended "$INTENDED" "$OLD" "$@"; }
 
 @test "a difference of a probe or of doctor's status fails, unless it is listed for that row" {
 	intend icc=no '*-neighbour-*: arrives, now fails'

@@ -9,5 +9,5 @@ load ../../lib/base
 # None of these seeds draws ufw, which CI does not install.
 @test "five random hosts meet the goals for verdicts, commands, harm and findings" {
 	iptables-legacy -w -S >/dev/null || skip "kernel: no legacy iptables"
-	HEDDLE_PLUGINS=$PLUGINS "$TOP_DIR/tests/diagnosis/run.py" --seed 5 --seeds 5
+	HEDDLE_PLUGINS=$PLUGINS "$TOP_DIR/tests/scenarios/diagnosis/run.py" --seed 5 --seeds 5
 }

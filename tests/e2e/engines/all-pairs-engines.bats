@@ -7,7 +7,7 @@
 load ../../lib/base
 load ../../lib/engine
 
-pairs() { "$TOP_DIR/tests/pairs/run.py" "$@"; }
+pairs() { "$TOP_DIR/tests/scenarios/pairs/run.py" "$@"; }
 
 @test "Docker: the smallest row of each fault passes, or fails as listed" {
 	need_dockerd

@@ -7,7 +7,7 @@
 load ../../lib/base
 load ../../lib/engine
 
-table() { "$TOP_DIR/tests/command-table/run.py" --quick "$@"; }
+table() { "$TOP_DIR/tests/scenarios/command-table/run.py" --quick "$@"; }
 
 # Services would need a second engine, in a cluster.  The rows connect and attach are the first step of others.
 ENGINE_ROWS='(?!drain|connect$|attach$).*'
@@ -36,7 +36,7 @@ ENGINE_ROWS='(?!drain|connect$|attach$).*'
 @test "lint reports a command that takes a container and has no row" {
 	local tree=$BATS_TEST_TMPDIR/tree
 	mkdir "$tree"
-	(cd "$TOP_DIR" && cp --parents tests/command-table/{kinds,rows}.py tests/e2e/golden/lines.txt "$tree")
+	(cd "$TOP_DIR" && cp --parents tests/scenarios/command-table/{kinds,rows}.py tests/e2e/golden/lines.txt "$tree")
 	"$TOP_DIR/tests/checks/command-rows" "$tree"
 	cat >>"$tree/tests/e2e/golden/lines.txt" <<-'END'
 		$ heddle warp --help

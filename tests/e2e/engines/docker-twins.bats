@@ -10,7 +10,7 @@ load ../../lib/engine
 setup() { need_dockerd; }
 
 # What dockerd logs depends on the machine's load.
-replay() { "$TOP_DIR/tests/docker-twins/run.py" --ignore '^log' --replay "$1"; }
+replay() { "$TOP_DIR/tests/scenarios/docker-twins/run.py" --ignore '^log' --replay "$1"; }
 
 @test "open connections go on when a connect moves the default route" {
 	replay 'create n1; create n2; run c1 web n2 publish; connect c1 n1'

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # security-model - what docs/security.md says that containers and the LAN can and cannot do; see tests/README.md
-# covers: docs/security.md docs/start/plugins.md lib/firewall/ruleset/* lib/firewall/forward/* tests/pairs/{security*,*probes}.py
+# covers: docs/security.md docs/start/plugins.md lib/firewall/ruleset/* lib/firewall/forward/* tests/scenarios/pairs/{security*,*probes}.py
 
 load ../../lib/base
 load ../../lib/engine
@@ -12,7 +12,7 @@ load compose
 security() {
 	local ufw
 	ufw=$(command -v ufw) || :
-	"$TOP_DIR/tests/pairs/security.py" ${ufw:+--ufw} "$@"
+	"$TOP_DIR/tests/scenarios/pairs/security.py" ${ufw:+--ufw} "$@"
 }
 
 @test "the security model holds for heddle network create" { security command; }
@@ -33,7 +33,7 @@ security() {
 @test "without its firewall entry, the guide's network is open to the LAN and to other networks" {
 	local claim address
 	sed -n '/^{$/,/^}$/p' "$TOP_DIR/docs/start/plugins.md" | jq -s '.[0] | del(.plugins[] | select(.type == "firewall"))' >"$BATS_TEST_TMPDIR/guide"
-	run "$TOP_DIR/tests/pairs/security.py" guide --guide "$BATS_TEST_TMPDIR/guide"
+	run "$TOP_DIR/tests/scenarios/pairs/security.py" guide --guide "$BATS_TEST_TMPDIR/guide"
 	((status == 1)) || fail "$output"
 	for claim in 'LAN cannot "unpublished ports"' 'container cannot "the unpublished ports of other networks"'; do
 		for address in 10.128.1. fd01:1::; do

@@ -1,9 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# What the clients of a service lose when its tasks or their hosts change.  tests/service-events/events.bash has the expectations.
+# What the clients of a service lose when its tasks or their hosts change.  tests/scenarios/service-events/events.bash has the expectations.
 #
-# covers: tests/service-events/* cli/oci-drain-wrapper.c cli/services/{drain,node-drain,replicas}.c netd/plane/services/conntrack-flush.c
+# covers: tests/scenarios/service-events/* cli/oci-drain-wrapper.c cli/services/{drain,node-drain,replicas}.c netd/plane/services/conntrack-flush.c
 
 load ../../lib/cluster
 load ../../lib/systemd
@@ -19,7 +19,7 @@ need_podman_units() {
 	[[ -e /lib/systemd/system/podman-restart.service ]] || skip "there is no podman-restart.service: apt-get install podman"
 }
 
-events() { "$TOP_DIR/tests/service-events/run" "$@" 3>&-; }
+events() { "$TOP_DIR/tests/scenarios/service-events/run" "$@" 3>&-; }
 
 @test "a host's maintenance, a restart of netd and a task's replacement fail no new connection, and a power cut refuses none" {
 	events attach node-drain node-undrain netd-of-task netd-of-clients replace move power-cycle power-cut

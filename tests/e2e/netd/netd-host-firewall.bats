@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# What why and doctor say about hosts' rules that stop a service.  The rules of firewalld are imitated; tests/underlays has the real one.
+# What why and doctor say about hosts' rules that stop a service.  The rules of firewalld are imitated; tests/scenarios/underlays has the real one.
 #
 # covers: cli/doctor/host-firewall.c host/why/{host-firewall,remote-task}.*
 

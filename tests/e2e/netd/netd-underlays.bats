@@ -1,12 +1,12 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# Hosts with several interfaces, VPNs and changing addresses: some rows of tests/underlays/table.txt.  `make soak-underlays` runs all.
+# Hosts with several interfaces, VPNs and changing addresses: some rows of tests/scenarios/underlays/table.txt.  `make soak-underlays` runs all.
 #
-# covers: netd/cluster/{advertise-address,member-paths,member-probe,path-fault}.c netd/node/underlay.* tests/underlays/*
+# covers: netd/cluster/{advertise-address,member-paths,member-probe,path-fault}.c netd/node/underlay.* tests/scenarios/underlays/*
 # covers: netd/plane/admitted-paths.c netd/model/admitted-path.h netd/plane/wireguard-source.c lib/kernel/udp-path.*
 
-load ../../underlays/scenario
+load ../../scenarios/underlays/scenario
 
 setup() { hosts_setup; }
 teardown() { hosts_teardown; }

@@ -13,7 +13,7 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 TOP = HERE.parents[1]
 sys.dont_write_bytecode = True
-sys.path.append(str(HERE.parent / "pairs"))
+sys.path.append(str(HERE.parent / "scenarios/pairs"))
 
 import cluster_scenarios  # noqa: E402, F401
 import docker_scenarios  # noqa: E402, F401

@@ -4,7 +4,7 @@
  *
  * Code that treats several keys alike asks this table instead of listing them.  The values have two
  * parsers: a strict one in plugins/chained/firewall.c, and a lenient one in firewall-conf.h.
- * CONTRIBUTING.md has the steps to add a key.  No I/O.
+ * docs/internals/recipes.md has the steps to add a key.  No I/O.
  */
 #ifndef FIREWALL_KEYS_H
 #define FIREWALL_KEYS_H

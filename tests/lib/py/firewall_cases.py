@@ -8,30 +8,30 @@ with addresses that it has added itself, and `behind` an address that the host r
 from typing import NamedTuple
 
 ADDRESSES = {"app": "10.75.0.10", "peer": "10.75.0.11", "forged": "10.75.0.99", "vm": "10.75.0.50", "host": "10.75.0.1",
-	     "open": "10.76.0.10", "apart": "10.77.0.10", "behind": "10.78.0.10", "outside": "203.0.113.2"}
+             "open": "10.76.0.10", "apart": "10.77.0.10", "behind": "10.78.0.10", "outside": "203.0.113.2"}
 
 # Each path is "CLIENT SERVER WAY", and is tried with TCP and UDP.  "direct" leads to the server's own address.  "published" leads
 # to its published port on the host, which IPv4 clients reach by DNAT, and IPv6 clients through the relay.
 PATHS = [
-	*(f"{client} app {way}" for client in ("peer", "open", "apart", "outside", "vm") for way in ("direct", "published")),
-	*(f"app {server} {way}" for server in ("peer", "open", "apart") for way in ("direct", "published")),
-	"app app published", "app outside direct", "app vm direct", "app host direct", "host app direct", "outside behind direct",
+    *(f"{client} app {way}" for client in ("peer", "open", "apart", "outside", "vm") for way in ("direct", "published")),
+    *(f"app {server} {way}" for server in ("peer", "open", "apart") for way in ("direct", "published")),
+    "app app published", "app outside direct", "app vm direct", "app host direct", "host app direct", "outside behind direct",
 ]
 
 
 class Case(NamedTuple):
-	"""An edit of one key that forbids connections."""
-	key: str
-	value: object  # None removes the key
-	forbids: str  # a path that works before the edit, and not after it; it need not be in PATHS
-	before: dict = {}  # the object "firewall" before the edit
-	port: int = 80  # the servers' port on all paths
-	needs_br_netfilter: bool = False  # the module, whatever its sysctls are
-	variant: str = ""  # tells the cases of one key apart
+    """An edit of one key that forbids connections."""
+    key: str
+    value: object  # None removes the key
+    forbids: str  # a path that works before the edit, and not after it; it need not be in PATHS
+    before: dict = {}  # the object "firewall" before the edit
+    port: int = 80  # the servers' port on all paths
+    needs_br_netfilter: bool = False  # the module, whatever its sysctls are
+    variant: str = ""  # tells the cases of one key apart
 
-	@property
-	def name(self):
-		return f"{self.key}/{self.variant}" if self.variant else self.key
+    @property
+    def name(self):
+        return f"{self.key}/{self.variant}" if self.variant else self.key
 
 
 SAME_BRIDGE = {"ingressPolicy": "same-bridge"}
@@ -42,57 +42,57 @@ ACL = [{"cidr": "10.76.0.0/24", "protocol": "tcp", "port": 80}, {"cidr": "10.77.
 OWN_SUBNET = [{"cidr": "10.75.0.0/24"}]
 
 CASES = [
-	Case("ingressPolicy", "same-bridge", "apart app direct", variant="same-bridge"),
-	Case("ingressPolicy", "isolated", "peer app direct", before=SAME_BRIDGE, variant="isolated"),
-	Case("unpublished", "closed", "outside app direct"),
-	Case("internal", True, "app outside direct"),
-	Case("strict", True, "open app direct", before=SAME_BRIDGE),
-	Case("hairpin", None, "peer app published", before=ISOLATED | {"hairpin": True}),
-	Case("iccExcept", ["10.75.0.12"], "peer app direct", before=ISOLATED | {"iccExcept": [ADDRESSES["app"]]}),
-	Case("blockRoutedExcept", OWN_SUBNET, "outside behind direct"),
-	Case("egress", TO_NETWORK, "app outside direct", variant="allow-list"),
-	Case("ingress", FROM_NETWORK, "outside app published", variant="allow-list"),
-	Case("allowMode", "enforce", "app outside direct", before={"allowMode": "audit", "egress": TO_NETWORK, "ingress": FROM_NETWORK}),
-	Case("spoofchk", True, "forged app published"),
-	Case("egress", ACL, "app outside direct", needs_br_netfilter=True, variant="acl"),
-	Case("ingress", ACL, "outside app published", needs_br_netfilter=True, variant="acl"),
+    Case("ingressPolicy", "same-bridge", "apart app direct", variant="same-bridge"),
+    Case("ingressPolicy", "isolated", "peer app direct", before=SAME_BRIDGE, variant="isolated"),
+    Case("unpublished", "closed", "outside app direct"),
+    Case("internal", True, "app outside direct"),
+    Case("strict", True, "open app direct", before=SAME_BRIDGE),
+    Case("hairpin", None, "peer app published", before=ISOLATED | {"hairpin": True}),
+    Case("iccExcept", ["10.75.0.12"], "peer app direct", before=ISOLATED | {"iccExcept": [ADDRESSES["app"]]}),
+    Case("blockRoutedExcept", OWN_SUBNET, "outside behind direct"),
+    Case("egress", TO_NETWORK, "app outside direct", variant="allow-list"),
+    Case("ingress", FROM_NETWORK, "outside app published", variant="allow-list"),
+    Case("allowMode", "enforce", "app outside direct", before={"allowMode": "audit", "egress": TO_NETWORK, "ingress": FROM_NETWORK}),
+    Case("spoofchk", True, "forged app published"),
+    Case("egress", ACL, "app outside direct", needs_br_netfilter=True, variant="acl"),
+    Case("ingress", ACL, "outside app published", needs_br_netfilter=True, variant="acl"),
 ]
 
 # The keys that forbid no connection, and so have no case.
 NOT_RESTRICTING = {
-	"backend": "selects how the other keys are enforced",
-	"bindDNS": "routes the queries of the host's DNS server",
-	"fastpath": "speeds up connections that the rules have accepted",
-	"firewalldZone": "names a zone, whose rules are the administrator's",
-	"iptablesAdminChainName": "names a chain, whose rules are the administrator's",
-	"markBit": "selects the mark of accepted packets",
-	"routedSources": "accepts packets that are otherwise left to the host's firewall",
+    "backend": "selects how the other keys are enforced",
+    "bindDNS": "routes the queries of the host's DNS server",
+    "fastpath": "speeds up connections that the rules have accepted",
+    "firewalldZone": "names a zone, whose rules are the administrator's",
+    "iptablesAdminChainName": "names a chain, whose rules are the administrator's",
+    "markBit": "selects the mark of accepted packets",
+    "routedSources": "accepts packets that are otherwise left to the host's firewall",
 }
 
 
 class Documented(NamedTuple):
-	"""An exception that the manual states."""
-	finding: str  # a regular expression for the start of a line that firewall_keys.py would print
-	page: str
-	quote: str
+    """An exception that the manual states."""
+    finding: str  # a regular expression for the start of a line that firewall_keys.py would print
+    page: str
+    quote: str
 
 
 EXCEPTIONS = [
-	Documented(r"\w+ blockRoutedExcept: outside behind direct \w+: the open connection", "man/heddle-network.8.scd",
-		   "the host's own connections and open connections are not affected"),
-	Documented(r"own (egress/allow-list|allowMode): app \w+ published \w+ relayed: the open connection survives", "docs/allow-lists.md",
-		   "A connection stays open if the container opened it from an address outside the network's subnets, such as a link-local"),
-	Documented(r"\w+ spoofchk: (running containers do not follow|.*(forged|behind) .* after the key's removal)", "man/heddle-repair.8.scd",
-		   "A container keeps these until it is restarted: *ipam* with its routes, *tuning*, *linkLocal*, *names*, anti-spoofing"),
-	Documented(r"\w+ iccExcept: outside behind .* after the key's removal", "man/heddle-network.8.scd",
-		   "If the option is removed, a running container keeps that until it restarts"),
-	Documented(r"lan iccExcept: peer app direct \w+: fails before the edit", "man/heddle-firewall.8.scd",
-		   "It exempts no container with the iptables backend, in a VLAN, on a bridge with other machines"),
-	Documented(r"lan (\w+/allow-list|allowMode): refused: .*heddle did not create it", "man/heddle-network.8.scd",
-		   "See *--allow-egress* and *--allow-ingress*. The network needs a bridge that heddle creates"),
-	# The rules drop this connection's packets, and only the fast path would bypass them.
-	Documented(r"\w+ internal: outside behind direct \w+: the open connection keeps its conntrack entry", "docs/fastpath.md",
-		   "`--internal` networks never use it"),
-	Documented(r"iptables unpublished: .* is not forbidden", "man/heddle-firewall.8.scd",
-		   "unless _ingressPolicy_ blocks them. Not supported with the iptables backend"),
+    Documented(r"\w+ blockRoutedExcept: outside behind direct \w+: the open connection", "man/heddle-network.8.scd",
+               "the host's own connections and open connections are not affected"),
+    Documented(r"own (egress/allow-list|allowMode): app \w+ published \w+ relayed: the open connection survives", "docs/allow-lists.md",
+               "A connection stays open if the container opened it from an address outside the network's subnets, such as a link-local"),
+    Documented(r"\w+ spoofchk: (running containers do not follow|.*(forged|behind) .* after the key's removal)", "man/heddle-repair.8.scd",
+               "A container keeps these until it is restarted: *ipam* with its routes, *tuning*, *linkLocal*, *names*, anti-spoofing"),
+    Documented(r"\w+ iccExcept: outside behind .* after the key's removal", "man/heddle-network.8.scd",
+               "If the option is removed, a running container keeps that until it restarts"),
+    Documented(r"lan iccExcept: peer app direct \w+: fails before the edit", "man/heddle-firewall.8.scd",
+               "It exempts no container with the iptables backend, in a VLAN, on a bridge with other machines"),
+    Documented(r"lan (\w+/allow-list|allowMode): refused: .*heddle did not create it", "man/heddle-network.8.scd",
+               "See *--allow-egress* and *--allow-ingress*. The network needs a bridge that heddle creates"),
+    # The rules drop this connection's packets, and only the fast path would bypass them.
+    Documented(r"\w+ internal: outside behind direct \w+: the open connection keeps its conntrack entry", "docs/fastpath.md",
+               "`--internal` networks never use it"),
+    Documented(r"iptables unpublished: .* is not forbidden", "man/heddle-firewall.8.scd",
+               "unless _ingressPolicy_ blocks them. Not supported with the iptables backend"),
 ]

@@ -26,43 +26,43 @@ HOLD = ["strace", "-D", "-f", "-o", "/dev/null", "-e", "trace=membarrier", "-e",
 
 
 def children_called(name):
-	"""Children of this process that run a program of this name."""
-	found = []
-	with open(f"/proc/self/task/{os.getpid()}/children") as file:
-		for pid in file.read().split():
-			with open(f"/proc/{pid}/comm") as comm:
-				if comm.read().strip() == name:
-					found.append(pid)
-	return found
+    """Children of this process that run a program of this name."""
+    found = []
+    with open(f"/proc/self/task/{os.getpid()}/children") as file:
+        for pid in file.read().split():
+            with open(f"/proc/{pid}/comm") as comm:
+                if comm.read().strip() == name:
+                    found.append(pid)
+    return found
 
 
 def read_whole(path):
-	with open(path, "rb") as pipe:
-		pipe.read()
+    with open(path, "rb") as pipe:
+        pipe.read()
 
 
 def main(program):
-	if ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0:
-		sys.exit("cannot become a subreaper")
-	config = sys.stdin.buffer.read()
-	with tempfile.TemporaryDirectory() as directory:
-		# strace itself keeps its stdout and stderr open, so the program gets pipes by name.
-		pipes = [f"{directory}/stdout", f"{directory}/stderr"]
-		readers = [threading.Thread(target=read_whole, args=[path]) for path in pipes]
-		for path, reader in zip(pipes, readers):
-			os.mkfifo(path)
-			reader.start()
-		# LeakSanitizer refuses to work under strace.
-		process = subprocess.Popen([*HOLD, "sh", "-c", 'exec "$0" >"$1" 2>"$2"', program, *pipes],
-			stdin=subprocess.PIPE, env={**os.environ, "ASAN_OPTIONS": "detect_leaks=0"})
-		process.stdin.write(config)
-		process.stdin.close()
-		for reader in readers:
-			reader.join()
-	status = process.wait()
-	print("free" if children_called(os.path.basename(program)) else "held")
-	return status
+    if ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0:
+        sys.exit("cannot become a subreaper")
+    config = sys.stdin.buffer.read()
+    with tempfile.TemporaryDirectory() as directory:
+        # strace itself keeps its stdout and stderr open, so the program gets pipes by name.
+        pipes = [f"{directory}/stdout", f"{directory}/stderr"]
+        readers = [threading.Thread(target=read_whole, args=[path]) for path in pipes]
+        for path, reader in zip(pipes, readers):
+            os.mkfifo(path)
+            reader.start()
+        # LeakSanitizer refuses to work under strace.
+        process = subprocess.Popen([*HOLD, "sh", "-c", 'exec "$0" >"$1" 2>"$2"', program, *pipes],
+                                   stdin=subprocess.PIPE, env={**os.environ, "ASAN_OPTIONS": "detect_leaks=0"})
+        process.stdin.write(config)
+        process.stdin.close()
+        for reader in readers:
+            reader.join()
+    status = process.wait()
+    print("free" if children_called(os.path.basename(program)) else "held")
+    return status
 
 
 if __name__ == "__main__":
-	sys.exit(main(sys.argv[1]))
+    sys.exit(main(sys.argv[1]))

@@ -16,20 +16,20 @@ REQUEST, REPLY = b"\x00\x01", 2
 
 
 def main(args):
-	if len(args) != 3 or args[2] not in ("proxy", "echo"):
-		print(__doc__, file=sys.stderr)
-		return 2
-	link = packet_socket(args[0], args[1], 0x806)
-	own = link.getsockname()[4]
-	print("ready", flush=True)
-	while True:
-		frame = link.recv(2048)
-		asker = frame[6:12]
-		if frame[12:14] != b"\x08\x06" or frame[20:22] != REQUEST or asker == own:
-			continue
-		kind, body = arp(REPLY, own if args[2] == "proxy" else asker, frame[38:42], frame[28:32])
-		link.send(asker + own + kind + body)
+    if len(args) != 3 or args[2] not in ("proxy", "echo"):
+        print(__doc__, file=sys.stderr)
+        return 2
+    link = packet_socket(args[0], args[1], 0x806)
+    own = link.getsockname()[4]
+    print("ready", flush=True)
+    while True:
+        frame = link.recv(2048)
+        asker = frame[6:12]
+        if frame[12:14] != b"\x08\x06" or frame[20:22] != REQUEST or asker == own:
+            continue
+        kind, body = arp(REPLY, own if args[2] == "proxy" else asker, frame[38:42], frame[28:32])
+        link.send(asker + own + kind + body)
 
 
 if __name__ == "__main__":
-	sys.exit(main(sys.argv[1:]))
+    sys.exit(main(sys.argv[1:]))

@@ -18,46 +18,46 @@ SOCKET = "/var/lib/heddle/users.sock"
 
 
 def connect():
-	s = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-	s.settimeout(120)
-	s.connect(SOCKET)
-	return s
+    s = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+    s.settimeout(120)
+    s.connect(SOCKET)
+    return s
 
 
 def packet(text):
-	if text.startswith("b'"):
-		return ast.literal_eval(text)
-	if text[1:2] == "*":
-		return text[0].encode() * int(text[2:])
-	return text.encode()
+    if text.startswith("b'"):
+        return ast.literal_eval(text)
+    if text[1:2] == "*":
+        return text[0].encode() * int(text[2:])
+    return text.encode()
 
 
 def main(arguments):
-	held = []
-	if arguments[0] == "--silent":
-		held = [connect() for _ in range(int(arguments[1]))]
-		arguments = arguments[2:]
-	if not arguments:
-		print(os.getpid(), flush=True)
-		os.close(1)
-		signal.pause()
-	text = packet(arguments[0])
-	fds = [os.open(path, os.O_RDONLY) for path in arguments[1:]]
-	s = connect()
-	try:
-		socket.send_fds(s, [text], fds)
-	except BrokenPipeError:	# it is answered already
-		pass
-	try:
-		answer = s.recv(1 << 20)
-	except ConnectionResetError:	# … and was not read; the answer is next
-		answer = s.recv(1 << 20)
-		if answer.startswith(b'{"result"'):
-			sys.exit("it is answered, and was not read")
-	print(answer.decode())
-	for silent in held:
-		silent.close()
-	return 0 if answer.startswith(b'{"result"') else 1
+    held = []
+    if arguments[0] == "--silent":
+        held = [connect() for _ in range(int(arguments[1]))]
+        arguments = arguments[2:]
+    if not arguments:
+        print(os.getpid(), flush=True)
+        os.close(1)
+        signal.pause()
+    text = packet(arguments[0])
+    fds = [os.open(path, os.O_RDONLY) for path in arguments[1:]]
+    s = connect()
+    try:
+        socket.send_fds(s, [text], fds)
+    except BrokenPipeError:  # it is answered already
+        pass
+    try:
+        answer = s.recv(1 << 20)
+    except ConnectionResetError:  # … and was not read; the answer is next
+        answer = s.recv(1 << 20)
+        if answer.startswith(b'{"result"'):
+            sys.exit("it is answered, and was not read")
+    print(answer.decode())
+    for silent in held:
+        silent.close()
+    return 0 if answer.startswith(b'{"result"') else 1
 
 
 sys.exit(main(sys.argv[1:]))

@@ -31,15 +31,15 @@
 #include "overlay/members/member.pb.h"
 #include "overlay/members/private.h"
 #include "overlay/members/member-profile.h"
+#include "overlay/members/stream-batch.h"
 
-#define SYNC_SEEDS	 16	     /* maximum seed addresses */
-#define BATCH_BYTES	 (16 * 1024) /* small enough not to delay other messages for long */
-#define RANGE_MEMBERS	 4	     /* target number of members per range */
-#define WHOLE_TABLE	 64	     /* a joining node gets a table up to this size whole */
-#define SAMPLE		 16	     /* members sent from a larger table */
-#define JOIN_RETRY_MS	 1000	     /* average time between join attempts */
-#define REPLY_TIMEOUT_MS 5000	     /* then the exchange is abandoned */
-#define GOSSIP_SETTLE_MS 2000	     /* time that gossip needs to remove a difference */
+#define SYNC_SEEDS	 16   /* maximum seed addresses */
+#define RANGE_MEMBERS	 4    /* target number of members per range */
+#define WHOLE_TABLE	 64   /* a joining node gets a table up to this size whole */
+#define SAMPLE		 16   /* members sent from a larger table */
+#define JOIN_RETRY_MS	 1000 /* average time between join attempts */
+#define REPLY_TIMEOUT_MS 5000 /* then the exchange is abandoned */
+#define GOSSIP_SETTLE_MS 2000 /* time that gossip needs to remove a difference */
 #define MATCHES_TO_CONVERGE                                                                        \
 	3 /* matching roots that end a divergence; fewer may all be from one partition */
 #define BACKOFF_MIN_MS	300 /* between exchanges while they bring changes */
@@ -107,60 +107,32 @@ static bool bit_is_set(const uint8_t *bits, unsigned int i)
 
 /* ---- batching -------------------------------------------------------------- */
 
-/* A stream message, which is sent whenever it is full. */
-struct message_batch {
-	struct push_pull *sync;
-	const struct peer *to;
-	struct tlv_writer writer;
-	uint8_t buf[BATCH_BYTES];
-};
-
-static void message_batch_init(struct message_batch *batch, struct push_pull *sync,
-			       const struct peer *to)
+/* Every message is charged to the token bucket, although only replies wait for tokens. */
+static void send_and_charge(void *ctx, const struct peer *to, const struct tlv_writer *message)
 {
-	batch->sync = sync;
-	batch->to = to;
-	batch->writer = (struct tlv_writer){ .buf = batch->buf, .cap = sizeof(batch->buf) };
+	struct push_pull *sync = ctx;
+
+	sync->reply_token_bytes -= (int64_t)message->len;
+	gossip_send_stream(sync->gossip, to, message);
 }
 
-static void message_batch_flush(struct message_batch *batch)
+static void append_claim(struct stream_batch *batch, const struct members *members, uint32_t slot,
+			 bool with_profile)
 {
-	if (batch->writer.len == 0)
+	if (members_encode_claim(members, slot, TLV_SYNC_CLAIM, with_profile, &batch->writer) != 0)
 		return;
-	batch->sync->reply_token_bytes -= (int64_t)batch->writer.len;
-	gossip_send_stream(batch->sync->gossip, batch->to, &batch->writer);
-	batch->writer.len = 0;
+	stream_batch_flush(batch);
+	(void)members_encode_claim(members, slot, TLV_SYNC_CLAIM, with_profile, &batch->writer);
 }
 
-static void message_batch_append_claim(struct message_batch *batch, uint32_t slot,
-				       bool with_profile)
+static void append_member_sample(struct stream_batch *batch, struct members *members)
 {
-	if (members_encode_claim(batch->sync->members, slot, TLV_SYNC_CLAIM, with_profile,
-				 &batch->writer) != 0)
-		return;
-	message_batch_flush(batch);
-	(void)members_encode_claim(batch->sync->members, slot, TLV_SYNC_CLAIM, with_profile,
-				   &batch->writer);
-}
-
-static void message_batch_append_tlv(struct message_batch *batch, uint8_t kind,
-				     const pb_msgdesc_t *fields, const void *message)
-{
-	if (tlv_put_protobuf(&batch->writer, kind, fields, message))
-		return;
-	message_batch_flush(batch);
-	(void)tlv_put_protobuf(&batch->writer, kind, fields, message);
-}
-
-static void append_member_sample(struct message_batch *batch)
-{
-	const struct members *members = batch->sync->members;
 	struct peer some[SAMPLE];
-	size_t n = members_pick_random_alive(batch->sync->members, SAMPLE, &batch->to->id, some);
+	size_t n = members_pick_random_alive(members, SAMPLE, &batch->to->id, some);
 
-	message_batch_append_claim(batch, MEMBER_SELF, true);
+	append_claim(batch, members, MEMBER_SELF, true);
 	for (size_t i = 0; i < n; i++)
-		message_batch_append_claim(batch, members_find(members, &some[i].id), true);
+		append_claim(batch, members, members_find(members, &some[i].id), true);
 }
 
 static bool reply_rate_limit_allows(struct push_pull *sync, ms_t now)
@@ -183,7 +155,7 @@ static void send_member_sync_request(struct push_pull *sync, const struct peer *
 	member_Sync m = { .profiles = sync->wants_profiles || sync->settling ||
 				      sync->members->has_claim_without_profile };
 	struct members *members = sync->members;
-	struct message_batch batch;
+	struct stream_batch batch;
 
 	if (members->sync_peer_knowledge_cap < members->cap) {
 		members->sync_peer_knowledge =
@@ -200,25 +172,25 @@ static void send_member_sync_request(struct push_pull *sync, const struct peer *
 	sync->nonce = m.nonce = gossip_random(sync->gossip, UINT32_MAX) + 1;
 	m.buckets.size = (pb_size_t)(4 * ranges);
 	hash_member_ranges(members, ranges, m.buckets.bytes);
-	message_batch_init(&batch, sync, to);
-	message_batch_append_tlv(&batch, TLV_SYNC, member_Sync_fields, &m);
-	message_batch_flush(&batch);
+	stream_batch_init_with_sender(&batch, send_and_charge, sync, to);
+	stream_batch_append_protobuf(&batch, TLV_SYNC, member_Sync_fields, &m);
+	stream_batch_flush(&batch);
 }
 
 /* The nonce is 0, so the reply ends no exchange; its claims are merged like any others. */
 static void send_member_lookup(struct push_pull *sync)
 {
 	member_Sync m = { .profiles = true, .buckets.size = 4 * MEMBER_BUCKETS };
-	struct message_batch batch;
+	struct stream_batch batch;
 
 	hash_member_ranges(sync->members, MEMBER_BUCKETS, m.buckets.bytes);
 	for (unsigned int i = 0; i < MEMBER_BUCKETS; i++)
 		m.buckets.bytes[4 * i] ^= bit_is_set(sync->lookup_ranges, i);
 	memset(sync->lookup_ranges, 0, sizeof(sync->lookup_ranges));
 	sync->lookup_at = MS_NEVER;
-	message_batch_init(&batch, sync, &sync->lookup_peer);
-	message_batch_append_tlv(&batch, TLV_SYNC, member_Sync_fields, &m);
-	message_batch_flush(&batch);
+	stream_batch_init_with_sender(&batch, send_and_charge, sync, &sync->lookup_peer);
+	stream_batch_append_protobuf(&batch, TLV_SYNC, member_Sync_fields, &m);
+	stream_batch_flush(&batch);
 }
 
 void push_pull_request_member(struct push_pull *sync, const struct peer *from,
@@ -237,15 +209,15 @@ static void send_join_request(struct push_pull *sync, ms_t now)
 	const struct profile *own = members_at(sync->members, MEMBER_SELF)->profile;
 	struct peer to = { .addr = sync->seeds[gossip_random(sync->gossip, sync->n_seeds)] };
 	member_Join m = { .nonce = gossip_random(sync->gossip, UINT32_MAX) + 1 };
-	struct message_batch batch;
+	struct stream_batch batch;
 
 	sync->join_at = now + JOIN_RETRY_MS / 2 + gossip_random(sync->gossip, JOIN_RETRY_MS);
 	sync->nonce = m.nonce;
 	m.profile.size = own->len;
 	memcpy(m.profile.bytes, own->bytes, own->len);
-	message_batch_init(&batch, sync, &to);
-	message_batch_append_tlv(&batch, TLV_JOIN, member_Join_fields, &m);
-	message_batch_flush(&batch);
+	stream_batch_init_with_sender(&batch, send_and_charge, sync, &to);
+	stream_batch_append_protobuf(&batch, TLV_JOIN, member_Join_fields, &m);
+	stream_batch_flush(&batch);
 }
 
 /*
@@ -269,7 +241,7 @@ static void handle_join_request(struct push_pull *sync, const struct origin *o,
 	member_Join m = member_Join_init_zero;
 	struct member_claim claim = { .id = o->sender.id, .is_sent_by_member_itself = true };
 	member_Welcome welcome;
-	struct message_batch batch;
+	struct stream_batch batch;
 
 	if (!tlv_decode_protobuf(tlv, member_Join_fields, &m)) {
 		gossip_counters(sync->gossip)->bad_tlv++;
@@ -283,14 +255,14 @@ static void handle_join_request(struct push_pull *sync, const struct origin *o,
 		return; /* the node will retry */
 
 	welcome = (member_Welcome){ .nonce = m.nonce };
-	message_batch_init(&batch, sync, &o->sender);
+	stream_batch_init_with_sender(&batch, send_and_charge, sync, &o->sender);
 	if (members_count(sync->members) > WHOLE_TABLE)
-		append_member_sample(&batch);
+		append_member_sample(&batch, sync->members);
 	else
 		for (uint32_t i = 0; i < members_slot_count(sync->members); i++)
-			message_batch_append_claim(&batch, i, true);
-	message_batch_append_tlv(&batch, TLV_WELCOME, member_Welcome_fields, &welcome);
-	message_batch_flush(&batch);
+			append_claim(&batch, sync->members, i, true);
+	stream_batch_append_protobuf(&batch, TLV_WELCOME, member_Welcome_fields, &welcome);
+	stream_batch_flush(&batch);
 }
 
 static void handle_member_sync_request(struct push_pull *sync, const struct origin *o,
@@ -300,7 +272,7 @@ static void handle_member_sync_request(struct push_pull *sync, const struct orig
 	member_SyncReply reply = member_SyncReply_init_zero;
 	const struct members *members = sync->members;
 	uint8_t own[4 * MEMBER_BUCKETS];
-	struct message_batch batch;
+	struct stream_batch batch;
 	unsigned int ranges;
 
 	if (!tlv_decode_protobuf(tlv, member_Sync_fields, &m) || m.buckets.size % 4 != 0 ||
@@ -312,9 +284,9 @@ static void handle_member_sync_request(struct push_pull *sync, const struct orig
 	ranges = m.buckets.size / 4;
 	reply.nonce = m.nonce;
 	reply.busy = !reply_rate_limit_allows(sync, now);
-	message_batch_init(&batch, sync, &o->sender);
+	stream_batch_init_with_sender(&batch, send_and_charge, sync, &o->sender);
 	if (reply.busy) {
-		append_member_sample(&batch);
+		append_member_sample(&batch, sync->members);
 	} else {
 		reply.differ.size = (pb_size_t)((ranges + 7) / 8);
 		hash_member_ranges(members, ranges, own);
@@ -325,10 +297,10 @@ static void handle_member_sync_request(struct push_pull *sync, const struct orig
 			if (members->slots[i].profile &&
 			    bit_is_set(reply.differ.bytes,
 				       id_range_index(&members->slots[i].profile->id, ranges)))
-				message_batch_append_claim(&batch, i, m.profiles);
+				append_claim(&batch, members, i, m.profiles);
 	}
-	message_batch_append_tlv(&batch, TLV_SYNC_REPLY, member_SyncReply_fields, &reply);
-	message_batch_flush(&batch);
+	stream_batch_append_protobuf(&batch, TLV_SYNC_REPLY, member_SyncReply_fields, &reply);
+	stream_batch_flush(&batch);
 }
 
 /* ---- handling replies ------------------------------------------------------ */
@@ -396,13 +368,13 @@ static void handle_member_sync_reply(struct push_pull *sync, const struct origin
 	if (differs && m.differ.size == (sync->n_ranges + 7U) / 8) {
 		const struct peer *to = &o->sender;
 		const struct members *members = sync->members;
-		struct message_batch batch;
+		struct stream_batch batch;
 
 		/*
 		 * Push the claims that the reply lacked.  The peer knows the members added since
 		 * the request.
 		 */
-		message_batch_init(&batch, sync, to);
+		stream_batch_init_with_sender(&batch, send_and_charge, sync, to);
 		for (uint32_t i = 0; i < members->n_slots && i < members->sync_peer_knowledge_cap;
 		     i++)
 			if (members->slots[i].profile &&
@@ -410,11 +382,10 @@ static void handle_member_sync_reply(struct push_pull *sync, const struct origin
 			    bit_is_set(m.differ.bytes,
 				       id_range_index(&members->slots[i].profile->id,
 						      sync->n_ranges)))
-				message_batch_append_claim(&batch, i,
-							   members->sync_peer_knowledge[i] ==
-									   NOT_IN_REPLY ||
-								   sync->wants_profiles);
-		message_batch_flush(&batch);
+				append_claim(&batch, members, i,
+					     members->sync_peer_knowledge[i] == NOT_IN_REPLY ||
+						     sync->wants_profiles);
+		stream_batch_flush(&batch);
 	}
 	/* If no claim differed, profiles may differ: request them next time. */
 	sync->wants_profiles = differs && !sync->changed && !sync->wants_profiles;

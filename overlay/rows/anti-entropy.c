@@ -27,12 +27,12 @@
 #include "overlay/base/bytes.h"
 #include "overlay/members/gossip-core.h"
 #include "overlay/members/members.h"
+#include "overlay/members/stream-batch.h"
 #include "overlay/rows/row.pb.h"
 #include "overlay/rows/private.h"
 
-#define BATCH_BYTES	    (16 * 1024) /* maximum size of a message */
-#define HEADS_THRESHOLD	    4		/* send heads, not hashes, for up to this many owners */
-#define HEADS_PER_TLV	    256		/* maximum heads in one TLV */
+#define HEADS_THRESHOLD	    4	/* send heads, not hashes, for up to this many owners */
+#define HEADS_PER_TLV	    256 /* maximum heads in one TLV */
 #define ENTRY_LEN	    32
 #define MATCHES_TO_CONVERGE 3	 /* consecutive matching digests that end a divergence */
 #define GOSSIP_SETTLE_MS    1000 /* time that gossip needs to remove a difference */
@@ -51,47 +51,16 @@ _Static_assert(sizeof(((row_Heads *)0)->entries.bytes) == HEADS_PER_TLV * ENTRY_
 
 /* ---- messages -------------------------------------------------------------- */
 
-/* TLVs for one peer, sent when the buffer is full and by message_batch_flush(). */
-struct message_batch {
-	struct rows *rows;
-	const struct peer *to;
-	struct tlv_writer writer;
-	uint8_t buf[BATCH_BYTES];
-};
-
-static void message_batch_init(struct message_batch *batch, struct rows *rows,
-			       const struct peer *to)
+static void send_row_sync_message(void *ctx, const struct peer *to, const struct tlv_writer *w)
 {
-	batch->rows = rows;
-	batch->to = to;
-	batch->writer = (struct tlv_writer){ .buf = batch->buf, .cap = sizeof(batch->buf) };
-}
+	struct rows *rows = ctx;
 
-static void send_row_sync_message(struct rows *rows, const struct peer *to,
-				  const struct tlv_writer *w)
-{
 	rows->counters.sync_messages++;
 	rows->counters.sync_bytes += w->len + FRAME_OVERHEAD;
 	if (w->len > DATAGRAM_PAYLOAD || rows->sync.use_stream)
 		gossip_send_stream(rows->gossip, to, w);
 	else
 		gossip_send_no_piggyback(rows->gossip, to, w);
-}
-
-static void message_batch_flush(struct message_batch *batch)
-{
-	if (batch->writer.len > 0)
-		send_row_sync_message(batch->rows, batch->to, &batch->writer);
-	batch->writer.len = 0;
-}
-
-static void message_batch_append(struct message_batch *batch, uint8_t kind,
-				 const pb_msgdesc_t *fields, const void *m)
-{
-	if (tlv_put_protobuf(&batch->writer, kind, fields, m))
-		return;
-	message_batch_flush(batch);
-	(void)tlv_put_protobuf(&batch->writer, kind, fields, m);
 }
 
 /* The network that a message names, if both nodes are in it; otherwise count it and return NULL. */
@@ -145,7 +114,7 @@ static bool hash_child_id_ranges(const struct row_network *net, const struct id_
 	return from < end;
 }
 
-static void append_id_range_hashes(struct message_batch *batch, const struct row_network *net,
+static void append_id_range_hashes(struct stream_batch *batch, const struct row_network *net,
 				   const struct id_range *range)
 {
 	row_Compare m = { .depth = range->depth };
@@ -157,23 +126,23 @@ static void append_id_range_hashes(struct message_batch *batch, const struct row
 		m.hashes.size = MERKLE_FANOUT * HASH_LEN;
 	for (unsigned int i = 0; i < m.hashes.size / HASH_LEN; i++)
 		put_le32(m.hashes.bytes + HASH_LEN * i, hashes[i]);
-	message_batch_append(batch, TLV_ROW_COMPARE, row_Compare_fields, &m);
+	stream_batch_append_protobuf(batch, TLV_ROW_COMPARE, row_Compare_fields, &m);
 }
 
 static void compare_shared_networks(struct rows *rows, const struct peer *to, bool by_stream)
 {
-	struct message_batch batch;
+	struct stream_batch batch;
 
 	rows->counters.comparisons_started++;
 	rows->sync.use_stream = by_stream;
-	message_batch_init(&batch, rows, to);
+	stream_batch_init_with_sender(&batch, send_row_sync_message, rows, to);
 	for (unsigned int i = 0; i <= ROWS_NETWORKS; i++) {
 		const struct row_network *net = &rows->networks[i];
 
 		if (net->joined && rows_is_network_member(rows, net, &to->id))
 			append_id_range_hashes(&batch, net, &(struct id_range){ .depth = 0 });
 	}
-	message_batch_flush(&batch);
+	stream_batch_flush(&batch);
 	rows->sync.use_stream = false;
 }
 
@@ -215,7 +184,7 @@ static void init_table_heads_message(row_Heads *m, const struct row_network *net
 	memcpy(m->prefix, range->prefix, sizeof(m->prefix));
 }
 
-static void append_table_heads_in_range(struct message_batch *batch, const struct row_network *net,
+static void append_table_heads_in_range(struct stream_batch *batch, const struct row_network *net,
 					const struct id_range *range)
 {
 	uint32_t from = row_owners_range_begin(net, range), end = row_owners_range_end(net, range);
@@ -233,7 +202,7 @@ static void append_table_heads_in_range(struct message_batch *batch, const struc
 	for (uint32_t i = from; i < end && m.entries.size < sizeof(m.entries.bytes); i++)
 		if (net->owners[i].owner->table.head)
 			append_row_table_head(&m, net->owners[i].owner);
-	message_batch_append(batch, TLV_ROW_HEADS, row_Heads_fields, &m);
+	stream_batch_append_protobuf(batch, TLV_ROW_HEADS, row_Heads_fields, &m);
 }
 
 static bool decode_id_range(uint32_t depth, const uint8_t *prefix, struct id_range *ret)
@@ -247,7 +216,7 @@ static bool decode_id_range(uint32_t depth, const uint8_t *prefix, struct id_ran
 }
 
 /* Descend into a range that differs: send its subrange hashes, or its heads. */
-static void reply_for_differing_range(struct message_batch *batch, const struct row_network *net,
+static void reply_for_differing_range(struct stream_batch *batch, const struct row_network *net,
 				      const struct id_range *part, bool peer_range_is_empty)
 {
 	uint32_t n_local_owners =
@@ -267,7 +236,7 @@ static void handle_row_compare_request(struct rows *rows, const struct origin *o
 	uint32_t hashes[MERKLE_FANOUT];
 	struct id_range range;
 	struct row_network *net;
-	struct message_batch batch;
+	struct stream_batch batch;
 
 	if (!tlv_decode_protobuf(tlv, row_Compare_fields, &m) ||
 	    !decode_id_range(m.depth, m.prefix, &range) || range.depth == ID_RANGE_DEPTH ||
@@ -279,7 +248,7 @@ static void handle_row_compare_request(struct rows *rows, const struct origin *o
 	if (!net)
 		return;
 
-	message_batch_init(&batch, rows, &o->sender);
+	stream_batch_init_with_sender(&batch, send_row_sync_message, rows, &o->sender);
 	if (hash_child_id_ranges(net, &range, hashes) && m.hashes.size == 0) {
 		append_table_heads_in_range(&batch, net, &range);
 	} else {
@@ -292,32 +261,33 @@ static void handle_row_compare_request(struct rows *rows, const struct origin *o
 								  0);
 		}
 	}
-	message_batch_flush(&batch);
+	stream_batch_flush(&batch);
 }
 
 /* ---- pulling --------------------------------------------------------------- */
 
-static void append_row_pull_request(struct message_batch *batch, const struct row_network *net,
-				    const struct row_table *t, row_Reach mode)
+static void append_row_pull_request(struct stream_batch *batch, struct rows *rows,
+				    const struct row_network *net, const struct row_table *t,
+				    row_Reach mode)
 {
 	row_Pull m = { .version = table_version(t), .reach = mode };
 
-	batch->rows->counters.pulls++;
+	rows->counters.pulls++;
 	m.network.size = (pb_size_t)network_id_encode(&net->id, m.network.bytes);
 	memcpy(m.owner, t->owner.bytes, NODE_ID_LEN);
-	message_batch_append(batch, TLV_ROW_PULL, row_Pull_fields, &m);
+	stream_batch_append_protobuf(batch, TLV_ROW_PULL, row_Pull_fields, &m);
 }
 
 static void send_row_pull_request(struct rows *rows, const struct row_network *net,
 				  struct row_owner *o, const struct peer *from, row_Reach mode,
 				  ms_t now)
 {
-	struct message_batch batch;
+	struct stream_batch batch;
 
 	o->pulled_at = now;
-	message_batch_init(&batch, rows, from);
-	append_row_pull_request(&batch, net, &o->table, mode);
-	message_batch_flush(&batch);
+	stream_batch_init_with_sender(&batch, send_row_sync_message, rows, from);
+	append_row_pull_request(&batch, rows, net, &o->table, mode);
+	stream_batch_flush(&batch);
 }
 
 static bool row_pull_retry_is_due(const struct row_owner *o, ms_t now)
@@ -339,28 +309,28 @@ void anti_entropy_announce_and_pull(struct rows *rows, const struct row_network 
 				    bool is_retry, ms_t now)
 {
 	struct row_owner *o = row_owner_find(net, &to->id);
-	struct message_batch batch;
+	struct stream_batch batch;
 
 	if (!o)
 		return;
 	o->pulled_at = is_retry ? 0 : now;
-	message_batch_init(&batch, rows, to);
+	stream_batch_init_with_sender(&batch, send_row_sync_message, rows, to);
 	if (presence)
 		(void)tlv_put(&batch.writer, TLV_ROW, presence->bytes, presence->len);
-	append_row_pull_request(&batch, net, &o->table, row_Reach_DELTA);
-	message_batch_flush(&batch);
+	append_row_pull_request(&batch, rows, net, &o->table, row_Reach_DELTA);
+	stream_batch_flush(&batch);
 }
 
 void anti_entropy_compare_network(struct rows *rows, const struct row_network *net,
 				  const struct peer *to, const struct gossiped_change *presence)
 {
-	struct message_batch batch;
+	struct stream_batch batch;
 
-	message_batch_init(&batch, rows, to);
+	stream_batch_init_with_sender(&batch, send_row_sync_message, rows, to);
 	if (presence)
 		(void)tlv_put(&batch.writer, TLV_ROW, presence->bytes, presence->len);
 	append_id_range_hashes(&batch, net, &(struct id_range){ .depth = 0 });
-	message_batch_flush(&batch);
+	stream_batch_flush(&batch);
 }
 
 static void run_scheduled_row_pull(struct rows *rows, struct scheduled_pull *pull, ms_t now)
@@ -423,10 +393,10 @@ static bool head_is_from_own_generation(struct rows *rows, const struct head_ent
 }
 
 /* Pull an owner's table if the peer's head is newer.  Return: whether the local head is newer. */
-static bool pull_row_table_if_behind(struct message_batch *batch, struct row_network *net,
-				     const struct head_entry *entry, ms_t now)
+static bool pull_row_table_if_behind(struct stream_batch *batch, struct rows *rows,
+				     struct row_network *net, const struct head_entry *entry,
+				     ms_t now)
 {
-	struct rows *rows = batch->rows;
 	struct row_owner *o = row_owner_get_or_create(rows, net, &entry->id);
 	uint64_t version = o ? table_version(&o->table) : 0,
 		 digest = o ? table_head_digest(&o->table) : 0;
@@ -447,32 +417,32 @@ static bool pull_row_table_if_behind(struct message_batch *batch, struct row_net
 	}
 	if (row_pull_retry_is_due(o, now)) {
 		o->pulled_at = now;
-		append_row_pull_request(batch, net, &o->table, row_Reach_DELTA);
+		append_row_pull_request(batch, rows, net, &o->table, row_Reach_DELTA);
 		if (!rows->sync.use_stream) {
 			/* Request the table again if the pull or its answer is lost. */
-			schedule_row_table_pull(
-				batch->rows,
-				&(struct scheduled_pull){
-					.active = true,
-					.is_retry = true,
-					.gossip_scope = network_gossip_scope(batch->rows, net),
-					.owner = entry->id,
-					.wanted_version = entry->version,
-					.from = *batch->to,
-					.due_at = now + REPLY_TIMEOUT_MS });
+			schedule_row_table_pull(rows,
+						&(struct scheduled_pull){
+							.active = true,
+							.is_retry = true,
+							.gossip_scope =
+								network_gossip_scope(rows, net),
+							.owner = entry->id,
+							.wanted_version = entry->version,
+							.from = *batch->to,
+							.due_at = now + REPLY_TIMEOUT_MS });
 		}
 	}
 
 	return false;
 }
 
-static void append_newer_table_head(struct message_batch *batch, row_Heads *m,
+static void append_newer_table_head(struct stream_batch *batch, row_Heads *m,
 				    const struct row_owner *o)
 {
 	if (!o->table.head)
 		return;
 	if (m->entries.size == sizeof(m->entries.bytes)) {
-		message_batch_append(batch, TLV_ROW_HEADS, row_Heads_fields, m);
+		stream_batch_append_protobuf(batch, TLV_ROW_HEADS, row_Heads_fields, m);
 		m->entries.size = 0;
 	}
 	append_row_table_head(m, o);
@@ -484,7 +454,7 @@ static void handle_row_table_heads(struct rows *rows, const struct origin *o, co
 	row_Heads m = row_Heads_init_zero, newer;
 	struct id_range range;
 	struct row_network *net;
-	struct message_batch batch;
+	struct stream_batch batch;
 	uint32_t local_index;
 
 	if (!tlv_decode_protobuf(tlv, row_Heads_fields, &m) ||
@@ -496,7 +466,7 @@ static void handle_row_table_heads(struct rows *rows, const struct origin *o, co
 	if (!net)
 		return;
 
-	message_batch_init(&batch, rows, &o->sender);
+	stream_batch_init_with_sender(&batch, send_row_sync_message, rows, &o->sender);
 	init_table_heads_message(&newer, net, &range);
 	newer.some = true;
 	local_index = row_owners_range_begin(net, &range);
@@ -509,7 +479,7 @@ static void handle_row_table_heads(struct rows *rows, const struct origin *o, co
 			if (!m.some)
 				append_newer_table_head(&batch, &newer,
 							net->owners[local_index].owner);
-		if (pull_row_table_if_behind(&batch, net, &entry, now))
+		if (pull_row_table_if_behind(&batch, rows, net, &entry, now))
 			append_newer_table_head(&batch, &newer, row_owner_find(net, &entry.id));
 		local_index += local_index < net->n_owners &&
 			       node_id_equal(&net->owners[local_index].id, &entry.id);
@@ -518,8 +488,8 @@ static void handle_row_table_heads(struct rows *rows, const struct origin *o, co
 	     local_index++)
 		append_newer_table_head(&batch, &newer, net->owners[local_index].owner);
 	if (newer.entries.size > 0)
-		message_batch_append(&batch, TLV_ROW_HEADS, row_Heads_fields, &newer);
-	message_batch_flush(&batch);
+		stream_batch_append_protobuf(&batch, TLV_ROW_HEADS, row_Heads_fields, &newer);
+	stream_batch_flush(&batch);
 }
 
 /* A difference was found and there may be more, so compare again soon. */
@@ -589,12 +559,12 @@ static void send_up_to_date_reply(struct rows *rows, const struct row_network *n
 				  const struct peer *to)
 {
 	row_Table m = row_Table_init_zero;
-	struct message_batch batch;
+	struct stream_batch batch;
 
 	m.network.size = (pb_size_t)network_id_encode(&net->id, m.network.bytes);
-	message_batch_init(&batch, rows, to);
-	message_batch_append(&batch, TLV_ROW_TABLE, row_Table_fields, &m);
-	message_batch_flush(&batch);
+	stream_batch_init_with_sender(&batch, send_row_sync_message, rows, to);
+	stream_batch_append_protobuf(&batch, TLV_ROW_TABLE, row_Table_fields, &m);
+	stream_batch_flush(&batch);
 }
 
 static void handle_row_pull_request(struct rows *rows, const struct origin *o,

@@ -73,6 +73,9 @@ size_t members_memory_size(const struct members *members);
 /* The address and id to send to. */
 struct peer member_peer(const struct member *m);
 
+/* Whether one of the @n @peers has @id. */
+bool members_peer_list_contains(const struct node_id *id, const struct peer *peers, size_t n);
+
 /*
  * Pick @max different random members that are alive or suspect, or all if there are fewer; never
  * this node or @except, which may be NULL.  Return: how many.

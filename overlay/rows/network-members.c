@@ -139,15 +139,6 @@ static bool get_live_peer(const struct members *members, const struct node_id *i
 	return true;
 }
 
-static bool peer_list_contains(const struct node_id *id, const struct peer *peers, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		if (node_id_equal(&peers[i].id, id))
-			return true;
-
-	return false;
-}
-
 /* Tries all members of a small network in turn, and random ones of a large one. */
 size_t rows_pick_members(void *self, uint16_t scope, size_t max, struct peer *ret, ms_t)
 {
@@ -161,7 +152,7 @@ size_t rows_pick_members(void *self, uint16_t scope, size_t max, struct peer *re
 		const struct node_id *id = &net->owners[at].id;
 
 		if (!node_id_equal(id, gossip_node_id(rows->gossip)) &&
-		    !peer_list_contains(id, ret, got))
+		    !members_peer_list_contains(id, ret, got))
 			got += get_live_peer(members, id, &ret[got]);
 		at = net->n_owners <= 2 * max ? (at + 1) % net->n_owners
 					      : gossip_random(rows->gossip, net->n_owners);

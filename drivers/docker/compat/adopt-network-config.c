@@ -38,15 +38,6 @@ static bool was_created_by_docker_id(const struct driver *d, const struct networ
 	       docker_ids_get_time(d->host_conf, id) + 1 >= timegm(&created);
 }
 
-static bool has_aux_address(const struct network_subnet *s, const struct ip_addr *ip)
-{
-	for (size_t i = 0; i < s->n_aux; i++)
-		if (ip_equal(&s->aux[i].addr, ip))
-			return true;
-
-	return false;
-}
-
 static void complete_adopted_subnet(struct network *net, const struct engine_subnet *config)
 {
 	struct network_subnet *s;
@@ -64,7 +55,8 @@ static void complete_adopted_subnet(struct network *net, const struct engine_sub
 	    ip_net_contains(&s->subnet, &range.addr))
 		ip_range_set_block(s, (struct ip_net){ ip_net_first(&range), range.len });
 	json_object_foreach(config->aux_addresses, name, value)
-		if (ip_parse(json_string_value(value) ?: "", &ip) == 0 && !has_aux_address(s, &ip))
+		if (ip_parse(json_string_value(value) ?: "", &ip) == 0 &&
+		    !network_subnet_is_aux_address(s, &ip))
 			network_add_aux_address(s, name, &ip);
 }
 

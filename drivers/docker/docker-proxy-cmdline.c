@@ -50,17 +50,6 @@ static int get_trusted_parent_pid(int pid, const char *comm)
 	return atoi(parent + 7) ?: pid;
 }
 
-static const char *find_cmdline_option(const char *args, size_t len, const char *option)
-{
-	const char *end = args + len;
-
-	for (const char *at = args; at < end; at += strlen(at) + 1)
-		if (strcmp(at, option) == 0 && at + strlen(at) + 1 < end)
-			return at + strlen(at) + 1;
-
-	return "";
-}
-
 static uint16_t parse_port(const char *text)
 {
 	const long n = strtol(text, NULL, 10);
@@ -118,13 +107,14 @@ size_t docker_proxy_find_ports(const struct strlist *addresses, int after_pid,
 			continue;
 		dockerd = parent;
 		len = file_read_proc(pid, "cmdline", args, sizeof(args));
-		if (!strlist_has(addresses, find_cmdline_option(args, len, "-container-ip")))
+		if (!strlist_has(addresses, proc_find_cmdline_option(args, len, "-container-ip")))
 			continue;
 		*ret = array_grow(*ret, n, &capacity, sizeof(**ret));
-		n += parse_binding(find_cmdline_option(args, len, "-proto"),
-				   find_cmdline_option(args, len, "-host-ip"),
-				   find_cmdline_option(args, len, "-host-port"),
-				   find_cmdline_option(args, len, "-container-port"), &(*ret)[n]);
+		n += parse_binding(proc_find_cmdline_option(args, len, "-proto"),
+				   proc_find_cmdline_option(args, len, "-host-ip"),
+				   proc_find_cmdline_option(args, len, "-host-port"),
+				   proc_find_cmdline_option(args, len, "-container-port"),
+				   &(*ret)[n]);
 	}
 
 	return n;

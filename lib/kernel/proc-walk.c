@@ -37,6 +37,17 @@ bool proc_is_link_to(pid_t pid, const char *link, const struct statx *file)
 	       st.stx_dev_minor == file->stx_dev_minor;
 }
 
+const char *proc_find_cmdline_option(const char *args, size_t len, const char *option)
+{
+	const char *end = args + len;
+
+	for (const char *at = args; at < end; at += strlen(at) + 1)
+		if (strcmp(at, option) == 0 && at + strlen(at) + 1 < end)
+			return at + strlen(at) + 1;
+
+	return "";
+}
+
 static bool has_helper_name(pid_t pid)
 {
 	char name[32];

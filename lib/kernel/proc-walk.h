@@ -35,6 +35,12 @@ pid_t proc_next_pid(DIR *proc);
  */
 bool proc_is_link_to(pid_t pid, const char *link, const struct statx *file);
 
+/*
+ * Return: the argument after @option in @args, or "".  @args has the @len bytes that
+ * file_read_proc() has read from a process's "cmdline".
+ */
+const char *proc_find_cmdline_option(const char *args, size_t len, const char *option);
+
 /**
  * proc_list_netns_pids() - the processes of a network namespace, without heddle's own helpers
  * @netns: descriptor of the namespace

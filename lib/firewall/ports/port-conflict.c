@@ -226,18 +226,6 @@ static pid_t find_container_engine_pid(void)
 
 /* ---- the container of a port proxy ----------------------------------------- */
 
-/* The argument after @option in the NUL-separated @args, or "". */
-static const char *find_cmdline_option_value(const char *args, size_t len, const char *option)
-{
-	const char *end = args + len;
-
-	for (const char *at = args; at < end; at += strlen(at) + 1)
-		if (strcmp(at, option) == 0 && at + strlen(at) + 1 < end)
-			return at + strlen(at) + 1;
-
-	return "";
-}
-
 /* Whether the process and the container belong to the same unprivileged user. */
 static bool is_same_rootless_user(pid_t pid, const char *container_id)
 {
@@ -277,13 +265,12 @@ bool port_proxy_describe_container(pid_t pid, const char *container_id,
 	else
 		snprintf(text, SOCKET_OWNER_STRLEN, port_proxies[kind].text,
 			 port_proxies[kind].name_option
-				 ? find_cmdline_option_value(args, len,
-							     port_proxies[kind].name_option)
+				 ? proc_find_cmdline_option(args, len,
+							    port_proxies[kind].name_option)
 				 : "");
 
-	return kind >= 0 &&
-	       (strcmp(find_cmdline_option_value(args, len, "-c"), container_id) == 0 ||
-		is_same_rootless_user(pid, container_id));
+	return kind >= 0 && (strcmp(proc_find_cmdline_option(args, len, "-c"), container_id) == 0 ||
+			     is_same_rootless_user(pid, container_id));
 }
 
 void port_proxy_get_podman_name(pid_t pid, char ret[PORT_PROXY_NAME_SIZE])
@@ -292,7 +279,7 @@ void port_proxy_get_podman_name(pid_t pid, char ret[PORT_PROXY_NAME_SIZE])
 	const size_t len = file_read_proc(pid, "cmdline", args, sizeof(args));
 
 	snprintf(ret, PORT_PROXY_NAME_SIZE, "%s",
-		 socket_owner_is_program(pid, "conmon") ? find_cmdline_option_value(args, len, "-n")
+		 socket_owner_is_program(pid, "conmon") ? proc_find_cmdline_option(args, len, "-n")
 							: "");
 }
 
@@ -303,7 +290,7 @@ struct ip_addr port_proxy_get_docker_address(pid_t pid)
 	struct ip_addr address = { 0 };
 
 	if (socket_owner_is_program(pid, "docker-proxy"))
-		(void)ip_parse(find_cmdline_option_value(args, len, "-container-ip"), &address);
+		(void)ip_parse(proc_find_cmdline_option(args, len, "-container-ip"), &address);
 
 	return address;
 }

@@ -257,13 +257,6 @@ int cross_network_sources_sync(const struct host_conf *host_conf, struct store_s
 
 /* ---- after a DEL ------------------------------------------------------------ */
 
-static bool is_heddle_tag(const char *tag, size_t len, const void *)
-{
-	char link[IFNAMSIZ];
-
-	return owner_tag_to_ifname(tag, len, link);
-}
-
 /* Whether @key admits one address from @mac on @bridge (NULL: on any).  Its halves are the ends of a range. */
 static bool is_key_via(const struct nft_value *key, const uint8_t mac[6], const char *bridge)
 {
@@ -288,7 +281,7 @@ int cross_network_sources_remove(const struct docker_endpoint *endpoint, const c
 {
 	static const struct nft_set *const sets[] = { RULESET_BOTH_FAMILIES(floating),
 						      RULESET_BOTH_FAMILIES(floating_snat), NULL };
-	const struct element_filter any = { .match = is_heddle_tag };
+	const struct element_filter any = element_filter_any_attachment();
 	AUTO(docker_endpoint_list_clear) struct docker_endpoint_list all = { 0 };
 	AUTO(owned_elements_clear) struct owned_elements found = { 0 };
 	AUTO(nl_closep) struct nl *nft = NULL;

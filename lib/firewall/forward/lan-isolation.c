@@ -178,15 +178,6 @@ void lan_isolation_list_elements(struct owned_elements *ret, const struct forwar
 	list_port_elements(ret, policy, keys_of_any_config);
 }
 
-static bool is_heddle_tag(const char *tag, size_t len, const void *)
-{
-	char link[IFNAMSIZ];
-
-	return owner_tag_to_ifname(tag, len, link);
-}
-
-static const struct element_filter heddle_filter = { .match = is_heddle_tag };
-
 /* Returns the interface name with which the element's key ends. */
 static const char *get_key_ifname(const struct owned_element *element)
 {
@@ -259,6 +250,7 @@ static void refill_bridge_set(struct nft_batch *b, const struct restriction *set
 static int try_upgrade_chains(struct nl *nl, struct err *e)
 {
 	static const struct nft_chain old_chain = { &ruleset_inet_table, "lan_networks" };
+	const struct element_filter any = element_filter_any_attachment();
 	AUTO(owned_elements_clear)
 	struct owned_elements admitted = { 0 }, internal_macs = { 0 }, isolated_macs = { 0 };
 	AUTO(owned_elements_clear) struct owned_elements bridges = { 0 };
@@ -277,13 +269,13 @@ static int try_upgrade_chains(struct nl *nl, struct err *e)
 		return r;
 	r = ruleset_probe_installed(nl, &ruleset_lan_inet, &view, e);
 	if (r == 0)
-		r = owned_elements_find(nl, admitted_sets, heddle_filter, &admitted, e);
+		r = owned_elements_find(nl, admitted_sets, any, &admitted, e);
 	if (r == 0)
-		r = owned_elements_find(nl, internal_set, heddle_filter, &internal_macs, e);
+		r = owned_elements_find(nl, internal_set, any, &internal_macs, e);
 	if (r == 0)
-		r = owned_elements_find(nl, isolated_set, heddle_filter, &isolated_macs, e);
+		r = owned_elements_find(nl, isolated_set, any, &isolated_macs, e);
 	if (r == 0)
-		r = owned_elements_find(nl, bridge_set, heddle_filter, &bridges, e);
+		r = owned_elements_find(nl, bridge_set, any, &bridges, e);
 	if (r < 0)
 		return r;
 
@@ -373,11 +365,12 @@ int lan_isolation_prune(struct nl *nl, const struct forward_policy *policy, stru
 static int find_unconverted_container(struct nl *nl, const char *bridge, struct err *e)
 {
 	static const struct nft_set *const converted[] = { &ruleset_lan_ports, NULL };
+	const struct element_filter any = element_filter_any_attachment();
 	AUTO(owned_elements_clear) struct owned_elements admitted = { 0 }, ports = { 0 };
-	int r = owned_elements_find(nl, admitted_sets, heddle_filter, &admitted, e);
+	int r = owned_elements_find(nl, admitted_sets, any, &admitted, e);
 
 	if (r == 0)
-		r = owned_elements_find(nl, converted, heddle_filter, &ports, e);
+		r = owned_elements_find(nl, converted, any, &ports, e);
 	for (const struct owned_element *element = admitted.list;
 	     r == 0 && element < admitted.list + admitted.count; element++)
 		r = strcmp(get_key_ifname(element), bridge) == 0 &&
@@ -408,7 +401,7 @@ int lan_isolation_remove_bridge_wide(struct nl *nl, const struct forward_policy 
 					      bridge);
 		}
 	}
-	r = owned_elements_release(nl, &bridge_wide, heddle_filter, e);
+	r = owned_elements_release(nl, &bridge_wide, element_filter_any_attachment(), e);
 
 	return r < 0 ? r : 0;
 }

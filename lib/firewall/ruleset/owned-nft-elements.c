@@ -71,6 +71,18 @@ struct element_filter element_filter_by_owner(const struct owner *owner)
 	return (struct element_filter){ .match = tag_matches_owner, .data = owner };
 }
 
+static bool tag_is_of_attachment(const char *tag, size_t len, const void *)
+{
+	char link[IFNAMSIZ];
+
+	return owner_tag_to_ifname(tag, len, link);
+}
+
+struct element_filter element_filter_any_attachment(void)
+{
+	return (struct element_filter){ .match = tag_is_of_attachment };
+}
+
 static bool tag_is_garbage(const char *tag, size_t len, const void *data)
 {
 	return gc_is_garbage_tag(data, tag, len);

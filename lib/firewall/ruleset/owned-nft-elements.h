@@ -78,8 +78,9 @@ void owned_elements_append_value(struct owned_elements *owned, const struct nft_
 void owned_elements_append(struct owned_elements *owned, const struct nft_set *set, ...);
 void owned_elements_clear(struct owned_elements *owned); /* leaves an empty list */
 
-/* Filters for the elements of the attachment @owner, and for those that GC removes. */
+/* Filters for the elements of the attachment @owner, of any attachment, and for those that GC removes. */
 struct element_filter element_filter_by_owner(const struct owner *owner);
+struct element_filter element_filter_any_attachment(void);
 struct element_filter element_filter_garbage(const struct gc *gc);
 
 /**

@@ -45,334 +45,217 @@ static archive of the same release on the node, and run its *bin/heddle doctor* 
 
 # CHECKS
 
-Each entry describes the state in which the check passes.
+Each entry summarises the state in which the check passes. _/usr/share/doc/heddle/internals/doctor.md_ has the exact conditions.
 
 *features*
-	The kernel can create bridges, veth pairs and heddle's nftables tables, and VXLAN, macvlan, ipvlan and VLAN interfaces if a network uses
-	them. The error names a missing kernel option. For ipvlan and VLAN interfaces the finding is a note.
+	The kernel can create the interfaces and nftables tables that the networks need.
 
 *kernel*
-	The kernel supports comments on nftables chains (Linux 5.10), which heddle requires. Three other kernel features cause only a warning if
-	they are missing. The checks that trace packets need nftables tables with an owner (5.13), and are skipped without them. Overlay networks
-	use the netdev egress hook (5.16) and locked bridge ports (5.18). A note says if the host is an unprivileged container where nftables
-	may not rewrite packets, so that services' published ports reach only its own tasks. Other notes name missing options of nftables that only
-	some features need.
+	The kernel has the features that heddle requires, and the optional ones.
 
 *storage*
-	The file systems for leases and cached results are neither full nor read-only, and _/run_ is not full. A note reports a read-only _/run_,
-	and a config directory that is full or read-only.
+	The file systems for leases, cached results and _/run_ are neither full nor read-only.
 
 *forwarding*
-	IP forwarding is enabled, globally and on each uplink and bridge. ADD enables forwarding, but another program may disable it later. If the
-	host forwards only container traffic (*heddle-repair*(8)), the check also warns when packets between the host's other networks have been
-	dropped, until about a minute after the last one.
+	IP forwarding is enabled, globally and on each uplink and bridge.
 
 *transit*
-	The host does not route between its other networks by accident. If only heddle has enabled forwarding, *heddle-repair*(8) must be filtering
-	traffic between those networks. On a Docker host, FORWARD must drop by default, unless *sysctl.d*(5) configures the host as a router.
+	The host does not route between its other networks by accident.
 
 *localnet*
-	Every interface on which heddle has set _route_localnet_ has the chains that protect 127.0.0.0/8.
+	127.0.0.0/8 is protected on every interface on which heddle has set _route_localnet_.
 
 *reverse-path*
-	Reverse path filtering (_rp_filter_) lets through the replies of a container that is on two networks, and packets to published ports on
-	every uplink. On a host with a service's port or an encrypted network, a note names a strict filter in nftables or iptables that ignores the
-	packet mark, or runs elsewhere than in prerouting at a priority from -150 to 10. Where source rules select an uplink, a note names a strict
-	filter that runs after DNAT.
+	No reverse path filter drops containers' replies, or packets to published ports.
 
 *dhcpcd*
-	The host's DHCP client has not assigned addresses and routes to the host ends of containers' veth pairs.
+	The host's DHCP client has not configured the host ends of containers' veth pairs.
 
 *network-managers*
-	No other program, such as ConnMan, has configured those interfaces. A default route through a container's bridge port is a warning, and an
-	address in 169.254.0.0/16 is a note.
+	No other program, such as ConnMan, has configured the host ends of containers' veth pairs.
 
 *firewalld*
-	If firewalld is active, it has a zone for the bridges of netd's networks. Notes name _StrictForwardPorts=yes_ and
-	_IPv6_rpfilter=strict-forward_ if the host has ports or services that they limit.
+	firewalld has a zone for the bridges of netd's networks, and no setting that limits ports or services.
 
 *firewalld-sources*
-	Notes each network whose containers must be sources of a firewalld zone, and why. See FIREWALLD in *heddle-firewall*(8).
+	No network's containers must be sources of a firewalld zone. See FIREWALLD in *heddle-firewall*(8).
 
 *host-firewall*
-	The host's own firewall has no reverse path filter or firewalld setting that blocks heddle's traffic. The findings are notes, and appear
-	under the names *reverse-path* and *firewalld*, which are described above.
+	The host's own firewall does not block heddle's traffic. The findings are named *reverse-path* and *firewalld*.
 
 *nftables-service*
-	If nftables.service is enabled, its file and those that it includes have no saved table of heddle's that keeps the file from loading in an
-	empty network namespace, as at boot. A table with only the chain _admin_ is not tested.
-	A note names a _flush ruleset_, which can reset containers' connections at each reload.
+	The file of nftables.service has no saved table of heddle's that keeps it from loading at boot, and no _flush ruleset_.
 
 *tables*
 	The nftables tables that running containers need exist, and no rule is missing from them.
 
 *ports*
-	No host process, and no container on an engine's own network, uses a port that heddle has published. Podman 5 and Docker start a container
-	with a conflicting port without an error, but the connections go to the container on heddle's network. The check also reports networks in
-	gateway mode *routed* that expose all ports instead of only the published ones. Ports of *heddle-users*(8) are exempt: their user must listen.
+	No other process or container uses a port that heddle has published, and no *routed* network exposes all ports.
 
 *engine-ports*
-	No port is open that the engine's settings would keep closed on its own bridge: Docker's *"iptables": false*, its default
-	*host_binding_ipv4* for a network with *ports=heddle*, or Podman's *firewall_driver = "none"*. A finding is a note.
+	No port is open that the engine's settings would keep closed on its own bridge.
 
 *relay*
-	On a host with IPv6, the administrator's forward rules allow the userspace relay heddle-ports to relay IPv6 clients to IPv4-only
-	containers (*heddle-portmap*(8)).
+	Your forward rules let the port relay serve IPv6 clients of IPv4-only containers (*heddle-portmap*(8)).
 
 *config-dir*
-	The files in the config directory are valid network configs, and minikube has renamed none of heddle's.
+	The files in the config directory are valid network configs.
 
 *pod-network*
-	While containerd or CRI-O is running, the first file in the config directory is not one of heddle's networks. These runtimes attach pods to
-	the network whose file sorts first. The check ignores a containerd that serves Docker and has no pods, and a CRI-O with
-	_cni_default_network_. On a Kubernetes node, a note names a file that sorts before _10-heddle.conflist_.
+	containerd and CRI-O do not attach pods to one of heddle's networks only because its file sorts first.
 
 *podman*
-	After an upgrade to Podman 5, the settings that *heddle install* wrote for Podman 4 have been removed. Those settings make every Podman 5
-	command fail. A note says if Podman 4 lists heddle's networks, but lacks those settings.
+	Podman has the settings of *heddle install* that its version needs, and no outdated ones.
 
 *containers-conf*
-	Podman's _containers.conf_ sets neither _dns_servers_ nor _default_subnet_pools_, which have no effect on heddle's networks, or heddle
-	has its own setting for them. The findings are notes.
+	Podman's _containers.conf_ has no DNS servers or subnet pools that heddle's networks ignore.
 
 *podman-dns*
-	Notes each container of Podman 5 or later whose *--dns*, or _dns:_ in Compose, has no effect on a network with heddle's DNS.
+	No container of Podman has a *--dns* that has no effect.
 
 *host-names*
-	After *heddle install --host-names --write*, the server for the host answers, unless its unit is masked. A note says if the host's
-	resolver does not query it; to find out, the check looks up one container's name.
+	After *heddle install --host-names --write*, the host resolves containers' names.
 
 *wildcard-aliases*
-	Notes each wildcard alias that has no effect, and each that covers a search domain of this host. Only root sees these notes.
+	Each wildcard alias has an effect, and none covers a search domain of this host.
 
 *crio-gc*
-	While CRI-O is running, each conflist with containers from *heddle attach* sets _disableGC_. Without _disableGC_, CRI-O detaches those
-	containers when it next starts.
+	CRI-O will not detach the containers of *heddle attach* when it next starts.
 
 *crio-ports*
-	While CRI-O is running, its rules publish no _hostPort_ at all addresses for a pod whose network has _host_binding_ipv4_. If neither
-	*nft* nor *iptables-save* shows those rules, the finding is a note.
+	CRI-O publishes no _hostPort_ at all addresses for a pod whose network has _host_binding_ipv4_.
 
 *second-names*
 	Each network that a Podman 5 network refers to with *-o network=*_NAME_ exists.
 
 *plugins*
-	Each network's plugins are installed, can be run, and support its CNI version. Networks that heddle created use heddle's plugins.
+	Each network's plugins are installed, can be run, and support its CNI version.
 
 *configs*
-	heddle's plugins accept each network's config (CNI STATUS), and host-local has free addresses. The fix is an editor only for an invalid
-	config; otherwise it is the plugin's advice.
+	heddle's plugins accept each network's config (CNI STATUS), and host-local has free addresses.
 
 *subnets*
 	No two networks have overlapping subnets, except macvlan networks with separate ranges.
 
 *routes*
-	No host route sends part of a network's subnet through another interface, and no *ip rule* diverts packets for containers. Routes
-	that are wider than the subnet, such as a VPN's, are not a conflict. No bridge network has one of the host's routers as its gateway;
-	that is a note until the bridge has taken the address. A subnet inside the wider one of a bridge of Docker or Podman is also a note.
+	No route or *ip rule* of the host diverts packets for containers, and no network's gateway is a router of the host.
 
 *hidden-servers*
-	The host does not send packets for its default router to a bridge that heddle created, as it can after it has joined another LAN. A name
-	server of _/etc/resolv.conf_ that is hidden in this way gets a note.
+	No bridge of heddle's hides the host's default router or a name server.
 
 *changed-settings*
-	No bridge, port or table has one of the CHANGED SETTINGS of *heddle-repair*(8); a change that hurts no container is a note. No container
-	of a bridge network is cut off by a blackhole, unreachable or prohibit route, or by a permanent neighbour entry with another MAC address.
+	No bridge, port or table has one of the CHANGED SETTINGS of *heddle-repair*(8).
 
 *bridges*
-	Each bridge with attachments exists and is up, has the gateway address and no other address of the subnet, and has the host's route
-	to the subnet. Each attachment passes CNI CHECK. On a bridge with more than 16 attachments, *doctor* groups attachments that have the same
-	config and the same kinds of interfaces, addresses, routes and rules, and checks only one per group. Attachments with a rate limit
-	are checked singly. *heddle repair --dry-run* checks every attachment.
+	Each bridge is up and has its address and route, and its attachments pass CNI CHECK.
 
 *held-networks*
-	A note names each network whose containers have kept settings that differ from the network's file, as after an upgrade (see EDITED
-	NETWORKS in *heddle-repair*(8)).
+	No container has kept settings that differ from its network's file. See EDITED NETWORKS in *heddle-repair*(8).
 
 *mtu*
-	Each bridge's MTU is at most that of the default route's interface. A larger MTU is accepted if the network uses *heddle-firewall*(8),
-	which does MSS clamping.
+	Each bridge's MTU is at most that of the default route's interface, or the network clamps the MSS.
 
 *bridge-netfilter*
 	If _bridge-nf-call-iptables_ is 1, containers on the same network can still reach each other.
 
 *allow-lists*
-	Each allow-list has its nftables rules. If they are lost, as after *nft flush ruleset*, a tc filter cuts the network off, so that it is
-	never unrestricted. A warning says that the keywords _internet_ and _lan_ do not work because the host's default route has no
-	gateway. A note names each network in audit mode. Connections that an allow-list refuses are not reported.
-	With Docker 27 and earlier, a note names each network with an allow-list on which a container has a spare interface.
-	A warning names each container on such a network whose spare heddle cannot block, because no device is called docker_gwbridge.
-	A note names an interface of an ingress allow-list that is missing, down, or a port of another interface.
-	The check fails if a running Docker container has an *allow-* option of its own that its network lacks, because heddle ignores it.
+	Each allow-list has its nftables rules, and is in effect for the network's containers.
 
 *foreign-rules*
-	heddle's nftables chains, other than _admin_, have no rule of another program, such as NetBird. A warning names a rule that lets new
-	connections bypass a protection that is in use, and that protection. Any other such rule gets a note. *heddle repair* leaves them.
+	heddle's nftables chains, other than _admin_, have no rule of another program, such as NetBird.
 
 *admin-chains*
-	A note names an iptables admin chain that has rules, but to which no jump leads from FORWARD. That chain is CNI-ADMIN, or the
-	_iptablesAdminChainName_ of a network with containers (*heddle-firewall*(8)). Another note says if such a chain drops doctor's outbound probe.
+	FORWARD jumps to each iptables admin chain that has rules (*heddle-firewall*(8)).
 
 *unmasqueraded-overlays*
-	For each overlay with _ip-masq=false_, a note says which unpublished ports are open to machines that route to it.
+	No overlay has _ip-masq=false_. For one that has, a note says which unpublished ports are open.
 
 *fastpath*
-	For each network with the option _fastpath_, a note gives the kernel's state of the BPF programs and of the flowtable. There is a warning if
-	a firewall chain, a sysctl or a plugin prevents the use of the BPF programs, or if they fail to load. There is also one if the
-	firewall rules have changed, and heddle has not yet turned the fast path on or off to match.
+	Nothing prevents the fast path on a network that has the option. A note gives its state.
 
 *several-networks*
-	No container has lost its default route or its published ports because one of its networks was updated to be internal. The check reports
-	this only if restarting the container would move the route or the ports to another of its networks. It ignores ports that are published on a
-	loopback address, because they still work. It also ignores a direction in which the network's allow-list is *none*, because that
-	traffic was already blocked.
-
-	A note names each container that can bypass an egress allow-list through a second network, which has no such allow-list and is not internal.
+	No container keeps its default route or ports on a network that has become internal, or can bypass an egress allow-list.
 
 *ways*
-	A container on each network with a gateway can send to the outside, over IPv4 and IPv6. If *doctor* can tell which firewall drops its
-	probe, the finding is named *forward-chains*, *legacy-iptables* or *firewalld*. *forward-chains* means a chain whose policy or last rule
-	drops everything else. *legacy-iptables* means iptables-legacy, whose rules nft does not show. Rules that block specific destinations are
-	not reported. A container whose default route is on another network is not probed for this one.
+	A container on each network with a gateway can send to the outside, over IPv4 and IPv6.
 
-	On a network with an egress allow-list, the probe goes to an address that is allowed, and a finding is a note. If the allow-list has only DNS names, no
-	probe is sent. Another note says that the host has an IPv4 address but no IPv4 default route.
+*forward-chains*, *legacy-iptables*
+	Findings of *ways*: a chain that drops by default, or a rule of iptables-legacy, has dropped its probe.
 
 *routed-subnets*
-	No subnet that this host routes through a container is open to the LAN, unless the network's option _block-routed-except_ names it. A
-	probe to TCP port 443 tests up to 4 subnets of each network, and does not leave the host.
+	No subnet that this host routes through a container is open to the LAN. Up to 4 subnets of each network are probed.
 
 *next-hops*
-	On a bridge with other machines, a note names a route that _block-routed-except_ misses because its next hop is a container's floating
-	address. The check sees only next hops that are in the host's neighbour table.
+	No route escapes _block-routed-except_ because its next hop is a container's floating address.
 
 *garbage*
 	Removed attachments and networks have left nothing behind. See *heddle-gc*(8).
 
 *leases*
-	Each container address has a lease and lies in a subnet of its network, and each container has its cached result, unless Multus
-	attached it. A note says if the host has no machine ID, which the leases need (*heddle-host-local*(8)).
+	Each container address has a lease and lies in a subnet of its network.
 
 *netd*
-	netd responds, is in a cluster and accepts new containers, if any network spans hosts. The check reports dead nodes, and probes
-	their hosts to distinguish a closed port, a stopped netd and a host that is down. The check also reports:
-
-	- a cluster key that only this node holds
-	- a clone of a node's disk
-	- as a note: an address that came too late in this boot for containers to start on overlays
-	- as a note: settings of *netd.conf*(5) that netd has not applied, or a file that it cannot load
-	- a split brain
-	- a forgotten node that has returned, or that a key rotation has locked out
-	- containers that were cut off when this host left the cluster
-	- containers whose address now belongs to another node, and addresses that two nodes claim
-	- networks whose name, VNI or subnet conflicts with that of an older network
-	- as notes: nodes where another network has a cluster network's name, or where Docker's entry is outdated
-	- services whose name or port is already in use
-	- as notes: services without a task, and those with fewer tasks on this host than *service scale* last asked for
-	- networks and services that netd cannot program into the kernel
-	- another program on the VXLAN port, or a VXLAN device in external mode (a note)
+	netd responds and accepts new containers, and the cluster has no dead node, conflict or service without a task.
 
 *tunnels*
-	Other nodes are reachable on their port, and the path MTU to them is large enough for each network. A node that is running,
-	but that no packet of this host reaches, is reported as such. These checks use this node's address as their source. A path MTU that only
-	IPsec or an ICMP error has lowered gets a note, also while only netd remembers it.
-	netd's probes are reported separately for unencrypted networks, encrypted networks and encrypted networks'
-	published ports, with the UDP port and the route. A note names a node whose first probe is still awaited.
+	Other nodes are reachable on their port, and the path MTU to them is large enough for each network.
 
 *paths*
-	With a cluster tunnel (*heddle cluster init --tunnel*), this host has a direct path to every other host. If a direct path is missing, the finding names
-	the NAT or firewall in the way, and explains how to open a path. To find a local rule that drops WireGuard's packets, *doctor* exchanges
-	probes with a simulated external host.
+	With a cluster tunnel (*heddle cluster init --tunnel*), this host has a direct path to every other host.
 
 *users*
-	Each line of _/etc/heddle/users_ is valid, names an existing user or group and network, and lists only addresses in that network's
-	subnets. Only root can write to the file. See *heddle-users*(8).
+	_/etc/heddle/users_ is valid, and only root can write to it. See *heddle-users*(8).
 
 *policies*
 	On a Kubernetes node, heddle's agent listens on the socket that *heddle-policy*(8) uses.
 
 *docker*
-	No container with a restart policy is stopped because heddle has refused its start.
-	No entry in Docker is outdated, and no other network of Docker has the name of a cluster network.
-	heddle's driver is running if any Docker network uses it. Each Docker network with that driver maps to a heddle network, and each heddle
-	network that Docker created still exists in Docker. Docker containers that were attached by netd itself, and not by the driver, pass CNI CHECK. heddle
-	knows the container of each running endpoint; if the driver is still waiting for it after ten seconds, that is a note. heddle can enter
-	each running container, and the driver has finished each start and teardown. Notes report that the driver does not find dockerd's
-	database, and each running container whose published ports neither dockerd nor heddle has allocated.
+	heddle's driver runs, Docker's networks and containers match heddle's records, and heddle has refused no restart.
 
 *docker-rules*
-	Docker's iptables or nftables rules for docker_gwbridge exist. Docker writes these rules at startup, and does not restore them after a
-	flush. With Docker's nftables backend, a warning reports a policy of iptables' FORWARD that cuts off Docker's own bridges, and a note
-	reports rules in DOCKER-USER that have no effect.
+	Docker's own iptables or nftables rules for docker_gwbridge exist.
 
 *docker-ipv6*
-	docker_gwbridge has IPv6 where it needs IPv6. The bridge needs IPv6 if the host has an IPv6 default route and a container on an IPv6
-	network uses the bridge for egress. *docker network prune* removes the bridge that *heddle-install*(8) created, and Docker then recreates
-	it without IPv6.
+	docker_gwbridge has IPv6 if a container's IPv6 traffic leaves through it.
 
 *docker-gwbridge*
-	While Docker containers with published ports are on heddle's networks, none of the administrator's firewall rules refers to
-	docker_gwbridge or its subnet. Those containers' traffic does not cross docker_gwbridge, so a rule for that bridge would not match it.
+	None of your firewall rules refers to docker_gwbridge, which the traffic of published ports does not cross.
 
 *docker-dns*
-	Notes each Docker container whose *--dns* or *--link* has no effect, because its network has DNS servers or an egress allow-list, or has
-	become internal. Also notes each container that lacks the name of its Compose service, as after a move without *docker compose down*.
+	The *--dns*, *--link* and Compose service name of each Docker container are in effect.
 
 *docker-swarm*
-	Docker has what swarm services need to use the cluster's networks on this host: the plugin *heddle:swarm*, and a config-only network
-	*heddle-*_NAME_ for each cluster network. See *heddle-install*(8).
+	Docker has what swarm services need to use the cluster's networks. See *heddle-install*(8).
 
 *options*
-	No Docker network or container has an option that heddle or its IPAM driver ignores. No network's conflist is stricter than its options:
-	*host_binding_ipv4=0.0.0.0* does not close published ports to IPv6 clients, and *enable_icc=false* does not keep containers from each
-	other's published ports. No bridge config has *vlan* or *vlanTrunk* without
-	*preserveDefaultVlan*. No network has *--internal* or *icc=false* on a bridge with other machines, where these have limits. The findings are notes.
-	A note also names an ignored key of a conflist that differs from a known one only by "-" or "\_", such as *ip-range* for *ipRange*.
-	A warning says why *icc-except* exempts no container.
-
-	Each label *heddle.opt.*_OPTION_ is in effect. One that Docker or another driver has ignored is a warning. A note names each network that
-	Docker Compose has created through Podman without such a label, because Podman drops its _driver_opts_.
+	No network or container has an option, label or key that is ignored, or that restricts less than it seems to.
 
 *settings*
-	In each conflist of a local network that heddle created, _plugins_ has the settings of the object _heddle_, which commands show. A
-	difference is an error if _plugins_ permits more: in _internal_, isolation, masquerading, the host address and relay of published ports, a
-	rate limit or an allow-list. Any other is a note.
+	In each conflist that heddle created, _plugins_ has the settings of the object _heddle_, which commands show.
 
 *setting-addresses*
-	Each outbound address is an address of this host. The first DNS server of each network with containers answers a query for _localhost_;
-	if not, the next is tried. The findings are notes.
+	Each outbound address is an address of this host, and each network's DNS servers answer.
 
 *fixed-addresses*
-	No Docker container has a fixed address inside the range from which its heddle network assigns addresses, and no two containers of a
-	bridge network have one MAC address. The findings are notes.
+	No Docker container's fixed address is inside its network's range, and no two containers have one MAC address.
 
 *host-access*
-	The host still has its address on each macvlan network with the option *host-access* (*heddle-macvlan*(8)). heddle gives that address up
-	if another machine or a container takes it, and the check then warns. A note says if Docker's own IPAM could assign the address
-	to a container.
+	The host still has its address on each macvlan network with the option *host-access* (*heddle-macvlan*(8)).
 
 *attachments*
-	Each attachment has all of its remaining kernel state. This check reports the findings of *heddle repair --dry-run* that no other check covers.
-	For a change inside a container it suggests *heddle repair* _NAME_, and says what that would reopen. A container that has only disabled
-	IPv6, or that may run a VPN and has no default route, gets a note (see THE INSIDE OF A CONTAINER in *heddle-repair*(8)). The inside of a
-	sandbox is not checked. A running container whose namespace cannot be opened gets a note, or an error if its published ports have lost
-	their rules.
+	*heddle repair --dry-run* finds nothing that the other checks have not reported.
 
 *units*
-	Each of heddle's systemd units that is enabled to start at boot is running. A service that waits for the first call on its socket, and a
-	unit with an unmet condition, are not reported. Nothing is reported if *systemctl* cannot reach systemd. A finding is a note.
+	Each of heddle's systemd units that is enabled to start at boot is running.
 
 *versions*
-	No driver, helper or daemon of heddle on this host runs an older version than the command, or another commit from a file that has since
-	been replaced. A finding is a note.
+	No driver, helper or daemon of heddle runs an older version than the command.
 
 *limits*
-	The kernel's neighbour tables and its conntrack table are less than 90% full, and root has inotify instances and watches left.
-	See *KERNEL LIMITS*.
+	The kernel's neighbour and conntrack tables have room, and root has inotify instances left. See KERNEL LIMITS.
 
 *names*
-	A container on each network with DNS can resolve its own name. This check runs only if no other error was found. See
-	*heddle-dnsname*(8).
+	A container on each network with DNS can resolve its own name. See *heddle-dnsname*(8).
 
 # WHAT CONTAINERS SEE
 

@@ -123,11 +123,6 @@ larger MTU.
 *repair* does not change the MTU of a bridge, a parent or a port that heddle did not create, nor one that was set in a container by
 hand or by *tuning*.
 
-## After an upgrade
-
-Containers that 2.0.0 attached may differ from the file. The watcher and *--automatic* then only restore them; see "Beside 2.0.0" in
-_/usr/share/doc/heddle/old-releases.md_.
-
 # THE INSIDE OF A CONTAINER
 
 The routes, addresses, link state and sysctls in a running container belong to its owner. A VPN client may delete the default route as a kill

@@ -220,7 +220,7 @@ test-fastpath: deps-kernel
 	@KERNEL_SECONDS=7200 tests/system/kernel/run -l $(BUILD)/logs/fastpath -f tests/system/kernel/fastpath.tsv
 
 # Every engine on every kind of network, many containers at once, and more of Podman and
-# the CRI; some 20 minutes.  WRITE=1 puts the tables into docs/bench/engines.md and
+# the CRI; some 20 minutes.  WRITE=1 puts the tables into
 # tests/soak/engines/README.md.  SUITE=trixie runs the
 # engines of that Debian instead, whose packages are fetched once; PODMAN=DIRECTORY another Podman there.
 # SUITE=experimental runs only the Podman of Debian experimental.

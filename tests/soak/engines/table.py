@@ -6,8 +6,8 @@
 	table.py --versions RESULTS
 
 RESULTS has a line a cell: engine, network, check, kind, outcome, seconds and
-reason, with tabs between.  --write puts the matrix into README.md beside this file, and the versions into
-docs/bench/engines.md, each table between a line that begins with `<!-- test-engines` and the next
+reason, with tabs between.  --write puts the matrix and the versions into README.md beside
+this file, each table between a line that begins with `<!-- test-engines` and the next
 `<!-- end -->`.  --versions writes only the versions, from what tests have shown: engine, its version,
 where it is from, and check.  The status is 1 if a cell failed.
 """
@@ -17,6 +17,7 @@ import re
 import sys
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
+PAGE = "tests/soak/engines/README.md"
 VERSIONS_CHECKS = ["reach", "names", "publish", "static", "ipv6", "networks", "restart", "kill", "clean-up"]
 Cell = collections.namedtuple("Cell", "engine network check kind outcome seconds reason")
 
@@ -117,12 +118,12 @@ def written(path, name, heading):
 def write_versions(shown):
     """A row for each engine of each origin.  Those that were not tested now keep theirs; without a version they are last."""
     heading = ["engine", "version", "from"] + VERSIONS_CHECKS
-    rows = {(r[0], r[2]): r for r in written("docs/bench/engines.md", "versions", heading)}
+    rows = {(r[0], r[2]): r for r in written(PAGE, "versions", heading)}
     for engine, version, origin in unique(tuple(s[:3]) for s in shown):
         has = {s[3] for s in shown if tuple(s[:3]) == (engine, version, origin)}
         rows[engine, origin] = [engine, version, origin] + ["ok" if c in has else "–" for c in VERSIONS_CHECKS]
     order = unique([r[0] for r in rows.values()])
-    write("docs/bench/engines.md", "versions", grid(heading, sorted(rows.values(), key=lambda r: (r[1] == "–", order.index(r[0]), r[2]))))
+    write(PAGE, "versions", grid(heading, sorted(rows.values(), key=lambda r: (r[1] == "–", order.index(r[0]), r[2]))))
 
 
 def shown_by(cells):
@@ -147,8 +148,8 @@ def main():
     if "--write" in sys.argv[2:]:
         if lacks := missing(cells):
             sys.exit("no table is written: no result of %s, and %d more" % (lacks[0], len(lacks) - 1))
-        write("tests/soak/engines/README.md", "summary", summary(cells))
-        write("tests/soak/engines/README.md", "details", details(cells))
+        write(PAGE, "summary", summary(cells))
+        write(PAGE, "details", details(cells))
         write_versions(shown_by(cells))
     sys.exit(any(c.outcome == "FAILED" for c in cells))
 

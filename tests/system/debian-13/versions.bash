@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # shellcheck shell=bash
 #
-# versions - rows for the table of engine versions in docs/bench/engines.md, which tests/soak/engines/table.py writes
+# versions - rows for the table of engine versions in tests/soak/engines/README.md, which table.py beside it writes
 
 # engine_under_test NAME VERSION: for the tests that follow in this file
 engine_under_test() {

@@ -117,7 +117,7 @@ forward to their _resolv.conf_.
 |  any other name in _domainName_, dns.podman or heddle.internal
 :  NXDOMAIN
 |  any other name below a wildcard alias, such as \*.example.com, in one of the client's networks
-:  the same as for an alias with a dot; see below for the exceptions
+:  the same as for an alias with a dot; see "Wildcard aliases" for the exceptions
 |  a name in the egress allow-list of one of the client's networks
 :  forwarded upstream. The response is held until its public addresses are allowed, and its TTLs are at most 60 seconds; SERVFAIL if they cannot be allowed
 |  anything else, if each of the client's networks is internal or has an egress allow-list that does not let all names resolve
@@ -129,11 +129,6 @@ A service's name precedes a container's. Its responses omit a task that is drain
 unless no other is left. A name that heddle derives for Nomad or nerdctl never makes a container a task. A container called host.docker.internal
 or host.containers.internal overrides that name. The names of a dead host's containers get NXDOMAIN without an upstream query.
 
-Of several wildcard aliases that cover a name, the longest counts. No wildcard answers if the client itself has that one, or if the name ends in
-the name of one of the client's networks. A wildcard has no effect on a network of Podman's own driver, or if its domain is a single label other
-than test, localhost, lan or home. A wildcard that covers one of the client's search domains also answers for every name to which the client
-appends that domain, such as missing.example.net.lan.
-
 A response contains at most 1,024 addresses. The server's own negative responses have no SOA record, so that no resolver caches them: a
 container's name resolves as soon as it has started.
 
@@ -141,6 +136,31 @@ A network is internal if its config contains *"firewall": {"internal": true}*. I
 the network as internal when the CNI result has no routes.
 
 An egress allow-list affects DNS if its key _egress_ is empty or has keywords, and only if *firewall* is an object in the same plugin's config.
+
+## Wildcard aliases
+
+The alias \*.example.com stands for all names below example.com. These rules apply to each query:
+
+- An exact name on any of the client's networks wins. Otherwise the longest matching wildcard wins.
+- A container's own wildcard alias does not apply to the queries that the container sends. They are forwarded as usual, so a proxy can have
+  backends in the domain.
+- A wildcard answers only queries for addresses. Queries for other records, such as the TXT and SOA that ACME needs, are forwarded as for any
+  outside name.
+- A wildcard for a whole top-level domain, such as \*.com, has no effect, and *heddle doctor* notes it. The exceptions are \*.test,
+  \*.localhost, \*.lan and \*.home. Some clients, such as curl, never send a query for a name below localhost.
+- A wildcard never matches host.docker.internal, host.containers.internal, names in a domain that heddle serves (such as heddle.internal), or
+  names that end in the name of one of the client's networks. So \*.lan has no effect for a client that is on a network called lan.
+- A wildcard has no effect on a network of Podman's own driver.
+- A wildcard does not widen an egress allow-list. Suppose that the allow-list has app.example.com, and the alias makes that name resolve to the
+  proxy. heddle does not add the proxy's address to the allowed addresses.
+- If a rootless container joins one of the host's networks, heddle appends ._USER_.users to all of its names, including a wildcard alias.
+
+A client appends its search domain to the names that it looks up, and a wildcard that covers that domain answers for the result. With
+*search lan* and the alias \*.lan, these names resolve to the container that has the alias:
+
+- Always: short names of other machines and of stopped containers, such as nas, and outside names that do not exist, such as missing.example.net.
+- In a Docker container with an _ndots_ of 1 or more: also the names of running containers, because db.lan is queried before db.
+- If _ndots_ is larger than the number of dots in the name, as with ndots:5: also outside names that exist, and host.docker.internal.
 
 ## Forwarding
 

@@ -54,9 +54,6 @@ The name server is 169.254.53.53 instead of the gateway, which leaves the host's
 query returns only _NAME.heddle.internal_, without aliases, because other engines share the network. A *--hostname* or alias that is not a valid
 DNS name is skipped with a warning.
 
-Each network also has a server address of its own (*heddle-dnsname*(8)), chosen by a hash of its name. If two of a container's networks have
-the same hash, the second takes the next address.
-
 ; scenario: default-subnet
 The default subnet is a /20 from 10.48.0.0 upwards. Set the pools in _/etc/heddle/pools_, not with _default_subnet_pools_.
 
@@ -87,6 +84,35 @@ A *--route* whose gateway is outside the network's subnet
 
 Several *ip=* of one subnet (Podman 6)
 	A container has one address per family on a network.
+
+# NAME SERVERS
+
+A container's _resolv.conf_ lists several addresses of heddle's DNS server (*heddle-dnsname*(8)): one that all networks share, and one for each
+of the container's networks. DNS therefore keeps working after *podman network disconnect*, as long as one of the remaining networks has DNS.
+
+[[ *Containers*
+:[ *Shared address*
+:[ *Per-network address*
+|  with IPv4
+:  169.254.53.53
+:  from 169.254.53.128/25
+|  IPv6 only
+:  fd53:6865:6464:6c65::53
+:  from fd53:6865:6464:6c65::80/121
+
+A network's address is chosen by a hash of its name. If two of a container's networks have the same hash, the second takes the next address.
+
+- The host's firewall needs to allow only the shared address.
+- The per-network addresses do not answer if a VPN kill switch on the host rejects packets to containers. They also stop answering after
+  *nft flush ruleset*, until *heddle repair* has run.
+- A VPN kill switch inside a container must allow UDP and TCP port 53 to the shared address. If you disconnect the container from networks while
+  it runs, allow the per-network range too.
+- Some DNS proxies skip the link-local servers in _resolv.conf_. If the container runs such a proxy, name the shared address in the proxy's own
+  configuration.
+
+Macvlan networks and networks with *--disable-dns* have no DNS server. Suppose that a container starts on a network with DNS, and you disconnect
+it from that network. If none of its remaining networks has DNS, its _resolv.conf_ lists no name server. The same happens with Podman's own
+drivers. To give the container the host's name servers, run *podman restart*, which interrupts its traffic.
 
 # ROOTLESS
 

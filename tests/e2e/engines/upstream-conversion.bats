@@ -3,7 +3,7 @@
 #
 # upstream-conversion - the manual's jq program that converts a heddle network for upstream's plugins
 #
-# covers: docs/upstream.md lib/network/conflist.c
+# covers: docs/upstream.md conf-examples/to-upstream.jq lib/network/conflist.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 
@@ -18,7 +18,8 @@ teardown() { lab_teardown; }
 # convert_network OPTION…: create the network web, remove it again, and capture the conversion of its file, after the jq filter $EDIT
 convert_network() {
 	local recipe
-	recipe=$(sed -n "/^\tjq '/,/zz-heddle-web.conflist/p" "$TOP_DIR/docs/upstream.md")
+	recipe=$(grep $'^\tjq -f' "$TOP_DIR/docs/upstream.md")
+	recipe=${recipe/\/usr\/share\/doc\/heddle/$TOP_DIR}
 	heddle_ok network create --subnet 10.33.5.0/24 "$@" web
 	jq "${EDIT:-.}" "$CNI_CONF_DIR/zz-heddle-web.conflist" >"$BATS_TEST_TMPDIR/zz-heddle-web.conflist"
 	heddle_ok network rm web

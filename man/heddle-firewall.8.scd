@@ -124,16 +124,14 @@ on an overlay also lets the host's other networks into the whole overlay for tha
 *fastpath* (true, false or "force"; default false)
 	Save CPU time by letting established connections bypass the rules. Routed connections use a flowtable, and TCP between the network's
 	containers uses BPF programs. On a kernel without flowtables or BPF, those packets are forwarded as usual. The same holds for TCP
-	between containers if the program heddle-fastpath is not in the plugin directory; ADD then warns. The static
-	archive and RPM for armhf, the archive of only the plugins, and the Kubernetes image lack that program.
+	between containers if the program heddle-fastpath is not in the plugin directory; ADD then warns.
 
 	With true, the fast path is off while anything else filters forwarded packets: another tool's chain, or one of your rules in the chain
 	_admin_. "force" keeps the fast path on despite other tools' chains, although NetworkPolicies and rules in _admin_ still turn the flowtable
 	off. Every ADD, GC and REPAIR on a network with this key checks again for such chains and rules, and so does *heddle-repair*(8).
 
-	With br_netfilter, the BPF programs need _nf_conntrack_tcp_be_liberal_. TCP in the flowtable, and the programs on a network with ACLs, need
-	_nf_conntrack_tcp_ignore_invalid_rst_. Only "force" sets these sysctls. They turn off conntrack's checks of the TCP window and of an RST's
-	sequence number for the whole host. See _/usr/share/doc/heddle/fastpath.md_ for the other side effects.
+	"force" also sets two sysctls that relax conntrack's checks of TCP for the whole host. _/usr/share/doc/heddle/fastpath.md_ has these
+	sysctls, the other side effects, and the builds that lack heddle-fastpath.
 
 *ingress* (list)
 	ACL of the clients that may connect to the network's containers. All other clients are dropped, so an empty list allows none. Listed
@@ -304,9 +302,8 @@ warns on standard error and the container still starts.
 The plugin cannot see the chains of iptables-legacy. On a host with iptables-legacy, add the accept rule by hand, with both *iptables* and
 *ip6tables*.
 
-NetBird's accept rule in heddle's chains lets its peers bypass the protection of unpublished ports, _internal_, ACLs, the chain _admin_,
-NetworkPolicies and the overlay's VXLAN filter. Audit mode does not record them, and a peer that an ingress allow-list refuses may get a timeout.
-*heddle doctor* warns about that rule only if it lifts _internal_, "isolated", an allow-list, an ACL or a NetworkPolicy.
+NetBird's accept rule in heddle's chains lets its peers reach unpublished ports and bypass other protections. See "NetBird" in
+_/usr/share/doc/heddle/nftables.md_.
 
 # FIREWALLD
 

@@ -142,7 +142,8 @@ Machines outside the cluster then need a route to the overlay's subnet through o
 here. *A machine that uses this route reaches all TCP and UDP ports of the containers on the other hosts*, whether they are published or not.
 You can restrict that access in two ways:
 
-- *-o block-unpublished-tcp=true* closes the unpublished TCP ports. Limit: all UDP ports stay open.
+- *-o block-unpublished-tcp=true* closes the unpublished TCP ports. Limit: it drops only TCP SYNs without ACK, so open connections, UDP, ICMP and
+  SCTP still pass. A reply may enter by a host that has not seen the request, and that host cannot tell it from a new connection.
 - An ingress allow-list keeps out the clients that it does not name. Limit: if a container on host A connects to an outside machine, that
   machine must route its replies directly to A. Replies that come through another routing host are dropped. An egress allow-list has the
   same limit.
@@ -159,9 +160,7 @@ a routing host without that policy. Or add a rule on the routing host for each U
 iptables -I DOCKER-USER -p udp -s SERVER --sport PORT -d SUBNET -j ACCEPT
 ```
 
-Without masquerading, a reply may enter by a host that has not seen the request, so that host cannot tell it from a new connection.
-*-o block-unpublished-tcp=true* drops only TCP SYNs without ACK: open connections, UDP, ICMP and SCTP still pass. heddle does not override a
-_FORWARD_ policy of _DROP_ on the routing host, because that would open all UDP ports.
+heddle does not override that policy itself, because that would open all UDP ports.
 
 # WHEN NETD IS NOT RUNNING
 

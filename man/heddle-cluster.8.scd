@@ -137,8 +137,9 @@ standard output is a terminal.
 	- The node is alive.
 	- The host or one of its containers still responds, for example because only netd is down, or because the host was reinstalled at
 	  the same address.
-	- The node owns container addresses and has been silent for less than three minutes. The shares of a node that had no
-	  container when it last answered do not count, although a partitioned host may have started one since.
+	- The node owns container addresses and has been silent for less than three minutes. One exception needs no *--force*:
+	  the node had no container when it last answered, and owns only shares, the free addresses that other nodes gave it as a reserve. If
+	  that node is only partitioned, it may have started a container since.
 
 	To forget the only node with the cluster key, confirm with *y* at the terminal or pass *--without-key*. Once that node is forgotten, no
 	further host can join the cluster. A live node with the cluster key is always refused, because it would stay a member: run

@@ -78,8 +78,9 @@ The plugin implements versions 0.1.0 to 1.1.0 of the CNI specification, with ADD
 
 # MTU
 
-A host's MTU is the smallest of its cluster interface and its routes to the members. Other routes do not count, nor does the default
-route to a host that is off. Where the hosts of an encrypted network differ in MTU,
+A host's MTU is the smallest MTU among its cluster interface and its routes to the other hosts. Routes to other destinations do not count.
+If a host is off and the route to it falls back to the default route, heddle ignores the MTU of that default route.
+Where the hosts of an encrypted network differ in MTU,
 up to 15 more bytes go to WireGuard's padding. *heddle-repair*(8) updates running containers within a second of a change. *heddle doctor*
 reports a host whose MTU is too small for IPv6.
 
@@ -87,8 +88,9 @@ A smaller path MTU to a node, from IPsec or an ICMP error, does not change the c
 to that node's tasks, and doctor has a note. An open connection to such a task can hang. Large UDP datagrams that a VIP sends there are lost,
 and where the hosts use IPv6, so are fragmented ones between containers. *-o mtu=* avoids all of that.
 
-The smallest such MTU also applies to new TCP connections to all VIPs, and to the replies of this host's tasks through all other hosts' published
-ports. A task learns it from its own host, so TCP adapts at once, but the first large UDP reply to each client is lost.
+heddle also applies the smallest of these path MTUs to traffic with the other nodes. It limits the segment size of new TCP connections to every
+VIP. It also limits the replies that this host's tasks send through the published ports of any other host. A task learns that MTU from its own
+host, so TCP adapts at once, but the first large UDP reply to each client is lost.
 
 With _net.bridge.bridge-nf-call-ip6tables_ = 1, the kernel reassembles a container's IPv6 fragments, and forwards the datagram whole if it
 fits the uplink. A smaller MTU further on then always drops it, because "packet too big" goes to the container, which already fragments.

@@ -131,27 +131,36 @@ The plugins implement every operation of CNI 0.1.0 to 1.1.0. Each plugin has its
 The plugins' pages describe the strict CHECK of *heddle check*, *repair* and *doctor*. An engine's CHECK fails only if the container's
 network is broken, because the engine may destroy the container on a failure.
 
-A plugin that fails exits with 1 and prints a CNI error object on standard output. These codes are common to the plugins; a plugin's page has
-its own.
+A plugin that fails exits with 1 and prints a CNI error object on standard output. These are the codes. A plugin's page may say more about
+when it returns each.
 
+; Keep this table equal to that of docs/plugins-only.md.
 |[ *Code*
 :< *Meaning*
+|  1
+:  the plugin does not support the config's _cniVersion_, or that version lacks the command
+|  2
+:  the config has a key or value that the plugin does not support
+|  3
+:  the container or the network is unknown
 |  4
-:  invalid environment variable
+:  an environment variable is missing or invalid
+|  5
+:  I/O failure
 |  6
 :  the config cannot be decoded
 |  7
-:  invalid config
+:  the config is invalid
 |  8
 :  the network namespace is not usable
 |  11
-:  temporary failure; try again
+:  temporary failure; try again. For example, _overlay_ cannot reach netd
 |  50
-:  STATUS: the plugin cannot serve ADD
+:  STATUS: the plugin cannot serve ADD. ADD: a resource is exhausted or unavailable. For example, the range has no free address
 |  100
-:  CHECK: the actual state differs from the expected state
+:  CHECK: the container's network differs from the result of ADD
 |  999
-:  any other error
+:  any other failure
 
 # GLOBAL OPTIONS
 

@@ -47,6 +47,8 @@ typed() {
 	typed docs/networks.md -s 'Publish a port of a running container'
 }
 
+@test "a container gets both address families as docs/networks.md says" { typed docs/networks.md -s 'IPv4 and IPv6'; }
+
 @test "why and tcpdump print what docs/troubleshooting.md shows" { typed docs/troubleshooting.md; }
 
 @test "the rules that docs/nftables.md lists and removes exist" {

@@ -29,7 +29,9 @@ Read a suggested command before you run it. *Some commands interrupt traffic*, s
 restart of a container. Below a fix that stops, restarts or disconnects containers, or that reloads firewalld, a line that begins with *#* says
 which traffic is interrupted. The output of *--json* does not have that line. Where a fix needs your decision, the suggested command only shows more information.
 
-A check that lacks something that it needs, such as an answer from dockerd or Podman, gets a note with the reason. The last line counts the
+Run *doctor* as root. For another user, a check that needs root's privileges can report an error, or the whole command fails.
+
+A check that gets no answer from a program that it needs, such as dockerd or Podman, gets a note with the reason. The last line counts the
 checks that could not run completely. *doctor* waits once for an engine that does not answer: 10 seconds for dockerd, and 15 for Podman.
 
 Containers and networks may come and go meanwhile. A check that finds an error or a warning about them runs again after a pause, and up to five

@@ -13,7 +13,7 @@
 #include "lib/cni/attach-record.h"
 #include "lib/cni/attachment-liveness.h"
 #include "lib/cni/cni.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/kernel/nl.h"
 
 #define STARTING_SECONDS   60 /* for this long, gc too spares a lease without an interface */

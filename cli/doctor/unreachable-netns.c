@@ -8,6 +8,7 @@
 #include "host/attachments/result-cache.h"
 #include "lib/base/json.h"
 #include "lib/firewall/iptables/iptables.h"
+#include "lib/firewall/ports/dnat-iptables.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/network/conflist.h"
 

@@ -15,7 +15,7 @@
 #include "lib/docker/endpoint-record.h"
 #include "host/attachments/sandbox-endpoints.h"
 #include "lib/firewall/forward/masquerade.h"
-#include "lib/firewall/ruleset/surplus-nft-elements.h"
+#include "lib/firewall/elements/surplus-nft-elements.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/nl.h"
 #include "lib/network/conflist.h"

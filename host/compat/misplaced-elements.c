@@ -22,6 +22,7 @@
 #include "lib/cni/attach-record.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
+#include "lib/firewall/forward/forward-policy-iptables.h"
 #include "lib/firewall/forward/forward-policy.h"
 #include "lib/firewall/iptables/iptables.h"
 #include "lib/firewall/ports/port-conditions.h"

@@ -37,7 +37,7 @@
 #include "lib/base/ip.h"
 #include "lib/cni/owner-tag.h"
 #include "lib/docker/endpoint-record.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/kernel/link.h"
 
 struct host_conf;

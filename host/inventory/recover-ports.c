@@ -11,7 +11,7 @@
 #include "lib/base/memory.h"
 #include "lib/base/port-mapping.h"
 #include "lib/firewall/ports/dnat.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/firewall/ruleset/ruleset.h"
 
 #define FIELD_LEN 4 /* a protocol or a port in an nftables key is padded to this */

@@ -21,7 +21,7 @@
 #include "lib/base/port-mapping.h"
 #include "lib/cni/result.h"
 #include "lib/docker/endpoint-record.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"

@@ -18,7 +18,7 @@
 #include "lib/base/json-reader.h"
 #include "lib/firewall/lists/allow-bridge.h"
 #include "lib/firewall/lists/allow-rules.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/kernel/link.h"
 #include "netd/plane/private.h"
 

@@ -18,7 +18,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/firewall/ports/route-localnet.h"
 #include "lib/firewall/forward/masquerade.h"
 #include "lib/firewall/forward/antispoof.h"

@@ -12,7 +12,7 @@
 #include "lib/cni/firewall-conf.h"
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/forward/forward-policy.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/firewall/forward/masquerade.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/interface/ifb.h"

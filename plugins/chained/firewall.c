@@ -32,6 +32,7 @@
 #include "lib/cni/plugin-env.h"
 #include "lib/firewall/fastpath/fastpath-table.h"
 #include "lib/firewall/fastpath/fastpath-tc.h"
+#include "lib/firewall/forward/forward-policy-iptables.h"
 #include "lib/firewall/iptables/admin-chain.h"
 #include "lib/firewall/iptables/iptables.h"
 #include "lib/kernel/async-close.h"

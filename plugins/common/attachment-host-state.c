@@ -10,7 +10,7 @@
 #include "lib/cni/gc.h"
 #include "lib/cni/ifb-name.h"
 #include "lib/cni/plugin-env.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/firewall/forward/antispoof.h"
 #include "lib/interface/link-gc.h"
 #include "lib/interface/veth.h"

@@ -14,7 +14,6 @@
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/nft/table-names.h"
-#include "lib/firewall/ports/reply-routing.h"
 #include "lib/firewall/ruleset/ruleset.h"
 
 #define FLOWTABLE     "ways"

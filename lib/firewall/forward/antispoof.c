@@ -7,7 +7,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 
 const struct nft_set *const antispoof_sets[] = {
 	&ruleset_antispoof_ports,  &ruleset_antispoof_mac,     &ruleset_antispoof_ip4,

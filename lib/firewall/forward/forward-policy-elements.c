@@ -10,7 +10,7 @@
 #include "lib/firewall/forward/antispoof.h"
 #include "lib/firewall/forward/forward-policy.h"
 #include "lib/firewall/forward/lan-isolation.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/host-settings.h"
 

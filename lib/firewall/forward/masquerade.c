@@ -13,9 +13,9 @@
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
 #include "lib/firewall/forward/unmasqueraded-flows.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/firewall/iptables/iptables.h"
-#include "lib/firewall/ruleset/surplus-nft-elements.h"
+#include "lib/firewall/elements/surplus-nft-elements.h"
 
 void masq_init(struct masq *m, const struct cni_request *rq, enum masq_backend backend,
 	       const char *ifname, const struct cni_result *res)

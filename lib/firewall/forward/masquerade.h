@@ -20,6 +20,7 @@
 
 #include "lib/base/ip.h"
 #include "lib/cni/owner-tag.h"
+#include "lib/firewall/iptables/iptables.h"
 
 struct owned_elements;
 struct cni_request;
@@ -136,5 +137,8 @@ int masq_remove_surplus(struct nl *nl, const struct masq *with_all_addrs, const 
 
 /* Remove garbage elements of @gc's network.  Return: 0 or a negative errno. */
 int masq_gc(struct nl *nl, enum masq_backend backend, const struct gc *gc, struct err *e);
+
+/* The iptables backend, for iptables_run_op().  The subject is a struct masq. */
+extern const struct iptables_verb masq_iptables[FIREWALL_VERBS];
 
 #endif

@@ -12,7 +12,7 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/ports/conntrack-port-flush.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"

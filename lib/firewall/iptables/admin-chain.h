@@ -11,17 +11,12 @@
  * The whole iptables backend would open traffic instead.  Its ACCEPT rules precede DOCKER-USER and the
  * host's own rules in FORWARD, and the strict isolation of other networks does not know its containers.
  *
- * forward-policy-iptables.c implements this.
+ * lib/firewall/forward/forward-policy-iptables.c implements this.
  */
 #ifndef ADMIN_CHAIN_H
 #define ADMIN_CHAIN_H
 
-#include "lib/firewall/iptables/iptables.h"
-
 #define ADMIN_CHAIN_DEFAULT "CNI-ADMIN"
 #define ADMIN_CHAIN_PARENT  "CNI-FORWARD"
-
-/* ADD and CHECK of the jumps, for iptables_run_op().  The subject is a struct forward_policy. */
-extern const struct iptables_verb admin_chain_iptables[FIREWALL_VERBS];
 
 #endif

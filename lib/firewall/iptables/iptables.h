@@ -145,14 +145,6 @@ struct iptables_verb {
 	int max_tries;	 /* another program may create the shared chains after our dump */
 };
 
-extern const struct iptables_verb masq_iptables[FIREWALL_VERBS];
-extern const struct iptables_verb dnat_iptables[FIREWALL_VERBS];
-extern const struct iptables_verb forward_policy_iptables[FIREWALL_VERBS];
-
-/* As has_iptables_chains() of struct firewall_ops. */
-bool dnat_has_iptables_chain(struct nl *nl, enum firewall_verb verb, const void *subject);
-bool forward_policy_has_iptables_chain(struct nl *nl, enum firewall_verb verb, const void *subject);
-
 /**
  * iptables_run_op() - run an operation for both address families
  *

@@ -19,7 +19,7 @@
 #include "lib/firewall/lists/allow-shared.h"
 #include "lib/firewall/lists/name-sets.h"
 #include "lib/firewall/nft/nft-rule.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/async-close.h"
 #include "lib/kernel/bridge-origin.h"

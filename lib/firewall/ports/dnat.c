@@ -11,10 +11,11 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/cni/gc.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/firewall/ports/port-conditions.h"
 #include "lib/firewall/iptables/iptables.h"
-#include "lib/firewall/ruleset/surplus-nft-elements.h"
+#include "lib/firewall/elements/surplus-nft-elements.h"
+#include "lib/firewall/ports/dnat-iptables.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/firewall/ports/port-failover.h"
 

@@ -15,7 +15,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/attach-record.h"
 #include "lib/cni/plugin-env.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/netns.h"

@@ -17,11 +17,6 @@ struct err;
 struct nl;
 struct rule_list;
 
-/*
- * Conntrack mark of these connections.  They are not offloaded: a flowtable cannot route this way.
- */
-#define REPLY_ROUTING_CT_MARK 0x40000000u
-
 /**
  * reply_routing_ensure() - enable it for the host interface of containers with published ports
  * @nft: open NETLINK_NETFILTER socket of the host's namespace

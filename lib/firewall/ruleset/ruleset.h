@@ -319,6 +319,12 @@ extern const struct nft_set ruleset_firewalld_sources6; /* nft: zoned6 */
 /* Conntrack mark of connections to services' published ports, on the host that the client chose. */
 #define RULESET_PORT_CT_MARK 0x8000000u
 
+/*
+ * Conntrack mark of connections with reply routing (reply-routing.h).  They are not offloaded: a
+ * flowtable cannot route this way.
+ */
+#define REPLY_ROUTING_CT_MARK 0x40000000u
+
 /* Conntrack mark of connections from a subnet behind a container of ruleset_router_macs. */
 #define RULESET_ROUTED_CT_MARK 0x1000000u
 

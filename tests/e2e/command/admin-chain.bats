@@ -3,7 +3,7 @@
 #
 # admin-chain - the administrator's iptables chain, with a conflist that was written for upstream's plugins
 #
-# covers: lib/firewall/iptables/{admin-chain.h,forward-policy-iptables.c} cli/doctor/admin-chains.* plugins/chained/firewall.c
+# covers: lib/firewall/{iptables/admin-chain.h,forward/forward-policy-iptables.*} cli/doctor/admin-chains.* plugins/chained/firewall.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 

@@ -4,7 +4,7 @@
 # heddle repair and its watcher apply an edited conflist to running containers, in both directions.
 #
 # covers: host/repair/{network-*,list-verdict.*,forbidden-connections.*} host/attachments/{applied-config,live-settings}.*
-# covers: lib/firewall/ruleset/surplus-* cli/compat/held-networks.c tests/stored/applied-*
+# covers: lib/firewall/elements/surplus-* cli/compat/held-networks.c tests/stored/applied-*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

@@ -41,3 +41,13 @@ setup() {
 	((status == 1)) || fail "lib/new has no row"
 	[[ $out == *"no row for the folder lib/new" ]] || fail "the text should name the folder"
 }
+
+@test "a table that permits a circle of folders is refused" {
+	local table=$tree/tests/checks/arrows.txt row
+	for row in 'lib/kernel -> lib/base lib/cni' 'lib/kernel -> lib'; do
+		sed "s,^lib/kernel .*,$row," "$TOP_DIR/tests/checks/arrows.txt" >"$table"
+		capture "$TOP_DIR/tests/checks/arrows" "$tree"
+		((status == 1)) || fail "'$row' closes a circle"
+		[[ $out == *"permits a circle of folders:"*" lib/"* ]] || fail "the text should name the folders"
+	done
+}

@@ -5,7 +5,7 @@
 #
 #	vm .50, container a .2 with the floating address .200 ---- br0 host wan0 ---- outside
 #
-# covers: lib/firewall/ruleset/{ruleset-inet.c,ruleset-sets.c,owned-nft-elements.c}
+# covers: lib/firewall/ruleset/ruleset-{inet,sets}.c lib/firewall/elements/owned-nft-elements.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

@@ -4,7 +4,7 @@
 # One command is held at a system call while another one runs.  Afterwards the network is isolated as its settings say.
 # The seed chooses the commands and the calls: SEEDS='7 8' runs others, and ROUNDS=100 more of them.
 #
-# covers: lib/firewall/ruleset/owned-nft-elements.c host/gc/network-remove.*
+# covers: lib/firewall/elements/owned-nft-elements.c host/gc/network-remove.*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

@@ -5,7 +5,7 @@
 # the final settings, once the containers that the command named are restarted.  SEEDS='7 8' runs other sequences.
 #
 # covers: lib/network/{update,conflist-patch}.* host/update/{local-network,restarts}.* host/repair/network-*
-# covers: host/attachments/live-settings.* lib/firewall/ruleset/surplus-*
+# covers: host/attachments/live-settings.* lib/firewall/elements/surplus-*
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2034,SC2154 # jq programs; bats runs each test in a subshell
 load ../../lib/command

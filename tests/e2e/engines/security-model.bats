@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # security-model - what docs/security.md says that containers and the LAN can and cannot do; see tests/README.md
-# covers: docs/security.md docs/start/plugins.md lib/firewall/ruleset/* lib/firewall/forward/* tests/scenarios/pairs/{security*,*probes}.py
+# covers: docs/security.md docs/start/plugins.md lib/firewall/{ruleset,elements,forward}/* tests/scenarios/pairs/{security*,*probes}.py
 
 load ../../lib/base
 load ../../lib/engine

@@ -3,7 +3,7 @@
 #
 # builtin-chain - with built-in chained plugins, one process does the work of a chain, sets the same owner tags, and undoes it all
 #
-# covers: plugins/chained/{builtin-chain.*,chained.h} lib/firewall/nft/{nft,nft-message,nft-query,nft-value}.* lib/firewall/ruleset/owned-*
+# covers: plugins/chained/{builtin-chain.*,chained.h} lib/firewall/nft/{nft,nft-message,nft-query,nft-value}.* lib/firewall/elements/owned-*
 # covers: lib/cni/chain-state.h
 # covers: ipam/lease-index.c conf-examples/parts.conflist
 

@@ -5,7 +5,7 @@
 # the calls that are taken.
 #
 # covers: plugins/common/{iface-plugin,attachment-host-state}.* plugins/chained/builtin-chain.* lib/kernel/nl.*
-# covers: lib/firewall/ruleset/owned-* tests/lib/py/faults.py
+# covers: lib/firewall/elements/owned-* tests/lib/py/faults.py
 
 load ../../lib/cni
 load faults

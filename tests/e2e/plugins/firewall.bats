@@ -3,7 +3,7 @@
 #
 # firewall - which container traffic is forwarded, verified with traffic (topology in lib/firewall.bash)
 #
-# covers: plugins/{,chained/}firewall.c lib/firewall/{forward,iptables}/forward-policy*
+# covers: plugins/{,chained/}firewall.c lib/firewall/forward/forward-policy*
 # covers: lib/firewall/{iptables/backend-*,coexist/firewall-*,ruleset/ruleset-inet.c,fastpath/*,nft/nft-probe.*}
 # covers: conf-examples/firewall.conflist
 

@@ -3,7 +3,7 @@
 #
 # gc - GC removes heddle's stale state for the network; STATUS reports whether containers can start now or soon
 #
-# covers: lib/cni/{gc,owner-tag}.* lib/interface/link-gc.* lib/firewall/ruleset/owned-* plugins/common/attachment-host-state.c
+# covers: lib/cni/{gc,owner-tag}.* lib/interface/link-gc.* lib/firewall/elements/owned-* plugins/common/attachment-host-state.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

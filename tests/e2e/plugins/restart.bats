@@ -4,7 +4,7 @@
 # restart - an ADD for a container whose earlier namespace vanished without a DEL, as when a runtime crashes and
 # restarts it
 #
-# covers: ipam/{host-local,dead-owner}.* lib/firewall/ruleset/owned-* lib/cni/attachment-liveness.* ipam/host-local-conf.c
+# covers: ipam/{host-local,dead-owner}.* lib/firewall/elements/owned-* lib/cni/attachment-liveness.* ipam/host-local-conf.c
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # jq programs; bats runs each test in a subshell
 

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "lib/firewall/forward/forward-policy-elements.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "plugins/chained/firewall.c" /* NOLINT(bugprone-suspicious-include) */
 #include "tests/unit/json_text.h"
 

@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "lib/firewall/nft/nft-rule.h"
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* surplus-nft-elements - see surplus-nft-elements.h. */
-#include "lib/firewall/ruleset/surplus-nft-elements.h"
+#include "lib/firewall/elements/surplus-nft-elements.h"
 
 #include <stdlib.h>
 #include <string.h>

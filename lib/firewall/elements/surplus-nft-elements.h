@@ -8,7 +8,7 @@
 #ifndef SURPLUS_NFT_ELEMENTS_H
 #define SURPLUS_NFT_ELEMENTS_H
 
-#include "lib/firewall/ruleset/owned-nft-elements.h"
+#include "lib/firewall/elements/owned-nft-elements.h"
 
 /* Removes from @possible each key that @wanted has in the same set.  Sorts @wanted. */
 void surplus_elements_subtract(struct owned_elements *possible, struct owned_elements *wanted);

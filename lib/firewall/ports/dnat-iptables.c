@@ -27,6 +27,7 @@
 #include "lib/cni/gc.h"
 #include "lib/cni/attachment-liveness.h"
 #include "lib/firewall/iptables/iptables.h"
+#include "lib/firewall/ports/dnat-iptables.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/firewall/ports/port-failover.h"
 

@@ -32,6 +32,7 @@
 #include "lib/base/memory.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/plugin-env.h"
+#include "lib/firewall/forward/forward-policy-iptables.h"
 #include "lib/firewall/iptables/admin-chain.h"
 #include "lib/firewall/iptables/iptables.h"
 #include "lib/kernel/link.h"

@@ -17,7 +17,7 @@
 #include "cli/doctor/doctor.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/confine.h"
-#include "lib/firewall/ports/conntrack-port-flush.h"
+#include "lib/firewall/conntrack/conntrack.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/names/docker-dns.h"

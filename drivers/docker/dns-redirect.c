@@ -20,11 +20,11 @@
 #include "lib/base/memory.h"
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
-#include "lib/firewall/ports/conntrack-port-flush.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "drivers/docker/resolver.h"
 #include "drivers/docker/sandbox.h"
+#include "lib/firewall/conntrack/conntrack.h"
 
 #define SELF	   "/proc/self/exe"
 #define EXIT_TRIES 200 /* 5 ms apart, while a stopped resolver still has its rules */

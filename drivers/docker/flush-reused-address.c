@@ -21,7 +21,7 @@
 #include "lib/base/mac.h"
 #include "lib/base/memory.h"
 #include "lib/docker/endpoint-record.h"
-#include "lib/firewall/ports/conntrack-port-flush.h"
+#include "lib/firewall/conntrack/conntrack.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"

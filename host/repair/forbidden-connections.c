@@ -16,7 +16,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/cni/firewall-keys.h"
-#include "lib/firewall/ports/conntrack-port-flush.h"
+#include "lib/firewall/conntrack/conntrack.h"
 #include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/nl.h"

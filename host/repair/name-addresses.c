@@ -8,9 +8,9 @@
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
+#include "lib/firewall/conntrack/conntrack.h"
 #include "lib/firewall/lists/allow-logger.h"
 #include "lib/firewall/lists/name-sets.h"
-#include "lib/firewall/ports/conntrack-port-flush.h"
 #include "lib/kernel/nl.h"
 #include "lib/names/address-record.h"
 #include "lib/network/allow-options.h"

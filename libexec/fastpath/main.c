@@ -16,8 +16,8 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/helper-daemon.h"
+#include "lib/firewall/conntrack/conntrack.h"
 #include "lib/firewall/fastpath/fastpath-tc.h"
-#include "lib/firewall/ports/conntrack-port-flush.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/sysctl.h"
 

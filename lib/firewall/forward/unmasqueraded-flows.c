@@ -11,7 +11,7 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/firewall/ports/conntrack-port-flush.h"
+#include "lib/firewall/conntrack/conntrack.h"
 #include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/nl.h"

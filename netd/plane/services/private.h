@@ -21,7 +21,7 @@
 
 #include "lib/base/err.h"
 #include "lib/base/hash-table.h"
-#include "lib/firewall/ports/conntrack-port-flush.h"
+#include "lib/firewall/conntrack/conntrack.h"
 #include "netd/plane/services/load-balancer.h"
 #include "lib/firewall/ruleset/mesh-addresses.h"
 #include "lib/firewall/nft/nft-element-sync.h"

@@ -4,7 +4,7 @@
 # portmap - host ports forwarded to containers by DNAT, verified with connections (portmap.bash)
 #
 # covers: plugins/{,chained/}portmap.c plugins/chained/portmap-conflicts.*
-# covers: lib/firewall/ports/{dnat,portmappings,port-conditions,port-conflict,port-failover,conntrack-port-flush,route-localnet}.*
+# covers: lib/firewall/ports/{dnat,portmappings,port-conditions,port-conflict,port-failover,conntrack-port-flush,route-localnet}.* lib/firewall/conntrack/*
 # covers: lib/firewall/{ports/dnat-*,ruleset/ruleset-inet.c,ruleset/shared-*} conf-examples/portmap.conflist tests/lib/py/ports.py
 
 # shellcheck disable=SC2016,SC2030,SC2031,SC2153,SC2154 # jq programs; bats runs each test in a subshell; variables of portmap.bash

@@ -13,7 +13,9 @@
 #include <cmocka.h>
 
 #include "lib/base/cleanup.h"
+#include "lib/firewall/conntrack/conntrack.h"
 #include "lib/firewall/ports/conntrack-port-flush.h"
+#include "lib/firewall/ports/dnat.h"
 #include "netd/plane/services/private.h"
 #include "tests/unit/lab.h"
 

@@ -305,7 +305,7 @@ static int host_device_check_alias(struct plugin_call *call, struct err *e)
 
 	/* iface_plugin_check_link() reports a missing interface. */
 	if (call->has_userspace_driver || !cni_check_is_strict(call->rq) ||
-	    plugin_env_get().skips_container_side ||
+	    call->rq->env.skips_container_side ||
 	    link_get(call->container_nl, call->rq->ifname, &link, NULL) < 0 ||
 	    hostdev_is_moved(call->rq, &link))
 		return 0;
@@ -322,7 +322,7 @@ static int host_device_repair(struct plugin_call *call, struct err *e)
 	struct link link;
 	int r;
 
-	if (call->has_userspace_driver || plugin_env_get().skips_container_side)
+	if (call->has_userspace_driver || call->rq->env.skips_container_side)
 		return 0;
 	r = link_find(call->container_nl, call->rq->ifname, &link, e);
 	if (r == 0)

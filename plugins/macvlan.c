@@ -199,7 +199,7 @@ static int macvlan_check_mode(struct plugin_call *call, struct err *e)
 	if (macvlan->stays_on_host)
 		return macvlan_relay_check(call->rq, link.mac, macvlan->mode, e);
 
-	if (link.macvlan_mode == macvlan->mode || plugin_env_get().skips_container_side ||
+	if (link.macvlan_mode == macvlan->mode || call->rq->env.skips_container_side ||
 	    !cni_check_is_strict(call->rq))
 		return 0;
 	return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,

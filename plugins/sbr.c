@@ -451,12 +451,11 @@ static void drop_skipped_sources(struct sbr *s)
 		struct source_routing_source source = s->sources[i];
 		const uint8_t family = source.net.addr.family;
 
-		if (plugin_env_get().skips_default_route &&
-		    !has_default_route_of_family(s, family)) {
+		if (s->rq->env.skips_default_route && !has_default_route_of_family(s, family)) {
 			source.gateway = (struct ip_addr){ 0 };
 			source.overrides_iface_gateway = false;
 		}
-		if (!plugin_env_skips_family(family) &&
+		if (!cni_skips_family(s->rq, family) &&
 		    !iface_is_owners_choice(s->container_nl, s->rq, family, true))
 			s->sources[n++] = source;
 	}
@@ -487,7 +486,7 @@ static int sbr_check_source(const struct sbr *s, const struct source_routing_sou
 			"table %u (for source %s) has no default route via %s", rule->table, ip,
 			ip_str(&source->gateway, gateway));
 	/* The rule outlives a deleted interface.  Usually the default route reveals the empty table. */
-	if (plugin_env_get().skips_default_route && !s->conf.table &&
+	if (s->rq->env.skips_default_route && !s->conf.table &&
 	    source->net.len < ip_bits(source->net.addr.family) &&
 	    !has_route_in_table(s, rule->table))
 		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,

@@ -330,7 +330,7 @@ static struct exec build_delegate_call(const struct cni_request *rq, const char 
 		.ifname = rq->ifname_at_add ?: rq->ifname,
 		.args = rq->args,
 		.cni_path = rq->cni_path,
-		.env = plugin_env_get(),
+		.env = rq->env,
 		.config = rq->conf_text,
 		.config_len = rq->conf_len,
 	};

@@ -32,7 +32,7 @@ static const struct plugin_variable {
 	{ "HEDDLE_PRUNE", offsetof(struct plugin_env, parts_to_prune), true },
 };
 
-struct plugin_env plugin_env_get(void)
+struct plugin_env plugin_env_read(void)
 {
 	struct plugin_env env = { 0 };
 
@@ -49,16 +49,6 @@ struct plugin_env plugin_env_get(void)
 	}
 
 	return env;
-}
-
-bool plugin_env_skips_family(uint8_t family)
-{
-	return family == AF_INET6 && plugin_env_get().keep_ipv6_off;
-}
-
-bool plugin_env_prunes(const char *part)
-{
-	return word_in_list(plugin_env_get().parts_to_prune ?: "", part);
 }
 
 bool plugin_env_is_variable(const char *assignment)
@@ -95,12 +85,15 @@ char **plugin_env_format(const struct plugin_env *env)
 
 bool cni_check_is_strict(const struct cni_request *rq)
 {
-	bool is_check;
+	return rq->command != CNI_CHECK || rq->env.strict_check;
+}
 
-	if (rq)
-		is_check = rq->command == CNI_CHECK;
-	else
-		is_check = strcmp(getenv("CNI_COMMAND") ?: "", "CHECK") == 0;
+bool cni_skips_family(const struct cni_request *rq, uint8_t family)
+{
+	return family == AF_INET6 && rq->env.keep_ipv6_off;
+}
 
-	return !is_check || plugin_env_get().strict_check;
+bool cni_prunes(const struct cni_request *rq, const char *part)
+{
+	return word_in_list(rq->env.parts_to_prune ?: "", part);
 }

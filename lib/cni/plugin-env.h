@@ -3,8 +3,8 @@
  * plugin-env - heddle's own parameters of a plugin call, which are passed as environment variables
  *
  * CNI has no place for them, and engines set none.  A caller fills in a struct plugin_env, and
- * exec_plugin() puts it into the child's environment in place of any inherited values.  A plugin
- * passes its own on to its delegates.
+ * exec_plugin() puts it into the child's environment in place of any inherited values.  cni_main()
+ * reads them once, into the request, and a plugin passes them on to its delegates.
  *
  * Caller and plugin may be of different releases during an upgrade, so never rename a variable.
  * To add one, add a member here and a row to the table in plugin-env.c.
@@ -81,14 +81,8 @@ struct plugin_env {
 	const char *parts_to_prune;
 };
 
-/* The parameters with which this process was started. */
-struct plugin_env plugin_env_get(void);
-
-/* Whether CHECK and REPAIR leave out the container's addresses and routes of @family. */
-bool plugin_env_skips_family(uint8_t family);
-
-/* Whether HEDDLE_PRUNE has the word @part. */
-bool plugin_env_prunes(const char *part);
+/* The parameters with which this process was started.  Only cni_main() calls it. */
+struct plugin_env plugin_env_read(void);
 
 /* Whether @assignment, "NAME=VALUE", sets one of these variables. */
 bool plugin_env_is_variable(const char *assignment);
@@ -98,12 +92,19 @@ char **plugin_env_format(const struct plugin_env *env);
 
 /**
  * cni_check_is_strict() - the level at which a plugin checks an attachment
- * @rq: NULL in library code that has no request; then this process's CNI_COMMAND counts
  *
  * An engine's CHECK fails only if the container's network is broken, because an engine may destroy
  * the container on a failure, as Nomad does.  The strict level reports every difference from what
  * ADD sets up, and helpers that are not running.  REPAIR and all of heddle's commands use it.
+ *
+ * Library code without a request has a member is_lenient_check instead, so it is strict by default.
  */
 bool cni_check_is_strict(const struct cni_request *rq);
+
+/* Whether CHECK and REPAIR leave out the container's addresses and routes of @family. */
+bool cni_skips_family(const struct cni_request *rq, uint8_t family);
+
+/* Whether HEDDLE_PRUNE has the word @part. */
+bool cni_prunes(const struct cni_request *rq, const char *part);
 
 #endif

@@ -68,7 +68,7 @@ int repair_check_preconditions(const struct cni_request *rq, bool may_write_reco
 	int r;
 
 	if (del_marker_exists(rq->owner.host_ifname) ||
-	    (plugin_env_get().caller_saw_attach_record && !attach_record_exists(rq->owner.tag)))
+	    (rq->env.caller_saw_attach_record && !attach_record_exists(rq->owner.tag)))
 		return err_cni(e, CNI_E_AGAIN, "%s is being detached", rq->container_id);
 	if (rq->netns_fd < 0)
 		return 0;

@@ -5,7 +5,7 @@
  * Each plugin that creates an interface uses this: bring it up, set the addresses
  * and routes of the result, announce it to the neighbours.
  *
- * Check and repair leave out IPv6 and default routes if struct plugin_env says so.
+ * Check and repair leave out IPv6 and default routes if the request's @env says so.
  *
  * @container_nl is an rtnetlink socket opened in the container's namespace.
  */

@@ -9,7 +9,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/cni/cni.h"
 #include "lib/base/mac.h"
-#include "lib/cni/plugin-env.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
@@ -114,7 +113,7 @@ int veth_repair(struct nl *host_nl, struct nl *container_nl, const struct cni_re
 {
 	const char *name = rq->owner.host_ifname;
 	int r = link_get(host_nl, name, ret, e), is_new_bridge_port = r == -ENODEV;
-	const bool skips_container_side = plugin_env_get().skips_container_side;
+	const bool skips_container_side = rq->env.skips_container_side;
 
 	/* A new pair would stay without addresses.  The caller sees that it is gone, and retries. */
 	if (r == -ENODEV && skips_container_side)

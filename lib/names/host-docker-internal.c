@@ -9,7 +9,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/cni/attachment.h"
 #include "lib/cni/cni.h"
-#include "lib/cni/plugin-env.h"
 #include "lib/firewall/coexist/firewalld.h"
 #include "lib/names/zone-file.h"
 
@@ -19,8 +18,7 @@
 static bool is_rootless(const struct cni_request *rq)
 {
 	AUTO_FREE char *name = cni_arg(rq->args, CNI_ARG_NAME);
-	const char *suffix = name && !plugin_env_get().engine_container_id ? strrchr(name, '.')
-									   : NULL;
+	const char *suffix = name && !rq->env.engine_container_id ? strrchr(name, '.') : NULL;
 
 	return (suffix && strcmp(suffix, USERS_SUFFIX) == 0) || !firewalld_bus_allowed();
 }

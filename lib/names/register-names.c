@@ -18,7 +18,6 @@
 #include "lib/cni/gc.h"
 #include "lib/cni/ifb-name.h"
 #include "lib/cni/attachment.h"
-#include "lib/cni/plugin-env.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
@@ -141,9 +140,9 @@ static bool is_internal_network(const struct cni_request *rq, const struct cni_r
 	return firewall.is_internal || (!firewall.is_explicitly_not_internal && res->n_routes == 0);
 }
 
-static bool is_docker_endpoint(void)
+static bool is_docker_endpoint(const struct cni_request *rq)
 {
-	return plugin_env_get().dockerd_configures_ips || plugin_env_get().ifname_given_by_dockerd;
+	return rq->env.dockerd_configures_ips || rq->env.ifname_given_by_dockerd;
 }
 
 /* Fills in the addresses, and the family for queries: IPv4 if the container has it. */
@@ -193,8 +192,8 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 	if (r < 0)
 		return r;
 	/* Docker's containers have an ID per network, and are one container by the engine's ID. */
-	reg->entry.container_id = plugin_env_get().engine_container_id ?: rq->container_id;
-	if (is_docker_endpoint() && !plugin_env_get().engine_container_id)
+	reg->entry.container_id = rq->env.engine_container_id ?: rq->container_id;
+	if (is_docker_endpoint(rq) && !rq->env.engine_container_id)
 		reg->entry.names_state = ZONE_NAMES_UNREAD;
 
 	if (cni_get_runtime_config(rq, "aliases", &parent, &aliases) &&
@@ -248,7 +247,7 @@ static int add_dns_server_route(const struct registration *reg, struct nl *host_
 	int r;
 
 	/* A Docker container has this route from dockerd, and in its cached result. */
-	if (is_docker_endpoint())
+	if (is_docker_endpoint(reg->rq))
 		return 0;
 	/* Via the first gateway of the server's family, if that gateway is this host. */
 	while (i < reg->res->n_ips && reg->res->ips[i].gateway.family != reg->family)
@@ -307,7 +306,7 @@ int dns_unregister(const struct cni_request *rq, struct err *e)
 /* A VPN client may have deleted the route to the server, so that no query leaks. */
 static bool is_route_left_to_owner(const struct registration *reg)
 {
-	return plugin_env_get().skips_container_side || plugin_env_skips_family(reg->family);
+	return reg->rq->env.skips_container_side || cni_skips_family(reg->rq, reg->family);
 }
 
 /* Take the names that only the zone file has so far into @entry, which then borrows from @zone. */

@@ -139,7 +139,7 @@ static int check_port_vlans(struct nl *host_nl, const struct bridge_port *p,
 }
 
 int bridge_port_check(struct nl *host_nl, const struct bridge_port *p, const struct link *bridge,
-		      const struct link *port, struct err *e)
+		      const struct link *port, bool is_strict, struct err *e)
 {
 	const bool hairpin = port->port_flags & LINK_PORT_HAIRPIN;
 	const bool isolated = port->port_flags & LINK_PORT_ISOLATED;
@@ -155,10 +155,10 @@ int bridge_port_check(struct nl *host_nl, const struct bridge_port *p, const str
 		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
 					      "an interrupted DEL has disabled the bridge port %s",
 					      port->name);
-	if (hairpin != p->hairpin && cni_check_is_strict(NULL))
+	if (hairpin != p->hairpin && is_strict)
 		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "%s has hairpin mode %s",
 					      port->name, hairpin ? "on" : "off");
-	if (isolated != p->isolated && (isolated || cni_check_is_strict(NULL)))
+	if (isolated != p->isolated && (isolated || is_strict))
 		r = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT, "%s has port isolation %s",
 					      port->name, isolated ? "on" : "off");
 	CNI_CHECK_STEP(r, check_port_vlans(host_nl, p, bridge, port, e));

@@ -39,10 +39,11 @@ int bridge_port_set_vlans(struct nl *host_nl, const struct bridge_port *p, int i
 
 /*
  * CHECK that @port is up, belongs to @bridge and has the settings @p.  @e may hold earlier
- * differences.  Return: 0, -ESTALE with the differences, or another errno.
+ * differences.  @is_strict: see cni_check_is_strict()
+ * Return: 0, -ESTALE with the differences, or another errno.
  */
 int bridge_port_check(struct nl *host_nl, const struct bridge_port *p, const struct link *bridge,
-		      const struct link *port, struct err *e);
+		      const struct link *port, bool is_strict, struct err *e);
 
 /* Whether @port is a port of @bridge, and all of the bridge's ports belong to local containers. */
 bool bridge_port_is_among_containers(const char *bridge, const char *port);

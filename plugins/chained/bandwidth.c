@@ -145,7 +145,7 @@ static int find_host_veth(const struct cni_request *rq, struct nl *host_nl, stru
 	int r;
 
 	/* The container may have renamed or moved its end, and the limits still apply. */
-	if (plugin_env_get().skips_container_side &&
+	if (rq->env.skips_container_side &&
 	    link_get(host_nl, rq->owner.host_ifname, ret, NULL) == 0 &&
 	    strcmp(ret->kind, "veth") == 0)
 		return 1;
@@ -529,7 +529,7 @@ static int check_bandwidth_limits(struct bandwidth_call *c, struct err *e)
 			return 0;
 		return check_redirect_target(c, e);
 	}
-	if (plugin_env_prunes("bandwidth"))
+	if (cni_prunes(c->rq, "bandwidth"))
 		r = check_surplus_limits(c, e);
 	else
 		r = 0;
@@ -548,7 +548,7 @@ static int bandwidth_check(const struct cni_request *rq, struct err *e)
 	int r;
 
 	r = bandwidth_conf_read(rq, &c.conf, e);
-	if (r < 0 || (has_no_bandwidth_limits(&c.conf) && !plugin_env_prunes("bandwidth")))
+	if (r < 0 || (has_no_bandwidth_limits(&c.conf) && !cni_prunes(rq, "bandwidth")))
 		return r;
 	r = nl_open(NETLINK_ROUTE, &c.host_nl, e);
 	if (r < 0)

@@ -83,7 +83,7 @@ static int find_configured_chained_plugins(const struct cni_request *rq, struct 
 		part->rq.enclosing_plugin_conf = &rq->conf;
 	}
 	/* Docker's driver publishes ports while dockerd is still configuring the container. */
-	if (rq->command == CNI_REPAIR && plugin_env_get().repairs_only_ports)
+	if (rq->command == CNI_REPAIR && rq->env.repairs_only_ports)
 		for (size_t i = 0; i < N_PARTS; i++)
 			if (i != PORTMAP)
 				ret->list[i].plugin = NULL;

@@ -447,7 +447,7 @@ static int check_third_party_chains(struct nl *nft, const struct forward_policy 
 				    struct err *e)
 {
 	static const char *const chains[] = { "FORWARD", "INPUT" };
-	struct coexist c = { .nl = nft };
+	struct coexist c = { .nl = nft, .is_lenient_check = policy->is_lenient_check };
 	struct err step_error;
 	int r = ruleset_get_mark(nft, policy->accept_mark, &c.mark, e);
 

@@ -43,7 +43,8 @@ struct setting {
 };
 
 struct tuning_conf {
-	const char *ifname; /* replaces IFNAME in keys */
+	const char *ifname;  /* replaces IFNAME in keys */
+	bool keeps_ipv6_off; /* the container's owner has disabled IPv6 */
 	struct tune want;
 	struct setting *settings; /* owned */
 	size_t n_settings;
@@ -65,10 +66,9 @@ static struct setting *find_sysctl(const struct tuning_conf *conf, size_t n, con
 }
 
 /* Whether @s would enable IPv6 in a container whose owner has disabled it. */
-static bool would_reopen_ipv6(const struct setting *s)
+static bool would_reopen_ipv6(const struct tuning_conf *conf, const struct setting *s)
 {
-	return plugin_env_skips_family(AF_INET6) &&
-	       strcmp(strrchr(s->path, '/'), "/disable_ipv6") == 0 &&
+	return conf->keeps_ipv6_off && strcmp(strrchr(s->path, '/'), "/disable_ipv6") == 0 &&
 	       netsysctl_values_equal(s->value, "0");
 }
 
@@ -98,7 +98,7 @@ static int parse_tuning_keys(const struct jnode *obj, struct tuning_conf *conf, 
 			return r;
 		if (netsysctl_key_to_path(s.key, conf->ifname, s.path) < 0)
 			return jn_error(&item, e, "not a sysctl under /proc/sys/net");
-		if (would_reopen_ipv6(&s))
+		if (would_reopen_ipv6(conf, &s))
 			continue;
 		duplicate = find_sysctl(conf, conf->n_settings, s.path);
 		if (duplicate && duplicate - conf->settings >= (ptrdiff_t)n_before) {
@@ -117,7 +117,8 @@ static int parse_tuning_keys(const struct jnode *obj, struct tuning_conf *conf, 
 static int tuning_conf_read(const struct cni_request *rq, struct tuning_conf *ret, struct err *e)
 {
 	/* STATUS has no interface, so IFNAME is not replaced. */
-	struct tuning_conf conf = { .ifname = *rq->ifname ? rq->ifname : "IFNAME" };
+	struct tuning_conf conf = { .ifname = *rq->ifname ? rq->ifname : "IFNAME",
+				    .keeps_ipv6_off = cni_skips_family(rq, AF_INET6) };
 	int r;
 	struct jnode args, cni;
 	bool given = false;

@@ -93,7 +93,7 @@ static int handle_surplus_masquerade(const struct plugin_call *call,
 
 int iface_plugin_check_masquerade(struct plugin_call *call, struct err *e)
 {
-	const bool prunes = plugin_env_prunes("masquerade");
+	const bool prunes = cni_prunes(call->rq, "masquerade");
 	struct err step = { 0 };
 	int r;
 
@@ -102,7 +102,8 @@ int iface_plugin_check_masquerade(struct plugin_call *call, struct err *e)
 	r = prepare_masquerade(call, &step);
 	/* heddle's networks can be updated, so an engine's config may not be the one in effect. */
 	if (r == 0 && call->conf->masq_backend == MASQ_HEDDLE && !cni_check_is_strict(call->rq))
-		r = owned_elements_check(call->nft, &ruleset_masq, &(struct owned_elements){ 0 },
+		r = owned_elements_check(call->nft, &ruleset_masq,
+					 &(struct owned_elements){ .is_lenient_check = true },
 					 &call->rq->owner, &step);
 	else if (r == 0 && call->conf->ip_masq)
 		r = masq_check(call->nft, &call->masq, &step);
@@ -114,7 +115,7 @@ int iface_plugin_check_masquerade(struct plugin_call *call, struct err *e)
 
 int iface_plugin_repair_masquerade(struct plugin_call *call, struct err *e)
 {
-	const bool prunes = plugin_env_prunes("masquerade");
+	const bool prunes = cni_prunes(call->rq, "masquerade");
 	int r;
 
 	if ((!call->conf->ip_masq && !prunes) || call->result->n_ips == 0)

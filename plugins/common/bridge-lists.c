@@ -21,7 +21,7 @@ static int prepare(struct plugin_call *call, bool bridge_has_gateway, struct all
 		   struct allow_bridge *ret, struct err *e)
 {
 	const bool is_add = call->rq->command == CNI_ADD;
-	const bool prunes_surplus = is_add || plugin_env_prunes("firewall");
+	const bool prunes_surplus = is_add || cni_prunes(call->rq, "firewall");
 	struct jnode firewall;
 	int r = 0;
 
@@ -45,8 +45,7 @@ static int prepare(struct plugin_call *call, bool bridge_has_gateway, struct all
 				      .has_gateway = bridge_has_gateway,
 				      .is_add = is_add,
 				      .checked_for_other_container =
-					      !is_add &&
-					      plugin_env_get().caller_checked_allow_lists,
+					      !is_add && call->rq->env.caller_checked_allow_lists,
 				      .prunes_surplus = prunes_surplus };
 
 	return 1;
@@ -62,10 +61,10 @@ static void start_logging(const struct plugin_call *call, struct allow_lists *li
 	AUTO_FREE char *name = container_name_for_dns(rq->args, rq->container_id);
 	struct allow_logger_request request = {
 		.mode = lists->audit ? ALLOW_LOG_AUDIT : ALLOW_LOG_ENFORCE,
-		.container = allow_log_make_container(rq->owner.host_ifname,
-						      plugin_env_get().engine_container_id
-							      ?: rq->container_id,
-						      name),
+		.container =
+			allow_log_make_container(rq->owner.host_ifname,
+						 rq->env.engine_container_id ?: rq->container_id,
+						 name),
 	};
 	struct err why;
 

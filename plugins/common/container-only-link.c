@@ -151,7 +151,7 @@ int container_link_check(struct plugin_call *call, struct err *e)
 	int r = 0;
 
 	/* iface_plugin_check_link() has reported a missing interface. */
-	if (plugin_env_get().skips_container_side ||
+	if (call->rq->env.skips_container_side ||
 	    link_get(call->container_nl, name, &conf->link, NULL) < 0)
 		return 0;
 	if (strcmp(conf->link.kind, conf->kind) != 0)
@@ -191,7 +191,7 @@ int container_link_repair(struct plugin_call *call, struct err *e)
 	struct container_link *conf = call->priv;
 	int r = link_find(call->container_nl, call->rq->ifname, &conf->link, e), index = 0;
 
-	if (r < 0 || plugin_env_get().skips_container_side)
+	if (r < 0 || call->rq->env.skips_container_side)
 		return r < 0 ? r : 0;
 	if (r > 0 && (!owner_tag_matches(owner, conf->link.alias, strlen(conf->link.alias)) ||
 		      container_link_check(call, NULL) != -ESTALE))

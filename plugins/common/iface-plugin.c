@@ -151,7 +151,7 @@ int iface_plugin_check_link(struct plugin_call *call, struct err *e)
 {
 	int r = 0;
 
-	if (plugin_env_get().skips_container_side)
+	if (call->rq->env.skips_container_side)
 		return 0;
 	if (!call->has_userspace_driver)
 		r = iface_check_against_result(call->container_nl, call->rq, e);
@@ -168,7 +168,7 @@ int iface_plugin_repair_link(struct plugin_call *call, struct err *e)
 	/* An address from DHCP is not put back if its lease has expired. */
 	if (call->ipam_needs_link)
 		r = ipam_repair(call->rq, e);
-	if (r < 0 || call->has_userspace_driver || plugin_env_get().skips_container_side)
+	if (r < 0 || call->has_userspace_driver || call->rq->env.skips_container_side)
 		return r;
 	return iface_repair_from_result(call->container_nl, &call->iface_conf,
 					&call->container_ifindex, e);

@@ -164,7 +164,7 @@ static int build_endpoint_reserve_request(const struct cni_request *rq,
 	if (name && dns_name_is_valid(name))
 		(void)json_object_set_new(params, "name", json_string(name));
 	/* Docker passes an endpoint's ID, so a drained node cannot recognise its containers. */
-	if (plugin_env_get().dockerd_configures_ips)
+	if (rq->env.dockerd_configures_ips)
 		(void)json_object_set_new(params, "anonymous", json_true());
 	/* netd uses the path to check that the container exists.  It is omitted if not UTF-8. */
 	(void)json_object_set_new(params, "netns", json_string(rq->netns_path));

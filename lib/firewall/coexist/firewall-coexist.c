@@ -18,7 +18,6 @@
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
-#include "lib/cni/plugin-env.h"
 #include "lib/firewall/iptables/admin-chain.h"
 #include "lib/firewall/iptables/iptables.h"
 #include "lib/firewall/nft/nft.h"
@@ -459,7 +458,7 @@ int coexist_check_mark_rule(const struct coexist *c, struct err *e)
 	struct coexist_view view;
 	int r = inspect_filter_chain(c, &view, e);
 
-	if (r == 0 && is_mark_rule_misplaced(&view) && cni_check_is_strict(NULL))
+	if (r == 0 && is_mark_rule_misplaced(&view) && !c->is_lenient_check)
 		return err_difference(
 			e, ERR_CHECK_NFTABLES,
 			"chain %s of nftables table %s filter has rules that containers bypass, "

@@ -35,10 +35,11 @@ struct nl;
 
 /* An iptables chain, and the mark that it has to accept. */
 struct coexist {
-	struct nl *nl;	   /* open NETLINK_NETFILTER socket of the host's namespace */
-	uint8_t family;	   /* AF_INET or AF_INET6 */
-	const char *chain; /* "FORWARD" or "INPUT" */
-	uint32_t mark;	   /* one bit */
+	struct nl *nl;	       /* open NETLINK_NETFILTER socket of the host's namespace */
+	uint8_t family;	       /* AF_INET or AF_INET6 */
+	const char *chain;     /* "FORWARD" or "INPUT" */
+	uint32_t mark;	       /* one bit */
+	bool is_lenient_check; /* an engine's CHECK, see cni_check_is_strict() */
 };
 
 /**
@@ -60,8 +61,8 @@ int coexist_remove_mark_rule(const struct coexist *c, struct err *e);
 int coexist_mark_rule_is_current(const struct coexist *c, struct err *e);
 
 /*
- * Return: 0; -ESTALE with CNI_E_CHECK if the rule is needed and missing, or precedes conditional
- * rules; or another errno.
+ * Return: 0; -ESTALE with CNI_E_CHECK if the rule is needed and missing, or, at the strict level,
+ * precedes conditional rules; or another errno.
  */
 int coexist_check_mark_rule(const struct coexist *c, struct err *e);
 

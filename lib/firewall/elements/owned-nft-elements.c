@@ -13,7 +13,6 @@
 #include "lib/base/memory.h"
 #include "lib/cni/gc.h"
 #include "lib/cni/attachment-liveness.h"
-#include "lib/cni/plugin-env.h"
 #include "lib/firewall/fastpath/fastpath.h"
 #include "lib/kernel/nl.h"
 
@@ -643,7 +642,7 @@ int owned_elements_check(struct nl *nl, const struct ruleset *rs, struct owned_e
 	int r, n;
 
 	/* Such a table works, but its sets may differ from this release's. */
-	if (!cni_check_is_strict(NULL) && is_ruleset_outdated(nl, rs))
+	if (owned->is_lenient_check && is_ruleset_outdated(nl, rs))
 		return 0;
 	r = ruleset_check(nl, rs, e);
 	for (size_t i = 0; i < owned->count; i += NFT_MAX_LOOKUPS) {

@@ -67,6 +67,7 @@ struct owned_elements {
 	size_t count, capacity;
 	const struct owner *shared_owner_for_appends; /* for the elements that are appended next */
 	bool expects_keys_in_kernel;  /* look a long list up too, before it is added */
+	bool is_lenient_check;	      /* owned_elements_check() passes an earlier release's table */
 	uint32_t match_genid;	      /* generation of the last owned_elements_match(); 0: none */
 	int added_container_netns_fd; /* of the container that is being added; 0 or less: unknown */
 };

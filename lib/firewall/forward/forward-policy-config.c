@@ -14,7 +14,6 @@
 #include "lib/cni/attachment.h"
 #include "lib/cni/chain-state.h"
 #include "lib/cni/cni.h"
-#include "lib/cni/plugin-env.h"
 #include "lib/firewall/coexist/firewalld-zones.h"
 #include "lib/firewall/coexist/firewalld.h"
 #include "lib/firewall/forward/forward-policy.h"
@@ -24,7 +23,9 @@ void forward_policy_init(struct forward_policy *policy, const struct cni_request
 	const struct cni_result *prev = rq->prev_result;
 
 	policy->owner = &rq->owner;
-	policy->extra_elements_are_drift = rq->command != CNI_ADD && plugin_env_prunes("firewall");
+	policy->extra_elements_are_drift = rq->command != CNI_ADD && cni_prunes(rq, "firewall");
+	policy->covers_shared_bridge = cni_prunes(rq, "shared-bridge");
+	policy->is_lenient_check = !cni_check_is_strict(rq);
 	policy->is_add_only_repair = rq->command == CNI_REPAIR && !policy->extra_elements_are_drift;
 	policy->network = rq->network;
 	policy->heddle_created_bridge = rq->command == CNI_ADD && rq->chain &&

@@ -31,7 +31,6 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/cni/gc.h"
-#include "lib/cni/plugin-env.h"
 #include "lib/firewall/forward/forward-policy-iptables.h"
 #include "lib/firewall/iptables/admin-chain.h"
 #include "lib/firewall/iptables/iptables.h"
@@ -316,13 +315,14 @@ static bool is_needed_to_forward(const char *dump, const struct forward_rule *ru
 
 static int check_forward_rules(const struct iptables_edit *edit, struct err *e)
 {
+	const struct forward_policy *policy = edit->subject;
 	AUTO(forward_rules_clear) struct forward_rules rules = { 0 };
 
-	list_expected_forward_rules(&rules, edit->subject, edit->family);
+	list_expected_forward_rules(&rules, policy, edit->family);
 	for (const struct forward_rule *rule = rules.list; rule < rules.list + rules.count; rule++)
-		if ((cni_check_is_strict(NULL) ||
+		if ((!policy->is_lenient_check ||
 		     is_needed_to_forward(edit->iptables_save_text, rule)) &&
-		    !dump_has_forward_rule(edit->iptables_save_text, edit->subject, rule))
+		    !dump_has_forward_rule(edit->iptables_save_text, policy, rule))
 			return err_difference(
 				e, ERR_CHECK_FORWARDING,
 				"iptables: chain %s of table filter has no rule `%s -j %s`",

@@ -14,7 +14,6 @@
 #include "lib/base/memory.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/gc.h"
-#include "lib/cni/plugin-env.h"
 #include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/firewall/coexist/firewall-coexist.h"
 #include "lib/firewall/ports/port-conditions.h"
@@ -109,7 +108,7 @@ static int find_obsolete_bridge_elements(struct nl *nl, const struct forward_pol
 
 	forward_list_bridge_elements(ret, policy, false);
 	n = owned_elements_match(nl, ret, any_network_filter, e);
-	if (n <= 0 || (policy->extra_elements_are_drift && plugin_env_prunes("shared-bridge")))
+	if (n <= 0 || (policy->extra_elements_are_drift && policy->covers_shared_bridge))
 		return n;
 	r = owned_elements_find(nl, admitted, others_filter, &foreign, e);
 	for (size_t i = 0; r == 0 && i < foreign.count; i++)

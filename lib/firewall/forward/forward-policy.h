@@ -78,7 +78,9 @@ struct forward_policy {
 	bool accepts_routed_sources;
 	bool spoofchk;
 	struct ip_addr icc_exempt_ips[2]; /* of the exempt container: IPv4, IPv6; unset: none */
-	bool extra_elements_are_drift; /* elements that the config no longer wants are differences (plugin-env.h) */
+	bool extra_elements_are_drift; /* elements that the config no longer wants are differences, see cni_prunes() */
+	bool covers_shared_bridge; /* with that, the settings also cover other networks on the bridge */
+	bool is_lenient_check; /* an engine's CHECK of the iptables backend, see cni_check_is_strict() */
 	bool is_add_only_repair; /* a REPAIR without @extra_elements_are_drift, which removes nothing */
 	bool has_fastpath_key; /* the config has the key */
 	enum fastpath_mode fastpath;
@@ -171,7 +173,7 @@ int forward_policy_add(struct nl *nl, const struct forward_policy *policy, struc
 int forward_policy_del(struct nl *nl, const struct forward_policy *policy, struct err *e);
 
 /*
- * CHECK the state that forward_policy_add() creates.
+ * CHECK the state that forward_policy_add() creates, at the strict level.
  * Return: 0, or -ESTALE with CNI_E_CHECK if it differs.
  */
 int forward_policy_check(struct nl *nl, const struct forward_policy *policy, struct err *e);

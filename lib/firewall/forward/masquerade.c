@@ -31,6 +31,7 @@ void masq_init(struct masq *m, const struct cni_request *rq, enum masq_backend b
 			    .container_id = rq->container_id,
 			    .host_route_ifname = ifname,
 			    .is_repair = rq->command == CNI_REPAIR,
+			    .is_lenient_check = !cni_check_is_strict(rq),
 			    .addrs = addrs,
 			    .n_addrs = n_addrs };
 	if (res)
@@ -226,6 +227,7 @@ static int check_floating_masq_elements(struct nl *nl, const struct masq *m, str
 	r = owned_elements_find(nl, floating_sets, element_filter_by_owner(m->owner), &own, e);
 	if (r < 0 || own.count >= wanted.count)
 		return r;
+	wanted.is_lenient_check = m->is_lenient_check;
 
 	return owned_elements_check(nl, &ruleset_masq, &wanted, m->owner, e);
 }
@@ -237,6 +239,7 @@ static int check_masq_elements(struct nl *nl, const void *subject, struct err *e
 	int r;
 
 	list_assigned_address_elements(&owned, m, false);
+	owned.is_lenient_check = m->is_lenient_check;
 	r = owned_elements_check(nl, &ruleset_masq, &owned, m->owner, e);
 
 	if (r < 0)

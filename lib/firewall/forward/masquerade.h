@@ -49,6 +49,7 @@ struct masq {
 	struct ip_addr snat_source[2]; /* SNAT address for IPv4 and IPv6; unset: the interface's */
 	bool covers_floating_ips;      /* floating addresses too; needs @mac, and nftables */
 	bool is_repair;
+	bool is_lenient_check; /* an engine's CHECK, see cni_check_is_strict() */
 	bool has_mac;
 	uint8_t mac[6]; /* the container's */
 };

@@ -743,6 +743,7 @@ static int check_port_mappings(struct nl *nl, const void *subject, struct err *e
 		r = port_check_take_over(nl, &all, p, e);
 	}
 	if (r >= 0 && owned.count > 0) {
+		owned.is_lenient_check = p->is_lenient_check;
 		r = owned_elements_check(nl, &ruleset_publish, &owned, p->owner, e);
 		r = err_keep_first(r, e,
 				   for_each_conditions_chain(nl, &owned, p,
@@ -798,7 +799,8 @@ bool dnat_has_ports_of_add(struct nl *nl, const struct publish *p)
 							 &ruleset_port6_to_ipv4,
 							 TWINS(publishing_ips),
 							 NULL };
-	AUTO(owned_elements_clear) struct owned_elements owned = { 0 }, none = { 0 };
+	AUTO(owned_elements_clear) struct owned_elements owned = { 0 };
+	struct owned_elements none = { .is_lenient_check = p->is_lenient_check };
 
 	if (owned_elements_check(nl, &ruleset_publish, &none, p->owner, NULL) < 0 ||
 	    owned_elements_find(nl, counted, element_filter_by_owner(p->owner), &owned, NULL) < 0)

@@ -56,8 +56,10 @@ struct iptables_args {
 
 /* An attachment's mappings; all borrowed. */
 struct publish {
-	bool uses_iptables; /* the backend; false: nftables */
-	bool is_repair;	    /* by a repair: the ports have worked before */
+	bool uses_iptables;	     /* the backend; false: nftables */
+	bool is_repair;		     /* by a repair: the ports have worked before */
+	bool is_lenient_check;	     /* an engine's CHECK, see cni_check_is_strict() */
+	bool is_reserved_by_dockerd; /* the listeners on the host ports are dockerd's reservations */
 	const struct owner *owner;
 	const char *container_id;
 	const char *host_route_ifname; /* host interface that routes to the container, or "" */

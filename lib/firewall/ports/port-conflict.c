@@ -21,7 +21,6 @@
 #include "lib/base/well-known-paths.h"
 #include "lib/cni/cni.h"
 #include "lib/cni/container-name.h"
-#include "lib/cni/plugin-env.h"
 #include "lib/firewall/ports/nerdctl-reserver.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/nl.h"
@@ -416,7 +415,7 @@ int for_each_shadowed_listener(const struct publish *p, listener_fn *fn, void *d
 	int r;
 
 	/* dockerd has bound these ports for this container, so the listeners are its own. */
-	if (p->container_id && plugin_env_get().ports_reserved_by_dockerd)
+	if (p->is_reserved_by_dockerd)
 		return 0;
 	r = nl_open(NETLINK_SOCK_DIAG, &nl, e);
 	if (r < 0)

@@ -14,7 +14,6 @@
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/cni/attach-record.h"
-#include "lib/cni/plugin-env.h"
 #include "lib/firewall/elements/owned-nft-elements.h"
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/addr.h"
@@ -338,7 +337,7 @@ int port_check_take_over(struct nl *nl, const struct owned_elements *owned, cons
 
 	if (p->netns_fd > 0)
 		r = find_ports_to_take_over(nl, owned, p, &outranked, e);
-	if (r < 0 || outranked.count == 0 || !cni_check_is_strict(NULL))
+	if (r < 0 || outranked.count == 0 || p->is_lenient_check)
 		return r < 0 ? r : 0;
 
 	return err_difference(e, ERR_CHECK_NFTABLES,

@@ -2,8 +2,6 @@
 /* docker-dns - the check "docker-dns": containers whose --dns, --link or service name does not work */
 #include "cli/doctor/ask-engines.h"
 #include "lib/base/dockerd-process.h"
-#include "lib/names/docker-dns.h"
-#include "lib/names/inherited-dns.h"
 
 #include <netinet/in.h>
 #include <string.h>
@@ -12,6 +10,8 @@
 #include "host/repair/list-verdict.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
+#include "lib/docker-dns/docker-dns.h"
+#include "lib/docker-dns/inherited-dns.h"
 #include "lib/docker/dockerd-client.h"
 #include "lib/docker/engine-container.h"
 #include "lib/network/conflist.h"

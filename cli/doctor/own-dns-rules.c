@@ -17,10 +17,10 @@
 #include "cli/doctor/doctor.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/confine.h"
+#include "lib/docker-dns/docker-dns.h"
 #include "lib/firewall/conntrack/conntrack.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
-#include "lib/names/docker-dns.h"
 
 #define DNS_PORT 53
 

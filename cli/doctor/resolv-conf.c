@@ -29,10 +29,10 @@
 #include "lib/base/file.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
+#include "lib/docker-dns/docker-dns.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/proc-walk.h"
 #include "lib/names/dns-wire.h"
-#include "lib/names/docker-dns.h"
 #include "lib/names/zone-file.h"
 
 #define MAX_BYTES	65536

@@ -28,9 +28,9 @@
 #include "lib/names/dns-policy.h"
 #include "lib/names/dns-wire.h"
 #include "lib/names/host-names.h"
-#include "lib/names/inherited-dns.h"
 #include "drivers/docker/network-order.h"
 #include "drivers/docker/resolver.h"
+#include "lib/docker-dns/inherited-dns.h"
 
 #define ORDER_WAIT_MS 1000 /* after a Join; at boot dockerd's API takes much longer */
 #define ORDER_POLL_MS 2

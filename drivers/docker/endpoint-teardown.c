@@ -20,11 +20,11 @@
 #include "lib/base/lock.h"
 #include "lib/base/memory.h"
 #include "lib/cni/owner-tag.h"
+#include "lib/docker-dns/docker-dns.h"
 #include "lib/docker/endpoint-record.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
-#include "lib/names/docker-dns.h"
 
 #define ABANDONED_LOCK	  "docker-abandoned"
 #define ABANDONED_LOCK_MS 60000

@@ -26,9 +26,9 @@
 #include "lib/docker/engine-container.h"
 #include "lib/docker/engine-network.h"
 #include "lib/docker/sandbox-state.h"
-#include "lib/names/docker-dns.h"
 #include "drivers/docker/driver.h"
 #include "drivers/docker/sandbox.h"
+#include "lib/docker-dns/docker-dns.h"
 
 #define FILE_MAX (1U << 20) /* bytes */
 

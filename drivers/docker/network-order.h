@@ -25,7 +25,7 @@
 
 #include <jansson.h>
 
-#include "lib/names/docker-dns.h"
+#include "lib/docker-dns/docker-dns.h"
 
 struct driver;
 struct engine_container;

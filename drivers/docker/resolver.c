@@ -38,9 +38,9 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/proc-walk.h"
 #include "lib/names/dns-wire.h"
-#include "lib/names/docker-dns.h"
 #include "lib/names/zone-file.h"
 #include "drivers/docker/sandbox.h"
+#include "lib/docker-dns/docker-dns.h"
 
 #define UDP_PENDING  1024      /* forwarded queries, as in Docker's resolver and heddle-names */
 #define OTHER_FDS    64	       /* descriptors that those queries must leave */

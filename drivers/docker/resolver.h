@@ -20,7 +20,7 @@
  * table is owned by the process: if it dies, queries go straight to Docker's resolver.
  *
  * Networks with DNS servers or an egress list are the exception: their queries for outside names go
- * to heddle-names (lib/names/docker-dns.h and inherited-dns.h).
+ * to heddle-names (lib/docker-dns/docker-dns.h and inherited-dns.h).
  *
  * The process is confined (lib/base/confine.h), and opens files with file_broker_open().
  */
@@ -31,8 +31,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/docker-dns/docker-dns.h"
 #include "lib/names/dns-wire.h"
-#include "lib/names/docker-dns.h"
 
 struct err;
 struct nl;

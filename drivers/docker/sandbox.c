@@ -20,8 +20,8 @@
 #include "lib/cni/owner-tag.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
-#include "lib/names/docker-dns.h"
 #include "drivers/docker/driver.h"
+#include "lib/docker-dns/docker-dns.h"
 
 #define LOCK_MS 60000
 

@@ -127,7 +127,7 @@ void spare_guard_remove(const struct sandbox *s);
 
 /* ---- record-dns-servers.c ------------------------------------------------------ */
 
-/* Note the inherited name servers (lib/names/inherited-dns.h) in the state.  dockerd's API is not needed. */
+/* Note the inherited name servers (lib/docker-dns/inherited-dns.h) in the state.  dockerd's API is not needed. */
 void sandbox_record_dns_servers(struct sandbox *s);
 
 /* ---- sandbox-process.c --------------------------------------------------------- */

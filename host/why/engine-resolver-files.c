@@ -13,11 +13,11 @@
 #include "lib/base/ip.h"
 #include "lib/base/memory.h"
 #include "lib/base/well-known-paths.h"
+#include "lib/docker-dns/docker-dns.h"
+#include "lib/docker-dns/inherited-dns.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
-#include "lib/names/docker-dns.h"
-#include "lib/names/inherited-dns.h"
 #include "lib/network/network.h"
 
 #define MAX_BYTES	(1 << 20)

@@ -23,7 +23,7 @@
 
 /*
  * Per sandbox ID: the state, as JSON; ID.networks; ID.lock; ID.resolver, locked by its resolver; and ID.guard, which exists
- * while the container may have the DNS guard (lib/names/docker-dns.h).
+ * while the container may have the DNS guard (lib/docker-dns/docker-dns.h).
  */
 #define SANDBOX_DIR "/run/heddle/docker-sandboxes"
 
@@ -37,7 +37,7 @@ struct sandbox_network {
 	struct ip_addr gateway[2]; /* only with @is_external */
 };
 
-/* A name server of the host that Docker queries from the container (lib/names/inherited-dns.h). */
+/* A name server of the host that Docker queries from the container (lib/docker-dns/inherited-dns.h). */
 struct sandbox_dns_server {
 	struct ip_addr address;
 	enum allow_place place;

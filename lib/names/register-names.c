@@ -22,29 +22,14 @@
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
 #include "lib/names/address-record.h"
-#include "lib/names/docker-dns.h"
 #include "lib/names/dns-policy.h"
-#include "lib/names/inherited-dns.h"
 #include "lib/names/lookup-log.h"
 #include "lib/names/per-network-server-address.h"
 #include "lib/names/host-docker-internal.h"
 #include "lib/names/zone-file.h"
 #include "lib/names/server-setup.h"
 
-struct registration {
-	const struct cni_request *rq;
-	const struct cni_result *res; /* the attachment */
-	const char *domain;
-	char *name;		/* owned, container_name_for_dns(); NULL: none */
-	char *docker_links_arg; /* owned, HEDDLE_LINKS; NULL: none */
-	char short_container_id[CONTAINER_SHORT_ID + 1];
-	struct zone_entry entry; /* its lists are owned */
-	struct dns_policy_text policy;
-	size_t n_names;
-	int family; /* of the server's address: AF_INET6 for a container without IPv4 */
-};
-
-static void dns_registration_clear(struct registration *reg)
+void dns_registration_clear(struct dns_registration *reg)
 {
 	free(reg->name);
 	free(reg->docker_links_arg);
@@ -56,7 +41,7 @@ static void dns_registration_clear(struct registration *reg)
 
 /* ---- names --------------------------------------------------------------- */
 
-static void add_unique_dns_name(struct registration *reg, const char *name)
+static void add_unique_dns_name(struct dns_registration *reg, const char *name)
 {
 	for (size_t i = 0; i < reg->n_names; i++)
 		if (strcasecmp(reg->entry.names[i], name) == 0)
@@ -65,7 +50,7 @@ static void add_unique_dns_name(struct registration *reg, const char *name)
 }
 
 /* A container whose name is invalid in DNS starts without it. */
-static void add_dns_name_if_valid(struct registration *reg, const char *name)
+static void add_dns_name_if_valid(struct dns_registration *reg, const char *name)
 {
 	if (dns_name_is_valid(name))
 		add_unique_dns_name(reg, name);
@@ -83,7 +68,7 @@ static int report_invalid_link_alias(const char *item, struct err *e)
 }
 
 /* Parse NAME:ALIAS,NAME:ALIAS: aliases for other containers that only this one can resolve. */
-static int parse_link_aliases(struct registration *reg, struct err *e)
+static int parse_link_aliases(struct dns_registration *reg, struct err *e)
 {
 	size_t n = 0;
 	char *rest, *item;
@@ -111,7 +96,7 @@ static int parse_link_aliases(struct registration *reg, struct err *e)
 
 /* ---- the attachment ------------------------------------------------------ */
 
-static int find_host_interfaces(struct registration *reg, struct err *e)
+static int find_host_interfaces(struct dns_registration *reg, struct err *e)
 {
 	int r;
 
@@ -146,7 +131,7 @@ static bool is_docker_endpoint(const struct cni_request *rq)
 }
 
 /* Fills in the addresses, and the family for queries: IPv4 if the container has it. */
-static int copy_addresses(struct registration *reg, struct err *e)
+static int copy_addresses(struct dns_registration *reg, struct err *e)
 {
 	const struct cni_result *res = reg->res;
 	int r;
@@ -168,15 +153,14 @@ static int copy_addresses(struct registration *reg, struct err *e)
 	return 0;
 }
 
-/* @reg: cleared by the caller, also after an error */
-static int build_dns_registration(const struct cni_request *rq, const char *domain,
-				  const struct cni_result *res, struct registration *reg,
-				  struct err *e)
+int dns_registration_build(const struct cni_request *rq, const char *domain,
+			   const struct cni_result *res, struct dns_registration *reg,
+			   struct err *e)
 {
 	struct jnode parent, aliases, list = { .json = NULL };
 	int r;
 
-	*reg = (struct registration){ .rq = rq, .res = res, .domain = domain };
+	*reg = (struct dns_registration){ .rq = rq, .res = res, .domain = domain };
 	r = find_host_interfaces(reg, e);
 	if (r < 0)
 		return r;
@@ -229,7 +213,7 @@ static int build_dns_registration(const struct cni_request *rq, const char *doma
 
 /* ---- ADD ----------------------------------------------------------------- */
 
-static const char *dns_server_address(const struct registration *reg)
+static const char *dns_server_address(const struct dns_registration *reg)
 {
 	return reg->family == AF_INET ? NAMES_ADDRESS : NAMES_ADDRESS6;
 }
@@ -238,7 +222,7 @@ static const char *dns_server_address(const struct registration *reg)
  * A VPN client, macvlan or another network may take over the default route. So each network adds a
  * host route to the server, and the others' routes remain when the container leaves one.
  */
-static int add_dns_server_route(const struct registration *reg, struct nl *host_nl,
+static int add_dns_server_route(const struct dns_registration *reg, struct nl *host_nl,
 				struct nl *container_nl, struct err *e)
 {
 	struct route route = { .scope = -1 };
@@ -304,7 +288,7 @@ int dns_unregister(const struct cni_request *rq, struct err *e)
 }
 
 /* A VPN client may have deleted the route to the server, so that no query leaks. */
-static bool is_route_left_to_owner(const struct registration *reg)
+static bool is_route_left_to_owner(const struct dns_registration *reg)
 {
 	return reg->rq->env.skips_container_side || cni_skips_family(reg->rq, reg->family);
 }
@@ -321,11 +305,8 @@ static void keep_provisional_names(const struct cni_request *rq, struct dns_zone
 	entry->names_state = zone->entries[0].names_state;
 }
 
-static int apply_dns_registration(const struct registration *reg,
-				  const struct dns_server_host *host, struct err *e)
+int dns_registration_write_zone(const struct dns_registration *reg, struct err *e)
 {
-	AUTO(nl_closep) struct nl *host_nl = NULL;
-	AUTO(nl_closep) struct nl *container_nl = NULL;
 	AUTO(zone_clear) struct dns_zone zone = { 0 };
 	struct zone_entry entry = reg->entry;
 	int r;
@@ -339,12 +320,17 @@ static int apply_dns_registration(const struct registration *reg,
 		if (r == 0)
 			r = address_record_create(reg->rq->network, e);
 	}
-	/* After an ADD, the Docker driver does this. */
-	if (r == 0 && reg->rq->command == CNI_REPAIR)
-		r = docker_dns_guard_sync(reg->rq->netns_path, NULL, e);
-	if (r < 0)
-		return r;
-	r = dns_server_ensure(reg->family, host, e);
+
+	return r;
+}
+
+static int ensure_server_and_route(const struct dns_registration *reg,
+				   const struct dns_server_host *host, struct err *e)
+{
+	AUTO(nl_closep) struct nl *host_nl = NULL;
+	AUTO(nl_closep) struct nl *container_nl = NULL;
+	int r = dns_server_ensure(reg->family, host, e);
+
 	if (r < 0)
 		return r;
 	if (is_route_left_to_owner(reg))
@@ -360,7 +346,7 @@ static int apply_dns_registration(const struct registration *reg,
 	return add_dns_server_route(reg, host_nl, container_nl, e);
 }
 
-static struct block_request per_network_dns_request_of(const struct registration *reg)
+static struct block_request per_network_dns_request_of(const struct dns_registration *reg)
 {
 	return (struct block_request){ .netns = reg->rq->netns_fd,
 				       .network = reg->rq->network,
@@ -375,7 +361,7 @@ static struct block_request per_network_dns_request_of(const struct registration
  *
  * Under Podman, known by the name of its namespace file, the network has an address of its own.
  */
-static int set_result_nameservers(const struct registration *reg, char ***list, struct err *e)
+static int set_result_nameservers(const struct dns_registration *reg, char ***list, struct err *e)
 {
 	const struct block_request rq = per_network_dns_request_of(reg);
 	struct block_servers servers;
@@ -400,13 +386,15 @@ static int set_result_nameservers(const struct registration *reg, char ***list, 
 int dns_register(const struct cni_request *rq, const char *domain, struct cni_result *res,
 		 const struct dns_server_host *host, struct err *e)
 {
-	AUTO(dns_registration_clear) struct registration reg = { 0 };
+	AUTO(dns_registration_clear) struct dns_registration reg = { 0 };
 	int r;
 
-	r = build_dns_registration(rq, domain, res, &reg, e);
+	r = dns_registration_build(rq, domain, res, &reg, e);
 	if (r < 0)
 		return r;
-	r = apply_dns_registration(&reg, host, e);
+	r = dns_registration_write_zone(&reg, e);
+	if (r >= 0)
+		r = ensure_server_and_route(&reg, host, e);
 	if (r >= 0)
 		r = set_result_nameservers(&reg, &res->dns.nameservers, e);
 	if (r < 0) {
@@ -425,7 +413,7 @@ int dns_register(const struct cni_request *rq, const char *domain, struct cni_re
  * Whether @entry expects queries on an interface that has another role; releases up to 2.1 wrote
  * bandwidth's ifb there.  An interface that the result lacks may be right, if that was rebuilt.
  */
-static bool has_wrong_device(const struct registration *reg, const struct zone_entry *entry)
+static bool has_wrong_device(const struct dns_registration *reg, const struct zone_entry *entry)
 {
 	bool is_known = ifb_is_name(entry->query_arrival_ifname);
 
@@ -436,59 +424,50 @@ static bool has_wrong_device(const struct registration *reg, const struct zone_e
 	       strcmp(entry->query_arrival_ifname, reg->entry.query_arrival_ifname) != 0;
 }
 
-int dns_registration_check(const struct cni_request *rq, const char *domain, struct err *e)
+int dns_registration_check_zone(const struct dns_registration *reg, bool needs_port53_field,
+				struct err *e)
 {
 	AUTO(zone_clear) struct dns_zone zone = { 0 };
-	AUTO(dns_registration_clear) struct registration reg = { 0 };
-	int r = build_dns_registration(rq, domain, rq->prev_result, &reg, e), mismatch = 0;
+	const struct cni_request *rq = reg->rq;
+	const struct zone_entry *entry;
 	size_t i = 0;
 
-	if (r < 0)
-		return r;
 	if (zone_read_entry(zone_dir(), rq->network, rq->owner.tag, &zone, NULL) == 0)
 		while (i < zone.n_entries &&
 		       !is_own_zone_entry(zone.entries[i].owner_tag_key, &rq->owner))
 			i++;
 	if (i == zone.n_entries)
-		mismatch = cni_check_report_with_advice(e, ERR_CHECK_ATTACHMENT,
-							"heddle repair restores it",
-							"%s/%s has no name in %s", rq->container_id,
-							rq->ifname, zone_dir());
-	else if (has_wrong_device(&reg, &zone.entries[i]))
-		mismatch = cni_check_report_mismatch(
+		return cni_check_report_with_advice(e, ERR_CHECK_ATTACHMENT,
+						    "heddle repair restores it",
+						    "%s/%s has no name in %s", rq->container_id,
+						    rq->ifname, zone_dir());
+	entry = &zone.entries[i];
+	if (has_wrong_device(reg, entry))
+		return cni_check_report_mismatch(
 			e, ERR_CHECK_ATTACHMENT,
 			"the DNS queries of %s/%s arrive on %s, but the zone file %s/%s says %s",
-			rq->container_id, rq->ifname, reg.entry.query_arrival_ifname, zone_dir(),
-			rq->network, zone.entries[i].query_arrival_ifname);
-	else if (zone.entries[i].blocks_query_forwarding != reg.entry.blocks_query_forwarding &&
-		 zone.entries[i].allow_list_mode == reg.entry.allow_list_mode)
-		mismatch = cni_check_report_mismatch(
+			rq->container_id, rq->ifname, reg->entry.query_arrival_ifname, zone_dir(),
+			rq->network, entry->query_arrival_ifname);
+	if (entry->blocks_query_forwarding != reg->entry.blocks_query_forwarding &&
+	    entry->allow_list_mode == reg->entry.allow_list_mode)
+		return cni_check_report_mismatch(
 			e, ERR_CHECK_ATTACHMENT,
 			"%s/%s is %s an internal network, but the zone file %s/%s says otherwise",
 			rq->container_id, rq->ifname,
-			reg.entry.blocks_query_forwarding ? "on" : "not on", zone_dir(),
+			reg->entry.blocks_query_forwarding ? "on" : "not on", zone_dir(),
 			rq->network);
-	else if (!dns_policy_equal(&zone.entries[i], &reg.entry) ||
-		 (!zone.entries[i].port53_entries &&
-		  inherited_dns_needs_port53_field(rq->netns_path, &reg.entry)))
-		mismatch = cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
-						     "%s/%s has other DNS servers or another "
-						     "egress list than the zone file %s/%s",
-						     rq->container_id, rq->ifname, zone_dir(),
-						     rq->network);
-	else
-		mismatch = docker_dns_guard_check(rq->netns_path, e);
-	if (mismatch < 0 && mismatch != -ESTALE)
-		return mismatch;
-	r = dns_server_check(reg.family, e);
+	if (!dns_policy_equal(entry, &reg->entry) || (needs_port53_field && !entry->port53_entries))
+		return cni_check_report_mismatch(e, ERR_CHECK_ATTACHMENT,
+						 "%s/%s has other DNS servers or another "
+						 "egress list than the zone file %s/%s",
+						 rq->container_id, rq->ifname, zone_dir(),
+						 rq->network);
 
-	if (r < 0 && r != -ESTALE)
-		return r;
-	return mismatch < 0 ? mismatch : r;
+	return 0;
 }
 
 /* The cached result has the network's own server address, if it has one. */
-static int repair_per_network_dns_route(const struct registration *reg, struct err *e)
+static int repair_per_network_dns_route(const struct dns_registration *reg, struct err *e)
 {
 	const struct block_request rq = per_network_dns_request_of(reg);
 	struct ip_addr ip;
@@ -501,17 +480,13 @@ static int repair_per_network_dns_route(const struct registration *reg, struct e
 	return 0;
 }
 
-int dns_registration_repair(const struct cni_request *rq, const char *domain, struct err *e)
+int dns_registration_repair_server(const struct dns_registration *reg, struct err *e)
 {
-	AUTO(dns_registration_clear) struct registration reg = { 0 };
-	int r = build_dns_registration(rq, domain, rq->prev_result, &reg, e);
+	const int r = ensure_server_and_route(reg, NULL, e);
 
-	if (r >= 0)
-		r = apply_dns_registration(&reg, NULL, e);
-
-	if (r < 0 || is_route_left_to_owner(&reg))
+	if (r < 0 || is_route_left_to_owner(reg))
 		return r;
-	return repair_per_network_dns_route(&reg, e);
+	return repair_per_network_dns_route(reg, e);
 }
 
 /* Return: the attachment's entry in @zone, which is read here, if it is nameless and outdated. */

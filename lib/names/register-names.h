@@ -9,6 +9,10 @@
 #ifndef NAMES_REGISTER_NAMES_H
 #define NAMES_REGISTER_NAMES_H
 
+#include "lib/cni/container-name.h"
+#include "lib/names/dns-policy.h"
+#include "lib/names/zone-file.h"
+
 struct cni_request;
 struct cni_result;
 struct err;
@@ -29,12 +33,45 @@ int dns_register(const struct cni_request *rq, const char *domain, struct cni_re
 /* Unregister the attachment's names. Return: 0, even if there are none; or an errno. */
 int dns_unregister(const struct cni_request *rq, struct err *e);
 
-/* Both need a prevResult. Return: 0; -ESTALE if the check finds something missing; or an errno. */
-int dns_registration_check(const struct cni_request *rq, const char *domain, struct err *e);
-int dns_registration_repair(const struct cni_request *rq, const char *domain, struct err *e);
+/* ---- the parts of CHECK and REPAIR, which plugins/chained/dns-step.c runs ---- */
+
+/* What an attachment should have in DNS. */
+struct dns_registration {
+	const struct cni_request *rq;
+	const struct cni_result *res; /* the attachment */
+	const char *domain;
+	char *name;		/* owned, container_name_for_dns(); NULL: none */
+	char *docker_links_arg; /* owned, HEDDLE_LINKS; NULL: none */
+	char short_container_id[CONTAINER_SHORT_ID + 1];
+	struct zone_entry entry; /* its lists are owned */
+	struct dns_policy_text policy;
+	size_t n_names;
+	int family; /* of the server's address: AF_INET6 for a container without IPv4 */
+};
+
+/* Derive @reg from a request and its result.  The caller clears it, also after an error. */
+int dns_registration_build(const struct cni_request *rq, const char *domain,
+			   const struct cni_result *res, struct dns_registration *reg,
+			   struct err *e);
+void dns_registration_clear(struct dns_registration *reg);
 
 /*
- * The same for a network without DNS: if the attachment has an entry without names (zone-file.h), its
+ * Compare the attachment's entry in the zone file with @reg.  Return: 0, or -ESTALE.
+ * @needs_port53_field: the entry must have "port53=", which 2.5.0 and earlier did not write
+ */
+int dns_registration_check_zone(const struct dns_registration *reg, bool needs_port53_field,
+				struct err *e);
+
+/* Write that entry, and create the files that its allow-list needs.  Return: 0 or a negative errno. */
+int dns_registration_write_zone(const struct dns_registration *reg, struct err *e);
+
+/* Start the server, and restore the container's routes to it.  Return: 0 or a negative errno. */
+int dns_registration_repair_server(const struct dns_registration *reg, struct err *e);
+
+/* ---- other commands and the config ---- */
+
+/*
+ * CHECK and REPAIR for a network without DNS: if the attachment has an entry without names (zone-file.h), its
  * flag "internal" follows the config.
  */
 int dns_nameless_entry_check(const struct cni_request *rq, struct err *e);

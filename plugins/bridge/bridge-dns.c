@@ -8,6 +8,7 @@
 #include "lib/names/dns-policy.h"
 #include "lib/names/register-names.h"
 #include "lib/names/server-setup.h"
+#include "plugins/chained/dns-step.h"
 #include "plugins/common/iface-plugin.h"
 
 int bridge_dns_register(struct plugin_call *call, const char *domain, struct err *e)
@@ -44,7 +45,7 @@ int bridge_dns_check(const struct plugin_call *call, const char *domain, struct 
 		return dns_nameless_entry_check(call->rq, e);
 
 	if (is_dns_enabled(call, domain) && cni_check_is_strict(call->rq))
-		return dns_registration_check(call->rq, domain, e);
+		return dns_step_check(call->rq, domain, e);
 	return 0;
 }
 
@@ -55,5 +56,5 @@ int bridge_dns_repair(const struct plugin_call *call, const char *domain, struct
 
 	if (!is_dns_enabled(call, domain))
 		return 0;
-	return dns_registration_repair(call->rq, domain, e);
+	return dns_step_repair(call->rq, domain, e);
 }

@@ -18,6 +18,7 @@
 #include "lib/names/dns-policy.h"
 #include "lib/names/register-names.h"
 #include "lib/names/server-setup.h"
+#include "plugins/chained/dns-step.h"
 
 struct dnsname {
 	const char *domain;
@@ -63,7 +64,7 @@ static int dnsname_cni_check(const struct cni_request *rq, struct err *e)
 
 	if (r < 0 || !cni_check_is_strict(rq))
 		return r;
-	return dns_registration_check(rq, d.domain, e);
+	return dns_step_check(rq, d.domain, e);
 }
 
 static int dnsname_repair(const struct cni_request *rq, struct err *e)
@@ -73,7 +74,7 @@ static int dnsname_repair(const struct cni_request *rq, struct err *e)
 
 	if (r < 0)
 		return r;
-	return dns_registration_repair(rq, d.domain, e);
+	return dns_step_repair(rq, d.domain, e);
 }
 
 static int dnsname_status(const struct cni_request *rq, struct err *e)

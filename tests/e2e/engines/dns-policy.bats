@@ -4,7 +4,7 @@
 # Where the DNS queries of Docker's and Podman's containers go, on networks with servers of their own, --internal or an
 # egress list.  Server N of dns.py answers 192.0.2.N, and the host's is number 7.
 #
-# covers: lib/names/{dns-policy,docker-dns}.* drivers/docker/{dns-*,resolver.*} cli/doctor/docker-dns.c
+# covers: lib/names/dns-policy.* lib/docker-dns/docker-dns.* plugins/chained/dns-step.* drivers/docker/{dns-*,resolver.*} cli/doctor/docker-dns.c
 # covers: host/update/{host-checks,restarts}.* host/attachments/gwbridge-port.*
 
 # shellcheck disable=SC2154,SC2034,SC2016,SC2030,SC2031 # variables of the libraries; programs for other shells; each test is a subshell

@@ -4,7 +4,7 @@
 # Outside names under an egress list, with a Docker that asks the host's name servers from the container's namespace.
 # Host r is the router, with the servers ROUTER (which answers 192.0.2.7), PUBLIC (.8) and OTHER (.9).
 #
-# covers: lib/names/inherited-dns.* drivers/docker/{record-dns-servers.c,dns-lookup.c} cli/doctor/docker-dns.c lib/docker/dockerd-store.*
+# covers: lib/docker-dns/inherited-dns.* plugins/chained/dns-step.* drivers/docker/{record-dns-servers.c,dns-lookup.c} cli/doctor/docker-dns.c lib/docker/dockerd-store.*
 # covers: lib/base/allow-flow.* tests/stored/{zone-4.txt,docker-sandbox-2.json}
 
 # shellcheck disable=SC2154,SC2016 # variables of the libraries; programs for other shells

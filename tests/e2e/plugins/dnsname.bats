@@ -9,7 +9,7 @@
 #
 # LOOKUPS=100000 tests/run -f 'no query' FILE: that many, while 50 containers a second come and go
 #
-# covers: plugins/{,chained/}dnsname.c lib/names/{register-names.*,server-setup.*,zone-file*} libexec/heddle-names.c
+# covers: plugins/{,chained/}dnsname.c plugins/chained/dns-step.* lib/names/{register-names.*,server-setup.*,zone-file*} libexec/heddle-names.c
 # covers: libexec/names/{sk-lookup,sockets,supervisor}.c lib/base/helper-daemon.* conf-examples/dnsname.conflist
 # covers: tests/lib/py/{churn,resolve}.py
 

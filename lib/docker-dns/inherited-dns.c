@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* inherited-dns - see inherited-dns.h */
-#include "lib/names/inherited-dns.h"
+#include "lib/docker-dns/inherited-dns.h"
 
 #include <netinet/in.h> /* before the kernel's headers, which leave out what it has */
 
@@ -10,12 +10,12 @@
 
 #include "lib/base/allow-flow.h"
 #include "lib/base/cleanup.h"
+#include "lib/docker-dns/docker-dns.h"
 #include "lib/docker/sandbox-state.h"
 #include "lib/kernel/link.h"
 #include "lib/kernel/netns.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
-#include "lib/names/docker-dns.h"
 #include "lib/names/zone-file.h"
 
 #define DNS_PORT 53

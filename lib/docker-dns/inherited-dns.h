@@ -11,8 +11,8 @@
  *
  * The driver records the servers and the networks' gateways in the sandbox's state (lib/docker/sandbox-state.h).
  */
-#ifndef NAMES_INHERITED_DNS_H
-#define NAMES_INHERITED_DNS_H
+#ifndef INHERITED_DNS_H
+#define INHERITED_DNS_H
 
 #include <stdbool.h>
 

@@ -14,8 +14,8 @@
  * A container whose network has its own servers gets the guard with such an exception.  That is no
  * boundary: it keeps queries from the host's servers while heddle-resolver is not running.
  */
-#ifndef NAMES_DOCKER_DNS_H
-#define NAMES_DOCKER_DNS_H
+#ifndef DOCKER_DNS_H
+#define DOCKER_DNS_H
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* docker-dns - see docker-dns.h */
-#include "lib/names/docker-dns.h"
+#include "lib/docker-dns/docker-dns.h"
 
 #include <netinet/in.h> /* before the kernel's headers, which leave out what it has */
 

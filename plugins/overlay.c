@@ -6,17 +6,27 @@
  *	  eth0 ───── veth pair ───── hv<hash> ── port of ── hb-<id> ── hv-<id> ── other hosts
  *	                                              (bridge and VXLAN device are netd's)
  *
- * netd manages the network and its addresses.  On one connection ADD reserves addresses,
- * creates the veth pair and configures it as the bridge plugin does, and commits the endpoint,
- * which netd then announces to all hosts.  If the connection ends before the commit, netd
- * releases the addresses.
+ * netd manages the network and its addresses.  ADD makes these changes, as far as the config asks for
+ * them.  Only 2 to 8 are rows of the table in main(): 1 is its .prepare, and
+ * plugins/chained/builtin-chain.c does 9 for the built-in chained plugins.
  *
- * DEL works without netd, which looks for missing ports when it starts.  Interfaces and
- * rules are found by the owner tags of lib/cni/owner-tag.h.
+ *	1. netd reserves the addresses; it releases them if the connection ends before 7
+ *	2. anti-spoofing rules for spoofchk, the veth pair, then the bridge's allow-lists
+ *	3. the container's end: sysctls, up, addresses, routes
+ *	4. the host's end joins the bridge, as a locked port
+ *	5. the sysctls for forwarding, if netd runs in a pod
+ *	6. the firewall's rules, and usually the DNAT of published ports
+ *	7. the commit: netd adds masquerading, anti-spoofing and the FDB entry that lets the
+ *	   container's MAC pass that port, and announces the endpoint to all hosts
+ *	8. the MTU, if the commit reports another; then gratuitous ARP and unsolicited NA
+ *	9. the rest of portmap, tuning, bandwidth, dnsname and policy, as in bridge.c
  *
- * This file has the config, then the steps in the order in which they run, and then main() with the
- * table of steps.  plugins/common/iface-plugin.c runs the table for ADD, CHECK and REPAIR, and
- * implements DEL.  plugins/overlay/ has the requests to netd and the handling of the MTU.
+ * DEL has no table, and the order of bridge.c; in place of the lease, netd releases the endpoint.  It
+ * works without netd, which looks for missing ports when it starts.  Interfaces and rules are found by
+ * the owner tags of lib/cni/owner-tag.h.
+ *
+ * This file has the config, then the steps in the order of the table, and then main().  CHECK and
+ * REPAIR use the same table.  plugins/overlay/ has the requests to netd and the handling of the MTU.
  *
  * Source: CNI specification; netd/loop/control-server.h for the protocol.
  */

@@ -60,7 +60,7 @@ static int prepare_masquerade(struct plugin_call *call, struct err *e)
 	return 0;
 }
 
-int iface_plugin_add_masquerade(struct plugin_call *call, struct err *e)
+int iface_plugin_add_or_defer_masquerade(struct plugin_call *call, struct err *e)
 {
 	const struct chain_state *chain = call->rq->chain;
 	int r;

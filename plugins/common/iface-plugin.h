@@ -2,10 +2,11 @@
 /*
  * iface-plugin - framework for interface ("main") CNI plugins, each defined as a table of steps
  *
- * ADD validates first, calls IPAM, and then runs the steps in order.  CHECK verifies everything
- * that ADD sets, and REPAIR restores it.  DEL has no table: it is the same for all these plugins,
- * and finds objects by the owner tags of lib/cni/owner-tag.h, however the config has changed.  The same
- * code rolls back a failed ADD.  DEL is idempotent: what is already gone is no error.
+ * ADD validates first, calls IPAM unless a step does, and then runs the steps in order.  CHECK
+ * verifies everything that ADD sets, and REPAIR restores it.  DEL has no table: it is the same for
+ * all these plugins, and finds objects by the owner tags of lib/cni/owner-tag.h, however the config
+ * has changed.  The same code rolls back a failed ADD.  DEL is idempotent: what is already gone is
+ * no error.
  */
 #ifndef IFACE_PLUGIN_H
 #define IFACE_PLUGIN_H
@@ -117,14 +118,17 @@ int iface_plugin_repair_link(struct plugin_call *call, struct err *e);
  */
 int iface_plugin_announce_addresses(struct plugin_call *call, struct err *e);
 
-/* Add, check and repair the ipMasq rules. */
-int iface_plugin_add_masquerade(struct plugin_call *call, struct err *e);
+/*
+ * Add, check and repair the ipMasq rules.  With a built-in firewall or portmap, ADD only hands them to
+ * the chain, which installs them together with its own (chain-state.h).
+ */
+int iface_plugin_add_or_defer_masquerade(struct plugin_call *call, struct err *e);
 int iface_plugin_check_masquerade(struct plugin_call *call, struct err *e);
 int iface_plugin_repair_masquerade(struct plugin_call *call, struct err *e);
 
 /*
  * Install the rules of the built-in firewall, before the container can send or receive.  The
- * result must have the interfaces, and iface_plugin_add_masquerade() comes first.
+ * result must have the interfaces, and iface_plugin_add_or_defer_masquerade() comes first.
  * @gateway_ifindex: the interface by which the host routes to the container
  */
 int iface_plugin_install_rules(struct plugin_call *call, int gateway_ifindex, struct err *e);

@@ -129,7 +129,6 @@ static int check_format_and_write_resolv_conf(void *data, const json_t *rows, st
 	if (r < 0 || !step->rq->resolv.is_requested)
 		return r;
 	r = cache_load_attachments(step->host_conf, NULL, step->id, &cached, e);
-
 	if (r < 0)
 		return r;
 	return resolv_file_write(step->netns_name, &step->rq->resolv, &cached, e);

@@ -457,7 +457,6 @@ static int cmd_token_ls(const struct host_conf *host_conf, struct command_line *
 		"those that were revoked anywhere.");
 	style.json = line->json;
 	r = netd_list_rows(host_conf, "token.list", "tokens", format_token_row, &rows, e);
-
 	if (r < 0)
 		return r;
 	return table_print(columns, ARRAY_SIZE(columns), rows, &style, e);

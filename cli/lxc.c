@@ -180,7 +180,6 @@ static int lxc_hook_run(const struct host_conf *host_conf, struct lxc_hook_reque
 			       rq->type);
 	/* An earlier run may have ended without its post-stop. */
 	r = container_detach_by_id(host_conf, &store, rq->name, e);
-
 	if (r < 0)
 		return r;
 	return lxc_hook_attach(host_conf, &store, rq, e);

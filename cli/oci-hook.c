@@ -38,7 +38,6 @@ static int read_json_document(int fd, const char *what, json_t **ret, struct err
 	if (r < 0)
 		return err_sys(e, -r, "read %s", what);
 	r = jn_parse(text, len, ret, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "%s", what);
 	return 0;
@@ -128,7 +127,6 @@ static int oci_hook_run(const struct host_conf *host_conf, const char *network, 
 		r = container_detach_by_id(host_conf, &store, state.id, e);
 	else
 		r = oci_hook_attach(host_conf, &store, network, &state, name, &options, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "container %s", state.id);
 	return 0;

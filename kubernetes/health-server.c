@@ -109,7 +109,6 @@ static int open_health_listener(const char *text, int *ret, struct err *e)
 	if (config_parse_addr(text, &addr) < 0)
 		return err_msg(e, EINVAL, "--listen: \"%s\" is not ADDRESS:PORT", text);
 	r = http_server_listen(&addr, ret);
-
 	if (r < 0)
 		return err_sys(e, -r, "listen on %s", text);
 	return 0;

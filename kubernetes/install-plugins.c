@@ -128,7 +128,6 @@ int install_plugins_and_netd_conf(const struct settings *s, struct err *e)
 		r = install_cni_plugin(s, "host-local", PODS_HOST_LOCAL, e);
 	if (r == 0 && access(loopback, X_OK) < 0)
 		r = install_cni_plugin(s, "loopback", "loopback", e);
-
 	if (r < 0)
 		return r;
 	return write_netd_conf(s, e);

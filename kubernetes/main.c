@@ -179,7 +179,6 @@ static int run_node_agent(const struct settings *s, struct err *e)
 						 .token_file = API_TOKEN_FILE,
 						 .ca_file = API_CA_FILE },
 			   &node.api, e);
-
 	if (r < 0)
 		return r;
 	return run_agent_components(&node, e);

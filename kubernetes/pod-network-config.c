@@ -154,7 +154,6 @@ int replace_host_file(const char *dir, const char *name, const void *bytes, size
 						     .len = len,
 						     .mode = mode,
 						     .durable = true });
-
 	if (r < 0)
 		return err_sys(e, -r, "write %s/%s", dir, name);
 	return 0;

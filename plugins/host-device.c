@@ -277,7 +277,6 @@ static int host_device_find(struct plugin_call *call, struct err *e)
 			"set device, hwaddr, kernelpath, pciBusID or runtimeConfig.deviceID");
 	}
 	r = find_device_ifname(d->sysfs.dir, name, e);
-
 	if (r < 0)
 		return r;
 	return device_find_by_name(call->host_nl, name, &d->container_link.master, e);
@@ -329,7 +328,6 @@ static int host_device_repair(struct plugin_call *call, struct err *e)
 		r = host_device_find(call, e);
 	if (r == 0)
 		r = host_device_move_in(call, e);
-
 	if (r < 0 || call->has_userspace_driver)
 		return r;
 	return lan_disable_ra_if_ipv4_only(call->rq, call->result, e);

@@ -327,7 +327,6 @@ static int overlay_join_bridge(struct plugin_call *call, struct err *e)
 	link_put_master(call->host_nl, call->host_veth.index, call->bridge.index);
 	queue_bridge_port_flags(call, call->host_veth.name, NULL);
 	r = nl_commit(call->host_nl, e);
-
 	if (r < 0)
 		return bridge_enslave_error(call->host_nl, &call->bridge, r, e);
 	return 0;

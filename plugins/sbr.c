@@ -107,7 +107,6 @@ static int dump_rules_and_routes(struct sbr *s, struct err *e)
 
 	s->rules.count = s->routes.count = 0;
 	r = fib_rule_list_all(s->container_nl, &s->rules, e);
-
 	if (r < 0)
 		return r;
 	return route_list_all(s->container_nl, 0, &s->routes, e);
@@ -128,7 +127,6 @@ static int lock_netns_and_read_routing(struct sbr *s, struct err *e)
 	if (r < 0)
 		return r;
 	r = dump_rules_and_routes(s, e);
-
 	if (r < 0)
 		return r;
 	return link_get(s->container_nl, s->rq->ifname, &s->link, e);
@@ -250,7 +248,6 @@ static int delete_stale_rules_and_routes(struct sbr *s, struct err *e)
 	if (!has_stale_rules_or_routes(s))
 		return 0;
 	r = delete_rules_and_routes(s, e);
-
 	if (r < 0)
 		return r;
 	return dump_rules_and_routes(s, e);
@@ -385,7 +382,6 @@ static int sbr_del(const struct cni_request *rq, struct err *e)
 	}
 	if (r == 0)
 		r = add_sources_from_link(&s, s.link.index, e);
-
 	if (r < 0)
 		return r;
 	return delete_rules_and_routes(&s, e);

@@ -121,7 +121,6 @@ static int create_tap_with_selinux_label(void *data, struct err *e)
 	r = subprocess_run(argv, "", &result, e);
 	if (r == 0 && result.status != 0)
 		r = err_msg(e, EIO, "ip tuntap add: %s", result.stderr_text);
-
 	if (r < 0)
 		return r;
 	/* Reset the label: with it, an IPAM plugin executed next could not write its leases. */

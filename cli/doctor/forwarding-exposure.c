@@ -161,7 +161,6 @@ int doctor_check_transit_forwarding(struct doctor *d, struct err *e)
 
 	if (r == 0)
 		r = check_transit_filter(d, AF_INET, e);
-
 	if (r < 0)
 		return r;
 	return check_transit_filter(d, AF_INET6, e);

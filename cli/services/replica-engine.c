@@ -328,7 +328,6 @@ int replica_engine_vacate_name(struct replica_set *set, const char *name, struct
 	r = replica_set_store_progress(set, "renamedFrom", json_string(name), e);
 	if (r == 0)
 		r = replica_set_store_progress(set, "renamed", json_string(temp_name), e);
-
 	if (r < 0)
 		return r;
 	return rename_task(set, name, temp_name, e);
@@ -350,7 +349,6 @@ static int restore_name(struct replica_set *set, struct err *e)
 	}
 	if (r == 0)
 		r = replica_set_store_progress(set, "renamed", NULL, e);
-
 	if (r < 0)
 		return r;
 	return replica_set_store_progress(set, "renamedFrom", NULL, e);
@@ -445,7 +443,6 @@ int replica_engine_remove(struct replica_set *set, json_t *names, struct err *e)
 	if (json_array_size(wanted) == 0)
 		return 0;
 	r = replica_engine_stop(set, wanted, e);
-
 	if (r < 0)
 		return r;
 	return remove_by_force(set, wanted, e);
@@ -504,7 +501,6 @@ int replica_engine_recover(struct replica_set *set, struct err *e)
 		r = end_temporary_drains(set, e);
 	if (r == 0)
 		r = restore_name(set, e);
-
 	if (r < 0)
 		return r;
 	return prune_names(set, e);

@@ -76,7 +76,6 @@ static int read_service(struct replica_set *set, struct err *e)
 	s->working_dir = json_string_value(json_object_get(set->stored_json, "directory"));
 	upgrade_document(set);
 	r = replica_check_names(s, e);
-
 	if (r < 0)
 		return r;
 	return replica_command_check(s->command, e);
@@ -149,7 +148,6 @@ static int write_file(const struct replica_set *set, struct err *e)
 					      .temp_name = temp,
 					      .mode = 0600,
 					      .durable = true });
-
 	if (r < 0)
 		return err_sys(e, -r, "write %s", set->path);
 	return 0;

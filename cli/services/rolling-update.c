@@ -140,7 +140,6 @@ static int start_new_task(struct rolling_update *u, const char *name, struct err
 		(void)replica_set_store_progress(&u->replica_set, "starting", NULL, NULL);
 	if (r == 0)
 		r = replica_set_store_progress(&u->replica_set, "starting", NULL, e);
-
 	if (r < 0)
 		return r;
 	return replica_drain_release(u->replica_set.host_conf, name, e);
@@ -209,7 +208,6 @@ static int test_existing_tasks(struct rolling_update *u, struct err *e)
 	if (json_object_size(u->new_task_watch.state_by_task) == watched)
 		return 0;
 	r = wait_until_ready(u, e);
-
 	if (r < 0)
 		return r;
 	return monitor_new_tasks(u, e);
@@ -356,7 +354,6 @@ static int remove_failed_tasks(struct rolling_update *u, struct err *e)
 	}
 	drain_move_udp_flows(u->replica_set.host_conf, replaceable, NULL);
 	r = replica_engine_remove(&u->replica_set, replaceable, e);
-
 	if (r < 0)
 		return r;
 	return replica_engine_recover(&u->replica_set, e);
@@ -387,7 +384,6 @@ static int restart_old_task(struct rolling_update *u, struct err *e)
 	(void)replica_drain_release(set->host_conf, name, &ignored);
 	if (r == 0)
 		r = replica_set_store_progress(set, "stopped", NULL, e);
-
 	if (r < 0)
 		return r;
 	return replica_engine_list(set, e);
@@ -536,7 +532,6 @@ int rolling_update_prepare(const struct host_conf *host_conf, struct rolling_upd
 				  name);
 	}
 	r = check_fixed_name(u, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "cannot update %s", name);
 	return 0;

@@ -138,7 +138,6 @@ static int publish_dns_names(const struct driver *d, const struct docker_endpoin
 		r = endpoint_names_write(record, container->id, container->names,
 					 container->inspect ? ZONE_NAMES_FINAL : ZONE_NAMES_UNREAD,
 					 e);
-
 	if (r < 0)
 		return r;
 	return send_dns_names_to_netd(record, container, e);

@@ -379,7 +379,6 @@ static int check_link_settings(const json_t *rq, const struct network *net, stru
 		return r;
 	}
 	r = check_pools_match(json_object_get(rq, "IPv4Data"), net, e);
-
 	if (r < 0)
 		return r;
 	return check_pools_match(json_object_get(rq, "IPv6Data"), net, e);
@@ -429,7 +428,6 @@ static int link_existing_network(const struct driver *d, const json_t *rq, const
 	/* A swarm repeats this call for its existing networks, whenever a host gets their first task. */
 	if (r == 0 && !is_new && !d->via_swarm_plugin)
 		r = check_link_settings(rq, net, e);
-
 	if (r < 0)
 		return r;
 	return docker_ids_map_to_network(d->host_conf, json_text(rq, "NetworkID"), net->name,

@@ -460,7 +460,6 @@ int plugin_chain_run_del(const struct host_conf *host_conf, const struct network
 	}
 	if (r == 0)
 		r = cache_remove_attachment(host_conf, &entry, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "network %s", network);
 	return 0;
@@ -492,7 +491,6 @@ int plugin_chain_run_check(const struct host_conf *host_conf, const struct netwo
 		r = set_prev_result(&call, &state, e);
 	if (r == 0)
 		r = run_plugins_in_order(&call, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "network %s", network);
 	return 0;
@@ -546,7 +544,6 @@ int plugin_chain_run_status(const struct host_conf *host_conf, const struct netw
 		r = negotiate_cni_version(host_conf, &conf, &call.version, e);
 	if (r == 0 && call.version >= CNI_1_1_0)
 		r = run_plugins_in_order(&call, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "network %s", net->name);
 	return 0;

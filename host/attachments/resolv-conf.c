@@ -579,7 +579,6 @@ int resolv_conf_append_rootless(const char *netns, const json_t *dns, struct err
 	(void)xcheck_alloc(fclose(f) == 0 ? lines : NULL);
 	if (r == 0)
 		r = file_write(fd, lines, len);
-
 	if (r < 0)
 		return err_sys(e, -r, "write its /etc/resolv.conf");
 	return 0;

@@ -485,7 +485,6 @@ int gc_find_stale_host_state(const struct host_conf *host_conf, const struct sto
 		return r < 0 ? r : 0;
 	if (r >= 0 && !is_draft_conf_dir(host_conf))
 		r = find_orphaned_host_access_devices(store, stale, e);
-
 	if (r < 0)
 		return r;
 	return find_orphaned_bridges(host_conf, store, stale, kept, e);

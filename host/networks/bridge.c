@@ -147,7 +147,6 @@ static int restore_bridge_settings(struct nl *nl, const struct network *net, str
 	r = remove_main_table_ip_rules(nl, net, e);
 	if (r == 0 && network_get_vlan_id(net))
 		r = host_settings_restore_link(network_gateway_ifname(net, name), e);
-
 	if (r < 0)
 		return r;
 	return host_settings_restore_link(net->bridge_or_parent, e);

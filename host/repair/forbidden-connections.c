@@ -407,7 +407,6 @@ int forbidden_connections_cut(const struct store *s, const struct network *net, 
 	r = nl_query(ct, queue_if_forbidden, &search, e);
 	if (r == 0 && search.to_delete.count > 0)
 		r = conntrack_delete_queued(ct, &search.to_delete, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "end the connections that are now forbidden");
 	return search.n_open;

@@ -494,7 +494,6 @@ int network_mtu_reconcile(const struct network *net, const struct cache *attachm
 		r = plan_attachment(&p, &attachments->entries[i], e);
 	if (r == 0)
 		r = apply_to_bridge_network(&p, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "set the MTU");
 	return report_changed_containers(&p, e);

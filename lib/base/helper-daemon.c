@@ -138,7 +138,6 @@ static int start_systemd_unit(const struct helper *h, const char *path, int time
 	snprintf(description, sizeof(description), "--description=heddle: %s", h->description);
 	snprintf(linger, sizeof(linger), "--setenv=" LINGER_VARIABLE "=%d", LINGER_S);
 	r = subprocess_run_within(argv, "", timeout_s, &result, NULL);
-
 	if (r < 0)
 		return r;
 	return result.status == 0 ? 0 : -EIO;

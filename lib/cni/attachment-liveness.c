@@ -391,7 +391,6 @@ static int visit_all_netns(struct probe *p)
 
 	if (r == 0)
 		r = p->host_netns = netns_open_self(NULL);
-
 	if (r < 0)
 		return r;
 	return netns_each_incl_processes(find_attachment_in_netns, p, NULL);

@@ -30,7 +30,6 @@ static int open_pod_registry_dir(const char *agent_socket_path, bool make, struc
 	if (make && mkdir(path, 0700) < 0 && errno != EEXIST)
 		return err_sys(e, errno, "make %s", path);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
 	if (fd < 0)
 		return err_sys(e, errno, "open %s", path);
 	return fd;
@@ -47,7 +46,6 @@ int pod_registry_write(const char *agent_socket_path, const char *id, const json
 		return dir;
 	r = json_file_save(dir, pod, JSON_COMPACT,
 			   (struct file_new){ .name = id, .temp_name = temp, .mode = 0600 });
-
 	if (r < 0)
 		return err_sys(e, -r, "write the file of pod interface %s", id);
 	return 0;

@@ -222,7 +222,6 @@ int host_access_filter_ensure(const char *ifname, const struct host_access *a, s
 		nft_add_chain(&b, &f.chains[i], f.comment);
 	add_rules(&b, &f);
 	r = nft_commit(&b, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "install the filter of %s", ifname);
 	return 0;
@@ -258,7 +257,6 @@ int host_access_filter_remove(const char *ifname, struct err *e)
 	nft_begin_batch(&b, f.nft, 0);
 	delete_chains(&b, &f);
 	r = nft_commit(&b, e);
-
 	if (r < 0 && r != -ENOENT)
 		return err_wrap(e, r, "remove the filter of %s", ifname);
 	return 0;

@@ -132,7 +132,6 @@ static int move_devices_to_host(int fd, const char *path, void *data, struct err
 	}
 	if (r >= 0)
 		r = nl_commit(nl, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "move an interface back to the host from %s", path);
 	return 0;
@@ -168,7 +167,6 @@ static int restore_device_name(struct nl *nl, const struct link *link, const cha
 		return r;
 	link_put_alias(nl, link->index, "");
 	r = nl_commit(nl, e);
-
 	if (r < 0 || !name_taken)
 		return r;
 

@@ -26,7 +26,6 @@ int loopback_bring_down_on_del(const struct cni_request *rq, struct err *e)
 	if (rq->netns_fd < 0)
 		return 0;
 	r = netns_nl_open(rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
-
 	if (r < 0)
 		return r;
 	return loopback_set_up_or_down(container_nl, false, e);

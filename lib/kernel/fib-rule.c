@@ -385,7 +385,6 @@ int main_table_rule_ensure(struct nl *nl, int index, const struct ip_net *subnet
 	rule = build_main_table_rule(subnet_addr, rule.priority - 1);
 	fib_rule_put_add(nl, &rule);
 	r = nl_commit(nl, e);
-
 	if (r < 0 && r != -EEXIST)
 		return r;
 	return remove_main_table_rules_except(nl, subnet_addr, rule.priority, e);

@@ -259,7 +259,6 @@ static int netns_read_cookie(void *data, struct err *e)
 	if (fd < 0)
 		return err_sys(e, errno, "create a socket in the network namespace");
 	r = netns_cookie_of_socket(fd, cookie, e);
-
 	if (r < 0 || *cookie != 0)
 		return r;
 	return read_rtnetlink_inode(cookie, e);

@@ -340,7 +340,6 @@ static int ensure_server_and_route(const struct dns_registration *reg,
 	r = nl_open(NETLINK_ROUTE, &host_nl, e);
 	if (r == 0)
 		r = netns_nl_open(reg->rq->netns_fd, NETLINK_ROUTE, &container_nl, e);
-
 	if (r < 0)
 		return r;
 	return add_dns_server_route(reg, host_nl, container_nl, e);
@@ -546,7 +545,6 @@ int dns_registration_gc(const struct cni_request *rq, struct err *e)
 	gc_init_valid_attachments(&gc, rq->network, rq->valid_attachments, rq->n_valid_attachments);
 	r = zone_remove_entries(zone_dir(), rq->network, is_stale_zone_entry, &gc, &no_zones_left,
 				e);
-
 	if (r < 0 || !no_zones_left)
 		return r;
 	return dns_server_release(e);

@@ -108,7 +108,6 @@ int dns_server_ensure(int family, const struct dns_server_host *host, struct err
 		r = ensure_dns_server(host ? host
 					   : &(struct dns_server_host){ route_nl, nft, NULL },
 				      family, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "set up the containers' DNS server");
 	return 0;

@@ -519,7 +519,6 @@ int zone_update_line(const char *dir, const char *network, ino_t ino, const char
 		r = lock;
 	else
 		r = update_zone_line_locked(path, ino, line, is_removal);
-
 	if (r < 0 && r != -ESTALE)
 		return err_sys(e, -r, "write %s", path);
 	return r;

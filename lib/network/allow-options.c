@@ -31,7 +31,6 @@ static int parse_value(const char *key, const char *value, struct allow_list *re
 
 	(void)allow_option_is_list(key, &direction);
 	r = allow_list_parse(value ?: "all", direction, ret, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "%s", key);
 	return 0;
@@ -171,7 +170,6 @@ int allow_options_validate(const struct network *net, const struct driver_option
 		r = check_egress(net, o, &egress, e);
 	if (r == 0)
 		r = check_ingress(net, &ingress, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "network %s cannot have this allow-list", net->name);
 	return 0;

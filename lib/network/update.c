@@ -144,7 +144,6 @@ static int edit_list_option(struct network *net, const struct network_pair *edit
 		r = allow_option_edit(edit->key, value, edit->value, add, &list, e);
 	else
 		r = edit_dns_servers(value, edit->value, add, &list, e);
-
 	if (r < 0)
 		return r;
 	return set_option(net, edit->key, list, e);

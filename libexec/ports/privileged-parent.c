@@ -469,7 +469,6 @@ int parent_start_worker(struct relay_parent *parent, struct sockets *s, int pare
 	close(pair[1]);
 	parent->worker_channel = pair[0];
 	r = channel_receive_message(parent->worker_channel, &ready);
-
 	if (r < 0)
 		return err_sys(e, -r, "start the worker process");
 	return 0;

@@ -55,7 +55,6 @@ static int append_recent_address(uid_t uid, const char *what, struct err *e)
 						       .bytes = text,
 						       .len = len,
 						       .mode = 0600 });
-
 	if (r < 0)
 		return err_sys(e, -r, "write %s", path);
 	return 0;

@@ -282,7 +282,6 @@ static int reconcile_port_forwards(struct forward_state *state, const struct for
 int port_forward_create_eventfd(struct err *e)
 {
 	wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-
 	if (wake_fd < 0)
 		return err_sys(e, errno, "create an eventfd");
 	return 0;

@@ -119,7 +119,6 @@ int user_request_validate(const struct request *rq, struct err *e)
 			    target);
 	if (r == 0 && *rq->ifname)
 		r = cni_validate_ifname(rq->ifname, "interface", e);
-
 	if (r < 0)
 		return r;
 	return validate_request_lists(rq, e);
@@ -273,7 +272,6 @@ int user_request_parse(const char *text, size_t len, struct request *ret, struct
 	r = parse_object_strictly(&root, keys, ret, e);
 	if (r == 0 && !jn_get(&root, "method", &method))
 		r = jn_error(&root, e, "the method is missing");
-
 	if (r < 0)
 		return r;
 	return user_request_validate(ret, e);

@@ -374,7 +374,6 @@ int cluster_listen_and_pick_address(struct cluster *c, struct err *e)
 
 	if (!c->sockets)
 		r = sockets_listen(c->daemon->loop, all->list, all->count, &ops, c, &c->sockets, e);
-
 	if (r < 0)
 		return r;
 	return cluster_pick_address(c, e);

@@ -217,7 +217,6 @@ int plane_gc_nft_elements(struct plane *p, const struct plane_net *net, struct e
 
 	owner_init_network(&owner, net->conf.name);
 	r = owned_elements_delete_matching(p->nft, antispoof_sets, orphaned, e);
-
 	if (r < 0)
 		return r;
 	return owned_elements_delete_matching(p->nft, masq_sets, orphaned, e);

@@ -153,7 +153,6 @@ static int reconfigure_network(struct plane *p, struct plane_net *net,
 		r = bring_up_network(p, net, true, e);
 	if (r == 0)
 		r = plane_prune_nft_elements(p, net, e);
-
 	if (r < 0)
 		return r;
 	return plane_ensure_nft_elements(p, net, e);

@@ -142,7 +142,6 @@ static int repair_wg_interface(struct wireguard *w, struct wg_interface *iface, 
 	/* Enable IPv6 on this interface even if the host disables it by default. */
 	(void)sysctl_set("0", NULL, "net/ipv6/conf/%s/disable_ipv6", iface->name);
 	r = addr_ensure(w->nl, iface->index, wanted, ARRAY_SIZE(wanted), PROTOCOL, e);
-
 	if (r < 0)
 		return err_wrap(e, -EINVAL,
 				"encrypted networks need IPv6 in the kernel, for addresses "
@@ -242,7 +241,6 @@ static int delete_host_routes(struct wireguard *w, const struct wg_interface *if
 
 	if (r == 0)
 		r = route_each_on_link(dump_nl, iface->index, queue_host_route_delete, w->nl, e);
-
 	if (r < 0)
 		return r;
 	return nl_commit(w->nl, e);

@@ -155,7 +155,6 @@ static int uapi_request(const char *name, const char *text, size_t len, int ms, 
 	r = uapi_send(fd, text, len);
 	if (r == 0)
 		r = uapi_receive(fd, ret);
-
 	if (r < 0)
 		return err_sys(e, -r, "contact wireguard-go at %s", addr.sun_path);
 	return 0;
@@ -187,7 +186,6 @@ static int uapi_send_settings(const char *name, FILE *f, char **text, size_t *le
 	if (r < 0)
 		return r;
 	r = wg_uapi_parse(answer, &none);
-
 	if (r < 0)
 		return err_sys(e, -r, "wireguard-go: set up %s", name);
 	return 0;

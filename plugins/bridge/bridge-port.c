@@ -205,7 +205,6 @@ int bridge_port_restore_vlan_filtering(struct nl *host_nl, struct link *bridge, 
 		return r < 0 ? r : 0;
 	link_put_bridge_vlan_filtering(host_nl, bridge->index);
 	r = nl_commit(host_nl, e);
-
 	if (r < 0)
 		return r;
 	return link_get_by_index(host_nl, bridge->index, bridge, e);

@@ -284,7 +284,6 @@ static int create_ifb(struct bandwidth_call *call, struct err *e)
 	if (r != -EEXIST || ifb_find(call->host_nl, call->rq, &old, NULL) <= 0)
 		return r;
 	r = link_del_async(call->host_nl, old.index, e);
-
 	if (r < 0)
 		return r;
 	return ifb_add(call->host_nl, &call->rq->owner, call->host_veth.mtu, &call->ifb, e);

@@ -310,7 +310,6 @@ static int finish_published_ports(struct parts *p, struct err *e)
 	r = attachment_open_nft(&p->list[MAIN_PLUGIN].rq, &own_nft, &nft, e);
 	if (r >= 0 && !p->are_ports_mapped)
 		r = dnat_add_ports(nft, portmap_get_mappings(p->ports), e);
-
 	if (r < 0)
 		return r;
 	return portmap_finish_add(nft, p->ports, e);

@@ -378,7 +378,6 @@ int firewall_restrict_early(const struct cni_request *rq, struct err *e)
 	r = attachment_open_nft(rq, &own_nft, &nft, e);
 	if (r == 0)
 		r = lan_isolation_detect(nft, &policy, e);
-
 	if (r < 0)
 		return r;
 	return lan_isolation_add(nft, &policy, e);
@@ -435,7 +434,6 @@ static int firewall_del(const struct cni_request *rq, struct err *e)
 	(void)firewall_conf_read(rq, &policy, NULL);
 	forward_policy_init(&policy, rq);
 	r = attachment_open_nft(rq, &own_nft, &nft, e);
-
 	if (r < 0)
 		return r;
 	return forward_policy_del(nft, &policy, e);
@@ -533,7 +531,6 @@ static int firewall_status(const struct cni_request *rq, struct err *e)
 		r = forward_policy_validate_config(&conf, e);
 	if (r == 0)
 		r = nl_open(NETLINK_NETFILTER, &nft, e);
-
 	if (r < 0)
 		return r;
 	return forward_policy_choose_backend(nft, &conf, e);

@@ -548,7 +548,6 @@ static int tuning_check_link(const struct cni_request *rq, const struct tuning_c
 	if (r < 0)
 		return cni_check_merge_error(e, r, &step);
 	r = attachment_check_link(container_nl, rq->ifname, SIDE_CONTAINER, &link, e);
-
 	if (r < 0)
 		return r;
 	return link_tuning_check(&link, &conf->want, e);

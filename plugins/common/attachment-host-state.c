@@ -73,7 +73,6 @@ int iface_plugin_add_or_defer_masquerade(struct plugin_call *call, struct err *e
 		return 0;
 	}
 	r = prepare_masquerade(call, e);
-
 	if (r < 0)
 		return r;
 	return masq_add(call->nft, &call->masq, e);

@@ -341,7 +341,6 @@ int container_link_delete(struct plugin_call *call, const char *kind, struct err
 		return r;
 	call->has_userspace_driver = true;
 	r = nl_open(NETLINK_ROUTE, &host_nl, e);
-
 	if (r < 0)
 		return r;
 	return hostdev_move_back_to_host(host_nl, call->rq, e);
@@ -399,7 +398,6 @@ static int gc_links_in_netns(int fd, const char *path, void *data, struct err *e
 			link_put_del(nl, link->index);
 	if (r == 0)
 		r = nl_commit(nl, e);
-
 	if (r < 0 && r != -ENODEV)
 		return err_wrap(e, r, "%s", path);
 	return 0;

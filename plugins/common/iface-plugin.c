@@ -134,7 +134,6 @@ int iface_plugin_run_ipam(struct plugin_call *call, struct err *e)
 
 	if (r == 0 && plugin->amend_result)
 		r = plugin->amend_result(call, e);
-
 	if (r < 0)
 		return r;
 	return attachment_set_dns(call->rq, call->add_result, e);
@@ -416,7 +415,6 @@ static int iface_plugin_del(const struct cni_request *rq, struct err *e)
 	if (!plugin->host_ops &&
 	    (iface_plugin_may_have_host_state(&call) || jn_get(&rq->conf, "tuning", &tuning)))
 		r = delegate_to_bridge_plugin(rq, e);
-
 	if (r < 0)
 		return r;
 	return tear_down_attachment(&call, r == 0, e);

@@ -176,7 +176,6 @@ int macvlan_relay_install_chains(struct nl *nft, const struct relay *relay, stru
 	create_or_flush_chain(&b, &macvlan_chain, has_macvlan_chain > 0);
 	add_macvlan_relay_rules(&b, &veth_chain, &macvlan_chain, relay);
 	status = nft_commit(&b, e);
-
 	if (status < 0)
 		return err_wrap(e, status, "install the anti-spoofing rules of %s",
 				relay->veth.name);
@@ -330,7 +329,6 @@ int macvlan_relay_enable_forwarding(const struct cni_request *rq, const uint8_t 
 
 	if (r == 0)
 		r = nl_open(NETLINK_NETFILTER, &nft, e);
-
 	if (r < 0)
 		return r;
 	return macvlan_relay_install_chains(nft, &relay, e);

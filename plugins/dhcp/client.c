@@ -509,7 +509,6 @@ int dhcp_client_release(const struct dhcp_client *c, const struct dhcp_lease *le
 	 */
 	close_dhcp_sockets(&t);
 	r = open_packet_socket(&t, e);
-
 	if (r < 0)
 		return r;
 	return send_dhcp_message(&t, e);

@@ -144,7 +144,6 @@ static int add_dns_aliases(const struct cni_request *rq, const struct overlay_en
 	if (!jn_get(&aliases, ep->network, &names))
 		return 0;
 	r = jn_array(&names, e);
-
 	if (r < 0)
 		return r;
 	return json_object_set(params, "names", names.json);
@@ -271,7 +270,6 @@ static int overlay_read_lease(struct overlay_endpoint *ep, struct iface_plugin_c
 	set_route_gateways(res);
 	if (r == 0 && (!ep->bridge_name || res->n_ips == 0 || !mac_is_unicast(conf->mac)))
 		r = err_cni(e, CNI_E_INTERNAL, "bridge, mac or ips are missing");
-
 	if (r < 0)
 		return err_wrap(e, r, "netd's answer");
 	return 0;

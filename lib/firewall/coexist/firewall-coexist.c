@@ -434,7 +434,6 @@ int coexist_add_mark_rule(const struct coexist *c, struct err *e)
 		r = ruleset_rebuild(c->nl, &ruleset_input, e);
 	if (r == 0)
 		r = place_mark_rule_locked(c, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "accept containers' packets in iptables chain %s", c->chain);
 	return 0;
@@ -447,7 +446,6 @@ int coexist_remove_mark_rule(const struct coexist *c, struct err *e)
 
 	if (r == 0 && view.n_mark_rules > 0)
 		r = rewrite_mark_rule(c, &view, false, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "delete the rule for heddle's mark from chain %s", c->chain);
 	return 0;

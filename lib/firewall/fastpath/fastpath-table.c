@@ -163,7 +163,6 @@ int fastpath_table_get_mode(struct nl *nft, const char *bridge, struct err *e)
 	if (r <= 0)
 		return r < 0 ? r : FASTPATH_DISABLED;
 	r = nft_get_elem(nft, &forced, &key, &elem, e);
-
 	if (r < 0)
 		return r;
 	return r ? FASTPATH_FORCED : FASTPATH_ENABLED;

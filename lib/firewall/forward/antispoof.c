@@ -96,7 +96,6 @@ int macspoof_add(struct nl *nl, const struct macspoof *spoof, struct err *e)
 	r = owned_elements_acquire(nl, &ruleset_antispoof, &owned, spoof->owner, e);
 	if (r == 0)
 		r = owned_elements_prune(nl, &owned, spoof_sets, spoof->owner, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "enable macspoofchk on port %s", spoof->port);
 	return 0;
@@ -155,7 +154,6 @@ int macspoof_check(struct nl *nl, const struct macspoof *spoof, struct err *e)
 
 	list_macspoof_elements(&owned, spoof);
 	r = owned_elements_check(nl, &ruleset_antispoof, &owned, spoof->owner, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "macspoofchk of port %s", spoof->port);
 	return 0;

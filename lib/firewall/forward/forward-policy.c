@@ -435,7 +435,6 @@ static int enable_br_netfilter_for_acls(const struct forward_policy *policy, str
 			       "needs " KERNEL_OPTION_LOAD_BR_NETFILTER,
 			       acl_is_set(&policy->ingress_acl) ? "ingress" : "egress");
 	r = nl_open(NETLINK_ROUTE, &nl, e);
-
 	if (r < 0)
 		return r;
 	return bridge_enable_netfilter(nl, policy->bridge, e);
@@ -611,7 +610,6 @@ static int find_forward_elements(struct nl *nl, struct element_filter filter,
 		r = owned_elements_find(nl, other_sets, filter, ret, e);
 	if (r == 0)
 		r = owned_elements_find(nl, lan_isolation_sets, filter, ret, e);
-
 	if (r < 0)
 		return r;
 	return owned_elements_find(nl, antispoof_sets, filter, ret, e);
@@ -642,7 +640,6 @@ static int release_elements_and_zone_sources(struct nl *nl, const char *zone,
 	}
 	if (n > 0 && firewalld_bus_allowed())
 		r = firewalld_remove_sources(zone, addrs, n, e);
-
 	if (r < 0)
 		return r;
 	return owned_elements_release(nl, owned, filter, e);
@@ -859,7 +856,6 @@ int forward_policy_check(struct nl *nl, const struct forward_policy *policy, str
 				   for_each_address_family(nl, policy, docker_bridges_check,
 							   &step_error),
 				   &step_error);
-
 	if (r < 0)
 		return err_wrap(e, r, "forwarding rules");
 	return 0;

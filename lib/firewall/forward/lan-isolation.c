@@ -322,7 +322,6 @@ int lan_isolation_add(struct nl *nl, const struct forward_policy *policy, struct
 		owned_elements_append(&inet, isolated.bridges, policy->host_route_ifname);
 	/* The bridge's chains come first, since they remove the tags that the others set. */
 	r = owned_elements_acquire(nl, get_bridge_ruleset(policy), &ports, policy->owner, e);
-
 	if (r < 0)
 		return r;
 	return owned_elements_acquire(nl, &ruleset_lan_inet, &inet, policy->owner, e);
@@ -338,7 +337,6 @@ int lan_isolation_check(struct nl *nl, const struct forward_policy *policy, stru
 	list_inet_elements(&inet, policy, false);
 	list_port_elements(&ports, policy, false);
 	r = owned_elements_check(nl, get_bridge_ruleset(policy), &ports, policy->owner, e);
-
 	if (r < 0)
 		return r;
 	return owned_elements_check(nl, &ruleset_lan_inet, &inet, policy->owner, e);

@@ -241,7 +241,6 @@ static int check_masq_elements(struct nl *nl, const void *subject, struct err *e
 	list_assigned_address_elements(&owned, m, false);
 	owned.is_lenient_check = m->is_lenient_check;
 	r = owned_elements_check(nl, &ruleset_masq, &owned, m->owner, e);
-
 	if (r < 0)
 		return r;
 	return check_floating_masq_elements(nl, m, e);
@@ -269,7 +268,6 @@ int masq_check_surplus(struct nl *nl, const struct masq *with_all_addrs, const s
 
 	list_surplus_masq_elements(&owned, with_all_addrs, wanted);
 	r = surplus_elements_check(nl, &owned, element_filter_by_owner(with_all_addrs->owner), e);
-
 	if (r < 0)
 		return err_wrap(e, r, "masquerade (ipMasq)");
 	return 0;

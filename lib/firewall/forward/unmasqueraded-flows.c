@@ -223,7 +223,6 @@ int unmasqueraded_flows_flush(const struct owned_elements *elements, struct err 
 					&installed, e);
 	if (r >= 0)
 		r = flush_flows(nl, elements ?: &installed, e);
-
 	if (r < 0)
 		return err_wrap(e, r, "end the flows that began without masquerading");
 	return 0;

@@ -264,7 +264,6 @@ static int actual_read(struct nl *nft, struct actual *actual, struct err *e)
 		r = nft_each_set(nft, &ruleset_inet_table, note_set, actual, e);
 	if (r >= 0)
 		r = nft_each_set(nft, &ruleset_bridge_table, note_set, actual, e);
-
 	if (r < 0)
 		return r;
 	return owned_elements_find(nft, allow_shared_sets, own_filter, &actual->elements, e);
@@ -655,7 +654,6 @@ static int desired_init(struct desired *d, const struct allow_bridge *request, s
 		return 0;
 	desired_clear(d);
 	r = list_ports(request, owner.link_group, &others, e);
-
 	if (r < 0)
 		return r;
 	return desired_build(d, request, owner.link_group, &others, e);

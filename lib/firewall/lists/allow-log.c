@@ -235,7 +235,6 @@ int allow_log_create(const char *network, const struct strlist *logs_in_use, str
 	if (r == -ENOENT && !make_room_for_log(logs_in_use))
 		return -EDQUOT;
 	r = file_replace(AT_FDCWD, &(struct file_new){ path, temp, &header, sizeof(header), 0600 });
-
 	if (r < 0)
 		return r;
 	return allow_log_open(network, ret);

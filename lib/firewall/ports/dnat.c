@@ -775,7 +775,6 @@ int dnat_check_surplus(struct nl *nl, const struct publish *p, struct err *e)
 
 	list_surplus_port_elements(&owned, p);
 	r = surplus_elements_check(nl, &owned, element_filter_by_owner(p->owner), e);
-
 	if (r < 0)
 		return err_wrap(e, r, "published ports");
 	return 0;

@@ -35,7 +35,6 @@ int localnet_enable(struct nl *nft, const char *ifname, struct err *e)
 		return 0;
 	lock = lock_acquire(LOCK, LOCK_MS);
 	r = ruleset_ensure(nft, &ruleset_localnet, e);
-
 	if (r < 0 && r != -EOPNOTSUPP)
 		return r;
 	return host_setting_set(SETTING_ROUTE_LOCALNET, ifname, "1", e);

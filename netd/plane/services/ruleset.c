@@ -575,7 +575,6 @@ int lb_ensure_vip_chains(struct nl *nl, struct err *e)
 	nft_add_table(&b, &netdev_table, NETDEV_COMMENT);
 	nft_add_set(&b, &map_node);
 	r = nft_commit(&b, e);
-
 	if (r < 0)
 		return r;
 	return ensure_nft_ruleset(nl, &vips, e);

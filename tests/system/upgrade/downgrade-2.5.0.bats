@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# The section "To 2.5.0" of docs/upgrade.md, typed on one node of a cluster under traffic, and then the upgrade again.
+# The section "To 2.5.0" of docs/old-releases.md, typed on one node of a cluster under traffic, and then the upgrade again.
 
 # shellcheck disable=SC2016,SC2034,SC2154 # sed programs; installation.bash prints $stage; the library sets variables
 
@@ -10,7 +10,7 @@ load downgrade
 setup() { downgrade_setup 2.5.0; }
 teardown() { downgrade_teardown; }
 
-print_section() { sed -n '/^### To 2\.5\.0$/,/^### /p' "$TOP_DIR/docs/upgrade.md"; }
+print_section() { sed -n '/^### To 2\.5\.0$/,/^### /p' "$TOP_DIR/docs/old-releases.md"; }
 
 @test "a node follows the manual's downgrade to 2.5.0 under traffic, works there, and is upgraded again" {
 	create_cluster "$NEW_INSTALL"

@@ -7,7 +7,6 @@
 Each setup has a host of its own, because all forwarded packets of a host pass the lists' base chains.  One process is both client and
 server, so its CPU time includes the kernel's forwarding.  The setups take turns, and the result is the median ratio of a round.
 """
-import ctypes
 import os
 import socket
 import statistics
@@ -15,6 +14,9 @@ import struct
 import subprocess
 import sys
 import time
+
+sys.path.append(os.path.join(os.path.dirname(__file__), "../lib/py"))
+from netns import enter  # noqa: E402
 
 CONNECTIONS = 500
 SERVER = "203.0.113.1", 443
@@ -36,23 +38,17 @@ export CNI_PATH="${HEDDLE%/*}/plugins"
 """
 
 
-def enter(netns: str) -> None:
-    with open(f"/run/netns/{netns}") as file:
-        if ctypes.CDLL(None).setns(file.fileno(), 0) != 0:
-            sys.exit(f"cannot enter {netns}")
-
-
 def set_up(n: int, entries: str, heddle: str) -> socket.socket:
     subprocess.run(["ip", "netns", "add", f"host{n}"], check=True)
-    enter(f"host{n}")
+    enter(f"/run/netns/host{n}")
     subprocess.run(["sh", "-ec", HOST], check=True, env=dict(os.environ, N=str(n), LIST=entries, HEDDLE=heddle))
-    enter(f"far{n}")
+    enter(f"/run/netns/far{n}")
     return socket.create_server(SERVER)
 
 
 def measure(n: int, server: socket.socket) -> float:
     """Microseconds per connection.  Each ends with a reset, which leaves no socket behind."""
-    enter(f"c{n}")
+    enter(f"/run/netns/c{n}")
     start = time.process_time()
     for _ in range(CONNECTIONS):
         with socket.socket() as client:

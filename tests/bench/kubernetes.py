@@ -9,7 +9,6 @@ pods of its own, which the plugin attaches.  Prints a page for docs/bench.
 """
 import collections
 import contextlib
-import ctypes
 import json
 import os
 import re
@@ -24,6 +23,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
 
 from stamp import stamp
+
+sys.path.append(os.path.join(os.path.dirname(__file__), "../lib/py"))
+from netns import inside  # noqa: E402
 
 build = os.path.abspath(sys.argv[1])
 NODES, PODS, DAYS = (int(a) for a in sys.argv[2:] + ["500", "20000", "7"][len(sys.argv) - 2:])
@@ -222,11 +224,8 @@ def attach(i):
 
 def socket_in(i):
     """A socket of a pod, which does not wait."""
-    libc = ctypes.CDLL(None, use_errno=True)
-    with open("/proc/self/ns/net", encoding="ascii") as own, open(f"/run/netns/pod{i}", encoding="ascii") as other:
-        libc.setns(other.fileno(), 0)
+    with inside(f"/run/netns/pod{i}"):
         s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        libc.setns(own.fileno(), 0)
     s.setblocking(False)
     return s
 

@@ -7,7 +7,6 @@
 Run it as root after `make`.  Two containers send queries in turns, one from a network without a list and one from a network
 whose list has 100 names, in namespaces that end with the script.  The upstream server is tests/lib/py/dns.py.
 """
-import ctypes
 import os
 import socket
 import statistics
@@ -16,6 +15,9 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+
+sys.path.append(os.path.join(os.path.dirname(__file__), "../lib/py"))
+from netns import inside  # noqa: E402
 
 TOP = Path(__file__).resolve().parents[2]
 LIST = ",".join([*(f"name{i}.example:443" for i in range(99)), "*.bench.example:443"])
@@ -29,21 +31,13 @@ def heddle(*words: str) -> None:
     run(f"{TOP}/build/heddle", "--cni-plugin-path", f"{TOP}/build/plugins", *words)
 
 
-def enter(path: str) -> None:
-    with open(path, "rb") as netns:
-        if ctypes.CDLL(None).setns(netns.fileno(), 0) != 0:
-            sys.exit(f"cannot enter {path}")
-
-
 def start_container(name: str, *options: str) -> socket.socket:
     """A socket in a new container on a new network, connected to heddle-names."""
     run("ip", "netns", "add", name)
     heddle("network", "create", "--dns-servers", "127.0.0.1", *options, name)
     heddle("attach", "--network", name, name)
-    with open("/proc/self/ns/net", "rb") as host:
-        enter(f"/run/netns/{name}")
+    with inside(f"/run/netns/{name}"):
         client = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        enter(f"/proc/self/fd/{host.fileno()}")
     client.settimeout(10)
     client.connect(("169.254.53.53", 53))
     return client

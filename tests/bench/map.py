@@ -8,7 +8,6 @@
 Run the first form in new namespaces (unshare --net --mount --propagation private).
 """
 import concurrent.futures
-import ctypes
 import json
 import os
 import resource
@@ -21,10 +20,11 @@ import urllib.request
 
 from stamp import stamp
 
+sys.path.append(os.path.join(os.path.dirname(__file__), "../lib/py"))
+import netns  # noqa: E402
+
 BUILD = os.path.abspath(sys.argv[1])
 HEDDLE = [f"{BUILD}/heddle", "--cni-plugin-path", f"{BUILD}/plugins"]
-LIBC = ctypes.CDLL(None, use_errno=True)
-CLONE_NEWNET = 0x40000000
 LOOKS = 10
 ROUNDS, INTERVAL = 32, 2  # of the comparison, in seconds: two lifetimes of the server's cache
 NETNS = {"": f"/proc/self/fd/{os.open('/proc/self/ns/net', os.O_RDONLY)}"}  # "" is the host; the others are in /run/netns by default
@@ -36,9 +36,7 @@ def run(*command):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout.decode()
 
 def enter(name):
-    with open(NETNS.get(name, f"/run/netns/{name}"), "rb") as file:
-        if LIBC.setns(file.fileno(), CLONE_NEWNET) < 0:
-            raise OSError(ctypes.get_errno(), "setns")
+    netns.enter(NETNS.get(name, f"/run/netns/{name}"))
 
 class Talk:
     """Sockets of programs in the containers, all of this process."""

@@ -9,7 +9,6 @@ with the script.  None has a server to pass questions to.  The CPU time is the s
 little on what else the machine does.  A change is a new container: the time from the write of its names to
 the first right answer.
 """
-import ctypes
 import os
 import signal
 import socket
@@ -17,6 +16,9 @@ import struct
 import subprocess
 import sys
 import time
+
+sys.path.append(os.path.join(os.path.dirname(__file__), "../lib/py"))
+from netns import inside  # noqa: E402
 
 NAMES = 10000
 ROUNDS = 5
@@ -137,16 +139,9 @@ def make_host():
     return [make_asker(i) for i in range(ASKERS)]
 
 
-def enter(netns):
-    if ctypes.CDLL(None).setns(netns.fileno(), 0) != 0:
-        sys.exit("cannot enter a namespace")
-
-
 def asker_socket(asker):
-    with open("/proc/self/ns/net", "rb") as own, open(f"/proc/{asker.pid}/ns/net", "rb") as other:
-        enter(other)
+    with inside(f"/proc/{asker.pid}/ns/net"):
         s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        enter(own)
     s.settimeout(5)
     return s
 

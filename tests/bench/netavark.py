@@ -14,7 +14,6 @@ published port.  Then it runs containers.
 CPU time is that of netavark and of the processes that it waits for: on a machine that has other work it tells
 more than the clock.
 """
-import ctypes
 import json
 import os
 import random
@@ -23,6 +22,9 @@ import subprocess
 import sys
 import time
 
+sys.path.append(os.path.join(os.path.dirname(__file__), "../lib/py"))
+from netns import enter  # noqa: E402
+
 ROUNDS = int(os.environ.get("ROUNDS", "60"))
 RUNS = ROUNDS // 5
 REST_S = 0.05  # what a driver leaves to the background ends meanwhile
@@ -30,12 +32,11 @@ NETAVARK = "/usr/lib/podman/netavark"
 DRIVERS = {"heddle": "heddle", "netavark's bridge": "bridge"}
 
 
-def enter(pid):
+def enter_host(pid):
     """Python is not there: all that is needed has been loaded."""
     spaces = [open(f"/proc/{pid}/ns/{kind}", "rb") for kind in ("pid", "net", "mnt")]
     for space in spaces:
-        if ctypes.CDLL(None).setns(space.fileno(), 0) != 0:
-            sys.exit(f"cannot enter a namespace of process {pid}")
+        enter(space.fileno())
     os.chdir("/")
 
 
@@ -114,7 +115,7 @@ def measure(condition, rounds, networks, once):
 
 
 def main():
-    enter(sys.argv[1])
+    enter_host(sys.argv[1])
     os.makedirs("/run/containers/networks", exist_ok=True)
     networks = {name: Network(f"bench-{driver}", driver) for name, driver in DRIVERS.items()}
     print("| | heddle, ms | netavark's bridge, ms | of pairs | CPU of heddle, ms | of netavark's bridge, ms | of pairs |")

@@ -17,7 +17,6 @@ probe					in a container: addresses on stdin, times on stdout
 All clocks are CLOCK_MONOTONIC, which namespaces share.
 """
 import collections
-import ctypes
 import fcntl
 import json
 import os
@@ -31,12 +30,13 @@ import time
 
 import port
 
+sys.path.append(os.path.join(os.path.dirname(__file__), "../lib/py"))
+from netns import enter, inside  # noqa: E402
+
 RETRY_S = 0.002  # between requests that nobody has answered
 GIVE_UP_S = 10
 FILL_S = 120  # that a call may take while all hosts of a cluster have one
 TRY_AGAIN = 11  # code of an error
-LIBC = ctypes.CDLL(None, use_errno=True)
-CLONE_NEWNET = 0x40000000
 SIOCSIFFLAGS = 0x8914
 
 
@@ -275,22 +275,20 @@ ECHOES = 500  # of a sample of latency
 CONNECTIONS = 100  # of a sample
 
 
-def enter(pid, container):
-    """What this process opens from now on is in the container, whose name is in the host's mount namespace."""
-    with open(f"/proc/{pid}/root/run/netns/{container}") as f:
-        if LIBC.setns(f.fileno(), CLONE_NEWNET):
-            raise OSError(ctypes.get_errno(), f"enter {container}")
+def netns_path(pid, container):
+    """The container's name is in the mount namespace of its host, which has that process."""
+    return f"/proc/{pid}/root/run/netns/{container}"
 
 
 def connected(way, v6, kind):
     """Sockets of one container, and of the other."""
     family, address = (socket.AF_INET6, way.address6) if v6 else (socket.AF_INET, way.address4)
-    enter(way.to_pid, way.container)
+    enter(netns_path(way.to_pid, way.container))
     far = socket.socket(family, kind)
     far.bind((address, 0))
     if kind == socket.SOCK_STREAM:
         far.listen()
-    enter(way.from_pid, way.container)
+    enter(netns_path(way.from_pid, way.container))
     near = socket.socket(family, kind)
     near.settimeout(GIVE_UP_S)
     near.connect(far.getsockname()[:2])
@@ -298,7 +296,7 @@ def connected(way, v6, kind):
 
 
 def listening(way, v6):
-    enter(way.to_pid, way.container)
+    enter(netns_path(way.to_pid, way.container))
     s = socket.socket(socket.AF_INET6 if v6 else socket.AF_INET)
     s.bind((way.address6 if v6 else way.address4, 0))
     s.listen()
@@ -404,7 +402,7 @@ def connection_cost(way, v6):
     """CPU time of a connection that is made and closed, µs."""
     listener = way.listeners[v6]
     address = listener.getsockname()[:2]
-    enter(way.from_pid, way.container)
+    enter(netns_path(way.from_pid, way.container))
     begin = time.process_time()
     for _ in range(CONNECTIONS):
         with socket.socket(listener.family) as near:
@@ -493,11 +491,8 @@ def idle(seconds, *pids):
 
 def in_netns(container, make):
     """What @make makes in a container of this host, such as a socket for requests about its interfaces."""
-    with open("/proc/self/ns/net") as here:
-        enter(os.getpid(), container)
-        made = make()
-        LIBC.setns(here.fileno(), CLONE_NEWNET)
-    return made
+    with inside(netns_path(os.getpid(), container)):
+        return make()
 
 
 def shut(s, ifname):

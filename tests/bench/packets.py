@@ -23,8 +23,9 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "cluster"))
+sys.path.append(os.path.join(os.path.dirname(__file__), "../lib/py"))
 from hosts import OWN_DIRECTORIES, Namespace  # noqa: E402
-from overlay import CLONE_NEWNET, LIBC  # noqa: E402
+from netns import enter  # noqa: E402
 from stamp import stamp  # noqa: E402
 
 SERVER, PUBLISHED = 80, 8080
@@ -80,11 +81,6 @@ def enter_own_namespaces():
         os.execvp("unshare", ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", sys.executable, *sys.argv])
     if not os.path.isdir("/proc/sys/net/bridge"):
         raise SystemExit("br_netfilter is not loaded: run modprobe br_netfilter")
-
-def enter(place):
-    with open(place, encoding="ascii") as netns:
-        if LIBC.setns(netns.fileno(), CLONE_NEWNET):
-            raise SystemExit(f"cannot enter {place}")
 
 def wait_for(what, condition):
     end = time.monotonic() + TIMEOUT_S

@@ -19,7 +19,10 @@ import sys
 import threading
 import time
 
-from overlay import CLONE_NEWNET, GIVE_UP_S, LIBC, now, percentile, row, table
+from overlay import GIVE_UP_S, now, percentile, row, table
+
+sys.path.append(os.path.join(os.path.dirname(__file__), "../lib/py"))
+from netns import enter  # noqa: E402
 
 CONNECTIONS = 200  # of a sample
 RESET = struct.pack("ii", 1, 0)  # SO_LINGER: no port stays taken
@@ -31,14 +34,8 @@ REQUEST = b"GET / HTTP/1.1\r\nHost: hello\r\n\r\n"
 ANSWER = b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello"
 
 
-def enter(netns):
-    if LIBC.setns(netns.fileno(), CLONE_NEWNET):
-        raise SystemExit(f"{netns.name} cannot be entered")
-
-
 def server(path):
-    with open(path) as netns:
-        enter(netns)
+    enter(path)
     s = socket.socket(socket.AF_INET6)
     s.bind(("::", PORT))
     s.listen(CONNECTIONS)
@@ -91,7 +88,7 @@ def ways(rounds, netns, *named):
     socket.setdefaulttimeout(GIVE_UP_S)
     for n in range(int(rounds) + 1):
         for title, place, address in ways[n % len(ways):] + ways[:n % len(ways)]:
-            enter(place)
+            enter(place.fileno())
             values = sample(listener, address)
             if n:  # the first round asks for addresses
                 samples[title].append(values)
@@ -138,7 +135,7 @@ class Clients(threading.Thread):
         self.attempts, self.waiting = [], selectors.DefaultSelector()
 
     def begin(self, client):
-        enter(self.places[client])
+        enter(self.places[client].fileno())
         s = socket.socket(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
         attempt = Attempt(client, now())
         s.connect_ex((self.address, PORT))

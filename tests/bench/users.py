@@ -7,7 +7,6 @@
 
 Prints a page, which says what is measured.  The host is one of tests/lib/alice.bash; its process is the argument.
 """
-import ctypes
 import encodings.idna  # noqa: F401  pylint: disable=unused-import  # of addresses, and Python is not on that host
 import os
 import random
@@ -19,6 +18,9 @@ import sys
 import time
 
 from stamp import stamp
+
+sys.path.append(os.path.join(os.path.dirname(__file__), "../lib/py"))
+from netns import enter  # noqa: E402
 
 ROUNDS = int(os.environ.get("ROUNDS", "15"))
 SAMPLE_S = 2
@@ -45,11 +47,6 @@ containers. CPU time covers the sender, the receiver and the user's programs tha
 Figures are medians of {rounds} rounds. Each ratio compares a setup with pasta in the same round, and the table shows the median ratio.
 When sending to the LAN, pasta loses packets whenever it has to wait for a CPU.
 """
-
-def enter(path):
-    with open(path, "rb") as space:
-        if ctypes.CDLL(None, use_errno=True).setns(space.fileno(), 0) != 0:
-            sys.exit(f"cannot enter {path}")
 
 def podman(*words):
     enter("/proc/1/ns/net")

@@ -1,32 +1,28 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """places - the network namespaces between which probes travel"""
 import contextlib
-import ctypes
 import fcntl
 import os
 import socket
 import struct
+import sys
 from collections.abc import Iterator
+
+sys.path.append(os.path.join(os.path.dirname(__file__), "../lib/py"))
+from netns import enter  # noqa: E402
 
 FAMILIES = (socket.AF_INET, socket.AF_INET6)
 PORT = 7000  # every place has a TCP and a UDP server there
 
-CLONE_NEWNET = 0x40000000
 SO_SNDBUFFORCE, SO_RCVBUFFORCE = 32, 33
 SIOCGIFFLAGS, SIOCGIFADDR = 0x8913, 0x8915
 IFF_RUNNING, IFA_F_TENTATIVE = 0x40, 0x40
 
-libc = ctypes.CDLL(None, use_errno=True)
 home = os.open("/proc/self/ns/net", os.O_RDONLY)
 
 
 def family_of(address: str) -> socket.AddressFamily:
     return socket.AF_INET6 if ":" in address else socket.AF_INET
-
-
-def set_netns(fd: int) -> None:
-    if libc.setns(fd, CLONE_NEWNET) != 0:
-        raise OSError(ctypes.get_errno(), "cannot enter a network namespace")
 
 
 def ask_interface(name: str, request: int) -> bytes:
@@ -58,11 +54,11 @@ class Place:
 
     @contextlib.contextmanager
     def entered(self) -> Iterator[None]:
-        set_netns(self.netns)
+        enter(self.netns)
         try:
             yield
         finally:
-            set_netns(home)
+            enter(home)
 
     @staticmethod
     def open_socket(family: int, kind: int) -> socket.socket:

@@ -144,6 +144,8 @@ start_rootless_host() {
 	on_machine a systemd-run --quiet --unit=manager --uid=alice --service-type=notify --property={Delegate=yes,RuntimeDirectory=alice} \
 		--setenv=XDG_RUNTIME_DIR=/run/alice "$SYSTEMD" --user --unit=basic.target
 	on_machine a mkdir -p /run/{cni,heddle,netns}
+	# alice may not be able to read the source tree.
+	on_machine a install -m 0644 "$PY_DIR"/{dns,netns}.py /run
 	on_machine a systemd-run --quiet --unit=namespaces --uid=alice unshare --map-root-user --net --mount sh -ec '
 		for dir in /run/cni /run/heddle /run/netns /var/lib; do mount -t tmpfs tmpfs "$$dir"; done
 		ip link set lo up; ip netns add web; exec sleep infinity'
@@ -159,7 +161,7 @@ start_rootless_host() {
 	END
 }
 
-rootless_web_resolves() { as_alice "${ROOTLESS[@]}" python3 -c "$(<"$PY_DIR/dns.py")" ask /run/netns/ <<<'web web A soon: NOERROR 10.82.0.'"$1"; }
+rootless_web_resolves() { as_alice "${ROOTLESS[@]}" python3 /run/dns.py ask /run/netns/ <<<'web web A soon: NOERROR 10.82.0.'"$1"; }
 rootless_scopes() { as_alice systemctl --user list-units --all --plain --no-legend 'heddle-*' | cut -d - -f 2 | xargs; }
 has_no_rootless_helper() { not on_machine a pgrep -u alice '^(heddle|names|ports)-' && [[ -z $(rootless_scopes) ]]; }
 
@@ -198,7 +200,6 @@ has_no_rootless_helper() { not on_machine a pgrep -u alice '^(heddle|names|ports
 		echo 'web web A: NOERROR 10.82.0.2' | ${ROOTLESS[*]} python3 /run/dns.py ask /run/netns/
 		touch /run/results/resolved
 	END
-	on_machine a install -m 0644 "$PY_DIR/dns.py" /run/dns.py
 	as_alice systemd-run --user --unit=app --service-type=oneshot --remain-after-exit --property=ExecStop=/usr/local/bin/last-query \
 		"${ROOTLESS[@]}" /usr/local/bin/call-plugin ADD
 	rootless_web_resolves 2

@@ -10,7 +10,7 @@
 # Containers query the server directly on port 5300; dnsname.bats covers the rest.
 #
 # covers: libexec/heddle-names.c libexec/names/* lib/names/{dns-wire,responder,zone-file}.* lib/base/hash-table.* lib/kernel/bpf.*
-# covers: tests/lib/py/{dns,dns_tcp_load,dns_udp_load}.py
+# covers: tests/lib/py/{dns,dns_tcp_load,dns_udp_load,netns}.py
 
 # shellcheck disable=SC2030,SC2031,SC2154 # bats runs each test in a subshell; capture sets out
 

@@ -11,8 +11,6 @@ server, and are looked up first.
 """
 import argparse
 import collections
-import contextlib
-import ctypes
 import errno
 import ipaddress
 import os
@@ -23,6 +21,8 @@ import struct
 import subprocess
 import sys
 import time
+
+from netns import inside
 
 PATIENCE_S = 30
 Place = collections.namedtuple("Place", "address label device far_end", defaults=("", "far"))
@@ -80,15 +80,8 @@ def allows(text, place, protocol, port):
 # ---- sockets in other namespaces ----------------------------------------------------------------------------------------------------
 
 
-@contextlib.contextmanager
-def inside(netns):
-    path = {"host": "/proc/self/ns/net"}.get(netns, netns if "/" in netns else f"/run/netns/{netns}")
-    with open("/proc/self/ns/net") as home, open(path) as there:
-        assert ctypes.CDLL(None).setns(there.fileno(), 0) == 0
-        try:
-            yield
-        finally:
-            assert ctypes.CDLL(None).setns(home.fileno(), 0) == 0
+def path_of(netns):
+    return {"host": "/proc/self/ns/net"}.get(netns, netns if "/" in netns else f"/run/netns/{netns}")
 
 
 def family_of(address):
@@ -105,7 +98,7 @@ class FarEnds:
     def __init__(self, names):
         self.raw, self.servers, self.seen = {}, [], set()
         for name in names:
-            with inside(name):
+            with inside(path_of(name)):
                 for family in socket.AF_INET, socket.AF_INET6:
                     self.open(name, family)
 
@@ -138,7 +131,7 @@ class FarEnds:
 def send(probe):
     family = family_of(probe.place.address)
     kind = {"tcp": socket.SOCK_STREAM, "udp": socket.SOCK_DGRAM, "icmp": socket.SOCK_RAW}[probe.protocol]
-    with inside(probe.netns):
+    with inside(path_of(probe.netns)):
         s = socket.socket(family, kind | socket.SOCK_NONBLOCK, number_of(probe.protocol, family))
     if probe.source:
         s.bind((probe.source, 0))
@@ -192,7 +185,7 @@ def ingress_table(netns, text, options):
 
 def look_up_names(netns, text):
     for name in re.findall(r"ip6?-[\w-]+\.example", text):
-        with inside(netns):
+        with inside(path_of(netns)):
             answer = subprocess.check_output([f"{os.path.dirname(__file__)}/dns.py", "lookup", name, "AAAA" if "ip6-" in name else "A"], text=True)
         assert answer.split() == ["NOERROR", address_of(name)], f"{name}: {answer}"
 

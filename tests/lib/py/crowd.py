@@ -30,7 +30,6 @@ network namespace; NAME is "HOST/CONTAINER", and END of "HOST/" is the end of al
 """
 import asyncio
 import collections
-import ctypes
 import dataclasses
 import errno
 import json
@@ -40,15 +39,16 @@ import socket
 import sys
 import time
 
+sys.path.append(os.path.dirname(__file__))  # -I leaves it out
+from netns import enter  # noqa: E402
+
 PAUSE_S = 0.4  # of a client between two requests
 PATIENT_S = 0.9  # a packet that is lost is sent again after a second
 GIVE_UP_S = 40  # longer than the fifth try of a connection
 ASK_S = 10
 HOLD_S = 60  # of one who asks once
 TALK_S = 0.2
-CLONE_NEWNET = 0x40000000
 TCPI_RETRANSMITS = 2  # the offset of that byte in struct tcp_info
-LIBC = ctypes.CDLL(None, use_errno=True)
 WHY = {errno.ECONNREFUSED: "refused", errno.ECONNRESET: "reset", errno.EPIPE: "reset", errno.EHOSTUNREACH: "unreachable",
        errno.ENETUNREACH: "unreachable"}
 
@@ -63,12 +63,7 @@ def why(error):
 
 def new_socket(netns, kind, family):
     """A socket belongs to the namespace in which it is made, wherever the process goes."""
-    fd = os.open(netns, os.O_RDONLY)
-    try:
-        if LIBC.setns(fd, CLONE_NEWNET):
-            raise OSError(ctypes.get_errno(), f"enter {netns}")
-    finally:
-        os.close(fd)
+    enter(netns)
     made = socket.socket(family, kind)
     made.setblocking(False)
     return made

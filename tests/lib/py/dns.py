@@ -21,7 +21,6 @@
 	dns.py lookup NAME TYPE [OPTION...]
 		sends one such query from the current namespace, and prints the answer.
 """
-import ctypes
 import os
 import random
 import socket
@@ -29,6 +28,9 @@ import struct
 import sys
 import threading
 import time
+
+sys.path.append(os.path.dirname(__file__))  # -I leaves it out
+from netns import enter  # noqa: E402
 
 TYPES = {"A": 1, "NS": 2, "SOA": 6, "PTR": 12, "MX": 15, "TXT": 16, "AAAA": 28, "SRV": 33, "HTTPS": 65, "ANY": 255}
 CODES = {0: "NOERROR", 1: "FORMERR", 2: "SERVFAIL", 3: "NXDOMAIN", 4: "NOTIMP", 5: "REFUSED"}
@@ -194,12 +196,6 @@ def ask_once(name, kind, options):
         except (OSError, struct.error):
             said.add("silence")
     return " / ".join(sorted(said))
-
-
-def enter(path):
-    with open(path, encoding="utf-8") as f:
-        if ctypes.CDLL(None, use_errno=True).setns(f.fileno(), 0) < 0:
-            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), path)
 
 
 def ask(prefix):

@@ -37,6 +37,8 @@ import sys
 import tempfile
 import time
 
+from netns import enter
+
 TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
 PLUGINS = os.environ.get("HEDDLE_PLUGINS", os.path.join(TOP, "build", "plugins"))
 PREFIX = "heddle-e2e-%d-" % os.getpid()  # lab.bash sweeps these names when the process is gone
@@ -107,10 +109,7 @@ class Lab:
         for name in ("host", *containers):
             command("ip", "netns", "add", PREFIX + name)
             self.netns[name] = "/run/netns/" + PREFIX + name
-        fd = os.open(self.netns["host"], os.O_RDONLY)
-        if ctypes.CDLL(None).setns(fd, 0x40000000) != 0:  # CLONE_NEWNET
-            sys.exit("cannot enter " + self.netns["host"])
-        os.close(fd)
+        enter(self.netns["host"])
 
     @staticmethod
     def leave_mounts():

@@ -15,7 +15,6 @@ firewall-keys.bats builds the host, and runs this program there.  A case opens c
 refuse each case.  Prints the findings that are not listed exceptions, and fails if there are any.  KEYS=REGEX selects cases.
 """
 import contextlib
-import ctypes
 import itertools
 import json
 import os
@@ -27,6 +26,7 @@ import subprocess
 import sys
 from typing import NamedTuple
 
+import netns
 from firewall_cases import ADDRESSES, CASES, EXCEPTIONS, PATHS
 
 SETUP, NETNS_PREFIX, CONFLIST, *HEDDLE = sys.argv[1:]
@@ -36,7 +36,6 @@ HOST_PORTS = dict(zip(itertools.product(("app", "peer", "open", "apart"), PORTS)
 PROTOCOLS = {"tcp": socket.SOCK_STREAM, "udp": socket.SOCK_DGRAM}
 # Only silence shows a dropped packet.  A finding counts if it remains after each of these waits, in seconds.
 PATIENCES = (0.1, 0.5, 3)
-LIBC = ctypes.CDLL(None, use_errno=True)
 
 selector = selectors.DefaultSelector()
 # No two connections share a source port, so none finds the conntrack entry of an earlier one.
@@ -46,9 +45,7 @@ source_ports = itertools.count(10000)
 # ---- connections ----
 
 def enter(place):
-    with open(NETNS_PREFIX + NAMESPACES.get(place, place)) as netns:
-        if LIBC.setns(netns.fileno(), 0) != 0:
-            raise OSError(ctypes.get_errno(), f"cannot enter {place}")
+    netns.enter(NETNS_PREFIX + NAMESPACES.get(place, place))
 
 
 @contextlib.contextmanager

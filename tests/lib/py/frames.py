@@ -11,16 +11,15 @@ with the interface's own MAC address, and since frames between two ports of a
 bridge stay in order, where one CPU sends them, the marker's arrival settles the
 matter without a wait.
 """
-import ctypes
 import os
 import socket
 import sys
 
+from netns import enter
+
 ETHERTYPE = 0x88B5  # IEEE 802 local experimental
 # For a marker that never comes, as with hairpin off.
 WAIT_S = float(os.environ.get("FRAME_WAIT_S", "20"))
-
-libc = ctypes.CDLL(None, use_errno=True)
 
 
 def stay_on_one_cpu():
@@ -30,10 +29,7 @@ def stay_on_one_cpu():
 
 def packet_socket(netns, ifname, ethertype=ETHERTYPE):
     """An AF_PACKET socket on an interface of another namespace."""
-    fd = os.open(netns, os.O_RDONLY)
-    if libc.setns(fd, 0x40000000) < 0:  # CLONE_NEWNET
-        raise OSError(ctypes.get_errno(), "setns " + netns)
-    os.close(fd)
+    enter(netns)
     sock = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(ethertype))
     sock.bind((ifname, ethertype))
     return sock

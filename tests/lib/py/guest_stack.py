@@ -7,13 +7,15 @@
 
 It starts in the container.  GUEST is the path of a network namespace, which gets the tap device eth0.
 """
-import ctypes
 import fcntl
 import os
 import select
 import socket
 import struct
 import sys
+
+sys.path.append(os.path.dirname(__file__))  # -I leaves it out
+from netns import enter  # noqa: E402
 
 ETH_P_ALL, SOL_PACKET, PACKET_VNET_HDR = 3, 263, 15
 TUNSETIFF, TAP_WITH_VNET_HDR = 0x400454CA, 0x5002
@@ -34,8 +36,7 @@ def open_packet_socket():
 
 def main(kind, guest):
     outer = open_packet_socket() if kind == "packet" else open_tap(b"tap0")
-    if ctypes.CDLL(None).setns(os.open(guest, os.O_RDONLY), 0) != 0:
-        sys.exit(f"cannot enter {guest}")
+    enter(guest)
     inner = open_tap(b"eth0")
     while True:
         for fd in select.select([outer, inner], [], [])[0]:

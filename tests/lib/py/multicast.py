@@ -11,40 +11,21 @@ it does not arrive.
 
 Source: linux/mroute.h and linux/mroute6.h.
 """
-import contextlib
-import ctypes
 import ipaddress
 import json
-import os
 import socket
 import struct
 import subprocess
 import sys
 
-CLONE_NEWNET = 0x40000000
+from netns import inside
+
 PORT = 7778
 WAIT_S = 0.1  # for one datagram; it is sent again, as the bridge may still be learning
 TRIES = 200
 
 MRT_INIT, MRT_ADD_VIF, MRT_ADD_MFC = 200, 202, 204  # the same numbers in both families
 VIFF_USE_IFINDEX = 0x8
-
-libc = ctypes.CDLL(None, use_errno=True)
-
-
-@contextlib.contextmanager
-def inside(netns):
-    """Be in a namespace; sockets stay where they were opened."""
-    home = os.open("/proc/self/ns/net", os.O_RDONLY)
-    there = os.open(netns, os.O_RDONLY)
-    if libc.setns(there, CLONE_NEWNET) < 0:
-        raise OSError(ctypes.get_errno(), "setns " + netns)
-    try:
-        yield
-    finally:
-        libc.setns(home, CLONE_NEWNET)
-        os.close(home)
-        os.close(there)
 
 
 def global_address(family, ifname):

@@ -8,7 +8,6 @@ AGENT is where the agent of tests/lib/c/policy.c reads, PODS an object {"x/a": {
 Each pod listens in its namespace.  After a step all pods ask all pods, until the answers are those that
 the case expects.  Prints each case, and what differs.
 """
-import ctypes
 import json
 import os
 import selectors
@@ -16,21 +15,14 @@ import socket
 import sys
 import time
 
+from netns import enter
+
 PORTS = [("TCP", 80), ("TCP", 81), ("UDP", 80), ("UDP", 81)]
 SILENCE_S = 0.15  # an answer that is not there by then is late, or will not come
 DEADLINE_S = float(os.environ.get("POLICY_WAIT_S", "30"))
 WITHOUT = os.environ.get("POLICY_WITHOUT")  # a field that an old API server does not know: no cases with it
 KINDS = {"Namespace": "/api/v1/namespaces", "Pod": "/api/v1/pods",
          "NetworkPolicy": "/apis/networking.k8s.io/v1/networkpolicies"}
-libc = ctypes.CDLL(None, use_errno=True)
-
-
-def enter(path):
-    """Sockets that are made from now on are in this namespace, and stay there."""
-    fd = os.open(path, os.O_RDONLY)
-    if libc.setns(fd, 0x40000000) < 0:
-        raise OSError(ctypes.get_errno(), f"enter {path}")
-    os.close(fd)
 
 
 def fits(pattern, pod):

@@ -20,7 +20,8 @@ import subprocess
 import sys
 import time
 
-from policy_cases import KINDS, enter
+from netns import enter
+from policy_cases import KINDS
 
 STEPS = 12
 ICMP, TCP, UDP, ICMP6, SCTP = 1, 6, 17, 58, 132

@@ -16,13 +16,14 @@ reads lines "serve NAMESPACE NAME PORT…", "ask NAMESPACE QUESTION" and "forget
 (all servers) from the pipe DIRECTORY/do, and writes what the commands above
 would print to DIRECTORY/said.
 """
-import ctypes
 import ipaddress
 import os
 import selectors
 import socket
 import sys
 import threading
+
+from netns import enter
 
 WAIT_S, BRIEFLY_S = 20, 1
 
@@ -106,12 +107,6 @@ def ask_all(words):
         except OSError as error:
             return said + [f"{question}: {error}"], False
     return said, True
-
-
-def enter(netns):
-    with open(netns, "rb") as file:
-        if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), 0) != 0:
-            raise OSError(ctypes.get_errno(), "enter " + netns)
 
 
 def lab(directory):

@@ -7,23 +7,21 @@
 SENDER and RECEIVER are paths of network namespaces, and ADDRESS is the receiver's.  The bound is twice the rate
 for the time that has really passed, plus 2 MiB for the bucket, so a slow machine cannot fail it.
 """
-import ctypes
 import select
 import socket
 import struct
 import sys
 import time
 
-CLONE_NEWNET = 0x40000000
+from netns import enter
+
 BUCKET_BYTES = 2 << 20
 SEND_S = 0.5  # from the first byte that arrives
 PATIENCE_S = 120
 
 
 def socket_in(netns, family):
-    with open(netns, "rb") as handle:
-        if ctypes.CDLL(None).setns(handle.fileno(), CLONE_NEWNET) != 0:
-            sys.exit("cannot enter " + netns)
+    enter(netns)
     made = socket.socket(family)
     made.settimeout(PATIENCE_S)
     # Closing discards what is unsent, which would delay the test's next packets.

@@ -13,29 +13,18 @@ Prints a line for each connection that works, "FROM TO SUBNET" or "NAME port POR
 "double ADDRESS NAME NAME" for an address that two containers of one subnet have.  It knows
 nothing of heddle: it looks at interfaces and connects.
 """
-import ctypes
 import ipaddress
 import itertools
 import json
-import os
 import select
 import socket
 import subprocess
 import sys
 import time
 
+from netns import enter
+
 PATIENCE_S = 1.5
-CLONE_NEWNET = 0x40000000
-libc = ctypes.CDLL(None, use_errno=True)
-
-
-def enter(netns):
-    fd = os.open(netns, os.O_RDONLY)
-    try:
-        if libc.setns(fd, CLONE_NEWNET) != 0:
-            raise OSError(ctypes.get_errno(), "enter " + netns)
-    finally:
-        os.close(fd)
 
 
 def addresses(netns, subnets):

@@ -15,13 +15,14 @@ DIRECTORY/open appears.  The caller then changes the host, and creates DIRECTORY
 target name the connections that must end then; all others must go on.
 """
 import contextlib
-import ctypes
 import itertools
 import os
 import socket
 import sys
 import threading
 import time
+
+from netns import enter
 
 WAIT_S, MORE_S, RETRY_S = 60, 1, 0.25
 ROUNDS, ROUND_S, SILENCE_S = 64, 0.05, 2  # a lease of the BPF programs lasts a second
@@ -36,9 +37,7 @@ rounds = {}  # probe: the round trips of its open connection
 
 
 def make_socket(namespace, family, kind):
-    with open(sys.argv[1] + namespace, "rb") as file:
-        if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), 0) != 0:
-            raise OSError(ctypes.get_errno(), "enter " + namespace)
+    enter(sys.argv[1] + namespace)
     return socket.socket(family, kind)
 
 

@@ -17,7 +17,6 @@ names that are made at random count as equal.  A difference is printed and fails
 STAYS names it together with words of docs/upstream.md, which has a row for each.
 """
 import argparse
-import ctypes
 import json
 import os
 import re
@@ -26,10 +25,9 @@ import subprocess
 import sys
 import time
 
+from netns import enter
 from twin_configs import MAC, made
 
-CLONE_NEWNET = 0x40000000
-LIBC = ctypes.CDLL(None, use_errno=True)
 
 # (a plugin of the chain, or ""; what differs, as a pattern of its path; words of docs/upstream.md)
 STAYS = [
@@ -80,9 +78,7 @@ def inside(ns, function):
         os.close(read)
         said = None
         try:
-            with open(ns_path(ns), "rb") as f:
-                if LIBC.setns(f.fileno(), CLONE_NEWNET) != 0:
-                    raise OSError(ctypes.get_errno(), "setns")
+            enter(ns_path(ns))
             said = function()
         except OSError as e:
             said = f"{type(e).__name__}: {e.strerror}"
@@ -136,8 +132,7 @@ class Host:
         read, write = os.pipe()
         pid = os.fork()
         if pid == 0:
-            with open(ns_path(ns), "rb") as f:
-                LIBC.setns(f.fileno(), CLONE_NEWNET)
+            enter(ns_path(ns))
             s = socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True)
             os.write(write, b"x")
             while True:

@@ -1,21 +1,24 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """socket_probes - interfaces, names and connections, seen through sockets that this process opens in each namespace"""
-import ctypes
 import fcntl
+import os
 import re
 import select
 import socket
 import struct
+import sys
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
+
+sys.path.append(os.path.join(os.path.dirname(__file__), "../../lib/py"))
+from netns import inside  # noqa: E402
 
 NAMES = ("web", "db", "app", "job", "old", "svc")
 HOST, OUTSIDE = ("192.0.2.10", "2001:db8::10"), ("192.0.2.1", "2001:db8::1")
 QUIET_S, SIOCGIFADDR = 0.5, 0x8915
-LIBC, HOME = ctypes.CDLL(None), open("/proc/self/ns/net")
 
 
 @dataclass
@@ -27,14 +30,8 @@ class Place:
     listens: bool = True
     sockets: dict[str, socket.socket] = field(default_factory=dict)
 
-    @contextmanager
-    def entered(self) -> Iterator[None]:
-        with open(f"/proc/{self.pid}/ns/net" if self.pid else "/run/netns/outside") as namespace:
-            assert LIBC.setns(namespace.fileno(), 0) == 0
-        try:
-            yield
-        finally:
-            assert LIBC.setns(HOME.fileno(), 0) == 0
+    def entered(self) -> AbstractContextManager[None]:
+        return inside(f"/proc/{self.pid}/ns/net" if self.pid else "/run/netns/outside")
 
     def open(self, kind: int, port: int = 0) -> socket.socket:
         with self.entered():

@@ -10,20 +10,22 @@ loop.  It counts as open if its request has arrived at the server, with or witho
 import asyncio
 import collections
 import contextlib
-import ctypes
 import dataclasses
 import itertools
+import os
 import socket
 import struct
+import sys
 import threading
 import time
 
-CLONE_NEWNET = 0x40000000
+sys.path.append(os.path.join(os.path.dirname(__file__), "../../lib/py"))
+from netns import inside  # noqa: E402
+
 ID_SIZE, HEADER_SIZE = 16, 32  # a request is its ID, its size, and padding
 CONTROL_ROUNDS, CONTROL_PAUSE_S = 3, 0.05
 TYPE_A, TYPE_AAAA, NXDOMAIN = 1, 28, 3
 
-libc = ctypes.CDLL(None, use_errno=True)
 loop = asyncio.new_event_loop()
 threading.Thread(target=loop.run_forever, daemon=True).start()
 
@@ -41,18 +43,9 @@ def family_of(address):
     return socket.AF_INET6 if ":" in address else socket.AF_INET
 
 
-def set_netns(file):
-    if libc.setns(file.fileno(), CLONE_NEWNET) != 0:
-        raise OSError(ctypes.get_errno(), f"cannot enter {file.name}")
-
-
 def socket_in(netns, family, kind):
-    with open(netns) as there, open("/proc/thread-self/ns/net") as home:
-        set_netns(there)
-        try:
-            return socket.socket(family, kind | socket.SOCK_NONBLOCK)
-        finally:
-            set_netns(home)
+    with inside(netns):
+        return socket.socket(family, kind | socket.SOCK_NONBLOCK)
 
 
 # ---- servers ----------------------------------------------------------------------

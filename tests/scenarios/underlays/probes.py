@@ -12,7 +12,6 @@ The last two print a line for each probe that is wrong: "STEP PROBE: RESULT CASE
 tcp6, in capitals for a large message.
 """
 import contextlib
-import ctypes
 import os
 import re
 import socket
@@ -22,6 +21,9 @@ import threading
 import time
 from collections import namedtuple
 from concurrent.futures import ThreadPoolExecutor
+
+sys.path.append(os.path.join(os.path.dirname(__file__), "../../lib/py"))
+from netns import enter  # noqa: E402
 
 ADDRESSES = {
     "a": ("10.99.0.1", "2001:db8::1"),
@@ -83,7 +85,6 @@ INTERVAL_S = 0.1  # between the messages of a flow
 
 PLACES, OPTIONS, LIMIT = sys.argv[1], sys.argv[2].split(), sys.argv[3]
 FAMILIES = "4" if "ipv4" in OPTIONS else "46"
-LIBC = ctypes.CDLL(None)
 
 
 def address(name, family):
@@ -97,8 +98,10 @@ def address_family(family):
 def new_socket(place, family, kind):
     """Moves the calling thread to that place."""
     with open(f"{PLACES}/{place}", "rb") as namespace:
-        if LIBC.setns(namespace.fileno(), 0) != 0:
-            raise RuntimeError(f"cannot enter {place}")
+        try:
+            enter(namespace.fileno())
+        except OSError as error:  # which the callers would take for a blocked connection
+            raise RuntimeError(f"cannot enter {place}") from error
     return socket.socket(address_family(family), socket.SOCK_STREAM if kind.lower() == "tcp" else socket.SOCK_DGRAM)
 
 

@@ -134,7 +134,7 @@ class Host:
         linux.write("/run/boot_id", f"{uuid.uuid4()}\n")
         linux.mount("/run/boot_id", "/proc/sys/kernel/random/boot_id", flags=linux.MS_BIND)
         self.netns, self.outside = Netns(), Netns()
-        linux.checked(linux.libc.setns(self.netns.fd, linux.CLONE_NEWNET), "setns")
+        linux.enter(self.netns.fd)
         linux.write("/proc/sys/net/ipv4/ip_forward", "1")
         self.ip("link set lo up", f"link add up0 up type veth peer name up0 netns /proc/1/fd/{self.outside.fd}",
                 f"address add {UPLINK}/24 dev up0")

@@ -6,7 +6,11 @@ import os
 import signal
 import socket
 import struct
+import sys
 import time
+
+sys.path.append(os.path.join(os.path.dirname(__file__), "../../lib/py"))
+from netns import enter  # noqa: E402
 
 CLONE_NEWNS, CLONE_NEWPID, CLONE_NEWNET = 0x20000, 0x20000000, 0x40000000
 MS_BIND, MS_REC, MS_PRIVATE, MNT_DETACH = 0x1000, 0x4000, 0x40000, 2
@@ -62,10 +66,13 @@ def inside(netns):
     """Runs a block in the namespace with that descriptor; in a new one for None."""
     home = open_own_netns()
     try:
-        checked(libc.unshare(CLONE_NEWNET) if netns is None else libc.setns(netns, CLONE_NEWNET), "enter")
+        if netns is None:
+            unshare(CLONE_NEWNET)
+        else:
+            enter(netns)
         yield
     finally:
-        checked(libc.setns(home, CLONE_NEWNET), "setns")
+        enter(home)
         os.close(home)
 
 

@@ -13,7 +13,7 @@ import struct
 import sys
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../../lib/py"))
-from policy_cases import enter
+from netns import enter
 from policy_chance import crc32c
 
 INIT, INIT_ACK = 1, 2

@@ -232,6 +232,11 @@ MAC address, the container no longer reaches the host. The containers need disti
 With _br_netfilter_, heddle marks bridged packets from the network's subnet to a container's address, so that they pass a DROP policy. It does
 not on a network with both *isolate=false* and the gateway mode *nat-unprotected*.
 
+heddle also lets the replies to masqueraded connections from the bridge pass a DROP policy, again except on a network with both of those
+settings. That serves containers' floating addresses (see below), but includes the connections of the bridge's other machines. With any
+settings, all established packets from one interface to another can pass that policy for ten seconds after a container's connection has taken
+the same way. To block replies to the other machines, drop them in the chain _admin_; see YOUR OWN RULES.
+
 _blockRoutedExcept_ recognises a subnet behind a container by its route's next hop: an assigned address of the same family, or for IPv6 the
 link-local address that derives from the container's MAC. It does not close a subnet behind a floating address.
 
@@ -268,6 +273,17 @@ With neither setting, a client on another network can connect to a floating addr
 - The container replies through a router on the bridge.
 - The container changes its MAC address.
 - The client also uses a floating address, and is on a second bridge that has other machines.
+
+Conflists that share such a bridge do not inherit each other's restrictions, so write a restriction into each conflist that needs it. If
+their settings differ, "isolated" has these gaps:
+
+- The containers of a conflist without "isolated" can connect to the isolated containers.
+- With _br_netfilter_, "isolated" normally keeps the bridge's other machines from connecting to the containers. It no longer does once a
+  container has started from a conflist that lacks "isolated", but has "same-bridge", _internal_, or _unpublished_ "closed".
+- Without _br_netfilter_, all isolated containers can connect to each other's published ports once a container has started from a
+  conflist that has both "isolated" and _hairpin_.
+
+The last two gaps outlast that container. Run *heddle repair* after the last container of its conflist has gone.
 
 A traffic shaper (*tc*) keeps a packet's class in the priority field too, so the tag overwrites the class. *--internal* tags all packets that the host routes to the
 bridge from another interface. *icc=false* tags only the routed packets that containers have sent. With either setting, classify by address or by a masked firewall mark, and do not

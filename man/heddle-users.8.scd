@@ -89,7 +89,7 @@ listens on the host port until the container exits or is detached.
 While the user has a listener on the port and no other user does, heddle forwards connections straight to the
 container with DNAT. The container therefore sees the client's real address. A user cannot take over a port that the host already forwards,
 whether to one of root's containers or by any other NAT rule. Podman still proxies connections to 127.0.0.1, and some that arrive just as the
-container starts.
+container starts. heddle refuses a port that a service of the cluster publishes, because the service would get all of its clients.
 
 *A forwarded port is open to everyone who can reach the host, even if ufw or another input rule denies it*, because its packets do not pass the
 input chain. To publish a port to this host only, give an address: *-p 127.0.0.1:5432:5432*. The administrator can limit the clients with

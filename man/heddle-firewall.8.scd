@@ -164,7 +164,7 @@ on an overlay also lets the host's other networks into the whole overlay for tha
 	The bit of the packet mark that is set on accepted packets; see OTHER TOOLS' RULES. All networks on a host share one bit. The first network
 	with this key selects the bit, and a different value in another network is an error. Allow-lists use bit 31 between a bridge and its tc
 	filter. Allow-lists are still enforced if you choose bit 31 here. However, on a kernel without that tc filter the bit stays set, so
-	other tools' rules would accept those packets.
+	other tools' rules would accept every packet that an allow-list has marked.
 
 	To change a host's bit, run *nft delete chain inet heddle forward*, start a container on a network with the new value, and then delete the
 	iptables rule for the old mark by hand.

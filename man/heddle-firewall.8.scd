@@ -209,6 +209,8 @@ These ACLs are keyed on a container's addresses, and are installed just after it
 *heddle-bridge*(8) or *heddle-overlay*(8) also holds from the first packet and for any source address, and cuts the containers off after
 *nft flush ruleset*, but only while the bridge is the containers' gateway, was created by heddle, and has no VLANs and no ports of others.
 
+On a network with an _egress_ ACL, a Docker container cannot publish a port on _[::1]_, because that needs docker_gwbridge.
+
 A rule may have the key *to* in _egress_, or *from* in _ingress_, in place of *cidr*. Its value is "network", or the _WHERE_ of an entry in
 *heddle-network*(8). A list with such a rule is an allow-list: it behaves as that page says, not as above. It works only in the object
 _firewall_ of those two plugins, and no other network can use the bridge.

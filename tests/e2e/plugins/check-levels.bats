@@ -173,6 +173,47 @@ replace_namespace() {
 	assert_error 100 CNI-FORWARD
 }
 
+@test "an engine's CHECK accepts a rule that was appended to FORWARD after heddle's" {
+	in_ns host iptables -P FORWARD DROP
+	attach
+	in_ns host iptables -A FORWARD -s 198.51.100.1 -j DROP
+	only_strict_reports 'rules that containers bypass'
+}
+
+# Give the table the layout number of an early release.
+make_table_outdated() {
+	local table
+	table=$(in_ns host nft list table inet heddle | sed -E 's/heddle layout [0-9]+, compatible with [0-9]+/heddle layout 1, compatible with 1/')
+	in_ns host nft -f - <<<"delete table inet heddle"$'\n'"$table"
+}
+
+@test "an engine's CHECK accepts the table of an earlier release" {
+	attach
+	make_table_outdated
+	only_strict_reports 'layout of an earlier release'
+	# That table may lack what today's ADD creates for these keys.
+	config=$(jq -c '.ipMasqSubnet = true' <<<"$config")
+	only_strict_reports 'layout of an earlier release'
+	config=$(jq -c '.ipMasqBackend = "heddle" | .portmap.conditionsV4 = ["ip saddr 198.51.100.1"]' <<<"$config")
+	only_strict_reports 'layout of an earlier release'
+}
+
+@test "an engine's CHECK accepts a port that leads to the container's other network" {
+	local second
+	attach
+	second=$(conf bridge ".name = \"second\" | .bridge = \"second\" | .portmap = {} | $PORTS
+		| .ipam = {type: \"host-local\", subnet: \"10.78.0.0/24\", dataDir: \$leases} | .isGateway = true | .isDefaultGateway = false")
+	cni ADD bridge "$second" "$ID" c1 eth1
+	assert_ok
+	second=$(with_prev "$second")
+	in_ns c1 ip route replace default via 10.78.0.1 dev eth1
+	HEDDLE_STRICT_CHECK='' cni CHECK bridge "$second" "$ID" c1 eth1
+	assert_silent
+	cni CHECK bridge "$second" "$ID" c1 eth1
+	assert_error 100
+	assert_details 'which fewer clients can reach'
+}
+
 # bats test_tags=slow
 @test "an engine's CHECK accepts a container of release 2.0.0 before any repair" {
 	need_release 2.0.0-5
@@ -244,6 +285,17 @@ replace_namespace() {
 		strace -qq -o "$calls" -e 'trace=/^p?poll' "$PLUGINS/bridge"
 	assert_fails 'a second ADD needs a DEL'
 	! grep 'poll[_a-z0-9]*(NULL' "$calls" || fail "it has waited"
+}
+
+@test "ADD does not warn of a listener that is dockerd's reservation of the port" {
+	background host socat TCP-LISTEN:8080 /dev/null
+	wait_for_server tcp 8080 in_ns host
+	attach
+	[[ $errout == *"listens on tcp port 8080"* ]] || fail "no warning"
+	cni DEL bridge "$config" "$ID" c1 eth0
+	assert_ok
+	HEDDLE_PORTS_RESERVED=1 attach
+	[[ -z $errout ]] || fail "a warning about dockerd's reservation"
 }
 
 @test "ADD brings lo up" {

@@ -15,7 +15,7 @@
  *	3. the container's end: sysctls, up, addresses, routes
  *	4. the host's end joins the bridge, as a locked port
  *	5. the sysctls for forwarding, if netd runs in a pod
- *	6. the firewall's rules, and usually the DNAT of published ports
+ *	6. the firewall's rules; also the DNAT of published ports if all fits into one transaction
  *	7. the commit: netd adds masquerading, anti-spoofing and the FDB entry that lets the
  *	   container's MAC pass that port, and announces the endpoint to all hosts
  *	8. the MTU, if the commit reports another; then gratuitous ARP and unsolicited NA

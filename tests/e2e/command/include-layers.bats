@@ -51,3 +51,9 @@ setup() {
 		[[ $out == *"permits a circle of folders:"*" lib/"* ]] || fail "the text should name the folders"
 	done
 }
+
+@test "the report of a circle names a folder that is called loop" {
+	printf '%s\n' 'netd/loop -> netd/model' 'netd/model -> netd/loop' >"$tree/tests/checks/arrows.txt"
+	capture "$TOP_DIR/tests/checks/arrows" "$tree"
+	[[ $out == *netd/loop* && $out == *netd/model* ]] || fail "the text should name both folders"
+}

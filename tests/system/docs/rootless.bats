@@ -29,8 +29,14 @@ setup() {
 }
 teardown() {
 	[[ -n ${DISK:-} ]] || return 0
-	[[ -n ${BATS_TEST_COMPLETED:-} ]] || on_machine a journalctl --no-pager --lines 60 || :
+	[[ -n ${BATS_TEST_COMPLETED:-} ]] || print_state || :
 	hosts_down
+}
+
+# print_state: after a wait that has failed, the end of the journal has only its logins, so print the units' own lines too
+print_state() {
+	on_machine a journalctl --no-pager --lines 60
+	as_alice "podman ps --all; systemctl --user status --no-pager --lines 20 ${UNITS[*]}"
 }
 
 # ---- the host ------------------------------------------------------------------------

@@ -236,8 +236,8 @@ not on a network with both *isolate=false* and the gateway mode *nat-unprotected
 
 heddle also lets the replies to masqueraded connections from the bridge pass a DROP policy, again except on a network with both of those
 settings. That serves containers' floating addresses (see below), but includes the connections of the bridge's other machines. With any
-settings, all established packets from one interface to another can pass that policy for ten seconds after a container's connection has taken
-the same way. To block replies to the other machines, drop them in the chain _admin_; see YOUR OWN RULES.
+settings, all established packets from one interface to another can pass that policy for ten seconds after a container's connection has used
+that pair of interfaces. To block replies to the other machines, drop them in the chain _admin_; see YOUR OWN RULES.
 
 _blockRoutedExcept_ recognises a subnet behind a container by its route's next hop: an assigned address of the same family, or for IPv6 the
 link-local address that derives from the container's MAC. It does not close a subnet behind a floating address.

@@ -159,7 +159,8 @@ compare_with_model() {
 	[[ $status -eq 0 && $output == *"node b has not applied"* ]] || fail "$output"
 	run heddle b repair
 	[[ $status -ne 0 && $output == *app*docker_gwbridge* && $output != *"cannot repair"*plain* ]] || fail "$output"
-	print_fixes() { heddle b doctor --json | jq -r '.[] | select(.finding | contains("can bypass the")).mend'; }
+	# With Docker 27 and earlier, doctor also has a note about the window at each start.
+	print_fixes() { heddle b doctor --json | jq -r '.[] | select(.severity == "warning" and (.finding | contains("can bypass the"))).mend'; }
 	[[ $(print_fixes) == 'docker restart app' ]]
 	docker b restart --time 0 app
 	not has_spare b app

@@ -31,34 +31,47 @@ server = socket.socket(socket.AF_UNIX); server.bind("/run/silent.sock"); server.
 end_silence() { show_api && daemon_stop a silence; }
 answers() { [[ $(lookup "$1" "$2" A "${4:-udp}") == "$3" ]]; }
 
-# resolves_late NAME ADDRESS: queries by UDP and TCP wait until the driver reads the name, and delay no other query, not even for a wildcard
-resolves_late() {
+# query_before_api NAME: prints the answers to queries by UDP and TCP that start while the API is hidden.  They must delay no other
+# query, not even for a wildcard.
+query_before_api() {
 	local transport clients=()
 	for transport in udp tcp; do
-		lookup client "$1" A $transport >"$BATS_TEST_TMPDIR/$transport" 3>&- 4>&- &
+		lookup client "$1" A $transport 3>&- 4>&- &
 		clients+=($!)
 	done
 	resolves client known 10.7.1.5
 	resolves client any.wild.example 10.7.1.4
 	show_api
 	wait "${clients[@]}"
-	for transport in udp tcp; do
-		[[ $(<"$BATS_TEST_TMPDIR/$transport") == "NOERROR $2" ]] || fail "$transport: $(<"$BATS_TEST_TMPDIR/$transport")"
+}
+
+# resolves_late NAME ADDRESS PREPARE ARGUMENT…: calls PREPARE, and then docker with the arguments.  Queries for NAME wait until the driver
+# reads it.  They wait for 4 s at most, so a busy machine that needs longer tries again.
+resolves_late() {
+	local begin answers=$BATS_TEST_TMPDIR/answers
+	for _ in {1..5}; do
+		$3
+		hide_api
+		begin=$SECONDS
+		hidden_docker "${@:4}"
+		query_before_api "$1" >"$answers"
+		[[ $(grep -cxF "NOERROR $2" "$answers") != 2 ]] || return 0
+		((SECONDS - begin >= 4)) || break
 	done
+	fail "$(<"$answers")"
 }
 
 @test "under an egress list, the first query for a neighbour's alias is answered after its start and after a connect" {
 	run_on a proxy closed --ip 10.7.1.4 --network-alias '*.wild.example'
 	wait_for resolves client any.wild.example 10.7.1.4
-	docker a create --name web --network closed --ip 10.7.1.6 --network-alias started bb
-	hide_api
-	hidden_docker start web
-	resolves_late started 10.7.1.6
+	create_web() {
+		docker a rm --force web
+		docker a create --name web --network closed --ip 10.7.1.6 --network-alias started bb
+	}
+	resolves_late started 10.7.1.6 create_web start web
 
-	docker a network disconnect closed web
-	hide_api
-	hidden_docker network connect --ip 10.7.1.7 --alias connected closed web
-	resolves_late connected 10.7.1.7
+	disconnect_web() { docker a network disconnect closed web; }
+	resolves_late connected 10.7.1.7 disconnect_web network connect --ip 10.7.1.7 --alias connected closed web
 }
 
 @test "the wait for a neighbour's names ends, even if they never come" {

@@ -31,34 +31,30 @@ server = socket.socket(socket.AF_UNIX); server.bind("/run/silent.sock"); server.
 end_silence() { show_api && daemon_stop a silence; }
 answers() { [[ $(lookup "$1" "$2" A "${4:-udp}") == "$3" ]]; }
 
-# query_before_api NAME: prints the answers to queries by UDP and TCP that start while the API is hidden.  They must delay no other
-# query, not even for a wildcard.
-query_before_api() {
-	local transport clients=()
-	for transport in udp tcp; do
-		lookup client "$1" A $transport 3>&- 4>&- &
-		clients+=($!)
-	done
-	resolves client known 10.7.1.5
-	resolves client any.wild.example 10.7.1.4
-	show_api
-	wait "${clients[@]}"
-}
-
-# resolves_late NAME ADDRESS PREPARE ARGUMENT…: calls PREPARE, and then docker with the arguments.  Queries for NAME wait until the driver
-# reads it.  They wait for 4 s at most, so a busy machine that needs longer tries again.
+# resolves_late NAME ADDRESS PREPARE ARGUMENT…: calls PREPARE, and then docker with the arguments.  Queries by UDP and TCP wait until
+# the driver reads the name, and delay no other query, not even for a wildcard.
+# They wait for 4 s at most, and the driver may poll only once a second.  So a busy machine that hides the API for 3 s tries again.
 resolves_late() {
-	local begin answers=$BATS_TEST_TMPDIR/answers
+	local transport clients begin hidden_s answers
 	for _ in {1..5}; do
 		$3
 		hide_api
-		begin=$SECONDS
+		begin=$SECONDS clients=()
 		hidden_docker "${@:4}"
-		query_before_api "$1" >"$answers"
-		[[ $(grep -cxF "NOERROR $2" "$answers") != 2 ]] || return 0
-		((SECONDS - begin >= 4)) || break
+		for transport in udp tcp; do
+			lookup client "$1" A $transport >"$BATS_TEST_TMPDIR/$transport" 3>&- 4>&- &
+			clients+=($!)
+		done
+		resolves client known 10.7.1.5
+		resolves client any.wild.example 10.7.1.4
+		show_api
+		hidden_s=$((SECONDS - begin))
+		wait "${clients[@]}"
+		answers="udp: $(<"$BATS_TEST_TMPDIR/udp"), tcp: $(<"$BATS_TEST_TMPDIR/tcp")"
+		[[ $answers != "udp: NOERROR $2, tcp: NOERROR $2" ]] || return 0
+		((hidden_s >= 3)) || break
 	done
-	fail "$(<"$answers")"
+	fail "$answers"
 }
 
 @test "under an egress list, the first query for a neighbour's alias is answered after its start and after a connect" {

@@ -511,7 +511,7 @@ request() {
 	# The store's timer may add a transaction before theirs, and one after it.
 	(($(netd_metric a heddle_netd_store_commits_total) - commits <= 3))
 
-	# With nothing pending, theirs is the first write to fail.
+	# With nothing pending, theirs is usually the first write to fail.  If one of netd's own comes first, it refuses them at once.
 	wait_for not netd_counted a heddle_netd_store_waiting_changes 1
 	CNI_ARGS='IgnoreUnknown=1;IP=10.77.0.99' queue_adds full1
 	with_fault a fdatasync error=ENOSPC finish_adds
@@ -520,7 +520,8 @@ request() {
 	with_fault a fdatasync error=ENOSPC finish_adds
 	((FAILED_ADDS == 2))
 	for name in full{1..3}; do
-		grep "reserve addresses for container $name-a: .*No space left" "$BATS_TEST_TMPDIR/$name.result"
+		grep -E "(reserve addresses for container $name-a: .*|is not writable \()No space left" "$BATS_TEST_TMPDIR/$name.result" ||
+			fail "$(<"$BATS_TEST_TMPDIR/$name.result")"
 		not in_container a "$name" ip link show dev eth0
 		has_no_endpoint a "$name"
 	done

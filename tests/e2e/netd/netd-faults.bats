@@ -502,7 +502,7 @@ request() {
 }
 
 @test "parallel ADDs share a flush; if it fails, they all fail and leave nothing behind" {
-	local commits name
+	local commits name result
 	warp_with_one_each a
 	commits=$(netd_metric a heddle_netd_store_commits_total)
 	queue_adds p{1..6}
@@ -511,7 +511,7 @@ request() {
 	# The store's timer may add a transaction before theirs, and one after it.
 	(($(netd_metric a heddle_netd_store_commits_total) - commits <= 3))
 
-	# With nothing pending, theirs is usually the first write to fail.  If one of netd's own comes first, it refuses them at once.
+	# With nothing pending, theirs is usually the first write to fail.  If one of netd's own precedes full1, netd refuses that ADD at once.
 	wait_for not netd_counted a heddle_netd_store_waiting_changes 1
 	CNI_ARGS='IgnoreUnknown=1;IP=10.77.0.99' queue_adds full1
 	with_fault a fdatasync error=ENOSPC finish_adds
@@ -520,8 +520,9 @@ request() {
 	with_fault a fdatasync error=ENOSPC finish_adds
 	((FAILED_ADDS == 2))
 	for name in full{1..3}; do
-		grep -E "(reserve addresses for container $name-a: .*|is not writable \()No space left" "$BATS_TEST_TMPDIR/$name.result" ||
-			fail "$(<"$BATS_TEST_TMPDIR/$name.result")"
+		result=$(<"$BATS_TEST_TMPDIR/$name.result")
+		[[ $result == *"reserve addresses for container $name-a: "*"No space left"* ||
+			($name == full1 && $result == *"is not writable (No space left"*) ]] || fail "$result"
 		not in_container a "$name" ip link show dev eth0
 		has_no_endpoint a "$name"
 	done

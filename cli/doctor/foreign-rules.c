@@ -44,6 +44,8 @@ static const struct protection {
 	{ "inet heddle strict", ISOLATION, "strict", .is_default = true },
 	{ "inet heddle elsewhere*", UNPUBLISHED " of other hosts", "spanning spanning_tcp",
 	  .is_default = true },
+	{ "inet heddle " RULESET_GUESTS_CHAIN, UNPUBLISHED " of other hosts", "spanning",
+	  .is_default = true },
 	{ "inet heddle loopback", "the protection of 127.0.0.0/8", .is_default = true },
 	{ "inet heddle allow_postrouting", SECOND_TEST },
 	{ "inet heddle allow_*_second_in", SECOND_TEST },

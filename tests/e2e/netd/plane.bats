@@ -62,6 +62,7 @@ floods() { in_ns "$1" bridge fdb show dev "$VXLAN" | grep -q 00:00:00:00:00:00; 
 				iifname veth0 masquerade
 			}
 		}
+		add rule inet heddle admin iifname veth0 accept
 	END
 	host_is_known_by_its_own
 	# The state that an earlier version created.

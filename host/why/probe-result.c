@@ -22,6 +22,7 @@
 #include "host/why/incomplete-attachment.h"
 #include "host/why/mtu-black-hole.h"
 #include "host/why/neighbour-table.h"
+#include "host/why/overlay-guest.h"
 #include "host/why/probe-progress.h"
 #include "host/why/probe.h"
 #include "host/why/remote-node.h"
@@ -467,6 +468,7 @@ static const struct explanation {
 	bool is_inferred; /* it concludes from the missing reply, and has no evidence of its own */
 } explanations[] = {
 	{ diagnose_diverted_source, DROPPED },
+	{ diagnose_guest_of_overlay, DROPPED },
 	{ diagnose_absent_overlay, UNSENT | DROPPED | SILENT | ICMP_ERROR | UNRESOLVED,
 	  .is_inferred = true },
 	{ diagnose_engine_overlap, DROPPED | SILENT | UNRESOLVED },

@@ -46,6 +46,7 @@
  *	blame-rule.c			a rule that drops or translates the probe, and a narrow fix
  *	rule-command.c			the command that adds a rule to another program's firewall
  *	remote-node.c			a target on another host of the cluster
+ *	overlay-guest.c			another program's container or virtual machine that an overlay keeps out
  *	remote-task.c			a service's task on another host
  *	remote-query.c			the query for the target's host, and its client there
  *	publish-option.c		the value of a suggested -p

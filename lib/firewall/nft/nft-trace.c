@@ -211,6 +211,7 @@ bool trace_parse_drop_event(const struct nftnl_trace *t, const struct trace_pack
 				     memcmp(th + 2, &tunnel_port, 2) == 0;
 		v->is_reply = is_reply_header(p, th, len);
 		v->is_locally_generated = !nftnl_trace_is_set(t, NFTNL_TRACE_IIF);
+		v->in_ifindex = nftnl_trace_get_u32(t, NFTNL_TRACE_IIF);
 	}
 
 	*ret = (struct trace_drop){
@@ -220,6 +221,7 @@ bool trace_parse_drop_event(const struct nftnl_trace *t, const struct trace_pack
 		.is_reply = v->is_reply,
 		.is_inside_vxlan = v->is_inside_vxlan,
 		.is_locally_generated = v->is_locally_generated,
+		.in_ifindex = v->in_ifindex,
 		.family = (uint8_t)nftnl_trace_get_u32(t, NFTNL_TRACE_FAMILY),
 		.handle = nftnl_trace_is_set(t, NFTNL_TRACE_RULE_HANDLE)
 				  ? nftnl_trace_get_u64(t, NFTNL_TRACE_RULE_HANDLE)

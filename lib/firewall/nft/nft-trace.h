@@ -51,6 +51,7 @@ struct trace_drop {
 	bool is_reply;		     /* the packet was the reply */
 	bool is_inside_vxlan;	     /* it was encapsulated in VXLAN */
 	bool is_locally_generated;   /* it originated on this host */
+	unsigned int in_ifindex;     /* the interface on which it arrived; 0: none */
 	unsigned int probe_path_netns_index; /* set by the caller: which namespace */
 	uint8_t family;
 	char table[64], chain[64];
@@ -78,6 +79,7 @@ int trace_subscribe_nft_events(struct mnl_socket **ret, struct err *e);
  */
 struct trace_view {
 	bool is_reply, is_inside_vxlan, is_locally_generated; /* as in struct trace_drop */
+	unsigned int in_ifindex;			      /* likewise */
 	uint32_t trace_ids[TRACE_IDS];		 /* the kernel's trace IDs for the probe */
 	struct trace_headers headers[TRACE_IDS]; /* for each of them */
 	unsigned int n_ids_seen;

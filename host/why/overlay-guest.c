@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* overlay-guest - see overlay-guest.h */
+#include "host/why/overlay-guest.h"
+
+#include <linux/netfilter.h>
+#include <net/if.h>
+#include <string.h>
+
+#include "host/why/address-owner.h"
+#include "host/why/causes.h"
+#include "host/why/probe.h"
+#include "host/why/route.h"
+#include "host/why/rule-command.h"
+#include "host/why/why.h"
+#include "lib/base/cleanup.h"
+#include "lib/firewall/ruleset/ruleset.h"
+#include "lib/kernel/nl.h"
+#include "lib/kernel/route.h"
+#include "lib/network/network.h"
+
+/* The command that lets @iifname reach the probe's port in @subnet.  Return: owned by the caller. */
+static char *suggest_admin_rule(const struct packet *p, const char *iifname,
+				const struct ip_net *subnet)
+{
+	/* The rule is appended, so that the administrator's other rules still decide first. */
+	static const struct trace_drop end_of_admin = {
+		.family = NFPROTO_INET, .table = "heddle", .chain = "admin", .by_chain_policy = true
+	};
+	char daddr[IP_NET_STRLEN];
+
+	return rule_format_command(&(struct suggested_rule){ .traced_drop = &end_of_admin,
+							     .inserts_before_drop = true,
+							     .family = subnet->addr.family,
+							     .iifname = iifname,
+							     .daddr = ip_net_str(subnet, daddr),
+							     .proto = p->proto,
+							     .dport = p->dport });
+}
+
+/* Whether the probe stands for any outside machine, or has arrived on the uplink, which may be a bridge too. */
+static bool is_probe_from_outside(const struct why *w)
+{
+	const struct ip_addr internet = simulated_host_ip(w->probe_packet.dst.family);
+	AUTO(nl_closep) struct nl *nl = NULL;
+
+	if (!w->is_client_outside)
+		return false;
+
+	return w->outside_client.is_client_ip_guessed ||
+	       (nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+		find_matching_route(nl, NULL, &internet).ifindex ==
+			(int)w->probe_packet.drop.in_ifindex);
+}
+
+bool diagnose_guest_of_overlay(struct why *w)
+{
+	const struct packet *p = &w->probe_packet;
+	const struct network *net = find_network_by_ip(w, &p->dst);
+	const struct network_subnet *subnet = net ? network_find_subnet(net, &p->dst) : NULL;
+	AUTO_FREE char *rule = NULL;
+	char iifname[IFNAMSIZ];
+
+	if (strcmp(p->drop.table, ruleset_inet_table.name) != 0 ||
+	    strcmp(p->drop.chain, RULESET_GUESTS_CHAIN) != 0 || p->drop.is_reply || !subnet ||
+	    !if_indextoname(p->drop.in_ifindex, iifname))
+		return false;
+	if (is_probe_from_outside(w))
+		return why_blame(w, CAUSE_OVERLAY_FROM_OUTSIDE, net->name);
+	rule = suggest_admin_rule(p, iifname, &subnet->subnet);
+
+	return why_blame(w, CAUSE_GUEST_OF_OVERLAY, net->name, iifname, rule);
+}

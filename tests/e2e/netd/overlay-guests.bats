@@ -1,0 +1,247 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# What a host's other guests reach of an overlay's containers on another host, and the ways to let them in
+#
+# covers: netd/plane/bridge-isolation.c lib/firewall/ruleset/ruleset-inet.c host/why/overlay-guest.*
+#
+#	guests, which a masquerades ---- a ---- b, with the container "db" of the overlay "shop"
+
+load ../../lib/cluster
+load ../../lib/engine
+
+setup() { hosts_setup; }
+teardown() { docker_teardown; hosts_teardown; }
+
+DB=(10.20.0.9 fd00:20::9)
+
+# start_hosts [LINE…]: a's netd.conf gets these lines
+start_hosts() {
+	host_start a b
+	netd_configure a 'always-in = shop' "$@"
+	cluster_found a
+	cluster_join b a
+	settle a b
+	heddle a network create --scope swarm --ipv6 --subnet 10.20.0.0/24 --subnet fd00:20::/64 shop
+	network_everywhere shop a b
+	server_start b db --network shop --ip "${DB[0]}" --ip6 "${DB[1]}" -p 8080:80
+	wait_for reaches_db a
+	on_host a sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
+}
+
+# server_start HOST NAME OPTION…: a container that listens on the ports 80 and 81
+server_start() {
+	container_attach "$@"
+	track_namespace "$2" "$1" "$2"
+	listen "$2" 80 81
+}
+
+# guest_route NAME DEVICE N: gives the guest 192.168.N.2 and fd00:N::2 on its eth0, and a's DEVICE the router's addresses
+guest_route() {
+	on_host a ip address add "192.168.$3.1/24" dev "$2"
+	on_host a ip address add "fd00:$3::1/64" dev "$2" nodad
+	on_host "$1" ip address add "192.168.$3.2/24" dev eth0
+	on_host "$1" ip address add "fd00:$3::2/64" dev eth0 nodad
+	on_host "$1" ip route add default via "192.168.$3.1"
+	on_host "$1" ip route add default via "fd00:$3::1"
+}
+
+masquerade_guests() {
+	on_host a nft 'table inet guests {
+		chain postrouting { type nat hook postrouting priority srcnat; iifname { virbr0, virbr1, veth0, tun0 } masquerade; }; }'
+}
+
+# bridged_guest_start NAME BRIDGE N
+bridged_guest_start() {
+	host_make "$1"
+	on_host a ip link add "$2" up type bridge mcast_snooping 0
+	host_link a "port-$1" "$1" eth0
+	on_host a ip link set "port-$1" master "$2"
+	guest_route "$@"
+	masquerade_guests
+	wait_for reaches_published_port "$1"
+}
+
+# veth_guest_start NAME N: behind a's veth0
+veth_guest_start() {
+	host_make "$1"
+	host_link a veth0 "$1" eth0
+	guest_route "$1" veth0 "$2"
+}
+
+# vpn_peer_start NAME N: behind a's tun0.  A Unix socket carries the packets.
+vpn_peer_start() {
+	local socket=$BATS_TEST_TMPDIR/vpn
+	host_make "$1"
+	daemon_start a vpn socat TUN,tun-name=tun0,iff-up,iff-no-pi "UNIX-LISTEN:$socket,type=5"
+	daemon_start "$1" vpn socat TUN,tun-name=eth0,iff-up,iff-no-pi "UNIX-CONNECT:$socket,type=5,retry=600,interval=0.1"
+	wait_for has_link_up a tun0
+	wait_for has_link_up "$1" eth0
+	guest_route "$1" tun0 "$2"
+}
+has_link_up() { [[ -n $(on_host "$1" ip link show "$2" up) ]]; }
+
+# count_answers PLACE PORT ADDRESS…: how many of the requests, by TCP and by UDP to each address, are answered
+count_answers() {
+	local address protocol
+	for address in "${@:3}"; do
+		for protocol in tcp udp; do at "$1" "$PY_DIR/addresses.py" "$protocol" "$address" "$2" 1 & done
+	done | grep -vc nothing
+}
+reaches_db() { [[ $(count_answers "$1" 80 "${DB[@]}") == 4 ]]; }
+misses_db() { [[ $(count_answers "$1" 80 "${DB[@]}") == 0 ]]; }
+reaches_published_port() { connects "$1" "$(host_ip b)" 8080 && connects "$1" "$(host_ip6 b)" 8080; }
+
+# follow_why CLIENT TARGET: runs the command in the advice of `heddle why`
+follow_why() {
+	local fix
+	capture heddle a why --json "$@"
+	assert_json '.causeId == "GUEST_OF_OVERLAY"'
+	fix=$(jq -r .fix <<<"$out")
+	[[ $fix == 'Connect '*' to that network'*'run `nft '* ]] || fail "joining should come first"
+	on_host a sh -c "$(cut -d '`' -f 2 <<<"$fix")"
+}
+
+restart_netd_with() {
+	netd_stop a
+	netd_configure a 'always-in = shop' "$@"
+	netd_start a
+	settle a b
+}
+
+@test "guests behind a bridge or a veth reach only published ports, while a masqueraded VPN reaches all" {
+	local guest
+	[[ -c /dev/net/tun ]] || skip "kernel: no /dev/net/tun"
+	start_hosts
+	veth_guest_start routed 10
+	vpn_peer_start peer 11
+	bridged_guest_start vm virbr0 12
+	wait_for reaches_db peer
+	for guest in vm routed; do
+		wait_for reaches_published_port "$guest"
+		misses_db "$guest"
+	done
+
+	# The security page's advice for a VPN.
+	heddle a network update --allow-ingress 192.168.11.2 shop
+	wait_for connects peer "${DB[0]}" 80
+	[[ $(count_answers peer 80 "${DB[1]}") == 0 ]]
+}
+
+@test "netd closes the overlay to guests again after a flush, also if its only container has no firewall entry" {
+	start_hosts
+	bridged_guest_start vm virbr0 12
+	overlay_attach a shop own 'del(.firewall)'
+	netd_stop a
+	on_host a nft flush ruleset
+	masquerade_guests
+	wait_for reaches_db vm
+	netd_start a
+	wait_for misses_db vm
+	reaches_published_port vm
+}
+
+@test "the manual's rule for a guest opens one port of one overlay to one bridge" {
+	start_hosts
+	heddle a network create --subnet 10.21.0.0/24 local
+	server_start a near --network local --ip 10.21.0.9
+	heddle a network create --scope swarm --subnet 10.22.0.0/24 back
+	network_everywhere back a b
+	container_attach a member --network back
+	server_start b vault --network back --ip 10.22.0.9
+	bridged_guest_start vm virbr0 12
+	bridged_guest_start other virbr1 13
+	listen db 5432
+	listen near 5432
+	listen vault 5432
+	wait_for connects a 10.22.0.9 5432
+	connects a 10.21.0.9 5432
+	not connects vm "${DB[0]}" 5432
+
+	on_host a sh -ec "$(grep -P '^\tnft add rule inet heddle admin iifname virbr0 ' "$TOP_DIR/docs/nftables.md")"
+	wait_for connects vm "${DB[0]}" 5432
+	misses_db vm
+	not connects other "${DB[0]}" 5432
+	[[ $(count_answers vm 5432 10.21.0.9 10.22.0.9) == 0 ]]
+}
+
+@test "why advises a virtual machine's administrator to join the overlay, or else a rule that works, but none for the uplink" {
+	local client
+	start_hosts
+	bridged_guest_start vm virbr0 12
+	on_host a ip route add default via "$(host_ip b)"
+	for client in outside 10.99.0.77; do
+		capture heddle a why --json "$client" "${DB[0]}:80"
+		assert_json '.causeId == "OVERLAY_FROM_OUTSIDE"'
+	done
+
+	follow_why 192.168.12.2 "${DB[0]}:80"
+	follow_why fd00:12::2 "[${DB[1]}]:80/udp"
+	wait_for connects vm "${DB[0]}" 80
+	[[ $(connect vm "${DB[1]}" 80 udp) != nothing ]]
+	[[ $(count_answers vm 80 "${DB[@]}") == 2 && $(count_answers vm 81 "${DB[@]}") == 0 ]]
+}
+
+@test "Docker: a proxy on the default bridge gets in by joining the overlay, or by the rule that why suggests" {
+	need_dockerd
+	start_hosts
+	docker_host a
+	run_tracked joiner bridge
+	run_tracked proxy bridge
+	wait_for connects proxy "$(host_ip b)" 8080
+	not connects proxy "${DB[0]}" 80
+
+	wait_for docker_has a shop
+	docker a network connect shop joiner
+	wait_for reaches_db joiner
+	follow_why proxy "${DB[0]}:80"
+	wait_for connects proxy "${DB[0]}" 80
+	not connects proxy "${DB[0]}" 81
+	heddle a why proxy "${DB[0]}:80"
+}
+
+@test "unguarded and masquerade = false open the overlay at a restart of netd, and their removal closes it" {
+	local line
+	start_hosts
+	bridged_guest_start vm virbr0 12
+	for line in 'unguarded = shop' 'masquerade = false'; do
+		misses_db vm
+		restart_netd_with "$line"
+		wait_for reaches_db vm
+		restart_netd_with
+	done
+	misses_db vm
+}
+
+# bats test_tags=slow
+@test "a guest's open connection survives the upgrade from 2.7.0, and 2.7.0 works after a downgrade" {
+	local line
+	need_release 2.7.0
+	NETD=$OLD_BUILD/netd HEDDLE=$OLD_BUILD/heddle PLUGINS=$OLD_BUILD/plugins start_hosts
+	bridged_guest_start vm virbr0 12
+	daemon_start b echo ip netns exec db socat TCP-LISTEN:7 PIPE
+	wait_for_server tcp 7 in_container b db
+	wait_for reaches_db vm
+	coproc KEPT { at vm socat - "TCP:${DB[0]}:7" 3>&-; }
+	echo before >&"${KEPT[1]}"
+	read -r -t 60 line <&"${KEPT[0]}"
+
+	restart_netd_with
+	misses_db vm
+	echo after >&"${KEPT[1]}"
+	read -r -t 60 line <&"${KEPT[0]}"
+	[[ $line == after ]]
+
+	NETD=$OLD_BUILD/netd HEDDLE=$OLD_BUILD/heddle PLUGINS=$OLD_BUILD/plugins
+	restart_netd_with
+	container_attach a old --network shop
+	will_reach a old "${DB[0]}"
+	heddle a check old
+	misses_db vm
+
+	# 2.7.0 rebuilds the chains that it knows, beside one that it does not.
+	on_host a nft flush chain inet heddle forward
+	heddle a repair
+	heddle a check old
+	wait_for reaches_db vm
+}

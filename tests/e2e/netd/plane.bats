@@ -780,6 +780,79 @@ fails_in_kernel() {
 	link_exists a "$BRIDGE"
 }
 
+# ---- interrupted creation of the devices ------------------------------------------------------
+
+SERVE=(serve "$ID" blue 4096 4789 0 "$GATEWAY_MAC" 02:00:00:00:01:01 pin '10.1.0.0/24,10.1.0.1,10.1.0.2')
+
+# serve_until REQUEST: a new data plane on a begins to serve the network, and stops after it has sent that many netlink requests
+serve_until() {
+	local log=$BATS_TEST_TMPDIR/calls-$1 tracer
+	plane_stop a
+	plane_start a
+	: >"$log"
+	strace -qq -p "${PLANE_PID[a]}" -o "$log" -e trace=sendto -e "inject=sendto:signal=STOP:when=$1" 3>&- &
+	tracer=$!
+	wait_for is_traced "${PLANE_PID[a]}"
+	echo "${SERVE[*]}" >&"${PLANE_IN[a]}"
+	wait_for grep -q 'stopped by SIGSTOP' "$log"
+	kill "$tracer"
+	wait "$tracer" || :
+}
+
+# device_settings NAME…: those of the devices on a that do not depend on when they were created
+device_settings() {
+	local name
+	for name; do
+		in_ns a ip -details -json address show dev "$name" | jq '.[0] | { ifalias, group, mtu, master, address,
+			up: (.flags | index("UP") != null), addresses: [.addr_info[].local],
+			port: (.linkinfo.info_slave_data | { learning, flood, mcast_flood, bcast_flood, neigh_suppress }) }'
+		in_ns a sysctl "net.ipv6.conf.$name.addr_gen_mode"
+	done
+}
+
+@test "plane: after a kill at any request, the next data plane completes the bridge and the VXLAN device" {
+	local expected request was_complete=
+	plane_hosts_add a
+	plane a "${SERVE[@]}"
+	expected=$(device_settings "$BRIDGE" "$VXLAN")
+	for ((request = 1; !was_complete; request++)); do
+		plane a unserve "$ID"
+		wait_for not link_exists a "$BRIDGE"
+		serve_until "$request"
+		plane_kill a
+		[[ $(in_ns a ip link show up type vxlan) != *"$VXLAN"* ]] || was_complete=1
+		plane_start a
+		plane a "${SERVE[@]}"
+		diff <(echo "$expected") <(device_settings "$BRIDGE" "$VXLAN") || fail "killed after request $request"
+	done
+}
+
+# assert_keeps_foreign_device NAME TYPE…: whenever another program creates it first, the data plane fails and leaves it unchanged
+assert_keeps_foreign_device() {
+	local before request
+	plane_hosts_add a
+	for ((request = 1; ; request++)); do
+		serve_until "$request"
+		! link_exists a "$1" || break
+		in_ns a ip link add name "$1" type "${@:2}"
+		before=$(device_settings "$1")
+		kill -CONT "${PLANE_PID[a]}"
+		plane_reply a
+		[[ $reply == 'error 17 '* ]] || fail "created after request $request: $reply"
+		diff <(echo "$before") <(device_settings "$1") || fail "created after request $request"
+		in_ns a ip link delete "$1"
+	done
+	((request > 1))
+}
+
+@test "plane: a bridge that takes the name at the last moment is neither labelled nor used" {
+	assert_keeps_foreign_device "$BRIDGE" bridge
+}
+
+@test "plane: a VXLAN device that takes the name at the last moment is neither labelled nor used" {
+	assert_keeps_foreign_device "$VXLAN" vxlan id 7 dstport 4789
+}
+
 # ---- host changes -----------------------------------------------------------------------------
 
 @test "plane: changes of the host's address and MTU are applied" {

@@ -123,7 +123,7 @@ filters_transit() { on_machine a nft list table ip heddle_transit >/dev/null 2>&
 	on_machine a heddle service rm hello
 	mesh_is_gone() { ! has_link hb-6d6573680000; }
 	wait_for mesh_is_gone
-	on_machine a systemctl stop heddle-netd.service
+	on_machine a systemctl stop heddle-repair.service heddle-netd.service
 	on_machine a heddle restore-host
 	[[ $(on_machine a sysctl -n net.ipv4.ip_forward net.ipv4.conf.all.accept_redirects | xargs) == '0 1' ]]
 }
@@ -191,8 +191,8 @@ filters_transit() { on_machine a nft list table ip heddle_transit >/dev/null 2>&
 	[[ $(backlog) == 0 ]]
 	on_machine a sh -c "kill -KILL $pid"
 	wait_for not docker_is deactivating
-	# That also starts both watchers.
-	on_machine a systemctl restart heddle-netd.service
+	# That also starts heddle-docker-sync.
+	on_machine a systemctl restart heddle-netd.service heddle-repair.service
 	wait_for netd_is_up a
 	use_all_parts
 	docker_is inactive

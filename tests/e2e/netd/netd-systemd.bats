@@ -467,6 +467,29 @@ serve() { on_machine a ip netns exec "$1" timeout 1800 socat TCP-LISTEN:80,fork,
 	wait_for web_is_repaired
 }
 
+@test "a flush is repaired after netd has been stopped" {
+	host_start b
+	unit start
+	on_machine a heddle network create --subnet 10.50.0.0/24 lan
+	on_machine a ip netns add lan
+	serve lan
+	on_machine a heddle attach --network lan --ip 10.50.0.9 -p 8081:80 lan
+	on_host b ip route add 10.50.0.0/24 via 10.99.0.1
+	wait_for says_hello 10.99.0.1:8081
+	unit stop
+	on_machine a nft flush ruleset
+	wait_for says_hello 10.99.0.1:8081
+	wait_for not says_hello 10.50.0.9:80
+
+	# The control: without the watcher, a flush opens the unpublished port.  doctor's fix closes it.
+	on_machine a systemctl enable heddle-repair
+	on_machine a systemctl stop heddle-repair
+	on_machine a nft flush ruleset
+	wait_for says_hello 10.50.0.9:80
+	on_machine a sh -c "$(on_machine a heddle doctor --json | jq -r '.[] | select(.check == "units") | .mend')"
+	wait_for not says_hello 10.50.0.9:80
+}
+
 @test "sandboxed netd detects a DEL that it missed" {
 	unit start
 	on_machine a netd init

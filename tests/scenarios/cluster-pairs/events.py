@@ -184,7 +184,8 @@ class Events:
     # ---- power and membership
 
     async def event_reboot(self, host):
-        await self.on(host, "systemctl stop docker.socket docker; " * self.cluster.has_docker(host) + "systemctl stop heddle-netd.socket heddle-netd")
+        stop_docker = "systemctl stop docker.socket docker; " * self.cluster.has_docker(host)
+        await self.on(host, stop_docker + "systemctl stop heddle-repair heddle-netd.socket heddle-netd")
         await self.cluster.power_off(host)
         await self.cluster.resume(host)
         self.change.reset = {host}

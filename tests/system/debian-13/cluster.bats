@@ -103,7 +103,7 @@ knows_web() { on_machine "$1" heddle network inspect web >/dev/null 2>&1; }
 	on_machine b systemctl start cluster.target
 	all_is_well
 
-	for host in a b; do on_machine "$host" systemctl stop cluster.target docker podman-restart heddle-netd; done
+	for host in a b; do on_machine "$host" systemctl stop cluster.target docker podman-restart heddle-repair heddle-netd; done
 	machine_off a
 	machine_off b
 	power_on a 1

@@ -193,6 +193,23 @@ in_cluster() {
 	done
 }
 
+@test "after an upgrade, a flush is repaired while netd is stopped, and once heddle-netd is removed" {
+	install_all old
+	on_machine a heddle network create --subnet 192.168.1.0/24 web
+	on_machine a sh -ec 'ip netns add one && heddle attach --network web -p 8080:80 one'
+	in_netns one busybox httpd -p 80 -h /
+	install_all new
+	on_machine a systemctl stop heddle-netd
+	on_machine a nft flush ruleset
+	wait_for answers
+	on_machine a systemctl start heddle-netd
+	for action in remove purge; do
+		apt_get "$action" heddle-netd
+		on_machine a nft flush ruleset
+		wait_for answers
+	done
+}
+
 # ---- Docker -----------------------------------------------------------------------
 
 run_docker() { machine_docker a run --detach --network web --name "$@" >/dev/null; }

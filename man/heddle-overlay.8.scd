@@ -117,7 +117,8 @@ beyond them is refused. An *--ip-range* that begins beyond them is ignored, and 
 For every other host, netd remembers the interfaces on which that host's replies have arrived. A filter allows
 unencrypted VXLAN traffic to and from that host only on those interfaces. If your private link or VPN goes down, the containers' traffic therefore
 stops, and does not leak out through the default route. A machine on another interface cannot pose as the host either. The filter stays in force
-while netd is stopped. "The overlay's filter" in _/usr/share/doc/heddle/internals/kernel.md_ explains its rules.
+while netd is stopped, unless the ruleset is flushed (see WHEN NETD IS NOT RUNNING). "The overlay's filter"
+in _/usr/share/doc/heddle/internals/kernel.md_ explains its rules.
 
 When the route to a host moves to a new interface, traffic resumes as soon as the host replies there. netd must be running on both hosts for that.
 
@@ -166,7 +167,16 @@ heddle does not override that policy itself, because that would open all UDP por
 
 # WHEN NETD IS NOT RUNNING
 
-Running containers are not affected, because the kernel forwards their traffic without netd.
+Running containers keep their connections, because the kernel forwards their traffic without netd.
+
+*If the nftables ruleset is flushed while netd is not running, this host's overlays are open until netd starts.* Only netd restores their
+rules; *heddle repair* and the watcher fail for their containers. Meanwhile:
+
+- Any machine that reaches this host's VXLAN port can send packets into an overlay, even into an encrypted one.
+- A machine that routes an overlay's subnet through this host can send packets to unpublished ports on the other hosts.
+- The containers' outbound traffic is not masqueraded, and those with an allow-list stay cut off.
+
+*systemctl restart nftables* flushes the ruleset, so start netd before you run it.
 
 *ADD* fails with code 11 and names the socket. So does the strict CHECK of *heddle check*. An engine's *CHECK* verifies only the kernel's
 state, and passes if that is intact.

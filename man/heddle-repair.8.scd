@@ -109,6 +109,11 @@ Connections to the unpublished ports of a routed or overlay network stay.
 For an ACL, this covers only the container addresses that heddle has assigned. *repair* ignores your rules in the chain _admin_, so it also
 deletes the entry of a connection that only such a rule allows.
 
+The repair after a flush of the ruleset does not delete those entries. *A forbidden connection that began while the rules were missing can
+therefore stay open*, such as one from the LAN to an unpublished port, or a UDP flow from a client that an ingress allow-list does not name. The
+client needs a route to the network's subnet for that. Connections between heddle's networks, and into or out of an internal network, do end.
+To close the others on a bridge network, run *heddle network update* with the network's current value of *icc*, or with its current allow-list.
+
 A repair or an update ends by deleting the entries of unanswered flows that leave a masqueraded network without source NAT, such as those that
 began while the rules were missing. Their next packet is masqueraded. This includes a one-way flow, such as syslog over UDP, that began before
 *ip-masq* was turned on. A flow that has had a reply through this host keeps its source address. Other edits apply to new connections only.
@@ -205,7 +210,8 @@ If another project's plugin made the interface and heddle's chained plugins, suc
 # WATCH MODE
 
 The systemd unit *heddle-repair* runs *heddle repair --watch*, called the _watcher_. The Debian package starts this unit. After *make install*, run
-*systemctl enable --now heddle-repair*.
+*systemctl enable --now heddle-repair*. The unit also starts with *heddle-netd*, but keeps running when netd is stopped, restarted or removed.
+Without netd, the watcher cannot repair overlays; see WHEN NETD IS NOT RUNNING in *heddle-overlay*(8).
 
 The watcher listens for the kernel's notifications of deleted interfaces, addresses, routes and rules on the host, and repairs the affected
 containers within a second. The watcher recreates a macvlan, ipvlan or VLAN interface as soon as the parent interface returns. The watcher

@@ -75,7 +75,8 @@ If netd is running, *init* and *join* take effect immediately. If netd is stoppe
 
 # STOPPING AND STARTING
 
-The kernel keeps forwarding packets when netd stops or is killed. While netd is down, networks and containers cannot be added: the
+The kernel keeps forwarding packets when netd stops or is killed. *A flush of the nftables ruleset then leaves overlays open until netd
+starts*; see WHEN NETD IS NOT RUNNING in *heddle-overlay*(8). While netd is down, networks and containers cannot be added: the
 plugin returns CNI error 11. Kubernetes retries, but restart policies do not. Docker's driver therefore waits up to 20 seconds for netd,
 and *heddle doctor* names the containers that have stayed down. Containers can still exit. When netd starts, it adopts the kernel's
 state, releases the addresses of containers that exited in the meantime, and repairs any differences.
@@ -85,8 +86,9 @@ starts and stops with the service. If netd cannot start, systemd retries every s
 shows the cause. Docker, *podman-restart*, containerd and CRI-O start after netd and stop before it. After a reboot, netd reports readiness
 once it may allocate addresses (see *--alone*). Until then, an ADD waits 8 seconds and fails with the reason.
 
-The unit *heddle-repair* starts together with netd. That unit restores containers' interfaces, addresses and rules when another program
-deletes them; see *heddle-repair*(8).
+Starting netd also starts the unit *heddle-repair*, which restores containers' interfaces, addresses and rules when another program
+deletes them; see *heddle-repair*(8). Stopping or restarting netd leaves that unit running. To restart both, as after *make install*, run
+*systemctl restart heddle-netd heddle-repair*.
 
 When the disk is full, netd refuses ADD and other calls that must be persisted, and gives the reason. Everything else keeps working, and
 pending data is written once there is space.

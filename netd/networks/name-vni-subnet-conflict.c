@@ -151,7 +151,7 @@ int network_check_supported(const struct cluster_network *n, struct err *e)
 		    "this node (%s)",
 		    n->def.net.name, n->newer_settings_error.msg);
 
-	return err_advise(e, r, ": ", "upgrade heddle here, and restart netd");
+	return err_advise(e, r, ": ", "upgrade heddle here, and restart netd and heddle-repair");
 }
 
 int network_check_conflicts(const struct cluster_network *n, const char *ref, struct err *e)

@@ -187,6 +187,17 @@ bool open_simulated_client(struct why *w)
 	return false;
 }
 
+bool has_default_route(int index)
+{
+	const struct ip_addr internet4 = simulated_host_ip(AF_INET),
+			     internet6 = simulated_host_ip(AF_INET6);
+	AUTO(nl_closep) struct nl *nl = NULL;
+
+	return nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
+	       (has_wide_route(nl, index, &internet4, 0, 0) ||
+		has_wide_route(nl, index, &internet6, 0, 0));
+}
+
 /* Whether the interface @index takes all traffic without being an uplink in the main table. */
 static bool is_full_tunnel(struct nl *nl, int index, const struct ip_addr *to)
 {

@@ -19,5 +19,7 @@ bool diagnose_name_for_external_client(struct why *w);
 bool open_simulated_client(struct why *w);
 /* The reply has left by another interface than the one on which the request arrived. */
 bool diagnose_asymmetric_reply(struct why *w);
+/* Whether this host's interface @index has a default route, in any family and table. */
+bool has_default_route(int index);
 
 #endif

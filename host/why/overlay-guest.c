@@ -8,14 +8,11 @@
 
 #include "host/why/address-owner.h"
 #include "host/why/causes.h"
-#include "host/why/probe.h"
-#include "host/why/route.h"
+#include "host/why/external-client.h"
 #include "host/why/rule-command.h"
 #include "host/why/why.h"
 #include "lib/base/cleanup.h"
 #include "lib/firewall/ruleset/ruleset.h"
-#include "lib/kernel/nl.h"
-#include "lib/kernel/route.h"
 #include "lib/network/network.h"
 
 /* The command that lets @iifname reach the probe's port in @subnet.  Return: owned by the caller. */
@@ -40,16 +37,8 @@ static char *suggest_admin_rule(const struct packet *p, const char *iifname,
 /* Whether the probe stands for any outside machine, or has arrived on the uplink, which may be a bridge too. */
 static bool is_probe_from_outside(const struct why *w)
 {
-	const struct ip_addr internet = simulated_host_ip(w->probe_packet.dst.family);
-	AUTO(nl_closep) struct nl *nl = NULL;
-
-	if (!w->is_client_outside)
-		return false;
-
-	return w->outside_client.is_client_ip_guessed ||
-	       (nl_open(NETLINK_ROUTE, &nl, NULL) == 0 &&
-		find_matching_route(nl, NULL, &internet).ifindex ==
-			(int)w->probe_packet.drop.in_ifindex);
+	return w->is_client_outside && (w->outside_client.is_client_ip_guessed ||
+					has_default_route((int)w->probe_packet.drop.in_ifindex));
 }
 
 bool diagnose_guest_of_overlay(struct why *w)

@@ -7,6 +7,7 @@
 #
 #	guests, which a masquerades ---- a ---- b, with the container "db" of the overlay "shop"
 
+# shellcheck disable=SC2034,SC2154 # variables of tests/lib
 load ../../lib/cluster
 load ../../lib/engine
 
@@ -15,10 +16,9 @@ teardown() { docker_teardown; hosts_teardown; }
 
 DB=(10.20.0.9 fd00:20::9)
 
-# start_hosts [LINE…]: a's netd.conf gets these lines
 start_hosts() {
 	host_start a b
-	netd_configure a 'always-in = shop' "$@"
+	netd_configure a 'always-in = shop'
 	cluster_found a
 	cluster_join b a
 	settle a b
@@ -166,12 +166,12 @@ restart_netd_with() {
 }
 
 @test "why advises a virtual machine's administrator to join the overlay, or else a rule that works, but none for the uplink" {
-	local client
+	local query
 	start_hosts
 	bridged_guest_start vm virbr0 12
 	on_host a ip route add default via "$(host_ip b)"
-	for client in outside 10.99.0.77; do
-		capture heddle a why --json "$client" "${DB[0]}:80"
+	for query in "outside ${DB[0]}:80" "10.99.0.77 ${DB[0]}:80" "fd00:99::77 [${DB[1]}]:80"; do
+		capture heddle a why --json "${query% *}" "${query#* }"
 		assert_json '.causeId == "OVERLAY_FROM_OUTSIDE"'
 	done
 

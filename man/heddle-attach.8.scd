@@ -68,7 +68,8 @@ If the container has attachments in an earlier namespace, *attach* removes them 
 	first free one; the ports of containers that are gone count as free. The argument is limited to 127 characters.
 
 	Internal and macvlan networks cannot publish ports. With several networks, the ports are published on the last network that can publish
-	ports, and that network also provides the default route.
+	ports, and that network also provides the default route. For an unprivileged user, they are published on the first network, and
+	internal networks differ; see *heddle-users*(8).
 
 *--force*
 	Publish a port even if a process on the host listens on it. By default *heddle* refuses a port that has a listener and names the listening

@@ -85,7 +85,7 @@ restores those rules.
 ## Published ports
 
 With *podman run -p*, Podman listens on the host port as it does without heddle. With *heddle attach -p*, which does not need Podman 5, a process that runs as the user
-listens on the host port until the container exits or is detached.
+listens on the host port until the container exits or is detached. Either listener is the user's _proxy_.
 While the user has a listener on the port and no other user does, heddle forwards connections straight to the
 container with DNAT. The container therefore sees the client's real address. A user cannot take over a port that the host already forwards,
 whether to one of root's containers or by any other NAT rule. Podman still proxies connections to 127.0.0.1, and some that arrive just as the
@@ -94,6 +94,44 @@ container starts. heddle refuses a port that a service of the cluster publishes,
 *A forwarded port is open to everyone who can reach the host, even if ufw or another input rule denies it*, because its packets do not pass the
 input chain. To publish a port to this host only, give an address: *-p 127.0.0.1:5432:5432*. The administrator can limit the clients with
 *--allow-ingress*; see *heddle-network*(8).
+
+## Ports under an ingress allow-list
+
+The allow-list applies to the clients that get DNAT. The proxy would bypass it, so heddle-users closes the proxy to everyone but the host
+itself. That refuses these clients by TCP and UDP, *even if they are listed*:
+
+- clients in an address family that the container lacks, such as IPv6 clients of a network without *--ipv6*;
+- IPv6 clients of a port that is published at 0.0.0.0, and IPv4 clients of one at ::;
+- clients at link-local addresses, and broadcasts;
+- clients that a NAT rule of the host redirects to the port.
+
+They see a closed port, and appear neither in *heddle network log* nor in audit mode's suggestion. Audit mode leaves the proxy open. The proxy
+follows *heddle network update* a moment after the command has saved the change. For a container on several networks, the list of the
+network on which *heddle ps* shows the port applies.
+
+## Ports on an internal network
+
+A container that starts on an internal network keeps its ports, as on Podman's own internal networks. Only the proxy serves them, so the
+host's input rules apply and the container does not see the client's address. The proxy of *heddle attach* does not carry UDP. If the
+network has an ingress allow-list, only the host itself can connect, whatever the list says.
+
+*heddle network update --internal* closes the ports of the containers that started while the network was open, in both families, until they
+restart. The host itself can still connect.
+
+In both cases, a container that is also on an open network keeps its ports. heddle forwards them through that network, under its allow-list.
+
+## When restricted ports are open
+
+*In these cases, every client reaches the container through the proxy*, despite an ingress allow-list or *update --internal*. The host's input
+rules do apply to the proxy.
+
+- *heddle-users.service* is stopped, or is restarting.
+- The container has just started, and heddle-users has not yet seen the proxy listen. It looks every 50 ms in the first minute, and then every second.
+- The proxy has accepted the TCP connection earlier: in one of these states, or before the network was restricted. No update closes such a
+  connection; restart the container.
+- The port is not the user's alone in that address family: another user listens on it too, or *heddle-ports* relays it for one of root's containers.
+  heddle-users then neither forwards nor closes the port, so that no user can block another's.
+- heddle 2.7.0 or earlier attached the container to an internal network, and so has not recorded its ports. Restart the container.
 
 ## Names
 

@@ -36,6 +36,7 @@ struct container {
 	int nsid;		/* with @rootless_uid: the namespace's nsid, netns_assign_nsid() */
 	/* with @rootless_uid: ports for heddle-users to publish, or NULL; borrowed */
 	json_t *rootless_ports;
+	bool has_only_proxy; /* @rootless_ports get no DNAT, see published-ports.h */
 	/* the member (container-find.h) that the user has named, or NULL */
 	const char *netns_member_id;
 	const char *engine_command; /* the command of its engine, if a user attaches it; or NULL */

@@ -6,12 +6,14 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 
 #include "host/attachments/result-cache.h"
 #include "host/base/paths.h"
 #include "host/base/progress-and-warnings.h"
+#include "host/networks/store.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/ip.h"
@@ -22,6 +24,7 @@
 #include "lib/firewall/ports/dnat.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/route.h"
+#include "lib/network/conflist.h"
 
 /* ---- host-ports --------------------------------------------------------------------- */
 
@@ -446,4 +449,43 @@ int host_ports_check_listeners(const struct host_ports *p, struct err *e)
 		*e = search.conflict;
 
 	return -EADDRINUSE;
+}
+
+/* Return: the network that has the ports of the rootless @entry: an open one, or else one that was. */
+static const char *find_publishing_network(const struct store *store, const struct cache *cache,
+					   const struct cache_entry *entry)
+{
+	const char *is_open = NULL, *was_open = NULL, **found;
+
+	for (const struct cache_entry *c = cache->entries; c < cache->entries + cache->count; c++) {
+		const struct network *net = store_network_by_name(store, c->network);
+
+		if (strcmp(c->container_id, entry->container_id) != 0 || !net ||
+		    network_is_macvlan(net) || conflist_get_firewall(c->add_conflist).is_internal)
+			continue;
+		found = net->internal ? &was_open : &is_open;
+		if (!*found || c == entry)
+			*found = c->network;
+	}
+
+	return is_open ?: was_open ?: entry->network;
+}
+
+json_t *published_ports_list_rootless(const struct store *store, const struct cache *cache,
+				      const struct cache_entry *entry)
+{
+	json_t *list = json_array();
+
+	for (const struct cache_entry *c = cache->entries; c < cache->entries + cache->count; c++) {
+		json_t *requested = json_object_get(c->heddle_metadata, "ports")
+					    ?: json_object_get(c->heddle_metadata, "proxyPorts");
+
+		/* Podman requests the same ports on each network. */
+		if (strcmp(c->container_id, entry->container_id) == 0 &&
+		    !json_equal(list, requested) &&
+		    strcmp(find_publishing_network(store, cache, c), entry->network) == 0)
+			json_array_extend(list, requested);
+	}
+
+	return list;
 }

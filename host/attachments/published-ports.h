@@ -9,9 +9,12 @@
 
 #include "lib/base/ip.h"
 
+struct cache;
+struct cache_entry;
 struct host_conf;
 struct err;
 struct port_spec;
+struct store;
 
 /*
  * port-view - published ports as Docker lists them
@@ -114,5 +117,13 @@ void host_ports_release(struct host_ports *p);
  * the process.
  */
 int host_ports_check_listeners(const struct host_ports *p, struct err *e);
+
+/*
+ * Return: the ports of the rootless attachment @entry of @cache, as "portMappings"; owned by the caller.
+ * Those of an internal network pass to the container's first open one.  They are recorded as "ports",
+ * or as "proxyPorts" if the network was internal: release 2.7.0 would close those by giving them DNAT.
+ */
+json_t *published_ports_list_rootless(const struct store *store, const struct cache *cache,
+				      const struct cache_entry *entry);
 
 #endif

@@ -121,6 +121,8 @@ static bool carries_ports(const struct inventory_endpoint *ep)
 
 static bool has_ipv4_port(const struct inventory_endpoint *ep)
 {
+	if (ep->cache_entry && cache_entry_owner_uid(ep->cache_entry) != 0)
+		return true; /* by DNAT or by the user's proxy */
 	for (size_t i = 0; i < ep->nft_elements.count; i++)
 		if (ep->nft_elements.list[i].set == &ruleset_port4 ||
 		    ep->nft_elements.list[i].set == &ruleset_hostport4)

@@ -13,6 +13,7 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
+#include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
 #define WHY_SIZE 2048
@@ -68,6 +69,22 @@ static void find_loss(struct container_view *view, const struct network *net, st
 			json_array_extend(ret->ports, view->attachments[i].ports_lost_if_closed);
 	if (json_array_size(ret->ports) > 0)
 		ret->ports_after_restart = container_view_find_next_ports(view);
+}
+
+/* A rootless container's ports move to an open network at once; else a restart gives them to the proxy. */
+static void adjust_rootless_loss(const struct container_view *view, const struct network *net,
+				 struct loss *loss)
+{
+	if (loss->ports_after_restart && loss->ports_after_restart->endpoint)
+		json_array_clear(loss->ports);
+	loss->ports_after_restart = NULL;
+	if (json_array_size(loss->ports) == 0 ||
+	    conflist_get_firewall(net->conflist).ingress.drops_unlisted)
+		return;
+	for (size_t i = 0; i < view->n_attachments; i++)
+		if (view->attachments[i].endpoint &&
+		    strcmp(view->attachments[i].network, net->name) == 0)
+			loss->ports_after_restart = &view->attachments[i];
 }
 
 static void append_clause(char why[WHY_SIZE], const char *what, const struct view_attachment *next)
@@ -168,6 +185,8 @@ int update_list_cut_off(const struct host_conf *host_conf, const struct store *s
 		    !container_view_load(s, &inv, endpoints[i], &view))
 			continue;
 		find_loss(&view, net, &loss);
+		if (net->internal && cache_entry_owner_uid(endpoints[i]->cache_entry) != 0)
+			adjust_rootless_loss(&view, net, &loss);
 		if (loses_outbound(&loss) || json_array_size(loss.ports) > 0)
 			r = add_row(endpoints[i]->cache_entry, &loss, rows, restart_rows, e);
 	}

@@ -7,25 +7,27 @@
 #include <linux/netlink.h>
 #include <netinet/in.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/err.h"
 #include "lib/base/memory.h"
 #include "lib/firewall/ports/dnat.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/nl.h"
 #include "lib/kernel/sock-diag.h"
 
 struct listener_search {
 	struct listened_port *ports;
 	uint32_t first_by_port[UINT16_MAX + 1]; /* by port number: index + 1; 0: none */
-	uint8_t proto;
+	uint8_t proto, family;			/* of the sockets, or the relay's set, being read */
 };
 
 struct listener {
 	struct ip_addr address;
 	uid_t uid;
-	const struct nlmsghdr *nlh;
-	bool on_device; /* bound with SO_BINDTODEVICE */
+	const struct nlmsghdr *nlh; /* NULL: heddle-ports, in this family only */
+	bool on_device;		    /* bound with SO_BINDTODEVICE */
 };
 
 /* A listener on :: also receives IPv4, unless it has IPV6_V6ONLY. */
@@ -34,15 +36,23 @@ static void match_listener_to_port(struct listened_port *p, const struct listene
 	const struct ip_addr *published = &p->port->host_ip;
 	const bool wildcard = ip_is_unspecified(&l->address);
 
-	if (l->address.family != published->family
-		    ? !wildcard || l->address.family == AF_INET || sock_diag_is_v6_only(l->nlh)
-		    : !wildcard && !ip_is_unspecified(published) &&
-			      !ip_equal(&l->address, published))
+	if (l->address.family != published->family ? !wildcard || l->address.family == AF_INET ||
+							     !l->nlh || sock_diag_is_v6_only(l->nlh)
+						   : !wildcard && !ip_is_unspecified(published) &&
+							     !ip_equal(&l->address, published))
 		return;
 	if (l->uid != p->uid)
 		p->has_foreign_listener = true;
 	else if (!l->on_device && (wildcard || ip_equal(&l->address, published)))
 		p->has_own_listener = true;
+}
+
+static void match_listener(const struct listener_search *s, const struct listener *l, uint8_t proto,
+			   uint16_t port)
+{
+	for (uint32_t i = s->first_by_port[port]; i > 0; i = s->ports[i - 1].next_same_port)
+		if (s->ports[i - 1].port->proto == proto)
+			match_listener_to_port(&s->ports[i - 1], l);
 }
 
 static int on_sock_diag_listener(const struct nlmsghdr *nlh, void *data)
@@ -56,12 +66,39 @@ static int on_sock_diag_listener(const struct nlmsghdr *nlh, void *data)
 	l.uid = msg->idiag_uid;
 	l.on_device = msg->id.idiag_if != 0;
 	l.address = sock_diag_parse_ip(msg, msg->id.idiag_src);
-	for (uint32_t i = s->first_by_port[ntohs(msg->id.idiag_sport)]; i > 0;
-	     i = s->ports[i - 1].next_same_port)
-		if (s->ports[i - 1].port->proto == s->proto)
-			match_listener_to_port(&s->ports[i - 1], &l);
+	match_listener(s, &l, s->proto, ntohs(msg->id.idiag_sport));
 
 	return 0;
+}
+
+/* The key is [address .] protocol . port, and the last two are padded to four bytes each. */
+static int on_relayed_port(const struct nft_elem *elem, void *data)
+{
+	const struct listener_search *s = data;
+	const size_t address_len = elem->key.len - 8u;
+	const uint8_t *rest = elem->key.bytes + address_len;
+	struct listener l = { .address.family = s->family };
+
+	memcpy(l.address.bytes, elem->key.bytes, address_len);
+	match_listener(s, &l, rest[0], (uint16_t)(rest[4] << 8 | rest[5]));
+
+	return 0;
+}
+
+static int match_relayed_ports(struct listener_search *s, struct err *e)
+{
+	static const struct nft_set *const sets[] = { &ruleset_relay_external4,
+						      &ruleset_relay_external6,
+						      &ruleset_hostport_relay_external6 };
+	AUTO(nl_closep) struct nl *nl = NULL;
+	int r = nl_open(NETLINK_NETFILTER, &nl, e);
+
+	for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(sets); i++) {
+		s->family = sets[i] == &ruleset_relay_external4 ? AF_INET : AF_INET6;
+		r = nft_dump_elems_complete(nl, sets[i], on_relayed_port, s, e);
+	}
+
+	return r < 0 ? r : 0;
 }
 
 int mark_ports_with_listeners(struct listened_port *ports, size_t n, struct err *e)
@@ -88,6 +125,8 @@ int mark_ports_with_listeners(struct listened_port *ports, size_t n, struct err 
 		s->proto = protocols[i];
 		r = sock_diag_each_listener(nl, s->proto, on_sock_diag_listener, s, e);
 	}
+	if (r == 0)
+		r = match_relayed_ports(s, e);
 	free(s);
 
 	return r;

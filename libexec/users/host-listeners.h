@@ -2,7 +2,8 @@
 /*
  * host-listeners - find out whether a user's own process listens on a published host port
  *
- * Binding reserves a port against other users, but only for the bound address and family.
+ * Binding reserves a port against other users, but only for the bound address and family.  heddle-ports
+ * relays clients to root's containers without binding their ports, and counts as root's listener.
  *
  * Source: sock_diag(7), ipv6(7).
  */
@@ -31,7 +32,7 @@ struct listened_port {
  * mark_ports_with_listeners() - match the host's listening sockets against @ports
  * @ports: port and uid are inputs, the other members outputs
  *
- * Return: 0, or the errno of sock_diag; the outputs are then undefined.
+ * Return: 0, or the errno of sock_diag or nftables; the outputs are then undefined.
  */
 int mark_ports_with_listeners(struct listened_port *ports, size_t n, struct err *e);
 

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "host/attachments/published-ports.h"
 #include "host/networks/store.h"
 #include "host/inventory/network-json.h"
 #include "host/inventory/inventory.h"
@@ -326,8 +327,9 @@ static int diagnose_published_port(const struct store *store, struct user_contai
 		struct inventory_endpoint *endpoint = containers->own.endpoints[i];
 
 		if (!endpoint->ports)
-			endpoint->ports = json_incref(
-				json_object_get(endpoint->cache_entry->heddle_metadata, "ports"));
+			endpoint->ports = published_ports_list_rootless(store,
+									&containers->all.cache,
+									endpoint->cache_entry);
 	}
 	w->store = *store;
 	w->inventory = containers->own;

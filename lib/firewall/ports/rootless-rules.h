@@ -25,10 +25,12 @@ struct publish;
  */
 extern const struct nft_set *const rootless_container_sets[];
 
+#define ROOTLESS_NO_DNAT 0 /* the container_port of a mapping that only closes the proxy */
+
 /**
  * rootless_ports_write() - replace all port mappings of rootless containers
  * @nl: open NETLINK_NETFILTER socket, the same each time
- * @list: the containers; their owner, addresses, ports and interface are used
+ * @list: the containers; their owner, addresses, ports, interface and closes_proxy are used
  *
  * Loopback mappings are left to the user's port proxy.  The list must not have a port twice.
  *

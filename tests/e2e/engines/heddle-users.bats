@@ -10,7 +10,7 @@
 # alice and bob may use the network, carl may not.  The host has private /etc, /run and /var/lib.
 #
 # covers: libexec/heddle-users.c libexec/users/* host/users/* drivers/podman/rootless.c host/attachments/unmounted-netns-path.*
-# covers: lib/network/rootless-* lib/firewall/ports/rootless-* plugins/common/rootless-* tests/lib/py/users.py tests/stored/user-*
+# covers: lib/network/rootless-* lib/firewall/ports/rootless-* plugins/common/rootless-* tests/lib/py/users.py tests/stored/user-1.json
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # text for other shells; what bats sets
 
 bats_require_minimum_version 1.5.0

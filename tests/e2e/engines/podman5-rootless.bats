@@ -107,6 +107,24 @@ lan_gets() { [[ $(in_container a lan "$PY_DIR/addresses.py" tcp 192.168.77.1 808
 	lan_gets nothing
 }
 
+@test "an ingress list holds although Podman's proxy listens in both families, and an internal network keeps its ports" {
+	local network port
+	lan_add_ipv6
+	heddle a network create --subnet 10.93.0.0/24 --allow-ingress 192.168.77.9 listed
+	heddle a network create --subnet 10.94.0.0/24 --internal inner
+	allow 'alice listed' 'alice inner'
+	for network in listed inner; do alice_podman5 network create --driver heddle -o "network=$network" "$network"; done
+	start front inner --network listed -p 8080:80 -p 0.0.0.0:8081:80
+	start back inner -p 8082:80
+	for port in 8080 8081; do
+		wait_for lan_sees '192.168.77.9 to 10.93.0.*' 192.168.77.9 "$port"
+		lan_sees refused 192.168.77.8 "$port"
+		lan_sees refused fd00:77::8 "$port"
+	done
+	lan_sees '* to 10.94.0.*' fd00:77::8 8082
+	lan_sees '* to 10.94.0.*' 192.168.77.8 8082
+}
+
 @test "a network of the user's own has names and published ports, also if root has used its name" {
 	on_host a sh -ec 'mkdir -p /var/lib/cni/networks/mine; touch /var/lib/cni/networks/mine/lock'
 	alice_podman5 network create --driver heddle --subnet 10.71.0.0/24 mine

@@ -6,7 +6,7 @@
 # The containers are plain namespaces owned by the users.
 #
 # covers: libexec/heddle-users.c libexec/users/* host/users/{users-acl,recent-addresses}.* lib/firewall/ports/rootless-rules.*
-# covers: lib/network/rootless-antispoof.* host/base/service-port.h tests/lib/py/users.py
+# covers: lib/network/rootless-antispoof.* host/base/service-port.h tests/lib/py/users.py tests/stored/user-2.json
 # shellcheck disable=SC2016,SC2030,SC2031,SC2154 # text for other shells; what bats sets
 
 bats_require_minimum_version 1.5.0
@@ -98,6 +98,8 @@ time.sleep(300)' "$@" 3>&- 4>&-)
 	run as alice users.py "${request/AT/192.168.77.1}" "/proc/$pid/ns/net"
 	[[ $output == *'"result"'* ]] || { echo "$output"; return 1; }
 	heddle a cluster leave
+	# The teardown kills netd, whose rules would then refuse the port in later tests.
+	wait_for eval '[[ $(on_host a nft list ruleset) != *"tcp . 8080"* ]]'
 }
 
 # A client such as syslog sends continuously from one source port.
@@ -142,6 +144,199 @@ while True:
 	# The record is written after the map.
 	is_rewritten() { run on_host a grep portMappings "$record"; ((status == 1)); }
 	wait_for is_rewritten
+}
+
+# ---- ports on restricted networks --------------------------------------------
+
+# What a refused client sees if the kernel's reset or ICMP error may not arrive.
+NO_ANSWER='@(refused|silence)'
+
+# answers COMMAND… -- PORT: run addresses.py there, for TCP and UDP in both families; $SERVER is its PID
+answers() {
+	{ read -r SERVER; read -r _; } < <("${@:1:$#-2}" sh -c 'echo $$; exec "$0" serve "$1"' "$DIR/bin/addresses.py" "${!#}")
+	PIDS+=" $SERVER"
+}
+
+# proxied ID [ADDRESS:]PORT NETWORK…: alice's container with that TCP and UDP port, which she requests on each network as Podman does.
+# Her program on the host stands for Podman's proxy.  By TCP it answers with the host's address, and the container with its own.
+proxied() {
+	local pid network address=''
+	[[ $2 != *:* ]] || address=${2%:*}
+	bare pid alice
+	for network in "${@:3}"; do
+		as alice users.py "$(jq -nc --arg id "$1" --arg network "$network" --arg at "$address" --argjson port "${2##*:}" '{method: "attach",
+			params: {network: $network, id: $id, ports: [{hostIP: $at, hostPort: $port, containerPort: 80, protocol: ("tcp", "udp")}]}}')" \
+			"/proc/$pid/ns/net" >/dev/null
+	done
+	answers on_host a nsenter --target "$pid" --net -- 80
+	answers as alice -- "${2##*:}"
+}
+
+# networks 'NAME N [OPTION…]'…: alice's networks, with the subnets 10.N.0.0/24
+networks() {
+	local line words
+	lan_add_ipv6
+	on_host a ip route add default via 192.168.77.9
+	for line; do
+		read -ra words <<<"$line"
+		heddle a network create --subnet "10.${words[1]}.0.0/24" "${words[@]:2}" "${words[0]}" >/dev/null
+		echo "alice ${words[0]}" | on_host a tee -a /etc/heddle/users >/dev/null
+	done
+}
+
+host_connects() { [[ $(on_host a "$PY_DIR/addresses.py" tcp "$1" "$2" 5) != nothing ]]; }
+ports_of() { heddle a ps "${@:2}" --format '{{.Name}} {{.Network}} {{.Ports}}' | sed -n "s/^$1.alice.users \(.* [0-9].*\)/\1/p"; }
+
+@test "restrictions: an ingress list holds in both families, and for this host nothing changes" {
+	local port source address
+	networks 'listed 93 --allow-ingress 192.168.77.9,fd00:77::9' 'dual 94 --ipv6 --subnet fd00:94::/64 --allow-ingress 192.168.77.9,fd00:77::9'
+	proxied any 8080 listed
+	proxied four 0.0.0.0:8081 dual
+	proxied one fd00:77::1:8082 listed
+	proxied six :::8083 dual
+	proxied both 8084 dual
+	wait_for lan_sees '* to fd00:94::*' fd00:77::9 8084
+	for port in 8080 8081 8082 8083 8084; do
+		lan_sees refused fd00:77::8 "$port"
+		lan_sees "$NO_ANSWER" fd00:77::8 "$port" udp
+	done
+	for port in 8080 8081 8083 8084; do
+		lan_sees refused 192.168.77.8 "$port"
+		lan_sees "$NO_ANSWER" fe80::9%eth0 "$port"
+	done
+	# The kernel may send the reset by another interface.  A SYN that is repeated after that has failed must not pass.
+	lan_sees "$NO_ANSWER" fe80::9%eth0 8080 tcp 6
+	lan_sees "$NO_ANSWER" fe80::9%eth0 8080 udp
+	lan_sees '* to 10.93.0.*' 192.168.77.9 8080
+	lan_sees 192.168.77.9 192.168.77.9 8080 udp
+	lan_sees '* to 10.94.0.*' 192.168.77.9 8081
+	# Only the published address is closed.
+	lan_sees '* to 192.168.77.1' 192.168.77.8 8082
+	for address in 127.0.0.1 ::1 192.168.77.1 fd00:77::1; do host_connects "$address" 8080; done
+	[[ $(ports_of any) == 'listed 8080->80/tcp, 8080->80/udp' ]]
+	fails_with "would bypass its network's ingress list" heddle a why fd00:77::9 '[fd00:77::1]:8080'
+	fails_with "would bypass its network's ingress list" as alice heddle why outside '[fd00:77::1]:8080'
+
+	helper_stop
+	lan_sees '* to fd00:77::1' fd00:77::8 8080
+	helper_start
+	as alice heddle ps >/dev/null
+	wait_for lan_sees refused fd00:77::8 8080
+}
+
+@test "restrictions: an update adds and removes the list, also for heddle attach -p, broadcasts and ongoing UDP flows" {
+	local pid
+	# flow: one datagram, always from the same port, to this address
+	flow() { [[ -n $(in_container a lan socat -T0.5 - "$1" <<<'?' 2>/dev/null) ]]; }
+	local ongoing='UDP6:[fd00:77::1]:8080,bind=[fd00:77::8]:5000' broadcast='UDP4-DATAGRAM:192.168.77.255:8080,broadcast'
+	networks 'later 95'
+	proxied one 8080 later
+	bare pid alice
+	as alice heddle attach --network later --name two -p 8081:80 "$pid"
+	answers on_host a nsenter --target "$pid" --net -- 80
+	wait_for lan_sees '192.168.77.8 to 10.95.0.*' 192.168.77.8 8081
+	lan_sees '10.95.0.1 to *' fd00:77::8 8081
+	wait_for flow "$ongoing"
+	wait_for flow "$broadcast"
+	heddle a network update --allow-ingress 192.168.77.7 later
+	wait_for lan_sees refused fd00:77::8 8081
+	lan_sees refused fd00:77::8 8080
+	wait_for not flow "$ongoing"
+	not flow "$broadcast"
+	host_connects ::1 8081
+	heddle a network update -o allow-mode=audit later
+	wait_for lan_sees '10.95.0.1 to *' fd00:77::8 8081
+	heddle a network update --opt-rm allow-mode later
+	wait_for lan_sees refused fd00:77::8 8081
+	heddle a network update --allow-ingress all later
+	wait_for lan_sees '10.95.0.1 to *' fd00:77::8 8081
+}
+
+@test "restrictions: a user's list closes no port of another user, of the host or of root's containers" {
+	local program
+	networks 'closed 96 --allow-ingress none'
+	proxied one 8080 closed
+	program=$SERVER
+	wait_for lan_sees refused fd00:77::8 8080
+	# heddle-ports relays these clients without a socket at that port.
+	on_host a ip netns add r1
+	heddle a attach --force --network web --publish 8080:80 r1
+	answers on_host a ip netns exec r1 -- 80
+	wait_for lan_sees '* to 10.90.0.*' fd00:77::8 8080
+	lan_sees '* to 10.90.0.*' 192.168.77.8 8080
+	heddle a detach r1
+	wait_for lan_sees refused fd00:77::8 8080
+	server_end "$program" 8080
+	answers as bob -- 8080
+	wait_for lan_sees '* to fd00:77::1' fd00:77::8 8080
+	server_end "$SERVER" 8080
+	answers on_host a -- 8080
+	lan_sees '* to fd00:77::1' fd00:77::8 8080
+	lan_sees '* to 192.168.77.1' 192.168.77.8 8080
+}
+
+@test "restrictions: a container that starts on an internal network keeps its port, unless that has a list" {
+	local source record=/var/lib/cni/results/inner-u2001_one-eth0
+	networks 'inner 97 --internal'
+	proxied one 8080 inner
+	# The record is that of tests/stored.  With "ports", release 2.7.0 would close the port after a downgrade.
+	[[ $(on_host a jq -c '.heddle | [.ports, .proxyPorts]' "$record") == "$(jq -c '.heddle | [null, .proxyPorts]' "$TOP_DIR/tests/stored/user-2.json")" ]]
+	heddle a network update --allow-ingress 192.168.77.9,fd00:77::9 inner
+	wait_for lan_sees refused 192.168.77.9 8080
+	lan_sees refused fd00:77::9 8080
+	lan_sees "$NO_ANSWER" 192.168.77.9 8080 udp
+	host_connects 192.168.77.1 8080
+	fails_with "would bypass its network's ingress list" as alice heddle why :8080
+	heddle a network update --allow-ingress all inner
+	for source in 192.168.77.8 fd00:77::8; do
+		wait_for lan_sees "$source to *" "$source" 8080
+	done
+	[[ $(ports_of one) == 'inner 8080->80/tcp, 8080->80/udp' ]]
+	[[ $(heddle a why outside one.alice.users:80) == 'It connects'* ]]
+}
+
+@test "restrictions: update --internal closes a port until the container restarts" {
+	networks 'shut 98'
+	proxied one 8080 shut
+	wait_for lan_sees '* to 10.98.0.*' 192.168.77.8 8080
+	lan_sees '* to fd00:77::1' fd00:77::8 8080
+	run -0 heddle a network update --internal shut
+	[[ $output == *'its published ports 8080->80/tcp, 8080->80/udp (a restart restores that, through network shut)'* ]]
+	wait_for lan_sees refused fd00:77::8 8080
+	lan_sees silence 192.168.77.8 8080
+	host_connects 192.168.77.1 8080
+	server_end "$SERVER" 8080
+	as alice users.py "$(request detach id one)"
+	proxied one 8080 shut
+	wait_for lan_sees '* to fd00:77::1' fd00:77::8 8080
+	wait_for lan_sees '* to 192.168.77.1' 192.168.77.8 8080
+}
+
+@test "restrictions: a container that is also on an open network keeps its port" {
+	local pid port
+	networks 'back 99 --internal --allow-ingress none' 'first 100' 'second 101' 'hidden 102 --internal'
+	proxied one 8080 back first
+	bare pid alice
+	as alice heddle attach --network hidden --network first --name two -p 8081:80 "$pid"
+	answers on_host a nsenter --target "$pid" --net -- 80
+	bare pid alice
+	as alice heddle attach --network first --network second --name three -p 8082:80 "$pid"
+	answers on_host a nsenter --target "$pid" --net -- 80
+	proxied four 8083 second first
+	for port in 8080 8081 8082 8083; do
+		wait_for lan_sees '192.168.77.8 to 10.100.0.*' 192.168.77.8 "$port"
+		lan_sees '* to *' fd00:77::8 "$port"
+	done
+	[[ $(ports_of two) == 'first 8081->80/tcp' && $(ports_of two --network first) == 'first 8081->80/tcp' ]]
+	run -0 heddle a network update --dry-run --internal first
+	[[ $output == *8081-\>80* && $output != *808[23]-\>80* ]]
+	heddle a network update --internal first
+	for port in 8082 8083; do
+		wait_for lan_sees '192.168.77.8 to 10.101.0.*' 192.168.77.8 "$port"
+		lan_sees '* to *' fd00:77::8 "$port"
+	done
+	lan_sees refused fd00:77::8 8080
+	lan_sees refused fd00:77::8 8081
 }
 
 # inside USER PID COMMAND…: as root of that namespace

@@ -41,7 +41,7 @@ users_up() {
 	mkdir "$DIR/bin"
 	cp -r "$PLUGINS" "$DIR/cni"
 	cp -r "$PLUGINS/../netavark" "$DIR/"
-	cp "$HEDDLE" "$PY_DIR/users.py" "$DIR/bin/"
+	cp "$HEDDLE" "$PY_DIR"/{users,addresses}.py "$DIR/bin/"
 	users_host_make
 	for user in alice bob carl dave erin; do
 		on_host a useradd --create-home --home-dir "/run/home/$user" --uid $((2001 + n++)) "$user"
@@ -138,6 +138,35 @@ lan_up() {
 	wait_for lan_has_carrier
 }
 lan_has_carrier() { [[ $(in_container a lan ip link show dev eth0) == *' state UP '* ]]; }
+
+# lan_add_ipv6: give the host fd00:77::1 and fe80::1, and the machine lan fe80::9 and second addresses, which end in 8
+lan_add_ipv6() {
+	printf 'address add %s dev lan0 nodad\n' fd00:77::1/64 fe80::1/64 | on_host a ip -batch -
+	printf 'address add %s dev eth0\n' 192.168.77.8/24 'fd00:77::8/64 nodad' 'fe80::9/64 nodad' | on_host a ip -netns lan -batch -
+}
+
+# lan_sees GLOB SOURCE PORT [tcp|udp [SECONDS]]: what lan gets from the host: a response, "refused" or "silence"
+lan_sees() {
+	local target=192.168.77.1 seconds=20 got
+	[[ $1 != *silence* ]] || seconds=0.5
+	[[ $2 != fd00:* ]] || target=fd00:77::1
+	[[ $2 != fe80:* ]] || target=fe80::1%eth0
+	got=$(in_container a lan python3 -IS -c '
+import socket, sys
+source, target, port, protocol, seconds = sys.argv[1:]
+family, kind, _, _, to = socket.getaddrinfo(target, port, type=socket.SOCK_DGRAM if protocol == "udp" else socket.SOCK_STREAM)[0]
+s = socket.socket(family, kind)
+s.settimeout(float(seconds))
+s.bind(socket.getaddrinfo(source, 0)[0][4])
+try:
+    s.connect(to)
+    if protocol == "udp": s.send(b"?")
+    print(s.recv(100).decode() or "closed")
+except ConnectionRefusedError: print("refused")
+except OSError: print("silence")' "$2" "$target" "$3" "${4:-tcp}" "${5:-$seconds}")
+	# shellcheck disable=SC2053 # a glob
+	[[ $got == $1 ]] || { echo "from $2 to port $3/${4:-tcp}: $got, and not $1"; return 1; }
+}
 
 # served COMMAND… -- TYPE:PORT,… ANSWER: run socat through COMMAND and wait until it listens; $SERVER is its PID.  Without -t it
 # allows a response only half a second after the client's EOF.

@@ -168,7 +168,8 @@ static void make_users(struct nl *nl)
 				   .container_ip4 = { AF_INET, { 10, 1, 0, 5 } },
 				   .container_ip6 = { AF_INET6, { 0xfd, [15] = 5 } },
 				   .ports = ports,
-				   .n_ports = ARRAY_SIZE(ports) };
+				   .n_ports = ARRAY_SIZE(ports),
+				   .closes_proxy = true };
 
 	owner_init_attachment_tags(&owner, "net", "c1", "eth0");
 	assert_done(rootless_ports_write(nl, &p, 1, &lab_err));

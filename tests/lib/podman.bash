@@ -140,6 +140,28 @@ podman5_install_driver() {
 	on_host "$1" sh -ec "mount -t tmpfs tmpfs /usr/local/lib; ln -s '${PLUGINS%/*}/netavark' /usr/local/lib/netavark"
 }
 
+# podman5_rootless_settings PODMAN-DIRECTORY DRIVER-DIRECTORY HOME: print a user's containers.conf.  HOME must have the directory hooks.
+podman5_rootless_settings() {
+	cat <<-END
+		[containers]
+		default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+		pids_limit = 0
+		seccomp_profile = "$1/share/containers/seccomp.json"
+		[engine]
+		runtime = "runc"
+		cgroup_manager = "cgroupfs"
+		events_logger = "file"
+		helper_binaries_dir = ["$1/bin", "$1/lib/podman", "$1/libexec/podman", "$1/debian/usr/lib/podman"]
+		conmon_path = ["$1/bin/conmon"]
+		hooks_dir = ["$3/hooks"]
+		[network]
+		network_backend = "netavark"
+		network_config_dir = "$3/networks"
+		netavark_plugin_dirs = ["$2"]
+		default_rootless_network_cmd = "slirp4netns"
+	END
+}
+
 # podman5_teardown: call it before docker_teardown, which kills aardvark-dns and other processes left on a host
 podman5_teardown() {
 	local host

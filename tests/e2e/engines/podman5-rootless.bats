@@ -19,24 +19,7 @@ podman5_for_alice() {
 	on_host a mount --bind -o ro "$PODMAN5_DIR" "$podman"
 	on_host a sh -ec 'mknod -m 0666 /run/tun c 10 200; mount --bind /run/tun /dev/net/tun' # for everybody, as machines with udev have it
 	as alice mkdir -p /run/home/alice/.config/containers /run/home/alice/hooks
-	as alice tee /run/home/alice/.config/containers/containers.conf >/dev/null <<-END
-		[containers]
-		default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
-		pids_limit = 0
-		seccomp_profile = "$podman/share/containers/seccomp.json"
-		[engine]
-		runtime = "runc"
-		cgroup_manager = "cgroupfs"
-		events_logger = "file"
-		helper_binaries_dir = ["$podman/bin", "$podman/lib/podman", "$podman/libexec/podman", "$podman/debian/usr/lib/podman"]
-		conmon_path = ["$podman/bin/conmon"]
-		hooks_dir = ["/run/home/alice/hooks"]
-		[network]
-		network_backend = "netavark"
-		network_config_dir = "/run/home/alice/networks"
-		netavark_plugin_dirs = ["$DIR/netavark"]
-		default_rootless_network_cmd = "slirp4netns"
-	END
+	podman5_rootless_settings "$podman" "$DIR/netavark" /run/home/alice | as alice tee /run/home/alice/.config/containers/containers.conf >/dev/null
 }
 
 alice_podman5() { as alice CNI_PATH="$DIR/cni" PODMAN_IGNORE_CGROUPSV1_WARNING=1 "$DIR/podman5/bin/podman" "$@"; }

@@ -1,12 +1,16 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# security-model - what docs/security.md says that containers and the LAN can and cannot do; see tests/README.md
-# covers: docs/security.md docs/start/plugins.md lib/firewall/{ruleset,elements,forward}/* tests/scenarios/pairs/{security*,*probes}.py
+# security-model - who reaches what, by the tables of docs/security.md and docs/nftables.md; see tests/README.md
+# covers: docs/{security,nftables,rootless,allow-lists}.md docs/start/plugins.md lib/firewall/{ruleset,elements,forward}/* libexec/users/port-forward.*
+# covers: tests/scenarios/pairs/{security*,*probes.py}
 
 load ../../lib/base
 load ../../lib/engine
 load compose
+
+# The networks that each way can make.
+COMMON=plain,twin,proxy,inner,egress
 
 # `make deps-test` leaves ufw out on a machine with systemd.
 security() {
@@ -15,29 +19,40 @@ security() {
 	"$TOP_DIR/tests/scenarios/pairs/security.py" ${ufw:+--ufw} "$@"
 }
 
-@test "the security model holds for heddle network create" { security command; }
-@test "the security model holds for the plugin guide's conflist" { security guide; }
-@test "the security model holds for overlays" { security overlay; }
+@test "the security model holds for all clients, Docker's and Podman's own among them, and while a daemon is stopped" {
+	local program
+	need_dockerd
+	need_podman5
+	for program in newuidmap slirp4netns systemd-socket-activate; do
+		type -P "$program" >/dev/null || skip "$program is not installed"
+	done
+	security command --stop
+}
+
+@test "the security model holds for the plugin guide's conflist" { security guide --only "$COMMON"; }
 
 @test "the security model holds for Compose" {
 	need_dockerd
 	need_compose
-	security compose
+	security compose --only "$COMMON"
 }
 
 @test "the security model holds for Podman" {
 	need_podman5
-	security podman
+	security podman --only "$COMMON"
 }
 
-@test "without its firewall entry, the guide's network is open to the LAN and to other networks" {
-	local claim address
-	sed -n '/^{$/,/^}$/p' "$TOP_DIR/docs/start/plugins.md" | jq -s '.[0] | del(.plugins[] | select(.type == "firewall"))' >"$BATS_TEST_TMPDIR/guide"
-	run "$TOP_DIR/tests/scenarios/pairs/security.py" guide --guide "$BATS_TEST_TMPDIR/guide"
-	((status == 1)) || fail "$output"
-	for claim in 'LAN cannot "unpublished ports"' 'container cannot "the unpublished ports of other networks"'; do
-		for address in 10.128.1. fd01:1::; do
-			[[ $output == *"$claim: must fail, but arrives: udp to $address"* ]] || fail "$claim holds for $address: $output"
-		done
-	done
+# bats test_tags=slow
+@test "with Compose, the security model holds for all clients, and while a daemon is stopped" {
+	need_dockerd
+	need_podman5
+	need_compose
+	security compose --stop
+}
+
+# bats test_tags=slow
+@test "with Podman, the security model holds for all clients, and while a daemon is stopped" {
+	need_dockerd
+	need_podman5
+	security podman --stop
 }

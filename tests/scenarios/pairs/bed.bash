@@ -35,7 +35,7 @@ bed_route() {
 	behind_router b router
 }
 
-# bed_start ENGINE…
+# bed_start [router] ENGINE…: with `router`, host a forwards from the start
 bed_start() {
 	local host
 	hosts_setup
@@ -43,6 +43,7 @@ bed_start() {
 	host_start a b router vm
 	on_host vm ip link delete eth0
 	bed_route
+	[[ $* != *router* ]] || on_host a sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
 	if [[ $* == *podman* ]]; then
 		podman5_host a
 		podman5_install_driver a
@@ -117,18 +118,4 @@ network_state() {
 		ip route show table all
 		nft --stateless list ruleset
 		find /var/lib/cni /run/heddle/names /etc/cni/net.d /etc/netns ! -type d ! -name ".*" ! -name lock ! -name "last_reserved_ip.*"'
-}
-
-# remove_protection: make plain routers of a and b, for good.  Allow-lists also have a tc filter on their bridge.
-remove_protection() {
-	local host
-	kill_and_wait "${NETD_PIDS[repair b]}"
-	for host in a b; do
-		netd_kill $host
-		on_host $host sh -ec '
-			nft flush ruleset
-			sysctl -qw net.ipv4.conf.all.route_localnet=1
-			for bridge in $(ip -brief link show type bridge | cut -d " " -f 1); do tc qdisc delete dev $bridge clsact || :; done' || return
-	done
-	on_host b ip route replace default via "$(host_ip a)" && on_host b ip route replace default via "$(host_ip6 a)"
 }

@@ -82,10 +82,10 @@ class Shell:
 class Bed:
     """Running hosts.  Rows with the same engines use them one after another."""
 
-    def __init__(self, shell, engines):
+    def __init__(self, shell, engines, is_router=False):
         self.shell = shell
         shell.call("set", "-e")
-        shell.call("bed_start", *engines)
+        shell.call("bed_start", *["router"] * is_router, *engines)
         shell.call("set", "+e")
         self.pids = {host: int(shell.call("pid_of_host", host).stdout) for host in ("a", "b", "router", "vm")}
         self.host, self.router, self.vm = (f"/proc/{self.pids[host]}/ns/net" for host in ("a", "router", "vm"))

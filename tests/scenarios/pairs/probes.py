@@ -263,6 +263,14 @@ class Echo:
         return self.id in arrivals
 
 
+class Delivery(Echo):
+    """Works if its request arrives, with or without a reply."""
+
+    async def attempt(self, timeout):
+        problem = await super().attempt(timeout)
+        return None if self.has_arrived() else problem
+
+
 # ---- judging ----------------------------------------------------------------------
 
 
@@ -277,17 +285,26 @@ async def wait_until_works(probe, patience):
     return problem
 
 
+async def start_in_turn(coroutines):
+    """Returns their tasks.  If hundreds started at once, they would overflow queues, and time out while they wait for the loop."""
+    tasks = []
+    for coroutine in coroutines:
+        tasks.append(loop.create_task(coroutine))
+        await asyncio.sleep(0)
+    return tasks
+
+
 async def find_broken(probes, patience):
-    problems = await asyncio.gather(*(wait_until_works(probe, patience(name)) for name, probe in probes.items()))
+    problems = await asyncio.gather(*await start_in_turn(wait_until_works(probe, patience(name)) for name, probe in probes.items()))
     return {name: problem for name, problem in zip(probes, problems) if problem}
 
 
-async def find_problems(must_work, must_fail, patience):
+async def find_problems(must_work, must_fail, patience, controls):
     problems = await find_broken(must_work, patience)
-    pending = [loop.create_task(probe.send()) for probe in must_fail.values()]
+    pending = await start_in_turn(probe.send() for probe in must_fail.values())
     for _ in range(CONTROL_ROUNDS):
         await asyncio.sleep(CONTROL_PAUSE_S)
-        problems |= await find_broken({name: probe for name, probe in must_work.items() if name not in problems}, patience)
+        problems |= await find_broken({name: must_work[name] for name in controls if name not in problems}, patience)
     for task in pending:
         task.cancel()
     for task in pending:
@@ -296,6 +313,7 @@ async def find_problems(must_work, must_fail, patience):
     return problems | {name: f"must fail, but arrives: {probe}" for name, probe in must_fail.items() if probe.has_arrived()}
 
 
-def judge(must_work, must_fail, patience):
-    """Takes probes by name, and returns problems by name.  patience(name) is how many seconds a probe may take to work."""
-    return run(find_problems(must_work, must_fail, patience))
+def judge(must_work, must_fail, patience, controls=None):
+    """Takes probes by name, and returns problems by name.  patience(name) is how many seconds a probe may take to work.  `controls` names
+    those of must_work that are repeated while the others are open; by default all."""
+    return run(find_problems(must_work, must_fail, patience, must_work if controls is None else controls))

@@ -17,6 +17,7 @@
 #include "lib/base/memory.h"
 
 #define REGISTRY_DIR "pods"
+#define RECORD_MAX   (32u << 20) /* bytes: a config and its result */
 
 /* Open the registry directory; create it if @make is set.  Return: a descriptor or an errno. */
 static int open_pod_registry_dir(const char *agent_socket_path, bool make, struct err *e)
@@ -54,8 +55,19 @@ int pod_registry_write(const char *agent_socket_path, const char *id, const json
 static json_t *read_pod_registry_file(int dir, const char *id)
 {
 	AUTO_FD int fd = openat(dir, id, O_RDONLY | O_CLOEXEC);
+	AUTO_FREE char *text = NULL;
+	size_t len;
 
-	return fd < 0 ? NULL : json_loadfd(fd, 0, NULL);
+	if (fd < 0 || file_read(fd, RECORD_MAX, &text, &len) < 0)
+		return NULL;
+	return json_loadb(text, len, 0, NULL);
+}
+
+json_t *pod_registry_read(const char *agent_socket_path, const char *id)
+{
+	AUTO_FD int dir = open_pod_registry_dir(agent_socket_path, false, NULL);
+
+	return dir < 0 ? NULL : read_pod_registry_file(dir, id);
 }
 
 int pod_registry_remove(const char *agent_socket_path, const char *id, json_t **ret, struct err *e)

@@ -8,12 +8,18 @@
  * agent thus knows its pods' addresses and bridge ports, even for pods that the API server does not
  * list yet or has deleted.  A reboot ends all pods, and removes the files.
  *
+ * If `policy` runs as a part of the interface plugin, the key POD_ADD has that plugin's "config", its
+ * "result" in CNI 1.1.0, and CNI_ARGS as "args".  From these the agent restores the pod's rules after a
+ * flush.  Releases up to 2.7.0 neither write nor read that key.
+ *
  * The directory is next to the agent's socket, whose path each function takes.
  */
 #ifndef POD_REGISTRY_H
 #define POD_REGISTRY_H
 
 #include <jansson.h>
+
+#define POD_ADD "add"
 
 struct err;
 
@@ -25,6 +31,9 @@ struct err;
  */
 int pod_registry_write(const char *agent_socket_path, const char *id, const json_t *pod,
 		       struct err *e);
+
+/* Return: the entry of @id, owned by the caller; NULL if it is missing or not valid JSON. */
+json_t *pod_registry_read(const char *agent_socket_path, const char *id);
 
 /**
  * pod_registry_remove() - unregister a pod interface

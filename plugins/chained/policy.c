@@ -92,6 +92,21 @@ static int pod_to_json(const struct cni_request *rq, const struct cni_result *re
 	return 1;
 }
 
+/* Write the pod's file, with what the agent needs to restore the rules of the other parts. */
+static int write_pod_record(const struct cni_request *rq, const struct policy_conf *conf,
+			    json_t *pod, const struct cni_result *res, struct err *e)
+{
+	AUTO_JSON json_t *record = json_copy(pod), *result = NULL;
+
+	if (rq->enclosing_plugin_conf && cni_result_to_json(res, CNI_1_1_0, &result, NULL) == 0)
+		(void)json_object_set_new(record, POD_ADD,
+					  json_pack("{s:O, s:O, s:s}", "config",
+						    rq->enclosing_plugin_conf->json, "result",
+						    result, "args", rq->args));
+
+	return pod_registry_write(conf->agent_socket_path, rq->owner.host_ifname, record, e);
+}
+
 /* The request that policy_notify_agent_early() has sent in this ADD, whose response is outstanding. */
 static struct {
 	json_t *pod; /* NULL: none */
@@ -108,14 +123,14 @@ static void clear_pending_policy_request(void)
 
 /* Write the pod's file for a restarted agent, then send.  @start_ms: the connect timeout */
 static int send_pod_start_to_agent(const struct cni_request *rq, const struct policy_conf *conf,
-				   const json_t *pod, int start_ms, struct netd **ret,
-				   struct err *e)
+				   json_t *pod, const struct cni_result *res, int start_ms,
+				   struct netd **ret, struct err *e)
 {
 	AUTO(netd_closep) struct netd *agent = NULL;
 	int r = connect_to_policy_agent(conf, start_ms, &agent, e);
 
 	if (r == 0)
-		r = pod_registry_write(conf->agent_socket_path, rq->owner.host_ifname, pod, e);
+		r = write_pod_record(rq, conf, pod, res, e);
 	if (r == 0)
 		r = netd_send_request(agent, POLICY_START, pod, WAIT_MS, e);
 	if (r == 0)
@@ -133,7 +148,7 @@ void policy_notify_agent_early(const struct cni_request *rq, const struct cni_re
 	    json_equal(pod, pending_request.pod))
 		return;
 	clear_pending_policy_request();
-	if (send_pod_start_to_agent(rq, &conf, pod, 0, &pending_request.agent, NULL) == 0)
+	if (send_pod_start_to_agent(rq, &conf, pod, res, 0, &pending_request.agent, NULL) == 0)
 		pending_request.pod = MOVE_PTR(pod);
 }
 
@@ -154,9 +169,12 @@ static int enforce_pod_policies(const struct cni_request *rq, const struct cni_r
 	else
 		r = -ECONNRESET;
 	clear_pending_policy_request();
+	/* The early record may have an incomplete result. */
+	if (r == 0)
+		r = write_pod_record(rq, &conf, pod, res, e);
 	/* The request was not sent early, or the agent has restarted since. */
 	if (r == -ECONNRESET) {
-		r = send_pod_start_to_agent(rq, &conf, pod, START_MS, &agent, e);
+		r = send_pod_start_to_agent(rq, &conf, pod, res, START_MS, &agent, e);
 		if (r == 0)
 			r = netd_receive_response(agent, WAIT_MS, NULL, e);
 	}
@@ -179,6 +197,7 @@ static int unregister_pod(const char *agent_socket_path, const char *id, const j
 	AUTO_JSON json_t *pod = NULL;
 	int r = pod_registry_remove(agent_socket_path, id, &pod, e);
 
+	(void)json_object_del(pod, POD_ADD);
 	if ((pod || fallback) && netd_connect(agent_socket_path, &agent, NULL) == 0)
 		(void)netd_call(agent, POLICY_END, pod ? pod : fallback, END_MS, NULL, NULL);
 

@@ -22,6 +22,7 @@
 #include "lib/firewall/nft/nft-rule.h"
 #include "lib/firewall/nft/nft.h"
 #include "lib/firewall/nft/table-names.h"
+#include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/addr.h"
 #include "lib/kernel/bridge.h"
 #include "lib/kernel/link.h"
@@ -313,7 +314,7 @@ static int subscribe_to_rtnetlink(struct routes *routes, struct err *e)
 	return 0;
 }
 
-/* ---- masquerading ------------------------------------------------------------------------ */
+/* ---- masquerading, and the accept mark --------------------------------------------------- */
 
 static const struct nft_table routes_table = { .family = NFPROTO_INET, .name = ROUTES_TABLE };
 #define INSIDE "not masqueraded: this node's pods . all nodes' pods, and groups"
@@ -332,6 +333,50 @@ static const struct nft_chain routes_chain = { .table = &routes_table,
 					       .type = "nat",
 					       .hook = NF_INET_POST_ROUTING,
 					       .priority = NF_IP_PRI_NAT_SRC };
+
+static const struct nft_set routes_nodes4 = { &routes_table, "nodes4", .key = { NFT_TYPE_IPV4 } };
+static const struct nft_set routes_nodes6 = { &routes_table, "nodes6", .key = { NFT_TYPE_IPV6 } };
+/* After DNAT.  The forward hook can check the reverse path only since Linux 5.19. */
+static const struct nft_chain mark_chain = { &routes_table, "prerouting", "filter",
+					     NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST + 10 };
+#define MARK_RULES 2 /* for each podCIDR of this node */
+
+/*
+ * Marks new connections from the cluster to the pods in @own, for a FORWARD chain that drops by default.
+ * The firewall plugin marks their later packets.  The gateway's address is left out, since INPUT accepts the mark too.
+ */
+static void put_mark_rules(struct nft_batch *b, const struct ip_net *own, uint32_t mark)
+{
+	const bool v6 = own->addr.family == AF_INET6;
+	const char *ip = v6 ? "ip6" : "ip";
+	char pods[IP_NET_STRLEN];
+	AUTO_FREE char *to_pods = xasprintf("ct state new %s daddr %s", ip, ip_net_str(own, pods));
+	AUTO_FREE char *set_mark = xasprintf(
+		"fib daddr type unicast fib saddr . iif oif != 0 meta mark set meta mark | 0x%x",
+		mark);
+
+	nft_add_rule(b, &mark_chain, "from a pod", "%s %s daddr . %s saddr @%s %s", to_pods, ip, ip,
+		     v6 ? routes_inside6.name : routes_inside4.name, set_mark);
+	nft_add_rule(b, &mark_chain, "from a node", "%s %s saddr @%s %s", to_pods, ip,
+		     v6 ? routes_nodes6.name : routes_nodes4.name, set_mark);
+}
+
+/* Two Nodes may have one address, as after a host was renamed. */
+static void put_node_addresses(struct nft_batch *b, const struct pod_route *desired, size_t n)
+{
+	AUTO_JSON json_t *seen = json_object();
+	char text[IP_STRLEN];
+
+	for (size_t i = 0; i < n; i++) {
+		const struct ip_addr *ip = &desired[i].next_hop;
+
+		if (!ip_is_set(ip) || json_object_get(seen, ip_str(ip, text)))
+			continue;
+		json_object_set_new(seen, text, json_true());
+		nft_add_elem_fields(b, ip->family == AF_INET ? &routes_nodes4 : &routes_nodes6, "",
+				    ip);
+	}
+}
 
 static void add_masquerade_exemption(struct nft_batch *b, const struct ip_net *own,
 				     const struct ip_net *to)
@@ -367,35 +412,51 @@ static void put_masquerade_rule(struct nft_batch *b, const struct ip_net *own,
 		add_masquerade_exemption(b, own, &desired[i].pod_cidr);
 }
 
-/*
- * Masquerade traffic from local pods to destinations outside the cluster. Unless @nodes_changed,
- * nothing is written while the chain has the expected number of rules.
- */
-static int ensure_masquerade(struct nl *nft, const struct pod_route *desired, size_t n,
-			     bool nodes_changed, struct err *e)
+static bool has_rule_count(struct nl *nft, const struct nft_chain *chain, uint32_t count)
 {
-	struct nft_chain_state state = { .n_rules_and_jumps = 0 };
-	int r = 0;
-	uint32_t rules = 0;
-	struct nft_batch b;
+	struct nft_chain_state state;
 
-	if (!nodes_changed)
-		r = nft_get_chain(nft, &routes_chain, &state, e);
+	return nft_get_chain(nft, chain, &state, NULL) > 0 && state.n_rules_and_jumps == count;
+}
+
+/*
+ * Masquerade traffic from local pods to destinations outside the cluster, and mark the cluster's traffic to
+ * them. Unless @nodes_changed, nothing is written while the chains have the expected number of rules.
+ */
+static int ensure_routes_table(struct nl *nft, const struct pod_route *desired, size_t n,
+			       bool nodes_changed, struct err *e)
+{
+	static const struct nft_set *const sets[] = { &routes_inside4, &routes_inside6,
+						      &routes_nodes4, &routes_nodes6 };
+	uint32_t n_own = 0, mark;
+	struct nft_batch b;
+	int r;
+
 	for (size_t i = 0; i < n; i++)
-		rules += !ip_is_set(&desired[i].next_hop);
-	if (r < 0 || (r > 0 && state.n_rules_and_jumps == rules))
-		return r < 0 ? r : 0;
+		n_own += !ip_is_set(&desired[i].next_hop);
+	if (!nodes_changed && has_rule_count(nft, &routes_chain, n_own) &&
+	    has_rule_count(nft, &mark_chain, MARK_RULES * n_own))
+		return 0;
+	r = ruleset_get_mark(nft, 0, &mark, e);
+	if (r < 0)
+		return r;
 	nft_begin_batch(&b, nft, 0);
 	nft_add_table(&b, &routes_table, "pods of other nodes, see docs/kubernetes.md");
-	nft_add_set(&b, &routes_inside4);
-	nft_add_set(&b, &routes_inside6);
+	for (size_t i = 0; i < ARRAY_SIZE(sets); i++) {
+		nft_add_set(&b, sets[i]);
+		nft_flush_set(&b, sets[i]);
+	}
 	nft_ensure_chain(&b, &routes_chain, "");
 	nft_flush_chain(&b, &routes_chain);
-	nft_flush_set(&b, &routes_inside4);
-	nft_flush_set(&b, &routes_inside6);
-	for (size_t i = 0; i < n; i++)
-		if (!ip_is_set(&desired[i].next_hop))
-			put_masquerade_rule(&b, &desired[i].pod_cidr, desired, n);
+	nft_ensure_chain(&b, &mark_chain, "");
+	nft_flush_chain(&b, &mark_chain);
+	put_node_addresses(&b, desired, n);
+	for (size_t i = 0; i < n; i++) {
+		if (ip_is_set(&desired[i].next_hop))
+			continue;
+		put_masquerade_rule(&b, &desired[i].pod_cidr, desired, n);
+		put_mark_rules(&b, &desired[i].pod_cidr, mark);
+	}
 
 	return nft_commit(&b, e);
 }
@@ -544,7 +605,7 @@ static int reconcile_routes_mode(struct routes *routes, const json_t *ranges, st
 		log_error("%s", unrouted.msg);
 	routes->node->degraded_reason = unrouted;
 
-	first_error = ensure_masquerade(routes->nft, desired, n, routes->nodes_changed, e);
+	first_error = ensure_routes_table(routes->nft, desired, n, routes->nodes_changed, e);
 	if (first_error == 0)
 		routes->nodes_changed = false;
 	r = ensure_bridge_and_conflist(routes, ranges, &step_error);

@@ -177,13 +177,15 @@ static void patch_node_conditions(struct health *h, json_t *first, json_t *secon
 /* @why: empty if the node is ready.  Return: the message of HeddleReady, owned by the caller. */
 static char *format_ready_message(const struct node *n, const struct err *why)
 {
-	const char *mismatch = n->pod_cidr_mismatch.msg, *separator = *mismatch ? "; " : "";
+	const char *mismatch = n->pod_cidr_mismatch.msg, *lost = n->lost_rules;
+	AUTO_FREE char *notes =
+		xasprintf("%s%s%s%s", *mismatch ? "; " : "", mismatch, *lost ? "; " : "", lost);
 
 	if (!why->msg[0] && *n->overlay_addresses)
-		return xasprintf(SERVES_NODE ", which reaches pods from %s%s%s",
-				 n->overlay_addresses, separator, mismatch);
+		return xasprintf(SERVES_NODE ", which reaches pods from %s%s", n->overlay_addresses,
+				 notes);
 
-	return xasprintf("%s%s%s", why->msg[0] ? why->msg : SERVES_NODE, separator, mismatch);
+	return xasprintf("%s%s", why->msg[0] ? why->msg : SERVES_NODE, notes);
 }
 
 /* Publish @why (empty: ready) if it is new, and clear NetworkUnavailable once pods can start. */

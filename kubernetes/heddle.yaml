@@ -163,7 +163,7 @@ spec:
         - {name: etc, mountPath: /host-etc} # tmpfiles.d/heddle-kubernetes.conf, for systemd
         - {name: run, mountPath: /run/heddle}
       containers:
-      # Packets flow while it is stopped or replaced.
+      # Packets flow while it is stopped or replaced, except to pods that start meanwhile on other nodes.
       - name: netd
         image: heddle:2.7.0
         imagePullPolicy: IfNotPresent

@@ -127,6 +127,7 @@ static int run_agent_components(struct node *node, struct err *e)
 	struct policy_agent *policies = NULL;
 	struct routes *routes = NULL;
 	struct agent *agent = NULL;
+	struct pod_repair *repair = NULL;
 	struct health *health = NULL;
 	ev_signal term, interrupt;
 	int r = policy_agent_new(node->loop, node->api, node->settings->node_name, socket,
@@ -145,6 +146,8 @@ static int run_agent_components(struct node *node, struct err *e)
 				    network);
 	}
 	if (r == 0)
+		r = pod_repair_start(node, socket, &repair, e);
+	if (r == 0)
 		r = health_server_open(node, m, &health, e);
 	if (r == 0) {
 		ev_signal_init(&term, on_termination_signal, SIGTERM);
@@ -155,6 +158,7 @@ static int run_agent_components(struct node *node, struct err *e)
 		health_report_shutdown(health);
 	}
 	health_server_close(health);
+	pod_repair_stop(repair);
 	agent_stop_overlay_mode(agent);
 	routes_mode_stop(routes);
 	policy_agent_free(policies);

@@ -5,6 +5,7 @@
  *	install-plugins.c  init container: installs the plugins and netd's configuration
  *	overlay-agent.c    overlay mode: joins this node to netd's cluster
  *	pod-routes.c       routes mode: direct routes to other nodes' pods
+ *	pod-repair.c       restores the pods' rules after a flush
  *	health-server.c    health probes, metrics and the NetworkUnavailable condition
  */
 #ifndef KUBERNETES_OVERLAY_AGENT_H
@@ -21,6 +22,7 @@ struct api;
 struct ev_loop;
 struct health;
 struct metrics;
+struct pod_repair;
 struct policy_agent;
 struct routes;
 
@@ -46,8 +48,8 @@ struct node {
 	struct ev_loop *loop;
 	struct api *api;
 	const struct settings *settings;
-	const struct policy_agent *policy_agent; /* pods start once these are enforced */
-	struct err not_ready_reason;		 /* why pods cannot start; empty: they can */
+	struct policy_agent *policy_agent; /* pods start once these are enforced */
+	struct err not_ready_reason;	   /* why pods cannot start; empty: they can */
 	/*
 	 * A fault that fails only /readyz and HeddleReady, and leaves the conflist and
 	 * NetworkUnavailable alone: a missing route, or "encrypt = all".  Empty: none.
@@ -56,6 +58,7 @@ struct node {
 	/* For the message of HeddleReady, without an effect on readiness; empty: none. */
 	char overlay_addresses[2 * IP_STRLEN + sizeof(" and ")];
 	struct err pod_cidr_mismatch;
+	char lost_rules[2560];
 	/* why the Node has NetworkUnavailable; empty: it has not */
 	struct err network_unavailable_reason;
 	double netd_seen_at; /* time of netd's last response; 0: netd is not needed */
@@ -86,6 +89,15 @@ void agent_stop_overlay_mode(struct agent *a); /* @a may be NULL */
 int routes_mode_start(struct node *node, struct routes **ret, struct err *e);
 void routes_mode_stop(struct routes *routes); /* @routes may be NULL */
 
+/*
+ * Restore the pods' rules from their records (lib/cni/pod-registry.h): now, after each flush, and
+ * periodically.  What stays lost goes into @node->lost_rules.  @socket_path: of the policy agent; borrowed.
+ * Stop *@ret also after an error.
+ */
+int pod_repair_start(struct node *node, const char *socket_path, struct pod_repair **ret,
+		     struct err *e);
+void pod_repair_stop(struct pod_repair *repair); /* @repair may be NULL */
+
 /* ---- health ---------------------------------------------------------------- */
 
 /**
@@ -103,7 +115,7 @@ void routes_mode_stop(struct routes *routes); /* @routes may be NULL */
  *
  * The kubelet drops the body of /readyz, so the reason also goes to the log and to the Node's
  * condition HeddleReady, which has no effect on scheduling.  Its message also has the node's
- * addresses in the overlay, and a pod CIDR that is ignored.
+ * addresses in the overlay, a pod CIDR that is ignored, and the rules that the node has lost.
  *
  * Source: Kubernetes, "Taints and Tolerations": "Taint Nodes by Condition".
  */

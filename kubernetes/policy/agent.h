@@ -16,6 +16,8 @@
 #ifndef POLICY_AGENT_H
 #define POLICY_AGENT_H
 
+#include <stdbool.h>
+
 struct api;
 struct err;
 struct ev_loop;
@@ -39,6 +41,9 @@ void policy_agent_free(struct policy_agent *a);
 
 /* Return: why new pods would have to wait; NULL if all policies are enforced. */
 const char *policy_agent_not_ready_reason(const struct policy_agent *a);
+
+/* Compare the kernel's tables with the policies at once, and repair them.  Return: whether all are enforced. */
+bool policy_agent_enforce_now(struct policy_agent *a);
 
 void policy_agent_register_metrics(struct policy_agent *a, struct metrics *m);
 

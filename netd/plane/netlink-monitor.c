@@ -278,7 +278,8 @@ int netlink_monitor_new(struct ev_loop *loop, const struct monitor_events *event
 	w->loop = loop;
 	w->events = *events;
 	r = open_netlink_listener(w, &w->rtnl, NETLINK_ROUTE,
-				  RTNL_GROUPS | (events->on_neigh ? RTMGRP_NEIGH : 0) |
+				  (events->on_link ? RTNL_GROUPS : 0) |
+					  (events->on_neigh ? RTMGRP_NEIGH : 0) |
 					  (events->on_rule ? RULE_GROUPS : 0) |
 					  (events->on_rp_filter ? CONF_GROUP : 0),
 				  e);

@@ -23,6 +23,7 @@ struct watch;
 
 /* Callbacks. Events for a NULL @watched_nft_table or a NULL optional callback are not reported. */
 struct monitor_events {
+	/* Optional, but only together with on_address_or_route(). */
 	void (*on_link)(void *ctx, const struct link *link, bool gone);
 	/* An address or a route of this interface was removed or added. */
 	void (*on_address_or_route)(void *ctx, int index);

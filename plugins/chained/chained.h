@@ -38,6 +38,10 @@ int firewall_validate_keys(const struct cni_request *rq, struct err *e);
 int firewall_prepare_add(struct nl *nft, const struct cni_request *rq, struct forward_policy *ret,
 			 struct err *e);
 
+/* Only read the config, for the rules that admit and mark traffic: no anti-spoofing, and no other firewall. */
+int firewall_read_admission(const struct cni_request *rq, struct forward_policy *ret,
+			    struct err *e);
+
 /*
  * Install only the restrictions of a container on a LAN bridge (lan-isolation.h), ahead of the ADD @rq.  The
  * plugin's DEL removes them, also after a failure.  Return: 0 or a negative errno.

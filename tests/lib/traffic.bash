@@ -56,6 +56,14 @@ connect() { at "$1" "$PY_DIR/addresses.py" "${4:-tcp}" "$2" "$3" 20; }
 connect_briefly() { at "$1" "$PY_DIR/addresses.py" tcp "$2" "$3" 0.5; }
 connects() { [[ $(at "$1" "$PY_DIR/addresses.py" tcp "$2" "$3" 1) != nothing ]]; }
 
+# count_answers PLACE PORT ADDRESS…: how many of the requests, by TCP and by UDP to each address, are answered
+count_answers() {
+	local address protocol
+	for address in "${@:3}"; do
+		for protocol in tcp udp; do at "$1" "$PY_DIR/addresses.py" "$protocol" "$address" "$2" 1 & done
+	done | grep -vc nothing
+}
+
 # lookup CONTAINER NAME [TYPE [OPTION…]]: the answer of its name server; see dns.py
 lookup() { at "$1" "$PY_DIR/dns.py" lookup "$2" "${3:-A}" at=127.0.0.11 "${@:4}"; }
 resolves() { [[ $(lookup "$1" "$2") == "NOERROR $3" ]]; }

@@ -81,13 +81,6 @@ vpn_peer_start() {
 }
 has_link_up() { [[ -n $(on_host "$1" ip link show "$2" up) ]]; }
 
-# count_answers PLACE PORT ADDRESS…: how many of the requests, by TCP and by UDP to each address, are answered
-count_answers() {
-	local address protocol
-	for address in "${@:3}"; do
-		for protocol in tcp udp; do at "$1" "$PY_DIR/addresses.py" "$protocol" "$address" "$2" 1 & done
-	done | grep -vc nothing
-}
 reaches_db() { [[ $(count_answers "$1" 80 "${DB[@]}") == 4 ]]; }
 misses_db() { [[ $(count_answers "$1" 80 "${DB[@]}") == 0 ]]; }
 reaches_published_port() { connects "$1" "$(host_ip b)" 8080 && connects "$1" "$(host_ip6 b)" 8080; }

@@ -128,3 +128,7 @@ first_packets() {
 	! kubectl -n heddle logs -l app=heddle -c agent --tail=-1 | grep 'cannot parse' || false
 	kubectl delete pods -l odd --force --grace-period=0 >/dev/null 2>&1
 }
+
+@test "a hostPort and a policy are right again after a flush of a node's ruleset" {
+	survives_flush
+}

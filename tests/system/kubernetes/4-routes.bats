@@ -17,3 +17,7 @@ load pods
 		(($(net "$n" ip route show proto 105 | wc -l) == 2))
 	done
 }
+
+@test "a routed pod's hostPort and policy are right again after a flush of its node's ruleset" {
+	survives_flush
+}

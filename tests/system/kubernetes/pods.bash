@@ -166,3 +166,31 @@ all_reach() {
 	addresses
 	matrix 2>/dev/null
 }
+
+# survives_flush: after a flush on n2, its pod's hostPort answers again, and a NetworkPolicy keeps n1's pod out again
+survives_flush() {
+	local client began
+	addresses
+	client=$(netns_of n1 "${POD[n1 4]}")
+	count_web_n2() { "$@" | grep -c ' web-n2'; }
+	host_port_works() { [[ $(count_web_n2 net out "$CLUSTER/control/probe" ask 300 {tcp,udp}/"${HOST[n2 4]}"/8181) == 2 ]]; }
+	pod_is_kept_out() { [[ $(count_web_n2 nsenter --net="$client" -- "$CLUSTER/control/probe" ask 300 {tcp,udp}/"${POD[n2 4]}"/8080) == 0 ]]; }
+	kubectl apply -f - >/dev/null <<-END
+		apiVersion: networking.k8s.io/v1
+		kind: NetworkPolicy
+		metadata: {name: from-outside}
+		spec: {podSelector: {matchLabels: {on: n2}}, ingress: [{from: [{ipBlock: {cidr: 10.99.0.0/24}}]}]}
+	END
+	wait_for 60 pod_is_kept_out
+	wait_for 60 host_port_works
+
+	began=${EPOCHREALTIME/./}
+	net n2 nft flush ruleset
+	wait_for 60 host_port_works
+	pod_is_kept_out
+	echo "# the hostPort and the policy were right $(((${EPOCHREALTIME/./} - began) / 1000)) ms after the flush" >&3
+
+	# kube-proxy restores its own rules.
+	kubectl delete networkpolicy from-outside >/dev/null
+	wait_for 300 all_reach
+}

@@ -12,6 +12,10 @@ build, such as _heddle:2.7.0_5.g1b3e46a_. _kubernetes/heddle.yaml_ names the rel
 With _network: routes_, each node has a bridge for its _podCIDR_ and a route to every other node's. While a route is missing, heddle's pod is
 not ready and names the Node, but other pods still start.
 
+In that mode, heddle's accept rule in *FORWARD* also passes new connections to this node's pods from the other Nodes' addresses and pod CIDRs.
+They must arrive on the interface that the route to their source uses. A machine on the nodes' LAN that forges such a source gets packets in,
+but no replies. NetworkPolicies, and rules that precede heddle's, still apply. These packets get heddle's mark in prerouting, at priority -90.
+
 # NODES
 
 - A deleted node's addresses go to the others once it has been down for 30 seconds, and every other node is up or deleted too.
@@ -33,6 +37,23 @@ _NetworkUnavailable_ stays false, so running pods are not evicted, but pods that
 
 The message also names a pod CIDR that differs from the overlay's subnets, which does not affect readiness. The agent compares _pod-cidr_, or
 else kubeadm's _podSubnet_, which it reads once after it starts.
+
+The message also reports a chain *FORWARD* that drops by default and lacks heddle's accept rule, if the node has pods. Readiness does not
+change, because rules of your own may accept their traffic.
+
+# FLUSHED RULES
+
+The agent restores the nftables rules of running pods when it starts, when one of them is deleted, and every 30 seconds. The
+protection of 127.0.0.0/8, anti-spoofing and NetworkPolicies come first, and then the accept mark and the _hostPort_ mappings. A
+*heddle-repair*(8) on the same node does not conflict with that. The agent does not restore:
+
+- the rules of pods that 2.7.0 or an earlier release has started. _HeddleReady_ names those that have lost them. Delete these pods, or run
+  *heddle repair* from the static archive on the node;
+- the rules of plugins that others have appended to the conflist;
+- the accept rule in iptables, because the image has no *iptables* program.
+
+Anti-spoofing then permits the MAC address that the pod has at that time, so that a change by *tuning* keeps working. A pod with *NET_ADMIN*
+can thus keep an address that it has chosen itself, unless another pod of the node has started with it.
 
 # THE API SERVER
 

@@ -90,6 +90,18 @@ node's pods.
 If the agent logs "cannot parse _NAMESPACE_/_NAME_", no selector matches that pod as a peer. The pod is isolated in each direction for which its
 namespace has a policy, and only policies with an empty _podSelector_ apply to it.
 
+# CONNECTIONS AND REUSED ADDRESSES
+
+Policies apply to every packet, so a new policy also stops open connections, without a reset. Two kinds of connection can then hang until
+a TCP keepalive or the application ends them:
+
+- A connection that was denied for a while resumes only when its client sends. A client that only listens gets nothing more.
+- After *kubectl delete --force*, no selector matches the pod. Its FIN is dropped, so the server's end stays open.
+
+Other nodes know a pod only by its _status.podIP_. If a Pod stays _Running_ in the API server after its DEL, as when its teardown is stuck, *a
+new pod that gets its address has its access on other nodes* until that status changes. The overlay reuses an address after 60 seconds at
+the earliest.
+
 # KEYS
 
 *socket* (string)
@@ -98,7 +110,7 @@ namespace has a policy, and only policies with an empty _podSelector_ apply to i
 # FILES
 
 _/run/heddle/pods/_
-	One file per pod, written by ADD and removed by DEL. The agent reads these files when it starts. The directory is next to the agent's
+	One file per pod, written by ADD and removed by DEL. The agent reads these files when it starts, and when it restores rules. The directory is next to the agent's
 	socket.
 
 # SEE ALSO

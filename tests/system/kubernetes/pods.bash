@@ -168,6 +168,7 @@ all_reach() {
 }
 
 # survives_flush: after a flush on n2, its pod's hostPort answers again, and a NetworkPolicy keeps n1's pod out again
+# shellcheck disable=SC2016 # expanded on the node
 survives_flush() {
 	local client began
 	addresses
@@ -190,7 +191,10 @@ survives_flush() {
 	pod_is_kept_out
 	echo "# the hostPort and the policy were right $(((${EPOCHREALTIME/./} - began) / 1000)) ms after the flush" >&3
 
-	# kube-proxy restores its own rules.
+	# In the mode nftables, kube-proxy restores its own rules only when it restarts.
+	on n2 sh -c 'kill "$(cat /run/proxy.pid)"'
+	wait_for 60 not on n2 sh -c 'kill -0 "$(cat /run/proxy.pid)" 2>/dev/null'
+	proxy_start n2
 	kubectl delete networkpolicy from-outside >/dev/null
 	wait_for 300 all_reach
 }

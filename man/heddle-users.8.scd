@@ -107,7 +107,8 @@ itself. That refuses these clients by TCP and UDP, *even if they are listed*:
 
 They see a closed port, and appear neither in *heddle network log* nor in audit mode's suggestion. Audit mode leaves the proxy open. The proxy
 follows *heddle network update* a moment after the command has saved the change. For a container on several networks, the list of the
-network on which *heddle ps* shows the port applies.
+network on which *heddle ps* shows the port applies, and any network's list can close the proxy. A hand-written _ingress_ ACL
+(*heddle-firewall*(8)) closes the proxy as an allow-list does.
 
 ## Ports on an internal network
 
@@ -119,6 +120,8 @@ network has an ingress allow-list, only the host itself can connect, whatever th
 restart. The host itself can still connect.
 
 In both cases, a container that is also on an open network keeps its ports. heddle forwards them through that network, under its allow-list.
+The exception is a running container whose ports were under an ingress allow-list when their network became internal: these stay closed
+until it restarts, because the open network may admit more clients.
 
 ## When restricted ports are open
 
@@ -131,6 +134,7 @@ rules do apply to the proxy.
   connection; restart the container.
 - The port is not the user's alone in that address family: another user listens on it too, or *heddle-ports* relays it for one of root's containers.
   heddle-users then neither forwards nor closes the port, so that no user can block another's.
+- The network's conflist has become unreadable, and the network had no such restriction when the container started.
 - heddle 2.7.0 or earlier attached the container to an internal network, and so has not recorded its ports. Restart the container.
 
 ## Names

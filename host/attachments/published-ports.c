@@ -451,7 +451,10 @@ int host_ports_check_listeners(const struct host_ports *p, struct err *e)
 	return -EADDRINUSE;
 }
 
-/* Return: the network that has the ports of the rootless @entry: an open one, or else one that was. */
+/*
+ * Return: the network that has the ports of the rootless @entry: an open one, or else one that was.  Ports
+ * that have been under an ingress list stay there, since the next network may admit more clients.
+ */
 static const char *find_publishing_network(const struct store *store, const struct cache *cache,
 					   const struct cache_entry *entry)
 {
@@ -459,11 +462,17 @@ static const char *find_publishing_network(const struct store *store, const stru
 
 	for (const struct cache_entry *c = cache->entries; c < cache->entries + cache->count; c++) {
 		const struct network *net = store_network_by_name(store, c->network);
+		struct firewall_conf now;
 
-		if (strcmp(c->container_id, entry->container_id) != 0 || !net ||
-		    network_is_macvlan(net) || conflist_get_firewall(c->add_conflist).is_internal)
+		if (strcmp(c->container_id, entry->container_id) != 0 ||
+		    (net && network_is_macvlan(net)) ||
+		    conflist_get_firewall(c->add_conflist).is_internal)
 			continue;
-		found = net->internal ? &was_open : &is_open;
+		/* The network's file may be unreadable. */
+		now = conflist_get_firewall(net ? net->conflist : c->add_conflist);
+		if (c == entry && now.ingress.drops_unlisted)
+			return c->network;
+		found = now.is_internal ? &was_open : &is_open;
 		if (!*found || c == entry)
 			*found = c->network;
 	}

@@ -13,7 +13,6 @@
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
 #include "lib/base/text.h"
-#include "lib/network/conflist.h"
 #include "lib/network/network.h"
 
 #define WHY_SIZE 2048
@@ -71,15 +70,25 @@ static void find_loss(struct container_view *view, const struct network *net, st
 		ret->ports_after_restart = container_view_find_next_ports(view);
 }
 
-/* A rootless container's ports move to an open network at once; else a restart gives them to the proxy. */
+/*
+ * A rootless container's ports move to an open network at once, unless they are under an ingress list.
+ * Without an open network or a list, a restart gives them to the proxy.
+ */
 static void adjust_rootless_loss(const struct container_view *view, const struct network *net,
 				 struct loss *loss)
 {
-	if (loss->ports_after_restart && loss->ports_after_restart->endpoint)
-		json_array_clear(loss->ports);
+	struct network without_internal = *net; /* a shallow copy */
+	bool has_list;
+
+	without_internal.internal = false;
+	has_list = view_get_network_access(&without_internal).ingress != VIEW_OPEN;
+	if (loss->ports_after_restart && loss->ports_after_restart->endpoint) {
+		if (!has_list)
+			json_array_clear(loss->ports);
+		return;
+	}
 	loss->ports_after_restart = NULL;
-	if (json_array_size(loss->ports) == 0 ||
-	    conflist_get_firewall(net->conflist).ingress.drops_unlisted)
+	if (json_array_size(loss->ports) == 0 || has_list)
 		return;
 	for (size_t i = 0; i < view->n_attachments; i++)
 		if (view->attachments[i].endpoint &&

@@ -339,6 +339,43 @@ ports_of() { heddle a ps "${@:2}" --format '{{.Name}} {{.Network}} {{.Ports}}' |
 	lan_sees refused fd00:77::8 8081
 }
 
+@test "restrictions: a listed port does not move to an open network when its conflist breaks, or its network becomes internal" {
+	local conflist=/etc/cni/net.d/zz-heddle-limited.conflist
+	# has_reloaded PORT: a new container's port is forwarded, so heddle-users has read the files again
+	has_reloaded() {
+		proxied "marker$1" "$1" open
+		wait_for lan_sees '* to 10.104.0.*' 192.168.77.8 "$1"
+	}
+	networks 'limited 103 --allow-ingress 192.168.77.9' 'open 104'
+	proxied one 8080 limited open
+	wait_for lan_sees '* to 10.103.0.*' 192.168.77.9 8080
+
+	on_host a sh -ec 'cp "$0" /run/saved; echo , >>"$0"' "$conflist"
+	has_reloaded 8081
+	lan_sees refused 192.168.77.8 8080
+	lan_sees refused fd00:77::8 8080
+	on_host a cp /run/saved "$conflist"
+
+	run -0 heddle a network update --internal limited
+	[[ $output == *'its published ports 8080->80/tcp, 8080->80/udp (a restart restores that, through network open)'* ]]
+	has_reloaded 8082
+	lan_sees "$NO_ANSWER" 192.168.77.8 8080
+	lan_sees refused fd00:77::8 8080
+}
+
+@test "restrictions: a closed proxy does not close the same port of a transparent proxy's destinations" {
+	networks 'sealed 105 --allow-ingress none'
+	proxied one 8080 sealed
+	wait_for lan_sees refused fd00:77::8 8080
+	host_background a socat TCP-LISTEN:3129,fork,reuseaddr,ip-transparent 'SYSTEM:echo transparent'
+	PIDS+=" $!"
+	on_host a sh -ec 'ip route add local 203.0.113.5 dev lo table 77; ip rule add to 203.0.113.5 iif lan0 lookup 77
+		nft "table ip squid { chain prerouting { type filter hook prerouting priority mangle; ip daddr 203.0.113.5 tcp dport 8080 tproxy to :3129; }; }"'
+	on_host a ip -netns lan route replace 203.0.113.5 via 192.168.77.1
+	wait_for eval '[[ $(in_container a lan "$PY_DIR/addresses.py" tcp 203.0.113.5 8080 1) == transparent ]]'
+	on_host a sh -ec 'nft delete table ip squid; ip rule delete lookup 77; ip route flush table 77'
+}
+
 # inside USER PID COMMAND…: as root of that namespace
 inside() { as "$1" nsenter --target "$2" --user --preserve-credentials --net "${@:3}"; }
 

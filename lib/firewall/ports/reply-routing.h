@@ -21,7 +21,7 @@ struct rule_list;
  * reply_routing_ensure() - enable it for the host interface of containers with published ports
  * @nft: open NETLINK_NETFILTER socket of the host's namespace
  *
- * Return: 0, also if the host has no source-based routing rule; or a negative errno.
+ * Return: 0, also if the host has no source-based routing rule, or its sysctls are read-only; or a negative errno.
  */
 int reply_routing_ensure(struct nl *nft, const char *ifname, struct err *e);
 

@@ -184,12 +184,10 @@ static int repair_pod(struct pass *p, const json_t *record, struct err *e)
 }
 
 /* An ADD holds the attachment's lock while it waits for the agent, so the agent must not wait for the lock. */
-static int lock_and_repair_pod(const char *id, const json_t *, void *data)
+static int lock_and_repair_pod(const char *id, const json_t *record, void *data)
 {
 	struct pass *p = data;
 	AUTO_FD const int lock = lock_acquire(id, 0);
-	/* A DEL may have removed the record since it was listed. */
-	AUTO_JSON json_t *record = pod_registry_read(p->repair->socket_path, id);
 	struct err e = { 0 };
 
 	if (lock == -ETIMEDOUT)

@@ -57,6 +57,7 @@ struct routes {
 	ev_io events;  /* rtnetlink notifications */
 	json_t *nodes; /* name -> {ranges: [...], addresses: [...]} */
 	bool node_list_synced, nodes_changed;
+	uint32_t mark; /* the one that the table sets */
 	ev_timer timer;
 	bool netd_has_left;	  /* netd is in no cluster */
 	bool netd_call_in_flight; /* a request to netd is in flight */
@@ -421,25 +422,25 @@ static bool has_rule_count(struct nl *nft, const struct nft_chain *chain, uint32
 
 /*
  * Masquerade traffic from local pods to destinations outside the cluster, and mark the cluster's traffic to
- * them. Unless @nodes_changed, nothing is written while the chains have the expected number of rules.
+ * them. Unless the Nodes or the mark have changed, nothing is written while the chains have the expected number of rules.
  */
-static int ensure_routes_table(struct nl *nft, const struct pod_route *desired, size_t n,
-			       bool nodes_changed, struct err *e)
+static int ensure_routes_table(struct routes *routes, const struct pod_route *desired, size_t n,
+			       struct err *e)
 {
 	static const struct nft_set *const sets[] = { &routes_inside4, &routes_inside6,
 						      &routes_nodes4, &routes_nodes6 };
+	struct nl *nft = routes->nft;
 	uint32_t n_own = 0, mark;
 	struct nft_batch b;
-	int r;
+	const int r = ruleset_get_mark(nft, 0, &mark, e);
 
 	for (size_t i = 0; i < n; i++)
 		n_own += !ip_is_set(&desired[i].next_hop);
-	if (!nodes_changed && has_rule_count(nft, &routes_chain, n_own) &&
-	    has_rule_count(nft, &mark_chain, MARK_RULES * n_own))
-		return 0;
-	r = ruleset_get_mark(nft, 0, &mark, e);
-	if (r < 0)
+	if (r < 0 || (!routes->nodes_changed && mark == routes->mark &&
+		      has_rule_count(nft, &routes_chain, n_own) &&
+		      has_rule_count(nft, &mark_chain, MARK_RULES * n_own)))
 		return r;
+	routes->mark = mark;
 	nft_begin_batch(&b, nft, 0);
 	nft_add_table(&b, &routes_table, "pods of other nodes, see docs/kubernetes.md");
 	for (size_t i = 0; i < ARRAY_SIZE(sets); i++) {
@@ -605,7 +606,7 @@ static int reconcile_routes_mode(struct routes *routes, const json_t *ranges, st
 		log_error("%s", unrouted.msg);
 	routes->node->degraded_reason = unrouted;
 
-	first_error = ensure_routes_table(routes->nft, desired, n, routes->nodes_changed, e);
+	first_error = ensure_routes_table(routes, desired, n, e);
 	if (first_error == 0)
 		routes->nodes_changed = false;
 	r = ensure_bridge_and_conflist(routes, ranges, &step_error);

@@ -63,13 +63,6 @@ static json_t *read_pod_registry_file(int dir, const char *id)
 	return json_loadb(text, len, 0, NULL);
 }
 
-json_t *pod_registry_read(const char *agent_socket_path, const char *id)
-{
-	AUTO_FD int dir = open_pod_registry_dir(agent_socket_path, false, NULL);
-
-	return dir < 0 ? NULL : read_pod_registry_file(dir, id);
-}
-
 int pod_registry_remove(const char *agent_socket_path, const char *id, json_t **ret, struct err *e)
 {
 	AUTO_FD int dir = open_pod_registry_dir(agent_socket_path, false, e);

@@ -32,9 +32,6 @@ struct err;
 int pod_registry_write(const char *agent_socket_path, const char *id, const json_t *pod,
 		       struct err *e);
 
-/* Return: the entry of @id, owned by the caller; NULL if it is missing or not valid JSON. */
-json_t *pod_registry_read(const char *agent_socket_path, const char *id);
-
 /**
  * pod_registry_remove() - unregister a pod interface
  * @ret: the removed entry, owned by the caller; NULL if it was missing or not valid JSON

@@ -13,7 +13,8 @@ load ../../lib/traffic
 load kubernetes
 
 AGENT=${PLUGINS%/*}/heddle-kubernetes
-AGENT_CAPS=+net_admin,+dac_override # as in the manifest
+# As in the agent's container.
+AGENT_PREFIX=(unshare --mount sh -ec 'mount --bind -o ro /proc/sys /proc/sys; exec setpriv --bounding-set=-all,+net_admin,+dac_override "$@"' sh)
 declare -gA NODE_OF
 
 setup() { kubernetes_setup a b lan; }
@@ -197,7 +198,6 @@ ports_and_guard_return() {
 	pod_start leaving a 8081
 	pod_start gone a 8082
 	for n in {1..6}; do pod_start "p$n" a "809$n"; done
-	tuning DEL leaving
 	at gone ip link delete eth0
 	flush
 	for n in {1..6}; do
@@ -207,11 +207,16 @@ ports_and_guard_return() {
 	done
 	for n in "${dels[@]}"; do wait "$n"; done
 	wait_for host_port_works 8080
-	# A pass that begins now has seen every DEL.
-	on_host a nft flush map inet heddle port4
+	for n in gone p{1..6}; do has_no_rules_of "$n"; done
+
+	# The second repair shows that the first pass has ended.
+	tuning DEL leaving
+	flush
+	wait_for host_port_works 8080
+	on_host a nft delete element inet heddle port4 '{ tcp . 8080 }'
 	wait_for host_port_works 8080
 	not has_no_rules_of web
-	for n in leaving gone p{1..6}; do has_no_rules_of "$n"; done
+	has_no_rules_of leaving
 }
 
 @test "the agent and the repair watcher restore a node together" {
@@ -238,12 +243,24 @@ ports_and_guard_return() {
 	wait_for has_no_note a
 }
 
+@test "a hostPort keeps working on a second uplink, whose sysctls the agent cannot write" {
+	nodes_start routes a
+	pod_start web a 8080
+	host_link a eth1 lan eth1
+	on_host a sh -ec 'ip address add 203.0.113.1/24 dev eth1; ip route add default via 203.0.113.2 table 101; ip rule add from 203.0.113.1 lookup 101'
+	on_host lan ip address add 203.0.113.2/24 dev eth1
+	wait_for connects lan 203.0.113.1 8080
+	flush
+	wait_for host_port_works 8080
+	connects lan 203.0.113.1 8080
+}
+
 @test "HeddleReady names a pod of an earlier release once it has lost its rules, until it is deleted" {
 	nodes_start routes a
 	pod_start web a 8080
 	pod_start old a 8081
 	on_host a sh -ec 'file=$(grep -l "\"old\"" /run/heddle/pods/*); jq -c "del(.add)" "$file" >/run/record; mv /run/record "$file"'
-	on_host a nft flush map inet heddle port4
+	on_host a nft delete element inet heddle port4 '{ tcp . 8080 }'
 	wait_for host_port_works 8080
 	not grep shop/old "$BATS_TEST_TMPDIR/a-agent.log"
 

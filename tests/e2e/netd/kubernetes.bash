@@ -33,11 +33,11 @@ kubernetes_teardown() {
 	kill -KILL "$API_PID" "${AGENT_PIDS[@]}" 2>/dev/null || :
 }
 
-# agent HOST WORD...: exec the agent in place of this shell.  AGENT_CAPS limits its capabilities.
+# agent HOST WORD...: exec the agent in place of this shell.  AGENT_PREFIX may be a command that confines it.
 agent() {
 	local name=$1
 	shift
-	exec nsenter --target "${HOST_PIDS[$name]}" --mount --net -- setpriv --pdeathsig KILL ${AGENT_CAPS:+"--bounding-set=-all,$AGENT_CAPS"} "$AGENT" --node="$name" \
+	exec nsenter --target "${HOST_PIDS[$name]}" --mount --net -- setpriv --pdeathsig KILL "${AGENT_PREFIX[@]}" "$AGENT" --node="$name" \
 		--address="$(host_ip "$name")" --server="$API" --plugins="$PLUGINS" --bin-dir=/run/bin --conf-dir="${CONF_DIR:-/etc/cni}" \
 		--network="$KIND" "$@"
 }

@@ -43,13 +43,15 @@ change, because rules of your own may accept their traffic.
 
 # FLUSHED RULES
 
-The agent restores the nftables rules of running pods when it starts, when one of them is deleted, and every 30 seconds. The
-protection of 127.0.0.0/8, anti-spoofing and NetworkPolicies come first, and then the accept mark and the _hostPort_ mappings. A
-*heddle-repair*(8) on the same node does not conflict with that. The agent does not restore:
+The agent restores the nftables rules of running pods when it starts, when a rule is deleted, and every 30 seconds. The
+protection of 127.0.0.0/8, anti-spoofing and NetworkPolicies come first, and then the accept mark and the _hostPort_ mappings. With
+_network: routes_, masquerading and the mark for other nodes' connections return within ten seconds. A *heddle-repair*(8) on the same node
+does not conflict with the agent. The agent does not restore:
 
-- the rules of pods that 2.7.0 or an earlier release has started. _HeddleReady_ names those that have lost them. Delete these pods, or run
+- the rules of pods that 2.7.0 or an earlier release has started, or whose repair has run its plugins. _HeddleReady_ names those that have lost them. Delete these pods, or run
   *heddle repair* from the static archive on the node;
 - the rules of plugins that others have appended to the conflist;
+- the routing of replies by their uplink (*heddle-portmap*(8)), unless a plugin has set it up before, because the agent cannot write sysctls;
 - the accept rule in iptables, because the image has no *iptables* program.
 
 Anti-spoofing then permits the MAC address that the pod has at that time, so that a change by *tuning* keeps working. A pod with *NET_ADMIN*

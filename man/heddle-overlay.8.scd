@@ -109,6 +109,13 @@ Each host that is in the network takes one address of each subnet for itself, fr
 subnet's first and last 16 addresses while it has others, so the first host in a /24 takes .239, or .175 if it has given .176 to .239 to another
 host as a share. No host takes an address outside *--ip-range*, which makes that part the safe place for fixed addresses.
 
+A released address is in quarantine for 60 s. A container that returns to the network in that time, with the same container ID and interface
+name, gets its former addresses again, so a restart loop under Podman holds one address of each subnet. It gets another address if the former
+one is outside *--ip-range* or was taken meanwhile, and it may after a restart of netd. For *heddle attach*, the name is the container ID.
+
+Limit: Docker does not say which container an address is for, so each restart takes a new one. Docker slows a restart loop down, but until
+then a few of them can leave other hosts without addresses in a small subnet.
+
 An overlay uses only the first 2^62 addresses of an IPv6 subnet: in _fd00:1::/64_, those up to _fd00:1::3fff:ffff:ffff:ffff_. A fixed address
 beyond them is refused. An *--ip-range* that begins beyond them is ignored, and *heddle network create* warns of that.
 

@@ -519,9 +519,10 @@ def fill(path, network, count):
 
 def turns(path, network, count):
     subprocess.run(["ip", "netns", "add", "turns"], check=True)
-    for _ in range(int(count)):
-        insist("ADD", path, network, "turns")
-        insist("DEL", path, network, "turns")
+    # With one interface name, each turn would get the same address.
+    for i in range(int(count)):
+        insist("ADD", path, network, "turns", f"eth{i}")
+        insist("DEL", path, network, "turns", f"eth{i}")
     subprocess.run(["ip", "netns", "del", "turns"], check=True)
 
 

@@ -248,7 +248,11 @@ ports_and_guard_return() {
 	pod_start web a 8080
 	host_link a eth1 lan eth1
 	on_host a sh -ec 'ip address add 203.0.113.1/24 dev eth1; ip route add default via 203.0.113.2 table 101; ip rule add from 203.0.113.1 lookup 101'
-	on_host lan ip address add 203.0.113.2/24 dev eth1
+	# The client is behind both uplinks' routers, and gets its replies by the first.
+	on_host a ip route add default via "$(host_ip lan)"
+	on_host a sysctl -qw net.ipv4.conf.all.rp_filter=2
+	on_host lan sh -ec 'ip address add 203.0.113.2/24 dev eth1; ip address add 192.0.2.9/32 dev eth1
+		ip route add 203.0.113.1 dev eth1 src 192.0.2.9; sysctl -qw net.ipv4.conf.all.rp_filter=2'
 	wait_for connects lan 203.0.113.1 8080
 	flush
 	wait_for host_port_works 8080

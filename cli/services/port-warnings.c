@@ -8,10 +8,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "host/base/netd-request.h"
 #include "host/base/progress-and-warnings.h"
 #include "host/base/service-port.h"
 #include "lib/base/cleanup.h"
+#include "lib/base/clock.h"
 #include "lib/base/ip-protocol.h"
 #include "lib/base/json.h"
 #include "lib/base/memory.h"
@@ -19,6 +22,9 @@
 #include "lib/firewall/ports/unprivileged-listener.h"
 #include "lib/firewall/ruleset/ruleset.h"
 #include "lib/kernel/nl.h"
+
+#define SESSION_MS	7000 /* WireGuard repeats a handshake after 5 s */
+#define SESSION_POLL_US 100000
 
 static uint16_t get_port_number(const json_t *port, const char *key)
 {
@@ -231,4 +237,38 @@ void port_warnings_print(const json_t *service, const json_t *network, const jso
 	}
 	if (addresses)
 		freeifaddrs(addresses);
+}
+
+/* Whether a session may still come.  The list is absent until netd has set up the new port. */
+static bool has_pending_port_fault(const json_t *tunnels)
+{
+	const json_t *faults = json_object_get(tunnels, "portFaults"), *fault;
+	size_t i;
+
+	json_array_foreach(faults, i, fault)
+		if (json_is_true(json_object_get(fault, "pending")))
+			return true;
+
+	return !faults;
+}
+
+void port_warnings_print_limits(const struct host_conf *host_conf, const json_t *service)
+{
+	const int64_t deadline_ms = clock_ms() + SESSION_MS;
+	AUTO_JSON json_t *tunnels = NULL;
+	const json_t *fault;
+	size_t i;
+
+	if (*json_text(service, "meshLimit"))
+		notice_warn("%s", json_text(service, "meshLimit"));
+	if (!json_is_true(json_object_get(service, "encryptedPorts")))
+		return;
+	while (netd_request_send(host_conf, "tunnel.list", json_object(), NETD_REQUEST_MS, &tunnels,
+				 NULL) >= 0 &&
+	       has_pending_port_fault(tunnels) && clock_ms() < deadline_ms) {
+		json_decref(MOVE_PTR(tunnels));
+		usleep(SESSION_POLL_US);
+	}
+	json_array_foreach(json_object_get(tunnels, "portFaults"), i, fault)
+		notice_warn_text(json_text(fault, "message"), json_text(fault, "advice"));
 }

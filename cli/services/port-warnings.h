@@ -11,6 +11,8 @@
 
 #include <jansson.h>
 
+struct host_conf;
+
 /**
  * port_warnings_print() - warn of ports that this host uses otherwise, or whose family the network lacks
  * @service: netd's reply to service.create or service.update
@@ -18,5 +20,11 @@
  * @requested: the ports of --publish or --publish-add; the service's other ports get no warning
  */
 void port_warnings_print(const json_t *service, const json_t *network, const json_t *requested);
+
+/*
+ * Warn if this host cannot use the routing mesh.  If @service has ports that need WireGuard, wait for
+ * the sessions and warn of nodes without one.
+ */
+void port_warnings_print_limits(const struct host_conf *host_conf, const json_t *service);
 
 #endif

@@ -10,6 +10,7 @@
 #include "host/attachments/published-ports.h"
 #include "cli/print/subcommand-args.h"
 #include "cli/print/time-parse.h"
+#include "cli/services/host-engine.h"
 #include "lib/base/cleanup.h"
 #include "lib/base/decimal.h"
 #include "lib/base/err.h"
@@ -254,4 +255,88 @@ int service_remove_published_ports(const char *text, json_t *ports, struct err *
 	}
 
 	return n;
+}
+
+/* ---- rows of the option tables --------------------------------------------- */
+
+int service_parse_label_option(const struct command_option *o, const char *text, struct err *e)
+{
+	AUTO_FREE char *key = xstrndup(text, strcspn(text, "="));
+	const char *value = strchr(text, '=');
+
+	if (json_object_set_new(o->dest, key, json_string(value ? value + 1 : "")) < 0)
+		return err_msg(e, EINVAL, "\"%s\" is not UTF-8", text);
+	return 0;
+}
+
+int service_append_string_option(const struct command_option *o, const char *text, struct err *e)
+{
+	if (json_array_append_new(o->dest, json_string(text)) < 0)
+		return err_msg(e, EINVAL, "\"%s\" is not UTF-8", text);
+	return 0;
+}
+
+int service_parse_publish_option(const struct command_option *o, const char *text, struct err *e)
+{
+	return service_add_published_ports(text, o->dest, e);
+}
+
+/* Unsupported Docker options. A row with only a name shares the previous row's reason. */
+/* clang-format off */
+#define PLACED { "heddle does not schedule tasks", "start them on the hosts that should have them" }
+#define UNSUPPORTED_CREATE_OPTIONS(engine) \
+	{ "env", .unsupported_reason = { "it is an option of the engine that starts the tasks", "put it into the task's command, as in SERVICE -- " engine " run --env A=B IMAGE" } }, \
+	{ "env-file" }, { "mount" }, { "user" }, { "workdir" }, { "hostname" }, { "container-label" }, \
+	{ "limit-cpu" }, { "limit-memory" }, { "restart-condition" }, { "secret" }, \
+	{ "constraint", .unsupported_reason = PLACED }, { "placement-pref" }, { "mode" }, \
+	{ 0 }
+#define UNSUPPORTED_UPDATE_OPTIONS(engine) \
+	{ "replicas", .unsupported_reason = { .advice = "use heddle service scale SERVICE=REPLICAS" } }, \
+	{ "image", .unsupported_reason = { .advice = "give the whole command that starts a task: heddle service update SERVICE -- " engine " run IMAGE" } }, \
+	{ "args" }, { "env-add" }, { "env-rm" }, { "mount-add" }, { "mount-rm" }, { "rollback" }, \
+	{ "ip", .unsupported_reason = { "a service's virtual IP cannot be changed", "remove the service, and create it again" } }, \
+	{ "constraint-add", .unsupported_reason = PLACED }, { "constraint-rm" }, \
+	{ 0 }
+static const struct command_option unsupported_create_docker[] = { UNSUPPORTED_CREATE_OPTIONS("docker") };
+static const struct command_option unsupported_create_podman[] = { UNSUPPORTED_CREATE_OPTIONS("podman") };
+static const struct command_option unsupported_update_docker[] = { UNSUPPORTED_UPDATE_OPTIONS("docker") };
+static const struct command_option unsupported_update_podman[] = { UNSUPPORTED_UPDATE_OPTIONS("podman") };
+
+const struct command_option service_health_options[] = {
+	{ "health-tcp", 0, "PORT", "Send connections only to tasks that accept TCP on this port",
+	  .parse = service_parse_health_option },
+	{ "health-http", 0, "[HOST]:PORT/PATH",
+	  "Send connections only to tasks that respond to GET with a status below 400",
+	  .parse = service_parse_health_option },
+	{ "health-interval", 0, "DURATION", "Time between two checks (10s)",
+	  .parse = service_parse_health_option },
+	{ "health-timeout", 0, "DURATION", "Time for one check (5s)",
+	  .parse = service_parse_health_option },
+	{ "health-start-period", 0, "DURATION",
+	  "Startup period in which failures are ignored (0s)",
+	  .parse = service_parse_health_option },
+	{ "health-retries", 0, "N", "Failures in a row that make a task unhealthy (3)",
+	  .parse = service_parse_health_option },
+	{ "no-healthcheck", 0, NULL, "Disable health checks, and ignore those of Docker and Podman",
+	  .parse = service_parse_health_option },
+	{ "health-cmd", 0, "COMMAND", "Refused: heddle does not run commands in containers",
+	  .unsupported_reason = { "heddle does not run commands in containers", "use --health-tcp PORT or --health-http :PORT/PATH" } },
+	{ "quiet", 'q', NULL, "Accepted for Docker compatibility; has no effect" },
+	{ 0 },
+};
+/* clang-format on */
+
+static bool is_docker_suggested(void)
+{
+	return strcmp(host_engine_get_suggested(), "docker") == 0;
+}
+
+const struct command_option *service_get_unsupported_create_options(void)
+{
+	return is_docker_suggested() ? unsupported_create_docker : unsupported_create_podman;
+}
+
+const struct command_option *service_get_unsupported_update_options(void)
+{
+	return is_docker_suggested() ? unsupported_update_docker : unsupported_update_podman;
 }

@@ -1,12 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* service-options - parse the health check and port options of `service create` and `update` */
+/* service-options - tables and parsers for the options of `service create` and `update` */
 #ifndef SERVICES_SERVICE_OPTIONS_H
 #define SERVICES_SERVICE_OPTIONS_H
 
 #include <jansson.h>
 
-struct command_option;
-struct err;
+#include "cli/print/subcommand-args.h"
+
+/* Return: a table of Docker's options that the command refuses, with advice for this host's engine. */
+const struct command_option *service_get_unsupported_create_options(void);
+const struct command_option *service_get_unsupported_update_options(void);
+
+/* Parse KEY=VALUE; a bare KEY has an empty value.  @o->dest: a JSON object */
+int service_parse_label_option(const struct command_option *o, const char *text, struct err *e);
+/* @o->dest: a JSON array */
+int service_append_string_option(const struct command_option *o, const char *text, struct err *e);
+/* @o->dest: the array for service_add_published_ports() */
+int service_parse_publish_option(const struct command_option *o, const char *text, struct err *e);
 
 /*
  * health - the options of a service's health check, as Docker names them
@@ -17,6 +27,9 @@ struct err;
  *
  * Source: Docker's documentation of `docker service create`.
  */
+
+/* A nested table for both commands. */
+extern const struct command_option service_health_options[];
 
 /* Parse one health option.  @o->dest: the JSON object that becomes "health" of service.create */
 int service_parse_health_option(const struct command_option *o, const char *text, struct err *e);

@@ -64,6 +64,9 @@ _heddle_values() {
 	--endpoint-mode) printf '%s\n' vip dnsrr ;;
 	--scope) printf '%s\n' local global swarm ;;
 	--engine) printf '%s\n' podman containerd docker crio lxc incus lxd ;;
+	--order) printf '%s\n' start-first stop-first ;;
+	--env-file) compgen -f -- "$2" ;;
+	--image) ;; # not a service's name
 	--cni-conf-dir | --podman-conf-dir | --state-dir | --cache-dir | --cni-plugin-path | --netd-socket | --root) compgen -d -- "$2" ;;
 	*) return 1 ;;
 	esac

@@ -39,7 +39,7 @@ differ only in case have the same DNS name and the same tasks, and *service crea
 # CREATE
 
 *service create* creates a service and prints its ID. With _COMMAND_ or _IMAGE_, it also starts tasks on this host. If that fails, the exit
-status is 1, but the service exists: start its tasks with *service scale* and the corrected _COMMAND_, or remove it.
+status is 1, but the service exists: remove it and create it again, or start its tasks with *service scale* and the whole corrected _COMMAND_.
 
 *--name* _NAME_
 	Docker's form: _NAME_ is the service, and _COMMAND_ is *docker run* or *podman run* with _IMAGE_ and each _ARG_. Options, *--name*
@@ -49,8 +49,18 @@ status is 1, but the service exists: start its tasks with *service scale* and th
 	A *docker* that only runs Podman does not count. With both engines or none, heddle creates nothing, prints the command line with *--*, and
 	exits with 125.
 
-	To give the engine options, such as *--env*, write *--* _COMMAND_ in place of _IMAGE_. With *--name*, that command must begin with
-	*docker* or *podman*.
+	To give the engine other options than those below, write *--* _COMMAND_ in place of _IMAGE_, and put all of the engine's options there.
+	With *--name*, that command must begin with *docker* or *podman*.
+
+*-e*, *--env* _KEY=VALUE_, *--env-file* _FILE_, *--mount* _MOUNT_, *-u*, *--user* _USER_, *-w*, *--workdir* _DIR_, *--hostname* _HOSTNAME_
+	With _IMAGE_, these options are passed on to the engine's *run*, with their values unchanged. Unlike in Swarm, _FILE_ is read again for
+	each new task, so keep it, and give each of its variables a value.
+
+	heddle refuses *--env* without a value, which a later *scale* would lose. It also refuses Swarm's templates, such as _{{.Task.Slot}}_, in
+	*--env*, *--mount* and *--hostname*.
+
+*--limit-cpu* _CPUS_, *--limit-memory* _BYTES_, *--container-label* _KEY=VALUE_
+	With _IMAGE_, these are passed on as the engine's *--cpus*, *--memory* and *--label*.
 
 *--network* _NETWORK_
 	The overlay network of the service and its tasks, by name or ID. Required.
@@ -176,7 +186,7 @@ Otherwise, a task that you have disconnected from the service's network still co
 	When scaling down, wait this long in total for connections to close, before the tasks are stopped anyway. The time to stop them is not
 	included. Default: 60.
 
-*-d*, *--detach*
+*-d*, *--detach*[=_BOOL_]
 	Send connections to new tasks at once, and remove tasks without waiting for their connections.
 
 # LS, PS, INSPECT
@@ -229,12 +239,16 @@ A service's name, network and VIPs cannot be changed.
 
 # ROLLING UPDATE
 
-*service update* _SERVICE_ *--* _COMMAND_ replaces the tasks that heddle started on this host with another command. Run it on each host that
-has such tasks; the command is never sent to other nodes.
+*service update* with *--image* or _COMMAND_ replaces the tasks that heddle started on this host. Run it on each host that has such tasks; the
+command is never sent to other nodes.
 
 ```
-heddle service update hello-world -- podman run IMAGE:2
+heddle service update --image IMAGE:2 hello-world
+heddle service update hello-world -- podman run --env A=B IMAGE:2
 ```
+
+_COMMAND_ keeps nothing of the saved command, so repeat all options and arguments that should stay. The saved command and its directory are in
+_/var/lib/heddle/services/ID.json_, where _ID_ is the service's. heddle never prints that command, because it may hold secrets.
 
 heddle starts one task, which gets no connections until it is ready. Once that task has stayed healthy for another 5 seconds, heddle
 drains, stops and removes an old task, and repeats this. A task is ready once it is healthy. Without a health check, it is ready once it
@@ -247,22 +261,26 @@ label _heddle.replaces_, is undrained or started again. Any other failed task is
 
 The saved command changes when the first task has been replaced. Stopped tasks are replaced too, and are kept until then. heddle removes no volume.
 
-After a failure or an interruption, run the command again to continue, or with the previous _COMMAND_ to roll back. Tasks that already run
+After a failure or an interruption, run the command again to continue, or with the previous image or _COMMAND_ to roll back. Tasks that already run
 _COMMAND_ are not replaced without *--force*. They are tested like new ones, but their earlier restarts do not count.
 One that *scale* started has no predecessor, and heddle cannot tell whether it was ever ready, so it is kept if it fails. A rollback replaces it.
+
+*--image* _IMAGE_
+	Replace the image in the saved command, and print the old and the new one. The command's options, arguments and directory stay.
+	This is refused together with _COMMAND_, and for a saved command without an image, as with *--rootfs*.
 
 *--force*
 	Replace all tasks that heddle started on this host, as after the image's tag has moved or an *--env-file* has changed. Without _COMMAND_,
 	the saved command runs, in its saved directory. heddle pulls only what the command would pull, so pull the image first, or put
 	*--pull always* into _COMMAND_.
 
-	After a failure or an interruption, repeat the update with *--force*, which replaces all tasks again. Going back needs a _COMMAND_ with the
+	After a failure or an interruption, repeat the update with *--force*, which replaces all tasks again. Going back needs *--image* with the
 	old image's ID or digest, because the tag now names the new image.
 
 *--order* *start-first*|*stop-first*
 	With *stop-first*, an old task is stopped before the new one starts, and is started again if the new one fails, unless it ran with *--rm*.
 	If the engine lacks the image, heddle pulls it before the first stop; with *--pull never* it fails instead.
-	The default is *start-first*. The option is required if _COMMAND_ has a writable volume, a host port or a fixed address.
+	The default is *start-first*. The option is required if the command has a writable volume, a host port or a fixed address.
 	If *stop-first* replaces a service's only task, that task keeps getting connections while it drains, so a short *--timeout* is enough.
 
 *--start-timeout* _SECONDS_

@@ -35,7 +35,7 @@ struct parse_state {
 /* A row with only a name is an alias of the previous option. */
 static bool is_option_alias(const struct command_option *o)
 {
-	return !o->help && !err_text_is_set(o->unsupported_reason);
+	return !o->help && !o->parse && !err_text_is_set(o->unsupported_reason);
 }
 
 static int parse_integer_option(const struct command_option *o, const char *text, struct err *e)
@@ -246,7 +246,7 @@ void command_parse_args(struct command_line *line, const struct command_option *
 
 		hidden = is_alias ? hidden : !o->help;
 		all[i] = (struct argp_option){
-			.name = o->name,
+			.name = *o->name ? o->name : NULL,
 			.key = is_alias && !hidden ? 0 : key,
 			.arg = hidden ? "VALUE" : o->value_name,
 			.doc = o->help,
@@ -254,7 +254,7 @@ void command_parse_args(struct command_line *line, const struct command_option *
 		};
 		if (hidden)
 			all[i].flags |= OPTION_HIDDEN;
-		if (hidden || (o->value_name && (o->flag || o->implicit_value)))
+		if ((hidden && !o->value_name) || (o->value_name && (o->flag || o->implicit_value)))
 			all[i].flags |= OPTION_ARG_OPTIONAL;
 	}
 	/* An invalid option may come before --json. */

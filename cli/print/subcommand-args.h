@@ -65,13 +65,16 @@ struct command {
 	const struct command *subcommands; /* a table of sub-commands instead of run, or NULL */
 };
 
-/* An option. Its value goes to one of @flag, @text, @list, @number or @parse. */
+/*
+ * An option. Its value goes to one of @flag, @text, @list, @number or @parse.  If the value is optional,
+ * give the letter a row of its own, with the name "": it would otherwise take the q of -dq as its value.
+ */
 struct command_option {
 	const char *name;	/* NULL ends a table; a row with only a name is an alias */
 	char letter;		/* 0: none */
 	const char *value_name; /* placeholder in the help; NULL: takes no value */
-	const char *help;
-	bool *flag; /* with @value_name: takes an optional true or false */
+	const char *help;	/* NULL hides an option that has @parse or @unsupported_reason */
+	bool *flag;		/* with @value_name: takes an optional true or false */
 	const char **text;
 	struct strlist *list; /* for a repeatable option */
 	unsigned int *number;

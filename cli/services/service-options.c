@@ -281,26 +281,41 @@ int service_parse_publish_option(const struct command_option *o, const char *tex
 	return service_add_published_ports(text, o->dest, e);
 }
 
+/* Store the option's name.  @o->dest: a const char * */
+static int store_option_name(const struct command_option *o, const char *, struct err *)
+{
+	*(const char **)o->dest = o->name;
+
+	return 0;
+}
+
 /* Unsupported Docker options. A row with only a name shares the previous row's reason. */
 /* clang-format off */
 #define PLACED { "heddle does not schedule tasks", "start them on the hosts that should have them" }
 #define UNSUPPORTED_CREATE_OPTIONS(engine) \
-	{ "env", .unsupported_reason = { "it is an option of the engine that starts the tasks", "put it into the task's command, as in SERVICE -- " engine " run --env A=B IMAGE" } }, \
-	{ "env-file" }, { "mount" }, { "user" }, { "workdir" }, { "hostname" }, { "container-label" }, \
-	{ "limit-cpu" }, { "limit-memory" }, { "restart-condition" }, { "secret" }, \
+	{ "restart-condition", .unsupported_reason = { "the engine has other values for it", "use its --restart no, on-failure or always in the whole command, as in SERVICE -- " engine " run --restart on-failure IMAGE" } }, \
+	{ "secret", .unsupported_reason = { "heddle stores no secrets or configs", "mount a file of this host, as in --mount type=bind,source=FILE,target=PATH,readonly" } }, \
+	{ "config" }, \
+	{ "update-order", .unsupported_reason = { "a service has no settings for updates, which replace one task at a time", "leave it out, and choose the order each time, as in heddle service update --order stop-first --image IMAGE SERVICE" } }, \
+	{ "update-delay" }, { "update-parallelism" }, \
+	{ "with-registry-auth", .unsupported_reason = { "each host's engine pulls with its own credentials", "leave it out" } }, \
 	{ "constraint", .unsupported_reason = PLACED }, { "placement-pref" }, { "mode" }, \
-	{ 0 }
-#define UNSUPPORTED_UPDATE_OPTIONS(engine) \
-	{ "replicas", .unsupported_reason = { .advice = "use heddle service scale SERVICE=REPLICAS" } }, \
-	{ "image", .unsupported_reason = { .advice = "give the whole command that starts a task: heddle service update SERVICE -- " engine " run IMAGE" } }, \
-	{ "args" }, { "env-add" }, { "env-rm" }, { "mount-add" }, { "mount-rm" }, { "rollback" }, \
-	{ "ip", .unsupported_reason = { "a service's virtual IP cannot be changed", "remove the service, and create it again" } }, \
-	{ "constraint-add", .unsupported_reason = PLACED }, { "constraint-rm" }, \
 	{ 0 }
 static const struct command_option unsupported_create_docker[] = { UNSUPPORTED_CREATE_OPTIONS("docker") };
 static const struct command_option unsupported_create_podman[] = { UNSUPPORTED_CREATE_OPTIONS("podman") };
-static const struct command_option unsupported_update_docker[] = { UNSUPPORTED_UPDATE_OPTIONS("docker") };
-static const struct command_option unsupported_update_podman[] = { UNSUPPORTED_UPDATE_OPTIONS("podman") };
+
+const struct command_option service_unsupported_update_options[] = {
+	{ "replicas", .unsupported_reason = { .advice = "use heddle service scale SERVICE=REPLICAS" } },
+	{ "rollback", .unsupported_reason = { "heddle keeps no previous version", "run heddle service update --image IMAGE SERVICE with the previous image, or give the whole previous command after --" } },
+	{ "ip", .unsupported_reason = { "a service's virtual IP cannot be changed", "remove the service, and create it again" } },
+	{ "constraint-add", .unsupported_reason = PLACED }, { "constraint-rm" },
+	{ "args", 0, "VALUE", .parse = store_option_name },
+	{ "env-add", 0, "VALUE", .parse = store_option_name },
+	{ "env-rm", 0, "VALUE", .parse = store_option_name },
+	{ "mount-add", 0, "VALUE", .parse = store_option_name },
+	{ "mount-rm", 0, "VALUE", .parse = store_option_name },
+	{ 0 },
+};
 
 const struct command_option service_health_options[] = {
 	{ "health-tcp", 0, "PORT", "Send connections only to tasks that accept TCP on this port",
@@ -326,17 +341,10 @@ const struct command_option service_health_options[] = {
 };
 /* clang-format on */
 
-static bool is_docker_suggested(void)
-{
-	return strcmp(host_engine_get_suggested(), "docker") == 0;
-}
-
 const struct command_option *service_get_unsupported_create_options(void)
 {
-	return is_docker_suggested() ? unsupported_create_docker : unsupported_create_podman;
-}
+	if (strcmp(host_engine_get_suggested(), "docker") == 0)
+		return unsupported_create_docker;
 
-const struct command_option *service_get_unsupported_update_options(void)
-{
-	return is_docker_suggested() ? unsupported_update_docker : unsupported_update_podman;
+	return unsupported_create_podman;
 }

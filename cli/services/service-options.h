@@ -7,9 +7,13 @@
 
 #include "cli/print/subcommand-args.h"
 
-/* Return: a table of Docker's options that the command refuses, with advice for this host's engine. */
+/* Return: a table of Docker's options that `create` refuses, with advice for this host's engine. */
 const struct command_option *service_get_unsupported_create_options(void);
-const struct command_option *service_get_unsupported_update_options(void);
+/*
+ * Those that `update` refuses.  An option that would edit the saved command only stores its name in
+ * the table's .dest, a const char *, because the advice depends on the service.
+ */
+extern const struct command_option service_unsupported_update_options[];
 
 /* Parse KEY=VALUE; a bare KEY has an empty value.  @o->dest: a JSON object */
 int service_parse_label_option(const struct command_option *o, const char *text, struct err *e);

@@ -81,6 +81,14 @@ zsh_completes() {
 	offers icc ip-masq
 	completes install --engine ''
 	offers podman containerd docker crio lxc incus lxd
+	completes service create --
+	offers --env --env-file --limit-memory --detach
+	completes service create --env-file /etc/pass
+	offers /etc/passwd
+	completes service update --i
+	offers --image
+	completes service update --order ''
+	offers start-first stop-first
 	completes network create -
 	offers --subnet --ip-range
 	completes attach heddle-e2e-$$
@@ -122,6 +130,8 @@ zsh_completes() {
 	offers mtu egress_rate list_exposed
 	zsh_completes network create --driver ''
 	offers macvlan
+	zsh_completes service update --order ''
+	offers stop-first
 }
 
 @test "help texts and usage errors match the golden file" {

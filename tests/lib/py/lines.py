@@ -188,6 +188,13 @@ service create --network n --name a –p 80 x
 service create --network n --name a --frob x
 service create --network n --name a -p
 service create --network n --name a --env A=B x
+service create --network n -dqeA=B -de 'C=d e' --name a -dp 80 -u1 --work -w --limit-cpu 1 --container-label 'a={{b}}' x -e y
+service create --network n --name a -e A x
+service create --network n --name a -e 'A={{.Task.Slot}}' x
+service create --network n --name a --hostname '{{.Node.ID}}' x
+service create --network n --name a --mount 'source={{.Task.Name}},target=/a' x
+service create --network n --name a --limit-memory 1G -- docker run x
+service create --network n --name a -e A --frob x
 service create --n a x
 service create -dq --ne n --na=b --rep 2 -l --name --na a x -p 1 -- 'y z' --help
 service create --network n -l --name s t
@@ -204,7 +211,13 @@ service update --endpoint-mode vip s
 service update --label-add <ff> s
 service update --label-rm <ff> s
 service update --replicas 5 s
-service update --image=x s
+service update --image= s
+service update --image -x s
+service update --image x s -- podman run y
+service update --order stop-first s
+service update --rollback s
+service update --u
+service update --detach=false -dq -dt 5 --frob
 service update --f --o stop-first --frob
 service logs s
 service rollback s
@@ -217,6 +230,7 @@ service scale a=1001
 service scale a=1 b=2 -- podman run x
 service scale -- podman run x
 service scale -d -t 5 --frob
+service scale --detach=false -dt 5 --frob
 service scale -t 5x a=1
 service ls a
 service ls -q -f name=a --no-trunc --frob

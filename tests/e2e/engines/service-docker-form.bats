@@ -99,12 +99,15 @@ with_podman() {
 	image_runs_with docker
 
 	run create --network web -p 8080:80 shop -- podman run bb
-	[[ $status == 1 && $output == *'service shop exists'* && $output =~ with\ (heddle\ service\ rm\ shop) ]]
-	typed "${BASH_REMATCH[1]}"
-	run create --network web -p 8080:80 --name shop --limit-memory much bb
-	[[ $status == 1 && $output =~ run\ (heddle\ service\ scale.*)COMMAND ]]
+	[[ $status == 1 && $output =~ service\ shop\ exists\ nevertheless\;\ run\ (heddle\ service\ scale.*)COMMAND ]]
 	typed "${BASH_REMATCH[1]} docker run ${SERVER[*]@Q} corrected"
 	wait_for answers 8080 corrected
+
+	run create --network web -p 8081:80 --name till --limit-memory much "${SERVER[@]}" repeated
+	[[ $status == 1 && $output =~ with\ (heddle\ service\ rm\ till)\ and\ repeat ]]
+	typed "${BASH_REMATCH[1]}"
+	create --network web -p 8081:80 --name till --limit-memory 64M "${SERVER[@]}" repeated
+	wait_for answers 8081 repeated
 }
 
 @test "Podman runs the image beside Docker's client or its own docker, and with both engines the suggested command works" {
@@ -305,7 +308,6 @@ update_advice_works() {
 	done
 }
 
-# bats test_tags=slow
 @test "every command that the refusal of an option advises works, with Docker" {
 	with_docker
 	prepare_project docker

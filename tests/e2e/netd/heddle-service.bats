@@ -59,7 +59,7 @@ known() { (($(netd_metric "$1" heddle_netd_services) == $2)); }
 
 	[[ $(heddle b service update --publish-rm 8080 hello 2>&1) == *"--publish-rm 8080: the service publishes no port with this target port"* ]]
 	# Docker's syntax.
-	fails_with " run --env A=B IMAGE" heddle b service create --network web --env=A=B other
+	fails_with " run --env KEY=VALUE IMAGE" heddle b service create --network web --env=A=B other
 	fails_with "heddle service scale" heddle b service update --replicas 3 hello
 	heddle b service update --publish-rm 80 --publish-add published=9090,target=80 --label-add tier=back hello
 	changed() { [[ $(heddle a service inspect -f '{{.Spec.Labels}} {{range .Endpoint.Ports}}{{.PublishedPort}}{{end}}' hello) == "map[tier:back] 9090" ]]; }

@@ -199,7 +199,8 @@ static void note_published_port(struct why *w)
 static void diagnose_connection(struct why *w, bool connect)
 {
 	run_diagnosis_steps(w);
-	if (w->outcome != WHY_CONNECTS && !diagnose_shadowed_name(w))
+	if (w->outcome != WHY_CONNECTS && !diagnose_restarting_task(w) &&
+	    !diagnose_shadowed_name(w))
 		diagnose_other_resolved_ips(w);
 	else if (w->outcome == WHY_CONNECTS) {
 		note_indirect_path(w);

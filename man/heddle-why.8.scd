@@ -151,6 +151,9 @@ host's netd sends no trace, but the target answers a ping through the tunnel, th
 An answer about a service is about the task that the load balancer chose for the probe. It names that task and the number of tasks. Another run may
 reach another task. If a container or a program of this host has the service's published port, the answer is about that one.
 
+If that task does not listen, and its engine has restarted it at least twice, last within a minute, the restart loop is the cause. The fix is the
+command that prints its log. The same goes for a service that has no task because a task of this host is between two runs.
+
 A container of another host is unknown while it is stopped, or if it is only on that host's local networks.
 
 With a cluster tunnel (*heddle cluster init --tunnel*), traffic may be relayed or use the TCP fallback. The output then explains why there is no

@@ -47,8 +47,7 @@ struct inventory_container {
 	bool is_running, was_oom_killed;
 	bool node_is_dead;
 	int exit_code;
-	/* by its restart policy, if the last one was within a minute; else 0 */
-	int recent_restarts;
+	int recent_restarts;	    /* see engine_container_count_recent_restarts() */
 	pid_t pid;		    /* 0: not known */
 	json_t *aliases_by_network; /* {NETWORK: [ALIAS, …]} */
 	/* the engine's description; NULL if there is none, or if it has joined another's namespace */

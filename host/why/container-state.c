@@ -171,6 +171,25 @@ bool diagnose_container_restart_loop(struct why *w, const struct inventory_conta
 			  cause_arg_int(c->recent_restarts)));
 }
 
+bool diagnose_restarting_task(struct why *w)
+{
+	const struct inventory_container *c;
+	size_t cursor = 0;
+
+	if (!*w->service.network || w->has_listener || w->has_other_listener)
+		return false;
+	/* By its ID, because the tasks of other hosts have the same names. */
+	if (*w->service.container_id)
+		return diagnose_container_restart_loop(
+			w, inventory_get_container(w, w->service.container_id));
+	while ((c = inventory_next_container(w, &cursor)))
+		if (inventory_has_name_on_network(c, w->service.network, w->service.name) &&
+		    diagnose_container_restart_loop(w, c))
+			return true;
+
+	return false;
+}
+
 /* ---- the client ----------------------------------------------------------------------------------- */
 
 /* A Compose service's name can stand for containers of several projects. */

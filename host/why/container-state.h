@@ -19,6 +19,8 @@ bool diagnose_stopped_container(struct why *w, const struct inventory_container 
 bool diagnose_port_in_use(struct why *w, const struct inventory_container *c);
 /* For a target that does not answer: in a crash loop it runs only for moments.  @c may be NULL. */
 bool diagnose_container_restart_loop(struct why *w, const struct inventory_container *c);
+/* The same for the service's task that was followed, unless it listens; without one, for any local task. */
+bool diagnose_restarting_task(struct why *w);
 /* Return: whether a stopped container exited cleanly, so that starting it should work. */
 bool container_exited_cleanly(const struct inventory_container *c);
 bool diagnose_no_network(struct why *w);

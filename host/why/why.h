@@ -131,6 +131,8 @@ struct why {
 		char task[128],
 			node[65]; /* where the load balancer has sent the probe; "": nowhere */
 		size_t n_tasks;
+		char container_id[128]; /* of the task that the diagnosis follows; "": none */
+		char network[NETWORK_NAME_MAX + 1]; /* "" until the diagnosis looks for a task */
 		/* The query has the VIP and a published port, which forwards to this one; 0: no. */
 		uint16_t meant_port;
 	} service;
@@ -138,6 +140,7 @@ struct why {
 	bool is_from_hosts_file;    /* the address came from the client's /etc/hosts */
 	bool is_target_this_host;   /* the destination is an address of this host */
 	bool has_listener;	    /* the target port has a listener */
+	bool has_other_listener;    /* the server listens on another port or address */
 	bool is_listener_unchecked; /* the datagram has reached a container of another node */
 	bool is_published_port;	    /* the destination is a published port */
 	/* The only address that the port is published on, if that is known. */

@@ -25,6 +25,7 @@
 #include <cmocka.h>
 #include <netinet/in.h>
 #include <string.h>
+#include <time.h>
 
 #include "lib/base/cleanup.h"
 #include "lib/base/json.h"
@@ -326,6 +327,34 @@ static void values_of_the_wrong_type_are_not_set(void **)
 	}
 }
 
+/* For a container with five restarts that was last started @age_s ago, in the time zone +02:00. */
+static int count_recent_restarts(const char *status, time_t age_s)
+{
+	const time_t local_time = time(NULL) - age_s + 7200;
+	AUTO(engine_container_freep) struct engine_container *c = NULL;
+	char started_at[64];
+	struct tm tm;
+
+	strftime(started_at, sizeof(started_at), "%FT%T.123456789+02:00",
+		 gmtime_r(&local_time, &tm));
+	c = engine_container_from_inspect(json_pack("{s:i, s:{s:s, s:b, s:s}}", "RestartCount", 5,
+						    "State", "Status", status, "Restarting",
+						    strcmp(status, "restarting") == 0, "StartedAt",
+						    started_at));
+
+	return engine_container_count_recent_restarts(c);
+}
+
+static void only_recent_or_due_restarts_count(void **)
+{
+	assert_int_equal(count_recent_restarts("running", 0), 5);
+	assert_int_equal(count_recent_restarts("running", 61), 0);
+	assert_int_equal(count_recent_restarts("exited", 61), 0);
+	/* Docker's back-off grows to a minute. */
+	assert_int_equal(count_recent_restarts("restarting", 61), 5);
+	assert_int_equal(count_recent_restarts("stopped", 61), 5);
+}
+
 #define RECORDING_TEST(engine)                                                                     \
 	{                                                                                          \
 		.name = "replies_of_" #engine "_are_parsed",                                       \
@@ -342,6 +371,7 @@ int main(void)
 		RECORDING_TEST(podman_5),
 		cmocka_unit_test(no_reply_gives_no_container),
 		cmocka_unit_test(values_of_the_wrong_type_are_not_set),
+		cmocka_unit_test(only_recent_or_due_restarts_count),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

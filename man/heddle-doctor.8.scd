@@ -198,6 +198,8 @@ Each entry summarises the state in which the check passes. _/usr/share/doc/heddl
 
 *netd*
 	netd responds and accepts new containers, and the cluster has no dead node, conflict or service without a task.
+	A note names each task of this host that keeps restarting: at least twice, and last within a minute. That needs root, and covers the tasks
+	that *heddle service* has started with the host's Docker or Podman.
 
 *tunnels*
 	Other nodes are reachable on their port, and the path MTU to them is large enough for each network.

@@ -109,6 +109,9 @@ status is 1, but the service exists: remove it and create it again, or start its
 *--replicas* _N_
 	The number of tasks to start on this host with _COMMAND_, at most 1,000; see SCALE. Default: 1.
 
+*-d*, *--detach*[=_BOOL_]
+	Do not wait two seconds to warn of tasks that exit at once; see SCALE.
+
 # HEALTH
 
 A task gets no connections before it has passed its health check, or while it is unhealthy. If no task is healthy, all unhealthy tasks are
@@ -174,6 +177,10 @@ this host's ready task does not listen is ignored. A task with a health check is
 After 30 seconds, or if the command is interrupted, the tasks get connections even if they do not listen. The exit status does not depend on
 that. A running *docker run* or *podman run* delays that release until it returns. After SIGKILL, the tasks stay drained until the next *scale*.
 
+*create* and *scale* wait until the last new task is two seconds old. They warn of each that has exited, and name the command that prints its log.
+The exit status stays 0 and the task stays, since it may only be waiting for its database. *heddle doctor* and *heddle why* also find later
+restart loops, during which *service ls* and *service ps* may show the task as running.
+
 When scaling down, heddle picks the tasks of an earlier command first, and drains them; see DRAIN. It then stops them together, each with its own
 stop signal and stop timeout, and removes them. After an interruption, the next *scale* or rolling update undrains them, except those that you drained yourself.
 If the service was created again on another network, *scale* and a rolling update replace the tasks that are on the former one.
@@ -187,7 +194,7 @@ Otherwise, a task that you have disconnected from the service's network still co
 	included. Default: 60.
 
 *-d*, *--detach*[=_BOOL_]
-	Send connections to new tasks at once, and remove tasks without waiting for their connections.
+	Send connections to new tasks at once, do not look whether they exit, and remove tasks without waiting for their connections.
 
 # LS, PS, INSPECT
 

@@ -36,4 +36,7 @@ const char *doctor_get_unique_node_name(const json_t *nodes, const json_t *node)
 /* Print doctor's finding on stderr for each forgotten or locked-out one of node.list's @nodes. */
 void doctor_warn_of_forgotten_nodes(const json_t *nodes);
 
+/* Asks only the engines that already run.  Return: [NAME, …] of the tasks' services, owned by the caller. */
+json_t *doctor_report_restarting_tasks(struct doctor *d);
+
 #endif

@@ -114,7 +114,7 @@ engine_reboot() {
 
 deploy_update_and_drain() {
 	cluster_with_engine a b c -- b c
-	service b create --network web -p 8080:80 --replicas 2 shop -- "$ENGINE" run "${CHECK[@]}" bb sh -c "$(server b1)"
+	service b create --detach --network web -p 8080:80 --replicas 2 shop -- "$ENGINE" run "${CHECK[@]}" bb sh -c "$(server b1)"
 	wait_for 60 states_are a 'Running (healthy),Running (healthy)'
 	wait_for answers_are b1
 	requests_start
@@ -212,7 +212,7 @@ force_deploys_moved_tag() {
 	need_dockerd
 	ENGINE=docker
 	cluster_with_engine a b -- b
-	service b create --network web -p 8080:80 --replicas 2 shop -- docker run bb sh -c "$(server one)"
+	service b create --detach --network web -p 8080:80 --replicas 2 shop -- docker run bb sh -c "$(server one)"
 	docker b run --detach --name shop.9 --network web bb
 	wait_for states_are a Running,Running
 	wait_for answers_are one
@@ -267,7 +267,7 @@ force_deploys_moved_tag() {
 	need_dockerd
 	ENGINE=docker
 	cluster_with_engine a -- a
-	service a create --network web -p 8080:80 --replicas 1 shop -- docker run bb sh -c "$(server one)"
+	service a create --detach --network web -p 8080:80 --replicas 1 shop -- docker run bb sh -c "$(server one)"
 	docker a stop shop.1
 	local order
 	for order in start-first stop-first; do
@@ -378,7 +378,7 @@ has_healthy_task() { service a ps --format '{{.Health}}' shop | grep -qx healthy
 	need_dockerd
 	ENGINE=docker
 	cluster_with_engine a b -- a b
-	service b create --network web shop -- docker run bb sh -c "$(server one)"
+	service b create --detach --network web shop -- docker run bb sh -c "$(server one)"
 	wait_for states_are a Running
 	run service a scale shop=2 -- docker run bb sh -c "$(gated two)"
 	[[ $status == 0 && $(grep -c 'gets connections after 30 s, although it listens on no port' <<<"$output") == 2 ]]
@@ -387,7 +387,7 @@ has_healthy_task() { service a ps --format '{{.Health}}' shop | grep -qx healthy
 
 crash_keeps_old_task() {
 	cluster_with_engine a -- a
-	service a create --network web -p 8080:80 shop -- "$ENGINE" run bb sh -c "$(server one)"
+	service a create --detach --network web -p 8080:80 shop -- "$ENGINE" run bb sh -c "$(server one)"
 	wait_for answers_are one
 	local started
 	started=$(engine a inspect --format '{{.State.StartedAt}}' shop.1)
@@ -403,7 +403,7 @@ crash_keeps_old_task() {
 	need_dockerd
 	ENGINE=docker
 	cluster_with_engine a -- a
-	service a create --network web shop -- docker run bb sh -c "$(server one)"
+	service a create --detach --network web shop -- docker run bb sh -c "$(server one)"
 	docker a network create --driver heddle lab
 	docker a network connect lab shop.1
 	docker a network disconnect web shop.1
@@ -586,7 +586,7 @@ named_task_is_managed() {
 		netd_ask a service.remove '{"name": "shop"}'
 		service a create --network "$1" -p 8080:80 shop
 	}
-	service a create --network web shop -- docker run bb sh -c "$(server one)"
+	service a create --detach --network web shop -- docker run bb sh -c "$(server one)"
 	move_to back
 	# A scale that fails leaves the task to the next one.
 	docker a tag bb spare

@@ -418,8 +418,8 @@ static void scale(size_t count, const char *image)
 	struct err e = { 0 };
 
 	world.replicas = count;
-	assert_int_equal(replicas_scale(&host_conf, service, command, (unsigned int)count, 0, false,
-					&e),
+	assert_int_equal(replicas_scale(&host_conf, service, command, (unsigned int)count, 0,
+					REPLICAS_DETACH, &e),
 			 0);
 	world.now_ms += START_MS;
 	for (struct task *t = find_next(world.tasks); t; t = find_next(t + 1))

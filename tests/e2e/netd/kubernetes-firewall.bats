@@ -40,11 +40,11 @@ nodes_start() {
 call() {
 	local config
 	config=$(on_host "${NODE_OF[$2]}" jq -c "{cniVersion, name} + .plugins[0] | ${3:-.}" /etc/cni/10-heddle.conflist)
-	run_plugin "$1" "$2" "/run/bin/$(jq -r .type <<<"$config")" <<<"$config"
+	pod_plugin "$1" "$2" "/run/bin/$(jq -r .type <<<"$config")" <<<"$config"
 }
 
-# run_plugin VERB POD PROGRAM
-run_plugin() {
+# pod_plugin VERB POD PROGRAM
+pod_plugin() {
 	on_host "${NODE_OF[$2]}" env CNI_COMMAND="$1" CNI_CONTAINERID="pod-$2" CNI_IFNAME=eth0 CNI_NETNS="/run/netns/$2" CNI_PATH=/run/bin \
 		CNI_ARGS="IgnoreUnknown=1;K8S_POD_NAMESPACE=shop;K8S_POD_NAME=$2" "$3"
 }
@@ -52,7 +52,7 @@ run_plugin() {
 # tuning VERB POD: as a plugin that is appended to the conflist, and changes the MAC address
 tuning() {
 	jq '{cniVersion, name: "pods", type: "tuning", mac: "02:00:00:00:00:77", prevResult: .}' "$BATS_TEST_TMPDIR/$2.json" |
-		run_plugin "$1" "$2" "$PLUGINS/tuning" >/dev/null
+		pod_plugin "$1" "$2" "$PLUGINS/tuning" >/dev/null
 }
 
 api_pod() {

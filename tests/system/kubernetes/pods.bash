@@ -168,7 +168,7 @@ all_reach() {
 }
 
 # survives_flush: after a flush on n2, its pod's hostPort answers again, and a NetworkPolicy keeps n1's pod out again
-# shellcheck disable=SC2016 # expanded on the node
+# shellcheck disable=SC2016,SC2317 # text for the node; functions for wait_for
 survives_flush() {
 	local client began
 	addresses

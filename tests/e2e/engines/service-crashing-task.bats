@@ -84,6 +84,14 @@ crashing_task_is_named() {
 	run with_engine service create --network web --replicas 2 gone -- docker run --rm bb sh -c 'exit 3'
 	[[ $status == 0 && $output == *'gone.1 has exited'*'gone.2 has exited'*'leave --rm out'* ]]
 
+	# Another command can change the tasks while create watches them: this docker runs one when it is asked about a task.
+	mkdir "$BATS_TEST_TMPDIR/bin"
+	printf '#!/bin/sh\ncase "$*" in *inspect*busy.1*) ! mkdir "$0.asked" || { "%s" service scale -d busy=1 >"$0.out" 2>&1; } ;; esac\nexec "%s" "$@"\n' \
+		"$HEDDLE" "$DOCKER_BIN" >"$BATS_TEST_TMPDIR/bin/docker"
+	chmod +x "$BATS_TEST_TMPDIR/bin/docker"
+	heddle a service create --network web busy -- "$BATS_TEST_TMPDIR/bin/docker" run --stop-signal KILL bb
+	[[ $(<"$BATS_TEST_TMPDIR/bin/docker.out") == 'busy scaled to 1' ]]
+
 	# A Podman that has a database, but has not run since boot, is not started.
 	on_host a mkdir -p /var/lib/containers/storage/libpod
 	printf '#!/bin/sh\ntouch "$0.ran"\n' >"$BATS_TEST_TMPDIR/podman"

@@ -177,7 +177,7 @@ this host's ready task does not listen is ignored. A task with a health check is
 After 30 seconds, or if the command is interrupted, the tasks get connections even if they do not listen. The exit status does not depend on
 that. A running *docker run* or *podman run* delays that release until it returns. After SIGKILL, the tasks stay drained until the next *scale*.
 
-*create* and *scale* wait until the last new task is two seconds old. They warn of each that has exited, and name the command that prints its log.
+*create* and *scale* wait until each new task is two seconds old. They warn of each that has exited, and name the command that prints its log.
 The exit status stays 0 and the task stays, since it may only be waiting for its database. *heddle doctor* and *heddle why* also find later
 restart loops, during which *service ls* and *service ps* may show the task as running.
 
@@ -273,7 +273,7 @@ _COMMAND_ are not replaced without *--force*. They are tested like new ones, but
 One that *scale* started has no predecessor, and heddle cannot tell whether it was ever ready, so it is kept if it fails. A rollback replaces it.
 
 *--image* _IMAGE_
-	Replace the image in the saved command, and print the old and the new one. The command's options, arguments and directory stay.
+	Replace the image in the saved command, and print the old and the new one, except with *--json*. The command's options, arguments and directory stay.
 	This is refused together with _COMMAND_, and for a saved command without an image, as with *--rootfs*.
 
 *--force*

@@ -308,6 +308,7 @@ const struct command_option service_unsupported_update_options[] = {
 	{ "replicas", .unsupported_reason = { .advice = "use heddle service scale SERVICE=REPLICAS" } },
 	{ "rollback", .unsupported_reason = { "heddle keeps no previous version", "run heddle service update --image IMAGE SERVICE with the previous image, or give the whole previous command after --" } },
 	{ "ip", .unsupported_reason = { "a service's virtual IP cannot be changed", "remove the service, and create it again" } },
+	{ "with-registry-auth", .unsupported_reason = { "each host's engine pulls with its own credentials", "leave it out" } },
 	{ "constraint-add", .unsupported_reason = PLACED }, { "constraint-rm" },
 	{ "args", 0, "VALUE", .parse = store_option_name },
 	{ "env-add", 0, "VALUE", .parse = store_option_name },

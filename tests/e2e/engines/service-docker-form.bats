@@ -149,7 +149,7 @@ prepare_project() {
 REPORTER=(sh -c 'trap "exit 0" TERM
 	echo $(busybox cat /version /data/file) $SETTING $FROM_FILE $0 $(busybox id -u) $PWD $(busybox hostname) >/dev/shm/index.html
 	httpd -p 8000 -h /dev/shm; while :; do sleep 1 & wait; done' app:1)
-OPTIONS='-e SETTING=secret --env-file settings --mount type=volume,source=store,target=/data -u 1000 -w /data --hostname till'
+OPTIONS='-e SETTING=secret --env-file settings --mount type=volume,source=store,target=/data -u=1000 -w /data --hostname till'
 # The argument app:1 only looks like the image, and must stay.
 reports_version() { answers 8080 "$1 orders secret file app:1 1000 /data till"; }
 
@@ -170,7 +170,7 @@ options_reach_every_task() {
 
 	typed 'heddle service scale -d shop=0'
 	run typed 'heddle service update --image app:1 shop'
-	[[ $status == 1 && $output =~ with\ (heddle\ service\ scale.*) ]]
+	[[ $status == 1 && $output =~ with\ (heddle\ service\ scale.*),\ which\ runs\ the\ unchanged ]]
 	typed "${BASH_REMATCH[1]}"
 	wait_for reports_version 2
 	[[ $(typed "$1 inspect -f '{{.HostConfig.NanoCpus}} {{.HostConfig.Memory}} {{.Config.Labels.tier}}' shop.1") == '500000000 67108864 front' ]]
@@ -303,7 +303,7 @@ update_advice_works() {
 			answers 8080 'first second'
 			[[ $(task_field "$1" .Config.Env) == *SETTING=secret* ]]
 		else
-			[[ $advice == *': remove the service, and create it again' || $advice == *': start them on the hosts that should have them' ]]
+			[[ $advice == *': leave it out' || $advice == *': remove the service, and create it again' || $advice == *': start them on the hosts that should have them' ]]
 		fi
 	done
 }

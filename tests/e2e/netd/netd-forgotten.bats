@@ -202,6 +202,8 @@ type_recipe() {
 	host_start new
 	netd_configure new
 	on_host new sed -i 's/^name = new$/name = c/' /run/netd.conf
+	# Started by fails_with, netd would be killed with that subshell, perhaps before it has discarded the refused join.
+	netd_start new
 	fails_with "another member has this node's name" cluster_join new a
 	fails_with "continues in the background" heddle a node forget --force --wait 1 c
 	cluster_join new a

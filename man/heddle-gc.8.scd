@@ -86,7 +86,7 @@ An engine that is killed during a CNI ADD does not call DEL for that container. 
 *Podman*
 	Run *podman rm*, which may complain about mounts once. Podman leaves the container's namespace mounted in _/run/netns_, so the container
 	keeps its addresses and published ports until the next reboot. To free them now, *umount* the path that *heddle ps --wide* shows for the
-	container under NETNS, and run *gc*.
+	container under NETNS, and run *gc* once its status is *gone*.
 
 *containerd's CRI*
 	Start the container again; a kubelet stops and removes the pod. Nothing remains.

@@ -64,6 +64,8 @@ teardown() {
 	podman5 a run --rm --network web:ip=10.81.0.3 bb nc -w 20 db 80
 }
 
+only_attachment_is_gone() { [[ $(heddle a ps --format '{{.Status}}') == gone ]]; }
+
 @test "if Podman is killed right after the network's setup, the steps of heddle-gc(8) free the container's port" {
 	local start=(run --replace --detach --name db --network crash --publish 8080:80 bb) helpers=$BATS_TEST_TMPDIR
 	podman5 a network create --driver heddle crash
@@ -78,6 +80,7 @@ teardown() {
 	fails_with 'port 8080/tcp of the host is taken by container' podman5 a "${start[@]}"
 
 	on_host a umount "$(heddle a ps --wide | grep -o '/run/netns/[^ ]*')"
+	wait_for only_attachment_is_gone # the kernel frees the namespace after umount has returned
 	heddle a gc
 	podman5 a "${start[@]}"
 	PLACE_PIDS[db]=$(podman5 a inspect --format '{{.State.Pid}}' db)

@@ -103,8 +103,8 @@ is_complete() { on_host a jq -e 'has("pending") | not' "$(state_of "$1")" >/dev/
 	track quick
 	wait_for is_complete slow
 	lock=$(state_of slow).lock
-	daemon_start a holder flock --no-fork "$lock" sleep 600
-	wait_for not on_host a flock --nonblock "$lock" true
+	daemon_start a holder flock --no-fork "$lock" sh -c 'touch "$0"; exec sleep 600' "$BATS_TEST_TMPDIR/held"
+	wait_for test -e "$BATS_TEST_TMPDIR/held" # the watcher may have had the lock first
 	docker a rename slow slower
 	docker a rename quick quicker
 	wait_for resolves quick quicker.heddle.internal "$(docker_ip a quicker web)"

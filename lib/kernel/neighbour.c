@@ -42,6 +42,8 @@ void neighbour_drop_queued_packets(struct nl *nl, int index, const struct ip_add
 {
 	if (!neighbour_is_unresolved(nl, index, ip))
 		return;
+	/* Set NUD_NONE first: deleting an incomplete entry sends "host unreachable" for each packet. */
+	put_request(nl, RTM_NEWNEIGH, index, ip);
 	put_request(nl, RTM_DELNEIGH, index, ip);
 	(void)nl_commit(nl, NULL);
 }

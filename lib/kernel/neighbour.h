@@ -18,7 +18,7 @@ struct nl;
 /* Whether this host waits for @ip to answer on the interface @index.  False after an error. */
 bool neighbour_is_unresolved(struct nl *nl, int index, const struct ip_addr *ip);
 
-/* Drop the packets that wait for @ip on the interface @index, if there are any.  Best effort. */
+/* Drop the packets that wait for @ip on the interface @index, without an error to their senders.  Best effort. */
 void neighbour_drop_queued_packets(struct nl *nl, int index, const struct ip_addr *ip);
 
 #endif

@@ -48,6 +48,25 @@ ask_only_once() { in_ns host sysctl -qw net.ipv{4,6}.neigh.whole0.retrans_time_m
 	[[ $(datagrams_seen c2) == 0 ]]
 }
 
+@test "a client on the host that already waits for the container's address connects after the ADD" {
+	local address client clients=()
+	cni_add bridge c1 "$(isolated)"
+	wait_for host_pings fd00:76::2
+	ask_only_once
+	in_ns c2 socat TCP6-LISTEN:80,fork /dev/null 3>&- &
+	wait_for_server tcp 80 in_ns c2
+	for address in 10.76.0.3 fd00:76::3; do
+		in_ns host timeout 100 bash -c ": >/dev/tcp/$address/80" 3>&- &
+		clients+=($!)
+		wait_for is_unresolved "$address"
+	done
+
+	cni_add bridge c2 "$(isolated)"
+	for client in "${clients[@]}"; do
+		wait "$client"
+	done
+}
+
 @test "ADD announces a new address that the host has asked for in vain" {
 	local config
 	config=$(isolated 'del(.firewall, .portmap)')
